@@ -1,6 +1,7 @@
 package parser
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -83,17 +84,13 @@ func (p *parser) buildExpr(n gast.ExprNode) ast.Expr {
 		return p.buildMatch(n)
 	case *gast.CaseExpr:
 		c := &ast.Case{Pos: p.tokPos(p.frag.tokenAt(n.OriginTextPosition()))}
-		if n.Value != nil {
-			c.Operand = p.operand(n.Value)
-		}
+		c.Operand = p.operand(n.Value)
 		c.Whens = make([]ast.When, len(n.WhenClauses))
 		for i, w := range n.WhenClauses {
 			c.Whens[i] = ast.When{Cond: p.operand(w.Expr), Result: p.operand(w.Result)}
 			c.Whens[i].Pos = c.Whens[i].Cond.Position()
 		}
-		if n.ElseClause != nil {
-			c.Else = p.operand(n.ElseClause)
-		}
+		c.Else = p.operand(n.ElseClause)
 		return c
 	case *gast.SubqueryExpr:
 		return &ast.Subquery{Pos: p.tokPos(p.frag.tokenAt(n.OriginTextPosition())), Query: p.buildSubquery(n)}
@@ -125,8 +122,11 @@ func (p *parser) buildExpr(n gast.ExprNode) ast.Expr {
 	return nil
 }
 
-// operand builds an operand. Carriers that are only valid in certain places are an error here.
+// operand builds an operand. The result for nil is nil. Carriers that are only valid in certain places are an error here.
 func (p *parser) operand(n gast.ExprNode) ast.Expr {
+	if n == nil {
+		return nil
+	}
 	if c := p.carrierOf(n); c != nil && (c.kind == cQuantified || c.kind == cTail) {
 		p.failAt(int(c.tok))
 	}
@@ -202,7 +202,7 @@ func (p *parser) leaf(i int) ast.Expr {
 		return &ast.Param{Pos: pos, Number: n}
 	}
 	dotted := p.toks[i+1].kind == '.'
-	if !dotted || t.kw != noKeyword && keywords[t.kw].class == reserved {
+	if !dotted || t.class() == reserved {
 		switch t.kw {
 		case kwNull:
 			return &ast.Null{Pos: pos}
@@ -244,32 +244,20 @@ func (p *parser) leaf(i int) ast.Expr {
 	return &ast.ColumnRef{Pos: pos, Parts: parts}
 }
 
+// sessionValues has the keyword of each function that is called without parentheses.
+var sessionValues = []keyword{
+	ast.CurrentDate: kwCurrentDate, ast.CurrentTime: kwCurrentTime, ast.CurrentTimestamp: kwCurrentTimestamp,
+	ast.LocalTime: kwLocaltime, ast.LocalTimestamp: kwLocaltimestamp, ast.CurrentRole: kwCurrentRole,
+	ast.CurrentUser: kwCurrentUser, ast.SessionUser: kwSessionUser, ast.User: kwUser,
+	ast.CurrentCatalog: kwCurrentCatalog, ast.CurrentSchema: kwCurrentSchema,
+}
+
 func sessionValue(k keyword) (ast.SessionValueKind, bool) {
-	switch k {
-	case kwCurrentDate:
-		return ast.CurrentDate, true
-	case kwCurrentTime:
-		return ast.CurrentTime, true
-	case kwCurrentTimestamp:
-		return ast.CurrentTimestamp, true
-	case kwLocaltime:
-		return ast.LocalTime, true
-	case kwLocaltimestamp:
-		return ast.LocalTimestamp, true
-	case kwCurrentRole:
-		return ast.CurrentRole, true
-	case kwCurrentUser:
-		return ast.CurrentUser, true
-	case kwSessionUser:
-		return ast.SessionUser, true
-	case kwUser:
-		return ast.User, true
-	case kwCurrentCatalog:
-		return ast.CurrentCatalog, true
-	case kwCurrentSchema:
-		return ast.CurrentSchema, true
+	if k == noKeyword {
+		return 0, false
 	}
-	return 0, false
+	i := slices.Index(sessionValues, k)
+	return ast.SessionValueKind(i), i >= 0
 }
 
 func (p *parser) buildBinary(n *gast.BinaryOperationExpr) ast.Expr {

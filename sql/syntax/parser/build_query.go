@@ -33,19 +33,10 @@ func (p *parser) buildQuery(n gast.Node, at int) *ast.Select {
 		}
 		return inner
 	}
-	if q.Locking != nil {
-		if _, ok := q.Body.(*ast.SetOp); ok {
-			p.unsupportedLock(q, "UNION/INTERSECT/EXCEPT")
-		}
+	if _, ok := q.Body.(*ast.SetOp); ok && q.Locking != nil {
+		p.errorAt(ast.NoPos, sqlstate.FeatureNotSupported, "%s is not allowed with UNION/INTERSECT/EXCEPT", q.Locking[0].Strength)
 	}
 	return q
-}
-
-func (p *parser) unsupportedLock(q *ast.Select, with string) {
-	names := [...]string{ast.ForKeyShare: "FOR KEY SHARE", ast.ForShare: "FOR SHARE",
-		ast.ForNoKeyUpdate: "FOR NO KEY UPDATE", ast.ForUpdate: "FOR UPDATE"}
-	l := q.Locking[0]
-	p.errorAt(ast.NoPos, sqlstate.FeatureNotSupported, "%s is not allowed with %s", names[l.Strength], with)
 }
 
 func (p *parser) buildSubquery(n gast.ExprNode) *ast.Select {
@@ -53,11 +44,11 @@ func (p *parser) buildSubquery(n gast.ExprNode) *ast.Select {
 	if !ok {
 		p.fail()
 	}
-	return p.buildQuery(sub.Query, p.queryToken(sub.Query, p.frag.tokenAt(sub.OriginTextPosition())))
+	return p.buildQuery(sub.Query, p.queryToken(p.frag.tokenAt(sub.OriginTextPosition())))
 }
 
 // queryToken returns the first token of a query in parentheses. open is the token of the opening parenthesis.
-func (p *parser) queryToken(_ gast.Node, open int) int {
+func (p *parser) queryToken(open int) int {
 	for p.toks[open].kind == '(' {
 		open++
 	}
@@ -217,9 +208,7 @@ func (p *parser) buildSelect(n *gast.SelectStmt, q *ast.Select) ast.QueryBody {
 	if n.From != nil {
 		s.From = p.buildFrom(n.From.TableRefs)
 	}
-	if n.Where != nil {
-		s.Where = p.operand(n.Where)
-	}
+	s.Where = p.operand(n.Where)
 	if n.GroupBy != nil {
 		s.GroupBy = make([]ast.Expr, len(n.GroupBy.Items))
 		for i, item := range n.GroupBy.Items {
@@ -444,17 +433,12 @@ func (p *parser) buildTable(n gast.ResultSetNode) ast.TableExpr {
 		case n.Tp == gast.RightJoin:
 			join.Kind = ast.RightJoin
 		}
-		c := p.carrierOf(n.On.Expr)
-		if c == nil {
-			join.On = p.operand(n.On.Expr)
-			return join
-		}
-		switch c.kind {
-		case cCross:
+		switch c := p.carrierOf(n.On.Expr); {
+		case c != nil && c.kind == cCross:
 			join.Kind = ast.CrossJoin
-		case cNatural:
+		case c != nil && c.kind == cNatural:
 			join.Natural = true
-		case cUsing:
+		case c != nil && c.kind == cUsing:
 			using := c.node.(*ast.Join)
 			join.Using, join.UsingAlias = using.Using, using.UsingAlias
 		default:
@@ -476,7 +460,7 @@ func (p *parser) buildDerived(n *gast.TableSource) ast.TableExpr {
 		if p.toks[at].kw == kwLateral {
 			at++
 		}
-		t.Query = p.buildQuery(n.Source, p.queryToken(n.Source, at))
+		t.Query = p.buildQuery(n.Source, p.queryToken(at))
 		return t
 	case *ast.FuncTable:
 		sel := n.Source.(*gast.SelectStmt)

@@ -1,6 +1,7 @@
 package parser
 
 import (
+	"slices"
 	"sort"
 	"strconv"
 
@@ -125,6 +126,28 @@ func (p *parser) rwComma() bool {
 	return true
 }
 
+// rwKeyword consumes the keyword k if it is next, and writes text for it.
+func (p *parser) rwKeyword(k keyword, text string) bool {
+	if !p.is(k) {
+		return false
+	}
+	p.emit(text, p.i)
+	p.i++
+	return true
+}
+
+// rwOpen consumes and writes an opening parenthesis, which must be next.
+func (p *parser) rwOpen() {
+	p.emit("(", p.i)
+	p.expectPunct('(')
+}
+
+// rwClose consumes and writes a closing parenthesis, which must be next.
+func (p *parser) rwClose() {
+	p.emit(")", p.i)
+	p.expectPunct(')')
+}
+
 // emit writes a piece of text that represents token tok.
 func (p *parser) emit(text string, tok int) {
 	f := p.frag
@@ -178,17 +201,11 @@ func (p *parser) insertCall(m mark, c carrier) {
 
 func (p *parser) insert(m mark, head []byte, tok int) {
 	f := p.frag
-	n := len(head)
-	f.text = append(f.text, head...)
-	copy(f.text[m.text+n:], f.text[m.text:])
-	copy(f.text[m.text:], head)
-	f.starts = append(f.starts, 0)
-	f.toks = append(f.toks, 0)
-	copy(f.starts[m.piece+1:], f.starts[m.piece:])
-	copy(f.toks[m.piece+1:], f.toks[m.piece:])
-	f.starts[m.piece], f.toks[m.piece] = int32(m.text), int32(tok)
+	f.text = slices.Insert(f.text, m.text, head...)
+	f.starts = slices.Insert(f.starts, m.piece, int32(m.text))
+	f.toks = slices.Insert(f.toks, m.piece, int32(tok))
 	for i := m.piece + 1; i < len(f.starts); i++ {
-		f.starts[i] += int32(n)
+		f.starts[i] += int32(len(head))
 	}
 }
 

@@ -1,6 +1,8 @@
 package parser
 
 import (
+	"slices"
+
 	gast "github.com/pingcap/tidb/pkg/parser/ast"
 
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -22,11 +24,7 @@ func (p *parser) with() *ast.With {
 	p.rwWith()
 	p.emit("SELECT", at)
 	p.emitToken(at)
-	sel, ok := p.run().(*gast.SelectStmt)
-	if !ok {
-		p.fail()
-	}
-	w := p.buildWith(sel.With)
+	w := p.buildWith(p.runSelect().With)
 	p.popFragment(outer)
 	return w
 }
@@ -35,10 +33,7 @@ func (p *parser) with() *ast.With {
 func (p *parser) target(asOnly bool) *ast.TableRef {
 	ref := p.relation()
 	pos := p.pos()
-	switch {
-	case p.accept(kwAs):
-		ref.Alias = ast.Alias{Pos: pos, Name: p.colID().Text}
-	case !asOnly && p.isAlias() && !p.is(kwSet):
+	if p.accept(kwAs) || !asOnly && p.isAlias() && !p.is(kwSet) {
 		ref.Alias = ast.Alias{Pos: pos, Name: p.colID().Text}
 	}
 	return ref
@@ -48,19 +43,11 @@ func (p *parser) insertStmt(pos ast.Pos, with *ast.With) *ast.Insert {
 	p.expect(kwInsert, kwInto)
 	s := &ast.Insert{Pos: pos, With: with, Table: p.target(true)}
 	p.insertColumns(s)
-	switch {
-	case p.accept2(kwDefault, kwValues):
-		if s.Columns != nil || s.Overriding != ast.OverridingNone {
-			p.i -= 2
-			p.fail()
-		}
-	case p.is(kwValues):
+	if !p.defaultValues(s) {
 		s.Source = p.simpleValues()
 		if s.Source == nil {
 			s.Source = p.query()
 		}
-	default:
-		s.Source = p.query()
 	}
 	if p.accept2(kwOn, kwConflict) {
 		s.OnConflict = p.onConflict()
@@ -71,12 +58,18 @@ func (p *parser) insertStmt(pos ast.Pos, with *ast.With) *ast.Insert {
 	return s
 }
 
+// defaultValues parses DEFAULT VALUES, if it is next. It must not follow a column list or OVERRIDING.
+func (p *parser) defaultValues(s *ast.Insert) bool {
+	if p.is2(kwDefault, kwValues) && (s.Columns != nil || s.Overriding != ast.OverridingNone) {
+		p.fail()
+	}
+	return p.accept2(kwDefault, kwValues)
+}
+
 // insertColumns parses the column list and OVERRIDING.
 func (p *parser) insertColumns(s *ast.Insert) {
 	if p.isPunct('(') && !p.isQuery(p.i) {
-		p.i++
-		s.Columns = commaList(p, p.insertColumn)
-		p.expectPunct(')')
+		s.Columns = parenList(p, p.insertColumn)
 	}
 	if p.accept(kwOverriding) {
 		if p.accept(kwUser) {
@@ -93,42 +86,38 @@ func (p *parser) insertColumns(s *ast.Insert) {
 // bulk INSERT would spend most of its time there. It returns nil and consumes nothing if the list contains other expressions.
 func (p *parser) simpleValues() *ast.Select {
 	at := p.i
-	v := &ast.Values{Pos: p.pos()}
-	p.i++
-	var cells []ast.Expr // the values of all rows share one array
-	for {
-		if !p.acceptPunct('(') {
-			p.i = at
-			return nil
-		}
-		from := len(cells)
-		for {
-			e := p.simpleCell()
-			if e == nil {
-				p.i = at
-				return nil
-			}
-			cells = append(cells, e)
-			if p.acceptPunct(',') {
-				continue
-			}
-			if p.acceptPunct(')') {
-				break
-			}
-			p.i = at
-			return nil
-		}
-		v.Rows = append(v.Rows, cells[from:len(cells):len(cells)])
-		if !p.acceptPunct(',') {
-			break
-		}
+	if !p.accept(kwValues) {
+		return nil
 	}
-	switch t := p.peek(); {
-	case t.kind == tEOF, t.kind == ';', t.kind == ')', t.kw == kwOn, t.kw == kwReturning:
-		return &ast.Select{Pos: v.Pos, Body: v}
+	rows := p.simpleRows()
+	if t := p.peek(); rows != nil && (t.ends() || t.kind == ')' || t.kw == kwOn || t.kw == kwReturning) {
+		return &ast.Select{Pos: p.tokPos(at), Body: &ast.Values{Pos: p.tokPos(at), Rows: rows}}
 	}
 	p.i = at
 	return nil
+}
+
+// simpleRows parses the rows for simpleValues. It returns nil at the first token that does not fit.
+func (p *parser) simpleRows() (rows [][]ast.Expr) {
+	var cells []ast.Expr // the values of all rows share one array
+	for more := true; more; more = p.acceptPunct(',') {
+		if !p.acceptPunct('(') {
+			return nil
+		}
+		from := len(cells)
+		for more := true; more; more = p.acceptPunct(',') {
+			e := p.simpleCell()
+			if e == nil {
+				return nil
+			}
+			cells = append(cells, e)
+		}
+		if !p.acceptPunct(')') {
+			return nil
+		}
+		rows = append(rows, slices.Clip(cells[from:]))
+	}
+	return rows
 }
 
 // simpleCell parses one value for simpleValues. It returns nil for other expressions.
@@ -173,12 +162,11 @@ func (p *parser) insertColumn() *ast.InsertColumn {
 
 // targetFragment parses a RETURNING list in its own fragment.
 func (p *parser) targetFragment() []*ast.Target {
-	outer := p.pushFragment()
-	p.emit("SELECT", p.i)
+	outer := p.beginSelect()
 	if !p.rwTargets() {
 		p.fail()
 	}
-	targets := p.buildTargets(p.run().(*gast.SelectStmt).Fields.Fields)
+	targets := p.buildTargets(p.runSelect().Fields.Fields)
 	p.popFragment(outer)
 	return targets
 }
@@ -186,9 +174,8 @@ func (p *parser) targetFragment() []*ast.Target {
 func (p *parser) onConflict() *ast.OnConflict {
 	c := &ast.OnConflict{Pos: p.tokPos(p.i - 2)}
 	switch {
-	case p.acceptPunct('('):
-		c.Elems = commaList(p, p.indexElem)
-		p.expectPunct(')')
+	case p.isPunct('('):
+		c.Elems = parenList(p, p.indexElem)
 		if p.accept(kwWhere) {
 			c.Where = p.expr()
 		}
@@ -202,62 +189,35 @@ func (p *parser) onConflict() *ast.OnConflict {
 	p.expect(kwUpdate)
 	p.expect(kwSet)
 	c.DoUpdate = true
-	d := p.beginDML()
-	c.Set = p.rwAssignments(d)
+	outer := p.beginSelect()
+	c.Set = p.rwAssignments()
 	if at := p.i; p.accept(kwWhere) {
-		p.emit("FROM", at)
-		p.emitCarrier(carrier{kind: cTable, tok: int32(at)})
-		p.emit("WHERE", at)
-		p.rwExpr()
-		d.where = true
+		p.rwCondition(at, false)
 	}
-	sel := p.finishDML(d, c.Set)
-	if sel.Where != nil {
-		c.UpdateWhere = p.operand(sel.Where)
-	}
-	p.popFragment(d.outer)
+	c.UpdateWhere = p.operand(p.finishDML(c.Set).Where)
+	p.popFragment(outer)
 	return c
 }
 
-// dmlFragment is the SELECT that contains the expressions of a DML statement.
-type dmlFragment struct {
-	outer *fragment
-	where bool
-}
-
-func (p *parser) beginDML() *dmlFragment {
-	d := &dmlFragment{outer: p.pushFragment()}
-	p.emit("SELECT", p.i)
-	return d
-}
-
 // rwAssignments parses a SET list and writes the values to the fragment.
-func (p *parser) rwAssignments(*dmlFragment) []*ast.Assignment {
-	var set []*ast.Assignment
-	for {
+func (p *parser) rwAssignments() (set []*ast.Assignment) {
+	for more := true; more; more = p.rwComma() {
 		a := &ast.Assignment{Pos: p.pos()}
-		if p.acceptPunct('(') {
-			a.Multi = true
-			a.Columns = commaList(p, p.insertColumn)
-			p.expectPunct(')')
+		if p.isPunct('(') {
+			a.Multi, a.Columns = true, parenList(p, p.insertColumn)
 		} else {
 			a.Columns = []*ast.InsertColumn{p.insertColumn()}
 		}
 		p.expectOp("=")
 		p.rwExpr()
 		set = append(set, a)
-		if !p.rwComma() {
-			return set
-		}
 	}
+	return set
 }
 
 // finishDML parses the fragment and builds the values of set, which are the first items of its select list.
-func (p *parser) finishDML(_ *dmlFragment, set []*ast.Assignment) *gast.SelectStmt {
-	sel, ok := p.run().(*gast.SelectStmt)
-	if !ok {
-		p.fail()
-	}
+func (p *parser) finishDML(set []*ast.Assignment) *gast.SelectStmt {
+	sel := p.runSelect()
 	for i, a := range set {
 		a.Value = p.operand(sel.Fields.Fields[i].Expr)
 	}
@@ -268,53 +228,53 @@ func (p *parser) update(pos ast.Pos, with *ast.With) *ast.Update {
 	p.expect(kwUpdate)
 	s := &ast.Update{Pos: pos, With: with, Table: p.target(false)}
 	p.expect(kwSet)
-	d := p.beginDML()
-	s.Set = p.rwAssignments(d)
-	end, returning := p.rwReturning(len(s.Set) > 0)
-	from := p.is(kwFrom)
-	if at := p.i; p.accept(kwFrom) {
-		p.emit("FROM", at)
-		p.rwFrom()
-	}
-	current := p.rwWhere(from)
-	sel := p.finishDML(d, s.Set)
-	if from {
-		s.From = p.buildFrom(sel.From.TableRefs)
-	}
-	s.Where = p.where(sel, current)
-	if returning {
-		s.Returning = p.buildTargets(sel.Fields.Fields[len(s.Set):])
-	}
-	p.popFragment(d.outer)
-	p.endReturning(end, returning)
+	outer := p.beginSelect()
+	s.Set = p.rwAssignments()
+	s.From, s.Where, s.Returning = p.dmlClauses(kwFrom, s.Set)
+	p.popFragment(outer)
 	return s
 }
 
 func (p *parser) deleteStmt(pos ast.Pos, with *ast.With) *ast.Delete {
 	p.expect(kwDelete, kwFrom)
 	s := &ast.Delete{Pos: pos, With: with, Table: p.target(false)}
-	d := p.beginDML()
-	end, returning := p.rwReturning(false)
-	if !returning {
-		p.emitToken(0)
+	outer := p.beginSelect()
+	s.Using, s.Where, s.Returning = p.dmlClauses(kwUsing, nil)
+	p.popFragment(outer)
+	return s
+}
+
+// dmlClauses parses the tables after the keyword from, WHERE and RETURNING of an UPDATE or DELETE. The fragment has the values of
+// set so far.
+func (p *parser) dmlClauses(from keyword, set []*ast.Assignment) (tables []ast.TableExpr, where ast.Expr, returning []*ast.Target) {
+	end, returns := p.rwReturning(len(set) > 0)
+	if len(set) == 0 && !returns {
+		p.emitToken(0) // the grammar needs a select list
 	}
-	using := p.is(kwUsing)
-	if at := p.i; p.accept(kwUsing) {
-		p.emit("FROM", at)
+	joins := p.rwKeyword(from, "FROM")
+	if joins {
 		p.rwFrom()
 	}
-	current := p.rwWhere(using)
-	sel := p.finishDML(d, nil)
-	if using {
-		s.Using = p.buildFrom(sel.From.TableRefs)
+	if at := p.i; p.accept(kwWhere) {
+		if pos := p.pos(); p.accept2(kwCurrent, kwOf) {
+			where = &ast.CurrentOf{Pos: pos, Cursor: p.colID().Text}
+		} else {
+			p.rwCondition(at, joins)
+		}
 	}
-	s.Where = p.where(sel, current)
-	if returning {
-		s.Returning = p.buildTargets(sel.Fields.Fields)
+	sel := p.finishDML(set)
+	if joins {
+		tables = p.buildFrom(sel.From.TableRefs)
 	}
-	p.popFragment(d.outer)
-	p.endReturning(end, returning)
-	return s
+	if where == nil {
+		where = p.operand(sel.Where)
+	}
+	if returns {
+		returning = p.buildTargets(sel.Fields.Fields[len(set):])
+		p.expect(kwReturning)
+		p.i = end
+	}
+	return tables, where, returning
 }
 
 // rwReturning searches for RETURNING and writes its list to the fragment, because a SELECT has its list before FROM. It consumes
@@ -346,40 +306,12 @@ func (p *parser) rwReturning(comma bool) (end int, found bool) {
 	return 0, false
 }
 
-// endReturning skips RETURNING and the list that rwReturning has parsed.
-func (p *parser) endReturning(end int, found bool) {
-	if found {
-		p.expect(kwReturning)
-		p.i = end
-	}
-}
-
-// rwWhere writes WHERE to the fragment. It returns WHERE CURRENT OF instead of writing it.
-func (p *parser) rwWhere(from bool) *ast.CurrentOf {
-	at := p.i
-	if !p.accept(kwWhere) {
-		return nil
-	}
-	if p.is2(kwCurrent, kwOf) {
-		pos := p.pos()
-		p.i += 2
-		return &ast.CurrentOf{Pos: pos, Cursor: p.colID().Text}
-	}
-	if !from {
+// rwCondition writes the condition after the WHERE at token at. It adds a FROM unless the fragment has one.
+func (p *parser) rwCondition(at int, hasFrom bool) {
+	if !hasFrom {
 		p.emit("FROM", at)
 		p.emitCarrier(carrier{kind: cTable, tok: int32(at)})
 	}
 	p.emit("WHERE", at)
 	p.rwExpr()
-	return nil
-}
-
-func (p *parser) where(sel *gast.SelectStmt, current *ast.CurrentOf) ast.Expr {
-	switch {
-	case current != nil:
-		return current
-	case sel.Where != nil:
-		return p.operand(sel.Where)
-	}
-	return nil
 }

@@ -92,11 +92,5 @@ func Fingerprint(sql string) (id int64, text string) {
 
 // endsPosition reports whether an item of ORDER BY or GROUP BY ends before t.
 func endsPosition(t *token) bool {
-	switch t.kind {
-	case tEOF, ',', ')', ';':
-		return true
-	case tIdent:
-		return true
-	}
-	return false
+	return t.ends() || t.kind == ',' || t.kind == ')' || t.kind == tIdent
 }

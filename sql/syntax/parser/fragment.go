@@ -23,15 +23,30 @@ func (p *parser) funcExpr() ast.Expr {
 	return p.exprFragment(func() { p.rwPrimary() })
 }
 
+// beginSelect starts a fragment that is a SELECT, and returns the previous fragment.
+func (p *parser) beginSelect() *fragment {
+	outer := p.pushFragment()
+	p.emit("SELECT", p.i)
+	return outer
+}
+
+// runSelect parses the current fragment, which must be a SELECT.
+func (p *parser) runSelect() *gast.SelectStmt {
+	sel, ok := p.run().(*gast.SelectStmt)
+	if !ok {
+		p.fail()
+	}
+	return sel
+}
+
 func (p *parser) exprFragment(write func()) ast.Expr {
 	p.step(1)
 	if e := p.simpleExpr(); e != nil {
 		return e
 	}
-	outer := p.pushFragment()
-	p.emit("SELECT", p.i)
+	outer := p.beginSelect()
 	write()
-	fields := p.run().(*gast.SelectStmt).Fields.Fields
+	fields := p.runSelect().Fields.Fields
 	e := p.buildExpr(fields[0].Expr)
 	p.popFragment(outer)
 	return e
@@ -70,11 +85,6 @@ func (p *parser) exprInParens() ast.Expr {
 	e := p.expr()
 	p.expectPunct(')')
 	return e
-}
-
-// exprList parses expressions separated by commas.
-func (p *parser) exprList() []ast.Expr {
-	return commaList(p, p.expr)
 }
 
 // query parses a query.

@@ -1,6 +1,7 @@
 package parser
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,55 +12,34 @@ import (
 // isName reports whether t is a name. Unreserved keywords are always allowed as names. classes are the classes of keywords that
 // are also allowed here.
 func isName(t *token, classes ...keywordClass) bool {
-	if t.kind == tQuoted {
-		return true
+	return t.kind == tQuoted || t.kind == tIdent && (t.class() == unreserved || slices.Contains(classes, t.class()))
+}
+
+// class returns the class of a keyword. It is unreserved for all other tokens.
+func (t *token) class() keywordClass { return keywords[t.kw].class }
+
+// name parses a name. classes are as in isName.
+func (p *parser) name(classes ...keywordClass) ast.Name {
+	t := p.peek()
+	if !isName(t, classes...) {
+		p.fail()
 	}
-	if t.kind != tIdent {
-		return false
-	}
-	if t.kw == noKeyword {
-		return true
-	}
-	class := keywords[t.kw].class
-	if class == unreserved {
-		return true
-	}
-	for _, c := range classes {
-		if c == class {
-			return true
-		}
-	}
-	return false
+	p.i++
+	return ast.Name{Pos: ast.Pos(t.pos), Text: t.text}
 }
 
 // colID parses the name of a column, a table or almost any other object (ColId).
-func (p *parser) colID() ast.Name {
-	t := p.peek()
-	if !isName(t, columnName) {
-		p.fail()
-	}
-	p.i++
-	return ast.Name{Pos: ast.Pos(t.pos), Text: t.text}
-}
+func (p *parser) colID() ast.Name { return p.name(columnName) }
 
 // label parses a name that may be any keyword (ColLabel).
-func (p *parser) label() ast.Name {
-	t := p.peek()
-	if t.kind != tIdent && t.kind != tQuoted {
-		p.fail()
-	}
-	p.i++
-	return ast.Name{Pos: ast.Pos(t.pos), Text: t.text}
-}
+func (p *parser) label() ast.Name { return p.name(columnName, typeFuncName, reserved) }
 
 // nonReserved parses a name or an unreserved keyword of any class (NonReservedWord).
-func (p *parser) nonReserved() ast.Name {
-	t := p.peek()
-	if !isName(t, columnName, typeFuncName) {
-		p.fail()
-	}
-	p.i++
-	return ast.Name{Pos: ast.Pos(t.pos), Text: t.text}
+func (p *parser) nonReserved() ast.Name { return p.name(columnName, typeFuncName) }
+
+// plainName parses the name of an object that is in no schema.
+func (p *parser) plainName() ast.ObjectName {
+	return ast.ObjectName{Pos: p.pos(), Name: p.colID().Text}
 }
 
 // objectName parses name, schema.name or catalog.schema.name.
@@ -161,14 +141,18 @@ func (p *parser) stringConst() string {
 	return t.text
 }
 
+// asString consumes the next token, and returns its text as a string constant.
+func (p *parser) asString() *ast.String {
+	t := p.peek()
+	p.i++
+	return &ast.String{Pos: ast.Pos(t.pos), Value: t.text}
+}
+
 // intConst parses an unsigned integer of 32 bits.
 func (p *parser) intConst() int {
 	t := p.peek()
-	if t.kind != tInteger {
-		p.fail()
-	}
 	n, err := strconv.ParseInt(t.text, 10, 32)
-	if err != nil {
+	if t.kind != tInteger || err != nil {
 		p.fail()
 	}
 	p.i++
@@ -177,25 +161,10 @@ func (p *parser) intConst() int {
 
 // signedInt parses an integer with an optional sign.
 func (p *parser) signedInt() int64 {
-	neg := false
-	if p.acceptOp("-") {
-		neg = true
-	} else {
-		p.acceptOp("+")
-	}
-	t := p.peek()
-	if t.kind != tInteger {
-		p.fail()
-	}
-	text := t.text
-	if neg {
-		text = "-" + text
-	}
-	n, err := strconv.ParseInt(text, 10, 64)
+	n, err := strconv.ParseInt(p.number().Text, 10, 64)
 	if err != nil {
-		p.fail()
+		p.failAt(p.i - 1)
 	}
-	p.i++
 	return n
 }
 

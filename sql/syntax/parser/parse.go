@@ -2,6 +2,7 @@ package parser
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -328,6 +329,16 @@ func (p *parser) either(a, b keyword) bool {
 	return false
 }
 
+// oneOf consumes one of the keywords and returns it in lower case.
+func (p *parser) oneOf(ks ...keyword) string {
+	t := p.peek()
+	if !slices.Contains(ks, t.kw) {
+		p.fail()
+	}
+	p.i++
+	return t.text
+}
+
 func (p *parser) expectOp(op string) {
 	if !p.acceptOp(op) {
 		p.fail()
@@ -355,6 +366,15 @@ func parenList[T any](p *parser, item func() T) []T {
 	list := commaList(p, item)
 	p.expectPunct(')')
 	return list
+}
+
+// acceptEmptyList consumes () if it is next.
+func (p *parser) acceptEmptyList() bool {
+	if !p.isPunct('(') || p.peekAt(1).kind != ')' {
+		return false
+	}
+	p.i += 2
+	return true
 }
 
 // fail ends the parse with a syntax error at the next token.

@@ -13,98 +13,73 @@ type special struct {
 	order []int
 }
 
-// rwSpecialCall writes a function call whose arguments are separated by keywords. It returns false and consumes nothing if the
-// call is an ordinary one.
-func (p *parser) rwSpecialCall() bool {
+// rwSpecialCall writes a function call whose arguments may be separated by keywords.
+func (p *parser) rwSpecialCall() {
 	at := p.i
 	kw := p.peek().kw
 	if kw == kwTreat {
 		p.unsupported(p.pos(), "TREAT")
 	}
-	if kw == kwCollation {
-		p.i += 2
-		p.expectPunct('(')
-		p.emitCall(carrier{kind: cSpecial, tok: int32(at), node: &special{form: ast.FormCollationFor, name: "pg_collation_for"}})
-		p.rwExpr()
-		p.emit(")", p.i)
-		p.expectPunct(')')
-		return true
-	}
 	p.i += 2
 	s := &special{}
-	c := p.newCarrier(carrier{kind: cSpecial, tok: int32(at), node: s})
 	m := p.mark()
-	p.emitRef(carrierRef, c, at)
-	p.emit("(", at)
+	p.emitCall(carrier{kind: cSpecial, tok: int32(at), node: s})
 	switch kw {
+	case kwCollation:
+		s.form, s.name = ast.FormCollationFor, "pg_collation_for"
+		p.expectPunct('(')
+		p.rwExpr()
 	case kwExtract:
 		s.form, s.name, s.order = ast.FormExtract, "extract", []int{-1, 0}
-		t := p.peek()
-		if t.kind != tString && t.kind != tQuoted && t.kind != tIdent {
+		if t := p.peek(); t.kind != tString && t.kind != tQuoted && t.kind != tIdent {
 			p.fail()
 		}
-		s.extra = &ast.String{Pos: ast.Pos(t.pos), Value: t.text}
-		p.i++
+		s.extra = p.asString()
 		p.expect(kwFrom)
 		p.rwExpr()
 	case kwPosition:
 		s.form, s.name, s.order = ast.FormPosition, "position", []int{1, 0}
 		p.rwLevel(lvCompare, modeB)
-		p.comma(p.expectKeyword(kwIn))
+		p.emit(",", p.i)
+		p.expect(kwIn)
 		p.rwLevel(lvCompare, modeB)
 	case kwSubstring:
-		if p.isPunct(')') {
-			return p.ordinary(at, m)
+		s.form, s.name = ast.FormSubstring, "substring"
+		if !p.isPunct(')') {
+			p.rwExpr()
 		}
-		p.rwExpr()
-		switch {
-		case p.is(kwFrom):
-			s.form, s.name = ast.FormSubstring, "substring"
-			p.comma(p.expectKeyword(kwFrom))
-			p.rwExpr()
-			if p.is(kwFor) {
-				p.comma(p.expectKeyword(kwFor))
-				p.rwExpr()
-			}
-		case p.is(kwFor):
-			s.form, s.name = ast.FormSubstring, "substring"
-			pos := p.pos()
-			p.comma(p.expectKeyword(kwFor))
-			p.rwExpr()
-			if p.is(kwFrom) {
+		switch pos := p.pos(); {
+		case p.rwArgAfter(kwFrom):
+			p.rwArgAfter(kwFor)
+		case p.rwArgAfter(kwFor):
+			if p.rwArgAfter(kwFrom) {
 				s.order = []int{0, 2, 1}
-				p.comma(p.expectKeyword(kwFrom))
-				p.rwExpr()
 			} else {
 				s.order = []int{0, -1, 1}
 				s.extra = &ast.Number{Pos: pos, Text: "1"}
 			}
-		case p.is(kwSimilar):
-			s.form, s.name = ast.FormSimilarSub, "substring"
-			p.comma(p.expectKeyword(kwSimilar))
-			p.rwExpr()
-			p.comma(p.expectKeyword(kwEscape))
-			p.rwExpr()
+		case p.rwArgAfter(kwSimilar):
+			s.form = ast.FormSimilarSub
+			if !p.rwArgAfter(kwEscape) {
+				p.fail()
+			}
 		default:
-			return p.ordinary(at, m)
+			p.ordinary(at, m)
+			return
 		}
 	case kwOverlay:
-		if p.isPunct(')') {
-			return p.ordinary(at, m)
-		}
-		p.rwExpr()
-		if !p.is(kwPlacing) {
-			return p.ordinary(at, m)
-		}
 		s.form, s.name = ast.FormOverlay, "overlay"
-		p.comma(p.expectKeyword(kwPlacing))
-		p.rwExpr()
-		p.comma(p.expectKeyword(kwFrom))
-		p.rwExpr()
-		if p.is(kwFor) {
-			p.comma(p.expectKeyword(kwFor))
+		if !p.isPunct(')') {
 			p.rwExpr()
 		}
+		if !p.rwArgAfter(kwPlacing) {
+			p.ordinary(at, m)
+			return
+		}
+		if !p.rwArgAfter(kwFrom) {
+			p.fail()
+		}
+		p.rwArgAfter(kwFor)
 	case kwTrim:
 		s.form, s.name = ast.FormTrim, "btrim"
 		switch {
@@ -119,52 +94,40 @@ func (p *parser) rwSpecialCall() bool {
 			break
 		}
 		p.rwExpr()
-		if p.is(kwFrom) {
-			p.comma(p.expectKeyword(kwFrom))
+		if p.rwKeyword(kwFrom, ",") {
 			p.rwExprList()
 			s.order = []int{1, 0} // the characters to trim are the last argument
 			break
 		}
-		for p.isPunct(',') {
-			p.comma(p.i)
-			p.i++
+		for p.rwComma() {
 			p.rwExpr()
 		}
 	case kwNormalize:
 		s.form, s.name = ast.FormNormalize, "normalize"
 		p.rwExpr()
 		if p.acceptPunct(',') {
-			t := p.peek()
-			switch t.kw {
-			case kwNfc, kwNfd, kwNfkc, kwNfkd:
-				s.extra = &ast.String{Pos: ast.Pos(t.pos), Value: upper(t.text)}
-				s.order = []int{0, -1}
-				p.i++
-			default:
-				p.fail()
-			}
+			s.extra = &ast.String{Pos: p.pos(), Value: upper(p.oneOf(kwNfc, kwNfd, kwNfkc, kwNfkd))}
+			s.order = []int{0, -1}
 		}
 	}
-	p.emit(")", p.i)
-	p.expectPunct(')')
+	p.rwClose()
+}
+
+// rwArgAfter writes the expression after the keyword k as a further argument. It returns false if k is not next.
+func (p *parser) rwArgAfter(k keyword) bool {
+	if !p.rwKeyword(k, ",") {
+		return false
+	}
+	p.rwExpr()
 	return true
 }
 
 // ordinary discards what rwSpecialCall has written since m, and writes an ordinary call instead. at is the first token of the
 // call.
-func (p *parser) ordinary(at int, m mark) bool {
+func (p *parser) ordinary(at int, m mark) {
 	p.frag.text = p.frag.text[:m.text]
 	p.frag.starts = p.frag.starts[:m.piece]
 	p.frag.toks = p.frag.toks[:m.piece]
 	p.i = at + 1
-	p.rwCall(at, p.mark())
-	return true
-}
-
-func (p *parser) comma(at int) { p.emit(",", at) }
-
-// expectKeyword consumes k and returns its token.
-func (p *parser) expectKeyword(k keyword) int {
-	p.expect(k)
-	return p.i - 1
+	p.rwCall(at)
 }

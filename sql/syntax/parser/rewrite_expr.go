@@ -121,12 +121,9 @@ func (p *parser) rwLevel(lowest level, mode exprMode) {
 			if p.logicals > logicalMax {
 				p.bail(sqlstate.New(sqlstate.StatementTooComplex, "more than %d ANDs and ORs in one statement", logicalMax).At(int(t.pos)))
 			}
-			if lv == lvAnd {
-				p.emit("AND", p.i)
-			} else {
-				p.emit("OR", p.i)
+			if !p.rwKeyword(kwAnd, "AND") {
+				p.rwKeyword(kwOr, "OR")
 			}
-			p.i++
 			isLeft = p.rwOperand(lv, mode)
 			inLeft = isLeft
 			compared, matched, distinct = false, false, false
@@ -223,12 +220,7 @@ func (p *parser) skipOperator() {
 // rwIs writes the tests that begin with IS. It returns false for IS DISTINCT FROM, because another operand follows.
 func (p *parser) rwIs(mode exprMode) bool {
 	at := p.i
-	switch {
-	case p.accept(kwIsnull):
-		p.emit("IS NULL", at)
-		return true
-	case p.accept(kwNotnull):
-		p.emit("IS NOT NULL", at)
+	if p.rwKeyword(kwIsnull, "IS NULL") || p.rwKeyword(kwNotnull, "IS NOT NULL") {
 		return true
 	}
 	p.expect(kwIs)
@@ -255,9 +247,8 @@ func (p *parser) rwIs(mode exprMode) bool {
 		p.rwLevel(lvCompare, mode)
 		p.emit(")", at)
 		return false
-	case t.kw == kwNormalized:
-		p.i++
-		c.kind, c.text = cNormalized, ""
+	case p.accept(kwNormalized):
+		c.kind = cNormalized
 	case (t.kw == kwNfc || t.kw == kwNfd || t.kw == kwNfkc || t.kw == kwNfkd) && p.peekAt(1).kw == kwNormalized:
 		p.i += 2
 		c.kind, c.text = cNormalized, t.text
@@ -274,27 +265,11 @@ func (p *parser) rwIs(mode exprMode) bool {
 // rwPredicate writes [NOT] IN, BETWEEN, LIKE, ILIKE and SIMILAR TO. It returns true for IN, whose list in parentheses ends the
 // predicate.
 func (p *parser) rwPredicate() bool {
-	at := p.i
-	not := p.accept(kwNot)
-	if not {
-		p.emit("NOT", at)
-	}
+	p.rwKeyword(kwNot, "NOT")
 	switch op := p.i; {
 	case p.accept(kwIn):
 		p.emit("IN", op)
-		if !p.isPunct('(') {
-			p.fail()
-		}
-		p.emit("(", p.i)
-		if p.isQuery(p.i) {
-			p.i++
-			p.rwQuery()
-		} else {
-			p.i++
-			p.rwExprList()
-		}
-		p.emit(")", p.i)
-		p.expectPunct(')')
+		p.rwParen()
 		return true
 	case p.accept(kwBetween):
 		p.emit("BETWEEN", op)

@@ -54,8 +54,7 @@ func (p *parser) rwTableExpr() int {
 				break
 			}
 			using := &ast.Join{Using: p.nameList()}
-			if p.is(kwAs) && !p.isAsOf() {
-				p.i++
+			if p.acceptAs() {
 				using.UsingAlias = p.colID().Text
 			}
 			p.emitCarrier(carrier{kind: cUsing, tok: int32(at), node: using})
@@ -117,8 +116,7 @@ func (p *parser) rwTableFactor() {
 		if p.rwTableExpr() == 0 && !(nested && p.toks[p.i-1].kind == ')') {
 			p.fail()
 		}
-		p.emit(")", p.i)
-		p.expectPunct(')')
+		p.rwClose()
 		join := &ast.Join{Pos: p.tokPos(at)}
 		if p.alias(&join.Alias) {
 			var buf [48]byte
@@ -131,16 +129,13 @@ func (p *parser) rwTableFactor() {
 		p.i += 3
 		f := &ast.FuncTable{Pos: p.tokPos(at), Lateral: lateral, RowsFrom: true}
 		p.emit("( SELECT", at)
-		for {
+		for more := true; more; more = p.rwComma() {
 			p.rwTableFunc()
 			var item ast.FuncTableItem
 			if p.accept(kwAs) {
 				item.ColumnDefs = p.columnTypes()
 			}
 			f.Funcs = append(f.Funcs, item)
-			if !p.rwComma() {
-				break
-			}
 		}
 		p.expectPunct(')')
 		p.emit(")", at)
@@ -172,14 +167,10 @@ func (p *parser) rwDerived(c carrier) {
 // isTableFunc reports whether a function call begins at the cursor.
 func (p *parser) isTableFunc() bool {
 	t := p.peek()
-	switch t.kw {
-	case kwCurrentDate, kwCurrentTime, kwCurrentTimestamp, kwLocaltime, kwLocaltimestamp, kwCurrentRole,
-		kwCurrentUser, kwSessionUser, kwUser, kwCurrentCatalog, kwCurrentSchema, kwCast, kwCollation:
+	if _, ok := sessionValue(t.kw); ok || t.kw == kwCast || t.kw == kwCollation {
 		return true
-	case kwOnly:
-		return false
 	}
-	if t.kind != tIdent && t.kind != tQuoted {
+	if t.kw == kwOnly || t.kind != tIdent && t.kind != tQuoted {
 		return false
 	}
 	n := 1
@@ -203,14 +194,9 @@ func (p *parser) rwTableFunc() {
 }
 
 func (p *parser) rwFuncAlias(at int, f *ast.FuncTable) {
-	if p.accept2(kwWith, kwOrdinality) {
-		f.Ordinality = true
-	}
+	f.Ordinality = p.accept2(kwWith, kwOrdinality)
 	pos := p.pos()
-	as := p.is(kwAs) && !p.isAsOf()
-	if as {
-		p.i++
-	}
+	as := p.acceptAs()
 	if as && p.isPunct('(') {
 		f.ColumnDefs = p.columnTypes()
 	} else if as || p.isAlias() {
@@ -228,17 +214,12 @@ func (p *parser) rwFuncAlias(at int, f *ast.FuncTable) {
 }
 
 // isAlias reports whether the next token can be an alias without AS.
-func (p *parser) isAlias() bool {
-	t := p.peek()
-	return t.kind == tQuoted || t.kind == tIdent && (t.kw == noKeyword || keywords[t.kw].class <= columnName)
-}
+func (p *parser) isAlias() bool { return isName(p.peek(), columnName) }
 
 // alias parses [AS] name [(columns)]. It returns false if there is none.
 func (p *parser) alias(a *ast.Alias) bool {
 	pos := p.pos()
-	if p.is(kwAs) && !p.isAsOf() {
-		p.i++
-	} else if !p.isAlias() {
+	if !p.acceptAs() && !p.isAlias() {
 		return false
 	}
 	*a = ast.Alias{Pos: pos, Name: p.colID().Text}
@@ -248,19 +229,15 @@ func (p *parser) alias(a *ast.Alias) bool {
 
 // relation parses [ONLY] name [*], or ONLY (name).
 func (p *parser) relation() *ast.TableRef {
-	ref := &ast.TableRef{Pos: p.pos()}
-	if p.accept(kwOnly) {
-		ref.Only = true
-		if p.acceptPunct('(') {
-			ref.Name = p.objectName()
-			p.expectPunct(')')
-			return ref
-		}
-		ref.Name = p.objectName()
-		return ref
-	}
+	ref := &ast.TableRef{Pos: p.pos(), Only: p.accept(kwOnly)}
+	parenthesized := ref.Only && p.acceptPunct('(')
 	ref.Name = p.objectName()
-	p.acceptOp("*")
+	switch {
+	case parenthesized:
+		p.expectPunct(')')
+	case !ref.Only:
+		p.acceptOp("*")
+	}
 	return ref
 }
 
@@ -277,17 +254,7 @@ func (p *parser) tableSample() *ast.TableSample {
 
 // columnTypes parses (name type [COLLATE c], ...).
 func (p *parser) columnTypes() []ast.ColumnType {
-	var cols []ast.ColumnType
-	p.expectPunct('(')
-	for {
-		c := ast.ColumnType{Pos: p.pos(), Name: p.colID().Text}
-		c.Type = p.typeName()
-		c.Collation = p.optionalCollation()
-		cols = append(cols, c)
-		if !p.acceptPunct(',') {
-			break
-		}
-	}
-	p.expectPunct(')')
-	return cols
+	return parenList(p, func() ast.ColumnType {
+		return ast.ColumnType{Pos: p.pos(), Name: p.colID().Text, Type: p.typeName(), Collation: p.optionalCollation()}
+	})
 }

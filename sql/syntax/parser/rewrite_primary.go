@@ -18,9 +18,7 @@ func (p *parser) rwPrimary() (indirection bool) {
 		p.i++
 	case tNational:
 		p.i++
-		typ := &ast.TypeName{Pos: ast.Pos(t.pos), Name: systemType("bpchar")}
-		p.emitCarrier(carrier{kind: cLeaf, tok: int32(at), node: &ast.Cast{
-			Pos: ast.Pos(t.pos), Type: typ, Literal: true, X: &ast.String{Pos: ast.Pos(t.pos), Value: t.text}}})
+		p.emitLiteral(at, &ast.TypeName{Pos: ast.Pos(t.pos), Name: systemType("bpchar")}, t)
 	case tParam:
 		p.checkParam(t)
 		p.emitToken(at)
@@ -46,18 +44,15 @@ func (p *parser) checkParam(t *token) {
 
 // rwParen writes a subquery, a row or an expression in parentheses. It returns false for a row.
 func (p *parser) rwParen() bool {
-	at := p.i
-	p.emit("(", at)
-	query := p.isQuery(at)
-	p.i++
+	query := p.isQuery(p.i)
+	p.rwOpen()
 	row := false
 	if query {
 		p.rwQuery()
 	} else {
 		row = p.rwExprList() > 1
 	}
-	p.emit(")", p.i)
-	p.expectPunct(')')
+	p.rwClose()
 	return !row
 }
 
@@ -66,10 +61,7 @@ func (p *parser) rwWord() (indirection bool) {
 	at := p.i
 	t := p.peek()
 	next := p.peekAt(1)
-	if t.kw == noKeyword {
-		return p.rwName()
-	}
-	if next.kind == '.' && keywords[t.kw].class != reserved {
+	if t.kw == noKeyword || next.kind == '.' && t.class() != reserved {
 		return p.rwName()
 	}
 	switch t.kw {
@@ -135,8 +127,7 @@ func (p *parser) rwWord() (indirection bool) {
 			if !p.isPunct(')') {
 				p.rwExprList()
 			}
-			p.emit(")", p.i)
-			p.expectPunct(')')
+			p.rwClose()
 			return false
 		}
 	case kwAny, kwSome, kwAll:
@@ -157,9 +148,8 @@ func (p *parser) rwWord() (indirection bool) {
 		}
 	case kwExtract, kwSubstring, kwPosition, kwOverlay, kwTrim, kwNormalize, kwCollation, kwTreat:
 		if next.kind == '(' && t.kw != kwCollation || t.kw == kwCollation && next.kw == kwFor {
-			if p.rwSpecialCall() {
-				return false
-			}
+			p.rwSpecialCall()
+			return false
 		}
 	case kwXmlconcat, kwXmlelement, kwXmlexists, kwXmlforest, kwXmlparse, kwXmlpi, kwXmlroot, kwXmlserialize:
 		if next.kind == '(' {
@@ -172,7 +162,7 @@ func (p *parser) rwWord() (indirection bool) {
 	case kwCoalesce, kwNullif, kwGreatest, kwLeast, kwGrouping:
 		if next.kind == '(' {
 			p.i++
-			p.rwCall(at, p.mark())
+			p.rwCall(at)
 			return false
 		}
 	}
@@ -202,10 +192,7 @@ func (p *parser) rwName() (indirection bool) {
 		p.rwTypedLiteral()
 		return false
 	}
-	class := unreserved
-	if t.kw != noKeyword {
-		class = keywords[t.kw].class
-	}
+	class := t.class()
 	if class == reserved {
 		p.fail()
 	}
@@ -232,7 +219,7 @@ func (p *parser) rwName() (indirection bool) {
 		if !dotted && class == columnName {
 			p.fail()
 		}
-		p.rwCall(at, p.mark())
+		p.rwCall(at)
 		return false
 	}
 	if class == typeFuncName {
@@ -243,12 +230,12 @@ func (p *parser) rwName() (indirection bool) {
 }
 
 // rwCall writes a function call. name is the first token of the function's name. The cursor is at the opening parenthesis.
-func (p *parser) rwCall(name int, m mark) {
+func (p *parser) rwCall(name int) {
+	m := p.mark()
 	depth := p.depth
 	p.deeper()
 	p.emitToken(name)
-	p.emit("(", p.i)
-	p.expectPunct('(')
+	p.rwOpen()
 	some := false
 	sep := func() {
 		if some {
@@ -263,7 +250,7 @@ func (p *parser) rwCall(name int, m mark) {
 		if !p.accept(kwAll) {
 			p.accept(kwDistinct)
 		}
-		for {
+		for more := true; more; more = p.acceptPunct(',') {
 			sep()
 			if at := p.i; p.accept(kwVariadic) {
 				p.emitCall(carrier{kind: cVariadic, tok: int32(at)})
@@ -272,9 +259,6 @@ func (p *parser) rwCall(name int, m mark) {
 				break
 			}
 			p.rwArg()
-			if !p.acceptPunct(',') {
-				break
-			}
 		}
 		if at := p.i; p.accept(kwOrder) {
 			p.expect(kwBy)
@@ -318,8 +302,7 @@ func (p *parser) rwCall(name int, m mark) {
 // rwArg writes an argument of a call, which may be named.
 func (p *parser) rwArg() {
 	t := p.peek()
-	if k := p.peekAt(1).kind; (k == tArrow || k == tAssign) && (t.kind == tQuoted || t.kind == tIdent &&
-		(t.kw == noKeyword || keywords[t.kw].class == unreserved || keywords[t.kw].class == typeFuncName)) {
+	if k := p.peekAt(1).kind; (k == tArrow || k == tAssign) && isName(t, typeFuncName) {
 		p.emitCall(carrier{kind: cNamedArg, tok: int32(p.i), text: t.text})
 		p.i += 2
 		p.rwExpr()
@@ -352,16 +335,7 @@ func (p *parser) rwSortItem(nested bool) {
 		by.Direction = ast.SortUsing
 		by.Using = p.operator()
 	}
-	if p.is(kwNulls) {
-		switch p.peekAt(1).kw {
-		case kwFirst:
-			by.Nulls = ast.NullsFirst
-			p.i += 2
-		case kwLast:
-			by.Nulls = ast.NullsLast
-			p.i += 2
-		}
-	}
+	by.Nulls = p.nullsOrder()
 	if by.Direction == ast.SortDesc && by.Nulls == ast.NullsDefault && !nested {
 		p.emit("DESC", p.i-1)
 		return
@@ -384,17 +358,13 @@ func (p *parser) rwCase() {
 	if !p.is(kwWhen) {
 		p.fail()
 	}
-	for p.is(kwWhen) {
-		p.emit("WHEN", p.i)
-		p.i++
+	for p.rwKeyword(kwWhen, "WHEN") {
 		p.rwExpr()
 		p.emit("THEN", p.i)
 		p.expect(kwThen)
 		p.rwExpr()
 	}
-	if p.is(kwElse) {
-		p.emit("ELSE", p.i)
-		p.i++
+	if p.rwKeyword(kwElse, "ELSE") {
 		p.rwExpr()
 	}
 	p.emit("END", p.i)
@@ -426,28 +396,28 @@ func (p *parser) rwArray(at int) {
 
 // rwSubquery writes a query in parentheses.
 func (p *parser) rwSubquery() {
-	if !p.isPunct('(') {
-		p.fail()
-	}
-	if !p.isQuery(p.i) {
-		p.i++
-		for p.isPunct('(') {
-			p.i++
-		}
-		p.fail()
-	}
-	p.emit("(", p.i)
-	p.i++
+	p.expectQuery()
+	p.rwOpen()
 	p.rwQuery()
-	p.emit(")", p.i)
-	p.expectPunct(')')
+	p.rwClose()
+}
+
+// expectQuery fails unless a query in parentheses is next. The error is at the first token that is no opening parenthesis.
+func (p *parser) expectQuery() {
+	if p.isQuery(p.i) {
+		return
+	}
+	for p.isPunct('(') {
+		p.i++
+	}
+	p.fail()
 }
 
 // isTypedLiteral reports whether the name at the cursor is the type of a string literal, as in date '2020-01-01' or double
 // precision '1'.
 func (p *parser) isTypedLiteral() bool {
 	t := p.peek()
-	if t.kw != noKeyword && keywords[t.kw].class == reserved {
+	if t.class() == reserved {
 		return false
 	}
 	n := 1

@@ -83,19 +83,10 @@ func (p *parser) rwQuery() {
 func (p *parser) rwQueryBody() {
 	for {
 		p.rwQueryTerm()
-		switch at := p.i; {
-		case p.accept(kwUnion):
-			p.emit("UNION", at)
-		case p.accept(kwIntersect):
-			p.emit("INTERSECT", at)
-		case p.accept(kwExcept):
-			p.emit("EXCEPT", at)
-		default:
+		if !p.rwKeyword(kwUnion, "UNION") && !p.rwKeyword(kwIntersect, "INTERSECT") && !p.rwKeyword(kwExcept, "EXCEPT") {
 			return
 		}
-		if at := p.i; p.accept(kwAll) {
-			p.emit("ALL", at)
-		} else {
+		if !p.rwKeyword(kwAll, "ALL") {
 			p.accept(kwDistinct)
 		}
 		p.deeper()
@@ -107,24 +98,15 @@ func (p *parser) rwQueryTerm() {
 	switch t := p.peek(); {
 	case t.kw == kwSelect:
 		p.rwSelect()
-	case t.kw == kwValues:
-		p.i++
-		p.emit("VALUES", at)
+	case p.rwKeyword(kwValues, "VALUES"):
 		p.rwRows()
-	case t.kw == kwTable:
-		p.i++
-		p.emit("SELECT", at)
+	case p.rwKeyword(kwTable, "SELECT"):
 		p.emitCarrier(carrier{kind: cLeaf, tok: int32(at), node: &ast.Star{Pos: ast.Pos(t.pos)}})
 		p.emit("FROM", at)
 		ref := p.relation()
 		p.emitCarrier(carrier{kind: cTable, tok: int32(at), node: ref})
 	case t.kind == '(':
-		if !p.isQuery(at) {
-			for p.isPunct('(') {
-				p.i++
-			}
-			p.fail()
-		}
+		p.expectQuery()
 		p.i++
 		if p.isPunct('(') && p.peek().match+1 == t.match { // the grammar does not accept double parentheses everywhere
 			p.deeper()
@@ -134,8 +116,7 @@ func (p *parser) rwQueryTerm() {
 		}
 		p.emit("(", at)
 		p.rwQuery()
-		p.emit(")", p.i)
-		p.expectPunct(')')
+		p.rwClose()
 	default:
 		p.fail()
 	}
@@ -143,15 +124,11 @@ func (p *parser) rwQueryTerm() {
 
 // rwRows writes the rows of VALUES.
 func (p *parser) rwRows() {
-	for {
+	for more := true; more; more = p.rwComma() {
 		p.emit("ROW (", p.i)
 		p.expectPunct('(')
 		p.rwExprList()
-		p.emit(")", p.i)
-		p.expectPunct(')')
-		if !p.rwComma() {
-			return
-		}
+		p.rwClose()
 	}
 }
 
@@ -163,9 +140,7 @@ func (p *parser) rwSelect() {
 	var extra selectExtra
 	switch {
 	case p.accept(kwAll):
-	case p.is(kwDistinct):
-		p.emit("DISTINCT", p.i)
-		p.i++
+	case p.rwKeyword(kwDistinct, "DISTINCT"):
 		m = p.mark()
 		if p.accept(kwOn) {
 			extra.distinctOn = true
@@ -185,22 +160,19 @@ func (p *parser) rwSelect() {
 		needed = true
 	}
 	clauses := p.mark()
-	from := p.accept(kwFrom)
+	from := p.rwKeyword(kwFrom, "FROM")
 	if from {
-		p.emit("FROM", p.i-1)
 		p.rwFrom()
 		if p.isAsOf() {
 			extra.asOf, needed = p.asOf(), true
 		}
 	}
 	behind := p.mark()
-	if where := p.i; p.accept(kwWhere) {
-		p.emit("WHERE", where)
+	if p.rwKeyword(kwWhere, "WHERE") {
 		p.rwExpr()
 	}
-	if group := p.i; p.accept(kwGroup) {
+	if p.rwKeyword(kwGroup, "GROUP BY") {
 		p.expect(kwBy)
-		p.emit("GROUP BY", group)
 		if p.accept(kwDistinct) {
 			extra.groupDistinct, needed = true, true
 		} else {
@@ -208,24 +180,16 @@ func (p *parser) rwSelect() {
 		}
 		p.rwGroupItems()
 	}
-	if having := p.i; p.accept(kwHaving) {
-		p.emit("HAVING", having)
+	if p.rwKeyword(kwHaving, "HAVING") {
 		p.rwExpr()
 	}
-	if window := p.i; p.accept(kwWindow) {
-		p.emit("WINDOW", window)
-		for {
+	if p.rwKeyword(kwWindow, "WINDOW") {
+		for more := true; more; more = p.rwComma() {
 			n := p.i
 			p.emitCarrier(carrier{kind: cWindow, tok: int32(n), text: p.colID().Text})
 			p.emit("AS", p.i)
 			p.expect(kwAs)
-			if !p.isPunct('(') {
-				p.fail()
-			}
 			p.rwWindowSpec()
-			if !p.rwComma() {
-				break
-			}
 		}
 	}
 	if !from && behind != p.mark() {
@@ -263,6 +227,9 @@ func (p *parser) isAsOf() bool {
 	return p.is2(kwAs, kwOf) && p.peekAt(2).kw == kwSystem && p.peekAt(3).kw == kwTime
 }
 
+// acceptAs consumes the AS before an alias.
+func (p *parser) acceptAs() bool { return !p.isAsOf() && p.accept(kwAs) }
+
 func (p *parser) asOf() ast.Expr {
 	p.i += 4
 	return p.expr()
@@ -270,22 +237,19 @@ func (p *parser) asOf() ast.Expr {
 
 // rwTargets writes a select list. It returns false if the list is empty.
 func (p *parser) rwTargets() bool {
-	switch t := p.peek(); {
-	case t.kind == ')' || t.kind == tEOF || t.kind == ';':
+	t := p.peek()
+	if t.kind == ')' || t.ends() {
 		return false
-	case t.kw != noKeyword:
-		switch t.kw {
-		case kwFrom, kwInto, kwWhere, kwGroup, kwHaving, kwWindow, kwUnion, kwIntersect, kwExcept,
-			kwOrder, kwLimit, kwOffset, kwFetch, kwFor, kwWith, kwOn, kwReturning:
-			return false
-		}
 	}
-	for {
+	switch t.kw {
+	case kwFrom, kwInto, kwWhere, kwGroup, kwHaving, kwWindow, kwUnion, kwIntersect, kwExcept,
+		kwOrder, kwLimit, kwOffset, kwFetch, kwFor, kwWith, kwOn, kwReturning:
+		return false
+	}
+	for more := true; more; more = p.rwComma() {
 		p.rwTarget()
-		if !p.rwComma() {
-			return true
-		}
 	}
+	return true
 }
 
 func (p *parser) rwTarget() {
@@ -295,15 +259,10 @@ func (p *parser) rwTarget() {
 		return
 	}
 	p.rwExpr()
-	if p.is(kwAs) && !p.isAsOf() {
-		p.i++
-		t := p.peek()
-		if t.kind != tIdent && t.kind != tQuoted {
-			p.fail()
-		}
+	if p.acceptAs() {
 		p.emit("AS", p.i-1)
 		p.emitToken(p.i)
-		p.i++
+		p.label()
 		return
 	}
 	if t := p.peek(); t.kind == tQuoted || t.kind == tIdent && (t.kw == noKeyword || keywords[t.kw].bare) {
@@ -331,16 +290,15 @@ func (p *parser) into() *ast.Into {
 // rwGroupItems writes the items of GROUP BY.
 func (p *parser) rwGroupItems() {
 	for more := true; more; more = p.rwComma() {
-		p.rwGroupItem(false)
+		p.rwGroupItem()
 	}
 }
 
-func (p *parser) rwGroupItem(nested bool) {
+func (p *parser) rwGroupItem() {
 	at := p.i
 	c := carrier{kind: cGroup, tok: int32(at)}
 	switch t := p.peek(); {
-	case t.kind == '(' && p.peekAt(1).kind == ')':
-		p.i += 2
+	case p.acceptEmptyList():
 		c.n = uint8(ast.GroupingEmpty)
 		p.emitCarrier(c)
 		return
@@ -361,35 +319,23 @@ func (p *parser) rwGroupItem(nested bool) {
 	p.deeper()
 	p.emitCall(c)
 	p.expectPunct('(')
-	for more := true; more; more = p.rwComma() {
-		p.rwGroupItem(true)
-	}
-	p.emit(")", p.i)
-	p.expectPunct(')')
+	p.rwGroupItems()
+	p.rwClose()
 	p.depth = depth
 }
 
 // rwWindowSpec writes a window definition in parentheses.
 func (p *parser) rwWindowSpec() {
-	p.emit("(", p.i)
-	p.expectPunct('(')
-	if t := p.peek(); t.kind == tQuoted || t.kind == tIdent && t.kw != kwPartition && t.kw != kwRange &&
-		t.kw != kwRows && t.kw != kwGroups && (t.kw == noKeyword || keywords[t.kw].class <= columnName) {
+	p.rwOpen()
+	if t := p.peek(); isName(t, columnName) && t.kw != kwPartition && t.kw != kwRange && t.kw != kwRows && t.kw != kwGroups {
 		p.emitCarrier(carrier{kind: cWindow, tok: int32(p.i), text: t.text})
 		p.i++
 	}
-	if at := p.i; p.accept(kwPartition) {
+	if p.rwKeyword(kwPartition, "PARTITION BY") {
 		p.expect(kwBy)
-		p.emit("PARTITION BY", at)
 		p.rwExprList()
 	}
-	ordered := false
-	if at := p.i; p.accept(kwOrder) {
-		p.expect(kwBy)
-		p.emit("ORDER BY", at)
-		p.rwSortItems()
-		ordered = true
-	}
+	ordered := p.rwOrderBy()
 	if p.is(kwRange) || p.is(kwRows) || p.is(kwGroups) {
 		if ordered {
 			p.emit(",", p.i)
@@ -398,14 +344,19 @@ func (p *parser) rwWindowSpec() {
 		}
 		p.rwFrame()
 	}
-	p.emit(")", p.i)
-	p.expectPunct(')')
+	p.rwClose()
 }
 
-func (p *parser) rwSortItems() {
+// rwOrderBy writes the ORDER BY of a query or a window. It returns false if there is none.
+func (p *parser) rwOrderBy() bool {
+	if !p.rwKeyword(kwOrder, "ORDER BY") {
+		return false
+	}
+	p.expect(kwBy)
 	for more := true; more; more = p.rwComma() {
 		p.rwSortItem(false)
 	}
+	return true
 }
 
 // rwFrame writes a frame clause as the last item of the window's ORDER BY.
@@ -499,13 +450,7 @@ func (p *parser) rwBound(b *ast.FrameBound) bool {
 
 // rwTails writes ORDER BY. Its last item represents LIMIT, OFFSET, FETCH, the locking clauses and AS OF SYSTEM TIME.
 func (p *parser) rwTails() {
-	ordered := false
-	if at := p.i; p.accept(kwOrder) {
-		p.expect(kwBy)
-		p.emit("ORDER BY", at)
-		p.rwSortItems()
-		ordered = true
-	}
+	ordered := p.rwOrderBy()
 	at := p.i
 	var t *tail
 	begin := func() *tail {
@@ -639,9 +584,7 @@ func (p *parser) rwWith() {
 	at := p.i
 	p.expect(kwWith)
 	p.emit("WITH", at)
-	if r := p.i; p.accept(kwRecursive) {
-		p.emit("RECURSIVE", r)
-	}
+	p.rwKeyword(kwRecursive, "RECURSIVE")
 	for more := true; more; more = p.rwComma() {
 		p.rwCTE()
 	}
@@ -751,13 +694,7 @@ func (p *parser) isDML(i int) bool {
 			}
 			i++
 		}
-		if i >= len(p.toks) {
-			return false
-		}
-		switch p.toks[i].kw {
-		case kwInsert, kwUpdate, kwDelete, kwMerge:
-			return true
-		}
+		return i < len(p.toks) && p.toks[i].kw != kwWith && p.isDML(i)
 	}
 	return false
 }

@@ -2,6 +2,7 @@ package parser
 
 import (
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -441,7 +442,7 @@ func (s *scanner) escape(i int, b *strings.Builder) (int, *sqlstate.Error) {
 				m = 8
 			}
 			if low, ok := s.hexRune(j+2, m); ok && low >= 0xDC00 && low < 0xE000 {
-				r = 0x10000 + (r-0xD800)<<10 + (low - 0xDC00)
+				r = utf16.DecodeRune(r, low)
 				j += 2 + m
 			}
 		}
@@ -562,7 +563,7 @@ func (s *scanner) unicode(start int, t token) token {
 		i = from + n
 		switch {
 		case high != 0 && r >= 0xDC00 && r < 0xE000:
-			b.WriteRune(0x10000 + (high-0xD800)<<10 + (r - 0xDC00))
+			b.WriteRune(utf16.DecodeRune(high, r))
 			high = 0
 		case high != 0 || r >= 0xDC00 && r < 0xE000:
 			return s.fail(at(escape), "invalid Unicode surrogate pair")

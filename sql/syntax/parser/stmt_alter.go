@@ -18,10 +18,7 @@ func (p *parser) alter() ast.Statement {
 			p.unsupported(pos, "ALTER USER MAPPING")
 		}
 	}
-	kind, ok := p.objectKind()
-	if !ok {
-		p.fail()
-	}
+	kind := p.objectKind()
 	switch kind {
 	case ast.ObjectTable, ast.ObjectIndex, ast.ObjectView, ast.ObjectMaterializedView, ast.ObjectForeignTable, ast.ObjectSequence:
 		return p.alterRelation(pos, kind)

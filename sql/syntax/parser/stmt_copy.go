@@ -114,11 +114,8 @@ func (p *parser) copyOptionValue() ast.Expr {
 	switch {
 	case p.acceptOp("*"):
 		return &ast.Star{Pos: pos}
-	case p.acceptPunct('('):
-		row := &ast.Row{Pos: pos}
-		row.Elems = commaList(p, p.settingValue)
-		p.expectPunct(')')
-		return row
+	case p.isPunct('('):
+		return &ast.Row{Pos: pos, Elems: parenList(p, p.settingValue)}
 	}
 	return p.settingValue()
 }
@@ -135,16 +132,11 @@ func (p *parser) utilityOptions() []ast.Option {
 
 // optionList parses (name [value], ...).
 func (p *parser) optionList(name func() ast.Name, value func() ast.Expr) []ast.Option {
-	var opts []ast.Option
-	p.expectPunct('(')
-	for more := true; more; more = p.acceptPunct(',') {
-		n := name()
-		o := ast.Option{Pos: n.Pos, Name: foldASCII(n.Text)}
+	return parenList(p, func() ast.Option {
+		o := ast.Option{Pos: p.pos(), Name: foldASCII(name().Text)}
 		if !p.isPunct(',') && !p.isPunct(')') {
 			o.Value = value()
 		}
-		opts = append(opts, o)
-	}
-	p.expectPunct(')')
-	return opts
+		return o
+	})
 }

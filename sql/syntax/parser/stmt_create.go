@@ -334,25 +334,17 @@ func (p *parser) createType(pos ast.Pos) ast.Statement {
 	switch {
 	case p.accept(kwEnum):
 		s := &ast.CreateEnum{Pos: pos, Name: name}
-		p.expectPunct('(')
-		for !p.isPunct(')') || s.Labels != nil {
-			at := p.pos()
-			s.Labels = append(s.Labels, &ast.String{Pos: at, Value: p.stringConst()})
-			if !p.acceptPunct(',') {
-				break
-			}
+		if !p.acceptEmptyList() {
+			s.Labels = parenList(p, func() *ast.String { return &ast.String{Pos: p.pos(), Value: p.stringConst()} })
 		}
-		p.expectPunct(')')
 		return s
 	case p.accept(kwRange):
 		return p.createRange(pos, name)
 	}
 	s := &ast.CreateComposite{Pos: pos, Name: name}
-	if p.isPunct('(') && p.peekAt(1).kind == ')' {
-		p.i += 2
-		return s
+	if !p.acceptEmptyList() {
+		s.Columns = p.columnTypes()
 	}
-	s.Columns = p.columnTypes()
 	return s
 }
 
@@ -421,14 +413,12 @@ func (p *parser) createStatistics(pos ast.Pos) ast.Statement {
 	p.expect(kwOn)
 	s.Exprs = commaList(p, p.indexedValue)
 	p.expect(kwFrom)
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		ref := p.relation()
 		p.alias(&ref.Alias)
 		s.From = append(s.From, ref)
-		if !p.acceptPunct(',') {
-			return s
-		}
 	}
+	return s
 }
 
 func (p *parser) createFunction(pos ast.Pos, replace bool) ast.Statement {
@@ -438,14 +428,10 @@ func (p *parser) createFunction(pos ast.Pos, replace bool) ast.Statement {
 	s.Args = p.funcArgs(true)
 	if !s.Procedure && p.accept(kwReturns) {
 		if p.accept(kwTable) {
-			p.expectPunct('(')
-			for more := true; more; more = p.acceptPunct(',') {
-				a := ast.FuncArg{Pos: p.pos(), Mode: ast.ArgTable}
-				a.Name = p.paramName()
-				a.Type = p.typeName()
-				s.Args = append(s.Args, a)
-			}
-			p.expectPunct(')')
+			columns := parenList(p, func() ast.FuncArg {
+				return ast.FuncArg{Pos: p.pos(), Mode: ast.ArgTable, Name: p.paramName(), Type: p.typeName()}
+			})
+			s.Args = append(s.Args, columns...)
 		} else {
 			s.Returns = p.typeName()
 		}
@@ -510,14 +496,7 @@ func (p *parser) apart(start int) ast.Statement {
 }
 
 // paramName parses the name of a parameter (type_function_name).
-func (p *parser) paramName() string {
-	t := p.peek()
-	if !isName(t, typeFuncName) {
-		p.fail()
-	}
-	p.i++
-	return t.text
-}
+func (p *parser) paramName() string { return p.name(typeFuncName).Text }
 
 // functionOption parses one clause of CREATE FUNCTION. It returns false if there is none.
 func (p *parser) functionOption(s *ast.CreateFunction) bool {
@@ -535,12 +514,8 @@ func (p *parser) functionOption(s *ast.CreateFunction) bool {
 			return add("link_symbol", p.stringConst())
 		}
 		return true
-	case p.accept(kwImmutable):
-		return add("volatility", "immutable")
-	case p.accept(kwStable):
-		return add("volatility", "stable")
-	case p.accept(kwVolatile):
-		return add("volatility", "volatile")
+	case p.is(kwImmutable), p.is(kwStable), p.is(kwVolatile):
+		return add("volatility", p.label().Text)
 	case p.accept(kwStrict):
 		return add("strict", "true")
 	case p.accept2(kwReturns, kwNull):
@@ -552,11 +527,7 @@ func (p *parser) functionOption(s *ast.CreateFunction) bool {
 	case p.is(kwExternal) || p.is(kwSecurity):
 		p.accept(kwExternal)
 		p.expect(kwSecurity)
-		if p.accept(kwDefiner) {
-			return add("security", "definer")
-		}
-		p.expect(kwInvoker)
-		return add("security", "invoker")
+		return add("security", p.oneOf(kwDefiner, kwInvoker))
 	case p.accept(kwLeakproof):
 		return add("leakproof", "true")
 	case p.accept2(kwNot, kwLeakproof):
@@ -565,11 +536,8 @@ func (p *parser) functionOption(s *ast.CreateFunction) bool {
 		return add("window", "true")
 	case p.accept(kwParallel):
 		return add("parallel", p.colID().Text)
-	case p.accept(kwCost):
-		s.Options = append(s.Options, ast.Option{Pos: pos, Name: "cost", Value: p.number()})
-		return true
-	case p.accept(kwRows):
-		s.Options = append(s.Options, ast.Option{Pos: pos, Name: "rows", Value: p.number()})
+	case p.is(kwCost), p.is(kwRows):
+		s.Options = append(s.Options, ast.Option{Pos: pos, Name: p.label().Text, Value: p.number()})
 		return true
 	case p.accept(kwSupport):
 		return add("support", p.objectName().Name)
@@ -584,16 +552,10 @@ func (p *parser) functionOption(s *ast.CreateFunction) bool {
 
 // funcArgs parses a parameter list in parentheses.
 func (p *parser) funcArgs(defaults bool) []ast.FuncArg {
-	var args []ast.FuncArg
-	p.expectPunct('(')
-	if p.acceptPunct(')') {
+	if p.acceptEmptyList() {
 		return nil
 	}
-	for more := true; more; more = p.acceptPunct(',') {
-		args = append(args, p.funcArg(defaults))
-	}
-	p.expectPunct(')')
-	return args
+	return parenList(p, func() ast.FuncArg { return p.funcArg(defaults) })
 }
 
 func (p *parser) funcArg(defaults bool) ast.FuncArg {
@@ -662,7 +624,7 @@ func (p *parser) codeConst() (string, ast.Pos) {
 func (p *parser) createRange(pos ast.Pos, name ast.ObjectName) ast.Statement {
 	s := &ast.CreateRange{Pos: pos, Name: name}
 	p.expectPunct('(')
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		o := ast.Option{Pos: p.pos(), Name: p.label().Text}
 		p.expectOp("=")
 		switch o.Name {
@@ -681,9 +643,6 @@ func (p *parser) createRange(pos ast.Pos, name ast.ObjectName) ast.Statement {
 		default:
 			o.Value = p.defArg()
 			s.Options = append(s.Options, o)
-		}
-		if !p.acceptPunct(',') {
-			break
 		}
 	}
 	p.expectPunct(')')

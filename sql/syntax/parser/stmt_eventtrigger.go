@@ -8,14 +8,11 @@ func (p *parser) createEventTrigger(pos ast.Pos) ast.Statement {
 	p.expect(kwOn)
 	s.Event = p.label().Text
 	if p.accept(kwWhen) {
-		for {
+		for more := true; more; more = p.accept(kwAnd) {
 			c := ast.EventFilter{Variable: p.colID().Text}
 			p.expect(kwIn)
 			c.Values = parenList(p, p.stringConst)
 			s.When = append(s.When, c)
-			if !p.accept(kwAnd) {
-				break
-			}
 		}
 	}
 	p.expect(kwExecute)

@@ -8,10 +8,8 @@ func (p *parser) createIndex(pos ast.Pos) ast.Statement {
 	s.Unique = p.accept(kwUnique)
 	p.expect(kwIndex)
 	s.Concurrently = p.accept(kwConcurrently)
-	if p.ifNotExists() {
-		s.IfNotExists = true
-		s.Name = p.colID().Text
-	} else if !p.is(kwOn) {
+	s.IfNotExists = p.ifNotExists()
+	if s.IfNotExists || !p.is(kwOn) {
 		s.Name = p.colID().Text
 	}
 	p.expect(kwOn)
@@ -55,9 +53,8 @@ func (p *parser) ifExists() bool { return p.accept2(kwIf, kwExists) }
 func (p *parser) indexedValue() *ast.IndexElem {
 	e := &ast.IndexElem{Pos: p.pos()}
 	switch {
-	case p.acceptPunct('('):
-		e.Expr = p.expr()
-		p.expectPunct(')')
+	case p.isPunct('('):
+		e.Expr = p.exprInParens()
 	case p.isTableFunc():
 		e.Expr = p.funcExpr()
 	default:
@@ -81,13 +78,19 @@ func (p *parser) indexElem() *ast.IndexElem {
 	case p.accept(kwDesc):
 		e.Direction = ast.SortDesc
 	}
+	e.Nulls = p.nullsOrder()
+	return e
+}
+
+// nullsOrder parses NULLS FIRST or NULLS LAST, if it is next.
+func (p *parser) nullsOrder() ast.NullsOrder {
 	switch {
 	case p.accept2(kwNulls, kwFirst):
-		e.Nulls = ast.NullsFirst
+		return ast.NullsFirst
 	case p.accept2(kwNulls, kwLast):
-		e.Nulls = ast.NullsLast
+		return ast.NullsLast
 	}
-	return e
+	return ast.NullsDefault
 }
 
 // withOptions parses WITH and relOptions, if WITH is next.
@@ -100,21 +103,16 @@ func (p *parser) withOptions() []ast.Option {
 
 // relOptions parses (name [= value], namespace.name = value, ...).
 func (p *parser) relOptions() []ast.Option {
-	var opts []ast.Option
-	p.expectPunct('(')
-	for more := true; more; more = p.acceptPunct(',') {
-		n := p.label()
-		o := ast.Option{Pos: n.Pos, Name: n.Text}
+	return parenList(p, func() ast.Option {
+		o := ast.Option{Pos: p.pos(), Name: p.label().Text}
 		if p.acceptPunct('.') {
 			o.Namespace, o.Name = o.Name, p.label().Text
 		}
 		if p.acceptOp("=") {
 			o.Value = p.defArg()
 		}
-		opts = append(opts, o)
-	}
-	p.expectPunct(')')
-	return opts
+		return o
+	})
 }
 
 // defArg parses the value of a definition: a word, a type name, a number or a string.
@@ -124,12 +122,10 @@ func (p *parser) defArg() ast.Expr {
 	case t.kind == tString, t.kind == tInteger, t.kind == tFloat, t.kind == tOp && (t.text == "-" || t.text == "+"):
 		return p.settingValue()
 	case t.kind == tOp:
-		p.i++
-		return &ast.String{Pos: ast.Pos(t.pos), Value: t.text}
+		return p.asString()
 	case t.kind == tIdent || t.kind == tQuoted:
-		if t.kw == kwNone || t.kw != noKeyword && keywords[t.kw].class == reserved {
-			p.i++
-			return &ast.String{Pos: ast.Pos(t.pos), Value: t.text}
+		if t.kw == kwNone || t.class() == reserved {
+			return p.asString()
 		}
 		typ := p.typeName()
 		text := ast.Format(typ)

@@ -11,12 +11,11 @@ func (p *parser) explain() ast.Statement {
 	if p.isPunct('(') && !p.isQuery(p.i) {
 		s.Options = p.utilityOptions()
 	} else {
-		if pos := p.pos(); p.accept(kwAnalyze) || p.accept(kwAnalyse) {
-			s.Options = append(s.Options, ast.Option{Pos: pos, Name: "analyze"})
+		analyze := kwAnalyze
+		if p.is(kwAnalyse) {
+			analyze = kwAnalyse
 		}
-		if pos := p.pos(); p.accept(kwVerbose) {
-			s.Options = append(s.Options, ast.Option{Pos: pos, Name: "verbose"})
-		}
+		s.Options = p.keywordOptions(analyze, kwVerbose)
 	}
 	at := p.i
 	s.Statement = p.statement()
@@ -32,45 +31,42 @@ func (p *parser) explain() ast.Statement {
 	return s
 }
 
+// keywordOptions parses options without parentheses. Each of the keywords may occur once, in the given order.
+func (p *parser) keywordOptions(ks ...keyword) (opts []ast.Option) {
+	for _, k := range ks {
+		if pos := p.pos(); p.accept(k) {
+			if k == kwAnalyse {
+				k = kwAnalyze
+			}
+			opts = append(opts, ast.Option{Pos: pos, Name: keywords[k].word})
+		}
+	}
+	return opts
+}
+
 func (p *parser) vacuum() ast.Statement {
 	s := &ast.Vacuum{Pos: p.pos()}
 	s.AnalyzeOnly = !p.accept(kwVacuum)
 	if s.AnalyzeOnly {
 		p.i++
 	}
-	if p.isPunct('(') {
+	switch {
+	case p.isPunct('('):
 		s.Options = p.utilityOptions()
-	} else {
-		word := func(k keyword) {
-			if pos := p.pos(); p.accept(k) {
-				name := keywords[k].word
-				if k == kwAnalyse {
-					name = "analyze"
-				}
-				s.Options = append(s.Options, ast.Option{Pos: pos, Name: name})
-			}
-		}
-		if s.AnalyzeOnly {
-			word(kwVerbose)
-		} else {
-			word(kwFull)
-			word(kwFreeze)
-			word(kwVerbose)
-			word(kwAnalyze)
-			word(kwAnalyse)
-		}
+	case s.AnalyzeOnly:
+		s.Options = p.keywordOptions(kwVerbose)
+	default:
+		s.Options = p.keywordOptions(kwFull, kwFreeze, kwVerbose, kwAnalyze, kwAnalyse)
 	}
 	if p.atEnd() {
 		return s
 	}
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		t := ast.VacuumTable{Pos: p.pos(), Name: p.objectName()}
 		t.Columns = p.optionalNameList()
 		s.Tables = append(s.Tables, t)
-		if !p.acceptPunct(',') {
-			return s
-		}
 	}
+	return s
 }
 
 func (p *parser) reindex() ast.Statement {
@@ -79,13 +75,7 @@ func (p *parser) reindex() ast.Statement {
 	if p.isPunct('(') {
 		s.Options = p.utilityOptions()
 	}
-	switch t := p.peek(); t.kw {
-	case kwIndex, kwTable, kwSchema, kwSystem, kwDatabase:
-		s.Kind = upper(t.text)
-		p.i++
-	default:
-		p.fail()
-	}
+	s.Kind = upper(p.oneOf(kwIndex, kwTable, kwSchema, kwSystem, kwDatabase))
 	s.Concurrently = p.accept(kwConcurrently)
 	s.Name = p.objectName()
 	return s
@@ -96,8 +86,8 @@ func (p *parser) cluster() ast.Statement {
 	p.expect(kwCluster)
 	if p.isPunct('(') {
 		s.Options = p.utilityOptions()
-	} else if pos := p.pos(); p.accept(kwVerbose) {
-		s.Options = append(s.Options, ast.Option{Pos: pos, Name: "verbose"})
+	} else {
+		s.Options = p.keywordOptions(kwVerbose)
 	}
 	if p.atEnd() {
 		return s

@@ -1,21 +1,16 @@
 package parser
 
-import (
-	gast "github.com/pingcap/tidb/pkg/parser/ast"
-
-	"github.com/spanlite/spanlite/sql/syntax/ast"
-)
+import "github.com/spanlite/spanlite/sql/syntax/ast"
 
 func (p *parser) merge(pos ast.Pos, with *ast.With) *ast.Merge {
 	p.expect(kwMerge, kwInto)
 	s := &ast.Merge{Pos: pos, With: with, Table: p.target(false)}
 	p.expect(kwUsing)
-	outer := p.pushFragment()
-	p.emit("SELECT", p.i)
+	outer := p.beginSelect()
 	p.emitToken(p.i)
 	p.emit("FROM", p.i)
 	p.rwTableExpr()
-	s.Source = p.buildFrom(p.run().(*gast.SelectStmt).From.TableRefs)[0]
+	s.Source = p.buildFrom(p.runSelect().From.TableRefs)[0]
 	p.popFragment(outer)
 	p.expect(kwOn)
 	s.On = p.expr()
@@ -43,10 +38,10 @@ func (p *parser) mergeWhen() *ast.MergeWhen {
 		w.Action = &ast.Delete{Pos: pos}
 	default:
 		p.expect(kwUpdate, kwSet)
-		d := p.beginDML()
-		set := p.rwAssignments(d)
-		p.finishDML(d, set)
-		p.popFragment(d.outer)
+		outer := p.beginSelect()
+		set := p.rwAssignments()
+		p.finishDML(set)
+		p.popFragment(outer)
 		w.Action = &ast.Update{Pos: pos, Set: set}
 	}
 	return w
@@ -57,24 +52,18 @@ func (p *parser) mergeInsert(pos ast.Pos) *ast.Insert {
 	p.expect(kwInsert)
 	s := &ast.Insert{Pos: pos}
 	p.insertColumns(s)
-	if p.accept2(kwDefault, kwValues) {
-		if s.Columns != nil || s.Overriding != ast.OverridingNone {
-			p.i -= 2
-			p.fail()
-		}
+	if p.defaultValues(s) {
 		return s
 	}
-	v := &ast.Values{Pos: p.pos(), Rows: make([][]ast.Expr, 1)}
+	v := &ast.Values{Pos: p.pos()}
 	p.expect(kwValues)
-	p.expectPunct('(')
-	for more := true; more; more = p.acceptPunct(',') {
+	row := parenList(p, func() ast.Expr {
 		if at := p.pos(); p.accept(kwDefault) {
-			v.Rows[0] = append(v.Rows[0], &ast.Default{Pos: at})
-		} else {
-			v.Rows[0] = append(v.Rows[0], p.expr())
+			return &ast.Default{Pos: at}
 		}
-	}
-	p.expectPunct(')')
+		return p.expr()
+	})
+	v.Rows = [][]ast.Expr{row}
 	s.Source = &ast.Select{Pos: v.Pos, Body: v}
 	return s
 }

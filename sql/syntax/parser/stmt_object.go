@@ -48,41 +48,41 @@ var objectKinds = map[keyword]struct {
 	kwLarge:        {kind: ast.ObjectLargeObject, second: kwObject},
 }
 
-// objectKind parses the kind of object in DROP, ALTER and COMMENT ON. ok is false for an unknown kind.
-func (p *parser) objectKind() (kind ast.ObjectKind, ok bool) {
+// objectKind parses the kind of object in DROP, ALTER and COMMENT ON.
+func (p *parser) objectKind() ast.ObjectKind {
 	switch {
 	case p.accept2(kwOperator, kwClass):
-		return ast.ObjectOperatorClass, true
+		return ast.ObjectOperatorClass
 	case p.accept2(kwOperator, kwFamily):
-		return ast.ObjectOperatorFamily, true
+		return ast.ObjectOperatorFamily
 	case p.accept(kwForeign):
 		if p.accept(kwTable) {
-			return ast.ObjectForeignTable, true
+			return ast.ObjectForeignTable
 		}
 		p.expect(kwData, kwWrapper)
-		return ast.ObjectForeignDataWrapper, true
+		return ast.ObjectForeignDataWrapper
 	case p.accept(kwText):
 		p.expect(kwSearch)
 		switch {
 		case p.accept(kwConfiguration):
-			return ast.ObjectTextSearchConfig, true
+			return ast.ObjectTextSearchConfig
 		case p.accept(kwDictionary):
-			return ast.ObjectTextSearchDict, true
+			return ast.ObjectTextSearchDict
 		case p.accept(kwParser):
-			return ast.ObjectTextSearchParser, true
+			return ast.ObjectTextSearchParser
 		}
 		p.expect(kwTemplate)
-		return ast.ObjectTextSearchTemplate, true
+		return ast.ObjectTextSearchTemplate
 	}
 	k, ok := objectKinds[p.peek().kw]
 	if !ok {
-		return 0, false
+		p.fail()
 	}
 	p.i++
 	if k.second != noKeyword {
 		p.expect(k.second)
 	}
-	return k.kind, true
+	return k.kind
 }
 
 func (p *parser) drop() ast.Statement {
@@ -96,10 +96,7 @@ func (p *parser) drop() ast.Statement {
 	if p.is2(kwUser, kwMapping) {
 		p.unsupported(pos, "DROP USER MAPPING")
 	}
-	kind, ok := p.objectKind()
-	if !ok {
-		p.fail()
-	}
+	kind := p.objectKind()
 	switch kind {
 	case ast.ObjectDatabase:
 		s := &ast.DropDatabase{Pos: pos, IfExists: p.ifExists(), Name: p.colID().Text}
@@ -129,15 +126,13 @@ func (p *parser) drop() ast.Statement {
 			s.Names = append(s.Names, p.operatorName())
 			s.Args = append(s.Args, p.operatorArgs())
 		case ast.ObjectSubscription:
-			n := p.colID()
-			s.Names, s.Cascade = []ast.ObjectName{{Pos: n.Pos, Name: n.Text}}, p.dropBehavior()
+			s.Names, s.Cascade = []ast.ObjectName{p.plainName()}, p.dropBehavior()
 			return s
 		case ast.ObjectCast:
 			s.Names = append(s.Names, ast.ObjectName{Pos: p.pos()})
 			s.Args = append(s.Args, p.castTypes())
 		case ast.ObjectSchema, ast.ObjectPublication, ast.ObjectExtension, ast.ObjectEventTrigger:
-			n := p.colID()
-			s.Names = append(s.Names, ast.ObjectName{Pos: n.Pos, Name: n.Text})
+			s.Names = append(s.Names, p.plainName())
 		default:
 			s.Names = append(s.Names, p.objectName())
 		}
@@ -164,16 +159,11 @@ func isOperatorGroup(k ast.ObjectKind) bool {
 func (p *parser) comment() ast.Statement {
 	s := &ast.Comment{Pos: p.pos()}
 	p.expect(kwComment, kwOn)
-	kind, ok := p.objectKind()
-	if !ok {
-		p.fail()
-	}
+	kind := p.objectKind()
 	s.Kind = kind
 	switch kind {
 	case ast.ObjectColumn:
-		pos := p.pos()
-		n := p.objectName4()
-		s.Object, s.Part = n.object(pos), n.last()
+		s.Object, s.Part = p.qualifiedColumn()
 	case ast.ObjectConstraint:
 		s.Part = p.colID().Text
 		p.expect(kwOn)
@@ -203,36 +193,25 @@ func (p *parser) comment() ast.Statement {
 	}
 	p.expect(kwIs)
 	if !p.accept(kwNull) {
-		text := p.stringConst()
-		s.Text = &text
+		s.Text = new(p.stringConst())
 	}
 	return s
 }
 
-// dotted is a name with up to four parts, such as a qualified column.
-type dotted []ast.Name
-
-func (p *parser) objectName4() dotted {
-	at := p.i
-	d := dotted{p.colID()}
-	for p.acceptPunct('.') {
-		d = append(d, p.label())
+// qualifiedColumn parses the name of a relation, a dot and the name of a column.
+func (p *parser) qualifiedColumn() (rel ast.ObjectName, column string) {
+	at, parts := p.i, 1
+	rel.Pos = p.pos()
+	column = p.colID().Text
+	for ; p.acceptPunct('.'); parts++ {
+		rel.Catalog, rel.Schema, rel.Name = rel.Schema, rel.Name, column
+		column = p.label().Text
 	}
 	switch {
-	case len(d) < 2:
-		p.errorAt(p.tokPos(at), sqlstate.SyntaxError, "column name must be qualified")
-	case len(d) > 4:
+	case parts < 2:
+		p.errorAt(rel.Pos, sqlstate.SyntaxError, "column name must be qualified")
+	case parts > 4:
 		p.tooManyDots(at)
 	}
-	return d
-}
-
-func (d dotted) last() string { return d[len(d)-1].Text }
-
-func (d dotted) object(pos ast.Pos) ast.ObjectName {
-	n := ast.ObjectName{Pos: pos}
-	for _, part := range d[:len(d)-1] {
-		n.Catalog, n.Schema, n.Name = n.Schema, n.Name, part.Text
-	}
-	return n
+	return rel, column
 }

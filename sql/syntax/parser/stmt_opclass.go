@@ -8,7 +8,7 @@ import (
 
 // createOperatorGroup parses CREATE OPERATOR CLASS and CREATE OPERATOR FAMILY.
 func (p *parser) createOperatorGroup(pos ast.Pos) ast.Statement {
-	kind, _ := p.objectKind()
+	kind := p.objectKind()
 	s := &ast.CreateOperatorGroup{Pos: pos, Kind: kind, Name: p.objectName()}
 	if kind == ast.ObjectOperatorFamily {
 		s.Using = p.usingMethod()
@@ -95,11 +95,6 @@ func (p *parser) memberNumber() ast.GroupMember {
 }
 
 func (p *parser) memberTypes() ast.FuncArgs {
-	list := ast.FuncArgs{Given: true}
-	p.expectPunct('(')
-	for more := true; more; more = p.acceptPunct(',') {
-		list.Args = append(list.Args, ast.FuncArg{Pos: p.pos(), Type: p.typeName()})
-	}
-	p.expectPunct(')')
-	return list
+	args := parenList(p, func() ast.FuncArg { return ast.FuncArg{Pos: p.pos(), Type: p.typeName()} })
+	return ast.FuncArgs{Given: true, Args: args}
 }

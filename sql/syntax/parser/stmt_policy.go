@@ -21,13 +21,7 @@ func (p *parser) createPolicy(pos ast.Pos) ast.Statement {
 		}
 	}
 	if p.accept(kwFor) {
-		switch t := p.peek(); t.kw {
-		case kwAll, kwSelect, kwInsert, kwUpdate, kwDelete:
-			s.Command = t.text
-			p.i++
-		default:
-			p.fail()
-		}
+		s.Command = p.oneOf(kwAll, kwSelect, kwInsert, kwUpdate, kwDelete)
 	}
 	p.policyBody(s)
 	return s

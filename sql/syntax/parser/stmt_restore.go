@@ -27,10 +27,7 @@ func (p *parser) restore() ast.Statement {
 	name := p.objectName
 	if p.accept(kwDatabase) {
 		s.Kind = ast.ObjectDatabase
-		name = func() ast.ObjectName {
-			n := p.colID()
-			return ast.ObjectName{Pos: n.Pos, Name: n.Text}
-		}
+		name = p.plainName
 	} else {
 		p.expect(kwTable)
 	}

@@ -140,13 +140,11 @@ func (p *parser) grantOrRevoke() ast.Statement {
 // privileges parses [GRANT OPTION FOR] and the list of privileges.
 func (p *parser) privileges(pos ast.Pos, revoke bool) *ast.Grant {
 	s := &ast.Grant{Pos: pos, Revoke: revoke}
-	if revoke && p.accept2(kwGrant, kwOption) {
-		p.expect(kwFor)
-		s.GrantOption = true
-	}
-	if revoke && p.accept2(kwAdmin, kwOption) {
-		p.expect(kwFor)
-		s.GrantOption = true
+	for _, option := range []keyword{kwGrant, kwAdmin} {
+		if revoke && p.accept2(option, kwOption) {
+			p.expect(kwFor)
+			s.GrantOption = true
+		}
 	}
 	if p.accept(kwAll) {
 		p.accept(kwPrivileges)
@@ -155,7 +153,7 @@ func (p *parser) privileges(pos ast.Pos, revoke bool) *ast.Grant {
 		}
 		return s
 	}
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		t := p.peek()
 		pr := ast.Privilege{Pos: ast.Pos(t.pos), Name: t.text}
 		switch t.kw {
@@ -170,10 +168,8 @@ func (p *parser) privileges(pos ast.Pos, revoke bool) *ast.Grant {
 		}
 		pr.Columns = p.optionalNameList()
 		s.Privileges = append(s.Privileges, pr)
-		if !p.acceptPunct(',') {
-			return s
-		}
 	}
+	return s
 }
 
 // grantedKinds has the keywords other than TABLE that alone name a kind of object in GRANT.
@@ -196,37 +192,31 @@ func (p *parser) grantTarget() ast.GrantTarget {
 			g.Kind = ast.ObjectRoutine
 		}
 		p.expect(kwIn, kwSchema)
-		for _, n := range p.names() {
-			g.Names = append(g.Names, ast.ObjectName{Pos: n.Pos, Name: n.Text})
-		}
+		g.Names = commaList(p, p.plainName)
 		return g
 	}
 	switch k := p.peek().kw; {
 	case p.accept(kwTable):
 	case slices.Contains(grantedKinds, k):
-		g.Kind, _ = p.objectKind()
+		g.Kind = p.objectKind()
 	case p.accept2(kwLarge, kwObject):
 		g.Kind = ast.ObjectLargeObject
-		for {
+		for more := true; more; more = p.acceptPunct(',') {
 			g.Names = append(g.Names, ast.ObjectName{Pos: p.pos(), Name: p.number().Text})
-			if !p.acceptPunct(',') {
-				return g
-			}
 		}
+		return g
 	case p.accept(kwForeign):
 		p.unsupported(p.tokPos(p.i-1), "GRANT ON FOREIGN DATA WRAPPER or SERVER")
 	}
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		if isRoutine(g.Kind) {
 			g.Names = append(g.Names, p.functionName())
 			g.Args = append(g.Args, p.optFuncArgs())
 		} else {
 			g.Names = append(g.Names, p.objectName())
 		}
-		if !p.acceptPunct(',') {
-			return g
-		}
 	}
+	return g
 }
 
 func isRoutine(k ast.ObjectKind) bool {
@@ -273,8 +263,7 @@ func (p *parser) grantedBy() *ast.RoleSpec {
 	if !p.accept2(kwGranted, kwBy) {
 		return nil
 	}
-	r := p.roleSpec()
-	return &r
+	return new(p.roleSpec())
 }
 
 // grantRole parses the rest of GRANT role TO role. The function privileges has already parsed the first list of roles.

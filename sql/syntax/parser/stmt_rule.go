@@ -6,13 +6,7 @@ func (p *parser) createRule(pos ast.Pos, replace bool) ast.Statement {
 	p.expect(kwRule)
 	s := &ast.CreateRule{Pos: pos, OrReplace: replace, Name: p.colID().Text}
 	p.expect(kwAs, kwOn)
-	switch t := p.peek(); t.kw {
-	case kwSelect, kwInsert, kwUpdate, kwDelete:
-		s.Event = t.text
-		p.i++
-	default:
-		p.fail()
-	}
+	s.Event = p.oneOf(kwSelect, kwInsert, kwUpdate, kwDelete)
 	p.expect(kwTo)
 	s.Table = p.objectName()
 	if p.accept(kwWhere) {

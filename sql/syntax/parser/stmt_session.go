@@ -1,6 +1,7 @@
 package parser
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -17,24 +18,16 @@ func (p *parser) set() ast.Statement {
 		}
 		s.Deferred = p.either(kwDeferred, kwImmediate)
 		return s
-	case p.is(kwTransaction):
-		return p.setTransaction(pos)
 	case p.accept2(kwSession, kwCharacteristics):
 		p.expect(kwAs, kwTransaction)
 		return &ast.SetTransaction{Pos: pos, Session: true, Modes: p.transactionModes(false)}
 	}
-	local := false
-	if p.is(kwLocal) && !p.isAssigned() {
-		p.i++
-		local = true
-		if p.is(kwTransaction) {
-			return p.setTransaction(pos)
-		}
-	} else if p.is(kwSession) && p.peekAt(1).kw != kwAuthorization && !p.isAssigned() {
-		p.i++
-		if p.is(kwTransaction) {
-			return p.setTransaction(pos)
-		}
+	local := !p.isAssigned() && p.accept(kwLocal)
+	if !local && !p.isAssigned() && p.peekAt(1).kw != kwAuthorization {
+		p.accept(kwSession)
+	}
+	if p.is(kwTransaction) {
+		return p.setTransaction(pos)
 	}
 	s := p.setVariable()
 	s.Pos, s.Local = pos, local
@@ -66,8 +59,7 @@ func (p *parser) setVariable() *ast.Set {
 		s.Name = "timezone"
 		p.zoneValue(s)
 		return s
-	case p.is(kwNames) && !p.isAssigned():
-		p.i++
+	case !p.isAssigned() && p.accept(kwNames):
 		s.Name = "client_encoding"
 		switch {
 		case p.accept(kwDefault), p.atEnd():
@@ -76,8 +68,7 @@ func (p *parser) setVariable() *ast.Set {
 			s.Values = text(p.stringConst())
 		}
 		return s
-	case p.is(kwRole) && !p.isAssigned():
-		p.i++
+	case !p.isAssigned() && p.accept(kwRole):
 		s.Name = "role"
 		if p.accept(kwNone) {
 			s.Values = text("none")
@@ -102,12 +93,7 @@ func (p *parser) setVariable() *ast.Set {
 		p.unsupported(pos, "SET CATALOG")
 	case p.accept2(kwXml, kwOption):
 		s.Name = "xmloption"
-		if !p.accept(kwDocument) {
-			p.expect(kwContent)
-			s.Values = text("content")
-		} else {
-			s.Values = text("document")
-		}
+		s.Values = text(p.oneOf(kwDocument, kwContent))
 		return s
 	}
 	s.Name = p.variableName()
@@ -134,14 +120,10 @@ func (p *parser) setVariable() *ast.Set {
 func (p *parser) settingValue() ast.Expr {
 	t := p.peek()
 	switch {
-	case t.kind == tString:
-		p.i++
-		return &ast.String{Pos: ast.Pos(t.pos), Value: t.text}
 	case t.kind == tInteger, t.kind == tFloat, t.kind == tOp:
 		return p.number()
-	case t.kw == kwTrue, t.kw == kwFalse, t.kw == kwOn:
-		p.i++
-		return &ast.String{Pos: ast.Pos(t.pos), Value: t.text}
+	case t.kind == tString, t.kw == kwTrue, t.kw == kwFalse, t.kw == kwOn:
+		return p.asString()
 	}
 	n := p.nonReserved()
 	return &ast.String{Pos: n.Pos, Value: n.Text}
@@ -163,8 +145,7 @@ func (p *parser) zoneValue(s *ast.Set) {
 		if t.kind != tIdent && t.kind != tQuoted || t.kw != noKeyword {
 			p.fail()
 		}
-		p.i++
-		s.Values = []ast.Expr{&ast.String{Pos: ast.Pos(t.pos), Value: t.text}}
+		s.Values = []ast.Expr{p.asString()}
 	}
 }
 
@@ -212,17 +193,9 @@ func (p *parser) show() ast.Statement {
 func (p *parser) discard() ast.Statement {
 	s := &ast.Discard{Pos: p.pos()}
 	p.expect(kwDiscard)
-	switch {
-	case p.accept(kwAll):
-		s.What = "ALL"
-	case p.accept(kwPlans):
-		s.What = "PLANS"
-	case p.accept(kwSequences):
-		s.What = "SEQUENCES"
-	case p.accept(kwTemp), p.accept(kwTemporary):
-		s.What = "TEMP"
-	default:
-		p.fail()
+	s.What = "TEMP"
+	if !p.accept(kwTemporary) {
+		s.What = upper(p.oneOf(kwAll, kwPlans, kwSequences, kwTemp))
 	}
 	return s
 }
@@ -235,17 +208,12 @@ func (p *parser) prepare() ast.Statement {
 		return &ast.PrepareTransaction{Pos: pos, ID: p.stringConst()}
 	}
 	s := &ast.Prepare{Pos: pos, Name: p.colID().Text}
-	if p.acceptPunct('(') {
-		s.Types = commaList(p, p.typeName)
-		p.expectPunct(')')
+	if p.isPunct('(') {
+		s.Types = parenList(p, p.typeName)
 	}
 	p.expect(kwAs)
-	if k := p.peek(); k.kind != '(' {
-		switch k.kw {
-		case kwSelect, kwValues, kwTable, kwWith, kwInsert, kwUpdate, kwDelete, kwMerge:
-		default:
-			p.fail()
-		}
+	if !p.isPunct('(') && !slices.Contains([]keyword{kwSelect, kwValues, kwTable, kwWith, kwInsert, kwUpdate, kwDelete, kwMerge}, p.peek().kw) {
+		p.fail()
 	}
 	from := p.peek().pos
 	s.Query = p.statement()
@@ -257,9 +225,8 @@ func (p *parser) execute() *ast.Execute {
 	s := &ast.Execute{Pos: p.pos()}
 	p.expect(kwExecute)
 	s.Name = p.colID().Text
-	if p.acceptPunct('(') {
-		s.Args = p.exprList()
-		p.expectPunct(')')
+	if p.isPunct('(') {
+		s.Args = parenList(p, p.expr)
 	}
 	return s
 }

@@ -32,9 +32,7 @@ func (p *parser) createTable(pos ast.Pos, persistence ast.Persistence) ast.State
 		s.Elements = p.tableElements(true)
 	}
 	if p.accept(kwInherits) {
-		p.expectPunct('(')
-		s.Inherits = p.objectNames()
-		p.expectPunct(')')
+		s.Inherits = parenList(p, p.objectName)
 	}
 	if p.accept2(kwPartition, kwBy) {
 		s.Partition = &ast.PartitionSpec{Pos: p.pos(), Strategy: p.colID().Text}
@@ -104,28 +102,24 @@ func (p *parser) createTableAs(pos ast.Pos, name ast.ObjectName, persistence ast
 	return s
 }
 
-func (p *parser) tableElements(empty bool) []ast.TableElement {
-	p.expectPunct('(')
-	if empty && p.acceptPunct(')') {
+// tableElements parses the list in CREATE TABLE. If typed is set, the columns have types, and the list may be empty.
+func (p *parser) tableElements(typed bool) []ast.TableElement {
+	if typed && p.acceptEmptyList() {
 		return nil
 	}
-	var elems []ast.TableElement
-	for more := true; more; more = p.acceptPunct(',') {
-		switch t := p.peek(); t.kw {
-		case kwConstraint, kwCheck, kwUnique, kwPrimary, kwForeign, kwExclude:
-			if t.kw == kwExclude && p.peekAt(1).kind != '(' && p.peekAt(1).kw != kwUsing {
-				elems = append(elems, p.columnDef(empty)) // a column named exclude
-				break
+	return parenList(p, func() ast.TableElement {
+		switch p.peek().kw {
+		case kwConstraint, kwCheck, kwUnique, kwPrimary, kwForeign:
+			return p.tableConstraint()
+		case kwExclude: // also the name of a column
+			if next := p.peekAt(1); next.kind == '(' || next.kw == kwUsing {
+				return p.tableConstraint()
 			}
-			elems = append(elems, p.tableConstraint())
 		case kwLike:
-			elems = append(elems, p.likeClause())
-		default:
-			elems = append(elems, p.columnDef(empty))
+			return p.likeClause()
 		}
-	}
-	p.expectPunct(')')
-	return elems
+		return p.columnDef(typed)
+	})
 }
 
 // columnDef parses a column. The column of a typed table has no type.
@@ -413,14 +407,8 @@ func (p *parser) likeClause() *ast.LikeClause {
 		default:
 			return l
 		}
-		switch t := p.peek(); t.kw {
-		case kwComments, kwCompression, kwConstraints, kwDefaults, kwGenerated, kwIdentity, kwIndexes,
-			kwStatistics, kwStorage, kwAll:
-			p.i++
-			l.Options = append(l.Options, word+t.text)
-		default:
-			p.fail()
-		}
+		word += p.oneOf(kwComments, kwCompression, kwConstraints, kwDefaults, kwGenerated, kwIdentity, kwIndexes, kwStatistics, kwStorage, kwAll)
+		l.Options = append(l.Options, word)
 	}
 }
 

@@ -4,38 +4,26 @@ import "github.com/spanlite/spanlite/sql/syntax/ast"
 
 // createTextSearch parses CREATE TEXT SEARCH CONFIGURATION and similar statements.
 func (p *parser) createTextSearch(pos ast.Pos) ast.Statement {
-	s := &ast.CreateTextSearch{Pos: pos}
-	s.Kind, _ = p.objectKind()
-	s.Name = p.objectName()
-	s.Options = p.textSearchOptions()
-	return s
+	return &ast.CreateTextSearch{Pos: pos, Kind: p.objectKind(), Name: p.objectName(), Options: p.textSearchOptions()}
 }
 
 // textSearchOptions is like relOptions, but parses names as such.
 func (p *parser) textSearchOptions() []ast.Option {
-	var opts []ast.Option
-	p.expectPunct('(')
-	for {
-		n := p.label()
-		o := ast.Option{Pos: n.Pos, Name: n.Text}
-		if p.acceptOp("=") {
-			if isName(p.peek(), columnName) {
-				name := p.objectName()
-				o.Value = &ast.ColumnRef{Pos: name.Pos, Parts: []string{name.Name}}
-				if name.Schema != "" {
-					o.Value = &ast.ColumnRef{Pos: name.Pos, Parts: []string{name.Schema, name.Name}}
-				}
-			} else {
-				o.Value = p.defArg()
+	return parenList(p, func() ast.Option {
+		o := ast.Option{Pos: p.pos(), Name: p.label().Text}
+		switch {
+		case !p.acceptOp("="):
+		case isName(p.peek(), columnName):
+			name := p.objectName()
+			o.Value = &ast.ColumnRef{Pos: name.Pos, Parts: []string{name.Name}}
+			if name.Schema != "" {
+				o.Value = &ast.ColumnRef{Pos: name.Pos, Parts: []string{name.Schema, name.Name}}
 			}
+		default:
+			o.Value = p.defArg()
 		}
-		opts = append(opts, o)
-		if !p.acceptPunct(',') {
-			break
-		}
-	}
-	p.expectPunct(')')
-	return opts
+		return o
+	})
 }
 
 // alterTextSearch parses the actions of ALTER TEXT SEARCH CONFIGURATION and DICTIONARY that other objects do not have. It returns

@@ -23,25 +23,15 @@ func (p *parser) createTrigger(pos ast.Pos, replace, constraint bool) ast.Statem
 	default:
 		p.fail()
 	}
-	for {
+	for more := true; more; more = p.accept(kwOr) {
 		t := p.peek()
-		switch t.kw {
-		case kwInsert, kwDelete, kwUpdate, kwTruncate:
-			p.i++
-			if slices.Contains(s.Events, t.text) {
-				p.errorAt(ast.Pos(t.pos), sqlstate.SyntaxError, "duplicate trigger events specified at or near \"%s\"", p.src[t.pos:t.end])
-			}
-			s.Events = append(s.Events, t.text)
-			if t.kw == kwUpdate && p.accept(kwOf) {
-				for more := true; more; more = p.acceptPunct(',') {
-					s.Columns = append(s.Columns, p.colID().Text)
-				}
-			}
-		default:
-			p.fail()
+		event := p.oneOf(kwInsert, kwDelete, kwUpdate, kwTruncate)
+		if slices.Contains(s.Events, event) {
+			p.errorAt(ast.Pos(t.pos), sqlstate.SyntaxError, "duplicate trigger events specified at or near \"%s\"", p.src[t.pos:t.end])
 		}
-		if !p.accept(kwOr) {
-			break
+		s.Events = append(s.Events, event)
+		if t.kw == kwUpdate && p.accept(kwOf) {
+			s.Columns = commaList(p, func() string { return p.colID().Text })
 		}
 	}
 	p.expect(kwOn)
@@ -76,9 +66,7 @@ func (p *parser) createTrigger(pos ast.Pos, replace, constraint bool) ast.Statem
 	for !p.acceptPunct(')') {
 		t := p.peek()
 		switch t.kind {
-		case tString:
-			s.Args = append(s.Args, p.stringConst())
-		case tInteger, tFloat, tIdent, tQuoted:
+		case tString, tInteger, tFloat, tIdent, tQuoted:
 			s.Args = append(s.Args, t.text)
 			p.i++
 		default:

@@ -47,6 +47,17 @@ func (p *parser) simpleTypeName() *ast.TypeName {
 		typ.Name.Pos = ast.Pos(t.pos)
 		return typ
 	}
+	// sized sets a type of strings. One of fixed length has the length 1 by default.
+	sized := func(fixedName, varyingName string, varying bool, length []ast.Expr) *ast.TypeName {
+		typ.Mods = length
+		if varying {
+			return set(varyingName)
+		}
+		if length == nil {
+			typ.Mods = []ast.Expr{&ast.Number{Pos: ast.NoPos, Text: "1"}}
+		}
+		return set(fixedName)
+	}
 	if t.kw != noKeyword && p.peekAt(1).kind != '.' {
 		switch t.kw {
 		case kwInt, kwInteger:
@@ -92,35 +103,15 @@ func (p *parser) simpleTypeName() *ast.TypeName {
 			return set("bool")
 		case kwBit:
 			p.i++
-			if p.accept(kwVarying) {
-				set("varbit")
-				typ.Mods = p.optTypeMods()
-				return typ
-			}
-			set("bit")
-			typ.Mods = p.optTypeMods()
-			if typ.Mods == nil {
-				typ.Mods = []ast.Expr{&ast.Number{Pos: ast.NoPos, Text: "1"}}
-			}
-			return typ
+			varying := p.accept(kwVarying)
+			return sized("bit", "varbit", varying, p.optTypeMods())
 		case kwCharacter, kwChar, kwNchar, kwVarchar, kwNational:
 			p.i++
 			if t.kw == kwNational && !p.accept(kwCharacter) {
 				p.expect(kwChar)
 			}
 			varying := t.kw == kwVarchar || p.accept(kwVarying)
-			length := p.optPrecision()
-			if varying {
-				set("varchar")
-				typ.Mods = length
-				return typ
-			}
-			set("bpchar")
-			if length == nil {
-				length = []ast.Expr{&ast.Number{Pos: ast.NoPos, Text: "1"}}
-			}
-			typ.Mods = length
-			return typ
+			return sized("bpchar", "varchar", varying, p.optPrecision())
 		case kwTime, kwTimestamp:
 			p.i++
 			typ.Mods = p.optPrecision()
@@ -178,42 +169,28 @@ func (p *parser) optTypeMods() []ast.Expr {
 func (p *parser) intervalFields(typ *ast.TypeName) {
 	t := p.peek()
 	to := func(kws ...keyword) {
-		typ.Fields = t.text
-		if !p.is(kwTo) {
+		typ.Fields = p.label().Text
+		if !p.accept(kwTo) {
 			return
 		}
-		for _, k := range kws {
-			if p.peekAt(1).kw == k {
-				p.i += 2
-				typ.Fields += " to " + keywords[k].word
-				if k == kwSecond {
-					typ.Mods = p.optPrecision()
-				}
-				return
-			}
+		last := p.oneOf(kws...)
+		typ.Fields += " to " + last
+		if last == "second" {
+			typ.Mods = p.optPrecision()
 		}
-		p.i++
-		p.fail()
 	}
 	switch t.kw {
 	case kwYear:
-		p.i++
 		to(kwMonth)
 	case kwDay:
-		p.i++
 		to(kwHour, kwMinute, kwSecond)
 	case kwHour:
-		p.i++
 		to(kwMinute, kwSecond)
 	case kwMinute:
-		p.i++
 		to(kwSecond)
 	case kwMonth:
-		p.i++
-		typ.Fields = t.text
+		typ.Fields = p.label().Text
 	case kwSecond:
-		p.i++
-		typ.Fields = t.text
-		typ.Mods = p.optPrecision()
+		typ.Fields, typ.Mods = p.label().Text, p.optPrecision()
 	}
 }
