@@ -39,8 +39,7 @@ func (f *formatter) statement(n Node) {
 	case *Merge:
 		f.merge(s)
 	case *Call:
-		f.w("CALL ")
-		f.expr(s.Func, lvAny)
+		f.clause("CALL ", s.Func)
 	case *Notify: // as the action of a rule
 		f.w("NOTIFY ")
 		f.ident(s.Channel)
@@ -112,10 +111,6 @@ func (f *formatter) nameList(ns []Name) {
 	f.w(" (")
 	f.names(ns)
 	f.w(")")
-}
-
-func (f *formatter) objectNames(ns []ObjectName) {
-	f.list(len(ns), func(i int) { f.name(ns[i]) })
 }
 
 func (f *formatter) exprs(es []Expr) {

@@ -98,9 +98,7 @@ func exprLevel(e Expr) int {
 // expr writes e, with parentheses if its precedence is lower than level.
 func (f *formatter) expr(e Expr, level int) {
 	if exprLevel(e) < level {
-		f.w("(")
-		f.bareExpr(e)
-		f.w(")")
+		f.parenthesized(e)
 		return
 	}
 	f.bareExpr(e)
@@ -111,11 +109,7 @@ func (f *formatter) bareExpr(e Expr) {
 	case *Null:
 		f.w("NULL")
 	case *Bool:
-		if e.Value {
-			f.w("true")
-		} else {
-			f.w("false")
-		}
+		f.w(strconv.FormatBool(e.Value))
 	case *Number:
 		f.w(e.Text)
 	case *String:
@@ -223,20 +217,12 @@ func (f *formatter) bareExpr(e Expr) {
 		f.w(")")
 	case *Case:
 		f.w("CASE")
-		if e.Operand != nil {
-			f.w(" ")
-			f.expr(e.Operand, lvAny)
-		}
+		f.clause(" ", e.Operand)
 		for _, w := range e.Whens {
-			f.w(" WHEN ")
-			f.expr(w.Cond, lvAny)
-			f.w(" THEN ")
-			f.expr(w.Result, lvAny)
+			f.clause(" WHEN ", w.Cond)
+			f.clause(" THEN ", w.Result)
 		}
-		if e.Else != nil {
-			f.w(" ELSE ")
-			f.expr(e.Else, lvAny)
-		}
+		f.clause(" ELSE ", e.Else)
 		f.w(" END")
 	case *Coalesce:
 		f.call("COALESCE", e.Args)
@@ -261,43 +247,31 @@ func (f *formatter) bareExpr(e Expr) {
 		case *ColumnRef, *Param, *Field:
 			f.bareExpr(e.X)
 		default:
-			f.w("(")
-			f.bareExpr(e.X)
-			f.w(")")
+			f.parenthesized(e.X)
 		}
 		for _, ix := range e.Indexes {
 			f.index(ix)
 		}
 	case *Field:
-		f.w("(")
-		f.expr(e.X, lvAny)
-		f.w(").")
+		f.parenthesized(e.X)
+		f.w(".")
 		f.ident(e.Name)
 	case *FieldStar:
-		f.w("(")
-		f.expr(e.X, lvAny)
-		f.w(").*")
+		f.parenthesized(e.X)
+		f.w(".*")
 	case *Subquery:
-		f.w("(")
-		f.query(e.Query)
-		f.w(")")
+		f.subquery("", e.Query)
 	case *Exists:
-		f.w("EXISTS (")
-		f.query(e.Query)
-		f.w(")")
+		f.subquery("EXISTS ", e.Query)
 	case *Array:
 		f.w("ARRAY[")
 		f.exprs(e.Elems)
 		f.w("]")
 	case *ArrayQuery:
-		f.w("ARRAY(")
-		f.query(e.Query)
-		f.w(")")
+		f.subquery("ARRAY", e.Query)
 	case *Row:
 		f.wIf(e.Explicit || len(e.Elems) < 2, "ROW")
-		f.w("(")
-		f.exprs(e.Elems)
-		f.w(")")
+		f.call("", e.Elems)
 	case *SessionValue:
 		f.w(strings.ToUpper(e.Kind.String()))
 		if e.Precision >= 0 {
@@ -313,9 +287,7 @@ func (f *formatter) bareExpr(e Expr) {
 	case *FuncCall:
 		f.funcCall(e)
 	case *GroupingSet:
-		f.w([...]string{"", "ROLLUP ", "CUBE ", "GROUPING SETS "}[e.Kind], "(")
-		f.exprs(e.Items)
-		f.w(")")
+		f.call([...]string{"", "ROLLUP ", "CUBE ", "GROUPING SETS "}[e.Kind], e.Items)
 	default:
 		panic(fmt.Sprintf("ast: Format of %T", e))
 	}
@@ -367,13 +339,9 @@ func (f *formatter) quantifiedOperator(op Operator) {
 
 func (f *formatter) index(ix Index) {
 	f.w("[")
-	if ix.Lower != nil {
-		f.expr(ix.Lower, lvAny)
-	}
+	f.clause("", ix.Lower)
 	f.wIf(ix.Slice, " : ")
-	if ix.Upper != nil {
-		f.expr(ix.Upper, lvAny)
-	}
+	f.clause("", ix.Upper)
 	f.w("]")
 }
 
@@ -381,6 +349,28 @@ func (f *formatter) call(name string, args []Expr) {
 	f.w(name, "(")
 	f.exprs(args)
 	f.w(")")
+}
+
+// subquery writes a prefix and a query in parentheses.
+func (f *formatter) subquery(prefix string, q *Select) {
+	f.w(prefix, "(")
+	f.query(q)
+	f.w(")")
+}
+
+// parenthesized writes an expression in parentheses.
+func (f *formatter) parenthesized(e Expr) {
+	f.w("(")
+	f.bareExpr(e)
+	f.w(")")
+}
+
+// clause writes words and the expression after them. It writes nothing if e is nil.
+func (f *formatter) clause(words string, e Expr) {
+	if e != nil {
+		f.w(words)
+		f.bareExpr(e)
+	}
 }
 
 func (f *formatter) cast(e *Cast) {
@@ -406,9 +396,7 @@ func (f *formatter) cast(e *Cast) {
 
 func (f *formatter) mods(mods []Expr) {
 	if len(mods) > 0 {
-		f.w("(")
-		f.exprs(mods)
-		f.w(")")
+		f.call("", mods)
 	}
 }
 
@@ -475,27 +463,23 @@ func (f *formatter) funcCall(c *FuncCall) {
 		arg(" FROM ", 1, lvAny)
 		f.w(")")
 	case FormSubstring:
-		f.w("SUBSTRING(")
-		arg("", 0, lvAny)
+		arg("SUBSTRING(", 0, lvAny)
 		arg(" FROM ", 1, lvAny)
 		if len(a) > 2 {
 			arg(" FOR ", 2, lvAny)
 		}
 		f.w(")")
 	case FormSimilarSub:
-		f.w("SUBSTRING(")
-		arg("", 0, lvAny)
+		arg("SUBSTRING(", 0, lvAny)
 		arg(" SIMILAR ", 1, lvAny)
 		arg(" ESCAPE ", 2, lvAny)
 		f.w(")")
 	case FormPosition:
-		f.w("POSITION(")
-		arg("", 1, lvCollate+1)
+		arg("POSITION(", 1, lvCollate+1)
 		arg(" IN ", 0, lvCollate+1)
 		f.w(")")
 	case FormOverlay:
-		f.w("OVERLAY(")
-		arg("", 0, lvAny)
+		arg("OVERLAY(", 0, lvAny)
 		arg(" PLACING ", 1, lvAny)
 		arg(" FROM ", 2, lvAny)
 		if len(a) > 3 {
@@ -505,34 +489,28 @@ func (f *formatter) funcCall(c *FuncCall) {
 	case FormTrim:
 		f.w("TRIM(", map[string]string{"ltrim": "LEADING", "rtrim": "TRAILING"}[c.Name.Name])
 		f.wIf(c.Name.Name == "btrim", "BOTH")
-		switch len(a) {
-		case 1:
-			arg(" FROM ", 0, lvAny)
-		default:
+		if len(a) > 1 {
 			arg(" ", len(a)-1, lvAny)
-			arg(" FROM ", 0, lvAny)
-			for i := 1; i < len(a)-1; i++ {
-				arg(", ", i, lvAny)
-			}
+		}
+		arg(" FROM ", 0, lvAny)
+		for i := 1; i < len(a)-1; i++ {
+			arg(", ", i, lvAny)
 		}
 		f.w(")")
 	case FormNormalize:
-		f.w("NORMALIZE(")
-		arg("", 0, lvAny)
+		arg("NORMALIZE(", 0, lvAny)
 		if len(a) > 1 {
 			f.w(", ", a[1].(*String).Value)
 		}
 		f.w(")")
 	case FormCollationFor:
-		f.w("COLLATION FOR (")
-		arg("", 0, lvAny)
+		arg("COLLATION FOR (", 0, lvAny)
 		f.w(")")
 	case FormAtTimeZone:
 		arg("", 1, lvAt)
 		arg(" AT TIME ZONE ", 0, lvCollate)
 	case FormOverlaps:
-		f.w("(")
-		arg("", 0, lvAny)
+		arg("(", 0, lvAny)
 		arg(", ", 1, lvAny)
 		arg(") OVERLAPS (", 2, lvAny)
 		arg(", ", 3, lvAny)
@@ -585,21 +563,16 @@ func (f *formatter) sorts(list []*SortBy) {
 
 func (f *formatter) sortBy(s *SortBy) {
 	f.expr(s.Expr, lvAny)
-	switch s.Direction {
-	case SortAsc:
-		f.w(" ASC")
-	case SortDesc:
-		f.w(" DESC")
-	case SortUsing:
-		f.w(" USING ")
-		f.operator(s.Using)
+	f.order(s.Direction, s.Using, s.Nulls)
+}
+
+// order writes the direction of a sort key or an index column, and the position of NULLs.
+func (f *formatter) order(d SortDirection, using Operator, nulls NullsOrder) {
+	f.w([...]string{"", " ASC", " DESC", " USING "}[d])
+	if d == SortUsing {
+		f.operator(using)
 	}
-	switch s.Nulls {
-	case NullsFirst:
-		f.w(" NULLS FIRST")
-	case NullsLast:
-		f.w(" NULLS LAST")
-	}
+	f.w([...]string{"", " NULLS FIRST", " NULLS LAST"}[nulls])
 }
 
 // window writes a definition in parentheses.

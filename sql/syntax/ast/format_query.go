@@ -18,35 +18,23 @@ func (f *formatter) tails(q *Select) {
 		f.sorts(q.OrderBy)
 	}
 	if q.WithTies {
-		if q.Offset != nil {
-			f.w(" OFFSET ")
-			f.expr(q.Offset, lvAny)
-		}
+		f.clause(" OFFSET ", q.Offset)
 		f.w(" FETCH FIRST ")
 		f.expr(q.Limit, lvSign)
 		f.w(" ROWS WITH TIES")
 	} else {
-		if q.Limit != nil {
-			f.w(" LIMIT ")
-			f.expr(q.Limit, lvAny)
-		}
-		if q.Offset != nil {
-			f.w(" OFFSET ")
-			f.expr(q.Offset, lvAny)
-		}
+		f.clause(" LIMIT ", q.Limit)
+		f.clause(" OFFSET ", q.Offset)
 	}
 	for _, l := range q.Locking {
 		f.w(" " + l.Strength.String())
 		if l.Of != nil {
 			f.w(" OF ")
-			f.objectNames(l.Of)
+			f.list(len(l.Of), func(i int) { f.name(l.Of[i]) })
 		}
 		f.w([...]string{"", " SKIP LOCKED", " NOWAIT"}[l.Wait])
 	}
-	if q.AsOf != nil {
-		f.w(" AS OF SYSTEM TIME ")
-		f.expr(q.AsOf, lvAny)
-	}
+	f.clause(" AS OF SYSTEM TIME ", q.AsOf)
 }
 
 func (f *formatter) with(w *With) {
@@ -84,10 +72,8 @@ func (f *formatter) traversal(c *CTE) {
 		f.w(" SET ")
 		f.ident(y.Mark)
 		if y.Found != nil {
-			f.w(" TO ")
-			f.expr(y.Found, lvAny)
-			f.w(" DEFAULT ")
-			f.expr(y.Other, lvAny)
+			f.clause(" TO ", y.Found)
+			f.clause(" DEFAULT ", y.Other)
 		}
 		f.w(" USING ")
 		f.ident(y.Path)
@@ -102,9 +88,7 @@ func (f *formatter) body(b QueryBody) {
 	case *Values:
 		f.w("VALUES ")
 		f.list(len(b.Rows), func(i int) {
-			f.w("(")
-			f.exprs(b.Rows[i])
-			f.w(")")
+			f.call("", b.Rows[i])
 		})
 	case *SetOp:
 		f.setOperand(b, b.Left, false)
@@ -112,9 +96,7 @@ func (f *formatter) body(b QueryBody) {
 		f.wIf(b.All, "ALL ")
 		f.setOperand(b, b.Right, true)
 	case *Select:
-		f.w("(")
-		f.query(b)
-		f.w(")")
+		f.subquery("", b)
 	default:
 		panic(fmt.Sprintf("ast: Format of %T", b))
 	}
@@ -136,33 +118,25 @@ func (f *formatter) core(s *SelectCore, into *Into) {
 	f.w("SELECT")
 	f.wIf(s.Distinct, " DISTINCT")
 	if s.DistinctOn != nil {
-		f.w(" ON (")
-		f.exprs(s.DistinctOn)
-		f.w(")")
+		f.call(" ON ", s.DistinctOn)
 	}
 	f.wIf(len(s.Targets) > 0, " ")
 	f.targets(s.Targets)
 	if into != nil {
-		f.w(" INTO ", persistenceWord(into.Persistence))
+		f.w(" INTO ", [...]string{"", "TEMPORARY ", "UNLOGGED "}[into.Persistence])
 		f.name(into.Name)
 	}
 	if s.From != nil {
 		f.w(" FROM ")
 		f.tables(s.From)
 	}
-	if s.Where != nil {
-		f.w(" WHERE ")
-		f.expr(s.Where, lvAny)
-	}
+	f.clause(" WHERE ", s.Where)
 	if s.GroupBy != nil {
 		f.w(" GROUP BY ")
 		f.wIf(s.GroupDistinct, "DISTINCT ")
 		f.exprs(s.GroupBy)
 	}
-	if s.Having != nil {
-		f.w(" HAVING ")
-		f.expr(s.Having, lvAny)
-	}
+	f.clause(" HAVING ", s.Having)
 	if s.Windows != nil {
 		f.w(" WINDOW ")
 		f.list(len(s.Windows), func(i int) {
@@ -204,10 +178,7 @@ func (f *formatter) columnTypes(cols []ColumnType) {
 		f.ident(cols[i].Name)
 		f.w(" ")
 		f.typeName(cols[i].Type)
-		if !cols[i].Collation.IsZero() {
-			f.w(" COLLATE ")
-			f.name(cols[i].Collation)
-		}
+		f.collation(cols[i].Collation)
 	})
 	f.w(")")
 }
@@ -215,15 +186,11 @@ func (f *formatter) columnTypes(cols []ColumnType) {
 func (f *formatter) table(t TableExpr) {
 	switch t := t.(type) {
 	case *TableRef:
-		f.wIf(t.Only, "ONLY ")
-		f.name(t.Name)
-		f.alias(t.Alias)
+		f.relation(t)
 		if s := t.Sample; s != nil {
 			f.w(" TABLESAMPLE ")
 			f.name(s.Method)
-			f.w("(")
-			f.exprs(s.Args)
-			f.w(")")
+			f.call("", s.Args)
 			if s.Repeatable != nil {
 				f.w(" REPEATABLE (")
 				f.expr(s.Repeatable, lvAny)
@@ -232,9 +199,7 @@ func (f *formatter) table(t TableExpr) {
 		}
 	case *SubqueryTable:
 		f.wIf(t.Lateral, "LATERAL ")
-		f.w("(")
-		f.query(t.Query)
-		f.w(")")
+		f.subquery("", t.Query)
 		f.alias(t.Alias)
 	case *FuncTable:
 		f.wIf(t.Lateral, "LATERAL ")
@@ -283,8 +248,7 @@ func (f *formatter) table(t TableExpr) {
 				f.ident(t.UsingAlias)
 			}
 		case t.On != nil:
-			f.w(" ON ")
-			f.expr(t.On, lvAny)
+			f.clause(" ON ", t.On)
 		case !t.Natural && t.Kind != InnerJoin && t.Kind != CrossJoin:
 			f.w(" ON TRUE")
 		}
@@ -299,7 +263,7 @@ func (f *formatter) table(t TableExpr) {
 	}
 }
 
-func (f *formatter) dmlTarget(t *TableRef) {
+func (f *formatter) relation(t *TableRef) {
 	f.wIf(t.Only, "ONLY ")
 	f.name(t.Name)
 	f.alias(t.Alias)
@@ -315,19 +279,16 @@ func (f *formatter) returning(list []*Target) {
 func (f *formatter) insert(s *Insert) {
 	f.with(s.With)
 	f.w("INSERT INTO ")
-	f.dmlTarget(s.Table)
+	f.relation(s.Table)
 	f.insertRows(s)
 	if c := s.OnConflict; c != nil {
 		f.w(" ON CONFLICT")
 		if c.Elems != nil {
 			f.w(" (")
-			f.indexElems(c.Elems)
+			f.list(len(c.Elems), func(i int) { f.indexElem(c.Elems[i]) })
 			f.w(")")
 		}
-		if c.Where != nil {
-			f.w(" WHERE ")
-			f.expr(c.Where, lvAny)
-		}
+		f.clause(" WHERE ", c.Where)
 		if c.Constraint != "" {
 			f.w(" ON CONSTRAINT ")
 			f.ident(c.Constraint)
@@ -335,10 +296,7 @@ func (f *formatter) insert(s *Insert) {
 		if c.DoUpdate {
 			f.w(" DO UPDATE SET ")
 			f.assignments(c.Set)
-			if c.UpdateWhere != nil {
-				f.w(" WHERE ")
-				f.expr(c.UpdateWhere, lvAny)
-			}
+			f.clause(" WHERE ", c.UpdateWhere)
 		} else {
 			f.w(" DO NOTHING")
 		}
@@ -365,19 +323,15 @@ func (f *formatter) insertRows(s *Insert) {
 func (f *formatter) merge(s *Merge) {
 	f.with(s.With)
 	f.w("MERGE INTO ")
-	f.dmlTarget(s.Table)
+	f.relation(s.Table)
 	f.w(" USING ")
 	f.table(s.Source)
-	f.w(" ON ")
-	f.expr(s.On, lvAny)
+	f.clause(" ON ", s.On)
 	for _, w := range s.Whens {
 		f.w(" WHEN ")
 		f.wIf(!w.Matched, "NOT ")
 		f.w("MATCHED")
-		if w.Cond != nil {
-			f.w(" AND ")
-			f.expr(w.Cond, lvAny)
-		}
+		f.clause(" AND ", w.Cond)
 		f.w(" THEN ")
 		switch a := w.Action.(type) {
 		case nil:
@@ -421,49 +375,32 @@ func (f *formatter) assignments(set []*Assignment) {
 func (f *formatter) update(s *Update) {
 	f.with(s.With)
 	f.w("UPDATE ")
-	f.dmlTarget(s.Table)
+	f.relation(s.Table)
 	f.w(" SET ")
 	f.assignments(s.Set)
 	if s.From != nil {
 		f.w(" FROM ")
 		f.tables(s.From)
 	}
-	f.where(s.Where)
+	f.clause(" WHERE ", s.Where)
 	f.returning(s.Returning)
 }
 
 func (f *formatter) delete(s *Delete) {
 	f.with(s.With)
 	f.w("DELETE FROM ")
-	f.dmlTarget(s.Table)
+	f.relation(s.Table)
 	if s.Using != nil {
 		f.w(" USING ")
 		f.tables(s.Using)
 	}
-	f.where(s.Where)
+	f.clause(" WHERE ", s.Where)
 	f.returning(s.Returning)
-}
-
-func (f *formatter) where(e Expr) {
-	if e != nil {
-		f.w(" WHERE ")
-		f.expr(e, lvAny)
-	}
-}
-
-func persistenceWord(p Persistence) string {
-	return [...]string{"", "TEMPORARY ", "UNLOGGED "}[p]
-}
-
-func (f *formatter) indexElems(es []*IndexElem) {
-	f.list(len(es), func(i int) { f.indexElem(es[i]) })
 }
 
 func (f *formatter) indexElem(e *IndexElem) {
 	if e.Expr != nil {
-		f.w("(")
-		f.expr(e.Expr, lvAny)
-		f.w(")")
+		f.parenthesized(e.Expr)
 	} else {
 		f.ident(e.Column)
 	}
@@ -476,8 +413,7 @@ func (f *formatter) indexElem(e *IndexElem) {
 			f.relOptions(e.OpOptions)
 		}
 	}
-	f.w([...]string{"", " ASC", " DESC", ""}[e.Direction])
-	f.w([...]string{"", " NULLS FIRST", " NULLS LAST"}[e.Nulls])
+	f.order(e.Direction, Operator{}, e.Nulls)
 }
 
 func (f *formatter) collation(n ObjectName) {

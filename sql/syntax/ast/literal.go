@@ -1,5 +1,7 @@
 package ast
 
+import "strings"
+
 // Null is the keyword NULL.
 type Null struct{ Pos }
 
@@ -17,15 +19,7 @@ type Number struct {
 
 // IsInteger reports whether the constant has neither a decimal point nor an exponent. The binder chooses the type by its value:
 // int4, int8 or numeric.
-func (n *Number) IsInteger() bool {
-	for i := range len(n.Text) {
-		switch n.Text[i] {
-		case '.', 'e', 'E':
-			return false
-		}
-	}
-	return true
-}
+func (n *Number) IsInteger() bool { return !strings.ContainsAny(n.Text, ".eE") }
 
 // String is a string constant. Value is decoded.
 type String struct {

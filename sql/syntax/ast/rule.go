@@ -1,5 +1,7 @@
 package ast
 
+import "strings"
+
 // CreateRule is CREATE RULE. Event is "select", "insert", "update" or "delete". Actions is empty for DO NOTHING.
 type CreateRule struct {
 	Pos
@@ -35,13 +37,9 @@ func (f *formatter) rule(s *CreateRule) {
 	f.wIf(s.OrReplace, "OR REPLACE ")
 	f.w("RULE ")
 	f.ident(s.Name)
-	f.w(" AS ON ")
-	f.w(map[string]string{"select": "SELECT", "insert": "INSERT", "update": "UPDATE", "delete": "DELETE"}[s.Event], " TO ")
+	f.w(" AS ON ", strings.ToUpper(s.Event), " TO ")
 	f.name(s.Table)
-	if s.When != nil {
-		f.w(" WHERE ")
-		f.expr(s.When, lvAny)
-	}
+	f.clause(" WHERE ", s.When)
 	f.w(" DO ")
 	f.wIf(s.Instead, "INSTEAD ")
 	f.wIf(len(s.Actions) == 0, "NOTHING")

@@ -74,7 +74,7 @@ func (p *parse) cursorDeclaration() *Cursor {
 		return nil
 	}
 	if p.acceptSymbol("(") {
-		for {
+		for more := true; more; more = p.acceptSymbol(",") {
 			v := Variable{Name: p.name()}
 			from, to := p.span(",", ")")
 			v.Type = p.text[from:to]
@@ -82,9 +82,6 @@ func (p *parse) cursorDeclaration() *Cursor {
 				panic(failure{sqlstate.Shifted(err, from)})
 			}
 			c.Params = append(c.Params, v)
-			if !p.acceptSymbol(",") {
-				break
-			}
 		}
 		p.expectSymbol(")")
 	}
@@ -105,7 +102,7 @@ func (p *parse) cursorVariable() (string, *Cursor) {
 	name := p.name()
 	k := p.known(name)
 	if k == nil || k.label {
-		panic(failure{sqlstate.New(sqlstate.SyntaxError, "\"%s\" is not a known variable", name).At(tok.Pos)})
+		failAt(tok.Pos, "\"%s\" is not a known variable", name)
 	}
 	return name, k.cursor
 }
@@ -122,7 +119,7 @@ func (p *parse) open(line at) Stmt {
 	}
 	st.Scroll = p.scroll()
 	if !p.accept("for") {
-		panic(failure{sqlstate.New(sqlstate.SyntaxError, "syntax error, expected \"FOR\"").At(p.tok().Pos)})
+		failAt(p.tok().Pos, "syntax error, expected \"FOR\"")
 	}
 	st.Query = p.rows(";")
 	return st
@@ -132,12 +129,12 @@ func (p *parse) open(line at) Stmt {
 func (p *parse) cursorArguments(name string, c *Cursor, tok *parser.Token) []Argument {
 	if !p.acceptSymbol("(") {
 		if len(c.Params) > 0 {
-			panic(failure{sqlstate.New(sqlstate.SyntaxError, "cursor \"%s\" has arguments", name).At(p.tok().Pos)})
+			failAt(p.tok().Pos, "cursor \"%s\" has arguments", name)
 		}
 		return nil
 	}
 	if len(c.Params) == 0 {
-		panic(failure{sqlstate.New(sqlstate.SyntaxError, "cursor \"%s\" has no arguments", name).At(p.tok().Pos - 1)})
+		failAt(p.tok().Pos-1, "cursor \"%s\" has no arguments", name)
 	}
 	args := make([]Argument, len(c.Params))
 	for n := 0; ; n++ {
@@ -147,15 +144,15 @@ func (p *parse) cursorArguments(name string, c *Cursor, tok *parser.Token) []Arg
 			for to = 0; to < len(args) && c.Params[to].Name != param; to++ {
 			}
 			if to == len(args) {
-				panic(failure{sqlstate.New(sqlstate.SyntaxError, "cursor \"%s\" has no argument named \"%s\"", name, param).At(at.Pos)})
+				failAt(at.Pos, "cursor \"%s\" has no argument named \"%s\"", name, param)
 			}
 			p.i++
 		}
 		if to >= len(args) {
-			panic(failure{sqlstate.New(sqlstate.SyntaxError, "too many arguments for cursor \"%s\"", name).At(p.toks[p.i-1].Pos)})
+			failAt(p.toks[p.i-1].Pos, "too many arguments for cursor \"%s\"", name)
 		}
 		if args[to].Value != nil {
-			panic(failure{sqlstate.New(sqlstate.SyntaxError, "value for parameter \"%s\" of cursor \"%s\" specified more than once", c.Params[to].Name, name).At(at.Pos)})
+			failAt(at.Pos, "value for parameter \"%s\" of cursor \"%s\" specified more than once", c.Params[to].Name, name)
 		}
 		args[to] = Argument{Name: c.Params[to].Name, Value: p.expr(",", ")")}
 		if !p.acceptSymbol(",") {
@@ -164,7 +161,7 @@ func (p *parse) cursorArguments(name string, c *Cursor, tok *parser.Token) []Arg
 	}
 	for _, a := range args {
 		if a.Value == nil {
-			panic(failure{sqlstate.New(sqlstate.SyntaxError, "not enough arguments for cursor \"%s\"", name).At(p.tok().Pos)})
+			failAt(p.tok().Pos, "not enough arguments for cursor \"%s\"", name)
 		}
 	}
 	p.expectSymbol(")")
@@ -240,7 +237,7 @@ func (p *parse) forCursor(line at, label string) Stmt {
 	var bound *Cursor
 	st.Variable, bound = p.cursorVariable()
 	if bound == nil {
-		panic(failure{sqlstate.New(sqlstate.SyntaxError, "cursor FOR loop must use a bound cursor variable").At(tok.Pos)})
+		failAt(tok.Pos, "cursor FOR loop must use a bound cursor variable")
 	}
 	st.Args = p.cursorArguments(st.Variable, bound, tok)
 	defer p.forget(len(p.names))

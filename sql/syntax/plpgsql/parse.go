@@ -124,12 +124,17 @@ func (p *parse) next() *parser.Token {
 	return t
 }
 
+// failAt ends the parse with a syntax error at the offset pos.
+func failAt(pos int, format string, args ...any) {
+	panic(failure{sqlstate.New(sqlstate.SyntaxError, format, args...).At(pos)})
+}
+
 func (p *parse) fail() {
 	t := p.tok()
 	if t.Kind == parser.TokenEnd {
-		panic(failure{sqlstate.New(sqlstate.SyntaxError, "syntax error at end of input").At(t.Pos)})
+		failAt(t.Pos, "syntax error at end of input")
 	}
-	panic(failure{sqlstate.New(sqlstate.SyntaxError, "syntax error at or near \"%s\"", p.text[t.Pos:t.End]).At(t.Pos)})
+	failAt(t.Pos, "syntax error at or near \"%s\"", p.text[t.Pos:t.End])
 }
 
 func isWord(t *parser.Token, words ...string) bool {
@@ -200,16 +205,14 @@ func (p *parse) label() string {
 
 // endLabel parses the optional label after END.
 func (p *parse) endLabel(label string) {
-	if t := p.tok(); t.Kind == parser.TokenWord || t.Kind == parser.TokenName {
-		if t.Text != label {
-			what := "end label \"%s\" differs from block's label \"%s\""
-			if label == "" {
-				what = "end label \"%s\" specified for unlabeled block"
-				panic(failure{sqlstate.New(sqlstate.SyntaxError, what, t.Text).At(t.Pos)})
-			}
-			panic(failure{sqlstate.New(sqlstate.SyntaxError, what, t.Text, label).At(t.Pos)})
-		}
+	switch t := p.tok(); {
+	case t.Kind != parser.TokenWord && t.Kind != parser.TokenName:
+	case t.Text == label:
 		p.i++
+	case label == "":
+		failAt(t.Pos, "end label \"%s\" specified for unlabeled block", t.Text)
+	default:
+		failAt(t.Pos, "end label \"%s\" differs from block's label \"%s\"", t.Text, label)
 	}
 }
 
@@ -254,11 +257,8 @@ func (p *parse) block(label string) *Block {
 	if p.accept("exception") {
 		for p.accept("when") {
 			h := Handler{}
-			for {
+			for more := true; more; more = p.accept("or") {
 				h.Codes = append(h.Codes, p.condition()...)
-				if !p.accept("or") {
-					break
-				}
 			}
 			p.expect("then")
 			inner := len(p.names)
@@ -313,7 +313,7 @@ func (p *parse) stateCode() string {
 		p.fail()
 	}
 	if len(t.Text) != 5 || strings.Trim(t.Text, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" {
-		panic(failure{sqlstate.New(sqlstate.SyntaxError, "invalid SQLSTATE code").At(t.Pos)})
+		failAt(t.Pos, "invalid SQLSTATE code")
 	}
 	p.i++
 	return t.Text
@@ -417,14 +417,14 @@ func (p *parse) span(ends ...string) (from, to int) {
 			depth--
 		case isSymbol(t, ";"):
 			if i := slices.IndexFunc(ends, func(end string) bool { return end == "loop" || end == "then" }); i >= 0 && depth == 0 {
-				panic(failure{sqlstate.New(sqlstate.SyntaxError, "missing \"%s\" at end of SQL expression", strings.ToUpper(ends[i])).At(t.Pos)})
+				failAt(t.Pos, "missing \"%s\" at end of SQL expression", strings.ToUpper(ends[i]))
 			}
 			p.fail()
 		}
 	}
 	if start == p.i {
 		t := p.tok()
-		panic(failure{sqlstate.New(sqlstate.SyntaxError, "missing expression at or near \"%s\"", p.text[t.Pos:t.End]).At(t.Pos)})
+		failAt(t.Pos, "missing expression at or near \"%s\"", p.text[t.Pos:t.End])
 	}
 	return p.toks[start].Pos, p.toks[p.i-1].End
 }

@@ -146,7 +146,7 @@ func (p *parse) target() Target {
 	}
 	switch k := p.known(t.Variable); {
 	case k == nil || k.label && !isSymbol(p.tok(), "."):
-		panic(failure{sqlstate.New(sqlstate.SyntaxError, "\"%s\" is not a known variable", t.Variable).At(tok.Pos)})
+		failAt(tok.Pos, "\"%s\" is not a known variable", t.Variable)
 	case k.constant:
 		panic(failure{sqlstate.New(sqlstate.ErrorInAssignment, "variable \"%s\" is declared CONSTANT", t.Variable).At(tok.Pos)})
 	}
@@ -228,23 +228,20 @@ func (p *parse) caseStatement(line at) Stmt {
 func (p *parse) exit(line at) Stmt {
 	start := p.next()
 	st := &Exit{at: line, Continue: start.Text == "continue"}
-	wrong := func(pos int, format string, args ...any) {
-		panic(failure{sqlstate.New(sqlstate.SyntaxError, format, args...).At(pos)})
-	}
 	if t := p.tok(); !isSymbol(t, ";") && !p.is("when") {
 		st.Label = p.name()
 		i := slices.IndexFunc(p.enclosing, func(e enclosing) bool { return e.label == st.Label })
 		if i < 0 {
-			wrong(t.Pos, "there is no label \"%s\" attached to any block or loop enclosing this statement", st.Label)
+			failAt(t.Pos, "there is no label \"%s\" attached to any block or loop enclosing this statement", st.Label)
 		}
 		if st.Continue && !p.enclosing[i].loop {
-			wrong(t.Pos, "block label \"%s\" cannot be used in CONTINUE", st.Label)
+			failAt(t.Pos, "block label \"%s\" cannot be used in CONTINUE", st.Label)
 		}
 	} else if !slices.ContainsFunc(p.enclosing, func(e enclosing) bool { return e.loop }) {
 		if st.Continue {
-			wrong(start.Pos, "CONTINUE cannot be used outside a loop")
+			failAt(start.Pos, "CONTINUE cannot be used outside a loop")
 		}
-		wrong(start.Pos, "EXIT cannot be used outside a loop, unless it has a label")
+		failAt(start.Pos, "EXIT cannot be used outside a loop, unless it has a label")
 	}
 	if p.accept("when") {
 		st.When = p.expr(";")
@@ -406,9 +403,9 @@ func (p *parse) raise(line at) Stmt {
 			st.Args = append(st.Args, p.expr(",", ";", "using"))
 		}
 		if want := strings.Count(strings.ReplaceAll(st.Format, "%%", ""), "%"); want > len(st.Args) {
-			panic(failure{sqlstate.New(sqlstate.SyntaxError, "too few parameters specified for RAISE").At(t.Pos)})
+			failAt(t.Pos, "too few parameters specified for RAISE")
 		} else if want < len(st.Args) {
-			panic(failure{sqlstate.New(sqlstate.SyntaxError, "too many parameters specified for RAISE").At(t.Pos)})
+			failAt(t.Pos, "too many parameters specified for RAISE")
 		}
 	case !p.is("using") && !isSymbol(t, ";"):
 		st.Message = t.Text
@@ -420,22 +417,19 @@ func (p *parse) raise(line at) Stmt {
 		}
 	}
 	if p.accept("using") {
-		for {
+		for more := true; more; more = p.acceptSymbol(",") {
 			t := p.tok()
 			o := RaiseOption{Name: p.name()}
 			switch o.Name {
 			case "errcode", "message", "detail", "hint", "column", "constraint", "datatype", "table", "schema":
 			default:
-				panic(failure{sqlstate.New(sqlstate.SyntaxError, "unrecognized RAISE statement option").At(t.Pos)})
+				failAt(t.Pos, "unrecognized RAISE statement option")
 			}
 			if !p.acceptSymbol("=") {
 				p.expectSymbol(":=")
 			}
 			o.Value = p.expr(",", ";")
 			st.Options = append(st.Options, o)
-			if !p.acceptSymbol(",") {
-				break
-			}
 		}
 	}
 	return st
@@ -484,10 +478,10 @@ func (p *parse) getDiagnostics(line at) Stmt {
 		case "returned_sqlstate", "column_name", "constraint_name", "pg_datatype_name", "message_text", "table_name", "schema_name", "pg_exception_detail",
 			"pg_exception_hint", "pg_exception_context":
 			if !st.Stacked {
-				panic(failure{sqlstate.New(sqlstate.SyntaxError, "diagnostics item %s is not allowed in GET CURRENT DIAGNOSTICS", strings.ToUpper(d.Item)).At(t.Pos)})
+				failAt(t.Pos, "diagnostics item %s is not allowed in GET CURRENT DIAGNOSTICS", strings.ToUpper(d.Item))
 			}
 		default:
-			panic(failure{sqlstate.New(sqlstate.SyntaxError, "unrecognized GET DIAGNOSTICS item").At(t.Pos)})
+			failAt(t.Pos, "unrecognized GET DIAGNOSTICS item")
 		}
 		st.Items = append(st.Items, d)
 		if !p.acceptSymbol(",") {
