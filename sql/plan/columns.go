@@ -162,7 +162,7 @@ func MapExprs(n Node, fn func(expr.Expr) expr.Expr) Node { return mapExprs(n, fn
 func mapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
 	list := func(es []expr.Expr) []expr.Expr {
 		if copy {
-			return mapAll(es, fn)
+			return MapAll(es, fn)
 		}
 		for _, e := range es {
 			fn(e)
@@ -264,8 +264,8 @@ func mapOptional(e expr.Expr, fn func(expr.Expr) expr.Expr) expr.Expr {
 	return fn(e)
 }
 
-// mapAll returns a copy of a list with mapOptional applied to each element. The copy of nil is nil.
-func mapAll(es []expr.Expr, fn func(expr.Expr) expr.Expr) []expr.Expr {
+// MapAll returns a copy of a list with fn applied to each element that is not nil. The copy of nil is nil.
+func MapAll(es []expr.Expr, fn func(expr.Expr) expr.Expr) []expr.Expr {
 	out := slices.Clone(es)
 	for i, e := range es {
 		out[i] = mapOptional(e, fn)
@@ -483,7 +483,8 @@ func writeKey(b *strings.Builder, e expr.Expr) {
 		writeFunctionKey(b, e.Eq)
 	case *expr.NullIf:
 		b.WriteString("U")
-		if writeFunctionKey(b, e.Eq); e.Test != nil {
+		writeFunctionKey(b, e.Eq)
+		if e.Test != nil {
 			writeKey(b, e.Test)
 		}
 	case *expr.InList:
@@ -557,7 +558,7 @@ func (ac *AggCall) EachExpr(fn func(expr.Expr)) {
 // MapExprs returns a copy with each expression replaced.
 func (ac *AggCall) MapExprs(fn func(expr.Expr) expr.Expr) *AggCall {
 	n := *ac
-	n.Call = ac.Call.WithChildren(mapAll(ac.Call.Args, fn)).(*expr.Call)
+	n.Call = ac.Call.WithChildren(MapAll(ac.Call.Args, fn)).(*expr.Call)
 	n.OrderBy, n.Filter = MapSort(ac.OrderBy, fn), mapOptional(ac.Filter, fn)
 	return &n
 }

@@ -59,7 +59,7 @@ type Conflict struct {
 	Arbiters []*catalog.Index
 	DoUpdate bool
 	// Existing are the columns of the existing row that conflicts. TargetWrite.New are those of the proposed row. Set and Where
-	// refer to both.
+	// refer to both. In a PInsert, Existing is nil, and they refer to the existing row followed by the proposed row.
 	Existing []ColID
 	Set      []Computed
 	Where    expr.Expr
@@ -94,10 +94,10 @@ func (w *TargetWrite) mapExprs(fn func(expr.Expr) expr.Expr) TargetWrite {
 	c := *w
 	c.Generated = mapSet(w.Generated, fn)
 	c.Checks, c.RowChecks, c.ViewChecks = mapChecks(w.Checks, fn), mapChecks(w.RowChecks, fn), mapChecks(w.ViewChecks, fn)
-	c.IndexPreds = mapAll(w.IndexPreds, fn)
+	c.IndexPreds = MapAll(w.IndexPreds, fn)
 	c.IndexExprs = make([][]expr.Expr, len(w.IndexExprs))
 	for i, es := range w.IndexExprs {
-		c.IndexExprs[i] = mapAll(es, fn)
+		c.IndexExprs[i] = MapAll(es, fn)
 	}
 	c.Returning = MapItems(w.Returning, fn)
 	return c

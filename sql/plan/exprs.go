@@ -26,6 +26,18 @@ func Contains(e expr.Expr, match func(expr.Expr) bool) (found bool) {
 // HasSubquery reports whether an expression contains a subquery.
 func HasSubquery(e expr.Expr) bool { return Contains(e, Is[*expr.Subquery]) }
 
+// EachSubquery calls fn for the subqueries in the expressions of a physical node. It does not look into subqueries or inputs.
+func EachSubquery(n PhysNode, fn func(*expr.Subquery)) {
+	EachPhysExpr(n, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if s, ok := e.(*expr.Subquery); ok {
+				fn(s)
+			}
+			return true
+		})
+	})
+}
+
 // TreeContains is like Contains for all expressions of a physical node and its inputs.
 func TreeContains(n PhysNode, match func(expr.Expr) bool) (found bool) {
 	EachPhysExpr(n, func(e expr.Expr) { found = found || Contains(e, match) })

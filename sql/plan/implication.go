@@ -19,7 +19,8 @@ func Implies(cond, pred expr.Expr) bool {
 const implicationSteps = 2000
 
 func implies(cond, pred expr.Expr, budget *int) bool {
-	if *budget--; *budget < 0 {
+	*budget--
+	if *budget < 0 {
 		return false
 	}
 	cond, pred = plainCondition(cond), plainCondition(pred)

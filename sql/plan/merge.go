@@ -39,7 +39,7 @@ func (n *Merge) Inputs() []Node { return []Node{n.Source} }
 func (n *Merge) mapExprs(fn func(expr.Expr) expr.Expr) *Merge {
 	c := *n
 	c.TargetWrite = n.TargetWrite.mapExprs(fn)
-	c.On = mapAll(n.On, fn)
+	c.On = MapAll(n.On, fn)
 	c.UpdateUsing, c.DeleteUsing, c.UpdateChecks = mapChecks(n.UpdateUsing, fn), mapChecks(n.DeleteUsing, fn), mapChecks(n.UpdateChecks, fn)
 	c.Actions = slices.Clone(n.Actions)
 	for i := range c.Actions {

@@ -72,9 +72,10 @@ func (p *Physical) Writes() bool {
 func (p *Physical) WritesOnlyTemporary() (temporary bool) {
 	for i, t := range p.Tables {
 		if p.Uses[i] > catalog.UseRead {
-			if temporary = t.Persistence == 't'; !temporary {
-				break
+			if t.Persistence != 't' {
+				return false
 			}
+			temporary = true
 		}
 	}
 	return temporary

@@ -109,21 +109,9 @@ type PInsert struct {
 	Input PhysNode
 	// From[ord] is the input position of the table column with ordinal ord. It is -1 if the column is generated or gets NULL.
 	From     []int
-	Conflict *PConflict
+	Conflict *Conflict
 	// Parts has an element for each partition of a partitioned table. Their Input is nil.
 	Parts []*PInsert
-}
-
-// PConflict is an ON CONFLICT clause.
-type PConflict struct {
-	// Arbiters are the unique indexes on which a conflict is handled. Empty means all.
-	Arbiters []*catalog.Index
-	DoUpdate bool
-	// Set and Where refer to the existing row followed by the proposed row.
-	Set   []Computed
-	Where expr.Expr
-	// Using are the policy conditions for the existing row, and RowChecks those for the updated row.
-	Using, RowChecks []Check
 }
 
 // PUpdate updates the rows of Input, which locks them. An input row has the columns of the old row, the row key, and the other

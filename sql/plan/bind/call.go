@@ -275,12 +275,7 @@ func (lv *level) projectSets(node plan.Node, used plan.ColSet) plan.Node {
 		}
 		lv.sets[i] = later
 	}
-	for _, s := range now {
-		if len(s) > 0 {
-			node = &plan.ProjectSet{Input: node, Items: s}
-		}
-	}
-	return node
+	return projectLists(node, now)
 }
 
 // aggregate binds a plain aggregate call.
@@ -451,20 +446,16 @@ func (b *binder) aggCall(e *ast.FuncCall) (*plan.AggCall, error) {
 			}
 		}
 		for i, o := range order {
-			found := false
-			for _, a := range c.Args {
-				written := a // without the conversion to the type of the parameter
+			at := slices.IndexFunc(c.Args, func(a expr.Expr) bool {
 				if cast, ok := a.(*expr.Cast); ok && cast.Implicit {
-					written = cast.Arg
+					a = cast.Arg // without the conversion to the type of the parameter
 				}
-				if plan.ExprKey(written) == plan.ExprKey(o.Expr) {
-					found, order[i].Expr = true, a
-					break
-				}
-			}
-			if !found {
+				return plan.ExprKey(a) == plan.ExprKey(o.Expr)
+			})
+			if at < 0 {
 				return nil, errorf(sqlstate.InvalidColumnReference, location(e.OrderBy[i].Expr), "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list")
 			}
+			order[i].Expr = c.Args[at]
 		}
 	}
 	for i, a := range c.Args {

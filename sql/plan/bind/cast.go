@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -119,10 +121,8 @@ func (n *Notes) castInSelectList(column expr.Expr, q *ast.Select, i int) {
 	if !ok || len(q.OrderBy) > 0 || core.Distinct || len(core.DistinctOn) > 0 || len(core.GroupBy) > 0 || i >= len(core.Targets) {
 		return
 	}
-	for _, t := range core.Targets[:i+1] {
-		if _, star := t.Expr.(*ast.Star); star {
-			return
-		}
+	if slices.ContainsFunc(core.Targets[:i+1], func(t *ast.Target) bool { return ast.Is[*ast.Star](t.Expr) }) {
+		return
 	}
 	if item := n.Exprs[core.Targets[i].Expr]; item != nil && n.casts[unconverted(item)] == nil {
 		n.casts[unconverted(item)] = n.casts[column]

@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 )
@@ -24,10 +26,7 @@ func (c *collations) node(n plan.Node) plan.Node {
 		return c.aggregate(n)
 	case *plan.Window:
 		out := *n
-		out.Partition = nil
-		for _, e := range n.Partition {
-			out.Partition = append(out.Partition, c.group(e))
-		}
+		out.Partition = plan.MapAll(n.Partition, c.group)
 		out.OrderBy = c.sortExprs(n.OrderBy)
 		out.Funcs = make([]plan.WindowItem, len(n.Funcs))
 		for i, f := range n.Funcs {
@@ -49,15 +48,11 @@ func (c *collations) node(n plan.Node) plan.Node {
 
 // sortKeys replaces columns by their keys.
 func (c *collations) sortKeys(keys []plan.SortKey) []plan.SortKey {
-	if keys == nil {
-		return nil
-	}
-	out := make([]plan.SortKey, len(keys))
+	out := slices.Clone(keys)
 	for i, k := range keys {
 		if id, ok := c.keys[k.ID]; ok {
-			k.ID = id
+			out[i].ID = id
 		}
-		out[i] = k
 	}
 	return out
 }
@@ -172,7 +167,8 @@ func (c *collations) setOp(n *plan.SetOp) plan.Node {
 // group returns the expression by which the rows of a group are equal.
 func (c *collations) group(e expr.Expr) expr.Expr {
 	s := c.of(e)
-	if e = c.expr(e); c.err == nil && e.Type().CollationOf() != 0 && c.loose(s) {
+	e = c.expr(e)
+	if c.err == nil && e.Type().CollationOf() != 0 && c.loose(s) {
 		return c.key(e, s, true)
 	}
 	return e
@@ -209,7 +205,10 @@ func (c *collations) aggCall(a *plan.AggCall) *plan.AggCall {
 	for i, x := range a.Call.Args {
 		if !a.Distinct {
 			args[i] = c.expr(x)
-		} else if args[i] = c.group(x); !a.Call.Fn.Counts && x.Type().CollationOf() != 0 && c.loose(c.of(x)) {
+			continue
+		}
+		args[i] = c.group(x)
+		if !a.Call.Fn.Counts && x.Type().CollationOf() != 0 && c.loose(c.of(x)) {
 			c.unsupported(c.of(x))
 		}
 	}

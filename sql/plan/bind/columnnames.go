@@ -190,7 +190,7 @@ func (n *columnNamer) name(te ast.TableExpr) {
 		own.Listed = !slices.Equal(own.Columns[from:], inner[from:])
 	case *ast.TableRef:
 		if rel := n.notes.Relations[te]; rel != nil {
-			own.Listed = !slices.Equal(own.Columns, visibleNames(rel))
+			own.Listed = !slices.Equal(own.Columns, VisibleNames(rel))
 		} else {
 			own.Listed = len(te.Alias.Columns) > 0 || !slices.Equal(own.Columns, now)
 		}
@@ -215,8 +215,8 @@ func (n *columnNamer) uniqueName(name string, of *ItemNames) string {
 	return unique
 }
 
-// visibleNames returns the names of a relation's columns.
-func visibleNames(rel catalog.Relation) []string {
+// VisibleNames returns the names of a relation's columns.
+func VisibleNames(rel catalog.Relation) []string {
 	var names []string
 	for _, c := range rel.Cols() {
 		if !c.Hidden && !c.Dropped {

@@ -601,11 +601,7 @@ func (c *collations) unsupported(s collation) {
 }
 
 func (c *collations) keysOf(args []expr.Expr, s collation, weights bool) []expr.Expr {
-	out := make([]expr.Expr, len(args))
-	for i, a := range args {
-		out[i] = c.key(a, s, weights)
-	}
-	return out
+	return plan.MapAll(args, func(a expr.Expr) expr.Expr { return c.key(a, s, weights) })
 }
 
 // key returns the key of a text for a collation. If weights is true, texts that the collation does not distinguish have the same

@@ -500,18 +500,14 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 		if earlier >= 0 && (col.Indirection == nil || !parts[ord]) {
 			return assignedTwice(w.table, ord)
 		}
-		if !isDefault {
-			if c.Generated != nil {
-				return errorf(sqlstate.GeneratedAlways, ast.NoPos, "column %q can only be updated to DEFAULT", c.Name).
-					WithDetail("Column %q is a generated column.", c.Name)
-			}
-			if c.Identity == 'a' && !b.pc.SetsIdentity {
-				return errorf(sqlstate.GeneratedAlways, ast.NoPos, "column %q can only be updated to DEFAULT", c.Name).
-					WithDetail("Column %q is an identity column defined as GENERATED ALWAYS.", c.Name)
-			}
-		}
 		switch {
-		case isDefault && c.Generated != nil:
+		case !isDefault && c.Generated != nil:
+			return errorf(sqlstate.GeneratedAlways, ast.NoPos, "column %q can only be updated to DEFAULT", c.Name).
+				WithDetail("Column %q is a generated column.", c.Name)
+		case !isDefault && c.Identity == 'a' && !b.pc.SetsIdentity:
+			return errorf(sqlstate.GeneratedAlways, ast.NoPos, "column %q can only be updated to DEFAULT", c.Name).
+				WithDetail("Column %q is an identity column defined as GENERATED ALWAYS.", c.Name)
+		case c.Generated != nil:
 			return nil
 		case isDefault:
 			if x, err = b.defaultExpr(c); err != nil {
@@ -554,7 +550,7 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 		switch v := a.Value.(type) {
 		case *ast.Row:
 			values := make([]expr.Expr, len(v.Elems)) // nil if add binds the element, which may be DEFAULT
-			if slices.ContainsFunc(v.Elems, isStar) {
+			if slices.ContainsFunc(v.Elems, ast.Is[*ast.Star]) {
 				row, err := b.row(v)
 				if err != nil {
 					return nil, err
@@ -578,10 +574,8 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 			if len(bq.cols) != len(a.Columns) {
 				return nil, errorf(sqlstate.SyntaxError, v.Pos, "number of columns does not match number of values")
 			}
-			rec := b.rowValue(sp, bq)
-			for i, col := range a.Columns {
-				x := &expr.FieldSelect{Arg: rec, Index: i, T: rec.T.Fields[i].Type, Name: rec.T.Fields[i].Name}
-				if err := add(col, nil, x, v.Pos); err != nil {
+			for i, x := range b.rowValue(sp, bq) {
+				if err := add(a.Columns[i], nil, x, v.Pos); err != nil {
 					return nil, err
 				}
 			}

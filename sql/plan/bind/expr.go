@@ -507,7 +507,7 @@ func (b *binder) cast(e *ast.Cast) (expr.Expr, error) {
 		resolveType(e.Type, t)
 	}
 	if arr, ok := e.X.(*ast.Array); ok && t.IsArray() {
-		if (t.OID == types.OIDOidVector || t.OID == types.OIDInt2Vector) && (len(arr.Elems) == 0 || isArray(arr.Elems[0])) {
+		if (t.OID == types.OIDOidVector || t.OID == types.OIDInt2Vector) && (len(arr.Elems) == 0 || ast.Is[*ast.Array](arr.Elems[0])) {
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "array is not a valid %s", t.Name)
 		}
 		x, err := b.array(arr, t.Basic())
@@ -535,16 +535,6 @@ func (b *binder) cast(e *ast.Cast) (expr.Expr, error) {
 		}
 	}
 	return x, at(err, pos)
-}
-
-func isArray(e ast.Expr) bool {
-	_, ok := e.(*ast.Array)
-	return ok
-}
-
-func isStar(e ast.Expr) bool {
-	_, ok := e.(*ast.Star)
-	return ok
 }
 
 // descends reports whether child is the row type of a table that inherits from the table with the row type t.

@@ -171,10 +171,8 @@ func (b *binder) sample(r *plan.Relation, s *ast.TableSample) (expr.Expr, error)
 // newRelation adds a table to the statement's relations. A table that is used twice is added twice.
 func (b *binder) newRelation(rel catalog.Relation, te *ast.TableRef) (*plan.Relation, *nsItem) {
 	h := rel.Head()
-	r := &plan.Relation{ID: len(b.md.Relations), Source: rel, Alias: h.Name}
+	r := &plan.Relation{ID: len(b.md.Relations), Source: rel, Alias: cmp.Or(te.Alias.Name, h.Name), Only: te.Only}
 	r.Table, _ = rel.(*catalog.Table)
-	r.Only = te.Only
-	r.Alias = cmp.Or(te.Alias.Name, h.Name)
 	it := &nsItem{schema: h.Schema, table: h.Name, rel: r, relVisible: true, colsVisible: true}
 	cols := rel.Cols()
 	r.Cols = make([]plan.ColID, len(cols))

@@ -351,10 +351,7 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 		u.item.Call = u.item.Call.MapExprs(rewrite)
 		spec := *u.spec
 		spec.order = plan.MapSort(spec.order, rewrite)
-		spec.partition = append([]expr.Expr(nil), spec.partition...)
-		for j := range spec.partition {
-			spec.partition[j] = rewrite(spec.partition[j])
-		}
+		spec.partition = plan.MapAll(spec.partition, rewrite)
 		u.spec = &spec
 	}
 	for i := range lv.sets {

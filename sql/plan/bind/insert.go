@@ -306,7 +306,7 @@ func (b *binder) insertSource(ins *plan.Insert, w *writeTarget, s *ast.Insert, t
 	values := make([]expr.Expr, 0, len(t.Columns))
 	for i, ord := range given {
 		c := &t.Columns[ord]
-		if err := b.checkAssignable(c, s, false); err != nil {
+		if err := checkAssignable(c, s, false); err != nil {
 			return err
 		}
 		src := expr.Expr(b.md.Ref(source.cols[i].id))
@@ -350,7 +350,7 @@ func checkWidth(have, want int, columns []*ast.InsertColumn, pos ast.Pos) error 
 }
 
 // checkAssignable refuses values for generated and identity columns.
-func (b *binder) checkAssignable(c *catalog.Column, s *ast.Insert, isDefault bool) error {
+func checkAssignable(c *catalog.Column, s *ast.Insert, isDefault bool) error {
 	if isDefault && (c.Generated == nil || c.Default == nil) { // a view may give a generated column a default
 		return nil
 	}
@@ -385,7 +385,7 @@ func (b *binder) insertValues(t *catalog.Table, s *ast.Insert, v *ast.Values, ta
 			for i, e := range r {
 				c := &t.Columns[targets[i]]
 				_, isDefault := e.(*ast.Default)
-				if err := b.checkAssignable(c, s, isDefault); err != nil {
+				if err := checkAssignable(c, s, isDefault); err != nil {
 					return err
 				}
 				if isDefault && i < len(s.Columns) && s.Columns[i].Indirection != nil {
@@ -645,7 +645,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 // the position of the query.
 func columnPosition(q *ast.Select, i int) ast.Pos {
 	core, ok := q.Body.(*ast.SelectCore)
-	if !ok || i >= len(core.Targets) || slices.ContainsFunc(core.Targets, func(t *ast.Target) bool { return isStar(t.Expr) }) {
+	if !ok || i >= len(core.Targets) || slices.ContainsFunc(core.Targets, func(t *ast.Target) bool { return ast.Is[*ast.Star](t.Expr) }) {
 		return q.Position()
 	}
 	return location(core.Targets[i].Expr)

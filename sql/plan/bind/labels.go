@@ -135,7 +135,8 @@ func identifyParts(col *ast.InsertColumn, t *types.T) {
 		if part.Field == "" {
 			continue
 		}
-		if t = t.Basic(); t.IsArray() {
+		t = t.Basic()
+		if t.IsArray() {
 			t = t.Elem.Basic()
 		}
 		at := slices.IndexFunc(t.Fields, func(f types.Field) bool { return f.Name == part.Field })

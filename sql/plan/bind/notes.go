@@ -124,7 +124,8 @@ func (b *binder) noteItem(te ast.TableExpr, it *nsItem) {
 			n.Columns, n.Labels = append(n.Columns, c.shown()), append(n.Labels, c.name)
 		}
 		if !c.added && aliases > 0 {
-			if aliases--; !c.hidden {
+			aliases--
+			if !c.hidden {
 				n.Aliased++
 			}
 		}

@@ -1,14 +1,15 @@
 package bind
 
-import "github.com/spanlite/spanlite/sql/syntax/ast"
+import (
+	"cmp"
+
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
 
 // OutputName returns the name that PostgreSQL gives to a select list item without AS (FigureColname in parse_target.c).
 func OutputName(e ast.Expr) string {
 	name, _ := figureName(e)
-	if name == "" {
-		return "?column?"
-	}
-	return name
+	return cmp.Or(name, "?column?")
 }
 
 // figureName returns a name and its priority: 2 for a column or function, 1 for a type, 0 for no name.

@@ -75,7 +75,8 @@ func takeLiterals(bq *boundQuery, targets []*types.T) (literals []expr.Expr, kep
 	var cols []outCol
 	for i, c := range bq.cols {
 		literal := unknownSource(bq.node, c.id)
-		if literals = append(literals, literal); literal == nil {
+		literals = append(literals, literal)
+		if literal == nil {
 			cols = append(cols, c)
 			if i < len(targets) {
 				kept = append(kept, targets[i])

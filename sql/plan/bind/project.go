@@ -43,9 +43,9 @@ func (lv *level) setColumns() plan.ColSet {
 	return cols
 }
 
-// projectAllSets adds the remaining set-returning functions to node.
-func (lv *level) projectAllSets(node plan.Node) plan.Node {
-	for _, s := range lv.sets {
+// projectLists adds a node for each list of set-returning functions that is not empty.
+func projectLists(node plan.Node, lists [][]plan.FuncItem) plan.Node {
+	for _, s := range lists {
 		if len(s) > 0 {
 			node = &plan.ProjectSet{Input: node, Items: s}
 		}
@@ -99,7 +99,7 @@ func (b *binder) projectLateSets(p *plan.Project, sorted plan.Node, targets []ta
 			b.passInputs(p, f.Call)
 		}
 	}
-	top := &plan.Project{Input: b.level.projectAllSets(sorted)}
+	top := &plan.Project{Input: projectLists(sorted, b.level.sets)}
 	ids := plan.ColSet{}
 	pass := func(id plan.ColID, x expr.Expr) {
 		if !ids.Has(id) {

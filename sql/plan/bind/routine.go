@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,14 +140,15 @@ func (b *binder) expandVariables(list []ast.Expr) []ast.Expr {
 
 // expandValues replaces the stars in the rows of VALUES by the fields of record variables, or by the columns of FROM items.
 func (b *binder) expandValues(v *ast.Values) *ast.Values {
-	if !slices.ContainsFunc(v.Rows, func(row []ast.Expr) bool { return slices.ContainsFunc(row, isStar) }) {
+	if !slices.ContainsFunc(v.Rows, func(row []ast.Expr) bool { return slices.ContainsFunc(row, ast.Is[*ast.Star]) }) {
 		return v
 	}
 	out := &ast.Values{Pos: v.Pos}
 	for _, r := range v.Rows {
 		var row []ast.Expr
 		for _, e := range b.expandVariables(r) {
-			if row = append(row, b.columnRefs(e)...); len(row) > targetsMax {
+			row = append(row, b.columnRefs(e)...)
+			if len(row) > targetsMax {
 				out.Rows = [][]ast.Expr{row} // the caller refuses it
 				return out
 			}
@@ -286,10 +288,7 @@ func (b *binder) userFunction(f *catalog.Function) (*expr.Function, error) {
 		}
 	}
 	for i, p := range f.Outputs() {
-		name := p.Name
-		if name == "" {
-			name = "column" + strconv.Itoa(i+1)
-		}
+		name := cmp.Or(p.Name, "column"+strconv.Itoa(i+1))
 		fn.RetFields = append(fn.RetFields, types.Field{Name: name, Type: p.Type})
 	}
 	return fn, nil
@@ -408,14 +407,11 @@ func (b *binder) callError(e *ast.FuncCall, err error) error {
 
 // signatureOf returns the name, as written in the statement, and the parameter types of a function for error messages.
 func signatureOf(name catalog.Name, f *catalog.Function) string {
-	s := name.String() + "("
-	for i, p := range f.Inputs() {
-		if i > 0 {
-			s += ", "
-		}
-		s += p.Type.Plain()
+	var params []string
+	for _, p := range f.Inputs() {
+		params = append(params, p.Type.Plain())
 	}
-	return s + ")"
+	return name.String() + "(" + strings.Join(params, ", ") + ")"
 }
 
 // use records that the statement depends on a user-defined function or type. What the views in the statement use does not count.

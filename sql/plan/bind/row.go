@@ -20,7 +20,8 @@ func BindRowCondition(ctx context.Context, pc *Context, t *catalog.Table, stored
 		return nil, err
 	}
 	c := b.newCollations()
-	if x = c.top(x); c.err != nil {
+	x = c.top(x)
+	if c.err != nil {
 		return nil, c.err
 	}
 	return expr.Transform(x, func(e expr.Expr) expr.Expr {

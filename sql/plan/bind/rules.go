@@ -168,7 +168,8 @@ func BindRuled(ctx context.Context, pc *Context, stmt ast.Statement) (*plan.Logi
 		if err != nil {
 			return nil, err
 		}
-		if params = l.Params; step.Tagged {
+		params = l.Params
+		if step.Tagged {
 			out = l
 		}
 	}
@@ -356,6 +357,15 @@ func withRows(pc *Context, command ast.Statement, rows *ruleRows) []ast.Statemen
 		}
 		return out
 	}
+	// joined returns a copy of a query that also reads the rows.
+	joined := func(q *ast.Select, pos ast.Pos, lateral bool) *ast.Select {
+		if _, ok := q.Body.(*ast.SelectCore); !ok {
+			q = selectAll(q, pos, pos, lateral)
+		}
+		out, core := *q, *q.Body.(*ast.SelectCore)
+		core.From, out.Body = first(core.From), &core
+		return &out
+	}
 	switch s := command.(type) {
 	case *ast.Update:
 		c := *s
@@ -369,8 +379,7 @@ func withRows(pc *Context, command ast.Statement, rows *ruleRows) []ast.Statemen
 		if v := s.Values(); v != nil && len(v.Rows) > 1 {
 			if source := severalRows(pc, s, v); source != nil {
 				c := *s
-				c.Source = source
-				source.Body.(*ast.SelectCore).From = first(source.Body.(*ast.SelectCore).From)
+				c.Source = joined(source, s.Pos, true)
 				return []ast.Statement{&c}
 			}
 		}
@@ -383,30 +392,12 @@ func withRows(pc *Context, command ast.Statement, rows *ruleRows) []ast.Statemen
 		}
 		c := *s
 		c.Source = &ast.Select{Pos: s.Pos, Body: &ast.SelectCore{Pos: s.Pos, From: first(nil)}}
-		if s.Source == nil {
-			return []ast.Statement{&c}
+		if s.Source != nil {
+			c.Source = joined(s.Source, s.Pos, true)
 		}
-		if core, ok := s.Source.Body.(*ast.SelectCore); ok {
-			q, in := *s.Source, *core
-			in.From = first(core.From)
-			q.Body = &in
-			c.Source = &q
-			return []ast.Statement{&c}
-		}
-		core := c.Source.Body.(*ast.SelectCore)
-		core.Targets = []*ast.Target{{Pos: s.Pos, Expr: &ast.Star{Pos: s.Pos, Parts: []string{"commands"}}}}
-		core.From = append(core.From, &ast.SubqueryTable{Pos: s.Pos, Query: s.Source, Lateral: true, Alias: ast.Alias{Pos: s.Pos, Name: "commands"}})
 		return []ast.Statement{&c}
 	case *ast.Select: // a command, or the condition of a rule
-		if core, ok := s.Body.(*ast.SelectCore); ok {
-			c, in := *s, *core
-			in.From = first(core.From)
-			c.Body = &in
-			return []ast.Statement{&c}
-		}
-		all := &ast.Target{Pos: s.Pos, Expr: &ast.Star{Pos: s.Pos, Parts: []string{"commands"}}}
-		from := first([]ast.TableExpr{&ast.SubqueryTable{Pos: s.Pos, Query: s, Alias: ast.Alias{Pos: s.Pos, Name: "commands"}}})
-		return []ast.Statement{&ast.Select{Pos: s.Pos, Body: &ast.SelectCore{Pos: s.Pos, Targets: []*ast.Target{all}, From: from}}}
+		return []ast.Statement{joined(s, s.Pos, false)}
 	case *ast.Notify:
 		notify := &ast.FuncCall{Pos: s.Pos, Name: ast.ObjectName{Pos: s.Pos, Schema: catalog.PgCatalogName, Name: "pg_notify"},
 			Args: []ast.Expr{&ast.String{Pos: s.Pos, Value: s.Channel}, &ast.String{Pos: s.Pos, Value: s.Payload}}}
@@ -418,7 +409,7 @@ func withRows(pc *Context, command ast.Statement, rows *ruleRows) []ast.Statemen
 // insertRow returns an INSERT of one row of VALUES. It selects the values with source, which has no select list yet.
 func (r *ruleRows) insertRow(pc *Context, s *ast.Insert, row []ast.Expr, source *ast.SelectCore) *ast.Insert {
 	columns := s.Columns
-	if len(columns) == 0 && slices.ContainsFunc(row, func(e ast.Expr) bool { _, ok := e.(*ast.Default); return ok }) {
+	if len(columns) == 0 && slices.ContainsFunc(row, ast.Is[*ast.Default]) {
 		columns = allColumns(pc, s)
 	}
 	out := *s
@@ -507,9 +498,14 @@ func severalRows(pc *Context, s *ast.Insert, v *ast.Values) *ast.Select {
 		}
 		typed.Rows = append(typed.Rows, out)
 	}
-	item := &ast.SubqueryTable{Pos: s.Pos, Query: &ast.Select{Pos: v.Pos, Body: typed}, Lateral: true, Alias: ast.Alias{Pos: s.Pos, Name: "commands"}}
-	all := &ast.Target{Pos: s.Pos, Expr: &ast.Star{Pos: s.Pos, Parts: []string{"commands"}}}
-	return &ast.Select{Pos: v.Pos, Body: &ast.SelectCore{Pos: v.Pos, Targets: []*ast.Target{all}, From: []ast.TableExpr{item}}}
+	return selectAll(&ast.Select{Pos: v.Pos, Body: typed}, v.Pos, s.Pos, true)
+}
+
+// selectAll returns SELECT commands.* FROM [LATERAL] (q) AS commands. pos is its position, and itemPos that of its parts.
+func selectAll(q *ast.Select, pos, itemPos ast.Pos, lateral bool) *ast.Select {
+	item := &ast.SubqueryTable{Pos: itemPos, Query: q, Lateral: lateral, Alias: ast.Alias{Pos: itemPos, Name: "commands"}}
+	all := &ast.Target{Pos: itemPos, Expr: &ast.Star{Pos: itemPos, Parts: []string{"commands"}}}
+	return &ast.Select{Pos: pos, Body: &ast.SelectCore{Pos: pos, Targets: []*ast.Target{all}, From: []ast.TableExpr{item}}}
 }
 
 // PartType returns the type of the field or element that an assignment with a path sets in a value of type t. Adjacent subscripts

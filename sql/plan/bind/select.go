@@ -112,9 +112,8 @@ func (b *binder) query(q *ast.Select, opt queryOptions) (*boundQuery, error) {
 			return nil, err
 		}
 	}
-	switch body := q.Body.(type) {
-	case *ast.SelectCore:
-		return b.selectCore(q, body, opt)
+	if core, ok := q.Body.(*ast.SelectCore); ok {
+		return b.selectCore(q, core, opt)
 	}
 	if err := lockableBody(q, opt); err != nil {
 		return nil, err
@@ -159,15 +158,12 @@ func (b *binder) tail(q *ast.Select, bq *boundQuery) (*boundQuery, error) {
 			}
 			k.ID = bq.cols[i].id
 		case *ast.ColumnRef:
-			if len(e.Parts) == 1 {
-				for _, c := range bq.cols {
-					if c.name == e.Parts[0] {
-						k.ID = c.id
-						break
-					}
-				}
+			if len(e.Parts) != 1 {
+				break
 			}
-			if k.ID == plan.NoCol && len(e.Parts) == 1 {
+			if i := slices.IndexFunc(bq.cols, func(c outCol) bool { return c.name == e.Parts[0] }); i >= 0 {
+				k.ID = bq.cols[i].id
+			} else {
 				err := b.errNoColumn(e.Parts[0], e.Pos)
 				if n := armWith(q.Body, e.Parts[0]); n > 0 {
 					err.Hint = fmt.Sprintf("There is a column named %q in table \"*SELECT* %d\", but it cannot be referenced from this part of the query.", e.Parts[0], n)
@@ -176,16 +172,13 @@ func (b *binder) tail(q *ast.Select, bq *boundQuery) (*boundQuery, error) {
 			}
 		}
 		if k.ID == plan.NoCol {
-			if _, isValues := q.Body.(*ast.Values); isValues {
-				x, err := b.orderExprOver(bq, o.Expr)
-				if err != nil {
-					return nil, err
-				}
-				k.ID = x
-			} else {
+			if _, isValues := q.Body.(*ast.Values); !isValues {
 				return nil, errorf(sqlstate.FeatureNotSupported, location(o.Expr), "invalid UNION/INTERSECT/EXCEPT ORDER BY clause").
 					WithDetail("Only result column names can be used, not expressions or functions.").
 					WithHint("Add the expression/function to every SELECT, or move the UNION into a FROM clause.")
+			}
+			if k.ID, err = b.orderExprOver(bq, o.Expr); err != nil {
+				return nil, err
 			}
 		}
 		if err := checkOrderable(b.md.Columns[k.ID].T, o.Expr.Position()); err != nil {
@@ -576,7 +569,7 @@ func (b *binder) selectCore(q *ast.Select, core *ast.SelectCore, opt queryOption
 	node = b.applyWindows(lv.projectSets(node, keys))
 	lv.lateSets = lv.setsAfterSort(core, targets, order, on)
 	if !lv.lateSets {
-		node = lv.projectAllSets(node)
+		node = projectLists(node, lv.sets)
 	}
 	return b.project(q, core, node, targets, order, on, opt)
 }

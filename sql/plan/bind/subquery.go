@@ -213,13 +213,7 @@ func (b *binder) quantifiedQuery(all bool, x ast.Expr, q *ast.Select, pos ast.Po
 }
 
 // isRowReference reports whether an expression that has a row as its value is a reference to that row, and not a constructor.
-func isRowReference(e ast.Expr) bool {
-	switch e.(type) {
-	case *ast.ColumnRef, *ast.Star:
-		return true
-	}
-	return false
-}
+func isRowReference(e ast.Expr) bool { return ast.Is[*ast.ColumnRef](e) || ast.Is[*ast.Star](e) }
 
 func rowOf(fields []expr.Expr) expr.Expr {
 	if len(fields) == 1 {
@@ -245,19 +239,19 @@ func (b *binder) rowSubquery(e *ast.Binary, row *ast.Row, sub *ast.Subquery) (ex
 		}
 		return nil, errorf(sqlstate.SyntaxError, e.Pos, "subquery has too %s columns", what)
 	}
-	rec := b.rowValue(sp, bq)
-	fields := make([]expr.Expr, len(left))
-	for i := range fields {
-		fields[i] = &expr.FieldSelect{Arg: rec, Index: i, T: rec.T.Fields[i].Type, Name: rec.T.Fields[i].Name}
-	}
-	return b.operator(&e.Op, rowOf(left), rowOf(fields), e.Pos)
+	return b.operator(&e.Op, rowOf(left), rowOf(b.rowValue(sp, bq)), e.Pos)
 }
 
-// rowValue returns a subquery that produces a single record.
-func (b *binder) rowValue(sp *plan.Subplan, bq *boundQuery) *expr.Subquery {
+// rowValue returns the fields of a subquery that produces a single record.
+func (b *binder) rowValue(sp *plan.Subplan, bq *boundQuery) []expr.Expr {
 	fields := make([]types.Field, len(bq.cols))
 	for i, c := range bq.cols {
 		fields[i] = types.Field{Name: c.name, Type: b.md.Columns[c.id].T}
 	}
-	return b.newSubquery(expr.SubRow, sp, types.NewRecord(fields))
+	rec := b.newSubquery(expr.SubRow, sp, types.NewRecord(fields))
+	values := make([]expr.Expr, len(fields))
+	for i, f := range rec.T.Fields {
+		values[i] = &expr.FieldSelect{Arg: rec, Index: i, T: f.Type, Name: f.Name}
+	}
+	return values
 }

@@ -33,10 +33,10 @@ func newTraversal(c *ast.CTE, op *ast.SetOp, names []string) (*traversal, error)
 	if c.Search == nil && c.Cycle == nil {
 		return nil, nil
 	}
-	if _, ok := unwrapped(op.Left).(*ast.SetOp); ok {
+	if _, ok := ast.Unwrapped(op.Left).(*ast.SetOp); ok {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "with a SEARCH or CYCLE clause, the left side of the UNION must be a SELECT")
 	}
-	if _, ok := unwrapped(op.Right).(*ast.SetOp); ok {
+	if _, ok := ast.Unwrapped(op.Right).(*ast.SetOp); ok {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "with a SEARCH or CYCLE clause, the right side of the UNION must be a SELECT")
 	}
 	t := &traversal{cte: c}
@@ -130,7 +130,7 @@ func (t *traversal) continued(term ast.QueryBody) (ast.QueryBody, bool) {
 	if t == nil {
 		return term, true
 	}
-	core, ok := unwrapped(term).(*ast.SelectCore)
+	core, ok := ast.Unwrapped(term).(*ast.SelectCore)
 	if !ok {
 		return term, false
 	}
@@ -198,17 +198,6 @@ func itemOf(te ast.TableExpr, cte string) string {
 		return cmp.Or(itemOf(te.Left, cte), itemOf(te.Right, cte))
 	}
 	return ""
-}
-
-// unwrapped removes the parentheses around a query.
-func unwrapped(body ast.QueryBody) ast.QueryBody {
-	for {
-		q, ok := body.(*ast.Select)
-		if !ok || q.With != nil || len(q.OrderBy) > 0 || q.Limit != nil || q.Offset != nil || len(q.Locking) > 0 {
-			return body
-		}
-		body = q.Body
-	}
 }
 
 func column(pos ast.Pos, parts ...string) ast.Expr { return &ast.ColumnRef{Pos: pos, Parts: parts} }

@@ -19,11 +19,6 @@ type TypeLookup interface {
 	TypeByOID(oid types.OID) *types.T
 }
 
-// refusedTypes are the types of PostgreSQL that Spanlite does not support.
-var refusedTypes = map[string]bool{
-	"xml": true,
-}
-
 // ResolveType returns the type for a type name, with its modifiers and array dimensions.
 func ResolveType(ctx context.Context, cat TypeLookup, n *ast.TypeName) (*types.T, error) {
 	t, err := ResolveTypeOrShell(ctx, cat, n)
@@ -62,7 +57,7 @@ func ResolveTypeOrShell(ctx context.Context, cat TypeLookup, n *ast.TypeName) (*
 				return nil, at(err, n.Pos)
 			}
 		}
-		if refusedTypes[name.Name] && (name.Schema == "" || name.Schema == "pg_catalog") {
+		if name.Name == "xml" && (name.Schema == "" || name.Schema == "pg_catalog") { // the only type of PostgreSQL that is refused
 			return nil, at(sqlstate.Unsupported("type %s", name.Name), n.Pos)
 		}
 		if len(n.ArrayBounds) > 0 {

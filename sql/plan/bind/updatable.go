@@ -174,25 +174,11 @@ func (b *binder) updatableEvents(rel catalog.Relation, triggers bool, cols []cat
 		return 0
 	}
 	events := v.AsTable().Replaced(triggers)
-	done, err := b.expandView(v, ast.NoPos)
-	if events == allEvents || err != nil {
+	if events == allEvents {
 		return events
 	}
-	defer done()
-	q, err := Query(b.ctx, b.pc, v.Query)
-	if err != nil {
-		return events
-	}
-	_ = b.within(v, func() error { // after an error, the view's query cannot be written
-		core, why, err := b.updatable(q)
-		if err != nil || why != "" {
-			return err
-		}
+	b.belowView(v, func(core *ast.SelectCore, below catalog.Relation) {
 		te := core.From[0].(*ast.TableRef)
-		below, err := b.cat.ResolveRelation(b.ctx, ObjectName(te.Name))
-		if err != nil {
-			return err
-		}
 		from := &nsItem{}
 		for _, c := range below.Cols() {
 			if !c.Dropped && !c.Hidden {
@@ -200,8 +186,8 @@ func (b *binder) updatableEvents(rel catalog.Relation, triggers bool, cols []cat
 			}
 		}
 		from.cols = labelled(from.cols, te.Source)
-		if err := b.aliasColumns(from, te.Alias); err != nil {
-			return err
+		if b.aliasColumns(from, te.Alias) != nil {
+			return // the view's query cannot be written
 		}
 		used := []catalog.AttNum{}
 		for i, c := range v.Columns {
@@ -216,9 +202,33 @@ func (b *binder) updatableEvents(rel catalog.Relation, triggers bool, cols []cat
 			byQuery = catalog.TriggerDelete
 		}
 		events |= byQuery & b.updatableEvents(below, triggers, used)
-		return nil
 	})
 	return events
+}
+
+// belowView calls fn within a view, with its SELECT and the relation that it reads. It does nothing if the view's query cannot be
+// written, which includes a query with errors.
+func (b *binder) belowView(v *catalog.View, fn func(core *ast.SelectCore, below catalog.Relation)) {
+	done, err := b.expandView(v, ast.NoPos)
+	if err != nil {
+		return
+	}
+	defer done()
+	q, err := Query(b.ctx, b.pc, v.Query)
+	if err != nil {
+		return
+	}
+	_ = b.within(v, func() error { // after an error, fn has not been called
+		core, why, err := b.updatable(q)
+		if err != nil || why != "" {
+			return err
+		}
+		below, err := b.cat.ResolveRelation(b.ctx, ObjectName(core.From[0].(*ast.TableRef).Name))
+		if err == nil {
+			fn(core, below)
+		}
+		return err
+	})
 }
 
 // updatable returns the SELECT of a view's query if the view can be written. Otherwise why is the reason, in PostgreSQL's words.
@@ -534,26 +544,7 @@ func (b *binder) changed(rel catalog.Relation, event catalog.TriggerType) catalo
 	if !ok || hasInstead(v, event) || len(b.pc.rulesFor(v.AsTable(), event)) > 0 {
 		return rel
 	}
-	done, err := b.expandView(v, ast.NoPos)
-	if err != nil {
-		return rel
-	}
-	defer done()
-	q, err := Query(b.ctx, b.pc, v.Query)
-	if err != nil {
-		return rel
-	}
-	_ = b.within(v, func() error { // after an error, the view cannot be written
-		core, why, err := b.updatable(q)
-		if err != nil || why != "" {
-			return err
-		}
-		below, err := b.cat.ResolveRelation(b.ctx, ObjectName(core.From[0].(*ast.TableRef).Name))
-		if err == nil {
-			rel = b.changed(below, event)
-		}
-		return err
-	})
+	b.belowView(v, func(_ *ast.SelectCore, below catalog.Relation) { rel = b.changed(below, event) })
 	return rel
 }
 

@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -131,10 +133,7 @@ func (b *binder) cteRef(sc *cteScope, te *ast.TableRef) (plan.Node, []*nsItem, e
 	if sc.noReturn {
 		return nil, nil, errorf(sqlstate.FeatureNotSupported, te.Pos, "WITH query %q does not have a RETURNING clause", sc.name)
 	}
-	it := &nsItem{name: sc.name, table: sc.name, relVisible: true, colsVisible: true, kind: "WITH query"}
-	if te.Alias.Name != "" {
-		it.name = te.Alias.Name
-	}
+	it := &nsItem{name: cmp.Or(te.Alias.Name, sc.name), table: sc.name, relVisible: true, colsVisible: true, kind: "WITH query"}
 	var ids []plan.ColID
 	for i, id := range sc.cte.Cols {
 		src := b.md.Columns[id]

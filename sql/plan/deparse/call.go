@@ -1,8 +1,6 @@
 package deparse
 
 import (
-	"strings"
-
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -44,9 +42,7 @@ func (p *printer) call(e *ast.FuncCall) {
 		p.w(") WITHIN GROUP (ORDER BY ")
 		p.sortKeysAs(e.OrderBy, nil, func(i int) *types.T { return argType(c, first+len(e.Args)+i) })
 	default:
-		if e.Distinct {
-			p.w("DISTINCT ")
-		}
+		p.wIf(e.Distinct, "DISTINCT ")
 		packed := packedFrom(e, c)
 		p.list(len(e.Args), func(i int) {
 			if e.Variadic && i == len(e.Args)-1 {
@@ -65,9 +61,7 @@ func (p *printer) call(e *ast.FuncCall) {
 				p.expr(arg(i), inCall)
 			}
 		})
-		if packed < len(e.Args) {
-			p.w("]")
-		}
+		p.wIf(packed < len(e.Args), "]")
 		if len(e.OrderBy) > 0 {
 			p.w(" ORDER BY ")
 			p.sortKeys(e.OrderBy, nil)
@@ -110,14 +104,17 @@ func (p *printer) specialCall(e *ast.FuncCall, arg func(int) operand) bool {
 		o.implicit = false
 		return o
 	}
+	after := func(words string, i int) {
+		p.w(words)
+		p.expr(bare(i), inCall)
+	}
 	switch e.Form {
 	case ast.FormExtract:
 		field, ok := e.Args[0].(*ast.String)
 		if !ok {
 			return false
 		}
-		p.w("EXTRACT(", ast.ExtractField(field.Value), " FROM ")
-		p.expr(bare(1), inCall)
+		after("EXTRACT("+ast.ExtractField(field.Value)+" FROM ", 1)
 		p.w(")")
 	case ast.FormAtTimeZone:
 		p.w("(")
@@ -133,59 +130,43 @@ func (p *printer) specialCall(e *ast.FuncCall, arg func(int) operand) bool {
 			}
 			from, length = " SIMILAR ", " ESCAPE "
 		}
-		p.w("SUBSTRING(")
-		p.expr(bare(0), inCall)
-		p.w(from)
-		p.expr(bare(1), inCall)
+		after("SUBSTRING(", 0)
+		after(from, 1)
 		if n > 2 {
-			p.w(length)
-			p.expr(bare(2), inCall)
+			after(length, 2)
 		}
 		p.w(")")
 	case ast.FormPosition:
-		p.w("POSITION((")
-		p.expr(bare(1), inCall)
-		p.w(") IN (")
-		p.expr(bare(0), inCall)
+		after("POSITION((", 1)
+		after(") IN (", 0)
 		p.w("))")
 	case ast.FormOverlay:
-		p.w("OVERLAY(")
-		p.expr(bare(0), inCall)
-		p.w(" PLACING ")
-		p.expr(bare(1), inCall)
-		p.w(" FROM ")
-		p.expr(bare(2), inCall)
+		after("OVERLAY(", 0)
+		after(" PLACING ", 1)
+		after(" FROM ", 2)
 		if n > 3 {
-			p.w(" FOR ")
-			p.expr(bare(3), inCall)
+			after(" FOR ", 3)
 		}
 		p.w(")")
 	case ast.FormTrim:
 		side := map[string]string{"btrim": "BOTH", "ltrim": "LEADING", "rtrim": "TRAILING"}[e.Name.Name]
 		p.w("TRIM(", side)
 		if n > 1 {
-			p.w(" ")
-			p.expr(bare(1), inCall)
+			after(" ", 1)
 		}
-		p.w(" FROM ")
-		p.expr(bare(0), inCall)
+		after(" FROM ", 0)
 		p.w(")")
 	case ast.FormCollationFor:
-		p.w("COLLATION FOR (")
-		p.expr(bare(0), inCall)
+		after("COLLATION FOR (", 0)
 		p.w(")")
 	case ast.FormOverlaps:
 		if n != 4 {
 			return false
 		}
-		p.w("((")
-		p.expr(bare(0), inCall)
-		p.w(", ")
-		p.expr(bare(1), inCall)
-		p.w(") OVERLAPS (")
-		p.expr(bare(2), inCall)
-		p.w(", ")
-		p.expr(bare(3), inCall)
+		after("((", 0)
+		after(", ", 1)
+		after(") OVERLAPS (", 2)
+		after(", ", 3)
 		p.w("))")
 	case ast.FormNormalize, ast.FormIsNormalized:
 		form := ""
@@ -206,8 +187,7 @@ func (p *printer) specialCall(e *ast.FuncCall, arg func(int) operand) bool {
 			p.w("NORMALIZED)")
 			break
 		}
-		p.w("NORMALIZE(")
-		p.expr(bare(0), inCall)
+		after("NORMALIZE(", 0)
 		if form != "" {
 			p.w(", ", form)
 		}
@@ -228,43 +208,28 @@ func (p *printer) sortKeysAs(keys []*ast.SortBy, core *ast.SelectCore, keyType f
 	p.list(len(keys), func(i int) {
 		k := keys[i]
 		if o := (operand{k.Expr, keyType(i), true}); p.converted(o) != nil {
-			p.w("(")
-			p.expr(o, nil)
-			p.w(")")
+			p.enclosed(true, o, nil)
 		} else {
 			p.groupKey(k.Expr, core)
 		}
-		switch k.Direction {
-		case ast.SortDesc:
-			p.w(" DESC")
-			if k.Nulls == ast.NullsLast {
-				p.w(" NULLS LAST")
-			}
-		case ast.SortUsing:
-			switch k.Using.Name {
-			case ">":
-				p.w(" DESC")
-				if k.Nulls == ast.NullsLast {
-					p.w(" NULLS LAST")
-				}
-			case "<":
-				if k.Nulls == ast.NullsFirst {
-					p.w(" NULLS FIRST")
-				}
-			default:
-				p.w(" USING ", k.Using.Name)
-				if k.Nulls == ast.NullsFirst || k.Nulls == ast.NullsDefault && k.Using.Name == "~>~" {
-					p.w(" NULLS FIRST")
-				} else {
-					p.w(" NULLS LAST")
-				}
-			}
+		switch using := k.Using.Name; {
+		case k.Direction != ast.SortUsing:
+			p.order(k.Direction == ast.SortDesc, k.Nulls)
+		case using == "<" || using == ">":
+			p.order(using == ">", k.Nulls)
+		case k.Nulls == ast.NullsFirst || k.Nulls == ast.NullsDefault && using == "~>~":
+			p.w(" USING ", using, " NULLS FIRST")
 		default:
-			if k.Nulls == ast.NullsFirst {
-				p.w(" NULLS FIRST")
-			}
+			p.w(" USING ", using, " NULLS LAST")
 		}
 	})
+}
+
+// order prints the direction of a sort key and the position of NULLs, unless they are the default.
+func (p *printer) order(desc bool, nulls ast.NullsOrder) {
+	p.wIf(desc, " DESC")
+	p.wIf(desc && nulls == ast.NullsLast, " NULLS LAST")
+	p.wIf(!desc && nulls == ast.NullsFirst, " NULLS FIRST")
 }
 
 // groupKey prints an item of GROUP BY, ORDER BY, DISTINCT ON or PARTITION BY.
@@ -286,20 +251,9 @@ func (p *printer) groupKey(e ast.Expr, core *ast.SelectCore) {
 		p.expr(operand{e: k, implicit: true}, nil)
 		return
 	}
-	need := p.Pretty
-	if _, ok := p.unwrap(e).(*ast.FuncCall); ok {
-		need = true
-	}
-	if c, ok := p.unwrap(e).(*ast.Cast); ok && !isLiteral(c.X) && !relabels(p.typeOf(c.X), p.typeOf(c)) {
-		need = true
-	}
-	if need {
-		p.w("(")
-	}
-	p.expr(operand{e: e, implicit: true}, nil)
-	if need {
-		p.w(")")
-	}
+	c, isCast := p.unwrap(e).(*ast.Cast)
+	calls := ast.Is[*ast.FuncCall](p.unwrap(e)) || isCast && !isLiteral(c.X) && !relabels(p.typeOf(c.X), p.typeOf(c))
+	p.enclosed(p.Pretty || calls, operand{e: e, implicit: true}, nil)
 }
 
 // window prints a window definition in parentheses.
@@ -331,14 +285,7 @@ func (p *printer) window(w *ast.Window) {
 			p.w(" AND ")
 			p.bound(f, f.End)
 		}
-		switch f.Exclude {
-		case ast.ExcludeCurrentRow:
-			p.w(" EXCLUDE CURRENT ROW")
-		case ast.ExcludeGroup:
-			p.w(" EXCLUDE GROUP")
-		case ast.ExcludeTies:
-			p.w(" EXCLUDE TIES")
-		}
+		p.w([...]string{ast.ExcludeCurrentRow: " EXCLUDE CURRENT ROW", ast.ExcludeGroup: " EXCLUDE GROUP", ast.ExcludeTies: " EXCLUDE TIES"}[f.Exclude])
 	}
 	p.w(")")
 }
@@ -355,10 +302,10 @@ func (p *printer) bound(f *ast.Frame, b ast.FrameBound) {
 		p.expr(operand{e: b.Offset, to: t}, nil)
 		p.w(" ")
 	}
-	p.w(strings.TrimPrefix([...]string{
+	p.w([...]string{
 		ast.UnboundedPreceding: "UNBOUNDED PRECEDING", ast.OffsetPreceding: "PRECEDING", ast.CurrentRow: "CURRENT ROW",
 		ast.OffsetFollowing: "FOLLOWING", ast.UnboundedFollowing: "UNBOUNDED FOLLOWING",
-	}[b.Kind], " "))
+	}[b.Kind])
 }
 
 // packedFrom returns the position of the first argument that the call passes in the array of a variadic parameter. It returns the

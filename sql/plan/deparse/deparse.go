@@ -88,7 +88,7 @@ type printer struct {
 	err     error
 }
 
-func (p *Printer) start(ctx context.Context, pc *bind.Context) *printer {
+func (p *Printer) start(pc *bind.Context) *printer {
 	pc.Notes, pc.QualifyTypes = bind.NewNotes(), true // Names omits schemas that the search path makes unnecessary
 	pc.Privileges, pc.ParamTypes = nil, nil
 	return &printer{Printer: p, notes: pc.Notes}
@@ -122,7 +122,7 @@ func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *t
 		return p.policy(ctx, tree)
 	}
 	pc := *p.Plan
-	out := p.start(ctx, &pc)
+	out := p.start(&pc)
 	core := &ast.SelectCore{Targets: []*ast.Target{{Pos: ast.NoPos, Expr: e}}}
 	if t != nil {
 		out.value = t.Name == catalog.ValueRowName
@@ -160,7 +160,7 @@ func (p *Printer) policy(ctx context.Context, tree ast.Node) (string, error) {
 	if pc.ViewCatalog != nil {
 		pc.Catalog = pc.ViewCatalog(nil)
 	}
-	out := p.start(ctx, &pc)
+	out := p.start(&pc)
 	if _, err := bind.Statement(ctx, &pc, q); err != nil {
 		return "", err
 	}
@@ -179,7 +179,7 @@ func (p *Printer) View(ctx context.Context, v *catalog.View) (string, error) {
 	if pc.ViewCatalog != nil {
 		pc.Catalog = pc.ViewCatalog(v.SearchPath)
 	}
-	out := p.start(ctx, &pc)
+	out := p.start(&pc)
 	out.qualify = true
 	if _, err := bind.Statement(ctx, &pc, q); err != nil {
 		return "", err
@@ -242,14 +242,17 @@ func (p *printer) w(parts ...string) {
 	}
 }
 
-func (p *printer) ident(s string) { p.w(quote.Ident(s)) }
-
-// paren writes a parenthesis, unless Pretty is set.
-func (p *printer) paren(s string) {
-	if !p.Pretty {
+// wIf writes s if cond is true.
+func (p *printer) wIf(cond bool, s string) {
+	if cond {
 		p.w(s)
 	}
 }
+
+func (p *printer) ident(s string) { p.w(quote.Ident(s)) }
+
+// paren writes a parenthesis, unless Pretty is set.
+func (p *printer) paren(s string) { p.wIf(!p.Pretty, s) }
 
 // Indentation steps in columns.
 const (
@@ -299,9 +302,7 @@ func (p *printer) aside(print func()) string {
 // list prints n items with commas between them.
 func (p *printer) list(n int, item func(i int)) {
 	for i := range n {
-		if i > 0 {
-			p.w(", ")
-		}
+		p.wIf(i > 0, ", ")
 		item(i)
 	}
 }

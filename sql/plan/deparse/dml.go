@@ -16,7 +16,8 @@ func (p *printer) change(st ast.Statement) {
 	switch s := st.(type) {
 	case *ast.Notify:
 		p.line("NOTIFY ", 0, stepStd, 1)
-		if p.ident(s.Channel); s.Payload != "" {
+		p.ident(s.Channel)
+		if s.Payload != "" {
 			p.w(", ", quote.Literal(s.Payload))
 		}
 	case *ast.Insert:
@@ -27,12 +28,12 @@ func (p *printer) change(st ast.Statement) {
 		defer p.beginChange("UPDATE ", s.With, s.Table, s.From)()
 		p.assignments(s.Set, p.notes.Relations[s.Table])
 		p.from(" FROM ", s.From)
-		p.changeWhere(s.Where)
+		p.where(s.Where)
 		p.changeReturning(s.Returning)
 	case *ast.Delete:
 		defer p.beginChange("DELETE FROM ", s.With, s.Table, s.Using)()
 		p.from(" USING ", s.Using)
-		p.changeWhere(s.Where)
+		p.where(s.Where)
 		p.changeReturning(s.Returning)
 	case *ast.Merge:
 		defer p.beginChange("MERGE INTO ", s.With, s.Table, []ast.TableExpr{s.Source})()
@@ -57,16 +58,11 @@ func (p *printer) beginChange(verb string, with *ast.With, target *ast.TableRef,
 		p.fail("target %s", target.Name.Name)
 		return p.popScope
 	}
-	if target.Only {
-		p.w("ONLY ")
-	}
+	p.wIf(target.Only, "ONLY ")
 	p.w(p.Names.RelationName(rel))
 	if name := p.printedName(target); target.Alias.Name != "" || name != target.Name.Name {
-		if verb == "INSERT INTO " {
-			p.w(" AS")
-		}
-		p.w(" ")
-		p.ident(name)
+		p.wIf(verb == "INSERT INTO ", " AS")
+		p.w(" ", quote.Ident(name))
 	}
 	return p.popScope
 }
@@ -74,23 +70,18 @@ func (p *printer) beginChange(verb string, with *ast.With, target *ast.TableRef,
 func (p *printer) merge(s *ast.Merge) {
 	rel := p.notes.Relations[s.Table]
 	p.from(" USING ", []ast.TableExpr{s.Source})
-	p.line(" ON ", -stepStd, stepStd, 2)
-	p.expr(operand{e: s.On, to: types.Bool}, nil)
+	p.clause(" ON ", 2, s.On, types.Bool)
 	for _, when := range s.Whens {
 		p.line(" WHEN ", -stepStd, stepStd, 2)
-		if !when.Matched {
-			p.w("NOT ")
-		}
+		p.wIf(!when.Matched, "NOT ")
 		p.w("MATCHED")
-		if when.Cond != nil {
-			p.line(" AND ", -stepStd, stepStd, 3)
-			p.expr(operand{e: when.Cond, to: types.Bool}, nil)
-		}
+		p.clause(" AND ", 3, when.Cond, types.Bool)
 		p.line(" THEN ", -stepStd, stepStd, 3)
 		switch action := when.Action.(type) {
 		case *ast.Insert:
 			p.w("INSERT")
-			if p.insertColumns(action, rel); action.Source == nil {
+			p.insertColumns(action, rel)
+			if action.Source == nil {
 				p.w(" DEFAULT VALUES")
 				break
 			}
@@ -117,16 +108,14 @@ func (p *printer) assignments(set []*ast.Assignment, rel catalog.Relation) {
 		switch {
 		case !a.Multi:
 			p.assignment(a.Columns[0], a.Value, rel)
-		case isRow && len(row.Elems) == len(a.Columns) && !slices.ContainsFunc(row.Elems, isStar):
+		case isRow && len(row.Elems) == len(a.Columns) && !slices.ContainsFunc(row.Elems, ast.Is[*ast.Star]):
 			p.list(len(a.Columns), func(j int) { p.assignment(a.Columns[j], row.Elems[j], rel) })
 		default:
 			p.w("(")
 			p.list(len(a.Columns), func(j int) { p.targetColumn(a.Columns[j]) })
 			p.w(") = ")
 			if sub, ok := a.Value.(*ast.Subquery); ok {
-				p.w("(")
-				p.subquery(sub.Query)
-				p.w(")")
+				p.subquery("", sub.Query)
 			} else if isRow {
 				p.w("ROW(")
 				p.list(len(row.Elems), func(j int) { p.expr(operand{e: row.Elems[j]}, nil) })
@@ -150,8 +139,7 @@ func (p *printer) targetColumn(c *ast.InsertColumn) {
 			p.index(part.Index, nil)
 			continue
 		}
-		p.w(".")
-		p.ident(part.Field)
+		p.w(".", quote.Ident(part.Field))
 	}
 }
 
@@ -179,11 +167,10 @@ func (p *printer) onConflict(c *ast.OnConflict, rel catalog.Relation) {
 		p.w("(")
 		p.list(len(c.Elems), func(i int) { p.arbiter(c.Elems[i]) })
 		p.w(")")
-		p.changeWhere(c.Where)
+		p.where(c.Where)
 		p.qualify = qualify
 	} else if c.Constraint != "" {
-		p.w(" ON CONSTRAINT ")
-		p.ident(c.Constraint)
+		p.w(" ON CONSTRAINT ", quote.Ident(c.Constraint))
 	}
 	if !c.DoUpdate {
 		p.w(" DO NOTHING")
@@ -191,17 +178,13 @@ func (p *printer) onConflict(c *ast.OnConflict, rel catalog.Relation) {
 	}
 	p.w(" DO UPDATE")
 	p.assignments(c.Set, rel)
-	p.changeWhere(c.UpdateWhere)
+	p.where(c.UpdateWhere)
 }
 
 // arbiter prints a column or expression of ON CONFLICT (...).
 func (p *printer) arbiter(e *ast.IndexElem) {
-	if _, isCall := e.Expr.(*ast.FuncCall); isCall {
-		p.expr(operand{e: e.Expr}, nil)
-	} else if e.Expr != nil {
-		p.w("(")
-		p.expr(operand{e: e.Expr}, nil)
-		p.w(")")
+	if e.Expr != nil {
+		p.enclosed(!ast.Is[*ast.FuncCall](e.Expr), operand{e: e.Expr}, nil)
 	} else {
 		p.ident(e.Column)
 	}
@@ -209,8 +192,7 @@ func (p *printer) arbiter(e *ast.IndexElem) {
 		p.w(" COLLATE ", p.Names.CollationName(e.Collation))
 	}
 	if !e.OpClass.IsZero() {
-		p.w(" ")
-		p.ident(e.OpClass.Name)
+		p.w(" ", quote.Ident(e.OpClass.Name))
 	}
 }
 
@@ -219,8 +201,8 @@ func (p *printer) insertColumns(s *ast.Insert, rel catalog.Relation) {
 	if s.Source == nil {
 		return
 	}
-	if len(s.Columns) == 0 { // earlier releases did not store the list
-		names := relationColumns(rel)
+	if len(s.Columns) == 0 && rel != nil { // earlier releases did not store the list
+		names := bind.VisibleNames(rel)
 		for _, name := range names[:min(len(names), len(p.bodyTypes(s.Source.Body)))] {
 			s.Columns = append(s.Columns, &ast.InsertColumn{Name: name})
 		}
@@ -277,12 +259,16 @@ func (p *printer) insert(s *ast.Insert, rel catalog.Relation) {
 	}
 }
 
-func (p *printer) changeWhere(e ast.Expr) {
+// clause prints a keyword on a new line and the expression after it, which is converted to the type to. plus is as in line.
+// clause prints nothing if e is nil.
+func (p *printer) clause(keyword string, plus int, e ast.Expr, to *types.T) {
 	if e != nil {
-		p.line(" WHERE ", -stepStd, stepStd, 1)
-		p.expr(operand{e: e, to: types.Bool}, nil)
+		p.line(keyword, -stepStd, stepStd, plus)
+		p.expr(operand{e: e, to: to}, nil)
 	}
 }
+
+func (p *printer) where(e ast.Expr) { p.clause(" WHERE ", 1, e, types.Bool) }
 
 func (p *printer) changeReturning(list []*ast.Target) {
 	if len(list) > 0 {

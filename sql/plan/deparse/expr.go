@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -68,12 +69,11 @@ func (p *printer) expr(o operand, outer *place) {
 	case *ast.Or:
 		p.logical("OR", formOr, e.Args)
 	case *ast.Not:
-		p.not(func() { p.inner(operand{e: e.X, to: types.Bool}, &place{form: formNot}) })
+		p.notIf(true, func() { p.inner(operand{e: e.X, to: types.Bool}, &place{form: formNot}) })
 	case *ast.IsNull:
-		p.test(operand{e: e.X, implicit: true}, " IS NULL", " IS NOT NULL", e.Not)
+		p.test(operand{e: e.X, implicit: true}, "NULL", e.Not)
 	case *ast.IsBool:
-		name := [...]string{"TRUE", "FALSE", "UNKNOWN"}[e.Value]
-		p.test(operand{e: e.X, to: types.Bool}, " IS "+name, " IS NOT "+name, e.Not)
+		p.test(operand{e: e.X, to: types.Bool}, [...]string{"TRUE", "FALSE", "UNKNOWN"}[e.Value], e.Not)
 	case *ast.IsDistinct:
 		p.isDistinct(e)
 	case *ast.Between:
@@ -124,28 +124,16 @@ func (p *printer) expr(o operand, outer *place) {
 			p.noted(p.notes.Columns[e][0])
 			return
 		}
-		switch e.X.(type) {
-		case *ast.Field, *ast.Subscript:
-			p.expr(operand{e: e.X, implicit: true}, &place{form: formField})
-		default:
-			p.w("(")
-			p.expr(operand{e: e.X, implicit: true}, &place{form: formField})
-			p.w(")")
-		}
-		p.w(".")
-		p.ident(e.Name)
+		bare := ast.Is[*ast.Field](e.X) || ast.Is[*ast.Subscript](e.X)
+		p.enclosed(!bare, operand{e: e.X, implicit: true}, &place{form: formField})
+		p.w(".", quote.Ident(e.Name))
 	case *ast.Subquery:
-		p.w("(")
-		p.subquery(e.Query)
-		p.w(")")
+		p.subquery("", e.Query)
 	case *ast.Exists:
-		p.w("(EXISTS (")
-		p.subquery(e.Query)
-		p.w("))")
-	case *ast.ArrayQuery:
-		p.w("ARRAY(")
-		p.subquery(e.Query)
+		p.subquery("(EXISTS ", e.Query)
 		p.w(")")
+	case *ast.ArrayQuery:
+		p.subquery("ARRAY", e.Query)
 	case *ast.Array:
 		p.array(e, p.arrayType(e, o.to))
 	case *ast.Row:
@@ -365,8 +353,7 @@ func (p *printer) paramField(param *expr.Param, field string) {
 		p.param(param.N)
 		p.w(")")
 	}
-	p.w(".")
-	p.ident(field)
+	p.w(".", quote.Ident(field))
 }
 
 // isWholeRow reports whether e is the name of a FROM item, which represents its row.
@@ -463,49 +450,46 @@ func (p *printer) logical(word string, f form, args []ast.Expr) {
 	p.paren(")")
 }
 
-func (p *printer) not(arg func()) {
-	p.paren("(")
-	p.w("NOT ")
+// notIf calls arg, which prints a condition. It negates the condition if not is set.
+func (p *printer) notIf(not bool, arg func()) {
+	if not {
+		p.paren("(")
+		p.w("NOT ")
+		defer p.paren(")")
+	}
 	arg()
-	p.paren(")")
 }
 
-func (p *printer) test(arg operand, yes, no string, not bool) {
+// test prints arg IS [NOT] what.
+func (p *printer) test(arg operand, what string, not bool) {
 	p.paren("(")
 	p.inner(arg, inTest)
-	if not {
-		p.w(no)
-	} else {
-		p.w(yes)
-	}
+	p.w(" IS ")
+	p.wIf(not, "NOT ")
+	p.w(what)
 	p.paren(")")
 }
 
 func (p *printer) isDistinct(e *ast.IsDistinct) {
 	switch {
-	case isNull(e.R):
-		p.test(operand{e: e.L, implicit: true}, " IS NULL", " IS NOT NULL", !e.Not)
+	case ast.Is[*ast.Null](e.R):
+		p.test(operand{e: e.L, implicit: true}, "NULL", !e.Not)
 		return
-	case isNull(e.L):
-		p.test(operand{e: e.R, implicit: true}, " IS NULL", " IS NOT NULL", !e.Not)
+	case ast.Is[*ast.Null](e.L):
+		p.test(operand{e: e.R, implicit: true}, "NULL", !e.Not)
 		return
 	}
 	_, l, r := p.implied(&e.Implied, "=", p.typeOf(e.L), p.typeOf(e.R))
 	if comparesMixed("=", p.typeOf(e.L), p.typeOf(e.R)) {
 		l, r = nil, nil
 	}
-	print := func() {
+	p.notIf(e.Not, func() {
 		p.paren("(")
 		p.inner(operand{e.L, l, true}, inTest)
 		p.w(" IS DISTINCT FROM ")
 		p.inner(operand{e.R, r, true}, inTest)
 		p.paren(")")
-	}
-	if e.Not {
-		p.not(print)
-	} else {
-		print()
-	}
+	})
 }
 
 // implied returns the operator that a node applies without naming it, and the types to which it converts its operands.
@@ -607,24 +591,11 @@ func (p *printer) constantInRow(e ast.Expr) bool {
 
 func (p *printer) in(e *ast.In) {
 	if e.Query != nil {
-		print := func() {
+		p.notIf(e.Not, func() {
 			p.w("(")
 			p.expr(operand{e: e.X, implicit: true}, nil)
-			op := p.operatorName(onlyImplied(&e.Implied, "="), p.typeOf(e.X), p.typeOf(e.X))
-			if op == "=" {
-				op = "IN"
-			} else {
-				op += " ANY"
-			}
-			p.w(" ", op, " (")
-			p.subquery(e.Query)
-			p.w("))")
-		}
-		if e.Not {
-			p.not(print)
-		} else {
-			print()
-		}
+			p.comparedQuery(e.X, onlyImplied(&e.Implied, "="), "ANY", e.Query)
+		})
 		return
 	}
 	op, quantifier, word := "=", "ANY", " OR "
@@ -659,13 +630,9 @@ func (p *printer) in(e *ast.In) {
 		p.paren("(")
 	}
 	if parts.array != nil {
-		if p.Pretty {
-			p.w("(")
-		}
+		p.wIf(p.Pretty, "(")
 		array()
-		if p.Pretty {
-			p.w(")")
-		}
+		p.wIf(p.Pretty, ")")
 		p.w(word)
 	}
 	for i, x := range parts.each {
@@ -677,6 +644,16 @@ func (p *printer) in(e *ast.In) {
 	if n > 1 {
 		p.paren(")")
 	}
+}
+
+// comparedQuery prints the rest of (x op quantifier (q)) after x. It prints = ANY as IN.
+func (p *printer) comparedQuery(x ast.Expr, op ast.Operator, quantifier string, q *ast.Select) {
+	words := p.operatorName(op, p.typeOf(x), p.typeOf(x)) + " " + quantifier
+	if words == "= ANY" {
+		words = "IN"
+	}
+	p.subquery(" "+words+" ", q)
+	p.w(")")
 }
 
 func (p *printer) scalarArray(op ast.Operator, quantifier string, l operand, array func()) {
@@ -702,15 +679,7 @@ func (p *printer) quantified(e *ast.Quantified) {
 		} else {
 			p.expr(operand{e: e.X, implicit: true}, nil)
 		}
-		op := p.operatorName(e.Op, p.typeOf(e.X), p.typeOf(e.X))
-		if op == "=" && !e.All {
-			op = "IN"
-		} else {
-			op += " " + quantifier
-		}
-		p.w(" ", op, " (")
-		p.subquery(e.Query)
-		p.w("))")
+		p.comparedQuery(e.X, e.Op, quantifier, e.Query)
 		return
 	}
 	var l, r *types.T
@@ -820,16 +789,9 @@ func (p *printer) array(e *ast.Array, t *types.T) {
 }
 
 func (p *printer) subscript(e *ast.Subscript) {
-	_, isColumn := e.X.(*ast.ColumnRef)
-	_, isField := e.X.(*ast.Field)
 	_, isParam := p.notes.Exprs[e.X].(*expr.Param)
-	if (isColumn || isField) && !isParam {
-		p.expr(operand{e: e.X, implicit: true}, inCall)
-	} else {
-		p.w("(")
-		p.expr(operand{e: e.X, implicit: true}, inCall)
-		p.w(")")
-	}
+	bare := (ast.Is[*ast.ColumnRef](e.X) || ast.Is[*ast.Field](e.X)) && !isParam
+	p.enclosed(!bare, operand{e: e.X, implicit: true}, inCall)
 	index := types.Int4
 	if t := p.typeOf(e.X); t.OID == types.OIDJSONB {
 		index = types.Text
@@ -847,9 +809,7 @@ func (p *printer) index(ix ast.Index, t *types.T) {
 	if ix.Lower != nil {
 		p.expr(operand{e: ix.Lower, to: t}, inCall)
 	}
-	if ix.Slice {
-		p.w(":")
-	}
+	p.wIf(ix.Slice, ":")
 	if ix.Upper != nil {
 		p.expr(operand{e: ix.Upper, to: t}, inCall)
 	}

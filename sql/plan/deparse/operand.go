@@ -67,13 +67,7 @@ func (p *printer) typeOf(e ast.Expr) *types.T {
 }
 
 // isLiteral reports whether e is a constant whose type depends on its context.
-func isLiteral(e ast.Expr) bool {
-	switch e.(type) {
-	case *ast.String, *ast.Null:
-		return true
-	}
-	return false
-}
+func isLiteral(e ast.Expr) bool { return ast.Is[*ast.String](e) || ast.Is[*ast.Null](e) }
 
 // unwrap removes explicit casts without effect and splits comparisons of rows. PostgreSQL does both before it stores an
 // expression.
@@ -103,9 +97,6 @@ func (p *printer) converted(o operand) *types.T {
 		return nil
 	}
 	from := p.typeOf(o.e)
-	if arr, ok := o.e.(*ast.Array); ok && len(arr.Elems) > 0 && from.OID == types.OIDUnknown {
-		return nil
-	}
 	if from.OID == types.OIDUnknown || from.OID == o.to.OID || o.to.Kind == 'p' {
 		return nil
 	}
@@ -114,12 +105,7 @@ func (p *printer) converted(o operand) *types.T {
 
 // hides reports whether o has a conversion that is not printed.
 func (p *printer) hides(o operand) bool {
-	if o.to == nil || isLiteral(o.e) {
-		return false
-	}
-	shown := o
-	shown.implicit = true
-	return !o.implicit && p.converted(shown) != nil
+	return !o.implicit && p.converted(operand{o.e, o.to, true}) != nil
 }
 
 // relabels reports whether a conversion does not change the value or uses its text form. PostgreSQL does not treat such a
@@ -150,10 +136,7 @@ func (p *printer) formOf(o operand) (form, string) {
 	}
 	switch e := e.(type) {
 	case *ast.Cast:
-		if isLiteral(e.X) {
-			return formSimple, ""
-		}
-		if _, ok := e.X.(*ast.Array); ok && p.typeOf(e).IsArray() {
+		if isLiteral(e.X) || ast.Is[*ast.Array](e.X) && p.typeOf(e).IsArray() {
 			return formSimple, ""
 		}
 		return p.formOfCast(e.X, p.typeOf(e.X), p.typeOf(e)), ""
@@ -173,7 +156,7 @@ func (p *printer) formOf(o operand) (form, string) {
 		}
 		return formAnd, ""
 	case *ast.IsDistinct:
-		if e.Not && !isNull(e.L) && !isNull(e.R) {
+		if e.Not && !ast.Is[*ast.Null](e.L) && !ast.Is[*ast.Null](e.R) {
 			return formNot, ""
 		}
 		return formTest, ""
@@ -212,10 +195,7 @@ func (p *printer) formOf(o operand) (form, string) {
 }
 
 func (p *printer) formOfCast(arg ast.Expr, from, to *types.T) form {
-	if relabels(from, to) {
-		if p.simple(operand{e: arg}, inRelabel) {
-			return formSimple
-		}
+	if relabels(from, to) && !p.simple(operand{e: arg}, inRelabel) {
 		return formOther
 	}
 	return formSimple
@@ -223,8 +203,8 @@ func (p *printer) formOfCast(arg ast.Expr, from, to *types.T) form {
 
 // additive reports whether an operator is + or -, and multiplicative whether it is *, / or %. Pretty printing relies only on the
 // precedence of these operators.
-func additive(op string) bool       { return op != "" && (op[0] == '+' || op[0] == '-') && len(op) == 1 }
-func multiplicative(op string) bool { return len(op) == 1 && oneOf(op[0], '*', '/', '%') }
+func additive(op string) bool       { return op == "+" || op == "-" }
+func multiplicative(op string) bool { return oneOf(op, "*", "/", "%") }
 
 // simple reports whether an operand needs no parentheses in its context.
 func (p *printer) simple(o operand, outer *place) bool {
@@ -237,16 +217,7 @@ func (p *printer) simple(o operand, outer *place) bool {
 	case formOther:
 		return false
 	case formAnd, formOr, formNot:
-		if outer.call {
-			return true
-		}
-		switch outer.form {
-		case formAnd:
-			return f != formOr
-		case formOr:
-			return true
-		}
-		return false
+		return outer.call || outer.form == formOr || outer.form == formAnd && f != formOr
 	case formOperator:
 		if outer.form == formOperator && outer.op != "" {
 			switch {
@@ -258,28 +229,19 @@ func (p *printer) simple(o operand, outer *place) bool {
 			return false
 		}
 	}
-	switch outer.form {
-	case formAnd, formOr, formNot:
-		return true
-	}
-	return outer.call
+	return outer.call || oneOf(outer.form, formAnd, formOr, formNot)
 }
 
 // inner prints an operand. With Pretty, it adds parentheses if they are necessary. Otherwise expr prints them.
 func (p *printer) inner(o operand, outer *place) {
-	need := p.Pretty && !p.simple(o, outer)
-	if need {
-		p.w("(")
-	}
-	p.expr(o, outer)
-	if need {
-		p.w(")")
-	}
+	p.enclosed(p.Pretty && !p.simple(o, outer), o, outer)
 }
 
-func isNull(e ast.Expr) bool {
-	_, ok := e.(*ast.Null)
-	return ok
+// enclosed is like expr, but adds parentheses if need is set.
+func (p *printer) enclosed(need bool, o operand, outer *place) {
+	p.wIf(need, "(")
+	p.expr(o, outer)
+	p.wIf(need, ")")
 }
 
 // argType returns the type to which a call converts its i-th argument.

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -24,8 +23,12 @@ type queryForm struct {
 	types []*types.T
 }
 
-// subquery prints the query of a subquery in an expression.
-func (p *printer) subquery(q *ast.Select) { p.query(q, queryForm{}) }
+// subquery prints a prefix and the query of a subquery in parentheses.
+func (p *printer) subquery(prefix string, q *ast.Select) {
+	p.w(prefix, "(")
+	p.query(q, queryForm{})
+	p.w(")")
+}
 
 // query prints a query and restores the indentation.
 func (p *printer) query(q *ast.Select, form queryForm) {
@@ -58,37 +61,24 @@ func (p *printer) query(q *ast.Select, form queryForm) {
 			p.sortKeys(q.OrderBy, core)
 		}
 	}
-	if q.Offset != nil {
-		p.line(" OFFSET ", -stepStd, stepStd, 0)
-		p.expr(operand{e: q.Offset, to: types.Int8}, nil)
-	}
+	p.clause(" OFFSET ", 0, q.Offset, types.Int8)
 	switch {
 	case q.Limit == nil:
 	case q.WithTies:
-		p.line(" FETCH FIRST ", -stepStd, stepStd, 0)
-		p.w("(")
-		p.expr(operand{e: q.Limit, to: types.Int8}, nil)
+		p.clause(" FETCH FIRST (", 0, q.Limit, types.Int8)
 		p.w(") ROWS WITH TIES")
-	case isNull(q.Limit):
+	case ast.Is[*ast.Null](q.Limit):
 		p.line(" LIMIT ALL", -stepStd, stepStd, 0)
 	default:
-		p.line(" LIMIT ", -stepStd, stepStd, 0)
-		p.expr(operand{e: q.Limit, to: types.Int8}, nil)
+		p.clause(" LIMIT ", 0, q.Limit, types.Int8)
 	}
 	for _, l := range q.Locking {
 		for _, it := range p.scopes[len(p.scopes)-1] {
 			if len(l.Of) > 0 && !slices.ContainsFunc(l.Of, func(n ast.ObjectName) bool { return n.Name == it.name }) {
 				continue
 			}
-			p.line([...]string{ast.ForKeyShare: " FOR KEY SHARE", ast.ForShare: " FOR SHARE", ast.ForNoKeyUpdate: " FOR NO KEY UPDATE", ast.ForUpdate: " FOR UPDATE"}[l.Strength], -stepStd, stepStd, 0)
-			p.w(" OF ")
-			p.ident(it.printed)
-			switch l.Wait {
-			case ast.LockSkipLocked:
-				p.w(" SKIP LOCKED")
-			case ast.LockNoWait:
-				p.w(" NOWAIT")
-			}
+			p.line(" "+l.Strength.String(), -stepStd, stepStd, 0)
+			p.w(" OF ", quote.Ident(it.printed), [...]string{ast.LockSkipLocked: " SKIP LOCKED", ast.LockNoWait: " NOWAIT"}[l.Wait])
 		}
 	}
 }
@@ -112,14 +102,7 @@ func (p *printer) with(w *ast.With) {
 			p.list(len(c.Columns), func(i int) { p.ident(c.Columns[i].Text) })
 			p.w(")")
 		}
-		p.w(" AS ")
-		switch c.Materialize {
-		case ast.MaterializeAlways:
-			p.w("MATERIALIZED ")
-		case ast.MaterializeNever:
-			p.w("NOT MATERIALIZED ")
-		}
-		p.w("(")
+		p.w(" AS ", [...]string{ast.MaterializeAlways: "MATERIALIZED ", ast.MaterializeNever: "NOT MATERIALIZED "}[c.Materialize], "(")
 		p.line("", 0, 0, 0)
 		if q, ok := c.Statement.(*ast.Select); ok {
 			p.query(q, queryForm{visible: true})
@@ -147,14 +130,12 @@ func (p *printer) traversal(c *ast.CTE) {
 		}
 		p.w(" FIRST BY ")
 		names(s.Columns)
-		p.w(" SET ")
-		p.ident(s.Sequence)
+		p.w(" SET ", quote.Ident(s.Sequence))
 	}
 	if y := c.Cycle; y != nil {
 		p.w(" CYCLE ")
 		names(y.Columns)
-		p.w(" SET ")
-		p.ident(y.Mark)
+		p.w(" SET ", quote.Ident(y.Mark))
 		if y.Found != nil {
 			t := p.typeOf(y.Found)
 			if t == nil || t.OID == types.OIDUnknown {
@@ -168,8 +149,7 @@ func (p *printer) traversal(c *ast.CTE) {
 			p.w(" DEFAULT ")
 			p.expr(operand{e: y.Other, to: t}, nil)
 		}
-		p.w(" USING ")
-		p.ident(y.Path)
+		p.w(" USING ", quote.Ident(y.Path))
 	}
 }
 
@@ -194,41 +174,22 @@ func (p *printer) body(b ast.QueryBody, form queryForm) {
 	}
 }
 
-// bareBody removes parentheses around a query, unless they contain clauses such as WITH or ORDER BY.
-func bareBody(b ast.QueryBody) ast.QueryBody {
-	for {
-		q, ok := b.(*ast.Select)
-		if !ok || q.With != nil || q.OrderBy != nil || q.Limit != nil || q.Offset != nil || q.Locking != nil {
-			return b
-		}
-		b = q.Body
-	}
-}
-
 func (p *printer) setOp(b *ast.SetOp, form queryForm) {
-	left, right := bareBody(b.Left), bareBody(b.Right)
-	step := 0
-	need := false
+	left, right := ast.Unwrapped(b.Left), ast.Unwrapped(b.Right)
 	if l, ok := left.(*ast.SetOp); ok && (l.Kind != b.Kind || l.All != b.All) {
-		need, step = true, stepStd
-	}
-	if need {
 		p.w("(")
-		p.line("", step, 0, 0)
-	}
-	p.branch(left, form)
-	if need {
-		p.line(") ", -step, 0, 0)
+		p.line("", stepStd, 0, 0)
+		p.branch(left, form)
+		p.line(") ", -stepStd, 0, 0)
 	} else {
+		p.branch(left, form)
 		p.space("", " ")
 		p.line("", 0, 0, 0)
 	}
 	p.w([...]string{ast.Union: "UNION ", ast.Intersect: "INTERSECT ", ast.Except: "EXCEPT "}[b.Kind])
-	if b.All {
-		p.w("ALL ")
-	}
-	step = 0
-	_, need = right.(*ast.SetOp)
+	p.wIf(b.All, "ALL ")
+	step := 0
+	_, need := right.(*ast.SetOp)
 	if need {
 		p.w("(")
 		step = stepStd
@@ -252,18 +213,14 @@ func (p *printer) branch(b ast.QueryBody, form queryForm) {
 	if !complete {
 		q = &ast.Select{Body: b}
 	}
-	if complete {
-		p.w("(")
-	}
+	p.wIf(complete, "(")
 	p.query(q, form)
-	if complete {
-		p.w(")")
-	}
+	p.wIf(complete, ")")
 }
 
 // bodyTypes returns the types of a query's columns.
 func (p *printer) bodyTypes(b ast.QueryBody) []*types.T {
-	switch b := bareBody(b).(type) {
+	switch b := ast.Unwrapped(b).(type) {
 	case *ast.Select:
 		return p.bodyTypes(b.Body)
 	case *ast.SetOp:
@@ -293,7 +250,7 @@ func (p *printer) bodyTypes(b ast.QueryBody) []*types.T {
 	case *ast.SelectCore:
 		var out []*types.T
 		for _, t := range b.Targets {
-			if cols, ok := p.notes.Columns[t.Expr]; ok && isStar(t.Expr) {
+			if cols, ok := p.notes.Columns[t.Expr]; ok && ast.Is[*ast.Star](t.Expr) {
 				for _, c := range cols {
 					out = append(out, c.T)
 				}
@@ -306,20 +263,13 @@ func (p *printer) bodyTypes(b ast.QueryBody) []*types.T {
 	return nil
 }
 
-func isStar(e ast.Expr) bool {
-	_, ok := e.(*ast.Star)
-	return ok
-}
-
 func (p *printer) values(v *ast.Values) {
 	ts := p.bodyTypes(v)
 	p.w("VALUES ")
 	p.list(len(v.Rows), func(r int) {
 		p.w("(")
 		for i, e := range v.Rows[r] {
-			if i > 0 {
-				p.w(",")
-			}
+			p.wIf(i > 0, ",")
 			p.expr(operand{e: e, to: ts[i]}, nil)
 			p.wholeRow(e)
 		}
@@ -341,15 +291,10 @@ func (p *printer) core(c *ast.SelectCore, form queryForm) {
 	}
 	p.targets(c, form)
 	p.from(" FROM ", c.From)
-	if c.Where != nil {
-		p.line(" WHERE ", -stepStd, stepStd, 1)
-		p.expr(operand{e: c.Where, to: types.Bool}, nil)
-	}
+	p.where(c.Where)
 	if len(c.GroupBy) > 0 {
 		p.line(" GROUP BY ", -stepStd, stepStd, 1)
-		if c.GroupDistinct {
-			p.w("DISTINCT ")
-		}
+		p.wIf(c.GroupDistinct, "DISTINCT ")
 		var keys []ast.Expr
 		for _, e := range c.GroupBy {
 			if row, ok := e.(*ast.Row); ok && !row.Explicit { // (a, b) means a, b
@@ -360,10 +305,7 @@ func (p *printer) core(c *ast.SelectCore, form queryForm) {
 		}
 		p.list(len(keys), func(i int) { p.grouping(keys[i], c) })
 	}
-	if c.Having != nil {
-		p.line(" HAVING ", -stepStd, stepStd, 0)
-		p.expr(operand{e: c.Having, to: types.Bool}, nil)
-	}
+	p.clause(" HAVING ", 0, c.Having, types.Bool)
 	for i, w := range c.Windows {
 		if i == 0 {
 			p.line(" WINDOW ", -stepStd, stepStd, 1)
@@ -388,22 +330,10 @@ func (p *printer) grouping(e ast.Expr, c *ast.SelectCore) {
 		p.groupKey(e, c)
 		return
 	}
-	switch set.Kind {
-	case ast.GroupingEmpty:
-		p.w("()")
-		return
-	case ast.GroupingRollup:
-		p.w("ROLLUP(")
-	case ast.GroupingCube:
-		p.w("CUBE(")
-	default:
-		p.w("GROUPING SETS (")
-	}
+	p.w([...]string{ast.GroupingRollup: "ROLLUP", ast.GroupingCube: "CUBE", ast.GroupingSets: "GROUPING SETS "}[set.Kind], "(")
 	p.list(len(set.Items), func(i int) {
 		item := set.Items[i]
-		_, nested := item.(*ast.GroupingSet)
-		_, row := item.(*ast.Row)
-		if set.Kind == ast.GroupingSets && !nested && !row {
+		if set.Kind == ast.GroupingSets && !ast.Is[*ast.GroupingSet](item) && !ast.Is[*ast.Row](item) {
 			p.w("(")
 			p.groupKey(item, c)
 			p.w(")")
@@ -474,8 +404,7 @@ func (p *printer) targets(c *ast.SelectCore, form queryForm) {
 				name = form.names[i]
 			}
 			if own == "" || own != name {
-				p.w(" AS ")
-				p.ident(name)
+				p.w(" AS ", quote.Ident(name))
 			}
 		})
 		if strings.HasPrefix(text, "\n") {
@@ -492,7 +421,7 @@ func (p *printer) columnOf(t target) *bind.NotedColumn {
 	if t.noted != nil {
 		return t.noted
 	}
-	if cols := p.notes.Columns[p.unwrap(t.e)]; len(cols) == 1 && !isStar(p.unwrap(t.e)) {
+	if cols := p.notes.Columns[p.unwrap(t.e)]; len(cols) == 1 && !ast.Is[*ast.Star](p.unwrap(t.e)) {
 		return &cols[0]
 	}
 	return nil
@@ -532,20 +461,20 @@ func (p *printer) asExpr(t target) ast.Expr {
 	return ref
 }
 
+// firstBranch returns the leftmost SELECT or VALUES of a query.
+func firstBranch(b ast.QueryBody) ast.QueryBody {
+	switch b := b.(type) {
+	case *ast.SetOp:
+		return firstBranch(b.Left)
+	case *ast.Select:
+		return firstBranch(b.Body)
+	}
+	return b
+}
+
 // positions prints the ORDER BY of a set operation, which consists of positions.
 func (p *printer) positions(keys []*ast.SortBy, b ast.QueryBody) {
-	first := bareBody(b)
-	for {
-		if s, ok := first.(*ast.SetOp); ok {
-			first = bareBody(s.Left)
-			continue
-		}
-		if q, ok := first.(*ast.Select); ok {
-			first = q.Body
-			continue
-		}
-		break
-	}
+	first := firstBranch(b)
 	var names []string
 	if c, ok := first.(*ast.SelectCore); ok {
 		for _, t := range p.expand(c) {
@@ -568,14 +497,7 @@ func (p *printer) positions(keys []*ast.SortBy, b ast.QueryBody) {
 			p.fail("ORDER BY of a set operation")
 		}
 		p.w(position)
-		if k.Direction == ast.SortDesc {
-			p.w(" DESC")
-			if k.Nulls == ast.NullsLast {
-				p.w(" NULLS LAST")
-			}
-		} else if k.Nulls == ast.NullsFirst {
-			p.w(" NULLS FIRST")
-		}
+		p.order(k.Direction == ast.SortDesc, k.Nulls)
 	})
 }
 
@@ -604,9 +526,7 @@ func (p *printer) item(te ast.TableExpr) {
 		if rel == nil {
 			p.ident(t.Name.Name)
 		} else {
-			if t.Only {
-				p.w("ONLY ")
-			}
+			p.wIf(t.Only, "ONLY ")
 			name := p.Names.RelationName(rel)
 			if name == quote.Ident(t.Name.Name) && slices.Contains(p.ctes, t.Name.Name) {
 				p.w(quote.Ident(t.Name.Schema), ".")
@@ -614,21 +534,17 @@ func (p *printer) item(te ast.TableExpr) {
 			p.w(name)
 		}
 		if printed := p.printedName(t); t.Alias.Name != "" || printed != t.Name.Name || p.columns[t] != nil && p.columns[t].Listed {
-			p.w(" ")
-			p.ident(printed)
+			p.w(" ", quote.Ident(printed))
 		}
 		p.aliasColumns(t)
 		if t.Sample != nil {
 			p.sample(t.Sample)
 		}
 	case *ast.SubqueryTable:
-		if t.Lateral {
-			p.w("LATERAL ")
-		}
+		p.wIf(t.Lateral, "LATERAL ")
 		p.w("(")
 		p.query(t.Query, queryForm{visible: true})
-		p.w(") ")
-		p.ident(p.printedName(t))
+		p.w(") ", quote.Ident(p.printedName(t)))
 		p.aliasColumns(t)
 	case *ast.FuncTable:
 		p.funcTable(t)
@@ -648,19 +564,6 @@ func (p *printer) sample(t *ast.TableSample) {
 		p.expr(operand{e: t.Repeatable}, nil)
 		p.w(")")
 	}
-}
-
-func relationColumns(rel catalog.Relation) []string {
-	if rel == nil {
-		return nil
-	}
-	var names []string
-	for _, c := range rel.Cols() {
-		if !c.Hidden && !c.Dropped {
-			names = append(names, c.Name)
-		}
-	}
-	return names
 }
 
 // aliasColumns prints the column names of an alias, if they are necessary.
@@ -689,17 +592,13 @@ func (p *printer) funcTable(t *ast.FuncTable) {
 	for _, f := range funcs {
 		lateral = lateral || p.usesItems(f.Func)
 	}
-	if lateral {
-		p.w("LATERAL ")
-	}
+	p.wIf(lateral, "LATERAL ")
 	// A column definition list does not include the ordinality column. With both, PostgreSQL requires ROWS FROM.
 	single := len(funcs) == 1 && (len(funcs[0].ColumnDefs) == 0 || !t.Ordinality)
 	switch {
 	case single:
 		c, isCast := funcs[0].Func.(*ast.Cast)
-		if isCast {
-			p.w("CAST(")
-		}
+		p.wIf(isCast, "CAST(")
 		p.expr(operand{e: funcs[0].Func, implicit: true}, nil)
 		if isCast {
 			p.w(" AS ", p.typeName(p.typeOf(c)), ")")
@@ -719,11 +618,8 @@ func (p *printer) funcTable(t *ast.FuncTable) {
 		})
 		p.w(")")
 	}
-	if t.Ordinality {
-		p.w(" WITH ORDINALITY")
-	}
-	p.w(" ")
-	p.ident(p.printedName(t))
+	p.wIf(t.Ordinality, " WITH ORDINALITY")
+	p.w(" ", quote.Ident(p.printedName(t)))
 	if single && len(funcs[0].ColumnDefs) > 0 {
 		p.columnDefs(funcs[0].ColumnDefs)
 		return
@@ -774,8 +670,7 @@ func (p *printer) columnDefs(defs []ast.ColumnType) {
 		p.ident(defs[i].Name)
 		p.w(" ", p.typeName(t))
 		if c := defs[i].Collation; !c.IsZero() {
-			p.w(" COLLATE ")
-			p.ident(c.Name)
+			p.w(" COLLATE ", quote.Ident(c.Name))
 		}
 	})
 	p.w(")")
@@ -787,29 +682,22 @@ func (p *printer) join(j *ast.Join) {
 		return
 	}
 	alias := j.Alias.Name != ""
-	if !p.Pretty || alias {
-		p.w("(")
-	}
+	p.wIf(!p.Pretty || alias, "(")
 	p.item(j.Left)
 	word := [...]string{ast.InnerJoin: " JOIN ", ast.LeftJoin: " LEFT JOIN ", ast.RightJoin: " RIGHT JOIN ", ast.FullJoin: " FULL JOIN ", ast.CrossJoin: " CROSS JOIN "}[j.Kind]
 	p.line(word, -stepStd, stepStd, stepJoin)
 	right, nested := j.Right.(*ast.Join)
 	nested = nested && p.Pretty && right.Alias.Name == ""
-	if nested {
-		p.w("(")
-	}
+	p.wIf(nested, "(")
 	p.item(j.Right)
-	if nested {
-		p.w(")")
-	}
+	p.wIf(nested, ")")
 	switch {
 	case len(j.Using) > 0:
 		p.w(" USING (")
 		p.list(len(j.Using), func(i int) { p.ident(p.columns[j].Using[i]) })
 		p.w(")")
 		if j.UsingAlias != "" && !ast.IsHidden(j.UsingAlias) {
-			p.w(" AS ")
-			p.ident(j.UsingAlias)
+			p.w(" AS ", quote.Ident(j.UsingAlias))
 		}
 	case j.On != nil:
 		p.w(" ON ")
@@ -819,12 +707,9 @@ func (p *printer) join(j *ast.Join) {
 	case j.Kind != ast.InnerJoin && j.Kind != ast.CrossJoin:
 		p.w(" ON TRUE")
 	}
-	if !p.Pretty || alias {
-		p.w(")")
-	}
+	p.wIf(!p.Pretty || alias, ")")
 	if alias {
-		p.w(" ")
-		p.ident(p.printedName(j))
+		p.w(" ", quote.Ident(p.printedName(j)))
 		p.aliasColumns(j)
 	}
 }

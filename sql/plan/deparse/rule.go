@@ -16,7 +16,7 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 	if pc.ViewCatalog != nil {
 		pc.Catalog = pc.ViewCatalog(nil)
 	}
-	out := p.start(ctx, &pc)
+	out := p.start(&pc)
 	out.qualify, out.scopes = true, [][]scopeItem{{{printed: "old"}, {printed: "new"}}}
 	event := ""
 	for _, e := range catalog.TriggerEvents {
@@ -46,16 +46,9 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 		out.expr(operand{e: e, to: types.Bool}, nil)
 	}
 	out.w(" DO ")
-	if r.Instead {
-		out.w("INSTEAD ")
-	}
-	switch len(r.Actions) {
-	case 0:
-		out.w("NOTHING")
-	case 1:
-	default:
-		out.w("(")
-	}
+	out.wIf(r.Instead, "INSTEAD ")
+	out.wIf(len(r.Actions) == 0, "NOTHING")
+	out.wIf(len(r.Actions) > 1, "(")
 	for _, text := range r.Actions {
 		st, err := bind.Statements(ctx, &pc, text)
 		if err != nil {
@@ -66,13 +59,9 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 		}
 		out.indent = 0
 		out.change(st[0])
-		if len(r.Actions) > 1 {
-			out.w(";\n")
-		}
+		out.wIf(len(r.Actions) > 1, ";\n")
 	}
-	if len(r.Actions) > 1 {
-		out.w(")")
-	}
+	out.wIf(len(r.Actions) > 1, ")")
 	out.w(";")
 	return string(out.buf), out.err
 }

@@ -37,7 +37,7 @@ func Text(p *plan.Physical, opt Options) []string {
 	if p.Ruled {
 		return ruledText(p, opt)
 	}
-	e := &explainer{opt: opt, p: p, settings: types.DefaultSettings(), shown: make(map[*plan.PCTE]bool)}
+	e := &explainer{opt: opt, p: p, settings: types.DefaultSettings(), shown: make(map[*plan.PCTE]bool), subNos: make(map[int]int)}
 	e.settings.Names = opt.Names
 	e.qualify = countRelations(p.Root, false) > 1
 	e.together = e.qualify && countRelations(p.Root, true) == 1
@@ -46,7 +46,7 @@ func Text(p *plan.Physical, opt Options) []string {
 			e.qualify, e.together = e.qualify || countRelations(p.Root, false)+countRelations(c.Plan, false) > 1, false
 		}
 	}
-	e.node(p.Root, topNode, "", true)
+	e.node(p.Root, topNode, "")
 	return e.lines
 }
 
@@ -87,14 +87,7 @@ func countRelations(n plan.PhysNode, together bool) int {
 	for _, k := range n.Kids() {
 		count += countRelations(k, together)
 	}
-	plan.EachPhysExpr(n, func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			if s, ok := e.(*expr.Subquery); ok {
-				count += countRelations(s.Plan.(*plan.Subplan).Phys, together)
-			}
-			return true
-		})
-	})
+	plan.EachSubquery(n, func(s *expr.Subquery) { count += countRelations(s.Plan.(*plan.Subplan).Phys, together) })
 	return count
 }
 
@@ -108,8 +101,8 @@ type explainer struct {
 	together bool
 	shown    map[*plan.PCTE]bool
 	// outer holds the columns of the outer rows, for correlated references.
-	outer  [][]plan.PhysCol
-	inits  int
+	outer [][]plan.PhysCol
+	// subNos has the printed number of each subquery by its ID.
 	subNos map[int]int
 	// parts counts the nodes and expressions so far.
 	parts int
@@ -212,7 +205,7 @@ func (e *explainer) measured(n plan.PhysNode, props []string) []string {
 }
 
 // node prints a node and the nodes below it.
-func (e *explainer) node(n plan.PhysNode, at int, label string, top bool) {
+func (e *explainer) node(n plan.PhysNode, at int, label string) {
 	if e.omits() {
 		e.head(n, at, label, "...")
 		return
@@ -229,7 +222,7 @@ func (e *explainer) node(n plan.PhysNode, at int, label string, top bool) {
 		}
 	case *plan.PSort:
 		if n.Nearest && len(n.Keys) == 1 && isScan(n.Input) { // in PostgreSQL, the scan of the index orders its rows
-			e.node(n.Input, at, label, top)
+			e.node(n.Input, at, label)
 			return
 		}
 	case *plan.PFilter:
@@ -238,7 +231,7 @@ func (e *explainer) node(n plan.PhysNode, at int, label string, top bool) {
 			return
 		}
 	case *plan.PProject:
-		e.project(n, at, label, top)
+		e.project(n, at, label)
 		return
 	case *plan.PHashJoin:
 		e.hashJoin(n, at, label)
@@ -262,7 +255,7 @@ func (e *explainer) node(n plan.PhysNode, at int, label string, top bool) {
 		if l, ok := k.(*plan.PLockRows); ok && changesRows(n) {
 			k = l.Input // PostgreSQL locks each row when it changes it
 		}
-		e.node(k, body(at), "", false)
+		e.node(k, body(at), "")
 	}
 }
 
@@ -276,17 +269,17 @@ func changesRows(n plan.PhysNode) bool {
 
 // project prints a projection. PostgreSQL has no node for projections. So project prints only the node below, unless the
 // projection has subqueries of its own.
-func (e *explainer) project(n *plan.PProject, at int, label string, top bool) {
+func (e *explainer) project(n *plan.PProject, at int, label string) {
 	if v, ok := n.Input.(*plan.PValues); ok && v.Alias == "" {
 		e.initPlans(n, at, func() { e.head(n, at, label, "Result") })
 		return
 	}
 	if !hasSubplan(n) {
-		e.node(n.Input, at, label, top)
+		e.node(n.Input, at, label)
 		return
 	}
 	e.initPlans(n, at, func() { e.head(n, at, label, "Projection") })
-	e.node(n.Input, body(at), "", false)
+	e.node(n.Input, body(at), "")
 }
 
 // conds appends a list of conditions to the properties of a node, unless it is empty.
@@ -457,7 +450,7 @@ func (e *explainer) withFilter(n *plan.PFilter, at int, label string) {
 	e.initPlans(n, at, func() {})
 	subs := append([]string(nil), e.lines[first:]...)
 	e.lines = e.lines[:first]
-	e.node(n.Input, at, label, false)
+	e.node(n.Input, at, label)
 	// Insert the condition after the node's own properties, before the nodes below.
 	end := first + 1
 	if label != "" {

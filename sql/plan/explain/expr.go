@@ -137,19 +137,11 @@ func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 		}
 		return "(" + e.text(x.Arg, cols) + ")::" + x.T.String()
 	case *expr.IsNull:
-		return "(" + e.text(x.Arg, cols) + map[bool]string{true: " IS NOT NULL)", false: " IS NULL)"}[x.Not]
+		return "(" + e.text(x.Arg, cols) + is(x.Not) + "NULL)"
 	case *expr.IsTruth:
-		not := ""
-		if x.Not {
-			not = "NOT "
-		}
-		return "(" + e.text(x.Arg, cols) + " IS " + not + [...]string{"TRUE", "FALSE", "UNKNOWN"}[x.Want] + ")"
+		return "(" + e.text(x.Arg, cols) + is(x.Not) + [...]string{"TRUE", "FALSE", "UNKNOWN"}[x.Want] + ")"
 	case *expr.IsDistinct:
-		not := ""
-		if x.Not {
-			not = "NOT "
-		}
-		return "(" + e.text(x.Eq.Args[0], cols) + " IS " + not + "DISTINCT FROM " + e.text(x.Eq.Args[1], cols) + ")"
+		return "(" + e.text(x.Eq.Args[0], cols) + is(x.Not) + "DISTINCT FROM " + e.text(x.Eq.Args[1], cols) + ")"
 	case *expr.InList:
 		vs := make([]expr.Expr, len(x.List))
 		for i, d := range x.List {
@@ -202,18 +194,23 @@ func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 		return e.text(x.Arg, cols) + "[...]"
 	case *expr.Subquery:
 		n := strconv.Itoa(e.number(x))
-		switch x.Kind {
-		case expr.SubExists:
+		switch {
+		case x.Kind == expr.SubExists:
 			return "EXISTS(SubPlan " + n + ")"
-		case expr.SubAny, expr.SubAll:
-			return "(SubPlan " + n + ")"
-		}
-		if !x.Correlated {
+		case x.Kind != expr.SubAny && x.Kind != expr.SubAll && !x.Correlated:
 			return "(InitPlan " + n + ")"
 		}
 		return "(SubPlan " + n + ")"
 	}
 	return "?"
+}
+
+// is returns the words before the right side of a test such as IS NOT NULL.
+func is(not bool) string {
+	if not {
+		return " IS NOT "
+	}
+	return " IS "
 }
 
 func (e *explainer) constant(c *expr.Const) string {
@@ -225,12 +222,11 @@ func (e *explainer) constant(c *expr.Const) string {
 	}
 	text := types.TextOf(c.T, c.Value, e.settings)
 	switch c.T.OID {
-	case types.OIDInt4, types.OIDBool:
+	case types.OIDBool:
+		return strconv.FormatBool(c.Value.Bool())
+	case types.OIDInt4:
 		if strings.HasPrefix(text, "-") {
 			return "'" + text + "'::integer"
-		}
-		if c.T.OID == types.OIDBool {
-			return map[bool]string{true: "true", false: "false"}[c.Value.Bool()]
 		}
 		return text
 	}

@@ -1,7 +1,6 @@
 package explain
 
 import (
-	"encoding/json"
 	"encoding/xml"
 	"fmt"
 	"strings"
@@ -57,8 +56,6 @@ func (n *node) writeXML(b *strings.Builder, indent string) {
 				b.WriteString(indent + "  <Item>" + escapeXML(s) + "</Item>\n")
 			}
 			b.WriteString(indent + "</" + tag + ">\n")
-		case json.Number:
-			b.WriteString(indent + "<" + tag + ">" + string(v) + "</" + tag + ">\n")
 		default:
 			b.WriteString(indent + "<" + tag + ">" + escapeXML(fmt.Sprint(v)) + "</" + tag + ">\n")
 		}

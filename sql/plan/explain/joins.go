@@ -25,7 +25,7 @@ func (e *explainer) hashJoin(n *plan.PHashJoin, at int, label string) {
 		}
 		e.line(body(at), "Buckets: %d  Batches: %s  Memory Usage: %dkB", st.Buckets, batches, (st.Bytes+1023)>>10)
 	}
-	e.node(n.Right, body(body(at)), "", false)
+	e.node(n.Right, body(body(at)), "")
 }
 
 // joinHead prints a join with its properties, and its left input.
@@ -34,7 +34,7 @@ func (e *explainer) joinHead(n plan.PhysNode, at int, label, title string, props
 	for _, p := range e.measured(n, props) {
 		e.line(at, "%s", p)
 	}
-	e.node(n.Kids()[0], body(at), "", false)
+	e.node(n.Kids()[0], body(at), "")
 }
 
 // nestedLoop prints a nested loop join.
@@ -44,7 +44,7 @@ func (e *explainer) nestedLoop(n *plan.PNestLoop, at int, label string) {
 		e.outer = append(e.outer, n.Left.Phys().Cols)
 		defer func() { e.outer = e.outer[:len(e.outer)-1] }()
 	}
-	e.node(n.Right, body(at), "", false)
+	e.node(n.Right, body(at), "")
 }
 
 func loopTitle(k plan.JoinKind) string {
@@ -62,7 +62,7 @@ const batched = " (batched)"
 func (e *explainer) lookupJoin(n *plan.PLookupJoin, at int, label string) {
 	if n.Late {
 		e.head(n, at, label, "Heap Fetch on "+aliased(n.Table.Name, n.Alias))
-		e.node(n.Left, body(at), "", false)
+		e.node(n.Left, body(at), "")
 		return
 	}
 	e.joinHead(n, at, label, loopTitle(n.Kind), e.conds(nil, "Join Filter", n.On, bothCols(n.Left, n.RightCols)))

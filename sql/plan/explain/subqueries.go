@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -16,33 +17,26 @@ func hasSubplan(n plan.PhysNode) (found bool) {
 // reader of a WITH query it also prints that query.
 func (e *explainer) initPlans(n plan.PhysNode, at int, printNode func()) {
 	var subs []*expr.Subquery
-	plan.EachPhysExpr(n, func(x expr.Expr) {
-		expr.Walk(x, func(x expr.Expr) bool {
-			if s, ok := x.(*expr.Subquery); ok {
-				subs = append(subs, s)
-				e.number(s)
-			}
-			return true
-		})
+	plan.EachSubquery(n, func(s *expr.Subquery) {
+		subs = append(subs, s)
+		e.number(s)
 	})
 	printNode()
 	if c, ok := n.(*plan.PCTEScan); ok && !e.shown[c.CTE] {
 		e.shown[c.CTE] = true
 		if c.CTE.Rec == nil {
-			e.node(c.CTE.Plan, body(at)+2, "CTE "+c.CTE.Name, false)
+			e.node(c.CTE.Plan, body(at)+2, "CTE "+c.CTE.Name)
 		} else {
 			e.line(at, "CTE %s", c.CTE.Name)
 			b := *c.CTE.Plan.Phys()
 			e.head(&hashNode{PhysBase: b}, body(at)+2, "", "Recursive Union")
-			e.node(c.CTE.Plan, body(body(at)+2), "", false)
-			e.node(c.CTE.Rec, body(body(at)+2), "", false)
+			e.node(c.CTE.Plan, body(body(at)+2), "")
+			e.node(c.CTE.Rec, body(body(at)+2), "")
 		}
 	}
-	var in []plan.PhysCol
+	in := n.Phys().Cols
 	if kids := n.Kids(); len(kids) > 0 {
 		in = kids[0].Phys().Cols
-	} else {
-		in = n.Phys().Cols
 	}
 	agg, _ := n.(*plan.PAggregate)
 	for _, s := range subs {
@@ -55,29 +49,18 @@ func (e *explainer) initPlans(n plan.PhysNode, at int, printNode func()) {
 			name = "InitPlan "
 		}
 		e.outer = append(e.outer, in)
-		e.node(s.Plan.(*plan.Subplan).Phys, body(at)+2, name+strconv.Itoa(e.subNos[s.ID]), false)
+		e.node(s.Plan.(*plan.Subplan).Phys, body(at)+2, name+strconv.Itoa(e.subNos[s.ID]))
 		e.outer = e.outer[:len(e.outer)-1]
 	}
 }
 
 func containsSubquery(es []expr.Expr, s *expr.Subquery) bool {
-	found := false
-	for _, x := range es {
-		expr.Walk(x, func(x expr.Expr) bool {
-			found = found || x == expr.Expr(s)
-			return !found
-		})
-	}
-	return found
+	return slices.ContainsFunc(es, func(e expr.Expr) bool { return plan.Contains(e, func(x expr.Expr) bool { return x == expr.Expr(s) }) })
 }
 
 func (e *explainer) number(s *expr.Subquery) int {
-	if e.subNos == nil {
-		e.subNos = make(map[int]int)
-	}
 	if _, ok := e.subNos[s.ID]; !ok {
-		e.inits++
-		e.subNos[s.ID] = e.inits
+		e.subNos[s.ID] = len(e.subNos) + 1
 	}
 	return e.subNos[s.ID]
 }

@@ -1,10 +1,11 @@
 package explain
 
 import (
+	"cmp"
 	"encoding/json"
+	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/plan"
@@ -208,10 +209,7 @@ func parseNode(text string) *node {
 	case join != nil && title != "Hash":
 		kind := map[string]string{"Hash": "Hash Join", "Merge": "Merge Join", "Nested Loop": "Nested Loop"}[join[1]]
 		n.set("Node Type", kind)
-		if join[2] == "" {
-			join[2] = "Inner"
-		}
-		n.set("Join Type", join[2])
+		n.set("Join Type", cmp.Or(join[2], "Inner"))
 	case scan != nil && (scan[1] == "Insert" || scan[1] == "Update" || scan[1] == "Delete"):
 		n.set("Node Type", "ModifyTable")
 		n.set("Operation", scan[1])
@@ -250,23 +248,13 @@ func parseNode(text string) *node {
 }
 
 func (n *node) relation(key string, scan []string) {
-	alias := scan[5]
-	if alias == "" {
-		alias = scan[4]
-	}
-	if key == "" {
-		key = "Relation Name"
-	}
-	n.set(key, scan[4])
-	n.set("Alias", alias)
+	n.set(cmp.Or(key, "Relation Name"), scan[4])
+	n.set("Alias", cmp.Or(scan[5], scan[4]))
 }
 
 // property adds the property in a line "Key: value".
 func (n *node) property(text string) {
-	key, value, ok := strings.Cut(text, ": ")
-	if !ok {
-		key, value = text, ""
-	}
+	key, value, _ := strings.Cut(text, ": ")
 	switch key {
 	case "Sort Key", "Group Key", "Output", "Presorted Key":
 		n.set(key, strings.Split(value, ", "))
@@ -313,10 +301,8 @@ func (n *node) write(b *strings.Builder, indent string) {
 			b.WriteString("[" + strings.Join(quoted, ", ") + "]")
 		case string:
 			b.WriteString(quoteJSON(v))
-		case json.Number:
-			b.WriteString(string(v))
-		case int:
-			b.WriteString(strconv.Itoa(v))
+		default: // a number or a boolean
+			fmt.Fprint(b, v)
 		}
 	}
 	if len(n.kids) > 0 {

@@ -38,7 +38,8 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 		}
 	}
 	rel.EachHidden(func(ord int, id plan.ColID) {
-		if own.Add(id); ord == plan.CtidOrd && rel.Table != nil {
+		own.Add(id)
+		if ord == plan.CtidOrd && rel.Table != nil {
 			ords[id] = ord
 		}
 	})
@@ -147,7 +148,8 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 				}
 				alts := out[n:]
 				if !oneEach {
-					if out = out[:n]; im.applies(rule.RowBounds) {
+					out = out[:n]
+					if im.applies(rule.RowBounds) {
 						out = append(out, rowBound(e, i, column, fixed, typeOf)...)
 					}
 					return
@@ -243,7 +245,8 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 		}
 		out = append(out, o.rangePaths(n, x, conds, ss)...)
 		p := o.indexes.matchIndex(rel, x, ss)
-		if matched = append(matched, p); x == &t.Primary && p.points > maxPointRanges {
+		matched = append(matched, p)
+		if x == &t.Primary && p.points > maxPointRanges {
 			matched = append(matched, o.indexes.matchIndex(rel, x, nil)) // reading all rows may be cheaper than finding so many
 		}
 	}

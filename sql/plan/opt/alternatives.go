@@ -113,17 +113,11 @@ func (o *optimizer) choose(list []*phys, req *request) *phys {
 
 // planAll returns the plans of a node that may be the best input for a join.
 func (o *optimizer) planAll(n plan.Node, req *request) []*phys {
-	switch x := n.(type) {
-	case *plan.Join:
-		return o.planJoin(x, req)
-	case *plan.Scan:
-		if x.Rel.Table != nil {
-			return o.scanAll(x, nil, req)
-		}
-	case *plan.Filter:
-		if s, ok := x.Input.(*plan.Scan); ok && s.Rel.Table != nil {
-			return o.scanAll(s, x.Conds, req)
-		}
+	if j, ok := n.(*plan.Join); ok {
+		return o.planJoin(j, req)
+	}
+	if s, conds := scanOf(n); s != nil && s.Rel.Table != nil {
+		return o.scanAll(s, conds, req)
 	}
 	if len(req.order) == 0 {
 		return []*phys{o.plan(n, req)}
@@ -262,15 +256,7 @@ func (have ordering) renamed(items []plan.Item) ordering {
 
 // covers reports whether rows in this ordering are also in the ordering want.
 func (have ordering) covers(want ordering) bool {
-	if len(want) > len(have) {
-		return false
-	}
-	for i := range want {
-		if !have[i].matches(want[i].SortKey) {
-			return false
-		}
-	}
-	return true
+	return len(want) <= len(have) && slices.EqualFunc(have[:len(want)], want, func(h, w orderKey) bool { return h.matches(w.SortKey) })
 }
 
 // keptOrder returns the order of a join's result. It is that of the left side, except for a full join, which returns unmatched

@@ -47,13 +47,10 @@ func (o *optimizer) catalogJoinLast(leaves []*leaf, conds []expr.Expr) *plan.Joi
 
 // ofCatalog reports whether a node is a scan of a catalog relation, with or without a filter.
 func ofCatalog(n plan.Node) bool {
-	if f, ok := n.(*plan.Filter); ok {
-		n = f.Input
-	}
-	s, ok := n.(*plan.Scan)
-	if !ok {
+	s, _ := scanOf(n)
+	if s == nil {
 		return false
 	}
-	_, ok = s.Rel.Source.(*catalog.Virtual)
+	_, ok := s.Rel.Source.(*catalog.Virtual)
 	return ok
 }

@@ -69,7 +69,8 @@ func (o *optimizer) scanEach(n *plan.Scan, conds, sides []expr.Expr, req *reques
 		p := o.partitionRow(o.scanPath(n, own, best, expected, all), items, false)
 		node.Inputs = append(node.Inputs, p.node)
 		rows += p.rows()
-		if cost += p.cost(); cost >= limit {
+		cost += p.cost()
+		if cost >= limit {
 			return nil
 		}
 	}

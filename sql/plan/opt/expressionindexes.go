@@ -74,11 +74,8 @@ func (im *indexMatcher) isKey(rel *plan.Relation, ord int, id plan.ColID) bool {
 // ordersBy reports whether n reads a table with an index that can be ordered by the expression e. The result of e is the column id
 // above n.
 func (im *indexMatcher) ordersBy(n plan.Node, id plan.ColID, e expr.Expr) bool {
-	if f, ok := n.(*plan.Filter); ok {
-		n = f.Input
-	}
-	s, ok := n.(*plan.Scan)
-	if !ok || s.Rel.Table == nil || s.Rel.Divided() {
+	s, _ := scanOf(n)
+	if s == nil || s.Rel.Table == nil || s.Rel.Divided() {
 		return false
 	}
 	if _, ok := im.est.indexedExprs(s.Rel)[plan.ExprKey(stripRelabel(e))]; !ok {

@@ -218,22 +218,16 @@ func (o *optimizer) planAggregate(n *plan.Aggregate, having []expr.Expr, req *re
 
 // orderedScan reports whether a scan in n could return its rows in the given order without a sort.
 func (o *optimizer) orderedScan(n plan.Node, order []plan.SortKey) bool {
-	switch n := n.(type) {
-	case *plan.Scan:
-		if n.Rel.Table == nil {
-			return false
+	s, _ := scanOf(n)
+	if s == nil || s.Rel.Table == nil {
+		return false
+	}
+	for x := range s.Rel.Table.AllIndexes {
+		if !x.State.Readable() || x.Predicate != nil {
+			continue
 		}
-		for x := range n.Rel.Table.AllIndexes {
-			if !x.State.Readable() || x.Predicate != nil {
-				continue
-			}
-			if ok, _ := o.indexes.matchOrder(n.Rel, x, &path{fixed: map[int]bool{}}, order); ok {
-				return true
-			}
-		}
-	case *plan.Filter:
-		if s, ok := n.Input.(*plan.Scan); ok {
-			return o.orderedScan(s, order)
+		if ok, _ := o.indexes.matchOrder(s.Rel, x, &path{fixed: map[int]bool{}}, order); ok {
+			return true
 		}
 	}
 	return false

@@ -72,7 +72,8 @@ func fixedQuery(n plan.Node) *plan.FuncItem {
 	}
 	nodes := 0
 	expr.Walk(f.Call, func(e expr.Expr) bool {
-		if nodes++; nodes > inlinedNodesMax {
+		nodes++
+		if nodes > inlinedNodesMax {
 			ok = false
 		}
 		if fn := expr.FunctionOf(e); fn != nil && (fn.Routine != nil || fn.Kind != expr.ScalarFunction) {

@@ -3,17 +3,11 @@ package opt
 import (
 	"maps"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/types"
-)
-
-const (
-	noKeyUpdate = kv.LockNoKeyUpdate
-	forUpdate   = kv.LockUpdate
 )
 
 func oidConst(id catalog.ID) expr.Expr {
@@ -59,6 +53,16 @@ func newLeaf(n plan.Node) *leaf {
 		l.whole, l.scan = l.scan, nil
 	}
 	return l
+}
+
+// scanOf returns the scan and the conditions of a node that is a scan with an optional filter. The scan is nil for other nodes.
+func scanOf(n plan.Node) (*plan.Scan, []expr.Expr) {
+	var conds []expr.Expr
+	if f, ok := n.(*plan.Filter); ok {
+		n, conds = f.Input, f.Conds
+	}
+	s, _ := n.(*plan.Scan)
+	return s, conds
 }
 
 // flatten collects the leaves and conditions of nested inner joins.

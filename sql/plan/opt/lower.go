@@ -91,14 +91,7 @@ func (o *optimizer) lowerFolded(e expr.Expr, lay layout) expr.Expr {
 }
 
 func (o *optimizer) lowerAll(es []expr.Expr, lay layout) []expr.Expr {
-	if es == nil {
-		return nil
-	}
-	out := make([]expr.Expr, len(es))
-	for i, e := range es {
-		out[i] = o.lower(e, lay)
-	}
-	return out
+	return plan.MapAll(es, func(e expr.Expr) expr.Expr { return o.lower(e, lay) })
 }
 
 // lowerSubquery plans a subquery in an expression over rows with the given layout.

@@ -14,13 +14,8 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 	if !o.applies(rule.MinMaxIndexes) || len(n.Keys) > 0 || n.Sets != nil || len(n.Aggs) == 0 || len(n.Aggs) > 4 {
 		return nil
 	}
-	var conds []expr.Expr
-	in := n.Input
-	if f, ok := in.(*plan.Filter); ok {
-		conds, in = f.Conds, f.Input
-	}
-	scan, ok := in.(*plan.Scan)
-	if !ok || scan.Rel.Table == nil || !every(conds, movable) {
+	scan, conds := scanOf(n.Input)
+	if scan == nil || scan.Rel.Table == nil || !every(conds, movable) {
 		return nil
 	}
 	items := make([]plan.Item, 0, len(n.Aggs))

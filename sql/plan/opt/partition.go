@@ -206,10 +206,7 @@ func inPartitionOrder(rel *plan.Relation, s *partitioning.Scheme, at []int, orde
 func (o *optimizer) lowerLevels(levels []plan.PartitionLevel, lay layout) []plan.PartitionLevel {
 	out := slices.Clone(levels)
 	for i := range out {
-		out[i].Keys = slices.Clone(out[i].Keys)
-		for k, e := range out[i].Keys {
-			out[i].Keys[k] = o.lowerUnevaluated(e, lay)
-		}
+		out[i].Keys = plan.MapAll(out[i].Keys, func(e expr.Expr) expr.Expr { return o.lowerUnevaluated(e, lay) })
 	}
 	return out
 }

@@ -41,13 +41,12 @@ scan:
 			exact = false
 			break scan
 		case '\\':
-			if i++; i == len(p) {
+			i++
+			if i == len(p) {
 				return nil
 			}
-			prefix = append(prefix, p[i])
-		default:
-			prefix = append(prefix, p[i])
 		}
+		prefix = append(prefix, p[i])
 	}
 	if len(prefix) == 0 {
 		return nil

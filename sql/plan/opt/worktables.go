@@ -39,14 +39,7 @@ func eachWorkTable(n plan.PhysNode, fn func(*plan.PCTE)) {
 			fn(c)
 		}
 	}
-	plan.EachPhysExpr(n, func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			if s, ok := e.(*expr.Subquery); ok {
-				eachWorkTable(s.Plan.(*plan.Subplan).Phys, fn)
-			}
-			return true
-		})
-	})
+	plan.EachSubquery(n, func(s *expr.Subquery) { eachWorkTable(s.Plan.(*plan.Subplan).Phys, fn) })
 	for _, k := range n.Kids() {
 		eachWorkTable(k, fn)
 	}

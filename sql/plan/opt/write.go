@@ -156,8 +156,8 @@ func (o *optimizer) planInsert(n *plan.Insert) *phys {
 }
 
 // conflict lowers ON CONFLICT.
-func (o *optimizer) conflict(n *plan.Insert, c *plan.Conflict) *plan.PConflict {
-	pc := &plan.PConflict{Arbiters: c.Arbiters, DoUpdate: c.DoUpdate}
+func (o *optimizer) conflict(n *plan.Insert, c *plan.Conflict) *plan.Conflict {
+	pc := &plan.Conflict{Arbiters: c.Arbiters, DoUpdate: c.DoUpdate}
 	both := rowLayout(c.Existing)
 	for i, id := range n.New {
 		if id != plan.NoCol {
@@ -245,7 +245,7 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 	need := inputsOf(n.Set, n.Returning, own)
 	node := &plan.PUpdate{KeyChanged: changesKeys(&n.TargetWrite, n.Set)}
 	var in *phys
-	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, noKeyUpdate)
+	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockNoKeyUpdate)
 	lay := in.layout()
 	node.RowKey = lay[n.Rel.Hidden(plan.RowKeyOrd)]
 	node.Set = o.lowerSet(n.Set, lay)
@@ -296,7 +296,7 @@ func (o *optimizer) planDelete(n *plan.Delete) *phys {
 	need := inputsOf(nil, n.Returning, nil)
 	node := &plan.PDelete{}
 	var in *phys
-	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, forUpdate)
+	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockUpdate)
 	lay := in.layout()
 	node.RowKey = lay[n.Rel.Hidden(plan.RowKeyOrd)]
 	var cols []plan.PhysCol

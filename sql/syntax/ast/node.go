@@ -31,6 +31,12 @@ type Expr interface {
 	exprNode()
 }
 
+// Is reports whether an expression has the type T.
+func Is[T Expr](e Expr) bool {
+	_, ok := e.(T)
+	return ok
+}
+
 // TableExpr is an item of a FROM list.
 type TableExpr interface {
 	Node

@@ -28,6 +28,17 @@ func (s *Select) ModifiesData() bool {
 	})
 }
 
+// Unwrapped removes the parentheses around a query, unless they contain clauses such as WITH or ORDER BY.
+func Unwrapped(body QueryBody) QueryBody {
+	for {
+		q, ok := body.(*Select)
+		if !ok || q.With != nil || len(q.OrderBy) > 0 || q.Limit != nil || q.Offset != nil || len(q.Locking) > 0 {
+			return body
+		}
+		body = q.Body
+	}
+}
+
 // Into is the target of SELECT INTO.
 type Into struct {
 	Pos
