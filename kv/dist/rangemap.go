@@ -144,31 +144,6 @@ func (m *rangeMap) insert(desc *kv.RangeDescriptor) bool {
 	return true
 }
 
-// evict removes e.
-func (m *rangeMap) evict(e *entry) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	p := m.chunks.Load()
-	if p == nil {
-		return
-	}
-	from, to := overlapping(*p, e.desc.Start, e.desc.End)
-	var merged []*entry
-	found := false
-	for _, c := range (*p)[from:to] {
-		for _, o := range c {
-			if o == e {
-				found = true
-				continue
-			}
-			merged = append(merged, o)
-		}
-	}
-	if found {
-		m.publish(*p, from, to, merged)
-	}
-}
-
 // publish replaces old[from:to] by entries, split into chunks.
 func (m *rangeMap) publish(old []chunk, from, to int, entries []*entry) {
 	next := make([]chunk, 0, len(old)-(to-from)+1+len(entries)/chunkMax)

@@ -51,14 +51,6 @@ func TestRangeMapAgainstModel(t *testing.T) {
 					model[i] = d
 				}
 			}
-			if rnd.IntN(10) == 0 {
-				if e := m.get(keys.Key{byte(rnd.IntN(space))}); e != nil {
-					m.evict(e)
-					for i := int(e.desc.Start[0]); i < int(e.desc.End[0]); i++ {
-						model[i] = nil
-					}
-				}
-			}
 			for i := range model {
 				e := m.get(keys.Key{byte(i)})
 				if model[i] == nil {

@@ -100,9 +100,6 @@ func RangeLocalPrefix(dst []byte, id RangeID) Key {
 // Meta returns the key in the range directory for the range that ends at endKey.
 func Meta(endKey Key) Key { return append(Key{regionMeta}, endKey...) }
 
-// MetaAddress returns the end key of the range to which a key of the range directory belongs.
-func MetaAddress(metaKey Key) Key { return metaKey[1:] }
-
 // System returns the key of a system row. Names look like paths: "node/1".
 func System(name string) Key { return append(Key{regionSystem}, name...) }
 
@@ -197,19 +194,6 @@ func DecodeLockRecord(k Key) (key Key, id [16]byte, strength uint8, ok bool) {
 	}
 	copy(id[:], rest)
 	return key, id, rest[len(id)], true
-}
-
-// DecodeTxnRecord returns the anchor and the id from a transaction record's engine key.
-func DecodeTxnRecord(k Key) (anchor Key, id [16]byte, err error) {
-	if len(k) == 0 || k[0] != regionTxnRecord {
-		return nil, id, fmt.Errorf("keys: %x is no transaction record key", k)
-	}
-	anchor, rest, err := decodeEscaped(nil, k[1:])
-	if err == nil && len(rest) != 16 {
-		err = fmt.Errorf("keys: transaction record key %x has an id of %d bytes", k, len(rest))
-	}
-	copy(id[:], rest)
-	return anchor, id, err
 }
 
 // Span is the interval [Start, End) of keys. If End is nil, it is the single key Start.

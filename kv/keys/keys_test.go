@@ -45,8 +45,8 @@ func TestTableKeys(t *testing.T) {
 			t.Errorf("%x is no table key", bad)
 		}
 	}
-	if !bytes.Equal(MetaAddress(Meta(k)), k) {
-		t.Error("Meta does not round-trip")
+	if !bytes.Equal(Meta(k)[1:], k) {
+		t.Error("Meta does not keep the key")
 	}
 }
 
@@ -69,8 +69,8 @@ func FuzzAddressed(f *testing.F) {
 		if got, err := DecodeIntent(nil, ia); err != nil || !bytes.Equal(got, a) {
 			t.Fatalf("intent of %x decodes to %x, %v", a, got, err)
 		}
-		if got, gotID, err := DecodeTxnRecord(ra); err != nil || !bytes.Equal(got, a) || gotID != id {
-			t.Fatalf("record of %x decodes to %x %x, %v", a, got, gotID, err)
+		if got, rest, err := decodeEscaped(nil, ra[1:]); err != nil || !bytes.Equal(got, a) || !bytes.Equal(rest, id[:]) {
+			t.Fatalf("record of %x decodes to %x %x, %v", a, got, rest, err)
 		}
 		span := Span{b, end}
 		if bytes.Compare(b, end) >= 0 {
@@ -101,9 +101,6 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if k, err := DecodeIntent(nil, b); err == nil && !bytes.Equal(Intent(nil, k), b) {
 			t.Fatalf("%x is not how %x is encoded", b, k)
-		}
-		if k, id, err := DecodeTxnRecord(b); err == nil && !bytes.Equal(TxnRecord(k, id), b) {
-			t.Fatalf("%x is not how %x %x is encoded", b, k, id)
 		}
 	})
 }

@@ -26,18 +26,6 @@ func (c *tableCodec) appendKey(dst []byte, x *catalog.Index, i int, d types.Datu
 	return out
 }
 
-func (c *tableCodec) appendRowKey(dst []byte, row types.Row) ([]byte, error) {
-	return c.AppendRowKey(dst, row)
-}
-
-func (c *tableCodec) decodeRow(row types.Row, key, value []byte) error {
-	return c.DecodeRow(row, key, value)
-}
-
-func (c *tableCodec) rowKeyOfEntry(dst []byte, x *catalog.Index, key, value []byte) ([]byte, error) {
-	return c.RowKeyOfEntry(dst, x, key, value)
-}
-
 // decoder converts packed rows to columns, at most one batch at a time. It first decodes the columns that a condition needs and
 // evaluates the condition. It then decodes the other columns, only for the rows that remain.
 type decoder struct {
@@ -202,7 +190,7 @@ func (d *decoder) column(i int) error {
 		for j, k := range d.keys {
 			if !primary {
 				var err error
-				if buf, err = d.codec.rowKeyOfEntry(buf[:0], d.x, k, d.values[j]); err != nil {
+				if buf, err = d.codec.RowKeyOfEntry(buf[:0], d.x, k, d.values[j]); err != nil {
 					return err
 				}
 				k = buf

@@ -202,7 +202,7 @@ func (q *fkQueue) stands(c *fkCheck) (bool, error) {
 		return false, err
 	}
 	row := make(types.Row, len(c.table.Columns))
-	if err := codecOf(c.table).decodeRow(row, c.rowKey, value); err != nil {
+	if err := codecOf(c.table).DecodeRow(row, c.rowKey, value); err != nil {
 		return false, err
 	}
 	for i, n := range c.fk.Columns {

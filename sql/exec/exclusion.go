@@ -108,7 +108,7 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) ([]type
 		if bytes.Equal(key, ownKey) {
 			return nil, nil
 		}
-		rowKey, err := w.codec.rowKeyOfEntry(nil, x, key, value)
+		rowKey, err := w.codec.RowKeyOfEntry(nil, x, key, value)
 		if err != nil {
 			return nil, err
 		}
@@ -116,7 +116,7 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) ([]type
 		if !ok || err != nil {
 			return nil, err
 		}
-		if err := w.codec.decodeRow(row, rowKey, bytes.Clone(stored)); err != nil {
+		if err := w.codec.DecodeRow(row, rowKey, bytes.Clone(stored)); err != nil {
 			return nil, err
 		}
 		other, err := w.keyValues(i, row, nil)

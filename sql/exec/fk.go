@@ -117,7 +117,7 @@ func (q *fkQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved 
 		return nil
 	}
 	if deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred); deferred || moved {
-		rowKey, err := w.codec.appendRowKey(nil, row)
+		rowKey, err := w.codec.AppendRowKey(nil, row)
 		if err != nil {
 			return err
 		}
@@ -474,14 +474,14 @@ func (q *fkQueue) hasEntry(ref *catalog.Table, x *catalog.Index, k []byte, fk *c
 			if !ok || err != nil {
 				return err
 			}
-			rowKey, err := codec.rowKeyOfEntry(nil, x, k, bytes.Clone(value))
+			rowKey, err := codec.RowKeyOfEntry(nil, x, k, bytes.Clone(value))
 			if err != nil {
 				return err
 			}
 			if value, ok, err = q.r.txn().Get(q.r.ctx, rowKey, keyShare); !ok || err != nil {
 				return err
 			}
-			if err := codec.decodeRow(row, rowKey, value); err != nil {
+			if err := codec.DecodeRow(row, rowKey, value); err != nil {
 				return err
 			}
 			now := []byte(keys.IndexPrefix(nil, uint32(ref.ID), x.ID))
@@ -606,7 +606,7 @@ func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.Foreign
 	}
 	for i := range hits.len() {
 		key, old := hits.get(i, 0).Bytes(), make(types.Row, len(child.Table.Columns))
-		if err := w.codec.decodeRow(old, key, hits.get(i, 1).Bytes()); err != nil {
+		if err := w.codec.DecodeRow(old, key, hits.get(i, 1).Bytes()); err != nil {
 			return err
 		}
 		if event == catalog.TriggerDelete {
@@ -694,7 +694,7 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 	}
 	row := make(types.Row, len(child.Columns))
 	refers := func(key, value []byte) (bool, error) {
-		err := codec.decodeRow(row, key, value)
+		err := codec.DecodeRow(row, key, value)
 		for i, n := range fk.Columns {
 			d := row[child.MustOrdinal(n)]
 			if err != nil || d.IsNull() {
@@ -729,7 +729,7 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 			}
 			pos = next
 			if x != &child.Primary {
-				key, err = codec.rowKeyOfEntry(nil, x, key, value)
+				key, err = codec.RowKeyOfEntry(nil, x, key, value)
 			} else if ok, err = refers(key, value); !ok && err == nil {
 				continue
 			}

@@ -432,7 +432,7 @@ func (o *insertOp) touch(to insertInto, row types.Row) {
 	if o.touched == nil {
 		o.touched = make(map[string]bool)
 	}
-	if k, err := to.w.codec.appendRowKey(nil, row); err == nil {
+	if k, err := to.w.codec.AppendRowKey(nil, row); err == nil {
 		o.touched[string(k)] = true
 	}
 }
@@ -442,7 +442,7 @@ func (o *insertOp) conflict(to insertInto, hit *uniqueKey, value []byte, row typ
 	rowKey := hit.key
 	if hit.index != &to.w.t.Primary {
 		var err error
-		if rowKey, err = to.w.codec.rowKeyOfEntry(nil, hit.index, hit.key, value); err != nil {
+		if rowKey, err = to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, value); err != nil {
 			return err
 		}
 		v, ok, err := o.rowOfEntry(rowKey)
@@ -460,7 +460,7 @@ func (o *insertOp) conflict(to insertInto, hit *uniqueKey, value []byte, row typ
 	}
 	width := len(to.w.t.Columns)
 	both := make(types.Row, 2*width)
-	if err := to.w.codec.decodeRow(both[:width], rowKey, value); err != nil {
+	if err := to.w.codec.DecodeRow(both[:width], rowKey, value); err != nil {
 		return err
 	}
 	old := append(types.Row(nil), both[:width]...)

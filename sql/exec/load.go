@@ -111,7 +111,7 @@ func (o *insertOp) explain(err error) error {
 func (w *writer) duplicateEntry(x *catalog.Index, entry, value []byte) (err error) {
 	key := entry
 	if x != &w.t.Primary && value != nil {
-		if key, err = w.codec.rowKeyOfEntry(nil, x, entry, value); err != nil {
+		if key, err = w.codec.RowKeyOfEntry(nil, x, entry, value); err != nil {
 			return err
 		}
 		if value, _, err = w.r.txn().Get(w.r.ctx, key, txn.Locking{}); err != nil {
@@ -122,7 +122,7 @@ func (w *writer) duplicateEntry(x *catalog.Index, entry, value []byte) (err erro
 		return w.tableError(sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", x.Name), "", x.Name)
 	}
 	row := make(types.Row, len(w.t.Columns))
-	if err := w.codec.decodeRow(row, key, value); err != nil {
+	if err := w.codec.DecodeRow(row, key, value); err != nil {
 		return err
 	}
 	ks, err := w.uniqueKeys(nil, 0, row, nil)

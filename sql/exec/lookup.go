@@ -354,7 +354,7 @@ func (l *lookupJoinOp) fetchEntries(rows *kv.Rows, at []uint32) error {
 		pos = next
 		start := len(mem)
 		var err error
-		if mem, err = codec.rowKeyOfEntry(mem, l.n.Index, key, value); err != nil {
+		if mem, err = codec.RowKeyOfEntry(mem, l.n.Index, key, value); err != nil {
 			return err
 		}
 		entries = append(entries, entry{mem[start:len(mem):len(mem)], len(entries)})

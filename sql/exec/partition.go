@@ -231,7 +231,7 @@ func (w *writer) leave(top *writer, old, row types.Row, part func(catalog.ID) *w
 	if err := w.mayLeave(top.t); err != nil {
 		return nil, nil, err
 	}
-	key, err := w.codec.appendRowKey(nil, old)
+	key, err := w.codec.AppendRowKey(nil, old)
 	if err != nil {
 		return nil, nil, err
 	}

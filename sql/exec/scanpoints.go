@@ -103,7 +103,7 @@ func (j *indexJoin) listKeys() error {
 			continue
 		}
 		var err error
-		if j.mem, err = codec.rowKeyOfEntry(j.mem, j.n.Index, key, value); err != nil {
+		if j.mem, err = codec.RowKeyOfEntry(j.mem, j.n.Index, key, value); err != nil {
 			return err
 		}
 		ends = append(ends, len(j.mem))

@@ -50,7 +50,7 @@ func (w *writer) appendSystem(full types.Row, ords []int, row types.Row, xmax in
 		case plan.XmaxOrd:
 			full = append(full, types.NewInt(xmax))
 		default:
-			key, err := w.codec.appendRowKey(nil, row)
+			key, err := w.codec.AppendRowKey(nil, row)
 			if err != nil {
 				return nil, err
 			}

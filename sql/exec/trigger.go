@@ -294,7 +294,7 @@ func (w *writer) unchanged(read []int, old types.Row, key []byte) error {
 	}
 	now := make(types.Row, len(old))
 	if ok {
-		if err := w.codec.decodeRow(now, key, value); err != nil {
+		if err := w.codec.DecodeRow(now, key, value); err != nil {
 			return err
 		}
 	}

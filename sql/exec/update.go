@@ -117,7 +117,7 @@ func (t *targetRows) eachStored(fn func(in, old types.Row, key []byte) error) er
 // refresh updates the current row to the version that was found when it was locked. It reports whether this is newer than the
 // version that was read. If it is, the caller must test the conditions again. fresh is scratch memory for a row.
 func (t *targetRows) refresh(key, value []byte, version hlc.Timestamp, fresh types.Row) (newer bool, err error) {
-	if err := t.codec.decodeRow(fresh, key, value); err != nil {
+	if err := t.codec.DecodeRow(fresh, key, value); err != nil {
 		return false, err
 	}
 	if t.xmin >= 0 {
@@ -399,7 +399,7 @@ func (o *updateOp) move(rows []pendingUpdate) error {
 		}
 	}
 	for _, p := range rows {
-		key, err := p.to.w.codec.appendRowKey(p.to.w.key[:0], p.row)
+		key, err := p.to.w.codec.AppendRowKey(p.to.w.key[:0], p.row)
 		if err == nil && !bytes.Equal(key, p.key) {
 			err = p.from.w.markMoved(p.key, p.to.w)
 		}

@@ -37,7 +37,7 @@ func (w *writer) vectorEntry(i int, row types.Row) (none vectorindex.Entry, err 
 	if values == nil || err != nil {
 		return none, err
 	}
-	key, err := w.codec.appendRowKey(nil, row)
+	key, err := w.codec.AppendRowKey(nil, row)
 	if err != nil {
 		return none, err
 	}

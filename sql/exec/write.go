@@ -389,12 +389,12 @@ type uniqueKey struct {
 // uniqueKeys appends the keys that must not exist before row is written. If old is not nil, row replaces it, and only changed
 // keys are appended.
 func (w *writer) uniqueKeys(dst []uniqueKey, n int, row, old types.Row) ([]uniqueKey, error) {
-	key, err := w.codec.appendRowKey(nil, row)
+	key, err := w.codec.AppendRowKey(nil, row)
 	if err != nil {
 		return nil, err
 	}
 	if old != nil {
-		oldKey, err := w.codec.appendRowKey(nil, old)
+		oldKey, err := w.codec.AppendRowKey(nil, old)
 		if err != nil {
 			return nil, err
 		}
@@ -572,7 +572,7 @@ func (w *writer) encode(row types.Row) {
 // putRow writes a row and its index entries.
 func (w *writer) putRow(row types.Row) error {
 	var err error
-	if w.key, err = w.codec.appendRowKey(w.key[:0], row); err != nil {
+	if w.key, err = w.codec.AppendRowKey(w.key[:0], row); err != nil {
 		return err
 	}
 	w.encode(row)
@@ -714,7 +714,7 @@ func (w *writer) update(old, row types.Row, oldKey []byte) error {
 	if err != nil {
 		return err
 	}
-	if w.key, err = w.codec.appendRowKey(w.key[:0], row); err != nil {
+	if w.key, err = w.codec.AppendRowKey(w.key[:0], row); err != nil {
 		return err
 	}
 	w.encode(row)
@@ -800,11 +800,11 @@ func (w *writer) ownsEntry(i int, key, value []byte) (bool, error) {
 		return err == nil, err
 	}
 	x := &w.t.Indexes[i]
-	has, err := w.codec.rowKeyOfEntry(nil, x, key, held)
+	has, err := w.codec.RowKeyOfEntry(nil, x, key, held)
 	if err != nil {
 		return false, err
 	}
-	own, err := w.codec.rowKeyOfEntry(nil, x, key, value)
+	own, err := w.codec.RowKeyOfEntry(nil, x, key, value)
 	return bytes.Equal(has, own), err
 }
 
