@@ -27,7 +27,8 @@ func appendKeyList(dst []byte, ks []keys.Key) []byte {
 func (r *WireReader) keyList() []keys.Key {
 	ks := make([]keys.Key, r.Count(4))
 	for i := range ks {
-		if ks[i] = r.Bytes(); i > 0 && bytes.Compare(ks[i-1], ks[i]) >= 0 {
+		ks[i] = r.Bytes()
+		if i > 0 && bytes.Compare(ks[i-1], ks[i]) >= 0 {
 			r.fail("listed keys do not ascend")
 		}
 	}

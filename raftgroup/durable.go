@@ -112,7 +112,8 @@ func (h *Host) work() {
 			continue
 		}
 		if g == nil {
-			if g = h.ready.pop(); g == nil {
+			g = h.ready.pop()
+			if g == nil {
 				return
 			}
 		}

@@ -309,8 +309,11 @@ func (g *Group) tick() {
 		}
 		if !idle {
 			g.idleTicks = 0
-		} else if g.idleTicks++; g.idleTicks > 3*g.h.cfg.HeartbeatTicks {
-			g.h.sleep(g)
+		} else {
+			g.idleTicks++
+			if g.idleTicks > 3*g.h.cfg.HeartbeatTicks {
+				g.h.sleep(g)
+			}
 		}
 	case g.fortified():
 		// This replica must not campaign, so it needs no timer. The end of the support will wake the group.

@@ -343,7 +343,8 @@ func (b *writeBuffer) mergeKeys(dst, stored *kv.Rows, ks [][]byte, maxBytes int6
 	pos, before := 0, len(dst.Buf)
 	for i, key := range ks {
 		at, value, ts, next, found := stored.Next(pos)
-		if found = found && bytes.Equal(at, key); found {
+		found = found && bytes.Equal(at, key)
+		if found {
 			pos = next
 		}
 		if own, ok := b.get(key); ok {

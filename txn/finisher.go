@@ -472,7 +472,8 @@ func (db *DB) resolveCompletely(ctx context.Context, ops []kv.Op, p pace) error 
 				left = append(left, kv.Op{Kind: kv.OpResolveIntent, Key: o.Resume, EndKey: o.EndKey, PushTxn: o.PushTxn, TxnStatus: o.TxnStatus})
 			}
 		}
-		if ops = left; len(ops) > 0 && p == withPauses {
+		ops = left
+		if len(ops) > 0 && p == withPauses {
 			// Pause for as long as the request took, so that readers of the rows get half of the time.
 			if err := kv.Sleep(ctx, time.Since(began)); err != nil {
 				return err

@@ -31,7 +31,8 @@ func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, ma
 	if err := t.send(ctx, b); err != nil {
 		return 0, err
 	}
-	if done = len(ks); op.Resume != nil {
+	done = len(ks)
+	if op.Resume != nil {
 		done, _ = slices.BinarySearchFunc(ks, op.Resume, bytes.Compare)
 	}
 	if overlay {

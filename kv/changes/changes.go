@@ -63,7 +63,8 @@ func Read(ctx context.Context, sender kv.Sender, span keys.Span, after, upTo hlc
 		if err != nil {
 			return err
 		}
-		if start = resume; r.partial(resume) {
+		start = resume
+		if r.partial(resume) {
 			start = keys.Next(resume)
 			if err := r.finishKey(ctx, resume); err != nil {
 				return err
@@ -135,7 +136,8 @@ func (r *reader) readPage(ctx context.Context, span keys.Span, after hlc.Timesta
 	end := span.End
 	if b.Ops[0].Resume != nil {
 		resume = keys.Clone(b.Ops[0].Resume)
-		if end = resume; r.partial(resume) {
+		end = resume
+		if r.partial(resume) {
 			end = keys.Next(resume)
 		}
 	}

@@ -86,7 +86,8 @@ type version struct {
 
 // changedKeys returns the keys that may have changed in the interval, in ascending order.
 func (h *historyScan) changedKeys() (changed []keys.Key, err error) {
-	if changed = h.o.Keys; changed == nil {
+	changed = h.o.Keys
+	if changed == nil {
 		if changed, err = h.searchKeys(); err != nil {
 			return nil, err
 		}
@@ -235,7 +236,8 @@ func (h *historyScan) readVersions(key keys.Key) (complete bool, err error) {
 		if v.ts > h.o.After && h.fillsPage(key) {
 			return false, h.readOldest(key)
 		}
-		if h.keep(v); v.ts <= h.o.After {
+		h.keep(v)
+		if v.ts <= h.o.After {
 			break
 		}
 	}

@@ -284,7 +284,8 @@ func (s *scan) scanForward() error {
 			if err != nil {
 				return err
 			}
-			if live = !deleted; live {
+			live = !deleted
+			if live {
 				dead.end(key)
 				if done, err := s.emit(key, v, ts); err != nil || done {
 					return err
@@ -309,8 +310,10 @@ func (s *scan) scanForward() error {
 			continue
 		}
 		s.c.last = append(s.c.last[:0], key...)
-		if valid = it.Next(); valid && sameKey(it.Key(), s.c.last) {
-			if valid = it.Next(); valid && sameKey(it.Key(), s.c.last) {
+		valid = it.Next()
+		if valid && sameKey(it.Key(), s.c.last) {
+			valid = it.Next()
+			if valid && sameKey(it.Key(), s.c.last) {
 				s.oldVersions = singleVersionRetry
 				valid = it.NextPrefix()
 			}
@@ -535,7 +538,8 @@ func (s *scan) newestVisible() (ts hlc.Timestamp, found, valid bool, err error) 
 			break
 		}
 		ts, found = t, true
-		if valid = it.Prev(); !valid || !sameKey(it.Key(), c.last) {
+		valid = it.Prev()
+		if !valid || !sameKey(it.Key(), c.last) {
 			return ts, found, valid, nil
 		}
 		if tries == nextTries {
@@ -545,7 +549,8 @@ func (s *scan) newestVisible() (ts hlc.Timestamp, found, valid bool, err error) 
 	}
 	// The remaining versions of the key are too new.
 	for range nextTries {
-		if valid = it.Prev(); !valid || !sameKey(it.Key(), c.last) {
+		valid = it.Prev()
+		if !valid || !sameKey(it.Key(), c.last) {
 			return ts, found, valid, nil
 		}
 	}

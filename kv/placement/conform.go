@@ -50,7 +50,8 @@ func (p *plan) misfit(stores []keys.StoreID) (sum int, worst string) {
 		return 0, ""
 	}
 	note := func(weight int, format string, args ...any) {
-		if sum += weight; worst == "" {
+		sum += weight
+		if worst == "" {
 			worst = fmt.Sprintf(format, args...)
 		}
 	}

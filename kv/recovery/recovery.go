@@ -105,7 +105,8 @@ func NewPlan(survivors []Survivor) (*Plan, error) {
 	open := []keys.Span{{Start: keys.KeyMin, End: keys.KeyMax}}
 	for _, c := range all {
 		var taken []keys.Span
-		if taken, open = cut(open, c.Desc.Start, c.Desc.End); len(taken) == 0 {
+		taken, open = cut(open, c.Desc.Start, c.Desc.End)
+		if len(taken) == 0 {
 			continue
 		}
 		if m := survivingMembers(&c.Desc, holders[c.Desc.RangeID]); c.Desc.HasQuorum(storesOf(m)) {

@@ -45,7 +45,8 @@ func (d *Dialer) relay(ctx context.Context, to keys.NodeID, class byte, fill fun
 		if via == to || via == d.cfg.Identity().Node || d.silent(via) {
 			continue
 		}
-		if asked++; asked > relaysMax {
+		asked++
+		if asked > relaysMax {
 			break
 		}
 		// A call on a failed connection ends at once, with an error that does not tell whether the message was sent.

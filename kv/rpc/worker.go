@@ -64,7 +64,8 @@ func (ss *serverStream) work(ctx context.Context, w *worker) {
 		ss.reply(r.record, &w.batch, err)
 		if rows != nil {
 			w.batch.Ops[0].Rows = nil
-			if rows.Reset(); cap(rows.Buf) <= pooledBytesMax {
+			rows.Reset()
+			if cap(rows.Buf) <= pooledBytesMax {
 				rowsPool.Put(rows)
 			}
 		}
@@ -141,7 +142,8 @@ func forget(b *kv.Batch) {
 	for i := range ops {
 		rows := ops[i].Rows
 		if rows != nil {
-			if room -= cap(rows.Buf); room < 0 {
+			room -= cap(rows.Buf)
+			if room < 0 {
 				rows = nil
 			}
 		}

@@ -80,7 +80,8 @@ func (s *Store) cleanRecords(ctx context.Context, h *handle) error {
 			return &storage.CorruptionError{Path: "state engine", Cause: err}
 		}
 		if (rec.Status == kv.TxnCommitted || rec.Status == kv.TxnStaging) && max(rec.LastHeartbeat, rec.Txn.WriteTS) < old {
-			if found = append(found, rec); len(found) == maxAbandoned {
+			found = append(found, rec)
+			if len(found) == maxAbandoned {
 				return errFound
 			}
 		}

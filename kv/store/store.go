@@ -485,7 +485,7 @@ func (s *Store) pulse(ctx context.Context) {
 		switch {
 		case !sameHealth(last, now):
 			s.ClusterChanged()
-		case settled(last, now):
+		case becameEligible(last, now):
 			s.table.each(func(id keys.RangeID, h *handle) bool {
 				if h.leased.Load() {
 					s.queues.replicate.add(id)
@@ -497,9 +497,9 @@ func (s *Store) pulse(ctx context.Context) {
 	}
 }
 
-// settled reports whether the settling time of a store has ended, so that the store can receive leases and replicas for balance.
+// becameEligible reports whether the settling time of a store has ended, so that the store can receive leases and replicas for balance.
 // Both lists must have the same stores.
-func settled(before, now []placement.Store) bool {
+func becameEligible(before, now []placement.Store) bool {
 	for i := range now {
 		if before[i].Settling && !now[i].Settling {
 			return true

@@ -85,7 +85,8 @@ func (s *spans) add(start, end keys.Key, m mark) {
 			s.bounds.Delete(*b)
 			continue
 		}
-		if below = b.mark; i == 0 {
+		below = b.mark
+		if i == 0 {
 			b.key = keys.Clone(start)
 		}
 		s.bounds.ReplaceOrInsert(*b)

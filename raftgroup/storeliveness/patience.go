@@ -84,7 +84,8 @@ func (m *Manager) Lateness() (least time.Duration) {
 
 // extend keeps the promise for d longer, but for no more than limit since the last grant.
 func (p *promise) extend(d, limit time.Duration) {
-	if d = min(d, limit-p.excused); d > 0 && p.epoch != 0 && !p.withdrawing {
+	d = min(d, limit-p.excused)
+	if d > 0 && p.epoch != 0 && !p.withdrawing {
 		p.excused += d
 		p.until = p.until.Add(d)
 	}

@@ -356,7 +356,8 @@ func (a *aggOp) group(vecs []*types.Vec, b *types.Batch) error {
 		}
 		a.groups[i] = uint32(g)
 	}
-	return a.grow()
+	a.grow()
+	return nil
 }
 
 // groupInts is like group, for a single integer key without NULLs.
@@ -384,7 +385,8 @@ rows:
 		}
 		a.groups[i] = uint32(g)
 	}
-	return a.grow()
+	a.grow()
+	return nil
 }
 
 func (a *aggOp) newGroup(vecs []*types.Vec, b *types.Batch, i int) (int, error) {
@@ -392,11 +394,10 @@ func (a *aggOp) newGroup(vecs []*types.Vec, b *types.Batch, i int) (int, error) 
 	return a.n1 - 1, a.table.add(a.hashes[i], vecs, b.N, i)
 }
 
-func (a *aggOp) grow() error {
+func (a *aggOp) grow() {
 	for _, g := range a.aggs {
 		g.state.Grow(a.n1)
 	}
-	return nil
 }
 
 // accumulate adds a batch to all aggregates. If groups is nil, all rows belong to one group.

@@ -214,45 +214,32 @@ func (q *fkQueue) stands(c *fkCheck) (bool, error) {
 }
 
 // written queues the checks of the deferrable unique constraints for a row. If old is not nil, the row has replaced it.
-func (q *fkQueue) written(w *writer, old, row types.Row) error {
+func (q *fkQueue) written(w *writer, old, row types.Row) {
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
 		if !x.Deferrable || x.Constraint == 0 || x.Constraint == catalog.ConstraintExclusion || !x.State.WritesInserts() {
 			continue
 		}
-		key, ok, err := w.constraintKey(x, row)
-		if err != nil {
-			return err
-		}
-		if !ok {
+		key := w.constraintKey(x, row)
+		if key == nil || old != nil && slices.Equal(w.constraintKey(x, old), key) {
 			continue
-		}
-		if old != nil {
-			was, ok, err := w.constraintKey(x, old)
-			if err != nil {
-				return err
-			}
-			if ok && slices.Equal(was, key) {
-				continue
-			}
 		}
 		q.uniques = append(q.uniques, uniqueCheck{w: w.w, index: i, key: key, row: cloneRow(row)})
 	}
-	return nil
 }
 
-// constraintKey returns the prefix of an index entry's key that must be unique. ok is false if the row cannot violate the
+// constraintKey returns the prefix of an index entry's key that must be unique, or nil if the row cannot violate the
 // constraint.
-func (w *writer) constraintKey(x *catalog.Index, row types.Row) (key []byte, ok bool, err error) {
-	key = keys.IndexPrefix(nil, uint32(w.t.ID), x.ID)
+func (w *writer) constraintKey(x *catalog.Index, row types.Row) []byte {
+	key := keys.IndexPrefix(nil, uint32(w.t.ID), x.ID)
 	for i, c := range x.Columns {
 		d := row[w.t.MustOrdinal(c.Num)]
 		if d.IsNull() && !x.NullsNotDistinct {
-			return nil, false, nil
+			return nil
 		}
 		key = w.codec.appendKey(key, x, i, d)
 	}
-	return key, true, nil
+	return key
 }
 
 // alone verifies that no other row has the key of a check. It locks the bare key, which has no value, so that transactions that

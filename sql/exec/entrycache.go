@@ -91,9 +91,12 @@ func (l *entryList) begin(first *txn.FirstPage, ts hlc.Timestamp) error {
 		if err := l.catchUp(first, ts); err != nil {
 			return err
 		}
-	} else if l.setPage(*first.Rows, first.Resume); first.Resume != nil && ts != 0 {
-		l.copy = &listCopy{List: postings.List{At: ts}}
-		l.extendCopy()
+	} else {
+		l.setPage(*first.Rows, first.Resume)
+		if first.Resume != nil && ts != 0 {
+			l.copy = &listCopy{List: postings.List{At: ts}}
+			l.extendCopy()
+		}
 	}
 	l.step()
 	return nil
@@ -114,7 +117,8 @@ func (l *entryList) catchUp(first *txn.FirstPage, ts hlc.Timestamp) (err error) 
 		return err
 	}
 	before := c.Bytes()
-	if c.Apply(changes); resume != nil {
+	c.Apply(changes)
+	if resume != nil {
 		c.Truncate(resume[len(l.Start):])
 	}
 	c.At, c.dirty = ts, len(changes) >= renewChanges || resume != nil || ts.Sub(since) >= renewAge

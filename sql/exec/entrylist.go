@@ -91,7 +91,8 @@ const seekSteps = 8
 // l.row to nil.
 func (l *entryList) seek(row []byte) (order int) {
 	for steps := 0; l.row != nil; steps++ {
-		if order = bytes.Compare(l.row, row); order >= 0 {
+		order = bytes.Compare(l.row, row)
+		if order >= 0 {
 			break
 		}
 		if steps == seekSteps {

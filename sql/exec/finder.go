@@ -91,7 +91,8 @@ func (f *finder) close() {
 	for _, l := range f.lists {
 		l.close()
 	}
-	if f.reset(); f.bytes() < spareBytesMax {
+	f.reset()
+	if f.bytes() < spareBytesMax {
 		spareCandidates.Put(f.candidates)
 	}
 	f.r.c.Mem.Shrink(f.held)
@@ -172,7 +173,8 @@ func (f *finder) mergeDrivers(limit int) error {
 		if err := f.note(l, len(f.rows)-1, l.value); err != nil {
 			return err
 		}
-		if l.step(); l.row == nil {
+		l.step()
+		if l.row == nil {
 			if err := l.load(); err != nil {
 				return err
 			}
@@ -220,7 +222,8 @@ func (f *finder) siftDown(i int) {
 
 // note records that candidate i has an entry in a list.
 func (f *finder) note(l *entryList, i int, value []byte) error {
-	if l.has.Set(i); f.words == nil {
+	l.has.Set(i)
+	if f.words == nil {
 		return nil
 	}
 	h := hit{key: l.key, value: f.copy(value), previous: f.lastHit[i]}

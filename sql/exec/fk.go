@@ -93,7 +93,7 @@ func (q *fkQueue) inserted(w *writer, row types.Row) error {
 		}
 	}
 	if w.deferrable {
-		return q.written(w, nil, row)
+		q.written(w, nil, row)
 	}
 	return nil
 }
@@ -197,9 +197,7 @@ func (q *fkQueue) updated(w *writer, old, row types.Row) error {
 		}
 	}
 	if w.deferrable {
-		if err := q.written(w, old, row); err != nil {
-			return err
-		}
+		q.written(w, old, row)
 	}
 	if err := q.keyUpdated(w.w, old, row); err != nil {
 		return err
@@ -531,7 +529,8 @@ func (q *fkQueue) act(a fkAction) error {
 	parent := a.w.Table
 	values := make([]types.Datum, len(fk.RefColumns))
 	for i, n := range fk.RefColumns {
-		if values[i] = a.old[parent.MustOrdinal(n)]; values[i].IsNull() {
+		values[i] = a.old[parent.MustOrdinal(n)]
+		if values[i].IsNull() {
 			return nil
 		}
 	}
@@ -654,7 +653,8 @@ func (q *fkQueue) newValues(a fkAction, child *plan.TableWrite, fk *catalog.Fore
 			continue
 		}
 		ord := child.Table.MustOrdinal(n)
-		switch row[ord] = types.Null; action {
+		row[ord] = types.Null
+		switch action {
 		case catalog.FKCascade:
 			key := a.updated[a.w.Table.MustOrdinal(fk.RefColumns[i])]
 			row[ord], err = fk.Types(i, child.Table, a.w.Table).Cascaded(q.r.ec.Settings, key)

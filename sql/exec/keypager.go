@@ -44,7 +44,8 @@ func (p *keyPager) read(r *run, get keyReader, ks [][]byte, lock txn.Locking, pa
 		if value == nil {
 			return nil
 		}
-		if page.Append(ks[i], value, ts); len(page.Buf) >= bytesMax {
+		page.Append(ks[i], value, ts)
+		if len(page.Buf) >= bytesMax {
 			ks = ks[:i+1]
 			return errPageFull
 		}
@@ -54,7 +55,8 @@ func (p *keyPager) read(r *run, get keyReader, ks [][]byte, lock txn.Locking, pa
 	if err != nil && !full {
 		return 0, err
 	}
-	if done = len(ks); full || p.keysMax > 0 {
+	done = len(ks)
+	if full || p.keysMax > 0 {
 		// Aim at a third of the limit. This leaves room for larger rows, and fits into the page of scanNearby.
 		fitting := done * (bytesMax / 3) / max(len(page.Buf), 1)
 		p.keysMax = max(min(fitting, 2*done), 1)

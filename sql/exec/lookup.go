@@ -285,7 +285,8 @@ func (l *lookupJoinOp) fetchRanges(ks [][]byte) error {
 					return err
 				}
 			}
-			if from += p.done; from == p.to {
+			from += p.done
+			if from == p.to {
 				return nil
 			}
 			err := l.r.canceled()

@@ -129,7 +129,8 @@ func (r *run) readSpans(ctx context.Context, spans []keys.Span, fn func(key, val
 		if err != nil {
 			return err
 		}
-		if spans = spans[done:]; resume != nil {
+		spans = spans[done:]
+		if resume != nil {
 			spans[0].Start = slices.Clone(resume)
 		}
 		for key, value, _, next, ok := page.Next(0); ok; key, value, _, next, ok = page.Next(next) {

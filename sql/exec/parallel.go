@@ -248,7 +248,8 @@ func (p *parallelScan) pieceScan() *remoteScan {
 		scan, p.free = p.free[n-1], p.free[:n-1]
 	} else {
 		scans := RemoteScans{registry: p.r.c.Remote.registry, memory: p.r.c.Mem.pool}
-		if scan, _ = scans.decode(p.program.program); scan == nil {
+		scan, _ = scans.decode(p.program.program)
+		if scan == nil {
 			p.program = nil
 			return nil
 		}

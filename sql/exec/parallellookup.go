@@ -96,7 +96,8 @@ func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) err
 func (r *run) dropParts(parts []lookupPart) {
 	for i := range slices.Backward(parts) { // so that a helper does not go on to the next one
 		p := &parts[i]
-		if r.dropTask(p.task); p.rows != nil {
+		r.dropTask(p.task)
+		if p.rows != nil {
 			p.rows.Reset()
 			partPages.Put(p.rows)
 		}

@@ -33,7 +33,8 @@ func quicksortPart[E any](s []E, compare func(a, b E) int, depth int, offer func
 		if slices.IsSortedFunc(s, compare) {
 			return
 		}
-		if depth--; depth < 0 {
+		depth--
+		if depth < 0 {
 			slices.SortFunc(s, compare)
 			return
 		}

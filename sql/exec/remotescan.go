@@ -170,7 +170,10 @@ func (s *RemoteScans) load(program []byte) (*remoteScan, error) {
 		ords[i], r.wanted[i] = d.Int(), d.Bool()
 		if ords[i] >= 0 && ords[i] < len(t.Columns) {
 			ts[i] = t.Columns[ords[i]].Type
-		} else if ts[i] = plan.HiddenType(ords[i]); ts[i] == nil || ords[i] == plan.XminOrd {
+			continue
+		}
+		ts[i] = plan.HiddenType(ords[i])
+		if ts[i] == nil || ords[i] == plan.XminOrd {
 			return nil, errResult
 		}
 	}
@@ -257,7 +260,8 @@ func (r *remoteScan) dropGroups() {
 // Next implements kv.RowFilter.
 func (r *remoteScan) Next(key keys.Key, value []byte, out *kv.Rows) (bool, error) {
 	rows := &r.buffers.rows
-	if rows.Append(key, value, 0); rows.Count < r.fill && len(rows.Buf) < fillBytes {
+	rows.Append(key, value, 0)
+	if rows.Count < r.fill && len(rows.Buf) < fillBytes {
 		return false, nil
 	}
 	r.fill = min(2*r.fill, types.BatchSize)

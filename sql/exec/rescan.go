@@ -76,7 +76,8 @@ func (s *rescans) store(r *run, n plan.PhysNode) error {
 	s.retryAt = math.MaxInt64
 	input, conds := unfiltered(n)
 	x := &storedInput{r: r, conds: conds}
-	if x.findKeys(); len(x.keys) == 0 || r.plan.CallsMayWrite || !plan.Repeatable(input) || readsOuterRows(input) ||
+	x.findKeys()
+	if len(x.keys) == 0 || r.plan.CallsMayWrite || !plan.Repeatable(input) || readsOuterRows(input) ||
 		r.plan.AsksSession && callsStable(input) {
 		return nil
 	}
@@ -90,7 +91,8 @@ func (s *rescans) store(r *run, n plan.PhysNode) error {
 	err := r.eachBatch(input, func(b *types.Batch) (bool, error) {
 		// An error here only ends the attempt. If the query needs the failing row, a later run reports the error.
 		owned, err := evalAll(r.ec, x.keys, b, keys)
-		if complete = err == nil; !complete {
+		complete = err == nil
+		if !complete {
 			return false, nil
 		}
 		dropNullKeys(b, keys)

@@ -59,7 +59,8 @@ func (p *scanPushdown) conditions() []expr.Expr {
 	size := int64(0)
 	for i := range h.right.len() {
 		d := h.right.get(i, h.table.keys[k])
-		if size += d.Size(); size > joinKeysBytesMax {
+		size += d.Size()
+		if size > joinKeysBytesMax {
 			return p.n.Filter
 		}
 		in.List = append(in.List, d)

@@ -47,7 +47,8 @@ func (s *foundKeys) open(r *run, n *plan.PTableScan, wantsExcerpts bool) error {
 				return inverted.Everything, nil
 			}
 			search := inverted.Find(x, k.Column, k.Op, k.Value.Type(), d)
-			if left -= search.Keys(); left < 0 {
+			left -= search.Keys()
+			if left < 0 {
 				return inverted.Everything, nil
 			}
 			return search, nil

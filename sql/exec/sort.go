@@ -361,7 +361,8 @@ func (s *sortOp) sortEntries() {
 func (s *sortOp) comparison(ec *expr.EvalContext) func(a, b sortEntry) int {
 	compared := 0
 	return func(a, b sortEntry) int {
-		if compared++; compared&(1<<16-1) == 0 {
+		compared++
+		if compared&(1<<16-1) == 0 {
 			if err := ec.Canceled(); err != nil {
 				panic(abort{err})
 			}

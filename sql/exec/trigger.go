@@ -48,7 +48,8 @@ type tableEvent struct {
 // fire calls a trigger if its condition is true. Otherwise it returns the row unchanged.
 func (c *Context) fire(e *TriggerEvent) (next types.Row, err error) {
 	if wants, err := c.wants(e); err != nil || !wants {
-		if next = e.Row; next == nil {
+		next = e.Row
+		if next == nil {
 			next = e.Old
 		}
 		return next, err
@@ -187,7 +188,8 @@ func (s *writeSet) changed(t *catalog.Table, event catalog.TriggerType) (rows *C
 		all = &l.rows
 	}
 	key := tableEvent{t.ID, event}
-	if rows = (*all)[key]; rows != nil {
+	rows = (*all)[key]
+	if rows != nil {
 		return rows, true
 	}
 	rows = &ChangedRows{}

@@ -56,7 +56,8 @@ func (v *virtualScanOp) fill() error {
 		}
 		n := 0
 		return rel.Scan(v.r.ctx, env, look, func(full types.Row) error {
-			if n++; n&255 == 0 {
+			n++
+			if n&255 == 0 {
 				if err := v.r.canceled(); err != nil {
 					return err
 				}

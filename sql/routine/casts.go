@@ -25,10 +25,7 @@ func (r *Runner) castPlan(from, to *types.T) (Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.casts == nil || len(r.casts) >= cacheMax {
-		r.casts = map[castKey]Plan{}
-	}
-	r.casts[key] = p
+	remember(&r.casts, key, p)
 	return p, nil
 }
 

@@ -26,8 +26,11 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 	name := fmt.Sprintf("<unnamed portal %d>", x.unnamedCursors+1)
 	if v.value.IsNull() {
 		x.unnamedCursors++
-	} else if name = v.value.Str(); x.host.CursorExists(name) {
-		return nil, sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already in use", name)
+	} else {
+		name = v.value.Str()
+		if x.host.CursorExists(name) {
+			return nil, sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already in use", name)
+		}
 	}
 	if v.bound != nil {
 		scope, err := x.cursorScope(v.bound, args)
@@ -222,18 +225,18 @@ func (x *interpreter) forCursor(st *plpgsql.ForCursor) (flow, error) {
 	x.vars = append(x.vars, binding{st.Row, st.Label, &variable{declared: st.Row, dynamic: true}})
 	defer func() { x.vars = x.vars[:outer] }()
 	row, columns := []plpgsql.Target{{Variable: st.Row}}, c.Columns()
-	any := false
+	ran := false
 	end, err := x.loop(st.Label, func() (bool, error) {
 		if !c.Open() {
 			return false, sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", c.Name())
 		}
 		more := false
 		err := c.Move(&ast.Fetch{Count: 1}, func(r types.Row) error {
-			any, more = true, true
+			ran, more = true, true
 			return x.assignRow(row, r[:len(columns)], columns)
 		})
 		return more, err
 	}, st.Body)
-	x.found.value = types.NewBool(any)
+	x.found.value = types.NewBool(ran)
 	return end, err
 }

@@ -155,11 +155,8 @@ func (r *Runner) programOf(f *catalog.Function, c *expr.Call) (*program, error) 
 	if err != nil {
 		return nil, err
 	}
-	if r.programs == nil || len(r.programs) >= cacheMax {
-		r.programs = map[bodyKey]*program{}
-	}
 	p := newProgram(code)
-	r.programs[key] = p
+	remember(&r.programs, key, p)
 	return p, nil
 }
 

@@ -99,7 +99,8 @@ func changedShape(from, to *types.T) bool {
 // innermost returns the type of the values in the arrays, ranges and domains that t consists of.
 func innermost(t *types.T) *types.T {
 	for {
-		switch t = t.Basic(); {
+		t = t.Basic()
+		switch {
 		case t.IsArray():
 			t = t.Elem
 		case t.Ranges != nil:

@@ -152,3 +152,11 @@ func rowOfNulls(t *types.T, d types.Datum) types.Datum {
 	}
 	return types.NewRecordDatum(rec)
 }
+
+// remember adds an entry to one of the Runner's caches. It empties a full cache first.
+func remember[K comparable, V any](cache *map[K]V, key K, value V) {
+	if *cache == nil || len(*cache) >= cacheMax {
+		*cache = map[K]V{}
+	}
+	(*cache)[key] = value
+}

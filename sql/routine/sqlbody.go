@@ -216,10 +216,7 @@ func (r *Runner) bodyOf(f *catalog.Function, c *expr.Call) (*sqlBody, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.bodies == nil || len(r.bodies) >= cacheMax {
-		r.bodies = map[bodyKey]*sqlBody{}
-	}
-	r.bodies[key] = b
+	remember(&r.bodies, key, b)
 	return b, nil
 }
 

@@ -206,12 +206,12 @@ func (x *interpreter) forRange(st *plpgsql.ForRange) (flow, error) {
 	x.vars = append(x.vars, binding{st.Variable, st.Label, v})
 	defer func() { x.vars = x.vars[:outer] }()
 	at, step, to := bounds[0], bounds[2], bounds[1]
-	any := false
+	ran := false
 	end, err := x.loop(st.Label, func() (bool, error) {
 		if !st.Reverse && at > to || st.Reverse && at < to {
 			return false, nil
 		}
-		any = true
+		ran = true
 		v.value = types.NewInt(at)
 		if st.Reverse {
 			at -= step
@@ -220,7 +220,7 @@ func (x *interpreter) forRange(st *plpgsql.ForRange) (flow, error) {
 		}
 		return true, nil
 	}, st.Body)
-	x.found.value = types.NewBool(any)
+	x.found.value = types.NewBool(ran)
 	return end, err
 }
 
@@ -236,20 +236,20 @@ func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 	if rows.cursor != nil {
 		defer rows.cursor.Activate()()
 	}
-	any := false
+	ran := false
 	rows.wants(loopRowsFirst)
 	end, err := x.loop(st.Label, func() (bool, error) {
 		row, err := rows.next()
 		if err != nil || row == nil {
 			return false, err
 		}
-		if !any {
+		if !ran {
 			rows.wants(loopRows)
 		}
-		any = true
+		ran = true
 		return true, x.assignRow(st.Targets, row, rows.columns)
 	}, st.Body)
-	x.found.value = types.NewBool(any)
+	x.found.value = types.NewBool(ran)
 	return end, err
 }
 
@@ -284,7 +284,7 @@ func (x *interpreter) forEach(st *plpgsql.ForEach) (flow, error) {
 	if st.Slice > 0 {
 		elems, of = slicesOf(a, st.Slice), t
 	}
-	any := len(elems) > 0
+	ran := len(elems) > 0
 	end, err := x.loop(st.Label, func() (bool, error) {
 		if len(elems) == 0 {
 			return false, nil
@@ -293,7 +293,7 @@ func (x *interpreter) forEach(st *plpgsql.ForEach) (flow, error) {
 		elems = elems[1:]
 		return true, x.assignElement(st.Targets, value, of)
 	}, st.Body)
-	x.found.value = types.NewBool(any)
+	x.found.value = types.NewBool(ran)
 	return end, err
 }
 

@@ -180,10 +180,7 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 		code.Slots++
 	}
 	c.program = newProgram(code)
-	if r.triggers == nil || len(r.triggers) >= cacheMax {
-		r.triggers = map[triggerKey]*triggerProgram{}
-	}
-	r.triggers[key] = c
+	remember(&r.triggers, key, c)
 	return c, nil
 }
 

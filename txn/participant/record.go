@@ -491,7 +491,8 @@ func (e *evaluation) gcRecords(o *kv.Op) error {
 	seen := 0
 	var done []keys.Key
 	err := storage.ScanUnversioned(e.p.r.Engine(), span, func(key keys.Key, value []byte) error {
-		if seen++; seen > maxGCRecords {
+		seen++
+		if seen > maxGCRecords {
 			return errEnough
 		}
 		rec := new(kv.TxnRecord)

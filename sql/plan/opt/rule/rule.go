@@ -169,7 +169,8 @@ func Parse(list string) (Set, error) {
 	var s Set
 next:
 	for name := range strings.SplitSeq(list, ",") {
-		if name = strings.TrimSpace(name); name == "" {
+		name = strings.TrimSpace(name)
+		if name == "" {
 			continue
 		}
 		for r := range Count {
