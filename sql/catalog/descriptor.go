@@ -60,37 +60,47 @@ const (
 var kinds = map[Kind]struct {
 	// name is the name in PostgreSQL's messages.
 	name string
+	// catalog is the system catalog that lists the objects, or empty if there is none.
+	catalog string
 	// stored is the struct type of the descriptor, or nil if the kind is not stored.
 	stored reflect.Type
 }{
-	KindDatabase:          {"database", reflect.TypeFor[Database]()},
-	KindSchema:            {"schema", reflect.TypeFor[Schema]()},
-	KindTable:             {"table", reflect.TypeFor[Table]()},
-	KindView:              {"view", reflect.TypeFor[View]()},
-	KindSequence:          {"sequence", reflect.TypeFor[Sequence]()},
-	KindType:              {"type", reflect.TypeFor[Type]()},
-	KindRole:              {"role", reflect.TypeFor[Role]()},
-	KindVirtual:           {"table", nil},
-	KindFunction:          {"function", reflect.TypeFor[Function]()},
-	KindExtension:         {"extension", reflect.TypeFor[Extension]()},
-	KindOperator:          {"operator", reflect.TypeFor[Operator]()},
-	KindCollation:         {"collation", reflect.TypeFor[Collation]()},
-	KindTextSearchConfig:  {"text search configuration", reflect.TypeFor[TextSearchConfig]()},
-	KindTextSearchDict:    {"text search dictionary", reflect.TypeFor[TextSearchDict]()},
-	KindLargeObject:       {"large object", reflect.TypeFor[LargeObject]()},
-	KindCluster:           {"object", reflect.TypeFor[Cluster]()},
-	KindCast:              {"cast", reflect.TypeFor[Cast]()},
-	KindEventTrigger:      {"event trigger", reflect.TypeFor[EventTrigger]()},
-	KindLanguage:          {"language", reflect.TypeFor[LanguageGrants]()},
-	KindOperatorClass:     {"operator class", reflect.TypeFor[OperatorGroup]()},
-	KindOperatorFamily:    {"operator family", reflect.TypeFor[OperatorGroup]()},
-	KindSubscription:      {"subscription", reflect.TypeFor[Subscription]()},
-	KindPublication:       {"publication", reflect.TypeFor[Publication]()},
-	KindPublicationMember: {"object", reflect.TypeFor[PublicationMember]()},
+	KindDatabase:          {"database", "pg_database", reflect.TypeFor[Database]()},
+	KindSchema:            {"schema", "pg_namespace", reflect.TypeFor[Schema]()},
+	KindTable:             {"table", "pg_class", reflect.TypeFor[Table]()},
+	KindView:              {"view", "pg_class", reflect.TypeFor[View]()},
+	KindSequence:          {"sequence", "pg_class", reflect.TypeFor[Sequence]()},
+	KindType:              {"type", "pg_type", reflect.TypeFor[Type]()},
+	KindRole:              {"role", "pg_authid", reflect.TypeFor[Role]()},
+	KindVirtual:           {"table", "pg_class", nil},
+	KindFunction:          {"function", "pg_proc", reflect.TypeFor[Function]()},
+	KindExtension:         {"extension", "pg_extension", reflect.TypeFor[Extension]()},
+	KindOperator:          {"operator", "pg_operator", reflect.TypeFor[Operator]()},
+	KindCollation:         {"collation", "pg_collation", reflect.TypeFor[Collation]()},
+	KindTextSearchConfig:  {"text search configuration", "pg_ts_config", reflect.TypeFor[TextSearchConfig]()},
+	KindTextSearchDict:    {"text search dictionary", "pg_ts_dict", reflect.TypeFor[TextSearchDict]()},
+	KindLargeObject:       {"large object", "pg_largeobject", reflect.TypeFor[LargeObject]()},
+	KindCluster:           {"object", "", reflect.TypeFor[Cluster]()},
+	KindCast:              {"cast", "pg_cast", reflect.TypeFor[Cast]()},
+	KindEventTrigger:      {"event trigger", "pg_event_trigger", reflect.TypeFor[EventTrigger]()},
+	KindLanguage:          {"language", "pg_language", reflect.TypeFor[LanguageGrants]()},
+	KindOperatorClass:     {"operator class", "pg_opclass", reflect.TypeFor[OperatorGroup]()},
+	KindOperatorFamily:    {"operator family", "pg_opfamily", reflect.TypeFor[OperatorGroup]()},
+	KindSubscription:      {"subscription", "pg_subscription", reflect.TypeFor[Subscription]()},
+	KindPublication:       {"publication", "pg_publication", reflect.TypeFor[Publication]()},
+	KindPublicationMember: {"object", "pg_publication_rel", reflect.TypeFor[PublicationMember]()},
 }
 
 // String returns the name of the kind in PostgreSQL's messages.
 func (k Kind) String() string { return cmp.Or(kinds[k].name, "object") }
+
+// CatalogOf returns the name of the system catalog that lists an object, or "" if there is none.
+func CatalogOf(d Descriptor) string {
+	if m, ok := d.(*PublicationMember); ok && m.OfSchema {
+		return "pg_publication_namespace"
+	}
+	return kinds[d.DescKind()].catalog
+}
 
 // SystemSetting returns the value of a variable that ALTER SYSTEM has set, or "" if it has not.
 func SystemSetting(d Descriptor, name string) string {

@@ -80,80 +80,79 @@ func (c *Collection) Frozen() *Collection {
 	return f
 }
 
-// Addresses calls yield for the object of a descriptor, and then for its parts with their names.
+// Addresses calls yield for the object of a descriptor, and then for its parts, with their names. It omits the kinds of objects
+// that event triggers do not report.
 func Addresses(d Descriptor, yield func(a Address, name string)) {
-	h := d.Head()
-	add := func(catalog string, id ID, name string) {
-		if id != 0 && catalog != "" {
-			yield(Address{Catalog: catalog, ID: id}, name)
+	switch d.DescKind() {
+	case KindDatabase, KindRole, KindLanguage, KindLargeObject, KindEventTrigger, KindOperatorClass, KindOperatorFamily:
+		return
+	}
+	if h, catalog := d.Head(), CatalogOf(d); catalog != "" {
+		yield(Address{Catalog: catalog, ID: h.ID}, h.Name)
+	}
+	Parts(d, func(p Part) { yield(p.Address, p.Name) })
+}
+
+// Part is a column of a relation, or an object with an OID that is stored in the descriptor of another one.
+type Part struct {
+	Address
+	Name, Comment string
+}
+
+// Parts calls yield for the parts of a type, table or view that users can see. d may be nil.
+func Parts(d Descriptor, yield func(Part)) {
+	add := func(catalog string, id ID, name, comment string) {
+		if id != 0 {
+			yield(Part{Address{Catalog: catalog, ID: id}, name, comment})
 		}
 	}
-	add(catalogsOfKinds[d.DescKind()], h.ID, h.Name)
-	switch d := d.(type) {
-	case *Type:
-		add("pg_type", d.ArrayOID, "")
-		if d.Domain != nil {
-			for _, k := range d.Domain.Checks {
-				add("pg_constraint", k.OID, k.Name)
+	if t, ok := d.(*Type); ok {
+		add("pg_type", t.ArrayOID, "", "")
+		if t.Domain != nil {
+			for _, k := range t.Domain.Checks {
+				add("pg_constraint", k.OID, k.Name, k.Comment)
 			}
 		}
-		if d.Composite != nil {
-			for _, c := range d.Composite.Columns {
+		if t.Composite != nil {
+			for _, c := range t.Composite.Columns {
 				if !c.Dropped {
-					yield(Address{"pg_class", d.Composite.RelOID, c.Num}, c.Name)
+					yield(Part{Address{"pg_class", t.Composite.RelOID, c.Num}, c.Name, c.Comment})
 				}
 			}
 		}
-	case *PublicationMember:
-		if d.OfSchema {
-			add("pg_publication_namespace", h.ID, "")
-		} else {
-			add("pg_publication_rel", h.ID, "")
-		}
-	case *View:
-		add("pg_type", d.TypeOID, "")
-		add("pg_type", d.TypeArray, "")
-	case *Table:
-		add("pg_type", d.TypeOID, "")
-		add("pg_type", d.TypeArray, "")
 	}
 	t := Written(d)
 	if t == nil {
 		return
 	}
+	add("pg_type", t.TypeOID, "", "")
+	add("pg_type", t.TypeArray, "", "")
 	for _, c := range t.Live {
-		yield(Address{"pg_class", h.ID, c.Num}, c.Name)
-		add("pg_attrdef", c.DefaultOID, c.Name)
+		yield(Part{Address{"pg_class", t.ID, c.Num}, c.Name, c.Comment})
+		add("pg_attrdef", c.DefaultOID, c.Name, "")
 	}
 	for _, k := range t.Checks {
-		add("pg_constraint", k.OID, k.Name)
+		add("pg_constraint", k.OID, k.Name, k.Comment)
 	}
 	for x := range t.AllIndexes {
 		if !x.Hidden {
-			add("pg_constraint", x.ConstraintOID, x.Name)
-			add("pg_class", x.OID, x.Name)
+			add("pg_constraint", x.ConstraintOID, x.Name, x.ConstraintComment)
+			add("pg_class", x.OID, x.Name, x.Comment)
 		}
 	}
 	for _, k := range t.ForeignKeys {
-		add("pg_constraint", k.OID, k.Name)
+		add("pg_constraint", k.OID, k.Name, k.Comment)
 	}
 	for _, g := range t.Triggers {
-		add("pg_trigger", g.OID, g.Name)
+		add("pg_trigger", g.OID, g.Name, g.Comment)
 	}
 	for _, r := range t.Rules {
-		add("pg_rewrite", r.OID, r.Name)
+		add("pg_rewrite", r.OID, r.Name, r.Comment)
 	}
 	for _, p := range t.Policies {
-		add("pg_policy", p.OID, p.Name)
+		add("pg_policy", p.OID, p.Name, p.Comment)
 	}
 	for _, s := range t.Statistics {
-		add("pg_statistic_ext", s.OID, s.Name)
+		add("pg_statistic_ext", s.OID, s.Name, s.Comment)
 	}
-}
-
-// catalogsOfKinds has the system catalogs of the objects for which event triggers fire.
-var catalogsOfKinds = map[Kind]string{
-	KindSchema: "pg_namespace", KindTable: "pg_class", KindView: "pg_class", KindSequence: "pg_class", KindType: "pg_type",
-	KindFunction: "pg_proc", KindExtension: "pg_extension", KindCollation: "pg_collation", KindOperator: "pg_operator", KindCast: "pg_cast",
-	KindTextSearchConfig: "pg_ts_config", KindTextSearchDict: "pg_ts_dict", KindPublication: "pg_publication", KindSubscription: "pg_subscription",
 }

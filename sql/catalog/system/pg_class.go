@@ -33,15 +33,10 @@ const (
 	classPgTrigger      catalog.ID = 2620
 	classPgNamespace    catalog.ID = 2615
 	classPgAttrdef      catalog.ID = 2604
-	classPgDatabase     catalog.ID = 1262
 	classPgExtension    catalog.ID = 3079
 	classPgCollation    catalog.ID = 3456
-	classPgOperator     catalog.ID = 2617
-	classPgOpclass      catalog.ID = 2616
-	classPgOpfamily     catalog.ID = 2753
 	classPgAmop         catalog.ID = 2602
 	classPgAmproc       catalog.ID = 2603
-	classPgCast         catalog.ID = 2605
 	classPgEventTrigger catalog.ID = 3466
 	classPgAuthid       catalog.ID = 1260
 	classPgRewrite      catalog.ID = 2618
@@ -50,7 +45,6 @@ const (
 	classPgTSConfig     catalog.ID = 3602
 	classPgTSTemplate   catalog.ID = 3764
 	classPgTSDict       catalog.ID = 3600
-	classPgLanguage     catalog.ID = 2612
 	classPgDefaultACL   catalog.ID = 826
 )
 

@@ -219,29 +219,10 @@ func (r *reader) comments(d catalog.Descriptor) {
 		*catalog.EventTrigger, catalog.Relation:
 		r.comment(d.Head().ID, classOf(d), 0, d.Head().Comment)
 	}
-	columns := func(relation catalog.ID, cols []catalog.Column) {
-		for i := range cols {
-			r.comment(relation, classPgClass, cols[i].Num, cols[i].Comment)
-		}
-	}
-	switch d := d.(type) {
-	case *catalog.Type:
-		if d.Domain != nil {
-			for _, k := range d.Domain.Checks {
-				r.comment(k.OID, classPgConstraint, 0, k.Comment)
-			}
-		}
-		if d.Composite != nil {
-			columns(d.Composite.RelOID, d.Composite.Columns)
-		}
-	case *catalog.Extension:
-		for _, a := range d.Altered {
+	catalog.Parts(d, func(p catalog.Part) { r.comment(p.ID, classIDs()[p.Catalog], p.Column, p.Comment) })
+	if e, ok := d.(*catalog.Extension); ok {
+		for _, a := range e.Altered {
 			r.comment(a.Function, classPgProc, 0, a.Comment)
-		}
-	case catalog.Relation:
-		columns(d.Head().ID, d.Cols())
-		if t := catalog.Written(d); t != nil {
-			r.tableComments(t)
 		}
 	}
 }
@@ -249,46 +230,14 @@ func (r *reader) comments(d catalog.Descriptor) {
 // builtinComments are the comments on PostgreSQL's own objects.
 var builtinComments = fromStatic(nil)
 
-// tableComments emits the comments on a table's indexes and constraints.
-func (r *reader) tableComments(t *catalog.Table) {
-	for x := range t.AllIndexes {
-		r.comment(x.OID, classPgClass, 0, x.Comment)
-		r.comment(x.ConstraintOID, classPgConstraint, 0, x.ConstraintComment)
-	}
-	for i := range t.Checks {
-		r.comment(t.Checks[i].OID, classPgConstraint, 0, t.Checks[i].Comment)
-	}
-	for i := range t.ForeignKeys {
-		r.comment(t.ForeignKeys[i].OID, classPgConstraint, 0, t.ForeignKeys[i].Comment)
-	}
-	for i := range t.Triggers {
-		r.comment(t.Triggers[i].OID, classPgTrigger, 0, t.Triggers[i].Comment)
-	}
-	for i := range t.Statistics {
-		r.comment(t.Statistics[i].OID, classPgStatisticExt, 0, t.Statistics[i].Comment)
-	}
-	for i := range t.Rules {
-		r.comment(t.Rules[i].OID, classPgRewrite, 0, t.Rules[i].Comment)
-	}
-	for i := range t.Policies {
-		r.comment(t.Policies[i].OID, classPgPolicy, 0, t.Policies[i].Comment)
-	}
-}
-
 func pgShdescription(r *reader) {
 	each(r, func(d catalog.Descriptor) {
-		h, class := d.Head(), catalog.ID(0)
-		switch d.(type) {
-		case *catalog.Database:
-			class = classPgDatabase
-		case *catalog.Role:
-			class = classPgAuthid
-		}
-		if class == 0 || h.Comment == "" {
+		h, kind := d.Head(), d.DescKind()
+		if kind != catalog.KindDatabase && kind != catalog.KindRole || h.Comment == "" {
 			return
 		}
 		r.set("objoid", oid(h.ID))
-		r.set("classoid", oid(class))
+		r.set("classoid", oid(classOf(d)))
 		r.set("description", text(h.Comment))
 		r.emit()
 	})

@@ -7,11 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-const (
-	classPgPublication          catalog.ID = 6104
-	classPgPublicationRel       catalog.ID = 6106
-	classPgPublicationNamespace catalog.ID = 6237
-)
+const classPgPublication catalog.ID = 6104
 
 func pgPublication(r *reader) {
 	each(r, func(p *catalog.Publication) {

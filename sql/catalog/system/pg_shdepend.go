@@ -3,57 +3,30 @@ package system
 import (
 	"cmp"
 	"slices"
+	"sync"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
+// classIDs has the OIDs of the relations of pg_catalog by their names.
+var classIDs = sync.OnceValue(func() map[string]catalog.ID {
+	ids := map[string]catalog.ID{}
+	for _, d := range definitions {
+		if d.schema != catalog.InformationSchemaName {
+			ids[d.name] = d.oid
+		}
+	}
+	return ids
+})
+
 // classOf returns the OID of the catalog that contains an object. Without an object, it is pg_constraint: the OID belongs to a
 // primary key, on which a view depends if its GROUP BY relies on it.
 func classOf(d catalog.Descriptor) catalog.ID {
-	switch d := d.(type) {
-	case *catalog.Function:
-		return classPgProc
-	case *catalog.Type:
-		return classPgType
-	case *catalog.Collation:
-		return classPgCollation
-	case *catalog.TextSearchConfig:
-		return classPgTSConfig
-	case *catalog.TextSearchDict:
-		return classPgTSDict
-	case *catalog.Extension:
-		return classPgExtension
-	case *catalog.Operator:
-		return classPgOperator
-	case *catalog.OperatorGroup:
-		if d.DescKind() == catalog.KindOperatorFamily {
-			return classPgOpfamily
-		}
-		return classPgOpclass
-	case *catalog.Subscription:
-		return classPgSubscription
-	case *catalog.Cast:
-		return classPgCast
-	case *catalog.EventTrigger:
-		return classPgEventTrigger
-	case *catalog.Publication:
-		return classPgPublication
-	case *catalog.PublicationMember:
-		if d.OfSchema {
-			return classPgPublicationNamespace
-		}
-		return classPgPublicationRel
-	case *catalog.Schema:
-		return classPgNamespace
-	case *catalog.Database:
-		return classPgDatabase
-	case *catalog.LanguageGrants:
-		return classPgLanguage
-	case nil:
+	if d == nil {
 		return classPgConstraint
 	}
-	return classPgClass
+	return cmp.Or(classIDs()[catalog.CatalogOf(d)], classPgClass)
 }
 
 // classOfID is like classOf, but also knows the types that have no descriptor, such as row types and array types.

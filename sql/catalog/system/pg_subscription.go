@@ -10,8 +10,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-const classPgSubscription catalog.ID = 6100
-
 // SubscriptionHost is a Host that can read the jobs of subscriptions.
 type SubscriptionHost interface {
 	// Subscription returns the options and the state of a subscription, or nil if it has been dropped.
