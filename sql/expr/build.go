@@ -15,15 +15,6 @@ func NewAnd(s *types.Settings, args ...Expr) (Expr, error) { return newBool(s, A
 // NewOr returns the disjunction of boolean operands. It flattens nested ORs.
 func NewOr(s *types.Settings, args ...Expr) (Expr, error) { return newBool(s, Or, "OR", args) }
 
-// NewNot returns the negation of a boolean operand.
-func NewNot(s *types.Settings, arg Expr) (Expr, error) {
-	a, err := ToBool(s, arg, "NOT")
-	if err != nil {
-		return nil, err
-	}
-	return &BoolOp{Op: Not, Args: []Expr{a}}, nil
-}
-
 func newBool(s *types.Settings, op BoolOpKind, clause string, args []Expr) (Expr, error) {
 	var flat []Expr
 	for _, a := range args {
@@ -115,44 +106,6 @@ func (r *Registry) NewCase(s *types.Settings, operand Expr, whens []When, els Ex
 		c.Whens[i].Result = results[i+1]
 	}
 	return c, nil
-}
-
-// NewCoalesce returns COALESCE(args...).
-func NewCoalesce(s *types.Settings, args []Expr) (Expr, error) {
-	t, err := CommonType("COALESCE", args)
-	if err != nil {
-		return nil, err
-	}
-	args, err = coerceAll(s, "COALESCE", args, t)
-	if err != nil {
-		return nil, err
-	}
-	return &Coalesce{Args: args, T: t}, nil
-}
-
-// NewGreatest returns GREATEST(args...).
-func NewGreatest(s *types.Settings, args []Expr) (Expr, error) {
-	return newMinMax(s, "GREATEST", true, args)
-}
-
-// NewLeast returns LEAST(args...).
-func NewLeast(s *types.Settings, args []Expr) (Expr, error) {
-	return newMinMax(s, "LEAST", false, args)
-}
-
-func newMinMax(s *types.Settings, name string, greatest bool, args []Expr) (Expr, error) {
-	t, err := CommonType(name, args)
-	if err != nil {
-		return nil, err
-	}
-	if !t.Orderable() {
-		return nil, sqlstate.New(sqlstate.UndefinedFunction, "could not identify a comparison function for type %s", t.Plain())
-	}
-	args, err = coerceAll(s, name, args, t)
-	if err != nil {
-		return nil, err
-	}
-	return &MinMax{Args: args, Greatest: greatest, T: t}, nil
 }
 
 // NewNullIf returns NULLIF(a, b).

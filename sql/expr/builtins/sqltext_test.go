@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -153,7 +154,7 @@ func (p *miniParser) expr(min int) expr.Expr {
 	switch {
 	case p.is("not"):
 		p.next()
-		left = must(expr.NewNot(p.set, p.expr(3)))
+		left = p.not(p.expr(3))
 	case p.is("-"):
 		p.next()
 		operand := p.expr(9)
@@ -269,7 +270,7 @@ func (p *miniParser) predicate(left expr.Expr, op string, not bool) expr.Expr {
 		hi := p.expr(6)
 		e := must(expr.NewAnd(p.set, must(p.reg.Operator(p.set, ">=", left, lo)), must(p.reg.Operator(p.set, "<=", left, hi))))
 		if not {
-			e = must(expr.NewNot(p.set, e))
+			e = p.not(e)
 		}
 		return e
 	}
@@ -553,13 +554,31 @@ func (p *miniParser) call(name string) expr.Expr {
 	}
 	switch name {
 	case "coalesce":
-		return must(expr.NewCoalesce(p.set, args))
-	case "greatest":
-		return must(expr.NewGreatest(p.set, args))
-	case "least":
-		return must(expr.NewLeast(p.set, args))
+		return &expr.Coalesce{Args: args, T: p.unify("COALESCE", args)}
+	case "greatest", "least":
+		return &expr.MinMax{Args: args, Greatest: name == "greatest", T: p.unify(strings.ToUpper(name), args)}
 	case "nullif":
 		return must(p.reg.NewNullIf(p.set, args[0], args[1]))
 	}
 	return must(p.reg.Call(p.set, name, args, opt))
+}
+
+func (p *miniParser) not(e expr.Expr) expr.Expr {
+	return &expr.BoolOp{Op: expr.Not, Args: []expr.Expr{must(expr.ToBool(p.set, e, "NOT"))}}
+}
+
+// unify converts args in place to their common type, and returns it.
+func (p *miniParser) unify(context string, args []expr.Expr) *types.T {
+	t, err := expr.CommonType(context, args)
+	if err != nil {
+		panic(err)
+	}
+	for i, a := range args {
+		c, ok, err := expr.Coerce(p.set, a, t, types.CastImplicit)
+		if err == nil && !ok {
+			err = sqlstate.New(sqlstate.CannotCoerce, "%s could not convert type %s to %s", context, a.Type().Plain(), t.Plain())
+		}
+		args[i] = must(c, err)
+	}
+	return t
 }
