@@ -65,13 +65,18 @@ func (c *Collection) initialGrants(d Descriptor) []Grant {
 	}
 	list := slices.Clone(everywhere)
 	for _, g := range here {
-		i := slices.IndexFunc(list, func(o Grant) bool { return o.Grantee == g.Grantee && o.Grantor == g.Grantor })
-		if i < 0 {
-			list = append(list, g)
-			continue
-		}
-		list[i].Privileges |= g.Privileges
-		list[i].GrantOption |= g.GrantOption
+		list = MergeGrant(list, g)
 	}
+	return list
+}
+
+// MergeGrant adds g to the element of list that has the same grantee and grantor. If there is none, it appends g.
+func MergeGrant(list []Grant, g Grant) []Grant {
+	same := first(list, func(o *Grant) bool { return o.Grantee == g.Grantee && o.Grantor == g.Grantor })
+	if same == nil {
+		return append(list, g)
+	}
+	same.Privileges |= g.Privileges
+	same.GrantOption |= g.GrantOption
 	return list
 }

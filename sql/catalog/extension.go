@@ -62,12 +62,7 @@ func AvailableExtensions() []AvailableExtension { return available }
 
 // FindAvailableExtension returns the supported extension with a name, or nil. The caller must not change it.
 func FindAvailableExtension(name string) *AvailableExtension {
-	for i := range available {
-		if available[i].Name == name {
-			return &available[i]
-		}
-	}
-	return nil
+	return first(available, func(e *AvailableExtension) bool { return e.Name == name })
 }
 
 // extensionWithView returns the name of the extension that makes a view of pg_catalog visible in its own schema too, or "".

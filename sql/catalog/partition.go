@@ -66,10 +66,7 @@ func (t *Table) PartitionOf(id ID) *Partition {
 	if t.Partitioning == nil {
 		return nil
 	}
-	if i := slices.IndexFunc(t.Partitioning.Partitions, func(p Partition) bool { return p.Table == id }); i >= 0 {
-		return &t.Partitioning.Partitions[i]
-	}
-	return nil
+	return first(t.Partitioning.Partitions, func(p *Partition) bool { return p.Table == id })
 }
 
 // DefaultPartition returns the ID of the default partition, or 0 if there is none.

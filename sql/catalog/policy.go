@@ -22,10 +22,7 @@ type Policy struct {
 
 // PolicyByName returns the policy with the name, or nil.
 func (t *Table) PolicyByName(name string) *Policy {
-	if i := slices.IndexFunc(t.Policies, func(p Policy) bool { return p.Name == name }); i >= 0 {
-		return &t.Policies[i]
-	}
-	return nil
+	return first(t.Policies, func(p *Policy) bool { return p.Name == name })
 }
 
 // Exprs calls yield for the policy's conditions.

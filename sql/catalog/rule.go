@@ -29,10 +29,7 @@ func (t *Table) SortRules() {
 
 // RuleByName returns the rule with the name, or nil.
 func (t *Table) RuleByName(name string) *Rule {
-	if i := slices.IndexFunc(t.Rules, func(r Rule) bool { return r.Name == name }); i >= 0 {
-		return &t.Rules[i]
-	}
-	return nil
+	return first(t.Rules, func(r *Rule) bool { return r.Name == name })
 }
 
 // Needs reports whether the rule depends on an object.

@@ -20,12 +20,7 @@ type Statistics struct {
 
 // StatisticsByOID returns the statistics object with the OID, or nil if there is none.
 func (t *Table) StatisticsByOID(id ID) *Statistics {
-	for i := range t.Statistics {
-		if t.Statistics[i].OID == id {
-			return &t.Statistics[i]
-		}
-	}
-	return nil
+	return first(t.Statistics, func(s *Statistics) bool { return s.OID == id })
 }
 
 // DropStatisticsOf removes the statistics objects that include a dropped column.

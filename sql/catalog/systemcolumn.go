@@ -24,10 +24,5 @@ var SystemColumns = [...]Column{
 
 // SystemColumn returns the system column with the name, or nil.
 func SystemColumn(name string) *Column {
-	for i := range SystemColumns {
-		if SystemColumns[i].Name == name {
-			return &SystemColumns[i]
-		}
-	}
-	return nil
+	return first(SystemColumns[:], func(c *Column) bool { return c.Name == name })
 }

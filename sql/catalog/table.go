@@ -50,9 +50,7 @@ type Table struct {
 	// ValidFrom is the timestamp from which the data of this version are complete. It is set if older snapshots would see
 	// incomplete data, as after an index build or a bulk load. A transaction with an earlier read timestamp must not use this
 	// version. See also Snapshot.Date.
-	ValidFrom hlc.Timestamp `d:"13"`
-	// GCTTLSeconds overrides gc.ttl; 0 means the default.
-	GCTTLSeconds int32 `d:"14"`
+	ValidFrom hlc.Timestamp `d:"13"` // number 14 was reserved for a gc.ttl of the table
 	// OnCommit is what happens to a temporary table at commit. 0 means nothing.
 	OnCommit    byte `d:"15"`
 	StoredQuery `d:"inline"`
@@ -618,22 +616,12 @@ func (t *Table) ForeignKeyByOID(oid ID) *ForeignKey {
 
 // ForeignKeyByName returns the foreign key with a name, or nil.
 func (t *Table) ForeignKeyByName(name string) *ForeignKey {
-	for i := range t.ForeignKeys {
-		if t.ForeignKeys[i].Name == name {
-			return &t.ForeignKeys[i]
-		}
-	}
-	return nil
+	return first(t.ForeignKeys, func(k *ForeignKey) bool { return k.Name == name })
 }
 
 // CheckByName returns the check constraint with a name, or nil.
 func (t *Table) CheckByName(name string) *Check {
-	for i := range t.Checks {
-		if t.Checks[i].Name == name {
-			return &t.Checks[i]
-		}
-	}
-	return nil
+	return first(t.Checks, func(k *Check) bool { return k.Name == name })
 }
 
 // IndexSpan returns the span of an index's entries.
@@ -694,4 +682,14 @@ type Security struct {
 	RowSecurity      bool     `d:"21"`
 	ForceRowSecurity bool     `d:"22"`
 	Policies         []Policy `d:"23"`
+}
+
+// first returns a pointer to the first element of list that matches, or nil.
+func first[T any](list []T, matches func(*T) bool) *T {
+	for i := range list {
+		if matches(&list[i]) {
+			return &list[i]
+		}
+	}
+	return nil
 }

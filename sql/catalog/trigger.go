@@ -120,8 +120,5 @@ func (t *Table) SortTriggers() {
 
 // TriggerByName returns the trigger with the name, or nil.
 func (t *Table) TriggerByName(name string) *Trigger {
-	if i := slices.IndexFunc(t.Triggers, func(g Trigger) bool { return g.Name == name }); i >= 0 {
-		return &t.Triggers[i]
-	}
-	return nil
+	return first(t.Triggers, func(g *Trigger) bool { return g.Name == name })
 }

@@ -411,14 +411,10 @@ func kindWithin(t *types.T) byte {
 
 // Attribute returns the attribute of a composite type with the name, or nil if there is none.
 func (t *Type) Attribute(name string) *Column {
-	if t.Composite != nil {
-		for i := range t.Composite.Columns {
-			if c := &t.Composite.Columns[i]; c.Name == name && !c.Dropped {
-				return c
-			}
-		}
+	if t.Composite == nil {
+		return nil
 	}
-	return nil
+	return first(t.Composite.Columns, func(c *Column) bool { return c.Name == name && !c.Dropped })
 }
 
 // Class is a composite type in the form of a relation, as in pg_class and pg_attribute.

@@ -45,33 +45,30 @@ func StatisticsDef(ctx context.Context, c *catalog.Collection, d Definer, id cat
 	if !isTable {
 		return "", false
 	}
-	for i := range t.Statistics {
-		s := &t.Statistics[i]
-		if s.OID != id {
-			continue
-		}
-		var names []string
-		for _, n := range s.Columns {
-			names = append(names, quote.Ident(t.Column(n).Name))
-		}
-		for _, e := range s.Exprs {
-			names = append(names, indexExpression(d.Expr(ctx, c, t, e.SQL, nil, true)))
-		}
-		if columns {
-			return strings.Join(names, ", "), true
-		}
-		kinds := ""
-		if s.Kinds != "dfm" && len(names) > 1 {
-			var some []string
-			for _, k := range []byte(s.Kinds) {
-				some = append(some, map[byte]string{'d': "ndistinct", 'f': "dependencies", 'm': "mcv"}[k])
-			}
-			kinds = " (" + strings.Join(some, ", ") + ")"
-		}
-		return "CREATE STATISTICS " + quote.Ident(c.SchemaName(s.Schema)) + "." + quote.Ident(s.Name) + kinds + " ON " + strings.Join(names, ", ") +
-			" FROM ", true
+	s := t.StatisticsByOID(id)
+	if s == nil {
+		return "", false
 	}
-	return "", false
+	var names []string
+	for _, n := range s.Columns {
+		names = append(names, quote.Ident(t.Column(n).Name))
+	}
+	for _, e := range s.Exprs {
+		names = append(names, indexExpression(d.Expr(ctx, c, t, e.SQL, nil, true)))
+	}
+	if columns {
+		return strings.Join(names, ", "), true
+	}
+	kinds := ""
+	if s.Kinds != "dfm" && len(names) > 1 {
+		var some []string
+		for _, k := range []byte(s.Kinds) {
+			some = append(some, map[byte]string{'d': "ndistinct", 'f': "dependencies", 'm': "mcv"}[k])
+		}
+		kinds = " (" + strings.Join(some, ", ") + ")"
+	}
+	return "CREATE STATISTICS " + quote.Ident(c.SchemaName(s.Schema)) + "." + quote.Ident(s.Name) + kinds + " ON " + strings.Join(names, ", ") +
+		" FROM ", true
 }
 
 // StatisticsExprs implements pg_get_statisticsobjdef_expressions. The result is NULL if there are no expressions.

@@ -112,17 +112,7 @@ func mergeGrants(table, column []catalog.Grant) []catalog.Grant {
 	var out []catalog.Grant
 	for _, g := range append(append(out, table...), column...) {
 		g.Column, g.Privileges, g.GrantOption = 0, g.Privileges&catalog.ColumnRights, g.GrantOption&catalog.ColumnRights
-		merged := false
-		for i := range out {
-			if out[i].Grantee == g.Grantee && out[i].Grantor == g.Grantor {
-				out[i].Privileges |= g.Privileges
-				out[i].GrantOption |= g.GrantOption
-				merged = true
-			}
-		}
-		if !merged {
-			out = append(out, g)
-		}
+		out = catalog.MergeGrant(out, g)
 	}
 	return out
 }

@@ -90,12 +90,12 @@ func (c *call) statisticsVisible(id catalog.ID) (types.Datum, error) {
 	if !ok {
 		return null, nil
 	}
-	i := slices.IndexFunc(t.Statistics, func(s catalog.Statistics) bool { return s.OID == id })
-	if i < 0 {
+	s := t.StatisticsByOID(id)
+	if s == nil {
 		return null, nil
 	}
 	path, err := c.coll.SearchSchemas(c.ec.Ctx, false)
-	return types.NewBool(slices.ContainsFunc(path, func(sc *catalog.Schema) bool { return sc.ID == t.Statistics[i].Schema })), err
+	return types.NewBool(slices.ContainsFunc(path, func(sc *catalog.Schema) bool { return sc.ID == s.Schema })), err
 }
 
 // operatorVisible reports whether the name of a user-defined operator finds it without a schema, if the operands have exactly its
