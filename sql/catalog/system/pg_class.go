@@ -190,26 +190,13 @@ func setSize(r *reader, t *catalog.Table) {
 	}
 }
 
-// methodID returns the OID of an access method.
-func methodID(method string) catalog.ID {
-	switch method {
-	case catalog.MethodHash:
-		return amHash
-	case catalog.MethodBRIN:
-		return amBRIN
-	case catalog.MethodGIN:
-		return amGIN
-	case catalog.MethodGiST:
-		return amGiST
-	case catalog.MethodSPGiST:
-		return amSPGiST
-	case catalog.MethodHNSW:
-		return amHNSW
-	case catalog.MethodIVFFlat:
-		return amIVFFlat
-	}
-	return amBtree
+var methodIDs = map[string]catalog.ID{
+	catalog.MethodHash: amHash, catalog.MethodBRIN: amBRIN, catalog.MethodGIN: amGIN, catalog.MethodGiST: amGiST,
+	catalog.MethodSPGiST: amSPGiST, catalog.MethodHNSW: amHNSW, catalog.MethodIVFFlat: amIVFFlat,
 }
+
+// methodID returns the OID of an access method.
+func methodID(method string) catalog.ID { return cmp.Or(methodIDs[method], amBtree) }
 
 // indexClassRow sets the columns of an index's pg_class row.
 func indexClassRow(r *reader, t *catalog.Table, x *catalog.Index) {

@@ -11,8 +11,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// proc contains the parts of a function's signature.
-type proc struct {
+// Signature contains the parameters and the result of a function, for pg_get_function_arguments and similar functions.
+type Signature struct {
 	name, kind   string
 	source       string
 	set          bool
@@ -29,12 +29,12 @@ type proc struct {
 	direct  int
 }
 
-// UserFunction describes a user-defined function for pg_get_function_arguments and similar functions.
-type UserFunction struct{ p proc }
+// BuiltinSignature returns the signature of a built-in function, or nil if there is none with the OID.
+func BuiltinSignature(id types.OID) *Signature { return procs()[id] }
 
-// NewUserFunction returns the description of f. defaults are the texts of its default values.
-func NewUserFunction(f *catalog.Function, defaults []string) *UserFunction {
-	p := proc{name: f.Name, kind: f.RoutineKind()[:1], set: f.ReturnsSet, result: f.Result.OID, defaults: len(defaults), defaultTexts: defaults}
+// NewSignature returns the signature of a user-defined function. defaults are the texts of its default values.
+func NewSignature(f *catalog.Function, defaults []string) *Signature {
+	p := Signature{name: f.Name, kind: f.RoutineKind()[:1], set: f.ReturnsSet, result: f.Result.OID, defaults: len(defaults), defaultTexts: defaults}
 	if a := f.Aggregate; a != nil {
 		p.ordered, p.direct = a.Kind != 0, int(a.Direct)
 	}
@@ -44,22 +44,12 @@ func NewUserFunction(f *catalog.Function, defaults []string) *UserFunction {
 			p.args = append(p.args, a.Type.OID)
 		}
 	}
-	return &UserFunction{p}
-}
-
-// Result implements pg_get_function_result.
-func (u *UserFunction) Result(typeName func(types.OID) string) string {
-	return u.p.resultText(typeName)
-}
-
-// Arguments implements pg_get_function_arguments or, if identity is set, pg_get_function_identity_arguments.
-func (u *UserFunction) Arguments(identity bool, typeName func(types.OID) string) string {
-	return u.p.arguments(identity, typeName)
+	return &p
 }
 
 // procs are the built-in functions by OID, from static.gz.
-var procs = sync.OnceValue(func() map[types.OID]*proc {
-	out := map[types.OID]*proc{}
+var procs = sync.OnceValue(func() map[types.OID]*Signature {
+	out := map[types.OID]*Signature{}
 	eachStatic("pg_proc", func(field func(string) string) {
 		get := func(column string) string {
 			if v := field(column); v != `\N` {
@@ -67,7 +57,7 @@ var procs = sync.OnceValue(func() map[types.OID]*proc {
 			}
 			return ""
 		}
-		p := &proc{
+		p := &Signature{
 			name: get("proname"), source: get("prosrc"), kind: get("prokind"), set: get("proretset") == "t", result: oidOf(get("prorettype")),
 			variadic: oidOf(get("provariadic")), args: oidsOf(strings.Fields(get("proargtypes"))), all: oidsOf(elements(get("proallargtypes"))),
 			modes: elements(get("proargmodes")), names: elements(get("proargnames")), defaultText: get("proargdefaults"),
@@ -104,16 +94,8 @@ func elements(s string) []string {
 	return parts
 }
 
-// FunctionResult implements pg_get_function_result for built-in functions. ok is false if there is no such function.
-func FunctionResult(id types.OID, typeName func(types.OID) string) (string, bool) {
-	p := procs()[id]
-	if p == nil {
-		return "", false
-	}
-	return p.resultText(typeName), true
-}
-
-func (p *proc) resultText(typeName func(types.OID) string) string {
+// Result implements pg_get_function_result.
+func (p *Signature) Result(typeName func(types.OID) string) string {
 	var columns []string
 	for i, m := range p.modes {
 		if m == "t" {
@@ -130,17 +112,8 @@ func (p *proc) resultText(typeName func(types.OID) string) string {
 	return name
 }
 
-// FunctionArguments implements pg_get_function_arguments for built-in functions or, if identity is set,
-// pg_get_function_identity_arguments.
-func FunctionArguments(id types.OID, identity bool, typeName func(types.OID) string) (string, bool) {
-	p := procs()[id]
-	if p == nil {
-		return "", false
-	}
-	return p.arguments(identity, typeName), true
-}
-
-func (p *proc) arguments(identity bool, typeName func(types.OID) string) string {
+// Arguments implements pg_get_function_arguments or, if identity is set, pg_get_function_identity_arguments.
+func (p *Signature) Arguments(identity bool, typeName func(types.OID) string) string {
 	list := p.args
 	if p.all != nil {
 		list = p.all

@@ -373,16 +373,9 @@ func arrayOf(elem *types.T, elems []types.Datum) types.Datum {
 	return types.NewArrayDatum(types.NewArray(elem, elems))
 }
 
-// vectorOf returns an int2vector or oidvector. Its subscripts start at 0.
+// vectorOf returns an int2vector or oidvector.
 func vectorOf(elem *types.T, elems []types.Datum) types.Datum {
-	a := types.NewArray(elem, elems)
-	if len(elems) == 0 {
-		a.Dims = make([]types.ArrayDim, 1) // an empty vector has a dimension, unlike an empty array
-	}
-	for i := range a.Dims {
-		a.Dims[i].Lower = 0
-	}
-	return types.NewArrayDatum(a)
+	return types.NewArrayDatum(types.NewVector(elem, elems))
 }
 
 func texts(elem *types.T, ss []string) types.Datum {

@@ -460,12 +460,7 @@ func (n Names) lookUpRoutine(t *types.T, text string) (types.OID, bool, error) {
 		}
 	}
 	for _, f := range found {
-		in := f.Inputs()
-		same := len(in) == len(want)
-		for i := 0; same && i < len(in); i++ {
-			same = in[i].Type.OID == want[i]
-		}
-		if same {
+		if slices.EqualFunc(f.Inputs(), want, func(p catalog.FunctionParam, oid types.OID) bool { return p.Type.OID == oid }) {
 			return types.OID(f.ID), false, nil
 		}
 	}
@@ -476,11 +471,7 @@ func (n Names) lookUpRoutine(t *types.T, text string) (types.OID, bool, error) {
 func (n Names) routineName(t *types.T, f *catalog.Function) string {
 	name := quote.Ident(f.Name)
 	found, err := n.host.Catalog().AllFunctions(n.host.Context(), "", f.Name)
-	visible := false
-	for _, o := range found {
-		visible = visible || o.ID == f.ID
-	}
-	if err != nil || !visible {
+	if err != nil || !slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == f.ID }) {
 		name = quote.Ident(n.host.Catalog().SchemaName(f.Schema)) + "." + name
 	}
 	if t.OID == types.OIDRegproc {

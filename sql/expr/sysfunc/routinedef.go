@@ -25,38 +25,43 @@ func (c *call) userFunction() (*catalog.Function, error) {
 	return c.coll.ResolveFunction(u)
 }
 
-// signature returns the parameters and the result of a user-defined function in the form that prints them.
-func (c *call) signature(u *catalog.Function) *system.UserFunction {
+// signature returns the signature of u. If u is nil, it returns that of the built-in function whose OID is the first argument, or nil.
+func (c *call) signature(u *catalog.Function) *system.Signature {
+	if u == nil {
+		return system.BuiltinSignature(c.args[0].OID())
+	}
 	var defaults []string
 	for _, p := range u.Params {
 		if p.Default != nil {
 			defaults = append(defaults, c.definitions().Expr(c.ec.Ctx, c.coll, nil, p.Default.SQL, p.Type, false))
 		}
 	}
-	return system.NewUserFunction(u, defaults)
+	return system.NewSignature(u, defaults)
 }
 
 // functionResult implements pg_get_function_result.
 func (c *call) functionResult() (types.Datum, error) {
-	switch u, err := c.userFunction(); {
-	case err != nil || u != nil && u.Procedure:
+	u, err := c.userFunction()
+	if err != nil || u != nil && u.Procedure {
 		return null, err
-	case u != nil:
-		return textDatum(c.signature(u).Result(c.typeNamed)), nil
 	}
-	return textOr(system.FunctionResult(c.args[0].OID(), c.typeNamed))
+	if s := c.signature(u); s != nil {
+		return textDatum(s.Result(c.typeNamed)), nil
+	}
+	return null, nil
 }
 
 // functionArguments implements pg_get_function_arguments or, with identity, pg_get_function_identity_arguments.
 func functionArguments(identity bool) body {
 	return func(c *call) (types.Datum, error) {
-		switch u, err := c.userFunction(); {
-		case err != nil:
+		u, err := c.userFunction()
+		if err != nil {
 			return null, err
-		case u != nil:
-			return textDatum(c.signature(u).Arguments(identity, c.typeNamed)), nil
 		}
-		return textOr(system.FunctionArguments(c.args[0].OID(), identity, c.typeNamed))
+		if s := c.signature(u); s != nil {
+			return textDatum(s.Arguments(identity, c.typeNamed)), nil
+		}
+		return null, nil
 	}
 }
 
