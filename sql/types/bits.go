@@ -5,6 +5,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -30,8 +31,8 @@ func BitsOfDigits(digits string, hex bool) (Datum, error) {
 	out := make([]byte, 0, len(digits))
 	for i, r := range digits {
 		switch {
-		case hex && r < 0x80 && hexDigit(digits[i]) >= 0:
-			n := hexDigit(digits[i])
+		case hex && r < 0x80 && quote.HexDigit(digits[i]) >= 0:
+			n := quote.HexDigit(digits[i])
 			out = append(out, '0'+byte(n>>3&1), '0'+byte(n>>2&1), '0'+byte(n>>1&1), '0'+byte(n&1))
 		case hex:
 			return Null, sqlstate.New(sqlstate.InvalidTextRepresentation, "\"%c\" is not a valid hexadecimal digit", r)

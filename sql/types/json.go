@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -379,7 +380,7 @@ func (p *jsonParser) escapedStr(start int) (string, error) {
 				if p.i >= len(p.s) {
 					return "", p.errorf("The input string ended unexpectedly.")
 				}
-				h := hexDigit(p.s[p.i])
+				h := quote.HexDigit(p.s[p.i])
 				if h < 0 {
 					return "", p.errorf("\"\\u\" must be followed by four hexadecimal digits.")
 				}
@@ -413,16 +414,4 @@ func (p *jsonParser) escapedStr(start int) (string, error) {
 		}
 	}
 	return "", p.errorf("Token \"%s\" is invalid.", p.s[start-1:])
-}
-
-func hexDigit(c byte) int {
-	switch {
-	case c >= '0' && c <= '9':
-		return int(c - '0')
-	case c >= 'a' && c <= 'f':
-		return int(c-'a') + 10
-	case c >= 'A' && c <= 'F':
-		return int(c-'A') + 10
-	}
-	return -1
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -71,10 +72,10 @@ func parseMacaddr8(text string) (Datum, error) {
 			sep = s[i]
 			i++
 		}
-		if i+1 >= len(s) || hexDigit(s[i]) < 0 || hexDigit(s[i+1]) < 0 || len(out) == 8 {
+		if i+1 >= len(s) || quote.HexDigit(s[i]) < 0 || quote.HexDigit(s[i+1]) < 0 || len(out) == 8 {
 			return Null, errInvalidInput("macaddr8", text)
 		}
-		out = append(out, byte(hexDigit(s[i])<<4|hexDigit(s[i+1])))
+		out = append(out, byte(quote.HexDigit(s[i])<<4|quote.HexDigit(s[i+1])))
 		i += 2
 	}
 	switch len(out) {

@@ -586,7 +586,7 @@ func parseBytea(text string) ([]byte, error) {
 			if hi < 0 && isSpace(c) {
 				continue
 			}
-			h := hexDigit(c)
+			h := quote.HexDigit(c)
 			if h < 0 {
 				r, _ := utf8.DecodeRuneInString(text[i:])
 				return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid hexadecimal digit: \"%c\"", r)
@@ -643,7 +643,7 @@ func parseUUID(text string) (Datum, error) {
 		if i+1 >= len(s) || len(out) == 16 {
 			return bad()
 		}
-		hi, lo := hexDigit(s[i]), hexDigit(s[i+1])
+		hi, lo := quote.HexDigit(s[i]), quote.HexDigit(s[i+1])
 		if hi < 0 || lo < 0 {
 			return bad()
 		}

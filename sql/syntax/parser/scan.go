@@ -5,6 +5,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -416,8 +417,8 @@ func (s *scanner) escape(i int, b *strings.Builder) (int, *sqlstate.Error) {
 		return j, s.putByte(byte(v), b)
 	case 'x':
 		v, j := 0, i+2
-		for j < i+4 && hexValue(s.peekAt(j)) >= 0 {
-			v = v*16 + hexValue(s.src[j])
+		for j < i+4 && quote.HexDigit(s.peekAt(j)) >= 0 {
+			v = v*16 + quote.HexDigit(s.src[j])
 			j++
 		}
 		if j == i+2 {
@@ -480,22 +481,10 @@ func (s *scanner) putByte(c byte, b *strings.Builder) *sqlstate.Error {
 	return nil
 }
 
-func hexValue(c byte) int {
-	switch {
-	case c >= '0' && c <= '9':
-		return int(c - '0')
-	case c >= 'a' && c <= 'f':
-		return int(c-'a') + 10
-	case c >= 'A' && c <= 'F':
-		return int(c-'A') + 10
-	}
-	return -1
-}
-
 func (s *scanner) hexRune(i, n int) (rune, bool) {
 	var r rune
 	for j := i; j < i+n; j++ {
-		v := hexValue(s.peekAt(j))
+		v := quote.HexDigit(s.peekAt(j))
 		if v < 0 || r > 0x10FFFFF {
 			return 0, false
 		}
@@ -521,7 +510,7 @@ func (s *scanner) unicode(start int, t token) token {
 			if u.kind == tError {
 				return u
 			}
-			if len(u.text) != 1 || hexValue(u.text[0]) >= 0 || u.text[0] == '+' || u.text[0] == '\'' || u.text[0] == '"' || isSpace(u.text[0]) {
+			if len(u.text) != 1 || quote.HexDigit(u.text[0]) >= 0 || u.text[0] == '+' || u.text[0] == '\'' || u.text[0] == '"' || isSpace(u.text[0]) {
 				return s.fail(at, "invalid Unicode escape character at or near \"%s\"", s.src[at:u.end])
 			}
 			esc = u.text[0]
@@ -595,7 +584,7 @@ func (s *scanner) bits(start int, kind tokenKind) token {
 		switch {
 		case kind == tBits && c != '0' && c != '1':
 			return s.failWith(start, sqlstate.New(sqlstate.InvalidTextRepresentation, "\"%c\" is not a valid binary digit", c).At(start))
-		case kind == tHex && hexValue(c) < 0:
+		case kind == tHex && quote.HexDigit(c) < 0:
 			return s.failWith(start, sqlstate.New(sqlstate.InvalidTextRepresentation, "\"%c\" is not a valid hexadecimal digit", c).At(start))
 		}
 	}

@@ -3,6 +3,7 @@ package copyfmt
 import (
 	"bytes"
 
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -136,9 +137,9 @@ func unescape(field []byte) []byte {
 			c = v
 		case 'x':
 			v, digits := byte(0), 0
-			for digits < 2 && i+1 < len(field) && hexValue(field[i+1]) >= 0 {
+			for digits < 2 && i+1 < len(field) && quote.HexDigit(field[i+1]) >= 0 {
 				i++
-				v = v<<4 | byte(hexValue(field[i]))
+				v = v<<4 | byte(quote.HexDigit(field[i]))
 				digits++
 			}
 			if digits > 0 {
@@ -148,18 +149,6 @@ func unescape(field []byte) []byte {
 		out = append(out, c)
 	}
 	return out
-}
-
-func hexValue(c byte) int {
-	switch {
-	case c >= '0' && c <= '9':
-		return int(c - '0')
-	case c >= 'a' && c <= 'f':
-		return int(c-'a') + 10
-	case c >= 'A' && c <= 'F':
-		return int(c-'A') + 10
-	}
-	return -1
 }
 
 // AppendText appends a field in COPY's text format, with escapes.
