@@ -34,7 +34,7 @@ func appendArrayText(dst []byte, t *T, a *Array, s *Settings) []byte {
 		}
 		dst = append(dst, '=')
 	}
-	at, m, delimiter := 0, s.meter(), elem.delimiter()
+	at, m, delimiter := 0, s.MeterOrNil(), elem.delimiter()
 	var level func(dim int)
 	level = func(dim int) {
 		dst = append(dst, '{')
@@ -114,7 +114,7 @@ func quoteInPlace(dst []byte, start int, escape byte, m *Meter) []byte {
 }
 
 func appendRecordText(dst []byte, t *T, r *Record, s *Settings) []byte {
-	m := s.meter()
+	m := s.MeterOrNil()
 	dst = append(dst, '(')
 	for i, f := range r.Fields {
 		if i > 0 {
@@ -317,7 +317,7 @@ func (p *arrayParser) level(depth int, dims *[]int32) error {
 }
 
 func (p *arrayParser) element() error {
-	m := p.settings.meter()
+	m := p.settings.MeterOrNil()
 	if err := m.Step(50); err != nil {
 		return err
 	}

@@ -192,11 +192,8 @@ func parseNumericBinary(buf []byte) (Numeric, error) {
 	if scale > numericMaxScale {
 		return Numeric{}, errBinary("invalid scale in external \"numeric\" value")
 	}
-	if len(buf) < numericHeader+2*n {
-		return Numeric{}, ErrShort
-	}
-	if len(buf) > numericHeader+2*n {
-		return Numeric{}, ErrTrailing
+	if err := CheckSize(buf, numericHeader+2*n); err != nil {
+		return Numeric{}, err
 	}
 	if n > 0 && weight >= numericMaxIntDigits/decDigits {
 		return Numeric{}, errNumericOverflow
@@ -273,13 +270,13 @@ func appendArrayBinary(dst []byte, t *T, a *Array) []byte {
 		dst = be.AppendUint32(dst, uint32(d.Lower))
 	}
 	for _, e := range a.Elems {
-		dst = appendSized(dst, elem, e)
+		dst = AppendSized(dst, elem, e)
 	}
 	return dst
 }
 
-// appendSized appends a value after its length. The length of NULL is -1.
-func appendSized(dst []byte, t *T, d Datum) []byte {
+// AppendSized appends a value after its length. The length of NULL is -1.
+func AppendSized(dst []byte, t *T, d Datum) []byte {
 	if d.IsNull() {
 		return be.AppendUint32(dst, math.MaxUint32)
 	}
@@ -294,7 +291,7 @@ func appendRecordBinary(dst []byte, t *T, r *Record) []byte {
 	for i, f := range r.Fields {
 		ft := r.FieldType(t, i)
 		dst = be.AppendUint32(dst, uint32(ft.OID))
-		dst = appendSized(dst, ft, f)
+		dst = AppendSized(dst, ft, f)
 	}
 	return dst
 }
@@ -304,6 +301,17 @@ var ErrTrailing = sqlstate.New(sqlstate.InvalidBinaryRepr, "incorrect binary dat
 
 // ErrShort reports a binary form that ends too early.
 var ErrShort = sqlstate.New(sqlstate.ProtocolViolation, "insufficient data left in message")
+
+// CheckSize returns ErrShort or ErrTrailing unless a binary form, or its last part, has n bytes.
+func CheckSize(data []byte, n int) error {
+	switch {
+	case len(data) < n:
+		return ErrShort
+	case len(data) > n:
+		return ErrTrailing
+	}
+	return nil
+}
 
 func errNoByte() error { return sqlstate.New(sqlstate.ProtocolViolation, "no data left in message") }
 
@@ -350,7 +358,7 @@ func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		return NewInt(int64(int32(be.Uint32(buf)))), nil
 	case OIDDate:
 		d := int64(int32(be.Uint32(buf)))
-		if d != DateInfinity && d != DateNegInfinity && (d < minDate || d >= endDate) {
+		if d != DateInfinity && d != DateNegInfinity && (d < MinDate || d >= EndDate) {
 			return Null, sqlstate.New(sqlstate.DatetimeFieldOverflow, "date out of range")
 		}
 		return NewInt(d), nil
@@ -402,7 +410,7 @@ func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		if err := sqlstate.CheckUTF8(buf); err != nil {
 			return Null, err
 		}
-		return NewBytes(buf), ValidateJSON(string(buf), s.meter())
+		return NewBytes(buf), ValidateJSON(string(buf), s.MeterOrNil())
 	case OIDJSONB:
 		if len(buf) == 0 {
 			return Null, ErrShort
@@ -413,7 +421,7 @@ func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		if err := sqlstate.CheckUTF8(buf); err != nil {
 			return Null, err
 		}
-		v, err := ParseLongJSONB(string(buf[1:]), s.meter())
+		v, err := ParseLongJSONB(string(buf[1:]), s.MeterOrNil())
 		return NewBytesOf(FamJSONB, v), err
 	case OIDJSONPath:
 		if len(buf) == 0 {
@@ -452,7 +460,7 @@ func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 	}
 	switch {
 	case t.hasCodec():
-		value, err := t.Definition.Receive(buf, s.meter())
+		value, err := t.Definition.Receive(buf, s.MeterOrNil())
 		return extensionDatum(t, value, err)
 	case t.Category == CatGeometric:
 		return parseShapeBinary(t, buf)

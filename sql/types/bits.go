@@ -63,13 +63,11 @@ func parseBitsBinary(buf []byte) (Datum, error) {
 		return Null, ErrShort
 	}
 	n, data := int(binary.BigEndian.Uint32(buf)), buf[4:]
-	switch size := (n + 7) / 8; {
-	case n > math.MaxInt32:
+	if n > math.MaxInt32 {
 		return Null, errBinary("invalid length in external bit string")
-	case size > len(data):
-		return Null, ErrShort
-	case size < len(data):
-		return Null, ErrTrailing
+	}
+	if err := CheckSize(data, (n+7)/8); err != nil {
+		return Null, err
 	}
 	out := make([]byte, n)
 	for i := range out {

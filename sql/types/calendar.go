@@ -37,8 +37,10 @@ const (
 	TimestampInfinity    = int64(math.MaxInt64)
 	TimestampNegInfinity = int64(math.MinInt64)
 
-	minDate      = int64(-julianOf2000)
-	endDate      = int64(2147483494 - julianOf2000)
+	// MinDate is the first finite date, and EndDate the day after the last one.
+	MinDate = int64(-julianOf2000)
+	EndDate = int64(2147483494 - julianOf2000)
+
 	minTimestamp = int64(-211813488000000000)
 	endTimestamp = int64(9223371331200000000)
 )

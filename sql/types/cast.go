@@ -232,7 +232,7 @@ func castToText(s *Settings, d Datum, from, to *T, explicit bool) (Datum, error)
 func castFromText(s *Settings, d Datum, from, to *T, explicit bool) (Datum, error) {
 	text := d.Str()
 	if !to.hasShortText() { // the result may alias the text
-		if err := s.meter().Room(int64(len(text))); err != nil {
+		if err := s.MeterOrNil().Room(int64(len(text))); err != nil {
 			return Null, err
 		}
 		text = longbytes.CloneString(text)
@@ -266,7 +266,7 @@ func castArray(elemFn CastFunc) CastFunc {
 		if elemFn != nil {
 			a.Elems = make([]Datum, len(a.Elems))
 			for i, e := range d.Array().Elems {
-				if err := s.meter().Step(castSteps); err != nil {
+				if err := s.MeterOrNil().Step(castSteps); err != nil {
 					return Null, err
 				}
 				if e.IsNull() && to.Elem.Domain == nil {
@@ -706,7 +706,7 @@ func castIntervalToTime(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
 }
 
 func castJSONToJSONB(s *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	v, err := ParseLongJSONB(d.Str(), s.meter())
+	v, err := ParseLongJSONB(d.Str(), s.MeterOrNil())
 	return NewBytesOf(FamJSONB, v), err
 }
 

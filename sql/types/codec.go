@@ -18,7 +18,7 @@ func AppendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 // AppendLongText is like AppendText but returns an error if the text exceeds the limits of s.Meter.
 func AppendLongText(dst []byte, t *T, d Datum, s *Settings) ([]byte, error) {
 	dst = appendText(dst, t, d, s)
-	return dst, s.meter().failure()
+	return dst, s.MeterOrNil().failure()
 }
 
 // ParseNullable is ParseText for a text that may be NULL. A domain may refuse NULL.

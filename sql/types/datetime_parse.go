@@ -744,7 +744,7 @@ func parseDate(text string, s *Settings) (int64, error) {
 
 // CheckDate returns the date that was read from a text, or an error if it is out of range.
 func CheckDate(days int64, text string) (int64, error) {
-	if days < minDate || days >= endDate {
+	if days < MinDate || days >= EndDate {
 		return 0, sqlstate.New(sqlstate.DatetimeFieldOverflow, "date out of range: \"%s\"", text)
 	}
 	return days, nil

@@ -166,7 +166,7 @@ const textGrowth = 4
 
 // appendExtensionText appends the text form of a value whose type has a codec.
 func appendExtensionText(dst []byte, t *T, d Datum, s *Settings) []byte {
-	if !s.meter().extend(dst, textGrowth*len(d.Bytes())) {
+	if !s.MeterOrNil().extend(dst, textGrowth*len(d.Bytes())) {
 		return dst
 	}
 	return t.Definition.Format(dst, d.Bytes())

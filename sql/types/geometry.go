@@ -2,6 +2,7 @@ package types
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -85,7 +86,7 @@ func (t *T) delimiter() byte {
 }
 
 func appendShape(dst []byte, t *T, d Datum, s *Settings) []byte {
-	if !s.meter().extend(dst, 2*len(d.Bytes())) {
+	if !s.MeterOrNil().extend(dst, 2*len(d.Bytes())) {
 		return dst
 	}
 	return geometry.AppendText(dst, t.Name, d.Bytes(), func(dst []byte, f float64) []byte {
@@ -94,7 +95,7 @@ func appendShape(dst []byte, t *T, d Datum, s *Settings) []byte {
 }
 
 func parseShape(t *T, text string, s *Settings) (Datum, error) {
-	if err := s.meter().Room(4 * int64(len(text))); err != nil { // '1,1' becomes 20 bytes
+	if err := s.MeterOrNil().Room(4 * int64(len(text))); err != nil { // '1,1' becomes 20 bytes
 		return Null, err
 	}
 	b, err := geometry.Parse(t.Name, text, func(number string) (float64, error) { return parseFloat(number, 64) })
@@ -103,13 +104,8 @@ func parseShape(t *T, text string, s *Settings) (Datum, error) {
 
 func parseShapeBinary(t *T, buf []byte) (Datum, error) {
 	b, size, err := geometry.Check(t.Name, buf)
-	switch {
-	case err != nil:
+	if err := cmp.Or(err, CheckSize(buf, size)); err != nil {
 		return Null, err
-	case len(buf) < size:
-		return Null, ErrShort
-	case len(buf) > size:
-		return Null, ErrTrailing
 	}
 	return NewBytes(b), nil
 }

@@ -91,7 +91,7 @@ func (of *RangeOf) next(d Datum, inclusive bool) (Datum, bool, error) {
 		switch {
 		case d.Int() == DateInfinity || d.Int() == DateNegInfinity:
 			return d, inclusive, nil
-		case d.Int()+1 >= endDate:
+		case d.Int()+1 >= EndDate:
 			return Null, false, sqlstate.New(sqlstate.DatetimeFieldOverflow, "date out of range")
 		}
 	}

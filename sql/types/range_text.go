@@ -37,7 +37,7 @@ func appendRangeText(dst []byte, of *RangeOf, r *Range, s *Settings) []byte {
 			quote = quote || strings.IndexByte(`"\()[],`, c) >= 0 || isSpace(c)
 		}
 		if quote {
-			dst = quoteInPlace(dst, start, 0, s.meter())
+			dst = quoteInPlace(dst, start, 0, s.MeterOrNil())
 		}
 	}
 	if r.LowerInc {
@@ -240,7 +240,7 @@ func appendRangeBinary(dst []byte, of *RangeOf, r *Range) []byte {
 	dst = append(dst, flags)
 	for _, d := range []Datum{r.Lower, r.Upper} {
 		if !d.IsNull() {
-			dst = appendSized(dst, of.Subtype, d)
+			dst = AppendSized(dst, of.Subtype, d)
 		}
 	}
 	return dst

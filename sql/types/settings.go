@@ -87,8 +87,8 @@ func (s *Settings) label(t *T, name string) (order int64, ok bool) {
 	return order, ok
 }
 
-// meter returns the Meter of s, which may be nil.
-func (s *Settings) meter() *Meter {
+// MeterOrNil returns the Meter of s, which may be nil.
+func (s *Settings) MeterOrNil() *Meter {
 	if s == nil {
 		return nil
 	}

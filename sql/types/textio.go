@@ -37,7 +37,7 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	case OIDNumeric:
 		return d.Numeric().AppendText(dst)
 	case OIDBytea:
-		if !s.meter().extend(dst, 2*len(d.Bytes())) {
+		if !s.MeterOrNil().extend(dst, 2*len(d.Bytes())) {
 			return dst
 		}
 		return appendBytea(dst, d.Bytes(), s)
@@ -60,7 +60,7 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	case OIDInterval:
 		return AppendInterval(dst, d.Interval(), s.IntervalStyle)
 	case OIDJSONB:
-		return d.JSON().appendText(dst, s.meter())
+		return d.JSON().appendText(dst, s.MeterOrNil())
 	case OIDInet, OIDCidr:
 		return appendInet(dst, d, t.OID == OIDCidr)
 	case OIDChar:
@@ -113,7 +113,7 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	case FamTimeTZ:
 		return appendText(dst, TimeTZT, d, s)
 	case FamJSONB:
-		return d.JSON().appendText(dst, s.meter())
+		return d.JSON().appendText(dst, s.MeterOrNil())
 	case FamArray:
 		return appendArrayText(dst, t, d.Array(), s)
 	case FamInet:
@@ -122,7 +122,7 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 		return dst
 	}
 	b := d.Bytes()
-	if len(b) >= LargeBytes && !s.meter().extend(dst, len(b)) {
+	if len(b) >= LargeBytes && !s.MeterOrNil().extend(dst, len(b)) {
 		return dst
 	}
 	return longbytes.Append(dst, b)
@@ -392,12 +392,12 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 		v, err := ParseInterval(text, t.Typmod, s.IntervalStyle)
 		return NewInterval(applyIntervalTypmod(v, t.Typmod)), err
 	case OIDJSON:
-		return NewString(text), ValidateJSON(text, s.meter())
+		return NewString(text), ValidateJSON(text, s.MeterOrNil())
 	case OIDJSONB:
-		v, err := ParseLongJSONB(text, s.meter())
+		v, err := ParseLongJSONB(text, s.MeterOrNil())
 		return NewBytesOf(FamJSONB, v), err
 	case OIDJSONPath:
-		return parseJSONPath(text, s.meter())
+		return parseJSONPath(text, s.MeterOrNil())
 	case OIDBit, OIDVarbit:
 		d, err := parseBits(text)
 		if err != nil {
@@ -442,7 +442,7 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 	case t.Kind == 'p', t.OID == OIDPgNodeTree:
 		return Null, sqlstate.New(sqlstate.FeatureNotSupported, "cannot accept a value of type %s", t.Name)
 	case t.hasCodec():
-		value, err := t.Definition.Parse(text, s.meter())
+		value, err := t.Definition.Parse(text, s.MeterOrNil())
 		return extensionDatum(t, value, err)
 	case t.Definition != nil:
 		return NewBytesOf(t.Family, NewString(text).Bytes()), nil

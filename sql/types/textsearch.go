@@ -24,21 +24,21 @@ func (d Datum) TSQuery() (*textsearch.Query, error) { return textsearch.DecodeQu
 const textSearchBytes = 24
 
 func appendTextSearch(dst []byte, t *T, d Datum, s *Settings) []byte {
-	if !s.meter().extend(dst, 2*len(d.Bytes())) {
+	if !s.MeterOrNil().extend(dst, 2*len(d.Bytes())) {
 		return dst
 	}
 	if t.OID == OIDTSVector {
 		return d.TSVector().AppendText(dst)
 	}
 	q, err := d.TSQuery()
-	if err != nil && s.meter() != nil {
+	if err != nil && s.MeterOrNil() != nil {
 		s.Meter.failed = err
 	}
 	return q.AppendText(dst)
 }
 
 func parseTextSearch(t *T, text string, s *Settings) (Datum, error) {
-	if err := s.meter().Room(textSearchBytes * int64(len(text))); err != nil {
+	if err := s.MeterOrNil().Room(textSearchBytes * int64(len(text))); err != nil {
 		return Null, err
 	}
 	if t.OID == OIDTSVector {
@@ -64,7 +64,7 @@ func appendTextSearchBinary(dst []byte, t *T, d Datum) []byte {
 }
 
 func parseTextSearchBinary(t *T, buf []byte, s *Settings) (Datum, error) {
-	if err := s.meter().Room(textSearchBytes * int64(len(buf))); err != nil {
+	if err := s.MeterOrNil().Room(textSearchBytes * int64(len(buf))); err != nil {
 		return Null, err
 	}
 	var d Datum

@@ -34,9 +34,6 @@ func (r *reader) maySeeColumn(rel catalog.Relation, num catalog.AttNum) bool {
 	return have&catalog.ColumnRights|column != 0
 }
 
-// privilegeTypes are the names of the Priv bits, in their order.
-var privilegeTypes = []string{"INSERT", "SELECT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "EXECUTE", "USAGE", "CREATE", "TEMPORARY", "CONNECT"}
-
 // eachGrant calls f for those privileges in a list that the reader may see. It first sets the columns grantor, grantee,
 // privilege_type and is_grantable.
 func eachGrant(r *reader, owner catalog.ID, list []catalog.Grant, enabled bool, f func(privilege uint32)) {
@@ -45,7 +42,7 @@ func eachGrant(r *reader, owner catalog.ID, list []catalog.Grant, enabled bool, 
 		if !mine && (enabled || g.Grantee != 0) {
 			continue
 		}
-		for i, name := range privilegeTypes {
+		for i, name := range types.ACLPrivileges {
 			bit := uint32(1) << i
 			if g.Privileges&bit == 0 {
 				continue

@@ -32,16 +32,6 @@ func appendText(dst []byte, s string) []byte {
 	return append(binary.BigEndian.AppendUint32(dst, uint32(len(s))), s...)
 }
 
-func appendDatum(dst []byte, t *types.T, d datum) []byte {
-	if d.IsNull() {
-		return binary.BigEndian.AppendUint32(dst, ^uint32(0))
-	}
-	at := len(dst)
-	dst = types.AppendBinary(append(dst, 0, 0, 0, 0), t, d)
-	binary.BigEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
-	return dst
-}
-
 var errPartial = sqlstate.New(sqlstate.DataCorrupted, "malformed partial aggregate state")
 
 // partialReader reads a partial state. After an error, it returns zeros. A malformed state must not change the group.

@@ -497,7 +497,7 @@ func (s *extremeState) Size() int64 {
 }
 
 func (s *extremeState) AppendPartial(dst []byte, g int) ([]byte, bool) {
-	return appendDatum(dst, s.t, s.best[g]), true
+	return types.AppendSized(dst, s.t, s.best[g]), true
 }
 
 func (s *extremeState) MergePartial(ec *ctx, g int, src []byte) ([]byte, error) {

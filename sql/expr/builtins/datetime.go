@@ -97,17 +97,12 @@ func errDateRange() error { return errf(sqlstate.DatetimeFieldOverflow, "date ou
 
 func dateInfinite(d int64) bool { return d == types.DateInfinity || d == types.DateNegInfinity }
 
-const (
-	dateMin = -2451545
-	dateEnd = 2147483494 - 2451545
-)
-
 func addDays(d, n int64) (datum, error) {
 	if dateInfinite(d) {
 		return types.NewInt(d), nil
 	}
 	s := d + n
-	if s < dateMin || s >= dateEnd {
+	if s < types.MinDate || s >= types.EndDate {
 		return null, errDateRange()
 	}
 	return types.NewInt(s), nil

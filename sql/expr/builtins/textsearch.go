@@ -119,16 +119,6 @@ func setWeight(v textsearch.Vector, weight datum, selected func(word string) boo
 	return v.SetWeight(w, selected), nil
 }
 
-func deleteWords(v textsearch.Vector, deleted func(word string) bool) textsearch.Vector {
-	out := v[:0]
-	for _, l := range v {
-		if !deleted(l.Word) {
-			out = append(out, l)
-		}
-	}
-	return out
-}
-
 func filterWeights(_ *ctx, v textsearch.Vector, weights datum) (textsearch.Vector, error) {
 	var set textsearch.Weights
 	for _, e := range weights.Array().Elems {
@@ -272,11 +262,11 @@ func textSearchFunctions() []*expr.Function {
 			return types.NewTSVector(v), nil
 		}),
 		vectorFn2("ts_delete", text, func(_ *ctx, v textsearch.Vector, word datum) (textsearch.Vector, error) {
-			return deleteWords(v, func(w string) bool { return w == word.Str() }), nil
+			return slices.DeleteFunc(v, func(l textsearch.Lexeme) bool { return l.Word == word.Str() }), nil
 		}),
 		vectorFn2("ts_delete", textArray, func(_ *ctx, v textsearch.Vector, words datum) (textsearch.Vector, error) {
 			deleted := wordsOf(words)
-			return deleteWords(v, func(w string) bool { return deleted[w] }), nil
+			return slices.DeleteFunc(v, func(l textsearch.Lexeme) bool { return deleted[l.Word] }), nil
 		}),
 		vectorFn2("ts_filter", types.ArrayOf(char), filterWeights),
 		fn1("tsvector_to_array", textArray, tsvector, vectorToArray), fn1("array_to_tsvector", tsvector, textArray, arrayToVector),

@@ -53,17 +53,13 @@ func roleNameOf(coll *catalog.Collection, id catalog.ID) string {
 	return strconv.FormatUint(uint64(id), 10)
 }
 
-// privilegesOfACL are the names of the privileges in the order of types.ACLLetters.
-var privilegesOfACL = [...]string{"INSERT", "SELECT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "EXECUTE", "USAGE", "CREATE",
-	"TEMPORARY", "CONNECT", "SET", "ALTER SYSTEM"}
-
 // makeACLItem implements makeaclitem(grantee, grantor, privilege, grantable).
 func (c *call) makeACLItem() (types.Datum, error) {
 	name := strings.ToUpper(strings.TrimSpace(c.args[2].Str()))
 	if name == "TEMP" {
 		name = "TEMPORARY"
 	}
-	i := slices.Index(privilegesOfACL[:], name)
+	i := slices.Index(types.ACLPrivileges[:], name)
 	if i < 0 {
 		return null, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized privilege type: \"%s\"", c.args[2].Str())
 	}
@@ -94,7 +90,7 @@ func aclExplode(ctx context.Context, coll *catalog.Collection, acl types.Datum) 
 		if err != nil {
 			continue // the input function has accepted the value
 		}
-		for i, privilege := range privilegesOfACL {
+		for i, privilege := range types.ACLPrivileges {
 			if a.Privileges&(1<<i) != 0 {
 				rows = append(rows, types.Row{byName(a.Grantor), byName(a.Grantee), textDatum(privilege), types.NewBool(a.GrantOption&(1<<i) != 0)})
 			}

@@ -208,12 +208,10 @@ func receive(buf []byte, _ *types.Meter) ([]byte, error) {
 			want += 8 * c.Dimensions()
 		}
 	}
-	switch {
-	case len(c) < want:
-		return nil, types.ErrShort
-	case len(c) > want:
-		return nil, types.ErrTrailing
-	case c.IsPoint():
+	if err := types.CheckSize(c, want); err != nil {
+		return nil, err
+	}
+	if c.IsPoint() {
 		return c, nil
 	}
 	return build(c.Dimensions(), c.corners), nil // the corners may be equal

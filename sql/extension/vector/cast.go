@@ -56,11 +56,11 @@ func elementsOf(s *types.Settings, d types.Datum, t *types.T) (dims int, element
 			if i == next.index {
 				x, next = next.x, v.next()
 			}
-			return x, meterOf(s).Step(1)
+			return x, s.MeterOrNil().Step(1)
 		}, nil
 	}
 	xs := appendElements(nil, t, d)
-	return len(xs), func(i int) (float32, error) { return xs[i], meterOf(s).Step(1) }, nil
+	return len(xs), func(i int) (float32, error) { return xs[i], s.MeterOrNil().Step(1) }, nil
 }
 
 func elementsOfArray(s *types.Settings, a *types.Array, of *types.T) (dims int, element func(i int) (float32, error), err error) {
@@ -76,7 +76,7 @@ func elementsOfArray(s *types.Settings, a *types.Array, of *types.T) (dims int, 
 		if of.Family != types.FamFloat { // the cast of float8 would refuse overflow and underflow, unlike pgvector
 			d, err = toReal(s, d, of, types.Float4, true)
 		}
-		return float32(d.Float()), cmp.Or(err, meterOf(s).Step(1))
+		return float32(d.Float()), cmp.Or(err, s.MeterOrNil().Step(1))
 	}, nil
 }
 
@@ -97,21 +97,14 @@ func buildSparse(dims int, element func(i int) (float32, error)) (sparse, error)
 
 func toArray(s *types.Settings, d types.Datum, from, _ *types.T, _ bool) (types.Datum, error) {
 	xs := appendElements(nil, from, d)
-	if err := meterOf(s).Room(int64(len(xs)) * types.Null.Size()); err != nil {
+	if err := s.MeterOrNil().Room(int64(len(xs)) * types.Null.Size()); err != nil {
 		return types.Null, err
 	}
 	elems := make([]types.Datum, len(xs))
 	for i, x := range xs {
 		elems[i] = types.NewFloat(float64(x))
 	}
-	return types.NewArrayDatum(types.NewArray(types.Float4, elems)), meterOf(s).Step(len(xs))
-}
-
-func meterOf(s *types.Settings) *types.Meter {
-	if s == nil {
-		return nil
-	}
-	return s.Meter
+	return types.NewArrayDatum(types.NewArray(types.Float4, elems)), s.MeterOrNil().Step(len(xs))
 }
 
 // castFunctions returns the functions behind the casts. Their second argument is the modifier of the result.

@@ -160,10 +160,10 @@ func (k dense) send(dst, value []byte) []byte {
 // receive reads the form that send writes.
 func (k dense) receive(data []byte, _ *types.Meter) ([]byte, error) {
 	if len(data) < 4 {
-		return nil, checkSize(data, 4)
+		return nil, types.CheckSize(data, 4)
 	}
 	dims, unused, data := int(binary.BigEndian.Uint16(data)), binary.BigEndian.Uint16(data[2:]), data[4:]
-	if err := cmp.Or(k.checkDims(dims), checkUnused(int(unused)), checkSize(data, dims*k.width())); err != nil {
+	if err := cmp.Or(k.checkDims(dims), checkUnused(int(unused)), types.CheckSize(data, dims*k.width())); err != nil {
 		return nil, err
 	}
 	return k.build(dims, func(i int) (float32, error) {
@@ -178,17 +178,6 @@ func (k dense) receive(data []byte, _ *types.Meter) ([]byte, error) {
 func checkUnused(n int) error {
 	if n != 0 {
 		return errData("expected unused to be 0, not %d", n)
-	}
-	return nil
-}
-
-// checkSize returns an error unless a part of a binary form has n bytes.
-func checkSize(data []byte, n int) error {
-	switch {
-	case len(data) < n:
-		return types.ErrShort
-	case len(data) > n:
-		return types.ErrTrailing
 	}
 	return nil
 }

@@ -200,7 +200,7 @@ func sendSparse(dst, value []byte) []byte {
 func receiveSparse(data []byte, _ *types.Meter) ([]byte, error) {
 	const header = 3
 	if len(data) < 4*header {
-		return nil, checkSize(data, 4*header)
+		return nil, types.CheckSize(data, 4*header)
 	}
 	number := func(i int) int { return int(int32(binary.BigEndian.Uint32(data[4*i:]))) }
 	dims, count := number(0), number(1)
@@ -210,7 +210,7 @@ func receiveSparse(data []byte, _ *types.Meter) ([]byte, error) {
 	if count > dims {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "sparsevec cannot have more elements than dimensions")
 	}
-	if err := cmp.Or(checkUnused(number(2)), checkSize(data, 4*(header+2*count))); err != nil {
+	if err := cmp.Or(checkUnused(number(2)), types.CheckSize(data, 4*(header+2*count))); err != nil {
 		return nil, err
 	}
 	entries := make([]entry, count)
