@@ -158,14 +158,7 @@ func (v Interval) Justify() (Interval, error) {
 		v.Days -= daysPerMonth
 		v.Months++
 	}
-	if v.Days > 0 && v.Micros < 0 {
-		v.Micros += MicrosPerDay
-		v.Days--
-	} else if v.Days < 0 && v.Micros > 0 {
-		v.Micros -= MicrosPerDay
-		v.Days++
-	}
-	return v, nil
+	return v.JustifyHours()
 }
 
 // AddInterval adds an interval to a timestamp without time zone. It adds the months first, then the days, then the time. If the
