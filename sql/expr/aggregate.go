@@ -221,8 +221,8 @@ func (s *userStates) MergePartial(*EvalContext, int, []byte) ([]byte, error) {
 func (r *Registry) Find(name string, args []*types.T, opt CallOptions) (*Function, error) {
 	opt.declared = true
 	best, ambiguous := selectCandidate(nil, r.candidates(name, args, opt), args)
-	if ambiguous != nil {
-		return nil, ambiguous.function(name, args, CallOptions{})
+	if ambiguous {
+		return nil, errAmbiguousFunction(name, args, CallOptions{})
 	}
 	if best == nil {
 		return nil, errNoFunction(name, args, opt)

@@ -46,9 +46,9 @@ type candidate struct {
 func (r *Registry) Call(s *types.Settings, name string, args []Expr, opt CallOptions) (Expr, error) {
 	argTypes := typesOf(args)
 	cands := r.candidates(name, argTypes, opt)
-	best, err := selectCandidate(s, cands, argTypes)
-	if err != nil {
-		return nil, err.function(name, argTypes, opt)
+	best, ambiguous := selectCandidate(s, cands, argTypes)
+	if ambiguous {
+		return nil, errAmbiguousFunction(name, argTypes, opt)
 	}
 	if best == nil || !exact(best.args, argTypes) {
 		if e, err := functionStyleCast(s, name, args, best != nil, opt); e != nil || err != nil {
@@ -64,7 +64,7 @@ func (r *Registry) Call(s *types.Settings, name string, args []Expr, opt CallOpt
 // Choose returns the overload that fits the arguments best, or nil if there is no such function.
 func (r *Registry) Choose(s *types.Settings, name string, args []Expr, opt CallOptions) *Function {
 	argTypes := typesOf(args)
-	if best, err := selectCandidate(s, r.candidates(name, argTypes, opt), argTypes); err == nil && best != nil {
+	if best, _ := selectCandidate(s, r.candidates(name, argTypes, opt), argTypes); best != nil {
 		return best.fn
 	}
 	return nil
@@ -220,24 +220,21 @@ func variadicElem(t *types.T) *types.T {
 	return t.Elem
 }
 
-// resolveError says that no single best candidate exists. The caller writes the message.
-type resolveError struct{}
-
 // selectCandidate implements PostgreSQL's func_select_candidate and the steps before it. It prefers an exact match. Otherwise it
 // takes the candidates that implicit casts can reach and narrows them by PostgreSQL's heuristics. If no candidate matches, it
-// returns nil without an error.
-func selectCandidate(s *types.Settings, cands []candidate, args []*types.T) (*candidate, *resolveError) {
-	best, err := bestCandidate(s, cands, args)
+// returns nil. ambiguous means that several match, and none is the best.
+func selectCandidate(s *types.Settings, cands []candidate, args []*types.T) (_ *candidate, ambiguous bool) {
+	best, ambiguous := bestCandidate(s, cands, args)
 	if best != nil && best.ambiguous {
-		return nil, &resolveError{}
+		return nil, true
 	}
-	return best, err
+	return best, ambiguous
 }
 
-func bestCandidate(s *types.Settings, cands []candidate, args []*types.T) (*candidate, *resolveError) {
+func bestCandidate(s *types.Settings, cands []candidate, args []*types.T) (_ *candidate, ambiguous bool) {
 	for i := range cands {
 		if exact(cands[i].args, args) {
-			return &cands[i], nil
+			return &cands[i], false
 		}
 	}
 	if slices.ContainsFunc(args, (*types.T).IsDomain) {
@@ -260,14 +257,14 @@ func bestCandidate(s *types.Settings, cands []candidate, args []*types.T) (*cand
 	}
 	switch len(fit) {
 	case 0:
-		return open, nil
+		return open, false
 	case 1:
-		return &fit[0], nil
+		return &fit[0], false
 	}
 	if best := narrow(s, fit, args); best != nil {
-		return best, nil
+		return best, false
 	}
-	return nil, &resolveError{}
+	return nil, true
 }
 
 // rangeOver reports whether r is a range or multirange of t. If t is a domain, it must stay one to match anyelement.
@@ -706,8 +703,7 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 	return call, nil
 }
 
-// function returns the error for a function call that cannot be resolved.
-func (*resolveError) function(name string, args []*types.T, opt CallOptions) error {
+func errAmbiguousFunction(name string, args []*types.T, opt CallOptions) error {
 	return sqlstate.New(sqlstate.AmbiguousFunction, "function %s is not unique", signature(name, args, opt)).
 		WithHint("Could not choose a best candidate function. You might need to add explicit type casts.")
 }
@@ -895,7 +891,7 @@ func chooseOperator(s *types.Settings, ops []*Operator, name string, left, right
 		cands[i].args = append(cands[i].args, o.Right)
 	}
 	best, ambiguous := selectCandidate(s, cands, args)
-	if ambiguous != nil {
+	if ambiguous {
 		return nil, sqlstate.New(sqlstate.AmbiguousFunction, "operator is not unique: %s", operatorSignature(name, left, right)).
 			WithHint("Could not choose a best candidate operator. You might need to add explicit type casts.")
 	}
