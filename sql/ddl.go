@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -58,8 +59,8 @@ func (d *ddl) dropTemporary() error {
 	return d.srv.cfg.Schema.DropTemp(d.state.Ctx, schema)
 }
 
-// execute runs a DDL statement.
-func (d *ddl) execute(st ast.Statement, args routine.Arguments) (session.Tag, error) {
+// execute runs a DDL statement. text is its source, for the audit log.
+func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (session.Tag, error) {
 	tag := session.Tag{Name: st.Tag()}
 	used := d.portals.tablesInUse()
 	if err := d.checkIdle(st, used); err != nil {
@@ -71,7 +72,9 @@ func (d *ddl) execute(st ast.Statement, args routine.Arguments) (session.Tag, er
 			if err != nil {
 				return tag, err
 			}
-			d.recorder.AuditWith(q)
+			if d.recorder.Audits() {
+				text += "; " + ast.Format(q) // the statement only names its query
+			}
 			filled := *c
 			filled.Query, st, args = q, &filled, own
 			if c.NoData {
@@ -90,7 +93,7 @@ func (d *ddl) execute(st ast.Statement, args routine.Arguments) (session.Tag, er
 	d.routines.Forget()
 	d = new(*d)
 	d.arguments, d.filled = args, nil
-	err := d.recorder.AuditSchemaChange(st, func() error {
+	err := d.recorder.AuditSchemaChange(&parser.Statement{AST: st, Text: text}, func() error {
 		if err := d.srv.cfg.Schema.Execute(d.state.Ctx, d.session(), st); err != nil {
 			return err
 		}

@@ -81,7 +81,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	args := p.arguments()
 	if c, ok := st.Statement.(*ast.CreateTableAs); ok {
 		of := *st
-		if of.Statement, filled, err = s.explainedQuery(c, &args, x); of.Statement == nil || err != nil {
+		if of.Statement, filled, err = s.explainedQuery(c, p.stmt.Text, &args, x); of.Statement == nil || err != nil {
 			return nil, err
 		}
 		outer := s.state.Filling
@@ -194,7 +194,8 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 
 // explainedQuery returns the statement whose plan is that of CREATE TABLE AS, or nil if the relation exists. With ANALYZE, it
 // creates the relation. The returned statement then fills the table with the returned ID. The arguments of EXECUTE replace args.
-func (s *Session) explainedQuery(c *ast.CreateTableAs, args *routine.Arguments, x *explainOptions) (ast.Statement, catalog.ID, error) {
+// text is the source of the EXPLAIN.
+func (s *Session) explainedQuery(c *ast.CreateTableAs, text string, args *routine.Arguments, x *explainOptions) (ast.Statement, catalog.ID, error) {
 	own := *c
 	if ex, ok := c.Query.(*ast.Execute); ok {
 		var err error
@@ -216,7 +217,7 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, args *routine.Arguments, 
 		x.Timing = x.Timing && x.analyze
 		create := own
 		create.NoData = c.NoData || x.analyze
-		if _, err := s.ddl.execute(&create, *args); id != 0 || err != nil {
+		if _, err := s.ddl.execute(&create, text, *args); id != 0 || err != nil {
 			return nil, 0, err
 		}
 	}

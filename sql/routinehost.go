@@ -63,7 +63,6 @@ func (h routineSession) Show(st *parser.Statement, args routine.Arguments) (_ []
 		columns, rows, err = h.s.variables.Show(a)
 	case *ast.Explain:
 		columns = explainColumns(a)
-		defer h.s.recorder.SwapUtility(h.s.recorder.SwapUtility(st.Text)) // EXPLAIN ANALYZE can create a table
 		rows, err = h.s.explain(routinePortal(st, args), a)
 	}
 	return fieldsOf(columns), rows, err

@@ -157,11 +157,11 @@ func init() {
 	define(writes, func(s *Session, p *portal, st *ast.CreateChangefeed) error {
 		return s.utilities.CreateChangefeed(st, p.formats)
 	}).columns = fixedColumns(utility.ChangefeedColumns)
-	define(writes, func(s *Session, _ *portal, st *ast.ControlJob) error { return s.utilities.ControlJob(st) })
+	define(writes, func(s *Session, p *portal, _ *ast.ControlJob) error { return s.utilities.ControlJob(p.stmt) })
 
 	schemaChange = &utilityStatement{traits: writes | repeatable | inRoutines, kind: observe.KindDDL, run: func(s *Session, p *portal) (tag, error) {
 		s.state.EnsureTxn()
-		return s.ddl.execute(p.stmt.AST, p.arguments())
+		return s.ddl.execute(p.stmt.AST, p.stmt.Text, p.arguments())
 	}}
 }
 
@@ -181,8 +181,8 @@ func fixedColumns(columns []session.Column) func(*Session, ast.Statement) ([]ses
 	return func(*Session, ast.Statement) ([]session.Column, error) { return columns, nil }
 }
 
-func backupStatement[T ast.Statement](s *Session, p *portal, st T) error {
-	return s.utilities.BackupStatement(st, p.formats)
+func backupStatement[T ast.Statement](s *Session, p *portal, _ T) error {
+	return s.utilities.BackupStatement(p.stmt, p.formats)
 }
 
 // notUtility stands for statements with a plan, and for those that are not implemented.
@@ -223,7 +223,6 @@ func (s *Session) utility(p *portal) (session.Tag, error) {
 		command, _, _ := strings.Cut(st.Tag(), " ")
 		return session.Tag{}, sqlstate.New(sqlstate.InsufficientPrivilege, "cannot execute %s within security-restricted operation", command)
 	}
-	defer s.recorder.SwapUtility(s.recorder.SwapUtility(p.stmt.Text))
 	tag, err := u.run(s, p)
 	tag.Name = cmp.Or(tag.Name, st.Tag())
 	return tag, err

@@ -30,10 +30,8 @@ type auditTrail struct {
 	// last is the number of the last logged statement. pending are the numbers of those without an outcome, in ascending order.
 	last    int
 	pending []int
-	// text is the source of the innermost running statement without a plan.
-	text string
 	// running is the schema change that is running and has not been logged yet, or nil.
-	running ast.Statement
+	running *parser.Statement
 	// roles are the roles that the session has assumed.
 	roles map[uint32]bool
 }
@@ -46,32 +44,22 @@ func (r *Recorder) auditAttrs(more ...slog.Attr) []slog.Attr {
 	}, more...)
 }
 
-// SwapUtility sets the source of the running statement without a plan, and returns that of the enclosing one.
-func (r *Recorder) SwapUtility(text string) (outer string) {
-	outer, r.trail.text = r.trail.text, text
-	return outer
-}
+// Audits reports whether the node has an audit log.
+func (r *Recorder) Audits() bool { return r.node.cfg.Audit != nil }
 
-// AuditWith adds a query that the running statement only names to its text in the log.
-func (r *Recorder) AuditWith(query ast.Statement) {
-	if r.node.cfg.Audit != nil {
-		r.trail.text += "; " + ast.Format(query)
-	}
-}
-
-// Audit logs the running statement, which takes effect when the transaction commits.
-func (r *Recorder) Audit(st ast.Statement) {
+// Audit logs a statement that takes effect when the transaction commits.
+func (r *Recorder) Audit(st *parser.Statement) {
 	log := r.node.cfg.Audit
 	if log == nil {
 		return
 	}
 	r.trail.last++
 	r.trail.pending = append(r.trail.pending, r.trail.last)
-	log.Record(r.state.Args.User, "statement", r.auditAttrs(slog.Int("number", r.trail.last), slog.String("tag", st.Tag()), slog.String("statement", auditText(st, r.trail.text)))...)
+	log.Record(r.state.Args.User, "statement", r.auditAttrs(slog.Int("number", r.trail.last), slog.String("tag", st.AST.Tag()), slog.String("statement", auditText(st.AST, st.Text)))...)
 }
 
 // AuditCommitted logs a statement that has already taken effect.
-func (r *Recorder) AuditCommitted(st ast.Statement) {
+func (r *Recorder) AuditCommitted(st *parser.Statement) {
 	before := r.trail.last
 	r.Audit(st)
 	r.AuditOutcome(AuditCommit, before)
@@ -79,8 +67,8 @@ func (r *Recorder) AuditCommitted(st ast.Statement) {
 
 // AuditSchemaChange calls run, and logs the statement if it succeeds. A statement that commits in steps is logged before its first
 // commit (AuditRunning), because its job can outlive the session and the process.
-func (r *Recorder) AuditSchemaChange(st ast.Statement, run func() error) error {
-	defer func(outer ast.Statement) { r.trail.running = outer }(r.trail.running)
+func (r *Recorder) AuditSchemaChange(st *parser.Statement, run func() error) error {
+	defer func(outer *parser.Statement) { r.trail.running = outer }(r.trail.running)
 	r.trail.running = st
 	before := r.trail.last
 	if err := run(); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -94,7 +95,8 @@ var (
 )
 
 // BackupStatement executes a statement about backups.
-func (u *Runner) BackupStatement(st ast.Statement, formats []int16) error {
+func (u *Runner) BackupStatement(source *parser.Statement, formats []int16) error {
+	st := source.AST
 	if !u.State.IsSuperuser() {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to manage backups")
 	}
@@ -109,17 +111,17 @@ func (u *Runner) BackupStatement(st ast.Statement, formats []int16) error {
 	}
 	switch st := st.(type) {
 	case *ast.Backup:
-		return u.backup(st, formats)
+		return u.backup(source, st, formats)
 	case *ast.Restore:
-		return u.restore(st)
+		return u.restore(source, st)
 	case *ast.CreateSchedule:
-		return u.createSchedule(st)
+		return u.createSchedule(source, st)
 	}
 	drop := st.(*ast.DropSchedule)
-	return u.scheduleChanged(drop, u.Backups.DropSchedule(u.State.Ctx, drop.Name), drop.IfExists, sqlstate.UndefinedObject)
+	return u.scheduleChanged(source, u.Backups.DropSchedule(u.State.Ctx, drop.Name), drop.IfExists, sqlstate.UndefinedObject)
 }
 
-func (u *Runner) backup(st *ast.Backup, formats []int16) error {
+func (u *Runner) backup(source *parser.Statement, st *ast.Backup, formats []int16) error {
 	o, err := parseBackupOptions(st.Options, "key_file", "detached")
 	if err != nil {
 		return err
@@ -129,7 +131,7 @@ func (u *Runner) backup(st *ast.Backup, formats []int16) error {
 	if err != nil {
 		return err
 	}
-	u.Recorder.AuditCommitted(st)
+	u.Recorder.AuditCommitted(source)
 	row := types.Row{types.NewInt(int64(job)), types.Null, types.Null, types.Null}
 	if !o.detached {
 		b, err := u.Backups.Wait(u.State.Ctx, job)
@@ -170,7 +172,7 @@ func backupTime(ts hlc.Timestamp) types.Datum {
 	return types.NewInt(types.TimestampFromTime(ts.Time()))
 }
 
-func (u *Runner) createSchedule(st *ast.CreateSchedule) error {
+func (u *Runner) createSchedule(source *parser.Statement, st *ast.CreateSchedule) error {
 	o, err := parseBackupOptions(st.Options, "key_file", "archive", "retention")
 	if err != nil {
 		return err
@@ -179,17 +181,17 @@ func (u *Runner) createSchedule(st *ast.CreateSchedule) error {
 		BackupTarget: BackupTarget{URL: st.URL, KeyFile: o.keyFile}, Name: st.Name, Recurring: st.Recurring, Full: st.Full,
 		Archive: o.archive, Retention: o.retention, Creator: u.State.UserID,
 	})
-	return u.scheduleChanged(st, err, st.IfNotExists, sqlstate.DuplicateObject)
+	return u.scheduleChanged(source, err, st.IfNotExists, sqlstate.DuplicateObject)
 }
 
 // scheduleChanged handles the result of a statement about a schedule. If lenient is set, an error with the code is only a notice.
-func (u *Runner) scheduleChanged(st ast.Statement, err error, lenient bool, code sqlstate.Code) error {
+func (u *Runner) scheduleChanged(source *parser.Statement, err error, lenient bool, code sqlstate.Code) error {
 	if e, ok := errors.AsType[*sqlstate.Error](err); ok && lenient && e.Code == code {
 		u.State.Notice(&sqlstate.Error{Severity: "NOTICE", Code: code, Message: e.Message + ", skipping"})
 		return nil
 	}
 	if err == nil {
-		u.Recorder.AuditCommitted(st)
+		u.Recorder.AuditCommitted(source)
 	}
 	return err
 }
@@ -256,9 +258,9 @@ type RestoreRequest struct {
 	Creator catalog.ID
 }
 
-// restore executes RESTORE for backupStatement, which has checked the privileges. It starts a job and waits for it.
+// restore executes RESTORE for BackupStatement, which has checked the privileges. It starts a job and waits for it.
 // If the statement is cancelled, the job continues.
-func (u *Runner) restore(st *ast.Restore) error {
+func (u *Runner) restore(source *parser.Statement, st *ast.Restore) error {
 	req, err := u.restoreRequest(st)
 	if err != nil {
 		return err
@@ -267,7 +269,7 @@ func (u *Runner) restore(st *ast.Restore) error {
 	if err != nil {
 		return err
 	}
-	u.Recorder.AuditCommitted(st)
+	u.Recorder.AuditCommitted(source)
 	j, err := u.Jobs.Wait(u.State.Ctx, id)
 	if j == nil {
 		u.State.Warning(sqlstate.QueryCanceled, "job %d continues; CANCEL JOB %d ends it", id, id)

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -47,12 +48,13 @@ func (u *Runner) CreateChangefeed(st *ast.CreateChangefeed, formats []int16) err
 	if err != nil {
 		return err
 	}
-	u.Recorder.Audit(u.Changefeeds.Redact(st))
+	u.Recorder.Audit(&parser.Statement{AST: u.Changefeeds.Redact(st)})
 	return u.State.Client.SendRows(ChangefeedColumns, formats, []types.Row{{types.NewInt(int64(id))}})
 }
 
 // ControlJob executes PAUSE JOB, RESUME JOB and CANCEL JOB. They take effect when the transaction commits.
-func (u *Runner) ControlJob(st *ast.ControlJob) error {
+func (u *Runner) ControlJob(source *parser.Statement) error {
+	st := source.AST.(*ast.ControlJob)
 	u.State.EnsureTxn()
 	if !u.State.Txn.Catalog.Rights().IsSuperuser(u.State.UserID) {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to control jobs")
@@ -70,7 +72,7 @@ func (u *Runner) ControlJob(st *ast.ControlJob) error {
 		return j.SetStatus(job.Cancelling)
 	})
 	if err == nil {
-		u.Recorder.Audit(st)
+		u.Recorder.Audit(source)
 	}
 	return err
 }
