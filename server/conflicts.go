@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -24,17 +25,12 @@ const (
 )
 
 func (n *Node) registerConflictCalls() {
-	handle(n, callTxnDescribe, serving(n, func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) {
-		if info, ok := n.sql.DescribeTxn(id); ok {
-			return &info, nil
-		}
-		return nil, nil
-	}))
+	handle(n, callTxnDescribe, serving(n, func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) { return n.sql.DescribeTxn(id), nil }))
 	handle(n, callTxnOutcome, n.cluster.localOutcome)
 	handle(n, callNumberedTxn, serving(n, func(_ context.Context, number int64) (*txn.Handle, error) { return n.sql.NumberedTxn(number), nil }))
 	handle(n, callCommitter, serving(n, func(_ context.Context, ts hlc.Timestamp) ([]observe.TxnInfo, error) {
-		if info, ok := n.sql.Observer().Committer(ts); ok {
-			return []observe.TxnInfo{info}, nil
+		if info := n.sql.Observer().Committer(ts); info != nil {
+			return []observe.TxnInfo{*info}, nil
 		}
 		return nil, nil
 	}))
@@ -50,13 +46,14 @@ func (c *cluster) DescribeTxn(ctx context.Context, node keys.NodeID, id kv.TxnID
 }
 
 // txnInfo describes a transaction of any gateway. The result is empty if the gateway does not know it or does not answer.
-func (c *cluster) txnInfo(ctx context.Context, gateway keys.NodeID, id kv.TxnID) (info observe.TxnInfo) {
+func (c *cluster) txnInfo(ctx context.Context, gateway keys.NodeID, id kv.TxnID) observe.TxnInfo {
+	var info *observe.TxnInfo
 	if gateway == c.identity.Node {
-		info, _ = c.sql.DescribeTxn(id)
-	} else if remote, err := c.DescribeTxn(ctx, gateway, id); err == nil && remote != nil {
-		info = *remote
+		info = c.sql.DescribeTxn(id)
+	} else if remote, err := c.DescribeTxn(ctx, gateway, id); err == nil {
+		info = remote
 	}
-	return info
+	return *cmp.Or(info, new(observe.TxnInfo))
 }
 
 // Committer implements sql.Cluster.

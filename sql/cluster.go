@@ -36,9 +36,7 @@ type Cluster interface {
 
 // statistics returns the statistics of all nodes, with this node first.
 func (srv *Server) statistics(ctx context.Context, req observe.StatisticsRequest) []observe.Statistics {
-	all := []observe.Statistics{srv.observer.Statistics(req)}
-	all = append(all, srv.cfg.Cluster.Statistics(ctx, req)...)
-	return all
+	return append([]observe.Statistics{srv.observer.Statistics(req)}, srv.cfg.Cluster.Statistics(ctx, req)...)
 }
 
 // TxnOutcome is the known outcome of a transaction.

@@ -90,7 +90,8 @@ type Server struct {
 	slots     *slot.Store
 
 	yielders expr.Yielders
-	numbers  numberLog
+	// numbers has the last transactions of this node whose numbers clients have asked for.
+	numbers observe.Ring[txn.Handle]
 
 	mu struct {
 		sync.Mutex
@@ -108,7 +109,7 @@ func (srv *Server) Observer() *observe.Node { return srv.observer }
 // NewServer returns the SQL layer of a node. The caller must call Close.
 func NewServer(cfg Config) *Server {
 	srv := &Server{cfg: cfg, started: time.Now(), yielders: expr.NewYielders()}
-	srv.mu.sessions = map[uint64]*Session{}
+	srv.mu.sessions, srv.numbers.Capacity = map[uint64]*Session{}, numbersKept
 	srv.node = &session.Node{
 		ID: cfg.Node, DB: cfg.DB, Catalog: cfg.Catalog, Waits: cfg.Waits, Memory: cfg.Memory, Temp: cfg.Temp, GCTTL: cfg.GCTTL, Logger: cfg.Logger,
 	}

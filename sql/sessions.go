@@ -2,44 +2,45 @@ package sql
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// DescribeTxn returns information about a transaction of this node that holds locks or waits for them.
-func (srv *Server) DescribeTxn(id kv.TxnID) (observe.TxnInfo, bool) {
+// DescribeTxn describes a transaction of this node that holds locks, waits for them, or uses tables. It returns nil for others.
+func (srv *Server) DescribeTxn(id kv.TxnID) (out *observe.TxnInfo) {
 	info, ok := srv.cfg.DB.Lookup(id)
-	if !ok {
-		return srv.describeReader(id)
+	if !ok { // a transaction that only uses tables has no row locks
+		srv.eachSession(func(s *Session) {
+			if c := s.state.TxnCatalog.Load(); c != nil && out == nil {
+				if t := c.Locks.Holder(); t.ID == id {
+					out = s.describeTxn(t.StartTS)
+				}
+			}
+		})
+		return out
 	}
-	out := observe.TxnInfo{Node: srv.cfg.Node, Application: info.Name, Started: info.StartTS.Time()}
 	srv.mu.Lock()
 	s := srv.mu.sessions[info.Session]
 	srv.mu.Unlock()
-	if s != nil {
-		a := s.activity()
-		out.PID, out.User, out.UserID, out.Application, out.State, out.Query = a.PID, a.User, a.UserID, a.ApplicationName, a.State, a.Query
+	if s == nil {
+		return &observe.TxnInfo{Node: srv.cfg.Node, Application: info.Name, Started: info.StartTS.Time()}
 	}
-	return out, true
+	return s.describeTxn(info.StartTS)
 }
 
-// describeReader is like DescribeTxn, but for a transaction that uses tables and has no row locks.
-func (srv *Server) describeReader(id kv.TxnID) (out observe.TxnInfo, ok bool) {
-	srv.eachSession(func(s *Session) {
-		c := s.state.TxnCatalog.Load()
-		if c == nil || ok {
-			return
-		}
-		if t := c.Locks.Holder(); t.ID == id {
-			a := s.activity()
-			out, ok = observe.TxnInfo{Node: srv.cfg.Node, PID: a.PID, User: a.User, UserID: a.UserID, Application: a.ApplicationName, State: a.State, Query: a.Query, Started: t.StartTS.Time()}, true
-		}
-	})
-	return out, ok
+// describeTxn describes the session's transaction, which began at start. It is safe for concurrent use.
+func (s *Session) describeTxn(start hlc.Timestamp) *observe.TxnInfo {
+	a := s.activity()
+	return &observe.TxnInfo{
+		Node: s.srv.cfg.Node, PID: a.PID, User: a.User, UserID: a.UserID, Application: a.ApplicationName, State: a.State, Query: a.Query, Started: start.Time(),
+	}
 }
 
 // TableUsers returns the transactions on this node that use a table in the given mode or a stronger one.
@@ -69,18 +70,13 @@ func (srv *Server) Activities() []observe.Activity {
 
 // clusterActivities is like Activities, but adds the sessions of the other nodes that answer.
 func (srv *Server) clusterActivities(ctx context.Context) []observe.Activity {
-	all := srv.Activities()
-	all = append(all, srv.cfg.Cluster.Sessions(ctx)...)
-	return all
+	return append(srv.Activities(), srv.cfg.Cluster.Sessions(ctx)...)
 }
 
 // eachSession calls f for every open session.
 func (srv *Server) eachSession(f func(*Session)) {
 	srv.mu.Lock()
-	all := make([]*Session, 0, len(srv.mu.sessions))
-	for _, s := range srv.mu.sessions {
-		all = append(all, s)
-	}
+	all := slices.AppendSeq(make([]*Session, 0, len(srv.mu.sessions)), maps.Values(srv.mu.sessions))
 	srv.mu.Unlock()
 	for _, s := range all {
 		f(s)
@@ -167,11 +163,8 @@ type transactions struct {
 }
 
 func (t transactions) Describe(ctx context.Context, gateway keys.NodeID, id kv.TxnID) *observe.TxnInfo {
-	if info, ok := t.srv.DescribeTxn(id); ok {
-		return &info
-	}
-	if gateway == t.srv.cfg.Node || gateway == 0 {
-		return nil
+	if info := t.srv.DescribeTxn(id); info != nil || gateway == t.srv.cfg.Node || gateway == 0 {
+		return info
 	}
 	ctx, cancel := context.WithTimeout(ctx, observe.DescribeTimeout)
 	defer cancel()

@@ -1,8 +1,6 @@
 package sql
 
 import (
-	"sync"
-
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -14,40 +12,14 @@ import (
 // grow from second to second, but have no order within a second. A number is too short to find the transaction, so the gateway
 // remembers the numbers that it has given to clients.
 
-// numbersKept is the capacity of a numberLog.
+// numbersKept is the capacity of Server.numbers.
 const numbersKept = 1 << 15
-
-// numberLog is a ring buffer with the last transactions of this node whose numbers clients have asked for.
-type numberLog struct {
-	mu   sync.Mutex
-	ring []txn.Handle
-	next int
-}
-
-func (l *numberLog) add(h txn.Handle) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.ring) < numbersKept {
-		l.ring = append(l.ring, h)
-		return
-	}
-	l.ring[l.next] = h
-	l.next = (l.next + 1) % numbersKept
-}
 
 func numberOf(h txn.Handle) int64 { return h.StartTS.Micros()/1e6<<32 | int64(h.ID.XID()) }
 
 // NumberedTxn returns the transaction of this node that has a number, or nil if the node does not remember one.
 func (srv *Server) NumberedTxn(number int64) *txn.Handle {
-	l := &srv.numbers
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, h := range l.ring {
-		if numberOf(h) == number {
-			return &h
-		}
-	}
-	return nil
+	return srv.numbers.Find(func(h *txn.Handle) bool { return numberOf(*h) == number })
 }
 
 // currentTransaction implements pg_current_xact_id.
@@ -56,7 +28,7 @@ func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Da
 	h := t.Handle()
 	if n := numberOf(h); s.state.XactID.Swap(n) != n {
 		t.Announce()
-		s.srv.numbers.add(h)
+		s.srv.numbers.Add(h)
 	}
 	return types.NewInt(numberOf(h)), nil
 }

@@ -2,7 +2,6 @@ package observe
 
 import (
 	"strings"
-	"sync"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 )
@@ -12,13 +11,6 @@ import (
 
 // commitsKept is the size of the commit log. It covers the last seconds of a busy gateway.
 const commitsKept = 1024
-
-// commitLog is a ring buffer with the last writing transactions of this node.
-type commitLog struct {
-	mu   sync.Mutex
-	ring [commitsKept]committedTxn
-	next int
-}
 
 type committedTxn struct {
 	ts   hlc.Timestamp
@@ -35,14 +27,10 @@ func (r *Recorder) NoteCommit(ts hlc.Timestamp) {
 	if len(query) == activityQueryBytesMax {
 		query = strings.Clone(query) // do not keep the rest of a large text in memory
 	}
-	l := &r.node.commits
-	l.mu.Lock()
-	l.ring[l.next] = committedTxn{ts, TxnInfo{
+	r.node.commits.Add(committedTxn{ts, TxnInfo{
 		Node: s.Node.ID, PID: s.Args.PID, User: s.Args.User, UserID: s.LoginUserID, Application: s.Vars.ApplicationName,
 		State: "committed", Query: query, Started: s.Txn.Started,
-	}}
-	l.next = (l.next + 1) % commitsKept
-	l.mu.Unlock()
+	}})
 }
 
 // endsBlock reports whether a statement is COMMIT or END. It checks only the first word.
@@ -54,17 +42,12 @@ func endsBlock(query string) bool {
 	return strings.EqualFold(word, "commit") || strings.EqualFold(word, "end")
 }
 
-// Committer returns the transaction of this node that committed at ts, if it is still in the log.
-func (n *Node) Committer(ts hlc.Timestamp) (TxnInfo, bool) {
-	l := &n.commits
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for i := range l.ring {
-		if c := &l.ring[i]; c.ts == ts && ts != 0 {
-			info := c.info
-			info.Query = hideSecrets(info.Query)
-			return info, true
-		}
+// Committer returns the transaction of this node that committed at ts, or nil if it is not in the log.
+func (n *Node) Committer(ts hlc.Timestamp) *TxnInfo {
+	c := n.commits.Find(func(c *committedTxn) bool { return c.ts == ts })
+	if c == nil || ts == 0 {
+		return nil
 	}
-	return TxnInfo{}, false
+	c.info.Query = hideSecrets(c.info.Query)
+	return &c.info
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -59,31 +58,8 @@ type ConflictInfo struct {
 // conflictsKept is the maximum number of conflicts in the log of a node.
 const conflictsKept = 256
 
-// conflictLog is a ring buffer with the last conflicts.
-type conflictLog struct {
-	mu   sync.Mutex
-	ring []ConflictInfo
-	next int
-}
-
-func (l *conflictLog) add(c ConflictInfo) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.ring) < conflictsKept {
-		l.ring = append(l.ring, c)
-		return
-	}
-	l.ring[l.next] = c
-	l.next = (l.next + 1) % conflictsKept
-}
-
 // Conflicts returns the last conflicts of this node, oldest first.
-func (n *Node) Conflicts() []ConflictInfo {
-	l := &n.conflicts
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return append(append([]ConflictInfo(nil), l.ring[l.next:]...), l.ring[:l.next]...)
-}
+func (n *Node) Conflicts() []ConflictInfo { return n.conflicts.All() }
 
 // DescribeTimeout limits the time for asking other nodes about a transaction, because a client waits for its error.
 const DescribeTimeout = 300 * time.Millisecond
@@ -101,8 +77,8 @@ func (r *Recorder) committer(ts hlc.Timestamp) *TxnInfo {
 	if ts == 0 {
 		return nil
 	}
-	if info, ok := r.node.Committer(ts); ok {
-		return &info
+	if info := r.node.Committer(ts); info != nil {
+		return info
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.state.Ctx), DescribeTimeout)
 	defer cancel()
@@ -258,7 +234,7 @@ func (r *Recorder) explainConflict(err error, e *sqlstate.Error) *sqlstate.Error
 	if record.Other != nil && !record.Other.Started.IsZero() {
 		record.OtherAge = record.At.Sub(record.Other.Started)
 	}
-	r.node.conflicts.add(record)
+	r.node.conflicts.Add(record)
 	return &out
 }
 

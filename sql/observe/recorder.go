@@ -47,14 +47,16 @@ type Node struct {
 	cfg        Config
 	statements *statementRegistry
 	// conflicts and commits are the most recent ones of this node's clients.
-	conflicts conflictLog
-	commits   commitLog
+	conflicts Ring[ConflictInfo]
+	commits   Ring[committedTxn]
 	lockWatch *lockWatch
 }
 
 // NewNode returns a Node. The caller must call Close.
 func NewNode(cfg Config) *Node {
-	return &Node{cfg: cfg, statements: newStatementRegistry(), lockWatch: newLockWatch(cfg.Cluster)}
+	n := &Node{cfg: cfg, statements: newStatementRegistry(), lockWatch: newLockWatch(cfg.Cluster)}
+	n.conflicts.Capacity, n.commits.Capacity = conflictsKept, commitsKept
+	return n
 }
 
 // Close stops background work.
