@@ -47,8 +47,11 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	if err := s.state.CheckDatabase(); err != nil {
 		return err
 	}
-	if p.run != nil {
-		return s.continuePortal(p, rowsMax, x)
+	if p.run != nil { // the portal is suspended
+		if err := s.state.Client.BeginRows(p.columns, p.formats); err != nil {
+			return err
+		}
+		return s.runPortal(p, rowsMax, x)
 	}
 	if p.held != nil {
 		return s.sendHeld(p, rowsMax, x)
@@ -144,17 +147,7 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution) error {
 	if err := s.portals.open(p, shown); err != nil {
 		return err
 	}
-	if p.columns != nil {
-		if err := s.state.Client.BeginRows(p.columns, p.formats); err != nil {
-			return err
-		}
-	}
-	return s.runPortal(p, rowsMax, x)
-}
-
-// continuePortal continues a suspended portal.
-func (s *Session) continuePortal(p *portal, rowsMax int64, x execution) error {
-	if err := s.state.Client.BeginRows(p.columns, p.formats); err != nil {
+	if _, err := s.beginRows(p.columns, p.formats); err != nil {
 		return err
 	}
 	return s.runPortal(p, rowsMax, x)
@@ -304,10 +297,7 @@ func (s *Session) callOutside(p *portal, call *plan.PFunc, x execution) error {
 		return err
 	}
 	if p.columns != nil {
-		if err := s.state.Client.BeginRows(p.columns, p.formats); err != nil {
-			return err
-		}
-		if err := s.state.Client.Row(call.Outputs(result)); err != nil {
+		if err := s.state.Client.SendRows(p.columns, p.formats, []types.Row{call.Outputs(result)}); err != nil {
 			return err
 		}
 	}

@@ -35,7 +35,8 @@ func readExplainOptions(st *ast.Explain) (*explainOptions, error) {
 	for _, o := range st.Options {
 		given[o.Name] = true
 		if o.Name == "format" {
-			switch x.format = strings.ToLower(session.OptionText(o)); x.format {
+			x.format = strings.ToLower(session.OptionText(o))
+			switch x.format {
 			case "text", "json", "yaml", "xml":
 				continue
 			}
@@ -277,11 +278,9 @@ func explainColumns(st *ast.Explain) []session.Column {
 	t := types.Text
 	for _, o := range st.Options {
 		if o.Name == "format" {
-			switch strings.ToLower(session.OptionText(o)) {
-			case "json":
+			t = types.Text
+			if strings.ToLower(session.OptionText(o)) == "json" {
 				t = types.JSON
-			default:
-				t = types.Text
 			}
 		}
 	}

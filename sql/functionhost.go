@@ -222,7 +222,7 @@ func (s *Session) resetStatements(_ *expr.EvalContext, args []types.Datum) (type
 			which.ID = d.Int()
 		}
 	}
-	s.forgetStatements(which)
+	s.srv.statistics(s.state.Ctx, observe.StatisticsRequest{Forget: &which})
 	return types.NewString(""), nil
 }
 
@@ -239,9 +239,4 @@ func (s *Session) requestReload(ec *expr.EvalContext, _ []types.Datum) (types.Da
 	s.srv.Signal(req)
 	s.srv.cfg.Cluster.Signal(ec.Ctx, req)
 	return types.True, nil
-}
-
-// forgetStatements implements pg_stat_statements_reset.
-func (s *Session) forgetStatements(which observe.StatementKey) {
-	s.srv.statistics(s.state.Ctx, observe.StatisticsRequest{Forget: &which})
 }

@@ -110,19 +110,11 @@ func (h *viewHost) sessionLocks(ctx context.Context, emit func(system.Lock) erro
 
 // preparedLocks emits the table locks and advisory locks of prepared transactions, which have no session.
 func (h *viewHost) preparedLocks(ctx context.Context, emit func(system.Lock) error) error {
-	db := h.state.Node.CatalogDB()
-	list, err := catalog.PreparedTransactions(ctx, db)
+	list, err := h.srv.preparedTransactions(ctx)
 	if err != nil {
 		return err
 	}
 	for _, p := range list {
-		rec, err := p.Record(ctx, db)
-		if err != nil {
-			return err
-		}
-		if rec == nil || rec.Status != kv.TxnPrepared {
-			continue
-		}
 		for _, t := range p.Tables {
 			if mode := t.LockMode(); mode != "" {
 				if err := emit(system.Lock{Relation: t.ID, Whole: true, Txn: p.ID.Short(), Mode: mode, Granted: true}); err != nil {
@@ -148,19 +140,16 @@ func (srv *Server) blockingPIDs(ctx context.Context, pid uint32) (types.Datum, e
 		return types.Null, err
 	}
 	var pids []uint32
+	elems := []types.Datum{}
 	for i := range list {
 		if list[i].Waiter.PID != pid {
 			continue
 		}
 		for _, b := range list[i].Blockers {
 			if b.PID != 0 && !slices.Contains(pids, b.PID) {
-				pids = append(pids, b.PID)
+				pids, elems = append(pids, b.PID), append(elems, types.NewInt(int64(b.PID)))
 			}
 		}
-	}
-	elems := make([]types.Datum, len(pids))
-	for i, p := range pids {
-		elems[i] = types.NewInt(int64(p))
 	}
 	return types.NewArrayDatum(types.NewArray(types.Int4, elems)), nil
 }

@@ -49,14 +49,10 @@ func checkTxnState(s *session.State, st ast.Statement) error {
 
 // begin executes BEGIN.
 func (b *block) begin(st *ast.Begin) error {
-	switch b.state.Txn.Block {
-	case session.BlockOpen:
+	if b.state.Txn.Block == session.BlockOpen {
 		b.state.Warning(sqlstate.ActiveSQLTransaction, "there is already a transaction in progress")
-		return b.setModes(&st.Modes)
-	default:
-		if b.state.Txn.Started.IsZero() {
-			b.state.StartModes()
-		}
+	} else if b.state.Txn.Started.IsZero() {
+		b.state.StartModes()
 	}
 	// If there is an implicit transaction, it becomes the explicit one.
 	b.state.Txn.Block = session.BlockOpen
@@ -425,12 +421,12 @@ func (b *block) setTransaction(st *ast.SetTransaction) error {
 		}
 	}
 	if st.Modes.ReadOnly != nil {
-		if err := set("default_transaction_read_only", session.OnOff(*st.Modes.ReadOnly)); err != nil {
+		if err := set("default_transaction_read_only", settings.OnOff(*st.Modes.ReadOnly)); err != nil {
 			return err
 		}
 	}
 	if st.Modes.Deferrable != nil {
-		return set("default_transaction_deferrable", session.OnOff(*st.Modes.Deferrable))
+		return set("default_transaction_deferrable", settings.OnOff(*st.Modes.Deferrable))
 	}
 	return nil
 }
@@ -452,9 +448,7 @@ func (b *block) prepareCommit() error {
 		return err
 	}
 	if b.state.Txn.Catalog.HasChanges() {
-		if err := b.srv.cfg.Schema.BeforeCommit(b.state.Ctx, b.state.Txn.Catalog); err != nil {
-			return err
-		}
+		return b.srv.cfg.Schema.BeforeCommit(b.state.Ctx, b.state.Txn.Catalog)
 	}
 	return nil
 }

@@ -147,7 +147,7 @@ func (srv *Server) reserveGID(ctx context.Context, p *catalog.Prepared) error {
 // maxPrepared returns the setting max_prepared_transactions. It uses the newest catalog, so that the setting also applies to
 // transactions that began before its change.
 func (srv *Server) maxPrepared() int {
-	return settings.PreparedLimit(catalog.SystemSetting(srv.cfg.Catalog.Snapshot().ByID(catalog.ClusterSettings), settings.MaxPrepared))
+	return settings.PreparedLimit(srv.node.SystemSetting(settings.MaxPrepared))
 }
 
 // checkPreparedLimit returns an error if the cluster has no room for the row that t is about to write for gid.
@@ -229,7 +229,8 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 func (srv *Server) prepared(ctx context.Context, gid string) (p *catalog.Prepared, err error) {
 	err = srv.cfg.DB.Run(ctx, txn.Options{Isolation: kv.Serializable, Name: "prepared transactions"}, func(ctx context.Context, t *txn.Txn) error {
 		value, ok, err := t.Get(ctx, catalog.PreparedKey(gid), txn.Locking{})
-		if p = nil; err != nil || !ok {
+		p = nil
+		if err != nil || !ok {
 			return err
 		}
 		p, err = catalog.DecodePrepared(gid, value)

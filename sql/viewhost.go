@@ -210,15 +210,9 @@ func (h *viewHost) Prepared(emit func(system.PreparedTransaction) error) error {
 		return err
 	}
 	coll := h.state.Catalog()
-	name := func(id catalog.ID) string {
-		if d := coll.ByID(id); d != nil {
-			return d.Head().Name
-		}
-		return ""
-	}
 	for _, row := range list {
 		if err := emit(system.PreparedTransaction{
-			XID: row.ID.XID(), GID: row.GID, Prepared: row.At, Owner: name(row.Owner), Database: name(row.Database),
+			XID: row.ID.XID(), GID: row.GID, Prepared: row.At, Owner: catalog.NameOf(coll.ByID(row.Owner)), Database: catalog.NameOf(coll.ByID(row.Database)),
 		}); err != nil {
 			return err
 		}
@@ -306,7 +300,7 @@ func (h *viewHost) Usage() *stats.Usage {
 }
 
 // Superuser reports whether the reader of a view is a superuser.
-func (h *viewHost) Superuser() bool { return h.state.Catalog().Rights().IsSuperuser(h.state.UserID) }
+func (h *viewHost) Superuser() bool { return h.state.IsSuperuser() }
 
 // Statistics implements system.Host.
 func (h *viewHost) Statistics() system.Statistics { return h }

@@ -102,6 +102,14 @@ func CatalogOf(d Descriptor) string {
 	return kinds[d.DescKind()].catalog
 }
 
+// NameOf returns the name of an object, or "" if d is nil.
+func NameOf(d Descriptor) string {
+	if d == nil {
+		return ""
+	}
+	return d.Head().Name
+}
+
 // SystemSetting returns the value of a variable that ALTER SYSTEM has set, or "" if it has not.
 func SystemSetting(d Descriptor, name string) string {
 	if c, ok := d.(*Cluster); ok {

@@ -93,4 +93,5 @@ func (r *Recorder) printSafely(print func() string) (text string) {
 	return text
 }
 
+// Milliseconds returns a duration as PostgreSQL prints it, without the unit.
 func Milliseconds(d time.Duration) string { return fmt.Sprintf("%.3f", float64(d.Microseconds())/1000) }

@@ -293,9 +293,7 @@ func (r *Recorder) describeLock(w *WaitInfo) (l loggedLock) {
 	if d, ok := catalog.DescriptorOfKey(w.Key); ok {
 		id, whole = d, true
 	}
-	if d := r.state.Node.Catalog.Snapshot().ByID(id); d != nil {
-		l.table = d.Head().Name
-	}
+	l.table = catalog.NameOf(r.state.Node.Catalog.Snapshot().ByID(id))
 	relation := fmt.Sprintf("relation %d of database %d", id, r.state.Database)
 	if !whole {
 		l.what = LockMode(w.Strength) + " on a row of " + relation

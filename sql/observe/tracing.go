@@ -92,6 +92,7 @@ func (r *Recorder) NameTrace(st ast.Statement, alone bool, counter *Counter) {
 	}
 }
 
+// EndTrace ends the span that TraceMessage has begun.
 func (r *Recorder) EndTrace() {
 	t := &r.tracing
 	r.state.Ctx.SetSpan(nil)
@@ -119,6 +120,7 @@ func (r *Recorder) BeginStep(name string) traceStep {
 	return traceStep{span, outer}
 }
 
+// EndStep ends the span that BeginStep has begun.
 func (r *Recorder) EndStep(step traceStep, err error) {
 	if step.span != nil {
 		r.state.Ctx.SetSpan(step.outer)

@@ -71,7 +71,9 @@ func (ex *Executor) observed(x *exec.Context, c *Plan, text string) *exec.Contex
 func (ex *Executor) ShowWrites() (restore func()) { return ex.env.ShowWrites() }
 
 // ForgetSequences discards the values for currval and lastval.
-func (ex *Executor) ForgetSequences() { ex.sequences.last, ex.sequences.values = 0, nil }
+func (ex *Executor) ForgetSequences() {
+	ex.sequences.last, ex.sequences.values = 0, map[types.OID]int64{}
+}
 
 // Enter prepares the transaction for the execution of a plan, and returns this plan. Portals and all statements that contain a
 // query start here. It checks that the transaction may write if the plan does, takes the snapshot, and registers the transaction

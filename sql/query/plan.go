@@ -61,15 +61,12 @@ type sharedStatement struct {
 	Declared []*types.T
 }
 
+// Superseded reports whether a table of a plan has a newer version.
 func Superseded(p *plan.Physical) bool {
-	for _, t := range p.Tables {
-		if t.Superseded() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Tables, (*catalog.Table).Superseded)
 }
 
+// ResultColumns describes the result of a plan for the client. It returns nil if there is no result.
 func ResultColumns(result []plan.ResultColumn) []session.Column {
 	if result == nil {
 		return nil
@@ -81,6 +78,7 @@ func ResultColumns(result []plan.ResultColumn) []session.Column {
 	return out
 }
 
+// SameColumns reports whether two results have the same names and types.
 func SameColumns(a, b []session.Column) bool {
 	return slices.EqualFunc(a, b, func(x, y session.Column) bool {
 		return x.Name == y.Name && x.Type.OID == y.Type.OID

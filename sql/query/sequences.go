@@ -37,9 +37,6 @@ func (q *sequences) NextIdentity(ctx context.Context, seq types.OID, out []int64
 	if err := q.schema.Nextval(ctx, q.state.Catalog(), seq, out); err != nil {
 		return err
 	}
-	if q.values == nil {
-		q.values = map[types.OID]int64{}
-	}
 	q.values[seq] = out[len(out)-1]
 	q.last = seq
 	return nil
@@ -52,10 +49,7 @@ func (q *sequences) Currval(ctx context.Context, seq types.OID) (int64, error) {
 	}
 	v, ok := q.values[seq]
 	if !ok {
-		name := ""
-		if d := q.state.Catalog().ByID(catalog.ID(seq)); d != nil {
-			name = d.Head().Name
-		}
+		name := catalog.NameOf(q.state.Catalog().ByID(catalog.ID(seq)))
 		return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "currval of sequence \"%s\" is not yet defined in this session", name)
 	}
 	return v, nil
@@ -73,9 +67,6 @@ func (q *sequences) Setval(ctx context.Context, seq types.OID, value int64, isCa
 		return err
 	}
 	if isCalled {
-		if q.values == nil {
-			q.values = map[types.OID]int64{}
-		}
 		q.values[seq] = value
 	}
 	return nil

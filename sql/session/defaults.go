@@ -22,7 +22,8 @@ func (vs *Variables) Storable(stmt *ast.AlterSetting) (name, value string, err e
 	if err := vs.mayAssign(name); err != nil {
 		return "", "", err
 	}
-	if v, ok := settings.Lookup(name); ok && v.Context == settings.Sighup && !stmt.System {
+	v, known := settings.Lookup(name)
+	if known && v.Context == settings.Sighup && !stmt.System {
 		err := sqlstate.New(sqlstate.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed now", v.Name)
 		if !v.PerDatabase {
 			return "", "", err.WithHint("Use ALTER SYSTEM.")
@@ -32,12 +33,12 @@ func (vs *Variables) Storable(stmt *ast.AlterSetting) (name, value string, err e
 		}
 	}
 	if stmt.Reset != nil || stmt.Set.Default {
-		if v, ok := settings.Lookup(name); ok {
+		if known {
 			name = v.Name
 		}
 		return name, "", nil
 	}
-	if v, ok := settings.Lookup(name); ok && v.System && !stmt.System {
+	if known && v.System && !stmt.System {
 		return "", "", v.Writable()
 	}
 	if stmt.Set.FromCurrent {

@@ -184,7 +184,7 @@ func (s *State) UseRole() {
 			s.ClientRoleID = noRole // not the session user, which may have more rights than the client intends to use
 		}
 		s.Eval.SessionUser, s.clientRole = coll.Rights().RoleName(s.SessionUserID), coll.Rights().RoleName(s.ClientRoleID)
-		s.Vars.AssignInternal("is_superuser", OnOff(coll.Rights().IsSuperuser(s.ClientRoleID)))
+		s.Vars.AssignInternal("is_superuser", settings.OnOff(coll.Rights().IsSuperuser(s.ClientRoleID)))
 	}
 	s.User, s.UserID, s.Eval.User = s.clientRole, s.ClientRoleID, s.clientRole
 }

@@ -3,6 +3,7 @@ package session
 import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -19,7 +20,8 @@ func (s *State) SetModes(m *ast.TransactionModes) error {
 			case sub:
 				return active("SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction")
 			}
-			s.Txn.Isolation, s.Txn.IsolationName = isolationOf(m.Isolation), name
+			s.Txn.Isolation, _ = settings.ParseIsolation(name)
+			s.Txn.IsolationName = name
 			if s.Txn.KV != nil {
 				s.Txn.KV.SetIsolation(s.Txn.Isolation)
 			}
@@ -46,16 +48,6 @@ func (s *State) SetModes(m *ast.TransactionModes) error {
 		s.Txn.Deferrable = *m.Deferrable
 	}
 	return nil
-}
-
-func isolationOf(i ast.Isolation) kv.Isolation {
-	switch i {
-	case ast.Serializable:
-		return kv.Serializable
-	case ast.RepeatableRead:
-		return kv.RepeatableRead
-	}
-	return kv.ReadCommitted
 }
 
 // parseIsolation returns the isolation level with the given name.

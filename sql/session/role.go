@@ -1,12 +1,9 @@
 package session
 
 import (
-	"strings"
-
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // This file implements SET ROLE and SET SESSION AUTHORIZATION. The roles are stored as settings, so that rollbacks restore them.
@@ -14,27 +11,6 @@ import (
 //
 // A name is resolved once, when it is set. From then on the session has the role with this OID, whatever its name becomes. It has
 // the role's rights only while it could still assume the role.
-
-// setRole executes SET ROLE and SET SESSION AUTHORIZATION.
-func (vs *Variables) setRole(st *ast.Set) error {
-	sessionUser := strings.EqualFold(st.Name, "session_authorization")
-	switch {
-	case st.Default && sessionUser:
-		return vs.assumeSessionUser(vs.state.loginRole(), st.Local)
-	case st.Default:
-		v, _ := settings.Lookup("role")
-		_, initial := vs.state.Vars.Origin(v)
-		return vs.assumeRole(settings.ParseRole(initial), st.Local)
-	}
-	name, err := settingText(st)
-	if err != nil {
-		return err
-	}
-	if sessionUser {
-		return vs.assignSessionUser(name, st.Local)
-	}
-	return vs.assignRole(name, st.Local)
-}
 
 // assignRole sets the current role. "none" means the session user.
 func (vs *Variables) assignRole(name string, local bool) error {

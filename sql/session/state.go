@@ -275,14 +275,6 @@ func (s *State) login(ctx context.Context) error {
 	return nil
 }
 
-// OnOff returns the text of a boolean setting.
-func OnOff(b bool) string {
-	if b {
-		return "on"
-	}
-	return "off"
-}
-
 // startTransactionClock sets the result of now(). This time is not later than the start of the transaction's first statement. inside
 // says that a procedure has ended the previous transaction, so the client's statement began before this one.
 func (s *State) startTransactionClock(t time.Time, inside bool) {

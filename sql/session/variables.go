@@ -34,7 +34,7 @@ func (vs *Variables) Start() error {
 	if err := vs.initialSettings(); err != nil {
 		return err
 	}
-	s.Vars.AssignInternal("is_superuser", OnOff(s.IsSuperuser()))
+	s.Vars.AssignInternal("is_superuser", settings.OnOff(s.IsSuperuser()))
 	s.Vars.OnReport = s.Client.ParameterStatus
 	s.Client.SetConversion(&s.Vars.Conversion)
 	s.UseRole()
@@ -49,35 +49,53 @@ func (vs *Variables) Set(st *ast.Set) error {
 	if err := vs.mayAssign(st.Name); err != nil {
 		return err
 	}
-	switch strings.ToLower(st.Name) {
-	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
-		return vs.setTransactionVariable(st)
-	case "role", "session_authorization":
-		return vs.setRole(st)
-	}
 	if st.Default {
-		return vs.state.Vars.Reset(st.Name, st.Local)
+		return vs.reset(st.Name, st.Local)
 	}
 	value, err := settingText(st)
 	if err != nil {
 		return err
 	}
-	if value, err = vs.assignable(st.Name, value); err != nil {
-		return err
-	}
-	return vs.state.Vars.Assign(st.Name, value, st.Local)
+	return vs.assign(st.Name, value, st.Local)
 }
 
-// assignable returns the text that a setting gets. If the value names an object, it is checked and qualified.
-func (vs *Variables) assignable(name, value string) (string, error) {
-	if !strings.EqualFold(name, "default_text_search_config") {
-		return value, nil
+// assign gives a variable a value. The caller must have called mayAssign.
+func (vs *Variables) assign(name, value string, local bool) error {
+	switch strings.ToLower(name) {
+	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
+		return vs.assignTransactionVariable(name, value)
+	case "session_authorization":
+		return vs.assignSessionUser(value, local)
+	case "role":
+		return vs.assignRole(value, local)
+	case "default_text_search_config": // the name is checked and qualified
+		id, err := vs.state.Vars.Conversion.Names.LookupReg(types.Regconfig, value)
+		if err != nil {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter %q: %q", "default_text_search_config", value)
+		}
+		value = vs.state.Catalog().FullName(vs.state.Catalog().TextSearch(catalog.ID(id)).Head())
 	}
-	id, err := vs.state.Vars.Conversion.Names.LookupReg(types.Regconfig, value)
-	if err != nil {
-		return "", sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter %q: %q", "default_text_search_config", value)
+	return vs.state.Vars.Assign(name, value, local)
+}
+
+// reset gives a variable its initial value. The caller must have called mayAssign.
+func (vs *Variables) reset(name string, local bool) error {
+	vars := vs.state.Vars
+	switch strings.ToLower(name) {
+	case "transaction_isolation":
+		return vs.assignTransactionVariable(name, vars.DefaultIsolationName)
+	case "transaction_read_only":
+		return vs.assignTransactionVariable(name, settings.OnOff(vars.DefaultReadOnly))
+	case "transaction_deferrable":
+		return vs.assignTransactionVariable(name, settings.OnOff(vars.DefaultDeferrable))
+	case "session_authorization":
+		return vs.assumeSessionUser(vs.state.loginRole(), local)
+	case "role":
+		v, _ := settings.Lookup("role")
+		_, initial := vars.Origin(v)
+		return vs.assumeRole(settings.ParseRole(initial), local)
 	}
-	return vs.state.Catalog().FullName(vs.state.Catalog().TextSearch(catalog.ID(id)).Head()), nil
+	return vars.Reset(name, local)
 }
 
 // settingText converts the values of a SET statement to the text of the setting. In a list of names, it quotes elements where
@@ -101,6 +119,7 @@ func settingText(st *ast.Set) (string, error) {
 	return b.String(), nil
 }
 
+// LiteralText returns the text of a constant in SET or in an option.
 func LiteralText(e ast.Expr) (string, error) {
 	switch v := e.(type) {
 	case *ast.String:
@@ -108,7 +127,7 @@ func LiteralText(e ast.Expr) (string, error) {
 	case *ast.Number:
 		return v.Text, nil
 	case *ast.Bool:
-		return OnOff(v.Value), nil
+		return settings.OnOff(v.Value), nil
 	case *ast.Unary:
 		text, err := LiteralText(v.X)
 		return v.Op.Name + text, err
@@ -142,36 +161,23 @@ func (vs *Variables) Reset(st *ast.Reset) error {
 		vs.state.Vars.ResetAll()
 		return nil
 	}
-	switch strings.ToLower(st.Name) {
-	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
-		return vs.setTransactionVariable(&ast.Set{Name: st.Name, Default: true})
-	case "role", "session_authorization":
-		return vs.setRole(&ast.Set{Name: st.Name, Default: true})
-	}
-	if err := vs.mayAssign(st.Name); err != nil {
-		return err
-	}
-	return vs.state.Vars.Reset(st.Name, false)
+	return vs.Set(&ast.Set{Name: st.Name, Default: true})
 }
 
 // Get returns the value of a variable as SHOW prints it.
 func (vs *Variables) Get(name string) (string, error) {
+	s := vs.state
+	isolation, readOnly, deferrable := s.Txn.IsolationName, s.Txn.ReadOnly, s.Txn.Deferrable
+	if s.Txn.Block == BlockNone {
+		isolation, readOnly, deferrable = s.Vars.DefaultIsolationName, s.Vars.DefaultReadOnly, s.Vars.DefaultDeferrable
+	}
 	switch strings.ToLower(name) {
 	case "transaction_isolation", "transaction isolation level":
-		if vs.state.Txn.Block == BlockNone {
-			return vs.state.Vars.DefaultIsolationName, nil
-		}
-		return vs.state.Txn.IsolationName, nil
+		return isolation, nil
 	case "transaction_read_only":
-		if vs.state.Txn.Block == BlockNone {
-			return OnOff(vs.state.Vars.DefaultReadOnly), nil
-		}
-		return OnOff(vs.state.Txn.ReadOnly), nil
+		return settings.OnOff(readOnly), nil
 	case "transaction_deferrable":
-		if vs.state.Txn.Block == BlockNone {
-			return OnOff(vs.state.Vars.DefaultDeferrable), nil
-		}
-		return OnOff(vs.state.Txn.Deferrable), nil
+		return settings.OnOff(deferrable), nil
 	}
 	if v, ok := settings.Lookup(name); ok {
 		if v.Private && !vs.ReadsAllSettings() {
@@ -199,51 +205,18 @@ func (vs *Variables) SetSetting(name, value string, local bool) (string, error) 
 	if err := vs.mayAssign(name); err != nil {
 		return "", err
 	}
-	switch strings.ToLower(name) {
-	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
-		if err := vs.assignTransactionVariable(name, value, false); err != nil {
-			return "", err
-		}
-	case "session_authorization":
-		if err := vs.assignSessionUser(value, local); err != nil {
-			return "", err
-		}
-	case "role":
-		if err := vs.assignRole(value, local); err != nil {
-			return "", err
-		}
-	default:
-		value, err := vs.assignable(name, value)
-		if err != nil {
-			return "", err
-		}
-		if err := vs.state.Vars.Assign(name, value, local); err != nil {
-			return "", err
-		}
+	if err := vs.assign(name, value, local); err != nil {
+		return "", err
 	}
 	return vs.Get(name)
 }
 
-// setTransactionVariable executes SET for transaction_isolation and similar variables, which change the open transaction.
-func (vs *Variables) setTransactionVariable(st *ast.Set) error {
-	value := ""
-	if !st.Default {
-		var err error
-		if value, err = settingText(st); err != nil {
-			return err
-		}
-	}
-	return vs.assignTransactionVariable(st.Name, value, st.Default)
-}
-
-func (vs *Variables) assignTransactionVariable(name, value string, toDefault bool) error {
+// assignTransactionVariable sets transaction_isolation or a similar variable, which changes the open transaction.
+func (vs *Variables) assignTransactionVariable(name, value string) error {
 	var m ast.TransactionModes
 	name = strings.ToLower(name)
 	switch name {
 	case "transaction_isolation":
-		if toDefault {
-			value = vs.state.Vars.DefaultIsolationName
-		}
 		var ok bool
 		if m.Isolation, ok = parseIsolation(value); !ok {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter \"%s\": \"%s\"", name, value).
@@ -251,12 +224,6 @@ func (vs *Variables) assignTransactionVariable(name, value string, toDefault boo
 		}
 	default:
 		b, ok := settings.ParseBool(value)
-		if toDefault {
-			b, ok = vs.state.Vars.DefaultReadOnly, true
-			if name == "transaction_deferrable" {
-				b = vs.state.Vars.DefaultDeferrable
-			}
-		}
 		if !ok {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "parameter \"%s\" requires a Boolean value", name)
 		}

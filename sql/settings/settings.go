@@ -461,7 +461,7 @@ func (v *Variable) canonical(value string) (string, error) {
 		if !ok {
 			return "", sqlstate.New(sqlstate.InvalidParameterValue, "parameter \"%s\" requires a Boolean value", v.Name)
 		}
-		value = onOff(b)
+		value = OnOff(b)
 	case Integer, Real:
 		f, err := v.number(value)
 		if err != nil {
@@ -471,7 +471,7 @@ func (v *Variable) canonical(value string) (string, error) {
 	case Enum:
 		i := slices.IndexFunc(v.Values, func(s string) bool { return strings.EqualFold(s, value) })
 		if b, ok := ParseBool(value); i < 0 && ok && len(value) != 2 {
-			i = slices.Index(v.Values, onOff(b)) // other words for on and off
+			i = slices.Index(v.Values, OnOff(b)) // other words for on and off
 		}
 		if i < 0 {
 			// This message has the name in lower case, as most users write it. Messages of v.invalid have its canonical form,
@@ -649,7 +649,8 @@ func ParseStaleness(value string) (time.Duration, error) {
 	return time.Duration(ms) * time.Millisecond, err
 }
 
-func onOff(b bool) string {
+// OnOff returns the text of a boolean setting.
+func OnOff(b bool) string {
 	if b {
 		return "on"
 	}
