@@ -26,7 +26,7 @@ const copyRowsMax = 256
 
 // Copy executes COPY.
 func (u *Runner) Copy(st *ast.Copy) (session.Tag, error) {
-	if st.File != "" {
+	if st.OnServer {
 		return session.Tag{}, sqlstate.Unsupported("COPY with a file or program on the server").
 			WithHint("Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
 	}

@@ -10,7 +10,9 @@ type Copy struct {
 	Query Statement
 	// From says that this is COPY FROM rather than COPY TO.
 	From bool
-	// File is the file name, or a command if Program is set. It is empty for STDIN and STDOUT.
+	// OnServer says that the statement names a file or a program rather than STDIN or STDOUT.
+	OnServer bool
+	// File is the file name, or a command if Program is set.
 	File    string
 	Program bool
 	Options []Option

@@ -30,7 +30,7 @@ func (p *parser) copyStatement() ast.Statement {
 	s.Program = p.accept(kwProgram)
 	switch {
 	case p.peek().kind == tString:
-		s.File = p.stringConst()
+		s.OnServer, s.File = true, p.stringConst()
 	case s.Program:
 		p.fail()
 	case !p.accept(kwStdin):
