@@ -194,7 +194,8 @@ func (c *conn) read() (typ byte, body []byte, err error) {
 			if err := c.answer(); err != nil {
 				return 0, nil, errClientGone
 			}
-			if idle = s.IdleTimeout(); idle > 0 {
+			idle = s.IdleTimeout()
+			if idle > 0 {
 				deadline = time.Now().Add(idle)
 				c.nc.SetReadDeadline(deadline)
 				// If a notification has arrived since the call above, wake has set a deadline, which SetReadDeadline may have

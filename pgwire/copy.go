@@ -59,7 +59,7 @@ type copySource struct {
 	done error
 }
 
-// Next implements sql.CopySource.
+// Next implements session.CopySource.
 func (s *copySource) Next() ([]byte, error) {
 	for s.done == nil {
 		typ, body, err := s.c.rd.next()

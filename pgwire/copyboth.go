@@ -41,7 +41,7 @@ type duplex struct {
 
 var errStreamLost = fatal(sqlstate.ConnectionFailure, "unexpected EOF on standby connection")
 
-// Send implements sql.Duplex.
+// Send implements session.Duplex.
 func (d *duplex) Send(header, data []byte) error {
 	w := &d.c.wr
 	m := w.begin('d')
@@ -53,7 +53,7 @@ func (d *duplex) Send(header, data []byte) error {
 	return nil
 }
 
-// Flush implements sql.Duplex.
+// Flush implements session.Duplex.
 func (d *duplex) Flush() error {
 	if d.c.wr.flush() != nil {
 		return errStreamLost
@@ -61,7 +61,7 @@ func (d *duplex) Flush() error {
 	return nil
 }
 
-// Receive implements sql.Duplex. A stream has no transaction, so a drain ends it at once.
+// Receive implements session.Duplex. A stream has no transaction, so a drain ends it at once.
 func (d *duplex) Receive() ([]byte, error) {
 	c := d.c
 	for {
@@ -89,14 +89,14 @@ func (d *duplex) Receive() ([]byte, error) {
 	}
 }
 
-// Interrupt implements sql.Duplex.
+// Interrupt implements session.Duplex.
 func (d *duplex) Interrupt() {
 	d.interrupted.Store(true)
 	d.c.wake()
 	d.c.raw.SetWriteDeadline(time.Now().Add(interruptPatience))
 }
 
-// Close implements sql.Duplex.
+// Close implements session.Duplex.
 func (d *duplex) Close() {
 	c := d.c
 	c.rd.limit, c.rd.reserved = c.srv.cfg.MessageBytesMax, d.reserved

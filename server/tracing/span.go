@@ -81,7 +81,7 @@ func remote(p kv.TraceParent) trace.SpanContext {
 	return trace.NewSpanContext(trace.SpanContextConfig{TraceID: p.Trace, SpanID: p.Span, TraceFlags: trace.FlagsSampled, Remote: true})
 }
 
-// Statement implements sql.Tracer.
+// Statement implements observe.Tracer.
 func (t *Tracer) Statement(parent kv.TraceParent, role string) observe.StatementSpan {
 	tr := t.newTree(role, requestsMax, stepsMax)
 	if s := tr.start(&tr.steps, remote(parent), "statement", trace.SpanKindServer); s != nil {
@@ -90,7 +90,7 @@ func (t *Tracer) Statement(parent kv.TraceParent, role string) observe.Statement
 	return nil
 }
 
-// span implements sql.StatementSpan.
+// span implements observe.StatementSpan.
 type span struct {
 	tree *tree
 	otel trace.Span
@@ -117,7 +117,7 @@ func (s *span) fail(kind string) {
 	s.otel.SetAttributes(attribute.String("error.type", kind))
 }
 
-// Describe implements sql.StatementSpan. The attributes follow the conventions of OpenTelemetry for databases.
+// Describe implements observe.StatementSpan. The attributes follow the conventions of OpenTelemetry for databases.
 func (s *span) Describe(st observe.TracedStatement) {
 	s.otel.SetName(st.Operation)
 	s.otel.SetAttributes(
