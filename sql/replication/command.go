@@ -2,7 +2,6 @@ package replication
 
 import (
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/replication/slot"
@@ -221,12 +220,10 @@ func (p *parser) start() *Start {
 	if !p.accept("LOGICAL") {
 		p.fail(errPhysical())
 	}
-	high, low, _ := strings.Cut(p.next(), "/")
-	h, highErr := strconv.ParseUint(high, 16, 32)
-	l, lowErr := strconv.ParseUint(low, 16, 32)
-	if highErr != nil || lowErr != nil || c.Slot == "" {
+	from, err := slot.ParseLSN(p.next())
+	if err != nil || c.Slot == "" {
 		p.syntaxError()
 	}
-	c.From, c.Options = slot.LSN(h<<32|l), p.options()
+	c.From, c.Options = from, p.options()
 	return c
 }

@@ -18,6 +18,7 @@ package slot
 import (
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -37,6 +38,17 @@ func (l LSN) Snapshot() hlc.Timestamp { return hlc.Timestamp(l).Prev() }
 
 // String returns the position in the format of pg_lsn.
 func (l LSN) String() string { return fmt.Sprintf("%X/%X", uint64(l)>>32, uint32(l)) }
+
+// ParseLSN is the inverse of LSN.String.
+func ParseLSN(text string) (LSN, error) {
+	a, b, _ := strings.Cut(text, "/")
+	high, err1 := strconv.ParseUint(a, 16, 32)
+	low, err2 := strconv.ParseUint(b, 16, 32)
+	if err1 != nil || err2 != nil {
+		return 0, sqlstate.New(sqlstate.InvalidTextRepresentation, "invalid input syntax for type pg_lsn: %q", text)
+	}
+	return LSN(high<<32 | low), nil
+}
 
 // Slot is the row of a replication slot. It is stored as JSON.
 type Slot struct {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -156,33 +157,33 @@ func (p *Publisher) Tables(ctx context.Context, publications []string) ([]catalo
 }
 
 // CreateSlot creates the replication slot of a subscription.
-func (p *Publisher) CreateSlot(ctx context.Context, slot string) error {
-	_, err := p.query(ctx, 0, "CREATE_REPLICATION_SLOT "+quote.Always(slot)+" LOGICAL pgoutput NOEXPORT_SNAPSHOT")
-	return failed(err, "could not create replication slot %q", slot)
+func (p *Publisher) CreateSlot(ctx context.Context, name string) error {
+	_, err := p.query(ctx, 0, "CREATE_REPLICATION_SLOT "+quote.Always(name)+" LOGICAL pgoutput NOEXPORT_SNAPSHOT")
+	return failed(err, "could not create replication slot %q", name)
 }
 
 // DropSlot drops a replication slot as soon as it is inactive. existed is false if the publisher has no such slot.
-func (p *Publisher) DropSlot(ctx context.Context, slot string) (existed bool, err error) {
-	_, err = p.query(ctx, 0, "DROP_REPLICATION_SLOT "+quote.Always(slot)+" WAIT")
+func (p *Publisher) DropSlot(ctx context.Context, name string) (existed bool, err error) {
+	_, err = p.query(ctx, 0, "DROP_REPLICATION_SLOT "+quote.Always(name)+" WAIT")
 	if remoteCode(err) == sqlstate.UndefinedObject {
 		return false, nil
 	}
-	return true, failed(err, "could not drop replication slot %q on publisher", slot)
+	return true, failed(err, "could not drop replication slot %q on publisher", name)
 }
 
 // beginSnapshot begins a transaction, and returns the position of its snapshot. This needs a slot, which ends with the connection.
-func (p *Publisher) beginSnapshot(ctx context.Context, slot string) (LSN, error) {
+func (p *Publisher) beginSnapshot(ctx context.Context, name string) (LSN, error) {
 	if _, err := p.query(ctx, 0, "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ"); err != nil {
 		return 0, failed(err, "table copy could not start transaction on publisher")
 	}
-	rows, err := p.query(ctx, 2, "CREATE_REPLICATION_SLOT "+quote.Always(slot)+" TEMPORARY LOGICAL pgoutput USE_SNAPSHOT")
+	rows, err := p.query(ctx, 2, "CREATE_REPLICATION_SLOT "+quote.Always(name)+" TEMPORARY LOGICAL pgoutput USE_SNAPSHOT")
 	if err == nil && len(rows) != 1 {
 		err = errors.New("the publisher has returned no position")
 	}
 	if err != nil {
-		return 0, failed(err, "could not create replication slot %q", slot)
+		return 0, failed(err, "could not create replication slot %q", name)
 	}
-	return ParseLSN(rows[0][1])
+	return slot.ParseLSN(rows[0][1])
 }
 
 // copyQuery returns the published columns of a table, and the query for its published rows.

@@ -6,33 +6,18 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // LSN is a position in the publisher's stream of changes. 0 means none.
-type LSN uint64
-
-// String returns the text form of the type pg_lsn.
-func (l LSN) String() string { return fmt.Sprintf("%X/%X", uint32(l>>32), uint32(l)) }
-
-// ParseLSN is the inverse of LSN.String.
-func ParseLSN(text string) (LSN, error) {
-	a, b, _ := strings.Cut(text, "/")
-	high, err1 := strconv.ParseUint(a, 16, 32)
-	low, err2 := strconv.ParseUint(b, 16, 32)
-	if err1 != nil || err2 != nil {
-		return 0, sqlstate.New(sqlstate.InvalidTextRepresentation, "invalid input syntax for type pg_lsn: %q", text)
-	}
-	return LSN(high<<32 | low), nil
-}
+type LSN = slot.LSN
 
 // Options are the definition of a subscription. They are stored as JSON in the payload of its job.
 type Options struct {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/replication/subscription"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -73,7 +74,8 @@ func (p *subscriptionParams) set(o ast.Option) (err error) {
 	case text == "none":
 		p.Skip = 0
 	default:
-		if p.Skip, err = subscription.ParseLSN(text); err == nil && p.Skip == 0 {
+		p.Skip, err = slot.ParseLSN(text)
+		if err == nil && p.Skip == 0 {
 			err = sqlstate.New(sqlstate.InvalidParameterValue, "invalid WAL location (LSN): %s", text)
 		}
 	}
