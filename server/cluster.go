@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -20,16 +19,11 @@ import (
 	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/peer"
-	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/catalog/lease"
-	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe"
-	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/txn"
-	"github.com/spanlite/spanlite/txn/locktable"
 	"github.com/spanlite/spanlite/txn/participant"
 )
 
@@ -46,19 +40,11 @@ type cluster struct {
 	cfg      *Config
 	journal  *events.Journal
 	peers    *peer.Set
-	registry *liveness.Registry
 	dialer   *rpc.Dialer
-	graph    *locktable.Graph
-	store    *store.Store
-	dist     *dist.Sender
 
-	// These are set from stageSQL on.
-	db          *txn.DB
-	schemaLocks *schemalock.Manager
-	catalog     *lease.Source
-	schema      *schemachange.Executor
-	jobs        *job.Runner
-	sql         *sql.Server
+	// These are the layers of the node. Those up to dist are open from stageStore on, and the others from stageSQL on.
+	*storageKV
+	*sqlLayer
 
 	policies policyCache
 }
@@ -207,7 +193,7 @@ func (n *Node) DescribeReplicas() []string { return n.store.Describe() }
 
 // catalogUsers returns the other nodes that may use the catalog. The node must serve SQL.
 func (c *cluster) catalogUsers(ctx context.Context) ([]keys.NodeID, error) {
-	return c.schemaLocks.CatalogUsers(ctx, c.catalog)
+	return c.schemaLocks.Load().CatalogUsers(ctx, c.catalog)
 }
 
 // NodeInfo is a row of spanlite_nodes.

@@ -233,7 +233,8 @@ func newNode(cfg Config) *Node {
 	n.drained = make(chan struct{})
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.openLog()
-	n.folder.log, n.cluster.stage = n.log, &n.stage
+	n.folder.log = n.log
+	n.cluster.stage, n.cluster.storageKV, n.cluster.sqlLayer = &n.stage, &n.storageKV, &n.sqlLayer
 	n.admin = admin{cluster: &n.cluster, node: n, ready: &n.ready, draining: &n.draining, connections: func() int { return n.wire.Connections() }}
 	return n
 }
@@ -485,8 +486,7 @@ func (n *Node) openStore(context.Context) error {
 // connectParts gives the parts of the node the layers up to the store.
 func (n *Node) connectParts() {
 	c := &n.cluster
-	c.identity, c.cfg, c.journal, c.peers, c.registry = n.identity, &n.cfg, n.journal, &n.peers, n.registry
-	c.dialer, c.graph, c.store, c.dist = n.dialer, n.graph, n.store, n.dist
+	c.identity, c.cfg, c.journal, c.peers, c.dialer = n.identity, &n.cfg, n.journal, &n.peers, n.dialer
 	n.witnesses = witnesses{peers: &n.peers, store: n.store, self: n.identity.Store, clock: n.clock}
 	n.upgrader = upgrade.Upgrader{
 		Release: release, Supported: n.cfg.MaxVersion, Engine: n.engine, Peers: &n.peers, Sender: n.dist, Log: n.log, Spawn: n.spawn,
@@ -607,7 +607,6 @@ func (n *Node) openSQL(ctx context.Context) error {
 		return err
 	}
 	schemaLocks.SetCatalog(n.catalog)
-	n.cluster.db, n.cluster.schemaLocks, n.cluster.catalog = n.db, schemaLocks, n.catalog
 	temp, err := n.tempSpace()
 	if err != nil {
 		return err
@@ -638,7 +637,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		Waits: &n.tableWaits, Changefeeds: n.changefeeds(), Tracer: tracer, Dictionaries: dictionaries,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
-	n.cluster.schema, n.cluster.jobs, n.cluster.sql, n.tableWaits.sessions = n.schema, n.jobs, n.sql, n.sql
+	n.tableWaits.sessions = n.sql
 	n.openMetrics()
 	schemaLocks.Serve()
 	n.stage.Store(stageSQL)
