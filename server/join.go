@@ -169,9 +169,7 @@ func (n *Node) adoptPeers(peers []liveness.Record) {
 // before it had stored the other nodes, or if all of them have new addresses.
 func (n *Node) findPeers(ctx context.Context) {
 	for _, addr := range n.joinAddrs() {
-		callCtx, cancel := context.WithTimeout(ctx, joinTimeout)
-		records, err := peer.Call[[]liveness.Record](callCtx, n.dialer.CallAddr, addr, callNodeRecords, nil)
-		cancel()
+		records, err := peer.CallWithin[[]liveness.Record](ctx, joinTimeout, n.dialer.CallAddr, addr, callNodeRecords, nil)
 		if err != nil {
 			n.log.Debug("join address does not answer", "address", addr, "error", err)
 			continue

@@ -35,9 +35,7 @@ func (c *cluster) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome,
 	if h.Gateway == c.identity.Node {
 		out, err = c.localOutcome(ctx, h.ID)
 	} else {
-		askCtx, cancel := context.WithTimeout(ctx, gatewayTimeout)
-		out, err = peer.Call[sql.TxnOutcome](askCtx, c.dialer.Call, h.Gateway, callTxnOutcome, h.ID)
-		cancel()
+		out, err = peer.CallWithin[sql.TxnOutcome](ctx, gatewayTimeout, c.dialer.Call, h.Gateway, callTxnOutcome, h.ID)
 	}
 	if err == nil && out.Outcome != txn.Forgotten {
 		return out, nil

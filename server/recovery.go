@@ -88,9 +88,7 @@ func (n *Node) watchForRecovery(ctx context.Context) {
 			if s.Alive || s.State == liveness.Decommissioned {
 				continue
 			}
-			callCtx, cancel := context.WithTimeout(ctx, peer.Timeout)
-			last, err := peer.Call[store.Recovery](callCtx, admin.dialer.CallAddr, s.Addr, callRecoveryLast, none{})
-			cancel()
+			last, err := peer.CallWithin[store.Recovery](ctx, peer.Timeout, admin.dialer.CallAddr, s.Addr, callRecoveryLast, none{})
 			if err == nil && slices.Contains(last.Plan.From, n.identity.Cluster) && slices.Contains(last.Plan.Lost, n.identity.Node) {
 				n.end(errLost)
 				return
@@ -184,9 +182,7 @@ func (c *AdminClient) surveyAll(ctx context.Context, lost []keys.NodeID) (survey
 		if rec.State == liveness.Decommissioned {
 			continue
 		}
-		callCtx, cancel := context.WithTimeout(ctx, surveyTimeout)
-		sv, err := peer.Call[survey](callCtx, c.dialer.CallAddr, rec.Addr, callRecoverySurvey, none{})
-		cancel()
+		sv, err := peer.CallWithin[survey](ctx, surveyTimeout, c.dialer.CallAddr, rec.Addr, callRecoverySurvey, none{})
 		answers := err == nil && sv.Identity.Node == rec.Node
 		switch isLost := slices.Contains(lost, rec.Node); {
 		case isLost && answers:

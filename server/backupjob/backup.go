@@ -134,9 +134,7 @@ func (b *Service) findForJob(ctx context.Context, run *job.Run, p Place) (*backu
 		return loc, err
 	}
 	for _, other := range b.Peers.Live() {
-		asking, cancel := context.WithTimeout(ctx, peer.Timeout)
-		sees, _ := peer.Call[bool](asking, b.Peers.Send, other, CallSees, p)
-		cancel()
+		sees, _ := peer.CallWithin[bool](ctx, peer.Timeout, b.Peers.Send, other, CallSees, p)
 		if sees {
 			return nil, run.HandOver(ctx, other)
 		}

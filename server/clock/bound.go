@@ -177,9 +177,7 @@ func (k *Keeper) checkClockBound(ctx context.Context, bound hlc.Timestamp) (hlc.
 	for warned := false; ; warned = true {
 		silent := ""
 		for _, addr := range addrs {
-			ctx, cancel := context.WithTimeout(ctx, compareWait)
-			at, err := peer.Call[hlc.Timestamp](ctx, k.Dialer.CallAddr, addr, Call, peer.None{})
-			cancel()
+			at, err := peer.CallWithin[hlc.Timestamp](ctx, compareWait, k.Dialer.CallAddr, addr, Call, peer.None{})
 			switch {
 			case err != nil:
 				silent = addr

@@ -41,9 +41,7 @@ func (p *Prober) Victim(ctx context.Context, node keys.NodeID, v *locktable.Vict
 		p.Graph.HandleVictim(v)
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	_, err := peer.Call[peer.None](ctx, p.Peers.Send, node, CallVictim, v)
+	_, err := peer.CallWithin[peer.None](ctx, probeTimeout, p.Peers.Send, node, CallVictim, v)
 	return err
 }
 

@@ -51,6 +51,13 @@ func Answer[Request, Reply any](ctx context.Context, payload []byte, handle func
 	return json.Marshal(reply)
 }
 
+// CallWithin is like Call, but gives up after the timeout.
+func CallWithin[Reply, To any](ctx context.Context, timeout time.Duration, send Transport[To], to To, name string, req any) (Reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return Call[Reply](ctx, send, to, name, req)
+}
+
 // Ask sends a call to several nodes at once. It calls f for each reply that arrives before the timeout, one after the other.
 func Ask[Reply any](ctx context.Context, p *Set, nodes []keys.NodeID, timeout time.Duration, name string, req any, f func(keys.NodeID, Reply)) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)

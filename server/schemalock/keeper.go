@@ -217,9 +217,7 @@ func (m *Manager) Acquired(ctx context.Context, src *lease.Source) error {
 	}
 	for _, to := range users {
 		for {
-			callCtx, cancel := context.WithTimeout(ctx, drainWait)
-			ids, err := peer.Call[[]lockID](callCtx, m.cfg.Call, to, callOwned, peer.None{})
-			cancel()
+			ids, err := peer.CallWithin[[]lockID](ctx, drainWait, m.cfg.Call, to, callOwned, peer.None{})
 			if err == nil {
 				for _, id := range ids {
 					if err := m.takeUp(ctx, src, id); err != nil {

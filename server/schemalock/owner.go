@@ -145,9 +145,7 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, name string, id
 	var busy int64
 	var failure error
 	for {
-		callCtx, cancel := context.WithTimeout(ctx, drainWait+callSlack)
-		reply, err := peer.Call[lockReply](callCtx, m.cfg.Call, to, name, id)
-		cancel()
+		reply, err := peer.CallWithin[lockReply](ctx, drainWait+callSlack, m.cfg.Call, to, name, id)
 		switch {
 		case err == nil && reply.Drained:
 			return nil

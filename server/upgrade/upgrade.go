@@ -139,9 +139,7 @@ func (u *Upgrader) nodeVersion(ctx context.Context, id keys.NodeID, format clust
 	if id == u.Peers.Self {
 		return u.HandleVersion(ctx, format)
 	}
-	ctx, cancel := context.WithTimeout(ctx, peer.Timeout)
-	defer cancel()
-	return peer.Call[NodeVersion](ctx, u.Peers.Send, id, Call, format)
+	return peer.CallWithin[NodeVersion](ctx, peer.Timeout, u.Peers.Send, id, Call, format)
 }
 
 // obstaclesTo describes the nodes that prevent the version target. It returns "" if there are none.
