@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -49,10 +50,10 @@ func (s series[S]) decode(key, value []byte) (r Row[S], err error) {
 	}
 	r.End = time.Unix(int64(binary.BigEndian.Uint64(key[len(key)-16:])), 0)
 	r.Node = keys.NodeID(binary.BigEndian.Uint64(key[len(key)-8:]))
-	d := &decoder{rest: value[1:]}
+	d := &decoder{unpack.NewReader(value[1:], errMalformed)}
 	r.Covered = d.duration()
 	r.Sample = s.decodeSample(d)
-	return r, d.err
+	return r, d.Err()
 }
 
 func appendNodeSample(b []byte, s NodeSample) []byte {
@@ -97,7 +98,7 @@ func appendRangeSample(b []byte, s RangeSample) []byte {
 func (d *decoder) rangeSample() RangeSample {
 	s := make(RangeSample, d.length())
 	for i := range s {
-		s[i] = RangeWork{keys.Span{Start: d.key(), End: d.key()}, d.duration(), d.number()}
+		s[i] = RangeWork{keys.Span{Start: d.Bytes(), End: d.Bytes()}, d.duration(), d.number()}
 	}
 	return s
 }
@@ -110,38 +111,14 @@ func appendNumbers(b []byte, numbers ...int64) []byte {
 }
 
 // decoder reads the fields of a value. After an error, it returns zeros.
-type decoder struct {
-	rest []byte
-	err  error
-}
+type decoder struct{ unpack.Reader }
 
-// upTo reads a number that must not exceed limit.
-func (d *decoder) upTo(limit int64) int64 {
-	n, size := binary.Uvarint(d.rest)
-	if size <= 0 || n > uint64(max(limit, 0)) {
-		d.rest, d.err = nil, errMalformed
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return int64(n)
-}
-
-func (d *decoder) number() int64 { return d.upTo(math.MaxInt64) }
+func (d *decoder) number() int64 { return int64(d.Uvarint(math.MaxInt64)) }
 
 // duration reads a duration. The sum of two durations does not overflow.
 func (d *decoder) duration() time.Duration {
-	return time.Duration(d.upTo(math.MaxInt64/2/int64(time.Microsecond))) * time.Microsecond
+	return time.Duration(d.Uvarint(math.MaxInt64/2/uint64(time.Microsecond))) * time.Microsecond
 }
 
 // length reads the number of items that follow. Each has at least one byte.
-func (d *decoder) length() int {
-	_, size := binary.Uvarint(d.rest)
-	return int(d.upTo(int64(len(d.rest) - size)))
-}
-
-func (d *decoder) key() keys.Key {
-	n := d.length()
-	k := d.rest[:n:n]
-	d.rest = d.rest[n:]
-	return k
-}
+func (d *decoder) length() int { return int(d.Uvarint(uint64(d.Len()))) }

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -209,56 +209,40 @@ func Decode(key, value []byte) (*Job, error) {
 	if value[0] != formatSchemaChange && value[0] != formatRunner {
 		return nil, fmt.Errorf("job has format %d, this release reads up to %d", value[0], formatRunner)
 	}
-	b, bad := value[2:], false
-	number := func(limit uint64) uint64 {
-		n, l := binary.Uvarint(b)
-		if l <= 0 || n > limit {
-			bad, b = true, nil
-			return 0
-		}
-		b = b[l:]
-		return n
-	}
-	text := func() keys.Key {
-		n := number(uint64(len(b)))
-		if n == 0 || n > uint64(len(b)) {
-			bad = bad || n != 0
-			return nil
-		}
-		k := slices.Clone(b[:n])
-		b = b[n:]
-		return k
-	}
+	r := unpack.NewReader(value[2:], ErrMalformed)
+	text := func() keys.Key { return append(keys.Key(nil), r.Bytes()...) } // a copy, or nil if it is empty
 	j := &Job{ID: binary.BigEndian.Uint64(key[len(prefix):]), Kind: Kind(value[1])}
-	j.Node = keys.NodeID(number(math.MaxUint32))
-	j.Process = number(math.MaxUint64)
-	j.Created = hlc.Timestamp(number(math.MaxUint64))
-	j.Table = catalog.ID(number(math.MaxUint32))
-	j.Object = catalog.ID(number(math.MaxUint32))
-	flags := number(1<<48 - 1)
+	j.Node = keys.NodeID(r.Uvarint(math.MaxUint32))
+	j.Process = r.Uvarint(math.MaxUint64)
+	j.Created = hlc.Timestamp(r.Uvarint(math.MaxUint64))
+	j.Table = catalog.ID(r.Uvarint(math.MaxUint32))
+	j.Object = catalog.ID(r.Uvarint(math.MaxUint32))
+	flags := r.Uvarint(1<<48 - 1)
 	j.Flags, j.Status, j.Crashes = Flags(flags), Status(flags>>32), uint8(flags>>40)
-	bad = bad || j.Status > Cancelling
+	if j.Status > Cancelling {
+		return nil, ErrMalformed
+	}
 	if j.Status == Paused {
 		j.explainPause() // the row of a schema change has no error
 	}
-	j.ValidFrom = hlc.Timestamp(number(math.MaxUint64))
-	j.Rows = number(math.MaxUint64)
+	j.ValidFrom = hlc.Timestamp(r.Uvarint(math.MaxUint64))
+	j.Rows = r.Uvarint(math.MaxUint64)
 	j.Next = text()
-	for range number(uint64(len(b))) {
+	for range r.Uvarint(uint64(r.Len())) {
 		j.Spans = append(j.Spans, keys.Span{Start: text(), End: text()})
 	}
 	if !j.Kind.SchemaChange() {
-		j.Status = Status(number(uint64(Failed)))
-		j.Epoch = number(math.MaxUint64)
-		j.Creator = catalog.ID(number(math.MaxUint32))
-		j.Finished = hlc.Timestamp(number(math.MaxUint64))
-		j.Fraction = math.Float64frombits(number(math.Float64bits(1)))
-		j.HighWater = hlc.Timestamp(number(math.MaxUint64))
-		j.Protected = hlc.Timestamp(number(math.MaxUint64))
+		j.Status = Status(r.Uvarint(uint64(Failed)))
+		j.Epoch = r.Uvarint(math.MaxUint64)
+		j.Creator = catalog.ID(r.Uvarint(math.MaxUint32))
+		j.Finished = hlc.Timestamp(r.Uvarint(math.MaxUint64))
+		j.Fraction = math.Float64frombits(r.Uvarint(math.Float64bits(1)))
+		j.HighWater = hlc.Timestamp(r.Uvarint(math.MaxUint64))
+		j.Protected = hlc.Timestamp(r.Uvarint(math.MaxUint64))
 		j.Cluster, j.Description, j.Payload, j.Progress = string(text()), string(text()), text(), text()
 		j.Step, j.Code, j.Error = string(text()), sqlstate.Code(text()), string(text())
 	}
-	if bad || len(b) != 0 {
+	if r.Err() != nil || r.Len() != 0 {
 		return nil, ErrMalformed
 	}
 	return j, nil

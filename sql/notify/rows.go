@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -87,21 +88,13 @@ func eachNotification(row []byte, f func(notification)) error {
 	if len(row) == 0 || row[0] != rowFormat {
 		return errMalformed
 	}
-	for b := row[1:]; len(b) > 0; {
-		if len(b) < headBytes {
-			return errMalformed
+	for r := unpack.NewReader(row[1:], errMalformed); r.Len() > 0; {
+		database, pid, channel, payload := r.Uint(4), r.Uint(4), r.Uint(1), r.Uint(2)
+		text := string(r.Take(int(channel + payload)))
+		if r.Err() != nil {
+			return r.Err()
 		}
-		channel, payload := int(b[8]), int(binary.BigEndian.Uint16(b[9:]))
-		end := headBytes + channel + payload
-		if len(b) < end {
-			return errMalformed
-		}
-		text := string(b[headBytes:end])
-		f(notification{
-			database: catalog.ID(binary.BigEndian.Uint32(b)), pid: binary.BigEndian.Uint32(b[4:]),
-			channel: text[:channel], payload: text[channel:],
-		})
-		b = b[end:]
+		f(notification{database: catalog.ID(database), pid: uint32(pid), channel: text[:channel], payload: text[channel:]})
 	}
 	return nil
 }
