@@ -47,33 +47,31 @@ func (u *Runner) copyTable(st *ast.Copy) (catalog.Relation, []catalog.Column, er
 	if err != nil {
 		return nil, nil, err
 	}
+	all := rel.Cols()
 	var columns []catalog.Column
 	if len(st.Columns) == 0 {
-		for _, c := range rel.Cols() {
+		for _, c := range all {
 			if !c.Dropped && !c.Hidden && c.Generated == nil {
 				columns = append(columns, c)
 			}
 		}
 		return rel, columns, nil
 	}
-names:
 	for i, name := range st.Columns {
 		for _, earlier := range st.Columns[:i] {
 			if earlier.Text == name.Text {
 				return nil, nil, sqlstate.New(sqlstate.DuplicateColumn, "column \"%s\" specified more than once", name.Text).At(name.Pos.Offset())
 			}
 		}
-		for _, c := range rel.Cols() {
-			if c.Name == name.Text && !c.Dropped && !c.Hidden {
-				if c.Generated != nil {
-					return nil, nil, sqlstate.New(sqlstate.InvalidColumnReference, "column %q is a generated column", c.Name).
-						WithDetail("Generated columns cannot be used in COPY.")
-				}
-				columns = append(columns, c)
-				continue names
-			}
+		k := slices.IndexFunc(all, func(c catalog.Column) bool { return c.Name == name.Text && !c.Dropped && !c.Hidden })
+		if k < 0 {
+			return nil, nil, sqlstate.New(sqlstate.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name.Text, rel.Head().Name).At(name.Pos.Offset())
 		}
-		return nil, nil, sqlstate.New(sqlstate.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name.Text, rel.Head().Name).At(name.Pos.Offset())
+		if all[k].Generated != nil {
+			return nil, nil, sqlstate.New(sqlstate.InvalidColumnReference, "column %q is a generated column", name.Text).
+				WithDetail("Generated columns cannot be used in COPY.")
+		}
+		columns = append(columns, all[k])
 	}
 	return rel, columns, nil
 }
@@ -142,8 +140,8 @@ func (u *Runner) copyFrom(st *ast.Copy) (session.Tag, error) {
 	if err != nil {
 		return session.Tag{}, err
 	}
-	names := opts.HeaderMatch
-	if names {
+	in.header = opts.HeaderMatch
+	if in.header {
 		opts.Header = false // the header is read like a row and then compared
 	}
 	reader := copyfmt.NewReader(opts, len(columns))
@@ -158,27 +156,9 @@ func (u *Runner) copyFrom(st *ast.Copy) (session.Tag, error) {
 		default:
 			reader.Feed(piece)
 		}
-		for {
-			row, ok, err := reader.Next()
-			if err != nil {
-				drainCopy(source, finished)
-				return session.Tag{}, in.where(err, reader.Line()+1)
-			}
-			if !ok {
-				break
-			}
-			if names {
-				names = false
-				if err := in.checkHeader(row); err != nil {
-					drainCopy(source, finished)
-					return session.Tag{}, in.where(err, 1)
-				}
-				continue
-			}
-			if err := in.add(row, reader.Line()); err != nil {
-				drainCopy(source, finished)
-				return session.Tag{}, err
-			}
+		if err := in.addRows(reader); err != nil {
+			drainCopy(source, finished)
+			return session.Tag{}, err
 		}
 		if err := u.State.Ctx.Err(); err != nil {
 			return session.Tag{}, err
@@ -209,6 +189,8 @@ type copyInserter struct {
 	table   *catalog.Table // rel, or the AsTable form of a view
 	columns []catalog.Column
 	binary  bool
+	// header says that the next row is a header line, which must match the columns.
+	header bool
 	// condition is the WHERE condition, or nil.
 	condition ast.Expr
 	// batchPlan inserts copyRowsMax rows, and rowPlan inserts a single row.
@@ -273,6 +255,28 @@ func (c *copyInserter) insert(n int) ast.Statement {
 	}
 	st.Source = &ast.Select{Pos: ast.NoPos, Body: values}
 	return st
+}
+
+// addRows adds the complete rows that the reader has.
+func (c *copyInserter) addRows(reader copyfmt.Reader) error {
+	for {
+		row, ok, err := reader.Next()
+		switch {
+		case err != nil:
+			return c.where(err, reader.Line()+1)
+		case !ok:
+			return nil
+		case c.header:
+			c.header = false
+			if err := c.checkHeader(row); err != nil {
+				return c.where(err, 1)
+			}
+		default:
+			if err := c.add(row, reader.Line()); err != nil {
+				return err
+			}
+		}
+	}
 }
 
 // add converts a row and adds it to the buffer.
@@ -464,17 +468,12 @@ func (u *Runner) copyQuery(st *ast.Copy) (ast.Statement, []string, error) {
 		}
 		return nil, nil, err
 	}
-	var b strings.Builder
-	b.WriteString("SELECT ")
+	quoted := make([]string, len(columns))
 	for i, c := range columns {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString(quote.Ident(c.Name))
+		quoted[i] = quote.Ident(c.Name)
 	}
-	h := rel.Head()
-	b.WriteString(" FROM ONLY " + quote.Ident(u.State.Txn.Catalog.SchemaName(h.Schema)) + "." + quote.Ident(h.Name))
-	parsed, err := parser.Parse(b.String())
+	table := quote.Ident(u.State.Txn.Catalog.SchemaName(rel.Head().Schema)) + "." + quote.Ident(rel.Head().Name)
+	parsed, err := parser.Parse("SELECT " + strings.Join(quoted, ", ") + " FROM ONLY " + table)
 	if err != nil {
 		return nil, nil, err
 	}
