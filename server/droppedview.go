@@ -22,10 +22,7 @@ func (c *cluster) droppedTablesView() *catalog.Virtual {
 			if !env.Catalog.Rights().Owns(env.Catalog.Path.Role, &t.Header) {
 				continue
 			}
-			owner := ""
-			if role := env.Catalog.ByID(t.OwnerID()); role != nil {
-				owner = role.Head().Name
-			}
+			owner := catalog.NameOf(env.Catalog.ByID(t.OwnerID()))
 			err := emit(types.Row{
 				types.NewString(t.SchemaName), types.NewString(t.Name), textOrNull(owner),
 				timeDatum(t.Dropped.Time()), timeDatum(t.Expires.Time()),

@@ -15,17 +15,13 @@ func featuresView() *catalog.Virtual {
 		column("feature_name", types.Text), column("sub_feature_name", types.Text), column("is_supported", types.Text),
 		column("sqlstate", types.Text), column("example", types.Text))
 	v.Scan = func(_ context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		for _, f := range features.All().Features {
+		return emitEach(emit, features.All().Features, func(f *features.Feature) types.Row {
 			supported := "YES"
 			if f.Refused != "" {
 				supported = "NO"
 			}
-			row := types.Row{types.NewString(f.Group), types.NewString(f.Name), types.NewString(supported), textOrNull(f.Refused), types.NewString(f.Example())}
-			if err := emit(row); err != nil {
-				return err
-			}
-		}
-		return nil
+			return types.Row{types.NewString(f.Group), types.NewString(f.Name), types.NewString(supported), textOrNull(f.Refused), types.NewString(f.Example())}
+		})
 	}
 	return v
 }

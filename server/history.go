@@ -66,17 +66,13 @@ func (c *cluster) historyView() *catalog.Virtual {
 		column("time", types.TimestampTZ), column("seconds", types.Float8), column("statements", types.Float8), column("errors", types.Float8),
 		column("retries", types.Float8), column("p50", types.Float8), column("p99", types.Float8))
 	return c.withNodeRows(v, func(step time.Duration, rows []history.Row[history.NodeSample], emit func(types.Row) error) error {
-		for _, t := range history.Totals(rows) {
+		return emitEach(emit, history.Totals(rows), func(t *history.Total) types.Row {
 			rate := func(count int64) types.Datum { return types.NewFloat(float64(count) / t.Covered.Seconds()) }
-			err := emit(types.Row{
+			return types.Row{
 				timeDatum(t.End), types.NewFloat(step.Seconds()),
 				rate(t.Latency.Count()), rate(t.Errors), rate(t.Retries), quantileOrNull(t.Latency, 0.5), quantileOrNull(t.Latency, 0.99),
-			})
-			if err != nil {
-				return err
 			}
-		}
-		return nil
+		})
 	})
 }
 

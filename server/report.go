@@ -154,10 +154,7 @@ func withoutRow(k keys.Key) keys.Key {
 
 // objectNamed returns the name of a role or a database, or "" if it is gone.
 func (n *Node) objectNamed(id catalog.ID) string {
-	if d := n.catalog.Snapshot().ByID(id); d != nil {
-		return d.Head().Name
-	}
-	return ""
+	return catalog.NameOf(n.catalog.Snapshot().ByID(id))
 }
 
 func (n *Node) reportStatements(context.Context) (any, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -16,18 +17,14 @@ func (c *cluster) statementsView() *catalog.Virtual {
 		column("plan", types.Text))
 	v.Readers = catalog.RoleReadAllStats
 	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		for _, s := range c.sql.Statements(ctx, true) {
-			err := emit(types.Row{
+		return emitEach(emit, c.sql.Statements(ctx, true), func(s *observe.StatementStats) types.Row {
+			return types.Row{
 				types.NewInt(s.ID), types.NewOID(types.OID(s.User)), types.NewOID(types.OID(s.Database)), types.NewString(s.Text),
 				types.NewInt(s.Calls), types.NewInt(s.Rows), types.NewFloat(s.Total),
 				types.NewFloat(s.Mean()), types.NewFloat(s.Max), types.NewInt(s.Retries),
 				textOrNull(s.Plan),
-			})
-			if err != nil {
-				return err
 			}
-		}
-		return nil
+		})
 	}
 	return v
 }

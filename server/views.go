@@ -164,8 +164,5 @@ func tableName(env *catalog.VirtualEnv, id uint32) string {
 	if id == 0 || env == nil || env.Catalog == nil {
 		return ""
 	}
-	if d := env.Catalog.ByID(catalog.ID(id)); d != nil {
-		return d.Head().Name
-	}
-	return ""
+	return catalog.NameOf(env.Catalog.ByID(catalog.ID(id)))
 }
