@@ -128,7 +128,8 @@ func (a *admin) handleDecommission(ctx context.Context, req decommissionRequest)
 			if err := a.setState(ctx, id, liveness.Decommissioning); err != nil {
 				return reply, err
 			}
-			if obstacle = a.checkDecommission(rec.Store); obstacle != nil {
+			obstacle = a.checkDecommission(rec.Store)
+			if obstacle != nil {
 				if err := a.setState(ctx, id, rec.State); err != nil {
 					return reply, err
 				}
@@ -160,7 +161,8 @@ func (a *admin) continueDecommission(ctx context.Context, rec liveness.Record) (
 		_ = a.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	}
 	reply, err = a.nodeState(ctx, id)
-	if obstacle = cmp.Or(obstacle, known); obstacle != nil && reply.State != liveness.Decommissioned.String() {
+	obstacle = cmp.Or(obstacle, known)
+	if obstacle != nil && reply.State != liveness.Decommissioned.String() {
 		reply.Waiting = obstacle.Error()
 	}
 	return reply, err

@@ -259,7 +259,8 @@ func (c *AdminClient) Recover(ctx context.Context, r *Recovery) error {
 				unfinished = append(unfinished, id)
 			}
 		}
-		if nodes = unfinished; len(nodes) > 0 && kv.Sleep(ctx, joinInterval) != nil {
+		nodes = unfinished
+		if len(nodes) > 0 && kv.Sleep(ctx, joinInterval) != nil {
 			return fmt.Errorf("the recovery has begun, but the nodes %v have not finished it: %w", nodes, ctx.Err())
 		}
 	}

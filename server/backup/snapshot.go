@@ -105,7 +105,8 @@ func (s *Snapshot) Scan(ctx context.Context, span keys.Span, fn func(key keys.Ke
 		if atErr != nil || slices.EqualFunc(now.layers, layers, func(a, b *Manifest) bool { return a.Layer == b.Layer }) {
 			return cmp.Or(atErr, err)
 		}
-		if layers = now.layers; last != nil {
+		layers = now.layers
+		if last != nil {
 			span.Start = keys.Next(last)
 		}
 	}

@@ -237,7 +237,8 @@ func (b *Service) Start(ctx context.Context, req utility.BackupRequest) (uint64,
 		if err != nil {
 			return 0, backupError(err)
 		}
-		if layer = (backup.Layer{Kind: backup.Incremental, After: layers.LastBackup()}); layer.After == 0 {
+		layer = backup.Layer{Kind: backup.Incremental, After: layers.LastBackup()}
+		if layer.After == 0 {
 			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "%s holds no full backup to continue", loc)
 		}
 		if final, err := loc.EndsChain(ctx, layers, layer.After); err != nil {

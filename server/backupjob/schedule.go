@@ -110,14 +110,16 @@ func (s *ScheduleJob) Due(p ScheduleProgress) (next, nextFull time.Time, err err
 	if err != nil {
 		return next, nextFull, err
 	}
-	if next = recurring.Next(p.Backup.Time()); s.Full == "" {
+	next = recurring.Next(p.Backup.Time())
+	if s.Full == "" {
 		return next, next, nil
 	}
 	full, err := parseCron(s.Full)
 	if err != nil {
 		return next, nextFull, err
 	}
-	if nextFull = full.Next(p.Full.Time()); nextFull.Before(next) {
+	nextFull = full.Next(p.Full.Time())
+	if nextFull.Before(next) {
 		next = nextFull
 	}
 	return next, nextFull, nil

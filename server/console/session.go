@@ -89,7 +89,8 @@ func (t *sessions) add(s *session) {
 	ofRole := 0
 	for _, other := range slices.Backward(t.list) {
 		if other.role == s.role && !other.pipe.Closed() {
-			if ofRole++; ofRole > sessionsPerRoleMax {
+			ofRole++
+			if ofRole > sessionsPerRoleMax {
 				other.close()
 			}
 		}

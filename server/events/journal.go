@@ -118,7 +118,8 @@ func (j *Journal) Run(ctx context.Context, db catalog.DB, writable func() bool) 
 		}
 		attempt, cancel := context.WithTimeout(ctx, writeTimeout)
 		written, err := j.Flush(attempt, db)
-		if untrimmed += written; err != nil {
+		untrimmed += written
+		if err != nil {
 			j.Wake() // the log has other lines about the cause, such as a lost quorum
 		} else if written > 0 && (untrimmed >= trimEvents || time.Since(trimmed) >= trimInterval) && trim(attempt, db) == nil {
 			untrimmed, trimmed = 0, time.Now()

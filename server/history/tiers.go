@@ -184,7 +184,8 @@ func write(ctx context.Context, db DB, rows []encodedRow) (written int, err erro
 	b, size := new(kv.Batch), 0
 	for i, r := range rows {
 		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpPut, Key: r.key, Value: r.value})
-		if size += len(r.key) + len(r.value); size < batchBytes && i+1 < len(rows) {
+		size += len(r.key) + len(r.value)
+		if size < batchBytes && i+1 < len(rows) {
 			continue
 		}
 		if err := db.Send(ctx, b); err != nil {

@@ -83,7 +83,8 @@ func (l *table) owned() []lockID {
 func (l *table) keep(ctx context.Context, id lockID) (k *keptLock, fresh bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if k = l.kept[id]; k != nil {
+	k = l.kept[id]
+	if k != nil {
 		return k, false
 	}
 	k = &keptLock{id: id}

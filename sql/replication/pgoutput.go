@@ -322,7 +322,8 @@ func (p *pgoutput) describe(d *decoder, r *route) error {
 		if base := c.Type.Basic(); c.Type.OID >= firstUnknownType {
 			messages = append(messages, appendName(be.AppendUint32([]byte{'Y'}, uint32(c.Type.OID)), base.Schema, base.Name))
 		}
-		if m = append(m, 0); t.InIdentity(c.Num) {
+		m = append(m, 0)
+		if t.InIdentity(c.Num) {
 			m[len(m)-1] = 1
 		}
 		m = be.AppendUint32(be.AppendUint32(appendString(m, c.Name), uint32(c.Type.OID)), uint32(c.Type.Typmod))

@@ -284,7 +284,8 @@ func (w *sender) note(f feedback) {
 	defer w.mu.Unlock()
 	w.mu.heard, w.mu.Replied = now, now
 	for report, at := range map[*Report]slot.LSN{&w.mu.Written: f.written, &w.mu.Flushed: f.flushed, &w.mu.Applied: f.applied} {
-		if at = min(at, w.mu.Sent); at > report.LSN {
+		at = min(at, w.mu.Sent)
+		if at > report.LSN {
 			*report = Report{at, max(now.Sub(at.Snapshot().Time()), 0)}
 		}
 	}

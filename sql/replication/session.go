@@ -194,7 +194,8 @@ func (s *Session) Read(ctx context.Context, r *Read, sink func(*Message) error) 
 			if err := sink(m); err != nil {
 				return err
 			}
-			if count++; m.Kind != MessageCommit || r.Count <= 0 || count < r.Count {
+			count++
+			if m.Kind != MessageCommit || r.Count <= 0 || count < r.Count {
 				return nil
 			}
 			limit = m.Commit

@@ -47,7 +47,8 @@ func (p *testDecoding) appendBegin(dst []byte, ts hlc.Timestamp) []byte {
 }
 
 func (p *testDecoding) appendCommit(dst []byte, ts hlc.Timestamp) []byte {
-	if dst = p.appendXID(append(dst, "COMMIT"...), ts); !p.times {
+	dst = p.appendXID(append(dst, "COMMIT"...), ts)
+	if !p.times {
 		return dst
 	}
 	at := types.NewInt(types.TimestampFromTime(ts.Time()))

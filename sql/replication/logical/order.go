@@ -73,7 +73,8 @@ func sortTopologically(list []change, givers map[int][]int) (sorted []change) {
 		for stack := []int{root}; len(stack) > 0; {
 			top := stack[len(stack)-1]
 			if len(givers[top]) == 0 {
-				if stack = stack[:len(stack)-1]; state[top] != done {
+				stack = stack[:len(stack)-1]
+				if state[top] != done {
 					sorted, state[top] = append(sorted, list[top]), done
 				}
 				continue

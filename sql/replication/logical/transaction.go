@@ -109,7 +109,8 @@ func (o *output) truncate(ctx context.Context) (loaded []*catalog.Table, err err
 	for _, r := range o.epoch.renewed {
 		o.renewed[r.table] = replaced
 		if r.old == nil {
-			if loaded = append(loaded, r.table); r.table.FirstID != 0 {
+			loaded = append(loaded, r.table)
+			if r.table.FirstID != 0 {
 				truncated = append(truncated, r.table) // consumers still have the rows from before the drop
 			}
 			continue

@@ -264,7 +264,8 @@ func (st *Store) whenFree(ctx context.Context, name string, wait bool, change fu
 	for {
 		var busy *Slot
 		s, err := st.update(ctx, name, func(s *Slot) (*Slot, error) {
-			switch busy = nil; {
+			busy = nil
+			switch {
 			case s == nil:
 				return nil, errUndefined(name)
 			case s.Active(st.DB.Now()):
