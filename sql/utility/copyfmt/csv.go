@@ -24,10 +24,6 @@ func (r *csvReader) Next() ([][]byte, bool, error) {
 }
 
 func (r *csvReader) nextLine() ([]byte, bool, error) {
-	if r.ended {
-		r.pos = len(r.b)
-		return nil, false, nil
-	}
 	i := max(r.scanned, r.pos)
 	for i < len(r.b) {
 		c := r.b[i]
@@ -62,13 +58,6 @@ func (r *csvReader) nextLine() ([]byte, bool, error) {
 }
 
 func (r *csvReader) split(line []byte) error {
-	r.row = r.row[:0]
-	if r.columns == 0 {
-		if len(line) > 0 {
-			return extraData()
-		}
-		return nil
-	}
 	for i := 0; ; {
 		if len(r.row) == r.columns {
 			return extraData()

@@ -14,8 +14,12 @@ type lines struct {
 // Line implements Reader.
 func (r *lines) Line() int { return r.line }
 
-// next returns the next row. nextLine finds the next line, and split stores its fields in r.row.
+// next returns the next row. nextLine finds the next line, and split appends its fields to r.row.
 func (r *lines) next(nextLine func() ([]byte, bool, error), split func(line []byte) error) ([][]byte, bool, error) {
+	if r.ended {
+		r.pos = len(r.b)
+		return nil, false, nil
+	}
 	for {
 		line, ok, err := nextLine()
 		if !ok || err != nil {
@@ -24,7 +28,13 @@ func (r *lines) next(nextLine func() ([]byte, bool, error), split func(line []by
 		if r.o.Header && r.line == 1 {
 			continue
 		}
-		if err := split(line); err != nil {
+		r.row = r.row[:0]
+		if r.columns > 0 {
+			err = split(line)
+		} else if len(line) > 0 {
+			err = extraData()
+		}
+		if err != nil {
 			return nil, false, err
 		}
 		return r.row, true, nil

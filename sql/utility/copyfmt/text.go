@@ -20,10 +20,6 @@ func (r *textReader) Next() ([][]byte, bool, error) {
 
 // nextLine returns the next line without its line ending. A line ending after a backslash is part of the data.
 func (r *textReader) nextLine() ([]byte, bool, error) {
-	if r.ended {
-		r.pos = len(r.b)
-		return nil, false, nil
-	}
 	in := r.b[r.pos:]
 	end, next := -1, 0
 	for i := 0; i < len(in); {
@@ -62,13 +58,6 @@ func trailingBackslashes(b []byte) int {
 
 // split divides a line into fields and decodes the escapes in place.
 func (r *textReader) split(line []byte) error {
-	r.row = r.row[:0]
-	if r.columns == 0 {
-		if len(line) > 0 {
-			return extraData()
-		}
-		return nil
-	}
 	start, escaped := 0, false
 	for i := 0; ; i++ {
 		if i < len(line) && line[i] == '\\' {
