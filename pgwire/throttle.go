@@ -139,10 +139,8 @@ func (c *conn) throttle(g guesser) error {
 	if wait >= c.srv.cfg.AuthTimeout {
 		return fatal(sqlstate.TooManyConnections, "too many failed log-ins as \"%s\" from this address; try again later", g.role)
 	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(wait):
 		return nil
 	case <-c.srv.stopping:
 		return errShutdown

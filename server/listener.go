@@ -67,11 +67,9 @@ func (l *boundedListener) Accept() (net.Conn, error) {
 			l.log.Warn("new connections cannot be accepted, so clients wait; check the limit of open files", "address", l.Addr(), "error", err)
 		}
 		delay = min(max(2*delay, acceptDelayMin), acceptDelayMax)
-		timer := time.NewTimer(delay)
 		select {
-		case <-timer.C:
+		case <-time.After(delay):
 		case <-l.closing:
-			timer.Stop()
 			return nil, net.ErrClosed
 		}
 	}
@@ -114,11 +112,9 @@ func (l *boundedListener) admit(nc net.Conn) *boundedConn {
 
 // awaitClose waits until a connection closes, but no longer than limit. It returns false if the listener closes.
 func (l *boundedListener) awaitClose(limit time.Duration) bool {
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case <-l.closed:
-	case <-timer.C:
+	case <-time.After(limit):
 	case <-l.closing:
 		return false
 	}

@@ -215,10 +215,8 @@ func (h *Hub) tail(ctx context.Context) {
 
 // rest pauses for d after a round, or until a session waits for the next one.
 func (h *Hub) rest(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(min(d, roundPauseMax))
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(min(d, roundPauseMax)):
 	case <-h.urgent:
 		signal(h.urgent) // pass the signal on to tail
 	case <-ctx.Done():

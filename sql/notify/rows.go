@@ -199,12 +199,10 @@ func (g *groupCommit) commit(ctx context.Context, rows [][]byte) error {
 	if g.leave(m) {
 		return context.Cause(ctx)
 	}
-	grace := time.NewTimer(cancelGrace)
-	defer grace.Stop()
 	select {
 	case err := <-m.done:
 		return err
-	case <-grace.C:
+	case <-time.After(cancelGrace):
 		return &txn.UnknownOutcomeError{Txn: m.txn, Cause: &kv.AmbiguousError{Cause: context.Cause(ctx)}}
 	}
 }

@@ -103,11 +103,9 @@ func (l *Log) Admit(ctx context.Context, role string) error {
 		if delay == 0 {
 			return nil
 		}
-		timer := time.NewTimer(delay)
 		select {
-		case <-timer.C:
+		case <-time.After(delay):
 		case <-ctx.Done():
-			timer.Stop()
 			return ctx.Err()
 		}
 	}
@@ -201,12 +199,10 @@ func (l *Log) await(end int64) {
 		if written >= end {
 			return
 		}
-		timer := time.NewTimer(time.Until(deadline))
 		select {
 		case <-progress:
-		case <-timer.C:
+		case <-time.After(time.Until(deadline)):
 		}
-		timer.Stop()
 	}
 }
 
@@ -311,12 +307,10 @@ func (l *Log) summarize(all bool) {
 // because a write cannot be interrupted.
 func (l *Log) Close() error {
 	l.stop()
-	timer := time.NewTimer(stallMax)
-	defer timer.Stop()
 	select {
 	case <-l.done:
 		return l.Err()
-	case <-timer.C:
+	case <-time.After(stallMax):
 		return fmt.Errorf("the audit log cannot be written: %w", ErrBlocked)
 	}
 }
