@@ -61,19 +61,7 @@ transfers its leases to other nodes. The node keeps running; a restart brings it
 Without NODE it is the one at --host. The command is refused if ranges would be
 unavailable without the node. Without --timeout it waits for an hour.`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			var node uint32
-			if len(args) == 1 {
-				var err error
-				if node, err = parseNode(args[0]); err != nil {
-					return err
-				}
-			}
-			if !cmd.Flags().Changed("timeout") {
-				a.timeout = time.Hour
-			}
-			return a.run(func(ctx context.Context, c *server.AdminClient) error { return drain(ctx, c, node) })
-		},
+		RunE: a.nodeAction(time.Hour, drain),
 	}
 }
 
@@ -95,6 +83,22 @@ func drain(ctx context.Context, c *server.AdminClient, node uint32) error {
 	}
 }
 
+// nodeAction returns the function of a command whose argument is a node. If timeout is not 0, it replaces the default of --timeout.
+func (a *admin) nodeAction(timeout time.Duration, f func(context.Context, *server.AdminClient, uint32) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) (err error) {
+		var node uint32 // 0 is the node at --host
+		if len(args) == 1 {
+			if node, err = parseNode(args[0]); err != nil {
+				return err
+			}
+		}
+		if !cmd.Flags().Changed("timeout") && timeout != 0 {
+			a.timeout = timeout
+		}
+		return a.run(func(ctx context.Context, c *server.AdminClient) error { return f(ctx, c, node) })
+	}
+}
+
 // decommissionPoll is how often the command asks for the progress of a decommission.
 const decommissionPoll = time.Second
 
@@ -111,18 +115,7 @@ three live nodes would remain; start another node first. If a node fails later, 
 replicas that have no other place stay, and the command says what it waits for. In a
 cluster of two nodes, each range has one replica, which moves.`,
 		Args: oneArg,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			node, err := parseNode(args[0])
-			if err != nil {
-				return err
-			}
-			if !cmd.Flags().Changed("timeout") {
-				a.timeout = 24 * time.Hour
-			}
-			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				return decommission(ctx, c, node)
-			})
-		},
+		RunE: a.nodeAction(24*time.Hour, decommission),
 	}
 }
 
@@ -160,20 +153,14 @@ func newNodeRecommission(a *admin) *cobra.Command {
 		Use:   "recommission NODE",
 		Short: "Take back a decommission that has not finished",
 		Args:  oneArg,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			node, err := parseNode(args[0])
+		RunE: a.nodeAction(0, func(ctx context.Context, c *server.AdminClient, node uint32) error {
+			s, err := c.Recommission(ctx, node)
 			if err != nil {
 				return err
 			}
-			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				s, err := c.Recommission(ctx, node)
-				if err != nil {
-					return err
-				}
-				fmt.Printf("%s is %s\n", s.Node, s.State)
-				return nil
-			})
-		},
+			fmt.Printf("%s is %s\n", s.Node, s.State)
+			return nil
+		}),
 	}
 }
 
