@@ -46,7 +46,7 @@ func (d demand) tell(op operator) {
 		op.all = op.all || d.all
 		d.uncounted().tell(op.leftOp)
 	case *scanOp:
-		op.forOne = op.forOne || d.onlyFirst
+		op.onlyFirst = op.onlyFirst || d.onlyFirst
 	case *cteScanOp:
 		op.s.all = op.s.all || d.all
 	case *lockRowsOp:

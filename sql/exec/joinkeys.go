@@ -34,7 +34,7 @@ func (h *hashJoinOp) offerKeys() {
 			return // evaluating the key could fail, and discarding the row would hide this error
 		}
 	}
-	if h.listedKey() >= 0 && !s.searches() && !s.rescans.active && s.planned.Limit == 0 && !s.planned.Index.Vector() && pushable(s.n, true) {
+	if h.listedKey() >= 0 && !s.searches() && !s.rescans.active && s.planned.Limit == 0 && !s.planned.Index.Vector() && pushable(s.actual, true) {
 		s.push.join, s.push.enabled = h, true
 	}
 }

@@ -21,6 +21,13 @@ import (
 //	foundKeys                   the primary keys that the search in an inverted index finds
 //	rowFetcher ─ foundKeys      their table rows
 //	indexJoin ─ a source        the table rows of the entries of a secondary index
+//
+// "a ─ b" means that a wraps b. Open chooses the sources. Next then repeats three steps: nextPage takes a page from the source, fill
+// passes up to a batch of its rows to the decoder, and the decoder applies the conditions and builds the columns.
+//
+// Pushdown changes what a page contains. Besides stored rows, it may have results that a leaseholder or an idle processor has
+// computed (remotescan.go has their format). Selected rows bypass the decoder (readResult). Partial aggregates bypass the scan's
+// output too: nextPage merges them into the aggregation above the scan.
 
 // pageSource returns the rows of a scan in packed form.
 type pageSource interface {
@@ -59,6 +66,14 @@ func emptyPage() *kv.Rows {
 	return page
 }
 
+// recycle returns a buffer, which may be nil, to pages.
+func recycle(page *kv.Rows) {
+	if page != nil {
+		page.Reset()
+		pages.Put(page)
+	}
+}
+
 // pageBuffer is a buffer from pages. The zero value takes one when it is first needed.
 type pageBuffer struct{ rows *kv.Rows }
 
@@ -80,26 +95,31 @@ func (b *pageBuffer) release() {
 // scanOp decodes the pages of its source into columns, at most one batch at a time. Conditions are evaluated before the columns
 // that they do not use are decoded.
 type scanOp struct {
-	r       *run
+	r *run
+	// planned is the node of the plan. Sessions share it, so it must not change.
 	planned *plan.PTableScan
-	// n describes the rows of the source. It is a copy of planned with the primary index if planned uses an inverted or a vector
-	// index to find table rows.
-	n    *plan.PTableScan
-	dec  *decoder
-	lock txn.Locking
-	// forOne is set if a LIMIT 1 stands above the scan (demand.onlyFirst). Filters and joins in between may still need many rows.
-	forOne bool
+	// actual describes the rows of the source. It is planned, unless an inverted or a vector index only serves to find table rows.
+	// Then it is a copy with the primary index (readTable).
+	actual *plan.PTableScan
+	dec    *decoder
+	lock   txn.Locking
+	// onlyFirst is set if a LIMIT 1 stands above the scan (demand.onlyFirst). Filters and joins in between may still need many rows.
+	onlyFirst bool
 	// aside is set if reads are not recorded until the rows are locked (see readsAside).
 	aside bool
 
+	// source is the outermost of the sources below. It is nil before Open, and while rescans returns the rows.
 	source pageSource
 	// page is the current page of source, or nil. pos is the position of its next entry.
-	page    *kv.Rows
-	pos     int
+	page *kv.Rows
+	pos  int
+	// results is the batch that readResult reuses.
 	results *types.Batch
 
-	push    scanPushdown
-	counts  scanCounts
+	// push is also set by the aggregation, hash join or sort above the scan.
+	push   scanPushdown
+	counts scanCounts
+	// rescans stores the rows of a scan that is opened many times, and then replaces the source.
 	rescans rescans
 
 	// The sources are values, so that a scan needs one allocation and keeps their buffers when it is opened again.
@@ -157,13 +177,14 @@ func newScan(r *run, n *plan.PTableScan) *scanOp {
 	if slices.Contains(n.Ords, plan.XminOrd) {
 		dec.xmin = r.xmin
 	}
-	s := &scanOp{r: r, n: n, planned: n, dec: dec}
+	s := &scanOp{r: r, planned: n, actual: n, dec: dec}
 	if n.Lock != nil {
 		s.lock = txn.Locking{Strength: n.Lock.Strength, Wait: n.Lock.Wait, Present: true}
 	}
 	return s
 }
 
+// Open starts a run of the scan. A join or a subquery may call it again for each outer row, without Close.
 func (s *scanOp) Open() error {
 	s.stop()
 	if !s.planned.Aside {
@@ -173,11 +194,11 @@ func (s *scanOp) Open() error {
 	}
 	s.counts.opened = true
 	s.aside = s.planned.Aside && s.r.readsAside()
-	s.n = s.planned
+	s.actual = s.planned
 	switch {
-	case s.n.Index.Inverted():
+	case s.actual.Index.Inverted():
 		return s.openSearch()
-	case s.n.Index.Vector():
+	case s.actual.Index.Vector():
 		return s.openNearest()
 	}
 	return s.openSpans()
@@ -187,7 +208,7 @@ func (s *scanOp) Open() error {
 func (s *scanOp) readTable() {
 	rows := *s.planned
 	rows.Index, rows.Covering = &rows.Table.Primary, true
-	s.n = &rows
+	s.actual = &rows
 }
 
 // openSearch opens the search in an inverted index. If it matches every row, the scan reads the whole table instead.
@@ -198,13 +219,13 @@ func (s *scanOp) openSearch() error {
 	switch {
 	case !s.searches():
 		s.readTable()
-		s.n.Bounds = nil
+		s.actual.Bounds = nil
 		return s.openSpans()
 	case s.planned.Covering:
 		s.source = &s.found
 	default:
 		s.readTable()
-		s.push.open(s.r, s.n, !s.dec.wantsExcerpts && pushable(s.n, false))
+		s.push.open(s.r, s.actual, !s.dec.wantsExcerpts && pushable(s.actual, false))
 		s.fetcher = rowFetcher{r: s.r, in: &s.found, push: &s.push, lock: s.lock, serial: s.aside, size: partKeys}
 		s.source = &s.fetcher
 	}
@@ -222,10 +243,10 @@ func (s *scanOp) openNearest() error {
 	}
 	s.readTable()
 	if found == nil {
-		s.n.Bounds = nil
+		s.actual.Bounds = nil
 		return s.openSpans()
 	}
-	prefix := keys.IndexPrefix(nil, uint32(s.n.Table.ID), s.n.Index.ID)
+	prefix := keys.IndexPrefix(nil, uint32(s.actual.Table.ID), s.actual.Index.ID)
 	spans := make([]span, len(found.PrimaryKeys))
 	for i, pk := range found.PrimaryKeys {
 		spans[i].start = slices.Concat(prefix, pk)
@@ -235,17 +256,17 @@ func (s *scanOp) openNearest() error {
 	return nil
 }
 
-// openSpans opens the source for the bounds of s.n.
+// openSpans opens the source for the bounds of s.actual.
 func (s *scanOp) openSpans() error {
-	spans, err := s.r.spans(s.n.Table, s.n.Index, s.n.Bounds, s.spans.spans[:0])
+	spans, err := s.r.spans(s.actual.Table, s.actual.Index, s.actual.Bounds, s.spans.spans[:0])
 	if err != nil {
 		return err
 	}
-	if s.n.Reverse {
+	if s.actual.Reverse {
 		slices.Reverse(spans)
 	}
-	s.push.open(s.r, s.n, pushable(s.n, s.push.agg != nil))
-	s.spans.open(s.r, s.n, spans, s.entryLock(), s.expectedRows(), &s.push)
+	s.push.open(s.r, s.actual, pushable(s.actual, s.push.agg != nil))
+	s.spans.open(s.r, s.actual, spans, s.entryLock(), s.expectedRows(), &s.push)
 	// Txn.Get, which spanSource uses for a single key, does not return the timestamp that xmin needs.
 	if (len(spans) > 1 || s.dec.xmin != nil) && allPoints(spans) {
 		s.points.open(s.r, spans, s.lock)
@@ -254,8 +275,8 @@ func (s *scanOp) openSpans() error {
 		s.parallel.open(&s.spans, s.aside)
 		s.source = &s.parallel
 	}
-	if !s.n.Covering {
-		s.join.open(s.r, s.n, s.source, s.lock, &s.counts)
+	if !s.actual.Covering {
+		s.join.open(s.r, s.actual, s.source, s.lock, &s.counts)
 		s.source = &s.join
 	}
 	return nil
@@ -264,7 +285,7 @@ func (s *scanOp) openSpans() error {
 // entryLock returns the lock to take on the scanned keys. Entries of a secondary index are not locked. The scan locks their table
 // rows instead.
 func (s *scanOp) entryLock() txn.Locking {
-	if s.n.Index != &s.n.Table.Primary {
+	if s.actual.Index != &s.actual.Table.Primary {
 		return txn.Locking{}
 	}
 	return s.lock
@@ -274,7 +295,7 @@ func (s *scanOp) entryLock() txn.Locking {
 // planner's estimate. The first match often comes earlier, and each surplus row would cost a look-up.
 func (s *scanOp) expectedRows() int64 {
 	n := s.planned
-	if s.forOne && !n.Covering && n.Lock == nil && n.Limit >= 16 {
+	if s.onlyFirst && !n.Covering && n.Lock == nil && n.Limit >= 16 {
 		return n.Limit / 4
 	}
 	return n.Limit
@@ -287,11 +308,12 @@ func (s *scanOp) stop() {
 	s.fetcher.close()
 	s.found.close()
 	if s.counts.opened {
-		x := s.n.Index
-		if s.n.Bounds != nil {
-			x = s.planned.Index
+		n, index := s.actual, s.actual.Index
+		if n.Bounds != nil {
+			index = s.planned.Index // a search counts for its own index, although it reads table rows
 		}
-		s.r.c.Changes.Scan(stats.Index{Table: s.n.Table.ID, Index: x.ID}, s.n.Bounds == nil && s.n.Index == &s.n.Table.Primary, 1, s.counts.read)
+		wholeTable := n.Bounds == nil && n.Index == &n.Table.Primary
+		s.r.c.Changes.Scan(stats.Index{Table: n.Table.ID, Index: index.ID}, wholeTable, 1, s.counts.read)
 	}
 	s.rescans.examined += s.counts.read
 	s.counts = scanCounts{stats: s.counts.stats}
@@ -358,12 +380,13 @@ func (s *scanOp) fill() (result []byte) {
 	s.dec.expect(s.page.Count)
 	for !s.dec.full() {
 		key, value, ts, next, ok := s.page.Next(s.pos)
-		if !ok || len(key) == 0 && s.dec.len() > 0 {
-			break
+		isResult := len(key) == 0
+		if !ok || isResult && s.dec.len() > 0 {
+			break // the rows in the decoder come before the result
 		}
 		s.pos = next
 		switch {
-		case len(key) == 0:
+		case isResult:
 			if value[0] != resultGroups { // nextPage has merged the groups
 				return value
 			}
@@ -400,7 +423,7 @@ func (s *scanOp) nextPage() error {
 // readResult decodes the rows that a leaseholder has selected.
 func (s *scanOp) readResult(value []byte) (*types.Batch, error) {
 	if s.results == nil {
-		s.results = newBatch(s.n.Types())
+		s.results = newBatch(s.actual.Types())
 	}
 	removed, k := binary.Uvarint(value[1:])
 	n, m := binary.Uvarint(value[1+max(k, 0):])
@@ -412,7 +435,7 @@ func (s *scanOp) readResult(value []byte) (*types.Batch, error) {
 	b := s.results
 	b.N, b.Sel = int(n), nil
 	for i, v := range b.Cols {
-		if s.n.Unread != nil && s.n.Unread[i] {
+		if s.actual.Unread != nil && s.actual.Unread[i] {
 			v.Reset()
 			v.Resize(b.N)
 			continue
@@ -423,12 +446,4 @@ func (s *scanOp) readResult(value []byte) (*types.Batch, error) {
 		}
 	}
 	return b, nil
-}
-
-// recycle returns a buffer, which may be nil, to pages.
-func recycle(page *kv.Rows) {
-	if page != nil {
-		page.Reset()
-		pages.Put(page)
-	}
 }

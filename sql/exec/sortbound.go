@@ -34,7 +34,7 @@ func (s *sortOp) offerBound(worst types.Datum) {
 		return
 	}
 	bound := &expr.IsTruth{Arg: isWorse, Want: expr.IsTrue, Not: true}
-	if s.r.push(scan.n, append(slices.Clone(scan.n.Filter), bound), nil) != nil {
+	if s.r.push(scan.actual, append(slices.Clone(scan.actual.Filter), bound), nil) != nil {
 		scan.push.setBound(bound)
 		scan.parallel.replaceProgram()
 	}
@@ -52,7 +52,7 @@ func (s *sortOp) computedKey() (*scanOp, expr.Expr) {
 		return nil, nil // the leaseholder of the rows would not have the key
 	}
 	if scan.rescans.active || scan.planned.Limit > 0 || scan.planned.Index.Vector() ||
-		!pushable(scan.n, true) || plan.Is[*expr.ColumnRef](key) || key.Type().Family != types.FamFloat && key.Type().Family != types.FamInt {
+		!pushable(scan.actual, true) || plan.Is[*expr.ColumnRef](key) || key.Type().Family != types.FamFloat && key.Type().Family != types.FamInt {
 		return nil, nil
 	}
 	for i, e := range project.exprs {
