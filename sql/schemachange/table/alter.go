@@ -25,11 +25,13 @@ type Alteration struct {
 	// replacesTriggers lets the parts of the parent's triggers replace triggers of the same name.
 	replacesTriggers bool
 	// rewrite means that all rows must be written again.
-	rewrite   bool
-	reason    catalog.RewriteReason // 0 if only the order of the rows changes
+	rewrite bool
+	reason  catalog.RewriteReason // 0 if only the order of the rows changes
+	// compute has the new values of columns, for the rewrite.
 	compute   map[catalog.AttNum]expr.Expr
 	generated []catalog.AttNum
-	check     backfill.Conditions
+	// check has the conditions that the existing rows must satisfy.
+	check backfill.Conditions
 	// retyped are the columns with a new type. converted are those whose values had to be computed again.
 	retyped   map[string]bool
 	converted []catalog.AttNum
@@ -38,7 +40,8 @@ type Alteration struct {
 	// references are the foreign keys to add. They are added last.
 	references []*ast.TableConstraint
 	// parts are a partition's copies of its parent's foreign keys. They are added after references.
-	parts   []catalog.ForeignKey
+	parts []catalog.ForeignKey
+	// dropped are the sequences to drop after the recursion.
 	dropped []droppedSequence
 }
 
@@ -56,38 +59,12 @@ func Alter(x *change.Txn, stmt *ast.AlterTable) error {
 	if stmt.Kind == ast.ObjectIndex {
 		return alterIndex(x, stmt)
 	}
-	name := bind.ObjectName(stmt.Name)
-	rel, err := x.Catalog.LookupRelation(x.Ctx, name)
-	if err != nil {
+	rel, err := relationToAlter(x, stmt)
+	if rel == nil || err != nil {
 		return err
 	}
-	if rel == nil {
-		if err := NotComposite(x, name, stmt.Kind); err != nil {
-			return err
-		}
-		if stmt.IfExists {
-			x.Notice(sqlstate.SuccessfulCompletion, "relation %q does not exist, skipping", name.String())
-			return nil
-		}
-		return change.WithoutPosition(catalog.UndefinedRelation(name))
-	}
-	if rel.DescKind() == catalog.KindVirtual {
-		return change.ErrSystemCatalog(rel.Head().Name)
-	}
-	if err := x.RequireOwner(rel); err != nil {
-		return err
-	}
-	if stmt.Kind != ast.ObjectTable { // ALTER TABLE also accepts other kinds of relations
-		if err := change.RequireKind(rel, stmt.Kind); err != nil {
-			return err
-		}
-	}
-	for _, act := range stmt.Actions {
-		if err := appliesTo(act, rel); err != nil {
-			return err
-		}
-	}
-	if _, ok := rel.(*catalog.Table); !ok {
+	t, isTable := rel.(*catalog.Table)
+	if !isTable {
 		for _, act := range stmt.Actions {
 			if err := alterActions[act.Kind].applyOther(x, rel, act); err != nil {
 				return err
@@ -96,20 +73,56 @@ func Alter(x *change.Txn, stmt *ast.AlterTable) error {
 		return nil
 	}
 	if run := alterActions[stmt.Actions[0].Kind].runAlone; run != nil {
-		return run(x, rel.Head().ID, stmt.Actions[0])
+		return run(x, t.ID, stmt.Actions[0])
 	}
-	if t := rel.(*catalog.Table); x.MayCommitInSteps() && len(stmt.Actions) == 1 && runsOnline(t, stmt.Actions[0]) {
-		id := t.ID
-		done, err := x.TryUnderSchemaLock(t, func(y *change.Txn) error { return ApplyActions(y, stmt, id, fromStatement) })
+	if x.MayCommitInSteps() && len(stmt.Actions) == 1 && runsOnline(t, stmt.Actions[0]) {
+		done, err := x.TryUnderSchemaLock(t, func(y *change.Txn) error { return ApplyActions(y, stmt, t.ID, fromStatement) })
 		if done || err != nil {
 			return err
 		}
-		return alterOnline(x, stmt, id)
+		return alterOnline(x, stmt, t.ID)
 	}
 	if !slices.ContainsFunc(stmt.Actions, needsSchemaLock) {
 		x = x.WithMode(change.Mode{NoSchemaLocks: true})
 	}
-	return ApplyActions(x, stmt, rel.Head().ID, fromStatement)
+	return ApplyActions(x, stmt, t.ID, fromStatement)
+}
+
+// relationToAlter returns the relation of a statement, if the user owns it and it has all the actions. It returns nil if the
+// relation does not exist and the statement has IF EXISTS.
+func relationToAlter(x *change.Txn, stmt *ast.AlterTable) (catalog.Relation, error) {
+	name := bind.ObjectName(stmt.Name)
+	rel, err := x.Catalog.LookupRelation(x.Ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if rel == nil {
+		if err := NotComposite(x, name, stmt.Kind); err != nil {
+			return nil, err
+		}
+		if stmt.IfExists {
+			x.Notice(sqlstate.SuccessfulCompletion, "relation %q does not exist, skipping", name.String())
+			return nil, nil
+		}
+		return nil, change.WithoutPosition(catalog.UndefinedRelation(name))
+	}
+	if rel.DescKind() == catalog.KindVirtual {
+		return nil, change.ErrSystemCatalog(rel.Head().Name)
+	}
+	if err := x.RequireOwner(rel); err != nil {
+		return nil, err
+	}
+	if stmt.Kind != ast.ObjectTable { // ALTER TABLE also accepts other kinds of relations
+		if err := change.RequireKind(rel, stmt.Kind); err != nil {
+			return nil, err
+		}
+	}
+	for _, act := range stmt.Actions {
+		if err := appliesTo(act, rel); err != nil {
+			return nil, err
+		}
+	}
+	return rel, nil
 }
 
 // ApplyActions executes the actions of ALTER TABLE in x. It takes a schema lock unless the mode of x has NoSchemaLocks.
@@ -121,6 +134,7 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origi
 	a.origin = from
 	actions := slices.Clone(stmt.Actions)
 	slices.SortStableFunc(actions, func(a, b *ast.AlterAction) int { return cmp.Compare(pass(a), pass(b)) })
+	// drops is the number of actions that drop something, or -1 if there are no others.
 	drops := slices.IndexFunc(actions, func(act *ast.AlterAction) bool { return pass(act) != passDrop })
 	if drops > 0 && len(a.old.InheritedBy) > 0 && from != FromParent {
 		// The children must lose a column or constraint before they get another one with the same name.

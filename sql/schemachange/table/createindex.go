@@ -11,7 +11,12 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
-// CreateIndex runs CREATE INDEX.
+// CreateIndex runs CREATE INDEX. A statement that may not commit in steps builds the index under a schema lock. Any other tries
+// three strategies, from the cheapest to the most general:
+//
+//  1. Under a schema lock, if the table is small and soon free.
+//  2. Without a lock until the end, if nobody writes the table meanwhile. CONCURRENTLY skips this.
+//  3. Online, as a job.
 func CreateIndex(x *change.Txn, stmt *ast.CreateIndex) error {
 	if err := index.CheckMethod(x, stmt); err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
-// recursion passes the actions of ALTER TABLE to a child.
+// recursion passes the actions of ALTER TABLE to a child. alterPartitions and alterDescendants choose the children.
 type recursion struct {
 	x    *change.Txn
 	stmt *ast.AlterTable
