@@ -6,7 +6,8 @@
 //
 // # Parts of a session
 //
-// A Session owns its parts, and Server.assemble connects them. No part knows the Session.
+// A Session owns its parts, and Server.assemble connects them. No part knows the Session. However, three callbacks lead back to
+// it, for code that runs inside a statement: system functions, routines and query.Scope.
 //
 //	session.State       settings, roles, memory, the open transaction, the client
 //	observe.Recorder    activity, logs, statistics, traces

@@ -28,6 +28,19 @@ import (
 	"github.com/spanlite/spanlite/sql/utility"
 )
 
+// RootUser is the superuser that every cluster has.
+const RootUser = "root"
+
+// DefaultDatabase is the database of root if the connection specifies none.
+const DefaultDatabase = "defaultdb"
+
+// The transaction states of ReadyForQuery.
+const (
+	TxnIdle   byte = 'I'
+	TxnOpen   byte = 'T'
+	TxnFailed byte = 'E'
+)
+
 // Session is the server side of one client connection. It owns the parts of a session, and takes statements through them.
 //
 // Only one goroutine at a time may use a Session. However, any goroutine may call Cancel and Terminate, and Server reads the data
@@ -76,6 +89,9 @@ func (srv *Server) NewSession(ctx context.Context, args session.Args, client ses
 }
 
 // assemble creates the parts of a session and connects them.
+//
+// The parts and their hosts refer to each other. So the hosts are allocated first, and are filled when all parts exist. No
+// constructor may call a host.
 func (srv *Server) assemble(state *session.State) *Session {
 	cfg := &srv.cfg
 	s := &Session{srv: srv, state: state, catalog: new(catalogHost), views: new(viewHost)}
@@ -143,7 +159,7 @@ func (s *Session) start() error {
 	return nil
 }
 
-// scope implements query.Scope.
+// scope implements query.Scope. It has a second copy of the state that the parts keep for a transaction. Swap exchanges the two.
 type scope struct {
 	s        *Session
 	routines routine.Runner
@@ -290,6 +306,7 @@ func (s *Session) query(text string) error {
 		return s.conclude(execution{last: true}, s.state.Client.Empty)
 	}
 	s.logQuery(statements)
+	// After a conflict, the loop may go back to the first statement of the transaction.
 	m := message{first: -1}
 	for i := 0; ; {
 		s.retrier.enterStatement(&m, i)
@@ -308,6 +325,45 @@ func (s *Session) query(text string) error {
 		}
 		s.beginStatement()
 	}
+}
+
+// queryShared runs a simple query with a shared plan. If there is none, it returns false without any effect, and the caller runs
+// the original text. It does the same if the statement has an error, because the error's position must refer to the client's
+// text.
+func (s *Session) queryShared(text string) (bool, error) {
+	if s.state.Txn.Block == session.BlockFailed {
+		return false, nil
+	}
+	c := s.planner.Shared(text)
+	if c == nil {
+		return false, nil
+	}
+	s.beginStatement()
+	defer s.state.Ctx.Finish()
+	p := &s.portals.unnamed
+	p.params, p.formats = p.params[:0], p.formats[:0]
+	for i, literal := range s.planner.Literals() {
+		d, err := types.ParseText(c.Params[i], literal.Text, &s.state.Vars.Conversion)
+		if err != nil {
+			return false, nil
+		}
+		p.params = append(p.params, d)
+	}
+	ps := &s.prepared.shared
+	ps.text, ps.stmt, ps.declared, ps.compiled, ps.shared = text, &c.Shared.Stmt, c.Shared.Declared, c, true
+	p.text, p.stmt, p.ps = text, ps.stmt, ps
+	p.compiled, p.columns, p.done, p.open = c, c.Columns, false, true
+	defer s.portals.close(p)
+	s.logPortal(p)
+	if err := s.executePortal(p, 0, execution{alone: true, last: true}); err != nil {
+		if e := sqlstate.From(err); e.ByteOffset > 0 {
+			copied := *e
+			copied.ByteOffset = 0 // the position refers to the text with parameters
+			err = &copied
+		}
+		return true, s.failed(err, text)
+	}
+	return true, nil
 }
 
 // beginMessage is called before the statements of a message begin. The caller must call Recorder.EndMessage afterwards.
@@ -408,56 +464,4 @@ func (s *Session) logPortal(p *portal) {
 		class = s.prepared.classOf(p.stmt.AST)
 	}
 	s.recorder.LogStatement(class)
-}
-
-// RootUser is the superuser that every cluster has.
-const RootUser = "root"
-
-// DefaultDatabase is the database of root if the connection specifies none.
-const DefaultDatabase = "defaultdb"
-
-// The transaction states of ReadyForQuery.
-const (
-	TxnIdle   byte = 'I'
-	TxnOpen   byte = 'T'
-	TxnFailed byte = 'E'
-)
-
-// queryShared runs a simple query with a shared plan. If there is none, it returns false without any effect, and the caller runs
-// the original text. It does the same if the statement has an error, because the error's position must refer to the client's
-// text.
-func (s *Session) queryShared(text string) (bool, error) {
-	if s.state.Txn.Block == session.BlockFailed {
-		return false, nil
-	}
-	c := s.planner.Shared(text)
-	if c == nil {
-		return false, nil
-	}
-	s.beginStatement()
-	defer s.state.Ctx.Finish()
-	p := &s.portals.unnamed
-	p.params, p.formats = p.params[:0], p.formats[:0]
-	for i, literal := range s.planner.Literals() {
-		d, err := types.ParseText(c.Params[i], literal.Text, &s.state.Vars.Conversion)
-		if err != nil {
-			return false, nil
-		}
-		p.params = append(p.params, d)
-	}
-	ps := &s.prepared.shared
-	ps.text, ps.stmt, ps.declared, ps.compiled, ps.shared = text, &c.Shared.Stmt, c.Shared.Declared, c, true
-	p.text, p.stmt, p.ps = text, ps.stmt, ps
-	p.compiled, p.columns, p.done, p.open = c, c.Columns, false, true
-	defer s.portals.close(p)
-	s.logPortal(p)
-	if err := s.executePortal(p, 0, execution{alone: true, last: true}); err != nil {
-		if e := sqlstate.From(err); e.ByteOffset > 0 {
-			copied := *e
-			copied.ByteOffset = 0 // the position refers to the text with parameters
-			err = &copied
-		}
-		return true, s.failed(err, text)
-	}
-	return true, nil
 }
