@@ -72,6 +72,10 @@ func Comment(x *change.Txn, stmt *ast.Comment) error {
 		cols := r.Cols()
 		for i := range cols {
 			if cols[i].Name == stmt.Part && !cols[i].Dropped && !cols[i].Hidden {
+				if d.DescKind() == catalog.KindSequence { // all sequences share their columns
+					return sqlstate.New(sqlstate.WrongObjectType, "cannot set comment on relation %q", d.Head().Name).
+						WithDetail("This operation is not supported for sequences.")
+				}
 				cols[i].Comment = text
 				return x.Catalog.Put(x.Ctx, d)
 			}
