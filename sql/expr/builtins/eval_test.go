@@ -153,6 +153,21 @@ func TestErrorsCarryHints(t *testing.T) {
 	}
 }
 
+// TestMoneyDivisionOverflow checks the only quotient of money and an integer that is out of range, and its neighbour.
+func TestMoneyDivisionOverflow(t *testing.T) {
+	for _, divisor := range []string{"'-1'::int2", "'-1'::int4", "'-1'::int8"} {
+		for amount, want := range map[string]string{
+			"-92233720368547758.08": "22003\tmoney out of range",
+			"-92233720368547758.07": "$92,233,720,368,547,758.07",
+		} {
+			text := "'" + amount + "'::money / " + divisor
+			if _, got := evalText(text, testSettings()); got != want {
+				t.Errorf("%s: got %q, want %q", text, got, want)
+			}
+		}
+	}
+}
+
 // TestParamTypes checks that the first use of a parameter determines its type.
 func TestParamTypes(t *testing.T) {
 	s := testSettings()

@@ -50,6 +50,9 @@ func moneyOperators() []*expr.Operator {
 				if b.Int() == 0 {
 					return null, expr.ErrDivisionByZero
 				}
+				if b.Int() == -1 && a.Int() == math.MinInt64 {
+					return null, errMoneyRange // PostgreSQL 15 has no check, and reports the processor's exception as 22P01
+				}
 				return types.NewInt(a.Int() / b.Int()), nil
 			}))
 	}
