@@ -299,7 +299,8 @@ func (d *ddl) Notice(e *sqlstate.Error) { d.state.Notice(e) }
 // view is used, with the privileges of its owner.
 func (d *ddl) PlanContext() *bind.Context {
 	pc := d.planner.Context(d.state.Catalog(), nil)
-	pc.Privileges, pc.Policies, pc.ImplicitCasts = nil, nil, true
+	pc.Skip |= bind.Privileges | bind.Policies
+	pc.ImplicitCasts = true
 	return pc
 }
 

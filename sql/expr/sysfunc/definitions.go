@@ -24,7 +24,8 @@ var _ system.Definer = Definitions{}
 
 func (d Definitions) printer(coll *catalog.Collection, pretty bool) *deparse.Printer {
 	pc := d.host.PlanContext(coll)
-	pc.Privileges, pc.Policies, pc.MayExecute, pc.SystemViews = nil, nil, nil, false // reading a definition does not use the objects in it
+	pc.Skip |= bind.AllChecks // reading a definition does not use the objects in it
+	pc.SystemViews = false
 	return &deparse.Printer{Plan: pc, Names: objectNames{d.host, coll}, Pretty: pretty}
 }
 

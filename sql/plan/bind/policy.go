@@ -45,7 +45,7 @@ type guard struct {
 
 // guard records the use of a table if policies restrict the role. Otherwise it returns nil.
 func (b *binder) guard(r *plan.Relation, command byte) (*guard, error) {
-	if b.pc.Policies == nil || r.Table == nil {
+	if b.pc.Skips(Policies) || r.Table == nil {
 		return nil, nil
 	}
 	policies, restricted, err := b.pc.Policies(r.Table, b.role)

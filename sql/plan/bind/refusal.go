@@ -13,7 +13,7 @@ import (
 // result. The result is a placeholder if no role may.
 func (b *binder) refusable(t *catalog.Table, refusals *plan.Refusals, bind func() (expr.Expr, error)) (expr.Expr, error) {
 	var own error // for the role of the statement
-	if outer := b.pc; outer.MayExecute != nil {
+	if outer := b.pc; !outer.Skips(MayExecute) {
 		pc := *outer
 		pc.MayExecute = func(f *catalog.Function, role catalog.ID) error {
 			own = cmp.Or(own, outer.MayExecute(f, role))

@@ -364,7 +364,7 @@ func (b *binder) inlineOrCall(f *catalog.Function, c *expr.Call) expr.Expr {
 
 // mayExecute returns an error if the session's role lacks the privilege to execute a user-defined function.
 func (b *binder) mayExecute(f *catalog.Function) error {
-	if b.pc.MayExecute == nil {
+	if b.pc.Skips(MayExecute) {
 		return nil
 	}
 	return b.pc.MayExecute(f, 0)

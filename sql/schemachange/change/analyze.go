@@ -20,7 +20,8 @@ func (x *Txn) Analyze(t *catalog.Table, e ast.Expr, to *types.T) (stored string,
 		t = ColumnsOnly(t)
 		pc = x.PlanContext(t)
 	}
-	pc.ImplicitCasts, pc.MayExecute = true, nil
+	pc.Skip |= bind.MayExecute
+	pc.ImplicitCasts = true
 	return bind.Analyze(x.Ctx, pc, t, e, to)
 }
 

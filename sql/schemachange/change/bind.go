@@ -54,7 +54,8 @@ func (c scratchCatalog) TypeByOID(oid types.OID) *types.T {
 func (x *Txn) PlanContext(t *catalog.Table) *bind.Context {
 	pc := *x.Session.PlanContext()
 	pc.Catalog.Relations = scratchCatalog{pc.Catalog.Relations, t}
-	pc.Privileges, pc.ParamTypes = nil, nil
+	pc.Skip |= bind.Privileges
+	pc.ParamTypes = nil
 	pc.QualifyTypes = true
 	return &pc
 }
@@ -63,7 +64,7 @@ func (x *Txn) PlanContext(t *catalog.Table) *bind.Context {
 // functions. Each use binds the expressions again, and checks the privilege then.
 func (x *Txn) StoringContext(t *catalog.Table) *bind.Context {
 	pc := x.PlanContext(t)
-	pc.MayExecute = nil
+	pc.Skip |= bind.MayExecute
 	return pc
 }
 

@@ -23,7 +23,8 @@ func (x *Txn) BindKept(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, s
 // the last statement. It must not be executed, because the privilege to call functions is only checked when tree is used.
 func (x *Txn) BindParts(pc *bind.Context, tree ast.Node, parts ...ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
 	in := *pc
-	in.QualifyTypes, in.Notes, in.MayExecute = true, bind.NewNotes(), nil
+	in.Skip |= bind.MayExecute
+	in.QualifyTypes, in.Notes = true, bind.NewNotes()
 	for _, st := range parts {
 		var more []catalog.Dependency
 		if l, more, err = x.bindUses(&in, st); err != nil {
@@ -68,11 +69,12 @@ func WithDependencies(deps, more []catalog.Dependency) []catalog.Dependency {
 func (x *Txn) bindUses(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, deps []catalog.Dependency, err error) {
 	in := *pc
 	var uses []*plan.Access
+	in.Skip &^= bind.Privileges
 	in.Privileges = func(a *plan.Access) error {
 		if a.Direct {
 			uses = append(uses, a)
 		}
-		if pc.Privileges == nil {
+		if pc.Skips(bind.Privileges) {
 			return nil
 		}
 		return pc.Privileges(a)

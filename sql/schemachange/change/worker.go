@@ -92,8 +92,12 @@ func (w *Worker) Notice(e *sqlstate.Error) {
 
 // PlanContext returns the context in which expressions over t are bound. t may be a version that the catalog does not have yet.
 func (w *Worker) PlanContext() *bind.Context {
+	skip := bind.Privileges | bind.Policies // the expressions of a table read no other rows
+	if w.mayExecute == nil {
+		skip |= bind.MayExecute
+	}
 	return &bind.Context{Catalog: bind.CatalogOf(w.coll), Registry: w.e.Config.Registry, Parser: w.e.Config.Parser, Eval: w.ec,
-		MayExecute: w.mayExecute}
+		Skip: skip, MayExecute: w.mayExecute}
 }
 
 func (w *Worker) Parameters() ([]*types.T, *bind.RoutineScope) { return nil, nil }

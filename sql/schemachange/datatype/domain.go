@@ -100,7 +100,8 @@ func addDomainCheck(x *change.Txn, t *catalog.Type, name string, e ast.Expr, not
 		return nil, sqlstate.New(sqlstate.DuplicateObject, "constraint %q for domain %q already exists", name, t.Name)
 	}
 	pc := *x.Session.PlanContext()
-	pc.Privileges, pc.ParamTypes, pc.MayExecute, pc.QualifyTypes = nil, nil, nil, true
+	pc.Skip |= bind.Privileges | bind.MayExecute
+	pc.ParamTypes, pc.QualifyTypes = nil, true
 	if _, err := bind.BindDomainCheck(x.Ctx, &pc, d.Base, e); err != nil {
 		return nil, err
 	}
@@ -238,7 +239,8 @@ func RenameDomainConstraint(x *change.Txn, stmt *ast.Rename) error {
 // domainCondition binds a stored CHECK constraint of a domain.
 func domainCondition(x *change.Txn, t *catalog.Type, k *catalog.Expr) (expr.Expr, error) {
 	pc := *x.Session.PlanContext()
-	pc.Privileges, pc.ParamTypes = nil, nil
+	pc.Skip |= bind.Privileges
+	pc.ParamTypes = nil
 	e, err := x.StoredTree(t.ValueRow(), k)
 	if err != nil {
 		return nil, err
