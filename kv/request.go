@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 )
@@ -128,7 +129,8 @@ const (
 )
 
 // requests is the only list of the properties of operations. A new kind needs a constant above, an entry here, and its evaluation in
-// txn/participant.
+// txn/participant. If it has results for a span, its Division must combine them (Op.Combine). Nodes of the previous release do not know
+// a new kind, so its sender must ask kv/clusterversion.
 var requests = [opKindEnd]request{
 	OpGet:           {"Get", ReadsRows, idempotent, LatchRead, DivideKey, SeesRows},
 	OpScan:          {"Scan", ReadsRows, idempotent, LatchScan, DivideScan, SeesRows},
@@ -195,7 +197,7 @@ const (
 	LatchOnDemand                        // none at first; the evaluation asks for those that it needs
 )
 
-// Division says how kv/dist sends an operation in a batch that spans ranges, and how it combines the results.
+// Division says how kv/dist sends an operation in a batch that spans ranges, and how Op.Combine combines the results.
 type Division uint8
 
 // The divisions.
@@ -209,6 +211,29 @@ const (
 	DivideResumable                     // like DivideSpan, and Resume is the lowest key at which a part has stopped
 	DivideScan                          // the rows of the parts are joined in order, within the limits
 )
+
+// Combine adds the results of piece, which is o's operation on a part of its span, to those of o. first is true for the first piece.
+// The rows of a scan and its Resume depend on the order of the pieces, so they are left to the caller.
+func (o *Op) Combine(piece *Op, first bool) {
+	switch o.Kind.Division() {
+	case DivideKey, DivideEnd, DivideNever, DivideSpan, DivideRows:
+	case DivideEarliest:
+		if first || piece.TS < o.TS {
+			o.TS = piece.TS
+		}
+	case DivideResumable:
+		if first || piece.Resume != nil && (o.Resume == nil || bytes.Compare(piece.Resume, o.Resume) < 0) {
+			o.Resume = piece.Resume // the keys after it may be processed twice, which is harmless
+		}
+	case DivideScan:
+		o.TS = max(o.TS, piece.TS)
+		if o.Until == 0 || piece.Until != 0 && piece.Until < o.Until {
+			o.Until = piece.Until
+		}
+	default:
+		panic(fmt.Sprintf("kv: the results of %v cannot be combined", o.Kind))
+	}
+}
 
 // RowUse says how an operation depends on the locks of rows, and on the other operations of its batch.
 type RowUse uint8

@@ -66,3 +66,25 @@ func TestNumbersOnTheWire(t *testing.T) {
 	require.Equal(t, []byte{2, 0, 0, 0, 0, 1}, appendOp(nil, &Op{Kind: OpScan, Mode: ScanChanges}))
 	require.Equal(t, []byte{2, 0, 0, 0, 0, 2, 0, 0, 0, 0}, appendOp(nil, &Op{Kind: OpScan, Mode: ScanKeys, KeyList: []keys.Key{}}))
 }
+
+func TestCombine(t *testing.T) {
+	for k := range OpKinds {
+		require.NotPanics(t, func() { (&Op{Kind: k}).Combine(&Op{Kind: k}, true) }, "%v", k)
+	}
+	for _, c := range []struct {
+		before, want Op
+		pieces       []Op
+	}{
+		{Op{Kind: OpVerifyLock, TS: 1}, Op{TS: 5}, []Op{{TS: 7}, {TS: 5}, {TS: 6}}},
+		{Op{Kind: OpVerifyLock}, Op{}, []Op{{TS: 7}, {}, {TS: 6}}},
+		{Op{Kind: OpResolveIntent, Resume: keys.Key("a")}, Op{Resume: keys.Key("c")}, []Op{{}, {Resume: keys.Key("d")}, {Resume: keys.Key("c")}, {}}},
+		{Op{Kind: OpScan}, Op{TS: 7, Until: 8}, []Op{{TS: 7}, {TS: 5, Until: 9}, {Until: 8}, {}}},
+	} {
+		got := c.before
+		for i := range c.pieces {
+			got.Combine(&c.pieces[i], i == 0)
+		}
+		c.want.Kind = got.Kind
+		require.Equal(t, c.want, got)
+	}
+}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -285,29 +284,21 @@ func (e *OutsideError) Error() string {
 
 // gather copies the results of the parts into b.
 func gather(b *kv.Batch, parts []*part) {
-	for i := range b.Ops {
-		switch o := &b.Ops[i]; o.Kind.Division() {
-		case kv.DivideResumable:
-			o.Resume = nil
-		case kv.DivideEarliest:
-			o.TS = hlc.Max
-		}
-	}
+	begun := make([]bool, len(b.Ops))
 	// The pieces of one scan are in different parts. The parts are ordered by their first operation, not by keys.
 	pieces := make(map[int][]*kv.Op)
 	for _, p := range parts {
 		for j, i := range p.from {
 			src := &p.batch.Ops[j]
 			dst := &b.Ops[i]
-			switch how := src.Kind.Division(); {
-			case how == kv.DivideScan:
+			switch {
+			case src.Kind.Division() == kv.DivideScan:
 				pieces[i] = append(pieces[i], src)
 			case dst.EndKey == nil:
 				*dst = *src
-			case how == kv.DivideEarliest:
-				dst.TS = min(dst.TS, src.TS)
-			case how == kv.DivideResumable && src.Resume != nil && (dst.Resume == nil || bytes.Compare(src.Resume, dst.Resume) < 0):
-				dst.Resume = src.Resume // the keys after it may be processed twice, which is harmless
+			default:
+				dst.Combine(src, !begun[i])
+				begun[i] = true
 			}
 		}
 	}
@@ -318,8 +309,8 @@ func gather(b *kv.Batch, parts []*part) {
 		if o.Rows == nil {
 			o.Rows = &kv.Rows{}
 		}
-		for _, piece := range list {
-			o.TS, o.Until = max(o.TS, piece.TS), earlierOf(o.Until, piece.Until)
+		for j, piece := range list {
+			o.Combine(piece, j == 0)
 			o.Rows.Buf = append(o.Rows.Buf, piece.Rows.Buf...)
 			o.Rows.Count += piece.Rows.Count
 			if o.AnyOrder {
@@ -336,14 +327,6 @@ func gather(b *kv.Batch, parts []*part) {
 			}
 		}
 	}
-}
-
-// earlierOf returns the earlier of two timestamps. Zero means no timestamp.
-func earlierOf(a, b hlc.Timestamp) hlc.Timestamp {
-	if a == 0 || b != 0 && b < a {
-		return b
-	}
-	return a
 }
 
 func sortPieces(list []*kv.Op, reverse bool) {
@@ -461,7 +444,7 @@ func (s *Sender) inOrder(ctx context.Context, b *kv.Batch, began time.Time) erro
 func (s *Sender) spanInOrder(ctx context.Context, b *kv.Batch, o *kv.Op, rows, size *budget, began time.Time) (stopped bool, err error) {
 	opRows, opSize := newBudget(o.MaxRows), newBudget(o.MaxBytes)
 	start, end := o.Key, o.EndKey
-	for {
+	for first := true; ; first = false {
 		piece := *o
 		piece.Key, piece.EndKey = start, end
 		e, err := s.lookupOp(ctx, &piece)
@@ -494,10 +477,9 @@ func (s *Sender) spanInOrder(ctx context.Context, b *kv.Batch, o *kv.Op, rows, s
 			bud.take(after.bytes - before.bytes)
 		}
 		got := &sub.Ops[0]
-		o.Rows, o.Resume = got.Rows, got.Resume
-		o.TS, o.Until = max(o.TS, got.TS), earlierOf(o.Until, got.Until)
-		if how := o.Kind.Division(); how != kv.DivideScan && how != kv.DivideResumable {
-			o.Resume = nil
+		o.Combine(got, first)
+		if o.Kind.Division() == kv.DivideScan {
+			o.Rows, o.Resume = got.Rows, got.Resume
 		}
 		spent := rows.spent() || size.spent()
 		if o.Resume != nil {
