@@ -287,7 +287,7 @@ func refusal(err error) string {
 func TestMatrixIsComplete(t *testing.T) {
 	kinds := statementKinds(t)
 	actions := map[sqlast.AlterActionKind]bool{}
-	for a := range sqlast.SetType + 1 {
+	for a := range sqlast.NumAlterActionKinds {
 		actions[a] = true
 	}
 	functions := map[string]bool{}
