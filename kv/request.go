@@ -217,6 +217,7 @@ const (
 func (o *Op) Combine(piece *Op, first bool) {
 	switch o.Kind.Division() {
 	case DivideKey, DivideEnd, DivideNever, DivideSpan, DivideRows:
+		o.Resume = nil
 	case DivideEarliest:
 		if first || piece.TS < o.TS {
 			o.TS = piece.TS

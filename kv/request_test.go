@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -71,20 +72,22 @@ func TestCombine(t *testing.T) {
 	for k := range OpKinds {
 		require.NotPanics(t, func() { (&Op{Kind: k}).Combine(&Op{Kind: k}, true) }, "%v", k)
 	}
+	stopped := func(at string) Op { return Op{Kind: OpResolveIntent, Reply: Reply{Resume: keys.Key(at)}} }
+	times := func(k OpKind, ts, until hlc.Timestamp) Op { return Op{Kind: k, TS: ts, Until: until} }
+	verified := func(ts hlc.Timestamp) Op { return times(OpVerifyLock, ts, 0) }
 	for _, c := range []struct {
 		before, want Op
 		pieces       []Op
 	}{
-		{Op{Kind: OpVerifyLock, TS: 1}, Op{TS: 5}, []Op{{TS: 7}, {TS: 5}, {TS: 6}}},
-		{Op{Kind: OpVerifyLock}, Op{}, []Op{{TS: 7}, {}, {TS: 6}}},
-		{Op{Kind: OpResolveIntent, Resume: keys.Key("a")}, Op{Resume: keys.Key("c")}, []Op{{}, {Resume: keys.Key("d")}, {Resume: keys.Key("c")}, {}}},
-		{Op{Kind: OpScan}, Op{TS: 7, Until: 8}, []Op{{TS: 7}, {TS: 5, Until: 9}, {Until: 8}, {}}},
+		{verified(1), verified(5), []Op{verified(7), verified(5), verified(6)}},
+		{verified(0), verified(0), []Op{verified(7), verified(0), verified(6)}},
+		{stopped("a"), stopped("c"), []Op{{}, stopped("d"), stopped("c"), {}}},
+		{Op{Kind: OpScan}, times(OpScan, 7, 8), []Op{times(OpScan, 7, 0), times(OpScan, 5, 9), times(OpScan, 0, 8), {}}},
 	} {
 		got := c.before
 		for i := range c.pieces {
 			got.Combine(&c.pieces[i], i == 0)
 		}
-		c.want.Kind = got.Kind
 		require.Equal(t, c.want, got)
 	}
 }
