@@ -14,6 +14,8 @@ LINES =
 LONG_SUITES = clienttest crashtest difftest sim testcluster
 # The packages in which -short leaves something out.
 SHORTENED = $(sort $(dir $(shell grep -rl --include='*_test.go' 'testing.Short()' .)))
+# Linking the test programs takes half of the time of make test. It is faster without C code and without debugging information.
+QUICK = export CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -gcflags=all=-dwarf=false";
 # Like go test, and ends with each skipped test and its reason.
 TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --
 # Tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay).
@@ -34,16 +36,15 @@ deb: build        ## a Debian package for this machine's architecture, in ./bin 
 	GO=$(GO) deploy/debian/build.sh bin/spanlite bin
 
 test:             ## the tests of each package, and the SQL logic tests; lists those that it leaves to test-long
-	$(TEST) -short -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
+	$(QUICK) $(TEST) -short -p 3 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
 
 test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
 	$(TEST) -timeout 40m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)
 	$(TEST) -race -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
 
-lint:             ## gofmt, vet, staticcheck
+lint:             ## gofmt, vet, staticcheck; shares its compiled packages with test
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
-	$(GO) vet $(PKGS)
-	$(GO) tool staticcheck $(PKGS)
+	$(QUICK) $(GO) vet $(PKGS) && $(GO) tool staticcheck $(PKGS)
 
 difftest:         ## against PostgreSQL 15: all files, TPC-H, and 100,000 random queries
 	SPANLITE_DIFFTEST_QUERIES=100000 $(GO) test -count=1 -timeout 60m -v ./spanlitetest/suite/difftest

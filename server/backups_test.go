@@ -42,6 +42,7 @@ func restoredClient(t *testing.T, url string, at hlc.Timestamp) client {
 // TestBackupAndRestore takes a backup while money is transferred. It must have the right total and all other data of one
 // timestamp. The restored cluster must be independent.
 func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	nodes := threeNodes(t)

@@ -206,6 +206,7 @@ func TestBackupsAndGarbageCollection(t *testing.T) {
 }
 
 func TestArchivingOutlastsFailingBackup(t *testing.T) {
+	t.Parallel()
 	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
 	c := connectTo(t, ctx, n)
 	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")

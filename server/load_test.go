@@ -20,6 +20,9 @@ func numbers(first, last int) string {
 
 // TestLargeCopy copies enough rows that their keys are checked late, through a node that does not have the lease.
 func TestLargeCopy(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a large load")
+	}
 	ctx := t.Context()
 	c := connectTo(t, ctx, threeNodes(t)[2])
 	c.must(ctx, "CREATE TABLE t (id int PRIMARY KEY)")

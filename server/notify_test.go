@@ -132,6 +132,7 @@ func TestNotifyOrder(t *testing.T) {
 // TestNotifyAcrossNodes sends notifications from all nodes to listeners on all nodes. Each listener must receive everything that
 // was committed after its LISTEN, once, and all in the same order.
 func TestNotifyAcrossNodes(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	nodes := threeNodes(t)

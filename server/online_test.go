@@ -95,6 +95,9 @@ func makeTable(t *testing.T, ctx context.Context, c client) {
 // TestIndexBesideWriters creates indexes and adds constraints while clients of all nodes write. No statement may fail, and the
 // indexes must match the table.
 func TestIndexBesideWriters(t *testing.T) {
+	if testing.Short() {
+		t.Skip("seconds of concurrent load")
+	}
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprintf("%d", nodes), func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)

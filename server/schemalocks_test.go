@@ -85,6 +85,9 @@ func code(err error) string {
 // TestSchemaChangesAmongWriters changes a table on one node while clients of all nodes write to it. Afterwards, the indexes must
 // match the table.
 func TestSchemaChangesAmongWriters(t *testing.T) {
+	if testing.Short() {
+		t.Skip("seconds of concurrent load")
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	nodes := threeNodes(t)
@@ -208,6 +211,9 @@ func indexEntries(t *testing.T, ctx context.Context, n *Node, name string) (coun
 // TestDropAndTruncateAmongReaders checks that no client on any node reads the old data after DROP or TRUNCATE was acknowledged,
 // even with a prepared plan.
 func TestDropAndTruncateAmongReaders(t *testing.T) {
+	if testing.Short() {
+		t.Skip("seconds of concurrent load")
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	nodes := threeNodes(t)
@@ -272,6 +278,7 @@ func awaitSchemaLock(t *testing.T, n *Node, schemaLocked bool) {
 
 // TestSchemaLock follows the schema lock of one schema change through its stages.
 func TestSchemaLock(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	nodes := threeNodes(t)

@@ -11,6 +11,9 @@ import (
 // TestQuadraticCalls has calls whose work may grow with the product of the sizes of their arguments. That would take minutes. Each
 // must either be fast, or notice the timeout of its statement.
 func TestQuadraticCalls(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long statements")
+	}
 	ctx, cfg := t.Context(), inMemory()
 	cfg.SQLMemoryBytes = 1 << 30
 	c := connectTo(t, ctx, startNode(t, cfg))

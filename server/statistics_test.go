@@ -32,6 +32,7 @@ func estimated(t *testing.T, ctx context.Context, c client, query string) int {
 // TestStatisticsByThemselves loads a table without ANALYZE. The planner must know the size of the table at once, also for an
 // existing plan, and the distribution of its values soon after. This applies to the node that has loaded the table and to others.
 func TestStatisticsByThemselves(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	node := startNode(t, inMemory())
@@ -67,6 +68,7 @@ func TestStatisticsOfSingleRows(t *testing.T) {
 // TestStatisticsOfATableWrittenAnew changes the type of a column repeatedly while statistics are collected. The statistics must
 // describe the present rows, not old copies of the table.
 func TestStatisticsOfATableWrittenAnew(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	c := connectTo(t, ctx, startNode(t, inMemory()))

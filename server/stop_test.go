@@ -11,6 +11,9 @@ import (
 // TestStopOfTheLast stops a node after the other nodes of its cluster. It must not wait for a client whose transaction cannot
 // commit, or for another node to take its leases.
 func TestStopOfTheLast(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for time-outs")
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	nodes := threeNodes(t)

@@ -15,6 +15,7 @@ import (
 // TestPreparedTransactions prepares transactions on one node and decides them on another. Until then, their locks and writes must
 // block other transactions.
 func TestPreparedTransactions(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	nodes := threeNodes(t)
@@ -125,6 +126,7 @@ func TestPreparedSurvivesRestart(t *testing.T) {
 // TestReadersOfPrepared reads rows that a prepared transaction has written. The reader must get the old values without waiting.
 // It must wait, up to its timeouts, only if the prepared transaction's own reads are no longer valid.
 func TestReadersOfPrepared(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	nodes := threeNodes(t)
@@ -168,6 +170,7 @@ func TestReadersOfPrepared(t *testing.T) {
 // TestPreparedSchemaChange prepares schema changes and table locks on one node and decides them on others. Until then, they must
 // block other transactions like an open transaction, whichever node has prepared them and whichever nodes restart.
 func TestPreparedSchemaChange(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	nodes := threeNodes(t)

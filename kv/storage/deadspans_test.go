@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -89,9 +90,8 @@ func TestDeadSpans(t *testing.T) {
 				found++
 				require.True(t, span.Contains(deadKey(i)))
 				for k := range n {
-					if span.Contains(deadKey(k)) {
-						require.False(t, state.live[k], "seed %d, time %d: key %d is live", seed, now, k)
-						require.LessOrEqual(t, max(state.ts[k], state.cover[k]), ts, "seed %d, time %d: key %d", seed, now, k)
+					if span.Contains(deadKey(k)) && (state.live[k] || max(state.ts[k], state.cover[k]) > ts) {
+						t.Fatalf("seed %d, time %d: key %d is live (%v), or newer than its span", seed, now, k, state.live[k])
 					}
 				}
 				if ts > 0 {
@@ -114,8 +114,8 @@ func readDead(t *testing.T, it *pebble.Iterator) deadState {
 		point, ranged := it.HasPointAndRange()
 		if ranged {
 			from, to := it.RangeBounds()
-			for i := range 100 {
-				if k := AppendKey(nil, deadKey(i)); bytes.Compare(from, k) <= 0 && bytes.Compare(k, to) < 0 {
+			for i, k := range encodedDeadKeys() {
+				if bytes.Compare(from, k) <= 0 && bytes.Compare(k, to) < 0 {
 					ts, err := DecodeSuffix(it.RangeKeys()[0].Suffix)
 					require.NoError(t, err)
 					s.cover[i] = ts
@@ -136,3 +136,10 @@ func readDead(t *testing.T, it *pebble.Iterator) deadState {
 	require.NoError(t, it.Error())
 	return s
 }
+
+var encodedDeadKeys = sync.OnceValue(func() (list [][]byte) {
+	for i := range 100 {
+		list = append(list, AppendKey(nil, deadKey(i)))
+	}
+	return list
+})

@@ -52,6 +52,9 @@ type wideQuery struct {
 // checkWide runs statements with a memory limit of less than half of the table. The rows and the changes must be the same as without a
 // limit. No batch may be large, because its memory is not accounted for.
 func checkWide(t *testing.T, db *testDB, queries ...wideQuery) {
+	if testing.Short() {
+		t.Skip("moves hundreds of megabytes")
+	}
 	before := db.kv
 	for _, q := range queries {
 		p := db.planWithout(t, q.sql, q.without)

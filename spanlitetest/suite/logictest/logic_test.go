@@ -49,6 +49,9 @@ func TestLogic(t *testing.T) {
 				continue
 			}
 			t.Run(name+"/"+v.protocol+"/"+v.level, func(t *testing.T) { runFile(t, config, path, fmt.Sprint(name, k), v, settings) })
+			if testing.Short() {
+				break // make test-long runs the other protocols and levels
+			}
 		}
 	}
 }
@@ -94,6 +97,9 @@ func TestIsolationCluster(t *testing.T) {
 // threeNodes starts a cluster whose nodes have the localities node=1 to node=3. The returned function gives the configuration
 // for a connection to a database. Each call selects the next node in turn.
 func threeNodes(t *testing.T) func(database string) *pgconn.Config {
+	if testing.Short() {
+		t.Skip("a cluster")
+	}
 	c := testcluster.Start(t, testcluster.Options{Nodes: 3, Config: func(node int, cfg *server.Config) {
 		cfg.Locality = fmt.Sprint("node=", node)
 	}})

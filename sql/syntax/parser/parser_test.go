@@ -215,6 +215,9 @@ func shape(v reflect.Value) string {
 
 // TestNesting checks that deep nesting gives an error instead of a stack overflow, and that long flat statements are accepted.
 func TestNesting(t *testing.T) {
+	if testing.Short() {
+		t.Skip("parses many megabytes")
+	}
 	rep := strings.Repeat
 	const n = 200_000
 	for _, c := range []struct{ name, sql string }{
