@@ -22,6 +22,7 @@ import (
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/search/lexicon"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -72,7 +73,7 @@ func New(t *testing.T) *Node {
 func (n *Node) Start(start job.Start) {
 	n.Executor = schemachange.New(change.Config{
 		DB: n.DB, Source: n.Source, Registry: builtins.Registry(), Parser: query.CatalogParser(), Postgres: query.PostgresNames{},
-		CheckProcedure: query.CheckProcedure, Start: start,
+		CheckProcedure: query.CheckProcedure, Dictionaries: lexicon.NewLibrary(n.DB, ""), Start: start,
 	})
 	n.t.Cleanup(n.Executor.Close)
 }
