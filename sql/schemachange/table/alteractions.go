@@ -66,7 +66,8 @@ const (
 	passAddConstraint
 )
 
-// alterActions has a row for each action. TestAlterActions checks that each row is complete.
+// alterActions has a row for each action. TestAlterActions checks that each row is complete. Event triggers report the
+// parts that an action drops as side effects, unless namesPart in package function knows the action.
 var alterActions [ast.NumAlterActionKinds]alterAction
 
 // init fills the table. An initializer would be a cycle, because actions recurse.
