@@ -587,6 +587,11 @@ func (s *Source) renew(ctx context.Context) error {
 	if s.cfg.Witnesses != nil {
 		g := s.cfg.Witnesses.Guarantee()
 		if g.Awaited {
+			// A node that can send but not receive has no support either. Its write would replace a row that the witnesses can end
+			// by one that only expires, and schema changes would wait for that. So first make sure that answers arrive.
+			if _, err := s.ReadCounter(ctx, counterKey); err != nil {
+				return fmt.Errorf("renew the catalog lease: %w", err)
+			}
 			// Without witnesses, nothing can end the lease early. So make it short, and renew it soon.
 			next.expires = s.cfg.DB.Now().Add(s.cfg.Duration / 3)
 			r.expires = next.expires

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,7 +37,7 @@ func (p *promises) Guarantee() Guarantee {
 	defer p.mu.Unlock()
 	epoch := p.epoch
 	if epoch == 0 {
-		return Guarantee{}
+		return Guarantee{Awaited: p.until != 0}
 	}
 	return Guarantee{Quorum: 1, Witnesses: []Witness{{9, epoch}}, Until: func() hlc.Timestamp {
 		p.mu.Lock()
@@ -311,4 +312,40 @@ func (s *Source) step(ctx context.Context) error {
 		}
 	}
 	return s.renew(ctx)
+}
+
+// deafDB executes requests, but loses their answers once deaf is set.
+type deafDB struct {
+	catalog.DB
+	deaf atomic.Bool
+}
+
+func (d *deafDB) Send(ctx context.Context, b *kv.Batch) error {
+	err := d.DB.Send(ctx, b)
+	if d.deaf.Load() {
+		return errors.New("no answer")
+	}
+	return err
+}
+
+// TestDeafNode checks that the lease of a node that can send, but not receive, ends with its support.
+func TestDeafNode(t *testing.T) {
+	s, p := newStore(), &promises{}
+	p.promise(1, s.Now().Add(time.Second))
+	db := &deafDB{DB: s}
+	a := openSupported(t, s, 1, false, p)
+	b, err := Open(t.Context(), Config{
+		DB: db, Node: 2, Alone: func() bool { return false }, Virtual: noVirtual{}, PollInterval: time.Hour, Witnesses: p,
+	})
+	require.NoError(t, err)
+	defer b.Close()
+
+	db.deaf.Store(true)
+	s.Advance(2 * time.Second)
+	p.promise(0, p.until)
+	require.Error(t, b.renew(t.Context()))
+	p.mu.Lock()
+	p.over = 1
+	p.mu.Unlock()
+	require.True(t, ended(t, a, 2))
 }
