@@ -881,9 +881,6 @@ func TestLargeTransaction(t *testing.T) {
 // TestResolutionOverRanges checks a large transaction that remembers its intents as spans over several ranges. Each range
 // resolves a limited number at a time. All intents must be versions before the record is removed.
 func TestResolutionOverRanges(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a large transaction")
-	}
 	const rows = 24_000
 	ctx := t.Context()
 	c := newCluster(t, txn.Config{BufferBytesMax: 256 << 10, IntentsMax: 10}, "tablk", "tablr")

@@ -1,6 +1,6 @@
 // Package routine runs functions, procedures, triggers and DO blocks for a session.
 //
-// Simple functions in SQL never come here, because the binder replaces their calls by their bodies (bind.Context.NoInlining).
+// Simple functions in SQL never come here, because the binder replaces their calls by their bodies.
 // The statements of all other bodies run one after the other in the transaction of the caller:
 //
 //	sqlbody.go      bodies in SQL

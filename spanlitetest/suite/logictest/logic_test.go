@@ -50,9 +50,12 @@ func TestLogic(t *testing.T) {
 			}
 			t.Run(name+"/"+v.protocol+"/"+v.level, func(t *testing.T) { runFile(t, config, path, fmt.Sprint(name, k), v, settings) })
 			if testing.Short() {
-				break // make test-long runs the other protocols and levels
+				break
 			}
 		}
+	}
+	if testing.Short() {
+		t.Run("other variants", func(t *testing.T) { t.Skip("each file has run with only one protocol and isolation level") })
 	}
 }
 
