@@ -299,7 +299,7 @@ func (d *ddl) Notice(e *sqlstate.Error) { d.state.Notice(e) }
 // view is used, with the privileges of its owner.
 func (d *ddl) PlanContext() *bind.Context {
 	pc := d.planner.Context(d.state.Catalog(), nil)
-	pc.Skip |= bind.Privileges | bind.Policies
+	pc.Auth.Skip |= bind.Privileges | bind.Policies
 	pc.ImplicitCasts = true
 	return pc
 }

@@ -439,7 +439,7 @@ func (db *testDB) eval(ctx context.Context) *expr.EvalContext {
 }
 
 func (db *testDB) bind(ctx context.Context, ec *expr.EvalContext, stmt ast.Statement) (*plan.Logical, error) {
-	return bind.Statement(ctx, &bind.Context{Catalog: bind.Catalog{Relations: db, Callables: db}, Registry: builtins.Registry(), Parser: testParser{}, Eval: ec, Skip: bind.AllChecks}, stmt)
+	return bind.Statement(ctx, &bind.Context{Catalog: bind.Catalog{Relations: db, Callables: db}, Registry: builtins.Registry(), Parser: testParser{}, Eval: ec, Auth: bind.Authorizer{Skip: bind.AllChecks}}, stmt)
 }
 
 func (db *testDB) plan(ctx context.Context, ec *expr.EvalContext, stmt ast.Statement) (*plan.Physical, error) {

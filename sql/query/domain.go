@@ -90,7 +90,7 @@ func (c domains) conditions(t *types.T) ([]expr.Expr, error) {
 		return k.conditions, nil
 	}
 	pc := c.planner.Context(coll, nil)
-	pc.Skip |= bind.Privileges | bind.Policies
+	pc.Auth.Skip |= bind.Privileges | bind.Policies
 	bound := make([]expr.Expr, len(t.Domain.Checks))
 	for i, k := range t.Domain.Checks {
 		if k.Holds != nil {

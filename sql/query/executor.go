@@ -185,7 +185,7 @@ func (h execHost) RunAction(ec *expr.EvalContext, a *exec.Action) error {
 		coll := h.state.Catalog()
 		pc := h.planner.Context(coll, args.Types)
 		// As in PostgreSQL, the policies of the referencing table do not hide rows from the action.
-		pc.Policies = func(t *catalog.Table, role catalog.ID) ([]*catalog.Policy, bool, error) {
+		pc.Auth.Policies = func(t *catalog.Table, role catalog.ID) ([]*catalog.Policy, bool, error) {
 			if t.ID == a.Table.ID {
 				return nil, false, nil
 			}

@@ -297,12 +297,10 @@ func (pl *Planner) Context(coll *catalog.Collection, declared []*types.T) *bind.
 			path.Schemas, path.Role = searchPath, 0
 			return bind.CatalogOf(coll.WithPath(path))
 		},
-		Privileges: pl.access.CheckAccess,
-		Policies:   pl.access.Policies,
-		MayExecute: pl.access.MayExecute,
-		Past:       pl.past.planPast,
-		Refresh:    pl.state.Filling,
-		Replica:    pl.state.Vars.Planner.Replica, SystemViews: pl.state.Vars.Planner.SystemViews, NoInlining: !pl.state.FastPaths(),
+		Auth:    bind.Authorizer{Privileges: pl.access.CheckAccess, Policies: pl.access.Policies, MayExecute: pl.access.MayExecute},
+		Past:    pl.past.planPast,
+		Refresh: pl.state.Filling,
+		Replica: pl.state.Vars.Planner.Replica, SystemViews: pl.state.Vars.Planner.SystemViews, NoInlining: !pl.state.FastPaths(),
 	}
 }
 

@@ -70,7 +70,7 @@ func (emptyCatalog) HasCasts() bool            { return false }
 func (emptyCatalog) HasAlteredFunctions() bool { return false }
 
 func (h *fakeHost) PlanContext() *bind.Context {
-	return &bind.Context{Catalog: bind.Catalog{Relations: emptyCatalog{}, Callables: emptyCatalog{}}, Registry: builtins.Registry(), Eval: h.ec, Skip: bind.AllChecks}
+	return &bind.Context{Catalog: bind.Catalog{Relations: emptyCatalog{}, Callables: emptyCatalog{}}, Registry: builtins.Registry(), Eval: h.ec, Auth: bind.Authorizer{Skip: bind.AllChecks}}
 }
 
 type fakePlan struct{ physical *plan.Physical }

@@ -121,7 +121,7 @@ func (n *Node) Within(schema *catalog.Schema, fn func() error) error {
 func (n *Node) Notice(e *sqlstate.Error) { n.Notices = append(n.Notices, e.Severity+": "+e.Message) }
 func (n *Node) PlanContext() *bind.Context {
 	return &bind.Context{Catalog: bind.CatalogOf(n.Coll), Registry: n.Executor.Config.Registry, Parser: query.CatalogParser(), Eval: n.Eval,
-		Skip: bind.AllChecks}
+		Auth: bind.Authorizer{Skip: bind.AllChecks}}
 }
 func (n *Node) TempFile() (backfill.TempFile, error)                             { return nil, errors.ErrUnsupported }
 func (n *Node) EvalContext() *expr.EvalContext                                   { return n.Eval }

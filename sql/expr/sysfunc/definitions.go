@@ -24,7 +24,7 @@ var _ system.Definer = Definitions{}
 
 func (d Definitions) printer(coll *catalog.Collection, pretty bool) *deparse.Printer {
 	pc := d.host.PlanContext(coll)
-	pc.Skip |= bind.AllChecks // reading a definition does not use the objects in it
+	pc.Auth.Skip |= bind.AllChecks // reading a definition does not use the objects in it
 	pc.SystemViews = false
 	return &deparse.Printer{Plan: pc, Names: objectNames{d.host, coll}, Pretty: pretty}
 }

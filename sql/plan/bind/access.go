@@ -29,7 +29,7 @@ func (b *binder) showsAs(id plan.ColID, access *plan.Access, num catalog.AttNum)
 
 // access records that the statement uses a relation. It returns nil if privileges are not checked.
 func (b *binder) access(rel catalog.Relation, privileges uint32) *plan.Access {
-	if b.pc.Skips(Privileges) {
+	if b.pc.Auth.Skips(Privileges) {
 		return nil
 	}
 	a := &plan.Access{Rel: rel, Privileges: privileges, Role: b.role, Direct: b.viewDepth == 0}
@@ -40,7 +40,7 @@ func (b *binder) access(rel catalog.Relation, privileges uint32) *plan.Access {
 // selects records that an expression of the user reads a column. Expressions of the schema, such as checks and defaults, may read
 // any column.
 func (b *binder) selects(id plan.ColID) {
-	if b.pc.Skips(Privileges) || b.trusted && (b.guarding == nil || b.md.Columns[id].Rel == b.guarding.rel) {
+	if b.pc.Auth.Skips(Privileges) || b.trusted && (b.guarding == nil || b.md.Columns[id].Rel == b.guarding.rel) {
 		return // a policy may read its own row, but its subqueries need privileges
 	}
 	for _, v := range b.viewColumns[id] {
@@ -59,12 +59,12 @@ func (b *binder) selects(id plan.ColID) {
 // checkAccesses checks the privileges for all relations that the statement uses.
 func (b *binder) checkAccesses() error {
 	for _, a := range b.accesses {
-		if err := b.pc.Privileges(a); err != nil {
+		if err := b.pc.Auth.Privileges(a); err != nil {
 			return err
 		}
 	}
 	// A view with such a locking clause can be defined, but not read.
-	if !b.pc.Skips(Privileges) && b.pc.Notes == nil && b.unlockableRel != nil {
+	if !b.pc.Auth.Skips(Privileges) && b.pc.Notes == nil && b.unlockableRel != nil {
 		return b.unlockableRel
 	}
 	return nil

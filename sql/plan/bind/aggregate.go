@@ -137,8 +137,8 @@ func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr)
 		return nil, false, err
 	}
 	if f != nil {
-		if !b.pc.Skips(MayExecute) && of != nil {
-			if err := b.pc.MayExecute(f, of.OwnerID()); err != nil {
+		if !b.pc.Auth.Skips(MayExecute) && of != nil {
+			if err := b.pc.Auth.MayExecute(f, of.OwnerID()); err != nil {
 				return nil, false, err
 			}
 		}
@@ -154,8 +154,8 @@ func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr)
 	}
 	if altered, err := b.alteredFunction(fn); err != nil {
 		return nil, false, err
-	} else if altered != nil && !b.pc.Skips(MayExecute) && of != nil {
-		if err := b.pc.MayExecute(altered, of.OwnerID()); err != nil {
+	} else if altered != nil && !b.pc.Auth.Skips(MayExecute) && of != nil {
+		if err := b.pc.Auth.MayExecute(altered, of.OwnerID()); err != nil {
 			return nil, false, err
 		}
 	}

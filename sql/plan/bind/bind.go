@@ -74,10 +74,25 @@ type Parser interface {
 	ParseStatements(sql string) ([]ast.Statement, error)
 }
 
+// Authorizer decides what a statement may use.
+type Authorizer struct {
+	// Skip has the checks that the statement does not need. The functions of all other checks must be set.
+	Skip Checks
+	// Privileges is called for each use of a relation after the statement is bound.
+	Privileges func(*plan.Access) error
+	// Policies is called for each table and the role that uses it. The role 0 is the session's role. Policies reports whether
+	// row-level security restricts the role, and which policies apply to it.
+	Policies func(t *catalog.Table, role catalog.ID) (policies []*catalog.Policy, restricted bool, err error)
+	// MayExecute returns an error if a user-defined function f may not be executed. It is called for each such function in the
+	// statement. role is the role that needs the privilege, or 0 for the session's role. The session's role needs it even for calls
+	// in other users' views, defaults and constraints.
+	MayExecute func(f *catalog.Function, role catalog.ID) error
+}
+
 // Checks is a set of the checks of access that the binder makes.
 type Checks uint8
 
-// The checks. Each calls the function of Context with the same name.
+// The checks. Each calls the function of Authorizer with the same name.
 const (
 	Privileges Checks = 1 << iota
 	Policies
@@ -88,7 +103,7 @@ const (
 )
 
 // Skips reports whether the check c is skipped.
-func (pc *Context) Skips(c Checks) bool { return pc.Skip&c != 0 }
+func (a *Authorizer) Skips(c Checks) bool { return a.Skip&c != 0 }
 
 // Context holds the inputs of Statement other than the statement.
 type Context struct {
@@ -111,17 +126,8 @@ type Context struct {
 	// Refresh is the materialized view that the statement fills, or 0. The statement may write this view. Reading the view means
 	// running its query.
 	Refresh catalog.ID
-	// Skip has the checks that the statement does not need. The functions of all other checks must be set.
-	Skip Checks
-	// Privileges is called for each use of a relation after the statement is bound.
-	Privileges func(*plan.Access) error
-	// Policies is called for each table and the role that uses it. The role 0 is the session's role. Policies reports whether
-	// row-level security restricts the role, and which policies apply to it.
-	Policies func(t *catalog.Table, role catalog.ID) (policies []*catalog.Policy, restricted bool, err error)
-	// MayExecute returns an error if a user-defined function f may not be executed. It is called for each such function in the
-	// statement. role is the role that needs the privilege, or 0 for the session's role. The session's role needs it even for calls
-	// in other users' views, defaults and constraints.
-	MayExecute func(f *catalog.Function, role catalog.ID) error
+	// Auth checks what the statement may use.
+	Auth Authorizer
 	// OpClass returns the operator family and the input type of a class of B-trees, or of the default class of t if name is empty.
 	// If OpClass is nil, the classes in ON CONFLICT are not compared. The statement must then not be executed.
 	OpClass func(name string, t *types.T) (family catalog.ID, takes types.OID, exists bool)

@@ -45,10 +45,10 @@ type guard struct {
 
 // guard records the use of a table if policies restrict the role. Otherwise it returns nil.
 func (b *binder) guard(r *plan.Relation, command byte) (*guard, error) {
-	if b.pc.Skips(Policies) || r.Table == nil {
+	if b.pc.Auth.Skips(Policies) || r.Table == nil {
 		return nil, nil
 	}
-	policies, restricted, err := b.pc.Policies(r.Table, b.role)
+	policies, restricted, err := b.pc.Auth.Policies(r.Table, b.role)
 	if err != nil || !restricted {
 		return nil, err
 	}

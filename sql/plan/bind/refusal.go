@@ -13,13 +13,13 @@ import (
 // result. The result is a placeholder if no role may.
 func (b *binder) refusable(t *catalog.Table, refusals *plan.Refusals, bind func() (expr.Expr, error)) (expr.Expr, error) {
 	var own error // for the role of the statement
-	if outer := b.pc; !outer.Skips(MayExecute) {
+	if outer := b.pc; !outer.Auth.Skips(MayExecute) {
 		pc := *outer
-		pc.MayExecute = func(f *catalog.Function, role catalog.ID) error {
-			own = cmp.Or(own, outer.MayExecute(f, role))
+		pc.Auth.MayExecute = func(f *catalog.Function, role catalog.ID) error {
+			own = cmp.Or(own, outer.Auth.MayExecute(f, role))
 			for i := range t.ForeignKeys {
 				from, _ := b.declaredKey(t, &t.ForeignKeys[i])
-				refusals.Add(from.OwnerID(), outer.MayExecute(f, cmp.Or(role, from.OwnerID())))
+				refusals.Add(from.OwnerID(), outer.Auth.MayExecute(f, cmp.Or(role, from.OwnerID())))
 			}
 			return nil
 		}

@@ -364,10 +364,10 @@ func (b *binder) inlineOrCall(f *catalog.Function, c *expr.Call) expr.Expr {
 
 // mayExecute returns an error if the session's role lacks the privilege to execute a user-defined function.
 func (b *binder) mayExecute(f *catalog.Function) error {
-	if b.pc.Skips(MayExecute) {
+	if b.pc.Auth.Skips(MayExecute) {
 		return nil
 	}
-	return b.pc.MayExecute(f, 0)
+	return b.pc.Auth.MayExecute(f, 0)
 }
 
 // resolveCall adds the OID and the schema of the called object to the syntax tree.

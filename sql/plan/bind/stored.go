@@ -35,7 +35,7 @@ import (
 // and types that the expression depends on.
 func Analyze(ctx context.Context, pc *Context, table *catalog.Table, e ast.Expr, to *types.T) (stored string, uses []catalog.ID, err error) {
 	in := *pc
-	in.Skip |= Privileges
+	in.Auth.Skip |= Privileges
 	in.Notes, in.QualifyTypes, in.Routine, in.ParamTypes, in.ParamValues = NewNotes(), true, nil, nil, nil
 	b := newBinder(ctx, &in)
 	b.level = &level{clause: inDefault, aggPos: ast.NoPos}

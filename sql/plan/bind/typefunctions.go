@@ -14,7 +14,7 @@ import (
 // bound statement. It skips this in databases where all functions of extensions have the default privileges.
 
 func (b *binder) checksTypeFunctions() bool {
-	return !b.pc.Skips(MayExecute) && b.cat.HasAlteredFunctions()
+	return !b.pc.Auth.Skips(MayExecute) && b.cat.HasAlteredFunctions()
 }
 
 // checkTypeFunctions returns an error if the session's role may not execute a comparison or a cast in a statement.

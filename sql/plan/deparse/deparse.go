@@ -90,7 +90,7 @@ type printer struct {
 
 func (p *Printer) start(pc *bind.Context) *printer {
 	pc.Notes, pc.QualifyTypes = bind.NewNotes(), true // Names omits schemas that the search path makes unnecessary
-	pc.Skip |= bind.Privileges
+	pc.Auth.Skip |= bind.Privileges
 	pc.ParamTypes = nil
 	return &printer{Printer: p, notes: pc.Notes}
 }
@@ -199,7 +199,7 @@ func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, q *ast
 	row := catalog.RowType(t)
 	pc := *p.Plan
 	pc.Routine, pc.ParamTypes = bind.TriggerScope(), []*types.T{row, row}
-	pc.Skip |= bind.Privileges
+	pc.Auth.Skip |= bind.Privileges
 	pc.Notes = bind.NewNotes()
 	out := &printer{Printer: p, notes: pc.Notes, qualify: true}
 	if _, err := bind.Statement(ctx, &pc, q); err != nil {
@@ -212,7 +212,7 @@ func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, q *ast
 // Body prints a statement in the body of an SQL-standard function, without a semicolon.
 func (p *Printer) Body(ctx context.Context, f *catalog.Function, st ast.Statement) (string, error) {
 	pc := *bind.RoutineContext(p.Plan, f, f.InputTypes())
-	pc.Skip |= bind.Privileges
+	pc.Auth.Skip |= bind.Privileges
 	pc.Notes = bind.NewNotes()
 	out := &printer{Printer: p, notes: pc.Notes, function: f, qualify: true, indent: 1}
 	if _, err := bind.Statement(ctx, &pc, st); err != nil {

@@ -20,7 +20,7 @@ func (x *Txn) Analyze(t *catalog.Table, e ast.Expr, to *types.T) (stored string,
 		t = ColumnsOnly(t)
 		pc = x.PlanContext(t)
 	}
-	pc.Skip |= bind.MayExecute
+	pc.Auth.Skip |= bind.MayExecute
 	pc.ImplicitCasts = true
 	return bind.Analyze(x.Ctx, pc, t, e, to)
 }

@@ -54,7 +54,7 @@ func (c scratchCatalog) TypeByOID(oid types.OID) *types.T {
 func (x *Txn) PlanContext(t *catalog.Table) *bind.Context {
 	pc := *x.Session.PlanContext()
 	pc.Catalog.Relations = scratchCatalog{pc.Catalog.Relations, t}
-	pc.Skip |= bind.Privileges
+	pc.Auth.Skip |= bind.Privileges
 	pc.ParamTypes = nil
 	pc.QualifyTypes = true
 	return &pc
@@ -64,7 +64,7 @@ func (x *Txn) PlanContext(t *catalog.Table) *bind.Context {
 // functions. Each use binds the expressions again, and checks the privilege then.
 func (x *Txn) StoringContext(t *catalog.Table) *bind.Context {
 	pc := x.PlanContext(t)
-	pc.Skip |= bind.MayExecute
+	pc.Auth.Skip |= bind.MayExecute
 	return pc
 }
 

@@ -23,7 +23,7 @@ func (x *Txn) BindKept(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, s
 // the last statement. It must not be executed, because the privilege to call functions is only checked when tree is used.
 func (x *Txn) BindParts(pc *bind.Context, tree ast.Node, parts ...ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
 	in := *pc
-	in.Skip |= bind.MayExecute
+	in.Auth.Skip |= bind.MayExecute
 	in.QualifyTypes, in.Notes = true, bind.NewNotes()
 	for _, st := range parts {
 		var more []catalog.Dependency
@@ -69,15 +69,15 @@ func WithDependencies(deps, more []catalog.Dependency) []catalog.Dependency {
 func (x *Txn) bindUses(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, deps []catalog.Dependency, err error) {
 	in := *pc
 	var uses []*plan.Access
-	in.Skip &^= bind.Privileges
-	in.Privileges = func(a *plan.Access) error {
+	in.Auth.Skip &^= bind.Privileges
+	in.Auth.Privileges = func(a *plan.Access) error {
 		if a.Direct {
 			uses = append(uses, a)
 		}
-		if pc.Skips(bind.Privileges) {
+		if pc.Auth.Skips(bind.Privileges) {
 			return nil
 		}
-		return pc.Privileges(a)
+		return pc.Auth.Privileges(a)
 	}
 	if l, err = bind.Statement(x.Ctx, &in, stmt); err != nil {
 		return nil, nil, err

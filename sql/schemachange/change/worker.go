@@ -27,7 +27,7 @@ type Worker struct {
 	ec   *expr.EvalContext
 	// OnNotice receives the notices. It may be nil.
 	OnNotice func(*sqlstate.Error)
-	// mayExecute is bind.Context.MayExecute. It is nil unless the worker evaluates the expressions of a table.
+	// mayExecute is bind.Authorizer.MayExecute. It is nil unless the worker evaluates the expressions of a table.
 	mayExecute func(*catalog.Function, catalog.ID) error
 }
 
@@ -97,7 +97,7 @@ func (w *Worker) PlanContext() *bind.Context {
 		skip |= bind.MayExecute
 	}
 	return &bind.Context{Catalog: bind.CatalogOf(w.coll), Registry: w.e.Config.Registry, Parser: w.e.Config.Parser, Eval: w.ec,
-		Skip: skip, MayExecute: w.mayExecute}
+		Auth: bind.Authorizer{Skip: skip, MayExecute: w.mayExecute}}
 }
 
 func (w *Worker) Parameters() ([]*types.T, *bind.RoutineScope) { return nil, nil }

@@ -100,7 +100,7 @@ func addDomainCheck(x *change.Txn, t *catalog.Type, name string, e ast.Expr, not
 		return nil, sqlstate.New(sqlstate.DuplicateObject, "constraint %q for domain %q already exists", name, t.Name)
 	}
 	pc := *x.Session.PlanContext()
-	pc.Skip |= bind.Privileges | bind.MayExecute
+	pc.Auth.Skip |= bind.Privileges | bind.MayExecute
 	pc.ParamTypes, pc.QualifyTypes = nil, true
 	if _, err := bind.BindDomainCheck(x.Ctx, &pc, d.Base, e); err != nil {
 		return nil, err
@@ -239,7 +239,7 @@ func RenameDomainConstraint(x *change.Txn, stmt *ast.Rename) error {
 // domainCondition binds a stored CHECK constraint of a domain.
 func domainCondition(x *change.Txn, t *catalog.Type, k *catalog.Expr) (expr.Expr, error) {
 	pc := *x.Session.PlanContext()
-	pc.Skip |= bind.Privileges
+	pc.Auth.Skip |= bind.Privileges
 	pc.ParamTypes = nil
 	e, err := x.StoredTree(t.ValueRow(), k)
 	if err != nil {

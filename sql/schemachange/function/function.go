@@ -378,7 +378,7 @@ func functionOptions(x *change.Txn, f *catalog.Function, opts []ast.Option) erro
 // functionBody checks the body of a function and stores it.
 func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) error {
 	pc := *x.Session.PlanContext()
-	pc.Skip |= bind.MayExecute // the body is not executed yet
+	pc.Auth.Skip |= bind.MayExecute // the body is not executed yet
 	args := f.InputTypes()
 	polymorphic := slices.ContainsFunc(args, (*types.T).IsPolymorphic)
 	var body []ast.Statement

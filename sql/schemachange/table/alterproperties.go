@@ -201,7 +201,7 @@ func CheckOption(x *change.Txn, v *catalog.View) error {
 		return nil
 	}
 	pc := *x.Session.PlanContext()
-	pc.Skip |= bind.Privileges | bind.MayExecute
+	pc.Auth.Skip |= bind.Privileges | bind.MayExecute
 	_, err := bind.UpdatableColumns(x.Ctx, &pc, v)
 	if e, ok := err.(*sqlstate.Error); ok && e.Code == sqlstate.ObjectNotInPrereqState {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "WITH CHECK OPTION is supported only on automatically updatable views").WithHint("%s", e.Detail)

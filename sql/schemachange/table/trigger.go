@@ -239,7 +239,7 @@ func triggerFunction(x *change.Txn, name ast.ObjectName) (catalog.ID, error) {
 // bindTrigger is like BindKept for the query that computes the condition of a trigger on t. The dependencies do not include t.
 func bindTrigger(x *change.Txn, pc *bind.Context, t *catalog.Table, query ast.Statement) (*plan.Logical, string, []catalog.Dependency, error) {
 	in, row := *pc, catalog.RowType(t)
-	in.Skip |= bind.Privileges
+	in.Auth.Skip |= bind.Privileges
 	in.Routine, in.ParamTypes = bind.TriggerScope(), []*types.T{row, row}
 	l, stored, deps, err := x.BindKept(&in, query)
 	return l, stored, slices.DeleteFunc(deps, func(d catalog.Dependency) bool { return d.ID == t.ID }), err

@@ -123,7 +123,7 @@ func policyCondition(x *change.Txn, t *catalog.Table, e ast.Expr) (*catalog.Expr
 		return nil, nil
 	}
 	pc := *x.Session.PlanContext()
-	pc.Skip |= bind.Privileges // defining a condition requires no privileges on the objects in it
+	pc.Auth.Skip |= bind.Privileges // defining a condition requires no privileges on the objects in it
 	pc.ParamTypes = nil
 	pc.Policy, pc.QualifyTypes = true, true
 	l, text, deps, err := x.BindKept(&pc, bind.RowsWhere(&pc, t, e))

@@ -139,7 +139,7 @@ func bindRule(x *change.Txn, pc *bind.Context, rel catalog.Relation, event catal
 		command = &ast.Select{Pos: ast.NoPos, Body: &ast.SelectCore{Pos: ast.NoPos, Targets: []*ast.Target{{Pos: part.Position(), Expr: part.(ast.Expr)}}}}
 	}
 	in := *pc
-	in.Skip |= bind.Policies
+	in.Auth.Skip |= bind.Policies
 	in.ParamTypes = nil
 	l, stored, deps, err := x.BindParts(&in, part, bind.WithRuleRows(&in, command, rel, event, unqualified)...)
 	if err == nil && len(l.Params) > 0 {

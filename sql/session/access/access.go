@@ -151,7 +151,7 @@ func (ch *Checker) CheckSequence(id types.OID, privileges uint32) error {
 	return nil
 }
 
-// MayExecute implements bind.Context.MayExecute.
+// MayExecute implements bind.Authorizer.MayExecute.
 func (ch *Checker) MayExecute(f *catalog.Function, role catalog.ID) error {
 	role = cmp.Or(role, ch.state.UserID)
 	coll, now, err := ch.present(f)
