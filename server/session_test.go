@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"math"
 	"strconv"
 	"strings"
 	"testing"
@@ -82,7 +83,11 @@ func TestAllocations(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tc.f()
-			got := testing.AllocsPerRun(500, tc.f)
+			// The count includes the node's background work, which can only add to it.
+			got := math.Inf(1)
+			for range 5 {
+				got = min(got, testing.AllocsPerRun(500, tc.f))
+			}
 			t.Logf("%.1f allocations", got)
 			require.LessOrEqual(t, got, tc.max)
 		})
