@@ -36,7 +36,7 @@ deb: build        ## a Debian package for this machine's architecture, in ./bin 
 	GO=$(GO) deploy/debian/build.sh bin/spanlite bin
 
 test:             ## the tests of each package, and the SQL logic tests; lists those that it leaves to test-long
-	$(QUICK) $(TEST) -short -p 3 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
+	$(QUICK) $(TEST) -short -p 4 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
 
 test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
 	$(TEST) -timeout 40m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)

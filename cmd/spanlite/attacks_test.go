@@ -28,6 +28,9 @@ import (
 // TestAttacks lists attacks on a node with certificates. All of them must fail. Package spanlitetest/suite/difftest compares with PostgreSQL
 // what roles may do to each other's objects (privileges.sql, roles.sql). Package pgwire has fuzz tests for malformed messages.
 func TestAttacks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes ten seconds")
+	}
 	v := newVictim(t)
 	for _, attack := range []struct {
 		name string

@@ -70,6 +70,9 @@ func TestCertificates(t *testing.T) {
 // TestReplaceAuthority replaces the authority of a running cluster, with the steps from 'spanlite cert --help'. Then a node joins
 // that only knows the new authority.
 func TestReplaceAuthority(t *testing.T) {
+	if testing.Short() {
+		t.Skip("restarts a cluster")
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	temp := t.TempDir()

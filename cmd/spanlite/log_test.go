@@ -65,6 +65,9 @@ func execute(t *testing.T, conn *pgx.Conn, texts ...string) {
 
 // TestBlockedLog checks that a node serves, reloads and stops although all its outputs are blocked.
 func TestBlockedLog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for time-outs")
+	}
 	t.Chdir(t.TempDir())
 	_, w := blockedPipe(t, "log")
 	node, conn, _ := startAlone(t, w, w, "--log-file=log")

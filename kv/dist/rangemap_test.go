@@ -53,10 +53,8 @@ func TestRangeMapAgainstModel(t *testing.T) {
 			}
 			for i := range model {
 				e := m.get(keys.Key{byte(i)})
-				if model[i] == nil {
-					require.Nil(t, e)
-				} else {
-					require.Same(t, model[i], e.desc)
+				if (e == nil) != (model[i] == nil) || e != nil && e.desc != model[i] {
+					t.Fatalf("seed %d, step %d, key %d: got %v, want %v", seed, step, i, e, model[i])
 				}
 			}
 		}

@@ -30,6 +30,9 @@ func read(t *testing.T, name string) string {
 }
 
 func promtool(t *testing.T, args ...string) {
+	if testing.Short() {
+		t.Skip("needs promtool")
+	}
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("promtool is not installed")
 	}

@@ -67,6 +67,9 @@ func TestSpillResults(t *testing.T) {
 // TestSpillWithoutRoom runs queries with a work_mem that is larger than the session's share of the memory. They must use
 // temporary files instead of failing.
 func TestSpillWithoutRoom(t *testing.T) {
+	if testing.Short() {
+		t.Skip("moves hundreds of megabytes")
+	}
 	db := newTestDB()
 	const rows = "(select i, repeat('x', 100) || i % 50000 t from generate_series(1, 60000) i) r"
 	for _, q := range []string{

@@ -15,6 +15,9 @@ import (
 // TestWorkloads runs each workload on a small node. Its transactions must succeed, and its conditions must be met before and
 // afterwards. Half of the clients use the default isolation level, and the others SERIALIZABLE.
 func TestWorkloads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("seconds of load")
+	}
 	node, err := server.Start(t.Context(), server.Config{SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	defer node.Stop()
