@@ -38,6 +38,8 @@ type pageSource interface {
 // scanPage is a page of a pageSource. An entry with an empty key is a result of pushdown instead of a row.
 type scanPage struct {
 	*kv.Rows
+	// keys has entries without values, which come before those of Rows. Packing them would take a third of the time of a search.
+	keys [][]byte
 	// groups is set if the results may include partial aggregates.
 	groups bool
 }
@@ -113,6 +115,8 @@ type scanOp struct {
 	// page is the current page of source, or nil. pos is the position of its next entry.
 	page *kv.Rows
 	pos  int
+	// keys has the rest of scanPage.keys.
+	keys [][]byte
 	// results is the batch that readResult reuses.
 	results *types.Batch
 
@@ -318,7 +322,7 @@ func (s *scanOp) stop() {
 	s.rescans.examined += s.counts.read
 	s.counts = scanCounts{stats: s.counts.stats}
 	s.push = scanPushdown{agg: s.push.agg}
-	s.source, s.page = nil, nil
+	s.source, s.page, s.keys = nil, nil, nil
 }
 
 func (s *scanOp) Close() {
@@ -377,7 +381,15 @@ func (s *scanOp) batch() (*types.Batch, error) {
 
 // fill passes the next rows of the page to the decoder. If the next entry is a result of pushdown with rows, it returns that instead.
 func (s *scanOp) fill() (result []byte) {
-	s.dec.expect(s.page.Count)
+	s.dec.expect(len(s.keys) + s.page.Count)
+	for ; len(s.keys) > 0 && !s.dec.full(); s.keys = s.keys[1:] {
+		if !s.counts.skips() {
+			s.dec.add(s.keys[0], nil, 0)
+			if s.dec.wantsExcerpts {
+				s.dec.excerpts = append(s.dec.excerpts, s.found.excerpts.of(s.keys[0]))
+			}
+		}
+	}
 	for !s.dec.full() {
 		key, value, ts, next, ok := s.page.Next(s.pos)
 		isResult := len(key) == 0
@@ -411,7 +423,7 @@ func (s *scanOp) nextPage() error {
 	if page.Rows == nil || err != nil {
 		return err
 	}
-	s.page = page.Rows
+	s.page, s.keys = page.Rows, page.keys
 	if page.groups {
 		if err := s.push.mergeGroups(page.Rows, &s.counts); err != nil {
 			return err

@@ -33,7 +33,7 @@ type foundKeys struct {
 	roundRows int
 	// excerpts belong to the rows that the scan is decoding: those of page, or those of the current part of a rowFetcher.
 	excerpts excerptList
-	page     pageBuffer
+	noRows   kv.Rows
 }
 
 // open prepares the search. It reads nothing yet.
@@ -133,12 +133,8 @@ func (s *foundKeys) next() (scanPage, error) {
 		return scanPage{}, err
 	}
 	s.growRounds()
-	page := s.page.empty()
-	for _, key := range s.finder.rows {
-		page.Append(key, nil, 0)
-	}
 	s.excerpts = excerptList{s.finder.rows, s.finder.excerpts}
-	return scanPage{Rows: page}, nil
+	return scanPage{Rows: &s.noRows, keys: s.finder.rows}, nil
 }
 
 // excerptList has the excerpt of each row key.
@@ -163,7 +159,6 @@ func (s *foundKeys) close() {
 	if s.finder != nil {
 		s.finder.close()
 		s.finder = nil
-		s.page.release()
 	}
 }
 
