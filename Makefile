@@ -15,7 +15,8 @@ LONG_SUITES = clienttest crashtest difftest sim testcluster
 # The packages in which -short leaves something out.
 SHORTENED = $(sort $(dir $(shell grep -rl --include='*_test.go' 'testing.Short()' .)))
 # Linking the test programs takes half of the time of make test. It is faster without C code and without debugging information.
-QUICK = export CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -gcflags=all=-dwarf=false";
+# An empty FAST_LINK builds the tests like the program.
+FAST_LINK ?= export CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -gcflags=all=-dwarf=false";
 # Like go test, and ends with each skipped test and its reason.
 TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --
 # Tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay).
@@ -36,15 +37,15 @@ deb: build        ## a Debian package for this machine's architecture, in ./bin 
 	GO=$(GO) deploy/debian/build.sh bin/spanlite bin
 
 test:             ## the tests of each package, and the SQL logic tests; lists those that it leaves to test-long
-	$(QUICK) $(TEST) -short -p 4 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
+	$(FAST_LINK) $(TEST) -short -p 4 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
 
 test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
-	$(TEST) -timeout 40m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)
+	$(TEST) -p 4 -timeout 40m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)
 	$(TEST) -race -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
 
 lint:             ## gofmt, vet, staticcheck; shares its compiled packages with test
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
-	$(QUICK) $(GO) vet $(PKGS) && $(GO) tool staticcheck $(PKGS)
+	$(FAST_LINK) $(GO) vet $(PKGS) && $(GO) tool staticcheck $(PKGS)
 
 difftest:         ## against PostgreSQL 15: all files, TPC-H, and 100,000 random queries
 	SPANLITE_DIFFTEST_QUERIES=100000 $(GO) test -count=1 -timeout 60m -v ./spanlitetest/suite/difftest
