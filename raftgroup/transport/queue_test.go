@@ -3,6 +3,7 @@ package transport
 import (
 	"net"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -38,7 +39,11 @@ func TestSilentPeerTakesBoundedMemory(t *testing.T) {
 	require.EqualValues(t, refused, s.Dropped)
 	require.GreaterOrEqual(t, refused, 1000-2*limit>>10, "the queue, and one more on its way")
 	require.LessOrEqual(t, s.QueuedBytes, int64(limit))
-	require.EqualValues(t, 1, s.SlowPeers)
+	// The sender may have emptied the queue just now. The peer counts as slow once the queue has filled again.
+	require.Eventually(t, func() bool {
+		_ = tr.Send(2, Raft, block(1<<10))
+		return tr.Stats().SlowPeers == 1
+	}, time.Minute, time.Millisecond)
 	// Heartbeats have their own queue and connection.
 	require.NoError(t, tr.Send(2, Liveness, block(100)))
 	require.NoError(t, tr.Close())
