@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -348,7 +349,8 @@ func (c *Collection) forgetChanges() {
 	c.changed, c.names, c.parts, c.Locks.schemaLocked, c.reshaped, c.growth = nil, nil, nil, nil, nil, 0
 }
 
-// RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again.
+// RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again. If none of them differs,
+// it keeps the present ones, because plans are valid only for these. A function may catch an error while its caller is planned.
 func (c *Collection) RolledBackTo(ctx context.Context) error {
 	if len(c.changed) == 0 {
 		return nil
@@ -357,11 +359,13 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 	schemaLocked := c.Locks.schemaLocked
 	c.forgetChanges()
 	c.Locks.schemaLocked = schemaLocked
+	same := true
 	for id, ch := range changed {
 		value, ok, err := c.txn.Get(ctx, DescriptorKey(id), kv.LockNone)
 		if err != nil {
 			return err
 		}
+		same = same && ok == (ch.desc != nil) && (!ok || bytes.Equal(value, EncodeDescriptor(ch.desc)))
 		if _, unreadable := ch.orig.(*Unreadable); ok && unreadable {
 			continue // its only possible change, DROP, was rolled back
 		}
@@ -404,7 +408,13 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 			}
 		}
 	}
-	return c.resolveChanged()
+	if !same {
+		return c.resolveChanged()
+	}
+	for id, ch := range c.changed {
+		ch.desc = changed[id].desc
+	}
+	return nil
 }
 
 // Change is a committed change, for implementations of Source.
