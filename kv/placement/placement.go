@@ -94,8 +94,8 @@ type Config struct {
 	BusyLoad float64
 	// IdleTime is how long small neighbours must be idle before they merge. Default 5 min.
 	IdleTime time.Duration
-	// FullFraction is the used fraction of its disk above which a store receives no replicas. Halfway between FullFraction and 1,
-	// it begins to give replicas away. Default 0.92.
+	// FullFraction is the used fraction of its disk above which a store receives replicas only as a last resort (repairTarget).
+	// Halfway between FullFraction and 1, it begins to give replicas away. Default 0.92.
 	FullFraction float64
 	// MaxL0Sublevels is the read amplification at which a store receives no more replicas. Default 12.
 	MaxL0Sublevels int32
@@ -155,7 +155,21 @@ func StoresOf(nodes []liveness.Status, c Config) []Store {
 
 // takes reports whether the store may receive replicas.
 func (s *Store) takes(c *Config) bool {
-	return s.Alive && s.State == liveness.Live && s.fullness() < c.FullFraction && s.Load.L0Sublevels < c.MaxL0Sublevels
+	return s.accepts(c) && s.fullness() < c.FullFraction
+}
+
+// repairBytesMin is the free space with which a store above Config.FullFraction still receives replicas that no other store can take.
+// It is enough for several ranges.
+const repairBytesMin = 2 << 30
+
+// takesRepairs is like takes, for a replica without which its range would be under-replicated.
+func (s *Store) takesRepairs(c *Config) bool {
+	return s.accepts(c) && s.Load.AvailableBytes >= repairBytesMin
+}
+
+// accepts reports whether the store could receive replicas if it had the space.
+func (s *Store) accepts(c *Config) bool {
+	return s.Alive && s.State == liveness.Live && s.Load.L0Sublevels < c.MaxL0Sublevels
 }
 
 // fullness returns the used fraction of the disk, or 0 if it is unknown.
@@ -470,7 +484,7 @@ func UnderReplicated(c Config, stores []Store, r Range) bool {
 // Repairable reports whether a live store has a learner of the range, or could take another replica of it.
 func Repairable(c Config, stores []Store, r Range) bool {
 	p := newPlan(c, stores, r)
-	return p.substitute(0) != nil ||
+	return p.repairTarget(0) != nil ||
 		slices.ContainsFunc(r.Desc.Replicas, func(rd kv.ReplicaDescriptor) bool { return rd.Role == kv.Learner && p.alive(rd.Store) })
 }
 
@@ -551,7 +565,7 @@ func (p *plan) planSafety(voters, hopeful int) {
 		if hopeful >= wanted-voters {
 			return
 		}
-		if to := p.substitute(0); to != nil {
+		if to := p.repairTarget(0); to != nil {
 			// Additional replicas that a user has asked for must not delay the repair of other ranges.
 			urgent := voters < 3 || keys.HoldsSystemData(p.r.Desc.Start)
 			p.add(Move{Kind: Add, To: to.Store, ToNode: to.Node, Urgent: urgent,
@@ -560,6 +574,9 @@ func (p *plan) planSafety(voters, hopeful int) {
 		return
 	}
 	for _, u := range p.unwanted() {
+		if u.reason == diskIsFull && p.substitute(u.store) == nil && p.checkRemoval(u.store, 0) != nil {
+			continue // replicas and leases would go round in circles among full disks
+		}
 		// Move the lease first, because the leaseholder's replica is never removed.
 		if u.store == p.r.Leaseholder && p.moveLease(u.reason) {
 			return
@@ -568,7 +585,7 @@ func (p *plan) planSafety(voters, hopeful int) {
 			p.add(Move{Kind: Remove, From: u.store, Urgent: u.urgent, Reason: u.reason})
 			return
 		}
-		to := p.substitute(u.store)
+		to := p.repairTarget(u.store)
 		if to == nil || hopeful > 0 {
 			continue
 		}
@@ -596,6 +613,8 @@ type unwanted struct {
 	urgent bool
 }
 
+const diskIsFull = "disk is nearly full"
+
 // unwanted returns the voters that should move to other stores, most urgent first.
 func (p *plan) unwanted() []unwanted {
 	var lost, leaving, full []unwanted
@@ -609,7 +628,7 @@ func (p *plan) unwanted() []unwanted {
 		case s.leaving():
 			leaving = append(leaving, unwanted{rd.Store, "store is being decommissioned", false})
 		case s.fullness() > (1+p.c.FullFraction)/2:
-			full = append(full, unwanted{rd.Store, "disk is nearly full", false})
+			full = append(full, unwanted{rd.Store, diskIsFull, false})
 		}
 	}
 	return slices.Concat(lost, leaving, full)
@@ -700,13 +719,23 @@ func (p *plan) candidate(replaced keys.StoreID) *Store {
 
 // substitute returns the best store for a new replica. replaced is the store whose replica will be removed in exchange, or 0. The
 // best store has the lowest misfit, then the largest spread, and then the fewest ranges.
-func (p *plan) substitute(replaced keys.StoreID) *Store {
+func (p *plan) substitute(replaced keys.StoreID) *Store { return p.bestStore(replaced, (*Store).takes) }
+
+// repairTarget is like substitute, for a move that redundancy needs. It falls back to stores whose disks are nearly full.
+func (p *plan) repairTarget(replaced keys.StoreID) *Store {
+	if s := p.substitute(replaced); s != nil {
+		return s
+	}
+	return p.bestStore(replaced, (*Store).takesRepairs)
+}
+
+func (p *plan) bestStore(replaced keys.StoreID, takes func(*Store, *Config) bool) *Store {
 	rest := p.storesExcept(replaced)
 	var best *Store
 	var bestFit fit
 	for i := range p.list {
 		s := &p.list[i]
-		if !s.takes(&p.c) || p.holds(s.Store) || p.nodeHolds(s.Node, replaced) {
+		if !takes(s, &p.c) || p.holds(s.Store) || p.nodeHolds(s.Node, replaced) {
 			continue
 		}
 		f := p.fit(append(slices.Clip(rest), s.Store))

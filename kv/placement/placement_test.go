@@ -38,6 +38,9 @@ func cpu(n float64) func(*Store)  { return func(s *Store) { s.Load.CPU = n } }
 func disk(used float64) func(*Store) {
 	return func(s *Store) { s.Load.CapacityBytes, s.Load.AvailableBytes = 1000, int64(1000*(1-used)) }
 }
+func largeDisk(used float64) func(*Store) {
+	return func(s *Store) { s.Load.CapacityBytes, s.Load.AvailableBytes = 1<<40, int64(1<<40*(1-used)) }
+}
 func in(locality string) func(*Store) {
 	return func(s *Store) { s.Locality, _ = liveness.ParseLocality(locality) }
 }
@@ -124,6 +127,9 @@ func TestPlan(t *testing.T) {
 			"[remove s3: 4 voters, 3 wanted]"},
 		{"surplus dead first", []Store{store(1), store(2, dead), store(3, ranges(4)), store(4)}, rng(1, 2, 3, 4), "[remove s2: store is dead]"},
 		{"full disk sheds", []Store{store(1), store(2, disk(0.97)), store(3), store(4)}, rng(1, 2, 3), "[replace s2 with s4: disk is nearly full]"},
+		{"large full disk takes a repair", []Store{store(1), store(2), store(3, largeDisk(0.97))}, rng(1, 2), "[add s3: 2 voters, 3 wanted]"},
+		{"large full disk is the last resort", []Store{store(1), store(2), store(3, largeDisk(0.93)), store(4)}, rng(1, 2), "[add s4: 2 voters, 3 wanted]"},
+		{"all disks full", []Store{store(1, largeDisk(0.97)), store(2, largeDisk(0.97)), store(3, largeDisk(0.97)), store(4, largeDisk(0.97))}, rng(1, 2, 3), "[]"},
 		{"full disk takes nothing", []Store{store(1), store(2), store(3, disk(0.93))}, rng(1, 2), "[]"},
 		{"zones", []Store{store(1, in("z=a")), store(2, in("z=b")), store(3, in("z=b")), store(4, in("z=c"), ranges(50))}, rng(1, 2),
 			"[add s4: 2 voters, 3 wanted]"},
