@@ -493,22 +493,21 @@ func (s *Sender) spanInOrder(ctx context.Context, b *kv.Batch, o *kv.Op, rows, s
 		} else {
 			start = piece.EndKey
 		}
-		if spent || opRows.spent() || opSize.spent() || mayMoveSnapshot(b, o) {
-			if o.Kind == kv.OpScan {
-				o.Resume = start
-				if o.Reverse {
-					o.Resume = end
-				}
+		// Limits apply only to scans. Other operations must reach all their ranges.
+		if o.Kind == kv.OpScan && (spent || opRows.spent() || opSize.spent() || mayMoveSnapshot(b, o)) {
+			o.Resume = start
+			if o.Reverse {
+				o.Resume = end
 			}
 			return spent, nil
 		}
 	}
 }
 
-// mayMoveSnapshot reports whether o is a locking scan whose newest version may become the snapshot of its transaction. A page of such a
+// mayMoveSnapshot reports whether the scan o is a locking scan whose newest version may become the snapshot of its transaction. A page of such a
 // scan ends with its range. A later range could return a version that is newer than writes which the earlier one has accepted since.
 func mayMoveSnapshot(b *kv.Batch, o *kv.Op) bool {
-	return o.Kind == kv.OpScan && o.Lock != kv.LockNone && b.Txn != nil && b.Txn.Isolation != kv.ReadCommitted
+	return o.Lock != kv.LockNone && b.Txn != nil && b.Txn.Isolation != kv.ReadCommitted
 }
 
 // scanStart returns the Resume of a scan that did not start.

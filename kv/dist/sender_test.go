@@ -333,6 +333,19 @@ func TestScansWithOwnLimits(t *testing.T) {
 	})
 }
 
+// TestLimitStopsOnlyScans checks that an operation on a span reaches all its ranges after a scan has reached the limit of the batch.
+func TestLimitStopsOnlyScans(t *testing.T) {
+	c := newFakeCluster(tkey("b"), tkey("c"))
+	s := c.sender()
+	require.NoError(t, put(s, tkey("a1"), "x"))
+	start, end := keys.Key(tkey("a")), keys.Key(tkey("d"))
+	require.NoError(t, s.Send(context.Background(), &kv.Batch{Header: kv.Header{ReadTS: 5, MaxRows: 1}, Ops: []kv.Op{
+		{Kind: kv.OpScan, Key: start, EndKey: end, Rows: &kv.Rows{}},
+		{Kind: kv.OpUnlock, Key: start, EndKey: end},
+	}}))
+	require.Len(t, slices.DeleteFunc(c.log, func(l string) bool { return !strings.HasSuffix(l, fmt.Sprintf(":%d", kv.OpUnlock)) }), 3)
+}
+
 func TestTransactionOverRanges(t *testing.T) {
 	c := newFakeCluster(tkey("b"), tkey("d"))
 	s := c.sender()
