@@ -108,6 +108,10 @@ func (h *harness) savepoint() func() {
 	data, now := maps.Clone(h.txn.data), h.now.clone()
 	return func() {
 		h.txn.data, h.now = maps.Clone(data), now.clone()
+		// An attempt that fails must not lose the changes before the savepoint.
+		canceled, cancel := context.WithCancel(context.Background())
+		cancel()
+		require.Equal(h.t, h.coll.HasChanges(), h.coll.RolledBackTo(canceled) != nil)
 		require.NoError(h.t, h.coll.RolledBackTo(context.Background()))
 	}
 }

@@ -52,9 +52,9 @@ type memTxn struct {
 
 func (t *memTxn) ReadTimestamp() hlc.Timestamp { return t.ts }
 
-func (t *memTxn) Get(_ context.Context, key []byte, _ kv.LockStrength) ([]byte, bool, error) {
+func (t *memTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) ([]byte, bool, error) {
 	v, ok := t.data[string(key)]
-	return v, ok, nil
+	return v, ok, ctx.Err()
 }
 
 func (t *memTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {

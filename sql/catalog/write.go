@@ -351,26 +351,33 @@ func (c *Collection) forgetChanges() {
 
 // RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again. If none of them differs,
 // it keeps the present ones, because plans are valid only for these. A function may catch an error while its caller is planned.
+// If a read fails, the Collection is unchanged, so the caller can try again.
 func (c *Collection) RolledBackTo(ctx context.Context) error {
-	if len(c.changed) == 0 {
-		return nil
-	}
-	changed := c.changed
-	schemaLocked := c.Locks.schemaLocked
-	c.forgetChanges()
-	c.Locks.schemaLocked = schemaLocked
-	same := true
-	for id, ch := range changed {
+	stored, same := map[ID][]byte{}, true
+	for id, ch := range c.changed {
 		value, ok, err := c.txn.Get(ctx, DescriptorKey(id), kv.LockNone)
 		if err != nil {
 			return err
 		}
+		if ok {
+			stored[id] = bytes.Clone(value)
+		}
 		same = same && ok == (ch.desc != nil) && (!ok || bytes.Equal(value, EncodeDescriptor(ch.desc)))
+	}
+	if same {
+		return nil
+	}
+	changed, schemaLocked := c.changed, c.Locks.schemaLocked
+	c.forgetChanges()
+	c.Locks.schemaLocked = schemaLocked
+	for id, ch := range changed {
+		value, ok := stored[id]
 		if _, unreadable := ch.orig.(*Unreadable); ok && unreadable {
 			continue // its only possible change, DROP, was rolled back
 		}
 		var d Descriptor
 		if ok {
+			var err error
 			if d, err = DecodeDescriptor(value); err != nil {
 				return err
 			}
@@ -408,13 +415,7 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 			}
 		}
 	}
-	if !same {
-		return c.resolveChanged()
-	}
-	for id, ch := range c.changed {
-		ch.desc = changed[id].desc
-	}
-	return nil
+	return c.resolveChanged()
 }
 
 // Change is a committed change, for implementations of Source.
