@@ -581,6 +581,9 @@ func (s *Source) renew(ctx context.Context) error {
 	if s.cfg.Alone() {
 		return s.becomeAlone(ctx)
 	}
+	// A renewal that takes longer is useless, because the lease expires meanwhile.
+	writing, cancel := context.WithTimeout(ctx, s.cfg.Duration/3)
+	defer cancel()
 	old := s.term.Load()
 	next := &term{expires: s.cfg.DB.Now().Add(s.cfg.Duration)}
 	r := row{asOf: s.snapshot.Load().AsOf, expires: next.expires}
@@ -589,7 +592,7 @@ func (s *Source) renew(ctx context.Context) error {
 		if g.Awaited {
 			// A node that can send but not receive has no support either. Its write would replace a row that the witnesses can end
 			// by one that only expires, and schema changes would wait for that. So first make sure that answers arrive.
-			if _, err := s.ReadCounter(ctx, counterKey); err != nil {
+			if _, err := s.ReadCounter(writing, counterKey); err != nil {
 				return fmt.Errorf("renew the catalog lease: %w", err)
 			}
 			// Without witnesses, nothing can end the lease early. So make it short, and renew it soon.
@@ -611,9 +614,6 @@ func (s *Source) renew(ctx context.Context) error {
 			s.term.Store(old.with(g))
 		}
 	}
-	// A write that takes longer is useless, because the lease expires meanwhile.
-	writing, cancel := context.WithTimeout(ctx, s.cfg.Duration/3)
-	defer cancel()
 	ended, err := s.write(writing, &r)
 	if err != nil {
 		return fmt.Errorf("renew the catalog lease: %w", err)
