@@ -155,11 +155,12 @@ func format(dst, value []byte) []byte {
 
 func appendQuoted(dst []byte, s string) []byte {
 	dst = append(dst, '"')
-	for {
-		i := strings.IndexAny(s, `"\`)
-		if i < 0 {
-			return append(longbytes.AppendString(dst, s), '"')
+	dst = longbytes.Grow(dst, len(s)+strings.Count(s, `"`)+strings.Count(s, `\`)+1)
+	for i := range len(s) {
+		if s[i] == '"' || s[i] == '\\' {
+			dst = append(dst, '\\')
 		}
-		dst, s = append(longbytes.AppendString(dst, s[:i]), '\\', s[i]), s[i+1:]
+		dst = append(dst, s[i])
 	}
+	return append(dst, '"')
 }
