@@ -68,7 +68,7 @@ func (f *rowFetcher) next() (scanPage, error) {
 	}
 	p := f.queue[0]
 	f.queue, f.current = slices.Delete(f.queue, 0, 1), p
-	f.in.excerpts = excerptList{p.keys, p.excerpts}
+	f.in.excerpts = excerptList{keys: p.keys, excerpts: p.excerpts}
 	f.taken++
 	if p.task == nil || !f.r.finishTask(p.task) {
 		p.done = 0

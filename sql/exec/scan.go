@@ -29,7 +29,7 @@ import (
 // computed (remotescan.go has their format). Selected rows bypass the decoder (readResult). Partial aggregates bypass the scan's
 // output too: nextPage merges them into the aggregation above the scan.
 
-// pageSource returns the rows of a scan in packed form.
+// pageSource returns the rows of a scan, a page at a time.
 type pageSource interface {
 	// next returns the next page, which may be empty. Its Rows are nil at the end. They are valid until the next call.
 	next() (scanPage, error)

@@ -31,7 +31,7 @@ type foundKeys struct {
 	wantsExcerpts bool
 	// roundRows is the number of rows for the next round of the finder.
 	roundRows int
-	// excerpts belong to the rows that the scan is decoding: those of page, or those of the current part of a rowFetcher.
+	// excerpts belong to the rows that the scan is decoding: those of the finder, or those of the current part of a rowFetcher.
 	excerpts excerptList
 	noRows   kv.Rows
 }
@@ -133,19 +133,22 @@ func (s *foundKeys) next() (scanPage, error) {
 		return scanPage{}, err
 	}
 	s.growRounds()
-	s.excerpts = excerptList{s.finder.rows, s.finder.excerpts}
+	s.excerpts = excerptList{keys: s.finder.rows, excerpts: s.finder.excerpts}
 	return scanPage{Rows: &s.noRows, keys: s.finder.rows}, nil
 }
 
 // excerptList has the excerpt of each row key.
-type excerptList struct{ keys, excerpts [][]byte }
+type excerptList struct {
+	keys, excerpts [][]byte
+	at             int
+}
 
-// of returns the excerpt of a row, and forgets the rows before it.
+// of returns the excerpt of a row. The keys of successive calls must ascend.
 func (l *excerptList) of(key []byte) []byte {
-	for !bytes.Equal(l.keys[0], key) {
-		l.keys, l.excerpts = l.keys[1:], l.excerpts[1:]
+	for !bytes.Equal(l.keys[l.at], key) {
+		l.at++
 	}
-	return l.excerpts[0]
+	return l.excerpts[l.at]
 }
 
 // growRounds lets the next rounds of the finder return more rows.
