@@ -79,6 +79,8 @@ type fakeHost struct {
 	closed  chan struct{}
 	pumped  sync.WaitGroup // Close waits for pump, which uses the store
 	wake    chan struct{}
+	// sending is read-locked while another host reads a Raft snapshot from this one's store. Close waits for that too.
+	sending sync.RWMutex
 }
 
 func (n *fakeNet) newHost(c raftgroup.Config) (Host, error) {
@@ -118,6 +120,8 @@ func (h *fakeHost) Close() error {
 		g.Stop()
 	}
 	h.pumped.Wait()
+	h.sending.Lock()
+	defer h.sending.Unlock()
 	return nil
 }
 
@@ -349,6 +353,11 @@ func (g *fakeGroup) applyLocked(p *raftgroup.Proposal) error {
 
 // receive installs a Raft snapshot of the leader's replica.
 func (g *fakeGroup) receive(from *fakeGroup) error {
+	from.h.sending.RLock()
+	defer from.h.sending.RUnlock()
+	if !from.h.up() {
+		return nil // the next leader sends the snapshot
+	}
 	from.step.Lock()
 	src, err := from.m.CreateSnapshot()
 	from.step.Unlock()
