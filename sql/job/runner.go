@@ -213,6 +213,9 @@ func (r *Runner) claim(ctx context.Context, j *Job) error {
 	if r.q.works(j.ID) {
 		return nil // the task of an earlier epoch is still stopping
 	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx) // the job only looks abandoned, because Close has stopped its task
+	}
 	// A transaction can hold the lock of the row for a long time. The other jobs must not wait for it.
 	bounded, cancel := context.WithTimeout(ctx, retryMax)
 	defer cancel()
