@@ -18,7 +18,7 @@ func TestWorkloads(t *testing.T) {
 	if testing.Short() {
 		t.Skip("seconds of load")
 	}
-	node, err := server.Start(t.Context(), server.Config{SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+	node, err := server.Start(t.Context(), server.Config{ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	defer node.Stop()
 	connect := func(ctx context.Context) (*pgx.Conn, error) { return pgx.Connect(ctx, node.URL()) }
@@ -60,7 +60,7 @@ func TestWorkloads(t *testing.T) {
 
 // TestBareNotifications runs clients that only notify.
 func TestBareNotifications(t *testing.T) {
-	node, err := server.Start(t.Context(), server.Config{SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+	node, err := server.Start(t.Context(), server.Config{ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	defer node.Stop()
 	connect := func(ctx context.Context) (*pgx.Conn, error) { return pgx.Connect(ctx, node.URL()) }
@@ -73,7 +73,7 @@ func TestBareNotifications(t *testing.T) {
 
 // TestCheckFails checks that a check reports a violation.
 func TestCheckFails(t *testing.T) {
-	node, err := server.Start(t.Context(), server.Config{SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+	node, err := server.Start(t.Context(), server.Config{ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
 	require.NoError(t, err)
 	defer node.Stop()
 	connect := func(ctx context.Context) (*pgx.Conn, error) { return pgx.Connect(ctx, node.URL()) }
