@@ -504,8 +504,9 @@ func (s *Sender) spanInOrder(ctx context.Context, b *kv.Batch, o *kv.Op, rows, s
 	}
 }
 
-// mayMoveSnapshot reports whether the scan o is a locking scan whose newest version may become the snapshot of its transaction. A page of such a
-// scan ends with its range. A later range could return a version that is newer than writes which the earlier one has accepted since.
+// mayMoveSnapshot reports whether the scan o can move its transaction's snapshot to the newest version that it locks. A page of
+// such a scan must come from one range. Otherwise the second range could move the snapshot past a write that the first range has
+// accepted in the meantime, and the page would miss this write.
 func mayMoveSnapshot(b *kv.Batch, o *kv.Op) bool {
 	return o.Lock != kv.LockNone && b.Txn != nil && b.Txn.Isolation != kv.ReadCommitted
 }

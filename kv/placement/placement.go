@@ -153,22 +153,22 @@ func StoresOf(nodes []liveness.Status, c Config) []Store {
 	return stores
 }
 
-// takes reports whether the store may receive replicas.
-func (s *Store) takes(c *Config) bool {
-	return s.accepts(c) && s.fullness() < c.FullFraction
+// takesReplicas reports whether the store may receive replicas.
+func (s *Store) takesReplicas(c *Config) bool {
+	return s.inService(c) && s.fullness() < c.FullFraction
 }
 
 // repairBytesMin is the free space with which a store above Config.FullFraction still receives replicas that no other store can take.
 // It is enough for several ranges.
 const repairBytesMin = 2 << 30
 
-// takesRepairs is like takes, for a replica without which its range would be under-replicated.
+// takesRepairs is like takesReplicas, for a replica without which its range would be under-replicated.
 func (s *Store) takesRepairs(c *Config) bool {
-	return s.accepts(c) && s.Load.AvailableBytes >= repairBytesMin
+	return s.inService(c) && s.Load.AvailableBytes >= repairBytesMin
 }
 
-// accepts reports whether the store could receive replicas if it had the space.
-func (s *Store) accepts(c *Config) bool {
+// inService reports whether the store is alive, stays in the cluster, and keeps up with its writes.
+func (s *Store) inService(c *Config) bool {
 	return s.Alive && s.State == liveness.Live && s.Load.L0Sublevels < c.MaxL0Sublevels
 }
 
@@ -574,7 +574,7 @@ func (p *plan) planSafety(voters, hopeful int) {
 		return
 	}
 	for _, u := range p.unwanted() {
-		if u.reason == diskIsFull && p.substitute(u.store) == nil && p.checkRemoval(u.store, 0) != nil {
+		if u.diskFull && p.substitute(u.store) == nil && p.checkRemoval(u.store, 0) != nil {
 			continue // replicas and leases would go round in circles among full disks
 		}
 		// Move the lease first, because the leaseholder's replica is never removed.
@@ -610,10 +610,9 @@ func (p *plan) planSafety(voters, hopeful int) {
 type unwanted struct {
 	store  keys.StoreID
 	reason string
-	urgent bool
+	// urgent is set if the voter is lost. diskFull is set if only its disk speaks against it.
+	urgent, diskFull bool
 }
-
-const diskIsFull = "disk is nearly full"
 
 // unwanted returns the voters that should move to other stores, most urgent first.
 func (p *plan) unwanted() []unwanted {
@@ -622,13 +621,13 @@ func (p *plan) unwanted() []unwanted {
 		switch s := p.stores[rd.Store]; {
 		case s == nil: // this node does not know the store yet
 		case s.State == liveness.Decommissioned:
-			lost = append(lost, unwanted{rd.Store, "store is gone", true})
+			lost = append(lost, unwanted{store: rd.Store, reason: "store is gone", urgent: true})
 		case s.Dead:
-			lost = append(lost, unwanted{rd.Store, "store is dead", true})
+			lost = append(lost, unwanted{store: rd.Store, reason: "store is dead", urgent: true})
 		case s.leaving():
-			leaving = append(leaving, unwanted{rd.Store, "store is being decommissioned", false})
+			leaving = append(leaving, unwanted{store: rd.Store, reason: "store is being decommissioned"})
 		case s.fullness() > (1+p.c.FullFraction)/2:
-			full = append(full, unwanted{rd.Store, diskIsFull, false})
+			full = append(full, unwanted{store: rd.Store, reason: "disk is nearly full", diskFull: true})
 		}
 	}
 	return slices.Concat(lost, leaving, full)
@@ -719,7 +718,9 @@ func (p *plan) candidate(replaced keys.StoreID) *Store {
 
 // substitute returns the best store for a new replica. replaced is the store whose replica will be removed in exchange, or 0. The
 // best store has the lowest misfit, then the largest spread, and then the fewest ranges.
-func (p *plan) substitute(replaced keys.StoreID) *Store { return p.bestStore(replaced, (*Store).takes) }
+func (p *plan) substitute(replaced keys.StoreID) *Store {
+	return p.bestStore(replaced, (*Store).takesReplicas)
+}
 
 // repairTarget is like substitute, for a move that redundancy needs. It falls back to stores whose disks are nearly full.
 func (p *plan) repairTarget(replaced keys.StoreID) *Store {
@@ -729,13 +730,13 @@ func (p *plan) repairTarget(replaced keys.StoreID) *Store {
 	return p.bestStore(replaced, (*Store).takesRepairs)
 }
 
-func (p *plan) bestStore(replaced keys.StoreID, takes func(*Store, *Config) bool) *Store {
+func (p *plan) bestStore(replaced keys.StoreID, eligible func(*Store, *Config) bool) *Store {
 	rest := p.storesExcept(replaced)
 	var best *Store
 	var bestFit fit
 	for i := range p.list {
 		s := &p.list[i]
-		if !takes(s, &p.c) || p.holds(s.Store) || p.nodeHolds(s.Node, replaced) {
+		if !eligible(s, &p.c) || p.holds(s.Store) || p.nodeHolds(s.Node, replaced) {
 			continue
 		}
 		f := p.fit(append(slices.Clip(rest), s.Store))
