@@ -110,6 +110,10 @@ func (g *Group) send(m *raftpb.Message) {
 		g.startSnapshot(to, m)
 		return
 	}
+	if m.Type == raftpb.MsgHeartbeat && g.h.liveness != nil && !g.h.liveness.Hears(to.Store) {
+		// This leader may be able to send but not to receive. Its heartbeats would then keep the followers from replacing it.
+		return
+	}
 	out := outbound{group: g.id, from: g.self(), to: ReplicaID(m.To), kind: kindRaft, raft: m}
 	if err := g.h.cfg.Transport.Send(to.Store, transport.Raft, &out); err != nil && g.state == raft.StateLeader {
 		g.rn.ReportUnreachable(m.To)

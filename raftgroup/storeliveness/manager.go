@@ -264,6 +264,15 @@ func (m *Manager) Silent(store keys.StoreID) bool {
 	return p != nil && p.given.withdrawing
 }
 
+// Hears reports whether a heartbeat of another store has arrived within Config.Duration. Support does not matter for this.
+func (m *Manager) Hears(store keys.StoreID) bool {
+	now := m.cfg.Clock.Physical()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p := m.mu.peers[store]
+	return p != nil && p.arrived != 0 && now-p.arrived < m.cfg.Duration.Microseconds()
+}
+
 // Impaired reports whether another store's last heartbeat said that it is impaired.
 func (m *Manager) Impaired(store keys.StoreID) bool {
 	m.mu.Lock()

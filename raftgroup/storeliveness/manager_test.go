@@ -162,6 +162,8 @@ func TestOneWayPartition(t *testing.T) {
 		require.False(t, w.supported(2, 1), "%v", dead)
 		require.False(t, b.Supports(1, ea))
 		require.False(t, a.Supports(2, eb))
+		require.Equal(t, dead[1] != 1, a.Hears(2))
+		require.Equal(t, dead[1] != 2, b.Hears(1))
 	}
 }
 
