@@ -360,9 +360,12 @@ func (q *fkQueue) run() error {
 	uniques := q.uniques
 	q.uniques = nil
 	for _, u := range uniques {
-		if x := u.of(); q.r.defers(x.ConstraintOID, x.Deferrable, x.Deferred) {
+		x := u.of()
+		excludes := x.Constraint == catalog.ConstraintExclusion
+		// The check of an exclusion constraint evaluates its expressions. So it must not leave a security-restricted operation.
+		if q.r.defers(x.ConstraintOID, x.Deferrable, x.Deferred) && !(excludes && q.r.c.Restricted) {
 			q.r.c.Deferred.uniques = append(q.r.c.Deferred.uniques, u)
-		} else if x.Constraint == catalog.ConstraintExclusion {
+		} else if excludes {
 			if err := q.excluded(u); err != nil {
 				return err
 			}

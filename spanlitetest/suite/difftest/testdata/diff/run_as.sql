@@ -296,6 +296,15 @@ create materialized view ras.late as select ras.attempt('insert into ras.referri
 reset role;
 refresh materialized view ras.late;
 select * from ras.late;
+set role ras_eve;
+create function ras.owned(a int) returns int immutable language plpgsql as $$
+begin if current_user <> 'ras_eve' then raise exception 'runs as %', current_user; end if; return a; end $$;
+create table ras.excluding (a int, exclude (ras.owned(a) with =) deferrable initially deferred);
+create function ras.book() returns int language sql as 'insert into ras.excluding values (1) returning a';
+create materialized view ras.booked as select ras.book() with no data;
+reset role;
+refresh materialized view ras.booked;
+select * from ras.booked;
 truncate ras.log;
 
 -- The elements of a schema belong to its owner.
