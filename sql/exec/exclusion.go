@@ -26,7 +26,7 @@ import (
 func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
-		if x.Constraint != catalog.ConstraintExclusion || !x.State.WritesInserts() {
+		if x.Constraint != catalog.ConstraintExclusion || !x.State.WritesInserts() || x.Deferrable && w.triggersOff() {
 			continue
 		}
 		values, err := w.excluding(i, row)

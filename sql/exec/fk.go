@@ -98,8 +98,8 @@ func (q *fkQueue) inserted(w *writer, row types.Row) error {
 	return nil
 }
 
-// triggersOff reports whether foreign keys and deferrable unique keys are not enforced. PostgreSQL enforces them with triggers,
-// so a setting that disables triggers also disables them.
+// triggersOff reports whether foreign keys and deferrable unique or exclusion constraints are not enforced. PostgreSQL enforces
+// them with triggers, so a setting that disables triggers also disables them.
 func (w *writer) triggersOff() bool { return w.t.TriggersOff || w.r.c.Replica }
 
 // check queues the check of a row's reference. moved means that the row's primary key has changed and the reference has not. An

@@ -78,6 +78,17 @@ select tgrelid::regclass, tgenabled from pg_trigger where tgname = 'some' order 
 set session_replication_role = replica;
 insert into p values (1, 5);
 update p set a = 2;
+-- An exclusion constraint is enforced only if it is not deferrable.
+create table strict_ranges(r int4range, exclude using gist (r with &&));
+create table lax_ranges(r int4range, exclude using gist (r with &&) deferrable);
+insert into strict_ranges values ('[1,5)'), ('[2,6)');
+insert into lax_ranges values ('[1,5)'), ('[2,6)');
+update lax_ranges set r = '[1,9)';
+set session_replication_role = origin;
+insert into lax_ranges values ('[3,4)');
+alter table lax_ranges disable trigger all;
+insert into lax_ranges values ('[3,4)');
+set session_replication_role = replica;
 -- Only superusers
 create role plain;
 set role plain;
