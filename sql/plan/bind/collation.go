@@ -24,16 +24,22 @@ func Collation(ctx context.Context, cat CollationLookup, n ast.ObjectName, t *ty
 	if n.IsZero() {
 		return 0, nil
 	}
-	c, err := collationOf(ctx, cat, n, t)
+	c, err := collationOf(ctx, cat, n, 0, t)
 	if err != nil || types.OID(c.ID) == t.CollationOf() {
 		return 0, err
 	}
 	return c.ID, nil
 }
 
-func collationOf(ctx context.Context, cat CollationLookup, n ast.ObjectName, t *types.T) (*catalog.Collation, error) {
+// collationOf returns the collation for a value of type t. A stored expression also has its OID, and so needs no privilege on its schema.
+func collationOf(ctx context.Context, cat CollationLookup, n ast.ObjectName, oid ast.OID, t *types.T) (*catalog.Collation, error) {
 	if t.CollationOf() == 0 {
 		return nil, errorf(sqlstate.DatatypeMismatch, n.Pos, "collations are not supported by type %s", t.Plain())
+	}
+	if oid != 0 {
+		if c := cat.CollationByID(catalog.ID(oid)); c != nil {
+			return c, nil
+		}
 	}
 	return LookupCollation(ctx, cat, n)
 }
@@ -52,7 +58,7 @@ func LookupCollation(ctx context.Context, cat CollationLookup, n ast.ObjectName)
 func (b *binder) collate(e *ast.Collate, x expr.Expr) (expr.Expr, error) {
 	name := e.Collation
 	name.Pos = e.Pos
-	c, err := collationOf(b.ctx, b.cat, name, x.Type())
+	c, err := collationOf(b.ctx, b.cat, name, e.OID, x.Type())
 	if err != nil {
 		return nil, err
 	}

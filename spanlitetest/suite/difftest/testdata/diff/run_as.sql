@@ -307,6 +307,20 @@ refresh materialized view ras.booked;
 select * from ras.booked;
 truncate ras.log;
 
+-- A stored expression needs no privilege on the schema of its collation.
+create schema ras_closed;
+create collation ras_closed.plain from "C";
+create table ras.collated (v text check (v collate ras_closed.plain > ''));
+create index on ras.collated (lower(v collate ras_closed.plain));
+grant insert on ras.collated to ras_eve;
+set role ras_eve;
+insert into ras.collated values ('a');
+select 'a' collate ras_closed.plain;
+reset role;
+drop table ras.collated;
+drop collation ras_closed.plain;
+drop schema ras_closed;
+
 -- The elements of a schema belong to its owner.
 create schema ras_more authorization ras_eve create table t (a int, u text default current_user) create view v as select * from t;
 select relname, relowner::regrole::text from pg_class where relnamespace = 'ras_more'::regnamespace order by 1;
