@@ -125,7 +125,7 @@ func (srv *Server) assemble(state *session.State) *Session {
 		routines: s.routines, prepared: s.prepared, portals: s.portals,
 	}
 	s.utilities = &utility.Runner{
-		Config: srv.utilities, State: state, Access: s.access, Recorder: s.recorder, Planner: s.planner, Executor: s.executor, Past: s.past, DDL: s.ddl.session(),
+		Config: srv.utilities, State: state, Recorder: s.recorder, Planner: s.planner, Executor: s.executor, Past: s.past, DDL: s.ddl.session(),
 	}
 
 	*s.catalog = catalogHost{queries: srv.queries, state: state, access: s.access, planner: s.planner}

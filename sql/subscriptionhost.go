@@ -40,7 +40,7 @@ func (h subscriptionHost) Subscription(ctx context.Context, job uint64) (*catalo
 
 // applySettings override what the owners of the database and the subscription may have stored as defaults.
 var applySettings = []session.Setting{
-	{Name: "session_replication_role", Value: "replica"}, {Name: "search_path", Value: ""}, {Name: "role", Value: "none"}, {Name: "row_security", Value: "off"},
+	{Name: "session_replication_role", Value: "replica"}, {Name: "search_path", Value: ""}, {Name: "role", Value: "none"}, {Name: "row_security", Value: "on"},
 	{Name: "default_transaction_isolation", Value: "read committed"}, {Name: "default_transaction_read_only", Value: "off"}, {Name: "default_transaction_deferrable", Value: "off"},
 	{Name: "statement_timeout", Value: "0"}, {Name: "lock_timeout", Value: "0"}, {Name: "transaction_timeout", Value: "0"},
 	{Name: "DateStyle", Value: "ISO"}, {Name: "IntervalStyle", Value: "postgres"},
@@ -101,12 +101,16 @@ func (a *applySession) Begin() (*catalog.Collection, error) {
 	return a.s.state.Txn.Catalog, nil
 }
 
-func (a *applySession) Prepare(role catalog.ID, text string, params []*types.T) (subscription.Statement, error) {
+func (a *applySession) Prepare(t *catalog.Table, text string, params []*types.T) (subscription.Statement, error) {
 	st, err := parser.ParseOne(text)
 	if err != nil {
 		return nil, err
 	}
-	s, ps := a.s, &preparedStatement{text: text, stmt: &st, declared: params, replicated: true}
+	s, ps := a.s, &preparedStatement{text: text, stmt: &st, declared: params}
+	role := s.state.LoginUserID
+	if t != nil {
+		role, ps.replicated = t.OwnerID(), t.ID
+	}
 	return func(formats []int16, values [][]byte) error {
 		if err := s.Ended(); err != nil {
 			return err

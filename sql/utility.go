@@ -125,7 +125,12 @@ func init() {
 	}
 	define(repeatable|inRoutines, func(s *Session, _ *portal, st *ast.Do) error { return s.do(st) }).kind = observe.KindCall
 
-	copyTo := defineTagged(runsQuery|outlivesRollback, func(s *Session, _ *portal, st *ast.Copy) (tag, error) { return s.utilities.Copy(st) })
+	copyTo := defineTagged(runsQuery|outlivesRollback, func(s *Session, p *portal, st *ast.Copy) (tag, error) {
+		if p.ps == nil {
+			return s.utilities.Copy(st, 0)
+		}
+		return s.utilities.Copy(st, p.ps.replicated)
+	})
 	copyTo.kind = observe.KindCopy
 	copyFrom = &utilityStatement{traits: writes | outlivesRollback, kind: observe.KindCopy, run: copyTo.run}
 

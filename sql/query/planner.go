@@ -368,22 +368,6 @@ func (pl *Planner) pathKey() string {
 	return pl.pathKeyText
 }
 
-// CompileReplicated returns the plan for a change of a subscription. No other session may use it, so it is not cached.
-func (pl *Planner) CompileReplicated(st ast.Statement, declared []*types.T) (*Plan, error) {
-	// Rows must be found by their keys, even if the statistics date from before the copy.
-	defer func(p settings.Planner) { pl.state.Vars.Planner = p }(pl.state.Vars.Planner)
-	pl.state.Vars.Planner.NoSeqScan, pl.state.Vars.Planner.NoHashJoin, pl.state.Vars.Planner.NoMergeJoin = true, true, true
-	pl.state.Vars.Planner.NoIndexScan, pl.state.Vars.Planner.NoNestLoop = false, false
-	coll := pl.state.Catalog()
-	pc := pl.Context(coll, declared)
-	pc.NoRules, pc.SetsIdentity = true, true
-	c, err := pl.Optimize(coll, pc, st)
-	if err == nil {
-		c.Plan.NoStatementTriggers = true
-	}
-	return c, err
-}
-
 // Literals returns the literals of the text for which Shared has last returned a plan. They are the parameters of this plan.
 func (pl *Planner) Literals() []parser.Literal { return pl.normalizer.Literals }
 

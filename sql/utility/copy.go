@@ -24,8 +24,8 @@ import (
 // copyRowsMax is the number of rows that COPY FROM inserts in one execution of its plan.
 const copyRowsMax = 256
 
-// Copy executes COPY.
-func (u *Runner) Copy(st *ast.Copy) (session.Tag, error) {
+// Copy executes COPY. exempt is the table that a subscription fills, or 0 (see query.Planner.ContextExempting).
+func (u *Runner) Copy(st *ast.Copy, exempt catalog.ID) (session.Tag, error) {
 	if st.OnServer {
 		return session.Tag{}, sqlstate.Unsupported("COPY with a file or program on the server").
 			WithHint("Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
@@ -33,7 +33,7 @@ func (u *Runner) Copy(st *ast.Copy) (session.Tag, error) {
 	u.State.EnsureTxn()
 	u.State.SetPath(u.State.Txn.Catalog)
 	if st.From {
-		return u.copyFrom(st)
+		return u.copyFrom(st, exempt)
 	}
 	if q := query.AsOfQuery(st.Query); q != nil {
 		return u.copyPast(st, q)
@@ -42,8 +42,8 @@ func (u *Runner) Copy(st *ast.Copy) (session.Tag, error) {
 }
 
 // copyTable resolves the table and the columns of a COPY statement.
-func (u *Runner) copyTable(st *ast.Copy) (catalog.Relation, []catalog.Column, error) {
-	rel, err := u.State.Txn.Catalog.ResolveRelation(u.State.Ctx, bind.ObjectName(st.Table.Name))
+func (u *Runner) copyTable(st *ast.Copy, relations bind.Relations) (catalog.Relation, []catalog.Column, error) {
+	rel, err := relations.ResolveRelation(u.State.Ctx, bind.ObjectName(st.Table.Name))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -101,8 +101,9 @@ func mayFreeze(coll *catalog.Collection, rel catalog.Relation) error {
 }
 
 // copyFrom executes COPY ... FROM STDIN.
-func (u *Runner) copyFrom(st *ast.Copy) (session.Tag, error) {
-	rel, columns, err := u.copyTable(st)
+func (u *Runner) copyFrom(st *ast.Copy, exempt catalog.ID) (session.Tag, error) {
+	pc := u.Planner.ContextExempting(u.State.Txn.Catalog, nil, exempt)
+	rel, columns, err := u.copyTable(st, pc.Catalog)
 	if err != nil {
 		return session.Tag{}, err
 	}
@@ -124,13 +125,13 @@ func (u *Runner) copyFrom(st *ast.Copy) (session.Tag, error) {
 	if err != nil {
 		return session.Tag{}, err
 	}
-	in := &copyInserter{u: u, rel: rel, table: t, columns: columns, binary: opts.Kind == copyfmt.Binary, condition: st.Where}
+	in := &copyInserter{u: u, rel: rel, table: t, exempt: exempt, columns: columns, binary: opts.Kind == copyfmt.Binary, condition: st.Where}
 	if err := in.prepare(); err != nil {
 		return session.Tag{}, err
 	}
 	defer in.close()
 	if !isView {
-		if _, restricted, err := u.Access.Policies(t, 0); err != nil {
+		if _, restricted, err := pc.Auth.Policies(t, 0); err != nil {
 			return session.Tag{}, err
 		} else if restricted {
 			return session.Tag{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY FROM not supported with row-level security").WithHint("Use INSERT statements instead.")
@@ -187,6 +188,7 @@ type copyInserter struct {
 	u       *Runner
 	rel     catalog.Relation
 	table   *catalog.Table // rel, or the AsTable form of a view
+	exempt  catalog.ID
 	columns []catalog.Column
 	binary  bool
 	// header says that the next row is a header line, which must match the columns.
@@ -231,7 +233,7 @@ func (c *copyInserter) prepare() error {
 // compile returns the plan for n rows. COPY ignores rules.
 func (c *copyInserter) compile(n int, declared []*types.T) (*query.Plan, error) {
 	coll := c.u.State.Catalog()
-	pc := c.u.Planner.Context(coll, declared)
+	pc := c.u.Planner.ContextExempting(coll, declared, c.exempt)
 	pc.NoRules, pc.Where = true, c.condition
 	return c.u.Planner.Optimize(coll, pc, c.insert(n))
 }
@@ -453,7 +455,7 @@ func (u *Runner) copyQuery(st *ast.Copy) (ast.Statement, []string, error) {
 	if st.Query != nil {
 		return st.Query, nil, nil
 	}
-	rel, columns, err := u.copyTable(st)
+	rel, columns, err := u.copyTable(st, u.State.Txn.Catalog)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
-	"github.com/spanlite/spanlite/sql/session/access"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -30,7 +29,6 @@ type Config struct {
 type Runner struct {
 	Config
 	State    *session.State
-	Access   *access.Checker
 	Recorder *observe.Recorder
 	Planner  *query.Planner
 	Executor *query.Executor

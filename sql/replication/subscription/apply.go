@@ -370,7 +370,7 @@ func (p *applier) truncate(ctx context.Context, m *message) error {
 	if m.restartIdentity {
 		text += " RESTART IDENTITY"
 	}
-	run, err := p.session.Prepare(p.sub.OwnerID(), text, nil) // the session fires each trigger as the owner of its table
+	run, err := p.session.Prepare(nil, text, nil) // the session fires each trigger as the owner of its table
 	if err != nil {
 		return err
 	}

@@ -125,7 +125,7 @@ func (a *attempt) copyRows(ctx context.Context, p *Publisher, s Session, t *cata
 	if _, err := targetColumns(t, name, columns); err != nil {
 		return err
 	}
-	load, err := s.Prepare(t.OwnerID(), "COPY "+qualified(name)+" ("+list(columns, quote.Always)+") FROM STDIN", nil)
+	load, err := s.Prepare(t, "COPY "+qualified(name)+" ("+list(columns, quote.Always)+") FROM STDIN", nil)
 	if err != nil {
 		return err
 	}

@@ -38,7 +38,8 @@
 //
 // Only superusers own subscriptions. The owner of a table controls code that runs when the table is written: triggers, defaults,
 // checks and index expressions. So each statement runs as the table's owner and in a security-restricted operation, as in
-// PostgreSQL 16.
+// PostgreSQL 16. But the authority to write the rows comes from the superuser. So the statement itself needs no privileges on its
+// table or the table's schema, and ignores the table's policies. The owner's code has no such exemption.
 //
 // The protocol is described in the chapters "Streaming Replication Protocol" and "Logical Replication Message Formats" of
 // PostgreSQL's manual.

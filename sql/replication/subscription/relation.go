@@ -147,7 +147,7 @@ func (g *target) execute(build func(*builder)) error {
 		b := &builder{target: g}
 		build(b)
 		var err error
-		if run, err = g.session.Prepare(g.table.OwnerID(), b.text, b.types); err != nil {
+		if run, err = g.session.Prepare(g.table, b.text, b.types); err != nil {
 			return err
 		}
 		if len(g.statements) == statementsMax {

@@ -29,9 +29,10 @@ type Session interface {
 	// Begin begins a transaction, and returns its catalog.
 	Begin() (*catalog.Collection, error)
 	Commit() error
-	// Prepare prepares a statement that runs as a role, in a security-restricted operation. The statement ignores rules and
-	// statement-level triggers, except for COPY and TRUNCATE. It may set identity columns.
-	Prepare(role catalog.ID, text string, params []*types.T) (Statement, error)
+	// Prepare prepares a statement that writes t. It runs as the owner of t, in a security-restricted operation. It needs no
+	// privileges on t or its schema, and ignores the policies of t. It also ignores rules and, except for COPY, statement-level
+	// triggers. It may set identity columns. t is nil for TRUNCATE, which runs as the owner of the subscription.
+	Prepare(t *catalog.Table, text string, params []*types.T) (Statement, error)
 	// SetInput sets the data for the next COPY FROM STDIN.
 	SetInput(r io.Reader)
 	// Close rolls back the open transaction and ends the session.
