@@ -396,6 +396,42 @@ func connectToDatabase(t *testing.T, ctx context.Context, n *Node, database stri
 	return client{t, c}
 }
 
+// TestWal2jsonStream checks the framings that do not send each message. sql/replication/testdata shows the contents of the messages.
+func TestWal2jsonStream(t *testing.T) {
+	t.Parallel()
+	ctx, n := t.Context(), startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE TABLE t ()")
+	const insert1, insert2 = `{"kind":"insert","table":"t","columnnames":[],"columntypes":[],"columnvalues":[]}`, `{"action":"I","table":"t","columns":[]}`
+	for version, want := range map[string][]string{"1": {`{"change":[` + insert1 + "," + insert1 + "]}"}, "2": {insert2, insert2}} {
+		r, slot := replicateFrom(t, ctx, n), "s"+version
+		r.must(ctx, "CREATE_REPLICATION_SLOT "+slot+" LOGICAL wal2json")
+		c.must(ctx, "INSERT INTO t SELECT FROM generate_series(1, 2)")
+		rows, err := c.query(ctx, "SELECT pg_current_wal_lsn()")
+		require.NoError(t, err)
+		end, err := pglogrepl.ParseLSN(strings.Trim(rows[0], "[]"))
+		require.NoError(t, err)
+		require.NoError(t, pglogrepl.StartReplication(ctx, r.c, slot, 0, pglogrepl.StartReplicationOptions{
+			PluginArgs: []string{`"format-version" '` + version + "'", `"include-transaction" 'off'`, `"include-schemas" 'off'`},
+		}))
+		var got []string
+		for reached := pglogrepl.LSN(0); reached < end; {
+			data, err := r.next(ctx)
+			require.NoError(t, err)
+			if data[0] == pglogrepl.XLogDataByteID {
+				x, err := pglogrepl.ParseXLogData(data[1:])
+				require.NoError(t, err)
+				got = append(got, string(x.WALData))
+				continue
+			}
+			k, err := pglogrepl.ParsePrimaryKeepaliveMessage(data[1:])
+			require.NoError(t, err)
+			reached = k.ServerWALEnd
+		}
+		require.Equal(t, want, got)
+	}
+}
+
 func TestReplicationErrors(t *testing.T) {
 	t.Parallel()
 	ctx, n := t.Context(), startNode(t, inMemory())
@@ -406,7 +442,7 @@ func TestReplicationErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"CREATE_REPLICATION_SLOT s LOGICAL pgoutput":                                   "42710",
 		`CREATE_REPLICATION_SLOT "Big" LOGICAL pgoutput`:                               "42602",
-		"CREATE_REPLICATION_SLOT x LOGICAL wal2json":                                   "0A000",
+		"CREATE_REPLICATION_SLOT x LOGICAL decoderbufs":                                "0A000",
 		"CREATE_REPLICATION_SLOT x LOGICAL pgoutput (TWO_PHASE)":                       "0A000",
 		"CREATE_REPLICATION_SLOT x LOGICAL pgoutput USE_SNAPSHOT":                      "25001",
 		"DROP_REPLICATION_SLOT x":                                                      "42704",

@@ -16,6 +16,7 @@ type plugin interface {
 	selection() string
 	// selects reports whether the plug-in wants the changes of a table.
 	selects(coll *catalog.Collection, t *catalog.Table) bool
+	framing() framing
 	// appendBegin and appendCommit append the first and the last message of a transaction.
 	appendBegin(dst []byte, ts hlc.Timestamp) []byte
 	appendCommit(dst []byte, ts hlc.Timestamp) []byte
@@ -23,6 +24,17 @@ type plugin interface {
 	truncate(d *decoder, tables []*catalog.Table) error
 	row(d *decoder, r logical.Row) error
 }
+
+// framing says how the messages of a transaction reach the consumer.
+type framing uint8
+
+const (
+	separateMessages framing = iota
+	// onlyChanges leaves out the first and the last message.
+	onlyChanges
+	// oneMessage joins all messages, and sends them at the position of the commit.
+	oneMessage
+)
 
 // pluginKind is an output plug-in without its options.
 type pluginKind struct {
@@ -33,12 +45,13 @@ type pluginKind struct {
 var plugins = map[string]pluginKind{
 	"pgoutput":      {binary: true, start: newPgoutput},
 	"test_decoding": {start: newTestDecoding},
+	"wal2json":      {start: newWal2json},
 }
 
 func pluginNamed(name string) (pluginKind, error) {
 	kind, ok := plugins[name]
 	if !ok {
-		return kind, sqlstate.Unsupported("the output plugin \"%s\"", name).WithHint("The output plugins are pgoutput and test_decoding.")
+		return kind, sqlstate.Unsupported("the output plugin \"%s\"", name).WithHint("The output plugins are pgoutput, test_decoding and wal2json.")
 	}
 	return kind, nil
 }
@@ -66,7 +79,8 @@ func (o Option) bool() (bool, error) {
 	return b, nil
 }
 
-// Message is a message of an output plug-in. Data is valid only during the call that gets it.
+// Message is a message of an output plug-in. Data is valid only during the call that gets it. It is nil for a commit that the
+// consumer must not get.
 type Message struct {
 	Kind MessageKind
 	LSN  slot.LSN
@@ -98,7 +112,9 @@ const changeRoom = 1 << 32
 const keepBytes = 1 << 20
 
 // decoder implements logical.Handler. It passes the messages of a plug-in to a sink, and leaves out transactions without any.
+// The caller must close it.
 type decoder struct {
+	host   Host
 	plugin plugin
 	sink   func(*Message) error
 
@@ -111,10 +127,22 @@ type decoder struct {
 	changes slot.LSN
 	// buf is empty memory in which the plug-in may build a message.
 	buf []byte
+	// joined has the messages of the transaction if the framing is oneMessage. release ends the account of its memory, or is nil.
+	joined  []byte
+	release func()
+}
+
+// close frees the memory of joined messages.
+func (d *decoder) close() {
+	if d.release != nil {
+		d.release()
+	}
+	d.joined, d.release = nil, nil
 }
 
 func (d *decoder) Begin(ts hlc.Timestamp, coll *catalog.Collection) error {
 	d.ts, d.coll, d.begun, d.changes = ts, coll, false, 0
+	d.close()
 	return nil
 }
 
@@ -125,23 +153,69 @@ func (d *decoder) Commit(ts hlc.Timestamp) error {
 	if !d.begun {
 		return nil
 	}
-	return d.sink(&Message{MessageCommit, slot.After(ts), ts, d.plugin.appendCommit(d.buf, ts)})
+	return d.send(&Message{MessageCommit, slot.After(ts), ts, d.plugin.appendCommit(d.buf, ts)})
+}
+
+// position returns the position of the next change.
+func (d *decoder) position() slot.LSN {
+	return slot.LSN(d.ts) - changeRoom + min(d.changes, changeRoom)
 }
 
 // emit sends a change or a description.
 func (d *decoder) emit(kind MessageKind, data []byte) error {
 	if !d.begun {
 		d.begun = true
-		if err := d.sink(&Message{MessageBegin, slot.LSN(d.ts), d.ts, d.plugin.appendBegin(nil, d.ts)}); err != nil {
+		if err := d.send(&Message{MessageBegin, slot.LSN(d.ts), d.ts, d.plugin.appendBegin(nil, d.ts)}); err != nil {
 			return err
 		}
 	}
-	m := Message{kind, slot.LSN(d.ts) - changeRoom + min(d.changes, changeRoom), d.ts, data}
+	m := Message{kind, d.position(), d.ts, data}
 	if kind == MessageChange {
 		d.changes++
 		if cap(data) <= keepBytes {
 			d.buf = data[:0]
 		}
 	}
-	return d.sink(&m)
+	return d.send(&m)
+}
+
+// send applies the framing of the plug-in to a message.
+func (d *decoder) send(m *Message) error {
+	switch d.plugin.framing() {
+	case onlyChanges:
+		switch m.Kind {
+		case MessageBegin:
+			return nil
+		case MessageCommit:
+			m.Data = nil
+		}
+	case oneMessage:
+		if err := d.join(m.Data); err != nil || m.Kind != MessageCommit {
+			return err
+		}
+		defer d.close()
+		m.Data = d.joined
+	}
+	return d.sink(m)
+}
+
+// join appends data to the joined messages.
+func (d *decoder) join(data []byte) error {
+	size := len(d.joined) + len(data)
+	if size > cap(d.joined) {
+		const hint = "Use the option write-in-chunks, or format-version 2."
+		if size > messageBytesMax {
+			return sqlstate.New(sqlstate.ProgramLimitExceeded, "a transaction is too large for one message").WithHint(hint)
+		}
+		room := size + min(size/2, messageBytesMax-size)
+		release, err := d.host.Reserve(int64(room))
+		if err != nil {
+			return new(*sqlstate.From(err)).WithHint(hint)
+		}
+		joined := append(make([]byte, 0, room), d.joined...)
+		d.close()
+		d.joined, d.release = joined, release
+	}
+	d.joined = append(d.joined, data...)
+	return nil
 }

@@ -129,6 +129,8 @@ func errTwoPhase() error {
 	return sqlstate.Unsupported("two-phase decoding").WithHint("Without two_phase, a prepared transaction is sent when it commits.")
 }
 
+func (*pgoutput) framing() framing { return separateMessages }
+
 func (p *pgoutput) selection() string { return strings.Join(p.names, "\x00") }
 
 // publications returns the publications of the consumer.

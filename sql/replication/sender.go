@@ -73,6 +73,7 @@ func (s *Session) Stream(ctx context.Context, c *Start, timeout time.Duration, o
 		if w.cursor, err = s.newCursor(l, c.From, c.Options); err != nil {
 			return err
 		}
+		defer w.decoder.close()
 		w.selection = w.decoder.plugin.selection()
 		w.mu.Sent, w.mu.confirmed, w.mu.heard = w.position(), l.Slot().Confirmed, time.Now()
 		if c.From > l.Slot().Start(w.selection) {
@@ -181,6 +182,9 @@ func (w *sender) sendData(m *Message) error {
 		w.mu.Lock()
 		w.mu.Sent, w.mu.awaited = m.LSN, m.LSN
 		w.mu.Unlock()
+	}
+	if m.Data == nil {
+		return nil // the next keep-alive tells the consumer the position
 	}
 	w.header = appendTime(be.AppendUint64(be.AppendUint64(append(w.header[:0], 'w'), at), at), time.Now())
 	return w.conn.Send(w.header, m.Data)

@@ -189,12 +189,15 @@ func (s *Session) Read(ctx context.Context, r *Read, sink func(*Message) error) 
 		if err != nil {
 			return err
 		}
+		defer c.decoder.close()
 		count := int64(0)
 		c.decoder.sink = func(m *Message) error {
-			if err := sink(m); err != nil {
-				return err
+			if m.Data != nil {
+				if err := sink(m); err != nil {
+					return err
+				}
+				count++
 			}
-			count++
 			if m.Kind != MessageCommit || r.Count <= 0 || count < r.Count {
 				return nil
 			}
@@ -223,7 +226,8 @@ type cursor struct {
 	decoder decoder
 }
 
-// newCursor returns a cursor at the position of the slot, or at from if this is later. The caller sets the sink of its decoder.
+// newCursor returns a cursor at the position of the slot, or at from if this is later. The caller sets the sink of its decoder,
+// and closes the decoder.
 func (s *Session) newCursor(l *slot.Lease, from slot.LSN, options []Option) (*cursor, error) {
 	kind, err := pluginNamed(l.Slot().Plugin)
 	if err != nil {
@@ -233,7 +237,7 @@ func (s *Session) newCursor(l *slot.Lease, from slot.LSN, options []Option) (*cu
 	if err != nil {
 		return nil, err
 	}
-	return &cursor{l, s.stream(max(from, l.Slot().Start(p.selection())), p.selects), decoder{plugin: p}}, nil
+	return &cursor{l, s.stream(max(from, l.Slot().Start(p.selection())), p.selects), decoder{host: s.cfg.Host, plugin: p}}, nil
 }
 
 // position returns the position up to which all windows have been read.

@@ -39,6 +39,7 @@ func newTestDecoding(host Host, options []Option) (plugin, error) {
 	})
 }
 
+func (*testDecoding) framing() framing                                     { return separateMessages }
 func (*testDecoding) selection() string                                    { return "" }
 func (*testDecoding) selects(_ *catalog.Collection, t *catalog.Table) bool { return t.Publishable() }
 
