@@ -55,8 +55,8 @@ type preparedStatement struct {
 	custom int64
 	// shared means that the statement stands for a simple query, whose literals are the parameters.
 	shared bool
-	// replicated is the table in which the statement writes the rows of a subscription, or 0.
-	replicated catalog.ID
+	// exemptTable is the table in which the statement writes the rows of a subscription, or 0.
+	exemptTable catalog.ID
 	// secret is the result of observe.HasSecrets for text, if inspected is set.
 	secret, inspected bool
 }
@@ -360,8 +360,8 @@ func (all *preparedStatements) classOf(st ast.Statement) settings.StatementClass
 // compile sets the plan of a prepared statement.
 func (all *preparedStatements) compile(ps *preparedStatement) (err error) {
 	var c *query.Plan
-	if ps.replicated != 0 {
-		c, err = all.planner.CompileReplicated(ps.stmt.AST, ps.declared, ps.replicated)
+	if ps.exemptTable != 0 {
+		c, err = all.planner.CompileReplicated(ps.stmt.AST, ps.declared, ps.exemptTable)
 	} else if err = all.renewParameterTypes(ps); err == nil {
 		c, err = all.planner.Compile(ps.stmt, ps.declared)
 		if old := ps.compiled; old != nil && len(old.Labels) > 0 && !ps.shared && sqlstate.CodeOf(err) == sqlstate.InvalidTextRepresentation {
@@ -395,7 +395,7 @@ func (all *preparedStatements) refresh(ps *preparedStatement) error {
 
 // planFor returns the plan of a prepared statement for the given parameters. c is the generic plan.
 func (all *preparedStatements) planFor(ps *preparedStatement, st ast.Statement, c *query.Plan, params []types.Datum) (*query.Plan, error) {
-	if len(params) == 0 || ps == nil || ps.shared || ps.replicated != 0 {
+	if len(params) == 0 || ps == nil || ps.shared || ps.exemptTable != 0 {
 		return c, nil
 	}
 	return all.planner.ChoosePlan(c, func() (*query.Plan, error) {

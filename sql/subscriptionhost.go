@@ -109,7 +109,7 @@ func (a *applySession) Prepare(t *catalog.Table, text string, params []*types.T)
 	s, ps := a.s, &preparedStatement{text: text, stmt: &st, declared: params}
 	role := s.state.LoginUserID
 	if t != nil {
-		role, ps.replicated = t.OwnerID(), t.ID
+		role, ps.exemptTable = t.OwnerID(), t.ID
 	}
 	return func(formats []int16, values [][]byte) error {
 		if err := s.Ended(); err != nil {

@@ -129,7 +129,7 @@ func init() {
 		if p.ps == nil {
 			return s.utilities.Copy(st, 0)
 		}
-		return s.utilities.Copy(st, p.ps.replicated)
+		return s.utilities.Copy(st, p.ps.exemptTable)
 	})
 	copyTo.kind = observe.KindCopy
 	copyFrom = &utilityStatement{traits: writes | outlivesRollback, kind: observe.KindCopy, run: copyTo.run}

@@ -28,8 +28,8 @@ func (pl *Planner) CompileReplicated(st ast.Statement, declared []*types.T, targ
 	return c, err
 }
 
-// ContextExempting is like Context, but the statement may use the table exempt without privileges on it or its schema, and without
-// its policies. The ID 0 exempts nothing.
+// ContextExempting is like Context, but the statement needs no privileges on one table or its schema, and ignores its policies.
+// exempt is the ID of this table, or 0 for none.
 //
 // All other checks remain, because the statement includes the defaults and constraints of the table, which its owner has written.
 // The statements of functions and triggers get their own contexts.

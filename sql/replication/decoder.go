@@ -2,6 +2,7 @@ package replication
 
 import (
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/replication/logical"
@@ -161,6 +162,12 @@ func (d *decoder) position() slot.LSN {
 	return slot.LSN(d.ts) - changeRoom + min(d.changes, changeRoom)
 }
 
+// errRewritten is the error for a row with logical.Row.Rewritten whose consumer gets no truncation of t.
+func (d *decoder) errRewritten(t *catalog.Table) error {
+	return sqlstate.Unsupported("publishing a transaction that rewrites table %q and changes its rows, without a truncation", t.Name).
+		WithHint("Skip the transaction with pg_replication_slot_advance to %s, and copy the table again.", slot.After(d.ts))
+}
+
 // emit sends a change or a description.
 func (d *decoder) emit(kind MessageKind, data []byte) error {
 	if !d.begun {
@@ -212,10 +219,10 @@ func (d *decoder) join(data []byte) error {
 		if err != nil {
 			return new(*sqlstate.From(err)).WithHint(hint)
 		}
-		joined := append(make([]byte, 0, room), d.joined...)
+		joined := longbytes.Append(make([]byte, 0, room), d.joined)
 		d.close()
 		d.joined, d.release = joined, release
 	}
-	d.joined = append(d.joined, data...)
+	d.joined = longbytes.Append(d.joined, data)
 	return nil
 }

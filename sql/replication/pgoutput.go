@@ -233,8 +233,7 @@ func (p *pgoutput) row(d *decoder, change logical.Row) error {
 		return err
 	}
 	if change.Rewritten && !p.emptied[r.as.ID] {
-		return sqlstate.Unsupported("publishing a transaction that rewrites table %q and changes its rows, without a truncation", change.Table.Name).
-			WithHint("Skip the transaction with pg_replication_slot_advance to %s, and copy the table again.", slot.After(d.ts))
+		return d.errRewritten(change.Table)
 	}
 	old, err := r.filter(p.host.EvalContext(), action, change.Old)
 	if err != nil {

@@ -8,10 +8,12 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/replication/logical"
 	"github.com/spanlite/spanlite/sql/replication/slot"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -41,9 +43,15 @@ func (p *wal2json) selects(coll *catalog.Collection, t *catalog.Table) bool {
 }
 
 // sends reports whether the consumer gets a change. Updates and deletes need a replica identity.
-func (p *wal2json) sends(r logical.Row) bool {
+func (p *wal2json) sends(d *decoder, r logical.Row) (bool, error) {
 	identified := r.Table.ReplicaIdentity == catalog.IdentityFull || r.Table.IdentityKey() != nil
-	return p.actions&actionOf(r.Old, r.New) != 0 && (r.Old == nil || identified)
+	if p.actions&actionOf(r.Old, r.New) == 0 || r.Old != nil && !identified {
+		return false, nil
+	}
+	if r.Rewritten && (p.version == 1 || p.actions&catalog.ActionTruncate == 0) {
+		return false, d.errRewritten(r.Table)
+	}
+	return true, nil
 }
 
 // jsonColumn is a column with its value in one row.
@@ -88,7 +96,16 @@ func typeName(t *types.T) string {
 
 // writeValue writes the value of a column. The values of domains are always strings.
 func (p *wal2json) writeValue(w *jsonWriter, c jsonColumn) {
+	settings := p.host.EvalContext().Settings
+	if w.err == nil {
+		w.err = settings.MeterOrNil().Room(int64(len(w.buf)))
+	}
 	switch {
+	case w.err != nil:
+		return
+	case len(w.buf) > messageBytesMax:
+		w.err = sqlstate.New(sqlstate.ProgramLimitExceeded, "a row is too large for logical replication")
+		return
 	case c.value.IsNull():
 		w.raw("null")
 		return
@@ -99,12 +116,12 @@ func (p *wal2json) writeValue(w *jsonWriter, c jsonColumn) {
 		w.string(hex.EncodeToString(c.value.Bytes()))
 		return
 	}
-	b, err := types.AppendLongText(nil, c.Type.Basic(), c.value, p.host.EvalContext().Settings)
+	b, err := types.AppendLongText(nil, c.Type.Basic(), c.value, settings)
 	if err != nil {
 		w.err = err
 		return
 	}
-	switch text := string(b); c.Type.OID {
+	switch text := longbytes.String(b); c.Type.OID {
 	case types.OIDInt2, types.OIDInt4, types.OIDInt8, types.OIDOid, types.OIDFloat4, types.OIDFloat8, types.OIDNumeric:
 		if text == "NaN" || strings.HasSuffix(text, "Infinity") {
 			text = "null"
@@ -186,8 +203,8 @@ func (*wal2jsonV1) truncate(*decoder, []*catalog.Table) error { return nil }
 var actionNames = [...]string{catalog.ActionInsert: "insert", catalog.ActionUpdate: "update", catalog.ActionDelete: "delete", catalog.ActionTruncate: "truncate"}
 
 func (p *wal2jsonV1) row(d *decoder, r logical.Row) error {
-	if !p.sends(r) {
-		return nil
+	if ok, err := p.sends(d, r); !ok {
+		return err
 	}
 	t, w := r.Table, &jsonWriter{buf: d.buf, pretty: p.pretty, depth: 2}
 	w.indent()
@@ -312,8 +329,8 @@ func (p *wal2jsonV2) truncate(d *decoder, tables []*catalog.Table) error {
 }
 
 func (p *wal2jsonV2) row(d *decoder, r logical.Row) error {
-	if !p.sends(r) {
-		return nil
+	if ok, err := p.sends(d, r); !ok {
+		return err
 	}
 	t, w := r.Table, p.open(d.buf, actionLetters[actionOf(r.Old, r.New)], d.ts, d.position())
 	p.writeTable(w, d.coll, t)
