@@ -65,6 +65,14 @@ func TestConflictsExplained(t *testing.T) {
 		waits, err := c[2].query(ctx, "SELECT w.pid = ANY (pg_blocking_pids(l.pid)) FROM pg_locks w JOIN pg_locks l ON w.granted AND NOT l.granted AND w.locktype = l.locktype")
 		return err == nil && len(waits) == 1 && waits[0] == "[t]"
 	}, 10*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool {
+		rows, err := c[2].query(ctx, `SELECT pg_isolation_test_session_is_blocked(w.pid, ARRAY[pg_backend_pid(), h.pid])
+			AND NOT pg_isolation_test_session_is_blocked(w.pid, ARRAY[pg_backend_pid()])
+			AND NOT pg_isolation_test_session_is_blocked(h.pid, ARRAY[w.pid])
+			FROM pg_stat_activity h, pg_stat_activity w WHERE h.application_name = 'app1' AND w.application_name = 'app2'`)
+		return err == nil && slices.Equal(rows, []string{"[t]"})
+	}, 10*time.Second, 10*time.Millisecond)
+	wantError(c[2].exec(ctx, "SELECT pg_isolation_test_session_is_blocked(1, '{NULL}')"), "22004")
 	c[0].must(ctx, "COMMIT")
 	require.NoError(t, <-blocked)
 

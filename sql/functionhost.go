@@ -146,6 +146,9 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 	"pg_blocking_pids(int4) volatile returns _int4": func(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return s.srv.blockingPIDs(ec.Ctx, uint32(args[0].Int()))
 	},
+	"pg_isolation_test_session_is_blocked(int4, _int4) volatile returns bool": func(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+		return s.srv.isBlockedBy(ec.Ctx, uint32(args[0].Int()), args[1].Array())
+	},
 	"pg_stat_statements_reset() (oid) (oid, oid) (oid, oid, int8) volatile returns void": (*Session).resetStatements,
 	"pg_reload_conf() volatile returns bool":                                             (*Session).requestReload,
 

@@ -10,10 +10,11 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file provides pg_locks and pg_blocking_pids.
+// This file provides pg_locks, pg_blocking_pids and pg_isolation_test_session_is_blocked.
 
 var _ system.LockLister = (*viewHost)(nil)
 
@@ -152,4 +153,21 @@ func (srv *Server) blockingPIDs(ctx context.Context, pid uint32) (types.Datum, e
 		}
 	}
 	return types.NewArrayDatum(types.NewArray(types.Int4, elems)), nil
+}
+
+// isBlockedBy reports whether one of the sessions in others blocks session pid. PostgreSQL's program isolationtester asks this.
+func (srv *Server) isBlockedBy(ctx context.Context, pid uint32, others *types.Array) (types.Datum, error) {
+	if slices.ContainsFunc(others.Elems, types.Datum.IsNull) {
+		return types.Null, sqlstate.New(sqlstate.NullValueNotAllowed, "array must not contain nulls")
+	}
+	blockers, err := srv.blockingPIDs(ctx, pid)
+	if err != nil {
+		return types.Null, err
+	}
+	for _, b := range blockers.Array().Elems {
+		if slices.ContainsFunc(others.Elems, func(o types.Datum) bool { return o.Int() == b.Int() }) {
+			return types.True, nil
+		}
+	}
+	return types.False, nil
 }

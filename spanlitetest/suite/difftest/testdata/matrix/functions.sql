@@ -96,6 +96,7 @@ select query = '<insufficient privilege>' from pg_stat_activity where pid = $own
 select application_name from pg_stat_activity where pid = $root;
 select client_addr, state from pg_stat_activity where pid = $root;
 select pg_blocking_pids($root), pg_safe_snapshot_blocking_pids($root);
+select pg_isolation_test_session_is_blocked($root, array[$owner]);
 select count(*) > 0 from pg_lock_status();
 -- @each lock = 1 | 1, 2
 select pg_advisory_lock({lock});
