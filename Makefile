@@ -22,7 +22,7 @@ TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --
 # Tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay).
 SEEDED_TEST = $(GO) run ./spanlitetest/suite/sim/overlay bin/overlay && $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build help run deb test test-long lint difftest pgregress upgradetest fixture fuzz sim mutations bench clients console generate clean
+.PHONY: build help run deb test test-long lint difftest pgregress isolation upgradetest fixture fuzz sim mutations bench clients console generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -54,6 +54,11 @@ pgregress:        ## the regression suite of PostgreSQL 15, whose source comes f
 	@mkdir -p bin
 	SPANLITE_PGREGRESS=$$(./testdata/pgregress/source.sh) && export SPANLITE_PGREGRESS && \
 	$(GO) test -count=1 -timeout 5h -v -run '^TestRegress$$' ./spanlitetest/suite/difftest -regress-report $(CURDIR)/bin/pgregress.txt
+
+isolation:        ## the isolation suite of PostgreSQL 15, from the same source, on one node and on three; differences in bin/isolation.txt
+	@mkdir -p bin
+	SPANLITE_ISOLATION=$$(./testdata/pgregress/source.sh)/../isolation && export SPANLITE_ISOLATION && \
+	$(GO) test -count=1 -timeout 5h -parallel 4 -v -run '^TestIsolation$$' ./spanlitetest/suite/difftest -isolation-report $(CURDIR)/bin/isolation.txt
 
 upgradetest:      ## a rolling upgrade from the program EARLIER under load; difftest on a store that it has begun
 	$(GO) test -count=1 -timeout 20m -v -run '^TestRollingUpgrade$$' ./spanlitetest/suite/crashtest -earlier $(EARLIER)

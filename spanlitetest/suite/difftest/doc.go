@@ -46,6 +46,12 @@
 // command tags and SQLSTATEs. To run one file, set SPANLITE_PGREGRESS to the folder that the script prints, and use
 // -run TestRegress/int4.
 //
+// # PostgreSQL's isolation suite
+//
+// TestIsolation runs the specs of the isolation suite on one node and on three (isolation_test.go). Package
+// spanlitetest/suite/isolation judges the output. To run one spec, set SPANLITE_ISOLATION to the folder isolation beside that of
+// the regression suite, and use -run TestIsolation/one-node/fk-deadlock.
+//
 // # Intended differences
 //
 // If the answers to a statement are meant to differ, the file says so and gives the reason. The test fails if they no longer

@@ -71,9 +71,9 @@ type knownReason struct {
 	used    bool
 }
 
-// regressReasons reads testdata/regress/reasons.txt, which explains its format.
-func regressReasons() ([]*knownReason, error) {
-	data, err := os.ReadFile("testdata/regress/reasons.txt")
+// readReasons reads a file such as testdata/regress/reasons.txt, which explains its format.
+func readReasons(path string) ([]*knownReason, error) {
+	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
@@ -163,8 +163,13 @@ func (r *regressionReport) add(c *fileCounts, d *difference) {
 
 // reason returns the known reason of a difference, or "".
 func (r *regressionReport) reason(d *difference, text string) string {
-	for _, known := range r.reasons {
-		if known.pattern.MatchString(d.file + ": " + text + ": " + d.sql) {
+	return findReason(r.reasons, d.file+": "+text+": "+d.sql)
+}
+
+// findReason returns the first reason that matches the description of a difference, or "". It marks the reason as used.
+func findReason(reasons []*knownReason, description string) string {
+	for _, known := range reasons {
+		if known.pattern.MatchString(description) {
 			known.used = true
 			return known.text
 		}

@@ -95,7 +95,7 @@ func TestRegress(t *testing.T) {
 	}
 	names, err := regressFiles(dir)
 	require.NoError(t, err)
-	reasons, err := regressReasons()
+	reasons, err := readReasons("testdata/regress/reasons.txt")
 	require.NoError(t, err)
 	report := &regressionReport{tainted: map[string]*cause{}, causes: map[string]*cause{}, reasons: reasons}
 	if *regressReport != "" {
