@@ -1,6 +1,7 @@
 package schemalock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -53,7 +54,7 @@ type lockReply struct {
 func (m *Manager) SchemaLock(ctx context.Context, req change.SchemaLockRequest) (func(context.Context), error) {
 	if req.Timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, req.Timeout)
+		ctx, cancel = context.WithTimeoutCause(ctx, req.Timeout, errLockTimeout())
 		defer cancel()
 	}
 	id := m.locks.take(&req, m.cfg.Node, m.cfg.Clock.Physical())
@@ -64,7 +65,7 @@ func (m *Manager) SchemaLock(ctx context.Context, req change.SchemaLockRequest) 
 	targets, err := m.CatalogUsers(ctx, m.catalog)
 	if err != nil {
 		m.locks.forget(id)
-		return nil, err
+		return nil, cmp.Or(context.Cause(ctx), err)
 	}
 	errs := make([]error, len(targets))
 	work, cancel := context.WithCancel(ctx)
@@ -146,6 +147,9 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, name string, id
 	var failure error
 	for {
 		reply, err := peer.CallWithin[lockReply](ctx, drainWait+callSlack, m.cfg.Call, to, name, id)
+		if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
+			<-ctx.Done() // the call can notice the deadline before ctx does, which is no failure of the node
+		}
 		switch {
 		case err == nil && reply.Drained:
 			return nil
@@ -184,9 +188,12 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, name string, id
 				WithDetail("The schema change has to wait for its transactions: %v.", failure).
 				WithHint("Try again when the node has come back, or has been silent for some time.")
 		}
-		return sqlstate.New(sqlstate.LockNotAvailable, "canceling statement due to lock timeout").
-			WithDetail("Transactions of node %d kept using the table: %d.", to, busy)
+		return errLockTimeout().WithDetail("Transactions of node %d kept using the table: %d.", to, busy)
 	}
+}
+
+func errLockTimeout() *sqlstate.Error {
+	return sqlstate.New(sqlstate.LockNotAvailable, "canceling statement due to lock timeout")
 }
 
 // liftEverywhere releases a schema lock of this node on the nodes that have it, including those that have started later. A node

@@ -118,3 +118,22 @@ func TestUnreachableUser(t *testing.T) {
 		require.Zero(t, owned)
 	})
 }
+
+// lateContext ends some time after its deadline, like a context whose timer has not run yet.
+type lateContext struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c lateContext) Deadline() (time.Time, bool) { return c.deadline, true }
+
+// TestDeadlineIsNoFailure checks that a call which ends with the lock timeout does not count as a failure of the other node.
+func TestDeadlineIsNoFailure(t *testing.T) {
+	withTwoNodes(t, func(t *testing.T, w *network, owner, _ *Manager) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		w.down.Store(true)
+		_, err := owner.SchemaLock(lateContext{ctx, time.Now()}, change.SchemaLockRequest{Table: catalog.FirstUserID})
+		require.Equal(t, sqlstate.LockNotAvailable, sqlstate.CodeOf(err))
+	})
+}

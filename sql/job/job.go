@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -49,6 +50,8 @@ type Job struct {
 	Status Status
 	// Crashes counts the processes that the job has ended since it was created or resumed.
 	Crashes uint8
+	// LockTimeout limits each wait of a schema change for other transactions, while its statement runs it. It is not stored.
+	LockTimeout time.Duration
 
 	// The remaining fields belong to the jobs of a Runner.
 

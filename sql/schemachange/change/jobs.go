@@ -148,7 +148,7 @@ func (e *Node) Reachable(span keys.Span) bool {
 func (e *Node) Clear(ctx context.Context, j *job.Job) error {
 	for _, s := range j.Spans {
 		if id, _, ok := keys.DecodeTable(s.Start); ok {
-			if err := e.Drain(ctx, catalog.ID(id)); err != nil {
+			if err := e.Drain(ctx, catalog.ID(id), 0); err != nil {
 				return err
 			}
 		}

@@ -258,10 +258,8 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 	coll, err := e.Run(ctx, func(ctx context.Context, coll *catalog.Collection) error {
 		if s != nil {
 			own := s.Catalog()
-			coll.Path, coll.Locks.Timeout, coll.Locks.Waits = own.Path, own.Locks.Timeout, own.Locks.Waits
-			if t, ok := coll.Txn().(interface{ SetLockTimeout(time.Duration) }); ok {
-				t.SetLockTimeout(own.Locks.Timeout)
-			}
+			coll.Path, coll.Locks.Waits = own.Path, own.Locks.Waits
+			SetLockTimeout(coll, own.Locks.Timeout)
 		}
 		x := e.NewTxn(ctx, s, coll)
 		x.direct = true
@@ -293,6 +291,19 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 		e.AfterUnknown(coll)
 	}
 	return err
+}
+
+// SetLockTimeout limits each wait of a transaction for a table or a row. 0 means no limit.
+func SetLockTimeout(coll *catalog.Collection, d time.Duration) {
+	coll.Locks.Timeout = d
+	LimitRowWaits(coll.Txn(), d)
+}
+
+// LimitRowWaits is like SetLockTimeout, but only for rows.
+func LimitRowWaits(txn catalog.Txn, d time.Duration) {
+	if t, ok := txn.(interface{ SetLockTimeout(time.Duration) }); ok {
+		t.SetLockTimeout(d)
+	}
 }
 
 // Run runs fn in a new transaction and commits it. After a conflict it runs fn again. It returns the catalog that the last
@@ -335,21 +346,35 @@ func (e *Node) lease(ctx context.Context, txn catalog.Txn, coll *catalog.Collect
 	return coll.Check()
 }
 
-// Drain waits until no transaction on any node uses an earlier version of the table than the current one.
-func (e *Node) Drain(ctx context.Context, table catalog.ID) error {
+// Drain waits until no transaction on any node uses an earlier version of the table than the current one. It fails with 55P03 after
+// lockTimeout, unless that is 0.
+func (e *Node) Drain(ctx context.Context, table catalog.ID, lockTimeout time.Duration) error {
 	t, _ := e.Config.Source.Snapshot().ByID(table).(*catalog.Table)
 	if t == nil {
 		return nil
 	}
+	if lockTimeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, lockTimeout, errSchemaLockTimeout)
+		defer cancel()
+	}
+	err := e.awaitPredecessors(ctx, t)
+	if err != nil && ctx.Err() != nil && !TableInUse(err) {
+		err = context.Cause(ctx) // the reason instead of the error that it caused
+	}
+	return schemaLockError(err, t, lockTimeout)
+}
+
+func (e *Node) awaitPredecessors(ctx context.Context, t *catalog.Table) error {
 	group, groupCtx := errgroup.WithContext(ctx)
 	group.Go(func() error { return t.AwaitPredecessors(groupCtx, t.Version) })
 	if e.Config.Peers != nil {
-		group.Go(func() error { return e.Config.Peers.Drain(groupCtx, table, t.Version) })
+		group.Go(func() error { return e.Config.Peers.Drain(groupCtx, t.ID, t.Version) })
 	}
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	return catalog.AwaitPrepared(ctx, e.Config.DB, table, catalog.UseDefinition, t.Version)
+	return catalog.AwaitPrepared(ctx, e.Config.DB, t.ID, catalog.UseDefinition, t.Version)
 }
 
 func (e *Node) newVectorStore() *vectorindex.Store {

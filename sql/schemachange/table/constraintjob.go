@@ -57,12 +57,12 @@ func validateConstraint(ctx context.Context, e *change.Node, j *job.Job, memory 
 		if err != nil || check == nil && fk == nil {
 			return err
 		}
-		if err := e.Drain(ctx, t.ID); err != nil {
+		if err := e.Drain(ctx, t.ID, j.LockTimeout); err != nil {
 			return err
 		}
 		ref := t
 		if fk != nil && fk.RefTable != t.ID {
-			if err := e.Drain(ctx, fk.RefTable); err != nil {
+			if err := e.Drain(ctx, fk.RefTable, j.LockTimeout); err != nil {
 				return err
 			}
 			if ref, _ = e.Config.Source.Snapshot().ByID(fk.RefTable).(*catalog.Table); ref == nil {

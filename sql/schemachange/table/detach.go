@@ -125,7 +125,7 @@ func beginDetach(x *change.Txn, parentID, id catalog.ID) error {
 
 // finishDetach executes steps 2 and 3. If the partition has got a reference, it stays attached and loses its mark.
 func finishDetach(x *change.Txn, parentID, id catalog.ID) error {
-	if err := x.Node.Drain(x.Ctx, parentID); err != nil {
+	if err := x.Node.Drain(x.Ctx, parentID, x.Catalog.Locks.Timeout); err != nil {
 		return err
 	}
 	var violation error

@@ -68,7 +68,7 @@ func fillIndex(ctx context.Context, e *change.Node, j *job.Job, memory change.Sh
 		if state == catalog.IndexPublic {
 			return nil
 		}
-		if err := e.Drain(ctx, j.Table); err != nil {
+		if err := e.Drain(ctx, j.Table, j.LockTimeout); err != nil {
 			return err
 		}
 		if state == catalog.IndexWriteOnly {

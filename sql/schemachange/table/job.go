@@ -43,15 +43,29 @@ func RunJob(ctx context.Context, e *change.Node, j *job.Job) error {
 	}
 	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), CleanupTimeout)
 	defer cancel()
+	if ctx.Err() != nil {
+		j.LockTimeout = change.SmallSchemaLockWait // the client does not want to wait
+	}
 	if uerr := undoJob(clean, e, j, undo); uerr != nil && !errors.Is(uerr, job.ErrTaken) {
+		uerr = errors.Join(uerr, markCancelling(ctx, e, j))
 		e.Log.Warn("a failed schema change cannot be undone yet, so its incomplete index or constraint remains; the node retries", "job", j.ID, "table", j.Table, "object", j.Object, "error", uerr)
 	}
 	return err
 }
 
+// markCancelling makes the next owner undo a job, instead of continuing it. It has its own timeout, because the failed attempt to
+// undo the job may have used up CleanupTimeout.
+func markCancelling(ctx context.Context, e *change.Node, j *job.Job) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), CleanupTimeout)
+	defer cancel()
+	j.Status = job.Cancelling
+	return e.Queue.Save(ctx, j)
+}
+
 // runStep calls step in a separate transaction, which has locked the job and the descriptor of its table.
 func runStep(ctx context.Context, e *change.Node, j *job.Job, step func(*change.Txn, *catalog.Table) error) error {
 	return e.Transact(ctx, nil, func(x *change.Txn) error {
+		change.SetLockTimeout(x.Catalog, j.LockTimeout)
 		if err := job.Lock(x.Ctx, x.Catalog.Txn(), j); err != nil {
 			return err
 		}
@@ -66,6 +80,7 @@ func runStep(ctx context.Context, e *change.Node, j *job.Job, step func(*change.
 // undoJob deletes a job that has failed. In the same transaction, remove removes the incomplete object, unless the table is gone.
 func undoJob(ctx context.Context, e *change.Node, j *job.Job, remove func(*change.Txn, *catalog.Table, catalog.ID) error) error {
 	return e.Transact(ctx, nil, func(x *change.Txn) error {
+		change.SetLockTimeout(x.Catalog, j.LockTimeout)
 		if err := job.Lock(x.Ctx, x.Catalog.Txn(), j); err != nil {
 			return err
 		}

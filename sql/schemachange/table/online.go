@@ -64,6 +64,7 @@ func Begin(x *change.Txn, fn func(y *change.Txn) (*job.Job, error)) error {
 	if err != nil {
 		return err
 	}
+	j.LockTimeout = x.Catalog.Locks.Timeout
 	return RunJob(x.Ctx, x.Node, j)
 }
 
@@ -230,11 +231,14 @@ func (h onlineHost) Host(ctx context.Context, t *catalog.Table) backfill.Host {
 func (h onlineHost) Save(ctx context.Context) error { return h.e.Queue.Save(ctx, h.job) }
 
 func (h onlineHost) Run(ctx context.Context, t *catalog.Table, fn func(context.Context, catalog.Txn) error) (current bool, err error) {
-	if h.memory == nil {
-		return h.e.RunUsing(ctx, t, 0, fn)
+	if h.memory != nil {
+		defer h.memory.Close()
 	}
-	defer h.memory.Close()
-	return h.e.RunUsing(ctx, t, 0, func(ctx context.Context, txn catalog.Txn) error {
+	return h.e.RunUsing(ctx, t, h.job.LockTimeout, func(ctx context.Context, txn catalog.Txn) error {
+		change.LimitRowWaits(txn, h.job.LockTimeout)
+		if h.memory == nil {
+			return fn(ctx, txn)
+		}
 		h.memory.Close() // the writes of an earlier attempt
 		return fn(ctx, countedTxn{txn, h.memory})
 	})
