@@ -60,7 +60,7 @@ func (b *binder) collate(e *ast.Collate, x expr.Expr) (expr.Expr, error) {
 	name.Pos = e.Pos
 	c, err := collationOf(b.ctx, b.cat, name, e.OID, x.Type())
 	if err != nil {
-		return nil, err
+		return nil, at(err, e.Pos)
 	}
 	b.use(c.ID)
 	if b.pc.QualifyTypes && c.ID >= catalog.FirstUserID {
