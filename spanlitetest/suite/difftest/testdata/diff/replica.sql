@@ -81,7 +81,8 @@ update p set a = 2;
 -- An exclusion constraint is enforced only if it is not deferrable.
 create table strict_ranges(r int4range, exclude using gist (r with &&));
 create table lax_ranges(r int4range, exclude using gist (r with &&) deferrable);
-insert into strict_ranges values ('[1,5)'), ('[2,6)');
+insert into strict_ranges values ('[1,5)');
+insert into strict_ranges values ('[2,6)');
 insert into lax_ranges values ('[1,5)'), ('[2,6)');
 update lax_ranges set r = '[1,9)';
 set session_replication_role = origin;
