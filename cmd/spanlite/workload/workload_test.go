@@ -18,10 +18,7 @@ func TestWorkloads(t *testing.T) {
 	if testing.Short() {
 		t.Skip("seconds of load")
 	}
-	node, err := server.Start(t.Context(), server.Config{ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
-	require.NoError(t, err)
-	defer node.Stop()
-	connect := func(ctx context.Context) (*pgx.Conn, error) { return pgx.Connect(ctx, node.URL()) }
+	node, connect := startNode(t)
 	serializable := func(ctx context.Context) (*pgx.Conn, error) {
 		return pgx.Connect(ctx, node.URL()+"&default_transaction_isolation=serializable")
 	}
@@ -60,10 +57,7 @@ func TestWorkloads(t *testing.T) {
 
 // TestBareNotifications runs clients that only notify.
 func TestBareNotifications(t *testing.T) {
-	node, err := server.Start(t.Context(), server.Config{ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
-	require.NoError(t, err)
-	defer node.Stop()
-	connect := func(ctx context.Context) (*pgx.Conn, error) { return pgx.Connect(ctx, node.URL()) }
+	_, connect := startNode(t)
 	w := &notify{channels: 3, counters: 3, listeners: 2, bare: true}
 	s, err := Run(t.Context(), w, []Connect{connect}, Options{Clients: 8, Transactions: 500, Duration: time.Minute})
 	require.NoError(t, err)
@@ -73,10 +67,7 @@ func TestBareNotifications(t *testing.T) {
 
 // TestCheckFails checks that a check reports a violation.
 func TestCheckFails(t *testing.T) {
-	node, err := server.Start(t.Context(), server.Config{ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
-	require.NoError(t, err)
-	defer node.Stop()
-	connect := func(ctx context.Context) (*pgx.Conn, error) { return pgx.Connect(ctx, node.URL()) }
+	_, connect := startNode(t)
 	w := &bank{accounts: 10, initial: 100}
 	require.NoError(t, w.Init(t.Context(), connect))
 	conn, err := connect(t.Context())
@@ -85,4 +76,12 @@ func TestCheckFails(t *testing.T) {
 	_, err = conn.Exec(t.Context(), "update bank set balance = balance + 1 where id = 3")
 	require.NoError(t, err)
 	require.ErrorContains(t, w.Check(t.Context(), conn), "no money is made or lost")
+}
+
+// startNode starts a node on free ports for the duration of the test. It also returns a function that connects to the node.
+func startNode(t *testing.T) (*server.Node, func(context.Context) (*pgx.Conn, error)) {
+	node, err := server.Start(t.Context(), server.Config{ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)})
+	require.NoError(t, err)
+	t.Cleanup(func() { node.Stop() })
+	return node, func(ctx context.Context) (*pgx.Conn, error) { return pgx.Connect(ctx, node.URL()) }
 }
