@@ -141,6 +141,9 @@ type Op struct {
 	Lock     LockStrength
 	IfAbsent bool
 	Mode     ScanMode
+	// NoWrite says that a locking read does not announce a write, as in SELECT FOR UPDATE. Such a lock does not queue behind
+	// waiting requests, and an OpGet with IfAbsent does not wait for it. A leaseholder may ignore the flag.
+	NoWrite bool
 
 	Key, EndKey keys.Key
 	Value       []byte // argument of writes; result of OpGet, valid until the batch is reused

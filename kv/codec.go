@@ -55,7 +55,7 @@ const (
 // These bits say which fields of an Op are present. The first bits are flags without further data.
 const (
 	opReverse = 1 << iota
-	opCommit
+	opCommit  // Op.NoWrite in an OpGet or an OpScan, where release 0.4.0 ignores the bit
 	opKey
 	opEndKey
 	opValue
@@ -227,7 +227,7 @@ func appendOp(dst []byte, o *Op) []byte {
 	if o.Reverse {
 		f |= opReverse
 	}
-	if o.Commit {
+	if o.Commit || o.NoWrite {
 		f |= opCommit
 	}
 	if o.IfAbsent {
@@ -352,6 +352,9 @@ func (c Codec) decodeOp(r *WireReader, o *Op) error {
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
 	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
+	if o.Kind == OpGet || o.Kind == OpScan {
+		o.NoWrite, o.Commit = o.Commit, false
+	}
 	for m := range scanModes {
 		if !has(scanModes[m].bit) {
 			continue

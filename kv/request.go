@@ -29,6 +29,9 @@ const (
 	// reads the newest committed version. Results: Value (nil if the key does not exist), Found, TS, and with Lock also Until and
 	// Result. Result is OwnWrite for the transaction's own intent, even a deletion. TS is then that of the newest committed version.
 	//
+	// With Lock and IfAbsent, it locks the key only if it does not exist. Otherwise it waits for a transaction that has locked the
+	// key in order to write it, and Until is zero. A leaseholder may ignore IfAbsent.
+	//
 	// The OpGets with MaxBytes that a range receives in one batch share the sum of these limits. If a value does not fit, Value is
 	// nil and Withheld is its size. The lock, the read and the other results are as usual.
 	OpGet

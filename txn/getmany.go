@@ -67,7 +67,7 @@ func (t *Txn) sendGets(ctx context.Context, b *kv.Batch, lock Locking) error {
 		op := &b.Ops[i]
 		op.Kind, op.Lock = kv.OpGet, lock.Strength
 		if lock.Strength != kv.LockNone {
-			if err := t.prepareLock(op); err != nil {
+			if err := t.prepareLock(op, lock); err != nil {
 				return err
 			}
 		}

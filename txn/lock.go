@@ -10,7 +10,7 @@ import (
 )
 
 // prepareLock makes op a locking read.
-func (t *Txn) prepareLock(op *kv.Op) error {
+func (t *Txn) prepareLock(op *kv.Op, lock Locking) error {
 	if t.opts.ReadOnly {
 		return ErrReadOnly
 	}
@@ -18,7 +18,7 @@ func (t *Txn) prepareLock(op *kv.Op) error {
 		t.locks.requested = true
 		t.db.registry.add(t)
 	}
-	op.Seq = nextSeq(&t.meta)
+	op.Seq, op.NoWrite = nextSeq(&t.meta), lock.NoWrite
 	return nil
 }
 

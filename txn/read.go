@@ -15,6 +15,11 @@ type Locking struct {
 	// Present means that Get and GetMany do not lock absent keys, and do not wait if another transaction has locked them. It has
 	// an effect only at READ COMMITTED. It is for rows of tables: the read fails if a row has moved since the snapshot (CheckMoved).
 	Present bool
+	// NoWrite means that the caller does not lock the rows in order to write them (kv.Op.NoWrite).
+	NoWrite bool
+	// IfAbsent means that Get does not lock a key that exists. It still waits for a transaction that writes the key, and returns the
+	// newest value. It excludes Present and WaitSkipLocked.
+	IfAbsent bool
 }
 
 // ForUpdate locks rows like a DELETE or an UPDATE of key columns, and waits for other locks.
@@ -35,7 +40,7 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 		return nil, false, ErrFinished
 	}
 	own, buffered := t.buf.get(key)
-	if buffered && (lock.Strength == kv.LockNone || t.locks.has(key, lock.Strength)) {
+	if buffered && (lock.Strength == kv.LockNone || lock.IfAbsent && own.value != nil || t.locks.has(key, lock.Strength)) {
 		return own.value, own.value != nil, nil
 	}
 	b := t.newBatch(1)
@@ -44,7 +49,8 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 	op.Kind, op.Key, op.Lock = kv.OpGet, key, lock.Strength
 	op.Value = t.scratch.value[:0]
 	if lock.Strength != kv.LockNone {
-		if err := t.prepareLock(op); err != nil {
+		op.IfAbsent = lock.IfAbsent && !buffered
+		if err := t.prepareLock(op, lock); err != nil {
 			return nil, false, err
 		}
 	}
@@ -53,6 +59,9 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 	}
 	if op.Value != nil {
 		t.scratch.value = op.Value
+	}
+	if op.IfAbsent && op.Found && op.Until == 0 {
+		return op.Value, true, t.noteExisting(ctx, key, op.TS)
 	}
 	if lock.Strength != kv.LockNone {
 		if skipped(op, lock) {
@@ -75,6 +84,19 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 		return own.value, own.value != nil, nil
 	}
 	return op.Value, op.Found, nil
+}
+
+// noteExisting notes that a read with IfAbsent has found a version at ts, and has taken no lock. The leaseholder has recorded the read
+// at the snapshot, or at ts if that is later. The snapshot moves no further, so the read is as good as a plain one.
+func (t *Txn) noteExisting(ctx context.Context, key []byte, ts hlc.Timestamp) error {
+	if err := t.catchUp(ctx, ts, key, false); err != nil {
+		return err
+	}
+	t.snapshot.used = true
+	if t.meta.Isolation != kv.ReadCommitted { // there, the newest version is independent of the snapshot
+		t.noteRead(key, nil)
+	}
+	return nil
 }
 
 // ScanOptions configures a Scan.
@@ -132,7 +154,7 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 		op.Filter = opt.Filter
 	}
 	if opt.Lock.Strength != kv.LockNone {
-		if err := t.prepareLock(op); err != nil {
+		if err := t.prepareLock(op, opt.Lock); err != nil {
 			return nil, err
 		}
 	}

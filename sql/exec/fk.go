@@ -459,7 +459,7 @@ func (q *fkQueue) hasKey(related map[catalog.ID]*plan.TableWrite, ref *catalog.T
 	return found, err
 }
 
-var keyShare = txn.Locking{Strength: kv.LockKeyShare}
+var keyShare = txn.Locking{Strength: kv.LockKeyShare, NoWrite: true}
 
 // hasEntry is like hasKey, for a key k of a secondary index. columns are the columns of ref that fk references.
 //
@@ -742,7 +742,7 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 			rowKeys = append(rowKeys, key)
 		}
 		var newer changedKeys
-		err = q.r.txn().GetMany(q.r.ctx, rowKeys, txn.Locking{Strength: strength}, func(i int, value []byte, ts hlc.Timestamp) (err error) {
+		err = q.r.txn().GetMany(q.r.ctx, rowKeys, txn.Locking{Strength: strength, NoWrite: strength == kv.LockKeyShare}, func(i int, value []byte, ts hlc.Timestamp) (err error) {
 			if limit > 0 && count >= limit {
 				return nil
 			}

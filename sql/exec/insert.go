@@ -293,7 +293,7 @@ func (o *insertOp) returning(to insertInto, row types.Row, xmax int64) error {
 	return o.ret.add(to.n.Returning, full)
 }
 
-// upsert inserts one row under ON CONFLICT.
+// upsert inserts one row under ON CONFLICT. If DO NOTHING skips the row, no lock remains.
 //
 // It locks an index entry before the entry's row. Other writers lock the row first, and need the entry when they commit a deletion
 // or a new key. So upsert releases its locks before it waits for a row, and looks for conflicts again afterwards.
@@ -301,20 +301,60 @@ func (o *insertOp) upsert(to insertInto, row types.Row) error {
 	t := o.r.txn()
 	for o.awaited = nil; ; {
 		seq := t.Meta().Seq
-		if err := o.tryUpsert(to, row); err != errRowIsLocked {
+		outcome := o.tryUpsert(to, row)
+		if outcome != errSkipped && outcome != errRowIsLocked {
+			return outcome
+		}
+		if err := t.UnlockSince(o.r.ctx, seq); err != nil || outcome == errSkipped {
 			return err
 		}
-		if err := t.UnlockSince(o.r.ctx, seq); err != nil {
-			return err
+		_, exists, err := o.get(o.awaited, to.rowLock())
+		if err == nil && !exists {
+			o.awaited, err = nil, t.UnlockSince(o.r.ctx, seq)
 		}
-		if _, _, err := o.get(o.awaited); err != nil {
+		if err != nil {
 			return err
 		}
 	}
 }
 
-// errRowIsLocked means that another transaction has locked the conflicting row. insertOp.awaited is its key.
-var errRowIsLocked = errors.New("exec: the conflicting row is locked")
+var (
+	// errRowIsLocked means that another transaction has locked or just changed the conflicting row. insertOp.awaited is its key.
+	errRowIsLocked = errors.New("exec: the conflicting row is locked")
+	// errSkipped means that DO NOTHING applies.
+	errSkipped = errors.New("exec: the row is skipped")
+)
+
+// lockIfAbsent reserves a key for a new row. It leaves an existing key unlocked, and waits only for the key's writer.
+var lockIfAbsent = txn.Locking{Strength: kv.LockUpdate, IfAbsent: true}
+
+// rowLock returns the lock for a conflicting row. As in PostgreSQL, it depends on the columns that DO UPDATE sets, not on their values.
+func (to insertInto) rowLock() txn.Locking {
+	c, t := to.n.Conflict, to.w.t
+	if !c.DoUpdate {
+		return lockIfAbsent
+	}
+	for x := range t.AllIndexes {
+		for i := 0; i < len(x.Columns) && x.Unique; i++ {
+			isKey := func(s plan.Computed) bool { return t.Columns[s.Ord].Num == x.Columns[i].Num }
+			if slices.ContainsFunc(c.Set, isKey) || slices.ContainsFunc(to.w.w.Generated, isKey) {
+				return lockFor(true)
+			}
+		}
+	}
+	return lockFor(false)
+}
+
+// keyLock returns the lock for a new row's key in the unique index x. Each of these locks excludes other inserters of an absent key.
+func (to insertInto) keyLock(x *catalog.Index) txn.Locking {
+	switch {
+	case !to.n.Conflict.DoUpdate || !to.isArbiter(x):
+		return lockIfAbsent
+	case x == &to.w.t.Primary:
+		return to.rowLock()
+	}
+	return txn.ForUpdate
+}
 
 func (o *insertOp) tryUpsert(to insertInto, row types.Row) error {
 	c := to.n.Conflict
@@ -322,77 +362,94 @@ func (o *insertOp) tryUpsert(to insertInto, row types.Row) error {
 	if o.keys, err = to.w.uniqueKeys(o.keys[:0], 0, row, nil); err != nil {
 		return err
 	}
-	var hit *uniqueKey
-	var hitValue []byte
+	var taken []*uniqueKey // existing keys of other constraints than that of ON CONFLICT
 	for i := range o.keys {
 		k := &o.keys[i]
-		value, ok, err := o.get(k.key)
+		value, ok, err := o.get(k.key, to.keyLock(k.index))
+		switch {
+		case err != nil:
+			return err
+		case !ok:
+		case !to.isArbiter(k.index):
+			taken = append(taken, k)
+		case c.DoUpdate:
+			return o.conflict(to, k, longbytes.Clone(value), row)
+		default:
+			return o.skip(to, k, value)
+		}
+	}
+	// These keys are not locked. Their row may have been the conflicting one, and deleted before its other key was read.
+	for _, k := range taken {
+		if _, ok, err := o.get(k.key, lockIfAbsent); err != nil {
+			return err
+		} else if ok {
+			return to.w.duplicate(k.index, row)
+		}
+	}
+	for i := range to.w.t.Indexes {
+		if x := &to.w.t.Indexes[i]; x.Deferrable && to.isArbiter(x) {
+			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters")
+		}
+	}
+	if c.DoUpdate {
+		o.touch(to, row)
+	} else if excluded, err := to.excluded(row); err != nil {
+		return err
+	} else if excluded {
+		return errSkipped
+	}
+	return o.insert(to, row)
+}
+
+// skip returns errSkipped if the key hit, which has the given value, outlasts the present writer of its row. A writer locks only the
+// row, and changes the index entries when it commits.
+func (o *insertOp) skip(to insertInto, hit *uniqueKey, value []byte) error {
+	if hit.index == &to.w.t.Primary {
+		return errSkipped
+	}
+	rowKey, err := to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, longbytes.Clone(value))
+	if err != nil {
+		return err
+	}
+	if bytes.Equal(rowKey, o.awaited) {
+		return errSkipped // the entry was read after the wait for the writer
+	}
+	if _, _, err := o.rowOfEntry(to, rowKey); err != nil {
+		return err
+	}
+	value, ok, err := o.get(hit.key, lockIfAbsent)
+	if err != nil {
+		return err
+	}
+	if ok {
+		now, err := to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, value)
 		if err != nil {
 			return err
 		}
-		if !ok {
-			continue
-		}
-		if !to.isArbiter(k.index) {
-			if hit != nil {
-				continue
-			}
-			// The row violates a constraint other than that of ON CONFLICT. This is an error, unless a later key conflicts as ON
-			// CONFLICT expects.
-			later := false
-			for j := i + 1; j < len(o.keys); j++ {
-				if to.isArbiter(o.keys[j].index) {
-					_, present, err := o.get(o.keys[j].key)
-					if err != nil {
-						return err
-					}
-					later = later || present
-				}
-			}
-			if !later {
-				return to.w.duplicate(k.index, row)
-			}
-			continue
-		}
-		if hit == nil {
-			hit, hitValue = k, longbytes.Clone(value)
+		if bytes.Equal(now, rowKey) {
+			return errSkipped
 		}
 	}
-	if hit == nil {
-		for i := range to.w.t.Indexes {
-			if x := &to.w.t.Indexes[i]; x.Deferrable && to.isArbiter(x) {
-				return sqlstate.New(sqlstate.ObjectNotInPrereqState, "ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters")
-			}
-		}
-		if c.DoUpdate {
-			o.touch(to, row)
-		} else if excluded, err := to.excluded(row); excluded || err != nil {
-			return err
-		}
-		return o.insert(to, row)
-	}
-	if !c.DoUpdate {
-		return nil
-	}
-	return o.conflict(to, hit, hitValue, row)
+	o.awaited = rowKey
+	return errRowIsLocked
 }
 
-func (o *insertOp) get(key []byte) ([]byte, bool, error) { return o.lock(key, kv.WaitBlock) }
+func (o *insertOp) get(key []byte, lock txn.Locking) ([]byte, bool, error) {
+	return o.r.withWrites().Get(o.r.ctx, key, lock)
+}
 
-// rowOfEntry is like get, but returns errRowIsLocked instead of waiting for a row for the first time.
-func (o *insertOp) rowOfEntry(key []byte) ([]byte, bool, error) {
+// rowOfEntry reads a conflicting row. It returns errRowIsLocked instead of waiting for a row for the first time.
+func (o *insertOp) rowOfEntry(to insertInto, key []byte) ([]byte, bool, error) {
+	lock := to.rowLock()
 	if bytes.Equal(key, o.awaited) {
-		return o.get(key)
+		return o.get(key, lock)
 	}
-	value, ok, err := o.lock(key, kv.WaitError)
+	lock.Wait = kv.WaitError
+	value, ok, err := o.get(key, lock)
 	if _, taken := errors.AsType[*kv.LockNotAvailableError](err); taken {
 		o.awaited, err = key, errRowIsLocked
 	}
 	return value, ok, err
-}
-
-func (o *insertOp) lock(key []byte, wait kv.WaitPolicy) ([]byte, bool, error) {
-	return o.r.withWrites().Get(o.r.ctx, key, txn.Locking{Strength: kv.LockUpdate, Wait: wait})
 }
 
 // excluded reports whether ON CONFLICT DO NOTHING must skip a row because of an exclusion constraint.
@@ -445,7 +502,7 @@ func (o *insertOp) conflict(to insertInto, hit *uniqueKey, value []byte, row typ
 		if rowKey, err = to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, value); err != nil {
 			return err
 		}
-		v, ok, err := o.rowOfEntry(rowKey)
+		v, ok, err := o.rowOfEntry(to, rowKey)
 		if err != nil {
 			return err
 		}

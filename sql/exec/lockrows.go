@@ -189,7 +189,7 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	}
 	kept := l.held[:0]
 	var newer changedKeys
-	err := l.r.txn().GetMany(l.r.ctx, ks, txn.Locking{Strength: t.Strength, Wait: t.Wait}, func(i int, value []byte, ts hlc.Timestamp) error {
+	err := l.r.txn().GetMany(l.r.ctx, ks, txn.Locking{Strength: t.Strength, Wait: t.Wait, NoWrite: t.NoWrite}, func(i int, value []byte, ts hlc.Timestamp) error {
 		if value != nil {
 			h := l.held[i]
 			h.changed = h.changed || ts > l.snapshot
@@ -266,7 +266,7 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 	}
 	// The row is already locked, so this reads its newest version.
 	var b *types.Batch
-	err := l.r.txn().GetMany(l.r.ctx, [][]byte{key}, txn.Locking{Strength: t.Strength}, func(_ int, value []byte, ts hlc.Timestamp) (err error) {
+	err := l.r.txn().GetMany(l.r.ctx, [][]byte{key}, txn.Locking{Strength: t.Strength, NoWrite: t.NoWrite}, func(_ int, value []byte, ts hlc.Timestamp) (err error) {
 		if value != nil {
 			d.begin()
 			d.add(key, longbytes.Clone(value), ts)

@@ -186,6 +186,8 @@ type Scan struct {
 type RowLock struct {
 	Strength kv.LockStrength
 	Wait     kv.WaitPolicy
+	// NoWrite is set for the locking clause of a query, which does not write the rows.
+	NoWrite bool
 }
 
 // Values is a list of rows. A SELECT without FROM reads a single row without columns.

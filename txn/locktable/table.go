@@ -57,6 +57,8 @@ type holder struct {
 	// seq[s-1] is the sequence number at which strength s was taken, or 0. A rollback to a savepoint releases everything that was
 	// taken after it.
 	seq [kv.LockUpdate]uint32
+	// writeSeq is the sequence number at which the transaction has locked the key in order to write it, or 0.
+	writeSeq uint32
 	// readTS is the timestamp of the newest version when the lock was taken, if readKnown is true.
 	readTS    hlc.Timestamp
 	readKnown bool
@@ -88,7 +90,8 @@ func New(graph *Graph) *Table {
 	return t
 }
 
-// Acquire requests a lock on key for txn, with the sequence number seq. It never blocks. There are three results:
+// Acquire requests a lock on key for txn, with the sequence number seq. LockNoKeyUpdate and LockUpdate announce a write of the key
+// (WatchWriters). Acquire never blocks. There are three results:
 //
 //   - The lock is granted, or txn had it already: Acquire returns true.
 //   - Another transaction is in the way, and policy is WaitBlock: Acquire returns false and adds w to the queue. The caller
@@ -100,16 +103,35 @@ func New(graph *Graph) *Table {
 func (t *Table) Acquire(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, seq uint32, policy kv.WaitPolicy) (bool, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	own, err := t.acquireLocked(w, key, txn, s, seq, policy)
+	own, err := t.acquireLocked(w, key, txn, s, seq, policy, false)
+	if own != nil {
+		own.announce(s, seq)
+	}
 	return own != nil, err
+}
+
+// AcquireNoWrite is like Acquire, but announces no write. If no holder conflicts, it grants the lock even if other requests wait.
+func (t *Table) AcquireNoWrite(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, seq uint32, policy kv.WaitPolicy) (bool, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	own, err := t.acquireLocked(w, key, txn, s, seq, policy, true)
+	return own != nil, err
+}
+
+// announce notes that the holder is about to write the key, if a lock of strength s permits this.
+func (h *holder) announce(s kv.LockStrength, seq uint32) {
+	if s >= kv.LockNoKeyUpdate && h.writeSeq == 0 {
+		h.writeSeq = max(seq, 1)
+	}
 }
 
 // AcquireRead is like Acquire followed by SetReadTS, for a key that was read under its latch.
 func (t *Table) AcquireRead(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, seq uint32, policy kv.WaitPolicy, read Read) (bool, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	own, err := t.acquireLocked(w, key, txn, s, seq, policy)
+	own, err := t.acquireLocked(w, key, txn, s, seq, policy, false)
 	if own != nil {
+		own.announce(s, seq)
 		t.noteReadLocked(own, read)
 	}
 	return own != nil, err
@@ -134,8 +156,8 @@ func (t *Table) noteReadLocked(h *holder, r Read) {
 }
 
 // acquireLocked implements Acquire. The caller has locked the table. acquireLocked returns the holder for txn, or nil if txn has
-// no lock on the key.
-func (t *Table) acquireLocked(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, seq uint32, policy kv.WaitPolicy) (*holder, error) {
+// no lock on the key. passes means that waiting requests are not in the way.
+func (t *Table) acquireLocked(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, seq uint32, policy kv.WaitPolicy, passes bool) (*holder, error) {
 	if t.mu.closed != nil {
 		return nil, t.mu.closed
 	}
@@ -153,7 +175,11 @@ func (t *Table) acquireLocked(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.Loc
 		own.txn.update(txn)
 		return own, nil
 	}
-	if k.blocked(txn.ID, s, own != nil, len(k.queue)) {
+	ahead := len(k.queue)
+	if passes {
+		ahead = 0
+	}
+	if k.blocked(txn.ID, s, own != nil, ahead) {
 		if policy != kv.WaitBlock {
 			return nil, &kv.LockNotAvailableError{Conflict: k.conflict(txn.ID, s, len(k.queue))}
 		}
@@ -189,6 +215,28 @@ func (t *Table) Watch(w *Waiter, key keys.Key, txn *kv.TxnMeta) (bool, error) {
 		return false, nil
 	}
 	t.enqueueLocked(w, k, txn, kv.LockNone, 0, false)
+	return true, nil
+}
+
+// WatchWriters is like Watch, but also waits for the transactions that have announced a write of key. If policy is not WaitBlock, it
+// returns a LockNotAvailableError instead of adding w to the queue.
+func (t *Table) WatchWriters(w *Waiter, key keys.Key, txn *kv.TxnMeta, policy kv.WaitPolicy) (bool, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.mu.closed != nil {
+		return false, t.mu.closed
+	}
+	k := t.findLocked(maphash.Bytes(t.seed, key), key)
+	if k == nil || k.writer(txn.ID) == nil {
+		return false, nil
+	}
+	if policy != kv.WaitBlock {
+		c := kv.Conflict{Key: bytes.Clone(key), Holder: k.writer(txn.ID).txn.meta}
+		c.Holder.Anchor = bytes.Clone(c.Holder.Anchor)
+		return false, &kv.LockNotAvailableError{Conflict: c}
+	}
+	t.enqueueLocked(w, k, txn, kv.LockNone, 0, false)
+	w.writers = true
 	return true, nil
 }
 
@@ -496,15 +544,18 @@ func (t *Table) releaseSinceLocked(k *keyState, id kv.TxnID, fromSeq uint32) {
 			keep = s
 		}
 	}
+	if h.writeSeq >= fromSeq {
+		h.writeSeq = 0
+	}
 	switch {
-	case keep == h.strength || h.intent:
+	case h.intent:
+		return
 	case keep == kv.LockNone:
 		t.dropLocked(k, id)
-		t.grantLocked(k)
 	default:
 		h.strength = keep
-		t.grantLocked(k)
 	}
+	t.grantLocked(k)
 }
 
 // Clear removes all locks and ends all waits with err. Until Open is called, Acquire returns err. Callers use Clear when the
@@ -651,6 +702,10 @@ func (t *Table) Waits() []Wait {
 		for ; k != nil; k = k.next {
 			for i, w := range k.queue {
 				c := k.conflict(w.txn.meta.ID, w.strength, i)
+				if h := k.writer(w.id); w.writers && h != nil {
+					c.Holder = h.txn.meta
+					c.Holder.Anchor = bytes.Clone(c.Holder.Anchor)
+				}
 				out = append(out, Wait{Key: bytes.Clone(k.key), Txn: w.txn.meta, Strength: w.strength, Holder: c.Holder})
 			}
 		}
@@ -803,7 +858,7 @@ func (t *Table) dropLocked(k *keyState, id kv.TxnID) {
 func (t *Table) grantLocked(k *keyState) {
 	for i := 0; i < len(k.queue); {
 		w := k.queue[i]
-		if k.blocked(w.txn.meta.ID, w.strength, w.upgrade, i) {
+		if k.waits(i) {
 			i++
 			continue
 		}
@@ -864,8 +919,23 @@ func (h *holder) blocks(id kv.TxnID, s kv.LockStrength) bool {
 	return s.Conflicts(h.strength) || s == kv.LockNone && h.intent
 }
 
-// blocked reports whether a request of strength s must wait for a holder or for one of the first n waiters. Of the waiters, an
-// upgrade waits only for other upgrades.
+// writer returns a holder other than the transaction that has an intent or has announced a write, or nil.
+func (k *keyState) writer(id kv.TxnID) *holder {
+	for i := range k.holders {
+		if h := &k.holders[i]; h.txn.meta.ID != id && (h.intent || h.writeSeq != 0) {
+			return h
+		}
+	}
+	return nil
+}
+
+// waits reports whether waiter i must keep waiting.
+func (k *keyState) waits(i int) bool {
+	w := k.queue[i]
+	return k.blocked(w.id, w.strength, w.upgrade, i) || w.writers && k.writer(w.id) != nil
+}
+
+// blocked reports whether a request of strength s must wait for a holder or for one of the first n waiters.
 func (k *keyState) blocked(id kv.TxnID, s kv.LockStrength, upgrade bool, n int) bool {
 	for i := range k.holders {
 		if k.holders[i].blocks(id, s) {
@@ -873,11 +943,17 @@ func (k *keyState) blocked(id kv.TxnID, s kv.LockStrength, upgrade bool, n int) 
 		}
 	}
 	for _, w := range k.queue[:n] {
-		if w.txn.meta.ID != id && (!upgrade || w.upgrade) && s.Conflicts(w.strength) {
+		if w.precedes(id, s, upgrade) {
 			return true
 		}
 	}
 	return false
+}
+
+// precedes reports whether w, which is earlier in the queue, makes a request of strength s wait. An upgrade waits only for other
+// upgrades. LockNoKeyUpdate passes a LockUpdate that waits for LockKeyShare, because new holders of LockKeyShare can keep that one waiting.
+func (w *Waiter) precedes(id kv.TxnID, s kv.LockStrength, upgrade bool) bool {
+	return w.id != id && (!upgrade || w.upgrade) && s.Conflicts(w.strength) && (s != kv.LockNoKeyUpdate || w.strength != kv.LockUpdate)
 }
 
 // appendBlockers appends the transactions for which blocked returns true.
@@ -888,7 +964,7 @@ func (k *keyState) appendBlockers(dst []*txnState, id kv.TxnID, s kv.LockStrengt
 		}
 	}
 	for _, w := range k.queue[:n] {
-		if w.txn.meta.ID != id && (!upgrade || w.upgrade) && s.Conflicts(w.strength) {
+		if w.precedes(id, s, upgrade) {
 			dst = append(dst, w.txn)
 		}
 	}

@@ -99,7 +99,7 @@ func check(t testing.TB, tab *Table) {
 			}
 			for i, w := range k.queue {
 				require.False(t, w.done)
-				require.True(t, k.blocked(w.id, w.strength, w.upgrade, i), "%s could be granted", txnName(w.id))
+				require.True(t, k.waits(i), "%s could be granted", txnName(w.id))
 			}
 		}
 	}
@@ -129,7 +129,11 @@ func TestScenarios(t *testing.T) {
 					policy = kv.WaitError
 				}
 				w := new(Waiter)
-				ok, err := tab.Acquire(w, keys.Key(k), testTxn(n), strengths[s], uint32(seq), policy)
+				acquire := tab.Acquire
+				if d.HasArg("nowrite") {
+					acquire = tab.AcquireNoWrite
+				}
+				ok, err := acquire(w, keys.Key(k), testTxn(n), strengths[s], uint32(seq), policy)
 				switch {
 				case err != nil:
 					var busy *kv.LockNotAvailableError
@@ -143,7 +147,13 @@ func TestScenarios(t *testing.T) {
 				}
 			case "watch":
 				w := new(Waiter)
-				ok, err := tab.Watch(w, keys.Key(k), testTxn(n))
+				watch := tab.Watch
+				if d.HasArg("writers") {
+					watch = func(w *Waiter, key keys.Key, txn *kv.TxnMeta) (bool, error) {
+						return tab.WatchWriters(w, key, txn, kv.WaitBlock)
+					}
+				}
+				ok, err := watch(w, keys.Key(k), testTxn(n))
 				require.NoError(t, err)
 				result = fmt.Sprintf("queued=%t\n", ok)
 				if ok {
@@ -217,7 +227,18 @@ func TestRandom(t *testing.T) {
 					delete(waiting, n)
 				}
 				w := new(Waiter)
-				ok, err := tab.Acquire(w, k, testTxn(n), kv.LockStrength(1+rng.IntN(4)), uint32(1+rng.IntN(5)), kv.WaitBlock)
+				acquire := tab.Acquire
+				if op >= 4 {
+					acquire = tab.AcquireNoWrite
+				}
+				var ok bool
+				var err error
+				if op == 0 {
+					ok, err = tab.WatchWriters(w, k, testTxn(n), kv.WaitBlock)
+					ok = !ok
+				} else {
+					ok, err = acquire(w, k, testTxn(n), kv.LockStrength(1+rng.IntN(4)), uint32(1+rng.IntN(5)), kv.WaitBlock)
+				}
 				require.NoError(t, err)
 				if !ok {
 					waiting[n] = w

@@ -23,6 +23,7 @@ type Waiter struct {
 	strength kv.LockStrength
 	seq      uint32
 	upgrade  bool
+	writers  bool // the wait is that of WatchWriters
 	done     bool
 	err      error
 
@@ -75,7 +76,7 @@ func (w *Waiter) start(t *Table, k *keyState, x *txnState, s kv.LockStrength, se
 	}
 	w.table, w.key, w.txn = t, k, x
 	w.strength, w.seq, w.upgrade = s, max(seq, 1), upgrade
-	w.done, w.err = false, nil
+	w.writers, w.done, w.err = false, false, nil
 	w.id, w.age = x.meta.ID, x.meta
 	w.age.Anchor = nil
 }
@@ -198,7 +199,7 @@ func (w *Waiter) firstBlockers(n int) []Blocker {
 	k := w.key
 	var out []Blocker
 	for i := range k.holders {
-		if h := &k.holders[i]; len(out) < n && h.blocks(w.id, w.strength) {
+		if h := &k.holders[i]; len(out) < n && (h.blocks(w.id, w.strength) || w.writers && h == k.writer(w.id)) {
 			out = append(out, Blocker{Txn: h.txn.meta, Strength: h.strength, Intent: h.intent})
 		}
 	}
@@ -206,7 +207,7 @@ func (w *Waiter) firstBlockers(n int) []Blocker {
 		if o == w || len(out) >= n {
 			break
 		}
-		if o.id != w.id && (!w.upgrade || o.upgrade) && w.strength.Conflicts(o.strength) {
+		if o.precedes(w.id, w.strength, w.upgrade) {
 			out = append(out, Blocker{Txn: o.txn.meta, Strength: o.strength, Waiting: true})
 		}
 	}

@@ -22,6 +22,8 @@
 // If it is above the transaction's ReadTS, the coordinator moves ReadTS to it before it uses the result:
 // SERIALIZABLE refreshes earlier reads, READ COMMITTED restarts the statement, and REPEATABLE READ fails with 40001.
 //
+// With Op.IfAbsent, a read locks only an absent key. If the key exists, it waits for the key's writer and takes no lock.
+//
 // If the key is locked and the read has WaitSkipLocked, Get returns Found false and TS hlc.Max.
 //
 // Results of OpGet are copied into the capacity of Op.Value, which belongs to the caller.

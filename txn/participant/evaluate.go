@@ -400,6 +400,11 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 		}
 		return nil
 	}
+	if o.IfAbsent {
+		if err := e.lockIfAbsent(o, res.Found); err != nil {
+			return err
+		}
+	}
 	o.Result = 0
 	if res.Found && res.TS == 0 {
 		o.Result = kv.OwnWrite
@@ -426,6 +431,33 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 	e.p.locks.SetReadTS(e.b.Txn.ID, o.Key, locktable.Read{TS: o.TS, Bare: bare, Until: o.Until})
 	e.req.Cache.AddPoint(o.Key, max(e.req.ReadTS, o.TS), e.reader())
 	return nil
+}
+
+// lockIfAbsent takes the lock of an OpGet with IfAbsent, whose key was just read. The latch keeps the key unchanged meanwhile.
+//
+// An absent key is locked as usual, so only one transaction can insert it. The read of an existing key relies on no lock: the
+// timestamp cache records it, so later writers commit above it, and the coordinator verifies it like a plain read (I12). The wait
+// for a writer therefore protects nothing. It only gives PostgreSQL's answer, which depends on the outcome of that writer. The
+// request waits only once, because a row in demand always has a next writer.
+func (e *evaluation) lockIfAbsent(o *kv.Op, exists bool) (err error) {
+	p, st, t := e.p, e.st, e.b.Txn
+	goOn := true
+	if exists {
+		o.Until = 0
+		p.locks.ReleaseSpan(t.ID, keys.Span{Start: o.Key}, o.Seq) // the request may have got the lock from the key's inserter
+		if !st.watched {
+			st.watched, err = p.locks.WatchWriters(&st.waiter, o.Key, t, e.b.Wait)
+			goOn = !st.watched
+		}
+	} else {
+		o.Until = p.guarantee(t.ID, e.req.Lease.Until)
+		goOn, err = p.acquire(st, e.b, o, o.Key)
+	}
+	if goOn || err != nil {
+		return err
+	}
+	st.waiting = true
+	return replica.ErrConflict
 }
 
 // horizon returns the timestamp above which a plain read can ignore intents.

@@ -69,10 +69,10 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 				break
 			}
 			var granted bool
-			if bare {
+			if bare && !o.NoWrite {
 				granted, err = e.p.locks.AcquireRead(&e.st.waiter, key, e.b.Txn, o.Lock, o.Seq, e.b.Wait, locktable.Read{TS: ts, Bare: true, Until: o.Until})
 			} else {
-				granted, err = e.p.locks.Acquire(&e.st.waiter, key, e.b.Txn, o.Lock, o.Seq, e.b.Wait)
+				granted, err = e.p.acquire(e.st, e.b, o, key)
 			}
 			if err != nil {
 				if busy := e.p.suspectHolder(err); busy && skip {

@@ -19,6 +19,8 @@ import (
 type request struct {
 	waiter  locktable.Waiter
 	waiting bool // waiter is in a queue
+	// watched is true once the request has waited for the writers of its key (lockIfAbsent).
+	watched bool
 	// intent is the intent to wait for if it could not be added to the lock table.
 	intent *kv.Conflict
 	// met has all intents that a scan has met, if there were several. While the request waits for the first one, it pushes all of
@@ -126,7 +128,7 @@ func (st *request) begin(b *kv.Batch) {
 func (st *request) reset() {
 	st.waiting, st.intent, st.refused, st.search, st.pushTS = false, nil, nil, nil, 0
 	st.toResolve, st.triedResolve, st.suspects, st.tookSuspects = nil, false, nil, false
-	st.hasSelf, st.widened, st.started = false, false, false
+	st.hasSelf, st.widened, st.started, st.watched = false, false, false, false
 	st.ended, st.forgotten, st.asked = false, false, nil
 	clear(st.resolved)
 	st.resolved, st.removed = st.resolved[:0], st.removed[:0]
@@ -210,10 +212,13 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 			if err := p.checkAlive(b.Txn); err != nil {
 				return false, err
 			}
+			if o.IfAbsent {
+				continue // lockIfAbsent must read the key first
+			}
 			if until == 0 {
 				until = p.guarantee(b.Txn.ID, req.Lease.Until)
 			}
-			ok, err := p.locks.Acquire(&st.waiter, o.Key, b.Txn, o.Lock, o.Seq, b.Wait)
+			ok, err := p.acquire(st, b, o, o.Key)
 			if err != nil {
 				if busy := p.suspectHolder(err); busy && b.Wait == kv.WaitSkipLocked {
 					st.skipped[i] = true
@@ -242,6 +247,14 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 		}
 	}
 	return true, nil
+}
+
+// acquire requests the lock of the read o on key.
+func (p *Participant) acquire(st *request, b *kv.Batch, o *kv.Op, key keys.Key) (bool, error) {
+	if o.NoWrite {
+		return p.locks.AcquireNoWrite(&st.waiter, key, b.Txn, o.Lock, o.Seq, b.Wait)
+	}
+	return p.locks.Acquire(&st.waiter, key, b.Txn, o.Lock, o.Seq, b.Wait)
 }
 
 // writeWait returns the wait policy for the batch's writes. Writes cannot be skipped.

@@ -60,3 +60,48 @@ func (p *lockProbe) beside(ctx context.Context, t *testing.T, first, second stri
 	}
 	return code
 }
+
+// TestConflictingRows is like TestAbsentRows, for ON CONFLICT with a row that exists.
+func TestConflictingRows(t *testing.T) {
+	upserts := []string{
+		"insert into spots values (1, 1) on conflict do nothing",
+		"insert into spots values (2, 1) on conflict (code) do nothing",
+		"insert into spots values (1, 1) on conflict (id) do update set n = 1",
+		"insert into spots values (1, 1) on conflict (code) do update set n = 1",
+		"insert into spots values (1, 1) on conflict (id) do update set code = 3",
+	}
+	others := []string{
+		"select from spots for key share",
+		"select from spots where code = 1 for share",
+		"select from spots where id = 1 for no key update",
+		"select from spots for update",
+		"update spots set n = 2",
+		"update spots set code = 5 where id = 1",
+		"delete from spots where id = 1",
+		"select from spots for update; delete from spots",
+		"select from spots for update; savepoint s; delete from spots; rollback to s",
+	}
+	ctx := t.Context()
+	postgres, ours := newLockProbes(t, "diff_conflicting")
+	for _, p := range []*lockProbe{postgres, ours} {
+		for _, sql := range []string{"create table spots (id int primary key, code int unique, n int)", "insert into spots values (1, 1)", "set lock_timeout = 50"} {
+			_, err := p.worker.Exec(ctx, sql)
+			require.NoError(t, err)
+		}
+	}
+	compare := func(first, second string) {
+		if want, got := postgres.beside(ctx, t, first, second), ours.beside(ctx, t, first, second); want != got {
+			t.Errorf("%s\n   beside %s\n   PostgreSQL: %s\n   Spanlite:   %s", second, first, want, got)
+		}
+	}
+	for _, upsert := range upserts {
+		compare(upsert, "insert into spots values (2, 2)") // a skipped row reserves none of its keys
+		for _, other := range others {
+			compare(upsert, other)
+			compare(other, upsert)
+		}
+		for _, other := range upserts {
+			compare(upsert, other)
+		}
+	}
+}

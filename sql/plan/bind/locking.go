@@ -132,7 +132,7 @@ func (b *binder) lockTargets(core *ast.SelectCore) ([]plan.LockTarget, error) {
 
 func rowLock(l *ast.Locking) plan.RowLock {
 	out := plan.RowLock{Strength: [...]kv.LockStrength{ast.ForKeyShare: kv.LockKeyShare, ast.ForShare: kv.LockShare,
-		ast.ForNoKeyUpdate: kv.LockNoKeyUpdate, ast.ForUpdate: kv.LockUpdate}[l.Strength]}
+		ast.ForNoKeyUpdate: kv.LockNoKeyUpdate, ast.ForUpdate: kv.LockUpdate}[l.Strength], NoWrite: true}
 	switch l.Wait {
 	case ast.LockNoWait:
 		out.Wait = kv.WaitError
