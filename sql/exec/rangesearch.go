@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// searchSpans appends the spans of a search for ranges or networks. The last of conds is the search, and the others are equalities.
+// searchSpans appends the spans of a search for ranges, networks or points. The last of conds is the search, and the others are equalities.
 func (r *run) searchSpans(t *catalog.Table, x *catalog.Index, conds []plan.KeyCond, dst []span) ([]span, error) {
 	last := &conds[len(conds)-1]
 	s := rowenc.Search{Column: last.Column, Op: last.Op, Values: make([]types.Datum, len(x.Columns))}
@@ -28,6 +28,8 @@ func (r *run) searchSpans(t *catalog.Table, x *catalog.Index, conds []plan.KeyCo
 	var found []keys.Span
 	var err error
 	switch arg := s.Values[s.Column]; {
+	case x.Columns[s.Column].Type.Basic().OID == types.Point.OID:
+		found, err = rowenc.Of(t).PointSpans(r.ec.Settings.Meter, x, s, arg)
 	case !x.Columns[s.Column].Tree:
 		found, err = rowenc.Of(t).NetworkSpans(r.ec.Settings.Meter, x, s, arg)
 	case s.Op == plan.HasElement:

@@ -2,7 +2,9 @@ package rowenc
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/keys"
@@ -264,4 +266,36 @@ func (c *Codec) NetworkSpans(m *types.Meter, x *catalog.Index, s Search, arg typ
 		return nil, err
 	}
 	return appendSpans(m, nil, prefix, append(spans, own))
+}
+
+// PointSpans is like NetworkSpans for a column of the type point, and the operators <<, >> and <@ with a box. It narrows only the
+// coordinate x, with which the key begins. The bits of a float ascend with its magnitude, and all negative ones follow the others.
+func (c *Codec) PointSpans(m *types.Meter, x *catalog.Index, s Search, arg types.Datum) ([]keys.Span, error) {
+	coordinate := func(i int) float64 { return math.Float64frombits(binary.BigEndian.Uint64(arg.Bytes()[8*i:])) }
+	low, high := math.Inf(-1), math.Inf(1)
+	switch s.Op {
+	case "<<":
+		high = coordinate(0)
+	case ">>":
+		low = coordinate(0)
+	default: // a box has its upper right corner first
+		low, high = coordinate(2), coordinate(0)
+	}
+	key := func(f float64) []byte {
+		k := appendEscaped([]byte{markValue}, binary.BigEndian.AppendUint64(nil, math.Float64bits(f)))
+		return k[:len(k)-2] // without the terminator
+	}
+	var spans []keys.Span
+	if high >= 0 {
+		spans = append(spans, keys.Span{Start: key(max(low, 0)), End: keys.PrefixEnd(key(math.Abs(high)))})
+	}
+	if low <= 0 {
+		spans = append(spans, keys.Span{Start: key(min(high, math.Copysign(0, -1))), End: keys.PrefixEnd(key(-math.Abs(low)))})
+	}
+	l := c.index(x)
+	prefix, err := l.appendColumns(slices.Clone(l.prefix), s.Group, s.Values)
+	if err != nil {
+		return nil, err
+	}
+	return appendSpans(m, nil, prefix, spans)
 }

@@ -13,19 +13,20 @@ import (
 // costDescent is the cost of the seeks on the path to a value in an interval tree, or to its supernetworks.
 const costDescent = 32 * costSeek
 
-// searchedOperators are the operators of ranges and networks that an index supports, by the type of the column.
+// searchedOperators are the operators of ranges, networks and points that an index supports, by the type of the column.
 var searchedOperators = map[types.OID][]string{
 	types.OIDAnyRange:      {"&&", "@>", "<@"},
 	types.OIDAnyMultirange: {"&&", "@>", "<@"},
 	types.OIDInet:          {"&&", "<<", ">>", "<<=", ">>="},
+	types.Point.OID:        {"<<", ">>", "<@", "@>"},
 }
 
-// searchable returns the columns of an index that support searches for ranges or networks. A search must compare the columns of
-// the Group with =. Networks have no tree, so their group is the columns before them.
+// searchable returns the columns of an index that support searches for ranges, networks or points. A search must compare the columns
+// of the Group with =. Networks and points have no tree, so their group is the columns before them.
 func searchable(x *catalog.Index) []catalog.RangeTree {
 	out := x.Trees()
 	for i := range x.Columns {
-		if c := &x.Columns[i]; c.Type != nil && c.Type.Family == types.FamInet && !c.Desc && !x.Inverted() {
+		if c := &x.Columns[i]; c.Type != nil && (c.Type.Family == types.FamInet || c.Type.Basic().OID == types.Point.OID) && !c.Desc && !x.Inverted() {
 			before := make([]int, i)
 			for j := range before {
 				before[j] = j
@@ -101,6 +102,9 @@ func (o *optimizer) rangeCond(scan *plan.Scan, x *catalog.Index, column int, e e
 		}
 		if side == 1 {
 			op = call.Op.Commutator
+		}
+		if t.OID == types.Point.OID && op != "<<" && op != ">>" && (op != "<@" || operands[1-side].OID != types.Box.OID) {
+			continue
 		}
 		if operands[1-side].OID == types.OIDAnyElement {
 			op = plan.HasElement

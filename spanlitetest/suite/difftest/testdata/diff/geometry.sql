@@ -94,3 +94,16 @@ update shapes set s[1] = '7,7' where id = 1 returning s;
 update shapes set p[0] = null where id = 1 returning p;
 update shapes set p[2] = 1 where id = 1;
 insert into shapes (id, p[0]) values (100, 5) returning p;
+
+-- searches of an index of points, on both sides of zero
+create table places (id serial, p point);
+insert into places (p) select point(x, y) from unnest('{-Infinity,-1e300,-256,-2.5,-2,-1e-300,-0,0,1e-300,2,2.0000001,2.5,256,1e300,Infinity}'::float8[]) x, generate_series(0, 2) y;
+insert into places (p) values (null);
+create index on places using gist (p);
+set enable_seqscan = off;
+select x, (select count(*) from places where p << point(x, 1)), (select count(*) from places where p >> point(x, 1)), (select count(*) from places where point(x, 1) << p) from unnest('{-Infinity,-256,-2,-1,-0,0,1,2,256,Infinity,NULL}'::float8[]) x order by 1;
+select a, b, (select count(*) from places where p <@ box(point(a, 0), point(b, 1))), (select count(*) from places where box(point(a, 1), point(b, 1)) @> p) from unnest('{-256,-2,0,2.5}'::float8[]) a, unnest('{-2.5,-0,2.5,300}'::float8[]) b order by 1, 2;
+select count(*) from places where p << point '(2.5,0)';
+select count(*) from places where p >> point '(-2.5,0)';
+select count(*) from places where p <@ box '(-2,0),(256,1)';
+reset enable_seqscan;
