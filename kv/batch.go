@@ -142,7 +142,8 @@ type Op struct {
 	IfAbsent bool
 	Mode     ScanMode
 	// NoWrite says that a locking read does not announce a write, as in SELECT FOR UPDATE. Such a lock does not queue behind
-	// waiting requests, and an OpGet with IfAbsent does not wait for it. A leaseholder may ignore the flag.
+	// waiting requests, and an OpGet with IfAbsent does not wait for it. An OpRefresh with NoWrite adds nothing to the timestamp
+	// cache. A leaseholder may ignore the flag.
 	NoWrite bool
 
 	Key, EndKey keys.Key

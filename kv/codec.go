@@ -55,7 +55,7 @@ const (
 // These bits say which fields of an Op are present. The first bits are flags without further data.
 const (
 	opReverse = 1 << iota
-	opCommit  // Op.NoWrite in an OpGet or an OpScan, where release 0.4.0 ignores the bit
+	opCommit  // Op.NoWrite in an OpGet, OpScan or OpRefresh, where release 0.4.0 ignores the bit
 	opKey
 	opEndKey
 	opValue
@@ -352,7 +352,7 @@ func (c Codec) decodeOp(r *WireReader, o *Op) error {
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
 	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
-	if o.Kind == OpGet || o.Kind == OpScan {
+	if o.Kind == OpGet || o.Kind == OpScan || o.Kind == OpRefresh {
 		o.NoWrite, o.Commit = o.Commit, false
 	}
 	for m := range scanModes {

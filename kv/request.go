@@ -63,6 +63,7 @@ const (
 
 	// OpRefresh verifies that the keys from Key to EndKey (exclusive), or Key alone if EndKey is nil, have no version and no
 	// intent of another transaction with a timestamp in (RefreshFrom, Txn.WriteTS]. Otherwise it returns a RefreshFailedError.
+	// Later writes of the keys get later timestamps, unless NoWrite is set.
 	OpRefresh
 	// OpVerifyLock verifies the transaction's lock on Key. Lock is the lock's strength, and Until is the time up to which the
 	// lock was guaranteed so far. If the lock was lost, OpVerifyLock takes it again, provided that no other transaction has had a

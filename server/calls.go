@@ -158,7 +158,16 @@ func (n *Node) registerCalls() {
 		}
 		return token, nil
 	})
-	handle(n, clock.Call, running(n, func(context.Context, none) (hlc.Timestamp, error) { return n.clock.Peek(), nil }))
+	handle(n, clock.Call, running(n, func(_ context.Context, req clock.Request) (hlc.Timestamp, error) {
+		if req.Clock <= hlc.FromMicros(n.clock.Physical()).Add(n.clock.MaxOffset()) {
+			n.clock.Update(req.Clock)
+		}
+		now := n.clock.Peek()
+		if n.stage.Load() >= stageSQL {
+			n.db.NoteSnapshot(min(req.Snapshot, now))
+		}
+		return now, nil
+	}))
 	handle(n, callWithdrawal, running(n, n.witnesses.handleWithdrawal))
 	handle(n, callNodeDrain, running(n, n.admin.handleDrain))
 	handle(n, callNodeDecommission, running(n, n.admin.handleDecommission))

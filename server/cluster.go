@@ -256,7 +256,7 @@ func (r *RangeInfo) Table() uint32 {
 
 // latestClock implements txn.Config.LatestClock. It ignores a silent node only if the node has no catalog lease, without which it
 // cannot commit. Silence alone proves nothing: this node may be cut off, or may have just started.
-func (c *cluster) latestClock(ctx context.Context) (hlc.Timestamp, error) {
+func (c *cluster) latestClock(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
 	others := c.peers.Live()
 	if len(others) < len(c.registry.Nodes())-1 {
 		var err error
@@ -264,11 +264,12 @@ func (c *cluster) latestClock(ctx context.Context) (hlc.Timestamp, error) {
 			return 0, err
 		}
 	}
+	req := clock.Request{Clock: c.db.Clock().Peek(), Snapshot: held}
 	readings := make([]hlc.Timestamp, len(others))
 	g, ctx := errgroup.WithContext(ctx)
 	for i, to := range others {
 		g.Go(func() (err error) {
-			readings[i], err = peer.Call[hlc.Timestamp](ctx, c.dialer.Call, to, clock.Call, none{})
+			readings[i], err = peer.Call[hlc.Timestamp](ctx, c.dialer.Call, to, clock.Call, req)
 			return err
 		})
 	}

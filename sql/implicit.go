@@ -68,6 +68,9 @@ func (s *Session) suspend(p *portal, x execution) error {
 // of the commit replaces the tag of a simple query, but follows the answer to an Execute message.
 func (s *Session) conclude(x execution, send func() error) error {
 	if !x.endsTransaction(&s.state.Txn) {
+		if t := s.state.Txn.KV; t != nil {
+			t.EndStatement()
+		}
 		s.state.Txn.Statements++
 		return send()
 	}

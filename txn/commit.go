@@ -39,6 +39,11 @@ func (t *Txn) Commit(ctx context.Context) error {
 	if err := t.VerifyInserts(ctx); err != nil {
 		return err
 	}
+	if t.HasWrites() && t.staging == notStaged {
+		if err := t.approachPresent(ctx); err != nil {
+			return err
+		}
+	}
 	if err := t.recordForCommit(ctx); err != nil {
 		return err
 	}

@@ -23,9 +23,9 @@ type Config struct {
 	Sender kv.Sender
 	// Clock is the node's clock. Required. Its MaxOffset determines the uncertainty interval of reads.
 	Clock *hlc.Clock
-	// LatestClock asks all other nodes that may serve clients for the time on their clocks, and returns the latest one. It is nil
-	// if there are no other nodes.
-	LatestClock func(context.Context) (hlc.Timestamp, error)
+	// LatestClock asks all other nodes that may serve clients for the time on their clocks, and returns the latest one. Each of them
+	// first moves its clock to that of this node, and calls NoteSnapshot with held. LatestClock is nil if there are no other nodes.
+	LatestClock func(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error)
 	Node        keys.NodeID
 	// BufferBytesMax is the size of a write buffer above which its writes become intents before the commit. Default 16 MB.
 	BufferBytesMax int64
@@ -54,6 +54,10 @@ type DB struct {
 	finisher finisher
 	registry registry
 	metrics  Metrics
+	// heldSnapshot is the latest timestamp that was passed to NoteSnapshot.
+	heldSnapshot atomic.Uint64
+	// askClocksAfter is the timestamp until which SERIALIZABLE does not read the clocks of other nodes, because one has not answered.
+	askClocksAfter atomic.Uint64
 }
 
 // Metrics has counters. They can be read at any time.

@@ -27,7 +27,9 @@
 // if a lock was granted on a newer version, if a read was uncertain, or if the commit timestamp was pushed. Then it
 // verifies that no span has changed in between (refresh.go), and continues at the later timestamp. If a span has
 // changed, the error is a *kv.RetryError. READ COMMITTED takes a new timestamp per statement (StepStatement).
-// REPEATABLE READ keeps its timestamp after the first read, unless a read was uncertain.
+// REPEATABLE READ keeps its timestamp after the first read or query (EndStatement), unless a read was uncertain.
+//
+// A commit takes the present time if it can, so that no earlier snapshot sees it (realtime.go).
 //
 // A lock stands in for a read only while it is held. unrecorded.go keeps such reads valid afterwards. moved.go finds
 // the rows that have moved to another key while a statement at READ COMMITTED has waited for them.

@@ -161,9 +161,15 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 	j := cleanup{meta: rec.Txn, status: kv.TxnAborted, intents: rec.Intents, record: true}
 	if commit {
 		j.status = kv.TxnCommitted
+		// Earlier snapshots must not see the commit (realtime.go). A SERIALIZABLE transaction whose reads have changed cannot move.
+		if now := db.cfg.Clock.Now(); rec.Txn.Isolation != kv.Serializable {
+			j.meta.WriteTS = max(j.meta.WriteTS, now)
+		} else if _, err := kv.MovePrepared(ctx, db.cfg.Sender, rec, now); err != nil && ctx.Err() != nil {
+			return err
+		}
 	}
 	for attempt := 0; ; attempt++ {
-		meta := rec.Txn // a copy, because the reply may change its timestamp
+		meta := j.meta // a copy, because the reply may change its timestamp
 		end := kv.EndTxn{Commit: commit, Intents: rec.Intents, ReadsComplete: true}
 		b := kv.Batch{
 			Header: kv.Header{Txn: &meta, GatewayNode: db.cfg.Node},

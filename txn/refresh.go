@@ -53,18 +53,24 @@ func (t *Txn) moveTo(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReaso
 
 // refresh verifies that nothing that was read has changed in (ReadTS, to].
 func (t *Txn) refresh(ctx context.Context, to hlc.Timestamp) error {
-	return t.refreshSpans(ctx, t.readSpans(), to)
+	return t.refreshSpans(ctx, t.readSpans(), nil, to, kv.WaitBlock)
 }
 
-// refreshSpans verifies that spans have not changed in (ReadTS, to], and that the unrecorded reads are valid up to to.
-func (t *Txn) refreshSpans(ctx context.Context, spans []keys.Span, to hlc.Timestamp) error {
+// refreshSpans verifies that spans have not changed in (ReadTS, to], and that the unrecorded reads are valid up to to. It checks probes
+// like spans, but they may still change in this interval afterwards. With kv.WaitError, an undecided write counts as a change. Otherwise
+// its transaction is first asked to commit later.
+func (t *Txn) refreshSpans(ctx context.Context, spans, probes []keys.Span, to hlc.Timestamp, wait kv.WaitPolicy) error {
 	unrecorded := t.reads.unrecorded
-	if len(spans)+len(unrecorded) == 0 {
+	n := len(spans) + len(probes) + len(unrecorded)
+	if n == 0 {
 		return nil
 	}
-	ops := make([]kv.Op, len(spans), len(spans)+len(unrecorded))
-	for i, s := range spans {
-		ops[i] = kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: t.meta.ReadTS}
+	ops := make([]kv.Op, 0, n)
+	for _, s := range spans {
+		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: t.meta.ReadTS})
+	}
+	for _, s := range probes {
+		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: t.meta.ReadTS, NoWrite: true})
 	}
 	for _, u := range unrecorded {
 		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: u.span.Start, EndKey: u.span.End, RefreshFrom: u.upTo})
@@ -73,7 +79,7 @@ func (t *Txn) refreshSpans(ctx context.Context, spans []keys.Span, to hlc.Timest
 	// Use a separate batch. The reply to t.scratch.batch may have caused this refresh.
 	meta := t.meta
 	meta.WriteTS = max(meta.WriteTS, to)
-	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node}, Ops: ops}
+	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node, Wait: wait}, Ops: ops}
 	err := t.db.cfg.Sender.Send(ctx, &b)
 	if err == nil {
 		clear(unrecorded)

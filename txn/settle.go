@@ -25,6 +25,11 @@ func (t *Txn) Settle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	return t.settleAt(ctx, latest)
+}
+
+// settleAt ends the uncertainty of the snapshot. latest is the latest time of all clocks.
+func (t *Txn) settleAt(ctx context.Context, latest hlc.Timestamp) error {
 	if latest > t.meta.ReadTS {
 		if err := t.moveUp(ctx, latest, kv.RetryUncertain, kv.Conflict{}); err != nil {
 			return err
@@ -51,7 +56,7 @@ func (db *DB) latestClock(ctx context.Context, limit hlc.Timestamp) (hlc.Timesta
 	clock := db.cfg.Clock
 	left := max(limit.Sub(clock.Now()), time.Millisecond)
 	callCtx, cancel := context.WithTimeout(ctx, left)
-	latest, err := db.cfg.LatestClock(callCtx)
+	latest, err := db.cfg.LatestClock(callCtx, 0)
 	cancel()
 	if err == nil {
 		return latest, nil

@@ -102,7 +102,7 @@ func TestSettleWithoutClocks(t *testing.T) {
 	c.put("a", "1")
 	db := txn.NewDB(txn.Config{
 		Sender: c.dist, Clock: c.clock, Node: 1, HeartbeatInterval: time.Second,
-		LatestClock: func(context.Context) (hlc.Timestamp, error) { return 0, errors.New("no answer") },
+		LatestClock: func(context.Context, hlc.Timestamp) (hlc.Timestamp, error) { return 0, errors.New("no answer") },
 	})
 	defer db.Close()
 	x := db.Begin(committed)

@@ -116,6 +116,10 @@ type snapshot struct {
 	observing *kv.Observations
 	// used is true if the transaction has read or locked something at ReadTS, so that ReadTS cannot move freely.
 	used bool
+	// taken is true if a statement has taken a snapshot, even if it has read nothing.
+	taken bool
+	// held is true if HoldSnapshot has been called for this snapshot.
+	held bool
 	// stale is true if StepStale has taken the snapshot.
 	stale bool
 	// settleNext makes the next read call Settle first.
@@ -197,7 +201,7 @@ func (t *Txn) reset() {
 	t.mem.reset()
 	t.stepMem.reset()
 	t.snapshot.used, t.snapshot.settleNext, t.locks.requested, t.registered, t.aside, t.snapshot.stale = false, false, false, false, false, false
-	t.savepoints, t.writes = t.savepoints[:0], 0
+	t.savepoints, t.writes, t.snapshot.taken, t.snapshot.held = t.savepoints[:0], 0, false, false
 	t.trace, t.deadline, t.locks.validUntil, t.locks.verifiedAt = nil, 0, 0, 0
 	t.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
 	t.end = kv.EndTxn{}
@@ -289,13 +293,21 @@ func (t *Txn) SetWindow(from, until hlc.Timestamp) {
 // was read yet, because the snapshot is taken by the first statement and not by BEGIN.
 func (t *Txn) StepStatement() { t.step() }
 
+// EndStatement fixes the snapshot above READ COMMITTED if a statement has taken one, even if it has read nothing. Until then, the first
+// statement may still move the snapshot instead of failing.
+func (t *Txn) EndStatement() {
+	if t.snapshot.taken && t.meta.Isolation != kv.ReadCommitted {
+		t.snapshot.used = true
+	}
+}
+
 // step implements StepStatement, and reports whether it has taken a snapshot.
 func (t *Txn) step() bool {
 	if t.status != statusOpen || !t.opts.AsOf.IsZero() || t.meta.Isolation != kv.ReadCommitted && t.snapshot.used {
 		return false
 	}
 	t.setReadTS(t.db.cfg.Clock.Now())
-	t.snapshot.used, t.snapshot.stale = false, false
+	t.snapshot.taken, t.snapshot.used, t.snapshot.held, t.snapshot.stale = true, false, false, false
 	if t.meta.Isolation != kv.Serializable {
 		t.reads.reset()
 		t.stepMem.reset()
@@ -562,7 +574,7 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 			// Reads under these locks no longer count (I13).
 			t.locks.keys[i].ReadTS = hlc.Max
 		}
-		t.snapshot.used, t.deadline, t.staging = false, 0, notStaged
+		t.snapshot.used, t.snapshot.held, t.deadline, t.staging = false, false, 0, notStaged
 		t.savepoints = t.savepoints[:0]
 		t.meta.Epoch++
 		t.meta.IgnoredSeqs = t.meta.IgnoredSeqs[:0]

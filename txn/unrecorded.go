@@ -59,7 +59,7 @@ func (t *Txn) recordReads(ctx context.Context) error {
 	if len(t.reads.unrecorded) == 0 {
 		return nil
 	}
-	return t.refreshSpans(ctx, nil, t.meta.ReadTS)
+	return t.refreshSpans(ctx, nil, nil, t.meta.ReadTS, kv.WaitBlock)
 }
 
 // recordForCommit is like recordReads, for a transaction that is about to end. Only SERIALIZABLE needs its reads afterwards.

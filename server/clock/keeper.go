@@ -19,6 +19,14 @@ import (
 // Call asks a node for the latest timestamp that it has issued or accepted.
 const Call = "node.clock"
 
+// Request is the argument of Call. The previous release ignores it.
+type Request struct {
+	// Clock is the time of the caller. The node moves its clock there, unless it is too far ahead.
+	Clock hlc.Timestamp `json:",omitzero"`
+	// Snapshot is a timestamp up to Clock, above which the node must commit from now on (txn.DB.NoteSnapshot).
+	Snapshot hlc.Timestamp `json:",omitzero"`
+}
+
 // Keeper keeps the clock of one node. Open must be called first.
 type Keeper struct {
 	Clock *hlc.Clock

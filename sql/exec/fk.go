@@ -3,6 +3,7 @@ package exec
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"strings"
 
@@ -412,7 +413,8 @@ func (q *fkQueue) hasReferenced(c fkCheck, ref *catalog.Table) (ok bool, err err
 			}
 		}
 	}
-	return q.hasKey(c.related, ref, c.fk, key)
+	// PostgreSQL also accepts a row of a partitioned table that is newer than the snapshot.
+	return q.hasKey(c.related, ref, c.fk, key, q.r.c.Txn.Isolation() == kv.RepeatableRead && !ref.Partitioned())
 }
 
 // keyText prints a key as "(columns)=(values)".
@@ -420,9 +422,9 @@ func (q *fkQueue) keyText(t *catalog.Table, nums []catalog.AttNum, values []type
 	return "(" + columnNames(t, nums) + ")=(" + q.valuesText(t, nums, values) + ")"
 }
 
-// hasKey looks up a key in the referenced index and locks its row FOR KEY SHARE. It uses the newest version of the row at every
-// isolation level.
-func (q *fkQueue) hasKey(related map[catalog.ID]*plan.TableWrite, ref *catalog.Table, fk *catalog.ForeignKey, values []types.Datum) (bool, error) {
+// hasKey looks up a key in the referenced index and locks its row FOR KEY SHARE. It uses the newest version of the row. With
+// inSnapshot, the snapshot must have the key, too. It is then a serialization failure if only the snapshot has it.
+func (q *fkQueue) hasKey(related map[catalog.ID]*plan.TableWrite, ref *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, inSnapshot bool) (bool, error) {
 	x := ref.IndexByOID(fk.RefIndex)
 	if x == nil {
 		return false, internalError("foreign key %q refers to a missing index", fk.Name)
@@ -448,18 +450,36 @@ func (q *fkQueue) hasKey(related map[catalog.ID]*plan.TableWrite, ref *catalog.T
 			}
 		}
 	}
-	if x != &ref.Primary {
-		return q.hasEntry(ref, x, k, fk, columns)
+	t := q.r.txn()
+	if inSnapshot {
+		if _, ok, err := t.Get(q.r.ctx, k, txn.Locking{}); !ok || err != nil {
+			return false, err
+		}
 	}
 	found := false
-	err = q.r.txn().Newest(func() (err error) {
-		_, found, err = q.r.txn().Get(q.r.ctx, k, keyShare)
-		return err
-	})
+	if x != &ref.Primary {
+		found, err = q.hasEntry(ref, x, k, fk, columns)
+	} else {
+		err = t.Newest(func() (err error) {
+			_, found, err = q.shareKey(k)
+			return err
+		})
+	}
+	if inSnapshot && !found && err == nil {
+		err = &kv.RetryError{Reason: kv.RetryWriteTooOld, Conflict: kv.Conflict{Key: k}}
+	}
 	return found, err
 }
 
-var keyShare = txn.Locking{Strength: kv.LockKeyShare, NoWrite: true}
+// shareKey locks an existing row or index entry FOR KEY SHARE. It does not wait for a transaction that inserts the key. A row that has
+// moved to another key of its table is missing.
+func (q *fkQueue) shareKey(key []byte) (value []byte, ok bool, err error) {
+	value, ok, err = q.r.txn().Get(q.r.ctx, key, txn.Locking{Strength: kv.LockKeyShare, NoWrite: true, Present: true})
+	if retry, is := errors.AsType[*kv.RetryError](err); is && retry.Reason == kv.RetryRowMoved {
+		return nil, false, nil
+	}
+	return value, ok, err
+}
 
 // hasEntry is like hasKey, for a key k of a secondary index. columns are the columns of ref that fk references.
 //
@@ -469,9 +489,10 @@ var keyShare = txn.Locking{Strength: kv.LockKeyShare, NoWrite: true}
 func (q *fkQueue) hasEntry(ref *catalog.Table, x *catalog.Index, k []byte, fk *catalog.ForeignKey, columns []catalog.AttNum) (found bool, err error) {
 	codec := codecOf(ref)
 	row := make(types.Row, len(ref.Columns))
-	for _, lock := range []txn.Locking{{}, keyShare} {
+	unlocked := func(key []byte) ([]byte, bool, error) { return q.r.txn().Get(q.r.ctx, key, txn.Locking{}) }
+	for _, get := range []func([]byte) ([]byte, bool, error){unlocked, q.shareKey} {
 		err = q.r.txn().Newest(func() error {
-			value, ok, err := q.r.txn().Get(q.r.ctx, k, lock)
+			value, ok, err := get(k)
 			if !ok || err != nil {
 				return err
 			}
@@ -479,7 +500,7 @@ func (q *fkQueue) hasEntry(ref *catalog.Table, x *catalog.Index, k []byte, fk *c
 			if err != nil {
 				return err
 			}
-			if value, ok, err = q.r.txn().Get(q.r.ctx, rowKey, keyShare); !ok || err != nil {
+			if value, ok, err = q.shareKey(rowKey); !ok || err != nil {
 				return err
 			}
 			if err := codec.DecodeRow(row, rowKey, value); err != nil {
@@ -569,7 +590,7 @@ func (q *fkQueue) act(a fkAction) error {
 func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, replaced bool) error {
 	parent := a.w.Table
 	if replaced {
-		if found, err := q.hasKey(a.w.Related, parent, fk, values); found || err != nil {
+		if found, err := q.hasKey(a.w.Related, parent, fk, values, false); found || err != nil {
 			return err
 		}
 	}

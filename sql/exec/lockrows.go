@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -41,10 +42,10 @@ type lockRowsOp struct {
 	decoders  map[*plan.PLockTable]*decoder
 }
 
-// heldRow is a locked row of the input batch. changed is set if the row has a newer version.
+// heldRow is a locked row of the input batch. changed is set if the row has a newer version, and gone if it was deleted or skipped.
 type heldRow struct {
-	at      uint16
-	changed bool
+	at            uint16
+	changed, gone bool
 }
 
 // readsAside reports whether scans below SKIP LOCKED must not be recorded as reads of the transaction. Otherwise the workers of a
@@ -187,26 +188,88 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	if len(ks) == 0 {
 		return nil
 	}
-	kept := l.held[:0]
-	var newer changedKeys
-	err := l.r.txn().GetMany(l.r.ctx, ks, txn.Locking{Strength: t.Strength, Wait: t.Wait, NoWrite: t.NoWrite}, func(i int, value []byte, ts hlc.Timestamp) error {
-		if value != nil {
-			h := l.held[i]
-			h.changed = h.changed || ts > l.snapshot
-			kept = append(kept, h)
+	lock := txn.Locking{Strength: t.Strength, Wait: t.Wait, NoWrite: t.NoWrite}
+	var open []int // positions in l.held of the rows that remain to be locked
+	if t.Strength == kv.LockKeyShare && l.r.c.Txn.Isolation() != kv.Serializable {
+		var err error
+		if open, err = l.shareKeys(ks, lock); err != nil {
+			return err
 		}
+		for i, at := range open {
+			ks[i] = ks[at]
+		}
+		ks = ks[:len(open)]
+	}
+	var newer changedKeys
+	err := l.r.txn().GetMany(l.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+		h := &l.held[i]
+		if open != nil {
+			h = &l.held[open[i]]
+		}
+		h.gone, h.changed = value == nil, h.changed || ts > l.snapshot
 		if t.Wait != kv.WaitSkipLocked && ts > l.snapshot {
 			newer.add(ks[i])
-		}
-		if i == len(ks)-1 {
-			l.held = kept
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
+	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool { return h.gone })
 	return newer.check(l.r, l.snapshot)
+}
+
+// shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, a newer version with the same keys does not count as a change: the query returns
+// the version of its snapshot, and REPEATABLE READ does not fail. shareKeys returns the positions in ks of the rows that are missing or
+// have other keys.
+func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, err error) {
+	t := l.r.txn()
+	var newer []int
+	err = t.Newest(func() error {
+		return t.GetMany(l.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+			if value == nil || ts > l.snapshot {
+				newer = append(newer, i)
+			}
+			return nil
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, i := range newer {
+		table := l.tableWith(ks[i])
+		var old, row types.Row
+		read := func(lock txn.Locking) (types.Row, error) {
+			value, ok, err := t.Get(l.r.ctx, ks[i], lock)
+			if !ok || err != nil {
+				return nil, err
+			}
+			row := make(types.Row, len(table.Columns))
+			return row, codecOf(table).DecodeRow(row, ks[i], longbytes.Clone(value))
+		}
+		if err := t.Newest(func() (err error) { row, err = read(lock); return err }); err != nil {
+			return nil, err
+		}
+		if old, err = read(txn.Locking{}); err != nil {
+			return nil, err
+		}
+		if old == nil || row == nil || changesKeys(table, old, row) {
+			changed = append(changed, i)
+		}
+	}
+	return changed, nil
+}
+
+// tableWith returns the table or partition of a locked row.
+func (l *lockRowsOp) tableWith(key []byte) *catalog.Table {
+	for _, s := range l.n.Sources {
+		for _, t := range s.Tables {
+			if t.Table.ID == tableOf(key) {
+				return t.Table
+			}
+		}
+	}
+	panic(internalError("no description of table %d, whose row is locked", tableOf(key)))
 }
 
 // recheckRow evaluates the query for the newest version of row i of the input batch. It returns nil if that version does not

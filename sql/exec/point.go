@@ -171,7 +171,7 @@ func (pt *Point) setLocked(in plan.PhysNode) bool {
 // must not be volatile.
 func (pt *Point) setLockedScan(in plan.PhysNode, l *plan.PLockRows) bool {
 	s, ok := in.(*plan.PTableScan)
-	if !ok || len(l.Targets) > 1 || slices.ContainsFunc(s.Filter, isVolatile) || !pt.setScan(s) {
+	if !ok || len(l.Targets) > 1 || l.Targets[0].Strength == kv.LockKeyShare || slices.ContainsFunc(s.Filter, isVolatile) || !pt.setScan(s) {
 		return false
 	}
 	pt.lock = txn.Locking{Strength: l.Targets[0].Strength, Wait: l.Targets[0].Wait, NoWrite: l.Targets[0].NoWrite, Present: true}

@@ -332,7 +332,7 @@ func (w *writer) checkKeys(old, row types.Row, key []byte) error {
 // trigger, the statement already holds this lock. With a weaker lock, other transactions could still add references to the old
 // keys.
 func (w *writer) lockKeys(old, row types.Row, key []byte) error {
-	if len(w.t.Triggers) == 0 || row != nil && !w.changesKeys(old, row) {
+	if len(w.t.Triggers) == 0 || row != nil && !changesKeys(w.t, old, row) {
 		return nil
 	}
 	_, _, err := w.r.withWrites().Get(w.r.ctx, key, txn.ForUpdate)
@@ -341,10 +341,10 @@ func (w *writer) lockKeys(old, row types.Row, key []byte) error {
 
 // changesKeys reports whether two versions of a row differ in a column of a unique index. A foreign key may then refer to the old
 // version.
-func (w *writer) changesKeys(old, row types.Row) bool {
-	for x := range w.t.AllIndexes {
+func changesKeys(t *catalog.Table, old, row types.Row) bool {
+	for x := range t.AllIndexes {
 		for i := 0; i < len(x.Columns) && x.Unique; i++ {
-			if x.Columns[i].Expr == nil && changes(w.t, []catalog.AttNum{x.Columns[i].Num}, old, row) {
+			if x.Columns[i].Expr == nil && changes(t, []catalog.AttNum{x.Columns[i].Num}, old, row) {
 				return true
 			}
 		}

@@ -347,7 +347,7 @@ func (o *updateOp) move(rows []pendingUpdate) error {
 	for chunk := range slices.Chunk(rows, lockChunk) {
 		var changed [][]byte
 		for _, p := range chunk {
-			if p.from.w != p.to.w || p.from.w.changesKeys(p.old, p.row) {
+			if p.from.w != p.to.w || changesKeys(p.from.w.t, p.old, p.row) {
 				changed = append(changed, p.key)
 			}
 		}

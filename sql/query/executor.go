@@ -96,7 +96,9 @@ func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, err
 		ex.state.Txn.Queried = true
 		ownSnapshot := len(ex.state.Active) == 0 || ex.state.OwnSnapshots // otherwise a running statement still needs the present one
 		if ownSnapshot {
-			ex.state.TakeSnapshot(c.Plan, c.staleness)
+			if err := ex.state.TakeSnapshot(c.Plan, c.staleness); err != nil {
+				return nil, err
+			}
 		}
 		if ok, err := ex.state.Txn.Catalog.UseAs(ex.state.Ctx, c.Plan.Uses, c.Plan.Tables); ok || err != nil {
 			return c, err

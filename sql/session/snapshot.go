@@ -23,15 +23,20 @@ const staleAgeMax = time.Minute
 
 // TakeSnapshot starts a statement in the open transaction. Its snapshot is as old as max_staleness permits. tables is
 // the lowest max_staleness of the tables of p.
-func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration) {
+func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration) error {
 	t, clock := s.Txn.KV, s.Node.DB.Clock()
 	// The clock of a writer may be ahead of this one, so its commit may look more recent than it is.
 	age := min(s.stalenessOf(p, tables), staleAgeMax, cmp.Or(s.Node.GCTTL/2, staleAgeMax)) - clock.MaxOffset()
 	if age <= 0 {
 		t.StepStatement()
-		return
+	} else {
+		t.StepStale(max(clock.Now().Add(-age), s.lastWrite, s.Node.Catalog.Snapshot().TablesValidFrom(clock)))
 	}
-	t.StepStale(max(clock.Now().Add(-age), s.lastWrite, s.Node.Catalog.Snapshot().TablesValidFrom(clock)))
+	// Most pipelines have one statement. At SERIALIZABLE, they are not worth the messages.
+	if s.Txn.InBlock() || s.Txn.Block != BlockNone && s.Txn.Isolation == kv.RepeatableRead {
+		return t.HoldSnapshot(s.Ctx)
+	}
+	return nil
 }
 
 // NoteWrite makes all later snapshots of the session include the writes that it has committed.

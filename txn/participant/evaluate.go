@@ -635,7 +635,9 @@ func (e *evaluation) refresh(o *kv.Op) error {
 	if err != nil {
 		return e.unlessMoved(err)
 	}
-	noteRead(e.req.Cache, o.Span(), t.WriteTS, t.ID)
+	if !o.NoWrite {
+		noteRead(e.req.Cache, o.Span(), t.WriteTS, t.ID)
+	}
 	return nil
 }
 

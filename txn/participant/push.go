@@ -62,7 +62,7 @@ func (p *Participant) push(ctx context.Context, req *replica.Request, st *reques
 		}
 	case kv.TxnPending, kv.TxnPrepared:
 		if r.Record != nil && b.Intent {
-			to, err := p.movePrepared(ctx, r.Record, st.pushTS)
+			to, err := kv.MovePrepared(ctx, p.cfg.Sender, r.Record, st.pushTS)
 			if err != nil {
 				return 0, ignorable(ctx, err)
 			}
@@ -83,34 +83,6 @@ func (p *Participant) push(ctx context.Context, req *replica.Request, st *reques
 		}
 	}
 	return 0, nil
-}
-
-// movePrepared moves the commit of a prepared SERIALIZABLE transaction above a reader, if everything that the transaction has
-// read is unchanged at the new timestamp. The pusher must verify this, because the transaction has no coordinator and can stay
-// prepared for days. movePrepared returns the new timestamp, or zero if the reader must wait for the decision.
-func (p *Participant) movePrepared(ctx context.Context, rec *kv.TxnRecord, above hlc.Timestamp) (hlc.Timestamp, error) {
-	to := above.Next()
-	if len(rec.Reads) > 0 {
-		meta := rec.Txn
-		meta.WriteTS = to
-		// With WaitError, this check pushes no further transactions.
-		batch := kv.Batch{Header: kv.Header{Txn: &meta, Wait: kv.WaitError}, Ops: make([]kv.Op, len(rec.Reads))}
-		for i, s := range rec.Reads {
-			batch.Ops[i] = kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: rec.Txn.WriteTS}
-		}
-		err := p.cfg.Sender.Send(ctx, &batch)
-		if _, changed := errors.AsType[*kv.RefreshFailedError](err); changed {
-			return 0, nil
-		}
-		if err != nil {
-			return 0, err
-		}
-	}
-	batch := kv.Batch{Ops: []kv.Op{{Kind: kv.OpPushTxn, Key: rec.Txn.Anchor, PushTxn: &rec.Txn, PushKind: kv.PushPrepared, TS: to}}}
-	if err := p.cfg.Sender.Send(ctx, &batch); err != nil {
-		return 0, err
-	}
-	return batch.Ops[0].PushedTS, nil
 }
 
 // pushersMax is the maximum number of pushes that one request sends at the same time.

@@ -63,9 +63,10 @@ func whole(s *plan.PTableScan) bool {
 	return s.Covering && s.Index == &s.Table.Primary && len(s.Filter) == 0
 }
 
-// lockable reports whether n consists of projections, filters and sorts over a scan of the only target.
+// lockable reports whether n consists of projections, filters and sorts over a scan of the only target. A scan cannot lock FOR KEY
+// SHARE, because it would return the newest version instead of that of the snapshot.
 func lockable(n plan.Node, targets []plan.LockTarget) bool {
-	if len(targets) > 1 {
+	if len(targets) > 1 || targets[0].Strength == kv.LockKeyShare {
 		return false
 	}
 	for {

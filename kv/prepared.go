@@ -1,0 +1,36 @@
+package kv
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+)
+
+// MovePrepared moves the commit of a prepared SERIALIZABLE transaction above a timestamp, if everything that the transaction has
+// read is unchanged there. The caller verifies this, because the transaction has no coordinator and can stay prepared for days.
+// MovePrepared returns the new timestamp, or zero if the transaction cannot move.
+func MovePrepared(ctx context.Context, s Sender, rec *TxnRecord, above hlc.Timestamp) (hlc.Timestamp, error) {
+	to := above.Next()
+	if len(rec.Reads) > 0 {
+		meta := rec.Txn
+		meta.WriteTS = to
+		// With WaitError, this check pushes no further transactions.
+		batch := Batch{Header: Header{Txn: &meta, Wait: WaitError}, Ops: make([]Op, len(rec.Reads))}
+		for i, read := range rec.Reads {
+			batch.Ops[i] = Op{Kind: OpRefresh, Key: read.Start, EndKey: read.End, RefreshFrom: rec.Txn.WriteTS}
+		}
+		err := s.Send(ctx, &batch)
+		if _, changed := errors.AsType[*RefreshFailedError](err); changed {
+			return 0, nil
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	batch := Batch{Ops: []Op{{Kind: OpPushTxn, Key: rec.Txn.Anchor, PushTxn: &rec.Txn, PushKind: PushPrepared, TS: to}}}
+	if err := s.Send(ctx, &batch); err != nil {
+		return 0, err
+	}
+	return batch.Ops[0].PushedTS, nil
+}

@@ -1,0 +1,125 @@
+package testcluster
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+var isolationLevels = []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"}
+
+// eachPlacement calls f with three sessions, for each way to give them different nodes, and with all on one node. The clocks of the nodes
+// differ by skew.
+func eachPlacement(t *testing.T, skew time.Duration, f func(where string, a, b, c *Session)) {
+	cluster := Start(t, Options{})
+	exec(t, connect(t, cluster, 1), "CREATE TABLE x (a int); CREATE TABLE y (a int); CREATE TABLE o (a int); ALTER SYSTEM SET max_prepared_transactions = 1")
+	cluster.Clock(1).Set(skew)
+	cluster.Clock(3).Set(-skew)
+	for _, at := range [][3]int{{2, 2, 2}, {1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
+		f(fmt.Sprint("nodes ", at), connect(t, cluster, at[0]), connect(t, cluster, at[1]), connect(t, cluster, at[2]))
+	}
+}
+
+const countBoth = "SELECT (SELECT count(*) FROM x), (SELECT count(*) FROM y)"
+
+// TestSnapshotHasOnlyEarlierCommits checks that the first query divides the commits, even if it reads no table.
+func TestSnapshotHasOnlyEarlierCommits(t *testing.T) {
+	for _, k := range []struct {
+		level string
+		skew  time.Duration
+	}{{"REPEATABLE READ", 0}, {"REPEATABLE READ", 50 * time.Millisecond}, {"SERIALIZABLE", 0}} {
+		Simulate(t, func(t *testing.T) {
+			eachPlacement(t, k.skew, func(where string, writer, reader, other *Session) {
+				for _, level := range isolationLevels {
+					for _, first := range []string{"SELECT FROM o", "SELECT pg_current_wal_lsn()"} {
+						for _, commit := range [][2]string{{"SELECT", "COMMIT"}, {"PREPARE TRANSACTION 'p'", "COMMIT PREPARED 'p'"}} {
+							exec(t, other, "DELETE FROM x; DELETE FROM y")
+							exec(t, writer, "BEGIN ISOLATION LEVEL "+level+"; SELECT FROM o; INSERT INTO x VALUES (1)")
+							exec(t, writer, commit[0])
+							exec(t, other, "INSERT INTO y VALUES (1)")
+							exec(t, reader, "BEGIN ISOLATION LEVEL "+k.level+"; "+first)
+							exec(t, other, "INSERT INTO y VALUES (2)")
+							exec(t, writer, commit[1])
+							require.Equal(t, [][]string{{"0", "1"}}, exec(t, reader, countBoth), "%v, %s: %s, %s at %s", k, where, first, commit[1], level)
+							exec(t, reader, "COMMIT")
+						}
+					}
+				}
+			})
+		})
+	}
+}
+
+// TestCommitBeforeChangedRead checks a SERIALIZABLE writer whose read has changed. It commits before that change, unless a snapshot of
+// REPEATABLE READ would then see it.
+func TestCommitBeforeChangedRead(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		eachPlacement(t, 0, func(where string, writer, reader, other *Session) {
+			for _, k := range []struct {
+				level       string
+				readerFirst bool
+				failure     string
+			}{{"REPEATABLE READ", true, ""}, {"SERIALIZABLE", true, ""}, {"REPEATABLE READ", false, "40001"}} {
+				exec(t, other, "DELETE FROM x; DELETE FROM y")
+				exec(t, writer, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM x; SELECT FROM y; INSERT INTO x VALUES (1)")
+				begin := "BEGIN ISOLATION LEVEL " + k.level + "; SELECT FROM o"
+				if k.readerFirst {
+					exec(t, reader, begin)
+				}
+				exec(t, other, "INSERT INTO y VALUES (1)")
+				if !k.readerFirst {
+					exec(t, reader, begin)
+				}
+				_, err := writer.Exec(t.Context(), "COMMIT")
+				require.Equal(t, k.failure, SQLState(err), "%s: %v", where, k)
+				require.Equal(t, [][]string{{"0"}}, exec(t, reader, "SELECT count(*) FROM x"), "%s: %v", where, k)
+				exec(t, reader, "COMMIT")
+			}
+		})
+	})
+}
+
+// TestKeysAndSnapshots checks which version of a row FOR KEY SHARE and foreign keys use. The results are those of PostgreSQL.
+func TestKeysAndSnapshots(t *testing.T) {
+	const keyShare = "SELECT FROM p WHERE k = 1 AND n = 0 FOR KEY SHARE"
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		one, two := connect(t, c, 2), connect(t, c, 3)
+		exec(t, one, "CREATE TABLE p (k int PRIMARY KEY, u int UNIQUE, n int DEFAULT 0); CREATE TABLE c (k int REFERENCES p, u int REFERENCES p (u))")
+		for _, k := range []struct {
+			change, statement string
+			// These are the outcomes at READ COMMITTED beside the open change, and at REPEATABLE READ after its commit.
+			waits         bool
+			beside, after string
+		}{
+			{"UPDATE p SET n = 1", keyShare, false, "SELECT 1", "SELECT 1"},
+			{"SELECT FROM p FOR UPDATE; UPDATE p SET u = 2, n = 1", keyShare, true, "SELECT 0", "40001"},
+			{"DELETE FROM p", keyShare, true, "SELECT 0", "40001"},
+			{"UPDATE p SET n = 1", "INSERT INTO c VALUES (1, 1)", false, "INSERT 0 1", "INSERT 0 1"},
+			{"INSERT INTO p VALUES (2, 2)", "INSERT INTO c VALUES (2, NULL)", false, "23503", "23503"},
+			{"INSERT INTO p VALUES (2, 2)", "INSERT INTO c VALUES (NULL, 2)", false, "23503", "23503"},
+			{"DELETE FROM p", "INSERT INTO c VALUES (1, NULL)", true, "23503", "40001"},
+			{"UPDATE p SET k = 2", "INSERT INTO c VALUES (1, NULL)", true, "23503", "40001"},
+			{"UPDATE p SET u = 2", "INSERT INTO c VALUES (NULL, 1)", true, "23503", "40001"},
+		} {
+			const reset = "DELETE FROM c; DELETE FROM p; INSERT INTO p VALUES (1, 1)"
+			exec(t, one, reset)
+			exec(t, one, "BEGIN; "+k.change)
+			exec(t, two, "BEGIN ISOLATION LEVEL READ COMMITTED; SELECT")
+			waits, outcome := begun(t, two, k.statement)
+			require.Equal(t, k.waits, waits, "%v", k)
+			exec(t, one, "COMMIT")
+			require.Equal(t, k.beside, outcome(), "%v", k)
+			exec(t, two, "ROLLBACK")
+
+			exec(t, one, reset)
+			exec(t, two, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT")
+			exec(t, one, k.change)
+			_, outcome = begun(t, two, k.statement)
+			require.Equal(t, k.after, outcome(), "%v", k)
+			exec(t, two, "ROLLBACK")
+		}
+	})
+}

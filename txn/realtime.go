@@ -1,0 +1,146 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// This file keeps a snapshot from seeing a transaction that commits after it.
+//
+// The timestamp cache only protects keys that the snapshot has already read. For all other keys, a later commit needs a later
+// timestamp. Two rules provide it:
+//
+//   - A transaction that keeps its snapshot first moves the clocks of all nodes to it (HoldSnapshot).
+//   - A commit takes the present time of its node (approachPresent).
+//
+// A SERIALIZABLE transaction cannot commit above a change of its reads (I12). It takes the timestamp just below the first such change
+// instead, which puts it before that writer in the serial order. It fails if this timestamp is not above all snapshots of REPEATABLE READ.
+// A later SERIALIZABLE snapshot may see it, which agrees with the serial order.
+//
+// The latest possible timestamp also avoids failures. A writer W must commit above the readers of its writes, and below the
+// transactions that have changed its reads. If these have committed as late as possible, W fails only if one of them has committed before
+// a reader of W. That is the "dangerous structure" at which PostgreSQL fails, too (Ports and Grittner, "Serializable Snapshot Isolation in
+// PostgreSQL", VLDB 2012, section 3.3).
+
+// HoldSnapshot prepares the present snapshot for use by several statements. Afterwards it contains all earlier commits, and no later
+// one. For this, the snapshot may move forward as in Settle. HoldSnapshot does nothing at READ COMMITTED, for a snapshot in the past,
+// and if it has been called before.
+//
+// REPEATABLE READ needs two rounds of messages to all nodes: one reads their clocks, and one announces the result. SERIALIZABLE needs
+// neither for its own guarantee. It makes only the first round, and gives up if a node is slow.
+func (t *Txn) HoldSnapshot(ctx context.Context) error {
+	if t.snapshot.held || t.snapshot.stale || t.status != statusOpen || t.meta.Isolation == kv.ReadCommitted || !t.opts.AsOf.IsZero() {
+		return nil
+	}
+	db := t.db
+	if t.meta.Isolation == kv.RepeatableRead {
+		if err := t.Settle(ctx); err != nil {
+			return err
+		}
+		db.NoteSnapshot(t.meta.ReadTS)
+		db.askClocksBriefly(ctx, t.meta.ReadTS) // the clock of a node that does not answer catches up within the maximum offset
+	} else if t.meta.ReadTS >= hlc.Timestamp(db.askClocksAfter.Load()) {
+		if latest, ok := db.askClocksBriefly(ctx, 0); ok {
+			if err := t.settleAt(ctx, latest); err != nil {
+				return err
+			}
+		}
+	}
+	t.snapshot.held = true
+	return nil
+}
+
+// askClocksPause is the time for which SERIALIZABLE does not ask for the clocks after a node has not answered.
+const askClocksPause = time.Second
+
+// askClocksBriefly calls Config.LatestClock, and reports whether all nodes have answered within a quarter of the maximum clock offset.
+func (db *DB) askClocksBriefly(ctx context.Context, held hlc.Timestamp) (latest hlc.Timestamp, ok bool) {
+	if db.cfg.LatestClock == nil {
+		return 0, true
+	}
+	callCtx, cancel := context.WithTimeout(ctx, db.cfg.Clock.MaxOffset()/4)
+	defer cancel()
+	latest, err := db.cfg.LatestClock(callCtx, held)
+	if err != nil && ctx.Err() == nil {
+		db.askClocksAfter.Store(uint64(db.cfg.Clock.Now().Add(askClocksPause)))
+	}
+	return latest, err == nil
+}
+
+// NoteSnapshot makes the transactions of this node commit above ts from now on. The node's clock must have reached ts.
+func (db *DB) NoteSnapshot(ts hlc.Timestamp) {
+	for {
+		old := db.heldSnapshot.Load()
+		if old >= uint64(ts) || db.heldSnapshot.CompareAndSwap(old, uint64(ts)) {
+			return
+		}
+	}
+}
+
+// approachesMax limits the timestamps that approachPresent tries. Each attempt finds one change, but not necessarily the first.
+const approachesMax = 3
+
+// approachPresent moves the commit timestamp to the present time, or as near to it as the reads of a SERIALIZABLE transaction permit.
+// It neither waits for other transactions nor moves them, unless a snapshot of REPEATABLE READ requires a later timestamp.
+func (t *Txn) approachPresent(ctx context.Context) error {
+	held := hlc.Timestamp(t.db.heldSnapshot.Load())
+	to := t.db.cfg.Clock.Now()
+	if t.meta.Isolation != kv.Serializable {
+		t.meta.WriteTS = max(t.meta.WriteTS, to)
+		return nil
+	}
+	others, written := t.divideReads()
+	for i := 0; i < approachesMax && to > max(t.meta.ReadTS, t.meta.WriteTS); i++ {
+		// A refresh keeps all writes of its keys from going below it, also those of this transaction. So the written spans come last,
+		// when no change is left that could require an earlier timestamp.
+		var err error
+		if len(others) > 0 || len(written) > 1 {
+			err = t.refreshSpans(ctx, others, written, to, kv.WaitError)
+		}
+		if err == nil {
+			err = t.refreshSpans(ctx, written, nil, to, kv.WaitError)
+		}
+		if err == nil {
+			moveReadTS(&t.meta, to)
+			break
+		}
+		retry, changed := errors.AsType[*kv.RetryError](err)
+		if !changed {
+			return err
+		}
+		to = max(min(to, retry.Conflict.Since), t.meta.ReadTS).Prev()
+	}
+	if held >= t.meta.ReadTS {
+		return t.moveTo(ctx, held.Next(), kv.RetryPushed, kv.Conflict{})
+	}
+	return nil
+}
+
+// divideReads returns the read spans without and with buffered writes. It leaves out the single keys that the transaction has written
+// under a lock, for the reason that readSet.locked gives.
+func (t *Txn) divideReads() (others, written []keys.Span) {
+	var locked map[string]bool
+	for _, s := range t.readSpans() {
+		if !t.buf.any(s.Start, endOf(s)) {
+			others = append(others, s)
+			continue
+		}
+		if s.IsPoint() && locked == nil {
+			locked = make(map[string]bool, len(t.locks.keys))
+			for _, l := range t.locks.keys {
+				if preventsWrites(l.Strength) && l.ReadTS <= t.meta.ReadTS {
+					locked[string(l.Key)] = true
+				}
+			}
+		}
+		if !s.IsPoint() || !locked[string(s.Start)] {
+			written = append(written, s)
+		}
+	}
+	return others, written
+}
