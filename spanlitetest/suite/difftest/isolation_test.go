@@ -36,6 +36,8 @@ const (
 	isolationReasons = "testdata/isolation/reasons.txt"
 	// isolationDatabase is the name that the specs expect.
 	isolationDatabase = "isolation_regression"
+	// internals begins the reason of a spec that tests PostgreSQL's storage.
+	internals = "storage internals"
 	// permutationsMax divides a long spec into parts, which can run in parallel.
 	permutationsMax = 250
 )
@@ -180,6 +182,7 @@ func (s *isolationSuite) print(w io.Writer, specs int) {
 		}
 		row("\n"+target.name, func(v isolation.Verdict) any { return v }, "")
 		total, permutations, agreeing, good := verdictCounts{}, 0, 0, 0
+		portable := verdictCounts{}
 		for _, name := range slices.Sorted(maps.Keys(bySpec)) {
 			counts, ok := bySpec[name], true
 			var reasons []string
@@ -193,6 +196,11 @@ func (s *isolationSuite) print(w io.Writer, specs int) {
 			if ok {
 				good++
 			}
+			if !slices.ContainsFunc(reasons, func(r string) bool { return strings.HasPrefix(r, internals) }) {
+				for v, n := range counts {
+					portable[v] += n
+				}
+			}
 			if ok && counts[isolation.Valid] == 0 {
 				agreeing++
 				continue
@@ -201,6 +209,9 @@ func (s *isolationSuite) print(w io.Writer, specs int) {
 		}
 		row("total", func(v isolation.Verdict) any { return total[v] }, fmt.Sprintf("%s permutations agree or are valid; of %d specs, %d agree and %d more are valid",
 			percent(total[isolation.Agrees]+total[isolation.Valid], permutations), len(bySpec), agreeing, good-agreeing))
+		ok := portable[isolation.Agrees] + portable[isolation.Valid]
+		row("without "+internals, func(v isolation.Verdict) any { return portable[v] },
+			percent(ok, ok+portable[isolation.Aborts]+portable[isolation.Blocks]+portable[isolation.Differs])+" permutations agree or are valid")
 	}
 	for _, known := range s.reasons {
 		if complete && !known.used {

@@ -18,9 +18,12 @@
 //
 // # Checks
 //
-// Two checks can show that an output is valid:
+// Three checks can show that an output is valid:
 //
-//   - The output differs only in the order of rows, in steps without ORDER BY.
+//   - The output differs only in the order of rows, in steps without ORDER BY, and in the order of notices. The order
+//     in which a statement evaluates its expressions is not specified.
+//   - PostgreSQL gives the same results, notices and final tables without any wait, if each step that has waited is sent only
+//     at the end of its wait (delayed.go).
 //   - All transaction blocks are SERIALIZABLE, and PostgreSQL gives the same results and the same final tables if the
 //     transactions run one after the other (serial.go). No more transactions have failed than in the expected output.
 //     The check leaves out the transactions that abort, so it does not verify what they have read.

@@ -78,6 +78,7 @@ func TestClassify(t *testing.T) {
 		{"another order despite ORDER BY", a + rows + b + c + reversed + bDone + d, Differs},
 		{"another row", a + table("n", "1", "3") + b + c + rows + bDone + d, Differs},
 		{"a row twice", a + table("n", "2", "1", "1") + b + c + rows + bDone + d, Differs},
+		{"a notice", a + rows + "s1: NOTICE:  x\n" + b + c + rows + bDone + d, Differs},
 		{"a conflict", a + rows + b + c + rows + bDone + failure + d, Aborts},
 		{"a deadlock", a + rows + b + c + "ERROR:  deadlock detected\n" + bDone + d, Aborts},
 		{"another error", a + rows + b + c + rows + bDone + "ERROR:  no\n" + d, Differs},
@@ -96,6 +97,44 @@ func TestClassify(t *testing.T) {
 	}
 	require.False(t, p.waitsMore(a+rows+b))
 	require.True(t, p.waitsMore("step a: A"+waiting))
+}
+
+func TestOrderOfNotices(t *testing.T) {
+	const a, b, one, two = "step a: A\n", "step b: B\n", "s: NOTICE:  one\n", "s: NOTICE:  two\n"
+	p := only(t, "session s step a {A} step b {B}", "a b", one+two+a+b)
+	require.Equal(t, Valid, p.classify(two+a+one+b))
+	require.Equal(t, Differs, p.classify(one+one+a+b))
+	require.Equal(t, Differs, p.classify(one+one+two+a+b))
+}
+
+func TestDelayed(t *testing.T) {
+	const w, c, r, probe = "step w: W\n", "step c: C\n", "step r: R\n", "step probe: SELECT 'tables' AS probe;\n"
+	const waits = w + "step r: R" + waiting + c + "step r: <... completed>\n"
+	p := only(t, "session s1 step w {W} step c {C} session s2 step r {R}", "w r c", waits+table("n", "0"))
+	for _, tc := range []struct {
+		name, output, tables string
+		want                 Verdict
+	}{
+		{"the result of a later start", waits + table("n", "1"), "x", Valid},
+		{"another result", waits + table("n", "2"), "x", Differs},
+		{"a lost write", waits + table("n", "1"), "", Differs},
+		{"a notice", waits + table("n", "1") + "s2: NOTICE:  x\n", "x", Differs},
+		{"no wait", w + r + table("n", "1") + c, "x", Differs},
+	} {
+		subject := func(_ context.Context, spec string, _ func(string) bool) (string, error) {
+			if strings.Contains(spec, "probe") {
+				return tc.output + probe + checksums(tc.tables), nil
+			}
+			return tc.output, nil
+		}
+		reference := func(_ context.Context, spec string, _ func(string) bool) (string, error) {
+			require.Contains(t, spec, `permutation "w" "c" "r" "probe"`)
+			return w + c + r + table("n", "1") + probe + checksums("x"), nil
+		}
+		verdict, _, err := p.Judge(t.Context(), subject, reference)
+		require.NoError(t, err)
+		require.Equal(t, tc.want, verdict, tc.name)
+	}
 }
 
 func TestCheckApplies(t *testing.T) {

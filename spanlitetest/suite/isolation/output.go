@@ -28,6 +28,8 @@ func (v Verdict) OK() bool { return v == Agrees || v == Valid }
 type history struct {
 	setup   string
 	results []result // of the steps that have started
+	// notices has the notices of all sessions, sorted. The output does not say to which step a notice belongs.
+	notices []string
 }
 
 // result is the output of a step. That of the last step to complete includes the output of the teardowns.
@@ -35,6 +37,8 @@ type result struct {
 	waited bool
 	// done is the number of steps that had started when this one completed, or never.
 	done int
+	// rank is the number of steps that had completed before this one.
+	rank int
 	text string
 }
 
@@ -49,7 +53,9 @@ const (
 // parseOutput divides the output of a permutation, which may be incomplete.
 func parseOutput(steps []*step, output string) *history {
 	h := &history{results: make([]result, 0, len(steps))}
-	text := &h.setup
+	h.notices = slices.Sorted(slices.Values(notice.FindAllString(output, -1)))
+	output = notice.ReplaceAllString(output, "")
+	text, completed := &h.setup, 0
 lines:
 	for output != "" && output != stuck {
 		if n := len(h.results); n < len(steps) {
@@ -59,8 +65,8 @@ lines:
 				continue
 			}
 			if rest, ok := strings.CutPrefix(output, start+"\n"); ok {
-				h.results, output = append(h.results, result{done: n + 1}), rest
-				text = &h.results[n].text
+				h.results, output = append(h.results, result{done: n + 1, rank: completed}), rest
+				text, completed = &h.results[n].text, completed+1
 				continue
 			}
 		}
@@ -68,6 +74,7 @@ lines:
 			rest, ok := strings.CutPrefix(output, "step "+steps[i].name+": <... completed>\n")
 			if r := &h.results[i]; ok && r.done == never {
 				r.done, text, output = len(h.results), &r.text, rest
+				r.rank, completed = completed, completed+1
 				continue lines
 			}
 		}
@@ -80,6 +87,8 @@ lines:
 var (
 	// conflict matches the errors after which a client should repeat its transaction.
 	conflict = regexp.MustCompile(`(?m)^ERROR:  (could not serialize access|deadlock detected)`)
+	// notice matches a notice, which begins with the name of its session.
+	notice = regexp.MustCompile(`(?m)^\w+: NOTICE:  .*\n`)
 	// resultSet matches the line below the names of the columns, the rows, and their number.
 	resultSet = regexp.MustCompile(`(?ms)^-[-+]*\n(.*?)^\(\d+ rows?\)$`)
 	orderBy   = regexp.MustCompile(`(?i)\border\s+by\b`)
@@ -151,7 +160,8 @@ func (p *Permutation) classify(output string) Verdict {
 		return verdict
 	case strings.HasSuffix(output, stuck): // in a teardown
 		return Blocks
-	case sortRows(output) != sortRows(p.Expected):
+	case !slices.Equal(got.notices, want.notices),
+		sortRows(notice.ReplaceAllString(output, "")) != sortRows(notice.ReplaceAllString(p.Expected, "")):
 		return Differs
 	}
 	return Valid

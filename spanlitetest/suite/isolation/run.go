@@ -15,8 +15,8 @@ import (
 // to wait, the runner calls stop with the output so far. It gives up if stop returns true.
 type Runner func(ctx context.Context, spec string, stop func(output string) bool) (string, error)
 
-// Judge runs the permutation on subject, and returns the verdict and the output. The reference is PostgreSQL. It runs the serial
-// orders.
+// Judge runs the permutation on subject, and returns the verdict and the output. The reference is PostgreSQL. It runs other orders
+// of the steps.
 func (p *Permutation) Judge(ctx context.Context, subject, reference Runner) (Verdict, string, error) {
 	run, transactions := p, p.transactions()
 	if transactions != nil {
@@ -33,6 +33,9 @@ func (p *Permutation) Judge(ctx context.Context, subject, reference Runner) (Ver
 		verdict = Blocks // earlier differences may be valid, but the check needs the whole output
 	case got.complete(run):
 		verdict, err = run.judgeSerial(ctx, transactions, got, reference)
+	}
+	if verdict == Differs && err == nil {
+		verdict, err = p.judgeDelayed(ctx, output, subject, reference)
 	}
 	return verdict, output, err
 }
