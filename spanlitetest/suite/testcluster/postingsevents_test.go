@@ -118,13 +118,14 @@ func TestPostingsWhenSnapshotMoves(t *testing.T) {
 					replicated(t, c, 1)
 					moveLease(t, c, splitLists(t, c, s, "doc", 1900)[0], 2)
 					exec(t, s, test.before)
+					// The snapshot of a block would not move.
+					exec(t, s, "SET default_transaction_isolation = '"+level+"'")
 					time.Sleep(time.Second) // until these writes are certain
 					c.Clock(2).Set(100 * time.Millisecond)
 
 					found := make(chan [][]string)
 					go func() {
-						rows, err := s.Exec(t.Context(), fmt.Sprintf(
-							"SET TRANSACTION ISOLATION LEVEL %s; SELECT (SELECT 0 FROM pg_sleep(0.1)) + (%s)", level, search))
+						rows, err := s.Exec(t.Context(), "SELECT (SELECT 0 FROM pg_sleep(0.1)) + ("+search+")")
 						assert.NoError(t, err)
 						found <- rows
 					}()
