@@ -69,7 +69,7 @@ func (s *Session) suspend(p *portal, x execution) error {
 func (s *Session) conclude(x execution, send func() error) error {
 	if !x.endsTransaction(&s.state.Txn) {
 		if t := s.state.Txn.KV; t != nil {
-			t.EndStatement()
+			t.FixSnapshot()
 		}
 		s.state.Txn.Statements++
 		return send()

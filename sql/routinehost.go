@@ -115,6 +115,7 @@ func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
 		return run()
 	}
 	return h.retrier.statement(retryPolicy{newSnapshot: true, undoes: session.MayWrite(p.Physical())}, func(bool) error {
+		h.state.Txn.KV.FixSnapshot()
 		h.state.Txn.KV.StepStatement()
 		return run()
 	})

@@ -27,7 +27,7 @@
 // if a lock was granted on a newer version, if a read was uncertain, or if the commit timestamp was pushed. Then it
 // verifies that no span has changed in between (refresh.go), and continues at the later timestamp. If a span has
 // changed, the error is a *kv.RetryError. READ COMMITTED takes a new timestamp per statement (StepStatement).
-// REPEATABLE READ keeps its timestamp after the first read or query (EndStatement), unless a read was uncertain.
+// REPEATABLE READ keeps its timestamp after the first read or query (FixSnapshot), unless a read was uncertain.
 //
 // A commit takes the present time if it can, so that no earlier snapshot sees it (realtime.go).
 //

@@ -99,7 +99,7 @@ func (t *Txn) approachPresent(ctx context.Context) error {
 		// A refresh keeps all writes of its keys from going below it, also those of this transaction. So the written spans come last,
 		// when no change is left that could require an earlier timestamp.
 		var err error
-		if len(others) > 0 || len(written) > 1 {
+		if len(others) > 0 || len(written) > 1 || len(written) == 1 && !written[0].IsPoint() { // a span may be in several ranges
 			err = t.refreshSpans(ctx, others, written, to, kv.WaitError)
 		}
 		if err == nil {

@@ -293,9 +293,9 @@ func (t *Txn) SetWindow(from, until hlc.Timestamp) {
 // was read yet, because the snapshot is taken by the first statement and not by BEGIN.
 func (t *Txn) StepStatement() { t.step() }
 
-// EndStatement fixes the snapshot above READ COMMITTED if a statement has taken one, even if it has read nothing. Until then, the first
-// statement may still move the snapshot instead of failing.
-func (t *Txn) EndStatement() {
+// FixSnapshot keeps the snapshot above READ COMMITTED if a statement has taken one, even if it has read nothing. Until then, the first
+// statement may still move the snapshot instead of failing. Callers use it when that statement ends, or starts another one.
+func (t *Txn) FixSnapshot() {
 	if t.snapshot.taken && t.meta.Isolation != kv.ReadCommitted {
 		t.snapshot.used = true
 	}
@@ -363,6 +363,7 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
+	t.FixSnapshot() // of a statement that has failed
 	if s.seq < t.inserts.first {
 		t.abandonInserts()
 	}

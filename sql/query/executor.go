@@ -95,6 +95,9 @@ func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, err
 		ex.state.EnsureTxn()
 		ex.state.Txn.Queried = true
 		ownSnapshot := len(ex.state.Active) == 0 || ex.state.OwnSnapshots // otherwise a running statement still needs the present one
+		if len(ex.state.Active) > 0 {
+			ex.state.Txn.KV.FixSnapshot()
+		}
 		if ownSnapshot {
 			if err := ex.state.TakeSnapshot(c.Plan, c.staleness); err != nil {
 				return nil, err

@@ -11,12 +11,13 @@ import (
 
 // judgeDelayed classifies an output that differs. It runs the permutation once more, with the probe.
 func (p *Permutation) judgeDelayed(ctx context.Context, output string, subject, reference Runner) (Verdict, error) {
-	if !p.mayBeDelayed(p, probeOutput.ReplaceAllString(output, "")) {
+	first := probeOutput.ReplaceAllString(output, "")
+	if !p.mayBeDelayed(p, first) {
 		return Differs, nil
 	}
 	run := p.withProbe()
 	output, err := subject(ctx, run.input(), p.waitsMore)
-	if err != nil || !p.mayBeDelayed(run, output) {
+	if err != nil || !p.mayBeDelayed(run, output) || probeOutput.ReplaceAllString(output, "") != first {
 		return Differs, err
 	}
 	got := parseOutput(run.steps, output)
@@ -32,7 +33,7 @@ func (p *Permutation) judgeDelayed(ctx context.Context, output string, subject, 
 	}
 	output, err = reference(ctx, delayed.input(), delayed.waitsMore)
 	want := parseOutput(delayed.steps, output)
-	if err != nil || !want.complete(delayed) || want.setup != got.setup || !slices.Equal(want.notices, got.notices) {
+	if err != nil || !want.complete(delayed) || want.setup != got.setup || len(want.notices)+len(got.notices) > 0 {
 		return Differs, err
 	}
 	for i, at := range order {

@@ -20,7 +20,7 @@
 //
 // Three checks can show that an output is valid:
 //
-//   - The output differs only in the order of rows, in steps without ORDER BY, and in the order of notices. The order
+//   - The output differs only in the order of rows, in steps without ORDER BY, and in the order of one step's notices. The order
 //     in which a statement evaluates its expressions is not specified.
 //   - PostgreSQL gives the same results, notices and final tables without any wait, if each step that has waited is sent only
 //     at the end of its wait (delayed.go).

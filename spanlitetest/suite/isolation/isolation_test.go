@@ -102,7 +102,8 @@ func TestClassify(t *testing.T) {
 func TestOrderOfNotices(t *testing.T) {
 	const a, b, one, two = "step a: A\n", "step b: B\n", "s: NOTICE:  one\n", "s: NOTICE:  two\n"
 	p := only(t, "session s step a {A} step b {B}", "a b", one+two+a+b)
-	require.Equal(t, Valid, p.classify(two+a+one+b))
+	require.Equal(t, Valid, p.classify(two+one+a+b))
+	require.Equal(t, Differs, p.classify(two+a+one+b))
 	require.Equal(t, Differs, p.classify(one+one+a+b))
 	require.Equal(t, Differs, p.classify(one+one+two+a+b))
 }

@@ -1,6 +1,7 @@
 package isolation
 
 import (
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -28,11 +29,12 @@ func (v Verdict) OK() bool { return v == Agrees || v == Valid }
 type history struct {
 	setup   string
 	results []result // of the steps that have started
-	// notices has the notices of all sessions, sorted. The output does not say to which step a notice belongs.
-	notices []string
+	// notices has the notices that belong to no step yet, by session.
+	notices map[string][]string
 }
 
-// result is the output of a step. That of the last step to complete includes the output of the teardowns.
+// result is the output of a step. That of the last step to complete includes the output of the teardowns. The text begins with the
+// notices that the session has received since its previous step, sorted.
 type result struct {
 	waited bool
 	// done is the number of steps that had started when this one completed, or never.
@@ -52,10 +54,14 @@ const (
 
 // parseOutput divides the output of a permutation, which may be incomplete.
 func parseOutput(steps []*step, output string) *history {
-	h := &history{results: make([]result, 0, len(steps))}
-	h.notices = slices.Sorted(slices.Values(notice.FindAllString(output, -1)))
-	output = notice.ReplaceAllString(output, "")
+	h := &history{results: make([]result, 0, len(steps)), notices: map[string][]string{}}
 	text, completed := &h.setup, 0
+	complete := func(at int) {
+		r, session := &h.results[at], steps[at].session.name
+		r.done, r.rank, r.text = len(h.results), completed, strings.Join(slices.Sorted(slices.Values(h.notices[session])), "")
+		delete(h.notices, session)
+		text, completed = &r.text, completed+1
+	}
 lines:
 	for output != "" && output != stuck {
 		if n := len(h.results); n < len(steps) {
@@ -65,21 +71,26 @@ lines:
 				continue
 			}
 			if rest, ok := strings.CutPrefix(output, start+"\n"); ok {
-				h.results, output = append(h.results, result{done: n + 1, rank: completed}), rest
-				text, completed = &h.results[n].text, completed+1
+				h.results, output = append(h.results, result{}), rest
+				complete(n)
 				continue
 			}
 		}
 		for i := range h.results {
 			rest, ok := strings.CutPrefix(output, "step "+steps[i].name+": <... completed>\n")
-			if r := &h.results[i]; ok && r.done == never {
-				r.done, text, output = len(h.results), &r.text, rest
-				r.rank, completed = completed, completed+1
+			if ok && h.results[i].done == never {
+				output = rest
+				complete(i)
 				continue lines
 			}
 		}
 		line, rest, _ := strings.Cut(output, "\n")
-		*text, output = *text+line+"\n", rest
+		if m := notice.FindStringSubmatch(line + "\n"); m != nil {
+			h.notices[m[1]] = append(h.notices[m[1]], m[0])
+		} else {
+			*text += line + "\n"
+		}
+		output = rest
 	}
 	return h
 }
@@ -88,7 +99,7 @@ var (
 	// conflict matches the errors after which a client should repeat its transaction.
 	conflict = regexp.MustCompile(`(?m)^ERROR:  (could not serialize access|deadlock detected)`)
 	// notice matches a notice, which begins with the name of its session.
-	notice = regexp.MustCompile(`(?m)^\w+: NOTICE:  .*\n`)
+	notice = regexp.MustCompile(`(?m)^(\w+): NOTICE:  .*\n`)
 	// resultSet matches the line below the names of the columns, the rows, and their number.
 	resultSet = regexp.MustCompile(`(?ms)^-[-+]*\n(.*?)^\(\d+ rows?\)$`)
 	orderBy   = regexp.MustCompile(`(?i)\border\s+by\b`)
@@ -160,7 +171,7 @@ func (p *Permutation) classify(output string) Verdict {
 		return verdict
 	case strings.HasSuffix(output, stuck): // in a teardown
 		return Blocks
-	case !slices.Equal(got.notices, want.notices),
+	case !maps.EqualFunc(got.notices, want.notices, slices.Equal),
 		sortRows(notice.ReplaceAllString(output, "")) != sortRows(notice.ReplaceAllString(p.Expected, "")):
 		return Differs
 	}

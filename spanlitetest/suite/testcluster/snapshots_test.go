@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 var isolationLevels = []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"}
@@ -120,6 +123,46 @@ func TestKeysAndSnapshots(t *testing.T) {
 			_, outcome = begun(t, two, k.statement)
 			require.Equal(t, k.after, outcome(), "%v", k)
 			exec(t, two, "ROLLBACK")
+		}
+	})
+}
+
+// TestSnapshotOfFunctionsAndErrors checks that neither a function nor an error in the first query gives the transaction a new snapshot.
+func TestSnapshotOfFunctionsAndErrors(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		reader, writer := connect(t, c, 1), connect(t, c, 1)
+		exec(t, writer, `CREATE TABLE x (a int); CREATE FUNCTION late() RETURNS SETOF x LANGUAGE plpgsql AS
+			$$ BEGIN PERFORM pg_advisory_xact_lock(7); RETURN QUERY TABLE x; END $$`)
+		for _, level := range isolationLevels[1:] {
+			exec(t, writer, "DELETE FROM x; SELECT pg_advisory_lock(7)")
+			exec(t, reader, "BEGIN ISOLATION LEVEL "+level)
+			_, outcome := begun(t, reader, "SELECT late()")
+			exec(t, writer, "INSERT INTO x VALUES (1)")
+			exec(t, writer, "SELECT pg_advisory_unlock(7)")
+			require.Equal(t, "SELECT 0", outcome(), level)
+
+			exec(t, reader, "COMMIT; BEGIN ISOLATION LEVEL "+level+"; SAVEPOINT s")
+			_, err := reader.Exec(t.Context(), "SELECT 1 / (random() * 0)::int")
+			require.Equal(t, "22012", SQLState(err))
+			exec(t, writer, "INSERT INTO x VALUES (2)")
+			require.Equal(t, [][]string{{"1"}}, exec(t, reader, "ROLLBACK TO s; TABLE x"), level)
+			exec(t, reader, "COMMIT")
+		}
+	})
+}
+
+// TestChangedReadInAnotherRange checks that the search for a commit timestamp does not move the transaction's own write above a change.
+func TestChangedReadInAnotherRange(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		one, two := connect(t, c, 1), connect(t, c, 1)
+		exec(t, one, "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (45), (55)")
+		splitSpan(t, c, one, "t", 2, func(table *catalog.Table) keys.Span { return table.IndexSpan(&table.Primary) })
+		for _, ids := range [][2]string{{"45", "55"}, {"55", "45"}} {
+			exec(t, one, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM t; UPDATE t SET n = 1 WHERE id = "+ids[0])
+			exec(t, two, "UPDATE t SET n = 2 WHERE id = "+ids[1])
+			exec(t, one, "COMMIT")
 		}
 	})
 }
