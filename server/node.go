@@ -615,7 +615,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	dictionaries := lexicon.NewLibrary(catalogDB, n.cfg.DictionaryDir)
 	n.schema = schemachange.New(change.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: query.CatalogParser(), CheckProcedure: query.CheckProcedure,
-		Postgres: query.PostgresNames{}, Peers: schemaLocks, Placer: &n.cluster, Logger: n.log,
+		Postgres: query.PostgresNames{}, Peers: schemaLocks, Placer: &n.cluster, Logger: n.log, Version: n.version,
 		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Memory: n.schemaAccount,
 		Clock: n.clock, VectorBytes: n.cfg.SQLMemoryBytes / 2, JobMemory: n.jobMemory,
 		Start: job.Start{Culprit: job.Culprit(n.cfg.LastCrash), PauseAll: n.cfg.PauseJobs},

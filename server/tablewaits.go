@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -25,21 +26,21 @@ type tableWaits struct {
 var _ catalog.Waits = (*tableWaits)(nil)
 
 // Await implements catalog.Waits.
-func (w *tableWaits) Await(ctx context.Context, txn *kv.TxnMeta, table catalog.ID, others func() []kv.TxnMeta, wait func(context.Context) error) error {
+func (w *tableWaits) Await(ctx context.Context, waiter catalog.Waiter, table catalog.ID, others func() []kv.TxnMeta, wait func(context.Context) error) error {
 	key := keys.TablePrefix(nil, uint32(table))
 	blockers := func() (out []locktable.Blocker) {
 		for _, t := range others() {
-			if t.ID != txn.ID {
-				out = append(out, locktable.Blocker{Key: key, Txn: t})
-			}
+			out = append(out, locktable.Blocker{Key: key, Txn: t, Yields: waiter.Yields})
 		}
 		return out
 	}
 	defer func(began time.Time) { w.times.Observe(time.Since(began)) }(time.Now())
-	return w.graph.Await(ctx, txn, blockers, wait)
+	err := w.graph.Await(ctx, &waiter.Txn, blockers, wait)
+	if errors.Is(err, locktable.ErrYield) {
+		return catalog.ErrBusy
+	}
+	return err
 }
 
 // Users implements catalog.Waits.
-func (w *tableWaits) Users(table catalog.ID, from catalog.UseMode) []kv.TxnMeta {
-	return w.sessions.TableUsers(table, from)
-}
+func (w *tableWaits) Users(u catalog.Users) []kv.TxnMeta { return w.sessions.TableUsers(u) }

@@ -94,7 +94,7 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 	d = new(*d)
 	d.arguments, d.filled = args, nil
 	err := d.recorder.AuditSchemaChange(&parser.Statement{AST: st, Text: text}, func() error {
-		if err := d.srv.cfg.Schema.Execute(d.state.Ctx, d.session(), st); err != nil {
+		if err := d.srv.cfg.Schema.Execute(d.state.SchemaContext(), d.session(), st); err != nil {
 			return err
 		}
 		d.state.Txn.CommittedSeparately = d.state.Txn.KV != nil && d.Alone() && !d.state.Txn.KV.HasWrites() && !d.state.Txn.Catalog.HasChanges()

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
@@ -46,27 +45,22 @@ func (h *viewHost) Locks(ctx context.Context, emit func(system.Lock) error) erro
 			}
 			continue
 		}
-		table, rest, _ := keys.DecodeTable(w.Key)
-		// A wait for the key of a table or its descriptor is a wait for a lock on the whole table.
-		whole := table >= uint32(catalog.FirstUserID) && len(rest) == 0
-		if d, ok := catalog.DescriptorOfKey(w.Key); ok {
-			table, whole = uint32(d), true
-		}
-		if whole && listed[tableLockOf{w.Waiter.PID, catalog.ID(table), false}] {
+		table, whole := observe.LockedRelation(w.Key)
+		if whole && listed[tableLockOf{w.Waiter.PID, table, false}] {
 			continue
 		}
 		for _, b := range w.Blockers {
 			k := holder{string(w.Key), b.ID}
-			if b.Waiting || seen[k] || whole && listed[tableLockOf{b.PID, catalog.ID(table), true}] {
+			if b.Waiting || seen[k] || whole && listed[tableLockOf{b.PID, table, true}] {
 				continue
 			}
 			seen[k] = true
-			err := emit(system.Lock{Relation: catalog.ID(table), Whole: whole, Txn: b.ID.Short(), PID: int64(b.PID), Mode: observe.LockMode(b.Strength), Granted: true})
+			err := emit(system.Lock{Relation: table, Whole: whole, Txn: b.ID.Short(), PID: int64(b.PID), Mode: observe.LockMode(b.Strength), Granted: true})
 			if err != nil {
 				return err
 			}
 		}
-		err := emit(system.Lock{Relation: catalog.ID(table), Whole: whole, Txn: w.Waiter.ID.Short(), PID: int64(w.Waiter.PID), Mode: observe.LockMode(w.Strength), Since: w.Since})
+		err := emit(system.Lock{Relation: table, Whole: whole, Txn: w.Waiter.ID.Short(), PID: int64(w.Waiter.PID), Mode: observe.LockMode(w.Strength), Since: w.Since})
 		if err != nil {
 			return err
 		}

@@ -43,10 +43,10 @@ func (s *Session) describeTxn(start hlc.Timestamp) *observe.TxnInfo {
 	}
 }
 
-// TableUsers returns the transactions on this node that use a table in the given mode or a stronger one.
-func (srv *Server) TableUsers(table catalog.ID, from catalog.UseMode) (out []kv.TxnMeta) {
+// TableUsers returns the transactions on this node that u selects.
+func (srv *Server) TableUsers(u catalog.Users) (out []kv.TxnMeta) {
 	srv.eachSession(func(s *Session) {
-		if c := s.state.TxnCatalog.Load(); c != nil && c.Locks.UsesTable(table, from) {
+		if c := s.state.TxnCatalog.Load(); c != nil && c.Locks.IsAmong(u) {
 			t := c.Locks.Holder()
 			t.GatewayNode = srv.cfg.Node
 			out = append(out, t)

@@ -253,7 +253,7 @@ func (b *block) pushSavepoint(name string) {
 
 // releaseTables releases the table locks that were acquired after sp. It is called after a rollback to this savepoint.
 func (b *block) releaseTables(sp *session.Savepoint) {
-	b.state.Txn.Catalog.Locks.ReleaseTableLocks(sp.KV.Seq() + 1)
+	b.state.Txn.Catalog.Locks.RollbackTableLocks(sp.Uses)
 	if len(b.state.Txn.KV.Meta().IgnoredSeqs) > 0 {
 		return // the transaction may have left intents in the tables, which would block schema changes
 	}

@@ -91,7 +91,7 @@ func init() {
 	})
 	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.SetTransaction) error { return s.block.setTransaction(st) })
 	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.SetConstraints) error { return s.utilities.SetConstraints(st) })
-	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.Lock) error { return s.utilities.LockTables(st) })
+	define(noSnapshot|repeatable|inRoutines, func(s *Session, _ *portal, st *ast.Lock) error { return s.utilities.LockTables(st) })
 
 	define(noSnapshot|leavesRows|inRoutines, func(s *Session, _ *portal, st *ast.Set) error { return s.variables.Set(st) })
 	define(noSnapshot|leavesRows|inRoutines, func(s *Session, _ *portal, st *ast.Reset) error { return s.variables.Reset(st) })

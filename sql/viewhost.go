@@ -109,6 +109,9 @@ func waitEvent(a *observe.Activity, waits []observe.WaitInfo) (kind, event strin
 		if waits[i].Waiter.PID != a.PID {
 			continue
 		}
+		if _, whole := observe.LockedRelation(waits[i].Key); whole {
+			return "Lock", "relation"
+		}
 		table, _, _ := keys.DecodeTable(waits[i].Key)
 		if table == catalog.SysAdvisory {
 			return "Lock", "advisory"

@@ -26,11 +26,15 @@ const (
 	// Previous is the lowest cluster version with which this release runs.
 	Previous Version = 4
 	// Latest is the version of this release, and of the clusters that it creates.
-	Latest Version = 4
+	Latest Version = 5
 )
 
-// Feature is a format or a message. Its value is the first Version that has it. There is none while Previous is Latest.
+// Feature is a format or a message. Its value is the first Version that has it.
 type Feature Version
+
+// LockLevels lets a schema change take a table lock that admits readers, and wait for a table without blocking its users. A node of
+// an earlier release may write with the old definition of a table after it has waited for such a lock.
+const LockLevels Feature = 5
 
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe
 // for concurrent use.

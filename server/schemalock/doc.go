@@ -1,5 +1,5 @@
-// Package schemalock implements schema locks on all nodes. A schema lock prevents transactions on all nodes from using the table that a
-// schema change modifies.
+// Package schemalock implements schema locks on all nodes. A schema lock is the table lock of a schema change or of LOCK TABLE. It
+// prevents transactions on all nodes from using the table in the modes with which it conflicts.
 //
 // The node that runs the schema change is the owner of the lock. The owner first records the lock in its own memory. Then it
 // requests the lock from each node that is alive or has a catalog lease. A node that gets a catalog lease later asks all others

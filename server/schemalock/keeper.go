@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
@@ -20,108 +19,60 @@ type keptLock struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	mu sync.Mutex // held while tables are being locked
-	// tables has the locked versions of the table. There are several if a change of an enum type has created a new version.
-	tables []*catalog.Table
-	// lock is set for LOCK TABLE. It is the lock on the first of tables, and applies to all.
-	lock *catalog.TableLock
+	mu   sync.Mutex
+	lock *catalog.TableLock // nil until the table is locked
 }
 
-// handleLock locks a table for another node. It waits for a limited time until no transaction uses the table.
+// tableIn returns the newest version of a table or sequence, or nil.
+func tableIn(src *lease.Source, id catalog.ID) *catalog.Table {
+	return catalog.Lockable(src.Snapshot().ByID(id))
+}
+
+// handleLock locks a table for another node. It waits for a limited time until no transaction uses the table in a conflicting mode.
 func (m *Manager) handleLock(ctx context.Context, req lockRequest) (lockReply, error) {
-	id := req.lockID
 	if !m.serving.Load() {
 		return lockReply{Starting: true}, nil
 	}
+	k := m.keep(m.catalog, req.lockID)
 	if err := m.catalog.Refresh(ctx); err != nil {
 		return lockReply{}, err
 	}
-	k := m.keep(m.catalog, id)
+	k.lockTable(m.catalog)
 	wait := drainWait
-	if req.NoWait {
-		wait = 0
+	if req.NoWait || req.Pause > 0 {
+		wait = min(wait, req.Pause)
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	stop := context.AfterFunc(k.ctx, cancel)
 	defer stop()
-	holder := id.holder()
-	holder.Siblings = req.Siblings
-	var reply lockReply
-	others := func() []kv.TxnMeta { return m.cfg.Waits.Users(id.Table, id.From) }
-	err := m.cfg.Waits.Await(ctx, &holder, id.Table, others, func(ctx context.Context) (err error) {
-		reply, err = m.lockFor(ctx, k)
-		if err == nil && !reply.Drained {
-			err = context.Cause(ctx)
-		}
-		return err
-	})
-	if deadlock, ok := errors.AsType[*kv.DeadlockError](err); ok {
-		return lockReply{Deadlock: deadlock}, nil
+	w := catalog.Waiter{Txn: req.holder(), Waits: m.cfg.Waits, Yields: req.Yields}
+	w.Txn.Siblings = req.Siblings
+	reply := m.awaitUsers(ctx, catalog.Users{Table: req.Table, From: req.From}, w)
+	if k.ctx.Err() != nil {
+		return lockReply{}, fmt.Errorf("the schema lock on table %d was released", req.Table)
 	}
-	if ctx.Err() != nil && k.ctx.Err() == nil {
-		err = nil // not an error, because the owner calls again
-	}
-	return reply, err
+	return reply, nil
 }
 
-// lockFor locks a table for another node. It waits until no transaction uses the table or ctx ends.
-func (m *Manager) lockFor(ctx context.Context, k *keptLock) (lockReply, error) {
-	id := &k.id
-	for {
-		t, _ := m.catalog.Snapshot().ByID(id.Table).(*catalog.Table)
-		if t == nil {
-			return lockReply{Drained: true}, nil
-		}
-		if id.Lock {
-			k.lockVersion(t)
-			if t.AwaitUsers(ctx, nil, id.From) != nil {
-				return lockReply{Users: t.Users()}, k.lifted()
-			}
-			return lockReply{Drained: k.ctx.Err() == nil}, k.lifted()
-		}
-		if !k.lockVersion(t) {
-			if m.catalog.AwaitUsable(ctx, t) != nil {
-				return lockReply{Users: t.Users()}, k.lifted()
-			}
-			continue
-		}
-		if t.AwaitDrained(ctx, nil) != nil {
-			return lockReply{Users: t.Users()}, k.lifted()
-		}
-		if m.catalog.Snapshot().ByID(id.Table) == catalog.Descriptor(t) {
-			return lockReply{Drained: k.ctx.Err() == nil}, k.lifted()
-		}
+// awaitUsers waits for transactions of this node. The end of ctx is not an error, because the owner calls again.
+func (m *Manager) awaitUsers(ctx context.Context, users catalog.Users, w catalog.Waiter) lockReply {
+	t := tableIn(m.catalog, users.Table)
+	if t == nil {
+		return lockReply{Drained: true}
 	}
+	err := t.AwaitUsers(ctx, users, w)
+	deadlock, _ := errors.AsType[*kv.DeadlockError](err)
+	return lockReply{Drained: err == nil, Deadlock: deadlock, Yield: errors.Is(err, catalog.ErrBusy)}
 }
 
-// lockVersion locks a version of the table. It reports whether k has the lock.
-func (k *keptLock) lockVersion(t *catalog.Table) bool {
+// lockTable locks the table on this node, unless it is unknown or the lock has been released.
+func (k *keptLock) lockTable(src *lease.Source) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if slices.Contains(k.tables, t) {
-		return true
+	if t := tableIn(src, k.id.Table); t != nil && k.lock == nil && k.ctx.Err() == nil {
+		k.lock = t.Lock(k.id.From, k.id.holder(), nil)
 	}
-	if k.id.Lock {
-		if k.lock == nil && k.ctx.Err() == nil {
-			k.lock = t.Lock(k.id.From, k.id.holder(), nil)
-			k.tables = append(k.tables, t)
-		}
-		return true
-	}
-	if k.ctx.Err() != nil || !t.SchemaLockFor(k.id.holder()) {
-		return false
-	}
-	k.tables = append(k.tables, t)
-	return true
-}
-
-// lifted returns an error if the schema lock was released.
-func (k *keptLock) lifted() error {
-	if k.ctx.Err() != nil {
-		return fmt.Errorf("the schema lock on table %d was released", k.id.Table)
-	}
-	return nil
 }
 
 // keep stores a schema lock of another node, and watches it until it is released.
@@ -171,15 +122,10 @@ func (m *Manager) lift(ctx context.Context, src *lease.Source, id lockID) error 
 	}
 	k.cancel()
 	k.mu.Lock()
-	for _, t := range k.tables {
-		if k.lock != nil {
-			t.Unlock(k.lock)
-		} else {
-			t.SchemaUnlock()
-		}
+	defer k.mu.Unlock()
+	if k.lock != nil {
+		k.lock.Unlock()
 	}
-	k.mu.Unlock()
-	src.SchemaLockEnded()
 	return nil
 }
 
@@ -190,22 +136,21 @@ func (m *Manager) handleUnlock(ctx context.Context, id lockID) (peer.None, error
 	return peer.None{}, m.lift(ctx, m.catalog, id)
 }
 
-// handleDrained updates the catalog snapshot. Then it waits for a limited time until no transaction uses an earlier version of a
-// table.
-func (m *Manager) handleDrained(ctx context.Context, id drainID) (lockReply, error) {
+// handleDrained waits for a limited time until some users of a table have ended. It first updates the catalog snapshot, unless the
+// users are selected by their age.
+func (m *Manager) handleDrained(ctx context.Context, req drainRequest) (lockReply, error) {
 	if !m.serving.Load() {
 		return lockReply{Starting: true}, nil
 	}
-	if err := m.catalog.Refresh(ctx); err != nil {
-		return lockReply{}, err
-	}
-	t, _ := m.catalog.Snapshot().ByID(id.Table).(*catalog.Table)
-	if t == nil {
-		return lockReply{Drained: true}, nil
+	if req.BeganBy == 0 {
+		if err := m.catalog.Refresh(ctx); err != nil {
+			return lockReply{}, err
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, drainWait)
 	defer cancel()
-	return lockReply{Drained: t.AwaitPredecessors(ctx, id.Version) == nil}, nil
+	waiter := kv.TxnMeta{ID: req.Txn, StartTS: req.Began, GatewayNode: req.Gateway, Siblings: req.Siblings}
+	return m.awaitUsers(ctx, req.Users, catalog.Waiter{Txn: waiter, Waits: m.cfg.Waits}), nil
 }
 
 // Acquired takes the schema locks that other nodes own. It is called when the node has just got its catalog lease. It
@@ -220,9 +165,7 @@ func (m *Manager) Acquired(ctx context.Context, src *lease.Source) error {
 			ids, err := peer.CallWithin[[]lockID](ctx, drainWait, m.cfg.Call, to, callOwned, peer.None{})
 			if err == nil {
 				for _, id := range ids {
-					if err := m.takeUp(ctx, src, id); err != nil {
-						return err
-					}
+					m.keep(src, id).lockTable(src)
 				}
 				break
 			}
@@ -236,17 +179,4 @@ func (m *Manager) Acquired(ctx context.Context, src *lease.Source) error {
 		}
 	}
 	return m.takeUpPrepared(ctx, src)
-}
-
-func (m *Manager) takeUp(ctx context.Context, src *lease.Source, id lockID) error {
-	k := m.keep(src, id)
-	for {
-		t, _ := src.Snapshot().ByID(id.Table).(*catalog.Table)
-		if t == nil || k.lockVersion(t) || k.ctx.Err() != nil {
-			return nil
-		}
-		if err := src.AwaitUsable(ctx, t); err != nil {
-			return err
-		}
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -36,70 +37,39 @@ type lockRequest struct {
 	// Siblings has the siblings of the transaction (kv.TxnMeta).
 	Siblings []kv.TxnID `json:"siblings,omitempty"`
 	NoWait   bool       `json:"no_wait,omitempty"`
+	// Pause and Yields are as in change.SchemaLockRequest.
+	Pause  time.Duration `json:"pause,omitempty"`
+	Yields bool          `json:"yields,omitempty"`
 }
 
 // lockReply is the reply to callLock.
 type lockReply struct {
 	// Starting is true if the node does not serve clients yet.
 	Starting bool `json:"starting,omitempty"`
-	// Drained is true if no transaction on the node uses the table, and none will.
+	// Drained is true if the transactions for which the caller waits have ended.
 	Drained bool `json:"drained"`
-	// Users is the number of transactions that use the table.
-	Users int64 `json:"users,omitempty"`
+	// Yield is true if the owner must release the lock for a while to end a deadlock.
+	Yield bool `json:"yield,omitempty"`
 	// Deadlock is set if the transaction with the lock must be aborted to end a deadlock.
 	Deadlock *kv.DeadlockError `json:"deadlock,omitempty"`
 }
 
 // SchemaLock implements change.Peers.
 func (m *Manager) SchemaLock(ctx context.Context, req change.SchemaLockRequest) (func(context.Context), error) {
-	if req.Timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, req.Timeout, errLockTimeout())
-		defer cancel()
-	}
 	id := m.locks.take(&req, m.cfg.Node, m.cfg.Clock.Physical())
-	schemaLock := lockRequest{lockID: id, NoWait: req.NoWait}
-	if req.Holder != nil {
-		schemaLock.Siblings = req.Holder.Siblings
-	}
 	targets, err := m.CatalogUsers(ctx, m.catalog)
+	lift := func(ctx context.Context) { m.liftEverywhere(ctx, id, targets) }
 	if err != nil {
-		m.locks.forget(id)
-		return nil, cmp.Or(context.Cause(ctx), err)
+		return lift, cmp.Or(context.Cause(ctx), err)
 	}
-	errs := make([]error, len(targets))
-	work, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var wg sync.WaitGroup
-	for i, to := range targets {
-		wg.Go(func() {
-			if errs[i] = m.drainedAt(work, to, callLock, schemaLock); errs[i] != nil {
-				cancel()
-			}
-		})
+	request := lockRequest{lockID: id, Siblings: req.Holder.Siblings, NoWait: req.NoWait, Pause: req.Pause, Yields: req.Yields}
+	began := time.Now()
+	givesUp := func() bool { return req.NoWait || req.Pause > 0 && time.Since(began) >= req.Pause }
+	var waits []func(context.Context) error
+	for _, to := range targets {
+		waits = append(waits, func(ctx context.Context) error { return m.drainedAt(ctx, to, req.Table, callLock, request, givesUp) })
 	}
-	wg.Wait()
-	for _, err := range errs {
-		// The other calls were cancelled because of the first error.
-		if err != nil && !errors.Is(err, context.Canceled) {
-			m.liftSoon(id, targets)
-			return nil, err
-		}
-	}
-	if err := ctx.Err(); err != nil {
-		m.liftSoon(id, targets)
-		return nil, context.Cause(ctx)
-	}
-	return func(ctx context.Context) { m.liftEverywhere(ctx, id, targets) }, nil
-}
-
-// liftSoon releases a schema lock of this node in the background.
-func (m *Manager) liftSoon(id lockID, targets []keys.NodeID) {
-	m.cfg.Spawn(func(ctx context.Context) {
-		ctx, cancel := context.WithTimeout(ctx, drainWait+callSlack)
-		defer cancel()
-		m.liftEverywhere(ctx, id, targets)
-	})
+	return lift, req.AwaitAll(ctx, waits...)
 }
 
 // maybeUses reports whether a node that could not be reached may still use the catalog. A node cannot if its catalog lease has
@@ -117,36 +87,44 @@ func (m *Manager) hasLease(ctx context.Context, node keys.NodeID) (bool, error) 
 	return slices.ContainsFunc(holders, func(h lease.Holder) bool { return h.Node == node }), err
 }
 
-// drainID identifies a version of a table.
-type drainID struct {
-	Table   catalog.ID `json:"table"`
-	Version uint32     `json:"version"`
+// drainRequest is the request of callDrained. Nodes before clusterversion.LockLevels wait for all users of the earlier versions.
+type drainRequest struct {
+	catalog.Users
+	// The other fields identify the transaction that waits, if there is one.
+	Txn      kv.TxnID      `json:"txn"`
+	Began    hlc.Timestamp `json:"began"`
+	Gateway  keys.NodeID   `json:"gateway"`
+	Siblings []kv.TxnID    `json:"siblings,omitempty"`
 }
 
 // Drain implements change.Peers.
-func (m *Manager) Drain(ctx context.Context, table catalog.ID, version uint32) error {
+func (m *Manager) Drain(ctx context.Context, users catalog.Users, waiter kv.TxnMeta) error {
 	targets, err := m.CatalogUsers(ctx, m.catalog)
 	if err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
+	request := drainRequest{Users: users, Txn: waiter.ID, Began: waiter.StartTS, Gateway: m.cfg.Node, Siblings: waiter.Siblings}
 	group, ctx := errgroup.WithContext(ctx)
 	for _, to := range targets {
-		group.Go(func() error { return m.drainedAt(ctx, to, callDrained, drainID{table, version}) })
+		group.Go(func() error {
+			return m.drainedAt(ctx, to, users.Table, callDrained, request, func() bool { return false })
+		})
 	}
 	return group.Wait()
 }
 
 // TakeUp implements change.Peers. It calls Drain, because each node reads the new catalog before it answers such a call. No
 // table has the ID 0, so the nodes do not wait for transactions.
-func (m *Manager) TakeUp(ctx context.Context) error { return m.Drain(ctx, 0, 0) }
+func (m *Manager) TakeUp(ctx context.Context) error {
+	return m.Drain(ctx, catalog.Users{}, kv.TxnMeta{})
+}
 
-// drainedAt repeats a call to a node until the node answers that no transaction uses the table, or until the node can no longer
-// use it.
-func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, name string, id any) error {
-	var busy int64
+// drainedAt repeats a call to a node until the node answers that the users of the table have ended, or until the node can no longer
+// use it. It returns catalog.ErrBusy if users remain and givesUp returns true.
+func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, table catalog.ID, name string, request any, givesUp func() bool) error {
 	var failure error
 	for {
-		reply, err := peer.CallWithin[lockReply](ctx, drainWait+callSlack, m.cfg.Call, to, name, id)
+		reply, err := peer.CallWithin[lockReply](ctx, drainWait+callSlack, m.cfg.Call, to, name, request)
 		if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
 			<-ctx.Done() // the call can notice the deadline before ctx does, which is no failure of the node
 		}
@@ -156,10 +134,10 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, name string, id
 		case err == nil && reply.Deadlock != nil:
 			return reply.Deadlock
 		case err == nil && !reply.Starting:
-			if f, ok := id.(lockRequest); ok && f.NoWait {
-				return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on relation with OID %d", f.Table)
+			if reply.Yield || givesUp() {
+				return catalog.ErrBusy
 			}
-			busy, failure = reply.Users, nil
+			failure = nil
 			if ctx.Err() == nil {
 				continue
 			}
@@ -181,19 +159,15 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, name string, id
 			}
 		}
 		if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			return ctx.Err()
+			return context.Cause(ctx)
 		}
 		if failure != nil {
 			return sqlstate.New(sqlstate.CannotConnectNow, "node %d does not answer", to).
 				WithDetail("The schema change has to wait for its transactions: %v.", failure).
 				WithHint("Try again when the node has come back, or has been silent for some time.")
 		}
-		return errLockTimeout().WithDetail("Transactions of node %d kept using the table: %d.", to, busy)
+		return catalog.LockTimeout(table)
 	}
-}
-
-func errLockTimeout() *sqlstate.Error {
-	return sqlstate.New(sqlstate.LockNotAvailable, "canceling statement due to lock timeout")
 }
 
 // liftEverywhere releases a schema lock of this node on the nodes that have it, including those that have started later. A node

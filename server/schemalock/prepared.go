@@ -12,35 +12,19 @@ import (
 )
 
 // Keep implements change.Peers.
-func (m *Manager) Keep(holder kv.TxnMeta, tables []catalog.PreparedTable, schemaLocked []*catalog.Table) {
+func (m *Manager) Keep(holder kv.TxnMeta, tables []catalog.PreparedTable) {
 	for _, t := range tables {
-		id, ok := preparedLock(&holder, t)
-		if !ok {
-			continue
+		if id, ok := preparedLock(&holder, t); ok {
+			m.keep(m.catalog, id).lockTable(m.catalog)
 		}
-		k := m.keep(m.catalog, id)
-		if id.Lock {
-			if t, _ := m.catalog.Snapshot().ByID(t.ID).(*catalog.Table); t != nil {
-				k.lockVersion(t)
-			}
-			continue
-		}
-		k.mu.Lock()
-		for _, version := range schemaLocked {
-			if version.ID == t.ID {
-				k.tables = append(k.tables, version)
-			}
-		}
-		k.mu.Unlock()
 	}
 	m.locks.disown(holder.ID)
 }
 
 // preparedLock returns the schema lock of a prepared transaction on a table.
-func preparedLock(holder *kv.TxnMeta, t catalog.PreparedTable) (id lockID, ok bool) {
-	id = lockID{Table: t.ID, Txn: holder.ID, Began: holder.StartTS}
-	id.From, id.Lock = t.Keeps.Lock()
-	return id, t.Keeps != catalog.HoldNone
+func preparedLock(holder *kv.TxnMeta, t catalog.PreparedTable) (lockID, bool) {
+	from, ok := t.Keeps.Lock()
+	return lockID{Table: t.ID, Txn: holder.ID, Began: holder.StartTS, From: from}, ok
 }
 
 // isPrepared reports whether a transaction is prepared.
@@ -87,9 +71,7 @@ func (m *Manager) takeUpPrepared(ctx context.Context, src *lease.Source) error {
 			if !ok || slices.ContainsFunc(kept, func(k lockID) bool { return k.Table == t.ID }) {
 				continue
 			}
-			if err := m.takeUp(ctx, src, id); err != nil {
-				return err
-			}
+			m.keep(src, id).lockTable(src)
 		}
 	}
 	return nil

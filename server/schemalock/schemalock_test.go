@@ -32,11 +32,11 @@ type network struct {
 
 type noDeadlocks struct{}
 
-func (noDeadlocks) Await(ctx context.Context, _ *kv.TxnMeta, _ catalog.ID, _ func() []kv.TxnMeta, wait func(context.Context) error) error {
+func (noDeadlocks) Await(ctx context.Context, _ catalog.Waiter, _ catalog.ID, _ func() []kv.TxnMeta, wait func(context.Context) error) error {
 	return wait(ctx)
 }
 
-func (noDeadlocks) Users(catalog.ID, catalog.UseMode) []kv.TxnMeta { return nil }
+func (noDeadlocks) Users(catalog.Users) []kv.TxnMeta { return nil }
 
 func (w *network) call(ctx context.Context, to keys.NodeID, name string, payload []byte) ([]byte, error) {
 	m, ok := w.nodes.Load(to)
@@ -71,7 +71,7 @@ func withTwoNodes(t *testing.T, f func(t *testing.T, w *network, owner, other *M
 	})
 }
 
-var request = change.SchemaLockRequest{Table: catalog.FirstUserID, Timeout: time.Second}
+var request = change.SchemaLockRequest{Table: catalog.FirstUserID}
 
 func kept(m *Manager) int {
 	_, n := m.Count()
@@ -111,9 +111,11 @@ func TestLostRelease(t *testing.T) {
 func TestUnreachableUser(t *testing.T) {
 	withTwoNodes(t, func(t *testing.T, w *network, owner, _ *Manager) {
 		w.down.Store(true)
-		_, err := owner.SchemaLock(t.Context(), request)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		lift, err := owner.SchemaLock(ctx, request)
 		require.Equal(t, sqlstate.CannotConnectNow, sqlstate.CodeOf(err))
-		synctest.Wait()
+		lift(t.Context())
 		owned, _ := owner.Count()
 		require.Zero(t, owned)
 	})
@@ -134,6 +136,6 @@ func TestDeadlineIsNoFailure(t *testing.T) {
 		defer cancel()
 		w.down.Store(true)
 		_, err := owner.SchemaLock(lateContext{ctx, time.Now()}, change.SchemaLockRequest{Table: catalog.FirstUserID})
-		require.Equal(t, sqlstate.LockNotAvailable, sqlstate.CodeOf(err))
+		require.Equal(t, catalog.LockTimeout(request.Table), err)
 	})
 }

@@ -62,11 +62,10 @@ type emptySource struct{}
 
 var emptyImage = NewSnapshot()
 
-func (emptySource) Snapshot() *Snapshot                       { return emptyImage }
-func (emptySource) Generation() uint64                        { return 0 }
-func (emptySource) Refresh(context.Context) error             { return nil }
-func (emptySource) AwaitUsable(context.Context, *Table) error { return nil }
-func (emptySource) Virtual() VirtualSchemas                   { return noVirtual{} }
+func (emptySource) Snapshot() *Snapshot           { return emptyImage }
+func (emptySource) Generation() uint64            { return 0 }
+func (emptySource) Refresh(context.Context) error { return nil }
+func (emptySource) Virtual() VirtualSchemas       { return noVirtual{} }
 
 type noVirtual struct{}
 

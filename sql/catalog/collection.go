@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math"
@@ -26,6 +27,8 @@ type Collection struct {
 	pastRights bool
 
 	Locks Locks
+	// asFirstRead has the results of AsFirstRead.
+	asFirstRead map[*Table]*Table
 
 	changed map[ID]*change
 	ids     idBlock
@@ -67,7 +70,7 @@ type change struct {
 // NewCollection returns the catalog for a transaction. txn may be nil for reading only the committed catalog. db is needed only
 // for changes.
 func NewCollection(src Source, db DB, txn Txn) *Collection {
-	c := &Collection{src: src, db: db, txn: txn, Locks: Locks{src: src}}
+	c := &Collection{src: src, db: db, txn: txn}
 	c.Locks.setHolder(txn)
 	c.epochs, _ = src.(interface{ Epoch() uint64 })
 	if c.epochs != nil {
@@ -103,7 +106,7 @@ func (c *Collection) Reset(txn Txn) {
 		c.epoch = c.epochs.Epoch()
 	}
 	c.forgetChanges()
-	c.shared, c.Locks.handedOver, c.ids = nil, false, idBlock{}
+	c.shared, c.asFirstRead, c.ids = nil, nil, idBlock{}
 }
 
 // Txn returns the transaction.
@@ -116,7 +119,7 @@ func (c *Collection) Source() Source { return c.src }
 func (c *Collection) Generation() uint64 { return c.src.Generation() }
 
 // Private reports whether the transaction sees a different catalog from other transactions. It must then neither use nor share cached plans.
-func (c *Collection) Private() bool { return c.HasChanges() || c.ReadsDetaching(0) }
+func (c *Collection) Private() bool { return c.HasChanges() || c.ReadsOutdated() }
 
 // HasChanges reports whether the transaction has changed the catalog.
 func (c *Collection) HasChanges() bool { return len(c.changed) > 0 }
@@ -135,9 +138,9 @@ func (c *Collection) Use(ctx context.Context, tables ...*Table) (bool, error) {
 
 // UseAs registers the transaction as a user of table versions until Release. modes contains the mode for each table.
 //
-// It returns false if one of the tables is not the current version. The caller must then resolve names and plan again. UseAs
-// waits while another transaction has a schema lock or a conflicting table lock. A table that the transaction has not used before
-// costs two atomic operations.
+// It returns false if the transaction needs a new use, and one of the tables is not the current version. The caller must then resolve
+// names and plan again. So a write that has waited for a schema change, or begins after it, uses the new version. UseAs waits while
+// another transaction has a conflicting table lock. A table that the transaction has not used before costs two atomic operations.
 //
 // If the data of a version are newer than the transaction's snapshot (Table.ValidFrom), UseAs moves the snapshot forward. If that
 // is impossible, the error is a *kv.RetryError.
@@ -145,70 +148,76 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 	if c.historical != nil {
 		return true, nil
 	}
+	began := false
 	for i, t := range tables {
 		mode := UseRead
 		if modes != nil {
 			mode = modes[i]
 		}
-		before, used := c.Locks.use(t)
-		if used && mode <= before {
-			continue
+		read := t
+		if t = cmp.Or(t.whole, t); mode > UseRead {
+			read = t
 		}
-		if len(c.changed) > 0 {
-			if ch := c.changed[t.ID]; ch != nil {
-				if ch.desc != Descriptor(t) {
-					return false, nil
-				}
-				if err := c.catchUp(ctx, t.ValidFrom); err != nil {
-					return false, err
-				}
-				continue
+		if ch := c.changed[t.ID]; ch != nil && ch.desc == Descriptor(t) {
+			if mode == UseWrite && !slices.Contains(c.Locks.written, t.ID) {
+				c.Locks.written = append(c.Locks.written, t.ID)
 			}
-		}
-		if t.rt == nil {
-			return false, nil
-		}
-		if !t.rt.begin(c, mode) {
-			if ok, err := c.awaitUse(ctx, t, mode, used); !ok || err != nil {
+		} else if before, used := c.Locks.use(t); !used || mode > before {
+			if ch != nil || t.rt == nil {
+				return false, nil
+			}
+			if ok, err := c.begin(ctx, t, mode); !ok || err != nil {
 				return false, err
 			}
+			began = true
 		}
-		if used {
-			t.rt.end(before)
-		}
-		c.Locks.setUse(t, mode)
-		if c.txn != nil && t.ValidFrom != 0 {
-			if err := c.catchUp(ctx, max(t.ValidFrom, t.rt.committedBy)); err != nil {
+		if mode > UseDefinition && c.txn != nil && read.ValidFrom != 0 {
+			if err := c.catchUp(ctx, read.readableFrom()); err != nil {
 				return false, err
 			}
 		}
 	}
-	return true, nil
+	// The change that a use has waited for may also have replaced a table that the transaction had already, such as the parent of a
+	// partition.
+	return !began || !slices.ContainsFunc(tables, (*Table).Superseded), nil
 }
 
-// awaitUse starts to use t after waiting for a schema lock or table lock. used means that the transaction already uses t in a
-// weaker mode. awaitUse returns false if t is no longer the current version.
-func (c *Collection) awaitUse(ctx context.Context, t *Table, mode UseMode, used bool) (bool, error) {
-	for !t.rt.begin(c, mode) {
-		locks := t.rt.locks
-		if t.Superseded() && !used {
+// begin starts to use t in a mode, after waiting for conflicting table locks. It returns false if t is not the current version.
+func (c *Collection) begin(ctx context.Context, t *Table, mode UseMode) (bool, error) {
+	for !t.begin(&c.Locks, mode) {
+		if t.Superseded() {
 			return false, nil
 		}
-		if (used || c.Locks.SchemaLocked(t) || c.Locks.usesBefore(t)) && locks.admits(c, mode) {
-			t.rt.users[mode].Add(1)
-			return true, nil
-		}
-		err := c.Locks.await(ctx, t, t.Holders, func(ctx context.Context) error {
-			if err := locks.await(ctx, func() bool { return locks.admits(c, mode) }); err != nil || used {
-				return err
-			}
-			return c.src.AwaitUsable(ctx, t)
-		})
-		if err != nil {
+		if err := c.awaitAdmission(ctx, t, mode); err != nil {
 			return false, err
 		}
 	}
+	if before, used := c.Locks.use(t); used {
+		t.rt.end(before)
+	}
+	c.Locks.setUse(t, mode)
 	return true, nil
+}
+
+func (c *Collection) awaitAdmission(ctx context.Context, t *Table, mode UseMode) error {
+	l := &c.Locks
+	defer l.Want(t.ID, useNames[max(mode, UseRead)])()
+	ctx, cancel := LimitWait(ctx, t.ID, l.Timeout)
+	defer cancel()
+	return l.Waiter(ctx).await(ctx, t, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
+}
+
+// UseRelation is like UseAs for the current version of a table or sequence. It does nothing for other objects.
+func (c *Collection) UseRelation(ctx context.Context, id ID, mode UseMode) error {
+	for {
+		t := Lockable(c.ByID(id))
+		if t == nil || c.txn == nil {
+			return nil
+		}
+		if ok, err := c.UseAs(ctx, []UseMode{mode}, []*Table{c.AsFirstRead(t)}); ok || err != nil {
+			return err
+		}
+	}
 }
 
 // catchUp moves the transaction's snapshot to ts or later.
@@ -226,9 +235,6 @@ func (c *Collection) catchUp(ctx context.Context, ts hlc.Timestamp) error {
 	}
 	return nil
 }
-
-// Uses are the tables that a transaction uses at a savepoint.
-type Uses []tableUse
 
 // Check returns an error if the transaction must not commit, because the node had no catalog lease at some time since the
 // transaction began. Other nodes may have changed the transaction's tables in the meantime. The error is a *kv.RetryError.

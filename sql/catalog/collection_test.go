@@ -481,6 +481,9 @@ func TestUseVersions(t *testing.T) {
 	ok, err = h.coll.Use(ctx, v1)
 	require.NoError(t, err)
 	require.True(t, ok, "in use already")
+	ok, err = h.coll.UseAs(ctx, []UseMode{UseWrite}, []*Table{v1})
+	require.NoError(t, err)
+	require.False(t, ok, "a write needs the new version")
 	v2 := h.src.snapshot.ByID(20000).(*Table)
 	_, err = late.Use(ctx, v2)
 	var retry *kv.RetryError
@@ -489,9 +492,9 @@ func TestUseVersions(t *testing.T) {
 	late.Release()
 
 	// A schema lock on v2 also waits for users of v1.
-	require.True(t, v2.SchemaLock())
+	defer v2.Lock(UseRead, kv.TxnMeta{}, nil).Unlock()
 	drained := make(chan error, 1)
-	go func() { drained <- v2.AwaitDrained(ctx, nil) }()
+	go func() { drained <- v2.AwaitUsers(ctx, Users{Table: v2.ID, From: UseRead}, Waiter{}) }()
 	select {
 	case <-drained:
 		t.Fatal("the older version is still in use")
@@ -502,39 +505,12 @@ func TestUseVersions(t *testing.T) {
 	require.Zero(t, v1.Users())
 }
 
-// schemaLockSource lets Use wait for the release of a schema lock.
-type schemaLockSource struct {
-	*memSource
-	fell atomic.Pointer[chan struct{}]
-}
-
-func (f *schemaLockSource) AwaitUsable(ctx context.Context, t *Table) error {
-	for {
-		ch := *f.fell.Load()
-		if t.Current() || t.Superseded() {
-			return nil
-		}
-		select {
-		case <-ch:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-func (f *schemaLockSource) SchemaLockEnded() {
-	ch := make(chan struct{})
-	close(*f.fell.Swap(&ch))
-}
-
 // TestSchemaLockExcludesUsers checks mutual exclusion with many concurrent users and schema changes: once a transaction has
 // acquired the schema lock and the table is drained, no other transaction uses the table.
 func TestSchemaLockExcludesUsers(t *testing.T) {
 	h := newHarness(t, 3)
 	tbl := tableFor(h, 20000)
-	src := &schemaLockSource{memSource: h.src}
-	ch := make(chan struct{})
-	src.fell.Store(&ch)
+	src := h.src
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	var inside atomic.Int64
@@ -562,17 +538,15 @@ func TestSchemaLockExcludesUsers(t *testing.T) {
 			for range 100 {
 				lock.Lock()
 				c := NewCollection(src, nil, nil)
-				if !tbl.SchemaLock() {
-					fail("locked twice")
-				}
-				if err := tbl.AwaitDrained(ctx, c); err != nil {
+				k := tbl.Lock(UseRead, kv.TxnMeta{}, &c.Locks)
+				if err := tbl.AwaitUsers(ctx, Users{Table: tbl.ID, From: UseRead}, c.Locks.Waiter(ctx)); err != nil {
 					fail("drain: %v", err)
 				}
 				if n := inside.Add(-1000); n != -1000 {
 					fail("%d users inside", n+1000)
 				}
 				inside.Add(1000)
-				c.Locks.SetSchemaLocked(tbl)
+				c.Locks.AddTableLock(HeldTableLock{Table: tbl.ID, Lock: k}, nil)
 				c.Release()
 				lock.Unlock()
 			}

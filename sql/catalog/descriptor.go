@@ -422,6 +422,9 @@ type Sequence struct {
 	Incarnation uint32 `d:"10"`
 	TypeOID     ID     `d:"11"`
 	Unlogged    bool   `d:"12"` // has no effect
+
+	// lockable is set in a Snapshot. See Lockable.
+	lockable *Table
 }
 
 // DescKind returns KindDatabase.

@@ -10,27 +10,28 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 )
 
-// Locks has the uses, table locks and schema locks of one transaction.
+// Locks has the uses and table locks of one transaction.
 type Locks struct {
-	src Source
 	txn Txn
 	// Waits registers the transaction's waits for tables with the deadlock detector. Timeout limits each wait if it is not
 	// zero. The session sets both.
 	Waits   Waits
 	Timeout time.Duration
-	// mu protects used, locks, altered, id and began. Other sessions read these fields to find out for which transactions they wait. Only
-	// the session's own goroutine changes the fields, so it may read them without the lock.
+	// mu protects used, locks, wanted, altered, id and began. Other sessions read these fields to find out for which transactions they
+	// wait. Only the session's own goroutine changes the fields, so it may read them without the lock.
 	mu    sync.Mutex
 	used  []tableUse
 	locks []HeldTableLock
+	// wanted is the lock for which the transaction waits, or the zero value.
+	wanted TableLockInfo
 	// altered are the relations that the transaction changes (see noteAltered).
 	altered map[ID]bool
 	id      kv.TxnID
 	began   hlc.Timestamp
-	// schemaLocked are the table versions on which the transaction has a schema lock.
-	schemaLocked []*Table
-	// handedOver is set by HandOver.
-	handedOver bool
+	// written are the tables whose rows the transaction has written after it has changed their descriptors. used lacks these.
+	written []ID
+	// lift calls the functions HeldTableLock.Lift of released locks.
+	lift func([]func(context.Context))
 	// atRelease are functions that Release calls.
 	atRelease []func()
 }
@@ -38,11 +39,6 @@ type Locks struct {
 type tableUse struct {
 	t    *Table
 	mode UseMode
-}
-
-func (l *Locks) uses(t *Table) bool {
-	_, ok := l.use(t)
-	return ok
 }
 
 // use returns the mode in which the transaction uses a table version.
@@ -67,25 +63,32 @@ func (l *Locks) setUse(t *Table, mode UseMode) {
 	l.used = append(l.used, tableUse{t, mode})
 }
 
-// UsesTable reports whether the transaction uses a version of the table in the given mode or a stronger one. It is safe for
-// concurrent use.
-func (l *Locks) UsesTable(id ID, from UseMode) bool {
+// IsAmong reports whether the transaction is one of the users. It is safe for concurrent use.
+func (l *Locks) IsAmong(users Users) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.ContainsFunc(l.used, func(u tableUse) bool { return u.t.ID == id && u.mode >= from })
+	return (users.BeganBy == 0 || l.began <= users.BeganBy) &&
+		slices.ContainsFunc(l.used, func(u tableUse) bool { return u.t.ID == users.Table && u.mode >= users.From && users.includes(u.t) })
 }
 
-// usesBefore reports whether the transaction uses an earlier version of t that was replaced without a schema lock. A later schema
-// lock on t waits for this transaction, so the transaction must not wait for that lock.
-func (l *Locks) usesBefore(t *Table) bool {
-	return slices.ContainsFunc(l.used, func(u tableUse) bool { return u.t.ID == t.ID })
+// MayHaveWritten reports whether the transaction may have changed rows of a table, or the place where they are stored.
+func (l *Locks) MayHaveWritten(id ID) bool {
+	return l.IsAmong(Users{Table: id, From: UseWrite}) || slices.Contains(l.written, id) || l.Excludes(id, UseWrite)
 }
 
-// MarkUses returns the current uses, for RollbackUses.
-func (l *Locks) MarkUses() Uses { return slices.Clone(l.used) }
+// Uses are the uses and table locks of a transaction at a savepoint.
+type Uses struct {
+	used []tableUse
+	// locks is the number of table locks.
+	locks int
+}
 
-// RollbackUses ends the uses that began after mark was created, and restores the earlier modes of the others.
-func (l *Locks) RollbackUses(mark Uses) {
+// MarkUses returns the current uses, for RollbackUses and RollbackTableLocks.
+func (l *Locks) MarkUses() Uses { return Uses{slices.Clone(l.used), len(l.locks)} }
+
+// RollbackUses ends the uses that began after a mark was created, and restores the earlier modes of the others.
+func (l *Locks) RollbackUses(to Uses) {
+	mark := to.used
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	kept := l.used[:0]
@@ -105,65 +108,93 @@ func (l *Locks) RollbackUses(mark Uses) {
 	l.used = kept
 }
 
-// Detach moves the uses and schema locks of l to new Locks, so that l.Release no longer ends them. Release is the only
+// Detach moves the uses and table locks of l to new Locks, so that l.Release no longer ends them. Release is the only
 // method of the result that may be called.
 func (l *Locks) Detach() *Locks {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	d := &Locks{src: l.src, used: l.used, locks: l.locks, schemaLocked: l.schemaLocked, atRelease: l.atRelease}
-	l.used, l.locks, l.schemaLocked, l.atRelease = nil, nil, nil, nil
+	d := &Locks{used: l.used, locks: l.locks, lift: l.lift, atRelease: l.atRelease}
+	l.used, l.locks, l.atRelease = nil, nil, nil
 	return d
 }
 
-// AtRelease registers a function that Release calls after it has released the schema locks of this node.
+// AtRelease registers a function that Release calls after it has released the table locks.
 func (l *Locks) AtRelease(f func()) { l.atRelease = append(l.atRelease, f) }
 
-// await calls wait. Until it returns, the deadlock detector knows that the transaction waits for those that the function others
-// returns.
-func (l *Locks) await(ctx context.Context, t *Table, others func() []kv.TxnMeta, wait func(context.Context) error) error {
-	if l.Timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, l.Timeout, &kv.LockNotAvailableError{TimedOut: true, Conflict: kv.Conflict{Key: t.Span().Start}})
-		defer cancel()
+// meta returns the transaction as others identify it, or the zero value.
+func (l *Locks) meta() kv.TxnMeta {
+	if m, ok := l.txn.(interface{ Meta() *kv.TxnMeta }); ok {
+		return *m.Meta()
 	}
-	m, ok := l.txn.(interface{ Meta() *kv.TxnMeta })
-	if l.Waits == nil || !ok {
-		return wait(ctx)
-	}
-	return l.Waits.Await(ctx, m.Meta(), t.ID, others, wait)
+	return kv.TxnMeta{}
 }
 
-// AwaitOthers calls wait, in which the transaction waits for users of a table. These are the transactions on this node that use
-// it in the given mode or a stronger one.
-func (l *Locks) AwaitOthers(ctx context.Context, t *Table, from UseMode, wait func(context.Context) error) error {
-	return l.await(ctx, t, func() []kv.TxnMeta {
-		if l.Waits == nil {
-			return nil
+// Waiter returns the transaction as a waiter. Without Waits, it waits in the name of WaiterOf(ctx).
+func (l *Locks) Waiter(ctx context.Context) Waiter {
+	w := Waiter{Txn: l.meta(), Waits: l.Waits}
+	if l.Waits == nil {
+		w = WaiterOf(ctx)
+	}
+	w.own = l
+	return w
+}
+
+// LimitWait returns a context that ends with LockTimeout after d, unless d is 0.
+func LimitWait(ctx context.Context, table ID, d time.Duration) (context.Context, context.CancelFunc) {
+	if d <= 0 {
+		return ctx, func() {}
+	}
+	return context.WithTimeoutCause(ctx, d, LockTimeout(table))
+}
+
+// Want lists a lock among the TableLocks as not granted, until the caller calls done.
+func (l *Locks) Want(table ID, mode string) (done func()) {
+	set := func(k TableLockInfo) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.wanted = k
+	}
+	before := l.wanted
+	set(TableLockInfo{Table: table, Mode: mode})
+	return func() { set(before) }
+}
+
+// AddTableLock adds a lock that the transaction has acquired. When locks are released, lift gets their functions Lift.
+func (l *Locks) AddTableLock(k HeldTableLock, lift func([]func(context.Context))) {
+	if k.Lock == nil && slices.ContainsFunc(l.locks, func(o HeldTableLock) bool { return o.Table == k.Table && o.Mode == k.Mode }) {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.locks, l.lift = append(l.locks, k), lift
+}
+
+// Excludes reports whether the transaction keeps all others from using a table in a mode.
+func (l *Locks) Excludes(table ID, mode UseMode) bool {
+	return slices.ContainsFunc(l.locks, func(k HeldTableLock) bool { return k.Table == table && k.Lock != nil && k.Lock.From <= mode })
+}
+
+// TakeLifts returns the functions that release the transaction's locks on other nodes. Release no longer calls them.
+func (l *Locks) TakeLifts() (lifts []func(context.Context)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range l.locks {
+		if k := &l.locks[i]; k.Lift != nil {
+			lifts, k.Lift = append(lifts, k.Lift), nil
 		}
-		return l.Waits.Users(t.ID, from)
-	}, wait)
+	}
+	return lifts
 }
 
-// AddTableLock adds a lock that the transaction is about to acquire. Its Release function or ReleaseTableLocks releases it.
-func (l *Locks) AddTableLock(k HeldTableLock) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.locks = append(l.locks, k)
-}
-
-// GrantTableLock marks the last added lock as granted.
-func (l *Locks) GrantTableLock() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.locks[len(l.locks)-1].Granted = true
-}
-
-// TableLocks returns the transaction's table locks. It is safe for concurrent use.
+// TableLocks returns the table locks that the transaction holds or waits for. It is safe for concurrent use.
 func (l *Locks) TableLocks() (out []TableLockInfo) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, k := range l.locks {
-		out = append(out, k.TableLockInfo)
+		out = append(out, TableLockInfo{Table: k.Table, Mode: k.Mode, Granted: true})
+	}
+	if l.wanted.Mode != "" {
+		out = append(out, l.wanted)
 	}
 	return out
 }
@@ -172,9 +203,9 @@ func (l *Locks) TableLocks() (out []TableLockInfo) {
 // uses. It is safe for concurrent use.
 func (l *Locks) RelationLocks() []TableLockInfo {
 	out := l.TableLocks()
-	seen := map[TableLockInfo]bool{}
+	seen, locked := map[TableLockInfo]bool{}, map[ID]bool{}
 	for _, k := range out {
-		seen[k] = true
+		seen[k], locked[k.Table] = true, locked[k.Table] || k.Granted && !slices.Contains(useNames[:], k.Mode)
 	}
 	add := func(id ID, mode string) {
 		if k := (TableLockInfo{Table: id, Mode: mode, Granted: true}); mode != "" && !seen[k] {
@@ -186,24 +217,24 @@ func (l *Locks) RelationLocks() []TableLockInfo {
 	for _, u := range l.used {
 		add(u.t.ID, useNames[u.mode])
 	}
-	for id, exclusive := range l.altered {
-		if exclusive {
+	for id, created := range l.altered {
+		if created {
 			add(id, "AccessExclusiveLock")
-		} else {
+		} else if !locked[id] {
 			add(id, "ShareUpdateExclusiveLock") // the lock on the descriptor
 		}
 	}
 	return out
 }
 
-// noteAltered records that the transaction changes a relation. exclusive means that no other transaction can use the relation.
-func (l *Locks) noteAltered(id ID, exclusive bool) {
+// noteAltered records that the transaction changes a relation. created means that no other transaction knows the relation.
+func (l *Locks) noteAltered(id ID, created bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.altered == nil {
 		l.altered = map[ID]bool{}
 	}
-	l.altered[id] = l.altered[id] || exclusive
+	l.altered[id] = l.altered[id] || created
 }
 
 // Holder identifies the transaction by its ID and start time. It is safe for concurrent use.
@@ -216,50 +247,46 @@ func (l *Locks) Holder() kv.TxnMeta {
 // setHolder sets the transaction that holds the locks.
 func (l *Locks) setHolder(txn Txn) {
 	l.txn = txn
-	if m, ok := txn.(interface{ Meta() *kv.TxnMeta }); ok {
-		l.mu.Lock()
-		l.id, l.began = m.Meta().ID, m.Meta().StartTS
-		l.mu.Unlock()
-	}
+	m := l.meta()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.id, l.began = m.ID, m.StartTS
 }
 
-// ReleaseTableLocks releases the locks that were acquired at sequence number seq or later. It implements ROLLBACK TO SAVEPOINT.
-func (l *Locks) ReleaseTableLocks(seq uint32) {
-	l.mu.Lock()
-	i := slices.IndexFunc(l.locks, func(k HeldTableLock) bool { return k.Seq >= seq })
-	if i < 0 {
-		l.mu.Unlock()
+// RollbackTableLocks releases the table locks that were acquired after a mark was created.
+func (l *Locks) RollbackTableLocks(to Uses) {
+	if len(l.locks) <= to.locks {
 		return
 	}
-	fallen := slices.Clone(l.locks[i:])
-	clear(l.locks[i:])
-	l.locks = l.locks[:i]
+	l.mu.Lock()
+	fallen := slices.Clone(l.locks[to.locks:])
+	l.locks = slices.Delete(l.locks, to.locks, len(l.locks))
 	l.mu.Unlock()
+	var lifts []func(context.Context)
 	for _, k := range fallen {
-		k.Release()
+		if k.Lock != nil {
+			k.Lock.Unlock()
+		}
+		if k.Lift != nil {
+			lifts = append(lifts, k.Lift)
+		}
+	}
+	if len(lifts) > 0 {
+		l.lift(lifts)
 	}
 }
 
-// Release ends all uses and releases the schema locks. The session calls it when the transaction has ended and its changes have
+// Release ends all uses and releases the table locks. The session calls it when the transaction has ended and its changes have
 // been published.
 func (l *Locks) Release() {
-	l.ReleaseTableLocks(0)
 	l.mu.Lock()
 	for i, u := range l.used {
 		u.t.rt.end(u.mode)
 		l.used[i] = tableUse{}
 	}
-	l.used, l.altered = l.used[:0], nil
+	l.used, l.altered, l.written = l.used[:0], nil, nil
 	l.mu.Unlock()
-	if len(l.schemaLocked) > 0 {
-		for _, t := range l.schemaLocked {
-			t.SchemaUnlock()
-		}
-		l.schemaLocked = nil
-		if f, ok := l.src.(interface{ SchemaLockEnded() }); ok {
-			f.SchemaLockEnded()
-		}
-	}
+	l.RollbackTableLocks(Uses{})
 	for _, f := range l.atRelease {
 		f()
 	}

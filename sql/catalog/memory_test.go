@@ -105,10 +105,9 @@ func newMemSource(s *memStore) *memSource {
 	return src
 }
 
-func (m *memSource) Snapshot() *Snapshot                       { return m.snapshot }
-func (m *memSource) Generation() uint64                        { return m.generation }
-func (m *memSource) AwaitUsable(context.Context, *Table) error { return nil }
-func (m *memSource) Virtual() VirtualSchemas                   { return noVirtual{} }
+func (m *memSource) Snapshot() *Snapshot     { return m.snapshot }
+func (m *memSource) Generation() uint64      { return m.generation }
+func (m *memSource) Virtual() VirtualSchemas { return noVirtual{} }
 
 func (m *memSource) Refresh(ctx context.Context) error {
 	now, gone, err := UpdateSnapshot(ctx, m.s.begin(), m.snapshot)

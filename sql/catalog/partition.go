@@ -1,10 +1,6 @@
 package catalog
 
-import (
-	"slices"
-
-	"github.com/spanlite/spanlite/kv"
-)
+import "slices"
 
 // The partitioning strategies have the values of pg_partitioned_table.partstrat. They are stored.
 const (
@@ -126,14 +122,11 @@ func (t *Table) NumsOf(parent *Table, nums []AttNum) []AttNum {
 }
 
 // ReadsDetaching reports whether the transaction still reads a partition of a table that is being detached. It does if it needs
-// repeatable reads and has used the table before the detach began. With the ID 0, it reports whether there is such a table.
+// repeatable reads and has used the table before the detach began.
 func (c *Collection) ReadsDetaching(id ID) bool {
 	for _, u := range c.Locks.used {
-		if !u.t.Partitioned() || !u.t.Superseded() || id != 0 && u.t.ID != id {
+		if u.t.ID != id || !u.t.Partitioned() || !c.outdated(u) {
 			continue
-		}
-		if t, ok := c.txn.(interface{ Meta() *kv.TxnMeta }); !ok || t.Meta().Isolation == kv.ReadCommitted {
-			return false
 		}
 		if now := c.Table(u.t.ID); now != nil && slices.ContainsFunc(now.Partitioning.Partitions, func(p Partition) bool {
 			before := u.t.PartitionOf(p.Table)

@@ -66,8 +66,7 @@ func (t *PreparedTable) LockMode() string {
 	return map[UseMode]string{UseRead: "AccessShareLock", UseLock: "RowShareLock", UseWrite: "RowExclusiveLock"}[t.Mode]
 }
 
-// TableHold says which uses of a table are blocked: none (HoldNone), all because the transaction has changed the table (HoldAll),
-// or some because of LOCK TABLE (HoldFrom).
+// TableHold says which uses of a table are blocked: none (HoldNone), all (HoldAll), or some (HoldFrom).
 type TableHold uint8
 
 // The values are stored.
@@ -78,12 +77,17 @@ const (
 )
 
 // HoldFrom returns the hold that blocks uses in the given mode or a stronger one.
-func HoldFrom(from UseMode) TableHold { return holdFrom + TableHold(from) }
+func HoldFrom(from UseMode) TableHold {
+	if from == UseDefinition {
+		return HoldAll
+	}
+	return holdFrom + TableHold(from)
+}
 
-// Lock returns the weakest mode that a hold of LOCK TABLE blocks. ok is false for other holds.
+// Lock returns the weakest mode that a hold blocks. ok is false for HoldNone.
 func (h TableHold) Lock() (from UseMode, ok bool) {
 	if h < holdFrom {
-		return 0, false
+		return UseDefinition, h == HoldAll
 	}
 	return UseMode(h - holdFrom), true
 }
@@ -277,17 +281,6 @@ func (c *Collection) LockedShared() (ks []keys.Key) {
 	return ks
 }
 
-// HandOver marks the transaction as prepared. Release then no longer releases its schema locks, nor its table locks on other
-// nodes. The caller must release them when the transaction is decided. HandOver returns the table versions on which this node has
-// a schema lock.
-func (l *Locks) HandOver() (schemaLocked []*Table) {
-	schemaLocked, l.schemaLocked, l.handedOver = l.schemaLocked, nil, true
-	return schemaLocked
-}
-
-// HandedOver reports whether HandOver was called. The transaction must then not release locks on other nodes.
-func (l *Locks) HandedOver() bool { return l.handedOver }
-
 // PreparedTables returns the transaction's uses of tables, for the row of the prepared transaction.
 func (c *Collection) PreparedTables() []PreparedTable {
 	byID := map[ID]PreparedTable{}
@@ -307,17 +300,14 @@ func (c *Collection) PreparedTables() []PreparedTable {
 		t.ID, t.Mode = u.t.ID, max(t.Mode, u.mode)
 		byID[t.ID] = t
 	}
-	for _, t := range c.Locks.schemaLocked {
-		hold(t.ID, HoldAll)
-	}
 	for id, ch := range c.changed {
 		if _, ok := ch.desc.(*Table); ok && ch.orig == nil {
 			hold(id, HoldAll) // so that no node deletes the data of the new table as abandoned
 		}
 	}
 	for _, k := range c.Locks.locks {
-		if k.Excludes {
-			hold(k.Table, HoldFrom(k.From))
+		if k.Lock != nil {
+			hold(k.Table, HoldFrom(k.Lock.From))
 		}
 	}
 	for _, id := range c.shared {

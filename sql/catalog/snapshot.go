@@ -158,11 +158,12 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 		t.t = nil
 		e.typesPut = true
 	}
-	if t, ok := d.(*Table); ok {
+	if seq, ok := d.(*Sequence); ok {
+		seq.lockable = &Table{Header: seq.Header}
+	}
+	if t := Lockable(d); t != nil {
 		t.rt = newTableRuntime()
-		if old, ok := old.(*Table); ok {
-			t.setPrevious(old)
-		}
+		t.setPrevious(Lockable(old))
 		if old, ok := old.(*Table); ok && old.ValidFrom == t.ValidFrom {
 			t.rt.committedBy = old.rt.committedBy
 		} else if t.ValidFrom != 0 {
@@ -353,7 +354,7 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 }
 
 func newTableRuntime() *tableRuntime {
-	return &tableRuntime{drained: make(chan struct{}, 1), locks: newTableLocks()}
+	return &tableRuntime{locks: newTableLocks()}
 }
 
 // Changed reports whether s and old contain different descriptors.

@@ -11,9 +11,6 @@ type Source interface {
 	Generation() uint64
 	// Refresh updates the snapshot so that it contains everything that was committed before the call.
 	Refresh(ctx context.Context) error
-	// AwaitUsable waits until t may be used or has been replaced. It is called after Collection.Use could not use t because of a
-	// schema lock.
-	AwaitUsable(ctx context.Context, t *Table) error
 	// Virtual returns the virtual relations.
 	Virtual() VirtualSchemas
 }

@@ -82,6 +82,8 @@ type Table struct {
 	FirstID uint32 `d:"37"`
 
 	rt *tableRuntime
+	// whole is set in a result of Collection.AsFirstRead. It is the version that the result stands for.
+	whole *Table
 }
 
 // Lineage returns a number that stays the same when a table is dropped and brought back with a new ID.

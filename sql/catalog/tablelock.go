@@ -2,15 +2,18 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // This file implements locks on whole tables. The weak locks that every statement needs are only counted (use.go). They conflict
-// only with the strong modes of LOCK TABLE and with schema changes.
+// only with the strong locks of LOCK TABLE and of schema changes.
 //
 // A transaction that needs a strong lock first registers it on every node. This blocks new transactions that want to use the
 // table in a conflicting mode. It then waits for the transactions that already use it in such a mode. PostgreSQL's fast path for
@@ -22,7 +25,7 @@ type UseMode uint8
 // The modes correspond to PostgreSQL's table locks.
 const (
 	// UseDefinition is the use of a table's definition without access to its rows. An example is a table that a foreign key
-	// connects with a modified table. Only schema changes conflict with it.
+	// connects with a modified table. Only the strongest changes of a partitioned table conflict with it.
 	UseDefinition UseMode = iota
 	UseRead               // ACCESS SHARE
 	UseLock               // ROW SHARE: locks rows
@@ -35,18 +38,21 @@ type TableLock struct {
 	From UseMode
 	// Holder is the transaction that holds the lock.
 	Holder kv.TxnMeta
-	// collection is the holder's Collection, or nil if its session is on another node. A lock does not block its own holder.
-	collection *Collection
+	// own has the holder's locks, or is nil if its session is on another node. A lock does not block its own holder.
+	own *Locks
+	on  *tableLocks
 }
 
 // tableLocks are the locks on one table on this node. All versions of the table share them.
 type tableLocks struct {
 	// blockedFrom is the weakest mode that a lock blocks, or useModes if there are no locks. A locker lowers it before it counts
-	// the conflicting users. See tableRuntime.state.
+	// the conflicting users. See tableRuntime.users.
 	blockedFrom atomic.Uint32
-	mu          sync.Mutex
-	held        []*TableLock
-	// changed is closed and replaced when a lock is released, or when a transaction stops using the table while there are locks.
+	// waiters is the number of running calls of await.
+	waiters atomic.Int32
+	mu      sync.Mutex
+	held    []*TableLock
+	// changed is closed and replaced when a lock is released, or when a transaction stops using the table while there are waiters.
 	changed chan struct{}
 }
 
@@ -63,7 +69,7 @@ func (l *tableLocks) signalLocked() {
 
 // userLeft is called when a transaction has stopped using the table.
 func (l *tableLocks) userLeft() {
-	if l.blockedFrom.Load() < uint32(useModes) {
+	if l.waiters.Load() > 0 {
 		l.mu.Lock()
 		l.signalLocked()
 		l.mu.Unlock()
@@ -72,6 +78,8 @@ func (l *tableLocks) userLeft() {
 
 // await waits until ready returns true. It calls ready after each change.
 func (l *tableLocks) await(ctx context.Context, ready func() bool) error {
+	l.waiters.Add(1)
+	defer l.waiters.Add(-1)
 	for {
 		l.mu.Lock()
 		changed := l.changed
@@ -87,16 +95,6 @@ func (l *tableLocks) await(ctx context.Context, ready func() bool) error {
 	}
 }
 
-// admits reports whether the locks allow c to use the table in a mode.
-func (l *tableLocks) admits(c *Collection, mode UseMode) bool {
-	if uint32(mode) < l.blockedFrom.Load() {
-		return true
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return !slices.ContainsFunc(l.held, func(k *TableLock) bool { return k.collection != c && mode >= k.From })
-}
-
 // updateBlockedLocked derives blockedFrom from the locks.
 func (l *tableLocks) updateBlockedLocked() {
 	open := useModes
@@ -106,12 +104,12 @@ func (l *tableLocks) updateBlockedLocked() {
 	l.blockedFrom.Store(uint32(open))
 }
 
-// Lock blocks others from using the table on this node in the given mode or a stronger one, until Unlock. collection is the
-// holder's Collection, or nil if its session is on another node.
-func (t *Table) Lock(from UseMode, holder kv.TxnMeta, collection *Collection) *TableLock {
+// Lock blocks others from using any version of the table on this node in the given mode or a stronger one. own has the holder's
+// locks, or is nil if its session is on another node.
+func (t *Table) Lock(from UseMode, holder kv.TxnMeta, own *Locks) *TableLock {
 	holder.Anchor, holder.IgnoredSeqs, holder.Siblings = nil, nil, nil
-	k := &TableLock{From: from, Holder: holder, collection: collection}
 	l := t.rt.locks
+	k := &TableLock{From: from, Holder: holder, own: own, on: l}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.held = append(l.held, k)
@@ -119,9 +117,9 @@ func (t *Table) Lock(from UseMode, holder kv.TxnMeta, collection *Collection) *T
 	return k
 }
 
-// Unlock releases a lock on the table.
-func (t *Table) Unlock(k *TableLock) {
-	l := t.rt.locks
+// Unlock releases the lock.
+func (k *TableLock) Unlock() {
+	l := k.on
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i := slices.Index(l.held, k); i >= 0 {
@@ -131,57 +129,116 @@ func (t *Table) Unlock(k *TableLock) {
 	l.signalLocked()
 }
 
-// AwaitUsers waits until no transaction except the caller's uses any version of the table in the given mode or a stronger one.
-// The caller must have locked the table.
-func (t *Table) AwaitUsers(ctx context.Context, caller *Collection, from UseMode) error {
-	return t.rt.locks.await(ctx, func() bool { return !t.UsedFrom(caller, from) })
+// Admits reports whether the locks on the table allow the transaction of own to use it in a mode.
+func (t *Table) Admits(own *Locks, mode UseMode) bool {
+	return uint32(mode) < t.rt.locks.blockedFrom.Load() || len(t.blockers(own, mode)) == 0
 }
 
-// Admits reports whether the locks currently allow c to use the table in a mode.
-func (t *Table) Admits(c *Collection, mode UseMode) bool {
-	return t.rt.locks.admits(c, mode) && (t.Current() || c.Locks.SchemaLocked(t) || c.Locks.usesBefore(t))
+// blockers returns the holders of the locks that keep the transaction of own from using the table in a mode. A lock that waits for
+// this transaction does not block it. blockers is safe for concurrent use.
+func (t *Table) blockers(own *Locks, mode UseMode) (out []kv.TxnMeta) {
+	l := t.rt.locks
+	l.mu.Lock()
+	held := slices.Clone(l.held)
+	l.mu.Unlock()
+	for _, k := range held {
+		if k.own != own && mode >= k.From && !own.IsAmong(Users{Table: t.ID, From: k.From}) {
+			out = append(out, k.Holder)
+		}
+	}
+	return out
 }
 
-// UsedFrom reports whether another transaction uses the table in the given mode or a stronger one. caller is the Collection of
-// the calling transaction, or nil.
-func (t *Table) UsedFrom(caller *Collection, from UseMode) bool {
+// Users selects the transactions that use a table in the mode From or a stronger one. Messages between nodes contain it.
+type Users struct {
+	Table ID      `json:"table"`
+	From  UseMode `json:"from,omitempty"`
+	// If Below is not 0, only the users of earlier versions count.
+	Below uint32 `json:"version"`
+	// If BeganBy is not 0, only the transactions of sessions count, and only if they had begun by this time.
+	BeganBy hlc.Timestamp `json:"began_by,omitempty"`
+}
+
+func (u Users) includes(version *Table) bool { return u.Below == 0 || version.Version < u.Below }
+
+// InUse reports whether one of the users remains on this node, except for the waiter. t is the newest version of their table.
+func (t *Table) InUse(u Users, w Waiter) bool {
 	for v := t; v != nil; v = v.rt.previous.Load() {
-		limit := int64(0)
-		if caller != nil {
-			if mode, ok := caller.Locks.use(v); ok && mode >= from {
-				limit = 1
+		others := v.rt.count(u.From)
+		if w.own != nil {
+			if mode, ok := w.own.use(v); ok && mode >= u.From {
+				others--
 			}
 		}
-		if v.rt.count(from) > limit {
-			return true
+		if others > 0 && u.includes(v) {
+			return u.BeganBy == 0 || len(w.others(u)) > 0
 		}
 	}
 	return false
 }
 
-// Holders returns the transactions that block others from using the table on this node. They hold a table lock or a schema lock.
-func (t *Table) Holders() []kv.TxnMeta {
-	var out []kv.TxnMeta
-	if h := t.rt.schemaLocker.Load(); h != nil && t.rt.state.Load() == useSchemaLocked {
-		out = append(out, *h)
+// AwaitUsers waits until InUse returns false.
+func (t *Table) AwaitUsers(ctx context.Context, u Users, w Waiter) error {
+	return w.await(ctx, t, func() []kv.TxnMeta { return w.others(u) }, func() bool { return !t.InUse(u, w) })
+}
+
+// Waiter is a transaction that waits for a table. The zero value is background work, which the deadlock detector does not know.
+type Waiter struct {
+	Txn   kv.TxnMeta
+	Waits Waits
+	// Yields means that the transaction has a lock that is not granted yet. If those who queue behind it are part of a deadlock, the
+	// wait ends with ErrBusy.
+	Yields bool
+	// own has the uses of the transaction, or is nil if its session is on another node.
+	own *Locks
+}
+
+// others returns the sessions' transactions among the users, except for the waiter.
+func (w Waiter) others(u Users) []kv.TxnMeta {
+	if w.Waits == nil {
+		return nil
 	}
-	l := t.rt.locks
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, k := range l.held {
-		out = append(out, k.Holder)
+	return slices.DeleteFunc(w.Waits.Users(u), func(t kv.TxnMeta) bool { return t.ID == w.Txn.ID })
+}
+
+// await waits until ready returns true. Meanwhile the deadlock detector knows that w waits for the result of others.
+func (w Waiter) await(ctx context.Context, t *Table, others func() []kv.TxnMeta, ready func() bool) error {
+	if ready() {
+		return nil
 	}
-	return out
+	wait := func(ctx context.Context) error { return t.rt.locks.await(ctx, ready) }
+	if w.Waits == nil || w.Txn.ID == (kv.TxnID{}) {
+		return wait(ctx)
+	}
+	return w.Waits.Await(ctx, w, t.ID, others, wait)
+}
+
+// WaiterKey is the key of a Waiter in the context of a statement that works outside of its transaction, such as an online change. The
+// waits of this work count as waits of that Waiter.
+type WaiterKey struct{}
+
+// WaiterOf returns the value for WaiterKey, or the zero value.
+func WaiterOf(ctx context.Context) Waiter {
+	w, _ := ctx.Value(WaiterKey{}).(Waiter)
+	return w
 }
 
 // Waits tells the deadlock detector which transactions wait for tables.
 type Waits interface {
-	// Await calls wait, in which txn waits for other transactions. The function others returns these transactions, and the
-	// detector can call it at any time. If txn is the victim of a deadlock, the detector cancels the context of wait, and the
-	// error is a *kv.DeadlockError.
-	Await(ctx context.Context, txn *kv.TxnMeta, table ID, others func() []kv.TxnMeta, wait func(context.Context) error) error
-	// Users returns the transactions on this node that use a table in the given mode or a stronger one.
-	Users(table ID, from UseMode) []kv.TxnMeta
+	// Await calls wait, in which w waits for other transactions. The function others returns these transactions, and the
+	// detector can call it at any time. If w is the victim of a deadlock, the detector cancels the context of wait, and the
+	// error is a *kv.DeadlockError or ErrBusy.
+	Await(ctx context.Context, w Waiter, table ID, others func() []kv.TxnMeta, wait func(context.Context) error) error
+	// Users returns the transactions of this node's sessions that u selects.
+	Users(u Users) []kv.TxnMeta
+}
+
+// ErrBusy ends an attempt to lock a table while other transactions still use it.
+var ErrBusy = errors.New("catalog: other transactions use the table")
+
+// LockTimeout returns the error for a wait for a table that has reached lock_timeout.
+func LockTimeout(table ID) error {
+	return &kv.LockNotAvailableError{TimedOut: true, Conflict: kv.Conflict{Key: keys.TablePrefix(nil, uint32(table))}}
 }
 
 // TableLockInfo describes a table lock that a transaction holds or waits for.
@@ -194,13 +251,12 @@ type TableLockInfo struct {
 
 // HeldTableLock is a table lock of a transaction.
 type HeldTableLock struct {
-	TableLockInfo
-	// Excludes means that the lock blocks others from using the table in mode From or a stronger one.
-	Excludes bool
-	From     UseMode
-	// Seq is the transaction's sequence number at which the lock was acquired. Release releases the lock.
-	Seq     uint32
-	Release func()
+	Table ID
+	// Mode is as in TableLockInfo.
+	Mode string
+	// Lock is the lock on this node, or nil if the mode blocks no users. Lift releases the lock on the other nodes. It may be nil.
+	Lock *TableLock
+	Lift func(context.Context)
 }
 
 // useNames are the names of the modes of use in pg_locks.

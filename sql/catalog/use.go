@@ -1,7 +1,7 @@
 package catalog
 
 import (
-	"context"
+	"slices"
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv"
@@ -10,12 +10,13 @@ import (
 
 // tableRuntime contains the mutable state of a published table version.
 type tableRuntime struct {
-	// state is useCurrent, useSchemaLocked or useSuperseded. To wait until nobody uses the version, a transaction first sets
-	// state to useSchemaLocked or useSuperseded, and then reads users. To use the version, Collection.Use first increments users,
-	// and then reads state. At least one of them therefore sees the other's change (Dekker's algorithm). This requires
-	// sequentially consistent atomics, which Go's are.
-	state atomic.Uint32
+	// superseded means that the version was replaced or the table was dropped.
+	superseded atomic.Bool
 	// users contains the number of transactions that use this version, by their strongest mode.
+	//
+	// To wait until nobody uses the version, a transaction first locks the table or supersedes the version, and then reads users.
+	// To use the version, begin first increments users, and then reads the locks and superseded. At least one of them therefore
+	// sees the other's change (Dekker's algorithm). This requires sequentially consistent atomics, which Go's are.
 	//
 	// To change to a stronger mode, a transaction is first added to the new mode and then removed from the old one. Readers sum
 	// up from weak to strong modes, so they never miss this transaction. A change to a weaker mode requires locks.mu, which
@@ -25,44 +26,27 @@ type tableRuntime struct {
 	committedBy hlc.Timestamp
 	// locks are the locks on the table. All versions share them.
 	locks *tableLocks
-	// schemaLocker is the transaction that has a schema lock on this version.
-	schemaLocker atomic.Pointer[kv.TxnMeta]
-	// drained receives a signal when a transaction stops using the version while state is not useCurrent.
-	drained chan struct{}
-	// previous is the version before this one, if transactions may still use it. Some changes need no schema lock, such as those
-	// of comments, privileges and enum labels. They do not wait until the previous version is unused, but the next schema lock
-	// does.
+	// previous is the version before this one, if transactions may still use it. A change waits only for the users with which its
+	// lock conflicts, so the others continue with their version.
 	previous atomic.Pointer[Table]
 	// aux caches objects that other packages derive from the table, such as row codecs.
 	aux [auxSlots]atomic.Value
 }
 
-// The states of a published table version.
-const (
-	useCurrent      uint32 = iota // transactions may use the version
-	useSchemaLocked               // a schema lock blocks new users
-	useSuperseded                 // the version was replaced or the table was dropped
-)
-
-// begin registers the transaction of c as a user. It returns false if c may not use the version now.
-func (r *tableRuntime) begin(c *Collection, mode UseMode) bool {
-	r.users[mode].Add(1)
-	if r.state.Load() == useCurrent && r.locks.admits(c, mode) {
+// begin registers the transaction of l as a user. It returns false if the transaction may not use the version now.
+func (t *Table) begin(l *Locks, mode UseMode) bool {
+	t.rt.users[mode].Add(1)
+	// The order matters, because a change supersedes the version before it releases its lock.
+	if t.Admits(l, mode) && !t.Superseded() {
 		return true
 	}
-	r.end(mode)
+	t.rt.end(mode)
 	return false
 }
 
 func (r *tableRuntime) end(mode UseMode) {
 	r.users[mode].Add(-1)
 	r.locks.userLeft()
-	if r.state.Load() != useCurrent {
-		select {
-		case r.drained <- struct{}{}:
-		default:
-		}
-	}
 }
 
 // weaken changes the mode of a user to a weaker one.
@@ -84,77 +68,23 @@ func (r *tableRuntime) count(from UseMode) (n int64) {
 	return n
 }
 
-// SchemaLock blocks new transactions from using this version until SchemaUnlock or Supersede. It reports whether the version was
-// current.
-func (t *Table) SchemaLock() bool { return t.rt.state.CompareAndSwap(useCurrent, useSchemaLocked) }
-
-// SchemaLockFor is like SchemaLock, and records the transaction for which others will wait.
-func (t *Table) SchemaLockFor(holder kv.TxnMeta) bool {
-	if !t.SchemaLock() {
-		return false
-	}
-	holder.Anchor, holder.IgnoredSeqs, holder.Siblings = nil, nil, nil
-	t.rt.schemaLocker.Store(&holder)
-	return true
-}
-
-// SchemaUnlock allows transactions to use the version again. It has no effect if the version has been superseded.
-func (t *Table) SchemaUnlock() { t.rt.state.CompareAndSwap(useSchemaLocked, useCurrent) }
-
-// Supersede marks the version as replaced. This is final.
-func (t *Table) Supersede() { t.rt.state.Store(useSuperseded) }
-
-// Current reports whether new transactions may use the version.
-func (t *Table) Current() bool { return t.rt != nil && t.rt.state.Load() == useCurrent }
+// Supersede marks the version as replaced. This is final. Its users continue, but cannot change to a stronger mode.
+func (t *Table) Supersede() { t.rt.superseded.Store(true) }
 
 // Superseded reports whether a newer version has replaced t.
-func (t *Table) Superseded() bool { return t.rt != nil && t.rt.state.Load() == useSuperseded }
+func (t *Table) Superseded() bool { return t.rt != nil && t.rt.superseded.Load() }
 
 // Users returns the number of transactions that use this version.
 func (t *Table) Users() int64 { return t.rt.count(UseDefinition) }
 
-// AwaitDrained waits until no transaction except the caller's uses this version or an earlier one. caller may be nil. The version
-// must have been locked or superseded. Concurrent calls must pass the same caller.
-func (t *Table) AwaitDrained(ctx context.Context, caller *Collection) error {
-	for v := t; v != nil; v = v.rt.previous.Load() {
-		if err := v.awaitDrained(ctx, caller); err != nil {
-			return err
-		}
-	}
-	t.rt.previous.Store(nil)
-	return nil
-}
-
-// AwaitPredecessors waits until no transaction uses an earlier version than the given one. New transactions can use t in the
-// meantime.
-func (t *Table) AwaitPredecessors(ctx context.Context, version uint32) error {
-	for v := t; v != nil; v = v.rt.previous.Load() {
-		if v.Version >= version {
-			continue
-		}
-		if err := v.awaitDrained(ctx, nil); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (t *Table) awaitDrained(ctx context.Context, caller *Collection) error {
-	limit := int64(0)
-	if caller != nil && caller.Locks.uses(t) {
-		limit = 1
-	}
-	for t.rt.count(UseDefinition) > limit {
-		select {
-		case <-t.rt.drained:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-	// Another waiter may have received the signal, so pass it on.
-	select {
-	case t.rt.drained <- struct{}{}:
-	default:
+// Lockable returns the table that has the users and locks of a committed relation: the table itself, or one that stands for a
+// sequence. It returns nil for other objects.
+func Lockable(d Descriptor) *Table {
+	switch d := d.(type) {
+	case *Table:
+		return d
+	case *Sequence:
+		return d.lockable
 	}
 	return nil
 }
@@ -176,4 +106,50 @@ func (t *Table) setPrevious(old *Table) {
 		old.rt.previous.Store(b)
 	}
 	t.rt.previous.Store(old)
+}
+
+// readableFrom returns the earliest snapshot that has the complete data of the version.
+func (t *Table) readableFrom() hlc.Timestamp {
+	if t.rt == nil || t.whole != nil {
+		return t.ValidFrom
+	}
+	return max(t.ValidFrom, t.rt.committedBy)
+}
+
+// outdated reports whether a transaction that keeps its snapshot reads a version that has been replaced since.
+func (c *Collection) outdated(u tableUse) bool {
+	return u.mode >= UseRead && u.t.Superseded() && c.Locks.meta().Isolation != kv.ReadCommitted
+}
+
+// ReadsOutdated reports whether AsFirstRead may return other tables than it gets.
+func (c *Collection) ReadsOutdated() bool { return slices.ContainsFunc(c.Locks.used, c.outdated) }
+
+// AsFirstRead returns a table as the queries of the transaction should see it. CREATE INDEX does not wait for readers, and the
+// snapshot of such a reader lacks the entries of the index. So the result has no readable indexes that are newer than the version
+// which the transaction has read first. To read it, the transaction need not move its snapshot.
+func (c *Collection) AsFirstRead(t *Table) *Table {
+	i := slices.IndexFunc(c.Locks.used, func(u tableUse) bool { return t != nil && u.t.ID == t.ID && c.outdated(u) })
+	if i < 0 || c.changed[t.ID] != nil {
+		return t
+	}
+	first := c.Locks.used[i].t
+	if first.Primary.ID != t.Primary.ID {
+		return t
+	}
+	if seen := c.asFirstRead[t]; seen != nil {
+		return seen
+	}
+	seen := new(*t)
+	seen.whole, seen.ValidFrom, seen.Indexes = t, first.readableFrom(), slices.Clone(t.Indexes)
+	for i := range seen.Indexes {
+		ix := &seen.Indexes[i]
+		if ix.State.Readable() && !slices.ContainsFunc(first.Indexes, func(was Index) bool { return was.ID == ix.ID && was.State.Readable() }) {
+			ix.State = IndexValidating
+		}
+	}
+	if c.asFirstRead == nil {
+		c.asFirstRead = map[*Table]*Table{}
+	}
+	c.asFirstRead[t] = seen
+	return seen
 }

@@ -346,7 +346,7 @@ func (c *Collection) setChangeMaps() {
 }
 
 func (c *Collection) forgetChanges() {
-	c.changed, c.names, c.parts, c.Locks.schemaLocked, c.reshaped, c.growth = nil, nil, nil, nil, nil, 0
+	c.changed, c.names, c.parts, c.reshaped, c.growth = nil, nil, nil, nil, 0
 }
 
 // RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again. If none of them differs,
@@ -367,9 +367,8 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 	if same {
 		return nil
 	}
-	changed, schemaLocked := c.changed, c.Locks.schemaLocked
+	changed := c.changed
 	c.forgetChanges()
-	c.Locks.schemaLocked = schemaLocked
 	for id, ch := range changed {
 		value, ok := stored[id]
 		if _, unreadable := ch.orig.(*Unreadable); ok && unreadable {
@@ -458,15 +457,6 @@ func (c *Collection) Original(id ID) Descriptor {
 	return c.snapshot().ByID(id)
 }
 
-// SetSchemaLocked records that the transaction has a schema lock on the table version. Release releases it.
-func (l *Locks) SetSchemaLocked(t *Table) {
-	l.schemaLocked = append(l.schemaLocked, t)
-	l.noteAltered(t.ID, true)
-}
-
-// SchemaLocked reports whether the transaction has a schema lock on the table version.
-func (l *Locks) SchemaLocked(t *Table) bool { return slices.Contains(l.schemaLocked, t) }
-
 // LoadSnapshot reads the whole catalog in a transaction.
 func LoadSnapshot(ctx context.Context, txn Txn) (*Snapshot, error) {
 	e := NewSnapshot().Edit()
@@ -529,7 +519,7 @@ func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, s
 		for d := range s.All {
 			if _, ok := slices.BinarySearch(live, d.Head().ID); !ok {
 				e.Remove(d.Head().ID)
-				if t, ok := d.(*Table); ok {
+				if t := Lockable(d); t != nil {
 					superseded = append(superseded, t)
 				}
 			}
@@ -552,7 +542,7 @@ func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, s
 		if value == nil {
 			return fmt.Errorf("catalog: descriptor %d has a version but no row", id)
 		}
-		if t, ok := s.ByID(id).(*Table); ok {
+		if t := Lockable(s.ByID(id)); t != nil {
 			superseded = append(superseded, t)
 		}
 		unreadable = e.putRow(id, value, unreadable)
@@ -592,7 +582,7 @@ func ApplyChanges(s *Snapshot, changes []Change) (now *Snapshot, superseded []*T
 		if ch.Desc != nil && old != nil && old.Head().Version >= ch.Desc.Head().Version {
 			continue // the snapshot already has a newer version
 		}
-		if t, ok := old.(*Table); ok {
+		if t := Lockable(old); t != nil {
 			superseded = append(superseded, t)
 		}
 		if ch.Desc == nil {

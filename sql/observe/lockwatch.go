@@ -288,18 +288,14 @@ func (r *Recorder) describeLock(w *WaitInfo) (l loggedLock) {
 	if text := advisory.Describe(w.Key); text != "" {
 		return loggedLock{what: advisory.ModeName(w.Strength == kv.LockKeyShare) + " on " + text}
 	}
-	number, rest, _ := keys.DecodeTable(w.Key)
-	id, whole := catalog.ID(number), len(rest) == 0
-	if d, ok := catalog.DescriptorOfKey(w.Key); ok {
-		id, whole = d, true
-	}
+	id, whole := LockedRelation(w.Key)
 	l.table = catalog.NameOf(r.state.Node.Catalog.Snapshot().ByID(id))
 	relation := fmt.Sprintf("relation %d of database %d", id, r.state.Database)
 	if !whole {
 		l.what = LockMode(w.Strength) + " on a row of " + relation
 		return l
 	}
-	mode := "a lock" // only LOCK TABLE records the mode for which it waits
+	mode := "a lock" // only the session's own transaction records the mode for which it waits
 	if c := r.state.TxnCatalog.Load(); c != nil {
 		for _, k := range c.Locks.TableLocks() {
 			if k.Table == id && !k.Granted {
@@ -309,6 +305,16 @@ func (r *Recorder) describeLock(w *WaitInfo) (l loggedLock) {
 	}
 	l.what = mode + " on " + relation
 	return l
+}
+
+// LockedRelation returns the relation to which the key of a lock belongs. A wait for the key of a table or for its descriptor is a wait
+// for the whole relation.
+func LockedRelation(key keys.Key) (id catalog.ID, whole bool) {
+	if d, ok := catalog.DescriptorOfKey(key); ok {
+		return d, true
+	}
+	table, rest, _ := keys.DecodeTable(key)
+	return catalog.ID(table), catalog.ID(table) >= catalog.FirstUserID && len(rest) == 0
 }
 
 // LockMode returns PostgreSQL's name for a row lock of the given strength.

@@ -6,26 +6,29 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
-// The methods in this file return how a writing statement uses its target and the tables that foreign keys connect with it. As in
-// PostgreSQL, the statement only conflicts with LOCK TABLE on a connected table if it may lock or change rows there.
+// The methods in this file return how a writing statement uses its target, its partitions and the tables that foreign keys connect with
+// them. As in PostgreSQL, the statement only conflicts with a lock on a connected table if it may lock or change rows there.
+//
+// The result must include every table whose rows the execution may touch. Otherwise the statement could run beside CREATE INDEX, and
+// the index would lack its rows.
 
 // Uses returns the uses of the target and its related tables.
 func (n *PInsert) Uses() map[catalog.ID]catalog.UseMode {
 	u := n.tableUses()
-	u.references(n.Table, nil)
-	if n.Conflict != nil && n.Conflict.DoUpdate {
-		u.update(&n.TableWrite, n.Conflict.Set)
-	}
+	u.eachPart(n.Table.ID, func(t *catalog.Table) {
+		u.insert(t)
+		if n.Conflict != nil && n.Conflict.DoUpdate {
+			u.update(t, changedBy(n.Table, n.Conflict.Set, t))
+		}
+	})
 	return u.modes
 }
 
 // Uses returns the uses of the target and its related tables.
 func (n *PUpdate) Uses() map[catalog.ID]catalog.UseMode {
 	u := n.tableUses()
-	u.update(&n.TableWrite, n.Set)
-	for _, part := range n.Parts {
-		u.note(part.Table.ID, catalog.UseWrite)
-		u.update(&part.TableWrite, part.Set)
+	for _, part := range append([]*PUpdate{n}, n.Parts...) {
+		u.updateBelow(n.Table, part.Table, changedBy(part.Table, part.Set, part.Table))
 	}
 	return u.modes
 }
@@ -33,9 +36,7 @@ func (n *PUpdate) Uses() map[catalog.ID]catalog.UseMode {
 // Uses returns the uses of the target and its related tables.
 func (n *PDelete) Uses() map[catalog.ID]catalog.UseMode {
 	u := n.tableUses()
-	u.delete(n.Table)
-	for _, part := range n.Parts {
-		u.note(part.Table.ID, catalog.UseWrite)
+	for _, part := range append([]*PDelete{n}, n.Parts...) {
 		u.delete(part.Table)
 	}
 	return u.modes
@@ -45,12 +46,12 @@ func (n *PDelete) Uses() map[catalog.ID]catalog.UseMode {
 func (n *PMerge) Uses() map[catalog.ID]catalog.UseMode {
 	u := n.tableUses()
 	if n.Does(catalog.TriggerInsert) {
-		u.references(n.Table, nil)
+		u.eachPart(n.Table.ID, u.insert)
 	}
 	for _, m := range append([]*PMerge{n}, n.Parts...) {
 		u.note(m.Table.ID, catalog.UseWrite)
 		if n.Does(catalog.TriggerUpdate) {
-			u.update(&m.TableWrite, m.Sets())
+			u.updateBelow(n.Table, m.Table, changedBy(m.Table, m.Sets(), m.Table))
 		}
 		if n.Does(catalog.TriggerDelete) {
 			u.delete(m.Table)
@@ -63,11 +64,12 @@ func (n *PMerge) Uses() map[catalog.ID]catalog.UseMode {
 type tableUses struct {
 	related map[catalog.ID]*TableWrite
 	modes   map[catalog.ID]catalog.UseMode
-	changed map[catalog.ID]bool // tables whose rows a foreign key action changes
+	// anyChange has the tables for which changeAnyhow has run. referenced has those that references has noted with their partitions.
+	anyChange, referenced map[catalog.ID]bool
 }
 
 func (w *TableWrite) tableUses() *tableUses {
-	u := &tableUses{related: w.Related, modes: make(map[catalog.ID]catalog.UseMode), changed: make(map[catalog.ID]bool)}
+	u := &tableUses{related: w.Related, modes: map[catalog.ID]catalog.UseMode{}, anyChange: map[catalog.ID]bool{}, referenced: map[catalog.ID]bool{}}
 	for id := range w.Related {
 		u.modes[id] = catalog.UseDefinition
 	}
@@ -77,71 +79,121 @@ func (w *TableWrite) tableUses() *tableUses {
 
 func (u *tableUses) note(id catalog.ID, mode catalog.UseMode) { u.modes[id] = max(u.modes[id], mode) }
 
-// delete adds the uses for a DELETE.
-func (u *tableUses) delete(t *catalog.Table) {
-	u.referenced(t, func(fk *catalog.ForeignKey) catalog.FKAction { return fk.OnDelete })
+// table returns a related table, or nil.
+func (u *tableUses) table(id catalog.ID) *catalog.Table {
+	if w := u.related[id]; w != nil {
+		return w.Table
+	}
+	return nil
 }
 
-// update adds the uses for an UPDATE of the columns in set and of the generated columns.
-func (u *tableUses) update(w *TableWrite, set []Computed) {
-	var changed []catalog.AttNum
-	for _, list := range [][]Computed{set, w.Generated} {
-		for i := range list {
-			changed = append(changed, w.Table.Columns[list[i].Ord].Num)
+// eachPart calls fn for a related table, and for the partitions to which it routes rows.
+func (u *tableUses) eachPart(id catalog.ID, fn func(*catalog.Table)) {
+	t := u.table(id)
+	if t == nil {
+		return
+	}
+	fn(t)
+	if t.Partitioned() {
+		for _, p := range t.Partitioning.Partitions {
+			if !p.Detaching {
+				u.eachPart(p.Table, fn)
+			}
 		}
 	}
-	u.references(w.Table, changed)
-	u.referenced(w.Table, func(fk *catalog.ForeignKey) catalog.FKAction {
-		if !overlap(fk.RefColumns, changed) {
-			return noAction
+}
+
+// columnSet reports whether a statement may change a column. Partitions have the names of their parent's columns, but not their numbers.
+type columnSet func(name string) bool
+
+func allColumns(string) bool { return true }
+
+func (s columnSet) hasAny(t *catalog.Table, nums ...catalog.AttNum) bool {
+	return slices.ContainsFunc(nums, func(n catalog.AttNum) bool { return s(t.Column(n).Name) })
+}
+
+// changedBy returns the columns of t that may change with assignments to the columns of target, which is t or one of its ancestors.
+func changedBy(target *catalog.Table, set []Computed, t *catalog.Table) columnSet {
+	if slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.Type&beforeUpdate == beforeUpdate }) {
+		return allColumns
+	}
+	return func(name string) bool {
+		c, _, ok := t.ColumnByName(name)
+		return ok && c.Generated != nil || slices.ContainsFunc(set, func(to Computed) bool { return target.Columns[to.Ord].Name == name })
+	}
+}
+
+// beforeUpdate is the type of the triggers that can change any column of an updated row.
+const beforeUpdate = catalog.TriggerRow | catalog.TriggerBefore | catalog.TriggerUpdate
+
+func (u *tableUses) insert(t *catalog.Table) {
+	u.note(t.ID, catalog.UseWrite)
+	u.references(t, allColumns)
+}
+
+func (u *tableUses) delete(t *catalog.Table) {
+	u.note(t.ID, catalog.UseWrite)
+	u.referencing(t, allColumns, func(fk *catalog.ForeignKey) catalog.FKAction { return fk.OnDelete })
+}
+
+func (u *tableUses) update(t *catalog.Table, changed columnSet) {
+	u.note(t.ID, catalog.UseWrite)
+	u.references(t, changed)
+	u.referencing(t, changed, func(fk *catalog.ForeignKey) catalog.FKAction { return fk.OnUpdate })
+}
+
+// updateBelow is like update for a statement that names top. It may move rows of t to other partitions of top.
+func (u *tableUses) updateBelow(top, t *catalog.Table, changed columnSet) {
+	u.update(t, changed)
+	for up := u.table(t.Parent); up != nil && top.Partitioned(); up = u.table(up.Parent) {
+		if slices.ContainsFunc(up.Partitioning.Keys, func(k catalog.IndexColumn) bool {
+			return k.Expr != nil && changed.hasAny(up, k.Expr.Columns...) || k.Expr == nil && changed.hasAny(up, k.Num)
+		}) {
+			u.changeAnyhow(top)
 		}
-		return fk.OnUpdate
+	}
+}
+
+// changeAnyhow adds the uses for any change of the rows of a table and its partitions.
+func (u *tableUses) changeAnyhow(top *catalog.Table) {
+	if u.anyChange[top.ID] {
+		return
+	}
+	u.anyChange[top.ID] = true
+	u.eachPart(top.ID, func(t *catalog.Table) {
+		u.update(t, allColumns)
+		u.delete(t)
 	})
 }
 
-// noAction means that referencing rows are not affected, because the referenced columns do not change.
-const noAction catalog.FKAction = 0
-
-func overlap(a, b []catalog.AttNum) bool {
-	return slices.ContainsFunc(a, func(n catalog.AttNum) bool { return slices.Contains(b, n) })
-}
-
-// references adds the tables that t references. Their rows are locked if a changed column is part of the foreign key. A nil
-// changed means all columns.
-func (u *tableUses) references(t *catalog.Table, changed []catalog.AttNum) {
+// references adds the tables that t references. Their rows are locked if a changed column is part of the foreign key.
+func (u *tableUses) references(t *catalog.Table, changed columnSet) {
 	for i := range t.ForeignKeys {
-		if fk := &t.ForeignKeys[i]; changed == nil || overlap(fk.Columns, changed) {
-			u.note(fk.RefTable, catalog.UseLock)
+		if fk := &t.ForeignKeys[i]; !u.referenced[fk.RefTable] && changed.hasAny(t, fk.Columns...) {
+			u.referenced[fk.RefTable] = true
+			u.eachPart(fk.RefTable, func(ref *catalog.Table) { u.note(ref.ID, catalog.UseLock) })
 		}
 	}
 }
 
-// referenced adds the tables that reference t. action returns what happens to their rows. If these rows change, their own foreign
-// keys are followed with the assumption that any column changes.
-func (u *tableUses) referenced(t *catalog.Table, action func(*catalog.ForeignKey) catalog.FKAction) {
-	for _, in := range t.Inbound {
-		child := u.related[in.Table]
-		if child == nil {
-			continue
-		}
-		fk := child.Table.ForeignKeyByOID(in.Constraint)
-		if fk == nil {
-			continue
-		}
-		switch a := action(fk); {
-		case a == noAction:
-		case !a.Changes():
-			u.note(in.Table, catalog.UseLock)
-		case !u.changed[in.Table]:
-			u.changed[in.Table] = true
-			u.note(in.Table, catalog.UseWrite)
-			u.references(child.Table, nil)
-			u.referenced(child.Table, func(fk *catalog.ForeignKey) catalog.FKAction {
-				if fk.OnDelete.Changes() {
-					return fk.OnDelete
+// referencing adds the tables that reference changed columns of t or of its ancestors. action returns what happens to their rows.
+func (u *tableUses) referencing(t *catalog.Table, changed columnSet, action func(*catalog.ForeignKey) catalog.FKAction) {
+	for ; t != nil; t = u.table(t.Parent) {
+		for _, in := range t.Inbound {
+			child := u.table(in.Table)
+			if child == nil {
+				continue
+			}
+			switch fk := child.ForeignKeyByOID(in.Constraint); {
+			case fk == nil || !changed.hasAny(t, fk.RefColumns...):
+			case !action(fk).Changes():
+				u.note(in.Table, catalog.UseLock)
+			default:
+				u.changeAnyhow(child)
+				for up := u.table(child.Parent); up != nil; up = u.table(up.Parent) {
+					u.changeAnyhow(up) // the action may move rows to other partitions
 				}
-				return fk.OnUpdate
-			})
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -194,6 +195,28 @@ func (pl *Planner) Replan(st ast.Statement, c *Plan, params []*types.T, values [
 	return next, nil
 }
 
+// asFirstRead shows the binder the results of catalog.Collection.AsFirstRead instead of the tables.
+type asFirstRead struct{ *catalog.Collection }
+
+func (c asFirstRead) Table(id catalog.ID) *catalog.Table {
+	return c.AsFirstRead(c.Collection.Table(id))
+}
+
+func (c asFirstRead) ByID(id catalog.ID) catalog.Descriptor {
+	if t := c.Table(id); t != nil {
+		return t
+	}
+	return c.Collection.ByID(id)
+}
+
+func (c asFirstRead) ResolveRelation(ctx context.Context, name catalog.Name) (catalog.Relation, error) {
+	rel, err := c.Collection.ResolveRelation(ctx, name)
+	if t, ok := rel.(*catalog.Table); ok {
+		return c.AsFirstRead(t), err
+	}
+	return rel, err
+}
+
 // replansMax limits how often a statement is planned again because the catalog has changed meanwhile.
 const replansMax = 3
 
@@ -204,6 +227,9 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 	maps.Copy(labels, pc.Labels)
 	defer func(outer types.Labels) { conversion.Labels = outer }(conversion.Labels)
 	conversion.Labels = labels
+	if _, query := st.(*ast.Select); query && coll.ReadsOutdated() {
+		pc.Catalog.Relations = asFirstRead{coll}
+	}
 	step := pl.recorder.BeginStep("plan")
 	physical, err := pl.planOf(pc, st)
 	// A schema change may have committed between two look-ups of the binder. Executor.Enter detects this for a plan, but an error would

@@ -332,13 +332,14 @@ func TestSchemaLock(t *testing.T) {
 	require.True(t, ok)
 	done := make(chan error)
 	go func() { done <- n.Try(`alter table t add b int`) }()
-	for tab.Current() {
+	admits := func() bool { return tab.Admits(new(catalog.Locks), catalog.UseRead) }
+	for admits() {
 	}
 	other.Release()
 	require.NoError(t, <-done)
-	require.False(t, tab.Current())
+	require.False(t, admits())
 	n.Rollback()
-	require.True(t, tab.Current(), "the schema lock ends with the rollback")
+	require.True(t, admits(), "the schema lock ends with the rollback")
 	n.Exec(`alter table t add b int`)
 	require.True(t, tab.Superseded())
 }

@@ -106,7 +106,7 @@ func writtenBy(list []*catalog.Prepared, spans []keys.Span) bool {
 		id, _, ok := keys.DecodeTable(s.Start)
 		return ok && slices.ContainsFunc(list, func(p *catalog.Prepared) bool {
 			return slices.ContainsFunc(p.Tables, func(t catalog.PreparedTable) bool {
-				return t.ID == catalog.ID(id) && t.Keeps == catalog.HoldAll
+				return t.ID == catalog.ID(id) && t.Keeps != catalog.HoldNone
 			})
 		})
 	})

@@ -16,9 +16,35 @@ func CatalogDB(db *txn.DB) catalog.DB { return catalogDB{db} }
 
 type catalogDB struct{ db *txn.DB }
 
+type sessionKey struct{}
+
+// SchemaContext returns the context for a schema change. Its separate transactions and its jobs show as work of the session, for
+// example in pg_blocking_pids.
+func (s *State) SchemaContext() context.Context {
+	return &schemaContext{s.Ctx, s.ID, s.Catalog().Locks.Waiter(s.Ctx)}
+}
+
+// schemaContext adds values to a Context. context.WithValue would hide its method AfterFunc.
+type schemaContext struct {
+	*Context
+	session uint64
+	waiter  catalog.Waiter
+}
+
+func (c *schemaContext) Value(key any) any {
+	switch key.(type) {
+	case sessionKey:
+		return c.session
+	case catalog.WaiterKey:
+		return c.waiter
+	}
+	return c.Context.Value(key)
+}
+
 // Run implements catalog.DB.
 func (d catalogDB) Run(ctx context.Context, fn func(context.Context, catalog.Txn) error) error {
-	return d.db.Run(ctx, txn.Options{Isolation: kv.Serializable, Name: "catalog"}, func(ctx context.Context, t *txn.Txn) error {
+	session, _ := ctx.Value(sessionKey{}).(uint64)
+	return d.db.Run(ctx, txn.Options{Isolation: kv.Serializable, Name: "catalog", Session: session}, func(ctx context.Context, t *txn.Txn) error {
 		return fn(ctx, CatalogTxn{t})
 	})
 }

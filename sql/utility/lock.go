@@ -3,6 +3,7 @@ package utility
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -13,7 +14,11 @@ func (u *Runner) LockTables(st *ast.Lock) error {
 		return sqlstate.New(sqlstate.NoActiveSQLTransaction, "LOCK TABLE can only be used in transaction blocks")
 	}
 	u.State.EnsureTxn()
-	l := &relationLocker{u: u, st: st, views: map[catalog.ID]bool{}}
+	level, err := change.LevelNamed(st.Mode)
+	if err != nil {
+		return err
+	}
+	l := &relationLocker{u: u, st: st, level: level, views: map[catalog.ID]bool{}}
 	for _, t := range st.Tables {
 		rel, err := u.State.Catalog().ResolveRelation(u.State.Ctx, bind.ObjectName(t.Name))
 		if err != nil {
@@ -31,8 +36,9 @@ func (u *Runner) LockTables(st *ast.Lock) error {
 
 // relationLocker acquires the locks for one LOCK TABLE statement.
 type relationLocker struct {
-	u  *Runner
-	st *ast.Lock
+	u     *Runner
+	st    *ast.Lock
+	level change.Level
 	// views are the views that have been visited. A view can depend on itself, so each is visited only once.
 	views map[catalog.ID]bool
 }
@@ -51,7 +57,7 @@ func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) 
 			tables = coll.WithChildren(r)
 		}
 		for _, t := range tables {
-			if err := l.u.Schema.LockTable(l.u.State.Ctx, coll, t.ID, l.st.Mode, l.st.NoWait); err != nil {
+			if err := l.u.Schema.LockTable(l.u.State.Ctx, coll, t.ID, l.level, l.st.NoWait); err != nil {
 				return err
 			}
 		}
@@ -60,7 +66,7 @@ func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) 
 			return nil
 		}
 		l.views[r.ID] = true
-		if err := l.u.Schema.LockTable(l.u.State.Ctx, coll, r.ID, l.st.Mode, l.st.NoWait); err != nil {
+		if err := l.u.Schema.LockTable(l.u.State.Ctx, coll, r.ID, l.level, l.st.NoWait); err != nil {
 			return err
 		}
 		r, _ = coll.ByID(r.ID).(*catalog.View)

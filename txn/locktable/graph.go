@@ -1,6 +1,7 @@
 package locktable
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -60,6 +61,23 @@ type Edge struct {
 	WaitSeq uint64
 
 	Siblings []kv.TxnID `json:",omitempty"`
+	Yields   bool       `json:",omitempty"` // as in Blocker
+}
+
+// ErrYield ends a wait in Graph.Await if the transactions that queue behind it are part of a cycle. The waiter should let them pass,
+// and then wait without Blocker.Yields. If the cycle remains, it is a deadlock.
+var ErrYield = errors.New("locktable: the queue behind the wait is part of a cycle")
+
+// victimOf chooses the wait that ends a cycle: the youngest one that can yield, or else the youngest of all.
+func victimOf(cycle []Edge) (at int, yield bool) {
+	for i, e := range cycle {
+		behind := cycle[(i+len(cycle)-1)%len(cycle)]
+		yields := e.Yields && bytes.Equal(behind.Key, e.Key)
+		if i == 0 || yields && !yield || yields == yield && younger(e, cycle[at]) {
+			at, yield = i, yields
+		}
+	}
+	return at, yield
 }
 
 // holdsUp reports whether the transaction id cannot continue because of this wait.
@@ -74,6 +92,8 @@ type Probe struct{ Path []Edge }
 type Victim struct {
 	Edge Edge
 	Path []Edge
+	// Yield means that the wait ends with ErrYield.
+	Yield bool `json:",omitempty"`
 }
 
 // Graph is the waits-for graph of a process. It has the transactions that wait in any Table or in Await. The edges are not
@@ -222,12 +242,12 @@ type edge struct {
 	holder kv.TxnMeta
 }
 
-func (g *Graph) edgeLocked(w *Waiter, key keys.Key) edge {
-	return edge{w: w, Edge: Edge{Waiter: w.id, Siblings: w.siblings, StartTS: uint64(w.age.StartTS), Gateway: w.age.GatewayNode, Key: key,
-		Node: g.cfg.Node, WaitSeq: w.waitSeq}}
+func (g *Graph) edgeLocked(w *Waiter, b *Blocker) edge {
+	return edge{w: w, Edge: Edge{Waiter: w.id, Siblings: w.siblings, StartTS: uint64(w.age.StartTS), Gateway: w.age.GatewayNode, Key: b.Key,
+		Node: g.cfg.Node, WaitSeq: w.waitSeq, Yields: b.Yields}}
 }
 
-// breakCycles finds the cycles in this process that include w. It ends the youngest wait of each cycle with an error.
+// breakCycles finds the cycles in this process that include w. It ends one wait of each cycle with an error.
 func (g *Graph) breakCycles(w *Waiter) {
 	for {
 		if victim := g.breakCycle(w); victim == nil || victim == w {
@@ -236,7 +256,7 @@ func (g *Graph) breakCycles(w *Waiter) {
 	}
 }
 
-// breakCycle ends the youngest wait of one cycle that includes w, and returns it. It holds the mutex until the wait has ended,
+// breakCycle ends a wait of one cycle that includes w, and returns it. It holds the mutex until the wait has ended,
 // because a Waiter in waits cannot be reused.
 func (g *Graph) breakCycle(w *Waiter) *Waiter {
 	g.mu.Lock()
@@ -245,22 +265,25 @@ func (g *Graph) breakCycle(w *Waiter) *Waiter {
 	if path == nil {
 		return nil
 	}
-	v := path[0]
-	err := &kv.DeadlockError{}
+	var cycle []Edge
+	deadlock := &kv.DeadlockError{}
 	for _, e := range path {
-		if younger(e.Edge, v.Edge) {
-			v = e
-		}
-		err.Path = append(err.Path, kv.Conflict{Key: e.Key, Holder: e.holder})
+		cycle = append(cycle, e.Edge)
+		deadlock.Path = append(deadlock.Path, kv.Conflict{Key: e.Key, Holder: e.holder})
 	}
-	v.w.fail(err)
-	return v.w
+	at, yield := victimOf(cycle)
+	if yield {
+		path[at].w.fail(ErrYield)
+	} else {
+		path[at].w.fail(deadlock)
+	}
+	return path[at].w
 }
 
 // searchLocked extends path by a depth-first search from w until it returns to origin.
 func (g *Graph) searchLocked(w, origin *Waiter, path []edge, seen map[kv.TxnID]bool) []edge {
 	for _, b := range w.blockers() {
-		e := g.edgeLocked(w, b.Key)
+		e := g.edgeLocked(w, &b)
 		e.holder = b.Txn
 		if e.holdsUp(b.Txn.ID) {
 			continue // a transaction does not wait for itself
@@ -359,7 +382,7 @@ func (g *Graph) extendLocked(from []*Waiter, path []Edge) (out []outgoing) {
 			break
 		}
 		for _, b := range v.w.blockers() {
-			h := hop{edge: g.edgeLocked(v.w, b.Key).Edge, before: v.before, length: length}
+			h := hop{edge: g.edgeLocked(v.w, &b).Edge, before: v.before, length: length}
 			switch {
 			case h.edge.holdsUp(b.Txn.ID):
 				continue
@@ -395,10 +418,9 @@ func (g *Graph) send(ctx context.Context, out []outgoing) {
 			}
 			continue
 		}
-		e := slices.MaxFunc(o.path, func(a, b Edge) int {
-			return cmp.Or(cmp.Compare(a.StartTS, b.StartTS), slices.Compare(a.Waiter[:], b.Waiter[:]))
-		})
-		v := &Victim{Edge: e, Path: o.path}
+		at, yield := victimOf(o.path)
+		e := o.path[at]
+		v := &Victim{Edge: e, Path: o.path, Yield: yield}
 		if e.Node == g.cfg.Node {
 			g.HandleVictim(v)
 		} else if g.cfg.Prober != nil {
@@ -424,6 +446,10 @@ func (g *Graph) HandleVictim(v *Victim) {
 	defer g.mu.Unlock()
 	i := slices.IndexFunc(g.mu.waits[v.Edge.Waiter], func(w *Waiter) bool { return w.waitSeq == v.Edge.WaitSeq })
 	if i < 0 {
+		return
+	}
+	if v.Yield {
+		g.mu.waits[v.Edge.Waiter][i].fail(ErrYield)
 		return
 	}
 	err := &kv.DeadlockError{}

@@ -64,6 +64,8 @@ type Blocker struct {
 	Intent bool
 	// Waiting is true if Txn does not have the lock either, but waits for it earlier in the queue.
 	Waiting bool
+	// Yields is true if the Waiter can let those pass that wait for it on Key. See ErrYield.
+	Yields bool
 }
 
 func (w *Waiter) start(t *Table, k *keyState, x *txnState, s kv.LockStrength, seq uint32, upgrade bool) {

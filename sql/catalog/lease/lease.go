@@ -26,7 +26,7 @@
 // transaction must not commit either if the node was without a lease at any time since it began (Epoch,
 // catalog.Collection.Check).
 //
-// A single node needs no lease. It waits only for its own transactions (catalog.Table.AwaitDrained).
+// A single node needs no lease. It waits only for its own transactions (catalog.Table.AwaitUsers).
 //
 // # The end of a lease
 //
@@ -129,9 +129,8 @@ type Source struct {
 	counter atomic.Int64
 
 	mu sync.Mutex
-	// usable is closed and replaced whenever a schema lock may have been released. renewed is closed and replaced whenever the
-	// lease has been extended. mu protects both.
-	usable, renewed chan struct{}
+	// renewed is closed and replaced whenever the lease has been extended. mu protects it.
+	renewed chan struct{}
 	// Sending to renewNow starts a renewal immediately.
 	renewNow chan struct{}
 
@@ -157,7 +156,7 @@ func Open(ctx context.Context, cfg Config) (*Source, error) {
 	}
 	s := &Source{
 		cfg: cfg, turn: make(chan struct{}, 1), renewal: make(chan struct{}, 1),
-		usable: make(chan struct{}), renewed: make(chan struct{}), renewNow: make(chan struct{}, 1),
+		renewed: make(chan struct{}), renewNow: make(chan struct{}, 1),
 	}
 	s.term.Store(&term{})
 	if err := cfg.DB.Run(ctx, catalog.Bootstrap); err != nil {
@@ -275,7 +274,6 @@ func (s *Source) adopt(next *catalog.Snapshot, superseded []*catalog.Table) {
 	if next.Changed(old) {
 		s.generation.Add(1)
 	}
-	s.SchemaLockEnded()
 }
 
 // logUnreadable logs the objects that have become unreadable since the snapshot old.
@@ -319,31 +317,6 @@ func (s *Source) Announce(ctx context.Context) error {
 	}
 	s.counter.CompareAndSwap(n-1, n)
 	return nil
-}
-
-// AwaitUsable implements catalog.Source.
-func (s *Source) AwaitUsable(ctx context.Context, t *catalog.Table) error {
-	for {
-		s.mu.Lock()
-		usable := s.usable
-		s.mu.Unlock()
-		if t.Current() || t.Superseded() {
-			return nil
-		}
-		select {
-		case <-usable:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// SchemaLockEnded wakes the callers of AwaitUsable. It must be called after a schema lock has been released.
-func (s *Source) SchemaLockEnded() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	close(s.usable)
-	s.usable = make(chan struct{})
 }
 
 // margin is the safety margin at the end of a lease. The holder stops this much earlier, so that started commits can finish.

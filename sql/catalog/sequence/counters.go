@@ -118,10 +118,21 @@ func Of(coll *catalog.Collection, oid types.OID) (*catalog.Sequence, error) {
 	}
 }
 
+// toChange is like Of for a transaction that changes the counter. ALTER SEQUENCE and this transaction wait for each other.
+func toChange(ctx context.Context, coll *catalog.Collection, oid types.OID) (*catalog.Sequence, error) {
+	if _, err := Of(coll, oid); err != nil {
+		return nil, err
+	}
+	if err := coll.UseRelation(ctx, catalog.ID(oid), catalog.UseWrite); err != nil {
+		return nil, err
+	}
+	return Of(coll, oid)
+}
+
 // Nextval stores the next numbers of a sequence in out. It is not part of the transaction: no two calls return the same number,
 // and numbers are lost if the transaction rolls back.
 func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid types.OID, out []int64) error {
-	seq, err := Of(coll, oid)
+	seq, err := toChange(ctx, coll, oid)
 	if err != nil {
 		return err
 	}
@@ -271,7 +282,7 @@ func (c *Counters) Set(ctx context.Context, id catalog.ID, incarnation uint32, l
 
 // Setval sets the result of the next Nextval: value if isCalled is false, and otherwise the number after it.
 func (c *Counters) Setval(ctx context.Context, coll *catalog.Collection, oid types.OID, value int64, isCalled bool) error {
-	seq, err := Of(coll, oid)
+	seq, err := toChange(ctx, coll, oid)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package opt
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
@@ -117,9 +118,19 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		o.writeInPlace(p.Root)
 	}
 	p.Uses = make([]catalog.UseMode, len(p.Tables))
+	var detaching []catalog.ID // the last step of DETACH CONCURRENTLY does not wait for statements that ignore the partition
+	for _, t := range p.Tables {
+		if t.Partitioned() {
+			for _, part := range t.Partitioning.Partitions {
+				if part.Detaching {
+					detaching = append(detaching, part.Table)
+				}
+			}
+		}
+	}
 	for i, t := range p.Tables {
 		mode, noted := o.uses[t.ID]
-		if !noted || o.reads[t.ID] > 0 {
+		if !noted && !slices.Contains(detaching, t.ID) || o.reads[t.ID] > 0 {
 			mode = max(mode, catalog.UseRead)
 		}
 		p.Uses[i] = mode

@@ -21,7 +21,7 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) error 
 	if err := e.Config.Source.Publish(ctx, coll.Changes()); err != nil {
 		e.Log.Warn("a committed schema change cannot be announced, so nodes see it some seconds late", "error", err)
 	}
-	if lifts := e.takeLifts(coll); len(lifts) > 0 {
+	if lifts := coll.Locks.TakeLifts(); len(lifts) > 0 {
 		runLifts(context.WithoutCancel(ctx), lifts)
 	} else if e.Config.Peers != nil && replaces(coll) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), liftTimeout)
@@ -58,9 +58,8 @@ func (e *Node) AfterPrepare(coll *catalog.Collection) {
 	if e.Config.Peers == nil {
 		return
 	}
-	tables := coll.PreparedTables()
-	e.Config.Peers.Keep(coll.Locks.Holder(), tables, coll.Locks.HandOver())
-	e.takeLifts(coll)
+	e.Config.Peers.Keep(coll.Locks.Holder(), coll.PreparedTables())
+	coll.Locks.TakeLifts() // Peers.Decided releases the locks
 }
 
 // AfterPrepared corresponds to AfterCommit for a prepared transaction that has committed or rolled back, from any session. The

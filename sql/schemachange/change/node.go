@@ -6,9 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -39,6 +38,8 @@ type Config struct {
 	Dictionaries *lexicon.Library
 	// Peers are the other nodes of the cluster, or nil for a single node.
 	Peers Peers
+	// Version is the cluster version. nil stands for the latest one.
+	Version *clusterversion.Gate
 	// Placer checks placement policies. If it is nil, they are refused.
 	Placer Placer
 	Logger *slog.Logger
@@ -85,32 +86,30 @@ type Postgres interface {
 
 // Peers prevents other nodes from using a table while it is changed. It is safe for concurrent use.
 type Peers interface {
-	// SchemaLock acquires a schema lock, or a table lock if req.Lock is set, on every other node. Each node updates its catalog
-	// snapshot, blocks new transactions that use the table, and waits until the present ones have ended. Nodes that start to use
-	// the catalog later are blocked too.
+	// SchemaLock acquires a table lock on every other node. Each node updates its catalog snapshot, blocks new transactions that use
+	// the table in a conflicting mode, and waits until the present ones have ended. Nodes that start to use the catalog later are
+	// blocked too.
 	//
-	// The caller holds a lock on the descriptor's row from before SchemaLock until its transaction ends. A table therefore has
-	// only one schema lock at a time. Table locks can coexist if their modes are compatible.
+	// The caller holds a lock on the descriptor's row from before SchemaLock until its transaction ends. This orders the requests.
 	//
-	// The locks are held until the caller calls lift, exactly once. They also end if this node stops or loses its catalog lease,
-	// because then it can no longer commit. lift first makes the other nodes update their catalog snapshots. When it returns, all
-	// nodes that could be reached use the newest version. The others cannot use an older one, and release their locks themselves.
+	// The locks are held until the caller calls lift, exactly once and also after an error. They also end if this node stops or loses
+	// its catalog lease, because then it can no longer commit. lift first makes the other nodes update their catalog snapshots. When
+	// it returns, all nodes that could be reached use the newest version. The others release their locks themselves.
 	//
-	// If ctx times out, the error is 55P03 or 57P03 and names the node. If the holder is the victim of a deadlock, the error is a
-	// *kv.DeadlockError. No lock remains after an error.
+	// If ctx times out, the error is catalog.LockTimeout, or 57P03 if a node does not answer. If the holder is the victim of a
+	// deadlock, the error is a *kv.DeadlockError.
 	SchemaLock(ctx context.Context, req SchemaLockRequest) (lift func(context.Context), err error)
 
-	// Drain waits until every other node uses at least the given version of a table, and no transaction there uses an earlier
-	// one.
-	Drain(ctx context.Context, table catalog.ID, version uint32) error
+	// Drain waits until the users of a table have ended on every other node. If they are selected by their version, each node first
+	// updates its catalog snapshot. waiter is the transaction that waits, or the zero value. The errors are those of SchemaLock.
+	Drain(ctx context.Context, users catalog.Users, waiter kv.TxnMeta) error
 
 	// TakeUp waits until every other node has updated its catalog snapshot, or has lost the right to use it.
 	TakeUp(ctx context.Context) error
 
-	// Keep is called when a transaction has been prepared. This node then blocks other users of the given tables. It has already
-	// locked the versions in schemaLocked. The locks on other nodes remain even if this node stops. Nodes that start later find
-	// the locks in the catalog (catalog.Prepared).
-	Keep(holder kv.TxnMeta, tables []catalog.PreparedTable, schemaLocked []*catalog.Table)
+	// Keep is called when a transaction has been prepared. This node then blocks other users of the given tables. The locks on other
+	// nodes remain even if this node stops. Nodes that start later find the locks in the catalog (catalog.Prepared).
+	Keep(holder kv.TxnMeta, tables []catalog.PreparedTable)
 
 	// Decided releases the locks of Keep on all nodes, after they have updated their catalog snapshots. A node that cannot be
 	// reached learns the outcome later.
@@ -120,15 +119,15 @@ type Peers interface {
 // SchemaLockRequest is the argument of Peers.SchemaLock.
 type SchemaLockRequest struct {
 	Table catalog.ID
-	// Holder is the transaction that others will wait for, or nil if it is unknown.
-	Holder *kv.TxnMeta
-	// Lock requests a table lock (catalog.TableLock) that blocks uses of mode From or stronger, instead of a schema lock.
-	Lock bool
+	// Holder is the transaction that others will wait for.
+	Holder kv.TxnMeta
+	// From is the weakest mode of use that the lock blocks.
 	From catalog.UseMode
-	// NoWait returns 55P03 instead of waiting for conflicting users.
+	// The request fails with catalog.ErrBusy if conflicting users remain: at once with NoWait, or after Pause if that is not 0.
 	NoWait bool
-	// Timeout limits the wait. 0 means no limit.
-	Timeout time.Duration
+	Pause  time.Duration
+	// Yields is as in catalog.Waiter.
+	Yields bool
 }
 
 // Node has the state that the DDL statements of a node share. It is safe for concurrent use.
@@ -149,10 +148,6 @@ type Node struct {
 	// temps are the jobs of the temporary schemas of this node's sessions.
 	tempsMu sync.Mutex
 	temps   map[catalog.ID]*job.Job
-
-	// lifts are the functions that release the locks on other nodes, by transaction.
-	liftsMu sync.Mutex
-	lifts   map[*catalog.Collection][]func(context.Context)
 }
 
 // Dispatcher calls the code for each kind of object, which is in the packages that import this one.
@@ -232,7 +227,7 @@ func Start(cfg Config, dispatcher Dispatcher) *Node {
 	e := &Node{
 		dispatcher: dispatcher,
 		Counters:   sequence.New(cfg.DB),
-		Config:     cfg, Log: cfg.Logger, lifts: make(map[*catalog.Collection][]func(context.Context)),
+		Config:     cfg, Log: cfg.Logger,
 		Queue: job.NewQueue(cfg.DB, cfg.Source.Node(), cfg.Start), temps: make(map[catalog.ID]*job.Job),
 	}
 	if e.Log == nil {
@@ -344,37 +339,6 @@ func (e *Node) lease(ctx context.Context, txn catalog.Txn, coll *catalog.Collect
 		t.SetWindow(0, deadline)
 	}
 	return coll.Check()
-}
-
-// Drain waits until no transaction on any node uses an earlier version of the table than the current one. It fails with 55P03 after
-// lockTimeout, unless that is 0.
-func (e *Node) Drain(ctx context.Context, table catalog.ID, lockTimeout time.Duration) error {
-	t, _ := e.Config.Source.Snapshot().ByID(table).(*catalog.Table)
-	if t == nil {
-		return nil
-	}
-	if lockTimeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, lockTimeout, errSchemaLockTimeout)
-		defer cancel()
-	}
-	err := e.awaitPredecessors(ctx, t)
-	if err != nil && ctx.Err() != nil && !TableInUse(err) {
-		err = context.Cause(ctx) // the reason instead of the error that it caused
-	}
-	return schemaLockError(err, t, lockTimeout)
-}
-
-func (e *Node) awaitPredecessors(ctx context.Context, t *catalog.Table) error {
-	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return t.AwaitPredecessors(groupCtx, t.Version) })
-	if e.Config.Peers != nil {
-		group.Go(func() error { return e.Config.Peers.Drain(groupCtx, t.ID, t.Version) })
-	}
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	return catalog.AwaitPrepared(ctx, e.Config.DB, t.ID, catalog.UseDefinition, t.Version)
 }
 
 func (e *Node) newVectorStore() *vectorindex.Store {

@@ -350,11 +350,16 @@ func PassOn(h *catalog.Header, owner catalog.ID) {
 	h.Grants = merged
 }
 
-// Mutable returns a copy of a descriptor for modification. It acquires a schema lock for tables, and returns an error if the
+// Mutable returns a copy of a descriptor for modification. It acquires a schema lock for tables and sequences, and returns an error if the
 // object no longer exists.
 func (x *Txn) Mutable(id catalog.ID) (catalog.Descriptor, error) {
-	if _, ok := x.Catalog.ByID(id).(*catalog.Table); ok {
+	switch x.Catalog.ByID(id).(type) {
+	case *catalog.Table:
 		return x.MutableTable(id)
+	case *catalog.Sequence:
+		if err := x.SchemaLock(id); err != nil {
+			return nil, err
+		}
 	}
 	return x.Lock(id)
 }

@@ -3,49 +3,41 @@ package change
 import (
 	"cmp"
 	"context"
-	"errors"
-	"sync"
+	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
-// liftTimeout limits the time for releasing schema locks on other nodes. A node that does not answer releases its lock itself
-// later.
-const liftTimeout = 10 * time.Second
-
-// MutableTable returns a copy of a table for modification. It first acquires a schema lock, like PostgreSQL's ACCESS EXCLUSIVE
-// lock: all other transactions that use the table have ended, and new ones wait until this transaction ends.
-//
-// Later reads of this transaction see everything that the others have committed. If that is impossible, the error is a
-// *kv.RetryError.
+// MutableTable returns a copy of a table for modification. It first calls SchemaLock, unless the mode has NoSchemaLocks.
 func (x *Txn) MutableTable(id catalog.ID) (*catalog.Table, error) {
-	if x.mode.NoSchemaLocks {
-		return x.LockTable(id)
-	}
-	for {
+	if !x.mode.NoSchemaLocks {
 		if err := x.SchemaLock(id); err != nil {
 			return nil, err
 		}
-		t, err := x.LockTable(id)
-		if err != nil {
+	}
+	return x.LockTable(id)
+}
+
+// ReferencedTable is like MutableTable for a table that gets an inbound foreign key. It excludes the writers of the table and of its
+// partitions.
+func (x *Txn) ReferencedTable(id catalog.ID) (*catalog.Table, error) {
+	t, err := x.AtLevel(ShareRowExclusiveLock).MutableTable(id)
+	if err != nil || !t.Partitioned() || x.mode.NoSchemaLocks {
+		return t, err
+	}
+	for _, p := range t.Partitioning.Partitions {
+		if _, err := x.ReferencedTable(p.Table); err != nil {
 			return nil, err
 		}
-		if x.Catalog.Original(id) == nil || x.Changed(id) {
-			return t, nil // created or changed by this transaction
-		}
-		cur, _ := x.Node.Config.Source.Snapshot().ByID(id).(*catalog.Table)
-		if cur != nil && cur.Version == t.Version && x.Catalog.Locks.SchemaLocked(cur) {
-			return t, nil
-		}
-		// A new version of the table was published after SchemaLock returned. Lock that version.
 	}
+	return t, nil
 }
 
 // LockTable returns a copy of a table for modification and locks its descriptor. This excludes other schema changes on all nodes,
@@ -68,126 +60,99 @@ func (x *Txn) Changed(id catalog.ID) bool {
 	return d != nil && d != x.Node.Config.Source.Snapshot().ByID(id)
 }
 
-// SchemaLock acquires a schema lock on the committed version of a table, on all nodes, and waits until no other transaction uses
-// the table. It locks the descriptor first, so that only one schema change in the cluster does this at a time.
+// firstPause is how long the first attempt of a schema change blocks new users of a table while it waits for others.
+const firstPause = 50 * time.Millisecond
+
+// SchemaLock locks a table or sequence at the level of the mode, on all nodes. The conflicting transactions have then ended, and
+// new ones wait until this transaction ends. Later reads of this transaction see everything that the others have committed. If that
+// is impossible, the error is a *kv.RetryError.
+//
+// SchemaLock blocks nobody while it waits for the present users. Then it blocks new users for a short pause, in which those that
+// have arrived meanwhile can end. If some remain, it starts over with twice the pause. So a long transaction causes no queue, and
+// transactions that always overlap cannot starve the change.
 func (x *Txn) SchemaLock(id catalog.ID) error {
-	src := x.Node.Config.Source
-	if _, err := x.LockTable(id); err != nil {
+	e, locks := x.Node, &x.Catalog.Locks
+	m, polite := levels[cmp.Or(x.mode.Level, AccessExclusiveLock)], e.Config.Version.Active(clusterversion.LockLevels)
+	if !polite {
+		m = levels[AccessExclusiveLock]
+	}
+	r := lockRequest{SchemaLockRequest: SchemaLockRequest{Table: id, From: m.from}, mode: m.name, prepared: m.from, timeout: x.lockWait()}
+	if m.from == catalog.UseRead {
+		r.prepared = catalog.UseDefinition // a prepared transaction may have created a view of the table
+		// The writers of a partition rely on the definitions of its ancestors.
+		if t := x.Catalog.Table(id); !polite || t != nil && t.Partitioned() {
+			r.From = catalog.UseDefinition
+		}
+	}
+	defer locks.Want(id, m.name)()
+	needed := m.excludes && !locks.Excludes(id, r.From)
+	if needed && polite && e.committed(id) != nil {
+		r.Pause = firstPause
+		if err := e.drain(x.Ctx, e.present(id, r.From), r.prepared, locks.Waiter(x.Ctx), r.timeout); err != nil {
+			return err
+		}
+	}
+	if d, err := x.Catalog.Mutable(x.Ctx, id); d == nil || err != nil {
+		return cmp.Or(err, ErrNoTable(id))
+	}
+	if e.committed(id) == nil {
+		return nil // created by this transaction, so nobody else sees it
+	}
+	if !needed {
+		locks.AddTableLock(catalog.HeldTableLock{Table: id, Mode: m.name}, e.lift)
+		return nil
+	}
+	if err := e.exclude(x.Ctx, locks, r); err != nil {
 		return err
 	}
-	wait := cmp.Or(x.mode.LockWait, x.Catalog.Locks.Timeout)
-	ctx := x.Ctx
-	if wait > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(x.Ctx, wait, errSchemaLockTimeout)
-		defer cancel()
-	}
-	for {
-		t, _ := src.Snapshot().ByID(id).(*catalog.Table)
-		if t == nil || x.Catalog.Locks.SchemaLocked(t) {
-			return nil // new in this transaction, or already locked by it
+	return x.CatchUp(e.Config.DB.Now())
+}
+
+func (x *Txn) lockWait() time.Duration { return cmp.Or(x.mode.LockWait, x.Catalog.Locks.Timeout) }
+
+// AwaitUsers waits for the transactions that use a table now. It blocks nobody.
+func (x *Txn) AwaitUsers(id catalog.ID) error {
+	return x.Node.drain(x.Ctx, x.Node.present(id, catalog.UseRead), catalog.UseRead, x.Catalog.Locks.Waiter(x.Ctx), x.lockWait())
+}
+
+// RowsToValidate returns the host with which a constraint of t is validated while others write. All writers must already enforce
+// it. ref is the table that a foreign key references, or 0.
+//
+// The host reads the committed rows at one timestamp. These lack the writes of this transaction. If there may be some,
+// RowsToValidate excludes the other writers of t instead.
+func (x *Txn) RowsToValidate(t *catalog.Table, ref catalog.ID) (backfill.Host, error) {
+	e, locks := x.Node, &x.Catalog.Locks
+	read := []*catalog.Table{t}
+	if ref != 0 {
+		if err := x.Catalog.UseRelation(x.Ctx, ref, catalog.UseLock); err != nil {
+			return nil, err
 		}
-		if !t.SchemaLockFor(x.holder()) {
-			// Another transaction still holds the schema lock but no longer the lock on the descriptor. So it has ended, and is
-			// about to release the schema lock.
-			if err := src.AwaitUsable(ctx, t); err != nil {
-				return schemaLockError(err, t, wait)
+		for _, part := range x.Catalog.WithPartitions(x.Catalog.Table(ref)) {
+			if err := x.Catalog.UseRelation(x.Ctx, part.ID, catalog.UseLock); err != nil {
+				return nil, err
 			}
-			continue
+			read = append(read, part)
 		}
-		err := x.awaitOthers(ctx, t)
-		if err == nil {
-			err = catalog.AwaitPrepared(ctx, x.Node.Config.DB, id, catalog.UseDefinition, 0)
+	}
+	if slices.ContainsFunc(read, func(t *catalog.Table) bool { return e.committed(t.ID) == nil || locks.MayHaveWritten(t.ID) }) {
+		return x.Rows(), x.AtLevel(ShareLock).SchemaLock(t.ID)
+	}
+	// An online change adds a constraint without a lock, so the writers of earlier versions may not know it.
+	for _, id := range []catalog.ID{t.ID, ref} {
+		if err := e.DrainWriters(x.Ctx, id, x.lockWait()); err != nil {
+			return nil, err
 		}
-		if err != nil {
-			t.SchemaUnlock()
-			src.SchemaLockEnded()
-			if ctx.Err() != nil && x.Ctx.Err() == nil && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)) {
-				err = context.Cause(ctx) // the timeout instead of the error that it caused
-			}
-			return schemaLockError(err, t, wait)
-		}
-		x.Catalog.Locks.SetSchemaLocked(t)
-		return x.CatchUp(x.Node.Config.DB.Now())
 	}
+	return pastRows{x.Rows(), catalog.PastTxn{Sender: e.Config.DB, At: e.Config.DB.Now()}}, nil
 }
 
-// awaitOthers waits until no other transaction on any node uses a table. This node has already locked the table.
-func (x *Txn) awaitOthers(ctx context.Context, t *catalog.Table) error {
-	peers := x.Node.Config.Peers
-	drained := func(ctx context.Context) error { return t.AwaitDrained(ctx, x.Catalog) }
-	if peers == nil {
-		return x.Catalog.Locks.AwaitOthers(ctx, t, catalog.UseDefinition, drained)
-	}
-	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return x.Catalog.Locks.AwaitOthers(groupCtx, t, catalog.UseDefinition, drained) })
-	var lift func(context.Context)
-	group.Go(func() (err error) {
-		holder := x.holder()
-		lift, err = peers.SchemaLock(groupCtx, SchemaLockRequest{Table: t.ID, Holder: &holder})
-		return err
-	})
-	err := group.Wait()
-	if lift != nil {
-		x.Node.noteLift(x.Catalog, lift)
-	}
-	if err != nil && x.Ctx.Err() != nil {
-		return context.Cause(x.Ctx)
-	}
-	return err
+// pastRows is a host that reads with another transaction.
+type pastRows struct {
+	RowHost
+	txn catalog.Txn
 }
 
-// holder returns the statement's transaction, as other transactions identify it.
-func (x *Txn) holder() kv.TxnMeta {
-	if t, ok := x.Catalog.Txn().(interface{ Meta() *kv.TxnMeta }); ok {
-		return *t.Meta()
-	}
-	return kv.TxnMeta{}
-}
-
-// noteLift stores a function that releases schema locks on other nodes, until the transaction ends.
-func (e *Node) noteLift(coll *catalog.Collection, lift func(context.Context)) {
-	e.liftsMu.Lock()
-	defer e.liftsMu.Unlock()
-	if e.lifts[coll] == nil {
-		// After a commit, AfterCommit runs the functions. After a rollback, they run in the background.
-		coll.Locks.AtRelease(func() {
-			if lifts := e.takeLifts(coll); len(lifts) > 0 && e.Ctx.Err() == nil && !coll.Locks.HandedOver() {
-				e.Go(func() { runLifts(e.Ctx, lifts) })
-			}
-		})
-	}
-	e.lifts[coll] = append(e.lifts[coll], lift)
-}
-
-func (e *Node) takeLifts(coll *catalog.Collection) []func(context.Context) {
-	e.liftsMu.Lock()
-	defer e.liftsMu.Unlock()
-	lifts := e.lifts[coll]
-	delete(e.lifts, coll)
-	return lifts
-}
-
-// runLifts calls the functions that release schema locks on other nodes.
-func runLifts(ctx context.Context, lifts []func(context.Context)) {
-	ctx, cancel := context.WithTimeout(ctx, liftTimeout)
-	defer cancel()
-	var wg sync.WaitGroup
-	for _, lift := range lifts {
-		wg.Go(func() { lift(ctx) })
-	}
-	wg.Wait()
-}
-
-var errSchemaLockTimeout = errors.New("schemachange: table is in use by other transactions")
-
-func schemaLockError(err error, t *catalog.Table, wait time.Duration) error {
-	if errors.Is(err, errSchemaLockTimeout) {
-		return sqlstate.New(sqlstate.LockNotAvailable, "canceling statement due to lock timeout").
-			WithDetail("Other transactions kept using relation %q for %s.", t.Name, wait)
-	}
-	return err
-}
+func (h pastRows) Txn() catalog.Txn { return h.txn }
 
 // CatchUp moves the transaction's snapshot to now. Scans then see all rows that were committed before the schema lock was
 // acquired. At REPEATABLE READ, a transaction may have to keep its snapshot. CatchUp then does nothing, because schema changes

@@ -3,61 +3,81 @@ package change
 import (
 	"cmp"
 	"context"
+	"errors"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// LOCK TABLE works in three steps. The strong modes first lock the table's descriptor, as schema changes do. This orders requests
-// for strong locks in the cluster and does not affect other users. Then the table is locked on every node against conflicting
-// uses (catalog.TableLock). Finally the statement waits for the transactions that already use the table in a conflicting way.
+// A strong table lock has two parts. A lock on the table's descriptor orders the strong locks in the cluster, and does not affect other
+// users. A catalog.TableLock on every node blocks the conflicting uses. The lock is granted when the transactions that already use the
+// table in such a way have ended.
 
-// tableMode describes the effect of a mode of LOCK TABLE.
-type tableMode struct {
-	// name is the name of the mode in pg_locks.
-	name string
-	// descriptor is the lock on the descriptor's row, or none. The five strong modes conflict with each other, except SHARE with
-	// itself.
+// Level is one of PostgreSQL's modes of table locks. The zero value is none of them.
+type Level uint8
+
+// The levels, in the order of PostgreSQL's manual.
+const (
+	AccessShareLock Level = iota + 1
+	RowShareLock
+	RowExclusiveLock
+	ShareUpdateExclusiveLock
+	ShareLock
+	ShareRowExclusiveLock
+	ExclusiveLock
+	AccessExclusiveLock
+)
+
+// levelEffect describes the effect of a Level.
+type levelEffect struct {
+	// words name the level in LOCK TABLE, and name in pg_locks.
+	words, name string
+	// descriptor is the lock on the descriptor's row, or none. The five strong levels conflict with each other, except SHARE with
+	// itself. A statement that changes the descriptor always takes kv.LockUpdate.
 	descriptor kv.LockStrength
-	// use is the mode in which the transaction itself uses the table. For LOCK TABLE modes that do not lock the descriptor, this
-	// use prevents schema changes.
+	// use is the mode in which the transaction itself uses the table, for the levels that do not lock the descriptor.
 	use catalog.UseMode
 	// If excludes is set, other transactions must not use the table in the mode from or a stronger one.
 	excludes bool
 	from     catalog.UseMode
 }
 
-// tableModes are PostgreSQL's table lock modes, with the conflicts of table 13.2 in its manual.
-var tableModes = map[string]tableMode{
-	"ACCESS SHARE":           {name: "AccessShareLock", use: catalog.UseRead},
-	"ROW SHARE":              {name: "RowShareLock", use: catalog.UseLock},
-	"ROW EXCLUSIVE":          {name: "RowExclusiveLock", use: catalog.UseWrite},
-	"SHARE UPDATE EXCLUSIVE": {name: "ShareUpdateExclusiveLock", descriptor: kv.LockNoKeyUpdate},
-	"SHARE":                  {name: "ShareLock", descriptor: kv.LockShare, excludes: true, from: catalog.UseWrite},
-	"SHARE ROW EXCLUSIVE":    {name: "ShareRowExclusiveLock", descriptor: kv.LockUpdate, excludes: true, from: catalog.UseWrite},
-	"EXCLUSIVE":              {name: "ExclusiveLock", descriptor: kv.LockUpdate, excludes: true, from: catalog.UseLock},
-	"ACCESS EXCLUSIVE":       {name: "AccessExclusiveLock", descriptor: kv.LockUpdate, excludes: true, from: catalog.UseRead},
+// levels has the conflicts of table 13.2 in PostgreSQL's manual.
+var levels = [...]levelEffect{
+	AccessShareLock:          {words: "ACCESS SHARE", name: "AccessShareLock", use: catalog.UseRead},
+	RowShareLock:             {words: "ROW SHARE", name: "RowShareLock", use: catalog.UseLock},
+	RowExclusiveLock:         {words: "ROW EXCLUSIVE", name: "RowExclusiveLock", use: catalog.UseWrite},
+	ShareUpdateExclusiveLock: {words: "SHARE UPDATE EXCLUSIVE", name: "ShareUpdateExclusiveLock", descriptor: kv.LockNoKeyUpdate},
+	ShareLock:                {words: "SHARE", name: "ShareLock", descriptor: kv.LockShare, excludes: true, from: catalog.UseWrite},
+	ShareRowExclusiveLock:    {words: "SHARE ROW EXCLUSIVE", name: "ShareRowExclusiveLock", descriptor: kv.LockUpdate, excludes: true, from: catalog.UseWrite},
+	ExclusiveLock:            {words: "EXCLUSIVE", name: "ExclusiveLock", descriptor: kv.LockUpdate, excludes: true, from: catalog.UseLock},
+	AccessExclusiveLock:      {words: "ACCESS EXCLUSIVE", name: "AccessExclusiveLock", descriptor: kv.LockUpdate, excludes: true, from: catalog.UseRead},
 }
 
-// locker contains the methods of a transaction that LOCK TABLE needs in addition to catalog.Txn.
+// LevelNamed returns the level for a mode of LOCK TABLE.
+func LevelNamed(words string) (Level, error) {
+	if i := slices.IndexFunc(levels[:], func(m levelEffect) bool { return m.words == words }); i > 0 {
+		return Level(i), nil
+	}
+	return 0, sqlstate.Unsupported("LOCK TABLE ... IN %s MODE", words)
+}
+
+// locker contains the method of a transaction that LOCK TABLE needs in addition to catalog.Txn.
 type locker interface {
 	// LockKey locks a key without reading it, so it does not fix the transaction's snapshot.
 	LockKey(ctx context.Context, key []byte, lock kv.LockStrength, wait kv.WaitPolicy) error
-	Meta() *kv.TxnMeta
 }
 
-// LockTable locks a table until the transaction of coll ends or rolls back to an earlier savepoint. mode is a mode of LOCK TABLE.
-// With noWait, it returns 55P03 instead of waiting. The strong modes also lock a view, against changes and other strong locks. The
-// caller must lock the view's tables to block its readers.
-func (e *Node) LockTable(ctx context.Context, coll *catalog.Collection, id catalog.ID, mode string, noWait bool) error {
-	m, ok := tableModes[mode]
-	if !ok {
-		return sqlstate.Unsupported("LOCK TABLE ... IN %s MODE", mode)
-	}
-	rel := coll.ByID(id)
-	t, _ := rel.(*catalog.Table)
+// LockTable locks a table until the transaction of coll ends or rolls back to an earlier savepoint. As in PostgreSQL, conflicting
+// statements queue behind it while it waits. With noWait, it returns 55P03 instead of waiting. The strong levels also lock a view,
+// against changes and other strong locks. The caller must lock the view's tables to block its readers.
+func (e *Node) LockTable(ctx context.Context, coll *catalog.Collection, id catalog.ID, level Level, noWait bool) error {
+	m, rel := &levels[level], coll.ByID(id)
 	if rel == nil {
 		return ErrNoTable(id)
 	}
@@ -65,140 +85,234 @@ func (e *Node) LockTable(ctx context.Context, coll *catalog.Collection, id catal
 	if !ok || coll.Original(id) == nil {
 		return nil // created by this transaction, so nobody else sees it
 	}
-	if t == nil {
-		m.excludes = false
-		if m.descriptor == kv.LockNone {
-			return nil
-		}
-	}
-	seq := txn.Meta().Seq
-	if m.descriptor != kv.LockNone {
-		seq++ // the sequence number of the lock on the descriptor
-	}
-	held := catalog.HeldTableLock{TableLockInfo: catalog.TableLockInfo{Table: id, Mode: m.name}, Excludes: m.excludes, From: m.from, Seq: seq}
-	var undo []func()
-	held.Release = func() {
-		for _, f := range undo {
-			f()
-		}
-	}
-	coll.Locks.AddTableLock(held)
+	defer coll.Locks.Want(id, m.name)()
+	t := e.committed(id)
 	var err error
-	if t == nil {
-		err = e.lockDescriptor(ctx, rel, txn, &m, noWait)
-	} else {
-		err = e.lockTable(ctx, coll, t, txn, &m, noWait, &undo)
+	switch {
+	case m.descriptor != kv.LockNone:
+		err = e.lockDescriptor(ctx, id, txn, m.descriptor, noWait)
+	case t == nil:
+		return nil
+	case noWait && !t.Admits(&coll.Locks, m.use):
+		err = catalog.ErrBusy
+	default:
+		err = coll.UseRelation(ctx, id, m.use)
 	}
-	if err != nil {
-		coll.Locks.ReleaseTableLocks(seq)
-		return err
+	switch {
+	case err != nil:
+	case t != nil && coll.ByID(id) == nil:
+		err = ErrNoTable(id)
+	case t != nil && m.excludes && !coll.Locks.Excludes(id, m.from):
+		req := SchemaLockRequest{Table: id, From: m.from, NoWait: noWait, Yields: e.Config.Version.Active(clusterversion.LockLevels)}
+		err = e.exclude(ctx, &coll.Locks, lockRequest{SchemaLockRequest: req, mode: m.name, prepared: m.from, timeout: coll.Locks.Timeout})
+	default:
+		coll.Locks.AddTableLock(catalog.HeldTableLock{Table: id, Mode: m.name}, e.lift)
 	}
-	coll.Locks.GrantTableLock()
-	return nil
+	if errors.Is(err, catalog.ErrBusy) {
+		return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on relation %q", rel.Head().Name)
+	}
+	return err
 }
 
-// lockDescriptor acquires the lock on the descriptor of a relation that a strong mode needs.
-func (e *Node) lockDescriptor(ctx context.Context, rel catalog.Descriptor, txn locker, m *tableMode, noWait bool) error {
+// lockDescriptor acquires the lock on the descriptor of a relation that a strong level needs.
+func (e *Node) lockDescriptor(ctx context.Context, id catalog.ID, txn locker, strength kv.LockStrength, noWait bool) error {
 	wait := kv.WaitBlock
 	if noWait {
 		wait = kv.WaitError
 	}
-	if err := txn.LockKey(ctx, catalog.DescriptorKey(rel.Head().ID), m.descriptor, wait); err != nil {
+	if err := txn.LockKey(ctx, catalog.DescriptorKey(id), strength, wait); err != nil {
 		if _, busy := err.(*kv.LockNotAvailableError); busy && noWait {
-			return relationBusy(rel)
+			return catalog.ErrBusy
 		}
 		return err
 	}
 	return e.Config.Source.Refresh(ctx) // a previous holder of the lock may have changed the relation
 }
 
-func (e *Node) lockTable(ctx context.Context, coll *catalog.Collection, t *catalog.Table, txn locker, m *tableMode, noWait bool, undo *[]func()) error {
-	if m.descriptor != kv.LockNone {
-		if err := e.lockDescriptor(ctx, t, txn, m, noWait); err != nil {
-			return err
-		}
-	}
-	for {
-		if coll.Table(t.ID) == nil {
-			return ErrNoTable(t.ID)
-		}
-		t = coll.Table(t.ID)
-		if coll.Original(t.ID) != catalog.Descriptor(t) {
-			return nil // changed by this transaction, which already has a schema lock
-		}
-		if m.descriptor != kv.LockNone {
-			break
-		}
-		if noWait && !t.Admits(coll, m.use) {
-			return relationBusy(t)
-		}
-		if ok, err := coll.UseAs(ctx, []catalog.UseMode{m.use}, []*catalog.Table{t}); err != nil {
-			return err
-		} else if ok {
-			break
-		}
-	}
-	if !m.excludes {
-		return nil
-	}
-	lock := t.Lock(m.from, *txn.Meta(), coll)
-	*undo = append(*undo, func() { t.Unlock(lock) })
-	if noWait && t.UsedFrom(coll, m.from) {
-		return relationBusy(t)
-	}
-	if err := coll.Locks.AwaitOthers(ctx, t, m.from, func(ctx context.Context) error { return t.AwaitUsers(ctx, coll, m.from) }); err != nil {
-		return err
-	}
-	if err := e.lockElsewhere(ctx, coll, t, txn, m, noWait, undo); err != nil {
-		return err
-	}
-	if noWait {
-		if p, err := catalog.PreparedUser(ctx, e.Config.DB, t.ID, m.from, 0); err != nil || p != nil {
-			return cmp.Or(err, relationBusy(t))
-		}
-		return nil
-	}
-	return coll.Locks.AwaitOthers(ctx, t, m.from, func(ctx context.Context) error {
-		return catalog.AwaitPrepared(ctx, e.Config.DB, t.ID, m.from, 0)
-	})
+// committed returns the newest committed version of a table or sequence that this node knows, or nil.
+func (e *Node) committed(id catalog.ID) *catalog.Table {
+	return catalog.Lockable(e.Config.Source.Snapshot().ByID(id))
 }
 
-// lockElsewhere locks a table on the other nodes, and waits for the transactions that use it there.
-func (e *Node) lockElsewhere(ctx context.Context, coll *catalog.Collection, t *catalog.Table, txn locker, m *tableMode, noWait bool, undo *[]func()) error {
-	if e.Config.Peers == nil {
-		return nil
+// lockRequest is the argument of exclude.
+type lockRequest struct {
+	SchemaLockRequest
+	// mode is the name of the lock in pg_locks.
+	mode string
+	// prepared corresponds to From for prepared transactions.
+	prepared catalog.UseMode
+	// timeout limits all attempts together, unless it is 0.
+	timeout time.Duration
+}
+
+// exclude locks a committed table on all nodes, and waits for its conflicting users. The transaction has locked the descriptor. After
+// an attempt that ends with catalog.ErrBusy, it waits for the present users without the lock.
+func (e *Node) exclude(ctx context.Context, locks *catalog.Locks, r lockRequest) error {
+	ctx, cancel := catalog.LimitWait(ctx, r.Table, r.timeout)
+	defer cancel()
+	for ; ; r.Pause *= 2 {
+		held, err := e.tryExclude(ctx, locks, r)
+		if err == nil {
+			locks.AddTableLock(held, e.lift)
+			return nil
+		}
+		held.Lock.Unlock()
+		if held.Lift != nil {
+			e.lift([]func(context.Context){held.Lift})
+		}
+		if r.NoWait || !errors.Is(err, catalog.ErrBusy) {
+			return causeOf(ctx, err)
+		}
+		if err := e.drain(ctx, e.present(r.Table, r.From), r.prepared, locks.Waiter(ctx), 0); err != nil {
+			return err
+		}
 	}
-	lift, err := e.Config.Peers.SchemaLock(ctx, SchemaLockRequest{Table: t.ID, Holder: txn.Meta(), Lock: true, From: m.from, NoWait: noWait, Timeout: coll.Locks.Timeout})
+}
+
+// tryExclude makes one attempt of exclude. It returns the lock also with an error.
+func (e *Node) tryExclude(ctx context.Context, locks *catalog.Locks, r lockRequest) (catalog.HeldTableLock, error) {
+	t, w := e.committed(r.Table), locks.Waiter(ctx)
+	r.Holder, w.Yields = w.Txn, r.Yields
+	held := catalog.HeldTableLock{Table: t.ID, Mode: r.mode, Lock: t.Lock(r.From, w.Txn, locks)}
+	// Read the version again, because one that has appeared before the lock may have users.
+	t, users := cmp.Or(e.committed(t.ID), t), catalog.Users{Table: t.ID, From: r.From}
+	if r.NoWait && t.InUse(users, w) {
+		return held, catalog.ErrBusy
+	}
+	err := r.AwaitAll(ctx, func(ctx context.Context) error {
+		if r.Pause > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeoutCause(ctx, r.Pause, catalog.ErrBusy)
+			defer cancel()
+		}
+		return t.AwaitUsers(ctx, users, w)
+	}, func(ctx context.Context) (err error) {
+		if e.Config.Peers != nil {
+			held.Lift, err = e.Config.Peers.SchemaLock(ctx, r.SchemaLockRequest)
+		}
+		return err
+	})
 	if err != nil {
-		if noWait && sqlstate.CodeOf(err) == sqlstate.LockNotAvailable {
-			return relationBusy(t)
-		}
-		return err
+		return held, err
 	}
-	*undo = append(*undo, func() {
-		if e.Ctx.Err() != nil || coll.Locks.HandedOver() {
-			return
-		}
-		lifted := make(chan struct{})
-		e.Go(func() {
-			runLifts(e.Ctx, []func(context.Context){lift})
-			close(lifted)
-		})
-		// Wait a moment for the other nodes. A client that sees the end of the transaction can then use the table on all nodes
-		// that answer.
-		timer := time.NewTimer(unlockWait)
-		defer timer.Stop()
-		select {
-		case <-lifted:
-		case <-timer.C:
-		}
-	})
-	return nil
+	if !r.NoWait && r.Pause == 0 {
+		return held, catalog.AwaitPrepared(ctx, e.Config.DB, t.ID, r.prepared, 0)
+	}
+	if p, err := catalog.PreparedUser(ctx, e.Config.DB, t.ID, r.prepared, 0); p != nil || err != nil {
+		return held, cmp.Or(err, catalog.ErrBusy)
+	}
+	return held, nil
 }
 
-// unlockWait limits how long the end of a transaction waits for other nodes to release its locks.
-const unlockWait = time.Second
+// AwaitAll runs the waits of a request concurrently, and returns the first error. An error cancels the other waits, unless they end
+// soon anyway. A cancelled call may reach its node after the release of the lock, which then remains there for some seconds.
+func (r SchemaLockRequest) AwaitAll(ctx context.Context, waits ...func(context.Context) error) (first error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var wg sync.WaitGroup
+	var mu sync.Mutex
+	for _, wait := range waits {
+		wg.Go(func() {
+			err := wait(ctx)
+			mu.Lock()
+			defer mu.Unlock()
+			first = cmp.Or(first, err)
+			if endsSoon := errors.Is(err, catalog.ErrBusy) && (r.NoWait || r.Pause > 0); err != nil && !endsSoon {
+				cancel()
+			}
+		})
+	}
+	wg.Wait()
+	return first
+}
 
-func relationBusy(rel catalog.Descriptor) error {
-	return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on relation %q", rel.Head().Name)
+// causeOf returns the reason for which ctx has ended, instead of the error err that this has caused.
+func causeOf(ctx context.Context, err error) error {
+	if err != nil && ctx.Err() != nil && !TableInUse(err) {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// present selects the transactions that use a table now, and those that have begun and will use it.
+func (e *Node) present(table catalog.ID, from catalog.UseMode) catalog.Users {
+	return catalog.Users{Table: table, From: from, BeganBy: e.Config.DB.Now()}
+}
+
+// Drain waits until no other transaction on any node uses an earlier version of the table than the current one. It fails with
+// catalog.LockTimeout after lockTimeout, unless that is 0.
+func (e *Node) Drain(ctx context.Context, table catalog.ID, lockTimeout time.Duration) error {
+	return e.drainEarlier(ctx, table, catalog.UseDefinition, lockTimeout)
+}
+
+// DrainWriters is like Drain, but waits only for writers. The other users of an earlier version cannot begin to write with it.
+func (e *Node) DrainWriters(ctx context.Context, table catalog.ID, lockTimeout time.Duration) error {
+	if t := e.committed(table); t != nil && t.Partitioned() {
+		return e.Drain(ctx, table, lockTimeout) // the writers of a partition use only the definition
+	}
+	return e.drainEarlier(ctx, table, catalog.UseWrite, lockTimeout)
+}
+
+func (e *Node) drainEarlier(ctx context.Context, table catalog.ID, from catalog.UseMode, lockTimeout time.Duration) error {
+	t := e.committed(table)
+	if t == nil {
+		return nil
+	}
+	return e.drain(ctx, catalog.Users{Table: table, From: from, Below: t.Version}, from, catalog.WaiterOf(ctx), lockTimeout)
+}
+
+// drain waits for users on all nodes, and then for the prepared transactions that use the table in the mode prepared or a stronger one.
+func (e *Node) drain(ctx context.Context, users catalog.Users, prepared catalog.UseMode, w catalog.Waiter, timeout time.Duration) error {
+	t := e.committed(users.Table)
+	if t == nil {
+		return nil
+	}
+	ctx, cancel := catalog.LimitWait(ctx, t.ID, timeout)
+	defer cancel()
+	waits := []func(context.Context) error{func(ctx context.Context) error { return t.AwaitUsers(ctx, users, w) }}
+	if e.Config.Peers != nil {
+		waits = append(waits, func(ctx context.Context) error { return e.Config.Peers.Drain(ctx, users, w.Txn) })
+	}
+	err := SchemaLockRequest{}.AwaitAll(ctx, waits...)
+	if err == nil {
+		err = catalog.AwaitPrepared(ctx, e.Config.DB, t.ID, prepared, users.Below)
+	}
+	return causeOf(ctx, err)
+}
+
+const (
+	// liftTimeout limits the time for releasing locks on other nodes. A node that does not answer releases its lock itself later.
+	liftTimeout = 10 * time.Second
+	// unlockWait limits how long a transaction waits for this, unless it has committed a change.
+	unlockWait = time.Second
+)
+
+// lift releases locks on other nodes in the background. It waits a moment for them. A client that sees the end of the transaction can
+// then use the tables on all nodes that answer.
+func (e *Node) lift(lifts []func(context.Context)) {
+	if e.Ctx.Err() != nil {
+		return
+	}
+	lifted := make(chan struct{})
+	e.Go(func() {
+		runLifts(e.Ctx, lifts)
+		close(lifted)
+	})
+	timer := time.NewTimer(unlockWait)
+	defer timer.Stop()
+	select {
+	case <-lifted:
+	case <-timer.C:
+	}
+}
+
+// runLifts calls the functions that release locks on other nodes.
+func runLifts(ctx context.Context, lifts []func(context.Context)) {
+	ctx, cancel := context.WithTimeout(ctx, liftTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	for _, lift := range lifts {
+		wg.Go(func() { lift(ctx) })
+	}
+	wg.Wait()
 }

@@ -29,6 +29,8 @@ type Txn struct {
 
 // Mode restricts what a transaction does. The zero value is for ordinary statements.
 type Mode struct {
+	// Level is the lock that MutableTable takes. The zero value stands for AccessExclusiveLock.
+	Level Level
 	// NoSchemaLocks means that tables are changed while others use them, as in a step of an online change.
 	NoSchemaLocks bool
 	// LockWait limits the wait for other users of a table. If it is 0, lock_timeout applies.
@@ -58,6 +60,13 @@ func (e *Node) NewTxn(ctx context.Context, s *Session, coll *catalog.Collection)
 func (x *Txn) WithMode(mode Mode) *Txn {
 	y := *x
 	y.mode = mode
+	return &y
+}
+
+// AtLevel returns the same transaction with another Mode.Level.
+func (x *Txn) AtLevel(level Level) *Txn {
+	y := *x
+	y.mode.Level = level
 	return &y
 }
 
@@ -131,8 +140,8 @@ func (x *Txn) TryUnderSchemaLock(t *catalog.Table, fn func(x *Txn) error) (done 
 // TableInUse reports whether a schema lock has failed because the table is in use or a node does not answer. An online change can
 // wait in both cases.
 func TableInUse(err error) bool {
-	code := sqlstate.CodeOf(err)
-	return code == sqlstate.LockNotAvailable || code == sqlstate.CannotConnectNow
+	_, timedOut := errors.AsType[*kv.LockNotAvailableError](err)
+	return timedOut || sqlstate.CodeOf(err) == sqlstate.CannotConnectNow
 }
 
 // IsSmall reports whether a table has at most smallRows rows. A temporary table always counts as small, because it has no other users.

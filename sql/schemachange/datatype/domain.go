@@ -286,7 +286,7 @@ func validateDomain(x *change.Txn, t *catalog.Type, bad func(types.Row) (string,
 	}
 	value := make(types.Row, 1)
 	for _, id := range tables {
-		u, err := x.MutableTable(id)
+		u, err := x.AtLevel(change.ShareLock).MutableTable(id)
 		if err != nil {
 			return err
 		}

@@ -148,7 +148,7 @@ func restartSequencesOf(x *change.Txn, ids []catalog.ID) error {
 		if err := x.RequireOwner(old); err != nil {
 			return err
 		}
-		m, err := x.Catalog.Mutable(x.Ctx, old.ID)
+		m, err := x.Mutable(old.ID)
 		if err != nil {
 			return err
 		}

@@ -209,6 +209,9 @@ func mutable(d *change.Dropper, obj catalog.Descriptor) (catalog.Descriptor, err
 	if _, ok := obj.(*catalog.Table); ok {
 		return d.Txn.MutableTable(obj.Head().ID)
 	}
+	if _, ok := d.Txn.Catalog.ByID(obj.Head().ID).(*catalog.Sequence); ok {
+		return d.Txn.Mutable(obj.Head().ID)
+	}
 	return d.Txn.Catalog.Mutable(d.Txn.Ctx, obj.Head().ID)
 }
 

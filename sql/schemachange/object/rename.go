@@ -181,7 +181,7 @@ func renameIndex(x *change.Txn, old *catalog.Table, oid catalog.ID, name string)
 	if _, err := x.ClaimName(old.Schema, name, false); err != nil {
 		return err
 	}
-	return x.UpdateTable(old.ID, func(t *catalog.Table) {
+	return x.AtLevel(change.ShareUpdateExclusiveLock).UpdateTable(old.ID, func(t *catalog.Table) {
 		if ix := t.IndexByOID(oid); ix != nil {
 			ix.Name = name
 		}

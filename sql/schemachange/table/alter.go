@@ -32,6 +32,8 @@ type Alteration struct {
 	generated []catalog.AttNum
 	// check has the conditions that the existing rows must satisfy.
 	check backfill.Conditions
+	// rows reads the rows for this. If it is nil, the transaction reads them.
+	rows backfill.Host
 	// retyped are the columns with a new type. converted are those whose values had to be computed again.
 	retyped   map[string]bool
 	converted []catalog.AttNum
@@ -82,9 +84,6 @@ func Alter(x *change.Txn, stmt *ast.AlterTable) error {
 		}
 		return alterOnline(x, stmt, t.ID)
 	}
-	if !slices.ContainsFunc(stmt.Actions, needsSchemaLock) {
-		x = x.WithMode(change.Mode{NoSchemaLocks: true})
-	}
 	return ApplyActions(x, stmt, t.ID, fromStatement)
 }
 
@@ -125,8 +124,9 @@ func relationToAlter(x *change.Txn, stmt *ast.AlterTable) (catalog.Relation, err
 	return rel, nil
 }
 
-// ApplyActions executes the actions of ALTER TABLE in x. It takes a schema lock unless the mode of x has NoSchemaLocks.
+// ApplyActions executes the actions of ALTER TABLE in x. It takes the lock that they need, unless the mode of x has NoSchemaLocks.
 func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origin) error {
+	x = x.AtLevel(lockLevel(stmt.Actions...))
 	a, err := alteration(x, id)
 	if err != nil {
 		return err
@@ -223,7 +223,7 @@ func (a *Alteration) finish() error {
 			return err
 		}
 	} else {
-		if err := backfill.Validate(x.Ctx, x.Rows(), t, &a.check); err != nil {
+		if err := backfill.Validate(x.Ctx, cmp.Or[backfill.Host](a.rows, x.Rows()), t, &a.check); err != nil {
 			return err
 		}
 		var build []*catalog.Index

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -16,8 +17,10 @@ type alterAction struct {
 	// on are the kinds of relations that have the action.
 	on   relationKinds
 	pass alterPass
-	// noSchemaLock means that the action only affects ANALYZE or CLUSTER, so it need not wait for the users of the table.
-	noSchemaLock bool
+	// lock is the level at which the action locks the table and its children. It is that of PostgreSQL. If some forms of the action
+	// need less, lighter returns their level, and 0 for the others.
+	lock    change.Level
+	lighter func(act *ast.AlterAction) change.Level
 	// notOnTyped refuses the action on typed tables. It is the phrase for the message.
 	notOnTyped string
 
@@ -74,149 +77,149 @@ var alterActions [ast.NumAlterActionKinds]alterAction
 func init() {
 	alterActions = [...]alterAction{
 		ast.AddColumn: {
-			name: "ADD COLUMN", on: onTable, pass: passAddColumn, notOnTyped: "add column to",
+			name: "ADD COLUMN", on: onTable, pass: passAddColumn, lock: change.AccessExclusiveLock, notOnTyped: "add column to",
 			check: checkAddColumn, apply: (*Alteration).addColumn, recurse: recurseAddColumn,
 		},
 		ast.DropColumn: {
-			name: "DROP COLUMN", on: onTable, pass: passDrop, notOnTyped: "drop column from",
+			name: "DROP COLUMN", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock, notOnTyped: "drop column from",
 			check: checkDropColumn, apply: (*Alteration).dropColumn, recurse: recurseDropColumn,
 		},
 		ast.AlterColumnType: {
-			name: "ALTER COLUMN ... SET DATA TYPE", on: onTable, pass: passType, notOnTyped: "alter column type of",
+			name: "ALTER COLUMN ... SET DATA TYPE", on: onTable, pass: passType, lock: change.AccessExclusiveLock, notOnTyped: "alter column type of",
 			check: checkColumnType, apply: (*Alteration).setColumnType, recurse: toChildren,
 		},
 		ast.AlterColumnSetDefault: {
-			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passOther,
+			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).setColumnDefault), recurse: toChildren, applyOther: alterViewDefault,
 		},
 		ast.AlterColumnDropDefault: {
-			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passDrop,
+			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passDrop, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).dropColumnDefault), recurse: toChildren, applyOther: alterViewDefault,
 		},
 		ast.AlterColumnSetNotNull: {
-			name: "ALTER COLUMN ... SET NOT NULL", on: onTable, pass: passOther,
+			name: "ALTER COLUMN ... SET NOT NULL", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
 			check: checkSetNotNull, apply: onColumn((*Alteration).setNotNull), recurse: toChildren,
 		},
 		ast.AlterColumnDropNotNull: {
-			name: "ALTER COLUMN ... DROP NOT NULL", on: onTable, pass: passDrop,
+			name: "ALTER COLUMN ... DROP NOT NULL", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock,
 			check: checkDropNotNull, apply: onColumn((*Alteration).dropNotNull), recurse: toChildren,
 		},
 		ast.AlterColumnDropExpr: {
-			name: "ALTER COLUMN ... DROP EXPRESSION", on: onTable, pass: passDrop,
+			name: "ALTER COLUMN ... DROP EXPRESSION", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock,
 			check: checkDropExpression, apply: onColumn((*Alteration).dropExpression), recurse: toChildren,
 		},
 		ast.AlterColumnAddIdentity: {
-			name: "ALTER COLUMN ... ADD IDENTITY", on: onTable, pass: passOther,
+			name: "ALTER COLUMN ... ADD IDENTITY", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).addIdentity), recurse: noRecursion,
 		},
 		ast.AlterColumnSetIdentity: {
-			name: "ALTER COLUMN ... SET", on: onTable, pass: passOther,
+			name: "ALTER COLUMN ... SET", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).setIdentity), recurse: noRecursion,
 		},
 		ast.AlterColumnDropIdentity: {
-			name: "ALTER COLUMN ... DROP IDENTITY", on: onTable, pass: passDrop,
+			name: "ALTER COLUMN ... DROP IDENTITY", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).dropIdentity), recurse: noRecursion,
 		},
 		ast.AlterColumnStatistics: {
-			name: "ALTER COLUMN ... SET STATISTICS", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
+			name: "ALTER COLUMN ... SET STATISTICS", on: onTable | onMaterialized, pass: passOther, lock: change.ShareUpdateExclusiveLock,
 			apply: onColumn((*Alteration).setStatistics), recurse: toChildren,
 		},
 		ast.AlterColumnStorage: {
-			name: "ALTER COLUMN ... SET STORAGE", on: onTable | onMaterialized, pass: passOther,
+			name: "ALTER COLUMN ... SET STORAGE", on: onTable | onMaterialized, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).setColumnStorage), recurse: toChildren,
 		},
 		ast.AlterColumnCompression: {
-			name: "ALTER COLUMN ... SET COMPRESSION", on: onTable | onMaterialized, pass: passOther,
+			name: "ALTER COLUMN ... SET COMPRESSION", on: onTable | onMaterialized, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).setColumnCompression), recurse: noRecursion,
 		},
 		ast.AlterColumnSetOptions: {
-			name: "ALTER COLUMN ... SET", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
+			name: "ALTER COLUMN ... SET", on: onTable | onMaterialized, pass: passOther, lock: change.ShareUpdateExclusiveLock,
 			apply: onColumn((*Alteration).alterColumnOptions), recurse: noRecursion,
 		},
 		ast.AlterColumnResetOptions: {
-			name: "ALTER COLUMN ... RESET", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
+			name: "ALTER COLUMN ... RESET", on: onTable | onMaterialized, pass: passOther, lock: change.ShareUpdateExclusiveLock,
 			apply: onColumn((*Alteration).alterColumnOptions), recurse: noRecursion,
 		},
 		ast.AddConstraint: {
-			name: "ADD CONSTRAINT", on: onTable, pass: passAddConstraint,
+			name: "ADD CONSTRAINT", on: onTable, pass: passAddConstraint, lock: change.AccessExclusiveLock, lighter: lockOfConstraint,
 			check: checkAddConstraint, apply: applyAddConstraint, recurse: noRecursion, // children get their parts afterwards, in PassDown and inheritChecks
 		},
 		ast.AlterConstraint: {
-			name: "ALTER CONSTRAINT", on: onTable, pass: passOther,
+			name: "ALTER CONSTRAINT", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).alterConstraint, recurse: recurseToConstraintPart,
 		},
 		ast.ValidateConstraint: {
-			name: "VALIDATE CONSTRAINT", on: onTable, pass: passOther,
+			name: "VALIDATE CONSTRAINT", on: onTable, pass: passOther, lock: change.ShareUpdateExclusiveLock,
 			check: checkValidate, apply: (*Alteration).validate, recurse: recurseValidate,
 		},
 		ast.DropConstraint: {
-			name: "DROP CONSTRAINT", on: onTable, pass: passDrop,
+			name: "DROP CONSTRAINT", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock,
 			check: checkDropConstraint, apply: (*Alteration).dropConstraint, recurse: recurseDropConstraint,
 		},
 		ast.SetStorageOptions: {
-			name: "SET", on: onTable | onMaterialized | onView, pass: passOther,
+			name: "SET", on: onTable | onMaterialized | onView, pass: passOther, lock: change.ShareUpdateExclusiveLock,
 			check: checkSetOptions, apply: (*Alteration).alterOptions, recurse: noRecursion, applyOther: alterViewOptions,
 		},
 		ast.ResetStorageOptions: {
-			name: "RESET", on: onTable | onMaterialized | onView, pass: passOther,
+			name: "RESET", on: onTable | onMaterialized | onView, pass: passOther, lock: change.ShareUpdateExclusiveLock,
 			apply: (*Alteration).alterOptions, recurse: noRecursion, applyOther: alterViewOptions,
 		},
 		ast.ChangeOwner: {
-			name: "OWNER TO", on: onTable | onMaterialized | onView | onSequence, pass: passOther,
+			name: "OWNER TO", on: onTable | onMaterialized | onView | onSequence, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).changeOwner, recurse: noRecursion, applyOther: changeOtherOwner,
 		},
 		ast.SetLogged: {
-			name: "SET LOGGED", on: onTable | onSequence, pass: passOther,
+			name: "SET LOGGED", on: onTable | onSequence, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).setLogged, recurse: noRecursion, applyOther: setSequenceLogged,
 		},
 		ast.SetUnlogged: {
-			name: "SET UNLOGGED", on: onTable | onSequence, pass: passOther,
+			name: "SET UNLOGGED", on: onTable | onSequence, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).setLogged, recurse: noRecursion, applyOther: setSequenceLogged,
 		},
 		ast.SetTableSpace: {
-			name: "SET TABLESPACE", on: onTable | onMaterialized, pass: passOther,
+			name: "SET TABLESPACE", on: onTable | onMaterialized, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).setTablespace, recurse: noRecursion,
 		},
 		ast.SetAccessMethod: {
-			name: "SET ACCESS METHOD", on: onTable | onMaterialized, pass: passOther,
+			name: "SET ACCESS METHOD", on: onTable | onMaterialized, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).refuseUnsupported, recurse: noRecursion,
 		},
 		ast.ClusterOn: {
-			name: "CLUSTER ON", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
+			name: "CLUSTER ON", on: onTable | onMaterialized, pass: passOther, lock: change.ShareUpdateExclusiveLock,
 			check: checkClusterOn, apply: (*Alteration).clusterOn, recurse: noRecursion,
 		},
 		ast.SetWithoutCluster: {
-			name: "SET WITHOUT CLUSTER", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
+			name: "SET WITHOUT CLUSTER", on: onTable | onMaterialized, pass: passOther, lock: change.ShareUpdateExclusiveLock,
 			apply: (*Alteration).clusterOn, recurse: noRecursion,
 		},
 		ast.ReplicaIdentity: {
-			name: "REPLICA IDENTITY", on: onTable | onMaterialized, pass: passOther,
+			name: "REPLICA IDENTITY", on: onTable | onMaterialized, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).replicaIdentity, recurse: noRecursion,
 		},
 		ast.RowSecurity: {
-			name: "%s ROW SECURITY", on: onTable, pass: passOther,
+			name: "%s ROW SECURITY", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).switchRowSecurity, recurse: noRecursion,
 		},
 		ast.Inherit: {
-			name: "INHERIT", on: onTable, pass: passOther, notOnTyped: "change inheritance of",
+			name: "INHERIT", on: onTable, pass: passOther, lock: change.AccessExclusiveLock, notOnTyped: "change inheritance of",
 			apply: (*Alteration).addParent, recurse: noRecursion,
 		},
 		ast.NoInherit: {
-			name: "NO INHERIT", on: onTable, pass: passOther, notOnTyped: "change inheritance of",
+			name: "NO INHERIT", on: onTable, pass: passOther, lock: change.AccessExclusiveLock, notOnTyped: "change inheritance of",
 			apply: (*Alteration).dropParent, recurse: noRecursion,
 		},
-		ast.AttachPartition: {name: "ATTACH PARTITION", on: onTable, pass: passOther, runAlone: AttachPartition},
-		ast.DetachPartition: {name: "DETACH PARTITION", on: onTable, pass: passOther, runAlone: detachPartition},
+		ast.AttachPartition: {name: "ATTACH PARTITION", on: onTable, pass: passOther, lock: change.ShareUpdateExclusiveLock, runAlone: AttachPartition},
+		ast.DetachPartition: {name: "DETACH PARTITION", on: onTable, pass: passOther, lock: change.AccessExclusiveLock, runAlone: detachPartition},
 		ast.RuleSwitch: {
-			name: "%s RULE", on: onTable, pass: passOther,
+			name: "%s RULE", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).switchRule, recurse: noRecursion,
 		},
 		ast.TriggerSwitch: {
-			name: "%s TRIGGER", on: onTable, pass: passOther,
+			name: "%s TRIGGER", on: onTable, pass: passOther, lock: change.ShareRowExclusiveLock,
 			apply: (*Alteration).switchTriggers, recurse: recurseSwitchTriggers,
 		},
 		ast.SetType: {
-			name: "OF", on: onTable, pass: passOther,
+			name: "OF", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).setOfType, recurse: noRecursion,
 		},
 	}
@@ -224,8 +227,18 @@ func init() {
 
 func pass(act *ast.AlterAction) alterPass { return alterActions[act.Kind].pass }
 
-// needsSchemaLock reports whether an action must wait for the users of the table.
-func needsSchemaLock(act *ast.AlterAction) bool { return !alterActions[act.Kind].noSchemaLock }
+// lockLevel returns the strongest lock that one of the actions needs.
+func lockLevel(actions ...*ast.AlterAction) (level change.Level) {
+	for _, act := range actions {
+		a := &alterActions[act.Kind]
+		needed := a.lock
+		if a.lighter != nil {
+			needed = cmp.Or(a.lighter(act), needed)
+		}
+		level = max(level, needed)
+	}
+	return level
+}
 
 // appliesTo returns an error if a relation of this kind does not have the action.
 func appliesTo(act *ast.AlterAction, rel catalog.Relation) error {

@@ -10,6 +10,7 @@ import (
 func TestAlterActions(t *testing.T) {
 	for kind, a := range alterActions {
 		require.NotEmpty(t, a.name, "action %d has no row", kind)
+		require.NotZero(t, a.lock, "lock of %s", a.name)
 		require.NotZero(t, a.on&onTable, a.name)
 		require.Equal(t, a.runAlone == nil, a.apply != nil, "apply of %s", a.name)
 		require.Equal(t, a.runAlone == nil, a.recurse != nil, "recurse of %s", a.name)

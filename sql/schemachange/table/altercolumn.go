@@ -545,7 +545,7 @@ func (a *Alteration) setIdentity(c *catalog.Column, act *ast.AlterAction) error 
 // changeIdentity changes the sequence of an identity column.
 func (a *Alteration) changeIdentity(c *catalog.Column, opts []ast.Option) error {
 	x := a.Txn
-	m, err := x.Catalog.Mutable(x.Ctx, c.Sequence)
+	m, err := x.Mutable(c.Sequence)
 	if err != nil {
 		return err
 	}

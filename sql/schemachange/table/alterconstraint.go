@@ -37,6 +37,14 @@ func checkAddConstraint(a *Alteration, act *ast.AlterAction, p position) error {
 	return nil
 }
 
+// lockOfConstraint lets readers continue while a foreign key is added.
+func lockOfConstraint(act *ast.AlterAction) change.Level {
+	if act.Table.Kind == ast.ConstraintForeignKey {
+		return change.ShareRowExclusiveLock
+	}
+	return 0
+}
+
 func applyAddConstraint(a *Alteration, act *ast.AlterAction) error { return a.addConstraint(act.Table) }
 
 func (a *Alteration) addConstraint(k *ast.TableConstraint) error {
@@ -157,16 +165,23 @@ func checkValidate(a *Alteration, act *ast.AlterAction, p position) error {
 }
 
 // validate executes VALIDATE CONSTRAINT.
-func (a *Alteration) validate(act *ast.AlterAction) error {
+func (a *Alteration) validate(act *ast.AlterAction) (err error) {
 	switch k, fk := a.T.CheckByName(act.Name), a.T.ForeignKeyByName(act.Name); {
 	case k == nil && fk == nil:
 		return undefinedConstraint(a.T, act.Name)
 	case k != nil && k.NotValid:
 		k.NotValid = false
+		if a.rows, err = a.Txn.RowsToValidate(a.old, 0); err != nil {
+			return err
+		}
 		return a.verifyLater(k.Name)
 	case k == nil && fk.NotValid:
 		fk.NotValid = false
-		return backfill.ValidateForeignKey(a.Txn.Ctx, a.Txn.Rows(), a.old, fk)
+		rows, err := a.Txn.RowsToValidate(a.old, fk.RefTable)
+		if err != nil {
+			return err
+		}
+		return backfill.ValidateForeignKey(a.Txn.Ctx, rows, a.old, fk)
 	}
 	return nil
 }

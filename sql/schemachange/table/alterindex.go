@@ -38,6 +38,9 @@ func alterIndex(x *change.Txn, stmt *ast.AlterTable) error {
 	if act := stmt.Actions[0]; act.Kind == ast.AttachPartition {
 		return attachIndex(x, old, ix, act)
 	}
+	if !ix.Vector() { // the options of other indexes do not affect their entries
+		x = x.AtLevel(change.ShareUpdateExclusiveLock)
+	}
 	t, err := x.MutableTable(old.ID)
 	if err != nil {
 		return err

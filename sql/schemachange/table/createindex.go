@@ -77,6 +77,7 @@ func CreateIndexLocked(x *change.Txn, stmt *ast.CreateIndex) error {
 
 // buildIndex creates an index and its entries in this transaction. It calls built before it stores the table.
 func buildIndex(x *change.Txn, stmt *ast.CreateIndex, built func(*catalog.Table) error) error {
+	x = x.AtLevel(change.ShareLock)
 	t, ix, err := defineIndex(x, stmt)
 	if t == nil || err != nil {
 		return err

@@ -21,8 +21,8 @@ import (
 //     Statements on the parent now ignore the partition. Only a transaction that has already read it, and needs repeatable reads,
 //     continues to see it (catalog.Collection.ReadsDetaching).
 //  2. The statement waits for the transactions that use an earlier version of the parent.
-//  3. Another transaction verifies the foreign keys again, because those transactions may have added references. Then it
-//     detaches the partition.
+//  3. Another transaction verifies the foreign keys again, because those transactions may have added references. It locks
+//     the partition, and detaches it.
 //
 // If the statement ends during step 2, the mark stays. DETACH PARTITION FINALIZE executes the last two steps.
 
@@ -42,6 +42,9 @@ func detachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	switch act.Value {
 	case "finalize":
 		if !x.MayCommitInSteps() {
+			if err := x.Node.Drain(x.Ctx, id, x.Catalog.Locks.Timeout); err != nil {
+				return err
+			}
 			return detach(x, id, t.ID, true)
 		}
 		if err := detachable(parent, t, true); err != nil {
@@ -109,7 +112,7 @@ func beginDetach(x *change.Txn, parentID, id catalog.ID) error {
 	}
 	// Wait for the writers of the referencing tables, so that the partition is not hidden while it has references.
 	if err := eachReference(x, parent, func(_, from *catalog.Table, _ *catalog.ForeignKey) error {
-		return x.Node.LockTable(x.Ctx, x.Catalog, from.ID, "SHARE", false)
+		return x.Node.LockTable(x.Ctx, x.Catalog, from.ID, change.ShareLock, false)
 	}); err != nil {
 		return err
 	}
@@ -129,7 +132,7 @@ func finishDetach(x *change.Txn, parentID, id catalog.ID) error {
 		return err
 	}
 	var violation error
-	err := x.InSeparateTxn(change.Mode{NoSchemaLocks: true}, func(y *change.Txn) error {
+	err := x.InSeparateTxn(change.Mode{}, func(y *change.Txn) error {
 		y.MarkAuthorized()
 		violation = nil
 		err := detach(y, parentID, id, true)
@@ -162,7 +165,11 @@ func Attached(x *change.Txn, t *catalog.Table) []*catalog.Table {
 
 // detach makes a partition an independent table. pending says whether the statement completes a concurrent detach.
 func detach(x *change.Txn, parentID, id catalog.ID, pending bool) error {
-	parent, err := x.MutableTable(parentID)
+	level := alterActions[ast.DetachPartition].lock
+	if pending { // the users of the parent ignore the partition already
+		level = change.ShareUpdateExclusiveLock
+	}
+	parent, err := x.AtLevel(level).MutableTable(parentID)
 	if err != nil {
 		return err
 	}

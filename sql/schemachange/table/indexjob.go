@@ -20,8 +20,8 @@ import (
 //	validating   like write-only; the index is complete
 //	public       queries may use the index
 //
-// After each step, drain waits until no transaction on any node uses an earlier version. At most two adjacent versions are
-// therefore in use. Nobody waits for the build. The build waits for earlier users of the table, as CREATE INDEX CONCURRENTLY does
+// After each step, drain waits until no transaction on any node writes with an earlier version. Writers therefore use at most
+// two adjacent versions. Nobody waits for the build. The build waits for earlier writers of the table, as CREATE INDEX CONCURRENTLY does
 // in PostgreSQL.
 //
 // Why no entry is missing: let r be a row that exists when the build ends. If a transaction wrote r while it knew the index as
@@ -37,8 +37,8 @@ import (
 // does not exist yet. A chunk can then write the entry only at a later timestamp, at which its read of the row is no longer
 // valid.
 //
-// A transaction whose snapshot is older than the entries must not read the index. The drain after "validating" waits for those
-// that have used the table. Table.ValidFrom moves the snapshots of the others forward or makes them fail.
+// A transaction whose snapshot is older than the entries must not read the index. The queries of those that have read the table
+// ignore it (catalog.Collection.AsFirstRead). Table.ValidFrom moves the snapshots of the others forward or makes them fail.
 //
 // A job (package job) records the build. The job and the table's descriptor contain the complete state, so another process can
 // continue the build.
@@ -68,7 +68,7 @@ func fillIndex(ctx context.Context, e *change.Node, j *job.Job, memory change.Sh
 		if state == catalog.IndexPublic {
 			return nil
 		}
-		if err := e.Drain(ctx, j.Table, j.LockTimeout); err != nil {
+		if err := e.DrainWriters(ctx, j.Table, j.LockTimeout); err != nil {
 			return err
 		}
 		if state == catalog.IndexWriteOnly {

@@ -34,7 +34,7 @@ func inheritanceParent(x *change.Txn, name ast.ObjectName, temporary bool) (*cat
 	if err := x.RequireOwner(t); err != nil {
 		return nil, err
 	}
-	return x.MutableTable(t.ID) // the columns and constraints may change during the wait for the lock
+	return x.AtLevel(change.ShareUpdateExclusiveLock).MutableTable(t.ID) // the columns and constraints may change during the wait for the lock
 }
 
 func inheritedTwice(parent *catalog.Table) error {
@@ -180,7 +180,7 @@ func (m conflicts) check(t *catalog.Table) error {
 // joinParents adds a table to the lists of its parents.
 func joinParents(x *change.Txn, t *catalog.Table, parents []catalog.ID) error {
 	for _, id := range parents {
-		if err := x.UpdateTable(id, func(p *catalog.Table) {
+		if err := x.AtLevel(change.ShareUpdateExclusiveLock).UpdateTable(id, func(p *catalog.Table) {
 			at, _ := slices.BinarySearch(p.InheritedBy, t.ID)
 			p.InheritedBy = slices.Insert(p.InheritedBy, at, t.ID)
 		}); err != nil {
@@ -192,7 +192,7 @@ func joinParents(x *change.Txn, t *catalog.Table, parents []catalog.ID) error {
 
 // LeaveParent removes a table from the list of a parent.
 func LeaveParent(x *change.Txn, id, parent catalog.ID) error {
-	return x.UpdateTable(parent, func(p *catalog.Table) {
+	return x.AtLevel(change.ShareUpdateExclusiveLock).UpdateTable(parent, func(p *catalog.Table) {
 		p.InheritedBy = slices.DeleteFunc(p.InheritedBy, func(c catalog.ID) bool { return c == id })
 	})
 }

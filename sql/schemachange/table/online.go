@@ -30,7 +30,7 @@ func createIndexOptimistically(x *change.Txn, stmt *ast.CreateIndex) (done bool,
 			return errNotOptimistic
 		}
 		return buildIndex(y, stmt, func(t *catalog.Table) error {
-			_, err := y.WithMode(change.Mode{LockWait: change.SmallSchemaLockWait}).MutableTable(t.ID)
+			_, err := y.WithMode(change.Mode{Level: change.ShareLock, LockWait: change.SmallSchemaLockWait}).MutableTable(t.ID)
 			if change.TableInUse(err) {
 				return errNotOptimistic
 			}

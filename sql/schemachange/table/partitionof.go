@@ -252,13 +252,14 @@ func VerifyBounds(x *change.Txn, parent, t, leaf *catalog.Table) error {
 	return nil
 }
 
-// AttachPartition executes ALTER TABLE ... ATTACH PARTITION. It verifies the rows while others use the parent, and locks the
-// parent only for the last step. If there is a default partition, it locks the parent from the start.
+// AttachPartition executes ALTER TABLE ... ATTACH PARTITION. It locks the new partition and the default partition. The users of the
+// parent continue, and their later statements see the new partition.
 func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	if act.Bound == nil { // the parser accepts this for indexes
 		return sqlstate.New(sqlstate.SyntaxError, "syntax error at end of input")
 	}
-	parent, err := x.LockTable(id) // excludes other schema changes, but not the users of the table
+	onParent := x.AtLevel(lockLevel(act))
+	parent, err := x.LockTable(id)
 	if err != nil {
 		return err
 	}
@@ -323,7 +324,7 @@ func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	if err := verifyPartition(x, parent, a.old, p, at); err != nil {
 		return err
 	}
-	if parent, err = x.MutableTable(id); err != nil {
+	if parent, err = onParent.MutableTable(id); err != nil {
 		return err
 	}
 	a.T.Parent = id
@@ -339,7 +340,7 @@ func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	if err := PassDown(x, a.old); err != nil {
 		return err
 	}
-	if parent, err = x.MutableTable(id); err != nil { // a foreign key of the partition may have changed the parent
+	if parent, err = onParent.MutableTable(id); err != nil { // a foreign key of the partition may have changed the parent
 		return err
 	}
 	return addPartition(x, parent, a.T, p, at)

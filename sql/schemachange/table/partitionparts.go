@@ -286,7 +286,12 @@ func (a *Alteration) addForeignKeyPart(fk catalog.ForeignKey) error {
 		fk.Name = x.ChooseConstraintName(t, change.ColumnNames(t, fk.Columns), "fkey")
 	}
 	t.ForeignKeys = append(t.ForeignKeys, fk)
-	err := updateLinked(x, t, fk.RefTable, func(ref *catalog.Table) {
+	if fk.RefTable != t.ID {
+		if _, err := x.ReferencedTable(fk.RefTable); err != nil {
+			return err
+		}
+	}
+	err := updateLinked(x.AtLevel(change.ShareRowExclusiveLock), t, fk.RefTable, func(ref *catalog.Table) {
 		ref.Inbound = append(ref.Inbound, catalog.InboundKey{Table: t.ID, Constraint: fk.OID})
 	})
 	if err != nil || fk.NotValid {

@@ -67,6 +67,7 @@ func CreateTrigger(x *change.Txn, stmt *ast.CreateTrigger) error {
 	if g.Constraint, err = triggerConstraint(x, stmt); err != nil {
 		return err
 	}
+	x = x.AtLevel(change.ShareRowExclusiveLock)
 	if err := x.ChangeWritten(old.ID, func(t *catalog.Table) error {
 		if there := t.TriggerByName(g.Name); there != nil {
 			if !stmt.OrReplace {

@@ -191,7 +191,7 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 			if err := x.RequireReferences(rt, k); err != nil {
 				return nil, err
 			}
-			if ref, err = x.MutableTable(rt.ID); err != nil {
+			if ref, err = x.ReferencedTable(rt.ID); err != nil {
 				return nil, err
 			}
 		}

@@ -291,7 +291,7 @@ func mutableSequence(x *change.Txn, name ast.ObjectName, ifExists bool) (*catalo
 	if err := x.RequireOwner(rel); err != nil {
 		return nil, err
 	}
-	d, err := x.Catalog.Mutable(x.Ctx, rel.Head().ID)
+	d, err := x.AtLevel(change.ShareRowExclusiveLock).Mutable(rel.Head().ID)
 	if err != nil {
 		return nil, err
 	}
