@@ -276,6 +276,15 @@ func awaitSchemaLock(t *testing.T, n *Node, schemaLocked bool) {
 	}, 30*time.Second, time.Millisecond)
 }
 
+// awaitBlocked waits until the statement of waiter waits for another session.
+func awaitBlocked(t *testing.T, ctx context.Context, watch, waiter client) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		rows, err := watch.query(ctx, fmt.Sprintf("SELECT FROM unnest(pg_blocking_pids(%d))", waiter.c.PID()))
+		return err == nil && len(rows) > 0
+	}, 30*time.Second, time.Millisecond)
+}
+
 // TestSchemaLock follows the schema lock of one schema change through its stages.
 func TestSchemaLock(t *testing.T) {
 	t.Parallel()
@@ -289,22 +298,18 @@ func TestSchemaLock(t *testing.T) {
 	created := make(chan error, 1)
 	require.NoError(t, a.exec(ctx, "BEGIN"))
 	go func() { created <- a.exec(ctx, "CREATE INDEX t_v ON t (v)") }()
+	// The schema change waits for the open transaction of b, which can still use the table.
+	awaitBlocked(t, ctx, other, a)
+	b.must(ctx, "INSERT INTO t VALUES (2, 1)")
+	require.Empty(t, created, "the index was built among writers")
+	b.must(ctx, "COMMIT")
+	require.NoError(t, <-created)
 	awaitSchemaLock(t, nodes[1], true)
 	awaitSchemaLock(t, nodes[2], true)
-	// The schema change waits for the open transaction of b, which can still use the table.
-	b.must(ctx, "INSERT INTO t VALUES (2, 1)")
 	// A new transaction waits.
 	inserted := make(chan error, 1)
 	go func() { inserted <- other.exec(ctx, "INSERT INTO t VALUES (3, 1)") }()
-	select {
-	case err := <-created:
-		require.Fail(t, "the index was built among users", "%v", err)
-	case err := <-inserted:
-		require.Fail(t, "a new transaction did not wait", "%v", err)
-	case <-time.After(100 * time.Millisecond):
-	}
-	b.must(ctx, "COMMIT")
-	require.NoError(t, <-created)
+	awaitBlocked(t, ctx, b, other)
 
 	// A node that starts during the schema change must respect the schema lock too.
 	cfg := inMemory()

@@ -28,9 +28,13 @@ var _ catalog.Waits = (*tableWaits)(nil)
 // Await implements catalog.Waits.
 func (w *tableWaits) Await(ctx context.Context, waiter catalog.Waiter, table catalog.ID, others func() []kv.TxnMeta, wait func(context.Context) error) error {
 	key := keys.TablePrefix(nil, uint32(table))
+	var yields []keys.Key
+	if waiter.Yields {
+		yields = []keys.Key{key, catalog.DescriptorKey(table)}
+	}
 	blockers := func() (out []locktable.Blocker) {
 		for _, t := range others() {
-			out = append(out, locktable.Blocker{Key: key, Txn: t, Yields: waiter.Yields})
+			out = append(out, locktable.Blocker{Key: key, Txn: t, Yields: yields})
 		}
 		return out
 	}

@@ -68,6 +68,7 @@ func TestActivityView(t *testing.T) {
 	require.Error(t, failed.exec(ctx, "begin; select 1/0"))
 	done := make(chan error, 3)
 	go func() { done <- waiter.exec(ctx, "update act set v = 3 where id = 1") }()
+	awaitBlocked(t, ctx, watch, waiter) // or else it may queue behind LOCK TABLE
 	go func() { done <- advisory.exec(ctx, "select pg_advisory_lock(7)") }()
 	go func() { done <- table.exec(ctx, "begin; lock table act; commit") }()
 	want := []string{

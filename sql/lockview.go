@@ -60,7 +60,11 @@ func (h *viewHost) Locks(ctx context.Context, emit func(system.Lock) error) erro
 				return err
 			}
 		}
-		err := emit(system.Lock{Relation: table, Whole: whole, Txn: w.Waiter.ID.Short(), PID: int64(w.Waiter.PID), Mode: observe.LockMode(w.Strength), Since: w.Since})
+		mode := observe.LockMode(w.Strength)
+		if whole && w.Strength == kv.LockNone {
+			mode = "ShareLock" // an online change waits for older transactions, as PostgreSQL does in this mode
+		}
+		err := emit(system.Lock{Relation: table, Whole: whole, Txn: w.Waiter.ID.Short(), PID: int64(w.Waiter.PID), Mode: mode, Since: w.Since})
 		if err != nil {
 			return err
 		}

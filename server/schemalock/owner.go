@@ -95,15 +95,16 @@ type drainRequest struct {
 	Began    hlc.Timestamp `json:"began"`
 	Gateway  keys.NodeID   `json:"gateway"`
 	Siblings []kv.TxnID    `json:"siblings,omitempty"`
+	Yields   bool          `json:"yields,omitempty"`
 }
 
 // Drain implements change.Peers.
-func (m *Manager) Drain(ctx context.Context, users catalog.Users, waiter kv.TxnMeta) error {
+func (m *Manager) Drain(ctx context.Context, users catalog.Users, w catalog.Waiter) error {
 	targets, err := m.CatalogUsers(ctx, m.catalog)
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
-	request := drainRequest{Users: users, Txn: waiter.ID, Began: waiter.StartTS, Gateway: m.cfg.Node, Siblings: waiter.Siblings}
+	request := drainRequest{Users: users, Txn: w.Txn.ID, Began: w.Txn.StartTS, Gateway: m.cfg.Node, Siblings: w.Txn.Siblings, Yields: w.Yields}
 	group, ctx := errgroup.WithContext(ctx)
 	for _, to := range targets {
 		group.Go(func() error {
@@ -116,7 +117,7 @@ func (m *Manager) Drain(ctx context.Context, users catalog.Users, waiter kv.TxnM
 // TakeUp implements change.Peers. It calls Drain, because each node reads the new catalog before it answers such a call. No
 // table has the ID 0, so the nodes do not wait for transactions.
 func (m *Manager) TakeUp(ctx context.Context) error {
-	return m.Drain(ctx, catalog.Users{}, kv.TxnMeta{})
+	return m.Drain(ctx, catalog.Users{}, catalog.Waiter{})
 }
 
 // drainedAt repeats a call to a node until the node answers that the users of the table have ended, or until the node can no longer

@@ -27,8 +27,6 @@ type Collection struct {
 	pastRights bool
 
 	Locks Locks
-	// asFirstRead has the results of AsFirstRead.
-	asFirstRead map[*Table]*Table
 
 	changed map[ID]*change
 	ids     idBlock
@@ -106,7 +104,7 @@ func (c *Collection) Reset(txn Txn) {
 		c.epoch = c.epochs.Epoch()
 	}
 	c.forgetChanges()
-	c.shared, c.asFirstRead, c.ids = nil, nil, idBlock{}
+	c.shared, c.ids = nil, idBlock{}
 }
 
 // Txn returns the transaction.
@@ -119,7 +117,7 @@ func (c *Collection) Source() Source { return c.src }
 func (c *Collection) Generation() uint64 { return c.src.Generation() }
 
 // Private reports whether the transaction sees a different catalog from other transactions. It must then neither use nor share cached plans.
-func (c *Collection) Private() bool { return c.HasChanges() || c.ReadsOutdated() }
+func (c *Collection) Private() bool { return c.HasChanges() || c.Locks.ReadsOutdated() }
 
 // HasChanges reports whether the transaction has changed the catalog.
 func (c *Collection) HasChanges() bool { return len(c.changed) > 0 }
@@ -166,7 +164,7 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 			if ch != nil || t.rt == nil {
 				return false, nil
 			}
-			if ok, err := c.begin(ctx, t, mode); !ok || err != nil {
+			if ok, err := c.Locks.begin(ctx, t, mode); !ok || err != nil {
 				return false, err
 			}
 			began = true
@@ -182,31 +180,6 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 	return !began || !slices.ContainsFunc(tables, (*Table).Superseded), nil
 }
 
-// begin starts to use t in a mode, after waiting for conflicting table locks. It returns false if t is not the current version.
-func (c *Collection) begin(ctx context.Context, t *Table, mode UseMode) (bool, error) {
-	for !t.begin(&c.Locks, mode) {
-		if t.Superseded() {
-			return false, nil
-		}
-		if err := c.awaitAdmission(ctx, t, mode); err != nil {
-			return false, err
-		}
-	}
-	if before, used := c.Locks.use(t); used {
-		t.rt.end(before)
-	}
-	c.Locks.setUse(t, mode)
-	return true, nil
-}
-
-func (c *Collection) awaitAdmission(ctx context.Context, t *Table, mode UseMode) error {
-	l := &c.Locks
-	defer l.Want(t.ID, useNames[max(mode, UseRead)])()
-	ctx, cancel := LimitWait(ctx, t.ID, l.Timeout)
-	defer cancel()
-	return l.Waiter(ctx).await(ctx, t, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
-}
-
 // UseRelation is like UseAs for the current version of a table or sequence. It does nothing for other objects.
 func (c *Collection) UseRelation(ctx context.Context, id ID, mode UseMode) error {
 	for {
@@ -214,7 +187,7 @@ func (c *Collection) UseRelation(ctx context.Context, id ID, mode UseMode) error
 		if t == nil || c.txn == nil {
 			return nil
 		}
-		if ok, err := c.UseAs(ctx, []UseMode{mode}, []*Table{c.AsFirstRead(t)}); ok || err != nil {
+		if ok, err := c.UseAs(ctx, []UseMode{mode}, []*Table{c.Locks.AsFirstRead(t)}); ok || err != nil {
 			return err
 		}
 	}

@@ -30,6 +30,8 @@ type Locks struct {
 	began   hlc.Timestamp
 	// written are the tables whose rows the transaction has written after it has changed their descriptors. used lacks these.
 	written []ID
+	// asFirstRead has the results of AsFirstRead.
+	asFirstRead map[*Table]*Table
 	// lift calls the functions HeldTableLock.Lift of released locks.
 	lift func([]func(context.Context))
 	// atRelease are functions that Release calls.
@@ -61,6 +63,30 @@ func (l *Locks) setUse(t *Table, mode UseMode) {
 		}
 	}
 	l.used = append(l.used, tableUse{t, mode})
+}
+
+// begin starts to use t in a mode, after waiting for conflicting table locks. It returns false if t is not the current version.
+func (l *Locks) begin(ctx context.Context, t *Table, mode UseMode) (bool, error) {
+	for !t.begin(l, mode) {
+		if t.Superseded() {
+			return false, nil
+		}
+		if err := l.awaitAdmission(ctx, t, mode); err != nil {
+			return false, err
+		}
+	}
+	if before, used := l.use(t); used {
+		t.rt.end(before)
+	}
+	l.setUse(t, mode)
+	return true, nil
+}
+
+func (l *Locks) awaitAdmission(ctx context.Context, t *Table, mode UseMode) error {
+	defer l.Want(t.ID, useNames[max(mode, UseRead)])()
+	ctx, cancel := LimitWait(ctx, t.ID, l.Timeout)
+	defer cancel()
+	return l.Waiter(ctx).await(ctx, t, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
 }
 
 // IsAmong reports whether the transaction is one of the users. It is safe for concurrent use.
@@ -284,7 +310,7 @@ func (l *Locks) Release() {
 		u.t.rt.end(u.mode)
 		l.used[i] = tableUse{}
 	}
-	l.used, l.altered, l.written = l.used[:0], nil, nil
+	l.used, l.altered, l.written, l.asFirstRead = l.used[:0], nil, nil, nil
 	l.mu.Unlock()
 	l.RollbackTableLocks(Uses{})
 	for _, f := range l.atRelease {

@@ -125,7 +125,7 @@ func (t *Table) NumsOf(parent *Table, nums []AttNum) []AttNum {
 // repeatable reads and has used the table before the detach began.
 func (c *Collection) ReadsDetaching(id ID) bool {
 	for _, u := range c.Locks.used {
-		if u.t.ID != id || !u.t.Partitioned() || !c.outdated(u) {
+		if u.t.ID != id || !u.t.Partitioned() || !c.Locks.outdated(u) {
 			continue
 		}
 		if now := c.Table(u.t.ID); now != nil && slices.ContainsFunc(now.Partitioning.Partitions, func(p Partition) bool {

@@ -186,8 +186,8 @@ func (t *Table) AwaitUsers(ctx context.Context, u Users, w Waiter) error {
 type Waiter struct {
 	Txn   kv.TxnMeta
 	Waits Waits
-	// Yields means that the transaction has a lock that is not granted yet. If those who queue behind it are part of a deadlock, the
-	// wait ends with ErrBusy.
+	// Yields means that the transaction can give up all its locks on the table and its descriptor. If those who wait for these are part
+	// of a deadlock, the wait ends with ErrBusy.
 	Yields bool
 	// own has the uses of the transaction, or is nil if its session is on another node.
 	own *Locks

@@ -117,26 +117,26 @@ func (t *Table) readableFrom() hlc.Timestamp {
 }
 
 // outdated reports whether a transaction that keeps its snapshot reads a version that has been replaced since.
-func (c *Collection) outdated(u tableUse) bool {
-	return u.mode >= UseRead && u.t.Superseded() && c.Locks.meta().Isolation != kv.ReadCommitted
+func (l *Locks) outdated(u tableUse) bool {
+	return u.mode >= UseRead && u.t.Superseded() && l.meta().Isolation != kv.ReadCommitted
 }
 
 // ReadsOutdated reports whether AsFirstRead may return other tables than it gets.
-func (c *Collection) ReadsOutdated() bool { return slices.ContainsFunc(c.Locks.used, c.outdated) }
+func (l *Locks) ReadsOutdated() bool { return slices.ContainsFunc(l.used, l.outdated) }
 
 // AsFirstRead returns a table as the queries of the transaction should see it. CREATE INDEX does not wait for readers, and the
 // snapshot of such a reader lacks the entries of the index. So the result has no readable indexes that are newer than the version
 // which the transaction has read first. To read it, the transaction need not move its snapshot.
-func (c *Collection) AsFirstRead(t *Table) *Table {
-	i := slices.IndexFunc(c.Locks.used, func(u tableUse) bool { return t != nil && u.t.ID == t.ID && c.outdated(u) })
-	if i < 0 || c.changed[t.ID] != nil {
+func (l *Locks) AsFirstRead(t *Table) *Table {
+	i := slices.IndexFunc(l.used, func(u tableUse) bool { return t != nil && u.t.ID == t.ID && l.outdated(u) })
+	if i < 0 {
 		return t
 	}
-	first := c.Locks.used[i].t
-	if first.Primary.ID != t.Primary.ID {
+	first := l.used[i].t
+	if _, own := l.altered[t.ID]; own || first.Primary.ID != t.Primary.ID {
 		return t
 	}
-	if seen := c.asFirstRead[t]; seen != nil {
+	if seen := l.asFirstRead[t]; seen != nil {
 		return seen
 	}
 	seen := new(*t)
@@ -147,9 +147,9 @@ func (c *Collection) AsFirstRead(t *Table) *Table {
 			ix.State = IndexValidating
 		}
 	}
-	if c.asFirstRead == nil {
-		c.asFirstRead = map[*Table]*Table{}
+	if l.asFirstRead == nil {
+		l.asFirstRead = map[*Table]*Table{}
 	}
-	c.asFirstRead[t] = seen
+	l.asFirstRead[t] = seen
 	return seen
 }

@@ -90,7 +90,7 @@ func (w *writer) route(row types.Row) (catalog.ID, error) {
 		if err != nil {
 			return 0, err
 		}
-		if at < 0 || lv.Table.Partitioning.Partitions[at].Detaching {
+		if at < 0 || lv.Table.Partitioning.Partitions[at].Detaching && !lv.ToDetaching {
 			return 0, w.noPartition(lv, row)
 		}
 		id = lv.Table.Partitioning.Partitions[at].Table

@@ -17,6 +17,8 @@ type PartitionLevel struct {
 	At int
 	// Ords has the row's ordinal for each column of Table, or -1 if the row does not have the column.
 	Ords []int
+	// ToDetaching says that rows still go to a partition that is being detached, because the transaction still reads it.
+	ToDetaching bool
 }
 
 // Divided reports whether the relation's rows are read from the relations in Partitions.

@@ -66,12 +66,15 @@ type tableUses struct {
 	modes   map[catalog.ID]catalog.UseMode
 	// anyChange has the tables for which changeAnyhow has run. referenced has those that references has noted with their partitions.
 	anyChange, referenced map[catalog.ID]bool
+	// toDetaching is set if one of the related tables has PartitionLevel.ToDetaching.
+	toDetaching bool
 }
 
 func (w *TableWrite) tableUses() *tableUses {
 	u := &tableUses{related: w.Related, modes: map[catalog.ID]catalog.UseMode{}, anyChange: map[catalog.ID]bool{}, referenced: map[catalog.ID]bool{}}
-	for id := range w.Related {
+	for id, related := range w.Related {
 		u.modes[id] = catalog.UseDefinition
+		u.toDetaching = u.toDetaching || slices.ContainsFunc(related.Levels, func(lv PartitionLevel) bool { return lv.ToDetaching })
 	}
 	u.modes[w.Table.ID] = catalog.UseWrite
 	return u
@@ -96,7 +99,7 @@ func (u *tableUses) eachPart(id catalog.ID, fn func(*catalog.Table)) {
 	fn(t)
 	if t.Partitioned() {
 		for _, p := range t.Partitioning.Partitions {
-			if !p.Detaching {
+			if !p.Detaching || u.toDetaching {
 				u.eachPart(p.Table, fn)
 			}
 		}
@@ -109,7 +112,9 @@ type columnSet func(name string) bool
 func allColumns(string) bool { return true }
 
 func (s columnSet) hasAny(t *catalog.Table, nums ...catalog.AttNum) bool {
-	return slices.ContainsFunc(nums, func(n catalog.AttNum) bool { return s(t.Column(n).Name) })
+	return slices.ContainsFunc(nums, func(n catalog.AttNum) bool {
+		return n <= 0 || s(t.Column(n).Name) // a partition key may use the whole row
+	})
 }
 
 // changedBy returns the columns of t that may change with assignments to the columns of target, which is t or one of its ancestors.

@@ -195,24 +195,27 @@ func (pl *Planner) Replan(st ast.Statement, c *Plan, params []*types.T, values [
 	return next, nil
 }
 
-// asFirstRead shows the binder the results of catalog.Collection.AsFirstRead instead of the tables.
-type asFirstRead struct{ *catalog.Collection }
+// asFirstRead shows the binder the results of catalog.Locks.AsFirstRead instead of the tables.
+type asFirstRead struct {
+	bind.Relations
+	locks *catalog.Locks
+}
 
 func (c asFirstRead) Table(id catalog.ID) *catalog.Table {
-	return c.AsFirstRead(c.Collection.Table(id))
+	return c.locks.AsFirstRead(c.Relations.Table(id))
 }
 
 func (c asFirstRead) ByID(id catalog.ID) catalog.Descriptor {
 	if t := c.Table(id); t != nil {
 		return t
 	}
-	return c.Collection.ByID(id)
+	return c.Relations.ByID(id)
 }
 
 func (c asFirstRead) ResolveRelation(ctx context.Context, name catalog.Name) (catalog.Relation, error) {
-	rel, err := c.Collection.ResolveRelation(ctx, name)
+	rel, err := c.Relations.ResolveRelation(ctx, name)
 	if t, ok := rel.(*catalog.Table); ok {
-		return c.AsFirstRead(t), err
+		return c.locks.AsFirstRead(t), err
 	}
 	return rel, err
 }
@@ -227,8 +230,8 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 	maps.Copy(labels, pc.Labels)
 	defer func(outer types.Labels) { conversion.Labels = outer }(conversion.Labels)
 	conversion.Labels = labels
-	if _, query := st.(*ast.Select); query && coll.ReadsOutdated() {
-		pc.Catalog.Relations = asFirstRead{coll}
+	if _, query := st.(*ast.Select); query && coll.Locks.ReadsOutdated() {
+		pc.Catalog.Relations = asFirstRead{coll, &coll.Locks}
 	}
 	step := pl.recorder.BeginStep("plan")
 	physical, err := pl.planOf(pc, st)

@@ -9,17 +9,24 @@
 //
 // # Schema locks
 //
-// A statement that changes a table acquires a schema lock. It corresponds to PostgreSQL's ACCESS EXCLUSIVE lock:
+// A statement that changes a table or sequence acquires a schema lock. Its level is that of PostgreSQL (change.Level). The default is
+// ACCESS EXCLUSIVE, and table/alteractions.go has the levels of ALTER TABLE. change.Txn.SchemaLock has these steps:
 //
-//  1. The statement locks the row of the table's descriptor, so that only one schema change of the table runs at a time.
-//  2. It locks the current version of the table on every node (catalog.Table.SchemaLock, Peers). New transactions that use the
-//     table now wait until the schema change commits or rolls back.
-//  3. It waits until all other transactions that use the table have ended.
+//  1. It waits for the transactions that use the table in a conflicting mode. It blocks nobody meanwhile.
+//  2. It locks the row of the table's descriptor, so that only one schema change of the table runs at a time.
+//  3. It locks the table on every node (catalog.TableLock, Peers). New conflicting users now wait until the schema change commits or
+//     rolls back. If earlier ones remain after a short pause, it releases this lock, waits for them, and repeats the step.
 //  4. It moves the snapshot of its own transaction to the present (change.Txn.CatchUp), so that its scans see everything
 //     that the others have committed.
 //
-// No row can change between the first scan and the publication of the new version. A new index therefore misses no write, and a
-// verified constraint stays valid. When the commit is acknowledged, all other nodes use the new version.
+// From SHARE on, no row can change between the first scan and the publication of the new version. A new index therefore misses no
+// write, and a verified constraint stays valid. When the commit is acknowledged, all other nodes use the new version.
+//
+// Below ACCESS EXCLUSIVE, some transactions continue with the earlier version. Three rules make this safe:
+//
+//   - A plan names each table whose rows it may touch, with the mode (sql/plan/tableuse.go).
+//   - A transaction cannot begin a use or strengthen it with a version that has been replaced (catalog.Collection.UseAs).
+//   - Such a change removes no data that the earlier version reads. Older snapshots ignore its indexes (catalog.Locks.AsFirstRead).
 //
 // Changes of comments, privileges and owners need only the lock on the descriptor. A statement that makes an object depend on
 // another one locks the descriptor of that one in shared mode (change/concurrent.go).
@@ -47,7 +54,7 @@
 // # Partitioned tables
 //
 // The parent stores the bounds of its partitions. Each partition has its own copy of the parent's indexes, constraints and
-// triggers (table/partitionparts.go). ATTACH scans the rows before it locks the parent (table/partitionof.go). table/detach.go has the steps
+// triggers (table/partitionparts.go). ATTACH does not block the users of the parent (table/partitionof.go). table/detach.go has the steps
 // of DETACH CONCURRENTLY, and table/recursion.go the recursion to partitions and other children.
 //
 // # Copies
@@ -61,8 +68,8 @@
 //
 // # Limits
 //
-// A statement that rewrites a table blocks all other users of it. So does every statement in a transaction block that changes a
-// table. A cycle of such waits is a deadlock, which the transactions' deadlock detector ends.
+// A statement that rewrites a table blocks all other users of it. Two changes of one descriptor always wait for each other, even if
+// PostgreSQL's levels are compatible. A cycle of waits is a deadlock, which the transactions' deadlock detector ends.
 //
 // Stored expressions and queries identify objects by number, so a rename changes only the renamed object (change/stored.go).
 package schemachange

@@ -17,14 +17,14 @@ import (
 // Vacuum executes VACUUM and ANALYZE. VACUUM only compacts vector indexes, because old versions are deleted automatically when they
 // reach a certain age. ANALYZE collects statistics for the planner.
 func (u *Runner) Vacuum(st *ast.Vacuum) error {
-	analyze, err := vacuumOptions(st)
+	options, err := vacuumOptions(st)
 	if err != nil {
 		return err
 	}
 	if !st.AnalyzeOnly && !u.State.Txn.Claim() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot run inside a transaction block")
 	}
-	if analyze && u.State.Txn.AsOf != 0 {
+	if options["analyze"] && u.State.Txn.AsOf != 0 {
 		return session.ReadOnlyError("ANALYZE")
 	}
 	u.State.EnsureTxn()
@@ -35,22 +35,56 @@ func (u *Runner) Vacuum(st *ast.Vacuum) error {
 	var done []catalog.ID
 	for _, t := range tables {
 		for _, part := range u.State.Catalog().WithPartitions(t) {
-			if part.Partitioned() || slices.Contains(done, part.ID) {
-				continue // the planner adds up the statistics of the partitions
+			if slices.Contains(done, part.ID) {
+				continue
 			}
-			if !st.AnalyzeOnly {
-				err = u.Schema.CompactVectors(u.State.Ctx, part)
-			}
-			if analyze && err == nil {
-				err = u.analyze(part)
-			}
+			done = append(done, part.ID)
+			skipped, err := u.vacuumTable(part.ID, st, options)
 			if err != nil {
 				return err
 			}
-			done = append(done, part.ID)
+			if skipped != nil && part == t && len(st.Tables) > 0 {
+				u.State.Warning(skipped.Code, "skipping %s of \"%s\" --- %s", vacuumVerb(st), t.Name, skipped.Message)
+			}
 		}
 	}
 	return nil
+}
+
+func vacuumVerb(st *ast.Vacuum) string {
+	if st.AnalyzeOnly {
+		return "analyze"
+	}
+	return "vacuum"
+}
+
+// vacuumTable processes one table without its partitions, or returns why it has skipped the table. It waits for the locks with which
+// VACUUM conflicts in PostgreSQL, but then uses the table only as a reader does.
+func (u *Runner) vacuumTable(id catalog.ID, st *ast.Vacuum, options map[string]bool) (skipped *sqlstate.Error, err error) {
+	ctx, coll := u.State.Ctx, u.State.Catalog()
+	if free, err := u.Schema.AwaitMaintenance(ctx, coll, id, options["skip_locked"]); err != nil {
+		return nil, err
+	} else if !free {
+		return sqlstate.New(sqlstate.LockNotAvailable, "lock not available"), nil
+	}
+	defer coll.Locks.RollbackUses(coll.Locks.MarkUses())
+	if err := coll.UseRelation(ctx, id, catalog.UseRead); err != nil {
+		return nil, err
+	}
+	t := coll.Table(id)
+	if t == nil {
+		return sqlstate.New(sqlstate.UndefinedTable, "relation no longer exists"), nil
+	}
+	if t.Partitioned() {
+		return nil, nil // the planner adds up the statistics of the partitions
+	}
+	if !st.AnalyzeOnly {
+		err = u.Schema.CompactVectors(ctx, t)
+	}
+	if options["analyze"] && err == nil {
+		err = u.analyze(t)
+	}
+	return nil, err
 }
 
 // vacuumFlags are the boolean options of VACUUM. Most have no effect. ANALYZE has the first two.
@@ -58,8 +92,8 @@ var vacuumFlags = []string{"verbose", "skip_locked", "analyze", "freeze", "full"
 
 const parallelWorkersMax = 1024
 
-// vacuumOptions checks the options of VACUUM and ANALYZE, and reports whether to collect statistics.
-func vacuumOptions(st *ast.Vacuum) (analyze bool, err error) {
+// vacuumOptions checks the options of VACUUM and ANALYZE, and returns the boolean ones.
+func vacuumOptions(st *ast.Vacuum) (set map[string]bool, err error) {
 	verb, flags := "VACUUM", vacuumFlags
 	if st.AnalyzeOnly {
 		verb, flags = "ANALYZE", vacuumFlags[:2]
@@ -73,18 +107,18 @@ func vacuumOptions(st *ast.Vacuum) (analyze bool, err error) {
 		case o.Name == "index_cleanup" && (o.Value == nil || strings.EqualFold(session.OptionText(o), "auto")):
 		case slices.Contains(flags, o.Name):
 			if set[o.Name], err = session.OptionBool(o); err != nil {
-				return false, err
+				return nil, err
 			}
 		case o.Name != "parallel" || st.AnalyzeOnly:
-			return false, invalid("unrecognized %s option \"%s\"", verb, o.Name)
+			return nil, invalid("unrecognized %s option \"%s\"", verb, o.Name)
 		case o.Value == nil:
-			return false, invalid("parallel option requires a value between 0 and %d", parallelWorkersMax)
+			return nil, invalid("parallel option requires a value between 0 and %d", parallelWorkersMax)
 		default:
 			if workers, err = strconv.ParseInt(session.OptionText(o), 10, 32); err != nil {
-				return false, sqlstate.New(sqlstate.SyntaxError, "parallel requires an integer value")
+				return nil, sqlstate.New(sqlstate.SyntaxError, "parallel requires an integer value")
 			}
 			if workers < 0 || workers > parallelWorkersMax {
-				return false, invalid("parallel workers for vacuum must be between 0 and %d", parallelWorkersMax)
+				return nil, invalid("parallel workers for vacuum must be between 0 and %d", parallelWorkersMax)
 			}
 		}
 	}
@@ -96,7 +130,7 @@ func vacuumOptions(st *ast.Vacuum) (analyze bool, err error) {
 	case set["full"] && !set["process_toast"]:
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "PROCESS_TOAST required with VACUUM FULL")
 	}
-	return set["analyze"], err
+	return set, err
 }
 
 // analyzable returns an error if the columns that ANALYZE names do not exist or are not distinct. Statistics are always collected
@@ -116,11 +150,7 @@ func analyzable(t *catalog.Table, columns []ast.Name) error {
 // tablesToVacuum returns the tables of a VACUUM or ANALYZE: the named ones, or all of the database. It warns about named tables
 // that the role may not vacuum.
 func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err error) {
-	coll := u.State.Catalog()
-	verb := "vacuum"
-	if st.AnalyzeOnly {
-		verb = "analyze"
-	}
+	coll, verb := u.State.Catalog(), vacuumVerb(st)
 	for _, t := range st.Tables {
 		name := bind.ObjectName(t.Name)
 		rel, err := coll.LookupRelation(u.State.Ctx, name)

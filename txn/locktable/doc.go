@@ -38,7 +38,7 @@
 //
 // Wait first searches this process's graph for a cycle. After ProbeAfter, a probe follows the edges that leave the
 // process (Chandy, Misra, Haas, "Distributed Deadlock Detection", 1983, the edge-chasing AND model). The victim is
-// the youngest transaction of the cycle.
+// the youngest transaction of the cycle. As in PostgreSQL, there is no victim if a change in the order of a queue ends the cycle.
 //
 // # Concurrency
 //

@@ -61,18 +61,29 @@ type Edge struct {
 	WaitSeq uint64
 
 	Siblings []kv.TxnID `json:",omitempty"`
-	Yields   bool       `json:",omitempty"` // as in Blocker
+	Yields   []keys.Key `json:",omitempty"` // as in Blocker
+	// Queued means that no holder conflicts with Waiter, which only waits for earlier requests.
+	Queued bool `json:",omitempty"`
 }
 
 // ErrYield ends a wait in Graph.Await if the transactions that queue behind it are part of a cycle. The waiter should let them pass,
-// and then wait without Blocker.Yields. If the cycle remains, it is a deadlock.
+// and then wait again.
 var ErrYield = errors.New("locktable: the queue behind the wait is part of a cycle")
 
-// victimOf chooses the wait that ends a cycle: the youngest one that can yield, or else the youngest of all.
+// victimOf chooses the wait that ends a cycle. It prefers those that need no abort (Waiter.yield): the oldest one that only queues, and
+// then the youngest one that can let its queue pass. Otherwise it chooses the youngest of all.
 func victimOf(cycle []Edge) (at int, yield bool) {
 	for i, e := range cycle {
+		if e.Queued && (!yield || younger(cycle[at], e)) {
+			at, yield = i, true
+		}
+	}
+	if yield {
+		return at, true
+	}
+	for i, e := range cycle {
 		behind := cycle[(i+len(cycle)-1)%len(cycle)]
-		yields := e.Yields && bytes.Equal(behind.Key, e.Key)
+		yields := slices.ContainsFunc(e.Yields, func(k keys.Key) bool { return bytes.Equal(k, behind.Key) })
 		if i == 0 || yields && !yield || yields == yield && younger(e, cycle[at]) {
 			at, yield = i, yields
 		}
@@ -92,7 +103,7 @@ type Probe struct{ Path []Edge }
 type Victim struct {
 	Edge Edge
 	Path []Edge
-	// Yield means that the wait ends with ErrYield.
+	// Yield means that the wait ends without an abort (Waiter.yield).
 	Yield bool `json:",omitempty"`
 }
 
@@ -242,9 +253,10 @@ type edge struct {
 	holder kv.TxnMeta
 }
 
-func (g *Graph) edgeLocked(w *Waiter, b *Blocker) edge {
+// edgeLocked returns the edge from w to b, which is one of all.
+func (g *Graph) edgeLocked(w *Waiter, b *Blocker, all []Blocker) edge {
 	return edge{w: w, Edge: Edge{Waiter: w.id, Siblings: w.siblings, StartTS: uint64(w.age.StartTS), Gateway: w.age.GatewayNode, Key: b.Key,
-		Node: g.cfg.Node, WaitSeq: w.waitSeq, Yields: b.Yields}}
+		Node: g.cfg.Node, WaitSeq: w.waitSeq, Yields: b.Yields, Queued: all[0].Waiting}}
 }
 
 // breakCycles finds the cycles in this process that include w. It ends one wait of each cycle with an error.
@@ -273,7 +285,7 @@ func (g *Graph) breakCycle(w *Waiter) *Waiter {
 	}
 	at, yield := victimOf(cycle)
 	if yield {
-		path[at].w.fail(ErrYield)
+		path[at].w.yield()
 	} else {
 		path[at].w.fail(deadlock)
 	}
@@ -282,8 +294,9 @@ func (g *Graph) breakCycle(w *Waiter) *Waiter {
 
 // searchLocked extends path by a depth-first search from w until it returns to origin.
 func (g *Graph) searchLocked(w, origin *Waiter, path []edge, seen map[kv.TxnID]bool) []edge {
-	for _, b := range w.blockers() {
-		e := g.edgeLocked(w, &b)
+	blockers := w.blockers()
+	for _, b := range blockers {
+		e := g.edgeLocked(w, &b, blockers)
 		e.holder = b.Txn
 		if e.holdsUp(b.Txn.ID) {
 			continue // a transaction does not wait for itself
@@ -381,8 +394,9 @@ func (g *Graph) extendLocked(from []*Waiter, path []Edge) (out []outgoing) {
 		if length > maxPath {
 			break
 		}
-		for _, b := range v.w.blockers() {
-			h := hop{edge: g.edgeLocked(v.w, &b).Edge, before: v.before, length: length}
+		blockers := v.w.blockers()
+		for _, b := range blockers {
+			h := hop{edge: g.edgeLocked(v.w, &b, blockers).Edge, before: v.before, length: length}
 			switch {
 			case h.edge.holdsUp(b.Txn.ID):
 				continue
@@ -449,7 +463,7 @@ func (g *Graph) HandleVictim(v *Victim) {
 		return
 	}
 	if v.Yield {
-		g.mu.waits[v.Edge.Waiter][i].fail(ErrYield)
+		g.mu.waits[v.Edge.Waiter][i].yield()
 		return
 	}
 	err := &kv.DeadlockError{}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -64,8 +65,8 @@ type Blocker struct {
 	Intent bool
 	// Waiting is true if Txn does not have the lock either, but waits for it earlier in the queue.
 	Waiting bool
-	// Yields is true if the Waiter can let those pass that wait for it on Key. See ErrYield.
-	Yields bool
+	// Yields has the keys on which the Waiter can let those pass that wait for it. See ErrYield.
+	Yields []keys.Key
 }
 
 func (w *Waiter) start(t *Table, k *keyState, x *txnState, s kv.LockStrength, seq uint32, upgrade bool) {
@@ -181,6 +182,24 @@ func (w *Waiter) fail(err error) {
 	if !w.done {
 		t.removeLocked(w)
 		w.finishLocked(err)
+	}
+}
+
+// yield ends a cycle without an abort. A request for a lock of a Table passes its queue, if no holder conflicts with it. A wait in
+// Graph.Await ends with ErrYield.
+func (w *Waiter) yield() {
+	if w.awaited != nil {
+		w.cancel(ErrYield)
+		return
+	}
+	t := w.table
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if k := w.key; !w.done && !k.blocked(w.id, w.strength, w.upgrade, 0) {
+		i := slices.Index(k.queue, w)
+		copy(k.queue[1:], k.queue[:i])
+		k.queue[0] = w
+		t.grantLocked(k)
 	}
 }
 

@@ -224,8 +224,8 @@ func testLoggedLockWaits(t *testing.T, c *cluster) {
 		{"DELETE FROM account WHERE id = 2", "SELECT FROM account WHERE id = 2 FOR UPDATE", `AccessExclusiveLock on a row of relation \d+`},
 		{"SELECT pg_advisory_xact_lock(5)", "SELECT pg_advisory_lock_shared(5)", `ShareLock on advisory lock \[\d+,0,5,1\]`},
 		{"TABLE account", "BEGIN; LOCK account; COMMIT", `AccessExclusiveLock on relation \d+`},
-		{"TABLE account", "ALTER TABLE account DROP password", `a lock on relation \d+`},
-		{"LOCK account", "TABLE account", `a lock on relation \d+`},
+		{"TABLE account", "ALTER TABLE account DROP password", `AccessExclusiveLock on relation \d+`},
+		{"LOCK account", "TABLE account", `AccessShareLock on relation \d+`},
 	} {
 		waiter := openLogged(t, c.nodes[1], "&log_lock_waits=on&deadlock_timeout=100")
 		holder.run("BEGIN; " + k.holds)

@@ -73,7 +73,7 @@ func (b *binder) partitions(r *plan.Relation, writes bool) error {
 
 // partitionLevel binds the partition key of t over a row. written is t or the partition that gets the row.
 func (b *binder) partitionLevel(t *catalog.Table, row []plan.ColID, written *catalog.Table) (lv plan.PartitionLevel, err error) {
-	lv = plan.PartitionLevel{Table: t, Keys: make([]expr.Expr, len(t.Partitioning.Keys))}
+	lv = plan.PartitionLevel{Table: t, Keys: make([]expr.Expr, len(t.Partitioning.Keys)), ToDetaching: b.cat.ReadsDetaching(t.ID)}
 	for i, k := range t.Partitioning.Keys {
 		if k.Expr == nil {
 			lv.Keys[i] = b.md.Ref(row[t.MustOrdinal(k.Num)])

@@ -118,19 +118,16 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		o.writeInPlace(p.Root)
 	}
 	p.Uses = make([]catalog.UseMode, len(p.Tables))
-	var detaching []catalog.ID // the last step of DETACH CONCURRENTLY does not wait for statements that ignore the partition
+	var parents []catalog.ID
 	for _, t := range p.Tables {
 		if t.Partitioned() {
-			for _, part := range t.Partitioning.Partitions {
-				if part.Detaching {
-					detaching = append(detaching, part.Table)
-				}
-			}
+			parents = append(parents, t.ID)
 		}
 	}
 	for i, t := range p.Tables {
 		mode, noted := o.uses[t.ID]
-		if !noted && !slices.Contains(detaching, t.ID) || o.reads[t.ID] > 0 {
+		prunable := !t.Partitioned() && slices.Contains(parents, t.Parent)
+		if !noted && !prunable || o.reads[t.ID] > 0 {
 			mode = max(mode, catalog.UseRead)
 		}
 		p.Uses[i] = mode

@@ -101,8 +101,8 @@ type Peers interface {
 	SchemaLock(ctx context.Context, req SchemaLockRequest) (lift func(context.Context), err error)
 
 	// Drain waits until the users of a table have ended on every other node. If they are selected by their version, each node first
-	// updates its catalog snapshot. waiter is the transaction that waits, or the zero value. The errors are those of SchemaLock.
-	Drain(ctx context.Context, users catalog.Users, waiter kv.TxnMeta) error
+	// updates its catalog snapshot. The errors are those of SchemaLock.
+	Drain(ctx context.Context, users catalog.Users, w catalog.Waiter) error
 
 	// TakeUp waits until every other node has updated its catalog snapshot, or has lost the right to use it.
 	TakeUp(ctx context.Context) error

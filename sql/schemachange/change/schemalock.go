@@ -108,7 +108,11 @@ func (x *Txn) SchemaLock(id catalog.ID) error {
 	return x.CatchUp(e.Config.DB.Now())
 }
 
-func (x *Txn) lockWait() time.Duration { return cmp.Or(x.mode.LockWait, x.Catalog.Locks.Timeout) }
+// lockWait returns the limit of a wait for the users of a table, or 0.
+func (x *Txn) lockWait() time.Duration {
+	mode, session := x.mode.LockWait, x.Catalog.Locks.Timeout
+	return min(cmp.Or(mode, session), cmp.Or(session, mode))
+}
 
 // AwaitUsers waits for the transactions that use a table now. It blocks nobody.
 func (x *Txn) AwaitUsers(id catalog.ID) error {

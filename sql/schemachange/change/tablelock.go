@@ -67,10 +67,13 @@ func LevelNamed(words string) (Level, error) {
 	return 0, sqlstate.Unsupported("LOCK TABLE ... IN %s MODE", words)
 }
 
-// locker contains the method of a transaction that LOCK TABLE needs in addition to catalog.Txn.
+// locker contains the methods of a transaction that LOCK TABLE needs in addition to catalog.Txn.
 type locker interface {
 	// LockKey locks a key without reading it, so it does not fix the transaction's snapshot.
 	LockKey(ctx context.Context, key []byte, lock kv.LockStrength, wait kv.WaitPolicy) error
+	// UnlockSince releases the locks that were taken after Meta had the sequence number seq.
+	UnlockSince(ctx context.Context, seq uint32) error
+	Meta() *kv.TxnMeta
 }
 
 // LockTable locks a table until the transaction of coll ends or rolls back to an earlier savepoint. As in PostgreSQL, conflicting
@@ -87,8 +90,11 @@ func (e *Node) LockTable(ctx context.Context, coll *catalog.Collection, id catal
 	}
 	defer coll.Locks.Want(id, m.name)()
 	t := e.committed(id)
+	excludes := t != nil && m.excludes && !coll.Locks.Excludes(id, m.from)
 	var err error
 	switch {
+	case excludes:
+		err = e.queue(ctx, coll, txn, id, m, noWait)
 	case m.descriptor != kv.LockNone:
 		err = e.lockDescriptor(ctx, id, txn, m.descriptor, noWait)
 	case t == nil:
@@ -99,19 +105,68 @@ func (e *Node) LockTable(ctx context.Context, coll *catalog.Collection, id catal
 		err = coll.UseRelation(ctx, id, m.use)
 	}
 	switch {
-	case err != nil:
-	case t != nil && coll.ByID(id) == nil:
-		err = ErrNoTable(id)
-	case t != nil && m.excludes && !coll.Locks.Excludes(id, m.from):
-		req := SchemaLockRequest{Table: id, From: m.from, NoWait: noWait, Yields: e.Config.Version.Active(clusterversion.LockLevels)}
-		err = e.exclude(ctx, &coll.Locks, lockRequest{SchemaLockRequest: req, mode: m.name, prepared: m.from, timeout: coll.Locks.Timeout})
-	default:
+	case errors.Is(err, catalog.ErrBusy):
+		return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on relation %q", rel.Head().Name)
+	case err == nil && t != nil && coll.ByID(id) == nil:
+		return ErrNoTable(id)
+	case err == nil && !excludes:
 		coll.Locks.AddTableLock(catalog.HeldTableLock{Table: id, Mode: m.name}, e.lift)
 	}
-	if errors.Is(err, catalog.ErrBusy) {
-		return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on relation %q", rel.Head().Name)
-	}
 	return err
+}
+
+// yieldsMax is how often LOCK TABLE lets its queue pass. A cycle that remains after this is a deadlock.
+const yieldsMax = 8
+
+// queue acquires a lock that excludes users, for LockTable. If the transactions that queue behind it are part of a cycle of waits, it
+// lets them pass: it releases its locks, and waits for the present users before it blocks new ones again.
+func (e *Node) queue(ctx context.Context, coll *catalog.Collection, txn locker, id catalog.ID, m *levelEffect, noWait bool) error {
+	locks := &coll.Locks
+	r := lockRequest{SchemaLockRequest: SchemaLockRequest{Table: id, From: m.from, NoWait: noWait}, mode: m.name, prepared: m.from, timeout: locks.Timeout}
+	holds := slices.ContainsFunc(locks.RelationLocks(), func(k catalog.TableLockInfo) bool { return k.Table == id && k.Granted })
+	for yields := 0; ; yields++ {
+		seq, w := txn.Meta().Seq, locks.Waiter(ctx)
+		r.Yields = !holds && yields < yieldsMax && e.Config.Version.Active(clusterversion.LockLevels)
+		w.Yields = r.Yields
+		err := e.lockDescriptor(ctx, id, txn, m.descriptor, noWait)
+		if err == nil && e.committed(id) == nil {
+			return ErrNoTable(id)
+		}
+		if err == nil && yields > 0 {
+			err = e.drain(ctx, e.present(id, m.from), m.from, w, r.timeout)
+		}
+		if err == nil {
+			err = e.exclude(ctx, locks, r)
+		}
+		if noWait || !errors.Is(err, catalog.ErrBusy) {
+			return err
+		}
+		if err := txn.UnlockSince(ctx, seq); err != nil {
+			return err
+		}
+	}
+}
+
+// AwaitMaintenance waits until no other transaction has a lock that conflicts with ShareUpdateExclusiveLock. It keeps no lock, because
+// the lock on the descriptor would also block GRANT and CREATE VIEW. With noWait, it returns false instead of waiting.
+func (e *Node) AwaitMaintenance(ctx context.Context, coll *catalog.Collection, id catalog.ID, noWait bool) (bool, error) {
+	txn, ok := coll.Txn().(locker)
+	if !ok {
+		return true, nil
+	}
+	m, seq := &levels[ShareUpdateExclusiveLock], txn.Meta().Seq
+	err := txn.LockKey(ctx, catalog.DescriptorKey(id), m.descriptor, kv.WaitError)
+	if _, busy := err.(*kv.LockNotAvailableError); busy {
+		if noWait {
+			return false, nil
+		}
+		defer coll.Locks.Want(id, m.name)()
+		err = e.lockDescriptor(ctx, id, txn, m.descriptor, false)
+	}
+	if err != nil {
+		return false, err
+	}
+	return true, txn.UnlockSince(ctx, seq)
 }
 
 // lockDescriptor acquires the lock on the descriptor of a relation that a strong level needs.
@@ -145,8 +200,8 @@ type lockRequest struct {
 	timeout time.Duration
 }
 
-// exclude locks a committed table on all nodes, and waits for its conflicting users. The transaction has locked the descriptor. After
-// an attempt that ends with catalog.ErrBusy, it waits for the present users without the lock.
+// exclude locks a committed table on all nodes, and waits for its conflicting users. The transaction has locked the descriptor. If
+// users remain after r.Pause, exclude waits for them without the lock, and tries again with twice the pause.
 func (e *Node) exclude(ctx context.Context, locks *catalog.Locks, r lockRequest) error {
 	ctx, cancel := catalog.LimitWait(ctx, r.Table, r.timeout)
 	defer cancel()
@@ -160,7 +215,7 @@ func (e *Node) exclude(ctx context.Context, locks *catalog.Locks, r lockRequest)
 		if held.Lift != nil {
 			e.lift([]func(context.Context){held.Lift})
 		}
-		if r.NoWait || !errors.Is(err, catalog.ErrBusy) {
+		if r.Pause == 0 || !errors.Is(err, catalog.ErrBusy) {
 			return causeOf(ctx, err)
 		}
 		if err := e.drain(ctx, e.present(r.Table, r.From), r.prepared, locks.Waiter(ctx), 0); err != nil {
@@ -271,7 +326,7 @@ func (e *Node) drain(ctx context.Context, users catalog.Users, prepared catalog.
 	defer cancel()
 	waits := []func(context.Context) error{func(ctx context.Context) error { return t.AwaitUsers(ctx, users, w) }}
 	if e.Config.Peers != nil {
-		waits = append(waits, func(ctx context.Context) error { return e.Config.Peers.Drain(ctx, users, w.Txn) })
+		waits = append(waits, func(ctx context.Context) error { return e.Config.Peers.Drain(ctx, users, w) })
 	}
 	err := SchemaLockRequest{}.AwaitAll(ctx, waits...)
 	if err == nil {

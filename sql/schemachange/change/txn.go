@@ -33,7 +33,7 @@ type Mode struct {
 	Level Level
 	// NoSchemaLocks means that tables are changed while others use them, as in a step of an online change.
 	NoSchemaLocks bool
-	// LockWait limits the wait for other users of a table. If it is 0, lock_timeout applies.
+	// LockWait limits the wait for other users of a table, unless it is 0. lock_timeout applies too.
 	LockWait time.Duration
 	// NoRoutines makes the binding of a call of a user-defined function fail with ErrNeedsSession. Such a function runs in the
 	// session's transaction, so it would wait for the locks of a separate one.

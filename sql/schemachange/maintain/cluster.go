@@ -53,6 +53,9 @@ func Cluster(x *change.Txn, stmt *ast.Cluster) error {
 		return err
 	}
 	if t.Partitioned() {
+		if _, err := x.Node.AwaitMaintenance(x.Ctx, x.Catalog, t.ID, false); err != nil {
+			return err
+		}
 		return clusterPartitions(x, t, ix)
 	}
 	return markClustered(x, t.ID, ix.OID)
@@ -129,5 +132,5 @@ func markClustered(x *change.Txn, id, index catalog.ID) error {
 			return nil
 		}
 	}
-	return x.UpdateTable(id, func(t *catalog.Table) { table.SetClustered(t, index) })
+	return x.AtLevel(change.ShareUpdateExclusiveLock).UpdateTable(id, func(t *catalog.Table) { table.SetClustered(t, index) })
 }

@@ -198,7 +198,17 @@ func rebuild(x *change.Txn, id catalog.ID, how reindexing, include func(*catalog
 	if how.concurrently {
 		return rebuildOnline(x, id, how, include)
 	}
-	t, err := x.MutableTable(id)
+	// Readers must wait only if an index gets new entries. PostgreSQL's readers wait for the lock on this index.
+	mutable := func(t *catalog.Table) (*catalog.Table, error) {
+		if t != nil && !slices.ContainsFunc(t.Indexes, func(ix catalog.Index) bool { return include(&ix) }) {
+			return x.AtLevel(change.ShareLock).MutableTable(id)
+		}
+		return x.MutableTable(id)
+	}
+	t, err := mutable(x.Catalog.Table(id))
+	if err == nil {
+		t, err = mutable(t) // the table may have got an index during the wait
+	}
 	if err != nil {
 		return err
 	}
@@ -236,6 +246,15 @@ func reindexed(x *change.Txn, index string, how reindexing) {
 // "_ccnew", which is built like a new index. Then the index takes over the data of the copy under a short schema lock. If the
 // process stops in between, the copy remains and can be dropped.
 func rebuildOnline(x *change.Txn, id catalog.ID, how reindexing, include func(*catalog.Index) bool) error {
+	if _, err := x.Node.AwaitMaintenance(x.Ctx, x.Catalog, id, false); err != nil {
+		return err
+	}
+	// A primary key is not rebuilt. The statement still ends only after the present users, as in PostgreSQL.
+	if t := x.Catalog.Table(id); t != nil && !t.HasRowID() && !t.Partitioned() && include(&t.Primary) {
+		if err := x.AwaitUsers(id); err != nil {
+			return err
+		}
+	}
 	t := x.Catalog.Table(id)
 	if t == nil {
 		return change.ErrNoTable(id)

@@ -38,7 +38,7 @@ import (
 // valid.
 //
 // A transaction whose snapshot is older than the entries must not read the index. The queries of those that have read the table
-// ignore it (catalog.Collection.AsFirstRead). Table.ValidFrom moves the snapshots of the others forward or makes them fail.
+// ignore it (catalog.Locks.AsFirstRead). Table.ValidFrom moves the snapshots of the others forward or makes them fail.
 //
 // A job (package job) records the build. The job and the table's descriptor contain the complete state, so another process can
 // continue the build.

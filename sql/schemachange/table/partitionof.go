@@ -213,8 +213,8 @@ func leavesDefault(x *change.Txn, parent, def *catalog.Table, at int) error {
 			if err != nil || got != at {
 				return err
 			}
-			e := sqlstate.New(sqlstate.CheckViolation, "updated partition constraint for default partition %q would be violated by some row", def.Name)
-			e.Schema, e.Table = x.Catalog.SchemaName(def.Schema), def.Name
+			e := sqlstate.New(sqlstate.CheckViolation, "updated partition constraint for default partition %q would be violated by some row", leaf.Name)
+			e.Schema, e.Table = x.Catalog.SchemaName(leaf.Schema), leaf.Name
 			return e
 		})
 	})

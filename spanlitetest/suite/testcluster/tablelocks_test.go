@@ -1,0 +1,243 @@
+package testcluster
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/server"
+)
+
+// nearAndFar calls f for sessions on node 1, and for sessions on other nodes. ddl is always on node 1. Each call has its own schema.
+func nearAndFar(t *testing.T, f func(t *testing.T, ddl, a, b *Session)) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		for i, nodes := range [][2]int{{1, 1}, {2, 3}} {
+			ddl, a, b := connect(t, c, 1), connect(t, c, nodes[0]), connect(t, c, nodes[1])
+			exec(t, ddl, fmt.Sprintf("CREATE SCHEMA s%d", i))
+			for _, s := range []*Session{ddl, a, b} {
+				exec(t, s, fmt.Sprintf("SET search_path = s%d", i))
+			}
+			f(t, ddl, a, b)
+		}
+	})
+}
+
+// atOnce runs a statement that must succeed without a wait.
+func atOnce(t *testing.T, s *Session, text string) {
+	t.Helper()
+	waits, outcome := begun(t, s, text)
+	require.False(t, waits, text)
+	require.NotRegexp(t, `^\d`, outcome(), text)
+}
+
+// blocked starts a statement that must wait.
+func blocked(t *testing.T, s *Session, text string) (outcome func() string) {
+	t.Helper()
+	waits, outcome := begun(t, s, text)
+	require.True(t, waits, text)
+	return outcome
+}
+
+// TestWriteAfterLightChange lets a transaction read beside a change that excludes only writers. Its write then waits for the change, and
+// must obey it. Some of the writes reach the changed table only indirectly.
+func TestWriteAfterLightChange(t *testing.T) {
+	const schema = `CREATE TABLE r (id int PRIMARY KEY, v int); CREATE TABLE c (id int, u int, r int REFERENCES r ON UPDATE CASCADE);
+		CREATE TABLE p (id int PRIMARY KEY, v int) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1, 3);
+		CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2, 4); CREATE TABLE rest PARTITION OF p DEFAULT; CREATE TABLE p9 (LIKE p);
+		CREATE TABLE below (id int, p int REFERENCES p ON DELETE SET NULL ON UPDATE CASCADE);
+		CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE EXCEPTION ''no''; END';
+		CREATE FUNCTION rekey() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN new.id = 7; RETURN new; END';
+		CREATE TRIGGER rekey BEFORE UPDATE ON r FOR EACH ROW EXECUTE FUNCTION rekey();
+		INSERT INTO r VALUES (1, 1), (2, 2); INSERT INTO c VALUES (1, 1, 1); INSERT INTO p VALUES (1, 1), (2, 1); INSERT INTO below VALUES (1, 2)`
+	refuse := func(event, table string) string {
+		return "CREATE TRIGGER refuse BEFORE " + event + " ON " + table + " FOR EACH ROW EXECUTE FUNCTION refuse()"
+	}
+	nearAndFar(t, func(t *testing.T, ddl, a, _ *Session) {
+		for _, tc := range []struct{ change, write, want string }{
+			{refuse("INSERT", "c"), "INSERT INTO c VALUES (2, 2)", "P0001"},
+			{"CREATE UNIQUE INDEX ON c (u)", "INSERT INTO c VALUES (2, 1)", "23505"},
+			{"ALTER TABLE c ADD FOREIGN KEY (u) REFERENCES r NOT VALID", "INSERT INTO c VALUES (2, 9)", "23503"},
+			{"ALTER TABLE c ADD FOREIGN KEY (u) REFERENCES p", "DELETE FROM p1", "23503"},
+			{"CREATE UNIQUE INDEX ON p1 (v)", "INSERT INTO p VALUES (3, 1)", "23505"},
+			{"CREATE UNIQUE INDEX ON p2 (v)", "UPDATE p SET id = 4 WHERE id = 1", "23505"},
+			{"CREATE UNIQUE INDEX ON p2 (v)", "MERGE INTO p USING r ON p.id = 1 AND r.id = 1 WHEN NOT MATCHED THEN INSERT VALUES (4, 1)", "23505"},
+			{refuse("UPDATE", "below"), "DELETE FROM p2", "P0001"},
+			{refuse("UPDATE", "c"), "UPDATE r SET v = 5 WHERE id = 1", "P0001"},
+			{"ALTER TABLE p ATTACH PARTITION p9 FOR VALUES IN (9)", "INSERT INTO rest VALUES (9, 9)", "23514"},
+		} {
+			exec(t, ddl, schema)
+			exec(t, a, "BEGIN; SELECT FROM r, c, below; SELECT FROM p WHERE id IN (1, 2)")
+			atOnce(t, ddl, "BEGIN; "+tc.change)
+			outcome := blocked(t, a, tc.write)
+			exec(t, ddl, "COMMIT")
+			require.Equal(t, tc.want, outcome(), "%s after %s", tc.write, tc.change)
+			exec(t, a, "ROLLBACK")
+			exec(t, ddl, "DROP TABLE r, c, p, p9, below CASCADE; DROP FUNCTION refuse, rekey")
+		}
+	})
+}
+
+// TestSnapshotBesideNewIndex creates indexes while a transaction keeps an older snapshot of the table. It must neither fail nor miss rows.
+func TestSnapshotBesideNewIndex(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, _ *Session) {
+		exec(t, ddl, "CREATE TABLE t (id int PRIMARY KEY, v int, w int); INSERT INTO t SELECT g, g, g FROM generate_series(1, 1100) g; ANALYZE t")
+		exec(t, a, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM t")
+		exec(t, ddl, "DELETE FROM t WHERE id = 5")
+		for column, create := range map[string]string{"v": "CREATE INDEX", "w": "CREATE INDEX CONCURRENTLY"} {
+			exec(t, ddl, create+" ON t ("+column+")")
+			query := "SELECT id FROM t WHERE " + column + " = 5"
+			require.Empty(t, exec(t, ddl, query))
+			require.Equal(t, [][]string{{"5"}}, exec(t, a, query), create)
+		}
+		exec(t, a, "COMMIT")
+	})
+}
+
+// TestValidateBesideWriters validates constraints while another transaction writes. It must see the writes of its own transaction.
+func TestValidateBesideWriters(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, _ *Session) {
+		exec(t, ddl, "CREATE TABLE r (id int PRIMARY KEY); CREATE TABLE t (v int); INSERT INTO r VALUES (1); INSERT INTO t VALUES (1), (-1)")
+		exec(t, ddl, "ALTER TABLE t ADD CONSTRAINT k CHECK (v > 0) NOT VALID, ADD CONSTRAINT f FOREIGN KEY (v) REFERENCES r NOT VALID")
+		for name, code := range map[string]string{"k": "23514", "f": "23503"} {
+			validate := "ALTER TABLE t VALIDATE CONSTRAINT " + name
+			exec(t, a, "BEGIN; DELETE FROM t WHERE v < 0")
+			waits, outcome := begun(t, ddl, "BEGIN; "+validate)
+			require.False(t, waits)
+			require.Equal(t, code, outcome())
+			exec(t, a, "ROLLBACK")
+			exec(t, ddl, "ROLLBACK")
+			atOnce(t, ddl, "BEGIN; COMMENT ON TABLE t IS 'x'; DELETE FROM t WHERE v < 0; "+validate)
+			exec(t, ddl, "ROLLBACK")
+		}
+	})
+}
+
+// TestNoQueueBehindWaitingChange checks that others use a table while a change waits for it, but not while LOCK TABLE does.
+func TestNoQueueBehindWaitingChange(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, b *Session) {
+		exec(t, ddl, "CREATE TABLE t (id int)")
+		for _, s := range []*Session{ddl, a} {
+			exec(t, s, "SET default_transaction_isolation = 'read committed'")
+		}
+		exec(t, a, "BEGIN; TABLE t")
+		exec(t, ddl, "BEGIN; SELECT 1") // so that the server cannot repeat the next statement
+		changed := blocked(t, ddl, "ALTER TABLE t ADD v int")
+		atOnce(t, b, "TABLE t")
+		atOnce(t, b, "INSERT INTO t VALUES (1)")
+		atOnce(t, a, "CREATE INDEX ON t (id)")
+		exec(t, a, "COMMIT")
+		require.Equal(t, "ALTER TABLE", changed())
+		read := blocked(t, b, "TABLE t")
+		exec(t, ddl, "COMMIT")
+		require.Equal(t, "SELECT 1", read())
+
+		exec(t, a, "BEGIN; TABLE t")
+		exec(t, ddl, "BEGIN; SAVEPOINT s")
+		locked := blocked(t, ddl, "LOCK t")
+		read = blocked(t, b, "TABLE t")
+		atOnce(t, a, "INSERT INTO t VALUES (2)")
+		exec(t, a, "ALTER TABLE t ADD w int; COMMIT") // the lock lets its holder pass
+		require.Equal(t, "LOCK TABLE", locked())
+		exec(t, ddl, "ROLLBACK")
+		require.Regexp(t, "^SELECT", read())
+
+		exec(t, ddl, "BEGIN; SAVEPOINT s; TRUNCATE t; ROLLBACK TO s")
+		atOnce(t, b, "TABLE t")
+		exec(t, ddl, "COMMIT")
+	})
+}
+
+// TestCycleThroughQueue closes a cycle in which a request only queues behind another one. Nobody must be aborted.
+func TestCycleThroughQueue(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, strong, a, b *Session) {
+		exec(t, strong, "CREATE TABLE t (id int); CREATE TABLE u (id int)")
+		for _, lock := range []struct{ shared, exclusive string }{
+			{"TABLE t", "LOCK t"},
+			{"SELECT pg_advisory_xact_lock_shared(1)", "SELECT pg_advisory_xact_lock(1)"},
+		} {
+			exec(t, a, "BEGIN; "+lock.shared)
+			exec(t, b, "BEGIN; LOCK u")
+			exec(t, strong, "BEGIN; SELECT 1") // so that the server cannot repeat the next statement
+			locked := blocked(t, strong, lock.exclusive)
+			read := blocked(t, a, "TABLE u")
+			exec(t, b, lock.shared+"; COMMIT")
+			require.Equal(t, "SELECT 0", read())
+			exec(t, a, "COMMIT")
+			require.NotRegexp(t, `^\d`, locked())
+			exec(t, strong, "COMMIT")
+		}
+	})
+}
+
+// TestChangeAmongOverlappingReaders checks that a change gets its lock although the table is never free.
+func TestChangeAmongOverlappingReaders(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, b *Session) {
+		exec(t, ddl, "CREATE TABLE t (id int)")
+		var done atomic.Bool
+		var wg sync.WaitGroup
+		for _, s := range []*Session{a, b} {
+			wg.Go(func() {
+				for !done.Load() {
+					if _, err := s.Exec(t.Context(), "BEGIN; TABLE t; SELECT pg_sleep(0.6); COMMIT"); err != nil {
+						t.Error(err)
+						return
+					}
+				}
+			})
+			time.Sleep(300 * time.Millisecond) // virtual time
+		}
+		_, err := ddl.Exec(t.Context(), "SET lock_timeout = '10s'; ALTER TABLE t ADD v int")
+		done.Store(true)
+		wg.Wait()
+		require.NoError(t, err)
+	})
+}
+
+// TestConcurrentLightChanges checks that two changes of one table both take effect.
+func TestConcurrentLightChanges(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, b *Session) {
+		exec(t, ddl, "CREATE TABLE t (u int, v int)")
+		exec(t, ddl, "BEGIN; CREATE INDEX ON t (u)")
+		second := blocked(t, a, "BEGIN; CREATE INDEX ON t (v)")
+		exec(t, ddl, "COMMIT")
+		require.Equal(t, "CREATE INDEX", second())
+		exec(t, a, "COMMIT")
+		require.Equal(t, [][]string{{"2"}}, exec(t, b, "SELECT count(*) FROM pg_index WHERE indrelid = 't'::regclass"))
+	})
+}
+
+// TestPreparedLightChange checks that a prepared transaction keeps the level of its lock, and the entries of its index.
+func TestPreparedLightChange(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, b *Session) {
+		exec(t, ddl, "ALTER SYSTEM SET max_prepared_transactions = 5")
+		exec(t, ddl, "CREATE TABLE t (v int); INSERT INTO t VALUES (1)")
+		exec(t, ddl, "BEGIN; CREATE UNIQUE INDEX ON t (v); PREPARE TRANSACTION 'x'")
+		atOnce(t, a, "BEGIN; TABLE t")
+		outcome := blocked(t, a, "INSERT INTO t VALUES (1)")
+		time.Sleep(20 * time.Second) // virtual time, in which the nodes look for abandoned data
+		exec(t, b, "COMMIT PREPARED 'x'")
+		require.Equal(t, "23505", outcome())
+		exec(t, a, "ROLLBACK")
+	})
+}
+
+// TestLockLevelsNeedClusterVersion checks that a change excludes readers while nodes of the previous release may run.
+func TestLockLevelsNeedClusterVersion(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Config: func(_ int, cfg *server.Config) {
+			cfg.MaxVersion = clusterversion.Version(clusterversion.LockLevels) - 1
+		}})
+		ddl, a := connect(t, c, 1), connect(t, c, 2)
+		exec(t, ddl, "CREATE TABLE t (v int)")
+		exec(t, a, "BEGIN; TABLE t")
+		outcome := blocked(t, ddl, "BEGIN; CREATE INDEX ON t (v)")
+		exec(t, a, "COMMIT")
+		require.Equal(t, "CREATE INDEX", outcome())
+	})
+}
