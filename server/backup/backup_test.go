@@ -268,6 +268,11 @@ func TestWrongLocations(t *testing.T) {
 	require.ErrorContains(t, l.Commit(ctx, elsewhere), "is missing")
 }
 
+// TestPreviousReleaseReadsLabel checks that a new location does not keep a cluster from going back before the finalisation.
+func TestPreviousReleaseReadsLabel(t *testing.T) {
+	require.LessOrEqual(t, create(t, t.TempDir(), nil).label.Format, clusterversion.Previous)
+}
+
 func FuzzDecoders(f *testing.F) {
 	manifest, _ := (&Manifest{Layer: layer(Full, 0, 1), Files: []File{{Name: "a"}}}).encode()
 	for _, seed := range [][]byte{manifest, []byte(layer(Archive, 1, 2).String()), {0, 5, 1, 'k', 1, 'v'}} {

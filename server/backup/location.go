@@ -128,11 +128,15 @@ func (l *Location) readLabel(ctx context.Context) error {
 	return nil
 }
 
+// labelFormat is the version that has last changed the layout of a location. The previous release must be able to use a location that
+// was created before the upgrade was finalised.
+const labelFormat clusterversion.Version = 4
+
 func (l *Location) writeLabel(ctx context.Context, cluster string) (err error) {
 	if err := l.checkEmpty(ctx); err != nil {
 		return err
 	}
-	l.label = label{Format: clusterversion.Latest, ID: rand.Text(), Cluster: cluster}
+	l.label = label{Format: labelFormat, ID: rand.Text(), Cluster: cluster}
 	if len(l.key) > 0 {
 		if l.label.KeyCheck, err = l.key.seal(labelName, []byte(l.label.ID)); err != nil {
 			return err
