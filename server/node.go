@@ -50,6 +50,7 @@ import (
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
@@ -455,7 +456,7 @@ func (n *Node) openStore(context.Context) error {
 		Engine: n.engine, Clock: n.clock, Raft: raft, Registry: n.registry, Record: n.record(),
 		NewParticipant: participant.Factory(participant.Config{
 			Graph: n.graph, Sender: &n.sender, Coordinator: n.cluster.coordinatorState, FindLocks: n.lockFinder.Find,
-			Unordered: catalog.IsSystemKey, InOrder: catalog.InOrder,
+			Unordered: isCatalogKey, InOrder: catalog.InOrder,
 		}),
 		RangeMaxBytes:       n.cfg.RangeMaxBytes,
 		GCTTL:               func(*kv.RangeDescriptor) time.Duration { return ttl },
@@ -594,6 +595,9 @@ func (n *Node) openSQL(ctx context.Context) error {
 	catalogDB := session.CatalogDB(n.db)
 	schemaLocks := schemalock.New(n.ctx, schemalock.Config{
 		Node: n.identity.Node, Clock: n.clock, DB: catalogDB, Logger: n.log, Spawn: n.spawn,
+		Writers: func(ctx context.Context, database catalog.ID, generation uint64) error {
+			return n.sql.AwaitWriters(ctx, database, generation)
+		},
 		Call: n.dialer.Call, AddLive: n.peers.AddLive, Silent: n.cluster.silent, Waits: &n.tableWaits,
 	})
 	n.schemaLocks.Store(schemaLocks)
@@ -635,15 +639,20 @@ func (n *Node) openSQL(ctx context.Context) error {
 		Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
 		GCTTL: n.cfg.GCTTL, Cluster: &n.cluster, Logger: n.log, StatementLog: n.loggers.Verbatim(), Audit: n.audit, Backups: &n.backups,
 		Waits: &n.tableWaits, Changefeeds: n.changefeeds(), Tracer: tracer, Dictionaries: dictionaries,
+		ClusterVersion: n.version, AwaitWriters: schemaLocks.AwaitWriters,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
 	n.tableWaits.sessions = n.sql
 	n.openMetrics()
 	schemaLocks.Serve()
+	n.spawn(n.sql.KeepJournals)
 	n.stage.Store(stageSQL)
 	n.jobs.Serve(n.jobWorkers())
 	return nil
 }
+
+// isCatalogKey reports whether a key belongs to a system table that describes the cluster. The journal of changes has the data of users.
+func isCatalogKey(k keys.Key) bool { return catalog.IsSystemKey(k) && !journal.Contains(k) }
 
 // spawn runs f on a goroutine for which Stop waits. It does nothing if the node is already stopping.
 func (n *Node) spawn(f func(ctx context.Context)) {

@@ -13,6 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
 )
 
 // This file tests replication connections and slots with the client library pglogrepl. spanlitetest/suite/crashtest has the test with a
@@ -109,6 +111,8 @@ func (r replicator) show(m pglogrepl.Message) (text string) {
 			text += " " + r.relations[id]
 		}
 		return "truncate" + text
+	case *pglogrepl.LogicalDecodingMessage:
+		return fmt.Sprintf("message %s %s", m.Prefix, m.Content)
 	}
 	return ""
 }
@@ -154,7 +158,7 @@ func TestPgoutput(t *testing.T) {
 		{"INSERT INTO plain VALUES (1, 1, 'ok')", "type public.mood; relation plain d k* u m; insert plain N(1,1,ok)"},
 		{"INSERT INTO other VALUES (1)", ""},
 		{"UPDATE plain SET m = NULL", "update plain N(1,1,)"},
-		{"UPDATE plain SET k = 2", "delete plain K(1,,); insert plain N(2,1,)"},
+		{"UPDATE plain SET k = 2", "update plain K(1,,) N(2,1,)"},
 		{"ALTER TABLE plain REPLICA IDENTITY FULL, DROP m", ""},
 		{"UPDATE plain SET u = 2", "relation plain f k* u*; update plain O(2,1) N(2,2)"},
 		{"DELETE FROM plain", "delete plain O(2,2)"},
@@ -164,7 +168,7 @@ func TestPgoutput(t *testing.T) {
 		{"UPDATE some_rows SET u = 3 WHERE k = 2", "delete some_rows K(,12)"},
 		{"INSERT INTO root VALUES (1, 'a'), (5, 'b'), (20, 'c')", "relation root d k* v; insert root N(1,a); insert root N(20,c)"},
 		{"TRUNCATE high", ""},
-		{"TRUNCATE root, plain, other", "truncate plain root"},
+		{"TRUNCATE root, plain, other", "truncate root plain"},
 		{"ALTER PUBLICATION a ADD TABLE other", ""},
 		{"INSERT INTO other VALUES (2)", "relation other d k; insert other N(2)"},
 		{"ALTER PUBLICATION a SET (publish = 'delete')", ""},
@@ -192,6 +196,8 @@ func TestSlotSnapshot(t *testing.T) {
 	ctx, nodes := t.Context(), threeNodes(t)
 	c := connectTo(t, ctx, nodes[0])
 	c.must(ctx, "CREATE TABLE t (k int PRIMARY KEY); CREATE TABLE early (k int); CREATE PUBLICATION p FOR ALL TABLES")
+	// The writers already know of a slot, so the other slots need not wait for them.
+	c.must(ctx, "SELECT pg_create_logical_replication_slot('first', 'pgoutput')")
 	// This transaction has a timestamp before the slots, and commits after their creation. No snapshot reads its table.
 	early := connectTo(t, ctx, nodes[1])
 	early.must(ctx, "BEGIN; INSERT INTO early VALUES (1)")
@@ -330,17 +336,24 @@ func TestRevokedReplication(t *testing.T) {
 	require.Equal(t, "42501", code(c.exec(ctx, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")))
 }
 
-// TestRewriteWithoutTruncation checks that a consumer never gets the old rows of a table as inserts, unless it has removed them.
+// TestRewriteWithoutTruncation checks that a consumer never gets the old rows of a table as inserts, unless it has removed them. Only slots
+// without the journal send such rows.
 func TestRewriteWithoutTruncation(t *testing.T) {
 	t.Parallel()
-	ctx := t.Context()
-	c := connectTo(t, ctx, startNode(t, inMemory()))
+	ctx, cfg := t.Context(), inMemory()
+	cfg.MaxVersion = clusterversion.Version(clusterversion.Journal - 1)
+	c := connectTo(t, ctx, startNode(t, cfg))
 	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v; CREATE PUBLICATION p FOR TABLE t; CREATE PUBLICATION q FOR TABLE t WITH (publish = 'insert')")
 	c.must(ctx, "SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+	c.must(ctx, "SELECT pg_create_logical_replication_slot('json', 'wal2json')")
 	c.must(ctx, "ALTER TABLE t ALTER v TYPE bigint; INSERT INTO t VALUES (2)")
 	const peek = "SELECT pg_logical_slot_peek_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', '%s')"
 	c.must(ctx, fmt.Sprintf(peek, "p"))
 	require.Equal(t, "0A000", code(c.exec(ctx, fmt.Sprintf(peek, "q"))))
+	const peekJSON = "SELECT pg_logical_slot_peek_changes('json', NULL, NULL, 'format-version', %s)"
+	c.must(ctx, fmt.Sprintf(peekJSON, "'2'"))
+	require.Equal(t, "0A000", code(c.exec(ctx, fmt.Sprintf(peekJSON, "'1'"))))
+	require.Equal(t, "0A000", code(c.exec(ctx, fmt.Sprintf(peekJSON, "'2', 'actions', 'insert,delete'"))))
 }
 
 // TestSlotProtection checks that a slot keeps versions from garbage collection, but not for ever.
@@ -497,4 +510,19 @@ func TestDropDatabaseWithActiveSlot(t *testing.T) {
 	c.must(ctx, "DROP DATABASE polite")
 	c.must(ctx, "DROP DATABASE forced WITH (FORCE)")
 	require.Empty(t, c.line("SELECT slot_name FROM pg_replication_slots"))
+}
+
+// TestSlotGetsRestoredRows checks that the rows of a table from a backup arrive as inserts, although no statement has written them.
+func TestSlotGetsRestoredRows(t *testing.T) {
+	t.Parallel()
+	ctx, dir := t.Context(), t.TempDir()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS k")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+	c.must(ctx, "DROP TABLE t")
+	c.must(ctx, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+	c.must(ctx, fmt.Sprintf("RESTORE TABLE t FROM '%s'", dir))
+	rows, err := c.query(ctx, "SELECT data FROM pg_logical_slot_get_changes('s', NULL, NULL, 'include-xids', 'off')")
+	require.NoError(t, err)
+	require.Equal(t, []string{"[BEGIN]", "[table public.t: INSERT: k[integer]:1]", "[COMMIT]"}, rows)
 }

@@ -43,7 +43,7 @@ type ddl struct {
 }
 
 func (d *ddl) session() *change.Session {
-	return &change.Session{Environment: d, Client: d, Databases: d}
+	return &change.Session{Environment: d, Client: d, Databases: d, Journal: &d.state.Journal}
 }
 
 // dropTemporary drops the session's temporary tables. It implements DISCARD TEMP, and is called at the end of the session.

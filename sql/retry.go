@@ -161,6 +161,7 @@ func (r *retrier) restart(cause error, attempt int) error {
 	}
 	t.Catalog.Reset(session.CatalogTxn{Txn: t.KV})
 	s.SetPath(t.Catalog)
+	s.Journal.Begin(t.KV, t.Catalog, s.Node.DB)
 	if attempt >= 3 {
 		return kv.Sleep(s.Ctx, min(time.Millisecond<<min(attempt-3, 6), 50*time.Millisecond))
 	}

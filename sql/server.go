@@ -1,10 +1,12 @@
 package sql
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -17,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
@@ -46,6 +49,10 @@ type Config struct {
 	Node keys.NodeID
 	// Version is added to PostgreSQL's version in the result of version().
 	Version string
+	// ClusterVersion says which formats the node may use.
+	ClusterVersion *clusterversion.Gate
+	// AwaitWriters calls Server.AwaitWriters on all nodes, with their newest catalogs.
+	AwaitWriters func(ctx context.Context, database catalog.ID) error
 	// Changefeeds plans change feeds.
 	Changefeeds utility.Changefeeds
 	// ClusterID distinguishes the cluster from all others, including those that were restored from its backups.
@@ -88,6 +95,7 @@ type Server struct {
 	utilities utility.Config
 	notify    *notify.Hub
 	slots     *slot.Store
+	journals  *replication.Journals
 
 	yielders expr.Yielders
 	// numbers has the last transactions of this node whose numbers clients have asked for.
@@ -131,6 +139,7 @@ func NewServer(cfg Config) *Server {
 	srv.slots = &slot.Store{DB: srv.node.CatalogDB(), Cluster: cfg.ClusterID, MaxAge: func() time.Duration {
 		return settings.SlotAge(srv.node.SystemSetting(settings.MaxSlotAge))
 	}}
+	srv.journals = srv.newJournals()
 	return srv
 }
 

@@ -112,7 +112,7 @@ func (srv *Server) assemble(state *session.State) *Session {
 	s.advisory = advisory.New(state)
 	s.files = largeobject.NewFiles(state, s.access)
 	s.notifications = srv.notify.NewSession(state, state.Database, state.Args.PID)
-	s.sender = newWalSender(state, s.planner, srv.slots)
+	s.sender = newWalSender(state, s.planner, srv.slots, srv.journals)
 	s.prepared = &preparedStatements{state: state, recorder: s.recorder, planner: s.planner, executor: s.executor, named: map[string]*preparedStatement{}}
 	s.portals = &portals{state: state, planner: s.planner, executor: s.executor, past: s.past, prepared: s.prepared, named: map[string]*portal{}}
 	s.block = &block{

@@ -1,22 +1,29 @@
 package sql
 
 import (
+	"context"
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/replication"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/replication/slot"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file has the SQL functions for positions and replication slots. A rollback does not undo their effects.
+// This file has the SQL functions for positions and replication slots. A rollback undoes only transactional messages.
 
 // slotFunctions has the functions that return one value, by their signatures (see expr.SystemFunc).
 var slotFunctions = map[string]func(*walSender, *expr.EvalContext, []types.Datum) (types.Datum, error){
 	"pg_drop_replication_slot(name) volatile returns void": (*walSender).dropSlot,
 
 	"pg_replication_slot_advance(slot_name name, upto_lsn pg_lsn) volatile returns (slot_name name, end_lsn pg_lsn)": (*walSender).advanceSlot,
+
+	"pg_logical_emit_message(bool, text, text) volatile returns pg_lsn":  (*walSender).emitMessage,
+	"pg_logical_emit_message(bool, text, bytea) volatile returns pg_lsn": (*walSender).emitMessage,
 
 	"pg_current_wal_lsn() volatile returns pg_lsn":        (*walSender).currentLSN,
 	"pg_current_wal_insert_lsn() volatile returns pg_lsn": (*walSender).currentLSN,
@@ -32,6 +39,27 @@ func lsnDatum(l slot.LSN) types.Datum { return types.NewInt(int64(l)) }
 func (w *walSender) currentLSN(*expr.EvalContext, []types.Datum) (types.Datum, error) {
 	now, err := w.Present()
 	return lsnDatum(slot.After(now)), err
+}
+
+// emitMessage implements pg_logical_emit_message. Any role may call it, as in PostgreSQL.
+func (w *walSender) emitMessage(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	s, prefix, content := w.state, args[1].Bytes(), args[2].Bytes()
+	var err error
+	switch {
+	case !w.journals.Available():
+		err = sqlstate.New(sqlstate.ObjectNotInPrereqState, "pg_logical_emit_message is not available until the upgrade is finalised")
+	case s.ReadsPast():
+		err = session.ReadOnlyError("pg_logical_emit_message()")
+	case args[0].Bool():
+		s.EnsureTxn()
+		err = s.Journal.Message(s.Ctx, prefix, content)
+	case journal.FollowedIn(s.Catalog()) != catalog.FollowedNone:
+		s.Effects.Irrevocably()
+		err = w.store.DB.Run(s.Ctx, func(ctx context.Context, txn catalog.Txn) error {
+			return journal.PutMessage(ctx, txn, w.store.DB, s.Database, prefix, content)
+		})
+	}
+	return lsnDatum(slot.After(w.store.DB.Now())), err
 }
 
 // notInRecovery implements the functions that describe a standby server.

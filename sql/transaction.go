@@ -215,6 +215,7 @@ func (b *block) statementFailed() {
 		case n == 0:
 			b.state.Txn.KV.Rollback(b.state.Ctx)
 			b.state.Txn.Catalog.Release()
+			b.state.Journal.End()
 			b.advisory.ReleaseTxn(0)
 		default:
 			sp := &b.state.Txn.Savepoints[n-1]
@@ -246,7 +247,7 @@ func (b *block) pushSavepoint(name string) {
 	t := b.state.EnsureTxn()
 	b.state.Txn.Savepoints = append(b.state.Txn.Savepoints, session.Savepoint{
 		Name: name, KV: t.Savepoint(), Settings: b.state.Vars.Mark(), Notices: b.notifications.Mark(), ReadOnly: b.state.Txn.ReadOnly, Deferrable: b.state.Txn.Deferrable,
-		Deferred: b.state.Txn.Deferred.Mark(), Advisory: len(b.advisory.Txn),
+		Deferred: b.state.Txn.Deferred.Mark(), Advisory: len(b.advisory.Txn), Journal: b.state.Journal.Mark(),
 		Uses: b.state.Txn.Catalog.Locks.MarkUses(), Audited: b.recorder.AuditMark(),
 	})
 }
@@ -313,6 +314,7 @@ func (b *block) revertTo(ctx context.Context, i int) error {
 	if err := b.state.Txn.KV.RollbackTo(ctx, sp.KV); err != nil {
 		return err
 	}
+	b.state.Journal.RollbackTo(sp.Journal)
 	b.releaseTables(&sp)
 	b.advisory.ReleaseTxn(sp.Advisory)
 	if err := b.state.Txn.Catalog.RolledBackTo(ctx); err != nil {
@@ -440,6 +442,9 @@ func (b *block) prepareCommit() error {
 		if err := b.executor.CheckDeferred((*exec.Deferred).Check); err != nil {
 			return err
 		}
+	}
+	if err := b.finishJournal(); err != nil {
+		return err
 	}
 	if err := b.advisory.CheckFence(); err != nil {
 		return err

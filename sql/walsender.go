@@ -2,7 +2,9 @@ package sql
 
 import (
 	"context"
+	"math"
 	"strconv"
+	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -21,19 +23,24 @@ import (
 // walSender connects a session with package replication. It executes the commands of replication connections, and the functions for
 // slots.
 type walSender struct {
-	state   *session.State
-	planner *query.Planner
-	store   *slot.Store
-	slots   *replication.Session
+	state    *session.State
+	planner  *query.Planner
+	store    *slot.Store
+	slots    *replication.Session
+	journals *replication.Journals
 }
 
-func newWalSender(s *session.State, planner *query.Planner, store *slot.Store) *walSender {
-	w := &walSender{state: s, planner: planner, store: store}
-	w.slots = replication.NewSession(replication.Config{Host: w, Slots: store, Catalog: s.Node.Catalog, Database: s.Database, PID: s.Args.PID})
+func newWalSender(s *session.State, planner *query.Planner, store *slot.Store, journals *replication.Journals) *walSender {
+	w := &walSender{state: s, planner: planner, store: store, journals: journals}
+	w.slots = replication.NewSession(replication.Config{
+		Host: w, Slots: store, Journals: journals, Catalog: s.Node.Catalog, Database: s.Database, PID: s.Args.PID,
+	})
 	return w
 }
 
 func (w *walSender) EvalContext() *expr.EvalContext { return w.state.Eval }
+
+func (w *walSender) LockTimeout() time.Duration { return w.state.Vars.Timeouts.Lock }
 
 func (w *walSender) Present() (hlc.Timestamp, error) {
 	t := w.state.Node.DB.Begin(txn.Options{Isolation: kv.ReadCommitted, ReadOnly: true, Name: "replication"})
@@ -177,7 +184,7 @@ func (w *walSender) forbidsSnapshot(action replication.SnapshotAction) string {
 }
 
 func (w *walSender) newSlot(c *replication.CreateSlot) (slot.LSN, error) {
-	if w.state.Txn.KV != nil && w.state.Txn.KV.HasWrites() {
+	if w.state.Txn.KV != nil && w.state.Txn.KV.HasWrites() || w.state.Journal.SkippedBefore(math.MaxUint64) { // it would wait for itself
 		return 0, sqlstate.New(sqlstate.ActiveSQLTransaction, "cannot create logical replication slot in transaction that has performed writes")
 	}
 	return w.slots.Create(w.state.Ctx, c)

@@ -289,6 +289,9 @@ func (t *Txn) SetWindow(from, until hlc.Timestamp) {
 	}
 }
 
+// CommitNotBefore moves the commit timestamp to ts, unless it is later. At SERIALIZABLE, the commit then verifies the reads.
+func (t *Txn) CommitNotBefore(ts hlc.Timestamp) { t.meta.WriteTS = max(t.meta.WriteTS, ts) }
+
 // StepStatement starts a new statement. At READ COMMITTED, it takes a new snapshot. At other levels, it does so only if nothing
 // was read yet, because the snapshot is taken by the first statement and not by BEGIN.
 func (t *Txn) StepStatement() { t.step() }
@@ -391,8 +394,8 @@ func (t *Txn) Put(ctx context.Context, key, value []byte) error {
 	return t.write(ctx, bufferedWrite{key: key, value: value})
 }
 
-// Amend is like Put for a key that the transaction has written before, if the new value only adds metadata. It does not count for
-// Writes and WroteSince.
+// Amend is like Put for a write that only adds metadata to earlier writes of the transaction. It does not count for Writes and
+// WroteSince.
 func (t *Txn) Amend(ctx context.Context, key, value []byte) error {
 	old, _ := t.buf.get(key)
 	return t.write(ctx, bufferedWrite{key: key, value: value, amendment: true, amendedSeq: old.changeSeq()})

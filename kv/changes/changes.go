@@ -1,7 +1,7 @@
 // Package changes reads what has been committed between two timestamps. Incremental backups, logical replication and change
 // feeds build on it.
 //
-// There is no log of changes. The versions in the store are the history, until garbage collection removes them. A reader asks
+// The versions in the store are the history, until garbage collection removes them. A reader asks
 // for one interval after the other, and keeps the versions that it still needs with liveness.Protect. So writers pay nothing
 // while nobody reads, and a reader can continue on any node from a timestamp alone.
 //
@@ -78,6 +78,14 @@ func Read(ctx context.Context, sender kv.Sender, span keys.Span, after, upTo hlc
 // for such transactions, so it would miss their writes. The conditions of Read apply.
 func AwaitPrepared(ctx context.Context, sender kv.Sender, span keys.Span, ts hlc.Timestamp) error {
 	return Read(ctx, sender, span, ts.Prev(), ts, func(Change) error { return nil })
+}
+
+// Await waits until a transaction has committed above a timestamp, in the keys with a prefix. It asks only the range that has key. It
+// returns the timestamp up to which the caller should read. The wait also ends after a second, and can miss a commit (kv.OpWatch).
+func Await(ctx context.Context, sender kv.Sender, prefix, key keys.Key, after hlc.Timestamp) (hlc.Timestamp, error) {
+	b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpWatch, Key: key, Value: prefix, RefreshFrom: after}}}
+	err := sender.Send(ctx, &b)
+	return b.Ops[0].TS, err
 }
 
 // Impatient is a kv.Sender that limits the wait for other transactions. The *kv.LockNotAvailableError has the first key that is in

@@ -36,6 +36,9 @@ type Feature Version
 // an earlier release may write with the old definition of a table after it has waited for such a lock.
 const LockLevels Feature = 5
 
+// Journal is the journal of changes for replication slots, with kv.OpWatch and the call that waits for writers.
+const Journal Feature = 5
+
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe
 // for concurrent use.
 type Gate struct{ version atomic.Uint32 }

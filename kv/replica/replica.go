@@ -27,6 +27,8 @@ type Replica struct {
 	tsc     atomic.Pointer[tscache.Cache]
 	// journal is nil unless this replica has the lease and has recently been asked for its history.
 	journal atomic.Pointer[journal]
+	// watches is nil unless a kv.OpWatch has recently arrived. The list is immutable, and is replaced with mu held.
+	watches atomic.Pointer[[]*watch]
 	// outcomes has the transactions whose commits this replica has applied since it was opened, as far back as the memory
 	// reaches. Earlier commits may be missing: their writes are in the state or in a Raft snapshot, but not their ids.
 	outcomes outcome.Memory

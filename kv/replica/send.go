@@ -27,6 +27,9 @@ func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
 	if b.Now != 0 {
 		r.cfg.Clock.Update(b.Now)
 	}
+	if len(b.Ops) == 1 && b.Ops[0].Kind == kv.OpWatch {
+		return r.awaitCommit(ctx, b)
+	}
 	if followerMayServe(b) {
 		if !r.Lease().Held {
 			return r.readAsFollower(ctx, b)
@@ -53,6 +56,9 @@ func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
 	}
 	if !req.keep {
 		r.unlatch(req)
+	}
+	if err == nil {
+		r.noteCommits(b)
 	}
 	if req.Now != 0 {
 		b.Now = req.Now

@@ -121,7 +121,9 @@ func (b *Service) exportChanges(ctx context.Context, span keys.Span, after, upTo
 
 // tablesOfThisCluster are the system tables that mean nothing in another cluster. They refer to nodes, transaction records and
 // history, which a backup does not contain.
-var tablesOfThisCluster = []uint32{catalog.SysLeases, catalog.SysPrepared, catalog.SysNotifications, catalog.SysEvents, catalog.SysHistory, catalog.SysSlots}
+var tablesOfThisCluster = []uint32{
+	catalog.SysLeases, catalog.SysPrepared, catalog.SysNotifications, catalog.SysEvents, catalog.SysHistory, catalog.SysSlots, catalog.SysJournal,
+}
 
 // belongsInBackup reports whether a backup includes a row. It leaves out the jobs that hold the keys of backups and sinks. A
 // restored cluster pauses the other jobs itself (package job).

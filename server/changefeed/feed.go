@@ -159,7 +159,10 @@ func (f *feed) Begin(ts hlc.Timestamp, coll *catalog.Collection) error {
 }
 
 // Truncate implements logical.Handler. A truncation is also a difference, so endWindow sends it.
-func (*feed) Truncate([]*catalog.Table) error { return nil }
+func (*feed) Truncate(logical.Truncation) error { return nil }
+
+// Message implements logical.Handler. Only the journal has messages.
+func (*feed) Message(logical.Message) error { return nil }
 
 // Commit implements logical.Handler.
 func (*feed) Commit(hlc.Timestamp) error { return nil }

@@ -79,6 +79,7 @@ var systemTables = map[uint32]string{
 	catalog.SysNotifications: "(notifications)",
 	catalog.SysEvents:        "(events)",
 	catalog.SysHistory:       "(history)",
+	catalog.SysJournal:       "(journal)",
 }
 
 // systemName returns the name of a key that does not belong to a user's table.

@@ -33,6 +33,9 @@ type Config struct {
 
 	// Waits knows the transactions of this node that use a table, and detects deadlocks with them.
 	Waits catalog.Waits
+	// Writers waits for the transactions of this node that have left changes out of a database's journal, because of a catalog before
+	// the given generation.
+	Writers func(ctx context.Context, database catalog.ID, generation uint64) error
 }
 
 // Manager has the schema locks of one node. It is safe for concurrent use.
@@ -85,6 +88,7 @@ const (
 	callStands  = "catalog.fence.stands"
 	callDecided = "catalog.decided"
 	callDrained = "catalog.drained"
+	callWriters = "catalog.writers"
 )
 
 // handler answers a call. The request and the reply are JSON.
@@ -97,6 +101,7 @@ var handlers = map[string]handler{
 	callStands:  answer(func(m *Manager, _ context.Context, id lockID) (bool, error) { return m.locks.owns(id), nil }),
 	callDecided: answer((*Manager).handleDecided),
 	callDrained: answer((*Manager).handleDrained),
+	callWriters: answer((*Manager).handleWriters),
 }
 
 func answer[Request, Reply any](f func(*Manager, context.Context, Request) (Reply, error)) handler {

@@ -221,6 +221,8 @@ type Database struct {
 	Defaults []DefaultGrants `d:"6"`
 	// NoConnections is the opposite of pg_database.datallowconn.
 	NoConnections bool `d:"7"`
+	// Followed says which tables the replication slots of the database follow.
+	Followed Followed `d:"8"`
 }
 
 // Schema is a name space within a database.

@@ -70,6 +70,7 @@ const (
 //	table 18 events        kind, time u64, node, number -> package server/events
 //	table 19 history       tier, end, node u64        -> package server/history
 //	table 20 dictionary files digest, piece u32       -> dictionaryfile.go
+//	table 21 journal       database, time, number, chunk u64 -> package sql/replication/journal
 //
 // All integers in keys are big-endian. The index ID is 1.
 const (
@@ -95,6 +96,8 @@ const (
 	SysHistory uint32 = 19
 
 	sysDictionaryFiles uint32 = 20
+
+	SysJournal uint32 = 21
 )
 
 // SystemKey returns the key of a row in a system table: the table's prefix and the numbers in big-endian order.

@@ -238,17 +238,33 @@ func AwaitPrepared(ctx context.Context, db DB, id ID, from UseMode, version uint
 		if err != nil || p == nil {
 			return err
 		}
-		err = db.Run(ctx, func(ctx context.Context, txn Txn) error {
-			_, _, err := txn.Get(ctx, PreparedMarker(p.GID, p.ID), kv.LockKeyShare)
-			return err
-		})
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		if err != nil {
+		if err := p.await(ctx, db); err != nil {
 			return err
 		}
 	}
+}
+
+// AwaitPreparedIn waits until the transactions that are now prepared in a database are decided.
+func AwaitPreparedIn(ctx context.Context, db DB, database ID) error {
+	list, err := PreparedTransactions(ctx, db)
+	for _, p := range list {
+		if err == nil && p.Database == database {
+			err = p.await(ctx, db)
+		}
+	}
+	return err
+}
+
+// await waits until the transaction is decided.
+func (p *Prepared) await(ctx context.Context, db DB) error {
+	err := db.Run(ctx, func(ctx context.Context, txn Txn) error {
+		_, _, err := txn.Get(ctx, PreparedMarker(p.GID, p.ID), kv.LockKeyShare)
+		return err
+	})
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
 }
 
 // UsesTemporary reports whether the transaction uses, locks or changes temporary objects.

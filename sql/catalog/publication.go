@@ -125,6 +125,17 @@ func (c *Collection) Members(p *Publication) (list []*PublicationMember) {
 // Publishable reports whether publications can contain the table.
 func (t *Table) Publishable() bool { return t.Persistence == 'p' && !t.Materialized() }
 
+// Followed says which changes the transactions of a database record in the journal (package journal). The values are stored. Each
+// includes the earlier ones.
+type Followed uint8
+
+// The sets of followed tables.
+const (
+	FollowedNone Followed = iota
+	FollowedPublished
+	FollowedAll
+)
+
 // Published says how a publication sends the changes of a table.
 type Published struct {
 	// As is the table as whose changes they appear: the table itself or, with Publication.ViaRoot, an ancestor.

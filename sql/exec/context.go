@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/search/postings"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/types"
@@ -95,6 +96,8 @@ type Env struct {
 	Deferred *Deferred
 	// Changes counts the scans and the written rows of the transaction.
 	Changes *stats.Changes
+	// Journal records the changed rows for replication slots.
+	Journal *journal.Writer
 	// Temp is the space for temporary files.
 	Temp *TempSpace
 	// Remote encodes the programs for pushdown. PushdownFallbacks counts the scans that have abandoned pushdown.

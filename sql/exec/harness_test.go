@@ -21,6 +21,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/opt"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/search/postings"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -551,7 +552,8 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 	}
 	env := &exec.Env{
 		Host: testHost{db: db}, Triggers: testHost{}, Active: new([]*plan.Physical), Deferred: &db.deferred, Changes: new(stats.Changes),
-		Temp: cmp.Or(db.temp, exec.NewTempSpace("", 0, 0)), Remote: cmp.Or(db.scans, new(exec.RemoteScans)), PushdownFallbacks: new(atomic.Int64),
+		Journal: new(journal.Writer),
+		Temp:    cmp.Or(db.temp, exec.NewTempSpace("", 0, 0)), Remote: cmp.Or(db.scans, new(exec.RemoteScans)), PushdownFallbacks: new(atomic.Int64),
 		Vectors: new(vectorindex.Store), Postings: new(postings.Cache),
 	}
 	return new(env.NewContext(exec.Statement{

@@ -213,6 +213,9 @@ func (w *writer) replaceOrMove(top *writer, old, row types.Row, oldKey []byte, p
 	if err := to.putRow(now); err != nil {
 		return false, err
 	}
+	if err := w.recordMove(to, old, now); err != nil {
+		return false, err
+	}
 	return true, w.moved(to, old, now)
 }
 

@@ -355,7 +355,7 @@ func (o *updateOp) move(rows []pendingUpdate) error {
 			return err
 		}
 	}
-	freed := make(map[string]bool)
+	freed := make(map[string]int) // the row that gives up each key
 	var ks []uniqueKey
 	for i, p := range rows {
 		was, is := p.row, p.old
@@ -367,7 +367,7 @@ func (o *updateOp) move(rows []pendingUpdate) error {
 			return err
 		}
 		for _, k := range olds {
-			freed[string(k.key)] = true
+			freed[string(k.key)] = i
 		}
 		if ks, err = p.to.w.uniqueKeys(ks, i, p.row, is); err != nil {
 			return err
@@ -375,13 +375,15 @@ func (o *updateOp) move(rows []pendingUpdate) error {
 	}
 	rowOf := func(i int) types.Row { return rows[i].row }
 	var check []uniqueKey
-	seen := make(map[string]bool)
+	seen, givers := make(map[string]bool), make(map[int][]int)
 	for _, k := range ks {
 		if seen[string(k.key)] {
 			return k.w.duplicate(k.index, rowOf(k.row))
 		}
 		seen[string(k.key)] = true
-		if !freed[string(k.key)] {
+		if giver, ok := freed[string(k.key)]; ok {
+			givers[k.row] = append(givers[k.row], giver)
+		} else {
 			check = append(check, k)
 		}
 	}
@@ -409,6 +411,9 @@ func (o *updateOp) move(rows []pendingUpdate) error {
 		if err := p.to.w.putRow(p.row); err != nil {
 			return err
 		}
+	}
+	if err := recordMoves(rows, givers); err != nil {
+		return err
 	}
 	return o.announce(rows)
 }

@@ -54,7 +54,7 @@ type writeSet struct {
 func (s *writeSet) init(r *run) {
 	*s = writeSet{r: r, writers: s.writers}
 	for _, w := range s.writers {
-		w.vectors = nil
+		w.vectors, w.following = nil, notAsked
 	}
 	n := 0
 	if r.plan.Kind != plan.KindSelect {
@@ -151,6 +151,8 @@ type writer struct {
 	stamps bool
 	// vectors has the writers of the vector indexes by position in Table.Indexes. They last for one statement.
 	vectors []*vectorindex.Writer
+	// following also lasts for one statement.
+	following following
 }
 
 // put and insertKey write a key of the table, like the methods of writeSet.
@@ -554,6 +556,9 @@ func (w *writer) insert(row types.Row) error {
 	if err := w.putRow(row); err != nil {
 		return err
 	}
+	if err := w.record(nil, row); err != nil {
+		return err
+	}
 	w.r.c.Changes.Insert(w.t.ID)
 	if err := w.afterRow(catalog.TriggerInsert, nil, row); err != nil {
 		return err
@@ -620,6 +625,9 @@ func (w *writer) remove(row types.Row, rowKey []byte) error {
 		return err
 	}
 	if err := w.deleteRow(row, rowKey); err != nil {
+		return err
+	}
+	if err := w.record(row, nil); err != nil {
 		return err
 	}
 	w.r.c.Changes.Delete(w.t.ID)
@@ -736,6 +744,9 @@ func (w *writer) update(old, row types.Row, oldKey []byte) error {
 		if err := w.updateEntry(i, old, row); err != nil {
 			return err
 		}
+	}
+	if err := w.record(old, row); err != nil {
+		return err
 	}
 	w.r.c.Changes.Update(w.t.ID)
 	if err := w.afterRow(catalog.TriggerUpdate, old, row); err != nil {

@@ -17,13 +17,18 @@ type plugin interface {
 	selection() string
 	// selects reports whether the plug-in wants the changes of a table.
 	selects(coll *catalog.Collection, t *catalog.Table) bool
+	// journaled reports whether a slot of this plug-in makes writers record all selected tables.
+	journaled(coll *catalog.Collection) bool
 	framing() framing
 	// appendBegin and appendCommit append the first and the last message of a transaction.
 	appendBegin(dst []byte, ts hlc.Timestamp) []byte
 	appendCommit(dst []byte, ts hlc.Timestamp) []byte
 	// truncate and row pass any number of messages to d.
-	truncate(d *decoder, tables []*catalog.Table) error
+	truncate(d *decoder, tr logical.Truncation) error
 	row(d *decoder, r logical.Row) error
+	// appendMessage appends a message of pg_logical_emit_message that has the position at. alone says that it is in no transaction. The
+	// result is nil if the consumer wants no messages.
+	appendMessage(dst []byte, d *decoder, m logical.Message, at slot.LSN, alone bool) []byte
 }
 
 // framing says how the messages of a transaction reach the consumer.
@@ -40,13 +45,15 @@ const (
 // pluginKind is an output plug-in without its options.
 type pluginKind struct {
 	binary bool
-	start  func(Host, []Option) (plugin, error)
+	// follows has the tables that the plug-in can select.
+	follows catalog.Followed
+	start   func(Host, []Option) (plugin, error)
 }
 
 var plugins = map[string]pluginKind{
-	"pgoutput":      {binary: true, start: newPgoutput},
-	"test_decoding": {start: newTestDecoding},
-	"wal2json":      {start: newWal2json},
+	"pgoutput":      {binary: true, follows: catalog.FollowedPublished, start: newPgoutput},
+	"test_decoding": {follows: catalog.FollowedAll, start: newTestDecoding},
+	"wal2json":      {follows: catalog.FollowedAll, start: newWal2json},
 }
 
 func pluginNamed(name string) (pluginKind, error) {
@@ -119,13 +126,15 @@ type decoder struct {
 	plugin plugin
 	sink   func(*Message) error
 
-	// ts and coll are the timestamp and the catalog of the present transaction.
+	// ts and coll are the timestamp of the present transaction, and the catalog of the present change.
 	ts   hlc.Timestamp
 	coll *catalog.Collection
 	// begun says that the sink has received the start of the transaction. changes is the number of changes that it has received
 	// since.
 	begun   bool
 	changes slot.LSN
+	// loose has the messages with this timestamp that are not transactional.
+	loose []logical.Message
 	// buf is empty memory in which the plug-in may build a message.
 	buf []byte
 	// joined has the messages of the transaction if the framing is oneMessage. release ends the account of its memory, or is nil.
@@ -142,17 +151,63 @@ func (d *decoder) close() {
 }
 
 func (d *decoder) Begin(ts hlc.Timestamp, coll *catalog.Collection) error {
-	d.ts, d.coll, d.begun, d.changes = ts, coll, false, 0
+	d.ts, d.coll, d.begun, d.changes, d.loose = ts, coll, false, 0, nil
 	d.close()
 	return nil
 }
 
-func (d *decoder) Truncate(tables []*catalog.Table) error { return d.plugin.truncate(d, tables) }
-func (d *decoder) Row(r logical.Row) error                { return d.plugin.row(d, r) }
+func (d *decoder) Truncate(tr logical.Truncation) error {
+	d.coll = tr.Catalog
+	return d.plugin.truncate(d, tr)
+}
+
+func (d *decoder) Row(r logical.Row) error {
+	d.coll = r.Catalog
+	return d.plugin.row(d, r)
+}
+
+func (d *decoder) Message(m logical.Message) error {
+	if m.Transactional {
+		return d.emitMessage(m)
+	}
+	m.Content = longbytes.Concat(m.Content)
+	d.loose = append(d.loose, m)
+	return nil
+}
+
+// emitMessage sends a message as a change of the present transaction.
+func (d *decoder) emitMessage(m logical.Message) error {
+	if data := d.plugin.appendMessage(d.buf, d, m, d.position(), false); data != nil {
+		return d.emit(MessageChange, data)
+	}
+	return nil
+}
+
+// sendLoose sends the messages of a timestamp without a transaction. The last one stands for the commit.
+func (d *decoder) sendLoose() error {
+	for i, m := range d.loose {
+		out := Message{Kind: MessageChange, LSN: slot.LSN(d.ts), Commit: d.ts}
+		if i == len(d.loose)-1 {
+			out.Kind, out.LSN = MessageCommit, slot.After(d.ts)
+		}
+		if out.Data = d.plugin.appendMessage(d.buf, d, m, out.LSN, true); out.Data != nil {
+			if err := d.sink(&out); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
 
 func (d *decoder) Commit(ts hlc.Timestamp) error {
 	if !d.begun {
-		return nil
+		return d.sendLoose()
+	}
+	// A consumer that confirms the position must have all that belongs to the timestamp.
+	for _, m := range d.loose {
+		if err := d.emitMessage(m); err != nil {
+			return err
+		}
 	}
 	return d.send(&Message{MessageCommit, slot.After(ts), ts, d.plugin.appendCommit(d.buf, ts)})
 }

@@ -26,6 +26,9 @@
 //     transaction that began earlier could commit below the position after the call has returned.
 //   - The slot never moves beyond the position that was sent, whatever the consumer reports.
 //
+// A new slot waits for the transactions that have left changes out of the journal (Journals.follow). A slot from before the upgrade
+// does the same, and then notes the time in slot.Slot.Journal. It reads the versions of rows up to this time, and the journal afterwards.
+//
 // The snapshot of a slot at P is the timestamp P-1. So each transaction is either in the snapshot or in the stream.
 //
 // A slot stores its position once a second. After a crash, the consumer may again receive transactions that it has confirmed since

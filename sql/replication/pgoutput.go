@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/replication/logical"
@@ -31,14 +32,15 @@ import (
 //	Update    'U' OID u32, ['K' key tuple | 'O' old tuple], 'N' tuple
 //	Delete    'D' OID u32, 'K' key tuple | 'O' old tuple
 //	Truncate  'T' count u32, options u8, {OID u32}
+//	Message   'M' is transactional u8, LSN u64, prefix, length u32, content
 //	tuple     count u16, {'n' | 't' length u32, text | 'b' length u32, binary}
 //
 // The versions 2 to 4 of the protocol add messages for transactions in progress and for prepared ones. This plug-in sends only
 // committed transactions, so all versions have the same messages.
 type pgoutput struct {
-	host   Host
-	names  []string
-	binary bool
+	host             Host
+	names            []string
+	binary, messages bool
 
 	// emptied has the tables and roots whose truncation the last call of truncate has sent.
 	emptied map[catalog.ID]bool
@@ -105,8 +107,8 @@ func (p *pgoutput) setOption(o Option) (err error) {
 		slices.Sort(p.names)
 	case "binary":
 		p.binary, err = o.bool()
-	case "messages": // nothing creates such messages
-		_, err = o.bool()
+	case "messages":
+		p.messages, err = o.bool()
 	case "two_phase":
 		if ok, err = o.bool(); ok {
 			return errTwoPhase()
@@ -169,6 +171,8 @@ func (p *pgoutput) route(coll *catalog.Collection, t *catalog.Table) (*route, er
 	if err != nil {
 		return nil, err
 	}
+	// A partitioned table has changes of its own only if a publication uses its name.
+	list = slices.DeleteFunc(list, func(pub *catalog.Publication) bool { return t.Partitioned() && !pub.ViaRoot })
 	r, err := newRoute(p.host, coll, list, t)
 	if err == nil {
 		p.routes[t.ID] = r
@@ -194,24 +198,29 @@ func (*pgoutput) appendCommit(dst []byte, ts hlc.Timestamp) []byte {
 	return appendTime(be.AppendUint64(dst, uint64(slot.After(ts))), ts.Time())
 }
 
+// journaled implements plugin. While a publication is missing, the stream must notice a change of any table. See selects.
+func (p *pgoutput) journaled(coll *catalog.Collection) bool {
+	_, err := p.publications(coll)
+	return err == nil
+}
+
 // truncate implements plugin. The truncation of some partitions cannot be sent in the name of their root, as in PostgreSQL.
-func (p *pgoutput) truncate(d *decoder, tables []*catalog.Table) error {
-	truncated, seen := map[catalog.ID]bool{}, map[catalog.ID]bool{}
-	for _, t := range tables {
+func (p *pgoutput) truncate(d *decoder, tr logical.Truncation) error {
+	truncated := map[catalog.ID]bool{}
+	for _, t := range tr.Tables {
 		truncated[t.ID] = true
 	}
 	p.emptied = map[catalog.ID]bool{}
 	var ids []byte
-	for _, t := range tables {
+	for _, t := range tr.Tables {
 		r, err := p.route(d.coll, t)
 		if err != nil {
 			return err
 		}
-		if r == nil || r.actions&catalog.ActionTruncate == 0 || seen[r.as.ID] {
+		if r == nil || r.actions&catalog.ActionTruncate == 0 || p.emptied[r.as.ID] {
 			continue
 		}
-		seen[r.as.ID] = true
-		if coveredBy(d.coll, r.as, truncated) {
+		if r.as.ID == t.ID || tr.Derived && coveredBy(d.coll, r.as, truncated) {
 			if err := p.describe(d, r); err != nil {
 				return err
 			}
@@ -222,7 +231,22 @@ func (p *pgoutput) truncate(d *decoder, tables []*catalog.Table) error {
 		return nil
 	}
 	m := be.AppendUint32(append(d.buf, 'T'), uint32(len(ids)/4))
-	return d.emit(MessageChange, append(append(m, 0), ids...))
+	return d.emit(MessageChange, append(append(m, bit(tr.Cascade)|bit(tr.RestartIdentity)<<1), ids...))
+}
+
+func bit(set bool) byte {
+	if set {
+		return 1
+	}
+	return 0
+}
+
+func (p *pgoutput) appendMessage(dst []byte, _ *decoder, m logical.Message, at slot.LSN, _ bool) []byte {
+	if !p.messages {
+		return nil
+	}
+	dst = appendString(be.AppendUint64(append(dst, 'M', bit(m.Transactional)), uint64(at)), m.Prefix)
+	return longbytes.Append(be.AppendUint32(dst, uint32(len(m.Content))), m.Content)
 }
 
 // row implements plugin. If only one version of an updated row passes the filters, the update becomes an insert or a delete.

@@ -69,7 +69,7 @@ func (s *Session) Stream(ctx context.Context, c *Start, timeout time.Duration, o
 		return sqlstate.New(sqlstate.InvalidParameterValue, "requested starting point %s is ahead of the position of this server %s", c.From, slot.After(now))
 	}
 	return s.use(ctx, c.Slot, func(l *slot.Lease) (err error) {
-		w := &sender{timeout: timeout, pinged: make(chan struct{}, 1)}
+		w := &sender{session: s, timeout: timeout, pinged: make(chan struct{}, 1)}
 		if w.cursor, err = s.newCursor(l, c.From, c.Options); err != nil {
 			return err
 		}
@@ -92,6 +92,7 @@ func (s *Session) Stream(ctx context.Context, c *Start, timeout time.Duration, o
 // the consumer for a long time. So other goroutines receive feedback, send keep-alives, and check the timeout.
 type sender struct {
 	*cursor
+	session   *Session
 	conn      Conn
 	selection string
 	timeout   time.Duration
@@ -150,6 +151,7 @@ func (w *sender) follow(ctx context.Context) error {
 		if err := w.lease.Check(ctx); err != nil {
 			return err
 		}
+		w.session.upgrade(ctx, w.cursor)
 		resolved, err := w.stream.Next(ctx, &w.decoder)
 		if err != nil {
 			return w.explain(ctx, err)

@@ -1,9 +1,11 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -24,12 +26,15 @@ type Host interface {
 	EvalContext() *expr.EvalContext
 	// Reserve accounts for memory until release is called.
 	Reserve(bytes int64) (release func(), err error)
+	// LockTimeout returns the setting lock_timeout.
+	LockTimeout() time.Duration
 }
 
 // Config configures a Session.
 type Config struct {
 	Host     Host
 	Slots    *slot.Store
+	Journals *Journals
 	Catalog  catalog.Source
 	Database catalog.ID
 	// PID identifies the session in the slots that it holds.
@@ -67,45 +72,103 @@ func (s *Session) Create(ctx context.Context, c *CreateSlot) (slot.LSN, error) {
 	if c.TwoPhase {
 		return 0, errTwoPhase()
 	}
+	// The slot is temporary until it has its position. So it disappears if this node dies before.
+	st := s.cfg.Slots
+	l, err := st.Create(ctx, slot.Slot{Name: c.Name, Plugin: c.Plugin, Database: s.cfg.Database, Temporary: true}, slot.After(st.DB.Now()), s.cfg.PID)
+	if err != nil {
+		return 0, err
+	}
+	at, err := s.start(ctx, l)
+	if err == nil && !c.Temporary {
+		err = l.Persist(ctx)
+	}
+	if err != nil || !c.Temporary {
+		return at, cmp.Or(err, l.Release(ctx))
+	}
+	if old := s.temporary[c.Name]; old != nil {
+		_ = old.Release(ctx) // fails, because the slot was gone
+	} else if s.temporary == nil {
+		s.temporary = map[string]*slot.Lease{}
+	}
+	s.temporary[c.Name] = l
+	return at, nil
+}
+
+// start gives a new slot its position.
+func (s *Session) start(ctx context.Context, l *slot.Lease) (slot.LSN, error) {
+	if s.cfg.Journals.Available() {
+		if err := s.useJournal(ctx, l, s.cfg.Host.LockTimeout()); err != nil {
+			return 0, err
+		}
+	}
 	now, err := s.cfg.Host.Present()
 	if err != nil {
 		return 0, err
 	}
 	at := slot.After(now)
-	if err := s.closeHistory(ctx, at); err != nil {
+	if err := s.closeHistory(ctx, l, at); err != nil {
 		return 0, err
 	}
-	l, err := s.cfg.Slots.Create(ctx, slot.Slot{Name: c.Name, Plugin: c.Plugin, Database: s.cfg.Database, Temporary: c.Temporary}, at, s.cfg.PID)
-	if l != nil {
-		if old := s.temporary[c.Name]; old != nil {
-			_ = old.Release(ctx) // fails, because the slot was gone
-		} else if s.temporary == nil {
-			s.temporary = map[string]*slot.Lease{}
-		}
-		s.temporary[c.Name] = l
-	}
-	return at, err
+	l.Advance(slot.Progress{Confirmed: at})
+	return at, l.Save(ctx)
 }
 
-// closeHistory ensures that no further transaction in the database commits before a position. It reads the history of all tables at one
-// timestamp, which pushes their writers to later timestamps.
-func (s *Session) closeHistory(ctx context.Context, at slot.LSN) error {
-	all := func(*catalog.Collection, *catalog.Table) bool { return true }
-	_, err := s.stream(at-1, all).Read(ctx, at.Snapshot(), logical.Discard)
+var errLockTimeout = sqlstate.New(sqlstate.LockNotAvailable, "canceling statement due to lock timeout")
+
+// useJournal lets a slot read the journal from now on. It waits for the transactions that have left out changes. timeout limits this
+// wait, unless it is 0.
+func (s *Session) useJournal(ctx context.Context, l *slot.Lease, timeout time.Duration) error {
+	wait := ctx
+	if timeout > 0 {
+		var cancel context.CancelFunc
+		wait, cancel = context.WithTimeoutCause(ctx, timeout, errLockTimeout)
+		defer cancel()
+	}
+	if err := s.cfg.Journals.follow(wait, l.Slot()); err != nil {
+		return cmp.Or(context.Cause(wait), err)
+	}
+	now, err := s.cfg.Host.Present()
+	if err != nil {
+		return err
+	}
+	return l.UseJournal(ctx, now)
+}
+
+// A slot from before the upgrade waits for other transactions for upgradeWait. If this is too short, it tries again after upgradePause.
+const upgradeWait, upgradePause = time.Second, 10 * time.Second
+
+// upgrade tries to move a slot that reads versions to the journal. If this fails, the slot continues as before.
+func (s *Session) upgrade(ctx context.Context, c *cursor) {
+	if c.lease.Slot().Journal == 0 && s.cfg.Journals.Available() && time.Since(c.triedUpgrade) > upgradePause {
+		if s.useJournal(ctx, c.lease, upgradeWait) == nil {
+			c.stream.UseJournal(c.lease.Slot().Journal)
+		}
+		c.triedUpgrade = time.Now()
+	}
+}
+
+// closeHistory ensures that no further transaction of a slot commits before a position. It reads the history at one timestamp, which
+// pushes the writers to later timestamps.
+func (s *Session) closeHistory(ctx context.Context, l *slot.Lease, at slot.LSN) error {
+	cfg := s.streamConfig(l, at-1)
+	cfg.Tables = func(*catalog.Collection, *catalog.Table) bool { return true }
+	_, err := logical.NewStream(cfg).Read(ctx, at.Snapshot(), logical.Discard)
 	return err
 }
 
 // windowBytes is the memory of a stream for the changes of one window.
 const windowBytes = 8 << 20
 
-func (s *Session) stream(from slot.LSN, tables func(*catalog.Collection, *catalog.Table) bool) *logical.Stream {
-	return logical.NewStream(logical.Config{
-		DB: s.cfg.Slots.DB, Catalog: s.cfg.Catalog, Database: s.cfg.Database, After: from.Snapshot(), Tables: tables, WindowBytes: windowBytes,
-	})
+// streamConfig returns the configuration of a slot's stream, without its tables.
+func (s *Session) streamConfig(l *slot.Lease, from slot.LSN) logical.Config {
+	return logical.Config{
+		DB: s.cfg.Slots.DB, Catalog: s.cfg.Catalog, Database: s.cfg.Database, After: from.Snapshot(), Journal: l.Slot().Journal, WindowBytes: windowBytes,
+	}
 }
 
 // Drop removes a slot of any database.
 func (s *Session) Drop(ctx context.Context, c *DropSlot) error {
+	defer s.cfg.Journals.slotDropped()
 	if l := s.temporary[c.Name]; l != nil {
 		delete(s.temporary, c.Name)
 		return l.Release(ctx)
@@ -149,7 +212,7 @@ func (s *Session) Advance(ctx context.Context, name string, to slot.LSN) (slot.L
 		case to < at.Confirmed:
 			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot advance replication slot to %s, minimum is %s", to, at.Confirmed)
 		case to > at.Needed:
-			if err := s.closeHistory(ctx, to); err != nil {
+			if err := s.closeHistory(ctx, l, to); err != nil {
 				return err
 			}
 		}
@@ -190,6 +253,7 @@ func (s *Session) Read(ctx context.Context, r *Read, sink func(*Message) error) 
 			return err
 		}
 		defer c.decoder.close()
+		s.upgrade(ctx, c)
 		count := int64(0)
 		c.decoder.sink = func(m *Message) error {
 			if m.Data != nil {
@@ -224,6 +288,8 @@ type cursor struct {
 	lease   *slot.Lease
 	stream  *logical.Stream
 	decoder decoder
+	// triedUpgrade is the time of the last attempt of Session.upgrade.
+	triedUpgrade time.Time
 }
 
 // newCursor returns a cursor at the position of the slot, or at from if this is later. The caller sets the sink of its decoder,
@@ -237,7 +303,9 @@ func (s *Session) newCursor(l *slot.Lease, from slot.LSN, options []Option) (*cu
 	if err != nil {
 		return nil, err
 	}
-	return &cursor{l, s.stream(max(from, l.Slot().Start(p.selection())), p.selects), decoder{host: s.cfg.Host, plugin: p}}, nil
+	cfg := s.streamConfig(l, max(from, l.Slot().Start(p.selection())))
+	cfg.Tables, cfg.Journaled = p.selects, p.journaled
+	return &cursor{lease: l, stream: logical.NewStream(cfg), decoder: decoder{host: s.cfg.Host, plugin: p}}, nil
 }
 
 // position returns the position up to which all windows have been read.

@@ -1,14 +1,17 @@
 package replication
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/replication/logical"
+	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -40,6 +43,7 @@ func newTestDecoding(host Host, options []Option) (plugin, error) {
 }
 
 func (*testDecoding) framing() framing                                     { return separateMessages }
+func (*testDecoding) journaled(*catalog.Collection) bool                   { return true }
 func (*testDecoding) selection() string                                    { return "" }
 func (*testDecoding) selects(_ *catalog.Collection, t *catalog.Table) bool { return t.Publishable() }
 
@@ -63,12 +67,24 @@ func (p *testDecoding) appendXID(dst []byte, ts hlc.Timestamp) []byte {
 	return fmt.Appendf(dst, " %d", rowenc.VersionXID(ts))
 }
 
-func (p *testDecoding) truncate(d *decoder, tables []*catalog.Table) error {
-	names := make([]string, len(tables))
-	for i, t := range tables {
+func (p *testDecoding) truncate(d *decoder, tr logical.Truncation) error {
+	names := make([]string, len(tr.Tables))
+	for i, t := range tr.Tables {
 		names[i] = d.coll.FullName(&t.Header)
 	}
-	return d.emit(MessageChange, fmt.Appendf(d.buf, "table %s: TRUNCATE: (no-flags)", strings.Join(names, ", ")))
+	flags := ""
+	if tr.RestartIdentity {
+		flags = " restart_seqs"
+	}
+	if tr.Cascade {
+		flags += " cascade"
+	}
+	return d.emit(MessageChange, fmt.Appendf(d.buf, "table %s: TRUNCATE:%s", strings.Join(names, ", "), cmp.Or(flags, " (no-flags)")))
+}
+
+func (*testDecoding) appendMessage(dst []byte, _ *decoder, m logical.Message, _ slot.LSN, _ bool) []byte {
+	dst = fmt.Appendf(dst, "message: transactional: %d prefix: %s, sz: %d content:", bit(m.Transactional), m.Prefix, len(m.Content))
+	return longbytes.Append(dst, m.Content)
 }
 
 func (p *testDecoding) row(d *decoder, r logical.Row) (err error) {

@@ -42,6 +42,16 @@ func (p *wal2json) selects(coll *catalog.Collection, t *catalog.Table) bool {
 	return t.Publishable() && slices.ContainsFunc(p.added, matches) && !slices.ContainsFunc(p.filtered, matches)
 }
 
+func (*wal2json) journaled(*catalog.Collection) bool { return true }
+
+// writeMessage writes the members of a message. Its content ends at a zero byte, as in the extension.
+func (*wal2json) writeMessage(w *jsonWriter, m logical.Message) {
+	content, _, _ := strings.Cut(longbytes.String(m.Content), "\x00")
+	w.key("transactional").raw(strconv.FormatBool(m.Transactional))
+	w.key("prefix").string(m.Prefix)
+	w.key("content").string(content)
+}
+
 // sends reports whether the consumer gets a change. Updates and deletes need a replica identity.
 func (p *wal2json) sends(d *decoder, r logical.Row) (bool, error) {
 	identified := r.Table.ReplicaIdentity == catalog.IdentityFull || r.Table.IdentityKey() != nil
@@ -198,7 +208,30 @@ func (p *wal2jsonV1) appendCommit(dst []byte, _ hlc.Timestamp) []byte {
 }
 
 // truncate implements plugin. This format has no truncations.
-func (*wal2jsonV1) truncate(*decoder, []*catalog.Table) error { return nil }
+func (*wal2jsonV1) truncate(*decoder, logical.Truncation) error { return nil }
+
+func (p *wal2jsonV1) appendMessage(dst []byte, d *decoder, m logical.Message, _ slot.LSN, alone bool) []byte {
+	w := &jsonWriter{buf: dst, pretty: p.pretty}
+	if alone {
+		w.open()
+		w.key("change").raw("[")
+		w.space("\n")
+	}
+	w.depth = 2
+	w.indent()
+	if d.changes > 0 {
+		w.raw(",")
+	}
+	w.open()
+	w.key("kind").string("message")
+	p.writeMessage(w, m)
+	w.close()
+	if !alone {
+		return p.endPart(w)
+	}
+	w.space("\n")
+	return p.appendCommit(w.buf, d.ts)
+}
 
 var actionNames = [...]string{catalog.ActionInsert: "insert", catalog.ActionUpdate: "update", catalog.ActionDelete: "delete", catalog.ActionTruncate: "truncate"}
 
@@ -313,11 +346,18 @@ func (p *wal2jsonV2) appendBoundary(dst []byte, action byte, ts hlc.Timestamp) [
 	return w.buf
 }
 
-func (p *wal2jsonV2) truncate(d *decoder, tables []*catalog.Table) error {
+func (p *wal2jsonV2) appendMessage(dst []byte, d *decoder, m logical.Message, at slot.LSN, _ bool) []byte {
+	w := p.open(dst, 'M', d.ts, at)
+	p.writeMessage(w, m)
+	w.close()
+	return w.buf
+}
+
+func (p *wal2jsonV2) truncate(d *decoder, tr logical.Truncation) error {
 	if p.actions&catalog.ActionTruncate == 0 {
 		return nil
 	}
-	for _, t := range tables {
+	for _, t := range tr.Tables {
 		w := p.open(d.buf, 'T', d.ts, d.position())
 		p.writeTable(w, d.coll, t)
 		w.close()

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -85,6 +86,8 @@ type State struct {
 	Memory  Memory
 	Temp    Temporary
 	Effects Effects
+	// Journal records the changes of the transaction for replication slots.
+	Journal journal.Writer
 	// Filling is the table or materialized view that CREATE TABLE AS or REFRESH fills.
 	Filling catalog.ID
 	// Active are the plans that are being executed: the statement's plan, those of the functions that it calls, and those of

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/txn"
@@ -94,6 +95,7 @@ type Savepoint struct {
 	KV        txn.Savepoint
 	Settings  int
 	Notices   notify.Mark
+	Journal   journal.Mark
 	// ReadOnly and Deferrable are the modes of the transaction at the savepoint. ROLLBACK TO restores them.
 	ReadOnly, Deferrable bool
 	Deferred             exec.Deferred
@@ -135,6 +137,7 @@ func (s *State) EnsureTxn() *txn.Txn {
 		s.Txn.Catalog.Locks.Waits = s.Node.Waits
 		s.TxnCatalog.Store(s.Txn.Catalog)
 		s.SetPath(s.Txn.Catalog)
+		s.Journal.Begin(s.Txn.KV, s.Txn.Catalog, s.Node.DB)
 		s.startTransactionClock(s.Txn.Started, s.EndedInside)
 	}
 	// SET may have changed the timeout since the last statement.
@@ -256,6 +259,7 @@ func (s *State) ResetTxn() {
 	t.Block, t.Claimed, t.PortalHasRows, t.Started = BlockNone, false, false, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
+	s.Journal.End()
 	s.TxnCatalog.Store(nil)
 	s.XactID.Store(0)
 	s.Temp.usage.endTransaction()

@@ -61,7 +61,8 @@ func (p *Participant) pushUndecided(ctx context.Context, req *replica.Request, s
 	if err != nil || len(moved) > 0 || p.resolutions.Load() != resolutions {
 		return err
 	}
-	return kv.Sleep(ctx, p.cfg.PushAfter)
+	// Most such transactions are in the middle of their commits, so the first pauses are short.
+	return kv.Sleep(ctx, min(max(now.Sub(st.waitingSince), time.Millisecond), p.cfg.PushAfter))
 }
 
 // changesScan evaluates an OpScan with kv.ScanChanges.

@@ -46,8 +46,10 @@ func rowText(t *catalog.Table, row types.Row) string {
 
 func (r *recorder) Begin(hlc.Timestamp, *catalog.Collection) error { return nil }
 
-func (r *recorder) Truncate(tables []*catalog.Table) error {
-	for _, t := range tables {
+func (r *recorder) Message(logical.Message) error { return nil }
+
+func (r *recorder) Truncate(tr logical.Truncation) error {
+	for _, t := range tr.Tables {
 		r.events = append(r.events, "truncate "+t.Name)
 	}
 	return nil
@@ -244,6 +246,11 @@ func (m *bankMirror) Commit(ts hlc.Timestamp) error {
 
 // TestDecodingUnderFaults follows transfers between ranges while ranges split, leases move, clocks differ and nodes crash.
 func TestDecodingUnderFaults(t *testing.T) {
+	t.Run("versions", func(t *testing.T) { decodeUnderFaults(t, false) })
+	t.Run("journal", func(t *testing.T) { decodeUnderFaults(t, true) })
+}
+
+func decodeUnderFaults(t *testing.T, journal bool) {
 	const accounts = 40
 	Simulate(t, func(t *testing.T) {
 		seed := rand.Uint64()
@@ -251,7 +258,12 @@ func TestDecodingUnderFaults(t *testing.T) {
 		c := Start(t, Options{Seed: seed})
 		n, s := c.Node(1), connect(t, c, 1)
 		stream, mirror := newStream(n, n.Clock().Now(), 4<<10), &bankMirror{t: t, balances: map[int64]int64{}}
-		exec(t, s, fmt.Sprintf("CREATE TABLE a (k int PRIMARY KEY, v int); INSERT INTO a SELECT generate_series(0, %d), 0", accounts-1))
+		if journal {
+			exec(t, s, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+			stream = newJournalStream(n, n.Clock().Now(), 4<<10)
+		}
+		exec(t, s, "CREATE TABLE a (k int PRIMARY KEY, v int); ALTER TABLE a REPLICA IDENTITY FULL")
+		exec(t, s, fmt.Sprintf("INSERT INTO a SELECT generate_series(0, %d), 0", accounts-1))
 		replicated(t, c, 1)
 		c.Clock(2).Set(100 * time.Millisecond)
 		c.Clock(3).Set(-100 * time.Millisecond)

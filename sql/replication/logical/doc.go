@@ -4,8 +4,8 @@
 // # Positions
 //
 // The position of a transaction is its commit timestamp. A stream starts at any timestamp whose versions still exist, on any node.
-// A snapshot at this timestamp (Scan) has exactly the transactions that the stream leaves out. Versions do not name their
-// transaction, so transactions with the same timestamp arrive as one.
+// A snapshot at this timestamp (Scan) has exactly the transactions that the stream leaves out. Transactions with the same
+// timestamp arrive as one.
 //
 // # Windows
 //
@@ -13,6 +13,14 @@
 // which keys belong to which table at each moment (epoch.go). Then it reads the changes of these keys, and sorts them by timestamp
 // (window.go). If they need too much memory, the window becomes shorter. A transaction that does not fit alone needs no sorting,
 // and is read directly from the store (transaction.go).
+//
+// # Two sources
+//
+// Slots read the journal (journal.go, package journal). It has each change, in order, with the catalog of its moment. A stream that has
+// caught up waits at the leaseholder of the journal until a transaction commits there.
+//
+// Other streams poll the versions of the rows. Change feeds do this, because they can begin in the past. So do slots for the time
+// before clusterversion.Journal. Only these slots need order.go and Row.Rewritten. The rest of this comment is about versions.
 //
 // # Rows
 //

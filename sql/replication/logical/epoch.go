@@ -20,6 +20,8 @@ type epoch struct {
 	coll     *catalog.Collection
 	// tables are the selected tables, in the order of their IDs.
 	tables []*catalog.Table
+	// journaled is the result of Config.Journaled.
+	journaled bool
 	// renewed lists the selected tables to which this transaction has given a new primary index.
 	renewed []renewal
 }
@@ -47,6 +49,7 @@ func (s *Stream) loadEpoch(ctx context.Context, ts hlc.Timestamp) (*epoch, error
 // newEpoch selects the tables of a snapshot.
 func (s *Stream) newEpoch(since hlc.Timestamp, snapshot *catalog.Snapshot) *epoch {
 	e := &epoch{since: since, snapshot: snapshot, coll: catalog.NewDetached(s.cfg.Catalog, snapshot, s.cfg.Database)}
+	e.journaled = s.cfg.Journaled == nil || s.cfg.Journaled(e.coll)
 	for d := range snapshot.All {
 		if t, ok := d.(*catalog.Table); ok && t.Database == s.cfg.Database && !isTemporary(t) && !t.Partitioned() && s.cfg.Tables(e.coll, t) {
 			e.tables = append(e.tables, t)
@@ -69,7 +72,7 @@ func (s *Stream) nextEpoch(ctx context.Context, prev *epoch, rows []change) (*ep
 		id, _ := catalog.DescriptorOfKey(c.key)
 		return s.concerns(prev.snapshot.ByID(id)) || s.concerns(snapshot.ByID(id))
 	}) {
-		return &epoch{since: ts, snapshot: snapshot, coll: prev.coll, tables: prev.tables}, nil
+		return &epoch{since: ts, snapshot: snapshot, coll: prev.coll, tables: prev.tables, journaled: prev.journaled}, nil
 	}
 	e := s.newEpoch(ts, snapshot)
 	for _, t := range e.tables {
@@ -107,14 +110,21 @@ func isTemporary(t *catalog.Table) bool { return t.Persistence == 't' }
 
 func compareID(t *catalog.Table, id catalog.ID) int { return int(int64(t.ID) - int64(id)) }
 
+// table returns the selected table with an ID, or nil.
+func (e *epoch) table(id catalog.ID) *catalog.Table {
+	if i, ok := slices.BinarySearchFunc(e.tables, id, compareID); ok {
+		return e.tables[i]
+	}
+	return nil
+}
+
 // owner returns the selected table and the index that a key belongs to. They are nil if the stream does not read this index.
 func (e *epoch) owner(key keys.Key) (*catalog.Table, *catalog.Index) {
 	id, _, _ := keys.DecodeTable(key)
-	i, ok := slices.BinarySearchFunc(e.tables, catalog.ID(id), compareID)
-	if !ok {
+	t := e.table(catalog.ID(id))
+	if t == nil {
 		return nil, nil
 	}
-	t := e.tables[i]
 	var prefix [16]byte
 	for x := range t.AllIndexes {
 		if isRead(t, x) && bytes.HasPrefix(key, keys.IndexPrefix(prefix[:0], id, x.ID)) {

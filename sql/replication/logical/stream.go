@@ -7,16 +7,20 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 const (
-	// lag is how far Next stays behind the present. A stream never pushes the timestamp of a transaction that is shorter than
-	// this.
+	// journalPause is the minimum time between two windows of the journal. Under load, each window then has several transactions.
+	journalPause = 5 * time.Millisecond
+	// lag is how far Next stays behind the present while it reads versions. It never pushes the timestamp of a transaction that is
+	// shorter than this.
 	lag = 300 * time.Millisecond
-	// interval is the length of a window of a stream that has caught up.
+	// interval is the length of a window of versions if the stream has caught up.
 	interval = 250 * time.Millisecond
 	// windowMin and windowMax bound the length with which a stream first tries a window.
 	windowMin, windowMax = 50 * time.Millisecond, time.Hour
@@ -32,9 +36,14 @@ type Config struct {
 	Database catalog.ID
 	// After is the start. The stream has the transactions with later timestamps.
 	After hlc.Timestamp
-	// Tables selects the tables. It is called again after each change of the catalog. It does not get temporary tables, nor
-	// partitioned tables, whose rows are in their partitions.
+	// Tables selects the tables. It is called again after each change of the catalog. It does not get temporary tables. It gets
+	// partitioned tables only for their truncations in the journal.
 	Tables func(*catalog.Collection, *catalog.Table) bool
+	// Journal is the timestamp after which the journal has all changes of the selected tables. Up to this time, the stream reads the
+	// versions of rows. 0 means that it always does.
+	Journal hlc.Timestamp
+	// Journaled reports whether the journal has the selected tables of a catalog. If not, the stream reads versions. It may be nil.
+	Journaled func(*catalog.Collection) bool
 	// EndsWindow is called with the catalog after each of its changes, like Tables. If it returns true, the window ends with the
 	// transaction that has made the change. It may be nil.
 	EndsWindow func(*catalog.Collection) bool
@@ -50,21 +59,46 @@ type Handler interface {
 	// pointer until the catalog changes.
 	Begin(ts hlc.Timestamp, coll *catalog.Collection) error
 	// Truncate removes all rows of the tables.
-	Truncate(tables []*catalog.Table) error
+	Truncate(Truncation) error
 	// Row changes a row.
 	Row(Row) error
+	// Message passes on a message of pg_logical_emit_message.
+	Message(Message) error
 	// Commit ends the transaction.
 	Commit(ts hlc.Timestamp) error
 }
 
 // Row is the change of one row. Old is nil for an insert, and New for a delete. Both have all columns by ordinal, including
 // dropped and hidden ones. They are valid only during the call that gets them.
+//
+// If the change comes from the journal, Old may be NULL outside of the replica identity.
 type Row struct {
+	// Catalog is the catalog at the moment of the change.
+	Catalog  *catalog.Collection
 	Table    *catalog.Table
 	Old, New types.Row
 	// Rewritten says that the transaction has rewritten the table, and that New may be an old row. Such an insert is correct only
 	// together with the truncation before it.
 	Rewritten bool
+}
+
+// Truncation empties tables.
+type Truncation struct {
+	// Catalog is the catalog at the moment of the truncation.
+	Catalog *catalog.Collection
+	Tables  []*catalog.Table
+	// Cascade and RestartIdentity are the options of the statement.
+	Cascade, RestartIdentity bool
+	// Derived says that the truncation comes from the versions of descriptors. It then names no partitioned tables and no options.
+	Derived bool
+}
+
+// Message is a call of pg_logical_emit_message. One that is not transactional has a transaction of its own. Content is valid only
+// during the call that gets it.
+type Message struct {
+	Transactional bool
+	Prefix        string
+	Content       []byte
 }
 
 // Stream delivers committed transactions in the order of their timestamps. It has no goroutines. One goroutine at a time may use it.
@@ -79,6 +113,8 @@ type Stream struct {
 	// length is the length with which the next window is tried first.
 	length  time.Duration
 	foreign foreignWrites
+	// woken is the time at which Next last began to read the journal.
+	woken time.Time
 }
 
 // NewStream returns a stream. It reads nothing yet.
@@ -98,14 +134,45 @@ func (s *Stream) Catalog() *catalog.Collection {
 	return s.epoch.coll
 }
 
-// Next is like Read, but follows the present. If the stream has caught up, it first waits for a fraction of a second.
+// UseJournal sets Config.Journal. ts must not be before Resolved.
+func (s *Stream) UseJournal(ts hlc.Timestamp) { s.cfg.Journal = ts }
+
+// readsJournal reports whether the next window comes from the journal.
+func (s *Stream) readsJournal() bool {
+	return s.cfg.Journal != 0 && s.resolved >= s.cfg.Journal && s.epoch.journaled
+}
+
+// Next is like Read, but follows the present. If the stream has caught up, it first waits for at most a second. A commit in the
+// journal ends this wait.
 func (s *Stream) Next(ctx context.Context, h Handler) (resolved hlc.Timestamp, err error) {
+	if s.epoch == nil {
+		return s.Read(ctx, s.resolved, h)
+	}
+	if s.readsJournal() {
+		limit, err := s.awaitCommit(ctx)
+		if err != nil {
+			return s.resolved, err
+		}
+		return s.Read(ctx, limit, h)
+	}
 	if wait := s.resolved.Add(lag + interval).Sub(s.cfg.DB.Now()); wait > 0 {
 		if err := kv.Sleep(ctx, min(wait, lag+interval)); err != nil {
 			return s.resolved, err
 		}
 	}
 	return s.Read(ctx, s.cfg.DB.Now().Add(-lag), h)
+}
+
+// awaitCommit waits for a commit in the journal, and returns the timestamp up to which the stream should read.
+func (s *Stream) awaitCommit(ctx context.Context) (hlc.Timestamp, error) {
+	if wait := journalPause - time.Since(s.woken); wait > 0 {
+		if err := kv.Sleep(ctx, wait); err != nil {
+			return 0, err
+		}
+	}
+	ts, err := changes.Await(ctx, s.sender, journal.Span(s.cfg.Database).Start, journal.KeyAt(s.cfg.Database, s.cfg.DB.Now()), s.resolved)
+	s.woken = time.Now()
+	return min(ts, s.cfg.DB.Now()), err
 }
 
 // Read delivers the transactions of the next window, which ends at or before limit, and returns Resolved. limit must not be in
@@ -125,6 +192,9 @@ func (s *Stream) Read(ctx context.Context, limit hlc.Timestamp, h Handler) (reso
 	if limit <= s.resolved {
 		return s.resolved, nil
 	}
+	if s.resolved < s.cfg.Journal {
+		limit = min(limit, s.cfg.Journal)
+	}
 	w, err := s.nextWindow(ctx, min(limit, s.resolved.Add(s.length)))
 	if err == nil {
 		err = w.deliver(ctx, h)
@@ -139,7 +209,7 @@ func (s *Stream) Read(ctx context.Context, limit hlc.Timestamp, h Handler) (reso
 // nextWindow reads a window that ends at or before upTo, and adapts the length of the next one.
 func (s *Stream) nextWindow(ctx context.Context, upTo hlc.Timestamp) (*window, error) {
 	for {
-		w := &window{s: s, after: s.resolved, upTo: upTo}
+		w := &window{s: s, after: s.resolved, upTo: upTo, journaled: s.readsJournal()}
 		err := w.read(ctx)
 		if full, ok := errors.AsType[*fullError](err); ok {
 			upTo = full.upTo
@@ -159,6 +229,7 @@ var Discard Handler = discard{}
 type discard struct{}
 
 func (discard) Begin(hlc.Timestamp, *catalog.Collection) error { return nil }
-func (discard) Truncate([]*catalog.Table) error                { return nil }
+func (discard) Message(Message) error                          { return nil }
+func (discard) Truncate(Truncation) error                      { return nil }
 func (discard) Row(Row) error                                  { return nil }
 func (discard) Commit(hlc.Timestamp) error                     { return nil }

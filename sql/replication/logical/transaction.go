@@ -79,8 +79,7 @@ func (o *output) transaction(ctx context.Context, ts hlc.Timestamp, e *epoch, ro
 		return err
 	}
 	for _, t := range loaded {
-		err := scan(ctx, o.s.sender, t, ts, func(key, value []byte) error { return o.row(&change{table: t, key: key, value: value}) })
-		if err != nil {
+		if err := o.allRows(ctx, t); err != nil {
 			return err
 		}
 	}
@@ -88,6 +87,11 @@ func (o *output) transaction(ctx context.Context, ts hlc.Timestamp, e *epoch, ro
 		return nil
 	}
 	return o.h.Commit(ts)
+}
+
+// allRows delivers an insert for each row that a table has after the transaction.
+func (o *output) allRows(ctx context.Context, t *catalog.Table) error {
+	return scan(ctx, o.s.sender, t, o.ts, func(key, value []byte) error { return o.row(&change{table: t, key: key, value: value}) })
 }
 
 func (o *output) begin() error {
@@ -136,7 +140,7 @@ func (o *output) truncate(ctx context.Context) (loaded []*catalog.Table, err err
 	if err := o.begin(); err != nil {
 		return nil, err
 	}
-	return loaded, o.h.Truncate(truncated)
+	return loaded, o.h.Truncate(Truncation{Catalog: o.epoch.coll, Tables: truncated, Derived: true})
 }
 
 var errFound = errors.New("logical: found")
@@ -157,7 +161,7 @@ func (o *output) hasChange(ctx context.Context, span keys.Span, f func(*change) 
 
 // row delivers the change of a row.
 func (o *output) row(c *change) (err error) {
-	r := Row{Table: c.table, Rewritten: o.renewed[c.table] == rewritten}
+	r := Row{Catalog: o.epoch.coll, Table: c.table, Rewritten: o.renewed[c.table] == rewritten}
 	if c.old != nil {
 		if o.old, err = decode(o.old, c.table, c.key, c.old); err != nil {
 			return err

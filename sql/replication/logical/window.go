@@ -14,13 +14,14 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 )
 
 // change is a version of a key, in memory that belongs to the window. old and value are nil if the key has no value.
 type change struct {
 	ts              hlc.Timestamp
 	key, old, value []byte
-	// table and index own the key. They are nil for a descriptor.
+	// table and index own the key. They are nil for a descriptor, and for a chunk of the journal.
 	table *catalog.Table
 	index *catalog.Index
 }
@@ -32,6 +33,8 @@ const changeBytes = 96
 type window struct {
 	s           *Stream
 	after, upTo hlc.Timestamp
+	// journaled says that the changes are chunks of the journal, and not versions of rows.
+	journaled bool
 	// epochs are in the order of time. The first began at or before after.
 	epochs []*epoch
 	// changes are in the order of their timestamps and keys. bytes is the memory that the window has used.
@@ -51,11 +54,15 @@ func (w *window) read(ctx context.Context) error {
 	if err := w.readEpochs(ctx); err != nil {
 		return err
 	}
+	spans, keep := []keys.Span{journal.Span(w.s.cfg.Database)}, func(*change) bool { return true }
+	if !w.journaled {
+		spans, keep = spansOf(w.epochs), func(c *change) bool {
+			c.table, c.index = w.epochAt(c.ts).owner(c.key)
+			return c.table != nil && (c.isRow() || !w.s.cfg.WholeUpdates && c.mayHandOver())
+		}
+	}
 	var err error
-	w.changes, err = w.collect(ctx, w.s.sender, spansOf(w.epochs), w.s.cfg.WindowBytes, func(c *change) bool {
-		c.table, c.index = w.epochAt(c.ts).owner(c.key)
-		return c.table != nil && (c.isRow() || !w.s.cfg.WholeUpdates && c.mayHandOver())
-	})
+	w.changes, err = w.collect(ctx, w.s.sender, spans, w.s.cfg.WindowBytes, keep)
 	if _, full := errors.AsType[*fullError](err); full && w.isInstant() {
 		w.large, err = true, nil
 	}
@@ -90,7 +97,7 @@ func (w *window) readEpochs(ctx context.Context) error {
 		}
 		ends := w.s.cfg.EndsWindow != nil && e.coll != prev.coll && w.s.cfg.EndsWindow(e.coll)
 		w.epochs = append(w.epochs, e)
-		if ends || len(w.epochs) == epochsMax {
+		if ends || e.journaled != prev.journaled || len(w.epochs) == epochsMax {
 			w.upTo = e.since
 			break
 		}
@@ -161,7 +168,7 @@ func byTimestamp(list []change) iter.Seq[[]change] {
 
 // eachChange calls fn for the versions that have changed a key in span. The change is valid only during the call.
 //
-// It leaves out range tombstones. They only remove indexes that no table has any more.
+// It leaves out range tombstones. They only trim the journal, or remove indexes that no table has any more.
 func eachChange(ctx context.Context, sender kv.Sender, span keys.Span, after, upTo hlc.Timestamp, fn func(*change) error) error {
 	var c change
 	return changes.Read(ctx, sender, span, after, upTo, func(v changes.Change) error {
@@ -175,6 +182,9 @@ func eachChange(ctx context.Context, sender kv.Sender, span keys.Span, after, up
 
 // deliver passes the transactions of the window to h.
 func (w *window) deliver(ctx context.Context, h Handler) error {
+	if w.journaled {
+		return w.deliverJournal(ctx, h)
+	}
 	out := &output{s: w.s, h: h}
 	if w.large {
 		return out.transaction(ctx, w.upTo, w.epochAt(w.upTo), out.storedRows)

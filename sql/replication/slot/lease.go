@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -66,6 +67,22 @@ func (l *Lease) Advance(p Progress) {
 func (l *Lease) Save(ctx context.Context) error {
 	return l.write(ctx, func(s *Slot) *Slot {
 		s.HeldUntil = l.st.DB.Now().Add(leaseTTL)
+		return s
+	})
+}
+
+// UseJournal sets Slot.Journal.
+func (l *Lease) UseJournal(ctx context.Context, ts hlc.Timestamp) error {
+	return l.write(ctx, func(s *Slot) *Slot {
+		s.Journal = ts
+		return s
+	})
+}
+
+// Persist lets a temporary slot outlive its lease.
+func (l *Lease) Persist(ctx context.Context) error {
+	return l.write(ctx, func(s *Slot) *Slot {
+		s.Temporary = false
 		return s
 	})
 }
@@ -146,6 +163,7 @@ func (l *Lease) write(ctx context.Context, change func(*Slot) *Slot) error {
 	if now != nil {
 		// The answers to concurrent writes can arrive in any order.
 		now.Progress, now.Lost = now.merge(l.mu.slot.Progress), now.Lost || l.mu.slot.Lost
+		now.Journal, now.Temporary = max(now.Journal, l.mu.slot.Journal), now.Temporary && l.mu.slot.Temporary
 		l.mu.slot = *now
 	}
 	return err

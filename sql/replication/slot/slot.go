@@ -61,6 +61,8 @@ type Slot struct {
 	// Created distinguishes the slot from earlier ones with the same name.
 	Created hlc.Timestamp `json:"created"`
 	Progress
+	// Journal is the timestamp after which the journal has all changes for the slot. It is 0 if the slot does not use the journal yet.
+	Journal hlc.Timestamp `json:"journal,omitempty"`
 	// Lost means that the history is no longer protected.
 	Lost bool `json:"lost,omitempty"`
 	// Holder is the session that has or last had the lease, and HeldUntil the end of the lease. Both are zero after a release.

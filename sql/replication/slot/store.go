@@ -60,8 +60,8 @@ func (st *Store) Create(ctx context.Context, s Slot, at LSN, pid uint32) (*Lease
 }
 
 func insert(ctx context.Context, txn catalog.Txn, s *Slot) error {
-	// The lock on the empty name orders all creations, so that the count is exact.
-	if _, _, err := txn.Get(ctx, key(""), kv.LockUpdate); err != nil {
+	all, err := LockAll(ctx, txn)
+	if err != nil {
 		return err
 	}
 	_, taken, err := txn.Get(ctx, key(s.Name), kv.LockUpdate)
@@ -71,14 +71,18 @@ func insert(ctx context.Context, txn catalog.Txn, s *Slot) error {
 	if taken {
 		return sqlstate.New(sqlstate.DuplicateObject, "replication slot \"%s\" already exists", s.Name)
 	}
-	all, err := scan(ctx, txn)
-	if err != nil {
-		return err
-	}
 	if len(all) >= Max {
 		return sqlstate.New(sqlstate.ConfigurationLimitExceeded, "all replication slots are in use").WithHint("Free one.")
 	}
 	return put(ctx, txn, s)
+}
+
+// LockAll returns all stored slots. No slot can be created until the transaction ends.
+func LockAll(ctx context.Context, txn catalog.Txn) ([]*Slot, error) {
+	if _, _, err := txn.Get(ctx, key(""), kv.LockUpdate); err != nil {
+		return nil, err
+	}
+	return scan(ctx, txn)
 }
 
 func scan(ctx context.Context, txn catalog.Txn) (all []*Slot, err error) {

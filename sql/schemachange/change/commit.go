@@ -42,7 +42,8 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) error 
 func replaces(coll *catalog.Collection) (is bool) {
 	coll.EachChange(func(was, now catalog.Descriptor) bool {
 		switch now.(type) {
-		case *catalog.Function, *catalog.Operator, *catalog.OperatorGroup, *catalog.Cast, *catalog.EventTrigger, *catalog.Publication:
+		case *catalog.Function, *catalog.Operator, *catalog.OperatorGroup, *catalog.Cast, *catalog.EventTrigger, *catalog.Publication,
+			*catalog.PublicationMember:
 			is = true
 		default:
 			is = was != nil

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
@@ -163,6 +164,8 @@ type Session struct {
 	Environment
 	Client
 	Databases
+	// Journal records truncations for replication slots. It is nil in the background.
+	Journal *journal.Writer
 }
 
 // Environment is what every statement has, also in the background.

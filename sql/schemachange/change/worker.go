@@ -31,7 +31,7 @@ type Worker struct {
 	mayExecute func(*catalog.Function, catalog.ID) error
 }
 
-func (w *Worker) Session() *Session { return &Session{w, w, w} }
+func (w *Worker) Session() *Session { return &Session{Environment: w, Client: w, Databases: w} }
 
 // work returns a statement without a client, for the committed catalog. It reads at the given timestamp and writes nothing. If
 // the timestamp is 0, it does not read either.

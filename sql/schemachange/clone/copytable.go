@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/table"
@@ -334,6 +335,12 @@ func (c *tableCopy) finish() error {
 	for from, to := range c.eachTable {
 		if err := c.checkDomains(from, to); err != nil {
 			return err
+		}
+		// Subscribers still have the rows of a table that was only dropped. Those from a backup are new to them.
+		if !c.past && to.Publishable() && !to.Partitioned() {
+			if err := journal.PutLoad(c.x.Ctx, c.x.Catalog.Txn(), c.x.Node.Config.DB, to); err != nil {
+				return err
+			}
 		}
 	}
 	return c.link()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/table"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
@@ -58,7 +59,25 @@ func Truncate(x *change.Txn, stmt *ast.Truncate) error {
 			return err
 		}
 	}
+	if err := recordTruncate(x, stmt, tables); err != nil {
+		return err
+	}
 	return fireTruncate(x, ids, catalog.TriggerTruncate)
+}
+
+// recordTruncate tells the replication slots of the statement.
+func recordTruncate(x *change.Txn, stmt *ast.Truncate, tables []*catalog.Table) error {
+	if x.Session.Journal == nil {
+		return nil
+	}
+	var options uint32
+	if stmt.Cascade {
+		options |= journal.Cascade
+	}
+	if stmt.RestartIdentity {
+		options |= journal.RestartIdentity
+	}
+	return x.Session.Journal.Truncate(x.Ctx, tables, options)
 }
 
 // truncated returns the tables that TRUNCATE empties. CASCADE has added those in cascaded.

@@ -18,6 +18,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/types"
@@ -276,6 +277,7 @@ func (a *Analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 	env := a.cfg.Env
 	env.Host, env.Triggers, env.Temp = noSession{}, noSession{}, a.cfg.Node.Temp
 	env.Active, env.Deferred, env.Changes = new([]*plan.Physical), new(exec.Deferred), new(stats.Changes)
+	env.Journal = new(journal.Writer)
 	c := env.NewContext(exec.Statement{
 		Txn: tx, Eval: expr.NewEvalContext(ctx, settings), Mem: mem, FastPaths: exec.FastPaths{ReadAhead: true},
 	})

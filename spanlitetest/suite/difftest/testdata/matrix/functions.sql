@@ -178,6 +178,7 @@ select pg_replication_slot_advance('mx', '1/0');
 select {read}('mx', null, null);
 select relid::regclass, attrs from pg_get_publication_tables('shown');
 select pg_drop_replication_slot('mx');
+select pg_logical_emit_message(true, 'mx', 'x') is not null;
 select pg_replication_origin_create('mx');
 select binary_upgrade_set_next_pg_type_oid(1);
 select query_to_xml('select * from vault.secret', true, true, '');

@@ -1,0 +1,25 @@
+// Package journal records each change of a transaction, in order, for replication slots. The versions of rows cannot serve for this,
+// because they have only the result of a transaction.
+//
+// # Records
+//
+// A transaction appends a record for each changed row, truncation and message (Writer). The records are rows of a system table, which
+// the transaction writes like any others. So they commit or roll back with it, and get its commit timestamp. Package logical reads
+// their history.
+//
+// Before a change, a transaction also records the descriptors that it has changed so far. A reader adds them to the catalog from
+// before the commit. The result is the catalog of the change's moment.
+//
+// # Followed tables
+//
+// The descriptor of a database says which tables its slots follow (catalog.Followed). A statement asks once for each table that it
+// writes. Other tables get no records.
+//
+// A transaction may have left out changes because its catalog was older than a slot. So a new slot first changes the descriptor, and
+// then waits for these transactions (Writer.SkippedBefore). It starts after their commits. PostgreSQL's slots wait in the same way.
+//
+// # Trimming
+//
+// Trim deletes old records without regard to the slots. Readers of the history still see them. Garbage collection removes them when
+// no slot protects their timestamps any more.
+package journal
