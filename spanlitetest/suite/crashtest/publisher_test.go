@@ -32,7 +32,7 @@ const (
 //
 // SPANLITE_FOLLOW_KILLS is the number of kills. If it is set, the test also measures the cost of a slot and the lag.
 func TestPostgresFollows(t *testing.T) {
-	server := startOrigin(t)
+	server := startSubscriber(t)
 	kills := envNumber(t, "SPANLITE_FOLLOW_KILLS", 0)
 	seconds := envNumber(t, "SPANLITE_FOLLOW_SECONDS", 15)
 	f := &follower{t: t, c: newCluster(t, 3), server: server}
@@ -53,7 +53,7 @@ func TestPostgresFollows(t *testing.T) {
 
 	stop := f.startLoad(rate)
 	defer stop()
-	f.subscribe()
+	f.subscribe(pgbenchSchema)
 	var lag durations
 	if kills > 0 {
 		for end := time.Now().Add(time.Duration(2*seconds) * time.Second); time.Now().Before(end); {
@@ -69,11 +69,25 @@ func TestPostgresFollows(t *testing.T) {
 	t.Logf("%d kills; from a kill until the subscriber has a new commit: %s", len(recovery), recovery)
 	stop()
 	f.beat()
-	f.compare()
+	f.compare("pgbench_accounts", "pgbench_tellers", "pgbench_branches", "pgbench_history")
 	if kills > 0 {
 		require.Less(t, lag.percentile(99), followerLagGoal)
 		require.Less(t, cost, slotCostGoal)
 	}
+}
+
+const pgbenchSchema = `CREATE TABLE pgbench_accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84));
+CREATE TABLE pgbench_tellers (tid int PRIMARY KEY, bid int, tbalance int, filler char(84));
+CREATE TABLE pgbench_branches (bid int PRIMARY KEY, bbalance int, filler char(88));
+CREATE TABLE pgbench_history (tid int, bid int, aid int, delta int, mtime timestamp, filler char(22));
+CREATE TABLE beat (n int PRIMARY KEY)`
+
+// startSubscriber is like startOrigin, but takes the programs from the folder SPANLITE_SUBSCRIBER_BIN if this is set.
+func startSubscriber(t *testing.T) *origin {
+	if bin := os.Getenv("SPANLITE_SUBSCRIBER_BIN"); bin != "" {
+		return startPostgres(t, bin)
+	}
+	return startOrigin(t)
 }
 
 // follower is a PostgreSQL server that subscribes to a cluster.
@@ -108,7 +122,7 @@ func (f *follower) onCluster(what string, do func(context.Context, *pgx.Conn) er
 }
 
 // subscribe creates the tables and the subscription, and waits for the initial copy.
-func (f *follower) subscribe() {
+func (f *follower) subscribe(schema string) {
 	var err error
 	f.conn, err = pgx.Connect(f.t.Context(), f.server.url)
 	require.NoError(f.t, err)
@@ -121,11 +135,7 @@ func (f *follower) subscribe() {
 	for _, text := range []string{
 		"ALTER SYSTEM SET wal_retrieve_retry_interval = 200",
 		"SELECT pg_reload_conf()",
-		"CREATE TABLE pgbench_accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84))",
-		"CREATE TABLE pgbench_tellers (tid int PRIMARY KEY, bid int, tbalance int, filler char(84))",
-		"CREATE TABLE pgbench_branches (bid int PRIMARY KEY, bbalance int, filler char(88))",
-		"CREATE TABLE pgbench_history (tid int, bid int, aid int, delta int, mtime timestamp, filler char(22))",
-		"CREATE TABLE beat (n int PRIMARY KEY)",
+		schema,
 		"CREATE SUBSCRIPTION follower CONNECTION '" + from + "' PUBLICATION everything",
 	} {
 		_, err := f.conn.Exec(f.t.Context(), text)
@@ -197,9 +207,9 @@ func (f *follower) kill(sender bool) time.Duration {
 }
 
 // compare waits until each table has the same rows on both sides.
-func (f *follower) compare() {
-	for _, table := range []string{"pgbench_accounts", "pgbench_tellers", "pgbench_branches", "pgbench_history"} {
-		query := "SELECT count(*) || ' rows, checksum ' || sum(('x' || left(md5(t::text), 15))::bit(60)::int8) FROM " + table + " t"
+func (f *follower) compare(tables ...string) {
+	for _, table := range tables {
+		query := "SELECT count(*) || ' rows, checksum ' || coalesce(sum(('x' || left(md5(t::text), 15))::bit(60)::int8), 0) FROM " + table + " t"
 		var want, got string
 		f.onCluster(table, func(ctx context.Context, conn *pgx.Conn) error {
 			if err := conn.QueryRow(ctx, query).Scan(&want); err != nil {

@@ -26,7 +26,7 @@ import (
 // These tests make Spanlite a subscriber of a real PostgreSQL server, and of another cluster.
 
 // origin is a PostgreSQL server that publishes.
-type origin struct{ bin, url string }
+type origin struct{ bin, url, logFile string }
 
 func startOrigin(t *testing.T) *origin {
 	if testing.Short() {
@@ -36,6 +36,11 @@ func startOrigin(t *testing.T) *origin {
 	if err != nil {
 		t.Skip(err)
 	}
+	return startPostgres(t, bin)
+}
+
+// startPostgres starts a server with the programs in a folder.
+func startPostgres(t *testing.T, bin string) *origin {
 	dir, err := os.MkdirTemp("", "origin")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
@@ -50,15 +55,25 @@ func startOrigin(t *testing.T) *origin {
 	require.NoErrorf(t, err, "%s", out)
 	addr := freeAddr(t)
 	host, port, _ := net.SplitHostPort(addr)
-	server := command("postgres", "-h", host, "-p", port, "-k", dir, "-c", "wal_level=logical", "-c", "fsync=off")
+	server := command("postgres", "-h", host, "-p", port, "-k", dir, "-c", "wal_level=logical", "-c", "fsync=off", "-c", "max_prepared_transactions=1")
+	log, err := os.Create(filepath.Join(dir, "log"))
+	require.NoError(t, err)
+	defer log.Close()
+	server.Stderr = log
 	require.NoError(t, server.Start())
 	t.Cleanup(func() {
 		_ = server.Process.Signal(syscall.SIGQUIT)
 		_ = server.Wait()
 	})
-	o := &origin{bin: bin, url: "postgres://root:hush@" + addr + "/postgres?sslmode=disable"}
+	o := &origin{bin: bin, logFile: log.Name(), url: "postgres://root:hush@" + addr + "/postgres?sslmode=disable"}
 	awaitAnswer(t, o.url, "SELECT 1", "1\n", time.Minute)
 	return o
+}
+
+// log returns the log of the server.
+func (o *origin) log() string {
+	text, _ := os.ReadFile(o.logFile)
+	return string(text)
 }
 
 // libpqURL is like url, without the settings that PostgreSQL's programs refuse.
