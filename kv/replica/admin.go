@@ -96,6 +96,10 @@ func isFrozenError(err error) bool { return errors.Is(err, errFrozen) }
 // expect is the generation that the caller has seen, or 0 for any. If the generation differs, Split returns a RangeMismatchError.
 // Other errors are those of Send.
 func (r *Replica) Split(ctx context.Context, key keys.Key, newRange keys.RangeID, expect uint64) (left, right *kv.RangeDescriptor, err error) {
+	early, err := r.countEarly(key)
+	if err != nil {
+		return nil, nil, err
+	}
 	p, err := r.runExclusive(ctx, expect, true, func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error) {
 		if bytes.Compare(key, d.Start) <= 0 || bytes.Compare(key, d.End) >= 0 {
 			return nil, fmt.Errorf("replica: split of %s at %x, which is not inside the range: %w", d, key,
@@ -116,7 +120,7 @@ func (r *Replica) Split(ctx context.Context, key keys.Key, newRange keys.RangeID
 		}
 		s.Right.NextReplicaID = keys.ReplicaID(len(d.Replicas) + 1)
 		var err error
-		if s.RightStats, err = r.rightStats(d, key); err != nil {
+		if s.RightStats, err = r.rightStats(d, key, early); err != nil {
 			return nil, err
 		}
 		return &command{kind: cmdSplit, trigger: s.encode(nil)}, nil
@@ -130,36 +134,43 @@ func (r *Replica) Split(ctx context.Context, key keys.Key, newRange keys.RangeID
 	return p.desc, p.right, nil
 }
 
-// exactSplitBytes is the size of a range up to which a split counts the data of the right side instead of estimating it. Counting
-// takes about 0.1 s per 64 MB, and the range serves no requests meanwhile. The estimate ignores most data that is still in
-// memory, so only extremely large ranges use it.
-const exactSplitBytes = 1 << 30
+// exactSplitBytes is the size of a range up to which a split counts the data of the right side while the range serves no requests.
+// Counting takes about 0.1 s per 64 MB on an idle machine.
+const exactSplitBytes = 4 << 20
 
-// rightStats returns the statistics of [key, d.End). The number of intents is always exact, because readers rely on it.
-func (r *Replica) rightStats(d *kv.RangeDescriptor, key keys.Key) (Stats, error) {
-	all := r.Stats()
-	if all.Bytes() <= exactSplitBytes {
+// earlyCount has the statistics of a range and of the right side of its split, from before the split has stopped the requests.
+type earlyCount struct {
+	generation uint64
+	all, right Stats
+}
+
+// countEarly counts the data from key on while the range serves requests. It returns nil for a small range, and if the split will fail.
+func (r *Replica) countEarly(key keys.Key) (*earlyCount, error) {
+	d, all := r.desc.Load(), r.Stats()
+	if d == nil || !d.Contains(key) || all.Bytes() <= exactSplitBytes {
+		return nil, nil
+	}
+	right, err := mvcc.ComputeStats(r.cfg.Engine, key, d.End)
+	return &earlyCount{d.Generation, all, right}, err
+}
+
+// rightStats returns the statistics of [key, d.End). It divides the changes since an early count between both sides, in proportion to
+// their sizes. The number of intents is always exact, because readers rely on it.
+func (r *Replica) rightStats(d *kv.RangeDescriptor, key keys.Key, early *earlyCount) (Stats, error) {
+	if early == nil || early.generation != d.Generation {
 		return mvcc.ComputeStats(r.cfg.Engine, key, d.End)
 	}
-	whole, err := r.cfg.Engine.DiskBytes(keys.Span{Start: d.Start, End: d.End})
-	if err != nil {
-		return Stats{}, err
-	}
-	part, err := r.cfg.Engine.DiskBytes(keys.Span{Start: key, End: d.End})
-	if err != nil {
-		return Stats{}, err
-	}
-	share := 0.5
-	if whole > 0 {
-		share = float64(part) / float64(whole)
-	}
-	right := Stats{
-		Keys: int64(share * float64(all.Keys)), Versions: int64(share * float64(all.Versions)),
-		Tombstones: int64(share * float64(all.Tombstones)), KeyBytes: int64(share * float64(all.KeyBytes)),
-		ValueBytes: int64(share * float64(all.ValueBytes)), RangeTombstones: int64(share * float64(all.RangeTombstones)),
-	}
+	since := r.Stats()
+	since.Sub(early.all)
+	share := min(float64(early.right.Bytes())/float64(early.all.Bytes()), 1)
+	part := func(n int64) int64 { return int64(share * float64(n)) }
+	right := early.right
+	right.Add(Stats{
+		Keys: part(since.Keys), Versions: part(since.Versions), Tombstones: part(since.Tombstones),
+		KeyBytes: part(since.KeyBytes), ValueBytes: part(since.ValueBytes), RangeTombstones: part(since.RangeTombstones),
+	})
 	intents, err := mvcc.CountIntents(r.cfg.Engine, key, d.End)
-	right.Add(intents)
+	right.Intents, right.IntentBytes = intents.Intents, intents.IntentBytes
 	return right, err
 }
 

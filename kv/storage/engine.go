@@ -292,11 +292,6 @@ func (e *Engine) FS() vfs.FS { return e.fs }
 // Dir returns the engine's folder.
 func (e *Engine) Dir() string { return e.dir }
 
-// DiskBytes estimates how much space the versions of span use on disk.
-func (e *Engine) DiskBytes(span keys.Span) (uint64, error) {
-	return e.db.EstimateDiskUsage(AppendKey(nil, span.Start), AppendKey(nil, span.End))
-}
-
 // Metrics has the figures for admission control and the console.
 type Metrics struct {
 	DiskBytes       uint64 // size of all files

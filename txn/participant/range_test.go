@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -561,5 +562,20 @@ func TestLargeBatchStaysAboveReads(t *testing.T) {
 			require.NoError(t, c.Send(bg, &b))
 			require.Greater(t, writer.WriteTS, reader.ReadTS, "%s, one phase: %t", name, onePhase)
 		}
+	}
+}
+
+// TestSplitOfLargeRange checks the statistics of a range that is counted before the split stops its requests.
+func TestSplitOfLargeRange(t *testing.T) {
+	c := newCluster(t)
+	for k := 'a'; k <= 'z'; k++ {
+		c.put(string(k), strings.Repeat("v", 200<<10))
+	}
+	_, _, err := c.ranges[0].Split(bg, key("h"), 9, 1)
+	require.NoError(t, err)
+	for _, r := range c.ranges {
+		stats, err := mvcc.ComputeStats(c.engine, r.Desc().Start, r.Desc().End)
+		require.NoError(t, err)
+		require.Equal(t, stats, r.Stats())
 	}
 }
