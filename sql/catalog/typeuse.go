@@ -268,9 +268,9 @@ func checkNestedFields(d Descriptor) error {
 	})
 }
 
-// keepTypes prevents others from changing or dropping the types in a descriptor until the transaction ends. It also updates the
+// KeepTypes prevents others from changing or dropping the types in a descriptor until the transaction ends. It also updates the
 // descriptor to their current definitions.
-func (c *Collection) keepTypes(ctx context.Context, d Descriptor) error {
+func (c *Collection) KeepTypes(ctx context.Context, d Descriptor) error {
 	var owners []Descriptor
 	holds(d, func(oid types.OID) bool {
 		if o := c.typeOwner(oid); o != nil && c.changed[o.Head().ID] == nil && !slices.Contains(c.shared, o.Head().ID) && !slices.Contains(owners, o) {

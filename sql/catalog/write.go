@@ -182,7 +182,7 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 	if err := checkColumnTypes(d); err != nil {
 		return err
 	}
-	if err := c.keepTypes(ctx, d); err != nil {
+	if err := c.KeepTypes(ctx, d); err != nil {
 		return err
 	}
 	old := ch.desc

@@ -51,6 +51,9 @@
 // the progress. If its process ends, another one continues. Without CONCURRENTLY, CREATE INDEX first tries a faster build, which
 // has no job. It succeeds only if nobody writes the table meanwhile, and no long transaction uses it.
 //
+// ALTER COLUMN ... TYPE needs neither steps nor a job. It takes its schema lock after the rewrite, and then applies the changes that
+// others have made meanwhile (table/retype.go).
+//
 // # Partitioned tables
 //
 // The parent stores the bounds of its partitions. Each partition has its own copy of the parent's indexes, constraints and
@@ -68,7 +71,7 @@
 //
 // # Limits
 //
-// A statement that rewrites a table blocks all other users of it. Two changes of one descriptor always wait for each other, even if
+// Other statements that rewrite a table block all other users of it. Two changes of one descriptor always wait for each other, even if
 // PostgreSQL's levels are compatible. A cycle of waits is a deadlock, which the transactions' deadlock detector ends.
 //
 // Stored expressions and queries identify objects by number, so a rename changes only the renamed object (change/stored.go).

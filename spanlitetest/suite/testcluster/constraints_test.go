@@ -23,11 +23,13 @@ import (
 //	child    has the other constraints, search indexes, triggers and rules. It may be partitioned.
 //	leaf     references child and itself.
 //	counter  has rows that change their keys and partitions, but are never deleted. Each counts its committed increments.
+//	         Further rows make it so large that changes of its types run online.
 
 const (
 	constraintWorkers    = 4
 	constraintStatements = 60 // for each worker and round
 	counterRows          = 3
+	ballastRows          = 1000
 )
 
 // TestConstraints runs a few rounds, or rounds for SPANLITE_CONSTRAINT_MINUTES. SPANLITE_CONSTRAINT_SEED sets the first seed.
@@ -76,7 +78,7 @@ func constraintRound(t *testing.T, c *Cluster, seed uint64) int64 {
 	workers.Wait()
 
 	problems := append(run.problems, verify(ctx, t, c)...)
-	counts, err := s.Exec(ctx, "select n from counter order by tag")
+	counts, err := s.Exec(ctx, "select n from counter where tag >= 0 order by tag")
 	require.NoError(t, err)
 	var want [][]string
 	for i := range run.increments {
@@ -252,6 +254,9 @@ func (g schemaGenerator) schema() []string {
 		"create function renumber(int) returns int language plpgsql as 'begin update child set u = (u + 5) % 12 where id = $1; return $1; end'",
 		"create function disown(int) returns int language sql as 'delete from child where id = $1 returning id'",
 		fmt.Sprintf("insert into counter select i, 0, i, 0 from generate_series(0, %d) i", counterRows-1))
+	if !g.partitioned.counter {
+		all = append(all, fmt.Sprintf("insert into counter select -i, 0, -i, 0 from generate_series(1, %d) i", ballastRows))
+	}
 	for _, extra := range g.extras() {
 		if g.IntN(3) == 0 {
 			all = append(all, extra.add)
@@ -300,11 +305,13 @@ func (g schemaGenerator) extras() []extra {
 
 func (g schemaGenerator) schemaChange() string {
 	extras := g.extras()
-	switch e := extras[g.IntN(len(extras))]; g.IntN(8) {
+	switch e := extras[g.IntN(len(extras))]; g.IntN(9) {
 	case 0, 1, 2:
 		return e.add
 	case 3:
 		return e.drop
+	case 4:
+		return "alter table counter alter " + g.oneOf("id", "tag", "n") + " type " + g.oneOf("int", "bigint", "numeric")
 	}
 	concurrently := g.oneOf("", " concurrently")
 	changes := []string{

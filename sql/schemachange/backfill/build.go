@@ -13,7 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// BuildHost is a Host with a schema lock on the table. It writes new indexes, which nobody else can access before it commits.
+// BuildHost is a Host that writes new indexes, which nobody else can access before it commits.
 type BuildHost interface {
 	Host
 	// Direct returns the way to write outside of the transaction, or nil if the data must be written in the transaction.
@@ -142,6 +142,15 @@ type Rewrite struct {
 
 // Run writes the rows and all index entries. It sets New.ValidFrom.
 func (r *Rewrite) Run(ctx context.Context, h BuildHost) error {
+	b, err := r.builder(ctx, h)
+	if err != nil {
+		return err
+	}
+	return r.write(ctx, b, h.Txn())
+}
+
+// builder returns the builder of the new table's indexes. It also writes the rows.
+func (r *Rewrite) builder(ctx context.Context, h BuildHost) (*builder, error) {
 	t := r.New
 	var indexes []*catalog.Index
 	for i := range t.Indexes {
@@ -151,14 +160,20 @@ func (r *Rewrite) Run(ctx context.Context, h BuildHost) error {
 	}
 	b, err := newBuilder(ctx, h, t, indexes)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	b.out.spans = append(b.out.spans, t.IndexSpan(&t.Primary))
+	return b, nil
+}
+
+// write converts and writes the rows that source reads.
+func (r *Rewrite) write(ctx context.Context, b *builder, source catalog.Txn) error {
+	t, h := r.New, b.h
 	codec := rowenc.Of(t)
 	convert := r.converter(ctx, h)
 	var key, value []byte
 	var unique uniqueKeys
-	err = Scan(ctx, h.Txn(), r.Old, func(old types.Row) error {
+	err := Scan(ctx, source, r.Old, func(old types.Row) error {
 		row, err := convert(old)
 		if err != nil {
 			return err
@@ -171,11 +186,7 @@ func (r *Rewrite) Run(ctx context.Context, h BuildHost) error {
 		}
 		value = codec.AppendRow(value[:0], row)
 		if !unique.add(key) {
-			values := make([]types.Datum, len(t.Primary.Columns))
-			for i, c := range t.Primary.Columns {
-				values[i] = row[t.MustOrdinal(c.Num)]
-			}
-			return duplicateKey(h, t, &t.Primary, values)
+			return duplicateRow(h, t, row)
 		}
 		if err := b.out.Put(ctx, &t.Primary, key, value); err != nil {
 			return err
@@ -186,6 +197,15 @@ func (r *Rewrite) Run(ctx context.Context, h BuildHost) error {
 		return err
 	}
 	return unique.verify(ctx, h, t, &t.Primary)
+}
+
+// duplicateRow returns the error for a row whose primary key is taken.
+func duplicateRow(h Host, t *catalog.Table, row types.Row) error {
+	values := make([]types.Datum, len(t.Primary.Columns))
+	for i, c := range t.Primary.Columns {
+		values[i] = row[t.MustOrdinal(c.Num)]
+	}
+	return duplicateKey(h, t, &t.Primary, values)
 }
 
 // converter returns a function that computes a new row from an old one. The new row is valid until the next call.

@@ -231,3 +231,12 @@ func duplicateKey(h Host, t *catalog.Table, ix *catalog.Index, values []types.Da
 	return violation(h, t, ix.Name, sqlstate.New(sqlstate.UniqueViolation, "could not create unique index %q", ix.Name).
 		WithDetail("Key (%s)=(%s) is duplicated.", names, vals))
 }
+
+// IndexExpressions returns the expressions that a build of an index evaluates.
+func IndexExpressions(h Host, t *catalog.Table, ix *catalog.Index) ([]expr.Expr, error) {
+	w, err := newIndexEncoder(h, t, rowenc.Of(t), ix)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(append(w.exprs, w.pred), func(e expr.Expr) bool { return e == nil }), nil
+}

@@ -139,19 +139,27 @@ func (w *Writer) empty(b *sortBuffer) {
 	*b = sortBuffer{rows: kv.Rows{Buf: make([]byte, 0, min(len(b.rows.Buf), writeBytes)+writeBytes/8)}, spilled: b.spilled}
 }
 
-// send starts to write pairs that are in key order.
-func (w *Writer) send(ctx context.Context, chunk []byte) error {
+// guard must be called before the first write.
+func (w *Writer) guard(ctx context.Context) error {
 	if w.spans != nil {
 		if err := w.db.Guard(ctx, w.spans); err != nil {
-			return w.retryIfAmbiguous(err)
+			return w.db.retryIfAmbiguous(err)
 		}
 		w.spans = nil
+	}
+	return nil
+}
+
+// send starts to write pairs that are in key order.
+func (w *Writer) send(ctx context.Context, chunk []byte) error {
+	if err := w.guard(ctx); err != nil {
+		return err
 	}
 	if w.ctx.Err() != nil {
 		return cmp.Or(w.group.Wait(), context.Cause(w.ctx))
 	}
 	batch := &kv.Batch{Ops: []kv.Op{putRows(chunk)}}
-	w.group.Go(func() error { return w.retryIfAmbiguous(w.db.Send(w.ctx, batch)) })
+	w.group.Go(func() error { return w.db.retryIfAmbiguous(w.db.Send(w.ctx, batch)) })
 	return nil
 }
 
@@ -172,9 +180,9 @@ func (w *Writer) complete(ctx context.Context, b *sortBuffer) (err error) {
 
 // retryIfAmbiguous converts an ambiguous write error to an error that retries the transaction. This is safe because the transaction has
 // not committed, and the next attempt uses new index IDs.
-func (w *Writer) retryIfAmbiguous(err error) error {
+func (d *Direct) retryIfAmbiguous(err error) error {
 	if kv.IsAmbiguous(err) {
-		return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: w.db.Now()}
+		return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: d.Now()}
 	}
 	return err
 }

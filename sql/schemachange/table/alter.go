@@ -24,6 +24,10 @@ type Alteration struct {
 	origin origin
 	// replacesTriggers lets the parts of the parent's triggers replace triggers of the same name.
 	replacesTriggers bool
+	// unlocked means that only the descriptor is locked so far, and that others use the table (retype.go).
+	unlocked bool
+	// whenLocked has the work that would block these users, until the table is locked.
+	whenLocked []func() error
 	// rewrite means that all rows must be written again.
 	rewrite bool
 	reason  catalog.RewriteReason // 0 if only the order of the rows changes
@@ -34,7 +38,7 @@ type Alteration struct {
 	check backfill.Conditions
 	// rows reads the rows for this. If it is nil, the transaction reads them.
 	rows backfill.Host
-	// retyped are the columns with a new type. converted are those whose values had to be computed again.
+	// retyped are the columns with a new type. converted are those whose values may have changed.
 	retyped   map[string]bool
 	converted []catalog.AttNum
 	// indexes are the indexes to build, by OID.
@@ -83,6 +87,9 @@ func Alter(x *change.Txn, stmt *ast.AlterTable) error {
 			return err
 		}
 		return alterOnline(x, stmt, t.ID)
+	}
+	if done, err := retypeOnline(x, stmt, t); done || err != nil {
+		return err
 	}
 	return ApplyActions(x, stmt, t.ID, fromStatement)
 }
@@ -180,36 +187,38 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origi
 
 // recheckForeignKeys validates all foreign keys, in either direction, that contain a column whose values were converted.
 func (a *Alteration) recheckForeignKeys() error {
-	converted := func(num catalog.AttNum) bool { return slices.Contains(a.converted, num) }
-	recheck := func(t *catalog.Table, fk *catalog.ForeignKey, columns []catalog.AttNum) error {
-		if fk.NotValid || !slices.ContainsFunc(columns, converted) {
-			return nil
-		}
-		return backfill.ValidateForeignKey(a.Txn.Ctx, a.Txn.Rows(), t, fk)
-	}
-	if len(a.converted) == 0 {
-		return nil
-	}
-	t := a.Txn.Catalog.Table(a.T.ID)
-	for i := range t.ForeignKeys {
-		if err := recheck(t, &t.ForeignKeys[i], t.ForeignKeys[i].Columns); err != nil {
+	for _, k := range a.convertedKeys() {
+		t, err := a.Txn.MutableTable(k.Table)
+		if err != nil {
 			return err
 		}
-	}
-	for _, in := range t.Inbound {
-		other := t
-		if in.Table != t.ID {
-			var err error
-			if other, err = a.Txn.MutableTable(in.Table); err != nil {
+		if fk := t.ForeignKeyByOID(k.Constraint); !fk.NotValid {
+			if err := backfill.ValidateForeignKey(a.Txn.Ctx, a.Txn.Rows(), t, fk); err != nil {
 				return err
 			}
 		}
-		fk := other.ForeignKeyByOID(in.Constraint)
-		if err := recheck(other, fk, fk.RefColumns); err != nil {
-			return err
-		}
 	}
 	return nil
+}
+
+// convertedKeys returns the foreign keys, in either direction, that contain a column whose values were converted.
+func (a *Alteration) convertedKeys() (list []catalog.InboundKey) {
+	if len(a.converted) == 0 {
+		return nil
+	}
+	converted := func(num catalog.AttNum) bool { return slices.Contains(a.converted, num) }
+	t := a.Txn.Catalog.Table(a.T.ID)
+	for _, fk := range t.ForeignKeys {
+		if slices.ContainsFunc(fk.Columns, converted) {
+			list = append(list, catalog.InboundKey{Table: t.ID, Constraint: fk.OID})
+		}
+	}
+	for _, in := range t.Inbound {
+		if fk := a.Txn.Catalog.Table(in.Table).ForeignKeyByOID(in.Constraint); slices.ContainsFunc(fk.RefColumns, converted) {
+			list = append(list, in)
+		}
+	}
+	return list
 }
 
 // finish scans or rewrites the rows if necessary, and writes the descriptors.

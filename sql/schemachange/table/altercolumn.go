@@ -289,7 +289,12 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		if err := tabledef.IdentityType(typ); err != nil {
 			return err
 		}
-		if err := a.changeIdentity(c, []ast.Option{{Pos: ast.NoPos, Name: "as", Value: &ast.String{Value: typ.Name}}}); err != nil {
+		retype := func() error {
+			return a.changeIdentity(c, []ast.Option{{Pos: ast.NoPos, Name: "as", Value: &ast.String{Value: typ.Name}}})
+		}
+		if a.unlocked { // the lock on the sequence would stop all inserts
+			a.whenLocked = append(a.whenLocked, retype)
+		} else if err := retype(); err != nil {
 			return err
 		}
 	}
@@ -346,10 +351,24 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	if c.Generated == nil { // generated columns are computed from their expression
 		a.compute[c.Num] = e
 	}
-	if _, same := e.(*expr.ColumnRef); !same {
+	if !keepsValues(e, a.old.MustOrdinal(c.Num)) {
 		a.converted = append(a.converted, c.Num)
 	}
 	return nil
+}
+
+// keepsValues reports whether a conversion returns the values of the column with an ordinal, unless it fails.
+func keepsValues(e expr.Expr, ordinal int) bool {
+	integer := func(t *types.T) bool {
+		return t.OID == types.OIDInt2 || t.OID == types.OIDInt4 || t.OID == types.OIDInt8
+	}
+	switch e := e.(type) {
+	case *expr.ColumnRef:
+		return e.Ordinal == ordinal
+	case *expr.Cast:
+		return integer(e.T) && integer(e.Arg.Type()) && keepsValues(e.Arg, ordinal)
+	}
+	return false
 }
 
 // errColumnInUse is the error for a new type of a column on which user depends.

@@ -295,5 +295,8 @@ func (a *Alteration) rewriteRows() error {
 	for i := range t.Columns {
 		t.Columns[i].Missing = nil
 	}
+	if a.unlocked {
+		return a.rewriteUnlocked(&r)
+	}
 	return r.Run(x.Ctx, x.Rows())
 }

@@ -1,0 +1,32 @@
+package change
+
+import (
+	"time"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+// firstAttempt is how long SchemaLockAfter first waits for the lock before it prepares again.
+const firstAttempt = time.Second
+
+// SchemaLockAfter is like SchemaLock for a change whose work under the lock grows with the time since it last called prepare. It
+// calls prepare when the present users have ended, and again if the lock then takes long.
+func (x *Txn) SchemaLockAfter(id catalog.ID, prepare func() error) error {
+	for wait := firstAttempt; ; wait *= 2 {
+		if x.Node.Config.Version.Active(clusterversion.LockLevels) {
+			if err := x.AwaitUsers(id); err != nil {
+				return err
+			}
+		}
+		if err := prepare(); err != nil {
+			return err
+		}
+		if limit := x.lockWait(); limit > 0 && limit <= wait {
+			return x.SchemaLock(id)
+		}
+		if err := x.WithMode(Mode{LockWait: wait}).SchemaLock(id); !TableInUse(err) {
+			return err
+		}
+	}
+}
