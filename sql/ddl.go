@@ -328,12 +328,12 @@ func (d *ddl) BeforeSeparateCommit() { d.recorder.AuditRunning() }
 func (d *ddl) ClaimTransaction() bool { return d.state.Txn.Claim() }
 
 // Fill is for change.Session.
-func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st *ast.Insert) error {
+func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st ast.Statement, result *types.Row) error {
 	fill := func() error {
 		outer := d.state.Filling
 		d.state.Filling = t.ID
 		defer func() { d.state.Filling = outer }()
-		n, err := d.executor.Fill(ctx, d.session(), t, st, d.arguments)
+		n, err := d.executor.Fill(ctx, d.session(), t, st, d.arguments, result)
 		d.filled = &n
 		return err
 	}

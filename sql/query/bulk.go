@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -56,8 +57,8 @@ func (b *BulkTxn) Put(ctx context.Context, key, value []byte) error {
 	return b.Loader.Put(key, value)
 }
 
-// Fill runs the INSERT that fills a new table, and returns the number of rows.
-func (ex *Executor) Fill(ctx context.Context, ddl *change.Session, t *catalog.Table, st *ast.Insert, args routine.Arguments) (int64, error) {
+// Fill implements change.Client.Fill, and returns the number of rows.
+func (ex *Executor) Fill(ctx context.Context, ddl *change.Session, t *catalog.Table, st ast.Statement, args routine.Arguments, result *types.Row) (int64, error) {
 	c, err := ex.Enter(st, func(bool) (*Plan, error) { return ex.planner.BindWith(st, args, false) })
 	if err != nil {
 		return 0, err
@@ -72,7 +73,12 @@ func (ex *Executor) Fill(ctx context.Context, ddl *change.Session, t *catalog.Ta
 		bulk = ex.BulkFor(t, ddl)
 	}
 	if bulk == nil {
-		return exec.Run(ctx, c.Plan, x, nil)
+		var returned oneRow
+		n, err := exec.Run(ctx, c.Plan, x, &returned)
+		if result != nil {
+			*result = returned.row
+		}
+		return n, err
 	}
 	defer bulk.Loader.Close()
 	x.Txn = bulk

@@ -67,7 +67,7 @@
 //
 // # Temporary tables and materialized views
 //
-// See change/temp.go and view/view.go.
+// See change/temp.go and view/refresh.go.
 //
 // # Limits
 //

@@ -136,7 +136,7 @@ func (n *Node) Setting(*ast.AlterSetting) (name, value string, err error) {
 	return "", "", sqlstate.Unsupported("settings")
 }
 func (n *Node) Parameters() ([]*types.T, *bind.RoutineScope) { return nil, nil }
-func (n *Node) Fill(context.Context, *catalog.Table, *ast.Insert) error {
+func (n *Node) Fill(context.Context, *catalog.Table, ast.Statement, *types.Row) error {
 	return sqlstate.Unsupported("queries in this test")
 }
 

@@ -124,7 +124,7 @@ type Context struct {
 	// ViewCatalog returns the catalog with the search path of a view. If it is nil, Catalog is used.
 	ViewCatalog func(searchPath []string) Catalog
 	// Refresh is the materialized view that the statement fills, or 0. The statement may write this view. Reading the view means
-	// running its query.
+	// running its query, except with ONLY.
 	Refresh catalog.ID
 	// Auth checks what the statement may use.
 	Auth Authorizer

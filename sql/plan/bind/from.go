@@ -117,7 +117,7 @@ func (b *binder) tableRef(te *ast.TableRef) (plan.Node, []*nsItem, error) {
 		return b.viewRef(v, te, access)
 	}
 	if t, ok := rel.(*catalog.Table); ok && t.Materialized() {
-		if t.ID == b.pc.Refresh {
+		if t.ID == b.pc.Refresh && !te.Only {
 			return b.viewRef(t.AsView(), te, access)
 		}
 		if !t.Populated && b.pc.Notes == nil { // a query that is only stored may read it

@@ -204,8 +204,9 @@ type Client interface {
 	Setting(stmt *ast.AlterSetting) (name, value string, err error)
 	// Parameters returns the types and names of the caller's parameters and variables, which the query of CREATE TABLE AS can use.
 	Parameters() ([]*types.T, *bind.RoutineScope)
-	// Fill runs a statement that fills a new table or a materialized view. A materialized view is filled as its owner.
-	Fill(ctx context.Context, t *catalog.Table, stmt *ast.Insert) error
+	// Fill runs a statement that fills a new table or a materialized view. A materialized view is filled as its owner. The
+	// statement may return one row, which Fill stores in result. Otherwise, result may be nil.
+	Fill(ctx context.Context, t *catalog.Table, stmt ast.Statement, result *types.Row) error
 	// TempFile creates a temporary file in the space of the session.
 	TempFile() (backfill.TempFile, error)
 	// Fire runs a statement-level trigger.

@@ -144,7 +144,7 @@ func (w *Worker) Within(*catalog.Schema, func() error) error {
 	return sqlstate.Unsupported("schemas in the background")
 }
 
-func (w *Worker) Fill(context.Context, *catalog.Table, *ast.Insert) error {
+func (w *Worker) Fill(context.Context, *catalog.Table, ast.Statement, *types.Row) error {
 	return sqlstate.Unsupported("queries in the background")
 }
 

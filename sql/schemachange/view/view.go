@@ -300,7 +300,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 		// Statements that modify data are allowed only in the WITH clause of the outermost statement, so move it to the INSERT.
 		insert.With, source.With = q.With, nil
 	}
-	return x.Session.Fill(x.Ctx, t, insert)
+	return x.Session.Fill(x.Ctx, t, insert, nil)
 }
 
 // usesParameters reports whether a bound query refers to parameters or variables of the caller. It then has another stored form
@@ -311,57 +311,4 @@ func usesParameters(x *change.Txn, q *ast.Select, bound *boundQuery) bool {
 	}
 	l, text, _, err := x.BindKept(x.Session.PlanContext(), q)
 	return err != nil || len(l.Params) > 0 || text != bound.text
-}
-
-// A materialized view is a table with a query. Only REFRESH writes it. REFRESH gives the indexes new IDs, as TRUNCATE does, and
-// inserts the result of the query. The binder treats the view as its query in this statement (bind.Context.Refresh), and as a
-// table in all others.
-
-// Refresh executes REFRESH MATERIALIZED VIEW.
-func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.Name))
-	if err != nil {
-		return err
-	}
-	old, ok := rel.(*catalog.Table)
-	if !ok || !old.Materialized() {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "%q is not a materialized view", rel.Head().Name)
-	}
-	if err := x.RequireOwner(old); err != nil {
-		return err
-	}
-	if stmt.Concurrently {
-		switch {
-		case stmt.NoData:
-			return sqlstate.New(sqlstate.SyntaxError, "CONCURRENTLY and WITH NO DATA options cannot be used together")
-		case !old.Populated:
-			return sqlstate.New(sqlstate.FeatureNotSupported, "CONCURRENTLY cannot be used when the materialized view is not populated")
-		case !slices.ContainsFunc(old.Indexes, func(ix catalog.Index) bool {
-			return ix.Unique && ix.State.Readable() && ix.Predicate == nil &&
-				!slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 })
-		}):
-			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot refresh materialized view %q concurrently", x.Catalog.SchemaName(old.Schema)+"."+old.Name).
-				WithHint("Create a unique index with no WHERE clause on one or more columns of the materialized view.")
-		}
-	}
-	t, err := x.MutableTable(old.ID)
-	if err != nil {
-		return err
-	}
-	if err := x.Renumber(t); err != nil {
-		return err
-	}
-	t.Reloads++
-	t.Populated = !stmt.NoData
-	if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
-		return err
-	}
-	return fillMaterialized(x, t)
-}
-
-// fillMaterialized inserts the result of the query.
-func fillMaterialized(x *change.Txn, t *catalog.Table) error {
-	name := ast.ObjectName{Schema: x.Catalog.SchemaName(t.Schema), Name: t.Name}
-	all := &ast.SelectCore{Targets: []*ast.Target{{Expr: &ast.Star{}}}, From: []ast.TableExpr{&ast.TableRef{Name: name}}}
-	return x.Session.Fill(x.Ctx, t, &ast.Insert{Table: &ast.TableRef{Name: name}, Source: &ast.Select{Body: all}})
 }
