@@ -232,6 +232,7 @@ func (a *Alteration) finish() error {
 			return err
 		}
 	} else {
+		a.check.NotNull = slices.DeleteFunc(a.check.NotNull, a.provenNotNull)
 		if err := backfill.Validate(x.Ctx, cmp.Or[backfill.Host](a.rows, x.Rows()), t, &a.check); err != nil {
 			return err
 		}

@@ -298,6 +298,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 			return err
 		}
 	}
+	rowsStay := collation == c.Collation && widens(c.Type, typ) && onlyRelabels(e, a.old.MustOrdinal(c.Num)) && onlyStored(t, c)
 	c.Type, c.Collation, c.Storage, c.Compression = typ, collation, 0, 0
 	if err := tabledef.CheckKeyTypes(x, t, c); err != nil {
 		return err
@@ -332,11 +333,11 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 			}
 			index.ChooseLayout(ix)
 		}
-		if ix.Uses(c.Num) {
+		if ix.Uses(c.Num) && !rowsStay {
 			index.SetFormat(ix)
 		}
 	}
-	if err := tabledef.RebindStatistics(x, t, c.Num); err != nil {
+	if err := tabledef.RebindStatistics(x, t, c.Num); err != nil || rowsStay {
 		return err
 	}
 	a.rewrite, a.reason = true, a.reason|catalog.RewriteType
@@ -355,6 +356,44 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		a.converted = append(a.converted, c.Num)
 	}
 	return nil
+}
+
+// widens reports whether to is another type than from, which has all its values and stores them in the same way.
+func widens(from, to *types.T) bool {
+	textual := func(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar }
+	switch {
+	case from.Identical(to):
+		return false
+	case textual(from) && textual(to):
+		return to.Typmod < 0 || from.Typmod >= 0 && from.Typmod <= to.Typmod
+	case from.OID == types.OIDNumeric && to.OID == types.OIDNumeric:
+		precision, scale, limited := types.NumericPrecisionScale(from.Typmod)
+		toPrecision, toScale, toLimited := types.NumericPrecisionScale(to.Typmod)
+		return !toLimited || limited && scale == toScale && precision <= toPrecision
+	}
+	return false
+}
+
+// onlyRelabels reports whether a conversion is the column with an ordinal, or casts it to wider types.
+func onlyRelabels(e expr.Expr, ordinal int) bool {
+	if cast, ok := e.(*expr.Cast); ok {
+		return widens(cast.Arg.Type(), cast.T) && onlyRelabels(cast.Arg, ordinal)
+	}
+	ref, ok := e.(*expr.ColumnRef)
+	return ok && ref.Ordinal == ordinal
+}
+
+// onlyStored reports whether a table computes nothing from a column, and has it only in plain B-trees. A wider type could
+// otherwise select other functions or operator classes.
+func onlyStored(t *catalog.Table, c *catalog.Column) bool {
+	computes := func(k catalog.IndexColumn) bool { return k.Expr != nil }
+	for ix := range t.AllIndexes {
+		plain := ix.Method == "" && ix.Predicate == nil && ix.Constraint != catalog.ConstraintExclusion && !slices.ContainsFunc(ix.Columns, computes)
+		if ix.Uses(c.Num) && !plain {
+			return false
+		}
+	}
+	return c.Generated == nil && !slices.ContainsFunc(t.Checks, func(k catalog.Check) bool { return slices.Contains(k.Expr.Columns, c.Num) })
 }
 
 // keepsValues reports whether a conversion returns the values of the column with an ordinal, unless it fails.
@@ -452,6 +491,28 @@ func (a *Alteration) requireNotNull(c *catalog.Column) {
 		c.NotNull = true
 		a.check.NotNull = append(a.check.NotNull, c.Num)
 	}
+}
+
+// provenNotNull reports whether a valid check constraint has kept NULL out of a column so far.
+func (a *Alteration) provenNotNull(num catalog.AttNum) bool {
+	var proves func(e ast.Expr) bool
+	proves = func(e ast.Expr) bool {
+		switch e := e.(type) {
+		case *ast.And:
+			return slices.ContainsFunc(e.Args, proves)
+		case *ast.IsNull:
+			ref, ok := e.X.(*ast.ColumnRef)
+			return ok && e.Not && slices.Equal(ref.Parts, []string{a.old.Column(num).Name})
+		}
+		return false
+	}
+	return slices.ContainsFunc(a.old.Checks, func(k catalog.Check) bool {
+		if k.NotValid || !slices.Contains(k.Expr.Columns, num) {
+			return false
+		}
+		e, err := a.Txn.StoredTree(a.old, &k.Expr)
+		return err == nil && proves(e) // after an error, the rows decide
+	})
 }
 
 func checkDropNotNull(a *Alteration, act *ast.AlterAction, p position) error {

@@ -48,6 +48,11 @@ func retypeOnline(x *change.Txn, stmt *ast.AlterTable, t *catalog.Table) (done b
 			return true, err
 		}
 	}
+	if !a.rewrite {
+		if err := x.SchemaLock(t.ID); err != nil {
+			return true, err
+		}
+	}
 	if err := a.finish(); err != nil {
 		return true, err
 	}
