@@ -37,6 +37,7 @@ func (h routineSession) Enter(f *catalog.Function, e *exec.TriggerEvent, body fu
 		return err
 	}
 	in := s.Frame
+	in.Applying = false
 	if e != nil {
 		in.Firing = append(slices.Clip(in.Firing), e.Table.ID)
 		if e.Trigger.Type&catalog.TriggerBefore == 0 { // the statement has read all its rows

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
+	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -106,8 +107,12 @@ func (srv *Server) assemble(state *session.State) *Session {
 		BindContext: func(coll *catalog.Collection) *bind.Context { return s.planner.Context(coll, nil) },
 	})
 	s.routines = routine.NewRunner(&s.routineHost)
+	var triggers exec.Triggers = s.routines
+	if state.Args.Subscriber {
+		triggers = applyTriggers{s.routines, state}
+	}
 	s.planner, s.executor, s.past = srv.queries.NewSession(query.Config{
-		State: state, Access: s.access, Recorder: s.recorder, Views: s.views, Triggers: s.routines, TypeName: names.TypeName, NewScope: s.newScope,
+		State: state, Access: s.access, Recorder: s.recorder, Views: s.views, Triggers: triggers, TypeName: names.TypeName, NewScope: s.newScope,
 	})
 	s.advisory = advisory.New(state)
 	s.files = largeobject.NewFiles(state, s.access)

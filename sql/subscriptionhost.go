@@ -1,11 +1,14 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/replication/subscription"
@@ -93,12 +96,42 @@ func (a *applySession) Begin() (*catalog.Collection, error) {
 	if err := a.s.Ended(); err != nil {
 		return nil, err
 	}
-	// A deferred trigger would fire at the commit, outside of the frame of its table's owner.
-	if err := a.s.Query("BEGIN; SET CONSTRAINTS ALL IMMEDIATE"); err != nil {
+	if err := a.s.Query("BEGIN"); err != nil {
 		return nil, err
 	}
 	a.s.state.EnsureTxn()
 	return a.s.state.Txn.Catalog, nil
+}
+
+func (a *applySession) Defers() bool { return a.s.state.Txn.Deferred.Pending() }
+
+func (a *applySession) FireDeferred(tables []*catalog.Table) error {
+	s := a.s
+	if !slices.ContainsFunc(tables, func(t *catalog.Table) bool { return s.state.Txn.Deferred.PendingOn(t.ID) }) {
+		return nil
+	}
+	s.beginStatement()
+	defer s.state.Ctx.Finish()
+	return s.executor.CheckDeferred((*exec.Deferred).Check)
+}
+
+// applyRole returns the role as which a subscription writes a table. The statement evaluates expressions of the table and of all its
+// partitions. So the role must have no rights that one of their owners lacks.
+func applyRole(coll *catalog.Collection, t *catalog.Table) catalog.ID {
+	rights, family := coll.Rights(), coll.WithPartitions(t)
+	role := t.OwnerID()
+	gains := func(p *catalog.Table) bool {
+		return !rights.HasRightsOf(p.OwnerID(), role) || rights.IsSuperuser(role) && !rights.IsSuperuser(p.OwnerID())
+	}
+	for _, p := range family {
+		if gains(p) {
+			role = p.OwnerID()
+		}
+	}
+	if slices.ContainsFunc(family, gains) {
+		return session.NoRole
+	}
+	return role
 }
 
 func (a *applySession) Prepare(t *catalog.Table, text string, params []*types.T) (subscription.Statement, error) {
@@ -107,9 +140,9 @@ func (a *applySession) Prepare(t *catalog.Table, text string, params []*types.T)
 		return nil, err
 	}
 	s, ps := a.s, &preparedStatement{text: text, stmt: &st, declared: params}
-	role := s.state.LoginUserID
+	role, generation := s.state.LoginUserID, uint64(0)
 	if t != nil {
-		role, ps.exemptTable = t.OwnerID(), t.ID
+		role, ps.exemptTable = 0, t.ID
 	}
 	return func(formats []int16, values [][]byte) error {
 		if err := s.Ended(); err != nil {
@@ -119,8 +152,14 @@ func (a *applySession) Prepare(t *catalog.Table, text string, params []*types.T)
 		defer s.endActivity()
 		s.beginStatement()
 		defer s.state.Ctx.Finish()
+		if coll := s.state.Catalog(); t != nil && (role == 0 || generation != coll.Generation()) {
+			generation = coll.Generation()
+			role = applyRole(coll, cmp.Or(coll.Table(t.ID), t))
+		}
 		// The frame also covers the conversion of the values, which evaluates the checks of domains.
-		return s.state.Maintain(role, func() error {
+		frame := s.state.WithRole(role, session.Restricted, s.state.Frame)
+		frame.Applying = true
+		return s.state.Within(frame, nil, func() error {
 			if ps.compiled == nil && bind.Handles(st.AST) {
 				if err := s.prepared.compile(ps); err != nil {
 					return err
@@ -133,6 +172,52 @@ func (a *applySession) Prepare(t *catalog.Table, text string, params []*types.T)
 			return s.advancePortal(&s.portals.unnamed, 0, execution{extended: true})
 		})
 	}, nil
+}
+
+// applyTriggers implements exec.Triggers for an applySession. Each trigger runs in a security-restricted operation, also at the
+// commit.
+type applyTriggers struct {
+	next  exec.Triggers
+	state *session.State
+}
+
+// role returns the role of a trigger. For a change of the subscription, it is the owner of the table for which the trigger was
+// created. For a statement of a function, it is the role of this statement.
+func (a applyTriggers) role(e *exec.TriggerEvent) catalog.ID {
+	if e.Role != 0 || !a.state.Applying {
+		return cmp.Or(e.Role, a.state.UserID)
+	}
+	t := e.Table
+	for g := e.Trigger; g.Parent != 0; {
+		parent := a.state.Catalog().Table(t.Parent)
+		if parent == nil {
+			break
+		}
+		i := slices.IndexFunc(parent.Triggers, func(above catalog.Trigger) bool { return above.OID == g.Parent })
+		if i < 0 {
+			break
+		}
+		t, g = parent, &parent.Triggers[i]
+	}
+	return t.OwnerID()
+}
+
+func (a applyTriggers) PinRole(e *exec.TriggerEvent) { e.Role = a.role(e) }
+
+func (a applyTriggers) Wants(e *exec.TriggerEvent) (wants bool, err error) {
+	err = a.state.Maintain(a.role(e), func() error {
+		wants, err = a.next.Wants(e)
+		return err
+	})
+	return wants, err
+}
+
+func (a applyTriggers) Fire(e *exec.TriggerEvent) (row types.Row, err error) {
+	err = a.state.Maintain(a.role(e), func() error {
+		row, err = a.next.Fire(e)
+		return err
+	})
+	return row, err
 }
 
 // applyClient provides the data of COPY for an applySession.

@@ -53,8 +53,8 @@ func (d *Deferred) Pending() bool {
 	return len(d.checks)+len(d.actions)+len(d.uniques)+len(d.triggers) > 0
 }
 
-// events returns the number of deferred checks and triggers that may call functions or take locks.
-func (d *Deferred) events() int { return len(d.checks) + len(d.actions) + len(d.triggers) }
+// events returns the number of deferred checks that may call functions or take locks.
+func (d *Deferred) events() int { return len(d.checks) + len(d.actions) }
 
 // PendingOn reports whether there are pending checks or triggers of a table.
 func (d *Deferred) PendingOn(table catalog.ID) bool {

@@ -20,6 +20,12 @@ type Triggers interface {
 	Fire(e *TriggerEvent) (types.Row, error)
 }
 
+// rolePinner is implemented by Triggers that may defer an event in a security-restricted operation.
+type rolePinner interface {
+	// PinRole sets e.Role. It is called when the event happens.
+	PinRole(e *TriggerEvent)
+}
+
 // TriggerEvent is an event for which a trigger fires.
 type TriggerEvent struct {
 	Table   *catalog.Table
@@ -30,6 +36,8 @@ type TriggerEvent struct {
 	Old, Row types.Row
 	// Changed is set for AFTER triggers.
 	Changed *ChangedRows
+	// Role is the role as which a deferred trigger runs, or 0 for the role that is current when it fires.
+	Role catalog.ID
 }
 
 // ChangedRows holds the transition tables of a statement for one table and kind of change. It keeps rows only if a trigger uses
@@ -163,12 +171,29 @@ func (w *writer) afterRow(event catalog.TriggerType, old, row types.Row) error {
 		}
 		e.Old, e.Row = was, is
 		if k := g.Constraint; k != nil && w.r.defers(k.OID, k.Deferrable, k.Deferred) {
-			c.Deferred.triggers = append(c.Deferred.triggers, e)
+			if err := c.deferTrigger(e); err != nil {
+				return err
+			}
 		} else {
 			w.r.writes.events = append(w.r.writes.events, e)
 		}
 	}
 	return nil
+}
+
+// deferTrigger leaves an event to the end of the transaction.
+func (c *Context) deferTrigger(e TriggerEvent) error {
+	if p, ok := c.Triggers.(rolePinner); ok {
+		p.PinRole(&e)
+	} else if c.Restricted {
+		return errDeferredInRestricted()
+	}
+	c.Deferred.triggers = append(c.Deferred.triggers, e)
+	return nil
+}
+
+func errDeferredInRestricted() error {
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot fire deferred trigger within security-restricted operation")
 }
 
 // begun returns the ChangedRows that already exist for a table and kind of change, or nil if there are none. For example, there

@@ -127,7 +127,7 @@ func (s *writeSet) finish() error {
 		return err
 	}
 	if s.r.c.Restricted && s.r.c.Deferred.events() > s.deferred {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot fire deferred trigger within security-restricted operation")
+		return errDeferredInRestricted()
 	}
 	return s.fireAfter()
 }

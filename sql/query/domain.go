@@ -80,16 +80,22 @@ type domainChecks struct {
 	conditions []expr.Expr
 	generation uint64
 	role       catalog.ID
+	// applying is session.Frame.Applying, which waives some privileges.
+	applying bool
 }
 
 // conditions returns the bound constraints of t.
 func (c domains) conditions(t *types.T) ([]expr.Expr, error) {
 	coll := c.state.Catalog()
 	generation := coll.Generation()
-	if k, ok := t.Domain.Compiled.Load().(*domainChecks); ok && k.generation == generation && k.role == c.state.UserID && !coll.HasChanges() {
+	if k, ok := t.Domain.Compiled.Load().(*domainChecks); ok && k.generation == generation && k.role == c.state.UserID && k.applying == c.state.Applying &&
+		!coll.HasChanges() {
 		return k.conditions, nil
 	}
 	pc := c.planner.Context(coll, nil)
+	if c.state.Applying {
+		pc.Auth.MayExecute = c.planner.mayExecuteReplicated
+	}
 	pc.Auth.Skip |= bind.Privileges | bind.Policies
 	bound := make([]expr.Expr, len(t.Domain.Checks))
 	for i, k := range t.Domain.Checks {
@@ -106,7 +112,7 @@ func (c domains) conditions(t *types.T) ([]expr.Expr, error) {
 		}
 	}
 	if !coll.HasChanges() {
-		t.Domain.Compiled.Store(&domainChecks{bound, generation, c.state.UserID})
+		t.Domain.Compiled.Store(&domainChecks{bound, generation, c.state.UserID, c.state.Applying})
 	}
 	return bound, nil
 }

@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -31,8 +32,8 @@ func (pl *Planner) CompileReplicated(st ast.Statement, declared []*types.T, targ
 // ContextExempting is like Context, but the statement needs no privileges on one table or its schema, and ignores its policies.
 // exempt is the ID of this table, or 0 for none.
 //
-// All other checks remain, because the statement includes the defaults and constraints of the table, which its owner has written.
-// The statements of functions and triggers get their own contexts.
+// The statement also needs no EXECUTE on functions that give it no rights. All other checks remain, because it includes the defaults
+// and constraints of the table, which its owner has written. The statements of functions and triggers get their own contexts.
 func (pl *Planner) ContextExempting(coll *catalog.Collection, declared []*types.T, exempt catalog.ID) *bind.Context {
 	pc := pl.Context(coll, declared)
 	if exempt == 0 {
@@ -51,7 +52,25 @@ func (pl *Planner) ContextExempting(coll *catalog.Collection, declared []*types.
 		}
 		return pl.access.Policies(t, role)
 	}
+	pc.Auth.MayExecute = pl.mayExecuteReplicated
 	return pc
+}
+
+// mayExecuteReplicated implements bind.Authorizer.MayExecute for the expressions that a subscription's statement evaluates.
+func (pl *Planner) mayExecuteReplicated(f *catalog.Function, role catalog.ID) error {
+	if givesNoRights(f) {
+		return nil
+	}
+	return pl.access.MayExecute(f, role)
+}
+
+// givesNoRights reports whether any role could get the effect of a function from a copy of its source, which is public. Stored trees
+// find their objects without the privilege USAGE on a schema, so the function's trees must not depend on any.
+func givesNoRights(f *catalog.Function) bool {
+	trees := f.Standard != 0 || slices.ContainsFunc(f.Params, func(p catalog.FunctionParam) bool { return p.Default != nil })
+	return (f.Language == catalog.LanguageSQL || f.Language == catalog.LanguagePLpgSQL) && f.ID >= catalog.FirstUserID &&
+		!f.SecurityDefiner && f.Aggregate == nil && !(trees && len(f.DependsOn) > 0) &&
+		!slices.ContainsFunc(f.Settings, func(p catalog.Param) bool { return p.Name != "search_path" })
 }
 
 // exemptingRelations finds one table by its qualified name, even if the role may not use its schema.

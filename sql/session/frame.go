@@ -36,6 +36,8 @@ type Frame struct {
 	Stable bool
 	// MayEndTransaction means that the code may execute COMMIT and ROLLBACK.
 	MayEndTransaction bool
+	// Applying means that the running statement is that of a subscription, and not one of a function that it calls.
+	Applying bool
 	// Firing are the tables whose triggers are running. The innermost is last.
 	Firing []catalog.ID
 	// Event is the event of the innermost running event trigger, or nil.
@@ -127,7 +129,7 @@ func (s *State) WithRole(role catalog.ID, more Limits, f Frame) Frame {
 	if role == f.UserID {
 		return f
 	}
-	f.User, f.UserID = "", noRole
+	f.User, f.UserID = "", NoRole
 	if r, ok := s.Catalog().ByID(role).(*catalog.Role); ok {
 		f.User, f.UserID = r.Name, r.ID
 	}
@@ -158,8 +160,8 @@ func (s *State) mayChangeRole(setting string) error {
 	return nil
 }
 
-// noRole is the ID of a current role that the session may no longer use. It has only the privileges of PUBLIC.
-const noRole = ^catalog.ID(0)
+// NoRole is the ID of a current role that the session may no longer use. It has only the privileges of PUBLIC.
+const NoRole = ^catalog.ID(0)
 
 // IsSuperuser reports whether the session's current role is a superuser.
 func (s *State) IsSuperuser() bool { return s.Catalog().Rights().IsSuperuser(s.UserID) }
@@ -177,11 +179,11 @@ func (s *State) UseRole() {
 		coll := s.Catalog()
 		s.SessionUserID = catalog.ID(now.sessionUser.OID)
 		if !s.mayAuthorize(s.SessionUserID) {
-			s.SessionUserID = noRole
+			s.SessionUserID = NoRole
 		}
 		s.ClientRoleID = cmp.Or(catalog.ID(now.role.OID), s.SessionUserID)
 		if !MayAssume(coll, s.SessionUserID, s.ClientRoleID) {
-			s.ClientRoleID = noRole // not the session user, which may have more rights than the client intends to use
+			s.ClientRoleID = NoRole // not the session user, which may have more rights than the client intends to use
 		}
 		s.Eval.SessionUser, s.clientRole = coll.Rights().RoleName(s.SessionUserID), coll.Rights().RoleName(s.ClientRoleID)
 		s.Vars.AssignInternal("is_superuser", settings.OnOff(coll.Rights().IsSuperuser(s.ClientRoleID)))

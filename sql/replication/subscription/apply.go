@@ -169,7 +169,7 @@ func (p *applier) handle(ctx context.Context, m *message) error {
 		return nil
 	}
 	if len(p.stream.messages) == 0 || b.changes >= batchChangesMax || time.Since(b.began) >= batchTimeMax || b.coll.HasChanges() ||
-		p.last <= p.singleUntil {
+		p.last <= p.singleUntil || p.session.Defers() { // deferred triggers fire at the end of their own remote transaction
 		return p.describe(p.commit(ctx))
 	}
 	return nil
@@ -290,9 +290,6 @@ func (p *applier) change(ctx context.Context, m *message) error {
 	}
 	b := &p.batch
 	if r.target == nil {
-		if err := checkPartitions(b.coll, r.table); err != nil {
-			return err
-		}
 		if r.target, err = newTarget(p.session, r.remoteTable, r.table); err != nil {
 			return err
 		}
@@ -354,6 +351,7 @@ func (p *applier) flush() error {
 // tables that the publisher has not named.
 func (p *applier) truncate(ctx context.Context, m *message) error {
 	var tables []string
+	var emptied []*catalog.Table
 	for _, oid := range m.relations {
 		r, err := p.relation(ctx, oid)
 		if err != nil {
@@ -361,9 +359,13 @@ func (p *applier) truncate(ctx context.Context, m *message) error {
 		}
 		if r != nil {
 			tables = append(tables, from(r.table, r.name))
+			emptied = append(emptied, p.batch.coll.WithPartitions(r.table)...)
 		}
 	}
 	if err := p.flush(); err != nil || tables == nil {
+		return err
+	}
+	if err := p.session.FireDeferred(emptied); err != nil { // TRUNCATE refuses tables with pending triggers
 		return err
 	}
 	text := "TRUNCATE " + strings.Join(tables, ", ")

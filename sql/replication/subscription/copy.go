@@ -101,9 +101,6 @@ func (a *attempt) copyTable(ctx context.Context, p *Publisher, s Session, id cat
 		return s.Commit()
 	}
 	name := catalog.Name{Schema: coll.SchemaName(t.Schema), Name: t.Name}
-	if err := checkPartitions(coll, t); err != nil {
-		return err
-	}
 	if err := a.copyRows(ctx, p, s, t, name); err != nil {
 		return fmt.Errorf("copy of table \"%s.%s\": %w", name.Schema, name.Name, err)
 	}

@@ -39,7 +39,11 @@
 // Only superusers own subscriptions. The owner of a table controls code that runs when the table is written: triggers, defaults,
 // checks and index expressions. So each statement runs as the table's owner and in a security-restricted operation, as in
 // PostgreSQL 16. But the authority to write the rows comes from the superuser. So the statement itself needs no privileges on its
-// table or the table's schema, and ignores the table's policies. The owner's code has no such exemption.
+// table or the table's schema, and ignores the table's policies. The owner's code has no such exemption. The statement
+// may also call functions without EXECUTE, if the owner could get the same effect from a copy of their source.
+//
+// Partitions can have other owners than their table. The statement then runs as the owner whose rights all the others have, or with
+// the rights of PUBLIC if there is none. Each trigger runs as the owner of the table for which it was created, also if it is deferred.
 //
 // The protocol is described in the chapters "Streaming Replication Protocol" and "Logical Replication Message Formats" of
 // PostgreSQL's manual.

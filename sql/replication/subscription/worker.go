@@ -29,9 +29,11 @@ type Session interface {
 	// Begin begins a transaction, and returns its catalog.
 	Begin() (*catalog.Collection, error)
 	Commit() error
-	// Prepare prepares a statement that writes t. It runs as the owner of t, in a security-restricted operation. It needs no
-	// privileges on t or its schema, and ignores the policies of t. It also ignores rules and, except for COPY, statement-level
-	// triggers. It may set identity columns. t is nil for TRUNCATE, which runs as the owner of the subscription.
+	// Defers reports whether triggers wait for the commit. FireDeferred fires them now if one belongs to one of the tables.
+	Defers() bool
+	FireDeferred(tables []*catalog.Table) error
+	// Prepare prepares a statement that writes t. The package comment has its privileges. It ignores rules and, except for COPY,
+	// statement-level triggers. It may set identity columns. t is nil for TRUNCATE, which runs as the owner of the subscription.
 	Prepare(t *catalog.Table, text string, params []*types.T) (Statement, error)
 	// SetInput sets the data for the next COPY FROM STDIN.
 	SetInput(r io.Reader)
@@ -117,21 +119,6 @@ func use(ctx context.Context, coll *catalog.Collection, find func() (*catalog.Ta
 			return t, err
 		}
 	}
-}
-
-// checkPartitions returns an error if the code of an ordinary role would run as a superuser. Rows are written to a partition
-// with the rights of the owner of the partitioned table.
-func checkPartitions(coll *catalog.Collection, t *catalog.Table) error {
-	if !t.Partitioned() || !coll.Rights().IsSuperuser(t.OwnerID()) {
-		return nil
-	}
-	for _, p := range coll.WithPartitions(t) {
-		if !coll.Rights().IsSuperuser(p.OwnerID()) {
-			return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot replicate into table %q of a superuser, because an ordinary role owns its partition %q",
-				t.Name, p.Name).WithHint("Give the table and its partitions the same owner.")
-		}
-	}
-	return nil
 }
 
 // Target returns the local table for a published one.
