@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -96,8 +97,9 @@ func isFrozenError(err error) bool { return errors.Is(err, errFrozen) }
 // expect is the generation that the caller has seen, or 0 for any. If the generation differs, Split returns a RangeMismatchError.
 // Other errors are those of Send.
 func (r *Replica) Split(ctx context.Context, key keys.Key, newRange keys.RangeID, expect uint64) (left, right *kv.RangeDescriptor, err error) {
-	early, err := r.countEarly(key)
-	if err != nil {
+	early := &earlyCount{key: key}
+	defer r.counting.CompareAndSwap(early, nil)
+	if err := r.countEarly(ctx, expect, early); err != nil {
 		return nil, nil, err
 	}
 	p, err := r.runExclusive(ctx, expect, true, func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error) {
@@ -120,7 +122,7 @@ func (r *Replica) Split(ctx context.Context, key keys.Key, newRange keys.RangeID
 		}
 		s.Right.NextReplicaID = keys.ReplicaID(len(d.Replicas) + 1)
 		var err error
-		if s.RightStats, err = r.rightStats(d, key, early); err != nil {
+		if s.RightStats, err = r.rightStats(d, early); err != nil {
 			return nil, err
 		}
 		return &command{kind: cmdSplit, trigger: s.encode(nil)}, nil
@@ -138,40 +140,76 @@ func (r *Replica) Split(ctx context.Context, key keys.Key, newRange keys.RangeID
 // Counting takes about 0.1 s per 64 MB on an idle machine.
 const exactSplitBytes = 4 << 20
 
-// earlyCount has the statistics of a range and of the right side of its split, from before the split has stopped the requests.
+// earlyCount counts the right side of a split while the range serves requests. It is the sum of a snapshot and the later writes.
 type earlyCount struct {
+	key keys.Key
+	// generation and term are those of the snapshot. generation is 0 if there was none.
 	generation uint64
-	all, right Stats
+	term       raftgroup.Term
+
+	mu    sync.Mutex
+	right Stats
 }
 
-// countEarly counts the data from key on while the range serves requests. It returns nil for a small range, and if the split will fail.
-func (r *Replica) countEarly(key keys.Key) (*earlyCount, error) {
-	d, all := r.desc.Load(), r.Stats()
-	if d == nil || !d.Contains(key) || all.Bytes() <= exactSplitBytes {
+// countEarly begins the count of a large range. It stops the requests only to take the snapshot.
+func (r *Replica) countEarly(ctx context.Context, expect uint64, c *earlyCount) error {
+	if all := r.Stats(); all.Bytes() <= exactSplitBytes {
+		return nil
+	}
+	var snap *storage.Snapshot
+	var end keys.Key
+	_, err := r.runExclusive(ctx, expect, true, func(d *kv.RangeDescriptor, _ hlc.Timestamp) (*command, error) {
+		if d.Contains(c.key) && r.counting.CompareAndSwap(nil, c) {
+			snap, end, c.generation, c.term = r.cfg.Engine.NewSnapshot(), d.End, d.Generation, r.Lease().Term
+		}
 		return nil, nil
+	})
+	if snap == nil {
+		return err
 	}
-	right, err := mvcc.ComputeStats(r.cfg.Engine, key, d.End)
-	return &earlyCount{d.Generation, all, right}, err
+	right, err := mvcc.ComputeStats(snap, c.key, end)
+	c.add(right)
+	return errors.Join(err, snap.Close())
 }
 
-// rightStats returns the statistics of [key, d.End). It divides the changes since an early count between both sides, in proportion to
-// their sizes. The number of intents is always exact, because readers rely on it.
-func (r *Replica) rightStats(d *kv.RangeDescriptor, key keys.Key, early *earlyCount) (Stats, error) {
-	if early == nil || early.generation != d.Generation {
-		return mvcc.ComputeStats(r.cfg.Engine, key, d.End)
+func (c *earlyCount) add(s Stats) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.right.Add(s)
+}
+
+// written counts a request that has been applied and still has its latches. If it writes both sides, the result is an estimate.
+func (c *earlyCount) written(req *Request) {
+	var all, right int64
+	for i := range req.Batch.Ops {
+		if o := &req.Batch.Ops[i]; o.Kind.IsWrite() {
+			all++
+			if bytes.Compare(o.Key, c.key) >= 0 {
+				right++
+			}
+		}
 	}
-	since := r.Stats()
-	since.Sub(early.all)
-	share := min(float64(early.right.Bytes())/float64(early.all.Bytes()), 1)
-	part := func(n int64) int64 { return int64(share * float64(n)) }
-	right := early.right
-	right.Add(Stats{
-		Keys: part(since.Keys), Versions: part(since.Versions), Tombstones: part(since.Tombstones),
-		KeyBytes: part(since.KeyBytes), ValueBytes: part(since.ValueBytes), RangeTombstones: part(since.RangeTombstones),
+	if right == 0 {
+		return
+	}
+	s, part := &req.Stats, func(n int64) int64 { return n * right / all }
+	c.add(Stats{
+		Keys: part(s.Keys), Versions: part(s.Versions), Tombstones: part(s.Tombstones),
+		KeyBytes: part(s.KeyBytes), ValueBytes: part(s.ValueBytes), RangeTombstones: part(s.RangeTombstones),
 	})
-	intents, err := mvcc.CountIntents(r.cfg.Engine, key, d.End)
-	right.Intents, right.IntentBytes = intents.Intents, intents.IntentBytes
-	return right, err
+}
+
+// rightStats returns the statistics of [c.key, d.End). The caller has latched all keys. The number of intents is always exact, because
+// readers rely on it.
+func (r *Replica) rightStats(d *kv.RangeDescriptor, c *earlyCount) (Stats, error) {
+	if c.generation == 0 || c.generation != d.Generation || c.term != r.Lease().Term {
+		return mvcc.ComputeStats(r.cfg.Engine, c.key, d.End)
+	}
+	intents, err := mvcc.CountIntents(r.cfg.Engine, c.key, d.End)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.right.Intents, c.right.IntentBytes = intents.Intents, intents.IntentBytes
+	return c.right, err
 }
 
 // FindSplitKey returns a key that splits the range into two parts of about equal size. It returns nil if the range cannot be

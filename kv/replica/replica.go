@@ -42,6 +42,9 @@ type Replica struct {
 	// command that may have moved keys to another range.
 	refuse atomic.Pointer[refusal]
 
+	// counting is set while a split counts the data of its right side.
+	counting atomic.Pointer[earlyCount]
+
 	// shape is odd while a split or a Raft snapshot changes which data the replica has. See reshape.
 	shape atomic.Uint64
 

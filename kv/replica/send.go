@@ -194,7 +194,11 @@ func (r *Replica) complete(ctx context.Context, req *Request) error {
 		}
 		return nil
 	}
-	return req.Batch.Step("replicate", func() error { return r.propose(ctx, req) })
+	err := req.Batch.Step("replicate", func() error { return r.propose(ctx, req) })
+	if c := r.counting.Load(); c != nil && err == nil {
+		c.written(req)
+	}
+	return err
 }
 
 func (req *Request) resetWrites() {

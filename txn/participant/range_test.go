@@ -565,14 +565,23 @@ func TestLargeBatchStaysAboveReads(t *testing.T) {
 	}
 }
 
-// TestSplitOfLargeRange checks the statistics of a range that is counted before the split stops its requests.
+// TestSplitOfLargeRange checks the statistics of a range that is counted before the split stops its requests. Both sides are
+// written meanwhile.
 func TestSplitOfLargeRange(t *testing.T) {
 	c := newCluster(t)
 	for k := 'a'; k <= 'z'; k++ {
 		c.put(string(k), strings.Repeat("v", 200<<10))
 	}
-	_, _, err := c.ranges[0].Split(bg, key("h"), 9, 1)
-	require.NoError(t, err)
+	left, done := c.ranges[0], make(chan error, 1)
+	go func() {
+		_, _, err := left.Split(bg, key("h"), 9, 1)
+		done <- err
+	}()
+	for i := 0; len(done) == 0; i++ {
+		k := key([]string{"a", "z", "z"}[i%3] + strconv.Itoa(i))
+		_ = left.Send(bg, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: k, Value: []byte("v")}}}) // the key may have left the range
+	}
+	require.NoError(t, <-done)
 	for _, r := range c.ranges {
 		stats, err := mvcc.ComputeStats(c.engine, r.Desc().Start, r.Desc().End)
 		require.NoError(t, err)
