@@ -204,8 +204,22 @@ func (a applyTriggers) role(e *exec.TriggerEvent) catalog.ID {
 
 func (a applyTriggers) PinRole(e *exec.TriggerEvent) { e.Role = a.role(e) }
 
+// run runs fn as the role of a trigger. Code of another role may have changed the settings, such as the search path, and could
+// thereby choose the functions that the trigger calls. So a change of the role resets them until fn returns.
+func (a applyTriggers) run(e *exec.TriggerEvent, fn func() error) error {
+	s, role := a.state, a.role(e)
+	if role == s.UserID {
+		return s.Maintain(role, fn)
+	}
+	return s.Maintain(role, func() error {
+		s.Vars.ResetAll()
+		s.SetPath(s.Txn.Catalog)
+		return fn()
+	})
+}
+
 func (a applyTriggers) Wants(e *exec.TriggerEvent) (wants bool, err error) {
-	err = a.state.Maintain(a.role(e), func() error {
+	err = a.run(e, func() error {
 		wants, err = a.next.Wants(e)
 		return err
 	})
@@ -213,7 +227,7 @@ func (a applyTriggers) Wants(e *exec.TriggerEvent) (wants bool, err error) {
 }
 
 func (a applyTriggers) Fire(e *exec.TriggerEvent) (row types.Row, err error) {
-	err = a.state.Maintain(a.role(e), func() error {
+	err = a.run(e, func() error {
 		row, err = a.next.Fire(e)
 		return err
 	})
