@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -206,5 +207,53 @@ func TestRetypeUnderLock(t *testing.T) {
 		exec(t, s, "CREATE TABLE x (k bigint REFERENCES t, other bigint); INSERT INTO x VALUES (7, -7)")
 		_, err := s.Exec(t.Context(), "ALTER TABLE x ALTER k TYPE bigint USING other")
 		require.Equal(t, "23503", SQLState(err))
+	})
+}
+
+// TestRetypeAndNewDependents creates objects that forbid the change of a type, around its copy. Only one of both may succeed.
+func TestRetypeAndNewDependents(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		s, older, other := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 1")
+		exec(t, other, "SET lock_timeout = '500ms'")
+		const statement = "ALTER TABLE t ALTER n TYPE text"
+		reset := func() {
+			exec(t, s, `DROP SCHEMA public CASCADE; CREATE SCHEMA public; CREATE TABLE o (k int);
+				CREATE TABLE t (k int PRIMARY KEY, n int UNIQUE); INSERT INTO t SELECT i, i FROM generate_series(1, 1001) i`)
+		}
+		for _, create := range []string{
+			"CREATE VIEW v AS SELECT n FROM t",
+			"CREATE FUNCTION f() RETURNS int RETURN (SELECT max(n) FROM t)",
+			"CREATE POLICY p ON o USING (k IN (SELECT n FROM t))",
+			"CREATE TABLE x (r t)",
+			"CREATE TABLE x (n int REFERENCES t (n))",
+		} {
+			reset()
+			var created error
+			changed := besideRetype(t, s, older, statement, func() { _, created = other.Exec(t.Context(), create) })
+			assert.NotEqual(t, created == nil, changed == nil, "%s: %v, %v", create, created, changed)
+
+			reset()
+			exec(t, other, "BEGIN; "+create+"; PREPARE TRANSACTION 'p'")
+			assert.Error(t, besideRetype(t, s, older, statement, func() { exec(t, other, "COMMIT PREPARED 'p'") }), "prepared: %s", create)
+		}
+	})
+}
+
+// TestOnlineRetypeOfKeyAlone changes a table whose rows have nothing but their key, to a domain that others try to restrict.
+func TestOnlineRetypeOfKeyAlone(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		s, older, writer := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
+		exec(t, s, "CREATE DOMAIN d AS bigint; CREATE TABLE t (k int PRIMARY KEY); INSERT INTO t SELECT 10 * generate_series(1, 1001)")
+		err := besideRetype(t, s, older, "ALTER TABLE t ALTER k TYPE int USING k / 10", func() { exec(t, writer, "INSERT INTO t VALUES (11)") })
+		require.Equal(t, "23505", SQLState(err))
+		require.NoError(t, besideRetype(t, s, older, "ALTER TABLE t ALTER k TYPE d", func() {
+			exec(t, writer, "INSERT INTO t VALUES (1); DELETE FROM t WHERE k > 20; SET lock_timeout = '500ms'")
+			_, err := writer.Exec(t.Context(), "ALTER DOMAIN d ADD CHECK (VALUE < 0)")
+			assert.Equal(t, "55P03", SQLState(err))
+		}))
+		require.Equal(t, [][]string{{"1"}, {"10"}, {"11"}, {"20"}}, exec(t, s, "SELECT k FROM t ORDER BY k"))
 	})
 }

@@ -43,7 +43,7 @@ type Follower struct {
 	encoders        []*indexEncoder
 	convert         func(old types.Row) (types.Row, error)
 	old             types.Row
-	// batch has the entries that have not been written yet. size is their number of bytes.
+	// batch has the entries that have not been written yet. size is their number of bytes, including the old rows.
 	batch []entry
 	size  int
 }
@@ -123,6 +123,7 @@ func (f *Follower) pass(ctx context.Context, upTo hlc.Timestamp, version func(wa
 		if from.value == nil {
 			return nil
 		}
+		f.size += len(from.value)
 		return f.entries(from, func(e entry, _ func() error) error {
 			e.key, e.value = bytes.Clone(e.key), bytes.Clone(e.value)
 			f.batch, f.size = append(f.batch, e), f.size+len(e.key)+len(e.value)

@@ -36,6 +36,9 @@ func retypeOnline(x *change.Txn, stmt *ast.AlterTable, t *catalog.Table) (done b
 		return false, err
 	}
 	a.Txn, a.unlocked = x, true
+	if err := x.AwaitPrepared(t.ID); err != nil { // one of them may have created a column of the table's row type
+		return true, err
+	}
 	// Otherwise, others could add a label to an enum and write it. The conversion would not know this label.
 	if err := x.Catalog.KeepTypes(x.Ctx, a.T); err != nil {
 		return true, err
@@ -47,6 +50,10 @@ func retypeOnline(x *change.Txn, stmt *ast.AlterTable, t *catalog.Table) (done b
 		if err := a.run(act, stmt.Only); err != nil {
 			return true, err
 		}
+	}
+	// Otherwise, others could add a constraint to a new domain. They would not verify the column.
+	if err := x.Catalog.KeepTypes(x.Ctx, a.T); err != nil {
+		return true, err
 	}
 	if !a.rewrite {
 		if err := x.SchemaLock(t.ID); err != nil {
