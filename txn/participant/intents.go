@@ -88,7 +88,7 @@ func (e *evaluation) mayOverwrite(o *kv.Op, found *locktable.Status) error {
 		var i *mvcc.Intent
 		if i, err = mvcc.GetIntent(e.c, o.Key); i != nil && i.Txn.ID != t.ID {
 			if before := e.p.committedFor(i); before != nil {
-				n.TS = max(n.TS, before.WriteTS)
+				n.TS, n.HasVersions = max(n.TS, before.WriteTS), true
 			}
 		}
 	}
@@ -97,7 +97,7 @@ func (e *evaluation) mayOverwrite(o *kv.Op, found *locktable.Status) error {
 		return err
 	case o.Lock != kv.LockNone && n.TS > o.TS && !invariant.Mutated(invariant.ForgetLocks):
 		return lockLost(o.Key, n.TS)
-	case o.Lock == kv.LockNone && n.TS > t.ReadTS:
+	case o.Lock == kv.LockNone && changedSince(n, t.ReadTS):
 		return e.tooOld(o.Key, n.TS)
 	}
 	return nil

@@ -59,7 +59,7 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 			if n, err = e.c.Newest(o.Key); err != nil {
 				return err
 			}
-			if t.Isolation == kv.RepeatableRead && n.TS > t.ReadTS && !locks(end, o.Key) {
+			if t.Isolation == kv.RepeatableRead && changedSince(n, t.ReadTS) && !locks(end, o.Key) {
 				return e.tooOld(o.Key, n.TS)
 			}
 		}
@@ -169,6 +169,9 @@ func (e *evaluation) recordAllowsCommit(anchor keys.Key, sent hlc.Timestamp) (ex
 	}
 	return true, &kv.TxnAbortedError{ID: t.ID, Reason: "its record is " + rec.Status.String()}
 }
+
+// changedSince reports whether a key has changed after ts. A range tombstone does not change a key that has never existed.
+func changedSince(n mvcc.Newest, ts hlc.Timestamp) bool { return n.HasVersions && n.TS > ts }
 
 // tooOld returns the error for a write over a version that the snapshot does not see.
 func (e *evaluation) tooOld(key keys.Key, ts hlc.Timestamp) error {

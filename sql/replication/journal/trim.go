@@ -12,7 +12,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
-// trimAge is the age from which Trim deletes records. Few transactions still write among them.
+// trimAge is the age from which Trim deletes records. Few transactions still write among them. Their records get
+// later timestamps than the tombstone.
 const trimAge = time.Minute
 
 // Trim deletes the old records of all databases. It leaves those of a database alone while an open transaction has intents among them.
