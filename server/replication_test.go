@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 // This file tests replication connections and slots with the client library pglogrepl. spanlitetest/suite/crashtest has the test with a
@@ -516,9 +517,15 @@ func TestDropDatabaseWithActiveSlot(t *testing.T) {
 func TestSlotGetsRestoredRows(t *testing.T) {
 	t.Parallel()
 	ctx, dir := t.Context(), t.TempDir()
-	c := connectTo(t, ctx, startNode(t, inMemory()))
+	n := startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
 	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS k")
 	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+	c.must(ctx, fmt.Sprintf("RESTORE TABLE t AS unfollowed FROM '%s'", dir))
+	db, _ := n.Catalog()
+	require.NoError(t, catalog.ScanAll(ctx, catalog.PastTxn{Sender: db, At: db.Now()}, catalog.SystemSpan(catalog.SysJournal), func(key, _ []byte) error {
+		return fmt.Errorf("a database without slots has the record %x", key)
+	}))
 	c.must(ctx, "DROP TABLE t")
 	c.must(ctx, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
 	c.must(ctx, fmt.Sprintf("RESTORE TABLE t FROM '%s'", dir))

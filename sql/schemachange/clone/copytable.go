@@ -336,14 +336,25 @@ func (c *tableCopy) finish() error {
 		if err := c.checkDomains(from, to); err != nil {
 			return err
 		}
-		// Subscribers still have the rows of a table that was only dropped. Those from a backup are new to them.
-		if !c.past && to.Publishable() && !to.Partitioned() {
-			if err := journal.PutLoad(c.x.Ctx, c.x.Catalog.Txn(), c.x.Node.Config.DB, to); err != nil {
-				return err
-			}
+		if err := c.recordLoad(to); err != nil {
+			return err
 		}
 	}
 	return c.link()
+}
+
+// recordLoad tells the replication slots of the rows of a table from a backup. Subscribers still have those of a table that was only
+// dropped.
+func (c *tableCopy) recordLoad(t *catalog.Table) error {
+	if c.past || !t.Publishable() || t.Partitioned() {
+		return nil
+	}
+	// The lock makes the first slot of the database wait for the commit.
+	d, err := c.x.Catalog.Shared(c.x.Ctx, t.Database)
+	if db, ok := d.(*catalog.Database); !ok || err != nil || db.Followed == catalog.FollowedNone {
+		return err
+	}
+	return journal.PutLoad(c.x.Ctx, c.x.Catalog.Txn(), c.x.Node.Config.DB, t)
 }
 
 // checkDomains verifies the rows of a copy if the domains of its columns have new constraints.
