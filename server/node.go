@@ -595,8 +595,8 @@ func (n *Node) openSQL(ctx context.Context) error {
 	catalogDB := session.CatalogDB(n.db)
 	schemaLocks := schemalock.New(n.ctx, schemalock.Config{
 		Node: n.identity.Node, Clock: n.clock, DB: catalogDB, Logger: n.log, Spawn: n.spawn,
-		Writers: func(ctx context.Context, database catalog.ID, generation uint64) error {
-			return n.sql.AwaitWriters(ctx, database, generation)
+		Writers: func(database catalog.ID, generation uint64) []kv.TxnMeta {
+			return n.sql.UnjournaledWriters(database, generation)
 		},
 		Call: n.dialer.Call, AddLive: n.peers.AddLive, Silent: n.cluster.silent, Waits: &n.tableWaits,
 	})

@@ -2,7 +2,6 @@ package sql
 
 import (
 	"context"
-	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -24,18 +23,12 @@ func (srv *Server) newJournals() *replication.Journals {
 // KeepJournals calls replication.Journals.Run.
 func (srv *Server) KeepJournals(ctx context.Context) { srv.journals.Run(ctx) }
 
-// writersPause is the time between two checks of AwaitWriters. Transactions do not announce their ends, so that they pay nothing.
-const writersPause = 5 * time.Millisecond
-
-// AwaitWriters waits for the transactions of this node that have left changes out of a database's journal, because of a catalog before
-// the given generation.
-func (srv *Server) AwaitWriters(ctx context.Context, database catalog.ID, generation uint64) (err error) {
-	srv.eachSession(func(s *Session) {
-		for err == nil && s.state.Journal.SkippedBefore(generation) && s.state.Database == database {
-			err = kv.Sleep(ctx, writersPause)
-		}
+// UnjournaledWriters returns the transactions of this node that have left changes out of a database's journal, because of a catalog
+// before the given generation.
+func (srv *Server) UnjournaledWriters(database catalog.ID, generation uint64) []kv.TxnMeta {
+	return srv.transactions(func(s *Session, _ *catalog.Collection) bool {
+		return s.state.Journal.SkippedBefore(generation) && s.state.Database == database
 	})
-	return err
 }
 
 // finishJournal writes the last records of the transaction. It also orders the commit for the streams of the database, which decode
@@ -45,12 +38,7 @@ func (b *block) finishJournal() error {
 	if !j.Used() && !(b.state.Txn.Catalog.HasChanges() && j.Followed()) {
 		return nil
 	}
-	clock := b.state.Node.DB.Clock()
-	if t.Isolation() == kv.Serializable {
-		// A later timestamp can fail the transaction, so move it only beyond the definitions that it may have used.
-		t.CommitNotBefore(b.state.Node.Catalog.Snapshot().TablesValidFrom(clock))
-	} else {
-		t.CommitNotBefore(clock.Now())
-	}
+	// A SERIALIZABLE transaction may commit before the present, but not before the definitions that it may have used.
+	t.CommitNotBefore(b.state.Node.Catalog.Snapshot().TablesValidFrom(b.state.Node.DB.Clock()))
 	return j.Flush(b.state.Ctx)
 }

@@ -51,7 +51,7 @@ type Config struct {
 	Version string
 	// ClusterVersion says which formats the node may use.
 	ClusterVersion *clusterversion.Gate
-	// AwaitWriters calls Server.AwaitWriters on all nodes, with their newest catalogs.
+	// AwaitWriters waits until Server.UnjournaledWriters is empty on all nodes, with their newest catalogs.
 	AwaitWriters func(ctx context.Context, database catalog.ID) error
 	// Changefeeds plans change feeds.
 	Changefeeds utility.Changefeeds

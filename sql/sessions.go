@@ -44,9 +44,14 @@ func (s *Session) describeTxn(start hlc.Timestamp) *observe.TxnInfo {
 }
 
 // TableUsers returns the transactions on this node that u selects.
-func (srv *Server) TableUsers(u catalog.Users) (out []kv.TxnMeta) {
+func (srv *Server) TableUsers(u catalog.Users) []kv.TxnMeta {
+	return srv.transactions(func(_ *Session, c *catalog.Collection) bool { return c.Locks.IsAmong(u) })
+}
+
+// transactions returns the open transactions on this node for whose session and catalog selects returns true.
+func (srv *Server) transactions(selects func(*Session, *catalog.Collection) bool) (out []kv.TxnMeta) {
 	srv.eachSession(func(s *Session) {
-		if c := s.state.TxnCatalog.Load(); c != nil && c.Locks.IsAmong(u) {
+		if c := s.state.TxnCatalog.Load(); c != nil && selects(s, c) {
 			t := c.Locks.Holder()
 			t.GatewayNode = srv.cfg.Node
 			out = append(out, t)

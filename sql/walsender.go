@@ -93,6 +93,9 @@ func (s *Session) replicationCommand(text string) (done bool, err error) {
 	if err == nil {
 		err = s.sender.runReplicationCommand(c)
 	}
+	if err == nil && s.state.Txn.Block == session.BlockNone && s.state.Txn.KV != nil {
+		err = s.block.commit()
+	}
 	if err != nil {
 		return true, s.failed(err, "")
 	}
@@ -184,10 +187,11 @@ func (w *walSender) forbidsSnapshot(action replication.SnapshotAction) string {
 }
 
 func (w *walSender) newSlot(c *replication.CreateSlot) (slot.LSN, error) {
-	if w.state.Txn.KV != nil && w.state.Txn.KV.HasWrites() || w.state.Journal.SkippedBefore(math.MaxUint64) { // it would wait for itself
+	// A replication command also needs a transaction, in whose name it waits.
+	if w.state.EnsureTxn().HasWrites() || w.state.Journal.SkippedBefore(math.MaxUint64) { // it would wait for itself
 		return 0, sqlstate.New(sqlstate.ActiveSQLTransaction, "cannot create logical replication slot in transaction that has performed writes")
 	}
-	return w.slots.Create(w.state.Ctx, c)
+	return w.slots.Create(w.state.SchemaContext(), c)
 }
 
 // startReplication executes START_REPLICATION. The protocol wants one CommandComplete for the stream, and another for the command.

@@ -149,8 +149,7 @@ func (m *Manager) handleDrained(ctx context.Context, req drainRequest) (lockRepl
 	}
 	ctx, cancel := context.WithTimeout(ctx, drainWait)
 	defer cancel()
-	waiter := kv.TxnMeta{ID: req.Txn, StartTS: req.Began, GatewayNode: req.Gateway, Siblings: req.Siblings}
-	return m.awaitUsers(ctx, req.Users, catalog.Waiter{Txn: waiter, Waits: m.cfg.Waits, Yields: req.Yields}), nil
+	return m.awaitUsers(ctx, req.Users, m.waiter(req)), nil
 }
 
 // Acquired takes the schema locks that other nodes own. It is called when the node has just got its catalog lease. It

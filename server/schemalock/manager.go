@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/peer"
@@ -33,9 +34,9 @@ type Config struct {
 
 	// Waits knows the transactions of this node that use a table, and detects deadlocks with them.
 	Waits catalog.Waits
-	// Writers waits for the transactions of this node that have left changes out of a database's journal, because of a catalog before
+	// Writers returns the transactions of this node that have left changes out of a database's journal, because of a catalog before
 	// the given generation.
-	Writers func(ctx context.Context, database catalog.ID, generation uint64) error
+	Writers func(database catalog.ID, generation uint64) []kv.TxnMeta
 }
 
 // Manager has the schema locks of one node. It is safe for concurrent use.

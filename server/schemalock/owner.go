@@ -88,6 +88,7 @@ func (m *Manager) hasLease(ctx context.Context, node keys.NodeID) (bool, error) 
 }
 
 // drainRequest is the request of callDrained. Nodes before clusterversion.LockLevels wait for all users of the earlier versions.
+// It is also the request of callWriters, whose Table is the database.
 type drainRequest struct {
 	catalog.Users
 	// The other fields identify the transaction that waits, if there is one.
@@ -98,13 +99,23 @@ type drainRequest struct {
 	Yields   bool          `json:"yields,omitempty"`
 }
 
+func (m *Manager) drainRequest(users catalog.Users, w catalog.Waiter) drainRequest {
+	return drainRequest{Users: users, Txn: w.Txn.ID, Began: w.Txn.StartTS, Gateway: m.cfg.Node, Siblings: w.Txn.Siblings, Yields: w.Yields}
+}
+
+// waiter returns the transaction that waits in a request.
+func (m *Manager) waiter(req drainRequest) catalog.Waiter {
+	txn := kv.TxnMeta{ID: req.Txn, StartTS: req.Began, GatewayNode: req.Gateway, Siblings: req.Siblings}
+	return catalog.Waiter{Txn: txn, Waits: m.cfg.Waits, Yields: req.Yields}
+}
+
 // Drain implements change.Peers.
 func (m *Manager) Drain(ctx context.Context, users catalog.Users, w catalog.Waiter) error {
 	targets, err := m.CatalogUsers(ctx, m.catalog)
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
-	request := drainRequest{Users: users, Txn: w.Txn.ID, Began: w.Txn.StartTS, Gateway: m.cfg.Node, Siblings: w.Txn.Siblings, Yields: w.Yields}
+	request := m.drainRequest(users, w)
 	group, ctx := errgroup.WithContext(ctx)
 	for _, to := range targets {
 		group.Go(func() error {

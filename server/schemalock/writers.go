@@ -2,14 +2,17 @@ package schemalock
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
-// AwaitWriters calls Config.Writers on every node that may use the catalog, after the node has updated its snapshot. The cluster
-// version must have clusterversion.Journal.
+// AwaitWriters waits until Config.Writers is empty on every node that may use the catalog, after the node has updated its snapshot. It
+// waits in the name of catalog.WaiterOf(ctx). The cluster version must have clusterversion.Journal.
 func (m *Manager) AwaitWriters(ctx context.Context, database catalog.ID) error {
 	targets, err := m.CatalogUsers(ctx, m.catalog)
 	if err != nil {
@@ -18,16 +21,18 @@ func (m *Manager) AwaitWriters(ctx context.Context, database catalog.ID) error {
 	if err := m.catalog.Refresh(ctx); err != nil {
 		return err
 	}
+	request := m.drainRequest(catalog.Users{Table: database}, catalog.WaiterOf(ctx))
 	group, ctx := errgroup.WithContext(ctx)
-	generation := m.catalog.Generation()
-	group.Go(func() error { return m.cfg.Writers(ctx, database, generation) })
+	group.Go(func() error { return m.awaitLocalWriters(ctx, database, m.waiter(request)) })
 	for _, to := range targets {
-		group.Go(func() error { return m.drainedAt(ctx, to, database, callWriters, database, func() bool { return false }) })
+		group.Go(func() error {
+			return m.drainedAt(ctx, to, database, callWriters, request, func() bool { return false })
+		})
 	}
 	return group.Wait()
 }
 
-func (m *Manager) handleWriters(ctx context.Context, database catalog.ID) (lockReply, error) {
+func (m *Manager) handleWriters(ctx context.Context, req drainRequest) (lockReply, error) {
 	if !m.serving.Load() {
 		return lockReply{Starting: true}, nil
 	}
@@ -36,5 +41,26 @@ func (m *Manager) handleWriters(ctx context.Context, database catalog.ID) (lockR
 	}
 	ctx, cancel := context.WithTimeout(ctx, drainWait)
 	defer cancel()
-	return lockReply{Drained: m.cfg.Writers(ctx, database, m.catalog.Generation()) == nil}, nil
+	err := m.awaitLocalWriters(ctx, req.Table, m.waiter(req))
+	deadlock, _ := errors.AsType[*kv.DeadlockError](err)
+	return lockReply{Drained: err == nil, Deadlock: deadlock}, nil
+}
+
+// writersPause is the time between two calls of Config.Writers. Transactions do not announce their ends, so that they pay nothing.
+const writersPause = 5 * time.Millisecond
+
+// awaitLocalWriters waits until Config.Writers is empty for the present catalog. The deadlock detector sees a wait for the database.
+func (m *Manager) awaitLocalWriters(ctx context.Context, database catalog.ID, w catalog.Waiter) error {
+	generation := m.catalog.Generation()
+	writers := func() []kv.TxnMeta { return m.cfg.Writers(database, generation) }
+	wait := func(ctx context.Context) (err error) {
+		for err == nil && len(writers()) > 0 {
+			err = kv.Sleep(ctx, writersPause)
+		}
+		return err
+	}
+	if w.Txn.ID == (kv.TxnID{}) || len(writers()) == 0 {
+		return wait(ctx)
+	}
+	return w.Waits.Await(ctx, w, database, writers, wait)
 }

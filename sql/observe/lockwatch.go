@@ -308,13 +308,13 @@ func (r *Recorder) describeLock(w *WaitInfo) (l loggedLock) {
 }
 
 // LockedRelation returns the relation to which the key of a lock belongs. A wait for the key of a table or for its descriptor is a wait
-// for the whole relation.
+// for the whole relation. A new replication slot waits in this way for its database.
 func LockedRelation(key keys.Key) (id catalog.ID, whole bool) {
 	if d, ok := catalog.DescriptorOfKey(key); ok {
 		return d, true
 	}
-	table, rest, _ := keys.DecodeTable(key)
-	return catalog.ID(table), catalog.ID(table) >= catalog.FirstUserID && len(rest) == 0
+	table, rest, ok := keys.DecodeTable(key)
+	return catalog.ID(table), ok && len(rest) == 0
 }
 
 // LockMode returns PostgreSQL's name for a row lock of the given strength.

@@ -18,8 +18,8 @@ type catalogDB struct{ db *txn.DB }
 
 type sessionKey struct{}
 
-// SchemaContext returns the context for a schema change. Its separate transactions and its jobs show as work of the session, for
-// example in pg_blocking_pids.
+// SchemaContext returns the context for a schema change or a new slot. Its separate transactions and its jobs show as work of the
+// session, for example in pg_blocking_pids.
 func (s *State) SchemaContext() context.Context {
 	return &schemaContext{s.Ctx, s.ID, s.Catalog().Locks.Waiter(s.Ctx)}
 }

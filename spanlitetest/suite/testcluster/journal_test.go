@@ -2,6 +2,7 @@ package testcluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -120,6 +121,67 @@ func TestSlotAwaitsWriters(t *testing.T) {
 			require.Equal(t, []string{"t: INSERT: k[integer]:2"}, consume(t, s))
 		})
 	}
+}
+
+// TestSlotWaitIsKnown finds the wait of a new slot in the views, and ends a deadlock in which it takes part.
+func TestSlotWaitIsKnown(t *testing.T) {
+	for node := 1; node <= 2; node++ {
+		Simulate(t, func(t *testing.T) {
+			c := Start(t, Options{Nodes: 2})
+			s, writer := connect(t, c, 1), connect(t, c, node)
+			exec(t, s, "CREATE TABLE t (k int PRIMARY KEY); CREATE TABLE u ()")
+			pid := exec(t, s, "SELECT pg_backend_pid()")[0][0]
+			exec(t, writer, "SET lock_timeout = '1min'; BEGIN; INSERT INTO t VALUES (1)")
+			exec(t, s, "BEGIN; LOCK u")
+			created := make(chan error, 1)
+			go func() {
+				_, err := s.Exec(t.Context(), "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+				created <- err
+			}()
+			time.Sleep(10500 * time.Millisecond) // virtual time
+			require.Equal(t, [][]string{{"t", "ShareLock"}}, exec(t, writer,
+				"SELECT pg_blocking_pids(pid) = ARRAY[pg_backend_pid()], mode FROM pg_locks WHERE NOT granted AND pid = "+pid))
+			_, err := writer.Exec(t.Context(), "INSERT INTO u DEFAULT VALUES")
+			exec(t, writer, "ROLLBACK")
+			require.ErrorContains(t, errors.Join(err, <-created), "40P01")
+		})
+	}
+}
+
+// TestTrimSparesOpenTransactions trims the part of the journal in which an open transaction is going to write.
+func TestTrimSparesOpenTransactions(t *testing.T) {
+	for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
+		for _, ranges := range []int{1, 2} {
+			Simulate(t, func(t *testing.T) {
+				c := Start(t, Options{Nodes: 1})
+				s := connect(t, c, 1)
+				exec(t, s, "CREATE TABLE t (k int PRIMARY KEY, v text)")
+				if ranges == 2 {
+					splitBefore(t, c, "t")
+				}
+				exec(t, s, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+				exec(t, s, "INSERT INTO t VALUES (0)")
+				exec(t, s, "BEGIN ISOLATION LEVEL "+level+"; INSERT INTO t VALUES (1, repeat('x', 100000))")
+				time.Sleep(3 * time.Minute) // virtual time
+				exec(t, s, "COMMIT")
+				require.Len(t, consume(t, s), 2)
+			})
+		}
+	}
+}
+
+// TestPreparedArrivesAtItsCommit commits a transaction between PREPARE and COMMIT PREPARED of another one.
+func TestPreparedArrivesAtItsCommit(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connect(t, Start(t, Options{Nodes: 1}), 1)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
+		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
+		exec(t, s, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+		exec(t, s, "BEGIN; INSERT INTO t VALUES (2); PREPARE TRANSACTION 'p'")
+		exec(t, s, "INSERT INTO t VALUES (1)")
+		exec(t, s, "COMMIT PREPARED 'p'")
+		require.Equal(t, []string{"t: INSERT: k[integer]:1", "t: INSERT: k[integer]:2"}, consume(t, s))
+	})
 }
 
 // TestJournalIsOnlyForSlots checks who writes records, and that a slot still has them after they were trimmed.
