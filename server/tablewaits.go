@@ -34,7 +34,7 @@ func (w *tableWaits) Await(ctx context.Context, waiter catalog.Waiter, table cat
 	}
 	blockers := func() (out []locktable.Blocker) {
 		for _, t := range others() {
-			out = append(out, locktable.Blocker{Key: key, Txn: t, Yields: yields})
+			out = append(out, locktable.Blocker{Key: key, Txn: t, Yields: yields, Tentative: waiter.Tentative})
 		}
 		return out
 	}

@@ -46,7 +46,7 @@ func (m *Manager) handleLock(ctx context.Context, req lockRequest) (lockReply, e
 	defer cancel()
 	stop := context.AfterFunc(k.ctx, cancel)
 	defer stop()
-	w := catalog.Waiter{Txn: req.holder(), Waits: m.cfg.Waits, Yields: req.Yields}
+	w := catalog.Waiter{Txn: req.holder(), Waits: m.cfg.Waits, Yields: req.Yields, Tentative: req.Pause > 0}
 	w.Txn.Siblings = req.Siblings
 	reply := m.awaitUsers(ctx, catalog.Users{Table: req.Table, From: req.From}, w)
 	if k.ctx.Err() != nil {

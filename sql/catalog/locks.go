@@ -200,6 +200,16 @@ func (l *Locks) Excludes(table ID, mode UseMode) bool {
 	return slices.ContainsFunc(l.locks, func(k HeldTableLock) bool { return k.Table == table && k.Lock != nil && k.Lock.From <= mode })
 }
 
+// LastGranted returns the latest HeldTableLock.Granted of the locks on a table, or 0.
+func (l *Locks) LastGranted(table ID) (ts hlc.Timestamp) {
+	for _, k := range l.locks {
+		if k.Table == table {
+			ts = max(ts, k.Granted)
+		}
+	}
+	return ts
+}
+
 // TakeLifts returns the functions that release the transaction's locks on other nodes. Release no longer calls them.
 func (l *Locks) TakeLifts() (lifts []func(context.Context)) {
 	l.mu.Lock()

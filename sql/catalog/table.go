@@ -651,9 +651,9 @@ const (
 
 // Aux returns the cached object in a slot. If there is none, it calls build and caches the result. Concurrent calls may call
 // build several times, but all return the same result. All values of a slot must have the same concrete type. Unpublished clones
-// cache nothing.
+// and the results of Locks.AsFirstRead cache nothing, because an object may point into the Table for which it was built.
 func (t *Table) Aux(slot AuxSlot, build func() any) any {
-	if t.rt == nil {
+	if t.rt == nil || t.whole != nil {
 		return build()
 	}
 	if v := t.rt.aux[slot].Load(); v != nil {

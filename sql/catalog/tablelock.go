@@ -189,6 +189,8 @@ type Waiter struct {
 	// Yields means that the transaction can give up all its locks on the table and its descriptor. If those who wait for these are part
 	// of a deadlock, the wait ends with ErrBusy.
 	Yields bool
+	// Tentative means that the transaction can give up the whole attempt. Any deadlock with this wait ends it with ErrBusy.
+	Tentative bool
 	// own has the uses of the transaction, or is nil if its session is on another node.
 	own *Locks
 }
@@ -257,6 +259,8 @@ type HeldTableLock struct {
 	// Lock is the lock on this node, or nil if the mode blocks no users. Lift releases the lock on the other nodes. It may be nil.
 	Lock *TableLock
 	Lift func(context.Context)
+	// Granted is a time at which the conflicting users had ended, if there is a Lock.
+	Granted hlc.Timestamp
 }
 
 // useNames are the names of the modes of use in pg_locks.

@@ -108,14 +108,9 @@ func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, err
 		}
 		// UseAs has waited for a schema change. The snapshot is too old for the data that the change has written.
 		if !ownSnapshot || attempt == RetriesMax {
-			return nil, ErrTableChanging()
+			return nil, sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
 		}
 	}
-}
-
-// ErrTableChanging returns the error for a statement that has waited for a schema change and cannot be planned again.
-func ErrTableChanging() error {
-	return sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
 }
 
 // newContext returns the context for one execution in the open transaction.

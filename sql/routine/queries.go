@@ -32,11 +32,41 @@ func returnsRows(st ast.Statement) bool {
 	return false
 }
 
-// compile returns the plan of a statement for the current types of the variables, and the values of the variables. The values are
-// valid until the next call. cursor is true for the query of a cursor.
-func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum, error) {
-	slot := &x.plans[q.Slot]
+// replansMax limits how often a statement is planned again because its tables have changed.
+const replansMax = 50
+
+// usable returns a result of plan whose tables the transaction now uses. If one of them has been replaced, for example during the
+// wait for its lock, usable calls plan again.
+func (x *interpreter) usable(plan func(again bool) (Plan, error)) (Plan, error) {
+	for attempt := range replansMax {
+		p, err := plan(attempt > 0)
+		if err != nil || len(p.Physical().Tables) == 0 {
+			return p, err
+		}
+		if ok, err := x.host.Use(p); ok || err != nil {
+			return p, err
+		}
+	}
+	return nil, sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
+}
+
+// compile returns the usable plan of a statement for the current types of the variables, and the values of the variables. The values
+// are valid until the next call. cursor is true for the query of a cursor.
+func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (p Plan, values []types.Datum, err error) {
 	x.host.NoteQuery()
+	p, err = x.usable(func(again bool) (p Plan, err error) {
+		if again {
+			x.plans[q.Slot].Plan = nil
+		}
+		p, values, err = x.cachedPlan(q, cursor)
+		return p, err
+	})
+	return p, values, err
+}
+
+// cachedPlan is like compile, but does not use the tables.
+func (x *interpreter) cachedPlan(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum, error) {
+	slot := &x.plans[q.Slot]
 	values := slices.Grow(x.values[:0], len(x.vars))[:len(x.vars)]
 	x.values = values
 	key := x.host.PlanKey() // the routine may have changed settings, such as the search path
@@ -62,7 +92,7 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum,
 	if err != nil {
 		return nil, nil, err
 	}
-	p, err := x.plan(q.AST, slices.Clone(ts), x.scope(), cursor)
+	p, err := x.newPlan(q.AST, slices.Clone(ts), x.scope(), cursor)
 	if err != nil {
 		for i := range x.vars {
 			if v := x.vars[i].variable; v.t == nil && strings.Contains(strings.ToLower(q.Text), v.declared+".") {
@@ -102,8 +132,12 @@ func (x *interpreter) choose(q *plpgsql.SQL, p Plan, values []types.Datum, curso
 	})
 }
 
-// plan plans a statement of the routine. cursor is true for the query of a cursor.
+// plan returns a usable plan for a statement of the routine. cursor is true for the query of a cursor.
 func (x *interpreter) plan(st ast.Statement, params []*types.T, scope *bind.RoutineScope, cursor bool) (Plan, error) {
+	return x.usable(func(bool) (Plan, error) { return x.newPlan(st, params, scope, cursor) })
+}
+
+func (x *interpreter) newPlan(st ast.Statement, params []*types.T, scope *bind.RoutineScope, cursor bool) (Plan, error) {
 	pc := x.host.PlanContext()
 	pc.ParamTypes, pc.Routine, pc.Cursor, pc.ImplicitCasts = params, scope, cursor, true
 	return x.host.Plan(pc, st)
@@ -277,7 +311,7 @@ func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, p
 	return statements, params, ts, scope, err
 }
 
-// start runs a plan with its parameters. It calls read, which reads as many rows as the routine needs. The statement may start
+// start runs a usable plan with its parameters. It calls read, which reads as many rows as the routine needs. The statement may start
 // over, so start may call read several times. After start has returned, the statement cannot start over any more. The rows that
 // the caller reads later must then already have been fetched from the tables, unless SettleNext was called before start.
 func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read func(*source) error) (*source, error) {
@@ -293,11 +327,6 @@ func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read
 	params = slices.Clone(params) // the caller reuses the slice before the statement ends
 	var rows *source
 	err := x.host.Statement(p, func() error {
-		if ok, err := x.host.Use(p); err != nil {
-			return err
-		} else if !ok {
-			return sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
-		}
 		rows = &source{
 			host: x.host, columns: fieldsOf(physical), mem: exec.NewMonitor(x.host.Memory(), 0),
 			reads: physical.ReadsTables(), writes: physical.Writes(), kind: physical.Kind,

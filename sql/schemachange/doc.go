@@ -15,7 +15,7 @@
 //  1. It waits for the transactions that use the table in a conflicting mode. It blocks nobody meanwhile.
 //  2. It locks the row of the table's descriptor, so that only one schema change of the table runs at a time.
 //  3. It locks the table on every node (catalog.TableLock, Peers). New conflicting users now wait until the schema change commits or
-//     rolls back. If earlier ones remain after a short pause, it releases this lock, waits for them, and repeats the step.
+//     rolls back. If earlier ones remain after a short pause, it releases both locks and starts over.
 //  4. It moves the snapshot of its own transaction to the present (change.Txn.CatchUp), so that its scans see everything
 //     that the others have committed.
 //

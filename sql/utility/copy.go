@@ -126,7 +126,9 @@ func (u *Runner) copyFrom(st *ast.Copy, exempt catalog.ID) (session.Tag, error) 
 		return session.Tag{}, err
 	}
 	in := &copyInserter{u: u, rel: rel, table: t, exempt: exempt, columns: columns, binary: opts.Kind == copyfmt.Binary, condition: st.Where}
-	if err := in.prepare(); err != nil {
+	if err := in.prepare(); errors.Is(err, errTableChanged) {
+		return u.copyFrom(st, exempt)
+	} else if err != nil {
 		return session.Tag{}, err
 	}
 	defer in.close()
@@ -204,6 +206,9 @@ type copyInserter struct {
 	load               *exec.Load
 }
 
+// errTableChanged makes COPY FROM start over, because it has waited for a schema change.
+var errTableChanged = errors.New("utility: the table of COPY has changed")
+
 // prepare compiles the plans. Their statement is INSERT INTO t (columns) VALUES ($1, $2, ...), ...
 func (c *copyInserter) prepare() error {
 	var err error
@@ -215,7 +220,7 @@ func (c *copyInserter) prepare() error {
 	}
 	c.rowPlan, err = c.u.Executor.Enter(&ast.Copy{From: true}, func(again bool) (*query.Plan, error) {
 		if again { // the columns of the input were resolved before the schema change
-			return nil, query.ErrTableChanging()
+			return nil, errTableChanged
 		}
 		return c.compile(1, declared[:len(c.columns)])
 	})

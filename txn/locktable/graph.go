@@ -62,7 +62,7 @@ type Edge struct {
 
 	Siblings []kv.TxnID `json:",omitempty"`
 	Yields   []keys.Key `json:",omitempty"` // as in Blocker
-	// Queued means that no holder conflicts with Waiter, which only waits for earlier requests.
+	// Queued means that no holder conflicts with Waiter, which only waits for earlier requests. A tentative wait counts too.
 	Queued bool `json:",omitempty"`
 }
 
@@ -256,7 +256,7 @@ type edge struct {
 // edgeLocked returns the edge from w to b, which is one of all.
 func (g *Graph) edgeLocked(w *Waiter, b *Blocker, all []Blocker) edge {
 	return edge{w: w, Edge: Edge{Waiter: w.id, Siblings: w.siblings, StartTS: uint64(w.age.StartTS), Gateway: w.age.GatewayNode, Key: b.Key,
-		Node: g.cfg.Node, WaitSeq: w.waitSeq, Yields: b.Yields, Queued: all[0].Waiting}}
+		Node: g.cfg.Node, WaitSeq: w.waitSeq, Yields: b.Yields, Queued: all[0].Waiting || b.Tentative}}
 }
 
 // breakCycles finds the cycles in this process that include w. It ends one wait of each cycle with an error.

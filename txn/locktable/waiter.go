@@ -67,6 +67,8 @@ type Blocker struct {
 	Waiting bool
 	// Yields has the keys on which the Waiter can let those pass that wait for it. See ErrYield.
 	Yields []keys.Key
+	// Tentative is true if the Waiter of a Graph.Await can give up without an abort. Any cycle then ends its wait with ErrYield.
+	Tentative bool
 }
 
 func (w *Waiter) start(t *Table, k *keyState, x *txnState, s kv.LockStrength, seq uint32, upgrade bool) {

@@ -7,6 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
@@ -239,5 +242,194 @@ func TestLockLevelsNeedClusterVersion(t *testing.T) {
 		outcome := blocked(t, ddl, "BEGIN; CREATE INDEX ON t (v)")
 		exec(t, a, "COMMIT")
 		require.Equal(t, "CREATE INDEX", outcome())
+	})
+}
+
+// copyIn runs COPY FROM STDIN. PgConn.CopyFrom would wait for a mutex, which stops virtual time.
+func copyIn(t *testing.T, s *Session, text, data string) (err error) {
+	f := s.conn.Frontend()
+	f.Send(&pgproto3.Query{String: text})
+	require.NoError(t, f.Flush())
+	for {
+		msg, failure := s.conn.ReceiveMessage(t.Context())
+		require.NoError(t, failure)
+		switch msg := msg.(type) {
+		case *pgproto3.CopyInResponse:
+			f.Send(&pgproto3.CopyData{Data: []byte(data)})
+			f.Send(&pgproto3.CopyDone{})
+			require.NoError(t, f.Flush())
+		case *pgproto3.ErrorResponse:
+			err = pgconn.ErrorResponseToPgError(msg)
+		case *pgproto3.ReadyForQuery:
+			return err
+		}
+	}
+}
+
+// TestRoutineAndCopyAfterChange lets statements of a routine, and COPY, wait for a change. They must continue with the new version.
+func TestRoutineAndCopyAfterChange(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, _ *Session) {
+		exec(t, ddl, `CREATE TABLE t (v int); CREATE TABLE log (v int); INSERT INTO log VALUES (1);
+			CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO log VALUES (new.v); RETURN new; END';
+			CREATE TRIGGER note BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION note()`)
+		for _, write := range []string{"INSERT INTO t VALUES (1)", "DO 'BEGIN EXECUTE ''INSERT INTO log VALUES (1)''; END'", "COPY"} {
+			exec(t, a, "BEGIN; TABLE log")
+			exec(t, ddl, "BEGIN; CREATE UNIQUE INDEX i ON log (v)")
+			var wg sync.WaitGroup
+			wg.Go(func() {
+				time.Sleep(time.Second) // virtual time
+				_, err := ddl.Exec(t.Context(), "COMMIT")
+				assert.NoError(t, err)
+			})
+			var err error
+			if write == "COPY" {
+				err = copyIn(t, a, "COPY log FROM STDIN", "1\n")
+			} else {
+				_, err = a.Exec(t.Context(), write)
+			}
+			wg.Wait()
+			assert.Equal(t, "23505", SQLState(err), write)
+			exec(t, a, "ROLLBACK")
+			exec(t, ddl, "DROP INDEX i")
+		}
+	})
+}
+
+// TestCycleThroughPause closes a cycle while a change blocks new users for a moment. Nobody must be aborted.
+func TestCycleThroughPause(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		for node := 1; node <= 3; node++ { // one of them has the locks on rows
+			ddl, first, a, b := connect(t, c, 1), connect(t, c, 1), connect(t, c, node), connect(t, c, node)
+			exec(t, ddl, "CREATE TABLE t (id int); CREATE TABLE u (id int); INSERT INTO u VALUES (1)")
+			exec(t, first, "BEGIN; TABLE t")
+			exec(t, ddl, "BEGIN; SELECT 1") // so that the server cannot repeat the next statement
+			changed := blocked(t, ddl, "ALTER TABLE t ADD v int")
+			exec(t, a, "BEGIN; TABLE t")
+			exec(t, b, "BEGIN; SELECT FROM u FOR UPDATE")
+			exec(t, first, "COMMIT")
+			var wg sync.WaitGroup
+			for s, text := range map[*Session]string{b: "SELECT pg_sleep(0.02); TABLE t", a: "SELECT pg_sleep(0.03); SELECT FROM u FOR UPDATE"} {
+				wg.Go(func() {
+					_, err := s.Exec(t.Context(), text+"; COMMIT")
+					assert.NoError(t, err)
+				})
+			}
+			wg.Wait()
+			require.Equal(t, "ALTER TABLE", changed())
+			exec(t, ddl, "DROP TABLE t, u; COMMIT")
+		}
+	})
+}
+
+// TestChangeByLateUser lets a transaction change a table that it has begun to use while another change was waiting.
+func TestChangeByLateUser(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, b *Session) {
+		exec(t, ddl, "CREATE TABLE t (id int)")
+		exec(t, b, "BEGIN; TABLE t")
+		exec(t, ddl, "BEGIN ISOLATION LEVEL READ COMMITTED; SELECT 1") // so that the server cannot repeat the next statement
+		changed := blocked(t, ddl, "ALTER TABLE t ADD v int")
+		exec(t, a, "BEGIN; TABLE t")
+		exec(t, b, "COMMIT; SELECT pg_sleep(1)")
+		atOnce(t, a, "CREATE INDEX ON t (id)")
+		exec(t, a, "COMMIT")
+		require.Equal(t, "ALTER TABLE", changed())
+		exec(t, ddl, "COMMIT")
+		require.Equal(t, [][]string{{"1"}}, exec(t, b, "SELECT count(v) + (SELECT count(*) FROM pg_index WHERE indrelid = 't'::regclass) FROM t"))
+	})
+}
+
+// TestForeignKeyWaitsWithoutLock checks that ADD FOREIGN KEY blocks neither table while it waits for the other.
+func TestForeignKeyWaitsWithoutLock(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, b *Session) {
+		exec(t, ddl, "CREATE TABLE r (id int PRIMARY KEY); CREATE TABLE t (id int)")
+		for i, order := range [][2]string{{"r", "t"}, {"t", "r"}} {
+			insert := func(table string, n int) string { return fmt.Sprintf("INSERT INTO %s VALUES (%d)", table, 10*i+n) }
+			exec(t, a, "BEGIN; "+insert(order[0], 1))
+			exec(t, ddl, "BEGIN; SELECT 1") // so that the server cannot repeat the next statement
+			added := blocked(t, ddl, "ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES r NOT VALID")
+			atOnce(t, b, insert(order[1], 2))
+			atOnce(t, a, insert(order[1], 1))
+			exec(t, a, "COMMIT")
+			require.Equal(t, "ALTER TABLE", added())
+			exec(t, ddl, "ROLLBACK")
+		}
+	})
+}
+
+// TestForeignKeyAmongOverlappingWriters checks that ADD FOREIGN KEY gets its locks and aborts nobody, although the tables are never
+// free. The writers need the second table to end.
+func TestForeignKeyAmongOverlappingWriters(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, b *Session) {
+		exec(t, ddl, "CREATE TABLE r (id int PRIMARY KEY); CREATE TABLE t (id int)")
+		var done atomic.Bool
+		var wg sync.WaitGroup
+		for _, s := range []*Session{a, b} {
+			wg.Go(func() {
+				for !done.Load() {
+					for _, text := range []string{"BEGIN; DELETE FROM r", "SELECT pg_sleep(0.04)", "DELETE FROM t", "COMMIT"} {
+						_, err := s.Exec(t.Context(), text)
+						assert.NoError(t, err)
+					}
+				}
+			})
+			time.Sleep(20 * time.Millisecond) // virtual time
+		}
+		exec(t, ddl, "BEGIN; SET LOCAL lock_timeout = '2s'; SELECT 1")
+		_, err := ddl.Exec(t.Context(), "ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES r NOT VALID")
+		done.Store(true)
+		exec(t, ddl, "ROLLBACK")
+		wg.Wait()
+		require.NoError(t, err)
+	})
+}
+
+// TestChangeAfterLockTable checks that a change sees the rows that were committed between its snapshot and LOCK TABLE.
+func TestChangeAfterLockTable(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, _ *Session) {
+		exec(t, ddl, "CREATE TABLE t (v int); CREATE TABLE u (v int)")
+		for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
+			exec(t, ddl, "BEGIN ISOLATION LEVEL "+level+"; TABLE u")
+			exec(t, a, "INSERT INTO t VALUES (-1)")
+			exec(t, ddl, "LOCK t")
+			_, err := ddl.Exec(t.Context(), "ALTER TABLE t ADD CHECK (v > 0)")
+			assert.Equal(t, "23514", SQLState(err), level)
+			exec(t, ddl, "ROLLBACK; DELETE FROM t")
+		}
+	})
+}
+
+// TestValidateWaitsForEarlierWriter validates a foreign key that a writer of the referenced table does not know.
+func TestValidateWaitsForEarlierWriter(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, b *Session) {
+		exec(t, ddl, "CREATE TABLE r (id int PRIMARY KEY); CREATE TABLE t (id int); INSERT INTO r VALUES (1); INSERT INTO t VALUES (1)")
+		exec(t, a, "BEGIN ISOLATION LEVEL READ COMMITTED; DELETE FROM r WHERE id = 2")
+		added := blocked(t, ddl, "ALTER TABLE t ADD CONSTRAINT f FOREIGN KEY (id) REFERENCES r")
+		exec(t, b, "BEGIN; INSERT INTO t VALUES (NULL)")
+		validated := blocked(t, b, "ALTER TABLE t VALIDATE CONSTRAINT f")
+		exec(t, a, "COMMIT")
+		require.Equal(t, "ALTER TABLE", validated())
+		exec(t, b, "COMMIT")
+		require.Equal(t, "ALTER TABLE", added())
+	})
+}
+
+// TestRowKeysBesideOldSnapshot uses the keys of rows with an old snapshot and with a new one after CREATE INDEX. Either may be the
+// first to use the new version.
+func TestRowKeysBesideOldSnapshot(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		ddl, old, fresh := connect(t, c, 1), connect(t, c, 2), connect(t, c, 2)
+		exec(t, ddl, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 2)")
+		const query = "SELECT ctid, * FROM t"
+		for _, order := range [][]*Session{{old, fresh}, {fresh, old}} {
+			want := exec(t, old, "BEGIN ISOLATION LEVEL REPEATABLE READ; "+query)
+			exec(t, ddl, "CREATE INDEX ON t (v)")
+			for _, s := range order {
+				assert.Equal(t, want, exec(t, s, query))
+			}
+			require.Equal(t, [][]string{{"1"}}, exec(t, fresh, "UPDATE t SET v = v + 1 RETURNING id"))
+			exec(t, old, "COMMIT")
+		}
 	})
 }

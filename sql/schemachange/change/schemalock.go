@@ -3,6 +3,7 @@ package change
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -68,15 +69,55 @@ const firstPause = 50 * time.Millisecond
 // is impossible, the error is a *kv.RetryError.
 //
 // SchemaLock blocks nobody while it waits for the present users. Then it blocks new users for a short pause, in which those that
-// have arrived meanwhile can end. If some remain, it starts over with twice the pause. So a long transaction causes no queue, and
-// transactions that always overlap cannot starve the change.
-func (x *Txn) SchemaLock(id catalog.ID) error {
+// have arrived meanwhile can end. If some remain, it releases its locks, and starts over with twice the pause. So a long transaction
+// causes no queue, and transactions that always overlap cannot starve the change.
+//
+// referenced are tables that will get an inbound foreign key. SchemaLock gets their locks in the same attempt, so that it holds
+// no table while it waits for another.
+func (x *Txn) SchemaLock(id catalog.ID, referenced ...catalog.ID) error {
 	e, locks := x.Node, &x.Catalog.Locks
-	m, polite := levels[cmp.Or(x.mode.Level, AccessExclusiveLock)], e.Config.Version.Active(clusterversion.LockLevels)
-	if !polite {
-		m = levels[AccessExclusiveLock]
+	var missing []lockRequest
+	var granted hlc.Timestamp
+	for i, table := range append([]catalog.ID{id}, referenced...) {
+		level := cmp.Or(x.mode.Level, AccessExclusiveLock)
+		if i > 0 {
+			level = ShareRowExclusiveLock
+		}
+		r, excludes := x.lockRequest(table, level)
+		if !excludes || locks.Excludes(table, r.From) || e.committed(table) == nil {
+			if err := x.lockForChange(r); err != nil {
+				return err
+			}
+			if e.committed(table) == nil {
+				continue // created by this transaction, so nobody else sees it
+			}
+		}
+		if excludes && !locks.Excludes(table, r.From) {
+			missing = append(missing, r)
+		} else {
+			locks.AddTableLock(catalog.HeldTableLock{Table: table, Mode: r.mode}, e.lift)
+			granted = max(granted, locks.LastGranted(table)) // LOCK TABLE does not move the snapshot
+		}
 	}
-	r := lockRequest{SchemaLockRequest: SchemaLockRequest{Table: id, From: m.from}, mode: m.name, prepared: m.from, timeout: x.lockWait()}
+	if len(missing) == 0 {
+		return x.CatchUp(granted)
+	}
+	if err := x.excludeAll(missing); err != nil {
+		return err
+	}
+	return x.CatchUp(e.Config.DB.Now())
+}
+
+// lockRequest returns the request for a schema lock, and whether its level excludes users.
+func (x *Txn) lockRequest(id catalog.ID, level Level) (r lockRequest, excludes bool) {
+	polite := x.Node.Config.Version.Active(clusterversion.LockLevels)
+	if polite {
+		r.Pause = firstPause
+	} else {
+		level = AccessExclusiveLock
+	}
+	m := &levels[level]
+	r.Table, r.From, r.mode, r.prepared = id, m.from, m.name, m.from
 	if m.from == catalog.UseRead {
 		r.prepared = catalog.UseDefinition // a prepared transaction may have created a view of the table
 		// The writers of a partition rely on the definitions of its ancestors.
@@ -84,28 +125,87 @@ func (x *Txn) SchemaLock(id catalog.ID) error {
 			r.From = catalog.UseDefinition
 		}
 	}
-	defer locks.Want(id, m.name)()
-	needed := m.excludes && !locks.Excludes(id, r.From)
-	if needed && polite && e.committed(id) != nil {
-		r.Pause = firstPause
-		if err := e.drain(x.Ctx, e.present(id, r.From), r.prepared, locks.Waiter(x.Ctx), r.timeout); err != nil {
+	return r, m.excludes
+}
+
+// lockForChange locks and reads the descriptor of a request's table.
+func (x *Txn) lockForChange(r lockRequest) error {
+	defer x.Catalog.Locks.Want(r.Table, r.mode)()
+	if d, err := x.Catalog.Mutable(x.Ctx, r.Table); d == nil || err != nil {
+		return cmp.Or(err, ErrNoTable(r.Table))
+	}
+	return nil
+}
+
+// excludeAll repeats attempts until one gets all the locks. It starts no attempt after the limit for waits.
+func (x *Txn) excludeAll(requests []lockRequest) error {
+	locks, began := &x.Catalog.Locks, time.Now()
+	txn, unlocks := x.Catalog.Txn().(locker)
+	for timeout := x.lockWait(); ; {
+		mark, seq := locks.MarkUses(), uint32(0)
+		if unlocks {
+			seq = txn.Meta().Seq
+		}
+		at, err := x.attempt(requests, timeout)
+		if !errors.Is(err, catalog.ErrBusy) {
 			return err
 		}
+		locks.RollbackTableLocks(mark)
+		if unlocks {
+			if err := txn.UnlockSince(x.Ctx, seq); err != nil {
+				return err
+			}
+		}
+		// The users of the busy table may have waited for an earlier one, so the next attempt locks it first.
+		requests[0], requests[at] = requests[at], requests[0]
+		if timeout > 0 {
+			if timeout = x.lockWait() - time.Since(began); timeout <= 0 {
+				return catalog.LockTimeout(requests[0].Table)
+			}
+		}
 	}
-	if d, err := x.Catalog.Mutable(x.Ctx, id); d == nil || err != nil {
-		return cmp.Or(err, ErrNoTable(id))
+}
+
+// attempt makes one attempt of excludeAll. With an error, it returns the index of the request that has failed.
+func (x *Txn) attempt(requests []lockRequest, timeout time.Duration) (at int, err error) {
+	e, locks := x.Node, &x.Catalog.Locks
+	awaitPresent := func(r *lockRequest) error {
+		if r.Pause == 0 {
+			return nil
+		}
+		return e.drain(x.Ctx, e.present(r.Table, r.From), r.prepared, locks.Waiter(x.Ctx), timeout)
 	}
-	if e.committed(id) == nil {
-		return nil // created by this transaction, so nobody else sees it
+	// The descriptor is read only in the last step. A read would make a later attempt fail if another change has come first.
+	lockDescriptor := func(r *lockRequest) error {
+		if txn, ok := x.Catalog.Txn().(locker); ok {
+			return e.lockDescriptor(x.Ctx, r.Table, txn, kv.LockUpdate, false)
+		}
+		return x.lockForChange(*r)
 	}
-	if !needed {
-		locks.AddTableLock(catalog.HeldTableLock{Table: id, Mode: m.name}, e.lift)
-		return nil
-	}
-	if err := e.exclude(x.Ctx, locks, r); err != nil {
+	exclude := func(r *lockRequest) error {
+		if e.committed(r.Table) == nil {
+			return ErrNoTable(r.Table)
+		}
+		began := time.Now()
+		r.timeout = timeout
+		err := e.exclude(x.Ctx, locks, *r)
+		if time.Since(began) >= r.Pause && err != nil { // a cycle of waits ends the pause early
+			r.Pause *= 2
+		}
 		return err
 	}
-	return x.CatchUp(e.Config.DB.Now())
+	read := func(r *lockRequest) error { return x.lockForChange(*r) }
+	for _, step := range []func(*lockRequest) error{awaitPresent, lockDescriptor, exclude, read} {
+		for i := range requests {
+			done := locks.Want(requests[i].Table, requests[i].mode)
+			err := step(&requests[i])
+			done()
+			if err != nil {
+				return i, err
+			}
+		}
+	}
+	return 0, nil
 }
 
 // lockWait returns the limit of a wait for the users of a table, or 0.
@@ -138,14 +238,17 @@ func (x *Txn) RowsToValidate(t *catalog.Table, ref catalog.ID) (backfill.Host, e
 			read = append(read, part)
 		}
 	}
-	if slices.ContainsFunc(read, func(t *catalog.Table) bool { return e.committed(t.ID) == nil || locks.MayHaveWritten(t.ID) }) {
-		return x.Rows(), x.AtLevel(ShareLock).SchemaLock(t.ID)
-	}
 	// An online change adds a constraint without a lock, so the writers of earlier versions may not know it.
 	for _, id := range []catalog.ID{t.ID, ref} {
 		if err := e.DrainWriters(x.Ctx, id, x.lockWait()); err != nil {
 			return nil, err
 		}
+	}
+	if slices.ContainsFunc(read, func(t *catalog.Table) bool { return e.committed(t.ID) == nil || locks.MayHaveWritten(t.ID) }) {
+		if err := x.AtLevel(ShareLock).SchemaLock(t.ID); err != nil {
+			return nil, err
+		}
+		return x.Rows(), x.CatchUp(e.Config.DB.Now()) // the lock may be older than the end of those writers
 	}
 	return pastRows{x.Rows(), catalog.PastTxn{Sender: e.Config.DB, At: e.Config.DB.Now()}}, nil
 }

@@ -196,38 +196,32 @@ type lockRequest struct {
 	mode string
 	// prepared corresponds to From for prepared transactions.
 	prepared catalog.UseMode
-	// timeout limits all attempts together, unless it is 0.
+	// timeout limits the wait, unless it is 0.
 	timeout time.Duration
 }
 
-// exclude locks a committed table on all nodes, and waits for its conflicting users. The transaction has locked the descriptor. If
-// users remain after r.Pause, exclude waits for them without the lock, and tries again with twice the pause.
+// exclude locks a committed table on all nodes, and waits for its conflicting users. The transaction has locked the descriptor. No lock
+// remains after an error.
 func (e *Node) exclude(ctx context.Context, locks *catalog.Locks, r lockRequest) error {
 	ctx, cancel := catalog.LimitWait(ctx, r.Table, r.timeout)
 	defer cancel()
-	for ; ; r.Pause *= 2 {
-		held, err := e.tryExclude(ctx, locks, r)
-		if err == nil {
-			locks.AddTableLock(held, e.lift)
-			return nil
-		}
-		held.Lock.Unlock()
-		if held.Lift != nil {
-			e.lift([]func(context.Context){held.Lift})
-		}
-		if r.Pause == 0 || !errors.Is(err, catalog.ErrBusy) {
-			return causeOf(ctx, err)
-		}
-		if err := e.drain(ctx, e.present(r.Table, r.From), r.prepared, locks.Waiter(ctx), 0); err != nil {
-			return err
-		}
+	held, err := e.tryExclude(ctx, locks, r)
+	if err == nil {
+		held.Granted = e.Config.DB.Now()
+		locks.AddTableLock(held, e.lift)
+		return nil
 	}
+	held.Lock.Unlock()
+	if held.Lift != nil {
+		e.lift([]func(context.Context){held.Lift})
+	}
+	return causeOf(ctx, err)
 }
 
-// tryExclude makes one attempt of exclude. It returns the lock also with an error.
+// tryExclude does the work of exclude. It returns the lock also with an error.
 func (e *Node) tryExclude(ctx context.Context, locks *catalog.Locks, r lockRequest) (catalog.HeldTableLock, error) {
 	t, w := e.committed(r.Table), locks.Waiter(ctx)
-	r.Holder, w.Yields = w.Txn, r.Yields
+	r.Holder, w.Yields, w.Tentative = w.Txn, r.Yields, r.Pause > 0
 	held := catalog.HeldTableLock{Table: t.ID, Mode: r.mode, Lock: t.Lock(r.From, w.Txn, locks)}
 	// Read the version again, because one that has appeared before the lock may have users.
 	t, users := cmp.Or(e.committed(t.ID), t), catalog.Users{Table: t.ID, From: r.From}

@@ -131,9 +131,14 @@ func relationToAlter(x *change.Txn, stmt *ast.AlterTable) (catalog.Relation, err
 	return rel, nil
 }
 
-// ApplyActions executes the actions of ALTER TABLE in x. It takes the lock that they need, unless the mode of x has NoSchemaLocks.
+// ApplyActions executes the actions of ALTER TABLE in x. It takes the locks that they need.
 func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origin) error {
 	x = x.AtLevel(lockLevel(stmt.Actions...))
+	if referenced := referencedTables(x, stmt, id); len(referenced) > 0 {
+		if err := x.SchemaLock(id, referenced...); err != nil {
+			return err
+		}
+	}
 	a, err := alteration(x, id)
 	if err != nil {
 		return err
@@ -183,6 +188,21 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origi
 		}
 	}
 	return a.recheckForeignKeys()
+}
+
+// referencedTables returns the other tables that the statement's ADD FOREIGN KEY actions reference. It omits those for which the action
+// will fail.
+func referencedTables(x *change.Txn, stmt *ast.AlterTable, id catalog.ID) (ids []catalog.ID) {
+	for _, act := range stmt.Actions {
+		if act.Kind != ast.AddConstraint || act.Table.Kind != ast.ConstraintForeignKey {
+			continue
+		}
+		ref, err := x.Catalog.ResolveTable(x.Ctx, bind.ObjectName(act.Table.References.Table))
+		if err == nil && ref.ID != id && !slices.Contains(ids, ref.ID) && x.RequireReferences(ref, act.Table) == nil {
+			ids = append(ids, ref.ID)
+		}
+	}
+	return ids
 }
 
 // recheckForeignKeys validates all foreign keys, in either direction, that contain a column whose values were converted.
