@@ -78,9 +78,10 @@ func TestRestoreWithinIncrementalBackup(t *testing.T) {
 func TestRestoredCountersRepeatNothing(t *testing.T) {
 	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
 	c := connectTo(t, ctx, n)
-	c.must(ctx, "CREATE SEQUENCE down INCREMENT -1; CREATE TABLE t (a serial UNIQUE, b int DEFAULT nextval('down') UNIQUE)")
+	c.must(ctx, "CREATE SEQUENCE down INCREMENT -1; CREATE TABLE t (a serial UNIQUE, b int DEFAULT nextval('down') UNIQUE); CREATE TABLE o ()")
 	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
-	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM t")
+	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM o")
+	connectTo(t, ctx, n).must(ctx, "INSERT INTO o DEFAULT VALUES") // c must commit before this change of its read
 	at := moment(t, n)
 	c.must(ctx, "INSERT INTO t SELECT FROM generate_series(1, 100); COMMIT")
 	c.must(ctx, "SELECT setval('t_a_seq', 1); DROP SEQUENCE down CASCADE")

@@ -116,7 +116,8 @@ func TestRepeatedStatementLocksOnce(t *testing.T) {
 		return err == nil && waits[0] == "[1]"
 	}, 20*time.Second, time.Millisecond)
 	// The statement of b has read t before this update. When it gets the advisory lock, it writes to log.
-	a.must(ctx, "UPDATE t SET v = 7; SELECT * FROM log")
+	a.must(ctx, "UPDATE t SET v = 7")
+	a.must(ctx, "SELECT * FROM log") // so b cannot commit before the update
 	a.must(ctx, "SELECT pg_advisory_unlock(1)")
 	require.NoError(t, <-done)
 	rows, err := a.query(ctx, "SELECT v FROM log")

@@ -78,7 +78,8 @@ func TestPreparedTransactions(t *testing.T) {
 	// A transaction that could not be prepared tries again with the same name.
 	for range 3 {
 		require.NoError(t, a.exec(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT sum(v) FROM t"))
-		b.must(ctx, "UPDATE t SET v = v + 1; SELECT * FROM child")
+		b.must(ctx, "UPDATE t SET v = v + 1")
+		b.must(ctx, "SELECT * FROM child") // so a cannot commit before the update
 		err := a.exec(ctx, "INSERT INTO child VALUES (9, NULL); PREPARE TRANSACTION 'again'")
 		require.Equal(t, "40001", code(err))
 	}
