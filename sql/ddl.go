@@ -107,7 +107,8 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 		return tag, err
 	}
 	if d.state.Txn.Isolation == kv.RepeatableRead && d.state.Txn.KV != nil {
-		d.state.Txn.KV.KeepSnapshot()
+		d.state.Txn.KV.StepStatement()
+		d.state.Txn.KV.FixSnapshot()
 	}
 	d.recorder.NoteDefinition(st)
 	if _, ok := st.(*ast.CreateTableAs); ok && d.filled != nil {

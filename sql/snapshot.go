@@ -29,7 +29,8 @@ func (s *Session) exportSnapshot(*expr.EvalContext, []types.Datum) (types.Datum,
 			WithHint("Use REPEATABLE READ, or SERIALIZABLE READ ONLY DEFERRABLE.")
 	}
 	if t.Isolation() == kv.RepeatableRead && !t.Used() {
-		t.KeepSnapshot()
+		t.StepStatement()
+		t.FixSnapshot()
 	}
 	if err := t.Settle(s.state.Ctx); err != nil { // a settled snapshot does not move
 		return types.Null, err

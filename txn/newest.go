@@ -27,9 +27,3 @@ func (t *Txn) Newest(f func() error) error {
 // KeepsSnapshot reports whether later queries must use the snapshot of an earlier statement. At REPEATABLE READ, this is the case
 // from the first statement on.
 func (t *Txn) KeepsSnapshot() bool { return t.snapshot.used && t.meta.Isolation == kv.RepeatableRead }
-
-// KeepSnapshot fixes the snapshot, as a first read does.
-func (t *Txn) KeepSnapshot() {
-	t.StepStatement()
-	t.snapshot.used = true
-}

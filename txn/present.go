@@ -63,7 +63,7 @@ func (t *Txn) getManyPresent(ctx context.Context, ks [][]byte, lock Locking, f f
 	if err != nil {
 		return err
 	}
-	if err := t.unlockAbsent(ctx, ops, seq); err != nil {
+	if err := t.unlockKeys(ctx, absentKeys(ops), seq); err != nil {
 		return err
 	}
 	return t.eachValue(ctx, ops, lock, f)
@@ -86,7 +86,7 @@ func (t *Txn) getManyTaken(ctx context.Context, ks [][]byte, lock Locking, seq u
 	if err != nil {
 		return err
 	}
-	if err := t.unlockAbsent(ctx, ops, seq); err != nil {
+	if err := t.unlockKeys(ctx, absentKeys(ops), seq); err != nil {
 		return err
 	}
 	next := 0 // the first key for which f has not been called
@@ -108,15 +108,14 @@ func (t *Txn) getManyTaken(ctx context.Context, ks [][]byte, lock Locking, seq u
 	return skip(len(ks))
 }
 
-// unlockAbsent is like unlockKeys for the keys that getKeys has not found.
-func (t *Txn) unlockAbsent(ctx context.Context, ops []kv.Op, seq uint32) error {
-	var absent [][]byte
+// absentKeys returns the keys that getKeys has not found.
+func absentKeys(ops []kv.Op) (absent [][]byte) {
 	for i := range ops {
 		if !ops[i].Found {
 			absent = append(absent, ops[i].Key)
 		}
 	}
-	return t.unlockKeys(ctx, absent, seq)
+	return absent
 }
 
 // present returns the positions of the keys that exist in the snapshot. Only the absent keys count as read, because the statement

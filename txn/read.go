@@ -61,7 +61,16 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 		t.scratch.value = op.Value
 	}
 	if op.IfAbsent && op.Found && op.Until == 0 {
-		return op.Value, true, t.noteExisting(ctx, key, op.TS)
+		// The key is not locked. The leaseholder has recorded the read at the snapshot, or at the version if that is later. The
+		// snapshot moves no further, so the read is as good as a plain one.
+		if err := t.catchUp(ctx, op.TS, key, false); err != nil {
+			return nil, false, err
+		}
+		t.snapshot.used = true
+		if t.meta.Isolation != kv.ReadCommitted { // there, the newest version is independent of the snapshot
+			t.noteRead(key, nil)
+		}
+		return op.Value, true, nil
 	}
 	if lock.Strength != kv.LockNone {
 		if skipped(op, lock) {
@@ -84,19 +93,6 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 		return own.value, own.value != nil, nil
 	}
 	return op.Value, op.Found, nil
-}
-
-// noteExisting notes that a read with IfAbsent has found a version at ts, and has taken no lock. The leaseholder has recorded the read
-// at the snapshot, or at ts if that is later. The snapshot moves no further, so the read is as good as a plain one.
-func (t *Txn) noteExisting(ctx context.Context, key []byte, ts hlc.Timestamp) error {
-	if err := t.catchUp(ctx, ts, key, false); err != nil {
-		return err
-	}
-	t.snapshot.used = true
-	if t.meta.Isolation != kv.ReadCommitted { // there, the newest version is independent of the snapshot
-		t.noteRead(key, nil)
-	}
-	return nil
 }
 
 // ScanOptions configures a Scan.

@@ -94,7 +94,7 @@ func (t *Txn) approachPresent(ctx context.Context) error {
 		t.meta.WriteTS = max(t.meta.WriteTS, to)
 		return nil
 	}
-	others, written := t.divideReads()
+	others, written := divideReads(t.readSpans(), &t.buf, t.locks.keys, t.meta.ReadTS)
 	for i := 0; i < approachesMax && to > max(t.meta.ReadTS, t.meta.WriteTS); i++ {
 		// A refresh keeps all writes of its keys from going below it, also those of this transaction. So the written spans come last,
 		// when no change is left that could require an earlier timestamp.
@@ -123,17 +123,17 @@ func (t *Txn) approachPresent(ctx context.Context) error {
 
 // divideReads returns the read spans without and with buffered writes. It leaves out the single keys that the transaction has written
 // under a lock, for the reason that readSet.locked gives.
-func (t *Txn) divideReads() (others, written []keys.Span) {
+func divideReads(reads []keys.Span, buf *writeBuffer, locks []kv.LockedKey, readTS hlc.Timestamp) (others, written []keys.Span) {
 	var locked map[string]bool
-	for _, s := range t.readSpans() {
-		if !t.buf.any(s.Start, endOf(s)) {
+	for _, s := range reads {
+		if !buf.any(s.Start, endOf(s)) {
 			others = append(others, s)
 			continue
 		}
 		if s.IsPoint() && locked == nil {
-			locked = make(map[string]bool, len(t.locks.keys))
-			for _, l := range t.locks.keys {
-				if preventsWrites(l.Strength) && l.ReadTS <= t.meta.ReadTS {
+			locked = make(map[string]bool, len(locks))
+			for _, l := range locks {
+				if preventsWrites(l.Strength) && l.ReadTS <= readTS {
 					locked[string(l.Key)] = true
 				}
 			}

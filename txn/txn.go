@@ -293,19 +293,8 @@ func (t *Txn) SetWindow(from, until hlc.Timestamp) {
 func (t *Txn) CommitNotBefore(ts hlc.Timestamp) { t.meta.WriteTS = max(t.meta.WriteTS, ts) }
 
 // StepStatement starts a new statement. At READ COMMITTED, it takes a new snapshot. At other levels, it does so only if nothing
-// was read yet, because the snapshot is taken by the first statement and not by BEGIN.
-func (t *Txn) StepStatement() { t.step() }
-
-// FixSnapshot keeps the snapshot above READ COMMITTED if a statement has taken one, even if it has read nothing. Until then, the first
-// statement may still move the snapshot instead of failing. Callers use it when that statement ends, or starts another one.
-func (t *Txn) FixSnapshot() {
-	if t.snapshot.taken && t.meta.Isolation != kv.ReadCommitted {
-		t.snapshot.used = true
-	}
-}
-
-// step implements StepStatement, and reports whether it has taken a snapshot.
-func (t *Txn) step() bool {
+// was read yet, because the snapshot is taken by the first statement and not by BEGIN. It reports whether it has taken one.
+func (t *Txn) StepStatement() bool {
 	if t.status != statusOpen || !t.opts.AsOf.IsZero() || t.meta.Isolation != kv.ReadCommitted && t.snapshot.used {
 		return false
 	}
@@ -321,8 +310,16 @@ func (t *Txn) step() bool {
 // StepStale is like StepStatement, but a new snapshot is at ts, which is in the past. Its reads are never uncertain, and the nearest
 // replica may serve them. A transaction with writes or locks takes a snapshot of the present instead.
 func (t *Txn) StepStale(ts hlc.Timestamp) {
-	if t.step() && !t.Used() {
+	if t.StepStatement() && !t.Used() {
 		t.meta.ReadTS, t.meta.UncertaintyLimit, t.snapshot.stale = ts, ts, true
+	}
+}
+
+// FixSnapshot keeps the snapshot above READ COMMITTED if a statement has taken one, even if it has read nothing. Until then, the first
+// statement may still move the snapshot instead of failing. Callers use it when that statement ends, or starts another one.
+func (t *Txn) FixSnapshot() {
+	if t.snapshot.taken && t.meta.Isolation != kv.ReadCommitted {
+		t.snapshot.used = true
 	}
 }
 
