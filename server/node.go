@@ -598,6 +598,9 @@ func (n *Node) openSQL(ctx context.Context) error {
 		Writers: func(database catalog.ID, generation uint64) []kv.TxnMeta {
 			return n.sql.UnjournaledWriters(database, generation)
 		},
+		Serializable: func(database catalog.ID, before hlc.Timestamp) []kv.TxnMeta {
+			return n.sql.SerializableWriters(database, before)
+		},
 		Call: n.dialer.Call, AddLive: n.peers.AddLive, Silent: n.cluster.silent, Waits: &n.tableWaits,
 	})
 	n.schemaLocks.Store(schemaLocks)
@@ -639,7 +642,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
 		GCTTL: n.cfg.GCTTL, Cluster: &n.cluster, Logger: n.log, StatementLog: n.loggers.Verbatim(), Audit: n.audit, Backups: &n.backups,
 		Waits: &n.tableWaits, Changefeeds: n.changefeeds(), Tracer: tracer, Dictionaries: dictionaries,
-		ClusterVersion: n.version, AwaitWriters: schemaLocks.AwaitWriters,
+		ClusterVersion: n.version, AwaitWriters: schemaLocks.AwaitWriters, AwaitSerializable: schemaLocks.AwaitSerializable,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
 	n.tableWaits.sessions = n.sql

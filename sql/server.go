@@ -53,6 +53,8 @@ type Config struct {
 	ClusterVersion *clusterversion.Gate
 	// AwaitWriters waits until Server.UnjournaledWriters is empty on all nodes, with their newest catalogs.
 	AwaitWriters func(ctx context.Context, database catalog.ID) error
+	// AwaitSerializable waits until Server.SerializableWriters is empty on all nodes, for the start of the transaction that waits.
+	AwaitSerializable func(ctx context.Context, database catalog.ID) error
 	// Changefeeds plans change feeds.
 	Changefeeds utility.Changefeeds
 	// ClusterID distinguishes the cluster from all others, including those that were restored from its backups.
@@ -120,6 +122,12 @@ func NewServer(cfg Config) *Server {
 	srv.mu.sessions, srv.numbers.Capacity = map[uint64]*Session{}, numbersKept
 	srv.node = &session.Node{
 		ID: cfg.Node, DB: cfg.DB, Catalog: cfg.Catalog, Waits: cfg.Waits, Memory: cfg.Memory, Temp: cfg.Temp, GCTTL: cfg.GCTTL, Logger: cfg.Logger,
+		AwaitSerializable: func(ctx context.Context, database catalog.ID) error {
+			if !cfg.ClusterVersion.Active(clusterversion.Journal) {
+				return nil // other nodes may not know the call
+			}
+			return cfg.AwaitSerializable(ctx, database)
+		},
 	}
 	statistics := stats.NewCache()
 	srv.observer = observe.NewNode(observe.Config{

@@ -60,6 +60,13 @@ func (srv *Server) transactions(selects func(*Session, *catalog.Collection) bool
 	return out
 }
 
+// SerializableWriters returns the SERIALIZABLE transactions of this node that may write in a database, and have begun before a timestamp.
+func (srv *Server) SerializableWriters(database catalog.ID, before hlc.Timestamp) []kv.TxnMeta {
+	return srv.transactions(func(s *Session, c *catalog.Collection) bool {
+		return s.state.MayPrecede.Load() && s.state.Database == database && c.Locks.Holder().StartTS < before
+	})
+}
+
 func (srv *Server) removeSession(s *Session) {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()

@@ -37,6 +37,8 @@ type Config struct {
 	// Writers returns the transactions of this node that have left changes out of a database's journal, because of a catalog before
 	// the given generation.
 	Writers func(database catalog.ID, generation uint64) []kv.TxnMeta
+	// Serializable returns the SERIALIZABLE transactions of this node that may write in a database, and have begun before a timestamp.
+	Serializable func(database catalog.ID, before hlc.Timestamp) []kv.TxnMeta
 }
 
 // Manager has the schema locks of one node. It is safe for concurrent use.

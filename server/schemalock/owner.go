@@ -91,6 +91,8 @@ func (m *Manager) hasLease(ctx context.Context, node keys.NodeID) (bool, error) 
 // It is also the request of callWriters, whose Table is the database.
 type drainRequest struct {
 	catalog.Users
+	// Serializable makes callWriters wait for Config.Serializable instead of Config.Writers.
+	Serializable bool `json:"serializable,omitempty"`
 	// The other fields identify the transaction that waits, if there is one.
 	Txn      kv.TxnID      `json:"txn"`
 	Began    hlc.Timestamp `json:"began"`

@@ -61,12 +61,16 @@ func parseIsolation(name string) (ast.Isolation, bool) {
 }
 
 // safeSnapshot returns the timestamp at which a transaction reads, or 0 for the present. For a SERIALIZABLE READ ONLY DEFERRABLE
-// transaction, it waits until the snapshot is no longer uncertain, so that the transaction cannot fail. This takes only the
-// maximum clock offset, while PostgreSQL waits for concurrent writers.
+// transaction, it waits until the snapshot is no longer uncertain, so that the transaction cannot fail. As in PostgreSQL, it first waits
+// for the open SERIALIZABLE writers, which could fail if the snapshot read their rows.
 func (s *State) safeSnapshot() hlc.Timestamp {
 	if s.Txn.AsOf != 0 || !s.Txn.Deferrable || !s.Txn.ReadOnly || s.Txn.Isolation != kv.Serializable {
 		return s.Txn.AsOf
 	}
+	s.openTxn(0) // in whose name the session waits
+	// The snapshot is right without this wait. So an error, such as a deadlock, only ends it.
+	_ = s.Node.AwaitSerializable(s.SchemaContext(), s.Database)
+	s.DropPast()
 	clock := s.Node.DB.Clock()
 	ts := clock.Now().Add(clock.MaxOffset())
 	if s.WaitUntil(ts) != nil {

@@ -32,6 +32,9 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration) error {
 	} else {
 		t.StepStale(max(clock.Now().Add(-age), s.lastWrite, s.Node.Catalog.Snapshot().TablesValidFrom(clock)))
 	}
+	if s.Txn.Isolation == kv.Serializable && s.Txn.InBlock() && !s.staysReadOnly() {
+		s.MayPrecede.Store(true)
+	}
 	// Most pipelines have one statement. At SERIALIZABLE, they are not worth the messages.
 	if s.Txn.InBlock() || s.Txn.Block != BlockNone && s.Txn.Isolation == kv.RepeatableRead {
 		return t.HoldSnapshot(s.Ctx)

@@ -29,6 +29,8 @@ type Node struct {
 	Catalog *lease.Source
 	// Waits registers waits for tables with the deadlock detector.
 	Waits catalog.Waits
+	// AwaitSerializable waits for the transactions with State.MayPrecede that have begun before that of ctx, on all nodes.
+	AwaitSerializable func(ctx context.Context, database catalog.ID) error
 	// Memory is the node's memory for queries, and Temp its disk space for what does not fit. Sessions take their shares from them.
 	Memory *exec.Pool
 	Temp   *exec.TempSpace
@@ -103,6 +105,9 @@ type State struct {
 	TxnCatalog atomic.Pointer[catalog.Collection]
 	// XactID is the last result of pg_current_xact_id in the transaction, or 0. Other goroutines may read it.
 	XactID atomic.Int64
+	// MayPrecede is true in a SERIALIZABLE transaction block that has a snapshot and may write. Such a transaction can commit at a
+	// timestamp in the past. Other goroutines may read it.
+	MayPrecede atomic.Bool
 
 	// idleCatalog is the catalog outside of transactions.
 	idleCatalog *catalog.Collection

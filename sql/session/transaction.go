@@ -119,31 +119,36 @@ func (s *State) EnsureTxn() *txn.Txn {
 		if s.Txn.Block == BlockNone {
 			s.StartModes()
 		}
-		s.Txn.KV = s.Node.DB.Begin(txn.Options{
-			Isolation:  s.Txn.Isolation,
-			Name:       s.Vars.ApplicationName,
-			Session:    s.ID,
-			AsOf:       s.safeSnapshot(),
-			AnyReplica: s.Txn.AnyReplica,
-			Reserve:    s.reserveWrites,
-		})
-		if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {
-			s.Txn.KV.SettleNext() // the snapshot cannot move once the client has received results
-		}
-		if len(s.siblings) > 0 {
-			s.Txn.KV.SetSiblings(s.siblings)
-		}
-		s.Txn.Catalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), CatalogTxn{s.Txn.KV})
-		s.Txn.Catalog.Locks.Waits = s.Node.Waits
-		s.TxnCatalog.Store(s.Txn.Catalog)
-		s.SetPath(s.Txn.Catalog)
-		s.Journal.Begin(s.Txn.KV, s.Txn.Catalog, s.Node.DB)
-		s.startTransactionClock(s.Txn.Started, s.EndedInside)
+		s.openTxn(s.safeSnapshot())
 	}
 	// SET may have changed the timeout since the last statement.
 	s.Txn.Catalog.Locks.Timeout = s.Vars.Timeouts.Lock
 	s.Txn.KV.SetLockTimeout(s.Vars.Timeouts.Lock)
 	return s.Txn.KV
+}
+
+// openTxn opens the underlying transaction. It reads at asOf, unless that is 0.
+func (s *State) openTxn(asOf hlc.Timestamp) {
+	s.Txn.KV = s.Node.DB.Begin(txn.Options{
+		Isolation:  s.Txn.Isolation,
+		Name:       s.Vars.ApplicationName,
+		Session:    s.ID,
+		AsOf:       asOf,
+		AnyReplica: s.Txn.AnyReplica,
+		Reserve:    s.reserveWrites,
+	})
+	if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {
+		s.Txn.KV.SettleNext() // the snapshot cannot move once the client has received results
+	}
+	if len(s.siblings) > 0 {
+		s.Txn.KV.SetSiblings(s.siblings)
+	}
+	s.Txn.Catalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), CatalogTxn{s.Txn.KV})
+	s.Txn.Catalog.Locks.Waits = s.Node.Waits
+	s.TxnCatalog.Store(s.Txn.Catalog)
+	s.SetPath(s.Txn.Catalog)
+	s.Journal.Begin(s.Txn.KV, s.Txn.Catalog, s.Node.DB)
+	s.startTransactionClock(s.Txn.Started, s.EndedInside)
 }
 
 // TxnTimeLeft returns the remaining time until transaction_timeout, for the open transaction or for a statement that starts now.
@@ -262,6 +267,7 @@ func (s *State) ResetTxn() {
 	s.Journal.End()
 	s.TxnCatalog.Store(nil)
 	s.XactID.Store(0)
+	s.MayPrecede.Store(false)
 	s.Temp.usage.endTransaction()
 	_ = s.HoldInTxn(-t.HeldBytes)
 	s.UseRole()

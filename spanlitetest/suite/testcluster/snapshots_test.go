@@ -166,3 +166,21 @@ func TestChangedReadInAnotherRange(t *testing.T) {
 		}
 	})
 }
+
+// TestDeferrableWaitsForWriters checks that a DEFERRABLE reader does not make a writer fail that must commit in the past.
+func TestDeferrableWaitsForWriters(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		eachPlacement(t, 0, func(where string, writer, reader, other *Session) {
+			exec(t, other, "DELETE FROM x")
+			exec(t, writer, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM y")
+			exec(t, other, "INSERT INTO y VALUES (1)")
+			exec(t, other, "BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY; SELECT FROM o")
+			waits, outcome := begun(t, reader, "BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY DEFERRABLE; TABLE x")
+			require.True(t, waits, where)
+			exec(t, writer, "INSERT INTO x VALUES (1); COMMIT")
+			require.Equal(t, "SELECT 1", outcome(), where)
+			exec(t, reader, "COMMIT")
+			exec(t, other, "COMMIT")
+		})
+	})
+}
