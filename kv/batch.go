@@ -141,9 +141,9 @@ type Op struct {
 	Lock     LockStrength
 	IfAbsent bool
 	Mode     ScanMode
-	// NoWrite says that a locking read does not announce a write, as in SELECT FOR UPDATE. Such a lock does not queue behind
-	// waiting requests, and an OpGet with IfAbsent does not wait for it. An OpRefresh with NoWrite adds nothing to the timestamp
-	// cache. A leaseholder may ignore the flag.
+	// NoWrite says that a locking read does not lock the key in order to write it, as in SELECT FOR UPDATE. Such a lock does not
+	// queue behind waiting requests, and an OpGet with IfAbsent does not wait for it. An OpRefresh with NoWrite adds nothing to
+	// the timestamp cache. A leaseholder may ignore the flag.
 	NoWrite bool
 
 	Key, EndKey keys.Key

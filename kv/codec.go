@@ -55,7 +55,7 @@ const (
 // These bits say which fields of an Op are present. The first bits are flags without further data.
 const (
 	opReverse = 1 << iota
-	opCommit  // Op.NoWrite in an OpGet, OpScan or OpRefresh, where release 0.4.0 ignores the bit
+	opCommit  // stands for Op.NoWrite in an OpGet, OpScan or OpRefresh, where release 0.4.0 ignores the bit
 	opKey
 	opEndKey
 	opValue

@@ -8,8 +8,8 @@ import (
 )
 
 // MovePrepared moves the commit of a prepared SERIALIZABLE transaction above a timestamp, if everything that the transaction has
-// read is unchanged there. The caller verifies this, because the transaction has no coordinator and can stay prepared for days.
-// MovePrepared returns the new timestamp, or zero if the transaction cannot move.
+// read is unchanged there. MovePrepared verifies this itself, because the transaction has no coordinator and can stay prepared
+// for days. MovePrepared returns the new timestamp, or zero if the transaction cannot move.
 func MovePrepared(ctx context.Context, s Sender, rec *TxnRecord, above hlc.Timestamp) (hlc.Timestamp, error) {
 	to := above.Next()
 	if len(rec.Reads) > 0 {

@@ -47,8 +47,8 @@ const (
 	// OpDelete is like OpPut, but writes a tombstone.
 	OpDelete
 	// OpDeleteRange writes a range tombstone from Key to EndKey (exclusive), outside of transactions. No other request may be
-	// able to reach these keys: either the data was dropped, or the caller has locked it. The exception is a writer of new keys that only
-	// the history needs. Its timestamp moves above the tombstone.
+	// able to reach these keys: either the data was dropped, or the caller has locked it. The exception is a transaction that
+	// writes new keys for readers of the history, as in the journal of changes. Its timestamp moves above the tombstone.
 	OpDeleteRange
 	// OpIncrement adds Delta to the decimal integer at Key, outside of transactions. It is never applied twice (I10). If the sum
 	// exceeds an int64, it returns a ConditionFailedError with the current number. Results: Result.
@@ -129,9 +129,9 @@ const (
 	// range. Results: TS, the closed timestamp, and Result, an index of the range's log. No later entry writes the keys at or below
 	// TS, except to resolve intents.
 	OpClose
-	// OpWatch waits at the leaseholder of Key until a transaction has committed above RefreshFrom, in the keys of this range that begin
-	// with Value. It must be alone in its batch. Results: TS, a timestamp up to which the history is worth reading. This is only a hint:
-	// the wait also ends after a second, and can miss a commit. It needs clusterversion.Journal.
+	// OpWatch waits at the leaseholder of Key until a transaction has committed above RefreshFrom, in the keys of this range that
+	// begin with Value. It must be alone in its batch. Results: TS, a timestamp up to which the history is worth reading. This is
+	// only a hint: the wait also ends after a second, and can miss a commit. It needs clusterversion.Journal.
 	OpWatch
 
 	opKindEnd

@@ -654,7 +654,8 @@ func (n *Node) openSQL(ctx context.Context) error {
 	return nil
 }
 
-// isCatalogKey reports whether a key belongs to a system table that describes the cluster. The journal of changes has the data of users.
+// isCatalogKey reports whether a key belongs to a system table that describes the cluster. The journal of changes has the data of
+// users.
 func isCatalogKey(k keys.Key) bool { return catalog.IsSystemKey(k) && !journal.Contains(k) }
 
 // spawn runs f on a goroutine for which Stop waits. It does nothing if the node is already stopping.

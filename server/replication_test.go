@@ -337,8 +337,8 @@ func TestRevokedReplication(t *testing.T) {
 	require.Equal(t, "42501", code(c.exec(ctx, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")))
 }
 
-// TestRewriteWithoutTruncation checks that a consumer never gets the old rows of a table as inserts, unless it has removed them. Only slots
-// without the journal send such rows.
+// TestRewriteWithoutTruncation checks that a consumer never gets the old rows of a table as inserts, unless it has removed them.
+// Only slots without the journal send such rows.
 func TestRewriteWithoutTruncation(t *testing.T) {
 	t.Parallel()
 	ctx, cfg := t.Context(), inMemory()

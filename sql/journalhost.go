@@ -20,7 +20,7 @@ func (srv *Server) newJournals() *replication.Journals {
 	})
 }
 
-// KeepJournals calls replication.Journals.Run.
+// KeepJournals trims the journals, and turns off those that no slot needs, until ctx ends.
 func (srv *Server) KeepJournals(ctx context.Context) { srv.journals.Run(ctx) }
 
 // UnjournaledWriters returns the transactions of this node that have left changes out of a database's journal, because of a catalog
@@ -31,8 +31,8 @@ func (srv *Server) UnjournaledWriters(database catalog.ID, generation uint64) []
 	})
 }
 
-// finishJournal writes the last records of the transaction. It also orders the commit for the streams of the database, which decode
-// the records with the catalog before the commit timestamp.
+// finishJournal writes the last records of the transaction. It also keeps the commit timestamp above the definitions of the
+// tables, because streams decode the records with the catalog from just before this timestamp.
 func (b *block) finishJournal() error {
 	j, t := &b.state.Journal, b.state.Txn.KV
 	if !j.Used() && !(b.state.Txn.Catalog.HasChanges() && j.Followed()) {

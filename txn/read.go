@@ -67,7 +67,7 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 			return nil, false, err
 		}
 		t.snapshot.used = true
-		if t.meta.Isolation != kv.ReadCommitted { // there, the newest version is independent of the snapshot
+		if t.meta.Isolation != kv.ReadCommitted { // READ COMMITTED uses the newest version, whatever its snapshot is
 			t.noteRead(key, nil)
 		}
 		return op.Value, true, nil

@@ -19,13 +19,13 @@ import (
 //   - A commit takes the present time of its node (approachPresent).
 //
 // A SERIALIZABLE transaction cannot commit above a change of its reads (I12). It takes the timestamp just below the first such change
-// instead, which puts it before that writer in the serial order. It fails if this timestamp is not above all snapshots of REPEATABLE READ.
-// A later SERIALIZABLE snapshot may see it, which agrees with the serial order.
+// instead, which puts it before that writer in the serial order. It fails if this timestamp is not above all snapshots of
+// REPEATABLE READ. A later SERIALIZABLE snapshot may see it, which agrees with the serial order.
 //
 // The latest possible timestamp also avoids failures. A writer W must commit above the readers of its writes, and below the
-// transactions that have changed its reads. If these have committed as late as possible, W fails only if one of them has committed before
-// a reader of W. That is the "dangerous structure" at which PostgreSQL fails, too (Ports and Grittner, "Serializable Snapshot Isolation in
-// PostgreSQL", VLDB 2012, section 3.3).
+// transactions that have changed its reads. If these have committed as late as possible, W fails only if one of them has
+// committed before a reader of W. That is the "dangerous structure" at which PostgreSQL fails, too (Ports and Grittner,
+// "Serializable Snapshot Isolation in PostgreSQL", VLDB 2012, section 3.3).
 
 // HoldSnapshot prepares the present snapshot for use by several statements. Afterwards it contains all earlier commits, and no later
 // one. For this, the snapshot may move forward as in Settle. HoldSnapshot does nothing at READ COMMITTED, for a snapshot in the past,
@@ -96,8 +96,8 @@ func (t *Txn) approachPresent(ctx context.Context) error {
 	}
 	others, written := divideReads(t.readSpans(), &t.buf, t.locks.keys, t.meta.ReadTS)
 	for i := 0; i < approachesMax && to > max(t.meta.ReadTS, t.meta.WriteTS); i++ {
-		// A refresh keeps all writes of its keys from going below it, also those of this transaction. So the written spans come last,
-		// when no change is left that could require an earlier timestamp.
+		// After a refresh, no write of its keys can go below its timestamp, not even one of this transaction. So the written
+		// spans come last, when no change is left that could require an earlier timestamp.
 		var err error
 		if len(others) > 0 || len(written) > 1 || len(written) == 1 && !written[0].IsPoint() { // a span may be in several ranges
 			err = t.refreshSpans(ctx, others, written, to, kv.WaitError)
@@ -121,8 +121,8 @@ func (t *Txn) approachPresent(ctx context.Context) error {
 	return nil
 }
 
-// divideReads returns the read spans without and with buffered writes. It leaves out the single keys that the transaction has written
-// under a lock, for the reason that readSet.locked gives.
+// divideReads divides the read spans into those without buffered writes (others) and those with them (written). It leaves out the
+// single keys that the transaction has written under a lock, for the reason that readSet.locked gives.
 func divideReads(reads []keys.Span, buf *writeBuffer, locks []kv.LockedKey, readTS hlc.Timestamp) (others, written []keys.Span) {
 	var locked map[string]bool
 	for _, s := range reads {

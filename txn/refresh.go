@@ -56,12 +56,12 @@ func (t *Txn) refresh(ctx context.Context, to hlc.Timestamp) error {
 	return t.refreshSpans(ctx, t.readSpans(), nil, to, kv.WaitBlock)
 }
 
-// refreshSpans verifies that spans have not changed in (ReadTS, to], and that the unrecorded reads are valid up to to. It checks probes
-// like spans, but they may still change in this interval afterwards. With kv.WaitError, an undecided write counts as a change. Otherwise
-// its transaction is first asked to commit later.
-func (t *Txn) refreshSpans(ctx context.Context, spans, probes []keys.Span, to hlc.Timestamp, wait kv.WaitPolicy) error {
+// refreshSpans verifies that spans have not changed in (ReadTS, to], and that the unrecorded reads are valid up to to. It checks
+// checkOnly like spans, but leaves them out of the timestamp cache, so they may still change in this interval. With kv.WaitError,
+// an undecided write counts as a change. Otherwise its transaction is first asked to commit later.
+func (t *Txn) refreshSpans(ctx context.Context, spans, checkOnly []keys.Span, to hlc.Timestamp, wait kv.WaitPolicy) error {
 	unrecorded := t.reads.unrecorded
-	n := len(spans) + len(probes) + len(unrecorded)
+	n := len(spans) + len(checkOnly) + len(unrecorded)
 	if n == 0 {
 		return nil
 	}
@@ -69,7 +69,7 @@ func (t *Txn) refreshSpans(ctx context.Context, spans, probes []keys.Span, to hl
 	for _, s := range spans {
 		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: t.meta.ReadTS})
 	}
-	for _, s := range probes {
+	for _, s := range checkOnly {
 		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: t.meta.ReadTS, NoWrite: true})
 	}
 	for _, u := range unrecorded {

@@ -315,8 +315,9 @@ func (t *Txn) StepStale(ts hlc.Timestamp) {
 	}
 }
 
-// FixSnapshot keeps the snapshot above READ COMMITTED if a statement has taken one, even if it has read nothing. Until then, the first
-// statement may still move the snapshot instead of failing. Callers use it when that statement ends, or starts another one.
+// FixSnapshot keeps later statements from taking a new snapshot if a statement has taken one, even if it has read nothing. It
+// does nothing at READ COMMITTED. Before the call, the first statement may still move the snapshot instead of failing. Callers
+// use FixSnapshot when that statement ends, or starts another one.
 func (t *Txn) FixSnapshot() {
 	if t.snapshot.taken && t.meta.Isolation != kv.ReadCommitted {
 		t.snapshot.used = true
@@ -363,7 +364,7 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
-	t.FixSnapshot() // of a statement that has failed
+	t.FixSnapshot() // a statement that has failed keeps its snapshot
 	if s.seq < t.inserts.first {
 		t.abandonInserts()
 	}

@@ -1,9 +1,9 @@
 // Package changes reads what has been committed between two timestamps. Incremental backups, logical replication and change
 // feeds build on it.
 //
-// The versions in the store are the history, until garbage collection removes them. A reader asks
-// for one interval after the other, and keeps the versions that it still needs with liveness.Protect. So writers pay nothing
-// while nobody reads, and a reader can continue on any node from a timestamp alone.
+// The versions in the store are the history, until garbage collection removes them. A reader asks for one interval after the
+// other, and keeps the versions that it still needs with liveness.Protect. So writers pay nothing while nobody reads, and a
+// reader can continue on any node from a timestamp alone.
 //
 // # Why an interval is final
 //
@@ -11,12 +11,13 @@
 // above T (package kv/tscache). A transaction with an intent at or below T has either committed, and the intent counts as a
 // version, or it is pushed above T.
 //
-// A SERIALIZABLE transaction that moves must verify its reads, and this can fail. So a stream should stay a little behind the
-// present. A prepared SERIALIZABLE transaction whose reads have changed cannot move, and the read waits for its decision.
+// A SERIALIZABLE transaction that moves must verify its reads, and this can fail. A reader avoids most such failures if it stays
+// a little behind the present. A prepared SERIALIZABLE transaction whose reads have changed cannot move, and the read waits for
+// its decision.
 //
 // # Cost
 //
-// For the last seconds, the leaseholder has a list of the changed keys (kv/replica/journal.go). For earlier times, the engine
+// For the last seconds, the leaseholder has a list of the changed keys (kv/replica/writelist.go). For earlier times, the engine
 // skips the blocks without a version in the interval (storage.TimeFilter).
 package changes
 
@@ -80,8 +81,9 @@ func AwaitPrepared(ctx context.Context, sender kv.Sender, span keys.Span, ts hlc
 	return Read(ctx, sender, span, ts.Prev(), ts, func(Change) error { return nil })
 }
 
-// Await waits until a transaction has committed above a timestamp, in the keys with a prefix. It asks only the range that has key. It
-// returns the timestamp up to which the caller should read. The wait also ends after a second, and can miss a commit (kv.OpWatch).
+// Await waits until a transaction has committed a write of a key with the prefix, at a timestamp above after. It asks only the
+// range that contains key. It returns the timestamp up to which the caller should read. The wait also ends after a second, and
+// can miss a commit (kv.OpWatch).
 func Await(ctx context.Context, sender kv.Sender, prefix, key keys.Key, after hlc.Timestamp) (hlc.Timestamp, error) {
 	b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpWatch, Key: key, Value: prefix, RefreshFrom: after}}}
 	err := sender.Send(ctx, &b)

@@ -178,7 +178,8 @@ func (c *earlyCount) add(s Stats) {
 	c.right.Add(s)
 }
 
-// written counts a request that has been applied and still has its latches. If it writes both sides, the result is an estimate.
+// written adds a request's writes of the right side to the count. The request has been applied, and still has its latches. If it
+// writes both sides, its share is an estimate.
 func (c *earlyCount) written(req *Request) {
 	var all, right int64
 	for i := range req.Batch.Ops {

@@ -82,6 +82,10 @@
 // A replica without the lease serves reads at or below a closed timestamp (follower.go, I15). It asks the leaseholder to
 // close one when such reads arrive. DESIGN.md has the protocol and its proof.
 //
+// # Waits for commits
+//
+// A reader of the history can wait at the leaseholder for the next commit in a span, instead of polling (watch.go, kv.OpWatch).
+//
 // # Not here
 //
 // Package kv/store decides where replicas belong and when ranges split, and removes old replicas and versions.

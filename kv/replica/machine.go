@@ -508,7 +508,7 @@ func (r *Replica) LeaseChanged(l raftgroup.Lease) {
 	old := raftgroup.Term(r.leaseTerm.Load())
 	if old != 0 && (!l.Held || old != l.Term) {
 		r.leaseTerm.Store(0)
-		r.journal.Store(nil)
+		r.writeList.Store(nil)
 		r.p.LeaseEnded(r.notLeaseholder(l))
 	}
 	if l.Held && old != l.Term {

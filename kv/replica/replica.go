@@ -25,8 +25,8 @@ type Replica struct {
 	desc    atomic.Pointer[kv.RangeDescriptor]
 	latches latch.Manager
 	tsc     atomic.Pointer[tscache.Cache]
-	// journal is nil unless this replica has the lease and has recently been asked for its history.
-	journal atomic.Pointer[journal]
+	// writeList is nil unless this replica has the lease and has recently been asked for its history.
+	writeList atomic.Pointer[writeList]
 	// watches is nil unless a kv.OpWatch has recently arrived. The list is immutable, and is replaced with mu held.
 	watches atomic.Pointer[[]*watch]
 	// outcomes has the transactions whose commits this replica has applied since it was opened, as far back as the memory

@@ -136,7 +136,7 @@ func (r *Replica) dropWatch(w *watch) {
 	}
 }
 
-// lastCommit returns the highest timestamp at which a batch shows a transaction to have committed writes in span, or 0.
+// lastCommit returns the highest commit timestamp of the writes in span that a batch commits or resolves, or 0.
 func lastCommit(b *kv.Batch, span keys.Span) (newest hlc.Timestamp) {
 	for i := range b.Ops {
 		var txn *kv.TxnMeta

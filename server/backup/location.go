@@ -128,8 +128,8 @@ func (l *Location) readLabel(ctx context.Context) error {
 	return nil
 }
 
-// labelFormat is the version that has last changed the layout of a location. The previous release must be able to use a location that
-// was created before the upgrade was finalised.
+// labelFormat is the cluster version in which the layout of a location last changed. The previous release must be able to use a
+// location that was created before the upgrade was finalised.
 const labelFormat clusterversion.Version = 4
 
 func (l *Location) writeLabel(ctx context.Context, cluster string) (err error) {

@@ -23,7 +23,7 @@ const Call = "node.clock"
 type Request struct {
 	// Clock is the time of the caller. The node moves its clock there, unless it is too far ahead.
 	Clock hlc.Timestamp `json:",omitzero"`
-	// Snapshot is a timestamp up to Clock, above which the node must commit from now on (txn.DB.NoteSnapshot).
+	// Snapshot is at most Clock. From now on, the node must commit above it (txn.DB.NoteSnapshot).
 	Snapshot hlc.Timestamp `json:",omitzero"`
 }
 

@@ -12,5 +12,6 @@
 // If the transaction is prepared, its schema locks have no owner. All nodes keep them until the transaction is decided, including
 // nodes that start later (prepared.go).
 //
-// owner.go has the owner's side of the protocol, and keeper.go that of the other nodes.
+// owner.go has the owner's side of the protocol, and keeper.go that of the other nodes. A new replication slot waits for the
+// transactions of all nodes in a similar way (Manager.AwaitWriters).
 package schemalock

@@ -55,7 +55,8 @@ func (m *Manager) handleLock(ctx context.Context, req lockRequest) (lockReply, e
 	return reply, nil
 }
 
-// awaitUsers waits for transactions of this node. The end of ctx is not an error, because the owner calls again.
+// awaitUsers waits until the selected users of a table on this node have ended. The end of ctx is not an error, because the owner
+// calls again.
 func (m *Manager) awaitUsers(ctx context.Context, users catalog.Users, w catalog.Waiter) lockReply {
 	t := tableIn(m.catalog, users.Table)
 	if t == nil {
@@ -136,8 +137,8 @@ func (m *Manager) handleUnlock(ctx context.Context, id lockID) (peer.None, error
 	return peer.None{}, m.lift(ctx, m.catalog, id)
 }
 
-// handleDrained waits for a limited time until some users of a table have ended. It first updates the catalog snapshot, unless the
-// users are selected by their age.
+// handleDrained waits for a limited time until the users that the request selects have ended. It first updates the catalog
+// snapshot, unless the users are selected by their age.
 func (m *Manager) handleDrained(ctx context.Context, req drainRequest) (lockReply, error) {
 	if !m.serving.Load() {
 		return lockReply{Starting: true}, nil

@@ -26,7 +26,7 @@ type lockID struct {
 	Txn   kv.TxnID      `json:"txn"`
 	Began hlc.Timestamp `json:"began"`
 	// The lock blocks uses in the mode From or a stronger one. Lock is false if it blocks all uses. Only nodes before
-	// clusterversion.LockLevels read it.
+	// clusterversion.LockLevels read Lock.
 	Lock bool            `json:"lock,omitempty"`
 	From catalog.UseMode `json:"from,omitempty"`
 }

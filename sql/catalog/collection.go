@@ -136,9 +136,10 @@ func (c *Collection) Use(ctx context.Context, tables ...*Table) (bool, error) {
 
 // UseAs registers the transaction as a user of table versions until Release. modes contains the mode for each table.
 //
-// It returns false if the transaction needs a new use, and one of the tables is not the current version. The caller must then resolve
-// names and plan again. So a write that has waited for a schema change, or begins after it, uses the new version. UseAs waits while
-// another transaction has a conflicting table lock. A table that the transaction has not used before costs two atomic operations.
+// It returns false if the transaction begins or strengthens a use, and one of the tables is not the current version. The caller
+// must then resolve names and plan again. So a write that has waited for a schema change, or begins after it, uses the new
+// version. UseAs waits while another transaction has a conflicting table lock. A table that the transaction has not used before
+// costs two atomic operations.
 //
 // If the data of a version are newer than the transaction's snapshot (Table.ValidFrom), UseAs moves the snapshot forward. If that
 // is impossible, the error is a *kv.RetryError.

@@ -425,7 +425,7 @@ type Sequence struct {
 	TypeOID     ID     `d:"11"`
 	Unlogged    bool   `d:"12"` // has no effect
 
-	// lockable is set in a Snapshot. See Lockable.
+	// lockable stands for the sequence in uses and table locks (see Lockable). It is set only in a Snapshot.
 	lockable *Table
 }
 

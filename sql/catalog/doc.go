@@ -27,9 +27,9 @@
 // # Versions
 //
 // A plan is valid as long as Source.Generation does not change. This check is one atomic load. Before the session executes a
-// plan, it passes the plan's tables to Collection.Use. This registers the transaction as a user of these table versions until it
-// ends. If a schema change must not run concurrently with users of the old version, it acquires a schema lock (Table.Lock)
-// and waits until there are none. Package lease extends this rule to a cluster.
+// plan, it passes the plan's tables to Collection.UseAs. This registers the transaction as a user of these table versions until it
+// ends. A schema change acquires a schema lock (Table.Lock), and waits for the users with which its level conflicts. The other
+// users continue with their version. Package lease extends this rule to a cluster.
 //
 // # Identifiers
 //

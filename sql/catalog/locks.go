@@ -28,11 +28,12 @@ type Locks struct {
 	altered map[ID]bool
 	id      kv.TxnID
 	began   hlc.Timestamp
-	// written are the tables whose rows the transaction has written after it has changed their descriptors. used lacks these.
+	// written are the tables whose rows the transaction has written after it has changed their descriptors. Such writes are not
+	// in used.
 	written []ID
-	// asFirstRead has the results of AsFirstRead.
+	// asFirstRead caches the results of AsFirstRead.
 	asFirstRead map[*Table]*Table
-	// lift calls the functions HeldTableLock.Lift of released locks.
+	// lift releases table locks on the other nodes. It gets their functions HeldTableLock.Lift.
 	lift func([]func(context.Context))
 	// atRelease are functions that Release calls.
 	atRelease []func()
@@ -155,7 +156,7 @@ func (l *Locks) meta() kv.TxnMeta {
 	return kv.TxnMeta{}
 }
 
-// Waiter returns the transaction as a waiter. Without Waits, it waits in the name of WaiterOf(ctx).
+// Waiter returns the transaction as a waiter. If l.Waits is nil, its waits count as those of WaiterOf(ctx).
 func (l *Locks) Waiter(ctx context.Context) Waiter {
 	w := Waiter{Txn: l.meta(), Waits: l.Waits}
 	if l.Waits == nil {
@@ -173,7 +174,7 @@ func LimitWait(ctx context.Context, table ID, d time.Duration) (context.Context,
 	return context.WithTimeoutCause(ctx, d, LockTimeout(table))
 }
 
-// Want lists a lock among the TableLocks as not granted, until the caller calls done.
+// Want records that the transaction waits for a lock. TableLocks lists it as not granted until the caller calls done.
 func (l *Locks) Want(table ID, mode string) (done func()) {
 	set := func(k TableLockInfo) {
 		l.mu.Lock()
@@ -185,7 +186,8 @@ func (l *Locks) Want(table ID, mode string) (done func()) {
 	return func() { set(before) }
 }
 
-// AddTableLock adds a lock that the transaction has acquired. When locks are released, lift gets their functions Lift.
+// AddTableLock adds a lock that the transaction has acquired. When locks are released, lift is called with their functions
+// HeldTableLock.Lift.
 func (l *Locks) AddTableLock(k HeldTableLock, lift func([]func(context.Context))) {
 	if k.Lock == nil && slices.ContainsFunc(l.locks, func(o HeldTableLock) bool { return o.Table == k.Table && o.Mode == k.Mode }) {
 		return
@@ -295,11 +297,11 @@ func (l *Locks) RollbackTableLocks(to Uses) {
 		return
 	}
 	l.mu.Lock()
-	fallen := slices.Clone(l.locks[to.locks:])
+	released := slices.Clone(l.locks[to.locks:])
 	l.locks = slices.Delete(l.locks, to.locks, len(l.locks))
 	l.mu.Unlock()
 	var lifts []func(context.Context)
-	for _, k := range fallen {
+	for _, k := range released {
 		if k.Lock != nil {
 			k.Lock.Unlock()
 		}

@@ -126,7 +126,7 @@ func (c *Collection) Members(p *Publication) (list []*PublicationMember) {
 func (t *Table) Publishable() bool { return t.Persistence == 'p' && !t.Materialized() }
 
 // Followed says which changes the transactions of a database record in the journal (package journal). The values are stored. Each
-// includes the earlier ones.
+// value includes the tables of the lower ones.
 type Followed uint8
 
 // The sets of followed tables.

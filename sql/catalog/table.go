@@ -82,7 +82,7 @@ type Table struct {
 	FirstID uint32 `d:"37"`
 
 	rt *tableRuntime
-	// whole is set in a result of Locks.AsFirstRead. It is the version that the result stands for.
+	// whole is set in a copy that Locks.AsFirstRead has made. It is the original version, with all its indexes.
 	whole *Table
 }
 

@@ -153,7 +153,7 @@ func (t *Table) blockers(own *Locks, mode UseMode) (out []kv.TxnMeta) {
 type Users struct {
 	Table ID      `json:"table"`
 	From  UseMode `json:"from,omitempty"`
-	// If Below is not 0, only the users of earlier versions count.
+	// If Below is not 0, only the users of versions below it count.
 	Below uint32 `json:"version"`
 	// If BeganBy is not 0, only the transactions of sessions count, and only if they had begun by this time.
 	BeganBy hlc.Timestamp `json:"began_by,omitempty"`
@@ -186,8 +186,8 @@ func (t *Table) AwaitUsers(ctx context.Context, u Users, w Waiter) error {
 type Waiter struct {
 	Txn   kv.TxnMeta
 	Waits Waits
-	// Yields means that the transaction can give up all its locks on the table and its descriptor. If those who wait for these are part
-	// of a deadlock, the wait ends with ErrBusy.
+	// Yields means that the transaction can give up all its locks on the table and its descriptor. If a transaction that waits
+	// for these locks is part of a deadlock, the wait ends with ErrBusy.
 	Yields bool
 	// Tentative means that the transaction can give up the whole attempt. Any deadlock with this wait ends it with ErrBusy.
 	Tentative bool
@@ -195,7 +195,7 @@ type Waiter struct {
 	own *Locks
 }
 
-// others returns the sessions' transactions among the users, except for the waiter.
+// others returns the transactions of sessions that u selects, except for the waiter.
 func (w Waiter) others(u Users) []kv.TxnMeta {
 	if w.Waits == nil {
 		return nil
@@ -203,7 +203,8 @@ func (w Waiter) others(u Users) []kv.TxnMeta {
 	return slices.DeleteFunc(w.Waits.Users(u), func(t kv.TxnMeta) bool { return t.ID == w.Txn.ID })
 }
 
-// await waits until ready returns true. Meanwhile the deadlock detector knows that w waits for the result of others.
+// await waits until ready returns true. Meanwhile the deadlock detector knows that w waits for the transactions that others
+// returns.
 func (w Waiter) await(ctx context.Context, t *Table, others func() []kv.TxnMeta, ready func() bool) error {
 	if ready() {
 		return nil
@@ -259,7 +260,7 @@ type HeldTableLock struct {
 	// Lock is the lock on this node, or nil if the mode blocks no users. Lift releases the lock on the other nodes. It may be nil.
 	Lock *TableLock
 	Lift func(context.Context)
-	// Granted is a time at which the conflicting users had ended, if there is a Lock.
+	// Granted is a time by which all conflicting users had ended. It is 0 if Lock is nil.
 	Granted hlc.Timestamp
 }
 

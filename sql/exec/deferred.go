@@ -53,7 +53,8 @@ func (d *Deferred) Pending() bool {
 	return len(d.checks)+len(d.actions)+len(d.uniques)+len(d.triggers) > 0
 }
 
-// events returns the number of deferred checks that may call functions or take locks.
+// events returns the number of deferred checks that may call functions or take locks. It leaves out triggers, which
+// Context.deferTrigger checks.
 func (d *Deferred) events() int { return len(d.checks) + len(d.actions) }
 
 // PendingOn reports whether there are pending checks or triggers of a table.

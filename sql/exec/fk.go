@@ -423,8 +423,10 @@ func (q *fkQueue) keyText(t *catalog.Table, nums []catalog.AttNum, values []type
 }
 
 // hasKey looks up a key in the referenced index and locks its row FOR KEY SHARE. It uses the newest version of the row. With
-// inSnapshot, the snapshot must have the key, too. It is then a serialization failure if only the snapshot has it.
-func (q *fkQueue) hasKey(related map[catalog.ID]*plan.TableWrite, ref *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, inSnapshot bool) (bool, error) {
+// inSnapshot, the snapshot must have the key, too. If only the snapshot has it, the error is a serialization failure.
+func (q *fkQueue) hasKey(
+	related map[catalog.ID]*plan.TableWrite, ref *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, inSnapshot bool,
+) (bool, error) {
 	x := ref.IndexByOID(fk.RefIndex)
 	if x == nil {
 		return false, internalError("foreign key %q refers to a missing index", fk.Name)
@@ -471,8 +473,8 @@ func (q *fkQueue) hasKey(related map[catalog.ID]*plan.TableWrite, ref *catalog.T
 	return found, err
 }
 
-// shareKey locks an existing row or index entry FOR KEY SHARE. It does not wait for a transaction that inserts the key. A row that has
-// moved to another key of its table is missing.
+// shareKey locks an existing row or index entry FOR KEY SHARE. It does not wait for a transaction that inserts the key. A row
+// that has moved to another key of its table counts as missing.
 func (q *fkQueue) shareKey(key []byte) (value []byte, ok bool, err error) {
 	value, ok, err = q.r.txn().Get(q.r.ctx, key, txn.Locking{Strength: kv.LockKeyShare, NoWrite: true, Present: true})
 	if retry, is := errors.AsType[*kv.RetryError](err); is && retry.Reason == kv.RetryRowMoved {
@@ -763,7 +765,8 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 			rowKeys = append(rowKeys, key)
 		}
 		var newer changedKeys
-		err = q.r.txn().GetMany(q.r.ctx, rowKeys, txn.Locking{Strength: strength, NoWrite: strength == kv.LockKeyShare}, func(i int, value []byte, ts hlc.Timestamp) (err error) {
+		lock := txn.Locking{Strength: strength, NoWrite: strength == kv.LockKeyShare}
+		err = q.r.txn().GetMany(q.r.ctx, rowKeys, lock, func(i int, value []byte, ts hlc.Timestamp) (err error) {
 			if limit > 0 && count >= limit {
 				return nil
 			}

@@ -328,7 +328,8 @@ var (
 // lockIfAbsent reserves a key for a new row. It leaves an existing key unlocked, and waits only for the key's writer.
 var lockIfAbsent = txn.Locking{Strength: kv.LockUpdate, IfAbsent: true}
 
-// rowLock returns the lock for a conflicting row. As in PostgreSQL, it depends on the columns that DO UPDATE sets, not on their values.
+// rowLock returns the lock for a conflicting row. As in PostgreSQL, it depends on the columns that DO UPDATE sets, not on their
+// values.
 func (to insertInto) rowLock() txn.Locking {
 	c, t := to.n.Conflict, to.w.t
 	if !c.DoUpdate {
@@ -378,7 +379,8 @@ func (o *insertOp) tryUpsert(to insertInto, row types.Row) error {
 			return o.skip(to, k, value)
 		}
 	}
-	// These keys are not locked. Their row may have been the conflicting one, and deleted before its other key was read.
+	// These keys are not locked, so read them again. Their row may have been the conflicting one, and another transaction may
+	// have deleted it between the two reads above.
 	for _, k := range taken {
 		if _, ok, err := o.get(k.key, lockIfAbsent); err != nil {
 			return err
@@ -401,8 +403,8 @@ func (o *insertOp) tryUpsert(to insertInto, row types.Row) error {
 	return o.insert(to, row)
 }
 
-// skip returns errSkipped if the key hit, which has the given value, outlasts the present writer of its row. A writer locks only the
-// row, and changes the index entries when it commits.
+// skip decides DO NOTHING for the existing key hit, which has the given value. It returns errSkipped if the key still exists
+// after the present writer of its row has ended. A writer locks only the row, and changes the index entries when it commits.
 func (o *insertOp) skip(to insertInto, hit *uniqueKey, value []byte) error {
 	if hit.index == &to.w.t.Primary {
 		return errSkipped

@@ -2,7 +2,7 @@ package exec
 
 import "github.com/spanlite/spanlite/sql/types"
 
-// Each change of a row goes to the journal if a replication slot follows the table (package journal).
+// This file writes each change of a row to the journal if a replication slot follows the table (package journal).
 
 // following says whether a statement records the changes of a table.
 type following uint8

@@ -219,9 +219,9 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	return newer.check(l.r, l.snapshot)
 }
 
-// shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, a newer version with the same keys does not count as a change: the query returns
-// the version of its snapshot, and REPEATABLE READ does not fail. shareKeys returns the positions in ks of the rows that are missing or
-// have other keys.
+// shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, a newer version with the same keys does not count as a change: the query
+// returns the version of its snapshot, and REPEATABLE READ does not fail. shareKeys returns the positions in ks of the rows that
+// are missing or have other keys.
 func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, err error) {
 	t := l.r.txn()
 	var newer []int
@@ -329,7 +329,8 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 	}
 	// The row is already locked, so this reads its newest version.
 	var b *types.Batch
-	err := l.r.txn().GetMany(l.r.ctx, [][]byte{key}, txn.Locking{Strength: t.Strength, NoWrite: t.NoWrite}, func(_ int, value []byte, ts hlc.Timestamp) (err error) {
+	lock := txn.Locking{Strength: t.Strength, NoWrite: t.NoWrite}
+	err := l.r.txn().GetMany(l.r.ctx, [][]byte{key}, lock, func(_ int, value []byte, ts hlc.Timestamp) (err error) {
 		if value != nil {
 			d.begin()
 			d.add(key, longbytes.Clone(value), ts)

@@ -11,7 +11,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// searchSpans appends the spans of a search for ranges, networks or points. The last of conds is the search, and the others are equalities.
+// searchSpans appends the spans of a search for ranges, networks or points. The last of conds is the search, and the others are
+// equalities.
 func (r *run) searchSpans(t *catalog.Table, x *catalog.Index, conds []plan.KeyCond, dst []span) ([]span, error) {
 	last := &conds[len(conds)-1]
 	s := rowenc.Search{Column: last.Column, Op: last.Op, Values: make([]types.Datum, len(x.Columns))}

@@ -151,7 +151,7 @@ type writer struct {
 	stamps bool
 	// vectors has the writers of the vector indexes by position in Table.Indexes. They last for one statement.
 	vectors []*vectorindex.Writer
-	// following also lasts for one statement.
+	// following caches the result of isFollowed for one statement.
 	following following
 }
 

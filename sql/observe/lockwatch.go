@@ -307,8 +307,8 @@ func (r *Recorder) describeLock(w *WaitInfo) (l loggedLock) {
 	return l
 }
 
-// LockedRelation returns the relation to which the key of a lock belongs. A wait for the key of a table or for its descriptor is a wait
-// for the whole relation. A new replication slot waits in this way for its database.
+// LockedRelation returns the relation to which the key of a lock belongs. A wait for the key of a table or for its descriptor is
+// a wait for the whole relation. A new replication slot waits in this way for its database.
 func LockedRelation(key keys.Key) (id catalog.ID, whole bool) {
 	if d, ok := catalog.DescriptorOfKey(key); ok {
 		return d, true

@@ -58,7 +58,9 @@ func (b *BulkTxn) Put(ctx context.Context, key, value []byte) error {
 }
 
 // Fill implements change.Client.Fill, and returns the number of rows.
-func (ex *Executor) Fill(ctx context.Context, ddl *change.Session, t *catalog.Table, st ast.Statement, args routine.Arguments, result *types.Row) (int64, error) {
+func (ex *Executor) Fill(
+	ctx context.Context, ddl *change.Session, t *catalog.Table, st ast.Statement, args routine.Arguments, result *types.Row,
+) (int64, error) {
 	c, err := ex.Enter(st, func(bool) (*Plan, error) { return ex.planner.BindWith(st, args, false) })
 	if err != nil {
 		return 0, err

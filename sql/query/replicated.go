@@ -64,8 +64,8 @@ func (pl *Planner) mayExecuteReplicated(f *catalog.Function, role catalog.ID) er
 	return pl.access.MayExecute(f, role)
 }
 
-// givesNoRights reports whether any role could get the effect of a function from a copy of its source, which is public. Stored trees
-// find their objects without the privilege USAGE on a schema, so the function's trees must not depend on any.
+// givesNoRights reports whether any role could get the effect of a function from a copy of its source, which is public. Stored
+// trees find their objects without the privilege USAGE on a schema, so the function's trees must not depend on any object.
 func givesNoRights(f *catalog.Function) bool {
 	trees := f.Standard != 0 || slices.ContainsFunc(f.Params, func(p catalog.FunctionParam) bool { return p.Default != nil })
 	return (f.Language == catalog.LanguageSQL || f.Language == catalog.LanguagePLpgSQL) && f.ID >= catalog.FirstUserID &&

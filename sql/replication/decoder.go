@@ -17,7 +17,7 @@ type plugin interface {
 	selection() string
 	// selects reports whether the plug-in wants the changes of a table.
 	selects(coll *catalog.Collection, t *catalog.Table) bool
-	// journaled reports whether a slot of this plug-in makes writers record all selected tables.
+	// journaled reports whether the journal has all tables that the plug-in selects in a catalog.
 	journaled(coll *catalog.Collection) bool
 	framing() framing
 	// appendBegin and appendCommit append the first and the last message of a transaction.
@@ -26,8 +26,8 @@ type plugin interface {
 	// truncate and row pass any number of messages to d.
 	truncate(d *decoder, tr logical.Truncation) error
 	row(d *decoder, r logical.Row) error
-	// appendMessage appends a message of pg_logical_emit_message that has the position at. alone says that it is in no transaction. The
-	// result is nil if the consumer wants no messages.
+	// appendMessage appends a message of pg_logical_emit_message with the position at. alone means that it is sent outside of a
+	// transaction. The result is nil if the consumer wants no messages.
 	appendMessage(dst []byte, d *decoder, m logical.Message, at slot.LSN, alone bool) []byte
 }
 
@@ -133,8 +133,8 @@ type decoder struct {
 	// since.
 	begun   bool
 	changes slot.LSN
-	// loose has the messages with this timestamp that are not transactional.
-	loose []logical.Message
+	// nontransactional has the messages with this timestamp that are not transactional. Commit sends them.
+	nontransactional []logical.Message
 	// buf is empty memory in which the plug-in may build a message.
 	buf []byte
 	// joined has the messages of the transaction if the framing is oneMessage. release ends the account of its memory, or is nil.
@@ -151,7 +151,7 @@ func (d *decoder) close() {
 }
 
 func (d *decoder) Begin(ts hlc.Timestamp, coll *catalog.Collection) error {
-	d.ts, d.coll, d.begun, d.changes, d.loose = ts, coll, false, 0, nil
+	d.ts, d.coll, d.begun, d.changes, d.nontransactional = ts, coll, false, 0, nil
 	d.close()
 	return nil
 }
@@ -171,7 +171,7 @@ func (d *decoder) Message(m logical.Message) error {
 		return d.emitMessage(m)
 	}
 	m.Content = longbytes.Concat(m.Content)
-	d.loose = append(d.loose, m)
+	d.nontransactional = append(d.nontransactional, m)
 	return nil
 }
 
@@ -183,11 +183,11 @@ func (d *decoder) emitMessage(m logical.Message) error {
 	return nil
 }
 
-// sendLoose sends the messages of a timestamp without a transaction. The last one stands for the commit.
-func (d *decoder) sendLoose() error {
-	for i, m := range d.loose {
+// sendAlone sends the messages of a timestamp that has no transaction. The last one stands for the commit.
+func (d *decoder) sendAlone() error {
+	for i, m := range d.nontransactional {
 		out := Message{Kind: MessageChange, LSN: slot.LSN(d.ts), Commit: d.ts}
-		if i == len(d.loose)-1 {
+		if i == len(d.nontransactional)-1 {
 			out.Kind, out.LSN = MessageCommit, slot.After(d.ts)
 		}
 		if out.Data = d.plugin.appendMessage(d.buf, d, m, out.LSN, true); out.Data != nil {
@@ -201,10 +201,10 @@ func (d *decoder) sendLoose() error {
 
 func (d *decoder) Commit(ts hlc.Timestamp) error {
 	if !d.begun {
-		return d.sendLoose()
+		return d.sendAlone()
 	}
-	// A consumer that confirms the position must have all that belongs to the timestamp.
-	for _, m := range d.loose {
+	// A consumer that confirms the position must have all messages of the timestamp.
+	for _, m := range d.nontransactional {
 		if err := d.emitMessage(m); err != nil {
 			return err
 		}

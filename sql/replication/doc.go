@@ -27,7 +27,8 @@
 //   - The slot never moves beyond the position that was sent, whatever the consumer reports.
 //
 // A new slot waits for the transactions that have left changes out of the journal (Journals.follow). A slot from before the upgrade
-// does the same, and then notes the time in slot.Slot.Journal. It reads the versions of rows up to this time, and the journal afterwards.
+// does the same, and then notes the time in slot.Slot.Journal. It reads the versions of rows up to this time, and the journal
+// afterwards.
 //
 // The snapshot of a slot at P is the timestamp P-1. So each transaction is either in the snapshot or in the stream.
 //

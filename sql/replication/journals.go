@@ -37,7 +37,8 @@ func NewJournals(cfg JournalsConfig) *Journals {
 // Available reports whether the cluster version permits journals.
 func (j *Journals) Available() bool { return j.cfg.Version.Active(clusterversion.Journal) }
 
-// follow returns when each transaction that still commits records the changes that a slot needs. The slot must have been stored.
+// follow turns on the journal for a slot. When it returns, each transaction that can still commit records the changes that the
+// slot needs. The slot must have been stored.
 func (j *Journals) follow(ctx context.Context, s slot.Slot) error {
 	if err := j.cfg.Catalog.Refresh(ctx); err != nil {
 		return err
@@ -76,7 +77,7 @@ func (j *Journals) edit(ctx context.Context, database catalog.ID, change followe
 	})
 }
 
-// neededBy returns the tables of a database that some slots follow.
+// neededBy returns which tables of a database the slots need to follow.
 func neededBy(slots []*slot.Slot, database catalog.ID) (needed catalog.Followed) {
 	for _, s := range slots {
 		if s.Database == database && !s.Lost {
@@ -132,7 +133,7 @@ func (j *Journals) followedDatabases() (list []*catalog.Database) {
 	return list
 }
 
-// unfollow ends the records for tables that no slot follows any more.
+// unfollow turns off the journal for the tables that no slot follows any more.
 func (j *Journals) unfollow(ctx context.Context, databases []*catalog.Database) {
 	if databases == nil {
 		return

@@ -72,7 +72,7 @@ func (s *Session) Create(ctx context.Context, c *CreateSlot) (slot.LSN, error) {
 	if c.TwoPhase {
 		return 0, errTwoPhase()
 	}
-	// The slot is temporary until it has its position. So it disappears if this node dies before.
+	// The slot is temporary until it has its position. So it disappears if this node dies before then.
 	st := s.cfg.Slots
 	l, err := st.Create(ctx, slot.Slot{Name: c.Name, Plugin: c.Plugin, Database: s.cfg.Database, Temporary: true}, slot.After(st.DB.Now()), s.cfg.PID)
 	if err != nil {
@@ -134,7 +134,8 @@ func (s *Session) useJournal(ctx context.Context, l *slot.Lease, timeout time.Du
 	return l.UseJournal(ctx, now)
 }
 
-// A slot from before the upgrade waits for other transactions for upgradeWait. If this is too short, it tries again after upgradePause.
+// A slot from before the upgrade waits at most upgradeWait for other transactions. If they remain, it tries again after
+// upgradePause.
 const upgradeWait, upgradePause = time.Second, 10 * time.Second
 
 // upgrade tries to move a slot that reads versions to the journal. If this fails, the slot continues as before.
@@ -147,8 +148,8 @@ func (s *Session) upgrade(ctx context.Context, c *cursor) {
 	}
 }
 
-// closeHistory ensures that no further transaction of a slot commits before a position. It reads the history at one timestamp, which
-// pushes the writers to later timestamps.
+// closeHistory ensures that no further transaction that a slot would send commits before a position. It reads the history at one
+// timestamp, which pushes the writers to later timestamps.
 func (s *Session) closeHistory(ctx context.Context, l *slot.Lease, at slot.LSN) error {
 	cfg := s.streamConfig(l, at-1)
 	cfg.Tables = func(*catalog.Collection, *catalog.Table) bool { return true }

@@ -35,8 +35,8 @@ func returnsRows(st ast.Statement) bool {
 // replansMax limits how often a statement is planned again because its tables have changed.
 const replansMax = 50
 
-// usable returns a result of plan whose tables the transaction now uses. If one of them has been replaced, for example during the
-// wait for its lock, usable calls plan again.
+// usable calls plan, and registers the transaction as a user of the plan's tables. If one of them has been replaced, for example
+// during the wait for its lock, usable calls plan again.
 func (x *interpreter) usable(plan func(again bool) (Plan, error)) (Plan, error) {
 	for attempt := range replansMax {
 		p, err := plan(attempt > 0)
@@ -64,7 +64,7 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (p Plan, values []typ
 	return p, values, err
 }
 
-// cachedPlan is like compile, but does not use the tables.
+// cachedPlan is like compile, but does not register the use of the tables.
 func (x *interpreter) cachedPlan(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum, error) {
 	slot := &x.plans[q.Slot]
 	values := slices.Grow(x.values[:0], len(x.vars))[:len(x.vars)]

@@ -26,9 +26,10 @@
 //
 //   - A plan names each table whose rows it may touch, with the mode (sql/plan/tableuse.go).
 //   - A transaction cannot begin a use or strengthen it with a version that has been replaced (catalog.Collection.UseAs).
-//   - Such a change removes no data that the earlier version reads. Older snapshots ignore its indexes (catalog.Locks.AsFirstRead).
+//   - A change at such a level removes no data that the earlier version reads. Older snapshots ignore its indexes
+//     (catalog.Locks.AsFirstRead).
 //
-// Changes of comments, privileges and owners need only the lock on the descriptor. A statement that makes an object depend on
+// Changes of comments and privileges need only the lock on the descriptor. A statement that makes an object depend on
 // another one locks the descriptor of that one in shared mode (change/concurrent.go).
 //
 // # Writing data
@@ -57,8 +58,8 @@
 // # Partitioned tables
 //
 // The parent stores the bounds of its partitions. Each partition has its own copy of the parent's indexes, constraints and
-// triggers (table/partitionparts.go). ATTACH does not block the users of the parent (table/partitionof.go). table/detach.go has the steps
-// of DETACH CONCURRENTLY, and table/recursion.go the recursion to partitions and other children.
+// triggers (table/partitionparts.go). ATTACH does not block the users of the parent (table/partitionof.go). table/detach.go has
+// the steps of DETACH CONCURRENTLY, and table/recursion.go the recursion to partitions and other children.
 //
 // # Copies
 //
@@ -71,8 +72,9 @@
 //
 // # Limits
 //
-// Other statements that rewrite a table block all other users of it. Two changes of one descriptor always wait for each other, even if
-// PostgreSQL's levels are compatible. A cycle of waits is a deadlock, which the transactions' deadlock detector ends.
+// A statement that rewrites a table blocks all its other users, except for an online change of a column's type. Two changes of
+// one descriptor always wait for each other, even if PostgreSQL's levels are compatible. A cycle of waits is a deadlock, which
+// the transactions' deadlock detector ends.
 //
 // Stored expressions and queries identify objects by number, so a rename changes only the renamed object (change/stored.go).
 package schemachange

@@ -160,7 +160,8 @@ func (s *State) mayChangeRole(setting string) error {
 	return nil
 }
 
-// NoRole is the ID of a current role that the session may no longer use. It has only the privileges of PUBLIC.
+// NoRole is the ID of a role with only the privileges of PUBLIC. For example, it replaces a role that the session may no longer
+// use.
 const NoRole = ^catalog.ID(0)
 
 // IsSuperuser reports whether the session's current role is a superuser.

@@ -35,7 +35,8 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration) error {
 	if s.Txn.Isolation == kv.Serializable && s.Txn.InBlock() && !s.staysReadOnly() {
 		s.MayPrecede.Store(true)
 	}
-	// Most pipelines have one statement. At SERIALIZABLE, they are not worth the messages.
+	// HoldSnapshot sends messages to all nodes. At SERIALIZABLE, a pipeline without BEGIN saves them, because it usually has one
+	// statement.
 	if s.Txn.InBlock() || s.Txn.Block != BlockNone && s.Txn.Isolation == kv.RepeatableRead {
 		return t.HoldSnapshot(s.Ctx)
 	}

@@ -16,9 +16,9 @@
 // Behind them, it could only deadlock.
 //
 // Row locks have two exceptions, as in PostgreSQL. AcquireNoWrite, for queries and foreign keys, passes the queue if it conflicts with
-// no holder. LockNoKeyUpdate passes a waiting LockUpdate. So a stream of such requests can starve a deletion. The order of grants is no
-// part of any guarantee: holders still never conflict. The new holder is running, so it can close a cycle only with a later wait, which
-// searches the graph.
+// no holder. LockNoKeyUpdate passes a waiting LockUpdate. So a stream of such requests can starve a deletion. No guarantee
+// depends on the order of grants, and holders still never conflict. The new holder is running, so it can close a cycle only with
+// a later wait, which searches the graph.
 //
 // When a lock is released, the table grants all requests at the front of the queue that have become compatible. A
 // granted Waiter is a holder at once, so no other request can take the lock before it runs.

@@ -62,7 +62,8 @@ type Edge struct {
 
 	Siblings []kv.TxnID `json:",omitempty"`
 	Yields   []keys.Key `json:",omitempty"` // as in Blocker
-	// Queued means that no holder conflicts with Waiter, which only waits for earlier requests. A tentative wait counts too.
+	// Queued means that no holder conflicts with Waiter, which only waits for earlier requests. It is also set for
+	// Blocker.Tentative.
 	Queued bool `json:",omitempty"`
 }
 
@@ -70,8 +71,9 @@ type Edge struct {
 // and then wait again.
 var ErrYield = errors.New("locktable: the queue behind the wait is part of a cycle")
 
-// victimOf chooses the wait that ends a cycle. It prefers those that need no abort (Waiter.yield): the oldest one that only queues, and
-// then the youngest one that can let its queue pass. Otherwise it chooses the youngest of all.
+// victimOf chooses the wait that ends a cycle. It prefers waits that can yield, because they need no abort (Waiter.yield). Its
+// first choice is the oldest wait that is Queued. The second is the youngest wait that can let its queue pass. Otherwise it
+// chooses the youngest of all.
 func victimOf(cycle []Edge) (at int, yield bool) {
 	for i, e := range cycle {
 		if e.Queued && (!yield || younger(cycle[at], e)) {
@@ -253,7 +255,7 @@ type edge struct {
 	holder kv.TxnMeta
 }
 
-// edgeLocked returns the edge from w to b, which is one of all.
+// edgeLocked returns the edge from w to b. all has all blockers of w, with the holders first.
 func (g *Graph) edgeLocked(w *Waiter, b *Blocker, all []Blocker) edge {
 	return edge{w: w, Edge: Edge{Waiter: w.id, Siblings: w.siblings, StartTS: uint64(w.age.StartTS), Gateway: w.age.GatewayNode, Key: b.Key,
 		Node: g.cfg.Node, WaitSeq: w.waitSeq, Yields: b.Yields, Queued: all[0].Waiting || b.Tentative}}

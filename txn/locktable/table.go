@@ -951,7 +951,8 @@ func (k *keyState) blocked(id kv.TxnID, s kv.LockStrength, upgrade bool, n int) 
 }
 
 // precedes reports whether w, which is earlier in the queue, makes a request of strength s wait. An upgrade waits only for other
-// upgrades. LockNoKeyUpdate passes a LockUpdate that waits for LockKeyShare, because new holders of LockKeyShare can keep that one waiting.
+// upgrades. LockNoKeyUpdate passes a LockUpdate that waits for LockKeyShare, because new holders of LockKeyShare can keep that
+// one waiting.
 func (w *Waiter) precedes(id kv.TxnID, s kv.LockStrength, upgrade bool) bool {
 	return w.id != id && (!upgrade || w.upgrade) && s.Conflicts(w.strength) && (s != kv.LockNoKeyUpdate || w.strength != kv.LockUpdate)
 }

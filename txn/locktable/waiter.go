@@ -65,7 +65,7 @@ type Blocker struct {
 	Intent bool
 	// Waiting is true if Txn does not have the lock either, but waits for it earlier in the queue.
 	Waiting bool
-	// Yields has the keys on which the Waiter can let those pass that wait for it. See ErrYield.
+	// Yields has the keys whose locks the Waiter can release, so that the transactions behind it pass. See ErrYield.
 	Yields []keys.Key
 	// Tentative is true if the Waiter of a Graph.Await can give up without an abort. Any cycle then ends its wait with ErrYield.
 	Tentative bool

@@ -438,22 +438,22 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 // An absent key is locked as usual, so only one transaction can insert it. The read of an existing key relies on no lock: the
 // timestamp cache records it, so later writers commit above it, and the coordinator verifies it like a plain read (I12). The wait
 // for a writer therefore protects nothing. It only gives PostgreSQL's answer, which depends on the outcome of that writer. The
-// request waits only once, because a row in demand always has a next writer.
+// request waits only once, because a contended row always has a next writer.
 func (e *evaluation) lockIfAbsent(o *kv.Op, exists bool) (err error) {
 	p, st, t := e.p, e.st, e.b.Txn
-	goOn := true
+	proceed := true
 	if exists {
 		o.Until = 0
 		p.locks.ReleaseSpan(t.ID, keys.Span{Start: o.Key}, o.Seq) // the request may have got the lock from the key's inserter
 		if !st.watched {
 			st.watched, err = p.locks.WatchWriters(&st.waiter, o.Key, t, e.b.Wait)
-			goOn = !st.watched
+			proceed = !st.watched
 		}
 	} else {
 		o.Until = p.guarantee(t.ID, e.req.Lease.Until)
-		goOn, err = p.acquire(st, e.b, o, o.Key)
+		proceed, err = p.acquire(st, e.b, o, o.Key)
 	}
-	if goOn || err != nil {
+	if proceed || err != nil {
 		return err
 	}
 	st.waiting = true

@@ -10,8 +10,8 @@ import (
 
 // This file generates transactions with DML, DDL and savepoints, for the tests of logical replication.
 
-// changeSchema has the tables of the transactions. The ledger has no key and only grows, so it shows each gap and duplicate. A subscriber
-// also needs the column item.extra.
+// changeSchema has the tables of the transactions. The ledger has no key and only grows, so it shows each gap and duplicate. A
+// subscriber also needs the column item.extra.
 const changeSchema = `CREATE TYPE mood AS ENUM ('calm', 'busy');
 CREATE TABLE item (k int PRIMARY KEY, u int NOT NULL UNIQUE, v varchar(20), n int, m mood);
 CREATE TABLE piece (k int PRIMARY KEY, item int REFERENCES item ON DELETE CASCADE ON UPDATE CASCADE, v text);

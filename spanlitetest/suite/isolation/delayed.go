@@ -44,8 +44,8 @@ func (p *Permutation) judgeDelayed(ctx context.Context, output string, subject, 
 	return Valid, nil
 }
 
-// mayBeDelayed reports whether the check applies to an output of run, which is p with or without the probe. All steps must have completed,
-// and one of them after a wait. No step may have waited longer than in the expected output.
+// mayBeDelayed reports whether the check applies to an output of run, which is p with or without the probe. All steps must have
+// completed, and one of them after a wait. No step may have waited longer than in the expected output.
 func (p *Permutation) mayBeDelayed(run *Permutation, output string) bool {
 	got, want := parseOutput(run.steps, output), parseOutput(p.steps, p.Expected)
 	if !got.complete(run) || p.waitsMore(output) {

@@ -13,8 +13,8 @@ import (
 
 var isolationLevels = []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"}
 
-// eachPlacement calls f with three sessions, for each way to give them different nodes, and with all on one node. The clocks of the nodes
-// differ by skew.
+// eachPlacement calls f with three sessions, for each way to give them different nodes, and with all on one node. The clocks of
+// the nodes differ by skew.
 func eachPlacement(t *testing.T, skew time.Duration, f func(where string, a, b, c *Session)) {
 	cluster := Start(t, Options{})
 	exec(t, connect(t, cluster, 1), "CREATE TABLE x (a int); CREATE TABLE y (a int); CREATE TABLE o (a int); ALTER SYSTEM SET max_prepared_transactions = 1")
@@ -127,7 +127,8 @@ func TestKeysAndSnapshots(t *testing.T) {
 	})
 }
 
-// TestSnapshotOfFunctionsAndErrors checks that neither a function nor an error in the first query gives the transaction a new snapshot.
+// TestSnapshotOfFunctionsAndErrors checks that neither a function nor an error in the first query gives the transaction a new
+// snapshot.
 func TestSnapshotOfFunctionsAndErrors(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := Start(t, Options{Nodes: 1})
@@ -152,7 +153,8 @@ func TestSnapshotOfFunctionsAndErrors(t *testing.T) {
 	})
 }
 
-// TestChangedReadInAnotherRange checks that the search for a commit timestamp does not move the transaction's own write above a change.
+// TestChangedReadInAnotherRange checks that the search for a commit timestamp does not move the transaction's own write above a
+// change.
 func TestChangedReadInAnotherRange(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := Start(t, Options{Nodes: 1})

@@ -47,8 +47,8 @@ func blocked(t *testing.T, s *Session, text string) (outcome func() string) {
 	return outcome
 }
 
-// TestWriteAfterLightChange lets a transaction read beside a change that excludes only writers. Its write then waits for the change, and
-// must obey it. Some of the writes reach the changed table only indirectly.
+// TestWriteAfterLightChange lets a transaction read beside a change that excludes only writers. Its write then waits for the
+// change, and must obey it. Some of the writes reach the changed table only indirectly.
 func TestWriteAfterLightChange(t *testing.T) {
 	const schema = `CREATE TABLE r (id int PRIMARY KEY, v int); CREATE TABLE c (id int, u int, r int REFERENCES r ON UPDATE CASCADE);
 		CREATE TABLE p (id int PRIMARY KEY, v int) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1, 3);
@@ -86,7 +86,8 @@ func TestWriteAfterLightChange(t *testing.T) {
 	})
 }
 
-// TestSnapshotBesideNewIndex creates indexes while a transaction keeps an older snapshot of the table. It must neither fail nor miss rows.
+// TestSnapshotBesideNewIndex creates indexes while a transaction keeps an older snapshot of the table. It must neither fail nor
+// miss rows.
 func TestSnapshotBesideNewIndex(t *testing.T) {
 	nearAndFar(t, func(t *testing.T, ddl, a, _ *Session) {
 		exec(t, ddl, "CREATE TABLE t (id int PRIMARY KEY, v int, w int); INSERT INTO t SELECT g, g, g FROM generate_series(1, 1100) g; ANALYZE t")

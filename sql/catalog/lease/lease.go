@@ -19,7 +19,7 @@
 // complete, and the one at which the lease expires.
 //
 // Between two steps of a schema change, AwaitAdopted waits until the snapshots of all nodes with a valid lease include the
-// change. At most two adjacent versions of a descriptor are therefore in use at any time (Rae et al., "Online, Asynchronous
+// change. The snapshots therefore have at most two adjacent versions of a descriptor at any time (Rae et al., "Online, Asynchronous
 // Schema Change in F1", VLDB 2013).
 //
 // A node whose lease has expired must renew it before it plans another statement (Check) or commits a transaction (Await). A

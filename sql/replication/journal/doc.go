@@ -1,4 +1,4 @@
-// Package journal records each change of a transaction, in order, for replication slots. The versions of rows cannot serve for this,
+// Package journal records each change of a transaction, in order, for replication slots. The versions of rows are not enough,
 // because they have only the result of a transaction.
 //
 // # Records

@@ -12,8 +12,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
-// trimAge is the age from which Trim deletes records. Few transactions still write among them. Their records get
-// later timestamps than the tombstone.
+// trimAge is the age from which Trim deletes records. Only a long transaction still writes keys that are so old. Its records get
+// a later timestamp than the tombstone.
 const trimAge = time.Minute
 
 // Trim deletes the old records of all databases. It leaves those of a database alone while an open transaction has intents among them.

@@ -24,8 +24,8 @@ type Txn interface {
 // Clock gives the times in the keys.
 type Clock interface{ Now() hlc.Timestamp }
 
-// Writer writes the records of a session's transactions. It keeps the last chunk in memory until Flush. The zero value follows no table.
-// Only SkippedBefore is safe for concurrent use.
+// Writer writes the records of a session's transactions. It keeps the last chunk in memory until Flush. The zero value follows no
+// table. Only SkippedBefore is safe for concurrent use.
 type Writer struct {
 	txn      Txn
 	coll     *catalog.Collection
@@ -51,7 +51,7 @@ type Writer struct {
 
 // Mark is a position in the records of a transaction.
 type Mark struct {
-	// chunk is the start of the chunk with this number. Its bytes never change, so a rollback can continue with them.
+	// chunk has the bytes so far of the chunk with the given number. They never change, so a rollback can continue with them.
 	chunk  []byte
 	number uint64
 	// descriptors counts the records of descriptors.
@@ -125,8 +125,8 @@ func (w *Writer) wants(t *catalog.Table) bool {
 	if w.coll == nil || t != nil && !t.Publishable() {
 		return false
 	}
-	// A new slot first changes the catalog, and then calls SkippedBefore. The order here is the opposite. So the slot sees the
-	// transaction, or the transaction sees the slot.
+	// A new slot first changes the catalog, and then calls SkippedBefore. The transaction first sets skipped, and then reads the
+	// catalog. So the slot sees the transaction, or the transaction sees the slot.
 	first := w.skipped.Load() == 0
 	if first {
 		w.skipped.Store(w.coll.Generation())
@@ -244,7 +244,7 @@ func (w *Writer) identityOf(t *catalog.Table, old types.Row) types.Row {
 	return w.identity
 }
 
-// Truncate records the truncation of those tables that are followed.
+// Truncate records the truncation of the followed ones among the tables.
 func (w *Writer) Truncate(ctx context.Context, tables []*catalog.Table, options uint32) error {
 	var ids []byte
 	for _, t := range tables {
@@ -281,7 +281,7 @@ func (w *Writer) Flush(ctx context.Context) error {
 	if len(w.at.chunk) == 0 {
 		return nil
 	}
-	// A statement must not take this write for one of its triggers or functions, and repeat its checks.
+	// With Put, a statement would mistake this for a write of its triggers or functions, and repeat its checks.
 	return w.flush(ctx, w.txn.Amend)
 }
 

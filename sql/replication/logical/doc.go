@@ -16,11 +16,12 @@
 //
 // # Two sources
 //
-// Slots read the journal (journal.go, package journal). It has each change, in order, with the catalog of its moment. A stream that has
-// caught up waits at the leaseholder of the journal until a transaction commits there.
+// Slots read the journal (journal.go, package journal). It has each change, in order, with the catalog of its moment. A stream
+// that has caught up waits at the leaseholder of the journal until a transaction commits there.
 //
 // Other streams poll the versions of the rows. Change feeds do this, because they can begin in the past. So do slots for the time
-// before clusterversion.Journal. Only these slots need order.go and Row.Rewritten. The rest of this comment is about versions.
+// before clusterversion.Journal. Only these slots need order.go and Row.Rewritten. The rest of this comment is about streams that
+// read versions.
 //
 // # Rows
 //

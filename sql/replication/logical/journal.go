@@ -15,8 +15,8 @@ type replay struct {
 	// before is the epoch just before the timestamp.
 	before *epoch
 	reader journal.Reader
-	// now is the catalog after the records so far. Its tables are unused, unless it is the same as before. edit has later descriptors,
-	// or is nil.
+	// now is the catalog after the records so far. now.tables is set only while now equals before. edit has the descriptors that
+	// are not yet in now, or is nil.
 	now  *epoch
 	edit *catalog.SnapshotEdit
 	// selected remembers the results of Config.Tables for now.

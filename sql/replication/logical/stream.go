@@ -40,7 +40,7 @@ type Config struct {
 	// partitioned tables only for their truncations in the journal.
 	Tables func(*catalog.Collection, *catalog.Table) bool
 	// Journal is the timestamp after which the journal has all changes of the selected tables. Up to this time, the stream reads the
-	// versions of rows. 0 means that it always does.
+	// versions of rows. 0 means that it never reads the journal.
 	Journal hlc.Timestamp
 	// Journaled reports whether the journal has the selected tables of a catalog. If not, the stream reads versions. It may be nil.
 	Journaled func(*catalog.Collection) bool

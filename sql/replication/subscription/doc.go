@@ -44,7 +44,7 @@
 //
 // Partitions can have other owners than their table. The statement then runs as the owner whose rights all the others have, or with
 // the rights of PUBLIC if there is none. Each trigger runs as the owner of the table for which it was created, also if it is deferred.
-// It does not see the settings that code of another role has changed.
+// A trigger does not see the settings that code of another role has changed.
 //
 // The protocol is described in the chapters "Streaming Replication Protocol" and "Logical Replication Message Formats" of
 // PostgreSQL's manual.

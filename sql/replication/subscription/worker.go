@@ -32,8 +32,9 @@ type Session interface {
 	// Defers reports whether triggers wait for the commit. FireDeferred fires them now if one belongs to one of the tables.
 	Defers() bool
 	FireDeferred(tables []*catalog.Table) error
-	// Prepare prepares a statement that writes t. The package comment has its privileges. It ignores rules and, except for COPY,
-	// statement-level triggers. It may set identity columns. t is nil for TRUNCATE, which runs as the owner of the subscription.
+	// Prepare prepares a statement that writes t. The package comment describes its role and privileges. It ignores rules and,
+	// except for COPY, statement-level triggers. It may set identity columns. t is nil for TRUNCATE, which runs as the owner of
+	// the subscription.
 	Prepare(t *catalog.Table, text string, params []*types.T) (Statement, error)
 	// SetInput sets the data for the next COPY FROM STDIN.
 	SetInput(r io.Reader)

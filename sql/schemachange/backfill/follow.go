@@ -25,8 +25,8 @@ const (
 	roundsMax  = 10
 )
 
-// Follower keeps the result of a Rewrite up to date while others write the old table. The new indexes are the *copy*. Nobody else
-// can access it, so writers do no additional work.
+// Follower keeps the result of a Rewrite up to date while others write the old table. The new indexes are called the copy. Nobody
+// else can access the copy, so writers do no additional work.
 //
 // The copy equals the result of a rewrite at one timestamp. Each round moves this timestamp to the present. It reads the rows that
 // have changed in between (package changes), and first removes the entries of all their old versions. Then it adds those of the new
@@ -58,8 +58,8 @@ type entry struct {
 // pair is an encoded row. A nil value means that the row does not exist.
 type pair struct{ key, value []byte }
 
-// MayFollow reports whether a Follower can maintain an index. It cannot compare rows by other means than their keys, or change
-// the graphs of a vector index.
+// MayFollow reports whether a Follower can maintain an index. A Follower compares rows only by their keys, and cannot change the
+// graphs of a vector index.
 func MayFollow(ix *catalog.Index) bool {
 	return !ix.Vector() && !ix.Deferrable && ix.Constraint != catalog.ConstraintExclusion
 }
@@ -218,9 +218,9 @@ func (f *Follower) flush(ctx context.Context, op func(e *entry, stored []byte) (
 	return f.db.retryIfAmbiguous(f.db.Send(ctx, &b))
 }
 
-// errUnsteady is the error for a row whose entries differ when they are computed again. This can happen if a stable function depends
-// on the catalog, as the cast of regclass to text does.
-func (f *Follower) errUnsteady() error {
+// errNotRepeatable is the error for a row whose entries differ when they are computed again. This can happen if a stable function
+// depends on the catalog, as the cast of regclass to text does.
+func (f *Follower) errNotRepeatable() error {
 	return sqlstate.New(sqlstate.SerializationFailure, "could not serialize access due to concurrent update").
 		WithDetail("The conversion of a row of table %q has given different results.", f.r.New.Name).
 		WithHint("Run the statement again, or run it in a transaction block.")
@@ -229,7 +229,7 @@ func (f *Follower) errUnsteady() error {
 // remove returns the write that removes an entry.
 func (f *Follower) remove(e *entry, stored []byte) (kv.Op, error) {
 	if !bytes.Equal(stored, e.value) {
-		return kv.Op{}, f.errUnsteady()
+		return kv.Op{}, f.errNotRepeatable()
 	}
 	return kv.Op{Kind: kv.OpDelete, Key: e.key}, nil
 }
@@ -251,5 +251,5 @@ func (f *Follower) duplicate(taken *entry) error {
 		}
 		return nil
 	})
-	return cmp.Or(err, f.errUnsteady())
+	return cmp.Or(err, f.errNotRepeatable())
 }

@@ -139,7 +139,7 @@ func (w *Writer) empty(b *sortBuffer) {
 	*b = sortBuffer{rows: kv.Rows{Buf: make([]byte, 0, min(len(b.rows.Buf), writeBytes)+writeBytes/8)}, spilled: b.spilled}
 }
 
-// guard must be called before the first write.
+// guard passes the spans of the writer to Direct.Guard, once. It must be called before the first write.
 func (w *Writer) guard(ctx context.Context) error {
 	if w.spans != nil {
 		if err := w.db.Guard(ctx, w.spans); err != nil {

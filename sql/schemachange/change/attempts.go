@@ -10,8 +10,8 @@ import (
 // firstAttempt is how long SchemaLockAfter first waits for the lock before it prepares again.
 const firstAttempt = time.Second
 
-// SchemaLockAfter is like SchemaLock for a change whose work under the lock grows with the time since it last called prepare. It
-// calls prepare when the present users have ended, and again if the lock then takes long.
+// SchemaLockAfter is like SchemaLock, but calls prepare shortly before it takes the lock. prepare does work in advance that would
+// otherwise need the lock. It runs when the present users have ended, and again whenever the wait for the lock is long.
 func (x *Txn) SchemaLockAfter(id catalog.ID, prepare func() error) error {
 	for wait := firstAttempt; ; wait *= 2 {
 		if x.Node.Config.Version.Active(clusterversion.LockLevels) {

@@ -350,8 +350,8 @@ func PassOn(h *catalog.Header, owner catalog.ID) {
 	h.Grants = merged
 }
 
-// Mutable returns a copy of a descriptor for modification. It acquires a schema lock for tables and sequences, and returns an error if the
-// object no longer exists.
+// Mutable returns a copy of a descriptor for modification. It acquires a schema lock for tables and sequences, and returns an
+// error if the object no longer exists.
 func (x *Txn) Mutable(id catalog.ID) (catalog.Descriptor, error) {
 	switch x.Catalog.ByID(id).(type) {
 	case *catalog.Table:

@@ -68,9 +68,9 @@ const firstPause = 50 * time.Millisecond
 // new ones wait until this transaction ends. Later reads of this transaction see everything that the others have committed. If that
 // is impossible, the error is a *kv.RetryError.
 //
-// SchemaLock blocks nobody while it waits for the present users. Then it blocks new users for a short pause, in which those that
-// have arrived meanwhile can end. If some remain, it releases its locks, and starts over with twice the pause. So a long transaction
-// causes no queue, and transactions that always overlap cannot starve the change.
+// SchemaLock blocks nobody while it waits for the present users. Then it blocks new users for a short pause, in which the users
+// that have arrived meanwhile can end. If some remain, SchemaLock releases its locks, and starts over with twice the pause. So a
+// long transaction causes no queue, and transactions that always overlap cannot starve the change.
 //
 // referenced are tables that will get an inbound foreign key. SchemaLock gets their locks in the same attempt, so that it holds
 // no table while it waits for another.
@@ -110,8 +110,8 @@ func (x *Txn) SchemaLock(id catalog.ID, referenced ...catalog.ID) error {
 
 // lockRequest returns the request for a schema lock, and whether its level excludes users.
 func (x *Txn) lockRequest(id catalog.ID, level Level) (r lockRequest, excludes bool) {
-	polite := x.Node.Config.Version.Active(clusterversion.LockLevels)
-	if polite {
+	hasLevels := x.Node.Config.Version.Active(clusterversion.LockLevels)
+	if hasLevels {
 		r.Pause = firstPause
 	} else {
 		level = AccessExclusiveLock
@@ -121,7 +121,7 @@ func (x *Txn) lockRequest(id catalog.ID, level Level) (r lockRequest, excludes b
 	if m.from == catalog.UseRead {
 		r.prepared = catalog.UseDefinition // a prepared transaction may have created a view of the table
 		// The writers of a partition rely on the definitions of its ancestors.
-		if t := x.Catalog.Table(id); !polite || t != nil && t.Partitioned() {
+		if t := x.Catalog.Table(id); !hasLevels || t != nil && t.Partitioned() {
 			r.From = catalog.UseDefinition
 		}
 	}
@@ -137,7 +137,7 @@ func (x *Txn) lockForChange(r lockRequest) error {
 	return nil
 }
 
-// excludeAll repeats attempts until one gets all the locks. It starts no attempt after the limit for waits.
+// excludeAll repeats attempts until one gets all the locks. It starts no attempt after lockWait has passed.
 func (x *Txn) excludeAll(requests []lockRequest) error {
 	locks, began := &x.Catalog.Locks, time.Now()
 	txn, unlocks := x.Catalog.Txn().(locker)
@@ -222,8 +222,8 @@ func (x *Txn) AwaitUsers(id catalog.ID) error {
 // RowsToValidate returns the host with which a constraint of t is validated while others write. All writers must already enforce
 // it. ref is the table that a foreign key references, or 0.
 //
-// The host reads the committed rows at one timestamp. These lack the writes of this transaction. If there may be some,
-// RowsToValidate excludes the other writers of t instead.
+// The host reads the committed rows at one timestamp, without the writes of this transaction. If the transaction may have written
+// one of the tables, RowsToValidate excludes the other writers of t instead.
 func (x *Txn) RowsToValidate(t *catalog.Table, ref catalog.ID) (backfill.Host, error) {
 	e, locks := x.Node, &x.Catalog.Locks
 	read := []*catalog.Table{t}
@@ -248,7 +248,7 @@ func (x *Txn) RowsToValidate(t *catalog.Table, ref catalog.ID) (backfill.Host, e
 		if err := x.AtLevel(ShareLock).SchemaLock(t.ID); err != nil {
 			return nil, err
 		}
-		return x.Rows(), x.CatchUp(e.Config.DB.Now()) // the lock may be older than the end of those writers
+		return x.Rows(), x.CatchUp(e.Config.DB.Now()) // an earlier lock may predate the end of the drained writers
 	}
 	return pastRows{x.Rows(), catalog.PastTxn{Sender: e.Config.DB, At: e.Config.DB.Now()}}, nil
 }

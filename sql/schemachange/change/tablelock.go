@@ -14,9 +14,9 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// A strong table lock has two parts. A lock on the table's descriptor orders the strong locks in the cluster, and does not affect other
-// users. A catalog.TableLock on every node blocks the conflicting uses. The lock is granted when the transactions that already use the
-// table in such a way have ended.
+// A strong table lock has two parts. A lock on the table's descriptor orders the strong locks in the cluster, and does not affect
+// other users. A catalog.TableLock on every node blocks the conflicting uses. The lock is granted when the transactions that
+// already use the table in such a way have ended.
 
 // Level is one of PostgreSQL's modes of table locks. The zero value is none of them.
 type Level uint8
@@ -35,7 +35,7 @@ const (
 
 // levelEffect describes the effect of a Level.
 type levelEffect struct {
-	// words name the level in LOCK TABLE, and name in pg_locks.
+	// words is the spelling of the level in LOCK TABLE. name is its spelling in pg_locks.
 	words, name string
 	// descriptor is the lock on the descriptor's row, or none. The five strong levels conflict with each other, except SHARE with
 	// itself. A statement that changes the descriptor always takes kv.LockUpdate.
@@ -194,14 +194,14 @@ type lockRequest struct {
 	SchemaLockRequest
 	// mode is the name of the lock in pg_locks.
 	mode string
-	// prepared corresponds to From for prepared transactions.
+	// prepared is the weakest mode of use by a prepared transaction for which the request waits.
 	prepared catalog.UseMode
 	// timeout limits the wait, unless it is 0.
 	timeout time.Duration
 }
 
-// exclude locks a committed table on all nodes, and waits for its conflicting users. The transaction has locked the descriptor. No lock
-// remains after an error.
+// exclude locks a committed table on all nodes, and waits for its conflicting users. The transaction has locked the descriptor.
+// No lock remains after an error.
 func (e *Node) exclude(ctx context.Context, locks *catalog.Locks, r lockRequest) error {
 	ctx, cancel := catalog.LimitWait(ctx, r.Table, r.timeout)
 	defer cancel()
@@ -275,7 +275,7 @@ func (r SchemaLockRequest) AwaitAll(ctx context.Context, waits ...func(context.C
 	return first
 }
 
-// causeOf returns the reason for which ctx has ended, instead of the error err that this has caused.
+// causeOf replaces err by the cause of ctx if ctx has ended. It keeps nil, and the errors for which TableInUse is true.
 func causeOf(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() != nil && !TableInUse(err) {
 		return context.Cause(ctx)
@@ -283,7 +283,7 @@ func causeOf(ctx context.Context, err error) error {
 	return err
 }
 
-// present selects the transactions that use a table now, and those that have begun and will use it.
+// present selects the users of a table that have begun by now, even if they use the table only later.
 func (e *Node) present(table catalog.ID, from catalog.UseMode) catalog.Users {
 	return catalog.Users{Table: table, From: from, BeganBy: e.Config.DB.Now()}
 }
@@ -310,7 +310,8 @@ func (e *Node) drainEarlier(ctx context.Context, table catalog.ID, from catalog.
 	return e.drain(ctx, catalog.Users{Table: table, From: from, Below: t.Version}, from, catalog.WaiterOf(ctx), lockTimeout)
 }
 
-// drain waits for users on all nodes, and then for the prepared transactions that use the table in the mode prepared or a stronger one.
+// drain waits for users on all nodes, and then for the prepared transactions that use the table in the mode prepared or a
+// stronger one.
 func (e *Node) drain(ctx context.Context, users catalog.Users, prepared catalog.UseMode, w catalog.Waiter, timeout time.Duration) error {
 	t := e.committed(users.Table)
 	if t == nil {
@@ -332,7 +333,7 @@ func (e *Node) drain(ctx context.Context, users catalog.Users, prepared catalog.
 const (
 	// liftTimeout limits the time for releasing locks on other nodes. A node that does not answer releases its lock itself later.
 	liftTimeout = 10 * time.Second
-	// unlockWait limits how long a transaction waits for this, unless it has committed a change.
+	// unlockWait limits how long a transaction waits for these releases, unless it has committed a schema change.
 	unlockWait = time.Second
 )
 

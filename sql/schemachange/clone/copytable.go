@@ -343,8 +343,8 @@ func (c *tableCopy) finish() error {
 	return c.link()
 }
 
-// recordLoad tells the replication slots of the rows of a table from a backup. Subscribers still have those of a table that was only
-// dropped.
+// recordLoad records in the journal that a table has got its rows from a backup. UNDROP TABLE records nothing, because
+// subscribers still have the rows.
 func (c *tableCopy) recordLoad(t *catalog.Table) error {
 	if c.past || !t.Publishable() || t.Partitioned() {
 		return nil

@@ -65,7 +65,7 @@ func Truncate(x *change.Txn, stmt *ast.Truncate) error {
 	return fireTruncate(x, ids, catalog.TriggerTruncate)
 }
 
-// recordTruncate tells the replication slots of the statement.
+// recordTruncate records the statement in the journal, for replication slots.
 func recordTruncate(x *change.Txn, stmt *ast.Truncate, tables []*catalog.Table) error {
 	if x.Session.Journal == nil {
 		return nil

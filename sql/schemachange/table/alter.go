@@ -26,7 +26,7 @@ type Alteration struct {
 	replacesTriggers bool
 	// unlocked means that only the descriptor is locked so far, and that others use the table (retype.go).
 	unlocked bool
-	// whenLocked has the work that would block these users, until the table is locked.
+	// whenLocked has the work that would block these users. It runs once the table is locked.
 	whenLocked []func() error
 	// rewrite means that all rows must be written again.
 	rewrite bool
@@ -36,7 +36,7 @@ type Alteration struct {
 	generated []catalog.AttNum
 	// check has the conditions that the existing rows must satisfy.
 	check backfill.Conditions
-	// rows reads the rows for this. If it is nil, the transaction reads them.
+	// rows reads the rows for check. If it is nil, the transaction reads them.
 	rows backfill.Host
 	// retyped are the columns with a new type. converted are those whose values may have changed.
 	retyped   map[string]bool
@@ -190,8 +190,8 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origi
 	return a.recheckForeignKeys()
 }
 
-// referencedTables returns the other tables that the statement's ADD FOREIGN KEY actions reference. It omits those for which the action
-// will fail.
+// referencedTables returns the other tables that the statement's ADD FOREIGN KEY actions reference. It omits those for which the
+// action will fail.
 func referencedTables(x *change.Txn, stmt *ast.AlterTable, id catalog.ID) (ids []catalog.ID) {
 	for _, act := range stmt.Actions {
 		if act.Kind != ast.AddConstraint || act.Table.Kind != ast.ConstraintForeignKey {

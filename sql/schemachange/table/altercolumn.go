@@ -358,7 +358,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	return nil
 }
 
-// widens reports whether to is another type than from, which has all its values and stores them in the same way.
+// widens reports whether the type to differs from the type from, has all its values, and stores them in the same way.
 func widens(from, to *types.T) bool {
 	textual := func(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar }
 	switch {
@@ -374,7 +374,7 @@ func widens(from, to *types.T) bool {
 	return false
 }
 
-// onlyRelabels reports whether a conversion is the column with an ordinal, or casts it to wider types.
+// onlyRelabels reports whether a conversion only returns the column with the given ordinal, or casts it to wider types.
 func onlyRelabels(e expr.Expr, ordinal int) bool {
 	if cast, ok := e.(*expr.Cast); ok {
 		return widens(cast.Arg.Type(), cast.T) && onlyRelabels(cast.Arg, ordinal)
@@ -396,7 +396,7 @@ func onlyStored(t *catalog.Table, c *catalog.Column) bool {
 	return c.Generated == nil && !slices.ContainsFunc(t.Checks, func(k catalog.Check) bool { return slices.Contains(k.Expr.Columns, c.Num) })
 }
 
-// keepsValues reports whether a conversion returns the values of the column with an ordinal, unless it fails.
+// keepsValues reports whether a conversion either fails or returns the unchanged value of the column with the given ordinal.
 func keepsValues(e expr.Expr, ordinal int) bool {
 	integer := func(t *types.T) bool {
 		return t.OID == types.OIDInt2 || t.OID == types.OIDInt4 || t.OID == types.OIDInt8
@@ -511,7 +511,7 @@ func (a *Alteration) provenNotNull(num catalog.AttNum) bool {
 			return false
 		}
 		e, err := a.Txn.StoredTree(a.old, &k.Expr)
-		return err == nil && proves(e) // after an error, the rows decide
+		return err == nil && proves(e) // after an error, the caller verifies the rows
 	})
 }
 

@@ -21,8 +21,8 @@ import (
 //	public       queries may use the index
 //
 // After each step, drain waits until no transaction on any node writes with an earlier version. Writers therefore use at most
-// two adjacent versions. Nobody waits for the build. The build waits for earlier writers of the table, as CREATE INDEX CONCURRENTLY does
-// in PostgreSQL.
+// two adjacent versions. Nobody waits for the build. The build waits for earlier writers of the table, as CREATE INDEX
+// CONCURRENTLY does in PostgreSQL.
 //
 // Why no entry is missing: let r be a row that exists when the build ends. If a transaction wrote r while it knew the index as
 // write-only, it also wrote the entry e(r). All other transactions had ended before the backfill began. A chunk has then read r

@@ -14,7 +14,7 @@ import (
 // transaction. It only takes the schema lock late:
 //
 //  1. It locks the descriptor, which keeps other schema changes away, and executes its actions.
-//  2. It rewrites a snapshot of the rows under new index IDs, and then applies the changes since (backfill.Follower).
+//  2. It rewrites a snapshot of the rows under new index IDs, and then applies the later changes (backfill.Follower).
 //  3. It takes the schema lock, applies the last changes, and commits.
 //
 // Nothing is published before the commit. So a failure needs no undo, and the job that guards the new data deletes them.
