@@ -327,9 +327,6 @@ func (t *Txn) FixSnapshot() {
 // Savepoint is a position in a transaction's writes and locks.
 type Savepoint struct{ seq uint32 }
 
-// Seq returns the sequence number of the last write or lock before the savepoint.
-func (s Savepoint) Seq() uint32 { return s.seq }
-
 // Savepoint creates a savepoint at the current position. Release or the end of the transaction removes it.
 func (t *Txn) Savepoint() Savepoint {
 	t.savepoints = append(t.savepoints, t.meta.Seq)

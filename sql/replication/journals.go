@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
@@ -15,6 +16,7 @@ type JournalsConfig struct {
 	Slots   *slot.Store
 	Catalog catalog.Source
 	Version *clusterversion.Gate
+	Logger  *slog.Logger
 	// Transact calls fn in a transaction, and publishes its changes of the catalog.
 	Transact func(ctx context.Context, fn func(context.Context, *catalog.Collection) error) error
 	// AwaitWriters waits until all nodes have the present catalog, and no open transaction in a database has left out changes because
@@ -112,7 +114,10 @@ func (j *Journals) Run(ctx context.Context) {
 		}
 		// The next round repeats what fails.
 		j.unfollow(ctx, followed)
-		empty, _ = journal.Trim(ctx, j.cfg.Slots.DB)
+		var err error
+		if empty, err = journal.Trim(ctx, j.cfg.Slots.DB); err != nil && ctx.Err() == nil {
+			j.cfg.Logger.Info("the journal of changes could not be trimmed; this node tries again in a minute", "error", err)
+		}
 		empty = empty && followed == nil
 	}
 }

@@ -156,7 +156,7 @@ func (e *Node) AwaitMaintenance(ctx context.Context, coll *catalog.Collection, i
 	}
 	m, seq := &levels[ShareUpdateExclusiveLock], txn.Meta().Seq
 	err := txn.LockKey(ctx, catalog.DescriptorKey(id), m.descriptor, kv.WaitError)
-	if _, busy := err.(*kv.LockNotAvailableError); busy {
+	if _, busy := errors.AsType[*kv.LockNotAvailableError](err); busy {
 		if noWait {
 			return false, nil
 		}
@@ -176,7 +176,7 @@ func (e *Node) lockDescriptor(ctx context.Context, id catalog.ID, txn locker, st
 		wait = kv.WaitError
 	}
 	if err := txn.LockKey(ctx, catalog.DescriptorKey(id), strength, wait); err != nil {
-		if _, busy := err.(*kv.LockNotAvailableError); busy && noWait {
+		if _, busy := errors.AsType[*kv.LockNotAvailableError](err); busy && noWait {
 			return catalog.ErrBusy
 		}
 		return err
