@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -285,5 +286,73 @@ func TestTableLocksOfRelated(t *testing.T) {
 		}
 		b.must(ctx, "ROLLBACK")
 		a.must(ctx, "ROLLBACK")
+	}
+}
+
+// TestTableLocksOfPartitions checks that a write through a partitioned table waits only for the partitions whose rows it changes.
+func TestTableLocksOfPartitions(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	a, b := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	a.must(ctx, `CREATE TABLE p (k int PRIMARY KEY, v int) PARTITION BY LIST (k); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1);
+		CREATE TABLE p2 PARTITION OF p DEFAULT; INSERT INTO p VALUES (1, 1), (2, 2)`)
+	a.must(ctx, "BEGIN; LOCK p2 IN SHARE MODE")
+	b.must(ctx, "SET lock_timeout = '20ms'")
+	const merge = "MERGE INTO p USING (VALUES (1)) s (k) ON p.k = "
+	for text, want := range map[string]string{
+		"INSERT INTO p VALUES (1, 1) ON CONFLICT (k) DO UPDATE SET v = 3":  "",
+		"DELETE FROM p WHERE k = 1; INSERT INTO p SELECT 1, max(v) FROM p": "",
+		"UPDATE p SET v = 3 WHERE k = 1":                                   "",
+		merge + "1 WHEN MATCHED THEN DELETE":                               "",
+		"INSERT INTO p VALUES (3, 3)":                                      "55P03",
+		"WITH w AS (INSERT INTO p VALUES (3, 3)) SELECT":                   "55P03",
+		"WITH w AS (DELETE FROM p WHERE k = 2) SELECT":                     "55P03",
+		"UPDATE p SET v = 3":                                               "55P03",
+		"UPDATE p SET k = 3 WHERE k = 1":                                   "55P03",
+		"DELETE FROM p USING generate_series(1, 2) i WHERE k = i":          "55P03",
+		merge + "s.k + 1 WHEN MATCHED THEN DELETE":                         "55P03",
+		merge + "1 AND v = 0 WHEN NOT MATCHED THEN INSERT VALUES (3, 3)":   "55P03",
+	} {
+		for _, begin := range []string{"BEGIN; ", "BEGIN; SET LOCAL work_mem = '8MB'; ", "BEGIN; SELECT FROM p; "} {
+			err := b.exec(ctx, begin+text)
+			require.True(t, code(err) == want && (err == nil) == (want == ""), "%s%s: %v", begin, text, err)
+			b.must(ctx, "ROLLBACK")
+		}
+	}
+}
+
+// TestInsertIntoChangedPartition lets an INSERT wait for the change of a partition, also after it has written rows to another one.
+// It must succeed, and use the new definitions.
+func TestInsertIntoChangedPartition(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	a, b, watch := connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n)
+	for _, insert := range []struct {
+		before []string
+		rows   int
+	}{
+		{nil, 1}, {nil, 600}, {[]string{"BEGIN"}, 1}, {[]string{"BEGIN"}, 600}, {[]string{"BEGIN", "SELECT FROM p1"}, 600},
+		{[]string{"BEGIN", "SET LOCAL work_mem = '8MB'"}, 600},
+		{[]string{"BEGIN ISOLATION LEVEL REPEATABLE READ"}, 600}, {[]string{"BEGIN ISOLATION LEVEL SERIALIZABLE"}, 600},
+	} {
+		for _, test := range []struct{ change, inserted string }{
+			{"CREATE INDEX ON p2 (v)", "SELECT count(*) FROM p2 WHERE v = 600"},
+			{"TRUNCATE p2", "SELECT count(*) FROM p2"},
+			{"ALTER TABLE p ATTACH PARTITION other FOR VALUES FROM (600) TO (700)", "SELECT count(*) FROM other"},
+		} {
+			a.must(ctx, `CREATE TABLE p (k int, v int) PARTITION BY RANGE (k); CREATE TABLE other (k int, v int);
+				CREATE TABLE p1 PARTITION OF p FOR VALUES FROM (0) TO (600); CREATE TABLE p2 PARTITION OF p DEFAULT`)
+			a.must(ctx, "BEGIN; "+test.change)
+			for _, text := range insert.before {
+				b.must(ctx, text)
+			}
+			done := make(chan error, 1)
+			text := fmt.Sprintf("INSERT INTO p SELECT i, i FROM generate_series(601 - %d, 600) i", insert.rows)
+			go func() { done <- b.exec(ctx, text) }()
+			awaitBlocked(t, ctx, watch, b)
+			a.must(ctx, "COMMIT")
+			require.NoError(t, <-done, "%v %s", insert, test.change)
+			b.must(ctx, "COMMIT; SET enable_seqscan = off")
+			require.Equal(t, fmt.Sprintf("[1] [%d]", insert.rows), b.line(test.inserted)+" "+b.line("SELECT count(*) FROM p"), "%v %s", insert, test.change)
+			a.must(ctx, "DROP TABLE p, other")
+		}
 	}
 }

@@ -125,7 +125,7 @@ func (ps *portals) becomeCursor(p *portal) error {
 		return nil
 	}
 	if p.run == nil {
-		if err := ps.enter(p); err != nil {
+		if err := ps.enter(p, false); err != nil {
 			return err
 		}
 		if err := ps.open(p, nil); err != nil {
@@ -418,7 +418,7 @@ func (ps *portals) settle(running *portal) {
 		if p == running {
 			return
 		}
-		if p.isUnstartedQuery() && ps.state.Txn.Block != session.BlockFailed && ps.enter(p) == nil && ps.open(p, nil) == nil {
+		if p.isUnstartedQuery() && ps.state.Txn.Block != session.BlockFailed && ps.enter(p, false) == nil && ps.open(p, nil) == nil {
 			ps.state.Txn.PortalHasRows = true
 		}
 		p.settle()

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"cmp"
+	"errors"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -60,7 +61,13 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 		s.portals.settle(p)
 	}
 	s.advisory.BeginStatement()
-	return s.retrier.statement(s.retryPolicy(p, rowsMax, x), func(restarted bool) (err error) {
+	policy := s.retryPolicy(p, rowsMax, x)
+	if policy.undoes && p.compiled != nil && p.compiled.Plan.EarlyUses != nil {
+		s.state.EnsureTxn() // for the savepoint with which the statement can start over
+	}
+	// After the change of a partition, an INSERT registers all partitions at once. Further changes then cannot starve it.
+	repeats, changed := s.retrier.canRepeat(policy), false
+	return s.retrier.statement(policy, func(restarted bool) (err error) {
 		if p.compiled == nil {
 			err = s.startUtility(p, rowsMax, x)
 			if err != nil {
@@ -68,13 +75,14 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 			}
 			return err
 		}
-		if restarted {
+		if restarted || changed {
 			err = s.portals.recompile(p)
 		}
 		if err == nil {
-			err = s.startPortal(p, rowsMax, x)
+			err = s.startPortal(p, rowsMax, x, repeats && !changed)
 		}
 		if err != nil {
+			changed = changed || errors.Is(err, query.ErrPartitionChanged)
 			p.release()
 			p.done = false
 		}
@@ -122,9 +130,9 @@ func (s *Session) beginRows(columns []session.Column, formats []int16) (exec.Sin
 	return &s.state.Client, s.state.Client.BeginRows(columns, formats)
 }
 
-// startPortal starts the execution of a plan. It opens the transaction if necessary.
-func (s *Session) startPortal(p *portal, rowsMax int64, x execution) error {
-	if err := s.portals.enter(p); err != nil {
+// startPortal starts the execution of a plan. It opens the transaction if necessary. late is as in query.Executor.EnterLate.
+func (s *Session) startPortal(p *portal, rowsMax int64, x execution, late bool) error {
+	if err := s.portals.enter(p, late); err != nil {
 		return err
 	}
 	if s.isPoint(p, rowsMax) {
@@ -322,7 +330,7 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 		return session.Tag{}, err
 	}
 	inner := &portal{stmt: ps.stmt, ps: ps, compiled: ps.compiled, params: args}
-	if err := s.portals.enter(inner); err != nil {
+	if err := s.portals.enter(inner, false); err != nil {
 		return session.Tag{}, err
 	}
 	c := inner.compiled

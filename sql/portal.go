@@ -519,14 +519,14 @@ func (r *running) close() {
 	r.mem.Close()
 }
 
-// enter prepares the transaction for the plan of a portal.
-func (ps *portals) enter(p *portal) error {
+// enter prepares the transaction for the plan of a portal. late is as in query.Executor.EnterLate.
+func (ps *portals) enter(p *portal, late bool) error {
 	if q := query.AsOfQuery(p.stmt.AST); q != nil {
 		if err := ps.openAsOf(p, q); err != nil {
 			return err
 		}
 	}
-	_, err := ps.executor.Enter(p.stmt.AST, func(again bool) (*query.Plan, error) {
+	_, err := ps.executor.EnterLate(p.stmt.AST, late, func(again bool) (*query.Plan, error) {
 		if again {
 			err := ps.recompile(p)
 			return p.compiled, err

@@ -21,7 +21,8 @@ import (
 // for locks in these situations, so the client would not see an error there either. There are three units of repetition:
 //
 //   - A statement starts over with a later snapshot, at READ COMMITTED. This is necessary if it has read a value that may have been
-//     written before it began, or has waited for a row whose primary key has changed (txn.NeedsNewSnapshot).
+//     written before it began, or has waited for a row whose primary key has changed (txn.NeedsNewSnapshot). An INSERT also
+//     starts over if a partition has changed before its first row (query.ErrPartitionChanged).
 //   - The first statement of a transaction is repeated in a restarted transaction.
 //   - A whole transaction is repeated if all its statements are in one message, or in one pipeline (pipeline.go).
 //
@@ -73,6 +74,18 @@ func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) 
 	}
 }
 
+// canRepeat reports whether the next statement can be repeated even after it has written.
+func (r *retrier) canRepeat(policy retryPolicy) bool {
+	s, t := r.state, &r.state.Txn
+	switch {
+	case len(s.Active) > 0:
+		return false
+	case s.IsFirst():
+		return policy.newTxn && (t.Block != session.BlockNone || policy.alone) && (t.KV == nil || !t.Catalog.HasChanges())
+	}
+	return policy.undoes && t.KV != nil && t.KV.Isolation() == kv.ReadCommitted
+}
+
 // beginning is the state before a statement.
 type beginning struct {
 	output   session.OutputMark
@@ -114,7 +127,8 @@ func (r *retrier) rewind(b *beginning) bool {
 // mayStartOver reports whether a later snapshot helps against err, and the effects of the statement can be undone.
 func (r *retrier) mayStartOver(b *beginning, err error) bool {
 	s, t := r.state, r.state.Txn.KV
-	return txn.NeedsNewSnapshot(err) && s.Ctx.Cause() == nil && s.EndedInside == b.ended && s.Txn.AsOf == 0 &&
+	helps := txn.NeedsNewSnapshot(err) || errors.Is(err, query.ErrPartitionChanged)
+	return helps && s.Ctx.Cause() == nil && s.EndedInside == b.ended && s.Txn.AsOf == 0 &&
 		t != nil && t.Open() && t.Isolation() == kv.ReadCommitted && (b.undoes || t.Writes() == b.writes) && !r.files.MovedSince(b.files)
 }
 

@@ -31,9 +31,12 @@ type Physical struct {
 	Relations []catalog.Relation
 	Tables    []*catalog.Table
 	// Uses[i] says how the statement uses Tables[i].
-	Uses     []catalog.UseMode
-	ReadOnly bool
-	AsOf     expr.Expr
+	Uses []catalog.UseMode
+	// EarlyUses is Uses without the partitions to which an INSERT routes rows. The execution registers each of these at its first row.
+	// It is nil unless Root inserts into a partitioned table and CallsMayWrite is false.
+	EarlyUses []catalog.UseMode
+	ReadOnly  bool
+	AsOf      expr.Expr
 	// CallsMayWrite is copied from Logical. If it is set, operators read a table completely before they return its first row.
 	CallsMayWrite bool
 	// CallsStable says that the statement calls stable functions that run queries. They must not see the writes of the statement.

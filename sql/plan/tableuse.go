@@ -12,43 +12,53 @@ import (
 // The result must include every table whose rows the execution may touch. Otherwise the statement could run beside CREATE INDEX, and
 // the index would lack its rows.
 
-// Uses returns the uses of the target and its related tables.
-func (n *PInsert) Uses() map[catalog.ID]catalog.UseMode {
+// Uses returns the uses of the target and its related tables. It omits the writes of new rows to partitions unless routed is set.
+func (n *PInsert) Uses(routed bool) map[catalog.ID]catalog.UseMode {
 	u := n.tableUses()
 	u.eachPart(n.Table.ID, func(t *catalog.Table) {
-		u.insert(t)
+		if routed || t.Partitioned() {
+			u.note(t.ID, catalog.UseWrite)
+		}
+		u.references(t, allColumns)
 		if n.Conflict != nil && n.Conflict.DoUpdate {
-			u.update(t, changedBy(n.Table, n.Conflict.Set, t))
+			u.referencing(t, changedBy(n.Table, n.Conflict.Set, t), onUpdate)
 		}
 	})
 	return u.modes
 }
 
-// Uses returns the uses of the target and its related tables.
-func (n *PUpdate) Uses() map[catalog.ID]catalog.UseMode {
+// Uses returns the uses of the target and its related tables. reads has the number of scans of each table in the plan.
+func (n *PUpdate) Uses(reads map[catalog.ID]int) map[catalog.ID]catalog.UseMode {
 	u := n.tableUses()
 	for _, part := range append([]*PUpdate{n}, n.Parts...) {
-		u.updateBelow(n.Table, part.Table, changedBy(part.Table, part.Set, part.Table))
+		if !n.prunes(part.Table, reads) {
+			u.updateBelow(n.Table, part.Table, changedBy(part.Table, part.Set, part.Table))
+		}
 	}
 	return u.modes
 }
 
-// Uses returns the uses of the target and its related tables.
-func (n *PDelete) Uses() map[catalog.ID]catalog.UseMode {
+// Uses is like PUpdate.Uses.
+func (n *PDelete) Uses(reads map[catalog.ID]int) map[catalog.ID]catalog.UseMode {
 	u := n.tableUses()
 	for _, part := range append([]*PDelete{n}, n.Parts...) {
-		u.delete(part.Table)
+		if !n.prunes(part.Table, reads) {
+			u.delete(part.Table)
+		}
 	}
 	return u.modes
 }
 
-// Uses returns the uses of the target and its related tables.
-func (n *PMerge) Uses() map[catalog.ID]catalog.UseMode {
+// Uses is like PUpdate.Uses.
+func (n *PMerge) Uses(reads map[catalog.ID]int) map[catalog.ID]catalog.UseMode {
 	u := n.tableUses()
 	if n.Does(catalog.TriggerInsert) {
 		u.eachPart(n.Table.ID, u.insert)
 	}
 	for _, m := range append([]*PMerge{n}, n.Parts...) {
+		if n.prunes(m.Table, reads) {
+			continue
+		}
 		u.note(m.Table.ID, catalog.UseWrite)
 		if n.Does(catalog.TriggerUpdate) {
 			u.updateBelow(n.Table, m.Table, changedBy(m.Table, m.Sets(), m.Table))
@@ -58,6 +68,11 @@ func (n *PMerge) Uses() map[catalog.ID]catalog.UseMode {
 		}
 	}
 	return u.modes
+}
+
+// prunes reports whether t is a partition of the target that the plan does not read. The statement then finds no rows to change in t.
+func (w *TableWrite) prunes(t *catalog.Table, reads map[catalog.ID]int) bool {
+	return w.Table.Partitioned() && !t.Partitioned() && reads[t.ID] == 0
 }
 
 // tableUses collects the strongest use of each table.
@@ -144,8 +159,10 @@ func (u *tableUses) delete(t *catalog.Table) {
 func (u *tableUses) update(t *catalog.Table, changed columnSet) {
 	u.note(t.ID, catalog.UseWrite)
 	u.references(t, changed)
-	u.referencing(t, changed, func(fk *catalog.ForeignKey) catalog.FKAction { return fk.OnUpdate })
+	u.referencing(t, changed, onUpdate)
 }
+
+func onUpdate(fk *catalog.ForeignKey) catalog.FKAction { return fk.OnUpdate }
 
 // updateBelow is like update for a statement that names top. It may move rows of t to other partitions of top.
 func (u *tableUses) updateBelow(top, t *catalog.Table, changed columnSet) {

@@ -2,14 +2,17 @@ package query
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/session"
@@ -81,6 +84,15 @@ func (ex *Executor) ForgetSequences() {
 //
 // compile returns the plan of st. Executor.Enter calls it again if it has waited for a schema change.
 func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, error)) (*Plan, error) {
+	return ex.EnterLate(st, false, compile)
+}
+
+// ErrPartitionChanged means that an INSERT has routed a row to a partition that has changed since the statement was planned.
+var ErrPartitionChanged = fmt.Errorf("a partition has changed: %w", &kv.RetryError{Reason: kv.RetrySerializable})
+
+// EnterLate is like Enter. If late is set, an INSERT registers only the partitions that get rows, during its execution. The caller must
+// then be able to repeat the statement after ErrPartitionChanged.
+func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bool) (*Plan, error)) (*Plan, error) {
 	if err := ex.state.Node.Refused(); err != nil {
 		return nil, err
 	}
@@ -103,7 +115,11 @@ func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, err
 				return nil, err
 			}
 		}
-		if ok, err := ex.state.Txn.Catalog.UseAs(ex.state.Ctx, c.Plan.Uses, c.Plan.Tables); ok || err != nil {
+		uses := c.Plan.Uses
+		if late && c.Plan.EarlyUses != nil {
+			uses = c.Plan.EarlyUses
+		}
+		if ok, err := ex.state.Txn.Catalog.UseAs(ex.state.Ctx, uses, c.Plan.Tables); ok || err != nil {
 			return c, err
 		}
 		// UseAs has waited for a schema change. The snapshot is too old for the data that the change has written.
@@ -150,6 +166,21 @@ func (h execHost) MaySelect(t *catalog.Table, num catalog.AttNum) bool {
 }
 
 func (h execHost) HidesRows(t *catalog.Table) bool { return h.access.HidesRows(t) }
+
+func (h execHost) UsePartition(w *plan.TableWrite) error {
+	// The ancestors must be current too, because ATTACH PARTITION changes the bounds of a default partition in its parent.
+	tables, modes := []*catalog.Table{w.Table}, []catalog.UseMode{catalog.UseWrite}
+	for i := range w.Above {
+		tables, modes = append(tables, w.Above[i].Table), append(modes, catalog.UseDefinition)
+	}
+	t := &h.state.Txn
+	snapshot := t.KV.ReadTimestamp()
+	ok, err := t.Catalog.UseAs(h.state.Ctx, modes, tables)
+	if err == nil && (!ok || t.KV.ReadTimestamp() != snapshot) {
+		return ErrPartitionChanged
+	}
+	return err
+}
 
 func (h execHost) SchemaName(id catalog.ID) string { return h.state.Catalog().SchemaName(id) }
 

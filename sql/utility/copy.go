@@ -218,16 +218,19 @@ func (c *copyInserter) prepare() error {
 			declared = append(declared, col.Type)
 		}
 	}
-	c.rowPlan, err = c.u.Executor.Enter(&ast.Copy{From: true}, func(again bool) (*query.Plan, error) {
-		if again { // the columns of the input were resolved before the schema change
-			return nil, errTableChanged
-		}
-		return c.compile(1, declared[:len(c.columns)])
-	})
-	if err != nil {
+	// The second plan may have newer versions of the tables than the first, so both are registered.
+	enter := func(rows int) (*query.Plan, error) {
+		return c.u.Executor.Enter(&ast.Copy{From: true}, func(again bool) (*query.Plan, error) {
+			if again { // the columns of the input were resolved before the schema change
+				return nil, errTableChanged
+			}
+			return c.compile(rows, declared[:rows*len(c.columns)])
+		})
+	}
+	if c.rowPlan, err = enter(1); err != nil {
 		return err
 	}
-	if c.batchPlan, err = c.compile(copyRowsMax, declared); err != nil {
+	if c.batchPlan, err = enter(copyRowsMax); err != nil {
 		return err
 	}
 	c.bulk = c.u.Executor.BulkFor(c.table, c.u.DDL)

@@ -55,8 +55,6 @@ type lockedDDL struct {
 	undo string
 	// less says why Spanlite may wait less than PostgreSQL. Without it, both must wait in the same cases.
 	less string
-	// more is a known difference: a statement that conflicts with this one only on Spanlite.
-	more string
 }
 
 const (
@@ -116,7 +114,7 @@ var lockedDDLs = []lockedDDL{
 	{sql: "alter table t disable trigger fire"},
 	{sql: "alter table free of pair", on: "free"},
 	{sql: "alter table t alter v set statistics 5, disable trigger fire"},
-	{sql: "alter table p2 alter v set default 1", on: "p p1 p2", more: "update p set"}, // a write locks all partitions,
+	{sql: "alter table p2 alter v set default 1", on: "p p1 p2"},
 	{sql: "alter table t rename to u"},
 	{sql: "alter table t rename x to y"},
 	{sql: "alter table t rename constraint t_check to t_other"},
@@ -170,6 +168,9 @@ var lockedDDLs = []lockedDDL{
 	{sql: "lock t in exclusive mode"},
 	{sql: "lock t"},
 	{sql: "lock p1 in share mode", on: "p p1 p2"},
+	{sql: "lock p2 in share mode", on: "p"},
+	{sql: "create index on p1 (v)", on: "p"},
+	{sql: "truncate p2", on: "p"},
 
 	{sql: "create index u on t (n)", undo: "drop index u"},
 	{sql: "create index concurrently u on t (n)", undo: "drop index u"},
@@ -196,7 +197,11 @@ func usersOf(relation string) []string {
 	if relation == "p2" {
 		read = "select from p2"
 	}
-	return []string{read, read + " for update", "update " + relation + " set v = v where id = 1"}
+	users := []string{read, read + " for update", "update " + relation + " set v = v where id = 1"}
+	if relation == "p" {
+		users = append(users, "insert into p values (1, 1) on conflict do nothing", "delete from p where id = 1 and v = 0")
+	}
+	return users
 }
 
 // TestTableLocks runs each kind of DDL beside an open reader, locker and writer, and these beside the open DDL. Spanlite must wait
@@ -214,8 +219,8 @@ func TestTableLocks(t *testing.T) {
 		for _, s := range servers {
 			got := s.waitsOf(ddl)
 			for _, wait := range got {
-				if known := ddl.more != "" && strings.Contains(wait, ddl.more); slices.Contains(want, wait) == known {
-					t.Errorf("on Spanlite (%d nodes), and on PostgreSQL %t: %s", s.nodes, known, wait)
+				if !slices.Contains(want, wait) {
+					t.Errorf("only on Spanlite (%d nodes): %s", s.nodes, wait)
 				}
 			}
 			for _, wait := range want {

@@ -132,6 +132,13 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		}
 		p.Uses[i] = mode
 	}
+	if insert := lateInsert(p); insert != nil {
+		p.EarlyUses = slices.Clone(p.Uses)
+		routed := insert.Uses(true)
+		for i, t := range p.Tables {
+			p.Uses[i] = max(p.Uses[i], routed[t.ID])
+		}
+	}
 	p.Subqueries, p.Failure, p.Guessed = l.Meta.Subqueries, cmp.Or(o.failure, l.Meta.Failure), o.est.guessed || l.Meta.NeedsParams
 	p.NeedsParams = l.Meta.NeedsParams
 	return p, nil
@@ -149,18 +156,26 @@ func (o *optimizer) writeInPlace(root plan.PhysNode) {
 	}
 }
 
-// noteUses records the tables that a node locks or changes.
-func (o *optimizer) noteUses(n plan.PhysNode) {
+// lateInsert returns the root of a plan that has EarlyUses, or nil.
+func lateInsert(p *plan.Physical) *plan.PInsert {
+	if n, ok := p.Root.(*plan.PInsert); ok && n.Table.Partitioned() && !p.CallsMayWrite {
+		return n
+	}
+	return nil
+}
+
+// noteUses records the tables that a node of p locks or changes.
+func (o *optimizer) noteUses(p *plan.Physical, n plan.PhysNode) {
 	var uses map[catalog.ID]catalog.UseMode
 	switch n := n.(type) {
 	case *plan.PInsert:
-		uses = n.Uses()
+		uses = n.Uses(n != lateInsert(p))
 	case *plan.PUpdate:
-		uses = n.Uses()
+		uses = n.Uses(o.reads)
 	case *plan.PDelete:
-		uses = n.Uses()
+		uses = n.Uses(o.reads)
 	case *plan.PMerge:
-		uses = n.Uses()
+		uses = n.Uses(o.reads)
 	case *plan.PTableScan:
 		if n.Lock != nil {
 			uses = map[catalog.ID]catalog.UseMode{n.Table.ID: catalog.UseLock}
@@ -193,9 +208,13 @@ func (o *optimizer) number(p *plan.Physical) {
 		_, written := o.uses[id] // a node that writes is visited before its subqueries
 		p.RereadsWritten = p.RereadsWritten || written && depth > 0
 	}
+	var partitioned []plan.PhysNode // the nodes whose uses depend on the reads
 	var visit func(n plan.PhysNode)
 	visit = func(n plan.PhysNode) {
-		o.noteUses(n)
+		o.noteUses(p, n)
+		if w, ok := n.(interface{ Target() *catalog.Table }); ok && w.Target().Partitioned() {
+			partitioned = append(partitioned, n)
+		}
 		n.Phys().ID = o.nodes
 		o.nodes++
 		switch n := n.(type) {
@@ -241,6 +260,9 @@ func (o *optimizer) number(p *plan.Physical) {
 		if c.Rec != nil {
 			visit(c.Rec)
 		}
+	}
+	for _, n := range partitioned {
+		o.noteUses(p, n)
 	}
 	p.Nodes = o.nodes
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -22,6 +23,7 @@ func (noSession) IndexColumn(*catalog.Table, *catalog.Index, int) string    { re
 func (noSession) RowID(context.Context, *catalog.Table) (int64, error)      { return 0, errNoSession }
 func (noSession) AsOwner(*expr.EvalContext, catalog.ID, func() error) error { return errNoSession }
 func (noSession) RunAction(*expr.EvalContext, *exec.Action) error           { return errNoSession }
+func (noSession) UsePartition(*plan.TableWrite) error                       { return errNoSession }
 func (noSession) Wants(*exec.TriggerEvent) (bool, error)                    { return false, errNoSession }
 func (noSession) Fire(*exec.TriggerEvent) (types.Row, error)                { return nil, errNoSession }
 func (noSession) SequenceRow(context.Context, *catalog.Sequence) (types.Row, error) {
