@@ -77,8 +77,6 @@ func TestForeignKeyRaces(t *testing.T) {
 							n++
 							where := fmt.Sprintf("%s\n   beside %s (%s, the second one commits first: %v)", pair[1], pair[0], action, lastFirst)
 							want, _ := postgres.race(ctx, t, "read committed", pair, lastFirst)
-							// PostgreSQL does not check a reference to a row that has moved to another partition.
-							want = strings.Replace(want, "40001", "23503", 1)
 							got, orphans := ours.race(ctx, t, "read committed", pair, lastFirst)
 							if alike && want != got || orphans > 0 {
 								t.Errorf("%s\n   PostgreSQL: %s\n   Spanlite:   %s", where, want, got)
