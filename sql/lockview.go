@@ -145,12 +145,30 @@ func (srv *Server) blockingPIDs(ctx context.Context, pid uint32) (types.Datum, e
 			continue
 		}
 		for _, b := range list[i].Blockers {
-			if b.PID != 0 && !slices.Contains(pids, b.PID) {
+			if b.PID == 0 {
+				// As in PostgreSQL, 0 stands for prepared transactions. Background work has no session either, but is left out.
+				if prepared, err := srv.isPrepared(ctx, b.ID); err != nil {
+					return types.Null, err
+				} else if !prepared {
+					continue
+				}
+			}
+			if !slices.Contains(pids, b.PID) {
 				pids, elems = append(pids, b.PID), append(elems, types.NewInt(int64(b.PID)))
 			}
 		}
 	}
 	return types.NewArrayDatum(types.NewArray(types.Int4, elems)), nil
+}
+
+func (srv *Server) isPrepared(ctx context.Context, id kv.TxnID) (bool, error) {
+	list, err := srv.preparedTransactions(ctx)
+	for _, p := range list {
+		if p.ID == id {
+			return true, nil
+		}
+	}
+	return false, err
 }
 
 // isBlockedBy reports whether one of the sessions in others blocks session pid. PostgreSQL's program isolationtester asks this.

@@ -57,7 +57,7 @@ func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) 
 			tables = coll.WithChildren(r)
 		}
 		for _, t := range tables {
-			if err := l.u.Schema.LockTable(l.u.State.Ctx, coll, t.ID, l.level, l.st.NoWait); err != nil {
+			if err := l.u.Schema.LockTable(l.u.State.SchemaContext(), coll, t.ID, l.level, l.st.NoWait); err != nil {
 				return err
 			}
 		}
@@ -66,7 +66,7 @@ func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) 
 			return nil
 		}
 		l.views[r.ID] = true
-		if err := l.u.Schema.LockTable(l.u.State.Ctx, coll, r.ID, l.level, l.st.NoWait); err != nil {
+		if err := l.u.Schema.LockTable(l.u.State.SchemaContext(), coll, r.ID, l.level, l.st.NoWait); err != nil {
 			return err
 		}
 		r, _ = coll.ByID(r.ID).(*catalog.View)

@@ -327,7 +327,7 @@ func forward(t *testing.T, nodes []func(string) *pgconn.Config) string {
 // waitsForPrepared reports whether a session waits for a prepared transaction. Isolationtester sees only waits for sessions.
 func (s *isolationServer) waitsForPrepared(ctx context.Context) bool {
 	rows, err := firstColumn(ctx, s.admin, `select pid from pg_locks
-		where exists (select from pg_prepared_xacts) and not granted and locktype <> 'relation' and pg_blocking_pids(pid) = '{}'`)
+		where not granted and locktype <> 'relation' and pg_blocking_pids(pid) = '{0}'`)
 	return err == nil && len(rows) > 0
 }
 

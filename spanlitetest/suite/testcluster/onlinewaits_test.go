@@ -98,3 +98,23 @@ func begun(t *testing.T, s *Session, text string) (waits bool, outcome func() st
 		return true, func() string { return <-done }
 	}
 }
+
+// TestPreparedBlockerIsZero checks that pg_blocking_pids shows a prepared transaction as PostgreSQL does.
+func TestPreparedBlockerIsZero(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		a, b := connect(t, c, 1), connect(t, c, 2)
+		exec(t, a, "ALTER SYSTEM SET max_prepared_transactions = 1")
+		exec(t, a, "CREATE TABLE t (a int PRIMARY KEY)")
+		pid := exec(t, b, "SELECT pg_backend_pid()")[0][0]
+		for _, statement := range []string{"CREATE INDEX CONCURRENTLY ON t (a)", "ALTER TABLE t ADD b int", "INSERT INTO t VALUES (1)", "SELECT; LOCK t"} {
+			exec(t, a, "DELETE FROM t")
+			exec(t, a, "BEGIN; INSERT INTO t VALUES (1); PREPARE TRANSACTION 'x'")
+			waits, outcome := begun(t, b, statement)
+			require.True(t, waits, statement)
+			require.Equal(t, [][]string{{"{0}"}}, exec(t, a, "SELECT pg_blocking_pids("+pid+")"), statement)
+			exec(t, a, "ROLLBACK PREPARED 'x'")
+			outcome()
+		}
+	})
+}
