@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 )
 
 // This file checks that an output is the one that PostgreSQL gives if each step that has waited is sent only at the end of its wait. A
@@ -48,7 +49,7 @@ func (p *Permutation) judgeDelayed(ctx context.Context, output string, subject, 
 // completed, and one of them after a wait. No step may have waited longer than in the expected output.
 func (p *Permutation) mayBeDelayed(run *Permutation, output string) bool {
 	got, want := parseOutput(run.steps, output), parseOutput(p.steps, p.Expected)
-	if !got.complete(run) || p.waitsMore(output) {
+	if !got.complete(run) || p.waitsMore(output) || strings.HasSuffix(output, stuck) {
 		return false
 	}
 	for i, w := range want.results {

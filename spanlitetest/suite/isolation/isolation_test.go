@@ -120,6 +120,7 @@ func TestDelayed(t *testing.T) {
 		{"another result", waits + table("n", "2"), "x", Differs},
 		{"a lost write", waits + table("n", "1"), "", Differs},
 		{"a notice", waits + table("n", "1") + "s2: NOTICE:  x\n", "x", Differs},
+		{"no answer to the teardown", waits + table("n", "1") + stuck, "x", Differs},
 		{"no wait", w + r + table("n", "1") + c, "x", Differs},
 	} {
 		subject := func(_ context.Context, spec string, _ func(string) bool) (string, error) {
