@@ -70,7 +70,7 @@ func (r *Replica) awaitCommit(ctx context.Context, b *kv.Batch) error {
 	return nil
 }
 
-// watchOf returns the watch for the keys with a prefix. It creates one if there is none.
+// watchOf returns the watch for the keys with a prefix. The first request creates the watch.
 func (r *Replica) watchOf(prefix keys.Key, now hlc.Timestamp) *watch {
 	r.mu.Lock()
 	defer r.mu.Unlock()

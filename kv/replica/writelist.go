@@ -73,7 +73,7 @@ func (r *Replica) RecentKeys(req *Request, span keys.Span, after hlc.Timestamp) 
 	return nil
 }
 
-// noteWrites adds the versions in the writes of a command to the list, if there is one.
+// noteWrites adds the versions that a command writes to the write list. It does nothing while the replica has no list.
 func (r *Replica) noteWrites(repr []byte) {
 	if l := r.writeList.Load(); l != nil && !l.add(repr, r.cfg.Clock.Peek()) {
 		r.writeList.CompareAndSwap(l, nil)

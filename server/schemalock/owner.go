@@ -93,7 +93,7 @@ type drainRequest struct {
 	catalog.Users
 	// Serializable makes callWriters wait for Config.Serializable instead of Config.Writers.
 	Serializable bool `json:"serializable,omitempty"`
-	// The other fields identify the transaction that waits, if there is one.
+	// The other fields identify the waiting transaction. Txn is zero for background work.
 	Txn      kv.TxnID      `json:"txn"`
 	Began    hlc.Timestamp `json:"began"`
 	Gateway  keys.NodeID   `json:"gateway"`

@@ -72,6 +72,11 @@ func (l *lockRowsOp) Open() error {
 	return l.in.Open()
 }
 
+// lockingRead returns the lock of a read that finds and locks rows in one request. It does not lock absent keys.
+func lockingRead(l *plan.RowLock) txn.Locking {
+	return txn.Locking{Strength: l.Strength, Wait: l.Wait, NoWrite: l.NoWrite, Present: true}
+}
+
 // lockAsRead copies a plan whose scans return every row that they read. In the copy the scans lock the rows.
 func lockAsRead(n plan.PhysNode, lock *plan.RowLock) plan.PhysNode {
 	switch n := n.(type) {

@@ -124,7 +124,7 @@ func (pt *Point) setScan(s *plan.PTableScan) bool {
 	pt.codec = rowenc.Of(s.Table)
 	pt.prefix = keys.IndexPrefix(nil, uint32(s.Table.ID), s.Index.ID)
 	if s.Lock != nil {
-		pt.lock = txn.Locking{Strength: s.Lock.Strength, Wait: s.Lock.Wait, NoWrite: s.Lock.NoWrite, Present: true}
+		pt.lock = lockingRead(s.Lock)
 	}
 	var ords []int
 	for _, o := range s.Ords {
@@ -174,7 +174,7 @@ func (pt *Point) setLockedScan(in plan.PhysNode, l *plan.PLockRows) bool {
 	if !ok || len(l.Targets) > 1 || l.Targets[0].Strength == kv.LockKeyShare || slices.ContainsFunc(s.Filter, isVolatile) || !pt.setScan(s) {
 		return false
 	}
-	pt.lock = txn.Locking{Strength: l.Targets[0].Strength, Wait: l.Targets[0].Wait, NoWrite: l.Targets[0].NoWrite, Present: true}
+	pt.lock = lockingRead(&l.Targets[0].RowLock)
 	return true
 }
 

@@ -183,7 +183,7 @@ func newScan(r *run, n *plan.PTableScan) *scanOp {
 	}
 	s := &scanOp{r: r, planned: n, actual: n, dec: dec}
 	if n.Lock != nil {
-		s.lock = txn.Locking{Strength: n.Lock.Strength, Wait: n.Lock.Wait, NoWrite: n.Lock.NoWrite, Present: true}
+		s.lock = lockingRead(n.Lock)
 	}
 	return s
 }

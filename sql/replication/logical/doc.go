@@ -20,7 +20,8 @@
 // that has caught up waits at the leaseholder of the journal until a transaction commits there.
 //
 // Other streams poll the versions of the rows. Change feeds do this, because they can begin in the past. So do slots for the time
-// before clusterversion.Journal. Only these slots need order.go and Row.Rewritten. The rest of this comment is about streams that
+// before clusterversion.Journal. So does pgoutput while one of its publications is missing. Only slots need
+// order.go and Row.Rewritten. The rest of this comment is about streams that
 // read versions.
 //
 // # Rows

@@ -42,8 +42,8 @@
 // table or the table's schema, and ignores the table's policies. The owner's code has no such exemption. The statement
 // may also call functions without EXECUTE, if the owner could get the same effect from a copy of their source.
 //
-// Partitions can have other owners than their table. The statement then runs as the owner whose rights all the others have, or with
-// the rights of PUBLIC if there is none. Each trigger runs as the owner of the table for which it was created, also if it is deferred.
+// Partitions can have other owners than their table. The statement then runs as an owner whose rights all other owners have. Without
+// such an owner, it has the rights of PUBLIC. Each trigger, even a deferred one, runs as the owner of the table for which it was created.
 // A trigger does not see the settings that code of another role has changed.
 //
 // The protocol is described in the chapters "Streaming Replication Protocol" and "Logical Replication Message Formats" of
