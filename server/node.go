@@ -427,6 +427,7 @@ func (n *Node) openStore(context.Context) error {
 	n.nodesChanged() // sets the clock's maximum offset before the store is opened
 	n.graph = locktable.NewGraph(locktable.GraphConfig{
 		Node: n.identity.Node, Prober: &n.prober, MaxLocks: int(memoryShare(8, 64<<20) / locktable.LockBytes),
+		TableLocks: catalog.DescriptorSpan(),
 	})
 	n.prober, n.tableWaits.graph = locks.Prober{Peers: &n.peers, Graph: n.graph, Spawn: n.spawn}, n.graph
 	n.lockFinder = locks.Finder{Peers: &n.peers, Local: n.cluster.heldLocks, Spawn: n.spawn}

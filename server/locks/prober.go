@@ -20,7 +20,7 @@ type probeMessage struct {
 }
 
 // Prober sends deadlock probes to other nodes. A transaction can wait on any node, so a probe goes to all other live nodes. This
-// is cheap, because probes are small and only start after a wait of locktable.DefaultProbeAfter.
+// is cheap, because probes are small, and a wait for a row sends none before locktable.DefaultProbeAfter.
 type Prober struct {
 	Peers *peer.Set
 	// Graph has the waits on this node.

@@ -36,9 +36,10 @@
 // calls Wait. Wait returns when the lock is granted. Otherwise it returns DeadlockError, LockNotAvailableError after
 // the lock timeout, the error of the context, or the error given to Clear.
 //
-// Wait first searches this process's graph for a cycle. After ProbeAfter, a probe follows the edges that leave the
-// process (Chandy, Misra, Haas, "Distributed Deadlock Detection", 1983, the edge-chasing AND model). The victim is
-// the youngest transaction of the cycle. As in PostgreSQL, there is no victim if a change in the order of a queue ends the cycle.
+// Wait first searches this process's graph for a cycle. After ProbeAfter, or at once for a table, a probe follows the
+// edges that leave the process (Chandy, Misra, Haas, "Distributed Deadlock Detection", 1983, the edge-chasing AND model).
+// The victim is the youngest transaction of the cycle. As in PostgreSQL, there is no victim if a change in the order of a queue
+// ends the cycle.
 //
 // # Concurrency
 //

@@ -31,6 +31,9 @@ type GraphConfig struct {
 	Prober Prober
 	// ProbeAfter replaces DefaultProbeAfter if it is not zero.
 	ProbeAfter time.Duration
+	// TableLocks has the keys that stand for whole tables. A wait for one of them sends its first probe at once. Such waits are
+	// rare, and a deadlock among them stops all users of the table.
+	TableLocks keys.Span
 	// MaxLocks is the maximum number of locks in all Tables together. Zero means DefaultMaxLocks.
 	MaxLocks int
 }

@@ -415,13 +415,21 @@ func (n *network) Victim(_ context.Context, node keys.NodeID, v *Victim) error {
 	return nil
 }
 
-// TestDistributedDeadlock checks that probes find a cycle over three processes within a second.
+// TestDistributedDeadlock checks that probes find a cycle over three processes within a second. A cycle of table locks
+// needs no wait.
 func TestDistributedDeadlock(t *testing.T) {
+	t.Run("rows", func(t *testing.T) { testDistributedDeadlock(t, keys.Span{}, time.Second) })
+	t.Run("tables", func(t *testing.T) {
+		testDistributedDeadlock(t, keys.Span{Start: keys.Key("k"), End: keys.Key("l")}, time.Millisecond)
+	})
+}
+
+func testDistributedDeadlock(t *testing.T, tableLocks keys.Span, within time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		net := &network{graphs: map[keys.NodeID]*Graph{}}
 		tabs := map[keys.NodeID]*Table{}
 		for n := keys.NodeID(1); n <= 3; n++ {
-			net.graphs[n] = NewGraph(GraphConfig{Node: n, Prober: net})
+			net.graphs[n] = NewGraph(GraphConfig{Node: n, Prober: net, TableLocks: tableLocks})
 			tabs[n] = New(net.graphs[n])
 			mustHold(t, tabs[n], int(n), "k", kv.LockUpdate)
 		}
@@ -437,7 +445,7 @@ func TestDistributedDeadlock(t *testing.T) {
 		var dead *kv.DeadlockError
 		require.ErrorAs(t, <-errs[3], &dead)
 		require.Len(t, dead.Path, 3)
-		require.Less(t, time.Since(start), time.Second)
+		require.Less(t, time.Since(start), within)
 		tabs[3].ReleaseTxn(testTxn(3).ID)
 		require.NoError(t, <-errs[2])
 		tabs[2].ReleaseTxn(testTxn(2).ID)

@@ -108,6 +108,9 @@ func (w *Waiter) Wait(ctx context.Context, opt WaitOptions) error {
 	start := time.Now()
 	pushAt, pushEvery := opt.PushAfter, opt.PushAfter
 	probeAt := g.cfg.ProbeAfter
+	if w.waitsWithin(g.cfg.TableLocks) {
+		probeAt = 0
+	}
 	for {
 		// next is the time after start at which the next action is due.
 		next := time.Duration(1<<63 - 1)
@@ -154,6 +157,13 @@ func (w *Waiter) Wait(ctx context.Context, opt WaitOptions) error {
 			pushAt = time.Since(start) + pushEvery
 		}
 	}
+}
+
+// waitsWithin reports whether the Waiter still waits, for a key in s.
+func (w *Waiter) waitsWithin(s keys.Span) bool {
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	return !w.done && s.Contains(w.key.key)
 }
 
 // Cancel removes the Waiter from the queue. If the lock has been granted in the meantime, the transaction keeps it.
