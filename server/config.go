@@ -131,6 +131,8 @@ type Simulation struct {
 	functions []*expr.Function
 	// beforeAccount is called before a schema change or a vector index opens an account of memory, for tests. It may be nil.
 	beforeAccount func()
+	// disk replaces the size and the free space that the store sees, for tests. It may be nil.
+	disk func() (capacity, available int64)
 }
 
 // registry returns the built-in functions and operators.

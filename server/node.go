@@ -448,8 +448,8 @@ func (n *Node) openStore(context.Context) error {
 		n.transport.Identify(n.identity.Store, n.identity.Cluster.String())
 		raft.Transport = n.transport
 	}
-	var disk func() (capacity, available int64)
-	if !inMemory {
+	disk := n.cfg.disk
+	if disk == nil && !inMemory {
 		disk = func() (capacity, available int64) { return diskSpace(n.folder.dir) }
 	}
 	ttl := n.cfg.GCTTL
@@ -464,7 +464,7 @@ func (n *Node) openStore(context.Context) error {
 		ConsistencyInterval: consistencyInterval,
 		Protected:           n.protected,
 		Disk:                disk,
-		Essential:           catalog.IsSystemKey,
+		Essential:           isEssentialKey,
 		Unmetered:           catalog.SystemSpan(catalog.SysHistory),
 		Placement:           placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
 		Policies:            n.cluster.Policies,
@@ -658,6 +658,11 @@ func (n *Node) openSQL(ctx context.Context) error {
 // isCatalogKey reports whether a key belongs to a system table that describes the cluster. The journal of changes has the data of
 // users.
 func isCatalogKey(k keys.Key) bool { return catalog.IsSystemKey(k) && !journal.Contains(k) }
+
+// isEssentialKey reports whether a key may be written in the reserve of a disk.
+func isEssentialKey(k keys.Key) bool {
+	return isCatalogKey(k) || journal.Contains(k) && journal.OnlyRemoves(k)
+}
 
 // spawn runs f on a goroutine for which Stop waits. It does nothing if the node is already stopping.
 func (n *Node) spawn(f func(ctx context.Context)) {

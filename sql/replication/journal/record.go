@@ -14,12 +14,16 @@ import (
 // The records of a transaction are one sequence of bytes. It is cut into chunks without regard to the ends of records. Each chunk is a
 // row of catalog.SysJournal:
 //
-//	key     database u64, time of the first chunk u64, random number u64, number of the chunk u64
+//	key     database u64, time of the first chunk u64, random number u64, number of the chunk u64, [the number again]
 //	value   format u8, bytes
 //	record  kind u8, number uvarint, count uvarint, {length uvarint, field}
+//
+// The key repeats the number if the chunk has no part of a new row or of a message (OnlyRemoves).
 
 const (
 	format = 1
+	// keyFields is the number of fields in a key without the repeated number.
+	keyFields = 4
 	// chunkBytes is the maximum size of a value.
 	chunkBytes = 32 << 10
 )
@@ -81,6 +85,10 @@ var everything = catalog.SystemSpan(catalog.SysJournal)
 
 // Contains reports whether a key belongs to the journal of any database.
 func Contains(key keys.Key) bool { return everything.Contains(key) }
+
+// OnlyRemoves reports whether a key of the journal is that of a chunk with only deletes, truncations and descriptors. A nearly full
+// disk must accept such chunks, because users could otherwise not free space in followed tables.
+func OnlyRemoves(key keys.Key) bool { return len(key) > len(everything.Start)+8*keyFields }
 
 var errMalformed = sqlstate.New(sqlstate.DataCorrupted, "malformed record in the journal of changes")
 

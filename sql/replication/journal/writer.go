@@ -54,6 +54,8 @@ type Mark struct {
 	// chunk has the bytes so far of the chunk with the given number. They never change, so a rollback can continue with them.
 	chunk  []byte
 	number uint64
+	// adds says that the chunk has a part of a new row or of a message.
+	adds bool
 	// descriptors counts the records of descriptors.
 	descriptors int
 }
@@ -289,17 +291,22 @@ func (w *Writer) flush(ctx context.Context, put func(ctx context.Context, key, v
 	if w.prefix == nil {
 		w.prefix = slices.Clip(binary.BigEndian.AppendUint64(KeyAt(w.database, w.clock.Now()), rand.Uint64()))
 	}
-	err := put(ctx, binary.BigEndian.AppendUint64(w.prefix, w.at.number), w.at.chunk)
-	w.at.chunk, w.at.number = nil, w.at.number+1
+	key := binary.BigEndian.AppendUint64(w.prefix, w.at.number)
+	if !w.at.adds {
+		key = binary.BigEndian.AppendUint64(key, w.at.number)
+	}
+	err := put(ctx, key, w.at.chunk)
+	w.at.chunk, w.at.number, w.at.adds = nil, w.at.number+1, false
 	return err
 }
 
 func (w *Writer) append(ctx context.Context, kind Kind, number uint32, fields ...[]byte) error {
+	removes := kind == KindTruncate || kind == KindDescriptor || kind == KindRow && len(fields[2]) == 0
 	var buf [16]byte
-	err := w.write(ctx, append(binary.AppendUvarint(append(buf[:0], byte(kind)), uint64(number)), byte(len(fields))))
+	err := w.write(ctx, !removes, append(binary.AppendUvarint(append(buf[:0], byte(kind)), uint64(number)), byte(len(fields))))
 	for i := 0; i < len(fields) && err == nil; i++ {
-		if err = w.write(ctx, binary.AppendUvarint(buf[:0], uint64(len(fields[i])))); err == nil {
-			err = w.write(ctx, fields[i])
+		if err = w.write(ctx, !removes, binary.AppendUvarint(buf[:0], uint64(len(fields[i])))); err == nil {
+			err = w.write(ctx, !removes, fields[i])
 		}
 	}
 	return err
@@ -308,8 +315,8 @@ func (w *Writer) append(ctx context.Context, kind Kind, number uint32, fields ..
 // firstChunkBytes is the initial capacity of a chunk.
 const firstChunkBytes = 256
 
-// write appends bytes. A full chunk stays in memory until more bytes follow.
-func (w *Writer) write(ctx context.Context, data []byte) error {
+// write appends bytes. A full chunk stays in memory until more bytes follow. adds is for Mark.adds.
+func (w *Writer) write(ctx context.Context, adds bool, data []byte) error {
 	for len(data) > 0 {
 		if len(w.at.chunk) == chunkBytes {
 			if err := w.Flush(ctx); err != nil {
@@ -321,6 +328,7 @@ func (w *Writer) write(ctx context.Context, data []byte) error {
 		}
 		n := min(len(data), chunkBytes-len(w.at.chunk))
 		w.at.chunk, data = append(w.at.chunk, data[:n]...), data[n:]
+		w.at.adds = w.at.adds || adds
 	}
 	return nil
 }
