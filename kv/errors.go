@@ -52,10 +52,10 @@ func (e *RangeNotFoundError) Error() string {
 	return fmt.Sprintf("%s: no replica on %s", e.RangeID, e.Store)
 }
 
-// CrossRangeError means that a one-phase commit would need several ranges. Nothing was done.
+// CrossRangeError means that a one-phase commit, or an operation with DivideNever, would need several ranges. Nothing was done.
 type CrossRangeError struct {
-	// Within is the range that has everything except locked keys, or nil if there is no such range. kv/dist sets it. It is not
-	// sent over the network.
+	// Within is the range that has everything except locked keys, or nil if there is no such range. For DivideNever, it is the
+	// first range of the batch. kv/dist sets it. It is not sent over the network.
 	Within *RangeDescriptor
 }
 

@@ -129,9 +129,9 @@ const (
 	// range. Results: TS, the closed timestamp, and Result, an index of the range's log. No later entry writes the keys at or below
 	// TS, except to resolve intents.
 	OpClose
-	// OpWatch waits at the leaseholder of Key until a transaction has committed above RefreshFrom, in the keys of this range that
-	// begin with Value. It must be alone in its batch. Results: TS, a timestamp up to which the history is worth reading. This is
-	// only a hint: the wait also ends after a second, and can miss a commit. It needs clusterversion.Journal.
+	// OpWatch waits until a transaction has committed above RefreshFrom, in the keys from Key to EndKey (exclusive). They must be in
+	// one range, and the operation must be alone in its batch. Results: TS, a timestamp up to which the history is worth reading.
+	// This is only a hint: the wait can end without a commit, and can miss one. It needs clusterversion.Journal.
 	OpWatch
 
 	opKindEnd
@@ -165,7 +165,7 @@ var requests = [opKindEnd]request{
 	OpKeepLock:      {"KeepLock", Writes, once, LatchWrite, DivideKey, Unordered},
 	OpPutRows:       {"PutRows", AddsRows, once, LatchBackfill, DivideRows, Unordered},
 	OpClose:         {"Close", Unreplicated, idempotent, LatchRead, DivideNever, Unordered},
-	OpWatch:         {"Watch", Unreplicated, idempotent, LatchOnDemand, DivideKey, Unordered},
+	OpWatch:         {"Watch", Unreplicated, idempotent, LatchOnDemand, DivideNever, Unordered},
 }
 
 // Effect says what an operation does to the state of its range.

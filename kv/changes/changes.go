@@ -15,6 +15,10 @@
 // a little behind the present. A prepared SERIALIZABLE transaction whose reads have changed cannot move, and the read waits for
 // its decision.
 //
+// # Waiting
+//
+// A reader that has caught up does not poll. It waits at the leaseholders of its spans until one of them has a commit (Await).
+//
 // # Cost
 //
 // For the last seconds, the leaseholder has a list of the changed keys (kv/replica/writelist.go). For earlier times, the engine
@@ -25,6 +29,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -81,13 +87,47 @@ func AwaitPrepared(ctx context.Context, sender kv.Sender, span keys.Span, ts hlc
 	return Read(ctx, sender, span, ts.Prev(), ts, func(Change) error { return nil })
 }
 
-// Await waits until a transaction has committed a write of a key with the prefix, at a timestamp above after. It asks only the
-// range that contains key. It returns the timestamp up to which the caller should read. The wait also ends after a second, and
-// can miss a commit (kv.OpWatch).
-func Await(ctx context.Context, sender kv.Sender, prefix, key keys.Key, after hlc.Timestamp) (hlc.Timestamp, error) {
-	b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpWatch, Key: key, Value: prefix, RefreshFrom: after}}}
-	err := sender.Send(ctx, &b)
-	return b.Ops[0].TS, err
+// Each waiting request has a place on a connection that statements also need. So Await sends at most watchesMax requests. If this
+// leaves ranges out, it waits for at most partialWait.
+const watchesMax, partialWait = 128, 500 * time.Millisecond
+
+// Await waits until a transaction has committed a write in one of the spans, at a timestamp above after. It returns a timestamp up
+// to which the caller should read, or 0 after the timeout. It also returns the number of parts into which ranges have cut the spans.
+//
+// The wait can end without a commit, and can miss one (kv.OpWatch). So the caller must also read after the timeout.
+func Await(ctx context.Context, sender kv.Sender, spans []keys.Span, after hlc.Timestamp, timeout time.Duration) (ts hlc.Timestamp, parts int, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var first sync.Once
+	finish := func(at hlc.Timestamp, failure error) {
+		first.Do(func() { ts, err = at, failure })
+		cancel()
+	}
+	var wg sync.WaitGroup
+	var count atomic.Int64
+	count.Store(int64(len(spans)))
+	var watch func(keys.Span)
+	watch = func(span keys.Span) {
+		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpWatch, Key: span.Start, EndKey: span.End, RefreshFrom: after}}}
+		err := sender.Send(ctx, &b)
+		if cross, ok := errors.AsType[*kv.CrossRangeError](err); ok && cross.Within != nil && cross.Within.Contains(span.Start) {
+			wg.Go(func() {
+				if count.Add(1) > watchesMax {
+					finish(0, kv.Sleep(ctx, partialWait))
+					return
+				}
+				watch(keys.Span{Start: cross.Within.End, End: span.End})
+			})
+			watch(keys.Span{Start: span.Start, End: cross.Within.End})
+			return
+		}
+		finish(b.Ops[0].TS, err)
+	}
+	for _, span := range spans {
+		wg.Go(func() { watch(span) })
+	}
+	finish(0, kv.Sleep(ctx, timeout))
+	wg.Wait()
+	return ts, int(count.Load()), err
 }
 
 // Impatient is a kv.Sender that limits the wait for other transactions. The *kv.LockNotAvailableError has the first key that is in

@@ -13,8 +13,8 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// divide sends a batch that spans ranges.
-func (s *Sender) divide(ctx context.Context, b *kv.Batch, began time.Time) error {
+// divide sends a batch that spans ranges. first is the range of its first operation.
+func (s *Sender) divide(ctx context.Context, b *kv.Batch, first *kv.RangeDescriptor, began time.Time) error {
 	reads, ordered := false, b.MaxRows != 0 || b.MaxBytes != 0
 	end := -1
 	for i := range b.Ops {
@@ -29,7 +29,7 @@ func (s *Sender) divide(ctx context.Context, b *kv.Batch, began time.Time) error
 				ordered = ordered || !s.inOneRemoteRange(o)
 			}
 		case kv.DivideNever:
-			return &kv.CrossRangeError{}
+			return &kv.CrossRangeError{Within: first}
 		case kv.DivideEnd:
 			if o.End != nil && o.End.OnePhase {
 				return &kv.CrossRangeError{}

@@ -306,7 +306,7 @@ func (s *Sender) route(ctx context.Context, b *kv.Batch, began time.Time) error 
 			continue
 		}
 		if !fits(e.desc, b.Ops) {
-			return s.divide(ctx, b, a.began)
+			return s.divide(ctx, b, e.desc, a.began)
 		}
 		if !readsFit(e.desc, b.Ops) {
 			return &kv.CrossRangeError{}

@@ -90,9 +90,11 @@ func (r *Replica) notLeaseholder(l raftgroup.Lease) error {
 	return e
 }
 
+// wakeLeaseWaiters is called when the lease has changed, or has lost keys in a split. The watches end, because they would miss commits.
 func (r *Replica) wakeLeaseWaiters() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.watches.Store(nil)
 	close(r.mu.leaseChanged)
 	r.mu.leaseChanged = make(chan struct{})
 }

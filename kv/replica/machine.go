@@ -313,6 +313,7 @@ func (a *applier) split(c *command, p *pending) error {
 	r.cfg.Clock.Update(s.Floor)
 	left := s.Left
 	r.desc.Store(&left)
+	r.wakeLeaseWaiters()
 	r.mu.Lock()
 	s.Handover = &Handover{Outcomes: &r.outcomes, TermBegan: r.mu.termBegan}
 	r.mu.Unlock()

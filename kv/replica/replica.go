@@ -66,7 +66,7 @@ type Replica struct {
 		sync.Mutex
 		state   state
 		members []raftgroup.Member
-		// leaseChanged is closed and replaced by each call of LeaseChanged.
+		// leaseChanged is closed and replaced by each call of wakeLeaseWaiters.
 		leaseChanged chan struct{}
 		destroyed    bool
 		// handover has the locks that the leaseholder of handoverTerm has left for the next lease. It is invalid if there was

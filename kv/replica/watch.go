@@ -14,8 +14,8 @@ import (
 
 const (
 	// watchWait is the longest wait of a kv.OpWatch.
-	watchWait = time.Second
-	// watchAge is how long a watch exists after its last request.
+	watchWait = 15 * time.Second
+	// watchAge is how long a watch exists after its last request. It must exceed watchWait.
 	watchAge = 20 * time.Second
 )
 
@@ -47,7 +47,7 @@ func (r *Replica) awaitCommit(ctx context.Context, b *kv.Batch) error {
 			return err
 		}
 	}
-	w := r.watchOf(o.Value, now)
+	w := r.watchOf(o.Span(), now)
 	timeout := time.NewTimer(watchWait)
 	defer timeout.Stop()
 	for o.TS = 0; o.TS == 0; {
@@ -70,8 +70,8 @@ func (r *Replica) awaitCommit(ctx context.Context, b *kv.Batch) error {
 	return nil
 }
 
-// watchOf returns the watch for the keys with a prefix. The first request creates the watch.
-func (r *Replica) watchOf(prefix keys.Key, now hlc.Timestamp) *watch {
+// watchOf returns the watch for a span. The first request creates the watch.
+func (r *Replica) watchOf(span keys.Span, now hlc.Timestamp) *watch {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var list []*watch
@@ -79,11 +79,11 @@ func (r *Replica) watchOf(prefix keys.Key, now hlc.Timestamp) *watch {
 		list = *p
 	}
 	for _, w := range list {
-		if bytes.Equal(w.span.Start, prefix) {
+		if bytes.Equal(w.span.Start, span.Start) && bytes.Equal(w.span.End, span.End) {
 			return w
 		}
 	}
-	w := &watch{span: keys.Span{Start: keys.Clone(prefix), End: keys.PrefixEnd(prefix)}, newest: now, asked: now}
+	w := &watch{span: keys.Span{Start: keys.Clone(span.Start), End: keys.Clone(span.End)}, newest: now, asked: now}
 	r.watches.Store(new(append(slices.Clip(list), w)))
 	return w
 }
@@ -115,7 +115,7 @@ func (w *watch) note(ts, now hlc.Timestamp) (used bool) {
 // noteCommits tells the watches about a batch that has succeeded.
 func (r *Replica) noteCommits(b *kv.Batch) {
 	list := r.watches.Load()
-	if list == nil {
+	if list == nil || lastCommit(b, keys.Span{End: keys.KeyMax}) == 0 {
 		return
 	}
 	for _, w := range *list {

@@ -8,6 +8,9 @@
 // One goroutine does all of this in turn. It reads nothing while it waits for the sink, so a slow sink needs no memory. The
 // backlog stays in the store, because the job protects the versions since its checkpoint.
 //
+// A feed that has caught up waits for a commit in its tables or in the catalog. It ends the wait when it needs a checkpoint
+// (output.patience).
+//
 // # Guarantees
 //
 // The history of the tables determines the messages of a feed. They are sent in timestamp order. A checkpoint at a timestamp means

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -63,10 +62,14 @@ func (f *Feeds) Run(ctx context.Context, run *job.Run) error {
 }
 
 func (f *Feeds) stream(fd *feed, after hlc.Timestamp) *logical.Stream {
-	return logical.NewStream(logical.Config{
-		DB: f.DB, Catalog: f.Catalog, Database: fd.task.Database, After: after,
+	cfg := logical.Config{
+		DB: f.DB, Catalog: f.Catalog, Version: f.Version, Database: fd.task.Database, After: after,
 		Tables: fd.watches, EndsWindow: fd.endsWindow, WholeUpdates: true,
-	})
+	}
+	if !isWebhook(fd.task.Sink) {
+		cfg.Pause = checkpointMin // shorter windows would not end a file any earlier
+	}
+	return logical.NewStream(cfg)
 }
 
 func (f *feed) run(stream *logical.Stream, scan bool) error {
@@ -87,13 +90,13 @@ func (f *feed) run(stream *logical.Stream, scan bool) error {
 	if err := f.out.checkpoint(f.ctx, start); err != nil {
 		return err
 	}
-	for saved := time.Now(); f.task.Follow; {
-		resolved, err := stream.Next(f.ctx, f)
+	for f.task.Follow {
+		resolved, err := stream.Next(f.ctx, f, f.out.patience(f.db.Now()))
 		if err == nil {
 			err = f.endWindow(stream.Catalog(), resolved)
 		}
-		if err == nil && time.Since(saved) >= f.task.Checkpoint {
-			saved, err = time.Now(), f.out.checkpoint(f.ctx, resolved)
+		if err == nil && f.out.untilCheckpoint() <= 0 {
+			err = f.out.checkpoint(f.ctx, resolved)
 		}
 		if err != nil {
 			return err

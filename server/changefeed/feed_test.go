@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/changefeed/feedtest"
 	"github.com/spanlite/spanlite/server/objectstore"
@@ -37,9 +38,14 @@ func start(t *testing.T, setup string) *node {
 	return startAlone(t, setup)
 }
 
-func startAlone(t *testing.T, setup string) *node {
+func startAlone(t *testing.T, setup string, options ...func(*server.Config)) *node {
 	t.TempDir() // so that the test's folders are removed after the node has stopped writing to them
-	c := testcluster.Start(t, testcluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = 2 * time.Minute }})
+	c := testcluster.Start(t, testcluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) {
+		cfg.GCTTL = 2 * time.Minute
+		for _, set := range options {
+			set(cfg)
+		}
+	}})
 	s, err := c.Connect(t.Context(), 1)
 	require.NoError(t, err)
 	t.Cleanup(func() { s.Close(context.Background()) })
@@ -282,6 +288,70 @@ func TestProtection(t *testing.T) {
 		time.Sleep(25 * time.Minute)
 		_, err := n.session.Exec(t.Context(), fmt.Sprintf("CREATE CHANGEFEED FOR t INTO '%s' WITH cursor = '%s'", dir, paused))
 		require.ErrorContains(t, err, "before the oldest that is kept")
+	})
+}
+
+// TestPace checks in virtual time when feeds write files and checkpoints.
+func TestPace(t *testing.T) {
+	plain, eager := t.TempDir(), t.TempDir()
+	testcluster.Simulate(t, func(t *testing.T) {
+		n := startAlone(t, "CREATE TABLE t (k int PRIMARY KEY)")
+		count := func(dir, pattern string) int {
+			names, err := filepath.Glob(filepath.Join(dir, "*", pattern))
+			require.NoError(t, err)
+			return len(names)
+		}
+		job := n.exec("CREATE CHANGEFEED FOR t INTO '%s'", plain)[0]
+		n.catchUp(job)
+		checkpoints := map[string]bool{}
+		for range 30 {
+			checkpoints[n.exec("SELECT high_water FROM spanlite_jobs WHERE job = %s", job)[0]] = true
+			time.Sleep(time.Second)
+		}
+		require.InDelta(t, 4, len(checkpoints), 1, "checkpoints without changes")
+
+		// A change ends a file at once, unless a checkpoint has been made within the last second.
+		n.catchUp(job)
+		time.Sleep(2 * time.Second)
+		n.exec("INSERT INTO t VALUES (-1)")
+		time.Sleep(50 * time.Millisecond)
+		n.requireSame(replay(t, plain), "t")
+		n.exec("INSERT INTO t VALUES (-2)")
+		time.Sleep(500 * time.Millisecond)
+		require.Equal(t, 1, count(plain, "*.ndjson"))
+		time.Sleep(time.Second)
+		n.requireSame(replay(t, plain), "t")
+
+		n.catchUp(n.exec("CREATE CHANGEFEED FOR t INTO '%s' WITH %s", eager, quickly)[0])
+		before := count(eager, "*.RESOLVED")
+		time.Sleep(2 * time.Second)
+		require.InDelta(t, 8, count(eager, "*.RESOLVED")-before, 1, "resolved timestamps without changes")
+
+		began := time.Now()
+		for k := range 100 {
+			n.exec("INSERT INTO t VALUES (%d)", k)
+			time.Sleep(20 * time.Millisecond)
+		}
+		time.Sleep(1500 * time.Millisecond)
+		seconds := int(time.Since(began).Seconds()) + 1
+		n.requireSame(replay(t, plain), "t")
+		n.requireSame(replay(t, eager), "t")
+		require.LessOrEqual(t, count(plain, "*.ndjson"), 2+seconds)
+		require.LessOrEqual(t, count(eager, "*.ndjson"), 1+4*seconds)
+	})
+}
+
+// TestBeforeUpgrade runs a feed while the leaseholders may not be asked to wait for commits.
+func TestBeforeUpgrade(t *testing.T) {
+	dir := t.TempDir()
+	testcluster.Simulate(t, func(t *testing.T) {
+		n := startAlone(t, "CREATE TABLE t (k int PRIMARY KEY)", func(cfg *server.Config) {
+			cfg.MaxVersion = clusterversion.Version(clusterversion.Journal - 1)
+		})
+		n.catchUp(n.exec("CREATE CHANGEFEED FOR t INTO '%s'", dir)[0])
+		n.exec("INSERT INTO t VALUES (1)")
+		time.Sleep(2 * time.Second) // virtual time
+		n.requireSame(replay(t, dir), "t")
 	})
 }
 

@@ -15,6 +15,10 @@ const (
 	retryMin, retryMax = 50 * time.Millisecond, 10 * time.Second
 	// quietRetries is the number of failed attempts that are not reported in spanlite_jobs.
 	quietRetries = 2
+	// checkpointMin is the minimum time between two checkpoints, whatever the options say. Each checkpoint ends a file.
+	checkpointMin = 250 * time.Millisecond
+	// idleMax is the longest wait for a commit. A feed without changes reads its ranges at least this often.
+	idleMax = 10 * time.Second
 )
 
 // output collects messages, delivers them to the sink, and records the progress in the job.
@@ -25,6 +29,25 @@ type output struct {
 	batch batch
 	// resolved is the last resolved timestamp that the sink has accepted.
 	resolved hlc.Timestamp
+	// saved is the time at which the last checkpoint began. unsaved says that messages have followed it.
+	saved   time.Time
+	unsaved bool
+}
+
+// untilCheckpoint returns the time that must pass before the next checkpoint.
+func (o *output) untilCheckpoint() time.Duration {
+	return max(o.task.Checkpoint, checkpointMin) - time.Since(o.saved)
+}
+
+// patience returns how long the feed may wait for a commit. After this time, messages or a resolved timestamp need a checkpoint.
+func (o *output) patience(now hlc.Timestamp) time.Duration {
+	wait := idleMax
+	if o.unsaved {
+		wait = 0
+	} else if every := o.task.Resolved; every > 0 {
+		wait = every - now.Sub(o.resolved)
+	}
+	return min(max(wait, o.untilCheckpoint()), idleMax)
 }
 
 // add adds a message with a timestamp to the batch. It waits for the sink if the batch is full.
@@ -35,6 +58,7 @@ func (o *output) add(ctx context.Context, ts hlc.Timestamp, message []byte) erro
 		}
 	}
 	o.batch.count++
+	o.unsaved = true
 	if o.batch.count == 1 {
 		o.batch.first = ts
 	}
@@ -63,6 +87,7 @@ func (o *output) flush(ctx context.Context) error {
 
 // checkpoint delivers all messages, and records that the feed is complete up to ts.
 func (o *output) checkpoint(ctx context.Context, ts hlc.Timestamp) error {
+	o.saved, o.unsaved = time.Now(), false
 	if err := o.flush(ctx); err != nil {
 		return err
 	}

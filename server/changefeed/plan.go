@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
@@ -19,6 +20,7 @@ import (
 type Feeds struct {
 	DB      catalog.DB
 	Catalog catalog.Source
+	Version *clusterversion.Gate
 }
 
 // task is the payload of a job, in JSON. Sink and AuthHeader are secret.

@@ -136,6 +136,9 @@ func (w *sender) run(ctx context.Context) error {
 // caughtUpLag is the distance from the present below which a stream has caught up.
 const caughtUpLag = 2 * time.Second
 
+// idleInterval is the time after which the position of a stream without changes advances.
+const idleInterval = time.Second
+
 // follow sends one window after the other, each with a keep-alive for its end.
 func (w *sender) follow(ctx context.Context) error {
 	w.decoder.sink = func(m *Message) error {
@@ -152,7 +155,7 @@ func (w *sender) follow(ctx context.Context) error {
 			return err
 		}
 		w.session.upgrade(ctx, w.cursor)
-		resolved, err := w.stream.Next(ctx, &w.decoder)
+		resolved, err := w.stream.Next(ctx, &w.decoder, idleInterval)
 		if err != nil {
 			return w.explain(ctx, err)
 		}

@@ -163,7 +163,8 @@ const windowBytes = 8 << 20
 // streamConfig returns the configuration of a slot's stream, without its tables.
 func (s *Session) streamConfig(l *slot.Lease, from slot.LSN) logical.Config {
 	return logical.Config{
-		DB: s.cfg.Slots.DB, Catalog: s.cfg.Catalog, Database: s.cfg.Database, After: from.Snapshot(), Journal: l.Slot().Journal, WindowBytes: windowBytes,
+		DB: s.cfg.Slots.DB, Catalog: s.cfg.Catalog, Version: s.cfg.Journals.cfg.Version,
+		Database: s.cfg.Database, After: from.Snapshot(), Journal: l.Slot().Journal, WindowBytes: windowBytes,
 	}
 }
 

@@ -2,21 +2,25 @@ package testcluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/replication/logical"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -216,6 +220,97 @@ func TestDecodingIgnoresOtherDatabases(t *testing.T) {
 	})
 }
 
+// countingDB counts the requests of a stream.
+type countingDB struct {
+	catalog.DB
+	requests atomic.Int64
+}
+
+func (d *countingDB) Send(ctx context.Context, b *kv.Batch) error {
+	err := d.DB.Send(ctx, b)
+	if _, unsent := errors.AsType[*kv.CrossRangeError](err); !unsent {
+		d.requests.Add(1)
+	}
+	return err
+}
+
+// TestCommitWakesAllRanges checks in virtual time that a stream of versions neither polls nor lags. Ranges split, merge and move
+// during its waits.
+func TestCommitWakesAllRanges(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		n, s := c.Node(3), connect(t, c, 1)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
+		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY); CREATE TABLE other (k int); CREATE TABLE u (k int PRIMARY KEY)")
+		replicated(t, c, 1)
+		cfg := logical.Config{Database: catalog.DatabaseDefault, After: n.Clock().Now()}
+		db := new(countingDB)
+		db.DB, cfg.Catalog = n.Catalog()
+		cfg.DB, cfg.Tables = db, func(_ *catalog.Collection, t *catalog.Table) bool { return t.Name != "other" }
+		stream := logical.NewStream(cfg)
+
+		ctx, stop := context.WithCancel(t.Context())
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer stop()
+		arrived := make(chan string, 100)
+		wg.Go(func() {
+			for err := error(nil); err == nil; {
+				var r recorder
+				_, err = stream.Next(ctx, &r, time.Hour)
+				for _, line := range r.lines {
+					arrived <- line
+				}
+			}
+		})
+		expect := func(text, want string) {
+			t.Helper()
+			time.Sleep(time.Second)
+			exec(t, s, text)
+			select {
+			case line := <-arrived:
+				require.Equal(t, want, line)
+			case <-time.After(200 * time.Millisecond):
+				require.Fail(t, "the stream was not woken", text)
+			}
+		}
+		expect("INSERT INTO t VALUES (1)", "t(>1)")
+		first := splitBefore(t, c, "t")
+		expect("INSERT INTO t VALUES (2)", "t(>2)")
+		moveLease(t, c, first, 2)
+		expect("INSERT INTO t VALUES (3)", "t(>3)")
+		moveLease(t, c, splitBefore(t, c, "u"), 3)
+		expect("INSERT INTO t VALUES (4); INSERT INTO u VALUES (4)", "t(>4) u(>4)")
+		table := cfg.Catalog.Snapshot().ByID(tableID(t, s, "u")).(*catalog.Table)
+		middle, err := rowenc.Of(table).AppendRowKey(nil, types.Row{types.NewInt(100)})
+		require.NoError(t, err)
+		eventually(t, func() bool {
+			return c.Admin(1, func(a *server.AdminClient) error {
+				_, err := a.Split(t.Context(), 0, middle)
+				return err
+			}) == nil
+		})
+		expect("INSERT INTO u VALUES (100)", "u(>100)")
+		expect("INSERT INTO u VALUES (5)", "u(>5)")
+		expect("INSERT INTO u SELECT generate_series(-1, 3) * 1000 + 50 + g FROM generate_series(151, 400) g", "u(>-799) and 1249 more")
+		exec(t, s, "BEGIN; INSERT INTO t VALUES (6); PREPARE TRANSACTION 'p'")
+		expect("COMMIT PREPARED 'p'", "t(>6)")
+		expect("TRUNCATE t", "truncate t")
+		mergeWithNext(t, c, first)
+		expect("INSERT INTO u VALUES (7)", "u(>7)")
+		expect("INSERT INTO t VALUES (8)", "t(>8)")
+
+		time.Sleep(time.Second)
+		before := db.requests.Load()
+		for range 10 {
+			exec(t, s, "INSERT INTO other VALUES (1); SELECT * FROM t WHERE k = 8")
+			time.Sleep(time.Second)
+		}
+		// The stream needs no requests, unless a lease moves. This costs a few windows.
+		require.LessOrEqual(t, db.requests.Load()-before, int64(40))
+	})
+}
+
 // bankMirror is a logical.Handler that keeps a copy of the accounts. It checks that each transaction continues from the last one.
 type bankMirror struct {
 	recorder
@@ -283,8 +378,10 @@ func decodeUnderFaults(t *testing.T, journal bool) {
 			stop()
 		})
 		for ctx.Err() == nil {
-			// Reading up to the present meets more transactions than Next would.
-			_, err := stream.Read(t.Context(), n.Clock().Now(), mirror)
+			_, err := stream.Next(t.Context(), mirror, 20*time.Millisecond)
+			require.NoError(t, err)
+			// Reading up to the present meets more transactions than Next does.
+			_, err = stream.Read(t.Context(), n.Clock().Now(), mirror)
 			require.NoError(t, err)
 			time.Sleep(20 * time.Millisecond)
 		}

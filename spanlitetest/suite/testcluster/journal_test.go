@@ -247,7 +247,7 @@ func TestCommitWakesStream(t *testing.T) {
 			})
 			windows := 0
 			for ; r.lines == nil; windows++ {
-				_, err := stream.Next(t.Context(), &r)
+				_, err := stream.Next(t.Context(), &r, time.Second)
 				require.NoError(t, err)
 			}
 			arrived := time.Now()

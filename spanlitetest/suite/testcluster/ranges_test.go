@@ -9,16 +9,13 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 // splitBefore splits the ranges at the start of a table, and returns the id of the table's range.
 func splitBefore(t *testing.T, c *Cluster, table string) uint64 {
 	t.Helper()
-	rows := exec(t, connect(t, c, 1), fmt.Sprintf("SELECT '%s'::regclass::oid", table))
-	var id uint32
-	_, err := fmt.Sscan(rows[0][0], &id)
-	require.NoError(t, err)
-	start := keys.TablePrefix(nil, id)
+	start := keys.TablePrefix(nil, uint32(tableID(t, connect(t, c, 1), table)))
 	var found uint64
 	eventually(t, func() bool {
 		err := c.Admin(1, func(a *server.AdminClient) error {
@@ -45,6 +42,13 @@ func moveLease(t *testing.T, c *Cluster, id uint64, to int) {
 			return err
 		}) == nil
 	})
+}
+
+func tableID(t *testing.T, s *Session, table string) (id catalog.ID) {
+	t.Helper()
+	_, err := fmt.Sscan(exec(t, s, fmt.Sprintf("SELECT '%s'::regclass::oid", table))[0][0], &id)
+	require.NoError(t, err)
+	return id
 }
 
 // mergeWithNext merges a range with its right neighbour, and repeats this until it succeeds.

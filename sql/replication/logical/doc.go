@@ -14,15 +14,15 @@
 // (window.go). If they need too much memory, the window becomes shorter. A transaction that does not fit alone needs no sorting,
 // and is read directly from the store (transaction.go).
 //
+// A stream that has caught up waits at the leaseholders of the keys that it reads, until a transaction commits there (Stream.Next).
+//
 // # Two sources
 //
-// Slots read the journal (journal.go, package journal). It has each change, in order, with the catalog of its moment. A stream
-// that has caught up waits at the leaseholder of the journal until a transaction commits there.
+// Slots read the journal (journal.go, package journal). It has each change, in order, with the catalog of its moment.
 //
-// Other streams poll the versions of the rows. Change feeds do this, because they can begin in the past. So do slots for the time
-// before clusterversion.Journal. So does pgoutput while one of its publications is missing. Only slots need
-// order.go and Row.Rewritten. The rest of this comment is about streams that
-// read versions.
+// Other streams read the versions of the rows. Change feeds do this, because they can begin in the past, and cost writers nothing.
+// So do slots for the time before clusterversion.Journal. So does pgoutput while one of its publications is missing. Only slots
+// need order.go and Row.Rewritten. The rest of this comment is about streams that read versions.
 //
 // # Rows
 //

@@ -118,7 +118,8 @@ func (e *epoch) table(id catalog.ID) *catalog.Table {
 	return nil
 }
 
-// owner returns the selected table and the index that a key belongs to. They are nil if the stream does not read this index.
+// owner returns the selected table and the index that a key belongs to. They are nil unless the index has the rows, or is unique.
+// orderUpdates needs the unique indexes.
 func (e *epoch) owner(key keys.Key) (*catalog.Table, *catalog.Index) {
 	id, _, _ := keys.DecodeTable(key)
 	t := e.table(catalog.ID(id))
@@ -127,21 +128,18 @@ func (e *epoch) owner(key keys.Key) (*catalog.Table, *catalog.Index) {
 	}
 	var prefix [16]byte
 	for x := range t.AllIndexes {
-		if isRead(t, x) && bytes.HasPrefix(key, keys.IndexPrefix(prefix[:0], id, x.ID)) {
+		if (x == &t.Primary || x.Unique) && bytes.HasPrefix(key, keys.IndexPrefix(prefix[:0], id, x.ID)) {
 			return t, x
 		}
 	}
 	return nil, nil
 }
 
-// isRead reports whether a stream reads the changes of an index of t. It needs unique indexes for orderUpdates.
-func isRead(t *catalog.Table, x *catalog.Index) bool { return x == &t.Primary || x.Unique }
-
 // spansMax is the maximum number of spans that a window reads. Each needs at least one request.
 const spansMax = 32
 
-// spansOf returns disjoint spans in key order that cover all indexes that the epochs read.
-func spansOf(epochs []*epoch) []keys.Span {
+// spansOf returns disjoint spans in key order that cover the rows of the epochs' tables. With unique, they also cover the unique indexes.
+func spansOf(epochs []*epoch, unique bool) []keys.Span {
 	var spans []keys.Span
 	seen := map[[2]uint32]bool{}
 	for i, e := range epochs {
@@ -150,7 +148,7 @@ func spansOf(epochs []*epoch) []keys.Span {
 		}
 		for _, t := range e.tables {
 			for x := range t.AllIndexes {
-				if id := [2]uint32{uint32(t.ID), x.ID}; isRead(t, x) && !seen[id] {
+				if id := [2]uint32{uint32(t.ID), x.ID}; (x == &t.Primary || unique && x.Unique) && !seen[id] {
 					seen[id] = true
 					spans = append(spans, t.IndexSpan(x))
 				}

@@ -8,30 +8,29 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/changes"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 const (
-	// journalPause is the minimum time between two windows of the journal. Under load, each window then has several transactions.
-	journalPause = 5 * time.Millisecond
-	// lag is how far Next stays behind the present while it reads versions. It never pushes the timestamp of a transaction that is
-	// shorter than this.
-	lag = 300 * time.Millisecond
-	// interval is the length of a window of versions if the stream has caught up.
-	interval = 250 * time.Millisecond
+	// Next pauses between two waits, so that a window has several transactions under load. Each range adds requests to a window, so
+	// it adds rangePause to the pause, up to pauseMax.
+	rangePause, pauseMax = 5 * time.Millisecond, 250 * time.Millisecond
 	// windowMin and windowMax bound the length with which a stream first tries a window.
 	windowMin, windowMax = 50 * time.Millisecond, time.Hour
-	// DefaultWindowBytes is the default of Config.WindowBytes.
-	DefaultWindowBytes = 16 << 20
+	// defaultWindowBytes is the default of Config.WindowBytes.
+	defaultWindowBytes = 16 << 20
 )
 
 // Config configures a Stream.
 type Config struct {
 	DB      catalog.DB
 	Catalog catalog.Source
+	Version *clusterversion.Gate
 	// Database has the tables of the stream.
 	Database catalog.ID
 	// After is the start. The stream has the transactions with later timestamps.
@@ -51,6 +50,8 @@ type Config struct {
 	WholeUpdates bool
 	// WindowBytes limits the memory for the changes of one window.
 	WindowBytes int
+	// Pause is the minimum time between the ends of two waits of Next.
+	Pause time.Duration
 }
 
 // Handler receives transactions. A transaction without changes in the selected tables is left out.
@@ -101,7 +102,7 @@ type Message struct {
 	Content       []byte
 }
 
-// Stream delivers committed transactions in the order of their timestamps. It has no goroutines. One goroutine at a time may use it.
+// Stream delivers committed transactions in the order of their timestamps. One goroutine at a time may use it.
 //
 // The caller must protect the versions since Resolved from garbage collection.
 type Stream struct {
@@ -113,13 +114,14 @@ type Stream struct {
 	// length is the length with which the next window is tried first.
 	length  time.Duration
 	foreign foreignWrites
-	// woken is the time at which Next last began to read the journal.
-	woken time.Time
+	// Next reads up to target before it waits again. This wait does not begin before the time rested.
+	target hlc.Timestamp
+	rested time.Time
 }
 
 // NewStream returns a stream. It reads nothing yet.
 func NewStream(cfg Config) *Stream {
-	cfg.WindowBytes = cmp.Or(cfg.WindowBytes, DefaultWindowBytes)
+	cfg.WindowBytes = cmp.Or(cfg.WindowBytes, defaultWindowBytes)
 	return &Stream{cfg: cfg, sender: patientSender{cfg.DB}, resolved: cfg.After, length: windowMax}
 }
 
@@ -142,37 +144,44 @@ func (s *Stream) readsJournal() bool {
 	return s.cfg.Journal != 0 && s.resolved >= s.cfg.Journal && s.epoch.journaled
 }
 
-// Next is like Read, but follows the present. If the stream has caught up, it first waits for at most a second. A commit in the
-// journal ends this wait.
-func (s *Stream) Next(ctx context.Context, h Handler) (resolved hlc.Timestamp, err error) {
+// Next is like Read, but follows the present. If the stream has caught up, it first waits for a commit that concerns it, or for the
+// timeout. A wait can miss a commit, for example if its gateway dies. So the timeout also limits the delay of such a transaction.
+func (s *Stream) Next(ctx context.Context, h Handler, timeout time.Duration) (resolved hlc.Timestamp, err error) {
 	if s.epoch == nil {
 		return s.Read(ctx, s.resolved, h)
 	}
-	if s.readsJournal() {
-		limit, err := s.awaitCommit(ctx)
+	if s.resolved >= s.target {
+		target, err := s.awaitCommit(ctx, time.Now().Add(timeout))
 		if err != nil {
 			return s.resolved, err
 		}
-		return s.Read(ctx, limit, h)
+		s.target = target
 	}
-	if wait := s.resolved.Add(lag + interval).Sub(s.cfg.DB.Now()); wait > 0 {
-		if err := kv.Sleep(ctx, min(wait, lag+interval)); err != nil {
-			return s.resolved, err
-		}
-	}
-	return s.Read(ctx, s.cfg.DB.Now().Add(-lag), h)
+	return s.Read(ctx, s.target, h)
 }
 
-// awaitCommit waits for a commit in the journal, and returns the timestamp up to which the stream should read.
-func (s *Stream) awaitCommit(ctx context.Context) (hlc.Timestamp, error) {
-	if wait := journalPause - time.Since(s.woken); wait > 0 {
+// awaitCommit returns the timestamp up to which the stream should read.
+func (s *Stream) awaitCommit(ctx context.Context, deadline time.Time) (hlc.Timestamp, error) {
+	if wait := time.Until(s.rested); wait > 0 {
 		if err := kv.Sleep(ctx, wait); err != nil {
 			return 0, err
 		}
 	}
-	ts, err := changes.Await(ctx, s.sender, journal.Span(s.cfg.Database).Start, journal.KeyAt(s.cfg.Database, s.cfg.DB.Now()), s.resolved)
-	s.woken = time.Now()
-	return min(ts, s.cfg.DB.Now()), err
+	if !s.cfg.Version.Active(clusterversion.Journal) { // the leaseholders may not know kv.OpWatch
+		s.rested = time.Now().Add(pauseMax)
+		return s.cfg.DB.Now(), nil
+	}
+	spans := []keys.Span{journal.Span(s.cfg.Database)}
+	if !s.readsJournal() {
+		spans = append(spansOf([]*epoch{s.epoch}, false), catalog.DescriptorSpan())
+	}
+	ts, ranges, err := changes.Await(ctx, s.sender, spans, s.resolved, time.Until(deadline))
+	s.rested = time.Now().Add(max(s.cfg.Pause, min(time.Duration(ranges)*rangePause, pauseMax)))
+	now := s.cfg.DB.Now()
+	if ts == 0 || ranges > 1 { // the ranges that have not answered may have later commits
+		return now, err
+	}
+	return min(ts, now), err
 }
 
 // Read delivers the transactions of the next window, which ends at or before limit, and returns Resolved. limit must not be in

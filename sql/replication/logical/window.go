@@ -56,7 +56,7 @@ func (w *window) read(ctx context.Context) error {
 	}
 	spans, keep := []keys.Span{journal.Span(w.s.cfg.Database)}, func(*change) bool { return true }
 	if !w.journaled {
-		spans, keep = spansOf(w.epochs), func(c *change) bool {
+		spans, keep = spansOf(w.epochs, !w.s.cfg.WholeUpdates), func(c *change) bool {
 			c.table, c.index = w.epochAt(c.ts).owner(c.key)
 			return c.table != nil && (c.isRow() || !w.s.cfg.WholeUpdates && c.mayHandOver())
 		}
