@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -354,5 +355,129 @@ func TestInsertIntoChangedPartition(t *testing.T) {
 			require.Equal(t, fmt.Sprintf("[1] [%d]", insert.rows), b.line(test.inserted)+" "+b.line("SELECT count(*) FROM p"), "%v %s", insert, test.change)
 			a.must(ctx, "DROP TABLE p, other")
 		}
+	}
+}
+
+// TestRouteToChangedPartition is like TestInsertIntoChangedPartition for the other statements that route rows.
+func TestRouteToChangedPartition(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	a, b, watch := connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n)
+	var rows strings.Builder
+	for k := 1; k <= 600; k++ {
+		fmt.Fprintf(&rows, "%d\t%d\n", k, k)
+	}
+	for _, write := range []string{
+		"UPDATE p SET k = 600, v = 600 WHERE k = 0",
+		"MERGE INTO p USING generate_series(1, 600) i ON false WHEN NOT MATCHED THEN INSERT VALUES (i, i)",
+		"MERGE INTO p USING (VALUES (1)) s ON k = 0 WHEN MATCHED THEN UPDATE SET k = 600, v = 600",
+		"COPY p FROM STDIN",
+	} {
+		for _, begin := range []string{"SELECT", "BEGIN; SELECT FROM p1"} {
+			for _, test := range []struct{ change, target string }{
+				{"CREATE INDEX ON p2 (v)", "p2"},
+				{"TRUNCATE p2", "p2"},
+				{"ALTER TABLE p ATTACH PARTITION other FOR VALUES FROM (300) TO (700)", "other"},
+			} {
+				a.must(ctx, `CREATE TABLE p (k int, v int) PARTITION BY RANGE (k); CREATE TABLE other (k int, v int);
+					CREATE TABLE p1 PARTITION OF p FOR VALUES FROM (0) TO (300); CREATE TABLE p2 PARTITION OF p DEFAULT; INSERT INTO p VALUES (0, 0)`)
+				b.must(ctx, begin)
+				a.must(ctx, "BEGIN; "+test.change)
+				done := make(chan error, 1)
+				go func() {
+					if !strings.HasPrefix(write, "COPY") {
+						done <- b.exec(ctx, write)
+						return
+					}
+					_, err := b.c.CopyFrom(ctx, strings.NewReader(rows.String()), write)
+					done <- err
+				}()
+				awaitBlocked(t, ctx, watch, b)
+				a.must(ctx, "COMMIT")
+				require.NoError(t, <-done, "%s %s", write, test.change)
+				b.must(ctx, "COMMIT; SET enable_seqscan = off")
+				require.Equal(t, "[1]", b.line("SELECT count(*) FROM "+test.target+" WHERE v = 600"), "%s %s", write, test.change)
+				require.Equal(t, "[t]", b.line("SELECT count(*) = count(DISTINCT k) AND count(*) IN (1, 601) FROM p"), "%s %s", write, test.change)
+				a.must(ctx, "DROP TABLE p, other")
+			}
+		}
+	}
+}
+
+// TestForeignKeyToChangedTable lets the check or the action of a foreign key wait for a change of the other table. It must use the new
+// definition.
+func TestForeignKeyToChangedTable(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	a, b, watch := connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n)
+	a.must(ctx, `CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE division_by_zero; END'`)
+	b.must(ctx, "SET enable_seqscan = off")
+	const rewrite = " ADD x float DEFAULT random()"
+	for _, test := range []struct{ change, write, code, query, want string }{
+		{change: "ALTER TABLE p" + rewrite + "; INSERT INTO p VALUES (9)", write: "INSERT INTO held VALUES (9)"},
+		{change: "ALTER TABLE p" + rewrite + "; DELETE FROM p WHERE id = 3", write: "INSERT INTO held VALUES (3)", code: "23503"},
+		{change: "ALTER TABLE p" + rewrite + "; INSERT INTO p VALUES (9)", write: "SET CONSTRAINTS ALL DEFERRED; INSERT INTO held VALUES (9)"},
+		{change: "ALTER TABLE held" + rewrite + "; INSERT INTO held VALUES (3)", write: "DELETE FROM p WHERE id = 3", code: "23503"},
+		{change: "TRUNCATE held", write: "DELETE FROM p WHERE id = 2"},
+		{change: "ALTER TABLE c" + rewrite + "; ALTER TABLE c RENAME v TO w", write: "DELETE FROM p WHERE id = 1", query: "SELECT count(*) FROM c", want: "[0]"},
+		{change: "CREATE INDEX ON c (v)", write: "UPDATE p SET id = 7 WHERE id = 1", query: "SELECT id FROM c WHERE v = 7", want: "[1]"},
+		{change: "CREATE INDEX ON below (v)", write: "DELETE FROM p WHERE id = 1", query: "SELECT count(*) FROM below WHERE v IS NULL", want: "[1]"},
+		{change: "ALTER TABLE c ADD CHECK (v < 7)", write: "UPDATE p SET id = 7 WHERE id = 1", code: "23514"},
+		{change: "ALTER TABLE held ADD w int REFERENCES c; UPDATE held SET w = 1", write: "DELETE FROM p WHERE id = 1", code: "23503"},
+		{change: "CREATE TRIGGER g AFTER DELETE ON c FOR EACH ROW EXECUTE FUNCTION refuse()", write: "DELETE FROM p WHERE id = 1", code: "22012"},
+		{change: "CREATE INDEX ON parts2 (v)", write: "UPDATE p SET id = 7 WHERE id = 1", query: "SELECT v FROM parts2 WHERE v = 7", want: "[7]"},
+		{change: "CREATE INDEX ON to_parts (v)", write: "UPDATE p SET id = 7 WHERE id = 1", query: "SELECT v FROM to_parts WHERE v = 7", want: "[7]"},
+		{change: "ALTER TABLE parts1 ADD CHECK (v > 0); INSERT INTO parts VALUES (3)", write: "INSERT INTO to_parts VALUES (3)"},
+	} {
+		a.must(ctx, `CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE held (v int REFERENCES p DEFERRABLE);
+			CREATE TABLE c (id int PRIMARY KEY, v int REFERENCES p ON DELETE CASCADE ON UPDATE CASCADE);
+			CREATE TABLE below (v int REFERENCES c ON DELETE SET NULL);
+			CREATE TABLE parts (v int PRIMARY KEY REFERENCES p ON DELETE CASCADE ON UPDATE CASCADE) PARTITION BY RANGE (v);
+			CREATE TABLE parts1 PARTITION OF parts FOR VALUES FROM (0) TO (5); CREATE TABLE parts2 PARTITION OF parts DEFAULT;
+			CREATE TABLE to_parts (v int REFERENCES parts ON DELETE CASCADE ON UPDATE CASCADE);
+			INSERT INTO p VALUES (1), (2), (3); INSERT INTO held VALUES (2); INSERT INTO c VALUES (1, 1); INSERT INTO below VALUES (1);
+			INSERT INTO parts VALUES (1); INSERT INTO to_parts VALUES (1)`)
+		b.must(ctx, "BEGIN; SELECT 1") // the statement cannot be repeated in a new transaction
+		a.must(ctx, "BEGIN; "+test.change)
+		done := make(chan error, 1)
+		go func() { done <- b.exec(ctx, test.write+"; COMMIT") }()
+		awaitBlocked(t, ctx, watch, b)
+		a.must(ctx, "COMMIT")
+		err := <-done
+		require.True(t, code(err) == test.code && (err == nil) == (test.code == ""), "%v: %v", test, err)
+		b.must(ctx, "ROLLBACK")
+		if test.query != "" {
+			require.Equal(t, test.want, b.line(test.query), test)
+		}
+		a.must(ctx, "DROP TABLE p, held, c, below, parts, to_parts")
+	}
+}
+
+// TestForeignKeyToNewerTable changes the other table of a foreign key after the snapshot, or between a write and its check or action.
+func TestForeignKeyToNewerTable(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	a, b := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	const (
+		insert  = "INSERT INTO c VALUES (1)"
+		rewrite = "ALTER TABLE p ADD x float DEFAULT random()"
+	)
+	a.must(ctx, `CREATE FUNCTION attach() RETURNS trigger LANGUAGE plpgsql AS
+		'BEGIN ALTER TABLE parts ATTACH PARTITION other FOR VALUES IN (7); RETURN new; END'`)
+	for _, test := range []struct{ level, before, change, after, code string }{
+		{"REPEATABLE READ", insert, "CREATE INDEX ON p (v)", "", ""},
+		{"REPEATABLE READ", insert, rewrite, "", "40001"},
+		{"REPEATABLE READ", "DELETE FROM p WHERE id = 2", "CREATE INDEX ON c (v)", "", "23503"},
+		{"SERIALIZABLE", insert, rewrite, "", ""},
+		{"SERIALIZABLE", "DELETE FROM p WHERE id = 2", "CREATE INDEX ON c (v)", "", "23503"},
+		{"READ COMMITTED", "INSERT INTO c VALUES (9)", "", rewrite + "; INSERT INTO p VALUES (9)", ""},
+		{"READ COMMITTED", "SELECT", "CREATE TRIGGER g BEFORE UPDATE ON rest FOR EACH ROW EXECUTE FUNCTION attach()", "UPDATE p SET id = 7 WHERE id = 3", "55006"},
+	} {
+		a.must(ctx, `CREATE TABLE p (id int PRIMARY KEY, v int); CREATE TABLE c (v int REFERENCES p INITIALLY DEFERRED);
+			CREATE TABLE parts (v int REFERENCES p ON UPDATE CASCADE) PARTITION BY LIST (v); CREATE TABLE other (v int);
+			CREATE TABLE rest PARTITION OF parts DEFAULT; INSERT INTO p VALUES (1), (2), (3); INSERT INTO c VALUES (2); INSERT INTO parts VALUES (3)`)
+		b.must(ctx, "BEGIN ISOLATION LEVEL "+test.level+"; "+test.before)
+		a.must(ctx, test.change)
+		err := b.exec(ctx, test.after+"; COMMIT")
+		require.True(t, code(err) == test.code && (err == nil) == (test.code == ""), "%v: %v", test, err)
+		b.must(ctx, "ROLLBACK")
+		a.must(ctx, "DROP TABLE p, c, parts, other")
 	}
 }

@@ -65,7 +65,7 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	if policy.undoes && p.compiled != nil && p.compiled.Plan.EarlyUses != nil {
 		s.state.EnsureTxn() // for the savepoint with which the statement can start over
 	}
-	// After the change of a partition, an INSERT registers all partitions at once. Further changes then cannot starve it.
+	// After the change of a partition, a statement registers all partitions at once. Further changes then cannot starve it.
 	repeats, changed := s.retrier.canRepeat(policy), false
 	return s.retrier.statement(policy, func(restarted bool) (err error) {
 		if p.compiled == nil {
@@ -82,7 +82,7 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 			err = s.startPortal(p, rowsMax, x, repeats && !changed)
 		}
 		if err != nil {
-			changed = changed || errors.Is(err, query.ErrPartitionChanged)
+			changed = changed || errors.Is(err, exec.ErrPartitionChanged)
 			p.release()
 			p.done = false
 		}

@@ -171,7 +171,7 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 			began = true
 		}
 		if mode > UseDefinition && c.txn != nil && read.ValidFrom != 0 {
-			if err := c.catchUp(ctx, read.readableFrom()); err != nil {
+			if err := c.catchUp(ctx, read.ReadableFrom()); err != nil {
 				return false, err
 			}
 		}
@@ -192,6 +192,31 @@ func (c *Collection) UseRelation(ctx context.Context, id ID, mode UseMode) error
 			return err
 		}
 	}
+}
+
+// UseForCheck registers the transaction as a locker of rows, for the check of a foreign key. It returns the version that the check must
+// read: t, or the current version if the transaction cannot use t. The result is nil if the table has been dropped.
+//
+// Below SERIALIZABLE, checks read the newest rows. UseForCheck then leaves the snapshot as it is.
+func (c *Collection) UseForCheck(ctx context.Context, t *Table) (*Table, error) {
+	if ch := c.changed[t.ID]; ch != nil {
+		own, _ := ch.desc.(*Table)
+		return own, nil
+	}
+	for t = cmp.Or(t.whole, t); t != nil; t = c.Table(t.ID) {
+		if mode, _ := c.Locks.use(t); mode < UseLock {
+			if ok, err := c.Locks.begin(ctx, t, UseLock); err != nil {
+				return nil, err
+			} else if !ok {
+				continue
+			}
+		}
+		if t.ValidFrom != 0 && c.Locks.meta().Isolation == kv.Serializable {
+			return t, c.catchUp(ctx, t.ReadableFrom())
+		}
+		break
+	}
+	return t, nil
 }
 
 // catchUp moves the transaction's snapshot to ts or later.

@@ -275,6 +275,12 @@ func (l *Locks) noteAltered(id ID, created bool) {
 	l.altered[id] = l.altered[id] || created
 }
 
+// Alters reports whether the transaction has changed a relation.
+func (l *Locks) Alters(id ID) bool {
+	_, ok := l.altered[id]
+	return ok
+}
+
 // Holder identifies the transaction by its ID and start time. It is safe for concurrent use.
 func (l *Locks) Holder() kv.TxnMeta {
 	l.mu.Lock()

@@ -108,8 +108,8 @@ func (t *Table) setPrevious(old *Table) {
 	t.rt.previous.Store(old)
 }
 
-// readableFrom returns the earliest snapshot that has the complete data of the version.
-func (t *Table) readableFrom() hlc.Timestamp {
+// ReadableFrom returns the earliest snapshot that has the complete data of the version.
+func (t *Table) ReadableFrom() hlc.Timestamp {
 	if t.rt == nil || t.whole != nil {
 		return t.ValidFrom
 	}
@@ -133,14 +133,14 @@ func (l *Locks) AsFirstRead(t *Table) *Table {
 		return t
 	}
 	first := l.used[i].t
-	if _, own := l.altered[t.ID]; own || first.Primary.ID != t.Primary.ID {
+	if l.Alters(t.ID) || first.Primary.ID != t.Primary.ID {
 		return t
 	}
 	if seen := l.asFirstRead[t]; seen != nil {
 		return seen
 	}
 	seen := new(*t)
-	seen.whole, seen.ValidFrom, seen.Indexes = t, first.readableFrom(), slices.Clone(t.Indexes)
+	seen.whole, seen.ValidFrom, seen.Indexes = t, first.ReadableFrom(), slices.Clone(t.Indexes)
 	for i := range seen.Indexes {
 		ix := &seen.Indexes[i]
 		if ix.State.Readable() && !slices.ContainsFunc(first.Indexes, func(was Index) bool { return was.ID == ix.ID && was.State.Readable() }) {

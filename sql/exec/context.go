@@ -129,8 +129,12 @@ type Host interface {
 	AsOwner(ec *expr.EvalContext, role catalog.ID, fn func() error) error
 	// RunAction plans and runs the action of a foreign key as a nested statement, so that rules apply to it.
 	RunAction(ec *expr.EvalContext, a *Action) error
-	// UsePartition registers the transaction as a writer of a partition (see plan.Physical.EarlyUses). It fails if the plan is out of date.
-	UsePartition(w *plan.TableWrite) error
+	// UseLate registers the transaction as a writer of a table, with plan.TableWrite.LateUses. It returns false if w is out of date.
+	UseLate(w *plan.TableWrite, routed bool) (bool, error)
+	// UseForCheck is catalog.Collection.UseForCheck.
+	UseForCheck(t *catalog.Table) (*catalog.Table, error)
+	// PlanActions plans the actions of the foreign keys that reference t, with the present catalog. They are in Related of the result.
+	PlanActions(t *catalog.Table) (*plan.TableWrite, error)
 	// SchemaName returns the name of a schema, which constraint errors contain.
 	SchemaName(id catalog.ID) string
 	// IndexColumn returns the definition of an index column that is an expression, for the details of errors. n starts at 1.

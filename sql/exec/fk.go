@@ -2,6 +2,7 @@ package exec
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -20,6 +21,10 @@ import (
 
 // As in PostgreSQL, foreign keys are processed when the statement has made all of its changes. First the actions of changed
 // referenced rows run, which may change more rows. Then new references are checked.
+//
+// The other table of a foreign key is locked only when a check or an action needs its rows. It may have changed since the statement was
+// planned. A check then reads the current version (Host.UseForCheck), and an action gets a new plan (writerFor). The foreign key itself
+// cannot have been dropped by another transaction, because that locks both tables.
 
 // fkQueue holds the checks and actions that run at the end of a statement.
 type fkQueue struct {
@@ -28,6 +33,8 @@ type fkQueue struct {
 	actions []fkAction
 	uniques []uniqueCheck
 	seen    map[string]bool
+	// replanned has the results of Host.PlanActions by referenced table.
+	replanned map[catalog.ID]*plan.TableWrite
 }
 
 // fkCheck is a row whose values must exist in the referenced table.
@@ -39,6 +46,8 @@ type fkCheck struct {
 	// rowKey is the key of the row. It is set if the row may change before the check. If the row has changed, the check is
 	// skipped, because the change has queued another one.
 	rowKey []byte
+	// moved means that only the primary key of the row has changed. PostgreSQL has no such check, so it does not wait for table locks.
+	moved bool
 }
 
 // fkAction is a referenced row whose key was changed or deleted. old is the row before the change. updated is the row after the
@@ -129,7 +138,7 @@ func (q *fkQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved 
 		if deferred {
 			list = &q.r.c.Deferred.checks
 		}
-		*list = append(*list, fkCheck{related: w.w.Related, table: w.t, fk: fk, values: values, rowKey: rowKey})
+		*list = append(*list, fkCheck{related: w.w.Related, table: w.t, fk: fk, values: values, rowKey: rowKey, moved: !deferred})
 		return nil
 	}
 	// Each distinct value is checked only once.
@@ -379,8 +388,8 @@ func (q *fkQueue) run() error {
 
 // exists verifies that the referenced row exists, and locks it.
 func (q *fkQueue) exists(c fkCheck) error {
-	ref := c.related[c.fk.RefTable]
-	if ref == nil {
+	planned := c.related[c.fk.RefTable]
+	if planned == nil {
 		return internalError("no description of table %d, which %q references", c.fk.RefTable, c.fk.Name)
 	}
 	for _, d := range c.values {
@@ -390,7 +399,11 @@ func (q *fkQueue) exists(c fkCheck) error {
 				WithDetail("MATCH FULL does not allow mixing of null and nonnull key values."), "", c.fk.Name)
 		}
 	}
-	found, err := q.hasReferenced(c, ref.Table)
+	ref, err := q.use(planned.Table, c.moved)
+	if ref == nil || err != nil {
+		return cmp.Or(err, internalError("table %d, which %q references, does not exist", c.fk.RefTable, c.fk.Name))
+	}
+	found, err := q.hasReferenced(c, ref)
 	if err != nil || found {
 		return err
 	}
@@ -398,8 +411,16 @@ func (q *fkQueue) exists(c fkCheck) error {
 		return l.postpone(c)
 	}
 	e := sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", c.table.Name, c.fk.Name)
-	what := "is not present in table \"" + ref.Table.Name + "\"."
+	what := "is not present in table \"" + ref.Name + "\"."
 	return tableError(q.r, c.table, q.r.c.withKey(e, c.table, c.fk.Columns, q.keyText(c.table, c.fk.Columns, c.values), what, "Key "+what), "", c.fk.Name)
+}
+
+// use returns the version of a referenced table that a check must read. moved is as in fkCheck.
+func (q *fkQueue) use(t *catalog.Table, moved bool) (*catalog.Table, error) {
+	if moved && !t.Superseded() {
+		return t, nil
+	}
+	return q.r.c.Host.UseForCheck(t)
 }
 
 // hasReferenced is like hasKey for the values of a referencing row.
@@ -414,7 +435,8 @@ func (q *fkQueue) hasReferenced(c fkCheck, ref *catalog.Table) (ok bool, err err
 		}
 	}
 	// PostgreSQL also accepts a row of a partitioned table that is newer than the snapshot.
-	return q.hasKey(c.related, ref, c.fk, key, q.r.c.Txn.Isolation() == kv.RepeatableRead && !ref.Partitioned())
+	c.values = key
+	return q.hasKey(c, ref, q.r.c.Txn.Isolation() == kv.RepeatableRead && !ref.Partitioned())
 }
 
 // keyText prints a key as "(columns)=(values)".
@@ -422,22 +444,25 @@ func (q *fkQueue) keyText(t *catalog.Table, nums []catalog.AttNum, values []type
 	return "(" + columnNames(t, nums) + ")=(" + q.valuesText(t, nums, values) + ")"
 }
 
-// hasKey looks up a key in the referenced index and locks its row FOR KEY SHARE. It uses the newest version of the row. With
+// hasKey looks up c.values in the referenced index and locks its row FOR KEY SHARE. It uses the newest version of the row. With
 // inSnapshot, the snapshot must have the key, too. If only the snapshot has it, the error is a serialization failure.
-func (q *fkQueue) hasKey(
-	related map[catalog.ID]*plan.TableWrite, ref *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, inSnapshot bool,
-) (bool, error) {
+func (q *fkQueue) hasKey(c fkCheck, ref *catalog.Table, inSnapshot bool) (bool, error) {
+	fk, values := c.fk, c.values
 	x := ref.IndexByOID(fk.RefIndex)
 	if x == nil {
 		return false, internalError("foreign key %q refers to a missing index", fk.Name)
 	}
-	ref, x, columns, err := partitioning.Locate(ref, x, fk.RefColumns, values, func(id catalog.ID) *catalog.Table {
-		if w := related[id]; w != nil {
-			return w.Table
+	var useErr error
+	ref, x, columns, err := partitioning.Locate(ref, x, fk.RefColumns, values, func(id catalog.ID) (part *catalog.Table) {
+		if w := c.related[id]; w != nil {
+			part = w.Table
+		} else if part = q.r.c.Virtual.Catalog.Table(id); part == nil { // the partition is newer than the plan
+			return nil
 		}
-		return nil
+		part, useErr = q.use(part, c.moved)
+		return part
 	})
-	if ref == nil || err != nil {
+	if err = cmp.Or(useErr, err); ref == nil || err != nil {
 		return false, err
 	}
 	codec := codecOf(ref)
@@ -454,7 +479,11 @@ func (q *fkQueue) hasKey(
 	}
 	t := q.r.txn()
 	if inSnapshot {
-		if _, ok, err := t.Get(q.r.ctx, k, txn.Locking{}); !ok || err != nil {
+		_, ok, err := t.Get(q.r.ctx, k, txn.Locking{})
+		if from := ref.ReadableFrom(); !ok && err == nil && from > t.ReadTimestamp() { // the index may be newer than the snapshot
+			err = &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: from}
+		}
+		if !ok || err != nil {
 			return false, err
 		}
 	}
@@ -549,8 +578,12 @@ func (q *fkQueue) act(a fkAction) error {
 		return unreadableChild(a.w.Table, a.in)
 	}
 	fk := child.Table.ForeignKeyByOID(a.in.Constraint)
-	if fk == nil || child.Table.Partitioned() {
-		return nil // the foreign key was dropped, or is processed for each partition
+	if fk == nil {
+		return nil // the foreign key was dropped
+	}
+	if q.hasNewPartitions(child.Table) {
+		return sqlstate.New(sqlstate.ObjectInUse,
+			"cannot add a partition to %q because it is being used by active queries in this session", child.Table.Name)
 	}
 	parent := a.w.Table
 	values := make([]types.Datum, len(fk.RefColumns))
@@ -574,12 +607,20 @@ func (q *fkQueue) act(a fkAction) error {
 	case catalog.FKRestrict:
 		return q.refuse(a, child.Table, fk, values, false)
 	}
-	from, _ := declared(a.w.Related, child.Table, fk)
+	w, err := q.writerFor(a, a.in.Table, false)
+	if err != nil {
+		return err
+	}
+	child, fk = w.w, w.t.ForeignKeyByOID(fk.OID)
+	if fk == nil || w.t.Partitioned() {
+		return nil // each partition has its own action
+	}
+	from, _ := declared(child.Related, child.Table, fk)
 	change, ruled := q.change, from.HasRules(a.event(action), q.r.c.Replica)
 	if ruled {
 		change = q.changeByStatement
 	}
-	err := q.r.asOwner(from, func() error { return change(a, child, fk, action, values) })
+	err = q.r.asOwner(from, func() error { return change(a, child, fk, action, values) })
 	if err != nil || action != catalog.FKSetDefault && !ruled {
 		return err
 	}
@@ -587,14 +628,60 @@ func (q *fkQueue) act(a fkAction) error {
 	return q.refuse(a, child.Table, fk, values, true)
 }
 
+// hasNewPartitions reports whether a function of the statement has added partitions to a referencing table. They have no actions,
+// although their rows may refer to the removed keys.
+func (q *fkQueue) hasNewPartitions(planned *catalog.Table) bool {
+	coll := q.r.c.Virtual.Catalog
+	if !planned.Partitioned() || q.r.late || coll == nil || !coll.Locks.Alters(planned.ID) {
+		return false
+	}
+	now := coll.Table(planned.ID)
+	return now != nil && now != planned && slices.ContainsFunc(now.Partitioning.Partitions, func(p catalog.Partition) bool {
+		return !slices.ContainsFunc(planned.Partitioning.Partitions, func(was catalog.Partition) bool { return was.Table == p.Table })
+	})
+}
+
+// writerFor registers a table that an action changes, and returns its writer. routed is as in Host.UseLate.
+func (q *fkQueue) writerFor(a fkAction, id catalog.ID, routed bool) (*writer, error) {
+	parent := a.w.Table
+	for {
+		planned := cmp.Or(q.replanned[parent.ID], a.w).Related[id]
+		if planned == nil {
+			return nil, unreadableChild(parent, a.in)
+		}
+		w := q.r.writer(planned)
+		if ok, err := q.r.c.Host.UseLate(w.w, routed); ok || err != nil {
+			return w, err
+		}
+		if err := q.r.canceled(); err != nil {
+			return nil, err
+		}
+		fresh, err := q.r.c.Host.PlanActions(parent)
+		if err != nil {
+			return nil, err
+		}
+		if q.replanned == nil {
+			q.replanned = make(map[catalog.ID]*plan.TableWrite)
+		}
+		q.replanned[parent.ID], q.r.writes.writers = fresh, nil // the writers have the earlier plan
+	}
+}
+
 // refuse returns an error if rows refer to a removed key. If replaced is set, the key may exist again in another row, and then
 // there is no error.
 func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, replaced bool) error {
 	parent := a.w.Table
 	if replaced {
-		if found, err := q.hasKey(a.w.Related, parent, fk, values, false); found || err != nil {
+		if found, err := q.hasKey(fkCheck{related: a.w.Related, fk: fk, values: values}, parent, false); found || err != nil {
 			return err
 		}
+	}
+	child, err := q.r.c.Host.UseForCheck(child)
+	if child == nil || err != nil {
+		return err
+	}
+	if fk = child.ForeignKeyByOID(fk.OID); fk == nil || child.Partitioned() {
+		return nil // the transaction has dropped the foreign key, or each partition has its own action
 	}
 	return q.eachReference(parent, child, fk, values, kv.LockKeyShare, 1, func(types.Row, []byte) error {
 		from, fk := declared(a.w.Related, child, fk)
@@ -618,6 +705,16 @@ func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.Foreign
 	if err != nil {
 		return err
 	}
+	router := func() (*writer, error) { // rows move only below the table that has declared the foreign key
+		from, _ := declared(child.Related, child.Table, fk)
+		return q.writerFor(a, from.ID, true)
+	}
+	if len(child.Above) > 0 { // triggers must not attach or detach partitions meanwhile
+		_, tables := child.LateUses(false)
+		active := q.r.c.Active
+		*active = append(*active, &plan.Physical{Tables: tables, Uses: slices.Repeat([]catalog.UseMode{catalog.UseWrite}, len(tables))})
+		defer func() { *active = (*active)[:len(*active)-1] }()
+	}
 	var set []plan.Computed
 	event := a.event(action)
 	if event == catalog.TriggerUpdate {
@@ -626,7 +723,7 @@ func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.Foreign
 		}
 	}
 	w.noteSetColumns(set)
-	if err := q.aroundAction(a, child.Table, fk, event); err != nil {
+	if err := q.aroundAction(child, fk, event); err != nil {
 		return err
 	}
 	for i := range hits.len() {
@@ -652,7 +749,7 @@ func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.Foreign
 		if err := q.newValues(a, child, fk, action, row); err != nil {
 			return err
 		}
-		if _, err := w.replaceOrMove(nil, old, row, key, nil, nil); err != nil {
+		if _, err := w.replaceOrMove(router, old, row, key, nil, nil); err != nil {
 			return err
 		}
 	}
@@ -660,8 +757,8 @@ func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.Foreign
 }
 
 // aroundAction runs the statement triggers of the table on which the foreign key was declared.
-func (q *fkQueue) aroundAction(a fkAction, child *catalog.Table, fk *catalog.ForeignKey, event catalog.TriggerType) error {
-	t, fk := declared(a.w.Related, child, fk)
+func (q *fkQueue) aroundAction(child *plan.TableWrite, fk *catalog.ForeignKey, event catalog.TriggerType) error {
+	t, fk := declared(child.Related, child.Table, fk)
 	if len(t.Triggers) == 0 {
 		return nil
 	}
@@ -669,7 +766,7 @@ func (q *fkQueue) aroundAction(a fkAction, child *catalog.Table, fk *catalog.For
 	for i := 0; i < len(fk.Columns) && event == catalog.TriggerUpdate; i++ {
 		set = append(set, plan.Computed{Ord: t.MustOrdinal(fk.Columns[i])})
 	}
-	return q.r.writer(a.w.Related[t.ID]).aroundStatement(set, event)
+	return q.r.writer(child.Related[t.ID]).aroundStatement(set, event)
 }
 
 // newValues sets the referencing columns of a row as the action requires.

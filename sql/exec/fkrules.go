@@ -30,7 +30,7 @@ type Assignment struct {
 func (q *fkQueue) changeByStatement(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, values []types.Datum) error {
 	t, codec := child.Table, codecOf(child.Table)
 	stmt := &Action{Part: t}
-	stmt.Table, _ = declared(a.w.Related, t, fk)
+	stmt.Table, _ = declared(child.Related, t, fk)
 	var held int64
 	defer func() { q.r.c.Mem.Shrink(held) }()
 	err := q.eachReference(a.w.Table, t, fk, values, kv.LockUpdate, 0, func(_ types.Row, key []byte) error {

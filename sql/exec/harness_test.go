@@ -570,7 +570,8 @@ type testHost struct {
 }
 
 func (testHost) MaySelect(*catalog.Table, catalog.AttNum) bool                    { return true }
-func (testHost) UsePartition(*plan.TableWrite) error                              { return nil }
+func (testHost) UseLate(*plan.TableWrite, bool) (bool, error)                     { return true, nil }
+func (testHost) UseForCheck(t *catalog.Table) (*catalog.Table, error)             { return t, nil }
 func (testHost) HidesRows(*catalog.Table) bool                                    { return false }
 func (testHost) SchemaName(catalog.ID) string                                     { return "public" }
 func (testHost) AsOwner(_ *expr.EvalContext, _ catalog.ID, fn func() error) error { return fn() }

@@ -95,8 +95,6 @@ type insertOp struct {
 type insertInto struct {
 	w *writer
 	n *plan.PInsert
-	// unused is set for a partition that the transaction may have to register before it writes the first row.
-	unused bool
 }
 
 func newInsert(r *run, in operator, n *plan.PInsert) *insertOp {
@@ -107,7 +105,7 @@ func newInsert(r *run, in operator, n *plan.PInsert) *insertOp {
 	if n.Table.Partitioned() {
 		o.parts = make(map[catalog.ID]insertInto, len(n.Parts))
 		for _, p := range n.Parts {
-			o.parts[p.Table.ID] = insertInto{w: r.writer(&p.TableWrite), n: p, unused: r.plan.EarlyUses != nil}
+			o.parts[p.Table.ID] = insertInto{r.writer(&p.TableWrite), p}
 		}
 	}
 	return o
@@ -176,7 +174,7 @@ func (o *insertOp) each(next func() (*types.Batch, error)) error {
 
 // row creates row j of the chunk from input row i, and finds the table or partition that it belongs to.
 func (o *insertOp) row(b *types.Batch, i, j int) (insertInto, error) {
-	to := insertInto{w: o.w, n: o.n}
+	to := insertInto{o.w, o.n}
 	row := sizedRow(o.rows[j], len(o.w.t.Columns))
 	fill := func(from []int) {
 		for ord, c := range from {
@@ -192,12 +190,9 @@ func (o *insertOp) row(b *types.Batch, i, j int) (insertInto, error) {
 		if err != nil {
 			return to, err
 		}
-		if to = o.parts[id]; to.unused {
-			if err := o.r.c.Host.UsePartition(&to.n.TableWrite); err != nil {
-				return to, err
-			}
-			to.unused = false
-			o.parts[id] = to
+		to = o.parts[id]
+		if err := to.w.usePartition(); err != nil {
+			return to, err
 		}
 		row = sizedRow(row, len(to.w.t.Columns))
 		fill(to.n.From)

@@ -292,7 +292,7 @@ func (o *mergeOp) do(m *mergeRow, t *targetRows) error {
 			return err
 		}
 		if o.parts != nil {
-			done, err = of.w.replaceOrMove(o.w, t.target, next, m.key, of.n.UpdateChecks, nil)
+			done, err = of.w.replaceOrMove(func() (*writer, error) { return o.w, nil }, t.target, next, m.key, of.n.UpdateChecks, nil)
 		} else {
 			done, err = of.w.replace(t.target, next, m.key, of.n.UpdateChecks, nil)
 		}
@@ -328,6 +328,9 @@ func (o *mergeOp) insert(row types.Row) error {
 			return err
 		}
 		to = o.parts[id]
+		if err := to.w.usePartition(); err != nil {
+			return err
+		}
 		if row, err = to.w.lowered(to.w.levelOf(o.w.t), row); err != nil {
 			return err
 		}

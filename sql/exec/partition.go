@@ -1,8 +1,10 @@
 package exec
 
 import (
+	"fmt"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/partitioning"
@@ -166,9 +168,30 @@ func (w *writer) lowered(lv *plan.PartitionLevel, row types.Row) (types.Row, err
 	return out, w.assignRowID(out)
 }
 
-// replaceOrMove is like replace, but moves the row if it now belongs to another partition of top. top is the table that the
-// statement names. If it is nil, the root table is used.
-func (w *writer) replaceOrMove(top *writer, old, row types.Row, oldKey []byte, policies, views []plan.Check) (ok bool, err error) {
+// ErrPartitionChanged means that a statement has routed a row to a partition that has changed since the statement was planned.
+var ErrPartitionChanged = fmt.Errorf("a partition has changed: %w", &kv.RetryError{Reason: kv.RetrySerializable})
+
+// usePartition registers a partition to which the statement has routed a row, if the plan permits this so late (see
+// plan.Physical.EarlyUses).
+func (w *writer) usePartition() error {
+	if w.used || w.r.plan.EarlyUses == nil {
+		return nil
+	}
+	t := w.r.withWrites()
+	snapshot := t.ReadTimestamp()
+	ok, err := w.r.c.Host.UseLate(w.w, false)
+	if err == nil && (!ok || t.ReadTimestamp() != snapshot) {
+		return ErrPartitionChanged
+	}
+	w.used = err == nil
+	return err
+}
+
+// replaceOrMove is like replace, but moves the row if it now belongs to another partition. router then returns the writer of the
+// table that chooses this partition.
+func (w *writer) replaceOrMove(
+	router func() (*writer, error), old, row types.Row, oldKey []byte, policies, views []plan.Check,
+) (ok bool, err error) {
 	stays, err := w.belongs(row)
 	if err != nil {
 		return false, err
@@ -176,16 +199,17 @@ func (w *writer) replaceOrMove(top *writer, old, row types.Row, oldKey []byte, p
 	if stays {
 		return w.replace(old, row, oldKey, policies, views)
 	}
-	if top == nil {
-		top = w.r.writer(w.w.Related[w.w.Above[len(w.w.Above)-1].Table.ID])
+	top, err := router()
+	if err != nil {
+		return false, err
 	}
-	if top == w {
+	if top.t.ID == w.t.ID {
 		return false, w.withinBounds(row)
 	}
 	if ok, err := w.beforeRow(catalog.TriggerUpdate, old, row); !ok {
 		return false, err
 	}
-	to, now, err := w.leave(top, old, row, func(id catalog.ID) *writer { return w.r.writer(w.w.Related[id]) })
+	to, now, err := w.leave(top, old, row, func(id catalog.ID) *writer { return w.r.writer(top.w.Related[id]) })
 	if now == nil || err != nil {
 		return false, err
 	}
@@ -232,6 +256,9 @@ func (w *writer) leave(top *writer, old, row types.Row, part func(catalog.ID) *w
 	}
 	to := part(id)
 	if err := w.mayLeave(top.t); err != nil {
+		return nil, nil, err
+	}
+	if err := to.usePartition(); err != nil {
 		return nil, nil, err
 	}
 	key, err := w.codec.AppendRowKey(nil, old)

@@ -54,7 +54,7 @@ type writeSet struct {
 func (s *writeSet) init(r *run) {
 	*s = writeSet{r: r, writers: s.writers}
 	for _, w := range s.writers {
-		w.vectors, w.following = nil, notAsked
+		w.vectors, w.following, w.used = nil, notAsked, false
 	}
 	n := 0
 	if r.plan.Kind != plan.KindSelect {
@@ -153,6 +153,8 @@ type writer struct {
 	vectors []*vectorindex.Writer
 	// following caches the result of isFollowed for one statement.
 	following following
+	// used is set when usePartition has registered the table.
+	used bool
 }
 
 // put and insertKey write a key of the table, like the methods of writeSet.
@@ -226,7 +228,7 @@ func (r *run) writer(w *plan.TableWrite) *writer {
 		r.writes.writers = make(map[catalog.ID]*writer)
 	}
 	x := r.writes.writers[w.Table.ID]
-	if x == nil {
+	if x == nil || x.t != w.Table { // an action may have a newer version (see fkQueue.writerFor)
 		x = &writer{r: r, w: w, t: w.Table, codec: codecOf(w.Table)}
 		x.dependencies()
 		r.writes.writers[w.Table.ID] = x

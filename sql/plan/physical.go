@@ -32,8 +32,8 @@ type Physical struct {
 	Tables    []*catalog.Table
 	// Uses[i] says how the statement uses Tables[i].
 	Uses []catalog.UseMode
-	// EarlyUses is Uses without the partitions to which an INSERT routes rows. The execution registers each of these at its first row.
-	// It is nil unless Root inserts into a partitioned table and CallsMayWrite is false.
+	// EarlyUses is Uses without the partitions to which Root only routes rows. The execution registers each of these at its first row.
+	// It is nil if there are none, or if CallsMayWrite is set.
 	EarlyUses []catalog.UseMode
 	ReadOnly  bool
 	AsOf      expr.Expr

@@ -6,68 +6,73 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
-// The methods in this file return how a writing statement uses its target, its partitions and the tables that foreign keys connect with
-// them. As in PostgreSQL, the statement only conflicts with a lock on a connected table if it may lock or change rows there.
+// The methods in this file return how a writing statement uses its target and its partitions. A statement must register each table
+// before it touches a row there. Otherwise it could run beside CREATE INDEX, and the index would lack its rows.
 //
-// The result must include every table whose rows the execution may touch. Otherwise the statement could run beside CREATE INDEX, and
-// the index would lack its rows.
+// The plan uses only the definitions of the tables that foreign keys connect with the target. As in PostgreSQL, the execution locks such
+// a table when a check or an action needs its rows.
 
 // Uses returns the uses of the target and its related tables. It omits the writes of new rows to partitions unless routed is set.
 func (n *PInsert) Uses(routed bool) map[catalog.ID]catalog.UseMode {
-	u := n.tableUses()
-	u.eachPart(n.Table.ID, func(t *catalog.Table) {
-		if routed || t.Partitioned() {
-			u.note(t.ID, catalog.UseWrite)
-		}
-		u.references(t, allColumns)
-		if n.Conflict != nil && n.Conflict.DoUpdate {
-			u.referencing(t, changedBy(n.Table, n.Conflict.Set, t), onUpdate)
-		}
-	})
-	return u.modes
+	uses := n.targetUses()
+	n.addRouted(uses, routed)
+	return uses
 }
 
-// Uses returns the uses of the target and its related tables. reads has the number of scans of each table in the plan.
-func (n *PUpdate) Uses(reads map[catalog.ID]int) map[catalog.ID]catalog.UseMode {
-	u := n.tableUses()
-	for _, part := range append([]*PUpdate{n}, n.Parts...) {
+// Uses is like PInsert.Uses. reads has the number of scans of each table in the plan.
+func (n *PUpdate) Uses(reads map[catalog.ID]int, routed bool) map[catalog.ID]catalog.UseMode {
+	uses, moves := n.targetUses(), false
+	for _, part := range n.Parts {
 		if !n.prunes(part.Table, reads) {
-			u.updateBelow(n.Table, part.Table, changedBy(part.Table, part.Set, part.Table))
+			uses[part.Table.ID], moves = catalog.UseWrite, moves || n.mayMove(&part.TableWrite, part.Set)
 		}
 	}
-	return u.modes
+	if moves {
+		n.addRouted(uses, routed)
+	}
+	return uses
 }
 
 // Uses is like PUpdate.Uses.
 func (n *PDelete) Uses(reads map[catalog.ID]int) map[catalog.ID]catalog.UseMode {
-	u := n.tableUses()
-	for _, part := range append([]*PDelete{n}, n.Parts...) {
+	uses := n.targetUses()
+	for _, part := range n.Parts {
 		if !n.prunes(part.Table, reads) {
-			u.delete(part.Table)
+			uses[part.Table.ID] = catalog.UseWrite
 		}
 	}
-	return u.modes
+	return uses
 }
 
 // Uses is like PUpdate.Uses.
-func (n *PMerge) Uses(reads map[catalog.ID]int) map[catalog.ID]catalog.UseMode {
-	u := n.tableUses()
-	if n.Does(catalog.TriggerInsert) {
-		u.eachPart(n.Table.ID, u.insert)
-	}
-	for _, m := range append([]*PMerge{n}, n.Parts...) {
-		if n.prunes(m.Table, reads) {
-			continue
-		}
-		u.note(m.Table.ID, catalog.UseWrite)
-		if n.Does(catalog.TriggerUpdate) {
-			u.updateBelow(n.Table, m.Table, changedBy(m.Table, m.Sets(), m.Table))
-		}
-		if n.Does(catalog.TriggerDelete) {
-			u.delete(m.Table)
+func (n *PMerge) Uses(reads map[catalog.ID]int, routed bool) map[catalog.ID]catalog.UseMode {
+	uses, routes := n.targetUses(), n.Does(catalog.TriggerInsert)
+	for _, part := range n.Parts {
+		if !n.prunes(part.Table, reads) {
+			uses[part.Table.ID] = catalog.UseWrite
+			routes = routes || n.Does(catalog.TriggerUpdate) && n.mayMove(&part.TableWrite, part.Sets())
 		}
 	}
-	return u.modes
+	if routes {
+		n.addRouted(uses, routed)
+	}
+	return uses
+}
+
+// LateUses returns the tables that an execution must register before it writes rows of w, and their modes. With routed, they include
+// the partitions of w.
+func (w *TableWrite) LateUses(routed bool) (modes []catalog.UseMode, tables []*catalog.Table) {
+	add := func(t *catalog.Table) { modes, tables = append(modes, catalog.UseWrite), append(tables, t) }
+	if routed {
+		w.eachPart(add)
+	} else {
+		add(w.Table)
+	}
+	// The ancestors must be current too, because ATTACH PARTITION changes the bounds of a default partition in its parent.
+	for i := range w.Above {
+		modes, tables = append(modes, catalog.UseDefinition), append(tables, w.Above[i].Table)
+	}
+	return modes, tables
 }
 
 // prunes reports whether t is a partition of the target that the plan does not read. The statement then finds no rows to change in t.
@@ -75,147 +80,69 @@ func (w *TableWrite) prunes(t *catalog.Table, reads map[catalog.ID]int) bool {
 	return w.Table.Partitioned() && !t.Partitioned() && reads[t.ID] == 0
 }
 
-// tableUses collects the strongest use of each table.
-type tableUses struct {
-	related map[catalog.ID]*TableWrite
-	modes   map[catalog.ID]catalog.UseMode
-	// anyChange has the tables for which changeAnyhow has run. referenced has those that references has noted with their partitions.
-	anyChange, referenced map[catalog.ID]bool
-	// toDetaching is set if one of the related tables has PartitionLevel.ToDetaching.
-	toDetaching bool
+// targetUses returns the uses of a statement that writes no partition.
+func (w *TableWrite) targetUses() map[catalog.ID]catalog.UseMode {
+	uses := make(map[catalog.ID]catalog.UseMode, len(w.Related))
+	for id := range w.Related {
+		uses[id] = catalog.UseDefinition
+	}
+	uses[w.Table.ID] = catalog.UseWrite
+	return uses
 }
 
-func (w *TableWrite) tableUses() *tableUses {
-	u := &tableUses{related: w.Related, modes: map[catalog.ID]catalog.UseMode{}, anyChange: map[catalog.ID]bool{}, referenced: map[catalog.ID]bool{}}
-	for id, related := range w.Related {
-		u.modes[id] = catalog.UseDefinition
-		u.toDetaching = u.toDetaching || slices.ContainsFunc(related.Levels, func(lv PartitionLevel) bool { return lv.ToDetaching })
-	}
-	u.modes[w.Table.ID] = catalog.UseWrite
-	return u
-}
-
-func (u *tableUses) note(id catalog.ID, mode catalog.UseMode) { u.modes[id] = max(u.modes[id], mode) }
-
-// table returns a related table, or nil.
-func (u *tableUses) table(id catalog.ID) *catalog.Table {
-	if w := u.related[id]; w != nil {
-		return w.Table
-	}
-	return nil
-}
-
-// eachPart calls fn for a related table, and for the partitions to which it routes rows.
-func (u *tableUses) eachPart(id catalog.ID, fn func(*catalog.Table)) {
-	t := u.table(id)
-	if t == nil {
-		return
-	}
-	fn(t)
-	if t.Partitioned() {
-		for _, p := range t.Partitioning.Partitions {
-			if !p.Detaching || u.toDetaching {
-				u.eachPart(p.Table, fn)
-			}
+// addRouted adds the partitions to which the target routes rows. Unless all is set, it adds only those that are partitioned themselves.
+func (w *TableWrite) addRouted(uses map[catalog.ID]catalog.UseMode, all bool) {
+	w.eachPart(func(t *catalog.Table) {
+		if all || t.Partitioned() {
+			uses[t.ID] = catalog.UseWrite
 		}
-	}
-}
-
-// columnSet reports whether a statement may change a column. Partitions have the names of their parent's columns, but not their numbers.
-type columnSet func(name string) bool
-
-func allColumns(string) bool { return true }
-
-func (s columnSet) hasAny(t *catalog.Table, nums ...catalog.AttNum) bool {
-	return slices.ContainsFunc(nums, func(n catalog.AttNum) bool {
-		return n <= 0 || s(t.Column(n).Name) // a partition key may use the whole row
 	})
 }
 
-// changedBy returns the columns of t that may change with assignments to the columns of target, which is t or one of its ancestors.
-func changedBy(target *catalog.Table, set []Computed, t *catalog.Table) columnSet {
-	if slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.Type&beforeUpdate == beforeUpdate }) {
-		return allColumns
+// eachPart calls fn for the target, and for the partitions to which it routes rows.
+func (w *TableWrite) eachPart(fn func(*catalog.Table)) {
+	toDetaching := false
+	for _, related := range w.Related {
+		toDetaching = toDetaching || slices.ContainsFunc(related.Levels, func(lv PartitionLevel) bool { return lv.ToDetaching })
 	}
-	return func(name string) bool {
-		c, _, ok := t.ColumnByName(name)
-		return ok && c.Generated != nil || slices.ContainsFunc(set, func(to Computed) bool { return target.Columns[to.Ord].Name == name })
+	var visit func(t *catalog.Table)
+	visit = func(t *catalog.Table) {
+		fn(t)
+		if !t.Partitioned() {
+			return
+		}
+		for _, p := range t.Partitioning.Partitions {
+			if part := w.Related[p.Table]; part != nil && (!p.Detaching || toDetaching) {
+				visit(part.Table)
+			}
+		}
 	}
+	visit(w.Table)
 }
 
 // beforeUpdate is the type of the triggers that can change any column of an updated row.
 const beforeUpdate = catalog.TriggerRow | catalog.TriggerBefore | catalog.TriggerUpdate
 
-func (u *tableUses) insert(t *catalog.Table) {
-	u.note(t.ID, catalog.UseWrite)
-	u.references(t, allColumns)
-}
-
-func (u *tableUses) delete(t *catalog.Table) {
-	u.note(t.ID, catalog.UseWrite)
-	u.referencing(t, allColumns, func(fk *catalog.ForeignKey) catalog.FKAction { return fk.OnDelete })
-}
-
-func (u *tableUses) update(t *catalog.Table, changed columnSet) {
-	u.note(t.ID, catalog.UseWrite)
-	u.references(t, changed)
-	u.referencing(t, changed, onUpdate)
-}
-
-func onUpdate(fk *catalog.ForeignKey) catalog.FKAction { return fk.OnUpdate }
-
-// updateBelow is like update for a statement that names top. It may move rows of t to other partitions of top.
-func (u *tableUses) updateBelow(top, t *catalog.Table, changed columnSet) {
-	u.update(t, changed)
-	for up := u.table(t.Parent); up != nil && top.Partitioned(); up = u.table(up.Parent) {
-		if slices.ContainsFunc(up.Partitioning.Keys, func(k catalog.IndexColumn) bool {
-			return k.Expr != nil && changed.hasAny(up, k.Expr.Columns...) || k.Expr == nil && changed.hasAny(up, k.Num)
-		}) {
-			u.changeAnyhow(top)
+// mayMove reports whether assignments to the columns of part may move a row to another partition of the target.
+func (w *TableWrite) mayMove(part *TableWrite, set []Computed) bool {
+	if !w.Table.Partitioned() {
+		return false
+	}
+	t := part.Table
+	if slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.Type&beforeUpdate == beforeUpdate }) {
+		return true
+	}
+	return slices.ContainsFunc(part.Above, func(lv PartitionLevel) bool {
+		changes := func(n catalog.AttNum) bool {
+			if n <= 0 { // a partition key may use the whole row
+				return true
+			}
+			// Partitions have the names of their parent's columns, but not their numbers.
+			c, ord, ok := t.ColumnByName(lv.Table.Column(n).Name)
+			return ok && (c.Generated != nil || slices.ContainsFunc(set, func(to Computed) bool { return to.Ord == ord }))
 		}
-	}
-}
-
-// changeAnyhow adds the uses for any change of the rows of a table and its partitions.
-func (u *tableUses) changeAnyhow(top *catalog.Table) {
-	if u.anyChange[top.ID] {
-		return
-	}
-	u.anyChange[top.ID] = true
-	u.eachPart(top.ID, func(t *catalog.Table) {
-		u.update(t, allColumns)
-		u.delete(t)
+		return slices.ContainsFunc(lv.Table.Partitioning.Keys, func(k catalog.IndexColumn) bool {
+			return k.Expr != nil && slices.ContainsFunc(k.Expr.Columns, changes) || k.Expr == nil && changes(k.Num)
+		})
 	})
-}
-
-// references adds the tables that t references. Their rows are locked if a changed column is part of the foreign key.
-func (u *tableUses) references(t *catalog.Table, changed columnSet) {
-	for i := range t.ForeignKeys {
-		if fk := &t.ForeignKeys[i]; !u.referenced[fk.RefTable] && changed.hasAny(t, fk.Columns...) {
-			u.referenced[fk.RefTable] = true
-			u.eachPart(fk.RefTable, func(ref *catalog.Table) { u.note(ref.ID, catalog.UseLock) })
-		}
-	}
-}
-
-// referencing adds the tables that reference changed columns of t or of its ancestors. action returns what happens to their rows.
-func (u *tableUses) referencing(t *catalog.Table, changed columnSet, action func(*catalog.ForeignKey) catalog.FKAction) {
-	for ; t != nil; t = u.table(t.Parent) {
-		for _, in := range t.Inbound {
-			child := u.table(in.Table)
-			if child == nil {
-				continue
-			}
-			switch fk := child.ForeignKeyByOID(in.Constraint); {
-			case fk == nil || !changed.hasAny(t, fk.RefColumns...):
-			case !action(fk).Changes():
-				u.note(in.Table, catalog.UseLock)
-			default:
-				u.changeAnyhow(child)
-				for up := u.table(child.Parent); up != nil; up = u.table(up.Parent) {
-					u.changeAnyhow(up) // the action may move rows to other partitions
-				}
-			}
-		}
-	}
 }

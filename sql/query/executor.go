@@ -2,11 +2,10 @@ package query
 
 import (
 	"context"
-	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
@@ -87,11 +86,8 @@ func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, err
 	return ex.EnterLate(st, false, compile)
 }
 
-// ErrPartitionChanged means that an INSERT has routed a row to a partition that has changed since the statement was planned.
-var ErrPartitionChanged = fmt.Errorf("a partition has changed: %w", &kv.RetryError{Reason: kv.RetrySerializable})
-
-// EnterLate is like Enter. If late is set, an INSERT registers only the partitions that get rows, during its execution. The caller must
-// then be able to repeat the statement after ErrPartitionChanged.
+// EnterLate is like Enter. If late is set, the statement registers a partition only when it routes a row there. The caller must then be
+// able to repeat the statement after exec.ErrPartitionChanged.
 func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bool) (*Plan, error)) (*Plan, error) {
 	if err := ex.state.Node.Refused(); err != nil {
 		return nil, err
@@ -167,19 +163,33 @@ func (h execHost) MaySelect(t *catalog.Table, num catalog.AttNum) bool {
 
 func (h execHost) HidesRows(t *catalog.Table) bool { return h.access.HidesRows(t) }
 
-func (h execHost) UsePartition(w *plan.TableWrite) error {
-	// The ancestors must be current too, because ATTACH PARTITION changes the bounds of a default partition in its parent.
-	tables, modes := []*catalog.Table{w.Table}, []catalog.UseMode{catalog.UseWrite}
-	for i := range w.Above {
-		tables, modes = append(tables, w.Above[i].Table), append(modes, catalog.UseDefinition)
+func (h execHost) UseLate(w *plan.TableWrite, routed bool) (bool, error) {
+	modes, tables := w.LateUses(routed)
+	coll := h.state.Txn.Catalog
+	if slices.ContainsFunc(tables, func(t *catalog.Table) bool { return coll.Locks.Alters(t.ID) && coll.Table(t.ID) != t }) {
+		return false, nil // a function of the statement has changed the table
 	}
-	t := &h.state.Txn
-	snapshot := t.KV.ReadTimestamp()
-	ok, err := t.Catalog.UseAs(h.state.Ctx, modes, tables)
-	if err == nil && (!ok || t.KV.ReadTimestamp() != snapshot) {
-		return ErrPartitionChanged
+	return coll.UseAs(h.state.Ctx, modes, tables)
+}
+
+func (h execHost) UseForCheck(t *catalog.Table) (*catalog.Table, error) {
+	return h.state.Txn.Catalog.UseForCheck(h.state.Ctx, t)
+}
+
+func (h execHost) PlanActions(t *catalog.Table) (*plan.TableWrite, error) {
+	// The plan of a DELETE has all tables that actions can reach. It never runs, so it needs no rights on t.
+	coll := h.state.Catalog()
+	if now := coll.Table(t.ID); now != nil {
+		t = now
 	}
-	return err
+	pc := h.planner.ContextExempting(coll, nil, t.ID)
+	pc.NoRules, pc.Auth.MayExecute = true, h.planner.Context(coll, nil).Auth.MayExecute
+	name := ast.ObjectName{Pos: ast.NoPos, Schema: coll.SchemaName(t.Schema), Name: t.Name}
+	c, err := h.planner.Optimize(coll, pc, &ast.Delete{Pos: ast.NoPos, Table: &ast.TableRef{Pos: ast.NoPos, Name: name, Only: true}})
+	if err != nil {
+		return nil, err
+	}
+	return &c.Plan.Root.(*plan.PDelete).TableWrite, nil
 }
 
 func (h execHost) SchemaName(id catalog.ID) string { return h.state.Catalog().SchemaName(id) }

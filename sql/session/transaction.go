@@ -75,6 +75,9 @@ type Txn struct {
 	PortalHasRows bool
 }
 
+// SnapshotMoves reports whether each statement may take a new snapshot.
+func (t *Txn) SnapshotMoves() bool { return t.Isolation == kv.ReadCommitted }
+
 // InBlock reports whether statements such as LOCK TABLE are permitted, which have no effect after the end of the transaction.
 func (t *Txn) InBlock() bool {
 	return t.Block == BlockOpen || t.Block == BlockImplicit && t.OneMessage

@@ -209,8 +209,18 @@ type copyInserter struct {
 // errTableChanged makes COPY FROM start over, because it has waited for a schema change.
 var errTableChanged = errors.New("utility: the table of COPY has changed")
 
-// prepare compiles the plans. Their statement is INSERT INTO t (columns) VALUES ($1, $2, ...), ...
+// prepare starts the COPY.
 func (c *copyInserter) prepare() error {
+	if err := c.enter(); err != nil {
+		return err
+	}
+	c.bulk = c.u.Executor.BulkFor(c.table, c.u.DDL)
+	c.load = &exec.Load{Mem: c.u.State.Memory.NewMonitor()}
+	return nil
+}
+
+// enter compiles the plans and registers their tables. Their statement is INSERT INTO t (columns) VALUES ($1, $2, ...), ...
+func (c *copyInserter) enter() error {
 	var err error
 	declared := make([]*types.T, 0, len(c.columns)*copyRowsMax)
 	for range copyRowsMax {
@@ -218,24 +228,21 @@ func (c *copyInserter) prepare() error {
 			declared = append(declared, col.Type)
 		}
 	}
+	// Without a condition, an execution routes all its rows before it writes one. So run can repeat it, with a later snapshot.
+	late := c.condition == nil && c.u.State.Txn.SnapshotMoves()
 	// The second plan may have newer versions of the tables than the first, so both are registered.
 	enter := func(rows int) (*query.Plan, error) {
-		return c.u.Executor.Enter(&ast.Copy{From: true}, func(again bool) (*query.Plan, error) {
-			if again { // the columns of the input were resolved before the schema change
+		return c.u.Executor.EnterLate(&ast.Copy{From: true}, late, func(again bool) (*query.Plan, error) {
+			if again && c.load == nil { // the columns of the input were resolved before the schema change
 				return nil, errTableChanged
 			}
 			return c.compile(rows, declared[:rows*len(c.columns)])
 		})
 	}
-	if c.rowPlan, err = enter(1); err != nil {
-		return err
+	if c.rowPlan, err = enter(1); err == nil {
+		c.batchPlan, err = enter(copyRowsMax)
 	}
-	if c.batchPlan, err = enter(copyRowsMax); err != nil {
-		return err
-	}
-	c.bulk = c.u.Executor.BulkFor(c.table, c.u.DDL)
-	c.load = &exec.Load{Mem: c.u.State.Memory.NewMonitor()}
-	return nil
+	return err
 }
 
 // compile returns the plan for n rows. COPY ignores rules.
@@ -360,26 +367,26 @@ func (c *copyInserter) flush() error {
 		c.params, c.rows = c.params[:0], 0
 	}()
 	if c.rows == copyRowsMax {
-		return c.run(c.batchPlan, c.params)
+		return c.run(c.params)
 	}
 	width := len(c.columns)
 	for i := range c.rows {
-		if err := c.run(c.rowPlan, c.params[i*width:(i+1)*width]); err != nil {
+		if err := c.run(c.params[i*width : (i+1)*width]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *copyInserter) run(plan *query.Plan, params []types.Datum) error {
-	mem := c.u.State.Memory.NewMonitor()
-	defer mem.Close()
-	x := c.u.Executor.Context(params, mem)
-	x.Load = c.load
-	if c.bulk != nil {
-		x.Txn = c.bulk
+// run inserts a full buffer, or one row of another buffer.
+func (c *copyInserter) run(params []types.Datum) error {
+	writes := c.u.State.Txn.KV.Writes()
+	n, err := c.execute(params)
+	for errors.Is(err, exec.ErrPartitionChanged) && c.u.State.Txn.KV.Writes() == writes {
+		if err = c.enter(); err == nil {
+			n, err = c.execute(params)
+		}
 	}
-	n, err := exec.Run(c.u.State.Ctx, plan.Plan, x, nil)
 	if err != nil {
 		return c.where(err, int(c.total)+1)
 	}
@@ -388,6 +395,21 @@ func (c *copyInserter) run(plan *query.Plan, params []types.Datum) error {
 	}
 	c.total += n
 	return nil
+}
+
+func (c *copyInserter) execute(params []types.Datum) (int64, error) {
+	plan := c.rowPlan
+	if c.rows == copyRowsMax {
+		plan = c.batchPlan
+	}
+	mem := c.u.State.Memory.NewMonitor()
+	defer mem.Close()
+	x := c.u.Executor.Context(params, mem)
+	x.Load = c.load
+	if c.bulk != nil {
+		x.Txn = c.bulk
+	}
+	return exec.Run(c.u.State.Ctx, plan.Plan, x, nil)
 }
 
 // finish completes a bulk load, or the checks and triggers that follow all rows.

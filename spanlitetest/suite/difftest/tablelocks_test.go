@@ -39,11 +39,19 @@ const tableLockSchema = `
 	create table parent (id int, v int);
 	create table child () inherits (parent);
 	create table p (id int primary key, v int) partition by list (id);
-	create table p1 partition of p for values in (1);
+	create table p1 partition of p for values in (1, 11);
 	create table p2 partition of p for values in (2);
 	create materialized view m as select id, v from free;
 	create unique index on m (id);
 	create sequence q;
+	create function touch() returns trigger language plpgsql as 'begin return new; end';
+	create table up (id int primary key, v int);
+	create table down (id int primary key, v int references up on delete cascade on update cascade);
+	create table bottom (id int primary key, v int references down on delete cascade);
+	create table held (id int primary key, v int references up deferrable);
+	create trigger touch before update on up for each row execute function touch();
+	create trigger touch before update on down for each row execute function touch();
+	insert into up values (1, 1), (2, 2), (3, 3); insert into down values (1, 1), (3, 3); insert into held values (1, 1);
 	insert into r values (1, 1); insert into t (id, v) values (1, 1); insert into p values (1, 1), (2, 2)`
 
 // lockedDDL is a statement, and the relations whose users it is tried with.
@@ -51,6 +59,8 @@ type lockedDDL struct {
 	sql string
 	// on has the names of the relations. The default is t.
 	on string
+	// users are tried instead of the users of relations.
+	users []string
 	// undo is set for a statement that runs outside of a transaction block. It restores the schema.
 	undo string
 	// less says why Spanlite may wait less than PostgreSQL. Without it, both must wait in the same cases.
@@ -61,6 +71,26 @@ const (
 	noUndo = "select"
 	online = "an online change does not wait for readers"
 )
+
+// These writers need the other table of a foreign key, or a partition, only for some rows.
+var (
+	referencingWriters = []string{
+		"insert into down values (9, 1)", "insert into down select 9, 1 where false",
+		"update down set v = v", "update down set v = 2", "update held set id = 9", "update held set v = null",
+		"set constraints all deferred; insert into held values (9, 1)",
+	}
+	referencedWriters = []string{
+		"update up set v = 9", "update up set id = id", "update up set id = 9 where id = 3", "delete from up where id = 9",
+		"delete from up where id = 2", "delete from up where id = 3",
+	}
+	routingWriters = []string{
+		"update p set id = 11 where id = 1", copyToP,
+		"merge into p using (values (11)) s (id) on p.id = 11 when not matched then insert values (s.id, 1)",
+		"merge into p using (values (1)) s (id) on p.id = 1 when matched then update set id = 11",
+	}
+)
+
+const copyToP = "copy p from stdin"
 
 var lockedDDLs = []lockedDDL{
 	{sql: "alter table t add column c int", on: "t r"},
@@ -171,6 +201,14 @@ var lockedDDLs = []lockedDDL{
 	{sql: "lock p2 in share mode", on: "p"},
 	{sql: "create index on p1 (v)", on: "p"},
 	{sql: "truncate p2", on: "p"},
+	{sql: "lock up", users: referencingWriters},
+	{sql: "lock up", users: []string{"insert into down values (9, null)"}, less: "PostgreSQL locks the table for a moment before it sees the NULL"},
+	{sql: "lock down", users: referencedWriters},
+	{sql: "lock held in exclusive mode", users: referencedWriters},
+	{sql: "create index on down (v)", users: referencedWriters},
+	{sql: "create index on bottom (v)", users: referencedWriters},
+	{sql: "create index on p1 (v)", users: routingWriters},
+	{sql: "create index on p2 (v)", users: routingWriters},
 
 	{sql: "create index u on t (n)", undo: "drop index u"},
 	{sql: "create index concurrently u on t (n)", undo: "drop index u"},
@@ -273,7 +311,12 @@ func (s *lockSessions) start(c *pgconn.PgConn, sql string) <-chan error {
 	go func() {
 		ctx, cancel := context.WithTimeout(s.t.Context(), statementTimeout)
 		defer cancel()
-		_, err := c.Exec(ctx, sql).ReadAll()
+		var err error
+		if strings.HasSuffix(sql, copyToP) {
+			_, err = c.CopyFrom(ctx, strings.NewReader("11\t1\n"), sql)
+		} else {
+			_, err = c.Exec(ctx, sql).ReadAll()
+		}
 		done <- err
 	}()
 	return done
@@ -281,34 +324,38 @@ func (s *lockSessions) start(c *pgconn.PgConn, sql string) <-chan error {
 
 // waitsOf describes all waits between a statement and the users of its relations.
 func (s *lockSessions) waitsOf(ddl lockedDDL) (waits []string) {
-	for _, relation := range strings.Fields(cmp.Or(ddl.on, "t")) {
-		for _, use := range usersOf(relation) {
-			sql := ddl.sql
-			if ddl.undo == "" {
-				sql = "begin; " + sql
-			}
-			s.exec(s.user, "begin; "+use)
-			waited, err := s.waits(s.ddl, sql, s.user)
-			if waited {
-				waits = append(waits, fmt.Sprintf("%q waits for %q", sql, use))
-			}
-			// Spanlite refuses SET ACCESS METHOD after it has locked the table.
-			if err != nil && strings.Contains(sql, "access method") {
-				s.exec(s.ddl, "rollback; begin; lock t")
-			} else {
-				require.NoError(s.t, err, sql)
-			}
-			if ddl.undo != "" {
-				s.exec(s.ddl, ddl.undo)
-				continue
-			}
-			waited, err = s.waits(s.user, "begin; "+use, s.ddl)
-			require.NoError(s.t, err, "%s beside %s", use, sql)
-			if waited {
-				waits = append(waits, fmt.Sprintf("%q waits for %q", use, sql))
-			}
-			s.exec(s.user, "rollback")
+	users := ddl.users
+	if users == nil {
+		for _, relation := range strings.Fields(cmp.Or(ddl.on, "t")) {
+			users = append(users, usersOf(relation)...)
 		}
+	}
+	for _, use := range users {
+		sql := ddl.sql
+		if ddl.undo == "" {
+			sql = "begin; " + sql
+		}
+		s.exec(s.user, "begin; "+use)
+		waited, err := s.waits(s.ddl, sql, s.user)
+		if waited {
+			waits = append(waits, fmt.Sprintf("%q waits for %q", sql, use))
+		}
+		// Spanlite refuses SET ACCESS METHOD after it has locked the table.
+		if err != nil && strings.Contains(sql, "access method") {
+			s.exec(s.ddl, "rollback; begin; lock t")
+		} else {
+			require.NoError(s.t, err, sql)
+		}
+		if ddl.undo != "" {
+			s.exec(s.ddl, ddl.undo)
+			continue
+		}
+		waited, err = s.waits(s.user, "begin; "+use, s.ddl)
+		require.NoError(s.t, err, "%s beside %s", use, sql)
+		if waited {
+			waits = append(waits, fmt.Sprintf("%q waits for %q", use, sql))
+		}
+		s.exec(s.user, "rollback")
 	}
 	return waits
 }

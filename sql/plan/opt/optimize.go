@@ -132,11 +132,13 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		}
 		p.Uses[i] = mode
 	}
-	if insert := lateInsert(p); insert != nil {
-		p.EarlyUses = slices.Clone(p.Uses)
-		routed := insert.Uses(true)
+	if routesLate(p) {
+		early, routed := slices.Clone(p.Uses), o.writesOf(p.Root, true)
 		for i, t := range p.Tables {
 			p.Uses[i] = max(p.Uses[i], routed[t.ID])
+		}
+		if !slices.Equal(early, p.Uses) {
+			p.EarlyUses = early
 		}
 	}
 	p.Subqueries, p.Failure, p.Guessed = l.Meta.Subqueries, cmp.Or(o.failure, l.Meta.Failure), o.est.guessed || l.Meta.NeedsParams
@@ -156,26 +158,31 @@ func (o *optimizer) writeInPlace(root plan.PhysNode) {
 	}
 }
 
-// lateInsert returns the root of a plan that has EarlyUses, or nil.
-func lateInsert(p *plan.Physical) *plan.PInsert {
-	if n, ok := p.Root.(*plan.PInsert); ok && n.Table.Partitioned() && !p.CallsMayWrite {
-		return n
+// routesLate reports whether the root of a plan may register a partition only when it routes the first row there.
+func routesLate(p *plan.Physical) bool {
+	w, ok := p.Root.(interface{ Target() *catalog.Table })
+	return ok && w.Target().Partitioned() && !p.CallsMayWrite
+}
+
+// writesOf returns the uses of a node that writes, or nil. routed is as in plan.PInsert.Uses.
+func (o *optimizer) writesOf(n plan.PhysNode, routed bool) map[catalog.ID]catalog.UseMode {
+	switch n := n.(type) {
+	case *plan.PInsert:
+		return n.Uses(routed)
+	case *plan.PUpdate:
+		return n.Uses(o.reads, routed)
+	case *plan.PDelete:
+		return n.Uses(o.reads)
+	case *plan.PMerge:
+		return n.Uses(o.reads, routed)
 	}
 	return nil
 }
 
 // noteUses records the tables that a node of p locks or changes.
 func (o *optimizer) noteUses(p *plan.Physical, n plan.PhysNode) {
-	var uses map[catalog.ID]catalog.UseMode
+	uses := o.writesOf(n, n != p.Root || !routesLate(p))
 	switch n := n.(type) {
-	case *plan.PInsert:
-		uses = n.Uses(n != lateInsert(p))
-	case *plan.PUpdate:
-		uses = n.Uses(o.reads)
-	case *plan.PDelete:
-		uses = n.Uses(o.reads)
-	case *plan.PMerge:
-		uses = n.Uses(o.reads)
 	case *plan.PTableScan:
 		if n.Lock != nil {
 			uses = map[catalog.ID]catalog.UseMode{n.Table.ID: catalog.UseLock}

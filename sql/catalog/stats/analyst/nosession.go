@@ -23,7 +23,9 @@ func (noSession) IndexColumn(*catalog.Table, *catalog.Index, int) string    { re
 func (noSession) RowID(context.Context, *catalog.Table) (int64, error)      { return 0, errNoSession }
 func (noSession) AsOwner(*expr.EvalContext, catalog.ID, func() error) error { return errNoSession }
 func (noSession) RunAction(*expr.EvalContext, *exec.Action) error           { return errNoSession }
-func (noSession) UsePartition(*plan.TableWrite) error                       { return errNoSession }
+func (noSession) UseLate(*plan.TableWrite, bool) (bool, error)              { return false, errNoSession }
+func (noSession) UseForCheck(*catalog.Table) (*catalog.Table, error)        { return nil, errNoSession }
+func (noSession) PlanActions(*catalog.Table) (*plan.TableWrite, error)      { return nil, errNoSession }
 func (noSession) Wants(*exec.TriggerEvent) (bool, error)                    { return false, errNoSession }
 func (noSession) Fire(*exec.TriggerEvent) (types.Row, error)                { return nil, errNoSession }
 func (noSession) SequenceRow(context.Context, *catalog.Sequence) (types.Row, error) {

@@ -109,3 +109,19 @@ SELECT * FROM dup ORDER BY a;
 MERGE INTO dup USING (VALUES (1, 5), (2, 7)) v (x, y) ON dup.a = v.x WHEN MATCHED THEN UPDATE SET a = 2 WHEN NOT MATCHED THEN INSERT VALUES (x, y);
 SELECT tableoid::regclass::text, * FROM dup ORDER BY a, b;
 MERGE INTO dup USING (VALUES (1, 5), (9, 7)) v (x, y) ON dup.a = v.x WHEN NOT MATCHED THEN INSERT VALUES (x, y);
+
+-- The action of a foreign key moves rows only below the table that has declared the key.
+CREATE TABLE act_ref (id int PRIMARY KEY);
+CREATE TABLE act (v int) PARTITION BY RANGE (v);
+CREATE TABLE act_low PARTITION OF act FOR VALUES FROM (0) TO (10);
+CREATE TABLE act_mid PARTITION OF act FOR VALUES FROM (10) TO (20) PARTITION BY LIST (v);
+CREATE TABLE act_mid1 PARTITION OF act_mid FOR VALUES IN (11);
+CREATE TABLE act_mid2 PARTITION OF act_mid DEFAULT;
+ALTER TABLE act_low ADD FOREIGN KEY (v) REFERENCES act_ref ON UPDATE CASCADE;
+ALTER TABLE act_mid ADD FOREIGN KEY (v) REFERENCES act_ref ON UPDATE CASCADE;
+INSERT INTO act_ref VALUES (1), (11);
+INSERT INTO act VALUES (1), (11);
+UPDATE act_ref SET id = 15 WHERE id = 1;
+UPDATE act_ref SET id = 5 WHERE id = 11;
+UPDATE act_ref SET id = id + 1;
+SELECT tableoid::regclass::text, * FROM act ORDER BY v;
