@@ -61,6 +61,8 @@ type lockedDDL struct {
 	on string
 	// users are tried instead of the users of relations.
 	users []string
+	// before is a change that commits while the user is open, before sql runs.
+	before string
 	// undo is set for a statement that runs outside of a transaction block. It restores the schema.
 	undo string
 	// less says why Spanlite may wait less than PostgreSQL. Without it, both must wait in the same cases.
@@ -68,8 +70,9 @@ type lockedDDL struct {
 }
 
 const (
-	noUndo = "select"
-	online = "an online change does not wait for readers"
+	noUndo      = "select"
+	lightChange = "alter table t alter n set statistics 7"
+	online      = "an online change does not wait for readers"
 )
 
 // These writers need the other table of a foreign key, or a partition, only for some rows.
@@ -123,6 +126,7 @@ var lockedDDLs = []lockedDDL{
 	{sql: "alter table t alter constraint t_r deferrable"},
 	{sql: "alter table t validate constraint t_check"},
 	{sql: "alter table t validate constraint t_r", on: "t r"},
+	{sql: "alter table t validate constraint t_check", before: lightChange},
 	{sql: "alter table t drop constraint t_check"},
 	{sql: "alter table t drop constraint t_r", on: "t r"},
 	{sql: "alter table t set (fillfactor = 50)"},
@@ -218,6 +222,7 @@ var lockedDDLs = []lockedDDL{
 	{sql: "alter table t add constraint u check (v > 0)", undo: "alter table t drop constraint u", less: online},
 	{sql: "alter table free add constraint u foreign key (v) references r", on: "free r", undo: "alter table free drop constraint u"},
 	{sql: "alter table t validate constraint t_r", on: "t r", undo: "alter table t drop constraint t_r, add constraint t_r foreign key (v) references r not valid"},
+	{sql: "alter table t validate constraint t_check", before: lightChange, undo: "alter table t drop constraint t_check, add constraint t_check check (v > 0) not valid"},
 	{sql: "alter table p detach partition p2 concurrently", on: "p p2", undo: "alter table p attach partition p2 for values in (2)"},
 	{sql: "vacuum analyze t", undo: noUndo},
 	{sql: "vacuum full t", undo: noUndo, less: "VACUUM FULL rewrites nothing"},
@@ -336,6 +341,9 @@ func (s *lockSessions) waitsOf(ddl lockedDDL) (waits []string) {
 			sql = "begin; " + sql
 		}
 		s.exec(s.user, "begin; "+use)
+		if ddl.before != "" {
+			s.exec(s.ddl, ddl.before)
+		}
 		waited, err := s.waits(s.ddl, sql, s.user)
 		if waited {
 			waits = append(waits, fmt.Sprintf("%q waits for %q", sql, use))

@@ -238,11 +238,8 @@ func (x *Txn) RowsToValidate(t *catalog.Table, ref catalog.ID) (backfill.Host, e
 			read = append(read, part)
 		}
 	}
-	// An online change adds a constraint without a lock, so the writers of earlier versions may not know it.
-	for _, id := range []catalog.ID{t.ID, ref} {
-		if err := e.DrainWriters(x.Ctx, id, x.lockWait()); err != nil {
-			return nil, err
-		}
+	if err := e.AwaitEnforcement(x.Ctx, t.ID, ref, x.lockWait()); err != nil {
+		return nil, err
 	}
 	if slices.ContainsFunc(read, func(t *catalog.Table) bool { return e.committed(t.ID) == nil || locks.MayHaveWritten(t.ID) }) {
 		if err := x.AtLevel(ShareLock).SchemaLock(t.ID); err != nil {

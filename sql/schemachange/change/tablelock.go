@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -300,6 +301,21 @@ func (e *Node) DrainWriters(ctx context.Context, table catalog.ID, lockTimeout t
 		return e.Drain(ctx, table, lockTimeout) // the writers of a partition use only the definition
 	}
 	return e.drainEarlier(ctx, table, catalog.UseWrite, lockTimeout)
+}
+
+// AwaitEnforcement waits until all writers enforce the constraints of a table. ref is the table that a foreign key references, or 0.
+// Only an online change adds a constraint without a lock, so that the writers of earlier versions do not know it. Its job exists until
+// the constraint is valid or removed.
+func (e *Node) AwaitEnforcement(ctx context.Context, table, ref catalog.ID, lockTimeout time.Duration) error {
+	jobs, err := e.Queue.SchemaChanges(ctx)
+	adds := func(j *job.Job) bool { return j.Kind == job.Constraint && j.Table == table && j.Flags&job.Drop != 0 }
+	if err != nil || !slices.ContainsFunc(jobs, adds) {
+		return err
+	}
+	if err := e.DrainWriters(ctx, table, lockTimeout); err != nil {
+		return err
+	}
+	return e.DrainWriters(ctx, ref, lockTimeout)
 }
 
 func (e *Node) drainEarlier(ctx context.Context, table catalog.ID, from catalog.UseMode, lockTimeout time.Duration) error {

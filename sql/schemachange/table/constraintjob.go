@@ -14,7 +14,7 @@ import (
 // A CHECK or FOREIGN KEY constraint is added online in three steps:
 //
 //   1. The constraint is added as NOT VALID. New writes must satisfy it.
-//   2. drain waits until no transaction writes with an earlier version of the table. Then the rows are verified as of a later
+//   2. AwaitEnforcement waits until no transaction writes without the constraint. Then the rows are verified as of a later
 //      timestamp.
 //   3. The constraint becomes valid. Rows changed since step 2 were verified by their writers.
 //
@@ -57,15 +57,16 @@ func validateConstraint(ctx context.Context, e *change.Node, j *job.Job, memory 
 		if err != nil || check == nil && fk == nil {
 			return err
 		}
-		if err := e.DrainWriters(ctx, t.ID, j.LockTimeout); err != nil {
+		var refID catalog.ID
+		if fk != nil && fk.RefTable != t.ID {
+			refID = fk.RefTable
+		}
+		if err := e.AwaitEnforcement(ctx, t.ID, refID, j.LockTimeout); err != nil {
 			return err
 		}
 		ref := t
-		if fk != nil && fk.RefTable != t.ID {
-			if err := e.DrainWriters(ctx, fk.RefTable, j.LockTimeout); err != nil {
-				return err
-			}
-			if ref, _ = e.Config.Source.Snapshot().ByID(fk.RefTable).(*catalog.Table); ref == nil {
+		if refID != 0 {
+			if ref, _ = e.Config.Source.Snapshot().ByID(refID).(*catalog.Table); ref == nil {
 				return errConstraintGone()
 			}
 		}
