@@ -5,11 +5,12 @@
 //
 //	Get(key) = max( floor,
 //	                table[hash(key)],       point reads
-//	                spans at key )          scans
+//	                table[hash(prefix)],    scans of all keys with a prefix, such as the entries of an index for one value
+//	                spans at key )          other scans
 //
 // The answer may be too high, but never too low. If it is too high, the writer only commits a little later than necessary. This
 // permits bounded memory. Point reads are stored in a set-associative table of hashes, without the keys. An entry that is evicted
-// raises the floor of its bucket, not that of the range. Scans are stored in a tree of boundaries. When it is full, its older
+// raises the floor of its bucket, not that of the range. Other scans are stored in a tree of boundaries. When it is full, its older
 // half is removed, and the floor of the range rises accordingly.
 //
 // An entry has a timestamp and the id of the transaction that has read at it. The id is zero if there are several such
@@ -42,6 +43,8 @@ import (
 type Cache struct {
 	// shards has the table of point reads, divided by hash.
 	shards [shardCount]shard
+	// prefixes has the lengths of the entries in shards that stand for all keys with a prefix.
+	prefixes prefixLengths
 	// records has the reads of transaction records, divided in the same way.
 	records [shardCount]shard
 
@@ -125,6 +128,11 @@ func add(shards *[shardCount]shard, key keys.Key, m mark) {
 	s.Lock()
 	s.add(h, m)
 	s.Unlock()
+}
+
+func get(shards *[shardCount]shard, key keys.Key) mark {
+	h := maphash.Bytes(seed, key) | 1
+	return shards[h>>60%shardCount].get(h)
 }
 
 func (s *shard) add(h uint64, m mark) {
@@ -220,6 +228,11 @@ func (c *Cache) AddSpan(start, end keys.Key, ts hlc.Timestamp, id kv.TxnID) {
 	if bytes.Compare(start, end) >= 0 {
 		return
 	}
+	if isPrefix(start, end) {
+		c.prefixes.add(start)
+		add(&c.shards, start, mark{ts, id})
+		return
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.addSpanLocked(start, end, mark{ts, id})
@@ -239,8 +252,10 @@ func (c *Cache) addSpanLocked(start, end keys.Key, m mark) {
 // timestamp, GetPoint also returns its id. Writes of this transaction must be at or above the timestamp, and all other writes
 // above it.
 func (c *Cache) GetPoint(key keys.Key) (hlc.Timestamp, kv.TxnID) {
-	h := maphash.Bytes(seed, key) | 1
-	m := c.shards[h>>60%shardCount].get(h)
+	m := get(&c.shards, key)
+	for n := range c.prefixes.of(key) {
+		m.raise(get(&c.shards, key[:n]))
+	}
 	c.mu.RLock()
 	m.raise(c.mu.floor)
 	m.raise(c.mu.spans.at(key))
@@ -250,8 +265,7 @@ func (c *Cache) GetPoint(key keys.Key) (hlc.Timestamp, kv.TxnID) {
 
 // GetRecord returns the latest timestamp that may have been passed to AddRecord for key.
 func (c *Cache) GetRecord(key keys.Key) hlc.Timestamp {
-	h := maphash.Bytes(seed, key) | 1
-	m := c.records[h>>60%shardCount].get(h)
+	m := get(&c.records, key)
 	c.mu.RLock()
 	m.raise(c.mu.recordFloor)
 	c.mu.RUnlock()
@@ -313,6 +327,7 @@ func (c *Cache) Clone() *Cache {
 		n.shards[i].buckets = c.shards[i].clone()
 		n.records[i].buckets = c.records[i].clone()
 	}
+	n.prefixes.absorb(&c.prefixes)
 	c.mu.Lock() // copying the spans also modifies the original
 	defer c.mu.Unlock()
 	n.mu.floor, n.mu.recordFloor = c.mu.floor, c.mu.recordFloor
@@ -331,6 +346,7 @@ func (c *Cache) Merge(right *Cache) {
 	// The floor of a bucket covers the keys that were evicted from it. These keys are unknown now, so the floor of all keys must
 	// cover them.
 	floor, recordFloor := right.mu.floor, right.mu.recordFloor
+	c.prefixes.absorb(&right.prefixes)
 	for i := range right.shards {
 		floor.raise(c.shards[i].absorb(&right.shards[i]))
 		recordFloor.raise(c.records[i].absorb(&right.records[i]))

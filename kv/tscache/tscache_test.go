@@ -92,6 +92,45 @@ func TestAgainstModel(t *testing.T) {
 	}
 }
 
+// TestPrefixReads compares the cache with a list of all reads, for random spans of which many are prefixes.
+func TestPrefixReads(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
+	randomKey := func() keys.Key {
+		key := keys.IndexPrefix(nil, 7, []uint32{1, 255, 256}[rng.IntN(3)])
+		for range rng.IntN(5) {
+			key = append(key, []byte{0, 1, 2, 0xfe, 0xff}[rng.IntN(5)])
+		}
+		return key
+	}
+	for range 200 {
+		c := New(1)
+		var reads []keys.Span // the timestamp of read i is i+2
+		for i := range 30 {
+			s := keys.Span{Start: randomKey(), End: randomKey()}
+			if i%4 != 0 {
+				s.End = keys.PrefixEnd(s.Start)
+				require.True(t, isPrefix(s.Start, s.End))
+			}
+			c.AddSpan(s.Start, s.End, hlc.Timestamp(i+2), kv.TxnID{})
+			reads = append(reads, s)
+		}
+		merged := New(1)
+		merged.Merge(c.Clone())
+		for range 100 {
+			key, want := randomKey(), hlc.Timestamp(1)
+			for i, s := range reads {
+				if s.Contains(key) {
+					want = hlc.Timestamp(i + 2)
+				}
+			}
+			got, _ := merged.GetPoint(key)
+			require.GreaterOrEqual(t, got, want)
+			got, _ = merged.GetSpan(key, keys.Next(key))
+			require.GreaterOrEqual(t, got, want)
+		}
+	}
+}
+
 // TestForgetsOldReads checks that scattered reads are remembered for a long time. The older half is removed at once, so the floor
 // rises rarely and by little.
 func TestForgetsOldReads(t *testing.T) {
