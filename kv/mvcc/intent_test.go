@@ -366,6 +366,34 @@ func TestScanManyIntents(t *testing.T) {
 	require.Equal(t, int64(n), h.stats.Keys)
 }
 
+// TestSplitBetweenTables has three tables with the given numbers of rows.
+func TestSplitBetweenTables(t *testing.T) {
+	row := func(table, i int) keys.Key { return append(keys.IndexPrefix(nil, uint32(table), 1), byte(i)) }
+	for _, tc := range []struct {
+		rows [3]int
+		want keys.Key
+	}{
+		{[3]int{20, 20, 60}, keys.TablePrefix(nil, 2)},
+		{[3]int{5, 75, 20}, keys.TablePrefix(nil, 2)},
+		{[3]int{20, 75, 5}, keys.TablePrefix(nil, 1)},
+		{[3]int{5, 90, 5}, row(1, 45)},
+	} {
+		e := testEngine(t)
+		b := e.NewBatch()
+		var stats Stats
+		for table, n := range tc.rows {
+			for i := range n {
+				Put(b, row(table, i), 1, nil, Newest{}, &stats)
+			}
+		}
+		require.NoError(t, b.Commit())
+		b.Close()
+		got, err := FindSplitKey(e, keys.TableMin, keys.KeyMax, stats.Bytes()/2)
+		require.NoError(t, err)
+		require.Equal(t, tc.want, got, "%v", tc.rows)
+	}
+}
+
 func TestDropAndSplit(t *testing.T) {
 	h := newHistory(t)
 	h.do(func(_ *Cursor, w *storage.Batch) {
