@@ -212,7 +212,8 @@ func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 	if p.compiled.Call {
 		tag = session.Tag{Name: "CALL"}
 	}
-	r.close()
+	r.cursor.Recycle()
+	r.mem.Close()
 	p.run = nil
 	p.done, p.tag = true, tag
 	return s.finishStatement(tag, x)

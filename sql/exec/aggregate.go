@@ -85,14 +85,14 @@ func (a *aggOp) begin() {
 		g.state = g.n.Call.Fn.Agg(g.n.Call)
 		if g.n.Distinct {
 			ts := appendTypes([]*types.T{types.Int8}, g.n.Call.Args)
-			g.seen = newKeyTable(newRowStore(ts, a.r.c.Mem))
+			g.seen = newKeyTable(a.r.newStore(ts))
 		}
 		if len(g.n.OrderBy) > 0 {
 			ts := []*types.T{types.Int8}
 			for _, o := range g.n.OrderBy {
 				ts = append(ts, o.Expr.Type())
 			}
-			g.rows = newRowStore(appendTypes(ts, g.n.Call.Args), a.r.c.Mem)
+			g.rows = a.r.newStore(appendTypes(ts, g.n.Call.Args))
 		}
 	}
 }
@@ -228,7 +228,7 @@ func (a *aggOp) prepare() error {
 		}
 		return nil
 	}
-	a.table = newKeyTable(newRowStore(a.keyTs, a.r.c.Mem))
+	a.table = newKeyTable(a.r.newStore(a.keyTs))
 	if a.spill == nil {
 		return a.emptySets()
 	}
@@ -601,7 +601,7 @@ func onlyRows(s *rowStore, rows []uint32) (*rowStore, error) {
 		s.reset()
 		return s, nil
 	}
-	kept, tmp, cols := newRowStore(s.ts, s.mem), newBatch(s.ts), ordinals(len(s.ts))
+	kept, tmp, cols := &rowStore{ts: s.ts, mem: s.mem}, newBatch(s.ts), ordinals(len(s.ts))
 	for part := range slices.Chunk(rows, types.BatchSize) {
 		s.gather(tmp.Cols, cols, part)
 		tmp.N = len(part)
@@ -662,7 +662,7 @@ func (a *aggOp) emitSorted() (*types.Batch, error) {
 		return nil, nil
 	}
 	if a.curKey == nil {
-		a.curKey = newRowStore(a.keyTs, a.r.c.Mem)
+		a.curKey = a.r.newStore(a.keyTs)
 		for _, g := range a.aggs {
 			g.state.Grow(sortedGroups)
 		}

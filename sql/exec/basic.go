@@ -451,7 +451,7 @@ func (l *limitOp) extend(b *types.Batch, from, to int) (int, error) {
 		l.left = int64(to - from)
 		return to, nil
 	}
-	last := newRowStore(typesOf(b.Cols), NewMonitor(nil, 0)) // one row, like the batch, is not counted
+	last := &rowStore{ts: typesOf(b.Cols), mem: NewMonitor(nil, 0)} // one row, like the batch, is not counted
 	one := types.Batch{Cols: b.Cols, N: b.N, Sel: []uint16{uint16(b.RowAt(n - 1))}}
 	if err := last.add(&one); err != nil {
 		return 0, err
@@ -534,7 +534,7 @@ func (d *distinctOp) begin() {
 	for i, c := range d.on {
 		ts[i] = d.ts[c]
 	}
-	d.table = newKeyTable(newRowStore(ts, d.r.c.Mem))
+	d.table = newKeyTable(d.r.newStore(ts))
 }
 
 func (d *distinctOp) release() {
@@ -640,7 +640,7 @@ func (d *distinctOp) adjacent(b *types.Batch, vecs []*types.Vec) error {
 		return nil
 	}
 	if d.prev == nil {
-		d.prev = newRowStore(typesOf(vecs), d.r.c.Mem)
+		d.prev = d.r.newStore(typesOf(vecs))
 	}
 	d.prev.reset()
 	last := types.Batch{N: b.N, Sel: kept[len(kept)-1:]}
@@ -768,7 +768,7 @@ func (s *setOp) Next() (*types.Batch, error) {
 	if !s.started {
 		s.started = true
 		ts := s.n.Types()
-		s.table = newKeyTable(newRowStore(ts, s.r.c.Mem))
+		s.table = newKeyTable(s.r.newStore(ts))
 		s.out = newBatch(ts)
 		if err := s.count(s.left, 0); err != nil {
 			return nil, err

@@ -173,6 +173,8 @@ type FastPaths struct {
 	CachePostings bool
 	// LateChecks lets a large INSERT or COPY check its unique keys after it has written them.
 	LateChecks bool
+	// Reuse lets an execution take the operators of an earlier one (reuse.go).
+	Reuse bool
 	// Workers is the maximum number of extra goroutines that read for the statement. Each sort may use the same number.
 	Workers int
 	// ForceParallel starts these goroutines even for few rows, and if no processor is idle. It is for tests.

@@ -43,11 +43,10 @@ func (r *run) cte(n *plan.PCTE) *cteState {
 // modifyingCTEs runs the WITH queries that write, either those that have a reader or the others. The order matters if two of them
 // change the same row, because the first change wins. As in PostgreSQL, those without a reader run after the main query, last to first.
 func (r *run) modifyingCTEs(read bool) error {
-	order := slices.All(r.plan.CTEs)
-	if !read {
-		order = slices.Backward(r.plan.CTEs)
-	}
-	for _, n := range order {
+	for i, n := range r.plan.CTEs {
+		if !read {
+			n = r.plan.CTEs[len(r.plan.CTEs)-1-i]
+		}
 		if n.Modifies && n.Read == read {
 			if err := r.cte(n).fill(); err != nil {
 				return err

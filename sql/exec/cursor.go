@@ -59,6 +59,7 @@ type run struct {
 	crew *crew
 	// listCopyBytes is the memory that is accounted for the copies of all posting lists (entrycache.go).
 	listCopyBytes int64
+	chunks        chunkCache
 }
 
 // Cursor is an execution in progress.
@@ -83,6 +84,8 @@ type Cursor struct {
 	// observer is Context.Observer if it observes this plan. took is then the time that the execution has needed so far.
 	observer *Observer
 	took     time.Duration
+	// largeValues is the result of Meter.LargeValues at the start.
+	largeValues int
 }
 
 // Observer learns how long the execution of a plan has taken.
@@ -103,10 +106,14 @@ type operator interface {
 
 // Open prepares an execution. It reads nothing: reading starts with the first call of Next.
 func Open(ctx context.Context, p *plan.Physical, c *Context) (*Cursor, error) {
-	cur := &Cursor{}
 	if p.Failure != nil {
-		return cur, p.Failure
+		return &Cursor{}, p.Failure
 	}
+	cur := spareCursor(&run{c: c, plan: p})
+	if cur == nil {
+		cur = &Cursor{}
+	}
+	cur.largeValues = c.Eval.Meter.LargeValues()
 	cur.run.ctx, cur.run.c, cur.run.ec, cur.run.plan = ctx, c, c.Eval, p
 	cur.run.ec.Ctx = ctx
 	if o := c.Observer; o != nil && o.Plan == p {
@@ -134,12 +141,12 @@ func (c *Cursor) Activate() (end func()) {
 	return func() { *active = (*active)[:len(*active)-1] }
 }
 
-// prepare builds the operators.
-func (c *Cursor) prepare() error {
+// prepare builds the operators, unless the cursor is recycled.
+func (c *Cursor) prepare() (err error) {
 	r := &c.run
 	p := r.plan
 	if p.Subqueries > 0 {
-		r.subs = make([]*subState, p.Subqueries)
+		r.subs = sized(r.subs, p.Subqueries)
 		r.ec.Subqueries = r
 	}
 	if len(p.CTEs) > 0 {
@@ -151,8 +158,9 @@ func (c *Cursor) prepare() error {
 	}
 	r.writes, r.affected = writeSet{}, 0
 	r.writes.init(r)
-	root, err := r.build(p.Root)
-	c.root = root
+	if c.root == nil {
+		c.root, err = r.build(p.Root)
+	}
 	return err
 }
 
@@ -377,7 +385,7 @@ func Run(ctx context.Context, p *plan.Physical, c *Context, sink Sink) (int64, e
 	if err != nil {
 		return 0, err
 	}
-	defer cur.Close()
+	defer cur.Recycle()
 	cur.Wants(0)
 	var rows int64
 	for {

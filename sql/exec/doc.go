@@ -73,6 +73,10 @@
 // because its rows are on other nodes, one goroutine reads the next page ahead (readahead.go). None of this changes the rows or
 // their order.
 //
+// # Reuse
+//
+// A small query leaves its operators and their buffers in its plan, for the next execution (reuse.go).
+//
 // # Not done here
 //
 // Joins and sorts run at the gateway. One goroutine builds a hash table and assembles the rows of a join. Aggregates over a

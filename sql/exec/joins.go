@@ -444,7 +444,7 @@ func (h *hashJoinOp) build() error {
 		extra = append(extra, k)
 		ts = append(ts[:len(ts):len(ts)], k.Type())
 	}
-	h.right = newRowStore(ts, h.r.c.Mem)
+	h.right = h.r.newStore(ts)
 	h.table = newHashTable(h.right, keyCols)
 	cols := make([]*types.Vec, len(ts))
 	keys := make([]*types.Vec, len(keyCols))

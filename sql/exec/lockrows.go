@@ -284,7 +284,7 @@ func (l *lockRowsOp) recheckRow(i int) (*types.Batch, error) {
 		s := &l.n.Sources[k]
 		state := l.r.cte(s.Row)
 		state.work.reset()
-		state.work = newRowStore(s.Row.Types, l.r.c.Mem)
+		state.work = l.r.newStore(s.Row.Types)
 		row, err := l.source(s, i)
 		if err != nil {
 			return nil, err

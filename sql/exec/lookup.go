@@ -21,13 +21,15 @@ type lookupJoinOp struct {
 	n      *plan.PLookupJoin
 	leftOp operator
 	// all is set if the reader takes all rows. gathered may then merge small left batches into full ones (nextLeft).
-	all      bool
-	gathered fullBatches
-	dec      *decoder
-	point    bool // a key has at most one row, so use GetMany instead of scans
-	keys     []*types.Vec
-	mem      []byte
-	wanted   []wantedKey
+	all          bool
+	gathered     fullBatches
+	dec          *decoder
+	point        bool // a key has at most one row, so use GetMany instead of scans
+	keys         []*types.Vec
+	mem          []byte
+	wanted       []wantedKey
+	distinctKeys [][]byte
+	fetch        entryFetch
 	// found[k] is the range of rowsOf that lists the right rows of key k, where k numbers the distinct keys of a left batch.
 	// groups[i] is k+1 if left row i has key k, or 0 if it has no key.
 	found  [][2]uint32
@@ -43,6 +45,20 @@ type lookupJoinOp struct {
 	stored []uint32
 	next   uint32
 	inRow  bool
+}
+
+// entryFetch has the buffers of fetchEntries.
+type entryFetch struct {
+	entries []entryRow
+	keys    [][]byte
+	mem     []byte
+	at      []uint32
+}
+
+// entryRow is the key of the table row of index entry i.
+type entryRow struct {
+	key []byte
+	i   int
 }
 
 // wantedKey is the key of a left row. It ends at offset end in mem, which holds all keys.
@@ -147,7 +163,7 @@ func (l *lookupJoinOp) nextLeft() (*types.Batch, error) {
 		return l.leftOp.Next()
 	}
 	if l.gathered.store == nil {
-		l.gathered.store = newRowStore(l.ts[:l.nLeft], l.r.c.Mem)
+		l.gathered.store = l.r.newStore(l.ts[:l.nLeft])
 	}
 	return l.gathered.next(l.leftOp)
 }
@@ -215,13 +231,14 @@ rows:
 		start = w.end
 	}
 	slices.SortFunc(l.wanted, func(a, b wantedKey) int { return bytes.Compare(a.key, b.key) })
-	var distinct [][]byte
+	distinct := l.distinctKeys[:0]
 	for _, w := range l.wanted {
 		if n := len(distinct); n == 0 || !bytes.Equal(distinct[n-1], w.key) {
 			distinct = append(distinct, w.key)
 		}
 		l.groups[w.row] = uint16(len(distinct))
 	}
+	l.distinctKeys = distinct
 	return distinct
 }
 
@@ -316,7 +333,9 @@ func (l *lookupJoinOp) storeEntries(entries *kv.Rows, firstKey int, counts []int
 		}
 		at = l.stored
 	} else {
-		at = make([]uint32, entries.Count)
+		at = sized(l.fetch.at, entries.Count)
+		clear(at)
+		l.fetch.at = at
 		if err := l.fetchEntries(entries, at); err != nil {
 			return err
 		}
@@ -340,13 +359,9 @@ func (l *lookupJoinOp) storeEntries(entries *kv.Rows, firstKey int, counts []int
 // fetchEntries stores the table rows of the index entries, in the order of the primary key. It sets at[i] to the stored row of
 // entry i.
 func (l *lookupJoinOp) fetchEntries(rows *kv.Rows, at []uint32) error {
-	type entry struct {
-		key []byte
-		i   int
-	}
 	codec := codecOf(l.n.Table)
-	entries := make([]entry, 0, len(at))
-	mem := make([]byte, 0, len(rows.Buf)) // the keys of the rows are shorter than their entries
+	entries := l.fetch.entries[:0]
+	mem := slices.Grow(l.fetch.mem[:0], len(rows.Buf)) // the keys of the rows are shorter than their entries
 	for pos := 0; ; {
 		key, value, _, next, ok := rows.Next(pos)
 		if !ok {
@@ -358,11 +373,13 @@ func (l *lookupJoinOp) fetchEntries(rows *kv.Rows, at []uint32) error {
 		if mem, err = codec.RowKeyOfEntry(mem, l.n.Index, key, value); err != nil {
 			return err
 		}
-		entries = append(entries, entry{mem[start:len(mem):len(mem)], len(entries)})
+		entries = append(entries, entryRow{mem[start:len(mem):len(mem)], len(entries)})
 	}
-	slices.SortFunc(entries, func(a, b entry) int { return bytes.Compare(a.key, b.key) })
+	l.fetch.entries, l.fetch.mem = entries, mem
+	slices.SortFunc(entries, func(a, b entryRow) int { return bytes.Compare(a.key, b.key) })
 	for part := range slices.Chunk(entries, types.BatchSize) {
-		ks := make([][]byte, len(part))
+		ks := sized(l.fetch.keys, len(part))
+		l.fetch.keys = ks
 		for i := range part {
 			ks[i] = part[i].key
 		}

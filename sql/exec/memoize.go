@@ -54,7 +54,7 @@ const (
 )
 
 func newMemoize(r *run, in operator, n *plan.PMemoize) *memoizeOp {
-	m := &memoizeOp{r: r, in: in, n: n, results: make(map[string]memoized), store: newRowStore(n.Types(), r.c.Mem), stats: &MemoStats{}}
+	m := &memoizeOp{r: r, in: in, n: n, results: make(map[string]memoized), stats: &MemoStats{}}
 	if st := r.stat(n); st != nil {
 		st.Memo = m.stats
 	}
@@ -62,6 +62,9 @@ func newMemoize(r *run, in operator, n *plan.PMemoize) *memoizeOp {
 }
 
 func (m *memoizeOp) Open() error {
+	if m.store == nil {
+		m.store = m.r.newStore(m.n.Types())
+	}
 	if m.useless {
 		m.state = memoPasses
 		return m.in.Open()
@@ -172,7 +175,7 @@ func (m *memoizeOp) replay() *types.Batch {
 }
 
 func (m *memoizeOp) Close() {
-	m.results = nil
+	clear(m.results)
 	m.store.reset()
 	m.in.Close()
 }

@@ -57,7 +57,7 @@ const (
 
 // newPagedStore returns a store that writes to disk once it exceeds work_mem.
 func newPagedStore(r *run, ts []*types.T) *rowStore {
-	s := newRowStore(ts, r.c.Mem)
+	s := r.newStore(ts)
 	s.r, s.chunkBytes = r, orderedChunkBytes
 	return s
 }

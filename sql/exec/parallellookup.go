@@ -105,7 +105,7 @@ func (r *run) dropParts(parts []lookupPart) {
 }
 
 // scanKeysMin is the number of keys from which Txn.ScanKeys is faster than Txn.GetMany.
-const scanKeysMin = 16
+const scanKeysMin = 3
 
 // getMany is like Txn.GetMany, but idle processors may help. A value is valid only during the call of f.
 func (r *run) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {

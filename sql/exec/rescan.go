@@ -82,7 +82,7 @@ func (s *rescans) store(r *run, n plan.PhysNode) error {
 		return nil
 	}
 	ts := n.Phys().Types()
-	store := newRowStore(ts, r.c.Mem)
+	store := r.newStore(ts)
 	var hashes, batchHashes []uint64
 	keys := make([]*types.Vec, len(x.keys))
 	complete := true

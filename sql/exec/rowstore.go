@@ -17,6 +17,7 @@ type rowStore struct {
 	chunks []*types.Batch // nil for a chunk on disk
 	n      int
 	mem    *Monitor
+	cache  *chunkCache // may be nil
 	held   int64
 	spare  []*types.Batch // empty chunks for reuse, see recycle
 
@@ -35,8 +36,8 @@ type rowStore struct {
 	file       *storeFile
 }
 
-func newRowStore(ts []*types.T, mem *Monitor) *rowStore {
-	return &rowStore{ts: ts, mem: mem}
+func (r *run) newStore(ts []*types.T) *rowStore {
+	return &rowStore{ts: ts, mem: r.c.Mem, cache: &r.chunks}
 }
 
 func (s *rowStore) len() int { return s.n }
@@ -85,7 +86,7 @@ func (s *rowStore) tail(wideBytes int64) *types.Batch {
 	if n := len(s.spare); n > 0 {
 		b, s.spare = s.spare[n-1], s.spare[:n-1]
 	} else {
-		b = newBatch(s.ts)
+		b = s.cache.take(s.ts)
 	}
 	s.chunks, s.sizes = append(s.chunks, b), append(s.sizes, 0)
 	return b
@@ -203,10 +204,11 @@ func nextRows(cols []*types.Vec, b *types.Batch, k int) (count int, wideBytes in
 
 // keep accounts for added rows.
 func (s *rowStore) keep(size int64) error {
-	s.held += size
-	if err := s.mem.Grow(size); err != nil {
-		s.held -= size
+	if err := s.grow(size); err != nil {
 		return err
+	}
+	if s.cache != nil && s.mem.Peak() > reuseBytesMax {
+		*s.cache = chunkCache{used: reuseChunksMax} // it must not keep chunks that their stores release
 	}
 	return s.pageOut()
 }

@@ -148,7 +148,7 @@ func (s *sortOp) measure(st *NodeStats) {
 }
 
 func (s *sortOp) fill() error {
-	s.store = newRowStore(s.n.Types(), s.r.c.Mem)
+	s.store = s.r.newStore(s.n.Types())
 	if s.limit == 0 {
 		return nil
 	}
@@ -410,7 +410,7 @@ func compareRows(a []*types.Vec, i int, b []*types.Vec, j int, keys []plan.POrde
 
 // compact reduces the store to the rows that s.order lists.
 func (s *sortOp) compact() error {
-	kept := newRowStore(s.store.ts, s.r.c.Mem)
+	kept := s.r.newStore(s.store.ts)
 	tmp := newBatch(s.store.ts)
 	for part := range slices.Chunk(s.order, types.BatchSize) {
 		s.gather(tmp, part)

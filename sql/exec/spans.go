@@ -14,7 +14,7 @@ import (
 
 // spans returns the ranges of an index that satisfy the bounds, in key order.
 func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []span) ([]span, error) {
-	prefix := keys.IndexPrefix(nil, uint32(t.ID), x.ID)
+	prefix := keys.IndexPrefix(make([]byte, 0, keys.IndexPrefixLen), uint32(t.ID), x.ID)
 	codec := codecOf(t)
 	if b == nil {
 		return append(dst, span{prefix, codec.EntriesEnd(x)}), nil
@@ -41,7 +41,7 @@ func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []sp
 				continue // no row can have this value
 			}
 			for _, h := range heads {
-				next = append(next, codec.appendKey(h[:len(h):len(h)], x, i, v))
+				next = append(next, codec.appendKey(extensible(h), x, i, v))
 			}
 		}
 		heads = next
@@ -105,15 +105,15 @@ func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []sp
 		var from, to []byte
 		fromIncl, toIncl := true, true
 		if lo != nil {
-			from, fromIncl = codec.appendKey(h[:len(h):len(h)], x, col, lower), lo.Inclusive
+			from, fromIncl = codec.appendKey(extensible(h), x, col, lower), lo.Inclusive
 		}
 		if up != nil {
-			to, toIncl = codec.appendKey(h[:len(h):len(h)], x, col, upper), up.Inclusive
+			to, toIncl = codec.appendKey(extensible(h), x, col, upper), up.Inclusive
 		}
 		if desc {
 			from, to, fromIncl, toIncl = to, from, toIncl, fromIncl
 		}
-		null := codec.appendKey(h[:len(h):len(h)], x, col, types.Null)
+		null := codec.appendKey(extensible(h), x, col, types.Null)
 		sp := span{start: h, end: keys.PrefixEnd(h)}
 		if x.Columns[col].NullsFirst {
 			sp.start = keys.PrefixEnd(null)
@@ -189,3 +189,6 @@ func (r *run) alternatives(p plan.KeyPart) ([]types.Datum, error) {
 	}
 	return out, nil
 }
+
+// extensible returns a copy of a key prefix with room for a usual value.
+func extensible(prefix []byte) []byte { return append(make([]byte, 0, len(prefix)+52), prefix...) }

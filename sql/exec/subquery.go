@@ -8,7 +8,9 @@ import (
 
 // subState is the state of a subquery of an expression.
 type subState struct {
-	op operator
+	// op runs a correlated query. opened is set if it must be closed.
+	op     operator
+	opened bool
 	// store holds the rows of a subquery that does not depend on outer rows.
 	store *rowStore
 	// index finds the rows of store for an IN or a similar comparison. It is nil if the comparison has no keys.
@@ -21,9 +23,9 @@ type subState struct {
 }
 
 func (s *subState) close() {
-	if s.op != nil {
+	if s.opened {
 		s.op.Close()
-		s.op = nil
+		s.opened = false
 	}
 	s.store.reset()
 	s.array = types.Null
@@ -129,7 +131,7 @@ func (r *run) runCorrelated(ec *expr.EvalContext, s *subState, n plan.PhysNode, 
 		}
 	}
 	wasBusy := s.busy
-	s.busy = true
+	s.busy, s.opened = true, true
 	ec.Outer = append(ec.Outer, outer)
 	depth := len(ec.Outer)
 	defer func() {

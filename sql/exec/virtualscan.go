@@ -25,7 +25,7 @@ func (v *virtualScanOp) Close() {
 }
 
 func (v *virtualScanOp) fill() error {
-	v.store = newRowStore(v.n.Types(), v.r.c.Mem)
+	v.store = v.r.newStore(v.n.Types())
 	row := make(types.Row, len(v.n.Ords))
 	keep := func(full types.Row) error {
 		for i, ord := range v.n.Ords {

@@ -2,6 +2,8 @@ package plan
 
 import (
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -63,6 +65,13 @@ type Physical struct {
 	Steps []PhysStep
 	// Shown is the last step that is a SELECT in a rule, or nil.
 	Shown *Physical
+
+	// Spare has the operators of finished executions. It is the only part of a plan that changes.
+	Spare struct {
+		sync.Pool
+		// Wanted is set once the plan has run.
+		Wanted atomic.Bool
+	}
 }
 
 // Writes reports whether the statement is INSERT, UPDATE, DELETE or MERGE, or contains one in WITH. It returns false for SELECT

@@ -14,6 +14,8 @@ type Meter struct {
 	Memory Memory
 
 	steps int
+	// large counts the calls of Memory.Made.
+	large int
 	// rowBytes is the size of the rows that KeepRow has not accounted for yet.
 	rowBytes int64
 	// failed is the error that has stopped the current conversion to text. See AppendLongText.
@@ -135,7 +137,7 @@ func (m *Meter) KeepVec(v *Vec, n int) error {
 		return nil
 	}
 	v.kept = new([32]byte) // 32 bytes, because smaller objects can share a block, which delays their garbage collection
-	return m.Memory.Made(&v.kept[0], int64(size))
+	return m.made(&v.kept[0], int64(size))
 }
 
 // Keep accounts for a value that a function has returned. It does not count a value that is part of one of the arguments.
@@ -149,7 +151,7 @@ func (m *Meter) Keep(d Datum, args ...Datum) error {
 			return nil
 		}
 	}
-	return m.Memory.Made(p, n)
+	return m.made(p, n)
 }
 
 // KeepRow accounts for a row that a function collects, until the row is garbage collected. It adds up small rows, and charges them to
@@ -167,5 +169,18 @@ func (m *Meter) KeepRow(row Row) error {
 		return nil
 	}
 	m.rowBytes = 0
-	return m.Memory.Made((*byte)(unsafe.Pointer(&row[0])), n)
+	return m.made((*byte)(unsafe.Pointer(&row[0])), n)
+}
+
+func (m *Meter) made(p *byte, n int64) error {
+	m.large++
+	return m.Memory.Made(p, n)
+}
+
+// LargeValues returns how many values have been accounted for until they are garbage collected.
+func (m *Meter) LargeValues() int {
+	if m == nil {
+		return 0
+	}
+	return m.large
 }
