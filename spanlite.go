@@ -40,7 +40,7 @@ type Options struct {
 	NoSocket bool
 	// HTTPAddr is the address of the console and the metrics. If it is empty, the node does not serve them.
 	HTTPAddr string
-	// CacheBytes is the size of the block cache. Default 64 MB.
+	// CacheBytes is the memory for cached rows and blocks. Default 64 MB.
 	CacheBytes int64
 	// MemoryBytes limits the memory of all queries together. Default 256 MB.
 	MemoryBytes int64

@@ -64,10 +64,12 @@ type Config struct {
 	// nodes.
 	KeepHistory bool
 
-	// CacheBytes is the size of the block cache. SQLMemoryBytes limits the memory of all queries together. Default: a quarter of
-	// the memory each. The memory is that of the machine, or the limit of the process's control group.
+	// CacheBytes is the size of the row cache and the block cache together. SQLMemoryBytes limits the memory of all queries together.
+	// Default: a quarter of the memory each. The memory is that of the machine, or the limit of the process's control group.
 	CacheBytes     int64
 	SQLMemoryBytes int64
+	// NoRowCache leaves all of CacheBytes to the block cache.
+	NoRowCache bool
 	// TempBytes limits the temporary files of all queries together. They are in the store's folder, or in the system's temporary
 	// folder if the store is in memory. Default: a quarter of the free disk space, but at most 32 GB.
 	TempBytes int64

@@ -290,7 +290,9 @@ func (n *Node) openListeners(context.Context) error {
 // openEngine opens the folder and the engine, and creates the clock.
 func (n *Node) openEngine(context.Context) error {
 	n.folder.fs, n.folder.dir = n.cfg.FS, n.cfg.StoreDir
-	opts := storage.Options{CacheBytes: n.cfg.CacheBytes, MaxOpenFiles: n.descriptors.tables, MaxVersion: n.cfg.MaxVersion, Log: n.log}
+	opts := storage.Options{
+		CacheBytes: n.cfg.CacheBytes, NoRowCache: n.cfg.NoRowCache, MaxOpenFiles: n.descriptors.tables, MaxVersion: n.cfg.MaxVersion, Log: n.log,
+	}
 	switch {
 	case n.folder.fs == nil && n.folder.dir == "":
 		n.folder.fs, n.folder.dir = vfs.NewMem(), "store"

@@ -13,10 +13,9 @@ import (
 // live size, because it is small compared to the machine, and a collection costs the same for any amount of garbage. With ten
 // thousand connections, five times the live size would be too much. So the garbage is limited to headroomBytesMax. Buffers
 // without pointers add nothing to the cost of a collection, so a heap of buffers only grows to bufferHeapBytes. Any heap may
-// grow to twice its live size, as usual.
+// grow to twice its live size, as usual. But the row cache, which can be a fifth of the machine's memory, adds only an eighth.
 const (
 	gcPercentMax     = 400
-	gcPercentMin     = 100
 	headroomBytesMax = 320 << 20
 	bufferHeapBytes  = 240 << 20
 	// gcPercentStep is the minimum change of the percentage, because setting it stops the world for a moment.
@@ -31,7 +30,9 @@ const (
 // The percentage must be adjusted right after each collection, because a statement can fill hundreds of megabytes in a fraction
 // of a second. If the percentage for a small heap still applied to this larger heap, it would grow to five times its size before
 // the next collection.
-func tuneGC(ctx context.Context, memoryLimit int64) {
+//
+// cached returns the size of the row cache, which is part of the heap.
+func tuneGC(ctx context.Context, memoryLimit int64, cached func() int64) {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(memoryLimit)
 	}
@@ -53,7 +54,7 @@ func tuneGC(ctx context.Context, memoryLimit int64) {
 		metrics.Read(samples)
 		roots := samples[2].Value.Uint64() + samples[3].Value.Uint64()
 		live, scanned := samples[0].Value.Uint64()+roots, samples[1].Value.Uint64()+roots
-		if want := gcPercent(live, scanned); want >= percent+gcPercentStep || want <= percent-gcPercentStep {
+		if want := gcPercent(live, scanned, uint64(cached())); max(want-percent, percent-want) >= min(gcPercentStep, percent/5) {
 			percent = want
 			debug.SetGCPercent(percent)
 		}
@@ -100,8 +101,11 @@ func collections(ctx context.Context) <-chan struct{} {
 	return collected
 }
 
-// gcPercent returns the permitted amount of garbage, in percent of the live heap. scannedBytes is the part with pointers.
-func gcPercent(liveBytes, scannedBytes uint64) int {
-	headroom := max(min(scannedBytes*gcPercentMax/100, headroomBytesMax), bufferHeapBytes-min(liveBytes, bufferHeapBytes))
-	return int(min(max(headroom*100/max(liveBytes, 1), gcPercentMin), gcPercentMax))
+// gcPercent returns the permitted amount of garbage, in percent of the live heap. scannedBytes is the part with pointers, and
+// cachedBytes that of the row cache.
+func gcPercent(liveBytes, scannedBytes, cachedBytes uint64) int {
+	cachedBytes = min(cachedBytes, liveBytes)
+	other := liveBytes - cachedBytes
+	headroom := max(min(scannedBytes*gcPercentMax/100, headroomBytesMax), bufferHeapBytes-min(other, bufferHeapBytes), other+cachedBytes/8)
+	return int(min(headroom*100/max(liveBytes, 1), gcPercentMax))
 }

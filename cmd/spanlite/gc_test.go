@@ -13,13 +13,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestGCPercent checks that gcPercent limits the garbage of medium heaps, but always permits as much garbage as live data.
+// TestGCPercent checks that gcPercent limits the garbage of medium heaps, but always permits as much garbage as live data
+// outside of the row cache.
 func TestGCPercent(t *testing.T) {
 	for _, c := range []struct {
-		liveMB, scannedMB uint64
-		want              int
-	}{{0, 0, 400}, {40, 5, 400}, {80, 5, 200}, {80, 80, 400}, {160, 160, 200}, {320, 320, 100}, {5000, 5000, 100}} {
-		require.Equal(t, c.want, gcPercent(c.liveMB<<20, c.scannedMB<<20), "%+v", c)
+		liveMB, scannedMB, cachedMB uint64
+		want                        int
+	}{
+		{0, 0, 0, 400}, {40, 5, 0, 400}, {80, 5, 0, 200}, {80, 80, 0, 400}, {160, 160, 0, 200}, {320, 320, 0, 100}, {5000, 5000, 0, 100},
+		{440, 10, 400, 45}, {8000, 400, 7200, 21},
+	} {
+		require.Equal(t, c.want, gcPercent(c.liveMB<<20, c.scannedMB<<20, c.cachedMB<<20), "%+v", c)
 	}
 }
 
@@ -31,7 +35,7 @@ func TestGCFollowsHeap(t *testing.T) {
 	defer debug.SetGCPercent(percent)
 	ctx, cancel := context.WithCancel(t.Context())
 	var tuner sync.WaitGroup
-	tuner.Go(func() { tuneGC(ctx, math.MaxInt64) })
+	tuner.Go(func() { tuneGC(ctx, math.MaxInt64, func() int64 { return 0 }) })
 	defer tuner.Wait()
 	defer cancel()
 
@@ -43,6 +47,6 @@ func TestGCFollowsHeap(t *testing.T) {
 	require.Eventually(t, func() bool { return current() == gcPercentMax }, time.Minute, time.Millisecond)
 	live := make([]byte, 300<<20)
 	runtime.GC()
-	require.Eventually(t, func() bool { return current() < 2*gcPercentMin }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return current() < 200 }, time.Minute, time.Millisecond)
 	runtime.KeepAlive(live)
 }

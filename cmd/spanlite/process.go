@@ -63,7 +63,7 @@ func runNode(o *startOptions, args []string) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer end()
-	wg.Go(func() { tuneGC(running, server.MemoryLimit()) })
+	wg.Go(func() { tuneGC(running, server.MemoryLimit(), p.rowCacheBytes) })
 	wg.Go(func() { trimAfterCollections(running) })
 	wg.Go(func() { onSignal(running, hangups, p.reload) })
 	wg.Go(func() {
@@ -88,6 +88,16 @@ func runNode(o *startOptions, args []string) error {
 		return errPrinted
 	}
 	return nil
+}
+
+// rowCacheBytes returns the size of the node's row cache, or 0 if there is no node.
+func (p *process) rowCacheBytes() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.node == nil {
+		return 0
+	}
+	return p.node.RowCacheBytes()
 }
 
 // onSignal calls f for each signal, until ctx ends.

@@ -38,10 +38,12 @@ const (
 	// ForgetReplicas reduces the wanted number of replicas when nodes are about to leave, and removes replicas without checking
 	// how many remain.
 	ForgetReplicas Mutation = "forget-replicas"
+	// StaleRows keeps some writes from the row cache.
+	StaleRows Mutation = "stale-rows"
 )
 
 // Mutations has all mutations.
 var Mutations = []Mutation{
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
-	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks,
+	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows,
 }

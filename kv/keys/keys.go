@@ -122,6 +122,30 @@ func IndexPrefix(dst []byte, tableID, indexID uint32) Key {
 	return binary.BigEndian.AppendUint32(TablePrefix(dst, tableID), indexID)
 }
 
+// IndexPrefixLen is the length of the result of IndexPrefix.
+const IndexPrefixLen = 9
+
+// IndexOf returns the span of the index that has the key k. For the engine key of an intent, or a bound of IntentSpan, it returns the
+// span of the intents in that index. ok is false for all other keys.
+func IndexOf(k Key) (index Span, ok bool) {
+	n := IndexPrefixLen
+	if len(k) > 1 && k[0] == regionIntent && k[1] == regionTable {
+		n = 1
+		for range IndexPrefixLen {
+			if n < len(k) && k[n] == 0 {
+				n++ // the escape
+			}
+			n++
+		}
+	} else if len(k) == 0 || k[0] != regionTable {
+		return index, false
+	}
+	if len(k) < n {
+		return index, false
+	}
+	return Span{k[:n:n], PrefixEnd(k[:n])}, true
+}
+
 // Move says where a row has gone.
 type Move byte
 

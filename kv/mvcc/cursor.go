@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/rowcache"
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
@@ -29,6 +30,8 @@ type Cursor struct {
 	r  storage.Reader
 	it *pebble.Iterator
 	o  pebble.IterOptions
+	// cached is r if the cursor reads its row cache, and otherwise nil.
+	cached *storage.Engine
 
 	// Survey sets these fields. bare is a span without intents. vacant lists those parts of bare that have no versions either, in
 	// key order.
@@ -53,7 +56,9 @@ type Cursor struct {
 	resume     []byte
 	covers     []hlc.Timestamp // range tombstones at the current position, newest first
 	intents    []scanIntent
-	intentMem  []byte // keys and values of intents
+	run        rowcache.Run
+	entry      rowcache.Entry // current entry of run
+	intentMem  []byte         // keys and values of intents
 }
 
 var cursors = sync.Pool{New: func() any { return new(Cursor) }}
@@ -87,7 +92,7 @@ func (c *Cursor) Close() error {
 		err = c.closeIterators()
 	}
 	c.r, c.it, c.Committed, c.bare = nil, nil, nil, keys.Span{}
-	c.dead.view = storage.DeadView{}
+	c.cached, c.dead.view = nil, storage.DeadView{}
 	clear(c.vacant)
 	c.vacant = c.vacant[:0]
 	c.bounded, c.rangeKeys, c.ExpectsKeys, c.Filtered = false, false, false, 0
@@ -215,9 +220,6 @@ func (c *Cursor) Get(key keys.Key, o *ReadOptions) (Result, error) {
 	if c.isVacant(key) {
 		return Result{}, nil
 	}
-	if err := c.open(); err != nil {
-		return Result{}, err
-	}
 	if !o.NoIntents && (!o.Inconsistent || o.Txn != nil) {
 		own, skip, err := c.checkIntent(key, o)
 		if err != nil || skip {
@@ -327,6 +329,16 @@ func (c *Cursor) classify(i *Intent, o *ReadOptions) (*IntentWrite, intentAction
 
 // getVersion reads key and ignores intents.
 func (c *Cursor) getVersion(key keys.Key, o *ReadOptions) (Result, error) {
+	switch e, known := c.cachedEntry(key); {
+	case known && e.Key == nil:
+		return Result{}, nil
+	case known && e.TS <= o.TS && !e.Withheld():
+		v, deleted, err := payload(key, e.Value)
+		return Result{Value: v, Found: !deleted, TS: e.TS}, err
+	}
+	if err := c.open(); err != nil {
+		return Result{}, err
+	}
 	c.unbound()
 	c.key = storage.AppendVersion(c.key[:0], key, o.horizon())
 	valid := c.it.SeekPrefixGE(c.key)
@@ -439,6 +451,9 @@ func (c *Cursor) Newest(key keys.Key) (n Newest, err error) {
 	if c.isVacant(key) {
 		return n, nil
 	}
+	if e, known := c.cachedEntry(key); known {
+		return Newest{TS: e.TS, Live: e.Key != nil && !isTombstone(e.Value), HasVersions: e.Key != nil}, nil
+	}
 	if err := c.open(); err != nil {
 		return n, err
 	}
@@ -497,15 +512,12 @@ func NewestInSpan(r storage.Reader, start, end keys.Key, floor hlc.Timestamp) (n
 // version in this interval, or an intent of another transaction at or below the end of the interval. An intent whose transaction
 // is known to have committed counts as a version. id is the refreshing transaction.
 func Refresh(c *Cursor, span keys.Span, from, to hlc.Timestamp, id kv.TxnID, noIntents bool) error {
-	if err := c.open(); err != nil {
-		return err
-	}
 	if span.IsPoint() {
 		return c.refreshPoint(span.Start, from, to, id, noIntents)
 	}
 	if !noIntents {
 		var failed *kv.RefreshFailedError
-		err := c.eachIntent(span.Start, span.End, func(i *Intent, _ int) bool {
+		err := c.eachIntent(span.Start, span.End, false, func(i *Intent, _ int) bool {
 			if c.changed(i, from, to, id) {
 				failed = &kv.RefreshFailedError{Conflict: i.Conflict()}
 			}

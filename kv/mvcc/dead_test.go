@@ -15,22 +15,28 @@ import (
 )
 
 func jobKey(i int) keys.Key {
-	return keys.Key(binary.BigEndian.AppendUint32([]byte("\x10j"), uint32(i)))
+	return keys.Key(binary.BigEndian.AppendUint32(keys.IndexPrefix(nil, 1, 1), uint32(i)))
 }
 
 // firstJob returns the first job that a read at ts sees, or -1, and the number of versions that the read has examined.
 func firstJob(t testing.TB, e *storage.Engine, ts hlc.Timestamp) (job int, passed uint64) {
-	c := NewCursor(e)
+	return firstJobOf(t, NewCursor(e), ts)
+}
+
+// firstJobOf is like firstJob, and closes the cursor. It does not count the versions in the row cache.
+func firstJobOf(t testing.TB, c *Cursor, ts hlc.Timestamp) (job int, passed uint64) {
 	defer func() { require.NoError(t, c.Close()) }()
 	var rows kv.Rows
-	_, err := c.Scan(jobKey(0), keys.Key("\x10k"), &ScanOptions{ReadOptions: ReadOptions{TS: ts, NoIntents: true}, MaxRows: 1}, &rows)
+	_, err := c.Scan(jobKey(0), keys.IndexPrefix(nil, 1, 2), &ScanOptions{ReadOptions: ReadOptions{TS: ts, NoIntents: true}, MaxRows: 1}, &rows)
 	require.NoError(t, err)
-	passed = c.it.Stats().InternalStats.PointCount
+	if c.it != nil {
+		passed = c.it.Stats().InternalStats.PointCount
+	}
 	key, _, _, _, ok := rows.Next(0)
 	if !ok {
 		return -1, passed
 	}
-	return int(binary.BigEndian.Uint32(key[2:])), passed
+	return int(binary.BigEndian.Uint32(key[keys.IndexPrefixLen:])), passed
 }
 
 func writeJobs(t testing.TB, e *storage.Engine, from, to int, ts hlc.Timestamp, value []byte) {
@@ -99,12 +105,29 @@ func TestScanSkipsDeletedKeys(t *testing.T) {
 	first(hlc.Max, n+100, true)
 }
 
+// TestCachedScanFindsDeadSpan checks that scans of the row cache report dead spans, too.
+func TestCachedScanFindsDeadSpan(t *testing.T) {
+	e := testEngine(t)
+	writeJobs(t, e, 0, 1001, 1, []byte("job"))
+	writeJobs(t, e, 0, 1000, 2, nil)
+	for range 3 {
+		job, passed := firstJobOf(t, NewCachedCursor(e), 3)
+		require.Equal(t, 1000, job)
+		require.Zero(t, passed)
+	}
+	_, passed := firstJob(t, e, 3)
+	require.Less(t, passed, uint64(10))
+	job, _ := firstJobOf(t, NewCachedCursor(e), 1)
+	require.Zero(t, job)
+}
+
 // TestScansSeeCommits has several goroutines that insert and delete jobs among deleted ones, while their scans report dead spans.
 // Each scan must see the jobs that were committed before it began.
 func TestScansSeeCommits(t *testing.T) {
 	const workers, n = 4, 300
 	e := testEngine(t)
 	writeJobs(t, e, 0, workers*n, 1, nil)
+	cursor := []func() *Cursor{func() *Cursor { return NewCursor(e) }, func() *Cursor { return NewCachedCursor(e) }}
 	var wg sync.WaitGroup
 	errs := make([]error, workers)
 	for w := range workers {
@@ -114,7 +137,7 @@ func TestScansSeeCommits(t *testing.T) {
 				ts := hlc.Timestamp(2 + 2*i)
 				writeJobs(t, e, job, job+1, ts, []byte("job"))
 				for range 3 {
-					if first, _ := firstJob(t, e, hlc.Max); first < 0 || first > job {
+					if first, _ := firstJobOf(t, cursor[i%2](), hlc.Max); first < 0 || first > job {
 						errs[w] = fmt.Errorf("job %d was committed, and the first one is %d", job, first)
 						return
 					}

@@ -28,6 +28,8 @@
 //	                       (or within the uncertainty interval)
 //	*kv.UncertaintyError   a version in (R, UncertaintyLimit]
 //
+// A cursor from NewCachedCursor first asks the row cache (cached.go), and creates its iterator only if this is not enough.
+//
 // A scan in key order skips spans in which it knows all keys to be deleted (storage.DeadView). So the first job of a queue is
 // found quickly, although the versions of earlier jobs stay until garbage collection.
 //

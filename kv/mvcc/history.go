@@ -145,7 +145,7 @@ func (h *historyScan) searchKeys() (changed []keys.Key, err error) {
 func (h *historyScan) readIntents() error {
 	var undecided []kv.Conflict
 	size := int64(0)
-	err := h.c.eachIntent(h.start, h.end, func(i *Intent, n int) bool {
+	err := h.c.eachIntent(h.start, h.end, false, func(i *Intent, n int) bool {
 		switch w, ts := h.c.committedWrite(i); {
 		case len(i.Writes) == 0:
 		case ts == 0 && h.o.MayCommit(i):

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/rowcache"
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
@@ -390,7 +393,7 @@ func ResolveFull(w *storage.Batch) bool {
 // the span.
 func ResolveIntents(c *Cursor, w *storage.Batch, start, end keys.Key, r *Resolution, limit int, d *Stats) (n int, resume keys.Key, err error) {
 	var run clearRun
-	err = c.eachIntent(start, end, func(i *Intent, size int) bool {
+	err = c.eachIntent(start, end, false, func(i *Intent, size int) bool {
 		if limit > 0 && n == limit || ResolveFull(w) {
 			resume = keys.Clone(i.Key)
 			return false
@@ -506,7 +509,7 @@ func GetIntent(c *Cursor, key keys.Key) (*Intent, error) {
 
 // ScanIntents calls fn for the intents in [start, end) until fn returns false. An intent is valid only during the call.
 func ScanIntents(c *Cursor, start, end keys.Key, fn func(*Intent) bool) error {
-	return c.eachIntent(start, end, func(i *Intent, _ int) bool { return fn(i) })
+	return c.eachIntent(start, end, false, func(i *Intent, _ int) bool { return fn(i) })
 }
 
 // intent returns the intent on key and the size of its engine key and value.
@@ -529,6 +532,9 @@ func (c *Cursor) intent(key keys.Key) (*Intent, int, error) {
 // It usually uses a Get instead of an iterator. The intent of a frequently written row may have been set and deleted thousands of
 // times since the last flush. A Get reads only the newest of these entries, but an iterator steps over all of them.
 func (c *Cursor) lookUpIntent() (v []byte, ok bool, err error) {
+	if e, known := c.cachedEntry(c.key); known && (e.Key == nil || !e.Withheld()) {
+		return e.Value, e.Key != nil, nil
+	}
 	if c.intentIt == nil {
 		c.encoded, ok, err = c.r.Get(c.encoded[:0], c.key)
 		return c.encoded, ok, err
@@ -543,50 +549,44 @@ func (c *Cursor) lookUpIntent() (v []byte, ok bool, err error) {
 
 // eachIntent calls fn for the intents in [start, end) with their sizes, until fn returns false. An intent is valid only during
 // the call. fn may use the cursor's buffers but must not move the cursor.
-func (c *Cursor) eachIntent(start, end keys.Key, fn func(i *Intent, size int) bool) error {
+func (c *Cursor) eachIntent(start, end keys.Key, reverse bool, fn func(i *Intent, size int) bool) (err error) {
+	i, more := new(Intent), true
+	span := c.cachedEntries(keys.IntentSpan(start, end), reverse, func(e *rowcache.Entry) bool {
+		more, err = visitIntent(i, e.Key, e.Value, fn)
+		return more
+	})
+	if !more || isEmpty(span) {
+		return err
+	}
 	if err := c.open(); err != nil {
 		return err
 	}
-	span := keys.IntentSpan(start, end)
 	c.setBounds(span.Start, span.End)
-	var i Intent
-	for valid := c.it.First(); valid; valid = c.it.Next() {
-		if more, err := c.visitIntent(&i, fn); !more || err != nil {
+	first, next := (*pebble.Iterator).First, (*pebble.Iterator).Next
+	if reverse {
+		first, next = (*pebble.Iterator).Last, (*pebble.Iterator).Prev
+	}
+	for valid := first(c.it); valid; valid = next(c.it) {
+		ek := c.it.Key()
+		v, err := c.it.ValueAndErr()
+		if err != nil {
+			return storage.ReadError(err)
+		}
+		if more, err := visitIntent(i, ek[:len(ek)-1], v, fn); !more {
 			return err
 		}
 	}
 	return storage.ReadError(c.it.Error())
 }
 
-// eachIntentReverse is like eachIntent, but in descending order.
-func (c *Cursor) eachIntentReverse(start, end keys.Key, fn func(i *Intent, size int) bool) error {
-	if err := c.open(); err != nil {
-		return err
-	}
-	span := keys.IntentSpan(start, end)
-	c.setBounds(span.Start, span.End)
-	var i Intent
-	for valid := c.it.Last(); valid; valid = c.it.Prev() {
-		if more, err := c.visitIntent(&i, fn); !more || err != nil {
-			return err
-		}
-	}
-	return storage.ReadError(c.it.Error())
-}
-
-// visitIntent decodes the intent at the iterator's position into i and calls fn for it.
-func (c *Cursor) visitIntent(i *Intent, fn func(i *Intent, size int) bool) (more bool, err error) {
-	ek := c.it.Key()
-	key, err := keys.DecodeIntent(i.Key[:0], ek[:len(ek)-1])
+// visitIntent decodes an intent into i and calls fn for it. k is the result of keys.Intent. more is false after an error.
+func visitIntent(i *Intent, k keys.Key, v []byte, fn func(i *Intent, size int) bool) (more bool, err error) {
+	key, err := keys.DecodeIntent(i.Key[:0], k)
 	if err != nil {
 		return false, &storage.CorruptionError{Path: "state engine", Cause: err}
-	}
-	v, err := c.it.ValueAndErr()
-	if err != nil {
-		return false, storage.ReadError(err)
 	}
 	if err := i.decode(key, v); err != nil {
 		return false, err
 	}
-	return fn(i, len(ek)+len(v)), nil
+	return fn(i, len(k)+1+len(v)), nil
 }

@@ -36,7 +36,7 @@ func checkScanKeys(t *testing.T, rng *rand.Rand, e *storage.Engine, m *model, tx
 			want = append(want, row)
 		}
 	}
-	c := NewCursor(e)
+	c := eitherCursor(rng, e)
 	defer func() { require.NoError(t, c.Close()) }()
 	for len(ks) > 0 {
 		var rows kv.Rows

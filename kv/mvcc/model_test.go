@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/rowcache"
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
@@ -142,7 +143,17 @@ func testEngine(t testing.TB) *storage.Engine {
 	return e
 }
 
-func tkey(i int) string { return fmt.Sprintf("\x10k%02d", i) + string([]byte{0, byte(i % 3)})[:i%3] }
+func tkey(i int) string {
+	return fmt.Sprintf("%sk%02d", keys.IndexPrefix(nil, 1, 1), i) + string([]byte{0, byte(i % 3)})[:i%3]
+}
+
+// eitherCursor returns a cursor that may read the row cache.
+func eitherCursor(rng *rand.Rand, e *storage.Engine) *Cursor {
+	if rng.IntN(3) == 0 {
+		return NewCursor(e)
+	}
+	return NewCachedCursor(e)
+}
 
 func TestAgainstModel(t *testing.T) {
 	for seed := range uint64(30) {
@@ -165,7 +176,7 @@ func runModel(t *testing.T, seed uint64, steps int) {
 	withCovers := seed%2 == 0
 
 	commit := func(fn func(c *Cursor, w *storage.Batch)) {
-		c := NewCursor(e)
+		c := eitherCursor(rng, e)
 		w := e.NewBatch()
 		fn(c, w)
 		require.NoError(t, c.Close())
@@ -187,6 +198,8 @@ func runModel(t *testing.T, seed uint64, steps int) {
 			v := modelVersion{ts: now, value: fmt.Sprintf("v%d", now), deleted: rng.IntN(4) == 0}
 			if v.deleted {
 				v.value = ""
+			} else if rng.IntN(30) == 0 {
+				v.value += string(make([]byte, rowcache.ValueBytesMax))
 			}
 			commit(func(c *Cursor, w *storage.Batch) {
 				prev, err := c.Newest(keys.Key(k))
@@ -288,6 +301,7 @@ func runModel(t *testing.T, seed uint64, steps int) {
 			checkReads(t, rng, e, m, txns, now, threshold, nKeys)
 		}
 	}
+	require.Positive(t, e.RowCacheMetrics().Filled)
 	if !withCovers {
 		want, err := ComputeStats(e, keys.Key("\x10"), keys.Key("\x11"))
 		require.NoError(t, err)
@@ -316,7 +330,7 @@ func checkReads(t *testing.T, rng *rand.Rand, e *storage.Engine, m *model, txns 
 	case 4:
 		o.TS = hlc.Max
 	}
-	c := NewCursor(e)
+	c := eitherCursor(rng, e)
 	defer func() { require.NoError(t, c.Close()) }()
 	for range 4 {
 		k := tkey(rng.IntN(nKeys))

@@ -66,25 +66,13 @@ func (c *Cursor) Scan(start, end keys.Key, o *ScanOptions, rows *kv.Rows) (resum
 	if bytes.Compare(start, end) >= 0 {
 		return nil, c.finish(o, rows)
 	}
-	if err := c.open(); err != nil {
-		return nil, err
-	}
 	if !o.NoIntents && (!o.Inconsistent || o.Txn != nil) {
 		if start, end, err = s.collectIntents(start, end); err != nil {
 			return nil, err
 		}
 	}
-	c.setBounds(start, end)
 	s.start, s.end = start, end
-	switch {
-	case o.Changes:
-		err = s.scanChanges()
-	case o.Reverse:
-		err = s.scanReverse()
-	default:
-		err = s.scanForward()
-	}
-	if err != nil {
+	if err := s.scanVersions(); err != nil {
 		return nil, err
 	}
 	if err := c.finish(o, rows); err != nil {
@@ -102,6 +90,26 @@ func (c *Cursor) Scan(start, end keys.Key, o *ScanOptions, rows *kv.Rows) (resum
 		}
 	}
 	return s.resume, nil
+}
+
+// scanVersions reads the scan's span, first from the row cache and then with the iterator.
+func (s *scan) scanVersions() error {
+	if s.c.cached != nil && !s.o.Changes {
+		if done, err := s.scanCached(); done {
+			return err
+		}
+	}
+	if err := s.c.open(); err != nil {
+		return err
+	}
+	s.c.setBounds(s.start, s.end)
+	switch {
+	case s.o.Changes:
+		return s.scanChanges()
+	case s.o.Reverse:
+		return s.scanReverse()
+	}
+	return s.scanForward()
 }
 
 // beginScan returns the state of a new page.
@@ -139,7 +147,7 @@ type scan struct {
 	o       *ScanOptions
 	rows    *kv.Rows
 	horizon hlc.Timestamp
-	// start and end are the bounds of the iterator.
+	// start and end are the bounds of the iterator. The row cache has provided the rest of the span.
 	start, end keys.Key
 
 	// rowLimit and byteLimit are limits for rows.Count and len(rows.Buf). examinedLimit is the number of rows that may still be
@@ -197,23 +205,14 @@ func (s *scan) collectIntents(start, end keys.Key) (keys.Key, keys.Key, error) {
 		s.cut = s.cut || full
 		return !full
 	}
-	if !s.o.Reverse {
-		if err := c.eachIntent(start, end, add); err != nil {
-			return nil, nil, err
-		}
-		if s.cut {
-			end = keys.Next(c.intents[len(c.intents)-1].key)
-		}
-		return start, end, nil
+	if err := c.eachIntent(start, end, s.o.Reverse, add); err != nil || !s.cut {
+		return start, end, err
 	}
-	// In reverse, read the intents from the end.
-	if err := c.eachIntentReverse(start, end, add); err != nil {
-		return nil, nil, err
+	last := c.intents[len(c.intents)-1].key
+	if s.o.Reverse {
+		return last, end, nil
 	}
-	if s.cut {
-		start = c.intents[len(c.intents)-1].key
-	}
-	return start, end, nil
+	return start, keys.Next(last), nil
 }
 
 // scanForward scans the iterator's bounds in ascending order.

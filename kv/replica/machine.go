@@ -70,6 +70,7 @@ func (r *Replica) Apply(entries []raftgroup.Entry) error {
 				r.cfg.RangeID, e.Index, e.Term, a.state.index, a.state.term)
 		}
 		if e.Term > a.state.term {
+			r.appliedTerm.Store(uint64(e.Term))
 			r.newTerm(a.state.term)
 		}
 		if err := a.applyEntry(e, len(entries) == 1); err != nil {

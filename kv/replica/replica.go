@@ -51,6 +51,8 @@ type Replica struct {
 	// leaseTerm is the term of the lease with which the timestamp cache starts. Requests under another lease wait for
 	// LeaseChanged, which sets leaseTerm.
 	leaseTerm atomic.Uint64
+	// appliedTerm is set before the first command or Raft snapshot of a term changes the engine.
+	appliedTerm atomic.Uint64
 
 	// transferring is true while TransferLease waits for or holds all latches. Reads at closed timestamps do not wait for them.
 	transferring atomic.Bool

@@ -146,7 +146,13 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 			err = r.p.Evaluate(ctx, req)
 			switch err {
 			case nil:
-				return r.complete(ctx, req)
+				if write || r.appliedTerm.Load() <= uint64(req.Lease.Term) {
+					return r.complete(ctx, req)
+				}
+				// The commands of the next leaseholder do not wait for latches, so the read may have seen a part of one. For a write,
+				// I9 covers this case.
+				r.unlatch(req)
+				continue
 			case ErrConflict:
 				ok, err = false, nil
 			case ErrWiden:

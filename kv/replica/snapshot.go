@@ -138,6 +138,7 @@ func (r *Replica) ApplySnapshot(meta raftgroup.SnapshotMeta, files []string) err
 		return fmt.Errorf("replica: snapshot of %s was sent to a replica of %s", d.RangeID, r.cfg.RangeID)
 	}
 	defer r.reshape()()
+	r.appliedTerm.Store(uint64(meta.Term))
 	install := func(subsumed []*kv.RangeDescriptor) error { return r.ingestSnapshot(d, files, subsumed) }
 	var err error
 	if f := r.cfg.Hooks.AroundSnapshot; f != nil {

@@ -197,6 +197,7 @@ func (b *Batch) Commit() error {
 	if err := b.e.db.Apply(b.b, pebble.NoSync); err != nil {
 		return fmt.Errorf("storage: commit: %w", err)
 	}
+	b.e.updateRowCache(repr) // first, because scans of the row cache also find dead spans
 	b.e.dead.cut(repr)
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
+
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // IsBulk reports whether the writes of a batch are large enough for NewBulkWrite.
@@ -17,6 +19,7 @@ func (e *Engine) IsBulk(repr []byte) bool { return len(repr) >= e.bulkBytes }
 type BulkWrite struct {
 	e         *Engine
 	repr      []byte
+	span      keys.Span // of the keys in the table
 	path      string
 	deletions []deletion
 }
@@ -36,7 +39,7 @@ func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 		return nil
 	}
 	defer e.stalls.wait()()
-	w := &BulkWrite{e, repr, path, deletions}
+	w := &BulkWrite{e, repr, keys.Span{Start: userKey(first), End: keys.Next(userKey(last))}, path, deletions}
 	if err := e.writeTable(repr, path); err != nil {
 		e.opts.Logger.Errorf("storage: write bulk table: %v", err)
 		w.Discard()
@@ -58,6 +61,7 @@ func (w *BulkWrite) Ingest(rest *Batch) bool {
 		w.Discard()
 		return false
 	}
+	e.dropRows(w.span)
 	e.dead.cut(w.repr)
 	for _, d := range w.deletions {
 		if d.end == nil {

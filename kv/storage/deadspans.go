@@ -65,7 +65,7 @@ func changedSpans(repr []byte) iter.Seq[keys.Span] {
 			if !ok {
 				return
 			}
-			span := keys.Span{Start: ek[:split(ek)-1]}
+			span := keys.Span{Start: userKey(ek)}
 			switch kind {
 			case pebble.InternalKeyKindDelete, pebble.InternalKeyKindRangeDelete:
 				continue

@@ -25,6 +25,10 @@
 // and then by version, newest first. Bloom filters have the prefixes (the unversioned form). Each block and table has the
 // interval of the timestamps in it (TimeFilter).
 //
+// # Row cache
+//
+// CachedEntry and CachedRun read from memory (package rowcache). Each method that changes the engine also reports this to the cache.
+//
 // # Deleted keys
 //
 // The engine remembers where scans have found only deleted keys (DeadView). Commits correct this; see deadspans.go.

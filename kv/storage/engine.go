@@ -17,6 +17,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/rowcache"
 )
 
 // pebbleFormat is the version of Pebble's own files. It is a constant here, so that an upgrade of the library does not change
@@ -41,6 +42,8 @@ type Engine struct {
 	// it is set before a batch with a range tombstone is committed, and never reset while the engine is open.
 	rangeKeys atomic.Bool
 
+	// rows is nil with Options.NoRowCache.
+	rows   *rowcache.Cache
 	dead   deadSpans
 	stalls stalls
 
@@ -60,6 +63,9 @@ func Open(o Options) (*Engine, error) {
 	}
 	e := &Engine{dir: o.Dir, bulkBytes: o.BulkBytes, abandoned: make(chan struct{})}
 	e.opts = e.pebbleOptions(&o)
+	if !o.NoRowCache {
+		e.rows = newRowCache(e.cache, o.CacheBytes)
+	}
 	db, err := pebble.Open(o.Dir, e.opts)
 	if err != nil {
 		e.release()

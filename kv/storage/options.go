@@ -23,9 +23,12 @@ type Options struct {
 	// MaxVersion is the highest format that Open accepts. Default clusterversion.Latest.
 	MaxVersion clusterversion.Version
 
-	// CacheBytes is the maximum size of the block cache. Default 64 MiB. On a machine that only runs one node, use a quarter of
-	// the memory. The cache is outside of Go's heap and grows as it is used. Memtables need additional memory.
+	// CacheBytes is the maximum size of the row cache and the block cache together. Default 64 MiB. On a machine that only runs one
+	// node, use a quarter of the memory. The caches grow as they are used. Only the row cache is in Go's heap. Memtables need
+	// additional memory.
 	CacheBytes int64
+	// NoRowCache leaves all of CacheBytes to the block cache.
+	NoRowCache bool
 	// MemTableBytes is the size of one memtable. Default 64 MiB. There are at most four memtables. They start with 256 KiB and
 	// double.
 	MemTableBytes int64

@@ -211,14 +211,16 @@ func (x *exporter) rangeTombstones(r Reader, start, end []byte) error {
 // Replace ingests tables that Export has written with Clear, so that their contents replace the data in the exported spans. The
 // change is atomic and durable: after a crash, the engine has either the old or the new state.
 //
-// In exciseSpan, Pebble removes whole files, which is cheaper than the range deletions in the tables. So this should be the span
-// with most of the data. No goroutine may read the exported spans before Replace returns.
+// In exciseSpan, Pebble removes whole files, which is cheaper than the range deletions in the tables. It must be the only
+// exported span with the keys of tables. No goroutine may read the exported spans before Replace returns.
 func (e *Engine) Replace(ctx context.Context, paths []string, exciseSpan keys.Span) error {
 	defer e.stalls.wait()()
 	kr := pebble.KeyRange{Start: AppendKey(nil, exciseSpan.Start), End: AppendKey(nil, exciseSpan.End)}
 	if _, err := e.db.IngestAndExcise(ctx, paths, nil, nil, kr); err != nil {
 		return fmt.Errorf("storage: replace: %w", err)
 	}
+	e.dropRows(exciseSpan)
+	e.dropRows(keys.Intents)
 	e.dead.clear()
 	return e.noteRangeKeys()
 }
@@ -230,6 +232,7 @@ func (e *Engine) Ingest(ctx context.Context, paths []string) error {
 	if err := e.db.Ingest(ctx, paths); err != nil {
 		return fmt.Errorf("storage: ingest: %w", err)
 	}
+	e.dropRows(keys.Span{Start: keys.Key{}, End: keys.KeyMax})
 	e.dead.clear()
 	return e.noteRangeKeys()
 }
@@ -241,5 +244,6 @@ func (e *Engine) Excise(ctx context.Context, span keys.Span) error {
 	if err := e.db.Excise(ctx, kr); err != nil {
 		return fmt.Errorf("storage: excise: %w", err)
 	}
+	e.dropRows(span)
 	return nil
 }

@@ -137,4 +137,8 @@ func (l Local) reportEngine(r *report) {
 	r.counter("engine_flushes_total", "Flushes of memtables.", float64(m.Flushes))
 	r.counter("engine_cache_hits_total", "Blocks found in the cache.", float64(m.CacheHits))
 	r.counter("engine_cache_misses_total", "Blocks read from disk.", float64(m.CacheMisses))
+	rows := l.Engine.RowCacheMetrics()
+	r.gauge("row_cache_bytes", "Size of the row cache, in bytes.", float64(rows.Bytes))
+	r.counter("row_cache_fills_total", "Pages read into the row cache.", float64(rows.Filled))
+	r.counter("row_cache_evictions_total", "Pages removed from the row cache for lack of memory.", float64(rows.Evicted))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/mvcc"
+	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
@@ -152,8 +153,12 @@ func (p *Participant) committedAt(i *mvcc.Intent, now hlc.Timestamp) *kv.TxnMeta
 }
 
 // cursor returns a cursor that reads committed intents as versions.
-func (p *Participant) cursor(r storage.Reader) *mvcc.Cursor {
-	c := mvcc.NewCursor(r)
+func (p *Participant) cursor(req *replica.Request, r storage.Reader) (c *mvcc.Cursor) {
+	if e, ok := r.(*storage.Engine); ok && req.Cache != nil { // the request has latches
+		c = mvcc.NewCachedCursor(e)
+	} else {
+		c = mvcc.NewCursor(r)
+	}
 	if p.committed.count.Load() > 0 {
 		now := p.r.Clock().Peek() // read the clock once, because a scan can meet many intents
 		c.Committed = func(i *mvcc.Intent) *kv.TxnMeta { return p.committedAt(i, now) }

@@ -65,7 +65,7 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 	}
 	var err error
 	if end := isOnePhase(b); end != nil {
-		e.c = p.cursor(p.r.Engine())
+		e.c = p.cursor(req, p.r.Engine())
 		if err = e.survey(); err == nil {
 			err = e.onePhase(end)
 		}
@@ -73,9 +73,9 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 		if mixed(b) {
 			// Later operations must see the writes of earlier ones.
 			e.w, e.indexed = req.IndexedWrites(), true
-			e.c = p.cursor(e.w)
+			e.c = p.cursor(req, e.w)
 		} else {
-			e.c = p.cursor(req.Reader())
+			e.c = p.cursor(req, req.Reader())
 			e.together = req.Cache != nil && manyLookups(b)
 			e.c.ExpectsKeys = e.together && req.NoIntents
 			if !e.c.ExpectsKeys {
@@ -247,7 +247,7 @@ func (p *Participant) pointGet(req *replica.Request, o *kv.Op) error {
 		opt.UncertaintyLimit = p.r.Uncertain(req)
 		id = t.ID
 	}
-	c := p.cursor(req.Reader())
+	c := p.cursor(req, req.Reader())
 	res, err := c.Get(o.Key, opt)
 	if err == nil {
 		setValue(o, res)

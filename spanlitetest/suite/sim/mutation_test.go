@@ -39,6 +39,7 @@ var mutants = map[invariant.Mutation]struct {
 	invariant.IgnoreIntents:      {history.Serializable, []Fault{Split, SlowLink}},
 	invariant.ForgetClosed:       {history.ReadCommitted, []Fault{Split}},
 	invariant.IgnoreClosed:       {history.ReadCommitted, []Fault{Isolate, Split}},
+	invariant.StaleRows:          {history.Serializable, []Fault{Split}},
 	invariant.ForgetReplicas:     {history.Serializable, []Fault{Decommission}},
 }
 

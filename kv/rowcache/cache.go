@@ -1,0 +1,249 @@
+package rowcache
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Cache is the row cache of one store. All keys must be below keys.KeyMax.
+type Cache struct {
+	bytesMax int64
+	resized  func(bytes int64)
+	dir      atomic.Pointer[directory]
+	// filling is len(mu.fills).
+	filling atomic.Int32
+	// refusals is the number of misses that still get no Fill.
+	refusals atomic.Int32
+
+	mu struct {
+		sync.Mutex
+		fills []*Fill
+		// hand is the key at which the next eviction begins.
+		hand    keys.Key
+		metrics Metrics
+	}
+}
+
+// Metrics has the figures of a Cache. Hits are not counted, because all readers would contend for the counter.
+type Metrics struct {
+	Bytes   int64 // memory of the pages
+	Filled  int64 // pages read from the engine
+	Evicted int64 // pages removed for lack of memory
+}
+
+// New returns an empty Cache whose pages use at most bytesMax of memory. It calls resized with each new size, one call at a time.
+func New(bytesMax int64, resized func(bytes int64)) *Cache {
+	c := &Cache{bytesMax: bytesMax, resized: resized}
+	c.dir.Store(&directory{newShelf(keys.Span{Start: keys.Key{}, End: keys.KeyMax}, nil)})
+	return c
+}
+
+// Metrics returns the present figures.
+func (c *Cache) Metrics() Metrics {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.metrics
+}
+
+// Get returns the entry of key. known is false if no page contains key. Otherwise, e.Key is nil if the key has no entry.
+func (c *Cache) Get(key keys.Key) (e Entry, known bool) {
+	p := c.dir.Load().candidate(key, at)
+	if p == nil {
+		return e, false
+	}
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	if i, found := p.search(key); found {
+		e = p.slots[i].entry(p.records)
+	} else if bytes.Compare(key, p.span.End) >= 0 {
+		return e, false
+	}
+	return e, p.read()
+}
+
+// read reports whether the page may be read, and notes the use.
+func (p *page) read() bool {
+	if !p.used.Load() {
+		p.used.Store(true)
+	}
+	return !p.retired.Load()
+}
+
+// Read sets r to the first entries of a span that is not empty, or to its last ones if reverse is set. It returns false if no page has
+// them. r.Span may alias span.
+func (c *Cache) Read(span keys.Span, reverse bool, r *Run) bool {
+	key, where := edge(span, reverse)
+	p := c.dir.Load().candidate(key, where)
+	if p == nil || where.reaches(p.span.End, key) {
+		return false
+	}
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	p.copyTo(r, span)
+	return p.read()
+}
+
+// edge returns the place at which a scan of a span begins.
+func edge(span keys.Span, reverse bool) (keys.Key, side) {
+	if reverse {
+		return span.End, below
+	}
+	return span.Start, at
+}
+
+// Put reports a new version of a key, or a new value of a key without versions. An older version than the known one has no effect.
+func (c *Cache) Put(e Entry) {
+	if len(e.Key) > KeyBytesMax {
+		c.Drop(keys.Span{Start: e.Key, End: keys.Next(e.Key)})
+		return
+	}
+	c.apply(&write{Entry: e.stored()})
+}
+
+// Remove reports the removal of a version, or of a key without versions if ts is zero. The older versions must be removed with it.
+func (c *Cache) Remove(key keys.Key, ts hlc.Timestamp) {
+	c.apply(&write{Entry: Entry{Key: key, TS: ts}, removes: true})
+}
+
+// apply passes a write to the fills in progress, and then to its page. In this order, it cannot miss a page that a fill adds meanwhile.
+func (c *Cache) apply(w *write) {
+	if c.filling.Load() > 0 {
+		c.mu.Lock()
+		for _, f := range c.mu.fills {
+			f.noteLocked(w)
+		}
+		c.mu.Unlock()
+	}
+	for {
+		p := c.dir.Load().candidate(w.Key, at)
+		if p == nil || bytes.Compare(w.Key, p.span.End) >= 0 || c.applyToPage(p, w) {
+			return
+		}
+	}
+}
+
+// applyToPage returns false if the page has left the directory, where another one may have replaced it.
+func (c *Cache) applyToPage(p *page, w *write) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.retired.Load() && p.tryApply(w) {
+		return true
+	}
+	var buf [pageEntriesMax + 1]Entry
+	entries := w.applyTo(p.appendEntries(buf[:0]))
+	var halves []*page
+	before := cap(p.records)
+	if size := recordsLen(entries); len(entries) <= pageEntriesMax && size <= pageBytesMax {
+		p.store(entries, max(size/4, min(4*w.recordLen(), pageBytesMax)))
+	} else {
+		halves = paginate(p.span, entries)
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p.retired.Load() {
+		return false
+	}
+	grown := int64(cap(p.records) - before)
+	p.bytes += grown
+	c.mu.metrics.Bytes += grown
+	if halves != nil {
+		for _, h := range halves {
+			h.used.Store(p.used.Load())
+		}
+		c.replaceLocked(p.span, halves)
+	}
+	c.trimLocked()
+	return true
+}
+
+// Drop reports any other change of the keys in a span. It removes the pages that overlap the span.
+func (c *Cache) Drop(span keys.Span) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, f := range c.mu.fills {
+		f.void = f.void || f.Gap.Overlaps(span)
+	}
+	for span.Start != nil {
+		end := c.removeLocked(span.Start, func(p *page) bool { return p.span.Overlaps(span) })
+		span.Start = nil
+		if bytes.Compare(end, span.End) < 0 && !bytes.Equal(end, keys.KeyMax) {
+			span.Start = end
+		}
+	}
+	c.resized(c.mu.metrics.Bytes)
+}
+
+// replaceLocked puts new pages in the place of those that begin in a span. The span must lie within one shelf.
+func (c *Cache) replaceLocked(span keys.Span, added []*page) {
+	d := *c.dir.Load()
+	i := d.find(span.Start, at)
+	pages, from := d[i].find(span.Start, below)
+	to := from
+	for ; to < len(pages) && span.Contains(pages[to].span.Start); to++ {
+		c.retireLocked(pages[to].page)
+	}
+	next := append(make([]listed, 0, len(pages)+len(added)), pages[:from]...)
+	for _, p := range added {
+		next = append(next, listed{head(p.span.Start, d[i].shared), p})
+		c.mu.metrics.Bytes += p.bytes
+	}
+	d = d.with(i, append(next, pages[to:]...))
+	c.dir.Store(&d)
+}
+
+// removeLocked removes the selected pages from the shelf of key. It returns the end of the shelf.
+func (c *Cache) removeLocked(key keys.Key, selects func(*page) bool) (end keys.Key) {
+	d := *c.dir.Load()
+	i := d.find(key, at)
+	end, pages, changed := d[i].span.End, *d[i].pages.Load(), false
+	for _, l := range pages {
+		if selects(l.page) {
+			c.retireLocked(l.page)
+			changed = true
+		}
+	}
+	if changed {
+		d = d.with(i, slices.DeleteFunc(slices.Clone(pages), func(l listed) bool { return l.retired.Load() }))
+		c.dir.Store(&d)
+	}
+	return end
+}
+
+func (c *Cache) retireLocked(p *page) {
+	p.retired.Store(true)
+	c.mu.metrics.Bytes -= p.bytes
+}
+
+// trimLocked evicts pages until the cache is within its budget, and reports its size.
+func (c *Cache) trimLocked() {
+	m := &c.mu.metrics
+	// Evict a little more than necessary, because each round copies a shelf. Readers can set the bits of the few pages of a small cache
+	// faster than the hand clears them, so it ignores the bits after two turns.
+	target := c.bytesMax - min(c.bytesMax/32, shelfPagesMax*pageBytesNew/8)
+	for turns := 0; m.Bytes > c.bytesMax; {
+		from := c.mu.hand
+		c.mu.hand = nil
+		end := c.removeLocked(from, func(p *page) bool {
+			if m.Bytes <= target || bytes.Compare(p.span.Start, from) < 0 || p.used.Swap(false) && turns < 2 {
+				return false
+			}
+			m.Evicted++
+			c.mu.hand = p.span.End
+			return true
+		})
+		if m.Bytes > target {
+			c.mu.hand = end
+		}
+		if bytes.Equal(c.mu.hand, keys.KeyMax) {
+			c.mu.hand = nil
+			turns++
+		}
+	}
+	c.resized(m.Bytes)
+}

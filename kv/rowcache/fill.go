@@ -1,0 +1,137 @@
+package rowcache
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Fill adds pages with entries from the engine. The engine must be read after BeginFill has returned, so the Fill learns of all
+// writes that this read may miss. One goroutine uses a Fill.
+type Fill struct {
+	c *Cache
+	// Gap is the span that the Fill may cover. It has no pages.
+	Gap keys.Span
+	// entries alias records. size includes the withheld values.
+	entries []Entry
+	records []byte
+	size    int
+
+	// writes lists the writes in Gap since BeginFill, whose size is writeBytes. void is set if the list is incomplete. Guarded by
+	// Cache.mu.
+	writes     []write
+	writeBytes int
+	void       bool
+}
+
+const (
+	// fillPagesMax is the maximum number of pages of a Fill. It bounds the work that is done with Cache.mu held.
+	fillPagesMax = 8
+	// fillWriteBytesMax limits the writes that a Fill remembers.
+	fillWriteBytesMax = 256 << 10
+	// refusalsPerPage is the number of misses for each page that a full cache admits. To read a page costs as much as several misses.
+	// So data that does not fit gets only a few percent slower, and the pages that are missed most often still arrive.
+	refusalsPerPage = 64
+)
+
+var fills = sync.Pool{New: func() any { return new(Fill) }}
+
+// BeginFill begins a Fill at the place where Read has failed. The Fill stays within limit. BeginFill returns nil if the caller should
+// not fill the cache now. Otherwise, the caller must call Finish.
+func (c *Cache) BeginFill(span keys.Span, reverse bool, limit keys.Span) *Fill {
+	if c.refusals.Load() > 0 {
+		c.refusals.Add(-1)
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	gap, ok := c.dir.Load().gap(edge(span, reverse))
+	gap = keys.Span{Start: maxKey(gap.Start, limit.Start), End: minKey(gap.End, limit.End)}
+	if !ok || slices.ContainsFunc(c.mu.fills, func(f *Fill) bool { return f.Gap.Overlaps(gap) }) {
+		return nil
+	}
+	f := fills.Get().(*Fill)
+	f.c, f.Gap = c, gap
+	c.mu.fills = append(c.mu.fills, f)
+	c.filling.Add(1)
+	return f
+}
+
+func minKey(a, b keys.Key) keys.Key { return slices.MinFunc([]keys.Key{a, b}, bytes.Compare) }
+func maxKey(a, b keys.Key) keys.Key { return slices.MaxFunc([]keys.Key{a, b}, bytes.Compare) }
+
+// Add appends a copy of the next entry. The keys must ascend, and have at most KeyBytesMax bytes.
+func (f *Fill) Add(e Entry) {
+	f.size += e.recordLen()
+	start := len(f.records)
+	f.records = appendRecord(f.records, e.stored())
+	f.entries = append(f.entries, slot(0).entry(f.records[start:]))
+}
+
+// Has reports whether the entries are enough for this number of pages, or for as many as a Fill may have.
+func (f *Fill) Has(pages int) bool {
+	pages = min(pages, fillPagesMax)
+	return len(f.entries) >= pages*pageEntriesNew || f.size >= pages*pageBytesNew-ValueBytesMax
+}
+
+// Margin is the number of entries before a missed key at which a Fill should begin, and MarginBytes limits their size. The page then
+// has the key in its middle, so that random misses leave few small gaps.
+const (
+	Margin      = pageEntriesNew / 2
+	MarginBytes = pageBytesNew / 4
+)
+
+func (f *Fill) noteLocked(w *write) {
+	if f.void || !f.Gap.Contains(w.Key) {
+		return
+	}
+	f.writeBytes += w.recordLen()
+	f.void = f.writeBytes > fillWriteBytesMax
+	f.writes = append(f.writes, write{Entry{keys.Clone(w.Key), bytes.Clone(w.Value), w.TS}, w.removes})
+}
+
+// Finish ends the Fill, whose entries are all those in span. The span must lie within Gap. If it is empty, the Fill has failed.
+func (f *Fill) Finish(span keys.Span) {
+	c := f.c
+	var pages []*page
+	if bytes.Compare(span.Start, span.End) < 0 {
+		pages = paginate(span, f.entries)
+	}
+	c.mu.Lock()
+	if pages == nil || f.void {
+		c.refusals.Store(refusalsPerPage)
+	} else {
+		f.publishLocked(span, pages)
+	}
+	// Writers must find the Fill until they can find its pages.
+	c.mu.fills = slices.DeleteFunc(c.mu.fills, func(other *Fill) bool { return other == f })
+	c.filling.Add(-1)
+	c.mu.Unlock()
+	clear(f.entries)
+	*f = Fill{entries: f.entries[:0], records: f.records[:0]}
+	fills.Put(f)
+}
+
+// publishLocked adds the pages to the directory, after it has brought them up to date.
+func (f *Fill) publishLocked(span keys.Span, pages []*page) {
+	c, changed := f.c, false
+	for i := range f.writes {
+		if w := &f.writes[i]; span.Contains(w.Key) {
+			f.entries, changed = w.applyTo(f.entries), true
+		}
+	}
+	if changed {
+		pages = paginate(span, f.entries)
+	}
+	for _, p := range pages {
+		p.used.Store(true) // the caller is about to read them
+	}
+	c.replaceLocked(span, pages)
+	c.mu.metrics.Filled += int64(len(pages))
+	if c.mu.metrics.Bytes > c.bytesMax-c.bytesMax/16 {
+		c.refusals.Store(int32(refusalsPerPage * len(pages)))
+	}
+	c.trimLocked()
+}

@@ -1,0 +1,268 @@
+package rowcache
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Entry is the newest version of a key, or the value of a key without versions. The memory of an Entry from the cache never changes.
+type Entry struct {
+	Key   keys.Key
+	Value []byte
+	// TS is the timestamp of the version, or zero.
+	TS hlc.Timestamp
+}
+
+// Withheld reports whether the cache lacks the value, because it is empty or longer than ValueBytesMax.
+func (e *Entry) Withheld() bool { return len(e.Value) == 0 }
+
+// Limits of the entries. A span with a longer key is not cached.
+const (
+	KeyBytesMax   = 4 << 10
+	ValueBytesMax = 4 << 10
+)
+
+// An entry is stored as a record. Integers are little-endian.
+//
+//	+------------+--------------+--------+-----+-------+
+//	| keyLen u16 | valueLen u16 | ts u64 | key | value |
+//	+------------+--------------+--------+-----+-------+
+const recordHeaderLen = 12
+
+// stored returns e without a value that is too long.
+func (e Entry) stored() Entry {
+	if len(e.Value) > ValueBytesMax {
+		e.Value = nil
+	}
+	return e
+}
+
+func (e *Entry) recordLen() int { return recordHeaderLen + len(e.Key) + len(e.Value) }
+
+func appendRecord(dst []byte, e Entry) []byte {
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(e.Key))|uint32(len(e.Value))<<16)
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(e.TS))
+	return append(append(dst, e.Key...), e.Value...)
+}
+
+// slot locates a record. Its upper bits are those of the key's head, and the lower ones are the offset of the record.
+type slot uint64
+
+const (
+	offsetBits = 16
+	offsetMask = 1<<offsetBits - 1
+)
+
+func (s slot) entry(records []byte) Entry {
+	r := records[s&offsetMask:]
+	lens := binary.LittleEndian.Uint32(r)
+	keyEnd := recordHeaderLen + int(lens&0xffff)
+	end := keyEnd + int(lens>>16)
+	return Entry{Key: r[recordHeaderLen:keyEnd:keyEnd], Value: r[keyEnd:end:end], TS: hlc.Timestamp(binary.LittleEndian.Uint64(r[4:]))}
+}
+
+// head returns the eight bytes of key after the first skip ones, padded with zeros. Among keys that share these first bytes, a
+// smaller head means a smaller key. So most steps of a binary search compare numbers and do not load the key.
+func head(key keys.Key, skip int) uint64 {
+	if len(key) >= skip+8 {
+		return binary.BigEndian.Uint64(key[skip:])
+	}
+	var padded [8]byte
+	copy(padded[:], key[min(skip, len(key)):])
+	return binary.BigEndian.Uint64(padded[:])
+}
+
+// sharedLen returns the number of first bytes that all keys in a span have in common.
+func sharedLen(s keys.Span) (n int) {
+	for n < len(s.Start) && n < len(s.End) && s.Start[n] == s.End[n] {
+		n++
+	}
+	return n
+}
+
+// Sizes of a page. A new page has room for further entries. The offsets of its records must fit into offsetBits.
+const (
+	pageEntriesMax = 64
+	pageEntriesNew = 56
+	pageBytesMax   = 16 << 10
+	pageBytesNew   = 12 << 10
+)
+
+// page has the entries of all keys in a span.
+type page struct {
+	mu sync.RWMutex
+	// retired is set before the page leaves the directory. Such a page may miss writes, so it must not be read.
+	retired atomic.Bool
+	// used is the reference bit of the CLOCK algorithm.
+	used atomic.Bool
+	// records has the present entries and those that they have replaced. Its bytes never change, so readers can use them after they
+	// have released mu. Guarded by mu.
+	records []byte
+	// n is the number of entries. Guarded by mu.
+	n int
+	// span and shared, which is sharedLen(span), never change.
+	shared int
+	span   keys.Span
+	// bytes is the memory of the page. Guarded by Cache.mu.
+	bytes int64
+	// slots[:n] are in key order. Guarded by mu.
+	slots [pageEntriesMax]slot
+}
+
+// newPage returns a page with copies of the sorted entries. It has room for spare further bytes of records.
+func newPage(span keys.Span, entries []Entry, spare int) *page {
+	bounds := slices.Concat(span.Start, span.End)
+	p := &page{span: keys.Span{Start: slices.Clip(bounds[:len(span.Start)]), End: bounds[len(span.Start):]}, shared: sharedLen(span)}
+	p.store(entries, spare)
+	p.bytes = int64(unsafe.Sizeof(*p)) + int64(cap(bounds)+cap(p.records))
+	return p
+}
+
+// store replaces the contents of the page. The arguments are as for newPage.
+func (p *page) store(entries []Entry, spare int) {
+	p.records, p.n = slices.Grow([]byte(nil), recordsLen(entries)+spare), len(entries)
+	for i, e := range entries {
+		p.slots[i] = p.appendRecord(e)
+	}
+}
+
+func recordsLen(entries []Entry) (n int) {
+	for i := range entries {
+		n += entries[i].recordLen()
+	}
+	return n
+}
+
+func (p *page) appendRecord(e Entry) slot {
+	s := slot(head(e.Key, p.shared))&^offsetMask | slot(len(p.records))
+	p.records = appendRecord(p.records, e)
+	return s
+}
+
+// search returns the position of key, or the position at which it belongs. If key is outside of the span, found is false and i is
+// meaningless.
+func (p *page) search(key keys.Key) (i int, found bool) {
+	h := slot(head(key, p.shared)) &^ offsetMask
+	for end := p.n; i < end; {
+		mid := int(uint(i+end) >> 1)
+		s := p.slots[mid]
+		less := s < h
+		if s&^offsetMask == h {
+			order := bytes.Compare(s.entry(p.records).Key, key)
+			if order == 0 {
+				return mid, true
+			}
+			less = order < 0
+		}
+		if less {
+			i = mid + 1
+		} else {
+			end = mid
+		}
+	}
+	return i, false
+}
+
+// tryApply applies a write in the span, if the page has room for it.
+func (p *page) tryApply(w *write) bool {
+	i, found := p.search(w.Key)
+	switch {
+	case w.removes:
+		if found && p.slots[i].entry(p.records).TS == w.TS {
+			p.n = len(slices.Delete(p.slots[:p.n], i, i+1))
+		}
+	case found && p.slots[i].entry(p.records).TS > w.TS:
+	case !found && p.n == pageEntriesMax, len(p.records)+w.recordLen() > cap(p.records):
+		return false
+	case found:
+		p.slots[i] = p.appendRecord(w.Entry)
+	default:
+		p.n = len(slices.Insert(p.slots[:p.n], i, p.appendRecord(w.Entry)))
+	}
+	return true
+}
+
+func (p *page) appendEntries(dst []Entry) []Entry {
+	for _, s := range p.slots[:p.n] {
+		dst = append(dst, s.entry(p.records))
+	}
+	return dst
+}
+
+// write is the change of one key.
+type write struct {
+	Entry
+	removes bool
+}
+
+// applyTo is like page.tryApply for a sorted list.
+func (w *write) applyTo(entries []Entry) []Entry {
+	i, found := slices.BinarySearchFunc(entries, w.Key, func(e Entry, key keys.Key) int { return bytes.Compare(e.Key, key) })
+	switch {
+	case w.removes:
+		if found && entries[i].TS == w.TS {
+			return slices.Delete(entries, i, i+1)
+		}
+	case !found:
+		return slices.Insert(entries, i, w.Entry)
+	case entries[i].TS <= w.TS:
+		entries[i] = w.Entry
+	}
+	return entries
+}
+
+// paginate returns pages of about equal sizes that cover a span with these sorted entries.
+func paginate(span keys.Span, entries []Entry) (pages []*page) {
+	for {
+		size := recordsLen(entries)
+		parts := max(ceilDiv(len(entries), pageEntriesNew), ceilDiv(size, pageBytesNew), 1)
+		n, bytesLeft := 0, ceilDiv(size, parts)
+		for ; n < len(entries) && n < pageEntriesNew && bytesLeft > 0; n++ {
+			bytesLeft -= entries[n].recordLen()
+		}
+		if n == len(entries) {
+			return append(pages, newPage(span, entries, 0))
+		}
+		pages = append(pages, newPage(keys.Span{Start: span.Start, End: entries[n].Key}, entries[:n], 0))
+		span.Start, entries = entries[n].Key, entries[n:]
+	}
+}
+
+func ceilDiv(a, b int) int { return (a + b - 1) / b }
+
+// Run has consecutive entries, as one page had them at one moment.
+type Run struct {
+	// Span is the part of the requested span whose entries the Run has.
+	Span    keys.Span
+	records []byte
+	n       int
+	slots   [pageEntriesMax]slot
+}
+
+// Len returns the number of entries.
+func (r *Run) Len() int { return r.n }
+
+// At returns entry i. The entries are in key order.
+func (r *Run) At(i int) Entry { return r.slots[i].entry(r.records) }
+
+// copyTo sets r to the entries in s, which overlaps the page.
+func (p *page) copyTo(r *Run, s keys.Span) {
+	from, to := 0, p.n
+	r.Span, r.records = p.span, p.records
+	if bytes.Compare(s.Start, p.span.Start) > 0 {
+		r.Span.Start = s.Start
+		from, _ = p.search(s.Start)
+	}
+	if bytes.Compare(s.End, p.span.End) < 0 {
+		r.Span.End = s.End
+		to, _ = p.search(s.End)
+	}
+	r.n = copy(r.slots[:], p.slots[from:to])
+}

@@ -1,0 +1,164 @@
+package storage
+
+import (
+	"bytes"
+	"cmp"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/batchrepr"
+
+	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/rowcache"
+)
+
+// The row cache takes its memory from the block cache, in reserveSteps steps. It leaves a quarter for the index blocks and bloom
+// filters, and for the data that it does not have.
+const (
+	reserveSteps  = 256
+	rowCacheSteps = reserveSteps * 3 / 4
+)
+
+// newRowCache returns a row cache that shares cacheBytes with the block cache.
+func newRowCache(blocks *pebble.Cache, cacheBytes int64) *rowcache.Cache {
+	step := max(cacheBytes/reserveSteps, 1)
+	var releases []func()
+	return rowcache.New(step*rowCacheSteps, func(size int64) {
+		for int64(len(releases)) < size/step {
+			releases = append(releases, blocks.Reserve(int(step)))
+		}
+		for int64(len(releases)) > size/step+1 {
+			releases[len(releases)-1]()
+			releases = releases[:len(releases)-1]
+		}
+	})
+}
+
+// CachedEntry returns the newest version of a table's key, or an intent, from the row cache. The results are as for
+// rowcache.Cache.Get. If known is true, no range tombstone covers the key.
+//
+// The row cache shows a commit only when Commit has returned, and may show a part of it before. So the caller must keep commits
+// away from the keys that it reads.
+func (e *Engine) CachedEntry(key keys.Key) (entry rowcache.Entry, known bool) {
+	if e.rows == nil {
+		return entry, false
+	}
+	if entry, known = e.rows.Get(key); !known && e.fill(keys.Span{Start: key}, false, 1) {
+		return e.rows.Get(key)
+	}
+	return entry, known
+}
+
+// CachedRun is like CachedEntry for rowcache.Cache.Read. pages is the number of pages that the caller expects to read.
+func (e *Engine) CachedRun(span keys.Span, reverse bool, pages int, run *rowcache.Run) bool {
+	return e.rows != nil && (e.rows.Read(span, reverse, run) || e.fill(span, reverse, pages) && e.rows.Read(span, reverse, run))
+}
+
+// fill reads pages into the row cache, if the cache admits them. It ignores errors, because the caller then reads the engine itself.
+func (e *Engine) fill(span keys.Span, reverse bool, pages int) bool {
+	index, ok := keys.IndexOf(span.Start)
+	key := span.Start
+	if reverse {
+		key, ok = span.End, ok && bytes.Compare(span.End, index.End) <= 0
+	}
+	if !ok {
+		return false
+	}
+	f := e.rows.BeginFill(span, reverse, index)
+	if f == nil {
+		return false
+	}
+	var read keys.Span
+	defer func() { f.Finish(read) }()
+	o := &pebble.IterOptions{LowerBound: AppendKey(nil, f.Gap.Start), UpperBound: AppendKey(nil, f.Gap.End)}
+	if e.MayHaveRangeTombstones() {
+		o.KeyTypes = pebble.IterKeyTypePointsAndRanges
+	}
+	it, err := e.db.NewIter(o)
+	if err != nil {
+		return false
+	}
+	start, startErr := marginStart(it, key, f.Gap.Start)
+	end, err := readEntries(it, start, f, pages)
+	if cmp.Or(startErr, err, it.Close()) != nil {
+		return false
+	}
+	read = keys.Span{Start: start, End: end}
+	return true
+}
+
+// marginStart returns a key shortly before key, but not before lower. No range tombstone lies in between.
+func marginStart(it *pebble.Iterator, key, lower keys.Key) (keys.Key, error) {
+	if bytes.Equal(key, lower) {
+		return lower, nil
+	}
+	start := keys.Clone(key)
+	n, size := 0, 0
+	for valid := it.SeekLT(AppendKey(nil, key)); valid; valid = it.Prev() {
+		value := it.LazyValue()
+		n, size = n+1, size+len(it.Key())+value.Len()
+		if _, covered := it.HasPointAndRange(); covered || n > rowcache.Margin || size > rowcache.MarginBytes {
+			return start, nil
+		}
+		start = append(start[:0], userKey(it.Key())...)
+	}
+	return lower, it.Error()
+}
+
+// readEntries adds the first entry of each key from start on to f. It returns the key at which it has stopped.
+func readEntries(it *pebble.Iterator, start keys.Key, f *rowcache.Fill, pages int) (end keys.Key, err error) {
+	for valid := it.SeekGE(AppendKey(nil, start)); valid; valid = it.NextPrefix() {
+		key, ts, _, err := DecodeKey(it.Key())
+		if _, covered := it.HasPointAndRange(); err != nil || covered || f.Has(pages) || len(key) > rowcache.KeyBytesMax {
+			return keys.Clone(key), err
+		}
+		value, err := it.ValueAndErr()
+		if err != nil {
+			return nil, err
+		}
+		f.Add(rowcache.Entry{Key: key, Value: value, TS: ts})
+	}
+	return f.Gap.End, it.Error()
+}
+
+// userKey returns an engine key without its sentinel and version.
+func userKey(ek []byte) keys.Key { return ek[:split(ek)-1] }
+
+// updateRowCache passes the writes of a committed batch to the row cache.
+func (e *Engine) updateRowCache(repr []byte) {
+	for r := batchrepr.Read(repr); e.rows != nil; {
+		kind, ek, value, ok, _ := r.Next()
+		if !ok {
+			return
+		}
+		key, ts, _, _ := DecodeKey(ek)
+		switch kind {
+		case pebble.InternalKeyKindSet:
+			if !invariant.Mutated(invariant.StaleRows) || ts%17 != 1 {
+				e.rows.Put(rowcache.Entry{Key: key, Value: value, TS: ts})
+			}
+		case pebble.InternalKeyKindDelete:
+			e.rows.Remove(key, ts)
+		case pebble.InternalKeyKindRangeKeySet, pebble.InternalKeyKindRangeKeyUnset:
+			value, _, _ = takeString(value)
+			fallthrough
+		default:
+			e.rows.Drop(keys.Span{Start: key, End: userKey(value)})
+		}
+	}
+}
+
+// dropRows removes a span from the row cache, after a change that was no commit.
+func (e *Engine) dropRows(span keys.Span) {
+	if e.rows != nil {
+		e.rows.Drop(span)
+	}
+}
+
+// RowCacheMetrics returns the figures of the row cache.
+func (e *Engine) RowCacheMetrics() rowcache.Metrics {
+	if e.rows == nil {
+		return rowcache.Metrics{}
+	}
+	return e.rows.Metrics()
+}
