@@ -216,6 +216,7 @@ func (b *block) statementFailed() {
 			b.state.Txn.KV.Rollback(b.state.Ctx)
 			b.state.Txn.Catalog.Release()
 			b.state.Journal.End()
+			b.state.MayPrecede.Store(false)
 			b.advisory.ReleaseTxn(0)
 		default:
 			sp := &b.state.Txn.Savepoints[n-1]

@@ -186,3 +186,21 @@ func TestDeferrableWaitsForWriters(t *testing.T) {
 		})
 	})
 }
+
+// TestDeferrableAfterFailedWriter checks that a DEFERRABLE reader waits for a failed transaction only if a savepoint can save it.
+func TestDeferrableAfterFailedWriter(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		eachPlacement(t, 0, func(where string, writer, reader, _ *Session) {
+			exec(t, reader, "SET statement_timeout = '2s'") // virtual time
+			for _, test := range []struct{ savepoint, code string }{{"", ""}, {"SAVEPOINT s", "57014"}} {
+				exec(t, writer, "BEGIN ISOLATION LEVEL SERIALIZABLE; DELETE FROM x; "+test.savepoint)
+				_, err := writer.Tag(t.Context(), "SELECT 1/0")
+				require.Equal(t, "22012", SQLState(err), where)
+				_, err = reader.Tag(t.Context(), "BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY DEFERRABLE; TABLE x")
+				require.Equal(t, test.code, SQLState(err), where)
+				exec(t, writer, "ROLLBACK")
+				exec(t, reader, "ROLLBACK")
+			}
+		})
+	})
+}
