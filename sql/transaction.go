@@ -245,7 +245,7 @@ func (b *block) savepoint(name string) error {
 }
 
 func (b *block) pushSavepoint(name string) {
-	t := b.state.EnsureTxn()
+	t := b.state.EnsureTxnWithoutSnapshot()
 	b.state.Txn.Savepoints = append(b.state.Txn.Savepoints, session.Savepoint{
 		Name: name, KV: t.Savepoint(), Settings: b.state.Vars.Mark(), Notices: b.notifications.Mark(), ReadOnly: b.state.Txn.ReadOnly, Deferrable: b.state.Txn.Deferrable,
 		Deferred: b.state.Txn.Deferred.Mark(), Advisory: len(b.advisory.Txn), Journal: b.state.Journal.Mark(),

@@ -74,7 +74,16 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 			}
 		}
 		if err == nil {
-			t.prepared()
+			// The coordinator's work ends here.
+			t.status = statusPrepared
+			t.stopHeartbeat()
+			t.db.cfg.Clock.Update(t.meta.WriteTS)
+			if t.locks.any() {
+				j := cleanup{meta: detachedMeta(&t.meta), unlock: t.locks.spans()}
+				t.locks.forget()
+				t.db.submit(j)
+			}
+			t.unregister()
 			return nil
 		}
 		retry, ok := errors.AsType[*kv.RetryError](err)
@@ -86,19 +95,6 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 		}
 	}
 	return t.failed(&kv.RetryError{Reason: kv.RetryPushed, RetryTS: t.db.cfg.Clock.Now()})
-}
-
-// prepared ends the coordinator's work for a prepared transaction.
-func (t *Txn) prepared() {
-	t.status = statusPrepared
-	t.stopHeartbeat()
-	t.db.cfg.Clock.Update(t.meta.WriteTS)
-	if t.locks.any() {
-		j := cleanup{meta: detachedMeta(&t.meta), unlock: t.locks.spans()}
-		t.locks.forget()
-		t.db.submit(j)
-	}
-	t.unregister()
 }
 
 // keepLocks makes the locks on keys that were not written durable, except those in loose. Afterwards, the transaction has only

@@ -136,8 +136,6 @@ func (db *DB) Begin(opts Options) *Txn {
 	now := opts.AsOf
 	if now.IsZero() {
 		now = db.cfg.Clock.Now()
-	} else {
-		t.opts.ReadOnly = true
 	}
 	t.meta = kv.TxnMeta{
 		ID: db.newID(), StartTS: now, Isolation: opts.Isolation, GatewayNode: db.cfg.Node,
@@ -145,9 +143,16 @@ func (db *DB) Begin(opts Options) *Txn {
 	}
 	t.setReadTS(now)
 	if !opts.AsOf.IsZero() {
-		t.meta.UncertaintyLimit = now
+		t.SetAsOf(now)
 	}
 	return t
+}
+
+// SetAsOf sets Options.AsOf. The transaction may have locks, but it must have neither writes nor reads that matter.
+func (t *Txn) SetAsOf(ts hlc.Timestamp) {
+	t.opts.AsOf, t.opts.ReadOnly = ts, true
+	t.setReadTS(ts)
+	t.meta.UncertaintyLimit = ts
 }
 
 // setReadTS takes a snapshot at a timestamp of this node's clock. Values up to the maximum clock offset above it may have been

@@ -2,7 +2,6 @@ package session
 
 import (
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -60,21 +59,18 @@ func parseIsolation(name string) (ast.Isolation, bool) {
 	return ast.IsolationDefault, false
 }
 
-// safeSnapshot returns the timestamp at which a transaction reads, or 0 for the present. For a SERIALIZABLE READ ONLY DEFERRABLE
-// transaction, it waits until the snapshot is no longer uncertain, so that the transaction cannot fail. As in PostgreSQL, it first waits
-// for the open SERIALIZABLE writers, which could fail if the snapshot read their rows.
-func (s *State) safeSnapshot() hlc.Timestamp {
-	if s.Txn.AsOf != 0 || !s.Txn.Deferrable || !s.Txn.ReadOnly || s.Txn.Isolation != kv.Serializable {
-		return s.Txn.AsOf
+// maybeTakeSafeSnapshot gives a SERIALIZABLE READ ONLY DEFERRABLE transaction a snapshot with which it cannot fail. As in PostgreSQL, it
+// first waits for the open SERIALIZABLE writers, which could fail if the snapshot read their rows. Then it waits until the snapshot is
+// no longer uncertain.
+func (s *State) maybeTakeSafeSnapshot() {
+	if s.Txn.AsOf != 0 || !s.Txn.Deferrable || s.Txn.Isolation != kv.Serializable || !s.staysReadOnly() {
+		return
 	}
-	s.openTxn(0) // in whose name the session waits
 	// The snapshot is right without this wait. So an error, such as a deadlock, only ends it.
 	_ = s.Node.AwaitSerializable(s.SchemaContext(), s.Database)
-	s.DropPast()
 	clock := s.Node.DB.Clock()
 	ts := clock.Now().Add(clock.MaxOffset())
-	if s.WaitUntil(ts) != nil {
-		return 0 // the statement is cancelled
+	if s.WaitUntil(ts) == nil { // otherwise the statement is cancelled
+		s.Txn.KV.SetAsOf(ts)
 	}
-	return ts
 }

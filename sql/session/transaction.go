@@ -73,6 +73,8 @@ type Txn struct {
 	// PortalHasRows means that a portal has read its rows before its first Execute. A restart would leave it with rows of another
 	// transaction.
 	PortalHasRows bool
+	// mayRead means that EnsureTxn has returned KV.
+	mayRead bool
 }
 
 // SnapshotMoves reports whether each statement may take a new snapshot.
@@ -116,13 +118,20 @@ func (s *State) StartModes() {
 	s.Txn.Statements, s.Txn.Queried, s.Txn.CommittedSeparately = 0, false, false
 }
 
-// EnsureTxn opens the underlying transaction if there is none yet.
+// EnsureTxn opens the underlying transaction if there is none yet. In a DEFERRABLE transaction, the first call takes the snapshot.
 func (s *State) EnsureTxn() *txn.Txn {
+	t := s.EnsureTxnWithoutSnapshot()
+	if !s.Txn.mayRead {
+		s.Txn.mayRead = true
+		s.maybeTakeSafeSnapshot()
+	}
+	return t
+}
+
+// EnsureTxnWithoutSnapshot is like EnsureTxn, for a statement that reads no rows and may come before the snapshot, such as LOCK TABLE.
+func (s *State) EnsureTxnWithoutSnapshot() *txn.Txn {
 	if s.Txn.KV == nil {
-		if s.Txn.Block == BlockNone {
-			s.StartModes()
-		}
-		s.openTxn(s.safeSnapshot())
+		s.openTxn()
 	}
 	// SET may have changed the timeout since the last statement.
 	s.Txn.Catalog.Locks.Timeout = s.Vars.Timeouts.Lock
@@ -130,13 +139,16 @@ func (s *State) EnsureTxn() *txn.Txn {
 	return s.Txn.KV
 }
 
-// openTxn opens the underlying transaction. It reads at asOf, unless that is 0.
-func (s *State) openTxn(asOf hlc.Timestamp) {
+func (s *State) openTxn() {
+	if s.Txn.Block == BlockNone {
+		s.StartModes()
+	}
+	s.Txn.mayRead = false
 	s.Txn.KV = s.Node.DB.Begin(txn.Options{
 		Isolation:  s.Txn.Isolation,
 		Name:       s.Vars.ApplicationName,
 		Session:    s.ID,
-		AsOf:       asOf,
+		AsOf:       s.Txn.AsOf,
 		AnyReplica: s.Txn.AnyReplica,
 		Reserve:    s.reserveWrites,
 	})

@@ -13,7 +13,7 @@ func (u *Runner) LockTables(st *ast.Lock) error {
 	if !u.State.Txn.InBlock() {
 		return sqlstate.New(sqlstate.NoActiveSQLTransaction, "LOCK TABLE can only be used in transaction blocks")
 	}
-	u.State.EnsureTxn()
+	u.State.EnsureTxnWithoutSnapshot()
 	level, err := change.LevelNamed(st.Mode)
 	if err != nil {
 		return err

@@ -204,3 +204,42 @@ func TestDeferrableAfterFailedWriter(t *testing.T) {
 		})
 	})
 }
+
+// TestDeferrableSnapshotFollowsLock checks that LOCK TABLE and SAVEPOINT neither wait for writers nor take the snapshot.
+func TestDeferrableSnapshotFollowsLock(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		eachPlacement(t, 0, func(where string, writer, reader, other *Session) {
+			for _, first := range []string{"LOCK x IN ACCESS SHARE MODE", "LOCK o", "SAVEPOINT s"} {
+				exec(t, other, "DELETE FROM x")
+				exec(t, writer, "BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO x VALUES (1)")
+				waits, outcome := begun(t, reader, "BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY DEFERRABLE; "+first)
+				require.False(t, waits, "%s: %s", where, first)
+				require.Contains(t, []string{"LOCK TABLE", "SAVEPOINT"}, outcome(), where)
+				exec(t, other, "INSERT INTO x VALUES (2)")
+				_, outcome = begun(t, reader, "TABLE x")
+				time.Sleep(2 * time.Second) // virtual time, longer than the wait for the clocks
+				exec(t, writer, "COMMIT")
+				require.Equal(t, "SELECT 2", outcome(), "%s: %s", where, first)
+				exec(t, other, "INSERT INTO x VALUES (3)")
+				require.Len(t, exec(t, reader, "TABLE x"), 2, "%s: %s", where, first)
+				exec(t, reader, "COMMIT")
+			}
+		})
+	})
+}
+
+// TestDeferrableHoldsUpWriter lets a DEFERRABLE reader wait for a writer that waits for the reader's lock. Both must end.
+func TestDeferrableHoldsUpWriter(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		eachPlacement(t, 0, func(where string, writer, reader, _ *Session) {
+			exec(t, writer, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM x")
+			exec(t, reader, "BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY DEFERRABLE; LOCK o")
+			waits, outcome := begun(t, writer, "DELETE FROM o")
+			require.True(t, waits, where)
+			_, read := begun(t, reader, "TABLE o; COMMIT")
+			require.Contains(t, []string{"DELETE 0", "40P01"}, outcome(), where)
+			exec(t, writer, "ROLLBACK")
+			require.Equal(t, "COMMIT", read(), where)
+		})
+	})
+}
