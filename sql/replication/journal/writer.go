@@ -315,7 +315,8 @@ func (w *Writer) append(ctx context.Context, kind Kind, number uint32, fields ..
 // firstChunkBytes is the initial capacity of a chunk.
 const firstChunkBytes = 256
 
-// write appends bytes. A full chunk stays in memory until more bytes follow. adds is for Mark.adds.
+// write appends bytes. A full chunk stays in memory until more bytes follow. adds says that the bytes belong to a new
+// row or to a message.
 func (w *Writer) write(ctx context.Context, adds bool, data []byte) error {
 	for len(data) > 0 {
 		if len(w.at.chunk) == chunkBytes {

@@ -114,8 +114,9 @@ type Stream struct {
 	// length is the length with which the next window is tried first.
 	length  time.Duration
 	foreign foreignWrites
-	// Next reads up to target before it waits again. This wait does not begin before the time rested.
+	// target is the timestamp up to which Next reads before it waits again.
 	target hlc.Timestamp
+	// rested is the earliest time at which the next wait may begin.
 	rested time.Time
 }
 

@@ -304,8 +304,9 @@ func (e *Node) DrainWriters(ctx context.Context, table catalog.ID, lockTimeout t
 }
 
 // AwaitEnforcement waits until all writers enforce the constraints of a table. ref is the table that a foreign key references, or 0.
-// Only an online change adds a constraint without a lock, so that the writers of earlier versions do not know it. Its job exists until
-// the constraint is valid or removed.
+//
+// Only an online ADD CONSTRAINT takes no lock, and so leaves writers that do not know the constraint. Its job exists until the constraint
+// is valid or removed. The flag job.Drop distinguishes this job from that of VALIDATE CONSTRAINT.
 func (e *Node) AwaitEnforcement(ctx context.Context, table, ref catalog.ID, lockTimeout time.Duration) error {
 	jobs, err := e.Queue.SchemaChanges(ctx)
 	adds := func(j *job.Job) bool { return j.Kind == job.Constraint && j.Table == table && j.Flags&job.Drop != 0 }
