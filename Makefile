@@ -80,9 +80,9 @@ sim:              ## simulated clusters that a seed reproduces: SIM_RUNS seeds f
 mutations:        ## builds that lack one protection each: the checkers must notice
 	$(SEEDED_TEST) -tags seeded,mutation -run 'TestSameCourse|TestMutations/$(MUTATIONS)' ./spanlitetest/suite/sim ./spanlitetest/suite/sim/interleave
 
-bench: $(if $(SPANLITE),,build) ## Spanlite and PostgreSQL in turn, on the lines that match LINES (docs/benchmarks.md)
+bench: $(if $(SPANLITE),,build) ## Spanlite and PostgreSQL 18 in turn, on the lines that match LINES (docs/benchmarks.md)
 	@$(GO) build -o bin/bench ./cmd/bench
-	@bin/bench -spanlite '$(or $(SPANLITE),bin/spanlite)' -lines '$(value LINES)' $(BENCHFLAGS)
+	@postgres=$$(./testdata/bench/postgres.sh) && bin/bench -postgres "$$postgres" -spanlite '$(or $(SPANLITE),bin/spanlite)' -lines '$(value LINES)' $(BENCHFLAGS)
 
 clients:          ## drivers, ORMs and tools of other languages against a node (those that are installed)
 	@if command -v npm >/dev/null; then for d in node prisma liquibase; do [ -d testdata/clients/$$d/node_modules ] || npm install --prefix testdata/clients/$$d --no-audit --no-fund; done; fi

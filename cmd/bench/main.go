@@ -1,19 +1,20 @@
-// Bench compares the speed of Spanlite with that of PostgreSQL 15 on this machine, and prints a table in Markdown. `make bench`
+// Bench compares the speed of Spanlite with that of PostgreSQL on this machine, and prints a table in Markdown. `make bench`
 // runs it, and docs/benchmarks.md explains the method and the lines.
 //
 // A suite starts new servers and loads their data. Each of its trials runs for some rounds, on both systems in turn. A trial
 // takes samples, and each line of the table shows the medians of the samples with one name.
 //
-//	system.go      the processes of Spanlite and PostgreSQL
-//	run.go         suites, trials and turns
-//	report.go      the table
-//	cpu.go         processor time and profiles
-//	clients.go     the lines of pgbench, YCSB and TPC-C
-//	load.go        the lines that load and change many rows
-//	tpch.go        the lines of TPC-H
-//	migrations.go  the line of schema changes
-//	textsearch.go  the lines of full-text search
-//	vectors.go     the lines of vector search
+//	system.go        the processes of Spanlite and PostgreSQL
+//	run.go           suites, trials and turns
+//	report.go        the table
+//	cpu.go           processor time and profiles
+//	applications.go  the lines of the applications
+//	clients.go       the lines of pgbench, YCSB and TPC-C
+//	load.go          the lines that load and change many rows
+//	tpch.go          the lines of TPC-H
+//	migrations.go    the line of schema changes
+//	textsearch.go    the lines of full-text search
+//	vectors.go       the lines of vector search
 package main
 
 import (
@@ -56,8 +57,9 @@ func (c *config) scaled(n int) int { return max(1, int(float64(n)*c.size)) }
 // suites returns all suites in the order of the table.
 func (c *config) suites() []suite {
 	return slices.Concat(
+		c.applicationSuites(),
 		c.loadSuites(),
-		[]suite{c.migrationSuite(), c.pgbenchSuite(), c.ycsbSuite(), c.tpccSuite(), c.tpchSuite(), c.clusterPgbenchSuite(), c.pinnedSuite(), c.clusterYCSBSuite()},
+		[]suite{c.migrationSuite(), c.pgbenchSuite(), c.ycsbSuite(), c.tpchSuite(), c.clusterPgbenchSuite(), c.pinnedSuite(), c.clusterYCSBSuite()},
 		c.searchSuites(),
 		c.vectorSuites(),
 		c.sustainedSuites(),

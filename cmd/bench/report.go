@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -84,6 +85,31 @@ func median(samples []sample, of func(sample) float64) float64 {
 	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
+// ratio compares the medians of the rounds.
+func (l line) ratio(other, ours []sample) float64 {
+	return l.metric.ratio(median(other, l.metric.of), median(ours, l.metric.of))
+}
+
+// verdict returns the cell with the goal.
+func (l line) verdict(ratio float64) string {
+	switch {
+	case l.goal == 0:
+		return ""
+	case ratio < l.goal:
+		return fmt.Sprintf("%.2f missed", l.goal)
+	}
+	return fmt.Sprintf("%.2f", l.goal)
+}
+
+// meanCells returns the row with the geometric mean of ratios.
+func (l line) meanCells(ratios []float64) []string {
+	mean := 1.0
+	for _, r := range ratios {
+		mean *= math.Pow(r, 1/float64(len(ratios)))
+	}
+	return []string{l.name, "", "", fmt.Sprintf("%.2f", mean), "", l.verdict(mean), "", "", ""}
+}
+
 // cells returns the row of a line. other and ours have a sample for each round.
 func (l line) cells(other, ours []sample) []string {
 	m := l.metric
@@ -91,13 +117,7 @@ func (l line) cells(other, ours []sample) []string {
 	for i := range ours {
 		ratios = append(ratios, m.ratio(m.of(other[i]), m.of(ours[i])))
 	}
-	ratio, goal := m.ratio(median(other, m.of), median(ours, m.of)), ""
-	if l.goal > 0 {
-		goal = fmt.Sprintf("%.2f", l.goal)
-		if ratio < l.goal {
-			goal += " missed"
-		}
-	}
+	ratio := l.ratio(other, ours)
 	both := func(of func(sample) float64) string {
 		if median(ours, of) <= 0 {
 			return ""
@@ -106,7 +126,7 @@ func (l line) cells(other, ours []sample) []string {
 	}
 	return []string{
 		l.name, m.format(median(other, m.of)), m.format(median(ours, m.of)),
-		fmt.Sprintf("%.2f", ratio), fmt.Sprintf("%.2f-%.2f", slices.Min(ratios), slices.Max(ratios)), goal,
+		fmt.Sprintf("%.2f", ratio), fmt.Sprintf("%.2f-%.2f", slices.Min(ratios), slices.Max(ratios)), l.verdict(ratio),
 		both(percentile(50)), both(percentile(99)), both(cpuPerOperation),
 	}
 }
@@ -133,7 +153,7 @@ func formatSeconds(s float64) string {
 }
 
 // columnWidths are fixed, so that each row can be printed as soon as it is measured.
-var columnWidths = []int{24, 10, 10, 5, 9, 11, 17, 17, 17}
+var columnWidths = []int{28, 10, 10, 5, 9, 11, 17, 17, 17}
 
 func printRow(out io.Writer, cells []string) error {
 	row := "|"
@@ -150,6 +170,9 @@ func printNames(out io.Writer, suites []suite) {
 			for _, l := range t.lines {
 				fmt.Fprintln(out, l.name)
 			}
+		}
+		if s.mean.name != "" {
+			fmt.Fprintln(out, s.mean.name)
 		}
 	}
 }

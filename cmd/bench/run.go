@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,13 +21,18 @@ type suite struct {
 	zones   bool                                 // node n of Spanlite has the locality zone=zn
 	prepare func(context.Context, *system) error // loads the data, if not nil
 	trials  []trial
+	// cache is the size of PostgreSQL's shared buffers and of Spanlite's cache. Default cacheSize.
+	cache string
+	// mean, if it has a name, is a further line with the geometric mean of all ratios. It needs all trials.
+	mean line
 }
 
 // trial is the work of one turn. It takes the samples for its lines.
 type trial struct {
-	lines []line
-	once  bool // the trial has only one round
-	run   func(context.Context, *turn) error
+	lines  []line
+	once   bool // the trial has only one round
+	warmUp bool // each system first gets a turn that does not count
+	run    func(context.Context, *turn) error
 }
 
 // line is a row of the table.
@@ -42,9 +48,16 @@ func selected(suites []suite, pattern *regexp.Regexp) []suite {
 		s := &suites[i]
 		for j := range s.trials {
 			t := &s.trials[j]
+			if s.mean.name != "" && pattern.MatchString(s.mean.name) {
+				continue
+			}
 			t.lines = slices.DeleteFunc(t.lines, func(l line) bool { return !pattern.MatchString(l.name) })
 		}
+		all := len(s.trials)
 		s.trials = slices.DeleteFunc(s.trials, func(t trial) bool { return len(t.lines) == 0 })
+		if len(s.trials) < all {
+			s.mean = line{}
+		}
 	}
 	return slices.DeleteFunc(suites, func(s suite) bool { return len(s.trials) == 0 })
 }
@@ -130,16 +143,36 @@ func (c *config) runSuite(ctx context.Context, s suite, out io.Writer) (err erro
 		}
 		fmt.Fprintf(c.progress, "%s is ready after %s\n", sys.name, formatSeconds(time.Since(start).Seconds()))
 	}
+	var ratios []float64
 	for _, t := range s.trials {
-		if err := c.runTrial(ctx, t, [2]*system{other, ours}, out); err != nil {
+		samples, err := c.runTrial(ctx, t, [2]*system{other, ours})
+		if err != nil {
 			return fmt.Errorf("%s: %w", t.lines[0].name, err)
 		}
+		for _, l := range t.lines {
+			ratios = append(ratios, l.ratio(samples[0][l.name], samples[1][l.name]))
+			if err := printRow(out, c.withGoal(l).cells(samples[0][l.name], samples[1][l.name])); err != nil {
+				return err
+			}
+		}
 	}
-	return nil
+	if s.mean.name == "" {
+		return nil
+	}
+	return printRow(out, c.withGoal(s.mean).meanCells(ratios))
+}
+
+// withGoal removes the goal of a line if it does not apply, because the goals are relative to PostgreSQL.
+func (c *config) withGoal(l line) line {
+	if c.against != "" && l.metric != retention {
+		l.goal = 0
+	}
+	return l
 }
 
 // setUp starts the servers of a system and loads the data of a suite.
 func (c *config) setUp(ctx context.Context, s suite, sys *system, ours bool) (err error) {
+	sys.cache = cmp.Or(s.cache, cacheSize)
 	switch {
 	case ours:
 		var httpAddrs []string
@@ -167,31 +200,29 @@ func (c *config) setUp(ctx context.Context, s suite, sys *system, ours bool) (er
 	return nil
 }
 
-func (c *config) runTrial(ctx context.Context, t trial, systems [2]*system, out io.Writer) error {
+// runTrial returns the samples of both systems, by the names of their lines.
+func (c *config) runTrial(ctx context.Context, t trial, systems [2]*system) (samples [2]map[string][]sample, err error) {
 	rounds := c.rounds
 	if t.once {
 		rounds = 1
 	}
-	samples := [2]map[string][]sample{{}, {}}
+	if t.warmUp {
+		rounds++
+	}
+	samples = [2]map[string][]sample{{}, {}}
 	for round := range rounds {
 		for i, sys := range systems {
 			turn := &turn{system: sys, config: c, lines: t.lines, round: round, samples: map[string]sample{}}
 			if err := t.run(ctx, turn); err != nil {
-				return sys.explain(err)
+				return samples, sys.explain(err)
 			}
 			for name, s := range turn.samples {
-				samples[i][name] = append(samples[i][name], s)
+				if round > 0 || !t.warmUp {
+					samples[i][name] = append(samples[i][name], s)
+				}
 			}
 			sys.settle(ctx)
 		}
 	}
-	for _, l := range t.lines {
-		if c.against != "" && l.metric != retention {
-			l.goal = 0 // the goals are relative to PostgreSQL
-		}
-		if err := printRow(out, l.cells(samples[0][l.name], samples[1][l.name])); err != nil {
-			return err
-		}
-	}
-	return nil
+	return samples, nil
 }

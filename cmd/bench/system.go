@@ -18,7 +18,7 @@ import (
 	"github.com/spanlite/spanlite/spanlitetest/suite/difftest"
 )
 
-// cacheSize is the size of PostgreSQL's shared buffers and of Spanlite's block cache. The data of each suite fits into it.
+// cacheSize is the size of PostgreSQL's shared buffers and of Spanlite's cache, unless a suite has its own. The data fits into it.
 const cacheSize = "2GB"
 
 // postgresSettings are the settings that differ from PostgreSQL's defaults. docs/benchmarks.md gives the reasons.
@@ -34,6 +34,7 @@ type system struct {
 	name       string
 	isPostgres bool
 	dir        string
+	cache      string
 	processes  []*exec.Cmd
 	addrs      []string // where clients connect: each node of Spanlite, or the primary of PostgreSQL
 	httpAddrs  []string // of the nodes whose profiles are wanted
@@ -99,7 +100,7 @@ func (s *system) startSpanlite(ctx context.Context, program string, nodes int, z
 	listen, httpAddrs := addrs[:nodes], addrs[nodes:2*nodes]
 	s.addrs = addrs[2*nodes:]
 	for i := range nodes {
-		args := []string{"start", "--store=" + filepath.Join(s.dir, strconv.Itoa(i+1)), "--cache=" + cacheSize,
+		args := []string{"start", "--store=" + filepath.Join(s.dir, strconv.Itoa(i+1)), "--cache=" + s.cache,
 			"--listen-addr=" + listen[i], "--sql-addr=" + s.addrs[i], "--http-addr=" + httpAddrs[i]}
 		if nodes > 1 {
 			args = append(args, "--join="+strings.Join(listen, ","))
@@ -145,6 +146,7 @@ func (s *system) startPostgres(ctx context.Context, bin string, nodes int) error
 		for _, setting := range postgresSettings {
 			args = append(args, "-c", setting)
 		}
+		args = append(args, "-c", "shared_buffers="+s.cache)
 		create := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "root", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync")
 		if i > 0 {
 			create = exec.CommandContext(ctx, filepath.Join(bin, "pg_basebackup"), "-D", data, "-R", "-c", "fast", "--no-sync", "-d", url(addrs[0], "postgres"))
