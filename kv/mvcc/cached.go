@@ -31,7 +31,14 @@ func (c *Cursor) cachedEntry(key keys.Key) (e rowcache.Entry, known bool) {
 // fn returns false. It returns the part of the span that remains, which may alias the cache.
 func (c *Cursor) cachedEntries(span keys.Span, reverse bool, fn func(e *rowcache.Entry) bool) (rest keys.Span) {
 	run := &c.run
-	for pages := 1; c.cached != nil && !isEmpty(span) && c.cached.CachedRun(span, reverse, pages, run); pages++ {
+	// The longer a scan runs, the more pages it reads at once. But a span with many intents is not worth caching.
+	intents := keys.Intents.Contains(span.Start)
+	for pages := 1; c.cached != nil && !isEmpty(span) && c.cached.CachedRun(span, reverse, pages, run); {
+		if intents {
+			pages = 0
+		} else {
+			pages++
+		}
 		for i := range run.Len() {
 			if reverse {
 				i = run.Len() - 1 - i

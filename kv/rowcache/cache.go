@@ -50,6 +50,9 @@ func (c *Cache) Metrics() Metrics {
 	return c.mu.metrics
 }
 
+// HalfEmpty reports whether the pages use less than half of their budget.
+func (c *Cache) HalfEmpty() bool { return c.Metrics().Bytes < c.bytesMax/2 }
+
 // Get returns the entry of key. known is false if no page contains key. Otherwise, e.Key is nil if the key has no entry.
 func (c *Cache) Get(key keys.Key) (e Entry, known bool) {
 	p := c.dir.Load().candidate(key, at)

@@ -62,12 +62,13 @@ func (c *Cache) BeginFill(span keys.Span, reverse bool, limit keys.Span) *Fill {
 func minKey(a, b keys.Key) keys.Key { return slices.MinFunc([]keys.Key{a, b}, bytes.Compare) }
 func maxKey(a, b keys.Key) keys.Key { return slices.MaxFunc([]keys.Key{a, b}, bytes.Compare) }
 
-// Add appends a copy of the next entry. The keys must ascend, and have at most KeyBytesMax bytes.
-func (f *Fill) Add(e Entry) {
+// Add appends a copy of the next entry. The keys must ascend, and have at most KeyBytesMax bytes. It returns the copy of the key.
+func (f *Fill) Add(e Entry) keys.Key {
 	f.size += e.recordLen()
 	start := len(f.records)
 	f.records = appendRecord(f.records, e.stored())
 	f.entries = append(f.entries, slot(0).entry(f.records[start:]))
+	return f.entries[len(f.entries)-1].Key
 }
 
 // Has reports whether the entries are enough for this number of pages, or for as many as a Fill may have.

@@ -35,11 +35,15 @@ func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 		return nil
 	}
 	first, last, deletions, ok := ascendingSets(repr)
-	if !ok || !e.emptyBetween(first, last) {
+	if !ok {
+		return nil
+	}
+	span := keys.Span{Start: userKey(first), End: keys.Next(userKey(last))}
+	if !e.isEmpty(span) {
 		return nil
 	}
 	defer e.stalls.wait()()
-	w := &BulkWrite{e, repr, keys.Span{Start: userKey(first), End: keys.Next(userKey(last))}, path, deletions}
+	w := &BulkWrite{e, repr, span, path, deletions}
 	if err := e.writeTable(repr, path); err != nil {
 		e.opts.Logger.Errorf("storage: write bulk table: %v", err)
 		w.Discard()
@@ -49,19 +53,24 @@ func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 }
 
 // Ingest adds the table to the engine, and the deletions of the batch to rest. If this fails, it returns false and changes
-// nothing.
+// nothing. No other goroutine may write the table's span meanwhile.
 //
 // Unlike the writes of Commit, the table is durable at once. So after a crash, it can be present although earlier commits and
 // the deletions are lost.
 func (w *BulkWrite) Ingest(rest *Batch) bool {
 	e := w.e
 	defer e.stalls.wait()()
+	// Other commands of the range may have been applied since NewBulkWrite, but none is applied now.
+	alone := e.rows != nil && e.rows.HalfEmpty() && e.isEmpty(w.span)
 	if err := e.db.Ingest(context.Background(), []string{w.path}); err != nil {
 		e.opts.Logger.Errorf("storage: ingest bulk table: %v", err)
 		w.Discard()
 		return false
 	}
 	e.dropRows(w.span)
+	if alone {
+		e.cacheIngested(w.repr)
+	}
 	e.dead.cut(w.repr)
 	for _, d := range w.deletions {
 		if d.end == nil {
@@ -128,10 +137,10 @@ func ascendingSets(repr []byte) (first, last []byte, deletions []deletion, ok bo
 	}
 }
 
-// emptyBetween reports whether the engine has nothing from first to last, which are engine keys.
-func (e *Engine) emptyBetween(first, last []byte) bool {
+// isEmpty reports whether the engine has nothing in a span.
+func (e *Engine) isEmpty(span keys.Span) bool {
 	it, err := e.db.NewIter(&pebble.IterOptions{
-		LowerBound: first[:split(first)], UpperBound: Comparer.ImmediateSuccessor(nil, last[:split(last)]),
+		LowerBound: AppendKey(nil, span.Start), UpperBound: AppendKey(nil, span.End),
 		KeyTypes: pebble.IterKeyTypePointsAndRanges,
 	})
 	if err != nil {

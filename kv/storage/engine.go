@@ -182,10 +182,10 @@ func (e *Engine) pebbleOptions(o *Options) *pebble.Options {
 		MemTableSize:       uint64(o.MemTableBytes),
 		// Commits wait when this number of memtables exists.
 		MemTableStopWritesThreshold: 4,
-		// A point read costs more with each sublevel of level 0, and a read amplification of 4 doubles its cost. So compact
-		// early. L0StopWritesThreshold is low as well, because kv/store reduces the load long before it is reached
+		// A point read that misses the row cache costs more with each sublevel of level 0, and each compaction rewrites the level
+		// below. This threshold compacts two sublevels together. L0StopWritesThreshold is low, because kv/store reduces the load long before it is reached
 		// (Metrics().L0Sublevels).
-		L0CompactionThreshold:     2,
+		L0CompactionThreshold:     4,
 		L0CompactionFileThreshold: 500,
 		L0StopWritesThreshold:     24,
 		LBaseMaxBytes:             64 << 20,

@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"cmp"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
@@ -49,7 +50,7 @@ func (e *Engine) CachedEntry(key keys.Key) (entry rowcache.Entry, known bool) {
 	return entry, known
 }
 
-// CachedRun is like CachedEntry for rowcache.Cache.Read. pages is the number of pages that the caller expects to read.
+// CachedRun is like CachedEntry for rowcache.Cache.Read. A miss reads this number of pages, which may be 0.
 func (e *Engine) CachedRun(span keys.Span, reverse bool, pages int, run *rowcache.Run) bool {
 	return e.rows != nil && (e.rows.Read(span, reverse, run) || e.fill(span, reverse, pages) && e.rows.Read(span, reverse, run))
 }
@@ -61,7 +62,7 @@ func (e *Engine) fill(span keys.Span, reverse bool, pages int) bool {
 	if reverse {
 		key, ok = span.End, ok && bytes.Compare(span.End, index.End) <= 0
 	}
-	if !ok {
+	if !ok || pages == 0 {
 		return false
 	}
 	f := e.rows.BeginFill(span, reverse, index)
@@ -107,7 +108,12 @@ func marginStart(it *pebble.Iterator, key, lower keys.Key) (keys.Key, error) {
 
 // readEntries adds the first entry of each key from start on to f. It returns the key at which it has stopped.
 func readEntries(it *pebble.Iterator, start keys.Key, f *rowcache.Fill, pages int) (end keys.Key, err error) {
-	for valid := it.SeekGE(AppendKey(nil, start)); valid; valid = it.NextPrefix() {
+	var last keys.Key
+	for valid := it.SeekGE(AppendKey(nil, start)); valid; valid = it.Next() {
+		// Most keys have one version, and Next is much cheaper than NextPrefix.
+		if last != nil && bytes.Equal(userKey(it.Key()), last) && !it.NextPrefix() {
+			break
+		}
 		key, ts, _, err := DecodeKey(it.Key())
 		if _, covered := it.HasPointAndRange(); err != nil || covered || f.Has(pages) || len(key) > rowcache.KeyBytesMax {
 			return keys.Clone(key), err
@@ -116,7 +122,7 @@ func readEntries(it *pebble.Iterator, start keys.Key, f *rowcache.Fill, pages in
 		if err != nil {
 			return nil, err
 		}
-		f.Add(rowcache.Entry{Key: key, Value: value, TS: ts})
+		last = f.Add(rowcache.Entry{Key: key, Value: value, TS: ts})
 	}
 	return f.Gap.End, it.Error()
 }
@@ -124,14 +130,33 @@ func readEntries(it *pebble.Iterator, start keys.Key, f *rowcache.Fill, pages in
 // userKey returns an engine key without its sentinel and version.
 func userKey(ek []byte) keys.Key { return ek[:split(ek)-1] }
 
+// intentsCachedMax is the number of intents from which a batch removes their pages instead of updating them. Such intents belong to a
+// large transaction, and are usually read only once, by their resolution.
+const intentsCachedMax = 1000
+
 // updateRowCache passes the writes of a committed batch to the row cache.
 func (e *Engine) updateRowCache(repr []byte) {
+	var dropped keys.Span
+	intents := 0
 	for r := batchrepr.Read(repr); e.rows != nil; {
 		kind, ek, value, ok, _ := r.Next()
 		if !ok {
 			return
 		}
 		key, ts, _, _ := DecodeKey(ek)
+		if dropped.Contains(key) && (kind == pebble.InternalKeyKindSet || kind == pebble.InternalKeyKindDelete) {
+			continue // later fills find the whole batch in the engine
+		}
+		if kind == pebble.InternalKeyKindSet && keys.Intents.Contains(key) {
+			intents++
+			if intents >= intentsCachedMax {
+				if index, ok := keys.IndexOf(key); ok {
+					dropped = index
+					e.rows.Drop(index)
+					continue
+				}
+			}
+		}
 		switch kind {
 		case pebble.InternalKeyKindSet:
 			if !invariant.Mutated(invariant.StaleRows) || ts%17 != 1 {
@@ -145,6 +170,48 @@ func (e *Engine) updateRowCache(repr []byte) {
 		default:
 			e.rows.Drop(keys.Span{Start: key, End: userKey(value)})
 		}
+	}
+}
+
+// cacheIngested puts the rows of an ingested batch into the row cache, as long as this has room to spare. A load is usually followed
+// by reads of all its rows. The rows must be the only ones between their first and their last key, and no commit may write there.
+func (e *Engine) cacheIngested(repr []byte) {
+	var f *rowcache.Fill
+	var read keys.Span
+	finish := func(end keys.Key) {
+		if f != nil {
+			read.End = end
+			f.Finish(read)
+			f = nil
+		}
+	}
+	var last keys.Key
+	defer func() { finish(keys.Next(last)) }()
+	for r := batchrepr.Read(repr); ; {
+		kind, ek, value, ok, _ := r.Next()
+		if !ok {
+			return
+		}
+		key, ts, versioned, _ := DecodeKey(ek)
+		if kind != pebble.InternalKeyKindSet || !versioned || bytes.Equal(key, last) {
+			continue
+		}
+		if f != nil && (!f.Gap.Contains(key) || len(key) > rowcache.KeyBytesMax) {
+			finish(keys.Next(last))
+		} else if f != nil && f.Has(math.MaxInt) {
+			finish(key)
+		}
+		if f == nil {
+			index, ok := keys.IndexOf(key)
+			if !ok || len(key) > rowcache.KeyBytesMax || len(value) > rowcache.ValueBytesMax || !e.rows.HalfEmpty() {
+				return
+			}
+			if f, read.Start = e.rows.BeginFill(keys.Span{Start: key}, false, index), key; f == nil {
+				return
+			}
+		}
+		f.Add(rowcache.Entry{Key: key, Value: value, TS: ts})
+		last = key
 	}
 }
 
