@@ -124,10 +124,27 @@ func (c *Cache) apply(w *write) {
 	}
 	for {
 		p := c.dir.Load().candidate(w.Key, at)
-		if p == nil || bytes.Compare(w.Key, p.span.End) >= 0 || c.applyToPage(p, w) {
+		switch {
+		case p == nil || bytes.Compare(w.Key, p.span.End) >= 0:
+			return
+		case !p.used.Load() && c.evict(p): // a page that nobody reads, as on a follower, is not worth its updates
+			return
+		case c.applyToPage(p, w):
 			return
 		}
 	}
+}
+
+// evict removes a page. It returns false if the page has already left the directory.
+func (c *Cache) evict(p *page) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p.retired.Load() {
+		return false
+	}
+	c.replaceLocked(p.span, nil)
+	c.resized(c.mu.metrics.Bytes)
+	return true
 }
 
 // applyToPage returns false if the page has left the directory, where another one may have replaced it.

@@ -87,6 +87,7 @@ func (m *model) fill(i int) {
 	}
 	writeNearby()
 	f.Finish(read)
+	m.c.Get(number(i))
 }
 
 func (m *model) clear(from, to int) {

@@ -126,9 +126,6 @@ func (f *Fill) publishLocked(span keys.Span, pages []*page) {
 	if changed {
 		pages = paginate(span, f.entries)
 	}
-	for _, p := range pages {
-		p.used.Store(true) // the caller is about to read them
-	}
 	c.replaceLocked(span, pages)
 	c.mu.metrics.Filled += int64(len(pages))
 	if c.mu.metrics.Bytes > c.bytesMax-c.bytesMax/16 {
