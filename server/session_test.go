@@ -48,6 +48,8 @@ func preparedSession(t testing.TB) (*sql.Session, *discardClient) {
 	require.NoError(t, s.Query("INSERT INTO accounts SELECT g, 1, 0, '' FROM generate_series(1, 1000) g"))
 	require.NoError(t, s.Parse("read", "SELECT abalance FROM accounts WHERE aid = $1", nil))
 	require.NoError(t, s.Parse("write", "UPDATE accounts SET abalance = abalance + $1 WHERE aid = $2", nil))
+	require.NoError(t, s.Parse("join", `SELECT a.aid, b.abalance FROM accounts a JOIN accounts b ON b.aid = a.bid
+		WHERE a.aid BETWEEN $1 AND $1 + 9 ORDER BY a.abalance`, nil))
 	return s, c
 }
 
@@ -60,7 +62,7 @@ func run(t testing.TB, s *sql.Session, name []byte, params ...[]byte) {
 	}
 }
 
-// TestAllocations limits the number of allocations of point statements, from the session to the storage engine, without the
+// TestAllocations limits the number of allocations of short statements, from the session to the storage engine, without the
 // socket. The limits are a budget and not exact measurements.
 func TestAllocations(t *testing.T) {
 	s, c := preparedSession(t)
@@ -79,6 +81,7 @@ func TestAllocations(t *testing.T) {
 				t.Fatal(err)
 			}
 		}},
+		{"prepared join", 40, func() { run(t, s, []byte("join"), keys...) }},
 		{"prepared update", 20, func() { run(t, s, []byte("write"), both...) }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
