@@ -300,9 +300,10 @@ func (b *writeBuffer) fill(ops []kv.Op) {
 	}
 }
 
-// mergeSpan merges the stored rows with the buffered writes in [from, to) and appends them to dst.
-func (b *writeBuffer) mergeSpan(dst, stored *kv.Rows, from, to []byte, reverse bool) {
-	pos := 0
+// mergeSpan merges the stored rows with the buffered writes in [from, to) and appends them to dst. If maxRows is not 0, it appends
+// at most this many buffered rows. It returns a resume key as in Txn.Scan if it has stopped early.
+func (b *writeBuffer) mergeSpan(dst, stored *kv.Rows, from, to []byte, reverse bool, maxRows int64) (resume []byte) {
+	pos, own := 0, int64(0)
 	key, value, ts, next, ok := stored.Next(pos)
 	step := func() { key, value, ts, next, ok = stored.Next(next) }
 	visit := func(w bufferedWrite) bool {
@@ -322,20 +323,28 @@ func (b *writeBuffer) mergeSpan(dst, stored *kv.Rows, from, to []byte, reverse b
 				break
 			}
 		}
-		if w.value != nil {
+		switch {
+		case w.value == nil:
+		case maxRows == 0 || own < maxRows:
 			dst.Append(w.key, w.value, 0)
+			own++
+		case reverse:
+			resume = keys.Next(w.key)
+		default:
+			resume = w.key
 		}
-		return true
+		return resume == nil
 	}
 	if reverse {
 		b.descend(from, to, visit)
 	} else {
 		b.ascend(from, to, visit)
 	}
-	for ok {
+	for ok && resume == nil {
 		dst.Append(key, value, ts)
 		step()
 	}
+	return resume
 }
 
 // mergeKeys is like mergeSpan for a list of keys. It stops once it has appended maxBytes, and returns the number of keys that are done.

@@ -100,6 +100,7 @@ type ScanOptions struct {
 	Reverse bool
 	// MaxRows and MaxBytes limit how much a page reads. If both are 0, DefaultPageBytes applies. If the transaction has written
 	// keys in the span, or if the scan locks, a page can have more or fewer rows, or none, and still have a resume key.
+	// MaxRows applies separately to the stored rows and to the buffered ones.
 	MaxRows  int64
 	MaxBytes int64
 	Lock     Locking
@@ -191,7 +192,9 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 		t.noteRead(from, to)
 	}
 	if overlay {
-		t.buf.mergeSpan(dst, &t.scratch.rows, from, to, opt.Reverse)
+		if early := t.buf.mergeSpan(dst, &t.scratch.rows, from, to, opt.Reverse, opt.MaxRows); early != nil {
+			resume = early
+		}
 	}
 	return resume, nil
 }
