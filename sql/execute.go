@@ -57,7 +57,8 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	if p.held != nil {
 		return s.sendHeld(p, rowsMax, x)
 	}
-	if (len(s.portals.named) > 0 || p != &s.portals.unnamed) && !is(p.stmt.AST, leavesRows) {
+	// The end of a transaction closes the other portals. A commit settles the cursors WITH HOLD itself.
+	if (len(s.portals.named) > 0 || p != &s.portals.unnamed) && !is(p.stmt.AST, leavesRows|endsTxn) {
 		s.portals.settle(p)
 	}
 	s.advisory.BeginStatement()
