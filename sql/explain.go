@@ -90,7 +90,8 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 		defer func() { s.state.Filling = outer }()
 		st = &of
 	}
-	if d, ok := st.Statement.(*ast.DeclareCursor); ok {
+	d, cursor := st.Statement.(*ast.DeclareCursor)
+	if cursor {
 		of := *st
 		of.Statement = d.Query
 		st = &of
@@ -126,7 +127,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	s.state.SetPath(s.state.Txn.Catalog)
 	begin := time.Now()
 	compile := func(again bool) (*query.Plan, error) {
-		c, err := s.planner.BindWith(st.Statement, args, false)
+		c, err := s.planner.BindWith(st.Statement, args, cursor)
 		if err != nil {
 			return nil, err
 		}

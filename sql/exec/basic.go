@@ -70,6 +70,37 @@ func (f *filterOp) Next() (*types.Batch, error) {
 	}
 }
 
+// onceOp returns all rows of its input if conditions without columns are true. Otherwise it does not read the input.
+type onceOp struct {
+	r            *run
+	in           operator
+	conds        []expr.Expr
+	tested, pass bool
+}
+
+func (o *onceOp) Open() error {
+	o.tested = false
+	return o.in.Open()
+}
+
+func (o *onceOp) Close() { o.in.Close() }
+
+func (o *onceOp) Next() (*types.Batch, error) {
+	if !o.tested {
+		o.tested, o.pass = true, false
+		for _, c := range o.conds {
+			if d, err := c.Eval(o.r.ec, nil); err != nil || d.IsNull() || !d.Bool() {
+				return nil, err
+			}
+		}
+		o.pass = true
+	}
+	if !o.pass {
+		return nil, nil
+	}
+	return o.in.Next()
+}
+
 // filterBatch narrows the selection of b to the rows for which all conditions are true.
 func filterBatch(ec *expr.EvalContext, conds []expr.Expr, b *types.Batch) error {
 	for _, c := range conds {

@@ -53,6 +53,9 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 	}
 	switch n.(type) {
 	case *plan.PSort, *plan.PAggregate, *plan.PWindow, *plan.PSetOp, *plan.PInsert, *plan.PUpdate, *plan.PDelete, *plan.PMerge, *plan.PInsteadOf:
+		if stopsEarly(n) {
+			break
+		}
 		for _, op := range in {
 			readsAll(op)
 		}
@@ -130,10 +133,13 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 	return nil, fmt.Errorf("no operator for %T", n)
 }
 
-// scanOf returns op as a scan, or nil if it is not one.
+// scanOf returns the scan whose batches op returns, or nil if there is none.
 func scanOf(op operator) *scanOp {
-	if t, ok := op.(*timedOp); ok {
-		op = t.op
+	switch op := op.(type) {
+	case *timedOp:
+		return scanOf(op.op)
+	case *onceOp:
+		return scanOf(op.in)
 	}
 	s, _ := op.(*scanOp)
 	return s

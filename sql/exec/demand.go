@@ -3,6 +3,8 @@ package exec
 import (
 	"cmp"
 	"math"
+
+	"github.com/spanlite/spanlite/sql/plan"
 )
 
 // demand says how many rows the reader of an operator takes. Without a demand, the reader may stop after any row.
@@ -17,6 +19,21 @@ type demand struct {
 // readsAll tells an operator that its reader takes all of its rows.
 func readsAll(op operator) { demand{all: true}.tell(op) }
 
+// stopsEarly reports whether a node returns rows before it has read all of its input, and the planner expects the reader to stop then.
+func stopsEarly(n plan.PhysNode) bool {
+	switch n := n.(type) {
+	case *plan.PTableScan:
+		return n.Limit > 0
+	case *plan.PSort:
+		return n.Prefix > 0 && stopsEarly(n.Input)
+	case *plan.PAggregate:
+		return n.Strategy == plan.AggSorted && stopsEarly(n.Input)
+	case *plan.PWindow, *plan.PProject, *plan.PFilter, *plan.PDistinct, *plan.PLookupJoin, *plan.PHashJoin, *plan.PMergeJoin, *plan.PNestLoop:
+		return stopsEarly(n.Kids()[0])
+	}
+	return false
+}
+
 // uncounted returns the demand on the input of an operator that may drop or multiply rows.
 func (d demand) uncounted() demand { return demand{all: d.all, onlyFirst: d.onlyFirst} }
 
@@ -29,6 +46,8 @@ func (d demand) tell(op operator) {
 	case *timedOp:
 		d.tell(op.op)
 	case *projectOp:
+		d.tell(op.in)
+	case *onceOp:
 		d.tell(op.in)
 	case *filterOp:
 		d.uncounted().tell(op.in)

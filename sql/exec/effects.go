@@ -85,6 +85,9 @@ func (o *eachRowOp) Next() (*types.Batch, error) {
 }
 
 func (r *run) newFilter(n *plan.PFilter, in operator) operator {
+	if n.Once {
+		return &onceOp{r: r, in: in, conds: n.Conds}
+	}
 	if slices.ContainsFunc(n.Conds, func(e expr.Expr) bool { return r.effects(e) > 0 }) {
 		return &eachRowOp{r: r, in: in, conds: n.Conds, stats: r.stat(n)}
 	}

@@ -11,6 +11,8 @@ type merger struct {
 	keys  []plan.POrder
 	heads []*mergeHead
 	out   *types.Batch
+	// rowsMax limits the next batch, unless it is 0. It doubles with each batch.
+	rowsMax int
 }
 
 // mergeHead is an input of a merger: an operator, or else a run of a sort. Its current row is selected row k of b.
@@ -95,6 +97,10 @@ func (m *merger) next() (*types.Batch, error) {
 			m.heads = m.heads[:last]
 		}
 		m.down(0)
+		if m.out.N == m.rowsMax {
+			m.rowsMax = min(2*m.rowsMax, types.BatchSize)
+			break
+		}
 	}
 	if m.out.N == 0 {
 		return nil, nil

@@ -377,8 +377,11 @@ type mergeAppendOp struct {
 	started bool
 }
 
+// mergeFirstRows is the size of the first batch of a mergeAppendOp. It is small, because a LIMIT often stands above.
+const mergeFirstRows = 16
+
 func (m *mergeAppendOp) Open() error {
-	m.merge.heads, m.started = nil, false
+	m.merge.heads, m.merge.rowsMax, m.started = nil, mergeFirstRows, false
 	return m.appendOp.Open()
 }
 

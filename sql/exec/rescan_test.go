@@ -18,10 +18,10 @@ func TestRescans(t *testing.T) {
 	db.must(t, "insert into b select i, nullif(i % 150 * 2, 4), 's' || i from generate_series(1, 2000) i")
 	pool := exec.NewPool(1 << 30)
 	for _, q := range []string{
-		"select id from a where id % 10 = 0 or exists (select from b where b.k = a.k)",
+		"select id from a where id % 10 = 0 or exists (select from b where b.k = a.k + 2)",
 		"select id, (select s from b where b.k = a.k and b.id % 300 > a.id limit 1 offset 1) from a",
 		"select id, array(select s from b where b.k + 1 = a.k) from a",
-		"select id, exists (select from (select k from b order by s limit 1500) c where c.k = a.k) from a",
+		"select id, exists (select from (select k from b order by s limit 1500) c where c.k = a.k + 2) from a",
 	} {
 		var answers []string
 		var reads []int

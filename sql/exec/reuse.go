@@ -84,9 +84,11 @@ func renew(op operator) bool {
 		return renew(op.in)
 	case *sortOp:
 		op.store = nil
-		return renewAllRead(op.in)
+		return renewInput(op.n, op.in)
 	case *aggOp:
-		return renewAllRead(op.in)
+		return renewInput(op.n, op.in)
+	case *onceOp:
+		return renew(op.in)
 	case *lookupJoinOp:
 		op.right, op.all, op.gathered, op.pager = nil, false, fullBatches{}, keyPager{}
 		return renew(op.leftOp)
@@ -98,6 +100,14 @@ func renew(op operator) bool {
 		return renew(op.leftOp) && renew(op.rightOp)
 	}
 	return false
+}
+
+// renewInput is like renew for the input of a sort or an aggregation.
+func renewInput(n plan.PhysNode, in operator) bool {
+	if stopsEarly(n) {
+		return renew(in)
+	}
+	return renewAllRead(in)
 }
 
 // renewAllRead is like renew for the input of an operator that reads all rows.

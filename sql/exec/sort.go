@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"sort"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -14,6 +15,9 @@ import (
 
 // sortOp sorts its input. With a limit, it keeps only the rows that can still be in the result. Without one, it writes sorted
 // runs to disk when it exceeds work_mem (spill.go).
+//
+// If the input is ordered by the first keys (plan.PSort.Prefix), the sort reads and returns it in parts. A part ends where these keys
+// change.
 type sortOp struct {
 	r      *run
 	in     operator
@@ -28,6 +32,9 @@ type sortOp struct {
 	runs   []*spillRun
 	merge  *merger
 	idx    []uint32
+	// more is set if another part follows. rest has its first rows, which are the end of the last input batch.
+	more bool
+	rest types.Batch
 }
 
 // sortEntry has the number of a stored row and the head of its first sort key (see headOf).
@@ -47,7 +54,7 @@ func newSort(r *run, in operator, n *plan.PSort) *sortOp {
 
 func (s *sortOp) Open() error {
 	s.reset()
-	s.sorted, s.next, s.limit = false, 0, -1
+	s.sorted, s.more, s.next, s.limit = false, false, 0, -1
 	if s.n.LimitCount != nil {
 		count, err := s.n.LimitCount.Eval(s.r.ec, nil)
 		if err != nil {
@@ -108,6 +115,21 @@ func (s *sortOp) sortOnce() error {
 func (s *sortOp) rewind() { s.next = 0 }
 
 func (s *sortOp) Next() (*types.Batch, error) {
+	for {
+		b, err := s.nextOfPart()
+		if b != nil || err != nil || !s.more || s.limit == len(s.order) {
+			return b, err
+		}
+		if s.limit > 0 {
+			s.limit -= len(s.order)
+		}
+		s.reset()
+		s.sorted, s.next = false, 0
+	}
+}
+
+// nextOfPart returns the next rows of the current part, or nil at its end.
+func (s *sortOp) nextOfPart() (*types.Batch, error) {
 	if err := s.sortOnce(); err != nil {
 		return nil, err
 	}
@@ -154,8 +176,8 @@ func (s *sortOp) fill() error {
 	}
 	var worst uint64
 	haveWorst := false
-	for {
-		b, err := s.in.Next()
+	for first := true; first || !s.more; first = false {
+		b, err := s.read()
 		if err != nil {
 			return err
 		}
@@ -200,6 +222,43 @@ func (s *sortOp) fill() error {
 		return s.mergeRuns()
 	}
 	return nil
+}
+
+// read returns the next input rows of the current part. It sets more if they are its last ones. It returns nil if there are none.
+func (s *sortOp) read() (*types.Batch, error) {
+	if s.more {
+		s.more = false
+		return &s.rest, nil
+	}
+	b, err := s.in.Next()
+	if b == nil || err != nil || s.n.Prefix == 0 {
+		return b, err
+	}
+	// The last group of equal rows in b may continue in the next batch, so a part can only end before it.
+	prefix, n := s.n.Keys[:s.n.Prefix], b.Len()
+	if n == 0 {
+		return b, nil
+	}
+	last := b.RowAt(n - 1)
+	cut := sort.Search(n, func(k int) bool { return compareRows(b.Cols, b.RowAt(k), b.Cols, last, prefix) == 0 })
+	if cut == 0 {
+		if s.store.len() == 0 { // the part is new, or has just been spilled
+			return b, nil
+		}
+		if c, at := s.store.at(0); compareRows(c.Cols, at, b.Cols, last, prefix) == 0 {
+			return b, nil
+		}
+	}
+	s.more, s.rest.Cols, s.rest.N = true, b.Cols, b.N
+	s.rest.Sel = s.rest.SelBuffer()
+	for k := cut; k < n; k++ {
+		s.rest.Sel = append(s.rest.Sel, uint16(b.RowAt(k)))
+	}
+	if cut == 0 {
+		return nil, nil
+	}
+	sliceBatch(b, 0, cut)
+	return b, nil
 }
 
 // mergeRuns spills the remaining rows, and starts to merge all runs.

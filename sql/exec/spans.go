@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -21,6 +22,9 @@ func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []sp
 	}
 	if b.Keys != nil {
 		return r.searchSpans(t, x, b.Keys.Parts, dst)
+	}
+	if b.Sample != nil {
+		return r.sampleSpans(t, prefix, b.Sample, dst)
 	}
 	heads := [][]byte{prefix}
 	for i, part := range b.Prefix {
@@ -105,10 +109,14 @@ func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []sp
 		var from, to []byte
 		fromIncl, toIncl := true, true
 		if lo != nil {
-			from, fromIncl = codec.appendKey(extensible(h), x, col, lower), lo.Inclusive
+			if from, fromIncl, err = r.endKey(h, t, x, col, lower, lo); err != nil {
+				return nil, err
+			}
 		}
 		if up != nil {
-			to, toIncl = codec.appendKey(extensible(h), x, col, upper), up.Inclusive
+			if to, toIncl, err = r.endKey(h, t, x, col, upper, up); err != nil {
+				return nil, err
+			}
 		}
 		if desc {
 			from, to, fromIncl, toIncl = to, from, toIncl, fromIncl
@@ -137,6 +145,50 @@ func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []sp
 		}
 	}
 	return dst, nil
+}
+
+// sampleSpans returns the primary index of a table without the blocks that a sample omits. prefix is the start of the index.
+func (r *run) sampleSpans(t *catalog.Table, prefix []byte, s *plan.Sample, dst []span) ([]span, error) {
+	codec, row := codecOf(t), make(types.Row, 1)
+	keyOf := func(block int64) []byte {
+		return codec.appendKey(extensible(prefix), &t.Primary, 0, types.NewInt(block))
+	}
+	start, last := prefix, s.Last&-expr.SampleBlock // start is nil between two spans
+	for block := s.First & -expr.SampleBlock; block < last; block += expr.SampleBlock {
+		row[0] = types.NewInt(block)
+		taken, err := s.Test.Eval(r.ec, row)
+		if err == nil {
+			err = r.canceled()
+		}
+		switch {
+		case err != nil:
+			return nil, err
+		case taken.Bool() && start == nil:
+			start = keyOf(block)
+		case !taken.Bool() && start != nil:
+			dst, start = append(dst, span{start, keyOf(block)}), nil
+		}
+	}
+	if start == nil {
+		start = keyOf(last)
+	}
+	return append(dst, span{start, codec.EntriesEnd(&t.Primary)}), nil
+}
+
+// endKey returns the key of one end of a range. head has the columns before col, and first is the value of end.Expr. If the end is
+// a row with a value that no key can have, the key has only the columns before this value, and is inclusive.
+func (r *run) endKey(head []byte, t *catalog.Table, x *catalog.Index, col int, first types.Datum, end *plan.RangeEnd) (key []byte, inclusive bool, err error) {
+	codec := codecOf(t)
+	key = codec.appendKey(extensible(head), x, col, first)
+	for _, e := range end.More {
+		col++
+		d, err := e.Eval(r.ec, nil)
+		if err != nil || d.IsNull() || outOfRange(x.Columns[col].Type, t, x.Columns[col].Num, d) != 0 {
+			return key, true, err
+		}
+		key = codec.appendKey(key, x, col, d)
+	}
+	return key, end.Inclusive, nil
 }
 
 // outOfRange reports whether an integer is below (-1) or above (1) the range of the column's type. This can happen because a

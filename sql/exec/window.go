@@ -11,7 +11,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// windowOp computes window functions. Its input is sorted by partition and order. It holds one partition at a time.
+// windowOp computes window functions. Its input is sorted by partition and order. It holds one partition at a time, and
+// reads it only as far as the functions need it.
 type windowOp struct {
 	r     *run
 	in    operator
@@ -27,9 +28,13 @@ type windowOp struct {
 	cols  []int
 	inTs  []*types.T
 
-	// The rows peerStart to peerEnd-1 are the peers of the current row.
-	peerStart, peerEnd int
-	groups             []int // first row of each peer group, for GROUPS frames
+	// complete is set once part has all rows of the partition. added has the rows that read has added last.
+	complete bool
+	added    types.Batch
+
+	// The rows peerStart to peerEnd-1 are the peers of the current row. peerEnd is outdated unless it is greater than row.
+	row, peerStart, peerEnd int
+	groups                  []int // first row of each peer group, for GROUPS frames
 }
 
 // windowFunc is one function with its frame in the current partition.
@@ -44,6 +49,7 @@ type windowFunc struct {
 	offset [2]types.Datum
 	// The frame consists of the rows start to end-1 without the excluded ones.
 	start, end         int
+	framed             bool // whether needFrame has run for the current row
 	exclStart, exclEnd int
 	tieRow             int // with EXCLUDE TIES, the current row, which is not excluded; otherwise -1
 	// For incremental aggregation: the state contains the rows aggStart to aggEnd-1.
@@ -64,7 +70,7 @@ func newWindow(r *run, in operator, n *plan.PWindow) *windowOp {
 
 func (w *windowOp) Open() error {
 	w.reset()
-	w.b, w.eof, w.next = nil, false, 0
+	w.part, w.b, w.eof, w.next = nil, nil, false, 0
 	for _, f := range w.funcs {
 		for i, e := range f.n.Offset {
 			if e == nil {
@@ -105,8 +111,9 @@ func (w *windowOp) Close() {
 	w.in.Close()
 }
 
-func (w *windowOp) Next() (*types.Batch, error) {
-	for w.part == nil || w.next >= w.part.len() {
+func (w *windowOp) Next() (_ *types.Batch, err error) {
+	defer recoverAbort(&err) // see rowsUpTo
+	for w.part == nil || !w.has(w.next) {
 		ok, err := w.partition()
 		if !ok || err != nil {
 			return nil, err
@@ -120,7 +127,7 @@ func (w *windowOp) Next() (*types.Batch, error) {
 	w.out.Reset()
 	w.part.gather(w.out.Cols[:len(w.cols)], w.cols, w.idx)
 	for i := range n {
-		w.peers(w.next + i)
+		w.moveTo(w.next + i)
 		for x, f := range w.funcs {
 			d, err := f.value(w.next + i)
 			if err != nil {
@@ -139,53 +146,74 @@ func (w *windowOp) Next() (*types.Batch, error) {
 	return w.out, nil
 }
 
-// partition reads the next partition.
+// partition begins the next partition. It returns false if there is none.
 func (w *windowOp) partition() (bool, error) {
 	w.reset()
-	w.part, w.next = newPagedStore(w.r, w.inTs), 0
-	for {
-		if w.b == nil {
-			if w.eof {
-				break
-			}
-			b, err := w.in.Next()
-			if err != nil {
-				return false, err
-			}
-			if b == nil {
-				w.eof = true
-				break
-			}
-			w.b, w.k = b, 0
-		}
-		from := w.k
-		for w.k < w.b.Len() && w.samePartition(from) {
-			w.k++
-		}
-		if w.k > from {
-			one := types.Batch{Cols: w.b.Cols, N: w.b.N, Sel: w.b.Sel}
-			sliceBatch(&one, from, w.k)
-			if err := w.part.add(&one); err != nil {
-				return false, err
-			}
-		}
-		if w.k < w.b.Len() {
-			break
-		}
-		w.b = nil
-	}
-	if w.part.len() == 0 {
-		return false, nil
-	}
-	w.peerStart, w.peerEnd = 0, 0
-	w.groups = nil
+	w.part, w.next, w.complete = newPagedStore(w.r, w.inTs), 0, false
+	w.peerStart, w.peerEnd, w.groups = 0, 0, nil
 	for _, f := range w.funcs {
-		if err := f.begin(); err != nil {
+		f.begin()
+	}
+	for w.part.len() == 0 && !w.complete {
+		if err := w.read(); err != nil {
 			return false, err
 		}
 	}
-	return true, nil
+	return w.part.len() > 0, nil
 }
+
+// read adds the rows of one input batch to the current partition, as far as they belong to it.
+func (w *windowOp) read() error {
+	if w.b == nil && !w.eof {
+		b, err := w.in.Next()
+		if err != nil {
+			return err
+		}
+		w.b, w.k, w.eof = b, 0, b == nil
+	}
+	if w.eof {
+		w.complete = true
+		return nil
+	}
+	from := w.k
+	for w.k < w.b.Len() && w.samePartition(from) {
+		w.k++
+	}
+	if w.k > from {
+		w.added.Cols, w.added.N, w.added.Sel = w.b.Cols, w.b.N, w.b.Sel
+		sliceBatch(&w.added, from, w.k)
+		if err := w.part.add(&w.added); err != nil {
+			return err
+		}
+		for _, f := range w.funcs {
+			if err := f.add(&w.added); err != nil {
+				return err
+			}
+		}
+	}
+	w.complete = w.k < w.b.Len()
+	if !w.complete {
+		w.b = nil
+	}
+	return w.r.canceled()
+}
+
+// rowsUpTo reads until the partition has n rows or is complete. It returns the lesser of n and its number of rows. It aborts if the
+// input fails.
+func (w *windowOp) rowsUpTo(n int) int {
+	for w.part.len() < n && !w.complete {
+		if err := w.read(); err != nil {
+			panic(abort{err})
+		}
+	}
+	return min(n, w.part.len())
+}
+
+// has reports whether the partition has the row i.
+func (w *windowOp) has(i int) bool { return w.rowsUpTo(i+1) > i }
+
+// size returns the number of rows in the partition.
+func (w *windowOp) size() int { return w.rowsUpTo(math.MaxInt) }
 
 // samePartition reports whether row w.k of the batch belongs to the current partition. It compares the row with the first one in
 // the store or, if the store is empty, with the row at position start of the batch.
@@ -210,22 +238,29 @@ func (w *windowOp) samePeer(i, j int) bool {
 	return arePeers(a.Cols, x, b.Cols, y, w.n.OrderBy)
 }
 
-// peers sets the peer group of row i. It must be called for the rows in order.
-func (w *windowOp) peers(i int) {
-	if i < w.peerEnd && i >= w.peerStart && w.peerEnd > 0 {
-		return
+// moveTo makes i the current row. It must be called for the rows in order.
+func (w *windowOp) moveTo(i int) {
+	w.row = i
+	if i == w.peerEnd || i > w.peerEnd && !w.samePeer(i-1, i) {
+		w.peerStart = i
 	}
-	w.peerStart = i
-	w.peerEnd = i + 1
-	for w.peerEnd < w.part.len() && w.samePeer(i, w.peerEnd) {
-		w.peerEnd++
+}
+
+// endOfPeers returns the row after the last peer of the current row.
+func (w *windowOp) endOfPeers() int {
+	if w.peerEnd <= w.row {
+		w.peerEnd = w.row + 1
+		for w.has(w.peerEnd) && w.samePeer(w.row, w.peerEnd) {
+			w.peerEnd++
+		}
 	}
+	return w.peerEnd
 }
 
 // groupStarts returns the first row of each peer group, followed by the end of the partition.
 func (w *windowOp) groupStarts() []int {
 	if w.groups == nil {
-		for i := range w.part.len() {
+		for i := range w.size() {
 			if i == 0 || !w.samePeer(i-1, i) {
 				w.groups = append(w.groups, i)
 			}
@@ -235,60 +270,74 @@ func (w *windowOp) groupStarts() []int {
 	return w.groups
 }
 
-// begin starts a partition. It evaluates the arguments for all rows.
-func (f *windowFunc) begin() error {
-	ec := f.w.r.ec
+// begin starts a partition.
+func (f *windowFunc) begin() {
 	call := f.n.Call.Call
 	f.args = newPagedStore(f.w.r, f.argT)
 	f.filter = f.filter[:0]
-	reader := storeReader{s: f.w.part}
-	vecs := make([]*types.Vec, len(call.Args))
-	for b := reader.Next(); b != nil; b = reader.Next() {
-		if len(vecs) > 0 {
-			owned, err := evalAll(ec, call.Args, b, vecs)
-			if err != nil {
-				return err
-			}
-			err = f.args.addVecs(vecs, b)
-			returnAll(ec, vecs, owned)
-			if err != nil {
-				return err
-			}
-		}
-		if f.n.Call.Filter != nil {
-			v, owned, err := expr.EvalVec(ec, f.n.Call.Filter, b)
-			if err != nil {
-				return err
-			}
-			for i := range b.N {
-				f.filter = append(f.filter, !v.IsNull(i) && v.Ints[i] != 0)
-			}
-			if owned {
-				ec.ReturnVec(v)
-			}
-		}
-	}
 	f.aggStart, f.aggEnd = 0, 0
 	if call.Fn.Kind == expr.WindowFunction {
 		f.eval = call.Fn.Window(call)
 		f.eval.Begin()
-		return nil
+		return
 	}
 	f.state = call.Fn.Agg(call)
 	f.state.Grow(1)
+}
+
+// add evaluates the arguments for further rows of the partition.
+func (f *windowFunc) add(b *types.Batch) error {
+	ec := f.w.r.ec
+	if args := f.n.Call.Call.Args; len(args) > 0 {
+		vecs := make([]*types.Vec, len(args))
+		owned, err := evalAll(ec, args, b, vecs)
+		if err != nil {
+			return err
+		}
+		err = f.args.addVecs(vecs, b)
+		returnAll(ec, vecs, owned)
+		if err != nil {
+			return err
+		}
+	}
+	if f.n.Call.Filter == nil {
+		return nil
+	}
+	v, owned, err := expr.EvalVec(ec, f.n.Call.Filter, b)
+	if err != nil {
+		return err
+	}
+	for k := range b.Len() {
+		i := b.RowAt(k)
+		f.filter = append(f.filter, !v.IsNull(i) && v.Ints[i] != 0)
+	}
+	if owned {
+		ec.ReturnVec(v)
+	}
 	return nil
 }
 
 // value computes the function for a row.
 func (f *windowFunc) value(row int) (types.Datum, error) {
-	f.row = row
-	if err := f.setFrame(); err != nil {
-		return types.Null, err
-	}
+	f.row, f.framed = row, false
 	if f.eval != nil {
 		return f.eval.Eval(f.w.r.ec, f)
 	}
+	if err := f.setFrame(); err != nil {
+		return types.Null, err
+	}
 	return f.aggregate()
+}
+
+// needFrame computes the frame when a window function first asks for it. Most functions never do, so they need not wait for its rows.
+func (f *windowFunc) needFrame() {
+	if f.framed {
+		return
+	}
+	f.framed = true
+	if err := f.setFrame(); err != nil {
+		panic(abort{err})
+	}
 }
 
 // aggregate computes an aggregate over the frame. If the frame has only grown since the previous row, it adds only the new rows.
@@ -347,7 +396,6 @@ func (f *windowFunc) excluded(i int) bool {
 // setFrame computes the frame of the current row.
 func (f *windowFunc) setFrame() error {
 	w := f.w
-	n := w.part.len()
 	fr := f.n.Frame
 	var err error
 	switch ast.BoundKind(fr.Start) {
@@ -365,27 +413,26 @@ func (f *windowFunc) setFrame() error {
 	}
 	switch ast.BoundKind(fr.End) {
 	case ast.UnboundedFollowing:
-		f.end = n
+		f.end = w.size()
 	case ast.CurrentRow:
 		f.end = f.row + 1
 		if fr.Mode != uint8(ast.FrameRows) {
-			f.end = w.peerEnd
+			f.end = w.endOfPeers()
 		}
 	default:
 		if f.end, err = f.bound(1, ast.BoundKind(fr.End) == ast.OffsetPreceding, false); err != nil {
 			return err
 		}
 	}
-	f.start = min(max(f.start, 0), n)
-	f.end = min(max(f.end, f.start), n)
+	f.end = max(f.end, f.start)
 	f.exclStart, f.exclEnd, f.tieRow = 0, 0, -1
 	switch ast.FrameExclusion(fr.Exclude) {
 	case ast.ExcludeCurrentRow:
 		f.exclStart, f.exclEnd = f.row, f.row+1
 	case ast.ExcludeGroup:
-		f.exclStart, f.exclEnd = w.peerStart, w.peerEnd
+		f.exclStart, f.exclEnd = w.peerStart, w.endOfPeers()
 	case ast.ExcludeTies:
-		f.exclStart, f.exclEnd, f.tieRow = w.peerStart, w.peerEnd, f.row
+		f.exclStart, f.exclEnd, f.tieRow = w.peerStart, w.endOfPeers(), f.row
 	}
 	return nil
 }
@@ -395,7 +442,7 @@ func (f *windowFunc) setFrame() error {
 func (f *windowFunc) bound(which int, preceding, start bool) (int, error) {
 	switch ast.FrameMode(f.n.Frame.Mode) {
 	case ast.FrameRows:
-		off := min(f.offset[which].Int(), int64(f.w.part.len()))
+		off := min(f.offset[which].Int(), math.MaxInt/2)
 		if preceding {
 			off = -off
 		}
@@ -403,7 +450,7 @@ func (f *windowFunc) bound(which int, preceding, start bool) (int, error) {
 		if !start {
 			pos++
 		}
-		return int(min(max(pos, 0), int64(f.w.part.len()))), nil
+		return f.w.rowsUpTo(int(max(pos, 0))), nil
 	case ast.FrameGroups:
 		starts := f.w.groupStarts()
 		g := sort.SearchInts(starts, f.row+1) - 1
@@ -422,7 +469,10 @@ func (f *windowFunc) bound(which int, preceding, start bool) (int, error) {
 }
 
 // Rows implements expr.WindowFrame.
-func (f *windowFunc) Rows() int { return f.w.part.len() }
+func (f *windowFunc) Rows() int { return f.w.size() }
+
+// Has implements expr.WindowFrame.
+func (f *windowFunc) Has(row int64) bool { return row >= 0 && f.w.has(int(row)) }
 
 // Row implements expr.WindowFrame.
 func (f *windowFunc) Row() int { return f.row }
@@ -433,10 +483,11 @@ func (f *windowFunc) Arg(_ *expr.EvalContext, arg, row int) (types.Datum, error)
 }
 
 // Peers implements expr.WindowFrame.
-func (f *windowFunc) Peers() (start, end int) { return f.w.peerStart, f.w.peerEnd }
+func (f *windowFunc) Peers() (start, end int) { return f.w.peerStart, f.w.endOfPeers() }
 
 // FrameLen implements expr.WindowFrame.
 func (f *windowFunc) FrameLen() int {
+	f.needFrame()
 	n := f.end - f.start
 	lo, hi := max(f.start, f.exclStart), min(f.end, f.exclEnd)
 	if lo < hi {
@@ -450,6 +501,7 @@ func (f *windowFunc) FrameLen() int {
 
 // FrameRow implements expr.WindowFrame.
 func (f *windowFunc) FrameRow(i int) int {
+	f.needFrame()
 	if f.exclStart >= f.exclEnd {
 		return f.start + i
 	}
@@ -499,14 +551,14 @@ func newRangeFrame(w *windowOp, f *windowFunc) (*rangeFrame, error) {
 
 func (rf *rangeFrame) bound(f *windowFunc, which int, preceding, start bool) (int, error) {
 	w := f.w
-	n := w.part.len()
+	n := w.size()
 	cur := w.part.get(f.row, rf.key.Ord)
 	if cur.IsNull() {
 		// The frame of a NULL consists of all NULLs, which are its peers.
 		if start {
 			return w.peerStart, nil
 		}
-		return w.peerEnd, nil
+		return w.endOfPeers(), nil
 	}
 	if invalidDistance(f.offset[which]) {
 		return 0, sqlstate.New(sqlstate.InvalidPrecedingFollowing, "invalid preceding or following size in window function")

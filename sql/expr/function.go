@@ -200,8 +200,10 @@ type MovingState interface {
 
 // WindowFrame gives a window function access to its partition. Rows are numbered from 0 in the order of the window.
 type WindowFrame interface {
-	// Rows returns the number of rows in the partition.
+	// Rows returns the number of rows in the partition. It must read all of them (see Properties.ReadsPartition).
 	Rows() int
+	// Has reports whether the partition has a row with this number.
+	Has(row int64) bool
 	// Row returns the number of the current row.
 	Row() int
 	// Arg evaluates an argument for a row of the partition.

@@ -19,12 +19,19 @@ type Properties struct {
 	Counts bool
 	// OrderMatters says that the result of the aggregate shows the order of its input.
 	OrderMatters bool
+	// ReadsPartition says that the window function needs all rows of a partition for its first result.
+	ReadsPartition bool
+	// NumbersRows says that the window function returns the position of a row in its partition, from 1.
+	NumbersRows bool
 
 	// Appends says that the function returns its first argument, an array, with the second one at its end.
 	Appends bool
 	// Ranks says that the function ranks a tsvector by the tsquery that follows it. It reads only the lexemes of this query, unless a
 	// further argument asks for the length of the document.
 	Ranks bool
+	// SamplesBlocks says that the function implements TABLESAMPLE SYSTEM. Its arguments are an integer key, a percentage and maybe a
+	// seed. It has one result for each block of SampleBlock keys.
+	SamplesBlocks bool
 	// SetsSequence says that the function changes the values that a session has last taken from sequences. ReadsSequence says that
 	// it returns such a value, and does nothing else.
 	SetsSequence, ReadsSequence bool
@@ -39,6 +46,10 @@ type Properties struct {
 	// locale as an additional argument.
 	InLocale string
 }
+
+// SampleBlock is the number of consecutive keys that TABLESAMPLE SYSTEM takes or omits together. Blocks begin at its multiples. It is a
+// power of two.
+const SampleBlock = 64
 
 // Extreme says which end of an order an aggregate returns.
 type Extreme uint8

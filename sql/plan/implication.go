@@ -58,12 +58,15 @@ func operands(e expr.Expr, kind expr.BoolOpKind) []expr.Expr {
 	return nil
 }
 
-// plainCondition returns x for x = true and x IS TRUE, which are true for the same rows.
+// plainCondition returns x for x = true and x IS TRUE, which are true for the same rows. It returns NOT x for their opposites.
 func plainCondition(e expr.Expr) expr.Expr {
 	switch x := e.(type) {
 	case *expr.IsTruth:
 		if x.Want == expr.IsTrue && !x.Not {
 			return x.Arg
+		}
+		if x.Want == expr.IsFalse && !x.Not {
+			return &expr.BoolOp{Op: expr.Not, Args: []expr.Expr{x.Arg}}
 		}
 	case *expr.Call:
 		if x.Op == nil || x.Op.Compare != expr.CmpEQ {

@@ -27,6 +27,8 @@ type Logical struct {
 	OutCols []ColID
 	// Result describes the columns that the client sees. It is nil if the statement returns no rows.
 	Result []ResultColumn
+	// Cursor says that the statement is the query of a cursor, whose reader may stop early.
+	Cursor bool
 	// CurrentRows are the tables whose row keys are at the end of OutCols. It is set for the query of a cursor.
 	CurrentRows []catalog.ID
 	// Reversible says that PostgreSQL could read the result backwards. A cursor for the query then has SCROLL by default.

@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -132,6 +133,19 @@ func (r *Relation) EachHidden(fn func(ord int, id ColID)) {
 			fn(-i-1, id-1)
 		}
 	}
+}
+
+// IntegerKey returns the primary key of a table if it is one ascending integer column that users see. Otherwise it returns NoCol.
+func (r *Relation) IntegerKey() ColID {
+	t := r.Table
+	if t == nil || r.Inherited() || len(t.Primary.Columns) != 1 || t.Primary.Columns[0].Desc {
+		return NoCol
+	}
+	ord := t.MustOrdinal(t.Primary.Columns[0].Num)
+	if c := &t.Columns[ord]; c.Hidden || c.Type.OID != types.OIDInt4 && c.Type.OID != types.OIDInt8 {
+		return NoCol
+	}
+	return r.Cols[ord]
 }
 
 // NewColumn adds a column and returns its ColID.
@@ -313,6 +327,12 @@ type WindowItem struct {
 	Call   *AggCall // a window function or an aggregate
 	Frame  Frame
 	Offset [2]expr.Expr // offsets of the start and end of the frame
+}
+
+// ReadsPartition reports whether the executor reads a whole partition for the first result of the function.
+func (f WindowItem) ReadsPartition() bool {
+	return f.Call.Call.Fn.ReadsPartition || ast.BoundKind(f.Frame.End) == ast.UnboundedFollowing ||
+		ast.FrameMode(f.Frame.Mode) != ast.FrameRows && (f.Offset[0] != nil || f.Offset[1] != nil)
 }
 
 // Frame is a window frame without its offsets. Package ast defines the constants.

@@ -234,6 +234,16 @@ type Bounds struct {
 	AnsweredCols []PhysCol
 	// Near is set for a scan of a vector index. All other fields are then empty.
 	Near *Near
+	// Sample is set for TABLESAMPLE SYSTEM on a primary index. All other fields are then empty.
+	Sample *Sample
+}
+
+// Sample omits the blocks of keys for which Test is false. It only considers the blocks from that of First up to that of Last,
+// excluding the latter. So the scan's Filter must test the condition again.
+type Sample struct {
+	// Test is a condition on a row that consists of the key (see expr.Properties.SamplesBlocks).
+	Test        expr.Expr
+	First, Last int64
 }
 
 // Near restricts a scan to the rows with the least distance. The PSort above the scan decides their number.
@@ -284,6 +294,9 @@ type KeyPart struct {
 type RangeEnd struct {
 	Expr      expr.Expr
 	Inclusive bool
+	// More has values for the following columns of the index, which have the same direction. The end is then a row, as in
+	// (a, b) > (1, 2). The scan may return rows beyond such an end, so its Filter tests the comparison again.
+	More []expr.Expr
 }
 
 // PVirtualScan reads a virtual table or a sequence. If the table supports lookups by the column LookupOrd, Values or Array are
@@ -332,6 +345,8 @@ type PFilter struct {
 	PhysBase
 	Input PhysNode
 	Conds []expr.Expr
+	// Once says that the conditions use no columns of Input. They are tested once, and Input is only read if they are true.
+	Once bool
 }
 
 // PProject computes expressions. A plain ColumnRef passes the column on without copying it.
@@ -459,7 +474,8 @@ type PSort struct {
 	PhysBase
 	Input PhysNode
 	Keys  []POrder
-	// Prefix is the number of leading keys by which the input is already ordered.
+	// Prefix is the number of leading keys by which the input is already ordered. The sort returns the rows that are equal in these
+	// keys as soon as it has read them.
 	Prefix int
 	// LimitCount and LimitOffset are the values of the Limit above the sort, for a top-N sort. They are nil if there is none.
 	LimitCount, LimitOffset expr.Expr

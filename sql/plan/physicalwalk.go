@@ -119,11 +119,14 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 				each(p.Values...)
 				each(p.Array)
 			}
-			if n.Bounds.Lower != nil {
-				fn(n.Bounds.Lower.Expr)
+			for _, end := range [...]*RangeEnd{n.Bounds.Lower, n.Bounds.Upper} {
+				if end != nil {
+					fn(end.Expr)
+					each(end.More...)
+				}
 			}
-			if n.Bounds.Upper != nil {
-				fn(n.Bounds.Upper.Expr)
+			if n.Bounds.Sample != nil {
+				fn(n.Bounds.Sample.Test)
 			}
 			if n.Bounds.Near != nil {
 				fn(n.Bounds.Near.Distance)

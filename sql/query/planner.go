@@ -306,7 +306,8 @@ func (pl *Planner) optimizeOne(pc *bind.Context, logical *plan.Logical) (*plan.P
 	}
 	return opt.Optimize(&opt.Config{
 		Eval: pc.Eval, Disable: disabledMethods(pl.state.Vars.Planner), DisabledRules: disabledRules(pl.state.Vars.Planner), Registry: pl.node.Registry,
-		Stats: func(id catalog.ID) *stats.Table { return pl.node.Analyst.Table(pl.state.Ctx, id) },
+		Stats:    func(id catalog.ID) *stats.Table { return pl.node.Analyst.Table(pl.state.Ctx, id) },
+		NewShare: pl.node.Stats.NewShare,
 	}, logical)
 }
 

@@ -203,7 +203,7 @@ func (u *Runner) maySweep(t *catalog.Table) bool {
 func (u *Runner) analyze(t *catalog.Table) error {
 	mem := u.State.Memory.NewMonitor()
 	defer mem.Close()
-	mark := u.Stats.Mark(t.ID)
+	mark := u.Stats.Mark(t.ID).Including(&u.State.Txn.Changes, t.ID)
 	how := u.Analyst.Sampling(u.State.Ctx, u.State.Catalog(), t, u.State.Memory.Pool)
 	how.Target, how.Now = u.State.Vars.StatisticsTarget, u.State.Eval.StmtTime
 	collected, err := exec.Analyze(u.State.Ctx, u.Executor.Context(nil, mem), t, how)

@@ -95,6 +95,23 @@ func (c *Cache) Table(id catalog.ID) *Table {
 	return t
 }
 
+// NewShare returns the fraction of a table's rows by which this node has grown it since its statistics were collected.
+func (c *Cache) NewShare(id catalog.ID) float64 {
+	if c == nil {
+		return 0
+	}
+	e := c.entry(id)
+	t := e.collected.Load()
+	if t == nil {
+		return 0
+	}
+	grown := float64(e.grown.Load() - t.until.grown - t.until.uncommitted)
+	if grown <= 0 {
+		return 0
+	}
+	return grown / (t.Rows + grown)
+}
+
 // rows estimates the current number of rows. t contains the statistics, or is nil.
 func (e *entry) rows() (t *Table, rows int64) {
 	t, _, rows = e.since()
@@ -133,12 +150,27 @@ func (c *Cache) Collected(id catalog.ID) (at int64, resized bool) {
 }
 
 // Mark contains the values of the change counters at some time.
-type Mark struct{ changed, grown int64 }
+type Mark struct {
+	changed, grown int64
+	// uncommitted is the growth that the reader has seen, although the counters do not have it yet.
+	uncommitted int64
+}
 
 // Mark returns the current change counters. Call it before reading the table, and pass the result to Put.
 func (c *Cache) Mark(id catalog.ID) Mark {
 	e := c.entry(id)
-	return Mark{e.changed.Load(), e.grown.Load()}
+	return Mark{changed: e.changed.Load(), grown: e.grown.Load()}
+}
+
+// Including returns the mark for a read by a transaction with these changes. It sees its own rows, which the counters get only when
+// it commits.
+func (m Mark) Including(own *Changes, id catalog.ID) Mark {
+	for _, t := range own.tables {
+		if t.id == id {
+			m.uncommitted = t.inserted - t.deleted
+		}
+	}
+	return m
 }
 
 // Put replaces the statistics of a table by t, which includes the changes up to m.

@@ -398,6 +398,7 @@ func (p *partition) Peers() (start, end int) {
 
 func (p *partition) FrameLen() int { _, end := p.Peers(); return end }
 
+func (p *partition) Has(row int64) bool { return row >= 0 && row < int64(p.Rows()) }
 func (p *partition) FrameRow(i int) int { return i }
 
 func TestWindowFunctions(t *testing.T) {

@@ -331,8 +331,7 @@ func mathFunctions() []*expr.Function {
 			return types.NewFloat(rand.Float64()), nil
 		})),
 	}
-	f = append(f, nullable(stable(fnN("spanlite_sampled", boolean, args(types.Tid, types.Float4), sampled))),
-		nullable(fnN("spanlite_sampled", boolean, args(types.Tid, types.Float4, float8), sampled)))
+	f = append(f, sampleFunctions()...)
 	for _, t := range args(int4, int8) {
 		f = append(f,
 			fn2("gcd", t, t, t, func(_ *ctx, a, b datum) (datum, error) {

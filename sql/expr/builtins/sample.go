@@ -5,13 +5,34 @@ import (
 	"hash/fnv"
 	"math"
 
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// sampled reports whether TABLESAMPLE selects a row. The arguments are the row's ctid, the percentage and the seed of REPEATABLE.
+// sampleFunctions returns the conditions that implement TABLESAMPLE, for single rows and for blocks of integer keys.
+func sampleFunctions() []*expr.Function {
+	row := func(ec *ctx, a []datum) (datum, error) { return sampled(ec, types.TidNumber(a[0]), a) }
+	block := func(ec *ctx, a []datum) (datum, error) {
+		if a[0].IsNull() {
+			return null, nil
+		}
+		return sampled(ec, binary.BigEndian.AppendUint64(nil, uint64(a[0].Int()&-expr.SampleBlock)), a)
+	}
+	blocks := []*expr.Function{
+		nullable(stable(fnN("spanlite_sampled_block", boolean, args(int8, types.Float4), block))),
+		nullable(fnN("spanlite_sampled_block", boolean, args(int8, types.Float4, float8), block)),
+	}
+	for _, f := range blocks {
+		f.SamplesBlocks = true
+	}
+	return append(blocks, nullable(stable(fnN("spanlite_sampled", boolean, args(types.Tid, types.Float4), row))),
+		nullable(fnN("spanlite_sampled", boolean, args(types.Tid, types.Float4, float8), row)))
+}
+
+// sampled reports whether TABLESAMPLE selects the row or block with this id. a[1] is the percentage, and a[2] the seed of REPEATABLE.
 // Without REPEATABLE, the seed is the start time of the statement, so that repeated scans return the same rows.
-func sampled(ec *ctx, a []datum) (datum, error) {
+func sampled(ec *ctx, id []byte, a []datum) (datum, error) {
 	if a[1].IsNull() {
 		return null, errf(sqlstate.InvalidSampleArgument, "TABLESAMPLE parameter cannot be null")
 	}
@@ -28,7 +49,7 @@ func sampled(ec *ctx, a []datum) (datum, error) {
 	}
 	h := fnv.New64a()
 	h.Write(binary.BigEndian.AppendUint64(nil, seed))
-	h.Write(types.TidNumber(a[0]))
+	h.Write(id)
 	// The last input bytes hardly affect the upper bits of the FNV hash. The finalizer of MurmurHash3 mixes them.
 	x := h.Sum64()
 	x = (x ^ x>>33) * 0xff51afd7ed558ccd

@@ -22,6 +22,13 @@ func windowPlain(name string, ret *types.T, as []*types.T, f windowFn) *expr.Fun
 	return window(name, ret, as, func(*expr.Call) expr.WindowEval { return f })
 }
 
+// windowOfPartition is like windowPlain for a function that needs the size of the partition.
+func windowOfPartition(name string, ret *types.T, as []*types.T, f windowFn) *expr.Function {
+	fn := windowPlain(name, ret, as, f)
+	fn.ReadsPartition = true
+	return fn
+}
+
 // rankState has the rank of the current group of peers.
 type rankState struct {
 	dense     bool
@@ -65,7 +72,7 @@ func (w lagLead) Eval(ec *ctx, f expr.WindowFrame) (datum, error) {
 		offset = d.Int()
 	}
 	at := int64(f.Row()) + w.direction*offset
-	if at >= 0 && at < int64(f.Rows()) {
+	if f.Has(at) {
 		return f.Arg(ec, 0, int(at))
 	}
 	if w.nargs > 2 {
@@ -78,24 +85,26 @@ func windowFunctions() []*expr.Function {
 	lag := func(direction int64) func(*expr.Call) expr.WindowEval {
 		return func(c *expr.Call) expr.WindowEval { return lagLead{direction, len(c.Args)} }
 	}
+	rowNumber := windowPlain("row_number", int8, nil, func(_ *ctx, f expr.WindowFrame) (datum, error) {
+		return types.NewInt(int64(f.Row()) + 1), nil
+	})
+	rowNumber.NumbersRows = true
 	f := []*expr.Function{
-		windowPlain("row_number", int8, nil, func(_ *ctx, f expr.WindowFrame) (datum, error) {
-			return types.NewInt(int64(f.Row()) + 1), nil
-		}),
+		rowNumber,
 		window("rank", int8, nil, func(*expr.Call) expr.WindowEval { return &rankState{} }),
 		window("dense_rank", int8, nil, func(*expr.Call) expr.WindowEval { return &rankState{dense: true} }),
-		windowPlain("percent_rank", float8, nil, func(_ *ctx, f expr.WindowFrame) (datum, error) {
+		windowOfPartition("percent_rank", float8, nil, func(_ *ctx, f expr.WindowFrame) (datum, error) {
 			if f.Rows() <= 1 {
 				return types.NewFloat(0), nil
 			}
 			start, _ := f.Peers()
 			return types.NewFloat(float64(start) / float64(f.Rows()-1)), nil
 		}),
-		windowPlain("cume_dist", float8, nil, func(_ *ctx, f expr.WindowFrame) (datum, error) {
+		windowOfPartition("cume_dist", float8, nil, func(_ *ctx, f expr.WindowFrame) (datum, error) {
 			_, end := f.Peers()
 			return types.NewFloat(float64(end) / float64(f.Rows())), nil
 		}),
-		windowPlain("ntile", int4, args(int4), func(ec *ctx, f expr.WindowFrame) (datum, error) {
+		windowOfPartition("ntile", int4, args(int4), func(ec *ctx, f expr.WindowFrame) (datum, error) {
 			d, err := f.Arg(ec, 0, 0)
 			if err != nil || d.IsNull() {
 				return null, err

@@ -228,7 +228,7 @@ func (b *binder) complete(out *plan.Logical) (err error) {
 		out.ReadOnly = false
 	}
 	if b.pc.Cursor {
-		out.Reversible = reversible(out.Root)
+		out.Cursor, out.Reversible = true, reversible(out.Root)
 		b.currentRows(out)
 	}
 	if !b.sharesParams {

@@ -226,7 +226,7 @@ func (e *explainer) node(n plan.PhysNode, at int, label string) {
 			return
 		}
 	case *plan.PFilter:
-		if e.foldable(n) { // PostgreSQL shows the condition at the node below
+		if !n.Once && e.foldable(n) { // PostgreSQL shows the condition at the node below
 			e.withFilter(n, at, label)
 			return
 		}
@@ -320,8 +320,12 @@ func (e *explainer) describe(n plan.PhysNode) (title string, props []string) {
 		}
 		title = "Function Scan on " + aliased(name, n.Alias)
 	case *plan.PFilter:
-		title = "Filter"
-		props = e.conds(props, "Filter", n.Conds, input())
+		name := "Filter"
+		title = name
+		if n.Once {
+			title, name = "Result", "One-Time Filter"
+		}
+		props = e.conds(props, name, n.Conds, input())
 	case *plan.PProjectSet:
 		title = "ProjectSet"
 	case *plan.PMergeJoin:
@@ -348,7 +352,7 @@ func (e *explainer) describe(n plan.PhysNode) (title string, props []string) {
 		props = append(props, "Cache Key: "+e.list(n.Keys, nil), "Cache Mode: binary")
 	case *plan.PSort:
 		title = "Sort"
-		if n.Prefix > 0 && n.LimitCount == nil {
+		if n.Prefix > 0 {
 			title = "Incremental Sort"
 		}
 		props = append(props, "Sort Key: "+e.keys(n.Keys, n.Input))

@@ -49,6 +49,8 @@ func (e *explainer) scanTitle(n *plan.PTableScan) string {
 	switch {
 	case n.Bounds == nil && n.Index == &n.Table.Primary && !n.Ordered:
 		return "Seq Scan" + on
+	case n.Bounds != nil && n.Bounds.Sample != nil:
+		return "Sample Scan" + on
 	case n.Bounds != nil && n.Bounds.Ctid:
 		return "Tid Scan" + on
 	}
@@ -72,7 +74,7 @@ func condName(ctid bool) string {
 
 // bounds prints the bounds of a scan as conditions.
 func (e *explainer) bounds(n *plan.PTableScan) string {
-	if n.Bounds == nil {
+	if n.Bounds == nil || n.Bounds.Sample != nil {
 		return ""
 	}
 	name := func(i int) string {
@@ -109,7 +111,14 @@ func (e *explainer) bounds(n *plan.PTableScan) string {
 		if r.Inclusive {
 			op += "="
 		}
-		conds = append(conds, "("+name(k)+" "+op+" "+e.text(r.Expr, nil)+")")
+		columns, values := name(k), e.text(r.Expr, nil)
+		for i, v := range r.More {
+			columns, values = columns+", "+name(k+1+i), values+", "+e.text(v, nil)
+		}
+		if len(r.More) > 0 {
+			columns, values = "ROW("+columns+")", "ROW("+values+")"
+		}
+		conds = append(conds, "("+columns+" "+op+" "+values+")")
 	}
 	end(n.Bounds.Lower, ">")
 	end(n.Bounds.Upper, "<")

@@ -25,6 +25,9 @@ type sarg struct {
 	// that it need not be tested again.
 	cond  int
 	exact bool
+	// more continues an inequality of rows with the next columns (see rowBounds). strict says that the whole row is not included.
+	more   []sarg
+	strict bool
 }
 
 // sargs extracts the search arguments for a relation from conds.
@@ -71,6 +74,18 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 		}
 		return types.Unknown
 	}
+	comparison := func(i int, e expr.Expr) (sarg, bool) {
+		c, ok := e.(*expr.Call)
+		if !ok || c.Op == nil || c.Op.Compare == expr.CmpNone || c.Op.Compare == expr.CmpNE {
+			return sarg{}, false
+		}
+		s := sarg{op: c.Op.Compare, value: c.Args[1], cond: i, exact: true}
+		if s.ord, ok = column(c.Args[0]); !ok {
+			s.ord, ok = column(c.Args[1])
+			s.value, s.op = c.Args[0], s.op.Commuted()
+		}
+		return s, ok && fixed(s.value) && sameFamily(s.value, typeOf(s.ord))
+	}
 	var out []sarg
 	var visit func(i int, e expr.Expr)
 	visit = func(i int, e expr.Expr) {
@@ -82,19 +97,9 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 				}
 				return
 			}
-			op := e.Op.Compare
-			ord, ok := column(e.Args[0])
-			value := e.Args[1]
-			if !ok {
-				ord, ok = column(e.Args[1])
-				value, op = e.Args[0], op.Commuted()
-			}
-			if ok && fixed(value) && sameFamily(value, typeOf(ord)) {
-				s := sarg{ord: ord, op: op, cond: i, exact: true}
-				if op == expr.CmpEQ {
-					s.values = []expr.Expr{value}
-				} else {
-					s.value = value
+			if s, ok := comparison(i, e); ok {
+				if s.op == expr.CmpEQ {
+					s.values, s.value = []expr.Expr{s.value}, nil
 				}
 				out = append(out, s)
 			}
@@ -150,7 +155,7 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 				if !oneEach {
 					out = out[:n]
 					if im.applies(rule.RowBounds) {
-						out = append(out, rowBound(e, i, column, fixed, typeOf)...)
+						out = append(out, rowBounds(e, func(c expr.Expr) (sarg, bool) { return comparison(i, c) })...)
 					}
 					return
 				}
@@ -216,9 +221,29 @@ type path struct {
 	covering bool
 	reverse  bool
 	ordered  bool // returns the rows in the requested order
+	mayMiss  bool // see filtersByOuterRow
 	startup  float64
 	cost     float64
 	rows     float64 // rows that the index returns
+}
+
+// tested returns the conditions that a scan of the path must test.
+func (p *path) tested(conds []expr.Expr) (out []expr.Expr) {
+	for i, c := range conds {
+		if !p.used[i] {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// costOfFirst returns the cost of the first limit rows of a path that returns the given number of rows.
+func (p *path) costOfFirst(limit, rows float64) float64 {
+	share := min(limit/rows, 1)
+	if p.mayMiss {
+		share = max(share, missingShare)
+	}
+	return p.startup + (p.cost-p.startup)*share
 }
 
 // maxPointRanges is the maximum number of combinations of the values in IN lists for several columns.
@@ -252,7 +277,9 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 	}
 	for _, p := range matched {
 		x := p.index
-		p.covering = x == &t.Primary || covers(t, x, rel, need)
+		o.indexes.notePredicate(rel, p, conds)
+		p.covering = x == &t.Primary || covers(t, x, rel, need) || x.Predicate != nil && covers(t, x, rel, req.with(p.tested(conds)...).cols)
+		p.mayMiss = req.limit > 0 && o.filtersByOuterRow(rel, p.tested(conds))
 		if p.bounds == nil && x != &t.Primary && len(order) == 0 && !p.covering && x.Predicate == nil {
 			continue
 		}
@@ -287,6 +314,9 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 				p.cost *= 1.05 // the ranges are scanned one after the other
 			}
 		}
+		out = append(out, p)
+	}
+	if p := o.samplePath(rel, conds); p != nil {
 		out = append(out, p)
 	}
 	if p := o.indexes.matchCtid(t, ss); p != nil {
@@ -394,8 +424,8 @@ func (im *indexMatcher) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sa
 			continue
 		}
 		allEqual = false
-		for i := range ss {
-			s := &ss[i]
+		for k := range ss {
+			s := &ss[k]
 			if s.ord != ord || s.op == expr.CmpEQ || ic.Tree {
 				continue
 			}
@@ -409,6 +439,7 @@ func (im *indexMatcher) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sa
 					p.used[s.cond] = true
 				}
 			}
+			im.extendEnd(*end, rel, x, i, s)
 		}
 		if b.Lower != nil || b.Upper != nil {
 			p.sel *= im.est.rangeSel(rel, ord, b)
@@ -494,13 +525,13 @@ func (est *estimator) rangeSel(rel *plan.Relation, ord int, b *plan.Bounds) floa
 		if b.Lower != nil {
 			lo = selRange
 			if v, ok := est.estimated(b.Lower.Expr); ok {
-				lo = 1 - c.NullFrac - c.Below(v, !b.Lower.Inclusive)
+				lo = 1 - c.NullFrac - est.below(rel, c, v, !b.Lower.Inclusive && b.Lower.More == nil)
 			}
 		}
 		if b.Upper != nil {
 			hi = selRange
 			if v, ok := est.estimated(b.Upper.Expr); ok {
-				hi = c.Below(v, b.Upper.Inclusive)
+				hi = est.below(rel, c, v, b.Upper.Inclusive || b.Upper.More != nil)
 			}
 		}
 		if lo >= 0 && hi >= 0 {

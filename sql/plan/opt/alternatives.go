@@ -102,7 +102,7 @@ func (o *optimizer) choose(list []*phys, req *request) *phys {
 		case !p.order.satisfies(req.order):
 			cost += o.sorting(b.Rows)
 		case req.limit > 0 && b.Rows > req.limit:
-			cost = b.Startup + (b.Total-b.Startup)*req.limit/b.Rows
+			cost = p.costOfFirst(req.limit)
 		}
 		if best == nil || cost < least {
 			best, least = p, cost

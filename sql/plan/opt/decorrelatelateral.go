@@ -13,7 +13,7 @@ func (nz *normalizer) decorrelateLateral(j *plan.Join, left plan.ColSet) plan.No
 	}
 	right, pulled, ok := nz.pullCorrelated(j.Right, left)
 	if !ok {
-		return j
+		return nz.lateralOutputs(j, left)
 	}
 	c := *j
 	c.Right = right

@@ -21,7 +21,7 @@ func (o *optimizer) disjunctiveScans(n *plan.Scan, conds []expr.Expr, req *reque
 	if len(req.order) > 0 && !best.ordered {
 		total += sortCost(rows)
 	} else if req.limit > 0 {
-		total = best.startup + (total-best.startup)*min(req.limit/rows, 1)
+		total = best.costOfFirst(req.limit, rows)
 	}
 	for i, c := range conds {
 		sides := disjuncts(c)

@@ -8,7 +8,8 @@
 //  2. Plan (physical.go). From the bottom up, the optimizer chooses access paths (access.go), the order and the methods of
 //     joins (joins.go, joinorder.go, joinmethods.go), aggregation and sorts by their estimated costs (cost.go,
 //     selectivity.go). Each node asks its inputs for the columns that it needs and the order that would help. Joins keep
-//     several plans of an input while one of them may save a sort (alternatives.go).
+//     several plans of an input while one of them may save a sort (alternatives.go). Under a LIMIT or in a cursor, a node
+//     also says how many rows it will probably read (pushdownlimits.go, incrementalsorts.go, firstrows.go).
 //  3. Lower (lower.go). The expressions of a physical node refer to positions in its input, not to columns of the statement.
 //
 // A physical plan depends on the text of the statement, the types of its parameters, the catalog's generation and the

@@ -42,7 +42,7 @@ func (o *optimizer) planWindow(n *plan.Window, req *request) *phys {
 	}
 	keys = o.usefulKeys(keys)
 	if len(items) == 0 {
-		sub.order = keys
+		sub.order, sub.limit = keys, o.windowLimit(n, keys, len(part), req)
 	}
 	in := o.plan(n.Input, sub)
 	if len(items) > 0 {
@@ -144,6 +144,7 @@ func (o *optimizer) planAggregate(n *plan.Aggregate, having []expr.Expr, req *re
 		keyOrder = append(keyOrder, plan.SortKey{ID: plan.ColID(ref.Ordinal)})
 	}
 	keyOrder = o.dropDependentKeys(keyOrder)
+	inOrder := len(req.order) == 0 // sorted grouping would return the order that the nodes above request
 	if plain && len(req.order) > 0 && len(req.order) <= len(n.Keys) {
 		// Prefer the order that the nodes above request.
 		want := plan.ColSet{}
@@ -162,11 +163,14 @@ func (o *optimizer) planAggregate(n *plan.Aggregate, having []expr.Expr, req *re
 					front = append(front, k)
 				}
 			}
-			keyOrder = front
+			keyOrder, inOrder = front, true
 		}
 	}
-	if _, join := n.Input.(*plan.Join); plain && (join || o.orderedScan(n.Input, keyOrder)) {
-		sub.order, sub.grouping = keyOrder, true
+	if plain && inOrder {
+		sub.limit = o.groupedLimit(n.Input, n.Keys, req.limit/max(o.est.conjunction(having), 0.001))
+	}
+	if _, join := n.Input.(*plan.Join); sub.limit > 0 || plain && (join || o.orderedScan(n.Input, keyOrder)) {
+		sub.order, sub.grouping = keyOrder, sub.limit == 0
 	}
 	in := o.plan(n.Input, sub)
 	if plain && o.cfg.Disable.HashAgg {

@@ -26,6 +26,9 @@ func (o *optimizer) newJoining(kind plan.JoinKind, l, r *phys, on []expr.Expr, n
 	return j
 }
 
+// onlyLeft reports whether the join is a semi or anti join.
+func (j *joining) onlyLeft() bool { return j.kind == plan.SemiJoin || j.kind == plan.AntiJoin }
+
 // flipped returns the inner join with exchanged sides.
 func (j *joining) flipped() *joining {
 	f := *j
@@ -101,10 +104,14 @@ func (o *optimizer) joinMethods(a *alternatives, j *joining, ls, rs []*phys, rl 
 			}
 		}
 	} else if rl != nil && rl.scan != nil && !j.nullAware && j.kind != plan.FullJoin && (late == nil || j.kind == plan.InnerJoin) {
-		for _, w := range o.lookups(l, rl, early, j.need) {
+		ways := o.lookups(l, rl, early, j.need)
+		for _, w := range ways {
 			for _, l := range ls {
 				o.lookupJoin(a, j, l, rl, w, late)
 			}
+		}
+		if p := o.firstMatch(j, l, rl, ways); p != nil {
+			a.add(p)
 		}
 	}
 	if rl != nil {
@@ -117,6 +124,11 @@ func (o *optimizer) joinMethods(a *alternatives, j *joining, ls, rs []*phys, rl 
 	noKeys := len(j.lk) == 0 || o.cfg.Disable.HashJoin && o.cfg.Disable.MergeJoin
 	if len(a.list) == 0 || j.kind != plan.FullJoin && (noKeys || oneAtMost(l.node) || oneAtMost(r.node)) {
 		o.nestLoop(a, j, l, r)
+	}
+	if rl != nil {
+		if p := o.secondAttempt(func() *phys { return o.parameterizedJoin(j, l, rl, r.cost()) }); p != nil {
+			a.add(p)
+		}
 	}
 }
 

@@ -85,6 +85,9 @@ func flatten(n plan.Node, leaves []*leaf, conds []expr.Expr) ([]*leaf, []expr.Ex
 
 // planJoin returns the plans of a join that may be the best input for the node above.
 func (o *optimizer) planJoin(n *plan.Join, req *request) []*phys {
+	if o.isUnused(n, req.cols) {
+		return o.planAll(n.Left, req)
+	}
 	if n.Kind != plan.InnerJoin {
 		return o.planBinary(n, req)
 	}
@@ -377,12 +380,8 @@ func (o *optimizer) planBinary(n *plan.Join, req *request) []*phys {
 	j.nullAware = n.NullAware
 	o.mergeJoins(a, j, ls, rs)
 	o.joinMethods(a, j, ls, rs, rl)
-	l, r := cheapest(ls), cheapest(rs)
 	if n.Kind == plan.SemiJoin {
-		o.distinctLookups(a, ll, r, j)
-	}
-	if p := o.secondAttempt(func() *phys { return o.parameterizedJoin(n, l, rl, r.cost(), out) }); p != nil {
-		a.add(p)
+		o.distinctLookups(a, ll, cheapest(rs), j)
 	}
 	return a.list
 }

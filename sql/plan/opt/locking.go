@@ -237,14 +237,19 @@ func (s *lockSource) lower(o *optimizer, n *plan.LockRows, input layout) {
 	add(s.rel)
 }
 
-// scansOf returns the scans of a table or of its partitions, if n only has projections and sorts above them. It returns nil for
-// other plans, and if the partitions are merged. A merge reads ahead, so its scans would lock rows that may not be needed.
+// scansOf returns the scans of a table or of its partitions, if n only has projections, sorts and one-time filters above them.
+// It returns nil for other plans, and if the partitions are merged. A merge reads ahead, so its scans would lock rows that may
+// not be needed.
 func scansOf(n plan.PhysNode) []*plan.PTableScan {
 	switch x := n.(type) {
 	case *plan.PProject:
 		return scansOf(x.Input)
 	case *plan.PSort:
 		return scansOf(x.Input)
+	case *plan.PFilter:
+		if x.Once {
+			return scansOf(x.Input)
+		}
 	case *plan.PTableScan:
 		return []*plan.PTableScan{x}
 	case *plan.PAppend:

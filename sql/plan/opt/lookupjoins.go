@@ -48,6 +48,7 @@ func (o *optimizer) lookups(l *phys, rl *leaf, on []expr.Expr, need plan.ColSet)
 		if p == nil || p.bounds == nil {
 			continue
 		}
+		p.sel *= o.indexes.predicateSel(rel, p, conds)
 		w := &lookup{path: p}
 		usesLeft := false
 		for _, part := range p.bounds.Prefix {
@@ -79,7 +80,7 @@ func (o *optimizer) lookupJoin(a *alternatives, j *joining, l *phys, rl *leaf, w
 	rel := rl.scan.Rel
 	t := rel.Table
 	each := max(o.est.tableRows(rel)*w.sel, j.rows/max(l.rows(), 1), 0.1)
-	if w.unique {
+	if w.unique || o.needsOneEntry(j, w) {
 		each = min(each, 1)
 	}
 	perKey, perRow := costBatchSeek, costScanRow

@@ -101,6 +101,8 @@ func (o *optimizer) lowerSubquery(s *expr.Subquery, lay layout) expr.Expr {
 	if !sp.Normal {
 		root = o.rules.normalize(root, nil)
 	}
+	rows := o.evaluations
+	defer o.evaluating(0)()
 	o.outer = append(o.outer, lay)
 	req := &request{cols: plan.SetOf(sp.Cols)}
 	if s.Kind == expr.SubExists {
@@ -110,8 +112,12 @@ func (o *optimizer) lowerSubquery(s *expr.Subquery, lay layout) expr.Expr {
 	if s.Kind != expr.SubExists {
 		ph = o.arrange(ph, sp.Cols)
 	}
+	each := ph
 	ph = o.memoize(ph, root, 0, s.Kind == expr.SubExists)
 	o.outer = o.outer[:len(o.outer)-1]
+	if hashed := o.hashedExists(s, root, each, rows, lay); hashed != nil {
+		return hashed
+	}
 	out := *s
 	out.Plan = &plan.Subplan{Cols: sp.Cols, Normal: true, Phys: ph.node}
 	// A query that reads a working table has another result in each iteration, as if it read an outer row.

@@ -50,7 +50,7 @@ func (o *optimizer) planNearest(input plan.Node, req *request, exact *phys, coun
 	if !sorts || p.cost()+p.rows()*near.rowCost >= exact.cost()+exact.rows()*near.rowCost {
 		return exact
 	}
-	sort.Nearest = true
+	sort.Nearest, sort.Prefix = true, 0
 	return p
 }
 

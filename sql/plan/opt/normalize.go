@@ -61,7 +61,11 @@ func (nz *normalizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
 		below, above := partition(conds, func(e expr.Expr) bool { return within(e, part, n) })
 		c := plan.MapExprs(n, nz.fold).(*plan.Window)
 		c.Input = nz.normalize(n.Input, below)
-		return filter(c, above)
+		return filter(nz.rowNumberLimit(c, above), above)
+	case *plan.Limit:
+		if p := nz.lateSubqueries(n); p != nil {
+			return filter(p, conds)
+		}
 	case *plan.LockRows:
 		// Test conditions before locking, to avoid locking rows that are dropped later.
 		below, above := partition(conds, movable)
@@ -212,6 +216,9 @@ func (nz *normalizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 		c := *n
 		c.Kind, c.Left, c.Right = plan.LeftJoin, n.Right, n.Left
 		return nz.normalizeJoin(&c, conds)
+	}
+	if once, rest := nz.oneTime(conds, n); len(once) > 0 {
+		return filter(nz.normalizeJoin(n, rest), once)
 	}
 	n = nz.reduceOuterJoin(n, conds)
 	left, right := plan.ColumnsOf(n.Left), plan.ColumnsOf(n.Right)

@@ -21,6 +21,8 @@ type Config struct {
 	Registry *expr.Registry
 	// Stats returns the statistics of a table, or nil if it has none. Stats itself may be nil.
 	Stats func(catalog.ID) *stats.Table
+	// NewShare returns the fraction of a table's rows that are newer than its statistics. It may be nil.
+	NewShare func(catalog.ID) float64
 	// Disable has the methods that PostgreSQL's enable_* settings have disabled. The optimizer only uses them if there is no
 	// other way.
 	Disable Methods
@@ -60,6 +62,8 @@ type optimizer struct {
 	// outer are the layouts of the outer rows of a subquery or lateral item, the nearest last.
 	outer []layout
 	nodes int
+	// evaluations is the number of rows for which the expressions that are being lowered will be evaluated, or 0 if unknown.
+	evaluations float64
 	// failure is the error of the first constant expression that has failed and is part of the plan.
 	failure error
 	// reads counts the nodes of the physical plan that read each table.
@@ -110,6 +114,9 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		p.Root = o.plan(root, &request{cols: plan.ColSet{}}).node
 	} else {
 		ph := o.plan(root, &request{cols: plan.SetOf(l.OutCols)})
+		if l.Cursor {
+			ph = o.firstRows(root, l.OutCols, ph)
+		}
 		p.Root = o.arrange(ph, l.OutCols).node
 	}
 	p.CTEs, p.SkipsLocked = o.cteList, o.skipsLocked

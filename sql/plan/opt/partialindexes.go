@@ -27,3 +27,33 @@ func impliesNotNull(cond, pred expr.Expr) bool {
 	n, ok := pred.(*expr.IsNull)
 	return ok && n.Not && plan.Is[*expr.ColumnRef](n.Arg) && rejectsNull(cond, plan.UsedBy(n.Arg))
 }
+
+// notePredicate adjusts a path through a partial index. The index has only the rows that satisfy its predicate, and the conditions
+// that follow from the predicate need no test.
+func (im *indexMatcher) notePredicate(rel *plan.Relation, p *path, conds []expr.Expr) {
+	if p.index.Predicate == nil {
+		return
+	}
+	p.sel *= im.predicateSel(rel, p, conds)
+	for i, c := range conds {
+		if !p.used[i] && movable(c) && plan.Implies(rel.IndexPredicates[p.index.ID], c) {
+			p.used[i] = true
+		}
+	}
+}
+
+// predicateSel estimates the fraction of the rows within the bounds of a path that its index has.
+func (im *indexMatcher) predicateSel(rel *plan.Relation, p *path, conds []expr.Expr) float64 {
+	if p.index.Predicate == nil {
+		return 1
+	}
+	_, further := partition(expr.Conjuncts(rel.IndexPredicates[p.index.ID]), func(pred expr.Expr) bool {
+		for i, c := range conds {
+			if p.used[i] && plan.Implies(c, pred) {
+				return true
+			}
+		}
+		return false
+	})
+	return im.est.conjunction(further)
+}

@@ -2,6 +2,7 @@ package opt
 
 import (
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
@@ -21,17 +22,54 @@ func (im *indexMatcher) patternSargs(match *expr.Call, ord, cond int, t *types.T
 		if name, ok := exactPattern(match.Args[1]); ok && t.Family == types.FamString {
 			return []sarg{{ord: ord, op: expr.CmpEQ, values: []expr.Expr{name}, cond: cond}}
 		}
+		if p, ok := constText(match.Args[1]); ok && t.Family == types.FamString {
+			return prefixSargs(ord, cond, regexpPrefix(p))
+		}
+	case "^@":
+		if p, ok := constText(match.Args[1]); ok && t.Family == types.FamString {
+			return prefixSargs(ord, cond, []byte(p))
+		}
 	}
 	return nil
 }
 
-// likeSargs returns the bounds of column LIKE 'prefix%'.
-func likeSargs(ord, cond int, t *types.T, pattern expr.Expr) []sarg {
-	c, ok := pattern.(*expr.Const)
-	if !ok || c.Value.IsNull() || t.Family != types.FamString {
+// constText returns the value of a constant text that is not NULL.
+func constText(e expr.Expr) (string, bool) {
+	c, ok := e.(*expr.Const)
+	if !ok || c.Value.IsNull() || c.T.Family != types.FamString {
+		return "", false
+	}
+	return c.Value.Str(), true
+}
+
+// regexpPrefix returns a prefix of all texts that a regular expression such as ^abc.* matches. It may be empty.
+func regexpPrefix(pattern string) (prefix []byte) {
+	rest, anchored := strings.CutPrefix(pattern, "^")
+	if !anchored || strings.Contains(rest, "|") || strings.Contains(rest, "(?#") { // a comment can hide a quantifier
 		return nil
 	}
-	p := c.Value.Str()
+	const special = `\.[](){}*+?|^$`
+	for rest != "" {
+		if len(rest) > 1 && rest[0] == '\\' && strings.IndexByte(special+"-/@_ ", rest[1]) >= 0 {
+			rest = rest[1:]
+		} else if strings.IndexByte(special, rest[0]) >= 0 {
+			break
+		}
+		_, size := utf8.DecodeRuneInString(rest)
+		if size < len(rest) && strings.IndexByte("*?{", rest[size]) >= 0 {
+			break // the character is optional
+		}
+		prefix, rest = append(prefix, rest[:size]...), rest[size:]
+	}
+	return prefix
+}
+
+// likeSargs returns the bounds of column LIKE 'prefix%'.
+func likeSargs(ord, cond int, t *types.T, pattern expr.Expr) []sarg {
+	p, ok := constText(pattern)
+	if !ok || t.Family != types.FamString {
+		return nil
+	}
 	prefix := make([]byte, 0, len(p))
 	exact := true
 scan:
@@ -48,14 +86,18 @@ scan:
 		}
 		prefix = append(prefix, p[i])
 	}
+	if exact && len(prefix) > 0 {
+		return []sarg{{ord: ord, op: expr.CmpEQ, values: []expr.Expr{expr.NewConst(types.Text, types.NewBytes(prefix))}, cond: cond}}
+	}
+	return prefixSargs(ord, cond, prefix)
+}
+
+// prefixSargs returns the bounds of the texts that begin with a prefix.
+func prefixSargs(ord, cond int, prefix []byte) []sarg {
 	if len(prefix) == 0 {
 		return nil
 	}
-	lo := expr.NewConst(types.Text, types.NewBytes(prefix))
-	if exact {
-		return []sarg{{ord: ord, op: expr.CmpEQ, values: []expr.Expr{lo}, cond: cond}}
-	}
-	out := []sarg{{ord: ord, op: expr.CmpGE, value: lo, cond: cond}}
+	out := []sarg{{ord: ord, op: expr.CmpGE, value: expr.NewConst(types.Text, types.NewBytes(prefix)), cond: cond}}
 	end := append([]byte(nil), prefix...)
 	for len(end) > 0 && end[len(end)-1] == 0xff {
 		end = end[:len(end)-1]

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -53,6 +54,12 @@ func (p *phys) cols() []plan.PhysCol { return p.node.Phys().Cols }
 func (p *phys) layout() layout       { return layoutOf(p.cols()) }
 func (p *phys) rows() float64        { return p.node.Phys().Rows }
 func (p *phys) cost() float64        { return p.node.Phys().Total }
+
+// costOfFirst returns the cost of the first rows of the node.
+func (p *phys) costOfFirst(limit float64) float64 {
+	b := p.base()
+	return b.Startup + (b.Total-b.Startup)*min(limit/b.Rows, 1)
+}
 
 // has reports whether the node produces a column.
 func (p *phys) has(id plan.ColID) bool {
@@ -163,6 +170,11 @@ func (o *optimizer) planScan(n *plan.Scan, conds []expr.Expr, req *request) *phy
 	if n.Rel.Table == nil {
 		return o.planVirtual(n, conds, req.with(conds...).cols)
 	}
+	if once, rest := o.oneTime(conds, n); len(once) > 0 {
+		if p := o.planScan(n, rest, req); !hasFewRows(p.node) {
+			return o.onlyIf(p, once)
+		}
+	}
 	if n.Rel.Divided() {
 		return o.planPartitions(n, conds, req)
 	}
@@ -190,7 +202,7 @@ func (o *optimizer) choosePath(ps []*path, rows float64, req *request) *path {
 		if len(req.order) > 0 && !p.ordered {
 			c += sortCost(outRows)
 		} else if req.limit > 0 {
-			c = p.startup + (c-p.startup)*min(req.limit/outRows, 1)
+			c = p.costOfFirst(req.limit, outRows)
 			if !p.covering && p.rows <= rows {
 				c -= min(req.skip, outRows) * costLookup
 			}
@@ -240,7 +252,7 @@ func (o *optimizer) scanPath(n *plan.Scan, conds []expr.Expr, p *path, rows floa
 		}
 		for _, e := range []**plan.RangeEnd{&b.Lower, &b.Upper} {
 			if *e != nil {
-				*e = &plan.RangeEnd{Expr: o.lower((*e).Expr, layout{}), Inclusive: (*e).Inclusive}
+				*e = &plan.RangeEnd{Expr: o.lower((*e).Expr, layout{}), Inclusive: (*e).Inclusive, More: o.lowerAll((*e).More, layout{})}
 			}
 		}
 		if b.Keys != nil {
@@ -249,12 +261,15 @@ func (o *optimizer) scanPath(n *plan.Scan, conds []expr.Expr, p *path, rows floa
 			b.AnsweredCols, _ = o.scanCols(rel, plan.UsedBy(b.Answered...))
 			b.Answered = o.lowerAll(b.Answered, layoutOf(b.AnsweredCols))
 		}
+		if s := b.Sample; s != nil {
+			b.Sample = &plan.Sample{Test: o.lower(s.Test, layout{rel.IntegerKey(): 0}), First: s.First, Last: s.Last}
+		}
 		if b.Near != nil {
 			b.Near = &plan.Near{Distance: o.lower(b.Near.Distance, layoutOf(cols)).(*expr.Call), Query: b.Near.Query}
 		}
 		node.Bounds = &b
 	}
-	node.Filter = o.lowerAll(filter, layoutOf(cols))
+	node.Filter = o.lowerFor(p.rows*late, filter, layoutOf(cols))
 	if late > 0 {
 		node.Total += p.rows * late * testCost(node.Filter)
 	}
@@ -340,10 +355,17 @@ func (o *optimizer) filterPhys(in *phys, conds []expr.Expr) *phys {
 	if len(conds) == 0 {
 		return in
 	}
+	own := plan.ColSet{}
+	for _, c := range in.cols() {
+		own.Add(c.ID)
+	}
+	if once, rest := o.oneTimeFor(conds, own); len(once) > 0 && !hasFewRows(in.node) {
+		return o.onlyIf(o.filterPhys(in, rest), once)
+	}
 	node := &plan.PFilter{Input: in.node}
 	b := in.base()
 	early, late := partition(conds, cheap)
-	node.Conds = o.lowerAll(append(early, late...), in.layout())
+	node.Conds = o.lowerFor(in.rows()*o.est.conjunction(early), append(early, late...), in.layout())
 	cost := b.Total + in.rows()*testCost(node.Conds[:len(early)])
 	if len(late) > 0 {
 		cost += in.rows() * o.est.conjunction(early) * testCost(node.Conds[len(early):])
@@ -364,7 +386,7 @@ func (o *optimizer) planProject(n *plan.Project, req *request) *phys {
 	// If the projection passes on the columns of the requested order, the input can provide the order.
 	pass, back := make(map[plan.ColID]plan.ColID), make(map[plan.ColID]plan.ColID)
 	for _, it := range n.Items {
-		if ref, ok := it.Expr.(*expr.ColumnRef); ok {
+		if ref, ok := o.withoutWidening(it.Expr).(*expr.ColumnRef); ok {
 			pass[it.ID], back[plan.ColID(ref.Ordinal)] = plan.ColID(ref.Ordinal), it.ID
 		} else if slices.ContainsFunc(req.order, func(k plan.SortKey) bool { return k.ID == it.ID }) && o.indexes.ordersBy(n.Input, it.ID, it.Expr) {
 			pass[it.ID], back[it.ID] = it.ID, it.ID
@@ -414,6 +436,7 @@ func (o *optimizer) projectPhys(in *phys, items []plan.Item) *phys {
 	cols := make([]plan.PhysCol, len(items))
 	node.Exprs = make([]expr.Expr, len(items))
 	work := 0
+	defer o.evaluating(in.rows())()
 	for i, it := range items {
 		cols[i] = o.physCol(it.ID)
 		cols[i].T = it.Expr.Type()
@@ -512,20 +535,26 @@ func (o *optimizer) planProjectSet(n *plan.ProjectSet, req *request) *phys {
 }
 
 func (o *optimizer) planDistinct(n *plan.Distinct, req *request) *phys {
-	sub := &request{cols: req.cols.Clone(), order: req.order}
+	sub := &request{cols: req.cols.Clone(), order: req.order, limit: o.groupedLimit(n.Input, o.md.PassAll(n.On), req.limit)}
 	sub.cols.Add(n.On...)
 	in := o.plan(n.Input, sub)
-	lay := in.layout()
-	node := &plan.PDistinct{Input: in.node}
-	node.On = lay.positions(n.On)
 	// If the input is ordered by the columns in On, in any sequence, a comparison with the previous row finds duplicates.
 	on := make([]plan.SortKey, len(n.On))
 	for i, id := range n.On {
 		on[i].ID = id
 	}
-	node.Sorted = in.order.grouping(o.dropDependentKeys(on)) != nil
+	sorted := in.order.grouping(o.dropDependentKeys(on)) != nil || in.order.grouping(on) != nil
+	if !sorted && sub.limit > 0 && len(req.order) > 0 && in.order.satisfies(req.order) && allIn(req.order, plan.SetOf(n.On)) &&
+		every(n.On, func(id plan.ColID) bool { return o.md.Columns[id].T.Orderable() }) {
+		keys := o.usefulKeys(slices.Concat(req.order, on))
+		in, sorted = o.sortGroups(in, keys, o.est.peers(n.Input, req.order, in.rows()), nil, nil), true
+	}
+	node := &plan.PDistinct{Input: in.node, On: in.layout().positions(n.On), Sorted: sorted}
 	b := in.base()
 	node.PhysBase = o.baseOf(in.cols(), o.est.groups(o.md.PassAll(n.On), b.Rows), b.Startup, b.Total+b.Rows*costHashBuild)
+	if !sorted {
+		return &phys{node: node} // a hash table that exceeds work_mem changes the order
+	}
 	return &phys{node: node, order: in.order}
 }
 
@@ -551,14 +580,27 @@ func (o *optimizer) planSort(n *plan.Sort, req *request, count, offset expr.Expr
 			return p
 		}
 	}
-	return o.planNearest(n.Input, sub, o.sortPhys(in, keys, count, offset), count, offset)
+	sorted := o.sortPhys(in, keys, count, offset)
+	if sorted == in {
+		return in
+	}
+	return o.incrementalSort(n.Input, sub, o.planNearest(n.Input, sub, sorted, count, offset), count, offset)
 }
 
 // afterSort splits a projection below a sort, so that volatile functions are evaluated after the sort. For example, nextval must
 // number rows in the order in which they are returned. above has the volatile items. It is nil if there is nothing to split.
 func (o *optimizer) afterSort(n plan.Node, keys []plan.SortKey) (below *plan.Project, above []plan.Item) {
 	p, ok := n.(*plan.Project)
-	if !ok || !slices.ContainsFunc(p.Items, func(it plan.Item) bool { return volatile(it.Expr) }) {
+	if !ok {
+		return nil, nil
+	}
+	return o.splitProjection(p, keys, volatile)
+}
+
+// splitProjection divides a projection into two. above computes the items for which isLate is true, unless they are sort keys. It is
+// nil if there are none.
+func (s *shared) splitProjection(p *plan.Project, keys []plan.SortKey, isLate func(expr.Expr) bool) (below *plan.Project, above []plan.Item) {
+	if !slices.ContainsFunc(p.Items, func(it plan.Item) bool { return isLate(it.Expr) }) {
 		return nil, nil
 	}
 	below = &plan.Project{Input: p.Input}
@@ -572,16 +614,16 @@ func (o *optimizer) afterSort(n plan.Node, keys []plan.SortKey) (below *plan.Pro
 	produced := plan.ColumnsOf(p.Input)
 	late := false
 	for _, it := range p.Items {
-		if !volatile(it.Expr) || slices.ContainsFunc(keys, func(k plan.SortKey) bool { return k.ID == it.ID }) {
+		if !isLate(it.Expr) || slices.ContainsFunc(keys, func(k plan.SortKey) bool { return k.ID == it.ID }) {
 			keep(it)
-			above = append(above, o.md.Pass(it.ID))
+			above = append(above, s.md.Pass(it.ID))
 			continue
 		}
 		late = true
 		above = append(above, it)
 		plan.FreeOf(it.Expr, func(id plan.ColID) {
 			if produced.Has(id) {
-				keep(o.md.Pass(id))
+				keep(s.md.Pass(id))
 			}
 		})
 	}
@@ -610,7 +652,9 @@ func (o *optimizer) sortPhys(in *phys, keys []plan.SortKey, count, offset expr.E
 		return in
 	}
 	node := &plan.PSort{Input: in.node, Keys: o.lowerKeys(keys, in.layout())}
-	node.Prefix = in.order.common(keys)
+	if o.applies(rule.IncrementalSorts) {
+		node.Prefix = in.order.common(keys)
+	}
 	if count != nil {
 		node.LimitCount = o.lower(count, layout{})
 		node.LimitOffset = o.lower(offset, layout{})
@@ -641,10 +685,13 @@ func constInt(e expr.Expr) (float64, bool) {
 	return float64(c.Value.Int()), true
 }
 
+// unknownLimit is the assumed value of a LIMIT that is not a constant.
+const unknownLimit = 10
+
 func (o *optimizer) planLimit(n *plan.Limit, req *request) *phys {
 	limit, skip := 0.0, 0.0
 	if n.Count != nil {
-		limit = 10 // the limit is a parameter, so its value is unknown
+		limit = unknownLimit
 		if v, ok := constInt(n.Count); ok {
 			limit = max(v, 1)
 		}
@@ -679,6 +726,9 @@ func (o *optimizer) planLimit(n *plan.Limit, req *request) *phys {
 }
 
 func (o *optimizer) planSetOp(n *plan.SetOp, req *request) *phys {
+	if p := o.secondAttempt(func() *phys { return o.mergedUnion(n, req) }); p != nil {
+		return p
+	}
 	needAll := !n.All || n.Kind != plan.Union
 	var keep []int
 	for i, id := range n.Cols {
@@ -695,7 +745,11 @@ func (o *optimizer) planSetOp(n *plan.SetOp, req *request) *phys {
 	}
 	side := func(node plan.Node, ids []plan.ColID) *phys {
 		ids = pick(ids)
-		return o.arrange(o.plan(node, &request{cols: plan.SetOf(ids)}), ids)
+		sub := &request{cols: plan.SetOf(ids)}
+		if !needAll && len(req.order) == 0 && o.applies(rule.PushDownLimits) {
+			sub.limit = req.limit
+		}
+		return o.arrange(o.plan(node, sub), ids)
 	}
 	cols := o.physCols(pick(n.Cols))
 	if n.Kind == plan.Union {

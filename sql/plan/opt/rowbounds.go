@@ -1,46 +1,94 @@
 package opt
 
 import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
-// rowBound returns the bound of the first column in a comparison of rows. The binder replaces (a, b) > (1, 2) by
-// a > 1 OR a = 1 AND b > 2, which implies a >= 1. Applications use such conditions to continue a list after its last row.
-//
-// cond is the index of the condition. The functions are those of sargs.
-func rowBound(or *expr.BoolOp, cond int, column func(expr.Expr) (int, bool), fixed func(expr.Expr) bool, typeOf func(int) *types.T) []sarg {
-	first, ok := or.Args[0].(*expr.Call)
-	if !ok || first.Op == nil || first.Op.Compare == expr.CmpNone { // such as an operator with one operand
-		return nil
-	}
-	s := sarg{cond: cond, value: first.Args[1]}
-	switch first.Op.Compare {
-	case expr.CmpGT, expr.CmpGE:
-		s.op = expr.CmpGE
-	case expr.CmpLT, expr.CmpLE:
-		s.op = expr.CmpLE
-	default:
-		return nil
-	}
-	if s.ord, ok = column(first.Args[0]); !ok || !fixed(s.value) || !sameFamily(s.value, typeOf(s.ord)) {
-		return nil
-	}
-	value := plan.ExprKey(s.value)
-	for _, a := range or.Args[1:] {
-		found := false
-		for _, c := range expr.Conjuncts(a) {
-			eq, isEquality := plan.Equality(c)
-			if !isEquality {
-				continue
+// rowBounds returns the bounds that follow from a comparison of rows. The binder replaces (a, b) > (1, 2) by
+// a > 1 OR a = 1 AND b > 2, and applications write such conditions themselves to continue a list after its last row. The result
+// is a >= 1, with b >= 2 in sarg.more. comparison returns the search argument for a comparison, with its value in sarg.value.
+func rowBounds(or *expr.BoolOp, comparison func(expr.Expr) (sarg, bool)) (out []sarg) {
+	for _, dir := range [...][2]expr.CompareOp{{expr.CmpGT, expr.CmpGE}, {expr.CmpLT, expr.CmpLE}} {
+		var row []sarg
+		sides := sidesOf(or)
+		for len(sides) > 0 {
+			s, tied, ok := leadingBound(sides, dir[0], dir[1], comparison)
+			if !ok {
+				break
 			}
-			ord, is := column(eq.Args[0])
-			found = found || is && ord == s.ord && plan.ExprKey(eq.Args[1]) == value
+			row, sides = append(row, s), tied
 		}
-		if !found {
-			return nil
+		if len(row) > 0 {
+			row[0].more, row[0].strict = row[1:], len(sides) == 0
+			out = append(out, row[0])
 		}
 	}
-	return []sarg{s}
+	return out
+}
+
+// sidesOf returns the conjuncts of each side of an OR.
+func sidesOf(or expr.Expr) (sides [][]expr.Expr) {
+	for _, side := range disjuncts(or) {
+		sides = append(sides, expr.Conjuncts(side))
+	}
+	return sides
+}
+
+// leadingBound finds a bound such as a >= 1 that each side of an OR implies. beyond is > or <, and from is >= or <=. Rows with a = 1
+// must satisfy one of the sides in tied. A side without conjuncts is always true.
+func leadingBound(sides [][]expr.Expr, beyond, from expr.CompareOp, comparison func(expr.Expr) (sarg, bool)) (bound sarg, tied [][]expr.Expr, ok bool) {
+candidates:
+	for _, c := range sides[0] {
+		if bound, ok = comparison(c); !ok {
+			continue
+		}
+		value, ranges := plan.ExprKey(bound.value), false
+		tied = nil
+		for _, side := range sides {
+			var s sarg
+			at := slices.IndexFunc(side, func(c expr.Expr) bool {
+				s, ok = comparison(c)
+				return ok && s.ord == bound.ord && (s.op == beyond || s.op == from || s.op == expr.CmpEQ) && plan.ExprKey(s.value) == value
+			})
+			if at < 0 {
+				continue candidates
+			}
+			ranges = ranges || s.op != expr.CmpEQ
+			switch rest := slices.Delete(slices.Clone(side), at, at+1); {
+			case s.op == beyond:
+			case len(rest) == 1:
+				tied = append(tied, sidesOf(rest[0])...)
+			default:
+				tied = append(tied, rest)
+			}
+		}
+		if ranges {
+			bound.op, bound.exact = from, false
+			return bound, tied, true
+		}
+	}
+	return sarg{}, nil, false
+}
+
+// extendEnd makes a row of the end of a range on column col of an index. It does so if s compares rows from the same value, and
+// as far as the index has the same columns in one direction.
+func (im *indexMatcher) extendEnd(end *plan.RangeEnd, rel *plan.Relation, x *catalog.Index, col int, s *sarg) {
+	if len(s.more) == 0 || !end.Inclusive || end.More != nil || plan.ExprKey(end.Expr) != plan.ExprKey(s.value) {
+		return
+	}
+	for i, next := range s.more {
+		at := col + 1 + i
+		if at == len(x.Columns) || x.Columns[at].Tree || x.Columns[at].Desc != x.Columns[col].Desc {
+			return
+		}
+		if ord, ok := im.keyOrd(rel, x, at); !ok || ord != next.ord {
+			return
+		}
+		end.More = append(end.More, next.value)
+	}
+	end.Inclusive = !s.strict
 }

@@ -16,19 +16,31 @@ func (o *optimizer) searchJoin(j *joining, l *phys, rl *leaf) *phys {
 	if scan == nil {
 		scan = rl.whole
 	}
-	if scan == nil || rl.virtual || j.nullAware || j.kind == plan.FullJoin || o.cfg.Disable.NestLoop {
+	if scan == nil || rl.virtual || j.nullAware || j.kind == plan.FullJoin {
 		return nil
 	}
-	if !o.searchesRanges(scan, j.rest) && !o.searchesKeys(scan, j.rest) {
+	if o.searchesRanges(scan, j.rest) || o.searchesKeys(scan, j.rest) {
+		return o.scanForEach(j, l, rl, scan)
+	}
+	if !o.loopsOverIndexes(scan, j) {
 		return nil
 	}
+	if p := o.scanForEach(j, l, rl, scan); p != nil && boundedByOuterRow(p.node.(*plan.PNestLoop).Right) {
+		return p
+	}
+	return nil
+}
+
+// scanForEach joins the table of a leaf by scanning it for each left row, with the conditions of the join. It returns nil if they
+// cannot be tested in the scan.
+func (o *optimizer) scanForEach(j *joining, l *phys, rl *leaf, scan *plan.Scan) *phys {
 	conds := slices.Concat(j.on, rl.conds)
-	if slices.ContainsFunc(conds, volatile) || slices.ContainsFunc(j.on, func(e expr.Expr) bool { return plan.HasSubquery(e) || rl.barrier && !leakproof(e) }) {
+	if o.cfg.Disable.NestLoop || slices.ContainsFunc(conds, volatile) || slices.ContainsFunc(j.on, func(e expr.Expr) bool { return plan.HasSubquery(e) || rl.barrier && !leakproof(e) }) {
 		return nil
 	}
 	var right plan.Node = &plan.Filter{Input: scan, Conds: conds}
 	req := o.leafRequest(rl, j.need)
-	if j.kind == plan.SemiJoin || j.kind == plan.AntiJoin {
+	if j.onlyLeft() {
 		right, req = &plan.Limit{Input: right, Count: expr.NewConst(types.Int8, types.NewInt(1))}, &request{cols: plan.ColSet{}}
 	}
 	return o.lateralJoin(j.kind, l, right, req, nil, j.need)

@@ -141,6 +141,15 @@ func (est *estimator) selectivity(e expr.Expr) float64 {
 			return 1 - s
 		}
 		return s
+	case *expr.IsTruth:
+		if e.Want == expr.IsUnknown {
+			return est.selectivity(&expr.IsNull{Arg: e.Arg, Not: e.Not})
+		}
+		s := est.selectivity(e.Arg)
+		if (e.Want == expr.IsFalse) != e.Not {
+			return 1 - s
+		}
+		return s
 	case *expr.ColumnRef:
 		if st, _ := est.column(plan.ColID(e.Ordinal)); st != nil {
 			return st.Equal(types.True)
@@ -201,6 +210,9 @@ func (est *estimator) equalSel(id plan.ColID, v types.Datum, known bool) float64
 }
 
 func (est *estimator) callSelectivity(e *expr.Call) float64 {
+	if e.Fn.SamplesBlocks {
+		return est.sampledShare(e)
+	}
 	if e.Op == nil || e.Op.Left == nil {
 		return selOther
 	}
@@ -260,15 +272,11 @@ func (est *estimator) callSelectivity(e *expr.Call) float64 {
 	if st == nil || !known {
 		return selRange
 	}
-	switch op {
-	case expr.CmpLT:
-		return st.Below(v, false)
-	case expr.CmpLE:
-		return st.Below(v, true)
-	case expr.CmpGT:
-		return max(1-st.NullFrac-st.Below(v, true), 0)
+	below := est.below(est.md.Columns[id].Rel, st, v, op == expr.CmpLE || op == expr.CmpGT)
+	if op == expr.CmpLT || op == expr.CmpLE {
+		return below
 	}
-	return max(1-st.NullFrac-st.Below(v, false), 0)
+	return max(1-st.NullFrac-below, 0)
 }
 
 // textSelectivity estimates a full-text search from the common lexemes of a column. It returns false if e is another condition, or
@@ -475,6 +483,8 @@ func (est *estimator) estimateRows(n plan.Node) float64 {
 		rows := est.estimateRows(n.Input)
 		if c, ok := n.Count.(*expr.Const); ok && !c.Value.IsNull() {
 			rows = min(rows, float64(c.Value.Int()))
+		} else if !ok && n.Count != nil {
+			rows = min(rows, unknownLimit)
 		}
 		return max(rows, 1)
 	case *plan.SetOp:

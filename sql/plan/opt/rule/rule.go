@@ -29,12 +29,18 @@ const (
 	InlineQueries
 	// InlineWith replaces the only reference to a WITH query by the query.
 	InlineWith
+	// LateSubqueries runs the subqueries of a select list only for the rows within a LIMIT.
+	LateSubqueries
+	// LateralOutputs computes the results of a LATERAL subquery after the join if only they refer to the left side.
+	LateralOutputs
 	// MergeProjections combines adjacent projections.
 	MergeProjections
 	// PushDownConditions tests conditions before grouping, set operations and similar steps.
 	PushDownConditions
 	// ReduceOuterJoins turns outer joins into inner joins where a condition rejects unmatched rows.
 	ReduceOuterJoins
+	// RowNumberLimits turns row_number() <= 10 into a LIMIT.
+	RowNumberLimits
 	// TransitiveConditions derives b = 1 from a = b and a = 1.
 	TransitiveConditions
 	// UnnestSubqueries turns EXISTS, IN and NOT IN into joins.
@@ -52,8 +58,18 @@ const (
 	DistinctLookups
 	// ExpressionIndexes finds rows in B-tree indexes on expressions.
 	ExpressionIndexes
+	// FirstMatches stops the search for the partners of a row in EXISTS and NOT EXISTS at the first one.
+	FirstMatches
+	// FirstRows plans the query of a cursor for its first rows.
+	FirstRows
+	// HashedExists runs a correlated EXISTS that is not a join only once, and keeps its rows in a hash table.
+	HashedExists
+	// IncrementalSorts uses an order by the first keys of a sort, so that a LIMIT need not wait for all rows.
+	IncrementalSorts
 	// IndexRanks computes the ranks of a full-text search from the entries of the index.
 	IndexRanks
+	// IndexedLoops joins by OR or by inequalities with a search in indexes for each outer row.
+	IndexedLoops
 	// InvertedIndexes finds rows in GIN indexes.
 	InvertedIndexes
 	// JoinOrder joins tables in the cheapest order instead of the written order.
@@ -62,8 +78,12 @@ const (
 	LateLookups
 	// LookupJoins finds the matching rows for each outer row in an index.
 	LookupJoins
+	// MergedUnions merges the ordered sides of a UNION ALL.
+	MergedUnions
 	// MinMaxIndexes reads the minimum or maximum of a column from the end of an index.
 	MinMaxIndexes
+	// OneTimeFilters tests a condition without columns once, before any row is read.
+	OneTimeFilters
 	// ParameterizedJoins runs the inner side of a join for each outer row, with the join's conditions pushed into it.
 	ParameterizedJoins
 	// PartialIndexes uses an index with the predicate p if the conditions of a query imply p.
@@ -72,14 +92,20 @@ const (
 	PartitionLookups
 	// PartitionPruning skips partitions that cannot have matching rows.
 	PartitionPruning
-	// PatternBounds turns LIKE 'abc%' into a range of an index.
+	// PatternBounds turns LIKE 'abc%' and ~ '^abc' into a range of an index.
 	PatternBounds
+	// PushDownLimits lets the input of a grouping, of DISTINCT or of a window function expect a LIMIT above it.
+	PushDownLimits
 	// RangeSearches finds ranges and networks in an index by &&, @>, <@, << and similar operators, also for each row of a join.
 	RangeSearches
 	// RowBounds turns (a, b) > (1, 2) into a range of an index.
 	RowBounds
+	// SampleScans reads only the blocks of keys that TABLESAMPLE SYSTEM selects.
+	SampleScans
 	// SplitDisjunctions derives conditions on single tables from an OR over several tables.
 	SplitDisjunctions
+	// UnusedJoins omits a left join on a unique key if no column of its right side is needed.
+	UnusedJoins
 
 	// EstimatedValues computes the present value of expressions such as now() for estimates.
 	EstimatedValues
@@ -91,6 +117,8 @@ const (
 	KeyJoinEstimates
 	// NarrowedColumns expects fewer distinct values in a column that a condition restricts.
 	NarrowedColumns
+	// NewRows expects rows that are newer than the statistics at the upper end of ascending columns.
+	NewRows
 
 	// Count is the number of rules.
 	Count
@@ -104,9 +132,12 @@ var names = [Count]string{
 	ImpliedConditions:    "implied_conditions",
 	InlineQueries:        "inline_queries",
 	InlineWith:           "inline_with",
+	LateSubqueries:       "late_subqueries",
+	LateralOutputs:       "lateral_outputs",
 	MergeProjections:     "merge_projections",
 	PushDownConditions:   "push_down_conditions",
 	ReduceOuterJoins:     "reduce_outer_joins",
+	RowNumberLimits:      "row_number_limits",
 	TransitiveConditions: "transitive_conditions",
 	UnnestSubqueries:     "unnest_subqueries",
 
@@ -116,26 +147,37 @@ var names = [Count]string{
 	DisjunctiveScans:   "disjunctive_scans",
 	DistinctLookups:    "distinct_lookups",
 	ExpressionIndexes:  "expression_indexes",
+	FirstMatches:       "first_matches",
+	FirstRows:          "first_rows",
+	HashedExists:       "hashed_exists",
+	IncrementalSorts:   "incremental_sorts",
 	IndexRanks:         "index_ranks",
+	IndexedLoops:       "indexed_loops",
 	InvertedIndexes:    "inverted_indexes",
 	JoinOrder:          "join_order",
 	LateLookups:        "late_lookups",
 	LookupJoins:        "lookup_joins",
+	MergedUnions:       "merged_unions",
 	MinMaxIndexes:      "min_max_indexes",
+	OneTimeFilters:     "one_time_filters",
 	ParameterizedJoins: "parameterized_joins",
 	PartialIndexes:     "partial_indexes",
 	PartitionLookups:   "partition_lookups",
 	PartitionPruning:   "partition_pruning",
 	PatternBounds:      "pattern_bounds",
+	PushDownLimits:     "push_down_limits",
 	RangeSearches:      "range_searches",
 	RowBounds:          "row_bounds",
+	SampleScans:        "sample_scans",
 	SplitDisjunctions:  "split_disjunctions",
+	UnusedJoins:        "unused_joins",
 
 	EstimatedValues:      "estimated_values",
 	ExpressionStatistics: "expression_statistics",
 	ExtendedStatistics:   "extended_statistics",
 	KeyJoinEstimates:     "key_join_estimates",
 	NarrowedColumns:      "narrowed_columns",
+	NewRows:              "new_rows",
 }
 
 // String returns the name of a rule.

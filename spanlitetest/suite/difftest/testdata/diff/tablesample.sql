@@ -15,3 +15,15 @@ select count(*) from ts tablesample bernoulli (10) repeatable (null);
 select count(*) from ts tablesample nosuch (10);
 select count(*) from ts tablesample bernoulli (10, 20);
 select count(*) from tv tablesample bernoulli (10);
+
+-- SYSTEM on a table with an integer key
+create table keyed (id int primary key, v int);
+insert into keyed select g, g from generate_series(-3000, 3000) g;
+analyze keyed;
+select count(*) from keyed tablesample system (0);
+select count(*) from keyed tablesample system (100);
+select count(*) between 1000 and 5000 from keyed tablesample system (50) repeatable (1);
+select count(*) < 3000 from keyed tablesample system (10);
+select (select sum(id) from keyed tablesample system (20) repeatable (7) where v > 0) = (select sum(id) filter (where v > 0) from keyed tablesample system (20) repeatable (7));
+select count(*) from keyed tablesample system (101);
+select count(*) from keyed tablesample system (null);

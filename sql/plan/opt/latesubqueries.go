@@ -1,0 +1,47 @@
+package opt
+
+import (
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+)
+
+// lateSubqueries moves the correlated subqueries of a select list above a small LIMIT, and returns the normalized result. Otherwise they
+// would run for all rows before a sort, or become a join with all groups (groupSubquery). It returns nil if there are none.
+func (nz *normalizer) lateSubqueries(n *plan.Limit) plan.Node {
+	if n.Count == nil || n.TieKeys != nil || !nz.applies(rule.LateSubqueries) {
+		return nil
+	}
+	input := n.Input
+	var keys []plan.SortKey
+	if s, ok := input.(*plan.Sort); ok {
+		input, keys = s.Input, s.Keys
+	}
+	p, ok := input.(*plan.Project)
+	if !ok || !every(p.Items, func(it plan.Item) bool { return !plan.Contains(it.Expr, callsVolatile) }) {
+		return nil
+	}
+	below, above := nz.splitProjection(p, keys, hasSubqueryCorrelated)
+	if above == nil {
+		return nil
+	}
+	limit := plan.MapExprs(n, nz.fold).(*plan.Limit)
+	if c, ok := limit.Count.(*expr.Const); ok && (c.Value.IsNull() || c.Value.Int() >= decorrelateRows) {
+		return nil
+	}
+	limit.Input = below
+	if keys != nil {
+		limit.Input = &plan.Sort{Input: below, Keys: keys}
+	}
+	limit.Input = nz.normalize(limit.Input, nil)
+	return &plan.Project{Input: limit, Items: plan.MapItems(above, nz.fold)}
+}
+
+// callsVolatile reports whether e itself is the call of a volatile function, or a subquery with such a call or with row locks.
+func callsVolatile(e expr.Expr) bool {
+	if s, ok := e.(*expr.Subquery); ok {
+		return anyVolatile(s.Plan.(*plan.Subplan).Root)
+	}
+	f := expr.FunctionOf(e)
+	return f != nil && f.Volatility == expr.Volatile
+}
