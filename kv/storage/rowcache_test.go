@@ -181,3 +181,33 @@ func TestLargeWritesAndRowCache(t *testing.T) {
 		require.True(t, known && entry.Key != nil, "intent %d", i)
 	}
 }
+
+// TestIngestedRangeTombstone ingests the first range tombstone of an engine. A read of a neighbouring range can fill the span as soon
+// as its pages are removed. The engine must know by then that its iterators have to look for range tombstones.
+func TestIngestedRangeTombstone(t *testing.T) {
+	span := keys.Span{Start: cachedKey(100), End: cachedKey(300)}
+	from := openWithCache(t, 8<<20)
+	require.NoError(t, commitWrites(from, func(b *Batch) {
+		b.PutVersion(cachedKey(200), 5, 0, []byte("row"))
+		b.PutRangeTombstone(span.Start, span.End, 6)
+	}))
+	for name, ingest := range map[string]func(e *Engine, paths []string) error{
+		"ingest":  func(e *Engine, paths []string) error { return e.Ingest(t.Context(), paths) },
+		"replace": func(e *Engine, paths []string) error { return e.Replace(t.Context(), paths, span) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := openWithCache(t, 8<<20)
+			paths, err := from.Export(t.Context(), from, []keys.Span{span}, ExportOptions{
+				FS: e.FS(), Path: func(n int) string { return fmt.Sprint("table", n) }, Clear: true,
+			})
+			require.NoError(t, err)
+			var knownAtDrops []bool
+			e.rows = rowcache.New(1<<20, func(int64) { knownAtDrops = append(knownAtDrops, e.MayHaveRangeTombstones()) })
+			require.NoError(t, ingest(e, paths))
+			require.NotEmpty(t, knownAtDrops)
+			require.NotContains(t, knownAtDrops, false)
+			_, known := e.CachedEntry(cachedKey(200))
+			require.False(t, known)
+		})
+	}
+}

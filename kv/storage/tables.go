@@ -219,10 +219,7 @@ func (e *Engine) Replace(ctx context.Context, paths []string, exciseSpan keys.Sp
 	if _, err := e.db.IngestAndExcise(ctx, paths, nil, nil, kr); err != nil {
 		return fmt.Errorf("storage: replace: %w", err)
 	}
-	e.dropRows(exciseSpan)
-	e.dropRows(keys.Intents)
-	e.dead.clear()
-	return e.noteRangeKeys()
+	return e.noteIngestion(exciseSpan, keys.Intents)
 }
 
 // Ingest adds sorted tables to the engine, atomically and durably. They must not overlap each other. Pebble moves their files
@@ -232,9 +229,19 @@ func (e *Engine) Ingest(ctx context.Context, paths []string) error {
 	if err := e.db.Ingest(ctx, paths); err != nil {
 		return fmt.Errorf("storage: ingest: %w", err)
 	}
-	e.dropRows(keys.Span{Start: keys.Key{}, End: keys.KeyMax})
+	return e.noteIngestion(keys.Span{Start: keys.Key{}, End: keys.KeyMax})
+}
+
+// noteIngestion updates the engine's memory after an ingestion that may have changed the spans in any way.
+func (e *Engine) noteIngestion(spans ...keys.Span) error {
+	// This comes first. Reads of neighbouring ranges can fill the row cache in these spans at any time, and a fill that has missed a
+	// range tombstone must be dropped too.
+	err := e.noteRangeKeys()
+	for _, span := range spans {
+		e.dropRows(span)
+	}
 	e.dead.clear()
-	return e.noteRangeKeys()
+	return err
 }
 
 // Excise removes everything in span, atomically and durably. It writes no tombstones.
