@@ -149,6 +149,25 @@ func TestApplyRejectsStaleTerm(t *testing.T) {
 	require.Zero(t, r.Stats().Versions)
 }
 
+// TestLaterTermVoidsEvaluation checks that a request without a proposal does not keep what it has read beside the next leaseholder.
+func TestLaterTermVoidsEvaluation(t *testing.T) {
+	e := openEngine(t, vfs.NewMem())
+	defer e.Close()
+	create(t, e)
+	r := openReplica(t, e, 1, Hooks{})
+	req := newRequest(r, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpEndTxn}}})
+	defer req.recycle()
+	req.Lease.Term = 6
+	require.NoError(t, r.Apply([]raftgroup.Entry{{Index: raftgroup.InitialIndex + 1, Term: 6}}))
+	require.False(t, r.mustEvaluateAgain(req))
+	require.NoError(t, r.Apply([]raftgroup.Entry{{Index: raftgroup.InitialIndex + 2, Term: 7}}))
+	require.True(t, r.mustEvaluateAgain(req))
+	w := req.Writes()
+	require.True(t, r.mustEvaluateAgain(req), "an empty batch is not proposed")
+	w.Clear(keys.TableMin)
+	require.False(t, r.mustEvaluateAgain(req), "the group refuses the proposal")
+}
+
 // TestApplyStopsOnCorruption checks that errors that do not follow from the entry alone stop the replica.
 func TestApplyStopsOnCorruption(t *testing.T) {
 	e := openEngine(t, vfs.NewMem())

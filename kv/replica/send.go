@@ -146,12 +146,11 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 			err = r.p.Evaluate(ctx, req)
 			switch err {
 			case nil:
-				if write || r.appliedTerm.Load() <= uint64(req.Lease.Term) {
+				if !r.mustEvaluateAgain(req) {
 					return r.complete(ctx, req)
 				}
-				// The commands of the next leaseholder do not wait for latches, so the read may have seen a part of one. For a write,
-				// I9 covers this case.
 				r.unlatch(req)
+				req.resetWrites()
 				continue
 			case ErrConflict:
 				ok, err = false, nil
@@ -173,6 +172,13 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 	}
 }
 
+// mustEvaluateAgain reports whether a request may have read a part of a command of the next leaseholder, which waits for no latches
+// here. I9 covers a request that proposes its writes. But a batch of writing operations can end without writes, such as a commit that
+// only verifies its reads.
+func (r *Replica) mustEvaluateAgain(req *Request) bool {
+	return !req.hasWrites() && r.appliedTerm.Load() > uint64(req.Lease.Term)
+}
+
 // wait waits for the transaction that is in the way of a request.
 func (r *Replica) wait(ctx context.Context, req *Request) error {
 	if t := req.Batch.Trace; t != nil {
@@ -186,7 +192,7 @@ func (r *Replica) wait(ctx context.Context, req *Request) error {
 
 // complete finishes an evaluated request.
 func (r *Replica) complete(ctx context.Context, req *Request) error {
-	if req.writes == nil || req.writes.Empty() {
+	if !req.hasWrites() {
 		// Check the threshold after the read. It rises before versions are removed, so if it is still below the read timestamp,
 		// the read has missed nothing.
 		threshold := r.GCThreshold()
@@ -206,6 +212,8 @@ func (r *Replica) complete(ctx context.Context, req *Request) error {
 	}
 	return err
 }
+
+func (req *Request) hasWrites() bool { return req.writes != nil && !req.writes.Empty() }
 
 func (req *Request) resetWrites() {
 	if req.writes != nil {
