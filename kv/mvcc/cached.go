@@ -8,8 +8,8 @@ import (
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
-// This file has the reads from the row cache. It has only the newest version of each key, and no range tombstones. Each read here
-// does as much as the cache can answer, and leaves the rest to the iterator.
+// This file has the reads from the row cache. The cache has only the newest version of each key, and no range tombstones. Each
+// read here does as much as the cache can answer, and leaves the rest to the iterator.
 
 // NewCachedCursor is like NewCursor, but the cursor also reads the row cache, which shows the present state. The caller must keep
 // commits away from the keys that it reads, as latches do.

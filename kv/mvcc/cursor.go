@@ -15,8 +15,8 @@ import (
 )
 
 // Cursor reads versions and intents from one storage.Reader with a single Pebble iterator. It sees the state at the time of its
-// first read. The exception is a look-up of a single intent, which sees the present state; the caller has a latch on the key. One
-// goroutine uses a cursor for one request and then closes it.
+// first read. The exception is a look-up of a single intent, which sees the present state; the caller has a latch on the key. The
+// same holds for all reads that the row cache answers (NewCachedCursor). One goroutine uses a cursor for one request and then closes it.
 type Cursor struct {
 	// Committed, if set, returns the transaction of an unresolved intent if it is known to have committed, and nil otherwise. Its
 	// WriteTS is the commit timestamp. Reads treat such an intent as a version.

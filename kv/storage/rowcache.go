@@ -50,7 +50,7 @@ func (e *Engine) CachedEntry(key keys.Key) (entry rowcache.Entry, known bool) {
 	return entry, known
 }
 
-// CachedRun is like CachedEntry for rowcache.Cache.Read. A miss reads this number of pages, which may be 0.
+// CachedRun is like CachedEntry for rowcache.Cache.Read. pages is the number of pages that a miss reads. It may be 0.
 func (e *Engine) CachedRun(span keys.Span, reverse bool, pages int, run *rowcache.Run) bool {
 	return e.rows != nil && (e.rows.Read(span, reverse, run) || e.fill(span, reverse, pages) && e.rows.Read(span, reverse, run))
 }
