@@ -121,6 +121,19 @@ type chunkCache struct {
 	all []*types.Batch
 	// used is the number of chunks that this execution has taken.
 	used int
+	// bytes is the size of all rows that this execution has stored.
+	bytes int64
+}
+
+// grow notes that a store has added rows. No Monitor counts a chunk after its store has released it, so the cache gives up all chunks
+// once the rows exceed reuseBytesMax. c may be nil.
+func (c *chunkCache) grow(size int64) {
+	if c == nil {
+		return
+	}
+	if c.bytes += size; c.bytes > reuseBytesMax {
+		c.all, c.used = nil, reuseChunksMax
+	}
 }
 
 // take returns an empty batch. c may be nil.

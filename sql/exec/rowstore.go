@@ -207,9 +207,7 @@ func (s *rowStore) keep(size int64) error {
 	if err := s.grow(size); err != nil {
 		return err
 	}
-	if s.cache != nil && s.mem.Peak() > reuseBytesMax {
-		*s.cache = chunkCache{used: reuseChunksMax} // it must not keep chunks that their stores release
-	}
+	s.cache.grow(size)
 	return s.pageOut()
 }
 

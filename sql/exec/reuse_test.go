@@ -1,0 +1,26 @@
+package exec
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// TestChunkCacheIsBounded fills and releases stores one after the other, as a correlated subquery does. The peak of the statement's
+// memory stays low, but the released chunks must not add up.
+func TestChunkCacheIsBounded(t *testing.T) {
+	const valueBytes = reuseBytesMax / 4
+	r := &run{c: &Context{Statement: Statement{Mem: NewMonitor(nil, 0)}}}
+	ts := []*types.T{types.Bytea}
+	row := newBatch(ts)
+	row.Cols[0].AppendCopy(types.NewBytes(make([]byte, valueBytes)))
+	row.N = 1
+	for range reuseChunksMax {
+		s := r.newStore(ts)
+		require.NoError(t, s.add(row))
+		s.reset()
+		require.LessOrEqual(t, len(r.chunks.all)*valueBytes, reuseBytesMax)
+	}
+}
