@@ -159,6 +159,12 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 				req.resetWrites()
 				req.declare(write)
 				continue
+			default:
+				// An error, such as a failed condition, is also a result of what the request has read.
+				if req.resetWrites(); r.mustEvaluateAgain(req) {
+					r.unlatch(req)
+					continue
+				}
 			}
 		}
 		r.unlatch(req)
