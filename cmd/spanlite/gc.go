@@ -20,6 +20,8 @@ const (
 	bufferHeapBytes  = 240 << 20
 	// gcPercentStep is the minimum change of the percentage, because setting it stops the world for a moment.
 	gcPercentStep = 20
+	// gcLimitSteps gives the minimum change of the memory limit as a fraction of it, for the same reason.
+	gcLimitSteps = 32
 )
 
 // tuneGC adjusts the garbage collector until ctx ends, so that it saves processor time at the cost of memory. It does nothing if
@@ -31,16 +33,18 @@ const (
 // of a second. If the percentage for a small heap still applied to this larger heap, it would grow to five times its size before
 // the next collection.
 //
-// cached returns the size of the row cache, which is part of the heap.
+// cached returns the size of the row cache. It is part of the heap, but takes its memory from the block cache. So it does not count
+// towards memoryLimit.
 func tuneGC(ctx context.Context, memoryLimit int64, cached func() int64) {
-	if os.Getenv("GOMEMLIMIT") == "" {
+	tuneLimit, tunePercent := os.Getenv("GOMEMLIMIT") == "", os.Getenv("GOGC") == ""
+	var allowance int64 // the part of the limit that is for the row cache
+	if tuneLimit {
 		debug.SetMemoryLimit(memoryLimit)
 	}
-	if os.Getenv("GOGC") != "" {
-		return
-	}
 	percent := gcPercentMax
-	debug.SetGCPercent(percent)
+	if tunePercent {
+		debug.SetGCPercent(percent)
+	}
 	samples := []metrics.Sample{
 		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"},
 	}
@@ -51,10 +55,18 @@ func tuneGC(ctx context.Context, memoryLimit int64, cached func() int64) {
 			return
 		case <-collected:
 		}
+		cachedBytes := cached()
+		if tuneLimit && max(cachedBytes-allowance, allowance-cachedBytes) > memoryLimit/gcLimitSteps {
+			allowance = cachedBytes
+			debug.SetMemoryLimit(memoryLimit + allowance)
+		}
+		if !tunePercent {
+			continue
+		}
 		metrics.Read(samples)
 		roots := samples[2].Value.Uint64() + samples[3].Value.Uint64()
 		live, scanned := samples[0].Value.Uint64()+roots, samples[1].Value.Uint64()+roots
-		if want := gcPercent(live, scanned, uint64(cached())); max(want-percent, percent-want) >= min(gcPercentStep, percent/5) {
+		if want := gcPercent(live, scanned, uint64(cachedBytes)); max(want-percent, percent-want) >= min(gcPercentStep, percent/5) {
 			percent = want
 			debug.SetGCPercent(percent)
 		}

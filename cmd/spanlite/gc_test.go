@@ -50,3 +50,19 @@ func TestGCFollowsHeap(t *testing.T) {
 	require.Eventually(t, func() bool { return current() < 200 }, time.Minute, time.Millisecond)
 	runtime.KeepAlive(live)
 }
+
+// TestGCLimitExcludesRowCache checks that a large row cache does not keep the collector at its memory limit.
+func TestGCLimitExcludesRowCache(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "")
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	ctx, cancel := context.WithCancel(t.Context())
+	var tuner sync.WaitGroup
+	tuner.Go(func() { tuneGC(ctx, 8<<30, func() int64 { return 7 << 30 }) })
+	defer tuner.Wait()
+	defer cancel()
+	require.Eventually(t, func() bool {
+		runtime.GC()
+		return debug.SetMemoryLimit(-1) == 15<<30
+	}, 10*time.Second, time.Millisecond)
+}
