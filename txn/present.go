@@ -36,23 +36,6 @@ func taken(err error) bool {
 	return ok
 }
 
-// getPresent implements Get for presentOnly.
-func (t *Txn) getPresent(ctx context.Context, key []byte, lock Locking) (value []byte, ok bool, err error) {
-	seq := t.meta.Seq
-	value, ok, err = t.get(ctx, key, lock.attempt())
-	if taken(err) {
-		var present []int
-		if present, err = t.present(ctx, [][]byte{key}); len(present) == 0 || err != nil {
-			return nil, false, err
-		}
-		value, ok, err = t.get(ctx, key, lock)
-	}
-	if err == nil && !ok {
-		err = t.unlockKeys(ctx, [][]byte{key}, seq)
-	}
-	return value, ok, err
-}
-
 // getManyPresent implements GetMany for presentOnly.
 func (t *Txn) getManyPresent(ctx context.Context, ks [][]byte, lock Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
 	seq := t.meta.Seq

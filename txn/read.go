@@ -29,10 +29,23 @@ var ForUpdate = Locking{Strength: kv.LockUpdate}
 // the snapshot forward to it, if the isolation level permits this. The value is valid until the next call of a method of t. With
 // WaitSkipLocked, a key that another transaction has locked counts as missing.
 func (t *Txn) Get(ctx context.Context, key []byte, lock Locking) (value []byte, ok bool, err error) {
-	if presentOnly(&t.meta, lock) {
-		return t.getPresent(ctx, key, lock)
+	if !presentOnly(&t.meta, lock) {
+		return t.get(ctx, key, lock)
 	}
-	return t.get(ctx, key, lock)
+	// present.go explains these steps.
+	seq := t.meta.Seq
+	value, ok, err = t.get(ctx, key, lock.attempt())
+	if taken(err) {
+		var present []int
+		if present, err = t.present(ctx, [][]byte{key}); len(present) == 0 || err != nil {
+			return nil, false, err
+		}
+		value, ok, err = t.get(ctx, key, lock)
+	}
+	if err == nil && !ok {
+		err = t.unlockKeys(ctx, [][]byte{key}, seq)
+	}
+	return value, ok, err
 }
 
 func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, ok bool, err error) {
@@ -40,7 +53,7 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 		return nil, false, ErrFinished
 	}
 	own, buffered := t.buf.get(key)
-	if buffered && (lock.Strength == kv.LockNone || lock.IfAbsent && own.value != nil || t.locks.has(key, lock.Strength)) {
+	if buffered && needsNoRequest(own, lock, &t.locks) {
 		return own.value, own.value != nil, nil
 	}
 	b := t.newBatch(1)
@@ -60,39 +73,58 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 	if op.Value != nil {
 		t.scratch.value = op.Value
 	}
-	if op.IfAbsent && op.Found && op.Until == 0 {
-		// The key is not locked. The leaseholder has recorded the read at the snapshot, or at the version if that is later. The
-		// snapshot moves no further, so the read is as good as a plain one.
+	if lock.Strength != kv.LockNone && skipped(op, lock) {
+		return nil, false, nil
+	}
+	if err := t.noteGet(ctx, op, lock, buffered); err != nil {
+		return nil, false, err
+	}
+	if buffered {
+		return own.value, own.value != nil, nil
+	}
+	return op.Value, op.Found, nil
+}
+
+// needsNoRequest reports whether the buffered write own answers a read of its key. A read with Present relies on no lock if the
+// transaction has deleted the key: the result is the same with any lock, and the deletion locks the key at the commit.
+func needsNoRequest(own bufferedWrite, lock Locking, held *lockSet) bool {
+	return lock.Strength == kv.LockNone || lock.IfAbsent && own.value != nil || lock.Present && own.value == nil ||
+		held.has(own.key, lock.Strength)
+}
+
+// leftUnlocked reports whether an OpGet with IfAbsent has found its key, and has taken no lock.
+func leftUnlocked(op *kv.Op) bool { return op.IfAbsent && op.Found && op.Until == 0 }
+
+// noteGet notes the lock and the read of an OpGet that has succeeded. buffered says that the transaction has written the key.
+func (t *Txn) noteGet(ctx context.Context, op *kv.Op, lock Locking, buffered bool) error {
+	key := op.Key
+	if leftUnlocked(op) {
+		// The leaseholder has recorded the read at the snapshot, or at the version if that is later. The snapshot moves no
+		// further, so the read is as good as a plain one.
 		if err := t.catchUp(ctx, op.TS, key, false); err != nil {
-			return nil, false, err
+			return err
 		}
 		t.snapshot.used = true
 		if t.meta.Isolation != kv.ReadCommitted { // READ COMMITTED uses the newest version, whatever its snapshot is
 			t.noteRead(key, nil)
 		}
-		return op.Value, true, nil
+		return nil
 	}
 	if lock.Strength != kv.LockNone {
-		if skipped(op, lock) {
-			return nil, false, nil
-		}
 		t.noteLock(key, op.TS, op)
 		sent := t.meta.ReadTS
 		if err := t.catchUp(ctx, op.TS, key, preventsWrites(lock.Strength)); err != nil {
-			return nil, false, err
+			return err
 		}
 		t.noteLockedVersion(key, sent, op.TS)
 		if follows(&t.meta, lock) && vanished(&t.meta, op) && !buffered {
 			if err := t.CheckMoved(ctx, []keys.Span{{Start: key}}, sent); err != nil {
-				return nil, false, err
+				return err
 			}
 		}
 	}
 	t.notePoint(key, lock.Strength)
-	if buffered {
-		return own.value, own.value != nil, nil
-	}
-	return op.Value, op.Found, nil
+	return nil
 }
 
 // ScanOptions configures a Scan.

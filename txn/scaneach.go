@@ -12,12 +12,16 @@ import (
 // FirstPage is the first page of a span, as ScanEach reads it.
 type FirstPage struct {
 	keys.Span
-	// MaxBytes is the size at which the page ends. It must be positive.
-	MaxBytes int64
+	// MaxBytes is the size at which the page ends. It must be positive. MaxRows and Reverse are as in ScanOptions.
+	MaxBytes, MaxRows int64
+	Reverse           bool
+	// Wide says that a single row may be much larger than MaxBytes. All pages then share a further limit, so ScanEach may leave some
+	// empty, with Resume at their beginning. It asks one range after the other, so the pages should be in key order.
+	Wide bool
 	// ChangesSince, if not zero, asks for the changes after this timestamp; see ScanOptions.Changes.
 	ChangesSince hlc.Timestamp
 
-	// ScanEach appends the rows to Rows, which no other page may share. It sets Resume to the start of the next page, or to nil.
+	// ScanEach appends the rows to Rows, which no other page may share. It sets Resume to the result of Scan.
 	Rows   *kv.Rows
 	Resume []byte
 }
@@ -36,7 +40,7 @@ func (t *Txn) ScanEach(ctx context.Context, pages []FirstPage) (err error) {
 			together = append(together, p)
 			continue
 		}
-		opt := ScanOptions{MaxBytes: p.MaxBytes, Since: p.ChangesSince, Changes: p.ChangesSince != 0}
+		opt := ScanOptions{MaxBytes: p.MaxBytes, MaxRows: p.MaxRows, Reverse: p.Reverse, Since: p.ChangesSince, Changes: p.ChangesSince != 0}
 		if p.Resume, err = t.Scan(ctx, p.Start, p.End, opt, p.Rows); err != nil {
 			return err
 		}
@@ -46,12 +50,18 @@ func (t *Txn) ScanEach(ctx context.Context, pages []FirstPage) (err error) {
 		return nil
 	}
 	b := t.newBatch(len(together))
+	total, wide := int64(DefaultPageBytes), false
 	for i, p := range together {
+		total, wide = total+p.MaxBytes, wide || p.Wide
 		op := &b.Ops[i]
 		op.Kind, op.Key, op.EndKey, op.Rows, op.MaxBytes = kv.OpScan, p.Start, p.End, p.Rows, p.MaxBytes
+		op.MaxRows, op.Reverse = p.MaxRows, p.Reverse
 		if p.ChangesSince != 0 {
 			op.Mode, op.RefreshFrom = kv.ScanChanges, p.ChangesSince
 		}
+	}
+	if wide {
+		b.MaxBytes = total
 	}
 	if err := t.send(ctx, b); err != nil {
 		return err
@@ -60,7 +70,9 @@ func (t *Txn) ScanEach(ctx context.Context, pages []FirstPage) (err error) {
 	for i, p := range together {
 		read := p.Span
 		p.Resume = bytes.Clone(b.Ops[i].Resume)
-		if p.Resume != nil {
+		if p.Resume != nil && p.Reverse {
+			read.Start = p.Resume
+		} else if p.Resume != nil {
 			read.End = p.Resume
 		}
 		if bytes.Compare(read.Start, read.End) < 0 {

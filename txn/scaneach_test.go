@@ -40,3 +40,42 @@ func TestScanEach(t *testing.T) {
 		})
 	}
 }
+
+// TestScanEachReverse checks that a reverse page counts as read from its last row to the end of the span.
+func TestScanEachReverse(t *testing.T) {
+	for changed, conflicts := range map[string]bool{"a/0": false, "a/2": true, "a/3": true} {
+		ctx := t.Context()
+		c := newCluster(t, txn.Config{})
+		c.put("a/0", "old", "a/1", "old", "a/2", "old")
+		tx := c.db.Begin(serializable)
+		pages := []txn.FirstPage{{Span: keys.Span{Start: key("a/"), End: key("b")}, MaxBytes: 1000, MaxRows: 1, Reverse: true, Rows: &kv.Rows{}}}
+		require.NoError(t, tx.ScanEach(ctx, pages))
+		first, _, _, _, _ := pages[0].Rows.Next(0)
+		require.Equal(t, key("a/2"), first)
+		require.Equal(t, 1, pages[0].Rows.Count)
+		require.NoError(t, write(ctx, tx, "c/0", "own"))
+		c.put(changed, "new")
+		c.now("c/0", "c/1") // moves the commit to a later timestamp
+		require.Equal(t, conflicts, tx.Commit(ctx) != nil, changed)
+		tx.Close()
+	}
+}
+
+// TestScanEachOfWideRows checks that wide pages share a limit.
+func TestScanEachOfWideRows(t *testing.T) {
+	c := newCluster(t, txn.Config{}, "k20")
+	var pages []txn.FirstPage
+	for _, k := range putWide(c) {
+		pages = append(pages, txn.FirstPage{Span: keys.Span{Start: k, End: keys.Next(k)}, MaxBytes: 1, Wide: true, Rows: &kv.Rows{}})
+	}
+	tx := c.db.Begin(committed)
+	defer tx.Close()
+	require.NoError(t, tx.ScanEach(t.Context(), pages))
+	size := 0
+	for _, p := range pages {
+		size += len(p.Rows.Buf)
+	}
+	require.Less(t, size, txn.DefaultPageBytes+2*wideBytes)
+	last := pages[len(pages)-1]
+	require.EqualValues(t, last.Start, last.Resume)
+}

@@ -21,7 +21,7 @@ func (t *Txn) spill(ctx context.Context) error {
 	if len(ops) == 0 || err != nil {
 		return err
 	}
-	writeTS, err := t.db.layIntents(ctx, t.spillMeta(), t.lockTimeout, ops)
+	writeTS, err := t.db.layIntents(ctx, spillMeta(&t.meta, t.savepoints, &t.inserts), t.lockTimeout, ops)
 	if err := t.applySpillResults(ctx, ops, writeTS, err); err != nil {
 		return err
 	}
@@ -35,12 +35,12 @@ func (t *Txn) spill(ctx context.Context) error {
 // spillMeta returns the metadata for the requests of a spill. When a leaseholder adds a write to an intent, it keeps the earlier
 // writes unless they are ignored. So spillMeta marks the writes after the last savepoint as ignored. Otherwise an intent would
 // grow with each spill of its key.
-func (t *Txn) spillMeta() kv.TxnMeta {
-	if t.inserts.first != 0 {
-		return t.meta // the check of an insert must see the earlier writes
+func spillMeta(m *kv.TxnMeta, open savepointList, inserts *unverifiedInserts) kv.TxnMeta {
+	if inserts.first != 0 {
+		return *m // the check of an insert must see the earlier writes
 	}
-	meta := t.meta
-	meta.IgnoredSeqs = ignoredAfter(&t.meta, t.lastSavepoint())
+	meta := *m
+	meta.IgnoredSeqs = ignoredAfter(m, open.last())
 	return meta
 }
 

@@ -79,7 +79,7 @@ type Txn struct {
 	// registered is true if the transaction is in the registry.
 	registered  bool
 	heartbeat   *heartbeat
-	savepoints  []uint32 // sequence numbers of the open savepoints, in ascending order
+	savepoints  savepointList
 	baselines   []*baseline
 	writes      int // number of calls of Put, Delete and Update
 	lockTimeout int64
@@ -348,15 +348,18 @@ func (t *Txn) Release(s Savepoint) {
 	if len(t.savepoints) == 0 {
 		t.buf.clearUndo()
 	} else {
-		t.buf.trimUndo(s.seq, t.lastSavepoint())
+		t.buf.trimUndo(s.seq, t.savepoints.last())
 	}
 }
 
-// lastSavepoint returns the sequence number of the latest open savepoint, or zero if there is none. Once a later write has been
-// replaced, nothing can make it visible again.
-func (t *Txn) lastSavepoint() uint32 {
-	if n := len(t.savepoints); n > 0 {
-		return t.savepoints[n-1]
+// savepointList has the sequence numbers of the open savepoints, in ascending order.
+type savepointList []uint32
+
+// last returns the sequence number of the latest savepoint, or zero if there is none. Once a later write has been replaced, nothing
+// can make it visible again.
+func (l savepointList) last() uint32 {
+	if n := len(l); n > 0 {
+		return l[n-1]
 	}
 	return 0
 }

@@ -32,7 +32,7 @@ func (t *Txn) Update(ctx context.Context, key []byte, f func(value []byte) []byt
 			w.value = value
 		}
 	}
-	if !buffered || w.seq <= t.lastSavepoint() {
+	if !buffered || w.seq <= t.savepoints.last() {
 		w.value = bytes.Clone(w.value)
 	}
 	w.value = f(w.value)

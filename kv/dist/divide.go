@@ -41,7 +41,7 @@ func (s *Sender) divide(ctx context.Context, b *kv.Batch, first *kv.RangeDescrip
 		// A read without a timestamp cannot span ranges, because each leaseholder would choose a different one.
 		return &kv.CrossRangeError{}
 	}
-	if ordered || b.Nearby { // local parts are not worth a goroutine
+	if ordered || b.Nearby || s.fewLocalGets(b) { // local parts are not worth a goroutine
 		return s.inOrder(ctx, b, began)
 	}
 	if end >= 0 && len(b.Ops) > 1 {
@@ -50,6 +50,21 @@ func (s *Sender) divide(ctx context.Context, b *kv.Batch, first *kv.RangeDescrip
 		}
 	}
 	return s.inParallel(ctx, b, began)
+}
+
+// fewLocalGets reports whether b only reads a few keys of this store, and waits for no lock.
+func (s *Sender) fewLocalGets(b *kv.Batch) bool {
+	const few = 8
+	if b.Wait != kv.WaitError || len(b.Ops) > few || s.cfg.Local == nil {
+		return false
+	}
+	for i := range b.Ops {
+		o := &b.Ops[i]
+		if e := s.cache.get(o.Key); o.Kind != kv.OpGet || e == nil || e.leaseholder.Load() != uint32(s.cfg.LocalStore) {
+			return false
+		}
+	}
+	return true
 }
 
 // inOneRemoteRange reports whether o is a plain scan in one range of another leaseholder, as far as the cache knows. Its limit does not
