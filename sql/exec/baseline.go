@@ -17,10 +17,15 @@ type baselineTxn struct {
 
 // txn returns the transaction as the statement's queries see it. Nothing else uses it until the next page is read ahead.
 func (r *run) txn() Txn {
+	t := r.withWrites()
 	if r.baseline != nil {
-		return baselineTxn{r.withWrites(), r.baseline}
+		t = baselineTxn{t, r.baseline}
 	}
-	return r.withWrites()
+	if r.cache != nil {
+		r.cache.Txn = t
+		return r.cache
+	}
+	return t
 }
 
 // withWrites is like txn, but its reads see all writes. The checks of keys and constraints must use it.
@@ -61,6 +66,11 @@ func (t baselineTxn) GetMany(ctx context.Context, ks [][]byte, lock txn.Locking,
 		defer func() { leave = t.baseline.Enter() }()
 		return f(i, value, ts)
 	})
+}
+
+func (t baselineTxn) TryGetMany(ctx context.Context, reads []txn.Read) (bool, error) {
+	defer t.baseline.Enter()()
+	return t.Txn.TryGetMany(ctx, reads)
 }
 
 func (t baselineTxn) Scan(ctx context.Context, start, end []byte, opt txn.ScanOptions, dst *kv.Rows) ([]byte, error) {

@@ -17,6 +17,8 @@ type filterOp struct {
 	n       *plan.PFilter
 	stats   *NodeStats
 	rescans rescans
+	// rehearsals is nil, or has an element for each condition.
+	rehearsals []*rehearsal
 }
 
 func (f *filterOp) Open() error {
@@ -46,8 +48,10 @@ func (f *filterOp) batch() (*types.Batch, error) {
 	}
 	before := b.Len()
 	f.rescans.examined += int64(before)
-	if err := filterBatch(f.r.ec, f.n.Conds, b); err != nil {
-		return nil, err
+	for i := 0; i < len(f.n.Conds) && b.Len() > 0; i++ {
+		if err := filterRehearsed(f.r.ec, f.n.Conds, f.rehearsals, i, b); err != nil {
+			return nil, err
+		}
 	}
 	if f.stats != nil {
 		f.stats.Removed += int64(before - b.Len())
@@ -134,6 +138,7 @@ type projectOp struct {
 	pending   *types.Batch
 	next      int
 	view      types.Batch
+	rehearsal *rehearsal
 }
 
 const (
@@ -144,7 +149,7 @@ const (
 )
 
 func newProject(r *run, in operator, exprs []expr.Expr) *projectOp {
-	p := &projectOp{r: r, in: in, exprs: exprs}
+	p := &projectOp{r: r, in: in, exprs: exprs, rehearsal: newRehearsal(r, exprs...)}
 	p.out.Cols = make([]*types.Vec, len(exprs))
 	p.own = make([]*types.Vec, len(exprs))
 	for i, e := range exprs {
@@ -192,6 +197,9 @@ func (p *projectOp) Next() (*types.Batch, error) {
 		}
 		if p.rowsMax > 0 && int64(b.Len()) > p.rowsMax {
 			sliceBatch(b, 0, int(p.rowsMax))
+		}
+		if err := p.rehearsal.prepare(b); err != nil {
+			return nil, err
 		}
 		p.next = 0
 	}

@@ -36,6 +36,8 @@ type decoder struct {
 	pos    []int // position among the columns of dec, -1 for a hidden column
 	ts     []*types.T
 	filter []expr.Expr
+	// rehearsals is nil, or has an element for each condition.
+	rehearsals []*rehearsal
 	// stages[i] lists the columns that condition i is the first to use. The last element lists the remaining columns.
 	stages [][]int
 	// inPlace is set if rows must keep their positions when other rows are filtered out.
@@ -122,7 +124,7 @@ func (d *decoder) decode(ec *expr.EvalContext) (*types.Batch, error) {
 		if k == len(d.filter) {
 			break
 		}
-		if err := expr.Filter(ec, d.filter[k], b); err != nil {
+		if err := filterRehearsed(ec, d.filter, d.rehearsals, k, b); err != nil {
 			return nil, err
 		}
 		if b.Len() == 0 {

@@ -25,6 +25,9 @@ type Txn interface {
 	txn.Reader
 	Get(ctx context.Context, key []byte, lock txn.Locking) (value []byte, ok bool, err error)
 	GetMany(ctx context.Context, keys [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error
+	// TryGetMany locks keys in advance, without waiting. UnlockReads releases those that were not needed (prefetch.go).
+	TryGetMany(ctx context.Context, reads []txn.Read) (ok bool, err error)
+	UnlockReads(ctx context.Context, reads []txn.Read) error
 	ScanEach(ctx context.Context, pages []txn.FirstPage) error
 	ScanAny(ctx context.Context, spans []keys.Span, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) ([]keys.Span, error)
 	LockKey(ctx context.Context, key []byte, lock txn.Locking) error
@@ -175,9 +178,12 @@ type FastPaths struct {
 	LateChecks bool
 	// Reuse lets an execution take the operators of an earlier one (reuse.go).
 	Reuse bool
+	// Batches lets the rows of a statement share the round trips for ON CONFLICT, foreign keys and correlated queries.
+	Batches bool
 	// Workers is the maximum number of extra goroutines that read for the statement. Each sort may use the same number.
 	Workers int
-	// ForceParallel starts these goroutines even for few rows, and if no processor is idle. It is for tests.
+	// ForceParallel starts these goroutines even for few rows, and if no processor is idle. It also rehearses correlated queries
+	// on local tables. It is for tests.
 	ForceParallel bool
 }
 

@@ -47,6 +47,8 @@ type run struct {
 	writes writeSet
 	// baseline hides the writes of the statement from its reads, or is nil. The query of a stable function has its caller's.
 	baseline txn.Baseline
+	// cache has the reads of rehearsals. It is nil before the first one.
+	cache *readCache
 	// schemes caches the partitioning schemes of the partitioned tables that the statement writes.
 	schemes map[*catalog.Table]*partitioning.Scheme
 	// reading is the page that another goroutine is reading, or nil. batches is the number of batches that the cursor has
@@ -363,12 +365,19 @@ func (c *Cursor) release() {
 	c.run.close()
 }
 
-func (r *run) close() {
-	r.ec.ForgetArrays()
+func (r *run) closeSubqueries() {
 	for _, s := range r.subs {
 		if s != nil {
 			s.close()
 		}
+	}
+}
+
+func (r *run) close() {
+	r.ec.ForgetArrays()
+	r.closeSubqueries()
+	if r.cache != nil {
+		r.cache.release()
 	}
 	for _, s := range r.ctes {
 		s.close()

@@ -30,6 +30,12 @@
 // Expressions are evaluated for a batch of rows at a time. Expressions with side effects, such as taking a sequence number or a
 // lock, are evaluated only for the rows that are returned, and in their order (effects.go).
 //
+// # Round trips
+//
+// The rows of a statement share their requests. The checks of foreign keys form batches (fkcheck.go). ON CONFLICT and the actions of
+// foreign keys lock their keys in advance (prefetch.go, fkahead.go). None of these batches waits for a row, so they keep the order in
+// which PostgreSQL waits. Correlated queries on other nodes' tables read in advance for a batch of outer rows (rehearse.go).
+//
 // # Memory
 //
 // Memory that grows with the data is accounted for in the query's Monitor. Operators that exceed work_mem use temporary files:

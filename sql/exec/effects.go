@@ -91,7 +91,7 @@ func (r *run) newFilter(n *plan.PFilter, in operator) operator {
 	if slices.ContainsFunc(n.Conds, func(e expr.Expr) bool { return r.effects(e) > 0 }) {
 		return &eachRowOp{r: r, in: in, conds: n.Conds, stats: r.stat(n)}
 	}
-	return &filterOp{r: r, in: in, n: n, stats: r.stat(n), rescans: rescans{mayFail: true}}
+	return &filterOp{r: r, in: in, n: n, stats: r.stat(n), rescans: rescans{mayFail: true}, rehearsals: conditionRehearsals(r, n.Conds)}
 }
 
 // buildScan creates the operators of a scan. Conditions with side effects are tested above the scan, after all others.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"errors"
 	"slices"
 	"strings"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/catalog/partitioning"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -32,7 +30,12 @@ type fkQueue struct {
 	checks  []fkCheck
 	actions []fkAction
 	uniques []uniqueCheck
-	seen    map[string]bool
+	// seen has the values of the checks, unless there are only a few.
+	seen map[string]bool
+	// keyMem is the last key of a probe. Its spare capacity is the rest of a block of keyBlockBytes.
+	keyMem        []byte
+	keyBlockBytes int
+	batch         actionBatch
 	// replanned has the results of Host.PlanActions by referenced table.
 	replanned map[catalog.ID]*plan.TableWrite
 }
@@ -115,11 +118,10 @@ func (w *writer) triggersOff() bool { return w.t.TriggersOff || w.r.c.Replica }
 // check queues the check of a row's reference. moved means that the row's primary key has changed and the reference has not. An
 // action of the same statement may still change the reference, so the check is skipped if the row changes again.
 func (q *fkQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved bool) error {
-	values := make([]types.Datum, len(fk.Columns))
-	nulls := 0
+	var few [4]types.Datum
+	values, nulls := types.Row(few[:0]), 0
 	for i, n := range fk.Columns {
-		values[i] = row[w.t.MustOrdinal(n)]
-		if values[i].IsNull() {
+		if values = append(values, row[w.t.MustOrdinal(n)]); values[i].IsNull() {
 			nulls++
 		}
 	}
@@ -131,30 +133,28 @@ func (q *fkQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved 
 		if err != nil {
 			return err
 		}
-		for i := range values {
-			values[i] = values[i].Clone()
-		}
 		list := &q.checks
 		if deferred {
 			list = &q.r.c.Deferred.checks
 		}
-		*list = append(*list, fkCheck{related: w.w.Related, table: w.t, fk: fk, values: values, rowKey: rowKey, moved: !deferred})
+		*list = append(*list, fkCheck{related: w.w.Related, table: w.t, fk: fk, values: cloneRow(values), rowKey: rowKey, moved: !deferred})
 		return nil
 	}
-	// Each distinct value is checked only once.
-	k := binary.LittleEndian.AppendUint32(nil, uint32(fk.OID))
-	for i, d := range values {
-		k = appendMemoKey(k, w.t.Column(fk.Columns[i]).Type, d)
-		values[i] = d.Clone()
+	// Each distinct value is checked only once. For the few checks of a single row, the map would cost more than it can save.
+	if len(q.checks) >= len(w.t.ForeignKeys) {
+		k := binary.LittleEndian.AppendUint32(q.keyBuffer(), uint32(fk.OID))
+		for i, d := range values {
+			k = appendMemoKey(k, w.t.Column(fk.Columns[i]).Type, d)
+		}
+		if q.seen[string(k)] {
+			return nil
+		}
+		if q.seen == nil {
+			q.seen = make(map[string]bool)
+		}
+		q.seen[string(k)] = true
 	}
-	if q.seen == nil {
-		q.seen = make(map[string]bool)
-	}
-	if q.seen[string(k)] {
-		return nil
-	}
-	q.seen[string(k)] = true
-	q.checks = append(q.checks, fkCheck{related: w.w.Related, table: w.t, fk: fk, values: values})
+	q.checks = append(q.checks, fkCheck{related: w.w.Related, table: w.t, fk: fk, values: cloneRow(values)})
 	return nil
 }
 
@@ -341,31 +341,21 @@ func (a *fkAction) referenced(row types.Row) string {
 // run runs all actions and then all checks.
 func (q *fkQueue) run() error {
 	for len(q.actions) > 0 {
-		a := q.actions[0]
-		q.actions = q.actions[1:]
-		if err := q.act(a); err != nil {
-			return err
-		}
-		if err := q.r.canceled(); err != nil {
+		n := min(len(q.actions), q.batchSize())
+		batch := q.actions[:n]
+		q.actions = q.actions[n:]
+		if err := q.runActions(batch); err != nil {
 			return err
 		}
 	}
 	checks := q.checks
 	q.checks, q.seen = nil, nil
-	for _, c := range checks {
-		if c.rowKey != nil {
-			if ok, err := q.stands(&c); err != nil {
-				return err
-			} else if !ok {
-				continue
-			}
-		}
-		if err := q.exists(c); err != nil {
+	for len(checks) > 0 {
+		n := min(len(checks), q.batchSize())
+		if err := q.verify(checks[:n]); err != nil {
 			return err
 		}
-		if err := q.r.canceled(); err != nil {
-			return err
-		}
+		checks = checks[n:]
 	}
 	uniques := q.uniques
 	q.uniques = nil
@@ -386,169 +376,9 @@ func (q *fkQueue) run() error {
 	return nil
 }
 
-// exists verifies that the referenced row exists, and locks it.
-func (q *fkQueue) exists(c fkCheck) error {
-	planned := c.related[c.fk.RefTable]
-	if planned == nil {
-		return internalError("no description of table %d, which %q references", c.fk.RefTable, c.fk.Name)
-	}
-	for _, d := range c.values {
-		if d.IsNull() { // MATCH FULL
-			return tableError(q.r, c.table, sqlstate.New(sqlstate.ForeignKeyViolation,
-				"insert or update on table %q violates foreign key constraint %q", c.table.Name, c.fk.Name).
-				WithDetail("MATCH FULL does not allow mixing of null and nonnull key values."), "", c.fk.Name)
-		}
-	}
-	ref, err := q.use(planned.Table, c.moved)
-	if ref == nil || err != nil {
-		return cmp.Or(err, internalError("table %d, which %q references, does not exist", c.fk.RefTable, c.fk.Name))
-	}
-	found, err := q.hasReferenced(c, ref)
-	if err != nil || found {
-		return err
-	}
-	if l := q.r.c.Load; l != nil {
-		return l.postpone(c)
-	}
-	e := sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", c.table.Name, c.fk.Name)
-	what := "is not present in table \"" + ref.Name + "\"."
-	return tableError(q.r, c.table, q.r.c.withKey(e, c.table, c.fk.Columns, q.keyText(c.table, c.fk.Columns, c.values), what, "Key "+what), "", c.fk.Name)
-}
-
-// use returns the version of a referenced table that a check must read. moved is as in fkCheck.
-func (q *fkQueue) use(t *catalog.Table, moved bool) (*catalog.Table, error) {
-	if moved && !t.Superseded() {
-		return t, nil
-	}
-	return q.r.c.Host.UseForCheck(t)
-}
-
-// hasReferenced is like hasKey for the values of a referencing row.
-func (q *fkQueue) hasReferenced(c fkCheck, ref *catalog.Table) (ok bool, err error) {
-	key := c.values
-	for i, d := range c.values {
-		if k := c.fk.Types(i, c.table, ref); !k.Direct() {
-			key = slices.Clone(key)
-			if key[i], ok, err = k.Referenced(q.r.ec.Settings, d); !ok {
-				return false, err
-			}
-		}
-	}
-	// PostgreSQL also accepts a row of a partitioned table that is newer than the snapshot.
-	c.values = key
-	return q.hasKey(c, ref, q.r.c.Txn.Isolation() == kv.RepeatableRead && !ref.Partitioned())
-}
-
 // keyText prints a key as "(columns)=(values)".
 func (q *fkQueue) keyText(t *catalog.Table, nums []catalog.AttNum, values []types.Datum) string {
 	return "(" + columnNames(t, nums) + ")=(" + q.valuesText(t, nums, values) + ")"
-}
-
-// hasKey looks up c.values in the referenced index and locks its row FOR KEY SHARE. It uses the newest version of the row. With
-// inSnapshot, the snapshot must have the key, too. If only the snapshot has it, the error is a serialization failure.
-func (q *fkQueue) hasKey(c fkCheck, ref *catalog.Table, inSnapshot bool) (bool, error) {
-	fk, values := c.fk, c.values
-	x := ref.IndexByOID(fk.RefIndex)
-	if x == nil {
-		return false, internalError("foreign key %q refers to a missing index", fk.Name)
-	}
-	var useErr error
-	ref, x, columns, err := partitioning.Locate(ref, x, fk.RefColumns, values, func(id catalog.ID) (part *catalog.Table) {
-		if w := c.related[id]; w != nil {
-			part = w.Table
-		} else if part = q.r.c.Virtual.Catalog.Table(id); part == nil { // the partition is newer than the plan
-			return nil
-		}
-		part, useErr = q.use(part, c.moved)
-		return part
-	})
-	if err = cmp.Or(useErr, err); ref == nil || err != nil {
-		return false, err
-	}
-	codec := codecOf(ref)
-	k := []byte(keys.IndexPrefix(nil, uint32(ref.ID), x.ID))
-	for i, ic := range x.Columns {
-		for j, n := range columns {
-			if n == ic.Num {
-				if outOfRange(ic.Type, ref, ic.Num, values[j]) != 0 {
-					return false, nil
-				}
-				k = codec.appendKey(k, x, i, fk.Key(j, values[j]))
-			}
-		}
-	}
-	t := q.r.txn()
-	if inSnapshot {
-		_, ok, err := t.Get(q.r.ctx, k, txn.Locking{})
-		if from := ref.ReadableFrom(); !ok && err == nil && from > t.ReadTimestamp() { // the index may be newer than the snapshot
-			err = &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: from}
-		}
-		if !ok || err != nil {
-			return false, err
-		}
-	}
-	found := false
-	if x != &ref.Primary {
-		found, err = q.hasEntry(ref, x, k, fk, columns)
-	} else {
-		err = t.Newest(func() (err error) {
-			_, found, err = q.shareKey(k)
-			return err
-		})
-	}
-	if inSnapshot && !found && err == nil {
-		err = &kv.RetryError{Reason: kv.RetryWriteTooOld, Conflict: kv.Conflict{Key: k}}
-	}
-	return found, err
-}
-
-// shareKey locks an existing row or index entry FOR KEY SHARE. It does not wait for a transaction that inserts the key. A row
-// that has moved to another key of its table counts as missing.
-func (q *fkQueue) shareKey(key []byte) (value []byte, ok bool, err error) {
-	value, ok, err = q.r.txn().Get(q.r.ctx, key, txn.Locking{Strength: kv.LockKeyShare, NoWrite: true, Present: true})
-	if retry, is := errors.AsType[*kv.RetryError](err); is && retry.Reason == kv.RetryRowMoved {
-		return nil, false, nil
-	}
-	return value, ok, err
-}
-
-// hasEntry is like hasKey, for a key k of a secondary index. columns are the columns of ref that fk references.
-//
-// It first reads the index entry without a lock, and then locks the row. The reverse order could cause a deadlock: a transaction
-// that changes or deletes the key locks the row first, and writes the entry when it commits. If there is no entry, or if the row
-// no longer has the key once it is locked, hasEntry tries again with a lock on the entry.
-func (q *fkQueue) hasEntry(ref *catalog.Table, x *catalog.Index, k []byte, fk *catalog.ForeignKey, columns []catalog.AttNum) (found bool, err error) {
-	codec := codecOf(ref)
-	row := make(types.Row, len(ref.Columns))
-	unlocked := func(key []byte) ([]byte, bool, error) { return q.r.txn().Get(q.r.ctx, key, txn.Locking{}) }
-	for _, get := range []func([]byte) ([]byte, bool, error){unlocked, q.shareKey} {
-		err = q.r.txn().Newest(func() error {
-			value, ok, err := get(k)
-			if !ok || err != nil {
-				return err
-			}
-			rowKey, err := codec.RowKeyOfEntry(nil, x, k, bytes.Clone(value))
-			if err != nil {
-				return err
-			}
-			if value, ok, err = q.shareKey(rowKey); !ok || err != nil {
-				return err
-			}
-			if err := codec.DecodeRow(row, rowKey, value); err != nil {
-				return err
-			}
-			now := []byte(keys.IndexPrefix(nil, uint32(ref.ID), x.ID))
-			for i, c := range x.Columns {
-				now = codec.appendKey(now, x, i, fk.Key(slices.Index(columns, c.Num), row[ref.MustOrdinal(c.Num)]))
-			}
-			found = bytes.Equal(now, k)
-			return nil
-		})
-		if found || err != nil {
-			break
-		}
-	}
-	return found, err
 }
 
 func columnNames(t *catalog.Table, cols []catalog.AttNum) string {
@@ -571,6 +401,17 @@ func (q *fkQueue) valuesText(t *catalog.Table, cols []catalog.AttNum, values []t
 	return strings.Join(out, ", ")
 }
 
+// removedKey returns the old values of the referenced columns. It returns nil if one is NULL, because no row can refer to it.
+func (a *fkAction) removedKey(fk *catalog.ForeignKey) []types.Datum {
+	values := make([]types.Datum, len(fk.RefColumns))
+	for i, n := range fk.RefColumns {
+		if values[i] = a.old[a.w.Table.MustOrdinal(n)]; values[i].IsNull() {
+			return nil
+		}
+	}
+	return values
+}
+
 // act runs the referential action of a foreign key for a removed key.
 func (q *fkQueue) act(a fkAction) error {
 	child := a.w.Related[a.in.Table]
@@ -585,13 +426,9 @@ func (q *fkQueue) act(a fkAction) error {
 		return sqlstate.New(sqlstate.ObjectInUse,
 			"cannot add a partition to %q because it is being used by active queries in this session", child.Table.Name)
 	}
-	parent := a.w.Table
-	values := make([]types.Datum, len(fk.RefColumns))
-	for i, n := range fk.RefColumns {
-		values[i] = a.old[parent.MustOrdinal(n)]
-		if values[i].IsNull() {
-			return nil
-		}
+	values := a.removedKey(fk)
+	if values == nil {
+		return nil
 	}
 	action := fk.OnDelete
 	if a.updated != nil {
@@ -619,6 +456,15 @@ func (q *fkQueue) act(a fkAction) error {
 	change, ruled := q.change, from.HasRules(a.event(action), q.r.c.Replica)
 	if ruled {
 		change = q.changeByStatement
+	}
+	events := a.event(action)
+	if events == catalog.TriggerUpdate && from != child.Table {
+		events |= catalog.TriggerDelete | catalog.TriggerInsert // the rows may move to other partitions
+	}
+	if ruled || firesBefore(from, events) || firesBefore(child.Table, events) { // their code may wait for any row
+		if err := q.r.writes.stopPrefetch(); err != nil {
+			return err
+		}
 	}
 	err = q.r.asOwner(from, func() error { return change(a, child, fk, action, values) })
 	if err != nil || action != catalog.FKSetDefault && !ruled {
@@ -672,7 +518,7 @@ func (q *fkQueue) writerFor(a fkAction, id catalog.ID, routed bool) (*writer, er
 func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, replaced bool) error {
 	parent := a.w.Table
 	if replaced {
-		if found, err := q.hasKey(fkCheck{related: a.w.Related, fk: fk, values: values}, parent, false); found || err != nil {
+		if found, err := q.hasKey(&fkCheck{related: a.w.Related, fk: fk, values: values}, parent); found || err != nil {
 			return err
 		}
 	}
@@ -812,8 +658,13 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 	if limit > 0 && x != nil {
 		scan.MaxRows = int64(limit)
 	}
+	var page referencePage
+	var ahead bool
+	var err error
 	if x == nil {
 		x, prefix = &child.Primary, keys.IndexPrefix(nil, uint32(child.ID), child.Primary.ID)
+	} else if page, ahead, err = q.pageAhead(child, fk, x, prefix, limit == 1); err != nil {
+		return err
 	}
 	row := make(types.Row, len(child.Columns))
 	refers := func(key, value []byte) (bool, error) {
@@ -830,40 +681,28 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 		}
 		return true, nil
 	}
-	var page kv.Rows
-	count := 0
-	for start, end := prefix, []byte(keys.PrefixEnd(prefix)); start != nil; {
-		page.Reset()
-		var resume []byte
-		var readAt hlc.Timestamp
-		err := q.r.txn().Newest(func() (err error) {
-			resume, err = q.r.txn().Scan(q.r.ctx, start, end, scan, &page)
-			readAt = q.r.txn().ReadTimestamp()
-			return err
-		})
+	var entries kv.Rows
+	lock, count := txn.Locking{Strength: strength, NoWrite: strength == kv.LockKeyShare}, 0
+	for start, end := prefix, []byte(keys.PrefixEnd(prefix)); start != nil; start, ahead = bytes.Clone(page.resume), false {
+		if !ahead {
+			entries.Reset()
+			err = q.r.txn().Newest(func() (err error) {
+				page.resume, err = q.r.txn().Scan(q.r.ctx, start, end, scan, &entries)
+				page.readAt = q.r.txn().ReadTimestamp()
+				return err
+			})
+			if err == nil {
+				page.rowKeys, err = rowKeysOf(child, x, &entries, refers)
+			}
+		} else if limit == 0 && page.resume == nil {
+			err = q.lockAhead(page.rowKeys, lock)
+		}
 		if err != nil {
 			return err
 		}
-		var rowKeys [][]byte
-		for pos := 0; ; {
-			key, value, _, next, ok := page.Next(pos)
-			if !ok {
-				break
-			}
-			pos = next
-			if x != &child.Primary {
-				key, err = codec.RowKeyOfEntry(nil, x, key, value)
-			} else if ok, err = refers(key, value); !ok && err == nil {
-				continue
-			}
-			if err != nil {
-				return err
-			}
-			rowKeys = append(rowKeys, key)
-		}
+		rowKeys, readAt := page.rowKeys, page.readAt
 		var newer changedKeys
-		lock := txn.Locking{Strength: strength, NoWrite: strength == kv.LockKeyShare}
-		err = q.r.txn().GetMany(q.r.ctx, rowKeys, lock, func(i int, value []byte, ts hlc.Timestamp) (err error) {
+		err = q.r.writes.getMany(rowKeys, lock, func(i int, value []byte, ts hlc.Timestamp) (err error) {
 			if limit > 0 && count >= limit {
 				return nil
 			}
@@ -886,7 +725,6 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 		if err := newer.check(q.r, readAt); err != nil {
 			return err
 		}
-		start = bytes.Clone(resume)
 	}
 	return nil
 }

@@ -66,6 +66,17 @@ func (m *memTxn) GetMany(ctx context.Context, keys [][]byte, l txn.Locking, f fu
 	return nil
 }
 
+func (m *memTxn) TryGetMany(ctx context.Context, reads []txn.Read) (_ bool, err error) {
+	for i := 0; i < len(reads) && err == nil; i++ {
+		r := &reads[i]
+		r.Value, r.Found, err = m.Get(ctx, r.Key, r.Lock)
+		r.Locked = !r.Found || !r.Lock.IfAbsent
+	}
+	return true, err
+}
+
+func (m *memTxn) UnlockReads(context.Context, []txn.Read) error { return nil }
+
 func (m *memTxn) ScanKeys(_ context.Context, ks [][]byte, _ kv.RowFilter, maxBytes int64, dst *kv.Rows) (done int, err error) {
 	m.reads++
 	for start := len(dst.Buf); done < len(ks) && int64(len(dst.Buf)-start) < maxBytes; done++ {
@@ -129,7 +140,7 @@ func (m *memTxn) ScanMany(ctx context.Context, spans []keys.Span, opt txn.ManyOp
 func (m *memTxn) ScanEach(ctx context.Context, pages []txn.FirstPage) (err error) {
 	for i := 0; i < len(pages) && err == nil; i++ {
 		p := &pages[i]
-		p.Resume, err = m.Scan(ctx, p.Start, p.End, txn.ScanOptions{MaxBytes: p.MaxBytes}, p.Rows)
+		p.Resume, err = m.Scan(ctx, p.Start, p.End, txn.ScanOptions{MaxBytes: p.MaxBytes, MaxRows: p.MaxRows, Reverse: p.Reverse}, p.Rows)
 	}
 	return err
 }
@@ -558,7 +569,7 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 	}
 	return new(env.NewContext(exec.Statement{
 		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, exec.NewMonitor(nil, 0)), WorkMem: db.work, ScanPageBytes: page,
-		FastPaths: exec.FastPaths{PushDown: db.scans != nil, ReadAhead: true, Workers: db.workers, ForceParallel: true},
+		FastPaths: exec.FastPaths{PushDown: db.scans != nil, ReadAhead: true, Batches: true, Workers: db.workers, ForceParallel: true},
 	}))
 }
 

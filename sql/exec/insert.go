@@ -2,6 +2,7 @@ package exec
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 
@@ -89,6 +90,10 @@ type insertOp struct {
 	// awaited is the key of the row for which the current upsert has waited last.
 	awaited []byte
 	keys    []uniqueKey
+	// rowByRow means that code which runs for a row may depend on the rows before it, or may wait for other transactions.
+	rowByRow bool
+	// upserts are the rows of the chunk that wait for ON CONFLICT.
+	upserts []upsertRow
 }
 
 // insertInto is a table into which rows are inserted, with its plan and writer.
@@ -116,6 +121,18 @@ func (o *insertOp) triggered() bool {
 	return len(o.w.t.Triggers) > 0 || slices.ContainsFunc(o.n.Parts, func(p *plan.PInsert) bool { return len(p.Table.Triggers) > 0 })
 }
 
+// triggeredEarly reports whether the table or one of its partitions has a trigger that runs code between two rows of the statement.
+func (o *insertOp) triggeredEarly() bool {
+	events := catalog.TriggerInsert
+	if c := o.n.Conflict; c != nil && c.DoUpdate {
+		events |= catalog.TriggerUpdate
+	}
+	early := func(p *plan.PInsert) bool {
+		return firesBefore(p.Table, events) || slices.ContainsFunc(p.Table.Triggers, func(g catalog.Trigger) bool { return g.When != nil })
+	}
+	return early(o.n) || slices.ContainsFunc(o.n.Parts, early)
+}
+
 func (o *insertOp) execute() error {
 	events, set := []catalog.TriggerType{catalog.TriggerInsert}, []plan.Computed(nil)
 	if c := o.n.Conflict; c != nil && c.DoUpdate {
@@ -124,12 +141,15 @@ func (o *insertOp) execute() error {
 	if err := o.w.aroundStatement(set, events...); err != nil {
 		return err
 	}
+	mayBatch := o.r.c.Batches && !o.r.plan.CallsVolatile
+	triggered := o.triggered() && (!mayBatch || o.triggeredEarly())
+	o.rowByRow = triggered || o.n.Conflict != nil && !mayBatch
 	if _, values := o.n.Input.(*plan.PValues); values {
 		return o.each(o.in.Next)
 	}
 	in, from := o.in, o.n.Input
 	var late *projectOp
-	if o.triggered() {
+	if triggered {
 		// Call functions such as nextval row by row. The triggers of a row see its sequence numbers, but not yet those of the
 		// next row.
 		late, in, from = lastEffects(in, from)
@@ -151,8 +171,8 @@ func (o *insertOp) execute() error {
 
 func (o *insertOp) each(next func() (*types.Batch, error)) error {
 	size := insertChunk
-	if o.triggered() {
-		size = 1 // the triggers of a row see the rows before it
+	if o.rowByRow {
+		size = 1
 	}
 	for {
 		b, err := next()
@@ -225,38 +245,19 @@ func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 			o.rows = append(o.rows, mem[:0:width])
 		}
 	}
-	o.keys = o.keys[:0]
+	o.keys, o.upserts = o.keys[:0], o.upserts[:0]
 	checkLate := o.maybeStartLateChecks()
-	for j := range m {
-		to, err := o.row(b, b.RowAt(k+j), j)
-		if err != nil {
-			return err
-		}
-		row := o.rows[j]
-		if ok, err := to.w.beforeRow(catalog.TriggerInsert, nil, row); !ok {
-			return err // there is no other row in the chunk
-		}
-		if err := o.checkNotMoved(to.w, row); err != nil {
-			return err
-		}
-		if err := to.w.complete(row, to.n.RowChecks); err != nil {
-			return err
-		}
-		if o.n.Conflict != nil {
-			if err := o.upsert(to, row); err != nil {
-				return err
-			}
-			continue
-		}
-		if checkLate {
-			continue
-		}
-		if o.keys, err = to.w.uniqueKeys(o.keys, j, row, nil); err != nil {
-			return err
+	var err error
+	for j, ok := 0, true; j < m && err == nil; j++ {
+		if ok, err = o.prepare(b, b.RowAt(k+j), j, checkLate); !ok && err == nil {
+			return nil // there is no other row in the chunk
 		}
 	}
 	if o.n.Conflict != nil {
-		return nil
+		return cmp.Or(inHalves(o.upserts, o.upsertSome), err) // the error of an earlier row comes first
+	}
+	if err != nil {
+		return err
 	}
 	if err := o.w.checkAbsent(o.keys, func(i int) types.Row { return o.rows[i] }); err != nil {
 		return err
@@ -267,6 +268,30 @@ func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 		}
 	}
 	return nil
+}
+
+// prepare creates row j of the chunk from input row i, checks it, and adds its unique keys to o.keys. ok is false if a trigger drops
+// the row.
+func (o *insertOp) prepare(b *types.Batch, i, j int, checkLate bool) (ok bool, err error) {
+	to, err := o.row(b, i, j)
+	if err != nil {
+		return false, err
+	}
+	row := o.rows[j]
+	if ok, err := to.w.beforeRow(catalog.TriggerInsert, nil, row); !ok {
+		return false, err
+	}
+	if err := o.checkNotMoved(to.w, row); err != nil {
+		return false, err
+	}
+	if err := to.w.complete(row, to.n.RowChecks); err != nil || checkLate {
+		return true, err
+	}
+	first := len(o.keys)
+	if o.keys, err = to.w.uniqueKeys(o.keys, j, row, nil); err == nil && o.n.Conflict != nil {
+		o.upserts = append(o.upserts, upsertRow{to, row, o.keys[first:]})
+	}
+	return true, err
 }
 
 func (o *insertOp) insert(to insertInto, row types.Row) error {
@@ -296,17 +321,107 @@ func (o *insertOp) returning(to insertInto, row types.Row, xmax int64) error {
 	return o.ret.add(to.n.Returning, full)
 }
 
+// upsertRow is a row for ON CONFLICT, with its table and its unique keys.
+type upsertRow struct {
+	to   insertInto
+	row  types.Row
+	keys []uniqueKey
+}
+
+// upsertSome prefetches the keys of rows, and upserts them as long as the prefetch lasts. A single row can do without it.
+func (o *insertOp) upsertSome(rows []upsertRow) (done int, err error) {
+	s := &o.r.writes
+	if err = o.prefetch(rows); len(rows) == 1 || !s.prefetch.stopped {
+		for ; done < len(rows) && err == nil && (done == 0 || !s.prefetch.stopped); done++ {
+			err = o.upsert(&rows[done])
+		}
+	}
+	return done, s.endPrefetch(err)
+}
+
+// mayPrefetch reports whether upsert can wait for no other locks than those of unique keys and conflicting rows.
+func (o *insertOp) mayPrefetch(w *writer) bool {
+	for i := range w.t.Indexes {
+		if !w.t.Indexes[i].State.Readable() {
+			return false
+		}
+	}
+	return !w.excludes && !o.rowByRow
+}
+
+// prefetch makes the reads of tryUpsert for several rows. One round reads the unique keys. A second one reads the rows that conflict in
+// a secondary index.
+func (o *insertOp) prefetch(rows []upsertRow) error {
+	s, update := &o.r.writes, o.n.Conflict.DoUpdate
+	p := &s.prefetch
+	if len(rows) == 1 && len(rows[0].keys) < 2 {
+		return nil
+	}
+	for i := range rows {
+		if (i == 0 || rows[i].to.w != rows[i-1].to.w) && !o.mayPrefetch(rows[i].to.w) {
+			return nil
+		}
+	}
+	p.reads = slices.Grow(p.reads, len(rows)*len(rows[0].keys))
+	for _, u := range rows {
+		for _, k := range u.keys {
+			p.want(txn.Read{Key: k.key, Lock: u.to.keyLock(k.index), NoValue: !update && k.index == &u.to.w.t.Primary})
+		}
+	}
+	if ok, err := s.fetch(); !ok {
+		return err
+	}
+	var conflicting []txn.Read
+	for _, u := range rows {
+		at := slices.IndexFunc(u.keys, func(k uniqueKey) bool { return u.to.isArbiter(k.index) && p.reads[p.find(k.key)].Found })
+		if at < 0 || u.keys[at].index == &u.to.w.t.Primary {
+			continue
+		}
+		hit := &u.keys[at]
+		rowKey, err := u.to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, p.reads[p.find(hit.key)].Value)
+		if err != nil {
+			return err
+		}
+		conflicting = append(conflicting, txn.Read{Key: rowKey, Lock: u.to.rowLock(), NoValue: !update})
+	}
+	if conflicting == nil {
+		return nil
+	}
+	for _, r := range conflicting {
+		p.want(r)
+	}
+	if ok, err := s.fetch(); !ok || update {
+		return err
+	}
+	// DO NOTHING has not locked the entries, and skip reads each again after its row. The first read is as good if the row is
+	// not newer than the snapshot: a transaction that removes the entry after that read also writes the row, above the snapshot.
+	for _, c := range conflicting {
+		if r := &p.reads[p.find(c.Key)]; !r.Found || r.TS > o.r.withWrites().ReadTimestamp() {
+			return s.stopPrefetch()
+		}
+	}
+	return nil
+}
+
 // upsert inserts one row under ON CONFLICT. If DO NOTHING skips the row, no lock remains.
 //
 // It locks an index entry before the entry's row. Other writers lock the row first, and need the entry when they commit a deletion
 // or a new key. So upsert releases its locks before it waits for a row, and looks for conflicts again afterwards.
-func (o *insertOp) upsert(to insertInto, row types.Row) error {
-	t := o.r.txn()
+func (o *insertOp) upsert(u *upsertRow) error {
+	t, to, p := o.r.txn(), u.to, &o.r.writes.prefetch
 	for o.awaited = nil; ; {
 		seq := t.Meta().Seq
-		outcome := o.tryUpsert(to, row)
-		if outcome != errSkipped && outcome != errRowIsLocked {
+		p.beginRow()
+		outcome := o.tryUpsert(to, u.row, u.keys)
+		if outcome != errSkipped && outcome != errRowIsLocked && outcome != errNotPrefetched {
 			return outcome
+		}
+		if p.abandonRow(); p.active() && outcome != errSkipped {
+			if err := o.r.writes.stopPrefetch(); err != nil {
+				return err
+			}
+			o.awaited = nil
+			continue
 		}
 		if err := t.UnlockSince(o.r.ctx, seq); err != nil || outcome == errSkipped {
 			return err
@@ -326,6 +441,8 @@ var (
 	errRowIsLocked = errors.New("exec: the conflicting row is locked")
 	// errSkipped means that DO NOTHING applies.
 	errSkipped = errors.New("exec: the row is skipped")
+	// errNotPrefetched means that the row needs a request of its own, so it must start over without the prefetch.
+	errNotPrefetched = errors.New("exec: the key is not prefetched")
 )
 
 // lockIfAbsent reserves a key for a new row. It leaves an existing key unlocked, and waits only for the key's writer.
@@ -360,15 +477,11 @@ func (to insertInto) keyLock(x *catalog.Index) txn.Locking {
 	return txn.ForUpdate
 }
 
-func (o *insertOp) tryUpsert(to insertInto, row types.Row) error {
+func (o *insertOp) tryUpsert(to insertInto, row types.Row, ks []uniqueKey) error {
 	c := to.n.Conflict
-	var err error
-	if o.keys, err = to.w.uniqueKeys(o.keys[:0], 0, row, nil); err != nil {
-		return err
-	}
 	var taken []*uniqueKey // existing keys of other constraints than that of ON CONFLICT
-	for i := range o.keys {
-		k := &o.keys[i]
+	for i := range ks {
+		k := &ks[i]
 		value, ok, err := o.get(k.key, to.keyLock(k.index))
 		switch {
 		case err != nil:
@@ -384,6 +497,9 @@ func (o *insertOp) tryUpsert(to insertInto, row types.Row) error {
 	}
 	// These keys are not locked, so read them again. Their row may have been the conflicting one, and another transaction may
 	// have deleted it between the two reads above.
+	if len(taken) > 0 && o.r.writes.prefetch.active() {
+		return errNotPrefetched
+	}
 	for _, k := range taken {
 		if _, ok, err := o.get(k.key, lockIfAbsent); err != nil {
 			return err
@@ -440,7 +556,15 @@ func (o *insertOp) skip(to insertInto, hit *uniqueKey, value []byte) error {
 }
 
 func (o *insertOp) get(key []byte, lock txn.Locking) ([]byte, bool, error) {
-	return o.r.withWrites().Get(o.r.ctx, key, lock)
+	s := &o.r.writes
+	if !s.prefetch.active() {
+		return o.r.withWrites().Get(o.r.ctx, key, lock)
+	}
+	if !s.prefetched(lock, key) {
+		return nil, false, errNotPrefetched
+	}
+	value, ok, _, err := s.usePrefetched(key)
+	return value, ok, err
 }
 
 // rowOfEntry reads a conflicting row. It returns errRowIsLocked instead of waiting for a row for the first time.

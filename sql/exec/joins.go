@@ -639,12 +639,16 @@ type nestLoopOp struct {
 	leftEnd         bool
 	row             types.Row
 	// running is set if the store holds the rows of a lateral right side for the current left row.
-	running bool
+	running   bool
+	rehearsal *rehearsal
 }
 
 func newNestLoop(r *run, n *plan.PNestLoop, left, right operator) *nestLoopOp {
 	l := &nestLoopOp{n: n, leftOp: left, rightOp: right}
 	l.joinState.joinOutput = newJoinOutput(r, n, n.Kind, n.Left.Phys().Types(), n.Right.Phys().Types(), n.On, n.Out)
+	if n.Lateral {
+		l.rehearsal = lateralRehearsal(r, n.Right)
+	}
 	return l
 }
 
@@ -705,6 +709,9 @@ func (l *nestLoopOp) Next() (*types.Batch, error) {
 			if b == nil {
 				l.leftEnd = true
 				break
+			}
+			if err := l.rehearsal.prepare(b); err != nil {
+				return nil, err
 			}
 			l.begin(b)
 			l.rNext, l.running = 0, false

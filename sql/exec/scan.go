@@ -181,6 +181,7 @@ func newScan(r *run, n *plan.PTableScan) *scanOp {
 	if slices.Contains(n.Ords, plan.XminOrd) {
 		dec.xmin = r.xmin
 	}
+	dec.rehearsals = conditionRehearsals(r, n.Filter)
 	s := &scanOp{r: r, planned: n, actual: n, dec: dec}
 	if n.Lock != nil {
 		s.lock = lockingRead(n.Lock)

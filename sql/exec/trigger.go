@@ -102,6 +102,16 @@ func (w *writer) beforeRow(event catalog.TriggerType, old, row types.Row) (ok bo
 	return true, nil
 }
 
+// firesBefore reports whether a table has a BEFORE trigger for one of the events.
+func firesBefore(t *catalog.Table, events catalog.TriggerType) bool {
+	for i := range t.Triggers {
+		if g := &t.Triggers[i]; g.Type&catalog.TriggerBefore != 0 && g.Type&events != 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // concerns reports whether a trigger fires for an event. A trigger for UPDATE OF fires only if one of its columns is set.
 func concerns(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType, set []int) bool {
 	return event != catalog.TriggerUpdate || g.Columns == nil || slices.ContainsFunc(g.Columns, func(n catalog.AttNum) bool {

@@ -33,6 +33,8 @@ type writeSet struct {
 	hide    bool
 	written map[string]bool
 	fk      fkQueue
+	// prefetch has the keys that are locked in advance for a batch of upserts or of actions of foreign keys.
+	prefetch prefetch
 	// events holds the pending AFTER triggers for rows, and ended holds those for statements.
 	events, ended []TriggerEvent
 	// rows holds the transition tables of the statement.
@@ -97,6 +99,9 @@ func (s *writeSet) delete(key []byte) error {
 // note records that the statement itself writes a key.
 func (s *writeSet) note(key []byte) error {
 	s.ownWrites++
+	if s.prefetch.active() {
+		s.prefetch.wrote(key)
+	}
 	if s.r.baseline == nil {
 		return nil
 	}
@@ -450,7 +455,7 @@ func (w *writer) checkAbsent(ks []uniqueKey, rows func(i int) types.Row) error {
 	for i, k := range ks {
 		list[i] = k.key
 	}
-	return w.r.withWrites().GetMany(w.r.ctx, list, txn.ForUpdate, func(i int, value []byte, _ hlc.Timestamp) error {
+	return w.r.writes.getMany(list, txn.ForUpdate, func(i int, value []byte, _ hlc.Timestamp) error {
 		exists := value != nil
 		if seen != nil {
 			exists = exists || seen[string(list[i])]

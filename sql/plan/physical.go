@@ -39,8 +39,9 @@ type Physical struct {
 	EarlyUses []catalog.UseMode
 	ReadOnly  bool
 	AsOf      expr.Expr
-	// CallsMayWrite is copied from Logical. If it is set, operators read a table completely before they return its first row.
-	CallsMayWrite bool
+	// CallsVolatile is Logical.CallsMayWrite. CallsMayWrite is also set for triggers. Operators then read a table completely before
+	// they return its first row.
+	CallsVolatile, CallsMayWrite bool
 	// CallsStable says that the statement calls stable functions that run queries. They must not see the writes of the statement.
 	CallsStable bool
 	// RereadsWritten says that a subquery reads a table that the statement changes or locks.
@@ -121,7 +122,7 @@ func (p *Physical) Add(step *Physical, tagged bool) {
 	if step.Returns() {
 		p.Result = step.Result
 	}
-	p.CallsMayWrite = p.CallsMayWrite || step.CallsMayWrite
+	p.CallsVolatile, p.CallsMayWrite = p.CallsVolatile || step.CallsVolatile, p.CallsMayWrite || step.CallsMayWrite
 	for _, r := range step.Relations {
 		if !slices.Contains(p.Relations, r) {
 			p.Relations = append(p.Relations, r)

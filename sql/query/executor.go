@@ -134,7 +134,7 @@ func (ex *Executor) newContext(t exec.Txn, ec *expr.EvalContext, mem *exec.Monit
 	}
 	if ex.state.FastPaths() {
 		st.FastPaths = exec.FastPaths{
-			PushDown: ex.state.Vars.PushDown, ReadAhead: true, CachePostings: true, LateChecks: true, Reuse: true,
+			PushDown: ex.state.Vars.PushDown, ReadAhead: true, CachePostings: true, LateChecks: true, Reuse: true, Batches: true,
 			Workers: ex.state.Vars.ParallelWorkers, ForceParallel: ex.state.Vars.ForceParallel,
 		}
 	}

@@ -1,0 +1,135 @@
+package testcluster
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const roundTripSchema = `
+	CREATE TABLE plain (id int PRIMARY KEY, v int);
+	CREATE TABLE numbered (id serial PRIMARY KEY, v int);
+	CREATE TABLE account (id int PRIMARY KEY, email text UNIQUE, v int);
+	CREATE TABLE product (id int PRIMARY KEY, v int);
+	CREATE TABLE sale (id int PRIMARY KEY, code int UNIQUE, account int REFERENCES account, product int REFERENCES product);
+	CREATE TABLE letter (id int PRIMARY KEY, email text REFERENCES account (email));
+	CREATE TABLE parent (id int PRIMARY KEY);
+	CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent ON DELETE CASCADE);
+	CREATE TABLE grandchild (id int PRIMARY KEY, child int REFERENCES child ON DELETE CASCADE);
+	CREATE TABLE team (id int PRIMARY KEY);
+	CREATE TABLE player (id int PRIMARY KEY, team int REFERENCES team ON DELETE SET NULL, former int REFERENCES team);
+	CREATE TABLE audited (id int PRIMARY KEY, v int);
+	CREATE TABLE audit (id serial PRIMARY KEY, what int);
+	CREATE INDEX ON child (parent);
+	CREATE INDEX ON grandchild (child);
+	CREATE INDEX ON player (team);
+	CREATE INDEX ON player (former);
+	CREATE SEQUENCE single;
+	CREATE SEQUENCE cached CACHE 1000;
+	CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO audit (what) VALUES (new.id); RETURN NULL; END';
+	CREATE TRIGGER audit AFTER INSERT ON audited FOR EACH ROW EXECUTE FUNCTION audit();
+	INSERT INTO account SELECT g, 'a' || g, 0 FROM generate_series(1, 3000) g;
+	INSERT INTO product SELECT g, g FROM generate_series(1, 3000) g;
+	INSERT INTO parent SELECT generate_series(1, 30);
+	INSERT INTO child SELECT g, g / 100 FROM generate_series(100, 3099) g;
+	INSERT INTO grandchild SELECT g, g FROM generate_series(100, 3099) g;
+	INSERT INTO team SELECT generate_series(1, 400);
+	INSERT INTO player SELECT g, g FROM generate_series(1, 400) g`
+
+// roundTripCases are statements with the round trips that they need through a node without leases. A write needs two of them for its
+// commit. goal is the number that the statement should need. Each statement runs three times: # stands for the number of the run, and
+// $rows for a table g of 100 numbers that are new in each run.
+var roundTripCases = []struct {
+	name, text  string
+	trips, goal int
+}{
+	{"SELECT by key", "SELECT * FROM account WHERE id = #", 1, 1},
+	{"SELECT by a unique index", "SELECT * FROM account WHERE email = 'a#'", 2, 2},
+	{"INSERT of 1 row", "INSERT INTO plain VALUES (#, 0)", 3, 2},
+	{"INSERT of 100 rows", "INSERT INTO plain SELECT g, 0 FROM $rows", 3, 2},
+	{"INSERT of 1 row with a serial key", "INSERT INTO numbered (v) VALUES (#)", 4, 2},
+	{"INSERT of 100 rows with a serial key", "INSERT INTO numbered (v) SELECT g FROM $rows", 4, 2},
+	{"INSERT of 1 row with two foreign and two unique keys", "INSERT INTO sale VALUES (#, #, #, #)", 4, 3},
+	{"INSERT of 100 rows with two foreign and two unique keys", "INSERT INTO sale SELECT g, g, g, g FROM $rows", 4, 3},
+	{"INSERT of 100 rows that refer to a secondary key", "INSERT INTO letter SELECT g, 'a' || g FROM $rows", 5, 4},
+	{"100 new rows ON CONFLICT", "INSERT INTO plain SELECT -g, 0 FROM $rows ON CONFLICT DO NOTHING", 3, 3},
+	{"100 skipped rows", "INSERT INTO plain SELECT g, 0 FROM $rows ON CONFLICT DO NOTHING", 1, 1},
+	{"100 updated rows ON CONFLICT", "INSERT INTO plain SELECT g, 0 FROM $rows ON CONFLICT (id) DO UPDATE SET v = 1", 3, 3},
+	{"100 new rows by a secondary key", "INSERT INTO account SELECT -g, 'b' || g FROM $rows ON CONFLICT (email) DO NOTHING", 3, 3},
+	{"100 skipped rows by a secondary key", "INSERT INTO account SELECT g + 9000, 'a' || g FROM $rows ON CONFLICT (email) DO NOTHING", 3, 3},
+	{"100 updated rows by a secondary key", "INSERT INTO account SELECT g + 9000, 'a' || g FROM $rows ON CONFLICT (email) DO UPDATE SET v = 1", 4, 4},
+	{"UPDATE of 1 row", "UPDATE plain SET v = v + 1 WHERE id = #", 3, 3},
+	{"UPDATE of 100 rows", "UPDATE plain SET v = v + 1 WHERE id BETWEEN #00 AND #99", 3, 3},
+	{"correlated subquery for 100 rows", "SELECT (SELECT v FROM product WHERE id = a.id) FROM account a WHERE id BETWEEN #00 AND #99", 2, 2},
+	{"correlated subquery by an index", "SELECT (SELECT v FROM account WHERE email = 'a' || p.v) FROM product p WHERE id BETWEEN #00 AND #99", 3, 3},
+	{"correlated aggregate for 100 rows", "SELECT (SELECT json_agg(a.v) FROM account a WHERE a.email = 'a' || p.v) FROM product p WHERE id BETWEEN #00 AND #99", 3, 3},
+	{"nested subqueries for 100 rows", `SELECT (SELECT json_agg((SELECT v FROM product WHERE id = g.id)) FROM grandchild g WHERE child = c.id)
+		FROM child c WHERE id BETWEEN #00 AND #99`, 3, 3},
+	{"correlated condition for 100 rows", "SELECT * FROM account a WHERE id BETWEEN #00 AND #99 AND v < (SELECT v FROM product WHERE id = a.id)", 2, 2},
+	{"LATERAL for 100 rows", `SELECT * FROM product p, LATERAL (SELECT v FROM account WHERE email = 'a' || p.v ORDER BY v LIMIT 1) a
+		WHERE id BETWEEN #00 AND #99`, 3, 3},
+	{"LATERAL with the last row of an index", `SELECT * FROM product p, LATERAL (SELECT id FROM grandchild WHERE child = p.v ORDER BY id DESC LIMIT 1) g
+		WHERE p.id BETWEEN #00 AND #99`, 2, 2},
+	{"100 rows with an audit trigger", "INSERT INTO audited SELECT g, 0 FROM $rows", 206, 5},
+	{"DELETE that cascades to 100 children, each with a child", "DELETE FROM parent WHERE id = #", 7, 7},
+	{"DELETE of 100 rows with SET NULL and NO ACTION", "DELETE FROM team WHERE id BETWEEN #00 AND #99", 6, 6},
+	{"a transaction of an ORM", `BEGIN; SELECT * FROM account WHERE id = #; INSERT INTO numbered (v) VALUES (#) RETURNING id;
+		INSERT INTO sale VALUES (-#, -#, #, #); UPDATE account SET v = v + 1 WHERE id = #; SELECT * FROM product WHERE id = #; COMMIT`, 9, 7},
+	{"REPEATABLE READ with one SELECT", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM account WHERE id = #; COMMIT", 3, 1},
+	{"a new query text within a transaction", "BEGIN; SELECT lower(email), abs(v) AS v# FROM account WHERE id = 1; COMMIT", 1, 1},
+	{"nextval", "SELECT nextval('single')", 1, 0},
+	{"nextval with CACHE", "SELECT nextval('cached')", 0, 0},
+	{"CREATE TABLE", "CREATE TABLE new# (id int PRIMARY KEY)", 13, 4},
+	{"ADD COLUMN", "ALTER TABLE plain ADD COLUMN c# int", 19, 5},
+	{"a temporary table with one row", "CREATE TEMPORARY TABLE temp# AS SELECT 1", 11, 0},
+}
+
+// TestRoundTrips counts the round trips of statements in virtual time. Each table has its own range.
+func TestRoundTrips(t *testing.T) {
+	const roundTrip = 2 * time.Millisecond
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		s := connect(t, c, 1)
+		exec(t, s, roundTripSchema)
+		exec(t, s, "ANALYZE")
+		exec(t, s, "SET default_transaction_isolation = 'read committed'")
+		replicated(t, c, 1)
+		for _, table := range exec(t, s, "SELECT tablename FROM pg_tables WHERE schemaname = 'public'") {
+			splitBefore(t, c, table[0])
+		}
+		ranges, err := c.Ranges(t.Context(), 1)
+		require.NoError(t, err)
+		c.Net.SetDelay(roundTrip/2, 0)
+		took := func(text string) time.Duration {
+			time.Sleep(20 * roundTrip) // the cleanup of the previous statement ends
+			start := time.Now()
+			exec(t, s, text)
+			return time.Since(start)
+		}
+		for _, r := range ranges {
+			moveLease(t, c, uint64(r.Range), 2)
+		}
+		toClient := took("SELECT 1")
+		for _, k := range roundTripCases {
+			// The best run counts. Others fill caches, or reserve further numbers of a sequence.
+			least := time.Hour
+			for run := 1; run <= 3; run++ {
+				text := strings.ReplaceAll(k.text, "$rows", "generate_series(#00, #99) g")
+				var sum time.Duration
+				for statement := range strings.SplitSeq(strings.ReplaceAll(text, "#", fmt.Sprint(run)), ";") {
+					sum += took(statement) - toClient
+				}
+				least = min(least, sum)
+			}
+			trips := int(least.Round(roundTrip) / roundTrip)
+			assert.LessOrEqual(t, trips, k.trips, k.name)
+			if trips > k.goal {
+				t.Logf("%s: %d round trips, the goal is %d", k.name, trips, k.goal)
+			}
+		}
+	})
+}
