@@ -106,14 +106,15 @@ func (s *Sender) inParallel(ctx context.Context, b *kv.Batch, began time.Time) e
 		return err
 	}
 	s.metrics.Parts.Add(uint64(len(parts)))
-	readOnly := true
+	readOnly, locks := true, false
 	for i := range b.Ops {
-		readOnly = readOnly && !b.Ops[i].Kind.IsWrite()
+		readOnly, locks = readOnly && !b.Ops[i].Kind.IsWrite(), locks || b.Ops[i].Lock != kv.LockNone
 	}
 	// If a part fails, cancel the others only if the batch is read-only. Cancelling a running write would make its outcome
-	// unknown without need.
+	// unknown without need. The same holds for locks that do not wait: their caller releases them and goes on, and a cancelled
+	// part could take its locks after that.
 	partCtx, cancel := ctx, context.CancelFunc(func() {})
-	if readOnly {
+	if readOnly && !(locks && b.Wait == kv.WaitError) {
 		partCtx, cancel = context.WithCancel(ctx)
 	}
 	defer cancel()

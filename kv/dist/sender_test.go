@@ -333,6 +333,45 @@ func TestScansWithOwnLimits(t *testing.T) {
 	})
 }
 
+// lockedCluster refuses requests for one key at once. Others take a second, unless their caller stops waiting.
+type lockedCluster struct {
+	*fakeCluster
+	key string
+}
+
+func (c lockedCluster) Send(ctx context.Context, node keys.NodeID, b *kv.Batch) error {
+	if b.Ops[0].Lock != kv.LockNone {
+		if string(b.Ops[0].Key) == c.key {
+			return &kv.LockNotAvailableError{}
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return c.fakeCluster.Send(ctx, node, b)
+}
+
+// TestFailedAttemptToLock checks that no part of a batch with WaitError can still take a lock after the batch has failed. Parts that
+// may wait for locks are cancelled.
+func TestFailedAttemptToLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for wait, want := range map[kv.WaitPolicy]time.Duration{kv.WaitError: time.Second, kv.WaitBlock: 0} {
+			c := newFakeCluster(tkey("b"))
+			s := c.sender(func(cfg *Config) { cfg.Transport = lockedCluster{c, tkey("a")} })
+			b := kv.Batch{Header: kv.Header{Txn: &kv.TxnMeta{ReadTS: 5, WriteTS: 5}, Wait: wait}}
+			for _, key := range []string{tkey("a"), tkey("b")} {
+				require.NoError(t, put(s, key, "x"))
+				b.Ops = append(b.Ops, kv.Op{Kind: kv.OpGet, Key: keys.Key(key), Lock: kv.LockUpdate})
+			}
+			start := time.Now()
+			require.ErrorAs(t, s.Send(context.Background(), &b), new(*kv.LockNotAvailableError))
+			require.Equal(t, want, time.Since(start))
+		}
+	})
+}
+
 // TestLimitStopsOnlyScans checks that an operation on a span reaches all its ranges after a scan has reached the limit of the batch.
 func TestLimitStopsOnlyScans(t *testing.T) {
 	c := newFakeCluster(tkey("b"), tkey("c"))
