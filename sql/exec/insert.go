@@ -133,6 +133,15 @@ func (o *insertOp) triggeredEarly() bool {
 	return early(o.n) || slices.ContainsFunc(o.n.Parts, early)
 }
 
+// mayBatchUpserts reports whether the statement has ON CONFLICT, and may prepare several rows before it writes the first.
+func (o *insertOp) mayBatchUpserts() bool {
+	ok := o.n.Conflict != nil && o.r.c.Batches && !o.r.plan.CallsVolatile
+	if ok {
+		plan.EachPhysExpr(o.n, func(e expr.Expr) { ok = ok && o.r.effects(e) == 0 })
+	}
+	return ok
+}
+
 func (o *insertOp) execute() error {
 	events, set := []catalog.TriggerType{catalog.TriggerInsert}, []plan.Computed(nil)
 	if c := o.n.Conflict; c != nil && c.DoUpdate {
@@ -141,7 +150,7 @@ func (o *insertOp) execute() error {
 	if err := o.w.aroundStatement(set, events...); err != nil {
 		return err
 	}
-	mayBatch := o.r.c.Batches && !o.r.plan.CallsVolatile
+	mayBatch := o.mayBatchUpserts()
 	triggered := o.triggered() && (!mayBatch || o.triggeredEarly())
 	o.rowByRow = triggered || o.n.Conflict != nil && !mayBatch
 	if _, values := o.n.Input.(*plan.PValues); values {

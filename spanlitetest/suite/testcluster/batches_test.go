@@ -77,6 +77,22 @@ func TestBatchesKeepLockOrder(t *testing.T) {
 	})
 }
 
+// TestTriggeredInsertKeepsOrder checks that the rows of a table with an AFTER trigger fail and take their numbers one after the other.
+func TestTriggeredInsertKeepsOrder(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connect(t, Start(t, Options{Nodes: 1}), 1)
+		exec(t, s, `CREATE TABLE t (id serial PRIMARY KEY, code int UNIQUE, v int CHECK (v <> 13));
+			CREATE FUNCTION nothing() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+			CREATE TRIGGER nothing AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION nothing()`)
+		for _, conflict := range []string{"", "ON CONFLICT DO NOTHING"} {
+			rows := exec(t, s, "INSERT INTO t (v) SELECT generate_series(1, 3) "+conflict+" RETURNING id - currval('t_id_seq')")
+			require.Equal(t, "[[0] [0] [0]]", fmt.Sprint(rows), conflict)
+		}
+		_, err := s.Exec(t.Context(), "INSERT INTO t (code, v) SELECT 1, g FROM generate_series(11, 13) g")
+		require.Equal(t, "23505", SQLState(err))
+	})
+}
+
 const batchSchema = `
 	CREATE TABLE p (id int PRIMARY KEY, code int UNIQUE, v int CHECK (v <> 13));
 	CREATE TABLE c (id int PRIMARY KEY, a int REFERENCES p ON DELETE CASCADE ON UPDATE CASCADE,
