@@ -29,6 +29,6 @@ func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 
 func anyVolatile(n plan.Node) bool {
 	_, found := n.(*plan.LockRows)
-	plan.EachExpr(n, func(e expr.Expr) { found = found || volatile(e) })
+	plan.EachExpr(n, func(e expr.Expr) { found = found || plan.Contains(e, callsVolatile) })
 	return found || slices.ContainsFunc(n.Inputs(), anyVolatile)
 }
