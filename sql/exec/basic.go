@@ -74,7 +74,8 @@ func (f *filterOp) Next() (*types.Batch, error) {
 	}
 }
 
-// onceOp returns all rows of its input if conditions without columns are true. Otherwise it does not read the input.
+// onceOp returns all rows of its input if conditions without columns are true. Otherwise it does not open the input,
+// because the conditions may guard against an error in the bounds of a scan.
 type onceOp struct {
 	r            *run
 	in           operator
@@ -84,7 +85,7 @@ type onceOp struct {
 
 func (o *onceOp) Open() error {
 	o.tested = false
-	return o.in.Open()
+	return nil
 }
 
 func (o *onceOp) Close() { o.in.Close() }
@@ -96,6 +97,9 @@ func (o *onceOp) Next() (*types.Batch, error) {
 			if d, err := c.Eval(o.r.ec, nil); err != nil || d.IsNull() || !d.Bool() {
 				return nil, err
 			}
+		}
+		if err := o.in.Open(); err != nil {
+			return nil, err
 		}
 		o.pass = true
 	}

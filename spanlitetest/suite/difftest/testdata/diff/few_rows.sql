@@ -76,8 +76,11 @@ select id, (select count(*) from t where a = u.k), exists (select from t where a
 select id, (select count(*) from t where a = u.k) as n, (select max(c) from t where a = u.id) from u order by n, id limit 4;
 create sequence numbers;
 select id, nextval('numbers'), (select min(n) from t where a = u.k) from u order by id desc limit 3;
+select id, (select (select nextval('numbers') + t.id) from t where t.id = u.id) from u order by id limit 1 offset 3;
 
 -- Conditions without columns
+select count(*) from t where (select false) and id > (select 1 / (k - 1) from u where id = 1);
+select id, (select count(*) from t where u.k > 1 and id > 2400 / (u.k - 1) + 1) from u where id < 4 and k + 0 > 0 order by id;
 -- @each once = exists (select from u where id = -1) | not exists (select from u where id = -1) | (select k from u where id = 9) > 0 | 1 = 0
 select count(*), max(a) from t where {once};
 select count(*), count(t.id) from u left join t on t.a = u.k and {once};
