@@ -79,7 +79,9 @@ select id, nextval('numbers'), (select min(n) from t where a = u.k) from u order
 select id, (select (select nextval('numbers') + t.id) from t where t.id = u.id) from u order by id limit 1 offset 3;
 
 -- Conditions without columns
+-- @optimized the plan determines whether the division runs, as in PostgreSQL
 select count(*) from t where (select false) and id > (select 1 / (k - 1) from u where id = 1);
+-- @optimized the same
 select id, (select count(*) from t where u.k > 1 and id > 2400 / (u.k - 1) + 1) from u where id < 4 and k + 0 > 0 order by id;
 -- @each once = exists (select from u where id = -1) | not exists (select from u where id = -1) | (select k from u where id = 9) > 0 | 1 = 0
 select count(*), max(a) from t where {once};
