@@ -148,6 +148,20 @@ func observed(v variant) *Program {
 	return &b.Program
 }
 
+// observedLate is like observed, but the reader looks at the second row last. Its read of the first row can move its snapshot past the
+// write of the second. A commit without writes verifies nothing, so only the record of that read prevents the cycle.
+func observedLate(v variant) *Program {
+	b := builder{flips: v.flips}
+	rx, wx := b.row(10, v.main)
+	ry, wy := b.row(20, v.other)
+	rx.text += "; " + statements(reads[0].text, 20, 0)[0]
+	b.txn(use{reads[0], 25}, rx)
+	b.txn(ry, wx)
+	b.txn(wy)
+	b.bystander(wx, v.neighbour)
+	return &b.Program
+}
+
 // ring has three transactions, each of which misses the write of the next. It has at most 1,680 histories.
 func ring(v variant) *Program {
 	b := builder{flips: v.flips}
@@ -162,20 +176,21 @@ func ring(v variant) *Program {
 
 var plain = conflict{reads[0], writes[0]}
 
-// Basic returns a write skew for each form of read.
+// Basic returns a write skew for each form of read, and one cycle through a transaction that only locks.
 func Basic() (all []*Program) {
 	for _, r := range reads {
 		w := writes[slices.IndexFunc(writes, func(w form) bool { return w.changes&r.changes != 0 })]
 		all = append(all, skew(variant{main: conflict{r, w}, other: plain}))
 	}
-	return all
+	locking := form{changes: changesRow, text: reads[0].text + " FOR UPDATE"}
+	return append(all, observedLate(variant{main: conflict{locking, writes[0]}, other: plain}))
 }
 
 // Programs returns the programs in a fixed order, with their numbers. The most systematic ones come first:
 //
 //  1. each conflict in a write skew with a plain conflict,
 //  2. each read with its plain writes in the remaining orders of steps, and in a lost update,
-//  3. each read in the two large shapes,
+//  3. each read in the three large shapes,
 //  4. without end: all shapes with arbitrary pairs of conflicts.
 func Programs() iter.Seq2[int, *Program] {
 	return func(yield func(int, *Program) bool) {
@@ -197,10 +212,11 @@ func Programs() iter.Seq2[int, *Program] {
 		}
 		for _, c := range conflicts(writes[:1]) {
 			add(observed, variant{main: c, other: plain})
+			add(observedLate, variant{main: c, other: plain})
 			add(ring, variant{main: c, other: plain})
 		}
 		rng := rand.New(rand.NewPCG(1, 1))
-		shapes := append(slices.Repeat([]func(variant) *Program{skew}, 16), lostUpdate, lostUpdate, observed, ring)
+		shapes := append(slices.Repeat([]func(variant) *Program{skew}, 16), lostUpdate, lostUpdate, observed, observedLate, ring)
 		for more {
 			v := variant{main: all[rng.IntN(len(all))], other: all[rng.IntN(len(all))], flips: rng.IntN(8), neighbour: rng.IntN(4) == 0}
 			add(shapes[rng.IntN(len(shapes))], v)
