@@ -40,7 +40,7 @@ func (nz *normalizer) lateSubqueries(n *plan.Limit) plan.Node {
 // callsVolatile reports whether e itself is the call of a volatile function, or a subquery with such a call or with row locks.
 func callsVolatile(e expr.Expr) bool {
 	if s, ok := e.(*expr.Subquery); ok {
-		return anyVolatile(s.Plan.(*plan.Subplan).Root)
+		return anyVolatile(s.Plan.(*plan.Subplan).Root) || plan.Contains(s.Test, callsVolatile)
 	}
 	f := expr.FunctionOf(e)
 	return f != nil && f.Volatility == expr.Volatile

@@ -125,14 +125,18 @@ func (o *optimizer) lowerSubquery(s *expr.Subquery, lay layout) expr.Expr {
 	if s.Test == nil {
 		return &out
 	}
-	// Test is evaluated over the needed columns of the outer row, followed by the columns of the subquery.
+	// Test is evaluated over the values that it needs of the outer row, followed by the columns of the subquery.
 	own := make(layout, len(sp.Cols))
 	for i, id := range sp.Cols {
 		own[id] = i
 	}
 	test := make(layout)
 	out.Left = nil
-	plan.FreeOf(s.Test, func(id plan.ColID) {
+	comparison := o.extractVolatile(s.Test, plan.SetOf(sp.Cols), func(id plan.ColID, operand expr.Expr) {
+		test[id] = len(out.Left)
+		out.Left = append(out.Left, o.lower(operand, lay))
+	})
+	plan.FreeOf(comparison, func(id plan.ColID) {
 		if _, ok := own[id]; ok {
 			return
 		}
@@ -145,6 +149,20 @@ func (o *optimizer) lowerSubquery(s *expr.Subquery, lay layout) expr.Expr {
 	for id, i := range own {
 		test[id] = len(out.Left) + i
 	}
-	out.Test = o.lower(s.Test, test)
+	out.Test = o.lower(comparison, test)
 	return &out
+}
+
+// extractVolatile replaces the volatile operands in the comparison with a subquery by new columns, and passes both to define. So an
+// operand is evaluated once, and not for each row of the subquery. right has the columns of the subquery.
+func (o *optimizer) extractVolatile(e expr.Expr, right plan.ColSet, define func(plan.ColID, expr.Expr)) expr.Expr {
+	switch {
+	case !plan.Contains(e, callsVolatile):
+		return e
+	case !plan.Mentions(e, right):
+		id := o.md.NewColumn(plan.Column{Name: "?column?", T: e.Type()})
+		define(id, e)
+		return o.md.Ref(id)
+	}
+	return e.WithChildren(plan.MapAll(e.Children(), func(e expr.Expr) expr.Expr { return o.extractVolatile(e, right, define) }))
 }

@@ -172,6 +172,9 @@ func every[E any](list []E, pred func(E) bool) bool {
 // volatile reports whether e calls a volatile function.
 func volatile(e expr.Expr) bool {
 	return plan.Contains(e, func(e expr.Expr) bool {
+		if s, ok := e.(*expr.Subquery); ok {
+			return volatile(s.Test)
+		}
 		f := expr.FunctionOf(e)
 		return f != nil && f.Volatility == expr.Volatile
 	})

@@ -48,7 +48,7 @@ func (nz *normalizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 		negate, cond = true, b.Args[0]
 	}
 	s, ok := cond.(*expr.Subquery)
-	if !ok {
+	if !ok || plan.Contains(s.Test, callsVolatile) { // a join would evaluate the operands for each pair of rows
 		return nil
 	}
 	sp := s.Plan.(*plan.Subplan)

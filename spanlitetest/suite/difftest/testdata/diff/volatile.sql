@@ -70,3 +70,16 @@ VALUES (3 NOT IN (SELECT 1)), (false);
 VALUES (1, (SELECT 5)), (2, 7), (3, (SELECT 8));
 VALUES ((SELECT 5), 1), (6, (SELECT 2));
 SELECT * FROM (VALUES (3 NOT IN (SELECT * FROM (VALUES (1), (2)) s)), (false)) t;
+
+-- The left side of IN is evaluated once for each row.
+create table seats as select id, id % 2 = 0 as done from generate_series(1, 500) id;
+create sequence ticket;
+select nextval('ticket') in (select id from seats where id in (1, 3)) from generate_series(1, 4);
+select nextval('ticket') not in (select id from seats where id <= 6) from generate_series(1, 4);
+select count(*) from generate_series(1, 20) where nextval('ticket') in (select id from seats where done);
+select count(*) from generate_series(1, 20) where nextval('ticket') not in (select id from seats where id < 35);
+select count(*) from generate_series(1, 20) g where (nextval('ticket'), g % 2 = 0) in (select id, done from seats);
+select count(*) from generate_series(1, 20) g where (select nextval('ticket') + 0 * g) in (select id from seats where done);
+select count(*) from generate_series(1, 5) a, generate_series(1, 4) b where nextval('ticket') + 0 * (a + b) in (select id from seats where done);
+select count(*) from generate_series(1, 20) where (nextval('ticket') in (select id from seats where done)) in (select true);
+select currval('ticket');
