@@ -280,7 +280,7 @@ func (n *Node) openListeners(context.Context) error {
 			return fmt.Errorf("%s=%s: %w", l.flag, l.addr, err)
 		}
 		if _, ok := s.(*net.TCPListener); ok {
-			s = newBoundedListener(s, l.openMax, n.log)
+			s = newBoundedListener(s, l.openMax, l.to == &n.sqlListen, n.log)
 		}
 		*l.to = s
 	}

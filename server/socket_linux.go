@@ -7,7 +7,9 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
+	"time"
 	"unsafe"
 )
 
@@ -23,6 +25,11 @@ type socket struct {
 	*net.TCPConn
 	raw           syscall.RawConn
 	reads, writes transfer
+	// fair makes the socket yield to others (socketTurnMax). turn is the end of its last wait or yield, or zero during a wait. The
+	// mutex of reads guards it. answered is set if the socket has written in this turn.
+	fair     bool
+	turn     time.Time
+	answered atomic.Bool
 }
 
 // transfer is one direction of a socket. The mutex is held for a whole Read or Write.
@@ -38,13 +45,25 @@ type transfer struct {
 // rawBytesMax is the maximum size of a hidden system call. The garbage collector cannot stop a goroutine during such a call.
 const rawBytesMax = 64 << 10
 
-func newSocket(c *net.TCPConn) tcpConn {
+// socketTurnMax is how long a connection may answer requests without a wait. A client on the same machine often sends its next
+// statement before the server reads. The goroutine would then never wait, and the Go scheduler polls the network only if it has
+// nothing else to do, or after 10 ms.
+const socketTurnMax = 200 * time.Microsecond
+
+// newSocket wraps c. fair is for connections with one goroutine that answers each request.
+func newSocket(c *net.TCPConn, fair bool) tcpConn {
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return c
 	}
-	s := &socket{TCPConn: c, raw: raw}
-	s.reads.try = func(fd uintptr) bool { return s.reads.call(syscall.SYS_READ, fd) }
+	s := &socket{TCPConn: c, raw: raw, fair: fair}
+	s.reads.try = func(fd uintptr) bool {
+		ready := s.reads.call(syscall.SYS_READ, fd)
+		if s.fair {
+			s.takeTurns(ready)
+		}
+		return ready
+	}
 	s.writes.try = func(fd uintptr) bool {
 		for s.writes.n < len(s.writes.buf) && s.writes.errno == 0 {
 			if !s.writes.call(syscall.SYS_WRITE, fd) {
@@ -54,6 +73,23 @@ func newSocket(c *net.TCPConn) tcpConn {
 		return true
 	}
 	return s
+}
+
+// takeTurns is called after each attempt to read. It yields if the turn is over. A stream that gets no answers, such as the data of
+// COPY, never yields, because each yield can take as long as a round of all other goroutines.
+func (s *socket) takeTurns(ready bool) {
+	switch {
+	case !ready:
+		s.turn = time.Time{}
+		return
+	case s.turn.IsZero():
+	case s.answered.Load() && time.Since(s.turn) > socketTurnMax:
+		yieldToNetwork()
+	default:
+		return
+	}
+	s.turn = time.Now()
+	s.answered.Store(false)
 }
 
 // call transfers bytes from t.buf[t.n:], which is not empty. It returns false if the socket is not ready.
@@ -99,4 +135,7 @@ func (s *socket) Read(b []byte) (int, error) {
 }
 
 // Write implements net.Conn.
-func (s *socket) Write(b []byte) (int, error) { return s.run("write", &s.writes, b, s.raw.Write) }
+func (s *socket) Write(b []byte) (int, error) {
+	s.answered.Store(true)
+	return s.run("write", &s.writes, b, s.raw.Write)
+}
