@@ -53,6 +53,8 @@ type block struct {
 	left int64
 	// size is the number of numbers in the last allocation.
 	size int64
+	// demand counts the numbers of a sequence. It does not need busy.
+	demand demand
 }
 
 // acquire waits until no other caller uses the block. The caller must then call release.
@@ -137,6 +139,7 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 		return err
 	}
 	b := c.sequences.get(cacheKey{seq.ID, seq.Incarnation})
+	recent := b.demand.add(int64(len(out)), time.Now())
 	if seq.Cache > 1 {
 		if err := b.acquire(ctx); err != nil {
 			return err
@@ -147,7 +150,7 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 	}
 	for i := range out {
 		if b.left == 0 {
-			if b.next, b.left, err = c.take(ctx, seq, max(seq.Cache, int64(len(out)-i))); err != nil {
+			if b.next, b.left, err = c.take(ctx, seq, max(seq.Cache, int64(len(out)-i)), recent); err != nil {
 				return err
 			}
 		}
@@ -159,19 +162,19 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 }
 
 // When the leaseholder of a counter dies, the counter may skip numbers, as PostgreSQL's sequences do when the server dies. It
-// skips at most numbersAhead numbers, or as many as were allocated at once if that is more, but never more than 1/lossPart of all
-// numbers of the sequence.
+// skips at most the largest of numbersAhead, the numbers that were allocated at once, and the recent demand of one node. It never
+// skips more than 1/lossPart of all numbers of the sequence.
 const (
 	numbersAhead = 32
 	lossPart     = 1000
 )
 
-// take allocates up to n numbers from the counter. It returns the first one and their count.
-func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n int64) (first, count int64, err error) {
+// take allocates up to n numbers from the counter. It returns the first one and their count. recent is the result of demand.add.
+func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent int64) (first, count int64, err error) {
 	key, step := Key(seq.ID, seq.Incarnation), uint64(max(seq.Increment, -seq.Increment))
 	size := int64((uint64(seq.Max) - uint64(seq.Min)) / step / 2) // half of the sequence's numbers
 	wanted := max(1, min(n, size))
-	ahead := min(max(numbersAhead, wanted), size/lossPart) * int64(step)
+	ahead := min(max(numbersAhead, wanted, recent), size/lossPart) * int64(step)
 	for n = wanted; ; {
 		last, err := c.db.Increment(ctx, key, n*seq.Increment, ahead)
 		if full, ok := errors.AsType[*kv.ConditionFailedError](err); ok {
