@@ -99,8 +99,15 @@ func (s *spanSource) next() (scanPage, error) {
 	return s.readCurrent()
 }
 
-// pushes reports whether the next page should use pushdown. The first page does not, because most scans end with it.
-func (s *spanSource) pushes() bool { return s.push.enabled && s.bytes > s.r.firstPageBytes() }
+// pushes reports whether the next page should use pushdown. The first page does not, because most scans end with it. Neither does a
+// page of a few rows that the scan would keep anyway.
+func (s *spanSource) pushes() bool {
+	few := s.maxRows > 0 && s.maxRows < pushRowsMin && !s.push.selects()
+	return s.push.enabled && s.bytes > s.r.firstPageBytes() && !few
+}
+
+// pushRowsMin is the number of rows whose transfer costs about as much as the encoding and decoding of a program.
+const pushRowsMin = 256
 
 func (s *spanSource) growPage() { s.bytes = min(4*s.bytes, s.r.fullPageBytes()) }
 
