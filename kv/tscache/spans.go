@@ -132,19 +132,14 @@ func (s *spans) forget(floor hlc.Timestamp) {
 	s.bounds = kept
 }
 
-// greatest returns the largest mark of the keys in [start, end). If end is nil, there is no upper bound.
+// greatest returns the largest mark of the keys in [start, end).
 func (s *spans) greatest(start, end keys.Key) mark {
 	m := s.at(start)
-	raise := func(b bound) bool {
-		m.raise(b.mark)
-		return true
-	}
-	switch {
-	case s.bounds == nil:
-	case end == nil:
-		s.bounds.AscendGreaterOrEqual(bound{key: start}, raise)
-	default:
-		s.bounds.AscendRange(bound{key: start}, bound{key: end}, raise)
+	if s.bounds != nil {
+		s.bounds.AscendRange(bound{key: start}, bound{key: end}, func(b bound) bool {
+			m.raise(b.mark)
+			return true
+		})
 	}
 	return m
 }

@@ -52,6 +52,8 @@ type Cache struct {
 		sync.RWMutex
 		floor, recordFloor mark
 		spans              spans
+		// latestSpan is the largest timestamp that was added to spans.
+		latestSpan hlc.Timestamp
 	}
 }
 
@@ -81,6 +83,8 @@ const (
 type shard struct {
 	sync.Mutex
 	buckets []bucket
+	// latest is the largest mark that was added.
+	latest mark
 	// evictions counts the entries that were evicted since the table last grew.
 	evictions int
 }
@@ -136,6 +140,7 @@ func get(shards *[shardCount]shard, key keys.Key) mark {
 }
 
 func (s *shard) add(h uint64, m mark) {
+	s.latest.raise(m)
 	if s.buckets == nil {
 		s.buckets = make([]bucket, minBuckets)
 	}
@@ -211,16 +216,10 @@ func (s *shard) get(h uint64) (m mark) {
 }
 
 // max returns the largest mark in the shard.
-func (s *shard) max() (m mark) {
+func (s *shard) max() mark {
 	s.Lock()
 	defer s.Unlock()
-	for i := range s.buckets {
-		m.raise(s.buckets[i].floor)
-		for _, e := range s.buckets[i].ways {
-			m.raise(e.mark)
-		}
-	}
-	return m
+	return s.latest
 }
 
 // AddSpan adds a read of [start, end) at ts. id is the transaction that has read, or zero if there is none.
@@ -243,6 +242,7 @@ func (c *Cache) addSpanLocked(start, end keys.Key, m mark) {
 		return
 	}
 	c.mu.spans.add(start, end, m)
+	c.mu.latestSpan = max(c.mu.latestSpan, m.ts)
 	if c.mu.spans.len() > maxBounds {
 		c.mu.floor.raise(mark{ts: c.mu.spans.evict()})
 	}
@@ -308,37 +308,41 @@ func maxOf(shards *[shardCount]shard) (m mark) {
 	return m
 }
 
-// Max returns a timestamp at or above all reads. It can be the floor of the next leaseholder's cache.
-func (c *Cache) Max() hlc.Timestamp {
-	m := maxOf(&c.shards)
-	m.raise(maxOf(&c.records))
+// LatestRead returns a timestamp at or above the reads of all keys. It costs about as much as one GetPoint.
+func (c *Cache) LatestRead() hlc.Timestamp {
+	points := maxOf(&c.shards)
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	m.raise(c.mu.floor)
-	m.raise(c.mu.recordFloor)
-	m.raise(c.mu.spans.greatest(nil, nil))
-	return m.ts
+	return max(points.ts, c.mu.floor.ts, c.mu.latestSpan)
+}
+
+// Max is like LatestRead, but includes the transaction records. It can be the floor of the next leaseholder's cache.
+func (c *Cache) Max() hlc.Timestamp {
+	latest := max(c.LatestRead(), maxOf(&c.records).ts)
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return max(latest, c.mu.recordFloor.ts)
 }
 
 // Clone returns a copy, for the right range after a split.
 func (c *Cache) Clone() *Cache {
 	n := &Cache{}
 	for i := range c.shards {
-		n.shards[i].buckets = c.shards[i].clone()
-		n.records[i].buckets = c.records[i].clone()
+		c.shards[i].copyTo(&n.shards[i])
+		c.records[i].copyTo(&n.records[i])
 	}
 	n.prefixes.absorb(&c.prefixes)
 	c.mu.Lock() // copying the spans also modifies the original
 	defer c.mu.Unlock()
 	n.mu.floor, n.mu.recordFloor = c.mu.floor, c.mu.recordFloor
-	n.mu.spans = c.mu.spans.clone()
+	n.mu.spans, n.mu.latestSpan = c.mu.spans.clone(), c.mu.latestSpan
 	return n
 }
 
-func (s *shard) clone() []bucket {
+func (s *shard) copyTo(dst *shard) {
 	s.Lock()
 	defer s.Unlock()
-	return slices.Clone(s.buckets)
+	dst.buckets, dst.latest = slices.Clone(s.buckets), s.latest
 }
 
 // Merge adds everything in right to c, because c's range has absorbed right's range. right must no longer be in use.

@@ -76,6 +76,7 @@ func TestAgainstModel(t *testing.T) {
 				if exact && seed%2 == 1 {
 					require.Equal(t, want.ts, got)
 				}
+				require.GreaterOrEqual(t, c.LatestRead(), got)
 				sts, _ := c.GetSpan(k(i), k(i+1))
 				require.GreaterOrEqual(t, sts, want.ts)
 			}

@@ -63,13 +63,20 @@ func (e *evaluation) scanKeys(o *kv.Op, s *mvcc.ScanOptions) error {
 	return nil
 }
 
-// For at least spanCheckMin writes, one look-up of their span in the timestamp cache is cheaper than one for each key.
-const spanCheckMin = 2000
+// For at least latestCheckMin writes, it is worth asking the timestamp cache for its latest read first. For at least spanCheckMin,
+// one look-up of their span is cheaper than one for each key.
+const (
+	latestCheckMin = 3
+	spanCheckMin   = 2000
+)
 
 // survey lets the cursor read the keys of a large batch together, so that keys without versions or intents need no separate
-// look-up. For a very large batch of writes, it also checks the timestamp cache once for all keys, and sets e.noLaterReads.
+// look-up. For a batch of writes, it also tries to check the timestamp cache once for all keys, and sets e.noLaterReads.
 func (e *evaluation) survey() error {
 	ops := e.b.Ops
+	if t := e.b.Txn; t != nil && len(ops) >= latestCheckMin && ops[0].Kind.IsWrite() {
+		e.noLaterReads = e.req.Cache.LatestRead() < t.WriteTS // usual, because a commit takes the present time
+	}
 	if len(ops) < mvcc.SurveyMin || e.req.Cache == nil {
 		return nil // without latches, the result could change at any time
 	}
@@ -84,7 +91,7 @@ func (e *evaluation) survey() error {
 		}
 		known = known && e.st.locks[i].Bare
 	}
-	if t := e.b.Txn; t != nil && len(ops) >= spanCheckMin && ops[0].Kind != kv.OpGet {
+	if t := e.b.Txn; t != nil && !e.noLaterReads && len(ops) >= spanCheckMin && ops[0].Kind != kv.OpGet {
 		read, reader := e.req.Cache.GetSpan(ops[0].Key, keys.Next(ops[len(ops)-1].Key))
 		e.noLaterReads = read < t.WriteTS || read == t.WriteTS && reader == t.ID
 	}
