@@ -294,3 +294,13 @@ type GCKey struct {
 
 // Span returns the span of keys that the operation uses.
 func (o *Op) Span() keys.Span { return keys.Span{Start: o.Key, End: o.EndKey} }
+
+// OnePhaseCommit returns the EndTxn of a one-phase commit, or nil if b is another kind of batch.
+func (b *Batch) OnePhaseCommit() *EndTxn {
+	if n := len(b.Ops); n > 0 && b.Txn != nil {
+		if o := &b.Ops[n-1]; o.Kind == OpEndTxn && o.End != nil && o.End.OnePhase && o.End.Commit {
+			return o.End
+		}
+	}
+	return nil
+}

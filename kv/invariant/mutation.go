@@ -40,10 +40,12 @@ const (
 	ForgetReplicas Mutation = "forget-replicas"
 	// StaleRows keeps some writes from the row cache.
 	StaleRows Mutation = "stale-rows"
+	// PassCommits lets scans ignore the latches of one-phase commits below their snapshots.
+	PassCommits Mutation = "pass-commits"
 )
 
 // Mutations has all mutations.
 var Mutations = []Mutation{
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
-	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows,
+	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, PassCommits,
 }

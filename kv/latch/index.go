@@ -17,6 +17,9 @@ const indexMin = 8
 // conflictsWith reports whether latches of the two guards conflict and at least one of these latches is on a span. It may also
 // report conflicts between points. This is harmless, because findPointLocked finds these conflicts anyway.
 func (g *Guard) conflictsWith(e *Guard) bool {
+	if g.times.ignores(e.times) || e.times.ignores(g.times) {
+		return false
+	}
 	few, many := g, e
 	if len(few.latches) > len(many.latches) {
 		few, many = many, few

@@ -20,6 +20,15 @@
 // or the length of the queue, and they allocate nothing. A request with spans is compared with all others. If both have many
 // latches, those of one are sorted (index.go), so that a binary search finds each conflict with the other.
 //
+// # Timestamps
+//
+// A read of a snapshot ignores versions above its timestamp. So it need not be ordered with a request that only writes such versions
+// (Times). Without this rule, one scan would wait for the commits in progress, and all later commits in its span would wait for the
+// scan. The rule applies only between a span and another latch. The chains of points rely on a writer that waits for everything
+// before it.
+//
+// # Cancellation
+//
 // If the context of a waiting request ends, its place in the queue remains without an owner, and disappears when its turn comes.
 // So later requests keep their order.
 package latch
@@ -30,6 +39,7 @@ import (
 	"hash/maphash"
 	"sync"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -39,6 +49,17 @@ type Latch struct {
 	keys.Span
 	Write bool
 }
+
+// Times says which versions a request uses. The zero Times promises nothing.
+type Times struct {
+	// ReadsUpTo, if set, says that the request writes nothing, and ignores versions above this timestamp.
+	ReadsUpTo hlc.Timestamp
+	// WritesFrom, if set, says that the request changes its keys only by adding versions at or above this timestamp.
+	WritesFrom hlc.Timestamp
+}
+
+// ignores reports whether a request cannot see the writes of another one.
+func (t Times) ignores(writer Times) bool { return t.ReadsUpTo != 0 && t.ReadsUpTo < writer.WritesFrom }
 
 // Manager manages the latches of one range. The zero Manager is ready for use. It is safe for concurrent use.
 type Manager struct {
@@ -127,6 +148,7 @@ func (l *guardList) remove(g *Guard) {
 // Release.
 type Guard struct {
 	latches    []held
+	times      Times
 	spans      int     // number of latches on spans
 	index      []reach // see ordered
 	prev, next *Guard
@@ -142,9 +164,10 @@ type Guard struct {
 
 // Acquire acquires all latches of a request and waits until it may run. The keys must not change until Release. If ctx ends
 // first, Acquire returns its error and holds nothing.
-func (m *Manager) Acquire(ctx context.Context, latches []Latch) (*Guard, error) {
+func (m *Manager) Acquire(ctx context.Context, latches []Latch, times Times) (*Guard, error) {
 	m.mu.Lock()
 	g := m.newGuardLocked(len(latches))
+	g.times = times
 	for i := range latches {
 		l := &latches[i]
 		h := &g.latches[i]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -23,7 +24,7 @@ func span(a, b string, write bool) Latch {
 func try(m *Manager, ls ...Latch) (*Guard, bool) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	g, err := m.Acquire(ctx, ls)
+	g, err := m.Acquire(ctx, ls, Times{})
 	return g, err == nil
 }
 
@@ -47,7 +48,7 @@ func TestConflicts(t *testing.T) {
 		{span("a", "c", false), span("b", "d", false), false},
 	} {
 		var m Manager
-		g, err := m.Acquire(context.Background(), []Latch{tc.a})
+		g, err := m.Acquire(context.Background(), []Latch{tc.a}, Times{})
 		require.NoError(t, err)
 		h, ok := try(&m, tc.b)
 		require.Equal(t, !tc.conflict, ok, "%+v %+v", tc.a, tc.b)
@@ -61,6 +62,55 @@ func TestConflicts(t *testing.T) {
 	}
 }
 
+// TestTimes checks that a scan and a write exclude each other, in either order, unless the write is above the scan.
+func TestTimes(t *testing.T) {
+	cancelled, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, tc := range []struct {
+		scan, write Times
+		conflict    bool
+	}{
+		{Times{ReadsUpTo: 10}, Times{WritesFrom: 11}, false},
+		{Times{ReadsUpTo: 10}, Times{WritesFrom: 10}, true},
+		{Times{ReadsUpTo: 10}, Times{}, true},
+		{Times{}, Times{WritesFrom: 11}, true},
+		{Times{WritesFrom: 5}, Times{WritesFrom: 11}, true},
+	} {
+		latches, times := []Latch{span("a", "c", false), point("b", true)}, []Times{tc.scan, tc.write}
+		for first := range 2 {
+			var m Manager
+			_, err := m.Acquire(cancelled, latches[first:first+1], times[first])
+			require.NoError(t, err)
+			_, err = m.Acquire(cancelled, latches[1-first:2-first], times[1-first])
+			require.Equal(t, tc.conflict, err != nil, "%+v", tc)
+		}
+	}
+}
+
+// TestWriterAfterPassingWriter checks that a write below a read waits for it, although a write of the same key has passed the read.
+func TestWriterAfterPassingWriter(t *testing.T) {
+	for _, read := range []Latch{span("a", "c", false), point("b", false)} {
+		synctest.Test(t, func(t *testing.T) {
+			var m Manager
+			reader, err := m.Acquire(t.Context(), []Latch{read}, Times{ReadsUpTo: 10})
+			require.NoError(t, err)
+			var lowRan atomic.Bool
+			for _, from := range []hlc.Timestamp{20, 5} {
+				go func() {
+					g, _ := m.Acquire(t.Context(), []Latch{point("b", true)}, Times{WritesFrom: from})
+					lowRan.Store(from == 5)
+					m.Release(g)
+				}()
+				synctest.Wait()
+			}
+			require.False(t, lowRan.Load())
+			m.Release(reader)
+			synctest.Wait()
+			require.True(t, lowRan.Load())
+		})
+	}
+}
+
 // TestFIFO checks that requests for a key run in order of arrival. A later reader does not overtake a waiting writer, and readers
 // between two writers run together.
 func TestFIFO(t *testing.T) {
@@ -68,14 +118,14 @@ func TestFIFO(t *testing.T) {
 		var m Manager
 		var order []string
 		var mu sync.Mutex
-		holder, err := m.Acquire(t.Context(), []Latch{point("k", true)})
+		holder, err := m.Acquire(t.Context(), []Latch{point("k", true)}, Times{})
 		require.NoError(t, err)
 		release := map[string]chan struct{}{}
 		start := func(name string, l Latch) {
 			ch := make(chan struct{})
 			release[name] = ch
 			go func() {
-				g, err := m.Acquire(t.Context(), []Latch{l})
+				g, err := m.Acquire(t.Context(), []Latch{l}, Times{})
 				require.NoError(t, err)
 				mu.Lock()
 				order = append(order, name)
@@ -116,19 +166,19 @@ func TestFIFO(t *testing.T) {
 func TestAbandonedWaiterKeepsOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var m Manager
-		holder, err := m.Acquire(t.Context(), []Latch{point("k", true)})
+		holder, err := m.Acquire(t.Context(), []Latch{point("k", true)}, Times{})
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		key := []byte("k")
 		errs := make(chan error, 1)
 		go func() {
-			_, err := m.Acquire(ctx, []Latch{{keys.Span{Start: key}, true}})
+			_, err := m.Acquire(ctx, []Latch{{keys.Span{Start: key}, true}}, Times{})
 			errs <- err
 		}()
 		synctest.Wait()
 		got := make(chan *Guard, 1)
 		go func() {
-			g, err := m.Acquire(t.Context(), []Latch{point("k", true)})
+			g, err := m.Acquire(t.Context(), []Latch{point("k", true)}, Times{})
 			require.NoError(t, err)
 			got <- g
 		}()
@@ -180,7 +230,7 @@ func TestExclusion(t *testing.T) {
 				if rng.IntN(10) == 0 {
 					cancel()
 				}
-				g, err := m.Acquire(ctx, ls)
+				g, err := m.Acquire(ctx, ls, Times{})
 				if err != nil {
 					cancel()
 					continue
@@ -269,7 +319,7 @@ func TestPointsAllocateNothing(t *testing.T) {
 	ls := []Latch{point("a", false), point("b", true)}
 	ctx := context.Background()
 	allocs := testing.AllocsPerRun(1000, func() {
-		g, _ := m.Acquire(ctx, ls)
+		g, _ := m.Acquire(ctx, ls, Times{})
 		m.Release(g)
 	})
 	require.Zero(t, allocs)
@@ -281,12 +331,12 @@ func BenchmarkAcquire(b *testing.B) {
 			var m Manager
 			ctx := context.Background()
 			for i := range held {
-				_, _ = m.Acquire(ctx, []Latch{point(fmt.Sprint(i), true)})
+				_, _ = m.Acquire(ctx, []Latch{point(fmt.Sprint(i), true)}, Times{})
 			}
 			ls := []Latch{point("the key of a row", true)}
 			b.ReportAllocs()
 			for b.Loop() {
-				g, _ := m.Acquire(ctx, ls)
+				g, _ := m.Acquire(ctx, ls, Times{})
 				m.Release(g)
 			}
 		})
@@ -304,14 +354,14 @@ func BenchmarkAcquireMany(b *testing.B) {
 		for k := range 50 {
 			ls = append(ls, Latch{keys.Span{Start: key(i*10000 + k*100), End: key(i*10000 + k*100 + 90)}, true})
 		}
-		_, _ = m.Acquire(ctx, ls)
+		_, _ = m.Acquire(ctx, ls, Times{})
 	}
 	var ls []Latch
 	for k := range 2000 {
 		ls = append(ls, Latch{keys.Span{Start: key(50000 + k)}, true})
 	}
 	for b.Loop() {
-		g, _ := m.Acquire(ctx, ls)
+		g, _ := m.Acquire(ctx, ls, Times{})
 		m.Release(g)
 	}
 }

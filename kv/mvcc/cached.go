@@ -12,7 +12,7 @@ import (
 // read here does as much as the cache can answer, and leaves the rest to the iterator.
 
 // NewCachedCursor is like NewCursor, but the cursor also reads the row cache, which shows the present state. The caller must keep
-// commits away from the keys that it reads, as latches do.
+// commits away from the keys that it reads, as latches do. Commits that only add versions above the timestamp of a read do no harm.
 func NewCachedCursor(e *storage.Engine) *Cursor {
 	c := NewCursor(e)
 	c.cached, c.dead.view = e, e.DeadView()

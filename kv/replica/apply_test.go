@@ -23,6 +23,7 @@ import (
 // noParticipant is a Participant whose methods are never called.
 type noParticipant struct{}
 
+func (noParticipant) Skip(*Request, int) bool                   { return false }
 func (noParticipant) Sequence(*Request) (bool, error)           { return true, nil }
 func (noParticipant) Wait(context.Context, *Request) error      { return nil }
 func (noParticipant) Finish(*Request, error)                    {}

@@ -52,6 +52,21 @@
 //     write that can still be applied.
 //   - Splits, merges, freezes and lease transfers latch all keys, so no request is half done when they happen.
 //
+// # Scans beside commits
+//
+// A plain scan and a one-phase commit above it do not wait for each other's latches (latch.Times). The result is the same in either
+// order, and in any overlap:
+//
+//   - The commit only adds versions, and its timestamp can only rise. The scan ignores these versions, because they are above its
+//     snapshot and its uncertainty interval. So it does not matter if the row cache shows a part of them.
+//   - The commit needs no entry of the scan in the timestamp cache, because it is above the snapshot anyway.
+//   - The interval can grow during the scan (WrittenBefore), and then include the commit. The scan may miss it, because it was not
+//     acknowledged when the scan began. A snapshot that moves above the commit verifies its reads. The move after a read with
+//     kv.Header.Fresh verifies nothing, but stays within the original interval.
+//
+// Other writes keep their order with all reads. They can turn an intent into a version at a lower timestamp, and a scan of the row
+// cache could miss both.
+//
 // # Real time
 //
 // Leases are disjoint, and requests take effect in the order of their timestamps, whatever the clocks say. Clocks

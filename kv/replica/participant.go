@@ -21,6 +21,9 @@ type Participant interface {
 
 // Sequencer decides which requests may proceed.
 type Sequencer interface {
+	// Skip decides whether operation i of a batch with kv.WaitSkipLocked skips its row. It is called before the request has latches,
+	// and must not block. A skipped operation gets no latch. If Skip returns false, Sequence may still skip the row.
+	Skip(req *Request, i int) bool
 	// Sequence takes the locks that the request needs. It is called with the request's latches held and must not block. If the
 	// request has to wait, proceed is false. The replica then releases the latches, calls Wait, and calls Sequence again with new
 	// latches.

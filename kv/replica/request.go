@@ -166,6 +166,12 @@ func (req *Request) declare(write bool) {
 				req.latches = append(req.latches, latch.Latch{Span: backfills})
 			}
 		case kv.LatchRead:
+			if req.Batch.Wait == kv.WaitSkipLocked {
+				req.sequenced = true
+				if req.Replica.p.Skip(req, i) {
+					continue
+				}
+			}
 		case kv.LatchWrite:
 			l.Write = true
 		case kv.LatchBackfill:
@@ -196,6 +202,33 @@ func (req *Request) declare(write bool) {
 	for _, s := range req.ReadSpans {
 		req.latches = append(req.latches, latch.Latch{Span: keys.Span{Start: req.copyKey(s.Start), End: req.copyKey(s.End)}})
 	}
+}
+
+// times returns the timestamps for the latches of the request. The package comment explains why only plain scans and one-phase
+// commits have any.
+func (req *Request) times() (t latch.Times) {
+	b := req.Batch
+	switch {
+	case b.Txn == nil:
+	case b.OnePhaseCommit() != nil:
+		t.WritesFrom = max(b.Txn.ReadTS, b.Txn.WriteTS)
+	case b.Ops[0].Kind == kv.OpScan && b.Ops[0].Mode == kv.ScanRows && plainRows(b.Ops):
+		t.ReadsUpTo = max(req.ReadTS, req.Replica.Uncertain(req))
+		if invariant.Mutated(invariant.PassCommits) {
+			t.ReadsUpTo = 1
+		}
+	}
+	return t
+}
+
+// plainRows reports whether all operations read the visible versions of rows, without locks.
+func plainRows(ops []kv.Op) bool {
+	for i := range ops {
+		if ops[i].Mode != kv.ScanRows {
+			return false
+		}
+	}
+	return kv.PlainReads(ops)
 }
 
 func (req *Request) recordKey(id kv.TxnID) keys.Key {

@@ -119,7 +119,7 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 				return err
 			}
 		}
-		guard, err := r.latch(ctx, req.latches)
+		guard, err := r.latch(ctx, req.latches, req.times())
 		if err != nil {
 			return err
 		}
@@ -231,14 +231,14 @@ func (req *Request) resetWrites() {
 
 // latch acquires the request's latches. A command with an unknown outcome may hold latches for a long time. While there is one,
 // the wait is limited.
-func (r *Replica) latch(ctx context.Context, latches []latch.Latch) (*latch.Guard, error) {
+func (r *Replica) latch(ctx context.Context, latches []latch.Latch, times latch.Times) (*latch.Guard, error) {
 	if r.lostCount.Load() == 0 {
-		return r.latches.Acquire(ctx, latches)
+		return r.latches.Acquire(ctx, latches, times)
 	}
 	start := time.Now()
 	bounded, cancel := context.WithTimeout(ctx, r.cfg.LeaseWait)
 	defer cancel()
-	g, err := r.latches.Acquire(bounded, latches)
+	g, err := r.latches.Acquire(bounded, latches, times)
 	if err != nil && ctx.Err() == nil {
 		err = &kv.UnavailableError{RangeID: r.cfg.RangeID, Waited: time.Since(start), Cause: errNoQuorum}
 	}

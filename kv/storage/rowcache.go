@@ -39,7 +39,7 @@ func newRowCache(blocks *pebble.Cache, cacheBytes int64) *rowcache.Cache {
 // rowcache.Cache.Get. If known is true, no range tombstone covers the key.
 //
 // The row cache shows a commit only when Commit has returned, and may show a part of it before. So the caller must keep commits
-// away from the keys that it reads.
+// away from the keys that it reads, unless it ignores their versions.
 func (e *Engine) CachedEntry(key keys.Key) (entry rowcache.Entry, known bool) {
 	if e.rows == nil {
 		return entry, false

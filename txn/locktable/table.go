@@ -297,6 +297,20 @@ func (t *Table) Check(key keys.Key, txn *kv.TxnMeta, s kv.LockStrength) Status {
 	return Status{Free: !k.blocked(id, s, upgrade, len(k.queue)), Contended: contended}
 }
 
+// ConflictingHolder reports whether another transaction has a lock on key that conflicts with strength s. began is its StartTS.
+func (t *Table) ConflictingHolder(key keys.Key, id kv.TxnID, s kv.LockStrength) (began hlc.Timestamp, found bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if k := t.findLocked(maphash.Bytes(t.seed, key), key); k != nil {
+		for i := range k.holders {
+			if h := &k.holders[i]; h.blocks(id, s) {
+				return h.txn.meta.StartTS, true
+			}
+		}
+	}
+	return 0, false
+}
+
 // status returns the status of an existing lock.
 func (h *holder) status() Status {
 	return Status{Free: true, Held: true, ReadKnown: h.readKnown, ReadTS: h.readTS, Since: h.since}

@@ -64,7 +64,7 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 		e.bytes = b.MaxBytes
 	}
 	var err error
-	if end := isOnePhase(b); end != nil {
+	if end := b.OnePhaseCommit(); end != nil {
 		e.c = p.cursor(req, p.r.Engine())
 		if err = e.survey(); err == nil {
 			err = e.onePhase(end)
@@ -189,7 +189,7 @@ func (e *evaluation) withNext(i int, err error) error {
 	}
 	for k := i + 1; k < len(e.b.Ops); k++ {
 		o := &e.b.Ops[k]
-		if o.Kind != kv.OpGet && o.Kind != kv.OpPut && o.Kind != kv.OpDelete || len(ie.Intents) > manyIntents {
+		if o.Kind != kv.OpGet && o.Kind != kv.OpPut && o.Kind != kv.OpDelete || e.st.skipped[k] || len(ie.Intents) > manyIntents {
 			break
 		}
 		next, err := mvcc.GetIntent(e.c, o.Key)
@@ -483,8 +483,9 @@ func (e *evaluation) outOfTheWay() hlc.Timestamp {
 
 // readUpTo returns the timestamp of a plain read for the timestamp cache. Usually, this is the timestamp of the snapshot. At
 // REPEATABLE READ, and while the snapshot can still move (kv.Header.Fresh), it is the end of the uncertainty interval. The read
-// has met no uncertain value, so its result is also valid there. Later writes are then not uncertain to the transaction. At
-// SERIALIZABLE, the later timestamp would force the transaction to verify its reads at the commit.
+// has met no uncertain value, so its result is valid up to the end that the interval had when the request took its latches. Later
+// writes are then not uncertain to the transaction. At SERIALIZABLE, the later timestamp would force the transaction to verify its
+// reads at the commit.
 func (e *evaluation) readUpTo() hlc.Timestamp {
 	t := e.b.Txn
 	if t == nil || t.Isolation != kv.RepeatableRead && !e.b.Fresh {

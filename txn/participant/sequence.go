@@ -167,21 +167,25 @@ func (st *request) identity(req *replica.Request) *kv.TxnMeta {
 	return &st.self
 }
 
-// isOnePhase returns the EndTxn of a one-phase commit, or nil.
-func isOnePhase(b *kv.Batch) *kv.EndTxn {
-	if n := len(b.Ops); n > 0 && b.Txn != nil {
-		if o := &b.Ops[n-1]; o.Kind == kv.OpEndTxn && o.End != nil && o.End.OnePhase && o.End.Commit {
-			return o.End
-		}
-	}
-	return nil
-}
-
 func writeStrength(o *kv.Op) kv.LockStrength {
 	if o.Lock != kv.LockNone {
 		return o.Lock
 	}
 	return kv.LockUpdate
+}
+
+// Skip implements replica.Sequencer. A commit holds the latches of its rows until it is durable. The workers of a job queue would
+// otherwise wait for each of these commits, only to find that the job is done.
+//
+// Skip leaves the locks of old transactions to Sequence, because their holders may be dead (suspects.go).
+func (p *Participant) Skip(req *replica.Request, i int) bool {
+	b, st := req.Batch, stateOf(req)
+	st.begin(b)
+	if o := &b.Ops[i]; o.Kind == kv.OpGet && o.Lock != kv.LockNone && !o.IfAbsent && b.Txn != nil {
+		began, blocked := p.locks.ConflictingHolder(o.Key, b.Txn.ID, o.Lock)
+		st.skipped[i] = st.skipped[i] || blocked && !p.isOld(began)
+	}
+	return st.skipped[i]
 }
 
 // Sequence implements replica.Sequencer.

@@ -40,6 +40,7 @@ var mutants = map[invariant.Mutation]struct {
 	invariant.ForgetClosed:       {history.ReadCommitted, []Fault{Split}},
 	invariant.IgnoreClosed:       {history.ReadCommitted, []Fault{Isolate, Split}},
 	invariant.StaleRows:          {history.Serializable, []Fault{Split}},
+	invariant.PassCommits:        {history.Serializable, []Fault{SlowLink}},
 	invariant.ForgetReplicas:     {history.Serializable, []Fault{Decommission}},
 }
 
