@@ -133,9 +133,9 @@ func (o *insertOp) triggeredEarly() bool {
 	return early(o.n) || slices.ContainsFunc(o.n.Parts, early)
 }
 
-// mayBatchUpserts reports whether the statement has ON CONFLICT, and may prepare several rows before it writes the first.
-func (o *insertOp) mayBatchUpserts() bool {
-	ok := o.n.Conflict != nil && o.r.c.Batches && !o.r.plan.CallsVolatile
+// mayBatch reports whether a statement with ON CONFLICT or triggers may prepare several rows before it writes the first.
+func (o *insertOp) mayBatch() bool {
+	ok := (o.n.Conflict != nil || o.triggered() && o.n.ViewChecks == nil) && o.r.c.Batches && !o.r.plan.CallsVolatile
 	if ok {
 		plan.EachPhysExpr(o.n, func(e expr.Expr) { ok = ok && o.r.effects(e) == 0 })
 	}
@@ -150,7 +150,7 @@ func (o *insertOp) execute() error {
 	if err := o.w.aroundStatement(set, events...); err != nil {
 		return err
 	}
-	mayBatch := o.mayBatchUpserts()
+	mayBatch := o.mayBatch()
 	triggered := o.triggered() && (!mayBatch || o.triggeredEarly())
 	o.rowByRow = triggered || o.n.Conflict != nil && !mayBatch
 	if _, values := o.n.Input.(*plan.PValues); values {
@@ -262,13 +262,11 @@ func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 			return nil // there is no other row in the chunk
 		}
 	}
+	// If a row has failed, the error of an earlier row comes first.
 	if o.n.Conflict != nil {
-		return cmp.Or(inHalves(o.upserts, o.upsertSome), err) // the error of an earlier row comes first
+		return cmp.Or(inHalves(o.upserts, o.upsertSome), err)
 	}
-	if err != nil {
-		return err
-	}
-	if err := o.w.checkAbsent(o.keys, func(i int) types.Row { return o.rows[i] }); err != nil {
+	if err := cmp.Or(o.w.checkAbsent(o.keys, func(i int) types.Row { return o.rows[i] }), err); err != nil {
 		return err
 	}
 	for j := range m {
@@ -296,11 +294,15 @@ func (o *insertOp) prepare(b *types.Batch, i, j int, checkLate bool) (ok bool, e
 	if err := to.w.complete(row, to.n.RowChecks); err != nil || checkLate {
 		return true, err
 	}
-	first := len(o.keys)
-	if o.keys, err = to.w.uniqueKeys(o.keys, j, row, nil); err == nil && o.n.Conflict != nil {
-		o.upserts = append(o.upserts, upsertRow{to, row, o.keys[first:]})
+	ks, err := to.w.uniqueKeys(o.keys, j, row, nil)
+	if err != nil {
+		return true, err
 	}
-	return true, err
+	if o.n.Conflict != nil {
+		o.upserts = append(o.upserts, upsertRow{to, row, ks[len(o.keys):]})
+	}
+	o.keys = ks
+	return true, nil
 }
 
 func (o *insertOp) insert(to insertInto, row types.Row) error {

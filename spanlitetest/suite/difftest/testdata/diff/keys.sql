@@ -56,3 +56,12 @@ create table repeated3 (id int unique, like repeated2 including indexes);
 alter table repeated2 add column d int unique constraint d_name unique, add unique (id), add unique (id);
 select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid = 'repeated2'::regclass order by 1;
 create table repeated3 (id int primary key primary key);
+
+-- The first row that fails decides the error of an INSERT.
+create table in_order (id int primary key, n int not null check (n <> 13), d int);
+create unique index on in_order ((1 / d));
+insert into in_order values (1, 1, null), (1, 2, null), (3, 13, null);
+insert into in_order values (1, 1, null), (2, 13, null), (1, 3, null);
+insert into in_order values (1, 1, null), (1, 2, null), (3, null, null);
+insert into in_order values (1, 1, null), (1, 2, null), (3, 3, 0);
+insert into in_order select g / 2, g from generate_series(1, 20) g;
