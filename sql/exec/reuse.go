@@ -44,12 +44,12 @@ func (c *Cursor) Recycle() {
 // mayReuse reports whether the operators are those that any other such execution of the plan would build.
 func (r *run) mayReuse() bool {
 	p := r.plan
-	return r.c.Reuse && r.c.PushDown && !r.c.Analyze && p.Kind == plan.KindSelect && len(p.CTEs) == 0 && !p.Ruled
+	return p.Spare != nil && r.c.Reuse && r.c.PushDown && !r.c.Analyze && p.Kind == plan.KindSelect && len(p.CTEs) == 0 && !p.Ruled
 }
 
 // spareCursor returns a recycled cursor for the execution r, or nil.
 func spareCursor(r *run) (c *Cursor) {
-	if r.plan.Spare.Wanted.Load() && r.mayReuse() {
+	if r.mayReuse() && r.plan.Spare.Wanted.Load() {
 		c, _ = r.plan.Spare.Get().(*Cursor)
 	}
 	return c

@@ -67,12 +67,15 @@ type Physical struct {
 	// Shown is the last step that is a SELECT in a rule, or nil.
 	Shown *Physical
 
-	// Spare has the operators of finished executions. It is the only part of a plan that changes.
-	Spare struct {
-		sync.Pool
-		// Wanted is set once the plan has run.
-		Wanted atomic.Bool
-	}
+	// Spare is the only part of a plan that changes. It is nil if the operators are never reused.
+	Spare *SpareOperators
+}
+
+// SpareOperators has the operators of finished executions.
+type SpareOperators struct {
+	sync.Pool
+	// Wanted is set once the plan has run.
+	Wanted atomic.Bool
 }
 
 // Writes reports whether the statement is INSERT, UPDATE, DELETE or MERGE, or contains one in WITH. It returns false for SELECT

@@ -91,6 +91,7 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 	}()
 	o := newOptimizer(cfg, l)
 	p = &plan.Physical{Kind: l.Kind, Result: l.Result, Params: l.Params, Relations: l.Relations, ReadOnly: l.ReadOnly, AsOf: l.AsOf,
+		Spare:         new(plan.SpareOperators),
 		CallsVolatile: l.CallsMayWrite, CallsMayWrite: l.CallsMayWrite, CurrentRows: l.CurrentRows, Reversible: l.Reversible}
 	for _, r := range l.Relations {
 		if t, ok := r.(*catalog.Table); ok {
