@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
 )
 
 const roundTripSchema = `
@@ -81,6 +83,7 @@ var roundTripCases = []struct {
 		INSERT INTO sale VALUES (-#, -#, #, #); UPDATE account SET v = v + 1 WHERE id = #; SELECT * FROM product WHERE id = #; COMMIT`, 9, 7},
 	{"REPEATABLE READ with one SELECT", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM account WHERE id = #; COMMIT", 3, 1},
 	{"a new query text within a transaction", "BEGIN; SELECT lower(email), abs(v) AS v# FROM account WHERE id = 1; COMMIT", 1, 1},
+	{"a query, and then a new query text", "BEGIN; SELECT * FROM product WHERE id = #; SELECT v AS v# FROM account WHERE id = 1; COMMIT", 3, 2},
 	{"nextval", "SELECT nextval('single')", 1, 0},
 	{"nextval with CACHE", "SELECT nextval('cached')", 0, 0},
 	{"CREATE TABLE", "CREATE TABLE new# (id int PRIMARY KEY)", 13, 4},
@@ -92,7 +95,8 @@ var roundTripCases = []struct {
 func TestRoundTrips(t *testing.T) {
 	const roundTrip = 2 * time.Millisecond
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		// New statistics would make statements plan again at random moments, which costs as much as a new query text.
+		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
 		s := connect(t, c, 1)
 		exec(t, s, roundTripSchema)
 		exec(t, s, "ANALYZE")
