@@ -32,7 +32,7 @@ const (
 	// fillWriteBytesMax limits the writes that a Fill remembers.
 	fillWriteBytesMax = 256 << 10
 	// refusalsPerPage is the number of misses for each page that a full cache admits. To read a page costs as much as several misses.
-	// So data that does not fit gets only a few percent slower, and the pages that are missed most often still arrive.
+	// So fills take only a few percent of the time if the data do not fit, and the pages that are missed most often still arrive.
 	refusalsPerPage = 64
 )
 
