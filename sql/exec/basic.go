@@ -93,10 +93,8 @@ func (o *onceOp) Close() { o.in.Close() }
 func (o *onceOp) Next() (*types.Batch, error) {
 	if !o.tested {
 		o.tested, o.pass = true, false
-		for _, c := range o.conds {
-			if d, err := c.Eval(o.r.ec, nil); err != nil || d.IsNull() || !d.Bool() {
-				return nil, err
-			}
+		if ok, err := allTrue(o.r.ec, o.conds, nil); !ok {
+			return nil, err
 		}
 		if err := o.in.Open(); err != nil {
 			return nil, err
