@@ -355,8 +355,8 @@ func (t *Txn) Release(s Savepoint) {
 // savepointList has the sequence numbers of the open savepoints, in ascending order.
 type savepointList []uint32
 
-// last returns the sequence number of the latest savepoint, or zero if there is none. Once a later write has been replaced, nothing
-// can make it visible again.
+// last returns the sequence number of the latest savepoint, or zero for an empty list. No rollback can restore a write with a higher
+// number, so such a write can be dropped once it is overwritten.
 func (l savepointList) last() uint32 {
 	if n := len(l); n > 0 {
 		return l[n-1]

@@ -19,7 +19,7 @@ func NewCachedCursor(e *storage.Engine) *Cursor {
 	return c
 }
 
-// cachedEntry returns the newest version of key, or the intent with this engine key. e.Key is nil if there is none.
+// cachedEntry looks up a key, or the engine key of an intent, in the row cache. If known is true, a nil e.Key means that it is absent.
 func (c *Cursor) cachedEntry(key keys.Key) (e rowcache.Entry, known bool) {
 	if c.cached == nil {
 		return e, false

@@ -133,7 +133,7 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 	return nil, fmt.Errorf("no operator for %T", n)
 }
 
-// scanOf returns the scan whose batches op returns, or nil if there is none.
+// scanOf returns op as a scan, looking through timers and one-time filters. It returns nil for other operators.
 func scanOf(op operator) *scanOp {
 	switch op := op.(type) {
 	case *timedOp:

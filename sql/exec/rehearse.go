@@ -90,7 +90,7 @@ func lateralRehearsal(r *run, right plan.PhysNode) *rehearsal {
 }
 
 // permits reports whether a plan may run on incomplete data, and adds its tables. It must end soon on any rows, read only through
-// indexes, and run no code of users.
+// indexes, and call no user-defined functions.
 func (h *rehearsal) permits(n plan.PhysNode) bool {
 	ok := true
 	switch n := n.(type) {
@@ -125,7 +125,7 @@ func (h *rehearsal) permitsExpr(e expr.Expr) bool {
 	})
 }
 
-// builtIn reports whether a function has no effects, and runs neither queries nor code of users.
+// builtIn reports whether a function has no effects, and runs neither queries nor user-defined code.
 func builtIn(f *expr.Function) bool {
 	return f.Routine == nil && !f.RunsQueries && f.Volatility != expr.Volatile
 }

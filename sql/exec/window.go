@@ -146,7 +146,7 @@ func (w *windowOp) Next() (_ *types.Batch, err error) {
 	return w.out, nil
 }
 
-// partition begins the next partition. It returns false if there is none.
+// partition begins the next partition. It returns false at the end of the input.
 func (w *windowOp) partition() (bool, error) {
 	w.reset()
 	w.part, w.next, w.complete = newPagedStore(w.r, w.inTs), 0, false

@@ -118,7 +118,7 @@ func (s *State) StartModes() {
 	s.Txn.Statements, s.Txn.Queried, s.Txn.CommittedSeparately = 0, false, false
 }
 
-// EnsureTxn opens the underlying transaction if there is none yet. In a DEFERRABLE transaction, the first call takes the snapshot.
+// EnsureTxn returns the KV transaction, and opens it on first use. The first call also takes the snapshot of a DEFERRABLE transaction.
 func (s *State) EnsureTxn() *txn.Txn {
 	t := s.EnsureTxnWithoutSnapshot()
 	if !s.Txn.mayRead {
