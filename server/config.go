@@ -166,7 +166,7 @@ func dialSocket(network Network) func(context.Context, string) (net.Conn, error)
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		c, err := network.Dial(ctx, addr)
 		if plain, ok := c.(*net.TCPConn); ok {
-			return newSocket(plain, false), nil
+			return newSocket(plain, nil), nil
 		}
 		return c, err
 	}

@@ -21,7 +21,7 @@ type boundedListener struct {
 	net.Listener
 	log       *slog.Logger
 	openMax   int
-	fair      bool // the argument of newSocket
+	turns     *turns // the argument of newSocket
 	closing   chan struct{}
 	closeOnce sync.Once
 	// closed receives a value when a connection has been closed.
@@ -35,8 +35,8 @@ type boundedListener struct {
 	}
 }
 
-func newBoundedListener(inner net.Listener, openMax int, fair bool, log *slog.Logger) *boundedListener {
-	return &boundedListener{Listener: inner, log: log, openMax: openMax, fair: fair, closing: make(chan struct{}), closed: make(chan struct{}, 1)}
+func newBoundedListener(inner net.Listener, openMax int, turns *turns, log *slog.Logger) *boundedListener {
+	return &boundedListener{Listener: inner, log: log, openMax: openMax, turns: turns, closing: make(chan struct{}), closed: make(chan struct{}, 1)}
 }
 
 // handshakeTime is the time that each connection has for its handshake, even if others wait for its place. A busy node needs some
@@ -89,7 +89,7 @@ func (l *boundedListener) Close() (err error) {
 // other connection takes the room that it has made.
 func (l *boundedListener) admit(nc net.Conn) *boundedConn {
 	c := &boundedConn{listener: l, since: time.Now()}
-	c.tcpConn = newSocket(nc.(*net.TCPConn), l.fair)
+	c.tcpConn = newSocket(nc.(*net.TCPConn), l.turns)
 	for !l.enter(c) {
 		l.mu.Lock()
 		oldest := l.mu.pending.Front()

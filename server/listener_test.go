@@ -31,7 +31,7 @@ func TestBoundedListener(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	refusals := []error{syscall.EMFILE, syscall.ENFILE, syscall.ECONNABORTED, errors.New("anything else")}
-	d := newBoundedListener(&failingListener{l, refusals}, 4, false, slog.New(slog.DiscardHandler))
+	d := newBoundedListener(&failingListener{l, refusals}, 4, nil, slog.New(slog.DiscardHandler))
 	defer d.Close()
 	visit := func() (client, conn net.Conn) {
 		client, err := net.Dial("tcp", l.Addr().String())

@@ -267,10 +267,11 @@ func (n *Node) openListeners(context.Context) error {
 		flag, addr string
 		to         *net.Listener
 		openMax    int
+		turns      *turns
 	}{
-		{"--listen-addr", n.cfg.ListenAddr, &n.listen, d.nodes},
-		{"--sql-addr", n.cfg.SQLAddr, &n.sqlListen, n.cfg.MaxConnections + d.pending},
-		{"--http-addr", n.cfg.HTTPAddr, &n.httpListen, d.web},
+		{"--listen-addr", n.cfg.ListenAddr, &n.listen, d.nodes, nil},
+		{"--sql-addr", n.cfg.SQLAddr, &n.sqlListen, n.cfg.MaxConnections + d.pending, new(turns)},
+		{"--http-addr", n.cfg.HTTPAddr, &n.httpListen, d.web, nil},
 	} {
 		if l.addr == "" || l.addr == noSocket {
 			continue
@@ -280,7 +281,7 @@ func (n *Node) openListeners(context.Context) error {
 			return fmt.Errorf("%s=%s: %w", l.flag, l.addr, err)
 		}
 		if _, ok := s.(*net.TCPListener); ok {
-			s = newBoundedListener(s, l.openMax, l.to == &n.sqlListen, n.log)
+			s = newBoundedListener(s, l.openMax, l.turns, n.log)
 		}
 		*l.to = s
 	}

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
-	"time"
 	"unsafe"
 )
 
@@ -25,10 +24,8 @@ type socket struct {
 	*net.TCPConn
 	raw           syscall.RawConn
 	reads, writes transfer
-	// fair makes the socket yield to others (socketTurnMax). turn is the end of its last wait or yield, or zero during a wait. The
-	// mutex of reads guards it. answered is set if the socket has written in this turn.
-	fair     bool
-	turn     time.Time
+	// turns is nil unless the socket yields to others after each answer. answered is set from a write until the next attempt to read.
+	turns    *turns
 	answered atomic.Bool
 }
 
@@ -45,22 +42,18 @@ type transfer struct {
 // rawBytesMax is the maximum size of a hidden system call. The garbage collector cannot stop a goroutine during such a call.
 const rawBytesMax = 64 << 10
 
-// socketTurnMax is how long a connection may answer requests without a wait. A client on the same machine often sends its next
-// statement before the server reads. The goroutine would then never wait, and the Go scheduler polls the network only if it has
-// nothing else to do, or after 10 ms.
-const socketTurnMax = 200 * time.Microsecond
-
-// newSocket wraps c. fair is for connections with one goroutine that answers each request.
-func newSocket(c *net.TCPConn, fair bool) tcpConn {
+// newSocket wraps c. turns is for connections with one goroutine that answers each request, and nil for others.
+func newSocket(c *net.TCPConn, turns *turns) tcpConn {
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return c
 	}
-	s := &socket{TCPConn: c, raw: raw, fair: fair}
+	s := &socket{TCPConn: c, raw: raw, turns: turns}
 	s.reads.try = func(fd uintptr) bool {
 		ready := s.reads.call(syscall.SYS_READ, fd)
-		if s.fair {
-			s.takeTurns(ready)
+		// A stream that gets no answers, such as the data of COPY, never yields. A socket that is not ready waits anyway.
+		if s.answered.Swap(false) && ready {
+			yieldToNetwork()
 		}
 		return ready
 	}
@@ -73,23 +66,6 @@ func newSocket(c *net.TCPConn, fair bool) tcpConn {
 		return true
 	}
 	return s
-}
-
-// takeTurns is called after each attempt to read. It yields if the turn is over. A stream that gets no answers, such as the data of
-// COPY, never yields, because each yield can take as long as a round of all other goroutines.
-func (s *socket) takeTurns(ready bool) {
-	switch {
-	case !ready:
-		s.turn = time.Time{}
-		return
-	case s.turn.IsZero():
-	case s.answered.Load() && time.Since(s.turn) > socketTurnMax:
-		yieldToNetwork()
-	default:
-		return
-	}
-	s.turn = time.Now()
-	s.answered.Store(false)
 }
 
 // call transfers bytes from t.buf[t.n:], which is not empty. It returns false if the socket is not ready.
@@ -136,6 +112,10 @@ func (s *socket) Read(b []byte) (int, error) {
 
 // Write implements net.Conn.
 func (s *socket) Write(b []byte) (int, error) {
-	s.answered.Store(true)
-	return s.run("write", &s.writes, b, s.raw.Write)
+	n, err := s.run("write", &s.writes, b, s.raw.Write)
+	if s.turns != nil {
+		s.answered.Store(true)
+		s.turns.yield(yieldCore)
+	}
+	return n, err
 }

@@ -4,4 +4,4 @@ package server
 
 import "net"
 
-func newSocket(c *net.TCPConn, _ bool) tcpConn { return c }
+func newSocket(c *net.TCPConn, _ *turns) tcpConn { return c }

@@ -22,6 +22,6 @@ func TestSocket(t *testing.T) {
 			a.Close()
 			return nil, nil, nil, err
 		}
-		return a, newSocket(b.(*net.TCPConn), true), func() { a.Close(); b.Close() }, nil
+		return a, newSocket(b.(*net.TCPConn), new(turns)), func() { a.Close(); b.Close() }, nil
 	})
 }

@@ -11,11 +11,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// yieldCore lets the kernel run another thread on the caller's core.
+func yieldCore() { _, _, _ = syscall.RawSyscall(syscall.SYS_SCHED_YIELD, 0, 0, 0) }
+
 // eventFiles has idle eventfd files. The garbage collector closes those that the pool drops.
 var eventFiles sync.Pool
 
-// yieldToNetwork lets the goroutines run whose sockets are ready. runtime.Gosched does not do that, because the scheduler resumes
-// the caller before it polls the network. So the caller waits for an event of its own, which the same poll delivers.
+// yieldToNetwork lets the goroutines run whose sockets are ready. The Go scheduler polls the network only if it has nothing else to
+// do, or after 10 ms. So a connection whose next request is always ready would delay all others. runtime.Gosched does not help,
+// because the scheduler resumes the caller before it polls. The caller therefore waits for an event of its own, which the same poll
+// delivers.
 //
 // yieldToNetwork does nothing if the process has no free file descriptor.
 func yieldToNetwork() {
