@@ -2,6 +2,7 @@ package rowcache
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,9 +13,12 @@ import (
 
 // Cache is the row cache of one store. All keys must be below keys.KeyMax.
 type Cache struct {
-	bytesMax int64
-	resized  func(bytes int64)
-	dir      atomic.Pointer[directory]
+	blocks Blocks
+	dir    atomic.Pointer[directory]
+	// The padding keeps the counters, which all processors write, out of the cache line of dir.
+	_ [64]byte
+	// misses counts the calls of BeginFill. hits estimates the successful reads since the last call of balance.
+	hits, misses atomic.Int64
 	// filling is len(mu.fills).
 	filling atomic.Int32
 	// refusals is the number of misses that still get no Fill.
@@ -25,20 +29,30 @@ type Cache struct {
 		fills []*Fill
 		// hand is the key at which the next eviction begins.
 		hand    keys.Key
+		budget  budget
 		metrics Metrics
 	}
 }
 
-// Metrics has the figures of a Cache. Hits are not counted, because all readers would contend for the counter.
+// Blocks is the cache of the engine, with which a Cache shares its memory. The Cache calls one method at a time.
+type Blocks interface {
+	// Reserve says how much of the memory the pages use now.
+	Reserve(bytes int64)
+	// Misses returns the number of blocks that were read from files so far.
+	Misses() int64
+}
+
+// Metrics has the figures of a Cache.
 type Metrics struct {
 	Bytes   int64 // memory of the pages
 	Filled  int64 // pages read from the engine
 	Evicted int64 // pages removed for lack of memory
 }
 
-// New returns an empty Cache whose pages use at most bytesMax of memory. It calls resized with each new size, one call at a time.
-func New(bytesMax int64, resized func(bytes int64)) *Cache {
-	c := &Cache{bytesMax: bytesMax, resized: resized}
+// New returns an empty Cache whose pages use at most bytesMax of memory.
+func New(bytesMax int64, blocks Blocks) *Cache {
+	c := &Cache{blocks: blocks}
+	c.mu.budget = budget{bytes: bytesMax, bytesMax: bytesMax}
 	c.dir.Store(&directory{newShelf(keys.Span{Start: keys.Key{}, End: keys.KeyMax}, nil)})
 	return c
 }
@@ -51,7 +65,11 @@ func (c *Cache) Metrics() Metrics {
 }
 
 // HalfEmpty reports whether the pages use less than half of their budget.
-func (c *Cache) HalfEmpty() bool { return c.Metrics().Bytes < c.bytesMax/2 }
+func (c *Cache) HalfEmpty() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.metrics.Bytes < c.mu.budget.bytes/2
+}
 
 // Get returns the entry of key. known is false if no page contains key. Otherwise, e.Key is nil if the key has no entry.
 func (c *Cache) Get(key keys.Key) (e Entry, known bool) {
@@ -66,11 +84,17 @@ func (c *Cache) Get(key keys.Key) (e Entry, known bool) {
 	} else if bytes.Compare(key, p.span.End) >= 0 {
 		return e, false
 	}
-	return e, p.read()
+	return e, c.read(p)
 }
 
-// read reports whether the page may be read, and notes the use.
-func (p *page) read() bool {
+// hitSample is the inverse of the share of the hits that are counted. All readers would contend for an exact counter.
+const hitSample = 256
+
+// read reports whether a page may be read, and notes the use.
+func (c *Cache) read(p *page) bool {
+	if rand.Uint32()%hitSample == 0 {
+		c.hits.Add(hitSample)
+	}
 	if !p.used.Load() {
 		p.used.Store(true)
 	}
@@ -88,7 +112,7 @@ func (c *Cache) Read(span keys.Span, reverse bool, r *Run) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	p.copyTo(r, span)
-	return p.read()
+	return c.read(p)
 }
 
 // edge returns the place at which a scan of a span begins.
@@ -143,7 +167,7 @@ func (c *Cache) evict(p *page) bool {
 		return false
 	}
 	c.replaceLocked(p.span, nil)
-	c.resized(c.mu.metrics.Bytes)
+	c.blocks.Reserve(c.mu.metrics.Bytes)
 	return true
 }
 
@@ -196,7 +220,7 @@ func (c *Cache) Drop(span keys.Span) {
 			span.Start = end
 		}
 	}
-	c.resized(c.mu.metrics.Bytes)
+	c.blocks.Reserve(c.mu.metrics.Bytes)
 }
 
 // replaceLocked puts new pages in the place of those that begin in a span. The span must lie within one shelf.
@@ -242,11 +266,11 @@ func (c *Cache) retireLocked(p *page) {
 
 // trimLocked evicts pages until the cache is within its budget, and reports its size.
 func (c *Cache) trimLocked() {
-	m := &c.mu.metrics
+	m, limit := &c.mu.metrics, c.mu.budget.bytes
 	// Evict a little more than necessary, because each round copies a shelf. Readers can set the bits of the few pages of a small cache
 	// faster than the hand clears them, so it ignores the bits after two turns.
-	target := c.bytesMax - min(c.bytesMax/32, shelfPagesMax*pageBytesNew/8)
-	for turns := 0; m.Bytes > c.bytesMax; {
+	target := limit - min(limit/32, shelfPagesMax*pageBytesNew/8)
+	for turns := 0; m.Bytes > limit; {
 		from := c.mu.hand
 		c.mu.hand = nil
 		end := c.removeLocked(from, func(p *page) bool {
@@ -265,5 +289,5 @@ func (c *Cache) trimLocked() {
 			turns++
 		}
 	}
-	c.resized(m.Bytes)
+	c.blocks.Reserve(m.Bytes)
 }

@@ -15,6 +15,7 @@ import (
 
 // model stands for the engine. It has the newest entry of each key that number yields, or a zero Entry.
 type model struct {
+	blocks  *blocks
 	t       *testing.T
 	rng     *rand.Rand
 	c       *Cache
@@ -33,7 +34,8 @@ func spanOf(from, to int) keys.Span { return keys.Span{Start: number(from), End:
 
 func newModel(t *testing.T, seed uint64, n int, bytesMax int64) *model {
 	m := &model{t: t, rng: rand.New(rand.NewPCG(seed, 1)), entries: make([]Entry, n), lost: func() bool { return false }}
-	m.c = New(bytesMax, func(size int64) { require.LessOrEqual(t, size, bytesMax) })
+	m.blocks = &blocks{t: t, bytesMax: bytesMax}
+	m.c = New(bytesMax, m.blocks)
 	for i := range n {
 		m.write(i)
 	}
@@ -215,4 +217,33 @@ func TestFullCache(t *testing.T) {
 	require.Less(t, int(m.c.Metrics().Filled), misses/40)
 	require.Positive(t, m.c.Metrics().Evicted)
 	require.Less(t, hotMisses, reads/4/5)
+}
+
+// blocks implements Blocks.
+type blocks struct {
+	t                *testing.T
+	bytesMax, misses int64
+}
+
+func (b *blocks) Reserve(bytes int64) { require.LessOrEqual(b.t, bytes, b.bytesMax) }
+func (b *blocks) Misses() int64       { return b.misses }
+
+// TestBudget lets each miss read a block from a file.
+func TestBudget(t *testing.T) {
+	const n, bytesMax = 100_000, 1 << 20
+	m := newModel(t, 1, n, bytesMax)
+	read := func(keys int, blocksPerMiss int64) (bytes int64) {
+		for range 600_000 {
+			i := m.rng.IntN(keys)
+			if _, known := m.c.Get(number(i)); !known {
+				m.fill(i)
+				m.blocks.misses += blocksPerMiss
+			}
+		}
+		return m.c.Metrics().Bytes
+	}
+	read(n/50, 100)
+	require.EqualValues(t, bytesMax, m.c.mu.budget.bytes, "data that fit")
+	require.Less(t, read(n, 1), int64(bytesMax/16), "data that do not fit")
+	require.Greater(t, read(n, 0), int64(bytesMax*3/4), "blocks that fit")
 }

@@ -41,6 +41,9 @@ var fills = sync.Pool{New: func() any { return new(Fill) }}
 // BeginFill begins a Fill at the place where Read has failed. The Fill stays within limit. BeginFill returns nil if the caller should
 // not fill the cache now. Otherwise, the caller must call Finish.
 func (c *Cache) BeginFill(span keys.Span, reverse bool, limit keys.Span) *Fill {
+	if c.misses.Add(1)%balanceMisses == 0 {
+		c.balance()
+	}
 	if c.refusals.Load() > 0 {
 		c.refusals.Add(-1)
 		return nil
@@ -128,7 +131,7 @@ func (f *Fill) publishLocked(span keys.Span, pages []*page) {
 	}
 	c.replaceLocked(span, pages)
 	c.mu.metrics.Filled += int64(len(pages))
-	if c.mu.metrics.Bytes > c.bytesMax-c.bytesMax/16 {
+	if c.mu.budget.filledBy(c.mu.metrics.Bytes) {
 		c.refusals.Store(int32(refusalsPerPage * len(pages)))
 	}
 	c.trimLocked()

@@ -13,8 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rowcache"
 )
 
-// The row cache takes its memory from the block cache, in reserveSteps steps. It leaves a quarter for the index blocks and bloom
-// filters, and for the data that it does not have.
+// The row cache takes its memory from the block cache, in reserveSteps steps. It leaves at least a quarter.
 const (
 	reserveSteps  = 256
 	rowCacheSteps = reserveSteps * 3 / 4
@@ -23,17 +22,29 @@ const (
 // newRowCache returns a row cache that shares cacheBytes with the block cache.
 func newRowCache(blocks *pebble.Cache, cacheBytes int64) *rowcache.Cache {
 	step := max(cacheBytes/reserveSteps, 1)
-	var releases []func()
-	return rowcache.New(step*rowCacheSteps, func(size int64) {
-		for int64(len(releases)) < size/step {
-			releases = append(releases, blocks.Reserve(int(step)))
-		}
-		for int64(len(releases)) > size/step+1 {
-			releases[len(releases)-1]()
-			releases = releases[:len(releases)-1]
-		}
-	})
+	return rowcache.New(step*rowCacheSteps, &blockCache{cache: blocks, stepBytes: step})
 }
+
+// blockCache implements rowcache.Blocks.
+type blockCache struct {
+	cache     *pebble.Cache
+	stepBytes int64
+	// releases has a function for each reserved step.
+	releases []func()
+}
+
+func (b *blockCache) Reserve(bytes int64) {
+	steps := int(bytes / b.stepBytes)
+	for len(b.releases) < steps {
+		b.releases = append(b.releases, b.cache.Reserve(int(b.stepBytes)))
+	}
+	for last := len(b.releases) - 1; last > steps; last-- {
+		b.releases[last]()
+		b.releases = b.releases[:last]
+	}
+}
+
+func (b *blockCache) Misses() int64 { return b.cache.Metrics().Misses }
 
 // CachedEntry returns the newest version of a table's key, or an intent, from the row cache. The results are as for
 // rowcache.Cache.Get. If known is true, no range tombstone covers the key.
