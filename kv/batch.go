@@ -141,10 +141,7 @@ type Op struct {
 	Lock     LockStrength
 	IfAbsent bool
 	Mode     ScanMode
-	// NoWrite says that a locking read does not lock the key in order to write it, as in SELECT FOR UPDATE. Such a lock does not
-	// queue behind waiting requests, and an OpGet with IfAbsent does not wait for it. An OpRefresh with NoWrite adds nothing to
-	// the timestamp cache. A leaseholder may ignore the flag.
-	NoWrite bool
+	Hints
 
 	Key, EndKey keys.Key
 	Value       []byte // argument of writes; result of OpGet, valid until the batch is reused
@@ -182,6 +179,17 @@ type Op struct {
 	GC        *GCRequest
 
 	Reply
+}
+
+// Hints has the flags of an Op that a leaseholder may ignore.
+type Hints struct {
+	// NoWrite says that a locking read does not lock the key in order to write it, as in SELECT FOR UPDATE. Such a lock does not
+	// queue behind waiting requests, and an OpGet with IfAbsent does not wait for it. An OpRefresh with NoWrite adds nothing to
+	// the timestamp cache.
+	NoWrite bool
+	// Blind says that the key of an OpPut has no value, or that the key of an OpDelete has one. A one-phase commit then need not read the
+	// key. If Blind is wrong, only the statistics of the range are.
+	Blind bool
 }
 
 // Reply has the fields of an Op that are only results.

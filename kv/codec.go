@@ -55,7 +55,7 @@ const (
 // These bits say which fields of an Op are present. The first bits are flags without further data.
 const (
 	opReverse = 1 << iota
-	opCommit  // stands for Op.NoWrite in an OpGet, OpScan or OpRefresh, where release 0.4.0 ignores the bit
+	opCommit  // stands for Op.NoWrite in a read and for Op.Blind in a write, where release 0.4.0 ignores the bit
 	opKey
 	opEndKey
 	opValue
@@ -227,7 +227,7 @@ func appendOp(dst []byte, o *Op) []byte {
 	if o.Reverse {
 		f |= opReverse
 	}
-	if o.Commit || o.NoWrite {
+	if o.Commit || o.NoWrite || o.Blind {
 		f |= opCommit
 	}
 	if o.IfAbsent {
@@ -352,8 +352,11 @@ func (c Codec) decodeOp(r *WireReader, o *Op) error {
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
 	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
-	if o.Kind == OpGet || o.Kind == OpScan || o.Kind == OpRefresh {
+	switch o.Kind {
+	case OpGet, OpScan, OpRefresh:
 		o.NoWrite, o.Commit = o.Commit, false
+	case OpPut, OpDelete:
+		o.Blind, o.Commit = o.Commit, false
 	}
 	for m := range scanModes {
 		if !has(scanModes[m].bit) {

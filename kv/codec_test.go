@@ -204,6 +204,8 @@ func TestEveryFieldIsEncoded(t *testing.T) {
 		switch f.Name {
 		case "KeyList":
 			op.Mode, op.EndKey = ScanKeys, keys.KeyMax // only the keys in the span are sent
+		case "Commit":
+			op.Kind = OpUnlock
 		case "NoWrite":
 			op.Kind = OpGet
 		case "Mode":

@@ -41,7 +41,8 @@ const (
 	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.
 	//
-	// With IfAbsent, it writes no intent if the key has a value. The results are then Exists and TS, the timestamp of this value.
+	// With IfAbsent, it writes no intent if the key has a value. The results are then Exists and TS, the timestamp of this value. A
+	// one-phase commit fails with a ConditionFailedError instead. Release 0.4.0 refuses such a commit.
 	// TS is zero if the transaction itself has written the value.
 	OpPut
 	// OpDelete is like OpPut, but writes a tombstone.
@@ -56,6 +57,8 @@ const (
 	// If Ahead is set, the leaseholder counts in memory. It stores a number that is up to Ahead beyond the counter, in the
 	// direction of Delta, so that most increments need no replicated write. If the lease moves, the counter continues from the
 	// stored number and skips those in between. An OpIncrement with neither Delta nor Ahead stores the exact counter.
+	//
+	// With Expected, it does nothing unless the counter has this value. That needs clusterversion.ReturnedNumbers.
 	OpIncrement
 	// OpCompareAndPut writes Value at Key if the current value is equal to Expected. A nil Expected means that the key must not
 	// exist, and a nil Value deletes the key. If the current value differs, OpCompareAndPut returns a ConditionFailedError with

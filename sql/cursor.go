@@ -102,7 +102,7 @@ func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
 		return err
 	}
 	ps.state.Txn.KV.SettleNext() // the client gets the first rows early, so later reads must not restart the statement
-	run, mem, err := ps.executor.Open(c, slices.Clone(p.params), p.text, nil)
+	run, mem, err := ps.executor.Open(c, slices.Clone(p.params), p.text, nil, false)
 	if err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (ps *portals) becomeCursor(p *portal) error {
 		if err := ps.enter(p, false); err != nil {
 			return err
 		}
-		if err := ps.open(p, nil); err != nil {
+		if err := ps.open(p, nil, false); err != nil {
 			return err
 		}
 	}
@@ -418,7 +418,7 @@ func (ps *portals) settle(running *portal) {
 		if p == running {
 			return
 		}
-		if p.isUnstartedQuery() && ps.state.Txn.Block != session.BlockFailed && ps.enter(p, false) == nil && ps.open(p, nil) == nil {
+		if p.isUnstartedQuery() && ps.state.Txn.Block != session.BlockFailed && ps.enter(p, false) == nil && ps.open(p, nil, false) == nil {
 			ps.state.Txn.PortalHasRows = true
 		}
 		p.settle()

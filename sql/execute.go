@@ -115,7 +115,7 @@ func (s *Session) runPoint(p *portal, x execution) error {
 	if err != nil {
 		return err
 	}
-	n, err := s.executor.RunPoint(p.compiled, p.params, p.text, sink)
+	n, err := s.executor.RunPoint(p.compiled, p.params, p.text, sink, x.endsTransaction(&s.state.Txn))
 	if err != nil {
 		return err
 	}
@@ -136,6 +136,7 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution, late bool) 
 	if err := s.portals.enter(p, late); err != nil {
 		return err
 	}
+	x.output = s.state.Client.Mark()
 	if s.isPoint(p, rowsMax) {
 		return s.runPoint(p, x)
 	}
@@ -153,7 +154,7 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution, late bool) 
 		}
 		shown = &s.state.Client
 	}
-	if err := s.portals.open(p, shown); err != nil {
+	if err := s.portals.open(p, shown, x.endsTransaction(&s.state.Txn)); err != nil {
 		return err
 	}
 	if _, err := s.beginRows(p.columns, p.formats); err != nil {

@@ -22,6 +22,8 @@ type execution struct {
 	last bool
 	// extended means that an Execute message runs the statement.
 	extended bool
+	// output is the position at which the answer to a plan begins.
+	output session.OutputMark
 }
 
 // enterImplicit starts an implicit transaction of several statements, unless a transaction is open or st itself starts or ends
@@ -66,13 +68,20 @@ func (s *Session) suspend(p *portal, x execution) error {
 
 // conclude ends the answer to a statement with send, and commits if the implicit transaction ends here. As in PostgreSQL, an error
 // of the commit replaces the tag of a simple query, but follows the answer to an Execute message.
-func (s *Session) conclude(x execution, send func() error) error {
+func (s *Session) conclude(x execution, send func() error) (err error) {
 	if !x.endsTransaction(&s.state.Txn) {
 		if t := s.state.Txn.KV; t != nil {
 			t.FixSnapshot()
 		}
 		s.state.Txn.Statements++
 		return send()
+	}
+	if s.state.Txn.KV.HasClaims() { // the commit checks the keys of the statement, so its error is that of the statement
+		defer func() {
+			if err != nil {
+				s.state.Client.Rewind(x.output)
+			}
+		}()
 	}
 	if x.extended && !s.state.Txn.Claimed {
 		if err := send(); err != nil {

@@ -540,9 +540,9 @@ func (ps *portals) enter(p *portal, late bool) error {
 	return err
 }
 
-// open opens the cursor of a portal. The caller must have called enter. shown is exec.Context.Shown.
-func (ps *portals) open(p *portal, shown exec.Sink) error {
-	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, shown)
+// open opens the cursor of a portal. The caller must have called enter. shown and last are as in exec.Context.
+func (ps *portals) open(p *portal, shown exec.Sink, last bool) error {
+	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, shown, last)
 	if err == nil {
 		p.run = &running{cursor: cursor, mem: mem}
 	}

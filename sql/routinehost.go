@@ -101,7 +101,12 @@ type routineTransaction struct {
 func (h routineTransaction) NoteQuery()                           { h.state.Txn.Queried = true }
 func (h routineTransaction) SettleNext()                          { h.state.Txn.KV.SettleNext() }
 func (h routineTransaction) KeepSnapshot(reads bool) (end func()) { return h.state.KeepSnapshot(reads) }
-func (h routineTransaction) Begin() routine.Subtransaction        { return h.beginSubtransaction() }
+
+func (h routineTransaction) Begin() routine.Subtransaction {
+	t := h.beginSubtransaction()
+	h.state.Txn.Savepoints[t.depth].Handles = true
+	return t
+}
 
 func (h routineTransaction) EnterBlock() (leave func()) {
 	t := &h.state.Txn

@@ -34,6 +34,8 @@ type bufferedWrite struct {
 	seq   uint32
 	// ifAbsent means that the leaseholder must verify that the key does not exist.
 	ifAbsent bool
+	// blind is kv.Op.Blind.
+	blind bool
 	// amendment marks a write of Txn.Amend. amendedSeq is then the result of changeSeq for the write that it has replaced.
 	amendment  bool
 	amendedSeq uint32
@@ -136,8 +138,9 @@ func (b *writeBuffer) adopt(w bufferedWrite, savepoints []uint32) {
 		b.tail = append(b.tail, w)
 	} else if old, replaced = b.index().ReplaceOrInsert(w); replaced {
 		b.size -= entryOverhead + int64(len(old.key)+len(old.value))
-		if old.ifAbsent {
-			w.ifAbsent = true // the key has not been verified yet
+		if old.ifAbsent || w.blind {
+			w.ifAbsent = w.ifAbsent || old.ifAbsent // the key has not been verified yet
+			w.blind = false                         // the writer only knows of the buffered write
 			b.tree.ReplaceOrInsert(w)
 		}
 	}
@@ -292,7 +295,7 @@ func (b *writeBuffer) fill(ops []kv.Op) {
 	i := 0
 	for w := range b.all {
 		op := &ops[i]
-		op.Kind, op.Key, op.Value, op.Seq, op.IfAbsent = kv.OpPut, w.key, w.value, w.seq, w.ifAbsent
+		op.Kind, op.Key, op.Value, op.Seq, op.IfAbsent, op.Blind = kv.OpPut, w.key, w.value, w.seq, w.ifAbsent, w.blind
 		if w.value == nil {
 			op.Kind = kv.OpDelete
 		}

@@ -39,19 +39,44 @@ func (t *Txn) Commit(ctx context.Context) error {
 	if err := t.VerifyInserts(ctx); err != nil {
 		return err
 	}
-	if t.HasWrites() && t.staging == notStaged {
-		if err := t.approachPresent(ctx); err != nil {
+	if t.mayCarryClaims() && t.spilled.empty() {
+		if err := t.committer.run(ctx); err != errUnverifiedClaims {
 			return err
 		}
 	}
-	if err := t.recordForCommit(ctx); err != nil {
+	if err := t.VerifyClaims(ctx); err != nil {
+		return err
+	}
+	return t.committer.run(ctx)
+}
+
+// errUnverifiedClaims means that a commit with claims has failed without effect. The ordinary way finds the reason.
+var errUnverifiedClaims = errors.New("txn: the commit cannot verify the claims")
+
+// committer runs the commit protocol of a transaction. It has the state that lasts from one attempt to the next.
+type committer struct {
+	txn *Txn
+	// end is the argument of the latest OpEndTxn.
+	end     kv.EndTxn
+	staging staging
+}
+
+// run implements Txn.Commit. With claims, it only tries one phase.
+func (m *committer) run(ctx context.Context) error {
+	t := m.txn
+	if t.HasWrites() && m.staging == notStaged {
+		if err := m.approachPresent(ctx); err != nil {
+			return err
+		}
+	}
+	if err := m.recordForCommit(ctx); err != nil {
 		return err
 	}
 	if !t.HasWrites() {
-		if err := t.verifyLocks(ctx, nil, 0); err != nil {
-			return t.commitFailed(err)
+		if err := m.verifyLocks(ctx, nil, 0); err != nil {
+			return m.commitFailed(err)
 		}
-		t.finish(t.meta.ReadTS)
+		m.finish(t.meta.ReadTS)
 		t.db.metrics.ReadOnly.Add(1)
 		t.release(ctx)
 		return nil
@@ -64,13 +89,16 @@ func (t *Txn) Commit(ctx context.Context) error {
 	for range commitMovesMax {
 		var err error
 		if onePhase {
-			err = t.commitOnePhase(ctx, late)
+			err = m.commitOnePhase(ctx, late)
+			if _, aborted := asAborted(err); err != nil && t.HasClaims() && !aborted && !kv.IsAmbiguous(err) {
+				return errUnverifiedClaims
+			}
 			if _, cross := errors.AsType[*kv.CrossRangeError](err); cross {
 				onePhase = false
 				continue
 			}
 		} else {
-			err = t.commitParallel(ctx, late)
+			err = m.commitParallel(ctx, late)
 		}
 		if err == nil {
 			return nil
@@ -81,14 +109,14 @@ func (t *Txn) Commit(ctx context.Context) error {
 			continue
 		}
 		if !ok || retry.Reason == kv.RetryLate || t.status != statusOpen || t.meta.Isolation != kv.Serializable || retry.RetryTS <= t.meta.ReadTS {
-			return t.giveUp(ctx, err)
+			return m.giveUp(ctx, err)
 		}
 		// The transaction must commit at a later timestamp. This is possible if all its reads are still valid at that timestamp.
 		if err := t.moveUp(ctx, retry.RetryTS, retry.Reason, retry.Conflict); err != nil {
-			return t.giveUp(ctx, err)
+			return m.giveUp(ctx, err)
 		}
 	}
-	return t.giveUp(ctx, &kv.RetryError{Reason: kv.RetryPushed, RetryTS: t.db.cfg.Clock.Now()})
+	return m.giveUp(ctx, &kv.RetryError{Reason: kv.RetryPushed, RetryTS: t.db.cfg.Clock.Now()})
 }
 
 // staging says how far the parallel commits of an epoch have come.
@@ -107,9 +135,10 @@ const (
 // If a STAGING record has all of its intents, the transaction is committed, whatever the coordinator does next. Any other transaction
 // can find this out before a rollback arrives. So if the record may be complete, giveUp decides the record before it reports a failure (I14).
 // It returns nil if the transaction has committed. Its reads were verified at the timestamp of the record.
-func (t *Txn) giveUp(ctx context.Context, err error) error {
-	if t.staging == maybeComplete && t.status == statusOpen && !kv.IsAmbiguous(err) && !kv.IsLate(err) {
-		outcome := t.recover(ctx, &kv.AmbiguousError{Cause: err})
+func (m *committer) giveUp(ctx context.Context, err error) error {
+	t := m.txn
+	if m.staging == maybeComplete && t.status == statusOpen && !kv.IsAmbiguous(err) && !kv.IsLate(err) {
+		outcome := m.recover(ctx, &kv.AmbiguousError{Cause: err})
 		if outcome == nil {
 			return nil
 		}
@@ -117,19 +146,21 @@ func (t *Txn) giveUp(ctx context.Context, err error) error {
 			err = outcome
 		}
 	}
-	return t.commitFailed(err)
+	return m.commitFailed(err)
 }
 
 // finish marks the transaction as committed at ts.
-func (t *Txn) finish(ts hlc.Timestamp) {
-	t.status = statusCommitted
+func (m *committer) finish(ts hlc.Timestamp) {
+	t := m.txn
+	t.status, t.claims = statusCommitted, claimsUpTo(t.claims, 0)
 	t.commitTS = ts
 	t.db.cfg.Clock.Update(ts)
 	t.db.metrics.Committed.Add(1)
 }
 
 // commitFailed updates the transaction's status after an error of a commit.
-func (t *Txn) commitFailed(err error) error {
+func (m *committer) commitFailed(err error) error {
+	t := m.txn
 	if kv.IsAmbiguous(err) {
 		t.status = statusAmbiguous
 		t.db.metrics.Ambiguous.Add(1)
@@ -142,19 +173,21 @@ func (t *Txn) commitFailed(err error) error {
 // commitOnePhase sends all writes and the commit as one batch, which one range executes as one log entry. This also releases the
 // locks. If the answer is lost, the coordinator asks the range for the outcome. If the attempt has not committed, the coordinator
 // sends another one.
-func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
+func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
+	t := m.txn
 	n := t.buf.len()
 	b := t.newBatch(n + 1)
 	t.buf.fill(b.Ops)
-	t.endTxn(&b.Ops[n], b.Ops)
-	t.end.OnePhase, t.end.Locks = true, t.locks.keys
+	m.endTxn(&b.Ops[n], b.Ops)
+	m.end.OnePhase, m.end.Locks = true, t.locks.keys
+	requireAbsent(b, t.claims)
 	var foreign []keys.Span // keys that are locked in other ranges
 	if len(t.locks.keys) > onePhaseLocksMax {
-		if err := t.verifyLocks(ctx, nil, late); err != nil {
+		if err := m.verifyLocks(ctx, nil, late); err != nil {
 			return err
 		}
-		t.end.Deadline = t.locks.commitDeadline(t.deadline)
-		t.end.Locks = slices.DeleteFunc(t.locks.heldFor(b.Ops[:n]), func(l kv.LockedKey) bool { return l.Strength == kv.LockNone })
+		m.end.Deadline = t.locks.commitDeadline(t.deadline)
+		m.end.Locks = slices.DeleteFunc(t.locks.heldFor(b.Ops[:n]), func(l kv.LockedKey) bool { return l.Strength == kv.LockNone })
 		foreign = t.locks.spans()
 	}
 	for range attemptsMax {
@@ -169,29 +202,29 @@ func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 				return err
 			}
 			// Locks in other ranges do not prevent a one-phase commit. They are verified first.
-			if err := t.verifyLocks(ctx, e.Within, late); err != nil {
+			if err := m.verifyLocks(ctx, e.Within, late); err != nil {
 				return err
 			}
-			t.end.Deadline = t.locks.commitDeadline(t.deadline)
-			t.end.Locks, foreign = t.locks.split(e.Within)
+			m.end.Deadline = t.locks.commitDeadline(t.deadline)
+			m.end.Locks, foreign = t.locks.split(e.Within)
 			continue
 		case *kv.StaleCommitError:
-			t.end.SentAt = t.db.cfg.Clock.Now()
+			m.end.SentAt = t.db.cfg.Clock.Now()
 			continue
 		case *kv.AmbiguousError:
-			ts, err := t.askOutcome(ctx, e)
+			ts, err := m.askOutcome(ctx, e)
 			if err != nil {
 				return err
 			}
 			if ts == 0 {
-				t.end.SentAt = t.db.cfg.Clock.Now()
+				m.end.SentAt = t.db.cfg.Clock.Now()
 				continue
 			}
 			t.meta.WriteTS = ts
 		default:
 			return err
 		}
-		t.finish(t.meta.WriteTS)
+		m.finish(t.meta.WriteTS)
 		t.db.metrics.OnePhase.Add(1)
 		if len(foreign) > 0 {
 			t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: foreign})
@@ -205,40 +238,42 @@ func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 
 // endTxn makes op the OpEndTxn of this transaction. If the transaction has no anchor yet, the first key in ops becomes its
 // anchor.
-func (t *Txn) endTxn(op *kv.Op, ops []kv.Op) {
+func (m *committer) endTxn(op *kv.Op, ops []kv.Op) {
+	t := m.txn
 	if t.meta.Anchor == nil {
 		t.meta.Anchor = ops[0].Key
 		if ops[0].Kind == kv.OpEndTxn || ops[0].Key == nil {
 			t.meta.Anchor = keys.SystemMin
 		}
 	}
-	t.end = kv.EndTxn{
+	m.end = kv.EndTxn{
 		Commit: true, ReadsComplete: true,
 		SentAt: t.db.cfg.Clock.Peek(), Deadline: t.deadline,
 	}
 	if t.meta.Isolation == kv.Serializable {
-		t.end.Reads = t.readSpans()
+		m.end.Reads = t.readSpans()
 	}
-	op.Kind, op.Key, op.End = kv.OpEndTxn, t.meta.Anchor, &t.end
+	op.Kind, op.Key, op.End = kv.OpEndTxn, t.meta.Anchor, &m.end
 }
 
 // commitParallel commits in several ranges. It sends the intents together with a STAGING record that lists them. The transaction
 // is committed when the record and all intents are durable, and no intent has a later timestamp than the record.
-func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
+func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) error {
+	t := m.txn
 	if t.buf.len() > inFlightMax {
 		if err := t.spill(ctx); err != nil {
 			return err
 		}
 	}
-	if err := t.verifyLocks(ctx, nil, late); err != nil {
+	if err := m.verifyLocks(ctx, nil, late); err != nil {
 		return err
 	}
 	n := t.buf.len()
 	b := t.newBatch(n + 1)
 	t.buf.fill(b.Ops)
 	t.locks.relyOn(b.Ops[:n])
-	t.endTxn(&b.Ops[n], b.Ops)
-	t.end.Deadline = t.locks.commitDeadline(t.deadline)
+	m.endTxn(&b.Ops[n], b.Ops)
+	m.end.Deadline = t.locks.commitDeadline(t.deadline)
 	// The buffered writes become intents now. The intents must be resolved whatever the outcome is, so copy their keys to memory
 	// that outlives the buffer.
 	if t.spilled.empty() {
@@ -252,27 +287,27 @@ func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 		written[i] = keys.Span{Start: t.mem.copy(b.Ops[i].Key)}
 	}
 	t.spilled.add(written, t.db.cfg.IntentsMax)
-	t.end.Intents, t.end.InFlight = t.spilled.spans, inFlight
+	m.end.Intents, m.end.InFlight = t.spilled.spans, inFlight
 	staged := t.meta.WriteTS
 	var contended, rest []keys.Key // keys for which other transactions wait, and all other keys
 	for range commitMovesMax {
 		t.db.metrics.CommitRounds.Add(1)
 		if n > 0 {
-			if t.staging == notStaged {
-				t.staging = stagedOnce
+			if m.staging == notStaged {
+				m.staging = stagedOnce
 			} else {
-				t.staging = maybeComplete
+				m.staging = maybeComplete
 			}
 		}
 		err := t.db.cfg.Sender.Send(ctx, b)
 		if err != nil {
 			if kv.IsAmbiguous(err) {
-				return t.recover(ctx, err)
+				return m.recover(ctx, err)
 			}
 			if _, stale := errors.AsType[*kv.StaleCommitError](err); stale {
 				// The range of the record has a new lease, which began after the attempt was sent. Send the batch again. Intents
 				// that exist already are not written twice.
-				t.end.SentAt = t.db.cfg.Clock.Now()
+				m.end.SentAt = t.db.cfg.Clock.Now()
 				staged = t.meta.WriteTS
 				continue
 			}
@@ -289,29 +324,29 @@ func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 			}
 		}
 		if t.meta.WriteTS <= staged || n == 0 {
-			t.finish(max(staged, t.meta.WriteTS))
+			m.finish(max(staged, t.meta.WriteTS))
 			t.db.metrics.ParallelCommits.Add(1)
-			untold := t.passOn(ctx, contended, false)
-			t.finishAsync(n > 0, append(untold, t.passOn(ctx, rest, true)...))
+			untold := m.passOn(ctx, contended, false)
+			m.finishAsync(n > 0, append(untold, m.passOn(ctx, rest, true)...))
 			return nil
 		}
 		// The timestamp of a write is above that of the record. Verify the reads at the later timestamp and write the STAGING
 		// record again. The intents stay. Release 0.4.0 does not report the record's timestamp, so the record may be complete.
-		t.staging = maybeComplete
+		m.staging = maybeComplete
 		if t.meta.Isolation == kv.Serializable {
 			if err := t.moveUp(ctx, t.meta.WriteTS, kv.RetryPushed, kv.Conflict{}); err != nil {
 				return err
 			}
 		}
 		staged = t.meta.WriteTS
-		end := t.end
+		end := m.end
 		b = t.newBatch(1)
-		t.end = end
-		t.end.Reads = nil
+		m.end = end
+		m.end.Reads = nil
 		if t.meta.Isolation == kv.Serializable {
-			t.end.Reads = t.readSpans()
+			m.end.Reads = t.readSpans()
 		}
-		b.Ops[0] = kv.Op{Kind: kv.OpEndTxn, Key: t.meta.Anchor, End: &t.end}
+		b.Ops[0] = kv.Op{Kind: kv.OpEndTxn, Key: t.meta.Anchor, End: &m.end}
 	}
 	return &kv.RetryError{Reason: kv.RetryPushed, RetryTS: t.db.cfg.Clock.Now()}
 }
@@ -330,7 +365,8 @@ const passOnMax = 100
 //
 // With nearby, passOn only tells leaseholders on this store, which costs no message. It returns the keys whose leaseholders do
 // not know of the commit yet. The finisher tells these leaseholders later.
-func (t *Txn) passOn(ctx context.Context, ks []keys.Key, nearby bool) (untold []keys.Key) {
+func (m *committer) passOn(ctx context.Context, ks []keys.Key, nearby bool) (untold []keys.Key) {
+	t := m.txn
 	if len(ks) == 0 || nearby && len(ks) > passOnMax {
 		return ks
 	}

@@ -93,7 +93,11 @@ func NewDB(cfg Config) *DB {
 	var seed [8]byte
 	rand.Read(seed[:])
 	db.idPrefix = binary.BigEndian.Uint64(seed[:])
-	db.pool.New = func() any { return &Txn{db: db} }
+	db.pool.New = func() any {
+		t := &Txn{db: db}
+		t.committer.txn = t
+		return t
+	}
 	db.registry.init()
 	db.finisher.start(db)
 	return db

@@ -18,8 +18,9 @@
 //	                  the background
 //
 // If the buffer gets too large, its writes become intents before the commit (spill.go). A large INSERT spills
-// in the background, and the leaseholders check its keys (insert.go). Update changes a large value in the buffer,
-// so that many small changes cost one write (update.go). A View reads the transaction as it was earlier (view.go).
+// in the background, and the leaseholders check its keys (insert.go). A small one leaves this check to its next
+// request (claim.go). Update changes a large value in the buffer, so that many small changes cost one write
+// (update.go). A View reads the transaction as it was earlier (view.go).
 //
 // # Timestamps
 //

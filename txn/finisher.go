@@ -559,7 +559,8 @@ func (t *Txn) releaseAsync() {
 
 // finishAsync leaves the remaining work of a parallel commit to the finisher. explicit says that the record is still STAGING. The
 // leaseholders of the keys in untold do not know of the commit yet.
-func (t *Txn) finishAsync(explicit bool, untold []keys.Key) {
+func (m *committer) finishAsync(explicit bool, untold []keys.Key) {
+	t := m.txn
 	t.stopHeartbeat()
 	c := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnCommitted, intents: cloneSpans(t.spilled.spans), explicit: explicit}
 	c.meta.WriteTS, c.batchKeys = t.commitTS, t.spilled.keysPerResolve()

@@ -83,10 +83,15 @@ func (t *Txn) sendGets(ctx context.Context, b *kv.Batch, lock Locking) error {
 		reads.flush()
 		return nil
 	}
+	return t.noteLockedGets(ctx, b.Ops, lock)
+}
+
+// noteLockedGets notes the locks and reads of OpGets that have succeeded, and moves the snapshot to their versions.
+func (t *Txn) noteLockedGets(ctx context.Context, ops []kv.Op, lock Locking) error {
 	var newest hlc.Timestamp
 	var newestKey []byte
-	for i := range b.Ops {
-		if op := &b.Ops[i]; !skipped(op, lock) {
+	for i := range ops {
+		if op := &ops[i]; !skipped(op, lock) {
 			t.noteLock(op.Key, op.TS, op)
 			if op.TS > newest {
 				newest, newestKey = op.TS, op.Key
@@ -97,12 +102,12 @@ func (t *Txn) sendGets(ctx context.Context, b *kv.Batch, lock Locking) error {
 	if err := t.catchUp(ctx, newest, newestKey, preventsWrites(lock.Strength)); err != nil {
 		return err
 	}
-	if !preventsWrites(lock.Strength) && t.meta.ReadTS != snapshot && len(b.Ops) > 1 {
-		return t.readAgain(ctx, b.Ops, lock)
+	if !preventsWrites(lock.Strength) && t.meta.ReadTS != snapshot && len(ops) > 1 {
+		return t.readAgain(ctx, ops, lock)
 	}
 	var gone []keys.Span
-	for i := range b.Ops {
-		op := &b.Ops[i]
+	for i := range ops {
+		op := &ops[i]
 		if skipped(op, lock) {
 			continue
 		}

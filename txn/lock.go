@@ -14,12 +14,17 @@ func (t *Txn) prepareLock(op *kv.Op, lock Locking) error {
 	if t.opts.ReadOnly {
 		return ErrReadOnly
 	}
+	t.requestLocks()
+	op.Seq, op.NoWrite = nextSeq(&t.meta), lock.NoWrite
+	return nil
+}
+
+// requestLocks must precede a request for a lock. Other transactions can then ask this node whether t is alive.
+func (t *Txn) requestLocks() {
 	if !t.locks.requested {
 		t.locks.requested = true
 		t.db.registry.add(t)
 	}
-	op.Seq, op.NoWrite = nextSeq(&t.meta), lock.NoWrite
-	return nil
 }
 
 // LockKey locks key without reading it, so it does not fix the transaction's snapshot. LockKey is permitted in read-only
@@ -28,8 +33,7 @@ func (t *Txn) LockKey(ctx context.Context, key []byte, lock Locking) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
-	t.locks.requested = true
-	t.db.registry.add(t)
+	t.requestLocks()
 	b := t.newBatch(1)
 	b.Wait = lock.Wait
 	op := &b.Ops[0]

@@ -61,13 +61,14 @@ func (db *DB) outcomeAt(ctx context.Context, key keys.Key, meta *kv.TxnMeta, sen
 // askOutcome asks for the outcome of the last one-phase commit, whose answer was lost. It returns the commit timestamp, or zero
 // if the attempt has not committed and never will. If the range does not know the outcome or does not answer in time, askOutcome
 // returns cause, the error of the commit.
-func (t *Txn) askOutcome(ctx context.Context, cause *kv.AmbiguousError) (hlc.Timestamp, error) {
+func (m *committer) askOutcome(ctx context.Context, cause *kv.AmbiguousError) (hlc.Timestamp, error) {
+	t := m.txn
 	t.db.metrics.OutcomeQueries.Add(1)
 	ctx, cancel := t.db.outcomeContext(ctx)
 	defer cancel()
 	meta := detachedMeta(&t.meta)
 	for {
-		out, err := t.db.outcomeAt(ctx, meta.Anchor, &meta, t.end.SentAt)
+		out, err := t.db.outcomeAt(ctx, meta.Anchor, &meta, m.end.SentAt)
 		if err != nil {
 			if kv.Sleep(ctx, outcomePause) != nil {
 				return 0, cause

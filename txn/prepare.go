@@ -35,16 +35,16 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 	if t.status != statusOpen {
 		return ErrFinished
 	}
-	if err := t.verifyLocks(ctx, nil, 0); err != nil {
+	if err := t.committer.verifyLocks(ctx, nil, 0); err != nil {
 		return t.failed(err)
 	}
 	if err := t.spill(ctx); err != nil {
 		return err
 	}
-	if err := t.recordForCommit(ctx); err != nil {
+	if err := t.committer.recordForCommit(ctx); err != nil {
 		return err
 	}
-	if err := t.keepLocks(ctx, loose); err != nil {
+	if err := t.committer.keepLocks(ctx, loose); err != nil {
 		return err
 	}
 	if err := publish(ctx, t.meta.ID, keys.Clone(t.meta.Anchor)); err != nil {
@@ -52,21 +52,21 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 	}
 	for attempt := 0; attempt < commitMovesMax; attempt++ {
 		b := t.newBatch(1)
-		t.end = kv.EndTxn{
+		t.committer.end = kv.EndTxn{
 			Commit: true, Prepare: true, Intents: t.spilled.spans, ReadsComplete: true,
 			SentAt: t.db.cfg.Clock.Now(), Deadline: t.deadline,
 		}
 		if t.meta.Isolation == kv.Serializable {
-			t.end.Reads = t.readSpans()
+			t.committer.end.Reads = t.readSpans()
 		}
-		b.Ops[0] = kv.Op{Kind: kv.OpEndTxn, Key: t.meta.Anchor, End: &t.end}
+		b.Ops[0] = kv.Op{Kind: kv.OpEndTxn, Key: t.meta.Anchor, End: &t.committer.end}
 		err := t.db.cfg.Sender.Send(ctx, b)
 		if kv.IsAmbiguous(err) {
 			// Ask for the record until a range answers. It is safe to send the request again.
 			rec, askErr := t.db.preparedRecord(ctx, t.meta.ID, t.meta.Anchor)
 			switch {
 			case askErr != nil:
-				return t.commitFailed(err)
+				return t.committer.commitFailed(err)
 			case rec != nil && rec.Status == kv.TxnPrepared:
 				err = nil
 			default:
@@ -88,7 +88,7 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 		}
 		retry, ok := errors.AsType[*kv.RetryError](err)
 		if !ok || retry.Reason == kv.RetryLate || t.meta.Isolation != kv.Serializable || retry.RetryTS <= t.meta.ReadTS {
-			return t.commitFailed(err)
+			return t.committer.commitFailed(err)
 		}
 		if err := t.moveUp(ctx, retry.RetryTS, retry.Reason, retry.Conflict); err != nil {
 			return t.failed(err)
@@ -99,7 +99,8 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 
 // keepLocks makes the locks on keys that were not written durable, except those in loose. Afterwards, the transaction has only
 // the locks in loose.
-func (t *Txn) keepLocks(ctx context.Context, loose []keys.Key) error {
+func (m *committer) keepLocks(ctx context.Context, loose []keys.Key) error {
+	t := m.txn
 	fall := make(map[string]bool, len(loose))
 	for _, key := range loose {
 		fall[string(key)] = true

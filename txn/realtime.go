@@ -87,7 +87,8 @@ const approachesMax = 3
 
 // approachPresent moves the commit timestamp to the present time, or as near to it as the reads of a SERIALIZABLE transaction permit.
 // It neither waits for other transactions nor moves them, unless a snapshot of REPEATABLE READ requires a later timestamp.
-func (t *Txn) approachPresent(ctx context.Context) error {
+func (m *committer) approachPresent(ctx context.Context) error {
+	t := m.txn
 	held := hlc.Timestamp(t.db.heldSnapshot.Load())
 	to := t.db.cfg.Clock.Now()
 	if t.meta.Isolation != kv.Serializable {

@@ -17,13 +17,14 @@ import (
 //  3. Decide the record accordingly.
 //
 // If the outcome stays unknown, recover returns cause, the error of the commit.
-func (t *Txn) recover(ctx context.Context, cause error) error {
+func (m *committer) recover(ctx context.Context, cause error) error {
+	t := m.txn
 	t.db.metrics.OutcomeQueries.Add(1)
 	ctx, cancel := t.db.outcomeContext(ctx)
 	defer cancel()
 	meta := detachedMeta(&t.meta)
 	for {
-		out, err := t.db.outcomeAt(ctx, meta.Anchor, &meta, t.end.SentAt)
+		out, err := t.db.outcomeAt(ctx, meta.Anchor, &meta, m.end.SentAt)
 		if err == nil {
 			out, err = t.db.decide(ctx, &meta, out)
 		}
@@ -35,13 +36,13 @@ func (t *Txn) recover(ctx context.Context, cause error) error {
 			continue
 		case out.status == kv.TxnCommitted:
 			t.meta.WriteTS = out.ts
-			t.finish(out.ts)
+			m.finish(out.ts)
 			t.db.metrics.ParallelCommits.Add(1)
 			untold := make([]keys.Key, len(t.spilled.spans))
 			for i, s := range t.spilled.spans {
 				untold[i] = s.Start
 			}
-			t.finishAsync(false, untold)
+			m.finishAsync(false, untold)
 			return nil
 		case out.status == kv.TxnAborted:
 			t.abandon()

@@ -57,6 +57,9 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	if err := t.collectSpill(ctx); err != nil {
 		return nil, err
 	}
+	if err := t.VerifyClaims(ctx); err != nil {
+		return nil, err
+	}
 	n := t.buf.len()
 	if n == 0 {
 		return nil, nil

@@ -65,16 +65,8 @@ func (t *Txn) TryGetMany(ctx context.Context, reads []Read) (ok bool, err error)
 	if len(b.Ops) == 0 {
 		return true, nil
 	}
-	err = t.send(ctx, b)
-	if err != nil && !taken(err) {
+	if ok, err := t.trySend(ctx, b, reads, before); !ok || err != nil {
 		return false, err
-	}
-	if err != nil || !usable(&t.meta, reads, b.Ops) {
-		ks := make([][]byte, len(b.Ops))
-		for i := range b.Ops {
-			ks[i] = b.Ops[i].Key
-		}
-		return false, t.unlockKeys(ctx, ks, before)
 	}
 	var absent [][]byte
 	ops := b.Ops
@@ -100,6 +92,33 @@ func (t *Txn) TryGetMany(ctx context.Context, reads []Read) (ok bool, err error)
 		}
 	}
 	return true, t.unlockKeys(ctx, absent, before)
+}
+
+// trySend sends the batch of TryGetMany, together with the reads of the claims. If it gives up, it releases the locks of the claims, and
+// those after the sequence number before.
+func (t *Txn) trySend(ctx context.Context, b *kv.Batch, reads []Read, before uint32) (ok bool, err error) {
+	n := len(b.Ops)
+	if t.mayCarryClaims() {
+		b.Ops = t.appendClaimReads(b.Ops)
+		err = t.sendNow(ctx, b)
+	} else {
+		err = t.send(ctx, b)
+	}
+	if err != nil && !taken(err) {
+		return false, err
+	}
+	claimed := b.Ops[n:]
+	if err == nil && usable(&t.meta, reads, b.Ops) && claimsHold(claimed, t.meta.ReadTS) {
+		if len(claimed) == 0 {
+			return true, nil
+		}
+		return true, t.noteClaimReads(ctx, claimed)
+	}
+	unlock := t.extraBatch(len(b.Ops))
+	for i := range b.Ops {
+		unlock.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: b.Ops[i].Key, UnlockFrom: min(b.Ops[i].Seq, before+1)}
+	}
+	return false, t.db.cfg.Sender.Send(ctx, unlock)
 }
 
 // usable reports whether TryGetMany can accept the results in ops without a further request.

@@ -76,6 +76,8 @@ type Txn struct {
 	// spilled has the keys of intents that were written before the commit.
 	spilled intentSet
 	inserts unverifiedInserts
+	// claims are in the order of their writes.
+	claims []claim
 	// registered is true if the transaction is in the registry.
 	registered  bool
 	heartbeat   *heartbeat
@@ -85,14 +87,13 @@ type Txn struct {
 	lockTimeout int64
 	trace       *kv.Trace
 	deadline    hlc.Timestamp // last permitted commit timestamp; zero means none
-	staging     staging
+	committer   committer
 	commitTS    hlc.Timestamp
 	resolution  Resolution
 
 	mem arena // memory for the keys of locks and reads
 	// stepMem has the keys of reads that only matter for one snapshot, at levels below SERIALIZABLE.
 	stepMem arena
-	end     kv.EndTxn
 
 	snapshot snapshot
 
@@ -200,6 +201,9 @@ func (t *Txn) reset() {
 	if cap(t.buf.tail) > entriesKept {
 		t.buf.tail = nil
 	}
+	if t.claims = claimsUpTo(t.claims, 0); cap(t.claims) > entriesKept {
+		t.claims = nil
+	}
 	t.locks.forget()
 	t.reads.reset()
 	t.spilled.reset()
@@ -208,8 +212,8 @@ func (t *Txn) reset() {
 	t.snapshot.used, t.snapshot.settleNext, t.locks.requested, t.registered, t.aside, t.snapshot.stale = false, false, false, false, false, false
 	t.savepoints, t.writes, t.snapshot.taken, t.snapshot.held = t.savepoints[:0], 0, false, false
 	t.trace, t.deadline, t.locks.validUntil, t.locks.verifiedAt = nil, 0, 0, 0
-	t.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
-	t.end = kv.EndTxn{}
+	t.committer.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
+	t.committer.end = kv.EndTxn{}
 	t.scratch.batch, t.scratch.spillOps = kv.Batch{Ops: t.scratch.batch.Ops[:0]}, nil
 	if cap(t.scratch.rows.Buf) > 1<<20 {
 		t.scratch.rows = kv.Rows{}
@@ -374,6 +378,7 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 		t.abandonInserts()
 	}
 	t.buf.rollback(s.seq)
+	t.claims = claimsUpTo(t.claims, s.seq)
 	if t.meta.Seq == s.seq {
 		return nil
 	}
@@ -409,6 +414,20 @@ func (t *Txn) Delete(ctx context.Context, key []byte) error {
 	return t.write(ctx, bufferedWrite{key: key})
 }
 
+// Add is like Put, for a key that the caller knows to be absent, such as the index entry of a new row. The commit may then write the
+// key without a read. Nothing verifies the absence, and only statistics depend on it.
+func (t *Txn) Add(ctx context.Context, key, value []byte) error {
+	if value == nil {
+		value = []byte{}
+	}
+	return t.write(ctx, bufferedWrite{key: key, value: value, blind: true})
+}
+
+// Remove is the counterpart of Add. It is like Delete, for a key that the caller knows to exist.
+func (t *Txn) Remove(ctx context.Context, key []byte) error {
+	return t.write(ctx, bufferedWrite{key: key, blind: true})
+}
+
 // admit checks that the transaction may add a write of size bytes to the buffer, and reserves the memory.
 func (t *Txn) admit(size int64) error {
 	switch {
@@ -432,6 +451,14 @@ func (t *Txn) admit(size int64) error {
 }
 
 func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
+	if err := t.buffer(w); err != nil {
+		return err
+	}
+	return t.spillIfFull(ctx)
+}
+
+// buffer gives w the next sequence number, and adds a copy to the buffer.
+func (t *Txn) buffer(w bufferedWrite) error {
 	if err := t.admit(int64(len(w.key) + len(w.value))); err != nil {
 		return err
 	}
@@ -440,6 +467,10 @@ func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
 	}
 	w.seq = nextSeq(&t.meta)
 	t.buf.put(w, t.savepoints)
+	return nil
+}
+
+func (t *Txn) spillIfFull(ctx context.Context) error {
 	limit := bufferWritesMax
 	if !t.spilled.empty() || t.inserts.first != 0 {
 		limit = bufferWritesSpilled
@@ -488,6 +519,14 @@ func (t *Txn) header() kv.Header {
 
 // send executes a batch of the transaction. If a read is uncertain, it moves the snapshot forward and tries again.
 func (t *Txn) send(ctx context.Context, b *kv.Batch) error {
+	if err := t.VerifyClaims(ctx); err != nil {
+		return err
+	}
+	return t.sendNow(ctx, b)
+}
+
+// sendNow is like send, but leaves the claims to the caller.
+func (t *Txn) sendNow(ctx context.Context, b *kv.Batch) error {
 	if err := t.inserts.awaitSpill(ctx); err != nil {
 		return err
 	}
@@ -576,12 +615,13 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 		// The transaction keeps its id. Its locks stay, and intents of the earlier epoch are void.
 		t.abandonInserts()
 		t.buf.reset()
+		t.claims = claimsUpTo(t.claims, 0)
 		t.reads.reset()
 		for i := range t.locks.keys {
 			// Reads under these locks no longer count (I13).
 			t.locks.keys[i].ReadTS = hlc.Max
 		}
-		t.snapshot.used, t.snapshot.held, t.deadline, t.staging = false, false, 0, notStaged
+		t.snapshot.used, t.snapshot.held, t.deadline, t.committer.staging = false, false, 0, notStaged
 		t.savepoints = t.savepoints[:0]
 		t.meta.Epoch++
 		t.meta.IgnoredSeqs = t.meta.IgnoredSeqs[:0]

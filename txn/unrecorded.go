@@ -63,7 +63,8 @@ func (t *Txn) recordReads(ctx context.Context) error {
 }
 
 // recordForCommit is like recordReads, for a transaction that is about to end. Only SERIALIZABLE needs its reads afterwards.
-func (t *Txn) recordForCommit(ctx context.Context) error {
+func (m *committer) recordForCommit(ctx context.Context) error {
+	t := m.txn
 	if t.meta.Isolation != kv.Serializable {
 		return nil
 	}

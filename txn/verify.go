@@ -23,7 +23,8 @@ const verifySlack = 100 * time.Millisecond
 // verifyLocks verifies the locks that are not guaranteed until the commit. If within is not nil, it skips the locks in that
 // range. Afterwards, the transaction must commit before t.locks.validUntil. late is the timestamp of an earlier attempt to commit at
 // which a lock was no longer guaranteed, or zero.
-func (t *Txn) verifyLocks(ctx context.Context, within *kv.RangeDescriptor, late hlc.Timestamp) error {
+func (m *committer) verifyLocks(ctx context.Context, within *kv.RangeDescriptor, late hlc.Timestamp) error {
+	t := m.txn
 	t.locks.validUntil = hlc.Max
 	if len(t.locks.keys) == 0 {
 		return nil
@@ -44,10 +45,10 @@ func (t *Txn) verifyLocks(ctx context.Context, within *kv.RangeDescriptor, late 
 		return nil
 	}
 	old = joinSpans(old, lockSpansMax)
-	good, err := t.verifySpans(ctx, old)
+	good, err := m.verifySpans(ctx, old)
 	if good == 0 && err == nil {
-		if err = t.verifyEach(ctx); err == nil {
-			good, err = t.verifySpans(ctx, old)
+		if err = m.verifyEach(ctx); err == nil {
+			good, err = m.verifySpans(ctx, old)
 		}
 	}
 	if err != nil {
@@ -76,7 +77,8 @@ const (
 
 // verifySpans asks the leaseholders whether all locks in spans still exist. This is the case unless a lease has ended. It returns
 // the time until which they are guaranteed, or zero if some may have been lost.
-func (t *Txn) verifySpans(ctx context.Context, spans []keys.Span) (hlc.Timestamp, error) {
+func (m *committer) verifySpans(ctx context.Context, spans []keys.Span) (hlc.Timestamp, error) {
+	t := m.txn
 	ops := make([]kv.Op, len(spans))
 	for i, s := range spans {
 		ops[i] = kv.Op{Kind: kv.OpVerifyLock, Key: s.Start, EndKey: endOf(s), RefreshFrom: max(t.meta.StartTS, t.locks.verifiedAt)}
@@ -94,7 +96,8 @@ func (t *Txn) verifySpans(ctx context.Context, spans []keys.Span) (hlc.Timestamp
 }
 
 // verifyEach verifies each lock separately. A lost lock is taken again if no other transaction has had it.
-func (t *Txn) verifyEach(ctx context.Context) error {
+func (m *committer) verifyEach(ctx context.Context) error {
+	t := m.txn
 	meta := t.meta
 	// The present leases include this timestamp, so later leases begin above it. So verifySpans only has to find out whether a
 	// lease has begun after it.

@@ -163,7 +163,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/catalog/stats/analyst", "kv sql/catalog sql/catalog/stats sql/exec sql/expr sql/guard sql/plan sql/schemachange/change sql/session sql/sqlstate sql/types txn sql/replication/journal"},
 	{"sql/advisory", "kv sql/catalog sql/catalog/system sql/expr sql/session sql/sqlstate sql/types txn"},
 	{"sql/observe", "kv sql/advisory sql/catalog sql/catalog/rowenc sql/catalog/stats sql/exec sql/guard sql/observe/audit sql/plan sql/plan/explain sql/replication sql/session sql/settings sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types txn"},
-	{"sql/query", "kv sql/catalog sql/catalog/rowenc sql/catalog/stats sql/catalog/stats/analyst sql/catalog/system sql/exec sql/expr sql/guard sql/observe sql/plan sql/plan/bind sql/plan/opt sql/plan/opt/rule sql/routine sql/schemachange/change sql/session sql/session/access sql/settings sql/sqlstate sql/stackdepth sql/syntax/ast sql/syntax/parser sql/syntax/plpgsql sql/types txn"},
+	{"sql/query", "kv sql/catalog sql/catalog/rowenc sql/catalog/sequence sql/catalog/stats sql/catalog/stats/analyst sql/catalog/system sql/exec sql/expr sql/guard sql/observe sql/plan sql/plan/bind sql/plan/opt sql/plan/opt/rule sql/routine sql/schemachange/change sql/session sql/session/access sql/settings sql/sqlstate sql/stackdepth sql/syntax/ast sql/syntax/parser sql/syntax/plpgsql sql/types txn"},
 	{"sql/utility", "sql/catalog sql/catalog/stats sql/catalog/stats/analyst sql/exec sql/job sql/observe sql/plan/bind sql/query sql/schemachange/change sql/schemachange/clone sql/session sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types sql/utility/copyfmt"},
 	{"sql", "kv sql/... sql/guard txn"},
 

@@ -39,6 +39,9 @@ const LockLevels Feature = 5
 // Journal is the journal of changes for replication slots, with kv.OpWatch and the call that waits for writers.
 const Journal Feature = 5
 
+// ReturnedNumbers is kv.OpIncrement with Expected, which gives unused numbers back to a sequence.
+const ReturnedNumbers Feature = 5
+
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe
 // for concurrent use.
 type Gate struct{ version atomic.Uint32 }

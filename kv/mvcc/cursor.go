@@ -452,7 +452,9 @@ func (c *Cursor) Newest(key keys.Key) (n Newest, err error) {
 		return n, nil
 	}
 	if e, known := c.cachedEntry(key); known {
-		return Newest{TS: e.TS, Live: e.Key != nil && !isTombstone(e.Value), HasVersions: e.Key != nil}, nil
+		n = Newest{TS: e.TS, HasVersions: e.Key != nil, Deleted: isTombstone(e.Value)}
+		n.Live = n.overwritten()
+		return n, nil
 	}
 	if err := c.open(); err != nil {
 		return n, err
@@ -479,19 +481,17 @@ func (c *Cursor) Newest(key keys.Key) (n Newest, err error) {
 		if err != nil {
 			return n, err
 		}
-		n.HasVersions = true
-		if ts <= cover {
-			break
-		}
 		v, err := c.it.ValueAndErr()
 		if err != nil {
 			return n, storage.ReadError(err)
 		}
-		_, deleted, err := payload(ek, v)
-		if err != nil {
+		if _, n.Deleted, err = payload(ek, v); err != nil {
 			return n, err
 		}
-		n.TS, n.Live = ts, !deleted
+		if n.HasVersions = true; ts <= cover {
+			break
+		}
+		n.TS, n.Live = ts, !n.Deleted
 		return n, nil
 	}
 	n.TS = cover

@@ -102,7 +102,7 @@ func CollectGarbage(c *Cursor, w *storage.Batch, garbage []kv.GCKey, d *Stats) e
 	for i := range garbage {
 		g := &garbage[i]
 		c.key = storage.AppendKey(c.key[:0], g.Key)
-		kept := false
+		newest := true
 		for valid := c.it.SeekPrefixGE(c.key); valid; valid = c.it.Next() {
 			if c.rangeKeys {
 				if hasPoint, _ := c.it.HasPointAndRange(); !hasPoint {
@@ -115,7 +115,7 @@ func CollectGarbage(c *Cursor, w *storage.Batch, garbage []kv.GCKey, d *Stats) e
 				return err
 			}
 			if ts > g.TS {
-				kept = true
+				newest = false
 				continue
 			}
 			v, err := c.it.ValueAndErr()
@@ -129,10 +129,10 @@ func CollectGarbage(c *Cursor, w *storage.Batch, garbage []kv.GCKey, d *Stats) e
 			if isTombstone(v) {
 				d.Tombstones--
 			}
-			if !kept {
-				kept = true // count the key once
+			if newest || isTombstone(v) {
 				d.Keys--
 			}
+			newest = false
 		}
 		if err := c.it.Error(); err != nil {
 			return storage.ReadError(err)

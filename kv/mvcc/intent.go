@@ -21,8 +21,8 @@ type Intent struct {
 	// Txn has the fields of the writing transaction that others need: ID, Epoch, Anchor, WriteTS (of the intent), StartTS,
 	// Isolation, GatewayNode.
 	Txn kv.TxnMeta
-	// HadVersions is Newest.HasVersions at the time of writing.
-	HadVersions bool
+	// Overwrites is set if the newest version of the key is a value, for the statistics.
+	Overwrites bool
 	// Writes are the transaction's writes of this key in this epoch, by ascending sequence number. The last one takes effect. The
 	// others are kept in case ROLLBACK TO SAVEPOINT undoes it.
 	Writes []IntentWrite
@@ -82,19 +82,19 @@ func (i *Intent) Conflict() kv.Conflict {
 //	| [ count uvarint | { txn id 16 bytes | epoch u32 } ... ] |
 //	+---------------------------------------------------------+
 //
-// Integers are little-endian. Flag bit 0 is HadVersions. Flag bit 1 says that the last part, Passed, is present.
+// Integers are little-endian. Flag bit 0 is Overwrites. Flag bit 1 says that the last part, Passed, is present.
 const (
-	intentVersion         = 1
-	intentFlagHadVersions = 1 << 0
-	intentFlagPassed      = 1 << 1
-	intentFixedLen        = 1 + 1 + 16 + 4 + 8 + 8 + 1 + 4
+	intentVersion        = 1
+	intentFlagOverwrites = 1 << 0
+	intentFlagPassed     = 1 << 1
+	intentFixedLen       = 1 + 1 + 16 + 4 + 8 + 8 + 1 + 4
 )
 
 func (i *Intent) encode(dst []byte) []byte {
 	t := &i.Txn
 	flags := byte(0)
-	if i.HadVersions {
-		flags |= intentFlagHadVersions
+	if i.Overwrites {
+		flags |= intentFlagOverwrites
 	}
 	if len(i.Passed) > 0 {
 		flags |= intentFlagPassed
@@ -145,10 +145,10 @@ func (i *Intent) decode(key keys.Key, b []byte) error {
 	bad := func() error {
 		return &storage.CorruptionError{Path: "state engine", Cause: fmt.Errorf("mvcc: malformed intent of %d bytes on %x", size, key)}
 	}
-	if len(b) < intentFixedLen || b[0] != intentVersion || b[1] > intentFlagHadVersions|intentFlagPassed {
+	if len(b) < intentFixedLen || b[0] != intentVersion || b[1] > intentFlagOverwrites|intentFlagPassed {
 		return bad()
 	}
-	*i = Intent{Key: key, HadVersions: b[1]&intentFlagHadVersions != 0, Writes: i.Writes[:0], Passed: i.Passed[:0]}
+	*i = Intent{Key: key, Overwrites: b[1]&intentFlagOverwrites != 0, Writes: i.Writes[:0], Passed: i.Passed[:0]}
 	hasPassed := b[1]&intentFlagPassed != 0
 	t := &i.Txn
 	copy(t.ID[:], b[2:])
@@ -281,13 +281,13 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 			}
 			if version != nil {
 				putResolved(w, old, version, ts, d)
-				newest = Newest{TS: ts, HasVersions: true}
+				newest = Newest{TS: ts, HasVersions: true, Deleted: version.Deleted}
 			}
 			next.Passed = append(next.Passed, PassedIntent{old.Txn.ID, old.Txn.Epoch})
 			old = nil
 		}
 	}
-	next.HadVersions = newest.HasVersions
+	next.Overwrites = newest.overwritten()
 	next.Txn.WriteTS = max(req.Txn.WriteTS, req.MinTS, newest.TS+1)
 	if old != nil {
 		switch {
@@ -481,7 +481,7 @@ func (c *Cursor) resolve(w *storage.Batch, i *Intent, size int, r *Resolution, d
 func putResolved(w *storage.Batch, i *Intent, write *IntentWrite, ts hlc.Timestamp, d *Stats) {
 	// Do not read the newest version, because an upper bound of its timestamp is enough. While there is an intent, no version is
 	// written at or above its timestamp. This timestamp may be above ts (participant.Config.Unordered).
-	prev := Newest{TS: min(i.Txn.WriteTS, ts) - 1, HasVersions: i.HadVersions}
+	prev := Newest{TS: min(i.Txn.WriteTS, ts) - 1, HasVersions: i.Overwrites}
 	if write.Deleted {
 		Delete(w, i.Key, ts, prev, d)
 	} else {

@@ -245,7 +245,7 @@ func TestPassedIntent(t *testing.T) {
 }
 
 func FuzzIntent(f *testing.F) {
-	i := Intent{Key: keys.Key("k"), Txn: *meta(1, 9), HadVersions: true, Writes: []IntentWrite{{Seq: 1, Value: []byte("x")}, {Seq: 5, Deleted: true, Value: []byte{}}}}
+	i := Intent{Key: keys.Key("k"), Txn: *meta(1, 9), Overwrites: true, Writes: []IntentWrite{{Seq: 1, Value: []byte("x")}, {Seq: 5, Deleted: true, Value: []byte{}}}}
 	f.Add(i.encode(nil))
 	i.Txn.Anchor = nil
 	f.Add(i.encode(nil))

@@ -16,7 +16,9 @@ import (
 // Invariant: Intents is exact, because readers skip the look-up of intents if it is zero. The other fields steer splits and
 // garbage collection. After a split or a range tombstone they may be slightly wrong, until ComputeStats corrects them.
 type Stats struct {
-	Keys            int64 // keys with at least one version
+	// Keys counts the keys with at least one version. A key that is written after a tombstone counts again. So a writer that knows a key
+	// to be absent need not look for its old versions.
+	Keys            int64
 	Versions        int64 // all versions, including tombstones
 	Tombstones      int64
 	KeyBytes        int64 // size of the engine keys of all versions
@@ -113,8 +115,8 @@ func ComputeStats(r storage.Reader, start, end keys.Key) (s Stats, err error) {
 			_ = it.Close()
 			return s, err
 		}
-		if s.Versions == 0 || string(last) != string(key) {
-			s.Keys++
+		newest := s.Versions == 0 || string(last) != string(key)
+		if newest {
 			last = append(last[:0], key...)
 		}
 		s.Versions++
@@ -127,6 +129,9 @@ func ComputeStats(r storage.Reader, start, end keys.Key) (s Stats, err error) {
 		s.ValueBytes += int64(len(v))
 		if isTombstone(v) {
 			s.Tombstones++
+		}
+		if newest || isTombstone(v) {
+			s.Keys++
 		}
 	}
 	if err := it.Close(); err != nil {

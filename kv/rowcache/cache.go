@@ -68,8 +68,10 @@ func (c *Cache) Metrics() Metrics {
 func (c *Cache) HalfEmpty() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.mu.metrics.Bytes < c.mu.budget.bytes/2
+	return c.halfEmptyLocked()
 }
+
+func (c *Cache) halfEmptyLocked() bool { return c.mu.metrics.Bytes < c.mu.budget.bytes/2 }
 
 // Get returns the entry of key. known is false if no page contains key. Otherwise, e.Key is nil if the key has no entry.
 func (c *Cache) Get(key keys.Key) (e Entry, known bool) {

@@ -14,6 +14,8 @@ type Fill struct {
 	c *Cache
 	// Gap is the span that the Fill may cover. It has no pages.
 	Gap keys.Span
+	// pagesMin is the least number of pages that the Fill should have.
+	pagesMin int
 	// entries alias records. size includes the withheld values.
 	entries []Entry
 	records []byte
@@ -29,6 +31,9 @@ type Fill struct {
 const (
 	// fillPagesMax is the maximum number of pages of a Fill. It bounds the work that is done with Cache.mu held.
 	fillPagesMax = 8
+	// warmingPages is the least number of pages of a Fill while the cache has much room. The search for the first entry costs more than a
+	// page, so larger fills warm the cache sooner.
+	warmingPages = 4
 	// fillWriteBytesMax limits the writes that a Fill remembers.
 	fillWriteBytesMax = 256 << 10
 	// refusalsPerPage is the number of misses for each page that a full cache admits. To read a page costs as much as several misses.
@@ -57,6 +62,9 @@ func (c *Cache) BeginFill(span keys.Span, reverse bool, limit keys.Span) *Fill {
 	}
 	f := fills.Get().(*Fill)
 	f.c, f.Gap = c, gap
+	if c.halfEmptyLocked() {
+		f.pagesMin = warmingPages
+	}
 	c.mu.fills = append(c.mu.fills, f)
 	c.filling.Add(1)
 	return f
@@ -76,7 +84,7 @@ func (f *Fill) Add(e Entry) keys.Key {
 
 // Has reports whether the entries are enough for this number of pages, or for as many as a Fill may have.
 func (f *Fill) Has(pages int) bool {
-	pages = min(pages, fillPagesMax)
+	pages = min(max(pages, f.pagesMin), fillPagesMax)
 	return len(f.entries) >= pages*pageEntriesNew || f.size >= pages*pageBytesNew-ValueBytesMax
 }
 

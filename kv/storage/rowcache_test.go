@@ -202,7 +202,7 @@ func TestIngestedRangeTombstone(t *testing.T) {
 			})
 			require.NoError(t, err)
 			var knownAtDrops []bool
-			e.rows = rowcache.New(1<<20, func(int64) { knownAtDrops = append(knownAtDrops, e.MayHaveRangeTombstones()) })
+			e.rows = rowcache.New(1<<20, onResize(func() { knownAtDrops = append(knownAtDrops, e.MayHaveRangeTombstones()) }))
 			require.NoError(t, ingest(e, paths))
 			require.NotEmpty(t, knownAtDrops)
 			require.NotContains(t, knownAtDrops, false)
@@ -211,3 +211,9 @@ func TestIngestedRangeTombstone(t *testing.T) {
 		})
 	}
 }
+
+// onResize is a rowcache.Blocks that calls a function whenever the size of the row cache may have changed.
+type onResize func()
+
+func (f onResize) Reserve(int64) { f() }
+func (onResize) Misses() int64   { return 0 }

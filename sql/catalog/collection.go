@@ -38,8 +38,6 @@ type Collection struct {
 	shared []ID
 	// reshaped are objects whose row types have changed since the last call of HoldersOfChanged.
 	reshaped []ID
-	// noUserSchema is the name of a role for which the current statement has found no schema "$user".
-	noUserSchema string
 	// epochs is src if src counts the node's catalog leases, and nil otherwise. epoch is the number of leases at the start of the
 	// transaction.
 	epochs interface{ Epoch() uint64 }

@@ -427,21 +427,16 @@ func (t *countingTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength)
 	return t.memTxn.Get(ctx, key, lock)
 }
 
-// TestUserSchemaIsReadOnce checks that each statement asks the key space once for a missing schema "$user".
-func TestUserSchemaIsReadOnce(t *testing.T) {
+// TestUserSchemaIsNotRead checks that no statement asks the key space for a missing schema "$user".
+func TestUserSchemaIsNotRead(t *testing.T) {
 	h := newHarness(t, 1)
 	txn := &countingTxn{memTxn: h.store.begin()}
 	c := NewCollection(h.src, h.store, txn)
 	c.Path = SearchPath{Database: DatabaseDefault, Schemas: []string{"$user", "public"}, User: "ann"}
-	for statements := 1; statements <= 2; statements++ {
-		c.BeginStatement()
-		for range 3 {
-			path, err := c.SearchSchemas(t.Context(), false)
-			require.NoError(t, err)
-			require.Len(t, path, 1)
-		}
-		require.Equal(t, statements, txn.reads)
-	}
+	path, err := c.SearchSchemas(t.Context(), false)
+	require.NoError(t, err)
+	require.Len(t, path, 1)
+	require.Zero(t, txn.reads)
 }
 
 func tableFor(h *harness, id ID) *Table {

@@ -172,26 +172,15 @@ func (c *Collection) SearchSchemas(ctx context.Context, implicit bool) ([]*Schem
 }
 
 // schemaInPath returns the schema for an element of the search path, or nil. "$user" is in the default path and usually does not
-// exist. A statement asks the key space for it only once, because each call of a function would otherwise wait for the network.
+// exist, so each new statement would ask the key space for it. That is unnecessary, because CREATE SCHEMA waits until all nodes know
+// the schema.
 func (c *Collection) schemaInPath(ctx context.Context, name string) (*Schema, error) {
 	if name != "$user" {
 		return c.LookupSchema(ctx, name)
 	}
-	name = c.Path.User
-	if k := (nameKey{c.Path.Database, ClassSchema, name}); name == c.noUserSchema && c.names[k].id == 0 {
-		if _, ok := c.snapshot().name(k); !ok {
-			return nil, nil
-		}
-	}
-	sc, err := c.LookupSchema(ctx, name)
-	if sc == nil && err == nil && c.txn != nil {
-		c.noUserSchema = name
-	}
-	return sc, err
+	sc, _ := c.known(nameKey{c.Path.Database, ClassSchema, c.Path.User}).(*Schema)
+	return sc, nil
 }
-
-// BeginStatement makes the collection forget which names the last statement has not found.
-func (c *Collection) BeginStatement() { c.noUserSchema = "" }
 
 // mayUse reports whether the role may look up names in a schema.
 func (c *Collection) mayUse(sc *Schema) bool {

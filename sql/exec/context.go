@@ -43,12 +43,17 @@ type Txn interface {
 	Put(ctx context.Context, key, value []byte) error
 	Amend(ctx context.Context, key, value []byte) error
 	Delete(ctx context.Context, key []byte) error
+	// Add and Remove write a key that is known to be absent or present.
+	Add(ctx context.Context, key, value []byte) error
+	Remove(ctx context.Context, key []byte) error
 	// Writes counts the writes. WroteSince reports whether the transaction has written a key after the write with the number seq.
 	Writes() int
 	WroteSince(key []byte, seq uint32) bool
 	Baseline() txn.Baseline
 
-	// These methods check unique keys late (load.go).
+	// These methods check unique keys late (newkeys.go).
+	Claim(ctx context.Context, key, value []byte, by txn.Claimant) error
+	VerifyClaims(ctx context.Context) error
 	Insert(ctx context.Context, key, value []byte) error
 	VerifyInserts(ctx context.Context) error
 
@@ -79,6 +84,8 @@ type Context struct {
 	Load *Load
 	// Shown receives the rows of the step plan.Physical.Shown. If it is nil, they are discarded.
 	Shown Sink
+	// Last says that the caller commits the transaction next. The commit may then check the new keys of the statement.
+	Last bool
 	// Analyze enables statistics for each plan node (EXPLAIN ANALYZE).
 	Analyze bool
 	// Observer is told about the execution of its plan.
@@ -114,6 +121,8 @@ type Env struct {
 	checked bool
 	// baseline is run.baseline of the innermost execution.
 	baseline txn.Baseline
+	// firing is set while a statement fires its AFTER triggers.
+	firing bool
 }
 
 // Host does the work that depends on the roles and the catalog of a session.
@@ -138,6 +147,9 @@ type Host interface {
 	UseForCheck(t *catalog.Table) (*catalog.Table, error)
 	// PlanActions plans the actions of the foreign keys that reference t, with the present catalog. They are in Related of the result.
 	PlanActions(t *catalog.Table) (*plan.TableWrite, error)
+	// Firing is called before each AFTER trigger of the outermost statement, and with left 0 after the last one. done and left count
+	// its triggers. The host may reserve numbers of sequences for them.
+	Firing(done, left int)
 	// SchemaName returns the name of a schema, which constraint errors contain.
 	SchemaName(id catalog.ID) string
 	// IndexColumn returns the definition of an index column that is an expression, for the details of errors. n starts at 1.
@@ -157,6 +169,8 @@ type Statement struct {
 	Restricted bool
 	// Stable says that the execution belongs to a function that is not volatile. It sees no more writes than its caller.
 	Stable bool
+	// Caught says that a block of PL/pgSQL may catch the errors of the execution.
+	Caught bool
 	// Replica says that session_replication_role is replica. Ordinary triggers do not fire, and foreign keys are not checked.
 	Replica bool
 	// WorkMem is the number of bytes that an operator may hold before it uses temporary files. 0 means 64 MB.
@@ -174,7 +188,7 @@ type FastPaths struct {
 	ReadAhead bool
 	// CachePostings lets searches exchange the lists of inverted indexes with Env.Postings.
 	CachePostings bool
-	// LateChecks lets a large INSERT or COPY check its unique keys after it has written them.
+	// LateChecks lets an INSERT or a large COPY check its unique keys after it has written them.
 	LateChecks bool
 	// Reuse lets an execution take the operators of an earlier one (reuse.go).
 	Reuse bool
@@ -182,8 +196,8 @@ type FastPaths struct {
 	Batches bool
 	// Workers is the maximum number of extra goroutines that read for the statement. Each sort may use the same number.
 	Workers int
-	// ForceParallel starts these goroutines even for few rows, and if no processor is idle. It also rehearses correlated queries
-	// on local tables. It is for tests.
+	// ForceParallel starts these goroutines even for few rows, and if no processor is idle. It also treats local tables as
+	// remote ones, which rehearses correlated queries and postpones the checks of triggers. It is for tests.
 	ForceParallel bool
 }
 

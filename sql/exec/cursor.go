@@ -262,6 +262,7 @@ func (c *Cursor) next() (*types.Batch, error) {
 
 // steps runs the statements into which rewrite rules have turned the original statement.
 func (c *Cursor) steps() error {
+	c.run.c.Last = false // each step verifies its own keys
 	for _, step := range c.run.plan.Steps {
 		cur, err := Open(c.run.ctx, step.Physical, c.run.c)
 		if err != nil {

@@ -300,14 +300,9 @@ func (q *fkQueue) readNext(probes []fkProbe, lock txn.Locking, f probeReader) er
 		return nil
 	}
 	t := q.r.txn()
-	if len(probes) == 1 {
-		key := first.next
-		value, ok, err := t.Get(q.r.ctx, key, lock)
-		if retry, is := errors.AsType[*kv.RetryError](err); err != nil && (!is || retry.Reason != kv.RetryRowMoved) {
-			return err
-		}
-		first.next = nil
-		return f(q, first, key, value, ok)
+	// A batch that locks can also verify the claims of the statement.
+	if len(probes) == 1 && (!q.r.writes.claimed || lock.Strength == kv.LockNone) {
+		return q.readAlone(first, lock, f)
 	}
 	at := -1
 	deliver := func(value []byte, ok bool) error {
@@ -333,8 +328,13 @@ func (q *fkQueue) readNext(probes []fkProbe, lock txn.Locking, f probeReader) er
 			reads = append(reads, txn.Read{Key: p.next, Lock: lock, NoValue: p.byPrimaryKey()})
 		}
 	}
-	if ok, err := t.TryGetMany(q.r.ctx, reads); !ok || err != nil {
-		return cmp.Or(err, errContended)
+	switch ok, err := t.TryGetMany(q.r.ctx, reads); {
+	case err != nil:
+		return err
+	case !ok && len(probes) == 1:
+		return q.readAlone(first, lock, f)
+	case !ok:
+		return errContended
 	}
 	for i := range reads {
 		if err := deliver(reads[i].Value, reads[i].Found); err != nil {
@@ -342,4 +342,15 @@ func (q *fkQueue) readNext(probes []fkProbe, lock txn.Locking, f probeReader) er
 		}
 	}
 	return nil
+}
+
+// readAlone is readNext for a probe that may wait.
+func (q *fkQueue) readAlone(p *fkProbe, lock txn.Locking, f probeReader) error {
+	key := p.next
+	value, ok, err := q.r.txn().Get(q.r.ctx, key, lock)
+	if retry, is := errors.AsType[*kv.RetryError](err); err != nil && (!is || retry.Reason != kv.RetryRowMoved) {
+		return err
+	}
+	p.next = nil
+	return f(q, p, key, value, ok)
 }

@@ -156,6 +156,29 @@ func (m *memTxn) ScanAny(ctx context.Context, spans []keys.Span, _ kv.RowFilter,
 
 func (m *memTxn) Insert(ctx context.Context, key, value []byte) error { return m.Put(ctx, key, value) }
 
+// Add and Remove fail if the executor is wrong about the key.
+func (m *memTxn) Add(ctx context.Context, key, value []byte) error {
+	if _, exists := m.find(key); exists {
+		return fmt.Errorf("added key %x exists", key)
+	}
+	return m.Put(ctx, key, value)
+}
+
+func (m *memTxn) Remove(ctx context.Context, key []byte) error {
+	if _, exists := m.find(key); !exists {
+		return fmt.Errorf("removed key %x does not exist", key)
+	}
+	return m.Delete(ctx, key)
+}
+
+func (m *memTxn) Claim(ctx context.Context, key, value []byte, by txn.Claimant) error {
+	if _, exists := m.find(key); exists {
+		return by.Duplicate(ctx, key, value)
+	}
+	return m.Put(ctx, key, value)
+}
+
+func (*memTxn) VerifyClaims(context.Context) error                 { return nil }
 func (*memTxn) LockKey(context.Context, []byte, txn.Locking) error { return nil }
 func (*memTxn) ReadAside(bool)                                     {}
 func (*memTxn) Writes() int                                        { return 0 }
@@ -584,6 +607,7 @@ func (testHost) MaySelect(*catalog.Table, catalog.AttNum) bool                  
 func (testHost) UseLate(*plan.TableWrite, bool) (bool, error)                     { return true, nil }
 func (testHost) UseForCheck(t *catalog.Table) (*catalog.Table, error)             { return t, nil }
 func (testHost) HidesRows(*catalog.Table) bool                                    { return false }
+func (testHost) Firing(int, int)                                                  {}
 func (testHost) SchemaName(catalog.ID) string                                     { return "public" }
 func (testHost) AsOwner(_ *expr.EvalContext, _ catalog.ID, fn func() error) error { return fn() }
 

@@ -153,6 +153,9 @@ func (o *insertOp) execute() error {
 	mayBatch := o.mayBatch()
 	triggered := o.triggered() && (!mayBatch || o.triggeredEarly())
 	o.rowByRow = triggered || o.n.Conflict != nil && !mayBatch
+	if !triggered && o.r.mayClaim(o.n) {
+		o.r.writes.keyCheck = checkByClaim
+	}
 	if _, values := o.n.Input.(*plan.PValues); values {
 		return o.each(o.in.Next)
 	}
@@ -255,12 +258,19 @@ func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 		}
 	}
 	o.keys, o.upserts = o.keys[:0], o.upserts[:0]
-	checkLate := o.maybeStartLateChecks()
+	o.maybeCheckByIntent()
+	checkLate := o.r.writes.keyCheck != checkFirst
 	var err error
 	for j, ok := 0, true; j < m && err == nil; j++ {
 		if ok, err = o.prepare(b, b.RowAt(k+j), j, checkLate); !ok && err == nil {
 			return nil // there is no other row in the chunk
 		}
+		if checkLate && err == nil {
+			err = o.insert(o.into[j], o.rows[j])
+		}
+	}
+	if checkLate {
+		return err
 	}
 	// If a row has failed, the error of an earlier row comes first.
 	if o.n.Conflict != nil {

@@ -35,9 +35,9 @@ func (w *writer) updateKeys(i int, old, row types.Row) error {
 			c = bytes.Compare(was[0].key, now[0].key)
 		}
 		if c < 0 {
-			err = w.r.writes.delete(was[0].key)
+			err = w.removeEntry(was[0].key)
 		} else if c > 0 || !bytes.Equal(was[0].value, now[0].value) {
-			err = w.put(now[0].key, now[0].value)
+			err = w.put(now[0].key, now[0].value, c == 0)
 		}
 		if err != nil {
 			return err

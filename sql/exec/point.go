@@ -71,7 +71,6 @@ type PointState struct {
 	in     types.Row
 	full   types.Row
 	ret    *types.Batch
-	uniq   []uniqueKey
 	memory []byte
 	xmin   uint32
 }
@@ -390,7 +389,7 @@ func (pt *Point) finish(st *PointState, full types.Row, sink Sink) error {
 	for i, e := range exprs {
 		d, err := e.Eval(st.run.ec, full)
 		if err != nil {
-			return err
+			return st.run.writes.firstError(err)
 		}
 		st.ret.Cols[i].Append(d)
 	}
@@ -521,14 +520,16 @@ func (pt *Point) runInsert(st *PointState, sink Sink) (int64, error) {
 	if err := st.w.complete(st.row, pt.insert.RowChecks); err != nil {
 		return 0, err
 	}
-	if err := pt.checkUnique(st); err != nil {
+	if r.mayClaim(pt.insert) {
+		r.writes.keyCheck = checkByClaim
+	} else if err := st.w.checkNewKeys(st.row, nil); err != nil {
 		return 0, err
 	}
 	if err := st.w.checkViews(pt.insert.ViewChecks, st.row); err != nil {
 		return 0, err
 	}
 	if err := st.w.insert(st.row); err != nil {
-		return 0, err
+		return 0, r.writes.firstError(err)
 	}
 	full := st.row
 	if pt.insert.System != nil {
@@ -539,34 +540,4 @@ func (pt *Point) runInsert(st *PointState, sink Sink) (int64, error) {
 		st.full = full
 	}
 	return 1, pt.finish(st, full, sink)
-}
-
-// checkUnique verifies that no other row has the same unique keys as the new row.
-func (pt *Point) checkUnique(st *PointState) error {
-	unique := false
-	for i := range pt.table.Indexes {
-		unique = unique || pt.table.Indexes[i].Unique
-	}
-	if unique {
-		var err error
-		if st.uniq, err = st.w.uniqueKeys(st.uniq[:0], 0, st.row, nil); err != nil {
-			return err
-		}
-		return st.w.checkAbsent(st.uniq, func(int) types.Row { return st.row })
-	}
-	if pt.table.HasRowID() {
-		return nil
-	}
-	var err error
-	if st.key, err = pt.codec.AppendRowKey(st.key[:0], st.row); err != nil {
-		return err
-	}
-	_, exists, err := st.run.withWrites().Get(st.run.ctx, st.key, txn.Locking{Strength: kv.LockUpdate})
-	if err != nil {
-		return err
-	}
-	if exists {
-		return st.w.duplicate(&pt.table.Primary, st.row)
-	}
-	return nil
 }

@@ -68,14 +68,14 @@ func (w *writer) updateSideEntries(i int, old, row types.Row) error {
 	}
 	for _, key := range was {
 		if !has(now, key) {
-			if err := w.r.writes.delete(key); err != nil {
+			if err := w.removeEntry(key); err != nil {
 				return err
 			}
 		}
 	}
 	for _, key := range now {
 		if !has(was, key) {
-			if err := w.put(key, value); err != nil {
+			if err := w.put(key, value, false); err != nil {
 				return err
 			}
 		}

@@ -305,7 +305,30 @@ func (s *writeSet) fireAfter() error {
 		l.events, l.ended = append(l.events, events...), append(l.ended, ended...)
 		return nil
 	}
-	return fire(s.r.c, append(events, ended...))
+	if len(events)+len(ended) == 0 {
+		return nil
+	}
+	if err := s.verifyClaims(); err != nil {
+		return err
+	}
+	c := s.r.c
+	if c.firing {
+		return fire(c, append(events, ended...))
+	}
+	// The triggers of the outermost statement can share round trips: they reserve numbers, and leave their claims to it.
+	c.firing, s.claimed = true, true
+	defer func() {
+		c.firing = false
+		c.Host.Firing(0, 0)
+	}()
+	events = append(events, ended...)
+	for i := range events {
+		c.Host.Firing(i, len(events)-i)
+		if _, err := c.Triggers.Fire(&events[i]); err != nil {
+			return s.firstError(err)
+		}
+	}
+	return s.verifyClaims()
 }
 
 // fire calls the triggers of the given events.

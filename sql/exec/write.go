@@ -2,6 +2,7 @@ package exec
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -48,8 +49,9 @@ type writeSet struct {
 	// deferred is the number of events that the transaction had deferred before the statement. It is set only if the context is
 	// restricted.
 	deferred int
-	// checksLate means that unique keys are checked after they are written (load.go).
-	checksLate bool
+	// keyCheck applies to the next inserted rows. claimed is set if the statement, or a trigger that it fires, may have claimed keys.
+	keyCheck keyCheck
+	claimed  bool
 }
 
 // init prepares the set for a statement. It keeps only the writers of an earlier execution of the same plan.
@@ -82,13 +84,6 @@ func (s *writeSet) wrote() int { return s.r.c.Txn.Writes() - s.writesBefore }
 // othersWrote reports whether functions or triggers called by the statement have written.
 func (s *writeSet) othersWrote() bool { return s.wrote() > s.ownWrites }
 
-func (s *writeSet) put(key, value []byte) error {
-	if err := s.note(key); err != nil {
-		return err
-	}
-	return s.r.withWrites().Put(s.r.ctx, key, value)
-}
-
 func (s *writeSet) delete(key []byte) error {
 	if err := s.note(key); err != nil {
 		return err
@@ -117,24 +112,18 @@ func (s *writeSet) note(key []byte) error {
 // That suffices, because a statement with several writing parts hides all of them.
 func (s *writeSet) hasRow(rowKey []byte) bool { return s.written[string(rowKey)] }
 
-// insert writes a key of a new row. unique says that the key must not exist.
-func (s *writeSet) insert(key, value []byte, unique bool) error {
-	if !s.checksLate || !unique {
-		return s.put(key, value)
-	}
-	s.ownWrites++
-	return s.r.txn().Insert(s.r.ctx, key, value)
-}
-
 // finish checks foreign keys and runs AFTER triggers.
 func (s *writeSet) finish() error {
-	if err := s.fk.run(); err != nil {
+	if err := s.checkReferences(); err != nil {
 		return err
 	}
 	if s.r.c.Restricted && s.r.c.Deferred.events() > s.deferred {
-		return errDeferredInRestricted()
+		return s.firstError(errDeferredInRestricted())
 	}
-	return s.fireAfter()
+	if err := s.fireAfter(); err != nil {
+		return err
+	}
+	return s.finishClaims()
 }
 
 // writer writes the rows and index entries of one table. The values of a row are indexed by column ordinal.
@@ -162,19 +151,40 @@ type writer struct {
 	used bool
 }
 
-// put and insertKey write a key of the table, like the methods of writeSet.
-func (w *writer) put(key, value []byte) error {
-	if err := w.account(key, value); err != nil {
+// put writes a key of the table. mayExist is false if the key is known to be absent.
+func (w *writer) put(key, value []byte, mayExist bool) error {
+	if err := cmp.Or(w.account(key, value), w.r.writes.note(key)); err != nil {
 		return err
 	}
-	return w.r.writes.put(key, value)
+	if mayExist {
+		return w.r.withWrites().Put(w.r.ctx, key, value)
+	}
+	return w.r.withWrites().Add(w.r.ctx, key, value)
 }
 
+// removeEntry deletes an index entry of a row that the statement has read.
+func (w *writer) removeEntry(key []byte) error {
+	if err := w.r.writes.note(key); err != nil {
+		return err
+	}
+	return w.r.withWrites().Remove(w.r.ctx, key)
+}
+
+// insertKey writes a key of a new row. unique says that the key must not exist.
 func (w *writer) insertKey(key, value []byte, unique bool) error {
+	s := &w.r.writes
+	if s.keyCheck == checkFirst || !unique {
+		return w.put(key, value, false)
+	}
 	if err := w.account(key, value); err != nil {
 		return err
 	}
-	return w.r.writes.insert(key, value, unique)
+	s.ownWrites++
+	if s.keyCheck == checkByIntent {
+		return w.r.withWrites().Insert(w.r.ctx, key, value)
+	}
+	s.claimed = true
+	return w.r.withWrites().Claim(w.r.ctx, key, value, w)
 }
 
 // account applies temp_file_limit to a write.
@@ -481,7 +491,7 @@ func (w *writer) checkNewKeys(row, old types.Row) error {
 // may have taken one of them. old is as for uniqueKeys.
 func (w *writer) stillAbsent(row, old types.Row) error {
 	s := &w.r.writes
-	if s.wrote()-s.ownWrites == s.othersAtCheck {
+	if s.wrote()-s.ownWrites == s.othersAtCheck || s.keyCheck == checkByClaim {
 		return nil
 	}
 	defer func(first int) { s.othersAtCheck = first }(s.othersAtCheck) // the other rows of the chunk are not checked again
@@ -666,7 +676,7 @@ func (w *writer) deleteRow(row types.Row, rowKey []byte) error {
 			}
 		}
 		if ok {
-			if err := w.r.writes.delete(key); err != nil {
+			if err := w.removeEntry(key); err != nil {
 				return err
 			}
 		}
@@ -741,7 +751,7 @@ func (w *writer) update(old, row types.Row, oldKey []byte) error {
 			return err
 		}
 	}
-	if err := w.put(w.key, w.value); err != nil {
+	if err := w.put(w.key, w.value, true); err != nil {
 		return err
 	}
 	for i := range w.t.Indexes {
@@ -795,12 +805,12 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 	}
 	inserts := w.t.Indexes[i].State.WritesInserts()
 	if oldOK && !(same && inserts) {
-		if err := w.r.writes.delete(oldKey); err != nil {
+		if err := w.removeEntry(oldKey); err != nil {
 			return err
 		}
 	}
 	if ok && inserts {
-		return w.put(key, value)
+		return w.put(key, value, same)
 	}
 	return nil
 }

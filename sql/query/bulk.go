@@ -48,11 +48,11 @@ const bulkRowsMin = 1000
 // bulkRowBytesMax is the maximum size of a row for the loader. The transaction writes larger rows, and refuses those above its limit.
 const bulkRowBytesMax = 1 << 20
 
-// Put implements exec.Txn.
-func (b *BulkTxn) Put(ctx context.Context, key, value []byte) error {
+// Add implements exec.Txn.
+func (b *BulkTxn) Add(ctx context.Context, key, value []byte) error {
 	b.rows++
 	if b.rows <= bulkRowsMin || len(value) > bulkRowBytesMax {
-		return b.Txn.Put(ctx, key, value)
+		return b.Txn.Add(ctx, key, value)
 	}
 	return b.Loader.Put(key, value)
 }

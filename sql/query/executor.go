@@ -48,11 +48,11 @@ func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Si
 	return exec.Run(ex.state.Ctx, c.Plan, ex.observed(ex.Context(params, mem), c, text), sink)
 }
 
-// Open is like Run, but returns a cursor. The caller must close it, and then its memory. shown is exec.Context.Shown.
-func (ex *Executor) Open(c *Plan, params []types.Datum, text string, shown exec.Sink) (*exec.Cursor, *exec.Monitor, error) {
+// Open is like Run, but returns a cursor. The caller must close it, and then its memory. shown and last are as in exec.Context.
+func (ex *Executor) Open(c *Plan, params []types.Datum, text string, shown exec.Sink, last bool) (*exec.Cursor, *exec.Monitor, error) {
 	mem := ex.state.Memory.NewMonitor()
 	x := ex.observed(ex.Context(params, mem), c, text)
-	x.Shown = shown
+	x.Shown, x.Last = shown, last
 	cursor, err := exec.Open(ex.state.Ctx, c.Plan, x)
 	if err != nil {
 		mem.Close()
@@ -130,7 +130,7 @@ func (ex *Executor) newContext(t exec.Txn, ec *expr.EvalContext, mem *exec.Monit
 	st := exec.Statement{
 		Txn: t, Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Host: ex.views},
 		Restricted: ex.state.Limits&session.Restricted != 0, Stable: ex.state.Stable, Replica: ex.state.Vars.Planner.Replica,
-		WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
+		Caught: ex.state.Txn.Handles(), WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
 	}
 	if ex.state.FastPaths() {
 		st.FastPaths = exec.FastPaths{
@@ -190,6 +190,12 @@ func (h execHost) PlanActions(t *catalog.Table) (*plan.TableWrite, error) {
 		return nil, err
 	}
 	return &c.Plan.Root.(*plan.PDelete).TableWrite, nil
+}
+
+func (h execHost) Firing(done, left int) {
+	if h.state.FastPaths() || left == 0 {
+		h.sequences.firing(done, left)
+	}
 }
 
 func (h execHost) SchemaName(id catalog.ID) string { return h.state.Catalog().SchemaName(id) }

@@ -40,13 +40,14 @@ func (ex *Executor) IsPoint(c *Plan) bool {
 	return c.point != nil && !(ex.state.Vars.AutoExplain.Analyze && ex.recorder.Explains())
 }
 
-// RunPoint is like Run for a point statement.
-func (ex *Executor) RunPoint(c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
+// RunPoint is like Run for a point statement. last is exec.Context.Last.
+func (ex *Executor) RunPoint(c *Plan, params []types.Datum, text string, sink exec.Sink, last bool) (int64, error) {
 	pp := &ex.point
 	if pp.mem == nil {
 		pp.mem = ex.state.Memory.NewMonitor()
 	}
 	pp.ctx = ex.newContext(ex.state.Txn.KV, ex.state.EvalContext(params), pp.mem)
+	pp.ctx.Last = last
 	var start time.Time
 	if ex.recorder.Explains() {
 		start = time.Now()

@@ -3,7 +3,10 @@ package query
 import (
 	"context"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/sequence"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/session/access"
@@ -19,6 +22,26 @@ type sequences struct {
 	// values has the results of currval. last is the sequence of lastval.
 	values map[types.OID]int64
 	last   types.OID
+	// reservation has the numbers for the AFTER triggers that are firing.
+	reservation sequence.Reservation
+}
+
+// firing implements exec.Host.Firing.
+func (q *sequences) firing(done, left int) {
+	if q.reservation.Repeat(done, left); left == 0 {
+		q.schema.Release(q.state.Ctx, &q.reservation)
+	}
+}
+
+// reserving returns the Reservation for a sequence, or nil if its counter is on this node, where a number needs no round trip.
+func (q *sequences) reserving(seq types.OID) *sequence.Reservation {
+	if !q.reservation.Active() || !q.schema.Config.Version.Active(clusterversion.ReturnedNumbers) {
+		return nil
+	}
+	if key := sequence.Key(catalog.ID(seq), 0); q.reservation.Empty() && q.state.Txn.KV.Local(key, keys.Next(key)) && !q.state.Vars.ForceParallel {
+		return nil
+	}
+	return &q.reservation
 }
 
 // Nextval implements expr.Sequences.
@@ -34,7 +57,7 @@ func (q *sequences) NextIdentity(ctx context.Context, seq types.OID, out []int64
 	if err := q.checkSequenceWritable(seq, "nextval()"); err != nil {
 		return err
 	}
-	if err := q.schema.Nextval(ctx, q.state.Catalog(), seq, out); err != nil {
+	if err := q.schema.Nextval(ctx, q.state.Catalog(), seq, out, q.reserving(seq)); err != nil {
 		return err
 	}
 	q.values[seq] = out[len(out)-1]
@@ -63,6 +86,7 @@ func (q *sequences) Setval(ctx context.Context, seq types.OID, value int64, isCa
 	if err := q.checkSequenceWritable(seq, "setval()"); err != nil {
 		return err
 	}
+	q.schema.Release(ctx, &q.reservation)
 	if err := q.schema.Setval(ctx, q.state.Catalog(), seq, value, isCalled); err != nil {
 		return err
 	}

@@ -291,12 +291,12 @@ func TestSequences(t *testing.T) {
 	take := func(name string, count int) (out []int64) {
 		for range count {
 			out = append(out, 0)
-			require.NoError(t, n.Executor.Nextval(ctx, n.Coll, oid(name), out[len(out)-1:]))
+			require.NoError(t, n.Executor.Nextval(ctx, n.Coll, oid(name), out[len(out)-1:], nil))
 		}
 		return out
 	}
 	require.Equal(t, []int64{5, 7, 9}, take("s", 3))
-	err := n.Executor.Nextval(ctx, n.Coll, oid("s"), make([]int64, 1))
+	err := n.Executor.Nextval(ctx, n.Coll, oid("s"), make([]int64, 1), nil)
 	require.Equal(t, `nextval: reached maximum value of sequence "s" (9)`, err.(*sqlstate.Error).Message)
 	require.Equal(t, []int64{1, 2, 1, 2}, take("c", 4))
 	require.Equal(t, []int64{1, 2, 3}, take("k", 3))

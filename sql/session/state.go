@@ -204,9 +204,6 @@ func (s *State) BeginStatement() (now time.Time) {
 	s.startStatementClock(now)
 	s.UseRole()
 	s.Temp.Space.SetLimit(s.Vars.TempLimitBytes)
-	if s.Txn.Catalog != nil {
-		s.Txn.Catalog.BeginStatement()
-	}
 	return now
 }
 

@@ -107,6 +107,14 @@ type Savepoint struct {
 	Advisory             int // number of transaction-level advisory locks
 	Uses                 catalog.Uses
 	Audited              int // number of the last audited statement
+	// Handles is set if this savepoint or an earlier one belongs to a block of PL/pgSQL that handles errors.
+	Handles bool
+}
+
+// Handles reports whether a block of PL/pgSQL that handles errors is running.
+func (t *Txn) Handles() bool {
+	n := len(t.Savepoints)
+	return n > 0 && t.Savepoints[n-1].Handles
 }
 
 // StartModes sets the modes of a new transaction to the session's defaults.

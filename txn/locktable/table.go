@@ -62,6 +62,8 @@ type holder struct {
 	// readTS is the timestamp of the newest version when the lock was taken, if readKnown is true.
 	readTS    hlc.Timestamp
 	readKnown bool
+	// deleted is Read.Deleted.
+	deleted bool
 	// bare is true if the key had no intent when the lock was taken, and the transaction has not tried to write one since.
 	bare bool
 	// since is the value of Table.mu.since when the key was first locked; see Verify.
@@ -141,6 +143,8 @@ func (t *Table) AcquireRead(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.LockS
 type Read struct {
 	// TS is the timestamp of the newest version, or zero if there is none.
 	TS hlc.Timestamp
+	// Deleted is true if this version is a tombstone. A handover of the lock loses it, which affects only statistics.
+	Deleted bool
 	// Bare is true if the key had no intent at all, not even one of a transaction that has ended.
 	Bare bool
 	// Until is the end of the lease under which the key was read, or an earlier time.
@@ -151,7 +155,7 @@ type Read struct {
 // may have written since then.
 func (t *Table) noteReadLocked(h *holder, r Read) {
 	if r.Until > t.mu.since {
-		h.readTS, h.readKnown, h.bare = r.TS, true, r.Bare
+		h.readTS, h.deleted, h.readKnown, h.bare = r.TS, r.Deleted, true, r.Bare
 	}
 }
 
@@ -248,7 +252,9 @@ type Status struct {
 	Held bool
 	// ReadKnown is true if ReadTS is the timestamp of the newest version. This version has not changed since the lock was taken.
 	ReadKnown bool
-	ReadTS    hlc.Timestamp
+	// Deleted is Read.Deleted.
+	Deleted bool
+	ReadTS  hlc.Timestamp
 	// Bare is true if the key had no intent when the lock was taken, and still has none. Only the first call of Check returns
 	// true, because its caller then writes an intent.
 	Bare bool
@@ -313,7 +319,7 @@ func (t *Table) ConflictingHolder(key keys.Key, id kv.TxnID, s kv.LockStrength) 
 
 // status returns the status of an existing lock.
 func (h *holder) status() Status {
-	return Status{Free: true, Held: true, ReadKnown: h.readKnown, ReadTS: h.readTS, Since: h.since}
+	return Status{Free: true, Held: true, ReadKnown: h.readKnown, ReadTS: h.readTS, Deleted: h.deleted, Since: h.since}
 }
 
 // DropSpan removes all locks in span and ends the waits for them with err, because the range no longer has the keys.

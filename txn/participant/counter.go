@@ -71,6 +71,10 @@ func (e *evaluation) increment(o *kv.Op) error {
 	if !known {
 		last = stored
 	}
+	if o.Expected != nil && string(o.Expected) != strconv.FormatInt(last, 10) {
+		o.Result = last
+		return nil
+	}
 	sum := last + o.Delta
 	if (sum > last) != (o.Delta > 0) && o.Delta != 0 {
 		return &kv.ConditionFailedError{Actual: strconv.AppendInt(nil, last, 10)}

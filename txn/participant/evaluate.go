@@ -415,7 +415,7 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 		e.req.Cache.AddPoint(o.Key, max(e.req.ReadTS, o.TS), e.reader())
 		return nil
 	}
-	bare := !e.c.MetIntents()
+	bare, deleted := !e.c.MetIntents(), !res.Found
 	if !bare {
 		// The read may have returned the transaction's own intent. But the lock needs the timestamp of the newest committed
 		// version.
@@ -423,12 +423,12 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 		if err != nil {
 			return err
 		}
-		o.TS = n.TS
+		o.TS, deleted = n.TS, n.Deleted
 		if res.TS == 0 && n.TS != 0 {
 			o.Result = kv.OwnWrite // also for a deletion
 		}
 	}
-	e.p.locks.SetReadTS(e.b.Txn.ID, o.Key, locktable.Read{TS: o.TS, Bare: bare, Until: o.Until})
+	e.p.locks.SetReadTS(e.b.Txn.ID, o.Key, locktable.Read{TS: o.TS, Deleted: deleted, Bare: bare, Until: o.Until})
 	e.req.Cache.AddPoint(o.Key, max(e.req.ReadTS, o.TS), e.reader())
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/txn/locktable"
 )
 
-var errOnePhaseOps = errors.New("participant: a one-phase commit holds only unconditional writes")
+var errOnePhaseOps = errors.New("participant: a one-phase commit holds only puts and deletes")
 
 // putIntent evaluates an OpPut or OpDelete of a transaction that the same batch does not commit. The timestamp of the intent is
 // above all reads that were served and above the newest version. Txn.WriteTS moves to this timestamp too.
@@ -34,7 +34,7 @@ func (e *evaluation) putIntent(i int, o *kv.Op) error {
 	ts, err := mvcc.WriteIntent(e.c, e.write(), &mvcc.IntentRequest{
 		Key: o.Key, Value: o.Value, Deleted: o.Kind == kv.OpDelete, Seq: o.Seq, Txn: t,
 		MinTS: e.aboveReads(o.Key, t.WriteTS),
-		Bare:  lock.Bare && !o.IfAbsent, Newest: mvcc.Newest{TS: lock.ReadTS, HasVersions: lock.ReadTS != 0},
+		Bare:  lock.Bare && !o.IfAbsent, Newest: newestUnder(lock),
 		IfAbsent: o.IfAbsent,
 	}, &e.req.Stats)
 	o.Exists = err == mvcc.ErrExists

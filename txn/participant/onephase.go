@@ -10,12 +10,13 @@ import (
 	"github.com/spanlite/spanlite/kv/mvcc"
 	"github.com/spanlite/spanlite/kv/outcome"
 	"github.com/spanlite/spanlite/kv/replica"
+	"github.com/spanlite/spanlite/txn/locktable"
 )
 
 // onePhase commits a transaction in this range. The batch has all its writes, and End.Reads all its reads. The request holds
 // latches on the written keys and on the transaction record, so no other transaction can push this one in the meantime.
 //
-//  1. Verify the locks (I13).
+//  1. Verify the locks (I13), and that the keys of writes with IfAbsent have no value.
 //  2. Compute the commit timestamp. It is not below the read timestamp. It is above all versions of the written keys, and above
 //     all reads of them by other transactions.
 //  3. If the commit timestamp is above the read timestamp, the isolation level decides. SERIALIZABLE verifies that the read
@@ -42,26 +43,15 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 
 	// Pass 1: verify the locks, and find the newest version of each key.
 	commit := max(t.ReadTS, t.WriteTS)
-	newest := e.st.newest[:0]
+	newest, blindBelow := e.st.newest[:0], e.blindBelow(end)
 	for i := range e.b.Ops[:last] {
 		o := &e.b.Ops[i]
-		if o.Kind != kv.OpPut && o.Kind != kv.OpDelete || o.IfAbsent {
+		if o.Kind != kv.OpPut && o.Kind != kv.OpDelete {
 			return errOnePhaseOps
 		}
-		var n mvcc.Newest
-		if s := &e.st.locks[i]; s.Held && s.ReadKnown {
-			// No other transaction has written the key since it was locked.
-			n = mvcc.Newest{TS: s.ReadTS, HasVersions: s.ReadTS != 0}
-		} else {
-			if err := e.checkIntent(o.Key); err != nil {
-				return e.overIntent(err)
-			}
-			if n, err = e.c.Newest(o.Key); err != nil {
-				return err
-			}
-			if t.Isolation == kv.RepeatableRead && changedSince(n, t.ReadTS) && !locks(end, o.Key) {
-				return e.tooOld(o.Key, n.TS)
-			}
+		n, err := e.overwritten(i, end, blindBelow)
+		if err != nil {
+			return err
 		}
 		commit = max(commit, n.TS.Next())
 		commit = e.aboveReads(o.Key, commit)
@@ -108,6 +98,49 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 		e.req.Outcomes = append(e.req.Outcomes, outcome.Outcome{ID: t.ID, TS: commit, At: end.SentAt})
 	}
 	return nil
+}
+
+// blindBelow returns a timestamp at or above all versions of the written keys, so that a write with Op.Blind need not look for its own.
+// The clock is such a timestamp: each write moves it (covered), and a lease starts above the writes of earlier ones (I7).
+//
+// The commit must then move above the clock. So blindBelow returns zero if that would require a verification of reads. REPEATABLE READ
+// must compare each key with its snapshot.
+func (e *evaluation) blindBelow(end *kv.EndTxn) hlc.Timestamp {
+	if level := e.b.Txn.Isolation; level == kv.ReadCommitted || level == kv.Serializable && end.ReadsComplete && len(end.Reads) == 0 {
+		return e.p.r.Clock().Peek()
+	}
+	return 0
+}
+
+// overwritten returns the version that operation i of a one-phase commit replaces, or an error if it must not.
+func (e *evaluation) overwritten(i int, end *kv.EndTxn, blindBelow hlc.Timestamp) (n mvcc.Newest, err error) {
+	t, o := e.b.Txn, &e.b.Ops[i]
+	if s := &e.st.locks[i]; s.Held && s.ReadKnown && !o.IfAbsent {
+		return newestUnder(s), nil
+	}
+	if err := e.checkIntent(o.Key); err != nil {
+		return n, e.overIntent(err)
+	}
+	if o.Blind && !o.IfAbsent && blindBelow != 0 {
+		if invariant.Expensive {
+			n, _ = e.c.Newest(o.Key)
+			invariant.Check(n.TS <= blindBelow, "a version at %s is ahead of the clock at %s", n.TS, blindBelow)
+		}
+		return mvcc.Newest{TS: blindBelow, HasVersions: o.Kind == kv.OpDelete}, nil
+	}
+	switch n, err = e.c.Newest(o.Key); {
+	case err != nil:
+	case o.IfAbsent && n.Live:
+		err = &kv.ConditionFailedError{}
+	case t.Isolation == kv.RepeatableRead && changedSince(n, t.ReadTS) && !locks(end, o.Key):
+		err = e.tooOld(o.Key, n.TS)
+	}
+	return n, err
+}
+
+// newestUnder returns the version that was read under a lock. No other transaction has written the key since.
+func newestUnder(lock *locktable.Status) mvcc.Newest {
+	return mvcc.Newest{TS: lock.ReadTS, HasVersions: lock.ReadTS != 0, Deleted: lock.Deleted}
 }
 
 // checkDeadline returns an error if the commit is later than its deadline.

@@ -51,12 +51,13 @@ var roundTripCases = []struct {
 }{
 	{"SELECT by key", "SELECT * FROM account WHERE id = #", 1, 1},
 	{"SELECT by a unique index", "SELECT * FROM account WHERE email = 'a#'", 2, 2},
-	{"INSERT of 1 row", "INSERT INTO plain VALUES (#, 0)", 3, 2},
-	{"INSERT of 100 rows", "INSERT INTO plain SELECT g, 0 FROM $rows", 3, 2},
-	{"INSERT of 1 row with a serial key", "INSERT INTO numbered (v) VALUES (#)", 4, 2},
-	{"INSERT of 100 rows with a serial key", "INSERT INTO numbered (v) SELECT g FROM $rows", 4, 2},
-	{"INSERT of 1 row with two foreign and two unique keys", "INSERT INTO sale VALUES (#, #, #, #)", 4, 3},
-	{"INSERT of 100 rows with two foreign and two unique keys", "INSERT INTO sale SELECT g, g, g, g FROM $rows", 4, 3},
+	{"INSERT of 1 row", "INSERT INTO plain VALUES (#, 0)", 2, 2},
+	{"INSERT of 100 rows", "INSERT INTO plain SELECT g, 0 FROM $rows", 2, 2},
+	{"INSERT of 1 row with a serial key", "INSERT INTO numbered (v) VALUES (#)", 3, 2},
+	{"INSERT of 100 rows with a serial key", "INSERT INTO numbered (v) SELECT g FROM $rows", 3, 2},
+	{"INSERT of 1 row with two foreign and two unique keys", "INSERT INTO sale VALUES (#, #, #, #)", 3, 3},
+	{"INSERT of 100 rows with two foreign and two unique keys", "INSERT INTO sale SELECT g, g, g, g FROM $rows", 3, 3},
+	{"INSERT of 1 row with one foreign key", "INSERT INTO child VALUES (#, 20)", 3, 3},
 	{"INSERT of 100 rows that refer to a secondary key", "INSERT INTO letter SELECT g, 'a' || g FROM $rows", 5, 4},
 	{"100 new rows ON CONFLICT", "INSERT INTO plain SELECT -g, 0 FROM $rows ON CONFLICT DO NOTHING", 3, 3},
 	{"100 skipped rows", "INSERT INTO plain SELECT g, 0 FROM $rows ON CONFLICT DO NOTHING", 1, 1},
@@ -76,14 +77,14 @@ var roundTripCases = []struct {
 		WHERE id BETWEEN #00 AND #99`, 3, 3},
 	{"LATERAL with the last row of an index", `SELECT * FROM product p, LATERAL (SELECT id FROM grandchild WHERE child = p.v ORDER BY id DESC LIMIT 1) g
 		WHERE p.id BETWEEN #00 AND #99`, 2, 2},
-	{"100 rows with an audit trigger", "INSERT INTO audited SELECT g, 0 FROM $rows", 206, 5},
+	{"100 rows with an audit trigger", "INSERT INTO audited SELECT g, 0 FROM $rows", 5, 5},
 	{"DELETE that cascades to 100 children, each with a child", "DELETE FROM parent WHERE id = #", 7, 7},
 	{"DELETE of 100 rows with SET NULL and NO ACTION", "DELETE FROM team WHERE id BETWEEN #00 AND #99", 6, 6},
 	{"a transaction of an ORM", `BEGIN; SELECT * FROM account WHERE id = #; INSERT INTO numbered (v) VALUES (#) RETURNING id;
-		INSERT INTO sale VALUES (-#, -#, #, #); UPDATE account SET v = v + 1 WHERE id = #; SELECT * FROM product WHERE id = #; COMMIT`, 9, 7},
+		INSERT INTO sale VALUES (-#, -#, #, #); UPDATE account SET v = v + 1 WHERE id = #; SELECT * FROM product WHERE id = #; COMMIT`, 8, 7},
 	{"REPEATABLE READ with one SELECT", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM account WHERE id = #; COMMIT", 3, 1},
 	{"a new query text within a transaction", "BEGIN; SELECT lower(email), abs(v) AS v# FROM account WHERE id = 1; COMMIT", 1, 1},
-	{"a query, and then a new query text", "BEGIN; SELECT * FROM product WHERE id = #; SELECT v AS v# FROM account WHERE id = 1; COMMIT", 3, 2},
+	{"a query, and then a new query text", "BEGIN; SELECT * FROM product WHERE id = #; SELECT v AS v# FROM account WHERE id = 1; COMMIT", 2, 2},
 	{"nextval", "SELECT nextval('single')", 1, 0},
 	{"nextval with CACHE", "SELECT nextval('cached')", 0, 0},
 	{"CREATE TABLE", "CREATE TABLE new# (id int PRIMARY KEY)", 13, 4},
@@ -135,5 +136,16 @@ func TestRoundTrips(t *testing.T) {
 				t.Logf("%s: %d round trips, the goal is %d", k.name, trips, k.goal)
 			}
 		}
+	})
+}
+
+// TestUserSchemaOfOtherNode checks that a session uses the schema "$user" as soon as another node has created it.
+func TestUserSchemaOfOtherNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		s, other := connect(t, c, 1), connect(t, c, 2)
+		require.Equal(t, [][]string{{"public"}}, exec(t, s, "SELECT current_schema()"))
+		exec(t, other, "CREATE SCHEMA AUTHORIZATION current_user")
+		require.Equal(t, exec(t, s, "SELECT current_user"), exec(t, s, "SELECT current_schema()"))
 	})
 }

@@ -132,25 +132,26 @@ func toChange(ctx context.Context, coll *catalog.Collection, oid types.OID) (*ca
 }
 
 // Nextval stores the next numbers of a sequence in out. It is not part of the transaction: no two calls return the same number,
-// and numbers are lost if the transaction rolls back.
-func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid types.OID, out []int64) error {
+// and numbers are lost if the transaction rolls back. r may be nil.
+func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid types.OID, out []int64, r *Reservation) error {
 	seq, err := toChange(ctx, coll, oid)
 	if err != nil {
 		return err
 	}
 	b := c.sequences.get(cacheKey{seq.ID, seq.Incarnation})
 	recent := b.demand.add(int64(len(out)), time.Now())
-	if seq.Cache > 1 {
+	size := seq.Cache
+	if size > 1 {
 		if err := b.acquire(ctx); err != nil {
 			return err
 		}
 		defer b.release()
 	} else {
-		b = &block{}
+		b, size = r.take(seq, len(out))
 	}
 	for i := range out {
 		if b.left == 0 {
-			if b.next, b.left, err = c.take(ctx, seq, max(seq.Cache, int64(len(out)-i)), recent); err != nil {
+			if b.next, b.left, err = c.take(ctx, seq, max(size, int64(len(out)-i)), recent); err != nil {
 				return err
 			}
 		}

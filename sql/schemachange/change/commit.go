@@ -37,11 +37,13 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) error 
 }
 
 // replaces reports whether other nodes might use outdated definitions until they have the changes: an earlier version of an
-// object, or another function or operator of the same name. New objects alone are no problem, because nodes look up unknown
-// names.
+// object, another function or operator of the same name, or a later schema of the path instead of "$user". Other new objects are no
+// problem, because nodes look up unknown names.
 func replaces(coll *catalog.Collection) (is bool) {
 	coll.EachChange(func(was, now catalog.Descriptor) bool {
-		switch now.(type) {
+		switch now := now.(type) {
+		case *catalog.Schema:
+			is = was != nil || !now.Temporary()
 		case *catalog.Function, *catalog.Operator, *catalog.OperatorGroup, *catalog.Cast, *catalog.EventTrigger, *catalog.Publication,
 			*catalog.PublicationMember:
 			is = true

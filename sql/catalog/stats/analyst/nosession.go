@@ -18,6 +18,7 @@ var errNoSession = sqlstate.New(sqlstate.InternalError, "a background execution 
 
 func (noSession) MaySelect(*catalog.Table, catalog.AttNum) bool             { return false }
 func (noSession) HidesRows(*catalog.Table) bool                             { return true }
+func (noSession) Firing(int, int)                                           {}
 func (noSession) SchemaName(catalog.ID) string                              { return "" }
 func (noSession) IndexColumn(*catalog.Table, *catalog.Index, int) string    { return "" }
 func (noSession) RowID(context.Context, *catalog.Table) (int64, error)      { return 0, errNoSession }

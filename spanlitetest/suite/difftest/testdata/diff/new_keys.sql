@@ -1,0 +1,80 @@
+-- An INSERT may check its unique keys after it has written them. Its errors and effects must not show this.
+create table parent (id int primary key);
+create table t (id int primary key, code int unique, parent int references parent, v int check (v >= 0));
+create index on t ((100 / (v + 1 - 8 * (v / 7))));
+insert into parent values (1);
+insert into t values (1, 1, 1, 0);
+insert into t values (1, 2, null, 0) returning id;
+insert into t values (2, 1, null, 0) returning id;
+insert into t values (1, 1, 9, 0);
+insert into t values (2, 1, 1, 0);
+insert into t values (2, 2, 9, 0);
+insert into t values (1, 2, 1, 7);
+insert into t values (1, 2, 1, 0) returning 1 / v;
+insert into t values (2, 1, 1, 0), (1, 3, 1, 0);
+insert into t values (2, 1, 1, 0), (3, 3, 1, -1);
+insert into t values (2, 2, 1, -1), (1, 3, 1, 0);
+insert into t values (2, 2, 9, 0), (1, 3, 1, 0);
+insert into t values (2, 1, 1, 0), (2, 3, 1, 0);
+insert into t values (2, 2, 1, 0), (3, 2, 1, 0), (1, 4, 1, 0);
+insert into t select g, 9000 - g, 1, 0 from generate_series(2, 9000) g;
+begin;
+savepoint s;
+insert into t values (1, 2, null, 0);
+rollback to s;
+delete from t;
+insert into t values (1, 1, 1, 1);
+insert into t values (2, 1, 1, 1);
+rollback;
+select * from t order by id;
+
+-- Rules make several statements of one.
+create table ruled (id int primary key);
+create rule also as on insert to ruled do also select 1 / (new.id - 1);
+insert into ruled values (2);
+insert into ruled values (2);
+
+-- The INSERT of a trigger may leave its check to the outer statement, and may reserve numbers. This setting forces both.
+set force_parallel_mode = on;
+create table log (id serial primary key, what int);
+create table watched (id int primary key);
+create function log() returns trigger language plpgsql as $$
+begin
+  if new.id % 100 < 30 then
+    insert into log (what) values (new.id);
+  end if;
+  if new.id = 605 then
+    raise exception 'later';
+  elsif new.id = 705 then
+    perform setval('log_id_seq', 500);
+  end if;
+  return null;
+end $$;
+create trigger log after insert on watched for each row execute function log();
+insert into watched select generate_series(1, 50);
+insert into watched select generate_series(101, 120);
+select count(*), max(id), currval('log_id_seq'), (select last_value from log_id_seq) from log;
+insert into watched select generate_series(601, 650);
+select nextval('log_id_seq');
+insert into watched select generate_series(701, 710);
+select id from log where what > 700 order by what;
+insert into watched values (1);
+select nextval('log_id_seq');
+select setval('log_id_seq', 45);
+insert into watched select generate_series(201, 220);
+select setval('log_id_seq', 48);
+insert into watched select generate_series(603, 620);
+select count(*) from watched;
+
+-- A handler gets the error of its own INSERT.
+create or replace function log() returns trigger language plpgsql as $$
+begin
+  insert into log (what) values (new.id);
+  return null;
+exception when unique_violation then
+  raise notice 'caught %', new.id;
+  return null;
+end $$;
+select setval('log_id_seq', 47);
+insert into watched select generate_series(301, 306);
+select id, what from log where what between 300 and 400 order by id;

@@ -1,0 +1,191 @@
+package exec
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// keyCheck says when an INSERT learns that a unique key of a new row exists. Each way reports the first such key, before the errors of
+// later rows.
+type keyCheck uint8
+
+const (
+	// checkFirst reads and locks the keys before it writes them. It is necessary if code with effects runs between the rows.
+	checkFirst keyCheck = iota
+	// checkByClaim writes the keys with txn.Txn.Claim. Their reads share the round trip of the foreign keys, or of the commit.
+	checkByClaim
+	// checkByIntent writes the keys with txn.Txn.Insert, which needs no reads. For many rows, the reads are half of the cost.
+	checkByIntent
+)
+
+// intentCheckRows is the number of rows after which a statement uses checkByIntent. Smaller statements can commit in one phase.
+const intentCheckRows = 16384
+
+// mayClaim reports whether an INSERT may use checkByClaim. The rows after a duplicate are then written before the statement fails, so they
+// must have no other effects. COPY names the line of a duplicate, so it cannot.
+func (r *run) mayClaim(n *plan.PInsert) bool {
+	ok := r.c.LateChecks && r.c.Load == nil && n.Conflict == nil && n.ViewChecks == nil && !r.writes.hide && !r.plan.CallsVolatile
+	if ok {
+		plan.EachPhysExpr(n, func(e expr.Expr) { ok = ok && r.effects(e) == 0 })
+	}
+	return ok
+}
+
+// maybeCheckByIntent is called before each chunk. The plan must have no other writes, because they could depend on a row that turns out
+// to be a duplicate.
+func (o *insertOp) maybeCheckByIntent() {
+	r, rows := o.r, o.affected
+	if r.c.Load != nil {
+		rows += r.c.Load.inserted
+	}
+	if r.c.LateChecks && rows >= intentCheckRows && o.n.Conflict == nil && !r.writes.hide && !r.plan.CallsMayWrite && !o.triggered() {
+		r.writes.keyCheck = checkByIntent
+		if r.c.Load != nil {
+			r.c.Load.lastInsert = o
+		}
+	}
+}
+
+// finishKeys is called after the last row of an execution, or with its error.
+func (o *insertOp) finishKeys(err error) error {
+	s := &o.r.writes
+	check := s.keyCheck
+	s.keyCheck = checkFirst // for the actions of foreign keys
+	switch {
+	case err != nil:
+		return s.firstError(o.explain(err))
+	case o.r.c.Load != nil:
+		o.r.c.Load.inserted += o.affected
+	case check == checkByIntent:
+		return o.verifyKeys()
+	}
+	return nil
+}
+
+func (o *insertOp) verifyKeys() error { return o.explain(o.r.txn().VerifyInserts(o.r.ctx)) }
+
+// verifyClaims checks the keys that the statement has claimed.
+func (s *writeSet) verifyClaims() error {
+	if !s.claimed {
+		return nil
+	}
+	return s.r.withWrites().VerifyClaims(s.r.ctx)
+}
+
+// firstError returns the error of a claimed key, because the key precedes whatever has caused err. Without one, it returns err.
+func (s *writeSet) firstError(err error) error {
+	if _, own := errors.AsType[*sqlstate.Error](err); !own || s.r.ctx.Err() != nil {
+		return err // the transaction may have ended
+	}
+	return cmp.Or(s.verifyClaims(), err)
+}
+
+// checkReferences runs the actions and checks of foreign keys.
+func (s *writeSet) checkReferences() error {
+	// The checks read the newest versions. At REPEATABLE READ, the keys must be compared with the snapshot.
+	if len(s.fk.checks) > 0 && s.r.c.Txn.Isolation() == kv.RepeatableRead {
+		if err := s.verifyClaims(); err != nil {
+			return err
+		}
+	}
+	return s.firstError(s.fk.run())
+}
+
+// finishClaims is called at the end of a statement. It verifies the claims, unless a caller will.
+func (s *writeSet) finishClaims() error {
+	c := s.r.c
+	if !s.claimed || c.Last && !c.Deferred.Pending() || c.firing && !c.Caught && mayLeaveClaims(s.r) {
+		return nil
+	}
+	return s.verifyClaims()
+}
+
+// mayLeaveClaims reports whether the INSERT of a trigger may leave its claims to the statement that fires the trigger. This saves a
+// round trip for each of that statement's rows. But further triggers run after a duplicate, and its error lacks their context. So the
+// table must be on another node, and each of its unique keys must have a generated value, such as that of a serial column.
+func mayLeaveClaims(r *run) bool {
+	n, ok := r.plan.Root.(*plan.PInsert)
+	if !ok || n.Parts != nil {
+		return false
+	}
+	values, ok := n.Input.(*plan.PValues)
+	if !ok || len(values.Rows) != 1 {
+		return false
+	}
+	generated := func(c catalog.IndexColumn) bool {
+		if c.Expr != nil {
+			return false
+		}
+		from := n.From[n.Table.MustOrdinal(c.Num)]
+		return from >= 0 && isVolatile(values.Rows[0][from])
+	}
+	for x := range n.Table.AllIndexes {
+		if x.Unique && !(x == &n.Table.Primary && n.Table.HasRowID()) && !slices.ContainsFunc(x.Columns, generated) {
+			return false
+		}
+	}
+	table := keys.TablePrefix(nil, uint32(n.Table.ID))
+	return r.c.ForceParallel || !r.c.Txn.Local(table, keys.PrefixEnd(table))
+}
+
+// explain converts a *txn.ExistsError to a unique violation. It returns other errors unchanged.
+func (o *insertOp) explain(err error) error {
+	e, ok := errors.AsType[*txn.ExistsError](err)
+	if !ok {
+		return err
+	}
+	w := o.w
+	if o.parts != nil {
+		w = o.parts[tableOf(e.Key)].w
+	}
+	return w.Duplicate(o.r.ctx, e.Key, e.Value)
+}
+
+// Duplicate implements txn.Claimant. It returns the unique violation for an entry of a row that the statement has written.
+func (w *writer) Duplicate(ctx context.Context, entry, value []byte) (err error) {
+	var x *catalog.Index
+	for index := range w.t.AllIndexes {
+		if w.t.IndexSpan(index).Contains(entry) {
+			x = index
+		}
+	}
+	if x == nil {
+		return internalError("key %x exists, but is in no index of %q", entry, w.t.Name)
+	}
+	key := entry
+	if x != &w.t.Primary && value != nil {
+		if key, err = w.codec.RowKeyOfEntry(nil, x, entry, value); err != nil {
+			return err
+		}
+		if value, _, err = w.r.withWrites().Get(ctx, key, txn.Locking{}); err != nil {
+			return err
+		}
+	}
+	if value == nil { // the check of a domain has deleted the row
+		return w.tableError(sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", x.Name), "", x.Name)
+	}
+	row := make(types.Row, len(w.t.Columns))
+	if err := w.codec.DecodeRow(row, key, value); err != nil {
+		return err
+	}
+	ks, err := w.uniqueKeys(nil, 0, row, nil)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(ks, func(k uniqueKey) bool { return bytes.Equal(k.key, entry) }) {
+		x = &w.t.Primary // a later row with the same primary key has replaced the row
+	}
+	return w.duplicate(x, row)
+}
