@@ -187,7 +187,7 @@ type Hints struct {
 	// queue behind waiting requests, and an OpGet with IfAbsent does not wait for it. An OpRefresh with NoWrite adds nothing to
 	// the timestamp cache.
 	NoWrite bool
-	// Blind says that the key of an OpPut has no value, or that the key of an OpDelete has one. A one-phase commit then need not read the
+	// Blind says that the key of an OpPut has no value, or that the key of an OpDelete has one. The leaseholder then need not read the
 	// key. If Blind is wrong, only the statistics of the range are.
 	Blind bool
 }

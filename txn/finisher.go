@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -302,10 +303,30 @@ func (db *DB) concludeAll(ctx context.Context, cleanups []*cleanup) error {
 	for _, c := range cleanups {
 		ops = appendResolve(ops, c)
 	}
-	if err := db.resolveOps(ctx, ops, resolveBatchKeys); err != nil {
+	once, repeated := divideRepeated(ops)
+	if err := cmp.Or(db.resolveOps(ctx, once, resolveBatchKeys), db.resolveOps(ctx, repeated, resolveBatchKeys)); err != nil {
 		return err
 	}
 	return db.decideAll(ctx, cleanups, &kv.EndTxn{Commit: true})
+}
+
+// divideRepeated sorts ops by key, and separates those whose key is that of the previous one. A leaseholder evaluates ascending keys
+// several times as fast, because no operation has to see the writes of another.
+func divideRepeated(ops []kv.Op) (once, repeated []kv.Op) {
+	order := make([]*kv.Op, len(ops))
+	for i := range ops {
+		order[i] = &ops[i]
+	}
+	slices.SortFunc(order, func(a, b *kv.Op) int { return bytes.Compare(a.Key, b.Key) })
+	once = make([]kv.Op, 0, len(ops))
+	for i, o := range order {
+		if i > 0 && bytes.Equal(order[i-1].Key, o.Key) {
+			repeated = append(repeated, *o)
+		} else {
+			once = append(once, *o)
+		}
+	}
+	return once, repeated
 }
 
 // decideAll changes STAGING records to COMMITTED. If end is not nil, it removes the COMMITTED records instead.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -233,6 +234,9 @@ func (s *Sender) cut(ctx context.Context, b *kv.Batch) ([]*part, []leftover, err
 				o.Filter = o.Filter.Clone()
 			}
 		}
+		if len(p.batch.Ops) == cap(p.batch.Ops) { // an Op is large, so make room for all that follow in this range
+			p.batch.Ops = slices.Grow(p.batch.Ops, 1+runWithin(e.desc, b.Ops[i+1:]))
+		}
 		p.batch.Ops = append(p.batch.Ops, o)
 		p.from = append(p.from, i)
 	}
@@ -285,6 +289,14 @@ func (s *Sender) cut(ctx context.Context, b *kv.Batch) ([]*part, []leftover, err
 		}
 	}
 	return parts, later, nil
+}
+
+// runWithin returns the number of first operations that are in a range.
+func runWithin(d *kv.RangeDescriptor, ops []kv.Op) (n int) {
+	for n < len(ops) && within(d, ops[n].Key, ops[n].EndKey) {
+		n++
+	}
+	return n
 }
 
 // OutsideError means that an operation has a key that no range can have, such as the empty key. This is a mistake of the caller.

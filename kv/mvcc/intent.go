@@ -234,6 +234,9 @@ type IntentRequest struct {
 	// has found this out, and the transaction's lock has prevented changes since.
 	Bare   bool
 	Newest Newest
+	// Blind says that Newest stands for the result of Cursor.Newest, unless the key has an intent. Its TS need only be an upper bound
+	// together with MinTS.
+	Blind bool
 	// IfAbsent makes WriteIntent fail with ErrExists if the key has a value. It excludes Bare.
 	IfAbsent bool
 }
@@ -259,7 +262,10 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 		if old, oldLen, err = c.intent(req.Key); err != nil {
 			return 0, err
 		}
-		if newest, err = c.Newest(req.Key); err != nil {
+		if !req.Blind || old != nil {
+			newest, err = c.Newest(req.Key)
+		}
+		if err != nil {
 			return 0, err
 		}
 	}

@@ -28,8 +28,8 @@ const (
 // keys skip the look-ups. This helps large transactions: most spans have no intents yet, and where the transaction inserts rows,
 // often no data at all. The caller has latches on the keys that it is going to read, so the result stays valid.
 func (c *Cursor) Survey(n int, key func(i int) keys.Key) error {
-	if n < SurveyMin {
-		return nil
+	if n < SurveyMin || n < iterateMin && c.cached != nil && c.cached.CacheCovers(key(0)) {
+		return nil // look-ups in the row cache cost less
 	}
 	if err := c.open(); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -22,6 +23,8 @@ type BulkWrite struct {
 	span      keys.Span // of the keys in the table
 	path      string
 	deletions []deletion
+	// newest is the greatest timestamp in the table.
+	newest hlc.Timestamp
 }
 
 // NewBulkWrite writes a batch, whose bytes are repr, to a temporary file at path. It does not change the engine. The caller must
@@ -43,8 +46,8 @@ func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 		return nil
 	}
 	defer e.stalls.wait()()
-	w := &BulkWrite{e, repr, span, path, deletions}
-	if err := e.writeTable(repr, path); err != nil {
+	w := &BulkWrite{e: e, repr: repr, span: span, path: path, deletions: deletions}
+	if err := w.writeTable(); err != nil {
 		e.opts.Logger.Errorf("storage: write bulk table: %v", err)
 		w.Discard()
 		return nil
@@ -68,6 +71,9 @@ func (w *BulkWrite) Ingest(rest *Batch) bool {
 		return false
 	}
 	e.dropRows(w.span)
+	if e.recent != nil {
+		raise(&e.recent.floor, w.newest)
+	}
 	if alone {
 		e.cacheIngested(w.repr)
 	}
@@ -89,23 +95,24 @@ func (w *BulkWrite) Discard() {
 	}
 }
 
-// writeTable writes the keys that a batch sets to a sorted table.
-func (e *Engine) writeTable(repr []byte, path string) error {
-	w, err := e.NewTableWriter(e.fs, path)
+// writeTable writes the keys that the batch sets to a sorted table, and sets w.newest.
+func (w *BulkWrite) writeTable() error {
+	table, err := w.e.NewTableWriter(w.e.fs, w.path)
 	if err != nil {
 		return err
 	}
-	for r := batchrepr.Read(repr); err == nil; {
+	for r := batchrepr.Read(w.repr); err == nil; {
 		kind, ek, value, ok, readErr := r.Next()
 		if !ok {
 			err = readErr
 			break
 		}
 		if kind == pebble.InternalKeyKindSet {
-			err = w.Set(ek, value)
+			_, ts, _, _ := DecodeKey(ek)
+			w.newest, err = max(w.newest, ts), table.Set(ek, value)
 		}
 	}
-	return errors.Join(err, w.Close())
+	return errors.Join(err, table.Close())
 }
 
 // deletion clears the engine keys in [start, end), or only start if end is nil.

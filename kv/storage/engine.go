@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"io/fs"
 	"log/slog"
@@ -42,8 +43,9 @@ type Engine struct {
 	// it is set before a batch with a range tombstone is committed, and never reset while the engine is open.
 	rangeKeys atomic.Bool
 
-	// rows is nil with Options.NoRowCache.
+	// rows and recent are nil with Options.NoRowCache.
 	rows   *rowcache.Cache
+	recent *recentVersions
 	dead   deadSpans
 	stalls stalls
 
@@ -64,7 +66,7 @@ func Open(o Options) (*Engine, error) {
 	e := &Engine{dir: o.Dir, bulkBytes: o.BulkBytes, abandoned: make(chan struct{})}
 	e.opts = e.pebbleOptions(&o)
 	if !o.NoRowCache {
-		e.rows = newRowCache(e.cache, o.CacheBytes)
+		e.rows, e.recent = newRowCache(e.cache, o.CacheBytes), &recentVersions{seed: maphash.MakeSeed()}
 	}
 	db, err := pebble.Open(o.Dir, e.opts)
 	if err != nil {
@@ -183,8 +185,8 @@ func (e *Engine) pebbleOptions(o *Options) *pebble.Options {
 		// Commits wait when this number of memtables exists.
 		MemTableStopWritesThreshold: 4,
 		// A point read that misses the row cache costs more with each sublevel of level 0, and each compaction rewrites the level
-		// below. This threshold compacts two sublevels together. L0StopWritesThreshold is low, because kv/store reduces the load long before it is reached
-		// (Metrics().L0Sublevels).
+		// below. This threshold compacts two sublevels together. L0StopWritesThreshold is low, because kv/store reduces the load long
+		// before it is reached (Metrics().L0Sublevels).
 		L0CompactionThreshold:     4,
 		L0CompactionFileThreshold: 500,
 		L0StopWritesThreshold:     24,

@@ -141,26 +141,30 @@ func readEntries(it *pebble.Iterator, start keys.Key, f *rowcache.Fill, pages in
 // userKey returns an engine key without its sentinel and version.
 func userKey(ek []byte) keys.Key { return ek[:split(ek)-1] }
 
-// intentsCachedMax is the number of intents from which a batch removes their pages instead of updating them. Such intents belong to a
-// large transaction, and are usually read only once, by their resolution.
+// intentsCachedMax is the number of ascending intents from which a batch removes their pages instead of updating them. Such intents
+// belong to a large transaction, and are usually read only once, by their resolution. A batch can also have the intents of many small
+// transactions, whose keys start low again for each.
 const intentsCachedMax = 1000
 
-// updateRowCache passes the writes of a committed batch to the row cache.
+// updateRowCache passes the writes of a committed batch to the row cache and to VersionBound.
 func (e *Engine) updateRowCache(repr []byte) {
 	var dropped keys.Span
-	intents := 0
+	var lastIntent keys.Key
+	ascending := 0
 	for r := batchrepr.Read(repr); e.rows != nil; {
 		kind, ek, value, ok, _ := r.Next()
 		if !ok {
 			return
 		}
-		key, ts, _, _ := DecodeKey(ek)
+		key, ts, versioned, _ := DecodeKey(ek)
 		if dropped.Contains(key) && (kind == pebble.InternalKeyKindSet || kind == pebble.InternalKeyKindDelete) {
 			continue // later fills find the whole batch in the engine
 		}
 		if kind == pebble.InternalKeyKindSet && keys.Intents.Contains(key) {
-			intents++
-			if intents >= intentsCachedMax {
+			if ascending++; bytes.Compare(key, lastIntent) < 0 {
+				ascending = 1
+			}
+			if lastIntent = key; ascending >= intentsCachedMax {
 				if index, ok := keys.IndexOf(key); ok {
 					dropped = index
 					e.rows.Drop(index)
@@ -170,18 +174,33 @@ func (e *Engine) updateRowCache(repr []byte) {
 		}
 		switch kind {
 		case pebble.InternalKeyKindSet:
+			if versioned {
+				raise(e.recent.slot(key), ts)
+			}
 			if !invariant.Mutated(invariant.StaleRows) || ts%17 != 1 {
 				e.rows.Put(rowcache.Entry{Key: key, Value: value, TS: ts})
 			}
 		case pebble.InternalKeyKindDelete:
 			e.rows.Remove(key, ts)
 		case pebble.InternalKeyKindRangeKeySet, pebble.InternalKeyKindRangeKeyUnset:
-			value, _, _ = takeString(value)
+			end, rest, _ := takeString(value)
+			suffix, _, _ := takeString(rest) // PutRangeTombstone writes one suffix
+			ts, _ = DecodeSuffix(suffix)
+			raise(&e.recent.floor, ts)
+			value = end
 			fallthrough
 		default:
 			e.rows.Drop(keys.Span{Start: key, End: userKey(value)})
 		}
 	}
+}
+
+// CacheCovers reports whether the row cache has the page of a key. It reads nothing from the engine.
+func (e *Engine) CacheCovers(key keys.Key) (known bool) {
+	if e.rows != nil {
+		_, known = e.rows.Get(key)
+	}
+	return known
 }
 
 // cacheIngested puts the rows of an ingested batch into the row cache, as long as this has room to spare. A load is usually followed

@@ -31,12 +31,14 @@ func (e *evaluation) putIntent(i int, o *kv.Op) error {
 			return err
 		}
 	}
-	ts, err := mvcc.WriteIntent(e.c, e.write(), &mvcc.IntentRequest{
-		Key: o.Key, Value: o.Value, Deleted: o.Kind == kv.OpDelete, Seq: o.Seq, Txn: t,
-		MinTS: e.aboveReads(o.Key, t.WriteTS),
-		Bare:  lock.Bare && !o.IfAbsent, Newest: newestUnder(lock),
-		IfAbsent: o.IfAbsent,
-	}, &e.req.Stats)
+	req := mvcc.IntentRequest{
+		Key: o.Key, Value: o.Value, Deleted: o.Kind == kv.OpDelete, Seq: o.Seq, Txn: t, MinTS: e.aboveReads(o.Key, t.WriteTS),
+		Bare: lock.Bare && !o.IfAbsent, Newest: newestUnder(lock), IfAbsent: o.IfAbsent,
+	}
+	if !req.Bare {
+		req.Newest, req.Blind = e.blind(o)
+	}
+	ts, err := mvcc.WriteIntent(e.c, e.write(), &req, &e.req.Stats)
 	o.Exists = err == mvcc.ErrExists
 	if o.Exists {
 		o.TS = ts

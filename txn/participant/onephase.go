@@ -43,13 +43,13 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 
 	// Pass 1: verify the locks, and find the newest version of each key.
 	commit := max(t.ReadTS, t.WriteTS)
-	newest, blindBelow := e.st.newest[:0], e.blindBelow(end)
+	newest := e.st.newest[:0]
 	for i := range e.b.Ops[:last] {
 		o := &e.b.Ops[i]
 		if o.Kind != kv.OpPut && o.Kind != kv.OpDelete {
 			return errOnePhaseOps
 		}
-		n, err := e.overwritten(i, end, blindBelow)
+		n, err := e.overwritten(i, end)
 		if err != nil {
 			return err
 		}
@@ -100,20 +100,8 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 	return nil
 }
 
-// blindBelow returns a timestamp at or above all versions of the written keys, so that a write with Op.Blind need not look for its own.
-// The clock is such a timestamp: each write moves it (covered), and a lease starts above the writes of earlier ones (I7).
-//
-// The commit must then move above the clock. So blindBelow returns zero if that would require a verification of reads. REPEATABLE READ
-// must compare each key with its snapshot.
-func (e *evaluation) blindBelow(end *kv.EndTxn) hlc.Timestamp {
-	if level := e.b.Txn.Isolation; level == kv.ReadCommitted || level == kv.Serializable && end.ReadsComplete && len(end.Reads) == 0 {
-		return e.p.r.Clock().Peek()
-	}
-	return 0
-}
-
 // overwritten returns the version that operation i of a one-phase commit replaces, or an error if it must not.
-func (e *evaluation) overwritten(i int, end *kv.EndTxn, blindBelow hlc.Timestamp) (n mvcc.Newest, err error) {
+func (e *evaluation) overwritten(i int, end *kv.EndTxn) (n mvcc.Newest, err error) {
 	t, o := e.b.Txn, &e.b.Ops[i]
 	if s := &e.st.locks[i]; s.Held && s.ReadKnown && !o.IfAbsent {
 		return newestUnder(s), nil
@@ -121,12 +109,8 @@ func (e *evaluation) overwritten(i int, end *kv.EndTxn, blindBelow hlc.Timestamp
 	if err := e.checkIntent(o.Key); err != nil {
 		return n, e.overIntent(err)
 	}
-	if o.Blind && !o.IfAbsent && blindBelow != 0 {
-		if invariant.Expensive {
-			n, _ = e.c.Newest(o.Key)
-			invariant.Check(n.TS <= blindBelow, "a version at %s is ahead of the clock at %s", n.TS, blindBelow)
-		}
-		return mvcc.Newest{TS: blindBelow, HasVersions: o.Kind == kv.OpDelete}, nil
+	if n, ok := e.blind(o); ok {
+		return n, nil
 	}
 	switch n, err = e.c.Newest(o.Key); {
 	case err != nil:
@@ -136,6 +120,27 @@ func (e *evaluation) overwritten(i int, end *kv.EndTxn, blindBelow hlc.Timestamp
 		err = e.tooOld(o.Key, n.TS)
 	}
 	return n, err
+}
+
+// blind returns a substitute for the newest version of a key that is written with Op.Blind. It returns false if the key must be read.
+//
+// A write only has to be above the versions of its key. Engine.VersionBound covers those that were written under this lease. All others
+// are below the start of the lease or a merge, and so below the floor of the timestamp cache, which moves the write (aboveReads).
+// REPEATABLE READ must also compare the version with its snapshot.
+func (e *evaluation) blind(o *kv.Op) (n mvcc.Newest, ok bool) {
+	t := e.b.Txn
+	if !o.Blind || o.IfAbsent || e.indexed || t.Isolation == kv.RepeatableRead {
+		return n, false
+	}
+	n = mvcc.Newest{TS: e.p.r.Engine().VersionBound(o.Key), HasVersions: o.Kind == kv.OpDelete}
+	if n.TS >= t.WriteTS {
+		return n, false // the bound probably belongs to another key, and is no reason to move the commit
+	}
+	if invariant.Expensive && !invariant.Mutated(invariant.SkipTimestampCache) && !invariant.Mutated(invariant.ForgetReads) {
+		stored, _ := e.c.Newest(o.Key)
+		invariant.Check(stored.TS < e.aboveReads(o.Key, t.WriteTS), "a blind write at %s is not above the version at %s", t.WriteTS, stored.TS)
+	}
+	return n, true
 }
 
 // newestUnder returns the version that was read under a lock. No other transaction has written the key since.
