@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 	"unsafe"
 )
 
@@ -24,9 +25,13 @@ type socket struct {
 	*net.TCPConn
 	raw           syscall.RawConn
 	reads, writes transfer
-	// turns is nil unless the socket yields to others after each answer. answered is set from a write until the next attempt to read.
-	turns    *turns
-	answered atomic.Bool
+	// turns is nil unless the socket yields to others after a turn.
+	turns *turns
+	// received is the time from opened until the last read. worked is the time from reads until their answers, in this turn.
+	opened           time.Time
+	received, worked atomic.Int64
+	// turnOver is set from the end of a turn until the next attempt to read.
+	turnOver atomic.Bool
 }
 
 // transfer is one direction of a socket. The mutex is held for a whole Read or Write.
@@ -42,18 +47,24 @@ type transfer struct {
 // rawBytesMax is the maximum size of a hidden system call. The garbage collector cannot stop a goroutine during such a call.
 const rawBytesMax = 64 << 10
 
+// turnLength is the work after which a connection yields. Several short statements fit into a turn, because a yield after each of them
+// would cost a tenth of their time. A stream that gets no answers, such as the data of COPY, never yields.
+const turnLength = 120 * time.Microsecond
+
 // newSocket wraps c. turns is for connections with one goroutine that answers each request, and nil for others.
 func newSocket(c *net.TCPConn, turns *turns) tcpConn {
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return c
 	}
-	s := &socket{TCPConn: c, raw: raw, turns: turns}
+	s := &socket{TCPConn: c, raw: raw, turns: turns, opened: time.Now()}
 	s.reads.try = func(fd uintptr) bool {
 		ready := s.reads.call(syscall.SYS_READ, fd)
-		// A stream that gets no answers, such as the data of COPY, never yields. A socket that is not ready waits anyway.
-		if s.answered.Swap(false) && ready {
+		if s.turnOver.Swap(false) && ready { // a socket that is not ready waits anyway
 			yieldToNetwork()
+		}
+		if s.turns != nil && ready {
+			s.received.Store(int64(time.Since(s.opened)))
 		}
 		return ready
 	}
@@ -113,8 +124,9 @@ func (s *socket) Read(b []byte) (int, error) {
 // Write implements net.Conn.
 func (s *socket) Write(b []byte) (int, error) {
 	n, err := s.run("write", &s.writes, b, s.raw.Write)
-	if s.turns != nil {
-		s.answered.Store(true)
+	if s.turns != nil && s.worked.Add(int64(time.Since(s.opened))-s.received.Load()) >= int64(turnLength) {
+		s.worked.Store(0)
+		s.turnOver.Store(true)
 		s.turns.yield(yieldCore)
 	}
 	return n, err

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// turns decides whether the thread of a connection gives up its core after an answer. It is safe for concurrent use, and the zero
+// turns decides whether the thread of a connection gives up its core after a turn. It is safe for concurrent use, and the zero
 // value is ready.
 //
 // The threads of a busy node never sleep. If there are more threads than cores, the kernel interrupts them in the middle of
