@@ -398,7 +398,7 @@ func (all *preparedStatements) planFor(ps *preparedStatement, st ast.Statement, 
 	if len(params) == 0 || ps == nil || ps.shared || ps.exemptTable != 0 {
 		return c, nil
 	}
-	return all.planner.ChoosePlan(c, func() (*query.Plan, error) {
+	return all.planner.ChoosePlan(c, params, func() (*query.Plan, error) {
 		ps.custom++
 		return all.planner.CustomPlan(st, c, params)
 	})

@@ -42,6 +42,9 @@ const Journal Feature = 5
 // ReturnedNumbers is kv.OpIncrement with Expected, which gives unused numbers back to a sequence.
 const ReturnedNumbers Feature = 5
 
+// CollatedIndexes are indexes whose entries have the order of a collation (catalog.IndexColumn.Collated).
+const CollatedIndexes Feature = 5
+
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe
 // for concurrent use.
 type Gate struct{ version atomic.Uint32 }

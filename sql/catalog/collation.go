@@ -93,6 +93,11 @@ func (o *TextOrder) Key(d types.Datum) types.Datum {
 	return types.NewBytes(collate.AppendKey(nil, o.Locale, string(text)))
 }
 
+// Text returns the text from which Key has computed a key. The order must be a deterministic one of ICU.
+func (o *TextOrder) Text(key types.Datum) types.Datum {
+	return types.NewBytes(collate.Text(key.Bytes()))
+}
+
 // collationsText has the locales of ICU 72 for which PostgreSQL's initdb creates collations, in the order of their OIDs.
 // sql/catalog/system/gen writes it.
 //

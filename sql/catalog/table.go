@@ -152,6 +152,10 @@ func TypeStorage(t *types.T) byte {
 	return 'x'
 }
 
+// Collated reports whether an index orders the texts of this column by a deterministic collation. Only equal texts have equal keys,
+// so the index finds values like any other. But it serves only the ranges and the order of this collation.
+func (c *IndexColumn) Collated() bool { return c.Order.ICU && c.Expr == nil }
+
 // Source returns the type of the column or expression of an index or partition key of t, with its collation.
 func (c *IndexColumn) Source(t *Table) *types.T {
 	if col := t.Column(c.Num); c.Num != 0 && col != nil {
@@ -377,7 +381,8 @@ type IndexColumn struct {
 	Exclude string `d:"9"`
 	// StatTarget is as in Column.
 	StatTarget int32 `d:"13"`
-	// Order is set if the key does not compare texts by their bytes. Earlier releases did not set it for indexes.
+	// Order is set if the key does not compare texts by their bytes. Earlier releases did not set it for indexes. The primary
+	// index always compares bytes.
 	Order TextOrder `d:"20"`
 	// Tree says that the column's ranges are stored in an interval tree (see Index.Trees), and not in their own order.
 	Tree bool `d:"65"`

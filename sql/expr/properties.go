@@ -29,6 +29,8 @@ type Properties struct {
 	// Ranks says that the function ranks a tsvector by the tsquery that follows it. It reads only the lexemes of this query, unless a
 	// further argument asks for the length of the document.
 	Ranks bool
+	// TestsPrefix says that the function reports whether its first argument, a text, begins with the second one.
+	TestsPrefix bool
 	// SamplesBlocks says that the function implements TABLESAMPLE SYSTEM. Its arguments are an integer key, a percentage and maybe a
 	// seed. It has one result for each block of SampleBlock keys.
 	SamplesBlocks bool

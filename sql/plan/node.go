@@ -98,7 +98,8 @@ type Relation struct {
 	Cols []ColID
 	// IndexPredicates are the predicates of partial indexes by Index.ID.
 	IndexPredicates map[uint32]expr.Expr
-	// IndexExprs are the indexed expressions by Index.ID and position in the index. The element for a plain column is nil.
+	// IndexExprs are the indexed expressions by Index.ID and position in the index. The element for a plain column is nil,
+	// or the expression for its collation key if the column is collated.
 	IndexExprs map[uint32][]expr.Expr
 	// Partitions are the partitions of a partitioned table. PartitionKeys is its partition key over Cols. With ONLY there are no
 	// partitions, and the table has no rows.

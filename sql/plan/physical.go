@@ -56,10 +56,7 @@ type Physical struct {
 	Failure error
 	// Nodes is the number of nodes, and the upper bound of PhysBase.ID. Subqueries is the number of subqueries in expressions.
 	Nodes, Subqueries int
-	// Guessed says that the number of rows depends on the values of parameters, so that another plan may be better for some values.
-	Guessed bool
-	// NeedsParams says that only a plan for the values of the parameters is correct. It implies Guessed.
-	NeedsParams bool
+	ParamSensitivity
 	// Ruled says that rules have replaced the statement by Steps. They run one after the other instead of Root. Steps may be
 	// empty.
 	Ruled bool
@@ -69,6 +66,16 @@ type Physical struct {
 
 	// Spare is the only part of a plan that changes. It is nil if the operators are never reused.
 	Spare *SpareOperators
+}
+
+// ParamSensitivity says how a plan depends on the values of its parameters.
+type ParamSensitivity struct {
+	// Guessed says that the number of rows depends on the values of parameters, so that another plan may be better for some values.
+	Guessed bool
+	// OutlierTests report whether values of the parameters select far more rows than the plan assumes. They are safe for concurrent use.
+	OutlierTests []func(params []types.Datum) bool
+	// NeedsParams says that only a plan for the values of the parameters is correct. It implies Guessed.
+	NeedsParams bool
 }
 
 // SpareOperators has the operators of finished executions.

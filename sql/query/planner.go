@@ -145,8 +145,8 @@ const (
 )
 
 // ChoosePlan returns the generic plan c, unless plans for particular parameters are cheaper on average. The function custom makes
-// such a plan. The method is that of PostgreSQL (plancache.c).
-func (pl *Planner) ChoosePlan(c *Plan, custom func() (*Plan, error)) (*Plan, error) {
+// such a plan. The method is that of PostgreSQL (plancache.c). In addition, outliers among the parameters always get their own plan.
+func (pl *Planner) ChoosePlan(c *Plan, params []types.Datum, custom func() (*Plan, error)) (*Plan, error) {
 	if c.Plan.Ruled {
 		return c, nil
 	}
@@ -155,6 +155,8 @@ func (pl *Planner) ChoosePlan(c *Plan, custom func() (*Plan, error)) (*Plan, err
 	case pl.state.Vars.PlanCacheMode == "force_custom_plan" || c.Plan.NeedsParams || c.private && c.Plan.ReadsPast():
 	case pl.state.Vars.PlanCacheMode == "force_generic_plan" || !c.Plan.Guessed:
 		return c, nil
+	case slices.ContainsFunc(c.Plan.OutlierTests, func(isOutlier func([]types.Datum) bool) bool { return isOutlier(params) }):
+		return custom()
 	case tried >= triedPlans:
 		average := float64(c.customCost.Load()) / 1000 / float64(tried)
 		if c.Plan.Root.Phys().Total <= average+planningCost*float64(len(c.Plan.Tables)+1) {

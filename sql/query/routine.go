@@ -39,8 +39,8 @@ func (h RoutinePlanner) Plan(pc *bind.Context, st ast.Statement) (routine.Plan, 
 func (h RoutinePlanner) Fresh(p routine.Plan) bool { return h.planner.Fresh(p.(*Plan)) }
 
 // Choose implements routine.Planner.
-func (h RoutinePlanner) Choose(p routine.Plan, custom func() (routine.Plan, error)) (routine.Plan, error) {
-	return h.planner.ChoosePlan(p.(*Plan), func() (*Plan, error) {
+func (h RoutinePlanner) Choose(p routine.Plan, values []types.Datum, custom func() (routine.Plan, error)) (routine.Plan, error) {
+	return h.planner.ChoosePlan(p.(*Plan), values, func() (*Plan, error) {
 		p, err := custom()
 		if err != nil {
 			return nil, err

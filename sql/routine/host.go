@@ -62,9 +62,9 @@ type Planner interface {
 	PlanContext() *bind.Context
 	Plan(pc *bind.Context, st ast.Statement) (Plan, error)
 	Fresh(p Plan) bool
-	// Choose returns p, or the result of custom. p is valid for all values of the variables, and custom makes a plan for the present
+	// Choose returns p, or the result of custom. p is valid for all values of the variables, and custom makes a plan for the given
 	// ones.
-	Choose(p Plan, custom func() (Plan, error)) (Plan, error)
+	Choose(p Plan, values []types.Datum, custom func() (Plan, error)) (Plan, error)
 	// PlanKey identifies the settings that plans depend on.
 	PlanKey() string
 

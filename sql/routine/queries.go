@@ -122,7 +122,7 @@ func (x *interpreter) choose(q *plpgsql.SQL, p Plan, values []types.Datum, curso
 	if !p.Physical().Guessed && !p.Physical().ReadsPast() {
 		return p, nil
 	}
-	return x.host.Choose(p, func() (Plan, error) {
+	return x.host.Choose(p, values, func() (Plan, error) {
 		pc := x.host.PlanContext()
 		pc.ParamTypes, pc.Routine, pc.Cursor, pc.ImplicitCasts = slices.Clone(x.plans[q.Slot].types), x.scope(), cursor, true
 		for _, v := range values {

@@ -2,6 +2,7 @@ package logictest
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,7 +21,16 @@ func TestRowsRead(t *testing.T) {
 		insert into sale select i, 1 + i * 7 % 1000, 1 + i * 13 % 1000, i, i % 4, 'n' || i from generate_series(1, 4000) i;
 		create view party as select id, customer from sale union all select id, id from customer;
 		create table own (id int primary key);
-		analyze`))
+		create table visit (id int primary key, tenant int, at int, page varchar(20), title text collate "en-x-icu");
+		create index on visit (tenant); create index on visit (at); create index on visit (page); create index on visit (title);
+		insert into visit select i, case when i % 3 = 0 then 0 else i % 500 end, i, 'p' || i, md5(i::text) from generate_series(1, 9000) i;
+		create table tag (tag int, sale int, primary key (tag, sale));
+		insert into tag select case when i % 2 = 0 then 0 else i end, i from generate_series(1, 4000) i;
+		analyze;
+		prepare latest as select * from visit where tenant = $1 order by at desc limit 10;
+		prepare period as select * from visit where at between $1 and $2 order by id limit 10;
+		prepare tagged as select s.* from tag t join sale s on s.id = t.sale where tag = $1 order by t.sale limit 10;`+
+		strings.Repeat("execute latest (7); execute period (1, 5);", 8)))
 	rowsRead := func() int {
 		results, err := conn.Exec(ctx, "select sum(seq_tup_read + coalesce(idx_tup_fetch, 0)) from pg_stat_user_tables").ReadAll()
 		require.NoError(t, err)
@@ -55,6 +65,13 @@ func TestRowsRead(t *testing.T) {
 		{6000, "select count(*) from customer c where done or exists (select from sale s join customer p on p.id = s.payer where s.note = c.email)"},
 		{11, "select id from customer where email ~ '^u12'"},
 		{10, "select count(*) from sale s left join customer c on c.id = s.customer where s.id <= 10"},
+		{100, "execute latest (0)"},
+		{100, "execute period (1, 8000)"},
+		{100, "begin; set local plan_cache_mode = force_generic_plan; execute tagged (0); commit"},
+		{1, "select max(page) from visit"},
+		{11, "select id from visit where starts_with(page, 'p123')"},
+		{10, "select id from visit order by title limit 10"},
+		{10, "select id from visit where title > 'b' order by title limit 10"},
 		{100, "do $$ begin for i in 1..100 loop insert into own select coalesce(max(id), 0) + 1 from own; end loop; end $$"},
 	} {
 		before := rowsRead()

@@ -56,12 +56,17 @@ type keyColumn struct {
 	// ord is the ordinal of the column, or -1 for an expression.
 	ord        int
 	nullsFirst bool
+	// order is the collation of keyCollated.
+	order *catalog.TextOrder
 }
 
 // append appends the column with the value d to a key.
 func (k *keyColumn) append(dst []byte, d types.Datum) ([]byte, error) {
 	if k.kind == keyTree && !d.IsNull() {
 		return appendTreeKey(dst, k.t, d)
+	}
+	if k.kind == keyCollated {
+		d = k.order.Key(d)
 	}
 	return AppendKey(dst, k.t, d, k.desc, k.nullsFirst)
 }
@@ -125,6 +130,8 @@ func (c *Codec) layout(x *catalog.Index) *indexLayout {
 		k.kind = kindOf(k.t)
 		if col.Tree {
 			k.kind = keyTree
+		} else if col.Collated() {
+			k.kind, k.order = keyCollated, &col.Order
 		}
 		l.cols = append(l.cols, k)
 		if x != &t.Primary && k.ord >= 0 && !k.kind.exact() {

@@ -72,6 +72,10 @@ func (k *keyColumn) decodeEqual(b []byte) (d types.Datum, n int, ok bool) {
 		d, _, err = decodeKey(b, k.t, k.kind, k.desc)
 	case k.kind == keyBpchar || k.kind == keyCitext:
 		d, _, err = decodeKey(b, k.t, keyBytes, k.desc)
+	case k.kind == keyCollated:
+		if d, _, err = decodeKey(b, k.t, keyBytes, k.desc); err == nil {
+			d = k.order.Text(d)
+		}
 	case k.kind == keyFloat:
 		d = decodeFloatKey(k.t, v)
 	case k.kind == keyNumeric:

@@ -46,7 +46,8 @@ const (
 	keyRange
 	keyMultirange
 	keyJSONB
-	keyTree // a range or multirange in an interval tree
+	keyTree     // a range or multirange in an interval tree
+	keyCollated // a text in the order of a collation
 	keyNone
 )
 
@@ -397,7 +398,7 @@ func skipValue(b []byte, t *types.T, kind keyKind, desc bool) (int, error) {
 		n = 16
 	case keyTimeTZ:
 		n = 12
-	case keyBytes, keyBpchar, keyCitext:
+	case keyBytes, keyBpchar, keyCitext, keyCollated:
 		return skipEscaped(b, desc)
 	case keyNumeric:
 		return skipNumeric(b, desc)

@@ -32,6 +32,7 @@ var sharedProperties = []shared{
 	{"array_agg string_agg json_agg jsonb_agg json_object_agg jsonb_object_agg", anyType, func(p *expr.Properties) { p.OrderMatters = true }},
 	{"array_append", anyType, func(p *expr.Properties) { p.Appends = true }},
 	{"ts_rank ts_rank_cd", anyType, func(p *expr.Properties) { p.Ranks = true }},
+	{"starts_with ^@", isText, func(p *expr.Properties) { p.TestsPrefix = true }},
 	{"setval", anyType, func(p *expr.Properties) { p.SetsSequence = true }},
 	{"currval lastval", anyType, func(p *expr.Properties) { p.ReadsSequence = true }},
 	{"age concat concat_ws date_part date_trunc extract timezone to_char to_date to_number to_timestamp + -", anyType,

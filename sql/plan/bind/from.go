@@ -223,7 +223,8 @@ func (b *binder) indexExprs(r *plan.Relation) {
 			r.IndexPredicates[x.ID] = bind(x.Predicate)
 		}
 		for j := range x.Columns {
-			if x.Columns[j].Expr == nil {
+			key := &x.Columns[j]
+			if key.Expr == nil && !key.Collated() {
 				continue
 			}
 			if r.IndexExprs == nil {
@@ -232,7 +233,14 @@ func (b *binder) indexExprs(r *plan.Relation) {
 			if r.IndexExprs[x.ID] == nil {
 				r.IndexExprs[x.ID] = make([]expr.Expr, len(x.Columns))
 			}
-			r.IndexExprs[x.ID][j] = bind(x.Columns[j].Expr)
+			if key.Expr != nil {
+				r.IndexExprs[x.ID][j] = bind(key.Expr)
+				continue
+			}
+			args := []expr.Expr{b.md.Ref(r.Cols[r.Table.MustOrdinal(key.Num)]), expr.NewConst(types.Text, types.NewString(key.Order.Locale))}
+			if call, err := b.pc.Registry.Call(b.s, "spanlite_collation_key", args, expr.CallOptions{}); err == nil {
+				r.IndexExprs[x.ID][j] = call
+			}
 		}
 	}
 }

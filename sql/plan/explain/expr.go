@@ -1,8 +1,10 @@
 package explain
 
 import (
+	"encoding/hex"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -229,6 +231,9 @@ func (e *explainer) constant(c *expr.Const) string {
 			return "'" + text + "'::integer"
 		}
 		return text
+	}
+	if !utf8.ValidString(text) || strings.Contains(text, "\x00") { // a collation key, or the end of a range of prefixes
+		text = `\x` + hex.EncodeToString([]byte(text))
 	}
 	return quote.Literal(text) + "::" + c.T.String()
 }

@@ -92,7 +92,10 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 		switch e := e.(type) {
 		case *expr.Call:
 			if e.Op == nil || e.Op.Compare == expr.CmpNone || e.Op.Compare == expr.CmpNE {
-				if ord, ok := column(e.Args[0]); ok && e.Op != nil {
+				if len(e.Args) != 2 {
+					return
+				}
+				if ord, ok := column(e.Args[0]); ok {
 					out = append(out, im.patternSargs(e, ord, i, typeOf(ord))...)
 				}
 				return
@@ -155,7 +158,7 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 				if !oneEach {
 					out = out[:n]
 					if im.applies(rule.RowBounds) {
-						out = append(out, rowBounds(e, func(c expr.Expr) (sarg, bool) { return comparison(i, c) })...)
+						out = append(out, im.rowBounds(rel, e, func(c expr.Expr) (sarg, bool) { return comparison(i, c) })...)
 					}
 					return
 				}
@@ -424,9 +427,16 @@ func (im *indexMatcher) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sa
 			continue
 		}
 		allEqual = false
+		if ord, ok = im.orderOrd(rel, x, i); !ok {
+			break
+		}
 		for k := range ss {
 			s := &ss[k]
-			if s.ord != ord || s.op == expr.CmpEQ || ic.Tree {
+			if s.ord != ord || s.op == expr.CmpEQ {
+				continue
+			}
+			value := boundOf(&ic, s.value)
+			if value == nil {
 				continue
 			}
 			end := &b.Upper
@@ -434,7 +444,7 @@ func (im *indexMatcher) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sa
 				end = &b.Lower
 			}
 			if *end == nil {
-				*end = &plan.RangeEnd{Expr: s.value, Inclusive: s.op == expr.CmpGE || s.op == expr.CmpLE}
+				*end = &plan.RangeEnd{Expr: value, Inclusive: s.op == expr.CmpGE || s.op == expr.CmpLE}
 				if s.exact {
 					p.used[s.cond] = true
 				}
@@ -535,9 +545,9 @@ func (est *estimator) rangeSel(rel *plan.Relation, ord int, b *plan.Bounds) floa
 			}
 		}
 		if lo >= 0 && hi >= 0 {
-			return max(lo+hi-1+c.NullFrac, 0.0001)
+			return max(lo+hi-1+c.NullFrac, selNarrow)
 		}
-		return max(lo, hi, 0.0001)
+		return max(lo, hi, selNarrow)
 	}
 	if b.Lower != nil && b.Upper != nil {
 		return selBetween
@@ -578,7 +588,11 @@ func (im *indexMatcher) matchOrder(rel *plan.Relation, x *catalog.Index, p *path
 		if p.fixed[ord] {
 			continue
 		}
-		if ic.Tree || !im.isKey(rel, ord, order[i].ID) {
+		sorted := ord
+		if j < len(x.Columns) {
+			sorted, ok = im.orderOrd(rel, x, j)
+		}
+		if !ok || !im.isKey(rel, sorted, order[i].ID) {
 			return false, false
 		}
 		want := 1

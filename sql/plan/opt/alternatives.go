@@ -172,7 +172,7 @@ func (o *optimizer) keyOrder(rel *plan.Relation, x *catalog.Index, keys plan.Col
 	}
 	var order []plan.SortKey
 	for _, c := range keyColumns(rel.Table, x) {
-		if c.Expr != nil || c.Tree {
+		if c.Expr != nil || c.Tree || c.Collated() {
 			break
 		}
 		id := rel.Cols[rel.Table.MustOrdinal(c.Num)]

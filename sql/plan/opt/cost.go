@@ -16,6 +16,7 @@ const (
 	costHashBuild = 0.015  // adding one row to a hash table
 	costHashProbe = 0.01   // looking up one row in a hash table
 	costMergeRow  = 0.002  // reading one row in a merge join
+	costSort      = 0.05   // starting a sort; so an index provides the order even if few rows are expected
 	costSortRow   = 0.004  // sorting one row, times log2(rows)
 	costOutRow    = 0.005  // returning one row from a join
 	costRun       = 1.0    // running a subquery or lateral side for one outer row
@@ -65,7 +66,7 @@ func testCost(es []expr.Expr) float64 {
 }
 
 func sortCost(rows float64) float64 {
-	return costSortRow * rows * math.Log2(max(rows, 2))
+	return costSort + costSortRow*rows*math.Log2(max(rows, 2))
 }
 
 // sorting returns the cost of sorting this number of rows.

@@ -48,12 +48,68 @@ func (est *estimator) indexedExprs(rel *plan.Relation) map[string]indexedExpr {
 	return m
 }
 
-// keyOrd returns the number that the search arguments use for the i-th key of an index. It returns false if no condition can use
-// the key.
+// keyOrd returns the number that equalities use for the i-th key of an index. It returns false if no condition can use the key.
 func (im *indexMatcher) keyOrd(rel *plan.Relation, x *catalog.Index, i int) (int, bool) {
 	if x.Columns[i].Expr == nil {
 		return rel.Table.MustOrdinal(x.Columns[i].Num), true
 	}
+	return im.exprOrd(rel, x, i)
+}
+
+// orderOrd is like keyOrd, for ranges and sort keys. For a collated column, these use its collation key.
+func (im *indexMatcher) orderOrd(rel *plan.Relation, x *catalog.Index, i int) (int, bool) {
+	switch key := &x.Columns[i]; {
+	case key.Tree:
+		return 0, false
+	case key.Collated():
+		return im.exprOrd(rel, x, i)
+	}
+	return im.keyOrd(rel, x, i)
+}
+
+// boundOf returns the end of a range on an index column, for a search argument with the number of orderOrd. For a collated column,
+// value is a collation key, and the result is its text. It is nil if the text is unknown.
+func boundOf(key *catalog.IndexColumn, value expr.Expr) expr.Expr {
+	if !key.Collated() {
+		return value
+	}
+	switch v := value.(type) {
+	case *expr.Const:
+		if v.Value.IsNull() {
+			return v
+		}
+		if text := key.Order.Text(v.Value); types.Equal(key.Order.Key(text), v.Value) {
+			return expr.NewConst(types.Text, text)
+		}
+	case *expr.Call:
+		if v.Fn.UsesCollation == expr.MakesKey {
+			if locale, ok := constText(v.Args[1]); ok && locale == key.Order.Locale {
+				return v.Args[0]
+			}
+		}
+	}
+	return nil
+}
+
+// equalsKey reports whether eq compares a collated column with a text, and key compares their collation keys.
+func (im *indexMatcher) equalsKey(rel *plan.Relation, eq, key *sarg) bool {
+	if key.ord < len(rel.Cols) {
+		return false
+	}
+	for x := range rel.Table.AllIndexes {
+		for i := range x.Columns {
+			c := &x.Columns[i]
+			if ord, ok := im.exprOrd(rel, x, i); ok && ord == key.ord && c.Collated() && rel.Table.MustOrdinal(c.Num) == eq.ord {
+				text := boundOf(c, key.value)
+				return text != nil && plan.ExprKey(text) == plan.ExprKey(eq.value)
+			}
+		}
+	}
+	return false
+}
+
+// exprOrd returns the number of the expression for the i-th key of an index.
+func (im *indexMatcher) exprOrd(rel *plan.Relation, x *catalog.Index, i int) (int, bool) {
 	exprs := rel.IndexExprs[x.ID]
 	if exprs == nil || exprs[i] == nil {
 		return 0, false

@@ -86,6 +86,9 @@ func flatten(n plan.Node, leaves []*leaf, conds []expr.Expr) ([]*leaf, []expr.Ex
 // planJoin returns the plans of a join that may be the best input for the node above.
 func (o *optimizer) planJoin(n *plan.Join, req *request) []*phys {
 	if o.isUnused(n, req.cols) {
+		if req.skip > 0 { // no join follows, and only the scan knows the cost of skipped rows
+			return []*phys{o.plan(n.Left, req)}
+		}
 		return o.planAll(n.Left, req)
 	}
 	if n.Kind != plan.InnerJoin {
@@ -181,8 +184,8 @@ func (o *optimizer) orderGroup(leaves []*leaf, conds []expr.Expr, need plan.ColS
 		}
 		if order := orderOf(req.order, l.cols, conds); order != nil {
 			r.order = order
-			if goal.fraction < 1 {
-				r.limit = max(goal.fraction*o.est.estimateRows(l.node), 1)
+			if req.limit > 0 { // also if the join seems to have fewer rows, because the estimate may be too low
+				r.limit = max(req.limit/max(rows, 1)*o.est.estimateRows(l.node), 1)
 			}
 			for _, k := range order {
 				r.cols.Add(k.ID)

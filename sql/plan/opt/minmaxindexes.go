@@ -24,8 +24,8 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 		if !c.Call.Fn.IsMinMax() || c.Filter != nil {
 			return nil
 		}
-		ref, ok := c.Call.Args[0].(*expr.ColumnRef)
-		if !ok || !c.Call.T.Same(ref.T) {
+		ref, ok := stripRelabel(c.Call.Args[0]).(*expr.ColumnRef)
+		if !ok || !c.Call.T.Same(c.Call.Args[0].Type()) {
 			return nil
 		}
 		id := plan.ColID(ref.Ordinal)

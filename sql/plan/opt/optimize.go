@@ -151,6 +151,9 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 	}
 	p.Subqueries, p.Failure, p.Guessed = l.Meta.Subqueries, cmp.Or(o.failure, l.Meta.Failure), o.est.guessed || l.Meta.NeedsParams
 	p.NeedsParams = l.Meta.NeedsParams
+	if p.Guessed {
+		p.OutlierTests = o.est.outlierTests(p.Root)
+	}
 	return p, nil
 }
 

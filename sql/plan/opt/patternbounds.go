@@ -15,6 +15,14 @@ func (im *indexMatcher) patternSargs(match *expr.Call, ord, cond int, t *types.T
 	if !im.applies(rule.PatternBounds) {
 		return nil
 	}
+	if match.Fn.TestsPrefix {
+		if p, ok := constText(match.Args[1]); ok && t.Family == types.FamString {
+			return prefixSargs(ord, cond, []byte(p))
+		}
+	}
+	if match.Op == nil {
+		return nil
+	}
 	switch match.Op.Strategy() {
 	case "~~":
 		return likeSargs(ord, cond, t, match.Args[1])
@@ -24,10 +32,6 @@ func (im *indexMatcher) patternSargs(match *expr.Call, ord, cond int, t *types.T
 		}
 		if p, ok := constText(match.Args[1]); ok && t.Family == types.FamString {
 			return prefixSargs(ord, cond, regexpPrefix(p))
-		}
-	case "^@":
-		if p, ok := constText(match.Args[1]); ok && t.Family == types.FamString {
-			return prefixSargs(ord, cond, []byte(p))
 		}
 	}
 	return nil

@@ -11,12 +11,12 @@ import (
 // rowBounds returns the bounds that follow from a comparison of rows. The binder replaces (a, b) > (1, 2) by
 // a > 1 OR a = 1 AND b > 2, and applications write such conditions themselves to continue a list after its last row. The result
 // is a >= 1, with b >= 2 in sarg.more. comparison returns the search argument for a comparison, with its value in sarg.value.
-func rowBounds(or *expr.BoolOp, comparison func(expr.Expr) (sarg, bool)) (out []sarg) {
+func (im *indexMatcher) rowBounds(rel *plan.Relation, or *expr.BoolOp, comparison func(expr.Expr) (sarg, bool)) (out []sarg) {
 	for _, dir := range [...][2]expr.CompareOp{{expr.CmpGT, expr.CmpGE}, {expr.CmpLT, expr.CmpLE}} {
 		var row []sarg
 		sides := sidesOf(or)
 		for len(sides) > 0 {
-			s, tied, ok := leadingBound(sides, dir[0], dir[1], comparison)
+			s, tied, ok := im.leadingBound(rel, sides, dir[0], dir[1], comparison)
 			if !ok {
 				break
 			}
@@ -40,7 +40,9 @@ func sidesOf(or expr.Expr) (sides [][]expr.Expr) {
 
 // leadingBound finds a bound such as a >= 1 that each side of an OR implies. beyond is > or <, and from is >= or <=. Rows with a = 1
 // must satisfy one of the sides in tied. A side without conjuncts is always true.
-func leadingBound(sides [][]expr.Expr, beyond, from expr.CompareOp, comparison func(expr.Expr) (sarg, bool)) (bound sarg, tied [][]expr.Expr, ok bool) {
+func (im *indexMatcher) leadingBound(
+	rel *plan.Relation, sides [][]expr.Expr, beyond, from expr.CompareOp, comparison func(expr.Expr) (sarg, bool),
+) (bound sarg, tied [][]expr.Expr, ok bool) {
 candidates:
 	for _, c := range sides[0] {
 		if bound, ok = comparison(c); !ok {
@@ -52,6 +54,9 @@ candidates:
 			var s sarg
 			at := slices.IndexFunc(side, func(c expr.Expr) bool {
 				s, ok = comparison(c)
+				if ok && s.op == expr.CmpEQ && im.equalsKey(rel, &s, &bound) {
+					return true
+				}
 				return ok && s.ord == bound.ord && (s.op == beyond || s.op == from || s.op == expr.CmpEQ) && plan.ExprKey(s.value) == value
 			})
 			if at < 0 {
@@ -77,18 +82,22 @@ candidates:
 // extendEnd makes a row of the end of a range on column col of an index. It does so if s compares rows from the same value, and
 // as far as the index has the same columns in one direction.
 func (im *indexMatcher) extendEnd(end *plan.RangeEnd, rel *plan.Relation, x *catalog.Index, col int, s *sarg) {
-	if len(s.more) == 0 || !end.Inclusive || end.More != nil || plan.ExprKey(end.Expr) != plan.ExprKey(s.value) {
+	if len(s.more) == 0 || !end.Inclusive || end.More != nil || plan.ExprKey(end.Expr) != plan.ExprKey(boundOf(&x.Columns[col], s.value)) {
 		return
 	}
 	for i, next := range s.more {
 		at := col + 1 + i
-		if at == len(x.Columns) || x.Columns[at].Tree || x.Columns[at].Desc != x.Columns[col].Desc {
+		if at == len(x.Columns) || x.Columns[at].Desc != x.Columns[col].Desc {
 			return
 		}
-		if ord, ok := im.keyOrd(rel, x, at); !ok || ord != next.ord {
+		if ord, ok := im.orderOrd(rel, x, at); !ok || ord != next.ord {
 			return
 		}
-		end.More = append(end.More, next.value)
+		value := boundOf(&x.Columns[at], next.value)
+		if value == nil {
+			return
+		}
+		end.More = append(end.More, value)
 	}
 	end.Inclusive = !s.strict
 }

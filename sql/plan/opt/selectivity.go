@@ -11,6 +11,9 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
+// selNarrow is the least selectivity of a range with two ends. It is also the guess if the ends are unknown.
+const selNarrow = 0.0001
+
 // PostgreSQL's default selectivities (selfuncs.h).
 const (
 	selEqual   = 0.005
@@ -400,7 +403,7 @@ func (est *estimator) conjunction(es []expr.Expr) float64 {
 		switch {
 		case b.lo >= 0 && b.hi >= 0:
 			if st, _ := est.column(id); st != nil {
-				s *= max(b.lo+b.hi-1+st.NullFrac, selBetween/50)
+				s *= max(b.lo+b.hi-1+st.NullFrac, selNarrow)
 			} else {
 				s *= selBetween
 			}

@@ -2,7 +2,10 @@ package index
 
 import (
 	"cmp"
+	"slices"
+	"strings"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/catalog/system"
@@ -127,10 +130,33 @@ func ChooseLayout(ix *catalog.Index) {
 	ix.InvertedGiST = !scalars
 }
 
-// SetFormat enables the positions of lexemes and the interval trees of an index. The index must not have entries yet.
-func SetFormat(ix *catalog.Index) {
+// SetFormat enables the positions of lexemes, the interval trees and the collations of an index of t. The index must not have entries
+// yet.
+func SetFormat(x *change.Txn, t *catalog.Table, ix *catalog.Index) {
 	ix.Positions = inverted.CanHavePositions(ix)
 	ix.SetTrees()
+	if ix != &t.Primary {
+		SetOrders(x, t, ix)
+	}
+}
+
+// SetOrders makes a new secondary B-tree index order its text columns by their collations.
+func SetOrders(x *change.Txn, t *catalog.Table, ix *catalog.Index) {
+	if ix.Method != "" || ix.Constraint == catalog.ConstraintExclusion || !x.Node.Config.Version.Active(clusterversion.CollatedIndexes) {
+		return
+	}
+	ix.Columns = slices.Clone(ix.Columns)
+	for i := range ix.Columns {
+		k := &ix.Columns[i]
+		if k.Expr != nil {
+			continue
+		}
+		k.Order = catalog.TextOrder{}
+		typ := k.ValueType(t)
+		if oid := typ.Basic().OID; (oid == types.OIDText || oid == types.OIDVarchar) && !strings.HasSuffix(k.OpClass, "_pattern_ops") {
+			k.Order = x.Catalog.CollationByID(catalog.ID(typ.CollationOf())).Order()
+		}
+	}
 }
 
 // HasOpClass reports whether an access method has a default operator class for a type.

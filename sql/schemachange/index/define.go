@@ -108,7 +108,7 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 		ix.Columns = append(ix.Columns, c)
 	}
 	ChooseLayout(ix)
-	SetFormat(ix)
+	SetFormat(x, t, ix)
 	for _, el := range stmt.Include {
 		col, _, ok := t.ColumnByName(el.Column)
 		switch {

@@ -46,7 +46,7 @@ func Cluster(x *change.Txn, stmt *ast.Cluster) error {
 	} else if ix == nil {
 		return sqlstate.New(sqlstate.UndefinedObject, "there is no previously clustered index for table %q", t.Name)
 	}
-	if t.Partitioned() && !x.Session.ClaimTransaction() {
+	if t.Partitioned() && !x.Session.RunAlone() {
 		return clusterInBlock()
 	}
 	if err := table.Clusterable(x, t, ix); err != nil {
@@ -63,7 +63,7 @@ func Cluster(x *change.Txn, stmt *ast.Cluster) error {
 
 // clusterAgain executes CLUSTER without a table: for all tables of the user that have been clustered before.
 func clusterAgain(x *change.Txn) error {
-	if !x.Session.ClaimTransaction() {
+	if !x.Session.RunAlone() {
 		return clusterInBlock()
 	}
 	var targets []clusterTarget

@@ -50,7 +50,7 @@ func Reindex(x *change.Txn, stmt *ast.Reindex) error {
 	if err != nil {
 		return err
 	}
-	if how.concurrently && !x.Session.ClaimTransaction() {
+	if how.concurrently && !x.Session.RunAlone() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "REINDEX CONCURRENTLY cannot run inside a transaction block")
 	}
 	switch stmt.Kind {
@@ -74,7 +74,7 @@ func Reindex(x *change.Txn, stmt *ast.Reindex) error {
 		if err := x.RequireOwner(t); err != nil {
 			return err
 		}
-		if t.Partitioned() && !x.Session.ClaimTransaction() {
+		if t.Partitioned() && !x.Session.RunAlone() {
 			return reindexInBlock(stmt)
 		}
 		if len(t.Indexes) == 0 && t.HasRowID() {
@@ -115,7 +115,7 @@ func reindexOne(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 		return err
 	}
 	switch {
-	case t.Partitioned() && !x.Session.ClaimTransaction():
+	case t.Partitioned() && !x.Session.RunAlone():
 		return reindexInBlock(stmt)
 	case how.concurrently && ix.Constraint == catalog.ConstraintExclusion:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "concurrent index creation for exclusion constraints is not supported")
@@ -220,7 +220,7 @@ func rebuild(x *change.Txn, id catalog.ID, how reindexing, include func(*catalog
 				return err
 			}
 			ix.ID, ix.State = uint32(id), catalog.IndexPublic
-			index.SetFormat(ix)
+			index.SetFormat(x, t, ix)
 			anew = append(anew, ix)
 		}
 	}
@@ -295,7 +295,7 @@ func rebuildOnline(x *change.Txn, id catalog.ID, how reindexing, include func(*c
 			copied, c.ID = c.OID, uint32(c.OID)
 			c.Constraint, c.ConstraintOID, c.Deferrable, c.Deferred, c.Parent, c.Comment = 0, 0, false, false, 0, ""
 			c.Clustered, c.ReplicaIdentity = false, false
-			index.SetFormat(&c)
+			index.SetFormat(y, t, &c)
 			t.Indexes = append(t.Indexes, c)
 			return table.Attach(y, t, 0)
 		})

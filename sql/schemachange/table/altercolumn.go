@@ -334,7 +334,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 			index.ChooseLayout(ix)
 		}
 		if ix.Uses(c.Num) && !rowsStay {
-			index.SetFormat(ix)
+			index.SetFormat(x, t, ix)
 		}
 	}
 	if err := tabledef.RebindStatistics(x, t, c.Num); err != nil || rowsStay {

@@ -106,6 +106,10 @@ func (a *Alteration) addPrimaryKey(k *ast.TableConstraint) error {
 
 // cluster makes pk the primary index, so that the rows are stored in its order. It replaces the hidden row ID.
 func (a *Alteration) cluster(pk catalog.Index) {
+	pk.Columns = slices.Clone(pk.Columns)
+	for i := range pk.Columns {
+		pk.Columns[i].Order = catalog.TextOrder{}
+	}
 	a.T.Primary = pk
 	a.T.Columns = slices.DeleteFunc(a.T.Columns, func(c catalog.Column) bool { return c.Num == catalog.RowIDNum })
 	a.rewrite = true

@@ -84,6 +84,8 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 	if primary {
 		ix.Constraint = 'p'
 		label, cols = "pkey", ""
+	} else {
+		index.SetOrders(x, t, &ix)
 	}
 	if err := index.CoversPartitionKey(t, &ix); err != nil {
 		return err

@@ -1,0 +1,74 @@
+-- Secondary indexes have the order of their columns' collations.
+set enable_seqscan = off;
+create table person (id int primary key, name text collate "en-x-icu", city varchar(20) collate "sv-x-icu", code text collate "en-x-icu" unique);
+create index on person (name);
+create index on person (city desc, name) include (code);
+create index on person (code collate "C");
+insert into person select g, (array['anna', 'Anna', 'Ärni', 'zoe', 'Zoe', 'bob', 'Émile', 'eve', '', null])[1 + g % 10],
+  (array['Åre', 'Aneby', 'Örebro', 'Ystad', 'visby', null, 'Berg'])[1 + g % 7], (array['a', 'B', 'c'])[1 + g % 3] || g from generate_series(1, 210) g;
+analyze person;
+select name, id from person order by name, id limit 4 offset 40;
+select name from person order by name desc limit 2 offset 41;
+select name from person order by name collate "C" limit 2 offset 41;
+select name from person order by name collate "sv-x-icu" desc limit 1 offset 21;
+select name, count(*) from person where name > 'Anna' and name <= 'eve' group by name order by name;
+select name, count(*) from person where name collate "C" > 'Anna' and name collate "C" <= 'eve' group by name order by name;
+select count(*) from person where name = 'anna';
+select count(*) from person where name in ('Zoe', 'Ärni', '') or name is null;
+select count(*) from person where name = any ('{zoe,bob,nobody}');
+select count(*) from person where name like 'A%';
+select count(*) from person where starts_with(name, 'z');
+select min(name), max(name), min(city), max(city), max(city collate "C") from person;
+select city, name, code from person where city = 'Åre' and name >= 'z' order by name, code;
+select city, name from person where city < 'Åre' order by city desc, name limit 2 offset 29;
+select count(*) from person where (city, name) > ('visby', 'bob');
+select name, id from person where (name, id) > ('bob', 190) order by name, id limit 4;
+select code from person where code between 'a99' and 'B100' order by code;
+prepare page (text) as select code from person where code > $1 order by code limit 3;
+set plan_cache_mode = force_generic_plan;
+execute page ('B97');
+execute page (null);
+select count(*) from person a join person b on a.name = b.name where a.id < 20;
+set enable_hashjoin = off;
+set enable_nestloop = off;
+select count(*) from person a join person b on a.name = b.name;
+reset enable_nestloop;
+
+-- Unique keys and foreign keys compare bytes.
+insert into person values (300, 'x', 'x', 'a3');
+insert into person values (300, 'x', 'x', 'A3');
+insert into person values (301, 'y', 'y', 'A3') on conflict (code) do update set name = 'Y' returning *;
+create table note (code text collate "en-x-icu" references person (code) on update cascade on delete cascade);
+create index on note (code);
+insert into note values ('A3'), ('a3');
+insert into note values ('b1');
+update person set code = 'À3' where code = 'A3';
+delete from person where code = 'a3';
+select * from note where code = 'À3' or code < 'b';
+
+-- Schema changes keep the entries and their order consistent.
+alter table person alter city type varchar(30) collate "sv-x-icu";
+select distinct city from person where city > 'visby' order by city;
+alter table person alter city type text collate "de-x-icu";
+select distinct city from person where city > 'Berg' order by city;
+alter table person alter name type text;
+select distinct name from person where name collate "C" > 'eve' order by name;
+reindex table person;
+select count(*) from person where name = 'zoe' and city = 'Berg';
+create table copied (like person including all);
+insert into copied select * from person;
+select code from copied order by code desc limit 2;
+create table tag (name text collate "en-x-icu" not null);
+insert into tag values ('b'), ('A'), ('a'), ('B');
+create unique index tag_name on tag (name);
+alter table tag add primary key using index tag_name;
+select * from tag where name > 'a' order by name;
+select * from tag where name collate "C" > 'B' order by name collate "C";
+create table word (kind int, word text collate "en-x-icu") partition by list (kind);
+create index on word (word);
+create table noun partition of word for values in (1);
+create table verb (word text collate "en-x-icu", kind int);
+insert into verb values ('Be', 2), ('act', 2), ('do', 2);
+alter table word attach partition verb for values in (2);
+insert into word values (1, 'Ant'), (1, 'cat');
+select word from word where word >= 'ant' order by word limit 3;
