@@ -188,7 +188,7 @@ type Hints struct {
 	// the timestamp cache.
 	NoWrite bool
 	// Blind says that the key of an OpPut has no value, or that the key of an OpDelete has one. The leaseholder then need not read the
-	// key. If Blind is wrong, only the statistics of the range are.
+	// key. A wrong Blind only makes the statistics of the range inexact.
 	Blind bool
 }
 

@@ -41,9 +41,9 @@ const (
 	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.
 	//
-	// With IfAbsent, it writes no intent if the key has a value. The results are then Exists and TS, the timestamp of this value. A
-	// one-phase commit fails with a ConditionFailedError instead. Release 0.4.0 refuses such a commit.
-	// TS is zero if the transaction itself has written the value.
+	// With IfAbsent, it writes no intent if the key has a value. The results are then Exists and TS, the timestamp of this value. TS is
+	// zero if the transaction itself has written the value. A one-phase commit fails with a ConditionFailedError instead. Release
+	// 0.4.0 refuses a one-phase commit with IfAbsent.
 	OpPut
 	// OpDelete is like OpPut, but writes a tombstone.
 	OpDelete

@@ -70,6 +70,9 @@ func (c *conn) Batch(b *types.Batch, from, to int) error {
 	return nil
 }
 
+// DiscardRows implements session.Client.
+func (c *conn) DiscardRows() { c.wr.dropRows() }
+
 // SyncFollows implements session.Client.
 func (c *conn) SyncFollows() bool { return c.rd.r < c.rd.w && c.rd.buf[c.rd.r] == 'S' }
 
@@ -131,6 +134,9 @@ func (c *conn) flushFull() error {
 		return c.wr.err
 	}
 	if err := c.session.Load().BeforeOutput(); err != nil {
+		if c.wr.longValues != nil { // their owner may modify them after this call
+			c.wr.dropRows()
+		}
 		return err
 	}
 	return c.wr.flush()

@@ -61,6 +61,20 @@ func (w *writer) abandon() {
 	}
 }
 
+// dropRows removes the DataRow messages at the end of the buffer.
+func (w *writer) dropRows() {
+	keep := 0
+	for at := 0; at < len(w.out); {
+		other := w.out[at] != 'D'
+		if at += 1 + int(binary.BigEndian.Uint32(w.out[at+1:])); other {
+			keep = at
+		}
+	}
+	if keep < len(w.out) { // only the last message can have large values
+		w.out, w.longValues, w.longBytes = w.out[:keep], nil, 0
+	}
+}
+
 // begin starts a message. It returns the position of the length field, which must be passed to end.
 func (w *writer) begin(typ byte) int {
 	w.out = append(w.out, typ, 0, 0, 0, 0)

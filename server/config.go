@@ -68,7 +68,7 @@ type Config struct {
 	// Default: a quarter of the memory each. The memory is that of the machine, or the limit of the process's control group.
 	CacheBytes     int64
 	SQLMemoryBytes int64
-	// NoRowCache leaves all of CacheBytes to the block cache.
+	// NoRowCache leaves all of CacheBytes to the block cache. It also turns blind writes off (txn/DESIGN.md).
 	NoRowCache bool
 	// TempBytes limits the temporary files of all queries together. They are in the store's folder, or in the system's temporary
 	// folder if the store is in memory. Default: a quarter of the free disk space, but at most 32 GB.

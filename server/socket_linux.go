@@ -27,7 +27,7 @@ type socket struct {
 	reads, writes transfer
 	// turns is nil unless the socket yields to others after a turn.
 	turns *turns
-	// received is the time from opened until the last read. worked is the time from reads until their answers, in this turn.
+	// received is the time from opened until the last read or write. worked is the time from reads until their answers, in this turn.
 	opened           time.Time
 	received, worked atomic.Int64
 	// turnOver is set from the end of a turn until the next attempt to read.
@@ -124,7 +124,10 @@ func (s *socket) Read(b []byte) (int, error) {
 // Write implements net.Conn.
 func (s *socket) Write(b []byte) (int, error) {
 	n, err := s.run("write", &s.writes, b, s.raw.Write)
-	if s.turns != nil && s.worked.Add(int64(time.Since(s.opened))-s.received.Load()) >= int64(turnLength) {
+	if s.turns == nil {
+		return n, err
+	}
+	if now := int64(time.Since(s.opened)); s.worked.Add(now-s.received.Swap(now)) >= int64(turnLength) {
 		s.worked.Store(0)
 		s.turnOver.Store(true)
 		s.turns.yield(yieldCore)

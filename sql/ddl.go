@@ -325,8 +325,8 @@ func (d *ddl) Alone() bool { return d.state.Txn.Block == session.BlockNone }
 // BeforeSeparateCommit is for change.Session.
 func (d *ddl) BeforeSeparateCommit() { d.recorder.AuditRunning() }
 
-// ClaimTransaction is for change.Session.
-func (d *ddl) ClaimTransaction() bool { return d.state.Txn.Claim() }
+// RunAlone is for change.Session.
+func (d *ddl) RunAlone() bool { return d.state.Txn.RunAlone() }
 
 // Fill is for change.Session.
 func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st ast.Statement, result *types.Row) error {

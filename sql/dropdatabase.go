@@ -24,7 +24,7 @@ const (
 func (d *ddl) Vacate(ctx context.Context, db *catalog.Header, force bool) error {
 	deadline := time.Now().Add(vacateTimeout)
 	// A rollback cannot bring back the sessions that FORCE has ended, and new ones could log in before the commit.
-	if !d.state.Txn.Claim() {
+	if !d.state.Txn.RunAlone() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "DROP DATABASE cannot run inside a transaction block")
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, vacatePollMax) {

@@ -136,7 +136,6 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution, late bool) 
 	if err := s.portals.enter(p, late); err != nil {
 		return err
 	}
-	x.output = s.state.Client.Mark()
 	if s.isPoint(p, rowsMax) {
 		return s.runPoint(p, x)
 	}
@@ -229,8 +228,14 @@ func isLongResult(p *plan.Physical, returned int64) bool {
 }
 
 // BeforeOutput is called before rows of an unfinished statement are sent to the client. Afterwards the statement cannot start
-// over. Therefore none of its later reads may be uncertain.
+// over. Therefore none of its later reads may be uncertain. An INSERT must also know that its keys are new.
 func (s *Session) BeforeOutput() error {
+	if t := s.state.Txn.KV; t.HasClaims() {
+		if err := t.VerifyClaims(s.state.Ctx); err != nil {
+			s.state.Client.DiscardRows()
+			return err
+		}
+	}
 	if s.readsNoTables() {
 		return nil
 	}

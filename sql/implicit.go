@@ -22,8 +22,6 @@ type execution struct {
 	last bool
 	// extended means that an Execute message runs the statement.
 	extended bool
-	// output is the position at which the answer to a plan begins.
-	output session.OutputMark
 }
 
 // enterImplicit starts an implicit transaction of several statements, unless a transaction is open or st itself starts or ends
@@ -68,7 +66,7 @@ func (s *Session) suspend(p *portal, x execution) error {
 
 // conclude ends the answer to a statement with send, and commits if the implicit transaction ends here. As in PostgreSQL, an error
 // of the commit replaces the tag of a simple query, but follows the answer to an Execute message.
-func (s *Session) conclude(x execution, send func() error) (err error) {
+func (s *Session) conclude(x execution, send func() error) error {
 	if !x.endsTransaction(&s.state.Txn) {
 		if t := s.state.Txn.KV; t != nil {
 			t.FixSnapshot()
@@ -76,20 +74,17 @@ func (s *Session) conclude(x execution, send func() error) (err error) {
 		s.state.Txn.Statements++
 		return send()
 	}
-	if s.state.Txn.KV.HasClaims() { // the commit checks the keys of the statement, so its error is that of the statement
-		defer func() {
-			if err != nil {
-				s.state.Client.Rewind(x.output)
-			}
-		}()
-	}
-	if x.extended && !s.state.Txn.Claimed {
+	claims := s.state.Txn.KV.HasClaims() // the commit checks the keys of the statement, so its error is that of the statement
+	if x.extended && !s.state.Txn.EndsWithStatement && !claims {
 		if err := send(); err != nil {
 			return err
 		}
 		return s.block.commit()
 	}
 	if err := s.block.commit(); err != nil {
+		if claims {
+			s.state.Client.DiscardRows()
+		}
 		return err
 	}
 	return send()
@@ -97,7 +92,7 @@ func (s *Session) conclude(x execution, send func() error) (err error) {
 
 // endsTransaction reports whether the implicit transaction ends with the statement.
 func (x execution) endsTransaction(t *session.Txn) bool {
-	return t.Block == session.BlockNone && x.alone || t.Block == session.BlockImplicit && (x.last || t.Claimed)
+	return t.Block == session.BlockNone && x.alone || t.Block == session.BlockImplicit && (x.last || t.EndsWithStatement)
 }
 
 // Sync commits the implicit transaction, and returns the status for ReadyForQuery. The status is valid even if there is an error.

@@ -162,10 +162,20 @@ func (r *retrier) mayRestart(err error, alone bool) bool {
 // restart resets the transaction for another attempt. The first few attempts are immediate. Later ones wait.
 func (r *retrier) restart(cause error, attempt int) error {
 	r.recorder.CountRetry(cause)
-	s, t := r.state, &r.state.Txn
-	if t.KV == nil {
-		return nil
+	if r.state.Txn.KV != nil { // a failed commit has closed the transaction
+		if err := r.reset(cause); err != nil {
+			return err
+		}
 	}
+	if attempt >= 3 {
+		return kv.Sleep(r.state.Ctx, min(time.Millisecond<<min(attempt-3, 6), 50*time.Millisecond))
+	}
+	return nil
+}
+
+// reset undoes all effects of the open transaction, and gives it a later snapshot.
+func (r *retrier) reset(cause error) error {
+	s, t := r.state, &r.state.Txn
 	r.recorder.AuditEnd(false)
 	t.Catalog.Release()
 	t.Deferred.Reset()
@@ -177,9 +187,6 @@ func (r *retrier) restart(cause error, attempt int) error {
 	t.Catalog.Reset(session.CatalogTxn{Txn: t.KV})
 	s.SetPath(t.Catalog)
 	s.Journal.Begin(t.KV, t.Catalog, s.Node.DB)
-	if attempt >= 3 {
-		return kv.Sleep(s.Ctx, min(time.Millisecond<<min(attempt-3, 6), 50*time.Millisecond))
-	}
 	return nil
 }
 

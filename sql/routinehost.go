@@ -83,6 +83,7 @@ func (h routineSession) Utility(st *parser.Statement, args routine.Arguments) er
 	if !is(st.AST, inRoutines) {
 		return sqlstate.Unsupported("%s in a function", st.AST.Tag())
 	}
+	h.s.executor.ReleaseNumbers()
 	_, err := h.s.utility(routinePortal(st, args))
 	return err
 }
@@ -102,10 +103,14 @@ func (h routineTransaction) NoteQuery()                           { h.state.Txn.
 func (h routineTransaction) SettleNext()                          { h.state.Txn.KV.SettleNext() }
 func (h routineTransaction) KeepSnapshot(reads bool) (end func()) { return h.state.KeepSnapshot(reads) }
 
-func (h routineTransaction) Begin() routine.Subtransaction {
+func (h routineTransaction) Begin() (routine.Subtransaction, error) {
+	// The block must not catch the duplicate key of an earlier statement.
+	if err := h.state.Txn.KV.VerifyClaims(h.state.Ctx); err != nil {
+		return nil, err
+	}
 	t := h.beginSubtransaction()
-	h.state.Txn.Savepoints[t.depth].Handles = true
-	return t
+	h.state.Txn.Savepoints[t.depth].CatchesErrors = true
+	return t, nil
 }
 
 func (h routineTransaction) EnterBlock() (leave func()) {

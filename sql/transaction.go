@@ -249,7 +249,7 @@ func (b *block) pushSavepoint(name string) {
 	b.state.Txn.Savepoints = append(b.state.Txn.Savepoints, session.Savepoint{
 		Name: name, KV: t.Savepoint(), Settings: b.state.Vars.Mark(), Notices: b.notifications.Mark(), ReadOnly: b.state.Txn.ReadOnly, Deferrable: b.state.Txn.Deferrable,
 		Deferred: b.state.Txn.Deferred.Mark(), Advisory: len(b.advisory.Txn), Journal: b.state.Journal.Mark(),
-		Uses: b.state.Txn.Catalog.Locks.MarkUses(), Audited: b.recorder.AuditMark(), Handles: b.state.Txn.Handles(),
+		Uses: b.state.Txn.Catalog.Locks.MarkUses(), Audited: b.recorder.AuditMark(), CatchesErrors: b.state.Txn.CatchesErrors(),
 	})
 }
 

@@ -264,7 +264,7 @@ func (s *Session) fetchColumns(st ast.Statement) ([]session.Column, error) {
 // discard executes DISCARD.
 func (s *Session) discard(what string) error {
 	if what == "ALL" {
-		if !s.state.Txn.Claim() {
+		if !s.state.Txn.RunAlone() {
 			return sqlstate.New(sqlstate.ActiveSQLTransaction, "DISCARD ALL cannot run inside a transaction block")
 		}
 		s.portals.closeIdle()

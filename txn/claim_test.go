@@ -159,3 +159,17 @@ func TestOneClaimWins(t *testing.T) {
 		require.EqualValues(t, 1, winners.Load())
 	}
 }
+
+func TestClaimsWithOldLeaseholders(t *testing.T) {
+	c := newCluster(t, txn.Config{})
+	db := txn.NewDB(txn.Config{Sender: oldLeaseholders{c.dist}, Clock: c.clock, Node: 1})
+	t.Cleanup(db.Close)
+	for _, want := range []error{nil, duplicate("a")} {
+		x := db.Begin(committed)
+		claim(t, x, "a")
+		require.Equal(t, want, x.Commit(t.Context()))
+		x.Rollback(t.Context())
+		x.Close()
+	}
+	require.Equal(t, "a=a ", c.now("a", "z"))
+}

@@ -31,7 +31,7 @@ const (
 
 // Commit makes the transaction's writes durable and visible. Afterwards, CommitTimestamp returns the commit timestamp. After a
 // *kv.RetryError, the caller must restart the transaction or roll it back. After a *kv.AmbiguousError, the
-// transaction has either committed or never will.
+// transaction has either committed or never will. After the error of a Claimant, it is still open.
 func (t *Txn) Commit(ctx context.Context) error {
 	if t.status != statusOpen {
 		return ErrFinished

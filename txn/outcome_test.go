@@ -187,12 +187,16 @@ func TestSpillLostAnswer(t *testing.T) {
 	}
 }
 
-// oldLeaseholders is a kv.Sender whose replies lack the timestamp of a transaction record, as those of release 0.4.0 do.
+// oldLeaseholders is a kv.Sender whose replies lack the timestamp of a transaction record, and that refuses conditions in a one-phase
+// commit, as release 0.4.0 does.
 type oldLeaseholders struct{ kv.Sender }
 
 func (s oldLeaseholders) Send(ctx context.Context, b *kv.Batch) error {
 	if o := &b.Ops[0]; o.Kind == kv.OpEndTxn && !o.End.Commit {
 		return errors.New("the rollback is delayed")
+	}
+	if end := b.Ops[len(b.Ops)-1].End; end != nil && end.OnePhase && b.Ops[0].IfAbsent {
+		return errors.New("a one-phase commit has only plain writes")
 	}
 	err := s.Sender.Send(ctx, b)
 	if o := &b.Ops[len(b.Ops)-1]; o.Kind == kv.OpEndTxn {

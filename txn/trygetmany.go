@@ -35,7 +35,7 @@ type Read struct {
 
 // TryGetMany is like a Get for each of reads, but needs one round and does not wait for locks. It returns false if another transaction
 // has locked a key or changed it too recently, or if the values do not fit into a page. It has then taken no locks, and the caller
-// must try fewer keys or call Get.
+// must try fewer keys or call Get. The same round verifies the claims of the transaction, so the error may be that of a Claimant.
 func (t *Txn) TryGetMany(ctx context.Context, reads []Read) (ok bool, err error) {
 	if t.status != statusOpen {
 		return false, ErrFinished

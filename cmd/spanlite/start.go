@@ -76,7 +76,7 @@ func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&cfg.DictionaryDir, "dictionary-dir", "", "folder with the files for new text search dictionaries, like PostgreSQL's tsearch_data; empty for none")
 	f.StringVar(&cfg.OTLPEndpoint, "otlp-endpoint", "", "collector that receives traces by OTLP over gRPC, such as http://localhost:4317; empty for none")
 	f.Var((*byteSize)(&cfg.CacheBytes), "cache", "memory for cached rows and blocks, such as 512MB or 2GiB (default a quarter of the memory)")
-	f.BoolVar(&cfg.NoRowCache, "no-row-cache", false, "use all of --cache for blocks; this can be faster if the data is much larger than the cache")
+	f.BoolVar(&cfg.NoRowCache, "no-row-cache", false, "use all of --cache for blocks, and read each key before writing it; for diagnosis")
 	f.Var((*byteSize)(&cfg.TempBytes), "max-temp-storage", "disk space that all queries together may use for sorting and joining (default a quarter of the free disk, at most 32 GB)")
 	f.Var((*byteSize)(&cfg.SQLMemoryBytes), "max-sql-memory", "memory that all queries together may use (default a quarter of the memory)")
 	f.IntVar(&cfg.MaxConnections, "max-connections", 0, "SQL connections at a time (default 10000)")

@@ -453,7 +453,7 @@ func (c *Cursor) Newest(key keys.Key) (n Newest, err error) {
 	}
 	if e, known := c.cachedEntry(key); known {
 		n = Newest{TS: e.TS, HasVersions: e.Key != nil, Deleted: isTombstone(e.Value)}
-		n.Live = n.overwritten()
+		n.Live = n.isValue()
 		return n, nil
 	}
 	if err := c.open(); err != nil {

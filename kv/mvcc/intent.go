@@ -234,8 +234,8 @@ type IntentRequest struct {
 	// has found this out, and the transaction's lock has prevented changes since.
 	Bare   bool
 	Newest Newest
-	// Blind says that Newest stands for the result of Cursor.Newest, unless the key has an intent. Its TS need only be an upper bound
-	// together with MinTS.
+	// Blind makes WriteIntent use Newest instead of reading the key, unless the key has an intent. The larger of Newest.TS and MinTS
+	// must be at or above all versions of the key.
 	Blind bool
 	// IfAbsent makes WriteIntent fail with ErrExists if the key has a value. It excludes Bare.
 	IfAbsent bool
@@ -293,7 +293,7 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 			old = nil
 		}
 	}
-	next.Overwrites = newest.overwritten()
+	next.Overwrites = newest.isValue()
 	next.Txn.WriteTS = max(req.Txn.WriteTS, req.MinTS, newest.TS+1)
 	if old != nil {
 		switch {

@@ -58,22 +58,22 @@ type Newest struct {
 	Deleted bool
 }
 
-// overwritten reports whether the next version of the key replaces a value.
-func (n Newest) overwritten() bool { return n.HasVersions && !n.Deleted }
+// isValue reports whether the newest version exists and is no tombstone.
+func (n Newest) isValue() bool { return n.HasVersions && !n.Deleted }
 
 // Put writes a version of key at ts, which must be above prev.TS. prev is the result of Cursor.Newest for the key. If the key has
 // been locked since a locking read, prev can also be the result of that read. Put adds the change of the statistics to d.
 func Put(w *storage.Batch, key keys.Key, ts hlc.Timestamp, value []byte, prev Newest, d *Stats) {
 	checkAscending(key, ts, prev)
 	w.PutVersion(key, ts, flagValue, value)
-	d.addVersion(key, len(value), prev.overwritten())
+	d.addVersion(key, len(value), prev.isValue())
 }
 
 // Delete writes a tombstone. Its parameters are those of Put. It writes one even if the key has no versions.
 func Delete(w *storage.Batch, key keys.Key, ts hlc.Timestamp, prev Newest, d *Stats) {
 	checkAscending(key, ts, prev)
 	w.PutVersion(key, ts, flagTombstone, nil)
-	d.addVersion(key, 0, prev.overwritten())
+	d.addVersion(key, 0, prev.isValue())
 	d.Tombstones++
 }
 

@@ -27,7 +27,7 @@ type Options struct {
 	// node, use a quarter of the memory. The caches grow as they are used. Only the row cache is in Go's heap. Memtables need
 	// additional memory.
 	CacheBytes int64
-	// NoRowCache leaves all of CacheBytes to the block cache.
+	// NoRowCache leaves all of CacheBytes to the block cache. It also turns Engine.VersionBound off.
 	NoRowCache bool
 	// MemTableBytes is the size of one memtable. Default 64 MiB. There are at most four memtables. They start with 256 KiB and
 	// double.

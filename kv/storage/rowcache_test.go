@@ -85,7 +85,7 @@ func TestRowCacheFollowsEveryChange(t *testing.T) {
 		b := e.NewBatch()
 		defer b.Close()
 		rows(b)
-		require.NoError(t, e.writeTable(b.Repr(), "table"))
+		require.NoError(t, (&BulkWrite{e: e, repr: b.Repr(), path: "table"}).writeTable())
 		return []string{"table"}
 	}
 	const unknown = -1
@@ -217,3 +217,22 @@ type onResize func()
 
 func (f onResize) Reserve(int64) { f() }
 func (onResize) Misses() int64   { return 0 }
+
+// TestVersionBound checks each way in which the engine gets a version.
+func TestVersionBound(t *testing.T) {
+	e, key := openWithCache(t, 8<<20), cachedKey(7)
+	require.NoError(t, commitWrites(e, func(b *Batch) { b.PutVersion(key, 10, 0, nil) }))
+	require.NoError(t, commitWrites(e, func(b *Batch) { b.PutVersion(key, 5, 0, nil) }))
+	require.EqualValues(t, 10, e.VersionBound(key))
+
+	require.NoError(t, commitWrites(e, func(b *Batch) { b.PutRangeTombstone(cachedKey(0), cachedKey(9), 20) }))
+	require.EqualValues(t, 20, e.VersionBound(key))
+
+	bulk := e.NewBatch()
+	defer bulk.Close()
+	for i := 100; i < 200; i++ {
+		bulk.PutVersion(cachedKey(i), hlc.Timestamp(30+i%3), 0, nil)
+	}
+	require.NoError(t, commitWrites(e, func(rest *Batch) { require.True(t, e.NewBulkWrite(bulk.Repr(), "bulk").Ingest(rest)) }))
+	require.EqualValues(t, 32, e.VersionBound(cachedKey(101)))
+}

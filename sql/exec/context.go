@@ -169,8 +169,8 @@ type Statement struct {
 	Restricted bool
 	// Stable says that the execution belongs to a function that is not volatile. It sees no more writes than its caller.
 	Stable bool
-	// Caught says that a block of PL/pgSQL may catch the errors of the execution.
-	Caught bool
+	// CatchesErrors says that a block of PL/pgSQL may catch the errors of the execution.
+	CatchesErrors bool
 	// Replica says that session_replication_role is replica. Ordinary triggers do not fire, and foreign keys are not checked.
 	Replica bool
 	// WorkMem is the number of bytes that an operator may hold before it uses temporary files. 0 means 64 MB.
@@ -190,6 +190,8 @@ type FastPaths struct {
 	CachePostings bool
 	// LateChecks lets an INSERT or a large COPY check its unique keys after it has written them.
 	LateChecks bool
+	// BlindWrites lets a commit write index entries without reading their keys (txn.Txn.Add).
+	BlindWrites bool
 	// Reuse lets an execution take the operators of an earlier one (reuse.go).
 	Reuse bool
 	// Batches lets the rows of a statement share the round trips for ON CONFLICT, foreign keys and correlated queries.

@@ -24,8 +24,8 @@
 // SELECT ... FOR UPDATE locks the rows that it returns. Its operator (lockrows.go) stands above the sort and below the limit, and
 // locks only as many rows as its reader asks for.
 //
-// Uniqueness is checked by locking reads of the new keys, many at a time. Large inserts need no reads (load.go). Foreign keys are
-// checked, and their actions run, at the end of the statement.
+// Uniqueness is checked by locking reads of the new keys, many at a time. Most inserts postpone or omit these reads (newkeys.go).
+// Foreign keys are checked, and their actions run, at the end of the statement.
 //
 // Expressions are evaluated for a batch of rows at a time. Expressions with side effects, such as taking a sequence number or a
 // lock, are evaluated only for the rows that are returned, and in their order (effects.go).

@@ -592,7 +592,7 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 	}
 	return new(env.NewContext(exec.Statement{
 		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, exec.NewMonitor(nil, 0)), WorkMem: db.work, ScanPageBytes: page,
-		FastPaths: exec.FastPaths{PushDown: db.scans != nil, ReadAhead: true, Batches: true, Workers: db.workers, ForceParallel: true},
+		FastPaths: exec.FastPaths{PushDown: db.scans != nil, ReadAhead: true, Batches: true, BlindWrites: true, Workers: db.workers, ForceParallel: true},
 	}))
 }
 

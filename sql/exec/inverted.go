@@ -37,7 +37,7 @@ func (w *writer) updateKeys(i int, old, row types.Row) error {
 		if c < 0 {
 			err = w.removeEntry(was[0].key)
 		} else if c > 0 || !bytes.Equal(was[0].value, now[0].value) {
-			err = w.put(now[0].key, now[0].value, c == 0)
+			err = w.putEntry(now[0].key, now[0].value, c == 0)
 		}
 		if err != nil {
 			return err

@@ -33,8 +33,8 @@ const (
 // intentCheckRows is the number of rows after which a statement uses checkByIntent. Smaller statements can commit in one phase.
 const intentCheckRows = 16384
 
-// mayClaim reports whether an INSERT may use checkByClaim. The rows after a duplicate are then written before the statement fails, so they
-// must have no other effects. COPY names the line of a duplicate, so it cannot.
+// mayClaim reports whether an INSERT may use checkByClaim. The statement then goes on after a duplicate before it fails. So computing a
+// row must have no effects that survive the failure. COPY cannot claim keys, because its error names the line of the duplicate.
 func (r *run) mayClaim(n *plan.PInsert) bool {
 	ok := r.c.LateChecks && r.c.Load == nil && n.Conflict == nil && n.ViewChecks == nil && !r.writes.hide && !r.plan.CallsVolatile
 	if ok {
@@ -84,7 +84,8 @@ func (s *writeSet) verifyClaims() error {
 	return s.r.withWrites().VerifyClaims(s.r.ctx)
 }
 
-// firstError returns the error of a claimed key, because the key precedes whatever has caused err. Without one, it returns err.
+// firstError returns the unique violation of a claimed key if there is one, and err otherwise. With checkFirst, the statement would have
+// failed at that key before it reached the cause of err.
 func (s *writeSet) firstError(err error) error {
 	if _, own := errors.AsType[*sqlstate.Error](err); !own || s.r.ctx.Err() != nil {
 		return err // the transaction may have ended
@@ -106,10 +107,14 @@ func (s *writeSet) checkReferences() error {
 // finishClaims is called at the end of a statement. It verifies the claims, unless a caller will.
 func (s *writeSet) finishClaims() error {
 	c := s.r.c
-	if !s.claimed || c.Last && !c.Deferred.Pending() || c.firing && !c.Caught && mayLeaveClaims(s.r) {
-		return nil
+	switch {
+	case !s.claimed:
+	case c.Last && !c.Deferred.Pending(): // the commit verifies them
+	case c.firing && !c.CatchesErrors && mayLeaveClaims(s.r): // fireAfter of the outermost statement does
+	default:
+		return s.verifyClaims()
 	}
-	return s.verifyClaims()
+	return nil
 }
 
 // mayLeaveClaims reports whether the INSERT of a trigger may leave its claims to the statement that fires the trigger. This saves a

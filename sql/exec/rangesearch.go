@@ -75,7 +75,7 @@ func (w *writer) updateSideEntries(i int, old, row types.Row) error {
 	}
 	for _, key := range now {
 		if !has(was, key) {
-			if err := w.put(key, value, false); err != nil {
+			if err := w.add(key, value); err != nil {
 				return err
 			}
 		}

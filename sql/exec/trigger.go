@@ -305,7 +305,7 @@ func (s *writeSet) fireAfter() error {
 		l.events, l.ended = append(l.events, events...), append(l.ended, ended...)
 		return nil
 	}
-	if len(events)+len(ended) == 0 {
+	if events = append(events, ended...); len(events) == 0 {
 		return nil
 	}
 	if err := s.verifyClaims(); err != nil {
@@ -313,7 +313,7 @@ func (s *writeSet) fireAfter() error {
 	}
 	c := s.r.c
 	if c.firing {
-		return fire(c, append(events, ended...))
+		return fire(c, events)
 	}
 	// The triggers of the outermost statement can share round trips: they reserve numbers, and leave their claims to it.
 	c.firing, s.claimed = true, true
@@ -321,7 +321,6 @@ func (s *writeSet) fireAfter() error {
 		c.firing = false
 		c.Host.Firing(0, 0)
 	}()
-	events = append(events, ended...)
 	for i := range events {
 		c.Host.Firing(i, len(events)-i)
 		if _, err := c.Triggers.Fire(&events[i]); err != nil {

@@ -50,7 +50,7 @@ type vectorTxn struct {
 	w *writer
 }
 
-func (t vectorTxn) Put(key, value []byte) error { return t.w.put(key, value, true) }
+func (t vectorTxn) Put(key, value []byte) error { return t.w.put(key, value) }
 func (t vectorTxn) Delete(key []byte) error     { return t.r.writes.delete(key) }
 func (t vectorTxn) Began() hlc.Timestamp        { return t.r.txn().Handle().StartTS }
 func (t vectorTxn) Share(key []byte) error {

@@ -139,6 +139,8 @@ type writer struct {
 	indexOrds [][]int
 	// deferrable is set if the table has a deferrable unique constraint. excludes is set if it has an exclusion constraint.
 	deferrable, excludes bool
+	// incomplete is set if an index of the table is being built or dropped.
+	incomplete bool
 	// set lists the ordinals of the columns that UPDATE sets. Triggers need it.
 	set []int
 	// stamps is set if RETURNING uses the xmin of the written rows.
@@ -151,15 +153,31 @@ type writer struct {
 	used bool
 }
 
-// put writes a key of the table. mayExist is false if the key is known to be absent.
-func (w *writer) put(key, value []byte, mayExist bool) error {
+// put writes a key of the table.
+func (w *writer) put(key, value []byte) error {
 	if err := cmp.Or(w.account(key, value), w.r.writes.note(key)); err != nil {
 		return err
 	}
-	if mayExist {
-		return w.r.withWrites().Put(w.r.ctx, key, value)
+	return w.r.withWrites().Put(w.r.ctx, key, value)
+}
+
+// add is like put, for a key that is absent.
+func (w *writer) add(key, value []byte) error {
+	if !w.writesBlindly() {
+		return w.put(key, value)
+	}
+	if err := cmp.Or(w.account(key, value), w.r.writes.note(key)); err != nil {
+		return err
 	}
 	return w.r.withWrites().Add(w.r.ctx, key, value)
+}
+
+// putEntry writes an index entry. replaces says that the row had an entry with the same key.
+func (w *writer) putEntry(key, value []byte, replaces bool) error {
+	if replaces {
+		return w.put(key, value)
+	}
+	return w.add(key, value)
 }
 
 // removeEntry deletes an index entry of a row that the statement has read.
@@ -167,14 +185,20 @@ func (w *writer) removeEntry(key []byte) error {
 	if err := w.r.writes.note(key); err != nil {
 		return err
 	}
+	if !w.writesBlindly() {
+		return w.r.withWrites().Delete(w.r.ctx, key)
+	}
 	return w.r.withWrites().Remove(w.r.ctx, key)
 }
+
+// writesBlindly reports whether the writer tells the transaction which entries exist. It does not know this for an incomplete index.
+func (w *writer) writesBlindly() bool { return w.r.c.BlindWrites && !w.incomplete }
 
 // insertKey writes a key of a new row. unique says that the key must not exist.
 func (w *writer) insertKey(key, value []byte, unique bool) error {
 	s := &w.r.writes
 	if s.keyCheck == checkFirst || !unique {
-		return w.put(key, value, false)
+		return w.add(key, value)
 	}
 	if err := w.account(key, value); err != nil {
 		return err
@@ -195,13 +219,13 @@ func (w *writer) account(key, value []byte) error {
 	return w.r.ec.Meter.WriteTemporary(len(key) + len(value))
 }
 
-// dependencies computes indexOrds, deferrable and excludes.
+// dependencies computes the fields that describe the indexes.
 func (w *writer) dependencies() {
 	w.indexOrds = make([][]int, len(w.t.Indexes))
 indexes:
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
-		w.deferrable = w.deferrable || x.Deferrable
+		w.deferrable, w.incomplete = w.deferrable || x.Deferrable, w.incomplete || !x.State.Readable()
 		w.excludes = w.excludes || x.Constraint == catalog.ConstraintExclusion
 		if x.Predicate != nil {
 			continue
@@ -751,7 +775,7 @@ func (w *writer) update(old, row types.Row, oldKey []byte) error {
 			return err
 		}
 	}
-	if err := w.put(w.key, w.value, true); err != nil {
+	if err := w.put(w.key, w.value); err != nil {
 		return err
 	}
 	for i := range w.t.Indexes {
@@ -810,7 +834,7 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 		}
 	}
 	if ok && inserts {
-		return w.put(key, value, same)
+		return w.putEntry(key, value, same)
 	}
 	return nil
 }

@@ -72,6 +72,9 @@ func (ex *Executor) observed(x *exec.Context, c *Plan, text string) *exec.Contex
 // ShowWrites calls exec.Env.ShowWrites.
 func (ex *Executor) ShowWrites() (restore func()) { return ex.env.ShowWrites() }
 
+// ReleaseNumbers gives back the numbers that triggers have reserved, so that a schema change sees the exact counters of sequences.
+func (ex *Executor) ReleaseNumbers() { ex.sequences.release() }
+
 // ForgetSequences discards the values for currval and lastval.
 func (ex *Executor) ForgetSequences() {
 	ex.sequences.last, ex.sequences.values = 0, map[types.OID]int64{}
@@ -130,12 +133,12 @@ func (ex *Executor) newContext(t exec.Txn, ec *expr.EvalContext, mem *exec.Monit
 	st := exec.Statement{
 		Txn: t, Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Host: ex.views},
 		Restricted: ex.state.Limits&session.Restricted != 0, Stable: ex.state.Stable, Replica: ex.state.Vars.Planner.Replica,
-		Caught: ex.state.Txn.Handles(), WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
+		CatchesErrors: ex.state.Txn.CatchesErrors(), WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
 	}
 	if ex.state.FastPaths() {
 		st.FastPaths = exec.FastPaths{
-			PushDown: ex.state.Vars.PushDown, ReadAhead: true, CachePostings: true, LateChecks: true, Reuse: true, Batches: true,
-			Workers: ex.state.Vars.ParallelWorkers, ForceParallel: ex.state.Vars.ForceParallel,
+			PushDown: ex.state.Vars.PushDown, ReadAhead: true, CachePostings: true, LateChecks: true, BlindWrites: true, Reuse: true,
+			Batches: true, Workers: ex.state.Vars.ParallelWorkers, ForceParallel: ex.state.Vars.ForceParallel,
 		}
 	}
 	return ex.env.NewContext(st)

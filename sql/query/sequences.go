@@ -29,9 +29,11 @@ type sequences struct {
 // firing implements exec.Host.Firing.
 func (q *sequences) firing(done, left int) {
 	if q.reservation.Repeat(done, left); left == 0 {
-		q.schema.Release(q.state.Ctx, &q.reservation)
+		q.release()
 	}
 }
+
+func (q *sequences) release() { q.schema.Release(q.state.Ctx, &q.reservation) }
 
 // reserving returns the Reservation for a sequence, or nil if its counter is on this node, where a number needs no round trip.
 func (q *sequences) reserving(seq types.OID) *sequence.Reservation {
@@ -86,7 +88,7 @@ func (q *sequences) Setval(ctx context.Context, seq types.OID, value int64, isCa
 	if err := q.checkSequenceWritable(seq, "setval()"); err != nil {
 		return err
 	}
-	q.schema.Release(ctx, &q.reservation)
+	q.release()
 	if err := q.schema.Setval(ctx, q.state.Catalog(), seq, value, isCalled); err != nil {
 		return err
 	}

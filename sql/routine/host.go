@@ -94,8 +94,8 @@ type Transaction interface {
 	// only if the statement reads tables.
 	KeepSnapshot(reads bool) (end func())
 
-	// Begin starts a subtransaction.
-	Begin() Subtransaction
+	// Begin starts a subtransaction. An error belongs to an earlier statement.
+	Begin() (Subtransaction, error)
 	// MayEnd returns an error if the routine may not execute COMMIT or ROLLBACK here.
 	MayEnd(commit bool) error
 	// End ends the transaction and starts the next one. With chain, the new one has the same modes. Loops over cursors continue.

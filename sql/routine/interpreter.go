@@ -292,7 +292,10 @@ func (x *interpreter) block(b *plpgsql.Block) (flow, error) {
 		end, err := x.statements(b.Body)
 		return after(end, b.Label), err
 	}
-	sub := x.host.Begin()
+	sub, err := x.host.Begin()
+	if err != nil {
+		return flow{}, err
+	}
 	inner := len(x.vars)
 	end, err := x.statements(b.Body)
 	if err == nil {

@@ -42,7 +42,7 @@ func (h *fakeHost) Fresh(Plan) bool                { return true }
 func (h *fakeHost) UpdateNested(*expr.EvalContext) {}
 func (h *fakeHost) NoteQuery()                     {}
 func (h *fakeHost) EnterBlock() (leave func())     { return func() { h.note("end") } }
-func (h *fakeHost) Begin() Subtransaction          { h.note("begin"); return h }
+func (h *fakeHost) Begin() (Subtransaction, error) { h.note("begin"); return h, nil }
 func (h *fakeHost) Release()                       { h.note("release") }
 func (h *fakeHost) Rollback(error) error           { h.note("rollback"); return nil }
 

@@ -35,8 +35,8 @@ type Txn struct {
 	Block blockState
 	// OneMessage says in the state BlockImplicit that the statements are those of one Query message.
 	OneMessage bool
-	// Claimed says in the state BlockImplicit that the transaction ends with the running statement.
-	Claimed bool
+	// EndsWithStatement says in the state BlockImplicit that the transaction ends with the running statement.
+	EndsWithStatement bool
 	// HeldBytes is the part of the retained memory that the transaction's savepoints and notifications use.
 	HeldBytes int64
 	// KV is the underlying transaction. It is nil until a statement needs one.
@@ -85,11 +85,11 @@ func (t *Txn) InBlock() bool {
 	return t.Block == BlockOpen || t.Block == BlockImplicit && t.OneMessage
 }
 
-// Claim reports whether a statement that is not allowed in a transaction block may run. As in PostgreSQL, it must be alone in its
+// RunAlone reports whether a statement that is not allowed in a transaction block may run. As in PostgreSQL, it must be alone in its
 // Query message, or the first of a pipeline. In a pipeline it commits at once, so that no later error can undo only a part of it.
-func (t *Txn) Claim() bool {
-	t.Claimed = t.Block == BlockImplicit && !t.OneMessage && t.Statements == 0
-	return t.Block == BlockNone || t.Claimed
+func (t *Txn) RunAlone() bool {
+	t.EndsWithStatement = t.Block == BlockImplicit && !t.OneMessage && t.Statements == 0
+	return t.Block == BlockNone || t.EndsWithStatement
 }
 
 // Savepoint is an open savepoint.
@@ -107,14 +107,14 @@ type Savepoint struct {
 	Advisory             int // number of transaction-level advisory locks
 	Uses                 catalog.Uses
 	Audited              int // number of the last audited statement
-	// Handles is set if this savepoint or an earlier one belongs to a block of PL/pgSQL that handles errors.
-	Handles bool
+	// CatchesErrors is set if this savepoint or an earlier one belongs to a block of PL/pgSQL that handles errors.
+	CatchesErrors bool
 }
 
-// Handles reports whether a block of PL/pgSQL that handles errors is running.
-func (t *Txn) Handles() bool {
+// CatchesErrors reports whether a block of PL/pgSQL that handles errors is running.
+func (t *Txn) CatchesErrors() bool {
 	n := len(t.Savepoints)
-	return n > 0 && t.Savepoints[n-1].Handles
+	return n > 0 && t.Savepoints[n-1].CatchesErrors
 }
 
 // StartModes sets the modes of a new transaction to the session's defaults.
@@ -284,7 +284,7 @@ func (s *State) SetSiblings(ids []kv.TxnID) {
 func (s *State) ResetTxn() {
 	t := &s.Txn
 	t.KV, t.Catalog, t.AsOf, t.AnyReplica = nil, nil, 0, false
-	t.Block, t.Claimed, t.PortalHasRows, t.Started = BlockNone, false, false, time.Time{}
+	t.Block, t.EndsWithStatement, t.PortalHasRows, t.Started = BlockNone, false, false, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
 	s.Journal.End()

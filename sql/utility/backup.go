@@ -103,7 +103,7 @@ func (u *Runner) BackupStatement(source *parser.Statement, formats []int16) erro
 	if show, ok := st.(*ast.ShowBackups); ok {
 		return u.showBackups(show, formats)
 	}
-	if !u.State.Txn.Claim() {
+	if !u.State.Txn.RunAlone() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "%s cannot run inside a transaction block", st.Tag())
 	}
 	if err := u.State.CheckWritable(st); err != nil {

@@ -21,7 +21,7 @@ func (u *Runner) Vacuum(st *ast.Vacuum) error {
 	if err != nil {
 		return err
 	}
-	if !st.AnalyzeOnly && !u.State.Txn.Claim() {
+	if !st.AnalyzeOnly && !u.State.Txn.RunAlone() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot run inside a transaction block")
 	}
 	if options["analyze"] && u.State.Txn.AsOf != 0 {

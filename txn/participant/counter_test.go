@@ -51,6 +51,12 @@ func TestCounterAhead(t *testing.T) {
 	is(42, -1, 32)
 	is(41, -1, 32)
 
+	// Numbers come back only if nobody has taken later ones.
+	for _, expected := range []string{"40", "41", "41"} {
+		require.NoError(t, c.Send(bg, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpIncrement, Key: key("n"), Delta: -5, Expected: []byte(expected)}}}))
+	}
+	is(37, 1, 32)
+
 	// Write the number without getting an answer. The write may or may not have been applied.
 	for _, applied := range []bool{false, true} {
 		c.put("n", "100")

@@ -314,7 +314,7 @@ func (e *evaluation) op(i int) error {
 		if e.b.Txn != nil {
 			return e.putIntent(i, o)
 		}
-		return e.blindWrite(o, o.Value, o.Kind == kv.OpDelete)
+		return e.writeWithoutTxn(o, o.Value, o.Kind == kv.OpDelete)
 	case kv.OpIncrement:
 		return e.increment(o)
 	case kv.OpCompareAndPut:
@@ -685,8 +685,8 @@ func (e *evaluation) aboveReads(key keys.Key, ts hlc.Timestamp) hlc.Timestamp {
 	return above(e.req.Cache, key, ts, e.b.Txn.ID)
 }
 
-// blindWrite writes a version outside of a transaction.
-func (e *evaluation) blindWrite(o *kv.Op, value []byte, deleted bool) error {
+// writeWithoutTxn writes a version outside of a transaction.
+func (e *evaluation) writeWithoutTxn(o *kv.Op, value []byte, deleted bool) error {
 	if err := e.checkIntent(o.Key); err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 		if o.Kind != kv.OpPut && o.Kind != kv.OpDelete {
 			return errOnePhaseOps
 		}
-		n, err := e.overwritten(i, end)
+		n, err := e.checkWrite(i, end)
 		if err != nil {
 			return err
 		}
@@ -100,8 +100,8 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 	return nil
 }
 
-// overwritten returns the version that operation i of a one-phase commit replaces, or an error if it must not.
-func (e *evaluation) overwritten(i int, end *kv.EndTxn) (n mvcc.Newest, err error) {
+// checkWrite checks that a one-phase commit may write the key of operation i. It returns the newest version of this key.
+func (e *evaluation) checkWrite(i int, end *kv.EndTxn) (n mvcc.Newest, err error) {
 	t, o := e.b.Txn, &e.b.Ops[i]
 	if s := &e.st.locks[i]; s.Held && s.ReadKnown && !o.IfAbsent {
 		return newestUnder(s), nil

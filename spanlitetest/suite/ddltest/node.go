@@ -129,7 +129,7 @@ func (n *Node) UserID() catalog.ID                                              
 func (n *Node) SessionUserID() catalog.ID                                        { return n.user }
 func (n *Node) BeforeSeparateCommit()                                            {}
 func (n *Node) Alone() bool                                                      { return n.IsAlone }
-func (n *Node) ClaimTransaction() bool                                           { return true }
+func (n *Node) RunAlone() bool                                                   { return true }
 func (n *Node) Fire(*catalog.Table, *catalog.Trigger, catalog.TriggerType) error { return nil }
 func (n *Node) FireEvent(*catalog.Function, *catalog.Event) error                { return nil }
 func (n *Node) Setting(*ast.AlterSetting) (name, value string, err error) {

@@ -2,7 +2,7 @@
 //
 // A counter in the key-value store contains the last allocated number. It changes outside of transactions. Its key includes the
 // incarnation of the sequence. ALTER SEQUENCE ... RESTART is transactional, because it starts a new incarnation. With CACHE n, a
-// node allocates n numbers at a time.
+// node allocates n numbers at a time. A Reservation does the same for the triggers of one statement.
 package sequence
 
 import (
@@ -50,6 +50,7 @@ type block struct {
 	// busy has an element while a caller uses the block. It is no mutex, because the caller may wait for an allocation.
 	busy chan struct{}
 	next int64
+	step int64
 	left int64
 	// size is the number of numbers in the last allocation.
 	size int64
@@ -150,13 +151,14 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 		b, size = r.take(seq, len(out))
 	}
 	for i := range out {
-		if b.left == 0 {
+		if b.left == 0 || b.step != seq.Increment { // with another step, the numbers would leave the allocation
 			if b.next, b.left, err = c.take(ctx, seq, max(size, int64(len(out)-i)), recent); err != nil {
 				return err
 			}
+			b.step = seq.Increment
 		}
 		out[i] = b.next
-		b.next += seq.Increment
+		b.next += b.step
 		b.left--
 	}
 	return nil

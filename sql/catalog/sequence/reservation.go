@@ -22,14 +22,14 @@ type Reservation struct {
 // reserved is the part of a Reservation for one sequence.
 type reserved struct {
 	block
-	step int64
 	// used is the number of numbers that the statement has taken.
 	used int64
 }
 
 const (
-	// reservedMin and reservedMax bound the numbers of one allocation.
-	reservedMin = 4
+	// runsLeftMin is the number of remaining runs below which nothing is reserved.
+	runsLeftMin = 4
+	// reservedMax bounds the numbers of one allocation.
 	reservedMax = 1024
 	// runsPerNumberMax keeps code that rarely takes a number from reserving any.
 	runsPerNumberMax = 4
@@ -39,7 +39,7 @@ const (
 func (r *Reservation) Repeat(done, left int) { r.done, r.left = int64(done), int64(left) }
 
 // Active reports whether Nextval may reserve numbers, or has done so.
-func (r *Reservation) Active() bool { return r.left >= reservedMin || !r.Empty() }
+func (r *Reservation) Active() bool { return r.left >= runsLeftMin || !r.Empty() }
 
 // Empty reports whether no call of Nextval has used r yet. Afterwards, all calls must pass r, or their numbers would not ascend.
 func (r *Reservation) Empty() bool { return r.sequences == nil }
@@ -55,7 +55,7 @@ func (r *Reservation) take(seq *catalog.Sequence, n int) (b *block, size int64) 
 		if r.sequences == nil {
 			r.sequences = map[cacheKey]*reserved{}
 		}
-		s = &reserved{step: seq.Increment}
+		s = &reserved{}
 		r.sequences[key] = s
 	}
 	if s.used += int64(n); s.used*runsPerNumberMax <= r.done {
@@ -64,7 +64,7 @@ func (r *Reservation) take(seq *catalog.Sequence, n int) (b *block, size int64) 
 	return &s.block, min(r.left, reservedMax)
 }
 
-// Release ends a Reservation. It gives the unused numbers back, unless the counter has changed since. Otherwise they are skipped.
+// Release gives the unused numbers of r back. If a counter has changed since the allocation, its sequence skips them instead.
 func (c *Counters) Release(ctx context.Context, r *Reservation) {
 	for k, s := range r.sequences {
 		if s.left == 0 {

@@ -37,8 +37,8 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) error 
 }
 
 // replaces reports whether other nodes might use outdated definitions until they have the changes: an earlier version of an
-// object, another function or operator of the same name, or a later schema of the path instead of "$user". Other new objects are no
-// problem, because nodes look up unknown names.
+// object, or another function or operator of the same name. A new schema also counts, because nodes skip "$user" in the search path
+// if they know no such schema. Other new objects are no problem, because nodes look up unknown names.
 func replaces(coll *catalog.Collection) (is bool) {
 	coll.EachChange(func(was, now catalog.Descriptor) bool {
 		switch now := now.(type) {

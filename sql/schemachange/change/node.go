@@ -192,9 +192,9 @@ type Client interface {
 	Alone() bool
 	// BeforeSeparateCommit is called before the statement commits a part of its work. That part stays if the statement fails later.
 	BeforeSeparateCommit()
-	// ClaimTransaction is for statements that are not allowed in a transaction block. It reports whether the statement may run. If
+	// RunAlone is for statements that are not allowed in a transaction block. It reports whether the statement may run. If
 	// so, the transaction ends with the statement.
-	ClaimTransaction() bool
+	RunAlone() bool
 	// Within calls fn as the owner of the schema, with the schema first in the search path.
 	Within(schema *catalog.Schema, fn func() error) error
 	// With calls fn with the given settings. It returns an error if the role may not set them.

@@ -112,7 +112,7 @@ func (w *Worker) BeforeSeparateCommit() {}
 
 func (w *Worker) Alone() bool { return false }
 
-func (w *Worker) ClaimTransaction() bool { return false }
+func (w *Worker) RunAlone() bool { return false }
 
 func (w *Worker) Fire(*catalog.Table, *catalog.Trigger, catalog.TriggerType) error {
 	return sqlstate.Unsupported("triggers in the background")

@@ -120,7 +120,7 @@ func (c *objectCopy) fillFromTemplate(from *catalog.Database, store func() error
 			return err
 		}
 	}
-	if !x.Session.ClaimTransaction() {
+	if !x.Session.RunAlone() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "CREATE DATABASE cannot run inside a transaction block").
 			WithDetail("The template database %q has tables, sequences or large objects.", from.Name)
 	}

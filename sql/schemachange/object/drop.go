@@ -25,7 +25,7 @@ func Drop(x *change.Txn, stmt *ast.Drop) error {
 				return sqlstate.New(sqlstate.FeatureNotSupported, "DROP INDEX CONCURRENTLY does not support dropping multiple objects")
 			case stmt.Cascade:
 				return sqlstate.New(sqlstate.FeatureNotSupported, "DROP INDEX CONCURRENTLY does not support CASCADE")
-			case !x.Session.ClaimTransaction():
+			case !x.Session.RunAlone():
 				return sqlstate.New(sqlstate.ActiveSQLTransaction, "DROP INDEX CONCURRENTLY cannot run inside a transaction block")
 			}
 		}

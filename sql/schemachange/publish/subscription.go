@@ -81,7 +81,7 @@ func addSubscription(x *change.Txn, name string, p *subscriptionParams) (sub *ca
 
 // outsideBlock returns an error if a statement needs its own transaction and does not have it.
 func outsideBlock(x *change.Txn, needed bool, what string) error {
-	if needed && !x.Session.ClaimTransaction() {
+	if needed && !x.Session.RunAlone() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "%s cannot run inside a transaction block", what)
 	}
 	return nil

@@ -21,7 +21,7 @@ func CreateIndex(x *change.Txn, stmt *ast.CreateIndex) error {
 	if err := index.CheckMethod(x, stmt); err != nil {
 		return err
 	}
-	if stmt.Concurrently && !x.Session.ClaimTransaction() {
+	if stmt.Concurrently && !x.Session.RunAlone() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "CREATE INDEX CONCURRENTLY cannot run inside a transaction block")
 	}
 	if !stmt.Concurrently && !x.MayCommitInSteps() {

@@ -52,7 +52,7 @@ func detachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 		}
 		return finishDetach(x, id, t.ID)
 	case "concurrently":
-		if !x.Session.ClaimTransaction() {
+		if !x.Session.RunAlone() {
 			return sqlstate.New(sqlstate.ActiveSQLTransaction, "ALTER TABLE ... DETACH CONCURRENTLY cannot run inside a transaction block")
 		}
 		if parent.DefaultPartition() != 0 {

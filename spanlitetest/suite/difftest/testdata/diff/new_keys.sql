@@ -78,3 +78,42 @@ end $$;
 select setval('log_id_seq', 47);
 insert into watched select generate_series(301, 306);
 select id, what from log where what between 300 and 400 order by id;
+
+-- A later block does not catch it.
+create table counted (id int primary key);
+create or replace function log() returns trigger language plpgsql as $$
+begin
+  insert into log (what) values (new.id);
+  begin
+    insert into counted values (new.id);
+  exception when others then
+    raise notice 'caught %', new.id;
+  end;
+  return null;
+end $$;
+select setval('log_id_seq', 47);
+insert into watched select generate_series(401, 406);
+
+-- A change of the sequence applies to its next number.
+create sequence altered;
+create or replace function log() returns trigger language plpgsql as $$
+begin
+  insert into counted values (nextval('altered'));
+  if new.id = 501 then
+    alter sequence altered increment 2;
+  elsif new.id = 801 then
+    alter sequence altered increment -1 maxvalue 19;
+  end if;
+  return null;
+end $$;
+insert into watched select generate_series(501, 508);
+select array_agg(id order by id), nextval('altered') from counted;
+delete from counted;
+insert into watched select generate_series(801, 808);
+select array_agg(id order by id), nextval('altered') from counted;
+
+-- The cached numbers of a sequence do not come again with another increment.
+create sequence cached cache 10;
+select nextval('cached');
+alter sequence cached increment 3;
+select count(distinct nextval('cached')) from generate_series(1, 40);
