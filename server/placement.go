@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -52,19 +54,38 @@ func policiesOf(s *catalog.Snapshot) *placement.Policies {
 	m, ps := new(placement.Policies), validPlacements(s.ByID)
 	cluster := ps.OfID(catalog.ClusterSettings)
 	m.Append(keys.KeyMin, storedPolicy(cluster))
-	var last *catalog.Table
-	current := cluster
-	for d := range s.All {
-		if t, ok := d.(*catalog.Table); ok && !t.Partitioned() {
-			if p := ps.Of(t); p != current {
-				m.Append(t.Span().Start, storedPolicy(p))
-				current = p
+	// Only tables below an object with options can differ from the cluster. They contain its ID, or that of a partitioned table below it.
+	var above []catalog.ID
+	for d := range tabledef.WithPlacement(s) {
+		above = append(above, d.Head().ID)
+	}
+	own := map[catalog.ID]*catalog.Table{}
+	for len(above) > 0 {
+		found := catalog.Referring[*catalog.Table](s, above...)
+		above = nil
+		for t := range found {
+			if own[t.ID] == nil && ps.Of(t) != cluster {
+				own[t.ID], above = t, append(above, t.ID)
 			}
-			last = t
 		}
 	}
-	if current != cluster {
-		m.Append(keys.TablePrefix(nil, uint32(last.ID)+1), storedPolicy(cluster))
+	current := cluster
+	for _, id := range slices.Sorted(maps.Keys(own)) {
+		t := own[id]
+		if t.Partitioned() {
+			continue
+		}
+		if p := ps.Of(t); p != current {
+			m.Append(t.Span().Start, storedPolicy(p))
+			current = p
+		}
+		switch next := s.TableAfter(id); {
+		case next == nil:
+			m.Append(keys.TablePrefix(nil, uint32(id)+1), storedPolicy(cluster))
+		case own[next.ID] == nil:
+			m.Append(next.Span().Start, storedPolicy(cluster))
+			current = cluster
+		}
 	}
 	return m
 }

@@ -40,6 +40,6 @@ func (b *block) finishJournal() error {
 		return nil
 	}
 	// A SERIALIZABLE transaction may commit before the present, but not before the definitions that it may have used.
-	t.CommitNotBefore(b.state.Node.Catalog.Snapshot().TablesValidFrom(b.state.Node.DB.Clock()))
+	t.CommitNotBefore(b.state.TablesValidFrom())
 	return j.Flush(b.state.Ctx)
 }

@@ -34,6 +34,10 @@ type Collection struct {
 	growth int
 	names  map[nameKey]nameTarget // a zero target means that the name is removed
 	parts  map[ID]ID              // OID of a part -> ID of its descriptor; 0 means removed
+	// referrers maps IDs to the changed descriptors that contain them, or once did.
+	referrers map[ID][]ID
+	// reads is nil unless RecordReads is in effect.
+	reads *Reads
 	// shared are descriptors that must not be dropped until the transaction ends.
 	shared []ID
 	// reshaped are objects whose row types have changed since the last call of HoldersOfChanged.
@@ -49,7 +53,7 @@ type Collection struct {
 func (c *Collection) WithPath(path SearchPath) *Collection {
 	return &Collection{
 		src: c.src, db: c.db, txn: c.txn, Path: path, historical: c.historical,
-		changed: c.changed, names: c.names, parts: c.parts, epochs: c.epochs, epoch: c.epoch,
+		changed: c.changed, names: c.names, parts: c.parts, referrers: c.referrers, reads: c.reads, epochs: c.epochs, epoch: c.epoch,
 	}
 }
 
@@ -61,6 +65,10 @@ type change struct {
 	// names and parts are the result of namesOf when desc was written. The next write removes these, even if desc has changed since.
 	names []nameItem
 	parts []ID
+	// keys is the result of indexKeys at the same time.
+	keys []ID
+	// after is Change.After.
+	after hlc.Timestamp
 }
 
 // NewCollection returns the catalog for a transaction. txn may be nil for reading only the committed catalog. db is needed only
@@ -264,7 +272,7 @@ func (c *Collection) anywhere(id ID) Descriptor {
 	if ch, ok := c.changed[id]; ok {
 		return ch.desc
 	}
-	if d := c.snapshot().ByID(id); d != nil {
+	if d := c.reads.descriptor(c.snapshot(), id); d != nil {
 		return d
 	}
 	if d := builtinSchema(id); d != nil {
@@ -302,15 +310,16 @@ func (c *Collection) ownerAnywhere(part ID) Descriptor {
 		}
 		return c.anywhere(id)
 	}
-	if d := c.snapshot().Owner(part); d != nil {
+	if d := c.reads.owner(c.snapshot(), part); d != nil {
 		return c.anywhere(d.Head().ID)
 	}
 	return nil
 }
 
 // All calls yield for every descriptor that the transaction sees, in all databases, in order of ID. It omits virtual relations
-// and the schemas pg_catalog and information_schema.
+// and the schemas pg_catalog and information_schema. Its cost grows with the cluster, so statements should use Referring.
 func (c *Collection) All(yield func(Descriptor) bool) {
+	c.reads.noteSearch()
 	if len(c.changed) == 0 {
 		c.snapshot().All(yield)
 		return

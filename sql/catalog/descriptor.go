@@ -160,6 +160,8 @@ type Header struct {
 	OwnedBy ColumnRef `d:"9"`
 	// size is the length in bytes of the encoded descriptor, or 0 if it has not been stored.
 	size int
+	// indexed is the result of indexKeys for a descriptor in a Snapshot.
+	indexed []ID
 }
 
 // sizeOf returns the length in bytes of the encoded descriptor. d may be nil.

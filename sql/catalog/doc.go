@@ -15,7 +15,8 @@
 //
 // Every node has the whole catalog in memory. Ten thousand tables need about 20 MB. In return, name resolution, dependency
 // searches and pg_catalog never read the key space. Snapshots share their structure (copy-on-write B-trees), so the cost of a
-// change is proportional to its size.
+// change is proportional to its size. Searches use an index of the IDs that each descriptor contains (references.go). An update reads only the
+// rows that have changed since the last one (update.go).
 //
 // # Life of a name
 //
@@ -26,7 +27,8 @@
 //
 // # Versions
 //
-// A plan is valid as long as Source.Generation does not change. This check is one atomic load. Before the session executes a
+// A plan is valid as long as the objects that it has read do not change (Reads). The session compares them only after
+// Source.Generation has changed, so the usual check is one atomic load. Before the session executes a
 // plan, it passes the plan's tables to Collection.UseAs. This registers the transaction as a user of these table versions until it
 // ends. A schema change acquires a schema lock (Table.Lock), and waits for the users with which its level conflicts. The other
 // users continue with their version. Package lease extends this rule to a cluster.

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -26,6 +27,12 @@ type Txn interface {
 	ReadTimestamp() hlc.Timestamp
 	// AtSnapshot returns the same transaction, with reads that see its snapshot instead of the newest values.
 	AtSnapshot() Txn
+}
+
+// ChangeScanner is a Txn that can read the history of keys.
+type ChangeScanner interface {
+	// ScanChanges is like ScanPage, but returns only the keys that have changed after since, in the format of kv.ScanChanges.
+	ScanChanges(ctx context.Context, start, end []byte, since hlc.Timestamp, dst *kv.Rows) (resume []byte, err error)
 }
 
 // DB is the part of the transactional store that the catalog and schema changes need in addition to the user's transaction.
@@ -67,6 +74,33 @@ func ScanAll(ctx context.Context, txn Txn, span keys.Span, fn func(key, value []
 			return err
 		}
 		for key, value := range rows.Pairs {
+			if err := fn(key, value); err != nil {
+				return err
+			}
+		}
+		start = resume
+	}
+	return nil
+}
+
+// ScanChanges calls fn for the keys of span that have changed after since. value is nil for a deleted key. The error is a
+// *kv.BeforeGCError if this part of the history no longer exists.
+func ScanChanges(ctx context.Context, txn ChangeScanner, span keys.Span, since hlc.Timestamp, fn func(key, value []byte) error) error {
+	var rows kv.Rows
+	for start := []byte(span.Start); start != nil; {
+		rows.Reset()
+		resume, err := txn.ScanChanges(ctx, start, span.End, since, &rows)
+		if err != nil {
+			return err
+		}
+		for key, stored := range rows.Pairs {
+			value, flags, ok := kv.SplitHistory(stored)
+			if !ok {
+				return fmt.Errorf("catalog: malformed change of key %x", key)
+			}
+			if flags&kv.HistoryDeleted != 0 {
+				value = nil
+			}
 			if err := fn(key, value); err != nil {
 				return err
 			}

@@ -84,8 +84,8 @@ func (c *Collection) LookupOperatorGroup(ctx context.Context, kind Kind, schema,
 
 // OperatorGroups returns the user-defined classes and families of the database for which keep returns true.
 func (c *Collection) OperatorGroups(keep func(*OperatorGroup) bool) (found []*OperatorGroup) {
-	for d := range c.All {
-		if g, ok := d.(*OperatorGroup); ok && g.Database == c.Path.Database && keep(g) {
+	for g := range Referring[*OperatorGroup](c, c.Path.Database) {
+		if g.Database == c.Path.Database && keep(g) {
 			found = append(found, g)
 		}
 	}

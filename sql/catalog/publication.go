@@ -114,8 +114,8 @@ func (c *Collection) Member(p *Publication, object ID) *PublicationMember {
 
 // Members returns the members of a publication.
 func (c *Collection) Members(p *Publication) (list []*PublicationMember) {
-	for d := range c.All {
-		if m, ok := d.(*PublicationMember); ok && m.Publication == p.ID {
+	for m := range Referring[*PublicationMember](c, p.ID) {
+		if m.Publication == p.ID {
 			list = append(list, m)
 		}
 	}
@@ -170,9 +170,8 @@ func (c *Collection) Published(p *Publication, t *Table) (how Published, ok bool
 
 // PublishedTables returns the tables under whose names a publication sends changes, ordered by ID.
 func (c *Collection) PublishedTables(p *Publication) (list []Published) {
-	for d := range c.All {
-		t, ok := d.(*Table)
-		if !ok || t.Database != p.Database || t.Partitioned() && !p.ViaRoot {
+	for t := range Referring[*Table](c, p.Database) {
+		if t.Database != p.Database || t.Partitioned() && !p.ViaRoot {
 			continue
 		}
 		if how, ok := c.Published(p, t); ok && how.As == t {

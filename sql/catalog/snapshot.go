@@ -14,22 +14,31 @@ import (
 type Snapshot struct {
 	// AsOf is the timestamp up to which the snapshot is complete.
 	AsOf hlc.Timestamp
+	// logRead is the timestamp after which the next update reads the changes of the catalog. If it is 0, the update compares all.
+	logRead hlc.Timestamp
 
-	byID  *btree.BTreeG[Descriptor]
+	byID  *btree.BTreeG[idItem]
 	names *btree.BTreeG[nameItem]
 	// owners maps the OIDs of parts to the descriptors that contain them. Parts are indexes, constraints, row types, array types
 	// and defaults.
 	owners *btree.BTreeG[partItem]
 	// unreadable are the descriptors of type *Unreadable. The slice is never modified.
 	unreadable []*Unreadable
-	// rowTypeUsers are the objects that have a column whose type is the row type of a table or view. The slice is never modified.
-	rowTypeUsers []ID
+	// references is the index of references.go, and revisions belongs to reads.go.
+	references *btree.BTreeG[reference]
+	revisions  *btree.BTreeG[revision]
+	// visits is the result of Visits. All snapshots that derive from one another share it.
+	visits *atomic.Int64
 	// bytes is the sum of the sizes of all descriptors.
 	bytes int
 	// undated has the tables with a new ValidFrom, until Date is called.
 	undated []*Table
-	// tablesFrom is the result of TablesValidFrom, or zero before its first call. Snapshots with the same tables share it.
-	tablesFrom *atomic.Uint64
+}
+
+// idItem repeats the ID, so that a search does not touch the descriptors on its way.
+type idItem struct {
+	id   ID
+	desc Descriptor
 }
 
 type nameItem struct {
@@ -47,27 +56,22 @@ const btreeDegree = 32
 // NewSnapshot returns an empty snapshot.
 func NewSnapshot() *Snapshot {
 	return &Snapshot{
-		tablesFrom: new(atomic.Uint64),
+		visits: new(atomic.Int64),
 
-		byID: btree.NewG(btreeDegree, func(a, b Descriptor) bool { return a.Head().ID < b.Head().ID }),
+		byID: btree.NewG(btreeDegree, func(a, b idItem) bool { return a.id < b.id }),
 		names: btree.NewG(btreeDegree, func(a, b nameItem) bool {
 			return a.nameKey.less(b.nameKey)
 		}),
-		owners: btree.NewG(btreeDegree, func(a, b partItem) bool { return cmp.Less(a.part, b.part) }),
+		owners:     btree.NewG(btreeDegree, func(a, b partItem) bool { return cmp.Less(a.part, b.part) }),
+		references: btree.NewG(btreeDegree, reference.less),
+		revisions:  btree.NewG(btreeDegree, func(a, b revision) bool { return a.database < b.database }),
 	}
 }
 
-// probe is a Descriptor with only an ID, for searching byID.
-type probe struct{ Header }
-
-func (*probe) DescKind() Kind { return 0 }
-
 // ByID returns the descriptor with the ID, or nil if there is none.
 func (s *Snapshot) ByID(id ID) Descriptor {
-	var p probe
-	p.ID = id
-	d, _ := s.byID.Get(&p)
-	return d
+	it, _ := s.byID.Get(idItem{id: id})
+	return it.desc
 }
 
 // Owner returns the descriptor that contains the index, constraint, row type, array type or default with the OID, or nil if there
@@ -79,20 +83,24 @@ func (s *Snapshot) Owner(part ID) Descriptor {
 	return nil
 }
 
-// All calls yield for every descriptor, in order of ID.
+// Visits returns the number of descriptors that All and searches have visited, in s and in the snapshots before and after it.
+func (s *Snapshot) Visits() int64 { return s.visits.Load() }
+
+// All calls yield for every descriptor, in order of ID. Its cost grows with the cluster, so statements should use Referring.
 func (s *Snapshot) All(yield func(Descriptor) bool) {
-	s.byID.Ascend(func(d Descriptor) bool { return yield(d) })
+	s.visits.Add(int64(s.Len()))
+	s.byID.Ascend(func(it idItem) bool { return yield(it.desc) })
 }
 
-// TablesValidFrom returns a timestamp at which all tables, except temporary ones, already had their definitions in s. Earlier rows
-// may violate their constraints, or be missing from their indexes. The same holds for roles, views and functions, because
-// they decide who may read these rows.
-func (s *Snapshot) TablesValidFrom(clock *hlc.Clock) hlc.Timestamp {
-	if s.tablesFrom.Load() == 0 {
-		// The node has read or committed all descriptors, so its clock has passed their commits.
-		s.tablesFrom.CompareAndSwap(0, uint64(clock.Now()))
-	}
-	return hlc.Timestamp(s.tablesFrom.Load())
+// TableAfter returns the table with the lowest ID above id that has rows of its own, or nil if there is none.
+func (s *Snapshot) TableAfter(id ID) (next *Table) {
+	s.byID.AscendGreaterOrEqual(idItem{id: id + 1}, func(it idItem) bool {
+		if t, ok := it.desc.(*Table); ok && !t.Partitioned() {
+			next = t
+		}
+		return next == nil
+	})
+	return next
 }
 
 // Date tells s a time at which all its descriptors had committed. It must be called before other goroutines use s.
@@ -123,9 +131,8 @@ func (s *Snapshot) name(k nameKey) (nameTarget, bool) {
 // SnapshotEdit creates a new Snapshot from an existing one and a set of changes.
 type SnapshotEdit struct {
 	s *Snapshot
-	// put are the new descriptors. typesPut means that they include a Type.
-	put      map[ID]bool
-	typesPut bool
+	// put are the new descriptors.
+	put map[ID]bool
 }
 
 // Edit returns a SnapshotEdit that starts with the contents of s. It does not modify s. Readers may use s concurrently, but calls
@@ -133,15 +140,17 @@ type SnapshotEdit struct {
 func (s *Snapshot) Edit() *SnapshotEdit {
 	return &SnapshotEdit{
 		s: &Snapshot{
-			AsOf:   s.AsOf,
-			byID:   s.byID.Clone(),
-			names:  s.names.Clone(),
-			owners: s.owners.Clone(),
+			AsOf:       s.AsOf,
+			logRead:    s.logRead,
+			byID:       s.byID.Clone(),
+			names:      s.names.Clone(),
+			owners:     s.owners.Clone(),
+			references: s.references.Clone(),
+			revisions:  s.revisions.Clone(),
 
-			unreadable:   s.unreadable,
-			rowTypeUsers: s.rowTypeUsers,
-			bytes:        s.bytes,
-			tablesFrom:   s.tablesFrom,
+			unreadable: s.unreadable,
+			visits:     s.visits,
+			bytes:      s.bytes,
 		},
 		put: map[ID]bool{},
 	}
@@ -156,7 +165,6 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 	}
 	if t, ok := d.(*Type); ok {
 		t.t = nil
-		e.typesPut = true
 	}
 	if seq, ok := d.(*Sequence); ok {
 		seq.lockable = &Table{Header: seq.Header}
@@ -170,13 +178,16 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 			e.s.undated = append(e.s.undated, t)
 		}
 	}
-	if e.s.decidesReads(d) {
-		e.s.tablesFrom = new(atomic.Uint64)
-	}
 	e.put[id] = true
 	e.s.bytes += sizeOf(d) - sizeOf(old)
-	e.s.byID.ReplaceOrInsert(d)
+	e.s.byID.ReplaceOrInsert(idItem{id, d})
 	e.noteUnreadable(id, d)
+	if old == nil {
+		e.revise(d, 1)
+	} else {
+		e.revise(d, 0)
+	}
+	e.reindex(old, d)
 	names, parts := namesOf(d)
 	for _, n := range names {
 		e.s.names.ReplaceOrInsert(n)
@@ -186,29 +197,16 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 	}
 }
 
-// decidesReads reports whether an object may affect which rows other sessions can read.
-func (s *Snapshot) decidesReads(d Descriptor) bool {
-	switch d := d.(type) {
-	case *Table:
-		return d.Persistence != 't'
-	case *Schema:
-		return !d.Temporary()
-	case *Sequence:
-		return false
-	}
-	sc, ok := s.ByID(d.Head().Schema).(*Schema)
-	return !ok || !sc.Temporary()
-}
-
 // Remove removes a descriptor.
 func (e *SnapshotEdit) Remove(id ID) {
 	if old := e.s.ByID(id); old != nil {
 		e.unlink(old)
 		e.s.bytes -= sizeOf(old)
-		e.s.byID.Delete(old)
+		e.s.byID.Delete(idItem{id: id})
 		delete(e.put, id)
 		e.noteUnreadable(id, nil)
-		e.noteRowTypes(id, nil)
+		e.revise(old, -1)
+		e.reindex(old, nil)
 	}
 }
 

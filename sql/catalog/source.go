@@ -6,8 +6,7 @@ import "context"
 type Source interface {
 	// Snapshot returns the current catalog snapshot.
 	Snapshot() *Snapshot
-	// Generation returns a counter that changes whenever Snapshot returns another snapshot. A plan is valid while the counter has
-	// the value at which it was made. The call is one atomic load.
+	// Generation returns a counter that changes whenever Snapshot returns another snapshot. The call is one atomic load.
 	Generation() uint64
 	// Refresh updates the snapshot so that it contains everything that was committed before the call.
 	Refresh(ctx context.Context) error

@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -174,36 +175,16 @@ func (s *Snapshot) schemaName(id ID) string {
 	return ""
 }
 
-// noteRowTypes updates rowTypeUsers. d is the new descriptor with this ID, or nil if it was removed.
-func (e *SnapshotEdit) noteRowTypes(id ID, d Descriptor) {
-	user := d != nil && holds(d, func(oid types.OID) bool {
-		_, ok := e.s.typeOwner(oid).(Relation)
-		return ok
-	})
-	if at := slices.Index(e.s.rowTypeUsers, id); user && at < 0 {
-		e.s.rowTypeUsers = append(slices.Clip(e.s.rowTypeUsers), id)
-	} else if !user && at >= 0 {
-		e.s.rowTypeUsers = slices.Delete(slices.Clone(e.s.rowTypeUsers), at, at+1)
-	}
-}
-
 // resolveTypes rebuilds the descriptors that contain a changed type, and resolves the types of all new descriptors. If a type is
 // missing, the descriptor becomes an Unreadable.
 func (e *SnapshotEdit) resolveTypes() {
-	for id := range e.put {
-		e.noteRowTypes(id, e.s.ByID(id))
-	}
-	for more := e.typesPut || len(e.s.rowTypeUsers) > 0; more; {
-		var users []Descriptor
-		for d := range e.s.All {
-			if !e.put[d.Head().ID] && holds(d, e.typeChanged) {
-				users = append(users, d)
+	for pending := slices.Collect(maps.Keys(e.put)); len(pending) > 0; pending = pending[1:] {
+		for d := range Referring[Descriptor](e.s, typeIDs(e.s.ByID(pending[0]))...) {
+			if id := d.Head().ID; !e.put[id] && holds(d, e.typeChanged) {
+				e.Put(Clone(d))
+				pending = append(pending, id)
 			}
 		}
-		for _, d := range users {
-			e.Put(Clone(d))
-		}
-		more = len(users) > 0
 	}
 	done := make(map[ID]bool, len(e.put))
 	for id := range e.put {
@@ -364,7 +345,11 @@ func (c *Collection) HoldersOfChanged() (holders []ID) {
 		d := c.typeOwner(oid)
 		return d != nil && slices.Contains(c.reshaped, d.Head().ID)
 	}
-	for d := range c.All {
+	var rowTypes []ID
+	for _, id := range c.reshaped {
+		rowTypes = append(rowTypes, typeIDs(c.anywhere(id))...)
+	}
+	for d := range Referring[Descriptor](c, rowTypes...) {
 		if holds(d, changed) {
 			holders = append(holders, d.Head().ID)
 		}

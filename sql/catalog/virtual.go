@@ -19,6 +19,8 @@ type Virtual struct {
 	Secret AttNum
 	// Keys are the ordinals of the columns by which rows can be looked up. See Lookup.
 	Keys []int
+	// RowsPerObject is about how many rows the relation has for each descriptor of the database.
+	RowsPerObject float64
 	// Scan calls emit for every row that matches look. It may call it for other rows, too. Scan may reuse the row after emit has
 	// returned. If emit returns an error, Scan returns it.
 	Scan func(ctx context.Context, env *VirtualEnv, look Lookup, emit func(types.Row) error) error

@@ -3,10 +3,10 @@ package catalog
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -281,9 +281,16 @@ func (c *Collection) Remove(ctx context.Context, d Descriptor) error {
 
 func (c *Collection) setChange(id ID, ch *change) {
 	c.setChangeMaps()
-	c.changed[id] = ch
+	c.changed[id], ch.after = ch, c.txn.ReadTimestamp().Prev()
 	if ch.desc != nil {
 		ch.names, ch.parts = namesOf(ch.desc)
+		keys := indexKeys(ch.desc)
+		for _, to := range keys {
+			if _, listed := slices.BinarySearch(ch.keys, to); !listed {
+				c.referrers[to] = append(c.referrers[to], id)
+			}
+		}
+		ch.keys = keys
 	}
 	if _, ok := ch.desc.(Relation); ok {
 		c.Locks.noteAltered(id, ch.orig == nil)
@@ -342,11 +349,12 @@ func (c *Collection) setChangeMaps() {
 		c.changed = map[ID]*change{}
 		c.names = map[nameKey]nameTarget{}
 		c.parts = map[ID]ID{}
+		c.referrers = map[ID][]ID{}
 	}
 }
 
 func (c *Collection) forgetChanges() {
-	c.changed, c.names, c.parts, c.reshaped, c.growth = nil, nil, nil, nil, 0
+	c.changed, c.names, c.parts, c.referrers, c.reshaped, c.growth = nil, nil, nil, nil, nil, 0
 }
 
 // RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again. If none of them differs,
@@ -422,6 +430,8 @@ type Change struct {
 	ID ID
 	// Desc is nil if the object was dropped.
 	Desc Descriptor
+	// After is a timestamp before the commit.
+	After hlc.Timestamp
 }
 
 // Changes returns the transaction's changes. The descriptors are copies, which may be passed to SnapshotEdit.Put.
@@ -430,9 +440,9 @@ func (c *Collection) Changes() []Change {
 	for id, ch := range c.changed {
 		switch {
 		case ch.desc != nil:
-			out = append(out, Change{ID: id, Desc: Clone(ch.desc)})
+			out = append(out, Change{ID: id, Desc: Clone(ch.desc), After: ch.after})
 		case ch.orig != nil:
-			out = append(out, Change{ID: id})
+			out = append(out, Change{ID: id, After: ch.after})
 		}
 	}
 	return out
@@ -455,147 +465,4 @@ func (c *Collection) Original(id ID) Descriptor {
 		return ch.orig
 	}
 	return c.snapshot().ByID(id)
-}
-
-// LoadSnapshot reads the whole catalog in a transaction.
-func LoadSnapshot(ctx context.Context, txn Txn) (*Snapshot, error) {
-	e := NewSnapshot().Edit()
-	var unreadable []*Unreadable
-	err := ScanAll(ctx, txn, SystemSpan(sysDescriptors), func(key, value []byte) error {
-		id, _ := DescriptorOfKey(key)
-		unreadable = e.putRow(id, value, unreadable)
-		return nil
-	})
-	if err == nil {
-		err = e.identify(ctx, txn, unreadable)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return e.Finish(txn.ReadTimestamp()), nil
-}
-
-// putRow adds the descriptor in a row. If the row cannot be decoded, putRow appends to unreadable instead, for identify.
-func (e *SnapshotEdit) putRow(id ID, row []byte, unreadable []*Unreadable) []*Unreadable {
-	d := decodeOrSalvage(id, row)
-	if u, ok := d.(*Unreadable); ok {
-		return append(unreadable, u)
-	}
-	e.Put(d)
-	return unreadable
-}
-
-// UpdateSnapshot returns s with all changes that were committed up to the transaction's read timestamp, and the table versions
-// that these changes have superseded.
-func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, superseded []*Table, err error) {
-	// live and changed are in the order of IDs.
-	live, changed := make([]ID, 0, s.Len()), []ID(nil)
-	present := 0
-	err = ScanAll(ctx, txn, SystemSpan(sysVersions), func(key, value []byte) error {
-		id, version, err := decodeVersion(key, value)
-		if err != nil {
-			return err
-		}
-		live = append(live, id)
-		d := s.ByID(id)
-		if d != nil {
-			present++
-		}
-		if d == nil || d.Head().Version != version {
-			changed = append(changed, id)
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	if len(changed) == 0 && present == s.Len() {
-		next := *s
-		next.AsOf = max(s.AsOf, txn.ReadTimestamp())
-		return &next, nil, nil
-	}
-	e := s.Edit()
-	if present != s.Len() {
-		for d := range s.All {
-			if _, ok := slices.BinarySearch(live, d.Head().ID); !ok {
-				e.Remove(d.Head().ID)
-				if t := Lockable(d); t != nil {
-					superseded = append(superseded, t)
-				}
-			}
-		}
-	}
-	for _, u := range s.unreadable {
-		// Read unreadable descriptors again. An object or type that they refer to may have been missing, and may exist now.
-		if at, ok := slices.BinarySearch(changed, u.ID); !ok && e.s.ByID(u.ID) == Descriptor(u) {
-			changed = slices.Insert(changed, at, u.ID)
-		}
-	}
-	// One round reads all descriptors, because the catalog may be far away.
-	rows := make([][]byte, len(changed))
-	for i, id := range changed {
-		rows[i] = DescriptorKey(id)
-	}
-	var unreadable []*Unreadable
-	err = txn.GetMany(ctx, rows, func(i int, value []byte) error {
-		id := changed[i]
-		if value == nil {
-			return fmt.Errorf("catalog: descriptor %d has a version but no row", id)
-		}
-		if t := Lockable(s.ByID(id)); t != nil {
-			superseded = append(superseded, t)
-		}
-		unreadable = e.putRow(id, value, unreadable)
-		return nil
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	if err := e.identify(ctx, txn, unreadable); err != nil {
-		return nil, nil, err
-	}
-	now = e.Finish(txn.ReadTimestamp())
-	return now, append(superseded, e.replacedUsers(s)...), nil
-}
-
-// replacedUsers returns the tables of s that were rebuilt only because one of their types has changed.
-func (e *SnapshotEdit) replacedUsers(s *Snapshot) []*Table {
-	var out []*Table
-	for id := range e.put {
-		t, ok := e.s.ByID(id).(*Table)
-		if old, was := s.ByID(id).(*Table); ok && was && old.Version == t.Version {
-			out = append(out, old)
-		}
-	}
-	return out
-}
-
-// ApplyChanges returns s with the changes of a transaction that committed on this node. It also returns the table versions that
-// these changes have superseded. It does not read the key space.
-//
-// AsOf stays the same, because changes of other nodes may be missing. If a changed table needs a type that is missing for this
-// reason, ApplyChanges returns an error. The caller must then use UpdateSnapshot.
-func ApplyChanges(s *Snapshot, changes []Change) (now *Snapshot, superseded []*Table, err error) {
-	e := s.Edit()
-	for _, ch := range changes {
-		old := s.ByID(ch.ID)
-		if ch.Desc != nil && old != nil && old.Head().Version >= ch.Desc.Head().Version {
-			continue // the snapshot already has a newer version
-		}
-		if t := Lockable(old); t != nil {
-			superseded = append(superseded, t)
-		}
-		if ch.Desc == nil {
-			e.Remove(ch.ID)
-		} else {
-			e.Put(ch.Desc)
-		}
-	}
-	now = e.Finish(s.AsOf)
-	for _, u := range now.unreadable {
-		if !slices.Contains(s.unreadable, u) {
-			return nil, nil, u
-		}
-	}
-	return now, append(superseded, e.replacedUsers(s)...), nil
 }

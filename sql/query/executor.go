@@ -110,7 +110,7 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 			ex.state.Txn.KV.FixSnapshot()
 		}
 		if ownSnapshot {
-			if err := ex.state.TakeSnapshot(c.Plan, c.staleness); err != nil {
+			if err := ex.state.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
 				return nil, err
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -24,11 +25,15 @@ type Plan struct {
 	Shared *sharedStatement
 	// source is the statement if it belongs to a routine. auto_explain prints it.
 	source ast.Statement
-	// generation is the generation of the catalog for which the plan was made. statistics is the generation of the planner's
-	// statistics.
-	generation, statistics uint64
+	// reads has what the plan has read from the catalog. generation and statistics are the latest generations of the catalog and of
+	// the planner's statistics for which the plan is known to be valid. epoch is their sum when the plan was made.
+	reads                  *catalog.Reads
+	generation, statistics atomic.Uint64
+	epoch                  uint64
 	// staleness is the lowest max_staleness of the plan's tables.
 	staleness time.Duration
+	// validFrom is a timestamp at which the objects of the plan had their definitions.
+	validFrom hlc.Timestamp
 	// Call means that the statement is a CALL of a procedure.
 	Call bool
 	// private means that the plan depends on uncommitted DDL or on a catalog of the past, or that caches are off. It cannot be cached.
@@ -38,7 +43,8 @@ type Plan struct {
 	noRowSecurity bool
 	// replica is whether session_replication_role was replica. Rules depend on it.
 	replica bool
-	// SearchPath is the setting with which names were resolved.
+	// SearchPath is the setting with which names were resolved. tempSchema is the session's schema of temporary tables at that time.
+	tempSchema catalog.ID
 	SearchPath []string
 	Params     []*types.T
 	// Labels are the enum labels in the literals of the statement.
@@ -48,7 +54,7 @@ type Plan struct {
 	// customPlans counts the plans for particular parameters that were made instead of this one, and customCost has the sum of their
 	// costs, in thousandths.
 	customPlans, customCost atomic.Int64
-	// counter points to the statistics of the statement. It is set at the first execution. All other fields are immutable.
+	// counter points to the statistics of the statement. It is set at the first execution. All fields that are not atomic are immutable.
 	counter atomic.Pointer[observe.Counter]
 }
 
@@ -111,5 +117,5 @@ func (c *Plan) Count(r *observe.Recorder, counter *observe.Counter, tag session.
 		r.Count(counter, nil, 0, tag, took)
 		return
 	}
-	r.Count(counter, c.Plan, 1+c.generation+c.statistics, tag, took)
+	r.Count(counter, c.Plan, 1+c.epoch, tag, took)
 }

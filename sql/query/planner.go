@@ -72,11 +72,28 @@ func (pl *Planner) ResolveType(n *ast.TypeName) (*types.T, error) {
 // Fresh reports whether a plan is still valid. This costs a few atomic loads.
 func (pl *Planner) Fresh(c *Plan) bool {
 	if c.private || !pl.state.FastPaths() || c.user != pl.state.UserID || c.noRowSecurity != pl.state.Vars.NoRowSecurity ||
-		c.replica != pl.state.Vars.Planner.Replica ||
-		c.generation != pl.state.Node.Catalog.Generation() || c.statistics != pl.node.Stats.Generation() {
+		c.replica != pl.state.Vars.Planner.Replica || c.tempSchema != pl.state.Temp.Schema || !pl.unaffected(c) {
 		return false
 	}
 	return pl.state.Txn.Catalog == nil || !pl.state.Txn.Catalog.Private() && pl.state.Txn.AsOf == 0
+}
+
+// unaffected reports whether the objects and statistics that a plan uses are unchanged. It compares them once after each change of others.
+func (pl *Planner) unaffected(c *Plan) bool {
+	source, cache := pl.state.Node.Catalog, pl.node.Stats
+	if now := source.Generation(); now != c.generation.Load() {
+		if !c.reads.Hold(source.Snapshot()) || Superseded(c.Plan) {
+			return false
+		}
+		c.generation.Store(now)
+	}
+	if now, was := cache.Generation(), c.statistics.Load(); now != was {
+		if slices.ContainsFunc(c.Plan.Tables, func(t *catalog.Table) bool { return cache.ChangedAfter(t.ID, was) }) {
+			return false
+		}
+		c.statistics.Store(now)
+	}
+	return true
 }
 
 // Compile returns the plan of a statement from the cache, or binds and optimizes the statement.
@@ -228,6 +245,8 @@ const replansMax = 3
 // Optimize binds a statement in a context and returns its plan.
 func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.Statement) (*Plan, error) {
 	generation, statistics := coll.Generation(), pl.node.Stats.Generation()
+	reads, stop := catalog.RecordReads(coll)
+	defer stop()
 	labels, conversion := types.Labels{}, pc.Eval.Settings
 	maps.Copy(labels, pc.Labels)
 	defer func(outer types.Labels) { conversion.Labels = outer }(conversion.Labels)
@@ -251,11 +270,13 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 		return nil, err
 	}
 	c := &Plan{
-		Plan: physical, generation: generation, statistics: statistics, private: coll.Private() || pl.state.Txn.AsOf != 0 || physical.ReadsPast(),
+		Plan: physical, reads: reads, epoch: generation + statistics, private: coll.Private() || pl.state.Txn.AsOf != 0 || physical.ReadsPast(),
 		user: pl.state.UserID, noRowSecurity: pl.state.Vars.NoRowSecurity, replica: pl.state.Vars.Planner.Replica,
-		SearchPath: pl.state.Vars.SearchPath, Params: physical.Params, Columns: ResultColumns(physical.Result),
-		staleness: tableStaleness(coll, physical.Tables), Labels: labels,
+		tempSchema: pl.state.Temp.Schema, SearchPath: pl.state.Vars.SearchPath, Params: physical.Params, Columns: ResultColumns(physical.Result),
+		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), Labels: labels,
 	}
+	c.generation.Store(generation)
+	c.statistics.Store(statistics)
 	if pl.state.FastPaths() {
 		c.point = exec.CompilePoint(physical)
 	} else {
@@ -309,7 +330,7 @@ func (pl *Planner) optimizeOne(pc *bind.Context, logical *plan.Logical) (*plan.P
 	return opt.Optimize(&opt.Config{
 		Eval: pc.Eval, Disable: disabledMethods(pl.state.Vars.Planner), DisabledRules: disabledRules(pl.state.Vars.Planner), Registry: pl.node.Registry,
 		Stats:    func(id catalog.ID) *stats.Table { return pl.node.Analyst.Table(pl.state.Ctx, id) },
-		NewShare: pl.node.Stats.NewShare,
+		NewShare: pl.node.Stats.NewShare, CatalogObjects: func() int { return catalog.CountObjects(pl.state.Catalog()) },
 	}, logical)
 }
 

@@ -130,8 +130,8 @@ func (j *Journals) slotDropped() {
 }
 
 func (j *Journals) followedDatabases() (list []*catalog.Database) {
-	for d := range j.cfg.Catalog.Snapshot().All {
-		if d, ok := d.(*catalog.Database); ok && d.Followed != catalog.FollowedNone {
+	for d := range catalog.Referring[*catalog.Database](j.cfg.Catalog.Snapshot(), 0) {
+		if d.Followed != catalog.FollowedNone {
 			list = append(list, d)
 		}
 	}

@@ -92,6 +92,11 @@ func (t CatalogTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int
 	return resume, err
 }
 
+// ScanChanges implements catalog.ChangeScanner. The transaction must not have written in the span.
+func (t CatalogTxn) ScanChanges(ctx context.Context, start, end []byte, since hlc.Timestamp, dst *kv.Rows) (resume []byte, err error) {
+	return t.Scan(ctx, start, end, txn.ScanOptions{Since: since, Changes: true}, dst)
+}
+
 // Put implements catalog.Txn.
 func (t CatalogTxn) Put(ctx context.Context, key, value []byte) error {
 	if err := t.mayReplace(ctx, key); err != nil {

@@ -22,15 +22,18 @@ import (
 const staleAgeMax = time.Minute
 
 // TakeSnapshot starts a statement in the open transaction. Its snapshot is as old as max_staleness permits. tables is
-// the lowest max_staleness of the tables of p.
-func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration) error {
+// the lowest max_staleness of the tables of p. validFrom is the result of TablesValidFrom after p was planned.
+func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom hlc.Timestamp) error {
 	t, clock := s.Txn.KV, s.Node.DB.Clock()
 	// The clock of a writer may be ahead of this one, so its commit may look more recent than it is.
 	age := min(s.stalenessOf(p, tables), staleAgeMax, cmp.Or(s.Node.GCTTL/2, staleAgeMax)) - clock.MaxOffset()
 	if age <= 0 {
 		t.StepStatement()
 	} else {
-		t.StepStale(max(clock.Now().Add(-age), s.lastWrite, s.Node.Catalog.Snapshot().TablesValidFrom(clock)))
+		if s.Txn.Block != BlockNone || !OnlyReadsTables(p) { // the snapshot may serve other tables than those of p
+			validFrom = s.TablesValidFrom()
+		}
+		t.StepStale(max(clock.Now().Add(-age), s.lastWrite, validFrom))
 	}
 	if s.Txn.Isolation == kv.Serializable && s.Txn.InBlock() && !s.staysReadOnly() {
 		s.MayPrecede.Store(true)
@@ -41,6 +44,11 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration) error {
 		return t.HoldSnapshot(s.Ctx)
 	}
 	return nil
+}
+
+// TablesValidFrom is catalog.Snapshot.TablesValidFrom for the session's database and the present catalog.
+func (s *State) TablesValidFrom() hlc.Timestamp {
+	return s.Node.Catalog.Snapshot().TablesValidFrom(s.Database, s.Node.DB.Clock())
 }
 
 // NoteWrite makes all later snapshots of the session include the writes that it has committed.

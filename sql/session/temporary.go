@@ -66,9 +66,8 @@ func (s *State) growTemporary(n int64) error {
 
 // schemaBytes returns the size of the rows and index entries of the tables in a schema.
 func schemaBytes(ctx context.Context, txn catalog.Txn, snapshot *catalog.Snapshot, schema catalog.ID) (size int64, err error) {
-	for d := range snapshot.All {
-		t, ok := d.(*catalog.Table)
-		if !ok || t.Schema != schema {
+	for t := range catalog.Referring[*catalog.Table](snapshot, schema) {
+		if t.Schema != schema {
 			continue
 		}
 		for ix := range t.AllIndexes {

@@ -74,9 +74,8 @@ func (u *Runner) constraintsNamed(name ast.ObjectName) ([]catalog.ID, error) {
 	for _, sc := range schemas {
 		var oids []catalog.ID
 		found := false
-		for d := range coll.All {
-			t, ok := d.(*catalog.Table)
-			if !ok || t.Schema != sc.ID {
+		for t := range catalog.Referring[*catalog.Table](coll, sc.ID) {
+			if t.Schema != sc.ID {
 				continue
 			}
 			note := func(constraint string, oid catalog.ID, deferrable bool) {

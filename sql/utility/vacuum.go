@@ -182,12 +182,11 @@ func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err er
 		return true
 	})
 	if len(st.Tables) == 0 {
-		coll.All(func(d catalog.Descriptor) bool {
-			if t, ok := d.(*catalog.Table); ok && t.Database == u.State.Database && u.maySweep(t) {
+		for t := range catalog.Referring[*catalog.Table](coll, u.State.Database) {
+			if t.Database == u.State.Database && u.maySweep(t) {
 				tables = append(tables, t)
 			}
-			return true
-		})
+		}
 	}
 	return tables, nil
 }

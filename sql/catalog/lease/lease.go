@@ -5,7 +5,7 @@
 //
 // A transaction that changes the catalog writes rows of system tables. After the commit, its node applies the changes to its own
 // snapshot (Publish) and increments a counter. Every node reads this counter about once a second. If it has changed, the node
-// reads the changed rows (Refresh).
+// reads the rows that have changed since its snapshot (Refresh).
 //
 // One goroutine follows the counter, and another one renews the lease. So a large change cannot make a lease expire. This is safe
 // because the lease's row says how recent the snapshot is, and schema changes wait for a node that is behind.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -35,6 +36,8 @@ type entry struct {
 	loaded atomic.Bool
 	// planned is the number of rows for which the current plans were made.
 	planned atomic.Int64
+	// invalidated is the last generation that this table has begun.
+	invalidated atomic.Uint64
 	// waiting means that the table is in due.
 	waiting atomic.Bool
 }
@@ -129,12 +132,25 @@ func (c *Cache) resized(e *entry) {
 	_, rows := e.rows()
 	planned := e.planned.Load()
 	if differs(max(rows, knownRows), max(planned, knownRows)) && e.planned.CompareAndSwap(planned, rows) {
-		c.generation.Add(1)
+		c.invalidate(e)
 	}
 }
 
 // Generation returns a counter that changes when new plans may be better than cached ones. The call is one atomic load.
 func (c *Cache) Generation() uint64 { return c.generation.Load() }
+
+// invalidate begins a generation in which the plans of a table are outdated.
+func (c *Cache) invalidate(e *entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.invalidated.Store(c.generation.Load() + 1) // first, so that everybody who sees the generation sees this
+	c.generation.Add(1)
+}
+
+// ChangedAfter reports whether new plans for a table may be better than those of a generation.
+func (c *Cache) ChangedAfter(id catalog.ID, generation uint64) bool {
+	return c.entry(id).invalidated.Load() > generation
+}
 
 // Activity returns the activity of a table.
 func (c *Cache) Activity(id catalog.ID) *Activity { return &c.entry(id).Activity }
@@ -182,7 +198,7 @@ func (c *Cache) Put(t *Table, m Mark) {
 	}
 	e.collected.Store(&collection{t, m})
 	e.planned.Store(int64(t.Rows))
-	c.generation.Add(1)
+	c.invalidate(e)
 }
 
 // Loaded reports whether the stored statistics of a table have been read.
@@ -310,4 +326,19 @@ func (c *Cache) LoadAll(ctx context.Context, txn catalog.Txn, snapshot *catalog.
 		}
 	}
 	return nil
+}
+
+// LoadChanges loads the statistics that have been stored after since, for the tables that are in the cache.
+func (c *Cache) LoadChanges(ctx context.Context, txn catalog.ChangeScanner, snapshot *catalog.Snapshot, since hlc.Timestamp) error {
+	return catalog.ScanChanges(ctx, txn, catalog.SystemSpan(catalog.SysStatistics), since, func(key, value []byte) error {
+		id := catalog.ID(binary.BigEndian.Uint64(key[len(key)-8:]))
+		if _, cached := c.tables.Load(id); !cached {
+			return nil
+		}
+		if t, exists := snapshot.ByID(id).(*catalog.Table); exists && value != nil {
+			return c.take(t, value)
+		}
+		c.Forget(id)
+		return nil
+	})
 }

@@ -174,7 +174,8 @@ func pgInherits(r *reader) {
 		}
 		r.emit()
 	}
-	r.tables("", "", func(t *catalog.Table) {
+	r.narrowToUsers("inhparent")
+	r.tables("inhrelid", "", func(t *catalog.Table) {
 		emit(t.ID, t.Parent, 1)
 		for i, id := range t.InheritsFrom {
 			emit(t.ID, id, i+1)

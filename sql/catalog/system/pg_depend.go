@@ -37,6 +37,8 @@ func pgDepend(r *reader) {
 			}
 		})
 	})
+	r.narrowToObjects("objid")
+	r.narrowToUsers("refobjid")
 	each(r, func(d catalog.Descriptor) {
 		if h := d.Head(); h.Schema != 0 {
 			w.emit(classOf(d), h.ID, classPgNamespace, h.Schema, 0, dependNormal)

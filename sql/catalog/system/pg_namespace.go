@@ -53,11 +53,19 @@ func pgDatabase(r *reader) {
 	})
 }
 
-// each calls f for every descriptor of type T, except those of other databases.
+// each calls f for every descriptor of type T that is in the scope of the scan. It omits those of other databases.
 func each[T catalog.Descriptor](r *reader, f func(T)) {
-	eachOf(r, r.cat.All, func(d catalog.Descriptor) {
-		if t, ok := d.(T); ok && r.here(d) {
-			f(t)
+	if r.scope != nil {
+		for _, d := range r.scope {
+			if t, ok := d.(T); ok && r.here(d) && r.err == nil {
+				f(t)
+			}
+		}
+		return
+	}
+	eachOf(r, catalog.Referring[T](r.cat, 0, r.database()), func(d T) {
+		if r.here(d) {
+			f(d)
 		}
 	})
 }
@@ -193,7 +201,7 @@ func pgDescription(r *reader) {
 		if d == nil {
 			d = r.cat.Owner(id)
 		}
-		if d != nil && r.here(d) {
+		if d != nil && r.here(d) && id != catalog.SchemaPgCatalog { // builtinComments has that of pg_catalog
 			r.comments(d)
 		}
 	})

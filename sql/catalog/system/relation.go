@@ -42,6 +42,14 @@ type source struct {
 var secretRelations = []string{"pg_authid", "pg_shadow", "pg_statistic", "pg_statistic_ext_data", "pg_user_mapping", "pg_subscription", "pg_largeobject",
 	"pg_hba_file_rules", "pg_ident_file_mappings", "pg_file_settings", "pg_config", "pg_replication_origin_status"}
 
+// rowsPerObject has Virtual.RowsPerObject for the relations that grow with the number of tables. A sparse relation has the number
+// that corresponds to the cost of visiting all objects.
+var rowsPerObject = map[string]float64{
+	"pg_class": 2, "pg_attribute": 8, "pg_attrdef": 1, "pg_index": 1, "pg_constraint": 2, "pg_depend": 6, "pg_type": 1, "pg_sequence": 0.5,
+	"pg_description": 0.5, "pg_inherits": 0.2, "pg_trigger": 0.2, "pg_rewrite": 0.2, "pg_policy": 0.2, "pg_statistic_ext": 0.2,
+	"pg_partitioned_table": 0.2, "tables": 0.5, "columns": 4, "table_constraints": 3, "key_column_usage": 2, "constraint_column_usage": 2,
+}
+
 // serverStatistics can also be read by the members of pg_read_all_stats.
 var serverStatistics = []string{"pg_backend_memory_contexts", "pg_shmem_allocations"}
 
@@ -78,6 +86,7 @@ func newRelation(d *definition, src source) *relation {
 		rel.ord[col.Name] = i
 		rel.zero = append(rel.zero, zeroOf(col))
 	}
+	v.RowsPerObject = rowsPerObject[d.name]
 	for _, k := range src.keys {
 		v.Keys = append(v.Keys, rel.ord[k])
 	}
@@ -143,6 +152,8 @@ type reader struct {
 	out  func(types.Row) error
 	rel  *relation
 	row  types.Row
+	// scope has the only descriptors that each visits. It is nil for the whole database.
+	scope []catalog.Descriptor
 	// err is the first error of the scan. No row is emitted after it, and the loops over objects end.
 	err error
 }
@@ -208,6 +219,36 @@ func (r *reader) wantsIDs(column string) (ids []catalog.ID, ok bool) {
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids), ok
+}
+
+// narrowToObjects restricts the scope of the scan if the look-up is for a column with the OIDs of objects or their parts. Each row must
+// come from the descriptor of its object.
+func (r *reader) narrowToObjects(column string) {
+	ids, ok := r.wantsIDs(column)
+	if !ok {
+		return
+	}
+	r.scope = []catalog.Descriptor{}
+	seen := map[catalog.ID]bool{}
+	for _, id := range ids {
+		if d := r.unseen(id, seen); d != nil && d.DescKind() != catalog.KindVirtual {
+			r.scope = append(r.scope, d)
+		}
+	}
+}
+
+// narrowToUsers is like narrowToObjects, for a column with the OID of an object that the row's object uses.
+func (r *reader) narrowToUsers(column string) {
+	ids, ok := r.wantsIDs(column)
+	if !ok || slices.ContainsFunc(ids, func(id catalog.ID) bool { return id < catalog.FirstUserID || catalog.IsExtensionObject(id) }) {
+		return // descriptors do not always contain the OIDs of built-in objects
+	}
+	for _, id := range ids {
+		if owner := r.cat.Owner(id); owner != nil { // a user of a part may contain only the ID of the whole
+			ids = append(ids, owner.Head().ID)
+		}
+	}
+	r.scope = slices.AppendSeq([]catalog.Descriptor{}, catalog.Referring[catalog.Descriptor](r.cat, ids...))
 }
 
 // wantsNames is like wants, but for a name column.
@@ -280,8 +321,10 @@ func (r *reader) classes(idColumn, nameColumn string, f func(catalog.Relation)) 
 			return
 		}
 	}
-	eachOf(r, r.cat.All, visit)
-	eachOf(r, r.cat.Source().Virtual().All, func(v *catalog.Virtual) { visit(v) })
+	each(r, visit)
+	if r.scope == nil {
+		eachOf(r, r.cat.Source().Virtual().All, func(v *catalog.Virtual) { visit(v) })
+	}
 }
 
 // named calls f for the relations with one of the names, in any schema. For the name of an index, it calls f for the table.

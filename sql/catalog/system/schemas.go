@@ -81,7 +81,7 @@ func sources() map[string]source {
 		"pg_sequences": {rows: pgSequences},
 		"pg_sequence":  {rows: pgSequence, keys: []string{"seqrelid"}},
 
-		"pg_inherits":          {rows: pgInherits},
+		"pg_inherits":          {rows: pgInherits, keys: []string{"inhrelid", "inhparent"}},
 		"pg_partitioned_table": {rows: pgPartitionedTable, keys: []string{"partrelid"}},
 
 		"pg_constraint":    {rows: pgConstraint, keys: []string{"conrelid", "oid", "confrelid"}},

@@ -57,6 +57,8 @@ func HasObject(catalog, name string) bool {
 type staticRows struct {
 	once sync.Once
 	rows []types.Row
+	// byOID has the rows by the column oid, if that is a key of the relation.
+	byOID map[catalog.ID]types.Row
 }
 
 // initdbInformationSchema is the OID of information_schema in the server from which the rows were read. It is not the same in
@@ -101,6 +103,12 @@ func (s *staticRows) load(rel *relation) []types.Row {
 			}
 			s.rows = append(s.rows, row)
 		}
+		if col, ok := rel.ord["oid"]; ok && slices.Contains(rel.virtual.Keys, col) {
+			s.byOID = make(map[catalog.ID]types.Row, len(s.rows))
+			for _, row := range s.rows {
+				s.byOID[catalog.ID(row[col].OID())] = row
+			}
+		}
 	})
 	return s.rows
 }
@@ -109,7 +117,16 @@ func (s *staticRows) load(rel *relation) []types.Row {
 func fromStatic(keep func(r *reader, row types.Row) bool) rowsFunc {
 	var s staticRows
 	return func(r *reader) {
-		for _, row := range s.load(r.rel) {
+		rows := s.load(r.rel)
+		if ids, ok := r.wantsIDs("oid"); ok && s.byOID != nil {
+			rows = nil
+			for _, id := range ids {
+				if row := s.byOID[id]; row != nil {
+					rows = append(rows, row)
+				}
+			}
+		}
+		for _, row := range rows {
 			if r.err != nil {
 				return
 			}

@@ -153,8 +153,8 @@ func usesRow(stored string) (uses bool) {
 
 // domainRow returns the row for a domain that has a stored expression as a constraint, or nil if there is no such domain.
 func domainRow(coll *catalog.Collection, stored string) *catalog.Table {
-	for d := range coll.All {
-		if t, ok := d.(*catalog.Type); ok && t.Domain != nil &&
+	for t := range catalog.Referring[*catalog.Type](coll, coll.Path.Database) {
+		if t.Domain != nil &&
 			slices.ContainsFunc(t.Domain.Checks, func(k catalog.Check) bool { return k.Expr.SQL == stored }) {
 			return t.ValueRow()
 		}

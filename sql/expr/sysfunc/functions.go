@@ -411,8 +411,8 @@ func (c *call) serialSequence() (types.Datum, error) {
 	if !ok {
 		return null, sqlstate.New(sqlstate.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", c.args[1].Str(), t.Name)
 	}
-	for d := range c.coll.All {
-		if q, ok := d.(*catalog.Sequence); ok && q.OwnedBy.Table == t.ID && q.OwnedBy.Column == col.Num {
+	for q := range catalog.Referring[*catalog.Sequence](c.coll, t.ID) {
+		if q.OwnedBy.Table == t.ID && q.OwnedBy.Column == col.Num {
 			return textDatum(c.coll.FullName(&q.Header)), nil
 		}
 	}

@@ -1,6 +1,8 @@
 package sysfunc
 
 import (
+	"iter"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -44,7 +46,7 @@ func (c *call) databaseSize() (types.Datum, error) {
 	if err != nil {
 		return null, err
 	}
-	return c.sizeOfTables(func(t *catalog.Table) bool { return t.Database == db.ID }), nil
+	return c.sizeOfTables(catalog.Referring[catalog.Descriptor](c.coll, db.ID)), nil
 }
 
 // tablespaceSize implements pg_tablespace_size.
@@ -52,14 +54,14 @@ func (c *call) tablespaceSize() (types.Datum, error) {
 	if err := c.checkTablespace(c.args[0]); err != nil {
 		return null, err
 	}
-	return c.sizeOfTables(func(*catalog.Table) bool { return true }), nil
+	return c.sizeOfTables(c.coll.All), nil
 }
 
-// sizeOfTables returns the size of the tables that count, with their indexes.
-func (c *call) sizeOfTables(counts func(*catalog.Table) bool) types.Datum {
+// sizeOfTables returns the size of the tables among some objects, with their indexes.
+func (c *call) sizeOfTables(objects iter.Seq[catalog.Descriptor]) types.Datum {
 	sum := float64(0)
-	for d := range c.coll.All {
-		if t, ok := d.(*catalog.Table); ok && counts(t) {
+	for d := range objects {
+		if t, ok := d.(*catalog.Table); ok {
 			st := c.host.TableStats(c.ec.Ctx, t.ID)
 			sum += st.Bytes() + st.IndexBytes()
 		}

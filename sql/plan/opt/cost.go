@@ -9,20 +9,21 @@ import (
 
 // Cost constants. As in PostgreSQL, 1 is the cost of a sequential page read. This corresponds to about 10 microseconds here.
 const (
-	costScanRow   = 0.01   // reading and decoding the next row of a scan
-	costCond      = 0.0025 // evaluating one condition or computed column for one row
-	costSeek      = 0.25   // positioning an iterator
-	costLookup    = 0.3    // looking up one row by key
-	costHashBuild = 0.015  // adding one row to a hash table
-	costHashProbe = 0.01   // looking up one row in a hash table
-	costMergeRow  = 0.002  // reading one row in a merge join
-	costSort      = 0.05   // starting a sort; so an index provides the order even if few rows are expected
-	costSortRow   = 0.004  // sorting one row, times log2(rows)
-	costOutRow    = 0.005  // returning one row from a join
-	costRun       = 1.0    // running a subquery or lateral side for one outer row
-	costMemo      = 0.03   // returning one cached result
-	costBatchRead = 0.2    // reading one row in a batch of lookups by primary key
-	costBatchSeek = 0.35   // finding one key in a batch of index lookups, without its rows
+	costScanRow    = 0.01   // reading and decoding the next row of a scan
+	costCond       = 0.0025 // evaluating one condition or computed column for one row
+	costSeek       = 0.25   // positioning an iterator
+	costLookup     = 0.3    // looking up one row by key
+	costHashBuild  = 0.015  // adding one row to a hash table
+	costHashProbe  = 0.01   // looking up one row in a hash table
+	costMergeRow   = 0.002  // reading one row in a merge join
+	costSort       = 0.05   // starting a sort; so an index provides the order even if few rows are expected
+	costSortRow    = 0.004  // sorting one row, times log2(rows)
+	costOutRow     = 0.005  // returning one row from a join
+	costRun        = 1.0    // running a subquery or lateral side for one outer row
+	costMemo       = 0.03   // returning one cached result
+	costVirtualRow = 0.1    // computing one row of a catalog relation
+	costBatchRead  = 0.2    // reading one row in a batch of lookups by primary key
+	costBatchSeek  = 0.35   // finding one key in a batch of index lookups, without its rows
 )
 
 // defaultRows is the assumed size of a table without statistics.

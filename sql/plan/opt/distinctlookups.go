@@ -10,7 +10,7 @@ import (
 // keys of the right side. This is cheap if there are few keys, as in DELETE ... WHERE id IN (SELECT ... LIMIT 1000). All
 // conditions must be equalities with right columns, and an index must support them.
 func (o *optimizer) distinctLookups(a *alternatives, ll *leaf, r *phys, semi *joining) {
-	if ll.scan == nil || ll.virtual || !o.applies(rule.DistinctLookups) {
+	if ll.scan == nil || !o.applies(rule.DistinctLookups) {
 		return
 	}
 	right := plan.ColSet{}
@@ -26,7 +26,7 @@ func (o *optimizer) distinctLookups(a *alternatives, ll *leaf, r *phys, semi *jo
 		}
 		keys := 0
 		for i, arg := range c.Args {
-			ref, ok := arg.(*expr.ColumnRef)
+			ref, ok := stripRelabel(arg).(*expr.ColumnRef)
 			if ok && right.Has(plan.ColID(ref.Ordinal)) && !plan.Mentions(c.Args[1-i], right) {
 				node.Keys = append(node.Keys, o.lower(ref, r.layout()))
 				cols = append(cols, o.physCol(plan.ColID(ref.Ordinal)))
@@ -44,6 +44,12 @@ func (o *optimizer) distinctLookups(a *alternatives, ll *leaf, r *phys, semi *jo
 	node.PhysBase = o.baseOf(cols, r.rows(), cost, cost)
 	l := &phys{node: node}
 	j := &joining{kind: plan.InnerJoin, on: semi.on, rows: semi.rows, need: semi.need}
+	if ll.virtual {
+		if p := o.catalogLookup(j.kind, l, ll, j.on, j.need); p != nil {
+			a.add(p)
+		}
+		return
+	}
 	for _, w := range o.lookups(l, ll, j.on, j.need) {
 		o.lookupJoin(a, j, l, ll, w, nil)
 	}

@@ -23,6 +23,8 @@ type Config struct {
 	Stats func(catalog.ID) *stats.Table
 	// NewShare returns the fraction of a table's rows that are newer than its statistics. It may be nil.
 	NewShare func(catalog.ID) float64
+	// CatalogObjects returns the number of descriptors in the database. It may be nil.
+	CatalogObjects func() int
 	// Disable has the methods that PostgreSQL's enable_* settings have disabled. The optimizer only uses them if there is no
 	// other way.
 	Disable Methods

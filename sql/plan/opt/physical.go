@@ -319,7 +319,7 @@ func (o *optimizer) planVirtual(n *plan.Scan, conds []expr.Expr, need plan.ColSe
 	cols, ords := o.scanCols(n.Rel, need)
 	node.Ords = ords
 	rows := max(o.est.tableRows(n.Rel)*o.est.conjunction(conds), 1)
-	cost := 20.0
+	cost := o.est.tableRows(n.Rel) * costVirtualRow
 	if v, ok := n.Rel.Source.(*catalog.Virtual); ok {
 		for _, s := range o.indexes.sargs(n.Rel, conds) {
 			for _, k := range v.Keys {

@@ -44,7 +44,7 @@ func (est *estimator) relation(r *plan.Relation) *stats.Table {
 
 func (est *estimator) tableRows(r *plan.Relation) float64 {
 	if r.Table == nil {
-		return 200
+		return est.virtualRows(r)
 	}
 	if s := est.relation(r); s != nil && s.Rows >= 1 {
 		return s.Rows
@@ -59,8 +59,11 @@ func (est *estimator) column(id plan.ColID) (*stats.Column, float64) {
 		return s.Columns[0], s.Rows
 	}
 	c := &est.md.Columns[id]
-	if c.Rel == nil || c.Rel.Table == nil || c.Ord < 0 {
+	if c.Rel == nil || c.Ord < 0 {
 		return nil, 0
+	}
+	if c.Rel.Table == nil {
+		return est.virtualColumn(c)
 	}
 	s := est.relation(c.Rel)
 	if s == nil {

@@ -50,8 +50,8 @@ func (s *Stream) loadEpoch(ctx context.Context, ts hlc.Timestamp) (*epoch, error
 func (s *Stream) newEpoch(since hlc.Timestamp, snapshot *catalog.Snapshot) *epoch {
 	e := &epoch{since: since, snapshot: snapshot, coll: catalog.NewDetached(s.cfg.Catalog, snapshot, s.cfg.Database)}
 	e.journaled = s.cfg.Journaled == nil || s.cfg.Journaled(e.coll)
-	for d := range snapshot.All {
-		if t, ok := d.(*catalog.Table); ok && t.Database == s.cfg.Database && !isTemporary(t) && !t.Partitioned() && s.cfg.Tables(e.coll, t) {
+	for t := range catalog.Referring[*catalog.Table](snapshot, s.cfg.Database) {
+		if t.Database == s.cfg.Database && !isTemporary(t) && !t.Partitioned() && s.cfg.Tables(e.coll, t) {
 			e.tables = append(e.tables, t)
 		}
 	}

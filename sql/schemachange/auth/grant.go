@@ -144,7 +144,7 @@ func grantTargets(x *change.Txn, stmt *ast.Grant, kind catalog.Kind) ([]catalog.
 		if err := x.Require(sc, catalog.PrivUsage); err != nil {
 			return nil, err
 		}
-		for d := range x.Catalog.All {
+		for d := range catalog.Referring[catalog.Descriptor](x.Catalog, sc.ID) {
 			if e, ok := d.(*catalog.Extension); ok && e.Schema == sc.ID {
 				targets = append(targets, function.GrantedFunctions(x, e, stmt.On.Kind)...)
 			}

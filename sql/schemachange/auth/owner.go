@@ -23,7 +23,7 @@ func GrantsOwner(d catalog.Descriptor) catalog.ID {
 
 // eachOwned calls f for every object that a role owns in this database.
 func eachOwned(x *change.Txn, role catalog.ID, f func(d catalog.Descriptor)) {
-	for d := range x.Catalog.All {
+	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, role) {
 		h := d.Head()
 		if h.Owner == role && (h.Database == x.Catalog.Path.Database || d.DescKind() == catalog.KindDatabase) {
 			f(d)
@@ -158,7 +158,7 @@ func DropOwned(x *change.Txn, stmt *ast.DropOwned) error {
 func forgetGrants(x *change.Txn, roles []catalog.ID) error {
 	concerned := func(id catalog.ID) bool { return slices.Contains(roles, id) }
 	var ids []catalog.ID
-	for d := range x.Catalog.All {
+	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, roles...) {
 		h := d.Head()
 		if h.Database != 0 && h.Database != x.Catalog.Path.Database {
 			continue

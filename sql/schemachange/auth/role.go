@@ -356,7 +356,7 @@ func dependentOnRole(x *change.Txn, role catalog.ID) (details []string, err erro
 			}
 		}
 	}
-	for d := range x.Catalog.All {
+	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, role) {
 		visit(d)
 	}
 	if err := x.Catalog.LargeObjects().All(x.Ctx, 0, func(o *catalog.LargeObject) error {
@@ -560,8 +560,8 @@ func removeMember(x *change.Txn, group, member catalog.ID, adminOnly bool) error
 
 // membersOf returns the direct members of a role.
 func membersOf(x *change.Txn, group catalog.ID) (members []catalog.ID) {
-	for d := range x.Catalog.All {
-		if r, ok := d.(*catalog.Role); ok && slices.ContainsFunc(r.MemberOf, func(m catalog.Membership) bool { return m.Role == group }) {
+	for r := range catalog.Referring[*catalog.Role](x.Catalog, group) {
+		if slices.ContainsFunc(r.MemberOf, func(m catalog.Membership) bool { return m.Role == group }) {
 			members = append(members, r.ID)
 		}
 	}

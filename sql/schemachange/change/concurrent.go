@@ -2,6 +2,7 @@ package change
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -100,7 +101,7 @@ func (x *Txn) noNewDependents(start *catalog.Snapshot, changed map[catalog.ID]ca
 	if err := x.Node.Config.Source.Refresh(x.Ctx); err != nil {
 		return false, err
 	}
-	for d := range x.Node.Config.Source.Snapshot().All {
+	for d := range catalog.Referring[catalog.Descriptor](x.Node.Config.Source.Snapshot(), slices.Collect(maps.Keys(changed))...) {
 		h := d.Head()
 		if _, own := changed[h.ID]; own {
 			continue

@@ -126,7 +126,11 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 			}
 		}
 	}
-	for m := range d.Txn.Catalog.All {
+	used := slices.Collect(catalog.IDs(of.Obj))
+	if e, ok := of.Obj.(*catalog.Extension); ok { // the IDs of its objects are the same in all databases, and are not its parts
+		used = []catalog.ID{e.Database}
+	}
+	for m := range catalog.Referring[catalog.Descriptor](d.Txn.Catalog, used...) {
 		h, whole := m.Head(), Part{Obj: m, ID: m.Head().ID}
 		if h.ID == id || database != 0 && h.Database != database {
 			continue

@@ -69,7 +69,7 @@ func (x *Txn) ErrPartOfExtension(object catalog.Descriptor) error {
 // usedObjects returns the IDs of the objects of e on which stored objects depend.
 func (x *Txn) usedObjects(e *catalog.Extension) []catalog.Dependency {
 	var used []catalog.Dependency
-	for d := range x.Catalog.All {
+	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, e.Database) {
 		for _, dep := range Dependencies(d) {
 			if d.Head().Database == e.Database && catalog.IsExtensionObject(dep.ID) && catalog.ExtensionWith(dep.ID) == e.Name {
 				used = dependOn(used, dep.ID)

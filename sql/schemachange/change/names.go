@@ -242,7 +242,7 @@ func (x *Txn) ChooseConstraintName(owner catalog.Descriptor, columns, label stri
 		if has(owner, name) {
 			return true
 		}
-		for d := range x.Catalog.All {
+		for d := range catalog.Named[catalog.Descriptor](x.Catalog, h.Database, name) {
 			// The statement may have dropped a constraint of owner that the catalog and its children still have.
 			if has(d, name) && !x.Catalog.IsOrInherits(d.Head().ID, h.ID) {
 				return true

@@ -21,19 +21,16 @@ type Placer interface {
 	CheckPlacement(ctx context.Context, p, cluster Placement) error
 }
 
+// PlacementOptions are the names of the options of a Placement.
+var PlacementOptions = [...]string{"replicas", "constraints", "lease_preferences", "survive"}
+
 // Option returns the field for an option, or nil if the option is not about placement.
 func (p *Placement) Option(name string) *string {
-	switch name {
-	case "replicas":
-		return &p.Replicas
-	case "constraints":
-		return &p.Constraints
-	case "lease_preferences":
-		return &p.LeasePreferences
-	case "survive":
-		return &p.Survive
+	at := slices.Index(PlacementOptions[:], name)
+	if at < 0 {
+		return nil
 	}
-	return nil
+	return [len(PlacementOptions)]*string{&p.Replicas, &p.Constraints, &p.LeasePreferences, &p.Survive}[at]
 }
 
 // ChangeSettings applies SET or RESET to a list of settings.

@@ -266,11 +266,7 @@ func validateDomainCheck(x *change.Txn, t *catalog.Type, k *catalog.Expr) error 
 // describes the violation. The tables are locked, so no new value can be written before the new constraint is in force.
 func validateDomain(x *change.Txn, t *catalog.Type, bad func(types.Row) (string, error)) error {
 	var tables []catalog.ID
-	for d := range x.Catalog.All {
-		u, ok := d.(*catalog.Table)
-		if !ok {
-			continue
-		}
+	for _, u := range catalog.TablesHolding(x.Catalog, types.OID(t.ID)) {
 		for i := range u.Columns {
 			c := &u.Columns[i]
 			if c.Dropped {

@@ -67,8 +67,8 @@ func clusterAgain(x *change.Txn) error {
 		return clusterInBlock()
 	}
 	var targets []clusterTarget
-	for d := range x.Catalog.All {
-		if t, ok := d.(*catalog.Table); ok && t.Database == x.Catalog.CurrentDatabase().ID && x.Owns(&t.Header) {
+	for t := range catalog.Referring[*catalog.Table](x.Catalog, x.Catalog.Path.Database) {
+		if t.Database == x.Catalog.CurrentDatabase().ID && x.Owns(&t.Header) {
 			if ix := clusteredIndex(t); ix != nil {
 				targets = append(targets, clusterTarget{t.ID, ix.OID})
 			}

@@ -170,8 +170,8 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 		return nil // system catalogs are computed and have no indexes
 	}
 	var tables []catalog.ID
-	for d := range x.Catalog.All {
-		if t, ok := d.(*catalog.Table); ok && t.Database == x.Catalog.CurrentDatabase().ID && within(t) {
+	for t := range catalog.Referring[*catalog.Table](x.Catalog, x.Catalog.Path.Database) {
+		if t.Database == x.Catalog.CurrentDatabase().ID && within(t) {
 			tables = append(tables, t.ID)
 		}
 	}

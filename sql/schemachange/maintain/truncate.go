@@ -159,9 +159,8 @@ func fireTruncate(x *change.Txn, ids []catalog.ID, when catalog.TriggerType) err
 
 // restartSequencesOf restarts the sequences that belong to columns of the tables.
 func restartSequencesOf(x *change.Txn, ids []catalog.ID) error {
-	for d := range x.Catalog.All {
-		old, ok := d.(*catalog.Sequence)
-		if !ok || old.OwnedBy.Table == 0 || !slices.Contains(ids, old.OwnedBy.Table) {
+	for old := range catalog.Referring[*catalog.Sequence](x.Catalog, ids...) {
+		if old.OwnedBy.Table == 0 || !slices.Contains(ids, old.OwnedBy.Table) {
 			continue
 		}
 		if err := x.RequireOwner(old); err != nil {

@@ -185,8 +185,8 @@ func unlinkTable(d *change.Dropper, obj catalog.Descriptor) error {
 			}
 		}
 	case *catalog.Unreadable:
-		for m := range d.Txn.Catalog.All {
-			if t, ok := m.(*catalog.Table); ok && slices.ContainsFunc(t.Inbound, func(in catalog.InboundKey) bool { return in.Table == id }) {
+		for t := range catalog.Referring[*catalog.Table](d.Txn.Catalog, id) {
+			if slices.ContainsFunc(t.Inbound, func(in catalog.InboundKey) bool { return in.Table == id }) {
 				referenced = append(referenced, t.ID)
 			}
 		}

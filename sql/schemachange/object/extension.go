@@ -84,8 +84,8 @@ func requireExtension(x *change.Txn, name string, stmt *ast.CreateExtension) err
 
 // extensionClash returns a user-defined function with the schema and signature of a function of e, or nil.
 func extensionClash(x *change.Txn, e *catalog.Extension) *catalog.Function {
-	for d := range x.Catalog.All {
-		if f, ok := d.(*catalog.Function); ok && function.ExtensionHas(x, e, f) {
+	for f := range catalog.Referring[*catalog.Function](x.Catalog, e.Database) {
+		if function.ExtensionHas(x, e, f) {
 			return f
 		}
 	}
@@ -94,8 +94,8 @@ func extensionClash(x *change.Txn, e *catalog.Extension) *catalog.Function {
 
 // operatorClash is like extensionClash for operators.
 func operatorClash(x *change.Txn, e *catalog.Extension) *catalog.Operator {
-	for d := range x.Catalog.All {
-		if o, ok := d.(*catalog.Operator); ok && o.Schema == e.Schema && function.HasOperator(x, e.Name, o) {
+	for o := range catalog.Referring[*catalog.Operator](x.Catalog, e.Schema) {
+		if o.Schema == e.Schema && function.HasOperator(x, e.Name, o) {
 			return o
 		}
 	}

@@ -222,7 +222,7 @@ func droppedWith(x *change.Txn, db catalog.Descriptor) (members []catalog.Descri
 	if d, ok := db.(*catalog.Database); ok && d.Template {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot drop a template database")
 	}
-	for d := range x.Catalog.All {
+	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, db.Head().ID) {
 		if d.Head().Database == db.Head().ID {
 			members = append(members, d)
 		}

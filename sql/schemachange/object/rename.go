@@ -257,7 +257,7 @@ func renameSchema(x *change.Txn, stmt *ast.Rename) error {
 		return sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", stmt.New)
 	}
 	var members []catalog.ID
-	for d := range x.Catalog.All {
+	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, sc.ID) {
 		if d.Head().Schema == sc.ID {
 			members = append(members, d.Head().ID)
 		}

@@ -123,8 +123,8 @@ func CreateExtensionDictionary(x *change.Txn, e *catalog.Extension, schema *cata
 // MoveDictionaries moves the dictionaries that belong to an extension.
 func MoveDictionaries(x *change.Txn, e *catalog.Extension, to *catalog.Schema) error {
 	var ids []catalog.ID
-	for d := range x.Catalog.All {
-		if d, ok := d.(*catalog.TextSearchDict); ok && d.Extension == e.ID && d.Schema != to.ID {
+	for d := range catalog.Referring[*catalog.TextSearchDict](x.Catalog, e.ID) {
+		if d.Extension == e.ID && d.Schema != to.ID {
 			ids = append(ids, d.ID)
 		}
 	}

@@ -91,8 +91,8 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 			}
 		}
 	}
-	for d := range x.Catalog.All {
-		if seq, ok := d.(*catalog.Sequence); ok && seq.OwnedBy == (catalog.ColumnRef{Table: t.ID, Column: num}) {
+	for seq := range catalog.Referring[*catalog.Sequence](x.Catalog, t.ID) {
+		if seq.OwnedBy == (catalog.ColumnRef{Table: t.ID, Column: num}) {
 			a.dropped = append(a.dropped, droppedSequence{seq, what, act.Cascade})
 		}
 	}
@@ -109,7 +109,7 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 // columnUsers returns the objects, rules, triggers and policies that depend on a column, in this order. on describes the column.
 func columnUsers(x *change.Txn, t *catalog.Table, num catalog.AttNum, on string) []change.Part {
 	var objects, rules, triggers, policies []change.Part
-	for d := range x.Catalog.All {
+	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, t.ID) {
 		if change.DependsOnColumn(d, t.ID, num) {
 			objects = append(objects, change.Part{Obj: d, ID: d.Head().ID, On: on})
 		}
@@ -200,7 +200,7 @@ func dropKeyUsers(x *change.Txn, t *catalog.Table, key *catalog.Index, what, on 
 		p.On = what
 		users = append(users, p)
 	}
-	for d := range x.Catalog.All {
+	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, key.ConstraintOID) {
 		if change.DependsOn(d, key.ConstraintOID) {
 			add(change.Part{Obj: d, ID: d.Head().ID})
 		} else if rel, ok := d.(catalog.Relation); ok && catalog.Written(d) != nil && d.Head().ID != t.ID {

@@ -82,7 +82,7 @@ func eachStored(d catalog.Descriptor, fn func(stored string, p change.Part)) {
 // type or table, and id is the OID of the type.
 func AttributeUsers(x *change.Txn, of catalog.Descriptor, id catalog.ID, c *catalog.Column) (out []change.Part) {
 	attribute := ast.Attribute{Type: ast.OID(id), Num: int16(c.Num)}
-	for d := range x.Catalog.All {
+	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, id, of.Head().ID) {
 		if d.Head().Database != of.Head().Database {
 			continue
 		}
@@ -119,11 +119,7 @@ func article(noun string) string {
 // StoredRow returns a column or index key that stores values of a row type, also inside arrays and other rows. The result has the
 // form table.column. It is empty if there is none.
 func StoredRow(x *change.Txn, id types.OID) string {
-	for d := range x.Catalog.All {
-		t, ok := d.(*catalog.Table)
-		if !ok {
-			continue
-		}
+	for _, t := range catalog.TablesHolding(x.Catalog, id) {
 		for i := len(t.Columns) - 1; i >= 0; i-- { // PostgreSQL reports the last one
 			if c := &t.Columns[i]; !c.Dropped && c.Type.Contains(id) {
 				return t.Name + "." + c.Name
@@ -161,11 +157,7 @@ func rowsNotStored(x *change.Txn, t *catalog.Table) error {
 // NotInKeys returns an error if the keys of an index or of partitions contain values of a row type. Dropping an attribute could
 // change their order.
 func NotInKeys(x *change.Txn, rows types.OID) error {
-	for d := range x.Catalog.All {
-		t, ok := d.(*catalog.Table)
-		if !ok {
-			continue
-		}
+	for _, t := range catalog.TablesHolding(x.Catalog, rows) {
 		if p := t.Partitioning; p != nil && slices.ContainsFunc(p.Keys, func(k catalog.IndexColumn) bool { return k.Type.Contains(rows) }) {
 			return sqlstate.Unsupported("dropping a column of a type whose values are the partition key of table %q", t.Name)
 		}

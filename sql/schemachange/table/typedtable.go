@@ -106,8 +106,8 @@ func (a *Alteration) setType(n *ast.TypeName) error {
 
 // TypedTables returns the tables of a composite type. Without cascade, it returns an error if there are any.
 func TypedTables(x *change.Txn, of *catalog.Type, cascade bool) (tables []catalog.ID, err error) {
-	for d := range x.Catalog.All {
-		if t, ok := d.(*catalog.Table); ok && t.OfType == of.ID {
+	for t := range catalog.Referring[*catalog.Table](x.Catalog, of.ID) {
+		if t.OfType == of.ID {
 			if !cascade {
 				return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot alter type %q because it is the type of a typed table", of.Name).
 					WithHint("Use ALTER ... CASCADE to alter the typed tables too.")

@@ -2,6 +2,7 @@ package tabledef
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,6 +44,16 @@ func ownPlacement(d catalog.Descriptor) (options []catalog.Param, parent catalog
 		return placementOptions(d.System, placementPrefix), 0
 	}
 	return nil, 0
+}
+
+// WithPlacement returns the tables and databases that have placement options of their own, in the order of their IDs. It may return
+// others, too.
+func WithPlacement(in catalog.Searchable) iter.Seq[catalog.Descriptor] {
+	var names []string
+	for _, name := range change.PlacementOptions {
+		names = append(names, name, placementPrefix+name)
+	}
+	return catalog.WithOption(in, names...)
 }
 
 // Placements computes the effective policies in one state of the catalog.
@@ -227,7 +238,7 @@ func heirs(x *change.Txn, ps *Placements, d catalog.Descriptor) (list []catalog.
 	if t, ok := d.(*catalog.Table); ok && !t.Partitioned() {
 		return list
 	}
-	for heir := range x.Catalog.All {
+	for heir := range WithPlacement(x.Catalog) {
 		options, up := ownPlacement(heir)
 		if len(options) == 0 {
 			continue

@@ -336,8 +336,8 @@ func ChangeOwnedSequences(x *change.Txn, table catalog.ID, edit func(*catalog.Se
 
 // OwnedSequences returns the sequences that belong to a table's columns.
 func OwnedSequences(x *change.Txn, table catalog.ID) (owned []catalog.ID) {
-	for d := range x.Catalog.All {
-		if seq, ok := d.(*catalog.Sequence); ok && seq.OwnedBy.Table == table {
+	for seq := range catalog.Referring[*catalog.Sequence](x.Catalog, table) {
+		if seq.OwnedBy.Table == table {
 			owned = append(owned, seq.ID)
 		}
 	}

@@ -147,11 +147,9 @@ func RebindStatistics(x *change.Txn, t *catalog.Table, column catalog.AttNum) er
 // FindStatistics returns the table of a statistics object and its index in t.Statistics. The table is nil if there is no object
 // with the name.
 func FindStatistics(x *change.Txn, schema catalog.ID, name string) (*catalog.Table, int) {
-	for d := range x.Catalog.All {
-		if t, ok := d.(*catalog.Table); ok {
-			if i := slices.IndexFunc(t.Statistics, func(s catalog.Statistics) bool { return s.Schema == schema && s.Name == name }); i >= 0 {
-				return t, i
-			}
+	for t := range catalog.Named[*catalog.Table](x.Catalog, x.Catalog.Path.Database, name) {
+		if i := slices.IndexFunc(t.Statistics, func(s catalog.Statistics) bool { return s.Schema == schema && s.Name == name }); i >= 0 {
+			return t, i
 		}
 	}
 	return nil, 0

@@ -2,6 +2,7 @@ package analyst
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -45,8 +46,9 @@ type Analyst struct {
 	unannounced atomic.Bool
 	// loadedAll means that the statistics of all tables have been loaded.
 	loadedAll atomic.Bool
-	// seen is the value of statisticsCounter up to which all statistics have been loaded.
-	seen int64
+	// seen is the value of statisticsCounter up to which all statistics have been loaded. seenAt is the timestamp of this.
+	seen   int64
+	seenAt hlc.Timestamp
 }
 
 // statisticsCounter is incremented after statistics have been stored.
@@ -69,7 +71,7 @@ const (
 // New starts an Analyst. The caller must call Close.
 func New(cfg Config) *Analyst {
 	ctx, cancel := context.WithCancel(context.Background())
-	a := &Analyst{cfg: cfg, cancel: cancel, done: make(chan struct{})}
+	a := &Analyst{cfg: cfg, cancel: cancel, done: make(chan struct{}), seenAt: cfg.Node.DB.Now()}
 	go a.run(ctx)
 	return a
 }
@@ -212,13 +214,20 @@ func (a *Analyst) exchange(ctx context.Context) error {
 	if err != nil || n == a.seen {
 		return err
 	}
-	var known []catalog.ID
-	a.cfg.Stats.Cached(func(id catalog.ID) { known = append(known, id) })
-	if err := a.load(ctx, a.tables(known)); err != nil {
-		return err
+	var readAt hlc.Timestamp
+	err = a.cfg.Node.CatalogDB().Run(ctx, func(ctx context.Context, t catalog.Txn) error {
+		readAt = t.ReadTimestamp()
+		return a.cfg.Stats.LoadChanges(ctx, t.(catalog.ChangeScanner), a.cfg.Node.Catalog.Snapshot(), a.seenAt)
+	})
+	if _, collected := errors.AsType[*kv.BeforeGCError](err); collected {
+		var known []catalog.ID
+		a.cfg.Stats.Cached(func(id catalog.ID) { known = append(known, id) })
+		err = a.load(ctx, a.tables(known))
 	}
-	a.seen = n
-	return nil
+	if err == nil {
+		a.seen, a.seenAt = n, readAt
+	}
+	return err
 }
 
 // collect reads a table and stores its statistics.

@@ -1,0 +1,122 @@
+package testcluster
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+)
+
+// createTables returns a statement that creates tables with a serial key, a unique column and a foreign key.
+func createTables(prefix string, n int) string {
+	return fmt.Sprintf(`DO $$ BEGIN FOR i IN 1..%d LOOP
+		EXECUTE format('CREATE TABLE %[2]s%%s (id serial PRIMARY KEY, code text UNIQUE, up int REFERENCES %[2]s%%s)', i, greatest(i - 1, 1));
+	END LOOP; END $$`, n, prefix)
+}
+
+// TestCatalogVisits counts the descriptors that statements visit on all nodes. Other tables of the same schema must not add any.
+// SPANLITE_TABLES sets their number.
+func TestCatalogVisits(t *testing.T) {
+	statements := []string{
+		"CREATE TABLE x (id serial PRIMARY KEY, n int CHECK (n > 0), t int REFERENCES t1)",
+		"ALTER TABLE x ADD COLUMN y text DEFAULT 'y'",
+		"CREATE INDEX ON x (y)",
+		"CREATE VIEW v AS SELECT y FROM x",
+		"ALTER TABLE x DROP COLUMN y CASCADE",
+		"ALTER TABLE x RENAME TO z",
+		"TRUNCATE z RESTART IDENTITY",
+		"SELECT pg_get_serial_sequence('z', 'id'), count(*) FROM pg_depend WHERE refobjid = 'z'::regclass",
+		"DROP TABLE z",
+		"CREATE TEMP TABLE scratch (id int); DROP TABLE scratch",
+		"CREATE SCHEMA s; CREATE TYPE s.e AS ENUM ('a'); CREATE TABLE s.t (e s.e)",
+		"ALTER TYPE s.e ADD VALUE 'b'",
+		"DROP SCHEMA s CASCADE",
+		"CREATE ROLE r; DROP ROLE r",
+	}
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		s := connect(t, c, 1)
+		visits := func() (sum int64) {
+			time.Sleep(3 * time.Second) // all nodes adopt the changes
+			for _, node := range c.Running() {
+				_, source := c.Node(node).Catalog()
+				sum += source.Snapshot().Visits()
+			}
+			return sum
+		}
+		measure := func() map[string]int64 {
+			counts := map[string]int64{}
+			count := func(name string, f func()) {
+				before := visits()
+				f()
+				counts[name] = visits() - before
+			}
+			for _, text := range statements {
+				count(text, func() { exec(t, s, text) })
+			}
+			count("unknown table", func() {
+				_, err := s.Exec(t.Context(), "SELECT * FROM nosuch")
+				require.Equal(t, "42P01", SQLState(err))
+			})
+			count("log-in", func() { connect(t, c, 2) })
+			return counts
+		}
+		exec(t, s, createTables("t", 10))
+		measure() // creates the temporary schema
+		few := measure()
+		tables, _ := strconv.Atoi(os.Getenv("SPANLITE_TABLES"))
+		for i := range max(tables/500, 1) {
+			exec(t, s, createTables(fmt.Sprintf("other%d_", i), 500))
+		}
+		exec(t, s, "ALTER TABLE t1 ADD n int") // the next update of the catalog reads the last changes once more
+		// Background work, such as a sweep of jobs, can visit a few.
+		for name, n := range measure() {
+			assert.InDelta(t, few[name], n, 30, name)
+		}
+	})
+}
+
+// TestPlansSurviveOtherChanges changes tables that a statement does not use, and then each thing that it does use.
+func TestPlansSurviveOtherChanges(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		ddl, s := connect(t, c, 1), connect(t, c, 2)
+		exec(t, ddl, `CREATE SCHEMA first; CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1); CREATE ROLE r;
+			CREATE VIEW v AS SELECT v FROM t; CREATE FUNCTION f(int) RETURNS int LANGUAGE sql AS 'SELECT $1'; ANALYZE`)
+		exec(t, s, "SET search_path = first, public")
+		plansAgain := func(change, want string) bool {
+			exec(t, ddl, change)
+			time.Sleep(10 * time.Second) // the other node reads the catalog and the statistics
+			misses := &c.Node(2).SQL().Observer().Metrics.PlanMisses
+			before := misses.Load()
+			require.Equal(t, [][]string{{want}}, exec(t, s, "SELECT f(sum(v)::int) FROM v"), change)
+			return misses.Load() > before
+		}
+		for range 2 { // the first plan loads the statistics, which makes it outdated
+			plansAgain("SELECT 1", "1")
+		}
+		for _, change := range []string{
+			"CREATE TABLE other (id serial PRIMARY KEY); INSERT INTO other VALUES (1)", "ALTER TABLE other ADD n int", "ANALYZE other",
+			"CREATE INDEX ON other (n)", "DROP TABLE other", "CREATE TEMP TABLE v (v int); DROP TABLE pg_temp.v", "CREATE DATABASE d", "CREATE ROLE new",
+		} {
+			require.False(t, plansAgain(change, "1"), change)
+		}
+		for _, k := range [][2]string{
+			{"ANALYZE t", "1"},
+			{"CREATE INDEX ON t (v)", "1"},
+			{"CREATE OR REPLACE VIEW v AS SELECT v + 1 AS v FROM t", "2"},
+			{"CREATE OR REPLACE FUNCTION f(int) RETURNS int LANGUAGE sql AS 'SELECT -$1'", "-2"},
+			{"CREATE TABLE first.v AS SELECT 7 AS v", "-7"},
+			{"ALTER TABLE first.v RENAME TO w", "-2"},
+			{"ALTER ROLE r SUPERUSER", "-2"},
+		} {
+			require.True(t, plansAgain(k[0], k[1]), k[0])
+		}
+	})
+}

@@ -1,0 +1,87 @@
+package catalog
+
+// Reads records what a plan has read from the committed catalog, so that the plan survives changes of other objects.
+//
+// Tables, views and sequences change often, so Reads has each one that was looked up. All other objects count as one for each
+// database, which has a revision. The planner can therefore find and cache functions, types and privileges in any way.
+//
+// The methods that record accept a nil Reads. Once the recording has ended, a Reads is safe for concurrent use.
+type Reads struct {
+	database  ID
+	revisions [2]uint64
+	// descriptors, names and owners have the results of look-ups, including those that have found nothing.
+	descriptors map[ID]Descriptor
+	names       map[nameKey]nameTarget
+	owners      map[ID]Descriptor
+	// volatile is set after a search, and if a look-up has had two results. Any change may then matter.
+	volatile bool
+}
+
+// RecordReads makes c record its reads until stop is called.
+func RecordReads(c *Collection) (r *Reads, stop func()) {
+	r = &Reads{
+		database: c.Path.Database, revisions: c.snapshot().revisionsOf(c.Path.Database),
+		descriptors: map[ID]Descriptor{}, names: map[nameKey]nameTarget{}, owners: map[ID]Descriptor{},
+	}
+	outer := c.reads
+	c.reads = r
+	return r, func() { c.reads = outer }
+}
+
+// Hold reports whether all reads have the same result in s. It may return false although they do.
+func (r *Reads) Hold(s *Snapshot) bool {
+	name := func(k nameKey) nameTarget {
+		t, _ := s.name(k)
+		return t
+	}
+	return !r.volatile && r.revisions == s.revisionsOf(r.database) &&
+		sameResults(r.descriptors, s.ByID) && sameResults(r.names, name) && sameResults(r.owners, s.Owner)
+}
+
+func sameResults[K, V comparable](recorded map[K]V, read func(K) V) bool {
+	for k, v := range recorded {
+		if read(k) != v {
+			return false
+		}
+	}
+	return true
+}
+
+func record[K, V comparable](r *Reads, results map[K]V, k K, v V) {
+	if before, ok := results[k]; ok && before != v {
+		r.volatile = true
+	}
+	results[k] = v
+}
+
+func (r *Reads) noteSearch() {
+	if r != nil {
+		r.volatile = true
+	}
+}
+
+// descriptor, name and owner look something up in s, and record the result.
+
+func (r *Reads) descriptor(s *Snapshot, id ID) Descriptor {
+	d := s.ByID(id)
+	if r != nil {
+		record(r, r.descriptors, id, d)
+	}
+	return d
+}
+
+func (r *Reads) name(s *Snapshot, k nameKey) (nameTarget, bool) {
+	t, ok := s.name(k)
+	if r != nil {
+		record(r, r.names, k, t)
+	}
+	return t, ok
+}
+
+func (r *Reads) owner(s *Snapshot, part ID) Descriptor {
+	d := s.Owner(part)
+	if r != nil {
+		record(r, r.owners, part, d)
+	}
+	return d
+}

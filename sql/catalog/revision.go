@@ -1,0 +1,88 @@
+package catalog
+
+import (
+	"sync/atomic"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+)
+
+// revision summarises the changes of the objects in one database. The objects in no database have that of the ID 0.
+type revision struct {
+	database ID
+	// number counts the changes that Reads does not record separately.
+	number uint64
+	// objects is the number of descriptors.
+	objects int
+	// tablesFrom belongs to TablesValidFrom, and is zero before its first call. Snapshots with the same tables share it.
+	tablesFrom *atomic.Uint64
+}
+
+// revisionsOf returns the numbers of a database and of the objects in none.
+func (s *Snapshot) revisionsOf(database ID) [2]uint64 {
+	own, _ := s.revisions.Get(revision{database: database})
+	shared, _ := s.revisions.Get(revision{})
+	return [2]uint64{own.number, shared.number}
+}
+
+// CountObjects returns the number of descriptors in the session's database, for estimates. Plans that have used it end with any change.
+func CountObjects(c *Collection) int {
+	c.reads.noteSearch()
+	r, _ := c.snapshot().revisions.Get(revision{database: c.Path.Database})
+	return r.objects
+}
+
+// revise notes the change of an object. growth is 1 for a new object, -1 for a dropped one, and 0 otherwise.
+func (e *SnapshotEdit) revise(d Descriptor, growth int) {
+	database, counts := d.Head().Database, true
+	switch d := d.(type) {
+	case *Table, *View, *Sequence:
+		counts = false
+	case *Role:
+		counts = growth <= 0
+	case *Schema:
+		counts = !d.Temporary()
+	case *Database:
+		database = d.ID
+	}
+	r, _ := e.s.revisions.Get(revision{database: database})
+	r.database, r.objects = database, r.objects+growth
+	if counts {
+		r.number++
+	}
+	if r.tablesFrom == nil || e.s.decidesReads(d) {
+		r.tablesFrom = new(atomic.Uint64)
+	}
+	e.s.revisions.ReplaceOrInsert(r)
+}
+
+// decidesReads reports whether an object may affect which rows other sessions can read.
+func (s *Snapshot) decidesReads(d Descriptor) bool {
+	switch d := d.(type) {
+	case *Table:
+		return d.Persistence != 't'
+	case *Schema:
+		return !d.Temporary()
+	case *Sequence:
+		return false
+	}
+	sc, ok := s.ByID(d.Head().Schema).(*Schema)
+	return !ok || !sc.Temporary()
+}
+
+// TablesValidFrom returns a timestamp at which all tables of a database, except temporary ones, already had their definitions in s.
+// Earlier rows may violate their constraints, or be missing from their indexes. The same holds for roles, views and functions,
+// because they decide who may read these rows.
+func (s *Snapshot) TablesValidFrom(database ID, clock *hlc.Clock) (from hlc.Timestamp) {
+	for _, id := range [...]ID{0, database} {
+		r, ok := s.revisions.Get(revision{database: id})
+		if !ok {
+			continue
+		}
+		if r.tablesFrom.Load() == 0 {
+			// The node has read or committed all descriptors, so its clock has passed their commits.
+			r.tablesFrom.CompareAndSwap(0, uint64(clock.Now()))
+		}
+		from = max(from, hlc.Timestamp(r.tablesFrom.Load()))
+	}
+	return from
+}

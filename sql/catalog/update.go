@@ -1,0 +1,178 @@
+package catalog
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+)
+
+// LoadSnapshot reads the whole catalog in a transaction.
+func LoadSnapshot(ctx context.Context, txn Txn) (*Snapshot, error) {
+	e := NewSnapshot().Edit()
+	var unreadable []*Unreadable
+	err := ScanAll(ctx, txn, SystemSpan(sysDescriptors), func(key, value []byte) error {
+		id, _ := DescriptorOfKey(key)
+		unreadable = e.putRow(id, value, unreadable)
+		return nil
+	})
+	if err == nil {
+		err = e.identify(ctx, txn, unreadable)
+	}
+	if err != nil {
+		return nil, err
+	}
+	e.s.logRead = txn.ReadTimestamp()
+	return e.Finish(txn.ReadTimestamp()), nil
+}
+
+// putRow adds the descriptor in a row. If the row cannot be decoded, putRow appends to unreadable instead, for identify.
+func (e *SnapshotEdit) putRow(id ID, row []byte, unreadable []*Unreadable) []*Unreadable {
+	d := decodeOrSalvage(id, row)
+	if u, ok := d.(*Unreadable); ok {
+		return append(unreadable, u)
+	}
+	e.Put(d)
+	return unreadable
+}
+
+// UpdateSnapshot returns s with all changes that were committed up to the transaction's read timestamp, and the table versions
+// that these changes have superseded.
+func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, superseded []*Table, err error) {
+	changed, dropped, err := changesSince(ctx, txn, s)
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(changed)+len(dropped) == 0 {
+		next := *s
+		next.AsOf, next.logRead = max(s.AsOf, txn.ReadTimestamp()), txn.ReadTimestamp()
+		return &next, nil, nil
+	}
+	e := s.Edit()
+	for _, id := range dropped {
+		if t := Lockable(s.ByID(id)); t != nil {
+			superseded = append(superseded, t)
+		}
+		e.Remove(id)
+	}
+	for _, u := range s.unreadable {
+		// Read unreadable descriptors again. An object or type that they refer to may have been missing, and may exist now.
+		if at, ok := slices.BinarySearch(changed, u.ID); !ok && e.s.ByID(u.ID) == Descriptor(u) {
+			changed = slices.Insert(changed, at, u.ID)
+		}
+	}
+	// One round reads all descriptors, because the catalog may be far away.
+	rows := make([][]byte, len(changed))
+	for i, id := range changed {
+		rows[i] = DescriptorKey(id)
+	}
+	var unreadable []*Unreadable
+	err = txn.GetMany(ctx, rows, func(i int, value []byte) error {
+		id := changed[i]
+		if value == nil {
+			return fmt.Errorf("catalog: descriptor %d has a version but no row", id)
+		}
+		if t := Lockable(s.ByID(id)); t != nil {
+			superseded = append(superseded, t)
+		}
+		unreadable = e.putRow(id, value, unreadable)
+		return nil
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := e.identify(ctx, txn, unreadable); err != nil {
+		return nil, nil, err
+	}
+	e.s.logRead = txn.ReadTimestamp()
+	now = e.Finish(txn.ReadTimestamp())
+	return now, append(superseded, e.replacedUsers(s)...), nil
+}
+
+// changesSince returns the descriptors that are missing or outdated in s, and those that s should not have, in the order of IDs.
+//
+// The history of the version rows is the log of the catalog. The leaseholder finds its end by the timestamps of the engine's blocks,
+// so the cost depends on recent changes. Only a snapshot that is older than the history is compared with all rows.
+func changesSince(ctx context.Context, txn Txn, s *Snapshot) (changed, dropped []ID, err error) {
+	compare := func(key, value []byte) (ID, error) {
+		id, version, err := decodeVersion(key, value)
+		if d := s.ByID(id); err == nil && (d == nil || d.Head().Version != version) {
+			changed = append(changed, id)
+		}
+		return id, err
+	}
+	if history, ok := txn.(ChangeScanner); ok && s.logRead != 0 {
+		err := ScanChanges(ctx, history, SystemSpan(sysVersions), s.logRead, func(key, value []byte) (err error) {
+			s.visits.Add(1)
+			if value != nil {
+				_, err = compare(key, value)
+			} else if id := ID(binary.BigEndian.Uint32(key[len(key)-4:])); s.ByID(id) != nil {
+				dropped = append(dropped, id)
+			}
+			return err
+		})
+		if _, collected := errors.AsType[*kv.BeforeGCError](err); !collected {
+			return changed, dropped, err
+		}
+		changed, dropped = nil, nil
+	}
+	live := make([]ID, 0, s.Len())
+	err = ScanAll(ctx, txn, SystemSpan(sysVersions), func(key, value []byte) error {
+		id, err := compare(key, value)
+		live = append(live, id)
+		return err
+	})
+	for d := range s.All {
+		if _, ok := slices.BinarySearch(live, d.Head().ID); !ok {
+			dropped = append(dropped, d.Head().ID)
+		}
+	}
+	return changed, dropped, err
+}
+
+// replacedUsers returns the tables of s that were rebuilt only because one of their types has changed.
+func (e *SnapshotEdit) replacedUsers(s *Snapshot) []*Table {
+	var out []*Table
+	for id := range e.put {
+		t, ok := e.s.ByID(id).(*Table)
+		if old, was := s.ByID(id).(*Table); ok && was && old.Version == t.Version {
+			out = append(out, old)
+		}
+	}
+	return out
+}
+
+// ApplyChanges returns s with the changes of a transaction that committed on this node. It also returns the table versions that
+// these changes have superseded. It does not read the key space.
+//
+// AsOf stays the same, because changes of other nodes may be missing. If a changed table needs a type that is missing for this
+// reason, ApplyChanges returns an error. The caller must then use UpdateSnapshot.
+func ApplyChanges(s *Snapshot, changes []Change) (now *Snapshot, superseded []*Table, err error) {
+	e := s.Edit()
+	for _, ch := range changes {
+		// s may have seen this change, and a later one that has dropped the object. The next update then drops it again.
+		e.s.logRead = min(e.s.logRead, ch.After)
+		old := s.ByID(ch.ID)
+		if ch.Desc != nil && old != nil && old.Head().Version >= ch.Desc.Head().Version {
+			continue // the snapshot already has a newer version
+		}
+		if t := Lockable(old); t != nil {
+			superseded = append(superseded, t)
+		}
+		if ch.Desc == nil {
+			e.Remove(ch.ID)
+		} else {
+			e.Put(ch.Desc)
+		}
+	}
+	now = e.Finish(s.AsOf)
+	for _, u := range now.unreadable {
+		if !slices.Contains(s.unreadable, u) {
+			return nil, nil, u
+		}
+	}
+	return now, append(superseded, e.replacedUsers(s)...), nil
+}
