@@ -59,10 +59,20 @@ func (t *Table) Partitioned() bool { return t.Partitioning != nil }
 
 // PartitionOf returns the partition of t that is the table with the ID, or nil.
 func (t *Table) PartitionOf(id ID) *Partition {
-	if t.Partitioning == nil {
-		return nil
+	if at := t.PositionOf(id); at >= 0 {
+		return &t.Partitioning.Partitions[at]
 	}
-	return first(t.Partitioning.Partitions, func(p *Partition) bool { return p.Table == id })
+	return nil
+}
+
+// PositionOf returns the position of a table among the partitions of t, or -1 if it is none of them.
+func (t *Table) PositionOf(id ID) int {
+	for i := 0; t.Partitioning != nil && i < len(t.Partitioning.Partitions); i++ {
+		if t.Partitioning.Partitions[i].Table == id {
+			return i
+		}
+	}
+	return -1
 }
 
 // DefaultPartition returns the ID of the default partition, or 0 if there is none.

@@ -21,6 +21,8 @@ type Metadata struct {
 	Columns []Column
 	// Relations are the uses of tables, in the order of binding.
 	Relations []*Relation
+	// Partitions has the partitions that the binder has included.
+	Partitions *PartitionChoice
 	// CTEs are the WITH queries in the order of their execution.
 	CTEs []*CTE
 	// Subqueries counts the subqueries in expressions. The count provides expr.Subquery.ID.
@@ -101,7 +103,10 @@ type Relation struct {
 	// IndexExprs are the indexed expressions by Index.ID and position in the index. The element for a plain column is nil,
 	// or the expression for its collation key if the column is collated.
 	IndexExprs map[uint32][]expr.Expr
-	// Partitions are the partitions of a partitioned table. PartitionKeys is its partition key over Cols. With ONLY there are no
+	// Position is the place of a partition in the Partitioning of its parent.
+	Position int
+	// Partitions are the partitions of a partitioned table, as far as Metadata.Partitions includes them.
+	// PartitionKeys is its partition key over Cols. With ONLY there are no
 	// partitions, and the table has no rows.
 	//
 	// If other tables inherit from the table, Partitions contains the table itself and then all descendants. Extra are the

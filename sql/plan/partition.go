@@ -15,6 +15,8 @@ type PartitionLevel struct {
 	// At is the position of a partition in Table's list of partitions. This partition is the statement's target or contains it.
 	// At is only set in TargetWrite.Above.
 	At int
+	// Bound has the positions of the partitions that the plan includes. It is only set in TargetWrite.Levels.
+	Bound []int
 	// Ords has the row's ordinal for each column of Table, or -1 if the row does not have the column.
 	Ords []int
 	// ToDetaching says that rows still go to a partition that is being detached, because the transaction still reads it.

@@ -68,6 +68,12 @@ type Physical struct {
 	Spare *SpareOperators
 }
 
+// MayGainFromParams reports whether a plan for particular parameters may be cheaper. It may have other estimates, or fewer partitions.
+func (p *Physical) MayGainFromParams() bool {
+	const manyTables = 32
+	return p.Guessed || len(p.Tables) >= manyTables && len(p.Params) > 0
+}
+
 // ParamSensitivity says how a plan depends on the values of its parameters.
 type ParamSensitivity struct {
 	// Guessed says that the number of rows depends on the values of parameters, so that another plan may be better for some values.

@@ -33,6 +33,11 @@ func (n *PUpdate) Uses(reads map[catalog.ID]int, routed bool) map[catalog.ID]cat
 	return uses
 }
 
+// MayMove reports whether the statement may move a row to another partition.
+func (n *PUpdate) MayMove() bool {
+	return slices.ContainsFunc(n.Parts, func(part *PUpdate) bool { return n.mayMove(&part.TableWrite, part.Set) })
+}
+
 // Uses is like PUpdate.Uses.
 func (n *PDelete) Uses(reads map[catalog.ID]int) map[catalog.ID]catalog.UseMode {
 	uses := n.targetUses()
@@ -111,10 +116,20 @@ func (w *TableWrite) eachPart(fn func(*catalog.Table)) {
 		if !t.Partitioned() {
 			return
 		}
-		for _, p := range t.Partitioning.Partitions {
+		visitAt := func(at int) {
+			p := &t.Partitioning.Partitions[at]
 			if part := w.Related[p.Table]; part != nil && (!p.Detaching || toDetaching) {
 				visit(part.Table)
 			}
+		}
+		if i := slices.IndexFunc(w.Levels, func(lv PartitionLevel) bool { return lv.Table == t }); i >= 0 {
+			for _, at := range w.Levels[i].Bound {
+				visitAt(at)
+			}
+			return
+		}
+		for at := range t.Partitioning.Partitions {
+			visitAt(at)
 		}
 	}
 	visit(w.Table)

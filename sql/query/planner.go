@@ -159,6 +159,8 @@ const (
 	triedPlans = 5
 	// planningCost is the cost of a custom plan itself, for each table and one more.
 	planningCost = 2.5
+	// tableCost is the cost of each table of a plan for an execution, also if it reads no row there.
+	tableCost = 0.3
 )
 
 // ChoosePlan returns the generic plan c, unless plans for particular parameters are cheaper on average. The function custom makes
@@ -170,22 +172,25 @@ func (pl *Planner) ChoosePlan(c *Plan, params []types.Datum, custom func() (*Pla
 	tried := c.customPlans.Load()
 	switch {
 	case pl.state.Vars.PlanCacheMode == "force_custom_plan" || c.Plan.NeedsParams || c.private && c.Plan.ReadsPast():
-	case pl.state.Vars.PlanCacheMode == "force_generic_plan" || !c.Plan.Guessed:
+	case pl.state.Vars.PlanCacheMode == "force_generic_plan" || !c.Plan.MayGainFromParams():
 		return c, nil
 	case slices.ContainsFunc(c.Plan.OutlierTests, func(isOutlier func([]types.Datum) bool) bool { return isOutlier(params) }):
 		return custom()
 	case tried >= triedPlans:
-		average := float64(c.customCost.Load()) / 1000 / float64(tried)
-		if c.Plan.Root.Phys().Total <= average+planningCost*float64(len(c.Plan.Tables)+1) {
+		if executionCost(c.Plan) <= float64(c.customCost.Load())/1000/float64(tried) {
 			return c, nil
 		}
 	}
 	p, err := custom()
 	if err == nil && !p.Plan.Ruled {
-		c.customCost.Add(int64(min(p.Plan.Root.Phys().Total, 1e12) * 1000))
+		c.customCost.Add(int64(min(executionCost(p.Plan)+planningCost*float64(len(p.Plan.Tables)+1), 1e12) * 1000))
 		c.customPlans.Add(1)
 	}
 	return p, err
+}
+
+func executionCost(p *plan.Physical) float64 {
+	return p.Root.Phys().Total + tableCost*float64(len(p.Tables))
 }
 
 // CustomPlan returns a plan of a prepared statement for the given parameters only. c is the plan for all parameters.
@@ -296,11 +301,7 @@ func (pl *Planner) planOf(pc *bind.Context, st ast.Statement) (_ *plan.Physical,
 		return nil, err
 	}
 	if !ruled {
-		logical, err := bind.Statement(pl.state.Ctx, pc, st)
-		if err != nil {
-			return nil, err
-		}
-		return pl.optimizeOne(pc, logical)
+		return pl.planInPasses(*pc, st)
 	}
 	whole := plan.NewSequence(st)
 	for _, step := range steps {
@@ -320,6 +321,25 @@ func (pl *Planner) planOf(pc *bind.Context, st ast.Statement) (_ *plan.Physical,
 	}
 	whole.Params = params
 	return whole, nil
+}
+
+// planInPasses plans a statement until it has bound the partitions that it needs (plan.PartitionChoice). A statement without
+// partitioned tables needs one pass.
+func (pl *Planner) planInPasses(pc bind.Context, st ast.Statement) (*plan.Physical, error) {
+	const passesMax = 5
+	pc.Partitions = new(plan.PartitionChoice)
+	for pass := 1; ; pass++ {
+		if pass == passesMax || !pl.state.FastPaths() {
+			pc.Partitions = nil
+		}
+		logical, err := bind.Statement(pl.state.Ctx, &pc, st)
+		if err != nil {
+			return nil, err
+		}
+		if p, err := pl.optimizeOne(&pc, logical); err != nil || pc.Partitions.EndPass() {
+			return p, err
+		}
+	}
 }
 
 func (pl *Planner) optimizeOne(pc *bind.Context, logical *plan.Logical) (*plan.Physical, error) {

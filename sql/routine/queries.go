@@ -119,7 +119,7 @@ func (x *interpreter) arguments(q *plpgsql.SQL) (Arguments, error) {
 
 // choose returns p, which is valid for all values of the variables, or a plan for the given values if that is probably better.
 func (x *interpreter) choose(q *plpgsql.SQL, p Plan, values []types.Datum, cursor bool) (Plan, error) {
-	if !p.Physical().Guessed && !p.Physical().ReadsPast() {
+	if !p.Physical().MayGainFromParams() && !p.Physical().ReadsPast() {
 		return p, nil
 	}
 	return x.host.Choose(p, values, func() (Plan, error) {

@@ -117,6 +117,8 @@ type Context struct {
 	// ParamValues are the values of $1, $2, ... for a plan that is used only once. If it is nil, the plan is valid for all
 	// values. Otherwise, ParamTypes has all types.
 	ParamValues []types.Datum
+	// Partitions says which partitions to bind.
+	Partitions *plan.PartitionChoice
 	// Labels are the enum labels that an earlier plan of the statement has found. The session applies them (types.Settings).
 	Labels types.Labels
 	// PostgresHas reports whether PostgreSQL has a function with the name. It only improves error messages, and may be nil.
@@ -239,7 +241,7 @@ func (b *binder) complete(out *plan.Logical) (err error) {
 	if err := b.deriveCollations(out); err != nil {
 		return err
 	}
-	out.Relations, out.Uses, out.CallsMayWrite = b.relations, b.uses, b.callsMayWrite
+	out.Relations, out.Uses, out.CallsMayWrite = distinct(b.relations), b.uses, b.callsMayWrite
 	return nil
 }
 
@@ -387,7 +389,7 @@ func (b *binder) permitted(v *catalog.View) error {
 }
 
 func newBinder(ctx context.Context, pc *Context) *binder {
-	b := &binder{ctx: ctx, pc: pc, cat: pc.Catalog, s: pc.Eval.Settings, md: &plan.Metadata{},
+	b := &binder{ctx: ctx, pc: pc, cat: pc.Catalog, s: pc.Eval.Settings, md: &plan.Metadata{Partitions: pc.Partitions},
 		params: &expr.ParamTypes{}, refPos: make(map[*expr.ColumnRef]ast.Pos), expansions: new(int)}
 	for _, t := range pc.ParamTypes {
 		if t != nil && t.OID == types.OIDUnknown {
@@ -465,9 +467,17 @@ func errorf(code sqlstate.Code, pos ast.Pos, format string, args ...any) *sqlsta
 
 // addRelation records that the statement depends on rel.
 func (b *binder) addRelation(rel catalog.Relation) {
-	if !slices.Contains(b.relations, rel) {
-		b.relations = append(b.relations, rel)
-	}
+	b.relations = append(b.relations, rel)
+}
+
+// distinct removes the repetitions from a list.
+func distinct(list []catalog.Relation) []catalog.Relation {
+	seen := make(map[catalog.Relation]bool)
+	return slices.DeleteFunc(list, func(rel catalog.Relation) bool {
+		repeated := seen[rel]
+		seen[rel] = true
+		return repeated
+	})
 }
 
 func (pc *Context) inPostgres(function string) bool {

@@ -243,9 +243,15 @@ func (b *binder) fillWrite(w *plan.TargetWrite, related map[catalog.ID]*plan.Tar
 		}
 	}
 	inbound := t.Inbound
+	// The other partitions matter only if a foreign key may find its key in them.
+	referenced := slices.ContainsFunc(w.Above, func(lv plan.PartitionLevel) bool { return len(lv.Table.Inbound) > 0 })
 	for _, lv := range w.Above {
-		if err := b.relate(lv.Table.ID, w.Related, false); err != nil {
-			return err
+		if referenced {
+			if err := b.relate(lv.Table.ID, w.Related, false); err != nil {
+				return err
+			}
+		} else if w.Related[lv.Table.ID] == nil {
+			b.addRelated(lv.Table, w.Related)
 		}
 		inbound = append(slices.Clip(inbound), lv.Table.Inbound...)
 	}
@@ -384,10 +390,18 @@ func (b *binder) declaredKey(t *catalog.Table, fk *catalog.ForeignKey) (*catalog
 	return t, fk
 }
 
+// addRelated adds a table to related, without its expressions.
+func (b *binder) addRelated(t *catalog.Table, related map[catalog.ID]*plan.TargetWrite) *plan.TargetWrite {
+	b.addRelation(t)
+	related[t.ID] = &plan.TargetWrite{Rel: &plan.Relation{ID: len(b.md.Relations), Source: t, Table: t, Alias: t.Name}}
+	return related[t.ID]
+}
+
 // relate adds a table that a foreign key connects with the target. inbound says that the table references the target. Referential
 // actions may write such a table, so all its expressions are bound.
 func (b *binder) relate(id catalog.ID, related map[catalog.ID]*plan.TargetWrite, inbound bool) error {
 	if w := related[id]; w != nil && (w.New != nil || !inbound) {
+		b.md.Partitions.NeedAll(w.Rel.Table) // it may be the target, whose own rows need only some partitions
 		return nil
 	}
 	t := b.cat.Table(id)
@@ -397,10 +411,7 @@ func (b *binder) relate(id catalog.ID, related map[catalog.ID]*plan.TargetWrite,
 		}
 		return sqlstate.New(sqlstate.DataCorrupted, "the table with OID %d, which a foreign key references, cannot be read", id)
 	}
-	b.addRelation(t)
-	r := &plan.Relation{ID: len(b.md.Relations), Source: t, Table: t, Alias: t.Name}
-	w := &plan.TargetWrite{Rel: r}
-	related[id] = w
+	w := b.addRelated(t, related)
 	if t.Partitioned() && !inbound {
 		// Referenced keys are looked up in the partitions.
 		for _, p := range t.Partitioning.Partitions {
@@ -413,8 +424,8 @@ func (b *binder) relate(id catalog.ID, related map[catalog.ID]*plan.TargetWrite,
 	if !inbound {
 		return nil
 	}
-	w.New = b.newRow(r)
-	r.Cols = w.New
+	w.New = b.newRow(w.Rel)
+	w.Rel.Cols = w.New
 	// The table has its own limits, so that its owner cannot use up those of the statement.
 	referencing, size, expansions := b.referencing, b.size, b.expansions
 	defer func() { b.referencing, b.size, b.expansions = referencing, size, expansions }()

@@ -1,8 +1,6 @@
 package bind
 
 import (
-	"slices"
-
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -54,12 +52,13 @@ func (b *binder) partitions(r *plan.Relation, writes bool) error {
 	if r.Only {
 		return nil
 	}
-	for _, p := range r.Table.Partitioning.Partitions {
+	for _, at := range b.md.Partitions.Positions(r.Table) {
+		p := &r.Table.Partitioning.Partitions[at]
 		t, err := b.partitionTable(p.Table)
 		if err != nil {
 			return err
 		}
-		c := &plan.Relation{ID: len(b.md.Relations), Source: t, Table: t, Alias: r.Alias, Cols: columnsOf(t, r.Cols, r.Table)}
+		c := &plan.Relation{ID: len(b.md.Relations), Source: t, Table: t, Alias: r.Alias, Position: at, Cols: columnsOf(t, r.Cols, r.Table)}
 		c.Detached = p.Detaching && !b.cat.ReadsDetaching(r.Table.ID)
 		b.md.Relations = append(b.md.Relations, c)
 		b.indexExprs(c)
@@ -103,7 +102,7 @@ func (b *binder) above(w *plan.TargetWrite) error {
 			return err
 		}
 		lv.Ords = t.ColumnsIn(up)
-		lv.At = slices.IndexFunc(up.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == below.ID })
+		lv.At = up.PositionOf(below.ID)
 		w.Above = append(w.Above, lv)
 		below = up
 	}
@@ -116,9 +115,13 @@ func (b *binder) divide(w *plan.TargetWrite, t *catalog.Table, row []plan.ColID)
 	if err != nil {
 		return err
 	}
+	if len(t.Inbound) > 0 || b.referencing { // the checks and actions of foreign keys can reach all partitions
+		b.md.Partitions.NeedAll(t)
+	}
+	lv.Bound = b.md.Partitions.Positions(t)
 	w.Levels = append(w.Levels, lv)
-	for _, p := range t.Partitioning.Partitions {
-		c, err := b.partitionTable(p.Table)
+	for _, at := range lv.Bound {
+		c, err := b.partitionTable(t.Partitioning.Partitions[at].Table)
 		if err != nil {
 			return err
 		}

@@ -28,17 +28,19 @@ func (o *optimizer) planPartitions(n *plan.Scan, conds []expr.Expr, req *request
 		}
 		prune = o.partitionConds(rel, conds)
 		known = constantConds(prune)
-		wanted = scheme.Select(known)
+		if wanted = scheme.Select(known); !rel.Only {
+			o.md.Partitions.Need(rel.Table, wanted)
+		}
 	}
 	cols, _ := o.scanCols(rel, req.cols)
 	items := o.passAll(cols)
 	if !allIn(req.order, plan.SetOf(rel.Cols)) {
 		req = req.all()
 	}
-	var at []int
+	var read, at []int // the indexes in rel.Partitions, and the positions of these partitions
 	for i, part := range rel.Partitions {
-		if !part.Detached && (wanted == nil || wanted[i]) {
-			at = append(at, i)
+		if !part.Detached && (wanted == nil || wanted[part.Position]) {
+			read, at = append(read, i), append(at, part.Position)
 		}
 	}
 	if len(at) == 0 {
@@ -49,7 +51,7 @@ func (o *optimizer) planPartitions(n *plan.Scan, conds []expr.Expr, req *request
 	concatenated, backward := inPartitionOrder(rel, scheme, at, req.order)
 	var parts []*phys
 	ordered := 0
-	for _, i := range at {
+	for _, i := range read {
 		o.countNode()
 		p := o.planScan(&plan.Scan{Rel: rel.Partition(i)}, conds, req)
 		if p.order.satisfies(req.order) {

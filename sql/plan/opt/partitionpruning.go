@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // partitionConds returns the conditions on the partition key, which can exclude partitions.
@@ -68,4 +69,51 @@ next:
 		out = append(out, known)
 	}
 	return out
+}
+
+// needTargets tells plan.PartitionChoice to which partitions an INSERT may route rows. input has the rows, and from their positions in it.
+func (o *optimizer) needTargets(n *plan.Insert, input plan.PhysNode, from []int) {
+	for _, lv := range n.Levels {
+		var conds []partitioning.Cond
+		for i, key := range lv.Keys {
+			if ref, ok := key.(*expr.ColumnRef); ok && o.applies(rule.PartitionPruning) {
+				if values, ok := constantsOf(input, from[slices.Index(n.New, plan.ColID(ref.Ordinal))]); ok {
+					conds = append(conds, partitioning.Cond{Key: i, Op: expr.CmpEQ, Values: values})
+				}
+			}
+		}
+		scheme, err := partitioning.Of(lv.Table)
+		if err != nil || len(conds) == 0 {
+			o.md.Partitions.NeedAll(lv.Table)
+			continue
+		}
+		o.md.Partitions.Need(lv.Table, scheme.Select(conds))
+	}
+}
+
+// constantsOf returns the values of a column of n. It returns false unless they are constants and not NULL.
+func constantsOf(n plan.PhysNode, column int) (values []types.Datum, ok bool) {
+	if column < 0 {
+		return nil, false
+	}
+	var exprs []expr.Expr
+	switch n := n.(type) {
+	case *plan.PProject:
+		if ref, ok := n.Exprs[column].(*expr.ColumnRef); ok {
+			return constantsOf(n.Input, ref.Ordinal)
+		}
+		exprs = n.Exprs[column : column+1]
+	case *plan.PValues:
+		for _, row := range n.Rows {
+			exprs = append(exprs, row[column])
+		}
+	}
+	for _, e := range exprs {
+		c, ok := e.(*expr.Const)
+		if !ok || c.Value.IsNull() {
+			return nil, false
+		}
+		values = append(values, c.Value)
+	}
+	return values, values != nil
 }

@@ -138,6 +138,7 @@ func (o *optimizer) planInsert(n *plan.Insert) *phys {
 	w, cols := o.tableWrite(&n.TargetWrite, nil, true)
 	node := &plan.PInsert{TableWrite: w, Input: in.node}
 	node.From = lay.positions(n.From)
+	o.needTargets(n, in.node, node.From)
 	if n.Conflict != nil {
 		node.Conflict = o.conflict(n, n.Conflict)
 	}
@@ -256,6 +257,9 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 		p.TableWrite = o.partWrite(&n.TargetWrite, &node.TableWrite, part, in.cols(), true)
 		node.Parts = append(node.Parts, p)
 	}
+	if node.MayMove() {
+		o.md.Partitions.NeedAll(node.Table)
+	}
 	node.Input = in.node
 	node.PhysBase = o.writeBase(cols, in)
 	return &phys{node: node}
@@ -317,6 +321,7 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 	need.Add(n.Rel.Extra...)
 	need.Add(n.Rel.Hidden(plan.RowKeyOrd))
 	node := &plan.PMerge{Xmin: -1}
+	o.md.Partitions.NeedAll(n.Rel.Table)
 	var on []expr.Expr
 	for _, e := range n.On {
 		if !plan.HasSubquery(e) {
