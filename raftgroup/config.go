@@ -3,6 +3,7 @@ package raftgroup
 import (
 	"cmp"
 	"fmt"
+	"runtime"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -30,8 +31,8 @@ type Config struct {
 	// Seed is the seed of the random election delays. Default: derived from Store and the clock.
 	Seed uint64
 
-	// Workers is the number of goroutines that process groups in the background. Default 4. Each may wait for a sync, so a small
-	// machine needs more workers than processors.
+	// Workers is the number of goroutines that process groups in the background. The default is half of the
+	// processors, and at least 4. Each may wait for a sync, so a small machine needs more workers than processors.
 	Workers int
 	// Manual disables all background goroutines. The caller drives the Host with Tick and RunPending. For simulation and tests.
 	Manual bool
@@ -47,7 +48,9 @@ type Config struct {
 	// MaxLogBytes is the size of the log in bytes above which the Host flushes the state engine, so that it can truncate the log.
 	// Default 4 segments.
 	MaxLogBytes int64
-	// MaxFollowerLagBytes limits how much log a group keeps for a live follower that is behind. Default 16 MB per group.
+	// MaxKeptLogBytes is the size up to which the log grows for replicas that are behind or down. Default 16 segments.
+	MaxKeptLogBytes int64
+	// MaxFollowerLagBytes is how much log a group keeps for a live follower even beyond MaxKeptLogBytes. Default 16 MB per group.
 	MaxFollowerLagBytes int64
 
 	// MaxEntrySize limits the size of a command in bytes. Default 32 MB.
@@ -155,7 +158,7 @@ type SnapshotEvent struct {
 
 // withDefaults returns the configuration with defaults filled in.
 func (c Config) withDefaults() Config {
-	c.Workers = cmp.Or(c.Workers, 4)
+	c.Workers = cmp.Or(c.Workers, max(4, runtime.GOMAXPROCS(0)/2))
 	c.TickInterval = cmp.Or(c.TickInterval, 50*time.Millisecond)
 	c.ElectionTicks = cmp.Or(c.ElectionTicks, 8)
 	c.FailoverTicks = cmp.Or(c.FailoverTicks, 4)
@@ -166,6 +169,7 @@ func (c Config) withDefaults() Config {
 	c.SegmentSize = cmp.Or(c.SegmentSize, 64<<20)
 	c.CacheBytes = cmp.Or(c.CacheBytes, 32<<20)
 	c.MaxLogBytes = cmp.Or(c.MaxLogBytes, 4*c.SegmentSize)
+	c.MaxKeptLogBytes = cmp.Or(c.MaxKeptLogBytes, 16*c.SegmentSize)
 	c.MaxFollowerLagBytes = cmp.Or(c.MaxFollowerLagBytes, 16<<20)
 	c.MaxEntrySize = cmp.Or(c.MaxEntrySize, 32<<20)
 	c.MaxInflightBytes = cmp.Or(c.MaxInflightBytes, 32<<20)

@@ -217,7 +217,7 @@ func (s *scenario) run(f []string) {
 	case "truncate":
 		st := s.store(arg(1))
 		st.m.flush()
-		st.g.truncate(uint64(st.m.index))
+		st.g.truncate(uint64(st.m.index), 0)
 	case "quiet", "loud":
 		s.quiet = f[0] == "quiet"
 	case "status":

@@ -2,14 +2,18 @@ package raftgroup
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"go.etcd.io/raft/v3"
 )
 
-// This file truncates the log (I3). An entry is deleted once its effects are durable in the state engine and no live follower
-// needs it. A follower that is too far behind does not count.
+// This file truncates the log (I3). An entry is deleted once its effects are durable in the state engine and no replica
+// needs it. A replica that is too far behind does not count, and gets a snapshot later.
+//
+// A store that restarts should receive what it has missed, and not its whole ranges. So the log keeps entries for replicas that are down,
+// up to Config.MaxKeptLogBytes. Followers keep them too, because the leader may change meanwhile.
 
 // stragglerShare limits how much of the oldest segment may still be in use when it is freed. The remaining entries are copied to
 // the end of the log.
@@ -47,15 +51,18 @@ func (h *Host) truncateAsNeeded(pace *truncationPace) {
 	h.truncating.Store(true)
 	if !h.background(func(context.Context) {
 		defer h.truncating.Store(false)
-		_ = h.TruncateLog(size > h.cfg.MaxLogBytes)
+		_ = h.truncateLog(size > h.cfg.MaxLogBytes, h.cfg.MaxKeptLogBytes)
 	}) {
 		h.truncating.Store(false)
 	}
 }
 
-// TruncateLog truncates the log as far as possible. If force is set, it flushes the state engine first. The Host truncates the
-// log automatically, so this method is for tests and tools.
-func (h *Host) TruncateLog(force bool) error {
+// TruncateLog truncates the log as far as possible. If force is set, it flushes the state engine first. It keeps nothing for
+// stores that are down. The Host truncates the log automatically, so this method is for tests, and for a disk that is nearly full.
+func (h *Host) TruncateLog(force bool) error { return h.truncateLog(force, 0) }
+
+// truncateLog implements TruncateLog. budget is the size up to which the log keeps entries for replicas that are behind.
+func (h *Host) truncateLog(force bool, budget int64) error {
 	if force {
 		if err := h.cfg.FlushState(); err != nil {
 			return err
@@ -73,6 +80,12 @@ func (h *Host) TruncateLog(force bool) error {
 	if err := h.cfg.DurableApplied(ids, applied); err != nil {
 		return err
 	}
+	// A group that needs much of the budget has rewritten much of its range, so a snapshot is about as cheap. If the budget is
+	// exhausted, the groups that keep little continue to do so.
+	keep := budget / 2
+	if h.log.Size() > budget {
+		keep /= int64(len(groups) + 1)
+	}
 	var wg sync.WaitGroup
 	for i, g := range groups {
 		if applied[i] == 0 {
@@ -81,7 +94,7 @@ func (h *Host) TruncateLog(force bool) error {
 		wg.Add(1)
 		if !g.callOr(func() {
 			defer wg.Done()
-			g.truncate(uint64(applied[i]))
+			g.truncate(uint64(applied[i]), keep)
 		}, wg.Done) {
 			wg.Done()
 		}
@@ -98,19 +111,26 @@ func (h *Host) TruncateLog(force bool) error {
 	return err
 }
 
-// truncate deletes the group's entries up to index. It keeps entries that live followers need, up to Config.MaxFollowerLagBytes.
-// Called in the group's turn.
-func (g *Group) truncate(index uint64) {
+// truncate deletes the group's entries up to index, except for up to keep bytes that other replicas need. Called in the group's turn.
+func (g *Group) truncate(index uint64, keep int64) {
 	if g.failed != nil {
 		return
 	}
-	if g.state == raft.StateLeader && !g.alone() {
+	if g.state != raft.StateLeader {
+		// Only the leader knows what a replica has. But it had nearly all entries before the last truncation, while its store was alive.
+		if g.log.Bytes() <= keep && slices.ContainsFunc(g.members, func(m Member) bool { return !g.h.StoreAlive(m.Store) }) {
+			return
+		}
+	} else if !g.alone() {
 		g.rn.WithProgress(func(id uint64, _ raft.ProgressType, pr trackerProgress) {
-			m := g.leader(id)
-			if id == uint64(g.replica) || pr.Match >= index || !g.h.StoreAlive(m.Store) {
+			if id == uint64(g.replica) || pr.Match >= index {
 				return
 			}
-			if g.log.BytesAfter(pr.Match) <= g.h.cfg.MaxFollowerLagBytes {
+			limit := keep
+			if g.h.StoreAlive(g.leader(id).Store) {
+				limit = max(keep, g.h.cfg.MaxFollowerLagBytes)
+			}
+			if g.log.BytesAfter(pr.Match) <= limit {
 				index = pr.Match
 			}
 		})
