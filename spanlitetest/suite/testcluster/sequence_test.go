@@ -2,10 +2,15 @@ package testcluster
 
 import (
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
 )
 
 // TestBusySequence checks that a busy sequence rarely waits for a reservation, and that only a busy one skips more than 32 numbers
@@ -48,5 +53,47 @@ func TestBusySequence(t *testing.T) {
 		n, _ = next("quiet")
 		require.Greater(t, n, quiet)
 		require.LessOrEqual(t, n-quiet, 33)
+	})
+}
+
+// TestSequenceOverDistance compares the rates of inserts with serial keys and with given keys, when the replicas are far apart.
+func TestSequenceOverDistance(t *testing.T) {
+	const clients, roundTrip = 40, 60 * time.Millisecond
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		exec(t, connect(t, c, 1), "CREATE TABLE t (id bigserial PRIMARY KEY)")
+		replicated(t, c, 1)
+		ranges, err := c.Ranges(t.Context(), 1)
+		require.NoError(t, err)
+		for _, r := range ranges {
+			moveLease(t, c, uint64(r.Range), 1)
+		}
+		for from := 1; from <= 3; from++ {
+			for _, to := range []int{from%3 + 1, (from+1)%3 + 1} {
+				c.Net.Slow(HostName(from), HostName(to), roundTrip/2)
+			}
+		}
+		var given atomic.Int64
+		rate := func(key func() string) (rows int64) {
+			var counted atomic.Int64
+			var running sync.WaitGroup
+			from := time.Now().Add(10 * time.Second) // the reservations grow meanwhile
+			for range clients {
+				s := connect(t, c, 1)
+				running.Go(func() {
+					for time.Since(from) < 6*time.Second {
+						if _, err := s.Exec(t.Context(), "INSERT INTO t VALUES ("+key()+")"); assert.NoError(t, err) && time.Now().After(from) {
+							counted.Add(1)
+						}
+					}
+				})
+			}
+			running.Wait()
+			return counted.Load()
+		}
+		serial := rate(func() string { return "DEFAULT" })
+		plain := rate(func() string { return strconv.FormatInt(given.Add(-1), 10) })
+		t.Logf("%d rows with serial keys, %d with given keys", serial, plain)
+		require.GreaterOrEqual(t, 10*serial, 9*plain)
 	})
 }

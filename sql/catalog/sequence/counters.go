@@ -140,7 +140,8 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 		return err
 	}
 	b := c.sequences.get(cacheKey{seq.ID, seq.Incarnation})
-	recent := b.demand.add(int64(len(out)), time.Now())
+	demand, start := &b.demand, time.Now()
+	recent := demand.add(int64(len(out)), start)
 	size := seq.Cache
 	if size > 1 {
 		if err := b.acquire(ctx); err != nil {
@@ -156,6 +157,7 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 				return err
 			}
 			b.step = seq.Increment
+			demand.waited(time.Since(start))
 		}
 		out[i] = b.next
 		b.next += b.step
