@@ -432,7 +432,8 @@ func (n *Node) openStore(context.Context) error {
 		Node: n.identity.Node, Prober: &n.prober, MaxLocks: int(memoryShare(8, 64<<20) / locktable.LockBytes),
 		TableLocks: catalog.DescriptorSpan(),
 	})
-	n.prober, n.tableWaits.graph = locks.Prober{Peers: &n.peers, Graph: n.graph, Spawn: n.spawn}, n.graph
+	n.prober = locks.Prober{Requests: new(locks.Requests), Version: n.version, Peers: &n.peers, Graph: n.graph, Spawn: n.spawn}
+	n.tableWaits.graph = n.graph
 	n.lockFinder = locks.Finder{Peers: &n.peers, Local: n.cluster.heldLocks, Spawn: n.spawn}
 	inMemory := n.cfg.StoreDir == "" || n.cfg.FS != nil
 	n.raftMetrics = new(raftgroup.Metrics)
@@ -479,7 +480,7 @@ func (n *Node) openStore(context.Context) error {
 	n.registry.SetStoreAlive(n.store.Host().Liveness().StoreAlive)
 	n.dist = dist.New(dist.Config{
 		Clock: n.clock, LocalStore: n.identity.Store, Local: n.tracer.Store(n.store), LocalFirstRange: n.store.FirstRange,
-		Transport: n.tracer.Transport(n.dialer), Nodes: n.registry.Nodes, Distance: n.registry.Distance,
+		Transport: n.prober.Requests.Transport(n.tracer.Transport(n.dialer)), Nodes: n.registry.Nodes, Distance: n.registry.Distance,
 	})
 	n.sender.s.Store(n.dist)
 	n.connectParts()
@@ -605,7 +606,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		Serializable: func(database catalog.ID, before hlc.Timestamp) []kv.TxnMeta {
 			return n.sql.SerializableWriters(database, before)
 		},
-		Call: n.dialer.Call, AddLive: n.peers.AddLive, Silent: n.cluster.silent, Waits: &n.tableWaits,
+		Call: n.prober.Requests.Calls(n.dialer.Call), AddLive: n.peers.AddLive, Silent: n.cluster.silent, Waits: &n.tableWaits,
 	})
 	n.schemaLocks.Store(schemaLocks)
 	var err error

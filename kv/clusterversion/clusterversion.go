@@ -45,6 +45,9 @@ const ReturnedNumbers Feature = 5
 // CollatedIndexes are indexes whose entries have the order of a collation (catalog.IndexColumn.Collated).
 const CollatedIndexes Feature = 5
 
+// RoutedProbes lets the gateway of a transaction forward deadlock probes to the nodes at which the transaction may wait.
+const RoutedProbes Feature = 5
+
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe
 // for concurrent use.
 type Gate struct{ version atomic.Uint32 }

@@ -2,9 +2,11 @@ package locks
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/txn/locktable"
@@ -17,12 +19,17 @@ const probeTimeout = time.Second
 type probeMessage struct {
 	Target kv.TxnID         `json:"target"`
 	Probe  *locktable.Probe `json:"probe"`
+	// Forward means that the receiver is the gateway of Target.
+	Forward bool `json:"forward,omitempty"`
 }
 
-// Prober sends deadlock probes to other nodes. A transaction can wait on any node, so a probe goes to all other live nodes. This
-// is cheap, because probes are small, and a wait for a row sends none before locktable.DefaultProbeAfter.
+// Prober sends deadlock probes to other nodes. A probe goes to the gateway of its target. The gateway forwards it to the nodes at which
+// the target has unanswered requests.
 type Prober struct {
-	Peers *peer.Set
+	// Requests must count the batches and the calls for table locks that this node sends.
+	Requests *Requests
+	Version  *clusterversion.Gate
+	Peers    *peer.Set
 	// Graph has the waits on this node.
 	Graph *locktable.Graph
 	// Spawn runs a function on a goroutine of the node.
@@ -31,8 +38,27 @@ type Prober struct {
 
 // Probe implements locktable.Prober. The caller has already searched the waits on this node.
 func (p *Prober) Probe(ctx context.Context, target *kv.TxnMeta, probe *locktable.Probe) error {
-	peer.Ask(ctx, p.Peers, p.Peers.Live(), probeTimeout, CallProbe, probeMessage{target.ID, probe}, func(keys.NodeID, peer.None) {})
+	m := probeMessage{Target: target.ID, Probe: probe}
+	switch gateway := target.GatewayNode; {
+	case gateway == 0 || !p.Version.Active(clusterversion.RoutedProbes):
+		p.send(ctx, p.Peers.Live(), m)
+	case gateway == p.Peers.Self:
+		p.forward(ctx, m)
+	default:
+		m.Forward = true
+		p.send(ctx, []keys.NodeID{gateway}, m)
+	}
 	return nil
+}
+
+// forward sends a probe to the other nodes at which a transaction of this node may wait.
+func (p *Prober) forward(ctx context.Context, m probeMessage) {
+	m.Forward = false
+	p.send(ctx, slices.DeleteFunc(p.Peers.Live(), func(node keys.NodeID) bool { return !p.Requests.mayWaitAt(m.Target, node) }), m)
+}
+
+func (p *Prober) send(ctx context.Context, nodes []keys.NodeID, m probeMessage) {
+	peer.Ask(ctx, p.Peers, nodes, probeTimeout, CallProbe, m, func(keys.NodeID, peer.None) {})
 }
 
 // Victim implements locktable.Prober.
@@ -48,10 +74,12 @@ func (p *Prober) Victim(ctx context.Context, node keys.NodeID, v *locktable.Vict
 // HandleProbe searches the waits on this node. The sender does not wait for the result, because the search can continue on
 // further nodes.
 func (p *Prober) HandleProbe(_ context.Context, m probeMessage) (peer.None, error) {
-	if m.Probe == nil || !p.Graph.Waiting(m.Target) {
-		return peer.None{}, nil
+	if m.Probe != nil && m.Forward {
+		p.Spawn(func(ctx context.Context) { p.forward(ctx, m) })
 	}
-	p.Spawn(func(ctx context.Context) { p.Graph.HandleProbe(ctx, m.Target, m.Probe) })
+	if m.Probe != nil && p.Graph.Waiting(m.Target) {
+		p.Spawn(func(ctx context.Context) { p.Graph.HandleProbe(ctx, m.Target, m.Probe) })
+	}
 	return peer.None{}, nil
 }
 

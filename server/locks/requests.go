@@ -1,0 +1,79 @@
+package locks
+
+import (
+	"context"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/dist"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/peer"
+)
+
+// Requests counts the unanswered requests of this node's transactions to other nodes. A transaction can wait only where it has one.
+// Requests is safe for concurrent use, and the zero value is ready.
+type Requests struct {
+	shards [64]struct {
+		mu      sync.Mutex
+		pending map[destination]int
+	}
+}
+
+// destination is a node to which a transaction has sent a request. The zero TxnID stands for any transaction.
+type destination struct {
+	txn  kv.TxnID
+	node keys.NodeID
+}
+
+// add changes the count of a destination, and returns it.
+func (r *Requests) add(d destination, n int) int {
+	s := &r.shards[int(d.txn[0])%len(r.shards)]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n += s.pending[d]; n == 0 {
+		delete(s.pending, d)
+		return 0
+	}
+	if s.pending == nil {
+		s.pending = map[destination]int{}
+	}
+	s.pending[d] = n
+	return n
+}
+
+// mayWaitAt reports whether a transaction of this node may wait at another node.
+func (r *Requests) mayWaitAt(txn kv.TxnID, node keys.NodeID) bool {
+	return r.add(destination{txn, node}, 0) > 0 || r.add(destination{node: node}, 0) > 0
+}
+
+// Transport returns a transport that counts the batches of transactions.
+func (r *Requests) Transport(t dist.Transport) dist.Transport { return countingTransport{t, r} }
+
+type countingTransport struct {
+	dist.Transport
+	requests *Requests
+}
+
+func (t countingTransport) Send(ctx context.Context, node keys.NodeID, b *kv.Batch) error {
+	if b.Txn != nil {
+		id, siblings := b.Txn.ID, b.Txn.Siblings // a wait also holds up the siblings
+		count := func(n int) {
+			t.requests.add(destination{id, node}, n)
+			for _, sibling := range siblings {
+				t.requests.add(destination{sibling, node}, n)
+			}
+		}
+		count(1)
+		defer count(-1)
+	}
+	return t.Transport.Send(ctx, node, b)
+}
+
+// Calls returns a transport for calls in which any transaction may wait, such as those for table locks.
+func (r *Requests) Calls(send peer.Transport[keys.NodeID]) peer.Transport[keys.NodeID] {
+	return func(ctx context.Context, node keys.NodeID, name string, payload []byte) ([]byte, error) {
+		r.add(destination{node: node}, 1)
+		defer r.add(destination{node: node}, -1)
+		return send(ctx, node, name, payload)
+	}
+}
