@@ -20,7 +20,7 @@ const manyDescriptors = 1 << 20
 // shareDescriptors divides the file descriptors of a process.
 func shareDescriptors(limit int) descriptors {
 	d := descriptors{
-		tables: min(1000, limit/4), spill: min(4096, limit/8), nodes: min(1024, limit/8),
+		tables: max(min(1000, limit/4), limit/16), spill: min(4096, limit/8), nodes: max(min(1024, limit/8), limit/16),
 		web: min(1024, limit/16), pending: min(1000, limit/16),
 	}
 	d.sql = limit - limit/8 - d.tables - d.spill - d.nodes - d.web - d.pending

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"math/bits"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,7 +41,8 @@ type Config struct {
 	// OutcomeWait limits how long a coordinator asks for the outcome of a commit whose answer was lost. The client waits in the
 	// meantime. Default 20 s, which is longer than it takes to elect a new leaseholder.
 	OutcomeWait time.Duration
-	// Resolvers is the number of goroutines that resolve the intents of ended transactions. Default 4.
+	// Resolvers is the number of goroutines that resolve the intents of ended transactions. The default is a quarter of the
+	// processors, and at least 4.
 	Resolvers int
 	Logger    *slog.Logger
 }
@@ -85,7 +87,7 @@ func NewDB(cfg Config) *DB {
 	cfg.ReadSpansMax = cmp.Or(cfg.ReadSpansMax, 2_000)
 	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, time.Second)
 	cfg.OutcomeWait = cmp.Or(cfg.OutcomeWait, 20*time.Second)
-	cfg.Resolvers = cmp.Or(cfg.Resolvers, 4)
+	cfg.Resolvers = cmp.Or(cfg.Resolvers, max(4, runtime.GOMAXPROCS(0)/4))
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}

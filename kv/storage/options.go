@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -35,7 +36,7 @@ type Options struct {
 	// BulkBytes is the size from which NewBulkWrite accepts the writes of a batch. A sorted table has a fixed cost, which includes
 	// a sync of the file. Default 512 KiB.
 	BulkBytes int
-	// MaxCompactions is the maximum number of compactions at the same time. Default 2.
+	// MaxCompactions is the maximum number of compactions at the same time. The default is a quarter of the processors, and at least 2.
 	MaxCompactions int
 	// MaxOpenFiles is the maximum number of open sorted tables. Default 1000.
 	MaxOpenFiles int
@@ -56,7 +57,7 @@ func (o *Options) withDefaults() Options {
 	c.CacheBytes = cmp.Or(c.CacheBytes, 64<<20)
 	c.MemTableBytes = cmp.Or(c.MemTableBytes, 64<<20)
 	c.BulkBytes = cmp.Or(c.BulkBytes, 512<<10)
-	c.MaxCompactions = cmp.Or(c.MaxCompactions, 2)
+	c.MaxCompactions = cmp.Or(c.MaxCompactions, max(2, runtime.GOMAXPROCS(0)/4))
 	c.MaxOpenFiles = cmp.Or(c.MaxOpenFiles, 1000)
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)

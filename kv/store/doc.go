@@ -28,7 +28,7 @@
 //
 // # Goroutines
 //
-// Start, splits and the checksum hook start goroutines, and Close stops them. These are the workers of the queues (9), pulse (load
+// Start, splits and the checksum hook start goroutines, and Close stops them. These are the workers of the queues (9 or more), pulse (load
 // figures and silent stores, once a second), scan, watchSpace (the disk), and one for each running checksum. Hooks run on the
 // goroutines of raftgroup and never wait for the network.
 package store

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -78,12 +79,13 @@ func Open(cfg Config) (*Store, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.followed.Store(cfg.Policies())
 	s.loads.init()
+	readers := max(1, runtime.GOMAXPROCS(0)/8) // for the work that reads whole ranges
 	s.queues.directory = newQueue("directory", 1, s.processDirectory)
 	s.queues.split = newQueue("split", 1, s.processSplit)
 	s.queues.replicate = newQueue("replicate", 3, s.processReplicate)
-	s.queues.gc = newQueue("gc", 1, s.processGC)
+	s.queues.gc = newQueue("gc", readers, s.processGC)
 	s.queues.merge = newQueue("merge", 1, s.processMerge)
-	s.queues.consistency = newQueue("consistency", 1, s.processConsistency)
+	s.queues.consistency = newQueue("consistency", readers, s.processConsistency)
 	s.queues.remove = newQueue("remove", 1, s.processRemove)
 	if err := s.emptyTempDir(); err != nil {
 		return nil, err
