@@ -396,15 +396,23 @@ func Run(ctx context.Context, p *plan.Physical, c *Context, sink Sink) (int64, e
 		return 0, err
 	}
 	defer cur.Recycle()
-	cur.Wants(0)
-	var rows int64
+	rows, err := cur.drain(sink)
+	if err == nil && p.Kind != plan.KindSelect {
+		return cur.Affected(), nil
+	}
+	return rows, err
+}
+
+// drain passes all rows to sink, which may be nil, and returns their number.
+func (c *Cursor) drain(sink Sink) (rows int64, err error) {
+	c.Wants(0)
 	for {
-		b, err := cur.Next()
+		b, err := c.Next()
 		if err != nil {
 			return 0, err
 		}
 		if b == nil {
-			break
+			return rows, nil
 		}
 		rows += int64(b.Len())
 		if sink != nil {
@@ -413,10 +421,6 @@ func Run(ctx context.Context, p *plan.Physical, c *Context, sink Sink) (int64, e
 			}
 		}
 	}
-	if p.Kind != plan.KindSelect {
-		return cur.Affected(), nil
-	}
-	return rows, nil
 }
 
 // canceled returns an error (57014) if the statement has been cancelled.

@@ -60,6 +60,7 @@
 //
 // A hash join with a small right side adds its keys to the conditions of the scan on its left (joinkeys.go). So leaseholders
 // discard most rows that have no partner. In the same way, a sort with a limit adds a bound for its key (sortbound.go).
+// Leaseholders also return only the best rows of each page for such a sort (topn.go), and only a sample for ANALYZE (analyze.go).
 //
 // A scan of many ranges proceeds in rounds. Each round is one batch with a page from each of up to 16 ranges. So the coordinator
 // needs only one goroutine, and can move its snapshot between rounds. The price is that each round takes as long as its slowest

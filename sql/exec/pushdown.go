@@ -37,9 +37,9 @@ func pushable(n *plan.PTableScan, aggregates bool) bool {
 	return aggregates || len(n.Filter) > 0 || len(n.Ords) < len(n.Table.Columns)-len(n.Table.Columns)/4
 }
 
-// push returns the filter for a scan with the given conditions, including the aggregation above it if agg is not nil. It returns
-// nil if a part can be evaluated only at the gateway.
-func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate) *pushdown {
+// push returns the filter for a scan with the given conditions, including the aggregation above it if agg is not nil, or else
+// the limit of a sort. It returns nil if a part can be evaluated only at the gateway.
+func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate, top topN) *pushdown {
 	if !r.c.PushDown {
 		return nil
 	}
@@ -74,6 +74,9 @@ func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate) 
 				w.Expr(r.bindOne(a.Filter))
 			}
 		}
+	}
+	if agg == nil && top.limit > 0 {
+		top.encode(w)
 	}
 	if !w.OK {
 		return nil

@@ -21,22 +21,26 @@ import (
 // The format of a program that a pushdown sends, version 1, in the terms of expr.Encoder:
 //
 //	version u8 | settings | table descriptor | index id | columns: (ordinal, wanted)* | conditions
-//	| flag: aggregates | [keys | aggregates: (call, flag, [condition])*]
+//	| flag: aggregates | [keys | aggregates: (call, flag, [condition])*] | [limit | sort keys: (column, descending, nulls first)*]
 //
-// The response consists of rows of a kv.Rows without a key. Each has up to a batch of results (resultRows, resultGroups):
+// Release 0.4.0 refuses a program with a limit.
+//
+// The response consists of rows of a kv.Rows without a key. Each has up to a batch of results (resultRows, resultGroups, resultDropped):
 //
 //	1 | rows removed uvarint | rows uvarint | the wanted columns, see appendVec
 //	2 | rows removed uvarint | rows aggregated uvarint | groups uvarint | key columns | per group the state of each aggregate
+//	3 | rows beyond the limit uvarint
 //
 // "rows removed" is the number of rows since the last result that did not satisfy the conditions.
 const (
 	programVersion = 1
 
-	resultRows   byte = 1
-	resultGroups byte = 2
+	resultRows    byte = 1
+	resultGroups  byte = 2
+	resultDropped byte = 3
 )
 
-// remoteGroupBytes is the maximum size of the groups of a page. When it is exceeded, the groups are sent and new ones are
+// remoteGroupBytes is the maximum size of the groups or best rows of a page. When it is exceeded, the groups are sent and new ones are
 // started.
 const remoteGroupBytes = 4 << 20
 
@@ -107,10 +111,11 @@ type remoteScan struct {
 	run     run
 	dec     *decoder
 	wanted  []bool
-	agg     *aggOp // nil if the program returns rows
-	grouped int64  // number of rows in the current groups
-	removed int64  // number of rows since the last result that did not satisfy the conditions
-	plain   bool   // grouping is not worthwhile, so the rest of the page is sent as rows
+	agg     *aggOp    // nil if the program returns rows
+	best    *bestRows // nil if the program has no limit
+	grouped int64     // number of rows in the current groups
+	removed int64     // number of rows since the last result that did not satisfy the conditions
+	plain   bool      // grouping is not worthwhile, so the rest of the page is sent as rows
 	// buffers is nil between pages.
 	buffers *scanBuffers
 	// share is the memory pool for values created by functions.
@@ -191,6 +196,11 @@ func (s *RemoteScans) load(program []byte) (*remoteScan, error) {
 			}
 		}
 	}
+	if agg == nil && d.More() {
+		if r.best, err = decodeBestRows(d, ts, r.wanted); err != nil {
+			return nil, err
+		}
+	}
 	if err := d.Err(); err != nil {
 		return nil, err
 	}
@@ -247,6 +257,9 @@ func (r *remoteScan) Begin() {
 	r.buffers.rows.Reset()
 	r.fill, r.plain, r.removed, r.sent = 64, false, 0, 0
 	r.dropGroups()
+	if r.best != nil {
+		r.best.reset()
+	}
 }
 
 func (r *remoteScan) dropGroups() {
@@ -336,6 +349,12 @@ func (r *remoteScan) evaluate(out *kv.Rows) error {
 	if b.Len() == 0 {
 		return nil
 	}
+	if r.best != nil {
+		if r.best.add(b); r.best.size() > remoteGroupBytes {
+			r.sendBest(out)
+		}
+		return nil
+	}
 	if r.agg == nil || r.plain {
 		r.appendRows(out, b)
 		return nil
@@ -370,6 +389,9 @@ func (r *remoteScan) finish(out *kv.Rows) error {
 	if r.grouped > 0 {
 		return r.sendGroups(out)
 	}
+	if r.best != nil && r.best.rows.N > 0 {
+		r.sendBest(out)
+	}
 	if r.removed > 0 {
 		r.appendRows(out, &types.Batch{Cols: r.dec.out.Cols, Sel: []uint16{}})
 	}
@@ -393,6 +415,14 @@ func (r *remoteScan) appendRows(out *kv.Rows, b *types.Batch) {
 	}
 	out.Append(nil, buf, 0)
 	r.buffers.result = buf
+}
+
+// sendBest appends the best rows to out, and starts again without any.
+func (r *remoteScan) sendBest(out *kv.Rows) {
+	r.best.trim()
+	r.appendRows(out, r.best.rows)
+	out.Append(nil, binary.AppendUvarint([]byte{resultDropped}, uint64(r.best.dropped)), 0)
+	r.best.reset()
 }
 
 // sendGroups appends the groups to out and starts new ones.

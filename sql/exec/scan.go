@@ -439,6 +439,12 @@ func (s *scanOp) readResult(value []byte) (*types.Batch, error) {
 		s.results = newBatch(s.actual.Types())
 	}
 	removed, k := binary.Uvarint(value[1:])
+	if value[0] == resultDropped && k > 0 {
+		s.counts.examined(int64(removed), 0)
+		s.counts.bypassed(int64(removed))
+		s.results.Reset()
+		return s.results, nil
+	}
 	n, m := binary.Uvarint(value[1+max(k, 0):])
 	if k <= 0 || m <= 0 || n > types.BatchSize {
 		return nil, errResult

@@ -23,6 +23,8 @@ type scanPushdown struct {
 	join *hashJoinOp
 	// bound is a further condition from the sort above the scan, or nil (sortbound.go).
 	bound expr.Expr
+	// top has the limit of the sort above the scan, or the limit 0 (topn.go).
+	top topN
 
 	// rows is the program without the aggregation, and groups the one with it.
 	rows, groups lazyProgram
@@ -41,8 +43,11 @@ func (p *scanPushdown) open(r *run, n *plan.PTableScan, enabled bool) {
 	p.r, p.n, p.enabled = r, n, enabled
 }
 
-// selects reports whether the scan has conditions: its own, the keys of a hash join, or the bound of a sort.
-func (p *scanPushdown) selects() bool { return len(p.n.Filter) > 0 || p.join != nil || p.bound != nil }
+// selects reports whether the scan drops rows: by its own conditions, by the keys of a hash join, or for a sort.
+func (p *scanPushdown) selects() bool { return len(p.n.Filter) > 0 || p.join != nil || p.sorted() }
+
+// sorted reports whether the scan drops rows for the sort above it.
+func (p *scanPushdown) sorted() bool { return p.bound != nil || p.top.limit > 0 }
 
 // conditions returns the conditions to push down: those of the scan, and the bound of a sort or the list of join keys. It leaves out
 // a list that is too large.
@@ -82,7 +87,7 @@ func (p *scanPushdown) program(grouped bool) *pushdown {
 		lazy, agg = &p.groups, p.agg.n
 	}
 	if !lazy.encoded {
-		*lazy = lazyProgram{true, p.r.push(p.n, p.conditions(), agg)}
+		*lazy = lazyProgram{true, p.r.push(p.n, p.conditions(), agg, p.top)}
 	}
 	return lazy.program
 }

@@ -76,7 +76,11 @@ func (s *sortOp) Open() error {
 			}
 		}
 	}
-	return s.in.Open()
+	if err := s.in.Open(); err != nil {
+		return err
+	}
+	s.offerTopN()
+	return nil
 }
 
 // topNMax is the largest limit for which keeping only the best rows is faster than sorting all rows.

@@ -34,7 +34,7 @@ func (s *sortOp) offerBound(worst types.Datum) {
 		return
 	}
 	bound := &expr.IsTruth{Arg: isWorse, Want: expr.IsTrue, Not: true}
-	if s.r.push(scan.actual, append(slices.Clone(scan.actual.Filter), bound), nil) != nil {
+	if s.r.push(scan.actual, append(slices.Clone(scan.actual.Filter), bound), nil, topN{}) != nil {
 		scan.push.setBound(bound)
 		scan.parallel.replaceProgram()
 	}

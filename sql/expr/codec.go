@@ -309,6 +309,9 @@ func (d *Decoder) Err() error {
 
 func (d *Decoder) byte() byte { return byte(d.in.Uint(1)) }
 
+// More reports whether the message has further bytes.
+func (d *Decoder) More() bool { return d.in.Len() > 0 }
+
 // Version reads the version, which is the first byte of a message.
 func (d *Decoder) Version() byte { return d.byte() }
 

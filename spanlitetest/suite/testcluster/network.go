@@ -31,6 +31,8 @@ type Network struct {
 	changed chan struct{}
 	// fingerprint is a hash of all segments so far.
 	fingerprint uint64
+	// sent counts the bytes of each link.
+	sent map[link]int64
 	// trace receives a line for each segment, if it is not nil.
 	trace io.Writer
 }
@@ -161,6 +163,13 @@ func (n *Network) Fingerprint() uint64 {
 	return n.fingerprint
 }
 
+// Sent returns the number of bytes that one host has sent to another.
+func (n *Network) Sent(from, to string) int64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.sent[link{from, to}]
+}
+
 // record adds a segment to the fingerprint, in the way of FNV.
 func (n *Network) record(l link, s segment) {
 	const prime = 1099511628211
@@ -168,6 +177,10 @@ func (n *Network) record(l link, s segment) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.fingerprint = ((n.fingerprint^uint64(s.at.UnixNano()))*prime ^ uint64(sum)) * prime
+	if n.sent == nil {
+		n.sent = map[link]int64{}
+	}
+	n.sent[l] += int64(len(s.data))
 	if n.trace != nil {
 		fmt.Fprintf(n.trace, "%s %s to %s %q\n", s.at.UTC().Format("15:04:05.000000000"), l.from, l.to, s.data)
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
 )
 
 // TestPagesStream reads 40 MB through a node that is far from the leaseholder. These are more than 20 pages, but they must need
@@ -43,5 +45,38 @@ func TestPagesStream(t *testing.T) {
 			require.Len(t, exec(t, far, "FETCH 100 FROM c"), 100)
 		}
 		require.Len(t, exec(t, far, "CLOSE c; SELECT * FROM t"), 3960)
+	})
+}
+
+// TestWorkStaysWithData counts the bytes that a node receives for a top-N and for ANALYZE. They must hardly grow with the table.
+func TestWorkStaysWithData(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		near, far := connect(t, c, 1), connect(t, c, 2)
+		exec(t, near, "CREATE TABLE t (k int PRIMARY KEY, n int, v text)")
+		replicated(t, c, 1)
+		id := splitBefore(t, c, "t")
+		exec(t, far, "SET default_statistics_target = 3")
+		statements := []string{"SELECT * FROM t ORDER BY n DESC LIMIT 10", "SELECT v, k FROM t WHERE k % 2 = 0 ORDER BY v, n LIMIT 5 OFFSET 5", "ANALYZE t"}
+		received := func(from, to int) (bytes []int64) {
+			exec(t, near, fmt.Sprintf("INSERT INTO t SELECT i, i, md5(i::text) FROM generate_series(%d, %d) i", from, to))
+			exec(t, far, "ANALYZE t")
+			for _, text := range statements {
+				moveLease(t, c, id, 3)
+				moveLease(t, c, id, 1) // the lease stays for some time
+				before := c.Net.Sent(HostName(1), HostName(2))
+				got := exec(t, far, text)
+				bytes = append(bytes, c.Net.Sent(HostName(1), HostName(2))-before)
+				require.Equal(t, exec(t, near, "SET spanlite.fast_paths = off; "+text), got)
+			}
+			exec(t, far, "ANALYZE t")
+			require.Equal(t, [][]string{{fmt.Sprint(to)}}, exec(t, far, "SELECT reltuples::int FROM pg_class WHERE relname = 't'"))
+			return bytes
+		}
+		small, large := received(1, 5000), received(5001, 50000)
+		for i, text := range statements {
+			t.Logf("%s: %d and %d bytes", text, small[i], large[i])
+			require.Less(t, large[i], small[i]*5/4, text)
+		}
 	})
 }

@@ -32,11 +32,12 @@ type Collector struct {
 	// rows is the maximum size of the sample.
 	rows        int
 	sampleBytes int64
-	seen        int64
-	bytes       int64
-	sample      []sampled
-	rnd         *rand.Rand
-	documents   []*lexemeCounter
+	// seen counts the calls of Add, and skipped the rows that the caller has left out at random.
+	seen, skipped int64
+	bytes         int64
+	sample        []sampled
+	rnd           *rand.Rand
+	documents     []*lexemeCounter
 }
 
 // sampled is a row of the sample with its position in the table.
@@ -70,6 +71,14 @@ func (c *Collector) targetOf(own int32) int {
 
 // Columns returns the ordinals of the columns that Add expects, in order.
 func (c *Collector) Columns() []int { return c.cols }
+
+// SampleRows returns the size of a full sample.
+func (c *Collector) SampleRows() int { return c.rows }
+
+// Skip counts rows of the table that the caller does not add. It must have chosen them at random.
+func (c *Collector) Skip(rows int64) { c.skipped += rows }
+
+func (c *Collector) tableRows() float64 { return float64(c.seen + c.skipped) }
 
 // Add adds a row. It copies the row if the row becomes part of the sample.
 func (c *Collector) Add(row types.Row) {
@@ -155,7 +164,7 @@ func newSampled(seq int64, row types.Row) sampled {
 
 // Finish returns the statistics. now is in microseconds since 2000-01-01 UTC.
 func (c *Collector) Finish(now int64) *Table {
-	t := &Table{ID: c.table.ID, Rows: float64(c.seen), Columns: make(map[catalog.AttNum]*Column), CollectedAt: now}
+	t := &Table{ID: c.table.ID, Rows: c.tableRows(), Columns: make(map[catalog.AttNum]*Column), CollectedAt: now}
 	if c.seen > 0 {
 		t.AvgRowBytes = float64(c.bytes) / float64(c.seen)
 	}
@@ -175,7 +184,7 @@ func (c *Collector) Finish(now int64) *Table {
 		}
 		for _, d := range c.documents {
 			if d.column == i {
-				s.setLexemes(d.common(target, t.Rows))
+				s.setLexemes(d.common(target, float64(c.seen)))
 			}
 		}
 		t.Columns[col.Num] = s
@@ -250,7 +259,7 @@ func (c *Collector) column(i, target int) *Column {
 			once++
 		}
 	}
-	out.Distinct = distinct(notNull, len(runs)+wide, once+wide, float64(c.seen)*(1-out.NullFrac))
+	out.Distinct = distinct(notNull, len(runs)+wide, once+wide, c.tableRows()*(1-out.NullFrac))
 	if len(values) == 0 {
 		return out
 	}

@@ -98,6 +98,9 @@ func (e *ExpressionCollector) AddComputed(compute func() types.Row) {
 	}
 }
 
+// Skip is like Collector.Skip.
+func (e *ExpressionCollector) Skip(rows int64) { e.c.Skip(rows) }
+
 // Thin halves the sample, so that fewer rows enter it from now on.
 func (e *ExpressionCollector) Thin() { e.c.thin() }
 

@@ -111,7 +111,7 @@ func (c *Collector) combinations(numbers []int) float64 {
 			once++
 		}
 	}
-	return distinct(len(numbers), len(count), once, float64(c.seen))
+	return distinct(len(numbers), len(count), once, c.tableRows())
 }
 
 // decided returns the fraction of rows in which the value of a determines that of b. A value of a that occurs in a single row

@@ -288,7 +288,7 @@ func (a *Analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 	env.Active, env.Deferred, env.Changes = new([]*plan.Physical), new(exec.Deferred), new(stats.Changes)
 	env.Journal = new(journal.Writer)
 	c := env.NewContext(exec.Statement{
-		Txn: tx, Eval: expr.NewEvalContext(ctx, settings), Mem: mem, FastPaths: exec.FastPaths{ReadAhead: true},
+		Txn: tx, Eval: expr.NewEvalContext(ctx, settings), Mem: mem, FastPaths: exec.FastPaths{ReadAhead: true, PushDown: true},
 	})
 	began := time.Now()
 	pace := func() error {
@@ -312,6 +312,9 @@ func (a *Analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 // against memory, which may be nil.
 func (a *Analyst) Sampling(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory *exec.Pool) exec.Sampling {
 	how := exec.Sampling{Seed: rand.Uint64()}
+	if known := a.Table(ctx, t.ID); known != nil {
+		how.ExpectedRows = known.Rows
+	}
 	var values types.Memory
 	if memory != nil {
 		values = memory
