@@ -36,8 +36,9 @@ type Collection struct {
 	parts  map[ID]ID              // OID of a part -> ID of its descriptor; 0 means removed
 	// referrers maps IDs to the changed descriptors that contain them, or once did.
 	referrers map[ID][]ID
-	// reads is nil unless RecordReads is in effect.
-	reads *Reads
+	// reads is nil unless RecordReads is in effect. A result of WithPath uses the field of its origin instead (readsOf).
+	reads  *Reads
+	origin *Collection
 	// shared are descriptors that must not be dropped until the transaction ends.
 	shared []ID
 	// reshaped are objects whose row types have changed since the last call of HoldersOfChanged.
@@ -53,8 +54,15 @@ type Collection struct {
 func (c *Collection) WithPath(path SearchPath) *Collection {
 	return &Collection{
 		src: c.src, db: c.db, txn: c.txn, Path: path, historical: c.historical,
-		changed: c.changed, names: c.names, parts: c.parts, referrers: c.referrers, reads: c.reads, epochs: c.epochs, epoch: c.epoch,
+		changed: c.changed, names: c.names, parts: c.parts, referrers: c.referrers, origin: originOf(c), epochs: c.epochs, epoch: c.epoch,
 	}
+}
+
+// Detached is like WithPath with the path of c, but the copy does not take part in RecordReads. So another goroutine may use it.
+func Detached(c *Collection) *Collection {
+	d := c.WithPath(c.Path)
+	d.origin = nil
+	return d
 }
 
 // change is a descriptor that the transaction has changed.
@@ -272,7 +280,7 @@ func (c *Collection) anywhere(id ID) Descriptor {
 	if ch, ok := c.changed[id]; ok {
 		return ch.desc
 	}
-	if d := c.reads.descriptor(c.snapshot(), id); d != nil {
+	if d := readsOf(c).descriptor(c.snapshot(), id); d != nil {
 		return d
 	}
 	if d := builtinSchema(id); d != nil {
@@ -310,7 +318,7 @@ func (c *Collection) ownerAnywhere(part ID) Descriptor {
 		}
 		return c.anywhere(id)
 	}
-	if d := c.reads.owner(c.snapshot(), part); d != nil {
+	if d := readsOf(c).owner(c.snapshot(), part); d != nil {
 		return c.anywhere(d.Head().ID)
 	}
 	return nil
@@ -319,7 +327,7 @@ func (c *Collection) ownerAnywhere(part ID) Descriptor {
 // All calls yield for every descriptor that the transaction sees, in all databases, in order of ID. It omits virtual relations
 // and the schemas pg_catalog and information_schema. Its cost grows with the cluster, so statements should use Referring.
 func (c *Collection) All(yield func(Descriptor) bool) {
-	c.reads.noteSearch()
+	readsOf(c).noteSearch()
 	if len(c.changed) == 0 {
 		c.snapshot().All(yield)
 		return

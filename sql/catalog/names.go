@@ -70,7 +70,7 @@ func lookupAs[D Descriptor](ctx context.Context, c *Collection, k nameKey) (d D,
 func (c *Collection) known(k nameKey) Descriptor {
 	t, changed := c.names[k]
 	if !changed {
-		t, _ = c.reads.name(c.snapshot(), k)
+		t, _ = readsOf(c).name(c.snapshot(), k)
 	}
 	return c.ByID(t.id)
 }
@@ -79,7 +79,7 @@ func (c *Collection) find(ctx context.Context, k nameKey) (nameTarget, bool, err
 	if t, ok := c.names[k]; ok {
 		return t, t.id != 0, nil
 	}
-	if t, ok := c.reads.name(c.snapshot(), k); ok {
+	if t, ok := readsOf(c).name(c.snapshot(), k); ok {
 		return t, true, nil
 	}
 	if c.txn == nil || c.historical != nil {
@@ -93,7 +93,7 @@ func (c *Collection) find(ctx context.Context, k nameKey) (nameTarget, bool, err
 	if err := c.src.Refresh(ctx); err != nil {
 		return nameTarget{}, false, err
 	}
-	t, ok := c.reads.name(c.snapshot(), k)
+	t, ok := readsOf(c).name(c.snapshot(), k)
 	return t, ok, nil
 }
 

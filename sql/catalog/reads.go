@@ -1,5 +1,11 @@
 package catalog
 
+import (
+	"cmp"
+
+	"github.com/spanlite/spanlite/sql/types"
+)
+
 // Reads records what a plan has read from the committed catalog, so that the plan survives changes of other objects.
 //
 // Tables, views and sequences change often, so Reads has each one that was looked up. All other objects count as one for each
@@ -17,15 +23,34 @@ type Reads struct {
 	volatile bool
 }
 
-// RecordReads makes c record its reads until stop is called.
+// RecordReads makes c and the results of its WithPath, including earlier ones, record their reads until stop is called.
 func RecordReads(c *Collection) (r *Reads, stop func()) {
 	r = &Reads{
 		database: c.Path.Database, revisions: c.snapshot().revisionsOf(c.Path.Database),
 		descriptors: map[ID]Descriptor{}, names: map[nameKey]nameTarget{}, owners: map[ID]Descriptor{},
 	}
-	outer := c.reads
-	c.reads = r
-	return r, func() { c.reads = outer }
+	origin := originOf(c)
+	outer := origin.reads
+	origin.reads = r
+	return r, func() { origin.reads = outer }
+}
+
+// originOf returns the collection of which c is a copy by WithPath, or c itself.
+func originOf(c *Collection) *Collection { return cmp.Or(c.origin, c) }
+
+// readsOf returns the recording that is in effect for c, or nil.
+func readsOf(c *Collection) *Reads { return originOf(c).reads }
+
+// RecordTypes records the definitions of types that were looked up before RecordReads. A type may be nil.
+func RecordTypes(c *Collection, ts []*types.T) {
+	for _, t := range ts {
+		if t != nil {
+			t.ContainsFunc(func(part *types.T) bool {
+				c.TypeByOID(part.OID)
+				return false
+			})
+		}
+	}
 }
 
 // Hold reports whether all reads have the same result in s. It may return false although they do.

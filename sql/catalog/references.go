@@ -201,7 +201,7 @@ func (s *Snapshot) appendReferrers(dst []ID, to ID, kind Kind) []ID {
 func (c *Collection) appendReferrers(dst []ID, to ID, kind Kind) []ID {
 	switch kind {
 	case 0, KindTable, KindView, KindSequence, KindSchema, KindRole, KindDatabase: // the revisions cover all changes of other kinds
-		c.reads.noteSearch()
+		readsOf(c).noteSearch()
 	}
 	return append(c.snapshot().appendReferrers(dst, to, kind), c.referrers[to]...)
 }

@@ -26,7 +26,7 @@ func (s *Snapshot) revisionsOf(database ID) [2]uint64 {
 
 // CountObjects returns the number of descriptors in the session's database, for estimates. Plans that have used it end with any change.
 func CountObjects(c *Collection) int {
-	c.reads.noteSearch()
+	readsOf(c).noteSearch()
 	r, _ := c.snapshot().revisions.Get(revision{database: c.Path.Database})
 	return r.objects
 }

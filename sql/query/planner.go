@@ -252,6 +252,7 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 	generation, statistics := coll.Generation(), pl.node.Stats.Generation()
 	reads, stop := catalog.RecordReads(coll)
 	defer stop()
+	catalog.RecordTypes(coll, pc.ParamTypes)
 	labels, conversion := types.Labels{}, pc.Eval.Settings
 	maps.Copy(labels, pc.Labels)
 	defer func(outer types.Labels) { conversion.Labels = outer }(conversion.Labels)

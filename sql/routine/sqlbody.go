@@ -1,6 +1,8 @@
 package routine
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -19,6 +21,9 @@ type sqlBody struct {
 	asts       []ast.Statement
 	// source has the same statements with their texts, if one of them has no plan.
 	source []parser.Statement
+	// args and result are the types of the call that the plans are for.
+	args   []*types.T
+	result *types.T
 	// casts convert the columns of the last statement from their types to those of the result.
 	casts    []bind.ResultCast
 	from, to []*types.T
@@ -204,7 +209,7 @@ func (r *Runner) resultRow(ec *expr.EvalContext, b *sqlBody, batch *types.Batch,
 func (r *Runner) bodyOf(f *catalog.Function, c *expr.Call) (*sqlBody, error) {
 	key, argTypes := r.keyOf(f, c)
 	if b := r.bodies[key]; b != nil {
-		fresh := true
+		fresh := b.result.SameShape(c.T) && slices.EqualFunc(b.args, argTypes, (*types.T).SameShape)
 		for _, p := range b.statements {
 			fresh = fresh && (p == nil || r.host.Fresh(p))
 		}
@@ -222,7 +227,7 @@ func (r *Runner) bodyOf(f *catalog.Function, c *expr.Call) (*sqlBody, error) {
 
 func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T) (*sqlBody, error) {
 	pc := r.host.PlanContext()
-	b := &sqlBody{}
+	b := &sqlBody{args: argTypes, result: c.T}
 	var err error
 	if b.asts, err = bind.Body(r.host.EvalContext().Ctx, pc, f); err != nil {
 		return nil, err

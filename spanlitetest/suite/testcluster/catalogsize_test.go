@@ -120,3 +120,45 @@ func TestPlansSurviveOtherChanges(t *testing.T) {
 		}
 	})
 }
+
+// TestCachedPlansFollowOtherSessions runs a query until its plans are cached, and then changes what it uses from another session.
+func TestCachedPlansFollowOtherSessions(t *testing.T) {
+	const (
+		view = `CREATE TABLE b (a int); INSERT INTO b VALUES (1), (2); CREATE VIEW v AS SELECT a FROM b; GRANT SELECT, INSERT ON v TO PUBLIC;`
+		rows = `CREATE TABLE t (a int, b int); CREATE TABLE src (x t); INSERT INTO src VALUES (ROW(1, 2)); GRANT SELECT ON src TO PUBLIC;`
+
+		atomic  = view + `CREATE FUNCTION f() RETURNS bigint VOLATILE BEGIN ATOMIC SELECT 1; SELECT sum(a) FROM v; END`
+		narrow  = `CREATE OR REPLACE VIEW v AS SELECT a FROM b WHERE a > 1`
+		reshape = `ALTER TABLE t ADD c int; ALTER TABLE t DROP a`
+	)
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		ddl, s := connect(t, c, 1), connect(t, c, 1)
+		exec(t, ddl, "CREATE ROLE r")
+		exec(t, s, "SET ROLE r; SET search_path = s")
+		for _, k := range []struct{ schema, prepare, query, change, want string }{
+			{schema: atomic, query: "SELECT f()", change: "REVOKE SELECT ON v FROM PUBLIC", want: "permission denied"},
+			{schema: atomic, query: "SELECT f()", change: narrow, want: "[[2]]"},
+			{schema: view + `CREATE FUNCTION f() RETURNS bigint VOLATILE RETURN (SELECT sum(a) FROM v)`, query: "SELECT f()", change: narrow, want: "[[2]]"},
+			{schema: view + `CREATE FUNCTION f() RETURNS int BEGIN ATOMIC INSERT INTO v VALUES (0) RETURNING a; END`,
+				query: "SELECT f()", change: narrow + " WITH CHECK OPTION", want: "violates check option"},
+			{schema: rows + `CREATE FUNCTION f(x t) RETURNS int LANGUAGE sql AS 'SELECT 1; SELECT x.b'`,
+				query: "SELECT f(x) FROM src", change: reshape, want: "[[2]]"},
+			{schema: rows + `CREATE FUNCTION f(x anyelement) RETURNS text LANGUAGE sql AS 'SELECT 1; SELECT to_json(x)::text'`,
+				query: "SELECT f(x) FROM src", change: reshape, want: `{"b":2,"c":null}`},
+			{schema: rows + `CREATE FUNCTION f() RETURNS t LANGUAGE sql AS 'SELECT 1; SELECT 1, 2'`,
+				query: "SELECT f()", change: "ALTER TABLE t ADD c int", want: "return type mismatch"},
+			{schema: rows, prepare: "PREPARE q (t) AS SELECT ($1).b",
+				query: `EXECUTE q (json_populate_record(NULL::t, '{"a": 1, "b": 2, "c": 3}'))`, change: reshape, want: "[[2]]"},
+		} {
+			exec(t, ddl, "DROP SCHEMA IF EXISTS s CASCADE; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r; SET search_path = s;"+k.schema)
+			exec(t, s, "DEALLOCATE ALL;"+k.prepare)
+			for range 3 {
+				exec(t, s, k.query)
+			}
+			exec(t, ddl, k.change)
+			result, err := s.Exec(t.Context(), k.query)
+			assert.Contains(t, fmt.Sprint(result, err), k.want, k.schema)
+		}
+	})
+}
