@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -427,8 +428,9 @@ type Sequence struct {
 	TypeOID     ID     `d:"11"`
 	Unlogged    bool   `d:"12"` // has no effect
 
-	// lockable stands for the sequence in uses and table locks (see Lockable). It is set only in a Snapshot.
-	lockable *Table
+	// lockable stands for the sequence in uses and table locks (see Lockable). It is set only in a Snapshot. The table
+	// is large, so it is made at the first use.
+	lockable *atomic.Pointer[Table]
 }
 
 // DescKind returns KindDatabase.

@@ -167,9 +167,12 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 		t.t = nil
 	}
 	if seq, ok := d.(*Sequence); ok {
-		seq.lockable = &Table{Header: seq.Header}
+		seq.lockable = new(atomic.Pointer[Table])
+		if old != nil {
+			Lockable(seq).setPrevious(Lockable(old))
+		}
 	}
-	if t := Lockable(d); t != nil {
+	if t, ok := d.(*Table); ok {
 		t.rt = newTableRuntime()
 		t.setPrevious(Lockable(old))
 		if old, ok := old.(*Table); ok && old.ValidFrom == t.ValidFrom {

@@ -84,7 +84,13 @@ func Lockable(d Descriptor) *Table {
 	case *Table:
 		return d
 	case *Sequence:
-		return d.lockable
+		if d.lockable == nil {
+			return nil
+		}
+		if d.lockable.Load() == nil {
+			d.lockable.CompareAndSwap(nil, &Table{Header: d.Header, rt: newTableRuntime()})
+		}
+		return d.lockable.Load()
 	}
 	return nil
 }

@@ -1,16 +1,20 @@
 package testcluster
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"runtime"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 // createTables returns a statement that creates tables with a serial key, a unique column and a foreign key.
@@ -38,6 +42,8 @@ func TestCatalogVisits(t *testing.T) {
 		"ALTER TYPE s.e ADD VALUE 'b'",
 		"DROP SCHEMA s CASCADE",
 		"CREATE ROLE r; DROP ROLE r",
+		"CREATE DATABASE d",
+		"DROP DATABASE d",
 	}
 	Simulate(t, func(t *testing.T) {
 		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
@@ -160,5 +166,46 @@ func TestCachedPlansFollowOtherSessions(t *testing.T) {
 			result, err := s.Exec(t.Context(), k.query)
 			assert.Contains(t, fmt.Sprint(result, err), k.want, k.schema)
 		}
+	})
+}
+
+// TestIdleDatabases creates databases of ten tables on three nodes, and uses each one. It measures the memory of their descriptors,
+// which is all that a node keeps for them outside of its caches. SPANLITE_DATABASES sets their number.
+func TestIdleDatabases(t *testing.T) {
+	databases, _ := strconv.Atoi(os.Getenv("SPANLITE_DATABASES"))
+	databases = max(databases, 100)
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		admin := connect(t, c, 1)
+		for i := range databases {
+			name := fmt.Sprint("d", i)
+			exec(t, admin, "CREATE DATABASE "+name)
+			s := connectTo(t, c, 1+i%3, name)
+			exec(t, s, createTables("t", 10))
+			exec(t, s, "INSERT INTO t1 (code) VALUES ('a')")
+			require.Equal(t, [][]string{{"1"}}, exec(t, s, "SELECT id FROM t1 WHERE code = 'a'"))
+			s.Close(t.Context())
+		}
+		var snapshot *catalog.Snapshot
+		db, _ := c.Node(1).Catalog()
+		require.NoError(t, db.Run(t.Context(), func(ctx context.Context, txn catalog.Txn) (err error) {
+			snapshot, err = catalog.LoadSnapshot(ctx, txn)
+			return err
+		}))
+		heap := func() int {
+			synctest.Wait()
+			runtime.GC()
+			runtime.GC() // the second one empties the pools
+			var m runtime.MemStats
+			runtime.ReadMemStats(&m)
+			return int(m.HeapAlloc)
+		}
+		with := heap()
+		runtime.KeepAlive(snapshot)
+		snapshot = nil
+		each := (with - heap()) / databases
+		t.Logf("%d bytes for each database", each)
+		assert.Less(t, each, 50_000)
+		assert.Greater(t, each, 10_000, "the test has not measured the snapshot")
 	})
 }

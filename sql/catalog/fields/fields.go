@@ -245,11 +245,27 @@ func (c *decoder) decode(b []byte, v reflect.Value, depth int) error {
 			}
 			continue
 		}
-		if err := c.decodeField(v.FieldByIndex(i), f, depth); err != nil {
+		field := v.FieldByIndex(i)
+		if t := field.Type(); t.Kind() == reflect.Slice && t.Elem().Kind() != reflect.Uint8 && field.IsNil() {
+			field.Set(reflect.MakeSlice(t, 0, 1+countLeading(b, f.num))) // descriptors stay in memory, so avoid spare capacity
+		}
+		if err := c.decodeField(field, f, depth); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// countLeading returns the number of fields with the number num at the beginning of b.
+func countLeading(b []byte, num uint64) (n int) {
+	for ; len(b) > 0; n++ {
+		f, rest, err := next(b)
+		if err != nil || f.num != num {
+			break
+		}
+		b = rest
+	}
+	return n
 }
 
 // rawField is an encoded field. body is set only if hasBytes is true.

@@ -57,7 +57,7 @@ func CopyDatabase(x *change.Txn, template string, to *catalog.Database) error {
 // all rows that the copy reads.
 func useDatabase(x *change.Txn, id catalog.ID) ([]catalog.Descriptor, error) {
 	for {
-		objects := objectsOf(x.Catalog.All, id)
+		objects := objectsOf(x.Catalog, id)
 		if current, err := lockTypes(x, objects); err != nil {
 			return nil, err
 		} else if !current {
@@ -89,9 +89,9 @@ func lockTypes(x *change.Txn, objects []catalog.Descriptor) (current bool, _ err
 }
 
 // objectsOf returns the objects of a database that a copy has. It leaves out temporary objects and subscriptions.
-func objectsOf(all func(func(catalog.Descriptor) bool), db catalog.ID) (objects []catalog.Descriptor) {
+func objectsOf(in catalog.Searchable, db catalog.ID) (objects []catalog.Descriptor) {
 	var temporary []catalog.ID
-	for d := range all {
+	for d := range catalog.Referring[catalog.Descriptor](in, db) {
 		if d.Head().Database != db || d.DescKind() == catalog.KindSubscription {
 			continue
 		}
@@ -170,7 +170,7 @@ func (m *foreignCopy) restoreDatabase(name, as string) error {
 	} else if id != 0 {
 		return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", as)
 	}
-	m.objects = append(objectsOf(m.catalog.All, from.ID), from)
+	m.objects = append(objectsOf(m.catalog, from.ID), from)
 	if err := m.adoptRoles(); err != nil {
 		return err
 	}
