@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/server/upgrade"
+	"github.com/spanlite/spanlite/server/wakeup"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -30,7 +31,6 @@ const (
 	callVerify     = "catalog.verify"     // -> sql.Verdict
 	callWithdrawal = "store.withdrawal"   // withdrawal -> withdrawalReply
 
-	callNotify   = "sql.notify"   // wakes the listeners
 	callSessions = "sql.sessions" // -> []sql.Activity
 	callStats    = "sql.stats"    // sql.StatisticsRequest -> sql.Statistics
 	callSignal   = "sql.signal"   // sql.SignalRequest -> sql.SignalResult
@@ -136,11 +136,11 @@ func (n *Node) registerCalls() {
 	handle(n, callSignal, serving(n, func(_ context.Context, req sql.SignalRequest) (sql.SignalResult, error) {
 		return n.sql.Signal(req), nil
 	}))
-	handle(n, callNotify, func(context.Context, none) (none, error) {
+	handle(n, wakeup.Call, func(_ context.Context, req wakeup.Request) (reply wakeup.Reply, _ error) {
 		if n.stage.Load() >= stageSQL {
-			n.sql.WakeListeners()
+			reply = n.cluster.wakeups.Handle(req, n.sql.WakeListeners)
 		}
-		return none{}, nil
+		return reply, nil
 	})
 	handle(n, locks.CallProbe, running(n, n.prober.HandleProbe))
 	handle(n, locks.CallVictim, running(n, n.prober.HandleVictim))

@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/server/wakeup"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -41,6 +42,7 @@ type cluster struct {
 	journal  *events.Journal
 	peers    *peer.Set
 	dialer   *rpc.Dialer
+	wakeups  *wakeup.Messenger
 
 	// These are the layers of the node. Those up to dist are open from stageStore on, and the others from stageSQL on.
 	*storageKV
@@ -138,9 +140,10 @@ func (c *cluster) leaderFigures(ctx context.Context) map[keys.RangeID]store.Rang
 }
 
 // WakeListeners implements sql.Cluster.
-func (c *cluster) WakeListeners(ctx context.Context) {
-	askOthers(ctx, c, callNotify, none{}, func(none) {})
-}
+func (c *cluster) WakeListeners(ctx context.Context) { c.wakeups.WakeOthers(ctx) }
+
+// SubscribeListeners implements sql.Cluster.
+func (c *cluster) SubscribeListeners(ctx context.Context) bool { return c.wakeups.Subscribe(ctx) }
 
 // Sessions implements sql.Cluster.
 func (c *cluster) Sessions(ctx context.Context) (all []observe.Activity) {
@@ -183,6 +186,9 @@ func (n *Node) Clock() *hlc.Clock { return n.clock }
 
 // Catalog returns the node's access to the store, and its catalog. It is for tests.
 func (n *Node) Catalog() (catalog.DB, catalog.Source) { return session.CatalogDB(n.db), n.catalog }
+
+// CallsSent returns the number of calls to other nodes, without batches and messages of Raft. It is for tests.
+func (n *Node) CallsSent() uint64 { return n.dialer.Metrics().Calls.Load() }
 
 // RangeDescriptors returns the descriptors of all ranges with a replica on this node, as the replicas know them. It is for tests.
 func (n *Node) RangeDescriptors() []*kv.RangeDescriptor { return n.store.Descriptors() }

@@ -41,6 +41,7 @@ import (
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/server/upgrade"
+	"github.com/spanlite/spanlite/server/wakeup"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -493,6 +494,7 @@ func (n *Node) openStore(context.Context) error {
 func (n *Node) connectParts() {
 	c := &n.cluster
 	c.identity, c.cfg, c.journal, c.peers, c.dialer = n.identity, &n.cfg, n.journal, &n.peers, n.dialer
+	c.wakeups = wakeup.New(&n.peers)
 	n.witnesses = witnesses{peers: &n.peers, store: n.store, self: n.identity.Store, clock: n.clock}
 	n.upgrader = upgrade.Upgrader{
 		Release: release, Supported: n.cfg.MaxVersion, Engine: n.engine, Peers: &n.peers, Sender: n.dist, Log: n.log, Spawn: n.spawn,

@@ -24,6 +24,8 @@ type Cluster interface {
 	Waits(ctx context.Context) ([]observe.WaitInfo, error)
 	// WakeListeners informs the other nodes that notifications have been committed. If this fails, the nodes find them later.
 	WakeListeners(ctx context.Context)
+	// SubscribeListeners implements notify.Config.Subscribe.
+	SubscribeListeners(ctx context.Context) bool
 	// Sessions returns the sessions of the other nodes that answer.
 	Sessions(ctx context.Context) []observe.Activity
 	// AllSessions is like Sessions, but slower. It also asks nodes whose heartbeats have not arrived, such as those that have just joined.

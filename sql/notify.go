@@ -14,7 +14,8 @@ func (s *Session) DeliverNotifications() {
 }
 
 // WakeListeners makes the node read new notifications now. Another node calls it after a commit with notifications.
-func (srv *Server) WakeListeners() { srv.notify.Wake() }
+// It reports whether the node has listeners.
+func (srv *Server) WakeListeners() bool { return srv.notify.Wake() }
 
 func (s *Session) sendNotification(channel, payload string) error {
 	if s.state.Txn.AsOf != 0 {

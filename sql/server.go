@@ -143,7 +143,9 @@ func NewServer(cfg Config) *Server {
 	srv.utilities = utility.Config{
 		Schema: cfg.Schema.Node, Stats: statistics, Analyst: collector, Jobs: cfg.Jobs, Backups: cfg.Backups, Changefeeds: cfg.Changefeeds,
 	}
-	srv.notify = notify.NewHub(notify.Config{DB: cfg.DB, Logger: cfg.Logger, WakeOthers: cfg.Cluster.WakeListeners})
+	srv.notify = notify.NewHub(notify.Config{
+		DB: cfg.DB, Logger: cfg.Logger, WakeOthers: cfg.Cluster.WakeListeners, Subscribe: cfg.Cluster.SubscribeListeners,
+	})
 	srv.slots = &slot.Store{DB: srv.node.CatalogDB(), Cluster: cfg.ClusterID, MaxAge: func() time.Duration {
 		return settings.SlotAge(srv.node.SystemSetting(settings.MaxSlotAge))
 	}}

@@ -188,8 +188,9 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/backupjob", "kv kv/changes kv/liveness server/backup server/events server/objectstore server/peer sql/catalog sql/job sql/schemachange/change sql/schemachange/clone sql/sqlstate sql/utility"},
 	{"server/clock", "kv kv/replica kv/rpc kv/storage server/doctor server/events server/peer sql/sqlstate"},
 	{"server/locks", "kv kv/dist kv/liveness server/peer txn txn/locktable"},
+	{"server/wakeup", "kv/liveness server/peer"},
 	{"server/upgrade", "kv kv/liveness kv/storage server/peer"},
-	{"server", "server/backup server/changefeed server/clusterwatch server/console server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/upgrade"},
+	{"server", "server/backup server/changefeed server/clusterwatch server/console server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/upgrade server/wakeup"},
 	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client

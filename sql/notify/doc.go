@@ -11,7 +11,7 @@
 // appeared after the last round are therefore at most one window older than it. The prompt lane has a short window, so rounds are
 // cheap. A commit that misses the window is repeated in the late lane, which has a long window and few rows.
 //
-// Wake-up messages between nodes reduce the delay, but are not required. Every node with listeners also reads at least once in
+// Wake-up messages to the nodes with listeners reduce the delay, but are not required. Every node with listeners also reads at least once in
 // every tailInterval.
 //
 // LISTEN waits for a round that begins after it. Every transaction that commits after LISTEN has returned has a later timestamp

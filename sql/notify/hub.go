@@ -44,16 +44,20 @@ type Config struct {
 	Logger *slog.Logger
 	// WakeOthers calls Wake at the other nodes. Failures are harmless. It may be nil.
 	WakeOthers func(context.Context)
+	// Subscribe asks the other nodes to call Wake again, if an earlier call has found no listeners. It reports whether this was
+	// necessary. It may be nil.
+	Subscribe func(context.Context) bool
 }
 
 // Hub delivers notifications to the sessions of a node. Its goroutines run from the first LISTEN or NOTIFY until Close. It is
 // safe for concurrent use.
 type Hub struct {
-	cfg      Config
-	wake     chan struct{} // requests a round
-	urgent   chan struct{} // requests a round for which a session waits
-	announce chan struct{} // requests a wake-up message to the other nodes
-	group    groupCommit
+	cfg       Config
+	wake      chan struct{} // requests a round
+	urgent    chan struct{} // requests a round for which a session waits
+	announce  chan struct{} // requests a wake-up message to the other nodes
+	listening chan struct{} // requests a call of Config.Subscribe
+	group     groupCommit
 
 	mu struct {
 		sync.Mutex
@@ -86,6 +90,7 @@ type roundWaiter struct {
 // NewHub returns a hub without goroutines.
 func NewHub(cfg Config) *Hub {
 	h := &Hub{cfg: cfg, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), announce: make(chan struct{}, 1)}
+	h.listening = make(chan struct{}, 1)
 	h.mu.channels = map[channelKey]listeners{}
 	h.group.hub, h.group.wanted = h, make(chan struct{}, 1)
 	return h
@@ -278,6 +283,9 @@ func (h *Hub) round(ctx context.Context) error {
 		}
 		w.done <- nil
 	}
+	if len(h.mu.channels) > 0 {
+		signal(h.listening)
+	}
 	return nil
 }
 
@@ -376,7 +384,7 @@ func (h *Hub) sweep(ctx context.Context) {
 	}
 }
 
-// wakeOthers sends wake-up messages to the other nodes until ctx ends.
+// wakeOthers sends wake-up messages to the other nodes, and subscribes to theirs, until ctx ends.
 func (h *Hub) wakeOthers(ctx context.Context) {
 	for {
 		select {
@@ -386,18 +394,23 @@ func (h *Hub) wakeOthers(ctx context.Context) {
 				h.cfg.WakeOthers(ctx)
 			}
 			_ = kv.Sleep(ctx, min(max((roundShare-1)*time.Since(start), announcePause), roundPauseMax)) // the select notices the end of ctx
+		case <-h.listening:
+			if h.cfg.Subscribe != nil && h.cfg.Subscribe(ctx) {
+				signal(h.wake) // for the notifications that were committed without a wake-up message
+			}
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// Wake makes the node read notifications now, because another node has committed some.
-func (h *Hub) Wake() {
+// Wake makes the node read notifications now, because another node has committed some. It reports whether the node has listeners.
+func (h *Hub) Wake() bool {
 	h.mu.Lock()
 	wanted := len(h.mu.channels) > 0
 	h.mu.Unlock()
 	if wanted {
 		signal(h.wake)
 	}
+	return wanted
 }

@@ -1,0 +1,116 @@
+// Package wakeup tells the nodes with listeners that notifications have been committed (see package sql/notify).
+//
+// A node without listeners says so in its reply, and the sender then skips it. When the node gets a listener, it revokes these
+// replies. A restart revokes them, too. A lost message only delays notifications, because listeners also poll.
+package wakeup
+
+import (
+	"context"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/server/peer"
+)
+
+// Call is the name of the call that Messenger.Handle answers.
+const Call = "sql.notify"
+
+// Request is a wake-up message, or the revocation of a reply.
+type Request struct {
+	// From is 0 if the sender is of an earlier release, which calls all nodes.
+	From keys.NodeID `json:"from,omitempty"`
+	// Listens means that the sender has listeners again.
+	Listens bool `json:"listens,omitempty"`
+}
+
+// Reply answers a wake-up message.
+type Reply struct {
+	// Idle means that the node has no listeners.
+	Idle bool `json:"idle,omitempty"`
+}
+
+// Messenger sends and receives the wake-up messages of a node. It is safe for concurrent use.
+type Messenger struct {
+	peers *peer.Set
+
+	mu sync.Mutex
+	// idle maps the nodes without listeners to their start times.
+	idle map[keys.NodeID]int64
+	// revocations counts the revocations from each node. One of them can overtake the reply that it revokes.
+	revocations map[keys.NodeID]int
+	// skippers are the nodes that may take this node for idle.
+	skippers map[keys.NodeID]bool
+}
+
+// New returns a Messenger that calls the nodes of peers.
+func New(peers *peer.Set) *Messenger {
+	return &Messenger{peers: peers, idle: map[keys.NodeID]int64{}, revocations: map[keys.NodeID]int{}, skippers: map[keys.NodeID]bool{}}
+}
+
+// WakeOthers sends a wake-up message to the live nodes that may have listeners.
+func (m *Messenger) WakeOthers(ctx context.Context) {
+	type state struct {
+		started     int64
+		revocations int
+	}
+	before := map[keys.NodeID]state{}
+	m.mu.Lock()
+	nodes := m.peers.Others(func(s liveness.Status) bool {
+		if started, idle := m.idle[s.Node]; idle && started == s.StartedMicros || !s.Alive || s.State == liveness.Decommissioned {
+			return false
+		}
+		before[s.Node] = state{s.StartedMicros, m.revocations[s.Node]}
+		return true
+	})
+	m.mu.Unlock()
+	peer.Ask(ctx, m.peers, nodes, peer.Timeout, Call, Request{From: m.peers.Self}, func(node keys.NodeID, reply Reply) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if reply.Idle && m.revocations[node] == before[node].revocations {
+			m.idle[node] = before[node].started
+		}
+	})
+}
+
+// Subscribe makes the other nodes wake this one, which has listeners. It reports whether one of them may have skipped this node.
+// Call it repeatedly, because it leaves out the nodes that do not answer.
+func (m *Messenger) Subscribe(ctx context.Context) (skipped bool) {
+	m.mu.Lock()
+	if len(m.skippers) == 0 {
+		m.mu.Unlock()
+		return false
+	}
+	nodes := m.peers.Others(func(s liveness.Status) bool { return s.Alive && m.skippers[s.Node] })
+	unanswered := map[keys.NodeID]bool{}
+	for _, node := range nodes {
+		delete(m.skippers, node) // before the call, because Handle may add the node again meanwhile
+		unanswered[node] = true
+	}
+	m.mu.Unlock()
+	peer.Ask(ctx, m.peers, nodes, peer.Timeout, Call, Request{From: m.peers.Self, Listens: true}, func(node keys.NodeID, _ Reply) {
+		delete(unanswered, node)
+	})
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for node := range unanswered {
+		m.skippers[node] = true
+	}
+	return len(unanswered) < len(nodes)
+}
+
+// Handle answers a Request. wake makes this node read notifications, and reports whether it has listeners.
+func (m *Messenger) Handle(req Request, wake func() bool) Reply {
+	m.mu.Lock() // Subscribe must not run between wake and the change of skippers
+	defer m.mu.Unlock()
+	if req.Listens {
+		delete(m.idle, req.From)
+		m.revocations[req.From]++
+		return Reply{}
+	}
+	if wake() || req.From == 0 {
+		return Reply{}
+	}
+	m.skippers[req.From] = true
+	return Reply{Idle: true}
+}

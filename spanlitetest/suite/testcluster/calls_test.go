@@ -1,0 +1,122 @@
+package testcluster
+
+import (
+	"context"
+	"os"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+)
+
+// callCases run on node 1. grows marks the statements that still call all nodes.
+var callCases = []struct {
+	name, text string
+	grows      bool
+}{
+	{"SELECT by key", "SELECT * FROM t WHERE id = 1", false},
+	{"UPDATE by key", "UPDATE t SET v = v + 1 WHERE id = 1", false},
+	{"NOTIFY", "NOTIFY c", false},
+	{"a lock wait of 1 s", "UPDATE t SET v = 0 WHERE id = 2", false},
+	{"REPEATABLE READ", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM t WHERE id = 1; COMMIT", true},
+	{"a cursor", "BEGIN; DECLARE c CURSOR FOR SELECT * FROM t; FETCH c; COMMIT", true},
+	{"a result of 300 kB", "SELECT repeat('x', 100) FROM t", true},
+	{"TRUNCATE", "TRUNCATE empty", true},
+}
+
+// TestCallsOfStatements compares the calls between nodes that statements cause in clusters of two sizes. SPANLITE_NODES sets the
+// size of the larger one.
+func TestCallsOfStatements(t *testing.T) {
+	nodes, _ := strconv.Atoi(os.Getenv("SPANLITE_NODES"))
+	nodes = max(nodes, 8)
+	few, many := countCalls(t, 3), countCalls(t, nodes)
+	for i, k := range callCases {
+		t.Logf("%s: %.1f calls on 3 nodes, %.1f on %d", k.name, few[i], many[i], nodes)
+		assert.Equal(t, k.grows, many[i] > few[i]+2.5, k.name)
+	}
+}
+
+// countCalls returns the mean number of calls of all nodes for each of callCases, beyond those of an idle cluster.
+func countCalls(t *testing.T, nodes int) (means []float64) {
+	const runs = 10
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: nodes, Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		s, other := connect(t, c, 1), connect(t, c, 2)
+		exec(t, s, `SET default_transaction_isolation = 'read committed'; CREATE TABLE empty (id int);
+			CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT g, 0 FROM generate_series(1, 3000) g`)
+		exec(t, other, "SET default_transaction_isolation = 'read committed'; LISTEN c")
+		replicated(t, c, 1)
+		// The period is a multiple of those of the background work.
+		during := func(f func()) (calls float64) {
+			count := func(sign float64) {
+				for _, node := range c.Running() {
+					calls += sign * float64(c.Node(node).CallsSent())
+				}
+			}
+			count(-1)
+			end := time.After(time.Minute)
+			f()
+			<-end
+			count(1)
+			return calls
+		}
+		during(func() {})
+		idle := during(func() {})
+		for _, k := range callCases {
+			run := func() {
+				var holder sync.WaitGroup
+				exec(t, other, "BEGIN; UPDATE t SET v = 0 WHERE id = 2")
+				holder.Go(func() {
+					time.Sleep(time.Second)
+					_, err := other.Exec(t.Context(), "COMMIT")
+					assert.NoError(t, err)
+				})
+				exec(t, s, k.text)
+				holder.Wait()
+			}
+			run()
+			means = append(means, (during(func() {
+				for range runs {
+					run()
+				}
+			})-idle)/runs)
+		}
+	})
+	return means
+}
+
+// TestListenersAreWoken checks that a node which senders have learnt to skip gets notifications at once when it has a listener.
+func TestListenersAreWoken(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		sender := connect(t, c, 1)
+		for _, restart := range []bool{false, false, true} {
+			time.Sleep(time.Second)
+			exec(t, sender, "NOTIFY c") // node 2 has no listeners
+			time.Sleep(time.Second)
+			if restart {
+				c.Crash(2, CrashMode{})
+				require.NoError(t, c.Restart(t.Context(), 2))
+				time.Sleep(5 * time.Second)
+			}
+			cfg, err := c.ConnConfig(2, "defaultdb")
+			require.NoError(t, err)
+			listener, err := pgconn.ConnectConfig(t.Context(), cfg)
+			require.NoError(t, err)
+			exec(t, &Session{listener}, "LISTEN c")
+			for range 3 {
+				exec(t, sender, "NOTIFY c")
+				ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond) // listeners poll once a second
+				require.NoError(t, listener.WaitForNotification(ctx))
+				cancel()
+			}
+			require.NoError(t, listener.Close(t.Context()))
+		}
+	})
+}
