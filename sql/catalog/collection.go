@@ -91,9 +91,10 @@ func NewCollection(src Source, db DB, txn Txn) *Collection {
 	return c
 }
 
-// NewHistorical returns a read-only catalog as of the read timestamp of txn.
-func NewHistorical(ctx context.Context, src Source, txn Txn) (*Collection, error) {
-	s, err := LoadSnapshot(ctx, txn)
+// NewHistorical returns a read-only catalog as of the read timestamp of txn. It has the objects of one database, and
+// those that are in none.
+func NewHistorical(ctx context.Context, src Source, txn Txn, database ID) (*Collection, error) {
+	s, err := loadDatabase(ctx, txn, src.Snapshot(), database)
 	if err != nil {
 		return nil, err
 	}

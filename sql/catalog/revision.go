@@ -31,6 +31,13 @@ func CountObjects(c *Collection) int {
 	return r.objects
 }
 
+// DatabaseMemoryBytes estimates the part of MemoryBytes that belongs to one database and to the objects in none.
+func (s *Snapshot) DatabaseMemoryBytes(database ID) int64 {
+	own, _ := s.revisions.Get(revision{database: database})
+	shared, _ := s.revisions.Get(revision{})
+	return s.MemoryBytes() * int64(own.objects+shared.objects) / int64(max(s.Len(), 1))
+}
+
 // revise notes the change of an object. growth is 1 for a new object, -1 for a dropped one, and 0 otherwise.
 func (e *SnapshotEdit) revise(d Descriptor, growth int) {
 	database, counts := d.Head().Database, true

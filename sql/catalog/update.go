@@ -29,6 +29,47 @@ func LoadSnapshot(ctx context.Context, txn Txn) (*Snapshot, error) {
 	return e.Finish(txn.ReadTimestamp()), nil
 }
 
+// loadDatabase is like LoadSnapshot, but leaves out the objects that the snapshot present has in other databases. An object never
+// moves to another database.
+func loadDatabase(ctx context.Context, txn Txn, present *Snapshot, database ID) (*Snapshot, error) {
+	var ids []ID
+	err := ScanAll(ctx, txn, SystemSpan(sysVersions), func(key, value []byte) error {
+		id, _, err := decodeVersion(key, value)
+		if d := present.ByID(id); d == nil || d.Head().Database == 0 || d.Head().Database == database {
+			ids = append(ids, id)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	e := NewSnapshot().Edit()
+	if err := e.read(ctx, txn, ids); err != nil {
+		return nil, err
+	}
+	return e.Finish(txn.ReadTimestamp()), nil
+}
+
+// read adds the stored descriptors with some IDs. It reads them in one round, because the catalog may be far away.
+func (e *SnapshotEdit) read(ctx context.Context, txn Txn, ids []ID) error {
+	rows := make([][]byte, len(ids))
+	for i, id := range ids {
+		rows[i] = DescriptorKey(id)
+	}
+	var unreadable []*Unreadable
+	err := txn.GetMany(ctx, rows, func(i int, value []byte) error {
+		if value == nil {
+			return fmt.Errorf("catalog: descriptor %d has a version but no row", ids[i])
+		}
+		unreadable = e.putRow(ids[i], value, unreadable)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return e.identify(ctx, txn, unreadable)
+}
+
 // putRow adds the descriptor in a row. If the row cannot be decoded, putRow appends to unreadable instead, for identify.
 func (e *SnapshotEdit) putRow(id ID, row []byte, unreadable []*Unreadable) []*Unreadable {
 	d := decodeOrSalvage(id, row)
@@ -64,27 +105,12 @@ func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, s
 			changed = slices.Insert(changed, at, u.ID)
 		}
 	}
-	// One round reads all descriptors, because the catalog may be far away.
-	rows := make([][]byte, len(changed))
-	for i, id := range changed {
-		rows[i] = DescriptorKey(id)
-	}
-	var unreadable []*Unreadable
-	err = txn.GetMany(ctx, rows, func(i int, value []byte) error {
-		id := changed[i]
-		if value == nil {
-			return fmt.Errorf("catalog: descriptor %d has a version but no row", id)
-		}
+	for _, id := range changed {
 		if t := Lockable(s.ByID(id)); t != nil {
 			superseded = append(superseded, t)
 		}
-		unreadable = e.putRow(id, value, unreadable)
-		return nil
-	})
-	if err != nil {
-		return nil, nil, err
 	}
-	if err := e.identify(ctx, txn, unreadable); err != nil {
+	if err := e.read(ctx, txn, changed); err != nil {
 		return nil, nil, err
 	}
 	e.s.logRead = txn.ReadTimestamp()

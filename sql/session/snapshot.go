@@ -109,12 +109,12 @@ func (s *State) OpenPast(ts hlc.Timestamp, anyReplica bool) error {
 
 // PastCatalog returns the catalog as of the timestamp of a transaction in the past.
 func (s *State) PastCatalog(t *txn.Txn) (*catalog.Collection, error) {
-	// Each such transaction has its own copy of the catalog. Its size is likely to be that of the present one.
-	mem, expected := s.Memory.NewMonitor(), s.Node.Catalog.Snapshot().MemoryBytes()
+	// Each such transaction has its own copy of its database's catalog. Its size is likely to be that of the present one.
+	mem, expected := s.Memory.NewMonitor(), s.Node.Catalog.Snapshot().DatabaseMemoryBytes(s.Database)
 	if err := mem.Grow(expected); err != nil {
 		return nil, err
 	}
-	coll, err := catalog.NewHistorical(s.Ctx, s.Node.Catalog, CatalogTxn{t})
+	coll, err := catalog.NewHistorical(s.Ctx, s.Node.Catalog, CatalogTxn{t}, s.Database)
 	if err == nil && coll.ByID(s.Database) == nil {
 		err = sqlstate.New(sqlstate.InvalidParameterValue, "the requested time is before the database was created")
 	}

@@ -186,6 +186,7 @@ func TestIdleDatabases(t *testing.T) {
 			require.Equal(t, [][]string{{"1"}}, exec(t, s, "SELECT id FROM t1 WHERE code = 'a'"))
 			s.Close(t.Context())
 		}
+		time.Sleep(2 * time.Second)
 		var snapshot *catalog.Snapshot
 		db, _ := c.Node(1).Catalog()
 		require.NoError(t, db.Run(t.Context(), func(ctx context.Context, txn catalog.Txn) (err error) {
@@ -207,5 +208,14 @@ func TestIdleDatabases(t *testing.T) {
 		t.Logf("%d bytes for each database", each)
 		assert.Less(t, each, 50_000)
 		assert.Greater(t, each, 10_000, "the test has not measured the snapshot")
+
+		// A query of the past reads only the descriptors of its own database.
+		s := connectTo(t, c, 1, "d0")
+		defer s.Close(t.Context())
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		exec(t, s, "SELECT * FROM t1 AS OF SYSTEM TIME '-1s'")
+		runtime.ReadMemStats(&after)
+		assert.Less(t, int(after.TotalAlloc-before.TotalAlloc), each*databases/2)
 	})
 }
