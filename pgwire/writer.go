@@ -61,11 +61,11 @@ func (w *writer) abandon() {
 	}
 }
 
-// dropRows removes the DataRow messages at the end of the buffer.
+// dropRows removes the rows at the end of the buffer: DataRow and FunctionCallResponse messages.
 func (w *writer) dropRows() {
 	keep := 0
 	for at := 0; at < len(w.out); {
-		other := w.out[at] != 'D'
+		other := w.out[at] != 'D' && w.out[at] != 'V'
 		if at += 1 + int(binary.BigEndian.Uint32(w.out[at+1:])); other {
 			keep = at
 		}

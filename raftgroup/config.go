@@ -48,7 +48,8 @@ type Config struct {
 	// MaxLogBytes is the size of the log in bytes above which the Host flushes the state engine, so that it can truncate the log.
 	// Default 4 segments.
 	MaxLogBytes int64
-	// MaxKeptLogBytes is the size up to which the log grows for replicas that are behind or down. Default 16 segments.
+	// MaxKeptLogBytes is the budget of the log for replicas that are behind or down. One group may keep half of it. Once the log is
+	// larger, each group keeps only an equal share of that half. Default 16 segments.
 	MaxKeptLogBytes int64
 	// MaxFollowerLagBytes is how much log a group keeps for a live follower even beyond MaxKeptLogBytes. Default 16 MB per group.
 	MaxFollowerLagBytes int64

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -28,6 +29,8 @@ type truncationPace struct {
 	last  time.Time
 	pause time.Duration
 	size  int64 // of the log at the last truncation
+	// kept is the smallest size of the log since the last truncation with a flush.
+	kept atomic.Int64
 }
 
 // due reports whether a log of the given size should be truncated now. If so, it begins the next pause.
@@ -38,8 +41,21 @@ func (p *truncationPace) due(now time.Time, size, segmentSize int64) bool {
 	if size < 2*segmentSize || now.Sub(p.last) < p.pause {
 		return false
 	}
-	*p = truncationPace{last: now, pause: min(2*p.pause, truncatePauseMax), size: size}
+	p.last, p.pause, p.size = now, min(2*p.pause, truncatePauseMax), size
 	return true
+}
+
+// needsFlush reports whether the state engine should be flushed before the truncation. limit is Config.MaxLogBytes. A flush cannot
+// free the entries that are kept for other stores, so the log must also have grown since the last one.
+func (p *truncationPace) needsFlush(size, limit int64) bool {
+	return size > max(limit, p.kept.Load()+limit/4)
+}
+
+// truncated notes the size of the log after a truncation.
+func (p *truncationPace) truncated(size int64, flushed bool) {
+	if flushed || size < p.kept.Load() {
+		p.kept.Store(size)
+	}
 }
 
 // truncateAsNeeded starts a truncation if one is due and none is running.
@@ -51,7 +67,9 @@ func (h *Host) truncateAsNeeded(pace *truncationPace) {
 	h.truncating.Store(true)
 	if !h.background(func(context.Context) {
 		defer h.truncating.Store(false)
-		_ = h.truncateLog(size > h.cfg.MaxLogBytes, h.cfg.MaxKeptLogBytes)
+		flush := pace.needsFlush(size, h.cfg.MaxLogBytes)
+		_ = h.truncateLog(flush, h.cfg.MaxKeptLogBytes)
+		pace.truncated(h.log.Size(), flush)
 	}) {
 		h.truncating.Store(false)
 	}
@@ -117,7 +135,7 @@ func (g *Group) truncate(index uint64, keep int64) {
 		return
 	}
 	if g.state != raft.StateLeader {
-		// Only the leader knows what a replica has. But it had nearly all entries before the last truncation, while its store was alive.
+		// A follower does not know the progress of the others. So it keeps its whole log while a member's store is down, up to keep bytes.
 		if g.log.Bytes() <= keep && slices.ContainsFunc(g.members, func(m Member) bool { return !g.h.StoreAlive(m.Store) }) {
 			return
 		}

@@ -29,6 +29,22 @@ func TestTruncationPace(t *testing.T) {
 	require.Zero(t, count(100), "a small log")
 }
 
+// TestKeptLogIsFlushedRarely grows a log that truncations cannot shorten, as while a store is down.
+func TestKeptLogIsFlushedRarely(t *testing.T) {
+	const limit = 100
+	var pace truncationPace
+	var flushes []int64
+	for size := int64(0); size < 2*limit; size++ {
+		flush := pace.needsFlush(size, limit)
+		if pace.truncated(size, flush); flush {
+			flushes = append(flushes, size)
+		}
+	}
+	require.Equal(t, []int64{101, 127, 153, 179}, flushes)
+	pace.truncated(10, false)
+	require.True(t, pace.needsFlush(limit+1, limit))
+}
+
 // TestLogWaitsForStore truncates the logs while a store is down. The store must catch up without a snapshot, also from a new leader,
 // unless it has missed more than the budget.
 func TestLogWaitsForStore(t *testing.T) {

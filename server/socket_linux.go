@@ -27,9 +27,9 @@ type socket struct {
 	reads, writes transfer
 	// turns is nil unless the socket yields to others after a turn.
 	turns *turns
-	// received is the time from opened until the last read or write. worked is the time from reads until their answers, in this turn.
+	// lastIO is the time from opened until the last read or write. worked is the time from reads until their answers, in this turn.
 	opened           time.Time
-	received, worked atomic.Int64
+	lastIO, worked atomic.Int64
 	// turnOver is set from the end of a turn until the next attempt to read.
 	turnOver atomic.Bool
 }
@@ -64,7 +64,7 @@ func newSocket(c *net.TCPConn, turns *turns) tcpConn {
 			yieldToNetwork()
 		}
 		if s.turns != nil && ready {
-			s.received.Store(int64(time.Since(s.opened)))
+			s.lastIO.Store(int64(time.Since(s.opened)))
 		}
 		return ready
 	}
@@ -127,7 +127,7 @@ func (s *socket) Write(b []byte) (int, error) {
 	if s.turns == nil {
 		return n, err
 	}
-	if now := int64(time.Since(s.opened)); s.worked.Add(now-s.received.Swap(now)) >= int64(turnLength) {
+	if now := int64(time.Since(s.opened)); s.worked.Add(now-s.lastIO.Swap(now)) >= int64(turnLength) {
 		s.worked.Store(0)
 		s.turnOver.Store(true)
 		s.turns.yield(yieldCore)

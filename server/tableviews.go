@@ -79,9 +79,13 @@ func eachTable(ctx context.Context, env *catalog.VirtualEnv, f func(*tableFigure
 	if err := host.Statistics().LoadStatistics(ctx); err != nil {
 		return err
 	}
+	all, err := catalog.AllDatabases(ctx, env.Catalog)
+	if err != nil {
+		return err
+	}
 	var tables []tableFigures
 	names := map[catalog.ID]string{}
-	for d := range env.Catalog.All {
+	for d := range all.All {
 		switch d := d.(type) {
 		case *catalog.Table:
 			tables = append(tables, tableFigures{Table: d, stats: host.Statistics().TableStatistics(ctx, d.ID)})

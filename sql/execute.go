@@ -243,7 +243,9 @@ func (s *Session) BeforeOutput() error {
 }
 
 // OutputIsCostly reports whether BeforeOutput would have to ask other nodes.
-func (s *Session) OutputIsCostly() bool { return !s.readsNoTables() && !s.state.Txn.KV.Settled() }
+func (s *Session) OutputIsCostly() bool {
+	return s.state.Txn.KV.HasClaims() || !s.readsNoTables() && !s.state.Txn.KV.Settled()
+}
 
 // readsNoTables reports whether the statement itself reads no tables. Functions that it calls may, but each with its own snapshots.
 func (s *Session) readsNoTables() bool {

@@ -43,8 +43,11 @@ func (r *Requests) add(d destination, n int) int {
 
 // mayWaitAt reports whether a transaction of this node may wait at another node.
 func (r *Requests) mayWaitAt(txn kv.TxnID, node keys.NodeID) bool {
-	return r.add(destination{txn, node}, 0) > 0 || r.add(destination{node: node}, 0) > 0
+	return r.has(destination{txn, node}) || r.has(destination{node: node})
 }
+
+// has reports whether a request to a destination is pending.
+func (r *Requests) has(d destination) bool { return r.add(d, 0) > 0 }
 
 // Transport returns a transport that counts the batches of transactions.
 func (r *Requests) Transport(t dist.Transport) dist.Transport { return countingTransport{t, r} }

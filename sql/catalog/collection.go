@@ -23,6 +23,8 @@ type Collection struct {
 
 	// historical is the catalog snapshot of an AS OF SYSTEM TIME transaction, or nil.
 	historical *Snapshot
+	// partial means that historical lacks the objects of other databases (see AllDatabases).
+	partial bool
 	// pastRights is set by WithPastRights.
 	pastRights bool
 
@@ -53,13 +55,13 @@ type Collection struct {
 // catalog. Call Use and UseAs only on c itself.
 func (c *Collection) WithPath(path SearchPath) *Collection {
 	return &Collection{
-		src: c.src, db: c.db, txn: c.txn, Path: path, historical: c.historical,
+		src: c.src, db: c.db, txn: c.txn, Path: path, historical: c.historical, partial: c.partial,
 		changed: c.changed, names: c.names, parts: c.parts, referrers: c.referrers, origin: originOf(c), epochs: c.epochs, epoch: c.epoch,
 	}
 }
 
-// Detached is like WithPath with the path of c, but the copy does not take part in RecordReads. So another goroutine may use it.
-func Detached(c *Collection) *Collection {
+// Unrecorded is like WithPath with the path of c, but the copy does not take part in RecordReads. So another goroutine may use it.
+func Unrecorded(c *Collection) *Collection {
 	d := c.WithPath(c.Path)
 	d.origin = nil
 	return d
@@ -98,7 +100,21 @@ func NewHistorical(ctx context.Context, src Source, txn Txn, database ID) (*Coll
 	if err != nil {
 		return nil, err
 	}
-	return &Collection{src: src, txn: txn, historical: s}, nil
+	return &Collection{src: src, txn: txn, historical: s, partial: true}, nil
+}
+
+// AllDatabases returns a catalog like c that has the objects of all databases. This is c itself, unless it comes from NewHistorical.
+func AllDatabases(ctx context.Context, c *Collection) (*Collection, error) {
+	if !c.partial || c.historical == nil {
+		return c, nil
+	}
+	s, err := LoadSnapshot(ctx, c.txn)
+	if err != nil {
+		return nil, err
+	}
+	all := c.WithPath(c.Path)
+	all.historical, all.partial = s, false
+	return all, nil
 }
 
 // MemoryBytes returns the estimated memory of the committed catalog that c uses.

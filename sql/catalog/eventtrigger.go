@@ -72,7 +72,7 @@ type DroppedObject struct {
 
 // Frozen returns a copy of c for reading, which later changes of the transaction do not affect.
 func (c *Collection) Frozen() *Collection {
-	f := Detached(c)
+	f := Unrecorded(c)
 	f.changed, f.names, f.parts = make(map[ID]*change, len(c.changed)), maps.Clone(c.names), maps.Clone(c.parts)
 	for id, ch := range c.changed {
 		f.changed[id] = new(*ch)

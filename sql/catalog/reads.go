@@ -19,8 +19,8 @@ type Reads struct {
 	descriptors map[ID]Descriptor
 	names       map[nameKey]nameTarget
 	owners      map[ID]Descriptor
-	// volatile is set after a search, and if a look-up has had two results. Any change may then matter.
-	volatile bool
+	// dependsOnAll is set after a search, and if a look-up has had two results. Any change may then matter.
+	dependsOnAll bool
 }
 
 // RecordReads makes c and the results of its WithPath, including earlier ones, record their reads until stop is called.
@@ -53,13 +53,13 @@ func RecordTypes(c *Collection, ts []*types.T) {
 	}
 }
 
-// Hold reports whether all reads have the same result in s. It may return false although they do.
-func (r *Reads) Hold(s *Snapshot) bool {
+// ValidIn reports whether all reads have the same result in s. It may return false although they do.
+func (r *Reads) ValidIn(s *Snapshot) bool {
 	name := func(k nameKey) nameTarget {
 		t, _ := s.name(k)
 		return t
 	}
-	return !r.volatile && r.revisions == s.revisionsOf(r.database) &&
+	return !r.dependsOnAll && r.revisions == s.revisionsOf(r.database) &&
 		sameResults(r.descriptors, s.ByID) && sameResults(r.names, name) && sameResults(r.owners, s.Owner)
 }
 
@@ -74,14 +74,14 @@ func sameResults[K, V comparable](recorded map[K]V, read func(K) V) bool {
 
 func record[K, V comparable](r *Reads, results map[K]V, k K, v V) {
 	if before, ok := results[k]; ok && before != v {
-		r.volatile = true
+		r.dependsOnAll = true
 	}
 	results[k] = v
 }
 
 func (r *Reads) noteSearch() {
 	if r != nil {
-		r.volatile = true
+		r.dependsOnAll = true
 	}
 }
 

@@ -40,20 +40,25 @@ func (s *Snapshot) DatabaseMemoryBytes(database ID) int64 {
 
 // revise notes the change of an object. growth is 1 for a new object, -1 for a dropped one, and 0 otherwise.
 func (e *SnapshotEdit) revise(d Descriptor, growth int) {
-	database, counts := d.Head().Database, true
+	database, endsAllPlans := d.Head().Database, true
+	// Reads records the look-ups of relations, of temporary schemas and of missing roles. So their changes need not end other plans.
 	switch d := d.(type) {
 	case *Table, *View, *Sequence:
-		counts = false
+		endsAllPlans = false
 	case *Role:
-		counts = growth <= 0
+		endsAllPlans = growth <= 0
 	case *Schema:
-		counts = !d.Temporary()
+		endsAllPlans = !d.Temporary()
 	case *Database:
 		database = d.ID
 	}
 	r, _ := e.s.revisions.Get(revision{database: database})
 	r.database, r.objects = database, r.objects+growth
-	if counts {
+	if database != 0 && r.objects == 0 {
+		e.s.revisions.Delete(r)
+		return
+	}
+	if endsAllPlans {
 		r.number++
 	}
 	if r.tablesFrom == nil || e.s.decidesReads(d) {

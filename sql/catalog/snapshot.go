@@ -24,7 +24,7 @@ type Snapshot struct {
 	owners *btree.BTreeG[partItem]
 	// unreadable are the descriptors of type *Unreadable. The slice is never modified.
 	unreadable []*Unreadable
-	// references is the index of references.go, and revisions belongs to reads.go.
+	// references is the index of references.go. revisions has an item for each database (revision.go).
 	references *btree.BTreeG[reference]
 	revisions  *btree.BTreeG[revision]
 	// visits is the result of Visits. All snapshots that derive from one another share it.

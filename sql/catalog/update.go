@@ -30,12 +30,13 @@ func LoadSnapshot(ctx context.Context, txn Txn) (*Snapshot, error) {
 }
 
 // loadDatabase is like LoadSnapshot, but leaves out the objects that the snapshot present has in other databases. An object never
-// moves to another database.
+// moves to another database. The version rows of all databases are still scanned, because present lacks the objects that have been
+// dropped. Subscriptions stay, because pg_dump reads pg_subscription, which shows those of all databases.
 func loadDatabase(ctx context.Context, txn Txn, present *Snapshot, database ID) (*Snapshot, error) {
 	var ids []ID
 	err := ScanAll(ctx, txn, SystemSpan(sysVersions), func(key, value []byte) error {
 		id, _, err := decodeVersion(key, value)
-		if d := present.ByID(id); d == nil || d.Head().Database == 0 || d.Head().Database == database {
+		if d := present.ByID(id); d == nil || d.Head().Database == 0 || d.Head().Database == database || d.DescKind() == KindSubscription {
 			ids = append(ids, id)
 		}
 		return err

@@ -40,9 +40,9 @@ const (
 	resultDropped byte = 3
 )
 
-// remoteGroupBytes is the maximum size of the groups or best rows of a page. When it is exceeded, the groups are sent and new ones are
+// remoteHeldBytesMax is the maximum size of the groups or best rows of a page. When it is exceeded, the groups are sent and new ones are
 // started.
-const remoteGroupBytes = 4 << 20
+const remoteHeldBytesMax = 4 << 20
 
 // fillBytes is the size at which the collected rows are evaluated, however few they are. A page can end only after an evaluation.
 const fillBytes = 512 << 10
@@ -350,7 +350,7 @@ func (r *remoteScan) evaluate(out *kv.Rows) error {
 		return nil
 	}
 	if r.best != nil {
-		if r.best.add(b); r.best.size() > remoteGroupBytes {
+		if r.best.add(b); r.best.size() > remoteHeldBytesMax {
 			r.sendBest(out)
 		}
 		return nil
@@ -370,7 +370,7 @@ func (r *remoteScan) evaluate(out *kv.Rows) error {
 	}
 	// If the groups are small, their states are as large as the rows. Grouping here would then only be additional work.
 	r.plain = r.grouped > groupingTrial && int64(r.agg.n1) > r.grouped/4
-	if r.plain || r.agg.held() > remoteGroupBytes {
+	if r.plain || r.agg.held() > remoteHeldBytesMax {
 		return r.sendGroups(out)
 	}
 	return nil

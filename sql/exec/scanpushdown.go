@@ -44,10 +44,10 @@ func (p *scanPushdown) open(r *run, n *plan.PTableScan, enabled bool) {
 }
 
 // selects reports whether the scan drops rows: by its own conditions, by the keys of a hash join, or for a sort.
-func (p *scanPushdown) selects() bool { return len(p.n.Filter) > 0 || p.join != nil || p.sorted() }
+func (p *scanPushdown) selects() bool { return len(p.n.Filter) > 0 || p.join != nil || p.dropsForSort() }
 
-// sorted reports whether the scan drops rows for the sort above it.
-func (p *scanPushdown) sorted() bool { return p.bound != nil || p.top.limit > 0 }
+// dropsForSort reports whether the scan drops rows for the sort above it.
+func (p *scanPushdown) dropsForSort() bool { return p.bound != nil || p.top.limit > 0 }
 
 // conditions returns the conditions to push down: those of the scan, and the bound of a sort or the list of join keys. It leaves out
 // a list that is too large.

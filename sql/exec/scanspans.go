@@ -224,7 +224,7 @@ func (s *spanSource) takeParts() bool {
 	if s.n.Ordered || s.n.Reverse || s.n.Limit > 0 || s.push.program(s.push.agg != nil) == nil {
 		return false
 	}
-	if s.push.sorted() && !pushable(s.n, false) {
+	if s.push.dropsForSort() && !pushable(s.n, false) {
 		return false // pushdown for a sort must not change the order of rows with equal keys
 	}
 	s.ahead.drop() // it continues only the current span

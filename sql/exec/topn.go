@@ -2,6 +2,7 @@ package exec
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -71,18 +72,20 @@ type bestRows struct {
 	dropped int
 }
 
+var errTopN = errors.New("exec: malformed limit in the program of a remote scan")
+
 // decodeBestRows reads what topN.encode has written. ts are the types of the scan's columns.
 func decodeBestRows(d *expr.Decoder, ts []*types.T, wanted []bool) (*bestRows, error) {
 	t := topN{limit: d.Int(), keys: make([]plan.POrder, d.Count())}
 	for i := range t.keys {
 		k := plan.POrder{Ord: d.Int(), Desc: d.Bool(), NullsFirst: d.Bool()}
 		if k.Ord < 0 || k.Ord >= len(wanted) || !wanted[k.Ord] {
-			return nil, errResult
+			return nil, errTopN
 		}
 		t.keys[i] = k
 	}
 	if t.limit <= 0 || t.limit > pushedTopNMax {
-		return nil, errResult
+		return nil, errTopN
 	}
 	return &bestRows{topN: t, wanted: wanted, rows: newBatch(ts), spare: newBatch(ts), worst: -1}, nil
 }

@@ -8,8 +8,9 @@ import (
 
 // PartitionChoice says which partitions the binder includes in a statement. A table may have thousands, of which a statement needs one.
 //
-// Only the optimizer can tell which ones these are. So a statement is planned in passes. The first one binds no partitions. Each pass
-// adds those that it needs, and its plan is valid only if it has found all of them bound. A table with n levels takes n+1 passes.
+// Only the optimizer can tell which ones these are. So a statement is planned in passes. The first one binds only the partitions
+// that foreign keys may reach. Each pass adds those that it needs, and its plan is valid only if it has found all of them bound. A table
+// with n levels takes n+1 passes.
 //
 // A nil PartitionChoice has all partitions.
 type PartitionChoice struct {

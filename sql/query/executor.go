@@ -208,7 +208,15 @@ func (h execHost) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
 }
 
 func (h execHost) SequenceRow(ctx context.Context, seq *catalog.Sequence) (types.Row, error) {
-	return h.node.Schema.SequenceRow(ctx, seq)
+	coll := h.state.Catalog()
+	if err := coll.UseRelation(ctx, seq.ID, catalog.UseRead); err != nil {
+		return nil, err
+	}
+	current, ok := coll.ByID(seq.ID).(*catalog.Sequence) // the wait for the lock may have ended with a change
+	if !ok {
+		return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", seq.Name)
+	}
+	return h.node.Schema.SequenceRow(ctx, current)
 }
 
 func (h execHost) IndexColumn(t *catalog.Table, x *catalog.Index, n int) string {

@@ -43,9 +43,10 @@ type Plan struct {
 	noRowSecurity bool
 	// replica is whether session_replication_role was replica. Rules depend on it.
 	replica bool
-	// SearchPath is the setting with which names were resolved. tempSchema is the session's schema of temporary tables at that time.
-	tempSchema catalog.ID
+	// SearchPath is the setting with which names were resolved.
 	SearchPath []string
+	// tempSchema is the schema of temporary tables that the session had at that time.
+	tempSchema catalog.ID
 	Params     []*types.T
 	// Labels are the enum labels in the literals of the statement.
 	Labels types.Labels

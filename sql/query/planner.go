@@ -82,7 +82,7 @@ func (pl *Planner) Fresh(c *Plan) bool {
 func (pl *Planner) unaffected(c *Plan) bool {
 	source, cache := pl.state.Node.Catalog, pl.node.Stats
 	if now := source.Generation(); now != c.generation.Load() {
-		if !c.reads.Hold(source.Snapshot()) || Superseded(c.Plan) {
+		if !c.reads.ValidIn(source.Snapshot()) || Superseded(c.Plan) {
 			return false
 		}
 		c.generation.Store(now)

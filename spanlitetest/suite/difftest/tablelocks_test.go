@@ -232,7 +232,7 @@ var lockedDDLs = []lockedDDL{
 func usersOf(relation string) []string {
 	switch relation {
 	case "q":
-		return []string{"select nextval('q')"}
+		return []string{"table q", "select nextval('q')"}
 	case "m":
 		return []string{"table m"}
 	}

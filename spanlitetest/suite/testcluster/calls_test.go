@@ -60,7 +60,7 @@ func countCalls(t *testing.T, nodes int) (means []float64) {
 				}
 			}
 			count(-1)
-			end := time.After(time.Minute)
+			end := time.After(15 * time.Second)
 			f()
 			<-end
 			count(1)

@@ -217,5 +217,12 @@ func TestIdleDatabases(t *testing.T) {
 		exec(t, s, "SELECT * FROM t1 AS OF SYSTEM TIME '-1s'")
 		runtime.ReadMemStats(&after)
 		assert.Less(t, int(after.TotalAlloc-before.TotalAlloc), each*databases/2)
+
+		// The views of the whole cluster still have the other databases.
+		exec(t, s, "CREATE ROLE r; ALTER TABLE t1 OWNER TO r")
+		time.Sleep(2 * time.Second)
+		for _, query := range []string{"SELECT count(*) FROM pg_shdepend", "SELECT count(*) FROM spanlite_tables", "SELECT pg_database_size('d0') > 0 FROM pg_am"} {
+			assert.Equal(t, exec(t, admin, query), exec(t, admin, query+" AS OF SYSTEM TIME '-1s'"), query)
+		}
 	})
 }

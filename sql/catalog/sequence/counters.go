@@ -140,8 +140,8 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 		return err
 	}
 	b := c.sequences.get(cacheKey{seq.ID, seq.Incarnation})
-	demand, start := &b.demand, time.Now()
-	recent := demand.add(int64(len(out)), start)
+	rate := &b.demand // b may be replaced below
+	recent := rate.add(int64(len(out)), time.Now())
 	size := seq.Cache
 	if size > 1 {
 		if err := b.acquire(ctx); err != nil {
@@ -153,11 +153,12 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 	}
 	for i := range out {
 		if b.left == 0 || b.step != seq.Increment { // with another step, the numbers would leave the allocation
+			start := time.Now()
 			if b.next, b.left, err = c.take(ctx, seq, max(size, int64(len(out)-i)), recent); err != nil {
 				return err
 			}
 			b.step = seq.Increment
-			demand.waited(time.Since(start))
+			rate.waited(time.Since(start))
 		}
 		out[i] = b.next
 		b.next += b.step

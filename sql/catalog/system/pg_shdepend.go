@@ -71,7 +71,11 @@ func pgShdepend(r *reader) {
 			}
 		}
 	}
-	eachOf(r, r.cat.All, func(d catalog.Descriptor) {
+	all, err := catalog.AllDatabases(r.ctx, r.cat)
+	if r.fail(err) {
+		return
+	}
+	eachOf(r, all.All, func(d catalog.Descriptor) {
 		h := d.Head()
 		obj, grants := h.ID, h.Grants
 		switch d := d.(type) {

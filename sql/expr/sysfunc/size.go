@@ -46,7 +46,11 @@ func (c *call) databaseSize() (types.Datum, error) {
 	if err != nil {
 		return null, err
 	}
-	return c.sizeOfTables(catalog.Referring[catalog.Descriptor](c.coll, db.ID)), nil
+	coll, err := catalog.AllDatabases(c.ec.Ctx, c.coll)
+	if err != nil {
+		return null, err
+	}
+	return c.sizeOfTables(catalog.Referring[catalog.Descriptor](coll, db.ID), db.ID), nil
 }
 
 // tablespaceSize implements pg_tablespace_size.
@@ -54,14 +58,19 @@ func (c *call) tablespaceSize() (types.Datum, error) {
 	if err := c.checkTablespace(c.args[0]); err != nil {
 		return null, err
 	}
-	return c.sizeOfTables(c.coll.All), nil
+	coll, err := catalog.AllDatabases(c.ec.Ctx, c.coll)
+	if err != nil {
+		return null, err
+	}
+	return c.sizeOfTables(coll.All, 0), nil
 }
 
-// sizeOfTables returns the size of the tables among some objects, with their indexes.
-func (c *call) sizeOfTables(objects iter.Seq[catalog.Descriptor]) types.Datum {
+// sizeOfTables returns the size of the tables among some objects, with their indexes. It counts only those in database, unless
+// that is 0.
+func (c *call) sizeOfTables(objects iter.Seq[catalog.Descriptor], database catalog.ID) types.Datum {
 	sum := float64(0)
 	for d := range objects {
-		if t, ok := d.(*catalog.Table); ok {
+		if t, ok := d.(*catalog.Table); ok && (database == 0 || t.Database == database) {
 			st := c.host.TableStats(c.ec.Ctx, t.ID)
 			sum += st.Bytes() + st.IndexBytes()
 		}

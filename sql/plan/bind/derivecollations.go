@@ -17,8 +17,8 @@ import (
 // removes the COLLATE clauses from the expressions.
 //
 // Operators compare texts by bytes. To order texts by another collation, the plan orders them by keys, which the function
-// spanlite_collation_key computes. Different texts have different keys, so texts are equal only if their bytes are. Secondary
-// indexes have the same keys (catalog.IndexColumn.Collated).
+// spanlite_collation_key computes. Different texts have different keys, so texts are equal only if their bytes are. A secondary
+// B-tree index can store the same keys (catalog.IndexColumn.Collated). The primary index always orders texts by bytes.
 //
 // In a nondeterministic collation, texts with different bytes can be equal. Comparisons, groups and unique indexes then use the
 // weights of texts (spanlite_collation_weights).

@@ -63,7 +63,7 @@ func (e *Node) WorkOn(ctx context.Context, t *catalog.Table, at hlc.Timestamp, m
 // RowHost returns a host that binds and evaluates the expressions of t as background work does. It has no session, so it cannot
 // call user-defined functions unless they are inlined. memory is as for WorkOn.
 func (e *Node) RowHost(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory types.Memory) backfill.Host {
-	w := e.NewWorker(ctx, catalog.Detached(coll))
+	w := e.NewWorker(ctx, catalog.Unrecorded(coll))
 	w.actFor(t, memory)
 	return e.NewTxn(ctx, w.Session(), w.coll).Rows()
 }

@@ -119,6 +119,9 @@ func RemoveAll(d *change.Dropper) error {
 // removePart removes a component of an object that stays, such as a column of a table.
 func removePart(d *change.Dropper, p change.Part) error {
 	x, id := d.Txn, p.Obj.Head().ID
+	if x.Catalog.ByID(id) == nil {
+		return nil // the removal of a column has cascaded to this object, such as a materialized view
+	}
 	if _, ok := p.Obj.(*catalog.Type); ok {
 		return datatype.RemoveAttribute(x, p)
 	}

@@ -13,3 +13,14 @@ select tablename, rulename from pg_rules where schemaname = 'public';
 select matviewname, definition from pg_matviews order by 1;
 drop table zeta;
 alter table zeta drop column id;
+
+-- A view with columns of two dropped types.
+set client_min_messages = warning;
+create type two_e as enum ('a');
+create domain two_d as int;
+create table two_t (a two_e, b two_d, c int);
+create materialized view two_m as select * from two_t;
+drop type two_e, two_d cascade;
+select * from two_t;
+select to_regclass('two_m');
+reset client_min_messages;
