@@ -48,10 +48,7 @@ type Config struct {
 	// MaxLogBytes is the size of the log in bytes above which the Host flushes the state engine, so that it can truncate the log.
 	// Default 4 segments.
 	MaxLogBytes int64
-	// MaxKeptLogBytes is the budget of the log for replicas that are behind or down. One group may keep half of it. Once the log is
-	// larger, each group keeps only an equal share of that half. Default 16 segments.
-	MaxKeptLogBytes int64
-	// MaxFollowerLagBytes is how much log a group keeps for a live follower even beyond MaxKeptLogBytes. Default 16 MB per group.
+	// MaxFollowerLagBytes is how much log a group keeps for a live follower even beyond keptSegments. Default 16 MB per group.
 	MaxFollowerLagBytes int64
 
 	// MaxEntrySize limits the size of a command in bytes. Default 32 MB.
@@ -170,7 +167,6 @@ func (c Config) withDefaults() Config {
 	c.SegmentSize = cmp.Or(c.SegmentSize, 64<<20)
 	c.CacheBytes = cmp.Or(c.CacheBytes, 32<<20)
 	c.MaxLogBytes = cmp.Or(c.MaxLogBytes, 4*c.SegmentSize)
-	c.MaxKeptLogBytes = cmp.Or(c.MaxKeptLogBytes, 16*c.SegmentSize)
 	c.MaxFollowerLagBytes = cmp.Or(c.MaxFollowerLagBytes, 16<<20)
 	c.MaxEntrySize = cmp.Or(c.MaxEntrySize, 32<<20)
 	c.MaxInflightBytes = cmp.Or(c.MaxInflightBytes, 32<<20)

@@ -14,7 +14,11 @@ import (
 // needs it. A replica that is too far behind does not count, and gets a snapshot later.
 //
 // A store that restarts should receive what it has missed, and not its whole ranges. So the log keeps entries for replicas that are down,
-// up to Config.MaxKeptLogBytes. Followers keep them too, because the leader may change meanwhile.
+// up to keptSegments. Followers keep them too, because the leader may change meanwhile.
+
+// keptSegments is the budget of the log for replicas that are behind or down. One group may keep half of it. Once the log is larger,
+// each group keeps only an equal share of that half.
+const keptSegments = 16
 
 // stragglerShare limits how much of the oldest segment may still be in use when it is freed. The remaining entries are copied to
 // the end of the log.
@@ -68,7 +72,7 @@ func (h *Host) truncateAsNeeded(pace *truncationPace) {
 	if !h.background(func(context.Context) {
 		defer h.truncating.Store(false)
 		flush := pace.needsFlush(size, h.cfg.MaxLogBytes)
-		_ = h.truncateLog(flush, h.cfg.MaxKeptLogBytes)
+		_ = h.truncateLog(flush, keptSegments*h.cfg.SegmentSize)
 		pace.truncated(h.log.Size(), flush)
 	}) {
 		h.truncating.Store(false)

@@ -161,7 +161,7 @@ func TestBackupStatementsRefuse(t *testing.T) {
 }
 
 func collectGarbage(t *testing.T, n *Node) {
-	for _, d := range n.RangeDescriptors() {
+	for _, d := range n.Store().Descriptors() {
 		_, err := n.admin.handleRange(t.Context(), rangeRequest{Verb: store.VerbGC, Range: d.RangeID})
 		require.NoError(t, err)
 	}

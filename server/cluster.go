@@ -187,15 +187,11 @@ func (n *Node) Clock() *hlc.Clock { return n.clock }
 // Catalog returns the node's access to the store, and its catalog. It is for tests.
 func (n *Node) Catalog() (catalog.DB, catalog.Source) { return session.CatalogDB(n.db), n.catalog }
 
+// Store returns the node's store. It is for tests.
+func (n *Node) Store() *store.Store { return n.store }
+
 // CallsSent returns the number of calls to other nodes, without batches and messages of Raft. It is for tests.
 func (n *Node) CallsSent() uint64 { return n.dialer.Metrics().Calls.Load() }
-
-// RangeDescriptors returns the descriptors of all ranges with a replica on this node, as the replicas know them. It is for tests.
-func (n *Node) RangeDescriptors() []*kv.RangeDescriptor { return n.store.Descriptors() }
-
-// DescribeReplicas returns a line for each replica of this node, with the state of the replica and of its Raft group. Use it to
-// look for errors.
-func (n *Node) DescribeReplicas() []string { return n.store.Describe() }
 
 // catalogUsers returns the other nodes that may use the catalog. The node must serve SQL.
 func (c *cluster) catalogUsers(ctx context.Context) ([]keys.NodeID, error) {

@@ -28,7 +28,7 @@ type socket struct {
 	// turns is nil unless the socket yields to others after a turn.
 	turns *turns
 	// lastIO is the time from opened until the last read or write. worked is the time from reads until their answers, in this turn.
-	opened           time.Time
+	opened         time.Time
 	lastIO, worked atomic.Int64
 	// turnOver is set from the end of a turn until the next attempt to read.
 	turnOver atomic.Bool

@@ -44,7 +44,9 @@ func (p *scanPushdown) open(r *run, n *plan.PTableScan, enabled bool) {
 }
 
 // selects reports whether the scan drops rows: by its own conditions, by the keys of a hash join, or for a sort.
-func (p *scanPushdown) selects() bool { return len(p.n.Filter) > 0 || p.join != nil || p.dropsForSort() }
+func (p *scanPushdown) selects() bool {
+	return len(p.n.Filter) > 0 || p.join != nil || p.dropsForSort()
+}
 
 // dropsForSort reports whether the scan drops rows for the sort above it.
 func (p *scanPushdown) dropsForSort() bool { return p.bound != nil || p.top.limit > 0 }

@@ -70,7 +70,7 @@ func (w *redundancy) look() {
 		if m := n.Policies(); m != nil {
 			w.policies[m] = time.Now()
 		}
-		for _, d := range n.RangeDescriptors() {
+		for _, d := range n.Store().Descriptors() {
 			for _, rd := range d.Replicas {
 				w.stores[rd.Store] = rd.Node
 				if rd.Node == id {

@@ -302,7 +302,7 @@ func (r *run) replicas() []string {
 	var lines []string
 	for _, node := range r.c.Running() {
 		if n := r.c.Node(node); n != nil {
-			lines = append(lines, n.DescribeReplicas()...)
+			lines = append(lines, n.Store().Describe()...)
 		}
 	}
 	slices.Sort(lines)
