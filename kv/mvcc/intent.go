@@ -483,15 +483,23 @@ func (c *Cursor) resolve(w *storage.Batch, i *Intent, size int, r *Resolution, d
 	return true, c.remove(w, i, size, d)
 }
 
-// putResolved writes the version for a committed intent.
+// putResolved writes the version for an intent that has committed at ts.
+//
+// Readers may have moved the intent above ts without its transaction (participant.Config.Unordered). They have then missed the
+// write, and will only ask for later changes (ScanOptions.Changes). So the version is repeated at the intent's timestamp.
 func putResolved(w *storage.Batch, i *Intent, write *IntentWrite, ts hlc.Timestamp, d *Stats) {
+	put := func(ts hlc.Timestamp, prev Newest) {
+		if write.Deleted {
+			Delete(w, i.Key, ts, prev, d)
+		} else {
+			Put(w, i.Key, ts, write.Value, prev, d)
+		}
+	}
 	// Do not read the newest version, because an upper bound of its timestamp is enough. While there is an intent, no version is
-	// written at or above its timestamp. This timestamp may be above ts (participant.Config.Unordered).
-	prev := Newest{TS: min(i.Txn.WriteTS, ts) - 1, HasVersions: i.Overwrites}
-	if write.Deleted {
-		Delete(w, i.Key, ts, prev, d)
-	} else {
-		Put(w, i.Key, ts, write.Value, prev, d)
+	// written at or above its timestamp.
+	put(ts, Newest{TS: min(i.Txn.WriteTS, ts) - 1, HasVersions: i.Overwrites})
+	if i.Txn.WriteTS > ts {
+		put(i.Txn.WriteTS, Newest{TS: ts, HasVersions: true, Deleted: write.Deleted})
 	}
 }
 

@@ -161,6 +161,29 @@ func TestIntentConflictsAndTimestamps(t *testing.T) {
 	require.Empty(t, got)
 }
 
+// TestCommitBelowMovedIntent checks that a reader that has moved an intent finds the write among the later changes, although the
+// transaction has committed below the read.
+func TestCommitBelowMovedIntent(t *testing.T) {
+	for _, value := range []string{"a", ""} {
+		h := newHistory(t)
+		h.do(func(_ *Cursor, w *storage.Batch) { Put(w, keys.Key("k"), 5, []byte("old"), Newest{}, &h.stats) })
+		_, err := h.write(meta(1, 10), 1, value)
+		require.NoError(t, err)
+		require.True(t, h.resolve(meta(1, 21), kv.TxnPending))
+		require.True(t, h.resolve(meta(1, 10), kv.TxnCommitted))
+
+		got, err := h.read(ReadOptions{TS: 10})
+		require.NoError(t, err)
+		require.Equal(t, value, got)
+		h.do(func(c *Cursor, _ *storage.Batch) {
+			var rows kv.Rows
+			_, err := c.Scan(keys.Key("a"), keys.Key("z"), &ScanOptions{ReadOptions: ReadOptions{TS: 30}, Since: 20, Changes: true}, &rows)
+			require.NoError(t, err)
+			require.Equal(t, 1, rows.Count)
+		})
+	}
+}
+
 // TestPassedIntent checks intents whose transaction is known to have committed. Readers treat them as versions, and writers may
 // replace them. The transaction's id stays in Passed until its intent is resolved.
 func TestPassedIntent(t *testing.T) {

@@ -123,6 +123,7 @@ func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, s
 //
 // The history of the version rows is the log of the catalog. The leaseholder finds its end by the timestamps of the engine's blocks,
 // so the cost depends on recent changes. Only a snapshot that is older than the history is compared with all rows.
+// A prepared transaction can commit below s.logRead. Its writes are then repeated above it (participant.Config.Unordered).
 func changesSince(ctx context.Context, txn Txn, s *Snapshot) (changed, dropped []ID, err error) {
 	compare := func(key, value []byte) (ID, error) {
 		id, version, err := decodeVersion(key, value)

@@ -146,7 +146,8 @@ func (p *Participant) committedFor(i *mvcc.Intent) *kv.TxnMeta {
 
 func (p *Participant) committedAt(i *mvcc.Intent, now hlc.Timestamp) *kv.TxnMeta {
 	t, heard := p.committed.get(i)
-	if t == nil || now.Sub(heard) > p.cfg.ExpireAfter {
+	// An intent above its commit (Config.Unordered) stands for two versions, so it must be resolved first.
+	if t == nil || now.Sub(heard) > p.cfg.ExpireAfter || i.Txn.WriteTS > t.WriteTS {
 		return nil
 	}
 	return t
