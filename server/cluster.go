@@ -256,9 +256,9 @@ func (r *RangeInfo) Table() uint32 {
 	return 0
 }
 
-// latestClock implements txn.Config.LatestClock. It ignores a silent node only if the node has no catalog lease, without which it
+// askClocks implements clock.Rounds.Ask. It ignores a silent node only if the node has no catalog lease, without which it
 // cannot commit. Silence alone proves nothing: this node may be cut off, or may have just started.
-func (c *cluster) latestClock(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
+func (c *cluster) askClocks(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
 	others := c.peers.Live()
 	if len(others) < len(c.registry.Nodes())-1 {
 		var err error

@@ -1,5 +1,5 @@
 // Package clock keeps the clock of a node right. It starts the clock above every timestamp that the node has used before a restart
-// (bound.go), and compares it with the clocks of the other nodes (compare.go).
+// (bound.go), and compares it with the clocks of the other nodes (compare.go). It also reads these for snapshots (rounds.go).
 package clock
 
 import (
