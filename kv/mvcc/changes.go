@@ -11,6 +11,9 @@ import (
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
+// unchangedMin is the number of unchanged keys from which a scan of changes reports them to the engine.
+const unchangedMin = 200
+
 // scanChanges is like scanForward for ScanOptions.Changes. It skips the blocks of the engine that have no version above Since, so
 // its cost depends on the number of changes and not on the size of the span.
 func (s *scan) scanChanges() (err error) {
@@ -24,7 +27,11 @@ func (s *scan) scanChanges() (err error) {
 	if err != nil {
 		return storage.ReadError(err)
 	}
+	unchanged := 0
 	defer func() {
+		if e := s.c.cached; e != nil && unchanged >= unchangedMin {
+			e.NoteUnchanged(unchanged)
+		}
 		if closeErr := it.Close(); closeErr != nil {
 			err = errors.Join(err, storage.ReadError(closeErr))
 		}
@@ -45,7 +52,9 @@ func (s *scan) scanChanges() (err error) {
 		switch {
 		case done || err != nil:
 			return err
-		case skip || ts <= s.o.Since:
+		case skip:
+		case ts <= s.o.Since:
+			unchanged++
 		case ts > s.horizon:
 			valid = it.Next()
 			continue

@@ -49,6 +49,8 @@ type Engine struct {
 	dead   deadSpans
 	stalls stalls
 
+	unchanged unchangedKeys
+
 	// format and clusterVersion are copies of the records in format.go.
 	format, clusterVersion *clusterversion.Gate
 }

@@ -480,7 +480,7 @@ func (s *Store) pulse(ctx context.Context) {
 		}
 		s.reviewLoad()
 		engine := s.cfg.Engine.Metrics()
-		s.cfg.Engine.FlushSmallMemTables(engine)
+		s.cfg.Engine.FlushForReaders(engine)
 		s.gossip.refresh(s, engine)
 		s.followPolicies()
 		now := placement.StoresOf(s.cfg.Registry.Snapshot(), s.cfg.Placement)
