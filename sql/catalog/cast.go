@@ -47,10 +47,8 @@ func (c *Collection) CastBetween(source, target ID) *Cast {
 
 // HasCasts reports whether the database may have user-defined casts.
 func (c *Collection) HasCasts() (has bool) {
-	for _, ch := range c.changed {
-		if _, ok := ch.desc.(*Cast); ok {
-			return true
-		}
+	for range changedOf[*Cast](c) {
+		return true
 	}
 	from := nameItem{nameKey: nameKey{c.Path.Database, classCast, ""}}
 	c.snapshot().names.AscendGreaterOrEqual(from, func(it nameItem) bool {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -32,12 +33,16 @@ type Collection struct {
 
 	changed map[ID]*change
 	ids     idBlock
+	// changeSets are the open results of WatchChanges.
+	changeSets []*ChangeSet
 	// growth is the number of bytes by which the changes make the catalog larger.
 	growth int
 	names  map[nameKey]nameTarget // a zero target means that the name is removed
 	parts  map[ID]ID              // OID of a part -> ID of its descriptor; 0 means removed
 	// referrers maps IDs to the changed descriptors that contain them, or once did.
 	referrers map[ID][]ID
+	// byType has the IDs of the changed descriptors of each Go type, including dropped ones.
+	byType map[reflect.Type]map[ID]bool
 	// reads is nil unless RecordReads is in effect. A result of WithPath uses the field of its origin instead (readsOf).
 	reads  *Reads
 	origin *Collection

@@ -100,8 +100,8 @@ func (c *Collection) LookupExtension(ctx context.Context, name string) (*Extensi
 
 // HasAlteredFunctions reports whether a statement may have changed a function of an extension in the database.
 func (c *Collection) HasAlteredFunctions() (has bool) {
-	for _, ch := range c.changed {
-		if e, ok := ch.desc.(*Extension); ok && len(e.Altered) > 0 {
+	for e := range changedOf[*Extension](c) {
+		if len(e.Altered) > 0 {
 			return true
 		}
 	}

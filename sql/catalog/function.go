@@ -222,8 +222,8 @@ func overloadsIn[D Descriptor](c *Collection, class NameClass, schema ID, name s
 		}
 		return true
 	})
-	for _, ch := range c.changed {
-		if d, ok := ch.desc.(D); ok && d.Head().Schema == schema && d.Head().Name == name {
+	for d := range changedOf[D](c) {
+		if d.Head().Schema == schema && d.Head().Name == name {
 			out = append(out, d)
 		}
 	}

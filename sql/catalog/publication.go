@@ -97,8 +97,8 @@ func ofClass[D Descriptor](c *Collection, database ID, class NameClass) (list []
 		}
 		return true
 	})
-	for _, ch := range c.changed {
-		if d, ok := ch.desc.(D); ok && d.Head().Database == database {
+	for d := range changedOf[D](c) {
+		if d.Head().Database == database {
 			list = append(list, d)
 		}
 	}

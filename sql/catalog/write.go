@@ -2,7 +2,10 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"iter"
+	"reflect"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -216,6 +219,9 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 	if t, ok := d.(*Table); ok {
 		t.rt = newTableRuntime() // only c sees the table, so it is never locked; Aux needs rt
 	}
+	for _, s := range c.changeSets {
+		s.add(h.ID, old)
+	}
 	ch.desc = d
 	c.setChange(h.ID, ch)
 	return nil
@@ -274,6 +280,9 @@ func (c *Collection) Remove(ctx context.Context, d Descriptor) error {
 		return err
 	}
 	c.growth -= sizeOf(old)
+	for _, s := range c.changeSets {
+		s.add(id, cmp.Or(ch.desc, ch.orig))
+	}
 	ch.desc = nil
 	c.setChange(id, ch)
 	return nil
@@ -291,6 +300,11 @@ func (c *Collection) setChange(id ID, ch *change) {
 			}
 		}
 		ch.keys = keys
+		typ := reflect.TypeOf(ch.desc)
+		if c.byType[typ] == nil {
+			c.byType[typ] = map[ID]bool{}
+		}
+		c.byType[typ][id] = true
 	}
 	if _, ok := ch.desc.(Relation); ok {
 		c.Locks.noteAltered(id, ch.orig == nil)
@@ -350,11 +364,12 @@ func (c *Collection) setChangeMaps() {
 		c.names = map[nameKey]nameTarget{}
 		c.parts = map[ID]ID{}
 		c.referrers = map[ID][]ID{}
+		c.byType = map[reflect.Type]map[ID]bool{}
 	}
 }
 
 func (c *Collection) forgetChanges() {
-	c.changed, c.names, c.parts, c.referrers, c.reshaped, c.growth = nil, nil, nil, nil, nil, 0
+	c.changed, c.names, c.parts, c.referrers, c.byType, c.reshaped, c.growth = nil, nil, nil, nil, nil, nil, 0
 }
 
 // RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again. If none of them differs,
@@ -455,6 +470,18 @@ func (c *Collection) EachChange(yield func(was, is Descriptor) bool) {
 	for _, ch := range c.changed {
 		if (ch.orig != nil || ch.desc != nil) && !yield(ch.orig, ch.desc) {
 			return
+		}
+	}
+}
+
+// changedOf returns the descriptors of a type that the transaction has created or changed, in undefined order. D must not be an
+// interface.
+func changedOf[D Descriptor](c *Collection) iter.Seq[D] {
+	return func(yield func(D) bool) {
+		for id := range c.byType[reflect.TypeFor[D]()] {
+			if ch := c.changed[id]; ch != nil && ch.desc != nil && !yield(ch.desc.(D)) {
+				return
+			}
 		}
 	}
 }

@@ -44,14 +44,15 @@ func (e *Executor) Execute(ctx context.Context, s *change.Session, stmt ast.Stat
 		}
 		frozen = x.Catalog.Frozen()
 	}
-	start, before := e.Config.Source.Snapshot(), change.Changes(x.Catalog)
+	start, changes := e.Config.Source.Snapshot(), catalog.WatchChanges(x.Catalog)
+	defer changes.Close()
 	if err := x.Execute(stmt); err != nil {
 		return err
 	}
-	if err := x.CheckChanges(before); err != nil {
+	if err := x.CheckChanges(changes); err != nil {
 		return err
 	}
-	if err := x.VerifyDependencies(start, before); err != nil {
+	if err := x.VerifyDependencies(start, changes); err != nil {
 		return err
 	}
 	if err := datatype.Retype(x); err != nil || !x.Events.Watched {

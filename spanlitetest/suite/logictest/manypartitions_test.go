@@ -3,6 +3,7 @@ package logictest
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -43,4 +44,22 @@ func TestManyPartitions(t *testing.T) {
 	for i, text := range statements {
 		assert.InDelta(t, few[i], many[i], 20, text)
 	}
+}
+
+// TestManySchemaChanges checks that a schema change needs as much memory at the end of a long transaction as at its start.
+// Migrations, dumps and the fixtures of Rails change thousands of tables in one transaction.
+func TestManySchemaChanges(t *testing.T) {
+	ctx := t.Context()
+	conn := connect(ctx, t, target(t))
+	const tables, window = 400, 20
+	require.NoError(t, exec(ctx, conn, "begin"))
+	var allocated []uint64
+	for i := range tables {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		require.NoError(t, exec(ctx, conn, fmt.Sprintf("create table t%d (id int primary key); alter table t%[1]d disable trigger all", i)))
+		runtime.ReadMemStats(&after)
+		allocated = append(allocated, after.TotalAlloc-before.TotalAlloc)
+	}
+	assert.InEpsilon(t, slices.Min(allocated[:window]), slices.Min(allocated[tables-window:]), 0.2)
 }

@@ -2,7 +2,6 @@ package change
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -28,25 +27,21 @@ func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
 	return deps
 }
 
-// VerifyDependencies makes the checks above, and refuses cycles. start is the catalog snapshot at the start of the statement, and before has the
-// changes that the transaction had made by then.
-func (x *Txn) VerifyDependencies(start *catalog.Snapshot, before map[catalog.ID]catalog.Descriptor) error {
-	after := Changes(x.Catalog)
+// VerifyDependencies makes the checks above for the changes of a statement, and refuses cycles. start is the catalog snapshot at
+// the start of the statement.
+func (x *Txn) VerifyDependencies(start *catalog.Snapshot, changes *catalog.ChangeSet) error {
 	var needed []catalog.Dependency
-	removes := false
-	for id, is := range after {
-		was, changed := before[id]
-		if !changed {
-			was = start.ByID(id)
+	var reduced []catalog.ID
+	for was, is := range changes.All {
+		if was != nil && removesParts(was, is) {
+			reduced = append(reduced, was.Head().ID)
 		}
-		removes = removes || was != nil && is != was && removesParts(was, is)
-		if is == nil || is == was {
+		if is == nil {
 			continue
 		}
-		// Use Original, because start may lack an object that another node has created. An object that this statement has created
-		// cannot close a cycle, because nothing refers to it.
-		if earlier := cmp.Or(before[id], x.Catalog.Original(id)); earlier != nil {
-			if err := x.Catalog.CheckAcyclic(x.Ctx, earlier, is); err != nil {
+		// An object that this statement has created cannot close a cycle, because nothing refers to it.
+		if was != nil {
+			if err := x.Catalog.CheckAcyclic(x.Ctx, was, is); err != nil {
 				return err
 			}
 		}
@@ -57,9 +52,9 @@ func (x *Txn) VerifyDependencies(start *catalog.Snapshot, before map[catalog.ID]
 			}
 		}
 	}
-	ok, err := x.lockNeeded(needed, start, after)
-	if ok && err == nil && removes {
-		ok, err = x.noNewDependents(start, after)
+	ok, err := x.lockNeeded(needed, start, changes)
+	if ok && err == nil && len(reduced) > 0 {
+		ok, err = x.noNewDependents(start, reduced, changes)
 	}
 	if !ok && err == nil {
 		return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: x.Catalog.Txn().ReadTimestamp()}
@@ -81,11 +76,11 @@ func removesParts(was, is catalog.Descriptor) bool {
 }
 
 // lockNeeded locks the objects that the transaction has not changed itself. It reports whether they are still as in start.
-func (x *Txn) lockNeeded(needed []catalog.Dependency, start *catalog.Snapshot, changed map[catalog.ID]catalog.Descriptor) (bool, error) {
+func (x *Txn) lockNeeded(needed []catalog.Dependency, start *catalog.Snapshot, changes *catalog.ChangeSet) (bool, error) {
 	slices.SortFunc(needed, func(a, b catalog.Dependency) int { return int(a.ID) - int(b.ID) })
 	for _, dep := range needed {
 		was := cmp.Or(start.ByID(dep.ID), x.Node.Config.Source.Snapshot().ByID(dep.ID)) // start may lack a new object of another node
-		if _, own := changed[dep.ID]; own || was == nil {
+		if _, own := changes.Own(dep.ID); own || was == nil {
 			continue
 		}
 		is, err := x.Catalog.Shared(x.Ctx, dep.ID)
@@ -96,21 +91,22 @@ func (x *Txn) lockNeeded(needed []catalog.Dependency, start *catalog.Snapshot, c
 	return true, nil
 }
 
-// noNewDependents reports whether the transaction's changes leave intact what others have come to depend on since start.
-func (x *Txn) noNewDependents(start *catalog.Snapshot, changed map[catalog.ID]catalog.Descriptor) (bool, error) {
+// noNewDependents reports whether the transaction's changes leave intact what others have come to depend on since start. reduced
+// are the objects that have lost parts.
+func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.ID, changes *catalog.ChangeSet) (bool, error) {
 	if err := x.Node.Config.Source.Refresh(x.Ctx); err != nil {
 		return false, err
 	}
-	for d := range catalog.Referring[catalog.Descriptor](x.Node.Config.Source.Snapshot(), slices.Collect(maps.Keys(changed))...) {
+	for d := range catalog.Referring[catalog.Descriptor](x.Node.Config.Source.Snapshot(), reduced...) {
 		h := d.Head()
-		if _, own := changed[h.ID]; own {
+		if _, own := changes.Own(h.ID); own {
 			continue
 		}
 		if old := start.ByID(h.ID); old != nil && old.Head().Version == h.Version {
 			continue
 		}
 		for _, dep := range AllDependencies(d) {
-			if is, own := changed[dep.ID]; own && !satisfies(is, x.Node.Config.Source.Snapshot().ByID(dep.ID), dep) {
+			if is, own := changes.Own(dep.ID); own && !satisfies(is, x.Node.Config.Source.Snapshot().ByID(dep.ID), dep) {
 				return false, nil
 			}
 		}

@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -225,30 +224,22 @@ func (x *Txn) RequireRoleComment(role catalog.ID) error {
 	return nil
 }
 
-// CheckChanges checks the privileges for the changes of a statement after it has run. before contains the changes that the
-// transaction made before the statement.
-func (x *Txn) CheckChanges(before map[catalog.ID]catalog.Descriptor) (err error) {
+// CheckChanges checks the privileges for the changes of a statement after it has run.
+func (x *Txn) CheckChanges(changes *catalog.ChangeSet) error {
 	me := x.Session.UserID()
 	if x.Catalog.Rights().IsSuperuser(me) {
 		return nil
 	}
-	x.Catalog.EachChange(func(was, is catalog.Descriptor) bool {
-		id := cmp.Or(is, was).Head().ID
-		if earlier, ok := before[id]; ok {
-			if earlier == is {
-				return true
+	for was, is := range changes.All {
+		if was == nil {
+			if err := x.checkCreated(is); err != nil {
+				return err
 			}
-			was = earlier
+		} else if !*x.authorized && !x.Catalog.Rights().Owns(me, was.Head()) {
+			return catalog.MustOwn(was)
 		}
-		switch {
-		case was == nil:
-			err = x.checkCreated(is)
-		case !*x.authorized && !x.Catalog.Rights().Owns(me, was.Head()):
-			err = catalog.MustOwn(was)
-		}
-		return err == nil
-	})
-	return err
+	}
+	return nil
 }
 
 func (x *Txn) checkCreated(d catalog.Descriptor) error {
@@ -260,18 +251,6 @@ func (x *Txn) checkCreated(d catalog.Descriptor) error {
 		return nil
 	}
 	return x.Require(container, catalog.PrivCreate)
-}
-
-// Changes returns the objects that the transaction has changed so far, with nil for dropped ones.
-func Changes(coll *catalog.Collection) map[catalog.ID]catalog.Descriptor {
-	if !coll.HasChanges() {
-		return nil
-	}
-	m := map[catalog.ID]catalog.Descriptor{}
-	for was, is := range coll.EachChange {
-		m[cmp.Or(is, was).Head().ID] = is
-	}
-	return m
 }
 
 // Role returns the role that a name or a keyword such as CURRENT_USER stands for. PUBLIC is not a role.

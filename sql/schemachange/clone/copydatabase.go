@@ -77,9 +77,14 @@ func useDatabase(x *change.Txn, id catalog.ID) ([]catalog.Descriptor, error) {
 
 // lockTypes keeps others from changing the types in a list. It reports whether the list has their newest versions.
 func lockTypes(x *change.Txn, objects []catalog.Descriptor) (current bool, _ error) {
-	own := change.Changes(x.Catalog)
+	own := map[catalog.ID]bool{}
+	for _, is := range x.Catalog.EachChange {
+		if is != nil {
+			own[is.Head().ID] = true
+		}
+	}
 	for _, d := range objects {
-		if t, ok := d.(*catalog.Type); ok && own[t.ID] == nil {
+		if t, ok := d.(*catalog.Type); ok && !own[t.ID] {
 			if now, err := x.Catalog.Shared(x.Ctx, t.ID); err != nil || now == nil || now.Head().Version != t.Version {
 				return false, err
 			}

@@ -1,0 +1,47 @@
+package catalog
+
+import "slices"
+
+// ChangeSet has the objects that a transaction changes between WatchChanges and Close. Checks after a statement use it, so that
+// their cost does not depend on the earlier statements of the transaction.
+type ChangeSet struct {
+	c *Collection
+	// before has the version of each object before its first change in the set. It is nil for a new object.
+	before map[ID]Descriptor
+}
+
+// WatchChanges returns an empty set, to which c adds its changes. The caller must call Close.
+func WatchChanges(c *Collection) *ChangeSet {
+	s := &ChangeSet{c: c, before: map[ID]Descriptor{}}
+	c.changeSets = append(c.changeSets, s)
+	return s
+}
+
+// Close stops the additions.
+func (s *ChangeSet) Close() {
+	s.c.changeSets = slices.DeleteFunc(s.c.changeSets, func(o *ChangeSet) bool { return o == s })
+}
+
+// add records a change of an object. old is the version that it replaces.
+func (s *ChangeSet) add(id ID, old Descriptor) {
+	if _, ok := s.before[id]; !ok {
+		s.before[id] = old
+	}
+}
+
+// All is like Collection.EachChange for the set. was is the version that the transaction saw before the set's first change.
+func (s *ChangeSet) All(yield func(was, is Descriptor) bool) {
+	for id, was := range s.before {
+		if is, changed := s.Own(id); changed && (was != nil || is != nil) && !yield(was, is) {
+			return
+		}
+	}
+}
+
+// Own reports whether the transaction has changed an object, in the set or before. is is nil if it has dropped the object.
+func (s *ChangeSet) Own(id ID) (is Descriptor, changed bool) {
+	if ch := s.c.changed[id]; ch != nil {
+		return ch.desc, true
+	}
+	return nil, false
+}
