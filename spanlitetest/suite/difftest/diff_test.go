@@ -246,11 +246,28 @@ var (
 	unfit = regexp.MustCompile(`(?i)\b(into|insert|update|delete|nextval|setval|set_config|currval|lastval|information_schema|pg_class|pg_depend|pg_namespace|pg_proc|pg_rewrite|pg_stat\w*|pg_tables|pg_type|pg_views)\b`)
 )
 
-func TestFiles(t *testing.T) {
-	paths, err := filepath.Glob("testdata/diff/*.sql")
+// filesFor returns the files whose answers a PostgreSQL server gives. Release 18 has its own.
+func filesFor(t *testing.T, postgres func(string) *pgconn.Config) []string {
+	if isRelease18(t, postgres) {
+		return filesIn(t, "diff18")
+	}
+	return filesIn(t, "diff")
+}
+
+func isRelease18(t *testing.T, postgres func(string) *pgconn.Config) bool {
+	return strings.HasPrefix(connect(t, postgres("")).conn.ParameterStatus("server_version"), "18.")
+}
+
+func filesIn(t *testing.T, folder string) []string {
+	paths, err := filepath.Glob(filepath.Join("testdata", folder, "*.sql"))
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
-	for _, path := range paths {
+	return paths
+}
+
+func TestFiles(t *testing.T) {
+	needOracle(t)
+	for _, path := range filesFor(t, shared.postgres) {
 		name := strings.TrimSuffix(filepath.Base(path), ".sql")
 		for _, how := range []protocol{simple, extended} {
 			t.Run(name+"/"+string(how), func(t *testing.T) { runFile(t, newPair(t, "diff_"+name+"_"+string(how)), path, how) })

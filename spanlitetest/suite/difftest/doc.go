@@ -17,6 +17,7 @@
 // # Inputs
 //
 //	testdata/diff/*.sql   statements by feature (file.go has the format)
+//	testdata/diff18       the same for what releases 16 to 18 have added; they run if PGBINDIR names the programs of release 18
 //	testdata/matrix       statements that many roles run, to compare privileges (matrix_test.go)
 //	testdata/tpch         the queries of TPC-H; SQL creates the data on both servers
 //	random.go             random queries for a fixed schema, from a seed; random_forms.go has the less common forms

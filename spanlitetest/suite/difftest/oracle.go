@@ -27,7 +27,7 @@ type oracle struct {
 	cmd *exec.Cmd
 }
 
-// FindPostgres returns the folder of PostgreSQL 15's programs.
+// FindPostgres returns the folder of PostgreSQL 15's programs. PGBINDIR may also name those of release 18.
 func FindPostgres() (string, error) {
 	candidates := []string{os.Getenv("PGBINDIR"), "/usr/lib/postgresql/15/bin", "/usr/local/pgsql/bin", "/opt/homebrew/opt/postgresql@15/bin"}
 	if path, err := exec.LookPath("postgres"); err == nil {
@@ -38,7 +38,7 @@ func FindPostgres() (string, error) {
 			continue
 		}
 		out, err := exec.Command(filepath.Join(dir, "postgres"), "--version").Output()
-		if err == nil && strings.Contains(string(out), " 15.") {
+		if err == nil && (strings.Contains(string(out), " 15.") || dir == candidates[0] && strings.Contains(string(out), " 18.")) {
 			return dir, nil
 		}
 	}

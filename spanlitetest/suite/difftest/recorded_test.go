@@ -26,14 +26,15 @@ var rewrite = flag.Bool("rewrite", false, "make TestRecordings write PostgreSQL'
 //
 // The files create roles, which outlive their databases. So this test and TestRecordings do not use the shared servers.
 func TestRecorded(t *testing.T) {
+	paths := append(filesIn(t, "diff"), filesIn(t, "diff18")...)
 	if *spanliteURL != "" {
-		checkRecordings(t, shared.spanlite, false)
+		checkRecordings(t, shared.spanlite, paths, false)
 		return
 	}
 	srv, config, err := startSpanlite(t.Context(), shared.panics)
 	require.NoError(t, err)
 	defer srv.Close()
-	checkRecordings(t, config, false)
+	checkRecordings(t, config, paths, false)
 }
 
 // TestRecordings checks that PostgreSQL gives the recorded answers.
@@ -44,13 +45,11 @@ func TestRecordings(t *testing.T) {
 	}
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, o.stop()) }()
-	checkRecordings(t, urlConfig(o.url("postgres")), *rewrite)
+	postgres := urlConfig(o.url("postgres"))
+	checkRecordings(t, postgres, filesFor(t, postgres), *rewrite)
 }
 
-func checkRecordings(t *testing.T, server func(string) *pgconn.Config, write bool) {
-	paths, err := filepath.Glob("testdata/diff/*.sql")
-	require.NoError(t, err)
-	require.NotEmpty(t, paths)
+func checkRecordings(t *testing.T, server func(string) *pgconn.Config, paths []string, write bool) {
 	for _, path := range paths {
 		base := strings.TrimSuffix(path, ".sql")
 		t.Run(filepath.Base(base), func(t *testing.T) {
