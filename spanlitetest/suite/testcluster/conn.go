@@ -147,7 +147,7 @@ func (p *pipe) write(b []byte) (int, error) {
 
 // append adds a segment. The caller holds mu.
 func (p *pipe) append(s segment) {
-	s.at = time.Now().Add(p.net.travel(p.link))
+	s.at = time.Now().Add(p.net.travel(p.link) + p.net.queue(p.link.to, len(s.data)))
 	if n := len(p.segments); n > 0 && p.segments[n-1].at.After(s.at) {
 		s.at = p.segments[n-1].at
 	}

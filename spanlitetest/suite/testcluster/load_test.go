@@ -216,3 +216,22 @@ func TestSplitPausesBriefly(t *testing.T) {
 		}
 	})
 }
+
+// TestAscendingKeysSpread inserts ascending keys into a table with hash partitions. Each node must serve its share of them.
+func TestAscendingKeysSpread(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: simulates a minute of load")
+	}
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		s := connect(t, c, 1)
+		exec(t, s, "CREATE TABLE log (k bigint GENERATED ALWAYS AS IDENTITY (CACHE 1000) PRIMARY KEY, v int) PARTITION BY HASH (k)")
+		const shards = 12
+		for i := range shards {
+			exec(t, s, fmt.Sprintf("CREATE TABLE log_%d PARTITION OF log FOR VALUES WITH (MODULUS %d, REMAINDER %[1]d)", i, shards))
+		}
+		load := startLoad(t, c, []int{1, 2, 3, 1, 2, 3}, 20*time.Millisecond, func(*rand.Rand) string { return "INSERT INTO log (v) VALUES (0)" })
+		time.Sleep(50 * time.Second)
+		requireEven(t, load.observe(t, c), load.observe(t, c))
+	})
+}

@@ -33,6 +33,9 @@ type Network struct {
 	fingerprint uint64
 	// sent counts the bytes of each link.
 	sent map[link]int64
+	// capacity is the argument of SetCapacity. busy has the time until which each host receives the bytes that were sent to it.
+	capacity int
+	busy     map[string]time.Time
 	// trace receives a line for each segment, if it is not nil.
 	trace io.Writer
 }
@@ -152,6 +155,25 @@ func (n *Network) travel(l link) time.Duration {
 	if n.jitter > 0 {
 		d += time.Duration(n.rng.Int64N(int64(n.jitter)))
 	}
+	return d
+}
+
+// SetCapacity limits the bytes that each host can receive in a second. Further bytes wait in a queue.
+func (n *Network) SetCapacity(bytes int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.capacity, n.busy = bytes, map[string]time.Time{}
+}
+
+// queue returns the time that a host needs to receive some more bytes.
+func (n *Network) queue(host string, bytes int) time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.capacity == 0 {
+		return 0
+	}
+	d := max(time.Until(n.busy[host]), 0) + time.Duration(bytes)*time.Second/time.Duration(n.capacity)
+	n.busy[host] = time.Now().Add(d)
 	return d
 }
 
