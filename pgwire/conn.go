@@ -18,7 +18,6 @@ import (
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // conn is a client connection. It belongs to the goroutine that runs serve. Other goroutines access only the atomic fields and
@@ -40,7 +39,7 @@ type conn struct {
 	stop    context.CancelFunc
 	session atomic.Pointer[sql.Session]
 	pid     uint32 // protected by Server.mu until the end of startup
-	secret  uint32
+	secret  []byte
 
 	// describeRows makes BeginRows send a RowDescription. It is true during a simple Query.
 	describeRows bool
@@ -56,8 +55,6 @@ type conn struct {
 	// rowColumns and rowFormats describe the current result set.
 	rowColumns []session.Column
 	rowFormats []int16
-	// conversion contains the settings for converting values to text. The session changes them in place.
-	conversion *types.Settings
 	bind       bindBuffers
 	// reports are the changed settings that will be sent before the next ReadyForQuery.
 	reports []session.Setting
@@ -325,10 +322,10 @@ func (c *conn) run() error {
 
 // simpleQuery handles a Query message. It sends the answer and ReadyForQuery.
 func (c *conn) simpleQuery(s *sql.Session, body []byte) error {
-	d := fields{b: body}
+	d := c.fieldsOf(body)
 	text := d.cstring()
 	if !d.ok() {
-		return c.malformed(s, "Query")
+		return c.malformed(s, d.failure("Query"))
 	}
 	c.describeRows = true
 	err := s.Query(longbytes.String(text))
@@ -338,8 +335,7 @@ func (c *conn) simpleQuery(s *sql.Session, body []byte) error {
 
 // malformed answers an invalid Query or FunctionCall message with an error. It also sends ReadyForQuery, because no Sync follows
 // these messages.
-func (c *conn) malformed(s *sql.Session, name string) error {
-	err := badMessage(name)
+func (c *conn) malformed(s *sql.Session, err error) error {
 	s.Reject(err)
 	return c.answered(s, err)
 }
@@ -372,7 +368,7 @@ func (c *conn) functionCall(s *sql.Session, body []byte) error {
 	}
 	call.ResultFormat = d.int16()
 	if !d.ok() {
-		return c.malformed(s, "FunctionCall")
+		return c.malformed(s, d.failure("FunctionCall"))
 	}
 	c.calling = true
 	err := s.CallFunction(&call)
@@ -420,7 +416,13 @@ func (c *conn) setKeepAlive(k settings.KeepAlive) {
 	}
 }
 
-// badMessage returns the error for a message with an invalid body.
-func badMessage(name string) error {
+// fieldsOf returns a decoder for a message whose strings are in the client's encoding.
+func (c *conn) fieldsOf(body []byte) fields { return fields{b: body, encoding: c.wr.encoding()} }
+
+// failure returns the error for a message for which ok is false.
+func (d *fields) failure(name string) error {
+	if d.untranslatable != nil {
+		return d.untranslatable
+	}
 	return sqlstate.New(sqlstate.ProtocolViolation, "invalid message format of %s message", name)
 }

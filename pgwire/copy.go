@@ -84,7 +84,7 @@ func (s *copySource) Next() ([]byte, error) {
 		case 'c':
 			s.done = io.EOF
 		case 'f':
-			d := fields{b: body}
+			d := s.c.fieldsOf(body)
 			s.done = sqlstate.New(sqlstate.QueryCanceled, "COPY from stdin failed: %s", d.cstring())
 		case 'H', 'S':
 			// Flush and Sync are ignored during COPY.

@@ -19,6 +19,9 @@ const (
 
 // CopyBoth implements session.Client.
 func (c *conn) CopyBoth() (session.Duplex, error) {
+	if e := c.wr.encoding(); e.Converts() {
+		return nil, sqlstate.Unsupported("replication in encoding %s", e.Name)
+	}
 	c.unwatchClient() // Receive notices the end of the connection
 	c.copyResponse('W', false, 0)
 	if err := c.wr.flush(); err != nil {

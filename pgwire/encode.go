@@ -14,7 +14,7 @@ import (
 // This file implements session.Client. It encodes results as messages in the output buffer.
 
 // SetConversion implements session.Client.
-func (c *conn) SetConversion(s *types.Settings) { c.conversion = s }
+func (c *conn) SetConversion(s *types.Settings) { c.wr.conversion = s }
 
 // formatOf returns the wire format of column i. formats are the result formats of the Bind message.
 func formatOf(formats []int16, i int) int16 {
@@ -182,7 +182,7 @@ func (c *conn) value(d types.Datum, col int) (err error) {
 	w := &c.wr
 	t := c.rowColumns[col].Type
 	binaryFormat := formatOf(c.rowFormats, col) != 0
-	if d.MayBeLarge() && sentAsHeld(t, binaryFormat) {
+	if d.MayBeLarge() && sentAsHeld(t, binaryFormat) && !w.encoding().Converts() {
 		b := d.Bytes()
 		w.int32(int32(len(b)))
 		w.raw(b)
@@ -190,10 +190,10 @@ func (c *conn) value(d types.Datum, col int) (err error) {
 	}
 	mark := len(w.out)
 	w.out = append(w.out, 0, 0, 0, 0)
-	if !binaryFormat {
-		w.out, err = types.AppendLongText(w.out, t, d, c.conversion)
-	} else {
-		w.out = types.AppendBinary(w.out, t, d)
+	if binaryFormat {
+		w.out, err = types.AppendClientBinary(w.out, t, d, w.conversion)
+	} else if w.out, err = types.AppendLongText(w.out, t, d, w.conversion); err == nil {
+		w.out, err = w.encoding().EncodeTail(w.out, mark+4)
 	}
 	binary.BigEndian.PutUint32(w.out[mark:], uint32(len(w.out)-mark-4))
 	return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"strconv"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -57,11 +58,6 @@ func (w *writer) errorField(code byte, value string) {
 		return
 	}
 	w.out = append(w.out, code)
-	for i := range len(value) {
-		// A zero byte would end the field early, and the client would misinterpret the following bytes.
-		if value[i] != 0 {
-			w.out = append(w.out, value[i])
-		}
-	}
-	w.out = append(w.out, 0)
+	// A zero byte would end the field early, and the client would misinterpret the following bytes.
+	w.cstring(strings.ReplaceAll(value, "\x00", ""))
 }

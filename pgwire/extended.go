@@ -15,14 +15,14 @@ type bindBuffers struct {
 
 // parse handles Parse. The message contains the name, the text and the parameter types.
 func (c *conn) parse(s *sql.Session, body []byte) error {
-	d := fields{b: body}
+	d := c.fieldsOf(body)
 	name, text := d.cstring(), d.cstring()
 	types := make([]uint32, d.count(4))
 	for i := range types {
 		types[i] = uint32(d.int32())
 	}
 	if !d.ok() {
-		return badMessage("Parse")
+		return d.failure("Parse")
 	}
 	if err := s.Parse(string(name), longbytes.String(text), types); err != nil {
 		return err
@@ -35,7 +35,7 @@ func (c *conn) parse(s *sql.Session, body []byte) error {
 // and the result formats.
 func (c *conn) bindMessage(s *sql.Session, body []byte) error {
 	b := &c.bind
-	d := fields{b: body}
+	d := c.fieldsOf(body)
 	portal, statement := d.cstring(), d.cstring()
 	b.paramFormats = b.paramFormats[:0]
 	for range d.count(2) {
@@ -58,7 +58,7 @@ func (c *conn) bindMessage(s *sql.Session, body []byte) error {
 		b.resultFormats = append(b.resultFormats, d.int16())
 	}
 	if !d.ok() {
-		return badMessage("Bind")
+		return d.failure("Bind")
 	}
 	for _, formats := range [2][]int16{b.paramFormats, b.resultFormats} {
 		for _, f := range formats {
@@ -80,10 +80,10 @@ var emptyParam = []byte{}
 
 // describe handles Describe for a statement ('S') or portal ('P').
 func (c *conn) describe(s *sql.Session, body []byte) error {
-	d := fields{b: body}
+	d := c.fieldsOf(body)
 	kind, name := d.byte(), d.cstring()
 	if !d.ok() {
-		return badMessage("Describe")
+		return d.failure("Describe")
 	}
 	switch kind {
 	case 'S':
@@ -112,20 +112,20 @@ func (c *conn) describe(s *sql.Session, body []byte) error {
 
 // execute handles Execute. The message contains the portal and the row limit.
 func (c *conn) execute(s *sql.Session, body []byte) error {
-	d := fields{b: body}
+	d := c.fieldsOf(body)
 	portal, rowsMax := d.cstring(), d.int32()
 	if !d.ok() {
-		return badMessage("Execute")
+		return d.failure("Execute")
 	}
 	return s.Execute(portal, int64(max(rowsMax, 0)))
 }
 
 // close handles Close for a statement or portal. It is not an error if there is none.
 func (c *conn) close(s *sql.Session, body []byte) error {
-	d := fields{b: body}
+	d := c.fieldsOf(body)
 	kind, name := d.byte(), d.cstring()
 	if !d.ok() {
-		return badMessage("Close")
+		return d.failure("Close")
 	}
 	switch kind {
 	case 'S':

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/types/charset"
 )
 
 // Sizes of the input buffer and of messages.
@@ -187,6 +188,9 @@ func (f *reader) shrink() {
 type fields struct {
 	b   []byte
 	bad bool
+	// encoding is that of the strings. untranslatable is the error of a string that has no form in UTF-8.
+	encoding       *charset.Encoding
+	untranslatable error
 }
 
 func (d *fields) ok() bool { return !d.bad && len(d.b) == 0 }
@@ -222,12 +226,14 @@ func (d *fields) int32() int32 {
 	return 0
 }
 
-// cstring returns a zero-terminated string without its terminator.
+// cstring returns a zero-terminated string in UTF-8, without its terminator.
 func (d *fields) cstring() []byte {
 	for i, c := range d.b {
 		if c == 0 {
-			v := d.b[:i:i]
-			d.b = d.b[i+1:]
+			v, err := d.encoding.Decode(d.b[:i:i])
+			if d.b = d.b[i+1:]; err != nil {
+				d.bad, d.untranslatable = true, err
+			}
 			return v
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/subtle"
 	"crypto/tls"
 	"encoding/binary"
 	"log/slog"
@@ -171,8 +172,9 @@ func (s *Server) forget(c *conn) {
 }
 
 // register assigns the process ID and the secret for BackendKeyData.
-func (s *Server) register(c *conn) {
-	c.secret = randomUint32()
+func (s *Server) register(c *conn, secretBytes int) {
+	c.secret = make([]byte, secretBytes)
+	rand.Read(c.secret)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
@@ -188,11 +190,11 @@ func (s *Server) register(c *conn) {
 }
 
 // cancel handles a CancelRequest. It ignores unknown keys, as the protocol requires.
-func (s *Server) cancel(pid, secret uint32) {
+func (s *Server) cancel(pid uint32, secret []byte) {
 	s.mu.Lock()
 	c := s.mu.cancelKeys[pid]
 	s.mu.Unlock()
-	if c == nil || c.secret != secret {
+	if c == nil || subtle.ConstantTimeCompare(c.secret, secret) != 1 {
 		return
 	}
 	if s := c.session.Load(); s != nil {

@@ -25,6 +25,15 @@ const (
 	codeGSSEnc     = 80877104
 )
 
+// latestMinor is the latest version of the protocol, 3.2. It differs from 3.0 only in the size of the secret for CancelRequest.
+const latestMinor, shortSecretBytes, longSecretBytes = 2, 4, 32
+
+// tlsHandshake is the first byte of a connection that begins with TLS. No startup message is so long that it begins with it.
+const tlsHandshake = 0x16
+
+// alpnProtocol names the protocol in a TLS handshake.
+const alpnProtocol = "postgresql"
+
 // errNoSession ends a connection that needs no session, such as one with a CancelRequest.
 var errNoSession = errors.New("no session wanted")
 
@@ -37,6 +46,10 @@ func (c *conn) startup() (err error) {
 	var args session.Args
 	var method Method
 	defer func() { c.auditLogin(&args, method, err) }()
+	if err := c.acceptDirectTLS(); err != nil {
+		return err
+	}
+	secretBytes := shortSecretBytes
 	for tries := 0; ; tries++ {
 		body, err := c.rd.nextStartup()
 		if err != nil {
@@ -58,20 +71,24 @@ func (c *conn) startup() (err error) {
 			}
 			continue
 		case code == codeCancel:
-			if len(body) == 12 {
-				c.srv.cancel(binary.BigEndian.Uint32(body[4:]), binary.BigEndian.Uint32(body[8:]))
+			if len(body) > 8 {
+				c.srv.cancel(binary.BigEndian.Uint32(body[4:]), body[8:])
 			}
 			return errNoSession
 		case code>>16 != protocolMajor3:
 			return fatal(sqlstate.FeatureNotSupported,
-				"unsupported frontend protocol %d.%d: server supports 3.0 to 3.0", code>>16, code&0xffff)
+				"unsupported frontend protocol %d.%d: server supports 3.0 to 3.2", code>>16, code&0xffff)
 		}
 		unknown, err := parseStartupParameters(body[4:], &args)
 		if err != nil {
 			return err
 		}
-		if code&0xffff != 0 || len(unknown) > 0 {
-			c.negotiateVersion(unknown)
+		minor := code & 0xffff
+		if minor > latestMinor || len(unknown) > 0 {
+			c.negotiateVersion(min(minor, latestMinor), unknown)
+		}
+		if minor >= latestMinor {
+			secretBytes = longSecretBytes
 		}
 		break
 	}
@@ -95,7 +112,7 @@ func (c *conn) startup() (err error) {
 		return err
 	}
 	c.rd.limit = c.srv.cfg.MessageBytesMax
-	c.srv.register(c)
+	c.srv.register(c, secretBytes)
 	args.RemoteAddr = c.nc.RemoteAddr().String()
 	args.Encrypted = c.peer().Encrypted
 	args.PID = c.pid
@@ -112,7 +129,7 @@ func (c *conn) startup() (err error) {
 	c.sendReports()
 	m := c.wr.begin('K')
 	c.wr.uint32(c.pid)
-	c.wr.uint32(c.secret)
+	c.wr.static(c.secret)
 	c.wr.end(m)
 	c.ready(s)
 	if err := c.wr.flush(); err != nil {
@@ -151,9 +168,40 @@ func (c *conn) answerSSL() error {
 	if _, err := c.nc.Write([]byte{'S'}); err != nil {
 		return err
 	}
-	cfg := c.srv.cfg.TLS()
-	t := tls.Server(c.nc, cfg)
-	if err := t.HandshakeContext(c.ctx); err != nil {
+	return c.handshake(c.nc, false)
+}
+
+// acceptDirectTLS performs the TLS handshake if the client begins with it (sslnegotiation=direct).
+func (c *conn) acceptDirectTLS() error {
+	if err := c.rd.fill(1); err != nil {
+		return errNoSession
+	}
+	if c.rd.buf[c.rd.r] != tlsHandshake {
+		return nil
+	}
+	if c.srv.cfg.TLS == nil {
+		return errNoSession
+	}
+	read := bytes.Clone(c.rd.buf[c.rd.r:c.rd.w])
+	c.rd.r = c.rd.w
+	return c.handshake(prefixedConn{c.nc, io.MultiReader(bytes.NewReader(read), c.nc)}, true)
+}
+
+// prefixedConn is a connection whose first bytes have been read already. in returns them again.
+type prefixedConn struct {
+	net.Conn
+	in io.Reader
+}
+
+func (p prefixedConn) Read(b []byte) (int, error) { return p.in.Read(b) }
+
+// handshake starts TLS on nc, and replaces the connection. A direct handshake must name the protocol, so that an attacker cannot
+// redirect a client of another protocol here.
+func (c *conn) handshake(nc net.Conn, direct bool) error {
+	cfg := c.srv.cfg.TLS().Clone()
+	cfg.NextProtos = []string{alpnProtocol}
+	t := tls.Server(nc, cfg)
+	if err := t.HandshakeContext(c.ctx); err != nil || direct && t.ConnectionState().NegotiatedProtocol != alpnProtocol {
 		return errNoSession
 	}
 	c.binding = endpointBinding(cfg.Certificates[0].Leaf)
@@ -161,11 +209,10 @@ func (c *conn) answerSSL() error {
 	return nil
 }
 
-// negotiateVersion tells a client with a newer protocol version that the server supports only 3.0. It also reports the unknown
-// protocol options ("_pq_.").
-func (c *conn) negotiateVersion(unknown []string) {
+// negotiateVersion tells a client which version of the protocol is used, and which of its options ("_pq_.") are unknown.
+func (c *conn) negotiateVersion(minor uint32, unknown []string) {
 	m := c.wr.begin('v')
-	c.wr.int32(protocolMajor3 << 16) // the message contains the full version number, as in PostgreSQL
+	c.wr.uint32(protocolMajor3<<16 | minor) // the message contains the full version number, as in PostgreSQL
 	c.wr.int32(int32(len(unknown)))
 	for _, name := range unknown {
 		c.wr.cstring(name)

@@ -5,6 +5,9 @@ import (
 	"net"
 
 	"github.com/jackc/pgproto3/v2"
+
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/charset"
 )
 
 // flushBytes is the size of the buffered output in bytes above which it is written, even in the middle of a result. holdBytes
@@ -21,6 +24,8 @@ type writer struct {
 	conn net.Conn
 	out  []byte
 	err  error
+	// conversion contains the settings for converting values to text. The session changes them in place. It is nil until then.
+	conversion *types.Settings
 	// longValues has large values with their positions in out. They are not copied into out, because this would double the
 	// required memory. They must be flushed before their owner can modify them.
 	longValues []longValue
@@ -145,9 +150,15 @@ func (w *writer) int16(v int16)   { w.out = binary.BigEndian.AppendUint16(w.out,
 func (w *writer) int32(v int32)   { w.out = binary.BigEndian.AppendUint32(w.out, uint32(v)) }
 func (w *writer) uint32(v uint32) { w.out = binary.BigEndian.AppendUint32(w.out, v) }
 
-func (w *writer) cstring(s string) {
-	w.out = append(w.out, s...)
-	w.out = append(w.out, 0)
+// cstring appends a name or a message. The characters that the client's encoding lacks become question marks.
+func (w *writer) cstring(s string) { w.out = append(w.encoding().AppendLossy(w.out, s), 0) }
+
+// encoding returns the encoding of the client.
+func (w *writer) encoding() *charset.Encoding {
+	if w.conversion == nil {
+		return charset.UTF8
+	}
+	return w.conversion.ClientEncoding
 }
 
 // Messages without a body.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 )
 
@@ -45,4 +46,25 @@ func TestSignalAcrossNodes(t *testing.T) {
 	require.Equal(t, []string{"[t]"}, rows)
 	_, err = b.c.ReceiveMessage(ctx)
 	require.Equal(t, "57P01", code(err), "%v", err)
+}
+
+// TestCancelRequest checks the secrets of both versions of the protocol.
+func TestCancelRequest(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	node := threeNodes(t)[0]
+	watcher := connectTo(t, ctx, node)
+	for version, secretBytes := range map[string]int{"3.0": 4, "3.2": 32} {
+		conn, err := pgconn.Connect(ctx, "postgresql://root@"+node.SQLAddr()+"/defaultdb?sslmode=disable&max_protocol_version="+version)
+		require.NoError(t, err)
+		require.Len(t, conn.SecretKey(), secretBytes)
+		sleep := conn.Exec(ctx, "SELECT pg_sleep(600)")
+		require.Eventually(t, func() bool {
+			rows, err := watcher.query(ctx, fmt.Sprintf("SELECT 1 FROM pg_stat_activity WHERE pid = %d AND state = 'active'", conn.PID()))
+			return err == nil && len(rows) == 1
+		}, 20*time.Second, 10*time.Millisecond)
+		require.NoError(t, conn.CancelRequest(ctx))
+		require.Equal(t, "57014", code(sleep.Close()))
+		require.NoError(t, conn.Close(ctx))
+	}
 }

@@ -224,12 +224,15 @@ func (s *Session) parameter(p *portal, i int, raw []byte, formats []int16) (type
 	var d types.Datum
 	var err error
 	if format == 0 {
-		if err := sqlstate.CheckUTF8(raw); err != nil {
+		if raw, err = s.state.Vars.Conversion.ClientEncoding.Decode(raw); err == nil {
+			err = sqlstate.CheckUTF8(raw)
+		}
+		if err != nil {
 			return types.Null, err
 		}
 		d, err = types.ParseText(t, string(raw), &s.state.Vars.Conversion)
 	} else {
-		d, err = types.ParseBinary(t, raw, &s.state.Vars.Conversion)
+		d, err = types.ParseClientBinary(t, raw, &s.state.Vars.Conversion)
 	}
 	if err != nil {
 		if errors.Is(err, types.ErrTrailing) {

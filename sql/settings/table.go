@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/settings/hba"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/charset"
 )
 
 // Context says who may change a variable and when (pg_settings.context).
@@ -137,7 +138,8 @@ var effective = []Variable{
 	{Name: "check_function_bodies", Kind: Bool, Context: User, Boot: "on", Category: catClient, Desc: "Check routine bodies during CREATE FUNCTION and CREATE PROCEDURE."},
 	{Name: "client_connection_check_interval", Kind: Integer, Context: User, Unit: "ms", Boot: "10000", Max: 1<<31 - 1, Category: catConnection, Desc: "Sets the time interval between checks for disconnection while running queries.",
 		apply: func(v *Values, s string) { v.ClientCheckInterval = millis(s) }},
-	{Name: "client_encoding", Kind: String, Context: User, Boot: "UTF8", Report: true, Category: catLocale, Desc: "Sets the client's character set encoding.", parse: parseEncoding},
+	{Name: "client_encoding", Kind: String, Context: User, Boot: "UTF8", Report: true, Category: catLocale, Desc: "Sets the client's character set encoding.", parse: parseEncoding,
+		apply: func(v *Values, s string) { v.Conversion.ClientEncoding = charset.ByName(s) }},
 	{Name: "client_min_messages", Kind: Enum, Context: User, Boot: "notice", Values: []string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice", "warning", "error"}, Category: catClient, Desc: "Sets the message levels that are sent to the client.",
 		apply: func(v *Values, s string) { v.ClientMinMessages = s }},
 	{Name: "DateStyle", Kind: String, Context: User, Boot: "ISO, MDY", Report: true, Category: catLocale, Desc: "Sets the display format for date and time values.",

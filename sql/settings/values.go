@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/settings/hba"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/charset"
 )
 
 // This file parses the values of variables that have their own syntax.
@@ -30,15 +31,13 @@ func parseASCII(s string) (string, error) {
 	return string(b), nil
 }
 
-// parseEncoding accepts only UTF-8, under any of its names, because the server supports no other encoding.
+// parseEncoding returns PostgreSQL's name of a supported encoding.
 func parseEncoding(s string) (string, error) {
-	name := strings.ToLower(strings.Trim(strings.TrimSpace(s), `'"`))
-	name = strings.NewReplacer("-", "", "_", "", " ", "").Replace(name)
-	switch name {
-	case "utf8", "unicode", "sqlascii":
-		return "UTF8", nil
+	e := charset.ByName(s)
+	if e == nil {
+		return "", &valueError{value: s}
 	}
-	return "", sqlstate.New(sqlstate.FeatureNotSupported, "conversion between %s and UTF8 is not supported", strings.ToUpper(s))
+	return e.Name, e.Check()
 }
 
 // parseLocale accepts C, POSIX and the locales of English, because the server has only English messages and the number format of

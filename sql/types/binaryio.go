@@ -16,10 +16,25 @@ import (
 var be = binary.BigEndian
 
 // AppendBinary appends the binary ("send") form of d, a value of type t. d is not NULL.
-func AppendBinary(dst []byte, t *T, d Datum) []byte {
-	if t.Elem != nil {
-		return appendArrayBinary(dst, t, d.Array())
+func AppendBinary(dst []byte, t *T, d Datum) []byte { return appendBinary(dst, t, d, nil) }
+
+func appendBinary(dst []byte, t *T, d Datum, e *textEncoder) []byte {
+	switch {
+	case t.Elem != nil:
+		return appendArrayBinary(dst, t, d.Array(), e)
+	case t.Domain != nil, t.Like != nil:
+		return appendBinary(dst, t.Form(), d, e)
+	case d.fam == FamRecord:
+		return appendRecordBinary(dst, t, d.Record(), e)
+	case t.IsRange():
+		return appendRangeBinary(dst, t.Ranges, d.Range(), e)
+	case t.IsMultirange():
+		return appendMultirangeBinary(dst, t.Ranges, d.Multirange(), e)
 	}
+	return e.convert(appendScalarBinary(dst, t, d), len(dst), t, d)
+}
+
+func appendScalarBinary(dst []byte, t *T, d Datum) []byte {
 	switch t.OID {
 	case OIDBool, OIDChar:
 		return append(dst, byte(d.Int()))
@@ -62,20 +77,12 @@ func AppendBinary(dst []byte, t *T, d Datum) []byte {
 		return appendTextSearchBinary(dst, t, d)
 	}
 	switch {
-	case t.Domain != nil, t.Like != nil:
-		return AppendBinary(dst, t.Form(), d)
 	case t.hasCodec():
 		return t.Definition.Send(dst, d.Bytes())
 	case t.IsReg():
 		return be.AppendUint32(dst, uint32(d.Int()))
 	case t.IsEnum():
 		return appendText(dst, t, d, nil)
-	case d.fam == FamRecord:
-		return appendRecordBinary(dst, t, d.Record())
-	case t.IsRange():
-		return appendRangeBinary(dst, t.Ranges, d.Range())
-	case t.IsMultirange():
-		return appendMultirangeBinary(dst, t.Ranges, d.Multirange())
 	case d.fam.byteHeld():
 		return longbytes.Append(dst, d.Bytes())
 	}
@@ -251,7 +258,7 @@ func (v Numeric) shift(exp int) Numeric {
 
 // appendArrayBinary appends the number of dimensions, whether there are NULLs, and the element OID. Then it appends the length
 // and lower bound of each dimension, and each element after its length (i32 each).
-func appendArrayBinary(dst []byte, t *T, a *Array) []byte {
+func appendArrayBinary(dst []byte, t *T, a *Array, enc *textEncoder) []byte {
 	dst = be.AppendUint32(dst, uint32(len(a.Dims)))
 	hasNull := uint32(0)
 	for _, e := range a.Elems {
@@ -270,28 +277,30 @@ func appendArrayBinary(dst []byte, t *T, a *Array) []byte {
 		dst = be.AppendUint32(dst, uint32(d.Lower))
 	}
 	for _, e := range a.Elems {
-		dst = AppendSized(dst, elem, e)
+		dst = appendSized(dst, elem, e, enc)
 	}
 	return dst
 }
 
 // AppendSized appends a value after its length. The length of NULL is -1.
-func AppendSized(dst []byte, t *T, d Datum) []byte {
+func AppendSized(dst []byte, t *T, d Datum) []byte { return appendSized(dst, t, d, nil) }
+
+func appendSized(dst []byte, t *T, d Datum, e *textEncoder) []byte {
 	if d.IsNull() {
 		return be.AppendUint32(dst, math.MaxUint32)
 	}
 	at := len(dst)
-	dst = AppendBinary(append(dst, 0, 0, 0, 0), t, d)
+	dst = appendBinary(append(dst, 0, 0, 0, 0), t, d, e)
 	be.PutUint32(dst[at:], uint32(len(dst)-at-4))
 	return dst
 }
 
-func appendRecordBinary(dst []byte, t *T, r *Record) []byte {
+func appendRecordBinary(dst []byte, t *T, r *Record, e *textEncoder) []byte {
 	dst = be.AppendUint32(dst, uint32(len(r.Fields)))
 	for i, f := range r.Fields {
 		ft := r.FieldType(t, i)
 		dst = be.AppendUint32(dst, uint32(ft.OID))
-		dst = AppendSized(dst, ft, f)
+		dst = appendSized(dst, ft, f, e)
 	}
 	return dst
 }
@@ -334,6 +343,11 @@ func (t *T) hasFixedBinary() bool {
 // ParseBinary reads the binary ("receive") form of a value of type t and applies t's modifier. The result may alias buf.
 // Malformed input gives the error 22P03 or an error specific to the type.
 func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
+	if s != nil && s.binaryEncoding != nil {
+		if d, ok, err := parseEncodedBinary(t, buf, s); ok {
+			return d, err
+		}
+	}
 	if t.Domain != nil || t.Like != nil {
 		d, err := ParseBinary(t.Form(), buf, s)
 		if err != nil {

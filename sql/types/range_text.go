@@ -224,7 +224,7 @@ func rangeLength(in string) int {
 	return -1
 }
 
-func appendRangeBinary(dst []byte, of *RangeOf, r *Range) []byte {
+func appendRangeBinary(dst []byte, of *RangeOf, r *Range, e *textEncoder) []byte {
 	if r.Empty {
 		return append(dst, rangeEmpty)
 	}
@@ -240,17 +240,17 @@ func appendRangeBinary(dst []byte, of *RangeOf, r *Range) []byte {
 	dst = append(dst, flags)
 	for _, d := range []Datum{r.Lower, r.Upper} {
 		if !d.IsNull() {
-			dst = AppendSized(dst, of.Subtype, d)
+			dst = appendSized(dst, of.Subtype, d, e)
 		}
 	}
 	return dst
 }
 
-func appendMultirangeBinary(dst []byte, of *RangeOf, m *Multirange) []byte {
+func appendMultirangeBinary(dst []byte, of *RangeOf, m *Multirange, e *textEncoder) []byte {
 	dst = be.AppendUint32(dst, uint32(len(m.Ranges)))
 	for i := range m.Ranges {
 		at := len(dst)
-		dst = appendRangeBinary(append(dst, 0, 0, 0, 0), of, &m.Ranges[i])
+		dst = appendRangeBinary(append(dst, 0, 0, 0, 0), of, &m.Ranges[i], e)
 		be.PutUint32(dst[at:], uint32(len(dst)-at-4))
 	}
 	return dst

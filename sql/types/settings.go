@@ -2,6 +2,8 @@ package types
 
 import (
 	"time"
+
+	"github.com/spanlite/spanlite/sql/types/charset"
 )
 
 // DateStyle is the output style of dates and timestamps.
@@ -45,6 +47,8 @@ type Settings struct {
 	IntervalStyle    IntervalStyle
 	ByteaEscape      bool // true if bytea_output is escape, false if it is hex
 	ExtraFloatDigits int  // above 0: shortest exact form; otherwise 15 (float4: 6) digits plus this number
+	// ClientEncoding is client_encoding. Its users convert the text forms. binaryEncoding is set during ParseClientBinary.
+	ClientEncoding, binaryEncoding *charset.Encoding
 	// Now is the start of the transaction in microseconds since 2000-01-01 UTC. The inputs 'now', 'today', 'tomorrow' and
 	// 'yesterday' refer to it.
 	Now int64

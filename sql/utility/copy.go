@@ -1,6 +1,7 @@
 package utility
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/charset"
 	"github.com/spanlite/spanlite/sql/utility/copyfmt"
 )
 
@@ -147,7 +149,7 @@ func (u *Runner) copyFrom(st *ast.Copy, exempt catalog.ID) (session.Tag, error) 
 	if in.header {
 		opts.Header = false // the header is read like a row and then compared
 	}
-	reader := copyfmt.NewReader(opts, len(columns))
+	reader, encoding := copyfmt.NewReader(opts, len(columns)), u.streamEncoding(opts)
 	for finished := false; !finished; {
 		piece, err := source.Next()
 		switch {
@@ -157,6 +159,10 @@ func (u *Runner) copyFrom(st *ast.Copy, exempt catalog.ID) (session.Tag, error) 
 		case err != nil:
 			return session.Tag{}, err
 		default:
+			if piece, err = encoding.Decode(piece); err != nil {
+				drainCopy(source, false)
+				return session.Tag{}, err
+			}
 			reader.Feed(piece)
 		}
 		if err := in.addRows(reader); err != nil {
@@ -174,6 +180,14 @@ func (u *Runner) copyFrom(st *ast.Copy, exempt catalog.ID) (session.Tag, error) 
 		return session.Tag{}, err
 	}
 	return session.Tag{Name: "COPY", Count: in.total, HasCount: true}, nil
+}
+
+// streamEncoding returns the encoding of the data of COPY. Binary data are not converted as a whole, but value by value.
+func (u *Runner) streamEncoding(o copyfmt.Options) *charset.Encoding {
+	if o.Kind == copyfmt.Binary {
+		return nil
+	}
+	return cmp.Or(o.Encoding, u.State.Vars.Conversion.ClientEncoding)
 }
 
 // drainCopy reads the remaining data from the client, as the protocol requires.
@@ -310,7 +324,7 @@ func (c *copyInserter) add(row [][]byte, line int) error {
 		if field == nil {
 			err = c.u.State.Vars.Conversion.CheckDomain(t, types.Null)
 		} else if c.binary {
-			d, err = types.ParseBinary(t, field, &c.u.State.Vars.Conversion)
+			d, err = types.ParseClientBinary(t, field, &c.u.State.Vars.Conversion)
 		} else {
 			d, err = types.ParseText(t, string(field), &c.u.State.Vars.Conversion)
 		}
@@ -464,7 +478,7 @@ func (u *Runner) copyTo(st *ast.Copy) (session.Tag, error) {
 	if err := u.State.Client.CopyOut(opts.Kind == copyfmt.Binary, len(c.Columns)); err != nil {
 		return session.Tag{}, err
 	}
-	out := &copySink{u: u, o: opts, columns: c.Columns}
+	out := &copySink{u: u, o: opts, encoding: u.streamEncoding(opts), columns: c.Columns}
 	if err := out.begin(columns); err != nil {
 		return session.Tag{}, err
 	}
@@ -514,11 +528,12 @@ func (u *Runner) copyQuery(st *ast.Copy) (ast.Statement, []string, error) {
 
 // copySink converts rows to COPY data. It sends one message for each row, as PostgreSQL does.
 type copySink struct {
-	u       *Runner
-	o       copyfmt.Options
-	columns []session.Column
-	buf     []byte
-	field   []byte
+	u        *Runner
+	o        copyfmt.Options
+	encoding *charset.Encoding
+	columns  []session.Column
+	buf      []byte
+	field    []byte
 	// head is the header of a binary stream. Clients expect it in the same message as the first row, so it is kept until then.
 	head []byte
 }
@@ -542,7 +557,16 @@ func (c *copySink) begin(names []string) error {
 		}
 		c.buf = c.escaped(c.buf, []byte(n), i)
 	}
-	return c.u.State.Client.CopyData(append(c.buf, '\n'))
+	c.buf = append(c.buf, '\n')
+	return c.send()
+}
+
+// send sends the line or the binary row in the buffer.
+func (c *copySink) send() (err error) {
+	if c.buf, err = c.encoding.EncodeTail(c.buf, 0); err != nil {
+		return err
+	}
+	return c.u.State.Client.CopyData(c.buf)
 }
 
 func (c *copySink) escaped(dst, field []byte, i int) []byte {
@@ -568,7 +592,7 @@ func (c *copySink) Rows(b *types.Batch) error {
 		if c.o.Kind != copyfmt.Binary {
 			c.buf = append(c.buf, '\n')
 		}
-		if err := c.u.State.Client.CopyData(c.buf); err != nil {
+		if err := c.send(); err != nil {
 			return err
 		}
 	}
@@ -582,7 +606,10 @@ func (c *copySink) appendField(v *types.Vec, i, col int) error {
 			c.buf = append(c.buf, 0xff, 0xff, 0xff, 0xff)
 			return nil
 		}
-		c.field = types.AppendBinary(c.field[:0], t, v.Get(i))
+		var err error
+		if c.field, err = types.AppendClientBinary(c.field[:0], t, v.Get(i), &c.u.State.Vars.Conversion); err != nil {
+			return err
+		}
 		n := len(c.field)
 		c.buf = append(c.buf, byte(n>>24), byte(n>>16), byte(n>>8), byte(n))
 		c.buf = longbytes.Append(c.buf, c.field)

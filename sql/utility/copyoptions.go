@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types/charset"
 	"github.com/spanlite/spanlite/sql/utility/copyfmt"
 )
 
@@ -91,10 +92,10 @@ func copyOptions(st *ast.Copy, coll *catalog.Collection, rel catalog.Relation, c
 		case "force_null":
 			out.ForceNull, err = optionColumns(o, rel, columns)
 		case "encoding":
-			switch strings.ToLower(strings.ReplaceAll(session.OptionText(o), "-", "")) {
-			case "utf8", "unicode", "sql_ascii": // SQL_ASCII means that the text is not converted
-			default:
-				err = sqlstate.Unsupported("COPY encoding %s", session.OptionText(o))
+			if out.Encoding = charset.ByName(session.OptionText(o)); out.Encoding == nil {
+				err = sqlstate.New(sqlstate.InvalidParameterValue, "argument to option \"encoding\" must be a valid encoding name").At(o.Pos.Offset())
+			} else {
+				err = out.Encoding.Check()
 			}
 		default:
 			err = sqlstate.New(sqlstate.SyntaxError, "option \"%s\" not recognized", o.Name).At(o.Pos.Offset())

@@ -30,7 +30,7 @@ func TestCopyOptions(t *testing.T) {
 		"to stdout (quote '~')":                    sqlstate.FeatureNotSupported,
 		"to stdout (delimiter 'ab')":               sqlstate.FeatureNotSupported,
 		"to stdout (header match)":                 sqlstate.FeatureNotSupported,
-		"from stdin (encoding 'latin1')":           sqlstate.FeatureNotSupported,
+		"from stdin (encoding 'euc_tw')":           sqlstate.FeatureNotSupported,
 		"from stdin (colour 'red')":                sqlstate.SyntaxError,
 	} {
 		_, err := options(text)

@@ -247,8 +247,6 @@ func TestStartup(t *testing.T) {
 	who := []string{"user", "root", "database", "defaultdb"}
 	for name, request := range map[string][]byte{
 		"SSLRequest":            {0, 0, 0, 8, 4, 210, 22, 47},
-		"protocol 3.2":          startup(3<<16|2, who...),
-		"protocol 3.9999":       startup(3<<16|9999, append(who, "_pq_.test_protocol_negotiation", "")...),
 		"an option of protocol": startup(3<<16, append(who, "_pq_.something", "1")...),
 		"no such database":      startup(3<<16, "user", "root", "database", "nosuch"),
 		"no such user":          startup(3<<16, "user", "nosuch", "database", "defaultdb"),
@@ -260,6 +258,10 @@ func TestStartup(t *testing.T) {
 			require.Equal(t, firstAnswers(t, postgres, request), firstAnswers(t, ours, request))
 		})
 	}
+	// PostgreSQL has version 3.2 since release 18.
+	require.Equal(t, []string{"R 00000000", "session"}, firstAnswers(t, ours, startup(3<<16|2, who...)))
+	require.Equal(t, []string{"v 00030002000000015f70715f2e7800", "R 00000000", "session"},
+		firstAnswers(t, ours, startup(3<<16|9999, append(who, "_pq_.x", "")...)))
 }
 
 // firstAnswers sends bytes on a new connection. It returns the answers up to the parameters of the session, or until the

@@ -1,104 +1,45 @@
 package builtins
 
 import (
-	"strings"
+	"slices"
 	"unicode/utf8"
-
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/charmap"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/charset"
 )
 
-// charmaps has PostgreSQL's single-byte encodings by name.
-var charmaps = map[string]encoding.Encoding{
-	"LATIN1": charmap.ISO8859_1, "LATIN2": charmap.ISO8859_2, "LATIN3": charmap.ISO8859_3, "LATIN4": charmap.ISO8859_4, "LATIN5": charmap.ISO8859_9,
-	"LATIN6": charmap.ISO8859_10, "LATIN7": charmap.ISO8859_13, "LATIN8": charmap.ISO8859_14, "LATIN9": charmap.ISO8859_15, "LATIN10": charmap.ISO8859_16,
-	"ISO_8859_5": charmap.ISO8859_5, "ISO_8859_6": charmap.ISO8859_6, "ISO_8859_7": charmap.ISO8859_7, "ISO_8859_8": charmap.ISO8859_8,
-	"KOI8R": charmap.KOI8R, "KOI8U": charmap.KOI8U, "WIN866": charmap.CodePage866, "WIN874": charmap.Windows874,
-	"WIN1250": charmap.Windows1250, "WIN1251": charmap.Windows1251, "WIN1252": charmap.Windows1252, "WIN1253": charmap.Windows1253,
-	"WIN1254": charmap.Windows1254, "WIN1255": charmap.Windows1255, "WIN1256": charmap.Windows1256, "WIN1257": charmap.Windows1257, "WIN1258": charmap.Windows1258,
-}
-
-// encodingAliases maps other names of encodings to PostgreSQL's names. The keys are in lower case, without separators.
-var encodingAliases = map[string]string{
-	"utf8": "UTF8", "unicode": "UTF8", "iso88591": "LATIN1", "iso88592": "LATIN2", "iso885915": "LATIN9", "koi8": "KOI8R", "windows1252": "WIN1252", "windows1251": "WIN1251",
-}
-
-// encodingNamed returns PostgreSQL's name for an encoding that Spanlite supports. role is "source" or "destination", for the
-// error message.
-func encodingNamed(name, role string) (string, error) {
-	key := strings.Map(func(r rune) rune {
-		if r == '_' || r == '-' || r == ' ' {
-			return -1
-		}
-		return r
-	}, strings.ToLower(name))
-	if e := encodingAliases[key]; e != "" {
-		return e, nil
+// encodingNamed returns a supported encoding. role is "source ", "destination " or empty, for the error message.
+func encodingNamed(name, role string) (*charset.Encoding, error) {
+	e := charset.ByName(name)
+	if e == nil {
+		return nil, errArgument("invalid %sencoding name \"%s\"", role, name)
 	}
-	for e := range charmaps {
-		if strings.ReplaceAll(strings.ToLower(e), "_", "") == key {
-			return e, nil
-		}
-	}
-	switch key {
-	case "eucjp", "euccn", "euckr", "euctw", "eucjis2004", "sqlascii", "muleinternal", "sjis", "big5", "gbk", "uhc", "gb18030", "johab", "shiftjis2004":
-		return "", sqlstate.Unsupported("encoding %s", name)
-	}
-	return "", errArgument("invalid %s encoding name \"%s\"", role, name)
-}
-
-// toUTF8 converts bytes from another encoding to UTF-8.
-func toUTF8(b []byte, from string) ([]byte, error) {
-	if from == "UTF8" {
-		return b, sqlstate.CheckUTF8(b)
-	}
-	out, err := charmaps[from].NewDecoder().Bytes(b)
-	if err == nil {
-		for i, r := range string(out) {
-			if r == utf8.RuneError {
-				return nil, errf(sqlstate.UntranslatableCharacter, "character with byte sequence 0x%02x in encoding \"%s\" has no equivalent in encoding \"UTF8\"", b[utf8.RuneCount(out[:i])], from)
-			}
-		}
-	}
-	return out, err
-}
-
-// fromUTF8 converts UTF-8 to another encoding.
-func fromUTF8(b []byte, to string) ([]byte, error) {
-	if to == "UTF8" {
-		return b, nil
-	}
-	enc := charmaps[to].NewEncoder()
-	out := make([]byte, 0, len(b))
-	for _, r := range string(b) {
-		c, err := enc.Bytes([]byte(string(r)))
-		if err != nil {
-			return nil, errf(sqlstate.UntranslatableCharacter, "character with byte sequence % #x in encoding \"UTF8\" has no equivalent in encoding \"%s\"", string(r), to)
-		}
-		out = append(out, c...)
-	}
-	return out, nil
+	return e, e.Check()
 }
 
 func encodingFunctions() []*expr.Function {
 	convert := func(b []byte, from, to string) (datum, error) {
-		src, err := encodingNamed(from, "source")
+		src, err := encodingNamed(from, "source ")
 		if err != nil {
 			return null, err
 		}
-		dst, err := encodingNamed(to, "destination")
+		dst, err := encodingNamed(to, "destination ")
 		if err != nil {
 			return null, err
 		}
-		text, err := toUTF8(b, src)
+		switch err := src.Verify(b); {
+		case err != nil || src == dst || dst == charset.SQLASCII:
+			return types.NewBytes(b), err
+		case src == charset.SQLASCII:
+			return types.NewBytes(b), dst.Verify(b)
+		}
+		text, err := src.Decode(b)
 		if err != nil {
 			return null, err
 		}
-		out, err := fromUTF8(text, dst)
+		out, err := dst.EncodeTail(slices.Clone(text), 0)
 		return types.NewBytes(out), err
 	}
 	noASCII := errf(sqlstate.FeatureNotSupported, "encoding conversion from UTF8 to ASCII not supported")
@@ -107,6 +48,16 @@ func encodingFunctions() []*expr.Function {
 		stable(fn2("convert_from", text, bytea, name, func(_ *ctx, a, b datum) (datum, error) { return convert(a.Bytes(), b.Str(), "UTF8") })),
 		stable(fnN("convert", bytea, args(bytea, name, name), func(_ *ctx, a []datum) (datum, error) {
 			return convert(a[0].Bytes(), a[1].Str(), a[2].Str())
+		})),
+		stable(fn2("length", int4, bytea, name, func(_ *ctx, a, b datum) (datum, error) {
+			e, err := encodingNamed(b.Str(), "")
+			if err == nil {
+				err = e.Verify(a.Bytes())
+			}
+			if e == charset.UTF8 {
+				return types.NewInt(int64(utf8.RuneCount(a.Bytes()))), err
+			}
+			return types.NewInt(int64(len(a.Bytes()))), err
 		})),
 		// PostgreSQL supports to_ascii only in databases with other encodings than UTF-8.
 		fn1("to_ascii", text, text, func(*ctx, datum) (datum, error) { return null, noASCII }),

@@ -68,7 +68,6 @@ func stringFunctions() []*expr.Function {
 		fn1("character_length", int4, text, length), fn1("character_length", int4, bpchar, bpLength),
 		fn1("octet_length", int4, text, octets), fn1("octet_length", int4, bpchar, octets), fn1("octet_length", int4, bytea, octets),
 		fn1("bit_length", int4, text, bits), fn1("bit_length", int4, bytea, bits),
-		stable(fn2("length", int4, bytea, name, func(_ *ctx, a, _ datum) (datum, error) { return length(nil, a) })),
 		textMap("lower", strings.ToLower), textMap("upper", strings.ToUpper), fn1("initcap", text, text, initcap), fn1("reverse", text, text, reverse),
 		fn2("substring", text, text, int4, substr2), fn2("substr", text, text, int4, substr2),
 		fnN("substring", text, args(text, int4, int4), substr3), fnN("substr", text, args(text, int4, int4), substr3),

@@ -736,11 +736,6 @@ func trimSet(ec *ctx, s, set []byte, left, right, isText bool) (datum, error) {
 	return types.NewBytes(s), nil
 }
 
-func isUTF8Name(s string) bool {
-	s = strings.ReplaceAll(strings.ToUpper(s), "-", "")
-	return s == "UTF8" || s == "UNICODE" || s == "SQL_ASCII"
-}
-
 func reverse(ec *ctx, a datum) (datum, error) {
 	s := a.Str()
 	if err := checkRoom(ec, int64(len(s))); err != nil {

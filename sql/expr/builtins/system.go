@@ -1,6 +1,7 @@
 package builtins
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/charset"
 )
 
 // ServerVersion is the version of PostgreSQL that Spanlite reports. Clients choose their queries by it. ServerVersionNum is the
@@ -279,7 +281,8 @@ func systemFunctions() []*expr.Function {
 		ident("current_catalog", func(ec *ctx) string { return ec.Database }),
 		ident("current_user", user), ident("current_role", user), ident("user", user), ident("getpgusername", user),
 		ident("session_user", func(ec *ctx) string { return ec.SessionUser }),
-		ident("getdatabaseencoding", func(*ctx) string { return "UTF8" }), ident("pg_client_encoding", func(*ctx) string { return "UTF8" }),
+		ident("getdatabaseencoding", func(*ctx) string { return "UTF8" }),
+		ident("pg_client_encoding", func(ec *ctx) string { return cmp.Or(ec.Settings.ClientEncoding, charset.UTF8).Name }),
 		stable(fn0("pg_backend_pid", int4, func(ec *ctx) (datum, error) { return types.NewInt(int64(ec.BackendPID)), nil })),
 		nullable(stable(fnC("pg_typeof", regtype, args(any_), func(_ *ctx, c *expr.Call, _ []datum) (datum, error) {
 			return types.NewOID(c.Args[0].Type().OID), nil
@@ -349,14 +352,14 @@ func systemFunctions() []*expr.Function {
 			}
 		}))),
 		stable(fn1("pg_encoding_to_char", name, int4, func(_ *ctx, a datum) (datum, error) {
-			if a.Int() == encodingUTF8 {
-				return str("UTF8"), nil
+			if e := charset.ByNumber(a.Int()); e != nil {
+				return str(e.Name), nil
 			}
 			return str(""), nil
 		})),
 		stable(fn1("pg_char_to_encoding", int4, name, func(_ *ctx, a datum) (datum, error) {
-			if isUTF8Name(a.Str()) {
-				return types.NewInt(encodingUTF8), nil
+			if e := charset.ByName(a.Str()); e != nil {
+				return types.NewInt(int64(e.Number)), nil
 			}
 			return types.NewInt(-1), nil
 		})),
@@ -367,6 +370,3 @@ func systemFunctions() []*expr.Function {
 		toReg("to_regoper", types.Regoper), toReg("to_regoperator", types.Regoperator), toReg("to_regcollation", types.Regcollation),
 	}
 }
-
-// encodingUTF8 is PostgreSQL's number for the encoding UTF8.
-const encodingUTF8 = 6

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types/charset"
 )
 
 // Kind is a data format.
@@ -31,7 +32,9 @@ type Options struct {
 	Kind      Kind
 	Delimiter byte
 	Null      string
-	Header    bool
+	// Encoding is that of the data, or nil for that of the client. This package gets and produces only UTF-8.
+	Encoding *charset.Encoding
+	Header   bool
 	// HeaderMatch requires that the header line has the names of the columns.
 	HeaderMatch bool
 	Quote       byte
