@@ -595,7 +595,7 @@ func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.Foreign
 		if err := q.newValues(a, child, fk, action, row); err != nil {
 			return err
 		}
-		if _, err := w.replaceOrMove(router, old, row, key, nil, nil); err != nil {
+		if _, _, err := w.replaceOrMove(router, old, row, key, nil); err != nil {
 			return err
 		}
 	}

@@ -21,7 +21,8 @@ type returning struct {
 	r      *run
 	store  *rowStore
 	reader storeReader
-	row    types.Row
+	// input and row are scratch memory for the input and the result of the expressions.
+	input, row types.Row
 }
 
 func newReturning(r *run, exprs []expr.Expr, ts []*types.T) *returning {
@@ -323,24 +324,12 @@ func (o *insertOp) insert(to insertInto, row types.Row) error {
 		return err
 	}
 	o.affected++
-	return o.returning(to, row, 0)
+	return o.ret.addChange(nil, rowVersion{}, rowVersion{w: to.w, n: &to.n.TableWrite, row: row})
 }
 
 // updatedXmax is the xmax of a row that ON CONFLICT has updated. PostgreSQL returns the ID of the locking transaction there.
 // Clients only test whether it is zero.
 const updatedXmax = 3
-
-// returning evaluates RETURNING for a row and its xmax.
-func (o *insertOp) returning(to insertInto, row types.Row, xmax int64) error {
-	if o.ret == nil {
-		return nil
-	}
-	full, err := to.w.appendSystem(row[:len(row):len(row)], to.n.System, row, xmax)
-	if err != nil {
-		return err
-	}
-	return o.ret.add(to.n.Returning, full)
-}
 
 // upsertRow is a row for ON CONFLICT, with its table and its unique keys.
 type upsertRow struct {
@@ -696,5 +685,6 @@ func (o *insertOp) conflict(to insertInto, hit *uniqueKey, value []byte, row typ
 	}
 	o.touch(to, next)
 	o.affected++
-	return o.returning(to, next, updatedXmax)
+	n := &to.n.TableWrite
+	return o.ret.addChange(nil, rowVersion{w: to.w, n: n, row: old}, rowVersion{w: to.w, n: n, row: next, xmax: updatedXmax})
 }

@@ -41,40 +41,66 @@ func (o *insteadOp) execute() error {
 
 // change calls the triggers for one row.
 func (o *insteadOp) change(in types.Row) error {
-	width := len(o.w.t.Columns)
-	var old types.Row
-	if o.n.Old != nil {
-		old = raised(o.n.Old, in)
-	}
-	row := old
-	if o.n.Event != catalog.TriggerDelete {
-		row = make(types.Row, width)
-		copy(row, old)
-		if err := assign(o.r.ec, row, o.n.Set, in); err != nil {
-			return err
-		}
-	}
-	for g := range o.w.t.TriggersFor(catalog.TriggerInstead|catalog.TriggerRow|o.n.Event, o.r.c.Replica) {
-		now := row
-		if o.n.Event == catalog.TriggerDelete {
-			now = nil
-		}
-		next, err := o.r.c.Triggers.Fire(&TriggerEvent{Table: o.w.t, Trigger: g, Event: o.n.Event, Old: old, Row: now})
-		if err != nil || next == nil {
-			return err
-		}
-		if now != nil {
-			row = next
-		}
-	}
-	if o.n.Event != catalog.TriggerDelete {
-		if err := o.w.checkViews(o.n.ViewChecks, row); err != nil {
-			return err
-		}
+	old, now, err := o.w.instead(o.n.Event, o.n.Old, o.n.Set, in)
+	if old.row == nil && now.row == nil || err != nil {
+		return err
 	}
 	o.affected++
-	if o.ret == nil {
-		return nil
+	return o.ret.addChange(in, old, now)
+}
+
+// instead calls the INSTEAD OF triggers of a view for the input row in. from has the input positions of the old row. Both results have
+// no row if a trigger skips the change.
+func (w *writer) instead(event catalog.TriggerType, from []int, set []plan.Computed, in types.Row) (_, _ rowVersion, err error) {
+	var old, row types.Row
+	if event != catalog.TriggerInsert {
+		old = raised(from, in)
 	}
-	return o.ret.add(o.n.Returning, append(row[:width:width], in...))
+	if event != catalog.TriggerDelete {
+		row = make(types.Row, len(w.t.Columns))
+		copy(row, old)
+		if err := assign(w.r.ec, row, set, in); err != nil {
+			return rowVersion{}, rowVersion{}, err
+		}
+	}
+	for g := range w.t.TriggersFor(catalog.TriggerInstead|catalog.TriggerRow|event, w.r.c.Replica) {
+		next, err := w.r.c.Triggers.Fire(&TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row})
+		if err != nil || next == nil {
+			return rowVersion{}, rowVersion{}, err
+		}
+		if row != nil {
+			row = next[:len(row)]
+		}
+	}
+	if row != nil {
+		err = w.checkViews(w.w.ViewChecks, row)
+	}
+	return rowVersion{w: w, n: w.w, row: old}, rowVersion{w: w, n: w.w, row: row}, err
+}
+
+// mergeInstead performs the actions of MERGE with the INSTEAD OF triggers of a view.
+func (o *mergeOp) mergeInstead(store *rowStore) error {
+	var in types.Row
+	for i := range store.len() {
+		if err := o.r.canceled(); err != nil {
+			return err
+		}
+		in = store.row(in[:0], i)
+		a, err := o.choose(o.match(in), in)
+		if err != nil {
+			return err
+		}
+		if a == nil || a.Event == 0 {
+			o.stats.Skipped++
+			continue
+		}
+		old, now, err := o.w.instead(a.Event, o.n.Old, a.Set, in)
+		if err == nil {
+			err = o.report(a.Event, in, old, now)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -15,7 +15,7 @@ import (
 
 // mergeOp applies the actions of MERGE to the rows of its input, one after the other. It locks each target row before changing
 // it. If the row has changed since it was read, the conditions are evaluated again. If the row no longer satisfies the join
-// condition, it counts as not matched.
+// condition, both the target row and the source row count as not matched.
 type mergeOp struct {
 	changeOp
 	n     *plan.PMerge
@@ -24,9 +24,9 @@ type mergeOp struct {
 	changed map[string]bool
 	// parts holds the partitions of a partitioned table by ID. It is nil for other tables.
 	parts map[catalog.ID]mergeInto
-	// inserts holds new rows until their keys have been checked together. into[i] is the writer of inserts[i].
+	// inserts holds new rows until their keys have been checked together. into[i] is the table of inserts[i].
 	inserts []types.Row
-	into    []*writer
+	into    []mergeInto
 	// insertBytes is the size of inserts.
 	insertBytes int64
 	// snapshot is a timestamp at which the input is valid.
@@ -43,7 +43,12 @@ type mergeInto struct {
 type MergeStats struct{ Inserted, Updated, Deleted, Skipped int64 }
 
 func newMerge(r *run, in operator, n *plan.PMerge) *mergeOp {
-	o := &mergeOp{n: n, changeOp: changeOp{r: r, in: in, w: r.writer(&n.TableWrite)}, stats: &MergeStats{}, changed: make(map[string]bool)}
+	o := &mergeOp{n: n, changeOp: changeOp{r: r, in: in, ret: newReturning(r, n.Returning, n.Types())}, stats: &MergeStats{}, changed: make(map[string]bool)}
+	if n.Instead {
+		o.w = &writer{r: r, w: &n.TableWrite, t: n.Table}
+	} else {
+		o.w = r.writer(&n.TableWrite)
+	}
 	r.writes.hide = r.writes.hide || r.mayReread()
 	if s := r.stat(n); s != nil {
 		s.Merge = o.stats
@@ -75,6 +80,9 @@ func (o *mergeOp) execute() error {
 	if err := store.addAll(o.in); err != nil {
 		return err
 	}
+	if o.n.Instead {
+		return o.mergeInstead(store)
+	}
 	o.snapshot = o.r.txn().ReadTimestamp()
 	t := &targetRows{r: o.r, store: store, codec: o.w.codec, old: o.n.Old, rowKey: o.n.RowKey, xmin: o.n.Xmin, target: make(types.Row, len(o.n.Old))}
 	t.tables = targetTables(o.parts, func(p mergeInto) (*writer, []int) { return p.w, p.n.Old })
@@ -96,7 +104,9 @@ func (o *mergeOp) execute() error {
 // mergeRow is an input row with the action to apply.
 type mergeRow struct {
 	action *plan.PMergeAction
-	at     int // number of the row in the input
+	// then is the action for the source row, if a concurrent change has separated it from the target row.
+	then *plan.PMergeAction
+	at   int // number of the row in the input
 	// key is the key of the locked target row. value is its content at the time of the lock, or nil if the row has been deleted.
 	key, value []byte
 	version    hlc.Timestamp
@@ -112,7 +122,7 @@ func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 	var locked [2][]*mergeRow // the rows that keep their keys, and those that may lose them
 	for i := range rows {
 		key, matched := t.row(from + i)
-		a, err := o.choose(matched, t.input)
+		a, err := o.choose(o.match(t.input), t.input)
 		if err != nil {
 			return err
 		}
@@ -148,8 +158,13 @@ func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 				return err
 			}
 		}
-		if err := o.do(m, t); err != nil {
+		if err := o.do(m.action, m.key, t); err != nil {
 			return err
+		}
+		if m.then != nil {
+			if err := o.do(m.then, nil, t); err != nil {
+				return err
+			}
 		}
 	}
 	return o.flush()
@@ -209,11 +224,22 @@ func changesKey(a *plan.PMergeAction) bool {
 	return a.KeyChanged || a.Event == catalog.TriggerDelete
 }
 
+// match returns the kind of an input row.
+func (o *mergeOp) match(in types.Row) plan.Match {
+	switch {
+	case in[o.n.RowKey].IsNull():
+		return plan.SourceOnly
+	case o.n.HasSource >= 0 && in[o.n.HasSource].IsNull():
+		return plan.TargetOnly
+	}
+	return plan.Matched
+}
+
 // choose returns the first matching action for an input row, or nil if there is none.
-func (o *mergeOp) choose(matched bool, in types.Row) (*plan.PMergeAction, error) {
+func (o *mergeOp) choose(match plan.Match, in types.Row) (*plan.PMergeAction, error) {
 	for i := range o.n.Actions {
 		a := &o.n.Actions[i]
-		if a.Matched != matched {
+		if a.Match != match {
 			continue
 		}
 		if a.Cond == nil {
@@ -241,34 +267,59 @@ func (o *mergeOp) lookAgain(t *targetRows, m *mergeRow, fresh types.Row) error {
 	}
 	value := m.value
 	m.value = nil // free the memory
-	joined := value != nil
-	if joined {
+	visible := value != nil
+	if visible {
 		newer, err := t.refresh(m.key, value, m.version, fresh)
 		if err != nil || !newer {
 			return err
 		}
-		if joined, err = allTrue(o.r.ec, o.n.On, t.input); err != nil {
+		if visible, err = allTrue(o.r.ec, o.n.Visible, t.input); err != nil {
 			return err
 		}
 	}
 	had := changesKey(m.action)
-	var err error
-	if m.action, err = o.choose(joined, t.input); err != nil || !joined || m.action == nil || had || !changesKey(m.action) {
+	if err := o.chooseAgain(m, visible, t.input); err != nil || m.action == nil || had || !changesKey(m.action) {
 		return err
 	}
 	return o.r.txn().GetMany(o.r.ctx, [][]byte{m.key}, lockFor(true), func(int, []byte, hlc.Timestamp) error { return nil })
 }
 
-// do applies an action to the current row.
-func (o *mergeOp) do(m *mergeRow, t *targetRows) error {
-	a := m.action
+// chooseAgain sets the actions for a target row that has changed. visible is false if the row is deleted, or hidden by a policy or a
+// view. As in PostgreSQL, the row does not find a new partner in the source.
+func (o *mergeOp) chooseAgain(m *mergeRow, visible bool, in types.Row) (err error) {
+	hasSource := m.action.Match == plan.Matched
+	joined := visible && hasSource
+	if joined {
+		if joined, err = allTrue(o.r.ec, o.n.On, in); err != nil {
+			return err
+		}
+	}
+	if joined {
+		m.action, err = o.choose(plan.Matched, in)
+		return err
+	}
+	m.action = nil
+	if visible {
+		m.action, err = o.choose(plan.TargetOnly, in)
+	}
+	if hasSource && err == nil {
+		m.then, err = o.choose(plan.SourceOnly, in)
+	}
+	if m.action == nil {
+		m.action, m.then = m.then, nil
+	}
+	return err
+}
+
+// do applies an action to the current row. key is the key of the target row.
+func (o *mergeOp) do(a *plan.PMergeAction, key []byte, t *targetRows) error {
 	if a == nil || a.Event == 0 {
 		o.stats.Skipped++
 		return nil
 	}
 	of := mergeInto{o.w, o.n}
-	if o.parts != nil && a.Event != catalog.TriggerInsert {
-		of = o.parts[tableOf(m.key)]
+	if a.Event != catalog.TriggerInsert {
+		of = o.part(tableOf(key))
 	}
 	next := make(types.Row, len(of.w.t.Columns))
 	if a.Event == catalog.TriggerUpdate {
@@ -278,49 +329,82 @@ func (o *mergeOp) do(m *mergeRow, t *targetRows) error {
 		return err
 	}
 	if a.Event == catalog.TriggerInsert {
-		return o.insert(cloneRow(next))
+		return o.insert(cloneRow(next), t.input)
 	}
 	if changesKey(a) { // write the collected rows first: they may reference the old key, or contain the new one
 		if err := o.flush(); err != nil {
 			return err
 		}
 	}
+	using := of.n.DeleteUsing
+	if a.Event == catalog.TriggerUpdate {
+		using = of.n.UpdateUsing
+	}
+	if err := of.w.checkPolicies(using, t.target, "target row", " (USING expression)"); err != nil {
+		return err
+	}
+	var now rowVersion
 	var done bool
 	var err error
 	if a.Event == catalog.TriggerUpdate {
-		if err := of.w.checkPolicies(of.n.UpdateUsing, t.target, "target row", " (USING expression)"); err != nil {
-			return err
-		}
-		if o.parts != nil {
-			done, err = of.w.replaceOrMove(func() (*writer, error) { return o.w, nil }, t.target, next, m.key, of.n.UpdateChecks, nil)
-		} else {
-			done, err = of.w.replace(t.target, next, m.key, of.n.UpdateChecks, nil)
-		}
-		o.count1(done, &o.stats.Updated)
+		now, err = o.update(of, t.target, next, key)
+		done = now.row != nil
 	} else {
-		if err := of.w.checkPolicies(of.n.DeleteUsing, t.target, "target row", " (USING expression)"); err != nil {
-			return err
+		done, err = of.w.discard(of.n.Old, t.target, key)
+	}
+	if !done || err != nil {
+		o.stats.Skipped++
+		return err
+	}
+	o.changed[string(key)] = true
+	return o.report(a.Event, t.input, oldVersion(of.w, &of.n.TableWrite, t.target, t.input), now)
+}
+
+// part returns the target or one of its partitions.
+func (o *mergeOp) part(id catalog.ID) mergeInto {
+	if o.parts == nil {
+		return mergeInto{o.w, o.n}
+	}
+	return o.parts[id]
+}
+
+// update replaces a row. The result has no row if a trigger prevents this.
+func (o *mergeOp) update(of mergeInto, old, row types.Row, key []byte) (rowVersion, error) {
+	if o.parts == nil {
+		if ok, err := of.w.replace(old, row, key, of.n.UpdateChecks, of.n.ViewChecks); !ok || err != nil {
+			return rowVersion{}, err
 		}
-		done, err = of.w.discard(of.n.Old, t.target, m.key)
-		o.count1(done, &o.stats.Deleted)
+		return rowVersion{w: of.w, n: &of.n.TableWrite, row: row}, nil
 	}
-	if done {
-		o.changed[string(m.key)] = true
+	to, row, err := of.w.replaceOrMove(func() (*writer, error) { return o.w, nil }, old, row, key, func(in *writer) (_, _ []plan.Check) {
+		n := o.parts[in.t.ID].n
+		return n.UpdateChecks, n.ViewChecks
+	})
+	if row == nil || err != nil {
+		return rowVersion{}, err
 	}
-	return err
+	return rowVersion{w: to, n: &o.parts[to.t.ID].n.TableWrite, row: row}, nil
 }
 
-// count1 counts a row for the command tag and for EXPLAIN.
-func (o *mergeOp) count1(done bool, kind *int64) {
-	if done {
-		o.affected++
-		*kind++
-		return
+// report counts a change for the command tag and for EXPLAIN, and evaluates RETURNING. Without a row, the change was skipped.
+func (o *mergeOp) report(event catalog.TriggerType, in types.Row, old, now rowVersion) error {
+	count, name := &o.stats.Inserted, "INSERT"
+	switch {
+	case old.row == nil && now.row == nil:
+		o.stats.Skipped++
+		return nil
+	case event == catalog.TriggerUpdate:
+		count, name = &o.stats.Updated, "UPDATE"
+	case event == catalog.TriggerDelete:
+		count, name = &o.stats.Deleted, "DELETE"
 	}
-	o.stats.Skipped++
+	*count++
+	o.affected++
+	return o.ret.addChange(in, old, now, types.NewString(name))
 }
 
-func (o *mergeOp) insert(row types.Row) error {
+// insert adds a row to those that flush writes. in is the input row.
+func (o *mergeOp) insert(row, in types.Row) error {
 	to := mergeInto{o.w, o.n}
 	if o.w.t.Partitioned() {
 		id, err := o.w.route(row)
@@ -345,12 +429,14 @@ func (o *mergeOp) insert(row types.Row) error {
 	if err := to.w.complete(row, to.n.RowChecks); err != nil {
 		return err
 	}
-	o.inserts, o.into = append(o.inserts, row), append(o.into, to.w)
+	o.inserts, o.into = append(o.inserts, row), append(o.into, to)
 	o.insertBytes += rowSize(row)
-	if o.insertBytes >= batchBytes {
-		return o.flush()
+	if o.insertBytes >= batchBytes || o.ret != nil && o.r.plan.CallsMayWrite { // the functions of RETURNING see the written row
+		if err := o.flush(); err != nil {
+			return err
+		}
 	}
-	return nil
+	return o.report(catalog.TriggerInsert, in, rowVersion{}, rowVersion{w: to.w, n: &to.n.TableWrite, row: row})
 }
 
 // flush checks and writes the collected new rows.
@@ -361,7 +447,7 @@ func (o *mergeOp) flush() error {
 	var ks []uniqueKey
 	var err error
 	for i, row := range rows {
-		if ks, err = into[i].uniqueKeys(ks, i, row, nil); err != nil {
+		if ks, err = into[i].w.uniqueKeys(ks, i, row, nil); err != nil {
 			return err
 		}
 	}
@@ -369,10 +455,12 @@ func (o *mergeOp) flush() error {
 		return err
 	}
 	for i, row := range rows {
-		if err := into[i].insert(row); err != nil {
+		if err := into[i].w.checkViews(into[i].n.ViewChecks, row); err != nil {
 			return err
 		}
-		o.count1(true, &o.stats.Inserted)
+		if err := into[i].w.insert(row); err != nil {
+			return err
+		}
 	}
 	return nil
 }

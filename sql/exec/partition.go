@@ -188,59 +188,73 @@ func (w *writer) usePartition() error {
 }
 
 // replaceOrMove is like replace, but moves the row if it now belongs to another partition. router then returns the writer of the
-// table that chooses this partition.
+// table that chooses this partition. checks returns the conditions for the new row in a partition, and may be nil. The results are the
+// partition and its new row, which is nil if a trigger has prevented the change.
 func (w *writer) replaceOrMove(
-	router func() (*writer, error), old, row types.Row, oldKey []byte, policies, views []plan.Check,
-) (ok bool, err error) {
+	router func() (*writer, error), old, row types.Row, oldKey []byte, checks func(in *writer) (policies, views []plan.Check),
+) (*writer, types.Row, error) {
+	if checks == nil {
+		checks = func(*writer) (_, _ []plan.Check) { return nil, nil }
+	}
 	stays, err := w.belongs(row)
 	if err != nil {
-		return false, err
+		return nil, nil, err
 	}
 	if stays {
-		return w.replace(old, row, oldKey, policies, views)
+		policies, views := checks(w)
+		if ok, err := w.replace(old, row, oldKey, policies, views); !ok || err != nil {
+			return nil, nil, err
+		}
+		return w, row, nil
 	}
 	top, err := router()
 	if err != nil {
-		return false, err
+		return nil, nil, err
 	}
 	if top.t.ID == w.t.ID {
-		return false, w.withinBounds(row)
+		return nil, nil, w.withinBounds(row)
 	}
 	if ok, err := w.beforeRow(catalog.TriggerUpdate, old, row); !ok {
-		return false, err
+		return nil, nil, err
 	}
 	to, now, err := w.leave(top, old, row, func(id catalog.ID) *writer { return w.r.writer(top.w.Related[id]) })
 	if now == nil || err != nil {
-		return false, err
+		return nil, nil, err
 	}
+	policies, views := checks(to)
+	return to, now, w.moveTo(to, old, now, oldKey, policies, views)
+}
+
+// moveTo checks the row that leave has returned, and moves it to its partition.
+func (w *writer) moveTo(to *writer, old, now types.Row, oldKey []byte, policies, views []plan.Check) error {
 	if err := to.complete(now, policies); err != nil {
-		return false, err
+		return err
 	}
 	if err := to.checkNewKeys(now, nil); err != nil {
-		return false, err
+		return err
 	}
 	if err := to.checkViews(views, now); err != nil {
-		return false, err
+		return err
 	}
 	if err := w.unchanged(nil, old, oldKey); err != nil {
-		return false, err
+		return err
 	}
 	if err := to.stillAbsent(now, nil); err != nil {
-		return false, err
+		return err
 	}
 	if err := w.deleteRow(old, oldKey); err != nil {
-		return false, err
+		return err
 	}
 	if err := w.markMoved(oldKey, to); err != nil {
-		return false, err
+		return err
 	}
 	if err := to.putRow(now); err != nil {
-		return false, err
+		return err
 	}
 	if err := w.recordMove(to, old, now); err != nil {
-		return false, err
+		return err
 	}
-	return true, w.moved(to, old, now)
+	return w.moved(to, old, now)
 }
 
 // leave prepares the move of a changed row to another partition of top. It returns the writer of that partition, and the row in

@@ -184,6 +184,9 @@ func (pt *Point) setTable(w *plan.TableWrite) bool {
 	if slices.ContainsFunc(w.Returning, readsTables) {
 		return false // subqueries in RETURNING must not see the write
 	}
+	if w.Versions.Used() {
+		return false
+	}
 	if pt.insert == nil && w.Faults != (catalog.IdentityFaults{}) {
 		return false // the operators report the error
 	}

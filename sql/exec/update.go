@@ -263,7 +263,8 @@ func (o *updateOp) execute() error {
 		o.affected++
 		if o.ret != nil {
 			var err error
-			if full, err = to.w.appendSystem(append(append(full[:0], now...), in...), to.n.System, now, 0); err != nil {
+			was := oldVersion(of.w, &of.n.TableWrite, old, in)
+			if full, err = appendReturned(full[:0], in, was, rowVersion{w: to.w, n: &to.n.TableWrite, row: now}); err != nil {
 				return err
 			}
 		}
@@ -473,7 +474,6 @@ func (o *deleteOp) execute() error {
 	t := &targetRows{r: o.r, in: o.in, store: newPagedStore(o.r, o.n.Input.Phys().Types()), codec: o.w.codec,
 		old: o.n.Old, rowKey: o.n.RowKey, joined: o.n.Joined, inPlace: o.n.InPlace && !o.r.writes.hide}
 	t.tables = targetTables(o.parts, func(p deleteFrom) (*writer, []int) { return p.w, p.n.Old })
-	var full types.Row
 	return t.each(func(in, old types.Row, key []byte) error {
 		from := deleteFrom{o.w, o.n}
 		if o.parts != nil {
@@ -483,10 +483,6 @@ func (o *deleteOp) execute() error {
 			return err
 		}
 		o.affected++
-		if o.ret == nil {
-			return nil
-		}
-		full = append(append(full[:0], old...), in...)
-		return o.ret.add(from.n.Returning, full)
+		return o.ret.addChange(in, oldVersion(from.w, &from.n.TableWrite, old, in), rowVersion{})
 	})
 }

@@ -272,7 +272,7 @@ func (r *run) writer(w *plan.TableWrite) *writer {
 		x.dependencies()
 		r.writes.writers[w.Table.ID] = x
 	}
-	x.stamps = x.stamps || slices.Contains(w.System, plan.XminOrd)
+	x.stamps = x.stamps || slices.Contains(w.System, plan.XminOrd) || slices.Contains(w.Versions.New, plan.XminOrd)
 	return x
 }
 

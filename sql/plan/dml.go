@@ -28,6 +28,10 @@ type TargetWrite struct {
 	Faults catalog.IdentityFaults
 	// Returning may also refer to columns of the source. It is nil if there is no RETURNING.
 	Returning []Item
+	// OldRow and NewRow are nil unless Returning may refer to them.
+	OldRow, NewRow *RowVersion
+	// Action is the column for MERGE_ACTION(). It is nil unless Returning uses it.
+	Action *ColID
 	// Defaults are the default expressions of columns, for SET DEFAULT actions.
 	Defaults []Computed
 	// Referencing means that only the actions of foreign keys write the table. They run as its owner, but planning runs as the role of
@@ -128,11 +132,20 @@ func (w *TargetWrite) Columns(dst []ColID) []ColID {
 }
 
 // OwnColumns returns the columns that a node that writes defines for use in its expressions.
-func (w *TargetWrite) OwnColumns() []ColID { return w.New }
+func (w *TargetWrite) OwnColumns() []ColID {
+	cols := append([]ColID(nil), w.New...)
+	for _, v := range []*RowVersion{w.OldRow, w.NewRow} {
+		v.Each(func(_ int, id ColID) { cols = append(cols, id) })
+	}
+	if w.Action != nil {
+		cols = append(cols, *w.Action)
+	}
+	return cols
+}
 
 // OwnColumns is like TargetWrite.OwnColumns, and includes the existing row of ON CONFLICT.
 func (n *Insert) OwnColumns() []ColID {
-	cols := append([]ColID(nil), n.New...)
+	cols := n.TargetWrite.OwnColumns()
 	if n.Conflict != nil {
 		cols = append(cols, n.Conflict.Existing...)
 	}

@@ -8,24 +8,38 @@ import (
 )
 
 // Merge applies to each row the first action whose condition is true. A row consists of a target row and the matching source row,
-// or of a source row without a match.
+// or of one of them without a match.
 type Merge struct {
 	TargetWrite
-	// Source joins the rows of USING with those of the target. It includes source rows without a match if an action inserts.
+	// Source joins the rows of USING with those of the target. It includes rows without a match if an action needs them.
 	Source Node
 	// On is the join condition. It is tested again for rows that have changed since they were read.
-	On      []expr.Expr
+	On []expr.Expr
+	// Visible are the conditions of policies and views on the target's rows. They are also tested again.
+	Visible []expr.Expr
 	Actions []MergeAction
+	// HasTarget and HasSource are columns that are NULL if a row lacks this side. HasSource is NoCol if no row does.
+	HasTarget, HasSource ColID
+	// Instead says that the target is a view, whose INSTEAD OF triggers perform the actions.
+	Instead bool
 	// UpdateUsing and DeleteUsing are policy conditions for existing rows. UpdateChecks are those for updated rows, and
 	// TargetWrite.RowChecks those for inserted rows. All refer to TargetWrite.New.
 	UpdateUsing, DeleteUsing, UpdateChecks []Check
 }
 
+// Match is a kind of row in the join of MERGE.
+type Match uint8
+
+// The kinds of rows.
+const (
+	Matched    Match = iota
+	SourceOnly       // NOT MATCHED BY TARGET
+	TargetOnly       // NOT MATCHED BY SOURCE
+)
+
 // MergeAction is a WHEN clause of MERGE.
 type MergeAction struct {
-	// Matched says that the action is for target rows with a match in the source. Otherwise it is for source rows without a
-	// match.
-	Matched bool
+	Match Match
 	// Cond and Set refer to the columns of Merge.Source. Cond may be nil. For an INSERT, columns that are not in Set are NULL.
 	Cond expr.Expr
 	Set  []Computed
@@ -39,7 +53,7 @@ func (n *Merge) Inputs() []Node { return []Node{n.Source} }
 func (n *Merge) mapExprs(fn func(expr.Expr) expr.Expr) *Merge {
 	c := *n
 	c.TargetWrite = n.TargetWrite.mapExprs(fn)
-	c.On = MapAll(n.On, fn)
+	c.On, c.Visible = MapAll(n.On, fn), MapAll(n.Visible, fn)
 	c.UpdateUsing, c.DeleteUsing, c.UpdateChecks = mapChecks(n.UpdateUsing, fn), mapChecks(n.DeleteUsing, fn), mapChecks(n.UpdateChecks, fn)
 	c.Actions = slices.Clone(n.Actions)
 	for i := range c.Actions {
@@ -58,8 +72,12 @@ type PMerge struct {
 	// row's xmin if a condition may depend on it, or -1.
 	Old          []int
 	RowKey, Xmin int
-	// On are the parts of the join condition that can be tested again.
-	On      []expr.Expr
+	// HasSource is the input position of Merge.HasSource, or -1.
+	HasSource int
+	// On are the parts of the join condition that can be tested again. Visible is as in Merge.
+	On, Visible []expr.Expr
+	// Instead is as in Merge. RowKey is then the position of Merge.HasTarget.
+	Instead bool
 	Actions []PMergeAction
 	// Parts are as in PInsert.
 	Parts                                  []*PMerge
@@ -69,11 +87,11 @@ type PMerge struct {
 // PMergeAction is a WHEN clause of a PMerge.
 type PMergeAction struct {
 	// At is the index of the action in the statement.
-	At      int
-	Matched bool
-	Event   catalog.TriggerType
-	Cond    expr.Expr
-	Set     []Computed
+	At    int
+	Match Match
+	Event catalog.TriggerType
+	Cond  expr.Expr
+	Set   []Computed
 	// KeyChanged is as in PUpdate.
 	KeyChanged bool
 }

@@ -217,6 +217,7 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 	case *PMerge:
 		write(&n.TableWrite)
 		each(n.On...)
+		each(n.Visible...)
 		for _, a := range n.Actions {
 			each(a.Cond)
 			set(a.Set)

@@ -93,10 +93,11 @@ type TableWrite struct {
 	Levels, Above []PartitionLevel
 	// Whole is the table that the statement names, if Table is one of its Parts. Otherwise it is nil.
 	Whole *catalog.Table
-	// Returning has expressions over the new row (for DELETE the old row), followed by the input row and the hidden columns of
-	// the new row in System. It is nil if there is no RETURNING.
+	// Returning has expressions over the new row (for DELETE the old row), followed by the input row, the hidden columns of
+	// the new row in System, the columns in Versions, and for MERGE the name of the action. It is nil if there is no RETURNING.
 	Returning []expr.Expr
 	System    []int
+	Versions  PRowVersions
 }
 
 // Target returns the table that is written.

@@ -51,6 +51,9 @@ func (n *PDelete) Uses(reads map[catalog.ID]int) map[catalog.ID]catalog.UseMode 
 
 // Uses is like PUpdate.Uses.
 func (n *PMerge) Uses(reads map[catalog.ID]int, routed bool) map[catalog.ID]catalog.UseMode {
+	if n.Instead {
+		return nil
+	}
 	uses, routes := n.targetUses(), n.Does(catalog.TriggerInsert)
 	for _, part := range n.Parts {
 		if !n.prunes(part.Table, reads) {

@@ -87,7 +87,7 @@ func Split(sql, sep string) []string {
 	return parts
 }
 
-// keywords has the keywords of PostgreSQL 15, except those of the category "unreserved".
+// keywords has the keywords of PostgreSQL, except those of the category "unreserved".
 var keywords = func() map[string]bool {
 	set := map[string]bool{}
 	for word := range strings.FieldsSeq(keywordList) {
@@ -101,8 +101,8 @@ binary bit boolean both case cast char character check coalesce collate collatio
 create cross current_catalog current_date current_role current_schema current_time current_timestamp current_user
 dec decimal default deferrable desc distinct do else end except exists extract false fetch float for foreign freeze
 from full grant greatest group grouping having ilike in initially inner inout int integer intersect interval into
-is isnull join lateral leading least left like limit localtime localtimestamp national natural nchar none normalize
-not notnull null nullif numeric offset on only or order out outer overlaps overlay placing position precision
+is isnull join lateral leading least left like limit localtime localtimestamp merge_action national natural nchar none
+normalize not notnull null nullif numeric offset on only or order out outer overlaps overlay placing position precision
 primary real references returning right row select session_user setof similar smallint some substring symmetric
 table tablesample then time timestamp to trailing treat trim true union unique user using values varchar variadic
 verbose when where window with xmlattributes xmlconcat xmlelement xmlexists xmlforest xmlnamespaces xmlparse xmlpi

@@ -19,17 +19,12 @@ import (
 
 // returnsRows reports whether a statement returns rows. Outside of a loop or a RETURN QUERY, such a statement needs an INTO.
 func returnsRows(st ast.Statement) bool {
-	switch st := st.(type) {
+	switch st.(type) {
 	case *ast.Select, *ast.Explain, *ast.Show:
 		return true
-	case *ast.Insert:
-		return st.Returning != nil
-	case *ast.Update:
-		return st.Returning != nil
-	case *ast.Delete:
-		return st.Returning != nil
 	}
-	return false
+	list, _ := ast.ReturningOf(st)
+	return *list != nil
 }
 
 // replansMax limits how often a statement is planned again because its tables have changed.

@@ -125,7 +125,13 @@ func (u *Runner) copyFrom(st *ast.Copy, exempt catalog.ID) (session.Tag, error) 
 	if err != nil {
 		return session.Tag{}, err
 	}
-	in := &copyInserter{u: u, rel: rel, table: t, exempt: exempt, columns: columns, binary: opts.Kind == copyfmt.Binary, condition: st.Where}
+	in := &copyInserter{u: u, rel: rel, table: t, exempt: exempt, columns: columns, binary: opts.Kind == copyfmt.Binary, condition: st.Where,
+		onError: opts.onError}
+	for i := range columns {
+		if opts.HasDefault && hasDefault(&columns[i]) {
+			in.marked = append(in.marked, i)
+		}
+	}
 	if err := in.prepare(); errors.Is(err, errTableChanged) {
 		return u.copyFrom(st, exempt)
 	} else if err != nil {
@@ -147,7 +153,7 @@ func (u *Runner) copyFrom(st *ast.Copy, exempt catalog.ID) (session.Tag, error) 
 	if in.header {
 		opts.Header = false // the header is read like a row and then compared
 	}
-	reader := copyfmt.NewReader(opts, len(columns))
+	reader := copyfmt.NewReader(opts.Options, len(columns))
 	for finished := false; !finished; {
 		piece, err := source.Next()
 		switch {
@@ -170,10 +176,16 @@ func (u *Runner) copyFrom(st *ast.Copy, exempt catalog.ID) (session.Tag, error) 
 	if err := in.flush(); err != nil {
 		return session.Tag{}, err
 	}
+	in.reportSkipped()
 	if err := in.finish(); err != nil {
 		return session.Tag{}, err
 	}
 	return session.Tag{Name: "COPY", Count: in.total, HasCount: true}, nil
+}
+
+// hasDefault reports whether a column or its domain has a default.
+func hasDefault(c *catalog.Column) bool {
+	return c.Default != nil || c.Type.IsDomain() && c.Type.Domain.Default != ""
 }
 
 // drainCopy reads the remaining data from the client, as the protocol requires.
@@ -197,6 +209,12 @@ type copyInserter struct {
 	header bool
 	// condition is the WHERE condition, or nil.
 	condition ast.Expr
+	// marked are the positions of the columns in which the option DEFAULT may occur. The parameters of a row are its values, followed by
+	// a boolean for each of these columns.
+	marked  []int
+	onError errorPolicy
+	// skipped is the number of rows with invalid values.
+	skipped int64
 	// batchPlan inserts copyRowsMax rows, and rowPlan inserts a single row.
 	batchPlan, rowPlan *query.Plan
 	params             []types.Datum
@@ -222,10 +240,13 @@ func (c *copyInserter) prepare() error {
 // enter compiles the plans and registers their tables. Their statement is INSERT INTO t (columns) VALUES ($1, $2, ...), ...
 func (c *copyInserter) enter() error {
 	var err error
-	declared := make([]*types.T, 0, len(c.columns)*copyRowsMax)
+	declared := make([]*types.T, 0, c.width()*copyRowsMax)
 	for range copyRowsMax {
 		for _, col := range c.columns {
 			declared = append(declared, col.Type)
+		}
+		for range c.marked {
+			declared = append(declared, types.Bool)
 		}
 	}
 	// Without a condition, an execution routes all its rows before it writes one. So run can repeat it, with a later snapshot.
@@ -236,7 +257,7 @@ func (c *copyInserter) enter() error {
 			if again && c.load == nil { // the columns of the input were resolved before the schema change
 				return nil, errTableChanged
 			}
-			return c.compile(rows, declared[:rows*len(c.columns)])
+			return c.compile(rows, declared[:rows*c.width()])
 		})
 	}
 	if c.rowPlan, err = enter(1); err == nil {
@@ -244,6 +265,9 @@ func (c *copyInserter) enter() error {
 	}
 	return err
 }
+
+// width returns the number of parameters for each row.
+func (c *copyInserter) width() int { return len(c.columns) + len(c.marked) }
 
 // compile returns the plan for n rows. COPY ignores rules.
 func (c *copyInserter) compile(n int, declared []*types.T) (*query.Plan, error) {
@@ -268,6 +292,10 @@ func (c *copyInserter) insert(n int) ast.Statement {
 			k++
 			row = append(row, &ast.Param{Pos: ast.NoPos, Number: k})
 		}
+		for _, i := range c.marked {
+			k++
+			row[i] = &ast.Default{Pos: ast.NoPos, If: &ast.Param{Pos: ast.NoPos, Number: k}, Else: row[i]}
+		}
 		values.Rows = append(values.Rows, row)
 	}
 	st.Source = &ast.Select{Pos: ast.NoPos, Body: values}
@@ -279,6 +307,10 @@ func (c *copyInserter) addRows(reader copyfmt.Reader) error {
 	for {
 		row, ok, err := reader.Next()
 		switch {
+		case errors.Is(err, copyfmt.ErrMissingColumn) && !c.header: // an invalid value in the line comes first
+			if err := c.add(row, reader.Defaults(), reader.Line()); err != nil {
+				return err
+			}
 		case err != nil:
 			return c.where(err, reader.Line()+1)
 		case !ok:
@@ -289,16 +321,27 @@ func (c *copyInserter) addRows(reader copyfmt.Reader) error {
 				return c.where(err, 1)
 			}
 		default:
-			if err := c.add(row, reader.Line()); err != nil {
+			if err := c.add(row, reader.Defaults(), reader.Line()); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// add converts a row and adds it to the buffer.
-func (c *copyInserter) add(row [][]byte, line int) error {
+// add converts a row and adds it to the buffer. defaults are the positions of the fields that stand for the default.
+func (c *copyInserter) add(row [][]byte, defaults []int, line int) error {
+	for _, i := range defaults {
+		if !hasDefault(&c.columns[i]) {
+			return c.where(sqlstate.New(sqlstate.BadCopyFileFormat, "unexpected default marker in COPY data").
+				WithDetail("Column \"%s\" has no default value.", c.columns[i].Name), line)
+		}
+	}
+	start := len(c.params)
 	for i, field := range row {
+		if slices.Contains(defaults, i) {
+			c.params = append(c.params, types.Null)
+			continue
+		}
 		t := c.columns[i].Type
 		if !c.binary {
 			if err := sqlstate.CheckUTF8(field); err != nil {
@@ -315,17 +358,19 @@ func (c *copyInserter) add(row [][]byte, line int) error {
 			d, err = types.ParseText(t, string(field), &c.u.State.Vars.Conversion)
 		}
 		if err != nil {
-			e := *sqlstate.From(err)
-			e.Where = c.place(line) + ", column " + c.columns[i].Name + ": null input"
-			if field != nil {
-				e.Where = c.place(line) + ", column " + c.columns[i].Name + ": \"" + string(field) + "\""
-			}
-			return &e
+			c.params = c.params[:start]
+			return c.reject(err, i, field, line)
 		}
 		if c.binary && !d.IsNull() {
 			d = d.Clone()
 		}
 		c.params = append(c.params, d)
+	}
+	if len(row) < len(c.columns) {
+		return c.where(sqlstate.New(sqlstate.BadCopyFileFormat, "missing data for column \"%s\"", c.columns[len(row)].Name), line)
+	}
+	for _, i := range c.marked {
+		c.params = append(c.params, types.NewBool(slices.Contains(defaults, i)))
 	}
 	c.rows++
 	if c.rows < copyRowsMax {
@@ -369,7 +414,7 @@ func (c *copyInserter) flush() error {
 	if c.rows == copyRowsMax {
 		return c.run(c.params)
 	}
-	width := len(c.columns)
+	width := c.width()
 	for i := range c.rows {
 		if err := c.run(c.params[i*width : (i+1)*width]); err != nil {
 			return err
@@ -388,10 +433,10 @@ func (c *copyInserter) run(params []types.Datum) error {
 		}
 	}
 	if err != nil {
-		return c.where(err, int(c.total)+1)
+		return c.where(err, int(c.total+c.skipped)+1)
 	}
 	if c.rel.DescKind() == catalog.KindView { // PostgreSQL counts all rows, whatever the trigger returns
-		n = int64(len(params) / len(c.columns))
+		n = int64(len(params) / c.width())
 	}
 	c.total += n
 	return nil
@@ -464,7 +509,7 @@ func (u *Runner) copyTo(st *ast.Copy) (session.Tag, error) {
 	if err := u.State.Client.CopyOut(opts.Kind == copyfmt.Binary, len(c.Columns)); err != nil {
 		return session.Tag{}, err
 	}
-	out := &copySink{u: u, o: opts, columns: c.Columns}
+	out := &copySink{u: u, o: opts.Options, columns: c.Columns}
 	if err := out.begin(columns); err != nil {
 		return session.Tag{}, err
 	}
@@ -489,7 +534,11 @@ func (u *Runner) copyQuery(st *ast.Copy) (ast.Statement, []string, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if kind := rel.RelKind(); kind != 'r' && rel.Head().ID >= catalog.FirstUserID {
+	if t, ok := rel.(*catalog.Table); ok && t.Materialized() && !t.Populated {
+		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot copy from unpopulated materialized view \"%s\"", t.Name).
+			WithHint("Use the REFRESH MATERIALIZED VIEW command.")
+	}
+	if kind := rel.RelKind(); kind != 'r' && kind != 'm' && rel.Head().ID >= catalog.FirstUserID {
 		what := catalog.KindName(rel)
 		if kind == 'p' {
 			what = "partitioned table"

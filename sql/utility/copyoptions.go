@@ -1,6 +1,7 @@
 package utility
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -11,14 +12,20 @@ import (
 	"github.com/spanlite/spanlite/sql/utility/copyfmt"
 )
 
+// copySettings are the options of a COPY statement.
+type copySettings struct {
+	copyfmt.Options
+	onError errorPolicy
+}
+
 // copyOptions returns the options of a COPY statement. columns are the names of the copied columns. rel is the relation to which they
 // belong, or nil.
-func copyOptions(st *ast.Copy, coll *catalog.Collection, rel catalog.Relation, columns []string) (copyfmt.Options, error) {
+func copyOptions(st *ast.Copy, coll *catalog.Collection, rel catalog.Relation, columns []string) (copySettings, error) {
 	kind := copyfmt.Text
 	seen := map[string]bool{}
 	for _, o := range st.Options {
 		if seen[o.Name] {
-			return copyfmt.Options{}, sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(o.Pos.Offset())
+			return copySettings{}, sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(o.Pos.Offset())
 		}
 		seen[o.Name] = true
 		if o.Name != "format" {
@@ -31,23 +38,14 @@ func copyOptions(st *ast.Copy, coll *catalog.Collection, rel catalog.Relation, c
 		case "binary":
 			kind = copyfmt.Binary
 		default:
-			return copyfmt.Options{}, sqlstate.New(sqlstate.InvalidParameterValue, "COPY format \"%s\" not recognized", value).At(o.Pos.Offset())
+			return copySettings{}, sqlstate.New(sqlstate.InvalidParameterValue, "COPY format \"%s\" not recognized", value).At(o.Pos.Offset())
 		}
 	}
-	out := copyfmt.Defaults(kind)
+	out := copySettings{Options: copyfmt.Defaults(kind)}
 	escapeSet := false
 	for _, o := range st.Options {
-		if kind == copyfmt.Binary {
-			switch o.Name {
-			case "delimiter", "null", "header":
-				return out, sqlstate.New(sqlstate.SyntaxError, "cannot specify %s in BINARY mode", strings.ToUpper(o.Name))
-			}
-		}
-		if kind != copyfmt.CSV {
-			switch o.Name {
-			case "quote", "escape", "force_quote", "force_not_null", "force_null":
-				return out, sqlstate.New(sqlstate.FeatureNotSupported, "COPY %s available only in CSV mode", strings.ReplaceAll(o.Name, "_", " "))
-			}
+		if err := checkOption(o, kind, st.From); err != nil {
+			return out, err
 		}
 		var err error
 		switch o.Name {
@@ -56,13 +54,19 @@ func copyOptions(st *ast.Copy, coll *catalog.Collection, rel catalog.Relation, c
 			// FREEZE has no effect, because committed rows are always visible to all. Only its conditions are checked.
 			var freeze bool
 			freeze, err = session.OptionBool(o)
-			if freeze && rel != nil && st.From {
+			if freeze && !st.From {
+				err = errDirection(sqlstate.InvalidParameterValue, o, false)
+			} else if freeze && rel != nil {
 				err = mayFreeze(coll, rel)
 			}
 		case "delimiter":
 			out.Delimiter, err = optionByte(o, "COPY delimiter must be a single one-byte character")
 		case "null":
 			out.Null = session.OptionText(o)
+		case "default":
+			out.Default, out.HasDefault = session.OptionText(o), true
+		case "on_error", "reject_limit", "log_verbosity":
+			err = out.onError.set(o, st.From)
 		case "header":
 			if strings.EqualFold(session.OptionText(o), "match") {
 				if !st.From {
@@ -103,7 +107,44 @@ func copyOptions(st *ast.Copy, coll *catalog.Collection, rel catalog.Relation, c
 			return out, err
 		}
 	}
-	return out, out.Validate()
+	return out, cmp.Or(out.Validate(), out.onError.validate(kind))
+}
+
+// checkOption returns an error if an option does not apply to the format or to the direction.
+func checkOption(o ast.Option, kind copyfmt.Kind, from bool) error {
+	name := strings.ToUpper(o.Name)
+	switch o.Name {
+	case "delimiter", "null", "default":
+		if kind == copyfmt.Binary {
+			return sqlstate.New(sqlstate.SyntaxError, "cannot specify %s in BINARY mode", name)
+		}
+	case "header":
+		if on, err := session.OptionBool(o); kind == copyfmt.Binary && (on || err != nil) {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot specify %s in BINARY mode", name)
+		}
+	case "quote", "escape", "force_quote", "force_not_null", "force_null":
+		if kind != copyfmt.CSV {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "COPY %s requires CSV mode", name)
+		}
+	}
+	switch {
+	case o.Name == "force_quote" && from, o.Name == "default" && !from:
+		return errDirection(sqlstate.FeatureNotSupported, o, from)
+	case (o.Name == "force_not_null" || o.Name == "force_null") && !from:
+		return errDirection(sqlstate.InvalidParameterValue, o, from)
+	case o.Value == nil && (o.Name == "default" || o.Name == "on_error" || o.Name == "log_verbosity"):
+		return sqlstate.New(sqlstate.SyntaxError, "%s requires a parameter", o.Name)
+	}
+	return nil
+}
+
+// errDirection returns the error for an option that only the other direction has.
+func errDirection(code sqlstate.Code, o ast.Option, from bool) *sqlstate.Error {
+	command := "COPY TO"
+	if from {
+		command = "COPY FROM"
+	}
+	return sqlstate.New(code, "COPY %s cannot be used with %s", strings.ToUpper(o.Name), command)
 }
 
 func optionByte(o ast.Option, message string) (byte, error) {
@@ -115,6 +156,9 @@ func optionByte(o ast.Option, message string) (byte, error) {
 }
 
 func optionColumns(o ast.Option, rel catalog.Relation, columns []string) ([]bool, error) {
+	if ast.Is[*ast.Star](o.Value) {
+		return slices.Repeat([]bool{true}, len(columns)), nil
+	}
 	marks := make([]bool, len(columns))
 	items := []ast.Expr{o.Value}
 	if row, ok := o.Value.(*ast.Row); ok {

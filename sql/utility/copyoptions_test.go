@@ -8,11 +8,10 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
-	"github.com/spanlite/spanlite/sql/utility/copyfmt"
 )
 
 func TestCopyOptions(t *testing.T) {
-	options := func(text string) (copyfmt.Options, error) {
+	options := func(text string) (copySettings, error) {
 		st, err := parser.ParseOne("copy t " + text)
 		require.NoError(t, err)
 		return copyOptions(st.AST.(*ast.Copy), nil, nil, []string{"a", "b"})

@@ -1239,11 +1239,6 @@ select avg(a) over (partition by sum(b)) from w group by a limit 0
 ----
 
 sql
-select * from (select a from w)
-----
-ERROR 42601: subquery in FROM must have an alias
-
-sql
 values (1, 2), (3)
 ----
 ERROR 42601: VALUES lists must all be the same length

@@ -7,7 +7,7 @@
 --     -- ## feature: 0A000     the last statement below it is refused with the SQLSTATE
 --     -- comment
 --
--- All statements but those of the last group are valid in PostgreSQL 15, which another test asks.
+-- All statements but those of the last two groups are valid in PostgreSQL 15, which another test asks.
 
 -- # Tables of the examples
 create table t (id int primary key, a int, b text, c numeric(8,2), d date, j jsonb, arr int[]);
@@ -525,6 +525,29 @@ create publication pub for table t;
 -- ## logical replication slots
 select pg_create_logical_replication_slot('feature', 'pgoutput', true);
 select pg_drop_replication_slot('feature');
+
+-- # New in PostgreSQL 16 to 18
+-- ## subqueries in FROM without an alias
+select * from (select a from t), (values (1));
+-- ## RETURNING old and new, also with other names
+update t set a = a + 1 returning old.a, new.a;
+insert into t (id) values (1) on conflict (id) do update set a = 0 returning with (old as o, new as n) o.*, n.*;
+-- ## xmin of the old row in ON CONFLICT DO UPDATE: 0A000
+insert into t (id) values (1) on conflict (id) do update set a = 0 returning old.xmin;
+-- ## MERGE with RETURNING and merge_action(), also in WITH and COPY
+with m as (merge into t using u on t.id = u.id when matched then update set a = n returning merge_action(), t.*) select * from m;
+copy (merge into t using u on t.id = u.id when matched then update set a = n returning t.id) to stdout;
+-- ## MERGE with WHEN NOT MATCHED BY SOURCE and BY TARGET
+merge into u using t on t.id = u.id + 1 when not matched by source then delete when not matched by target then do nothing;
+-- ## MERGE into views
+create view small as select id, a from t where a < 10 with check option;
+merge into small using u on small.id = u.id when matched then update set a = 1;
+-- ## COPY with DEFAULT, ON_ERROR, REJECT_LIMIT, LOG_VERBOSITY, FORCE_NULL * and FORCE_NOT_NULL *
+-- The other options need data from the client.
+copy t to stdout (log_verbosity verbose);
+-- ## COPY of a materialized view
+create materialized view m as select * from t;
+copy m to stdout;
 
 -- # Beyond PostgreSQL
 -- ## queries of the past

@@ -202,7 +202,7 @@ func Statement(ctx context.Context, pc *Context, stmt ast.Statement) (*plan.Logi
 		err = b.bindTopDML(out, s, s.Returning != nil)
 	case *ast.Merge:
 		out.Kind, out.ReadOnly = plan.KindMerge, false
-		err = b.bindTopDML(out, s, false)
+		err = b.bindTopDML(out, s, s.Returning != nil)
 	default:
 		return nil, sqlstate.Unsupported("planning of %s", stmt.Tag())
 	}

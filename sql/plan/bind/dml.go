@@ -433,60 +433,6 @@ func (b *binder) relate(id catalog.ID, related map[catalog.ID]*plan.TargetWrite,
 	return b.fillWrite(w, related)
 }
 
-// returning binds RETURNING over the columns of items.
-func (b *binder) returning(w *plan.TargetWrite, list []*ast.Target, items []*nsItem) ([]outCol, error) {
-	if list == nil {
-		return nil, nil
-	}
-	lv := b.level
-	defer lv.see(items...)()
-	var cols []outCol
-	err := b.in(inReturning, func() error {
-		if b.scope != nil && b.scope.returning != nil && lv.parent == nil {
-			r := b.scope.returning
-			cols, err := b.ruleReturns(r, list)
-			if err != nil {
-				return err
-			}
-			defer b.enterScope(r.scope)()
-			w, err := b.targetAt(&r.change, r.rel)
-			if err != nil {
-				return err
-			}
-			for ord, c := range w.table.Live { // the client needs the privilege to read the columns that it gets
-				b.showsAs(cols[ord], w.access, c.Num)
-			}
-			it, err := w.item(b, r.change.table, cols, nil)
-			if err != nil {
-				return err
-			}
-			lv.items, list = []*nsItem{it}, r.list
-		}
-		ts, err := b.targets(list)
-		if err != nil {
-			return err
-		}
-		w.Returning = []plan.Item{}
-		for _, t := range ts {
-			x := expr.ToKnown(b.s, t.x)
-			id := plan.NoCol
-			if ref, ok := x.(*expr.ColumnRef); ok {
-				src := b.md.Columns[ref.Ordinal]
-				id = b.newColumn(plan.Column{Name: t.name, T: src.T, Rel: src.Rel, Ord: src.Ord, View: src.View, ViewNum: src.ViewNum})
-			} else {
-				id = b.newColumn(plan.Column{Name: t.name, T: x.Type()})
-			}
-			if v, ok := b.shown[x]; ok {
-				b.md.Columns[id].View, b.md.Columns[id].ViewNum = v.view, v.num
-			}
-			w.Returning = append(w.Returning, plan.Item{ID: id, Expr: x})
-			cols = append(cols, outCol{name: t.name, id: id})
-		}
-		return nil
-	})
-	return cols, err
-}
-
 // assignments binds SET. old are the columns of the old row.
 func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assignment) ([]plan.Computed, error) {
 	defer func(outer clause) { b.level.clause = outer }(b.level.clause)
@@ -642,7 +588,7 @@ func (b *binder) update(s *ast.Update) (*boundQuery, error) {
 		return nil, err
 	}
 	items := append([]*nsItem{now}, b.level.items[1:]...)
-	cols, err := b.returning(&up.TargetWrite, s.Returning, items)
+	cols, err := b.returning(&up.TargetWrite, w, s, items)
 	if err != nil {
 		return nil, err
 	}
@@ -703,7 +649,7 @@ func (b *binder) delete(s *ast.Delete) (*boundQuery, error) {
 		return nil, err
 	}
 	b.guardWrites(&del.TargetWrite, &del.Source, nil)
-	cols, err := b.returning(&del.TargetWrite, s.Returning, b.level.items)
+	cols, err := b.returning(&del.TargetWrite, w, s, b.level.items)
 	if err != nil {
 		return nil, err
 	}

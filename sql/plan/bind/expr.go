@@ -202,6 +202,8 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 		return b.sessionValue(e)
 	case *ast.FuncCall:
 		return b.call(e)
+	case *ast.MergeAction:
+		return b.mergeAction(e)
 	case *ast.CurrentOf:
 		return b.currentOf(e)
 	case *ast.NamedArg:
@@ -261,7 +263,7 @@ func (b *binder) number(e *ast.Number) (expr.Expr, error) {
 const maxParams = 65535
 
 func (b *binder) param(e *ast.Param) (expr.Expr, error) {
-	if e.Number < 1 || e.Number > maxParams || b.pc.Routine != nil && e.Number > len(b.params.Types) {
+	if e.Number < 1 || e.Number > max(maxParams, b.declared) || b.pc.Routine != nil && e.Number > len(b.params.Types) {
 		return nil, errorf(sqlstate.UndefinedParameter, e.Pos, "there is no parameter $%d", e.Number)
 	}
 	for len(b.params.Types) < e.Number {

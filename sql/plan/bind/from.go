@@ -370,14 +370,6 @@ func (b *binder) derived(bq *boundQuery, alias *ast.Alias) (plan.Node, *nsItem) 
 }
 
 func (b *binder) subqueryTable(te *ast.SubqueryTable, preceding []*nsItem) (plan.Node, []*nsItem, error) {
-	if te.Alias.Name == "" {
-		hint := "For example, FROM (SELECT ...) [AS] foo."
-		what := "subquery in FROM must have an alias"
-		if _, ok := te.Query.Body.(*ast.Values); ok {
-			what, hint = "VALUES in FROM must have an alias", "For example, FROM (VALUES ...) [AS] foo."
-		}
-		return nil, nil, errorf(sqlstate.SyntaxError, te.Pos, "%s", what).WithHint("%s", hint)
-	}
 	var bq *boundQuery
 	locks := b.itemLocks(te.Alias.Name)
 	err := b.withLateral(te.Lateral, preceding, func() error {
@@ -779,7 +771,8 @@ func (b *binder) starItem(s *ast.Star) (*nsItem, error) {
 	if it == nil {
 		return nil, b.errNoItem(name, s.Pos)
 	}
-	return it, nil
+	_, err := b.versionOrVariable(it, "*", s.Pos)
+	return it, err
 }
 
 // wholeStar binds t.* where it cannot be expanded to a list. It returns the whole row.

@@ -491,8 +491,8 @@ func (g *grouping) errUngrouped(id plan.ColID, pos ast.Pos, sub bool) error {
 	name := c.Name
 	for _, it := range g.b.level.items {
 		for _, nc := range it.cols {
-			if nc.id == id && it.name != "" {
-				name = it.name + "." + nc.name
+			if nc.id == id && it.shownName() != "" {
+				name = it.shownName() + "." + nc.name
 			}
 		}
 	}

@@ -67,7 +67,7 @@ func (b *binder) insert(s *ast.Insert) (*boundQuery, error) {
 	if err != nil {
 		return nil, err
 	}
-	cols, err := b.returning(&ins.TargetWrite, s.Returning, []*nsItem{it})
+	cols, err := b.returning(&ins.TargetWrite, w, s, []*nsItem{it})
 	if err != nil {
 		return nil, err
 	}
@@ -384,7 +384,15 @@ func (b *binder) insertValues(t *catalog.Table, s *ast.Insert, v *ast.Values, ta
 			row := make([]expr.Expr, 0, len(t.Columns))
 			for i, e := range r {
 				c := &t.Columns[targets[i]]
-				_, isDefault := e.(*ast.Default)
+				marker, isDefault := e.(*ast.Default)
+				if isDefault && marker.If != nil {
+					x, err := b.defaultIf(c, marker)
+					if err != nil {
+						return err
+					}
+					row = append(row, x)
+					continue
+				}
 				if err := checkAssignable(c, s, isDefault); err != nil {
 					return err
 				}
@@ -413,6 +421,23 @@ func (b *binder) insertValues(t *catalog.Table, s *ast.Insert, v *ast.Values, ta
 		return nil
 	})
 	return rows, err
+}
+
+// defaultIf binds a value of COPY that may stand for the default of its column.
+func (b *binder) defaultIf(c *catalog.Column, e *ast.Default) (expr.Expr, error) {
+	xs, err := b.exprs([]ast.Expr{e.If, e.Else})
+	if err != nil {
+		return nil, err
+	}
+	value, err := expr.NewAssignment(b.s, xs[1], c.Type, c.Name)
+	if err != nil {
+		return nil, err
+	}
+	d, err := b.defaultExpr(c)
+	if err != nil {
+		return nil, err
+	}
+	return &expr.Case{Whens: []expr.When{{Cond: xs[0], Result: d}}, Else: value, T: c.Type}, nil
 }
 
 // excludedName is the name of the row that ON CONFLICT DO UPDATE could not insert.

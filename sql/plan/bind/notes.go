@@ -40,6 +40,8 @@ type Notes struct {
 	results map[*ast.FuncTableItem][]nsCol
 	// widths has the number of columns that a query provides for the target of an INSERT.
 	widths map[*ast.TableRef]int
+	// versions has the rows old and new that a RETURNING list uses, by its first item.
+	versions map[*ast.Target][]*ast.RowVersion
 }
 
 // NotedColumn is a column of a FROM item, with the names that the query gives them. Item is empty for a column that a join has
@@ -74,7 +76,7 @@ func NewNotes() *Notes {
 		Rows: map[ast.Expr]NotedColumn{}, meanings: map[ast.Expr]ast.Expr{}, fields: map[*ast.Star]*types.T{},
 		results: map[*ast.FuncTableItem][]nsCol{}, widths: map[*ast.TableRef]int{},
 		merged: map[*ast.Join][]ast.Name{}, Items: map[ast.TableExpr]*NotedItem{}, casts: map[expr.Expr]*ast.Cast{},
-		Operators: map[ast.OID]*expr.Operator{},
+		Operators: map[ast.OID]*expr.Operator{}, versions: map[*ast.Target][]*ast.RowVersion{},
 	}
 }
 
@@ -179,7 +181,7 @@ func (b *binder) named(id plan.ColID) NotedColumn {
 					if c.rowType != 0 {
 						noted.attribute = &ast.Attribute{Type: ast.OID(c.rowType), Num: c.num}
 					}
-					if it.relVisible && it.name != "" {
+					if it.relVisible && it.shownName() != "" {
 						if !slices.Contains(inner, it.name) {
 							noted.Item = it.name
 						}

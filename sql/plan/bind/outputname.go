@@ -36,6 +36,8 @@ func figureName(e ast.Expr) (string, int) {
 		return figureName(e.X)
 	case *ast.Grouping:
 		return "grouping", 2
+	case *ast.MergeAction:
+		return "merge_action", 2
 	case *ast.Exists:
 		return "exists", 2
 	case *ast.ArrayQuery, *ast.Array:

@@ -131,6 +131,11 @@ func (b *binder) enforceOne(g *guard) error {
 		}
 	}
 	if m := g.merge; m != nil {
+		m.Visible = slices.Concat(g.filter.Conds, m.Visible)
+		inserted := []policySet{g.policies('a', false)}
+		if m.Returning != nil {
+			inserted = selects(inserted...)
+		}
 		for _, c := range []struct {
 			to   *[]plan.Check
 			sets []policySet
@@ -138,7 +143,7 @@ func (b *binder) enforceOne(g *guard) error {
 			{&m.UpdateUsing, []policySet{g.policies('w', true)}},
 			{&m.DeleteUsing, []policySet{g.policies('d', true)}},
 			{&m.UpdateChecks, selects(g.policies('w', false))},
-			{&m.RowChecks, []policySet{g.policies('a', false)}}, // no SELECT policies, because MERGE has no RETURNING
+			{&m.RowChecks, inserted},
 		} {
 			checks, err := b.checks(g, m.New, c.sets)
 			if err != nil {

@@ -150,6 +150,10 @@ func (b *binder) project(q *ast.Select, core *ast.SelectCore, node plan.Node, ta
 	}
 	for i := range targets {
 		t := &targets[i]
+		isKey := func(o sortItem) bool { return o.target == i }
+		if plan.Is[*expr.Param](t.x) && (core.Distinct && len(on) == 0 || slices.ContainsFunc(order, isKey) || slices.ContainsFunc(on, isKey)) {
+			t.x = expr.ToKnown(b.s, t.x) // a comparison needs a type
+		}
 		if plan.Mentions(t.x, late) {
 			b.passInputs(p, t.x)
 			t.id = b.newColumn(plan.Column{Name: t.name, T: t.x.Type()})

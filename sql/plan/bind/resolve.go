@@ -15,6 +15,7 @@ import (
 func Resolve(pc *Context, tree ast.Node) error {
 	r := resolver{pc, pc.Notes}
 	ast.EachNode(tree, r.nameOutput)
+	ast.EachNode(tree, r.listVersions)
 	if err := writeCasts(r.Notes, tree); err != nil {
 		return err
 	}
@@ -76,12 +77,9 @@ func (r resolver) expandShorthands(node any) {
 	switch n := node.(type) {
 	case *ast.SelectCore:
 		n.Targets = r.expandTargets(n.Targets)
-	case *ast.Insert:
-		n.Returning = r.expandTargets(n.Returning)
-	case *ast.Update:
-		n.Returning = r.expandTargets(n.Returning)
-	case *ast.Delete:
-		n.Returning = r.expandTargets(n.Returning)
+	case *ast.Insert, *ast.Update, *ast.Delete, *ast.Merge:
+		list, _ := ast.ReturningOf(n)
+		*list = r.expandTargets(*list)
 	case *ast.Row:
 		n.Elems = r.expandList(n.Elems)
 	case *ast.Values:

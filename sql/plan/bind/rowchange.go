@@ -27,16 +27,17 @@ type change struct {
 	table     *ast.TableRef
 	with      *ast.With
 	returning []*ast.Target
+	versions  []*ast.RowVersion
 }
 
 func changeOf(stmt ast.Statement) (change, bool) {
 	switch s := stmt.(type) {
 	case *ast.Insert:
-		return change{catalog.TriggerInsert, s.Table, s.With, s.Returning}, true
+		return change{catalog.TriggerInsert, s.Table, s.With, s.Returning, s.Versions}, true
 	case *ast.Update:
-		return change{catalog.TriggerUpdate, s.Table, s.With, s.Returning}, true
+		return change{catalog.TriggerUpdate, s.Table, s.With, s.Returning, s.Versions}, true
 	case *ast.Delete:
-		return change{catalog.TriggerDelete, s.Table, s.With, s.Returning}, true
+		return change{catalog.TriggerDelete, s.Table, s.With, s.Returning, s.Versions}, true
 	}
 	return change{}, false
 }
@@ -157,7 +158,7 @@ func (b *binder) insteadOf(stmt ast.Statement, v *catalog.View) (*boundQuery, er
 	if len(b.level.items) > 1 {
 		items = append(items, b.level.items[1:]...)
 	}
-	cols, err := b.returning(&n.TargetWrite, c.returning, items)
+	cols, err := b.returning(&n.TargetWrite, w, stmt, items)
 	if err != nil {
 		return nil, err
 	}

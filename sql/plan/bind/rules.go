@@ -256,7 +256,7 @@ func (w *rewriter) rewrite(s *Step) ([]*Step, error) {
 					return nil, sqlstate.New(sqlstate.StatementTooComplex, "rules expand the statement to more than %d commands", maxRuleCommands)
 				}
 				scope := inner
-				if list := returningOf(command); *list != nil {
+				if list, _ := ast.ReturningOf(command); *list != nil {
 					if r.Instead && r.When == nil && c.returning != nil && !returns {
 						returns = true
 						scope = &ruleScope{applied: applied, command: true, owner: t.OwnerID(),
@@ -319,18 +319,6 @@ func runsOnce(stmt, command ast.Statement) (once bool) {
 
 func (c *change) verb() string {
 	return map[catalog.TriggerType]string{catalog.TriggerInsert: "INSERT", catalog.TriggerUpdate: "UPDATE", catalog.TriggerDelete: "DELETE"}[c.event]
-}
-
-func returningOf(stmt ast.Statement) *[]*ast.Target {
-	switch s := stmt.(type) {
-	case *ast.Insert:
-		return &s.Returning
-	case *ast.Update:
-		return &s.Returning
-	case *ast.Delete:
-		return &s.Returning
-	}
-	return new([]*ast.Target)
 }
 
 // WithRuleRows prepares a command of a new rule for Statement. It adds a FROM item with the columns of old and new. This item returns

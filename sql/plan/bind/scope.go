@@ -43,6 +43,8 @@ type level struct {
 	barred []*nsItem
 	// locking are the locking clauses that apply to the query: its own and those of enclosing queries.
 	locking []*ast.Locking
+	// merge is set if the level is a MERGE.
+	merge *mergeState
 }
 
 // groupingUse is a call of GROUPING(...). It is resolved after the grouping keys are known.
@@ -151,6 +153,8 @@ type nsItem struct {
 	relVisible, colsVisible bool
 	// view says that the item is a view over rel. It has no system columns.
 	view bool
+	// version says that the item is the row old or new of RETURNING.
+	version bool
 	// scalar says that the item is a function that returns a single scalar column. The item's name, used as a value, then refers
 	// to that column.
 	scalar bool
@@ -198,6 +202,17 @@ type nsCol struct {
 // shown returns the name of the column in the text of a stored query.
 func (c *nsCol) shown() string { return cmp.Or(c.present, c.name) }
 
+// UnnamedSubquery is the name of a subquery without an alias in messages and in the text of a stored query.
+const UnnamedSubquery = "unnamed_subquery"
+
+// shownName returns the name of the item for messages.
+func (it *nsItem) shownName() string {
+	if it.name == "" && it.relVisible && it.table == "" {
+		return UnnamedSubquery
+	}
+	return it.name
+}
+
 // find returns a column with the given name, and the number of columns with that name.
 func (it *nsItem) find(name string) (id plan.ColID, n int) {
 	id = plan.NoCol
@@ -228,8 +243,13 @@ func (b *binder) bindColumnRef(e *ast.ColumnRef) (expr.Expr, error) {
 		if id != plan.NoCol && (n == 0 || b.pc.Routine.Conflicts != VariablesFirst) {
 			return b.value(id, e.Pos)
 		}
-		if it := b.findItem("", parts[0]); it != nil && (n == 0 || b.pc.Routine.Conflicts == ColumnsFirst) {
+		it := b.findItem("", parts[0])
+		if it != nil && (n == 0 || b.pc.Routine.Conflicts == ColumnsFirst) {
 			return b.wholeRow(it, e)
+		}
+		if it != nil && it.version && b.pc.Routine.Conflicts == ConflictsFail {
+			err := errorf(sqlstate.AmbiguousColumn, e.Pos, "column reference %q is ambiguous", parts[0])
+			return nil, err.WithDetail("It could refer to either a PL/pgSQL variable or a table column.")
 		}
 		if n > 0 {
 			return b.param(&ast.Param{Pos: e.Pos, Number: n})
@@ -246,7 +266,10 @@ func (b *binder) bindColumnRef(e *ast.ColumnRef) (expr.Expr, error) {
 		if len(parts) >= 3 {
 			schema = parts[len(parts)-3]
 		}
-		it := b.findItem(schema, tab)
+		it, err := b.versionOrVariable(b.findItem(schema, tab), col, e.Pos)
+		if err != nil {
+			return nil, err
+		}
 		if it == nil {
 			if n := b.pc.Routine.param(tab, col); n > 0 && len(parts) == 2 {
 				return b.param(&ast.Param{Pos: e.Pos, Number: n})
@@ -318,11 +341,22 @@ func (b *binder) findUnqualified(name string, pos ast.Pos) (plan.ColID, error) {
 			return found, nil
 		}
 		for _, it := range l.items {
-			if it.relVisible && it.rel != nil {
-				if id := b.systemColumn(it, name); id != plan.NoCol {
-					return id, nil
-				}
+			if !it.relVisible || it.version {
+				continue
 			}
+			switch id := b.systemColumn(it, name); {
+			case id == plan.NoCol:
+			case l.merge == nil || l.clause != inReturning:
+				return id, nil
+			case !it.colsVisible:
+			case found != plan.NoCol:
+				return plan.NoCol, errorf(sqlstate.AmbiguousColumn, pos, "column reference %q is ambiguous", name)
+			default:
+				found = id
+			}
+		}
+		if found != plan.NoCol {
+			return found, nil
 		}
 	}
 	return plan.NoCol, nil
@@ -438,7 +472,7 @@ func (b *binder) errNoColumn(name string, pos ast.Pos) *sqlstate.Error {
 	// As PostgreSQL does, add a hint about a column that exists but cannot be used here, or about one with a similar name.
 	for l := b.level; l != nil; l = l.parent {
 		for _, it := range l.items {
-			if _, n := it.find(name); n > 0 && !it.colsVisible && it.relVisible {
+			if _, n := it.find(name); n > 0 && !it.colsVisible && it.relVisible && !it.version {
 				return e
 			}
 		}
@@ -446,7 +480,7 @@ func (b *binder) errNoColumn(name string, pos ast.Pos) *sqlstate.Error {
 	for l := b.level; l != nil; l = l.parent {
 		for _, it := range l.barred {
 			if _, n := it.find(name); n > 0 {
-				return e.WithHint("There is a column named %q in table %q, but it cannot be referenced from this part of the query.", name, it.name)
+				return e.WithHint("There is a column named %q in table %q, but it cannot be referenced from this part of the query.", name, it.shownName())
 			}
 		}
 	}
@@ -454,7 +488,7 @@ func (b *binder) errNoColumn(name string, pos ast.Pos) *sqlstate.Error {
 	ties := 0
 	for l := b.level; l != nil; l = l.parent {
 		for _, it := range l.items {
-			if !it.relVisible {
+			if !it.relVisible || it.version {
 				continue
 			}
 			for _, c := range it.cols {
@@ -466,7 +500,7 @@ func (b *binder) errNoColumn(name string, pos ast.Pos) *sqlstate.Error {
 					continue
 				}
 				if d < bestDist {
-					best, bestDist, ties = it.name+"."+c.name, d, 1
+					best, bestDist, ties = it.shownName()+"."+c.name, d, 1
 				} else {
 					ties++
 				}

@@ -109,13 +109,19 @@ func (b *binder) convert(context string, q *boundQuery, ts []*types.T, pos ast.P
 // unknownSource returns the expression of a column if it is a literal or parameter whose type is still unknown. Otherwise it
 // returns nil.
 func unknownSource(n plan.Node, id plan.ColID) expr.Expr {
-	if p, ok := n.(*plan.Project); ok {
-		for _, it := range p.Items {
-			if it.ID == id && it.Expr.Type().OID == types.OIDUnknown {
-				switch it.Expr.(type) {
-				case *expr.Const, *expr.Param:
-					return it.Expr
-				}
+	switch n := n.(type) {
+	case *plan.Limit, *plan.Sort, *plan.Distinct, *plan.LockRows, *plan.ProjectSet:
+		return unknownSource(n.Inputs()[0], id)
+	case *plan.Project:
+		for _, it := range n.Items {
+			if it.ID != id || it.Expr.Type().OID != types.OIDUnknown {
+				continue
+			}
+			switch x := it.Expr.(type) {
+			case *expr.Const, *expr.Param:
+				return x
+			case *expr.ColumnRef:
+				return unknownSource(n.Input, plan.ColID(x.Ordinal))
 			}
 		}
 	}

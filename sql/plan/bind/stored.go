@@ -354,6 +354,9 @@ func (pc *Context) nameNode(ctx context.Context, node any) (err error) {
 		}
 	case *ast.Insert, *ast.Update, *ast.Merge:
 		pc.nameTargetColumns(n)
+		hideVersions(n)
+	case *ast.Delete:
+		hideVersions(n)
 	case *ast.OnConflict:
 		pc.nameConstraint(n)
 	case *ast.Cast:

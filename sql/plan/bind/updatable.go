@@ -27,6 +27,8 @@ type writeTarget struct {
 	role    catalog.ID
 	// only says that the statement or the lowest view names the table with ONLY.
 	only bool
+	// merges says that the statement is a MERGE.
+	merges bool
 	// names is a copy of table with the name, column names and defaults of the view. Without a view it is table itself.
 	names *catalog.Table
 	// cols are the view's columns. It is nil for a table.
@@ -79,7 +81,7 @@ func (b *binder) viewTarget(v *catalog.View, te *ast.TableRef, privileges uint32
 		return nil, err
 	}
 	if why != "" {
-		return nil, notUpdatable(v, te, privileges, why)
+		return nil, b.notUpdatable(v, te, privileges, why)
 	}
 	access := b.access(v, privileges)
 	var t *writeTarget
@@ -129,7 +131,7 @@ func (b *binder) viewTarget(v *catalog.View, te *ast.TableRef, privileges uint32
 		t.cols = append(t.cols, col)
 	}
 	if !writable && privileges != catalog.PrivDelete {
-		return nil, notUpdatable(v, te, privileges, "that have no updatable columns")
+		return nil, b.notUpdatable(v, te, privileges, "that have no updatable columns")
 	}
 	t.views = append(t.views, viewAbove{view: v, access: access, core: core})
 	return t, nil
@@ -305,12 +307,23 @@ func (b *binder) callsOf(parts ...any) (calls map[expr.FunctionKind]bool, err er
 	return calls, err
 }
 
+// notUpdatable returns the error for a view that the statement cannot write.
+func (b *binder) notUpdatable(v *catalog.View, te *ast.TableRef, privileges uint32, why string) *sqlstate.Error {
+	if m := b.level.merge; m != nil {
+		return m.notUpdatable(v, why)
+	}
+	return notUpdatable(v, te, privileges, why)
+}
+
+// viewVerbs has the words for each kind of change in the errors about views.
+var viewVerbs = map[uint32][3]string{
+	catalog.PrivInsert: {"insert into", "inserting into", "INSERT"},
+	catalog.PrivUpdate: {"update", "updating", "UPDATE"},
+	catalog.PrivDelete: {"delete from", "deleting from", "DELETE"},
+}
+
 func notUpdatable(v *catalog.View, te *ast.TableRef, privileges uint32, why string) *sqlstate.Error {
-	what := map[uint32][3]string{
-		catalog.PrivInsert: {"insert into", "inserting into", "INSERT"},
-		catalog.PrivUpdate: {"update", "updating", "UPDATE"},
-		catalog.PrivDelete: {"delete from", "deleting from", "DELETE"},
-	}[privileges]
+	what := viewVerbs[privileges]
 	return errorf(sqlstate.ObjectNotInPrereqState, ast.NoPos, "cannot %s view %q", what[0], v.Name).
 		WithDetail("Views %s are not automatically updatable.", why).
 		WithHint("To enable %s the view, provide an INSTEAD OF %s trigger or an unconditional ON %s DO INSTEAD rule.", what[1], what[2], what[2])
@@ -348,6 +361,9 @@ func (t *writeTarget) writes(c *viewColumn, privilege uint32) (int, error) {
 		verb := "update"
 		if privilege == catalog.PrivInsert {
 			verb = "insert into"
+		}
+		if t.merges {
+			verb = "merge into"
 		}
 		return 0, sqlstate.New(sqlstate.FeatureNotSupported, "cannot %s column %q of view %q", verb, c.readOnlyColumn, c.readOnlyView).
 			WithDetail("View columns that %s are not updatable.", c.why)

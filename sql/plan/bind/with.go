@@ -94,9 +94,6 @@ func (b *binder) plainCTE(c *ast.CTE) error {
 		if b.level.parent != nil {
 			return errorf(sqlstate.FeatureNotSupported, c.Pos, "WITH clause containing a data-modifying statement must be at the top level")
 		}
-		if _, merge := s.(*ast.Merge); merge {
-			return errorf(sqlstate.FeatureNotSupported, c.Pos, "MERGE not supported in WITH query")
-		}
 		bq, err := b.dml(s)
 		if err != nil {
 			return err

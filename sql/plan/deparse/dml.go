@@ -2,6 +2,7 @@ package deparse
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -23,21 +24,22 @@ func (p *printer) change(st ast.Statement) {
 	case *ast.Insert:
 		defer p.beginChange("INSERT INTO ", s.With, s.Table, nil)()
 		p.insert(s, p.notes.Relations[s.Table])
-		p.changeReturning(s.Returning)
+		p.changeReturning(s.Returning, s.Versions)
 	case *ast.Update:
 		defer p.beginChange("UPDATE ", s.With, s.Table, s.From)()
 		p.assignments(s.Set, p.notes.Relations[s.Table])
 		p.from(" FROM ", s.From)
 		p.where(s.Where)
-		p.changeReturning(s.Returning)
+		p.changeReturning(s.Returning, s.Versions)
 	case *ast.Delete:
 		defer p.beginChange("DELETE FROM ", s.With, s.Table, s.Using)()
 		p.from(" USING ", s.Using)
 		p.where(s.Where)
-		p.changeReturning(s.Returning)
+		p.changeReturning(s.Returning, s.Versions)
 	case *ast.Merge:
 		defer p.beginChange("MERGE INTO ", s.With, s.Table, []ast.TableExpr{s.Source})()
 		p.merge(s)
+		p.changeReturning(s.Returning, s.Versions)
 	case *ast.Select:
 		p.query(s, queryForm{visible: true})
 	default:
@@ -71,10 +73,13 @@ func (p *printer) merge(s *ast.Merge) {
 	rel := p.notes.Relations[s.Table]
 	p.from(" USING ", []ast.TableExpr{s.Source})
 	p.clause(" ON ", 2, s.On, types.Bool)
+	bySource := slices.ContainsFunc(s.Whens, func(w *ast.MergeWhen) bool { return w.BySource })
 	for _, when := range s.Whens {
 		p.line(" WHEN ", -stepStd, stepStd, 2)
 		p.wIf(!when.Matched, "NOT ")
 		p.w("MATCHED")
+		p.wIf(when.BySource, " BY SOURCE")
+		p.wIf(bySource && !when.Matched && !when.BySource, " BY TARGET")
 		p.clause(" AND ", 3, when.Cond, types.Bool)
 		p.line(" THEN ", -stepStd, stepStd, 3)
 		switch action := when.Action.(type) {
@@ -270,9 +275,19 @@ func (p *printer) clause(keyword string, plus int, e ast.Expr, to *types.T) {
 
 func (p *printer) where(e ast.Expr) { p.clause(" WHERE ", 1, e, types.Bool) }
 
-func (p *printer) changeReturning(list []*ast.Target) {
-	if len(list) > 0 {
-		p.line(" RETURNING", -stepStd, stepStd, 1)
-		p.targets(&ast.SelectCore{Targets: list}, queryForm{visible: true})
+func (p *printer) changeReturning(list []*ast.Target, versions []*ast.RowVersion) {
+	if len(list) == 0 {
+		return
 	}
+	p.line(" RETURNING", -stepStd, stepStd, 1)
+	var aliases []string
+	for _, isNew := range []bool{false, true} {
+		for _, v := range versions {
+			if v.New == isNew && v.Renames() {
+				aliases = append(aliases, strings.ToUpper(v.DefaultName())+" AS "+quote.Ident(v.Name))
+			}
+		}
+	}
+	p.wIf(aliases != nil, " WITH ("+strings.Join(aliases, ", ")+")")
+	p.targets(&ast.SelectCore{Targets: list}, queryForm{visible: true})
 }

@@ -138,6 +138,8 @@ func (p *printer) expr(o operand, outer *place) {
 		p.array(e, p.arrayType(e, o.to))
 	case *ast.Row:
 		p.rowConstructor(e)
+	case *ast.MergeAction:
+		p.w("MERGE_ACTION()")
 	case *ast.SessionValue:
 		p.w(strings.ToUpper(e.Kind.String()))
 		if e.Precision >= 0 && e.Kind <= ast.LocalTimestamp && e.Kind != ast.CurrentDate {

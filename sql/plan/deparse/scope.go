@@ -1,6 +1,7 @@
 package deparse
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -25,7 +26,7 @@ func namedItems(items []ast.TableExpr) (named []ast.TableExpr) {
 		if j, ok := te.(*ast.Join); ok {
 			named = append(named, namedItems([]ast.TableExpr{j.Left, j.Right})...)
 		}
-		if bind.ItemName(te) != "" {
+		if _, sub := te.(*ast.SubqueryTable); sub || bind.ItemName(te) != "" {
 			named = append(named, te)
 		}
 	}
@@ -42,7 +43,7 @@ func (p *printer) pushScope(from []ast.TableExpr) {
 	scope := &p.scopes[len(p.scopes)-1]
 	for _, te := range namedItems(from) {
 		it := scopeItem{te: te, name: bind.ItemName(te)}
-		present := it.name
+		present := cmp.Or(it.name, bind.UnnamedSubquery)
 		if t, ok := te.(*ast.TableRef); ok && t.Alias.Name == "" {
 			present = t.Name.Name
 		}

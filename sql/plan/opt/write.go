@@ -24,7 +24,7 @@ func (o *optimizer) tableWrite(w *plan.TargetWrite, extra []plan.PhysCol, writte
 	for _, d := range done {
 		d.Related = done
 	}
-	return *out, o.returning(w, out, extra, written)
+	return *out, o.returning(w, w, out, extra, written)
 }
 
 // partWrite lowers the target for one partition. The partitioned table itself has already been lowered.
@@ -32,12 +32,12 @@ func (o *optimizer) partWrite(whole *plan.TargetWrite, into *plan.TableWrite, pa
 	w := whole.ForPart(part, o.ownSubqueries())
 	out := o.lowerWrite(w, into.Related, false)
 	out.Related, out.Whole = into.Related, into.Table
-	o.returning(w, out, extra, written)
+	o.returning(whole, w, out, extra, written)
 	return *out
 }
 
-// returning lowers RETURNING and returns its columns.
-func (o *optimizer) returning(w *plan.TargetWrite, out *plan.TableWrite, extra []plan.PhysCol, written bool) []plan.PhysCol {
+// returning lowers RETURNING for w, which is whole or one of its partitions. It returns the columns.
+func (o *optimizer) returning(whole, w *plan.TargetWrite, out *plan.TableWrite, extra []plan.PhysCol, written bool) []plan.PhysCol {
 	if w.Returning == nil {
 		return nil
 	}
@@ -48,17 +48,33 @@ func (o *optimizer) returning(w *plan.TargetWrite, out *plan.TableWrite, extra [
 			lay[c.ID] = n + i
 		}
 	}
+	wanted := inputsOf(nil, w.Returning, nil)
 	if written {
-		wanted := plan.ColSet{}
-		for _, it := range w.Returning {
-			wanted.AddUsed(it.Expr)
-		}
 		w.Rel.EachHidden(func(ord int, id plan.ColID) {
 			if wanted.Has(id) {
 				lay[id] = n + len(extra) + len(out.System)
 				out.System = append(out.System, ord)
 			}
 		})
+	}
+	next := n + len(extra) + len(out.System)
+	version := func(v *plan.RowVersion) (ords []int) {
+		v.Each(func(ord int, id plan.ColID) {
+			if !wanted.Has(id) {
+				return
+			}
+			if ord >= 0 {
+				ord = slices.Index(w.New, whole.New[ord])
+			}
+			lay[id], ords = next, append(ords, ord)
+			next++
+		})
+		return ords
+	}
+	out.Versions.Old, out.Versions.New = version(whole.OldRow), version(whole.NewRow)
+	out.Versions.Xmin = slices.IndexFunc(extra, func(c plan.PhysCol) bool { return c.ID != plan.NoCol && c.ID == whole.Rel.Hidden(plan.XminOrd) })
+	if whole.Action != nil {
+		lay[*whole.Action] = next
 	}
 	var cols []plan.PhysCol
 	out.Returning = []expr.Expr{}
@@ -234,6 +250,13 @@ func inputsOf(set []plan.Computed, returning []plan.Item, own plan.ColSet) plan.
 	return need
 }
 
+// needOldXmin adds the xmin of the input row to need if RETURNING shows that of the old row.
+func needOldXmin(w *plan.TargetWrite, need plan.ColSet) {
+	if w.OldRow != nil && inputsOf(nil, w.Returning, nil).Has(w.OldRow.Rel.Hidden(plan.XminOrd)) {
+		need.Add(w.Rel.Hidden(plan.XminOrd))
+	}
+}
+
 // writeBase returns the PhysBase of a node that writes the rows of in.
 func (o *optimizer) writeBase(cols []plan.PhysCol, in *phys) plan.PhysBase {
 	b := in.base()
@@ -244,6 +267,7 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 	own := plan.SetOf(n.New)
 	n.Rel.EachHidden(func(_ int, id plan.ColID) { own.Add(id) })
 	need := inputsOf(n.Set, n.Returning, own)
+	needOldXmin(&n.TargetWrite, need)
 	node := &plan.PUpdate{KeyChanged: changesKeys(&n.TargetWrite, n.Set)}
 	var in *phys
 	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockNoKeyUpdate)
@@ -298,6 +322,7 @@ func keyChanged(t *catalog.Table, set map[int]bool, generated []plan.Computed) b
 
 func (o *optimizer) planDelete(n *plan.Delete) *phys {
 	need := inputsOf(nil, n.Returning, nil)
+	needOldXmin(&n.TargetWrite, need)
 	node := &plan.PDelete{}
 	var in *phys
 	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockUpdate)
@@ -316,11 +341,14 @@ func (o *optimizer) planDelete(n *plan.Delete) *phys {
 }
 
 func (o *optimizer) planMerge(n *plan.Merge) *phys {
-	need := plan.SetOf(n.Rel.Cols)
-	delete(need, plan.NoCol)
+	need := inputsOf(nil, n.Returning, plan.SetOf(n.OwnColumns()))
+	needOldXmin(&n.TargetWrite, need)
+	need.Add(n.Rel.Cols...)
 	need.Add(n.Rel.Extra...)
-	need.Add(n.Rel.Hidden(plan.RowKeyOrd))
-	node := &plan.PMerge{Xmin: -1}
+	need.Add(n.HasTarget, n.HasSource)
+	need.AddUsed(n.Visible...)
+	delete(need, plan.NoCol)
+	node := &plan.PMerge{Xmin: -1, HasSource: -1, Instead: n.Instead}
 	o.md.Partitions.NeedAll(n.Rel.Table)
 	var on []expr.Expr
 	for _, e := range n.On {
@@ -340,18 +368,25 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 	for _, e := range on {
 		node.On = append(node.On, o.lowerFolded(e, lay))
 	}
+	for _, e := range plan.MapAll(n.Visible, o.ownSubqueries()) {
+		node.Visible = append(node.Visible, o.lowerFolded(e, lay))
+	}
+	if n.HasSource != plan.NoCol {
+		node.HasSource = lay[n.HasSource]
+	}
 	for _, a := range n.Actions {
-		p := plan.PMergeAction{At: len(node.Actions), Matched: a.Matched, Event: a.Event}
+		p := plan.PMergeAction{At: len(node.Actions), Match: a.Match, Event: a.Event}
 		p.Cond, p.Set = o.lowerFolded(a.Cond, lay), o.lowerSet(a.Set, lay)
 		p.KeyChanged = a.Event == catalog.TriggerUpdate && changesKeys(&n.TargetWrite, a.Set)
 		node.Actions = append(node.Actions, p)
 	}
 	node.Old = lay.positions(n.Rel.Cols)
-	node.RowKey = lay[n.Rel.Hidden(plan.RowKeyOrd)]
+	node.RowKey = lay[n.HasTarget]
 	if id := n.Rel.Hidden(plan.XminOrd); need.Has(id) {
 		node.Xmin = lay[id]
 	}
-	node.TableWrite, _ = o.tableWrite(&n.TargetWrite, nil, false)
+	var cols []plan.PhysCol
+	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), true)
 	row := rowLayout(n.New)
 	node.UpdateUsing, node.DeleteUsing, node.UpdateChecks = o.lowerChecks(n.UpdateUsing, row), o.lowerChecks(n.DeleteUsing, row), o.lowerChecks(n.UpdateChecks, row)
 	for _, part := range n.Parts {
@@ -359,18 +394,18 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 		for i := range p.Actions {
 			p.Actions[i].Set = partSet(&n.TargetWrite, part, node.Actions[i].Set)
 		}
-		p.TableWrite = o.partWrite(&n.TargetWrite, &node.TableWrite, part, nil, false)
+		p.TableWrite = o.partWrite(&n.TargetWrite, &node.TableWrite, part, in.cols(), true)
 		row := rowLayout(part.New)
 		p.UpdateUsing, p.DeleteUsing, p.UpdateChecks = o.lowerChecks(n.UpdateUsing, row), o.lowerChecks(n.DeleteUsing, row), o.lowerChecks(n.UpdateChecks, row)
 		node.Parts = append(node.Parts, p)
 	}
 	node.Input = in.node
-	node.PhysBase = o.writeBase(nil, in)
+	node.PhysBase = o.writeBase(cols, in)
 	return &phys{node: node}
 }
 
 func (o *optimizer) planInsteadOf(n *plan.InsteadOf) *phys {
-	need := inputsOf(n.Set, n.Returning, plan.SetOf(n.New))
+	need := inputsOf(n.Set, n.Returning, plan.SetOf(n.OwnColumns()))
 	need.Add(n.Old...)
 	in := o.plan(n.Source, &request{cols: need})
 	lay := in.layout()

@@ -32,6 +32,7 @@ var nodes = []any{
 	29: Cast{}, 30: Collate{}, 31: Subscript{}, 32: Field{}, 33: FieldStar{}, 34: Subquery{}, 35: Exists{}, 36: Array{}, 37: ArrayQuery{},
 	38: Row{}, 39: SessionValue{}, 40: CurrentOf{}, 41: FuncCall{}, 42: NamedArg{}, 43: GroupingSet{}, 44: RowColumn{}, 45: Const{},
 	50: Select{}, 51: SelectCore{}, 52: SetOp{}, 53: Values{}, 54: Insert{}, 55: Update{}, 56: Delete{}, 57: Merge{},
+	58: MergeAction{},
 	60: TableRef{}, 61: SubqueryTable{}, 62: FuncTable{}, 63: Join{},
 	70: Notify{},
 }

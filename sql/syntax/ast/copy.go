@@ -6,7 +6,7 @@ type Copy struct {
 	Pos
 	Table   *TableRef
 	Columns []Name
-	// Query is a *Select, or an *Insert, *Update or *Delete with RETURNING.
+	// Query is a *Select, or an *Insert, *Update, *Delete or *Merge with RETURNING.
 	Query Statement
 	// From says that this is COPY FROM rather than COPY TO.
 	From bool

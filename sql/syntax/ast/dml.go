@@ -19,9 +19,10 @@ type Insert struct {
 	Columns    []*InsertColumn `d:"3"`
 	Overriding Overriding      `d:"4"`
 	// Source is nil for DEFAULT VALUES. The rows of VALUES may contain *Default.
-	Source     *Select     `d:"5"`
-	OnConflict *OnConflict `d:"6"`
-	Returning  []*Target   `d:"7"`
+	Source     *Select       `d:"5"`
+	OnConflict *OnConflict   `d:"6"`
+	Returning  []*Target     `d:"7"`
+	Versions   []*RowVersion `d:"8"`
 }
 
 // Values returns the VALUES list of the statement, or nil if it has another source.
@@ -82,26 +83,30 @@ type Update struct {
 	From      []TableExpr   `d:"4"`
 	Where     Expr          `d:"5"` // may be *CurrentOf
 	Returning []*Target     `d:"6"`
+	Versions  []*RowVersion `d:"7"`
 }
 
 // Delete is DELETE FROM.
 type Delete struct {
 	Pos
-	With      *With       `d:"1"`
-	Table     *TableRef   `d:"2"`
-	Using     []TableExpr `d:"3"`
-	Where     Expr        `d:"4"` // may be *CurrentOf
-	Returning []*Target   `d:"5"`
+	With      *With         `d:"1"`
+	Table     *TableRef     `d:"2"`
+	Using     []TableExpr   `d:"3"`
+	Where     Expr          `d:"4"` // may be *CurrentOf
+	Returning []*Target     `d:"5"`
+	Versions  []*RowVersion `d:"6"`
 }
 
 // Merge is MERGE.
 type Merge struct {
 	Pos
-	With   *With        `d:"1"`
-	Table  *TableRef    `d:"2"`
-	Source TableExpr    `d:"3"`
-	On     Expr         `d:"4"`
-	Whens  []*MergeWhen `d:"5"`
+	With      *With         `d:"1"`
+	Table     *TableRef     `d:"2"`
+	Source    TableExpr     `d:"3"`
+	On        Expr          `d:"4"`
+	Whens     []*MergeWhen  `d:"5"`
+	Returning []*Target     `d:"6"`
+	Versions  []*RowVersion `d:"7"`
 }
 
 // MergeWhen is a WHEN clause of MERGE.
@@ -113,4 +118,46 @@ type MergeWhen struct {
 	Cond Expr `d:"2"`
 	// Action is an *Insert, *Update or *Delete without a table. It is nil for DO NOTHING.
 	Action Statement `d:"3"`
+	// BySource says that this is WHEN NOT MATCHED BY SOURCE. Matched is then false.
+	BySource bool `d:"4"`
+}
+
+// MergeAction is MERGE_ACTION().
+type MergeAction struct{ Pos }
+
+func (*MergeAction) exprNode() {}
+
+// RowVersion is OLD AS name or NEW AS name in RETURNING WITH (...). A stored tree also lists the default names that it uses.
+type RowVersion struct {
+	Pos
+	New bool `d:"1"`
+	// Name is empty if RETURNING cannot refer to the row.
+	Name string `d:"2"`
+}
+
+// DefaultName returns the name that the row has without an alias.
+func (v *RowVersion) DefaultName() string {
+	if v.New {
+		return "new"
+	}
+	return "old"
+}
+
+// Renames reports whether the row has another name than the default.
+func (v *RowVersion) Renames() bool { return v.Name != "" && v.Name != v.DefaultName() }
+
+// ReturningOf points to the parts of the RETURNING clause of an INSERT, UPDATE, DELETE or MERGE. For other nodes, it points to empty
+// lists.
+func ReturningOf(node any) (list *[]*Target, versions *[]*RowVersion) {
+	switch s := node.(type) {
+	case *Insert:
+		return &s.Returning, &s.Versions
+	case *Update:
+		return &s.Returning, &s.Versions
+	case *Delete:
+		return &s.Returning, &s.Versions
+	case *Merge:
+		return &s.Returning, &s.Versions
+	}
+	return new([]*Target), new([]*RowVersion)
 }

@@ -277,6 +277,8 @@ func (f *formatter) bareExpr(e Expr) {
 		if e.Precision >= 0 {
 			f.w("(", strconv.Itoa(e.Precision), ")")
 		}
+	case *MergeAction:
+		f.w("MERGE_ACTION()")
 	case *CurrentOf:
 		f.w("CURRENT OF ")
 		f.ident(e.Cursor)

@@ -1,6 +1,10 @@
 package ast
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
 func (f *formatter) query(q *Select) {
 	f.with(q.With)
@@ -269,11 +273,21 @@ func (f *formatter) relation(t *TableRef) {
 	f.alias(t.Alias)
 }
 
-func (f *formatter) returning(list []*Target) {
-	if list != nil {
-		f.w(" RETURNING ")
-		f.targets(list)
+func (f *formatter) returning(list []*Target, versions []*RowVersion) {
+	if list == nil {
+		return
 	}
+	f.w(" RETURNING ")
+	versions = slices.DeleteFunc(slices.Clone(versions), func(v *RowVersion) bool { return v.Name == "" })
+	if len(versions) > 0 {
+		f.w("WITH (")
+		f.list(len(versions), func(i int) {
+			f.w(strings.ToUpper(versions[i].DefaultName()), " AS ")
+			f.ident(versions[i].Name)
+		})
+		f.w(") ")
+	}
+	f.targets(list)
 }
 
 func (f *formatter) insert(s *Insert) {
@@ -301,7 +315,7 @@ func (f *formatter) insert(s *Insert) {
 			f.w(" DO NOTHING")
 		}
 	}
-	f.returning(s.Returning)
+	f.returning(s.Returning, s.Versions)
 }
 
 // insertRows writes the part of an INSERT after the table. In MERGE, this is the complete action.
@@ -331,6 +345,7 @@ func (f *formatter) merge(s *Merge) {
 		f.w(" WHEN ")
 		f.wIf(!w.Matched, "NOT ")
 		f.w("MATCHED")
+		f.wIf(w.BySource, " BY SOURCE")
 		f.clause(" AND ", w.Cond)
 		f.w(" THEN ")
 		switch a := w.Action.(type) {
@@ -346,6 +361,7 @@ func (f *formatter) merge(s *Merge) {
 			f.w("DELETE")
 		}
 	}
+	f.returning(s.Returning, s.Versions)
 }
 
 func (f *formatter) columns(cols []*InsertColumn) {
@@ -383,7 +399,7 @@ func (f *formatter) update(s *Update) {
 		f.tables(s.From)
 	}
 	f.clause(" WHERE ", s.Where)
-	f.returning(s.Returning)
+	f.returning(s.Returning, s.Versions)
 }
 
 func (f *formatter) delete(s *Delete) {
@@ -395,7 +411,7 @@ func (f *formatter) delete(s *Delete) {
 		f.tables(s.Using)
 	}
 	f.clause(" WHERE ", s.Where)
-	f.returning(s.Returning)
+	f.returning(s.Returning, s.Versions)
 }
 
 func (f *formatter) indexElem(e *IndexElem) {

@@ -41,7 +41,11 @@ type Param struct {
 }
 
 // Default is the keyword DEFAULT as a value in INSERT and UPDATE.
-type Default struct{ Pos }
+type Default struct {
+	Pos
+	// Only COPY sets If and Else. The column then gets its default if If is true, and otherwise the value Else.
+	If, Else Expr
+}
 
 func (*Null) exprNode()      {}
 func (*Bool) exprNode()      {}

@@ -53,6 +53,7 @@ func (p *parser) insertStmt(pos ast.Pos, with *ast.With) *ast.Insert {
 		s.OnConflict = p.onConflict()
 	}
 	if p.accept(kwReturning) {
+		s.Versions = p.rowVersions()
 		s.Returning = p.targetFragment()
 	}
 	return s
@@ -160,6 +161,20 @@ func (p *parser) insertColumn() *ast.InsertColumn {
 	}
 }
 
+// rowVersions parses the optional WITH (OLD AS name, NEW AS name) after RETURNING.
+func (p *parser) rowVersions() []*ast.RowVersion {
+	if !p.accept(kwWith) {
+		return nil
+	}
+	return parenList(p, func() *ast.RowVersion {
+		v := &ast.RowVersion{Pos: p.pos()}
+		v.New = p.either(kwNew, kwOld)
+		p.expect(kwAs)
+		v.Name = p.colID().Text
+		return v
+	})
+}
+
 // targetFragment parses a RETURNING list in its own fragment.
 func (p *parser) targetFragment() []*ast.Target {
 	outer := p.beginSelect()
@@ -230,7 +245,7 @@ func (p *parser) update(pos ast.Pos, with *ast.With) *ast.Update {
 	p.expect(kwSet)
 	outer := p.beginSelect()
 	s.Set = p.rwAssignments()
-	s.From, s.Where, s.Returning = p.dmlClauses(kwFrom, s.Set)
+	s.From, s.Where, s.Returning = p.dmlClauses(kwFrom, s.Set, &s.Versions)
 	p.popFragment(outer)
 	return s
 }
@@ -239,15 +254,15 @@ func (p *parser) deleteStmt(pos ast.Pos, with *ast.With) *ast.Delete {
 	p.expect(kwDelete, kwFrom)
 	s := &ast.Delete{Pos: pos, With: with, Table: p.target(false)}
 	outer := p.beginSelect()
-	s.Using, s.Where, s.Returning = p.dmlClauses(kwUsing, nil)
+	s.Using, s.Where, s.Returning = p.dmlClauses(kwUsing, nil, &s.Versions)
 	p.popFragment(outer)
 	return s
 }
 
 // dmlClauses parses the tables after the keyword from, WHERE and RETURNING of an UPDATE or DELETE. The fragment has the values of
-// set so far.
-func (p *parser) dmlClauses(from keyword, set []*ast.Assignment) (tables []ast.TableExpr, where ast.Expr, returning []*ast.Target) {
-	end, returns := p.rwReturning(len(set) > 0)
+// set so far. versions receives the aliases of RETURNING.
+func (p *parser) dmlClauses(from keyword, set []*ast.Assignment, versions *[]*ast.RowVersion) (tables []ast.TableExpr, where ast.Expr, returning []*ast.Target) {
+	end, returns := p.rwReturning(len(set) > 0, versions)
 	if len(set) == 0 && !returns {
 		p.emitToken(0) // the grammar needs a select list
 	}
@@ -279,7 +294,7 @@ func (p *parser) dmlClauses(from keyword, set []*ast.Assignment) (tables []ast.T
 
 // rwReturning searches for RETURNING and writes its list to the fragment, because a SELECT has its list before FROM. It consumes
 // nothing. end is the token after the list.
-func (p *parser) rwReturning(comma bool) (end int, found bool) {
+func (p *parser) rwReturning(comma bool, versions *[]*ast.RowVersion) (end int, found bool) {
 	at := p.i
 	for i := at; i < len(p.toks); i++ {
 		t := &p.toks[i]
@@ -292,6 +307,7 @@ func (p *parser) rwReturning(comma bool) (end int, found bool) {
 		}
 		if t.kw == kwReturning && p.toks[i-1].kind != '.' && p.toks[i-1].kw != kwAs {
 			p.i = i + 1
+			*versions = p.rowVersions()
 			if comma {
 				p.emit(",", i)
 			}

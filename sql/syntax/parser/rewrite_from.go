@@ -1,7 +1,6 @@
 package parser
 
 import (
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
@@ -96,17 +95,9 @@ func (p *parser) rwTableFactor() {
 	lateral := p.accept(kwLateral)
 	switch t := p.peek(); {
 	case t.kind == '(' && p.isQuery(p.i):
-		open, first := p.pos(), p.i+1
 		p.rwSubquery()
 		sub := &ast.SubqueryTable{Pos: p.tokPos(at), Lateral: lateral}
-		if !p.alias(&sub.Alias) {
-			what, example := "subquery", "SELECT"
-			if p.toks[first].kw == kwValues {
-				what, example = "VALUES", "VALUES"
-			}
-			p.bail(sqlstate.New(sqlstate.SyntaxError, "%s in FROM must have an alias", what).
-				WithHint("For example, FROM (%s ...) [AS] foo.", example).At(int(open)))
-		}
+		p.alias(&sub.Alias)
 		p.rwDerived(carrier{kind: cAlias, tok: int32(at), node: sub})
 	case t.kind == '(' && !lateral:
 		p.i++

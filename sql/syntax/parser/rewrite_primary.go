@@ -61,6 +61,12 @@ func (p *parser) rwWord() (indirection bool) {
 	at := p.i
 	t := p.peek()
 	next := p.peekAt(1)
+	if t.text == "merge_action" && next.kind == '(' {
+		p.i += 2
+		p.expectPunct(')')
+		p.emitCarrier(carrier{kind: cLeaf, tok: int32(at), node: &ast.MergeAction{Pos: p.tokPos(at)}})
+		return false
+	}
 	if t.kw == noKeyword || next.kind == '.' && t.class() != reserved {
 		return p.rwName()
 	}

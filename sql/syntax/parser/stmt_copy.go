@@ -16,7 +16,7 @@ func (p *parser) copyStatement() ast.Statement {
 	if p.acceptPunct('(') {
 		s.Query = p.statement()
 		switch s.Query.(type) {
-		case *ast.Select, *ast.Insert, *ast.Update, *ast.Delete:
+		case *ast.Select, *ast.Insert, *ast.Update, *ast.Delete, *ast.Merge:
 		default:
 			p.fail()
 		}
@@ -92,7 +92,7 @@ func (p *parser) oldCopyOptions(s *ast.Copy) {
 				p.expect(kwQuote)
 			}
 			o := ast.Option{Pos: pos, Name: name}
-			if name == "force_quote" && p.isOp("*") {
+			if p.isOp("*") {
 				p.i++
 				o.Value = &ast.Star{Pos: pos}
 			} else {
@@ -114,6 +114,8 @@ func (p *parser) copyOptionValue() ast.Expr {
 	switch {
 	case p.acceptOp("*"):
 		return &ast.Star{Pos: pos}
+	case p.accept(kwDefault):
+		return &ast.String{Pos: pos, Value: "default"}
 	case p.isPunct('('):
 		return &ast.Row{Pos: pos, Elems: parenList(p, p.settingValue)}
 	}

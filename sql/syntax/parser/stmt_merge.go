@@ -17,6 +17,10 @@ func (p *parser) merge(pos ast.Pos, with *ast.With) *ast.Merge {
 	for len(s.Whens) == 0 || p.is(kwWhen) {
 		s.Whens = append(s.Whens, p.mergeWhen())
 	}
+	if p.accept(kwReturning) {
+		s.Versions = p.rowVersions()
+		s.Returning = p.targetFragment()
+	}
 	return s
 }
 
@@ -25,6 +29,13 @@ func (p *parser) mergeWhen() *ast.MergeWhen {
 	p.expect(kwWhen)
 	w.Matched = !p.accept(kwNot)
 	p.expect(kwMatched)
+	if !w.Matched && p.accept(kwBy) {
+		w.BySource = p.isWordAt(0, "source")
+		if !w.BySource && !p.isWordAt(0, "target") {
+			p.fail()
+		}
+		p.i++
+	}
 	if p.accept(kwAnd) {
 		w.Cond = p.expr()
 	}
@@ -32,7 +43,7 @@ func (p *parser) mergeWhen() *ast.MergeWhen {
 	pos := p.pos()
 	switch {
 	case p.accept2(kwDo, kwNothing):
-	case !w.Matched:
+	case !w.Matched && !w.BySource:
 		w.Action = p.mergeInsert(pos)
 	case p.accept(kwDelete):
 		w.Action = &ast.Delete{Pos: pos}

@@ -503,7 +503,7 @@ func (p *parse) definesRoutine() bool {
 func (p *parse) sqlStatement(line at) Stmt {
 	st := &Execute{at: line}
 	first := p.i
-	returnsRows := p.is("select", "with", "insert", "update", "delete", "values", "table", "explain", "show")
+	returnsRows := p.is("select", "with", "insert", "update", "delete", "merge", "values", "table", "explain", "show")
 	var text strings.Builder
 	from := p.tok().Pos
 	done := from

@@ -31,6 +31,9 @@ type binaryReader struct {
 // Line implements Reader.
 func (r *binaryReader) Line() int { return r.line }
 
+// Defaults implements Reader.
+func (r *binaryReader) Defaults() []int { return nil }
+
 // Next implements Reader.
 func (r *binaryReader) Next() ([][]byte, bool, error) {
 	if r.ended {

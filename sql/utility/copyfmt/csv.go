@@ -96,6 +96,9 @@ func (r *csvReader) split(line []byte) error {
 			return errBadCSV
 		}
 		field := line[start:out]
+		if !quoted {
+			r.noteDefault(field)
+		}
 		if string(field) == r.o.Null && r.isNull(len(r.row), quoted) {
 			field = nil
 		} else if field == nil {
@@ -108,7 +111,7 @@ func (r *csvReader) split(line []byte) error {
 		i++
 	}
 	if len(r.row) < r.columns {
-		return missingColumn()
+		return ErrMissingColumn
 	}
 	return nil
 }

@@ -31,7 +31,10 @@ type Options struct {
 	Kind      Kind
 	Delimiter byte
 	Null      string
-	Header    bool
+	// Default is the text that stands for the default of a column, if HasDefault is set.
+	Default    string
+	HasDefault bool
+	Header     bool
 	// HeaderMatch requires that the header line has the names of the columns.
 	HeaderMatch bool
 	Quote       byte
@@ -70,6 +73,15 @@ func (o *Options) Validate() error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "COPY delimiter and quote must be different")
 	case o.Kind == CSV && strings.IndexByte(o.Null, o.Quote) >= 0:
 		return sqlstate.New(sqlstate.InvalidParameterValue, "CSV quote character must not appear in the NULL specification")
+	case !o.HasDefault:
+	case strings.ContainsAny(o.Default, "\r\n"):
+		return sqlstate.New(sqlstate.InvalidParameterValue, "COPY default representation cannot use newline or carriage return")
+	case strings.IndexByte(o.Default, o.Delimiter) >= 0:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "COPY delimiter character must not appear in the DEFAULT specification")
+	case o.Kind == CSV && strings.IndexByte(o.Default, o.Quote) >= 0:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "CSV quote character must not appear in the DEFAULT specification")
+	case o.Default == o.Null:
+		return sqlstate.New(sqlstate.FeatureNotSupported, "NULL specification and DEFAULT specification cannot be the same")
 	}
 	return nil
 }
@@ -85,6 +97,8 @@ type Reader interface {
 	Next() (row [][]byte, ok bool, err error)
 	// Line returns the number of the last row for error messages. It counts from 1 and includes the header.
 	Line() int
+	// Defaults returns the positions of the fields in the last row that are Options.Default.
+	Defaults() []int
 }
 
 // NewReader returns a Reader of rows with the given number of columns.
@@ -124,9 +138,8 @@ func (b *buffer) tooLong() error {
 	return nil
 }
 
-func missingColumn() error {
-	return sqlstate.New(sqlstate.BadCopyFileFormat, "missing data for a column")
-}
+// ErrMissingColumn is the error for a line with too few fields. Reader.Next returns these fields with it.
+var ErrMissingColumn = sqlstate.New(sqlstate.BadCopyFileFormat, "missing data for a column")
 
 func extraData() error {
 	return sqlstate.New(sqlstate.BadCopyFileFormat, "extra data after last expected column")

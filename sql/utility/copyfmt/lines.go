@@ -4,15 +4,26 @@ package copyfmt
 // the data.
 type lines struct {
 	buffer
-	o       Options
-	columns int
-	line    int // the number of lines so far
-	ended   bool
-	row     [][]byte
+	o        Options
+	columns  int
+	line     int // the number of lines so far
+	ended    bool
+	row      [][]byte
+	defaults []int
 }
 
 // Line implements Reader.
 func (r *lines) Line() int { return r.line }
+
+// Defaults implements Reader.
+func (r *lines) Defaults() []int { return r.defaults }
+
+// noteDefault records whether the next field of the row is Options.Default. raw is the field as it is written.
+func (r *lines) noteDefault(raw []byte) {
+	if r.o.HasDefault && string(raw) == r.o.Default {
+		r.defaults = append(r.defaults, len(r.row))
+	}
+}
 
 // next returns the next row. nextLine finds the next line, and split appends its fields to r.row.
 func (r *lines) next(nextLine func() ([]byte, bool, error), split func(line []byte) error) ([][]byte, bool, error) {
@@ -28,16 +39,13 @@ func (r *lines) next(nextLine func() ([]byte, bool, error), split func(line []by
 		if r.o.Header && r.line == 1 {
 			continue
 		}
-		r.row = r.row[:0]
+		r.row, r.defaults = r.row[:0], r.defaults[:0]
 		if r.columns > 0 {
 			err = split(line)
 		} else if len(line) > 0 {
 			err = extraData()
 		}
-		if err != nil {
-			return nil, false, err
-		}
-		return r.row, true, nil
+		return r.row, err == nil, err
 	}
 }
 

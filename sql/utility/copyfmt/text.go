@@ -62,13 +62,16 @@ func (r *textReader) split(line []byte) error {
 	for i := 0; ; i++ {
 		if i < len(line) && line[i] == '\\' {
 			escaped = true
-			i++
+			if i++; i < len(line) && line[i] == '.' {
+				return sqlstate.New(sqlstate.BadCopyFileFormat, "end-of-copy marker is not alone on its line")
+			}
 			continue
 		}
 		if i < len(line) && line[i] != r.o.Delimiter {
 			continue
 		}
 		field := line[start:min(i, len(line))]
+		r.noteDefault(field)
 		switch {
 		case string(field) == r.o.Null:
 			r.row = append(r.row, nil)
@@ -87,7 +90,7 @@ func (r *textReader) split(line []byte) error {
 	}
 	switch {
 	case len(r.row) < r.columns:
-		return missingColumn()
+		return ErrMissingColumn
 	case len(r.row) > r.columns:
 		return extraData()
 	}

@@ -4,7 +4,7 @@ create table cy (c int);
 insert into cx values (1, 'x'), (2, null);
 -- @each twice = format csv, format csv | freeze off, freeze on | delimiter ',', delimiter ',' | null ' ', null ' ' | header off, header on | quote ':', quote ':' | escape ':', escape ':' | force_quote (a), force_quote * | force_not_null (a), force_not_null (b) | force_null (a), force_null (b) | encoding 'sql_ascii', encoding 'sql_ascii'
 copy cx from stdin ({twice});
--- @each wrong = quote ':' | escape ':' | force_quote * | force_null (a) | force_not_null (a) | format nix | header x | format csv, force_null (c) | format csv, force_not_null (nix) | format csv, quote 'xx'
+-- @each wrong = format nix | header x | format csv, force_null (c) | format csv, force_not_null (nix) | format csv, quote 'xx'
 copy cx (b) from stdin ({wrong});
 -- @each right = encoding 'sql_ascii' | encoding 'UTF-8' | header match | header true | format csv, force_quote *, header on | format csv, force_quote (a), null 'n'
 copy cx to stdout ({right});

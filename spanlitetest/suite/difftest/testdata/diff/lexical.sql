@@ -114,7 +114,6 @@ select 1,;
 select (1;
 select 1);
 select [1];
-select 1 from (select 2);
 select 1 where;
 selec 1;
 select 1 form t;

@@ -54,16 +54,13 @@ merge into t using s on t.id = s.id when not matched then insert (id, id) values
 merge into t using s on t.id = s.id when not matched then insert (id, v) values (1, 'x');
 merge into nowhere using s on t.id = s.id when matched then delete;
 merge into t using nowhere on t.id = s.id when matched then delete;
-merge into t using s on t.id = s.id when matched then delete returning 1;
 merge into t using s on t.id = s.id when matched then insert values (1);
 merge into t using s on t.id = s.id when not matched then insert values (1), (2);
 merge into t using s on t.id = s.id when not matched then insert select 1;
 merge into t using s on t.id = s.id when not matched then update set v = 1;
 merge into t using s on t.id = s.id;
 with recursive x as (select 1) merge into t using s on t.id = s.id when matched then delete;
-with x as (merge into t using s on t.id = s.id when matched then delete) select 1;
 create view v as select * from t;
-merge into v using s on v.id = s.id when matched then delete;
 create table ruled (id int);
 create rule r as on insert to ruled do instead nothing;
 merge into ruled using s on ruled.id = s.id when matched then delete;

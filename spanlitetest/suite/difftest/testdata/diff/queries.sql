@@ -53,7 +53,6 @@ select e.*::text from emp e where id < 3 order by id;
 select * from (select 1, 2) as t(a), (values (3, 4)) as v(x, y);
 select * from (select 1) as t(a, b);
 select * from (values (1, 'a'), (2, 'b')) v;
-select * from (values (1, 'a'), (2));
 select * from (values (1, 2)) v(a) where column2 = 2;
 values (1, 'a'), (2, null), (3.5, 'c') order by 1 desc;
 values (1), ('a');

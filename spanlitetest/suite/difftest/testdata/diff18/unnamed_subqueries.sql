@@ -1,0 +1,52 @@
+-- Subqueries in FROM without an alias, and the types of parameters in the query of an INSERT.
+create table us (a int primary key, b text);
+insert into us values (1, 'one'), (2, 'two'), (3, null);
+select * from (select 1 as x);
+select * from (values (1, 'a'), (2));
+select * from (values (1, 'a'), (2, 'b')) order by 1;
+select * from (select 1 as x), (select 2 as y), (select 3 as x);
+select x from (select 1 as x), (select 3 as x);
+select * from (select a from us) join (select a, b from us) using (a) order by a;
+select * from us left join (select 2 as k, 'hit' as m) on k = a order by a;
+select * from us, lateral (select a * 2 as twice) order by a;
+select count(*) from (select distinct b from (select * from (table us)));
+select unnamed_subquery.x from (select 1 as x), (select 2 as x) unnamed_subquery;
+select b, count(*) from (select * from us);
+select bb from (select b as bbb from us);
+select * from (select * from us) for update;
+select * from (select * from us) for update of unnamed_subquery;
+select * from (select 1) (x);
+update us set b = n from (select 3 as k, 'three' as n) where k = a returning *;
+delete from us using (values (9)) where a = column1 returning *;
+merge into us using (select 4 as k) on a = k when not matched then insert values (k) returning *;
+create view usv as select * from (select a from us), (select b from us where a = 1) where a in (select a from (select 1 as a) join (select 2 as c) on true);
+select pg_get_viewdef('usv');
+create view usj as select * from (select a from us) join (select a, b from us) using (a), (select 1 as z) unnamed_subquery;
+alter table us rename b to c;
+select pg_get_viewdef('usj', true);
+select * from usj order by a;
+
+create table tag (owner bigint, label text);
+insert into tag values (1, 'a');
+-- @each tail = limit 1 | offset 0 | order by label | order by label limit 1 | for update | limit 1 for share
+prepare p as insert into tag (owner, label) select $1, label from tag {tail};
+deallocate all;
+prepare p1 as insert into tag (owner, label) select $1, label from tag order by label limit 1 for update returning *;
+execute p1 (5);
+prepare p2 as insert into tag (owner, label) select distinct on (label) $1, label from tag returning *;
+execute p2 (6);
+prepare p3 as insert into tag (label) select distinct $1 from tag returning *;
+execute p3 ('x');
+prepare p4 as insert into tag (owner) select distinct $1 from tag;
+prepare p5 as insert into tag select $1, generate_series(1, 2) from tag order by owner limit 2 returning *;
+execute p5 (7);
+prepare p6 as (select $1 from tag limit 1) union all select 2;
+execute p6 (8);
+select name, parameter_types from pg_prepared_statements where name ~ '^p[0-9]$' order by 1;
+insert into tag (owner, label) select '9', null from tag limit 1 returning *;
+insert into tag (owner) select 'x' from tag limit 1;
+
+create function inc(a int, out r int) language sql as 'select a + 1';
+prepare v (int, void) as select * from inc($1, $2);
+execute v (1, null);
+execute v (1, '');
