@@ -28,5 +28,5 @@
 //     connections. It detects a successful log-in because the connection clears the socket's deadline.
 //   - Server.Close ends every connection with 57P01 and returns after the last goroutine has ended.
 //
-// See chapter 55, "Frontend/Backend Protocol", of the PostgreSQL 15 manual.
+// See the chapter "Frontend/Backend Protocol" of the PostgreSQL 18 manual.
 package pgwire

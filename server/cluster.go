@@ -49,6 +49,8 @@ type cluster struct {
 	*sqlLayer
 
 	policies policyCache
+	// clocks is set from stageSQL on.
+	clocks *clock.Rounds
 }
 
 var _ sql.Cluster = (*cluster)(nil)
@@ -254,6 +256,14 @@ func (r *RangeInfo) Table() uint32 {
 		return start
 	}
 	return 0
+}
+
+// latestClock implements txn.Config.LatestClock.
+func (c *cluster) latestClock(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
+	if len(c.registry.Nodes()) <= 1 {
+		return 0, nil
+	}
+	return c.clocks.Latest(ctx, held)
 }
 
 // askClocks implements clock.Rounds.Ask. It ignores a silent node only if the node has no catalog lease, without which it

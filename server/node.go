@@ -598,8 +598,8 @@ func (n *Node) openSQL(ctx context.Context) error {
 	if err := n.openAudit(); err != nil {
 		return err
 	}
-	rounds := &clock.Rounds{Ask: n.cluster.askClocks}
-	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: rounds.Latest, Node: n.identity.Node, Logger: n.log})
+	n.cluster.clocks = &clock.Rounds{Ask: n.cluster.askClocks, Go: n.spawn, Timeout: n.clock.MaxOffset()}
+	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.cluster.latestClock, Node: n.identity.Node, Logger: n.log})
 	catalogDB := session.CatalogDB(n.db)
 	schemaLocks := schemalock.New(n.ctx, schemalock.Config{
 		Node: n.identity.Node, Clock: n.clock, DB: catalogDB, Logger: n.log, Spawn: n.spawn,

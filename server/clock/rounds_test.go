@@ -15,14 +15,14 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 )
 
-// TestRoundsAreShared runs 100 callers, some of which give up early. Each result must come from a round that has begun after the
+// TestRoundsAreShared runs 100 callers. Each result must come from a round that has begun after the
 // call and has announced the caller's snapshot.
 func TestRoundsAreShared(t *testing.T) {
 	for _, roundTrip := range []time.Duration{time.Millisecond, 60 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			var now, rounds atomic.Uint64
 			var snapshots sync.Map // by the result of the round
-			rs := Rounds{Ask: func(ctx context.Context, snapshot hlc.Timestamp) (hlc.Timestamp, error) {
+			rs := Rounds{Go: func(f func(context.Context)) { go f(t.Context()) }, Timeout: time.Minute, Ask: func(ctx context.Context, snapshot hlc.Timestamp) (hlc.Timestamp, error) {
 				rounds.Add(1)
 				latest := hlc.Timestamp(now.Add(1))
 				snapshots.Store(latest, snapshot)
@@ -50,14 +50,15 @@ func TestRoundsAreShared(t *testing.T) {
 	}
 }
 
-// TestRoundOutlivesLeader checks that a cancelled statement does not fail the others in its round.
-func TestRoundOutlivesLeader(t *testing.T) {
+// TestRoundOutlivesCaller checks that a cancelled statement neither fails nor delays the others in its round.
+func TestRoundOutlivesCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		rs := Rounds{Ask: func(ctx context.Context, _ hlc.Timestamp) (hlc.Timestamp, error) {
+		rs := Rounds{Go: func(f func(context.Context)) { go f(t.Context()) }, Timeout: time.Minute, Ask: func(ctx context.Context, _ hlc.Timestamp) (hlc.Timestamp, error) {
 			return 7, kv.Sleep(ctx, time.Second)
 		}}
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
+		began := time.Now()
 		var callers sync.WaitGroup
 		for _, own := range []context.Context{t.Context(), ctx, t.Context()} {
 			callers.Go(func() {
@@ -67,5 +68,6 @@ func TestRoundOutlivesLeader(t *testing.T) {
 			synctest.Wait()
 		}
 		callers.Wait()
+		require.Equal(t, time.Second+roundPatience, time.Since(began))
 	})
 }

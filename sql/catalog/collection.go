@@ -31,18 +31,12 @@ type Collection struct {
 
 	Locks Locks
 
-	changed map[ID]*change
-	ids     idBlock
+	changeIndex
+	ids idBlock
 	// changeSets are the open results of WatchChanges.
 	changeSets []*ChangeSet
 	// growth is the number of bytes by which the changes make the catalog larger.
 	growth int
-	names  map[nameKey]nameTarget // a zero target means that the name is removed
-	parts  map[ID]ID              // OID of a part -> ID of its descriptor; 0 means removed
-	// referrers maps IDs to the changed descriptors that contain them, or once did.
-	referrers map[ID][]ID
-	// byType has the IDs of the changed descriptors of each Go type, including dropped ones.
-	byType map[reflect.Type]map[ID]bool
 	// reads is nil unless RecordReads is in effect. A result of WithPath uses the field of its origin instead (readsOf).
 	reads  *Reads
 	origin *Collection
@@ -56,12 +50,23 @@ type Collection struct {
 	epoch  uint64
 }
 
+// changeIndex has the changes of a transaction. Copies of a Collection share it. Its maps are nil until the first change.
+type changeIndex struct {
+	changed map[ID]*change
+	names   map[nameKey]nameTarget // a zero target means that the name is removed
+	parts   map[ID]ID              // OID of a part -> ID of its descriptor; 0 means removed
+	// referrers maps IDs to the changed descriptors that contain them, or once did.
+	referrers map[ID][]ID
+	// byType has the IDs of the changed descriptors of each Go type, including dropped ones.
+	byType map[reflect.Type]map[ID]bool
+}
+
 // WithPath returns a copy of c with another search path, for resolving names. The copy is valid until the transaction changes the
 // catalog. Call Use and UseAs only on c itself.
 func (c *Collection) WithPath(path SearchPath) *Collection {
 	return &Collection{
 		src: c.src, db: c.db, txn: c.txn, Path: path, historical: c.historical, partial: c.partial,
-		changed: c.changed, names: c.names, parts: c.parts, referrers: c.referrers, origin: originOf(c), epochs: c.epochs, epoch: c.epoch,
+		changeIndex: c.changeIndex, origin: originOf(c), epochs: c.epochs, epoch: c.epoch,
 	}
 }
 

@@ -369,7 +369,7 @@ func (c *Collection) setChangeMaps() {
 }
 
 func (c *Collection) forgetChanges() {
-	c.changed, c.names, c.parts, c.referrers, c.byType, c.reshaped, c.growth = nil, nil, nil, nil, nil, nil, 0
+	c.changeIndex, c.reshaped, c.growth = changeIndex{}, nil, 0
 }
 
 // RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again. If none of them differs,

@@ -771,8 +771,7 @@ func (b *binder) starItem(s *ast.Star) (*nsItem, error) {
 	if it == nil {
 		return nil, b.errNoItem(name, s.Pos)
 	}
-	_, err := b.versionOrVariable(it, "*", s.Pos)
-	return it, err
+	return it, nil
 }
 
 // wholeStar binds t.* where it cannot be expanded to a list. It returns the whole row.

@@ -274,23 +274,23 @@ func (b *binder) ruleItems(w *plan.TargetWrite, t *writeTarget, c *change, r *re
 	return items, nil
 }
 
-// versionOrVariable decides whether name.column refers to a row version or to a variable of the routine, such as NEW in a trigger. It
-// returns nil for the variable.
-func (b *binder) versionOrVariable(it *nsItem, column string, pos ast.Pos) (*nsItem, error) {
+// versionOrVariable decides whether name.column refers to a row version or to a variable of the routine. It returns nil for the
+// variable: a field of a record such as NEW in a trigger, or a variable of a function or block with that name.
+//
+// In PL/pgSQL, PostgreSQL 18 calls such a name ambiguous. Here the variable wins, so that earlier triggers keep their meaning.
+func (b *binder) versionOrVariable(it *nsItem, column string) *nsItem {
 	if it == nil || !it.version {
-		return it, nil
+		return it
 	}
-	n := b.pc.Routine.param("", it.name)
-	if n == 0 || n > len(b.params.Types) || b.params.Types[n-1] == nil ||
-		column != "*" && !slices.ContainsFunc(b.params.Types[n-1].Fields, func(f types.Field) bool { return f.Name == column }) {
-		return it, nil
+	r := b.pc.Routine
+	n := r.param("", it.name)
+	isField := n > 0 && n <= len(b.params.Types) && b.params.Types[n-1] != nil &&
+		(column == "*" || slices.ContainsFunc(b.params.Types[n-1].Fields, func(f types.Field) bool { return f.Name == column }))
+	if !isField && r.param(it.name, column) == 0 {
+		return it
 	}
-	switch _, found := it.find(column); {
-	case found == 0 && column != "*" || b.pc.Routine.Conflicts == VariablesFirst:
-		return nil, nil
-	case b.pc.Routine.Conflicts == ConflictsFail:
-		return nil, errorf(sqlstate.AmbiguousColumn, pos, "column reference %q is ambiguous", it.name+"."+column).
-			WithDetail("It could refer to either a PL/pgSQL variable or a table column.")
+	if _, found := it.find(column); r.Conflicts == ColumnsFirst && (found > 0 || column == "*") {
+		return it
 	}
-	return it, nil
+	return nil
 }

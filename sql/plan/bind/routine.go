@@ -86,7 +86,7 @@ func (b *binder) starVariable(s *ast.Star) int {
 	n := 0
 	switch len(s.Parts) {
 	case 1:
-		if it, err := b.versionOrVariable(b.findItem("", s.Parts[0]), "*", s.Pos); it == nil && err == nil {
+		if b.versionOrVariable(b.findItem("", s.Parts[0]), "*") == nil {
 			n = b.pc.Routine.param("", s.Parts[0])
 		}
 	case 2: // qualified with the name of the function or block

@@ -266,10 +266,7 @@ func (b *binder) bindColumnRef(e *ast.ColumnRef) (expr.Expr, error) {
 		if len(parts) >= 3 {
 			schema = parts[len(parts)-3]
 		}
-		it, err := b.versionOrVariable(b.findItem(schema, tab), col, e.Pos)
-		if err != nil {
-			return nil, err
-		}
+		it := b.versionOrVariable(b.findItem(schema, tab), col)
 		if it == nil {
 			if n := b.pc.Routine.param(tab, col); n > 0 && len(parts) == 2 {
 				return b.param(&ast.Param{Pos: e.Pos, Number: n})

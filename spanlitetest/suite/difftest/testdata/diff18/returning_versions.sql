@@ -40,7 +40,13 @@ drop trigger bump on rv;
 create table source (n int);
 create function ambiguous() returns trigger language plpgsql as $$ declare x int; begin update rv set n = 1 where id = 16 returning new.n into x; return new; end $$;
 create trigger t before insert on source for each row execute function ambiguous();
+begin;
+-- @differs the variable wins, as it did before release 18
 insert into source values (5);
+rollback;
+create function labelled() returns int language plpgsql as $$ <<old>> declare x int := 3; begin update rv set n = n where id = 16 returning old.x into x; return x; end $$;
+create function new(z int) returns int language sql as 'update rv set n = n where id = 16 returning new.z';
+select labelled(), new(4);
 create or replace function ambiguous() returns trigger language plpgsql as $$ begin update rv set n = 1 where id = 16 returning with (old as o, new as x) o.n + x.n + new.n into new.n; return new; end $$;
 insert into source values (5) returning *;
 
