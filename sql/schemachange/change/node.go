@@ -262,13 +262,15 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 		}
 		x := e.NewTxn(ctx, s, coll)
 		x.direct = true
+		changes := catalog.WatchChanges(coll)
+		defer changes.Close()
 		if err := fn(x); err != nil {
 			return err
 		}
 		if s == nil {
 			return e.BeforeCommit(ctx, coll)
 		}
-		if err := x.CheckChanges(nil); err != nil {
+		if err := x.CheckChanges(changes); err != nil {
 			return err
 		}
 		if err := e.BeforeCommit(ctx, coll); err != nil {
