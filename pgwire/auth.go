@@ -38,6 +38,8 @@ type Peer struct {
 	Encrypted bool
 	// Certificate is the common name of the client's verified certificate, or "" if it has presented none.
 	Certificate string
+	// subject is the distinguished name in this certificate.
+	subject string
 }
 
 // NewPeer returns the Peer at an address. state is nil if the connection is not encrypted.
@@ -45,6 +47,7 @@ func NewPeer(addr net.Addr, state *tls.ConnectionState) Peer {
 	p := Peer{Addr: addr, Encrypted: state != nil}
 	if state != nil && len(state.VerifiedChains) > 0 {
 		p.Certificate = state.VerifiedChains[0][0].Subject.CommonName
+		p.subject = state.VerifiedChains[0][0].Subject.String()
 	}
 	return p
 }
@@ -98,6 +101,17 @@ func (c *conn) authenticate(user, database string) (Method, error) {
 		err = c.scram(user)
 	}
 	return method, err
+}
+
+// systemUser returns the value of SYSTEM_USER after a login.
+func (c *conn) systemUser(method Method, user string) string {
+	switch method {
+	case Trust:
+		return ""
+	case Certificate:
+		user = c.peer().subject
+	}
+	return method.String() + ":" + user
 }
 
 // endpointBinding returns the data to which SCRAM binds on a TLS connection: a hash of the server's certificate

@@ -98,6 +98,7 @@ func (c *conn) startup() (err error) {
 	c.srv.register(c)
 	args.RemoteAddr = c.nc.RemoteAddr().String()
 	args.Encrypted = c.peer().Encrypted
+	args.SystemUser = c.systemUser(method, args.User)
 	args.PID = c.pid
 	c.wr.message(&authenticationOK)
 	s, err := c.backend.NewSession(c.ctx, args, session.Client{Results: c, Messages: c, CopyStream: c, OutputBuffer: c})

@@ -137,6 +137,12 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 		s.srv.eachSession(func(o *Session) { usage = max(usage, o.notifications.Usage()) })
 		return types.NewFloat(usage), nil
 	},
+	"system_user() returns text": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+		if s.state.Args.SystemUser == "" {
+			return types.Null, nil
+		}
+		return types.NewString(s.state.Args.SystemUser), nil
+	},
 	"pg_cancel_backend(int4) volatile returns bool": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return s.signal(uint32(args[0].Int()), false)
 	},

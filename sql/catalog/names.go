@@ -199,6 +199,14 @@ func (c *Collection) checkUsage(sc *Schema) error {
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for schema %s", sc.Name)
 }
 
+// SchemasBeforeCatalog returns the schemas that a search path lists before pg_catalog. Usually there are none.
+func SchemasBeforeCatalog(path []*Schema) (ids []types.OID) {
+	for _, sc := range path[:max(slices.Index(path, pgCatalogSchema), 0)] {
+		ids = append(ids, types.OID(sc.ID))
+	}
+	return ids
+}
+
 // CreationSchema returns the schema for new objects with unqualified names: the first existing schema of the search path. The
 // error is 3F000 if there is none.
 func (c *Collection) CreationSchema(ctx context.Context) (*Schema, error) {
@@ -372,6 +380,10 @@ func UndefinedRelation(name Name) error {
 func (c *Collection) LookupType(ctx context.Context, name Name) (*types.T, error) {
 	if t, err := c.extensionType(ctx, name); t != nil || err != nil {
 		return t, err
+	}
+	if t := types.InformationDomain(name.Name); t != nil &&
+		(name.Schema == InformationSchemaName || name.Schema == "" && slices.Contains(c.Path.Schemas, InformationSchemaName)) {
+		return t, nil
 	}
 	t, v, err := c.lookupName(ctx, name)
 	if err != nil {

@@ -80,6 +80,7 @@ func largeTexts() map[string][]string {
 		"int4":      {"200000000"},
 		"int8":      {"2000000000"},
 		"numeric":   {"1" + strings.Repeat("7", 100_000), "1000000.5", "1.1", "0." + strings.Repeat("3", 10_000)},
+		"float4":    {"1e38"},
 		"float8":    {"1e300"},
 		"json":      {"[" + list + "]", "[1" + strings.Repeat(",[1,{\"a\":\"b\"}]", 250_000) + "]", strings.Repeat("[", 900) + list + strings.Repeat("]", 900)},
 		"array":     {"{" + list + "}", "{1" + strings.Repeat(",1", 500_000) + "}"},
@@ -106,7 +107,7 @@ func manyWords(separator string) string {
 // argument is large.
 func smallTexts() map[string][]string {
 	return map[string][]string{
-		"text": {"a", ",", ""}, "int2": {"1"}, "int4": {"1", "0"}, "int8": {"1"}, "numeric": {"1.5"}, "float8": {"1.5"},
+		"text": {"a", ",", ""}, "int2": {"1"}, "int4": {"1", "0"}, "int8": {"1"}, "numeric": {"1.5"}, "float4": {"1.5"}, "float8": {"1.5"},
 		"json": {`{"a":1}`}, "array": {"{1}"}, "int4array": {"{1}"}, "interval": {"1 day"}, "timestamp": {"2020-01-01"}, "bit": {"1"},
 		"hstore": {"a=>1"}, "tsvector": {"a:1"}, "tsquery": {"a", "!a <-> a:*"},
 	}
@@ -116,7 +117,7 @@ func smallTexts() map[string][]string {
 // is nil if there are no arguments for t.
 func sample(t *types.T) (*types.T, string) {
 	switch t.OID {
-	case types.OIDText, types.OIDBpchar, types.OIDName, types.OIDBytea, types.OIDVarchar:
+	case types.OIDText, types.OIDBpchar, types.OIDName, types.OIDBytea, types.OIDVarchar, types.OIDCstring:
 		return t, "text"
 	case types.OIDInt2:
 		return t, "int2"
@@ -127,7 +128,7 @@ func sample(t *types.T) (*types.T, string) {
 	case types.OIDNumeric:
 		return t, "numeric"
 	case types.OIDFloat4, types.OIDFloat8:
-		return types.Float8, "float8"
+		return t, t.Name
 	case types.OIDJSON, types.OIDJSONB:
 		return t, "json"
 	case types.OIDInterval:

@@ -563,7 +563,12 @@ func (rf *rangeFrame) bound(f *windowFunc, which int, preceding, start bool) (in
 	if invalidDistance(f.offset[which]) {
 		return 0, sqlstate.New(sqlstate.InvalidPrecedingFollowing, "invalid preceding or following size in window function")
 	}
-	limit, beyond, err := rf.limit(f, cur, which, preceding != rf.key.Desc)
+	minus := preceding != rf.key.Desc
+	everything, err := rf.cancelsInfinity(f, cur, which, minus)
+	limit, beyond := cur, 0
+	if err == nil && !everything {
+		limit, beyond, err = rf.limit(f, cur, which, minus)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -575,7 +580,7 @@ func (rf *rangeFrame) bound(f *windowFunc, which int, preceding, start bool) (in
 	for hi > lo && w.part.get(hi-1, rf.key.Ord).IsNull() {
 		hi--
 	}
-	everything := isNaN(limit) && !isNaN(cur) // infinity minus infinity: the frame has no bound on this side, but excludes NaN
+	everything = everything || isNaN(limit) && !isNaN(cur) // infinity minus infinity: the frame has no bound on this side, but excludes NaN
 	return lo + sort.Search(hi-lo, func(i int) bool {
 		c := -beyond
 		if c == 0 {
@@ -601,6 +606,28 @@ func (rf *rangeFrame) bound(f *windowFunc, which int, preceding, start bool) (in
 		}
 		return c > 0
 	}), err
+}
+
+// cancelsInfinity reports whether the offset is an infinite interval that leads away from an infinite key. Their sum is undefined.
+func (rf *rangeFrame) cancelsInfinity(f *windowFunc, cur types.Datum, which int, minus bool) (bool, error) {
+	if !isInfiniteInterval(f.offset[which]) || cur.Family() == types.FamTimeTZ {
+		return false, nil
+	}
+	key, err := rf.compared.Eval(f.w.r.ec, types.Row{cur})
+	if err != nil {
+		return false, err
+	}
+	var sign int
+	if key.Family() == types.FamInterval {
+		sign = key.Interval().Infinity()
+	} else {
+		sign = types.InfinityOf(key.Int())
+	}
+	return sign != 0 && (sign > 0) == minus, nil
+}
+
+func isInfiniteInterval(d types.Datum) bool {
+	return d.Family() == types.FamInterval && !d.Interval().IsFinite()
 }
 
 // invalidDistance reports whether an offset is negative or NaN.
@@ -632,6 +659,12 @@ func isNaN(d types.Datum) bool {
 // all values of the type, and otherwise 0.
 func (rf *rangeFrame) limit(f *windowFunc, cur types.Datum, which int, minus bool) (limit types.Datum, beyond int, err error) {
 	off := f.offset[which]
+	if cur.Family() == types.FamTimeTZ && isInfiniteInterval(off) {
+		if minus {
+			return types.Null, -1, nil
+		}
+		return types.Null, 1, nil
+	}
 	if rf.plus[which] != nil {
 		limit, err = rf.plus[which].Eval(f.w.r.ec, types.Row{cur, off})
 		return limit, 0, err

@@ -79,7 +79,7 @@ func (w *Encoder) Type(t *types.T) {
 
 // needsCatalog reports whether reading or printing a value of a type may need the catalog. A record can have fields of any type.
 func needsCatalog(t *types.T) bool {
-	return types.ByOID(t.OID) == nil || t.Family == types.FamRecord || t.IsReg() || t.Elem != nil && needsCatalog(t.Elem)
+	return types.ByOID(t.OID) == nil || t.Family == types.FamRecord || t.IsReg() || t.HasConstraints() || t.Elem != nil && needsCatalog(t.Elem)
 }
 
 func (w *Encoder) datum(t *types.T, d types.Datum) {

@@ -25,8 +25,10 @@ type EvalContext struct {
 	Yielders Yielders
 	// Clock reads the wall clock for clock_timestamp and timeofday. If it is nil, they return StmtTime.
 	Clock func() time.Time
-	// Random returns a uniformly distributed number in [0,1). setseed sets its seed through Session.
-	Random func() float64
+	// Random returns 64 random bits. It is nil until setseed sets it.
+	Random func() uint64
+	// UUIDTime is the time in the last UUID of version 7, in nanoseconds since 1970. The next one gets a later time.
+	UUIDTime int64
 
 	statementState
 

@@ -44,8 +44,8 @@ type Properties struct {
 	// UsesCollation says how the function depends on the collation of its arguments. The order of comparison operators is in
 	// Operator.Compare instead.
 	UsesCollation CollationUse
-	// InLocale is the built-in function that replaces a function with ConvertsCase or EditsElements in other collations. It takes the
-	// locale as an additional argument.
+	// InLocale is the built-in function that replaces a function with ConvertsCase, EditsElements or SortsElements in other collations.
+	// It takes the locale as an additional argument.
 	InLocale string
 }
 
@@ -100,6 +100,8 @@ const (
 	EditsElements   // removes or replaces the elements that equal an argument
 	OrdersElements  // compares a value with the elements of an array
 	MakesKey        // returns the key of a text for a locale, which depends on the version of the collation
+	SortsElements   // sorts the elements of an array
+	OrdersRecords   // an aggregate that compares records by the collations of their fields
 )
 
 // Strategy returns the name under which operator classes and estimates know a built-in operator, or one of an extension. It is empty

@@ -26,6 +26,8 @@ type CallOptions struct {
 	// functions are ignored.
 	Users     []*Function
 	UsersOnly bool
+	// BeforeCatalog has the schemas that the search path puts before pg_catalog. Their functions hide built-in ones.
+	BeforeCatalog []types.OID
 	// Default returns element k of the defaults of a function in Users. It is called only for omitted arguments.
 	Default func(f *Function, k int) (Expr, error)
 }
@@ -128,14 +130,14 @@ func (r *Registry) candidates(name string, args []*types.T, opt CallOptions) []c
 			out = append(out, c)
 		}
 	}
-	return dropShadowed(out)
+	return dropShadowed(out, opt.BeforeCatalog)
 }
 
 // dropShadowed removes all but one of the overloads that have the same parameter types in this call. Their declarations can
 // differ, because a variadic parameter can stand for several arguments, and defaults for missing ones. It keeps the function in
 // the first schema of the search path. Within a schema, it prefers a function whose variadic parameter is not expanded. If two
 // user-defined functions remain, it keeps one and marks it as ambiguous.
-func dropShadowed(cands []candidate) []candidate {
+func dropShadowed(cands []candidate, beforeCatalog []types.OID) []candidate {
 	out := cands[:0]
 	for _, c := range cands {
 		i := slices.IndexFunc(out, func(d candidate) bool { return exact(c.args, d.args) })
@@ -145,6 +147,9 @@ func dropShadowed(cands []candidate) []candidate {
 		}
 		switch d := &out[i]; {
 		case c.fn.Schema != d.fn.Schema:
+			if d.fn.Schema == 0 && slices.Contains(beforeCatalog, c.fn.Schema) {
+				*d = c
+			}
 		case d.expanded != c.expanded:
 			if d.expanded {
 				*d = c

@@ -104,7 +104,7 @@ from full grant greatest group grouping having ilike in initially inner inout in
 is isnull join lateral leading least left like limit localtime localtimestamp national natural nchar none normalize
 not notnull null nullif numeric offset on only or order out outer overlaps overlay placing position precision
 primary real references returning right row select session_user setof similar smallint some substring symmetric
-table tablesample then time timestamp to trailing treat trim true union unique user using values varchar variadic
+system_user table tablesample then time timestamp to trailing treat trim true union unique user using values varchar variadic
 verbose when where window with xmlattributes xmlconcat xmlelement xmlexists xmlforest xmlnamespaces xmlparse xmlpi
 xmlroot xmlserialize xmltable`
 

@@ -15,6 +15,9 @@ type Setting struct{ Name, Value string }
 type Args struct {
 	User, Database string
 	RemoteAddr     string
+	// SystemUser is the method of authentication and the identity that it has proved, such as "scram-sha-256:ann". It is empty if
+	// the client was trusted.
+	SystemUser string
 	// Encrypted means that the connection uses TLS.
 	Encrypted bool
 	// PID is the process ID that was sent to the client.

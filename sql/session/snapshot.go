@@ -165,6 +165,10 @@ func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Tim
 	switch t.OID {
 	case types.IntervalT.OID:
 		iv := d.Interval()
+		if !iv.IsFinite() {
+			micros = iv.Micros // like an infinite timestamp
+			break
+		}
 		micros = now.Time().UnixMicro() + (int64(iv.Months)*30+int64(iv.Days))*24*3600*1e6 + iv.Micros
 	case types.TimestampTZ.OID:
 		micros = d.Int()

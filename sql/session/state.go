@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"log/slog"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -143,7 +142,7 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 	}
 	s.Vars.AssignInternal("session_authorization", s.loginRole().Value())
 	s.Eval = &expr.EvalContext{
-		Ctx: s.Ctx, Settings: &s.Vars.Conversion, Clock: time.Now, Random: rand.Float64,
+		Ctx: s.Ctx, Settings: &s.Vars.Conversion, Clock: time.Now,
 		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
 	}
 	s.Temp.Space = node.Temp.SessionShare()

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -192,6 +193,9 @@ func (p *arrayParser) parse() (*Array, error) {
 		}
 		l, err1 := strconv.ParseInt(lo, 10, 32)
 		h, err2 := strconv.ParseInt(hi, 10, 32)
+		if errors.Is(err1, strconv.ErrRange) || errors.Is(err2, strconv.ErrRange) {
+			return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "array bound is out of integer range")
+		}
 		if err1 != nil || err2 != nil {
 			return nil, errArrayLiteral(p.text, `"[" must introduce explicitly-specified array dimensions.`)
 		}
@@ -270,10 +274,10 @@ func (p *arrayParser) level(depth int, dims *[]int32) error {
 	p.skip()
 	if p.s != "" && p.s[0] == '}' {
 		p.s = p.s[1:]
-		if depth > 0 {
-			return errArrayLiteral(p.text, `Unexpected "}" character.`)
+		if !first && (*dims)[depth] != 0 {
+			return errArrayLiteral(p.text, errArrayShape)
 		}
-		return nil
+		return p.settings.MeterOrNil().Step(10)
 	}
 	for {
 		p.skip()

@@ -393,7 +393,7 @@ func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		return NewTimeTZ(v), nil
 	case OIDInterval:
 		v := Interval{Micros: int64(be.Uint64(buf)), Days: int32(be.Uint32(buf[8:])), Months: int32(be.Uint32(buf[12:]))}
-		return NewInterval(applyIntervalTypmod(v, t.Typmod)), nil
+		return applyIntervalTypmod(v, t.Typmod)
 	case OIDFloat4:
 		return NewFloat(float64(math.Float32frombits(be.Uint32(buf)))), nil
 	case OIDFloat8:

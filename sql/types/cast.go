@@ -180,7 +180,7 @@ func CoerceTypmod(d Datum, t *T, explicit bool) (Datum, error) {
 		v.Micros = roundMicros(v.Micros, t.Typmod)
 		return NewTimeTZ(v), nil
 	case OIDInterval:
-		return NewInterval(applyIntervalTypmod(d.Interval(), t.Typmod)), nil
+		return applyIntervalTypmod(d.Interval(), t.Typmod)
 	}
 	return d, nil
 }
@@ -337,6 +337,8 @@ func makeCasts() map[castKey]castEntry {
 			add(CastAssignment, castFloatToInt, f, i)
 		}
 		add(CastAssignment, castNumericToInt, NumericT, i)
+		add(CastExplicit, castIntToBytea, i, Bytea)
+		add(CastExplicit, castByteaToInt, Bytea, i)
 	}
 	add(CastImplicit, nil, Int2, Int4, Int8)
 	add(CastImplicit, nil, Int4, Int8)
@@ -701,6 +703,9 @@ func castTimeToInterval(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
 }
 
 func castIntervalToTime(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
+	if !d.Interval().IsFinite() {
+		return Null, sqlstate.New(sqlstate.DatetimeFieldOverflow, "cannot convert infinite interval to time")
+	}
 	_, us := SplitTimestamp(d.Interval().Micros)
 	return NewInt(us), nil
 }

@@ -39,7 +39,6 @@ const (
 	maskMeridiem
 	maskEra
 	maskWeekday
-	maskSpecial
 
 	maskDate = maskYear | maskMonth | maskDay
 	maskTime = maskHour | maskMinute | maskSecond
@@ -89,7 +88,7 @@ type dtParser struct {
 	timeOnly bool // the type is time: a date only serves to find the offset of the time zone
 	f        dtFields
 	known    dtMask
-	unit     dtUnit // meaning of the next number, set by a word before it (J, T, Y, ...)
+	unit     dtUnit // meaning of the next number, set by a word before it (J or T)
 
 	yearDay       int
 	julian        bool // the date was given as a Julian day, so the year is complete
@@ -118,6 +117,9 @@ func parseDateTime(text string, s *Settings, timeOnly bool) (dtFields, dtError, 
 			return p.f, e, p.unknownZone
 		}
 		p.known |= set
+	}
+	if p.unit != unitNone {
+		return p.f, dtBad, ""
 	}
 	return p.f, p.finish(), ""
 }
@@ -352,7 +354,7 @@ func (p *dtParser) digits(text string, known dtMask) (dtMask, dtError) {
 	return 0, dtBad
 }
 
-// labelled reads a number after a word that gives its meaning, as in J2451187, T040506 or Y2001 M02 D03.
+// labelled reads a number after a word that gives its meaning, as in J2451187 or T040506.
 func (p *dtParser) labelled(text string) (dtMask, dtError) {
 	unit := p.unit
 	p.unit = unitNone
@@ -371,9 +373,7 @@ func (p *dtParser) labelled(text string) (dtMask, dtError) {
 	if !ok {
 		return 0, dtRange
 	}
-	c := &p.f.clock
-	switch unit {
-	case unitJulian:
+	if c := &p.f.clock; unit == unitJulian {
 		c.Year, c.Month, c.Day = CivilFromDays(int64(value) - julianOf2000)
 		p.julian = true
 		if fraction == "" {
@@ -386,33 +386,6 @@ func (p *dtParser) labelled(text string) (dtMask, dtError) {
 		us := int64(math.RoundToEven(day * float64(MicrosPerDay)))
 		c.setTime(us)
 		return maskDate | maskTime, dtOK
-	case unitYear:
-		c.Year = value
-		return maskYear, dtOK
-	case unitMonth:
-		if p.known&maskMonth != 0 && p.known&maskHour != 0 { // in H04 M05, M means minutes
-			c.Minute = value
-			return maskMinute, dtOK
-		}
-		c.Month = value
-		return maskMonth, dtOK
-	case unitDay:
-		c.Day = value
-		return maskDay, dtOK
-	case unitHour:
-		c.Hour = value
-		return maskHour, dtOK
-	case unitMinute:
-		c.Minute = value
-		return maskMinute, dtOK
-	case unitSecond:
-		c.Second = value
-		if fraction != "" {
-			if c.Micros, ok = dtFraction(fraction); !ok {
-				return 0, dtBad
-			}
-		}
-		return maskSecond, dtOK
 	}
 	return 0, dtBad
 }
@@ -534,6 +507,9 @@ func (p *dtParser) word(text string, next []dtToken) (dtMask, dtError) {
 		p.summerSeconds = w.value
 		return maskSummer, dtOK
 	case wordUnit:
+		if p.unit != unitNone {
+			return 0, dtBad
+		}
 		p.unit = dtUnit(w.value)
 		if p.unit == unitTime {
 			if !p.timeOnly && p.known&maskDate != maskDate || len(next) == 0 || next[0].kind > dtTokenTime {
@@ -548,7 +524,7 @@ func (p *dtParser) word(text string, next []dtToken) (dtMask, dtError) {
 			return 0, dtBad
 		}
 		p.f.special = dtSpecial(w.value)
-		return maskSpecial, dtOK
+		return maskDate | maskTime | maskZone, dtOK
 	}
 	return 0, dtOK
 }
@@ -584,6 +560,9 @@ func (p *dtParser) relative(w dtWord) (dtMask, dtError) {
 // finish interprets the year, checks the fields and sets hasDate and hasTime.
 func (p *dtParser) finish() dtError {
 	f, c := &p.f, &p.f.clock
+	if f.special != dtNone {
+		return dtOK
+	}
 	if p.known&maskYear != 0 && !p.julian {
 		switch {
 		case p.bc:
@@ -630,8 +609,6 @@ func (p *dtParser) finish() dtError {
 		f.zoneSecs += p.summerSeconds
 	}
 	switch {
-	case f.special != dtNone:
-		return dtOK
 	case p.timeOnly && !f.hasTime, !p.timeOnly && !f.hasDate:
 		return dtBad
 	case p.timeOnly && f.zone != nil && !f.hasDate && !isFixed(f.zone):

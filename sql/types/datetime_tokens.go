@@ -172,12 +172,6 @@ const (
 	unitNone dtUnit = iota
 	unitJulian
 	unitTime
-	unitYear
-	unitMonth
-	unitDay
-	unitHour
-	unitMinute
-	unitSecond
 	unitOther // reserved by PostgreSQL, but without a meaning
 )
 
@@ -186,11 +180,12 @@ var dtWords = func() map[string]dtWord {
 		"at": {wordIgnored, 0}, "on": {wordIgnored, 0}, "dst": {wordSummer, 3600}, "ad": {wordEra, 0}, "bc": {wordEra, 1},
 		"am": {wordMeridiem, int(meridiemAM)}, "pm": {wordMeridiem, int(meridiemPM)},
 		"now": {wordNow, 0}, "today": {wordRelative, 0}, "tomorrow": {wordRelative, 1}, "yesterday": {wordRelative, -1}, "allballs": {wordMidnight, 0},
-		"epoch": {wordSpecial, int(dtEpoch)}, "infinity": {wordSpecial, int(dtInfinity)}, "-infinity": {wordSpecial, int(dtNegInfinity)},
+		"epoch":     {wordSpecial, int(dtEpoch)},
+		"+infinity": {wordSpecial, int(dtInfinity)}, "infinity": {wordSpecial, int(dtInfinity)}, "-infinity": {wordSpecial, int(dtNegInfinity)},
 		"j": {wordUnit, int(unitJulian)}, "jd": {wordUnit, int(unitJulian)}, "julian": {wordUnit, int(unitJulian)}, "t": {wordUnit, int(unitTime)},
-		"y": {wordUnit, int(unitYear)}, "m": {wordUnit, int(unitMonth)}, "d": {wordUnit, int(unitDay)},
-		"h": {wordUnit, int(unitHour)}, "mm": {wordUnit, int(unitMinute)}, "s": {wordUnit, int(unitSecond)},
-		"dow": {wordUnit, int(unitOther)}, "doy": {wordUnit, int(unitOther)}, "isodow": {wordUnit, int(unitOther)}, "isoyear": {wordUnit, int(unitOther)},
+	}
+	for name := range strings.FieldsSeq("y m d h mm s dow doy isodow isoyear") {
+		words[name] = dtWord{wordUnit, int(unitOther)}
 	}
 	for i, names := range []string{"jan january", "feb february", "mar march", "apr april", "may", "jun june", "jul july", "aug august",
 		"sep sept september", "oct october", "nov november", "dec december"} {

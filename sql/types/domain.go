@@ -20,7 +20,7 @@ type Domain struct {
 // DomainCheck is a CHECK constraint of a domain. SQL is a stored expression (catalog.Expr).
 type DomainCheck struct {
 	Name, SQL string
-	// Holds evaluates the constraint instead of SQL, if an extension defines the domain. Its argument is not NULL.
+	// Holds evaluates the constraint instead of SQL, if the domain is built in or belongs to an extension. Its argument is not NULL.
 	Holds func(Datum) bool
 }
 

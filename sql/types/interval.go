@@ -8,7 +8,7 @@ import (
 )
 
 // Interval is a span of time in three independent parts, as in PostgreSQL. The parts cannot be added up, because not all months
-// have the same number of days, and not all days have 24 hours.
+// have the same number of days, and not all days have 24 hours. An interval can be infinite (see InfiniteInterval).
 type Interval struct {
 	Months int32
 	Days   int32
@@ -39,15 +39,20 @@ func (v Interval) Cmp(w Interval) int {
 
 var errIntervalRange = sqlstate.New(sqlstate.DatetimeFieldOverflow, "interval out of range")
 
+// makeInterval returns a finite interval, or an error if the parts are out of range.
 func makeInterval(months, days, micros int64) (Interval, error) {
-	if int64(int32(months)) != months || int64(int32(days)) != days {
+	v := Interval{Months: int32(months), Days: int32(days), Micros: micros}
+	if int64(v.Months) != months || int64(v.Days) != days || !v.IsFinite() {
 		return Interval{}, errIntervalRange
 	}
-	return Interval{Months: int32(months), Days: int32(days), Micros: micros}, nil
+	return v, nil
 }
 
 // Add returns v + w.
 func (v Interval) Add(w Interval) (Interval, error) {
+	if !v.IsFinite() || !w.IsFinite() {
+		return InfiniteSum(v.Infinity(), w.Infinity())
+	}
 	us := v.Micros + w.Micros
 	if (us > v.Micros) != (w.Micros > 0) {
 		return Interval{}, errIntervalRange
@@ -56,31 +61,35 @@ func (v Interval) Add(w Interval) (Interval, error) {
 }
 
 // Neg returns -v.
-func (v Interval) Neg() (Interval, error) {
-	if v.Micros == math.MinInt64 {
-		return Interval{}, errIntervalRange
-	}
-	return makeInterval(-int64(v.Months), -int64(v.Days), -v.Micros)
-}
+func (v Interval) Neg() (Interval, error) { return Interval{}.Sub(v) }
 
 // Sub returns v - w.
 func (v Interval) Sub(w Interval) (Interval, error) {
-	n, err := w.Neg()
-	if err != nil {
-		return n, err
+	if !v.IsFinite() || !w.IsFinite() {
+		return InfiniteSum(v.Infinity(), -w.Infinity())
 	}
-	return v.Add(n)
+	us := v.Micros - w.Micros
+	if (us < v.Micros) != (w.Micros > 0) {
+		return Interval{}, errIntervalRange
+	}
+	return makeInterval(int64(v.Months)-int64(w.Months), int64(v.Days)-int64(w.Days), us)
 }
 
 // Mul returns v * f.
 func (v Interval) Mul(f float64) (Interval, error) {
+	if !v.IsFinite() || math.IsInf(f, 0) {
+		return infiniteProduct(v, f)
+	}
 	return v.scaled(func(part float64) float64 { return part * f })
 }
 
 // Div returns v / f.
 func (v Interval) Div(f float64) (Interval, error) {
-	if f == 0 {
+	switch {
+	case f == 0:
 		return Interval{}, errDivisionByZero
+	case !v.IsFinite():
+		return infiniteProduct(v, 1/f)
 	}
 	return v.scaled(func(part float64) float64 { return part / f })
 }
@@ -89,7 +98,7 @@ func (v Interval) Div(f float64) (Interval, error) {
 // become time.
 func (v Interval) scaled(scale func(part float64) float64) (Interval, error) {
 	months, days := scale(float64(v.Months)), scale(float64(v.Days))
-	if math.IsNaN(months) || months > math.MaxInt32 || months < math.MinInt32 || days > math.MaxInt32 || days < math.MinInt32 {
+	if math.IsNaN(months) || months >= 1<<31 || months < math.MinInt32 || days >= 1<<31 || days < math.MinInt32 {
 		return Interval{}, errIntervalRange
 	}
 	monthDays := roundTo6((months - math.Trunc(months)) * daysPerMonth)
@@ -111,6 +120,9 @@ func roundTo6(f float64) float64 { return math.RoundToEven(f*1e6) / 1e6 }
 
 // JustifyHours converts each 24 hours to a day.
 func (v Interval) JustifyHours() (Interval, error) {
+	if !v.IsFinite() {
+		return v, nil
+	}
 	days := int64(v.Days) + v.Micros/MicrosPerDay
 	if int64(int32(days)) != days {
 		return Interval{}, errIntervalRange
@@ -128,6 +140,9 @@ func (v Interval) JustifyHours() (Interval, error) {
 
 // JustifyDays converts each 30 days to a month.
 func (v Interval) JustifyDays() (Interval, error) {
+	if !v.IsFinite() {
+		return v, nil
+	}
 	months := int64(v.Months) + int64(v.Days/daysPerMonth)
 	if int64(int32(months)) != months {
 		return Interval{}, errIntervalRange
@@ -145,6 +160,9 @@ func (v Interval) JustifyDays() (Interval, error) {
 
 // Justify combines JustifyHours and JustifyDays and gives all parts the same sign.
 func (v Interval) Justify() (Interval, error) {
+	if !v.IsFinite() {
+		return v, nil
+	}
 	days := int64(v.Days) + v.Micros/MicrosPerDay
 	months := int64(v.Months) + days/daysPerMonth
 	if int64(int32(months)) != months {
@@ -164,6 +182,9 @@ func (v Interval) Justify() (Interval, error) {
 // AddInterval adds an interval to a timestamp without time zone. It adds the months first, then the days, then the time. If the
 // new month is too short for the day, the result is its last day.
 func AddInterval(ts int64, v Interval) (int64, error) {
+	if !v.IsFinite() {
+		return addInfinity(ts, v)
+	}
 	if IsInfinite(ts) {
 		return ts, nil
 	}
@@ -192,6 +213,9 @@ func AddInterval(ts int64, v Interval) (int64, error) {
 // AddIntervalTZ adds an interval to an absolute time. It adds months and days in the session's local time, so that noon stays
 // noon when clocks change.
 func AddIntervalTZ(ts int64, v Interval, s *Settings) (int64, error) {
+	if !v.IsFinite() {
+		return addInfinity(ts, v)
+	}
 	if IsInfinite(ts) {
 		return ts, nil
 	}
@@ -206,9 +230,9 @@ func AddIntervalTZ(ts int64, v Interval, s *Settings) (int64, error) {
 }
 
 // applyIntervalTypmod removes the fields that the type does not have and rounds to its precision.
-func applyIntervalTypmod(v Interval, typmod int32) Interval {
-	if typmod < 0 {
-		return v
+func applyIntervalTypmod(v Interval, typmod int32) (Datum, error) {
+	if typmod < 0 || !v.IsFinite() {
+		return NewInterval(v), nil
 	}
 	fields := typmod >> 16 & intervalFullRange
 	switch {
@@ -225,13 +249,22 @@ func applyIntervalTypmod(v Interval, typmod int32) Interval {
 		v.Micros = 0
 	}
 	if p := typmod & 0xffff; p != intervalFullPrec {
+		if half := pow10[6-min(p, 6)] / 2; v.Micros > math.MaxInt64-half || v.Micros < math.MinInt64+half {
+			return Null, errIntervalRange
+		}
 		v.Micros = roundMicros(v.Micros, p)
 	}
-	return v
+	return NewInterval(v), nil
 }
 
 // AppendInterval appends v in the given style.
 func AppendInterval(dst []byte, v Interval, style IntervalStyle) []byte {
+	switch v.Infinity() {
+	case 1:
+		return append(dst, "infinity"...)
+	case -1:
+		return append(dst, "-infinity"...)
+	}
 	years, months := v.Months/monthsPerYear, v.Months%monthsPerYear
 	switch style {
 	case IntervalStyleISO8601:

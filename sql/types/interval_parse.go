@@ -127,13 +127,20 @@ func addScaled(sum *int32, n, scale int64) bool {
 // ParseInterval reads an interval in any of PostgreSQL's forms. The fields in the type modifier determine what a bare number
 // means.
 func ParseInterval(text string, typmod int32, style IntervalStyle) (Interval, error) {
+	if v, ok := parseInfiniteInterval(text); ok {
+		return v, nil
+	}
 	v, err := parseIntervalWords(text, typmod, style)
 	if err == errIntervalSyntax {
 		v, err = parseISOInterval(text)
 	}
 	switch err {
 	case nil:
-		return makeInterval(int64(v.years)*monthsPerYear+int64(v.months), int64(v.days), v.micros)
+		months := int64(v.years)*monthsPerYear + int64(v.months)
+		if int64(int32(months)) != months {
+			return Interval{}, errIntervalRange
+		}
+		return Interval{Months: int32(months), Days: v.days, Micros: v.micros}, nil
 	case errIntervalSyntax:
 		return Interval{}, sqlstate.New(sqlstate.InvalidDatetimeFormat, "invalid input syntax for type interval: \"%s\"", text)
 	}
@@ -167,17 +174,21 @@ func parseIntervalWords(text string, typmod int32, style IntervalStyle) (v inter
 	var unit intervalUnit
 	bare, ago := true, false // bare is true before the last unit is known
 	seen := 0                // the bits of the units
+	needsNumber := false     // the last word was a unit
 	for i := len(tokens) - 1; i >= 0; i-- {
 		t := tokens[i].text
 		has := 0
 		switch kind := tokens[i].kind; {
 		case kind == dtTokenWord:
 			bare = false
-			if t == "ago" {
+			if t == "ago" && i == len(tokens)-1 {
 				ago, unit = true, intervalNone
-			} else if unit = intervalWords[t[:min(len(t), 10)]]; unit == intervalNone {
+				continue
+			}
+			if unit = intervalWords[t[:min(len(t), 10)]]; unit == intervalNone || needsNumber {
 				return v, errIntervalSyntax
 			}
+			needsNumber = true
 			continue
 		case kind == dtTokenTime || kind == dtTokenOffset && strings.Contains(t, ":"):
 			us, err := parseIntervalClock(strings.TrimLeft(t, "+-"), typmod)
@@ -224,10 +235,10 @@ func parseIntervalWords(text string, typmod int32, style IntervalStyle) (v inter
 		if seen&has != 0 {
 			return v, errIntervalSyntax
 		}
-		seen |= has
+		seen, needsNumber = seen|has, false
 	}
 	switch {
-	case seen == 0:
+	case seen == 0 || needsNumber:
 		return v, errIntervalSyntax
 	case !ago:
 		return v, nil

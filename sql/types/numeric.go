@@ -665,7 +665,7 @@ func ParseNumericWide(text string) (Numeric, error) {
 // ParseNumeric reads a number in PostgreSQL's syntax. It accepts leading and trailing white space, NaN and Infinity.
 func ParseNumeric(text string) (Numeric, error) {
 	s := trimSpace(text)
-	bad := func() (Numeric, error) { return Numeric{}, errInvalidInput("numeric", text) }
+	bad := func() (Numeric, error) { return parseSpelledNumeric(text) }
 	if s == "" {
 		return bad()
 	}
@@ -736,7 +736,7 @@ func ParseNumeric(text string) (Numeric, error) {
 		return bad()
 	}
 	if exp > math.MaxInt32/2 || exp < -math.MaxInt32/2 {
-		return bad()
+		return Numeric{}, errNumericOverflow
 	}
 	newScale := scale - exp
 	if newScale > numericMaxScale {

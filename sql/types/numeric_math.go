@@ -138,6 +138,21 @@ func (v Numeric) lnFloat() (float64, bool) {
 	return math.Log(f) + float64(w)*math.Ln10, err == nil
 }
 
+// roughLog10 returns the decimal logarithm of the absolute value of v, which is not 0. It is exact for powers of ten.
+func (v Numeric) roughLog10() float64 {
+	w := v.decimalWeight()
+	mantissa := apd.New(0, 0).Abs(v.Decimal())
+	mantissa.Exponent -= int32(w)
+	f, _ := mantissa.Float64()
+	switch f {
+	case 0.1:
+		return float64(w - 1)
+	case 1:
+		return float64(w)
+	}
+	return math.Log10(f) + float64(w)
+}
+
 // ln returns the natural logarithm with the given number of digits after the point.
 func (v Numeric) ln(digits int, m *Meter) (*big.Float, error) {
 	approximate, _ := v.lnFloat()
@@ -224,14 +239,11 @@ func (v Numeric) Power(w Numeric, m *Meter) (Numeric, error) {
 	case v.IsInf() || w.IsInf():
 		return v.powerInf(w)
 	}
-	if w.Sign() == 0 {
-		return NumericFromParts(1, 0).Round(int32(max(numericMinSigDigits, int(v.scale), int(w.scale)))), nil
-	}
 	if n, ok := w.Trunc(0).Int64(); ok && w.Trunc(0).Cmp(w) == 0 && n >= math.MinInt32 && n <= math.MaxInt32 {
-		return v.powerInt(n, m)
+		return v.powerInt(n, w.scale, m)
 	}
 	if v.Sign() == 0 {
-		return Numeric{scale: int32(max(numericMinSigDigits, int(v.scale), int(w.scale)))}, nil
+		return Numeric{scale: numericMinSigDigits}, nil
 	}
 	if v.Sign() < 0 { // w is an integer
 		out, err := v.Abs().Power(w, m)
@@ -286,18 +298,27 @@ func (v Numeric) powerInf(w Numeric) (Numeric, error) {
 }
 
 // powerInt raises v to an integer power by squaring. The result is exact if the scale allows it.
-func (v Numeric) powerInt(n int64, m *Meter) (Numeric, error) {
-	if v.Sign() == 0 {
-		return Numeric{scale: int32(max(numericMinSigDigits, int(v.scale)))}, nil
+func (v Numeric) powerInt(n int64, exponentScale int32, m *Meter) (Numeric, error) {
+	weight := 0.0
+	if v.Sign() != 0 {
+		weight = float64(n) * v.roughLog10()
 	}
-	f, _ := v.Abs().lnFloat()
-	weight := float64(n) * f * math.Log10E
-	if weight > numericMaxIntDigits {
+	switch {
+	case weight > numericMaxIntDigits:
 		return Numeric{}, errNumericOverflow
+	case weight+1 < -numericMaxPrecision:
+		return Numeric{scale: numericMaxPrecision}, nil
 	}
-	scale := min(max(numericMinSigDigits, int(v.scale)), numericMaxPrecision)
-	if weight+1 < -float64(scale) {
+	scale := min(max(numericMinSigDigits-int(weight), int(v.scale), int(exponentScale)), numericMaxPrecision)
+	switch {
+	case n == 0:
+		return NumericFromInt(1).Round(int32(scale)), nil
+	case v.Sign() == 0:
 		return Numeric{scale: int32(scale)}, nil
+	case n == 1: // these two must round exactly
+		return v.Round(int32(scale)), nil
+	case n == 2:
+		return v.MulWide(v).Round(int32(scale)).CheckRange()
 	}
 	prec := bitsOf(max(scale+int(weight), 1) + guardDigits + int(math.Log10(math.Abs(float64(n))+1)))
 	base, out := v.real(prec), new(big.Float).SetPrec(prec).SetInt64(1)

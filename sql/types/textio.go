@@ -3,7 +3,6 @@ package types
 import (
 	"bytes"
 	"encoding/hex"
-	"errors"
 	"math"
 	"math/big"
 	"slices"
@@ -347,12 +346,8 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 		return parseInt(text, "integer", math.MinInt32, math.MaxInt32)
 	case OIDInt8:
 		return parseInt(text, "bigint", math.MinInt64, math.MaxInt64)
-	case OIDOid:
-		return parseOID(text)
-	case OIDXid, OIDCid:
-		return NewInt(int64(uint32(parseXid(text)))), nil
-	case OIDXid8:
-		return NewInt(int64(parseXid(text))), nil
+	case OIDOid, OIDXid, OIDCid, OIDXid8:
+		return parseUnsigned(t, text)
 	case OIDMoney:
 		return parseMoney(text)
 	case OIDFloat4:
@@ -390,7 +385,10 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 		return NewInt(ts), err
 	case OIDInterval:
 		v, err := ParseInterval(text, t.Typmod, s.IntervalStyle)
-		return NewInterval(applyIntervalTypmod(v, t.Typmod)), err
+		if err != nil {
+			return Null, err
+		}
+		return applyIntervalTypmod(v, t.Typmod)
 	case OIDJSON:
 		return NewString(text), ValidateJSON(text, s.MeterOrNil())
 	case OIDJSONB:
@@ -432,7 +430,7 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 	case OIDTSVector, OIDTSQuery:
 		return parseTextSearch(t, text, s)
 	case OIDRecord:
-		return Null, sqlstate.New(sqlstate.FeatureNotSupported, "input of anonymous composite types is not implemented")
+		return Null, errAnonymousRecord
 	case OIDCstring, OIDUnknown:
 		return NewString(text), nil
 	case OIDVoid:
@@ -464,6 +462,8 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 	}
 	return NewString(text), nil
 }
+
+var errAnonymousRecord = sqlstate.New(sqlstate.FeatureNotSupported, "input of anonymous composite types is not implemented")
 
 // shortTextMax is the longest text that is accepted for a value of fixed length. It leaves room for redundant zeros.
 const shortTextMax = 1 << 20
@@ -504,52 +504,6 @@ func parseBool(text string) (value, ok bool) {
 		return false, true
 	}
 	return false, false
-}
-
-func parseInt(text, typeName string, lo, hi int64) (Datum, error) {
-	s := trimSpace(text)
-	neg := false
-	i := 0
-	if s != "" && (s[0] == '-' || s[0] == '+') {
-		neg = s[0] == '-'
-		i = 1
-	}
-	if i == len(s) {
-		return Null, errInvalidInput(typeName, text)
-	}
-	n := uint64(0)
-	overflow := false
-	for ; i < len(s); i++ {
-		c := s[i] - '0'
-		if c > 9 {
-			return Null, errInvalidInput(typeName, text)
-		}
-		if n > (1<<63-1)/10 {
-			overflow = true
-		}
-		n = n*10 + uint64(c)
-	}
-	if !overflow {
-		if neg && n <= 1<<63 && -int64(n) >= lo {
-			return NewInt(-int64(n)), nil
-		}
-		if !neg && n <= uint64(hi) {
-			return NewInt(int64(n)), nil
-		}
-	}
-	return Null, sqlstate.New(sqlstate.NumericOutOfRange, "value \"%s\" is out of range for type %s", text, typeName)
-}
-
-// parseOID reads an OID. As in PostgreSQL, a negative number stands for the OID with the same 32 bits.
-func parseOID(text string) (Datum, error) {
-	n, err := strconv.ParseInt(trimSpace(text), 10, 64)
-	switch {
-	case errors.Is(err, strconv.ErrRange) || n > math.MaxUint32 || n < math.MinInt32:
-		return Null, sqlstate.New(sqlstate.NumericOutOfRange, "value \"%s\" is out of range for type oid", text)
-	case err != nil:
-		return Null, errInvalidInput("oid", text)
-	}
-	return NewOID(OID(uint32(n))), nil
 }
 
 func parseFloat(text string, bits int) (float64, error) {
@@ -670,38 +624,6 @@ func parseCharType(text string) Datum {
 	return NewInt(int64(text[0]))
 }
 
-// parseXid reads the number of a transaction as C's function strtoull does: in octal after 0, and in hexadecimal after 0x. It
-// ignores everything after the number, and returns 0 if there is none.
-func parseXid(text string) uint64 {
-	text = trimSpace(text)
-	digits := strings.TrimLeft(text, "+-")
-	if len(text)-len(digits) > 1 {
-		return 0
-	}
-	base := uint64(10)
-	switch {
-	case len(digits) > 2 && (digits[:2] == "0x" || digits[:2] == "0X"):
-		base, digits = 16, digits[2:]
-	case strings.HasPrefix(digits, "0"):
-		base = 8
-	}
-	n := uint64(0)
-	for _, c := range []byte(digits) {
-		d, err := strconv.ParseUint(string(c), int(base), 8)
-		if err != nil {
-			break
-		}
-		if n > (math.MaxUint64-d)/base {
-			return math.MaxUint64
-		}
-		n = n*base + d
-	}
-	if text != "" && text[0] == '-' {
-		return -n
-	}
-	return n
-}
-
 func parseLSN(text string) (Datum, error) {
 	hi, lo, ok := strings.Cut(text, "/")
 	h, err1 := strconv.ParseUint(hi, 16, 32)
@@ -719,8 +641,8 @@ func parseReg(t *T, text string, s *Settings) (Datum, error) {
 	if text == "-" && !t.isOperator() {
 		return NewOID(0), nil
 	}
-	if text != "" && isDigit(text[0]) {
-		if d, err := parseOID(text); err == nil {
+	if text != "" && strings.Trim(text, "0123456789") == "" {
+		if d, err := parseUnsigned(Oid, text); err == nil {
 			return d, nil
 		}
 	}

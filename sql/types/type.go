@@ -265,6 +265,10 @@ func makeArrays() map[OID]*T {
 		arrays[t.OID] = a
 		byOID[a.OID], byName[a.Name] = a, a
 	}
+	for _, t := range InformationDomains { // ByName has only the names of pg_catalog
+		arrays[t.OID] = newArray(t)
+		byOID[t.OID], byOID[t.ArrayOID] = t, arrays[t.OID]
+	}
 	return arrays
 }
 

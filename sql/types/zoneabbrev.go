@@ -77,6 +77,17 @@ func abbrevZone(name string) (*time.Location, bool) {
 	return time.FixedZone(upper, a.east*60), true
 }
 
+// CutZoneAbbrev returns the zone of the longest abbreviation at the start of s, and the text after it. loc is nil if there is none.
+func CutZoneAbbrev(s string) (loc *time.Location, rest string) {
+	const abbrevLenMax = 10
+	for n := min(len(s), abbrevLenMax); n > 0; n-- {
+		if loc, ok := abbrevZone(strings.ToLower(s[:n])); ok {
+			return loc, s[n:]
+		}
+	}
+	return nil, s
+}
+
 // historyOf returns a location that always has the offset which an abbreviation last had in a time zone. Before its first use, the
 // first offset applies. If the abbreviation is unknown there, all offsets are those of the zone.
 func historyOf(abbrev, zone string) (*time.Location, bool) {

@@ -7,7 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-var builtinTypes = fromStatic(nil)
+var builtinTypes = afterStatic(informationDomainTypes)
 
 // pgType returns the built-in and user-defined types, and the row types of relations.
 func pgType(r *reader) {

@@ -102,22 +102,13 @@ func newRelation(d *definition, src source) *relation {
 	return rel
 }
 
-// informationDomains are the domains of information_schema and their base types.
-var informationDomains = map[types.OID]*types.T{
-	13221: types.Int4,        // cardinal_number
-	13224: types.Varchar,     // character_data
-	13226: types.Name,        // sql_identifier
-	13232: types.TimestampTZ, // time_stamp
-	13234: types.VarcharN(3), // yes_or_no
-}
-
 // columnType returns the type of a system column. Columns of unsupported types, such as anyarray and pg_ndistinct, have type
 // text. Clients receive the same text representation.
 func columnType(oid types.OID) *types.T {
-	if t := informationDomains[oid]; t != nil {
-		return t
-	}
 	t := types.ByOID(oid)
+	if t != nil && t.IsDomain() { // of information_schema
+		return t.Basic()
+	}
 	if t == nil || t.Kind == 'p' {
 		return types.Text
 	}

@@ -104,7 +104,8 @@ func aggregateSteps() []*expr.Function {
 	}
 	for name, t := range map[string]*types.T{"int2": int2, "int4": int4, "int8": int8, "oid": oid, "float4": float4, "float8": float8, "tid": types.Tid,
 		"numeric_": numeric, "text_": text, "bpchar_": bpchar, "date_": date, "time_": time_, "timetz_": timetz, "timestamp_": timestamp,
-		"timestamptz_": timestamptz, "interval_": interval, "network_": inet, "array_": anyarray, "enum_": anyenum, "pg_lsn_": types.PgLSN, "xid8_": types.Xid8, "cash": types.Money} {
+		"timestamptz_": timestamptz, "interval_": interval, "network_": inet, "array_": anyarray, "enum_": anyenum, "pg_lsn_": types.PgLSN, "xid8_": types.Xid8, "cash": types.Money,
+		"bytea_": bytea} {
 		fns = append(fns,
 			fn2(name+"larger", t, t, t, func(_ *ctx, a, b datum) (datum, error) {
 				if types.Compare(a, b) > 0 {

@@ -41,7 +41,7 @@ func aggregateFunctions() []*expr.Function {
 		agg("avg", interval, args(interval), func(*expr.Call) expr.AggState { return newStates[intervalAvg]() }),
 	}
 	for _, t := range args(int2, int4, int8, oid, float4, float8, numeric, text, bpchar, date, time_, timetz, timestamp, timestamptz,
-		interval, inet, types.PgLSN, types.Xid8, types.Money, types.Tid, anyarray, anyenum) {
+		interval, inet, types.PgLSN, types.Xid8, types.Money, types.Tid, bytea, anyarray, anyenum) {
 		f = append(f, MinMax(t)...)
 	}
 	return append(append(f, statisticAggregates()...), collectingAggregates()...)
@@ -497,6 +497,9 @@ func (s *extremeState) Size() int64 {
 }
 
 func (s *extremeState) AppendPartial(dst []byte, g int) ([]byte, bool) {
+	if s.t.ContainsFunc(func(t *types.T) bool { return t.OID == types.OIDRecord }) {
+		return dst, false // an anonymous record has no input
+	}
 	return types.AppendSized(dst, s.t, s.best[g]), true
 }
 

@@ -51,6 +51,7 @@ func collationFunctions() []*expr.Function {
 	}
 	for name, casing := range map[string]func(language.Tag, ...cases.Option) cases.Caser{
 		"spanlite_lower": cases.Lower, "spanlite_upper": cases.Upper, "spanlite_initcap": cases.Title,
+		"spanlite_casefold": func(language.Tag, ...cases.Option) cases.Caser { return cases.Fold() },
 	} {
 		f = append(f, fn2(name, text, text, text, func(ec *ctx, a, locale datum) (datum, error) {
 			if err := checkRoom(ec, 3*int64(len(a.Bytes()))); err != nil {
@@ -83,9 +84,7 @@ func collationFunctions() []*expr.Function {
 			d := replaceElements(a[0], m.matches, a[2])
 			return d, m.err
 		})),
-		agg("spanlite_first", types.AnyElement, args(types.AnyElement), func(c *expr.Call) expr.AggState {
-			return &extremeState{t: c.Args[0].Type(), first: true}
-		}),
+		agg("spanlite_first", anyelement, args(anyelement), newFirst),
 		fn1("spanlite_collated_text", text, text, func(_ *ctx, key datum) (datum, error) {
 			s := collate.Text(key.Bytes())
 			if s == nil {

@@ -49,6 +49,9 @@ func isoZoneNamed(name string) (*time.Location, error) {
 func zoneOfInterval(v types.Interval) (*time.Location, error) {
 	if v.Months != 0 || v.Days != 0 {
 		s := types.TextOf(interval, types.NewInterval(v), types.DefaultSettings())
+		if !v.IsFinite() {
+			return nil, errArgument("interval time zone \"%s\" must be finite", s)
+		}
 		return nil, errArgument("interval time zone \"%s\" must not include months or days", s)
 	}
 	return types.FixedZone(int(v.Micros / types.MicrosPerSecond)), nil
@@ -81,10 +84,29 @@ func timePlus(us, add int64) int64 {
 	return us
 }
 
+// shiftTime adds an interval to a time or timetz, or subtracts it.
+func shiftTime(subtract bool) func(*ctx, datum, datum) (datum, error) {
+	return func(_ *ctx, a, b datum) (datum, error) {
+		by, infinite := b.Interval().Micros%types.MicrosPerDay, "cannot add infinite interval to time"
+		if subtract {
+			by, infinite = -by, "cannot subtract infinite interval from time"
+		}
+		if !b.Interval().IsFinite() {
+			return null, errf(sqlstate.DatetimeFieldOverflow, "%s", infinite)
+		}
+		if a.Family() == types.FamInt {
+			return types.NewInt(timePlus(a.Int(), by)), nil
+		}
+		t := a.TimeTZ()
+		t.Micros = timePlus(t.Micros, by)
+		return types.NewTimeTZ(t), nil
+	}
+}
+
 // subTimestamps returns a - b in days and time, without months.
 func subTimestamps(a, b int64) (types.Interval, error) {
 	if types.IsInfinite(a) || types.IsInfinite(b) {
-		return types.Interval{}, errf(sqlstate.DatetimeFieldOverflow, "cannot subtract infinite timestamps")
+		return types.InfiniteSum(types.InfinityOf(a), -types.InfinityOf(b))
 	}
 	d := a - b
 	if (d < a) != (b > 0) && b != 0 {
@@ -147,14 +169,7 @@ func datetimeOperators() []*expr.Operator {
 		return func(ec *ctx, a, b datum) (datum, error) { return f(ec, b, a) }
 	}
 	datePlus := func(_ *ctx, a, b datum) (datum, error) { return addDays(a.Int(), b.Int()) }
-	timeInterval := func(_ *ctx, a, b datum) (datum, error) {
-		return types.NewInt(timePlus(a.Int(), b.Interval().Micros)), nil
-	}
-	timetzInterval := func(_ *ctx, a, b datum) (datum, error) {
-		t := a.TimeTZ()
-		t.Micros = timePlus(t.Micros, b.Interval().Micros)
-		return types.NewTimeTZ(t), nil
-	}
+	timeInterval := shiftTime(false)
 	tsInterval := func(_ *ctx, a, b datum) (datum, error) { return newTS(types.AddInterval(a.Int(), b.Interval())) }
 	tzInterval := func(ec *ctx, a, b datum) (datum, error) {
 		return newTS(types.AddIntervalTZ(a.Int(), b.Interval(), ec.Settings))
@@ -178,18 +193,12 @@ func datetimeOperators() []*expr.Operator {
 		op2("+", date, time_, timestamp, dateTime), op2("+", time_, date, timestamp, swap(dateTime)),
 		op2("+", date, timetz, timestamptz, dateTimeTZ), op2("+", timetz, date, timestamptz, swap(dateTimeTZ)),
 		op2("+", time_, interval, time_, timeInterval), op2("+", interval, time_, time_, swap(timeInterval)),
-		op2("-", time_, interval, time_, func(_ *ctx, a, b datum) (datum, error) {
-			return types.NewInt(timePlus(a.Int(), -b.Interval().Micros)), nil
-		}),
+		op2("-", time_, interval, time_, shiftTime(true)),
 		op2("-", time_, time_, interval, func(_ *ctx, a, b datum) (datum, error) {
 			return types.NewInterval(types.Interval{Micros: a.Int() - b.Int()}), nil
 		}),
-		op2("+", timetz, interval, timetz, timetzInterval), op2("+", interval, timetz, timetz, swap(timetzInterval)),
-		op2("-", timetz, interval, timetz, func(_ *ctx, a, b datum) (datum, error) {
-			t := a.TimeTZ()
-			t.Micros = timePlus(t.Micros, -b.Interval().Micros)
-			return types.NewTimeTZ(t), nil
-		}),
+		op2("+", timetz, interval, timetz, timeInterval), op2("+", interval, timetz, timetz, swap(timeInterval)),
+		op2("-", timetz, interval, timetz, shiftTime(true)),
 		op2("+", timestamp, interval, timestamp, tsInterval), op2("+", interval, timestamp, timestamp, swap(tsInterval)),
 		op2("-", timestamp, interval, timestamp, func(_ *ctx, a, b datum) (datum, error) {
 			v, err := b.Interval().Neg()
@@ -219,7 +228,7 @@ func datetimeOperators() []*expr.Operator {
 // age returns the difference of two local times in years, months, days and time.
 func age(a, b int64) (types.Interval, error) {
 	if types.IsInfinite(a) || types.IsInfinite(b) {
-		return types.Interval{}, errf(sqlstate.DatetimeFieldOverflow, "interval out of range")
+		return subTimestamps(a, b)
 	}
 	neg := a < b
 	if neg {
@@ -322,6 +331,21 @@ func makeTimestamp(a []datum) (int64, error) {
 	return ts, types.CheckTimestamp(ts)
 }
 
+// makeInterval implements make_interval(years, months, weeks, days, hours, mins, secs).
+func makeInterval(_ *ctx, a []datum) (datum, error) {
+	months, days, micros := a[0].Int()*12, a[2].Int()*7, math.RoundToEven(a[6].Float()*1e6)
+	if math.IsInf(micros, 0) && !math.IsInf(a[6].Float(), 0) {
+		return null, errOverflow
+	}
+	if int64(int32(months)) != months || int64(int32(days)) != days || !(micros >= math.MinInt64 && micros < math.MaxInt64) {
+		return null, errf(sqlstate.DatetimeFieldOverflow, "interval out of range")
+	}
+	v := types.Interval{Months: int32(months), Days: int32(days), Micros: int64(micros)}
+	return newIV(v.Add(types.Interval{
+		Months: int32(a[1].Int()), Days: int32(a[3].Int()), Micros: a[4].Int()*types.MicrosPerHour + a[5].Int()*types.MicrosPerMinute,
+	}))
+}
+
 func nowFn(name string) *expr.Function {
 	return stable(fn0(name, timestamptz, func(ec *ctx) (datum, error) { return types.NewInt(ec.TxnTime), nil }))
 }
@@ -341,6 +365,9 @@ func dateBin(v types.Interval, ts, origin int64) (datum, error) {
 	}
 	if types.IsInfinite(origin) {
 		return null, errf(sqlstate.DatetimeFieldOverflow, "origin out of range")
+	}
+	if !v.IsFinite() {
+		return null, errf(sqlstate.DatetimeFieldOverflow, "timestamps cannot be binned into infinite intervals")
 	}
 	if v.Months != 0 {
 		return null, errf(sqlstate.FeatureNotSupported, "timestamps cannot be binned into intervals containing months or years")
@@ -369,10 +396,10 @@ func dateBin(v types.Interval, ts, origin int64) (datum, error) {
 }
 
 // atTimeZone returns the overloads of timezone(zone, time), which implements AT TIME ZONE, for one type of zones.
-func atTimeZone(zone *types.T, locate func(datum) (*time.Location, error)) []*expr.Function {
+func atTimeZone(zone *types.T, locate func(*ctx, datum) (*time.Location, error)) []*expr.Function {
 	define := func(ret, t *types.T, convert func(*ctx, *time.Location, datum) (datum, error)) *expr.Function {
 		return fn2("timezone", ret, zone, t, func(ec *ctx, a, b datum) (datum, error) {
-			loc, err := locate(a)
+			loc, err := locate(ec, a)
 			if err != nil {
 				return null, err
 			}
@@ -417,8 +444,8 @@ func datetimeFunctions() []*expr.Function {
 		{interval, func(_ *ctx, a, b datum) (datum, error) { return extractInterval(a.Str(), b.Interval()) }, false},
 	}
 	f := slices.Concat(
-		atTimeZone(text, func(d datum) (*time.Location, error) { return zoneNamed(d.Str()) }),
-		atTimeZone(interval, func(d datum) (*time.Location, error) { return zoneOfInterval(d.Interval()) }),
+		atTimeZone(text, func(_ *ctx, d datum) (*time.Location, error) { return zoneNamed(d.Str()) }),
+		atTimeZone(interval, func(_ *ctx, d datum) (*time.Location, error) { return zoneOfInterval(d.Interval()) }),
 	)
 	for _, e := range extracts {
 		x := fn2("extract", numeric, text, e.t, e.f)
@@ -458,7 +485,11 @@ func datetimeFunctions() []*expr.Function {
 						continue
 					}
 					if t == time_ {
-						b[i+1] = types.NewInt(timePlus(b[i].Int(), b[i+1].Interval().Micros))
+						end, err := shiftTime(false)(ec, b[i], b[i+1])
+						if err != nil {
+							return null, err
+						}
+						b[i+1] = end
 						continue
 					}
 					ts, err := types.AddIntervalTZ(b[i].Int(), b[i+1].Interval(), zoneless(ec, t))
@@ -536,7 +567,7 @@ func datetimeFunctions() []*expr.Function {
 		fn1("isfinite", boolean, timestamp, func(_ *ctx, a datum) (datum, error) { return types.NewBool(!types.IsInfinite(a.Int())), nil }),
 		fn1("isfinite", boolean, timestamptz, func(_ *ctx, a datum) (datum, error) { return types.NewBool(!types.IsInfinite(a.Int())), nil }),
 		fn1("isfinite", boolean, date, func(_ *ctx, a datum) (datum, error) { return types.NewBool(!dateInfinite(a.Int())), nil }),
-		fn1("isfinite", boolean, interval, func(*ctx, datum) (datum, error) { return types.True, nil }),
+		fn1("isfinite", boolean, interval, func(_ *ctx, a datum) (datum, error) { return types.NewBool(a.Interval().IsFinite()), nil }),
 		named(fnN("make_date", date, args(int4, int4, int4), func(_ *ctx, a []datum) (datum, error) {
 			return newTS(makeDate(a[0].Int(), a[1].Int(), a[2].Int()))
 		}), "year", "month", "day"),
@@ -566,19 +597,8 @@ func datetimeFunctions() []*expr.Function {
 			ts, err := makeTimestamp(a[:6])
 			return newTS(types.FromLocal(ts, loc), err)
 		}), "year", "month", "mday", "hour", "min", "sec", "timezone")),
-		defaults(named(fnN("make_interval", interval, args(int4, int4, int4, int4, int4, int4, float8), func(_ *ctx, a []datum) (datum, error) {
-			secs := a[6].Float()
-			if math.IsNaN(secs) || math.IsInf(secs, 0) {
-				return null, errf(sqlstate.DatetimeFieldOverflow, "interval out of range")
-			}
-			months := a[0].Int()*12 + a[1].Int()
-			days := a[2].Int()*7 + a[3].Int()
-			if int64(int32(months)) != months || int64(int32(days)) != days {
-				return null, errf(sqlstate.DatetimeFieldOverflow, "interval out of range")
-			}
-			return types.NewInterval(types.Interval{Months: int32(months), Days: int32(days),
-				Micros: a[4].Int()*types.MicrosPerHour + a[5].Int()*types.MicrosPerMinute + int64(math.RoundToEven(secs*1e6))}), nil
-		}), "years", "months", "weeks", "days", "hours", "mins", "secs"),
+		defaults(named(fnN("make_interval", interval, args(int4, int4, int4, int4, int4, int4, float8), makeInterval),
+			"years", "months", "weeks", "days", "hours", "mins", "secs"),
 			types.NewInt(0), types.NewInt(0), types.NewInt(0), types.NewInt(0), types.NewInt(0), types.NewInt(0), types.NewFloat(0)),
 		fn1("to_timestamp", timestamptz, float8, func(_ *ctx, a datum) (datum, error) {
 			x := a.Float()

@@ -285,6 +285,12 @@ func extractInterval(name string, v types.Interval) (datum, error) {
 	if err != nil {
 		return null, err
 	}
+	if sign := v.Infinity(); sign != 0 && (f <= fMillennium || f == fEpoch) {
+		if f == fHour || f == fDay { // in an interval, these do not wrap around
+			f = fEpoch
+		}
+		return infiniteField(f, sign > 0), nil
+	}
 	years, months := int64(v.Months/12), int64(v.Months%12)
 	if f == fEpoch {
 		// As in PostgreSQL, a year has 365.25 days here.
@@ -299,10 +305,14 @@ func extractInterval(name string, v types.Interval) (datum, error) {
 	switch f {
 	case fDay:
 		n = int64(v.Days)
+	case fWeek:
+		n = int64(v.Days / 7)
 	case fMonth:
 		n = months
 	case fQuarter:
-		n = months/3 + 1
+		if n = months/3 + 1; v.Months < 0 {
+			n = months/3 - 1
+		}
 	case fYear:
 		n = years
 	case fDecade:
@@ -374,7 +384,7 @@ func truncTimestamp(name string, ts int64, loc *time.Location, tz bool) (datum, 
 	if err != nil {
 		return null, err
 	}
-	if types.IsInfinite(ts) {
+	if types.IsInfinite(ts) && f <= fMillennium {
 		return types.NewInt(ts), nil
 	}
 	local := ts
@@ -400,6 +410,9 @@ func truncInterval(name string, v types.Interval) (datum, error) {
 	f, err := lookupField(name, "interval")
 	if err != nil {
 		return null, err
+	}
+	if !v.IsFinite() && f <= fMillennium && f != fWeek {
+		return types.NewInterval(v), nil
 	}
 	trunc := func(unit int64) { v.Micros = v.Micros / unit * unit }
 	months := func(n int32) { v.Days, v.Micros, v.Months = 0, 0, v.Months/n*n }

@@ -124,14 +124,7 @@ func sendFunctions() []*expr.Function {
 			types.Polygon, types.Line, types.Circle, types.Money, types.Macaddr, types.Macaddr8, inet, cidr, uuid, types.PgLSN, jsonb, types.JSONPath},
 	} {
 		for _, t := range ts {
-			name := t.Name
-			switch t {
-			case types.Polygon:
-				name = "poly"
-			case types.Money:
-				name = "cash"
-			}
-			f := fn1(name+suffix, bytea, t, func(ec *ctx, a datum) (datum, error) {
+			f := fn1(functionPrefix(t)+suffix, bytea, t, func(ec *ctx, a datum) (datum, error) {
 				_, size := a.Large()
 				if err := ec.Room(2 * size); err != nil {
 					return null, err

@@ -22,6 +22,7 @@ type numberTemplate struct {
 	shift              int // number of digits after V
 	sign               string
 	roman, lowerRoman  bool
+	beforeRoman        int // number of tokens before RN
 	scientific         bool
 	leadingSign        bool // S is before the first digit
 }
@@ -69,7 +70,10 @@ func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 			i += 2
 			continue
 		case has(i, "RN"):
-			t.roman, t.lowerRoman = true, f[i] == 'r'
+			if t.roman {
+				return nil, errf(sqlstate.SyntaxError, "cannot use \"RN\" twice")
+			}
+			t.roman, t.lowerRoman, t.beforeRoman = true, f[i] == 'r', len(t.toks)
 			i += 2
 			continue
 		case has(i, "TH"):
@@ -130,6 +134,10 @@ func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 		default:
 			t.toks = append(t.toks, `"`+string(c))
 		}
+	}
+	if t.roman && (t.sign != "" || t.point || t.zeroFrom >= 0 || afterV) {
+		return nil, errf(sqlstate.SyntaxError, "\"RN\" is incompatible with other formats").
+			WithDetail("\"RN\" may only be used together with \"FM\".")
 	}
 	if t.leadingSign && t.intSlots == 0 {
 		// If there are no digits after a leading sign, the sign moves to the end.
@@ -431,6 +439,36 @@ func (t *numberTemplate) exponential(v types.Numeric) (string, error) {
 	return fmt.Sprintf("%s%se%+03d", sign, scaled, exp), nil
 }
 
+// parseRoman reads a Roman numeral in its standard form. before has the tokens of the template that precede it.
+func parseRoman(s string, before []string) (types.Numeric, error) {
+	for _, tok := range before {
+		if tok[0] != '"' {
+			return types.Numeric{}, sqlstate.Unsupported("input of \"RN\" after other patterns")
+		}
+		s = s[min(len(tok)-1, len(s)):]
+	}
+	if s == "" {
+		return types.Numeric{}, errf(sqlstate.InvalidTextRepresentation, "invalid input syntax for type numeric: \" \"")
+	}
+	s = strings.TrimLeft(s, " \t\n\v\f\r")
+	s = s[:min(len(s), romanWidth)]
+	s = strings.ToUpper(s[:len(s)-len(strings.TrimLeft(s, "IVXLCDMivxlcdm"))])
+	var n, next int64
+	for _, c := range slices.Backward([]byte(s)) {
+		v := [...]int64{1, 5, 10, 50, 100, 500, 1000}[strings.IndexByte("IVXLCDM", c)]
+		if v < next {
+			n -= v
+		} else {
+			n += v
+		}
+		next = v
+	}
+	if n < 1 || n > 3999 || roman(n) != s {
+		return types.Numeric{}, errf(sqlstate.InvalidTextRepresentation, "invalid Roman numeral")
+	}
+	return types.NumericFromInt(n), nil
+}
+
 // parseNumber implements to_number.
 func parseNumber(m *types.Meter, s, f string) (types.Numeric, error) {
 	t, err := parseNumberTemplate(m, f)
@@ -438,7 +476,7 @@ func parseNumber(m *types.Meter, s, f string) (types.Numeric, error) {
 		return types.Numeric{}, err
 	}
 	if t.roman {
-		return types.Numeric{}, errf(sqlstate.FeatureNotSupported, "\"RN\" not supported for input")
+		return parseRoman(s, t.toks[:t.beforeRoman])
 	}
 	if t.scientific {
 		return types.Numeric{}, errf(sqlstate.FeatureNotSupported, "\"EEEE\" not supported for input")
@@ -517,7 +555,11 @@ func parseNumber(m *types.Meter, s, f string) (types.Numeric, error) {
 		return v, err
 	}
 	if t.shift > 0 {
-		if v, err = v.Div(pow10Numeric(t.shift)); err != nil {
+		factor, err := types.NumericFromInt(10).Power(types.NumericFromInt(int64(-t.shift)), m)
+		if err == nil {
+			v, err = v.Mul(factor)
+		}
+		if err != nil {
 			return v, err
 		}
 	}

@@ -1,6 +1,8 @@
 package builtins
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/types"
@@ -45,7 +47,7 @@ func formattingFunctions() []*expr.Function {
 		numberFn(numeric, datum.Numeric), floatFn(float4, 6), floatFn(float8, 15),
 		timeFn(timestamp, false), timeFn(timestamptz, true),
 		stable(fn2("to_char", text, interval, text, func(ec *ctx, a, b datum) (datum, error) {
-			if b.Str() == "" {
+			if b.Str() == "" || !a.Interval().IsFinite() {
 				return null, nil
 			}
 			s, err := printTemplate(ec.Meter, longbytes.CloneString(b.Str()), valueOfInterval(a.Interval()))
@@ -61,9 +63,9 @@ func formattingFunctions() []*expr.Function {
 				return null, err
 			}
 			if offset, ok := p.offset(); ok {
-				return types.NewInt(ts - int64(offset)*types.MicrosPerSecond), nil
+				return newTS(ts-int64(offset)*types.MicrosPerSecond, nil)
 			}
-			return types.NewInt(types.FromLocal(ts, ec.Location)), nil
+			return newTS(types.FromLocal(ts, cmp.Or(p.zone, ec.Location)), nil)
 		})),
 		stable(fn2("to_date", date, text, text, func(ec *ctx, a, b datum) (datum, error) {
 			p, err := parseByTemplate(ec.Meter, longbytes.CloneString(a.Str()), longbytes.CloneString(b.Str()), false)

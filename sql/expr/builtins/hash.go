@@ -39,6 +39,10 @@ func hashFunctions() []*expr.Function {
 		{"interval_hash", "interval_hash_extended", interval},
 		{"uuid_hash", "uuid_hash_extended", uuid},
 		{"pg_lsn_hash", "pg_lsn_hash_extended", types.PgLSN},
+		{"hashbool", "hashboolextended", boolean},
+		{"hashbytea", "hashbyteaextended", bytea},
+		{"hashdate", "hashdateextended", date},
+		{"timestamptz_hash", "timestamptz_hash_extended", timestamptz},
 		{"jsonb_hash", "jsonb_hash_extended", jsonb},
 	} {
 		out = append(out,

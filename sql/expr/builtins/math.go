@@ -2,9 +2,6 @@ package builtins
 
 import (
 	"math"
-	"math/bits"
-	"math/rand/v2"
-	"strconv"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -60,23 +57,27 @@ func acosd(x float64) float64 {
 
 func atand(radians float64) float64 { return radians / math.Atan(1) * 45 }
 
-// seeded returns the generator that random() uses after setseed. It returns the same numbers as PostgreSQL: xoroshiro128** seeded
-// by splitmix64 (Blackman and Vigna).
-func seeded(seed float64) func() float64 {
-	state := uint64(int64(seed * (1<<52 - 1)))
-	split := func() uint64 {
-		state += 0x9e3779b97f4a7c15
-		z := (state ^ state>>30) * 0xbf58476d1ce4e5b9
-		z = (z ^ z>>27) * 0x94d049bb133111eb
-		return z ^ z>>31
+// gamma implements the function of this name. Its poles count as an overflow.
+func gamma(_ *ctx, a datum) (datum, error) {
+	x := a.Float()
+	y := math.Gamma(x)
+	switch {
+	case math.IsNaN(x) || math.IsInf(x, 1):
+		return a, nil
+	case math.IsNaN(y) || math.IsInf(y, 0):
+		return null, errOverflow
+	case y == 0:
+		return null, errUnderflow
 	}
-	s0, s1 := split(), split()
-	return func() float64 {
-		v := bits.RotateLeft64(s0*5, 7) * 9
-		x := s0 ^ s1
-		s0, s1 = bits.RotateLeft64(s0, 24)^x^x<<16, bits.RotateLeft64(x, 37)
-		return math.Ldexp(float64(v>>12), -52)
+	return types.NewFloat(y), nil
+}
+
+func logGamma(x float64) float64 {
+	if math.IsInf(x, 0) {
+		return math.Inf(1)
 	}
+	y, _ := math.Lgamma(x)
+	return y
 }
 
 func sqrtFloat(_ *ctx, a datum) (datum, error) {
@@ -213,13 +214,7 @@ func mathFunctions() []*expr.Function {
 		float1("sind", sind), float1("cosd", cosd), floatInf("tand", tand),
 		floatInf("cotd", cotd),
 		float1("asind", asind), float1("acosd", acosd), float1("atand", func(x float64) float64 { return atand(math.Atan(x)) }),
-		volatile(fn1("setseed", void, float8, func(ec *ctx, a datum) (datum, error) {
-			if x := a.Float(); !(x >= -1 && x <= 1) {
-				return null, errArgument("setseed parameter %s is out of allowed range [-1,1]", strconv.FormatFloat(x, 'g', 6, 64))
-			}
-			ec.Random = seeded(a.Float())
-			return str(""), nil
-		})),
+		float1("erf", math.Erf), float1("erfc", math.Erfc), fn1("gamma", float8, float8, gamma), float1("lgamma", logGamma),
 		float1("degrees", degrees), float1("radians", radians),
 		fn1("exp", float8, float8, func(_ *ctx, a datum) (datum, error) {
 			y := math.Exp(a.Float())
@@ -324,12 +319,6 @@ func mathFunctions() []*expr.Function {
 			}
 			return types.NewInt(n), nil
 		}),
-		expr.Nondeterministic(fn0("random", float8, func(ec *ctx) (datum, error) {
-			if ec.Random != nil {
-				return types.NewFloat(ec.Random()), nil
-			}
-			return types.NewFloat(rand.Float64()), nil
-		})),
 	}
 	f = append(f, sampleFunctions()...)
 	for _, t := range args(int4, int8) {
@@ -407,9 +396,19 @@ func widthBucketFloat(x, lo, hi float64, n int64) (datum, error) {
 	case x < lo:
 		return types.NewInt(0), nil
 	case x >= hi:
-		return types.NewInt(n + 1), nil
+		return bucketAfter(n)
+	case math.IsInf(hi-lo, 0):
+		x, lo, hi = x/2, lo/2, hi/2
 	}
 	return types.NewInt(min(int64(float64(n)*((x-lo)/(hi-lo)))+1, n)), nil
+}
+
+// bucketAfter returns the bucket for the values after the last one of n buckets.
+func bucketAfter(n int64) (datum, error) {
+	if n == math.MaxInt32 {
+		return null, rangeError(int4)
+	}
+	return types.NewInt(n + 1), nil
 }
 
 func widthBucketNumeric(_ *ctx, a []datum) (datum, error) {
@@ -425,7 +424,7 @@ func widthBucketNumeric(_ *ctx, a []datum) (datum, error) {
 	case x.Cmp(lo) < 0:
 		return types.NewInt(0), nil
 	case x.Cmp(hi) >= 0:
-		return types.NewInt(n + 1), nil
+		return bucketAfter(n)
 	}
 	d, _ := x.Sub(lo)
 	d, _ = d.Mul(types.NumericFromInt(n))

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -48,6 +49,7 @@ type dtParsed struct {
 	precision                                     int // number of decimals of a second, if the template limits it
 	hour12, pm, bc                                bool
 	zoneSign, zoneHour, zoneMinute                int
+	zone                                          *time.Location // of an abbreviation
 	clock                                         types.Clock
 }
 
@@ -62,9 +64,10 @@ func (p *dtParsed) errRange() error {
 // dtReader reads a text according to a template.
 type dtReader struct {
 	dtParsed
-	rest string // what has not been read yet
-	tok  dtToken
-	next *dtToken
+	rest   string // what has not been read yet
+	tok    dtToken
+	next   *dtToken
+	strict bool
 }
 
 func isSpaceByte(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }
@@ -96,7 +99,7 @@ func parseByTemplate(m *types.Meter, text, f string, strict bool) (*dtParsed, er
 	if err != nil {
 		return nil, err
 	}
-	r := &dtReader{dtParsed: dtParsed{text: text}, rest: text}
+	r := &dtReader{dtParsed: dtParsed{text: text}, rest: text, strict: strict}
 	fixed := strict // FX: the template determines the position of each field
 	extra := 0      // number of characters that were skipped beyond those in the template
 	i := 0
@@ -308,21 +311,8 @@ func (r *dtReader) field(extra int) error {
 			return err
 		}
 		return r.set(&r.month, 12-n)
-	case "TZ", "OF":
-		return errf(sqlstate.FeatureNotSupported, "formatting field \"%s\" is only supported in to_char", r.tok.spelled)
-	case "TZH":
-		// The minus may have been skipped as a separator.
-		r.zoneSign = 1
-		if r.rest != "" && strings.IndexByte("+- ", r.rest[0]) >= 0 {
-			if r.rest[0] == '-' {
-				r.zoneSign = -1
-			}
-			r.rest = r.rest[1:]
-		} else if at := len(r.text) - len(r.rest); extra > 0 && r.text[at-1] == '-' {
-			r.zoneSign = -1
-		}
-		_, err = r.number(&r.zoneHour, 2)
-		return err
+	case "TZ", "OF", "TZH":
+		return r.timeZone(extra)
 	case "TZM":
 		if r.zoneSign == 0 {
 			r.zoneSign = 1
@@ -376,6 +366,36 @@ func (r *dtReader) field(extra int) error {
 	if r.tok.ordinal != 0 {
 		r.char()
 		r.char()
+	}
+	return err
+}
+
+// timeZone reads the hours of an offset for TZH. For OF, minutes may follow. TZ also accepts an abbreviation.
+func (r *dtReader) timeZone(extra int) error {
+	if r.strict && r.tok.field != "TZH" {
+		return errf(sqlstate.FeatureNotSupported, "formatting field \"%s\" is only supported in to_char", r.tok.spelled)
+	}
+	if r.tok.field == "TZ" && r.rest != "" && r.rest[0] > '9' && isAlnum(r.rest[0]) {
+		r.zoneSign = 0
+		if r.zone, r.rest = types.CutZoneAbbrev(r.rest); r.zone == nil {
+			return errTemplate("invalid value \"%s\" for \"%s\"", r.rest, r.tok.spelled).WithDetail("Time zone abbreviation is not recognized.")
+		}
+		return nil
+	}
+	// The minus may have been skipped as a separator.
+	r.zoneSign = 1
+	if r.rest != "" && strings.IndexByte("+- ", r.rest[0]) >= 0 {
+		if r.rest[0] == '-' {
+			r.zoneSign = -1
+		}
+		r.rest = r.rest[1:]
+	} else if at := len(r.text) - len(r.rest); extra > 0 && r.text[at-1] == '-' {
+		r.zoneSign = -1
+	}
+	_, err := r.number(&r.zoneHour, 2)
+	if err == nil && r.tok.field != "TZH" && strings.HasPrefix(r.rest, ":") {
+		r.rest = r.rest[1:]
+		_, err = r.number(&r.zoneMinute, 2)
 	}
 	return err
 }

@@ -144,6 +144,9 @@ func seriesTime(tz bool) func(*ctx, *expr.Call, []datum) (expr.SetIter, error) {
 		if dir == 0 {
 			return nil, errZeroStep
 		}
+		if !by.IsFinite() {
+			return nil, errArgument("step size cannot be infinite")
+		}
 		return newFuncIter(func() (datum, bool, error) {
 			if dir > 0 && at > stop || dir < 0 && at < stop {
 				return null, false, nil
@@ -187,6 +190,7 @@ func setFunctions() []*expr.Function {
 		setFn("generate_series", numeric, args(numeric, numeric, numeric), seriesNumeric),
 		setFn("generate_series", timestamp, args(timestamp, timestamp, interval), seriesTime(false)),
 		stable(setFn("generate_series", timestamptz, args(timestamptz, timestamptz, interval), seriesTime(true))),
+		setFn("generate_series", timestamptz, args(timestamptz, timestamptz, interval, text), seriesTime(true)),
 		setFn("generate_subscripts", int4, args(anyarray, int4), subscripts),
 		setFn("generate_subscripts", int4, args(anyarray, int4, boolean), subscripts),
 		setOfValues(setFn("unnest", anyelement, args(anyarray), func(_ *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {

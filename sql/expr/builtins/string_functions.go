@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"crypto/sha512"
 	"encoding/hex"
+	"hash/crc32"
 	"strconv"
 	"strings"
 	"unicode"
@@ -202,10 +203,9 @@ func stringFunctions() []*expr.Function {
 			out, err := decode(a.Str(), b.Str())
 			return types.NewBytes(out), err
 		}),
-		fn1("to_hex", text, int4, func(_ *ctx, a datum) (datum, error) {
-			return str(strconv.FormatUint(uint64(uint32(a.Int())), 16)), nil
-		}),
-		fn1("to_hex", text, int8, func(_ *ctx, a datum) (datum, error) { return str(strconv.FormatUint(uint64(a.Int()), 16)), nil }),
+		inBase("to_hex", int4, 16), inBase("to_hex", int8, 16), inBase("to_oct", int4, 8), inBase("to_oct", int8, 8),
+		inBase("to_bin", int4, 2), inBase("to_bin", int8, 2),
+		checksum("crc32", crc32.IEEE), checksum("crc32c", crc32.Castagnoli), fn1("reverse", bytea, bytea, reverseBytes),
 		fn1("unistr", text, text, func(_ *ctx, a datum) (datum, error) {
 			s, err := unistr(a.Str())
 			return str(s), err
@@ -270,4 +270,33 @@ func stringFunctions() []*expr.Function {
 		}), "str", "strict"), types.True),
 	}
 	return append(append(f, trimFns()...), splitFunctions()...)
+}
+
+// inBase defines a function that prints the two's complement of an integer.
+func inBase(name string, t *types.T, base int) *expr.Function {
+	mask := ^uint64(0) >> (64 - 8*t.Len)
+	return fn1(name, text, t, func(_ *ctx, a datum) (datum, error) { return str(strconv.FormatUint(uint64(a.Int())&mask, base)), nil })
+}
+
+func checksum(name string, polynomial uint32) *expr.Function {
+	return fn1(name, int8, bytea, func(ec *ctx, a datum) (datum, error) {
+		h := crc32.New(crc32.MakeTable(polynomial))
+		_, err := sum(ec, h, a.Bytes())
+		return types.NewInt(int64(h.Sum32())), err
+	})
+}
+
+func reverseBytes(ec *ctx, a datum) (datum, error) {
+	in := a.Bytes()
+	if err := checkRoom(ec, int64(len(in))); err != nil {
+		return null, err
+	}
+	out := make([]byte, len(in))
+	for i, b := range in {
+		out[len(in)-1-i] = b
+		if err := ec.Step(1); err != nil {
+			return null, err
+		}
+	}
+	return types.NewBytes(out), nil
 }

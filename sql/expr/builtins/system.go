@@ -360,7 +360,6 @@ func systemFunctions() []*expr.Function {
 			}
 			return types.NewInt(-1), nil
 		})),
-		RandomUUID("gen_random_uuid"),
 		fn2("pg_wal_lsn_diff", numeric, types.PgLSN, types.PgLSN, distanceOfLSNs),
 		toReg("to_regclass", regclass), toReg("to_regtype", regtype), toReg("to_regproc", types.Regproc),
 		toReg("to_regprocedure", types.Regprocedure), toReg("to_regnamespace", types.Regnamespace), toReg("to_regrole", types.Regrole),

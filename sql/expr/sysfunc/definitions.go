@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/deparse"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -226,8 +227,16 @@ func (n objectNames) CollationName(name ast.ObjectName) string {
 }
 
 // FunctionName implements deparse.Names.
-func (n objectNames) FunctionName(name ast.ObjectName) string {
-	if name.Schema == "" || name.Schema == catalog.PgCatalogName || slices.Contains(n.coll.Path.Schemas, name.Schema) {
+func (n objectNames) FunctionName(call *ast.FuncCall, c *expr.Call) string {
+	name, hidden := call.Name, false
+	if c != nil {
+		if f, ok := c.Fn.Routine.(*catalog.Function); ok {
+			hidden = hiddenByBuiltin(n.host.Context(), n.host, n.coll, f, len(call.Args))
+		} else if c.Fn.Extension == "" {
+			hidden = hiddenByUser(n.host.Context(), n.coll, c.Fn)
+		}
+	}
+	if name.Schema == "" || !hidden && (name.Schema == catalog.PgCatalogName || slices.Contains(n.coll.Path.Schemas, name.Schema)) {
 		return quote.Ident(name.Name)
 	}
 	return quote.Ident(name.Schema) + "." + quote.Ident(name.Name)

@@ -93,6 +93,12 @@ var functions = map[string]body{
 	"pg_sequence_parameters(oid) returns (start_value int8, minimum_value int8, maximum_value int8, increment int8, " +
 		"cycle_option bool, cache_size int8, data_type oid)": (*call).sequenceParameters,
 
+	"pg_input_is_valid(text, text) returns bool": (*call).inputIsValid,
+	"to_regtypemod(text) returns int4":           (*call).typeModifier,
+	"pg_basetype(regtype) returns regtype":       (*call).baseType,
+
+	"pg_input_error_info(value text, type_name text) returns (message text, detail text, hint text, sql_error_code text)": (*call).inputErrorInfo,
+
 	"row_security_active(oid) (text) returns bool": func(c *call) (types.Datum, error) {
 		d, _, err := c.privilegeObject(c.coll, "table", c.args[0])
 		t, ok := d.(*catalog.Table)

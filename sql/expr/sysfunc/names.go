@@ -1,7 +1,6 @@
 package sysfunc
 
 import (
-	"errors"
 	"slices"
 	"strings"
 
@@ -151,12 +150,7 @@ func (n Names) lookupType(text string) (types.OID, error) {
 	if id := system.TypeNamed(tn.Name.Name); id != 0 && len(tn.ArrayBounds) == 0 && (tn.Name.Schema == "" || tn.Name.Schema == catalog.PgCatalogName) {
 		return id, nil
 	}
-	if e, ok := errors.AsType[*sqlstate.Error](err); ok { // the error's position refers to the type's text, not to the statement
-		plain := *e
-		plain.ByteOffset, plain.Position = 0, 0
-		return 0, &plain
-	}
-	return 0, err
+	return 0, withoutPosition(err)
 }
 
 // lookupSignature returns the function or operator with the given argument types.
@@ -441,6 +435,11 @@ func (n Names) lookUpRoutine(t *types.T, text string) (types.OID, bool, error) {
 	if err != nil || len(found) == 0 {
 		return 0, false, err
 	}
+	if name.Schema == "" {
+		if found = slices.DeleteFunc(slices.Clone(found), n.hidden); len(found) == 0 {
+			return 0, false, nil
+		}
+	}
 	if !hasArgs {
 		builtin := name.Schema == "" && catalog.IsExtensionObject(found[0].ID) && len(system.FunctionsNamed(name.Name)) > 0
 		return types.OID(found[0].ID), len(found) > 1 || builtin, nil
@@ -467,11 +466,16 @@ func (n Names) lookUpRoutine(t *types.T, text string) (types.OID, bool, error) {
 	return 0, false, nil
 }
 
+// hidden reports whether the name and the parameters of f identify a built-in function first.
+func (n Names) hidden(f *catalog.Function) bool {
+	return hiddenByBuiltin(n.host.Context(), n.host, n.host.Catalog(), f, len(f.Params))
+}
+
 // routineName returns the name of a user-defined function for regproc. For regprocedure, it includes the argument types.
 func (n Names) routineName(t *types.T, f *catalog.Function) string {
 	name := quote.Ident(f.Name)
 	found, err := n.host.Catalog().AllFunctions(n.host.Context(), "", f.Name)
-	if err != nil || !slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == f.ID }) {
+	if err != nil || n.hidden(f) || !slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == f.ID }) {
 		name = quote.Ident(n.host.Catalog().SchemaName(f.Schema)) + "." + name
 	}
 	if t.OID == types.OIDRegproc {

@@ -66,7 +66,7 @@ func (c *call) textSearchVisible(id catalog.ID) (types.Datum, error) {
 func (c *call) functionVisible(id catalog.ID) (types.Datum, error) {
 	if u, ok := c.coll.Object(c.ec.Ctx, id).(*catalog.Function); ok {
 		found, err := c.coll.AllFunctions(c.ec.Ctx, "", u.Name)
-		return types.NewBool(slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == id })), err
+		return types.NewBool(!c.names().hidden(u) && slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == id })), err
 	}
 	return c.builtinVisible(id)
 }

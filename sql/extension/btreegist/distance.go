@@ -39,7 +39,7 @@ func distance(minus *expr.Operator) *expr.Operator {
 			a, b = b, a
 		}
 		if (t.OID == types.OIDTimestamp || t.OID == types.OIDTimestampTZ) && (infinite(a) || infinite(b)) {
-			return types.NewInterval(types.Interval{Months: math.MaxInt32, Days: math.MaxInt32, Micros: math.MaxInt64}), nil
+			return types.NewInterval(types.InfiniteInterval(1)), nil
 		}
 		return minus.Fn.Fn2(ec, a, b)
 	})

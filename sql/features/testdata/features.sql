@@ -142,6 +142,8 @@ select max(m), enum_range(null::mood) from person;
 create domain positive as int not null default 1 check (value > 0);
 create table d (p positive);
 alter domain positive add constraint small check (value < 100);
+-- ## the domains of information_schema
+select 'a'::information_schema.sql_identifier, 1::information_schema.cardinal_number;
 -- ## inet, cidr, macaddr
 select '10.0.0.1/8'::inet, '10.0.0.0/8'::cidr >> '10.1.1.1'::inet, '08:00:2b:01:02:03'::macaddr;
 -- ## row values and records
@@ -185,6 +187,8 @@ select round(1.55, 1), power(2, 0.5), sin(1), div(7, 2), gcd(12, 18), width_buck
 select md5('a'), sha256('a'), encode('\x01', 'base64'), decode('ff', 'hex');
 -- ## generate_series, pg_typeof, current_setting
 select g, pg_typeof(g), current_setting('timezone') from generate_series(date '2020-01-01', '2020-01-03', '1 day') g;
+-- ## input and output functions of types
+select uuid_in(md5('a')::cstring), textin(int4out(1));
 -- ## user-defined aggregates
 create aggregate total (int) (sfunc = int4pl, stype = int, initcond = 0);
 create function keep (anyelement, anyelement) returns anyelement language sql immutable strict as 'select $1';
@@ -525,6 +529,32 @@ create publication pub for table t;
 -- ## logical replication slots
 select pg_create_logical_replication_slot('feature', 'pgoutput', true);
 select pg_drop_replication_slot('feature');
+
+-- # New in PostgreSQL 16 to 18
+-- ## integers in other bases, underscores in numbers
+select 0x1F, 0o17, 0b101, 1_000, '0xFF'::int, '1_000.5'::numeric;
+-- ## pg_input_is_valid, pg_input_error_info
+select pg_input_is_valid('x', 'int'), (pg_input_error_info('abc', 'varchar(2)')).message;
+-- ## infinite intervals
+select interval 'infinity', now() - timestamptz '-infinity';
+-- ## uuidv4, uuidv7, uuid_extract_timestamp, uuid_extract_version
+select uuid_extract_version(uuidv4()), uuid_extract_timestamp(uuidv7());
+-- ## any_value; min and max of bytea and records
+select any_value(b), min(b::bytea), max(row(a, b)) from t;
+-- ## array_sort, array_reverse, array_shuffle, array_sample
+select array_sort(arr), array_reverse(arr), array_shuffle(arr), array_sample(arr, 1) from t;
+-- ## random in a range, random_normal, erf, erfc, gamma, lgamma
+select random(1, 6), random_normal(), erf(1), erfc(1), gamma(5), lgamma(5);
+-- ## AT LOCAL; date_add, date_subtract and generate_series with a time zone
+select now() at local, date_add(now(), '1 day', 'UTC'), date_subtract(now(), '1 day'), generate_series(now(), now(), '1 day', 'UTC');
+-- ## weeks of an interval, TZ and OF in to_timestamp, RN in to_number
+select extract(week from interval '15 days'), to_timestamp('2020 EST', 'YYYY TZ'), to_number('XIV', 'RN');
+-- ## to_bin, to_oct, crc32, crc32c, reverse of bytea, casts between integers and bytea
+select to_bin(5), to_oct(8), crc32('a'), crc32c('a'), reverse(1::bytea)::int;
+-- ## casefold, unicode_assigned, unicode_version
+select casefold('A'), unicode_assigned('a'), unicode_version();
+-- ## SYSTEM_USER, pg_basetype, to_regtypemod
+select system_user, pg_basetype('int'), to_regtypemod('varchar(3)');
 
 -- # Beyond PostgreSQL
 -- ## queries of the past

@@ -17,10 +17,11 @@ import (
 type Catalog struct {
 	Relations
 	Callables
+	SearchPath
 }
 
 // CatalogOf returns the Catalog of a transaction.
-func CatalogOf(c *catalog.Collection) Catalog { return Catalog{c, c} }
+func CatalogOf(c *catalog.Collection) Catalog { return Catalog{c, c, c} }
 
 // Relations finds relations and types.
 type Relations interface {
@@ -49,6 +50,12 @@ type Relations interface {
 	SchemaName(id catalog.ID) string
 	// IdentityFaults returns the changes of a table that its publications forbid.
 	IdentityFaults(t *catalog.Table) catalog.IdentityFaults
+}
+
+// SearchPath tells the order in which names are looked up.
+type SearchPath interface {
+	// SearchSchemas returns the existing schemas of the search path. If implicit is set, it adds those that are not listed.
+	SearchSchemas(ctx context.Context, implicit bool) ([]*catalog.Schema, error)
 }
 
 // Callables finds the objects that expressions use.

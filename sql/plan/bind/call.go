@@ -169,6 +169,13 @@ func (b *binder) callArgs(e *ast.FuncCall) ([]expr.Expr, expr.CallOptions, error
 	if opt.Users, opt.UsersOnly, err = b.userFunctions(e); err != nil {
 		return nil, opt, at(err, e.Pos)
 	}
+	if len(opt.Users) > 0 && !opt.UsersOnly && len(b.pc.Registry.Functions(e.Name.Name)) > 0 {
+		path, err := b.cat.SearchSchemas(b.ctx, false)
+		if err != nil {
+			return nil, opt, err
+		}
+		opt.BeforeCatalog = catalog.SchemasBeforeCatalog(path)
+	}
 	for _, a := range e.Args {
 		switch a := a.(type) {
 		case *ast.NamedArg:

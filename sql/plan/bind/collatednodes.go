@@ -222,6 +222,9 @@ func (c *collations) aggCall(a *plan.AggCall) *plan.AggCall {
 
 // extreme returns the collation of the argument of min or max if it does not order by bytes.
 func (c *collations) extreme(a *plan.AggCall) collation {
+	if a.Call.Fn.UsesCollation == expr.OrdersRecords {
+		c.refuseCollatedFields(a.Call.Args[0].Type())
+	}
 	if !a.Call.Fn.IsMinMax() || a.Call.Args[0].Type().CollationOf() == 0 {
 		return collation{}
 	}

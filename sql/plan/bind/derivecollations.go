@@ -498,6 +498,9 @@ func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
 	switch {
 	case use == expr.ConvertsCase:
 		c.determined(s, fmt.Sprintf("%s() function", x.Fn.Name))
+	case use == expr.SortsElements && x.T.Elem != nil:
+		c.determined(s, "string comparison")
+		c.refuseCollatedFields(x.T.Elem)
 	case use == expr.NamesCollation && s.id != 0 && s.strength != conflictingCollations:
 		return expr.NewConst(types.Text, types.NewString(quote.Ident(c.name(s.id))))
 	}
@@ -506,7 +509,7 @@ func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
 	}
 	locale := expr.NewConst(types.Text, types.NewString(c.locale(s)))
 	switch {
-	case use == expr.ConvertsCase, use == expr.EditsElements && c.loose(s):
+	case use == expr.ConvertsCase, use == expr.SortsElements, use == expr.EditsElements && c.loose(s):
 		return c.function(x.Fn.InLocale, append(slices.Clip(x.Args), locale)...)
 	case (use == expr.MatchesILike || use == expr.MatchesNotILike) && x.Args[0].Type().Family == types.FamString:
 		// ILIKE converts to lower case by the rules of the language.
@@ -594,6 +597,15 @@ func (c *collations) ordered(s collation, t *types.T) bool {
 		return false
 	}
 	return s.id != 0 && !c.byBytes(s.id)
+}
+
+// refuseCollatedFields is for functions that compare the texts in records by bytes. It does nothing unless t is a record.
+func (c *collations) refuseCollatedFields(t *types.T) {
+	c.ordered(collation{}, t)
+	// The type of an anonymous record does not show the collations of its fields.
+	if t.OID == types.OIDRecord && slices.ContainsFunc(t.Fields, func(f types.Field) bool { return f.Type.CollationOf() != 0 }) {
+		c.fail(sqlstate.Unsupported("this order of records with texts in a statement with collations"), ast.NoPos)
+	}
 }
 
 func (c *collations) unsupported(s collation) {

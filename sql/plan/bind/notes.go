@@ -204,7 +204,7 @@ func resolveType(n *ast.TypeName, t *types.T) {
 	if len(n.ArrayBounds) > 0 {
 		t = t.Elem
 	}
-	if types.ByOID(t.OID) != nil && types.OfExtension(t) == "" {
+	if types.ByOID(t.OID) != nil && types.OfExtension(t) == "" && t.Schema == "" {
 		return
 	}
 	n.OID = ast.OID(t.OID)

@@ -29,7 +29,7 @@ func (p *printer) call(e *ast.FuncCall) {
 		p.fail("functional notation")
 		return
 	}
-	p.w(p.Names.FunctionName(e.Name), "(")
+	p.w(p.Names.FunctionName(e, c), "(")
 	switch {
 	case e.Star:
 		p.w("*")
@@ -118,7 +118,11 @@ func (p *printer) specialCall(e *ast.FuncCall, arg func(int) operand) bool {
 		p.w(")")
 	case ast.FormAtTimeZone:
 		p.w("(")
-		p.inner(bare(1), inCast)
+		p.inner(bare(n-1), inCast)
+		if n == 1 {
+			p.w(" AT LOCAL)")
+			break
+		}
 		p.w(" AT TIME ZONE ")
 		p.inner(bare(0), inCast)
 		p.w(")")

@@ -27,6 +27,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -39,8 +40,8 @@ type Names interface {
 	TypeName(t *types.T, typmod int32) string
 	// RelationName prints a relation.
 	RelationName(rel catalog.Relation) string
-	// FunctionName prints the name of a called function.
-	FunctionName(n ast.ObjectName) string
+	// FunctionName prints the name of a called function. c is the bound call, which may be nil.
+	FunctionName(call *ast.FuncCall, c *expr.Call) string
 	// OperatorName prints an operator of an extension or, if extension is empty, a built-in operator. left is nil for a prefix
 	// operator.
 	OperatorName(op, extension string, left, right *types.T) string

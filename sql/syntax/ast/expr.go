@@ -308,13 +308,14 @@ const (
 	User
 	CurrentCatalog
 	CurrentSchema
+	SystemUser
 )
 
 var sessionValueNames = [...]string{
 	CurrentDate: "current_date", CurrentTime: "current_time", CurrentTimestamp: "current_timestamp",
 	LocalTime: "localtime", LocalTimestamp: "localtimestamp", CurrentRole: "current_role",
 	CurrentUser: "current_user", SessionUser: "session_user", User: "user",
-	CurrentCatalog: "current_catalog", CurrentSchema: "current_schema",
+	CurrentCatalog: "current_catalog", CurrentSchema: "current_schema", SystemUser: "system_user",
 }
 
 // String returns the keyword in lower case. It is also the name of the output column.

@@ -507,8 +507,12 @@ func (f *formatter) funcCall(c *FuncCall) {
 		arg("COLLATION FOR (", 0, lvAny)
 		f.w(")")
 	case FormAtTimeZone:
-		arg("", 1, lvAt)
-		arg(" AT TIME ZONE ", 0, lvCollate)
+		arg("", len(a)-1, lvAt)
+		if len(a) == 1 {
+			f.w(" AT LOCAL")
+		} else {
+			arg(" AT TIME ZONE ", 0, lvCollate)
+		}
 	case FormOverlaps:
 		arg("(", 0, lvAny)
 		arg(", ", 1, lvAny)

@@ -13,7 +13,7 @@ const (
 	FormPosition              // POSITION(a IN b): pg_catalog.position(b, a)
 	FormOverlay               // OVERLAY(x PLACING y FROM a FOR b): pg_catalog.overlay(x, y, a, b)
 	FormTrim                  // TRIM(BOTH y FROM x): pg_catalog.btrim(x, y); ltrim, rtrim
-	FormAtTimeZone            // x AT TIME ZONE z: pg_catalog.timezone(z, x)
+	FormAtTimeZone            // x AT TIME ZONE z: pg_catalog.timezone(z, x); x AT LOCAL: pg_catalog.timezone(x)
 	FormOverlaps              // (a, b) OVERLAPS (c, d): pg_catalog.overlaps(a, b, c, d)
 	FormNormalize             // NORMALIZE(x, NFC): pg_catalog.normalize(x, 'NFC')
 	FormIsNormalized          // x IS NFC NORMALIZED: pg_catalog.is_normalized(x, 'NFC')

@@ -249,7 +249,7 @@ var sessionValues = []keyword{
 	ast.CurrentDate: kwCurrentDate, ast.CurrentTime: kwCurrentTime, ast.CurrentTimestamp: kwCurrentTimestamp,
 	ast.LocalTime: kwLocaltime, ast.LocalTimestamp: kwLocaltimestamp, ast.CurrentRole: kwCurrentRole,
 	ast.CurrentUser: kwCurrentUser, ast.SessionUser: kwSessionUser, ast.User: kwUser,
-	ast.CurrentCatalog: kwCurrentCatalog, ast.CurrentSchema: kwCurrentSchema,
+	ast.CurrentCatalog: kwCurrentCatalog, ast.CurrentSchema: kwCurrentSchema, ast.SystemUser: kwSystemUser,
 }
 
 func sessionValue(k keyword) (ast.SessionValueKind, bool) {
@@ -446,6 +446,9 @@ func (p *parser) buildCarrier(i int, args []gast.ExprNode) ast.Expr {
 	case cCollate:
 		return &ast.Collate{Pos: pos, X: p.operand(args[0]), Collation: c.node.(ast.ObjectName)}
 	case cAtZone:
+		if len(args) == 1 {
+			return &ast.FuncCall{Pos: pos, Name: systemFunc(pos, "timezone"), Form: ast.FormAtTimeZone, Args: []ast.Expr{p.operand(args[0])}}
+		}
 		return &ast.FuncCall{Pos: pos, Name: systemFunc(pos, "timezone"), Form: ast.FormAtTimeZone,
 			Args: []ast.Expr{p.operand(args[1]), p.operand(args[0])}}
 	case cNamedArg:

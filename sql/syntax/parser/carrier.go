@@ -51,7 +51,7 @@ const (
 	cField                         // (x): name at tok
 	cFieldStar                     // (x)
 	cCollate                       // (x): node *ast.ObjectName
-	cAtZone                        // (x, zone)
+	cAtZone                        // (x, zone), or (x) for AT LOCAL
 	cQuantified                    // (array or query): ANY, SOME, ALL at tok
 	cPattern                       // (pattern [, escape])
 	cTruth                         // after <=>, no operands: IS TRUE ...; n = TruthValue, flag = NOT

@@ -407,6 +407,7 @@ const (
 	kwSymmetric
 	kwSysid
 	kwSystem
+	kwSystemUser
 	kwTable
 	kwTables
 	kwTablesample
@@ -877,6 +878,7 @@ var keywords = [kwCount]keywordInfo{
 	kwSymmetric:        {"symmetric", reserved, true},
 	kwSysid:            {"sysid", unreserved, true},
 	kwSystem:           {"system", unreserved, true},
+	kwSystemUser:       {"system_user", reserved, true},
 	kwTable:            {"table", reserved, true},
 	kwTables:           {"tables", unreserved, true},
 	kwTablesample:      {"tablesample", typeFuncName, true},

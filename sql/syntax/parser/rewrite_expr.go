@@ -347,7 +347,7 @@ func (p *parser) rwOperand(prev level, mode exprMode) mark {
 	return m
 }
 
-// rwLoosePostfix writes COLLATE and AT TIME ZONE after the operand that begins at m.
+// rwLoosePostfix writes COLLATE, AT LOCAL and AT TIME ZONE after the operand that begins at m.
 func (p *parser) rwLoosePostfix(m mark) {
 	for {
 		at := p.i
@@ -355,6 +355,10 @@ func (p *parser) rwLoosePostfix(m mark) {
 		case p.accept(kwCollate):
 			name := p.objectName()
 			p.insertCall(m, carrier{kind: cCollate, tok: int32(at), node: name})
+			p.emit(")", at)
+			p.rwTightPostfix(m, false)
+		case p.accept2(kwAt, kwLocal):
+			p.insertCall(m, carrier{kind: cAtZone, tok: int32(at)})
 			p.emit(")", at)
 			p.rwTightPostfix(m, false)
 		case p.is2(kwAt, kwTime) && p.peekAt(2).kw == kwZone:

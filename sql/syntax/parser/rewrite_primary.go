@@ -66,7 +66,7 @@ func (p *parser) rwWord() (indirection bool) {
 	}
 	switch t.kw {
 	case kwNull, kwTrue, kwFalse, kwDefault, kwCurrentDate, kwCurrentRole, kwCurrentUser,
-		kwSessionUser, kwUser, kwCurrentCatalog:
+		kwSessionUser, kwSystemUser, kwUser, kwCurrentCatalog:
 		p.emitToken(at)
 		p.i++
 		return false

@@ -1,6 +1,7 @@
 package parser
 
 import (
+	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -21,7 +22,7 @@ const (
 	tNational           // N'...'
 	tBits               // B'...'
 	tHex                // X'...'
-	tInteger            // 42
+	tInteger            // 42, 0x2A, 4_200
 	tFloat              // 4.2, 1e9
 	tParam              // $1
 	tOp                 // an operator other than those below
@@ -591,18 +592,16 @@ func (s *scanner) bits(start int, kind tokenKind) token {
 	return t
 }
 
+// number scans a numeric literal. The text of its token is decimal and has no underscores.
 func (s *scanner) number(start int) token {
-	i := start
-	kind := tInteger
-	for isDigit(s.peekAt(i)) {
-		i++
+	if base, _ := quote.CutBase(s.src[start:]); base != 10 {
+		return s.prefixedInteger(start, base)
 	}
+	digitsEnd := func(i int) int { return i + quote.DigitsLen(s.src[i:], 10) }
+	i := digitsEnd(start)
+	kind := tInteger
 	if s.peekAt(i) == '.' && s.peekAt(i+1) != '.' {
-		kind = tFloat
-		i++
-		for isDigit(s.peekAt(i)) {
-			i++
-		}
+		kind, i = tFloat, digitsEnd(i+1)
 	}
 	if c := s.peekAt(i); c == 'e' || c == 'E' {
 		j := i + 1
@@ -610,10 +609,7 @@ func (s *scanner) number(start int) token {
 			j++
 		}
 		if isDigit(s.peekAt(j)) {
-			kind = tFloat
-			for i = j; isDigit(s.peekAt(i)); {
-				i++
-			}
+			kind, i = tFloat, digitsEnd(j)
 		}
 	}
 	if isIdentStart(s.peekAt(i)) {
@@ -624,7 +620,26 @@ func (s *scanner) number(start int) token {
 		return s.fail(start, "trailing junk after numeric literal at or near \"%s\"", s.src[start:junk])
 	}
 	s.pos = i
-	return s.make(kind, start, s.src[start:i])
+	return s.make(kind, start, strings.ReplaceAll(s.src[start:i], "_", ""))
+}
+
+// prefixedInteger scans an integer that begins with 0x, 0o or 0b.
+func (s *scanner) prefixedInteger(start, base int) token {
+	s.pos = s.wordEnd(start)
+	text := s.src[start:s.pos]
+	digits := text[2:]
+	switch {
+	case digits == "" || digits == "_":
+		name := map[int]string{2: "binary", 8: "octal", 16: "hexadecimal"}[base]
+		return s.fail(start, "invalid %s integer at or near \"%s\"", name, text)
+	case quote.DigitsLen(digits, base) < len(digits):
+		return s.fail(start, "trailing junk after numeric literal at or near \"%s\"", text)
+	}
+	n, ok := quote.Integer(digits, base)
+	if !ok {
+		return s.failWith(start, sqlstate.New(sqlstate.NumericOutOfRange, "value overflows numeric format").At(start))
+	}
+	return s.make(tInteger, start, n.String())
 }
 
 // wordEnd returns the end of the word that continues at i.
@@ -644,6 +659,9 @@ func (s *scanner) dollar(start int) token {
 		}
 		if isIdentStart(s.peekAt(i)) {
 			return s.fail(start, "trailing junk after parameter at or near \"%s\"", s.src[start:s.wordEnd(i)])
+		}
+		if _, err := strconv.ParseInt(s.src[start+1:i], 10, 32); err != nil {
+			return s.fail(start, "parameter number too large at or near \"%s\"", s.src[start:i])
 		}
 		s.pos = i
 		return s.make(tParam, start, s.src[start+1:i])

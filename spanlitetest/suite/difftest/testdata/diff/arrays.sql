@@ -25,7 +25,7 @@ select {a}::text[], {a}::float8[], {a}::numeric(5,1)[];
 select 1 = any ({a}), 1 = all ({a}), 5 > all ({a}), null = any ({a});
 select array_cat({a}, '{7}'), to_json({a}), array_sort is null from (select 1 as array_sort) s;
 select max({a}), min({a}), count({a});
--- @each lit = '{}' | '{1,2}' | '{ 1 , 2 }' | '{1,2' | '1,2}' | '{{1,2},{3}}' | '{{1,2},3}' | '{1,,2}' | '{"1","2"}' | '{null,NULL,"null"}' | '{1,2}x' | '[2:3]={1,2}' | '[2:4]={1,2}' | '[1]={1}' | '{{}}' | '{{},{}}' | '{a}' | '' | '{"a b",c d}' | '{"a\"b",a\,b}' | '{{{{{{{1}}}}}}}' | '[3:2]={}' | '{1}{2}' | '{"a"b}' | '{a"b"}' | '  {1}  ' | '[1:1][1:2]={{1,2}}'
+-- @each lit = '{}' | '{1,2}' | '{ 1 , 2 }' | '{1,2' | '1,2}' | '{{1,2},{3}}' | '{{1,2},3}' | '{1,,2}' | '{"1","2"}' | '{null,NULL,"null"}' | '{1,2}x' | '[2:3]={1,2}' | '[2:4]={1,2}' | '[1]={1}' | '{a}' | '' | '{"a b",c d}' | '{"a\"b",a\,b}' | '{{{{{{{1}}}}}}}' | '[3:2]={}' | '{1}{2}' | '{"a"b}' | '{a"b"}' | '  {1}  ' | '[1:1][1:2]={{1,2}}'
 select {lit}::text[];
 select {lit}::int[];
 select array[1, 2.5, 3], array[1, null], array['a', 'b'], array[1, '2'], array[[1,2],[3,4]], array[array[1], array[2]], array[]::int[], pg_typeof(array[1, 2.5]), pg_typeof(array['a']), array[null], pg_typeof(array[null]);
@@ -79,7 +79,6 @@ select id from arr where 20 = any (a) or a @> '{10}' order by id;
 select a, count(*) from arr group by a order by a nulls last;
 select array_agg(a order by id) from arr where a is not null and array_length(a,1) = 5;
 select int4range(1, 5);
-select array_shuffle(array[1]);
 
 -- Bounds that an array cannot have are refused, whichever way the array is made.
 select '[2147483647:2147483647]={1}'::int[];

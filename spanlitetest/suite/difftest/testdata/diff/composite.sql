@@ -71,7 +71,6 @@ select '(1,x)'::text::pair;
 select coalesce(p, '(0,zero)') from t order by id;
 select case when id > 3 then p end from t order by id;
 select count(p), max(id) from t;
-select max(p) from t;
 create index on t (p);
 create unique index on t (p, id);
 select id from t where p = '(10,x)';

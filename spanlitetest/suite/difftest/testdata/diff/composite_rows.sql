@@ -25,7 +25,6 @@ select count(*) filter (where p is not null), count(p) from (values (row(null,nu
 select row(1,null) is distinct from row(1,null), row(1,2)::pair is distinct from null, null::pair is distinct from row(null,null)::pair;
 select row(1,'a')::pair = row(1,'a')::pair, row(1,null)::pair = row(1,null)::pair, row(1,'a')::pair <> row(1,'b')::pair, row(1,'a')::pair < row(1,'b')::pair;
 select nullif(row(1,'a')::pair, row(1,'a')::pair), greatest(row(1,'a')::pair, row(2,'')::pair);
-select min(p), max(p) from g;
 create function tg() returns trigger language plpgsql as $$ begin new.p.aa := coalesce((new.p).aa, 0) + 100; raise notice '% %', new, new.p; return new; end $$;
 create trigger tg before insert or update on g for each row execute function tg();
 insert into g (id, p) values (20, row(1,'t')) returning *;

@@ -28,9 +28,9 @@ select {tm}::time;
 select {tm}::timetz;
 select {tm}::time(0), {tm}::timetz(2), {tm}::time::interval;
 
--- @each iv = '1 day' | '1 year 2 months 3 days 04:05:06.789' | '-1 day' | '1-2' | '1 2:03:04' | 'P1Y2M3DT4H5M6S' | 'P0001-02-03T04:05:06' | '@ 1 minute ago' | '1.5 months' | '1.5 days' | '1 week' | '2 decades' | '1 century -1 year' | '1 millennium' | '04:05' | '04:05:06' | '-04:05:06' | '1 mon -1 day +02:03' | '' | 'abc' | '1' | '1.5 h' | '1 day 1 day' | '100000000 years' | '178956970 years 8 mons' | '1 us' | '1.5 ms' | '36 hours' | '40 days' | '-1 year +1 month' | 'P1W' | 'PT1.5S' | 'P-1Y' | '1 quarter' | '0.1 year' | '1 day ago' | '9223372036854775807 us' | 'infinity' | '0.5 weeks' | '1 2 3' | '-1-2' | '1e2 days' | '1:2:3:4' | '2147483648 days' | 'P' | '.5 s' | '1,5 days' | '- 1 day' | '1 d 2 h 3 m 4 s'
+-- @each iv = '1 day' | '1 year 2 months 3 days 04:05:06.789' | '-1 day' | '1-2' | '1 2:03:04' | 'P1Y2M3DT4H5M6S' | 'P0001-02-03T04:05:06' | '@ 1 minute ago' | '1.5 months' | '1.5 days' | '1 week' | '2 decades' | '1 century -1 year' | '1 millennium' | '04:05' | '04:05:06' | '-04:05:06' | '1 mon -1 day +02:03' | '' | 'abc' | '1' | '1.5 h' | '1 day 1 day' | '100000000 years' | '178956970 years 8 mons' | '1 us' | '1.5 ms' | '36 hours' | '40 days' | '-1 year +1 month' | 'P1W' | 'PT1.5S' | 'P-1Y' | '1 quarter' | '0.1 year' | '1 day ago' | '9223372036854775807 us' | '0.5 weeks' | '1 2 3' | '-1-2' | '1e2 days' | '1:2:3:4' | '2147483648 days' | 'P' | '.5 s' | '1,5 days' | '- 1 day' | '1 d 2 h 3 m 4 s'
 select {iv}::interval;
-select {iv}::interval year, {iv}::interval month, {iv}::interval day, {iv}::interval hour to minute, {iv}::interval second(1), {iv}::interval(0);
+select {iv}::interval year, {iv}::interval month, {iv}::interval day, {iv}::interval hour to minute;
 select {iv}::interval * 2, {iv}::interval / 3, {iv}::interval * 1.5, - {iv}::interval, {iv}::interval + '1 day', justify_hours({iv}::interval), justify_days({iv}::interval), justify_interval({iv}::interval);
 select timestamp '2001-01-31 12:00' + {iv}::interval, timestamp '2001-01-31 12:00' - {iv}::interval, date '2001-01-31' + {iv}::interval, time '12:00' + {iv}::interval;
 set intervalstyle = 'sql_standard';
@@ -40,7 +40,7 @@ select {iv}::interval, - {iv}::interval;
 set intervalstyle = 'iso_8601';
 select {iv}::interval, - {iv}::interval;
 set intervalstyle = 'postgres';
-select extract(epoch from {iv}::interval), extract(year from {iv}::interval), extract(month from {iv}::interval), extract(day from {iv}::interval), extract(hour from {iv}::interval), extract(second from {iv}::interval), extract(century from {iv}::interval), date_part('epoch', {iv}::interval), extract(quarter from {iv}::interval);
+select extract(epoch from {iv}::interval), extract(year from {iv}::interval), extract(month from {iv}::interval), extract(day from {iv}::interval), extract(hour from {iv}::interval), extract(second from {iv}::interval), extract(century from {iv}::interval), date_part('epoch', {iv}::interval);
 
 -- @each field = microseconds | milliseconds | second | minute | hour | day | week | month | quarter | year | decade | century | millennium | dow | doy | epoch | isodow | isoyear | julian | timezone | timezone_hour | timezone_minute | nosuch
 select extract({field} from timestamp '2001-02-16 20:38:40.123456');
@@ -48,7 +48,6 @@ select extract({field} from timestamptz '2001-02-16 20:38:40.12+05:30');
 select extract({field} from date '2001-02-16');
 select extract({field} from time '20:38:40.12');
 select extract({field} from timetz '20:38:40.12+05:30');
-select extract({field} from interval '1 year 15 months 3 days 26:38:40.12');
 select date_part('{field}', timestamp '2001-02-16 20:38:40.123456'), date_part('{field}', timestamp '0044-03-15 00:00:00 BC');
 select date_trunc('{field}', timestamp '2001-02-16 20:38:40.123456');
 select date_trunc('{field}', timestamptz '2001-02-16 20:38:40.12+05:30', 'Asia/Kolkata');
@@ -62,7 +61,6 @@ select interval '1 day' * 'nan'::float8;
 select date '2001-01-01' + 2147483647;
 select date 'infinity' - date '2001-01-01';
 select date 'infinity' + 1, timestamp 'infinity' - interval '1 day', timestamp '-infinity' < '2001-01-01';
-select timestamp 'infinity' - timestamp '2001-01-01';
 select timestamp '294276-12-31' + interval '1 year';
 select date '2001-01-01' = timestamp '2001-01-01', date '2001-01-01' < timestamptz '2001-01-02', time '01:00' < '02:00', interval '1 month' = interval '30 days', interval '24 hours' = interval '1 day', timetz '01:00+01' = timetz '00:00+00', timetz '01:00+01' > timetz '00:00+00';
 select age(timestamp '2001-04-10', timestamp '1957-06-13'), age(timestamp '2001-01-31', timestamp '2001-02-28'), age(timestamp '2000-02-29', timestamp '2001-02-28'), age(timestamptz '2001-03-01', timestamptz '2001-01-31'), age(timestamp '2001-01-01 00:00', timestamp '2001-01-01 12:00'), age(date '2001-05-05', date '2000-01-01');

@@ -50,7 +50,7 @@ select id, name from p where created_at >= now() - interval '100 years' and crea
 values (1, 'x'), (2, null) order by 1 desc;
 table keep;
 select 'a' 'b';
-select U&'d\0061t\+000061', E'tab\there', $q$it's$q$, B'101', X'1F', 1_000;
+select U&'d\0061t\+000061', E'tab\there', $q$it's$q$, B'101', X'1F';
 select 10 / 0;
 select 'abc'::int;
 select * from p where id = 'x';

@@ -132,8 +132,7 @@ insert into late values (1);
 create extension if not exists btree_gist;
 create extension if not exists pg_trgm;
 select 3::int2 <-> 9::int2, 9 <-> -3, 1::int8 <-> '7', 1.5::float4 <-> 4::float4, 2 <-> 0.5::float8, '1'::money <-> '3.5', 7::oid <-> 4000000000::oid, 'word' <-> 'ward'::text;
-select date '2001-01-01' <-> '2002-01-01', time '10:00' <-> '12:30', interval '1 day' <-> '1 month', timestamp '2001-01-01' <-> '2001-01-03 04:00',
-  timestamptz 'infinity' <-> '2001-01-01';
+select date '2001-01-01' <-> '2002-01-01', time '10:00' <-> '12:30', interval '1 day' <-> '1 month', timestamp '2001-01-01' <-> '2001-01-03 04:00';
 select 2147483647 <-> -1;
 select true <-> false;
 

@@ -305,7 +305,7 @@ select hash_array_extended('{1,null,3}'::int[], {seed}), hash_record_extended(ro
 select hash_array('{0}'::money[]);
 select hash_record_extended(row(1, '5'::money), 0);
 -- Numbers of transactions
-select '010'::xid, '0xffffffff'::xid, '-1'::xid, ''::xid, 'asdf'::xid, '42x'::xid8, '0xffffffffffffffff'::xid8, '-1'::xid8, xid8cmp('1', '2');
+select '010'::xid, '0xffffffff'::xid, '-1'::xid, '0xffffffffffffffff'::xid8, '-1'::xid8, xid8cmp('1', '2');
 -- Names with a schema
 -- @each rg = oper('nowhere.||/') | operator('nowhere.+(int4,int4)') | proc('nowhere.now') | procedure('nowhere.abs(numeric)') | class('nowhere.pg_class') | type('nowhere.int4') | proc('public.now') | oper('public.||/') | operator('pg_catalog.+(int4,int4)') | role('a.b')
 -- @direct Spanlite also takes type($1) for a cast

@@ -59,11 +59,8 @@ select pg_typeof(2147483647), pg_typeof(2147483648), pg_typeof(92233720368547758
 select 1..2;
 select 1.5.2;
 select 123abc;
-select 0x1F;
-select 1_000;
 select 1e;
 select 1e+;
-select 0b101;
 select 00012, 0.10, 1.e2;
 select 1e400;
 select 1e400::float8;

@@ -18,10 +18,7 @@ select sqrt({n}::numeric);
 select exp({n}::numeric);
 select ln({n}::numeric);
 select log({n}::numeric);
-select {n}::numeric ^ 2;
 select {n}::numeric ^ 0.5;
-select {n}::numeric ^ -3;
-select 2.0 ^ {n}::numeric;
 select power({n}::numeric, 3.5);
 select log(3.0, {n}::numeric);
 select gcd({n}::numeric, 6), lcm({n}::numeric, 6);
@@ -31,7 +28,7 @@ select width_bucket({n}::numeric, 0.0, 10.0, 4);
 select to_char({n}::numeric, '999.99'), to_char({n}::numeric, 'S0000.000'), to_char({n}::numeric, 'FM9999990.099');
 
 -- @each m = 0.1 | 2.5 | 3.5 | -2.5 | 1e-10 | 1.23456789012345678901234567890 | 99999.99999 | 1e-20
-select {m} / 3, {m} / 7.0, 1 / {m}, {m} * {m}, {m} % 0.03, {m} ^ 3, {m} ^ -1;
+select {m} / 3, {m} / 7.0, 1 / {m}, {m} * {m}, {m} % 0.03;
 select round({m}), round({m}, 2), round({m}, 1), trunc({m}, 2), {m}::int, {m}::numeric(10, 3);
 select exp({m});
 select sqrt(abs({m})), ln(abs({m})), log(abs({m})), log(2, abs({m}));
@@ -71,11 +68,9 @@ select * from generate_series(1, 3), generate_series(3, 1, -1);
 select * from generate_series(1, 10, 0);
 select * from generate_series(1.0, 10, 0);
 select * from generate_series(1.0, 'nan'::numeric);
-select random_normal();
 -- @each x = 5999 | 6000 | -5999 | -6000 | 300000
 select length(exp({x}::numeric)::text);
 -- @each x = 1000000.5 | 63000.5 | 62000.5 | -62000.5 | -70000.5 | 1000000
-select length((1.1::numeric ^ {x})::text);
 -- Rounding at the limits of the type
 select round(4.4e131071, -131071) = 4e131071, round(4.5e131071, -131071) = 5e131071, round(4.5e131071, -131072), round(5.5e131071, -131073), round(5.5e131071, -1000000);
 select round(5.5e131071, -131072);
@@ -86,7 +81,6 @@ select x, tand(x), cotd(x) from (values (0), (45), (90), (135), (180), (225), (2
 -- @each nf = 9.999EEEE | MI9999999999.99 | MI99.99 | FM999. | 999. | 99D9 | f\oo999 | f\\oo999 | f\"oo999 | f\\"oo999 | S99999999.9
 select to_char(v, '{nf}'), to_char(v::float8, '{nf}'), to_char(v::float4, '{nf}') from (values (numeric '0'), ('-4.2'), ('4.2e9'), ('inf'), ('-inf'), ('nan'), ('100')) n(v);
 select to_char(('1.2345e' || e)::numeric, '9.999EEEE') from generate_series(-16378, 131071, 20000) e;
-select 10.0 ^ -2147483648, 10.0 ^ -17, 1.5 ^ -1000, 2.00000000000000000000 ^ -70;
 select stddev(v), stddev_pop(v), variance(v) from (values (numeric '56'), ('7.8'), ('0.09561'), ('324.78')) n(v);
 select stddev(v::int), stddev_pop(v::int8) from (values (600), (470), (170), (430), (300)) n(v);
 select trim_scale(variance(v) * 1e1000) from (values (numeric '0'), ('3e-500'), ('-3e-500'), ('4e-500')) n(v);

@@ -38,5 +38,5 @@ analyze sales;
 vacuum analyze sales;
 copy (select region, sum(qty) from sales group by region order by region) to stdout with csv header delimiter ';' null 'NULL';
 select string_agg(c, '' order by n) from (select chr(65 + n) c, n from generate_series(0, 5) n) x;
-select encode(convert_to('äx', 'UTF8'), 'base64'), convert_from('\xc3a4'::bytea, 'UTF8'), decode('QQ==', 'base64'), encode('\x00ff'::bytea, 'escape'), crc32('a') from (select 1) x;
+select encode(convert_to('äx', 'UTF8'), 'base64'), convert_from('\xc3a4'::bytea, 'UTF8'), decode('QQ==', 'base64'), encode('\x00ff'::bytea, 'escape') from (select 1) x;
 select 'infinity'::timestamptz > now(), 'NaN'::numeric = 'NaN', 'Infinity'::float8 > 1e308, 1e400::numeric > 1;

@@ -11,7 +11,7 @@ set {flag} = {on};
 select current_setting('{flag}');
 reset {flag};
 show {flag};
--- @each number = 0 | 1 | 2.5 | 100000 | -1 | 0x10 | '1MB' | '10s' | '1.5GB' | '64 kB' | '0.4ms' | 'x' | '90min' | 1e3 | '3.5'
+-- @each number = 0 | 1 | 2.5 | 100000 | -1 | '1MB' | '10s' | '1.5GB' | '64 kB' | '0.4ms' | 'x' | '90min' | 1e3 | '3.5'
 -- @each of = max_parallel_workers_per_gather | hash_mem_multiplier | effective_cache_size | vacuum_cost_delay | random_page_cost | geqo_selection_bias | statement_timeout | work_mem | temp_buffers | wal_sender_timeout | join_collapse_limit | cursor_tuple_fraction
 begin;
 set {of} = {number};

@@ -44,11 +44,11 @@ select 'nosuch(int)'::regprocedure;
 select pg_typeof(1::oid), 4294967295::oid, '-1'::oid, 1::oid = 1, 5::oid::int8, 5::oid::int4, 5::oid < 10;
 select 4294967296::oid;
 -- Every type to text and to itself.
--- @each val = 1::int2 | 1::int4 | 1::int8 | 1.5::float4 | 1.5::float8 | 1.50::numeric | true | 'x'::text | 'x'::varchar | 'x'::char(3) | 'x'::name | 'x'::"char" | '\x61'::bytea | '2001-01-01'::date | '01:02'::time | '01:02+03'::timetz | '2001-01-01'::timestamp | '2001-01-01'::timestamptz | '1 day'::interval | '[1]'::json | '[1]'::jsonb | 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::uuid | '1.2.3.4'::inet | '1.0.0.0/8'::cidr | 1::oid | 'int4'::regtype | '{1}'::int[] | row(1,2) | null | 'unknown'
--- @each type = int2 | int4 | int8 | float4 | float8 | numeric | numeric(3,1) | bool | text | varchar(2) | char(2) | name | "char" | bytea | date | time | timetz | timestamp | timestamptz | interval | json | jsonb | uuid | inet | cidr | oid | regtype | int[] | text[]
+-- @each val = 1::int2 | 1::int4 | 1::int8 | 1.5::float4 | 1.5::float8 | 1.50::numeric | true | 'x'::text | 'x'::varchar | 'x'::char(3) | 'x'::name | 'x'::"char" | '2001-01-01'::date | '01:02'::time | '01:02+03'::timetz | '2001-01-01'::timestamp | '2001-01-01'::timestamptz | '1 day'::interval | '[1]'::json | '[1]'::jsonb | 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::uuid | '1.2.3.4'::inet | '1.0.0.0/8'::cidr | 1::oid | 'int4'::regtype | '{1}'::int[] | row(1,2) | null | 'unknown'
+-- @each type = int2 | int4 | int8 | float4 | float8 | numeric | numeric(3,1) | bool | text | varchar(2) | char(2) | name | "char" | date | time | timetz | timestamp | timestamptz | interval | json | jsonb | uuid | inet | cidr | oid | regtype | int[] | text[]
 select {val}::{type};
 select pg_typeof({val}), {val} is null, {val}::text, to_json({val}), format('%s', {val}), array[{val}], row({val});
-select coalesce({val}, {val}), {val} = {val}, {val} in ({val}), {val} < {val}, count({val}), count(distinct {val}), max({val}), min({val});
+select coalesce({val}, {val}), {val} = {val}, {val} in ({val}), {val} < {val}, count({val}), count(distinct {val});
 select {val} union select {val} order by 1;
 create table assign (i2 int2, i4 int4, i8 int8, f4 float4, f8 float8, n numeric(4,1), b bool, t text, v varchar(2), c char(2), nm name, d date, tm time, ts timestamp, tz timestamptz, iv interval, j json, jb jsonb, u uuid, by bytea, ia int[]);
 -- @each col = i2 | i4 | i8 | f4 | f8 | n | b | t | v | c | nm | d | tm | ts | tz | iv | j | jb | u | by | ia

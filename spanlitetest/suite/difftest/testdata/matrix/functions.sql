@@ -116,6 +116,11 @@ select pg_notification_queue_usage();
 
 select current_schemas(false);
 
+-- @differs PostgreSQL 15 lacks them; the name of a type needs USAGE on its schema, as in a cast
+select pg_input_is_valid('sad', 'closed.mood'), pg_input_error_info('0', 'vault.positive'), to_regtypemod('closed.mood');
+-- @differs PostgreSQL 15 lacks it
+select pg_basetype('vault.positive');
+
 -- Functions that PostgreSQL does not have, or not without an extension
 -- @differs only Spanlite has it; it tells about the session's own lock
 select pg_advisory_lock_token(1);
