@@ -72,19 +72,12 @@ func (p *errorPolicy) validate(kind copyfmt.Kind) error {
 // isInvalidValue reports whether the error of a conversion to t rejects the field. Other errors, such as a cancellation or the failure
 // of a function in the check of a domain, end the statement.
 func isInvalidValue(err error, t *types.T, field []byte, s *types.Settings) bool {
-	code := sqlstate.CodeOf(err)
-	switch {
-	case code == sqlstate.NotNullViolation || code == sqlstate.CheckViolation:
-		return true
-	case field == nil:
-		return false
-	case t.IsDomain():
-		_, err := types.ParseText(t.Basic(), string(field), s)
-		return err != nil && isInvalidValue(err, t.Basic(), field, s)
+	if field == nil {
+		code := sqlstate.CodeOf(err)
+		return code == sqlstate.NotNullViolation || code == sqlstate.CheckViolation
 	}
-	// Names of objects and the languages of some types have errors of class 42.
-	class := string(code)[:2]
-	return class == "22" || class == "42" && code != sqlstate.InsufficientPrivilege || class == "3F" || code == sqlstate.ProgramLimitExceeded
+	invalid, _ := types.CheckInput(t, string(field), s)
+	return invalid != nil && invalid.Code == sqlstate.CodeOf(err)
 }
 
 // reject handles the error of a field. It returns nil if the row is skipped.
