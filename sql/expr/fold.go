@@ -94,7 +94,7 @@ func literalBytes(e Expr) (n int64) {
 // foldable reports whether e is an immutable operation on constants, so that it can be evaluated once.
 func foldable(e Expr) bool {
 	switch e := e.(type) {
-	case *Const, *BoolOp, *ColumnRef, *OuterRef, *Param, *CaseOperand, *Subquery, *RowExpr:
+	case *Const, *BoolOp, *ColumnRef, *OuterRef, *Param, *CaseOperand, *Subquery, *RowExpr, *Deferred:
 		return false
 	case *Call:
 		if e.large || e.Fn.Kind != ScalarFunction || e.Fn.Volatility != Immutable {

@@ -232,6 +232,8 @@ type Registry struct {
 	// Extensions has the functions and operators of each extension by its name. Callers search them as well if the database has
 	// the extension.
 	Extensions map[string]*Registry
+	// syntax has the functions of WithSyntax.
+	syntax map[syntaxKey]*Function
 	// user is the argument of WithUserOperators, or nil.
 	user func(name string, left, right *types.T) (*Operator, error)
 }
@@ -248,6 +250,33 @@ func (r *Registry) userOperator(name string, left, right *types.T) (*Operator, e
 		return nil, nil
 	}
 	return r.user(name, left, right)
+}
+
+type syntaxKey struct {
+	name       string
+	volatility Volatility
+}
+
+// WithSyntax returns a registry that also has functions for special syntax. These have no signature, cannot be called by name, and
+// are not sent to other nodes. Each is either immutable or stable, depending on its arguments.
+func (r *Registry) WithSyntax(functions []*Function) *Registry {
+	with := *r
+	with.syntax = map[syntaxKey]*Function{}
+	maps.Copy(with.syntax, r.syntax)
+	for _, f := range functions {
+		for _, v := range []Volatility{Immutable, Stable} {
+			variant := *f
+			variant.Volatility = v
+			with.syntax[syntaxKey{f.Name, v}] = &variant
+		}
+	}
+	return &with
+}
+
+// Syntax returns a call of a function that was passed to WithSyntax. The arguments must determine the type of the result, because
+// calls with equal arguments count as equal.
+func (r *Registry) Syntax(name string, v Volatility, result *types.T, args ...Expr) *Call {
+	return &Call{Fn: r.syntax[syntaxKey{name, v}], Args: args, T: result}
 }
 
 // NewRegistry returns a registry of the given functions and operators.
@@ -267,7 +296,7 @@ func (r *Registry) Extend(functions []*Function, operators []*Operator) *Registr
 
 func (r *Registry) clone() *Registry {
 	c := &Registry{functions: maps.Clone(r.functions), operators: maps.Clone(r.operators), byOID: maps.Clone(r.byOID),
-		Extensions: maps.Clone(r.Extensions)}
+		Extensions: maps.Clone(r.Extensions), syntax: r.syntax}
 	for name, part := range c.Extensions {
 		c.Extensions[name] = part.clone()
 	}

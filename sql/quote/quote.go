@@ -87,7 +87,7 @@ func Split(sql, sep string) []string {
 	return parts
 }
 
-// keywords has the keywords of PostgreSQL 15, except those of the category "unreserved".
+// keywords has the keywords of PostgreSQL 15 and those of SQL/JSON, except the category "unreserved".
 var keywords = func() map[string]bool {
 	set := map[string]bool{}
 	for word := range strings.FieldsSeq(keywordList) {
@@ -106,7 +106,8 @@ not notnull null nullif numeric offset on only or order out outer overlaps overl
 primary real references returning right row select session_user setof similar smallint some substring symmetric
 table tablesample then time timestamp to trailing treat trim true union unique user using values varchar variadic
 verbose when where window with xmlattributes xmlconcat xmlelement xmlexists xmlforest xmlnamespaces xmlparse xmlpi
-xmlroot xmlserialize xmltable`
+xmlroot xmlserialize xmltable
+json json_array json_arrayagg json_exists json_object json_objectagg json_query json_scalar json_serialize json_table json_value`
 
 // HexDigit returns the value of a hexadecimal digit, as in the escapes of quoted strings. It returns -1 for other characters.
 func HexDigit(c byte) int {

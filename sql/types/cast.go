@@ -726,6 +726,8 @@ func castJSONBToBool(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
 		return True, nil
 	case JSONFalse:
 		return False, nil
+	case JSONNull:
+		return Null, nil
 	default:
 		return Null, errJSONBCast(v, to)
 	}
@@ -733,6 +735,9 @@ func castJSONBToBool(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
 
 func castJSONBToNumber(s *Settings, d Datum, _, to *T, explicit bool) (Datum, error) {
 	v := d.JSON()
+	if v.Kind() == JSONNull {
+		return Null, nil
+	}
 	if v.Kind() != JSONNumber {
 		return Null, errJSONBCast(v, to)
 	}

@@ -31,6 +31,16 @@ func ValidateJSON(text string, m *Meter) error {
 	return err
 }
 
+// ValidateUniqueJSON is like ValidateJSON, and also returns an error if an object has a key twice.
+func ValidateUniqueJSON(text string, m *Meter) error {
+	p := jsonParser{s: text, build: true, unique: true, meter: m}
+	_, err := p.document()
+	if err == nil && p.duplicate {
+		return sqlstate.New(sqlstate.DuplicateJSONKey, "duplicate JSON object key value")
+	}
+	return err
+}
+
 type jsonParser struct {
 	s      string
 	i      int
@@ -39,6 +49,8 @@ type jsonParser struct {
 	buf    []byte
 	meter  *Meter
 	values int64
+	// If unique is set, the parser sets duplicate when an object has a key twice.
+	unique, duplicate bool
 }
 
 // jsonValueBytes estimates the memory that the parser needs for a small value.
@@ -225,7 +237,12 @@ func (p *jsonParser) members(m []JSONMember) JSONValue {
 	if !p.build {
 		return nil
 	}
-	return JSONFromMembers(m)
+	v := JSONFromMembers(m)
+	if p.unique {
+		p.duplicate = p.duplicate || v.Len() < len(m)
+		return JSONScalar(JSONNull) // the caller needs no value
+	}
+	return v
 }
 
 func (p *jsonParser) array() (JSONValue, error) {

@@ -33,6 +33,24 @@ func ParseJSONPath(text string, m *Meter) (*jsonpath.Path, error) {
 	return nil, out
 }
 
+// JSONPathIsMutable reports whether the result of a path may depend on the session. variables has the types of its variables.
+func JSONPathIsMutable(text string, variables map[string]*T, m *Meter) (bool, error) {
+	path, err := ParseJSONPath(text, m)
+	if err != nil {
+		return false, err
+	}
+	zones := map[string]jsonpath.Zone{}
+	for name, t := range variables {
+		switch t.OID {
+		case OIDDate, OIDTime, OIDTimestamp:
+			zones[name] = jsonpath.WithoutZone
+		case OIDTimeTZ, OIDTimestampTZ:
+			zones[name] = jsonpath.WithZone
+		}
+	}
+	return path.Mutable(zones), nil
+}
+
 func parseJSONPath(text string, m *Meter) (Datum, error) {
 	path, err := ParseJSONPath(text, m)
 	if err != nil {

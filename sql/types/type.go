@@ -499,6 +499,8 @@ func FormatType(t *T, typmod int32, withTypmod bool) string {
 		return "timestamp" + precisionModifier(typmod) + " with time zone"
 	case OIDInterval:
 		return "interval" + intervalModifier(typmod)
+	case OIDJSON:
+		return "json"
 	}
 	name := quote.Ident(t.Name)
 	if t.Definition != nil {

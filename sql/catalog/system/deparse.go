@@ -57,9 +57,13 @@ func IndexColumnDef(ctx context.Context, c *catalog.Collection, d Definer, t *ca
 	return ""
 }
 
-// indexExpression adds parentheses to an expression unless it is a function call.
+// indexExpression adds parentheses to an expression unless it is a function call. The constructors of SQL/JSON are no calls.
 func indexExpression(sql string) string {
 	syntax := quote.Mask(sql)
+	switch name, _, _ := strings.Cut(syntax, "("); name {
+	case "JSON", "JSON_ARRAY", "JSON_OBJECT", "JSON_SCALAR", "JSON_SERIALIZE":
+		return "(" + sql + ")"
+	}
 	if i := strings.IndexByte(syntax, '('); i > 0 && strings.HasSuffix(syntax, ")") && !strings.ContainsAny(syntax[:i], " +-*/|&<>=~!@#%^:") {
 		depth := 0
 		for j := i; j < len(sql); j++ {

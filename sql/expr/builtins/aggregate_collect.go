@@ -99,33 +99,36 @@ func (s *arrayAgg) result(*ctx) (datum, error) {
 
 func (s *arrayAgg) size() int64 { return s.held + 64 }
 
-// jsonAgg implements json_agg and jsonb_agg.
+// jsonAgg implements json_agg, jsonb_agg and their strict variants.
 type jsonAgg struct {
 	noPartial
-	t      *types.T
-	binary bool
-	elems  []types.JSONValue
-	buf    []byte
-	have   bool
-	held   int64
+	jsonStyle
+	t     *types.T
+	elems []types.JSONValue
+	buf   []byte
+	have  bool
+	held  int64
 }
 
 func (s *jsonAgg) add(ec *ctx, a []datum) error {
+	if !s.have && !s.binary {
+		s.buf = append(s.buf, '[')
+	}
+	s.have = true
+	if s.absent && a[0].IsNull() {
+		return nil
+	}
 	if !s.binary {
-		if s.have {
+		if len(s.buf) > 1 {
 			s.buf = append(s.buf, ", "...)
-			if s.t.Family == types.FamRecord || s.t.IsArray() {
+			if !a[0].IsNull() && (s.t.Family == types.FamRecord || s.t.IsArray()) {
 				s.buf = append(s.buf, "\n "...) // as PostgreSQL does
 			}
-		} else {
-			s.buf = append(s.buf, '[')
 		}
-		s.have = true
 		var err error
 		s.buf, err = appendJSON(ec, s.buf, s.t, a[0], false)
 		return cmp.Or(err, checkSize(ec, int64(len(s.buf))))
 	}
-	s.have = true
 	v, err := toJSONB(ec, s.t, a[0])
 	if err != nil {
 		return err
@@ -148,42 +151,24 @@ func (s *jsonAgg) result(*ctx) (datum, error) {
 
 func (s *jsonAgg) size() int64 { return s.held + int64(cap(s.buf)) + 64 }
 
-// jsonObjectAgg implements json_object_agg and jsonb_object_agg.
+// jsonObjectAgg implements json_object_agg, jsonb_object_agg and their variants.
 type jsonObjectAgg struct {
 	noPartial
-	kt, vt  *types.T
-	binary  bool
-	members []types.JSONMember
-	buf     []byte
-	have    bool
-	held    int64
+	objectBuilder
+	kt, vt *types.T
+	have   bool
 }
 
 func (s *jsonObjectAgg) add(ec *ctx, a []datum) error {
-	if a[0].IsNull() {
+	switch {
+	case !a[0].IsNull():
+	case s.binary:
 		return errArgument("field name must not be null")
-	}
-	key := types.TextOf(s.kt, a[0], ec.Settings)
-	if s.binary {
-		v, err := toJSONB(ec, s.vt, a[1])
-		if err != nil {
-			return err
-		}
-		s.have = true
-		s.held += int64(len(key)+len(v)) + 40
-		s.members = append(s.members, types.JSONMember{Key: key, Value: longbytes.Clone(v)})
-		return checkSize(ec, s.held)
-	}
-	if s.have {
-		s.buf = append(s.buf, ", "...)
-	} else {
-		s.buf = append(s.buf, "{ "...)
+	default:
+		return errNullKey()
 	}
 	s.have = true
-	s.buf = append(types.AppendJSONString(s.buf, key), " : "...)
-	var err error
-	s.buf, err = appendJSON(ec, s.buf, s.vt, a[1], false)
-	return cmp.Or(err, checkSize(ec, int64(len(s.buf))))
+	return cmp.Or(s.addMember(ec, s.kt, a[0], s.vt, a[1]), checkSize(ec, s.held+int64(len(s.buf))))
 }
 
 func (s *jsonObjectAgg) result(*ctx) (datum, error) {
@@ -193,7 +178,7 @@ func (s *jsonObjectAgg) result(*ctx) (datum, error) {
 	case s.binary:
 		return types.NewJSONB(types.JSONFromMembers(slices.Clone(s.members)))
 	}
-	return types.NewBytes(longbytes.Concat(s.buf, []byte(" }"))), nil
+	return types.NewBytes(longbytes.Concat([]byte("{ "), s.buf, []byte(" }"))), nil
 }
 
 func (s *jsonObjectAgg) size() int64 { return s.held + int64(cap(s.buf)) + 64 }
@@ -379,14 +364,6 @@ func collectingAggregates() []*expr.Function {
 		}
 		return newStatesOf(arrayAgg{elem: t})
 	}
-	jsonArray := func(binary bool) func(c *expr.Call) expr.AggState {
-		return func(c *expr.Call) expr.AggState { return newStatesOf(jsonAgg{t: c.Args[0].Type(), binary: binary}) }
-	}
-	jsonObject := func(binary bool) func(c *expr.Call) expr.AggState {
-		return func(c *expr.Call) expr.AggState {
-			return newStatesOf(jsonObjectAgg{kt: c.Args[0].Type(), vt: c.Args[1].Type(), binary: binary})
-		}
-	}
 	pct := func(cont bool) func(c *expr.Call) expr.AggState {
 		return func(c *expr.Call) expr.AggState {
 			p := percentile{cont: cont, elem: c.Args[1].Type()}
@@ -402,10 +379,6 @@ func collectingAggregates() []*expr.Function {
 		agg("string_agg", bytea, args(bytea, bytea), func(*expr.Call) expr.AggState { return newStates[stringAgg]() }),
 		agg("array_agg", anyarray, args(types.AnyNonArray), array),
 		agg("array_agg", anyarray, args(anyarray), array),
-		agg("json_agg", json, args(anyelement), jsonArray(false)),
-		agg("jsonb_agg", jsonb, args(anyelement), jsonArray(true)),
-		agg("json_object_agg", json, args(any_, any_), jsonObject(false)),
-		agg("jsonb_object_agg", jsonb, args(any_, any_), jsonObject(true)),
 		orderedSet(agg("mode", anyelement, args(anyelement), func(*expr.Call) expr.AggState { return newStates[modeAgg]() })),
 		orderedSet(agg("percentile_cont", float8, args(float8, float8), pct(true))),
 		orderedSet(agg("percentile_cont", interval, args(float8, interval), pct(true))),

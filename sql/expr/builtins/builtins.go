@@ -42,7 +42,7 @@ import (
 var Registry = sync.OnceValue(func() *expr.Registry {
 	functions := slices.Concat(
 		arithmeticFunctions(), mathFunctions(), stringFunctions(), collationFunctions(), likeFunctions(), regexpFunctions(),
-		datetimeFunctions(), formattingFunctions(), arrayFunctions(), jsonFunctions(), jsonPathFunctions(), enumFunctions(),
+		datetimeFunctions(), formattingFunctions(), arrayFunctions(), jsonFunctions(), jsonAggregates(), jsonPathFunctions(), enumFunctions(),
 		bitFunctions(), encodingFunctions(), sendFunctions(), networkFunctions(), macaddrFunctions(), moneyFunctions(),
 		lsnFunctions(), shapeFunctions(), languageFunctions(), documentFunctions(), headlineFunctions(), textSearchFunctions(),
 		triggerFunctions(), settingFunctions(), sequenceFunctions(), systemFunctions(), snapshotFunctions(),
@@ -64,7 +64,7 @@ var Registry = sync.OnceValue(func() *expr.Registry {
 			functions = append(functions, f)
 		}
 	}
-	return expr.NewRegistry(functions, operators)
+	return expr.NewRegistry(functions, operators).WithSyntax(sqlJSONFunctions())
 })
 
 // Signature returns name(oid,oid...) with the OIDs of the declared arguments.

@@ -351,8 +351,8 @@ func jsonbEditAt(ec *ctx, a, path datum, repl types.JSONValue, edit jsonbEdit) (
 	return types.NewJSONB(out)
 }
 
-// stripNulls returns v without the object members whose value is null. Arrays keep their nulls.
-func stripNulls(ec *ctx, v types.JSONValue) (types.JSONValue, error) {
+// stripNulls returns v without the object members whose value is null. Arrays keep their nulls unless inArrays is set.
+func stripNulls(ec *ctx, v types.JSONValue, inArrays bool) (types.JSONValue, error) {
 	switch v.Kind() {
 	case types.JSONObject:
 		members, err := v.Members(ec.Meter)
@@ -364,7 +364,7 @@ func stripNulls(ec *ctx, v types.JSONValue) (types.JSONValue, error) {
 			if m.Value.Kind() == types.JSONNull {
 				continue
 			}
-			if m.Value, err = stripNulls(ec, m.Value); err != nil {
+			if m.Value, err = stripNulls(ec, m.Value, inArrays); err != nil {
 				return nil, err
 			}
 			kept = append(kept, m)
@@ -375,8 +375,11 @@ func stripNulls(ec *ctx, v types.JSONValue) (types.JSONValue, error) {
 		if err != nil {
 			return nil, err
 		}
+		if inArrays {
+			elems = slices.DeleteFunc(elems, func(e types.JSONValue) bool { return e.Kind() == types.JSONNull })
+		}
 		for i := range elems {
-			if elems[i], err = stripNulls(ec, elems[i]); err != nil {
+			if elems[i], err = stripNulls(ec, elems[i], inArrays); err != nil {
 				return nil, err
 			}
 		}
@@ -385,8 +388,8 @@ func stripNulls(ec *ctx, v types.JSONValue) (types.JSONValue, error) {
 	return v, nil
 }
 
-// stripNullsText appends the JSON text s without object members whose value is null.
-func stripNullsText(ec *ctx, dst []byte, s string) ([]byte, error) {
+// stripNullsText is like stripNulls, but appends the result for the JSON text s.
+func stripNullsText(ec *ctx, dst []byte, s string, inArrays bool) ([]byte, error) {
 	kind := jsonKind(s)
 	switch kind {
 	case '{', '[':
@@ -410,7 +413,7 @@ func stripNullsText(ec *ctx, dst []byte, s string) ([]byte, error) {
 		if err := ec.Step(types.JSONPartSteps + len(m.value)); err != nil {
 			return nil, err
 		}
-		if kind == '{' && jsonKind(m.value) == 'n' {
+		if (kind == '{' || inArrays) && jsonKind(m.value) == 'n' {
 			continue
 		}
 		if !first {
@@ -421,10 +424,23 @@ func stripNullsText(ec *ctx, dst []byte, s string) ([]byte, error) {
 			dst = append(types.AppendJSONString(dst, m.key), ':')
 		}
 		var err error
-		if dst, err = stripNullsText(ec, dst, m.value); err != nil {
+		if dst, err = stripNullsText(ec, dst, m.value, inArrays); err != nil {
 			return nil, err
 		}
 	}
+}
+
+func jsonStripNulls(ec *ctx, a []datum) (datum, error) {
+	if err := checkEscapes(ec, a[0].Str()); err != nil {
+		return null, err
+	}
+	b, err := stripNullsText(ec, nil, longbytes.CloneString(a[0].Str()), len(a) > 1 && a[1].Bool())
+	return types.NewBytes(b), err
+}
+
+func jsonbStripNulls(ec *ctx, a []datum) (datum, error) {
+	v, err := stripNulls(ec, a[0].JSON(), len(a) > 1 && a[1].Bool())
+	return newJSONB(v), err
 }
 
 func jsonTypeName(c byte) string {
@@ -447,91 +463,74 @@ func jsonbTypeName(v types.JSONValue) string {
 	return [...]string{"null", "boolean", "boolean", "number", "string", "array", "object"}[v.Kind()]
 }
 
-// buildObject implements json_build_object and jsonb_build_object. The arguments are keys and values in turn.
-func buildObject(ec *ctx, c *expr.Call, a []datum, binary bool) (datum, error) {
+// buildObject implements json_build_object, jsonb_build_object and JSON_OBJECT. The arguments from first on are keys and values in turn.
+func buildObject(ec *ctx, c *expr.Call, a []datum, first int, style jsonStyle) (datum, error) {
 	var vals []datum
 	var ts []*types.T
 	if c.Variadic && a[len(a)-1].IsNull() {
 		return null, nil
 	}
-	if err := c.EachArg(a, 0, func(t *types.T, d datum) error {
+	if err := c.EachArg(a, first, func(t *types.T, d datum) error {
 		vals, ts = append(vals, d), append(ts, t)
 		return nil
 	}); err != nil {
 		return null, err
 	}
 	fn := "json_build_object()"
-	if binary {
+	if style.binary {
 		fn = "jsonb_build_object()"
 	}
 	if len(vals)%2 != 0 {
 		return null, errArgument("argument list must have even number of elements").
 			WithHint("The arguments of %s must consist of alternating keys and values.", fn)
 	}
-	var members []types.JSONMember
-	buf := []byte{'{'}
+	o := objectBuilder{jsonStyle: style}
 	for i := 0; i < len(vals); i += 2 {
-		if vals[i].IsNull() {
-			if binary {
-				return null, errArgument("argument %d: key must not be null", i+1)
-			}
-			return null, errArgument("argument %d cannot be null", i+1).WithHint("Object keys should be text.")
-		}
-		if f := vals[i].Family(); f == types.FamArray || f == types.FamRecord || f == types.FamJSONB || ts[i].OID == types.OIDJSON {
-			return null, errArgument("key value must be scalar, not array, composite, or json")
-		}
-		key := types.TextOf(ts[i], vals[i], ec.Settings)
-		if ts[i] == boolean {
-			key = strconv.FormatBool(vals[i].Bool())
-		}
-		if binary {
-			v, err := toJSONB(ec, ts[i+1], vals[i+1])
-			if err != nil {
-				return null, err
-			}
-			members = append(members, types.JSONMember{Key: key, Value: v})
+		switch {
+		case !vals[i].IsNull():
+		case style.binary:
+			return null, errArgument("argument %d: key must not be null", i+1)
+		case style.absent && !style.unique && vals[i+1].IsNull():
 			continue
+		default:
+			return null, errNullKey()
 		}
-		if i > 0 {
-			buf = append(buf, ", "...)
-		}
-		buf = append(types.AppendJSONString(buf, key), " : "...)
-		var err error
-		if buf, err = appendJSON(ec, buf, ts[i+1], vals[i+1], false); err != nil {
+		if err := o.addMember(ec, ts[i], vals[i], ts[i+1], vals[i+1]); err != nil {
 			return null, err
 		}
 	}
-	if binary {
-		return types.NewJSONB(types.JSONFromMembers(members))
+	if style.binary {
+		return types.NewJSONB(types.JSONFromMembers(o.members))
 	}
-	return types.NewBytes(append(buf, '}')), nil
+	return types.NewBytes(longbytes.Concat([]byte{'{'}, o.buf, []byte{'}'})), nil
 }
 
-// buildArray implements json_build_array, or jsonb_build_array if binary is set.
-func buildArray(ec *ctx, c *expr.Call, a []datum, binary bool) (datum, error) {
+// buildArray implements json_build_array, jsonb_build_array and JSON_ARRAY. The arguments from first on are the elements.
+func buildArray(ec *ctx, c *expr.Call, a []datum, first int, style jsonStyle) (datum, error) {
 	if c.Variadic && a[len(a)-1].IsNull() {
 		return null, nil
 	}
 	var elems []types.JSONValue
 	buf := []byte{'['}
-	first := true
-	err := c.EachArg(a, 0, func(t *types.T, d datum) (err error) {
-		if binary {
+	err := c.EachArg(a, first, func(t *types.T, d datum) (err error) {
+		if style.absent && d.IsNull() {
+			return nil
+		}
+		if style.binary {
 			v, err := toJSONB(ec, t, d)
 			elems = append(elems, v)
 			return err
 		}
-		if !first {
+		if len(buf) > 1 {
 			buf = append(buf, ", "...)
 		}
-		first = false
 		buf, err = appendJSON(ec, buf, t, d, false)
 		return err
 	})
 	switch {
 	case err != nil:
 		return null, err
-	case binary:
+	case style.binary:
 		return types.NewJSONB(types.JSONFromArray(elems))
 	}
 	return types.NewBytes(append(buf, ']')), nil
@@ -566,7 +565,7 @@ func objectOfText(a []datum, binary bool) (datum, error) {
 	buf := []byte{'{'}
 	for i, k := range keys {
 		if k.IsNull() {
-			return null, errf(sqlstate.NullValueNotAllowed, "null value not allowed for object key")
+			return null, errNullKey()
 		}
 		v := types.JSONScalar(types.JSONNull)
 		if !vals[i].IsNull() {
@@ -847,17 +846,11 @@ func jsonFunctions() []*expr.Function {
 			b, err := a.JSON().AppendPretty(nil, ec.Meter)
 			return types.NewBytes(b), err
 		}),
-		fn1("json_strip_nulls", json, json, func(ec *ctx, a datum) (datum, error) {
-			if err := checkEscapes(ec, a.Str()); err != nil {
-				return null, err
-			}
-			b, err := stripNullsText(ec, nil, longbytes.CloneString(a.Str()))
-			return types.NewBytes(b), err
-		}),
-		fn1("jsonb_strip_nulls", jsonb, jsonb, func(ec *ctx, a datum) (datum, error) {
-			v, err := stripNulls(ec, a.JSON())
-			return newJSONB(v), err
-		}),
+		named(fnN("json_strip_nulls", json, args(json), jsonStripNulls), "target"),
+		named(fnN("json_strip_nulls", json, args(json, boolean), jsonStripNulls), "target", "strip_in_arrays"),
+		named(fnN("jsonb_strip_nulls", jsonb, args(jsonb), jsonbStripNulls), "target"),
+		named(fnN("jsonb_strip_nulls", jsonb, args(jsonb, boolean), jsonbStripNulls), "target", "strip_in_arrays"),
+		stable(nullable(fnC("jsonb_populate_record_valid", boolean, args(anyelement, jsonb), populateIsValid))),
 		variadic(fn2("json_extract_path", json, json, textArray, jsonPath(false))),
 		variadic(fn2("json_extract_path_text", text, json, textArray, jsonPath(true))),
 		variadic(fn2("jsonb_extract_path", jsonb, jsonb, textArray, jsonbPath(false))),
@@ -881,8 +874,9 @@ func jsonFunctions() []*expr.Function {
 		t      *types.T
 		binary bool
 	}{{"json", json, false}, {"jsonb", jsonb, true}} {
-		object := func(ec *ctx, c *expr.Call, a []datum) (datum, error) { return buildObject(ec, c, a, b.binary) }
-		array := func(ec *ctx, c *expr.Call, a []datum) (datum, error) { return buildArray(ec, c, a, b.binary) }
+		style := jsonStyle{binary: b.binary}
+		object := func(ec *ctx, c *expr.Call, a []datum) (datum, error) { return buildObject(ec, c, a, 0, style) }
+		array := func(ec *ctx, c *expr.Call, a []datum) (datum, error) { return buildArray(ec, c, a, 0, style) }
 		f = append(f,
 			stable(nullable(variadic(fnC(b.prefix+"_build_object", b.t, args(any_), object)))),
 			stable(nullable(fnC(b.prefix+"_build_object", b.t, nil, object))),

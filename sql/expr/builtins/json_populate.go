@@ -237,6 +237,27 @@ func populateSet(fn string, t *types.T, base, d datum, ec *ctx, many bool) (expr
 	return &expr.RowSet{Rows: rows}, err
 }
 
+// populateIsValid implements jsonb_populate_record_valid.
+func populateIsValid(ec *ctx, c *expr.Call, a []datum) (datum, error) {
+	t := c.Args[0].Type()
+	switch {
+	case t.Basic().Family != types.FamRecord:
+		return null, errf(sqlstate.DatatypeMismatch, "first argument of %s must be a row type", c.Fn.Name)
+	case a[1].IsNull():
+		return types.True, nil
+	case len(t.Fields) == 0:
+		return null, errNoRowType(c.Fn.Name)
+	}
+	d, err := populate(ec, t, a[0], jsonSource{JSONValue: a[1].JSON()})
+	if err == nil {
+		err = ec.Settings.CheckDomain(t, d)
+	}
+	if isBadValue(err) {
+		return types.False, nil
+	}
+	return types.True, err
+}
+
 func errNoRowType(fn string) error {
 	return errf(sqlstate.FeatureNotSupported, "could not determine row type for result of %s", fn).
 		WithHint("Provide a non-null record argument, or call the function in the FROM clause using a column definition list.")

@@ -37,8 +37,10 @@ func truthOf(b bool) truth {
 // pathRun evaluates one path. Errors in the data, such as a missing member in strict mode or arithmetic on a string, have the
 // type softError. In a condition they result in unknown, and silent calls ignore them.
 type pathRun struct {
-	ec      *ctx
-	vars    types.JSONValue // nil if there are none
+	ec   *ctx
+	vars types.JSONValue // nil if there are none
+	// passed returns a variable of a PASSING clause. If it is set, it replaces vars.
+	passed  func(name string) (pathItem, error)
 	lax     bool
 	tz      bool // conversions may use the session's time zone
 	root    pathItem
@@ -81,11 +83,8 @@ func (r *pathRun) step(n *jsonpath.Node, v pathItem, unwrap bool, out yield) err
 		return r.step(n.Next, v, r.lax, out)
 	}
 	isArray := v.time == nil && v.json.Kind() == types.JSONArray
-	switch n.Op {
-	case jsonpath.AnyKey, jsonpath.Key, jsonpath.Filter, jsonpath.Abs, jsonpath.Floor, jsonpath.Ceiling, jsonpath.Double, jsonpath.Datetime, jsonpath.KeyValue:
-		if unwrap && isArray {
-			return v.each(func(e pathItem) error { return r.step(n, e, false, out) })
-		}
+	if unwrap && isArray && n.Op.Unwraps() {
+		return v.each(func(e pathItem) error { return r.step(n, e, false, out) })
 	}
 	switch n.Op {
 	case jsonpath.Root:
@@ -204,15 +203,22 @@ func (r *pathRun) literal(n *jsonpath.Node) (pathItem, error) {
 	case jsonpath.Last:
 		return pathItem{json: types.JSONFromNumeric(types.NumericFromInt(int64(r.arrayLen - 1)))}, nil
 	case jsonpath.Variable:
+		if r.passed != nil {
+			return r.passed(n.Text)
+		}
 		if r.vars != nil {
 			v, ok := r.vars.Get(n.Text)
 			if !ok {
-				return pathItem{}, errf(sqlstate.UndefinedObject, "could not find jsonpath variable \"%s\"", n.Text)
+				return pathItem{}, errNoVariable(n.Text)
 			}
 			return pathItem{json: v, document: 1}, nil
 		}
 	}
 	return pathItem{json: types.JSONScalar(types.JSONNull)}, nil
+}
+
+func errNoVariable(name string) error {
+	return errf(sqlstate.UndefinedObject, "could not find jsonpath variable \"%s\"", name)
 }
 
 // operand evaluates an operand. If unwrap is set, lax mode replaces an array by its elements.
@@ -523,29 +529,27 @@ func (r *pathRun) method(n *jsonpath.Node, v pathItem, next yield) error {
 		}
 		f := map[jsonpath.Op]func(types.Numeric) types.Numeric{jsonpath.Abs: types.Numeric.Abs, jsonpath.Floor: types.Numeric.Floor, jsonpath.Ceiling: types.Numeric.Ceil}[n.Op]
 		return give(f(v.json.Numeric()))
-	case jsonpath.Double:
-		if !number && (v.time != nil || kind != types.JSONString) {
-			return soft(sqlstate.NonNumericJSONItem, "jsonpath item method .%s() can only be applied to a string or numeric value", n.Op)
-		}
-		f, err := types.ParseText(float8, string(v.json.Text()), r.ec.Settings)
-		switch {
-		case err != nil && number:
-			return soft(sqlstate.NonNumericJSONItem, "numeric argument of jsonpath item method .%s() is out of range for type double precision", n.Op)
-		case err != nil || f.Float()-f.Float() != 0: // infinite or NaN
-			return soft(sqlstate.NonNumericJSONItem, "string argument of jsonpath item method .%s() is not a valid representation of a double precision number", n.Op)
-		case number:
-			return next(v)
-		}
-		x, err := types.NumericFromFloat(f.Float(), 15)
+	case jsonpath.Double, jsonpath.Bigint, jsonpath.Integer, jsonpath.Decimal, jsonpath.ToNumber:
+		x, err := r.toNumber(n, v)
 		if err != nil {
 			return err
 		}
 		return give(x)
-	case jsonpath.Datetime:
+	case jsonpath.Boolean, jsonpath.ToString:
+		convert := r.toBoolean
+		if n.Op == jsonpath.ToString {
+			convert = r.toString
+		}
+		result, err := convert(v)
+		if err != nil {
+			return err
+		}
+		return next(pathItem{json: result})
+	case jsonpath.Datetime, jsonpath.Date, jsonpath.Time, jsonpath.TimeTZ, jsonpath.Timestamp, jsonpath.TimestampTZ:
 		if v.time != nil || kind != types.JSONString {
 			return soft(sqlstate.InvalidJSONDatetime, "jsonpath item method .%s() can only be applied to a string", n.Op)
 		}
-		t, err := r.parseTime(n, string(v.json.Text()))
+		t, err := r.toTime(n, string(v.json.Text()))
 		if err != nil {
 			return err
 		}

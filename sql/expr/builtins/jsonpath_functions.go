@@ -1,6 +1,8 @@
 package builtins
 
 import (
+	"unsafe"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -47,17 +49,39 @@ func (c *pathCall) hush(err error) (failed bool, _ error) {
 	return true, e.error
 }
 
+// all returns the results of a path. After an error, it returns those before the error.
+func (r *pathRun) all(path *jsonpath.Path) (found []pathItem, err error) {
+	err = r.step(path.Root, r.root, r.lax, func(i pathItem) error {
+		if found = append(found, i); len(found)%1024 == 0 {
+			return r.ec.Room(int64(len(found)) * int64(unsafe.Sizeof(i)))
+		}
+		return nil
+	})
+	return found, err
+}
+
+// jsonOf returns the items as JSON.
+func jsonOf(ec *ctx, items []pathItem) []types.JSONValue {
+	values := make([]types.JSONValue, len(items))
+	for i, item := range items {
+		values[i] = item.value(ec)
+	}
+	return values
+}
+
+// value returns the item as JSON.
+func (v pathItem) value(ec *ctx) types.JSONValue {
+	if v.time != nil {
+		return v.time.json(ec)
+	}
+	return v.json
+}
+
 // items returns all results of the path.
 func (c *pathCall) items() ([]types.JSONValue, error) {
-	var found []types.JSONValue
-	_, err := c.hush(c.run.step(c.path.Root, c.run.root, c.run.lax, func(i pathItem) error {
-		if i.time != nil {
-			i.json = i.time.json(c.run.ec)
-		}
-		found = append(found, i.json)
-		return nil
-	}))
-	return found, err
+	found, err := c.run.all(c.path)
+	_, err = c.hush(err)
+	return jsonOf(c.run.ec, found), err
 }
 
 func (c *pathCall) exists() (datum, error) {

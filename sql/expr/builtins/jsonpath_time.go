@@ -3,6 +3,7 @@ package builtins
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -21,39 +22,48 @@ type pathTime struct {
 }
 
 // isoTime matches the formats that datetime() accepts without a template.
-var isoTime = regexp.MustCompile(`^(?:(\d{4})-(\d\d?)-(\d\d?))?(?:(^|[ T])(\d\d?):(\d\d?):(\d\d?)(\.\d{1,6})?( ?[+-]\d\d?(?::?\d\d)?)?)?$`)
+var isoTime = regexp.MustCompile(`^(?:(\d{4})-(\d\d?)-(\d\d?))?(?:(^|[ T])(\d\d?):(\d\d?):(\d\d?)(\.\d{1,6})?( ?[+-]\d\d?(?::?\d\d)?|[A-Za-z]{1,5})?)?$`)
 
 func (r *pathRun) parseTime(n *jsonpath.Node, s string) (*pathTime, error) {
 	if n.HasTemplate {
 		return r.parseTimeBy(n.Text, s)
 	}
 	m := isoTime.FindStringSubmatch(s)
-	if m == nil || s == "" || m[1] != "" && m[5] != "" && m[4] == "" {
-		return nil, softError{errf(sqlstate.InvalidJSONDatetime, "datetime format is not recognized: \"%s\"", s).
-			WithHint("Use a datetime template argument to specify the input data format.")}
+	if m == nil || s == "" || m[1] != "" && m[5] != "" && m[4] == "" || slices.Contains([]string{"am", "pm", "ad", "bc", "t", "at", "on"}, strings.ToLower(m[9])) {
+		return nil, errTimeFormat(n, s)
 	}
-	t := timeType(m[1] != "", m[5] != "", m[9] != "")
-	d, err := types.ParseText(t, strings.Replace(s, "T", " ", 1), r.ec.Settings)
+	t, spaced := timeType(m[1] != "", m[5] != "", m[9] != ""), s
+	if m[4] == "T" {
+		spaced = strings.Replace(s, "T", " ", 1)
+	}
+	d, err := types.ParseText(t, spaced, r.ec.Settings)
 	if err != nil {
-		return nil, softError{err}
+		return nil, errTimeFormat(n, s)
 	}
-	out := &pathTime{t: t}
-	switch t {
-	case date:
-		out.local = d.Int() * types.MicrosPerDay
-	case timetz:
-		out.local, out.offset = d.TimeTZ().Micros, -int(d.TimeTZ().Zone)
-	case timestamptz:
+	out := pathTimeOf(t, d)
+	if t == timestamptz {
 		withoutZone, err := types.ParseText(timestamp, s[:len(s)-len(m[9])], r.ec.Settings)
 		if err != nil {
 			return nil, softError{err}
 		}
 		out.local = withoutZone.Int()
 		out.offset = int((out.local - d.Int()) / types.MicrosPerSecond)
-	default:
-		out.local = d.Int()
 	}
 	return out, nil
+}
+
+// errTimeFormat returns the error for a string that the method n cannot convert.
+func errTimeFormat(n *jsonpath.Node, s string) error {
+	err := errf(sqlstate.InvalidJSONDatetime, "%s format is not recognized: \"%s\"", n.Op, s)
+	if n.Op == jsonpath.Datetime {
+		err = err.WithHint("Use a datetime template argument to specify the input data format.")
+	}
+	return softError{err}
+}
+
+func errNeedsZone(from, to *types.T) error {
+	return errf(sqlstate.FeatureNotSupported, "cannot convert value from %s to %s without time zone usage", from.Name, to.Name).
+		WithHint("Use *_tz() function for time zone support.")
 }
 
 // timeType returns the type of a value with the given parts.
@@ -104,7 +114,32 @@ func (r *pathRun) parseTimeBy(template, s string) (*pathTime, error) {
 		_, local = types.SplitTimestamp(local)
 	}
 	offset, _ := p.offset()
+	if !hasTime {
+		offset = 0
+	}
 	return &pathTime{t: timeType(hasDate, hasTime, hasZone), local: local, offset: offset}, nil
+}
+
+// pathTimeOf is the inverse of datum. A timestamp with time zone gets the offset 0.
+func pathTimeOf(t *types.T, d datum) *pathTime {
+	switch t {
+	case date:
+		return &pathTime{t: t, local: d.Int() * types.MicrosPerDay}
+	case timetz:
+		return &pathTime{t: t, local: d.TimeTZ().Micros, offset: -int(d.TimeTZ().Zone)}
+	}
+	return &pathTime{t: t, local: d.Int()}
+}
+
+// datum returns the time as a value of its type.
+func (t *pathTime) datum() datum {
+	switch t.t {
+	case date:
+		return types.NewInt(t.local / types.MicrosPerDay)
+	case timetz:
+		return types.NewTimeTZ(types.TimeTZ{Micros: t.local, Zone: int32(-t.offset)})
+	}
+	return types.NewInt(t.local - int64(t.offset)*types.MicrosPerSecond)
 }
 
 // json returns the time as a string in ISO 8601.
@@ -113,14 +148,10 @@ func (t *pathTime) json(ec *ctx) types.JSONValue {
 	s.DateStyle, s.Location = types.DateStyleISO, types.FixedZone(t.offset)
 	local := *ec
 	local.Settings = &s
-	d := types.NewInt(t.local)
+	d := t.datum()
 	switch t.t {
-	case date:
-		d = types.NewInt(t.local / types.MicrosPerDay)
-	case timestamptz:
-		d = types.NewInt(t.local - int64(t.offset)*types.MicrosPerSecond)
 	case timetz:
-		text := types.TextOf(time_, d, &s) + types.TextOf(timetz, types.NewTimeTZ(types.TimeTZ{Zone: int32(-t.offset)}), &s)[8:]
+		text := types.TextOf(time_, types.NewInt(t.local), &s) + types.TextOf(timetz, types.NewTimeTZ(types.TimeTZ{Zone: int32(-t.offset)}), &s)[8:]
 		if t.offset%3600 == 0 {
 			text += ":00"
 		}
@@ -157,8 +188,7 @@ func (r *pathRun) compareTimes(a, b *pathTime) (order int, ok bool, err error) {
 	}
 	for _, pair := range [][2]*pathTime{{a, b}, {b, a}} {
 		if !zoned(pair[0]) && !r.tz {
-			return 0, false, errf(sqlstate.FeatureNotSupported, "cannot convert value from %s to %s without time zone usage", pair[0].t.Name, pair[1].t.Name).
-				WithHint("Use *_tz() function for time zone support.")
+			return 0, false, errNeedsZone(pair[0].t, pair[1].t)
 		}
 	}
 	order = cmp.Compare(utc(a), utc(b))

@@ -29,7 +29,7 @@ func inLocale(u expr.CollationUse, replacement string) func(*expr.Properties) {
 }
 
 var sharedProperties = []shared{
-	{"array_agg string_agg json_agg jsonb_agg json_object_agg jsonb_object_agg", anyType, func(p *expr.Properties) { p.OrderMatters = true }},
+	{"array_agg string_agg", anyType, func(p *expr.Properties) { p.OrderMatters = true }},
 	{"array_append", anyType, func(p *expr.Properties) { p.Appends = true }},
 	{"ts_rank ts_rank_cd", anyType, func(p *expr.Properties) { p.Ranks = true }},
 	{"starts_with ^@", isText, func(p *expr.Properties) { p.TestsPrefix = true }},

@@ -526,6 +526,20 @@ create publication pub for table t;
 select pg_create_logical_replication_slot('feature', 'pgoutput', true);
 select pg_drop_replication_slot('feature');
 
+-- # New in PostgreSQL 16 to 18
+-- ## IS JSON, JSON_OBJECT, JSON_ARRAY, JSON(), JSON_SCALAR, JSON_SERIALIZE
+select b is json object with unique keys, json_object('a': a absent on null), json_array(select 1), json('1'), json_scalar(d), json_serialize('[]' returning bytea) from t;
+-- ## JSON_OBJECTAGG, JSON_ARRAYAGG, strict and unique JSON aggregates
+select json_objectagg(id: b with unique keys), json_arrayagg(a order by id returning jsonb), json_agg_strict(a), jsonb_object_agg_unique_strict(id, a) from t;
+-- ## JSON_EXISTS, JSON_VALUE, JSON_QUERY
+select json_exists(j, '$.k ? (@ > $x)' passing a as x), json_value(j, '$.k[0]' returning int default 0 on empty), json_query(j, '$.k[*]' with wrapper) from t;
+-- ## JSON_TABLE with NESTED
+select x.* from t, json_table(j, '$' columns (n for ordinality, nested '$.k[*]' columns (v int path '$'))) x;
+-- ## conversion methods and non-decimal numbers in JSON paths
+select jsonb_path_query('"12"', '$.integer() + 0x1_0'), jsonb_path_query('"2024-01-02"', '$.date().string()');
+-- ## strip_in_arrays, casts of the jsonb null, jsonb_populate_record_valid
+select jsonb_strip_nulls('[null]', true), 'null'::jsonb::int, jsonb_populate_record_valid(null::t, '{}');
+
 -- # Beyond PostgreSQL
 -- ## queries of the past
 select * from t as of system time '-1us';

@@ -16,6 +16,9 @@ import (
 // call binds any function call. For an aggregate, window or set-returning call, it adds the call to the query level and returns a
 // reference to its result column.
 func (b *binder) call(e *ast.FuncCall) (expr.Expr, error) {
+	if e.JSON != nil {
+		return b.sqlJSON(e)
+	}
 	x, err := b.callAny(e)
 	if sqlstate.CodeOf(err) == sqlstate.UndefinedFunction && (e.Name.Schema == "" || e.Name.Schema == catalog.PgCatalogName) && len(b.pc.Registry.Functions(e.Name.Name)) == 0 {
 		// A function of PostgreSQL that Spanlite lacks gets the error "not supported".
@@ -356,7 +359,7 @@ func (b *binder) levelOf(each func(func(expr.Expr))) *level {
 
 // aggCall binds arguments, ORDER BY and FILTER of an aggregate or window function.
 func (b *binder) aggCall(e *ast.FuncCall) (*plan.AggCall, error) {
-	args, opt, err := b.callArgs(e)
+	name, args, opt, err := b.aggArgs(e)
 	if err != nil {
 		return nil, err
 	}
@@ -401,7 +404,7 @@ func (b *binder) aggCall(e *ast.FuncCall) (*plan.AggCall, error) {
 			args = append(args, o.Expr)
 		}
 	}
-	x, err := b.pc.Registry.Call(b.s, e.Name.Name, args, opt)
+	x, err := b.pc.Registry.Call(b.s, name, args, opt)
 	if err != nil {
 		return nil, at(err, e.Pos)
 	}
@@ -479,6 +482,16 @@ func (b *binder) aggCall(e *ast.FuncCall) (*plan.AggCall, error) {
 		ac.Filter, err = b.conditionIn(inFilter, e.Filter, "FILTER")
 	}
 	return ac, err
+}
+
+// aggArgs returns the name of the function that an aggregate or window call applies, and its arguments.
+func (b *binder) aggArgs(e *ast.FuncCall) (name string, args []expr.Expr, opt expr.CallOptions, err error) {
+	if e.JSON != nil {
+		name, args, err = b.jsonAggregateArgs(e)
+		return name, args, opt, err
+	}
+	args, opt, err = b.callArgs(e)
+	return e.Name.Name, args, opt, err
 }
 
 // directArguments returns the number of arguments before WITHIN GROUP of an ordered-set aggregate that is not hypothetical.

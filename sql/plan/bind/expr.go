@@ -699,6 +699,10 @@ func location(e ast.Expr) ast.Pos {
 		return first(e.Pos, e.X)
 	case *ast.IsBool:
 		return first(e.Pos, e.X)
+	case *ast.FuncCall:
+		if e.IsJSON(ast.JSONIs) {
+			return first(e.Pos, e.Args...)
+		}
 	case *ast.Collate:
 		return first(e.Pos, e.X)
 	case *ast.IsDistinct:

@@ -489,6 +489,9 @@ func (b *binder) funcItem(fs *plan.FuncScan, it *nsItem, e ast.Expr, defs []ast.
 	if err != nil {
 		return err
 	}
+	if n := len(x.Type().Fields); isCall && fc.IsJSON(ast.JSONTable) && len(te.Alias.Columns) > n {
+		return sqlstate.New(sqlstate.InvalidColumnReference, "JSON_TABLE function has %d columns available but %d columns specified", n, len(te.Alias.Columns))
+	}
 	item := plan.FuncItem{Call: x}
 	name := OutputName(e)
 	add := func(name string, t *types.T) {

@@ -22,6 +22,9 @@ func figureName(e ast.Expr) (string, int) {
 	case *ast.Subscript:
 		return figureName(e.X)
 	case *ast.FuncCall:
+		if e.IsJSON(ast.JSONIs) {
+			break
+		}
 		return e.Name.Name, 2
 	case *ast.NullIf:
 		return "nullif", 2

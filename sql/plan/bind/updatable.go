@@ -292,6 +292,9 @@ func (b *binder) callsOf(parts ...any) (calls map[expr.FunctionKind]bool, err er
 				calls[expr.WindowFunction] = true
 				return
 			}
+			if node.IsJSON(ast.JSONArrayAgg, ast.JSONObjectAgg) {
+				calls[expr.AggregateFunction] = true
+			}
 			for _, f := range b.pc.Registry.Functions(node.Name.Name) {
 				calls[f.Kind] = true
 			}

@@ -8,6 +8,10 @@ import (
 
 // call prints a call of any kind of function.
 func (p *printer) call(e *ast.FuncCall) {
+	if e.JSON != nil {
+		p.sqlJSON(e)
+		return
+	}
 	c := p.notes.Calls[e]
 	if c == nil {
 		c, _ = p.notes.Exprs[e].(*expr.Call)
@@ -68,6 +72,10 @@ func (p *printer) call(e *ast.FuncCall) {
 		}
 	}
 	p.w(")")
+	p.filterAndOver(e)
+}
+
+func (p *printer) filterAndOver(e *ast.FuncCall) {
 	if e.Filter != nil {
 		p.w(" FILTER (WHERE ")
 		p.expr(operand{e: e.Filter, to: types.Bool}, inCall)

@@ -184,7 +184,7 @@ func (p *printer) onConflict(c *ast.OnConflict, rel catalog.Relation) {
 // arbiter prints a column or expression of ON CONFLICT (...).
 func (p *printer) arbiter(e *ast.IndexElem) {
 	if e.Expr != nil {
-		p.enclosed(!ast.Is[*ast.FuncCall](e.Expr), operand{e: e.Expr}, nil)
+		p.enclosed(!looksLikeCall(e.Expr), operand{e: e.Expr}, nil)
 	} else {
 		p.ident(e.Column)
 	}

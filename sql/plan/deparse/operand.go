@@ -54,7 +54,7 @@ var (
 func (p *printer) typeOf(e ast.Expr) *types.T {
 	switch e := e.(type) {
 	case *ast.FuncCall:
-		if c := p.notes.Calls[e]; c != nil {
+		if c := p.notes.Calls[e]; c != nil && e.JSON == nil {
 			return c.T
 		}
 	case *ast.String, *ast.Null:
@@ -186,6 +186,10 @@ func (p *printer) formOf(o operand) (form, string) {
 			return formTest, ""
 		}
 		return formOther, ""
+	case *ast.FuncCall:
+		if e.IsJSON(ast.JSONIs, ast.JSONArrayQuery) {
+			return formTest, ""
+		}
 	case *ast.Collate:
 		return formOther, ""
 	case *ast.Field:

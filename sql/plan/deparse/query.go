@@ -593,6 +593,10 @@ func (p *printer) funcTable(t *ast.FuncTable) {
 		lateral = lateral || p.usesItems(f.Func)
 	}
 	p.wIf(lateral, "LATERAL ")
+	if call, ok := funcs[0].Func.(*ast.FuncCall); ok && call.IsJSON(ast.JSONTable) {
+		p.jsonTable(t, call)
+		return
+	}
 	// A column definition list does not include the ordinality column. With both, PostgreSQL requires ROWS FROM.
 	single := len(funcs) == 1 && (len(funcs[0].ColumnDefs) == 0 || !t.Ordinality)
 	switch {

@@ -190,6 +190,8 @@ func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 			b.WriteString(" ELSE " + e.text(x.Else, cols))
 		}
 		return b.String() + " END"
+	case *expr.Deferred:
+		return e.text(x.Arg, cols)
 	case *expr.FieldSelect:
 		return "(" + e.text(x.Arg, cols) + ")." + quote.Ident(x.Name)
 	case *expr.Subscript:

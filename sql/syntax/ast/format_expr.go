@@ -81,6 +81,9 @@ func exprLevel(e Expr) int {
 	case *Subscript, *Field, *FieldStar:
 		return lvPostfix
 	case *FuncCall:
+		if e.IsJSON(JSONIs) {
+			return lvIs
+		}
 		switch e.Form {
 		case FormAtTimeZone:
 			return lvAt
@@ -443,6 +446,10 @@ func (f *formatter) typeName(t *TypeName) {
 }
 
 func (f *formatter) funcCall(c *FuncCall) {
+	if c.JSON != nil {
+		f.sqlJSON(c)
+		return
+	}
 	a := c.Args
 	if c.Over != nil || c.Filter != nil || c.OrderBy != nil {
 		f.plainCall(c)
@@ -542,6 +549,10 @@ func (f *formatter) plainCall(c *FuncCall) {
 		f.sorts(c.OrderBy)
 	}
 	f.w(")")
+	f.filterAndOver(c)
+}
+
+func (f *formatter) filterAndOver(c *FuncCall) {
 	if c.Filter != nil {
 		f.w(" FILTER (WHERE ")
 		f.expr(c.Filter, lvAny)

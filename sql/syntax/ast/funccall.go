@@ -42,6 +42,8 @@ type FuncCall struct {
 	// OID identifies the function, the range type that it constructs, or the extension that it belongs to. It is 0 until the
 	// binder has found the function, and remains 0 for built-in functions.
 	OID OID `d:"11"`
+	// JSON is set for a construct of SQL/JSON. Name is then only the name of the result.
+	JSON *JSONClauses `d:"12"`
 }
 
 // NamedArg is name => value in a function call.

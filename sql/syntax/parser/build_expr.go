@@ -343,6 +343,12 @@ func (p *parser) buildIs(n *gast.BinaryOperationExpr, x ast.Expr) ast.Expr {
 	case cDistinct:
 		not := c.flag
 		return &ast.IsDistinct{Pos: pos, L: x, R: p.operand(n.R.(*gast.FuncCallExpr).Args[0]), Not: not}
+	case cJSON:
+		call := ast.NewJSONCall(pos, c.node.(*ast.JSONClauses), x)
+		if c.flag {
+			return &ast.Not{Pos: pos, X: call}
+		}
+		return call
 	case cNormalized:
 		call := &ast.FuncCall{Pos: pos, Name: systemFunc(pos, "is_normalized"), Form: ast.FormIsNormalized, Args: []ast.Expr{x}}
 		if c.text != "" {
@@ -452,6 +458,12 @@ func (p *parser) buildCarrier(i int, args []gast.ExprNode) ast.Expr {
 		return &ast.NamedArg{Pos: pos, Name: c.text, Value: p.operand(args[0])}
 	case cSpecial:
 		return p.buildSpecial(pos, c.node.(*special), args)
+	case cJSON:
+		call := c.node.(*ast.FuncCall)
+		for _, item := range args {
+			call.OrderBy = append(call.OrderBy, p.buildSort(item, false))
+		}
+		return call
 	case cGroup:
 		return &ast.GroupingSet{Pos: pos, Kind: ast.GroupingKind(c.n), Items: p.buildExprs(args)}
 	}

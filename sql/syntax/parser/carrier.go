@@ -74,6 +74,7 @@ const (
 	cUsing                         // ON: node *ast.Join with the USING part
 	cGroup                         // (items...): n = GroupingKind
 	cWindow                        // name in WINDOW or OVER: text
+	cJSON                          // (cSort...): node *ast.FuncCall; after <=>: node *ast.JSONClauses, flag = NOT
 )
 
 // carrier represents syntax that the grammar lacks. It is an entry of parser.carriers. tok is the source token that gives its

@@ -252,6 +252,8 @@ func (p *parser) rwIs(mode exprMode) bool {
 	case (t.kw == kwNfc || t.kw == kwNfd || t.kw == kwNfkc || t.kw == kwNfkd) && p.peekAt(1).kw == kwNormalized:
 		p.i += 2
 		c.kind, c.text = cNormalized, t.text
+	case p.acceptWord("json"):
+		c.kind, c.node = cJSON, p.jsonPredicate()
 	case t.kw == kwDocument:
 		p.unsupported(ast.Pos(t.pos), "IS DOCUMENT")
 	default:

@@ -140,6 +140,13 @@ func (p *parser) rwTableFactor() {
 		p.expectPunct(')')
 		p.emit(")", at)
 		p.rwFuncAlias(at, f)
+	case p.isWordAt(0, "json_table") && p.peekAt(1).kind == '(':
+		f := &ast.FuncTable{Pos: p.tokPos(at), Lateral: lateral, Funcs: make([]ast.FuncTableItem, 1)}
+		p.emit("( SELECT", at)
+		p.emitCarrier(carrier{kind: cLeaf, tok: int32(at), node: p.jsonTable()})
+		p.emit(")", at)
+		p.alias(&f.Alias)
+		p.rwDerived(carrier{kind: cAlias, tok: int32(at), node: f})
 	case p.isTableFunc():
 		f := &ast.FuncTable{Pos: p.tokPos(at), Lateral: lateral, Funcs: make([]ast.FuncTableItem, 1)}
 		p.emit("( SELECT", at)
@@ -214,7 +221,7 @@ func (p *parser) rwFuncAlias(at int, f *ast.FuncTable) {
 }
 
 // isAlias reports whether the next token can be an alias without AS.
-func (p *parser) isAlias() bool { return isName(p.peek(), columnName) }
+func (p *parser) isAlias() bool { return isName(p.peek(), columnName) && !p.isJSONFormat() }
 
 // alias parses [AS] name [(columns)]. It returns false if there is none.
 func (p *parser) alias(a *ast.Alias) bool {

@@ -61,6 +61,9 @@ func (p *parser) rwWord() (indirection bool) {
 	at := p.i
 	t := p.peek()
 	next := p.peekAt(1)
+	if next.kind == '(' && p.rwJSON() {
+		return false
+	}
 	if t.kw == noKeyword || next.kind == '.' && t.class() != reserved {
 		return p.rwName()
 	}
@@ -285,6 +288,12 @@ func (p *parser) rwCall(name int) {
 		p.expectPunct(')')
 	}
 	p.emit(")", p.i)
+	p.rwOver(m, name)
+	p.depth = depth
+}
+
+// rwOver writes the OVER clause, if there is one, of the call that begins at m and the token name.
+func (p *parser) rwOver(m mark, name int) {
 	if p.is(kwOver) {
 		p.insert(m, []byte("first_value( "), name)
 		p.emit(") OVER", p.i)
@@ -296,7 +305,6 @@ func (p *parser) rwCall(name int) {
 			p.emitCarrier(carrier{kind: cWindow, tok: int32(at), text: p.colID().Text})
 		}
 	}
-	p.depth = depth
 }
 
 // rwArg writes an argument of a call, which may be named.

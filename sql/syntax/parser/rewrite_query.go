@@ -265,7 +265,7 @@ func (p *parser) rwTarget() {
 		p.label()
 		return
 	}
-	if t := p.peek(); t.kind == tQuoted || t.kind == tIdent && (t.kw == noKeyword || keywords[t.kw].bare) {
+	if t := p.peek(); t.kind == tQuoted || t.kind == tIdent && (t.kw == noKeyword || keywords[t.kw].bare) && !p.isJSONFormat() {
 		p.emit("AS", p.i)
 		p.emitToken(p.i)
 		p.i++

@@ -23,7 +23,7 @@ type Node struct {
 	// Text is the name of a member or variable, a string, the digits of a number or the pattern of LikeRegex. For Datetime with
 	// HasTemplate, it is the template.
 	Text string
-	// Args are the operands, or the condition of a filter.
+	// Args are the operands, the condition of a filter, or the numbers that a method gets.
 	Args []*Node
 	// Subscripts are set if Op is Index.
 	Subscripts []Subscript
@@ -93,12 +93,25 @@ const (
 	Double
 	Datetime
 	KeyValue
+	Bigint
+	Boolean
+	Decimal
+	Integer
+	ToNumber
+	ToString
+	Date
+	Time
+	TimeTZ
+	Timestamp
+	TimestampTZ
 )
 
 var opNames = [...]string{
 	Or: "||", And: "&&", Equal: "==", NotEqual: "!=", Less: "<", Greater: ">", LessOrEqual: "<=", GreaterOrEqual: ">=",
 	StartsWith: "starts with", LikeRegex: "like_regex", Add: "+", Sub: "-", Mul: "*", Div: "/", Mod: "%", Plus: "+", Minus: "-",
 	Type: "type", Size: "size", Abs: "abs", Floor: "floor", Ceiling: "ceiling", Double: "double", Datetime: "datetime", KeyValue: "keyvalue",
+	Bigint: "bigint", Boolean: "boolean", Decimal: "decimal", Integer: "integer", ToNumber: "number", ToString: "string",
+	Date: "date", Time: "time", TimeTZ: "time_tz", Timestamp: "timestamp", TimestampTZ: "timestamp_tz",
 }
 
 // String returns the operator's symbol or the method's name.
@@ -106,6 +119,9 @@ func (o Op) String() string { return opNames[o] }
 
 // IsCondition reports whether the node is a condition. The value of a condition is true, false or unknown.
 func (o Op) IsCondition() bool { return o >= Or && o <= LikeRegex }
+
+// Unwraps reports whether lax mode applies the step to the elements of an array instead of the array.
+func (o Op) Unwraps() bool { return o == Key || o == AnyKey || o == Filter || o >= Abs }
 
 func (o Op) priority() int {
 	switch o {
@@ -254,8 +270,15 @@ func (n *Node) print(b *strings.Builder, accessor, brackets bool) {
 			quote(b, n.Text)
 		}
 		b.WriteByte(')')
-	case Type, Size, Abs, Floor, Ceiling, Double, KeyValue:
-		b.WriteString("." + n.Op.String() + "()")
+	case Type, Size, Abs, Floor, Ceiling, Double, KeyValue, Bigint, Boolean, Decimal, Integer, ToNumber, ToString, Date, Time, TimeTZ, Timestamp, TimestampTZ:
+		b.WriteString("." + n.Op.String() + "(")
+		for i, a := range n.Args {
+			if i > 0 {
+				b.WriteByte(',')
+			}
+			b.WriteString(a.Text)
+		}
+		b.WriteByte(')')
 	default:
 		b.WriteString(open)
 		n.operand(b, 0)

@@ -2,6 +2,7 @@ package jsonpath
 
 import (
 	"fmt"
+	"math/big"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -182,6 +183,10 @@ func (p *parser) scan() token {
 		p.i++
 		return token{tokSign, p.s[p.i-1 : p.i], p.s[p.i-1 : p.i]}
 	}
+	return p.ident()
+}
+
+func (p *parser) ident() token {
 	name := p.name()
 	near := p.i
 	for near < len(p.s) && isSpace(p.s[near]) {
@@ -314,43 +319,74 @@ func (p *parser) unicode(start int) rune {
 	return r
 }
 
-func (p *parser) number() token {
-	start := p.i
-	digits := func() bool {
-		from := p.i
-		for p.i < len(p.s) && p.s[p.i] >= '0' && p.s[p.i] <= '9' {
+// digits skips digits of the given set, with single underscores between them. It returns false if there are none.
+func (p *parser) digits(set string) bool {
+	at := func(i int) bool { return i < len(p.s) && strings.IndexByte(set, p.s[i]) >= 0 }
+	if !at(p.i) {
+		return false
+	}
+	for at(p.i) {
+		if p.i++; strings.HasPrefix(p.s[p.i:], "_") && at(p.i+1) {
 			p.i++
 		}
-		return p.i > from
+	}
+	return true
+}
+
+const decimalDigits = "0123456789"
+
+// radixDigits has the digits for each letter that can follow the 0 at the start of an integer.
+var radixDigits = map[byte]string{'x': "0123456789abcdefABCDEF", 'o': "01234567", 'b': "01"}
+
+// radixDigitsMax is the maximum length of an integer with another base than 10. Longer ones do not fit the type numeric.
+const radixDigitsMax = 1 << 19
+
+// number scans a token that begins like a number. Its text has decimal digits without underscores.
+func (p *parser) number() token {
+	start := p.i
+	word := start // the end of the token if it is read as an unquoted word; the longer reading wins
+	for word < len(p.s) && !endsWord[p.s[word]] {
+		word++
+	}
+	if p.s[start] == '0' && start+1 < len(p.s) {
+		if p.i += 2; p.digits(radixDigits[p.s[start+1]|0x20]) && p.i == word && word-start <= radixDigitsMax {
+			n, _ := new(big.Int).SetString(p.s[start:word], 0)
+			return token{tokInteger, n.String(), p.s[start:word]}
+		}
+		p.i = start
 	}
 	kind := tokInteger
 	if p.s[p.i] == '0' {
 		p.i++
 	} else {
-		digits()
+		p.digits(decimalDigits)
 	}
 	if strings.HasPrefix(p.s[p.i:], ".") {
 		kind = tokNumber
 		p.i++
-		digits()
+		p.digits(decimalDigits)
 	}
 	if p.i < len(p.s) && p.s[p.i]|0x20 == 'e' {
 		mark := p.i
 		p.i++
 		if p.i < len(p.s) && (p.s[p.i] == '+' || p.s[p.i] == '-') {
 			p.i++
-			if kind = tokNumber; !digits() {
+			if kind = tokNumber; !p.digits(decimalDigits) {
 				p.fail("invalid numeric literal", p.s[start:p.i])
 			}
-		} else if kind = tokNumber; !digits() {
+		} else if kind = tokNumber; !p.digits(decimalDigits) {
 			p.i = mark
 		}
 	}
-	if p.i < len(p.s) && !isSpecial(p.s[p.i]) && !isSpace(p.s[p.i]) && p.s[p.i] != '"' {
+	if p.i < len(p.s) && !endsWord[p.s[p.i]] {
 		_, n := utf8.DecodeRuneInString(p.s[p.i:])
+		if word > p.i+n {
+			p.i = start
+			return p.ident()
+		}
 		p.fail("trailing junk after numeric literal", p.s[start:p.i+n])
 	}
-	return token{kind, p.s[start:p.i], p.s[start:p.i]}
+	return token{kind, strings.ReplaceAll(p.s[start:p.i], "_", ""), p.s[start:p.i]}
 }
 
 // word consumes a keyword if it is next. The keywords true, false and null must be in lower case.
@@ -535,12 +571,7 @@ func (p *parser) primary() *Node {
 		n = &Node{Op: Variable, Text: t.text}
 		p.advance()
 	case tokNumber, tokInteger:
-		digits, err := p.numeric(t.text)
-		if err != nil {
-			panic(failure{err})
-		}
-		n = &Node{Op: Number, Text: digits}
-		p.advance()
+		n = p.numberNode()
 	case tokIdent:
 		switch {
 		case p.word("null"):
@@ -600,7 +631,13 @@ func (p *parser) primary() *Node {
 	}
 }
 
-var methods = map[string]Op{"type": Type, "size": Size, "abs": Abs, "floor": Floor, "ceiling": Ceiling, "double": Double, "datetime": Datetime, "keyvalue": KeyValue}
+var methods = func() map[string]Op {
+	m := map[string]Op{}
+	for op := Type; op <= TimestampTZ; op++ {
+		m[op.String()] = op
+	}
+	return m
+}()
 
 func (p *parser) accessor() *Node {
 	if p.tok.kind == tokNumber && strings.HasPrefix(p.tok.text, ".") {
@@ -658,8 +695,40 @@ func (p *parser) accessor() *Node {
 		n.Text, n.HasTemplate = p.tok.text, true
 		p.advance()
 	}
+	switch {
+	case op >= Time && p.tok.kind == tokInteger:
+		n.Args = []*Node{p.integer()}
+	case op == Decimal && (p.tok.kind != tokSign || p.tok.text != ")"):
+		for more := true; more; more = p.sign(",") {
+			negative := !p.sign("+") && p.sign("-")
+			arg := p.integer()
+			if negative && arg.Text != "0" {
+				arg.Text = "-" + arg.Text
+			}
+			n.Args = append(n.Args, arg)
+		}
+	}
 	p.expect(")")
+	if len(n.Args) > 2 {
+		panic(failure{&Error{Message: "invalid input syntax for type jsonpath", Detail: ".decimal() can only have an optional precision[,scale]."}})
+	}
 	return n
+}
+
+func (p *parser) integer() *Node {
+	if p.tok.kind != tokInteger {
+		p.unexpected()
+	}
+	return p.numberNode()
+}
+
+func (p *parser) numberNode() *Node {
+	digits, err := p.numeric(p.tok.text)
+	if err != nil {
+		panic(failure{err})
+	}
+	p.advance()
+	return &Node{Op: Number, Text: digits}
 }
 
 // levels parses the levels of **.

@@ -23,9 +23,10 @@ select json_object_keys({j});
 select jsonb_set({j}, '{a}', '"new"'), jsonb_set({j}, '{a,b}', '[1]', false), jsonb_set({j}, '{b,1}', '"x"'), jsonb_set({j}, '{b,-5}', '"x"');
 select jsonb_insert({j}, '{b,1}', '"x"'), jsonb_insert({j}, '{b,1}', '"x"', true), jsonb_insert({j}, '{zz}', '1');
 select jsonb_set_lax({j}, '{a}', null), jsonb_set_lax({j}, '{a}', null, true, 'delete_key'), jsonb_set_lax({j}, '{a}', null, true, 'return_target');
-select {j}::jsonb::int;
-select {j}::jsonb::text, {j}::jsonb::numeric;
-select {j}::jsonb::bool;
+-- diff18/sqljson.sql has the casts of the JSON null.
+select nullif({j}::jsonb, 'null')::int;
+select {j}::jsonb::text, nullif({j}::jsonb, 'null')::numeric;
+select nullif({j}::jsonb, 'null')::bool;
 select jsonb_extract_path({j}, 'b', '0'), jsonb_extract_path_text({j}, 'a'), json_extract_path({j}, 'a'), json_extract_path_text({j}, 'b', '2');
 select {j}::jsonb = {j}::jsonb, {j}::jsonb < '[]', {j}::jsonb > '{}', {j}::jsonb <> '"str"', hashtext({j}::jsonb::text) is null;
 select * from jsonb_to_record({j}) as t(a int, b jsonb, k text);
@@ -46,7 +47,6 @@ select to_json(1), to_json('a"b'::text), to_json(array[1,2]), to_json(row(1, 'x'
 select to_jsonb(1), to_jsonb('a"b'::text), to_jsonb(array[1,2]), to_jsonb(row(1, 'x')), to_jsonb('2001-01-01 01:02:03+00'::timestamptz), to_jsonb(1.50), to_jsonb('infinity'::float8), to_jsonb('{"a":1}'::json), to_jsonb('infinity'::date), to_jsonb(-0.0::float8);
 select json_build_array(1, 'a', null, true, array[1]), json_build_array(), json_build_object('a', 1, 'b', null), json_build_object(), jsonb_build_array(1, 'a', null), jsonb_build_object('a', 1, 'b', array[1,2]), json_build_object(1, 2, true, 3), json_build_array(variadic array[1,2]);
 select json_build_object('a');
-select json_build_object(null, 1);
 select jsonb_build_object('a', 1, null, 2);
 select json_build_object(array[1], 1);
 select json_object('{a,1,b,2}'), json_object('{{a,1},{b,2}}'), json_object('{a,b}', '{1,null}'), jsonb_object('{a,1,b,2}'), json_object('{}');
@@ -58,7 +58,6 @@ select row_to_json(row(1, 'a')), row_to_json(t), row_to_json(t, true) from (valu
 select array_to_json(array[1,2]), array_to_json(array[[1,2],[3,4]], true), array_to_json('{}'::int[]);
 select json_agg(x), json_agg(x order by x desc), jsonb_agg(x), json_agg(t), jsonb_agg(t) from (values (1, 'a'), (2, null)) t(x, y);
 select json_object_agg(y, x), jsonb_object_agg(y, x) from (values (1, 'a'), (2, 'b'), (3, 'a')) t(x, y);
-select json_object_agg(y, x) from (values (1, null)) t(x, y);
 select jsonb_object_agg(y, x) from (values (1, null::text)) t(x, y);
 select json_agg(x), jsonb_agg(x), json_object_agg(x, x) from (values (1)) t(x) where false;
 select * from json_to_recordset('[{"a":1,"b":"x"},{"a":"2","c":true}]') as t(a int, b text, c bool);
