@@ -106,7 +106,8 @@ normalize not notnull null nullif numeric offset on only or order out outer over
 primary real references returning right row select session_user setof similar smallint some substring symmetric
 system_user table tablesample then time timestamp to trailing treat trim true union unique user using values varchar variadic
 verbose when where window with xmlattributes xmlconcat xmlelement xmlexists xmlforest xmlnamespaces xmlparse xmlpi
-xmlroot xmlserialize xmltable`
+xmlroot xmlserialize xmltable
+json json_array json_arrayagg json_exists json_object json_objectagg json_query json_scalar json_serialize json_table json_value`
 
 // HexDigit returns the value of a hexadecimal digit, as in the escapes of quoted strings. It returns -1 for other characters.
 func HexDigit(c byte) int {

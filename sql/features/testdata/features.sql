@@ -576,6 +576,18 @@ select to_bin(5), to_oct(8), crc32('a'), crc32c('a'), reverse(1::bytea)::int;
 select casefold('A'), unicode_assigned('a'), unicode_version();
 -- ## SYSTEM_USER, pg_basetype, to_regtypemod
 select system_user, pg_basetype('int'), to_regtypemod('varchar(3)');
+-- ## IS JSON, JSON_OBJECT, JSON_ARRAY, JSON(), JSON_SCALAR, JSON_SERIALIZE
+select b is json object with unique keys, json_object('a': a absent on null), json_array(select 1), json('1'), json_scalar(d), json_serialize('[]' returning bytea) from t;
+-- ## JSON_OBJECTAGG, JSON_ARRAYAGG, strict and unique JSON aggregates
+select json_objectagg(id: b with unique keys), json_arrayagg(a order by id returning jsonb), json_agg_strict(a), jsonb_object_agg_unique_strict(id, a) from t;
+-- ## JSON_EXISTS, JSON_VALUE, JSON_QUERY
+select json_exists(j, '$.k ? (@ > $x)' passing a as x), json_value(j, '$.k[0]' returning int default 0 on empty), json_query(j, '$.k[*]' with wrapper) from t;
+-- ## JSON_TABLE with NESTED
+select x.* from t, json_table(j, '$' columns (n for ordinality, nested '$.k[*]' columns (v int path '$'))) x;
+-- ## conversion methods and non-decimal numbers in JSON paths
+select jsonb_path_query('"12"', '$.integer() + 0x1_0'), jsonb_path_query('"2024-01-02"', '$.date().string()');
+-- ## strip_in_arrays, casts of the jsonb null, jsonb_populate_record_valid
+select jsonb_strip_nulls('[null]', true), 'null'::jsonb::int, jsonb_populate_record_valid(null::t, '{}');
 
 -- # Beyond PostgreSQL
 -- ## queries of the past

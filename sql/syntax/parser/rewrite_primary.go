@@ -67,6 +67,9 @@ func (p *parser) rwWord() (indirection bool) {
 		p.emitCarrier(carrier{kind: cLeaf, tok: int32(at), node: &ast.MergeAction{Pos: p.tokPos(at)}})
 		return false
 	}
+	if next.kind == '(' && p.rwJSON() {
+		return false
+	}
 	if t.kw == noKeyword || next.kind == '.' && t.class() != reserved {
 		return p.rwName()
 	}
@@ -291,6 +294,12 @@ func (p *parser) rwCall(name int) {
 		p.expectPunct(')')
 	}
 	p.emit(")", p.i)
+	p.rwOver(m, name)
+	p.depth = depth
+}
+
+// rwOver writes the OVER clause, if there is one, of the call that begins at m and the token name.
+func (p *parser) rwOver(m mark, name int) {
 	if p.is(kwOver) {
 		p.insert(m, []byte("first_value( "), name)
 		p.emit(") OVER", p.i)
@@ -302,7 +311,6 @@ func (p *parser) rwCall(name int) {
 			p.emitCarrier(carrier{kind: cWindow, tok: int32(at), text: p.colID().Text})
 		}
 	}
-	p.depth = depth
 }
 
 // rwArg writes an argument of a call, which may be named.
