@@ -98,6 +98,7 @@ reset session_replication_role;
 select set_config('session_replication_role', 'replica', false);
 reset role;
 alter role plain set session_replication_role = replica;
+drop role plain;
 set session_replication_role = 'x';
 -- Other sessions' views
 create view mine as select 1 as a;
