@@ -381,9 +381,13 @@ func (c *Collection) LookupType(ctx context.Context, name Name) (*types.T, error
 	if t, err := c.extensionType(ctx, name); t != nil || err != nil {
 		return t, err
 	}
-	if t := types.InformationDomain(name.Name); t != nil &&
-		(name.Schema == InformationSchemaName || name.Schema == "" && slices.Contains(c.Path.Schemas, InformationSchemaName)) {
+	if t := types.InformationDomain(name.Name); t != nil && name.Schema == InformationSchemaName {
 		return t, nil
+	} else if at := slices.Index(c.Path.Schemas, InformationSchemaName); t != nil && name.Schema == "" && at >= 0 {
+		earlier := c.Path
+		earlier.Schemas = earlier.Schemas[:at]
+		own, err := c.WithPath(earlier).LookupType(ctx, name)
+		return cmp.Or(own, t), err
 	}
 	t, v, err := c.lookupName(ctx, name)
 	if err != nil {

@@ -34,6 +34,9 @@ type Error struct {
 	DataType   string
 	Constraint string
 	Where      string
+	// InConstraint means that the evaluation of a domain's constraint has failed. A function may have done a part of its work, so
+	// only a rollback can handle the error.
+	InConstraint bool
 	// Cause is the wrapped error, for logs and errors.Is. It is not sent to clients.
 	Cause error
 }

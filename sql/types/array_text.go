@@ -1,6 +1,7 @@
 package types
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -274,7 +275,8 @@ func (p *arrayParser) level(depth int, dims *[]int32) error {
 	p.skip()
 	if p.s != "" && p.s[0] == '}' {
 		p.s = p.s[1:]
-		if !first && (*dims)[depth] != 0 {
+		p.depth = cmp.Or(p.depth, depth+1) // elements must be at the depth of an empty array
+		if p.depth != depth+1 || !first && (*dims)[depth] != 0 {
 			return errArrayLiteral(p.text, errArrayShape)
 		}
 		return p.settings.MeterOrNil().Step(10)

@@ -172,6 +172,14 @@ func (m *Meter) KeepRow(row Row) error {
 	return m.made((*byte)(unsafe.Pointer(&row[0])), n)
 }
 
+// KeepBlock accounts for n bytes until the allocation at p is garbage collected. It ignores small ones.
+func (m *Meter) KeepBlock(p unsafe.Pointer, n int64) error {
+	if n < LargeBytes || m == nil || m.Memory == nil {
+		return nil
+	}
+	return m.made((*byte)(p), n)
+}
+
 func (m *Meter) made(p *byte, n int64) error {
 	m.large++
 	return m.Memory.Made(p, n)

@@ -69,21 +69,10 @@ func (p *errorPolicy) validate(kind copyfmt.Kind) error {
 	return nil
 }
 
-// isInvalidValue reports whether the error of a conversion to t rejects the field. Other errors, such as a cancellation or the failure
-// of a function in the check of a domain, end the statement.
-func isInvalidValue(err error, t *types.T, field []byte, s *types.Settings) bool {
-	if field == nil {
-		code := sqlstate.CodeOf(err)
-		return code == sqlstate.NotNullViolation || code == sqlstate.CheckViolation
-	}
-	invalid, _ := types.CheckInput(t, string(field), s)
-	return invalid != nil && invalid.Code == sqlstate.CodeOf(err)
-}
-
 // reject handles the error of a field. It returns nil if the row is skipped.
 func (c *copyInserter) reject(err error, column int, field []byte, line int) error {
 	col := &c.columns[column]
-	if c.onError.ignore && isInvalidValue(err, col.Type, field, &c.u.State.Vars.Conversion) {
+	if c.onError.ignore && types.InvalidInput(err) != nil {
 		c.skipped++
 		if c.onError.verbose {
 			c.notice("skipping row due to data type incompatibility at line %d for column \"%s\": %s", line, col.Name, shownField(field))

@@ -252,7 +252,7 @@ func populateIsValid(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 	if err == nil {
 		err = ec.Settings.CheckDomain(t, d)
 	}
-	if isBadValue(err) {
+	if types.InvalidInput(err) != nil {
 		return types.False, nil
 	}
 	return types.True, err

@@ -29,7 +29,7 @@ func errMethodArgument(op jsonpath.Op, v pathItem, t *types.T) error {
 // parseItem reads the text of a string or number as a value of type t. An error names the method op and its type shown.
 func (r *pathRun) parseItem(op jsonpath.Op, v pathItem, t, shown *types.T) (datum, error) {
 	d, err := types.ParseText(t, string(v.json.Text()), r.ec.Settings)
-	if isBadValue(err) {
+	if types.InvalidInput(err) != nil {
 		return null, errMethodArgument(op, v, shown)
 	}
 	return d, err

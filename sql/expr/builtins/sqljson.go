@@ -128,17 +128,6 @@ func jsonKey(ec *ctx, t *types.T, d datum) (string, error) {
 	return types.TextOf(t, d, ec.Settings), nil
 }
 
-// isBadValue reports whether an error says that a value does not fit a type. ON ERROR handles such errors. It does not handle
-// cancellation, conflicts or exhausted limits.
-func isBadValue(err error) bool {
-	if err == nil {
-		return false
-	}
-	code := sqlstate.CodeOf(err)
-	class := code[:min(2, len(code))]
-	return class == "22" || class == "23" || class == "42" && code != sqlstate.InsufficientPrivilege
-}
-
 // isJSON implements IS JSON.
 func isJSON(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 	t, flags := c.Args[0].Type(), expr.JSONFlags(a[1].Int())
@@ -159,7 +148,7 @@ func isJSON(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 	case t.OID != types.OIDJSON:
 		err = types.ValidateJSON(a[0].Str(), ec.Meter)
 	}
-	if isBadValue(err) {
+	if types.InvalidInput(err) != nil {
 		return types.False, nil
 	}
 	return types.True, err

@@ -2,6 +2,7 @@ package builtins
 
 import (
 	"slices"
+	"unsafe"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -102,7 +103,7 @@ func queryJSON(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 }
 
 func softIfBad(err error) error {
-	if isBadValue(err) {
+	if types.InvalidInput(err) != nil {
 		return softError{err}
 	}
 	return err
@@ -297,7 +298,14 @@ func (s *jsonRows) start(doc types.JSONValue) (err error) {
 			return e.error
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	size := int64(cap(s.items)) * int64(unsafe.Sizeof(pathItem{}))
+	for _, item := range s.items {
+		size += int64(len(item.json)) // methods make items that are no part of the document
+	}
+	return s.ec.Meter.KeepBlock(unsafe.Pointer(unsafe.SliceData(s.items)), size)
 }
 
 // next sets the columns for the next row. At the end, it sets them to NULL and returns false.
@@ -334,6 +342,8 @@ func (s *jsonRows) beginItem() (err error) {
 		if c := &s.columns[i]; c.has(expr.JSONNumbersRows) {
 			s.row[i] = types.NewInt(int64(s.taken))
 		} else if s.row[i], err = c.eval(s.item); err != nil {
+			return err
+		} else if err = s.ec.Meter.Keep(s.row[i], newJSONB(s.item)); err != nil {
 			return err
 		}
 	}
