@@ -182,3 +182,13 @@ func TestTempFileLimit(t *testing.T) {
 	c.must(ctx, "truncate t")
 	c.must(ctx, third)
 }
+
+// TestJSONTableMemory checks that the items of nested paths count as the memory of queries.
+func TestJSONTableMemory(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	cfg.SQLMemoryBytes = 64 << 20
+	const levels = 40
+	query := "select * from json_table('1', '$' passing (select jsonb_agg(null::int) from generate_series(1, 100000)) as x columns (" +
+		strings.Repeat("nested '$x[*]' columns (", levels) + "n for ordinality" + strings.Repeat(")", levels) + ")) limit 1"
+	require.Equal(t, "53200", code(connectTo(t, ctx, startNode(t, cfg)).exec(ctx, query)))
+}

@@ -598,7 +598,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	if err := n.openAudit(); err != nil {
 		return err
 	}
-	n.cluster.clocks = &clock.Rounds{Ask: n.cluster.askClocks, Go: n.spawn, Timeout: n.clock.MaxOffset()}
+	n.cluster.clocks = &clock.Rounds{Ask: n.cluster.askClocks, Go: n.spawn, Timeout: n.cfg.MaxOffset}
 	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.cluster.latestClock, Node: n.identity.Node, Logger: n.log})
 	catalogDB := session.CatalogDB(n.db)
 	schemaLocks := schemalock.New(n.ctx, schemalock.Config{

@@ -172,12 +172,13 @@ func (m *Meter) KeepRow(row Row) error {
 	return m.made((*byte)(unsafe.Pointer(&row[0])), n)
 }
 
-// KeepBlock accounts for n bytes until the allocation at p is garbage collected. It ignores small ones.
-func (m *Meter) KeepBlock(p unsafe.Pointer, n int64) error {
-	if n < LargeBytes || m == nil || m.Memory == nil {
+// KeepSlice accounts for a slice and for extra bytes that its elements hold, until it is garbage collected. It ignores small ones.
+func KeepSlice[E any](m *Meter, s []E, extra int64) error {
+	n := int64(cap(s))*int64(unsafe.Sizeof(*new(E))) + extra
+	if len(s) == 0 || n < LargeBytes || m == nil || m.Memory == nil {
 		return nil
 	}
-	return m.made((*byte)(p), n)
+	return m.made((*byte)(unsafe.Pointer(&s[0])), n)
 }
 
 func (m *Meter) made(p *byte, n int64) error {

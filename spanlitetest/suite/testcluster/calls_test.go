@@ -51,6 +51,7 @@ func countCalls(t *testing.T, nodes int) (means []float64) {
 		exec(t, s, `SET default_transaction_isolation = 'read committed'; CREATE TABLE empty (id int);
 			CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT g, 0 FROM generate_series(1, 3000) g`)
 		exec(t, other, "SET default_transaction_isolation = 'read committed'; LISTEN c")
+		table := splitBefore(t, c, "t")
 		replicated(t, c, 1)
 		// The period is a multiple of those of the background work.
 		during := func(f func()) (calls float64) {
@@ -80,6 +81,7 @@ func countCalls(t *testing.T, nodes int) (means []float64) {
 				exec(t, s, k.text)
 				holder.Wait()
 			}
+			moveLease(t, c, table, 1) // a lock wait needs no calls if the lease has moved to the holder's node
 			run()
 			means = append(means, (during(func() {
 				for range runs {

@@ -2,7 +2,6 @@ package builtins
 
 import (
 	"slices"
-	"unsafe"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -301,11 +300,11 @@ func (s *jsonRows) start(doc types.JSONValue) (err error) {
 	if err != nil {
 		return err
 	}
-	size := int64(cap(s.items)) * int64(unsafe.Sizeof(pathItem{}))
+	size := int64(0)
 	for _, item := range s.items {
 		size += int64(len(item.json)) // methods make items that are no part of the document
 	}
-	return s.ec.Meter.KeepBlock(unsafe.Pointer(unsafe.SliceData(s.items)), size)
+	return types.KeepSlice(s.ec.Meter, s.items, size)
 }
 
 // next sets the columns for the next row. At the end, it sets them to NULL and returns false.
