@@ -54,9 +54,12 @@ func isBinaryText(t *T) bool {
 	return t.IsEnum() || t.Family == FamCitext || t.Category == CatString && t.Family.byteHeld() && !t.hasCodec()
 }
 
-// checkEmbeddedText refuses a value whose binary form has text in a format of its own, unless this text is ASCII.
+// embedsText reports whether the binary form of a type may contain text, in a format that only the type knows.
+func embedsText(t *T) bool { return t.hasCodec() || t.OID == OIDTSVector || t.OID == OIDTSQuery }
+
+// checkEmbeddedText refuses a value of such a type unless its text is ASCII.
 func checkEmbeddedText(t *T, d Datum, s *Settings) error {
-	if !t.hasCodec() && t.OID != OIDTSVector && t.OID != OIDTSQuery {
+	if !embedsText(t) {
 		return nil
 	}
 	text, err := AppendLongText(nil, t, d, s)
@@ -69,7 +72,7 @@ func checkEmbeddedText(t *T, d Datum, s *Settings) error {
 // parseEncodedBinary is ParseBinary for Settings with a binaryEncoding. ok is false if the type has no text of its own.
 func parseEncodedBinary(t *T, buf []byte, s *Settings) (d Datum, ok bool, err error) {
 	isText := isBinaryText(t)
-	if t.Elem != nil || t.Domain != nil || t.Like != nil || !isText && !t.hasCodec() && t.OID != OIDTSVector && t.OID != OIDTSQuery {
+	if t.Elem != nil || t.Domain != nil || t.Like != nil || !isText && !embedsText(t) {
 		return Null, false, nil
 	}
 	plain := *s

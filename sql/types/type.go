@@ -598,3 +598,6 @@ func intervalModifier(typmod int32) string {
 	}
 	return s
 }
+
+// CharLengthMax is the largest n of char(n) and varchar(n).
+const CharLengthMax = 10 << 20

@@ -77,7 +77,7 @@ func abbrevZone(name string) (*time.Location, bool) {
 	return time.FixedZone(upper, a.east*60), true
 }
 
-// CutZoneAbbrev returns the zone of the longest abbreviation at the start of s, and the text after it. loc is nil if there is none.
+// CutZoneAbbrev removes the longest abbreviation of a time zone from the start of s. loc is that zone, or nil if s starts with none.
 func CutZoneAbbrev(s string) (loc *time.Location, rest string) {
 	const abbrevLenMax = 10
 	for n := min(len(s), abbrevLenMax); n > 0; n-- {

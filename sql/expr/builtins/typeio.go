@@ -47,9 +47,6 @@ func functionPrefix(t *types.T) string {
 	return t.Name
 }
 
-// paddedLengthMax is the largest n of char(n).
-const paddedLengthMax = 10 << 20
-
 // inputFunction defines the input function of t. If t can have a modifier, it is the third argument.
 func inputFunction(name string, t *types.T) *expr.Function {
 	params, modifierMin := args(types.Cstring), int64(0)
@@ -66,8 +63,8 @@ func inputFunction(name string, t *types.T) *expr.Function {
 		if len(a) > 2 && a[2].Int() >= modifierMin {
 			to = t.WithTypmod(int32(a[2].Int()))
 		}
-		if t == bpchar && to.Typmod > types.BpcharN(paddedLengthMax).Typmod {
-			return null, errArgument("length for type char cannot exceed %d", paddedLengthMax)
+		if t == bpchar && to.Typmod > types.BpcharN(types.CharLengthMax).Typmod {
+			return null, errArgument("length for type char cannot exceed %d", types.CharLengthMax)
 		}
 		if err := checkRoom(ec, int64(len(a[0].Bytes()))); err != nil {
 			return null, err

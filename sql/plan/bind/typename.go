@@ -141,9 +141,9 @@ func applyMods(t *types.T, n *ast.TypeName) (*types.T, error) {
 	}
 	switch base.OID {
 	case types.OIDVarchar:
-		return length("varchar", 10485760, 4)
+		return length("varchar", types.CharLengthMax, 4)
 	case types.OIDBpchar:
-		return length("char", 10485760, 4)
+		return length("char", types.CharLengthMax, 4)
 	case types.OIDBit, types.OIDVarbit:
 		return length(types.FormatType(base, -1, false), 83886080, 0)
 	case types.OIDNumeric:

@@ -298,7 +298,7 @@ func (p *parser) rwCall(name int) {
 	p.depth = depth
 }
 
-// rwOver writes the OVER clause, if there is one, of the call that begins at m and the token name.
+// rwOver writes the optional OVER clause of a call. The call begins at m in the output. name is the token of its function.
 func (p *parser) rwOver(m mark, name int) {
 	if p.is(kwOver) {
 		p.insert(m, []byte("first_value( "), name)

@@ -267,7 +267,7 @@ func (p *parser) jsonBehaviors(j *ast.JSONClauses) {
 	}
 }
 
-// jsonBehavior parses a behavior and the word ON. It returns nil if there is none.
+// jsonBehavior parses the start of a clause such as NULL ON EMPTY, including ON. It returns nil if no such clause follows.
 func (p *parser) jsonBehavior() *ast.JSONBehavior {
 	b := &ast.JSONBehavior{Pos: p.pos(), Kind: ast.JSONBehaviorKind(upper(p.peek().text))}
 	switch {

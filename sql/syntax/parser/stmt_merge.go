@@ -30,11 +30,9 @@ func (p *parser) mergeWhen() *ast.MergeWhen {
 	w.Matched = !p.accept(kwNot)
 	p.expect(kwMatched)
 	if !w.Matched && p.accept(kwBy) {
-		w.BySource = p.isWordAt(0, "source")
-		if !w.BySource && !p.isWordAt(0, "target") {
-			p.fail()
+		if w.BySource = p.acceptWord("source"); !w.BySource {
+			p.expectWord("target")
 		}
-		p.i++
 	}
 	if p.accept(kwAnd) {
 		w.Cond = p.expr()

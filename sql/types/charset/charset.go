@@ -89,7 +89,7 @@ func normalize(name string) string {
 	}, strings.ToLower(name))
 }
 
-// ByName returns the encoding with a name or an alias, or nil if there is none. The caller must call Check before it converts text.
+// ByName finds an encoding by its name or an alias. It returns nil for an unknown name. The encoding may be unsupported (see Check).
 func ByName(name string) *Encoding {
 	name = normalize(name)
 	for _, e := range encodings {
