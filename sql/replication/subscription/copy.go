@@ -76,7 +76,7 @@ func (a *attempt) copier(ctx context.Context, queue <-chan catalog.ID) error {
 		return err
 	}
 	defer s.Close()
-	if err := a.run.Checkpoint(ctx, updating("copying tables", func(p *Progress) { p.PID = 0 })); err != nil {
+	if err := a.run.Note(ctx, updating("copying tables", func(p *Progress) { p.PID = 0 })); err != nil {
 		return err
 	}
 	for id := range queue {

@@ -75,7 +75,7 @@ func (w Worker) Run(ctx context.Context, run *job.Run) error {
 	if ctx.Err() != nil || errors.Is(err, job.ErrTaken) {
 		return err
 	}
-	saveErr := run.Checkpoint(ctx, updating("", func(p *Progress) {
+	saveErr := run.Note(ctx, updating("", func(p *Progress) {
 		p.PID = 0
 		if copied {
 			p.ApplyErrors++
