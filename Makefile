@@ -47,15 +47,15 @@ lint:             ## gofmt, vet, staticcheck; shares its compiled packages with 
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
 	$(FAST_LINK) $(GO) vet $(PKGS) && $(GO) tool staticcheck $(PKGS)
 
-difftest:         ## against PostgreSQL 15: all files, TPC-H, and 100,000 random queries
+difftest:         ## against PostgreSQL 18: all files, TPC-H, and 100,000 random queries
 	SPANLITE_DIFFTEST_QUERIES=100000 $(GO) test -count=1 -timeout 60m -v ./spanlitetest/suite/difftest
 
-pgregress:        ## the regression suite of PostgreSQL 15, whose source comes from the distribution; differences in bin/pgregress.txt
+pgregress:        ## the regression suite of PostgreSQL 18, from PGSOURCE or the distribution; differences in bin/pgregress.txt
 	@mkdir -p bin
 	SPANLITE_PGREGRESS=$$(./testdata/pgregress/source.sh) && export SPANLITE_PGREGRESS && \
 	$(GO) test -count=1 -timeout 5h -v -run '^TestRegress$$' ./spanlitetest/suite/difftest -regress-report $(CURDIR)/bin/pgregress.txt
 
-isolation:        ## the isolation suite of PostgreSQL 15, from the same source, on one node and on three; differences in bin/isolation.txt
+isolation:        ## the isolation suite of PostgreSQL 18, from the same source, on one node and on three; differences in bin/isolation.txt
 	@mkdir -p bin
 	SPANLITE_ISOLATION=$$(./testdata/pgregress/source.sh)/../isolation && export SPANLITE_ISOLATION && \
 	$(GO) test -count=1 -timeout 5h -parallel 4 -v -run '^TestIsolation$$' ./spanlitetest/suite/difftest -isolation-report $(CURDIR)/bin/isolation.txt
@@ -82,7 +82,7 @@ mutations:        ## builds that lack one protection each: the checkers must not
 
 bench: $(if $(SPANLITE),,build) ## Spanlite and PostgreSQL 18 in turn, on the lines that match LINES (docs/benchmarks.md)
 	@$(GO) build -o bin/bench ./cmd/bench
-	@postgres=$$(./testdata/bench/postgres.sh) && bin/bench -postgres "$$postgres" -spanlite '$(or $(SPANLITE),bin/spanlite)' -lines '$(value LINES)' $(BENCHFLAGS)
+	@postgres=$$(./testdata/postgres.sh) && bin/bench -postgres "$$postgres" -spanlite '$(or $(SPANLITE),bin/spanlite)' -lines '$(value LINES)' $(BENCHFLAGS)
 
 clients:          ## drivers, ORMs and tools of other languages against a node (those that are installed)
 	@if command -v npm >/dev/null; then for d in node prisma liquibase; do [ -d testdata/clients/$$d/node_modules ] || npm install --prefix testdata/clients/$$d --no-audit --no-fund; done; fi

@@ -107,7 +107,7 @@ func TestPlantedPanics(t *testing.T) {
 	plant("exec.(*task).run")
 	var codes []string
 	for _, c := range clients {
-		c.must(ctx, "RESET max_parallel_workers_per_gather; SET force_parallel_mode = on")
+		c.must(ctx, "RESET max_parallel_workers_per_gather; SET debug_parallel_query = on")
 		codes = append(codes, code(c.exec(ctx, "SELECT count(*) FROM t WHERE buggy(v) > 1000")))
 	}
 	require.Contains(t, codes, "XX000")

@@ -17,7 +17,7 @@ import (
 // TestRun measures a few lines with very little data. It checks that the rows and profiles appear and that no data remains.
 func TestRun(t *testing.T) {
 	if _, err := difftest.FindPostgres(); err != nil || testing.Short() {
-		t.Skip("needs PostgreSQL 15 and some seconds")
+		t.Skip("needs PostgreSQL 18 and some seconds")
 	}
 	dir := t.TempDir()
 	program := filepath.Join(dir, "spanlite")

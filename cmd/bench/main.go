@@ -71,7 +71,7 @@ func parseFlags(args []string) (*config, error) {
 	f := flag.NewFlagSet("bench", flag.ExitOnError)
 	f.StringVar(&c.spanlite, "spanlite", "bin/spanlite", "the `program` to measure")
 	f.StringVar(&c.against, "against", "", "compare with this `program`, another build of Spanlite, instead of PostgreSQL")
-	f.StringVar(&c.postgres, "postgres", "", "the `folder` with the programs of PostgreSQL, of any version (default that of PostgreSQL 15)")
+	f.StringVar(&c.postgres, "postgres", "", "the `folder` with the programs of PostgreSQL, of any version (default that of PostgreSQL 18)")
 	lines := f.String("lines", "", "measure only the lines whose names match this regular `expression`")
 	f.IntVar(&c.rounds, "rounds", 3, "turns of each system for each line")
 	f.DurationVar(&c.duration, "duration", 2*time.Second, "length of a turn with clients; pgbench rounds it up to seconds")

@@ -19,9 +19,6 @@ var source string
 // beyond is the group of features that PostgreSQL does not have.
 const beyond = "Beyond PostgreSQL"
 
-// recent is the group of features that PostgreSQL 15 does not have yet.
-const recent = "New in PostgreSQL 16 to 18"
-
 // Feature is an entry of the list.
 type Feature struct {
 	Group, Name string
@@ -112,15 +109,13 @@ func (l *List) Document() string {
 }
 
 // Check runs the examples and returns the differences from the list. run executes a statement and returns the SQLSTATE of its
-// error, or "". release is 0 if the statements run on Spanlite. Otherwise they run on that release of PostgreSQL, which must
-// accept all features except Spanlite's own and those of later releases.
-func (l *List) Check(run func(sql string) string, release int) (complaints []string) {
-	postgres := release != 0
+// error, or "". postgres means that the statements run on PostgreSQL, which must accept all features except Spanlite's own.
+func (l *List) Check(run func(sql string) string, postgres bool) (complaints []string) {
 	complain := func(format string, args ...any) { complaints = append(complaints, fmt.Sprintf(format, args...)) }
 	prepare := []string{"rollback", "reset all", "drop schema if exists feature cascade", "create schema feature", "set search_path = feature, public"}
 	fresh := false
 	for _, f := range l.Features {
-		if postgres && (f.Ours() || f.Group == recent && release < 18) {
+		if postgres && f.Ours() {
 			continue
 		}
 		if !fresh {

@@ -96,7 +96,7 @@ const (
 	catLock       = "Lock Management"
 )
 
-// table contains all variables, sorted by their names in lower case: those of Spanlite and all of PostgreSQL 15. A variable is in
+// table contains all variables, sorted by their names in lower case: those of Spanlite and all of PostgreSQL 18. A variable is in
 // the list effective or logging if Spanlite has the behaviour that the variable controls. Otherwise, it is in hints if ignoring it
 // cannot mislead anyone, and in fixed if it can.
 var table = func() []Variable {
@@ -182,7 +182,7 @@ var effective = []Variable{
 	{Name: "escape_string_warning", Kind: Bool, Context: User, Boot: "on", Category: catCompat, Desc: "Warn about backslash escapes in ordinary string literals."},
 	{Name: "extra_float_digits", Kind: Integer, Context: User, Boot: "1", Min: -15, Max: 3, Category: catLocale, Desc: "Sets the number of digits displayed for floating-point values.",
 		apply: func(v *Values, s string) { v.Conversion.ExtraFloatDigits = int(atoi(s)) }},
-	{Name: "force_parallel_mode", Kind: Enum, Context: User, Boot: "off", Values: []string{"off", "on", "regress"}, Category: "Developer Options", Desc: "Forces use of parallel query facilities.",
+	{Name: "debug_parallel_query", Kind: Enum, Context: User, Boot: "off", Values: []string{"off", "on", "regress"}, Category: "Developer Options", Desc: "Forces use of parallel query facilities.",
 		apply: func(v *Values, s string) { v.ForceParallel = s != "off" }},
 	{Name: "gin_fuzzy_search_limit", Kind: Integer, Context: User, Boot: "0", Max: 1<<31 - 1, Category: catDefaults, Desc: "Sets the maximum allowed result for exact search by GIN."},
 	{Name: hba.Setting, Kind: String, Context: Sighup, Private: true, Cluster: true, Category: "Connections and Authentication / Authentication", Desc: "Sets the host-based authentication rules, in the format of pg_hba.conf.",
@@ -199,19 +199,17 @@ var effective = []Variable{
 	{Name: "jit", Kind: Bool, Context: User, Boot: "off", Category: catPlans, Desc: "Allow JIT compilation."},
 	{Name: "join_collapse_limit", Kind: Integer, Context: User, Boot: "8", Min: 1, Max: 1<<31 - 1, Category: catPlans, Desc: "Sets the FROM-list size beyond which JOIN constructs are not flattened.",
 		apply: func(v *Values, s string) { v.Planner.WrittenJoinOrder = s == "1" }},
-	{Name: "lc_collate", Kind: String, Context: Internal, Boot: "C", Category: catPreset, Desc: "Shows the collation order locale."},
-	{Name: "lc_ctype", Kind: String, Context: Internal, Boot: "C", Category: catPreset, Desc: "Shows the character classification and case conversion locale."},
 	{Name: "lc_messages", Kind: String, Context: Superuser, Boot: "C", Category: catLocale, Desc: "Sets the language in which messages are displayed.", parse: parseLocale},
 	{Name: "lc_monetary", Kind: String, Context: User, Boot: "C", Category: catLocale, Desc: "Sets the locale for formatting monetary amounts.", parse: parseLocale},
 	{Name: "lc_numeric", Kind: String, Context: User, Boot: "C", Category: catLocale, Desc: "Sets the locale for formatting numbers.", parse: parseLocale},
 	{Name: "lc_time", Kind: String, Context: User, Boot: "C", Category: catLocale, Desc: "Sets the locale for formatting date and time values.", parse: parseLocale},
 	{Name: "lock_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed duration of any wait for a lock.",
 		apply: func(v *Values, s string) { v.Timeouts.Lock = millis(s) }},
-	{Name: "maintenance_work_mem", Kind: Integer, Context: User, Unit: "kB", Boot: "65536", Min: 1024, Max: 1<<31 - 1, Category: catResource, Desc: "Sets the maximum memory to be used for maintenance operations."},
+	{Name: "maintenance_work_mem", Kind: Integer, Context: User, Unit: "kB", Boot: "65536", Min: 64, Max: 1<<31 - 1, Category: catResource, Desc: "Sets the maximum memory to be used for maintenance operations."},
 	{Name: "max_connections", Kind: Integer, Context: Postmaster, Boot: "100", Min: 1, Max: 262143, Category: catConnection, Desc: "Sets the maximum number of concurrent connections."},
 	{Name: "max_identifier_length", Kind: Integer, Context: Internal, Boot: "63", Min: 63, Max: 63, Category: catPreset, Desc: "Shows the maximum identifier length."},
 	{Name: "max_index_keys", Kind: Integer, Context: Internal, Boot: "32", Min: 32, Max: 32, Category: catPreset, Desc: "Shows the maximum number of index keys."},
-	{Name: "max_parallel_workers_per_gather", Kind: Integer, Context: User, Boot: "2", Max: 1024, Category: "Resource Usage / Asynchronous Behavior", Desc: "Sets the maximum number of parallel processes per executor node.",
+	{Name: "max_parallel_workers_per_gather", Kind: Integer, Context: User, Boot: "2", Max: 1024, Category: "Resource Usage / Worker Processes", Desc: "Sets the maximum number of parallel processes per executor node.",
 		apply: func(v *Values, s string) { v.ParallelWorkers = min(int(atoi(s)), parallelWorkersMax) }},
 	{Name: "plan_cache_mode", Kind: Enum, Context: User, Boot: "auto", Values: []string{"auto", "force_generic_plan", "force_custom_plan"}, Category: catPlans, Desc: "Controls the planner's selection of custom or generic plan.",
 		apply: func(v *Values, s string) { v.PlanCacheMode = s }},
@@ -223,13 +221,13 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.Planner.SystemViews = slices.Contains(nameList(s), "view") }},
 	{Name: "role", Kind: String, Context: User, Boot: "none", NoReset: true, Hidden: true, Category: catClient, Desc: "Sets the current role.",
 		holdsRole: true, apply: func(v *Values, s string) { v.Role = ParseRole(s) }},
-	{Name: "row_security", Kind: Bool, Context: User, Boot: "on", Category: catClient, Desc: "Enable row security.",
+	{Name: "row_security", Kind: Bool, Context: User, Boot: "on", Category: catClient, Desc: "Enables row security.",
 		apply: func(v *Values, s string) { v.NoRowSecurity = s == "off" }},
 	{Name: "search_path", Kind: String, Context: User, Boot: `"$user", public`, Category: catClient, Desc: "Sets the schema search order for names that are not schema-qualified.",
 		parse: parseNameList, apply: applySearchPath},
 	{Name: "server_encoding", Kind: String, Context: Internal, Boot: "UTF8", Report: true, Category: catPreset, Desc: "Shows the server (database) character set encoding."},
 	{Name: "server_version", Kind: String, Context: Internal, Boot: ServerVersion, Report: true, Category: catPreset, Desc: "Shows the server version."},
-	{Name: "server_version_num", Kind: Integer, Context: Internal, Boot: ServerVersionNum, Min: 150018, Max: 150018, Category: catPreset, Desc: "Shows the server version as an integer."},
+	{Name: "server_version_num", Kind: Integer, Context: Internal, Boot: ServerVersionNum, Min: 180006, Max: 180006, Category: catPreset, Desc: "Shows the server version as an integer."},
 	{Name: "session_authorization", Kind: String, Context: User, Report: true, NoReset: true, Hidden: true, Category: catClient, Desc: "Sets the session user name.",
 		holdsRole: true, apply: func(v *Values, s string) { v.SessionUser = ParseRole(s) }},
 	{Name: "session_replication_role", Kind: Enum, Context: Superuser, Boot: "origin", Values: []string{"origin", "replica", "local"}, Category: catClient, Desc: "Sets the session's behavior for triggers and rewrite rules.",
@@ -260,7 +258,7 @@ var effective = []Variable{
 	{Name: "statement_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed duration of any statement.",
 		apply: func(v *Values, s string) { v.Timeouts.Statement = millis(s) }},
 	{Name: "superuser_reserved_connections", Kind: Integer, Context: Postmaster, Boot: "3", Max: 262143, Category: catConnection, Desc: "Sets the number of connection slots reserved for superusers."},
-	{Name: "synchronize_seqscans", Kind: Bool, Context: User, Boot: "on", Category: catCompat, Desc: "Enable synchronized sequential scans."},
+	{Name: "synchronize_seqscans", Kind: Bool, Context: User, Boot: "on", Category: catCompat, Desc: "Enables synchronized sequential scans."},
 	{Name: "synchronous_commit", Kind: Enum, Context: User, Boot: "on", Values: []string{"local", "remote_write", "remote_apply", "on", "off"}, Category: "Write-Ahead Log / Settings", Desc: "Sets the current transaction's synchronization level.", parse: parseSynchronousCommit},
 	{Name: "tcp_keepalives_count", Kind: Integer, Context: User, Boot: "9", Max: 127, Category: catConnection, Desc: "Maximum number of TCP keepalive retransmits.",
 		apply: func(v *Values, s string) { v.KeepAlive.Count = int(atoi(s)) }},
@@ -287,8 +285,8 @@ var effective = []Variable{
 
 // The PostgreSQL version that the server reports. Clients adapt their queries to it.
 const (
-	ServerVersion    = "15.18"
-	ServerVersionNum = "150018"
+	ServerVersion    = "18.6"
+	ServerVersionNum = "180006"
 )
 
 // MaxSlotAge is the name of the cluster setting that bounds the history that replication slots keep.

@@ -1,5 +1,5 @@
 // Package clienttest checks that PostgreSQL's client programs work the same with Spanlite. It has only tests. They start a node
-// and an installed PostgreSQL 15, and compare the two. Without PostgreSQL, they are skipped.
+// and an installed PostgreSQL 18, and compare the two. Without PostgreSQL, they are skipped.
 //
 //	corpus_test.go    the statements of seven clients (testdata/clients/corpus)
 //	psql_test.go      psql's backslash commands on a schema with many features

@@ -6,7 +6,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite"
+	"github.com/spanlite/spanlite/spanlitetest/suite/difftest"
 )
 
 // startTimeout limits the start of a server.
@@ -34,52 +34,29 @@ func startSpanlite(tb testing.TB) string {
 	return srv.URL()
 }
 
-// postgresBin returns the folder in which Debian and most other distributions install PostgreSQL 15.
-func postgresBin() string {
-	for _, dir := range []string{"/usr/lib/postgresql/15/bin", "/usr/pgsql-15/bin", "/opt/homebrew/opt/postgresql@15/bin"} {
-		if _, err := os.Stat(filepath.Join(dir, "postgres")); err == nil {
-			return dir
-		}
-	}
-	return ""
-}
-
-// clientProgram returns the path of a client program of PostgreSQL 15. It skips the test if the program is not installed.
+// clientProgram returns the path of a program of PostgreSQL 18. It skips the test if PostgreSQL is not installed.
 func clientProgram(tb testing.TB, name string) string {
 	tb.Helper()
-	if dir := postgresBin(); dir != "" {
-		return filepath.Join(dir, name)
+	dir, err := difftest.FindPostgres()
+	if err != nil {
+		tb.Skip(err)
 	}
-	tb.Skip("PostgreSQL 15 is not installed")
-	return ""
+	return filepath.Join(dir, name)
 }
 
-// startPostgres starts PostgreSQL 15 with an empty cluster and the superuser root. It returns the URL of the database defaultdb.
+// startPostgres starts PostgreSQL 18 with an empty cluster and the superuser root. It returns the URL of the database defaultdb.
 // It skips the test if PostgreSQL is not installed.
 func startPostgres(tb testing.TB) string {
 	tb.Helper()
 	if testing.Short() {
 		tb.Skip("compares with PostgreSQL")
 	}
-	bin := postgresBin()
-	if bin == "" {
-		tb.Skip("PostgreSQL 15 is not installed")
-	}
+	bin := clientProgram(tb, "")
 	dir, err := os.MkdirTemp("", "clienttest")
 	require.NoError(tb, err)
 	tb.Cleanup(func() { os.RemoveAll(dir) })
-	attr := &syscall.SysProcAttr{}
-	if os.Geteuid() == 0 {
-		// PostgreSQL refuses to run as root.
-		u, err := user.Lookup("postgres")
-		if err != nil {
-			tb.Skip("no user to run PostgreSQL as")
-		}
-		uid, _ := strconv.ParseUint(u.Uid, 10, 32)
-		gid, _ := strconv.ParseUint(u.Gid, 10, 32)
-		attr.Credential = &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
-		require.NoError(tb, os.Chown(dir, int(uid), int(gid)))
-	}
+	attr, err := difftest.Unprivileged(dir)
+	require.NoError(tb, err)
 	data := filepath.Join(dir, "data")
 	initdb := exec.Command(filepath.Join(bin, "initdb"), "-D", data, "-U", "root", "--auth=trust", "--locale=C", "--encoding=UTF8", "--no-sync")
 	initdb.SysProcAttr, initdb.Dir = attr, dir

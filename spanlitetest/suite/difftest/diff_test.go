@@ -22,7 +22,7 @@ import (
 	"github.com/spanlite/spanlite"
 )
 
-var postgresURL = flag.String("postgres", "", "a running PostgreSQL 15 (superuser root, collation C, character type C.UTF-8) to compare with instead of one started for the run")
+var postgresURL = flag.String("postgres", "", "a running PostgreSQL 18 (superuser root, collation C, character type C.UTF-8) to compare with instead of one started for the run")
 
 var spanliteURL = flag.String("spanlite", "", "a running Spanlite to test instead of a node of this process: a cluster, or one with other settings (options=-c...)")
 
@@ -153,7 +153,7 @@ type pair struct {
 var setUp = func() string {
 	const always = "set timezone = 'UTC'"
 	if os.Getenv("SPANLITE_PARALLEL") != "" {
-		return always + "; set force_parallel_mode = on; set spanlite.scan_page_size = 20"
+		return always + "; set debug_parallel_query = on; set spanlite.scan_page_size = 20"
 	}
 	return always
 }()
@@ -246,18 +246,6 @@ var (
 	unfit = regexp.MustCompile(`(?i)\b(into|insert|update|delete|nextval|setval|set_config|currval|lastval|information_schema|pg_class|pg_depend|pg_namespace|pg_proc|pg_rewrite|pg_stat\w*|pg_tables|pg_type|pg_views)\b`)
 )
 
-// filesFor returns the files whose answers a PostgreSQL server gives. Release 18 has its own.
-func filesFor(t *testing.T, postgres func(string) *pgconn.Config) []string {
-	if isRelease18(t, postgres) {
-		return filesIn(t, "diff18")
-	}
-	return filesIn(t, "diff")
-}
-
-func isRelease18(t *testing.T, postgres func(string) *pgconn.Config) bool {
-	return strings.HasPrefix(connect(t, postgres("")).conn.ParameterStatus("server_version"), "18.")
-}
-
 func filesIn(t *testing.T, folder string) []string {
 	paths, err := filepath.Glob(filepath.Join("testdata", folder, "*.sql"))
 	require.NoError(t, err)
@@ -267,7 +255,7 @@ func filesIn(t *testing.T, folder string) []string {
 
 func TestFiles(t *testing.T) {
 	needOracle(t)
-	for _, path := range filesFor(t, shared.postgres) {
+	for _, path := range filesIn(t, "diff") {
 		name := strings.TrimSuffix(filepath.Base(path), ".sql")
 		for _, how := range []protocol{simple, extended} {
 			t.Run(name+"/"+string(how), func(t *testing.T) { runFile(t, newPair(t, "diff_"+name+"_"+string(how)), path, how) })

@@ -17,7 +17,6 @@
 // # Inputs
 //
 //	testdata/diff/*.sql   statements by feature (file.go has the format)
-//	testdata/diff18       the same for what releases 16 to 18 have added; they run if PGBINDIR names the programs of release 18
 //	testdata/matrix       statements that many roles run, to compare privileges (matrix_test.go)
 //	testdata/tpch         the queries of TPC-H; SQL creates the data on both servers
 //	random.go             random queries for a fixed schema, from a seed; random_forms.go has the less common forms
@@ -42,8 +41,8 @@
 //
 // # PostgreSQL's regression suite
 //
-// TestRegress runs the regression suites of PostgreSQL 15, PL/pgSQL and the extensions (regress_test.go).
-// testdata/pgregress/source.sh obtains them from the package sources of the distribution. The comparison is less strict: rows,
+// TestRegress runs the regression suites of PostgreSQL 18, PL/pgSQL and the extensions (regress_test.go).
+// testdata/pgregress/source.sh finds them in PGSOURCE, or in the package sources of the distribution. The comparison is less strict: rows,
 // command tags and SQLSTATEs. To run one file, set SPANLITE_PGREGRESS to the folder that the script prints, and use
 // -run TestRegress/int4.
 //
@@ -64,6 +63,6 @@
 //
 // # PostgreSQL
 //
-// The tests start PostgreSQL 15 in a temporary folder (oracle.go). They are skipped if it is not installed. spanlitetest/suite/logictest is
+// The tests start PostgreSQL 18 in a temporary folder (oracle.go). They are skipped if it is not installed. spanlitetest/suite/logictest is
 // similar, but has recorded answers and several connections, and needs no PostgreSQL.
 package difftest

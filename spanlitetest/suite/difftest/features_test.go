@@ -13,10 +13,6 @@ import (
 // TestFeatures asks PostgreSQL whether the examples of the list of features are valid.
 func TestFeatures(t *testing.T) {
 	p := newPair(t, "diff_features")
-	release := 15
-	if isRelease18(t, shared.postgres) {
-		release = 18
-	}
 	run := func(sql string) string {
 		_, err := p.postgres.conn.Exec(t.Context(), sql).ReadAll()
 		if e, ok := errors.AsType[*pgconn.PgError](err); ok {
@@ -25,7 +21,7 @@ func TestFeatures(t *testing.T) {
 		require.NoError(t, err, sql)
 		return ""
 	}
-	for _, complaint := range features.All().Check(run, release) {
+	for _, complaint := range features.All().Check(run, true) {
 		t.Error(complaint)
 	}
 }

@@ -48,7 +48,7 @@ const (
 func TestIsolation(t *testing.T) {
 	dir := os.Getenv("SPANLITE_ISOLATION")
 	if dir == "" {
-		t.Skip("set SPANLITE_ISOLATION to src/test/isolation of PostgreSQL 15, as make isolation does")
+		t.Skip("set SPANLITE_ISOLATION to src/test/isolation of PostgreSQL 18, as make isolation does")
 	}
 	program, err := findTester()
 	require.NoError(t, err)

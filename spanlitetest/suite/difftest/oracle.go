@@ -18,8 +18,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// errNoOracle means that PostgreSQL 15 is not installed.
-var errNoOracle = errors.New("no PostgreSQL 15 on this machine")
+// errNoOracle means that PostgreSQL 18 is not installed.
+var errNoOracle = errors.New("no PostgreSQL 18 on this machine")
 
 // oracle is a PostgreSQL server that only this process uses. It listens on a Unix socket in a temporary folder.
 type oracle struct {
@@ -27,9 +27,11 @@ type oracle struct {
 	cmd *exec.Cmd
 }
 
-// FindPostgres returns the folder of PostgreSQL 15's programs. PGBINDIR may also name those of release 18.
+// FindPostgres returns the folder of PostgreSQL 18's programs. It looks in PGBINDIR, in the usual folders, and where
+// testdata/postgres.sh installs them.
 func FindPostgres() (string, error) {
-	candidates := []string{os.Getenv("PGBINDIR"), "/usr/lib/postgresql/15/bin", "/usr/local/pgsql/bin", "/opt/homebrew/opt/postgresql@15/bin"}
+	candidates := []string{os.Getenv("PGBINDIR"), "/usr/lib/postgresql/18/bin", "/usr/pgsql-18/bin", "/usr/local/pgsql/bin",
+		"/opt/homebrew/opt/postgresql@18/bin", filepath.Join(os.TempDir(), "spanlite-postgresql-18", "bin")}
 	if path, err := exec.LookPath("postgres"); err == nil {
 		candidates = append(candidates, filepath.Dir(path))
 	}
@@ -38,7 +40,7 @@ func FindPostgres() (string, error) {
 			continue
 		}
 		out, err := exec.Command(filepath.Join(dir, "postgres"), "--version").Output()
-		if err == nil && (strings.Contains(string(out), " 15.") || dir == candidates[0] && strings.Contains(string(out), " 18.")) {
+		if err == nil && strings.Contains(string(out), " 18.") {
 			return dir, nil
 		}
 	}

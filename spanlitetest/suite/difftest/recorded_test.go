@@ -26,7 +26,7 @@ var rewrite = flag.Bool("rewrite", false, "make TestRecordings write PostgreSQL'
 //
 // The files create roles, which outlive their databases. So this test and TestRecordings do not use the shared servers.
 func TestRecorded(t *testing.T) {
-	paths := append(filesIn(t, "diff"), filesIn(t, "diff18")...)
+	paths := filesIn(t, "diff")
 	if *spanliteURL != "" {
 		checkRecordings(t, shared.spanlite, paths, false)
 		return
@@ -46,7 +46,7 @@ func TestRecordings(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, o.stop()) }()
 	postgres := urlConfig(o.url("postgres"))
-	checkRecordings(t, postgres, filesFor(t, postgres), *rewrite)
+	checkRecordings(t, postgres, filesIn(t, "diff"), *rewrite)
 }
 
 func checkRecordings(t *testing.T, server func(string) *pgconn.Config, paths []string, write bool) {

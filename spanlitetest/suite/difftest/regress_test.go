@@ -91,7 +91,7 @@ var regressModules = []string{"src/pl/plpgsql/src", "contrib/btree_gin", "contri
 func TestRegress(t *testing.T) {
 	dir := os.Getenv("SPANLITE_PGREGRESS")
 	if dir == "" {
-		t.Skip("set SPANLITE_PGREGRESS to src/test/regress of PostgreSQL 15, as make pgregress does")
+		t.Skip("set SPANLITE_PGREGRESS to src/test/regress of PostgreSQL 18, as make pgregress does")
 	}
 	names, err := regressFiles(dir)
 	require.NoError(t, err)

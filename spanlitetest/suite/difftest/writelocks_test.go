@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -86,14 +85,11 @@ func TestLocksOfKeyedStatements(t *testing.T) {
 		require.NoError(t, err)
 		p.tables = append(p.tables, "guarded")
 	}
-	i, n, mergesIntoViews := 0, 0, isRelease18(t, shared.postgres)
+	i, n := 0, 0
 	for _, write := range keyedWrites {
 		for _, table := range keyedTables {
 			if table == "barred" && strings.HasPrefix(write, "select") {
 				continue // the view locks its rows before it tests some of the conditions
-			}
-			if strings.HasPrefix(write, "merge") && slices.Contains([]string{"jobs_view", "new_jobs", "barred"}, table) && !mergesIntoViews {
-				continue
 			}
 			if table == "guarded" && strings.Contains(write, "set id = j.id") {
 				continue // with a BEFORE trigger, PostgreSQL does not check whether the key really changes

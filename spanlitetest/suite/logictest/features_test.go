@@ -27,7 +27,7 @@ func TestFeatures(t *testing.T) {
 		require.NoError(t, err, sql)
 		return ""
 	}
-	for _, complaint := range features.All().Check(run, 0) {
+	for _, complaint := range features.All().Check(run, false) {
 		t.Error(complaint)
 	}
 }

@@ -40,7 +40,7 @@ func TestLogic(t *testing.T) {
 	require.NotEmpty(t, paths)
 	settings := ""
 	if os.Getenv("SPANLITE_PARALLEL") != "" {
-		settings = "set force_parallel_mode = on; set spanlite.scan_page_size = 20"
+		settings = "set debug_parallel_query = on; set spanlite.scan_page_size = 20"
 	}
 	for _, path := range paths {
 		name := strings.TrimSuffix(filepath.Base(path), ".test")

@@ -63,7 +63,7 @@ func TestMetamorphic(t *testing.T) {
 				}
 				settings := fmt.Sprintf("set spanlite.push_down = %t; set spanlite.scan_page_size = %d; set work_mem = %d",
 					rng.IntN(4) > 0, []int{1, 50, 500, 65536}[rng.IntN(4)], []int{64, 256, 4096, 65536}[rng.IntN(4)])
-				settings += fmt.Sprintf("; set force_parallel_mode = %s", []string{"off", "on"}[rng.IntN(2)])
+				settings += fmt.Sprintf("; set debug_parallel_query = %s", []string{"off", "on"}[rng.IntN(2)])
 				joins, rules := rng.IntN(4), rule.Set(rng.Uint64()&rng.Uint64())
 				if !shown[path] {
 					settings += []string{"", "; set enable_hashjoin = off", "; set enable_hashjoin = off; set enable_nestloop = off", "; set enable_mergejoin = off"}[joins]

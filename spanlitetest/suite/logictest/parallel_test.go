@@ -34,7 +34,7 @@ func addUpDuringTransfers(t *testing.T, config func(string) *pgconn.Config) {
 	var g errgroup.Group
 	for client, level := range []string{"read committed", "repeatable read", "serializable"} {
 		writer, reader := connect(ctx, t, config), connect(ctx, t, config)
-		require.NoError(t, exec(ctx, reader, fmt.Sprintf(`set force_parallel_mode = on; set spanlite.scan_page_size = 200;
+		require.NoError(t, exec(ctx, reader, fmt.Sprintf(`set debug_parallel_query = on; set spanlite.scan_page_size = 200;
 			set default_transaction_isolation = '%s'; set enable_mergejoin = off`, level)))
 		g.Go(func() error {
 			rng := rand.New(rand.NewPCG(1, uint64(client)))

@@ -22,7 +22,7 @@ func TestScanChangesMethod(t *testing.T) {
 		insert into number select i, i % 10 from generate_series(1, 4000) i;
 		create table word (k text primary key, v int);
 		insert into word select repeat('b', least(i / 300, 1) * 200) || lpad(i::text, 4, '0'), i % 10 from generate_series(1, 1000) i;
-		set force_parallel_mode = on; set spanlite.scan_page_size = 200`))
+		set debug_parallel_query = on; set spanlite.scan_page_size = 200`))
 	require.Equal(t, count("word", 0), count("word", 2))
 	for from := 100; from < 1000; from += 100 {
 		require.NoError(t, exec(ctx, conn, fmt.Sprintf("begin; delete from number where k between %d and 2000", from)))

@@ -56,7 +56,7 @@ func TestTextSearchIndexAnswers(t *testing.T) {
 		for range 50 {
 			question := r.search()
 			do("set enable_seqscan = off; set enable_indexscan = off; set enable_bitmapscan = on; set work_mem = " + r.pick("64", "65536"))
-			do("set force_parallel_mode = " + r.pick("on", "off") + "; set spanlite.scan_page_size = " + r.pick("64", "3000", "65536"))
+			do("set debug_parallel_query = " + r.pick("on", "off") + "; set spanlite.scan_page_size = " + r.pick("64", "3000", "65536"))
 			require.Contains(t, do("explain "+question), "Bitmap Index Scan", question)
 			with := do(question)
 			do("set enable_seqscan = on; reset enable_indexscan; set enable_bitmapscan = off")

@@ -132,7 +132,7 @@ func TestPushdownAnswers(t *testing.T) {
 		}
 		pushing := []*Session{connect(t, c, 1), connect(t, c, 2), connect(t, c, 3)}
 		for _, s := range pushing {
-			exec(t, s, unusualSettings+"; SET force_parallel_mode = on; SET spanlite.scan_page_size = 20; SET enable_sort = off")
+			exec(t, s, unusualSettings+"; SET debug_parallel_query = on; SET spanlite.scan_page_size = 20; SET enable_sort = off")
 		}
 		// same compares the answers to a query. It returns false if the query is invalid, for example if a type has no such operator.
 		same := func(query string, sessions ...*Session) bool {

@@ -39,7 +39,7 @@ func TestRowFetch(t *testing.T) {
 		splitSpan(t, c, connect(t, c, 1), "article", 2000, func(table *catalog.Table) keys.Span { return table.IndexSpan(&table.Primary) })
 		for node := 1; node <= 3; node++ {
 			s := connectSearcher(t, c, node)
-			exec(t, s, fmt.Sprintf("SET force_parallel_mode = %t", node > 1))
+			exec(t, s, fmt.Sprintf("SET debug_parallel_query = %t", node > 1))
 			for _, change := range []string{"", "DELETE FROM article WHERE id % 600 = 0", "UPDATE article SET score = 2 WHERE id % 4 = 0"} {
 				exec(t, s, "BEGIN; "+change)
 				for _, q := range queries {

@@ -3,7 +3,7 @@
 //
 // # Files
 //
-//	columns_gen.go  names, OIDs and columns of PostgreSQL 15's system relations;
+//	columns_gen.go  names, OIDs and columns of PostgreSQL 18's system relations;
 //	                gen reads them from a running server
 //	static.gz       rows that describe the system itself, such as built-in types and
 //	                operators; also written by gen, and read by static.go

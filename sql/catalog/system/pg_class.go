@@ -229,8 +229,9 @@ func attributeRow(r *reader, relation catalog.ID, h *catalog.Header, c *catalog.
 	r.set("attrelid", oid(relation))
 	r.set("attname", text(c.Name))
 	r.set("attnum", number(int64(c.Num)))
-	r.set("attstattarget", number(int64(c.StatTarget)-1))
-	r.set("attcacheoff", number(-1))
+	if c.StatTarget != 0 {
+		r.set("attstattarget", number(int64(c.StatTarget)-1))
+	}
 	r.set("atttypmod", number(-1))
 	r.set("attislocal", boolean(true))
 	r.set("attstorage", char('p'))

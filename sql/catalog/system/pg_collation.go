@@ -33,7 +33,7 @@ func pgCollation(r *reader) {
 		}
 		r.set("collcollate", textOrNull(c.Collate))
 		r.set("collctype", textOrNull(c.Ctype))
-		r.set("colliculocale", textOrNull(c.Locale))
+		r.set("colllocale", textOrNull(c.Locale))
 		r.set("collversion", textOrNull(c.Release))
 		r.emit()
 	})

@@ -19,6 +19,7 @@ func pgPublication(r *reader) {
 		r.set("pubupdate", boolean(p.Actions&catalog.ActionUpdate != 0))
 		r.set("pubdelete", boolean(p.Actions&catalog.ActionDelete != 0))
 		r.set("pubtruncate", boolean(p.Actions&catalog.ActionTruncate != 0))
+		r.set("pubgencols", char('n'))
 		r.set("pubviaroot", boolean(p.ViaRoot))
 		r.emit()
 	})

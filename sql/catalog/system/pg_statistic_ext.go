@@ -18,7 +18,6 @@ func pgStatisticExt(r *reader) {
 			r.set("stxname", text(s.Name))
 			r.set("stxnamespace", oid(s.Schema))
 			r.set("stxowner", oid(t.OwnerID()))
-			r.set("stxstattarget", number(-1))
 			var kinds []types.Datum
 			for _, k := range []byte(s.Kinds) {
 				kinds = append(kinds, char(k))

@@ -68,6 +68,8 @@ func pgSubscription(r *reader) {
 		r.set("subowner", oid(sub.OwnerID()))
 		r.set("subenabled", boolean(s.Enabled))
 		r.set("subbinary", boolean(s.Binary))
+		r.set("substream", char('f'))
+		r.set("suborigin", text("any"))
 		r.set("subtwophasestate", char('d'))
 		r.set("subdisableonerr", boolean(s.DisableOnError))
 		r.set("subconninfo", text(s.Connection))

@@ -13,11 +13,11 @@ import (
 
 // definition is a line of columns_gen.go.
 type definition struct {
-	schema, name string
-	oid          catalog.ID
-	kind         byte
-	rowType      catalog.ID
-	columns      string
+	schema, name       string
+	oid                catalog.ID
+	kind               byte
+	rowType, arrayType catalog.ID
+	columns            string
 }
 
 // relation is a virtual relation together with the function that computes its rows.

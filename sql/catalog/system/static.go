@@ -61,10 +61,6 @@ type staticRows struct {
 	byOID map[catalog.ID]types.Row
 }
 
-// initdbInformationSchema is the OID of information_schema in the server from which the rows were read. It is not the same in
-// every server.
-const initdbInformationSchema = 13207
-
 var unescapeCopy = strings.NewReplacer(`\\`, `\`, `\n`, "\n", `\t`, "\t", `\r`, "\r")
 
 func (s *staticRows) load(rel *relation) []types.Row {
@@ -95,9 +91,6 @@ func (s *staticRows) load(rel *relation) []types.Row {
 				d, err := types.ParseText(t, unescapeCopy.Replace(field), settings)
 				if err != nil {
 					panic(fmt.Sprintf("system: static row of %s: %s: %v", rel.virtual.Name, part.columns[i-1], err))
-				}
-				if d.Family() == types.FamInt && d.Int() == initdbInformationSchema && strings.HasSuffix(part.columns[i-1], "namespace") {
-					d = oid(catalog.SchemaInformationSchema)
 				}
 				row[col] = d.Clone()
 			}

@@ -3,8 +3,7 @@
 //
 // A family is a Go function that returns a table of definitions. Registry collects the tables, looks up PostgreSQL's OIDs in
 // function_oids.txt and operator_oids.txt, and indexes the definitions. The command sql/catalog/system/gen has written these files.
-// They list everything that PostgreSQL 15 has. The functions of later releases are added by hand. Extensions add their functions
-// through package extension.
+// They list everything that PostgreSQL 18 has. Extensions add their functions through package extension.
 //
 // The function behind an operator, such as jsonb_concat for ||, needs no definition. Registry derives it from the operator.
 //

@@ -18,8 +18,8 @@ import (
 // ServerVersion is the version of PostgreSQL that Spanlite reports. Clients choose their queries by it. ServerVersionNum is the
 // same version as a number.
 const (
-	ServerVersion    = "15.18"
-	ServerVersionNum = 150018
+	ServerVersion    = "18.6"
+	ServerVersionNum = 180006
 )
 
 // VersionText is the result of version(). Clients search it for "PostgreSQL (\d+)\.(\d+)".

@@ -1,10 +1,13 @@
-// Command gen reads the system relations of a running PostgreSQL 15 server. It writes their column definitions to
-// ../columns_gen.go. It also writes the rows of relations that describe the system itself to ../static.gz, the locales of the
-// ICU collations to ../../collations.txt, and the OIDs of functions and operators to sql/expr/builtins:
+// Command gen reads the system relations of a running PostgreSQL 18 server. It writes their column definitions to
+// ../columns_gen.go. It also writes the rows of relations that describe the system itself to ../static.gz, and the OIDs of
+// functions and operators to sql/expr/builtins:
 //
 //	go run ./sql/catalog/system/gen -url postgresql://postgres@127.0.0.1/postgres
 //
 // Clients rely on these names, types, numbers and OIDs.
+//
+// The OIDs that initdb assigns differ between releases and builds of PostgreSQL, but stores contain them. So oids.txt pins them by
+// the identity of their object, and gen appends new objects to this file.
 package main
 
 import (
@@ -31,12 +34,13 @@ var static = []struct{ name, where string }{
 	{"pg_amproc", "true"},
 	{"pg_cast", "true"},
 	{"pg_conversion", "true"},
-	{"pg_description", "(objoid < 13000 or classoid in ('pg_ts_config'::regclass, 'pg_ts_dict'::regclass, 'pg_language'::regclass)) and not (classoid = 'pg_namespace'::regclass and objoid = 2200) and classoid <> 'pg_extension'::regclass"},
+	{"pg_description", `(objoid < 12000 and objoid <> 2200 or classoid in ('pg_ts_config'::regclass, 'pg_ts_dict'::regclass, 'pg_language'::regclass))
+		and description not like '%estonian%'`},
 	{"pg_language", "true"},
 	{"pg_opclass", "true"},
 	{"pg_operator", "true"},
 	{"pg_opfamily", "true"},
-	{"pg_proc", "true"},
+	{"pg_proc", "oid < 16384"},
 	{"pg_range", "true"},
 	{"pg_tablespace", "true"},
 	{"pg_ts_parser", "true"},
@@ -45,7 +49,7 @@ var static = []struct{ name, where string }{
 }
 
 func main() {
-	url := flag.String("url", "postgresql://postgres@127.0.0.1:5432/postgres", "a PostgreSQL 15 server with a fresh database")
+	url := flag.String("url", "postgresql://postgres@127.0.0.1:5432/postgres", "a PostgreSQL 18 server with a fresh database")
 	dir := flag.String("dir", "sql/catalog/system", "output folder")
 	flag.Parse()
 	ctx := context.Background()
@@ -54,6 +58,9 @@ func main() {
 		log.Fatal(err)
 	}
 	defer conn.Close(ctx)
+	if err := pinOIDs(ctx, conn, filepath.Join(*dir, "gen/oids.txt")); err != nil {
+		log.Fatal(err)
+	}
 	if err := columns(ctx, conn, filepath.Join(*dir, "columns_gen.go")); err != nil {
 		log.Fatal(err)
 	}
@@ -73,35 +80,68 @@ func main() {
 
 // lists are the text files, each with the query for its lines. The only built-in function of information_schema is _pg_expandarray.
 var lists = []struct{ file, query string }{
-	{"../collations.txt", "select colliculocale from pg_collation where collprovider = 'i' order by oid"},
 	{"../../expr/builtins/function_oids.txt",
-		`select format('%s %s(%s)', oid, proname, array_to_string(proargtypes, ',')) from pg_proc
+		`select format('%s %s(%s)', pg_temp.pinned(oid), proname, array_to_string(proargtypes, ',')) from pg_proc
 		where oid < 10000 or proname = '_pg_expandarray' order by oid`},
 	{"../../expr/builtins/operator_oids.txt", `select format('%s %s(%s,%s) %s %s', o.oid, oprname, oprleft, oprright, p.oid, proname)
 		from pg_operator o join pg_proc p on p.oid = oprcode order by o.oid`},
 }
 
+// pinOIDs creates the function pg_temp.pinned, which converts an OID of the server to that of Spanlite. It adds the objects that
+// file lacks, with OIDs from 13,600.
+func pinOIDs(ctx context.Context, conn *pgx.Conn, file string) error {
+	pins, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	if _, err := conn.Exec(ctx, "create temp table pin (ours oid, object text primary key, theirs oid unique)"); err != nil {
+		return err
+	}
+	if _, err := conn.PgConn().CopyFrom(ctx, bytes.NewReader(pins), "copy pin (ours, object) from stdin"); err != nil {
+		return err
+	}
+	var objects []string
+	for _, class := range []string{"pg_class", "pg_type", "pg_proc", "pg_namespace", "pg_language", "pg_ts_template", "pg_ts_config", "pg_ts_dict"} {
+		objects = append(objects, fmt.Sprintf("select oid, pg_describe_object(tableoid, oid, 0) from %s where oid between 12000 and 16383", class))
+	}
+	_, err = conn.Exec(ctx, `
+		insert into pin (theirs, object) select * from (`+strings.Join(objects, " union all ")+`) o (oid, object) where object !~ 'pg_toast'
+		on conflict (object) do update set theirs = excluded.theirs;
+		update pin set ours = (n + (select greatest(max(ours::int8), 13599) from pin))::oid
+		from (select theirs, row_number() over (order by theirs) from pin where ours is null) new (theirs, n) where pin.theirs = new.theirs;
+		create function pg_temp.pinned(oid) returns oid return coalesce((select ours from pin where theirs = $1), $1)`)
+	if err != nil {
+		return err
+	}
+	var b bytes.Buffer
+	if _, err := conn.PgConn().CopyTo(ctx, &b, "copy (select ours, object from pin order by 1) to stdout"); err != nil {
+		return err
+	}
+	return os.WriteFile(file, b.Bytes(), 0o644)
+}
+
 func columns(ctx context.Context, conn *pgx.Conn, file string) error {
 	rows, err := conn.Query(ctx, `
-		select n.nspname, c.relname, c.oid::int8, c.relkind::text, c.reltype::int8,
-		       string_agg(a.attname || ' ' || a.atttypid || case when a.attnotnull then ' !' else '' end, ',' order by a.attnum)
+		select n.nspname, c.relname, pg_temp.pinned(c.oid)::int8, c.relkind::text, pg_temp.pinned(c.reltype)::int8, pg_temp.pinned(t.typarray)::int8,
+		       string_agg(a.attname || ' ' || pg_temp.pinned(a.atttypid) || case when a.attnotnull then ' !' else '' end, ',' order by a.attnum)
 		from pg_class c join pg_namespace n on n.oid = c.relnamespace join pg_attribute a on a.attrelid = c.oid
+		join pg_type t on t.oid = c.reltype
 		where n.nspname in ('pg_catalog', 'information_schema') and c.relkind in ('r', 'v') and a.attnum > 0 and not a.attisdropped
-		group by 1, 2, 3, 4, 5 order by 1 desc, 2`)
+		group by 1, 2, 3, 4, 5, 6 order by 1 desc, 2`)
 	if err != nil {
 		return err
 	}
 	var b bytes.Buffer
 	b.WriteString("// Code generated by sql/catalog/system/gen; DO NOT EDIT.\n\npackage system\n\n")
-	b.WriteString("// definitions lists schema, name, oid, relkind, row type and columns (name, type oid, ! for not null).\n")
+	b.WriteString("// definitions lists schema, name, oid, relkind, row type, its array type and columns (name, type oid, ! for not null).\n")
 	b.WriteString("var definitions = []definition{\n")
 	for rows.Next() {
 		var schema, name, kind, cols string
-		var oid, rowType int64
-		if err := rows.Scan(&schema, &name, &oid, &kind, &rowType, &cols); err != nil {
+		var oid, rowType, arrayType int64
+		if err := rows.Scan(&schema, &name, &oid, &kind, &rowType, &arrayType, &cols); err != nil {
 			return err
 		}
-		fmt.Fprintf(&b, "\t{%q, %q, %d, '%s', %d, %q},\n", schema, name, oid, kind, rowType, cols)
+		fmt.Fprintf(&b, "\t{%q, %q, %d, '%s', %d, %d, %q},\n", schema, name, oid, kind, rowType, arrayType, cols)
 	}
 	if err := rows.Err(); err != nil {
 		return err
@@ -118,14 +158,20 @@ func columns(ctx context.Context, conn *pgx.Conn, file string) error {
 func contents(ctx context.Context, conn *pgx.Conn, file string) error {
 	var b bytes.Buffer
 	for _, s := range static {
-		var cols string
-		err := conn.QueryRow(ctx, `select string_agg(attname, ' ' order by attnum) from pg_attribute
-			where attrelid = ('pg_catalog.' || $1)::regclass and attnum > 0 and not attisdropped`, s.name).Scan(&cols)
+		// Columns of the type regproc become plain OIDs, so that reading them requires no look-up. Spanlite stores expressions as text.
+		var cols, values string
+		err := conn.QueryRow(ctx, `
+			select string_agg(attname, ' ' order by attnum), string_agg(case
+				when atttypid in ('oid'::regtype, 'regproc'::regtype) then format('pg_temp.pinned(%I)', attname)
+				when attname = 'proargdefaults' then 'pg_get_expr(proargdefaults, 0)'
+				when attname = 'proacl' then 'null'
+				else attname::text end, ', ' order by attnum)
+			from pg_attribute where attrelid = ('pg_catalog.' || $1)::regclass and attnum > 0 and not attisdropped`, s.name).Scan(&cols, &values)
 		if err != nil {
 			return err
 		}
 		fmt.Fprintf(&b, ">%s %s\n", s.name, cols)
-		query := fmt.Sprintf("copy (select %s from pg_catalog.%s where %s order by 1, 2) to stdout", selectList(cols), s.name, s.where)
+		query := fmt.Sprintf("copy (select %s from pg_catalog.%s where %s order by 1, 2) to stdout", values, s.name, s.where)
 		if _, err := conn.PgConn().CopyTo(ctx, &b, query); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
@@ -146,24 +192,4 @@ func contents(ctx context.Context, conn *pgx.Conn, file string) error {
 		return err
 	}
 	return os.WriteFile(file, z.Bytes(), 0o644)
-}
-
-// selectList casts reg* columns to oid, so that reading them requires no look-up.
-func selectList(cols string) string {
-	names := strings.Fields(cols)
-	for i, c := range names {
-		switch c {
-		case "typinput", "typoutput", "typreceive", "typsend", "typmodin", "typmodout", "typanalyze", "typsubscript",
-			"oprcode", "oprrest", "oprjoin", "prosupport", "amhandler", "amproc", "conproc", "castfunc",
-			"aggfnoid", "aggtransfn", "aggfinalfn", "aggcombinefn", "aggserialfn", "aggdeserialfn", "aggmtransfn",
-			"aggminvtransfn", "aggmfinalfn", "rngcanonical", "rngsubdiff", "prsstart", "prstoken", "prsend",
-			"prsheadline", "prslextype", "tmplinit", "tmpllexize":
-			names[i] = c + "::oid"
-		case "proargdefaults":
-			names[i] = "pg_get_expr(proargdefaults, 0) as proargdefaults" // as Spanlite stores expressions
-		case "proacl":
-			names[i] = "null as proacl"
-		}
-	}
-	return strings.Join(names, ", ")
 }

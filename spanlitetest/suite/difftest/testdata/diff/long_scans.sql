@@ -4,7 +4,7 @@ insert into reading select i, nullif(i % 100 - 50, 7), case i % 500 when 0 then 
 	date '1999-12-01' + i % 90, timestamp '2020-01-01' + i * interval '1 min', i % 7 / 4.0, 1.0 / i, 'note ' || i % 40 from generate_series(1, 6000) i;
 alter table reading add column added int default 5;
 insert into reading (id, small, added) select i, i % 3, nullif(i % 9, 0) from generate_series(6001, 6500) i;
-set force_parallel_mode = on;
+set debug_parallel_query = on;
 
 select count(*), sum(id) from reading where small = -3;
 select count(*), sum(id) from reading where small > 6 and small <= 9 and 8 <> small;

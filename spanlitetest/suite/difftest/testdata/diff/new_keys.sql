@@ -35,7 +35,7 @@ insert into ruled values (2);
 insert into ruled values (2);
 
 -- The INSERT of a trigger may leave its check to the outer statement, and may reserve numbers. This setting forces both.
-set force_parallel_mode = on;
+set debug_parallel_query = on;
 create table log (id serial primary key, what int);
 create table watched (id int primary key);
 create function log() returns trigger language plpgsql as $$

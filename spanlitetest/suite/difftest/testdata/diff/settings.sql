@@ -6,7 +6,7 @@ select name, vartype, case name when 'max_prepared_transactions' then 'sighup' e
    and name not in ('client_connection_check_interval', 'tcp_keepalives_count', 'tcp_keepalives_idle', 'tcp_keepalives_interval')
  order by name collate "C";
 -- @each on = true | yes | 1 | off
--- @each flag = enable_gathermerge | enable_incremental_sort | enable_partition_pruning | geqo | jit | force_parallel_mode | constraint_exclusion
+-- @each flag = enable_gathermerge | enable_incremental_sort | enable_partition_pruning | geqo | jit | debug_parallel_query | constraint_exclusion
 set {flag} = {on};
 select current_setting('{flag}');
 reset {flag};
