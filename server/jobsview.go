@@ -63,6 +63,9 @@ func objectName(env *catalog.VirtualEnv, table, object catalog.ID) string {
 	if fk := t.ForeignKeyByOID(object); fk != nil {
 		return fk.Name
 	}
+	if c := t.NotNullByOID(object); c != nil {
+		return c.Required.Name
+	}
 	for i := range t.Checks {
 		if t.Checks[i].OID == object {
 			return t.Checks[i].Name

@@ -113,6 +113,8 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 	d.recorder.NoteDefinition(st)
 	if _, ok := st.(*ast.CreateTableAs); ok && d.filled != nil {
 		tag = session.Tag{Name: "SELECT", Count: *d.filled, HasCount: true}
+	} else if _, ok := st.(*ast.InvalidateConstraints); ok {
+		tag.Count, tag.HasCount = *d.filled, true
 	}
 	return tag, nil
 }
@@ -133,7 +135,7 @@ func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
 	case *ast.AlterTable:
 		names = append(names, st.Name)
 		for _, act := range st.Actions {
-			if act.Kind == ast.DropConstraint { // a foreign key also has triggers on the referenced table
+			if act.Kind == ast.DropConstraint || act.Kind == ast.AlterConstraint && act.Table.NotEnforced { // a foreign key also has triggers on the referenced table
 				if ref := d.referencedBy(st.Name, act.Name); ref != nil {
 					names = append(names, ast.ObjectName{Schema: d.state.Txn.Catalog.SchemaName(ref.Schema), Name: ref.Name})
 				}

@@ -45,6 +45,10 @@ const ReturnedNumbers Feature = 5
 // CollatedIndexes are indexes whose entries have the order of a collation (catalog.IndexColumn.Collated).
 const CollatedIndexes Feature = 5
 
+// ConstraintForms are NOT NULL with NOT VALID or NO INHERIT, NOT ENFORCED, WITHOUT OVERLAPS, and the identity columns and
+// exclusion constraints of partitioned tables.
+const ConstraintForms Feature = 5
+
 // RoutedProbes lets the gateway of a transaction forward deadlock probes to the nodes at which the transaction may wait.
 const RoutedProbes Feature = 5
 

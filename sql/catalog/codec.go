@@ -53,6 +53,7 @@ func DecodeDescriptor(b []byte) (Descriptor, error) {
 		return nil, err
 	}
 	identifyCollations(d)
+	identifyNotNulls(d)
 	if t, ok := d.(*Table); ok {
 		if err := t.check(); err != nil {
 			return nil, err

@@ -77,6 +77,7 @@ func randomDescriptor(rng *rand.Rand) Descriptor {
 		repair(t)
 	}
 	identifyCollations(d)
+	identifyNotNulls(d)
 	return d
 }
 

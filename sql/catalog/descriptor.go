@@ -324,6 +324,8 @@ type Domain struct {
 	// CollationName is as in Column. Collation is the collation of the domain, or 0 for that of the base type.
 	CollationName string `d:"5"`
 	Collation     ID     `d:"8"`
+	// Required is the constraint that NotNull stands for.
+	Required NotNullConstraint `d:"70"`
 }
 
 // Composite is a type declared by CREATE TYPE ... AS, whose values are rows. The row types of tables and views are derived from

@@ -109,6 +109,7 @@ func Parts(d Descriptor, yield func(Part)) {
 	if t, ok := d.(*Type); ok {
 		add("pg_type", t.ArrayOID, "", "")
 		if t.Domain != nil {
+			add("pg_constraint", t.Domain.Required.OID, t.Domain.Required.Name, t.Domain.Required.Comment)
 			for _, k := range t.Domain.Checks {
 				add("pg_constraint", k.OID, k.Name, k.Comment)
 			}
@@ -130,6 +131,7 @@ func Parts(d Descriptor, yield func(Part)) {
 	for _, c := range t.Live {
 		yield(Part{Address{"pg_class", t.ID, c.Num}, c.Name, c.Comment})
 		add("pg_attrdef", c.DefaultOID, c.Name, "")
+		add("pg_constraint", c.Required.OID, c.Required.Name, c.Required.Comment)
 	}
 	for _, k := range t.Checks {
 		add("pg_constraint", k.OID, k.Name, k.Comment)

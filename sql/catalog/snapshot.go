@@ -284,6 +284,7 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 		}
 		for i := range d.Columns {
 			part(d.Columns[i].DefaultOID)
+			part(d.Columns[i].Required.OID)
 		}
 	case *View:
 		name(nameKey{h.Schema, classRelation, h.Name})
@@ -338,6 +339,7 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 			part(d.Labels[i].OID)
 		}
 		if d.Domain != nil {
+			part(d.Domain.Required.OID)
 			for i := range d.Domain.Checks {
 				part(d.Domain.Checks[i].OID)
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -125,6 +126,10 @@ type Column struct {
 	Collation ID `d:"20"`
 	// NotLocal means that a table has the column only because it inherits from another table. It is not used for partitions.
 	NotLocal bool `d:"21"`
+	// SharesIdentity means that Identity, Sequence and Default are those of the parent of a partition.
+	SharesIdentity bool `d:"71"`
+	// Required is the NOT NULL constraint, if the column belongs to a table and is not hidden.
+	Required NotNullConstraint `d:"70"`
 }
 
 // ValueType returns the type of the column's values, with their collation.
@@ -254,6 +259,23 @@ type Index struct {
 	InvertedGiST bool `d:"40"`
 	// Positions marks an inverted index whose entries have the positions of lexemes (inverted.HasPositions).
 	Positions bool `d:"60"`
+	// Period marks a primary key or unique constraint whose last column is WITHOUT OVERLAPS. Its index is that of an exclusion
+	// constraint, so Unique is not set.
+	Period bool `d:"70"`
+}
+
+// Excludes reports whether the index enforces an exclusion constraint, or a key that works like one.
+func (x *Index) Excludes() bool { return x.Constraint == ConstraintExclusion || x.Period }
+
+// IsKey reports whether a foreign key may reference the index. A change of its columns must then lock the row FOR UPDATE.
+func (x *Index) IsKey() bool { return x.Unique || x.Period }
+
+// CheckPeriod returns an error if the values of an index of t have an empty range WITHOUT OVERLAPS.
+func (x *Index) CheckPeriod(t *Table, values []types.Datum) error {
+	if last := len(values) - 1; x.Period && last >= 0 && !values[last].IsNull() && len(types.RangesOf(values[last])) == 0 {
+		return sqlstate.New(sqlstate.CheckViolation, "empty WITHOUT OVERLAPS value found in column %q in relation %q", t.Column(x.Columns[last].Num).Name, t.Name)
+	}
+	return nil
 }
 
 // Weighted reports whether the entries have the weights of a column's texts, because its collation is nondeterministic.
@@ -263,7 +285,7 @@ func (x *Index) Weighted() bool {
 
 // CanCluster reports whether the index of a primary key can be the primary index. With a deferrable key, two rows may temporarily
 // have the same key. Weights are not the values of the columns.
-func (x *Index) CanCluster() bool { return !x.Deferrable && !x.Weighted() }
+func (x *Index) CanCluster() bool { return !x.Deferrable && !x.Weighted() && !x.Period }
 
 // AsDeclared returns the index with its columns in the declared order, which users see.
 func (x *Index) AsDeclared() *Index {
@@ -400,6 +422,8 @@ type Check struct {
 	Inherited bool `d:"7"`
 	// NotLocal is as in Column.
 	NotLocal bool `d:"8"`
+	// NotEnforced means that writers ignore the constraint. It implies NotValid.
+	NotEnforced bool `d:"9"`
 }
 
 // FKAction is the action of a foreign key when the referenced row changes. The values are the letters in pg_constraint.
@@ -438,6 +462,18 @@ type ForeignKey struct {
 	Parent ID `d:"15"`
 	// Orders has an element for each column if a referenced column has a nondeterministic collation.
 	Orders []TextOrder `d:"20"`
+	// NotEnforced is as in Check.
+	NotEnforced bool `d:"21"`
+	// Period means that the last column is a range or multirange. The referenced rows together must cover it.
+	Period bool `d:"22"`
+}
+
+// Equalities returns the number of leading columns that the foreign key compares with =.
+func (fk *ForeignKey) Equalities() int {
+	if fk.Period {
+		return len(fk.Columns) - 1
+	}
+	return len(fk.Columns)
 }
 
 // Key returns a value of the foreign key's column i as the referenced index has it.

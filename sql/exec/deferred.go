@@ -218,7 +218,7 @@ func (q *fkQueue) stands(c *fkCheck) (bool, error) {
 func (q *fkQueue) written(w *writer, old, row types.Row) {
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
-		if !x.Deferrable || x.Constraint == 0 || x.Constraint == catalog.ConstraintExclusion || !x.State.WritesInserts() {
+		if !x.Deferrable || x.Constraint == 0 || x.Excludes() || !x.State.WritesInserts() {
 			continue
 		}
 		key := w.constraintKey(x, row)

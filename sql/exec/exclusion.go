@@ -26,7 +26,7 @@ import (
 func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
-		if x.Constraint != catalog.ConstraintExclusion || !x.State.WritesInserts() || x.Deferrable && w.triggersOff() {
+		if !x.Excludes() || !x.State.WritesInserts() || x.Deferrable && w.triggersOff() {
 			continue
 		}
 		values, err := w.excluding(i, row)
@@ -58,6 +58,9 @@ func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
 // excluding returns the values of a row that an exclusion constraint compares, or nil if the row cannot violate it.
 func (w *writer) excluding(i int, row types.Row) ([]types.Datum, error) {
 	values, err := w.indexedValues(i, row, nil)
+	if err == nil {
+		err = w.t.Indexes[i].CheckPeriod(w.t, values)
+	}
 	if err != nil || slices.ContainsFunc(values, types.Datum.IsNull) {
 		return nil, err
 	}
@@ -129,16 +132,21 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) ([]type
 		return other, nil
 	}
 	for _, span := range spans {
-		if other, err := w.searchSpan(span, test); other != nil || err != nil {
+		var other []types.Datum
+		err := w.r.eachInSpan(span, txn.ForUpdate, func(key, value []byte) (more bool, err error) {
+			other, err = test(key, value)
+			return other == nil, err
+		})
+		if other != nil || err != nil {
 			return other, err
 		}
 	}
 	return nil, nil
 }
 
-// searchSpan calls test for each entry in a span until test returns a value.
-func (w *writer) searchSpan(span rowenc.ExclusionSpan, test func(key, value []byte) ([]types.Datum, error)) ([]types.Datum, error) {
-	opt := txn.ScanOptions{Lock: txn.ForUpdate, Reverse: span.Last}
+// eachInSpan calls fn for each entry in a span until fn returns false.
+func (r *run) eachInSpan(span rowenc.ExclusionSpan, lock txn.Locking, fn func(key, value []byte) (bool, error)) error {
+	opt := txn.ScanOptions{Lock: lock, Reverse: span.Last}
 	one := span.First || span.Last
 	if one {
 		opt.MaxRows = 1
@@ -147,9 +155,9 @@ func (w *writer) searchSpan(span rowenc.ExclusionSpan, test func(key, value []by
 	start, end := span.Start, span.End
 	for {
 		page.Reset()
-		resume, err := w.r.withWrites().Scan(w.r.ctx, start, end, opt, &page)
+		resume, err := r.withWrites().Scan(r.ctx, start, end, opt, &page)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for pos := 0; ; {
 			key, value, _, next, ok := page.Next(pos)
@@ -157,12 +165,12 @@ func (w *writer) searchSpan(span rowenc.ExclusionSpan, test func(key, value []by
 				break
 			}
 			pos = next
-			if other, err := test(key, value); other != nil || err != nil || one {
-				return other, err
+			if more, err := fn(key, value); !more || err != nil || one {
+				return err
 			}
 		}
 		if resume == nil {
-			return nil, w.r.canceled()
+			return r.canceled()
 		}
 		if span.Last {
 			end = slices.Clone(resume)

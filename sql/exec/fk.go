@@ -73,7 +73,9 @@ func (a *fkAction) event(action catalog.FKAction) catalog.TriggerType {
 func (q *fkQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey, old, updated types.Row) {
 	a := fkAction{w: w, in: in}
 	var columns []catalog.AttNum
-	if fk := a.foreignKey(); fk != nil {
+	if fk := a.foreignKey(); fk != nil && fk.NotEnforced {
+		return
+	} else if fk != nil {
 		columns = fk.RefColumns
 	}
 	referenced := func(row types.Row) types.Row {
@@ -125,7 +127,7 @@ func (q *fkQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved 
 			nulls++
 		}
 	}
-	if nulls == len(values) || nulls > 0 && !fk.MatchFull {
+	if fk.NotEnforced || nulls == len(values) || nulls > 0 && !fk.MatchFull {
 		return nil
 	}
 	if deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred); deferred || moved {
@@ -230,7 +232,7 @@ func (q *fkQueue) keyUpdated(w *plan.TableWrite, old, row types.Row) error {
 		if child == nil {
 			changed := func(c catalog.IndexColumn) bool { return c.Num != 0 && changes(t, []catalog.AttNum{c.Num}, old, row) }
 			for x := range t.AllIndexes { // one of these is the referenced key
-				if x.Unique && slices.ContainsFunc(x.Columns, changed) {
+				if x.IsKey() && slices.ContainsFunc(x.Columns, changed) {
 					return unreadableChild(t, in)
 				}
 			}
@@ -338,8 +340,18 @@ func (a *fkAction) referenced(row types.Row) string {
 	return string(key)
 }
 
-// run runs all actions and then all checks.
+// run runs all actions and then all checks. Exclusion constraints that are not deferrable come first, because PostgreSQL checks
+// them for each row. The searches for periods also rely on them.
 func (q *fkQueue) run() error {
+	later := q.uniques[:0:0]
+	for _, u := range q.uniques {
+		if u.of().Deferrable {
+			later = append(later, u)
+		} else if err := q.excluded(u); err != nil {
+			return err
+		}
+	}
+	q.uniques = later
 	for len(q.actions) > 0 {
 		n := min(len(q.actions), q.batchSize())
 		batch := q.actions[:n]
@@ -361,7 +373,7 @@ func (q *fkQueue) run() error {
 	q.uniques = nil
 	for _, u := range uniques {
 		x := u.of()
-		excludes := x.Constraint == catalog.ConstraintExclusion
+		excludes := x.Excludes()
 		// The check of an exclusion constraint evaluates its expressions. So it must not leave a security-restricted operation.
 		if q.r.defers(x.ConstraintOID, x.Deferrable, x.Deferred) && !(excludes && q.r.c.Restricted) {
 			q.r.c.Deferred.uniques = append(q.r.c.Deferred.uniques, u)
@@ -517,7 +529,13 @@ func (q *fkQueue) writerFor(a fkAction, id catalog.ID, routed bool) (*writer, er
 // there is no error.
 func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, replaced bool) error {
 	parent := a.w.Table
-	if replaced {
+	sought := values
+	if fk.Period {
+		var err error
+		if sought, err = q.lostPeriod(a, fk, values); sought == nil || err != nil {
+			return err
+		}
+	} else if replaced {
 		if found, err := q.hasKey(&fkCheck{related: a.w.Related, fk: fk, values: values}, parent); found || err != nil {
 			return err
 		}
@@ -529,11 +547,16 @@ func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKe
 	if fk = child.ForeignKeyByOID(fk.OID); fk == nil || child.Partitioned() {
 		return nil // the transaction has dropped the foreign key, or each partition has its own action
 	}
-	return q.eachReference(parent, child, fk, values, kv.LockKeyShare, 1, func(types.Row, []byte) error {
+	return q.eachReference(parent, child, fk, sought, kv.LockKeyShare, 1, func(types.Row, []byte) error {
 		from, fk := declared(a.w.Related, child, fk)
 		e := sqlstate.New(sqlstate.ForeignKeyViolation,
 			"update or delete on table %q violates foreign key constraint %q on table %q", parent.Name, fk.Name, from.Name)
 		what := "is still referenced from table \"" + from.Name + "\"."
+		if !replaced {
+			e = sqlstate.New(sqlstate.RestrictViolation,
+				"update or delete on table %q violates RESTRICT setting of foreign key constraint %q on table %q", parent.Name, fk.Name, from.Name)
+			what = "is referenced from table \"" + from.Name + "\"."
+		}
 		return tableError(q.r, from, q.r.c.withKey(e, parent, fk.RefColumns, q.keyText(parent, fk.RefColumns, values), what, "Key "+what), "", fk.Name)
 	})
 }
@@ -646,7 +669,7 @@ func (q *fkQueue) newValues(a fkAction, child *plan.TableWrite, fk *catalog.Fore
 }
 
 // eachReference locks the rows of child whose foreign key has the given values, and calls fn for each. It stops after limit rows,
-// unless limit is 0. It uses an index that begins with the foreign key's columns if there is one.
+// unless limit is 0. A period need only overlap. It uses an index that begins with the foreign key's columns if there is one.
 //
 // The lock on the referenced row prevents new references. But other transactions may have committed references after the
 // statement's snapshot and before that lock. So eachReference reads the newest versions instead of the snapshot. At REPEATABLE
@@ -655,7 +678,7 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 	codec := codecOf(child)
 	x, prefix := q.indexFor(parent, child, fk, values)
 	scan := txn.ScanOptions{MaxBytes: pageBytesMax}
-	if limit > 0 && x != nil {
+	if limit > 0 && x != nil && !fk.Period {
 		scan.MaxRows = int64(limit)
 	}
 	var page referencePage
@@ -663,7 +686,7 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 	var err error
 	if x == nil {
 		x, prefix = &child.Primary, keys.IndexPrefix(nil, uint32(child.ID), child.Primary.ID)
-	} else if page, ahead, err = q.pageAhead(child, fk, x, prefix, limit == 1); err != nil {
+	} else if page, ahead, err = q.pageAhead(child, fk, x, prefix, limit == 1 && !fk.Period); err != nil {
 		return err
 	}
 	row := make(types.Row, len(child.Columns))
@@ -673,6 +696,9 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 			d := row[child.MustOrdinal(n)]
 			if err != nil || d.IsNull() {
 				return false, err
+			}
+			if i == fk.Equalities() {
+				return types.OverlapAny(types.RangesOf(d), types.RangesOf(values[i])), nil
 			}
 			d, ok, err := fk.Types(i, child, parent).Referenced(q.r.ec.Settings, d)
 			if !ok || !types.Equal(fk.Key(i, d), fk.Key(i, values[i])) {
@@ -739,14 +765,14 @@ func (q *fkQueue) indexFor(parent, child *catalog.Table, fk *catalog.ForeignKey,
 	}
 	codec := codecOf(child)
 	for x := range child.AllIndexes {
-		if !x.State.Readable() || x.Predicate != nil || !x.StoredAsBTree() || len(x.Columns) < len(fk.Columns) {
+		if !x.State.Readable() || x.Predicate != nil || !x.StoredAsBTree() || len(x.Columns) < fk.Equalities() {
 			continue
 		}
 		prefix := []byte(keys.IndexPrefix(nil, uint32(child.ID), x.ID))
 		ok := true
-		for i := range fk.Columns {
+		for i := range fk.Equalities() {
 			at := -1
-			for j, n := range fk.Columns {
+			for j, n := range fk.Columns[:fk.Equalities()] {
 				if x.Columns[i].Num == n && fk.Finds(j, &x.Columns[i]) {
 					at = j
 				}

@@ -39,6 +39,8 @@ type fkProbe struct {
 	x       *catalog.Index
 	columns []catalog.AttNum
 	key     []byte
+	// period has the values in the order of x, if the foreign key has a period.
+	period []types.Datum
 	// inSnapshot means that the snapshot must have the key, too. If only the snapshot has it, the error is a serialization failure.
 	inSnapshot bool
 
@@ -76,8 +78,11 @@ var errContended = errors.New("exec: a referenced row is contended")
 
 // tryProbes completes the checks of all probes, or of none.
 func (q *fkQueue) tryProbes(probes []fkProbe) (done int, err error) {
-	seq := q.r.txn().Meta().Seq
-	if err := q.search(probes); err == errContended {
+	seq, search := q.r.txn().Meta().Seq, q.search
+	if slices.ContainsFunc(probes, func(p fkProbe) bool { return p.check.fk.Period }) {
+		search = q.searchPeriod
+	}
+	if err := search(probes); err == errContended {
 		return 0, q.r.txn().UnlockSince(q.r.ctx, seq)
 	} else if err != nil {
 		return 0, err
@@ -174,7 +179,9 @@ func (q *fkQueue) locate(p *fkProbe, values []types.Datum) (err error) {
 			if outOfRange(ic.Type, p.part, ic.Num, values[j]) != 0 {
 				return nil
 			}
-			k = codec.appendKey(k, p.x, i, fk.Key(j, values[j]))
+			if k = codec.appendKey(k, p.x, i, fk.Key(j, values[j])); fk.Period {
+				p.period = append(p.period, values[j])
+			}
 		}
 	}
 	p.key, q.keyMem = slices.Clip(k), k

@@ -466,7 +466,7 @@ func (to insertInto) rowLock() txn.Locking {
 		return lockIfAbsent
 	}
 	for x := range t.AllIndexes {
-		for i := 0; i < len(x.Columns) && x.Unique; i++ {
+		for i := 0; i < len(x.Columns) && x.IsKey(); i++ {
 			isKey := func(s plan.Computed) bool { return t.Columns[s.Ord].Num == x.Columns[i].Num }
 			if slices.ContainsFunc(c.Set, isKey) || slices.ContainsFunc(to.w.w.Generated, isKey) {
 				return lockFor(true)
@@ -595,7 +595,7 @@ func (o *insertOp) rowOfEntry(to insertInto, key []byte) ([]byte, bool, error) {
 func (to insertInto) excluded(row types.Row) (bool, error) {
 	for i := range to.w.t.Indexes {
 		x := &to.w.t.Indexes[i]
-		if x.Constraint != catalog.ConstraintExclusion || !to.isArbiter(x) || !x.State.WritesInserts() {
+		if !x.Excludes() || !to.isArbiter(x) || !x.State.WritesInserts() {
 			continue
 		}
 		values, err := to.w.excluding(i, row)

@@ -400,7 +400,7 @@ func (w *writer) lockKeys(old, row types.Row, key []byte) error {
 // version.
 func changesKeys(t *catalog.Table, old, row types.Row) bool {
 	for x := range t.AllIndexes {
-		for i := 0; i < len(x.Columns) && x.Unique; i++ {
+		for i := 0; i < len(x.Columns) && x.IsKey(); i++ {
 			if x.Columns[i].Expr == nil && changes(t, []catalog.AttNum{x.Columns[i].Num}, old, row) {
 				return true
 			}

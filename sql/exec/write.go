@@ -226,7 +226,7 @@ indexes:
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
 		w.deferrable, w.incomplete = w.deferrable || x.Deferrable, w.incomplete || !x.State.Readable()
-		w.excludes = w.excludes || x.Constraint == catalog.ConstraintExclusion
+		w.excludes = w.excludes || x.Excludes()
 		if x.Predicate != nil {
 			continue
 		}
@@ -289,7 +289,7 @@ func (w *writer) complete(row types.Row, policies []plan.Check) error {
 		return err
 	}
 	for i := range w.t.Columns {
-		if c := &w.t.Columns[i]; c.NotNull && !c.Dropped && row[i].IsNull() {
+		if c := &w.t.Columns[i]; row[i].IsNull() && c.RejectsNull() {
 			return w.tableError(w.withRow(sqlstate.New(sqlstate.NotNullViolation,
 				"null value in column %q of relation %q violates not-null constraint", c.Name, w.t.Name), row), c.Name, "")
 		}

@@ -86,7 +86,7 @@ func init() {
 	define(datatype.AlterEnum)
 	defineWithoutPosition(datatype.CreateBaseType)
 	defineWithoutPosition(datatype.CreateComposite)
-	defineWithoutPosition(datatype.CreateDomain)
+	define(datatype.CreateDomain)
 	define(datatype.CreateEnum)
 	define(datatype.CreateRange)
 
@@ -131,6 +131,7 @@ func init() {
 	define(table.CreateIndex)
 	define(table.Create)
 	define(table.CreateTrigger)
+	define(table.Invalidate)
 
 	define(tabledef.AlterSequence)
 	define(tabledef.CreateSequence)

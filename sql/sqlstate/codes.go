@@ -60,6 +60,7 @@ const (
 	ZeroLengthString          Code = "2200F"
 	SequenceGeneratorLimit    Code = "2200H"
 
+	RestrictViolation   Code = "23001"
 	NotNullViolation    Code = "23502"
 	ForeignKeyViolation Code = "23503"
 	UniqueViolation     Code = "23505"

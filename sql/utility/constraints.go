@@ -102,6 +102,9 @@ func (u *Runner) constraintsNamed(name ast.ObjectName) ([]catalog.ID, error) {
 					}
 				}
 			}
+			if t.NotNullByName(name.Name) != nil {
+				found = true
+			}
 			for i := range t.Checks {
 				note(t.Checks[i].Name, 0, false)
 			}

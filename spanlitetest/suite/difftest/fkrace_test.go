@@ -53,6 +53,58 @@ const (
 	raceTableAnswer = "select array(select (a, b, n)::text from parent order by a, b), array(select (id, a, b)::text from child order by id)"
 )
 
+// raceRows has the statements that fill the tables, and that find the references without a key.
+type raceRows struct{ fill, orphans string }
+
+var keyRows = raceRows{fillRaceTables, raceOrphans}
+
+// TestPeriodRaces is like TestForeignKeyRaces for a foreign key with PERIOD. Two rows cover the period to which a reference is made.
+func TestPeriodRaces(t *testing.T) {
+	ctx := t.Context()
+	postgres, ours := newLockProbes(t, "diff_period_races")
+	for _, p := range []*lockProbe{postgres, ours} {
+		_, err := p.probe.Exec(ctx, `
+			create table parent (a int4range, b int4range, n int, primary key (a, b without overlaps));
+			create table child (id int primary key, a int4range, b int4range, foreign key (a, period b) references parent);
+			create index on child (a)`)
+		require.NoError(t, err)
+	}
+	rows := raceRows{
+		fill: `truncate parent, child;
+			insert into parent values ('[1,2)', '[0,10)', 1), ('[1,2)', '[10,20)', 2), ('[1,2)', '[20,30)', 3);
+			insert into child values (1, '[1,2)', '[0,2)')`,
+		orphans: "select id from child c where (select range_agg(p.b) from parent p where p.a = c.a) @> c.b is not true",
+	}
+	for _, change := range []struct {
+		sql string
+		// replaces means that new rows cover the period. PostgreSQL refuses the reference, because it does not see them.
+		replaces bool
+	}{
+		{sql: "delete from parent where n = 2"},
+		{sql: "delete from parent where n = 3"},
+		{sql: "update parent set b = '[10,12)' where n = 2"},
+		{sql: "update parent set b = '[10,18)' where n = 2"},
+		{sql: "update parent set a = '[2,3)' where n = 2"},
+		{sql: "update parent set n = 7 where n = 2"},
+		{sql: "update parent set b = '[10,12)' where n = 2; insert into parent values ('[1,2)', '[12,20)', 4)", replaces: true},
+	} {
+		for _, reference := range []string{"insert into child values (2, '[1,2)', '[5,15)')", "update child set b = '[5,15)'"} {
+			for _, pair := range [][2]string{{change.sql, reference}, {reference, change.sql}} {
+				for _, lastFirst := range []bool{false, true} {
+					where := fmt.Sprintf("%s\n   beside %s (the second one commits first: %v)", pair[1], pair[0], lastFirst)
+					want, _ := postgres.race(ctx, t, rows, "read committed", pair, lastFirst)
+					for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+						got, orphans := ours.race(ctx, t, rows, level, pair, lastFirst)
+						if orphans > 0 || level == "read committed" && !change.replaces && got != want {
+							t.Errorf("%s at %s\n   PostgreSQL: %s\n   Spanlite:   %s", where, level, want, got)
+						}
+					}
+				}
+			}
+		}
+	}
+}
+
 func TestForeignKeyRaces(t *testing.T) {
 	ctx := t.Context()
 	postgres, ours := newLockProbes(t, "diff_key_races")
@@ -76,14 +128,14 @@ func TestForeignKeyRaces(t *testing.T) {
 						for _, lastFirst := range []bool{false, true} {
 							n++
 							where := fmt.Sprintf("%s\n   beside %s (%s, the second one commits first: %v)", pair[1], pair[0], action, lastFirst)
-							want, _ := postgres.race(ctx, t, "read committed", pair, lastFirst)
-							got, orphans := ours.race(ctx, t, "read committed", pair, lastFirst)
+							want, _ := postgres.race(ctx, t, keyRows, "read committed", pair, lastFirst)
+							got, orphans := ours.race(ctx, t, keyRows, "read committed", pair, lastFirst)
 							if alike && want != got || orphans > 0 {
 								t.Errorf("%s\n   PostgreSQL: %s\n   Spanlite:   %s", where, want, got)
 							}
 							// At the other levels, PostgreSQL returns 40001 more often than Spanlite.
 							for _, level := range []string{"repeatable read", "serializable"} {
-								if got, orphans := ours.race(ctx, t, level, pair, lastFirst); orphans > 0 {
+								if got, orphans := ours.race(ctx, t, keyRows, level, pair, lastFirst); orphans > 0 {
 									t.Errorf("%s\n   leaves orphans at %s: %s", where, level, got)
 								}
 							}
@@ -98,8 +150,8 @@ func TestForeignKeyRaces(t *testing.T) {
 
 // race runs two transactions at the same time. If lastFirst is true, the second one commits first, unless it has to wait. outcome
 // describes the results of both and the contents of the tables. orphans is the number of references without a key.
-func (p *lockProbe) race(ctx context.Context, t *testing.T, level string, pair [2]string, lastFirst bool) (outcome string, orphans int) {
-	_, err := p.probe.Exec(ctx, fillRaceTables)
+func (p *lockProbe) race(ctx context.Context, t *testing.T, rows raceRows, level string, pair [2]string, lastFirst bool) (outcome string, orphans int) {
+	_, err := p.probe.Exec(ctx, rows.fill)
 	require.NoError(t, err)
 	for _, c := range []*pgx.Conn{p.other, p.worker} {
 		_, err := c.Exec(ctx, "begin isolation level "+level+"; select from parent")
@@ -118,7 +170,7 @@ func (p *lockProbe) race(ctx context.Context, t *testing.T, level string, pair [
 	last := p.begin(ctx, t, b, "commit")
 	end.wait()
 	last.wait()
-	orphaned, err := ids(ctx, p.probe, raceOrphans)
+	orphaned, err := ids(ctx, p.probe, rows.orphans)
 	require.NoError(t, err)
 	var parents, children []string
 	require.NoError(t, p.probe.QueryRow(ctx, raceTableAnswer).Scan(&parents, &children))

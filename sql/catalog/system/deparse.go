@@ -112,7 +112,7 @@ func IndexDef(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.
 	x = x.AsDeclared()
 	var b strings.Builder
 	b.WriteString("CREATE ")
-	if x.Unique || x.Deferrable && x.Constraint != catalog.ConstraintExclusion {
+	if x.IsKey() || x.Deferrable && !x.Excludes() {
 		b.WriteString("UNIQUE ")
 	}
 	method := cmp.Or(x.Method, "btree")
@@ -183,11 +183,18 @@ func indexElement(ctx context.Context, c *catalog.Collection, d Definer, t *cata
 
 // CheckDef returns the definition of a CHECK constraint.
 func CheckDef(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.Table, k *catalog.Check, pretty bool) string {
-	s := "CHECK (" + d.Expr(ctx, c, t, k.Expr.SQL, types.Bool, pretty) + ")"
-	if k.NoInherit {
-		s += " NO INHERIT"
+	return "CHECK (" + d.Expr(ctx, c, t, k.Expr.SQL, types.Bool, pretty) + ")" + properties(k.NoInherit, k.NotValid, k.NotEnforced)
+}
+
+// properties returns the clauses at the end of a constraint's definition.
+func properties(noInherit, notValid, notEnforced bool) (s string) {
+	if noInherit {
+		s = " NO INHERIT"
 	}
-	if k.NotValid {
+	switch {
+	case notEnforced:
+		s += " NOT ENFORCED"
+	case notValid:
 		s += " NOT VALID"
 	}
 	return s
@@ -204,7 +211,11 @@ func IndexConstraintDef(t *catalog.Table, x *catalog.Index) string {
 	if x.NullsNotDistinct {
 		b.WriteString("NULLS NOT DISTINCT ")
 	}
-	b.WriteString("(" + columnList(t, keyColumns(x)) + ")")
+	b.WriteString("(" + columnList(t, keyColumns(x)))
+	if x.Period {
+		b.WriteString(" WITHOUT OVERLAPS")
+	}
+	b.WriteByte(')')
 	if len(x.Include) > 0 {
 		b.WriteString(" INCLUDE (" + columnList(t, x.Include) + ")")
 	}
@@ -259,9 +270,15 @@ var fkActions = map[catalog.FKAction]string{
 func ForeignKeyDef(ctx context.Context, c *catalog.Collection, t *catalog.Table, fk *catalog.ForeignKey, pretty bool) string {
 	var b strings.Builder
 	ref := c.Table(fk.RefTable)
-	fmt.Fprintf(&b, "FOREIGN KEY (%s) REFERENCES ", columnList(t, fk.Columns))
+	list := func(t *catalog.Table, nums []catalog.AttNum) string {
+		if n := fk.Equalities(); fk.Period {
+			return columnList(t, nums[:n]) + ", PERIOD " + columnName(t, nums[n])
+		}
+		return columnList(t, nums)
+	}
+	fmt.Fprintf(&b, "FOREIGN KEY (%s) REFERENCES ", list(t, fk.Columns))
 	if ref != nil {
-		fmt.Fprintf(&b, "%s(%s)", c.QualifiedName(ctx, &ref.Header), columnList(ref, fk.RefColumns))
+		fmt.Fprintf(&b, "%s(%s)", c.QualifiedName(ctx, &ref.Header), list(ref, fk.RefColumns))
 	}
 	if fk.MatchFull {
 		b.WriteString(" MATCH FULL")
@@ -276,9 +293,7 @@ func ForeignKeyDef(ctx context.Context, c *catalog.Collection, t *catalog.Table,
 		}
 	}
 	b.WriteString(deferral(fk.Deferrable, fk.Deferred))
-	if fk.NotValid {
-		b.WriteString(" NOT VALID")
-	}
+	b.WriteString(properties(false, fk.NotValid, fk.NotEnforced))
 	return b.String()
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -105,6 +104,26 @@ func isColumnColumnUsage(r *reader) {
 	})
 }
 
+// isColumnDomainUsage lists the columns whose types are domains of the reader.
+func isColumnDomainUsage(r *reader) {
+	r.relations("", "table_name", func(rel catalog.Relation) {
+		if k := rel.RelKind(); k != 'r' && k != 'p' && k != 'v' {
+			return
+		}
+		for _, c := range rel.Cols() {
+			if c.Dropped {
+				continue
+			}
+			if t, ok := r.cat.ByID(catalog.ID(c.Type.OID)).(*catalog.Type); ok && t.Domain != nil && r.hasRightsOf(t.OwnerID()) {
+				r.setName("domain", t.Schema, t.Name)
+				r.setName("table", rel.Head().Schema, rel.Head().Name)
+				r.set("column_name", text(c.Name))
+				r.emit()
+			}
+		}
+	})
+}
+
 // supports reports whether a relation supports all of the events without INSTEAD OF triggers. If cols are given, only changes of
 // these columns count.
 func (r *reader) supports(rel catalog.Relation, events catalog.TriggerType, cols ...catalog.AttNum) bool {
@@ -179,7 +198,7 @@ func isColumns(r *reader) {
 			if c.Default != nil && c.Identity == 0 {
 				r.set("column_default", text(r.definer().Expr(r.ctx, r.cat, table, c.Default.SQL, c.Type, false)))
 			}
-			r.set("is_nullable", yesNo(!c.NotNull))
+			r.set("is_nullable", yesNo(!c.RejectsNull()))
 			setType(r, t, "udt")
 			setCollationOf(r, c.ValueType())
 			r.set("dtd_identifier", text(strconv.Itoa(int(c.Num))))
@@ -308,13 +327,13 @@ func isDomains(r *reader) {
 
 func isDomainConstraints(r *reader) {
 	domains(r, func(t *catalog.Type) {
-		for i := range t.Domain.Checks {
-			r.setName("constraint", t.Schema, t.Domain.Checks[i].Name)
+		constraintsOfDomain(t, func(k constraint) {
+			r.setName("constraint", t.Schema, k.name)
 			r.setName("domain", t.Schema, t.Name)
 			r.set("is_deferrable", yesNo(false))
 			r.set("initially_deferred", yesNo(false))
 			r.emit()
-		}
+		})
 	})
 }
 
@@ -333,65 +352,56 @@ func standardConstraints(t *catalog.Table, f func(constraint)) {
 	})
 }
 
-var constraintTypes = map[byte]string{'p': "PRIMARY KEY", 'u': "UNIQUE", 'c': "CHECK", 'f': "FOREIGN KEY"}
+var constraintTypes = map[byte]string{'p': "PRIMARY KEY", 'u': "UNIQUE", 'c': "CHECK", 'n': "CHECK", 'f': "FOREIGN KEY"}
 
 func isTableConstraints(r *reader) {
-	r.changeableTables("table_name", func(t *catalog.Table) {
-		emit := func(k *constraint, kind string) {
-			r.setName("constraint", k.table.Schema, k.name)
-			r.setName("table", t.Schema, t.Name)
-			r.set("constraint_type", text(kind))
-			deferrable, deferred := false, false
-			if k.index != nil {
-				deferrable, deferred = k.index.Deferrable, k.index.Deferred
-			} else if k.fk != nil {
-				deferrable, deferred = k.fk.Deferrable, k.fk.Deferred
-			}
-			r.set("is_deferrable", yesNo(deferrable))
-			r.set("initially_deferred", yesNo(deferred))
-			r.set("enforced", yesNo(true))
-			if k.kind == 'u' {
-				r.set("nulls_distinct", yesNo(!k.index.NullsNotDistinct))
-			}
-			r.emit()
+	eachConstraint(r, func(k constraint) {
+		r.setName("constraint", k.table.Schema, k.name)
+		r.setName("table", k.table.Schema, k.table.Name)
+		r.set("constraint_type", text(constraintTypes[k.kind]))
+		deferrable, deferred := false, false
+		if k.index != nil {
+			deferrable, deferred = k.index.Deferrable, k.index.Deferred
+		} else if k.fk != nil {
+			deferrable, deferred = k.fk.Deferrable, k.fk.Deferred
 		}
-		standardConstraints(t, func(k constraint) { emit(&k, constraintTypes[k.kind]) })
-		notNulls(t, func(name string, _ *catalog.Column) {
-			emit(&constraint{name: name, table: t, kind: 'n'}, "CHECK")
-		})
+		r.set("is_deferrable", yesNo(deferrable))
+		r.set("initially_deferred", yesNo(deferred))
+		r.set("enforced", yesNo(k.enforced()))
+		if k.kind == 'u' {
+			r.set("nulls_distinct", yesNo(!k.index.NullsNotDistinct))
+		}
+		r.emit()
 	})
-}
-
-// notNulls calls f for the NOT NULL columns of a table. name is the name that information_schema gives to the constraint.
-func notNulls(t *catalog.Table, f func(name string, c *catalog.Column)) {
-	for _, c := range t.Live {
-		if !c.NotNull || c.Hidden {
-			continue
-		}
-		name := strconv.Itoa(int(t.Schema)) + "_" + strconv.Itoa(int(t.ID)) + "_" + strconv.Itoa(int(c.Num)) + "_not_null"
-		f(name, c)
-	}
 }
 
 func isCheckConstraints(r *reader) {
-	r.tables("", "table_name", func(t *catalog.Table) {
-		for i := range t.Checks {
-			r.setName("constraint", t.Schema, t.Checks[i].Name)
-			r.set("check_clause", text("("+r.definer().Expr(r.ctx, r.cat, t, t.Checks[i].Expr.SQL, types.Bool, false)+")"))
+	// row is the table over which the constraints of owner are defined.
+	emit := func(owner *catalog.Header, row *catalog.Table) func(constraint) {
+		visible := r.hasRightsOf(owner.OwnerID())
+		return func(k constraint) {
+			switch {
+			case !visible || k.check == nil && k.kind != 'n':
+				return
+			case k.check != nil:
+				r.set("check_clause", text(r.definer().Expr(r.ctx, r.cat, row, k.check.Expr.SQL, types.Bool, false)))
+			case k.column != nil:
+				r.set("check_clause", text(k.column.Name+" IS NOT NULL"))
+			default:
+				r.set("check_clause", text("VALUE IS NOT NULL"))
+			}
+			r.setName("constraint", owner.Schema, k.name)
 			r.emit()
 		}
-		notNulls(t, func(name string, c *catalog.Column) {
-			r.setName("constraint", t.Schema, name)
-			r.set("check_clause", text(quote.Ident(c.Name)+" IS NOT NULL"))
-			r.emit()
-		})
-	})
+	}
+	r.tables("", "table_name", func(t *catalog.Table) { constraintsOf(t, emit(&t.Header, t)) })
+	domains(r, func(t *catalog.Type) { constraintsOfDomain(t, emit(&t.Header, t.ValueRow())) })
 }
 
 func isKeyColumnUsage(r *reader) {
 	names, named := r.wantsNames("constraint_name")
 	eachConstraint(r, func(k constraint) {
-		if k.kind == 'c' || named && !slices.Contains(names, k.name) {
+		if k.kind == 'c' || k.kind == 'n' || named && !slices.Contains(names, k.name) {
 			return
 		}
 		for i, num := range k.columns() {

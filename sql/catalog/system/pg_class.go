@@ -253,7 +253,7 @@ func attributeRow(r *reader, relation catalog.ID, h *catalog.Header, c *catalog.
 	if c.Compression != 0 {
 		r.set("attcompression", char(c.Compression))
 	}
-	r.set("attnotnull", boolean(c.NotNull))
+	r.set("attnotnull", boolean(c.RejectsNull()))
 	r.set("atthasdef", boolean(c.Default != nil && c.Identity == 0 || c.Generated != nil))
 	if d, err := rowenc.DecodeMissing(t, c.Missing); err == nil && !d.IsNull() {
 		r.set("atthasmissing", boolean(true))

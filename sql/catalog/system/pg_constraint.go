@@ -16,12 +16,18 @@ type constraint struct {
 	table   *catalog.Table
 	index   *catalog.Index             // kinds p, u and x
 	check   *catalog.Check             // kind c
+	column  *catalog.Column            // kind n
 	fk      *catalog.ForeignKey        // kind f
 	trigger *catalog.TriggerConstraint // kind t
 }
 
-// constraintsOf calls f for the constraints of a table, in the order of their OIDs.
+// constraintsOf calls f for the constraints of a table.
 func constraintsOf(t *catalog.Table, f func(constraint)) {
+	for _, c := range t.Live {
+		if k := &c.Required; k.OID != 0 {
+			f(constraint{oid: k.OID, name: k.Name, kind: 'n', table: t, column: c})
+		}
+	}
 	for x := range t.AllIndexes {
 		if x.Constraint == 0 || x.Hidden {
 			continue
@@ -43,6 +49,17 @@ func constraintsOf(t *catalog.Table, f func(constraint)) {
 	}
 }
 
+// constraintsOfDomain calls f for the constraints of a domain. They have no table and no column.
+func constraintsOfDomain(t *catalog.Type, f func(constraint)) {
+	if k := &t.Domain.Required; k.OID != 0 {
+		f(constraint{oid: k.OID, name: k.Name, kind: 'n'})
+	}
+	for i := range t.Domain.Checks {
+		k := &t.Domain.Checks[i]
+		f(constraint{oid: k.OID, name: k.Name, kind: 'c', check: k})
+	}
+}
+
 // keyColumns returns the numbers of the key columns of an index. An expression has the number 0.
 func keyColumns(x *catalog.Index) []catalog.AttNum {
 	nums := make([]catalog.AttNum, len(x.Columns))
@@ -59,18 +76,27 @@ func (k *constraint) columns() []catalog.AttNum {
 		return keyColumns(k.index)
 	case k.check != nil:
 		return k.check.Expr.Columns
+	case k.column != nil:
+		return []catalog.AttNum{k.column.Num}
 	case k.fk != nil:
 		return k.fk.Columns
 	}
 	return nil
 }
 
+// enforced reports whether writers obey the constraint.
+func (k *constraint) enforced() bool {
+	return (k.check == nil || !k.check.NotEnforced) && (k.fk == nil || !k.fk.NotEnforced)
+}
+
 // inherited returns the number of parents from which a table has inherited the constraint. It also returns the OID of the
-// parent's constraint, which is 0 for a CHECK constraint, because these are matched by name.
+// parent's constraint, which is 0 for CHECK and NOT NULL, because these are matched by name and by column.
 func (k *constraint) inherited(c *catalog.Collection) (parent catalog.ID, count int) {
 	switch {
 	case k.check != nil:
 		return 0, c.CheckParents(k.table, k.name)
+	case k.column != nil:
+		return 0, len(c.NotNullParents(k.table, k.column.Name))
 	case k.fk != nil && k.fk.Parent != 0:
 		return k.fk.Parent, 1
 	case k.fk != nil, k.trigger != nil: // PostgreSQL does not report that the constraint of a trigger is inherited
@@ -94,6 +120,8 @@ func (k *constraint) definition(ctx context.Context, c *catalog.Collection, d De
 		return IndexConstraintDef(k.table, k.index)
 	case k.check != nil:
 		return CheckDef(ctx, c, d, k.table, k.check, pretty)
+	case k.column != nil:
+		return "NOT NULL " + columnName(k.table, k.column.Num) + properties(k.column.Required.NoInherit, !k.column.NotNull, false)
 	case k.trigger != nil:
 		return "TRIGGER" + deferral(k.trigger.Deferrable, k.trigger.Deferred)
 	}
@@ -103,6 +131,9 @@ func (k *constraint) definition(ctx context.Context, c *catalog.Collection, d De
 // ConstraintDef returns the definition of the constraint with the OID.
 func ConstraintDef(ctx context.Context, c *catalog.Collection, d Definer, id catalog.ID, pretty bool) (def string, ok bool) {
 	if u, ok := c.Owner(id).(*catalog.Type); ok && u.Domain != nil {
+		if u.Domain.Required.OID == id {
+			return "NOT NULL", true
+		}
 		for i := range u.Domain.Checks {
 			if k := &u.Domain.Checks[i]; k.OID == id {
 				return CheckDef(ctx, c, d, u.ValueRow(), k, pretty), true
@@ -157,25 +188,26 @@ func domainConstraints(r *reader, t *catalog.Type, ids []catalog.ID, byID bool) 
 	if t.Domain == nil {
 		return
 	}
-	for i := range t.Domain.Checks {
-		k := &t.Domain.Checks[i]
-		if byID && !slices.Contains(ids, k.OID) {
-			continue
+	constraintsOfDomain(t, func(k constraint) {
+		if byID && !slices.Contains(ids, k.oid) {
+			return
 		}
-		r.set("oid", oid(k.OID))
-		r.set("conname", text(k.Name))
+		r.set("oid", oid(k.oid))
+		r.set("conname", text(k.name))
 		r.set("connamespace", oid(t.Schema))
-		r.set("contype", char('c'))
+		r.set("contype", char(k.kind))
 		r.set("contypid", oid(t.ID))
 		r.set("conenforced", boolean(true))
-		r.set("convalidated", boolean(!k.NotValid))
+		r.set("convalidated", boolean(k.check == nil || !k.check.NotValid))
 		r.set("conislocal", boolean(true))
 		for _, c := range []string{"confupdtype", "confdeltype", "confmatchtype"} {
 			r.set(c, char(' '))
 		}
-		r.set("conbin", text(k.Expr.SQL))
+		if k.check != nil {
+			r.set("conbin", text(k.check.Expr.SQL))
+		}
 		r.emit()
-	}
+	})
 }
 
 // inboundConstraints emits the foreign keys that reference the tables.
@@ -204,7 +236,8 @@ func constraintRow(r *reader, k *constraint) {
 	r.set("connamespace", oid(k.table.Schema))
 	r.set("contype", char(k.kind))
 	r.set("conrelid", oid(k.table.ID))
-	r.set("conenforced", boolean(true))
+	r.set("conenforced", boolean(k.enforced()))
+	r.set("conperiod", boolean(k.index != nil && k.index.Period || k.fk != nil && k.fk.Period))
 	r.set("convalidated", boolean(true))
 	r.set("conislocal", boolean(true))
 	r.set("connoinherit", boolean(true))
@@ -216,7 +249,7 @@ func constraintRow(r *reader, k *constraint) {
 	}
 	if parent, count := k.inherited(r.cat); count > 0 {
 		r.set("conparentid", oid(parent))
-		r.set("conislocal", boolean(k.check != nil && k.table.Parent == 0 && !k.check.NotLocal))
+		r.set("conislocal", boolean(k.check != nil && k.table.Parent == 0 && !k.check.NotLocal || k.column != nil && !k.column.Required.NotLocal))
 		r.set("coninhcount", number(int64(count)))
 		r.set("connoinherit", boolean(false))
 	} else if k.fk != nil && k.table.Partitioned() {
@@ -230,13 +263,16 @@ func constraintRow(r *reader, k *constraint) {
 		r.set("conindid", oid(k.index.OID))
 		r.set("condeferrable", boolean(k.index.Deferrable))
 		r.set("condeferred", boolean(k.index.Deferred))
-		if k.kind == catalog.ConstraintExclusion {
+		if k.index.Excludes() {
 			var excludes []types.Datum
 			for i, c := range k.index.Columns {
 				excludes = append(excludes, oid(comparison(c.Exclude, indexColumn(k.table, k.index, i+1).Type)))
 			}
 			r.set("conexclop", arrayOf(types.Oid, excludes))
 		}
+	case k.column != nil:
+		r.set("connoinherit", boolean(k.column.Required.NoInherit))
+		r.set("convalidated", boolean(k.column.NotNull))
 	case k.check != nil:
 		r.set("connoinherit", boolean(k.check.NoInherit))
 		r.set("convalidated", boolean(!k.check.NotValid))
@@ -258,7 +294,9 @@ func constraintRow(r *reader, k *constraint) {
 		r.set("confmatchtype", char(match))
 		equal := make([]types.Datum, len(fk.Columns))
 		for i, num := range fk.Columns {
-			if c := k.table.Column(num); c != nil {
+			if c := k.table.Column(num); c != nil && i == fk.Equalities() {
+				equal[i] = oid(comparison("&&", c.Type))
+			} else if c != nil {
 				equal[i] = oid(comparison("=", c.Type))
 			}
 		}

@@ -153,11 +153,12 @@ func (w *dependWriter) domain(t *catalog.Type) {
 	if e := t.Domain.Default; e != nil {
 		w.uses(classPgType, t.ID, e.DependsOn)
 	}
-	for i := range t.Domain.Checks {
-		k := &t.Domain.Checks[i]
-		w.emit(classPgConstraint, k.OID, classPgType, t.ID, 0, dependAuto)
-		w.uses(classPgConstraint, k.OID, k.Expr.DependsOn)
-	}
+	constraintsOfDomain(t, func(k constraint) {
+		w.emit(classPgConstraint, k.oid, classPgType, t.ID, 0, dependAuto)
+		if k.check != nil {
+			w.uses(classPgConstraint, k.oid, k.check.Expr.DependsOn)
+		}
+	})
 }
 
 // types emits the dependencies of types on other types, and of columns on their types.

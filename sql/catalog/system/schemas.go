@@ -166,6 +166,7 @@ func sources() map[string]source {
 		"information_schema.routine_table_usage":               {rows: isRoutineUsage("table")},
 		"information_schema.routine_column_usage":              {rows: isRoutineUsage("column")},
 		"information_schema.key_column_usage":                  {rows: isKeyColumnUsage, keys: []string{"table_name", "constraint_name"}},
+		"information_schema.column_domain_usage":               {rows: isColumnDomainUsage, keys: []string{"table_name"}},
 		"information_schema.constraint_column_usage":           {rows: isConstraintColumnUsage, keys: []string{"table_name"}},
 		"information_schema.referential_constraints":           {rows: isReferentialConstraints},
 		"information_schema.triggers":                          {rows: isTriggers, keys: []string{"event_object_table"}},

@@ -243,6 +243,24 @@ update f set id = 3 - id;
 -- ## NOT VALID and VALIDATE CONSTRAINT
 alter table t add constraint positive check (a > 0) not valid;
 alter table t validate constraint positive;
+-- ## NOT NULL as a constraint with a name, with NOT VALID and NO INHERIT
+alter table t add constraint has_a not null a not valid;
+alter table t alter constraint has_a no inherit;
+alter table t drop constraint has_a;
+create domain filled as int constraint has_value not null;
+-- ## NOT ENFORCED for CHECK and foreign keys, ALTER CONSTRAINT
+create table f (a int check (a > 0) not enforced, t_id int constraint known references t not enforced);
+alter table f alter constraint known enforced;
+-- ## NOT VALID foreign keys, identity columns and exclusion constraints of partitioned tables
+create table pt (id int generated always as identity, t_id int, r int4range, exclude using gist (r with =)) partition by hash (r);
+alter table pt add foreign key (t_id) references t not valid;
+-- ## keys WITHOUT OVERLAPS, foreign keys with PERIOD
+create extension btree_gist;
+create table price (item int, during daterange, primary key (item, during without overlaps));
+create table sale (item int, during daterange, foreign key (item, period during) references price);
+-- ## STORAGE in the definition of a column, SET STORAGE DEFAULT
+create table s (a text storage external);
+alter table s alter a set storage default;
 -- ## exclusion constraints, the extension btree_gist
 create extension btree_gist;
 create table x (room int, during int4range, exclude using gist (room with =, during with &&) where (room > 0));

@@ -291,6 +291,9 @@ func (b *binder) fillExpressions(w *plan.TargetWrite) error {
 func (b *binder) fillChecksAndDefaults(w *plan.TargetWrite, it *nsItem) error {
 	t := w.Rel.Table
 	for _, k := range t.Checks {
+		if k.NotEnforced {
+			continue
+		}
 		x, err := b.refusable(t, &w.Refusals.Row, func() (expr.Expr, error) {
 			x, err := b.stored(k.Expr.SQL, inCheck, t, it)
 			if err != nil {
@@ -328,7 +331,7 @@ func (b *binder) fillIndexes(w *plan.TargetWrite, it *nsItem) error {
 	w.IndexExprs = make([][]expr.Expr, len(t.Indexes))
 	for i := range t.Indexes {
 		x := &t.Indexes[i]
-		if x.Constraint == catalog.ConstraintExclusion {
+		if x.Excludes() {
 			if w.Exclusions == nil {
 				w.Exclusions = map[int]expr.Exclusion{}
 			}

@@ -462,7 +462,7 @@ func (b *binder) onConflict(ins *plan.Insert, w *writeTarget, s *ast.Insert) err
 	case oc.Constraint != "":
 		for x := range t.AllIndexes {
 			if x.Name == oc.Constraint && x.Constraint != 0 && x.State.Readable() {
-				if x.Constraint == catalog.ConstraintExclusion && oc.DoUpdate {
+				if x.Excludes() && oc.DoUpdate {
 					return errorf(sqlstate.WrongObjectType, ast.NoPos, "ON CONFLICT DO UPDATE not supported with exclusion constraints")
 				}
 				c.Arbiters = append(c.Arbiters, x)
@@ -624,7 +624,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 	var out []*catalog.Index
 	match := func(x *catalog.Index, i int) {
 		// An index that is still being built would miss conflicts.
-		if !x.Unique && !x.Deferrable || x.Constraint == catalog.ConstraintExclusion || !catalog.IndexValid(b.cat.Table, t, x) {
+		if !x.Unique && !x.Deferrable || x.Excludes() || !catalog.IndexValid(b.cat.Table, t, x) {
 			return
 		}
 		if i >= 0 && ins.IndexPreds[i] != nil {

@@ -304,7 +304,7 @@ func keyChanged(t *catalog.Table, set map[int]bool, generated []plan.Computed) b
 		set[g.Ord] = true
 	}
 	for x := range t.AllIndexes {
-		if !x.Unique {
+		if !x.IsKey() {
 			continue
 		}
 		for _, c := range x.Columns {

@@ -40,7 +40,7 @@ func (g *target) groupable() (inserts, updates bool) {
 	// With a second key, one update may need a value that an earlier one has released.
 	keys := 0
 	for x := range t.AllIndexes {
-		if x.Unique && !x.Hidden || x.Constraint == catalog.ConstraintExclusion {
+		if x.Unique && !x.Hidden || x.Excludes() {
 			keys++
 		}
 	}

@@ -46,7 +46,7 @@ func newIndexEncoder(h Host, t *catalog.Table, codec *rowenc.Codec, ix *catalog.
 	if ix.Vector() {
 		w.vector = vectorindex.Of(t, ix)
 	}
-	if ix.Constraint == catalog.ConstraintExclusion {
+	if ix.Excludes() {
 		var err error
 		if w.exclusions.operators, err = h.Exclusion(ix); err != nil {
 			return nil, err
@@ -185,7 +185,10 @@ func (w *indexEncoder) checkConstraint() error {
 	switch {
 	case w.side:
 		return nil
-	case w.ix.Constraint == catalog.ConstraintExclusion:
+	case w.ix.Excludes():
+		if err := w.ix.CheckPeriod(w.t, w.values); err != nil {
+			return err
+		}
 		return w.exclusions.add(w)
 	case w.ix.Deferrable:
 		return w.deferrable()

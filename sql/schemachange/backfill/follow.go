@@ -61,7 +61,7 @@ type pair struct{ key, value []byte }
 // MayFollow reports whether a Follower can maintain an index. A Follower compares rows only by their keys, and cannot change the
 // graphs of a vector index.
 func MayFollow(ix *catalog.Index) bool {
-	return !ix.Vector() && !ix.Deferrable && ix.Constraint != catalog.ConstraintExclusion
+	return !ix.Vector() && !ix.Deferrable && !ix.Excludes()
 }
 
 // Follow is like Run for a table that others may write. It copies a snapshot of the rows. The caller must keep the table's

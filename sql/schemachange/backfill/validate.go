@@ -94,6 +94,13 @@ func ValidateForeignKey(ctx context.Context, h Host, t *catalog.Table, fk *catal
 	}
 	s := h.EvalContext().Settings
 	known := map[string]struct{}{}
+	var periods map[string][]types.Range
+	if fk.Period && !t.Partitioned() {
+		var err error
+		if periods, err = periodsOf(ctx, h, ref, ix); err != nil {
+			return err
+		}
+	}
 	var key keys.Key
 	values := make([]types.Datum, len(fk.Columns)) // converted to the referenced types, in the order of fk.RefColumns
 	return Scan(ctx, h.Txn(), t, func(row types.Row) error {
@@ -103,6 +110,11 @@ func ValidateForeignKey(ctx context.Context, h Host, t *catalog.Table, fk *catal
 			d := row[p.ord]
 			if d.IsNull() {
 				nulls++
+				continue
+			}
+			if i == fk.Equalities() {
+				want := types.RangesOf(d)
+				possible = possible && len(want) > 0 && len(types.DifferenceOf(want, periods[string(key)])) == 0
 				continue
 			}
 			d, ok, err := p.types.Referenced(s, d)
@@ -119,7 +131,7 @@ func ValidateForeignKey(ctx context.Context, h Host, t *catalog.Table, fk *catal
 			return nil
 		}
 		if nulls == 0 && possible {
-			if _, ok := known[string(key)]; ok {
+			if _, ok := known[string(key)]; ok || fk.Period {
 				return nil
 			}
 			found, err := hasKey(ctx, h, ref, ix, fk, key, values)
@@ -141,6 +153,48 @@ func ValidateForeignKey(ctx context.Context, h Host, t *catalog.Table, fk *catal
 		return violation(h, t, fk.Name, sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", t.Name, fk.Name).
 			WithDetail("Key (%s)=(%s) is not present in table %q.", names, vals, ref.Name))
 	})
+}
+
+// periodsOf returns the periods that the rows of a table or its partitions cover. ix is a key WITHOUT OVERLAPS. The result is by the
+// prefix of the keys in ix before the period.
+func periodsOf(ctx context.Context, h Host, t *catalog.Table, ix *catalog.Index) (map[string][]types.Range, error) {
+	periods, codec, values := map[string][]types.Range{}, rowenc.Of(t), make([]types.Datum, len(ix.Columns))
+	rows := 0
+	for tables := []*catalog.Table{t}; len(tables) > 0; tables = tables[1:] {
+		part := tables[0]
+		if part == nil {
+			return nil, sqlstate.New(sqlstate.DataCorrupted, "a partition of table %q cannot be read", t.Name)
+		}
+		if part.Partitioned() {
+			for _, p := range part.Partitioning.Partitions {
+				if !p.Detaching {
+					tables = append(tables, h.Table(p.Table))
+				}
+			}
+			continue
+		}
+		ords := part.ColumnsIn(t)
+		err := Scan(ctx, h.Txn(), part, func(row types.Row) error {
+			for i, c := range ix.Columns {
+				if values[i] = row[ords[t.MustOrdinal(c.Num)]]; values[i].IsNull() {
+					return nil
+				}
+			}
+			if rows++; rows > exclusionsMax {
+				return sqlstate.New(sqlstate.ProgramLimitExceeded, "too many rows to validate a foreign key with PERIOD against table %q", t.Name)
+			}
+			key, err := codec.ExclusionLock(ix, values)
+			periods[string(key)] = append(periods[string(key)], types.RangesOf(values[len(values)-1].Clone())...)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	for key, ranges := range periods {
+		periods[key] = types.UnionOf(ranges)
+	}
+	return periods, nil
 }
 
 // hasKey looks up a key in an index of a table. If the table is partitioned, hasKey uses values to find the partition and to

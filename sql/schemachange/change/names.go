@@ -5,14 +5,12 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
-
-// MaxName is the maximum length of an identifier in bytes (PostgreSQL's NAMEDATALEN-1).
-const MaxName = 63
 
 // CheckTablespace returns an error for all tablespaces except the two that every PostgreSQL server has.
 func CheckTablespace(name string) error {
@@ -150,45 +148,6 @@ func (x *Txn) ClaimName(schema catalog.ID, name string, ifNotExists bool) (bool,
 	return false, x.IfNotExists(ifNotExists, sqlstate.New(code, "%s %q already exists", what, name))
 }
 
-// MakeName joins the parts of a generated name. If the name is too long, it truncates the longer one of name1 and name2
-// (PostgreSQL's makeObjectName).
-func MakeName(name1, name2, label string) string {
-	over := len(label)
-	if label != "" {
-		over++
-	}
-	if name2 != "" {
-		over++
-	}
-	n1, n2 := len(name1), len(name2)
-	for n1+n2 > MaxName-over {
-		if n1 > n2 {
-			n1--
-		} else {
-			n2--
-		}
-	}
-	parts := []string{Clip(name1, n1)}
-	if name2 != "" {
-		parts = append(parts, Clip(name2, n2))
-	}
-	if label != "" {
-		parts = append(parts, label)
-	}
-	return strings.Join(parts, "_")
-}
-
-// Clip truncates s to at most n bytes without splitting a character.
-func Clip(s string, n int) string {
-	if n >= len(s) {
-		return s
-	}
-	for n > 0 && s[n]&0xC0 == 0x80 {
-		n--
-	}
-	return s[:n]
-}
-
 // ChooseName returns an unused name for an index, constraint or sequence. taken reports whether the statement itself already uses
 // a name for another object.
 func (x *Txn) ChooseName(schema catalog.ID, name1, name2, label string, taken func(string) bool) (string, error) {
@@ -197,7 +156,7 @@ func (x *Txn) ChooseName(schema catalog.ID, name1, name2, label string, taken fu
 		if pass > 0 {
 			l += strconv.Itoa(pass)
 		}
-		name := MakeName(name1, name2, l)
+		name := catalog.MakeName(name1, name2, l)
 		if taken != nil && taken(name) {
 			continue
 		}
@@ -218,12 +177,12 @@ func ConstraintNamed(t *catalog.Table, name string) bool {
 			return true
 		}
 	}
-	return t.CheckByName(name) != nil || t.ForeignKeyByName(name) != nil
+	return t.CheckByName(name) != nil || t.ForeignKeyByName(name) != nil || t.NotNullByName(name) != nil
 }
 
-// DomainCheckNamed reports whether t is a domain that has a constraint with the name.
-func DomainCheckNamed(t *catalog.Type, name string) bool {
-	return t.Domain != nil && slices.ContainsFunc(t.Domain.Checks, func(k catalog.Check) bool { return k.Name == name })
+// DomainConstraintNamed reports whether t is a domain that has a constraint with the name.
+func DomainConstraintNamed(t *catalog.Type, name string) bool {
+	return t.Domain != nil && (t.Domain.Required.Name == name || slices.ContainsFunc(t.Domain.Checks, func(k catalog.Check) bool { return k.Name == name }))
 }
 
 // ChooseConstraintName returns a name for a constraint of a table or domain that has no index. No constraint in the schema has it.
@@ -234,7 +193,7 @@ func (x *Txn) ChooseConstraintName(owner catalog.Descriptor, columns, label stri
 		case *catalog.Table:
 			return d.Schema == h.Schema && ConstraintNamed(d, name)
 		case *catalog.Type:
-			return d.Schema == h.Schema && DomainCheckNamed(d, name)
+			return d.Schema == h.Schema && DomainConstraintNamed(d, name)
 		}
 		return false
 	}
@@ -244,17 +203,31 @@ func (x *Txn) ChooseConstraintName(owner catalog.Descriptor, columns, label stri
 		}
 		for d := range catalog.Named[catalog.Descriptor](x.Catalog, h.Database, name) {
 			// The statement may have dropped a constraint of owner that the catalog and its children still have.
-			if has(d, name) && !x.Catalog.IsOrInherits(d.Head().ID, h.ID) {
+			if has(d, name) && (!x.Catalog.IsOrInherits(d.Head().ID, h.ID) || d.Head().ID != h.ID && declaresNotNull(d, name)) {
 				return true
 			}
 		}
 		return false
 	}
-	name := MakeName(h.Name, columns, label)
+	name := catalog.MakeName(h.Name, columns, label)
 	for pass := 1; taken(name); pass++ {
-		name = MakeName(h.Name, columns, label+strconv.Itoa(pass))
+		name = catalog.MakeName(h.Name, columns, label+strconv.Itoa(pass))
 	}
 	return name
+}
+
+// declaresNotNull reports whether d is a table that has a NOT NULL constraint with the name as its own.
+func declaresNotNull(d catalog.Descriptor, name string) bool {
+	t, ok := d.(*catalog.Table)
+	return ok && t.NotNullByName(name) != nil && !t.NotNullByName(name).Required.NotLocal
+}
+
+// RequireConstraintForms returns an error while the cluster may have nodes that would misread a form of constraint.
+func (x *Txn) RequireConstraintForms(form string) error {
+	if x.Node.Config.Version.Active(clusterversion.ConstraintForms) {
+		return nil
+	}
+	return sqlstate.Unsupported("%s before the upgrade of the cluster is finalised", form)
 }
 
 // ColumnNames joins the names of columns for a generated name.

@@ -19,7 +19,7 @@ func TestMakeName(t *testing.T) {
 		{long, "a", "key", strings.Repeat("é", 28) + "_a_key"},
 		{long, long, "key", strings.Repeat("é", 14) + "_" + strings.Repeat("é", 14) + "_key"},
 	} {
-		require.Equal(t, c.want, change.MakeName(c.table, c.column, c.label))
+		require.Equal(t, c.want, catalog.MakeName(c.table, c.column, c.label))
 	}
 }
 

@@ -179,7 +179,7 @@ func (c *tableCopy) retarget(fk *catalog.ForeignKey, from, to, t, ref *catalog.T
 			return false
 		}
 	}
-	ix := tabledef.UniqueIndexOver(c.x, ref, fk.RefColumns, false)
+	ix := tabledef.KeyFor(c.x, ref, fk, false)
 	if ix == nil {
 		return false
 	}

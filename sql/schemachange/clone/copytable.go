@@ -188,10 +188,13 @@ func (c *tableCopy) unlink(t *catalog.Table) {
 			t.Triggers[i].Parent = 0
 		}
 	}
+	for i := 0; i < len(t.Columns) && c.root.Parent != 0; i++ { // the sequence belongs to a table that is not copied
+		table.ForgetIdentity(&t.Columns[i])
+	}
 	if slices.ContainsFunc(t.InheritsFrom, outside) {
 		t.InheritsFrom = slices.DeleteFunc(t.InheritsFrom, outside)
 		for i := range t.Columns {
-			t.Columns[i].NotLocal = false
+			t.Columns[i].NotLocal, t.Columns[i].Required.NotLocal = false, false
 		}
 		for i := range t.Checks {
 			t.Checks[i].NotLocal, t.Checks[i].Inherited = false, t.Checks[i].Inherited && len(t.InheritsFrom) > 0
@@ -268,7 +271,7 @@ func (c *tableCopy) place() error {
 				return
 			}
 			suffix := strings.TrimPrefix(strconv.Itoa(n), "0")
-			*name = change.Clip(base, change.MaxName-len(suffix)) + suffix
+			*name = catalog.Clip(base, catalog.MaxName-len(suffix)) + suffix
 		}
 	}
 	for i, d := range c.copies {
@@ -322,7 +325,7 @@ func (c *tableCopy) renameStatistics(t *catalog.Table) {
 			if of, _ := tabledef.FindStatistics(c.x, s.Schema, s.Name); of == nil {
 				break
 			}
-			s.Name = change.Clip(base, change.MaxName-len(strconv.Itoa(n))) + strconv.Itoa(n)
+			s.Name = catalog.Clip(base, catalog.MaxName-len(strconv.Itoa(n))) + strconv.Itoa(n)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 func CreateDomain(x *change.Txn, stmt *ast.CreateDomain) error {
 	t, err := newType(x, stmt.Name)
 	if err != nil {
-		return err
+		return change.WithoutPosition(err)
 	}
 	base, err := x.UsableType(stmt.Type)
 	if err != nil {
@@ -28,7 +28,9 @@ func CreateDomain(x *change.Txn, stmt *ast.CreateDomain) error {
 		return sqlstate.New(sqlstate.DatatypeMismatch, "%q is not a valid base type for a domain", base.Name).At(int(stmt.Type.Pos))
 	}
 	collation, err := bind.Collation(x.Ctx, x.Catalog, stmt.Collation, base)
-	if err != nil {
+	if sqlstate.CodeOf(err) == sqlstate.DatatypeMismatch {
+		return sqlstate.From(change.WithoutPosition(err)).At(int(stmt.Type.Pos))
+	} else if err != nil {
 		return change.WithoutPosition(err)
 	}
 	t.Domain = &catalog.Domain{Base: base, Collation: collation}
@@ -39,19 +41,25 @@ func CreateDomain(x *change.Txn, stmt *ast.CreateDomain) error {
 	}
 	var null, hasDefault bool
 	for _, k := range stmt.Constraints {
-		if k.Deferral.Deferrable || k.Deferral.Deferred {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "specifying constraint deferrability not supported for domains").At(int(k.Pos))
-		}
 		switch k.Kind {
 		case ast.ConstraintNull, ast.ConstraintNotNull:
-			notNull := k.Kind == ast.ConstraintNotNull
-			if notNull && null || !notNull && d.NotNull {
-				return sqlstate.New(sqlstate.SyntaxError, "conflicting NULL/NOT NULL constraints")
+			switch {
+			case k.Kind == ast.ConstraintNull && d.NotNull, k.Kind == ast.ConstraintNotNull && null:
+				return sqlstate.New(sqlstate.SyntaxError, "conflicting NULL/NOT NULL constraints").At(int(k.Pos))
+			case k.Kind == ast.ConstraintNull:
+				null = true
+			case d.NotNull:
+				return sqlstate.New(sqlstate.InvalidObjectDefinition, "redundant NOT NULL constraint definition").At(int(k.Pos))
+			case k.NoInherit:
+				return sqlstate.New(sqlstate.InvalidObjectDefinition, "not-null constraints for domains cannot be marked NO INHERIT").At(int(k.Pos))
+			default:
+				if err := addDomainNotNull(x, t, k.Name); err != nil {
+					return err
+				}
 			}
-			null, d.NotNull = null || !notNull, d.NotNull || notNull
 		case ast.ConstraintDefault:
 			if hasDefault {
-				return sqlstate.New(sqlstate.SyntaxError, "multiple default expressions")
+				return sqlstate.New(sqlstate.SyntaxError, "multiple default expressions").At(int(k.Pos))
 			}
 			hasDefault = true
 			if err := setDomainDefault(x, t, k.Expr); err != nil {
@@ -59,18 +67,18 @@ func CreateDomain(x *change.Txn, stmt *ast.CreateDomain) error {
 			}
 		case ast.ConstraintCheck:
 			if k.NoInherit {
-				return sqlstate.New(sqlstate.InvalidObjectDefinition, "check constraints for domains cannot be marked NO INHERIT")
+				return sqlstate.New(sqlstate.InvalidObjectDefinition, "check constraints for domains cannot be marked NO INHERIT").At(int(k.Pos))
 			}
 			if _, err := addDomainCheck(x, t, k.Name, k.Expr, false); err != nil {
-				return err
+				return change.WithoutPosition(err)
 			}
 		default:
 			what := map[ast.ConstraintKind]string{ast.ConstraintUnique: "unique", ast.ConstraintPrimaryKey: "primary key",
 				ast.ConstraintForeignKey: "foreign key", ast.ConstraintExclude: "exclusion"}[k.Kind]
 			if what == "" {
-				return change.UnsupportedAt(k.Pos, "this constraint of a domain")
+				return sqlstate.New(sqlstate.FeatureNotSupported, "specifying GENERATED not supported for domains").At(int(k.Pos))
 			}
-			return sqlstate.New(sqlstate.SyntaxError, "%s constraints not possible for domains", what)
+			return sqlstate.New(sqlstate.SyntaxError, "%s constraints not possible for domains", what).At(int(k.Pos))
 		}
 	}
 	return x.Catalog.Put(x.Ctx, t)
@@ -91,13 +99,49 @@ func setDomainDefault(x *change.Txn, t *catalog.Type, e ast.Expr) error {
 	return nil
 }
 
+// domainConstraintName returns the name of a new constraint of a domain. If name is empty, the result ends with label.
+func domainConstraintName(x *change.Txn, t *catalog.Type, name, label string) (string, error) {
+	if name == "" {
+		return x.ChooseConstraintName(t, "", label), nil
+	}
+	if change.DomainConstraintNamed(t, name) {
+		return "", sqlstate.New(sqlstate.DuplicateObject, "constraint %q for domain %q already exists", name, t.Name)
+	}
+	return name, nil
+}
+
+// addDomainNotNull adds a NOT NULL constraint to a domain that has none.
+func addDomainNotNull(x *change.Txn, t *catalog.Type, name string) (err error) {
+	d := t.Domain
+	if d.Required.Name, err = domainConstraintName(x, t, name, "not_null"); err != nil {
+		return err
+	}
+	d.NotNull = true
+	return x.NewIDs(&d.Required.OID)
+}
+
+// setDomainNotNull is like addDomainNotNull for an existing domain. It does nothing if the domain has such a constraint.
+func setDomainNotNull(x *change.Txn, t *catalog.Type, name string) error {
+	if t.Domain.NotNull {
+		return nil
+	}
+	if err := addDomainNotNull(x, t, name); err != nil {
+		return err
+	}
+	return validateDomain(x, t, func(row types.Row) (string, error) {
+		if row[0].IsNull() {
+			return "contains null values", nil
+		}
+		return "", nil
+	})
+}
+
 // addDomainCheck adds a CHECK constraint to a domain. It returns the stored condition.
 func addDomainCheck(x *change.Txn, t *catalog.Type, name string, e ast.Expr, notValid bool) (*catalog.Expr, error) {
 	d := t.Domain
-	if name == "" {
-		name = x.ChooseConstraintName(t, "", "check")
-	} else if change.DomainCheckNamed(t, name) {
-		return nil, sqlstate.New(sqlstate.DuplicateObject, "constraint %q for domain %q already exists", name, t.Name)
+	name, err := domainConstraintName(x, t, name, "check")
+	if err != nil {
+		return nil, err
 	}
 	pc := *x.Session.PlanContext()
 	pc.Auth.Skip |= bind.Privileges | bind.MayExecute
@@ -169,27 +213,23 @@ func AlterDomain(x *change.Txn, stmt *ast.AlterDomain) error {
 	case ast.AlterColumnDropDefault:
 		d.Default = nil
 	case ast.AlterColumnSetNotNull:
-		if !d.NotNull {
-			err = validateDomain(x, t, func(row types.Row) (string, error) {
-				if row[0].IsNull() {
-					return "contains null values", nil
-				}
-				return "", nil
-			})
-		}
-		d.NotNull = true
+		err = setDomainNotNull(x, t, "")
 	case ast.AlterColumnDropNotNull:
-		d.NotNull = false
+		d.NotNull, d.Required = false, catalog.NotNullConstraint{}
 	case ast.AddConstraint:
 		k := act.Table
-		if k.Kind != ast.ConstraintCheck {
-			return sqlstate.New(sqlstate.SyntaxError, "unexpected constraint of a domain").At(int(k.Pos))
+		if k.Kind == ast.ConstraintNotNull {
+			err = setDomainNotNull(x, t, k.Name)
+			break
 		}
 		var cond *catalog.Expr
 		if cond, err = addDomainCheck(x, t, k.Name, k.Expr, k.NotValid); err == nil && !k.NotValid {
 			err = validateDomainCheck(x, t, cond)
 		}
 	case ast.ValidateConstraint:
+		if d.Required.Name == act.Name {
+			return sqlstate.New(sqlstate.WrongObjectType, "constraint %q of domain %q is not a check constraint", act.Name, t.Name)
+		}
 		i := find()
 		if i < 0 {
 			return missing()
@@ -200,6 +240,10 @@ func AlterDomain(x *change.Txn, stmt *ast.AlterDomain) error {
 		d.Checks[i].NotValid = false
 		err = validateDomainCheck(x, t, &d.Checks[i].Expr)
 	case ast.DropConstraint:
+		if d.Required.Name == act.Name {
+			d.NotNull, d.Required = false, catalog.NotNullConstraint{}
+			break
+		}
 		i := find()
 		if i < 0 {
 			return x.IfExists(act.IfExists, missing())
@@ -221,17 +265,17 @@ func RenameDomainConstraint(x *change.Txn, stmt *ast.Rename) error {
 		return err
 	}
 	checks := t.Domain.Checks
-	at := func(name string) int {
-		return slices.IndexFunc(checks, func(k catalog.Check) bool { return k.Name == name })
-	}
-	i := at(stmt.Old)
-	if i < 0 {
+	if !change.DomainConstraintNamed(t, stmt.Old) {
 		return sqlstate.New(sqlstate.UndefinedObject, "constraint %q for domain %s does not exist", stmt.Old, t.Name)
 	}
-	if at(stmt.New) >= 0 {
+	if change.DomainConstraintNamed(t, stmt.New) {
 		return sqlstate.New(sqlstate.DuplicateObject, "constraint %q for domain %s already exists", stmt.New, t.Name)
 	}
-	checks[i].Name = stmt.New
+	if i := slices.IndexFunc(checks, func(k catalog.Check) bool { return k.Name == stmt.Old }); i >= 0 {
+		checks[i].Name = stmt.New
+	} else {
+		t.Domain.Required.Name = stmt.New
+	}
 	slices.SortFunc(checks, func(a, b catalog.Check) int { return cmp.Compare(a.Name, b.Name) })
 	return x.Catalog.Put(x.Ctx, t)
 }

@@ -77,8 +77,8 @@ func NamedType(x *change.Txn, name catalog.Name, drop bool) (*catalog.Type, erro
 }
 
 func checkLabel(label string) error {
-	if len(label) > change.MaxName {
-		return sqlstate.New(sqlstate.InvalidName, "invalid enum label %q", label).WithDetail("Labels must be %d bytes or less.", change.MaxName)
+	if len(label) > catalog.MaxName {
+		return sqlstate.New(sqlstate.InvalidName, "invalid enum label %q", label).WithDetail("Labels must be %d bytes or less.", catalog.MaxName)
 	}
 	return nil
 }
@@ -270,7 +270,7 @@ func checkMultirangeSchema(x *change.Txn, t *catalog.Type, name ast.ObjectName) 
 // multirangeName returns the default name of a range type's multirange type.
 func multirangeName(name string) string {
 	if at := strings.Index(name, "range"); at >= 0 {
-		return change.MakeName(name[:at]+"multi"+name[at:], "", "")
+		return catalog.MakeName(name[:at]+"multi"+name[at:], "", "")
 	}
-	return change.MakeName(name, "", "multirange")
+	return catalog.MakeName(name, "", "multirange")
 }

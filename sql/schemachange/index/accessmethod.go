@@ -116,7 +116,7 @@ func invertedClass(x *change.Txn, method string, c *catalog.IndexColumn) (*inver
 // one class that is not Scalar. Otherwise the index is stored as a B-tree.
 func ChooseLayout(ix *catalog.Index) {
 	ix.InvertedGiST = false
-	if ix.Method != catalog.MethodGiST || ix.Inverted() || ix.Constraint == catalog.ConstraintExclusion {
+	if ix.Method != catalog.MethodGiST || ix.Inverted() || ix.Excludes() {
 		return
 	}
 	scalars := true
@@ -142,7 +142,7 @@ func SetFormat(x *change.Txn, t *catalog.Table, ix *catalog.Index) {
 
 // SetOrders makes a new secondary B-tree index order its text columns by their collations.
 func SetOrders(x *change.Txn, t *catalog.Table, ix *catalog.Index) {
-	if ix.Method != "" || ix.Constraint == catalog.ConstraintExclusion || !x.Node.Config.Version.Active(clusterversion.CollatedIndexes) {
+	if ix.Method != "" || ix.Excludes() || !x.Node.Config.Version.Active(clusterversion.CollatedIndexes) {
 		return
 	}
 	ix.Columns = slices.Clone(ix.Columns)

@@ -205,7 +205,7 @@ func CoversPartitionKey(t *catalog.Table, ix *catalog.Index) error {
 	if t.Partitioning == nil || !ix.Unique && ix.Constraint == 0 {
 		return nil
 	}
-	what := map[byte]string{'p': "PRIMARY KEY", 'u': "UNIQUE", 0: "UNIQUE"}[ix.Constraint]
+	what := map[byte]string{'p': "PRIMARY KEY", 'u': "UNIQUE", catalog.ConstraintExclusion: "EXCLUDE", 0: "UNIQUE"}[ix.Constraint]
 	for _, k := range t.Partitioning.Keys {
 		if k.UserClass != 0 {
 			return sqlstate.Unsupported("a %s constraint on a table whose partition key has a user-defined operator class", what)
@@ -214,9 +214,14 @@ func CoversPartitionKey(t *catalog.Table, ix *catalog.Index) error {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "unsupported %s constraint with partition key definition", what).
 				WithDetail("%s constraints cannot be used when partition keys include expressions.", what)
 		}
-		if !slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool {
+		at := slices.IndexFunc(ix.Columns, func(c catalog.IndexColumn) bool {
 			return c.Num == k.Num && c.ValueType(t).CollationOf() == k.ValueType(t).CollationOf()
-		}) {
+		})
+		if at >= 0 && ix.Excludes() && ix.Columns[at].Exclude != "=" {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot match partition key to index on column %q using non-equal operator %q",
+				t.Column(k.Num).Name, ix.Columns[at].Exclude)
+		}
+		if at < 0 {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "unique constraint on partitioned table must include all partitioning columns").
 				WithDetail("%s constraint on table %q lacks column %q which is part of the partition key.", what, t.Name, t.Column(k.Num).Name)
 		}

@@ -117,7 +117,7 @@ func reindexOne(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 	switch {
 	case t.Partitioned() && !x.Session.RunAlone():
 		return reindexInBlock(stmt)
-	case how.concurrently && ix.Constraint == catalog.ConstraintExclusion:
+	case how.concurrently && ix.Excludes():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "concurrent index creation for exclusion constraints is not supported")
 	}
 	parts := x.Catalog.WithPartitions(t)
@@ -265,7 +265,7 @@ func rebuildOnline(x *change.Txn, id catalog.ID, how reindexing, include func(*c
 		switch {
 		case !include(ix) || t.Partitioned():
 			continue
-		case ix.Constraint == catalog.ConstraintExclusion:
+		case ix.Excludes():
 			x.Warning(sqlstate.FeatureNotSupported, "cannot reindex exclusion constraint index \"%s\" concurrently, skipping", name)
 			continue
 		case ix.State.Changing() || ix.State == catalog.IndexInvalid && !how.named:

@@ -126,6 +126,9 @@ func truncated(x *change.Txn, stmt *ast.Truncate) (tables, cascaded []*catalog.T
 			if fk := from.ForeignKeyByOID(in.Constraint); fk == nil || fk.Parent != 0 {
 				continue // inherited; the foreign key of the parent is checked instead
 			}
+			if !stmt.Cascade && from.ForeignKeyByOID(in.Constraint).NotEnforced {
+				continue
+			}
 			if !stmt.Cascade {
 				return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot truncate a table referenced in a foreign key constraint").
 					WithDetail("Table %q references %q.", from.Name, t.Name).

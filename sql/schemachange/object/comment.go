@@ -86,6 +86,10 @@ func Comment(x *change.Txn, stmt *ast.Comment) error {
 		if err != nil {
 			return err
 		}
+		if k := &t.Domain.Required; k.Name == stmt.Part {
+			k.Comment = text
+			return x.Catalog.Put(x.Ctx, t)
+		}
 		for i := range t.Domain.Checks {
 			if k := &t.Domain.Checks[i]; k.Name == stmt.Part {
 				k.Comment = text
@@ -183,6 +187,10 @@ func setComment[D catalog.Descriptor](text string) func(D) error {
 func commentConstraint(t *catalog.Table, name, text string) bool {
 	if ix := t.IndexByName(name); ix != nil && ix.Constraint != 0 {
 		ix.ConstraintComment = text
+		return true
+	}
+	if c := t.NotNullByName(name); c != nil {
+		c.Required.Comment = text
 		return true
 	}
 	if k := t.CheckByName(name); k != nil {

@@ -188,9 +188,18 @@ func renameIndex(x *change.Txn, old *catalog.Table, oid catalog.ID, name string)
 	})
 }
 
-// renameConstraints renames a constraint of a table. It also renames an inherited check constraint in the children.
+// renameConstraints renames a constraint of a table. It also renames an inherited CHECK or NOT NULL constraint in the children.
 func renameConstraints(x *change.Txn, t *catalog.Table, stmt *ast.Rename) error {
-	if k := t.CheckByName(stmt.Old); k == nil || k.NoInherit {
+	column := t.NotNullByName(stmt.Old)
+	passes := func(p *catalog.Table) bool {
+		if column != nil {
+			c, _, ok := p.ColumnByName(column.Name)
+			return ok && c.PassesNotNull()
+		}
+		k := p.CheckByName(stmt.Old)
+		return k != nil && !k.NoInherit
+	}
+	if !passes(t) {
 		return renameConstraint(x, t, stmt.Old, stmt.New)
 	}
 	if stmt.Only && len(t.ChildrenOf()) > 0 {
@@ -202,7 +211,7 @@ func renameConstraints(x *change.Txn, t *catalog.Table, stmt *ast.Rename) error 
 	}
 	for _, c := range tree {
 		for _, p := range x.Catalog.ParentsOf(c) {
-			if !slices.ContainsFunc(tree, func(t *catalog.Table) bool { return t.ID == p.ID }) && slices.ContainsFunc(p.Checks, func(k catalog.Check) bool { return k.Name == stmt.Old && !k.NoInherit }) {
+			if !slices.ContainsFunc(tree, func(t *catalog.Table) bool { return t.ID == p.ID }) && passes(p) {
 				return sqlstate.New(sqlstate.InvalidTableDefinition, "cannot rename inherited constraint %q", stmt.Old)
 			}
 		}
@@ -228,6 +237,8 @@ func renameConstraint(x *change.Txn, old *catalog.Table, from, to string) error 
 	}
 	if k := t.CheckByName(from); k != nil {
 		k.Name = to
+	} else if c := t.NotNullByName(from); c != nil {
+		c.Required.Name = to
 	} else if fk := t.ForeignKeyByName(from); fk != nil {
 		fk.Name = to
 	} else {

@@ -22,6 +22,8 @@ type Alteration struct {
 	old, T *catalog.Table
 	schema *catalog.Schema
 	origin origin
+	// only means that the statement names the table with ONLY.
+	only bool
 	// replacesTriggers lets the parts of the parent's triggers replace triggers of the same name.
 	replacesTriggers bool
 	// unlocked means that only the descriptor is locked so far, and that others use the table (retype.go).
@@ -47,6 +49,8 @@ type Alteration struct {
 	references []*ast.TableConstraint
 	// parts are a partition's copies of its parent's foreign keys. They are added after references.
 	parts []catalog.ForeignKey
+	// verified are the existing foreign keys that become valid, by OID.
+	verified []catalog.ID
 	// dropped are the sequences to drop after the recursion.
 	dropped []droppedSequence
 }
@@ -163,7 +167,7 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origi
 		if err := a.run(act, stmt.Only); err != nil {
 			return err
 		}
-		if act.Kind == ast.DropConstraint { // later actions may use the constraint's name again
+		if act.Kind == ast.DropConstraint || act.Kind == ast.AlterColumnDropNotNull { // later actions may use the constraint's name again
 			if err := x.Catalog.Put(x.Ctx, catalog.Clone(a.T)); err != nil {
 				return err
 			}
@@ -172,10 +176,21 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origi
 	if err := a.finish(); err != nil {
 		return err
 	}
+	if validatesKey := slices.ContainsFunc(actions, func(act *ast.AlterAction) bool {
+		return act.Kind == ast.ValidateConstraint && a.T.ForeignKeyByName(act.Name) != nil
+	}); stmt.Only && validatesKey { // the parts of a valid foreign key are valid
+		err = PassDown(x, a.T)
+	}
+	if err != nil {
+		return err
+	}
 	if !stmt.Only && a.old.Partitioned() {
-		if err := alterPartitions(x, stmt, a.old); err != nil {
-			return err
-		}
+		err = alterPartitions(x, stmt, a.old)
+	} else if a.old.Partitioned() && drops != 0 {
+		err = leavePartitions(x, id)
+	}
+	if err != nil {
+		return err
 	}
 	if len(a.old.InheritedBy) > 0 && from != FromParent {
 		if err := alterDescendants(x, stmt, a.old); err != nil {
@@ -277,6 +292,11 @@ func (a *Alteration) finish() error {
 			if err := backfill.ValidateForeignKey(x.Ctx, x.Rows(), t, fk); err != nil {
 				return err
 			}
+		}
+	}
+	for _, oid := range a.verified {
+		if err := a.verifyForeignKey(t.ForeignKeyByOID(oid)); err != nil {
+			return err
 		}
 	}
 	for _, fk := range a.parts {

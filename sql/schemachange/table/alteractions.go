@@ -51,10 +51,13 @@ type position struct {
 type relationKinds uint8
 
 const (
-	onTable relationKinds = 1 << iota
+	onUnpartitioned relationKinds = 1 << iota
+	onPartitioned
 	onMaterialized
 	onView
 	onSequence
+
+	onTable = onUnpartitioned | onPartitioned
 )
 
 // alterPass orders the actions of a statement. Objects are dropped before others are added, and columns are added before other
@@ -98,11 +101,11 @@ func init() {
 		},
 		ast.AlterColumnSetNotNull: {
 			name: "ALTER COLUMN ... SET NOT NULL", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
-			check: checkSetNotNull, apply: onColumn((*Alteration).setNotNull), recurse: toChildren,
+			apply: onColumn((*Alteration).setNotNull), recurse: recurseSetNotNull,
 		},
 		ast.AlterColumnDropNotNull: {
 			name: "ALTER COLUMN ... DROP NOT NULL", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock,
-			check: checkDropNotNull, apply: onColumn((*Alteration).dropNotNull), recurse: toChildren,
+			apply: onColumn((*Alteration).dropNotNull), recurse: recurseDropNotNull,
 		},
 		ast.AlterColumnDropExpr: {
 			name: "ALTER COLUMN ... DROP EXPRESSION", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock,
@@ -110,15 +113,15 @@ func init() {
 		},
 		ast.AlterColumnAddIdentity: {
 			name: "ALTER COLUMN ... ADD IDENTITY", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
-			apply: onColumn((*Alteration).addIdentity), recurse: noRecursion,
+			check: checkIdentity("add identity to a column of"), apply: onIdentity((*Alteration).addIdentity), recurse: toPartitions,
 		},
 		ast.AlterColumnSetIdentity: {
 			name: "ALTER COLUMN ... SET", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
-			apply: onColumn((*Alteration).setIdentity), recurse: noRecursion,
+			check: checkIdentity("change identity column of"), apply: onIdentity((*Alteration).setIdentity), recurse: toPartitions,
 		},
 		ast.AlterColumnDropIdentity: {
 			name: "ALTER COLUMN ... DROP IDENTITY", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock,
-			apply: onColumn((*Alteration).dropIdentity), recurse: noRecursion,
+			check: checkIdentity("drop identity from a column of"), apply: onIdentity((*Alteration).dropIdentity), recurse: toPartitions,
 		},
 		ast.AlterColumnStatistics: {
 			name: "ALTER COLUMN ... SET STATISTICS", on: onTable | onMaterialized, pass: passOther, lock: change.ShareUpdateExclusiveLock,
@@ -142,15 +145,15 @@ func init() {
 		},
 		ast.AddConstraint: {
 			name: "ADD CONSTRAINT", on: onTable, pass: passAddConstraint, lock: change.AccessExclusiveLock, lighter: lockOfConstraint,
-			check: checkAddConstraint, apply: applyAddConstraint, recurse: noRecursion, // children get their parts afterwards, in PassDown and inheritChecks
+			check: checkAddConstraint, apply: applyAddConstraint, recurse: recurseAddNotNull, // children get other constraints afterwards, in PassDown and inheritChecks
 		},
 		ast.AlterConstraint: {
 			name: "ALTER CONSTRAINT", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
-			apply: (*Alteration).alterConstraint, recurse: recurseToConstraintPart,
+			apply: (*Alteration).alterConstraint, recurse: recurseAlterConstraint,
 		},
 		ast.ValidateConstraint: {
 			name: "VALIDATE CONSTRAINT", on: onTable, pass: passOther, lock: change.ShareUpdateExclusiveLock,
-			check: checkValidate, apply: (*Alteration).validate, recurse: recurseValidate,
+			apply: (*Alteration).validate, recurse: recurseValidate,
 		},
 		ast.DropConstraint: {
 			name: "DROP CONSTRAINT", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock,
@@ -169,11 +172,11 @@ func init() {
 			apply: (*Alteration).changeOwner, recurse: noRecursion, applyOther: changeOtherOwner,
 		},
 		ast.SetLogged: {
-			name: "SET LOGGED", on: onTable | onSequence, pass: passOther, lock: change.AccessExclusiveLock,
+			name: "SET LOGGED", on: onUnpartitioned | onSequence, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).setLogged, recurse: noRecursion, applyOther: setSequenceLogged,
 		},
 		ast.SetUnlogged: {
-			name: "SET UNLOGGED", on: onTable | onSequence, pass: passOther, lock: change.AccessExclusiveLock,
+			name: "SET UNLOGGED", on: onUnpartitioned | onSequence, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).setLogged, recurse: noRecursion, applyOther: setSequenceLogged,
 		},
 		ast.SetTableSpace: {
@@ -208,8 +211,8 @@ func init() {
 			name: "NO INHERIT", on: onTable, pass: passOther, lock: change.AccessExclusiveLock, notOnTyped: "change inheritance of",
 			apply: (*Alteration).dropParent, recurse: noRecursion,
 		},
-		ast.AttachPartition: {name: "ATTACH PARTITION", on: onTable, pass: passOther, lock: change.ShareUpdateExclusiveLock, runAlone: AttachPartition},
-		ast.DetachPartition: {name: "DETACH PARTITION", on: onTable, pass: passOther, lock: change.AccessExclusiveLock, runAlone: detachPartition},
+		ast.AttachPartition: {name: "ATTACH PARTITION", on: onPartitioned, pass: passOther, lock: change.ShareUpdateExclusiveLock, runAlone: AttachPartition},
+		ast.DetachPartition: {name: "DETACH PARTITION", on: onPartitioned, pass: passOther, lock: change.AccessExclusiveLock, runAlone: detachPartition},
 		ast.RuleSwitch: {
 			name: "%s RULE", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: (*Alteration).switchRule, recurse: noRecursion,
@@ -242,19 +245,27 @@ func lockLevel(actions ...*ast.AlterAction) (level change.Level) {
 
 // appliesTo returns an error if a relation of this kind does not have the action.
 func appliesTo(act *ast.AlterAction, rel catalog.Relation) error {
-	kind := map[byte]relationKinds{'r': onTable, 'p': onTable, 'm': onMaterialized, 'v': onView, 'S': onSequence}[rel.RelKind()]
+	kind := map[byte]relationKinds{'r': onUnpartitioned, 'p': onPartitioned, 'm': onMaterialized, 'v': onView, 'S': onSequence}[rel.RelKind()]
 	a := alterActions[act.Kind]
 	if a.on&kind != 0 {
 		return nil
 	}
 	name := strings.Replace(a.name, "%s", strings.ToUpper(act.Value), 1)
+	if act.Kind == ast.DetachPartition && act.Value == "finalize" {
+		name += " ... FINALIZE"
+	}
+	what := catalog.KindName(rel)
+	if kind == onPartitioned {
+		what = "partitioned table"
+	}
 	return sqlstate.New(sqlstate.WrongObjectType, "ALTER action %s cannot be performed on relation %q", name, rel.Head().Name).
-		WithDetail("This operation is not supported for %ss.", catalog.KindName(rel))
+		WithDetail("This operation is not supported for %ss.", what)
 }
 
 // run checks an action and performs it on the table. only says that the statement has ONLY.
 func (a *Alteration) run(act *ast.AlterAction, only bool) error {
 	action, t, direct := &alterActions[act.Kind], a.T, a.origin != FromParent
+	a.only = direct && only
 	if action.check != nil {
 		p := position{
 			child: direct && (t.Parent != 0 || len(t.InheritsFrom) > 0), ancestor: direct && len(t.InheritedBy) > 0,

@@ -52,7 +52,10 @@ func checkAddColumn(a *Alteration, act *ast.AlterAction, p position) error {
 		return invalidDefinition("column must be added to child tables too")
 	}
 	identity := slices.ContainsFunc(act.Column.Constraints, func(c *ast.ColumnConstraint) bool { return c.Kind == ast.ConstraintIdentity })
-	if identity && (newInDescendants || a.T.Partitioned() && len(a.T.Partitioning.Partitions) > 0) {
+	if identity && a.T.Partitioned() && len(a.T.Partitioning.Partitions) > 0 {
+		return a.Txn.RequireConstraintForms("a new identity column of a table with partitions")
+	}
+	if identity && newInDescendants {
 		return invalidDefinition("cannot recursively add identity column to table that has child tables")
 	}
 	return nil
@@ -70,6 +73,18 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 	}
 	col, num := t.Column(nc.Num), nc.Num
 	col.NotLocal = a.origin == FromParent && t.Parent == 0
+	if k := nc.NotNull; k != nil {
+		if _, err := tabledef.NotNullColumn(t, k); err != nil {
+			return err
+		}
+		own := catalog.NotNullConstraint{Name: k.Name, NoInherit: k.NoInherit, NotLocal: a.origin == FromParent}
+		if err := tabledef.AddNotNull(x, t, col, own, true); err != nil {
+			return err
+		}
+	}
+	if a.origin == FromParent && t.Parent != 0 {
+		shareIdentity(x, x.Catalog.Table(t.Parent), col)
+	}
 	evaluates := col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != ""
 	if nc.Generated != nil || evaluates {
 		if err := rowsNotStored(x, t); err != nil {
@@ -111,13 +126,7 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 	case col.NotNull:
 		a.check.NotNull = append(a.check.NotNull, num)
 	}
-	for _, k := range nc.Checks {
-		if err := a.addConstraint(&ast.TableConstraint{Pos: k.Pos, Name: k.Name, Kind: ast.ConstraintCheck, Expr: k.Expr,
-			Columns: []ast.Name{{Text: act.Column.Name}}, NoInherit: k.NoInherit}); err != nil {
-			return err
-		}
-	}
-	for _, k := range slices.Concat(mergeKeys(nc.Keys), nc.References) {
+	for _, k := range slices.Concat(nc.Checks, mergeKeys(nc.Keys), nc.References) {
 		if err := a.addConstraint(k); err != nil {
 			return err
 		}
@@ -149,7 +158,12 @@ func recurseAddColumn(r *recursion, act *ast.AlterAction) (applies bool, err err
 	}
 	c, _, _ := from.ColumnByName(name)
 	if exists && r.partitioned == nil {
-		return false, r.mergeColumn(have, c)
+		*act = ast.AlterAction{Pos: act.Pos, Kind: ast.AddConstraint, Table: tabledef.NotNullOn(name)}
+		return c.PassesNotNull(), r.mergeColumn(have, c)
+	}
+	if !c.NotNull || c.Required.NoInherit { // a later action adds a constraint that is NOT VALID
+		c = new(*c)
+		c.NotNull, c.Required = false, catalog.NotNullConstraint{}
 	}
 	act.IfExists = false
 	act.Column, err = tabledef.ColumnDef(x, from, c, map[string]bool{"defaults": true, "generated": true})
@@ -285,7 +299,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		return sqlstate.New(sqlstate.DatatypeMismatch, "result of USING clause for column %q cannot be cast automatically to type %s", c.Name, typ.Plain()).
 			WithHint("You might need to add an explicit cast.")
 	}
-	if c.Identity != 0 {
+	if c.Identity != 0 && !c.SharesIdentity {
 		if err := tabledef.IdentityType(typ); err != nil {
 			return err
 		}
@@ -315,6 +329,9 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 			case k.Num == c.Num:
 				if k.Expr != nil || index.Nondeterministic(x, k.ValueType(t)) {
 					return sqlstate.Unsupported("a new type for a column with an index in a nondeterministic collation").WithHint("Drop the index first.")
+				}
+				if err := tabledef.PeriodType(c); err != nil && ix.Period && i == len(ix.Columns)-1 {
+					return err
 				}
 				k.Type = typ
 			case k.Expr != nil && slices.Contains(k.Expr.Columns, c.Num):
@@ -388,7 +405,7 @@ func onlyRelabels(e expr.Expr, ordinal int) bool {
 func onlyStored(t *catalog.Table, c *catalog.Column) bool {
 	computes := func(k catalog.IndexColumn) bool { return k.Expr != nil }
 	for ix := range t.AllIndexes {
-		plain := ix.Method == "" && ix.Predicate == nil && ix.Constraint != catalog.ConstraintExclusion && !slices.ContainsFunc(ix.Columns, computes)
+		plain := ix.Method == "" && ix.Predicate == nil && !ix.Excludes() && !slices.ContainsFunc(ix.Columns, computes)
 		if ix.Uses(c.Num) && !plain {
 			return false
 		}
@@ -472,78 +489,6 @@ func alterViewDefault(x *change.Txn, view catalog.Relation, act *ast.AlterAction
 	})
 }
 
-func checkSetNotNull(a *Alteration, act *ast.AlterAction, p position) error {
-	if a.T.Partitioned() && p.only {
-		return a.partsNotNull(act.Name)
-	}
-	return nil
-}
-
-// setNotNull executes SET NOT NULL.
-func (a *Alteration) setNotNull(c *catalog.Column, _ *ast.AlterAction) error {
-	a.requireNotNull(c)
-	return nil
-}
-
-// requireNotNull makes a column NOT NULL. If that is new, finish verifies the rows.
-func (a *Alteration) requireNotNull(c *catalog.Column) {
-	if !c.NotNull {
-		c.NotNull = true
-		a.check.NotNull = append(a.check.NotNull, c.Num)
-	}
-}
-
-// provenNotNull reports whether a valid check constraint has kept NULL out of a column so far.
-func (a *Alteration) provenNotNull(num catalog.AttNum) bool {
-	var proves func(e ast.Expr) bool
-	proves = func(e ast.Expr) bool {
-		switch e := e.(type) {
-		case *ast.And:
-			return slices.ContainsFunc(e.Args, proves)
-		case *ast.IsNull:
-			ref, ok := e.X.(*ast.ColumnRef)
-			return ok && e.Not && slices.Equal(ref.Parts, []string{a.old.Column(num).Name})
-		}
-		return false
-	}
-	return slices.ContainsFunc(a.old.Checks, func(k catalog.Check) bool {
-		if k.NotValid || !slices.Contains(k.Expr.Columns, num) {
-			return false
-		}
-		e, err := a.Txn.StoredTree(a.old, &k.Expr)
-		return err == nil && proves(e) // after an error, the caller verifies the rows
-	})
-}
-
-func checkDropNotNull(a *Alteration, act *ast.AlterAction, p position) error {
-	if p.child && a.T.Parent != 0 {
-		if c, _, ok := a.Txn.Catalog.Table(a.T.Parent).ColumnByName(act.Name); ok && c.NotNull {
-			return invalidDefinition("column %q is marked NOT NULL in parent table", act.Name)
-		}
-	}
-	if p.withoutPartitions {
-		return errConstraintOfPartitions()
-	}
-	return nil
-}
-
-// dropNotNull executes DROP NOT NULL.
-func (a *Alteration) dropNotNull(c *catalog.Column, _ *ast.AlterAction) error {
-	if pk := a.T.PrimaryKey(); pk != nil && slices.ContainsFunc(pk.Columns, func(k catalog.IndexColumn) bool { return k.Num == c.Num }) {
-		return invalidDefinition("column %q is in a primary key", c.Name)
-	}
-	if c.Identity != 0 {
-		return a.errIdentity(c)
-	}
-	for ix := range a.T.AllIndexes {
-		if ix.ReplicaIdentity && slices.ContainsFunc(ix.Columns, func(k catalog.IndexColumn) bool { return k.Num == c.Num }) {
-			return invalidDefinition("column %q is in index used as replica identity", c.Name)
-		}
-	}
-	c.NotNull = false
-	return nil
-}
-
 func checkDropExpression(a *Alteration, act *ast.AlterAction, p position) error {
 	if p.child && a.T.Parent == 0 && a.Txn.Catalog.ColumnParents(a.T, act.Name) > 0 {
 		return invalidDefinition("cannot drop generation expression from inherited column")
@@ -564,6 +509,10 @@ func (a *Alteration) dropExpression(c *catalog.Column, act *ast.AlterAction) err
 	return nil
 }
 
+func (a *Alteration) errHasDefault(c *catalog.Column) error {
+	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q already has a default value", c.Name, a.T.Name)
+}
+
 // addIdentity executes ADD GENERATED ... AS IDENTITY.
 func (a *Alteration) addIdentity(c *catalog.Column, act *ast.AlterAction) error {
 	if err := tabledef.IdentityType(c.Type); err != nil {
@@ -573,7 +522,10 @@ func (a *Alteration) addIdentity(c *catalog.Column, act *ast.AlterAction) error 
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is already an identity column", c.Name, a.T.Name)
 	}
 	if c.Default != nil {
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q already has a default value", c.Name, a.T.Name)
+		return a.errHasDefault(c)
+	}
+	if c.RejectsNull() && !c.NotNull {
+		return a.errNotValid(c)
 	}
 	if !c.NotNull {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q must be declared NOT NULL before identity can be added", c.Name, a.T.Name)

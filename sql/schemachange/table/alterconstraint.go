@@ -16,7 +16,7 @@ import (
 func checkAddConstraint(a *Alteration, act *ast.AlterAction, p position) error {
 	k, t := act.Table, a.T
 	if k.Kind == ast.ConstraintCheck && !k.NoInherit && (p.withoutPartitions || p.ancestor && p.only) {
-		return invalidDefinition("constraint must be added to child tables too")
+		return errChildrenToo()
 	}
 	switch {
 	case !t.Partitioned():
@@ -24,17 +24,12 @@ func checkAddConstraint(a *Alteration, act *ast.AlterAction, p position) error {
 		return invalidDefinition("cannot add NO INHERIT constraint to partitioned table %q", t.Name)
 	case k.Kind == ast.ConstraintForeignKey && p.only:
 		return sqlstate.New(sqlstate.WrongObjectType, "cannot use ONLY for foreign key on partitioned table %q referencing relation %q", t.Name, k.References.Table.Name)
-	case k.Kind == ast.ConstraintForeignKey && k.NotValid:
-		return sqlstate.New(sqlstate.WrongObjectType, "cannot add NOT VALID foreign key on partitioned table %q referencing relation %q", t.Name, k.References.Table.Name).
-			WithDetail("This feature is not yet supported on partitioned tables.")
-	case k.Kind == ast.ConstraintPrimaryKey && p.withoutPartitions:
-		for _, c := range k.Columns {
-			if err := a.partsNotNull(c.Text); err != nil {
-				return err
-			}
-		}
 	}
 	return nil
+}
+
+func errChildrenToo() *sqlstate.Error {
+	return invalidDefinition("constraint must be added to child tables too")
 }
 
 // lockOfConstraint lets readers continue while a foreign key is added.
@@ -53,6 +48,8 @@ func (a *Alteration) addConstraint(k *ast.TableConstraint) error {
 		return a.useIndex(k)
 	}
 	switch k.Kind {
+	case ast.ConstraintNotNull:
+		return a.addNotNull(k)
 	case ast.ConstraintPrimaryKey:
 		return a.addPrimaryKey(k)
 	case ast.ConstraintUnique:
@@ -61,8 +58,8 @@ func (a *Alteration) addConstraint(k *ast.TableConstraint) error {
 		}
 		a.indexes = append(a.indexes, t.Indexes[len(t.Indexes)-1].OID)
 	case ast.ConstraintCheck:
-		name, err := tabledef.AddCheck(x, t, k.Name, k.Expr, k.NoInherit, k.NotValid)
-		if err != nil || k.NotValid {
+		name, err := tabledef.AddCheck(x, t, k)
+		if err != nil || k.NotValid || k.NotEnforced {
 			return err
 		}
 		return a.verifyLater(name)
@@ -83,19 +80,19 @@ func (a *Alteration) addPrimaryKey(k *ast.TableConstraint) error {
 	if t.PrimaryKey() != nil {
 		return tabledef.MultiplePrimaryKeys(t)
 	}
-	hadNull := map[catalog.AttNum]bool{}
-	for i := range t.Columns {
-		hadNull[t.Columns[i].Num] = !t.Columns[i].NotNull
+	for _, name := range k.Columns {
+		c, err := tabledef.NotNullColumn(t, tabledef.NotNullOn(name.Text))
+		if err == nil {
+			err = a.keyNotNull(c)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	if err := tabledef.AddKey(a.Txn, t, k); err != nil {
 		return err
 	}
 	pk := t.PrimaryKey()
-	for _, c := range pk.Columns {
-		if hadNull[c.Num] {
-			a.check.NotNull = append(a.check.NotNull, c.Num)
-		}
-	}
 	if !pk.CanCluster() {
 		a.indexes = append(a.indexes, pk.OID)
 		return nil
@@ -122,17 +119,14 @@ func checkDropConstraint(a *Alteration, act *ast.AlterAction, p position) error 
 		ix := t.IndexByName(act.Name)
 		if isCheck && a.Txn.Catalog.CheckParents(t, act.Name) > 0 || ix != nil && ix.Constraint != 0 && ix.Parent != 0 ||
 			slices.ContainsFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.Name == act.Name && fk.Parent != 0 }) {
-			return invalidDefinition("cannot drop inherited constraint %q of relation %q", act.Name, t.Name)
+			return errDropInherited(t, act.Name)
 		}
-	}
-	if isCheck && p.withoutPartitions {
-		return errConstraintOfPartitions()
 	}
 	return nil
 }
 
-func errConstraintOfPartitions() error {
-	return invalidDefinition("cannot remove constraint from only the partitioned table when partitions exist").WithHint(hintWithoutOnly)
+func errDropInherited(t *catalog.Table, name string) error {
+	return invalidDefinition("cannot drop inherited constraint %q of relation %q", name, t.Name)
 }
 
 // recurseToConstraintPart applies an action to a partition's part of the constraint, which can have another name.
@@ -144,8 +138,12 @@ func recurseToConstraintPart(r *recursion, act *ast.AlterAction) (bool, error) {
 	return act.Name != "", nil
 }
 
-// recurseDropConstraint treats an inherited check like recurseDropColumn treats a column. Tables inherit no other constraints.
+// recurseDropConstraint treats an inherited check like recurseDropColumn treats a column.
 func recurseDropConstraint(r *recursion, act *ast.AlterAction) (bool, error) {
+	if c := r.before.NotNullByName(act.Name); c != nil {
+		act.Kind, act.Name = ast.AlterColumnDropNotNull, c.Name
+		return recurseDropNotNull(r, act)
+	}
 	if r.partitioned != nil {
 		return recurseToConstraintPart(r, act)
 	}
@@ -156,38 +154,87 @@ func recurseDropConstraint(r *recursion, act *ast.AlterAction) (bool, error) {
 	case !r.stmt.Only:
 		return own.NotLocal && r.x.Catalog.CheckParents(r.child, act.Name) == 0, nil
 	case slices.ContainsFunc(r.before.Checks, func(k catalog.Check) bool { return k.Name == act.Name && !k.NoInherit }):
-		return false, r.disinherit(func(t *catalog.Table) { t.CheckByName(act.Name).NotLocal = false })
+		return false, r.disinherit(func(t *catalog.Table) { keepOwn(r.x, t) })
 	}
 	return false, nil
 }
 
-func checkValidate(a *Alteration, act *ast.AlterAction, p position) error {
-	if p.ancestor && p.only && slices.ContainsFunc(a.T.Checks, func(k catalog.Check) bool { return k.Name == act.Name && k.NotValid && !k.NoInherit }) {
-		return invalidDefinition("constraint must be validated on child tables too")
+// validatable is a constraint of a kind that can be NOT VALID. At most one field is set.
+type validatable struct {
+	check  *catalog.Check
+	fk     *catalog.ForeignKey
+	column *catalog.Column // it has a NOT NULL constraint
+}
+
+// state returns the OID of the constraint, or 0 if there is none, and whether the constraint still needs a validation.
+func (v validatable) state() (oid catalog.ID, notValid bool) {
+	switch {
+	case v.check != nil:
+		return v.check.OID, v.check.NotValid
+	case v.fk != nil:
+		return v.fk.OID, v.fk.NotValid
+	case v.column != nil:
+		return v.column.Required.OID, !v.column.NotNull
 	}
-	return nil
+	return 0, false
+}
+
+func (v validatable) enforced() bool {
+	return (v.check == nil || !v.check.NotEnforced) && (v.fk == nil || !v.fk.NotEnforced)
+}
+
+// toValidate returns the constraint that VALIDATE CONSTRAINT names. The result is empty if the constraint is already valid.
+func toValidate(t *catalog.Table, name string) (validatable, error) {
+	v := validatable{t.CheckByName(name), t.ForeignKeyByName(name), t.NotNullByName(name)}
+	switch oid, notValid := v.state(); {
+	case oid == 0 && hasConstraint(t, name):
+		return v, sqlstate.New(sqlstate.WrongObjectType, "cannot validate constraint %q of relation %q", name, t.Name).
+			WithDetail("This operation is not supported for this type of constraint.")
+	case oid == 0:
+		return v, undefinedConstraint(t, name)
+	case !v.enforced():
+		return v, sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot validate NOT ENFORCED constraint")
+	case !notValid:
+		return validatable{}, nil
+	}
+	return v, nil
+}
+
+// hasConstraint is like change.ConstraintNamed, but ignores the indexes that belong to no constraint.
+func hasConstraint(t *catalog.Table, name string) bool {
+	ix := t.IndexByName(name)
+	return change.ConstraintNamed(t, name) && (ix == nil || ix.Constraint != 0)
+}
+
+func errValidateChildren() error {
+	return invalidDefinition("constraint must be validated on child tables too")
 }
 
 // validate executes VALIDATE CONSTRAINT.
-func (a *Alteration) validate(act *ast.AlterAction) (err error) {
-	switch k, fk := a.T.CheckByName(act.Name), a.T.ForeignKeyByName(act.Name); {
-	case k == nil && fk == nil:
-		return undefinedConstraint(a.T, act.Name)
-	case k != nil && k.NotValid:
-		k.NotValid = false
-		if a.rows, err = a.Txn.RowsToValidate(a.old, 0); err != nil {
-			return err
-		}
-		return a.verifyLater(k.Name)
-	case k == nil && fk.NotValid:
-		fk.NotValid = false
-		rows, err := a.Txn.RowsToValidate(a.old, fk.RefTable)
+func (a *Alteration) validate(act *ast.AlterAction) error {
+	v, err := toValidate(a.T, act.Name)
+	switch {
+	case err != nil || v == validatable{}:
+		return err
+	case a.leavesChildren() && (v.check != nil && !v.check.NoInherit || v.column != nil && v.column.PassesNotNull()):
+		return errValidateChildren()
+	case v.fk != nil:
+		v.fk.NotValid = false
+		rows, err := a.Txn.RowsToValidate(a.old, v.fk.RefTable)
 		if err != nil {
 			return err
 		}
-		return backfill.ValidateForeignKey(a.Txn.Ctx, rows, a.old, fk)
+		return backfill.ValidateForeignKey(a.Txn.Ctx, rows, a.old, v.fk)
 	}
-	return nil
+	if a.rows, err = a.Txn.RowsToValidate(a.old, 0); err != nil {
+		return err
+	}
+	if v.column != nil {
+		a.validateNotNull(v.column)
+		return nil
+	}
+	v.check.NotValid = false
+	return a.verifyLater(v.check.Name)
 }
 
 func undefinedConstraint(t *catalog.Table, name string) *sqlstate.Error {
@@ -195,27 +242,97 @@ func undefinedConstraint(t *catalog.Table, name string) *sqlstate.Error {
 }
 
 func recurseValidate(r *recursion, act *ast.AlterAction) (bool, error) {
+	if c := r.before.NotNullByName(act.Name); c != nil {
+		own, _, ok := r.child.ColumnByName(c.Name)
+		if !ok || !own.RejectsNull() || c.Required.NoInherit || c.NotNull {
+			return false, nil
+		}
+		act.Name = own.Required.Name
+		return true, nil
+	}
 	if r.partitioned != nil {
 		return recurseToConstraintPart(r, act)
 	}
-	return !r.stmt.Only && r.child.CheckByName(act.Name) != nil, nil
+	k := r.before.CheckByName(act.Name)
+	return k != nil && k.NotValid && !k.NoInherit && r.child.CheckByName(act.Name) != nil, nil
 }
 
-// alterConstraint executes ALTER CONSTRAINT, which changes when a foreign key is checked.
+// alterConstraint executes ALTER CONSTRAINT.
 func (a *Alteration) alterConstraint(act *ast.AlterAction) error {
-	t := a.T
-	if fk := t.ForeignKeyByName(act.Name); fk != nil {
-		if up := a.Txn.Catalog.Table(t.Parent); fk.Parent != 0 && up != nil && a.origin != FromParent {
-			return sqlstate.New(sqlstate.InternalError, "cannot alter constraint %q on relation %q", fk.Name, t.Name).
-				WithDetail("Constraint %q is derived from constraint %q of relation %q.", fk.Name, up.ForeignKeyByOID(fk.Parent).Name, up.Name).
-				WithHint("You may alter the constraint it derives from instead.")
+	t, k := a.T, act.Table
+	fk, column := t.ForeignKeyByName(act.Name), t.NotNullByName(act.Name)
+	defers, enforces, inherits := k.Deferral != ast.Deferral{}, k.Enforced || k.NotEnforced, k.Inherit || k.NoInherit
+	refuse := func(format string) error { return sqlstate.New(sqlstate.WrongObjectType, format, act.Name, t.Name) }
+	switch {
+	case a.only && t.Partitioned():
+		return invalidDefinition("constraint must be altered in child tables too").WithHint(hintWithoutOnly)
+	case !hasConstraint(t, act.Name):
+		return undefinedConstraint(t, act.Name)
+	case defers && fk == nil:
+		return refuse("constraint %q of relation %q is not a foreign key constraint")
+	case enforces && fk == nil:
+		return refuse("cannot alter enforceability of constraint %q of relation %q")
+	case inherits && column == nil:
+		return refuse("constraint %q of relation %q is not a not-null constraint")
+	case inherits:
+		return a.setInherit(column, k.Inherit)
+	case fk == nil:
+		return nil
+	case fk.Parent != 0 && a.origin != FromParent:
+		from, whole := t, fk
+		for whole.Parent != 0 {
+			from = a.Txn.Catalog.Table(from.Parent)
+			whole = from.ForeignKeyByOID(whole.Parent)
 		}
-		d := act.Table.Deferral
-		fk.Deferrable, fk.Deferred = d.Deferrable || d.Deferred, d.Deferred
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot alter constraint %q on relation %q", fk.Name, t.Name).
+			WithDetail("Constraint %q is derived from constraint %q of relation %q.", fk.Name, whole.Name, from.Name).
+			WithHint("You may alter the constraint it derives from instead.")
+	}
+	if defers {
+		fk.Deferrable, fk.Deferred = k.Deferral.Deferrable, k.Deferral.Deferred
+	}
+	if enforces && fk.NotEnforced != k.NotEnforced {
+		return a.setEnforced(fk, k.Enforced)
+	}
+	return nil
+}
+
+// setEnforced changes whether writers obey a foreign key. The writers of the referenced table must learn of this, too.
+func (a *Alteration) setEnforced(fk *catalog.ForeignKey, enforced bool) error {
+	x := a.Txn
+	if err := x.RequireConstraintForms("NOT ENFORCED"); err != nil {
+		return err
+	}
+	fk.NotEnforced, fk.NotValid = !enforced, !enforced
+	if enforced {
+		a.verified = append(a.verified, fk.OID)
+	}
+	if fk.RefTable == a.T.ID {
 		return nil
 	}
-	if change.ConstraintNamed(t, act.Name) {
-		return sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a foreign key constraint", act.Name, t.Name)
+	ref, err := x.ReferencedTable(fk.RefTable)
+	if err != nil {
+		return err
 	}
-	return undefinedConstraint(t, act.Name)
+	return x.Catalog.Put(x.Ctx, ref)
+}
+
+// verifyForeignKey verifies the rows against an existing foreign key, unless a later action has dropped or disabled it.
+func (a *Alteration) verifyForeignKey(fk *catalog.ForeignKey) error {
+	if fk == nil || fk.NotValid {
+		return nil
+	}
+	if fk.RefTable != a.T.ID {
+		if _, err := a.Txn.ReferencedTable(fk.RefTable); err != nil {
+			return err
+		}
+	}
+	return backfill.ValidateForeignKey(a.Txn.Ctx, a.Txn.Rows(), a.T, fk)
+}
+
+func recurseAlterConstraint(r *recursion, act *ast.AlterAction) (bool, error) {
+	if c := r.before.NotNullByName(act.Name); c != nil {
+		return recurseSetInherit(r, act, c)
+	}
+	return recurseToConstraintPart(r, act)
 }

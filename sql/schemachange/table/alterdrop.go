@@ -248,6 +248,9 @@ func (a *Alteration) dropConstraint(act *ast.AlterAction) error {
 		RemovePart(t, change.CheckPart, k.OID)
 		return nil
 	}
+	if c := t.NotNullByName(act.Name); c != nil {
+		return a.removeNotNull(c)
+	}
 	if fk := t.ForeignKeyByName(act.Name); fk != nil {
 		return DropForeignKey(a.Txn, t, *fk)
 	}

@@ -181,7 +181,7 @@ func (a *Alteration) replicaIdentity(act *ast.AlterAction) error {
 			return err
 		}
 		switch {
-		case !ix.Unique && !ix.Deferrable || ix.Constraint == catalog.ConstraintExclusion:
+		case !ix.IsKey() && !ix.Deferrable || ix.Constraint == catalog.ConstraintExclusion:
 			return sqlstate.New(sqlstate.WrongObjectType, "cannot use non-unique index %q as replica identity", ix.Name)
 		case ix.Deferrable:
 			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot use non-immediate index %q as replica identity", ix.Name)

@@ -42,7 +42,8 @@ func checkSetOptions(a *Alteration, act *ast.AlterAction, _ position) error {
 func noStorageOptions(options []ast.Option) error {
 	for _, o := range options {
 		if !tabledef.IsPlacementOption(o.Name) && !tabledef.TableOptions[o.Name].Staleness {
-			return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", o.Name)
+			return sqlstate.New(sqlstate.WrongObjectType, "cannot specify storage parameters for a partitioned table").
+				WithHint("Specify storage parameters for its leaf partitions instead.")
 		}
 	}
 	return nil

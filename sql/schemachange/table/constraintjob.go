@@ -18,45 +18,50 @@ import (
 //      timestamp.
 //   3. The constraint becomes valid. Rows changed since step 2 were verified by their writers.
 //
-// VALIDATE CONSTRAINT executes the last two steps. A job (package job) records the validation.
+// VALIDATE CONSTRAINT executes the last two steps, also for NOT NULL. A job (package job) records the validation.
 
-// constraintOf returns the check constraint or foreign key with an OID. Both results are nil if there is none.
-func constraintOf(t *catalog.Table, oid catalog.ID) (*catalog.Check, *catalog.ForeignKey) {
+// constraintOf returns the constraint with an OID. The result is empty if there is none, or if it is not enforced.
+func constraintOf(t *catalog.Table, oid catalog.ID) validatable {
+	v := validatable{fk: t.ForeignKeyByOID(oid), column: t.NotNullByOID(oid)}
 	for i := range t.Checks {
 		if t.Checks[i].OID == oid {
-			return &t.Checks[i], nil
+			v.check = &t.Checks[i]
 		}
 	}
-	return nil, t.ForeignKeyByOID(oid)
+	if !v.enforced() {
+		return validatable{}
+	}
+	return v
 }
 
 func errConstraintGone() error {
 	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "the constraint was dropped while it was being validated")
 }
 
-// unvalidated returns the table of a job and its constraint. If the constraint is already valid, both constraint results are nil.
-func unvalidated(e *change.Node, j *job.Job) (*catalog.Table, *catalog.Check, *catalog.ForeignKey, error) {
+// unvalidated returns the table of a job and its constraint. If the constraint is already valid, the table is nil.
+func unvalidated(e *change.Node, j *job.Job) (*catalog.Table, validatable, error) {
 	t, _ := e.Config.Source.Snapshot().ByID(j.Table).(*catalog.Table)
 	if t == nil {
-		return nil, nil, nil, errConstraintGone()
+		return nil, validatable{}, errConstraintGone()
 	}
-	check, fk := constraintOf(t, j.Object)
-	switch {
-	case check != nil && !check.NotValid, fk != nil && !fk.NotValid:
-		return t, nil, nil, nil
-	case check == nil && fk == nil:
-		return nil, nil, nil, errConstraintGone()
+	v := constraintOf(t, j.Object)
+	switch oid, notValid := v.state(); {
+	case oid == 0:
+		return nil, v, errConstraintGone()
+	case !notValid:
+		return nil, v, nil
 	}
-	return t, check, fk, nil
+	return t, v, nil
 }
 
 // validateConstraint runs a job of kind job.Constraint.
 func validateConstraint(ctx context.Context, e *change.Node, j *job.Job, memory change.Share) error {
 	for {
-		t, check, fk, err := unvalidated(e, j)
-		if err != nil || check == nil && fk == nil {
+		t, v, err := unvalidated(e, j)
+		if t == nil {
 			return err
 		}
+		fk := v.fk
 		var refID catalog.ID
 		if fk != nil && fk.RefTable != t.ID {
 			refID = fk.RefTable
@@ -71,11 +76,14 @@ func validateConstraint(ctx context.Context, e *change.Node, j *job.Job, memory 
 			}
 		}
 		x := e.WorkOn(ctx, t, e.Config.DB.Now(), memory)
-		if fk != nil {
+		switch {
+		case fk != nil:
 			err = backfill.ValidateForeignKey(x.Ctx, x.Rows(), t, fk)
-		} else {
+		case v.column != nil:
+			err = backfill.Validate(x.Ctx, x.Rows(), t, &backfill.Conditions{NotNull: []catalog.AttNum{v.column.Num}})
+		default:
 			a := &Alteration{Txn: x, T: t, old: t}
-			if err = a.verifyLater(check.Name); err == nil {
+			if err = a.verifyLater(v.check.Name); err == nil {
 				err = backfill.Validate(x.Ctx, x.Rows(), t, &a.check)
 			}
 		}
@@ -83,8 +91,8 @@ func validateConstraint(ctx context.Context, e *change.Node, j *job.Job, memory 
 			err = markValid(ctx, e, j, t, ref)
 		}
 		more, err := afterStep(ctx, e, err, func() (bool, error) {
-			_, check, fk, err := unvalidated(e, j)
-			return check == nil && fk == nil, err
+			t, _, err := unvalidated(e, j)
+			return t == nil, err
 		})
 		if !more || err != nil {
 			return err
@@ -96,10 +104,12 @@ func validateConstraint(ctx context.Context, e *change.Node, j *job.Job, memory 
 // and the caller verifies them again.
 func markValid(ctx context.Context, e *change.Node, j *job.Job, was, refWas *catalog.Table) error {
 	return runStep(ctx, e, j, func(x *change.Txn, t *catalog.Table) (err error) {
-		check, fk := constraintOf(t, j.Object)
-		switch {
-		case check != nil:
-			check.NotValid = false
+		v := constraintOf(t, j.Object)
+		switch fk := v.fk; {
+		case v.check != nil:
+			v.check.NotValid = false
+		case v.column != nil:
+			v.column.NotNull = true
 		case fk != nil:
 			ref := t
 			if fk.RefTable != t.ID {
@@ -131,8 +141,9 @@ func sameData(a, b *catalog.Table) bool {
 
 // removeConstraint drops a violated constraint that the job's statement has added.
 func removeConstraint(x *change.Txn, t *catalog.Table, oid catalog.ID) error {
-	switch check, fk := constraintOf(t, oid); {
-	case check != nil && check.NotValid:
+	v := constraintOf(t, oid)
+	switch fk := v.fk; {
+	case v.check != nil && v.check.NotValid:
 		RemovePart(t, change.CheckPart, oid)
 	case fk != nil && fk.NotValid:
 		if err := DropForeignKey(x, t, *fk); err != nil {

@@ -26,6 +26,9 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 		return err
 	}
 	if stmt.Partition != nil {
+		if stmt.Persistence == ast.Unlogged {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "partitioned tables cannot be unlogged")
+		}
 		if err := noStorageOptions(stmt.With); err != nil {
 			return err
 		}
@@ -138,7 +141,7 @@ func mergeKeys(keys []*ast.TableConstraint) []*ast.TableConstraint {
 	add := func(k *ast.TableConstraint) {
 		i := slices.IndexFunc(out, func(o *ast.TableConstraint) bool {
 			return !isPrimary(k) && sameNames(o.Columns, k.Columns) && sameNames(o.Include, k.Include) &&
-				o.NullsNotDistinct == k.NullsNotDistinct && deferrable(o) == deferrable(k) && o.Deferral.Deferred == k.Deferral.Deferred
+				o.NullsNotDistinct == k.NullsNotDistinct && o.Period == k.Period && deferrable(o) == deferrable(k) && o.Deferral.Deferred == k.Deferral.Deferred
 		})
 		copied := k.Pos == ast.NoPos // PostgreSQL adds the constraints of LIKE later
 		switch {
@@ -162,13 +165,19 @@ func mergeKeys(keys []*ast.TableConstraint) []*ast.TableConstraint {
 
 // Finish adds the constraints to a new table and writes its descriptor.
 func Finish(x *change.Txn, t *catalog.Table, cols []*tabledef.NewColumn, constraints []*ast.TableConstraint) error {
-	var keys, refs, exclusions []*ast.TableConstraint
+	var keys, checks, notNulls, refs, exclusions []*ast.TableConstraint
 	for _, c := range cols {
-		keys = append(keys, c.Keys...)
-		refs = append(refs, c.References...)
+		keys, checks, refs = append(keys, c.Keys...), append(checks, c.Checks...), append(refs, c.References...)
+		if c.NotNull != nil {
+			notNulls = append(notNulls, c.NotNull)
+		}
 	}
 	for _, k := range constraints {
 		switch k.Kind {
+		case ast.ConstraintNotNull:
+			notNulls = append(notNulls, k)
+		case ast.ConstraintCheck:
+			checks = append(checks, k)
 		case ast.ConstraintPrimaryKey, ast.ConstraintUnique:
 			keys = append(keys, k)
 		case ast.ConstraintForeignKey:
@@ -181,6 +190,9 @@ func Finish(x *change.Txn, t *catalog.Table, cols []*tabledef.NewColumn, constra
 		if err := tabledef.AddKey(x, t, k); err != nil {
 			return err
 		}
+		for i := 0; i < len(k.Columns) && k.Kind == ast.ConstraintPrimaryKey; i++ {
+			notNulls = append(notNulls, tabledef.NotNullOn(k.Columns[i].Text))
+		}
 	}
 	if t.Primary.ID == 0 {
 		oid, err := x.NewID()
@@ -189,8 +201,7 @@ func Finish(x *change.Txn, t *catalog.Table, cols []*tabledef.NewColumn, constra
 		}
 		tabledef.HideRowID(t, oid)
 	}
-	if slices.ContainsFunc(cols, func(c *tabledef.NewColumn) bool { return c.Generated != nil || c.Checks != nil }) ||
-		slices.ContainsFunc(constraints, func(k *ast.TableConstraint) bool { return k.Kind == ast.ConstraintCheck }) {
+	if len(checks) > 0 || slices.ContainsFunc(cols, func(c *tabledef.NewColumn) bool { return c.Generated != nil }) {
 		if err := x.Catalog.Put(x.Ctx, t); err != nil { // the expressions may name the table, as in 'name'::regclass
 			return err
 		}
@@ -207,19 +218,19 @@ func Finish(x *change.Txn, t *catalog.Table, cols []*tabledef.NewColumn, constra
 			}
 		}
 	}
-	for _, c := range cols {
-		for _, k := range c.Checks {
-			if _, err := tabledef.AddCheck(x, t, k.Name, k.Expr, k.NoInherit, false); err != nil {
-				return err
-			}
+	// A new table has no rows, so NOT VALID has no effect.
+	valid := func(k *ast.TableConstraint) *ast.TableConstraint {
+		k = new(*k)
+		k.NotValid = false
+		return k
+	}
+	for _, k := range checks {
+		if _, err := tabledef.AddCheck(x, t, valid(k)); err != nil {
+			return err
 		}
 	}
-	for _, k := range constraints {
-		if k.Kind == ast.ConstraintCheck {
-			if _, err := tabledef.AddCheck(x, t, k.Name, k.Expr, k.NoInherit, false); err != nil {
-				return err
-			}
-		}
+	if err := tabledef.AddNotNulls(x, t, notNulls); err != nil {
+		return err
 	}
 	for _, k := range exclusions {
 		if err := tabledef.AddExclusion(x, t, k); err != nil {
@@ -227,7 +238,7 @@ func Finish(x *change.Txn, t *catalog.Table, cols []*tabledef.NewColumn, constra
 		}
 	}
 	for _, k := range refs {
-		if _, err := tabledef.AddForeignKey(x, t, k); err != nil {
+		if _, err := tabledef.AddForeignKey(x, t, valid(k)); err != nil {
 			return err
 		}
 	}

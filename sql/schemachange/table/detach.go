@@ -29,9 +29,6 @@ import (
 // detachPartition executes ALTER TABLE ... DETACH PARTITION.
 func detachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	parent := x.Catalog.Table(id)
-	if !parent.Partitioned() {
-		return notPartitioned(parent)
-	}
 	t, err := x.Catalog.ResolveTable(x.Ctx, bind.ObjectName(act.Ref))
 	if err != nil {
 		return change.WithoutPosition(err)
@@ -203,7 +200,7 @@ func detach(x *change.Txn, parentID, id catalog.ID, pending bool) error {
 			return err
 		}
 	}
-	return nil
+	return passIdentities(x, id)
 }
 
 // ForgetParent makes the indexes and constraints of a former partition its own. The caller handles the parts of triggers.
@@ -211,6 +208,10 @@ func ForgetParent(t *catalog.Table) {
 	t.Parent = 0
 	for ix := range t.AllIndexes {
 		ix.Parent = 0
+	}
+	for _, c := range t.Live {
+		c.Required.NotLocal = false
+		ForgetIdentity(c)
 	}
 	for i := range t.Checks {
 		t.Checks[i].Inherited = false
@@ -228,7 +229,7 @@ func eachReference(x *change.Txn, parent *catalog.Table, fn func(ancestor, from 
 			if from == nil || from.Partitioned() {
 				continue
 			}
-			if fk := from.ForeignKeyByOID(in.Constraint); fk != nil {
+			if fk := from.ForeignKeyByOID(in.Constraint); fk != nil && !fk.NotEnforced {
 				if err := fn(ancestor, from, fk); err != nil {
 					return err
 				}

@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
-// A table that inherits has every column and check constraint of its parents. All statements that change a parent maintain this
+// A table that inherits has every column, check constraint and NOT NULL constraint of its parents. All statements that change a parent maintain this
 // invariant. If the last parent drops a column or constraint, the table drops it too if NotLocal is set, and otherwise keeps it.
 
 // inheritanceParent returns a table from which another table can inherit.
@@ -81,12 +81,14 @@ func inheritAll(x *change.Txn, t *catalog.Table, names []ast.ObjectName) (confli
 				if own.Expr.SQL != k.Expr.SQL {
 					return nil, sqlstate.New(sqlstate.DuplicateObject, "check constraint name %q appears multiple times but with different expressions", k.Name)
 				}
+				own.NotEnforced = own.NotEnforced && k.NotEnforced
+				own.NotValid = own.NotEnforced
 				continue
 			}
 			if err := x.NewIDs(&k.OID); err != nil {
 				return nil, err
 			}
-			k.NotLocal, k.NotValid, k.Comment = true, false, ""
+			k.NotLocal, k.NotValid, k.Comment = true, k.NotEnforced, ""
 			t.Checks = append(t.Checks, k)
 		}
 	}
@@ -95,7 +97,7 @@ func inheritAll(x *change.Txn, t *catalog.Table, names []ast.ObjectName) (confli
 
 // inheritColumn adds a column of a parent to a new table, or merges it with the column of an earlier parent.
 func inheritColumn(x *change.Txn, t, p *catalog.Table, c *catalog.Column, m conflicts) error {
-	own := withoutIdentity(c)
+	own := asInherited(c)
 	have, _, ok := t.ColumnByName(c.Name)
 	if !ok {
 		own.Options, own.StatTarget, own.NotLocal = nil, 0, true
@@ -111,7 +113,9 @@ func inheritColumn(x *change.Txn, t, p *catalog.Table, c *catalog.Column, m conf
 	if a, b := have.StorageMode(), own.StorageMode(); a != b {
 		return tabledef.StorageConflict("inherited column", c.Name, a, b)
 	}
-	have.NotNull = have.NotNull || own.NotNull
+	if !have.NotNull {
+		have.NotNull, have.Required = own.NotNull, own.Required
+	}
 	switch {
 	case own.Generated != nil:
 		if have.Generated.SQL != tabledef.Moved(own.Generated, p, t).SQL {
@@ -127,9 +131,13 @@ func inheritColumn(x *change.Txn, t, p *catalog.Table, c *catalog.Column, m conf
 	return nil
 }
 
-// withoutIdentity returns a column as a child inherits it. Identity values are generated only for rows inserted through the parent.
-func withoutIdentity(c *catalog.Column) catalog.Column {
+// asInherited returns a column as a new child inherits it. Identity values are generated only for rows inserted through the parent.
+func asInherited(c *catalog.Column) catalog.Column {
 	own := *c
+	own.NotNull, own.Required = c.PassesNotNull(), catalog.NotNullConstraint{}
+	if own.NotNull {
+		own.Required = catalog.NotNullConstraint{Name: c.Required.Name, NotLocal: true}
+	}
 	if own.Identity != 0 {
 		own.Identity, own.Sequence, own.Default = 0, 0, nil
 	}
@@ -255,36 +263,30 @@ func (a *Alteration) dropParent(act *ast.AlterAction) error {
 	return LeaveParent(x, t.ID, p.ID)
 }
 
-// keepOwn marks the columns and constraints of t as its own if no parent has them any more.
-func keepOwn(x *change.Txn, t *catalog.Table) {
-	for i := range t.Columns {
-		if c := &t.Columns[i]; c.NotLocal && !c.Dropped && x.Catalog.ColumnParents(t, c.Name) == 0 {
-			c.NotLocal = false
+// keepOwn marks the columns and constraints of t as its own if no parent has them any more. It reports whether there were any.
+func keepOwn(x *change.Txn, t *catalog.Table) (changed bool) {
+	for _, c := range t.Live {
+		if c.NotLocal && x.Catalog.ColumnParents(t, c.Name) == 0 {
+			c.NotLocal, changed = false, true
+		}
+		if c.Required.NotLocal && len(x.Catalog.NotNullParents(t, c.Name)) == 0 {
+			c.Required.NotLocal, changed = false, true
 		}
 	}
 	for i := range t.Checks {
-		if k := &t.Checks[i]; k.NotLocal && x.Catalog.CheckParents(t, k.Name) == 0 {
-			k.NotLocal = false
+		if k := &t.Checks[i]; (k.NotLocal || k.Inherited) && x.Catalog.CheckParents(t, k.Name) == 0 {
+			k.NotLocal, k.Inherited, changed = false, false, true
 		}
 	}
+	return changed
 }
 
 // alterDescendants repeats the actions of ALTER TABLE on the tables that inherit from a table. before is the table as it was
 // before the statement.
 func alterDescendants(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table) error {
-	var actions []*ast.AlterAction
-	for _, act := range stmt.Actions {
-		if act.Kind != ast.AddConstraint || act.Table.Kind != ast.ConstraintPrimaryKey {
-			actions = append(actions, act)
-			continue
-		}
-		for _, c := range act.Table.Columns { // the key is not inherited, but NOT NULL is
-			actions = append(actions, &ast.AlterAction{Kind: ast.AlterColumnSetNotNull, Name: c.Text})
-		}
-	}
 	for _, id := range x.Descendants(before.ID) {
 		r := recursion{x: x, stmt: stmt, before: before}
-		if err := r.alterChild(id, actions); err != nil {
+		if err := r.alterChild(id, stmt.Actions); err != nil {
 			return err
 		}
 		if err := inheritChecks(x, id, before); err != nil {

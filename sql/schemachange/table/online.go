@@ -10,7 +10,6 @@ import (
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
@@ -106,13 +105,13 @@ func runsOnline(t *catalog.Table, act *ast.AlterAction) bool {
 	case ast.AddConstraint:
 		switch k := act.Table; k.Kind {
 		case ast.ConstraintUnique:
-			return k.UsingIndex == "" && !k.Deferral.Deferrable && !k.Deferral.Deferred
+			return k.UsingIndex == "" && !k.Period && !k.Deferral.Deferrable && !k.Deferral.Deferred
 		case ast.ConstraintForeignKey:
-			return !k.NotValid
+			return !k.NotValid && !k.NotEnforced
 		case ast.ConstraintCheck:
 			// If a constraint with this name exists, the new one is merged with it or refused. Neither needs a validation.
 			merges := t.CheckByName(k.Name) != nil
-			return !k.NotValid && !merges && len(t.InheritedBy) == 0
+			return !k.NotValid && !k.NotEnforced && !merges && len(t.InheritedBy) == 0
 		}
 	}
 	return false
@@ -145,7 +144,7 @@ func alterOnline(x *change.Txn, stmt *ast.AlterTable, id catalog.ID) error {
 			ix.Constraint, ix.ConstraintOID = 0, 0 // the index becomes a constraint when it is complete
 			return Attach(y, t, job.Unique)
 		case ast.ConstraintCheck:
-			name, err := tabledef.AddCheck(y, t, k.Name, k.Expr, k.NoInherit, true)
+			name, err := tabledef.AddCheck(y, t, &k)
 			if err != nil {
 				return nil, err
 			}
@@ -188,21 +187,15 @@ func jobMayValidate(x *change.Txn, t *catalog.Table, k *catalog.Check) error {
 
 // newValidation returns the job of VALIDATE CONSTRAINT, or nil if there is nothing to do.
 func newValidation(x *change.Txn, t *catalog.Table, name string) (*job.Job, error) {
-	switch k, fk := t.CheckByName(name), t.ForeignKeyByName(name); {
-	case k != nil && k.NotValid:
-		if err := jobMayValidate(x, t, k); err != nil {
-			return nil, err
-		}
-		return newJob(x, job.Constraint, t, k.OID, 0)
-	case fk != nil && fk.NotValid:
-		return newJob(x, job.Constraint, t, fk.OID, 0)
-	case k != nil || fk != nil:
-		return nil, nil
+	v, err := toValidate(t, name)
+	if err == nil && v.check != nil {
+		err = jobMayValidate(x, t, v.check)
 	}
-	if ix := t.IndexByName(name); ix != nil && ix.Constraint != 0 {
-		return nil, sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a foreign key or check constraint", name, t.Name)
+	oid, notValid := v.state()
+	if err != nil || !notValid {
+		return nil, err
 	}
-	return nil, undefinedConstraint(t, name)
+	return newJob(x, job.Constraint, t, oid, 0)
 }
 
 // newJob returns a job for an index or constraint of t.

@@ -48,7 +48,7 @@ func samePersistence(verb string, parent *catalog.Table, temporary bool) error {
 // takeColumns copies the columns of the parent to a new partition.
 func takeColumns(x *change.Txn, parent, t *catalog.Table) error {
 	for _, c := range parent.Live {
-		if err := appendInherited(x, t, withoutIdentity(c)); err != nil {
+		if err := appendInherited(x, t, asInherited(c)); err != nil {
 			return err
 		}
 	}
@@ -66,18 +66,16 @@ func columnOptions(x *change.Txn, t *catalog.Table, def *ast.ColumnDef) ([]*ast.
 	}
 	var out []*ast.TableConstraint
 	for _, k := range def.Constraints {
-		tk := &ast.TableConstraint{Pos: k.Pos, Name: k.Name, Kind: k.Kind, NullsNotDistinct: k.NullsNotDistinct, NoInherit: k.NoInherit, With: k.With,
-			Columns: []ast.Name{{Pos: k.Pos, Text: c.Name}}, Expr: k.Expr, References: k.References, Deferral: k.Deferral}
 		switch k.Kind {
 		case ast.ConstraintNull:
-		case ast.ConstraintNotNull:
-			c.NotNull = true
+		case ast.ConstraintIdentity:
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "identity columns are not supported on partitions")
 		case ast.ConstraintDefault:
 			if err := x.SetDefault(c, k.Expr); err != nil {
 				return nil, err
 			}
-		case ast.ConstraintCheck, ast.ConstraintUnique, ast.ConstraintPrimaryKey, ast.ConstraintForeignKey:
-			out = append(out, tk)
+		case ast.ConstraintNotNull, ast.ConstraintCheck, ast.ConstraintUnique, ast.ConstraintPrimaryKey, ast.ConstraintForeignKey:
+			out = append(out, k.On(c.Name))
 		default:
 			return nil, change.UnsupportedAt(k.Pos, "this option for a column of a partition")
 		}
@@ -108,6 +106,7 @@ func createPartition(x *change.Txn, t, parent *catalog.Table, stmt *ast.CreateTa
 			constraints = append(constraints, el)
 		}
 	}
+	shareIdentities(x, parent, t)
 	p, at, err := tabledef.PartitionBound(x, parent, t.Name, stmt.PartOf)
 	if err != nil {
 		return err
@@ -130,6 +129,9 @@ func createPartition(x *change.Txn, t, parent *catalog.Table, stmt *ast.CreateTa
 	a := &Alteration{Txn: x, T: t, old: t}
 	if err := a.inherit(parent, nil); err != nil {
 		return err
+	}
+	for i := range t.Checks { // the partition has no rows
+		t.Checks[i].NotValid = t.Checks[i].NotEnforced
 	}
 	if err := Finish(x, t, nil, constraints); err != nil {
 		return err
@@ -328,6 +330,10 @@ func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 		return err
 	}
 	a.T.Parent = id
+	shareIdentities(x, parent, a.T)
+	for _, c := range a.T.Live {
+		c.Required.NotLocal = len(x.Catalog.NotNullParents(a.T, c.Name)) > 0
+	}
 	if err := tabledef.CheckHeirs(x, old, a.T, true); err != nil {
 		return err
 	}
@@ -338,6 +344,9 @@ func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 		return err
 	}
 	if err := PassDown(x, a.old); err != nil {
+		return err
+	}
+	if err := passIdentities(x, old.ID); err != nil {
 		return err
 	}
 	if parent, err = onParent.MutableTable(id); err != nil { // a foreign key of the partition may have changed the parent
@@ -353,6 +362,10 @@ func notPartitioned(t *catalog.Table) error {
 // fits returns an error if a table cannot become a partition of parent, because its columns differ or a constraint is missing.
 func fits(x *change.Txn, parent, t *catalog.Table) error {
 	for _, c := range t.Live {
+		if c.Identity != 0 {
+			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "table %q being attached contains an identity column %q", t.Name, c.Name).
+				WithDetail("The new partition may not contain an identity column.")
+		}
 		if o, _, ok := parent.ColumnByName(c.Name); !ok || o.Hidden {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "table %q contains column %q not found in parent %q", t.Name, c.Name, parent.Name).
 				WithDetail("The new partition may contain only the columns present in parent.")
@@ -367,8 +380,11 @@ func fits(x *change.Txn, parent, t *catalog.Table) error {
 	return hasAllOf(x, parent, t)
 }
 
-// hasAllOf returns an error if a table cannot become a child of parent, because it lacks a column or a check constraint.
+// hasAllOf returns an error if a table cannot become a child of parent, because it lacks a column or a constraint.
 func hasAllOf(x *change.Txn, parent, t *catalog.Table) error {
+	conflict := func(name, kind string) error {
+		return sqlstate.New(sqlstate.InvalidObjectDefinition, "constraint %q conflicts with %s constraint on child table %q", name, kind, t.Name)
+	}
 	for _, c := range parent.Live {
 		own, _, ok := t.ColumnByName(c.Name)
 		switch {
@@ -378,12 +394,21 @@ func hasAllOf(x *change.Txn, parent, t *catalog.Table) error {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "child table %q has different type for column %q", t.Name, c.Name)
 		case own.Collation != c.Collation:
 			return sqlstate.New(sqlstate.CollationMismatch, "child table %q has different collation for column %q", t.Name, c.Name)
-		case c.NotNull && !own.NotNull:
-			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table must be marked NOT NULL", c.Name)
+		case c.PassesNotNull() && !own.RejectsNull():
+			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table %q must be marked NOT NULL", c.Name, t.Name)
 		case c.Generated != nil && own.Generated == nil:
 			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table must be a generated column", c.Name)
 		case c.Generated != nil && own.Generated.SQL != tabledef.Moved(c.Generated, parent, t).SQL:
 			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table has a conflicting generation expression", c.Name)
+		}
+	}
+	for _, c := range parent.Live {
+		switch own, _, _ := t.ColumnByName(c.Name); {
+		case !c.PassesNotNull():
+		case own.Required.NoInherit:
+			return conflict(own.Required.Name, "non-inherited")
+		case c.NotNull && !own.NotNull:
+			return conflict(own.Required.Name, "NOT VALID")
 		}
 	}
 	for _, k := range parent.Checks {
@@ -395,9 +420,11 @@ func hasAllOf(x *change.Txn, parent, t *catalog.Table) error {
 		case own.Expr.SQL != tabledef.Moved(&k.Expr, parent, t).SQL:
 			return sqlstate.New(sqlstate.DatatypeMismatch, "child table %q has different definition for check constraint %q", t.Name, k.Name)
 		case own.NoInherit:
-			return sqlstate.New(sqlstate.InvalidObjectDefinition, "constraint %q conflicts with non-inherited constraint on child table %q", k.Name, t.Name)
+			return conflict(k.Name, "non-inherited")
+		case own.NotEnforced && !k.NotEnforced:
+			return conflict(k.Name, "NOT ENFORCED")
 		case own.NotValid && !k.NotValid:
-			return sqlstate.New(sqlstate.InvalidObjectDefinition, "constraint %q conflicts with NOT VALID constraint on child table %q", k.Name, t.Name)
+			return conflict(k.Name, "NOT VALID")
 		}
 	}
 	return nil

@@ -1,9 +1,9 @@
 package table
 
 import (
-	"cmp"
 	"context"
 	"slices"
+	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/index"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
@@ -73,7 +74,7 @@ func lacksParts(t, parent, before *catalog.Table) bool {
 	return slices.ContainsFunc(parent.Checks, func(k catalog.Check) bool {
 		return !k.NoInherit && !slices.ContainsFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name && o.Inherited })
 	}) || slices.ContainsFunc(parent.Triggers, func(g catalog.Trigger) bool { return lacksTrigger(t, &g) }) ||
-		slices.ContainsFunc(parent.ForeignKeys, func(fk catalog.ForeignKey) bool { return lacksForeignKey(t, &fk) })
+		slices.ContainsFunc(parent.ForeignKeys, func(fk catalog.ForeignKey) bool { return lacksForeignKey(t, &fk) || lacksValidation(t, &fk) })
 }
 
 func lacksIndex(t *catalog.Table, px *catalog.Index, before *catalog.Table) bool {
@@ -86,6 +87,11 @@ func lacksTrigger(t *catalog.Table, g *catalog.Trigger) bool {
 
 func lacksForeignKey(t *catalog.Table, fk *catalog.ForeignKey) bool {
 	return !slices.ContainsFunc(t.ForeignKeys, func(o catalog.ForeignKey) bool { return o.Parent == fk.OID })
+}
+
+// lacksValidation reports whether a foreign key is valid and the partition's part of it is not.
+func lacksValidation(t *catalog.Table, fk *catalog.ForeignKey) bool {
+	return !fk.NotValid && slices.ContainsFunc(t.ForeignKeys, func(o catalog.ForeignKey) bool { return o.Parent == fk.OID && o.NotValid })
 }
 
 // eachPartition calls fn for the partitions in the current version of a table.
@@ -116,6 +122,12 @@ func (a *Alteration) inherit(parent, before *catalog.Table) error {
 			continue
 		}
 		if own := t.CheckByName(k.Name); own != nil {
+			if before != nil && !own.Inherited {
+				k.Expr = *tabledef.Moved(&k.Expr, parent, t)
+				if err := tabledef.MergeCheck(a.Txn, t, own, &k, false); err != nil {
+					return err
+				}
+			}
 			own.Inherited = true
 			continue
 		}
@@ -128,7 +140,9 @@ func (a *Alteration) inherit(parent, before *catalog.Table) error {
 		return err
 	}
 	for _, fk := range parent.ForeignKeys {
-		a.inheritForeignKey(parent, fk)
+		if err := a.inheritForeignKey(parent, fk); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -163,9 +177,6 @@ func (a *Alteration) inheritIndexes(parent, before *catalog.Table) error {
 		if ix.Constraint == 'p' {
 			if t.PrimaryKey() != nil {
 				return tabledef.MultiplePrimaryKeys(t)
-			}
-			for _, k := range ix.Columns {
-				a.requireNotNull(t.Column(k.Num))
 			}
 			if ix.CanCluster() {
 				a.cluster(*ix)
@@ -256,24 +267,42 @@ func withoutIndexes(x *change.Txn, made []*ast.CreateIndex, cause error) error {
 	return cause
 }
 
-// inheritForeignKey uses a matching foreign key as the partition's part of fk. If there is none, it schedules a new one.
-func (a *Alteration) inheritForeignKey(parent *catalog.Table, fk catalog.ForeignKey) {
+// inheritForeignKey gives the partition its part of fk. The part must be valid if fk is.
+func (a *Alteration) inheritForeignKey(parent *catalog.Table, fk catalog.ForeignKey) error {
 	t := a.T
-	if !lacksForeignKey(t, &fk) {
-		return
+	if lacksForeignKey(t, &fk) {
+		if err := a.matchForeignKey(parent, fk); err != nil {
+			return err
+		}
 	}
-	part := fk
+	for i := range t.ForeignKeys {
+		if o := &t.ForeignKeys[i]; o.Parent == fk.OID && o.NotValid && !fk.NotValid {
+			o.NotValid, a.verified = false, append(a.verified, o.OID)
+		}
+	}
+	return nil
+}
+
+// matchForeignKey uses a matching foreign key as the partition's part of fk. If there is none, it schedules a new one.
+func (a *Alteration) matchForeignKey(parent *catalog.Table, fk catalog.ForeignKey) error {
+	t, part := a.T, fk
 	part.Parent, part.Comment = fk.OID, ""
 	part.Columns, part.SetColumns = t.NumsOf(parent, fk.Columns), t.NumsOf(parent, fk.SetColumns)
 	for i := range t.ForeignKeys {
 		o := &t.ForeignKeys[i]
-		if o.Parent == 0 && o.RefTable == part.RefTable && slices.Equal(o.Columns, part.Columns) && slices.Equal(o.RefColumns, part.RefColumns) &&
-			o.OnUpdate == part.OnUpdate && o.OnDelete == part.OnDelete && o.MatchFull == part.MatchFull && o.Deferrable == part.Deferrable && o.Deferred == part.Deferred {
+		if o.RefTable != part.RefTable || !slices.Equal(o.Columns, part.Columns) || !slices.Equal(o.RefColumns, part.RefColumns) {
+			continue
+		}
+		if o.Parent == 0 && o.NotEnforced != fk.NotEnforced {
+			return sqlstate.New(sqlstate.InvalidObjectDefinition, "constraint %q enforceability conflicts with constraint %q on relation %q", fk.Name, o.Name, t.Name)
+		}
+		if o.Parent == 0 && o.OnUpdate == part.OnUpdate && o.OnDelete == part.OnDelete && o.MatchFull == part.MatchFull && o.Period == part.Period && o.Deferrable == part.Deferrable && o.Deferred == part.Deferred {
 			o.Parent = fk.OID
-			return
+			return nil
 		}
 	}
 	a.parts = append(a.parts, part)
+	return nil
 }
 
 // addForeignKeyPart adds a partition's part of a foreign key. The rows of the partition have already been written.
@@ -283,7 +312,10 @@ func (a *Alteration) addForeignKeyPart(fk catalog.ForeignKey) error {
 		return err
 	}
 	if change.ConstraintNamed(t, fk.Name) {
-		fk.Name = x.ChooseConstraintName(t, change.ColumnNames(t, fk.Columns), "fkey")
+		base := fk.Name
+		for n := 1; change.ConstraintNamed(t, fk.Name); n++ {
+			fk.Name = catalog.MakeName(base, "", strconv.Itoa(n))
+		}
 	}
 	t.ForeignKeys = append(t.ForeignKeys, fk)
 	if fk.RefTable != t.ID {
@@ -437,16 +469,15 @@ func partConstraint(t, part *catalog.Table, name string) string {
 	return ""
 }
 
-// partsNotNull returns an error unless a column is NOT NULL in all partitions.
-func (a *Alteration) partsNotNull(column string) error {
-	parts := slices.Clone(a.T.Partitioning.Partitions)
-	slices.SortFunc(parts, func(a, b catalog.Partition) int { return cmp.Compare(a.Table, b.Table) }) // oldest first
-	for _, p := range parts {
-		part := a.Txn.Catalog.Table(p.Table)
-		if c, _, ok := part.ColumnByName(column); ok && !c.NotNull {
-			return invalidDefinition("constraint must be added to child tables too").
-				WithDetail("Column %q of relation %q is not already NOT NULL.", column, part.Name).WithHint(hintWithoutOnly)
+// leavePartitions makes the constraints that ALTER TABLE ONLY has dropped from a table the own constraints of its partitions.
+func leavePartitions(x *change.Txn, id catalog.ID) error {
+	return eachPartition(x, id, func(_ *catalog.Table, part catalog.ID) error {
+		if !keepOwn(x, catalog.Clone(x.Catalog.Table(part))) {
+			return nil
 		}
-	}
-	return nil
+		if _, err := x.Child(part, x.RequireOwner); err != nil {
+			return err
+		}
+		return x.UpdateTable(part, func(t *catalog.Table) { keepOwn(x, t) })
+	})
 }

@@ -31,7 +31,7 @@ func (a *Alteration) useIndex(k *ast.TableConstraint) error {
 	if k.Kind == ast.ConstraintPrimaryKey && t.PrimaryKey() != nil {
 		return tabledef.MultiplePrimaryKeys(t)
 	}
-	if t.CheckByName(ix.Name) != nil || t.ForeignKeyByName(ix.Name) != nil {
+	if t.CheckByName(ix.Name) != nil || t.ForeignKeyByName(ix.Name) != nil || t.NotNullByName(ix.Name) != nil {
 		return tabledef.DuplicateConstraint(t, ix.Name)
 	}
 	if ix.ConstraintOID, err = x.NewID(); err != nil {
@@ -52,7 +52,9 @@ func (a *Alteration) useIndex(k *ast.TableConstraint) error {
 	}
 	ix.Constraint = 'p'
 	for _, key := range ix.Columns {
-		a.requireNotNull(t.Column(key.Num))
+		if err := a.keyNotNull(t.Column(key.Num)); err != nil {
+			return err
+		}
 	}
 	if ix.CanCluster() {
 		pk := *ix

@@ -25,10 +25,11 @@ var SerialTypes = map[string]*types.T{"serial": types.Int4, "serial4": types.Int
 type NewColumn struct {
 	Num catalog.AttNum
 	// Keys, checks and references are added once all columns are known.
-	Keys, References []*ast.TableConstraint
-	Checks           []*ast.ColumnConstraint
-	Generated        ast.Expr
-	generatedAt      ast.Pos
+	Keys, Checks, References []*ast.TableConstraint
+	// NotNull is nil if the definition allows NULL.
+	NotNull     *ast.TableConstraint
+	Generated   ast.Expr
+	generatedAt ast.Pos
 }
 
 // AddColumn appends a column to t, before the hidden row ID. It returns the column with its constraints, which the caller adds.
@@ -51,7 +52,7 @@ func AddColumn(x *change.Txn, t *catalog.Table, def *ast.ColumnDef, schema *cata
 		if len(def.Type.ArrayBounds) > 0 {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "array of serial is not implemented").At(int(def.Type.Pos))
 		}
-		col.Type, col.NotNull = serial, true
+		col.Type = serial
 	} else {
 		serial = nil
 		typ, err := x.UsableType(def.Type)
@@ -89,19 +90,18 @@ func AddColumn(x *change.Txn, t *catalog.Table, def *ast.ColumnDef, schema *cata
 		col.Num = inherited.Num
 	}
 	nc := &NewColumn{Num: col.Num}
+	if nc.NotNull, err = columnNotNull(t, def, serial != nil); err != nil {
+		return nil, err
+	}
 	if serial != nil {
 		err = AddSerial(x, t, &col, schema, nil, 0)
 	}
-	null := false
 	for _, k := range def.Constraints {
 		if err != nil {
 			return nil, err
 		}
 		switch k.Kind {
-		case ast.ConstraintNull:
-			null = true
-		case ast.ConstraintNotNull:
-			col.NotNull = true
+		case ast.ConstraintNull, ast.ConstraintNotNull:
 		case ast.ConstraintDefault:
 			if col.Default != nil || k.Expr == nil {
 				return nil, sqlstate.New(sqlstate.SyntaxError, "multiple default values specified for column %q of table %q", col.Name, t.Name).At(int(k.Pos))
@@ -120,26 +120,19 @@ func AddColumn(x *change.Txn, t *catalog.Table, def *ast.ColumnDef, schema *cata
 			if k.Always {
 				identity = 'a'
 			}
-			col.NotNull = true
 			err = AddSerial(x, t, &col, schema, k.Sequence, identity)
 		case ast.ConstraintCheck:
-			nc.Checks = append(nc.Checks, k)
+			nc.Checks = append(nc.Checks, k.On(col.Name))
 		case ast.ConstraintUnique, ast.ConstraintPrimaryKey:
-			col.NotNull = col.NotNull || k.Kind == ast.ConstraintPrimaryKey
-			nc.Keys = append(nc.Keys, &ast.TableConstraint{Pos: k.Pos, Name: k.Name, Kind: k.Kind, NullsNotDistinct: k.NullsNotDistinct,
-				Columns: []ast.Name{{Pos: k.Pos, Text: col.Name}}, With: k.With, Deferral: k.Deferral})
+			nc.Keys = append(nc.Keys, k.On(col.Name))
 		case ast.ConstraintForeignKey:
-			nc.References = append(nc.References, &ast.TableConstraint{Pos: k.Pos, Name: k.Name, Kind: k.Kind,
-				Columns: []ast.Name{{Pos: k.Pos, Text: col.Name}}, References: k.References, Deferral: k.Deferral})
+			nc.References = append(nc.References, k.On(col.Name))
 		default:
 			err = change.UnsupportedAt(k.Pos, "an exclusion constraint")
 		}
 	}
 	if err != nil {
 		return nil, err
-	}
-	if null && col.NotNull {
-		return nil, sqlstate.New(sqlstate.SyntaxError, "conflicting NULL/NOT NULL declarations for column %q of table %q", col.Name, t.Name)
 	}
 	if nc.Generated != nil && col.Default != nil {
 		what := "default"
@@ -315,7 +308,7 @@ func mergeDeclared(x *change.Txn, inherited, col *catalog.Column, generated bool
 	if col.Default == nil && !generated && col.Generated == nil {
 		col.Default, col.DefaultOID = inherited.Default, inherited.DefaultOID
 	}
-	col.NotNull = col.NotNull || inherited.NotNull
+	col.NotNull, col.Required = inherited.NotNull, inherited.Required
 	col.Storage, col.Compression = inherited.Storage, cmp.Or(col.Compression, inherited.Compression)
 	*inherited = *col
 	return nil
@@ -334,8 +327,13 @@ func MergeCheck(x *change.Txn, t *catalog.Table, have, add *catalog.Check, decla
 		return refuse("non-inherited constraint")
 	case add.NoInherit:
 		return refuse("inherited constraint")
-	case have.NotValid && !add.NotValid:
+	case have.NotValid && !have.NotEnforced && !add.NotValid:
 		return refuse("NOT VALID constraint")
+	case have.NotEnforced != add.NotEnforced && declared == add.NotEnforced:
+		return refuse("NOT ENFORCED constraint")
+	}
+	if have.NotEnforced && !add.NotEnforced {
+		have.NotEnforced, have.NotValid = false, add.NotValid
 	}
 	if declared {
 		have.NotLocal = false

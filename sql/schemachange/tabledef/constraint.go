@@ -25,18 +25,18 @@ func columnsByName(t *catalog.Table, names []ast.Name, what string) ([]catalog.A
 			if what == "foreign key" {
 				return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q referenced in foreign key constraint does not exist", n.Text)
 			}
-			return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q named in key does not exist", n.Text).At(int(n.Pos))
+			return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q named in key does not exist", n.Text)
 		}
-		if slices.Contains(out, c.Num) {
-			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q appears twice in %s constraint", n.Text, what).At(int(n.Pos))
+		if slices.Contains(out, c.Num) && what != "foreign key" {
+			return nil, sqlstate.New(sqlstate.DuplicateColumn, "column %q appears twice in %s constraint", n.Text, what)
 		}
 		out = append(out, c.Num)
 	}
 	return out, nil
 }
 
-// AddKey adds a PRIMARY KEY or UNIQUE constraint to t. A primary key becomes t.Primary, and its columns become NOT NULL. If the
-// table has rows, the caller must fill the index.
+// AddKey adds a PRIMARY KEY or UNIQUE constraint to t. A primary key becomes t.Primary, and the caller makes its columns NOT NULL.
+// If the table has rows, the caller must fill the index.
 func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 	primary := k.Kind == ast.ConstraintPrimaryKey
 	what := "unique"
@@ -54,21 +54,33 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 	}
 	nums, err := columnsByName(t, k.Columns, what)
 	if err != nil {
-		return err
+		return sqlstate.From(err).At(int(k.Pos))
 	}
 	include, err := columnsByName(t, k.Include, what)
 	if err != nil {
+		return sqlstate.From(err).At(int(k.Pos))
+	}
+	name, label, cols := k.Name, "key", change.ColumnNames(t, slices.Concat(nums, include))
+	if primary {
+		label, cols = "pkey", ""
+	}
+	if name == "" {
+		name, err = x.ChooseName(t.Schema, t.Name, cols, label, func(n string) bool { return n == t.Name || change.ConstraintNamed(t, n) })
+	} else {
+		err = claimConstraint(x, t, name)
+	}
+	if err != nil {
 		return err
 	}
-	ix := catalog.Index{Name: k.Name, Unique: true, Include: include, NullsNotDistinct: k.NullsNotDistinct, Constraint: 'u',
+	if k.Period {
+		return addPeriodKey(x, t, k, nums, name)
+	}
+	ix := catalog.Index{Name: name, Unique: true, Include: include, NullsNotDistinct: k.NullsNotDistinct, Constraint: 'u',
 		Deferrable: k.Deferral.Deferrable || k.Deferral.Deferred, Deferred: k.Deferral.Deferred, Options: change.Params(k.With)}
 	for _, n := range nums {
 		c := t.Column(n)
 		if err := index.SetOpClass("", &catalog.IndexColumn{Type: c.Type}); err != nil {
 			return err
-		}
-		if primary {
-			c.NotNull = true
 		}
 		ix.Columns = append(ix.Columns, catalog.IndexColumn{Num: n, Type: c.Type})
 		if err := index.Weights(x, t, &ix.Columns[len(ix.Columns)-1]); err != nil {
@@ -80,22 +92,12 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 		// an index that is not unique.
 		ix.Unique = false
 	}
-	label, cols := "key", change.ColumnNames(t, slices.Concat(nums, include))
 	if primary {
 		ix.Constraint = 'p'
-		label, cols = "pkey", ""
 	} else {
 		index.SetOrders(x, t, &ix)
 	}
 	if err := index.CoversPartitionKey(t, &ix); err != nil {
-		return err
-	}
-	if ix.Name == "" {
-		ix.Name, err = x.ChooseName(t.Schema, t.Name, cols, label, func(n string) bool { return n == t.Name || change.ConstraintNamed(t, n) })
-	} else {
-		err = claimConstraint(x, t, ix.Name)
-	}
-	if err != nil {
 		return err
 	}
 	if err := x.NewIDs(&ix.OID, &ix.ConstraintOID); err != nil {
@@ -111,8 +113,12 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 }
 
 // AddCheck adds a CHECK constraint and returns its name.
-func AddCheck(x *change.Txn, t *catalog.Table, name string, e ast.Expr, noInherit, notValid bool) (string, error) {
-	if noInherit && t.Partitioned() {
+func AddCheck(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (string, error) {
+	name, e := k.Name, k.Expr
+	if err := mayBeEnforced(x, k); err != nil {
+		return "", err
+	}
+	if k.NoInherit && t.Partitioned() {
 		return "", sqlstate.New(sqlstate.InvalidTableDefinition, "cannot add NO INHERIT constraint to partitioned table %q", t.Name)
 	}
 	bound, err := x.BindIn(x.StoringContext(change.ColumnsOnly(t)), t, "check constraints", []ast.Expr{e})
@@ -135,18 +141,24 @@ func AddCheck(x *change.Txn, t *catalog.Table, name string, e ast.Expr, noInheri
 		}
 		name = x.ChooseConstraintName(t, col, "check")
 	}
+	check := catalog.Check{Name: name, NoInherit: k.NoInherit, NotValid: k.NotValid || k.NotEnforced, NotEnforced: k.NotEnforced, Expr: *kept}
 	if have := t.CheckByName(name); have != nil {
-		return name, MergeCheck(x, t, have, &catalog.Check{Name: name, NoInherit: noInherit, NotValid: notValid, Expr: catalog.Expr{SQL: stored}}, true)
+		return name, MergeCheck(x, t, have, &check, true)
 	}
 	if change.ConstraintNamed(t, name) {
 		return "", DuplicateConstraint(t, name)
 	}
-	oid, err := x.NewID()
-	if err != nil {
-		return "", err
+	check.OID, err = x.NewID()
+	t.Checks = append(t.Checks, check)
+	return name, err
+}
+
+// mayBeEnforced returns an error for NOT ENFORCED if some nodes would enforce the constraint.
+func mayBeEnforced(x *change.Txn, k *ast.TableConstraint) error {
+	if k.NotEnforced {
+		return x.RequireConstraintForms("NOT ENFORCED")
 	}
-	t.Checks = append(t.Checks, catalog.Check{Name: name, OID: oid, NoInherit: noInherit, NotValid: notValid, Expr: *kept})
-	return name, nil
+	return nil
 }
 
 // claimConstraint reserves the name of a constraint that has an index.
@@ -175,6 +187,9 @@ var fkActions = map[ast.RefAction]catalog.FKAction{ast.NoAction: catalog.FKNoAct
 // itself.
 func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*catalog.ForeignKey, error) {
 	r := k.References
+	if err := mayBeEnforced(x, k); err != nil {
+		return nil, err
+	}
 	nums, err := columnsByName(t, k.Columns, "foreign key")
 	if err != nil {
 		return nil, err
@@ -209,7 +224,7 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "constraints on permanent tables may reference only permanent tables")
 	}
 	fk := catalog.ForeignKey{Name: k.Name, Columns: nums, RefTable: ref.ID, OnUpdate: fkActions[r.OnUpdate], OnDelete: fkActions[r.OnDelete],
-		MatchFull: r.Match == ast.MatchFull, NotValid: k.NotValid,
+		MatchFull: r.Match == ast.MatchFull, NotValid: k.NotValid || k.NotEnforced, NotEnforced: k.NotEnforced, Period: k.Period,
 		Deferrable: k.Deferral.Deferrable || k.Deferral.Deferred, Deferred: k.Deferral.Deferred}
 	if r.Match == ast.MatchPartial {
 		return nil, change.UnsupportedAt(r.Pos, "MATCH PARTIAL")
@@ -238,30 +253,9 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 			return nil, sqlstate.New(sqlstate.SyntaxError, message, "ON DELETE")
 		}
 	}
-	var target *catalog.Index
-	if len(r.Columns) == 0 {
-		if target = ref.PrimaryKey(); target == nil || !catalog.IndexValid(x.Catalog.Table, ref, target) {
-			return nil, sqlstate.New(sqlstate.UndefinedObject, "there is no primary key for referenced table %q", ref.Name)
-		}
-		if target.Deferrable {
-			return nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot use a deferrable primary key for referenced table %q", ref.Name)
-		}
-		for _, c := range target.Columns {
-			fk.RefColumns = append(fk.RefColumns, c.Num)
-		}
-	} else if fk.RefColumns, err = columnsByName(ref, r.Columns, "foreign key"); err != nil {
+	target, err := referencedKey(x, ref, &fk, r)
+	if err != nil {
 		return nil, err
-	}
-	if len(fk.Columns) != len(fk.RefColumns) {
-		return nil, sqlstate.New(sqlstate.InvalidForeignKey, "number of referencing and referenced columns for foreign key disagree")
-	}
-	if target == nil {
-		if target = UniqueIndexOver(x, ref, fk.RefColumns, false); target == nil {
-			if UniqueIndexOver(x, ref, fk.RefColumns, true) != nil {
-				return nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot use a deferrable unique constraint for referenced table %q", ref.Name)
-			}
-			return nil, sqlstate.New(sqlstate.InvalidForeignKey, "there is no unique constraint matching given keys for referenced table %q", ref.Name)
-		}
 	}
 	fk.RefIndex, fk.Orders = target.OID, ReferenceOrders(x, ref, target, fk.RefColumns)
 	if k.Name == "" {
@@ -270,7 +264,7 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 		return nil, DuplicateConstraint(t, k.Name)
 	}
 	for i, n := range nums {
-		if err := KeyTypes(fk.Name, t.Column(n), ref.Column(fk.RefColumns[i])); err != nil {
+		if err := newKeyColumns(x, &fk, t.Column(n), ref.Column(fk.RefColumns[i])); err != nil {
 			return nil, err
 		}
 	}
@@ -287,6 +281,57 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 	return &t.ForeignKeys[len(t.ForeignKeys)-1], nil
 }
 
+// referencedKey sets fk.RefColumns, and returns the index of ref that has these columns.
+func referencedKey(x *change.Txn, ref *catalog.Table, fk *catalog.ForeignKey, r *ast.References) (target *catalog.Index, err error) {
+	refuse := func(format string, args ...any) (*catalog.Index, error) {
+		return nil, sqlstate.New(sqlstate.InvalidForeignKey, format, args...)
+	}
+	if len(r.Columns) == 0 {
+		if target = ref.PrimaryKey(); target == nil || !catalog.IndexValid(x.Catalog.Table, ref, target) {
+			return nil, sqlstate.New(sqlstate.UndefinedObject, "there is no primary key for referenced table %q", ref.Name)
+		}
+		if target.Deferrable {
+			return nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot use a deferrable primary key for referenced table %q", ref.Name)
+		}
+		for _, c := range target.Columns {
+			fk.RefColumns = append(fk.RefColumns, c.Num)
+		}
+	} else if fk.RefColumns, err = columnsByName(ref, r.Columns, "foreign key"); err != nil {
+		return nil, err
+	}
+	switch period := r.Period || target != nil && target.Period; {
+	case period && !fk.Period:
+		return refuse("foreign key uses PERIOD on the referenced table but not the referencing table")
+	case !period && fk.Period:
+		return refuse("foreign key uses PERIOD on the referencing table but not the referenced table")
+	case len(slices.Compact(slices.Sorted(slices.Values(fk.RefColumns)))) < len(fk.RefColumns):
+		return refuse("foreign key referenced-columns list must not contain duplicates")
+	}
+	if target == nil {
+		target = KeyFor(x, ref, fk, false)
+	}
+	const unsupported = "unsupported %s action for foreign key constraint using PERIOD"
+	switch {
+	case target == nil && KeyFor(x, ref, fk, true) != nil:
+		return nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot use a deferrable unique constraint for referenced table %q", ref.Name)
+	case target == nil && !fk.Period && KeyFor(x, ref, &catalog.ForeignKey{RefColumns: fk.RefColumns, Period: true}, false) != nil:
+		return refuse("foreign key must use PERIOD when referencing a primary key using WITHOUT OVERLAPS")
+	case target == nil:
+		return refuse("there is no unique constraint matching given keys for referenced table %q", ref.Name)
+	case fk.Period && fk.OnUpdate != catalog.FKNoAction:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, unsupported, "ON UPDATE")
+	case fk.Period && fk.OnDelete != catalog.FKNoAction:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, unsupported, "ON DELETE")
+	case fk.Period && target.Weighted():
+		return nil, sqlstate.Unsupported("a foreign key with PERIOD on a column with a nondeterministic collation")
+	case len(fk.Columns) != len(fk.RefColumns):
+		return refuse("number of referencing and referenced columns for foreign key disagree")
+	case len(slices.Compact(slices.Sorted(slices.Values(fk.Columns)))) < len(fk.Columns):
+		return nil, sqlstate.Unsupported("a foreign key that has a column twice")
+	}
+	return target, nil
+}
+
 // ReferenceOrders returns ForeignKey.Orders for a foreign key that references the columns of an index of t.
 func ReferenceOrders(x *change.Txn, t *catalog.Table, ix *catalog.Index, columns []catalog.AttNum) []catalog.TextOrder {
 	if !ix.Weighted() {
@@ -301,11 +346,15 @@ func ReferenceOrders(x *change.Txn, t *catalog.Table, ix *catalog.Index, columns
 	return orders
 }
 
-// UniqueIndexOver returns a valid unique index over exactly the given columns, in any order, or nil if there is none. With deferrable,
-// it returns the index of a deferrable constraint instead.
-func UniqueIndexOver(x *change.Txn, t *catalog.Table, nums []catalog.AttNum, deferrable bool) *catalog.Index {
+// KeyFor returns a valid unique index over exactly the referenced columns of a foreign key, in any order, or nil if there is none. A
+// period must be the last column. With deferrable, it returns the index of a deferrable constraint instead.
+func KeyFor(x *change.Txn, t *catalog.Table, fk *catalog.ForeignKey, deferrable bool) *catalog.Index {
+	nums := fk.RefColumns
 	for ix := range t.AllIndexes {
-		if !ix.Unique && !ix.Deferrable || ix.Hidden || ix.Predicate != nil || ix.Deferrable != deferrable || len(ix.Columns) != len(nums) {
+		if ix.Period != fk.Period || fk.Period && ix.Columns[len(ix.Columns)-1].Num != nums[len(nums)-1] {
+			continue
+		}
+		if !ix.IsKey() && !ix.Deferrable || ix.Hidden || ix.Predicate != nil || ix.Deferrable != deferrable || len(ix.Columns) != len(nums) {
 			continue
 		}
 		if !slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 || !slices.Contains(nums, c.Num) }) &&
@@ -328,8 +377,34 @@ func KeyTypes(name string, from, to *catalog.Column) error {
 	if (catalog.KeyTypes{From: from.Type.Basic(), To: to.Type.Basic()}).Valid() {
 		return nil
 	}
-	return sqlstate.New(sqlstate.DatatypeMismatch, "foreign key constraint %q cannot be implemented", name).
-		WithDetail("Key columns %q and %q are of incompatible types: %s and %s.", from.Name, to.Name, from.Type.Plain(), to.Type.Plain())
+	return errKeyTypes(name, from, to)
+}
+
+func errKeyTypes(name string, from, to *catalog.Column) error {
+	return errKeyColumns(sqlstate.DatatypeMismatch, name, from, to, "are of incompatible types: "+from.Type.Plain()+" and "+to.Type.Plain()+".")
+}
+
+func errKeyColumns(code sqlstate.Code, name string, from, to *catalog.Column, why string) error {
+	return sqlstate.New(code, "foreign key constraint %q cannot be implemented", name).
+		WithDetail("Key columns %q of the referencing table and %q of the referenced table %s", from.Name, to.Name, why)
+}
+
+// newKeyColumns is KeyTypes with the further rules for a new foreign key. Those of earlier releases may mix collations.
+func newKeyColumns(x *change.Txn, fk *catalog.ForeignKey, from, to *catalog.Column) error {
+	if err := KeyTypes(fk.Name, from, to); err != nil {
+		return err
+	}
+	if a, b := from.Type.Basic(), to.Type.Basic(); fk.Period && !a.Same(b) { // GiST has no operators for two types
+		if _, context, ok := types.FindCast(a, b); !ok || context != types.CastImplicit {
+			return errKeyTypes(fk.Name, from, to)
+		}
+	}
+	a, b := x.Catalog.CollationByID(catalog.ID(from.ValueType().CollationOf())), x.Catalog.CollationByID(catalog.ID(to.ValueType().CollationOf()))
+	if a != nil && b != nil && a.ID != b.ID && (a.Order().Nondeterministic || b.Order().Nondeterministic) {
+		return errKeyColumns(sqlstate.CollationMismatch, fk.Name, from, to, `have incompatible collations: "`+a.Name+`" and "`+b.Name+
+			`".  If either collation is nondeterministic, then both collations have to be the same.`)
+	}
+	return nil
 }
 
 // CheckKeyTypes calls KeyTypes for all foreign keys that contain c, whose type has changed.

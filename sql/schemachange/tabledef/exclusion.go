@@ -19,7 +19,9 @@ import (
 // AddExclusion adds an EXCLUDE constraint to t. Its index is appended to t.Indexes.
 func AddExclusion(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 	if t.Partitioning != nil {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "exclusion constraints are not supported on partitioned tables").At(int(k.Pos))
+		if err := x.RequireConstraintForms("an exclusion constraint on a partitioned table"); err != nil {
+			return err
+		}
 	}
 	stmt := &ast.CreateIndex{Pos: k.Pos, Name: k.Name, Method: k.Exclude.Method, Elems: k.Exclude.Elems, Where: k.Exclude.Where, With: k.With, Space: k.Space}
 	for _, n := range k.Include {
@@ -68,10 +70,49 @@ func AddExclusion(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error
 	}
 	equalFirst(ix)
 	ix.Constraint, ix.Deferrable, ix.Deferred = catalog.ConstraintExclusion, k.Deferral.Deferrable || k.Deferral.Deferred, k.Deferral.Deferred
+	if k.Period {
+		ix.Period, ix.Constraint = true, map[ast.ConstraintKind]byte{ast.ConstraintPrimaryKey: 'p', ast.ConstraintUnique: 'u'}[k.Kind]
+	}
+	if err := index.CoversPartitionKey(t, ix); err != nil {
+		return err
+	}
 	if ix.ConstraintOID, err = x.NewID(); err != nil {
 		return err
 	}
 	t.Indexes = append(t.Indexes, *ix)
+	return nil
+}
+
+// addPeriodKey adds a PRIMARY KEY or UNIQUE constraint WITHOUT OVERLAPS to t. nums are its columns, and name is its name.
+func addPeriodKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint, nums []catalog.AttNum, name string) error {
+	last := len(nums) - 1
+	if err := PeriodType(t.Column(nums[last])); err != nil {
+		return err.At(int(k.Pos))
+	}
+	if last == 0 {
+		return sqlstate.New(sqlstate.SyntaxError, "constraint using WITHOUT OVERLAPS needs at least two columns")
+	}
+	if k.NullsNotDistinct {
+		return sqlstate.Unsupported("NULLS NOT DISTINCT with WITHOUT OVERLAPS")
+	}
+	if err := x.RequireConstraintForms("WITHOUT OVERLAPS"); err != nil {
+		return err
+	}
+	def := *k
+	def.Name, def.Exclude = name, &ast.Exclusion{Method: catalog.MethodGiST}
+	for _, c := range k.Columns {
+		def.Exclude.Elems = append(def.Exclude.Elems, &ast.IndexElem{Pos: c.Pos, Column: c.Text})
+		def.Exclude.Operators = append(def.Exclude.Operators, ast.Operator{Name: "="})
+	}
+	def.Exclude.Operators[last].Name = "&&"
+	return AddExclusion(x, t, &def)
+}
+
+// PeriodType returns an error unless a column can be WITHOUT OVERLAPS.
+func PeriodType(c *catalog.Column) *sqlstate.Error {
+	if c.Type.Basic().Ranges == nil {
+		return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in WITHOUT OVERLAPS is not a range or multirange type", c.Name)
+	}
 	return nil
 }
 

@@ -57,7 +57,7 @@ func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
 			if err != nil {
 				return nil, err
 			}
-			out = append(out, &ast.TableConstraint{Pos: ast.NoPos, Name: c.Name, Kind: ast.ConstraintCheck, Expr: e, NoInherit: c.NoInherit})
+			out = append(out, &ast.TableConstraint{Pos: ast.NoPos, Name: c.Name, Kind: ast.ConstraintCheck, Expr: e, NoInherit: c.NoInherit, NotEnforced: c.NotEnforced})
 		}
 	}
 	if included["indexes"] {
@@ -73,7 +73,7 @@ func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
 				out = append(out, k)
 				continue
 			}
-			k := &ast.TableConstraint{Pos: ast.NoPos, Kind: ast.ConstraintUnique, NullsNotDistinct: ix.NullsNotDistinct,
+			k := &ast.TableConstraint{Pos: ast.NoPos, Kind: ast.ConstraintUnique, NullsNotDistinct: ix.NullsNotDistinct, Period: ix.Period,
 				Deferral: ast.Deferral{Deferrable: ix.Deferrable, Deferred: ix.Deferred}}
 			if ix.Constraint == 'p' {
 				k.Kind = ast.ConstraintPrimaryKey
@@ -136,7 +136,7 @@ func CopyLike(x *change.Txn, t *catalog.Table, elements []ast.TableElement) erro
 		if rel != nil && included["comments"] {
 			for _, c := range rel.Cols() {
 				if own, _, ok := t.ColumnByName(c.Name); ok && !c.Dropped {
-					own.Comment = c.Comment
+					own.Comment, own.Required.Comment = c.Comment, c.Required.Comment
 				}
 			}
 		}
@@ -171,7 +171,7 @@ func CopyLike(x *change.Txn, t *catalog.Table, elements []ast.TableElement) erro
 				if n > 0 {
 					label += strconv.Itoa(n)
 				}
-				s.Name = change.MakeName(t.Name, parts, label)
+				s.Name = catalog.MakeName(t.Name, parts, label)
 				same := func(o catalog.Statistics) bool { return o.Name == s.Name }
 				if of, _ := FindStatistics(x, s.Schema, s.Name); of == nil && !slices.ContainsFunc(t.Statistics, same) {
 					break
@@ -250,8 +250,9 @@ func ColumnDef(x *change.Txn, t *catalog.Table, c *catalog.Column, included map[
 		def.Constraints = append(def.Constraints, k)
 		return k
 	}
-	if c.NotNull {
-		add(ast.ConstraintNotNull)
+	if c.RejectsNull() {
+		k := add(ast.ConstraintNotNull)
+		k.Name, k.NoInherit = c.Required.Name, c.Required.NoInherit
 	}
 	switch {
 	case c.Identity != 0:

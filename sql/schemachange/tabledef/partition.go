@@ -354,10 +354,10 @@ func IsPart(parent *catalog.Table, px *catalog.Index, t *catalog.Table, ix *cata
 	same := func(a, b *catalog.Expr) bool {
 		return (a == nil) == (b == nil) && (a == nil || a.SQL == Moved(b, parent, t).SQL)
 	}
-	return !ix.Hidden && ix.Unique == px.Unique && ix.Deferrable == px.Deferrable && ix.Method == px.Method &&
+	return !ix.Hidden && ix.Unique == px.Unique && ix.Deferrable == px.Deferrable && ix.Method == px.Method && ix.Period == px.Period &&
 		(px.Constraint == 0 || ix.Constraint == px.Constraint) && same(ix.Predicate, px.Predicate) && slices.Equal(ix.Include, t.NumsOf(parent, px.Include)) &&
 		slices.EqualFunc(ix.Columns, px.Columns, func(c, p catalog.IndexColumn) bool {
-			return same(c.Expr, p.Expr) && c.OpClass == p.OpClass && c.Collation == p.Collation &&
+			return same(c.Expr, p.Expr) && c.OpClass == p.OpClass && c.Exclude == p.Exclude && c.Collation == p.Collation &&
 				(p.Num == 0 || t.NumsOf(parent, []catalog.AttNum{p.Num})[0] == c.Num)
 		})
 }
@@ -369,12 +369,15 @@ func IndexPart(x *change.Txn, parent *catalog.Table, px *catalog.Index, t *catal
 	ix.Include = t.NumsOf(parent, px.Include)
 	ix.Columns = slices.Clone(px.Columns)
 	ix.Predicate = Moved(px.Predicate, parent, t)
-	var label []string
 	for i := range ix.Columns {
 		c := &ix.Columns[i]
-		c.Expr = Moved(c.Expr, parent, t)
-		if c.Num != 0 {
+		if c.Expr = Moved(c.Expr, parent, t); c.Num != 0 {
 			c.Num = t.NumsOf(parent, []catalog.AttNum{c.Num})[0]
+		}
+	}
+	var label []string
+	for _, c := range ix.AsDeclared().Columns {
+		if c.Num != 0 {
 			label = index.DistinctLabel(label, t.Column(c.Num).Name)
 			continue
 		}
@@ -396,6 +399,8 @@ func IndexPart(x *change.Txn, parent *catalog.Table, px *catalog.Index, t *catal
 		names, word = "", "pkey"
 	case 'u':
 		word = "key"
+	case catalog.ConstraintExclusion:
+		word = "excl"
 	}
 	var err error
 	if ix.Name, err = x.ChooseName(t.Schema, t.Name, names, word, func(n string) bool { return n == t.Name || change.ConstraintNamed(t, n) || t.IndexByName(n) != nil }); err != nil {

@@ -141,6 +141,9 @@ func StatTarget(x *change.Txn, act *ast.AlterAction) (int32, error) {
 // SetStorage sets the storage mode of a column by its name.
 func SetStorage(c *catalog.Column, name string) error {
 	mode, ok := storageModes[strings.ToLower(name)]
+	if strings.EqualFold(name, "default") {
+		mode, ok = catalog.TypeStorage(c.Type), true
+	}
 	if !ok {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid storage type %q", name)
 	}

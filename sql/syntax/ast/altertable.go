@@ -103,7 +103,7 @@ const (
 	AlterColumnSetOptions                          // Name, Options
 	AlterColumnResetOptions                        // Name, Options
 	AddConstraint                                  // Table
-	AlterConstraint                                // Name, Table.Deferral
+	AlterConstraint                                // Name, Table with only the properties that change
 	ValidateConstraint                             // Name
 	DropConstraint                                 // Name, IfExists, Cascade
 	SetStorageOptions                              // Options
@@ -154,6 +154,7 @@ var AlterTableForms = []AlterForm{
 	{Kind: AlterColumnDropExpr, Syntax: "ALTER <column> DROP EXPRESSION <if_exists>"},
 	{Kind: AlterColumnStatistics, Syntax: "ALTER <column> SET STATISTICS <number>"},
 	{Kind: AlterColumnStorage, Syntax: "ALTER <column> SET STORAGE <value>"},
+	{Kind: AlterColumnStorage, Syntax: "ALTER <column> SET STORAGE DEFAULT", Value: "default"},
 	{Kind: AlterColumnCompression, Syntax: "ALTER <column> SET COMPRESSION DEFAULT", Value: "default"},
 	{Kind: AlterColumnCompression, Syntax: "ALTER <column> SET COMPRESSION <value>"},
 	{Kind: AlterColumnSetOptions, Syntax: "ALTER <column> SET <options>"},
@@ -162,7 +163,7 @@ var AlterTableForms = []AlterForm{
 	{Kind: AlterColumnSetIdentity, Syntax: "ALTER <column> SET <identity_options>"},
 	{Kind: AlterColumnSetIdentity, Syntax: "ALTER <column> RESTART <identity_options>"},
 	{Kind: AlterColumnDropIdentity, Syntax: "ALTER <column> DROP IDENTITY <if_exists>"},
-	{Kind: AlterConstraint, Syntax: "ALTER CONSTRAINT <name> <deferral>"},
+	{Kind: AlterConstraint, Syntax: "ALTER CONSTRAINT <name> <properties>"},
 	{Kind: ValidateConstraint, Syntax: "VALIDATE CONSTRAINT <name>"},
 	{Kind: DropConstraint, Syntax: "DROP CONSTRAINT <if_exists> <name> <cascade>"},
 	{Kind: SetStorageOptions, Syntax: "SET <options>"},
@@ -215,7 +216,7 @@ var AlterDomainForms = []AlterForm{
 	{Kind: AlterColumnDropDefault, Syntax: "DROP DEFAULT"},
 	{Kind: AlterColumnSetNotNull, Syntax: "SET NOT NULL"},
 	{Kind: AlterColumnDropNotNull, Syntax: "DROP NOT NULL"},
-	{Kind: AddConstraint, Syntax: "ADD <constraint>"},
+	{Kind: AddConstraint, Syntax: "ADD <domain_constraint>"},
 	{Kind: DropConstraint, Syntax: "DROP CONSTRAINT <if_exists> <name> <cascade>"},
 	{Kind: ValidateConstraint, Syntax: "VALIDATE CONSTRAINT <name>"},
 }
@@ -288,3 +289,13 @@ type AlterOwner struct {
 	HasArgs bool
 	Owner   RoleSpec
 }
+
+// InvalidateConstraints is UPDATE pg_constraint SET convalidated = false, which is a schema change here.
+type InvalidateConstraints struct {
+	Pos
+	Table *TableRef
+	Where Expr // may be nil
+}
+
+// Tag returns the command tag.
+func (*InvalidateConstraints) Tag() string { return "UPDATE" }

@@ -69,7 +69,7 @@ type ColumnDef struct {
 	Name        string
 	Type        *TypeName
 	Collation   ObjectName
-	Storage     string // only set by LIKE: PostgreSQL 15 has no syntax for it
+	Storage     string
 	Compression string
 	Constraints []*ColumnConstraint
 }
@@ -77,7 +77,7 @@ type ColumnDef struct {
 // ConstraintKind is the kind of a constraint.
 type ConstraintKind uint8
 
-// The kinds of constraints. Those from ConstraintNull to ConstraintIdentity are only valid for columns.
+// The kinds of constraints. ConstraintNull and those from ConstraintDefault to ConstraintIdentity are only valid for columns.
 const (
 	ConstraintNull ConstraintKind = iota
 	ConstraintNotNull
@@ -110,7 +110,8 @@ type ColumnConstraint struct {
 	// sequence.
 	Always           bool
 	Sequence         []Option
-	NoInherit        bool // for CHECK
+	NoInherit        bool // for CHECK and NOT NULL
+	NotEnforced      bool // for CHECK and REFERENCES
 	NullsNotDistinct bool // for UNIQUE
 	With             []Option
 	Space            string
@@ -118,17 +119,28 @@ type ColumnConstraint struct {
 	Deferral         Deferral
 }
 
+// On returns the constraint as an element of CREATE TABLE, if it is in the definition of the given column.
+func (c *ColumnConstraint) On(column string) *TableConstraint {
+	return &TableConstraint{Pos: c.Pos, Name: c.Name, Kind: c.Kind, Columns: []Name{{Pos: c.Pos, Text: column}}, Expr: c.Expr,
+		NullsNotDistinct: c.NullsNotDistinct, NoInherit: c.NoInherit, NotEnforced: c.NotEnforced, With: c.With, References: c.References, Deferral: c.Deferral}
+}
+
 // TableConstraint is a constraint that is a separate element of CREATE TABLE.
 type TableConstraint struct {
 	Pos
-	Name             string
-	Kind             ConstraintKind
-	Columns          []Name // for UNIQUE, PRIMARY KEY and FOREIGN KEY
+	Name    string
+	Kind    ConstraintKind
+	Columns []Name // for NOT NULL, UNIQUE, PRIMARY KEY and FOREIGN KEY
+	// Period means that the last of Columns has WITHOUT OVERLAPS or PERIOD.
+	Period           bool
 	Include          []Name
 	Expr             Expr // for CHECK
 	NullsNotDistinct bool
 	NoInherit        bool
+	Inherit          bool // ALTER CONSTRAINT has INHERIT
 	NotValid         bool
+	NotEnforced      bool
+	Enforced         bool   // ENFORCED is given
 	UsingIndex       string // ADD CONSTRAINT ... UNIQUE USING INDEX name
 	With             []Option
 	Space            string
@@ -172,6 +184,7 @@ type References struct {
 	Pos
 	Table    ObjectName
 	Columns  []Name // empty means the primary key
+	Period   bool   // the last of Columns has PERIOD
 	Match    MatchKind
 	OnUpdate RefAction
 	OnDelete RefAction

@@ -97,12 +97,15 @@ func (p *parser) alterOperand(operand string, a *ast.AlterAction) bool {
 	case "<attribute_definition>":
 		a.Column = &ast.ColumnDef{Pos: p.pos(), Name: p.colID().Text, Type: p.typeName(), Collation: p.optionalCollation()}
 	case "<constraint>":
-		if !slices.Contains([]keyword{kwConstraint, kwCheck, kwUnique, kwPrimary, kwForeign, kwExclude}, p.peek().kw) {
+		if !slices.Contains([]keyword{kwConstraint, kwCheck, kwNot, kwUnique, kwPrimary, kwForeign, kwExclude}, p.peek().kw) {
 			return false
 		}
 		a.Table = p.tableConstraint()
-	case "<deferral>":
-		a.Table = &ast.TableConstraint{Pos: a.Pos, Name: a.Name, Deferral: p.alteredDeferral()}
+	case "<domain_constraint>":
+		a.Table = p.domainConstraint()
+	case "<properties>":
+		a.Table = &ast.TableConstraint{Pos: a.Pos, Name: a.Name}
+		p.alteredProperties(a.Table)
 	case "<identity>":
 		a.Constraint = &ast.ColumnConstraint{Pos: p.pos()}
 		if !p.is(kwGenerated) || !p.columnConstraint(a.Constraint) || a.Constraint.Kind != ast.ConstraintIdentity {
@@ -152,16 +155,30 @@ func (p *parser) alteredColumn() string {
 	return n.Text
 }
 
-// alteredDeferral parses the text after ALTER CONSTRAINT name.
-func (p *parser) alteredDeferral() (d ast.Deferral) {
-	switch {
-	case p.deferral(&d):
-	case p.is2(kwNo, kwInherit), p.is2(kwNot, kwValid):
-		p.errorAt(ast.NoPos, sqlstate.FeatureNotSupported, "FOREIGN KEY constraints cannot be marked %s %s", upper(p.peek().text), upper(p.peekAt(1).text))
-	default:
-		p.fail()
+// alteredProperties parses the text after ALTER CONSTRAINT name.
+func (p *parser) alteredProperties(c *ast.TableConstraint) {
+	if c.Inherit = p.accept(kwInherit); c.Inherit {
+		return
 	}
-	return d
+	pos := p.pos()
+	p.constraintProperties(c, "FOREIGN KEY", mayDefer|mayEnforce|mayBeNotValid|mayNotInherit)
+	if c.NotValid {
+		p.errorAt(pos, sqlstate.FeatureNotSupported, "constraints cannot be altered to be NOT VALID")
+	}
+}
+
+// domainConstraint parses the constraint of ALTER DOMAIN ... ADD.
+func (p *parser) domainConstraint() *ast.TableConstraint {
+	c := &ast.TableConstraint{Pos: p.pos(), Name: p.nameAfter(kwConstraint)}
+	if p.accept(kwCheck) {
+		c.Kind, c.Expr = ast.ConstraintCheck, p.exprInParens()
+		p.constraintProperties(c, "CHECK", mayBeNotValid|mayNotInherit)
+		return c
+	}
+	p.expect(kwNot, kwNull)
+	c.Kind = ast.ConstraintNotNull
+	p.constraintProperties(c, "NOT NULL", 0)
+	return c
 }
 
 // identityOptions parses a sequence of SET GENERATED, RESTART, and SET with an option of a sequence.

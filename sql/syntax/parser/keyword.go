@@ -148,6 +148,7 @@ const (
 	kwEncoding
 	kwEncrypted
 	kwEnd
+	kwEnforced
 	kwEnum
 	kwEscape
 	kwEvent
@@ -313,6 +314,7 @@ const (
 	kwPartition
 	kwPassing
 	kwPassword
+	kwPeriod
 	kwPlacing
 	kwPlans
 	kwPolicy
@@ -619,6 +621,7 @@ var keywords = [kwCount]keywordInfo{
 	kwEncoding:         {"encoding", unreserved, true},
 	kwEncrypted:        {"encrypted", unreserved, true},
 	kwEnd:              {"end", reserved, true},
+	kwEnforced:         {"enforced", unreserved, true},
 	kwEnum:             {"enum", unreserved, true},
 	kwEscape:           {"escape", unreserved, true},
 	kwEvent:            {"event", unreserved, true},
@@ -784,6 +787,7 @@ var keywords = [kwCount]keywordInfo{
 	kwPartition:        {"partition", unreserved, true},
 	kwPassing:          {"passing", unreserved, true},
 	kwPassword:         {"password", unreserved, true},
+	kwPeriod:           {"period", unreserved, true},
 	kwPlacing:          {"placing", reserved, true},
 	kwPlans:            {"plans", unreserved, true},
 	kwPolicy:           {"policy", unreserved, true},

@@ -105,7 +105,7 @@ func ParseLong(sql string, interrupted func() error) (stmts []Statement, err err
 				p.fail()
 			}
 			end := p.toks[len(p.toks)-2].end
-			stmts = append(stmts, Statement{AST: tree, Text: sql[start:end], Offset: start, Params: p.maxParam, ParamPos: p.paramPos, Truncated: p.scan.cut})
+			stmts = append(stmts, Statement{AST: asSchemaChange(tree), Text: sql[start:end], Offset: start, Params: p.maxParam, ParamPos: p.paramPos, Truncated: p.scan.cut})
 			p.scan.cut = nil
 		}
 		if p.toks[len(p.toks)-1].kind != ';' {

@@ -343,7 +343,7 @@ func TestAlterForms(t *testing.T) {
 	examples := strings.NewReplacer(
 		"<name>", "n", "<value>", "v", "<relation>", "r", "<role>", "r", "<expression>", "1", "<number>", "1", "<if_exists>", "if exists",
 		"<cascade>", "cascade", "<type>", "int", "<row_type>", "r", "<using>", "using 1", "<options>", "(a)", "<oids>", "oids", "<column>", "c",
-		"<column_definition>", "c int", "<constraint>", "check (true)", "<deferral>", "deferrable", "<identity>", "generated always as identity",
+		"<column_definition>", "c int", "<constraint>", "check (true)", "<properties>", "deferrable", "<identity>", "generated always as identity",
 		"SET <identity_options>", "set cycle", "<identity_options>", "", "<triggers>", "all", "<bound>", "default")
 	written := map[ast.AlterActionKind]bool{}
 	for _, form := range ast.AlterTableForms {

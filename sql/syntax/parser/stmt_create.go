@@ -354,7 +354,7 @@ func (p *parser) createDomain(pos ast.Pos) ast.Statement {
 	s.Name = p.objectName()
 	p.accept(kwAs)
 	s.Type = p.typeName()
-	s.Constraints = p.columnConstraints(&s.Collation)
+	s.Constraints = p.columnConstraints(&s.Collation, true)
 	return s
 }
 

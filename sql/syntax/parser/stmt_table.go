@@ -109,7 +109,7 @@ func (p *parser) tableElements(typed bool) []ast.TableElement {
 	}
 	return parenList(p, func() ast.TableElement {
 		switch p.peek().kw {
-		case kwConstraint, kwCheck, kwUnique, kwPrimary, kwForeign:
+		case kwConstraint, kwCheck, kwNot, kwUnique, kwPrimary, kwForeign:
 			return p.tableConstraint()
 		case kwExclude: // also the name of a column
 			if next := p.peekAt(1); next.kind == '(' || next.kw == kwUsing {
@@ -130,6 +130,11 @@ func (p *parser) columnDef(typed bool) *ast.ColumnDef {
 	} else {
 		p.accept2(kwWith, kwOptions)
 	}
+	if typed && p.accept(kwStorage) {
+		if c.Storage = "default"; !p.accept(kwDefault) {
+			c.Storage = p.colID().Text
+		}
+	}
 	if p.accept(kwCompression) {
 		if p.accept(kwDefault) {
 			c.Compression = "default"
@@ -137,13 +142,14 @@ func (p *parser) columnDef(typed bool) *ast.ColumnDef {
 			c.Compression = p.colID().Text
 		}
 	}
-	c.Constraints = p.columnConstraints(&c.Collation)
+	c.Constraints = p.columnConstraints(&c.Collation, false)
 	return c
 }
 
-// columnConstraints parses constraints and COLLATE in any order.
-func (p *parser) columnConstraints(collation *ast.ObjectName) []*ast.ColumnConstraint {
+// columnConstraints parses constraints and COLLATE in any order. domain says that they belong to a domain.
+func (p *parser) columnConstraints(collation *ast.ObjectName, domain bool) []*ast.ColumnConstraint {
 	var list []*ast.ColumnConstraint
+	last, enforcement := &ast.ColumnConstraint{}, false
 	for {
 		if p.is(kwCollate) {
 			pos := p.pos()
@@ -158,28 +164,34 @@ func (p *parser) columnConstraints(collation *ast.ObjectName) []*ast.ColumnConst
 		c := &ast.ColumnConstraint{Pos: p.pos()}
 		c.Name = p.nameAfter(kwConstraint)
 		if p.columnConstraint(c) {
-			list = append(list, c)
+			list, last, enforcement = append(list, c), c, false
 			continue
 		}
 		if c.Name != "" {
 			p.fail()
 		}
-		// DEFERRABLE and INITIALLY refer to the constraint before them.
+		// ENFORCED, DEFERRABLE and INITIALLY refer to the constraint before them.
 		pos := p.pos()
-		var d ast.Deferral
-		if !p.deferral(&d) {
+		if not := p.accept2(kwNot, kwEnforced); not || p.accept(kwEnforced) {
+			switch {
+			case domain:
+				p.errorAt(pos, sqlstate.InvalidObjectDefinition, "specifying constraint enforceability not supported for domains")
+			case last.Kind != ast.ConstraintCheck && last.Kind != ast.ConstraintForeignKey:
+				p.errorAt(pos, sqlstate.SyntaxError, "misplaced %s clause", map[bool]string{false: "ENFORCED", true: "NOT ENFORCED"}[not])
+			case enforcement:
+				p.errorAt(pos, sqlstate.SyntaxError, "multiple ENFORCED/NOT ENFORCED clauses not allowed")
+			}
+			last.NotEnforced, enforcement = not, true
+			continue
+		}
+		switch {
+		case !p.deferral(&last.Deferral):
 			return list
-		}
-		if len(list) == 0 {
+		case domain:
+			p.errorAt(pos, sqlstate.FeatureNotSupported, "specifying constraint deferrability not supported for domains")
+		case last.Kind != ast.ConstraintUnique && last.Kind != ast.ConstraintPrimaryKey && last.Kind != ast.ConstraintForeignKey:
 			p.errorAt(pos, sqlstate.SyntaxError, "misplaced DEFERRABLE clause")
 		}
-		last := list[len(list)-1]
-		switch last.Kind {
-		case ast.ConstraintUnique, ast.ConstraintPrimaryKey, ast.ConstraintForeignKey:
-		default:
-			p.errorAt(pos, sqlstate.SyntaxError, "misplaced DEFERRABLE clause")
-		}
-		last.Deferral = d
 	}
 }
 
@@ -187,6 +199,7 @@ func (p *parser) columnConstraint(c *ast.ColumnConstraint) bool {
 	switch {
 	case p.accept2(kwNot, kwNull):
 		c.Kind = ast.ConstraintNotNull
+		c.NoInherit = p.accept2(kwNo, kwInherit)
 	case p.accept(kwNull):
 		c.Kind = ast.ConstraintNull
 	case p.accept(kwDefault):
@@ -205,7 +218,7 @@ func (p *parser) columnConstraint(c *ast.ColumnConstraint) bool {
 		c.With, c.Space = p.indexParameters()
 	case p.is(kwReferences):
 		c.Kind = ast.ConstraintForeignKey
-		c.References = p.references()
+		c.References = p.references(false)
 	case p.accept(kwGenerated):
 		c.Always = p.accept(kwAlways)
 		if !c.Always {
@@ -250,11 +263,32 @@ func (p *parser) indexParameters() (with []ast.Option, space string) {
 	return with, space
 }
 
-func (p *parser) references() *ast.References {
+// periodList parses the columns of a foreign key, and reports whether the last one has PERIOD.
+func (p *parser) periodList() (names []ast.Name, period bool) {
+	first := true
+	names = parenList(p, func() ast.Name {
+		if next := p.peekAt(1).kind; !first && next != ',' && next != ')' {
+			period = p.accept(kwPeriod)
+		}
+		name := p.colID()
+		if first = false; period && !p.isPunct(')') {
+			p.fail()
+		}
+		return name
+	})
+	return names, period
+}
+
+// references parses REFERENCES. Only the constraint of a table may have PERIOD.
+func (p *parser) references(ofTable bool) *ast.References {
 	r := &ast.References{Pos: p.pos()}
 	p.expect(kwReferences)
 	r.Table = p.objectName()
-	r.Columns = p.optionalNameList()
+	if ofTable && p.isPunct('(') {
+		r.Columns, r.Period = p.periodList()
+	} else {
+		r.Columns = p.optionalNameList()
+	}
 	if p.accept(kwMatch) {
 		switch {
 		case p.accept(kwFull):
@@ -334,14 +368,19 @@ func (p *parser) deferral(d *ast.Deferral) bool {
 func (p *parser) tableConstraint() *ast.TableConstraint {
 	c := &ast.TableConstraint{Pos: p.pos()}
 	c.Name = p.nameAfter(kwConstraint)
+	what, allowed := "PRIMARY KEY", mayDefer
 	switch {
 	case p.accept(kwCheck):
-		c.Kind = ast.ConstraintCheck
+		c.Kind, what, allowed = ast.ConstraintCheck, "CHECK", mayEnforce|mayBeNotValid|mayNotInherit
 		c.Expr = p.exprInParens()
+	case p.accept(kwNot):
+		p.expect(kwNull)
+		c.Kind, what, allowed = ast.ConstraintNotNull, "NOT NULL", mayBeNotValid|mayNotInherit
+		c.Columns = []ast.Name{p.colID()}
 	case p.is(kwUnique) || p.is(kwPrimary):
 		c.Kind = ast.ConstraintPrimaryKey
 		if p.accept(kwUnique) {
-			c.Kind = ast.ConstraintUnique
+			c.Kind, what = ast.ConstraintUnique, "UNIQUE"
 			c.NullsNotDistinct = p.nullsNotDistinct()
 		} else {
 			p.expect(kwPrimary, kwKey)
@@ -350,18 +389,24 @@ func (p *parser) tableConstraint() *ast.TableConstraint {
 			c.UsingIndex = p.colID().Text
 			break
 		}
-		c.Columns = p.nameList()
+		c.Columns = parenList(p, func() ast.Name {
+			name := p.colID()
+			if c.Period = p.accept2(kwWithout, kwOverlaps); c.Period && !p.isPunct(')') {
+				p.fail()
+			}
+			return name
+		})
 		if p.accept(kwInclude) {
 			c.Include = p.nameList()
 		}
 		c.With, c.Space = p.indexParameters()
 	case p.accept(kwForeign):
 		p.expect(kwKey)
-		c.Kind = ast.ConstraintForeignKey
-		c.Columns = p.nameList()
-		c.References = p.references()
+		c.Kind, what, allowed = ast.ConstraintForeignKey, "FOREIGN KEY", mayDefer|mayEnforce|mayBeNotValid
+		c.Columns, c.Period = p.periodList()
+		c.References = p.references(true)
 	case p.accept(kwExclude):
-		c.Kind = ast.ConstraintExclude
+		c.Kind, what = ast.ConstraintExclude, "EXCLUDE"
 		c.Exclude = &ast.Exclusion{Method: cmp.Or(p.nameAfter(kwUsing), "btree")}
 		p.expectPunct('(')
 		for more := true; more; more = p.acceptPunct(',') {
@@ -380,18 +425,51 @@ func (p *parser) tableConstraint() *ast.TableConstraint {
 	default:
 		p.fail()
 	}
-	for {
+	p.constraintProperties(c, what, allowed)
+	return c
+}
+
+// properties is a set of the clauses that a kind of constraint may have at its end.
+type properties uint8
+
+const (
+	mayDefer properties = 1 << iota
+	mayEnforce
+	mayBeNotValid
+	mayNotInherit
+)
+
+// constraintProperties parses the clauses at the end of a constraint. what is the kind of the constraint, for messages.
+func (p *parser) constraintProperties(c *ast.TableConstraint, what string, allowed properties) {
+	start := p.pos()
+	for more := true; more; {
+		pos := p.pos()
 		switch {
 		case p.accept2(kwNot, kwValid):
 			c.NotValid = true
 		case p.accept2(kwNo, kwInherit):
 			c.NoInherit = true
+		case p.accept2(kwNot, kwEnforced):
+			c.NotEnforced = true
+		case p.accept(kwEnforced):
+			c.Enforced = true
 		default:
-			if !p.deferral(&c.Deferral) {
-				return c
-			}
+			more = p.deferral(&c.Deferral)
+		}
+		if c.Enforced && c.NotEnforced {
+			p.errorAt(pos, sqlstate.SyntaxError, "conflicting constraint properties")
 		}
 	}
+	check := func(given bool, needs properties, clause string) {
+		if given && allowed&needs == 0 {
+			p.errorAt(start, sqlstate.FeatureNotSupported, "%s constraints cannot be marked %s", what, clause)
+		}
+	}
+	check(c.Deferral.Deferrable, mayDefer, "DEFERRABLE")
+	check(c.NotValid, mayBeNotValid, "NOT VALID")
+	check(c.NoInherit, mayNotInherit, "NO INHERIT")
+	check(c.NotEnforced, mayEnforce, "NOT ENFORCED")
+	check(c.Enforced, mayEnforce, "ENFORCED")
 }
 
 func (p *parser) likeClause() *ast.LikeClause {

@@ -41,8 +41,9 @@ func (p *parser) createTrigger(pos ast.Pos, replace, constraint bool) ast.Statem
 		if p.accept(kwFrom) {
 			s.From = p.objectName()
 		}
-		s.Constraint = &ast.Deferral{}
-		p.deferral(s.Constraint)
+		var c ast.TableConstraint
+		p.constraintProperties(&c, "TRIGGER", mayDefer)
+		s.Constraint = &c.Deferral
 		p.expect(kwFor)
 		p.accept(kwEach)
 		p.expect(kwRow)

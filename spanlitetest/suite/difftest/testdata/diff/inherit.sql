@@ -81,7 +81,7 @@ CREATE TABLE part (n int) PARTITION BY LIST (n);
 ALTER TABLE part ATTACH PARTITION k DEFAULT;
 ALTER TABLE part INHERIT p;
 DROP TABLE part, p2, p, k, k2;
--- ONLY leaves the column and the constraint to the child, also if another parent has them.
+-- ONLY leaves the column to the child, also if another parent has it. The constraint then stays with the other parent.
 CREATE TABLE p (t text, CONSTRAINT tc CHECK (t <> ''));
 CREATE TABLE p2 (t text, CONSTRAINT tc CHECK (t <> ''));
 CREATE TABLE k () INHERITS (p, p2);

@@ -1,0 +1,45 @@
+package catalog
+
+import "strings"
+
+// MaxName is the maximum length of an identifier in bytes (PostgreSQL's NAMEDATALEN-1).
+const MaxName = 63
+
+// MakeName joins the parts of a generated name. If the name is too long, it truncates the longer one of name1 and name2
+// (PostgreSQL's makeObjectName).
+func MakeName(name1, name2, label string) string {
+	over := len(label)
+	if label != "" {
+		over++
+	}
+	if name2 != "" {
+		over++
+	}
+	n1, n2 := len(name1), len(name2)
+	for n1+n2 > MaxName-over {
+		if n1 > n2 {
+			n1--
+		} else {
+			n2--
+		}
+	}
+	parts := []string{Clip(name1, n1)}
+	if name2 != "" {
+		parts = append(parts, Clip(name2, n2))
+	}
+	if label != "" {
+		parts = append(parts, label)
+	}
+	return strings.Join(parts, "_")
+}
+
+// Clip truncates s to at most n bytes without splitting a character.
+func Clip(s string, n int) string {
+	if n >= len(s) {
+		return s
+	}
+	for n > 0 && s[n]&0xC0 == 0x80 {
+		n--
+	}
+	return s[:n]
+}

@@ -1,0 +1,19 @@
+package parser
+
+import "github.com/spanlite/spanlite/sql/syntax/ast"
+
+// asSchemaChange returns the schema change that an update of a system catalog stands for. It returns other statements unchanged.
+func asSchemaChange(st ast.Statement) ast.Statement {
+	u, ok := st.(*ast.Update)
+	if !ok || u.Table.Name.Name != "pg_constraint" || u.Table.Name.Schema != "" && u.Table.Name.Schema != "pg_catalog" {
+		return st
+	}
+	if u.With != nil || u.From != nil || u.Returning != nil || len(u.Set) != 1 || u.Set[0].Multi {
+		return st
+	}
+	column := u.Set[0].Columns[0]
+	if value, ok := u.Set[0].Value.(*ast.Bool); !ok || value.Value || column.Name != "convalidated" || column.Indirection != nil {
+		return st
+	}
+	return &ast.InvalidateConstraints{Pos: u.Pos, Table: u.Table, Where: u.Where}
+}
