@@ -286,6 +286,7 @@ func (d *ddl) TempFile() (backfill.TempFile, error) { return d.state.Temp.Space.
 
 // With is for change.Session.
 func (d *ddl) With(settings []catalog.Param, fn func() error) error {
+	defer d.Catalog() // restores the search path
 	return d.state.Within(d.state.Frame, settings, func() error {
 		d.Catalog() // applies the new search path
 		return fn()
@@ -341,7 +342,7 @@ func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st ast.Statement, resu
 		return err
 	}
 	if t.Materialized() {
-		return d.Maintain(t.OwnerID(), fill)
+		return d.Maintain(t.OwnerID(), func() error { return d.With(change.MaintenanceSettings, fill) })
 	}
 	return fill()
 }

@@ -87,15 +87,17 @@ func (srv *Server) sendSignal(from *session.State, pid uint32, terminate bool) S
 
 // refusal returns the error for a lack of privileges, or nil.
 func (r SignalResult) refusal(terminate bool) error {
-	verb, what, done := "cancel", "query", "canceled"
+	verb, what, several, done := "cancel", "query", "queries", "canceled"
 	if terminate {
-		verb, what, done = "terminate", "process", "terminated"
+		verb, what, several, done = "terminate", "process", "processes", "terminated"
 	}
+	denied := sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to %s %s", verb, what)
 	switch r {
 	case SignalNeedsSuperuser:
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be a superuser to %s superuser %s", verb, what)
+		return denied.WithDetail("Only roles with the SUPERUSER attribute may %s %s of roles with the SUPERUSER attribute.", verb, several)
 	case SignalNeedsMember:
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be a member of the role whose %s is being %s or member of pg_signal_backend", what, done)
+		return denied.WithDetail("Only roles with privileges of the role whose %s is being %s or with privileges of the \"pg_signal_backend\" role may %s this %[1]s.",
+			what, done, verb)
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func notInRecovery(*Session, *expr.EvalContext, []types.Datum) (types.Datum, err
 // changeSlot checks the privilege for a change of a slot. Afterwards the server must not repeat the statement.
 func (w *walSender) changeSlot() error {
 	w.state.Effects.Irrevocably()
-	return w.requireReplication(w.state.UserID, "use replication slots")
+	return w.requireReplication(w.state.UserID, "use replication slots", "use replication slots")
 }
 
 // createLogicalSlot implements pg_create_logical_replication_slot.

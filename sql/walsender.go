@@ -66,11 +66,12 @@ func (w *walSender) Reserve(bytes int64) (release func(), err error) {
 }
 
 // requireReplication returns an error if a role may not use slots. A slot shows the rows of all tables, whatever their privileges.
-func (w *walSender) requireReplication(id catalog.ID, what string) error {
+func (w *walSender) requireReplication(id catalog.ID, action, detail string) error {
 	if w.state.Catalog().Rights().MayReplicate(id) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser or replication role to %s", what)
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to %s", action).
+		WithDetail("Only roles with the REPLICATION attribute may %s.", detail)
 }
 
 // checkReplicationLogin returns an error if the role of a replication connection lacks the privilege for it.
@@ -78,7 +79,7 @@ func (w *walSender) checkReplicationLogin() error {
 	if !w.state.Args.Replication {
 		return nil
 	}
-	return w.requireReplication(w.state.LoginUserID, "start walsender")
+	return w.requireReplication(w.state.LoginUserID, "start WAL sender", "start a WAL sender process")
 }
 
 // replicationCommand executes a command of a replication connection. done is false if the text is SQL. statement_timeout does not

@@ -49,6 +49,13 @@ const CollatedIndexes Feature = 5
 // exclusion constraints of partitioned tables.
 const ConstraintForms Feature = 5
 
+// MembershipOptions are the options INHERIT and SET of role memberships, and several grants of one membership. A node of an earlier
+// release would give a member more rights than it has.
+const MembershipOptions Feature = 5
+
+// MorePrivileges are the privilege MAINTAIN, privileges on parameters, and default privileges on large objects.
+const MorePrivileges Feature = 5
+
 // RoutedProbes lets the gateway of a transaction forward deadlock probes to the nodes at which the transaction may wait.
 const RoutedProbes Feature = 5
 

@@ -2,8 +2,10 @@ package catalog
 
 import (
 	"math/bits"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // This file implements PostgreSQL's access control lists (acl.c, aclchk.c). An object's list is Header.Grants. While it has no
@@ -13,11 +15,24 @@ import (
 // ColumnRights are the privileges that can be granted on single columns.
 const ColumnRights = PrivSelect | PrivInsert | PrivUpdate | PrivReferences
 
+// PrivilegeNamed returns the bit of the privilege with a name in lower case, or 0 if there is none.
+func PrivilegeNamed(name string) uint32 {
+	if name == "temp" {
+		return PrivTemporary
+	}
+	for i, known := range types.ACLPrivileges {
+		if name == strings.ToLower(known) {
+			return 1 << i
+		}
+	}
+	return 0
+}
+
 // AllPrivileges returns all privileges that objects of a kind support.
 func AllPrivileges(k Kind) uint32 {
 	switch k {
 	case KindTable, KindView, KindVirtual:
-		return PrivInsert | PrivSelect | PrivUpdate | PrivDelete | PrivTruncate | PrivReferences | PrivTrigger
+		return PrivInsert | PrivSelect | PrivUpdate | PrivDelete | PrivTruncate | PrivReferences | PrivTrigger | PrivMaintain
 	case KindSequence:
 		return PrivSelect | PrivUpdate | PrivUsage
 	case KindSchema:
@@ -30,6 +45,8 @@ func AllPrivileges(k Kind) uint32 {
 		return PrivExecute
 	case KindLargeObject:
 		return PrivSelect | PrivUpdate
+	case KindParameter:
+		return PrivSet | PrivAlterSystem
 	}
 	return 0
 }
@@ -73,6 +90,30 @@ func ACL(d Descriptor) []Grant {
 	return append(BuiltinGrants(d.DescKind(), h.OwnerID()), h.Grants...)
 }
 
+// ACLArray returns the entries of a list that apply to a column, or to the object itself if column is 0, as an array of aclitem. It
+// returns NULL if there are none.
+func ACLArray(grants []Grant, column AttNum, roleName func(ID) string) types.Datum {
+	items, listed := []types.Datum{}, false
+	for _, g := range grants {
+		if g.Column != column {
+			continue
+		}
+		listed = true
+		if g.Privileges == 0 {
+			continue
+		}
+		item := types.ACLItem{Grantor: roleName(g.Grantor), Privileges: g.Privileges, GrantOption: g.GrantOption}
+		if g.Grantee != 0 {
+			item.Grantee = roleName(g.Grantee)
+		}
+		items = append(items, types.NewString(item.String()))
+	}
+	if !listed {
+		return types.Null
+	}
+	return types.NewArrayDatum(types.NewArray(types.Aclitem, items))
+}
+
 // OwnerID returns the object's owner. System objects belong to root.
 func (h *Header) OwnerID() ID {
 	if h.Owner == 0 {
@@ -106,7 +147,7 @@ func (rs Rights) Privileges(role ID, d Descriptor) (have, grantable uint32) {
 		if v.Readers == 0 || rs.HasRightsOf(role, v.Readers) {
 			have = PrivSelect
 		}
-		return have, 0
+		return have | rs.everywhere(role, KindTable)&PrivMaintain, 0
 	}
 	if h.HasOwnGrants() {
 		have, grantable = rs.granted(role, h.Grants, 0)
@@ -149,6 +190,9 @@ func (rs Rights) everywhere(role ID, k Kind) (have uint32) {
 	if k == KindSchema && have != 0 {
 		return PrivUsage
 	}
+	if rs.HasRightsOf(role, RoleMaintain) {
+		have |= PrivMaintain
+	}
 	return have & AllPrivileges(k)
 }
 
@@ -183,13 +227,7 @@ func (rs Rights) Grantor(role ID, h *Header, list []Grant, column AttNum, privil
 		return owner, privileges
 	}
 	grantor = role
-	visited := map[ID]bool{}
-	var visit func(id ID)
-	visit = func(id ID) {
-		if visited[id] {
-			return
-		}
-		visited[id] = true
+	for _, id := range rs.groupsOf(role, inherits) {
 		var may uint32
 		for _, g := range list {
 			if g.Grantee == id && (g.Column == column || g.Column == 0) {
@@ -199,13 +237,7 @@ func (rs Rights) Grantor(role ID, h *Header, list []Grant, column AttNum, privil
 		if bits.OnesCount32(may) > bits.OnesCount32(options) {
 			grantor, options = id, may
 		}
-		if r, _ := rs.objects.ByID(id).(*Role); r != nil && r.Inherit {
-			for _, m := range r.MemberOf {
-				visit(m.Role)
-			}
-		}
 	}
-	visit(role)
 	return grantor, options
 }
 

@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -97,6 +98,9 @@ func (c *Collection) inUse(first, end ID) bool {
 		found = found || in(d.Head().ID)
 		for _, g := range DefaultsOf(d) {
 			found = found || in(g.OID)
+		}
+		if r, ok := d.(*Role); ok {
+			found = found || slices.ContainsFunc(r.MemberOf, func(m Membership) bool { return in(m.OID) })
 		}
 		if t, ok := d.(*Table); ok {
 			found = found || in(ID(t.FirstID))

@@ -54,6 +54,7 @@ func DecodeDescriptor(b []byte) (Descriptor, error) {
 	}
 	identifyCollations(d)
 	identifyNotNulls(d)
+	upgradePrivileges(d)
 	if t, ok := d.(*Table); ok {
 		if err := t.check(); err != nil {
 			return nil, err

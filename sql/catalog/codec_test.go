@@ -78,6 +78,7 @@ func randomDescriptor(rng *rand.Rand) Descriptor {
 	}
 	identifyCollations(d)
 	identifyNotNulls(d)
+	upgradePrivileges(d)
 	return d
 }
 

@@ -17,6 +17,8 @@ func DefaultKind(k Kind) byte {
 		return 'T'
 	case KindSchema:
 		return 'n'
+	case KindLargeObject:
+		return 'L'
 	}
 	return 0
 }

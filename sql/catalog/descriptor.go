@@ -55,6 +55,8 @@ const (
 	KindPublicationMember Kind = 24
 	// KindSubscription is the kind of a Subscription.
 	KindSubscription Kind = 22
+	// KindParameter is the kind of a ParameterGrants.
+	KindParameter Kind = 25
 )
 
 // kinds has the properties of each Kind.
@@ -88,6 +90,7 @@ var kinds = map[Kind]struct {
 	KindOperatorClass:     {"operator class", "pg_opclass", reflect.TypeFor[OperatorGroup]()},
 	KindOperatorFamily:    {"operator family", "pg_opfamily", reflect.TypeFor[OperatorGroup]()},
 	KindSubscription:      {"subscription", "pg_subscription", reflect.TypeFor[Subscription]()},
+	KindParameter:         {"parameter", "pg_parameter_acl", reflect.TypeFor[ParameterGrants]()},
 	KindPublication:       {"publication", "pg_publication", reflect.TypeFor[Publication]()},
 	KindPublicationMember: {"object", "pg_publication_rel", reflect.TypeFor[PublicationMember]()},
 }
@@ -125,7 +128,7 @@ func SystemSetting(d Descriptor, name string) string {
 
 // Descriptor is a *Database, *Schema, *Table, *View, *Sequence, *Type, *Function, *Extension, *Collation, *TextSearchConfig,
 // *TextSearchDict, *Operator, *OperatorGroup, *Cast, *EventTrigger, *LanguageGrants, *LargeObject, *Publication,
-// *PublicationMember, *Role or *Cluster.
+// *PublicationMember, *ParameterGrants, *Role or *Cluster.
 type Descriptor interface {
 	// Head returns the common fields of all descriptors.
 	Head() *Header
@@ -159,6 +162,8 @@ type Header struct {
 	// OwnedBy is the table or column with which this object is dropped. It is set for the sequences of serial and identity
 	// columns.
 	OwnedBy ColumnRef `d:"9"`
+	// KnowsMaintain means that the access control lists for relations say who has PrivMaintain (see upgradeGrants).
+	KnowsMaintain bool `d:"10"`
 	// size is the length in bytes of the encoded descriptor, or 0 if it has not been stored.
 	size int
 	// indexed is the result of indexKeys for a descriptor in a Snapshot.
@@ -193,7 +198,7 @@ type Grant struct {
 	Column AttNum `d:"5"`
 }
 
-// The privileges have PostgreSQL's bits and letters (acl.h order: arwdDxtXUCTc).
+// The privileges have PostgreSQL's bits and letters (acl.h order: arwdDxtXUCTcsAm).
 const (
 	PrivInsert uint32 = 1 << iota
 	PrivSelect
@@ -207,6 +212,9 @@ const (
 	PrivCreate
 	PrivTemporary
 	PrivConnect
+	PrivSet
+	PrivAlterSystem
+	PrivMaintain
 )
 
 // Database describes a database of the cluster.
@@ -254,7 +262,7 @@ type Role struct {
 	Superuser   bool  `d:"2"`
 	CreateDB    bool  `d:"3"`
 	CreateRole  bool  `d:"4"`
-	Inherit     bool  `d:"5"`
+	Inherit     bool  `d:"5"` // the default for new memberships
 	Login       bool  `d:"6"`
 	Replication bool  `d:"7"`
 	BypassRLS   bool  `d:"8"`
@@ -286,11 +294,16 @@ type Cluster struct {
 	Settings []Param `d:"3"`
 }
 
-// Membership is the membership of a role in another one.
+// Membership is a grant of membership in a role. A member can have one grant of a role from each grantor.
 type Membership struct {
 	Role    ID   `d:"1"`
 	Admin   bool `d:"2"`
 	Grantor ID   `d:"3"`
+	// OID is 0 in the rows of earlier releases (see upgradeMemberships).
+	OID ID `d:"4"`
+	// Inherit gives the member the rights of the role. Set permits SET ROLE.
+	Inherit bool `d:"5"`
+	Set     bool `d:"6"`
 }
 
 // Param is a named option with the value that the user wrote.

@@ -84,7 +84,7 @@ func (c *Collection) Frozen() *Collection {
 // that event triggers do not report.
 func Addresses(d Descriptor, yield func(a Address, name string)) {
 	switch d.DescKind() {
-	case KindDatabase, KindRole, KindLanguage, KindLargeObject, KindEventTrigger, KindOperatorClass, KindOperatorFamily:
+	case KindDatabase, KindRole, KindParameter, KindLanguage, KindLargeObject, KindEventTrigger, KindOperatorClass, KindOperatorFamily:
 		return
 	}
 	if h, catalog := d.Head(), CatalogOf(d); catalog != "" {

@@ -66,7 +66,7 @@ var graphs = []graph{
 	{
 		edges: func(_ *Collection, list []ID, d Descriptor) []ID {
 			r, _ := d.(*Role)
-			return r.appendGroups(list)
+			return r.appendGroups(list, anyMembership)
 		},
 		cycle: CircularMembership,
 	},

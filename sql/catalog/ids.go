@@ -174,6 +174,7 @@ const (
 	ClassSchema    NameClass = 'n' // parent is the database
 	ClassDatabase  NameClass = 'd' // parent 0
 	classRole      NameClass = 'o' // parent 0
+	ClassParameter NameClass = 'v' // parent 0
 	classFunction  NameClass = 'f' // name and input types (signatureKey); parent is the schema
 	ClassExtension NameClass = 'e' // parent is the database
 	ClassCollation NameClass = 'c' // parent is the schema

@@ -33,8 +33,9 @@ type LargeObjects struct {
 	db       DB
 	txn      Txn
 	database ID
-	ids      interface {
+	catalog  interface {
 		NewID(context.Context) (ID, error)
+		initialGrants(Descriptor) []Grant
 	}
 }
 
@@ -108,7 +109,7 @@ func (lo LargeObjects) Create(ctx context.Context, id, owner ID) (*LargeObject, 
 	for chosen := id; ; {
 		if id == 0 {
 			var err error
-			if chosen, err = lo.ids.NewID(ctx); err != nil {
+			if chosen, err = lo.catalog.NewID(ctx); err != nil {
 				return nil, err
 			}
 		}
@@ -126,6 +127,7 @@ func (lo LargeObjects) Create(ctx context.Context, id, owner ID) (*LargeObject, 
 			return nil, err
 		}
 		o := &LargeObject{Header{ID: chosen, Name: strconv.FormatUint(uint64(chosen), 10), Database: lo.database, Owner: owner}, true}
+		o.Grants = lo.catalog.initialGrants(o)
 		return o, lo.Put(ctx, o)
 	}
 }

@@ -11,17 +11,21 @@ const RoleDatabaseOwner ID = 6171
 
 // Predefined roles with special privileges.
 const (
-	RoleReadAllData      ID = 6181
-	RoleWriteAllData     ID = 6182
-	RoleMonitor          ID = 3373
-	RoleReadAllSettings  ID = 3374
-	RoleReadAllStats     ID = 3375
-	RoleStatScanTables   ID = 3377
-	RoleSignalBackend    ID = 4200
-	RoleCheckpoint       ID = 4544
-	roleReadServerFiles  ID = 4569
-	roleWriteServerFiles ID = 4570
-	roleExecuteProgram   ID = 4571
+	RoleReadAllData        ID = 6181
+	RoleWriteAllData       ID = 6182
+	RoleMonitor            ID = 3373
+	RoleReadAllSettings    ID = 3374
+	RoleReadAllStats       ID = 3375
+	RoleStatScanTables     ID = 3377
+	RoleSignalBackend      ID = 4200
+	RoleCheckpoint         ID = 4544
+	RoleMaintain           ID = 6337
+	RoleCreateSubscription ID = 6304
+	roleUseReserved        ID = 4550
+	roleSignalAutovacuum   ID = 6392
+	roleReadServerFiles    ID = 4569
+	roleWriteServerFiles   ID = 4570
+	roleExecuteProgram     ID = 4571
 	// RoleReadPast may use AS OF SYSTEM TIME. PostgreSQL lacks this role, and its releases do not use the OID.
 	RoleReadPast ID = 9471
 )
@@ -40,13 +44,20 @@ var PredefinedRoles = []*Role{
 	predefined(roleExecuteProgram, "pg_execute_server_program"),
 	predefined(RoleSignalBackend, "pg_signal_backend"),
 	predefined(RoleCheckpoint, "pg_checkpoint"),
+	predefined(RoleMaintain, "pg_maintain"),
+	predefined(roleUseReserved, "pg_use_reserved_connections"),
+	predefined(RoleCreateSubscription, "pg_create_subscription"),
+	predefined(roleSignalAutovacuum, "pg_signal_autovacuum_worker"),
 	predefined(RoleReadPast, "pg_read_past"),
 }
 
+// firstMembership is the OID of the first membership of pg_monitor. No other predefined role is a member.
+const firstMembership ID = 10308
+
 func predefined(id ID, name string, memberOf ...ID) *Role {
 	r := &Role{Header: Header{ID: id, Name: name, Version: 1}, Inherit: true, ConnLimit: -1}
-	for _, group := range memberOf {
-		r.MemberOf = append(r.MemberOf, Membership{Role: group, Grantor: RoleRoot})
+	for i, group := range memberOf {
+		r.MemberOf = append(r.MemberOf, Membership{Role: group, Grantor: RoleRoot, OID: firstMembership + ID(i), Inherit: true, Set: true})
 	}
 	return r
 }
@@ -90,10 +101,15 @@ func (rs Rights) MayReplicate(role ID) bool {
 	return r != nil && (r.Superuser || r.Replication)
 }
 
-// IsMember reports whether role is group, or a direct or indirect member of it. Such a role may SET ROLE to group. So may
-// superusers, but IsMember does not consider this.
+// IsMember reports whether role is group, or a direct or indirect member of it, with any options. This alone gives the role no
+// rights, so it must not decide about access to objects.
 func (rs Rights) IsMember(role, group ID) bool {
-	return rs.reaches(role, group, anyRole)
+	return rs.reaches(role, group, anyMembership)
+}
+
+// MaySet reports whether role may act as group, with SET ROLE or by giving it an object. A superuser may act as every role.
+func (rs Rights) MaySet(role, group ID) bool {
+	return rs.IsSuperuser(role) || rs.reaches(role, group, func(m Membership) bool { return m.Set })
 }
 
 // MemberByName is like IsMember, but for names of roles. It returns false if one of them does not exist.
@@ -106,13 +122,13 @@ func (c *Collection) MemberByName(role, group string) bool {
 	return err == nil && c.Rights().IsMember(r.ID, g.ID)
 }
 
-// HasRightsOf reports whether role has the rights of group without SET ROLE. Memberships of a NOINHERIT role do not count. A
-// superuser has the rights of every role.
+// HasRightsOf reports whether role has the rights of group without SET ROLE. A superuser has
+// the rights of every role.
 func (rs Rights) HasRightsOf(role, group ID) bool {
-	return rs.IsSuperuser(role) || rs.reaches(role, group, func(r *Role) bool { return r.Inherit })
+	return rs.IsSuperuser(role) || rs.reaches(role, group, inherits)
 }
 
-func (rs Rights) reaches(role, group ID, through func(*Role) bool) bool {
+func (rs Rights) reaches(role, group ID, through func(Membership) bool) bool {
 	if role == group {
 		return true
 	}
@@ -126,35 +142,45 @@ func (rs Rights) reaches(role, group ID, through func(*Role) bool) bool {
 	return slices.Contains(rs.groupsOf(role, through), group)
 }
 
-// groupsOf returns a role and the roles of which it is a direct or indirect member. It follows only the memberships of the roles
+// groupsOf returns a role and the roles of which it is a direct or indirect member. It follows only the memberships
 // for which through returns true.
-func (rs Rights) groupsOf(role ID, through func(*Role) bool) []ID {
+func (rs Rights) groupsOf(role ID, through func(Membership) bool) []ID {
 	return reachable(role, func(list []ID, id ID) []ID {
-		if r := rs.presentRole(id); r != nil && through(r) {
-			return r.appendGroups(list)
-		}
-		return list
+		return rs.presentRole(id).appendGroups(list, through)
 	})
 }
 
-func anyRole(*Role) bool { return true }
+func anyMembership(Membership) bool { return true }
+func inherits(m Membership) bool    { return m.Inherit }
 
-// appendGroups appends the roles of which r is a direct member. r may be nil.
-func (r *Role) appendGroups(list []ID) []ID {
+// appendGroups appends the roles of those direct memberships for which through returns true. r may be nil.
+func (r *Role) appendGroups(list []ID, through func(Membership) bool) []ID {
 	if r != nil {
 		for _, m := range r.MemberOf {
-			list = append(list, m.Role)
+			if through(m) {
+				list = append(list, m.Role)
+			}
 		}
 	}
 	return list
 }
 
-// IsAdminOf reports whether role may grant and revoke membership in group.
+// IsAdminOf reports whether role has the option ADMIN on group, itself or through memberships with any options.
 func (rs Rights) IsAdminOf(role, group ID) bool {
-	return slices.ContainsFunc(rs.groupsOf(role, anyRole), func(id ID) bool {
-		r := rs.presentRole(id)
-		return r != nil && (r.Superuser && id == role || slices.ContainsFunc(r.MemberOf, func(m Membership) bool { return m.Role == group && m.Admin }))
-	})
+	return rs.IsSuperuser(role) || rs.admin(role, group, anyMembership) != 0
+}
+
+// MembershipGrantor returns the role in whose name role grants membership in group, or 0 if there is none. It is the nearest one that
+// has the option ADMIN and whose rights role inherits.
+func (rs Rights) MembershipGrantor(role, group ID) ID { return rs.admin(role, group, inherits) }
+
+func (rs Rights) admin(role, group ID, through func(Membership) bool) ID {
+	for _, id := range rs.groupsOf(role, through) {
+		if r := rs.presentRole(id); r != nil && slices.ContainsFunc(r.MemberOf, func(m Membership) bool { return m.Role == group && m.Admin }) {
+			return id
+		}
+	}
+	return 0
 }
 
 // presentRole returns the role with the ID, or nil. A catalog of the past returns the role as it is now, because rights that have

@@ -326,6 +326,8 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 		name(nameKey{h.Database, ClassEventTrigger, h.Name})
 	case *LanguageGrants:
 		name(nameKey{h.Database, ClassLanguage, h.Name})
+	case *ParameterGrants:
+		name(nameKey{0, ClassParameter, h.Name})
 	case *Publication:
 		name(nameKey{h.Database, ClassPublication, h.Name})
 	case *PublicationMember:

@@ -19,7 +19,12 @@ func (vs *Variables) Storable(stmt *ast.AlterSetting) (name, value string, err e
 	} else {
 		name = stmt.Set.Name
 	}
-	if err := vs.mayAssign(name); err != nil {
+	if stmt.System {
+		err = vs.requireOnParameter(name, catalog.PrivAlterSystem)
+	} else {
+		err = vs.mayAssign(name)
+	}
+	if err != nil {
 		return "", "", err
 	}
 	v, known := settings.Lookup(name)
@@ -142,8 +147,8 @@ func (vs *Variables) startWith(name, value, source string) error {
 		if source != "client" || v.Context != settings.SuperuserBackend {
 			return v.Writable()
 		}
-		if !vs.state.IsSuperuser() {
-			return deniedParameter(v)
+		if err := vs.requireOnParameter(v.Name, catalog.PrivSet); err != nil {
+			return err
 		}
 	}
 	return vs.state.Vars.AssignStartup(name, value, source)
@@ -155,16 +160,19 @@ func asWarning(err error) *sqlstate.Error {
 	return &e
 }
 
-// mayAssign returns an error if only superusers may set a variable.
+// mayAssign returns an error if a variable needs the privilege SET, and the current role lacks it.
 func (vs *Variables) mayAssign(name string) error {
-	if v, ok := settings.Lookup(name); ok && v.Context == settings.Superuser && !vs.state.IsSuperuser() {
-		return deniedParameter(v)
+	if v, ok := settings.Lookup(name); ok && v.Context == settings.Superuser {
+		return vs.requireOnParameter(v.Name, catalog.PrivSet)
 	}
 	return nil
 }
 
-func deniedParameter(v *settings.Variable) error {
-	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to set parameter \"%s\"", v.Name)
+func (vs *Variables) requireOnParameter(name string, privilege uint32) error {
+	if catalog.HoldsOnParameter(vs.state.Catalog(), vs.state.UserID, name, privilege) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to set parameter \"%s\"", name)
 }
 
 // warnOfRole sends a notice if a stored setting names a role that the session's user may not assume at the moment. New sessions

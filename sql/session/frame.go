@@ -183,7 +183,7 @@ func (s *State) UseRole() {
 			s.SessionUserID = NoRole
 		}
 		s.ClientRoleID = cmp.Or(catalog.ID(now.role.OID), s.SessionUserID)
-		if !MayAssume(coll, s.SessionUserID, s.ClientRoleID) {
+		if !coll.Rights().MaySet(s.SessionUserID, s.ClientRoleID) {
 			s.ClientRoleID = NoRole // not the session user, which may have more rights than the client intends to use
 		}
 		s.Eval.SessionUser, s.clientRole = coll.Rights().RoleName(s.SessionUserID), coll.Rights().RoleName(s.ClientRoleID)
@@ -196,11 +196,6 @@ func (s *State) UseRole() {
 type assumedRoles struct {
 	sessionUser, role settings.Role
 	generation        uint64
-}
-
-// MayAssume reports whether a session user may use a role with SET ROLE.
-func MayAssume(coll *catalog.Collection, user, role catalog.ID) bool {
-	return coll.Rights().IsSuperuser(user) || coll.Rights().IsMember(user, role)
 }
 
 func (s *State) mayAuthorize(user catalog.ID) bool {

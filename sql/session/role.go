@@ -42,7 +42,7 @@ func (vs *Variables) permittedRole(name string) (settings.Role, error) {
 		return settings.Role{Name: name}, nil
 	}
 	role, err := vs.namedRole(name)
-	if err == nil && !MayAssume(vs.state.Catalog(), vs.state.SessionUserID, catalog.ID(role.OID)) {
+	if err == nil && !vs.state.Catalog().Rights().MaySet(vs.state.SessionUserID, catalog.ID(role.OID)) {
 		err = sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to set role \"%s\"", name)
 	}
 	return role, err

@@ -181,7 +181,8 @@ func (vs *Variables) Get(name string) (string, error) {
 	}
 	if v, ok := settings.Lookup(name); ok {
 		if v.Private && !vs.ReadsAllSettings() {
-			return "", sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser or have privileges of pg_read_all_settings to examine \"%s\"", v.Name)
+			return "", sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to examine \"%s\"", v.Name).
+				WithDetail("Only roles with privileges of the \"pg_read_all_settings\" role may examine this parameter.")
 		}
 		if v.Cluster {
 			_, shown := v.Stored(vs.ClusterSetting(v))

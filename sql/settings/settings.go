@@ -86,6 +86,14 @@ func canonicalName(name string) string {
 	return name
 }
 
+// CheckName returns an error if no variable can have a name.
+func CheckName(name string) error {
+	if _, ok := Lookup(name); ok {
+		return nil
+	}
+	return checkCustom(name)
+}
+
 // checkCustom returns an error if a name is not valid for a custom variable. Custom variables need no declaration. Their names
 // have a prefix, as in "myapp.user".
 func checkCustom(name string) error {

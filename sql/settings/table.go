@@ -142,6 +142,8 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.Conversion.ClientEncoding = charset.ByName(s) }},
 	{Name: "client_min_messages", Kind: Enum, Context: User, Boot: "notice", Values: []string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice", "warning", "error"}, Category: catClient, Desc: "Sets the message levels that are sent to the client.",
 		apply: func(v *Values, s string) { v.ClientMinMessages = s }},
+	{Name: "createrole_self_grant", Kind: String, Context: User, Category: catClient, Desc: "Sets whether a CREATEROLE user automatically grants the role to themselves, and with which options.",
+		parse: parseSelfGrant},
 	{Name: "DateStyle", Kind: String, Context: User, Boot: "ISO, MDY", Report: true, Category: catLocale, Desc: "Sets the display format for date and time values.",
 		parse: parseDateStyle, complete: completeDateStyle, apply: applyDateStyle},
 	{Name: "default_statistics_target", Kind: Integer, Context: User, Boot: "100", Min: 1, Max: 10000, Category: "Query Tuning / Other Planner Options", Desc: "Sets the default statistics target.",

@@ -143,6 +143,19 @@ func nameList(s string) []string {
 	return names
 }
 
+// parseSelfGrant checks the value of createrole_self_grant, such as "set, inherit".
+func parseSelfGrant(s string) (string, error) {
+	if _, err := parseNameList(s); err != nil {
+		return "", err
+	}
+	for _, option := range nameList(s) {
+		if !strings.EqualFold(option, "set") && !strings.EqualFold(option, "inherit") {
+			return "", &valueError{value: s, detail: "Unrecognized key word: \"" + option + "\"."}
+		}
+	}
+	return s, nil
+}
+
 // parseRelationKinds checks the value of restrict_nonsystem_relation_kind, such as "view, foreign-table".
 func parseRelationKinds(s string) (string, error) {
 	if _, err := parseNameList(s); err != nil {

@@ -17,11 +17,12 @@ type ACLItem struct {
 }
 
 // ACLLetters are the letters of privileges, in the order in which they are shown.
-const ACLLetters = "arwdDxtXUCTcsA"
+const ACLLetters = "arwdDxtXUCTcsAm"
 
 // ACLPrivileges are the names of the privileges in the order of ACLLetters. The caller must not change them.
 var ACLPrivileges = [len(ACLLetters)]string{
 	"INSERT", "SELECT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "EXECUTE", "USAGE", "CREATE", "TEMPORARY", "CONNECT", "SET", "ALTER SYSTEM",
+	"MAINTAIN",
 }
 
 func invalidACL(format string, args ...any) *sqlstate.Error {

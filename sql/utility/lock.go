@@ -90,13 +90,14 @@ func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) 
 
 // privilegesToLock returns a set of privileges. Any one of them is sufficient to lock a table in the given mode.
 func privilegesToLock(mode string) uint32 {
+	const allModes = catalog.PrivMaintain | catalog.PrivUpdate | catalog.PrivDelete | catalog.PrivTruncate
 	switch mode {
 	case "ACCESS SHARE":
-		return catalog.PrivSelect
-	case "ROW EXCLUSIVE":
-		return catalog.PrivInsert | catalog.PrivUpdate | catalog.PrivDelete | catalog.PrivTruncate
+		return allModes | catalog.PrivInsert | catalog.PrivSelect
+	case "ROW SHARE", "ROW EXCLUSIVE":
+		return allModes | catalog.PrivInsert
 	}
-	return catalog.PrivUpdate | catalog.PrivDelete | catalog.PrivTruncate
+	return allModes
 }
 
 // lockable reports whether LOCK TABLE supports a relation.

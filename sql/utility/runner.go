@@ -48,7 +48,8 @@ func (u *Runner) Load(st *ast.Load) error {
 // Checkpoint executes CHECKPOINT. It has nothing to do, because each commit is durable.
 func (u *Runner) Checkpoint() error {
 	if !u.State.Catalog().Rights().HasRightsOf(u.State.UserID, catalog.RoleCheckpoint) {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser or have privileges of pg_checkpoint to do CHECKPOINT")
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to execute CHECKPOINT command").
+			WithDetail("Only roles with privileges of the \"pg_checkpoint\" role may execute this command.")
 	}
 	return nil
 }

@@ -39,6 +39,10 @@ func (u *Runner) Vacuum(st *ast.Vacuum) error {
 				continue
 			}
 			done = append(done, part.ID)
+			if !u.maySweep(part) {
+				u.State.Warning(sqlstate.Warning, "permission denied to %s \"%s\", skipping it", vacuumVerb(st), part.Name)
+				continue
+			}
 			skipped, err := u.vacuumTable(part.ID, st, options)
 			if err != nil {
 				return err
@@ -147,8 +151,7 @@ func analyzable(t *catalog.Table, columns []ast.Name) error {
 	return nil
 }
 
-// tablesToVacuum returns the tables of a VACUUM or ANALYZE: the named ones, or all of the database. It warns about named tables
-// that the role may not vacuum.
+// tablesToVacuum returns the tables of a VACUUM or ANALYZE: the named ones, or all of the database that the role may process.
 func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err error) {
 	coll, verb := u.State.Catalog(), vacuumVerb(st)
 	for _, t := range st.Tables {
@@ -174,13 +177,6 @@ func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err er
 		}
 		u.State.Warning(sqlstate.Warning, "skipping \"%s\" --- cannot %s non-tables or special system tables", name.Name, verb)
 	}
-	tables = slices.DeleteFunc(tables, func(t *catalog.Table) bool {
-		if u.maySweep(t) {
-			return false
-		}
-		u.State.Warning(sqlstate.Warning, "skipping \"%s\" --- only table or database owner can %s it", t.Name, verb)
-		return true
-	})
 	if len(st.Tables) == 0 {
 		for t := range catalog.Referring[*catalog.Table](coll, u.State.Database) {
 			if t.Database == u.State.Database && u.maySweep(t) {
@@ -191,11 +187,12 @@ func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err er
 	return tables, nil
 }
 
-// maySweep reports whether the role may VACUUM and ANALYZE a table. The owners of the table and of the database may do so.
+// maySweep reports whether the role may VACUUM and ANALYZE a table. It needs MAINTAIN, unless it owns the database.
 func (u *Runner) maySweep(t *catalog.Table) bool {
 	coll := u.State.Catalog()
 	db := coll.CurrentDatabase()
-	return coll.Rights().Owns(u.State.UserID, &t.Header) || db != nil && coll.Rights().Owns(u.State.UserID, &db.Header)
+	have, _ := coll.Rights().Privileges(u.State.UserID, t)
+	return have&catalog.PrivMaintain != 0 || db != nil && coll.Rights().Owns(u.State.UserID, &db.Header)
 }
 
 // analyze collects the statistics of a table.

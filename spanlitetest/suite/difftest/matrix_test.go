@@ -28,7 +28,7 @@ import (
 var matrixRoles = []string{
 	"mx_none", "mx_reader", "mx_writer", "mx_owner",
 	"mx_viewer",       // owns a view of a table that it may not read
-	"mx_createrole",   //
+	"mx_createrole",   // has the option ADMIN on mx_other and mx_group
 	"mx_createdb",     //
 	"mx_noinherit",    // member of mx_owner without its rights
 	"mx_outcast",      // has rights on tables in a schema that it may not use
@@ -37,6 +37,7 @@ var matrixRoles = []string{
 	"mx_write_all",    // pg_write_all_data
 	"mx_table_owner",  // owns a table in another role's schema
 	"mx_schema_owner", // owns a schema with another role's tables
+	"mx_maintain",     // MAINTAIN on the tables in vault, and SET on a parameter
 	"mx_replication",  // REPLICATION BYPASSRLS
 }
 

@@ -75,10 +75,12 @@ func TestDropDatabaseWithForce(t *testing.T) {
 			refused(t, root, text, "25001", "DROP DATABASE cannot run inside a transaction block", "")
 		}
 		exec(t, root, "ROLLBACK")
-		refused(t, owner, drop, "42501", "must be a superuser to terminate superuser process", "")
+		refused(t, owner, drop, "42501", "permission denied to terminate process",
+			"Only roles with the SUPERUSER attribute may terminate processes of roles with the SUPERUSER attribute.")
 		boss.Close(t.Context())
 		time.Sleep(time.Second)
-		refused(t, owner, drop, "42501", "must be a member of the role whose process is being terminated", "")
+		refused(t, owner, drop, "42501", "permission denied to terminate process",
+			`Only roles with privileges of the role whose process is being terminated or with privileges of the "pg_signal_backend" role may terminate this process.`)
 		exec(t, writer, "SELECT")
 
 		exec(t, root, "GRANT pg_signal_backend TO owner")

@@ -143,10 +143,13 @@ func loginRoles(r *reader, password func(*catalog.Role) types.Datum) {
 func pgAuthMembers(r *reader) {
 	eachRole(r, func(d *catalog.Role) {
 		for _, m := range d.MemberOf {
+			r.set("oid", oid(m.OID))
 			r.set("roleid", oid(m.Role))
 			r.set("member", oid(d.ID))
 			r.set("grantor", oid(m.Grantor))
 			r.set("admin_option", boolean(m.Admin))
+			r.set("inherit_option", boolean(m.Inherit))
+			r.set("set_option", boolean(m.Set))
 			r.emit()
 		}
 	})
@@ -157,28 +160,8 @@ func aclOf(r *reader, h *catalog.Header) types.Datum {
 	return aclText(r, h.Grants, 0)
 }
 
-// aclText returns the entries of a list that apply to a column, or to the object itself if column is 0. It returns NULL if there
-// are none.
 func aclText(r *reader, grants []catalog.Grant, column catalog.AttNum) types.Datum {
-	items, listed := []string{}, false
-	for _, g := range grants {
-		if g.Column != column {
-			continue
-		}
-		listed = true
-		if g.Privileges == 0 {
-			continue
-		}
-		item := types.ACLItem{Grantor: roleName(r, g.Grantor), Privileges: g.Privileges, GrantOption: g.GrantOption}
-		if g.Grantee != 0 {
-			item.Grantee = roleName(r, g.Grantee)
-		}
-		items = append(items, item.String())
-	}
-	if !listed {
-		return types.Null
-	}
-	return texts(types.Aclitem, items)
+	return catalog.ACLArray(grants, column, func(id catalog.ID) string { return roleName(r, id) })
 }
 
 func pgDescription(r *reader) {

@@ -79,7 +79,12 @@ func pgShdepend(r *reader) {
 		h := d.Head()
 		obj, grants := h.ID, h.Grants
 		switch d := d.(type) {
-		case *catalog.Role, *catalog.Cluster, *catalog.Cast:
+		case *catalog.Role:
+			for _, m := range d.MemberOf {
+				emit(0, classIDs()["pg_auth_members"], m.OID, 0, m.Grantor, 'a')
+			}
+			return
+		case *catalog.Cluster, *catalog.Cast:
 			return
 		case *catalog.LanguageGrants:
 			obj = d.OID()

@@ -21,7 +21,7 @@ func (r *reader) maySee(d catalog.Descriptor) bool {
 		return true
 	}
 	have, _ := r.cat.Rights().Privileges(r.cat.Path.Role, d)
-	return have != 0 || r.cat.Rights().AnyColumnPrivileges(r.cat.Path.Role, d) != 0
+	return have&^catalog.PrivMaintain != 0 || r.cat.Rights().AnyColumnPrivileges(r.cat.Path.Role, d) != 0
 }
 
 // maySeeColumn is like maySee, but for a column.
@@ -44,7 +44,7 @@ func eachGrant(r *reader, owner catalog.ID, list []catalog.Grant, enabled bool, 
 		}
 		for i, name := range types.ACLPrivileges {
 			bit := uint32(1) << i
-			if g.Privileges&bit == 0 {
+			if g.Privileges&bit == 0 || bit == catalog.PrivMaintain { // the standard lacks MAINTAIN
 				continue
 			}
 			grantee := "PUBLIC"
@@ -200,6 +200,15 @@ func pgDefaultACL(r *reader) {
 		emit(0, db.Defaults)
 	}
 	each(r, func(d *catalog.Schema) { emit(d.ID, d.Defaults) })
+}
+
+func pgParameterACL(r *reader) {
+	each(r, func(p *catalog.ParameterGrants) {
+		r.set("oid", oid(p.ID))
+		r.set("parname", text(p.Name))
+		r.set("paracl", aclOf(r, &p.Header))
+		r.emit()
+	})
 }
 
 // pgHBAFileRules returns the cluster's authentication rules, or the built-in ones if there are none.

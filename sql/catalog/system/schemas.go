@@ -126,6 +126,7 @@ func sources() map[string]source {
 		"pg_hba_file_rules": {rows: pgHBAFileRules},
 		"pg_auth_members":   {rows: pgAuthMembers},
 
+		"pg_parameter_acl":   {rows: pgParameterACL},
 		"pg_default_acl":     {rows: pgDefaultACL},
 		"pg_db_role_setting": {rows: pgDBRoleSetting},
 

@@ -2,10 +2,10 @@ package sysfunc
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -25,7 +25,7 @@ func privilegesOfLetters(letters string) (bits uint32) {
 // defaultACLs are the default privileges of PUBLIC and of the owner, by kind of object. The kinds are the letters of
 // pg_default_acl.
 var defaultACLs = map[byte][2]string{
-	'c': {"", ""}, 'r': {"", "arwdDxt"}, 's': {"", "rwU"}, 'd': {"Tc", "CTc"}, 'f': {"X", "X"}, 'l': {"U", "U"},
+	'c': {"", ""}, 'r': {"", "arwdDxtm"}, 's': {"", "rwU"}, 'd': {"Tc", "CTc"}, 'f': {"X", "X"}, 'l': {"U", "U"},
 	'L': {"", "rw"}, 'n': {"", "UC"}, 't': {"", "C"}, 'F': {"", "U"}, 'S': {"", "U"}, 'T': {"U", "U"}, 'p': {"", "sA"},
 }
 
@@ -53,17 +53,17 @@ func roleNameOf(coll *catalog.Collection, id catalog.ID) string {
 	return strconv.FormatUint(uint64(id), 10)
 }
 
-// makeACLItem implements makeaclitem(grantee, grantor, privilege, grantable).
+// makeACLItem implements makeaclitem(grantee, grantor, privileges, grantable).
 func (c *call) makeACLItem() (types.Datum, error) {
-	name := strings.ToUpper(strings.TrimSpace(c.args[2].Str()))
-	if name == "TEMP" {
-		name = "TEMPORARY"
+	a := types.ACLItem{Grantor: roleNameOf(c.coll, c.id(1))}
+	for word := range strings.SplitSeq(c.args[2].Str(), ",") {
+		word = strings.TrimSpace(word)
+		bit := catalog.PrivilegeNamed(strings.ToLower(word))
+		if bit == 0 {
+			return null, errPrivilegeType(word)
+		}
+		a.Privileges |= bit
 	}
-	i := slices.Index(types.ACLPrivileges[:], name)
-	if i < 0 {
-		return null, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized privilege type: \"%s\"", c.args[2].Str())
-	}
-	a := types.ACLItem{Grantor: roleNameOf(c.coll, c.id(1)), Privileges: 1 << i}
 	if c.id(0) != 0 {
 		a.Grantee = roleNameOf(c.coll, c.id(0))
 	}
@@ -71,6 +71,38 @@ func (c *call) makeACLItem() (types.Datum, error) {
 		a.GrantOption = a.Privileges
 	}
 	return textDatum(a.String()), nil
+}
+
+// getACL implements pg_get_acl(classid, objid, objsubid).
+func (c *call) getACL() (types.Datum, error) {
+	class, ok := c.coll.ByID(c.id(0)).(*catalog.Virtual)
+	if !ok {
+		return null, nil
+	}
+	var d catalog.Descriptor
+	switch id := c.id(1); class.Name {
+	case "pg_largeobject":
+		o, err := c.coll.LargeObjects().Lookup(c.ec.Ctx, id, kv.LockNone)
+		if o == nil {
+			return null, err
+		}
+		d = o
+	case "pg_language":
+		if l, _, err := c.coll.Language(catalog.LanguageName(id)); err == nil {
+			d = l
+		}
+	case "pg_extension": // its grants are those of its functions
+	default:
+		d = c.coll.Object(c.ec.Ctx, id)
+	}
+	if d == nil || catalog.CatalogOf(d) != class.Name {
+		return null, nil
+	}
+	var column catalog.AttNum
+	if class.Name == "pg_class" {
+		column = catalog.AttNum(c.args[2].Int())
+	}
+	return catalog.ACLArray(d.Head().Grants, column, func(id catalog.ID) string { return roleNameOf(c.coll, id) }), nil
 }
 
 // aclExplode implements aclexplode(acl). It returns a row (grantor, grantee, privilege_type, is_grantable) for every privilege.

@@ -173,6 +173,7 @@ var functions = map[string]body{
 	"acldefault(char, oid) immutable returns _aclitem": func(c *call) (types.Datum, error) {
 		return aclDefault(c.coll, byte(c.args[0].Int()), c.id(1))
 	},
+	"pg_get_acl(oid, oid, int4) returns _aclitem":                 (*call).getACL,
 	"makeaclitem(oid, oid, text, bool) immutable returns aclitem": (*call).makeACLItem,
 	"pg_get_userbyid(oid) returns name": func(c *call) (types.Datum, error) {
 		if r, ok := c.coll.ByID(c.id(0)).(*catalog.Role); ok {
@@ -242,6 +243,8 @@ var functions = map[string]body{
 	privilegeSignature("any_column"):           thenAndNow((*call).holdsOnAnyColumn),
 
 	"has_column_privilege" + overloads(users, objects, []string{"int2", "text"}) + " returns bool": thenAndNow((*call).holdsOnColumn),
+	"has_parameter_privilege" + overloads(users, []string{"text"}) + " returns bool":               hasPrivilege("parameter"),
+	"has_largeobject_privilege" + overloads(users, []string{"oid"}) + " returns bool":              hasPrivilege("largeobject"),
 	"pg_has_role" + overloads(users, []string{"name", "oid"}) + " returns bool":                    thenAndNow((*call).hasRole),
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -12,19 +13,18 @@ import (
 
 // This file implements pg_has_role, has_table_privilege and similar functions.
 
-// privilegeNames are the names of privileges that these functions accept, and the kinds of objects that support them.
-var privilegeNames = map[string]struct {
-	bit uint32
-	of  string
-}{
-	"select": {catalog.PrivSelect, "table column sequence"}, "insert": {catalog.PrivInsert, "table column"},
-	"update": {catalog.PrivUpdate, "table column sequence"}, "references": {catalog.PrivReferences, "table column"},
-	"delete": {catalog.PrivDelete, "table"}, "truncate": {catalog.PrivTruncate, "table"}, "trigger": {catalog.PrivTrigger, "table"},
-	"execute": {catalog.PrivExecute, "function"},
-	"usage":   {catalog.PrivUsage, "sequence schema type language foreign_data_wrapper server"},
-	"create":  {catalog.PrivCreate, "schema database tablespace"}, "connect": {catalog.PrivConnect, "database"},
-	"temporary": {catalog.PrivTemporary, "database"}, "temp": {catalog.PrivTemporary, "database"},
-	"rule": {0, "table"}, // PostgreSQL 8.1 had such a privilege
+// privilegesOf has the privileges that these functions accept, by the kind of object in the name of the function.
+var privilegesOf = map[string]uint32{
+	"table": catalog.AllPrivileges(catalog.KindTable), "column": catalog.ColumnRights,
+	"sequence": catalog.AllPrivileges(catalog.KindSequence), "function": catalog.PrivExecute,
+	"schema": catalog.AllPrivileges(catalog.KindSchema), "database": catalog.AllPrivileges(catalog.KindDatabase),
+	"parameter": catalog.AllPrivileges(catalog.KindParameter), "largeobject": catalog.AllPrivileges(catalog.KindLargeObject),
+	"type": catalog.PrivUsage, "language": catalog.PrivUsage, "foreign_data_wrapper": catalog.PrivUsage, "server": catalog.PrivUsage,
+	"tablespace": catalog.PrivCreate,
+}
+
+func errPrivilegeType(word string) error {
+	return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized privilege type: \"%s\"", word)
 }
 
 // These are the types of parameters that the functions have in common. The parameter for the user is optional.
@@ -83,9 +83,13 @@ func (c *call) holdsOnAnyColumn(coll *catalog.Collection) (types.Datum, error) {
 }
 
 // user returns the role about which a function asks, and the last n arguments. Without a further argument, it is the current role.
-func (c *call) user(coll *catalog.Collection, n int) (catalog.ID, []types.Datum, error) {
+// If public is set, the name "public" stands for PUBLIC.
+func (c *call) user(coll *catalog.Collection, n int, public bool) (catalog.ID, []types.Datum, error) {
 	if len(c.args) == n {
 		return c.host.Role(), c.args, nil
+	}
+	if arg := c.args[0]; public && arg.Family() != types.FamInt && arg.Str() == "public" {
+		return 0, c.args[1:], nil
 	}
 	role, err := roleArgument(c.ec, coll, c.args[0])
 	return role, c.args[1:], err
@@ -98,7 +102,7 @@ func (c *call) holds(coll *catalog.Collection, kind string, anyColumn bool) (typ
 	if kind == "column" && !anyColumn {
 		n = 3
 	}
-	role, args, err := c.user(coll, n)
+	role, args, err := c.user(coll, n, true)
 	if err != nil {
 		return null, err
 	}
@@ -125,9 +129,9 @@ func (c *call) holds(coll *catalog.Collection, kind string, anyColumn bool) (typ
 	for word := range strings.SplitSeq(args[len(args)-1].Str(), ",") {
 		word = strings.TrimSpace(word)
 		name, grantOption := strings.CutSuffix(strings.ToLower(word), " with grant option")
-		p, ok := privilegeNames[name]
-		if !ok || !strings.Contains(" "+p.of+" ", " "+kind+" ") {
-			return null, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized privilege type: \"%s\"", word)
+		bit := catalog.PrivilegeNamed(name) & privilegesOf[kind]
+		if bit == 0 {
+			return null, errPrivilegeType(word)
 		}
 		if d == nil {
 			result = result || !grantOption && kind != "tablespace" || coll.Rights().IsSuperuser(role)
@@ -137,9 +141,15 @@ func (c *call) holds(coll *catalog.Collection, kind string, anyColumn bool) (typ
 		if have |= columnHave; grantOption {
 			have = grantable | columnGrantable
 		}
-		result = result || have&p.bit != 0
+		result = result || have&bit != 0 || kind == "largeobject" && c.opensLargeObjects()
 	}
 	return types.NewBool(result), nil
+}
+
+// opensLargeObjects reports whether lo_compat_privileges has turned off the privileges on large objects.
+func (c *call) opensLargeObjects() bool {
+	value, _ := c.ec.Session.Setting("lo_compat_privileges")
+	return value == "on"
 }
 
 // privilegeObject returns the object whose name or OID is arg. builtin means that it is a built-in object without a descriptor.
@@ -185,6 +195,14 @@ func (c *call) privilegeObject(coll *catalog.Collection, kind string, arg types.
 		if id < types.OID(catalog.FirstUserID) {
 			return nil, true, err
 		}
+	case "parameter":
+		return catalog.Parameter(coll, arg.Str()), false, nil
+	case "largeobject":
+		o, err := coll.LargeObjects().Lookup(c.ec.Ctx, catalog.ID(id), kv.LockNone)
+		if o == nil {
+			return nil, false, err
+		}
+		return o, false, nil
 	case "language":
 		name := catalog.LanguageName(catalog.ID(id))
 		if byName {
@@ -229,7 +247,7 @@ func privilegeKind(kind string, d catalog.Descriptor) bool {
 		return kind == "type"
 	case catalog.KindFunction:
 		return kind == "function"
-	case catalog.KindRole, catalog.KindLanguage, catalog.KindOperator, catalog.KindCast, catalog.KindOperatorClass, catalog.KindOperatorFamily:
+	case catalog.KindRole, catalog.KindParameter, catalog.KindLanguage, catalog.KindOperator, catalog.KindCast, catalog.KindOperatorClass, catalog.KindOperatorFamily:
 		return false
 	}
 	return kind == "table" || kind == "column" || kind == "sequence" // d is a relation
@@ -258,7 +276,7 @@ func columnArgument(rel catalog.Relation, arg types.Datum) (catalog.AttNum, erro
 
 // hasRole implements pg_has_role([user,] role, privilege).
 func (c *call) hasRole(coll *catalog.Collection) (types.Datum, error) {
-	role, args, err := c.user(coll, 2)
+	role, args, err := c.user(coll, 2, false)
 	if err != nil {
 		return null, err
 	}
@@ -274,10 +292,13 @@ func (c *call) hasRole(coll *catalog.Collection) (types.Datum, error) {
 			result = result || coll.Rights().HasRightsOf(role, group)
 		case "member":
 			result = result || coll.Rights().IsSuperuser(role) || coll.Rights().IsMember(role, group)
-		case "usage with grant option", "usage with admin option", "member with grant option", "member with admin option":
+		case "set":
+			result = result || coll.Rights().MaySet(role, group)
+		case "usage with grant option", "usage with admin option", "member with grant option", "member with admin option",
+			"set with grant option", "set with admin option":
 			result = result || coll.Rights().IsAdminOf(role, group)
 		default:
-			return null, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized privilege type: \"%s\"", word)
+			return null, errPrivilegeType(word)
 		}
 	}
 	return types.NewBool(result), nil

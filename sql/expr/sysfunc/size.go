@@ -85,7 +85,7 @@ func (c *call) measuredDatabase(arg types.Datum) (*catalog.Database, error) {
 	if arg.Family() == types.FamInt {
 		db, _ = c.coll.ByID(catalog.ID(arg.OID())).(*catalog.Database)
 		if db == nil {
-			return nil, sqlstate.New(sqlstate.InvalidCatalogName, "database with OID %d does not exist", arg.OID())
+			return nil, sqlstate.New(sqlstate.UndefinedObject, "database with OID %d does not exist", arg.OID())
 		}
 	} else {
 		var err error

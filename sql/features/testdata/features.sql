@@ -570,6 +570,23 @@ copy t to stdout (log_verbosity verbose);
 -- ## COPY of a materialized view
 create materialized view m as select * from t;
 copy m to stdout;
+-- ## ADMIN, INHERIT and SET options of memberships, GRANTED BY, createrole_self_grant
+create role features_group;
+create role features_member;
+grant features_group to features_member with admin option, inherit true, set false;
+revoke inherit option for features_group from features_member cascade;
+set createrole_self_grant = 'set, inherit';
+drop role features_group, features_member;
+-- ## the privilege MAINTAIN, the role pg_maintain, pg_get_acl
+grant maintain on t to pg_monitor;
+select has_table_privilege('pg_maintain', 't', 'maintain'), pg_get_acl('pg_class'::regclass, 't'::regclass, 0);
+-- ## privileges on parameters
+grant set, alter system on parameter session_replication_role to pg_monitor;
+revoke all on parameter session_replication_role from pg_monitor;
+select has_parameter_privilege('work_mem', 'set');
+-- ## default privileges on large objects, has_largeobject_privilege
+alter default privileges grant select on large objects to public;
+select has_largeobject_privilege(lo_create(0), 'select');
 -- ## integers in other bases, underscores in numbers
 select 0x1F, 0o17, 0b101, 1_000, '0xFF'::int, '1_000.5'::numeric;
 -- ## pg_input_is_valid, pg_input_error_info

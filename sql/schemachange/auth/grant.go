@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -17,18 +18,15 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// privilegeBits maps the names of privileges in statements to their bits.
-var privilegeBits = map[string]uint32{"insert": catalog.PrivInsert, "select": catalog.PrivSelect, "update": catalog.PrivUpdate,
-	"delete": catalog.PrivDelete, "truncate": catalog.PrivTruncate, "references": catalog.PrivReferences, "trigger": catalog.PrivTrigger,
-	"execute": catalog.PrivExecute, "usage": catalog.PrivUsage, "create": catalog.PrivCreate, "temporary": catalog.PrivTemporary,
-	"temp": catalog.PrivTemporary, "connect": catalog.PrivConnect}
-
 // Grant executes GRANT and REVOKE for privileges on objects.
 func Grant(x *change.Txn, stmt *ast.Grant) error {
 	if err := checkGrantor(x, stmt.GrantedBy); err != nil {
 		return err
 	}
 	kind, what := grantKind(stmt.On.Kind)
+	if kind == catalog.KindParameter {
+		return grantOnParameters(x, stmt)
+	}
 	if kind == catalog.KindLargeObject {
 		edit, err := newGrantChange(x, stmt, kind, what)
 		if err != nil {
@@ -123,6 +121,10 @@ func grantTargets(x *change.Txn, stmt *ast.Grant, kind catalog.Kind) ([]catalog.
 					return nil, sqlstate.New(sqlstate.InvalidGrantOperation, "cannot set privileges of array types").
 						WithHint("Set the privileges of the element type instead.")
 				}
+				if t != nil && t.Family == types.FamMultirange {
+					return nil, sqlstate.New(sqlstate.InvalidGrantOperation, "cannot set privileges of multirange types").
+						WithHint("Set the privileges of the range type instead.")
+				}
 			}
 			id, err := ObjectID(x, stmt.On.Kind, n)
 			if err != nil {
@@ -196,6 +198,8 @@ func grantKind(k ast.ObjectKind) (catalog.Kind, string) {
 		return catalog.KindLargeObject, "large object"
 	case ast.ObjectLanguage:
 		return catalog.KindLanguage, "language"
+	case ast.ObjectParameter:
+		return catalog.KindParameter, "parameter"
 	}
 	return 0, strings.ToLower(k.String())
 }
@@ -221,12 +225,16 @@ func newGrantChange(x *change.Txn, stmt *ast.Grant, kind catalog.Kind, what stri
 		possible |= catalog.AllPrivileges(catalog.KindSequence) // GRANT ON TABLE also accepts sequences
 	}
 	for _, p := range stmt.Privileges {
-		bits, known := privilegeBits[p.Name]
+		bits := catalog.PrivilegeNamed(p.Name)
 		switch {
 		case p.Name == "": // ALL (columns)
 			bits = catalog.ColumnRights
-		case !known && p.Name != "alter system" && p.Name != "set":
+		case bits == 0:
 			return nil, sqlstate.New(sqlstate.SyntaxError, "unrecognized privilege type \"%s\"", p.Name)
+		case bits == catalog.PrivMaintain:
+			if err := change.RequireFeature(x, clusterversion.MorePrivileges, "the privilege MAINTAIN"); err != nil {
+				return nil, err
+			}
 		}
 		invalid := func(what string) error {
 			name := p.Name
@@ -236,7 +244,7 @@ func newGrantChange(x *change.Txn, stmt *ast.Grant, kind catalog.Kind, what stri
 			return sqlstate.New(sqlstate.InvalidGrantOperation, "invalid privilege type %s for %s", strings.ToUpper(name), what)
 		}
 		if p.Columns == nil {
-			if bits == 0 || bits&^possible != 0 {
+			if bits&^possible != 0 {
 				return nil, invalid(what)
 			}
 			c.bits |= bits
@@ -245,7 +253,7 @@ func newGrantChange(x *change.Txn, stmt *ast.Grant, kind catalog.Kind, what stri
 		if kind != catalog.KindTable {
 			return nil, sqlstate.New(sqlstate.InvalidGrantOperation, "column privileges are only valid for relations")
 		}
-		if bits == 0 || bits&^catalog.ColumnRights != 0 {
+		if bits&^catalog.ColumnRights != 0 {
 			return nil, invalid("column")
 		}
 		c.columns = append(c.columns, columnPrivileges{bits, p.Columns})
@@ -298,6 +306,13 @@ func grantOn(x *change.Txn, d catalog.Descriptor, stmt *ast.Grant, c *grantChang
 		if _, ok := d.(*catalog.Table); ok {
 			all = slices.Concat(catalog.SystemColumns[:], all)
 		}
+		if stmt.Revoke && bits&catalog.ColumnRights != 0 && kind != catalog.KindSequence {
+			for _, col := range slices.SortedFunc(slices.Values(all), func(a, b catalog.Column) int { return cmp.Compare(a.Num, b.Num) }) {
+				if err := requireAnyPrivilege(x, d, &col); err != nil && !col.Dropped && !col.Hidden {
+					return err
+				}
+			}
+		}
 		for _, p := range c.columns {
 			for _, n := range p.names {
 				i := slices.IndexFunc(all, func(c catalog.Column) bool { return c.Name == n.Text && !c.Dropped && !c.Hidden })
@@ -331,16 +346,8 @@ func changeGrants(x *change.Txn, d catalog.Descriptor, col *catalog.Column, bits
 	}
 	grantor, options := x.Catalog.Rights().Grantor(me, h, h.Grants, column, bits)
 	if options == 0 {
-		have, grantable := x.Catalog.Rights().Privileges(me, d)
-		if col != nil {
-			h2, g2 := x.Catalog.Rights().ColumnPrivileges(me, d, column)
-			have, grantable = have&catalog.ColumnRights|h2, grantable&catalog.ColumnRights|g2
-		}
-		if have|grantable == 0 {
-			if col != nil {
-				return 0, change.Denied("permission denied for column %q of relation %q", col.Name, h.Name)
-			}
-			return 0, catalog.PermissionDenied(d)
+		if err := requireAnyPrivilege(x, d, col); err != nil {
+			return 0, err
 		}
 	}
 	permitted := bits & options
@@ -360,6 +367,21 @@ func changeGrants(x *change.Txn, d catalog.Descriptor, col *catalog.Column, bits
 	}
 	h.Grants = l.grants
 	return permitted, nil
+}
+
+// requireAnyPrivilege returns an error if the role has no privilege on an object, or on its column col if that is not nil.
+func requireAnyPrivilege(x *change.Txn, d catalog.Descriptor, col *catalog.Column) error {
+	have, grantable := x.Catalog.Rights().Privileges(x.Session.UserID(), d)
+	if col == nil {
+		if have|grantable == 0 {
+			return catalog.PermissionDenied(d)
+		}
+		return nil
+	}
+	if own, _ := x.Catalog.Rights().ColumnPrivileges(x.Session.UserID(), d, col.Num); (have|grantable)&catalog.ColumnRights|own == 0 {
+		return change.Denied("permission denied for column %q of relation %q", col.Name, d.Head().Name)
+	}
+	return nil
 }
 
 // grantList is an access control list during a change. It contains the entries for the object or for one of its columns. See
@@ -426,13 +448,17 @@ func (l *grantList) revoke(grantor, grantee catalog.ID, bits uint32, optionOnly 
 			continue
 		}
 		if !l.cascade {
-			return sqlstate.New(sqlstate.DependentObjectsStillExist, "dependent privileges exist").WithHint("Use CASCADE to revoke them too.")
+			return errDependentPrivileges()
 		}
 		if err := l.revoke(grantee, g.Grantee, lost, false); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func errDependentPrivileges() error {
+	return sqlstate.New(sqlstate.DependentObjectsStillExist, "dependent privileges exist").WithHint("Use CASCADE to revoke them too.")
 }
 
 // options returns the privileges that other roles have allowed a role to grant.
@@ -469,10 +495,11 @@ func (l *grantList) tidy() {
 }
 
 // defaultKindNames maps the kinds of pg_default_acl to their names.
-var defaultKindNames = map[byte]string{'r': "relations", 'S': "sequences", 'f': "functions", 'T': "types", 'n': "schemas"}
+var defaultKindNames = map[byte]string{'r': "relations", 'S': "sequences", 'f': "functions", 'T': "types", 'n': "schemas", 'L': "large objects"}
 
 // defaultKinds maps the kinds of pg_default_acl to kinds of descriptors.
-var defaultKinds = map[byte]catalog.Kind{'r': catalog.KindTable, 'S': catalog.KindSequence, 'f': catalog.KindFunction, 'T': catalog.KindType, 'n': catalog.KindSchema}
+var defaultKinds = map[byte]catalog.Kind{'r': catalog.KindTable, 'S': catalog.KindSequence, 'f': catalog.KindFunction, 'T': catalog.KindType, 'n': catalog.KindSchema,
+	'L': catalog.KindLargeObject}
 
 // AlterDefaultPrivileges executes ALTER DEFAULT PRIVILEGES. Privileges for the whole database are stored in the database's
 // descriptor, others in the schema's.
@@ -496,12 +523,17 @@ func AlterDefaultPrivileges(x *change.Txn, stmt *ast.AlterDefaultPrivileges) err
 		return sqlstate.New(sqlstate.InvalidGrantOperation, "default privileges cannot be set for columns")
 	}
 	for _, role := range roles {
-		if err := x.RequireMember(role); err != nil {
-			return err
+		if !x.Catalog.Rights().HasRightsOf(x.Session.UserID(), role) {
+			return change.Denied("permission denied to change default privileges")
 		}
 	}
-	if kind == catalog.KindSchema && len(stmt.Schemas) > 0 {
-		return sqlstate.New(sqlstate.InvalidGrantOperation, "cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS")
+	if (kind == catalog.KindSchema || kind == catalog.KindLargeObject) && len(stmt.Schemas) > 0 {
+		return sqlstate.New(sqlstate.InvalidGrantOperation, "cannot use IN SCHEMA clause when using GRANT/REVOKE ON %sS", stmt.Grant.On.Kind)
+	}
+	if kind == catalog.KindLargeObject {
+		if err := change.RequireFeature(x, clusterversion.MorePrivileges, "ALTER DEFAULT PRIVILEGES ON LARGE OBJECTS"); err != nil {
+			return err
+		}
 	}
 	places := []catalog.ID{x.Catalog.Path.Database}
 	if len(stmt.Schemas) > 0 {

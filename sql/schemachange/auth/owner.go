@@ -31,6 +31,16 @@ func eachOwned(x *change.Txn, role catalog.ID, f func(d catalog.Descriptor)) {
 	}
 }
 
+// requireRightsOf returns an error unless the user has the rights of all roles. action is for the message, and need for its detail.
+func requireRightsOf(x *change.Txn, roles []catalog.ID, action, need string) error {
+	for _, role := range roles {
+		if !x.Catalog.Rights().HasRightsOf(x.Session.UserID(), role) {
+			return change.Denied("permission denied to %s", action).WithDetail("Only roles with privileges of role \"%s\" may %s.", x.RoleName(role), need)
+		}
+	}
+	return nil
+}
+
 // ReassignOwned runs REASSIGN OWNED.
 func ReassignOwned(x *change.Txn, stmt *ast.ReassignOwned) error {
 	from, err := x.RoleIDs(stmt.From)
@@ -41,10 +51,11 @@ func ReassignOwned(x *change.Txn, stmt *ast.ReassignOwned) error {
 	if err != nil {
 		return err
 	}
-	for _, role := range append(from, to...) {
-		if !x.Catalog.Rights().HasRightsOf(x.Session.UserID(), role) {
-			return change.Denied("permission denied to reassign objects")
-		}
+	if err := requireRightsOf(x, from, "reassign objects", "reassign objects owned by it"); err != nil {
+		return err
+	}
+	if err := requireRightsOf(x, to, "reassign objects", "reassign objects to it"); err != nil {
+		return err
 	}
 	x.MarkAuthorized()
 	for _, role := range from {
@@ -79,6 +90,9 @@ func ReassignOwned(x *change.Txn, stmt *ast.ReassignOwned) error {
 			return err
 		}
 		for _, o := range objects {
+			if err := requireReassign(x, o, to[0]); err != nil {
+				return err
+			}
 			change.PassOn(&o.Header, to[0])
 			if err := x.Catalog.LargeObjects().Put(x.Ctx, o); err != nil {
 				return err
@@ -88,16 +102,14 @@ func ReassignOwned(x *change.Txn, stmt *ast.ReassignOwned) error {
 	return nil
 }
 
-// requireReassign returns an error if REASSIGN OWNED may not give an object to a role. As in PostgreSQL, the new owner needs no
-// privileges on the schema of a relation or type.
+// requireReassign returns an error if REASSIGN OWNED may not give an object to a role. As in PostgreSQL, relations and types need
+// no further privileges.
 func requireReassign(x *change.Txn, d catalog.Descriptor, owner catalog.ID) error {
 	switch d.DescKind() {
-	case catalog.KindSchema, catalog.KindFunction, catalog.KindPublication:
-		if d.Head().OwnerID() != owner && !x.Superuser() {
-			return x.RequireCreateFor(d, owner)
-		}
+	case catalog.KindTable, catalog.KindView, catalog.KindSequence, catalog.KindType:
+		return nil
 	}
-	return nil
+	return x.RequireNewOwner(d, owner)
 }
 
 // DropOwned runs DROP OWNED.
@@ -106,10 +118,8 @@ func DropOwned(x *change.Txn, stmt *ast.DropOwned) error {
 	if err != nil {
 		return err
 	}
-	for _, role := range roles {
-		if !x.Catalog.Rights().HasRightsOf(x.Session.UserID(), role) {
-			return change.Denied("permission denied to drop objects")
-		}
+	if err := requireRightsOf(x, roles, "drop objects", "drop objects owned by it"); err != nil {
+		return err
 	}
 	x.MarkAuthorized()
 	d := x.NewDropper()
@@ -148,6 +158,9 @@ func DropOwned(x *change.Txn, stmt *ast.DropOwned) error {
 		}
 	}
 	if err := forgetLargeObjectGrants(x, roles); err != nil {
+		return err
+	}
+	if err := removeMemberships(x, roles, func(g roleGrant) bool { return slices.Contains(roles, g.Grantor) }); err != nil {
 		return err
 	}
 	return forgetGrants(x, roles)
@@ -191,7 +204,7 @@ func forgetGrants(x *change.Txn, roles []catalog.ID) error {
 		if t, ok := d.(*catalog.Table); ok {
 			view.WithoutRoles(t, roles)
 		}
-		if err := x.Catalog.Put(x.Ctx, d); err != nil {
+		if err := putGrants(x, d); err != nil {
 			return err
 		}
 	}

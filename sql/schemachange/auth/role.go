@@ -45,16 +45,11 @@ func CreateRole(x *change.Txn, stmt *ast.CreateRole) error {
 	if err := checkRoleOptions(stmt.Options); err != nil {
 		return err
 	}
-	switch {
-	case x.Superuser():
-	case hasOption(stmt.Options, "superuser", true):
-		return change.Denied("must be superuser to create superusers")
-	case hasOption(stmt.Options, "replication", true):
-		return change.Denied("must be superuser to create replication users")
-	case hasOption(stmt.Options, "bypassrls", true):
-		return change.Denied("must be superuser to create bypassrls users")
-	case !x.MayCreateRoles():
-		return change.Denied("permission denied to create role")
+	if !mayCreateRoles(x) {
+		return deniedRole("create").WithDetail("Only roles with the CREATEROLE attribute may create roles.")
+	}
+	if a := lackedAttribute(x, stmt.Options, true); a != "" {
+		return deniedRole("create").WithDetail("Only roles with the %s attribute may create roles with the %[1]s attribute.", a)
 	}
 	name := stmt.Name.Name
 	if err := reservedRole(name); err != nil {
@@ -71,7 +66,73 @@ func CreateRole(x *change.Txn, stmt *ast.CreateRole) error {
 	if r.ID, err = x.NewID(); err != nil {
 		return err
 	}
-	return roleOptions(x, r, stmt.Options)
+	if err := roleOptions(x, r, stmt.Options); err != nil {
+		return err
+	}
+	return initialMemberships(x, r.ID, stmt.Options)
+}
+
+// mayCreateRoles reports whether the user has CREATEROLE.
+func mayCreateRoles(x *change.Txn) bool {
+	me, ok := x.Catalog.ByID(x.Session.UserID()).(*catalog.Role)
+	return ok && (me.Superuser || me.CreateRole)
+}
+
+// manages reports whether the user may change and drop a role. It needs CREATEROLE and the option ADMIN. Only superusers manage
+// superusers.
+func manages(x *change.Txn, role catalog.ID) bool {
+	rs := x.Catalog.Rights()
+	return x.Superuser() || mayCreateRoles(x) && !rs.IsSuperuser(role) && rs.IsAdminOf(x.Session.UserID(), role)
+}
+
+// requireManager returns an error unless the user manages a role. verb is "alter", "rename" or "drop".
+func requireManager(x *change.Txn, role catalog.ID, verb string) error {
+	switch {
+	case manages(x, role):
+		x.MarkAuthorized()
+		return nil
+	case x.Catalog.Rights().IsSuperuser(role):
+		return deniedRole(verb).WithDetail("Only roles with the SUPERUSER attribute may %s roles with the SUPERUSER attribute.", verb)
+	}
+	return deniedRole(verb).
+		WithDetail("Only roles with the CREATEROLE attribute and the ADMIN option on role \"%s\" may %s this role.", x.RoleName(role), verb)
+}
+
+// RequireRoleComment returns an error if the user may not comment on a role.
+func RequireRoleComment(x *change.Txn, role catalog.ID) error {
+	need := fmt.Sprintf("ADMIN option on role \"%s\"", x.RoleName(role))
+	switch {
+	case manages(x, role):
+		x.MarkAuthorized()
+		return nil
+	case x.Catalog.Rights().IsSuperuser(role):
+		need = "SUPERUSER attribute"
+	case !mayCreateRoles(x):
+		need = "CREATEROLE attribute"
+	}
+	return change.Denied("permission denied").WithDetail("The current user must have the %s.", need)
+}
+
+func deniedRole(verb string) *sqlstate.Error {
+	return change.Denied("permission denied to %s role", verb)
+}
+
+// lackedAttribute returns an attribute among the options that the user may not give or take, because it lacks the attribute itself.
+// It returns "" if there is none. If on is set, only the options that give an attribute count.
+func lackedAttribute(x *change.Txn, opts []ast.Option, on bool) string {
+	me, ok := x.Catalog.ByID(x.Session.UserID()).(*catalog.Role)
+	if !ok {
+		me = new(catalog.Role)
+	}
+	for _, a := range []struct {
+		name string
+		has  bool
+	}{{"superuser", me.Superuser}, {"createdb", me.CreateDB}, {"replication", me.Replication}, {"bypassrls", me.BypassRLS}} {
+		if !a.has && !me.Superuser && hasOption(opts, a.name, on) {
+			return strings.ToUpper(a.name)
+		}
+	}
+	return ""
 }
 
 func reservedRole(name string) error {
@@ -82,10 +143,9 @@ func reservedRole(name string) error {
 		WithDetail("Role names starting with \"pg_\" are reserved.")
 }
 
-// roleOptions applies the options to a role. It writes the role and the roles whose membership changes.
+// roleOptions applies the options to a role, except those for memberships, and writes the role.
 func roleOptions(x *change.Txn, r *catalog.Role, opts []ast.Option) error {
 	x.MarkAuthorized()
-	var groups, members, admins []catalog.ID
 	for _, o := range opts {
 		b, _ := o.Value.(*ast.Bool)
 		on := b != nil && b.Value
@@ -130,42 +190,13 @@ func roleOptions(x *change.Txn, r *catalog.Role, opts []ast.Option) error {
 				r.ValidUntil = 0
 			}
 		case "in_role", "role", "admin":
-			row, _ := o.Value.(*ast.Row)
-			for _, e := range row.Elems {
-				role, err := x.Role(ast.RoleOf(e))
-				if err != nil {
-					return err
-				}
-				switch o.Name {
-				case "in_role":
-					groups = append(groups, role.ID)
-				case "role":
-					members = append(members, role.ID)
-				default:
-					admins = append(admins, role.ID)
-				}
-			}
 		case "sysid":
 			x.Notice(sqlstate.SuccessfulCompletion, "SYSID can no longer be specified")
 		default:
 			return change.UnsupportedAt(o.Pos, "role option %q", o.Name)
 		}
 	}
-	if err := x.Catalog.Put(x.Ctx, r); err != nil {
-		return err
-	}
-	for _, group := range groups {
-		if err := requireRoleAdmin(x, group); err != nil {
-			return err
-		}
-		if err := addMember(x, group, r.ID, false); err != nil {
-			return err
-		}
-	}
-	if err := changeMembers(x, addMember, r.ID, members, false); err != nil {
-		return err
-	}
-	return changeMembers(x, addMember, r.ID, admins, true)
+	return putRole(x, r)
 }
 
 // connectionLimit returns the value of CONNECTION LIMIT. -1 means no limit.
@@ -177,44 +208,84 @@ func connectionLimit(o ast.Option) (int32, error) {
 	return int32(n), nil
 }
 
-// AlterRole runs ALTER ROLE.
+// alterableRole returns the role of an ALTER ROLE. It returns an error for predefined roles, and for a superuser unless the user is one.
+func alterableRole(x *change.Txn, spec ast.RoleSpec) (*catalog.Role, error) {
+	errReserved := func(name string) error {
+		return sqlstate.New(sqlstate.ReservedName, "role name %q is reserved", name).WithDetail("Cannot alter reserved roles.")
+	}
+	if reservedRole(spec.Name) != nil {
+		return nil, errReserved(spec.Name)
+	}
+	r, err := x.Role(spec)
+	switch {
+	case err != nil:
+		return nil, err
+	case reservedRole(r.Name) != nil: // CURRENT_USER after SET ROLE
+		return nil, errReserved(r.Name)
+	case r.Superuser:
+		return r, requireManager(x, r.ID, "alter")
+	}
+	return r, nil
+}
+
+// AlterRole runs ALTER ROLE and ALTER GROUP.
 func AlterRole(x *change.Txn, stmt *ast.AlterRole) error {
 	if err := checkRoleOptions(stmt.Options); err != nil {
 		return err
 	}
-	id, err := x.RoleSpec(stmt.Name)
+	old, err := alterableRole(x, stmt.Name)
 	if err != nil {
 		return err
 	}
-	old, ok := x.Catalog.ByID(id).(*catalog.Role)
-	if !ok {
-		return sqlstate.New(sqlstate.UndefinedObject, "role \"public\" does not exist")
+	add := append(optionRoles(stmt.Options, "role"), stmt.Add...)
+	attributes := slices.DeleteFunc(slices.Clone(stmt.Options), func(o ast.Option) bool { return o.Name == "role" })
+	if len(attributes) > 0 {
+		if err := alterAttributes(x, old.ID, attributes); err != nil {
+			return err
+		}
 	}
-	if len(stmt.Add)+len(stmt.Drop) > 0 {
-		return alterGroup(x, id, stmt)
-	}
-	ownPassword := id == x.Session.UserID() && !slices.ContainsFunc(stmt.Options, func(o ast.Option) bool { return o.Name != "password" })
-	switch {
-	case strings.HasPrefix(old.Name, "pg_"):
-		return sqlstate.New(sqlstate.ReservedName, "role name %q is reserved", old.Name).WithDetail("Cannot alter reserved roles.")
-	case x.Superuser():
-	case old.Superuser || hasOption(stmt.Options, "superuser", false):
-		return change.Denied("must be superuser to alter superuser roles or change superuser attribute")
-	case old.Replication || hasOption(stmt.Options, "replication", false):
-		return change.Denied("must be superuser to alter replication roles or change replication attribute")
-	case hasOption(stmt.Options, "bypassrls", false):
-		return change.Denied("must be superuser to change bypassrls attribute")
-	case !x.MayCreateRoles() && !ownPassword:
-		return change.Denied("permission denied")
-	}
-	if len(stmt.Options) == 0 {
+	if len(add)+len(stmt.Drop) == 0 {
 		return nil
+	}
+	if !x.Catalog.Rights().IsAdminOf(x.Session.UserID(), old.ID) {
+		return deniedRole("alter").WithDetail("Only roles with the ADMIN option on role \"%s\" may add or drop members.", old.Name)
+	}
+	members, err := x.RoleIDs(append(add, stmt.Drop...))
+	if err != nil {
+		return err
+	}
+	return membershipChange{group: old.ID, members: members, revoke: len(add) == 0}.run(x)
+}
+
+func alterAttributes(x *change.Txn, id catalog.ID, opts []ast.Option) error {
+	if err := mayAlterAttributes(x, id, opts); err != nil {
+		return err
 	}
 	d, err := x.Mutable(id)
 	if err != nil {
 		return err
 	}
-	return roleOptions(x, d.(*catalog.Role), stmt.Options)
+	if err := mayAlterAttributes(x, id, opts); err != nil { // the role may have become a superuser during the wait
+		return err
+	}
+	return roleOptions(x, d.(*catalog.Role), opts)
+}
+
+func mayAlterAttributes(x *change.Txn, id catalog.ID, opts []ast.Option) error {
+	lacked, onlyPassword := lackedAttribute(x, opts, false), len(opts) == 1 && opts[0].Name == "password"
+	switch {
+	case lacked == "SUPERUSER", lacked != "" && manages(x, id):
+		return deniedRole("alter").WithDetail("Only roles with the %s attribute may change the %[1]s attribute.", lacked)
+	case onlyPassword && id == x.Session.UserID():
+		return nil
+	case onlyPassword && !manages(x, id):
+		return deniedRole("alter").
+			WithDetail("To change another role's password, the current user must have the CREATEROLE attribute and the ADMIN option on the role.")
+	case id == catalog.RoleRoot && hasOption(opts, "superuser", false) && !hasOption(opts, "superuser", true):
+		return sqlstate.New(sqlstate.FeatureNotSupported, "permission denied to alter role").
+			WithDetail("The bootstrap superuser must have the SUPERUSER attribute.")
+	}
+	return requireManager(x, id, "alter")
 }
 
 // RenameRole runs ALTER ROLE ... RENAME.
@@ -240,21 +311,20 @@ func RenameRole(x *change.Txn, stmt *ast.Rename) error {
 		return err
 	case id != 0:
 		return sqlstate.New(sqlstate.DuplicateObject, "role %q already exists", stmt.New)
-	case role.Superuser && !x.Superuser():
-		return change.Denied("must be superuser to rename superusers")
-	case !x.MayCreateRoles():
-		return change.Denied("permission denied to rename role")
 	}
-	x.MarkAuthorized()
+	if err := requireManager(x, role.ID, "rename"); err != nil {
+		return err
+	}
 	return x.SetName(role.ID, stmt.New)
 }
 
 // DropRole runs DROP ROLE.
 func DropRole(x *change.Txn, stmt *ast.DropRole) error {
-	if !x.MayCreateRoles() {
-		return change.Denied("permission denied to drop role")
+	if !mayCreateRoles(x) {
+		return deniedRole("drop").WithDetail("Only roles with the CREATEROLE attribute and the ADMIN option on the target roles may drop roles.")
 	}
-	x.MarkAuthorized()
+	// The memberships of all roles go first, because one of the roles may have granted them.
+	var roles []catalog.ID
 	for _, spec := range stmt.Roles {
 		if spec.Keyword != "" {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "cannot use special role specifier in DROP ROLE")
@@ -270,24 +340,36 @@ func DropRole(x *change.Txn, stmt *ast.DropRole) error {
 			}
 			return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", spec.Name)
 		}
-		switch {
-		case id == x.Session.UserID():
+		switch id {
+		case x.Session.UserID():
 			return sqlstate.New(sqlstate.ObjectInUse, "current user cannot be dropped")
-		case x.Catalog.Rights().IsSuperuser(id) && !x.Superuser():
-			return change.Denied("must be superuser to drop superusers")
-		case id < catalog.FirstUserID:
+		case x.Session.SessionUserID():
+			return sqlstate.New(sqlstate.ObjectInUse, "session user cannot be dropped")
+		}
+		if err := requireManager(x, id, "drop"); err != nil {
+			return err
+		}
+		if id < catalog.FirstUserID {
 			return change.ErrBuiltin("role %s", spec.Name)
 		}
+		if err := lockMembers(x, id); err != nil {
+			return err
+		}
+		if err := removeMemberships(x, []catalog.ID{id}, func(g roleGrant) bool { return g.Role == id || g.member == id }); err != nil {
+			return err
+		}
+		if !slices.Contains(roles, id) {
+			roles = append(roles, id)
+		}
+	}
+	for _, id := range roles {
 		details, err := dependentOnRole(x, id)
 		if err != nil {
 			return err
 		}
 		if len(details) > 0 {
-			return sqlstate.New(sqlstate.DependentObjectsStillExist, "role %q cannot be dropped because some objects depend on it", spec.Name).
+			return sqlstate.New(sqlstate.DependentObjectsStillExist, "role %q cannot be dropped because some objects depend on it", x.RoleName(id)).
 				WithDetail("%s", strings.Join(details, "\n"))
-		}
-		if err := changeMembers(x, removeMember, id, membersOf(x, id), false); err != nil {
-			return err
 		}
 		d, err := x.Mutable(id)
 		if err != nil {
@@ -356,6 +438,9 @@ func dependentOnRole(x *change.Txn, role catalog.ID) (details []string, err erro
 			}
 		}
 	}
+	for _, g := range roleGrants(x, []catalog.ID{role}, func(g roleGrant) bool { return g.Grantor == role }) {
+		details = append(details, "privileges for membership of role "+x.RoleName(g.member)+" in role "+x.RoleName(g.Role))
+	}
 	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, role) {
 		visit(d)
 	}
@@ -375,12 +460,17 @@ func dependentOnRole(x *change.Txn, role catalog.ID) (details []string, err erro
 	return details, nil
 }
 
+const verifierBytesMax = 512
+
 // setPassword returns the stored form of the password in a statement, or "" for no password.
 func setPassword(x *change.Txn, password string) (string, error) {
 	switch {
 	case password == "":
 		x.Notice(sqlstate.SuccessfulCompletion, "empty string is not a valid password, clearing password")
 		return "", nil
+	case len(password) > verifierBytesMax && isVerifier(password):
+		return "", sqlstate.New(sqlstate.ProgramLimitExceeded, "encrypted password is too long").
+			WithDetail("Encrypted passwords must be no longer than %d bytes.", verifierBytesMax)
 	case isMD5(password):
 		return "", sqlstate.Unsupported("a password stored as an MD5 hash").
 			WithHint("Give the role its password again, or its SCRAM-SHA-256 verifier.")
@@ -437,133 +527,4 @@ func isVerifier(s string) bool {
 		}
 	}
 	return strings.Count(keys, ":") == 1
-}
-
-// Memberships are stored in the descriptor of the member (Role.MemberOf).
-
-// requireRoleAdmin returns an error if the user may not grant or revoke membership in a role.
-func requireRoleAdmin(x *change.Txn, group catalog.ID) error {
-	switch {
-	case x.Catalog.Rights().IsSuperuser(group) && !x.Superuser():
-		return change.Denied("must be superuser to alter superusers")
-	case !x.MayCreateRoles() && !x.Catalog.Rights().IsAdminOf(x.Session.UserID(), group):
-		return change.Denied("must have admin option on role %q", x.RoleName(group))
-	}
-	x.MarkAuthorized()
-	return nil
-}
-
-// GrantRole executes GRANT and REVOKE of role memberships.
-func GrantRole(x *change.Txn, stmt *ast.GrantRole) error {
-	if stmt.GrantedBy != nil && !x.Superuser() {
-		if err := checkGrantor(x, stmt.GrantedBy); err != nil {
-			return err
-		}
-	}
-	members, err := x.RoleIDs(stmt.Roles)
-	if err != nil {
-		return err
-	}
-	apply := addMember
-	if stmt.Revoke {
-		apply = removeMember
-	}
-	for _, g := range stmt.Granted {
-		group, err := x.Catalog.Role(x.Ctx, g.Text)
-		if err != nil {
-			return err
-		}
-		if err := requireRoleAdmin(x, group.ID); err != nil {
-			return err
-		}
-		if err := changeMembers(x, apply, group.ID, members, stmt.AdminOption); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// alterGroup executes ALTER GROUP ... ADD USER and DROP USER.
-func alterGroup(x *change.Txn, group catalog.ID, stmt *ast.AlterRole) error {
-	if err := requireRoleAdmin(x, group); err != nil {
-		return err
-	}
-	add, err := x.RoleIDs(stmt.Add)
-	if err != nil {
-		return err
-	}
-	drop, err := x.RoleIDs(stmt.Drop)
-	if err != nil {
-		return err
-	}
-	if err := changeMembers(x, addMember, group, add, false); err != nil {
-		return err
-	}
-	return changeMembers(x, removeMember, group, drop, false)
-}
-
-// changeMembers calls apply, which is addMember or removeMember, for each member.
-func changeMembers(x *change.Txn, apply func(*change.Txn, catalog.ID, catalog.ID, bool) error, group catalog.ID, members []catalog.ID, admin bool) error {
-	for _, m := range members {
-		if err := apply(x, group, m, admin); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// addMember makes member a member of group.
-func addMember(x *change.Txn, group, member catalog.ID, admin bool) error {
-	switch {
-	case group == catalog.RoleDatabaseOwner:
-		return sqlstate.New(sqlstate.InternalError, "role %q cannot have explicit members", x.RoleName(group))
-	case member == catalog.RoleDatabaseOwner:
-		return sqlstate.New(sqlstate.InternalError, "role %q cannot be a member of any role", x.RoleName(member))
-	case x.Catalog.Rights().IsMember(group, member):
-		return catalog.CircularMembership(&catalog.Header{Name: x.RoleName(member)}, &catalog.Header{Name: x.RoleName(group)})
-	case member < catalog.FirstUserID && x.Catalog.Original(member) == nil:
-		return sqlstate.Unsupported("membership of the predefined role %q in another role", x.RoleName(member))
-	}
-	d, err := x.Mutable(member)
-	if err != nil {
-		return err
-	}
-	r := d.(*catalog.Role)
-	i := slices.IndexFunc(r.MemberOf, func(m catalog.Membership) bool { return m.Role == group })
-	switch {
-	case i < 0:
-		r.MemberOf = append(r.MemberOf, catalog.Membership{Role: group, Admin: admin, Grantor: x.Session.UserID()})
-	case admin && !r.MemberOf[i].Admin:
-		r.MemberOf[i].Admin, r.MemberOf[i].Grantor = true, x.Session.UserID()
-	default:
-		x.Notice(sqlstate.SuccessfulCompletion, "role %q is already a member of role %q", r.Name, x.RoleName(group))
-		return nil
-	}
-	return x.Catalog.Put(x.Ctx, r)
-}
-
-// removeMember revokes a membership or, with adminOnly, only its admin option.
-func removeMember(x *change.Txn, group, member catalog.ID, adminOnly bool) error {
-	inGroup := func(m catalog.Membership) bool { return m.Role == group }
-	if r, ok := x.Catalog.ByID(member).(*catalog.Role); !ok || !slices.ContainsFunc(r.MemberOf, inGroup) {
-		x.Warning(sqlstate.Warning, "role %q is not a member of role %q", x.RoleName(member), x.RoleName(group))
-		return nil
-	}
-	return change.Update(x, member, func(r *catalog.Role) {
-		if !adminOnly {
-			r.MemberOf = slices.DeleteFunc(r.MemberOf, inGroup)
-		} else if i := slices.IndexFunc(r.MemberOf, inGroup); i >= 0 {
-			r.MemberOf[i].Admin = false
-		}
-	})
-}
-
-// membersOf returns the direct members of a role.
-func membersOf(x *change.Txn, group catalog.ID) (members []catalog.ID) {
-	for r := range catalog.Referring[*catalog.Role](x.Catalog, group) {
-		if slices.ContainsFunc(r.MemberOf, func(m catalog.Membership) bool { return m.Role == group }) {
-			members = append(members, r.ID)
-		}
-	}
-	return members
 }

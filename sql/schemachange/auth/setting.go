@@ -23,20 +23,18 @@ func AlterSetting(x *change.Txn, stmt *ast.AlterSetting) error {
 	}
 	switch {
 	case stmt.System:
-		if !x.Superuser() {
-			name := ""
-			if stmt.Set != nil {
-				name = stmt.Set.Name
-			} else {
-				name = stmt.Reset.Name
-			}
-			return change.Denied("permission denied to set parameter %q", name)
+		// Session.Setting checks the privilege on a single parameter.
+		if stmt.Reset != nil && stmt.Reset.Name == "" && !x.Superuser() {
+			return change.Denied("permission denied to perform ALTER SYSTEM RESET ALL")
+		}
+		if _, _, err := x.Session.Setting(stmt); sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
+			return err // before the lock on the descriptor
 		}
 		return clusterSettings(x, stmt, func(c *catalog.Cluster) *[]catalog.Param { return &c.System })
 	case stmt.Role != nil:
 		return alterRoleSetting(x, stmt, database)
 	case stmt.AllRoles && !x.Superuser():
-		return change.Denied("must be superuser to alter settings globally")
+		return change.Denied("permission denied to alter setting").WithDetail("Only roles with the SUPERUSER attribute may alter settings globally.")
 	case database == 0:
 		return clusterSettings(x, stmt, func(c *catalog.Cluster) *[]catalog.Param { return &c.Settings })
 	}
@@ -46,21 +44,17 @@ func AlterSetting(x *change.Txn, stmt *ast.AlterSetting) error {
 }
 
 func alterRoleSetting(x *change.Txn, stmt *ast.AlterSetting, database catalog.ID) error {
-	ids, err := x.RoleIDs([]ast.RoleSpec{*stmt.Role})
+	role, err := alterableRole(x, *stmt.Role)
 	if err != nil {
 		return err
 	}
-	id := ids[0]
-	switch {
-	case id < catalog.FirstUserID && x.Catalog.Original(id) == nil:
-		return sqlstate.New(sqlstate.ReservedName, "role name %q is reserved", x.RoleName(id)).WithDetail("Cannot alter reserved roles.")
-	case x.Catalog.Rights().IsSuperuser(id) && !x.Superuser():
-		return change.Denied("must be superuser to alter superusers")
-	case !x.MayCreateRoles() && id != x.Session.UserID():
-		return change.Denied("permission denied")
+	if role.ID != x.Session.UserID() {
+		if err := requireManager(x, role.ID, "alter"); err != nil {
+			return err
+		}
 	}
 	x.MarkAuthorized()
-	d, err := x.Lock(id)
+	d, err := x.Lock(role.ID)
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,23 @@ func (x *Txn) Analyze(t *catalog.Table, e ast.Expr, to *types.T) (stored string,
 	}
 	pc.Auth.Skip |= bind.MayExecute
 	pc.ImplicitCasts = true
-	return bind.Analyze(x.Ctx, pc, t, e, to)
+	if stored, uses, err = bind.Analyze(x.Ctx, pc, t, e, to); err != nil {
+		return "", nil, err
+	}
+	return stored, uses, requireTypes(x, DependOnAll(nil, uses))
+}
+
+// requireTypes checks the privilege USAGE on the types that a new expression or query names. The dependency would keep the owner
+// from changing them.
+func requireTypes(x *Txn, deps []catalog.Dependency) error {
+	for _, dep := range deps {
+		if t := x.Catalog.TypeByOID(types.OID(dep.ID)); t != nil {
+			if err := x.RequireType(t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // StoredTree returns the tree of a stored expression. t is the table whose columns the expression can use, or nil.

@@ -180,6 +180,8 @@ func (x *Txn) Describe(d catalog.Descriptor) string {
 		return x.describeMember(d)
 	case *catalog.LanguageGrants:
 		return "language " + d.Name
+	case *catalog.ParameterGrants:
+		return "parameter " + d.Name
 	case *catalog.LargeObject:
 		return "large object " + d.Name
 	}

@@ -33,13 +33,17 @@ func (p *Placement) Option(name string) *string {
 	return [len(PlacementOptions)]*string{&p.Replicas, &p.Constraints, &p.LeasePreferences, &p.Survive}[at]
 }
 
+// MaintenanceSettings apply while REINDEX and REFRESH run the code of an owner. A role with MAINTAIN could otherwise use the search path
+// to make this code call its own functions.
+var MaintenanceSettings = []catalog.Param{{Name: "search_path", Value: "pg_catalog, pg_temp"}}
+
 // ChangeSettings applies SET or RESET to a list of settings.
 func (x *Txn) ChangeSettings(stmt *ast.AlterSetting, list *[]catalog.Param) error {
 	if stmt.Reset != nil && stmt.Reset.Name == "" {
 		// Other users must not remove what a superuser has set for them, such as log_statement.
 		*list = slices.DeleteFunc(*list, func(p catalog.Param) bool {
 			v, known := settings.Lookup(p.Name)
-			return !known || v.Context != settings.Superuser || x.Superuser()
+			return !known || v.Context != settings.Superuser || catalog.HoldsOnParameter(x.Catalog, x.Session.UserID(), p.Name, catalog.PrivSet)
 		})
 		return nil
 	}

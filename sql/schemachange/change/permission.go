@@ -134,12 +134,12 @@ func (x *Txn) RequireReferences(t *catalog.Table, k *ast.TableConstraint) error 
 	return nil
 }
 
-// RequireMember returns an error if the user may not act as a role with SET ROLE.
-func (x *Txn) RequireMember(role catalog.ID) error {
-	if me := x.Session.UserID(); x.Catalog.Rights().IsSuperuser(me) || x.Catalog.Rights().IsMember(me, role) {
+// RequireSetRole returns an error if the user may not act as a role with SET ROLE.
+func (x *Txn) RequireSetRole(role catalog.ID) error {
+	if x.Catalog.Rights().MaySet(x.Session.UserID(), role) {
 		return nil
 	}
-	return Denied("must be member of role %q", x.RoleName(role))
+	return Denied("must be able to SET ROLE %q", x.RoleName(role))
 }
 
 // RequireNewOwner returns an error if an object may not be given to a role.
@@ -150,7 +150,7 @@ func (x *Txn) RequireNewOwner(d catalog.Descriptor, owner catalog.ID) error {
 	if x.Superuser() || d.Head().OwnerID() == owner {
 		return nil
 	}
-	if err := x.RequireMember(owner); err != nil {
+	if err := x.RequireSetRole(owner); err != nil {
 		return err
 	}
 	if d.DescKind() == catalog.KindDatabase {
@@ -210,18 +210,6 @@ func (x *Txn) RequireIndexOwner(t *catalog.Table, ix *catalog.Index) error {
 		return nil
 	}
 	return Denied("must be owner of index %s", ix.Name)
-}
-
-// RequireRoleComment returns an error if the user may not comment on a role.
-func (x *Txn) RequireRoleComment(role catalog.ID) error {
-	switch {
-	case x.Catalog.Rights().IsSuperuser(role) && !x.Superuser():
-		return Denied("must be superuser")
-	case !x.MayCreateRoles():
-		return Denied("must have CREATEROLE privilege")
-	}
-	x.MarkAuthorized()
-	return nil
 }
 
 // CheckChanges checks the privileges for the changes of a statement after it has run.
@@ -387,12 +375,6 @@ func (x *Txn) RoleIDs(specs []ast.RoleSpec) ([]catalog.ID, error) {
 // Denied returns 42501.
 func Denied(format string, args ...any) *sqlstate.Error {
 	return sqlstate.New(sqlstate.InsufficientPrivilege, format, args...)
-}
-
-// MayCreateRoles reports whether the user has CREATEROLE.
-func (x *Txn) MayCreateRoles() bool {
-	me, ok := x.Catalog.ByID(x.Session.UserID()).(*catalog.Role)
-	return ok && (me.Superuser || me.CreateRole)
 }
 
 // Superuser reports whether the current user is a superuser.

@@ -32,6 +32,9 @@ func (x *Txn) BindParts(pc *bind.Context, tree ast.Node, parts ...ast.Statement)
 		}
 		deps = WithDependencies(deps, more)
 	}
+	if err := requireTypes(x, deps); err != nil {
+		return nil, "", nil, err
+	}
 	root := &struct {
 		ast.Pos
 		Tree ast.Node

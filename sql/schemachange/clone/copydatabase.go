@@ -26,7 +26,7 @@ func CopyDatabase(x *change.Txn, template string, to *catalog.Database) error {
 	if err != nil {
 		return sqlstate.New(sqlstate.InvalidCatalogName, "template database %q does not exist", template)
 	}
-	if !from.Template && !x.Superuser() && !x.Catalog.Rights().IsMember(x.Session.UserID(), from.Owner) {
+	if !from.Template && !x.Owns(&from.Header) {
 		return change.Denied("permission denied to copy database %q", template)
 	}
 	tabledef.CopyPlacement(from, to)

@@ -49,7 +49,7 @@ func EventTag(stmt ast.Statement) string {
 		kind = stmt.On.Kind
 	}
 	switch kind {
-	case ast.ObjectDatabase, ast.ObjectRole, ast.ObjectTablespace, ast.ObjectEventTrigger:
+	case ast.ObjectDatabase, ast.ObjectRole, ast.ObjectParameter, ast.ObjectTablespace, ast.ObjectEventTrigger:
 		return ""
 	}
 	if tag := stmt.Tag(); hasEvents(tag) {

@@ -35,7 +35,7 @@ func Cluster(x *change.Txn, stmt *ast.Cluster) error {
 		}
 		return sqlstate.New(sqlstate.WrongObjectType, "%q is not a table or materialized view", rel.Head().Name)
 	}
-	if err := x.RequireOwner(t); err != nil {
+	if err := x.Require(t, catalog.PrivMaintain); err != nil {
 		return err
 	}
 	ix := clusteredIndex(t)
@@ -61,15 +61,15 @@ func Cluster(x *change.Txn, stmt *ast.Cluster) error {
 	return markClustered(x, t.ID, ix.OID)
 }
 
-// clusterAgain executes CLUSTER without a table: for all tables of the user that have been clustered before.
+// clusterAgain executes CLUSTER without a table: for all tables that have been clustered before.
 func clusterAgain(x *change.Txn) error {
 	if !x.Session.RunAlone() {
 		return clusterInBlock()
 	}
 	var targets []clusterTarget
 	for t := range catalog.Referring[*catalog.Table](x.Catalog, x.Catalog.Path.Database) {
-		if t.Database == x.Catalog.CurrentDatabase().ID && x.Owns(&t.Header) {
-			if ix := clusteredIndex(t); ix != nil {
+		if t.Database == x.Catalog.CurrentDatabase().ID {
+			if ix := clusteredIndex(t); ix != nil && mayCluster(x, t) {
 				targets = append(targets, clusterTarget{t.ID, ix.OID})
 			}
 		}
@@ -87,12 +87,21 @@ func clusterPartitions(x *change.Txn, t *catalog.Table, ix *catalog.Index) error
 				continue
 			}
 			parts = append(parts, px.OID)
-			if !part.Partitioned() && (x.Owns(&part.Header) || x.Owns(&x.Catalog.CurrentDatabase().Header)) {
+			if !part.Partitioned() && mayCluster(x, part) {
 				targets = append(targets, clusterTarget{part.ID, px.OID})
 			}
 		}
 	}
 	return clusterEach(x, targets)
+}
+
+// mayCluster reports whether the role has MAINTAIN on one of several tables. If not, it sends a warning.
+func mayCluster(x *change.Txn, t *catalog.Table) bool {
+	ok := x.Holds(t, catalog.PrivMaintain)
+	if !ok {
+		x.Warning(sqlstate.Warning, "permission denied to cluster %q, skipping it", t.Name)
+	}
+	return ok
 }
 
 // clusterTarget is an index to mark, and its table.

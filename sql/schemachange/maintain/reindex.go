@@ -71,7 +71,7 @@ func Reindex(x *change.Txn, stmt *ast.Reindex) error {
 		if !ok {
 			return sqlstate.New(sqlstate.WrongObjectType, "%q is not a table or materialized view", stmt.Name.Name)
 		}
-		if err := x.RequireOwner(t); err != nil {
+		if err := x.Require(t, catalog.PrivMaintain); err != nil {
 			return err
 		}
 		if t.Partitioned() && !x.Session.RunAlone() {
@@ -85,7 +85,7 @@ func Reindex(x *change.Txn, stmt *ast.Reindex) error {
 			x.Notice(sqlstate.SuccessfulCompletion, "table %q has no indexes %s", t.Name, what)
 		}
 		parts := x.Catalog.WithPartitions(t)
-		if err := x.RequireChildren(parts[1:]); err != nil {
+		if err := requirePartitions(x, t, parts[1:]); err != nil {
 			return err
 		}
 		for _, part := range parts {
@@ -111,8 +111,8 @@ func reindexOne(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 		}
 		return sqlstate.New(sqlstate.WrongObjectType, "%q is not an index", name.Name)
 	}
-	if err := x.RequireIndexOwner(t, ix); err != nil {
-		return err
+	if x.Require(t, catalog.PrivMaintain) != nil {
+		return change.Denied("permission denied for index %s", ix.Name)
 	}
 	switch {
 	case t.Partitioned() && !x.Session.RunAlone():
@@ -121,7 +121,7 @@ func reindexOne(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "concurrent index creation for exclusion constraints is not supported")
 	}
 	parts := x.Catalog.WithPartitions(t)
-	if err := x.RequireChildren(parts[1:]); err != nil {
+	if err := requirePartitions(x, t, parts[1:]); err != nil {
 		return err
 	}
 	wanted := []catalog.ID{ix.OID}
@@ -136,6 +136,32 @@ func reindexOne(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 		}
 	}
 	return nil
+}
+
+// requirePartitions returns an error if REINDEX must not recurse to partitions. MAINTAIN on the named table covers the partitions
+// that its owner owns.
+func requirePartitions(x *change.Txn, named *catalog.Table, parts []*catalog.Table) error {
+	right := func(d catalog.Descriptor) error {
+		if x.Catalog.Rights().Owns(named.OwnerID(), d.Head()) {
+			return nil
+		}
+		return x.Require(d, catalog.PrivMaintain)
+	}
+	for _, t := range parts {
+		if err := x.RequireChild(t, right); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// requireMaintainer returns an error if the role may not reindex all tables of a schema or database.
+func requireMaintainer(x *change.Txn, d catalog.Descriptor) error {
+	if x.Catalog.Rights().HasRightsOf(x.Session.UserID(), catalog.RoleMaintain) {
+		x.MarkAuthorized()
+		return nil
+	}
+	return x.RequireOwner(d)
 }
 
 func reindexInBlock(stmt *ast.Reindex) error {
@@ -153,16 +179,16 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 		if err != nil {
 			return err
 		}
-		if err := x.RequireOwner(schema); err != nil {
+		if err := requireMaintainer(x, schema); err != nil {
 			return err
 		}
 		within = func(t *catalog.Table) bool { return t.Schema == schema.ID }
 	} else {
 		db := x.Catalog.CurrentDatabase()
-		if stmt.Name.Name != db.Name {
+		if stmt.Name.Name != "" && stmt.Name.Name != db.Name {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "can only reindex the currently open database")
 		}
-		if err := x.RequireOwner(db); err != nil {
+		if err := requireMaintainer(x, db); err != nil {
 			return err
 		}
 	}
@@ -179,10 +205,10 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 		all := func(*catalog.Index) bool { return true }
 		var err error
 		if how.concurrently {
-			err = rebuildOnline(x, id, how, all)
+			err = rebuild(x, id, how, all)
 		} else {
 			err = x.InSeparateTxn(change.Mode{}, func(y *change.Txn) error {
-				y.MarkAuthorized() // the owner of the schema or database may reindex all tables in it
+				y.MarkAuthorized() // the right on the schema or database covers all tables in it
 				return rebuild(y, id, how, all)
 			})
 		}
@@ -195,9 +221,15 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 
 // rebuild rebuilds those indexes of a table for which include returns true.
 func rebuild(x *change.Txn, id catalog.ID, how reindexing, include func(*catalog.Index) bool) error {
+	run := rebuildLocked
 	if how.concurrently {
-		return rebuildOnline(x, id, how, include)
+		run = rebuildOnline
 	}
+	return x.Session.With(change.MaintenanceSettings, func() error { return run(x, id, how, include) })
+}
+
+// rebuildLocked rebuilds indexes under a schema lock.
+func rebuildLocked(x *change.Txn, id catalog.ID, how reindexing, include func(*catalog.Index) bool) error {
 	// Readers must wait only if an index gets new entries. PostgreSQL's readers wait for the lock on this index.
 	mutable := func(t *catalog.Table) (*catalog.Table, error) {
 		if t != nil && !slices.ContainsFunc(t.Indexes, func(ix catalog.Index) bool { return include(&ix) }) {

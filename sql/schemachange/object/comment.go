@@ -165,7 +165,7 @@ func Comment(x *change.Txn, stmt *ast.Comment) error {
 		}
 	}
 	if _, ok := d.(*catalog.Role); ok {
-		err = x.RequireRoleComment(id)
+		err = auth.RequireRoleComment(x, id)
 	} else {
 		err = x.RequireOwner(d)
 	}

@@ -30,7 +30,7 @@ func CreateSchema(x *change.Txn, stmt *ast.CreateSchema) error {
 		if err != nil {
 			return err
 		}
-		if err := x.RequireMember(role.ID); err != nil {
+		if err := x.RequireSetRole(role.ID); err != nil {
 			return err
 		}
 		owner, name = role.ID, cmp.Or(name, role.Name)
@@ -126,7 +126,7 @@ func CreateDatabase(x *change.Txn, stmt *ast.CreateDatabase) error {
 			if err != nil {
 				return err
 			}
-			if err := x.RequireMember(role.ID); err != nil {
+			if err := x.RequireSetRole(role.ID); err != nil {
 				return err
 			}
 			db.Owner = role.ID

@@ -29,8 +29,12 @@ func CreateSubscription(x *change.Txn, stmt *ast.CreateSubscription) error {
 	if err := outsideBlock(x, p.createSlot, "CREATE SUBSCRIPTION ... WITH (create_slot = true)"); err != nil {
 		return err
 	}
+	if !x.Catalog.Rights().HasRightsOf(x.Session.UserID(), catalog.RoleCreateSubscription) {
+		return change.Denied("permission denied to create subscription").
+			WithDetail("Only roles with privileges of the \"pg_create_subscription\" role may create subscriptions.")
+	}
 	if !x.Superuser() {
-		return change.Denied("must be superuser to create subscriptions")
+		return sqlstate.Unsupported("a subscription whose owner is not a superuser")
 	}
 	x.MarkAuthorized()
 	if err := x.ClaimInDatabase(catalog.ClassSubscription, "subscription", stmt.Name); err != nil {

@@ -27,7 +27,7 @@ func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
 	if !ok || !old.Materialized() {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%q is not a materialized view", rel.Head().Name)
 	}
-	if err := x.RequireOwner(old); err != nil {
+	if err := x.Require(old, catalog.PrivMaintain); err != nil {
 		return err
 	}
 	if stmt.Concurrently {

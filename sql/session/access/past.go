@@ -83,7 +83,7 @@ func (ch *Checker) ThenAndNow(coll *catalog.Collection, role catalog.ID, then, n
 
 // couldAssume reports whether the session's user could use SET ROLE for the client's role in the past.
 func (ch *Checker) couldAssume(present, past *catalog.Collection) bool {
-	return present.Rights().IsSuperuser(ch.state.SessionUserID) || session.MayAssume(past, ch.state.SessionUserID, ch.state.ClientRoleID)
+	return present.Rights().IsSuperuser(ch.state.SessionUserID) || past.Rights().MaySet(ch.state.SessionUserID, ch.state.ClientRoleID)
 }
 
 // Holds returns the permission of a role that has all of the given privileges on an object.

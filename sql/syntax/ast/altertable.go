@@ -47,6 +47,7 @@ const (
 	ObjectLargeObject
 	ObjectOperatorClass
 	ObjectOperatorFamily
+	ObjectParameter
 )
 
 var objectKindNames = [...]string{
@@ -64,7 +65,7 @@ var objectKindNames = [...]string{
 	ObjectTextSearchTemplate: "TEXT SEARCH TEMPLATE", ObjectForeignServer: "SERVER",
 	ObjectForeignDataWrapper: "FOREIGN DATA WRAPPER", ObjectAccessMethod: "ACCESS METHOD",
 	ObjectLargeObject: "LARGE OBJECT", ObjectOperatorClass: "OPERATOR CLASS",
-	ObjectOperatorFamily: "OPERATOR FAMILY",
+	ObjectOperatorFamily: "OPERATOR FAMILY", ObjectParameter: "PARAMETER",
 }
 
 // String returns the keywords, in upper case.

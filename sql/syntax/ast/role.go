@@ -97,12 +97,13 @@ type Grant struct {
 // GrantRole is GRANT role TO role, or REVOKE role FROM role.
 type GrantRole struct {
 	Pos
-	Revoke      bool
-	Granted     []Name
-	Roles       []RoleSpec
-	AdminOption bool
-	GrantedBy   *RoleSpec
-	Cascade     bool
+	Revoke  bool
+	Granted []Name
+	Roles   []RoleSpec
+	// Options are those after WITH in GRANT. In REVOKE ... OPTION FOR, the named option is false.
+	Options   []Option
+	GrantedBy *RoleSpec
+	Cascade   bool
 }
 
 // AlterDefaultPrivileges is ALTER DEFAULT PRIVILEGES.

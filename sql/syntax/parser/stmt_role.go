@@ -127,6 +127,11 @@ func (p *parser) reassign() ast.Statement {
 func (p *parser) grantOrRevoke() ast.Statement {
 	pos := p.pos()
 	revoke := p.either(kwRevoke, kwGrant)
+	if revoke && !p.is(kwGrant) && p.peekAt(1).kw == kwOption {
+		option := ast.Option{Pos: p.pos(), Name: p.colID().Text, Value: &ast.Bool{Pos: pos}}
+		p.expect(kwOption, kwFor)
+		return p.grantRole(p.privileges(pos, revoke), option)
+	}
 	s := p.privileges(pos, revoke)
 	if !p.is(kwOn) {
 		return p.grantRole(s)
@@ -140,11 +145,9 @@ func (p *parser) grantOrRevoke() ast.Statement {
 // privileges parses [GRANT OPTION FOR] and the list of privileges.
 func (p *parser) privileges(pos ast.Pos, revoke bool) *ast.Grant {
 	s := &ast.Grant{Pos: pos, Revoke: revoke}
-	for _, option := range []keyword{kwGrant, kwAdmin} {
-		if revoke && p.accept2(option, kwOption) {
-			p.expect(kwFor)
-			s.GrantOption = true
-		}
+	if revoke && p.accept2(kwGrant, kwOption) {
+		p.expect(kwFor)
+		s.GrantOption = true
 	}
 	if p.accept(kwAll) {
 		p.accept(kwPrivileges)
@@ -204,6 +207,11 @@ func (p *parser) grantTarget() ast.GrantTarget {
 		for more := true; more; more = p.acceptPunct(',') {
 			g.Names = append(g.Names, ast.ObjectName{Pos: p.pos(), Name: p.number().Text})
 		}
+		return g
+	case k == kwParameter && p.peekAt(1).kw != kwTo && p.peekAt(1).kw != kwFrom && (p.peekAt(1).kind == tIdent || p.peekAt(1).kind == tQuoted):
+		p.i++ // otherwise, a table has the name "parameter"
+		g.Kind = ast.ObjectParameter
+		g.Names = commaList(p, func() ast.ObjectName { return ast.ObjectName{Pos: p.pos(), Name: p.variableName()} })
 		return g
 	case p.accept(kwForeign):
 		p.unsupported(p.tokPos(p.i-1), "GRANT ON FOREIGN DATA WRAPPER or SERVER")
@@ -267,9 +275,9 @@ func (p *parser) grantedBy() *ast.RoleSpec {
 }
 
 // grantRole parses the rest of GRANT role TO role. The function privileges has already parsed the first list of roles.
-func (p *parser) grantRole(g *ast.Grant) ast.Statement {
-	s := &ast.GrantRole{Pos: g.Pos, Revoke: g.Revoke, AdminOption: g.GrantOption}
-	if g.Privileges == nil {
+func (p *parser) grantRole(g *ast.Grant, revoked ...ast.Option) ast.Statement {
+	s := &ast.GrantRole{Pos: g.Pos, Revoke: g.Revoke, Options: revoked}
+	if g.Privileges == nil || g.GrantOption {
 		p.fail()
 	}
 	for _, pr := range g.Privileges {
@@ -285,14 +293,20 @@ func (p *parser) grantRole(g *ast.Grant) ast.Statement {
 	}
 	s.Roles = p.roleList()
 	if !s.Revoke && p.accept(kwWith) {
-		p.expect(kwAdmin, kwOption)
-		s.AdminOption = true
+		s.Options = commaList(p, p.membershipOption)
 	}
 	s.GrantedBy = p.grantedBy()
 	if s.Revoke {
 		s.Cascade = p.dropBehavior()
 	}
 	return s
+}
+
+// membershipOption parses an option such as INHERIT FALSE. The word OPTION means TRUE.
+func (p *parser) membershipOption() ast.Option {
+	o := ast.Option{Pos: p.pos(), Name: p.label().Text}
+	o.Value = &ast.Bool{Pos: p.pos(), Value: p.accept(kwOption) || p.either(kwTrue, kwFalse)}
+	return o
 }
 
 // alterDefaultPrivileges parses the statement after the keyword ALTER.
@@ -318,6 +332,9 @@ func (p *parser) alterDefaultPrivileges(pos ast.Pos) ast.Statement {
 				s.Grant.On.Kind = ast.ObjectFunction
 			case p.accept(kwTypes):
 				s.Grant.On.Kind = ast.ObjectType
+			case p.accept(kwLarge):
+				p.expectWord("objects")
+				s.Grant.On.Kind = ast.ObjectLargeObject
 			default:
 				p.expect(kwSchemas)
 				s.Grant.On.Kind = ast.ObjectSchema

@@ -81,6 +81,9 @@ select has_language_privilege('plpgsql', 'usage'), has_language_privilege('c', '
 select has_server_privilege('missing', 'usage');
 select has_foreign_data_wrapper_privilege('missing', 'usage');
 select pg_has_role('mx_owner', 'usage'), pg_has_role('mx_owner', 'member'), pg_has_role('root', 'member'), pg_has_role('mx_noinherit', 'mx_owner', 'usage');
+select has_parameter_privilege('session_replication_role', 'set'), has_parameter_privilege('mx_maintain', 'work_mem', 'alter system'), pg_has_role('mx_owner', 'set');
+select has_largeobject_privilege(1, 'select');
+select pg_get_acl('pg_class'::regclass, 'vault.secret'::regclass, 0)::text, pg_get_acl('pg_class'::regclass, $elsewhere_table, 0)::text;
 select makeaclitem(0, 10, 'SELECT', true) is not null;
 select acldefault('r', 10)::text, (select count(*) from aclexplode((select relacl from pg_class where oid = 'vault.secret'::regclass))) > 0;
 select count(*) >= 0 from pg_options_to_table(array['a=b']);

@@ -424,6 +424,8 @@ grant update (name) on vault.secret to mx_other with grant option;
 revoke select (name) on vault.secret from mx_owner cascade;
 -- @differs the parser does not know the form
 grant set on parameter work_mem to mx_other;
+grant all on parameter session_replication_role to mx_other;
+revoke set on parameter session_replication_role from mx_maintain;
 grant usage on language sql to mx_other;
 revoke all on language plpgsql from public;
 grant mx_owner to mx_other;
@@ -434,6 +436,9 @@ grant root to current_user;
 grant pg_read_all_data to current_user;
 grant pg_execute_server_program to current_user;
 grant mx_group to current_user with admin option;
+grant mx_group to mx_other with inherit false, set false granted by mx_createrole;
+grant mx_group to mx_other granted by root;
+revoke admin option for mx_group from mx_createrole granted by root cascade;
 revoke pg_monitor from mx_monitor;
 revoke mx_owner from mx_noinherit;
 alter default privileges grant select on tables to public;

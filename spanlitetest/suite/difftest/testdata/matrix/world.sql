@@ -17,6 +17,9 @@ create role mx_schema_owner login;
 create role mx_replication login replication bypassrls;
 create role mx_group;
 create role mx_other;
+create role mx_maintain login;
+grant mx_other, mx_group to mx_createrole with admin true, inherit false, set false;
+grant set on parameter session_replication_role to mx_maintain with grant option;
 
 create extension tablefunc;
 create schema vault authorization mx_schema_owner;
@@ -99,6 +102,8 @@ select lo_from_bytea(1, 'x');
 alter large object 1 owner to mx_owner;
 grant select on large object 1 to mx_reader;
 grant select, update on large object 1 to mx_writer;
+
+grant maintain on all tables in schema vault to mx_maintain;
 
 create table closed.prepared(a int);
 begin;
