@@ -56,6 +56,9 @@ const MembershipOptions Feature = 5
 // MorePrivileges are the privilege MAINTAIN, privileges on parameters, and default privileges on large objects.
 const MorePrivileges Feature = 5
 
+// VirtualColumns are generated columns without stored values (catalog.Column.Virtual).
+const VirtualColumns Feature = 5
+
 // RoutedProbes lets the gateway of a transaction forward deadlock probes to the nodes at which the transaction may wait.
 const RoutedProbes Feature = 5
 

@@ -106,7 +106,7 @@ func (e *encoder) row(leaf *catalog.Table, row types.Row) {
 	e.buf = append(e.buf, '{')
 	first := len(e.buf)
 	for i := range leaf.Columns {
-		if c := &leaf.Columns[i]; !c.Dropped && !c.Hidden {
+		if c := &leaf.Columns[i]; !c.Dropped && !c.Hidden && !c.Virtual {
 			if len(e.buf) > first {
 				e.buf = append(e.buf, ',')
 			}

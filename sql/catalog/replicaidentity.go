@@ -48,6 +48,7 @@ type IdentityFault uint8
 
 const (
 	faultNoIdentity IdentityFault = iota + 1
+	faultGenerated
 	faultColumns
 	faultFilter
 )
@@ -92,6 +93,9 @@ func (p Published) fault(t *Table) IdentityFault {
 			}
 		}
 	}
+	if t.ReplicaIdentity == IdentityFull && t.HasVirtual() {
+		return faultGenerated
+	}
 	if t.ReplicaIdentity != IdentityFull && t.IdentityKey() == nil {
 		return faultNoIdentity
 	}
@@ -115,6 +119,9 @@ func (f IdentityFault) err(t *Table, verb, noun, gerund string) error {
 			WithHint("To enable %s the table, set REPLICA IDENTITY using ALTER TABLE.", gerund)
 	}
 	e := sqlstate.New(sqlstate.InvalidColumnReference, "cannot %s table \"%s\"", verb, t.Name)
+	if f == faultGenerated {
+		return e.WithDetail("Replica identity must not contain unpublished generated columns.")
+	}
 	if f == faultColumns {
 		return e.WithDetail("Column list used by the publication does not cover the replica identity.")
 	}

@@ -101,8 +101,10 @@ type Column struct {
 	Hidden bool `d:"6"`
 	// Default is the DEFAULT expression, or nil. For identity and serial columns it calls nextval.
 	Default *Expr `d:"7"`
-	// Generated is the expression of a GENERATED ALWAYS AS (...) STORED column.
+	// Generated is the expression of a GENERATED ALWAYS AS (...) column.
 	Generated *Expr `d:"8"`
+	// Virtual means that the generated column is NULL in all rows. The binder replaces references to it by the expression.
+	Virtual bool `d:"25"`
 	// Identity is pg_attribute.attidentity: 'a' for always, 'd' for by default, and 0 for none.
 	Identity byte `d:"9"`
 	// Sequence is the sequence that an identity column owns.
@@ -130,6 +132,21 @@ type Column struct {
 	SharesIdentity bool `d:"71"`
 	// Required is the NOT NULL constraint, if the column belongs to a table and is not hidden.
 	Required NotNullConstraint `d:"70"`
+}
+
+// VirtualAmong returns the first virtual column with one of the numbers, or nil.
+func (t *Table) VirtualAmong(nums ...AttNum) *Column {
+	for _, num := range nums {
+		if c := t.Column(num); c != nil && c.Virtual {
+			return c
+		}
+	}
+	return nil
+}
+
+// HasVirtual reports whether the table has a virtual column.
+func (t *Table) HasVirtual() bool {
+	return first(t.Columns, func(c *Column) bool { return c.Virtual }) != nil
 }
 
 // ValueType returns the type of the column's values, with their collation.

@@ -53,6 +53,9 @@ func (w *writer) withRow(e *sqlstate.Error, row types.Row) *sqlstate.Error {
 
 // valueText formats a value for an error detail. It truncates long values.
 func (w *writer) valueText(c *catalog.Column, d types.Datum) string {
+	if c.Virtual {
+		return "virtual"
+	}
 	if d.IsNull() {
 		return "null"
 	}

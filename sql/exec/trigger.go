@@ -97,6 +97,7 @@ func (w *writer) beforeRow(event catalog.TriggerType, old, row types.Row) (ok bo
 		}
 		if row != nil {
 			copy(row, next)
+			clearVirtual(w.t, row)
 		}
 	}
 	return true, nil
@@ -112,10 +113,16 @@ func firesBefore(t *catalog.Table, events catalog.TriggerType) bool {
 	return false
 }
 
-// concerns reports whether a trigger fires for an event. A trigger for UPDATE OF fires only if one of its columns is set.
+// concerns reports whether a trigger fires for an event. A trigger for UPDATE OF fires only if one of its columns is set, or
+// is generated from such a column. As in PostgreSQL, all generated columns count if a BEFORE trigger may change the row.
 func concerns(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType, set []int) bool {
+	isSet := func(n catalog.AttNum) bool { return slices.Contains(set, t.MustOrdinal(n)) }
+	changesRow := func(o catalog.Trigger) bool {
+		return o.Type.Is(catalog.TriggerBefore | catalog.TriggerRow | catalog.TriggerUpdate)
+	}
 	return event != catalog.TriggerUpdate || g.Columns == nil || slices.ContainsFunc(g.Columns, func(n catalog.AttNum) bool {
-		return slices.Contains(set, t.MustOrdinal(n))
+		from := t.Column(n).Generated
+		return isSet(n) || from != nil && (slices.ContainsFunc(from.Columns, isSet) || slices.ContainsFunc(t.Triggers, changesRow))
 	})
 }
 

@@ -282,6 +282,9 @@ func (w *writer) complete(row types.Row, policies []plan.Check) error {
 	if err := w.w.Refusals.Row.Of(w.r.owner); err != nil {
 		return err
 	}
+	if len(w.w.Generated) > 0 {
+		defer clearVirtual(w.t, row)
+	}
 	if err := assign(w.r.ec, row, w.w.Generated, row); err != nil {
 		return err
 	}
@@ -305,6 +308,15 @@ func (w *writer) complete(row types.Row, policies []plan.Check) error {
 		}
 	}
 	return w.withinBounds(row)
+}
+
+// clearVirtual sets the virtual columns of a row to NULL, as they are stored.
+func clearVirtual(t *catalog.Table, row types.Row) {
+	for i := range t.Columns {
+		if t.Columns[i].Virtual {
+			row[i] = types.Null
+		}
+	}
 }
 
 // checkViews checks a row against the conditions of the views WITH CHECK OPTION through which the statement writes. As the SQL

@@ -102,9 +102,11 @@ type Cast struct {
 	Implicit bool
 	// Collation is the OID of the collation in a COLLATE clause.
 	Collation types.OID
-	fn        types.CastFunc // nil if only the type changes
-	explicit  bool
-	large     bool // as in Call
+	// Column is set if Arg computes a virtual column. The binder removes these nodes, too.
+	Column   *ColumnRef
+	fn       types.CastFunc // nil if only the type changes
+	explicit bool
+	large    bool // as in Call
 }
 
 // Case is CASE. The operand of a simple CASE is evaluated once. Its conditions compare a CaseOperand.

@@ -452,6 +452,9 @@ func writeFunctionKey(b *strings.Builder, c *expr.Call) {
 }
 
 func writeKey(b *strings.Builder, e expr.Expr) {
+	if cast, ok := e.(*expr.Cast); ok && cast.Column != nil {
+		e = cast.Column
+	}
 	switch e := e.(type) {
 	case *expr.Const:
 		writeConstKey(b, e.T, e.Value)

@@ -68,7 +68,8 @@ type TableWrite struct {
 	Alias string
 	// Access has the columns that the statement writes. It is nil if privileges are not checked.
 	Access *Access
-	// Generated are the generated columns. They are computed in this order, over the new row.
+	// Generated are the generated columns. They are computed in this order, over the new row. A virtual column is among them
+	// only for the check of NOT NULL.
 	Generated []Computed
 	Checks    []Check
 	// RowChecks are the conditions of row-level security. They are tested before all constraints.

@@ -1,6 +1,8 @@
 package routine
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -23,6 +25,8 @@ type triggerKey struct {
 type triggerProgram struct {
 	*program
 	when *plpgsql.SQL
+	// virtual has the expressions of the virtual columns in the condition, by ordinal.
+	virtual map[int]expr.Expr
 	// row is the type of the table's rows. rows is the type of an array of such rows.
 	row, rows *types.T
 }
@@ -33,8 +37,29 @@ func (r *Runner) Wants(e *exec.TriggerEvent) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	x := &interpreter{Runner: r, ec: r.host.EvalContext(), program: code.program, name: f.Name, vars: code.records(e)}
+	ec, full := r.host.EvalContext(), *e
+	if full.Row, err = code.withVirtual(ec, e.Row); err != nil {
+		return false, err
+	}
+	if full.Old, err = code.withVirtual(ec, e.Old); err != nil {
+		return false, err
+	}
+	x := &interpreter{Runner: r, ec: ec, program: code.program, name: f.Name, vars: code.records(&full)}
 	return x.condition(code.when)
+}
+
+// withVirtual returns a row with the virtual columns that the condition reads. The function of the trigger sees them as NULL.
+func (c *triggerProgram) withVirtual(ec *expr.EvalContext, row types.Row) (full types.Row, err error) {
+	if len(c.virtual) == 0 || row == nil {
+		return row, nil
+	}
+	full = slices.Clone(row)
+	for ord, e := range c.virtual {
+		if full[ord], err = e.Eval(ec, row); err != nil {
+			return nil, err
+		}
+	}
+	return full, nil
 }
 
 // codeOf returns the function of a trigger and its program.
@@ -178,6 +203,14 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 		}
 		c.when = &plpgsql.SQL{Statement: parser.Statement{AST: q, Text: g.When.SQL}, Slot: code.Slots}
 		code.Slots++
+		c.virtual = map[int]expr.Expr{}
+		for ord, col := range t.Live {
+			if col.Virtual && slices.Contains(g.When.Columns, col.Num) {
+				if c.virtual[ord], err = bind.BindColumn(r.host.EvalContext().Ctx, r.host.PlanContext(), t, col.Num); err != nil {
+					return nil, err
+				}
+			}
+		}
 	}
 	c.program = newProgram(code)
 	remember(&r.triggers, key, c)

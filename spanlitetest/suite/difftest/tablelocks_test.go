@@ -105,6 +105,7 @@ var lockedDDLs = []lockedDDL{
 	{sql: "alter table t alter n drop default"},
 	{sql: "alter table t alter v set not null"},
 	{sql: "alter table t alter n drop not null"},
+	{sql: "alter table t alter g set expression as (1)"},
 	{sql: "alter table t alter g drop expression"},
 	{sql: "alter table free alter id add generated always as identity", on: "free"},
 	{sql: "alter table t alter i set increment 2"},

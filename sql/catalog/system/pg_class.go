@@ -263,7 +263,9 @@ func attributeRow(r *reader, relation catalog.ID, h *catalog.Header, c *catalog.
 	if c.Identity != 0 {
 		r.set("attidentity", char(c.Identity))
 	}
-	if c.Generated != nil {
+	if c.Virtual {
+		r.set("attgenerated", char('v'))
+	} else if c.Generated != nil {
 		r.set("attgenerated", char('s'))
 	}
 	r.set("attcollation", types.NewOID(c.ValueType().CollationOf()))

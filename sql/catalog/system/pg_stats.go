@@ -24,7 +24,7 @@ func pgStats(r *reader) {
 		for i := range t.Columns {
 			c := &t.Columns[i]
 			s := known.Column(c)
-			if s == nil || c.Dropped || c.Hidden || !host.MayRead(t, c.Num) {
+			if s == nil || c.Dropped || c.Hidden || c.Virtual || !host.MayRead(t, c.Num) {
 				continue
 			}
 			columnStatistics(r, t.Schema, t.Name, c, s, known.Rows)

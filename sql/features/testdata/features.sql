@@ -567,6 +567,10 @@ merge into small using u on small.id = u.id when matched then update set a = 1;
 -- ## COPY with DEFAULT, ON_ERROR, REJECT_LIMIT, LOG_VERBOSITY, FORCE_NULL * and FORCE_NOT_NULL *
 -- The other options need data from the client.
 copy t to stdout (log_verbosity verbose);
+-- ## virtual generated columns
+create table computed (a int, twice int generated always as (a * 2), half int generated always as (a / 2) virtual not null);
+-- ## ALTER COLUMN ... SET EXPRESSION
+alter table computed alter twice set expression as (a + a);
 -- ## COPY of a materialized view
 create materialized view m as select * from t;
 copy m to stdout;

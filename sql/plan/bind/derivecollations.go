@@ -307,6 +307,9 @@ func (c *collations) of(e expr.Expr) collation {
 		return implicitOf(t)
 	case *expr.Cast:
 		in := c.of(e.Arg)
+		if e.Column != nil {
+			return c.of(e.Column)
+		}
 		if e.Collation != 0 {
 			pos, ok := c.b.collatePos[e]
 			if !ok {
@@ -388,7 +391,7 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 	}
 	switch x := e.(type) {
 	case *expr.Cast:
-		if x.Collation != 0 {
+		if x.Collation != 0 || x.Column != nil {
 			return c.expr(x.Arg)
 		}
 	case *expr.Subquery:

@@ -117,14 +117,14 @@ func (b *binder) newRow(r *plan.Relation) []plan.ColID {
 }
 
 // rowItem returns a FROM item for a row of the table, so that expressions can refer to its columns.
-func rowItem(t *catalog.Table, name string, cols []plan.ColID, r *plan.Relation) *nsItem {
+func (b *binder) rowItem(t *catalog.Table, name string, cols []plan.ColID, r *plan.Relation) *nsItem {
 	it := &nsItem{name: name, table: t.Name, schema: t.Schema, rel: r, relVisible: true, colsVisible: true}
 	for i := range t.Columns {
 		if c := &t.Columns[i]; !c.Dropped && !c.Hidden {
 			it.cols = append(it.cols, nsCol{name: c.Name, id: cols[i], num: int16(c.Num)})
 		}
 	}
-	return it
+	return b.expandVirtual(it, t)
 }
 
 // stored binds an expression from the catalog. If the expression refers to columns, table has these columns, and items contains a
@@ -266,10 +266,10 @@ func (b *binder) fillWrite(w *plan.TargetWrite, related map[catalog.ID]*plan.Tar
 // fillExpressions binds the expressions that a write of one row may evaluate, and sets Refusals.
 func (b *binder) fillExpressions(w *plan.TargetWrite) error {
 	t := w.Rel.Table
-	it := rowItem(t, t.Name, w.New, nil)
+	it := b.rowItem(t, t.Name, w.New, nil)
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		if c.Dropped || c.Generated == nil {
+		if c.Dropped || c.Generated == nil || c.Virtual && !c.RejectsNull() {
 			continue
 		}
 		x, err := b.refusable(t, &w.Refusals.Row, func() (expr.Expr, error) { return b.generated(t, c, it) })

@@ -186,13 +186,13 @@ func (b *binder) newRelation(rel catalog.Relation, te *ast.TableRef) (*plan.Rela
 		if c.Dropped {
 			continue
 		}
-		r.Cols[i] = b.newColumn(plan.Column{Name: c.Name, T: c.Type, Rel: r, Ord: i, NotNull: c.NotNull || c.Hidden})
+		r.Cols[i] = b.newColumn(plan.Column{Name: c.Name, T: c.Type, Rel: r, Ord: i, NotNull: c.NotNull && !c.Virtual || c.Hidden})
 		b.collated = b.collated || r.Table != nil && (c.Collation != 0 || c.Type.IsDomain() && c.Type.CollationOf() > types.CollationDefault)
 		if !c.Hidden {
 			it.cols = append(it.cols, nsCol{name: c.Name, id: r.Cols[i], num: int16(c.Num)})
 		}
 	}
-	b.nameItem(it, te)
+	b.nameItem(b.expandVirtual(it, r.Table), te)
 	b.md.Relations = append(b.md.Relations, r)
 	b.indexExprs(r)
 	return r, it
@@ -210,7 +210,7 @@ func (b *binder) indexExprs(r *plan.Relation) {
 			continue
 		}
 		bind := func(e *catalog.Expr) expr.Expr {
-			bound, err := b.stored(e.SQL, inIndexPred, r.Table, rowItem(r.Table, r.Table.Name, r.Cols, nil))
+			bound, err := b.stored(e.SQL, inIndexPred, r.Table, b.rowItem(r.Table, r.Table.Name, r.Cols, nil))
 			if err != nil {
 				return nil
 			}
@@ -605,7 +605,16 @@ func (b *binder) join(te *ast.Join, preceding []*nsItem) (plan.Node, []*nsItem, 
 			b.pc.Notes.merged[te] = using
 		}
 	}
+	markOptional := func() {
+		if j.Kind == plan.LeftJoin || j.Kind == plan.FullJoin {
+			optional(&j.Right, ritems)
+		}
+		if j.Kind == plan.RightJoin || j.Kind == plan.FullJoin {
+			optional(&j.Left, litems)
+		}
+	}
 	if len(using) > 0 || te.Natural {
+		markOptional() // the merged columns are computed above the join
 		node, err = b.joinUsing(j, b.implied(&te.Implied), using, litems, ritems, joined)
 	} else {
 		joined.cols = append(visibleCols(litems), visibleCols(ritems)...)
@@ -619,12 +628,7 @@ func (b *binder) join(te *ast.Join, preceding []*nsItem) (plan.Node, []*nsItem, 
 	for _, it := range items {
 		it.colsVisible = false
 	}
-	if j.Kind == plan.LeftJoin || j.Kind == plan.FullJoin {
-		optional(&j.Right, ritems)
-	}
-	if j.Kind == plan.RightJoin || j.Kind == plan.FullJoin {
-		optional(&j.Left, litems)
-	}
+	markOptional()
 	b.noteItem(te, joined)
 	out := items
 	if te.UsingAlias != "" {
@@ -707,7 +711,14 @@ func (b *binder) joinUsing(j *plan.Join, registry *expr.Registry, using []ast.Na
 			return nil, err
 		}
 		usedL[li], usedR[ri] = true, true
-		l, r := b.ref(lcols[li].id, n.Pos), b.ref(rcols[ri].id, n.Pos)
+		l, err := b.value(lcols[li].id, n.Pos)
+		if err != nil {
+			return nil, err
+		}
+		r, err := b.value(rcols[ri].id, n.Pos)
+		if err != nil {
+			return nil, err
+		}
 		t, err := expr.CommonType("JOIN/USING", []expr.Expr{l, r})
 		if err != nil {
 			return nil, at(err, n.Pos)
@@ -739,7 +750,7 @@ func (b *binder) joinUsing(j *plan.Join, registry *expr.Registry, using []ast.Na
 		id := plan.NoCol
 		if ref, ok := m.(*expr.ColumnRef); ok {
 			id = plan.ColID(ref.Ordinal)
-		} else {
+		} else if id = virtualColumn(m); id == plan.NoCol {
 			id = b.newColumn(plan.Column{Name: n.Text, T: t})
 			extra = append(extra, plan.Item{ID: id, Expr: m})
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -277,7 +278,7 @@ func (g *grouping) key(x expr.Expr) int {
 	if ref, ok := x.(*expr.ColumnRef); ok && g.b.owner[ref.Ordinal] == g.b.level {
 		id = plan.ColID(ref.Ordinal)
 	} else {
-		id = g.b.newColumn(plan.Column{Name: "?column?", T: x.Type()})
+		id = g.b.columnFor("?column?", x)
 	}
 	g.byKey[k] = len(g.keys)
 	g.keys = append(g.keys, plan.Item{ID: id, Expr: x})
@@ -387,6 +388,9 @@ func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 	if i, ok := g.byKey[plan.ExprKey(e)]; ok {
 		return b.md.Ref(g.keys[i].ID), nil
 	}
+	if id := virtualColumn(e); id != plan.NoCol && b.owner[id] == b.level && g.primaryKey(id) == nil {
+		return nil, g.errUngrouped(id, b.refPos[e.(*expr.Cast).Column], false)
+	}
 	switch e := e.(type) {
 	case *expr.ColumnRef:
 		id := plan.ColID(e.Ordinal)
@@ -445,16 +449,15 @@ func (g *grouping) rewriteSubquery(e *expr.Subquery) (expr.Expr, error) {
 	return e, nil
 }
 
-// dependent reports whether a column functionally depends on the keys, because they include the primary key of its table. If so,
-// it adds the column to the keys.
-func (g *grouping) dependent(id plan.ColID) bool {
+// primaryKey returns the primary key of a column's table if all grouping sets include it. Otherwise it returns nil.
+func (g *grouping) primaryKey(id plan.ColID) *catalog.Index {
 	c := &g.b.md.Columns[id]
 	if c.Rel == nil || c.Rel.Table == nil || g.b.owner[id] != g.b.level {
-		return false
+		return nil
 	}
 	pk := c.Rel.Table.PrimaryKey()
 	if pk == nil || pk.Deferrable {
-		return false
+		return nil
 	}
 	for _, pc := range pk.Columns {
 		ord := c.Rel.Table.MustOrdinal(pc.Num)
@@ -462,8 +465,18 @@ func (g *grouping) dependent(id plan.ColID) bool {
 		if !g.plain.Has(key) || slices.ContainsFunc(g.sets, func(set []int) bool {
 			return !slices.ContainsFunc(set, func(i int) bool { return g.keys[i].ID == key })
 		}) {
-			return false
+			return nil
 		}
+	}
+	return pk
+}
+
+// dependent reports whether a column functionally depends on the keys, because they include the primary key of its table. If so,
+// it adds the column to the keys.
+func (g *grouping) dependent(id plan.ColID) bool {
+	c, pk := &g.b.md.Columns[id], g.primaryKey(id)
+	if pk == nil {
+		return false
 	}
 	g.b.use(pk.ConstraintOID) // without the primary key, the query would be invalid
 	if !c.Rel.Only && len(c.Rel.Table.InheritedBy) > 0 {

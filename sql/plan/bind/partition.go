@@ -79,7 +79,7 @@ func (b *binder) partitionLevel(t *catalog.Table, row []plan.ColID, written *cat
 			continue
 		}
 		lv.Keys[i], err = b.refusable(written, &lv.Refusals, func() (expr.Expr, error) {
-			return b.stored(k.Expr.SQL, inIndexPred, t, rowItem(t, t.Name, row, nil))
+			return b.stored(k.Expr.SQL, inIndexPred, t, b.rowItem(t, t.Name, row, nil))
 		})
 		if err != nil {
 			return lv, err

@@ -248,7 +248,7 @@ func (b *binder) policy(g *guard, sql string, row []plan.ColID) (expr.Expr, erro
 		return nil, err
 	}
 	core := q.Body.(*ast.SelectCore)
-	cond, it := core.Where, rowItem(g.rel.Table, "", row, g.rel)
+	cond, it := core.Where, b.rowItem(g.rel.Table, "", row, g.rel)
 	b.nameItem(it, core.From[0].(*ast.TableRef))
 	cat, role := b.cat, b.role
 	b.role = g.role

@@ -134,7 +134,7 @@ func (b *binder) project(q *ast.Select, core *ast.SelectCore, node plan.Node, ta
 		var id plan.ColID
 		switch ref, ok := x.(*expr.ColumnRef); {
 		case !ok:
-			id = b.newColumn(plan.Column{Name: name, T: x.Type()})
+			id = b.columnFor(name, x)
 		case b.owner[ref.Ordinal] == b.level:
 			id = plan.ColID(ref.Ordinal)
 		default: // a column of an outer query; keep its table, which the client receives

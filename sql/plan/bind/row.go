@@ -10,13 +10,17 @@ import (
 
 // BindRowCondition binds a stored condition over a row of a table. The result expects the columns by their ordinals.
 func BindRowCondition(ctx context.Context, pc *Context, t *catalog.Table, stored string) (expr.Expr, error) {
+	return bindOverRow(ctx, pc, t, stored, func(b *binder, x expr.Expr) (expr.Expr, error) { return expr.ToBool(b.s, x, "WHERE") })
+}
+
+func bindOverRow(ctx context.Context, pc *Context, t *catalog.Table, stored string, convert func(*binder, expr.Expr) (expr.Expr, error)) (expr.Expr, error) {
 	b := newBinder(ctx, pc)
 	cols := b.newRow(&plan.Relation{Source: t, Table: t, Alias: t.Name})
-	x, err := b.stored(stored, inCheck, t, rowItem(t, t.Name, cols, nil))
+	x, err := b.stored(stored, inCheck, t, b.rowItem(t, t.Name, cols, nil))
 	if err != nil {
 		return nil, err
 	}
-	if x, err = expr.ToBool(b.s, x, "WHERE"); err != nil {
+	if x, err = convert(b, x); err != nil {
 		return nil, err
 	}
 	c := b.newCollations()

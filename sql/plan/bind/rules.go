@@ -583,7 +583,7 @@ func (b *binder) ruleRows(r *ruleRows) (plan.Node, []*nsItem, error) {
 	}
 	var items []*nsItem
 	if r.rule.Event != catalog.TriggerInsert {
-		items = append(items, item("old", before))
+		items = append(items, b.expandVirtual(item("old", before), t))
 	}
 	if r.rule.Event != catalog.TriggerDelete {
 		items = append(items, item("new", after))
@@ -623,7 +623,7 @@ func (b *binder) leaveOut(node plan.Node, t *catalog.Table, old []plan.ColID, af
 	for _, r := range b.scope.unless {
 		var items []*nsItem
 		if old != nil {
-			it := rowItem(t, "old", old, nil)
+			it := b.rowItem(t, "old", old, nil)
 			it.colsVisible = false
 			items = append(items, it)
 		}

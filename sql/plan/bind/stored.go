@@ -42,7 +42,7 @@ func Analyze(ctx context.Context, pc *Context, table *catalog.Table, e ast.Expr,
 	if table != nil {
 		r := &plan.Relation{Source: table, Table: table, Alias: table.Name}
 		r.Cols = b.newRow(r)
-		b.level.items = []*nsItem{rowItem(table, table.Name, r.Cols, r)}
+		b.level.items = []*nsItem{b.rowItem(table, table.Name, r.Cols, r)}
 	}
 	e = ast.Clone(e)
 	x, err := b.expr(e)

@@ -415,7 +415,7 @@ func (t *writeTarget) item(b *binder, te *ast.TableRef, cols []plan.ColID, r *pl
 // through returns a FROM item for a table row as the highest view shows it. If visit is not nil, it is called for each view, the
 // lowest first. from is the FROM item of the view's query.
 func (b *binder) through(t *writeTarget, cols []plan.ColID, r *plan.Relation, visit func(v *viewAbove, from *nsItem) error) (*nsItem, error) {
-	it := rowItem(t.table, t.table.Name, cols, r)
+	it := b.rowItem(t.table, t.table.Name, cols, r)
 	for i := range t.views {
 		v := &t.views[i]
 		ref := v.core.From[0].(*ast.TableRef)
@@ -487,6 +487,9 @@ func (b *binder) value(id plan.ColID, pos ast.Pos) (expr.Expr, error) {
 	if compute, ok := b.computed[id]; ok {
 		b.selects(id)
 		x, err := compute()
+		if virtualColumn(x) == id {
+			b.refPos[x.(*expr.Cast).Column] = pos
+		}
 		if err == nil {
 			b.shown[x] = shownAs{b.md.Columns[id].View, b.md.Columns[id].ViewNum}
 		}

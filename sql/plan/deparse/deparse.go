@@ -131,7 +131,7 @@ func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *t
 		// Omit everything but the columns, so that binding does not involve the table's other expressions.
 		row := &catalog.Table{Header: t.Header, Primary: catalog.Index{ID: 1, Hidden: true}}
 		for _, c := range t.Columns {
-			c.Default, c.Generated = nil, nil
+			c.Default, c.Generated, c.Virtual = nil, nil, false
 			row.Columns = append(row.Columns, c)
 		}
 		pc.Catalog.Relations = rowCatalog{pc.Catalog.Relations, row}

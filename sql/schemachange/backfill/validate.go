@@ -20,6 +20,8 @@ type Conditions struct {
 	Checks  []Check
 	// NameRow adds the primary key of the row to the errors of Validate. PostgreSQL's errors lack it.
 	NameRow bool
+	// virtual has the expressions of the virtual columns in NotNull. They are bound for the first row.
+	virtual map[catalog.AttNum]expr.Expr
 }
 
 // Check is a CHECK constraint, bound over a row of its table.
@@ -31,7 +33,11 @@ type Check struct {
 // row checks one row of t.
 func (c *Conditions) row(h Host, t *catalog.Table, row types.Row) error {
 	for _, n := range c.NotNull {
-		if row[t.MustOrdinal(n)].IsNull() {
+		d, err := c.value(h, t, n, row)
+		if err != nil {
+			return err
+		}
+		if d.IsNull() {
 			e := sqlstate.New(sqlstate.NotNullViolation, "column %q of relation %q contains null values", t.Column(n).Name, t.Name)
 			e.Schema, e.Table, e.Column = h.SchemaName(t.Schema), t.Name, t.Column(n).Name
 			return e
@@ -47,6 +53,26 @@ func (c *Conditions) row(h Host, t *catalog.Table, row types.Row) error {
 		}
 	}
 	return nil
+}
+
+// value returns a column of a row. It computes a virtual column.
+func (c *Conditions) value(h Host, t *catalog.Table, num catalog.AttNum, row types.Row) (types.Datum, error) {
+	if ord := t.MustOrdinal(num); !t.Columns[ord].Virtual {
+		return row[ord], nil
+	}
+	if c.virtual[num] == nil {
+		bound, err := h.Bind(t, "column generation expressions", t.Column(num).Generated.SQL)
+		if err != nil {
+			return types.Null, err
+		}
+		if c.virtual == nil {
+			c.virtual = map[catalog.AttNum]expr.Expr{}
+		}
+		if c.virtual[num], err = expr.NewAssignment(h.EvalContext().Settings, bound[0], t.Column(num).Type, t.Column(num).Name); err != nil {
+			return types.Null, err
+		}
+	}
+	return c.virtual[num].Eval(h.EvalContext(), row)
 }
 
 // violation adds the table and the name of the violated constraint to an error.

@@ -68,11 +68,13 @@ func (x *Txn) StoringContext(t *catalog.Table) *bind.Context {
 	return pc
 }
 
-// ColumnsOnly returns a copy of the table that has only its columns. Expressions are bound against it.
+// ColumnsOnly returns a copy of the table that has only its columns, with the expressions of virtual ones. Expressions are bound against it.
 func ColumnsOnly(t *catalog.Table) *catalog.Table {
 	b := &catalog.Table{Header: t.Header, TypeOID: t.TypeOID, TypeArray: t.TypeArray}
 	for _, c := range t.Columns {
-		c.Default, c.Generated = nil, nil
+		if c.Default = nil; !c.Virtual {
+			c.Generated = nil
+		}
 		b.Columns = append(b.Columns, c)
 	}
 	b.Primary = catalog.Index{ID: 1, Hidden: true}
@@ -261,15 +263,23 @@ func ColumnsOf(t *catalog.Table, e expr.Expr) []catalog.AttNum {
 }
 
 // RowExpr returns the descriptor of an expression over a row of t. stored and uses are the results of Analyze. The columns also come
-// from the stored tree, because bound lacks the arguments that the body of an inlined function ignores.
+// from the stored tree, because bound lacks the arguments that the body of an inlined function ignores. It also has the
+// inputs of virtual columns instead of these.
 func (x *Txn) RowExpr(t *catalog.Table, bound expr.Expr, stored string, uses []catalog.ID) *catalog.Expr {
-	columns := ColumnsOf(t, bound)
+	var columns []catalog.AttNum
 	tree, _ := ast.Decode(stored)
 	ast.EachNode(tree, func(n any) {
-		if c, ok := n.(*ast.RowColumn); ok && c.Num > 0 {
-			columns = append(columns, catalog.AttNum(c.Num))
+		if c, ok := n.(*ast.RowColumn); ok {
+			for _, col := range t.Live {
+				if int16(col.Num) == c.Num || c.Num == 0 && t.HasVirtual() {
+					columns = append(columns, col.Num)
+				}
+			}
 		}
 	})
+	if t.VirtualAmong(columns...) == nil {
+		columns = append(columns, ColumnsOf(t, bound)...)
+	}
 	slices.Sort(columns)
 	return &catalog.Expr{SQL: stored, Columns: slices.Compact(columns), DependsOn: DependOnAll(x.NamedIn(nil, stored), uses)}
 }
@@ -287,7 +297,7 @@ func (x *Txn) CheckDefault(c *catalog.Column, sql string) error {
 
 func (x *Txn) bindDefaultIn(contextOf func(*catalog.Table) *bind.Context, c *catalog.Column, sql string) (expr.Expr, error) {
 	col := *c
-	col.Num, col.Default, col.Generated, col.Identity = 1, &catalog.Expr{SQL: sql}, nil, 0
+	col.Num, col.Default, col.Generated, col.Virtual, col.Identity = 1, &catalog.Expr{SQL: sql}, nil, false, 0
 	t := &catalog.Table{Header: catalog.Header{ID: 1, Name: "\x00default"}, Columns: []catalog.Column{col}}
 	t.Primary = catalog.Index{ID: 1, Hidden: true}
 	l, err := bind.Statement(x.Ctx, contextOf(t), &ast.Insert{Table: &ast.TableRef{Name: ast.ObjectName{Name: t.Name, Pos: ast.NoPos}}})

@@ -224,10 +224,7 @@ func declaresNotNull(d catalog.Descriptor, name string) bool {
 
 // RequireConstraintForms returns an error while the cluster may have nodes that would misread a form of constraint.
 func (x *Txn) RequireConstraintForms(form string) error {
-	if x.Node.Config.Version.Active(clusterversion.ConstraintForms) {
-		return nil
-	}
-	return sqlstate.Unsupported("%s before the upgrade of the cluster is finalised", form)
+	return RequireFeature(x, clusterversion.ConstraintForms, form)
 }
 
 // ColumnNames joins the names of columns for a generated name.

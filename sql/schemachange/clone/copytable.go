@@ -219,7 +219,7 @@ func (c *tableCopy) prune(t *catalog.Table) error {
 			col.Default, col.DefaultOID, col.Identity, col.Sequence = nil, 0, 0, 0
 		}
 		if lost(col.Generated, "the expression of column", col.Name) {
-			col.Generated, col.DefaultOID = nil, 0
+			col.Generated, col.Virtual, col.DefaultOID = nil, false, 0
 		}
 	}
 	if c.lacks(&t.OfType) != 0 {

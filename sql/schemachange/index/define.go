@@ -138,6 +138,9 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 		}
 		ix.Predicate = x.RowExpr(t, p, stored, uses)
 	}
+	if slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return c.Virtual && ix.Uses(c.Num) }) {
+		return nil, ErrVirtual("indexes")
+	}
 	if err := CoversPartitionKey(t, ix); err != nil {
 		return nil, err
 	}
@@ -153,6 +156,11 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 	}
 	ix.ID = uint32(ix.OID)
 	return ix, nil
+}
+
+// ErrVirtual is the error for an index or a key on a virtual column. what is a plural, such as "primary keys".
+func ErrVirtual(what string) error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "%s on virtual generated columns are not supported", what)
 }
 
 // Expression makes c a column of an index over an expression.

@@ -68,6 +68,7 @@ const (
 	passDrop alterPass = iota
 	passType
 	passAddColumn
+	passSetExpression
 	passOther
 	passAddConstraint
 )
@@ -106,6 +107,10 @@ func init() {
 		ast.AlterColumnDropNotNull: {
 			name: "ALTER COLUMN ... DROP NOT NULL", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).dropNotNull), recurse: recurseDropNotNull,
+		},
+		ast.AlterColumnSetExpr: {
+			name: "ALTER COLUMN ... SET EXPRESSION", on: onTable, pass: passSetExpression, lock: change.AccessExclusiveLock,
+			apply: onColumn((*Alteration).setExpression), recurse: toChildren,
 		},
 		ast.AlterColumnDropExpr: {
 			name: "ALTER COLUMN ... DROP EXPRESSION", on: onTable, pass: passDrop, lock: change.AccessExclusiveLock,

@@ -86,7 +86,7 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 		shareIdentity(x, x.Catalog.Table(t.Parent), col)
 	}
 	evaluates := col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != ""
-	if nc.Generated != nil || evaluates {
+	if nc.Generated != nil && !col.Virtual || evaluates {
 		if err := rowsNotStored(x, t); err != nil {
 			return err
 		}
@@ -96,8 +96,9 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 		if err := tabledef.SetGenerated(x, t, col, nc.Generated); err != nil {
 			return change.WithoutPosition(err)
 		}
-		a.rewrite, a.generated = true, append(a.generated, num)
-		a.reason |= catalog.RewriteDefault
+		if err := a.regenerate(col); err != nil {
+			return err
+		}
 	case evaluates:
 		sql := "NULL"
 		if col.Default != nil {
@@ -177,6 +178,9 @@ func (r *recursion) mergeColumn(own, c *catalog.Column) error {
 	}
 	if own.Collation != c.Collation {
 		return sqlstate.New(sqlstate.CollationMismatch, "child table %q has different collation for column %q", r.child.Name, c.Name)
+	}
+	if own.Virtual != c.Virtual { // a query on the parent would read other values than one on the child
+		return sqlstate.New(sqlstate.DatatypeMismatch, "inherited column %q has a generation conflict", c.Name)
 	}
 	r.x.Notice(sqlstate.SuccessfulCompletion, "merging definition of column %q for child %q", c.Name, r.child.Name)
 	return nil
@@ -354,6 +358,9 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 			index.SetFormat(x, t, ix)
 		}
 	}
+	if c.Virtual {
+		return a.retypeVirtual(c)
+	}
 	if err := tabledef.RebindStatistics(x, t, c.Num); err != nil || rowsStay {
 		return err
 	}
@@ -456,7 +463,8 @@ func (a *Alteration) setColumnDefault(c *catalog.Column, act *ast.AlterAction) e
 		return a.errIdentity(c)
 	}
 	if c.Generated != nil {
-		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, a.T.Name)
+		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, a.T.Name).
+			WithHint("Use ALTER TABLE ... ALTER COLUMN ... SET EXPRESSION instead.")
 	}
 	return change.WithoutPosition(a.Txn.SetDefault(c, act.Expr))
 }
@@ -467,8 +475,11 @@ func (a *Alteration) dropColumnDefault(c *catalog.Column, _ *ast.AlterAction) er
 		return a.errIdentity(c)
 	}
 	if c.Generated != nil {
-		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, a.T.Name).
-			WithHint("Use ALTER TABLE ... ALTER COLUMN ... DROP EXPRESSION instead.")
+		e := sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, a.T.Name)
+		if c.Virtual {
+			return e
+		}
+		return e.WithHint("Use ALTER TABLE ... ALTER COLUMN ... DROP EXPRESSION instead.")
 	}
 	c.Default, c.DefaultOID = nil, 0
 	return nil
@@ -489,26 +500,6 @@ func alterViewDefault(x *change.Txn, view catalog.Relation, act *ast.AlterAction
 	})
 }
 
-func checkDropExpression(a *Alteration, act *ast.AlterAction, p position) error {
-	if p.child && a.T.Parent == 0 && a.Txn.Catalog.ColumnParents(a.T, act.Name) > 0 {
-		return invalidDefinition("cannot drop generation expression from inherited column")
-	}
-	if p.ancestor && p.only {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "ALTER TABLE / DROP EXPRESSION must be applied to child tables too")
-	}
-	return nil
-}
-
-// dropExpression executes DROP EXPRESSION.
-func (a *Alteration) dropExpression(c *catalog.Column, act *ast.AlterAction) error {
-	if c.Generated == nil {
-		return a.Txn.IfExists(act.IfExists,
-			sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not a stored generated column", c.Name, a.T.Name))
-	}
-	c.Generated, c.DefaultOID = nil, 0
-	return nil
-}
-
 func (a *Alteration) errHasDefault(c *catalog.Column) error {
 	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q already has a default value", c.Name, a.T.Name)
 }
@@ -521,7 +512,7 @@ func (a *Alteration) addIdentity(c *catalog.Column, act *ast.AlterAction) error 
 	if c.Identity != 0 {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is already an identity column", c.Name, a.T.Name)
 	}
-	if c.Default != nil {
+	if c.Default != nil || c.Generated != nil {
 		return a.errHasDefault(c)
 	}
 	if c.RejectsNull() && !c.NotNull {
@@ -592,6 +583,9 @@ func (a *Alteration) changeIdentity(c *catalog.Column, opts []ast.Option) error 
 }
 
 func (a *Alteration) setStatistics(c *catalog.Column, act *ast.AlterAction) (err error) {
+	if c.Virtual {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter statistics on virtual generated column %q", c.Name)
+	}
 	c.StatTarget, err = tabledef.StatTarget(a.Txn, act)
 	return err
 }

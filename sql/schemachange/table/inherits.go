@@ -107,7 +107,7 @@ func inheritColumn(x *change.Txn, t, p *catalog.Table, c *catalog.Column, m conf
 	if err := tabledef.SameColumnType(x, "inherited column", have, &own); err != nil {
 		return err
 	}
-	if (have.Generated != nil) != (own.Generated != nil) {
+	if (have.Generated != nil) != (own.Generated != nil) || have.Virtual != own.Virtual {
 		return sqlstate.New(sqlstate.DatatypeMismatch, "inherited column %q has a generation conflict", c.Name)
 	}
 	if a, b := have.StorageMode(), own.StorageMode(); a != b {

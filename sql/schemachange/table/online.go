@@ -3,6 +3,7 @@ package table
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -261,11 +262,11 @@ func (a *Alteration) rewriteRows() error {
 	}
 	for i := range t.Columns {
 		c := &t.Columns[i]
-		if c.Dropped || c.Generated == nil {
+		if c.Dropped || c.Generated == nil || c.Virtual {
 			continue
 		}
 		// An unchanged generated column keeps its values, because the columns that it depends on cannot have changed.
-		if was := a.old.Column(c.Num); was != nil && was.Generated != nil && was.Type.Identical(c.Type) {
+		if was := a.old.Column(c.Num); was != nil && was.Generated != nil && was.Type.Identical(c.Type) && !slices.Contains(a.generated, c.Num) {
 			continue
 		}
 		bound, err := x.BindStored(t, "column generation expressions", c.Generated.SQL)

@@ -71,7 +71,17 @@ func columnOptions(x *change.Txn, t *catalog.Table, def *ast.ColumnDef) ([]*ast.
 		case ast.ConstraintIdentity:
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "identity columns are not supported on partitions")
 		case ast.ConstraintDefault:
+			if err := tabledef.CheckInheritedGeneration(c, &catalog.Column{Name: c.Name, Default: new(catalog.Expr)}, false); err != nil {
+				return nil, err
+			}
 			if err := x.SetDefault(c, k.Expr); err != nil {
+				return nil, err
+			}
+		case ast.ConstraintGenerated:
+			if err := tabledef.CheckInheritedGeneration(c, &catalog.Column{Name: c.Name, Virtual: k.Virtual}, true); err != nil {
+				return nil, err
+			}
+			if err := tabledef.SetGenerated(x, t, c, k.Expr); err != nil {
 				return nil, err
 			}
 		case ast.ConstraintNotNull, ast.ConstraintCheck, ast.ConstraintUnique, ast.ConstraintPrimaryKey, ast.ConstraintForeignKey:
@@ -398,8 +408,10 @@ func hasAllOf(x *change.Txn, parent, t *catalog.Table) error {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table %q must be marked NOT NULL", c.Name, t.Name)
 		case c.Generated != nil && own.Generated == nil:
 			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table must be a generated column", c.Name)
-		case c.Generated != nil && own.Generated.SQL != tabledef.Moved(c.Generated, parent, t).SQL:
-			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table has a conflicting generation expression", c.Name)
+		case c.Generated == nil && own.Generated != nil:
+			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table must not be a generated column", c.Name)
+		case c.Virtual != own.Virtual:
+			return tabledef.OtherGenerationKind(sqlstate.DatatypeMismatch, c)
 		}
 	}
 	for _, c := range parent.Live {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -111,7 +110,7 @@ func AddColumn(x *change.Txn, t *catalog.Table, def *ast.ColumnDef, schema *cata
 			if nc.Generated != nil {
 				return nil, sqlstate.New(sqlstate.SyntaxError, "multiple generation clauses specified for column %q of table %q", col.Name, t.Name).At(int(k.Pos))
 			}
-			nc.Generated, nc.generatedAt = k.Expr, k.Pos
+			nc.Generated, nc.generatedAt, col.Virtual = k.Expr, k.Pos, k.Virtual
 		case ast.ConstraintIdentity:
 			if col.Default != nil {
 				return nil, sqlstate.New(sqlstate.SyntaxError, "both default and identity specified for column %q of table %q", col.Name, t.Name).At(int(k.Pos))
@@ -150,39 +149,6 @@ func AddColumn(x *change.Txn, t *catalog.Table, def *ast.ColumnDef, schema *cata
 		t.Columns = append(t.Columns, col)
 	}
 	return nc, nil
-}
-
-// SetGenerated makes a column GENERATED ALWAYS AS (e) STORED.
-func SetGenerated(x *change.Txn, t *catalog.Table, col *catalog.Column, e ast.Expr) error {
-	e, err := x.WithType(e, col.Type)
-	if err != nil {
-		return err
-	}
-	e, bound, err := x.BindAssigned(t, "column generation expressions", e, col.Type)
-	if err != nil {
-		return err
-	}
-	if expr.VolatilityOf(bound) != expr.Immutable {
-		return sqlstate.New(sqlstate.InvalidObjectDefinition, "generation expression is not immutable")
-	}
-	conv, err := expr.NewAssignment(x.Session.EvalContext().Settings, bound, col.Type, col.Name)
-	if err != nil {
-		return err
-	}
-	stored, uses, err := x.Analyze(t, e, col.Type)
-	if err != nil {
-		return err
-	}
-	generated := x.RowExpr(t, conv, stored, uses)
-	for _, n := range generated.Columns {
-		if n == col.Num || t.Column(n).Generated != nil {
-			return sqlstate.New(sqlstate.InvalidObjectDefinition, "cannot use generated column %q in column generation expression", t.Column(n).Name).
-				At(int(e.Position())).WithDetail("A generated column cannot reference another generated column.")
-		}
-	}
-	col.Generated = generated
-	col.DefaultOID, err = x.NewID()
-	return err
 }
 
 // IdentityType returns an error unless an identity column can have type t.
@@ -290,20 +256,11 @@ func mergeDeclared(x *change.Txn, inherited, col *catalog.Column, generated bool
 	if mode := inherited.StorageMode(); col.Storage != 0 && col.Storage != mode {
 		return StorageConflict("column", col.Name, mode, col.Storage)
 	}
-	refuse := func(format string) *sqlstate.Error {
-		return sqlstate.New(sqlstate.InvalidColumnDefinition, format, col.Name)
+	if err := CheckInheritedGeneration(inherited, col, generated); err != nil {
+		return err
 	}
-	if inherited.Generated != nil {
-		switch {
-		case generated:
-			return refuse("child column %q specifies generation expression").
-				WithHint("Omit the generation expression in the definition of the child table column to inherit the generation expression from the parent table.")
-		case col.Identity != 0:
-			return refuse("column %q inherits from generated column but specifies identity")
-		case col.Default != nil:
-			return refuse("column %q inherits from generated column but specifies default")
-		}
-		col.Generated, col.DefaultOID = inherited.Generated, inherited.DefaultOID
+	if inherited.Generated != nil && !generated {
+		col.Generated, col.Virtual, col.DefaultOID = inherited.Generated, inherited.Virtual, inherited.DefaultOID
 	}
 	if col.Default == nil && !generated && col.Generated == nil {
 		col.Default, col.DefaultOID = inherited.Default, inherited.DefaultOID

@@ -72,6 +72,12 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 	if err != nil {
 		return err
 	}
+	if t.VirtualAmong(slices.Concat(nums, include)...) != nil {
+		if primary {
+			return index.ErrVirtual("primary keys")
+		}
+		return index.ErrVirtual("unique constraints")
+	}
 	if k.Period {
 		return addPeriodKey(x, t, k, nums, name)
 	}
@@ -252,6 +258,9 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 		case fk.OnDelete.Changes() && fk.OnDelete != catalog.FKCascade:
 			return nil, sqlstate.New(sqlstate.SyntaxError, message, "ON DELETE")
 		}
+	}
+	if t.VirtualAmong(nums...) != nil {
+		return nil, index.ErrVirtual("foreign key constraints")
 	}
 	target, err := referencedKey(x, ref, &fk, r)
 	if err != nil {

@@ -265,7 +265,9 @@ func ColumnDef(x *change.Txn, t *catalog.Table, c *catalog.Column, included map[
 	case c.Default != nil && included["defaults"]:
 		add(ast.ConstraintDefault).Expr, err = x.StoredTree(t, c.Default)
 	case c.Generated != nil && included["generated"]:
-		add(ast.ConstraintGenerated).Expr, err = x.StoredTree(t, c.Generated)
+		k := add(ast.ConstraintGenerated)
+		k.Virtual = c.Virtual
+		k.Expr, err = x.StoredTree(t, c.Generated)
 	}
 	return def, err
 }

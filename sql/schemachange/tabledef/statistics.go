@@ -71,6 +71,9 @@ func CreateStatistics(x *change.Txn, stmt *ast.CreateStatistics) error {
 		}
 		s.Columns = append(s.Columns, c.Num)
 	}
+	if t.VirtualAmong(s.Columns...) != nil || slices.ContainsFunc(s.Exprs, func(e catalog.Expr) bool { return t.VirtualAmong(e.Columns...) != nil }) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "statistics creation on virtual generated columns is not supported")
+	}
 	single := len(stmt.Exprs) == 1
 	if single && len(s.Exprs) == 1 && len(stmt.Kinds) > 0 {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "when building statistics on a single expression, statistics kinds may not be specified")

@@ -94,6 +94,7 @@ const (
 	AlterColumnDropDefault                         // Name
 	AlterColumnSetNotNull                          // Name
 	AlterColumnDropNotNull                         // Name
+	AlterColumnSetExpr                             // Name, Expr
 	AlterColumnDropExpr                            // Name, IfExists
 	AlterColumnAddIdentity                         // Name, Constraint
 	AlterColumnSetIdentity                         // Name, Options, with "always" as an option
@@ -152,6 +153,7 @@ var AlterTableForms = []AlterForm{
 	{Kind: AlterColumnDropDefault, Syntax: "ALTER <column> DROP DEFAULT"},
 	{Kind: AlterColumnSetNotNull, Syntax: "ALTER <column> SET NOT NULL"},
 	{Kind: AlterColumnDropNotNull, Syntax: "ALTER <column> DROP NOT NULL"},
+	{Kind: AlterColumnSetExpr, Syntax: "ALTER <column> SET EXPRESSION AS <in_parentheses>"},
 	{Kind: AlterColumnDropExpr, Syntax: "ALTER <column> DROP EXPRESSION <if_exists>"},
 	{Kind: AlterColumnStatistics, Syntax: "ALTER <column> SET STATISTICS <number>"},
 	{Kind: AlterColumnStorage, Syntax: "ALTER <column> SET STORAGE <value>"},

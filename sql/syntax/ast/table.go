@@ -82,7 +82,7 @@ const (
 	ConstraintNull ConstraintKind = iota
 	ConstraintNotNull
 	ConstraintDefault
-	ConstraintGenerated // GENERATED ALWAYS AS (expr) STORED
+	ConstraintGenerated // GENERATED ALWAYS AS (expr)
 	ConstraintIdentity  // GENERATED ... AS IDENTITY
 	ConstraintCheck
 	ConstraintUnique
@@ -109,6 +109,7 @@ type ColumnConstraint struct {
 	// Always distinguishes GENERATED ALWAYS AS IDENTITY from BY DEFAULT. Sequence has the options of the identity column's
 	// sequence.
 	Always           bool
+	Virtual          bool // for GENERATED ALWAYS AS (expr) without STORED
 	Sequence         []Option
 	NoInherit        bool // for CHECK and NOT NULL
 	NotEnforced      bool // for CHECK and REFERENCES

@@ -67,6 +67,8 @@ func (p *parser) alterOperand(operand string, a *ast.AlterAction) bool {
 		a.Owner = p.roleSpec()
 	case "<expression>":
 		a.Expr = p.expr()
+	case "<in_parentheses>":
+		a.Expr = p.exprInParens()
 	case "<number>":
 		a.Expr = p.number()
 	case "<if_exists>":

@@ -341,7 +341,7 @@ func TestParamsOfEarlierStatement(t *testing.T) {
 // TestAlterForms checks that each kind of action has a form, and that a text for each form gives its kind.
 func TestAlterForms(t *testing.T) {
 	examples := strings.NewReplacer(
-		"<name>", "n", "<value>", "v", "<relation>", "r", "<role>", "r", "<expression>", "1", "<number>", "1", "<if_exists>", "if exists",
+		"<name>", "n", "<value>", "v", "<relation>", "r", "<role>", "r", "<expression>", "1", "<in_parentheses>", "(1)", "<number>", "1", "<if_exists>", "if exists",
 		"<cascade>", "cascade", "<type>", "int", "<row_type>", "r", "<using>", "using 1", "<options>", "(a)", "<oids>", "oids", "<column>", "c",
 		"<column_definition>", "c int", "<constraint>", "check (true)", "<properties>", "deferrable", "<identity>", "generated always as identity",
 		"SET <identity_options>", "set cycle", "<identity_options>", "", "<triggers>", "all", "<bound>", "default")

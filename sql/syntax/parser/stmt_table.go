@@ -243,7 +243,7 @@ func (p *parser) columnConstraint(c *ast.ColumnConstraint) bool {
 			p.errorAt(c.Pos, sqlstate.SyntaxError, "for a generated column, GENERATED ALWAYS must be specified")
 		}
 		c.Expr = p.exprInParens()
-		p.expect(kwStored)
+		c.Virtual = p.acceptWord("virtual") || !p.accept(kwStored)
 	default:
 		return false
 	}
