@@ -43,6 +43,9 @@ func (h routineSession) Enter(f *catalog.Function, e *exec.TriggerEvent, body fu
 		if e.Trigger.Type&catalog.TriggerBefore == 0 { // the statement has read all its rows
 			in.OwnSnapshots = in.OuterSnapshots
 		}
+		if e.Author != 0 && e.Author != in.UserID && !s.Args.Subscriber { // applyTriggers has chosen the role
+			in = s.WithRole(e.Author, session.FixedRole, in)
+		}
 	}
 	plpgsql := f.Language == catalog.LanguagePLpgSQL
 	if f.SecurityDefiner {

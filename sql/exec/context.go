@@ -165,6 +165,8 @@ type Statement struct {
 	Mem *Monitor
 	// Virtual is the environment of virtual tables. A plan that reads none does not need it.
 	Virtual catalog.VirtualEnv
+	// Role is the current role.
+	Role catalog.ID
 	// Restricted forbids deferring checks and triggers to the end of the transaction, where they would run as another role.
 	Restricted bool
 	// Stable says that the execution belongs to a function that is not volatile. It sees no more writes than its caller.

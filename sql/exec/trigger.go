@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -36,7 +37,9 @@ type TriggerEvent struct {
 	Old, Row types.Row
 	// Changed is set for AFTER triggers.
 	Changed *ChangedRows
-	// Role is the role as which a deferred trigger runs, or 0 for the role that is current when it fires.
+	// Author is the role that has made the change. An AFTER trigger runs as this role. It is 0 for other triggers.
+	Author catalog.ID
+	// Role is the result of rolePinner, which replaces Author.
 	Role catalog.ID
 }
 
@@ -177,7 +180,7 @@ func (w *writer) afterRow(event catalog.TriggerType, old, row types.Row) error {
 		if !concerns(w.t, g, event, w.set) {
 			continue
 		}
-		e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, Changed: all}
+		e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, Changed: all, Author: cmp.Or(w.r.owner, c.Role)}
 		if wants, err := c.wants(&e); err != nil {
 			return err
 		} else if !wants {
@@ -283,7 +286,7 @@ func (w *writer) aroundStatement(set []plan.Computed, events ...catalog.TriggerT
 			if !concerns(w.t, g, event, w.set) {
 				continue
 			}
-			e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Changed: rows}
+			e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Changed: rows, Author: cmp.Or(w.r.owner, w.r.c.Role)}
 			if wants, err := w.r.c.wants(&e); err != nil {
 				return err
 			} else if wants {

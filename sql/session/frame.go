@@ -17,6 +17,7 @@ import (
 //	queries of cursors                                         fetcher's     fetcher's
 //	SECURITY DEFINER functions                                 owner         FixedRole
 //	actions of foreign keys, elements of CREATE SCHEMA         owner         FixedRole
+//	AFTER triggers, if another role has made the change        that role     FixedRole
 //	index expressions while an index is built, and REFRESH     owner         Restricted
 //	changes of a subscription                                  owner         Restricted
 //

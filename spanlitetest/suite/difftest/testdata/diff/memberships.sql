@@ -157,6 +157,18 @@ reindex table kept;
 select relacl::text from pg_class where oid = 'kept'::regclass;
 reset session authorization;
 
+-- A deferred trigger runs as the role that has made the change.
+create table noted(n int);
+grant insert on noted to mb_ann;
+create function who() returns trigger language plpgsql as $$ begin raise notice '%', current_user = 'mb_ann'; return null; end $$;
+create constraint trigger later after insert on noted initially deferred for each row execute function who();
+begin;
+set role mb_ann;
+insert into noted values (1);
+reset role;
+insert into noted values (2);
+commit;
+
 -- Parameters.
 grant set on parameter session_replication_role, "Mb"."Custom" to mb_ann with grant option;
 grant alter system on parameter work_mem to mb_ann;
