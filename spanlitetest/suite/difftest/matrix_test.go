@@ -37,7 +37,7 @@ var matrixRoles = []string{
 	"mx_write_all",    // pg_write_all_data
 	"mx_table_owner",  // owns a table in another role's schema
 	"mx_schema_owner", // owns a schema with another role's tables
-	"mx_maintain",     // MAINTAIN on the tables in vault, and SET on a parameter
+	"mx_maintain",     // MAINTAIN and REFERENCES on the tables in vault, and SET on a parameter
 	"mx_replication",  // REPLICATION BYPASSRLS
 }
 

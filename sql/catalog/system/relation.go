@@ -51,7 +51,7 @@ var rowsPerObject = map[string]float64{
 }
 
 // serverStatistics can also be read by the members of pg_read_all_stats.
-var serverStatistics = []string{"pg_backend_memory_contexts", "pg_shmem_allocations"}
+var serverStatistics = []string{"pg_backend_memory_contexts", "pg_shmem_allocations", "pg_shmem_allocations_numa", "pg_aios"}
 
 // newRelation returns a relation. If src.rows is nil, the relation is always empty.
 func newRelation(d *definition, src source) *relation {

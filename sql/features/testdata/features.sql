@@ -570,7 +570,8 @@ copy t to stdout (log_verbosity verbose);
 -- ## virtual generated columns
 create table computed (a int, twice int generated always as (a * 2), half int generated always as (a / 2) virtual not null);
 -- ## ALTER COLUMN ... SET EXPRESSION
-alter table computed alter twice set expression as (a + a);
+create table changed (a int, twice int generated always as (a * 2) stored);
+alter table changed alter twice set expression as (a + a);
 -- ## COPY of a materialized view
 create materialized view m as select * from t;
 copy m to stdout;

@@ -145,6 +145,7 @@ set session authorization mb_ann;
 {work};
 set session authorization mb_bob;
 {work};
+revoke all on kept from public;
 set session authorization mb_cyd;
 {work};
 reset session authorization;

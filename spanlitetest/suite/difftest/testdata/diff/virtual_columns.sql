@@ -16,7 +16,7 @@ select i.id, (select count(*) from item o where o.amount = i.amount) from item i
 select k, amount, fixed, item from generate_series(2, 4) k left join item on id = k order by 1;
 select k, fixed from item right join generate_series(2, 4) k on id = k where fixed is null;
 select a.id, b.id, amount from item a join item b using (amount) order by 1, 2;
-select amount, id from item full join (values (3), (7)) v(amount) using (amount) order by 1, 2;
+select amount, id from item full join unnest('{3,7}'::int[]) v(amount) using (amount) order by 1, 2;
 select k, amount from generate_series(3, 4) k left join (item join (values (3)) v(amount) using (amount)) on id = k order by 1;
 select k, j.fixed from generate_series(3, 4) k left join (item cross join (values (1)) v(one)) j on id = k order by 1;
 select k, x.fixed, y.fixed from generate_series(3, 4) k left join item x on x.id = k left join item y on y.amount = x.amount order by 1;
@@ -45,6 +45,24 @@ insert into item(id, n) values (1, 7), (5, null) on conflict (id) do update set 
 merge into item using (values (5), (6)) v(k) on id = k when matched and amount = 99 then delete when not matched then insert (id) values (k)
   returning merge_action(), old.amount, new.amount;
 delete from item where amount = 99 returning *;
+create table target(k int primary key, g int generated always as (coalesce(k, 0) + 1));
+insert into target values (1), (50);
+merge into target using item on k = id when matched then update set k = k when not matched by source then delete
+  when not matched and id = 3 then insert values (amount + 10) returning merge_action(), g, item.fixed, item;
+update target set k = g from item where item.id = 1 and fixed = 'x' and k = 1 returning g, amount;
+update target set k = g + 1 where k = 2 returning g;
+select g from target where k = 4;
+delete from target using item left join (values (1)) v(one) on false where g = 5 and id = 1 returning target, fixed;
+select k, l.* from target left join lateral (select fixed, g from item where id = k) l on true;
+select x.fixed, count(*) from item x full join item y on x.id = y.id + 100 group by 1 order by 1;
+select id, (select max(o.amount + item.amount) from item o), (select sum(item.amount) from target) from item group by id order by 1 limit 0;
+select id from item where (id, amount) in (select id, amount from item) order by 1;
+select to_jsonb(item), (item).amount from item order by id;
+with moved as (update item set price = price where id = 1 returning *) select total from moved;
+create function first_amount() returns int language plpgsql as $$ declare r item; begin select * into r from item where id = 1; return r.amount; end $$;
+select first_amount();
+create materialized view kept as select id, amount from item;
+select * from kept order by 1;
 create table huge(n int, square int generated always as (n * n));
 insert into huge values (100000);
 select n from huge;

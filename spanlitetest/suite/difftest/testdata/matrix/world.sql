@@ -103,7 +103,7 @@ alter large object 1 owner to mx_owner;
 grant select on large object 1 to mx_reader;
 grant select, update on large object 1 to mx_writer;
 
-grant maintain on all tables in schema vault to mx_maintain;
+grant maintain, references on all tables in schema vault to mx_maintain;
 
 create table closed.prepared(a int);
 begin;
