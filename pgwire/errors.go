@@ -35,22 +35,13 @@ func (w *writer) errorMessage(typ byte, err error) {
 	w.errorField('c', e.Column)
 	w.errorField('d', e.DataType)
 	w.errorField('n', e.Constraint)
-	if e.Code == sqlstate.FeatureNotSupported && e.Message == stalePlan {
-		w.errorField('R', stalePlanRoutine)
-	}
-	if typ == 'N' {
-		w.errorField('L', "0") // PostgreSQL sends the line of its source code, and some listeners expect the field
-	}
+	// PostgreSQL sends the place in its source code, and some clients expect these fields.
+	w.errorField('F', "spanlite")
+	w.errorField('L', "0")
+	w.errorField('R', e.Routine)
 	w.out = append(w.out, 0)
 	w.end(m)
 }
-
-// After a change of a table, pgjdbc and ActiveRecord prepare a statement again only if the error names this internal routine of
-// PostgreSQL.
-const (
-	stalePlan        = "cached plan must not change result type"
-	stalePlanRoutine = "RevalidateCachedQuery"
-)
 
 // errorField appends a field unless it is empty.
 func (w *writer) errorField(code byte, value string) {

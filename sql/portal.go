@@ -465,7 +465,7 @@ func (ps *portals) openAsOf(p *portal, q *ast.Select) error {
 		return err
 	}
 	if p.columns != nil && !query.SameColumns(p.columns, c.Columns) && p.ps != nil {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type")
+		return errStalePlan()
 	}
 	p.compiled, p.columns = c, c.Columns
 	return nil
@@ -609,7 +609,7 @@ func (ps *portals) recompile(p *portal) error {
 	}
 	p.compiled = c
 	if p.columns != nil && !query.SameColumns(p.columns, c.Columns) && p.ps != nil {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type")
+		return errStalePlan()
 	}
 	p.columns = c.Columns
 	return nil

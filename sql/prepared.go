@@ -79,6 +79,10 @@ type StatementDescription struct {
 // Parse handles the Parse message. It prepares text under a name. "" is the unnamed statement. paramTypes are the declared
 // parameter types, where 0 means undeclared.
 func (s *Session) Parse(name, text string, paramTypes []uint32) error {
+	text, err := s.conform(text)
+	if err != nil {
+		return err
+	}
 	s.beginMessage(observe.StepParse, text)
 	defer s.recorder.EndMessage()
 	s.recorder.Uses(name, text, nil)
@@ -230,7 +234,7 @@ func (all *preparedStatements) find(name []byte) (*preparedStatement, error) {
 	if ps := all.named[string(name)]; ps != nil {
 		return ps, nil
 	}
-	return nil, sqlstate.New(sqlstate.InvalidSQLStatementName, "prepared statement \"%s\" does not exist", name)
+	return nil, errNoStatement(name)
 }
 
 // DescribeStatement handles Describe for a statement.
@@ -286,7 +290,7 @@ func (all *preparedStatements) deallocate(name string) error {
 		return nil
 	}
 	if _, ok := all.named[name]; !ok {
-		return sqlstate.New(sqlstate.InvalidSQLStatementName, "prepared statement \"%s\" does not exist", name)
+		return errNoStatement(name)
 	}
 	all.drop(name)
 	return nil
@@ -388,7 +392,7 @@ func (all *preparedStatements) refresh(ps *preparedStatement) error {
 	}
 	if ps.described != nil && !query.SameColumns(ps.described, ps.compiled.Columns) {
 		ps.compiled = c // the error remains until the client prepares the statement again
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type")
+		return errStalePlan()
 	}
 	return nil
 }
@@ -409,7 +413,7 @@ func (all *preparedStatements) executed(st *ast.Execute) (*preparedStatement, er
 	for range executeDepthMax {
 		ps := all.named[st.Name]
 		if ps == nil {
-			return nil, sqlstate.New(sqlstate.InvalidSQLStatementName, "prepared statement \"%s\" does not exist", st.Name)
+			return nil, errNoStatement(st.Name)
 		}
 		if ps.stmt == nil {
 			return ps, nil
@@ -466,4 +470,14 @@ func typeByOID(s *session.State, oid types.OID) *types.T {
 		return t
 	}
 	return s.Catalog().TypeByOID(oid)
+}
+
+// Drivers prepare a statement again after the next two errors. They recognise them by the routine.
+
+func errStalePlan() error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type").In("RevalidateCachedQuery")
+}
+
+func errNoStatement[Name string | []byte](name Name) error {
+	return sqlstate.New(sqlstate.InvalidSQLStatementName, "prepared statement \"%s\" does not exist", string(name)).In("FetchPreparedStatement")
 }

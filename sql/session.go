@@ -275,6 +275,10 @@ func (s *Session) Query(text string) error {
 	if err := sqlstate.CheckUTF8String(text); err != nil {
 		return s.failed(err, "")
 	}
+	text, err := s.conform(text)
+	if err != nil {
+		return err
+	}
 	s.recorder.BeginActivity(text)
 	defer s.endActivity()
 	if s.recorder.TraceMessage("QUERY", text) {
@@ -299,6 +303,17 @@ func (s *Session) Query(text string) error {
 		return s.failed(err, text)
 	}
 	return nil
+}
+
+// conform applies standard_conforming_strings to the text of a message. An error is final.
+func (s *Session) conform(text string) (string, error) {
+	standard, err := s.planner.Conform(text)
+	if err != nil {
+		s.beginStatement()
+		defer s.state.Ctx.Finish()
+		return "", s.failed(err, text)
+	}
+	return standard, nil
 }
 
 // query parses and runs the statements of a simple query, after beginStatement. Parsing is part of the first statement.

@@ -226,6 +226,10 @@ func (a applyTriggers) Wants(e *exec.TriggerEvent) (wants bool, err error) {
 	return wants, err
 }
 
+func (a applyTriggers) ReadsXmin(t *catalog.Table, g *catalog.Trigger) bool {
+	return a.next.ReadsXmin(t, g)
+}
+
 func (a applyTriggers) Fire(e *exec.TriggerEvent) (row types.Row, err error) {
 	err = a.run(e, func() error {
 		row, err = a.next.Fire(e)

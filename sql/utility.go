@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -292,7 +293,11 @@ func (s *Session) do(st *ast.Do) error {
 	if st.Language != "plpgsql" {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "language %q does not support inline code execution", st.Language)
 	}
-	code, err := plpgsql.Parse(st.Code, "", nil, plpgsql.ReturnsVoid)
+	source, err := routine.Conform(st.Code, &s.state.Vars.Conversion)
+	if err != nil {
+		return sqlstate.Shifted(err, int(st.CodePos))
+	}
+	code, err := plpgsql.Parse(source, "", nil, plpgsql.ReturnsVoid)
 	if err != nil {
 		return sqlstate.Shifted(err, int(st.CodePos))
 	}

@@ -1,8 +1,10 @@
 package exec
 
 import (
+	"cmp"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -141,6 +143,8 @@ type projectOp struct {
 	next      int
 	view      types.Batch
 	rehearsal *rehearsal
+	// failure is the error of the row after the last returned one.
+	failure error
 }
 
 const (
@@ -184,13 +188,16 @@ func (p *projectOp) computes() bool {
 }
 
 func (p *projectOp) Open() error {
-	p.pending = nil
+	p.pending, p.failure = nil, nil
 	return p.in.Open()
 }
 
 func (p *projectOp) Close() { p.in.Close() }
 
 func (p *projectOp) Next() (*types.Batch, error) {
+	if p.failure != nil {
+		return nil, p.failure
+	}
 	b := p.pending
 	if b == nil {
 		var err error
@@ -232,8 +239,11 @@ func (p *projectOp) Next() (*types.Batch, error) {
 // computeAndLearn is like compute, and also sets pieceRows by the size of the values.
 func (p *projectOp) computeAndLearn(b *types.Batch) (*types.Batch, error) {
 	out, err := p.compute(b)
-	if err != nil || !p.grows {
-		return out, err
+	if err != nil {
+		return p.rowsBeforeError(b, err)
+	}
+	if !p.grows {
+		return out, nil
 	}
 	size, n := 0, b.Len()
 	for _, v := range p.own {
@@ -250,32 +260,65 @@ func (p *projectOp) computeAndLearn(b *types.Batch) (*types.Batch, error) {
 
 // compute evaluates the expressions for the rows of b.
 func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
-	ordered := p.effects > 1
 	p.out.N, p.out.Sel = b.N, b.Sel
 	for i, e := range p.exprs {
 		if ref, ok := e.(*expr.ColumnRef); ok {
 			p.out.Cols[i] = b.Cols[ref.Ordinal]
-			continue
-		}
-		if ordered {
-			p.own[i].Init(e.Type())
-			p.own[i].Resize(b.N)
+		} else {
 			p.out.Cols[i] = p.own[i]
+		}
+	}
+	if p.effects > 1 {
+		_, err := p.eachRow(b)
+		return &p.out, err
+	}
+	for i, e := range p.exprs {
+		if p.own[i] == nil {
 			continue
 		}
 		if err := e.EvalBatch(p.r.ec, b, p.own[i]); err != nil {
 			return nil, err
 		}
-		p.out.Cols[i] = p.own[i]
-	}
-	if ordered {
-		return &p.out, p.eachRow(b)
 	}
 	return &p.out, nil
 }
 
-// eachRow evaluates all expressions for one row before it starts the next row.
-func (p *projectOp) eachRow(b *types.Batch) error {
+// rowsBeforeError returns the rows of b before the first one whose value is an error, as PostgreSQL does. The next call of Next
+// returns the error. This requires a second evaluation, so it is limited to expressions that only compute.
+func (p *projectOp) rowsBeforeError(b *types.Batch, cause error) (*types.Batch, error) {
+	const dataException = "22"
+	if p.effects > 0 || b.Len() < 2 || !strings.HasPrefix(string(sqlstate.CodeOf(cause)), dataException) || slices.ContainsFunc(p.exprs, runsStatements) {
+		return nil, cause
+	}
+	n, err := p.eachRow(b)
+	if n == 0 || err == nil {
+		return nil, cmp.Or(err, cause)
+	}
+	p.failure, p.out.Sel = err, make([]uint16, n)
+	for k := range n {
+		p.out.Sel[k] = uint16(b.RowAt(k))
+	}
+	return &p.out, nil
+}
+
+// runsStatements reports whether e has a subquery or calls a user-defined function.
+func runsStatements(e expr.Expr) (runs bool) {
+	expr.Walk(e, func(e expr.Expr) bool {
+		f := expr.FunctionOf(e)
+		runs = runs || plan.Is[*expr.Subquery](e) || f != nil && f.Routine != nil
+		return !runs
+	})
+	return runs
+}
+
+// eachRow evaluates all expressions for one row before it starts the next row. It returns the number of complete rows.
+func (p *projectOp) eachRow(b *types.Batch) (int, error) {
+	for i, own := range p.own {
+		if own != nil {
+			own.Init(p.exprs[i].Type())
+			own.Resize(b.N)
+		}
+	}
 	for k := range b.Len() {
 		at := b.RowAt(k)
 		p.row = b.ReadRow(p.row[:0], at)
@@ -285,12 +328,12 @@ func (p *projectOp) eachRow(b *types.Batch) error {
 			}
 			d, err := e.Eval(p.r.ec, p.row)
 			if err != nil {
-				return err
+				return k, err
 			}
 			p.own[i].SetCopy(at, d)
 		}
 	}
-	return nil
+	return b.Len(), nil
 }
 
 // valuesOp returns the rows of a VALUES list.

@@ -296,6 +296,10 @@ func (db *testDB) Table(id catalog.ID) *catalog.Table                         { 
 type testParser struct{}
 
 func (testParser) ParseExpr(sql string) (ast.Expr, error) { return parser.ParseExpr(sql) }
+func (p testParser) ParseBody(sql string, _ *types.Settings) ([]ast.Statement, error) {
+	return p.ParseStatements(sql)
+}
+
 func (testParser) ParseStatements(sql string) ([]ast.Statement, error) {
 	st, err := parser.ParseOne(sql)
 	return []ast.Statement{st.AST}, err

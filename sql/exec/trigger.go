@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -19,6 +21,8 @@ type Triggers interface {
 	// Fire calls the trigger function. It returns the new content of Row or, for a deletion, of Old. If it returns nil, the row
 	// must not be changed.
 	Fire(e *TriggerEvent) (types.Row, error)
+	// ReadsXmin reports whether a trigger may use the system column xmin, which costs a read for each old row.
+	ReadsXmin(t *catalog.Table, g *catalog.Trigger) bool
 }
 
 // rolePinner is implemented by Triggers that may defer an event in a security-restricted operation.
@@ -41,6 +45,91 @@ type TriggerEvent struct {
 	Author catalog.ID
 	// Role is the result of rolePinner, which replaces Author.
 	Role catalog.ID
+	// oldXmin and newXmin are the system column xmin of the rows. They are 0 unless Triggers.ReadsXmin has asked for them.
+	oldXmin, newXmin uint32
+}
+
+// SystemColumns returns the values of catalog.SystemColumns for the old or the new row, or nil if the event has no such row. A new
+// row has no table and no place before it is written.
+func (e *TriggerEvent) SystemColumns(old bool) (types.Row, error) {
+	row, xmin := e.Row, e.newXmin
+	if old {
+		row, xmin = e.Old, e.oldXmin
+	}
+	if row == nil {
+		return nil, nil
+	}
+	zero := types.NewInt(0)
+	tid, table := types.NewTid([]byte{0xff, 0xff, 0xff, 0xff, 0, 0}), zero
+	if old || e.Trigger.Type&catalog.TriggerBefore == 0 {
+		codec := codecOf(e.Table)
+		key, err := codec.AppendRowKey(nil, row)
+		if err != nil {
+			return nil, err
+		}
+		tid, table = codec.hidden(plan.CtidOrd, key), codec.hidden(plan.TableOIDOrd, key)
+	}
+	return types.Row{tid, types.NewInt(int64(xmin)), zero, zero, zero, table}, nil
+}
+
+// noteXmin prepares the system column xmin for the row triggers of a change, if one of them reads it. It returns the value for old,
+// and keeps it for afterRow. old may be nil.
+func (w *writer) noteXmin(event catalog.TriggerType, old types.Row) (xmin uint32, err error) {
+	if w.xminEvents.asked&event == 0 {
+		w.xminEvents.asked |= event
+		for i := range w.t.Triggers {
+			if g := &w.t.Triggers[i]; g.Type&event != 0 && g.Type&catalog.TriggerRow != 0 && g.Firing.In(w.r.c.Replica) && w.r.c.Triggers.ReadsXmin(w.t, g) {
+				w.xminEvents.read, w.stamps = w.xminEvents.read|event, true
+			}
+		}
+	}
+	if w.xminEvents.read&event == 0 || old == nil {
+		return 0, nil
+	}
+	key, err := w.codec.AppendRowKey(nil, old)
+	if err != nil {
+		return 0, err
+	}
+	err = w.r.withWrites().GetMany(w.r.ctx, [][]byte{key}, txn.Locking{}, func(_ int, value []byte, ts hlc.Timestamp) error {
+		if value == nil {
+			return nil // another trigger has deleted the row
+		}
+		stamp, ok, err := w.codec.Stamp(value)
+		switch {
+		case ok:
+			xmin = stamp
+		case ts != 0:
+			xmin = rowenc.VersionXID(ts)
+		default:
+			xmin = w.r.txn().XID()
+		}
+		return err
+	})
+	if w.xminEvents.old == nil {
+		w.xminEvents.old = map[string]uint32{}
+	}
+	w.xminEvents.old[string(key)] = xmin
+	const entryBytes = 32
+	return xmin, cmp.Or(err, w.r.c.triggerMemory().Grow(entryBytes+int64(len(key))))
+}
+
+// xminEvents is the state of noteXmin for one statement.
+type xminEvents struct {
+	// asked are the kinds of changes whose triggers have been examined. read are those for which a trigger reads xmin.
+	asked, read catalog.TriggerType
+	// old has the values of the rows by their keys, from beforeRow until afterRow.
+	old map[string]uint32
+}
+
+// takeXmin returns the value that noteXmin has kept for a row, or 0. old may be nil.
+func (w *writer) takeXmin(old types.Row) (uint32, error) {
+	if old == nil || len(w.xminEvents.old) == 0 {
+		return 0, nil
+	}
+	key, err := w.codec.AppendRowKey(nil, old)
+	xmin := w.xminEvents.old[string(key)]
+	delete(w.xminEvents.old, string(key))
+	return xmin, err
 }
 
 // ChangedRows holds the transition tables of a statement for one table and kind of change. It keeps rows only if a trigger uses
@@ -85,6 +174,13 @@ func (c *Context) triggerMemory() *Monitor {
 
 // beforeRow runs the BEFORE triggers of a change. They may modify row. ok is false if the row must not be changed.
 func (w *writer) beforeRow(event catalog.TriggerType, old, row types.Row) (ok bool, err error) {
+	if len(w.t.Triggers) == 0 {
+		return true, nil
+	}
+	xmin, err := w.noteXmin(event, old)
+	if err != nil {
+		return false, err
+	}
 	for g := range w.t.TriggersFor(catalog.TriggerBefore|catalog.TriggerRow|event, w.r.c.Replica) {
 		if !concerns(w.t, g, event, w.set) {
 			continue
@@ -94,7 +190,7 @@ func (w *writer) beforeRow(event catalog.TriggerType, old, row types.Row) (ok bo
 				row[g.Ord] = types.Null
 			}
 		}
-		next, err := w.r.c.fire(&TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row})
+		next, err := w.r.c.fire(&TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, oldXmin: xmin})
 		if err != nil || next == nil {
 			return false, err
 		}
@@ -151,6 +247,10 @@ func (w *writer) afterRow(event catalog.TriggerType, old, row types.Row) error {
 		return nil
 	}
 	c := w.r.c
+	xmin, err := w.takeXmin(old)
+	if err != nil {
+		return err
+	}
 	all, _ := w.r.writes.changed(w.t, event)
 	var was, is types.Row
 	keep := func() error {
@@ -180,7 +280,8 @@ func (w *writer) afterRow(event catalog.TriggerType, old, row types.Row) error {
 		if !concerns(w.t, g, event, w.set) {
 			continue
 		}
-		e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, Changed: all, Author: cmp.Or(w.r.owner, c.Role)}
+		e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, Changed: all, Author: cmp.Or(w.r.owner, c.Role),
+			oldXmin: xmin, newXmin: w.r.txn().XID()}
 		if wants, err := c.wants(&e); err != nil {
 			return err
 		} else if !wants {

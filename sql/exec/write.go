@@ -58,7 +58,7 @@ type writeSet struct {
 func (s *writeSet) init(r *run) {
 	*s = writeSet{r: r, writers: s.writers}
 	for _, w := range s.writers {
-		w.vectors, w.following, w.used = nil, notAsked, false
+		w.vectors, w.following, w.used, w.xminEvents = nil, notAsked, false, xminEvents{}
 	}
 	n := 0
 	if r.plan.Kind != plan.KindSelect {
@@ -143,8 +143,9 @@ type writer struct {
 	incomplete bool
 	// set lists the ordinals of the columns that UPDATE sets. Triggers need it.
 	set []int
-	// stamps is set if RETURNING uses the xmin of the written rows.
-	stamps bool
+	// stamps is set if RETURNING or a trigger uses the xmin of the written rows.
+	stamps     bool
+	xminEvents xminEvents
 	// vectors has the writers of the vector indexes by position in Table.Indexes. They last for one statement.
 	vectors []*vectorindex.Writer
 	// following caches the result of isFollowed for one statement.

@@ -260,7 +260,7 @@ func NewAssignment(s *types.Settings, e Expr, to *types.T, column string) (Expr,
 	}
 	if !ok {
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "column %q is of type %s but expression is of type %s",
-			column, to.Plain(), e.Type().Plain()).WithHint("You will need to rewrite or cast the expression.")
+			column, to.Plain(), e.Type().Plain()).WithHint("You will need to rewrite or cast the expression.").In("transformAssignedExpr")
 	}
 	return c, nil
 }

@@ -71,9 +71,7 @@ func (r *Recorder) LogPlan(p *plan.Physical, source ast.Statement, text string, 
 		shown = r.printSafely(render)
 	}
 	msg := durationText(took) + "  plan"
-	if a.Level == "log" || a.Level == "warning" { // log_min_messages is always warning
-		r.log(msg, loggedText("plan", shown))
-	}
+	r.logAt(a.Level, msg, loggedText("plan", shown))
 	if !r.state.Closed {
 		severity := strings.ToUpper(strings.TrimRight(a.Level, "12345"))
 		r.state.Tell(&sqlstate.Error{Severity: severity, Code: sqlstate.SuccessfulCompletion, Message: msg + ":\n" + shown})

@@ -101,7 +101,7 @@ func (r *Recorder) BeginObserved(now time.Time) {
 	}
 	r.sampleStatement()
 	r.unwatchLocks()
-	if r.state.Vars.Log.LockWaits {
+	if l := &r.state.Vars.Log; l.LockWaits && l.Writes("log") {
 		r.watchLocks(now)
 	}
 }
@@ -229,7 +229,7 @@ func (r *Recorder) logError(e *sqlstate.Error, text string) {
 	if detail != "" {
 		attrs = append(attrs, loggedText("detail", detail))
 	}
-	r.log("statement caused "+severity, append(attrs, loggedText("statement", text))...)
+	r.logAt(severity, "statement caused "+severity, append(attrs, loggedText("statement", text))...)
 }
 
 func (r *Recorder) logConnection() {
@@ -247,8 +247,11 @@ func (r *Recorder) logDisconnection() {
 }
 
 // log writes a line about the session. The node's own sessions are silent.
-func (r *Recorder) log(msg string, attrs ...slog.Attr) {
-	if !r.state.Args.Subscriber && !r.state.Args.Maintenance {
+func (r *Recorder) log(msg string, attrs ...slog.Attr) { r.logAt("log", msg, attrs...) }
+
+// logAt is like log for a message with another severity than LOG.
+func (r *Recorder) logAt(severity, msg string, attrs ...slog.Attr) {
+	if r.state.Vars.Log.Writes(severity) && !r.state.Args.Subscriber && !r.state.Args.Maintenance {
 		r.logAs(r.state.Vars.ApplicationName, msg, attrs)
 	}
 }

@@ -46,6 +46,15 @@ type catalogParser struct{}
 // ParseExpr implements bind.Parser.
 func (catalogParser) ParseExpr(text string) (ast.Expr, error) { return parser.ParseExpr(text) }
 
+// ParseBody implements bind.Parser.
+func (p catalogParser) ParseBody(text string, s *types.Settings) ([]ast.Statement, error) {
+	text, err := routine.Conform(text, s)
+	if err != nil {
+		return nil, err
+	}
+	return p.ParseStatements(text)
+}
+
 // ParseStatements implements bind.Parser.
 func (catalogParser) ParseStatements(text string) ([]ast.Statement, error) {
 	statements, err := parser.Parse(text)
@@ -61,7 +70,7 @@ func (catalogParser) ParseStatements(text string) ([]ast.Statement, error) {
 
 // CheckProcedure implements change.Config.CheckProcedure.
 func CheckProcedure(f *catalog.Function, ec *expr.EvalContext, warn func(*sqlstate.Error)) error {
-	code, err := routine.Parse(f)
+	code, err := routine.Parse(f, ec.Settings)
 	if err != nil || ec.Session == nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
@@ -42,6 +43,23 @@ type Planner struct {
 	pathKeyOf       []string
 	conversionKeyOf conversionKey
 	pathKeyText     string
+}
+
+// Conform returns the text of a client's message in the form that has the same meaning with standard_conforming_strings = on.
+func (pl *Planner) Conform(text string) (string, error) {
+	s := pl.state
+	if !s.Vars.Conversion.BackslashEscapes || s.Args.Subscriber || s.Args.Maintenance {
+		return text, nil
+	}
+	if on, _ := s.Vars.Get("escape_string_warning"); on == "off" {
+		return parser.Conform(text, nil)
+	}
+	counted, position := 0, 1
+	return parser.Conform(text, func(e *sqlstate.Error) {
+		position += utf8.RuneCountInString(text[counted : e.ByteOffset-1])
+		counted, e.Position = e.ByteOffset-1, position
+		s.Tell(e)
+	})
 }
 
 // Parse parses a text and stops if the statement is cancelled or times out.
@@ -428,16 +446,17 @@ type conversionKey struct {
 	dates            types.DateStyle
 	intervals        types.IntervalStyle
 	byteaEscape      bool
+	backslashes      bool
 	extraFloatDigits int
 }
 
 // pathKey returns the search path and the conversion settings as text. It caches the result.
 func (pl *Planner) pathKey() string {
 	c := &pl.state.Vars.Conversion
-	conversion := conversionKey{pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.ExtraFloatDigits}
+	conversion := conversionKey{pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.BackslashEscapes, c.ExtraFloatDigits}
 	if conversion != pl.conversionKeyOf || !slices.Equal(pl.pathKeyOf, pl.state.Vars.SearchPath) {
 		pl.pathKeyOf, pl.conversionKeyOf = pl.state.Vars.SearchPath, conversion
-		pl.pathKeyText = fmt.Sprintf("%s\x00%v %s %d %d %d %t %d", strings.Join(pl.state.Vars.SearchPath, "\x00"), pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.ExtraFloatDigits)
+		pl.pathKeyText = fmt.Sprintf("%s\x00%v %s %d %d %d %t %t %d", strings.Join(pl.state.Vars.SearchPath, "\x00"), pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.BackslashEscapes, c.ExtraFloatDigits)
 	}
 	return pl.pathKeyText
 }

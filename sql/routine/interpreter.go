@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
@@ -151,7 +152,7 @@ func (r *Runner) programOf(f *catalog.Function, c *expr.Call) (*program, error) 
 	if p := r.programs[key]; p != nil {
 		return p, nil
 	}
-	code, err := Parse(f)
+	code, err := Parse(f, r.host.EvalContext().Settings)
 	if err != nil {
 		return nil, err
 	}
@@ -161,7 +162,11 @@ func (r *Runner) programOf(f *catalog.Function, c *expr.Call) (*program, error) 
 }
 
 // Parse parses the body of a function in PL/pgSQL.
-func Parse(f *catalog.Function) (*plpgsql.Routine, error) {
+func Parse(f *catalog.Function, s *types.Settings) (*plpgsql.Routine, error) {
+	body, err := Conform(f.Body, s)
+	if err != nil {
+		return nil, err
+	}
 	var params []string
 	switch f.Result.OID {
 	case types.OIDTrigger:
@@ -181,7 +186,24 @@ func Parse(f *catalog.Function) (*plpgsql.Routine, error) {
 	case f.Result.OID == types.OIDVoid && !f.ReturnsSet, f.Result.OID == types.OIDEventTrigger:
 		returns = plpgsql.ReturnsVoid
 	}
-	return plpgsql.Parse(f.Body, f.Name, params, returns)
+	return plpgsql.Parse(body, f.Name, params, returns)
+}
+
+// Conform applies standard_conforming_strings to the source of a routine, or to a text that it executes.
+func Conform(text string, s *types.Settings) (string, error) {
+	if !s.BackslashEscapes {
+		return text, nil
+	}
+	return parser.Conform(text, nil)
+}
+
+// parseSQL parses the statements in the source of a routine, or in a text that it executes.
+func (r *Runner) parseSQL(text string) ([]parser.Statement, error) {
+	text, err := Conform(text, r.host.EvalContext().Settings)
+	if err != nil {
+		return nil, err
+	}
+	return parser.Parse(text)
 }
 
 // run executes the program.

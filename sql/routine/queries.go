@@ -302,7 +302,7 @@ func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, p
 		}
 		params, ts, scope.Tables = append(params, v.value), append(ts, v.t), append(scope.Tables, v.table)
 	}
-	statements, err = parser.Parse(text)
+	statements, err = x.parseSQL(text)
 	return statements, params, ts, scope, err
 }
 
@@ -512,7 +512,7 @@ func (x *interpreter) utility(st *parser.Statement, args Arguments) error {
 func (r *Runner) Query(ec *expr.EvalContext, name, text string, read expr.QueryReader) error {
 	f := &catalog.Function{Header: catalog.Header{Name: name}, Language: catalog.LanguagePLpgSQL, Volatility: 's'}
 	err := r.host.Enter(f, nil, func() error {
-		statements, err := parser.Parse(text)
+		statements, err := r.parseSQL(text)
 		if err != nil {
 			return err
 		}

@@ -236,7 +236,7 @@ func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T
 	for _, st := range b.asts {
 		if !bind.Handles(st) {
 			if b.source == nil {
-				if b.source, err = parser.Parse(f.Body); err != nil {
+				if b.source, err = r.parseSQL(f.Body); err != nil {
 					return nil, err
 				}
 			}

@@ -585,7 +585,7 @@ func (x *interpreter) raise(st *plpgsql.Raise) error {
 		}
 		return x.handled
 	}
-	e := &sqlstate.Error{Code: "00000"}
+	e := &sqlstate.Error{Code: "00000", Routine: "exec_stmt_raise"}
 	if st.Level == "exception" {
 		e.Code = sqlstate.RaiseException
 	} else if st.Level == "warning" {

@@ -2,6 +2,7 @@ package routine
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
@@ -29,6 +30,8 @@ type triggerProgram struct {
 	virtual map[int]expr.Expr
 	// row is the type of the table's rows. rows is the type of an array of such rows.
 	row, rows *types.T
+	// system means that the program may use system columns of the rows. xmin means that it may use this one.
+	system, xmin bool
 }
 
 // Wants implements exec.Triggers.
@@ -44,7 +47,10 @@ func (r *Runner) Wants(e *exec.TriggerEvent) (bool, error) {
 	if full.Old, err = code.withVirtual(ec, e.Old); err != nil {
 		return false, err
 	}
-	x := &interpreter{Runner: r, ec: ec, program: code.program, name: f.Name, vars: code.records(&full)}
+	x := &interpreter{Runner: r, ec: ec, program: code.program, name: f.Name}
+	if x.vars, err = code.records(&full); err != nil {
+		return false, err
+	}
 	return x.condition(code.when)
 }
 
@@ -72,10 +78,38 @@ func (r *Runner) codeOf(e *exec.TriggerEvent) (*catalog.Function, *triggerProgra
 	return f, code, err
 }
 
-// records returns the variables new and old.
-func (c *triggerProgram) records(e *exec.TriggerEvent) []binding {
-	return []binding{record("new", c.row, e.Table, e.Row), record("old", c.row, e.Table, e.Old)}
+// records returns the variables of bind.TriggerParams.
+func (c *triggerProgram) records(e *exec.TriggerEvent) ([]binding, error) {
+	vars := []binding{record("new", c.row, e.Table, e.Row), record("old", c.row, e.Table, e.Old)}
+	if !c.system {
+		return vars, nil
+	}
+	for i, name := range bind.TriggerParams[2:] {
+		values, err := e.SystemColumns(i == 1)
+		if err != nil {
+			return nil, err
+		}
+		v := &variable{declared: name, t: bind.SystemRow, value: types.Null}
+		if values != nil {
+			rec := &types.Record{}
+			for k, f := range bind.SystemRow.Fields {
+				rec.Append(f.Name, f.Type, values[k])
+			}
+			v.value = types.NewRecordDatum(rec)
+		}
+		vars = append(vars, binding{name, "", v})
+	}
+	return vars, nil
 }
+
+// ReadsXmin implements exec.Triggers.
+func (r *Runner) ReadsXmin(t *catalog.Table, g *catalog.Trigger) bool {
+	_, code, err := r.codeOf(&exec.TriggerEvent{Table: t, Trigger: g})
+	return err == nil && code.xmin // Fire returns the error
+}
+
+// mentions reports whether the source of a trigger may refer to a field.
+func mentions(source, field string) bool { return strings.Contains(strings.ToLower(source), field) }
 
 // Fire implements exec.Triggers.
 func (r *Runner) Fire(e *exec.TriggerEvent) (types.Row, error) {
@@ -91,11 +125,15 @@ func (r *Runner) Fire(e *exec.TriggerEvent) (types.Row, error) {
 	if unchanged == nil {
 		unchanged = types.Row{}
 	}
+	vars, err := code.records(e)
+	if err != nil {
+		return nil, err
+	}
 	var out types.Row
 	err = r.host.Enter(f, e, func() error {
 		x := &interpreter{
 			Runner: r, ec: r.host.EvalContext(), program: code.program, name: f.Name + "()", function: f, result: code.row, trigger: true,
-			vars: code.records(e),
+			vars: vars,
 		}
 		x.vars = append(x.vars, r.describe(t, g, e.Event)...)
 		if e.Changed != nil {
@@ -190,13 +228,15 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 	if c := r.triggers[key]; c != nil {
 		return c, nil
 	}
-	code, err := Parse(f)
+	code, err := Parse(f, r.host.EvalContext().Settings)
 	if err != nil {
 		return nil, err
 	}
 	c := &triggerProgram{row: catalog.RowType(t)}
 	c.rows = types.ArrayOf(c.row)
+	source := f.Body
 	if g.When != nil {
+		source += g.When.SQL
 		q, err := bind.Query(r.host.EvalContext().Ctx, r.host.PlanContext(), g.When.SQL)
 		if err != nil {
 			return nil, err
@@ -211,6 +251,10 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 				}
 			}
 		}
+	}
+	if g.Type&catalog.TriggerInstead == 0 { // the rows of a view have no system columns
+		c.system = slices.ContainsFunc(bind.SystemRow.Fields, func(f types.Field) bool { return mentions(source, f.Name) })
+		c.xmin = mentions(source, "xmin")
 	}
 	c.program = newProgram(code)
 	remember(&r.triggers, key, c)

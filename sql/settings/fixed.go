@@ -98,7 +98,6 @@ var fixed = []Variable{
 	{Name: "log_line_prefix", Kind: String, Context: Sighup, Category: "Reporting and Logging / What to Log", Desc: "Controls information prefixed to each log line."},
 	{Name: "log_lock_failures", Kind: Bool, Context: Superuser, Boot: "off", Category: "Reporting and Logging / What to Log", Desc: "Logs lock failures."},
 	{Name: "log_min_duration_sample", Kind: Integer, Context: Superuser, Unit: "ms", Boot: "-1", Min: -1, Max: 2147483647, Category: "Reporting and Logging / When to Log", Desc: "Sets the minimum execution time above which a sample of statements will be logged. Sampling is determined by \"log_statement_sample_rate\"."},
-	{Name: "log_min_messages", Kind: Enum, Context: Superuser, Boot: "warning", Values: []string{"debug5", "debug4", "debug3", "debug2", "debug1", "info", "notice", "warning", "error", "log", "fatal", "panic"}, Category: "Reporting and Logging / When to Log", Desc: "Sets the message levels that are logged."},
 	{Name: "log_parameter_max_length_on_error", Kind: Integer, Context: User, Unit: "B", Boot: "0", Min: -1, Max: 1073741823, Category: "Reporting and Logging / What to Log", Desc: "Sets the maximum length in bytes of data logged for bind parameter values when logging statements, on error."},
 	{Name: "log_parser_stats", Kind: Bool, Context: Superuser, Boot: "off", Category: "Statistics / Monitoring", Desc: "Writes parser performance statistics to the server log."},
 	{Name: "log_planner_stats", Kind: Bool, Context: Superuser, Boot: "off", Category: "Statistics / Monitoring", Desc: "Writes planner performance statistics to the server log."},
@@ -232,7 +231,6 @@ var fixed = []Variable{
 	{Name: "wal_writer_delay", Kind: Integer, Context: Sighup, Unit: "ms", Boot: "200", Min: 1, Max: 10000, Category: "Write-Ahead Log / Settings", Desc: "Time between WAL flushes performed in the WAL writer."},
 	{Name: "wal_writer_flush_after", Kind: Integer, Context: Sighup, Unit: "8kB", Boot: "128", Max: 2147483647, Category: "Write-Ahead Log / Settings", Desc: "Amount of WAL written out by WAL writer that triggers a flush."},
 	{Name: "zero_damaged_pages", Kind: Bool, Context: Superuser, Boot: "off", Category: "Developer Options", Desc: "Continues processing past damaged page headers."},
-	{Name: "standard_conforming_strings", Kind: Bool, Context: User, Boot: "on", Report: true, Category: catCompat, Desc: "Causes '...' strings to treat backslashes literally."},
 	{Name: "default_with_oids", Kind: Bool, Context: User, Boot: "off", Hidden: true, Category: catCompat, Desc: "WITH OIDS is no longer supported; this can only be false."},
 	{Name: "ssl_renegotiation_limit", Kind: Integer, Context: User, Unit: "kB", Boot: "0", Hidden: true, Category: catConnection, Desc: "SSL renegotiation is no longer supported; this can only be 0."},
 }

@@ -24,14 +24,19 @@ type Log struct {
 	LockWaitTime time.Duration
 	// Connections and Disconnections mean that the start and the end of the session are logged.
 	Connections, Disconnections bool
-	// minError is the position of log_min_error_statement in severities.
-	minError int
+	// minError and minMessage are the positions of log_min_error_statement and log_min_messages in severities.
+	minError, minMessage int
+}
+
+// Writes reports whether messages of a severity, such as LOG, are logged at all.
+func (l *Log) Writes(severity string) bool { return reaches(severity, l.minMessage) }
+
+func reaches(severity string, least int) bool {
+	return slices.ContainsFunc(severities[least:], func(s string) bool { return strings.EqualFold(s, severity) })
 }
 
 // Errors reports whether statements are logged if they cause a message of a severity, such as ERROR.
-func (l *Log) Errors(severity string) bool {
-	return slices.ContainsFunc(severities[l.minError:], func(s string) bool { return strings.EqualFold(s, severity) })
-}
+func (l *Log) Errors(severity string) bool { return reaches(severity, l.minError) }
 
 // StatementClass is a value of log_statement. Each class includes those before it.
 type StatementClass int
@@ -91,6 +96,8 @@ var logging = []Variable{
 	// PostgreSQL's default is error. Any client could then fill the log.
 	{Name: "log_min_error_statement", Kind: Enum, Context: Superuser, Boot: "panic", Values: severities, Category: catLogging, Desc: "Causes all statements generating error at or above this level to be logged.",
 		apply: func(v *Values, s string) { v.Log.minError = slices.Index(severities, s) }},
+	{Name: "log_min_messages", Kind: Enum, Context: Superuser, Boot: "warning", Values: severities, Category: catLogging, Desc: "Sets the message levels that are logged.",
+		apply: func(v *Values, s string) { v.Log.minMessage = slices.Index(severities, s) }},
 	{Name: "log_parameter_max_length", Kind: Integer, Context: Superuser, Unit: "B", Boot: "-1", Min: -1, Max: 1<<30 - 1, Category: catLogged, Desc: "Sets the maximum length in bytes of data logged for bind parameter values when logging statements.",
 		apply: func(v *Values, s string) { v.Log.ParameterBytes = int(atoi(s)) }},
 	{Name: "log_statement", Kind: Enum, Context: Superuser, Boot: "none", Values: statementClasses, Category: catLogged, Desc: "Sets the type of statements logged.",

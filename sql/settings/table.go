@@ -257,6 +257,8 @@ var effective = []Variable{
 	{Name: "spanlite.traceparent", Kind: String, Context: User, Category: "Statistics / Monitoring", Desc: "Sets the span of a distributed trace to which statements belong, in the format of W3C Trace Context.",
 		parse: parseTraceParent,
 		apply: func(v *Values, s string) { v.TraceParent, _ = kv.ParseTraceParent(s) }},
+	{Name: "standard_conforming_strings", Kind: Bool, Context: User, Boot: "on", Report: true, Category: catCompat, Desc: "Causes '...' strings to treat backslashes literally.",
+		apply: func(v *Values, s string) { v.Conversion.BackslashEscapes = s == "off" }},
 	{Name: "statement_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed duration of any statement.",
 		apply: func(v *Values, s string) { v.Timeouts.Statement = millis(s) }},
 	{Name: "superuser_reserved_connections", Kind: Integer, Context: Postmaster, Boot: "3", Max: 262143, Category: catConnection, Desc: "Sets the number of connection slots reserved for superusers."},

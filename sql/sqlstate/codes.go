@@ -47,6 +47,7 @@ const (
 	JSONMemberNotFound        Code = "2203A"
 	JSONNumberNotFound        Code = "2203B"
 	JSONObjectNotFound        Code = "2203C"
+	NonstandardEscape         Code = "22P06"
 	InvalidEscapeSequence     Code = "22025"
 	InvalidUseOfEscape        Code = "2200C"
 	ArraySubscriptError       Code = "2202E"

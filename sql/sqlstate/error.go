@@ -34,6 +34,8 @@ type Error struct {
 	DataType   string
 	Constraint string
 	Where      string
+	// Routine is the function of PostgreSQL that raises this error. It is set only if drivers inspect it.
+	Routine string
 	// InConstraint means that the evaluation of a domain's constraint has failed. A function may have done a part of its work, so
 	// only a rollback can handle the error.
 	InConstraint bool
@@ -92,6 +94,12 @@ func (e *Error) WithDetail(format string, args ...any) *Error {
 // WithHint sets the hint line and returns e.
 func (e *Error) WithHint(format string, args ...any) *Error {
 	e.Hint = fmt.Sprintf(format, args...)
+	return e
+}
+
+// In sets Routine and returns e.
+func (e *Error) In(routine string) *Error {
+	e.Routine = routine
 	return e
 }
 

@@ -155,11 +155,14 @@ func (u *Runner) copyFrom(st *ast.Copy, exempt catalog.ID) (session.Tag, error) 
 	if in.header {
 		opts.Header = false // the header is read like a row and then compared
 	}
-	reader, encoding := copyfmt.NewReader(opts.Options, len(columns)), u.streamEncoding(opts.Options)
+	reader, encoding := copyfmt.NewReader(opts.Options, len(columns)), charset.Stream{Encoding: u.streamEncoding(opts.Options)}
 	for finished := false; !finished; {
 		piece, err := source.Next()
 		switch {
 		case errors.Is(err, io.EOF):
+			if err := encoding.Finish(); err != nil {
+				return session.Tag{}, err
+			}
 			reader.Finish()
 			finished = true
 		case err != nil:

@@ -2,7 +2,6 @@ package builtins
 
 import (
 	"slices"
-	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -51,13 +50,11 @@ func encodingFunctions() []*expr.Function {
 		})),
 		stable(fn2("length", int4, bytea, name, func(_ *ctx, a, b datum) (datum, error) {
 			e, err := encodingNamed(b.Str(), "")
-			if err == nil {
-				err = e.Verify(a.Bytes())
+			if err != nil {
+				return null, err
 			}
-			if e == charset.UTF8 {
-				return types.NewInt(int64(utf8.RuneCount(a.Bytes()))), err
-			}
-			return types.NewInt(int64(len(a.Bytes()))), err
+			n, err := e.Length(a.Bytes())
+			return types.NewInt(int64(n)), err
 		})),
 		// PostgreSQL supports to_ascii only in databases with other encodings than UTF-8.
 		fn1("to_ascii", text, text, func(*ctx, datum) (datum, error) { return null, noASCII }),

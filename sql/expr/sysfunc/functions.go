@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -67,6 +68,17 @@ func Functions[S any](host func(S) Host) []*expr.Function {
 // body implements a function that returns one value.
 type body = func(*call) (types.Datum, error)
 
+// printsSQL makes the result of a function follow standard_conforming_strings. Dumps rely on this.
+func printsSQL(print body) body {
+	return func(c *call) (types.Datum, error) {
+		d, err := print(c)
+		if err != nil || d.IsNull() || !c.ec.Settings.BackslashEscapes {
+			return d, err
+		}
+		return textDatum(parser.DoubleBackslashes(d.Str())), nil
+	}
+}
+
 // functions has the functions that return one value, by their signatures (see expr.SystemFunc).
 var functions = map[string]body{
 	"current_schema() returns name": func(c *call) (types.Datum, error) {
@@ -105,27 +117,27 @@ var functions = map[string]body{
 		return types.NewBool(ok && c.host.HidesRows(t)), err
 	},
 
-	"pg_get_expr(pg_node_tree, oid) (pg_node_tree, oid, bool) returns text": func(c *call) (types.Datum, error) {
+	"pg_get_expr(pg_node_tree, oid) (pg_node_tree, oid, bool) returns text": printsSQL(func(c *call) (types.Datum, error) {
 		return c.definitions().exprOf(c.ec.Ctx, c.coll, c.args[0].Str(), c.id(1), c.flag(2))
-	},
-	"pg_get_constraintdef(oid) (oid, bool) returns text": func(c *call) (types.Datum, error) {
+	}),
+	"pg_get_constraintdef(oid) (oid, bool) returns text": printsSQL(func(c *call) (types.Datum, error) {
 		return textOr(system.ConstraintDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
-	},
-	"pg_get_triggerdef(oid) (oid, bool) returns text": func(c *call) (types.Datum, error) {
+	}),
+	"pg_get_triggerdef(oid) (oid, bool) returns text": printsSQL(func(c *call) (types.Datum, error) {
 		return textOr(system.TriggerDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
-	},
-	"pg_get_ruledef(oid) (oid, bool) returns text": func(c *call) (types.Datum, error) {
+	}),
+	"pg_get_ruledef(oid) (oid, bool) returns text": printsSQL(func(c *call) (types.Datum, error) {
 		return textOr(system.RuleDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
-	},
-	"pg_get_indexdef(oid) (oid, int4, bool) returns text": (*call).indexDef,
+	}),
+	"pg_get_indexdef(oid) (oid, int4, bool) returns text": printsSQL((*call).indexDef),
 
-	"pg_get_viewdef(oid) (oid, bool) (oid, int4) (text) (text, bool) returns text": (*call).viewDef,
+	"pg_get_viewdef(oid) (oid, bool) (oid, int4) (text) (text, bool) returns text": printsSQL((*call).viewDef),
 
 	"pg_get_function_result(oid) returns text":             (*call).functionResult,
-	"pg_get_function_arguments(oid) returns text":          functionArguments(false),
+	"pg_get_function_arguments(oid) returns text":          printsSQL(functionArguments(false)),
 	"pg_get_function_identity_arguments(oid) returns text": functionArguments(true),
-	"pg_get_functiondef(oid) returns text":                 (*call).functionDefinition,
-	"pg_get_function_sqlbody(oid) returns text":            (*call).functionBody,
+	"pg_get_functiondef(oid) returns text":                 printsSQL((*call).functionDefinition),
+	"pg_get_function_sqlbody(oid) returns text":            printsSQL((*call).functionBody),
 	"pg_get_function_arg_default(oid, int4) returns text":  func(*call) (types.Datum, error) { return null, nil },
 
 	"pg_indexam_has_property(oid, text) returns bool": func(c *call) (types.Datum, error) {
@@ -144,25 +156,25 @@ var functions = map[string]body{
 		return null, nil
 	},
 
-	"pg_get_statisticsobjdef(oid) returns text": func(c *call) (types.Datum, error) {
+	"pg_get_statisticsobjdef(oid) returns text": printsSQL(func(c *call) (types.Datum, error) {
 		def, ok := system.StatisticsDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), false)
 		if !ok {
 			return null, nil
 		}
 		return textDatum(def + c.coll.QualifiedName(c.ec.Ctx, c.coll.Owner(c.id(0)).Head())), nil
-	},
-	"pg_get_statisticsobjdef_columns(oid) returns text": func(c *call) (types.Datum, error) {
+	}),
+	"pg_get_statisticsobjdef_columns(oid) returns text": printsSQL(func(c *call) (types.Datum, error) {
 		return textOr(system.StatisticsDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), true))
-	},
+	}),
 	"pg_get_statisticsobjdef_expressions(oid) returns _text": func(c *call) (types.Datum, error) {
 		return system.StatisticsExprs(c.ec.Ctx, c.coll, c.definitions(), c.id(0)), nil
 	},
-	"pg_get_partkeydef(oid) returns text": func(c *call) (types.Datum, error) {
+	"pg_get_partkeydef(oid) returns text": printsSQL(func(c *call) (types.Datum, error) {
 		return textOr(system.PartitionKeyDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0)))
-	},
-	"pg_get_partition_constraintdef(oid) returns text": func(c *call) (types.Datum, error) {
+	}),
+	"pg_get_partition_constraintdef(oid) returns text": printsSQL(func(c *call) (types.Datum, error) {
 		return textOr(system.PartitionConstraintDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.ec.Settings))
-	},
+	}),
 	"pg_partition_root(regclass) immutable returns regclass": func(c *call) (types.Datum, error) {
 		if up := system.PartitionAncestors(c.coll, c.id(0)); up != nil {
 			return types.NewOID(types.OID(up[len(up)-1])), nil

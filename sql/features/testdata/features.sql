@@ -185,6 +185,12 @@ select extract(epoch from timestamptz '2020-01-01'), date_trunc('month', now()),
 select round(1.55, 1), power(2, 0.5), sin(1), div(7, 2), gcd(12, 18), width_bucket(5, 0, 10, 5), random() < 1, factorial(5);
 -- ## hashes and encodings
 select md5('a'), sha256('a'), encode('\x01', 'base64'), decode('ff', 'hex');
+-- ## encodings with several bytes for a character
+select convert_to('日本', 'SJIS'), convert_from('\xb0a1', 'EUC_KR');
+-- ## standard_conforming_strings = off
+set standard_conforming_strings = off;
+select 'a\tb';
+reset standard_conforming_strings;
 -- ## generate_series, pg_typeof, current_setting
 select g, pg_typeof(g), current_setting('timezone') from generate_series(date '2020-01-01', '2020-01-03', '1 day') g;
 -- ## input and output functions of types

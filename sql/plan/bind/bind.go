@@ -79,6 +79,8 @@ type Callables interface {
 type Parser interface {
 	ParseExpr(sql string) (ast.Expr, error)
 	ParseStatements(sql string) ([]ast.Statement, error)
+	// ParseBody is like ParseStatements for the source of a function, which follows standard_conforming_strings.
+	ParseBody(sql string, s *types.Settings) ([]ast.Statement, error)
 }
 
 // Authorizer decides what a statement may use.

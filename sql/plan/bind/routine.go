@@ -67,9 +67,34 @@ func (b *binder) tableParam(te *ast.TableRef) *ast.FuncTable {
 	return ft
 }
 
-// TriggerScope returns the scope of a trigger's WHEN condition. The parameters are the new and the old row.
-func TriggerScope() *RoutineScope {
-	return &RoutineScope{Params: []string{"new", "old"}, Labels: []string{"", ""}}
+// TriggerParams are the names of the first parameters in a trigger: the new and the old row, and their system columns. A trigger may
+// omit the last two.
+var TriggerParams = []string{"new", "old", "\x00new", "\x00old"}
+
+// SystemRow is the type of the system columns in TriggerParams.
+var SystemRow = func() *types.T {
+	var fields []types.Field
+	for _, c := range catalog.SystemColumns {
+		fields = append(fields, types.Field{Name: c.Name, Type: c.Type})
+	}
+	return types.NewRecord(fields)
+}()
+
+// TriggerScope returns the scope of the WHEN condition of a trigger, and the types of its parameters. row is the type of the rows.
+func TriggerScope(row *types.T) (*RoutineScope, []*types.T) {
+	return &RoutineScope{Params: TriggerParams, Labels: make([]string, len(TriggerParams))}, []*types.T{row, row, SystemRow, SystemRow}
+}
+
+// TriggerRow returns the name of the row to which parameter n of a trigger belongs.
+func TriggerRow(n int) string { return TriggerParams[(n-1)%2] }
+
+// holderOf returns the number of the parameter that has a field of parameter n. It differs from n for the system columns of a
+// trigger's rows.
+func (r *RoutineScope) holderOf(n int, field string) int {
+	if n <= 2 && n+2 <= len(r.Params) && r.Params[n+1] == TriggerParams[n+1] && catalog.SystemColumn(field) != nil {
+		return n + 2
+	}
+	return n
 }
 
 // ScopeOf returns the scope with the inputs of a function.

@@ -272,7 +272,7 @@ func (b *binder) bindColumnRef(e *ast.ColumnRef) (expr.Expr, error) {
 				return b.param(&ast.Param{Pos: e.Pos, Number: n})
 			}
 			if n := b.pc.Routine.param(schema, tab); n > 0 && len(parts) <= 3 {
-				p, err := b.param(&ast.Param{Pos: e.Pos, Number: n})
+				p, err := b.param(&ast.Param{Pos: e.Pos, Number: b.pc.Routine.holderOf(n, col)})
 				if err != nil {
 					return nil, err
 				}

@@ -200,7 +200,7 @@ func Statements(ctx context.Context, pc *Context, stored string) ([]ast.Statemen
 // Body returns the statements of an SQL function. The names in a body that was written as a string have their present meaning.
 func Body(ctx context.Context, pc *Context, f *catalog.Function) ([]ast.Statement, error) {
 	if f.Standard == 0 {
-		return pc.Parser.ParseStatements(f.Body)
+		return pc.Parser.ParseBody(f.Body, pc.Eval.Settings)
 	}
 	return Statements(ctx, pc, f.Body)
 }

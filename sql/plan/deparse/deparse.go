@@ -199,7 +199,7 @@ func (p *Printer) View(ctx context.Context, v *catalog.View) (string, error) {
 func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, q *ast.Select) (string, error) {
 	row := catalog.RowType(t)
 	pc := *p.Plan
-	pc.Routine, pc.ParamTypes = bind.TriggerScope(), []*types.T{row, row}
+	pc.Routine, pc.ParamTypes = bind.TriggerScope(row)
 	pc.Auth.Skip |= bind.Privileges
 	pc.Notes = bind.NewNotes()
 	out := &printer{Printer: p, notes: pc.Notes, qualify: true}

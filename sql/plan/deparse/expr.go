@@ -332,7 +332,7 @@ func (p *printer) row(e ast.Expr) {
 // param prints the parameter $n of a function, or the row new or old in the condition of a trigger.
 func (p *printer) param(n int) {
 	if p.function == nil {
-		p.w(bind.TriggerScope().Params[n-1], ".*")
+		p.w(bind.TriggerRow(n), ".*")
 		return
 	}
 	name := p.function.Inputs()[n-1].Name
@@ -349,7 +349,7 @@ func (p *printer) param(n int) {
 
 func (p *printer) paramField(param *expr.Param, field string) {
 	if p.function == nil {
-		p.w(bind.TriggerScope().Params[param.N-1])
+		p.w(bind.TriggerRow(param.N))
 	} else {
 		p.w("(")
 		p.param(param.N)

@@ -397,7 +397,7 @@ func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) 
 			return nil
 		}
 		var err error
-		if body, err = x.Node.Config.Parser.ParseStatements(f.Body); err != nil {
+		if body, err = x.Node.Config.Parser.ParseBody(f.Body, x.Session.EvalContext().Settings); err != nil {
 			return placed(err, stmt.BodyPos)
 		}
 	}

@@ -241,7 +241,7 @@ func triggerFunction(x *change.Txn, name ast.ObjectName) (catalog.ID, error) {
 func bindTrigger(x *change.Txn, pc *bind.Context, t *catalog.Table, query ast.Statement) (*plan.Logical, string, []catalog.Dependency, error) {
 	in, row := *pc, catalog.RowType(t)
 	in.Auth.Skip |= bind.Privileges
-	in.Routine, in.ParamTypes = bind.TriggerScope(), []*types.T{row, row}
+	in.Routine, in.ParamTypes = bind.TriggerScope(row)
 	l, stored, deps, err := x.BindKept(&in, query)
 	return l, stored, slices.DeleteFunc(deps, func(d catalog.Dependency) bool { return d.ID == t.ID }), err
 }
@@ -260,7 +260,14 @@ func triggerCondition(x *change.Txn, t *catalog.Table, when catalog.TriggerType,
 	for n, what := range []string{"NEW", "OLD"} {
 		event := []catalog.TriggerType{catalog.TriggerDelete, catalog.TriggerInsert}[n]
 		columns, uses, whole := recordColumns(t, l, n+1)
+		_, system, _ := recordColumns(t, l, n+3)
+		uses = uses || system
 		if n == 0 && when&catalog.TriggerBefore != 0 {
+			for _, c := range catalog.SystemColumns {
+				if at := placeOf(cond, "new", c.Name); system && at != int(ast.NoPos) {
+					return nil, sqlstate.New(sqlstate.FeatureNotSupported, "BEFORE trigger's WHEN condition cannot reference NEW system columns").At(at)
+				}
+			}
 			e := sqlstate.New(sqlstate.InvalidObjectDefinition, "BEFORE trigger's WHEN condition cannot reference NEW generated columns")
 			for _, c := range t.Live {
 				if c.Generated != nil && slices.Contains(columns, c.Num) {
@@ -273,7 +280,7 @@ func triggerCondition(x *change.Txn, t *catalog.Table, when catalog.TriggerType,
 		}
 		switch {
 		case uses && when&catalog.TriggerRow == 0:
-			return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "statement trigger's WHEN condition cannot reference column values")
+			return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "statement trigger's WHEN condition cannot reference column values").At(firstRecord(cond))
 		case uses && when&event != 0:
 			return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "%s trigger's WHEN condition cannot reference %s values", []string{"DELETE", "INSERT"}[n], what)
 		}
@@ -299,6 +306,9 @@ func placeOf(cond ast.Expr, record, column string) int {
 	})
 	return int(at)
 }
+
+// firstRecord returns the position of the first reference to a record in a condition.
+func firstRecord(cond ast.Expr) int { return int(change.PositionOfFirst[*ast.ColumnRef](cond)) }
 
 // recordColumns returns the columns of t that a condition uses in the record with parameter number n. It also reports whether the
 // condition uses the record at all, and whether it uses the record as a whole.

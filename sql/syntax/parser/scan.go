@@ -45,13 +45,14 @@ type token struct {
 // nameLenMax is the maximum length of a name in bytes (NAMEDATALEN - 1). Longer names are truncated.
 const nameLenMax = 63
 
-// scanner splits text into tokens by PostgreSQL's lexical rules. standard_conforming_strings is always on. The model is
-// src/backend/parser/scan.l.
+// scanner splits text into tokens by PostgreSQL's lexical rules. The model is src/backend/parser/scan.l.
 type scanner struct {
 	src string
 	pos int
 	err *sqlstate.Error
 	cut []string // truncated names, in full
+	// backslashes means that standard_conforming_strings is off. Only Conform sets it.
+	backslashes bool
 }
 
 func isIdentStart(c byte) bool {
@@ -159,7 +160,7 @@ func (s *scanner) next() token {
 				return s.bits(start, tHex)
 			case 'n', 'N':
 				s.pos = start + 1
-				return s.str(start, tNational, false)
+				return s.str(start, tNational, s.backslashes)
 			}
 		}
 		if (c == 'u' || c == 'U') && s.peekAt(start+1) == '&' {
@@ -176,7 +177,7 @@ func (s *scanner) next() token {
 	case isDigit(c), c == '.' && isDigit(s.peekAt(start+1)):
 		return s.number(start)
 	case c == '\'':
-		return s.str(start, tString, false)
+		return s.str(start, tString, s.backslashes)
 	case c == '"':
 		return s.quoted(start)
 	case c == '$':

@@ -27,6 +27,7 @@ func (noSession) RunAction(*expr.EvalContext, *exec.Action) error           { re
 func (noSession) UseLate(*plan.TableWrite, bool) (bool, error)              { return false, errNoSession }
 func (noSession) UseForCheck(*catalog.Table) (*catalog.Table, error)        { return nil, errNoSession }
 func (noSession) PlanActions(*catalog.Table) (*plan.TableWrite, error)      { return nil, errNoSession }
+func (noSession) ReadsXmin(*catalog.Table, *catalog.Trigger) bool           { return false }
 func (noSession) Wants(*exec.TriggerEvent) (bool, error)                    { return false, errNoSession }
 func (noSession) Fire(*exec.TriggerEvent) (types.Row, error)                { return nil, errNoSession }
 func (noSession) SequenceRow(context.Context, *catalog.Sequence) (types.Row, error) {

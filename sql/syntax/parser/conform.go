@@ -1,0 +1,78 @@
+package parser
+
+import (
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// This file implements standard_conforming_strings = off. Such a text is translated before anything else sees it. So the parser, the
+// caches of plans and the code that hides secrets know only one meaning of a text.
+
+// Conform returns a text that was written for standard_conforming_strings = off, with E before each string that has a backslash. It
+// calls warn for each such string, unless warn is nil. The positions of errors and warnings refer to the original text.
+func Conform(text string, warn func(*sqlstate.Error)) (string, error) {
+	if !strings.Contains(text, `\`) && !strings.Contains(text, `&'`) {
+		return text, nil
+	}
+	var b strings.Builder
+	copied := 0
+	for s := (scanner{src: text, backslashes: true}); ; {
+		t := s.next()
+		at, source := int(t.pos), text[t.pos:t.end]
+		switch {
+		case t.kind == tError:
+			return "", s.err
+		case t.kind == tEOF:
+			return b.String() + text[copied:], nil
+		case t.kind == tString && (source[0] == 'u' || source[0] == 'U'):
+			return "", sqlstate.New(sqlstate.FeatureNotSupported, "unsafe use of string constant with Unicode escapes").At(at).
+				WithDetail(`String constants with Unicode escapes cannot be used when "standard_conforming_strings" is off.`)
+		case t.kind != tNational && (t.kind != tString || source[0] != '\''), !strings.Contains(source, `\`):
+			continue
+		}
+		b.WriteString(text[copied:at])
+		if t.kind == tNational {
+			b.WriteString(" nchar ")
+			at++
+		} else if at > 0 && (isIdentPart(text[at-1]) || text[at-1] == '.') {
+			b.WriteByte(' ')
+		}
+		b.WriteByte('E')
+		copied = at
+		if warn != nil {
+			warn(escapeWarning(source[strings.IndexByte(source, '\\')+1]).At(at))
+		}
+	}
+}
+
+// escapeWarning returns the warning of escape_string_warning for the character after the first backslash of a string.
+func escapeWarning(escaped byte) *sqlstate.Error {
+	what, hint := "escape", `Use the escape string syntax for escapes, e.g., E'\r\n'.`
+	switch escaped {
+	case '\'':
+		what, hint = `\'`, `Use '' to write quotes in strings, or use the escape string syntax (E'...').`
+	case '\\':
+		what, hint = `\\`, `Use the escape string syntax for backslashes, e.g., E'\\'.`
+	}
+	e := sqlstate.New(sqlstate.NonstandardEscape, "nonstandard use of %s in a string literal", what).WithHint("%s", hint)
+	e.Severity = "WARNING"
+	return e
+}
+
+// DoubleBackslashes returns a text that has the meaning of sql if standard_conforming_strings is off.
+func DoubleBackslashes(sql string) string {
+	var b strings.Builder
+	copied := 0
+	for s := (scanner{src: sql}); ; {
+		t := s.next()
+		if t.kind == tEOF || t.kind == tError {
+			return b.String() + sql[copied:]
+		}
+		if t.kind == tString && sql[t.pos] == '\'' {
+			b.WriteString(sql[copied:t.pos])
+			b.WriteString(strings.ReplaceAll(sql[t.pos:t.end], `\`, `\\`))
+			copied = int(t.end)
+		}
+	}
+}
