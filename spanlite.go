@@ -48,6 +48,8 @@ type Options struct {
 	GCTTL time.Duration
 	// DictionaryDir is the folder with the files for new text search dictionaries. It may be empty.
 	DictionaryDir string
+	// ExtensionDir is the folder with the control files and scripts of extensions. It may be empty.
+	ExtensionDir string
 	// Logger receives the log of the node. By default, it is discarded.
 	Logger *slog.Logger
 }
@@ -70,7 +72,7 @@ func Start(ctx context.Context, opts Options) (*Server, error) {
 	cfg := server.Config{
 		StoreDir: opts.Dir, ListenAddr: "none", SQLAddr: opts.SQLAddr, HTTPAddr: opts.HTTPAddr,
 		CacheBytes: opts.CacheBytes, SQLMemoryBytes: opts.MemoryBytes, GCTTL: opts.GCTTL, Logger: opts.Logger,
-		DictionaryDir: opts.DictionaryDir,
+		DictionaryDir: opts.DictionaryDir, ExtensionDir: opts.ExtensionDir,
 	}
 	switch {
 	case opts.NoSocket && opts.SQLAddr != "":

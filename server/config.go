@@ -59,6 +59,8 @@ type Config struct {
 
 	// DictionaryDir is the folder from which CREATE and ALTER TEXT SEARCH DICTIONARY read files. It may be empty.
 	DictionaryDir string
+	// ExtensionDir is the folder from which CREATE and ALTER EXTENSION read control files and scripts. It may be empty.
+	ExtensionDir string
 
 	// KeepHistory makes the node record its metrics in the cluster, for the console (package history). It should be the same on all
 	// nodes.
@@ -239,9 +241,9 @@ func (c Config) Validate() error {
 			return fmt.Errorf("--otlp-endpoint: %w", err)
 		}
 	}
-	if c.DictionaryDir != "" {
-		if _, err := os.ReadDir(c.DictionaryDir); err != nil {
-			return fmt.Errorf("--dictionary-dir: %w", err)
+	for _, f := range [][2]string{{"dictionary-dir", c.DictionaryDir}, {"extension-dir", c.ExtensionDir}} {
+		if _, err := os.ReadDir(f[1]); err != nil && f[1] != "" {
+			return fmt.Errorf("--%s: %w", f[0], err)
 		}
 	}
 	for _, j := range c.Join {

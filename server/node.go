@@ -47,6 +47,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/observe/audit"
@@ -631,7 +632,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	n.schema = schemachange.New(change.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: query.CatalogParser(), CheckProcedure: query.CheckProcedure,
 		Postgres: query.PostgresNames{}, Peers: schemaLocks, Placer: &n.cluster, Logger: n.log, Version: n.version,
-		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Memory: n.schemaAccount,
+		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Extensions: control.Folder(n.cfg.ExtensionDir), Memory: n.schemaAccount,
 		Clock: n.clock, VectorBytes: n.cfg.SQLMemoryBytes / 2, JobMemory: n.jobMemory,
 		Start: job.Start{Culprit: job.Culprit(n.cfg.LastCrash), PauseAll: n.cfg.PauseJobs},
 	})

@@ -43,7 +43,19 @@ type ddl struct {
 }
 
 func (d *ddl) session() *change.Session {
-	return &change.Session{Environment: d, Client: d, Databases: d, Journal: &d.state.Journal}
+	return &change.Session{Environment: d, Client: d, Databases: d, Journal: &d.state.Journal, Installing: d.state.Installing, RunScript: d.runScript}
+}
+
+// runScript is for change.Session.
+func (d *ddl) runScript(script *change.Script) error {
+	in := d.state.Frame
+	if script.AsRoot {
+		in = d.state.WithRole(catalog.RoleRoot, session.FixedRole, in)
+	}
+	in.Installing, in.MayEndTransaction, in.OwnSnapshots = script.Extension, false, len(d.state.Active) == 0
+	ec := d.state.EvalContext(nil)
+	defer d.Catalog() // restores the search path
+	return d.state.Within(in, script.Settings, func() error { return d.routines.RunScript(ec, script.File, script.Text) })
 }
 
 // dropTemporary drops the session's temporary tables. It implements DISCARD TEMP, and is called at the end of the session.

@@ -104,6 +104,11 @@ var sessionSetFunctions = map[string]setBody{
 		return sysfunc.TextSearchStatistics(ec, mem.Grow, args)
 	},
 
+	"pg_available_extensions() returns setof (name name, default_version text, comment text)": without(2, systemView("pg_available_extensions")),
+	"pg_available_extension_versions() returns setof (name name, version text, superuser bool, trusted bool, relocatable bool, " +
+		"schema name, requires _name, comment text)": without(2, systemView("pg_available_extension_versions")),
+	"pg_extension_update_paths(name) returns setof (source text, target text, path text)": updatePaths,
+
 	"pg_timezone_names() returns setof (name text, abbrev text, utc_offset interval, is_dst bool)": systemView("pg_timezone_names"),
 	"pg_timezone_abbrevs() returns setof (abbrev text, utc_offset interval, is_dst bool)":          systemView("pg_timezone_abbrevs"),
 	"pg_show_all_settings() returns setof (name text, setting text, unit text, category text, short_desc text, " +
@@ -156,6 +161,7 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 		return s.srv.isBlockedBy(ec.Ctx, uint32(args[0].Int()), args[1].Array())
 	},
 	"pg_stat_statements_reset() (oid) (oid, oid) (oid, oid, int8) volatile returns void": (*Session).resetStatements,
+	"pg_extension_config_dump(regclass, text) volatile returns void":                     dumpExtensionTable,
 	"pg_reload_conf() volatile returns bool":                                             (*Session).requestReload,
 
 	"spanlite_txn_id() volatile returns text": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {

@@ -91,6 +91,19 @@ func (h routineSession) Utility(st *parser.Statement, args routine.Arguments) er
 	return err
 }
 
+func (h routineSession) Prepared(st *ast.Execute) (*parser.Statement, routine.Arguments, error) {
+	ps, err := h.s.prepared.executed(st)
+	if err != nil {
+		return nil, routine.Arguments{}, err
+	}
+	if ps.compiled == nil {
+		return nil, routine.Arguments{}, sqlstate.Unsupported("EXECUTE of this statement in a function")
+	}
+	defer h.s.state.Eval.Suspend()()
+	values, err := h.s.prepared.arguments(ps, st)
+	return ps.stmt, routine.Arguments{Values: values, Types: slices.Clone(ps.compiled.Params)}, err
+}
+
 // routinePortal returns the portal for a statement without a plan that a routine runs.
 func routinePortal(st *parser.Statement, args routine.Arguments) *portal {
 	return &portal{stmt: st, text: st.Text, params: args.Values, scope: args.Scope, ps: &preparedStatement{declared: args.Types}}

@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
+	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/replication"
@@ -34,6 +35,9 @@ type viewHost struct {
 }
 
 var _ system.Host = (*viewHost)(nil)
+
+// Extensions implements system.Host.
+func (h *viewHost) Extensions() control.Folder { return h.srv.cfg.Schema.Config.Extensions }
 
 // Definer implements system.Host.
 func (h *viewHost) Definer() system.Definer { return sysfunc.DefinitionsOf(h.catalog) }

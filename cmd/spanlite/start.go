@@ -74,6 +74,7 @@ func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	f.BoolVar(&cfg.Insecure, "insecure", false, "no encryption and no passwords, on any address")
 	f.StringVar(&cfg.AuditLog, "audit-log", "", "file for log-ins, refusals and changes of schema, roles, privileges and settings; empty for none")
 	f.StringVar(&cfg.DictionaryDir, "dictionary-dir", "", "folder with the files for new text search dictionaries, like PostgreSQL's tsearch_data; empty for none")
+	f.StringVar(&cfg.ExtensionDir, "extension-dir", "", "folder with the control files and scripts of extensions in SQL and PL/pgSQL; empty for none")
 	f.StringVar(&cfg.OTLPEndpoint, "otlp-endpoint", "", "collector that receives traces by OTLP over gRPC, such as http://localhost:4317; empty for none")
 	f.Var((*byteSize)(&cfg.CacheBytes), "cache", "memory for cached rows and blocks, such as 512MB or 2GiB (default a quarter of the memory)")
 	f.BoolVar(&cfg.NoRowCache, "no-row-cache", false, "use all of --cache for blocks, and read each key before writing it; for diagnosis")

@@ -59,6 +59,9 @@ const MorePrivileges Feature = 5
 // VirtualColumns are generated columns without stored values (catalog.Column.Virtual).
 const VirtualColumns Feature = 5
 
+// ScriptExtensions are extensions with members (catalog.Extension.Script). A node of an earlier release would drop them separately.
+const ScriptExtensions Feature = 5
+
 // RoutedProbes lets the gateway of a transaction forward deadlock probes to the nodes at which the transaction may wait.
 const RoutedProbes Feature = 5
 

@@ -5,21 +5,102 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 )
 
-// Extension is a PostgreSQL extension that is installed in a database. Its functions and operators are built in (package
-// extension). Their names are found only if they are qualified with the extension's schema, or if this schema is in the search
-// path.
+// Extension is a PostgreSQL extension that is installed in a database.
+//
+// The functions and operators of a bundled extension are built in (package extension). Their names are found only if they are qualified
+// with the extension's schema, or if this schema is in the search path. Other extensions consist of ordinary objects, which scripts
+// have created.
 type Extension struct {
 	Header `d:"1"`
 	// Release is pg_extension.extversion.
 	Release string `d:"2"`
 	// Altered are the functions that statements have changed.
 	Altered []AlteredFunction `d:"85"`
+	// Script is nil for a bundled extension.
+	Script *ExtensionScript `d:"3"`
 }
 
-// AvailableExtension is an extension that CREATE EXTENSION supports. Its fields are those of extension.Extension.
+// ExtensionScript is the state of an extension that scripts have installed. The extension needs the files only for updates.
+type ExtensionScript struct {
+	Relocatable bool `d:"1"`
+	// Requires are the names of other extensions. Those in NoRelocate must stay in their schemas.
+	Requires   []string `d:"2"`
+	NoRelocate []string `d:"3"`
+	// Members are dropped only together with the extension, and dumps omit their definitions.
+	Members []ExtensionMember `d:"4"`
+	// Dumped are the tables and sequences whose data dumps include, with the condition for their rows (pg_extension_config_dump).
+	Dumped []DumpedTable `d:"5"`
+}
+
+// ExtensionMember is an object of an extension. Grants are the privileges that the scripts have given it (pg_init_privs).
+type ExtensionMember struct {
+	ID     ID      `d:"1"`
+	Grants []Grant `d:"2"`
+}
+
+// DumpedTable is an element of ExtensionScript.Dumped.
+type DumpedTable struct {
+	ID        ID     `d:"1"`
+	Condition string `d:"2"`
+}
+
+// Member returns the member with an ID, or nil. s may be nil.
+func (s *ExtensionScript) Member(id ID) *ExtensionMember {
+	if s == nil {
+		return nil
+	}
+	return first(s.Members, func(m *ExtensionMember) bool { return m.ID == id })
+}
+
+// Remove ends the membership of an object.
+func (s *ExtensionScript) Remove(id ID) {
+	s.Members = slices.DeleteFunc(s.Members, func(m ExtensionMember) bool { return m.ID == id })
+	s.Dumped = slices.DeleteFunc(s.Dumped, func(t DumpedTable) bool { return t.ID == id })
+}
+
+// MemberOf returns the extension whose scripts own an object, or nil.
+func MemberOf(in Searchable, id ID) *Extension {
+	for e := range Referring[*Extension](in, id) {
+		if e.Script.Member(id) != nil {
+			return e
+		}
+	}
+	return nil
+}
+
+// Relocatable reports whether the extension can move to another schema.
+func (e *Extension) Relocatable() bool {
+	return !IsBuiltinExtension(e.Name) && (e.Script == nil || e.Script.Relocatable)
+}
+
+// FindExtension returns a bundled extension or one in a folder, or nil if neither exists. A bundled one hides files with its name.
+func FindExtension(folder control.Folder, name string) (*control.Extension, error) {
+	a := FindAvailableExtension(name)
+	if a == nil {
+		return folder.Read(name)
+	}
+	p := control.Properties{Comment: a.Comment, Requires: a.Requires, Superuser: true, Trusted: !a.Untrusted, Relocatable: true}
+	if IsBuiltinExtension(name) {
+		p.Relocatable, p.Schema = false, PgCatalogName
+	}
+	return control.Bundled(name, a.Release, p), nil
+}
+
+// ExtensionNames returns the names that FindExtension knows, in order.
+func ExtensionNames(folder control.Folder) ([]string, error) {
+	names, err := folder.Names()
+	for i := range available {
+		names = append(names, available[i].Name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// AvailableExtension is a bundled extension. Its fields are those of extension.Extension.
 type AvailableExtension struct {
 	Name, Release, Comment string
 	Untrusted              bool
@@ -57,10 +138,7 @@ func RegisterExtension(a AvailableExtension) {
 	slices.SortFunc(available, func(a, b AvailableExtension) int { return strings.Compare(a.Name, b.Name) })
 }
 
-// AvailableExtensions returns the supported extensions in the order of their names. The caller must not change them.
-func AvailableExtensions() []AvailableExtension { return available }
-
-// FindAvailableExtension returns the supported extension with a name, or nil. The caller must not change it.
+// FindAvailableExtension returns the bundled extension with a name, or nil. The caller must not change it.
 func FindAvailableExtension(name string) *AvailableExtension {
 	return first(available, func(e *AvailableExtension) bool { return e.Name == name })
 }
@@ -86,6 +164,9 @@ func IsBuiltinExtension(name string) bool {
 
 // Requires reports whether e needs the extension other.
 func (e *Extension) Requires(other *Extension) bool {
+	if e.Script != nil {
+		return (e.Database == other.Database || IsBuiltinExtension(other.Name)) && slices.Contains(e.Script.Requires, other.Name)
+	}
 	a := FindAvailableExtension(e.Name)
 	return e.Database == other.Database && a != nil && slices.Contains(a.Requires, other.Name)
 }

@@ -37,6 +37,8 @@ type Session interface {
 	Show(st *parser.Statement, args Arguments) (columns []types.Field, rows []types.Row, err error)
 	// Utility runs a statement without a plan. It returns an error if the statement is not allowed in a function.
 	Utility(st *parser.Statement, args Arguments) error
+	// Prepared returns the prepared statement that an EXECUTE of SQL runs, and the values of its parameters.
+	Prepared(st *ast.Execute) (*parser.Statement, Arguments, error)
 }
 
 // Arguments are the parameters and variables that a caller passes to a statement without a plan. A query inside this statement

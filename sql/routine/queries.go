@@ -302,8 +302,22 @@ func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, p
 		}
 		params, ts, scope.Tables = append(params, v.value), append(ts, v.t), append(scope.Tables, v.table)
 	}
-	statements, err = x.parseSQL(text)
+	if statements, err = x.parseSQL(text); len(statements) == 1 {
+		st, args, err := x.resolve(&statements[0], Arguments{params, ts, scope})
+		if err != nil {
+			return nil, nil, nil, nil, err
+		}
+		return []parser.Statement{*st}, args.Values, args.Types, args.Scope, nil
+	}
 	return statements, params, ts, scope, err
+}
+
+// resolve replaces an EXECUTE of SQL by its prepared statement. It returns other statements unchanged.
+func (x *interpreter) resolve(st *parser.Statement, args Arguments) (*parser.Statement, Arguments, error) {
+	if execute, ok := st.AST.(*ast.Execute); ok {
+		return x.host.Prepared(execute)
+	}
+	return st, args, nil
 }
 
 // start runs a usable plan with its parameters. It calls read, which reads as many rows as the routine needs. The statement may start
@@ -461,20 +475,27 @@ func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 	}
 	n := int64(0)
 	for i := range statements {
-		st := &statements[i]
-		if !bind.Handles(st.AST) {
-			n, err = 0, x.utility(st, Arguments{params, ts, scope})
-		} else {
-			var p Plan
-			if p, err = x.plan(st.AST, ts, scope, false); err == nil {
-				n, err = x.finish(p, st.AST, params)
-			}
-		}
-		if err != nil {
+		if n, err = x.executeOne(&statements[i], Arguments{params, ts, scope}); err != nil {
 			return 0, err
 		}
 	}
 	return n, nil
+}
+
+// executeOne is like perform for one statement of a dynamic text.
+func (x *interpreter) executeOne(st *parser.Statement, args Arguments) (int64, error) {
+	st, args, err := x.resolve(st, args)
+	if err != nil {
+		return 0, err
+	}
+	if !bind.Handles(st.AST) {
+		return 0, x.utility(st, args)
+	}
+	p, err := x.plan(st.AST, args.Types, args.Scope, false)
+	if err != nil {
+		return 0, err
+	}
+	return x.finish(p, st.AST, args.Values)
 }
 
 func (x *interpreter) finish(p Plan, st ast.Statement, params []types.Datum) (n int64, err error) {

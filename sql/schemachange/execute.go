@@ -46,6 +46,9 @@ func (e *Executor) Execute(ctx context.Context, s *change.Session, stmt ast.Stat
 	}
 	start, changes := e.Config.Source.Snapshot(), catalog.WatchChanges(x.Catalog)
 	defer changes.Close()
+	if err := object.CheckInScript(x, stmt); err != nil {
+		return err
+	}
 	if err := x.Execute(stmt); err != nil {
 		return err
 	}
@@ -53,6 +56,9 @@ func (e *Executor) Execute(ctx context.Context, s *change.Session, stmt ast.Stat
 		return err
 	}
 	if err := x.VerifyDependencies(start, changes); err != nil {
+		return err
+	}
+	if err := object.RecordMembers(x, stmt, changes); err != nil {
 		return err
 	}
 	if err := datatype.Retype(x); err != nil || !x.Events.Watched {
@@ -105,6 +111,7 @@ func init() {
 	define(maintain.Reindex)
 	define(maintain.Truncate)
 
+	defineWithoutPosition(object.AlterExtensionMember)
 	define(object.AlterOwner)
 	defineWithoutPosition(object.Comment)
 	define(object.CreateDatabase)

@@ -18,6 +18,7 @@ import (
 //	SECURITY DEFINER functions                                 owner         FixedRole
 //	actions of foreign keys, elements of CREATE SCHEMA         owner         FixedRole
 //	AFTER triggers, if another role has made the change        that role     FixedRole
+//	scripts of trusted extensions                              root          FixedRole
 //	index expressions while an index is built, and REFRESH     owner         Restricted
 //	changes of a subscription                                  owner         Restricted
 //
@@ -43,6 +44,8 @@ type Frame struct {
 	Firing []catalog.ID
 	// Event is the event of the innermost running event trigger, or nil.
 	Event *catalog.Event
+	// Installing is the extension whose script is running, or 0. New objects become its members.
+	Installing catalog.ID
 }
 
 // Identity contains the session's database and roles.

@@ -58,7 +58,7 @@ func FindCast(from, to *T) (fn CastFunc, context CastContext, ok bool) {
 	// Arrays have no general casts to the vector types. Otherwise calls that should take a real array could match a vector.
 	if from.IsArray() && to.IsArray() && to.OID != OIDInt2Vector && to.OID != OIDOidVector {
 		if elemFn, ctx, found := FindCast(from.Elem, to.Elem); found {
-			if (from.OID == OIDInt2Vector || from.OID == OIDOidVector) && elemFn == nil {
+			if (from.OID == OIDInt2Vector || from.OID == OIDOidVector) && elemFn == nil && from.Elem.Same(to.Elem) {
 				return nil, ctx, true // the elements need no conversion, and the subscripts stay
 			}
 			return castArray(elemFn), ctx, true

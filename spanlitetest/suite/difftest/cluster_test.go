@@ -38,7 +38,7 @@ func TestCluster(t *testing.T) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			c := testcluster.Start(t, testcluster.Options{Seed: seed, Config: func(_ int, cfg *server.Config) {
 				cfg.SQLMemoryBytes = 256 << 20 // endless recursion must exhaust the stack first
-				cfg.DictionaryDir = DictionaryDir()
+				cfg.DictionaryDir, cfg.ExtensionDir = DictionaryDir(), extensionDir
 			}})
 			first, err := c.ConnConfig(1, "defaultdb")
 			require.NoError(t, err)

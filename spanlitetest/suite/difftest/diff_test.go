@@ -86,7 +86,7 @@ func runAll(m *testing.M) int {
 
 // startSpanlite starts a node in this process. config returns how to connect to one of its databases.
 func startSpanlite(ctx context.Context, panics *panicLog) (srv io.Closer, config func(database string) *pgconn.Config, err error) {
-	node, err := spanlite.Start(ctx, spanlite.Options{NoSocket: true, MemoryBytes: 1 << 30, DictionaryDir: DictionaryDir(), Logger: slog.New(panics)})
+	node, err := spanlite.Start(ctx, spanlite.Options{NoSocket: true, MemoryBytes: 1 << 30, DictionaryDir: DictionaryDir(), ExtensionDir: extensionDir, Logger: slog.New(panics)})
 	if err != nil {
 		return nil, nil, err
 	}

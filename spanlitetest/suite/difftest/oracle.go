@@ -2,6 +2,7 @@ package difftest
 
 import (
 	"context"
+	"embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -47,6 +48,12 @@ func FindPostgres() (string, error) {
 	return "", errNoOracle
 }
 
+// extensionDir has the extensions with scripts that the tests install. PostgreSQL gets a copy, because it may run as another user.
+const extensionDir = "testdata/extension"
+
+//go:embed testdata/extension
+var extensions embed.FS
+
 // DictionaryDir returns the folder with PostgreSQL's files for full-text search, or "" if it is unknown.
 func DictionaryDir() string {
 	bin, err := FindPostgres()
@@ -88,6 +95,9 @@ func (o *oracle) start(ctx context.Context, bin string) error {
 	if out, err := initdb.CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w\n%s", err, out)
 	}
+	if err := os.CopyFS(o.dir, extensions); err != nil {
+		return err
+	}
 	log, err := os.Create(filepath.Join(o.dir, "log"))
 	if err != nil {
 		return err
@@ -95,7 +105,7 @@ func (o *oracle) start(ctx context.Context, bin string) error {
 	defer log.Close()
 	o.cmd = exec.Command(filepath.Join(bin, "postgres"), "-D", data, "-k", o.dir, "-c", "listen_addresses=",
 		"-c", "fsync=off", "-c", "full_page_writes=off", "-c", "jit=off", "-c", "max_parallel_workers_per_gather=0", "-c", "max_prepared_transactions=10",
-		"-c", "wal_level=logical")
+		"-c", "wal_level=logical", "-c", "extension_control_path=$system:"+filepath.Join(o.dir, filepath.Dir(extensionDir)))
 	o.cmd.Dir, o.cmd.SysProcAttr, o.cmd.Stdout, o.cmd.Stderr = o.dir, attr, log, log
 	if err := o.cmd.Start(); err != nil {
 		return fmt.Errorf("start postgres: %w", err)

@@ -42,7 +42,7 @@ func TestEarlierRelease(t *testing.T) {
 	require.NoError(t, earlier.cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(t, earlier.cmd.Wait())
 
-	srv, err := spanlite.Start(t.Context(), spanlite.Options{Dir: dir, NoSocket: true, MemoryBytes: 1 << 30, DictionaryDir: DictionaryDir()})
+	srv, err := spanlite.Start(t.Context(), spanlite.Options{Dir: dir, NoSocket: true, MemoryBytes: 1 << 30, DictionaryDir: DictionaryDir(), ExtensionDir: extensionDir})
 	require.NoError(t, err)
 	defer srv.Close()
 	require.NoError(t, enablePrepared(t.Context(), &srv.Config("defaultdb").Config))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -30,6 +31,8 @@ type Host interface {
 	SequenceRows(ctx context.Context, seqs []*catalog.Sequence) ([]types.Row, error)
 	// MayRead reports whether the reading role may see a column in all rows of a table.
 	MayRead(t *catalog.Table, num catalog.AttNum) bool
+	// Extensions returns the folder with the extensions that are not bundled.
+	Extensions() control.Folder
 	// Statistics returns the statistics of all nodes.
 	Statistics() Statistics
 }

@@ -31,6 +31,7 @@ func pgDepend(r *reader) {
 		for _, d := range catalog.ObjectsOf[catalog.Descriptor](e, "") {
 			w.emit(classOf(d), d.Head().ID, classPgExtension, e.ID, 0, dependExtension)
 		}
+		w.extensionMembers(e)
 		r.extensions(func(other *catalog.Extension) {
 			if e.Requires(other) {
 				w.emit(classPgExtension, e.ID, classPgExtension, other.ID, 0, dependNormal)

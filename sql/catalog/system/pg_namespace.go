@@ -21,6 +21,7 @@ func pgNamespace(r *reader) {
 
 // pgInitPrivs returns the initial privileges of system objects. pg_dump omits these.
 func pgInitPrivs(r *reader) {
+	each(r, func(e *catalog.Extension) { initialPrivileges(r, e) })
 	for _, sc := range r.schemas() {
 		if sc.Name != catalog.PublicSchemaName && sc.ID != catalog.SchemaPgCatalog {
 			continue

@@ -121,6 +121,7 @@ func sources() map[string]source {
 
 		"pg_roles":          {rows: pgRoles},
 		"pg_authid":         {rows: pgAuthid},
+		"pg_group":          {rows: pgGroup},
 		"pg_user":           {rows: pgUser},
 		"pg_shadow":         {rows: pgShadow},
 		"pg_hba_file_rules": {rows: pgHBAFileRules},

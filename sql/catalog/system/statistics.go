@@ -1,7 +1,6 @@
 package system
 
 import (
-	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
@@ -70,59 +69,6 @@ func pgStatStatements(r *reader) {
 		r.set("wal_bytes", types.NewNumeric(types.Numeric{}))
 		r.emit()
 	})))
-}
-
-// extensions calls fn for the extensions of the database.
-func (r *reader) extensions(fn func(*catalog.Extension)) {
-	eachOf(r, slices.Values(catalog.BuiltinExtensions), fn)
-	each(r, fn)
-}
-
-func pgExtension(r *reader) {
-	r.extensions(func(e *catalog.Extension) {
-		r.set("oid", oid(e.ID))
-		r.set("extname", text(e.Name))
-		r.set("extowner", oid(e.OwnerID()))
-		r.set("extnamespace", oid(e.Schema))
-		r.set("extversion", text(e.Release))
-		r.set("extrelocatable", boolean(!catalog.IsBuiltinExtension(e.Name)))
-		r.emit()
-	})
-}
-
-// availableExtensions calls emit for each available extension. installed reports whether the database has it.
-func availableExtensions(r *reader, emit func(a *catalog.AvailableExtension, installed bool)) {
-	have := map[string]bool{}
-	r.extensions(func(e *catalog.Extension) { have[e.Name] = true })
-	for _, a := range catalog.AvailableExtensions() {
-		r.set("name", text(a.Name))
-		r.set("comment", text(a.Comment))
-		emit(&a, have[a.Name])
-	}
-}
-
-func pgAvailableExtensions(r *reader) {
-	availableExtensions(r, func(a *catalog.AvailableExtension, installed bool) {
-		r.set("default_version", text(a.Release))
-		if installed {
-			r.set("installed_version", text(a.Release))
-		}
-		r.emit()
-	})
-}
-
-func pgAvailableExtensionVersions(r *reader) {
-	availableExtensions(r, func(a *catalog.AvailableExtension, installed bool) {
-		r.set("version", text(a.Release))
-		r.set("installed", boolean(installed))
-		r.set("superuser", boolean(true))
-		r.set("trusted", boolean(!a.Untrusted))
-		r.set("relocatable", boolean(true))
-		if a.Requires != nil {
-			r.set("requires", texts(types.Name, a.Requires))
-		}
-		r.emit()
-	})
 }
 
 func pgStatStatementsInfo(r *reader) {

@@ -305,7 +305,6 @@ var refused = []string{
 	"pg_stat_get_live_tuples(oid) returns int8",
 	"pg_stat_get_numscans(oid) returns int8",
 	"pg_stat_reset() volatile nullable returns void",
-	"pg_available_extensions() returns setof (name name, default_version text, comment text)",
 	"pg_lock_status() volatile returns setof (locktype text, database oid, relation oid, page int4, tuple int2, " +
 		"virtualxid text, transactionid xid, classid oid, objid oid, objsubid int2, virtualtransaction text, pid int4, " +
 		"mode text, granted bool, fastpath bool, waitstart timestamptz)",

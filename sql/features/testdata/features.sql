@@ -472,7 +472,9 @@ drop extension tablefunc;
 create extension earthdistance cascade;
 select '(1,1)'::cube <@ '(0,0),(2,2)', round(earth_distance(ll_to_earth(0, 0), ll_to_earth(0, 1)));
 drop extension cube cascade;
--- ## other extensions: 0A000
+-- ## available extensions, also those in SQL and PL/pgSQL
+select name from pg_available_extensions() union select name from pg_available_extension_versions;
+-- ## extensions in C: 0A000
 create extension seg;
 -- ## extended statistics
 create statistics st (ndistinct, dependencies) on a, b from t;

@@ -51,6 +51,9 @@ func (d *Dropper) collect() error {
 				return ErrRequiredBy(d.Txn.Describe(seq), "column "+col.Name+" of table "+owner.Name)
 			}
 		}
+		if e := d.Txn.owningExtension(t.Head().ID); e != nil && !slices.ContainsFunc(d.Targets, func(t catalog.Descriptor) bool { return t.Head().ID == e.ID }) {
+			return ErrRequiredBy(d.Txn.Describe(t), d.Txn.Describe(e))
+		}
 		p := Part{Obj: t, ID: t.Head().ID, Silent: true}
 		d.dependents(p)
 		d.Parts = append(d.Parts, p)
@@ -64,6 +67,13 @@ func (d *Dropper) Visit(p Part) {
 	k := PartKey{p.Kind, p.ID, p.Column}
 	if d.Seen[k] || p.Kind != WholeObject && d.Seen[PartKey{ID: p.Obj.Head().ID}] {
 		return
+	}
+	if e := d.Txn.owningExtension(p.ID); e != nil && p.Kind == WholeObject {
+		if !d.Seen[PartKey{ID: e.ID}] { // the whole extension goes
+			d.Visit(Part{Obj: e, ID: e.ID, On: p.On, Silent: p.Silent})
+			return
+		}
+		p.Silent = true
 	}
 	d.Seen[k] = true
 	if p.Kind == WholeObject {
@@ -81,6 +91,13 @@ func (d *Dropper) dependents(of Part) {
 		}
 		for _, used := range d.Txn.usedObjects(e) {
 			d.dependentsOn(used.ID, of)
+		}
+		if e.Script != nil {
+			for _, m := range slices.Backward(e.Script.Members) {
+				if member := d.Txn.Catalog.ByID(m.ID); member != nil {
+					d.Visit(Part{Obj: member, ID: m.ID, Silent: true})
+				}
+			}
 		}
 	}
 }

@@ -83,3 +83,17 @@ func (x *Txn) usedObjects(e *catalog.Extension) []catalog.Dependency {
 func (x *Txn) extensionTypeName(extension catalog.Descriptor, id catalog.ID) string {
 	return x.Catalog.QualifiedName(x.Ctx, &catalog.Header{ID: id, Name: types.ByOID(types.OID(id)).Name, Schema: extension.Head().Schema})
 }
+
+func isBundled(d catalog.Descriptor) bool {
+	e, ok := d.(*catalog.Extension)
+	return ok && e.Script == nil
+}
+
+// owningExtension returns the extension without which an object cannot be dropped, or nil. The scripts of an extension may drop its
+// members.
+func (x *Txn) owningExtension(id catalog.ID) *catalog.Extension {
+	if e := catalog.MemberOf(x.Catalog, id); e != nil && (x.Session == nil || e.ID != x.Session.Installing) {
+		return e
+	}
+	return nil
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/catalog/sequence"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/replication/journal"
@@ -37,6 +38,8 @@ type Config struct {
 	Postgres       Postgres
 	// Dictionaries has the dictionaries of full-text search.
 	Dictionaries *lexicon.Library
+	// Extensions has the extensions that are not bundled.
+	Extensions control.Folder
 	// Peers are the other nodes of the cluster, or nil for a single node.
 	Peers Peers
 	// Version is the cluster version. nil stands for the latest one.
@@ -166,6 +169,20 @@ type Session struct {
 	Databases
 	// Journal records truncations for replication slots. It is nil in the background.
 	Journal *journal.Writer
+	// Installing is the extension whose script contains the statement, or 0.
+	Installing catalog.ID
+	// RunScript runs the statements of a script in the session's transaction. It is nil in the background.
+	RunScript func(*Script) error
+}
+
+// Script is a script of an extension.
+type Script struct {
+	Extension catalog.ID
+	// File is the name for messages.
+	File, Text string
+	// Settings apply until the script ends. AsRoot means that the script runs with the rights of a superuser.
+	Settings []catalog.Param
+	AsRoot   bool
 }
 
 // Environment is what every statement has, also in the background.

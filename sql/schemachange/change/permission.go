@@ -219,6 +219,9 @@ func (x *Txn) CheckChanges(changes *catalog.ChangeSet) error {
 		return nil
 	}
 	for was, is := range changes.All {
+		if x.Events.Scripted && (was != nil || !isBundled(is)) {
+			continue
+		}
 		if was == nil {
 			if err := x.checkCreated(is); err != nil {
 				return err

@@ -48,6 +48,8 @@ type events struct {
 	// Tag is the tag of the statement. Dropped has the objects that DROP has removed, if the statement is watched.
 	Tag     string
 	Dropped []DroppedPart
+	// Scripted means that the statement has run the script of an extension. Its statements have been checked one by one.
+	Scripted bool
 }
 
 // NewTxn returns the transaction of a catalog for one statement. s is nil if the statement binds no expressions.

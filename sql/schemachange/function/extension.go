@@ -37,6 +37,22 @@ func signatureTaken(x *change.Txn, f *catalog.Function) (catalog.ID, error) {
 	return 0, nil
 }
 
+// CheckMovedFunction returns an error if the new name or schema of a function is taken.
+func CheckMovedFunction(x *change.Txn, f *catalog.Function) error {
+	if id, err := signatureTaken(x, f); id == 0 || err != nil {
+		return err
+	}
+	return ErrFunctionInSchema(x, f)
+}
+
+// CheckMovedOperator is like CheckMovedFunction for an operator in the schema to.
+func CheckMovedOperator(x *change.Txn, o *catalog.Operator, to *catalog.Schema) error {
+	if id, err := operatorTaken(x, o); id == 0 || err != nil {
+		return err
+	}
+	return ErrOperatorInSchema(o, to)
+}
+
 // HasOperator reports whether an extension has an operator with the signature of o.
 func HasOperator(x *change.Txn, extension string, o *catalog.Operator) bool {
 	registry := x.Session.PlanContext().Registry.Extensions[extension]

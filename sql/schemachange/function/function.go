@@ -658,10 +658,8 @@ func Change(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName, args ast.FuncA
 		return err
 	}
 	if f.Name != name || f.Schema != schema {
-		if id, err := signatureTaken(x, f); err != nil {
+		if err := CheckMovedFunction(x, f); err != nil {
 			return err
-		} else if id != 0 {
-			return ErrFunctionInSchema(x, f)
 		}
 	}
 	return x.Catalog.Put(x.Ctx, f)

@@ -55,7 +55,7 @@ func Drop(x *change.Txn, stmt *ast.Drop) error {
 		}
 		switch obj.(type) {
 		case *catalog.Type, *catalog.Schema, *catalog.Collation, *catalog.TextSearchConfig, *catalog.TextSearchDict, *catalog.OperatorGroup,
-			*catalog.Publication:
+			*catalog.Publication, *catalog.Extension:
 			// Mutable waits for statements that are about to use the object. The objects that they create are then found as
 			// dependents.
 			if _, err := x.Catalog.Mutable(x.Ctx, obj.Head().ID); err != nil {

@@ -350,6 +350,11 @@ func SetSchema(x *change.Txn, stmt *ast.AlterSchema) error {
 	if err := x.MayMove(target.Head().Schema, to); err != nil {
 		return err
 	}
+	return moveRelation(x, target, to)
+}
+
+// moveRelation moves a type, or a relation with its indexes and sequences, to another schema.
+func moveRelation(x *change.Txn, target catalog.Descriptor, to *catalog.Schema) error {
 	if target.Head().Schema == to.ID {
 		return nil
 	}

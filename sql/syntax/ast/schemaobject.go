@@ -160,6 +160,14 @@ type UpdateExtension struct {
 	Version *string
 }
 
+// AlterExtensionMember is ALTER EXTENSION name ADD or DROP. Object names one object, as DROP would.
+type AlterExtensionMember struct {
+	Pos
+	Name   string
+	Add    bool
+	Object *Drop
+}
+
 // CreateCollation is CREATE COLLATION.
 type CreateCollation struct {
 	Pos

@@ -66,6 +66,8 @@ func (*CreateCollation) Tag() string { return "CREATE COLLATION" }
 
 func (*UpdateExtension) Tag() string { return "ALTER EXTENSION" }
 
+func (*AlterExtensionMember) Tag() string { return "ALTER EXTENSION" }
+
 func (*AlterCollation) Tag() string { return "ALTER COLLATION" }
 
 func (*CreateStatistics) Tag() string { return "CREATE STATISTICS" }

@@ -78,6 +78,9 @@ func (p *parser) alter() ast.Statement {
 	if kind == ast.ObjectExtension && name.Schema == "" && p.accept(kwUpdate) {
 		return p.updateExtension(pos, name.Name)
 	}
+	if kind == ast.ObjectExtension && name.Schema == "" && (p.is(kwAdd) || p.is(kwDrop)) {
+		return p.extensionMember(pos, name.Name)
+	}
 	if s := p.alterTextSearch(pos, kind, name); s != nil {
 		return s
 	}
@@ -106,6 +109,20 @@ func (p *parser) updateExtension(pos ast.Pos, name string) ast.Statement {
 		s.Version = new(p.stringConst())
 	default:
 		s.Version = new(p.colID().Text)
+	}
+	return s
+}
+
+// extensionMember parses ADD or DROP and the object after ALTER EXTENSION name.
+func (p *parser) extensionMember(pos ast.Pos, name string) ast.Statement {
+	s := &ast.AlterExtensionMember{Pos: pos, Name: name, Add: p.accept(kwAdd)}
+	if !s.Add {
+		p.expect(kwDrop)
+	}
+	s.Object = &ast.Drop{Pos: p.pos(), Kind: p.objectKind()}
+	p.droppedName(s.Object)
+	if isOperatorGroup(s.Object.Kind) {
+		s.Object.Using = p.usingMethod()
 	}
 	return s
 }

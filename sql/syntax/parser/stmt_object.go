@@ -118,25 +118,8 @@ func (p *parser) drop() ast.Statement {
 	}
 	s.IfExists = p.ifExists()
 	for {
-		switch kind {
-		case ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate:
-			s.Names = append(s.Names, p.functionName())
-			s.Args = append(s.Args, p.routineArgs(kind))
-		case ast.ObjectOperator:
-			s.Names = append(s.Names, p.operatorName())
-			s.Args = append(s.Args, p.operatorArgs())
-		case ast.ObjectSubscription:
-			s.Names, s.Cascade = []ast.ObjectName{p.plainName()}, p.dropBehavior()
-			return s
-		case ast.ObjectCast:
-			s.Names = append(s.Names, ast.ObjectName{Pos: p.pos()})
-			s.Args = append(s.Args, p.castTypes())
-		case ast.ObjectSchema, ast.ObjectPublication, ast.ObjectExtension, ast.ObjectEventTrigger:
-			s.Names = append(s.Names, p.plainName())
-		default:
-			s.Names = append(s.Names, p.objectName())
-		}
-		if kind == ast.ObjectCast || isOperatorGroup(kind) || !p.acceptPunct(',') {
+		p.droppedName(s)
+		if kind == ast.ObjectCast || kind == ast.ObjectSubscription || isOperatorGroup(kind) || !p.acceptPunct(',') {
 			break
 		}
 	}
@@ -149,6 +132,25 @@ func (p *parser) drop() ast.Statement {
 	}
 	s.Cascade = p.dropBehavior()
 	return s
+}
+
+// droppedName parses the name of an object, and adds it to s.
+func (p *parser) droppedName(s *ast.Drop) {
+	switch kind := s.Kind; kind {
+	case ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate:
+		s.Names = append(s.Names, p.functionName())
+		s.Args = append(s.Args, p.routineArgs(kind))
+	case ast.ObjectOperator:
+		s.Names = append(s.Names, p.operatorName())
+		s.Args = append(s.Args, p.operatorArgs())
+	case ast.ObjectCast:
+		s.Names = append(s.Names, ast.ObjectName{Pos: p.pos()})
+		s.Args = append(s.Args, p.castTypes())
+	case ast.ObjectSchema, ast.ObjectPublication, ast.ObjectSubscription, ast.ObjectExtension, ast.ObjectEventTrigger:
+		s.Names = append(s.Names, p.plainName())
+	default:
+		s.Names = append(s.Names, p.objectName())
+	}
 }
 
 // isOperatorGroup reports whether the objects of a kind belong to an index method, which USING names.

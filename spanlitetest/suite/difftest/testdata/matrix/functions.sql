@@ -124,6 +124,10 @@ select pg_input_is_valid('sad', 'closed.mood'), pg_input_error_info('0', 'vault.
 -- @differs PostgreSQL 15 lacks it
 select pg_basetype('vault.positive');
 
+-- Extensions
+select * from pg_extension_update_paths('shop');
+select pg_extension_config_dump('vault.secret', '');
+
 -- Functions that PostgreSQL does not have, or not without an extension
 -- @differs only Spanlite has it; it tells about the session's own lock
 select pg_advisory_lock_token(1);

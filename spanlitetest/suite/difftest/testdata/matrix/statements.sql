@@ -329,6 +329,10 @@ update pg_index set indisready = true where false;
 create extension if not exists plpgsql;
 alter extension plpgsql set schema open;
 alter extension tablefunc update;
+create extension anyone schema open;
+create extension shop schema vault;
+create extension till cascade;
+alter extension missing add table vault.secret;
 -- @differs the reason is another
 drop extension plpgsql;
 grant execute on function public.normal_rand to mx_other;

@@ -1,0 +1,1 @@
+create function whose() returns text language sql return '@extschema@';

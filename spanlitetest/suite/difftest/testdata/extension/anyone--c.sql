@@ -1,0 +1,1 @@
+create function fast() returns int language c as '$libdir/missing';

@@ -1,0 +1,2 @@
+create table half ();
+select 1 / 0;

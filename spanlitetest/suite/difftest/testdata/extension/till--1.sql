@@ -1,0 +1,1 @@
+create function bill() returns text language sql as $$ select '@extschema@ ' || count(*) from @extschema:shop@.goods $$;
