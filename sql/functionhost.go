@@ -205,7 +205,7 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 	},
 
 	"pg_my_temp_schema() returns oid": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		return types.NewOID(types.OID(s.state.Temp.Schema)), nil
+		return types.NewOID(types.OID(s.state.Catalog().Path.TempSchema)), nil
 	},
 	"pg_is_other_temp_schema(oid) returns bool": func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
 		return types.False, nil

@@ -1,11 +1,14 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/extension/amcheck"
 	"github.com/spanlite/spanlite/sql/schemachange/maintain"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -70,4 +73,51 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 		v.Tables++
 	}
 	return nil
+}
+
+var _ amcheck.Session = (*Session)(nil)
+
+// VerifyRelation implements amcheck.Session. It reads the snapshot of the running statement.
+func (s *Session) VerifyRelation(id catalog.ID, accept func(catalog.Relation, *catalog.Index) error) (problems []error, err error) {
+	kvTxn, ctx, coll := s.state.EnsureTxn(), s.state.Ctx, s.state.Catalog()
+	owner := cmp.Or(coll.ByID(id), coll.Owner(id))
+	if owner != nil {
+		if err := coll.UseRelation(ctx, owner.Head().ID, catalog.UseRead); err != nil {
+			return nil, err
+		}
+		owner = coll.ByID(owner.Head().ID)
+	}
+	rel, _ := owner.(catalog.Relation)
+	t, _ := owner.(*catalog.Table)
+	var ix *catalog.Index
+	if t != nil {
+		ix = t.IndexByOID(id)
+	}
+	if rel == nil || ix == nil && rel.Head().ID != id {
+		return nil, sqlstate.New(sqlstate.InternalError, "could not open relation with OID %d", id)
+	}
+	if err := accept(rel, ix); err != nil || t == nil {
+		return nil, err
+	}
+	if err := kvTxn.Settle(ctx); err != nil { // a settled snapshot does not move
+		return nil, err
+	}
+	defer s.state.Eval.Suspend()() // the checks evaluate expressions
+	node, session := s.srv.cfg.Schema.Node, s.ddl.session()
+	switch ix {
+	case nil:
+		problems = maintain.VerifyRows(ctx, node, session, t)
+	case &t.Primary: // its entries are the rows, which have nothing to differ from
+	default:
+		if err := maintain.VerifyIndex(ctx, node, session, t, ix); err != nil {
+			problems = append(problems, err)
+		}
+	}
+	for _, problem := range problems {
+		// Other errors, such as a cancellation, say nothing about the data.
+		if code := string(sqlstate.CodeOf(problem)); !strings.HasPrefix(code, "23") && code != "XX001" && code != "XX002" {
+			return nil, problem
+		}
+	}
+	return problems, nil
 }

@@ -62,6 +62,12 @@ const VirtualColumns Feature = 5
 // ScriptExtensions are extensions with members (catalog.Extension.Script). A node of an earlier release would drop them separately.
 const ScriptExtensions Feature = 5
 
+// XML is the type xml in descriptors.
+const XML Feature = 5
+
+// MoreExtensions are the bundled extensions amcheck, bloom and tsm_system_rows.
+const MoreExtensions Feature = 5
+
 // RoutedProbes lets the gateway of a transaction forward deadlock probes to the nodes at which the transaction may wait.
 const RoutedProbes Feature = 5
 

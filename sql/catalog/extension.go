@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 )
@@ -103,7 +104,8 @@ func ExtensionNames(folder control.Folder) ([]string, error) {
 // AvailableExtension is a bundled extension. Its fields are those of extension.Extension.
 type AvailableExtension struct {
 	Name, Release, Comment string
-	Untrusted              bool
+	Untrusted, Private     bool
+	Since                  clusterversion.Feature
 	Requires               []string
 	Views                  []string
 	Templates              []*language.Template

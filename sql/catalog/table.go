@@ -339,7 +339,9 @@ const (
 	MethodSPGiST = "spgist"
 	MethodHash   = "hash"
 	MethodBRIN   = "brin"
-	MethodGIN    = "gin"
+	// MethodBloom belongs to the extension with the same name.
+	MethodBloom = "bloom"
+	MethodGIN   = "gin"
 
 	MethodHNSW    = "hnsw"
 	MethodIVFFlat = "ivfflat"

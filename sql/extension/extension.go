@@ -27,6 +27,7 @@ package extension
 import (
 	"sync"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
@@ -43,6 +44,10 @@ type Extension struct {
 	Name, Version, Comment string
 	// Untrusted means that only superusers can create the extension. Otherwise, the privilege CREATE on the database suffices.
 	Untrusted bool
+	// Since is the cluster version from which the extension can be created, or 0.
+	Since clusterversion.Feature
+	// Private means that PUBLIC may not call the functions.
+	Private bool
 	// Requires are the extensions that a database must have first.
 	Requires []string
 
@@ -58,6 +63,8 @@ type Extension struct {
 	Classes []*inverted.Class
 	// VectorClasses are operator classes for nearest-neighbour indexes. They also make their access methods available.
 	VectorClasses []*vectorindex.Class
+	// TreeClasses are the default operator classes of an access method whose indexes are stored as B-trees.
+	TreeClasses []TreeClass
 	// Settings have names of the form prefix.name. Functions read them with expr.Session.Setting.
 	Settings []settings.Variable
 	// Views are views of pg_catalog that also appear in the schema of the extension.
@@ -73,12 +80,18 @@ type Extension struct {
 	operators []*expr.Operator
 }
 
+// TreeClass is an element of Extension.TreeClasses. Name is also that of the type's class for B-trees.
+type TreeClass struct {
+	Method, Name string
+	Type         *types.T
+}
+
 // Register makes extensions available. It must be called while the program is initialised, because other goroutines later read
 // the tables that it changes.
 func Register(extensions ...*Extension) {
 	for _, e := range extensions {
 		catalog.RegisterExtension(catalog.AvailableExtension{Name: e.Name, Release: e.Version, Comment: e.Comment,
-			Untrusted: e.Untrusted, Requires: e.Requires, Views: e.Views, Templates: e.Templates, Dictionaries: e.Dictionaries,
+			Untrusted: e.Untrusted, Private: e.Private, Since: e.Since, Requires: e.Requires, Views: e.Views, Templates: e.Templates, Dictionaries: e.Dictionaries,
 			Objects: sync.OnceValue(e.objects)})
 		types.Register(e.Name, e.Types, e.Casts)
 		inverted.Register(e.Name, e.Classes)

@@ -132,6 +132,9 @@ func (e *Extension) classes() (all []catalog.Descriptor) {
 	for _, c := range e.Classes {
 		add(c.Method, c.Name, c.Type, c.Default)
 	}
+	for _, c := range e.TreeClasses {
+		add(c.Method, c.Name, c.Type, true)
+	}
 	for _, c := range e.VectorClasses {
 		add(c.Method, c.Name, c.Type, c.Default)
 	}

@@ -446,6 +446,7 @@ type conversionKey struct {
 	dates            types.DateStyle
 	intervals        types.IntervalStyle
 	byteaEscape      bool
+	xmlDocument      bool
 	backslashes      bool
 	extraFloatDigits int
 }
@@ -453,10 +454,10 @@ type conversionKey struct {
 // pathKey returns the search path and the conversion settings as text. It caches the result.
 func (pl *Planner) pathKey() string {
 	c := &pl.state.Vars.Conversion
-	conversion := conversionKey{pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.BackslashEscapes, c.ExtraFloatDigits}
+	conversion := conversionKey{pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.XMLDocument, c.BackslashEscapes, c.ExtraFloatDigits}
 	if conversion != pl.conversionKeyOf || !slices.Equal(pl.pathKeyOf, pl.state.Vars.SearchPath) {
 		pl.pathKeyOf, pl.conversionKeyOf = pl.state.Vars.SearchPath, conversion
-		pl.pathKeyText = fmt.Sprintf("%s\x00%v %s %d %d %d %t %t %d", strings.Join(pl.state.Vars.SearchPath, "\x00"), pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.BackslashEscapes, c.ExtraFloatDigits)
+		pl.pathKeyText = fmt.Sprintf("%s\x00%v %s %d %d %d %t %t %t %d", strings.Join(pl.state.Vars.SearchPath, "\x00"), pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.XMLDocument, c.BackslashEscapes, c.ExtraFloatDigits)
 	}
 	return pl.pathKeyText
 }

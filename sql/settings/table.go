@@ -284,7 +284,8 @@ var effective = []Variable{
 	{Name: "work_mem", Kind: Integer, Context: User, Unit: "kB", Boot: "65536", Min: 64, Max: 1<<31 - 1, Category: catResource, Desc: "Sets the maximum memory to be used for query workspaces.",
 		apply: func(v *Values, s string) { v.WorkMemBytes = atoi(s) << 10 }},
 	{Name: "xmlbinary", Kind: Enum, Context: User, Boot: "base64", Values: []string{"base64", "hex"}, Category: catClient, Desc: "Sets how binary values are to be encoded in XML."},
-	{Name: "xmloption", Kind: Enum, Context: User, Boot: "content", Values: []string{"content", "document"}, Category: catClient, Desc: "Sets whether XML data in implicit parsing and serialization operations is to be considered as documents or content fragments."},
+	{Name: "xmloption", Kind: Enum, Context: User, Boot: "content", Values: []string{"content", "document"}, Category: catClient, Desc: "Sets whether XML data in implicit parsing and serialization operations is to be considered as documents or content fragments.",
+		apply: func(v *Values, s string) { v.Conversion.XMLDocument = s == "document" }},
 }
 
 // The PostgreSQL version that the server reports. Clients adapt their queries to it.

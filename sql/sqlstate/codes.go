@@ -48,6 +48,8 @@ const (
 	JSONNumberNotFound        Code = "2203B"
 	JSONObjectNotFound        Code = "2203C"
 	NonstandardEscape         Code = "22P06"
+	InvalidXMLDocument        Code = "2200M"
+	InvalidXMLContent         Code = "2200N"
 	InvalidEscapeSequence     Code = "22025"
 	InvalidUseOfEscape        Code = "2200C"
 	ArraySubscriptError       Code = "2202E"

@@ -63,6 +63,8 @@ func appendScalarBinary(dst []byte, t *T, d Datum) []byte {
 		return be.AppendUint32(dst, uint32(v.Months))
 	case OIDJSONB:
 		return d.JSON().AppendText(append(dst, jsonbVersion))
+	case OIDXML:
+		return appendXML(dst, d.Str())
 	case OIDJSONPath:
 		return longbytes.Append(append(dst, jsonPathVersion), d.Bytes())
 	case OIDBit, OIDVarbit:
@@ -420,6 +422,11 @@ func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		return NewNumeric(v), err
 	case OIDBytea, OIDUUID, OIDMacaddr, OIDMacaddr8:
 		return NewBytes(buf), nil
+	case OIDXML:
+		if err := sqlstate.CheckUTF8(buf); err != nil {
+			return Null, err
+		}
+		return parseXML(string(buf), s)
 	case OIDJSON:
 		if err := sqlstate.CheckUTF8(buf); err != nil {
 			return Null, err

@@ -415,6 +415,7 @@ func makeCasts() map[castKey]castEntry {
 	add(CastAssignment, castJSONBToJSON, JSONB, JSON)
 	add(CastExplicit, castJSONBToBool, JSONB, Bool)
 	add(CastExplicit, castJSONBToNumber, JSONB, NumericT, Int2, Int4, Int8, Float4, Float8)
+	add(CastAssignment, nil, XML, Text, Varchar, Bpchar)
 	addShapeCasts(add)
 	// Bit strings.
 	add(CastImplicit, nil, Bit, Varbit)

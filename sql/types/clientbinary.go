@@ -48,7 +48,7 @@ func (e *textEncoder) convert(buf []byte, from int, t *T, d Datum) []byte {
 // isBinaryText reports whether the binary form of a type is text, possibly after a version below 128.
 func isBinaryText(t *T) bool {
 	switch t.OID {
-	case OIDJSON, OIDJSONB, OIDJSONPath, OIDUnknown, OIDCstring, OIDRefcursor, OIDPgNodeTree:
+	case OIDJSON, OIDJSONB, OIDJSONPath, OIDXML, OIDUnknown, OIDCstring, OIDRefcursor, OIDPgNodeTree:
 		return true
 	}
 	return t.IsEnum() || t.Family == FamCitext || t.Category == CatString && t.Family.byteHeld() && !t.hasCodec()

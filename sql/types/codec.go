@@ -43,7 +43,7 @@ func (t *T) isPlainText() bool {
 		return false
 	}
 	t = t.Form()
-	return t.OID != OIDBytea && t.OID != OIDTSVector && t.OID != OIDTSQuery && !t.hasCodec()
+	return t.OID != OIDBytea && t.OID != OIDTSVector && t.OID != OIDTSQuery && t.OID != OIDXML && !t.hasCodec()
 }
 
 // LongTextOf is like TextOf but returns an error if the text exceeds the limits of s.Meter.

@@ -153,7 +153,7 @@ func (t *T) ordered() bool {
 		return false
 	}
 	switch t.OID {
-	case OIDJSON, OIDJSONPath, OIDXid, OIDCid, OIDAclitem, OIDRefcursor, OIDPgNodeTree, OIDCstring, OIDVoid:
+	case OIDJSON, OIDJSONPath, OIDXML, OIDXid, OIDCid, OIDAclitem, OIDRefcursor, OIDPgNodeTree, OIDCstring, OIDVoid:
 		return false
 	}
 	return true

@@ -46,6 +46,6 @@
 //
 // # Not done here
 //
-// The Names interface in Settings resolves names of objects (regclass and similar types). There is no type for XML.
+// The Names interface in Settings resolves names of objects (regclass and similar types).
 // Text always compares by bytes (the "C" collation).
 package types

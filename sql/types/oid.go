@@ -21,6 +21,7 @@ const (
 	OIDCid         OID = 29
 	OIDOidVector   OID = 30
 	OIDJSON        OID = 114
+	OIDXML         OID = 142
 	OIDPgNodeTree  OID = 194
 	OIDFloat4      OID = 700
 	OIDFloat8      OID = 701

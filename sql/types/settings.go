@@ -49,6 +49,8 @@ type Settings struct {
 	ExtraFloatDigits int  // above 0: shortest exact form; otherwise 15 (float4: 6) digits plus this number
 	// BackslashEscapes means that standard_conforming_strings is off. A backslash then begins an escape in all strings of SQL.
 	BackslashEscapes bool
+	// XMLDocument means that xmloption is document.
+	XMLDocument bool
 	// ClientEncoding is client_encoding. Its users convert the text forms. binaryEncoding is set during ParseClientBinary.
 	ClientEncoding, binaryEncoding *charset.Encoding
 	// Now is the start of the transaction in microseconds since 2000-01-01 UTC. The inputs 'now', 'today', 'tomorrow' and

@@ -40,6 +40,8 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 			return dst
 		}
 		return appendBytea(dst, d.Bytes(), s)
+	case OIDXML:
+		return appendXML(dst, d.Str())
 	case OIDUUID:
 		return appendUUID(dst, d.Bytes())
 	case OIDMoney:
@@ -394,6 +396,8 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 	case OIDJSONB:
 		v, err := ParseLongJSONB(text, s.MeterOrNil())
 		return NewBytesOf(FamJSONB, v), err
+	case OIDXML:
+		return parseXML(text, s)
 	case OIDJSONPath:
 		return parseJSONPath(text, s.MeterOrNil())
 	case OIDBit, OIDVarbit:

@@ -148,6 +148,7 @@ var (
 	UUID        = base(OIDUUID, "uuid", FamString, CatUser, false, 16, 2951)
 	PgLSN       = base(OIDPgLSN, "pg_lsn", FamInt, CatUser, false, 8, 3221)
 	JSONB       = base(OIDJSONB, "jsonb", FamJSONB, CatUser, false, -1, 3807)
+	XML         = base(OIDXML, "xml", FamString, CatUser, false, -1, 143)
 	JSONPath    = base(OIDJSONPath, "jsonpath", FamString, CatUser, false, -1, 4073)
 	Bit         = base(OIDBit, "bit", FamString, CatBitString, false, -1, 1561)
 	Varbit      = base(OIDVarbit, "varbit", FamString, CatBitString, true, -1, 1563)
@@ -237,7 +238,7 @@ func vector(oid OID, name string, elem *T, array OID) *T {
 var builtin = []*T{
 	Bool, Bytea, Char, Name, Int8, Int2, Int2Vector, Int4, Regproc, Text, Oid, Tid, Xid, Cid, OidVector,
 	JSON, PgNodeTree, Float4, Float8, Unknown, Cidr, Inet, Aclitem, Bpchar, Varchar, Date, Time, Timestamp,
-	TimestampTZ, IntervalT, TimeTZT, NumericT, Refcursor, UUID, PgLSN, JSONB, JSONPath, Bit, Varbit, Macaddr, Macaddr8, Xid8, Money, Point, Lseg, Path, Box, Polygon, Line, Circle,
+	TimestampTZ, IntervalT, TimeTZT, NumericT, Refcursor, UUID, PgLSN, JSONB, JSONPath, XML, Bit, Varbit, Macaddr, Macaddr8, Xid8, Money, Point, Lseg, Path, Box, Polygon, Line, Circle,
 	PgSnapshot, TxidSnap, TSVector, TSQuery,
 	Regprocedure, Regoper, Regoperator, Regclass, Regtype, Regconfig, Regdictionary, Regnamespace, Regrole, Regcollation,
 	RecordT, Cstring, Any, AnyArray, Void, Trigger, EventTrigger, DDLCommand, Internal, AnyElement, AnyNonArray, AnyEnum,

@@ -74,7 +74,7 @@ func kindOf(t *types.T) keyKind {
 		switch t.OID {
 		case types.OIDUUID:
 			return keyUUID
-		case types.OIDJSON, types.OIDJSONPath:
+		case types.OIDJSON, types.OIDJSONPath, types.OIDXML:
 			return keyNone
 		}
 		return keyBytes

@@ -23,6 +23,8 @@ func extensionClassOf(method, name string, t *types.T) catalog.ID {
 		name = c.Name
 	} else if c := vectorindex.ClassOf(method, column); c != nil {
 		name = c.Name
+	} else if c := DefaultOpClass("", t); c != nil && method == catalog.MethodBloom {
+		name = c.Name
 	} else {
 		name = cmp.Or(name, defined)
 	}

@@ -17,6 +17,7 @@ var methodProperties = map[catalog.ID]string{
 	amSPGiST:  "can_exclude can_include index_scan bitmap_scan returnable search_nulls",
 	amGIN:     "can_multi_col bitmap_scan",
 	amBRIN:    "can_multi_col bitmap_scan search_nulls",
+	amBloom:   "can_multi_col bitmap_scan",
 	amHNSW:    "can_exclude index_scan distance_orderable",
 	amIVFFlat: "can_exclude index_scan distance_orderable",
 }

@@ -117,11 +117,19 @@ func opClassOf(x *catalog.Index, name string, t *types.T) catalog.ID {
 	return class.OID
 }
 
+// MethodExtension returns the name of the extension that provides an access method, or "".
+func MethodExtension(method string) string {
+	if method == catalog.MethodBloom {
+		return method
+	}
+	return vectorindex.ExtensionOf(method)
+}
+
 // extensionMethods emits the rows of pg_am for the extensions of the database.
 func extensionMethods(r *reader) {
 	r.extensions(func(e *catalog.Extension) {
-		for _, method := range []string{catalog.MethodHNSW, catalog.MethodIVFFlat} {
-			if vectorindex.ExtensionOf(method) != e.Name {
+		for _, method := range []string{catalog.MethodHNSW, catalog.MethodIVFFlat, catalog.MethodBloom} {
+			if MethodExtension(method) != e.Name {
 				continue
 			}
 			r.set("oid", oid(methodID(method)))

@@ -23,6 +23,7 @@ const (
 	amBRIN   catalog.ID = 3580
 	// PostgreSQL does not assign these OIDs. They are below those of user-defined objects, so dumps omit the access methods.
 	amHNSW    catalog.ID = 9001
+	amBloom   catalog.ID = 9003
 	amIVFFlat catalog.ID = 9002
 
 	classPgClass        catalog.ID = 1259
@@ -192,7 +193,7 @@ func setSize(r *reader, t *catalog.Table) {
 
 var methodIDs = map[string]catalog.ID{
 	catalog.MethodHash: amHash, catalog.MethodBRIN: amBRIN, catalog.MethodGIN: amGIN, catalog.MethodGiST: amGiST,
-	catalog.MethodSPGiST: amSPGiST, catalog.MethodHNSW: amHNSW, catalog.MethodIVFFlat: amIVFFlat,
+	catalog.MethodSPGiST: amSPGiST, catalog.MethodHNSW: amHNSW, catalog.MethodIVFFlat: amIVFFlat, catalog.MethodBloom: amBloom,
 }
 
 // methodID returns the OID of an access method.

@@ -69,19 +69,26 @@ func (w *dependWriter) extensionMembers(e *catalog.Extension) {
 
 // initialPrivileges emits the rows of pg_init_privs for the members of an extension. Dumps contain only the later changes.
 func initialPrivileges(r *reader, e *catalog.Extension) {
+	emit := func(d catalog.Descriptor, grants []catalog.Grant, column catalog.AttNum) {
+		r.set("objoid", oid(d.Head().ID))
+		r.set("classoid", oid(classOf(d)))
+		r.set("objsubid", number(int64(column)))
+		r.set("privtype", char('e'))
+		r.set("initprivs", aclText(r, grants, column))
+		r.emit()
+	}
+	if a := catalog.FindAvailableExtension(e.Name); a != nil && a.Private {
+		for _, f := range catalog.ObjectsOf[*catalog.Function](e, "") {
+			emit(f, []catalog.Grant{{Grantee: f.OwnerID(), Grantor: f.OwnerID(), Privileges: catalog.PrivExecute}}, 0)
+		}
+	}
 	r.scriptMembers(e, func(d catalog.Descriptor, m *catalog.ExtensionMember) {
 		gone := func(role catalog.ID) bool { return role >= catalog.FirstUserID && r.cat.ByID(role) == nil }
 		grants := slices.DeleteFunc(slices.Clone(m.Grants), func(g catalog.Grant) bool { return gone(g.Grantee) || gone(g.Grantor) })
 		for i, g := range grants {
-			if slices.ContainsFunc(grants[:i], func(earlier catalog.Grant) bool { return earlier.Column == g.Column }) {
-				continue
+			if !slices.ContainsFunc(grants[:i], func(earlier catalog.Grant) bool { return earlier.Column == g.Column }) {
+				emit(d, grants, g.Column)
 			}
-			r.set("objoid", oid(m.ID))
-			r.set("classoid", oid(classOf(d)))
-			r.set("objsubid", number(int64(g.Column)))
-			r.set("privtype", char('e'))
-			r.set("initprivs", aclText(r, grants, g.Column))
-			r.emit()
 		}
 	})
 }

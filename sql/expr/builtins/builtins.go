@@ -23,7 +23,7 @@
 //
 // # Not done here
 //
-// XML is missing. Functions compare texts by bytes. For other collations, the binder replaces them by those of collation.go.
+// The functions for XML are missing. Functions compare texts by bytes. For other collations, the binder replaces them by those of collation.go.
 package builtins
 
 import (

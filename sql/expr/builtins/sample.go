@@ -10,7 +10,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// sampleFunctions returns the conditions that implement TABLESAMPLE, for single rows and for blocks of integer keys.
+// sampleFunctions returns the conditions that implement TABLESAMPLE, for single rows and for blocks of integer keys. One more
+// function checks the argument of SYSTEM_ROWS.
 func sampleFunctions() []*expr.Function {
 	row := func(ec *ctx, a []datum) (datum, error) { return sampled(ec, types.TidNumber(a[0]), a) }
 	block := func(ec *ctx, a []datum) (datum, error) {
@@ -26,7 +27,16 @@ func sampleFunctions() []*expr.Function {
 	for _, f := range blocks {
 		f.SamplesBlocks = true
 	}
-	return append(blocks, nullable(stable(fnN("spanlite_sampled", boolean, args(types.Tid, types.Float4), row))),
+	size := nullable(stable(fnN("spanlite_sample_size", int8, args(int8), func(_ *ctx, a []datum) (datum, error) {
+		switch {
+		case a[0].IsNull():
+			return null, errf(sqlstate.InvalidSampleArgument, "TABLESAMPLE parameter cannot be null")
+		case a[0].Int() < 0:
+			return null, errf(sqlstate.InvalidSampleArgument, "sample size must not be negative")
+		}
+		return a[0], nil
+	})))
+	return append(blocks, size, nullable(stable(fnN("spanlite_sampled", boolean, args(types.Tid, types.Float4), row))),
 		nullable(fnN("spanlite_sampled", boolean, args(types.Tid, types.Float4, float8), row)))
 }
 

@@ -6,6 +6,8 @@ import (
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension"
+	"github.com/spanlite/spanlite/sql/extension/amcheck"
+	"github.com/spanlite/spanlite/sql/extension/bloom"
 	"github.com/spanlite/spanlite/sql/extension/btreegin"
 	"github.com/spanlite/spanlite/sql/extension/btreegist"
 	"github.com/spanlite/spanlite/sql/extension/citext"
@@ -17,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/extension/ltree"
 	"github.com/spanlite/spanlite/sql/extension/pgcrypto"
 	"github.com/spanlite/spanlite/sql/extension/statstatements"
+	"github.com/spanlite/spanlite/sql/extension/systemrows"
 	"github.com/spanlite/spanlite/sql/extension/tablefunc"
 	"github.com/spanlite/spanlite/sql/extension/trgm"
 	"github.com/spanlite/spanlite/sql/extension/unaccent"
@@ -25,6 +28,8 @@ import (
 )
 
 var all = []*extension.Extension{
+	amcheck.Extension,
+	bloom.Extension,
 	btreegin.Extension,
 	btreegist.Extension,
 	citext.Extension,
@@ -36,6 +41,7 @@ var all = []*extension.Extension{
 	ltree.Extension,
 	pgcrypto.Extension,
 	statstatements.Extension,
+	systemrows.Extension,
 	tablefunc.Extension,
 	trgm.Extension,
 	unaccent.Extension,

@@ -167,7 +167,9 @@ insert into booked values ('[2020-01-01,2020-01-02)', speeds(1.5, 2), null);
 select 12.34::money;
 -- ## geometric types
 select point '(1,2)' <-> point '(0,0)';
--- ## XML: 0A000
+-- ## the type xml
+select '<a>b</a>'::xml;
+-- ## XML functions: 0A000
 select xmlparse(content '<a/>');
 -- ## full-text search: documents, queries, configurations
 select to_tsvector('a fat cat') @@ to_tsquery('cat'), to_tsvector('greek', 'ανθρώπων');
@@ -472,6 +474,13 @@ drop extension tablefunc;
 create extension earthdistance cascade;
 select '(1,1)'::cube <@ '(0,0),(2,2)', round(earth_distance(ll_to_earth(0, 0), ll_to_earth(0, 1)));
 drop extension cube cascade;
+-- ## extensions amcheck, bloom and tsm_system_rows
+create extension amcheck;
+create extension bloom;
+create extension tsm_system_rows;
+create index on t using bloom (a);
+select bt_index_check('t_pkey') from t tablesample system_rows (1);
+drop extension amcheck, bloom, tsm_system_rows cascade;
 -- ## available extensions, also those in SQL and PL/pgSQL
 select name from pg_available_extensions() union select name from pg_available_extension_versions;
 -- ## extensions in C: 0A000

@@ -132,44 +132,11 @@ func (b *binder) tableRef(te *ast.TableRef) (plan.Node, []*nsItem, error) {
 		return nil, nil, err
 	}
 	if te.Sample != nil {
-		x, err := b.sample(r, te.Sample)
-		if err != nil {
+		if node, err = b.sample(node, r, te.Sample); err != nil {
 			return nil, nil, err
 		}
-		node = &plan.Filter{Input: node, Conds: []expr.Expr{x}}
 	}
 	return node, []*nsItem{it}, b.aliasColumns(it, te.Alias)
-}
-
-func errNoSample(pos ast.Pos) error {
-	return errorf(sqlstate.FeatureNotSupported, pos, "TABLESAMPLE clause can only be applied to tables and materialized views")
-}
-
-// sample returns the condition that implements TABLESAMPLE. It selects rows by a hash of their ctid and the seed. SYSTEM selects
-// blocks of consecutive keys instead if the primary key is one integer.
-func (b *binder) sample(r *plan.Relation, s *ast.TableSample) (expr.Expr, error) {
-	if s.Method.Name != "bernoulli" && s.Method.Name != "system" {
-		return nil, errorf(sqlstate.UndefinedObject, s.Method.Pos, "tablesample method %s does not exist", s.Method.Name)
-	}
-	if len(s.Args) != 1 {
-		return nil, errorf(sqlstate.InvalidSampleArgument, s.Method.Pos, "tablesample method %s requires 1 argument, not %d", s.Method.Name, len(s.Args))
-	}
-	function, key := "spanlite_sampled_block", r.IntegerKey()
-	if s.Method.Name != "system" || key == plan.NoCol {
-		function, key = "spanlite_sampled", b.hidden(r, plan.CtidOrd)
-	}
-	args := []expr.Expr{b.md.Ref(key)}
-	for _, e := range []ast.Expr{s.Args[0], s.Repeatable} {
-		if e == nil {
-			continue
-		}
-		x, err := b.exprIn(inSample, e)
-		if err != nil {
-			return nil, err
-		}
-		args = append(args, x)
-	}
-	return b.pc.Registry.Call(b.s, function, args, expr.CallOptions{})
 }
 
 // newRelation adds a table to the statement's relations. A table that is used twice is added twice.

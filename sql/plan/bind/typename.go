@@ -57,9 +57,6 @@ func ResolveTypeOrShell(ctx context.Context, cat TypeLookup, n *ast.TypeName) (*
 				return nil, at(err, n.Pos)
 			}
 		}
-		if name.Name == "xml" && (name.Schema == "" || name.Schema == "pg_catalog") { // the only type of PostgreSQL that is refused
-			return nil, at(sqlstate.Unsupported("type %s", name.Name), n.Pos)
-		}
 		if len(n.ArrayBounds) > 0 {
 			full += "[]"
 		}

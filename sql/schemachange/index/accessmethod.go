@@ -38,8 +38,8 @@ func CheckMethod(x *change.Txn, stmt *ast.CreateIndex) error {
 	case "", MethodBtree:
 		return CheckOptions(Options[""], change.Params(stmt.With))
 	case catalog.MethodHash, catalog.MethodBRIN, catalog.MethodGIN, catalog.MethodGiST, catalog.MethodSPGiST:
-	case catalog.MethodHNSW, catalog.MethodIVFFlat:
-		if _, err := vectorExtension(x, stmt.Method); err != nil {
+	case catalog.MethodHNSW, catalog.MethodIVFFlat, catalog.MethodBloom:
+		if _, err := methodExtension(x, stmt.Method); err != nil {
 			return err
 		}
 	default:
@@ -50,10 +50,40 @@ func CheckMethod(x *change.Txn, stmt *ast.CreateIndex) error {
 		return cannot("unique indexes")
 	case len(stmt.Include) > 0 && stmt.Method != catalog.MethodGiST && stmt.Method != catalog.MethodSPGiST:
 		return cannot("included columns")
-	case len(stmt.Elems) > 1 && stmt.Method != catalog.MethodBRIN && stmt.Method != catalog.MethodGIN && stmt.Method != catalog.MethodGiST:
+	case len(stmt.Elems) > 1 && !slices.Contains([]string{catalog.MethodBRIN, catalog.MethodGIN, catalog.MethodGiST, catalog.MethodBloom}, stmt.Method):
 		return cannot("multicolumn indexes")
 	}
 	return CheckIndexOptions(stmt.Method, change.Params(stmt.With))
+}
+
+// methodExtension returns the ID of the extension that provides an access method.
+func methodExtension(x *change.Txn, method string) (catalog.ID, error) {
+	e, err := x.Catalog.LookupExtension(x.Ctx, system.MethodExtension(method))
+	if err != nil {
+		return 0, err
+	}
+	if e == nil {
+		return 0, noMethod(method)
+	}
+	return e.ID, nil
+}
+
+// setTreeClass is like SetOpClass for the access method of an extension whose indexes are stored as B-trees.
+func setTreeClass(x *change.Txn, method string, c *catalog.IndexColumn) (err error) {
+	has := func(name string) bool {
+		return catalog.ExtensionWith(catalog.ExtensionGroupID(catalog.KindOperatorClass, method, name)) != ""
+	}
+	switch std := system.DefaultOpClass("", c.Type); {
+	case c.OpClass == "" && (std == nil || !has(std.Name)):
+		return noDefaultClass(method, c.Type)
+	case c.OpClass != "" && !has(c.OpClass):
+		return NoOpClass(method, c.OpClass)
+	case c.OpClass != "" && (std == nil || std.Name != c.OpClass):
+		return WrongOpClass(c)
+	}
+	c.OpClass = ""
+	c.Extension, err = methodExtension(x, method)
+	return err
 }
 
 func noMethod(method string) error {
@@ -77,6 +107,9 @@ func checkOrdering(method string, el *ast.IndexElem) error {
 func ResolveOpClass(x *change.Txn, method string, c *catalog.IndexColumn) error {
 	if vectorindex.ExtensionOf(method) != "" {
 		return setVectorClass(x, method, c)
+	}
+	if system.MethodExtension(method) != "" {
+		return setTreeClass(x, method, c)
 	}
 	c.Extension = 0
 	class, extension, err := invertedClass(x, method, c)

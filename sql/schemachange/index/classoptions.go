@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -57,7 +58,7 @@ func Nondeterministic(x *change.Txn, t *types.T) bool {
 }
 
 // Weights makes an index compare the weights of a column's texts if their collation is nondeterministic.
-func Weights(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) error {
+func Weights(x *change.Txn, t *catalog.Table, ix *catalog.Index, k *catalog.IndexColumn) error {
 	vt := k.ValueType(t)
 	if !Nondeterministic(x, vt) {
 		return nil
@@ -66,12 +67,20 @@ func Weights(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) error {
 	if strings.HasSuffix(k.OpClass, "_pattern_ops") {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "nondeterministic collations are not supported for operator class %q", k.OpClass)
 	}
-	if k.Num == 0 || vt.IsArray() {
-		return sqlstate.Unsupported("an index on an expression or an array with nondeterministic collation %q", l.Name)
+	switch {
+	case (k.Num == 0 || vt.IsArray()) && !ix.Unique && ix.Constraint == 0:
+		return nil // the index has the bytes, so it serves only comparisons in other collations
+	case k.Num == 0:
+		return sqlstate.Unsupported("a constraint on an expression with nondeterministic collation %q", l.Name)
+	case vt.IsArray() && (ix.Method != "" || !x.Node.Config.Version.Active(clusterversion.CollatedIndexes)):
+		return sqlstate.Unsupported("this constraint on an array with nondeterministic collation %q", l.Name)
 	}
 	stored, _, err := x.Analyze(t, &ast.FuncCall{Name: ast.ObjectName{Pos: ast.NoPos, Schema: "pg_catalog", Name: "spanlite_collation_weights"},
 		Args: []ast.Expr{&ast.ColumnRef{Pos: ast.NoPos, Parts: []string{t.Column(k.Num).Name}}, &ast.String{Pos: ast.NoPos, Value: l.Locale}}}, nil)
 	k.Expr, k.Type, k.Order = &catalog.Expr{SQL: stored, Columns: []catalog.AttNum{k.Num}}, types.Text, l.Order()
+	if vt.IsArray() {
+		k.Type = types.TextArray
+	}
 	return err
 }
 

@@ -90,7 +90,7 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 			return nil, change.WithoutPosition(err)
 		}
 		c.Collation = collation
-		if err := Weights(x, t, &c); err != nil {
+		if err := Weights(x, t, ix, &c); err != nil {
 			return nil, err
 		}
 		if err := refuseUserClass(x, ix.Method, el.OpClass); err != nil {

@@ -106,6 +106,17 @@ var Options = map[string]map[string]StorageOption{
 	// m and ef_construction do have an effect (vectorindex.GraphOptions).
 	catalog.MethodHNSW:    {"m": {Lo: vectorindex.MMin, Hi: vectorindex.MMax}, "ef_construction": {Lo: 4, Hi: 1000}},
 	catalog.MethodIVFFlat: {"lists": {Lo: 1, Hi: 32768}},
+	catalog.MethodBloom:   bloomOptions(),
+}
+
+// bloomOptions returns the length of a signature, and the number of bits for each column.
+func bloomOptions() map[string]StorageOption {
+	const columnsMax = 32
+	options := map[string]StorageOption{"length": {Lo: 1, Hi: 4096}}
+	for i := range columnsMax {
+		options["col"+strconv.Itoa(i+1)] = StorageOption{Lo: 1, Hi: 4095}
+	}
+	return options
 }
 
 // CheckIndexOptions returns an error unless an index of the access method can have the storage parameters.

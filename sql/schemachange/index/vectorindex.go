@@ -7,18 +7,6 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// vectorExtension returns the ID of the extension that provides an access method of vector indexes.
-func vectorExtension(x *change.Txn, method string) (catalog.ID, error) {
-	e, err := x.Catalog.LookupExtension(x.Ctx, vectorindex.ExtensionOf(method))
-	if err != nil {
-		return 0, err
-	}
-	if e == nil {
-		return 0, noMethod(method)
-	}
-	return e.ID, nil
-}
-
 // setVectorClass is like SetOpClass for a vector index. The errors are those of pgvector.
 func setVectorClass(x *change.Txn, method string, c *catalog.IndexColumn) (err error) {
 	class, dimensions := vectorindex.ClassOf(method, c), vectorindex.Dimensions(c.Type)
@@ -36,6 +24,6 @@ func setVectorClass(x *change.Txn, method string, c *catalog.IndexColumn) (err e
 	case class.Default:
 		c.OpClass = ""
 	}
-	c.Extension, err = vectorExtension(x, method)
+	c.Extension, err = methodExtension(x, method)
 	return err
 }

@@ -15,6 +15,24 @@ import (
 // It does not use the checks of package exec, which enforce constraints while statements write. So it finds their mistakes. It
 // skips constraints that are NOT VALID and indexes that are not complete.
 func Verify(ctx context.Context, e *change.Node, s *change.Session, t *catalog.Table) (problems []error) {
+	problems = VerifyRows(ctx, e, s, t)
+	for i := range t.Indexes {
+		if ix := &t.Indexes[i]; ix.State.Readable() && !t.Partitioned() {
+			if err := VerifyIndex(ctx, e, s, t, ix); err != nil {
+				problems = append(problems, err)
+			}
+		}
+	}
+	return problems
+}
+
+// VerifyIndex is like Verify for one secondary index.
+func VerifyIndex(ctx context.Context, e *change.Node, s *change.Session, t *catalog.Table, ix *catalog.Index) error {
+	return s.Maintain(t.OwnerID(), func() error { return backfill.CompareIndex(ctx, e.NewTxn(ctx, s, s.Catalog()).Rows(), t, ix) })
+}
+
+// VerifyRows is like Verify without the indexes.
+func VerifyRows(ctx context.Context, e *change.Node, s *change.Session, t *catalog.Table) (problems []error) {
 	if t.Partitioned() {
 		return nil // its partitions have the rows, and copies of its constraints and indexes
 	}
@@ -47,11 +65,6 @@ func Verify(ctx context.Context, e *change.Node, s *change.Session, t *catalog.T
 	for i := range t.ForeignKeys {
 		if fk := &t.ForeignKeys[i]; !fk.NotValid {
 			verify(func() error { return backfill.ValidateForeignKey(ctx, h, t, fk) })
-		}
-	}
-	for i := range t.Indexes {
-		if ix := &t.Indexes[i]; ix.State.Readable() {
-			verify(func() error { return backfill.CompareIndex(ctx, h, t, ix) })
 		}
 	}
 	if parent := x.Catalog.Table(t.Parent); parent != nil && parent.Partitioned() {

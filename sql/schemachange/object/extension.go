@@ -151,10 +151,21 @@ func createBundled(x *change.Txn, e *catalog.Extension, sc *catalog.Schema) erro
 	if o := operatorClash(x, e); o != nil {
 		return function.ErrOperatorExists(o)
 	}
+	available := catalog.FindAvailableExtension(e.Name)
+	if !x.Node.Config.Version.Active(available.Since) {
+		return sqlstate.Unsupported("extension %q before the upgrade of the cluster is finalised", e.Name)
+	}
+	if available.Private {
+		for _, f := range catalog.ObjectsOf[*catalog.Function](e, "") {
+			f = catalog.Clone(f)
+			f.Grants = []catalog.Grant{{Grantee: f.OwnerID(), Grantor: f.OwnerID(), Privileges: catalog.PrivExecute}}
+			e.Alter(f)
+		}
+	}
 	if err := x.PutNew(e); err != nil {
 		return err
 	}
-	for _, d := range catalog.FindAvailableExtension(e.Name).Dictionaries {
+	for _, d := range available.Dictionaries {
 		if err := search.CreateExtensionDictionary(x, e, sc, d); err != nil {
 			return err
 		}

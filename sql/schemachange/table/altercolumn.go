@@ -331,19 +331,21 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 			k := &ix.Columns[i]
 			switch {
 			case k.Num == c.Num:
-				if k.Expr != nil || index.Nondeterministic(x, k.ValueType(t)) {
-					return sqlstate.Unsupported("a new type for a column with an index in a nondeterministic collation").WithHint("Drop the index first.")
+				if err := retypeKey(x, t, ix, k, typ); err != nil {
+					return err
 				}
 				if err := tabledef.PeriodType(c); err != nil && ix.Period && i == len(ix.Columns)-1 {
 					return err
 				}
-				k.Type = typ
 			case k.Expr != nil && slices.Contains(k.Expr.Columns, c.Num):
 				e, err := x.StoredTree(t, k.Expr)
 				if err != nil {
 					return err
 				}
 				if err := index.Expression(x, t, k, e); err != nil {
+					return err
+				}
+				if err := index.Weights(x, t, ix, k); err != nil {
 					return err
 				}
 			default:
@@ -380,6 +382,25 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		a.converted = append(a.converted, c.Num)
 	}
 	return nil
+}
+
+// retypeKey adapts a key column of an index to the new type and collation of its column.
+func retypeKey(x *change.Txn, t *catalog.Table, ix *catalog.Index, k *catalog.IndexColumn, typ *types.T) error {
+	weighted := k.Expr != nil
+	if k.Type = typ; weighted {
+		k.Expr, k.Order = nil, catalog.TextOrder{}
+	}
+	if !weighted && !index.Nondeterministic(x, k.ValueType(t)) {
+		return nil
+	}
+	referenced := slices.ContainsFunc(x.Referencing(t), func(in catalog.InboundKey) bool {
+		from := x.Catalog.Table(in.Table)
+		return from != nil && slices.ContainsFunc(from.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.RefIndex == ix.OID })
+	})
+	if ix == &t.Primary || referenced {
+		return sqlstate.Unsupported("a new type for a primary or referenced key in a nondeterministic collation").WithHint("Drop the constraint first.")
+	}
+	return index.Weights(x, t, ix, k)
 }
 
 // widens reports whether the type to differs from the type from, has all its values, and stores them in the same way.

@@ -89,7 +89,7 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 			return err
 		}
 		ix.Columns = append(ix.Columns, catalog.IndexColumn{Num: n, Type: c.Type})
-		if err := index.Weights(x, t, &ix.Columns[len(ix.Columns)-1]); err != nil {
+		if err := index.Weights(x, t, &ix, &ix.Columns[len(ix.Columns)-1]); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/index"
 	"github.com/spanlite/spanlite/sql/search/inverted"
-	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -30,7 +29,7 @@ func AddExclusion(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error
 	if err := index.CheckMethod(x, stmt); err != nil {
 		return err
 	}
-	if stmt.Method == catalog.MethodGIN || stmt.Method == catalog.MethodBRIN || vectorindex.ExtensionOf(stmt.Method) != "" {
+	if stmt.Method == catalog.MethodGIN || stmt.Method == catalog.MethodBRIN || system.MethodExtension(stmt.Method) != "" {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "access method %q does not support exclusion constraints", stmt.Method)
 	}
 	var err error
@@ -64,6 +63,9 @@ func AddExclusion(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error
 	for i := range ix.Columns {
 		c := &ix.Columns[i]
 		c.Exclude = k.Exclude.Operators[i].Name
+		if (c.Num == 0 || c.Expr == nil) && index.Nondeterministic(x, c.ValueType(t)) { // the index does not have weights
+			return sqlstate.Unsupported("an exclusion constraint on an expression or an array with a nondeterministic collation")
+		}
 		if err := checkExcluding(x, ix, c); err != nil {
 			return err
 		}

@@ -125,6 +125,7 @@ select pg_input_is_valid('sad', 'closed.mood'), pg_input_error_info('0', 'vault.
 select pg_basetype('vault.positive');
 
 -- Extensions
+select bt_index_check(0), bt_index_parent_check(0), gin_index_check(0) from verify_heapam(0);
 select * from pg_extension_update_paths('shop');
 select pg_extension_config_dump('vault.secret', '');
 
