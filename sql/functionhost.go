@@ -110,7 +110,7 @@ var sessionSetFunctions = map[string]setBody{
 	"pg_extension_update_paths(name) returns setof (source text, target text, path text)": updatePaths,
 
 	"pg_timezone_names() returns setof (name text, abbrev text, utc_offset interval, is_dst bool)": systemView("pg_timezone_names"),
-	"pg_timezone_abbrevs() returns setof (abbrev text, utc_offset interval, is_dst bool)":          systemView("pg_timezone_abbrevs"),
+	"pg_timezone_abbrevs_abbrevs() returns setof (abbrev text, utc_offset interval, is_dst bool)":  systemView("pg_timezone_abbrevs"),
 	"pg_show_all_settings() returns setof (name text, setting text, unit text, category text, short_desc text, " +
 		"extra_desc text, context text, vartype text, source text, min_val text, max_val text, enumvals _text, " +
 		"boot_val text, reset_val text, sourcefile text, sourceline int4, pending_restart bool)": systemView("pg_settings"),

@@ -22,15 +22,15 @@ var slotFunctions = map[string]func(*walSender, *expr.EvalContext, []types.Datum
 
 	"pg_replication_slot_advance(slot_name name, upto_lsn pg_lsn) volatile returns (slot_name name, end_lsn pg_lsn)": (*walSender).advanceSlot,
 
-	"pg_logical_emit_message(bool, text, text) volatile returns pg_lsn":  (*walSender).emitMessage,
-	"pg_logical_emit_message(bool, text, bytea) volatile returns pg_lsn": (*walSender).emitMessage,
+	"pg_logical_emit_message(transactional bool, prefix text, message text, flush bool = false) volatile returns pg_lsn":  (*walSender).emitMessage,
+	"pg_logical_emit_message(transactional bool, prefix text, message bytea, flush bool = false) volatile returns pg_lsn": (*walSender).emitMessage,
 
 	"pg_current_wal_lsn() volatile returns pg_lsn":        (*walSender).currentLSN,
 	"pg_current_wal_insert_lsn() volatile returns pg_lsn": (*walSender).currentLSN,
 	"pg_current_wal_flush_lsn() volatile returns pg_lsn":  (*walSender).currentLSN,
 
-	"pg_create_logical_replication_slot(slot_name name, plugin name, temporary bool = false, twophase bool = false) volatile " +
-		"returns (slot_name name, lsn pg_lsn)": (*walSender).createLogicalSlot,
+	"pg_create_logical_replication_slot(slot_name name, plugin name, temporary bool = false, twophase bool = false, " +
+		"failover bool = false) volatile returns (slot_name name, lsn pg_lsn)": (*walSender).createLogicalSlot,
 }
 
 func lsnDatum(l slot.LSN) types.Datum { return types.NewInt(int64(l)) }
@@ -73,7 +73,7 @@ func (w *walSender) changeSlot() error {
 	return w.requireReplication(w.state.UserID, "use replication slots", "use replication slots")
 }
 
-// createLogicalSlot implements pg_create_logical_replication_slot.
+// createLogicalSlot implements pg_create_logical_replication_slot. All slots survive the loss of a node, so failover changes nothing.
 func (w *walSender) createLogicalSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 	if err := w.changeSlot(); err != nil {
 		return types.Null, err

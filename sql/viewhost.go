@@ -238,7 +238,8 @@ func (h *viewHost) Subscription(ctx context.Context, coll *catalog.Collection, s
 		return nil, err
 	}
 	return &system.Subscription{
-		Enabled: j.Status == job.Running, Binary: r.Binary, DisableOnError: r.DisableOnError, Connection: r.Connection, Slot: r.Slot,
+		Enabled: j.Status == job.Running, Binary: r.Binary, DisableOnError: r.DisableOnError, Streaming: r.Streaming,
+		Connection: r.Connection, Slot: r.Slot,
 		SynchronousCommit: r.SynchronousCommit, Publications: r.Publications, Applied: uint64(r.Applied), Skip: uint64(r.Skip),
 		PID: r.PID, Sent: r.Sent, Received: r.Received, ApplyErrors: r.ApplyErrors, CopyErrors: r.CopyErrors,
 	}, nil

@@ -68,6 +68,9 @@ const XML Feature = 5
 // MoreExtensions are the bundled extensions amcheck, bloom and tsm_system_rows.
 const MoreExtensions Feature = 5
 
+// Locales are the locales of databases, and the collations of the builtin provider and of the C library's languages.
+const Locales Feature = 5
+
 // RoutedProbes lets the gateway of a transaction forward deadlock probes to the nodes at which the transaction may wait.
 const RoutedProbes Feature = 5
 

@@ -15,14 +15,14 @@ import (
 // Collation determines the order of texts, and how they are converted to upper and lower case.
 type Collation struct {
 	Header `d:"1"`
-	// Provider is pg_collation.collprovider: CollationDefault, CollationLibc or CollationICU.
+	// Provider is pg_collation.collprovider: CollationDefault, CollationLibc, CollationICU or CollationBuiltin.
 	Provider byte `d:"2"`
 	// Nondeterministic says that texts with different bytes can be equal.
 	Nondeterministic bool `d:"3"`
 	// Collate and Ctype are the locales of CollationLibc.
 	Collate string `d:"4"`
 	Ctype   string `d:"5"`
-	// Locale is the locale of CollationICU.
+	// Locale is the locale of CollationICU and CollationBuiltin. For CollationLibc, it is the result of collate.OfLibc.
 	Locale string `d:"6"`
 	// Release is pg_collation.collversion: the version of the order when the collation was created or last refreshed.
 	Release string `d:"7"`
@@ -35,6 +35,7 @@ const (
 	CollationDefault byte = 'd'
 	CollationLibc    byte = 'c'
 	CollationICU     byte = 'i'
+	CollationBuiltin byte = 'b'
 )
 
 // The OIDs of collations that the code refers to.
@@ -42,7 +43,9 @@ const (
 	CollationIDDefault = ID(types.CollationDefault)
 	CollationIDC       = ID(types.CollationC)
 	CollationIDPosix   = ID(951)
-	collationUCSBasic  = ID(12340)
+	collationUCSBasic  = ID(962)
+	// earlierUCSBasic is the OID of ucs_basic in the descriptors of earlier releases.
+	earlierUCSBasic = ID(12340)
 	// firstICUCollation is the first of the OIDs that initdb has given to the locales in collations.txt.
 	firstICUCollation = ID(12342)
 )
@@ -51,7 +54,49 @@ const (
 func (*Collation) DescKind() Kind { return KindCollation }
 
 // ByBytes reports whether the collation orders texts by their bytes.
-func (c *Collation) ByBytes() bool { return c.Provider != CollationICU }
+func (c *Collation) ByBytes() bool {
+	return c.Provider != CollationICU && (c.Provider != CollationLibc || c.Locale == "")
+}
+
+// UnicodeFast is the locale of CollationBuiltin with Unicode's full rules for upper and lower case.
+const UnicodeFast = "PG_UNICODE_FAST"
+
+// Casing returns the locale by whose rules the collation converts to upper and lower case. ok is false if it converts each character
+// by itself. c may be nil.
+func (c *Collation) Casing() (locale string, ok bool) {
+	switch {
+	case c == nil:
+		return "", false
+	case c.Provider == CollationBuiltin:
+		return "und", c.Locale == UnicodeFast
+	}
+	return c.Locale, c.Provider == CollationICU
+}
+
+// DatabaseLocale describes the default collation of a database. The fields are those of Collation. The zero value is the locale C.
+type DatabaseLocale struct {
+	Provider byte   `d:"1"`
+	Collate  string `d:"2"`
+	Ctype    string `d:"3"`
+	Locale   string `d:"4"`
+}
+
+// Collation returns the default collation.
+func (l DatabaseLocale) Collation() *Collation {
+	c := builtinCollationsOnce().byID[CollationIDDefault]
+	if l == (DatabaseLocale{}) {
+		return c
+	}
+	return &Collation{Header: c.Header, Provider: l.Provider, Collate: l.Collate, Ctype: l.Ctype, Locale: l.Locale}
+}
+
+// SameRules reports whether two locales order and convert texts in the same way.
+func (l DatabaseLocale) SameRules(other DatabaseLocale) bool {
+	a, b := l.Collation(), other.Collation()
+	_, fullA := a.Casing()
+	_, fullB := b.Casing()
+	return a.Order() == b.Order() && fullA == fullB
+}
 
 // TextOrder is a copy of the rules of a collation, for keys that are compared without access to the catalog. The zero value
 // compares bytes.
@@ -98,14 +143,17 @@ func (o *TextOrder) Text(key types.Datum) types.Datum {
 	return types.NewBytes(collate.Text(key.Bytes()))
 }
 
-// collationsText has the locales of ICU 72 for which PostgreSQL's initdb creates collations, in the order of their OIDs.
-// sql/catalog/system/gen writes it.
+// collationsText has the locales of ICU 72 for which PostgreSQL's initdb creates collations, in the order of their OIDs. Stores
+// contain these OIDs, so the order must not change.
 //
 //go:embed collations.txt
 var collationsText string
 
-// ICURelease is the version of the collations of CollationICU.
-const ICURelease = "23"
+// The versions of the collations of CollationICU and CollationBuiltin.
+const (
+	ICURelease     = "23"
+	BuiltinRelease = "1"
+)
 
 type builtinCollations struct {
 	list   []*Collation
@@ -121,9 +169,12 @@ var builtinCollationsOnce = sync.OnceValue(func() *builtinCollations {
 		b.byName[name], b.byID[id] = &c, &c
 	}
 	add(CollationIDDefault, "default", Collation{Provider: CollationDefault})
+	add(811, "pg_c_utf8", Collation{Provider: CollationBuiltin, Locale: "C.UTF-8", Release: BuiltinRelease, UTF8: true})
 	add(CollationIDC, "C", Collation{Provider: CollationLibc, Collate: "C", Ctype: "C"})
 	add(CollationIDPosix, "POSIX", Collation{Provider: CollationLibc, Collate: "POSIX", Ctype: "POSIX"})
-	add(collationUCSBasic, "ucs_basic", Collation{Provider: CollationLibc, Collate: "C", Ctype: "C", UTF8: true})
+	add(collationUCSBasic, "ucs_basic", Collation{Provider: CollationBuiltin, Locale: "C", Release: BuiltinRelease, UTF8: true})
+	add(963, "unicode", Collation{Provider: CollationICU, Locale: "und", Release: ICURelease})
+	add(6411, "pg_unicode_fast", Collation{Provider: CollationBuiltin, Locale: UnicodeFast, Release: BuiltinRelease, UTF8: true})
 	add(12341, "C.utf8", Collation{Provider: CollationLibc, Collate: "C.utf8", Ctype: "C.utf8", UTF8: true})
 	id := firstICUCollation
 	for locale := range strings.FieldsSeq(collationsText) {
@@ -136,8 +187,14 @@ var builtinCollationsOnce = sync.OnceValue(func() *builtinCollations {
 // BuiltinCollations returns the collations that every database has, in the order of their OIDs.
 func BuiltinCollations() []*Collation { return builtinCollationsOnce().list }
 
-// CollationByID returns the collation with the ID. It returns nil if the collation does not exist.
+// CollationByID returns the collation with the ID. It returns nil if the collation does not exist. The default collation has the
+// locale of the current database.
 func (c *Collection) CollationByID(id ID) *Collation {
+	if id == CollationIDDefault {
+		if db, ok := c.anywhere(c.Path.Database).(*Database); ok {
+			return db.Locale.Collation()
+		}
+	}
 	if id < FirstUserID {
 		return builtinCollationsOnce().byID[id]
 	}
@@ -210,6 +267,8 @@ func identifyCollations(d Descriptor) {
 	replace := func(name *string, id *ID) {
 		if c := builtinCollationsOnce().byName[*name]; *name != "" && c != nil {
 			*id, *name = c.ID, ""
+		} else if *id == earlierUCSBasic {
+			*id = collationUCSBasic
 		}
 	}
 	columns := func(cols []Column) {

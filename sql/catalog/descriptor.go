@@ -234,6 +234,8 @@ type Database struct {
 	NoConnections bool `d:"7"`
 	// Followed says which tables the replication slots of the database follow.
 	Followed Followed `d:"8"`
+	// Locale is the default collation. It never changes.
+	Locale DatabaseLocale `d:"9"`
 }
 
 // Schema is a name space within a database.

@@ -25,7 +25,7 @@ const (
 	SchemaPublic            ID = 2200 // in defaultdb
 	SchemaPublicPostgres    ID = 16381
 	SchemaPublicTemplate1   ID = 16382
-	SchemaPublicTemplate0   ID = 16383
+	SchemaPublicTemplate0   ID = 16379
 	SchemaInformationSchema ID = 13190
 
 	// ClusterSettings is the ID of the only Cluster descriptor.

@@ -295,7 +295,7 @@ func (c *Collection) ResolveRelation(ctx context.Context, name Name) (Relation, 
 	rel, err := c.LookupRelation(ctx, name)
 	if err == nil && rel == nil {
 		if t, err := c.LookupComposite(ctx, name); err != nil || t != nil {
-			return nil, cmp.Or(err, error(sqlstate.New(sqlstate.WrongObjectType, "%q is a composite type", name.Name)))
+			return nil, cmp.Or(err, error(WrongKind(name.Name, "composite type")))
 		}
 		return nil, UndefinedRelation(name)
 	}
@@ -370,6 +370,11 @@ func (c *Collection) relationOID(t nameTarget, v *Virtual) ID {
 	return t.id
 }
 
+// WrongKind returns the error for a relation that an operation cannot open. kind is in the singular.
+func WrongKind(name, kind string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.WrongObjectType, "cannot open relation %q", name).WithDetail("This operation is not supported for %ss.", kind)
+}
+
 // UndefinedRelation returns the 42P01 error for a name.
 func UndefinedRelation(name Name) error {
 	return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", name.String()).At(name.Offset)
@@ -394,7 +399,7 @@ func (c *Collection) LookupType(ctx context.Context, name Name) (*types.T, error
 		return nil, err
 	}
 	if v != nil {
-		return nil, nil
+		return v.RowType, nil
 	}
 	if t.table == 0 {
 		switch d := c.ByID(t.id).(type) {

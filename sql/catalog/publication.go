@@ -147,6 +147,14 @@ type Published struct {
 	Filter  *Expr
 }
 
+// Has reports whether a column of p.As is published. A generated column must be in the column list.
+func (p *Published) Has(c *Column) bool {
+	if p.Columns == nil {
+		return c.Generated == nil
+	}
+	return slices.Contains(p.Columns, c.Num)
+}
+
 // Published reports whether and how a publication contains a table. A partition is also published through its ancestors.
 func (c *Collection) Published(p *Publication, t *Table) (how Published, ok bool) {
 	if !t.Publishable() {

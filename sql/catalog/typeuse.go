@@ -148,6 +148,10 @@ func RowType(rel Relation) *types.T {
 		id = rel.TypeOID
 	case *View:
 		id = rel.TypeOID
+	case *Virtual:
+		if rel.RowType != nil {
+			return rel.RowType
+		}
 	}
 	if t := typeOf(rel, id, func(ID) string { return "" }); t != nil {
 		return t
@@ -358,6 +362,14 @@ func (c *Collection) HoldersOfChanged() (holders []ID) {
 	return holders
 }
 
+// isSystemRow reports whether t is the row type of a virtual relation, or an array or domain of it.
+func isSystemRow(t *types.T) bool {
+	for t = t.Basic(); t.Elem != nil; {
+		t = t.Elem.Basic()
+	}
+	return t.Kind == 'c' && ID(t.OID) < FirstUserID
+}
+
 // checkColumnTypes returns an error if a column has a type that only expressions can have, or the row type of its own table.
 func checkColumnTypes(d Descriptor) error {
 	var self types.OID
@@ -376,6 +388,8 @@ func checkColumnTypes(d Descriptor) error {
 		case what == "index" || *t == nil:
 		case kindWithin(*t) == 'p':
 			return sqlstate.New(sqlstate.InvalidTableDefinition, "column %q has pseudo-type %s", name, *t)
+		case isSystemRow(*t): // its fields change between releases
+			return sqlstate.Unsupported("a column with the row type of a system relation")
 		case self != 0 && (*t).Contains(self):
 			return errMemberOfItself(d.Head())
 		}

@@ -11,6 +11,8 @@ import (
 type Virtual struct {
 	Header
 	Columns []Column
+	// RowType is the type of the rows, or nil if they are anonymous records.
+	RowType *types.T
 	// Kind is pg_class.relkind: 'r' for catalogs, 'v' for views.
 	Kind byte
 	// Readers is the role whose members may read the relation. Superusers always may. 0 means everybody.

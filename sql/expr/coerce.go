@@ -227,6 +227,9 @@ func coerceArray(s *types.Settings, arr *ArrayExpr, to *types.T, context types.C
 
 // NewCast returns the explicit cast CAST(e AS to).
 func NewCast(s *types.Settings, e Expr, to *types.T) (Expr, error) {
+	if to.OID == types.OIDInternal && e.Type().OID != to.OID {
+		return nil, errCannotCast(e.Type(), to)
+	}
 	return castIn(s, e, to, types.CastExplicit)
 }
 

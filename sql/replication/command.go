@@ -201,6 +201,8 @@ func (c *CreateSlot) setOption(o Option) (err error) {
 	switch o.Name {
 	case "two_phase":
 		c.TwoPhase, err = o.bool()
+	case "failover": // all slots survive the loss of a node
+		_, err = o.bool()
 	case "snapshot":
 		c.Snapshot = SnapshotAction(o.Value)
 		if c.Snapshot != SnapshotExport && c.Snapshot != SnapshotUse && c.Snapshot != SnapshotNothing {

@@ -74,11 +74,11 @@ func newPgoutput(host Host, options []Option) (plugin, error) {
 	case err != nil:
 		return nil, err
 	case version > protocolMax:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "client sent proto_version=%d but we only support protocol %d or lower", version, protocolMax)
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "client sent proto_version=%d but server only supports protocol %d or lower", version, protocolMax)
 	case version == 0:
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "client sent proto_version=0 but we only support protocol 1 or higher")
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "client sent proto_version=0 but server only supports protocol 1 or higher")
 	case p.names == nil:
-		return nil, invalidOption("publication_names parameter missing")
+		return nil, invalidOption(`option "publication_names" missing`)
 	case version < streaming:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "requested proto_version=%d does not support streaming, need %d or higher", version, streaming)
 	}

@@ -64,10 +64,10 @@ func newRoute(host Host, coll *catalog.Collection, publications []*catalog.Publi
 	r.as = highest[0].As
 	r.ords = t.ColumnsIn(r.as)
 	r.full = t.ReplicaIdentity == catalog.IdentityFull || r.as.ReplicaIdentity == catalog.IdentityFull
-	r.columns = r.columnsOf(t, highest[0].Columns)
+	r.columns = r.columnsOf(t, &highest[0].Published)
 	r.keyed = r.full || slices.ContainsFunc(r.columns, func(c routeColumn) bool { return c.key })
 	for _, p := range highest[1:] {
-		if !slices.Equal(r.columns, r.columnsOf(t, p.Columns)) {
+		if !slices.Equal(r.columns, r.columnsOf(t, &p.Published)) {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use different column lists for table \"%s.%s\" in different publications",
 				coll.SchemaName(r.as.Schema), r.as.Name)
 		}
@@ -75,10 +75,10 @@ func newRoute(host Host, coll *catalog.Collection, publications []*catalog.Publi
 	return r, r.bindFilters(host, coll, highest)
 }
 
-// columnsOf returns the published columns for a column list. Generated columns are never published.
-func (r *route) columnsOf(t *catalog.Table, list []catalog.AttNum) (columns []routeColumn) {
+// columnsOf returns the columns that a publication sends.
+func (r *route) columnsOf(t *catalog.Table, how *catalog.Published) (columns []routeColumn) {
 	for i, c := range r.as.Live {
-		if c.Generated == nil && (list == nil || slices.Contains(list, c.Num)) {
+		if how.Has(c) {
 			columns = append(columns, routeColumn{c, r.ords[i], r.as.InIdentity(c.Num) || t.InIdentity(t.Columns[r.ords[i]].Num)})
 		}
 	}

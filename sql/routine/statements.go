@@ -388,7 +388,7 @@ func (x *interpreter) checkRow(d types.Datum) error {
 	have := d.Record().Types
 	for i := range min(len(have), len(want.Fields)) {
 		if f := want.Fields[i]; have[i].OID != f.Type.OID {
-			return e.WithDetail("Returned type %s does not match expected type %s in column %d.", have[i].Plain(), f.Type.Plain(), i+1)
+			return e.WithDetail("Returned type %s does not match expected type %s in column %q (position %d).", have[i].Plain(), f.Type.Plain(), f.Name, i+1)
 		}
 	}
 	if len(have) != len(want.Fields) {
@@ -417,7 +417,7 @@ func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
 	for i, c := range rows.columns {
 		if c.Type.OID != want[i].Type.OID && c.Type.OID != types.OIDUnknown {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "structure of query does not match function result type").
-				WithDetail("Returned type %s does not match expected type %s in column %d.", c.Type.Plain(), want[i].Type.Plain(), i+1)
+				WithDetail("Returned type %s does not match expected type %s in column %q (position %d).", c.Type.Plain(), want[i].Type.Plain(), want[i].Name, i+1)
 		}
 	}
 	var shape types.Record

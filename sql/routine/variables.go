@@ -78,7 +78,6 @@ func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
 	}
 	if d.Cursor != nil {
 		v.bound = &boundCursor{d.Cursor, x.vars[:len(x.vars):len(x.vars)]}
-		v.value = types.NewString(d.Name)
 	}
 	v.constant, v.notNull = d.Constant, d.NotNull
 	if v.notNull && v.value.IsNull() {

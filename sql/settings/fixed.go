@@ -56,7 +56,6 @@ var fixed = []Variable{
 	{Name: "debug_print_rewritten", Kind: Bool, Context: User, Boot: "off", Category: "Reporting and Logging / What to Log", Desc: "Logs each query's rewritten parse tree."},
 	{Name: "dynamic_shared_memory_type", Kind: Enum, Context: Postmaster, Boot: "posix", Values: []string{"posix", "sysv", "mmap"}, Category: "Resource Usage / Memory", Desc: "Selects the dynamic shared memory implementation used."},
 	{Name: "event_source", Kind: String, Context: Postmaster, Category: "Reporting and Logging / Where to Log", Desc: "Sets the application name used to identify PostgreSQL messages in the event log."},
-	{Name: "event_triggers", Kind: Bool, Context: Superuser, Boot: "on", Category: "Client Connection Defaults / Statement Behavior", Desc: "Enables event triggers."},
 	{Name: "exit_on_error", Kind: Bool, Context: User, Boot: "off", Category: "Error Handling", Desc: "Terminate session on any error."},
 	{Name: "external_pid_file", Kind: String, Context: Postmaster, Private: true, Category: "File Locations", Desc: "Writes the postmaster PID to the specified file."},
 	{Name: "file_extend_method", Kind: Enum, Context: Sighup, Boot: "posix_fallocate", Values: []string{"posix_fallocate", "write_zeros"}, Category: "Resource Usage / Disk", Desc: "Selects the method used for extending data files."},

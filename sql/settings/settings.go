@@ -80,8 +80,11 @@ func All() []Variable { return table }
 
 func canonicalName(name string) string {
 	name = strings.ToLower(name)
-	if name == "time zone" {
+	switch name {
+	case "time zone":
 		return "timezone"
+	case "force_parallel_mode": // the name before PostgreSQL 16, which stored roles and functions can have
+		return "debug_parallel_query"
 	}
 	return name
 }
@@ -482,10 +485,7 @@ func (v *Variable) canonical(value string) (string, error) {
 			i = slices.Index(v.Values, OnOff(b)) // other words for on and off
 		}
 		if i < 0 {
-			// This message has the name in lower case, as most users write it. Messages of v.invalid have its canonical form,
-			// such as DateStyle.
-			return "", sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter \"%s\": \"%s\"", strings.ToLower(v.Name), value).
-				WithHint("Available values: %s.", strings.Join(v.Values, ", "))
+			return "", v.invalid(value).WithHint("Available values: %s.", strings.Join(v.Values, ", "))
 		}
 		value = v.Values[i]
 	}
@@ -575,7 +575,7 @@ func (v *Variable) number(value string) (float64, error) {
 		if v.Unit != "" {
 			u = " " + v.Unit
 		}
-		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "%s%s is outside the valid range for parameter \"%s\" (%s .. %s)", v.format(f), u, v.Name, v.format(v.Min), v.format(v.Max))
+		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "%s%s is outside the valid range for parameter \"%s\" (%s%[2]s .. %[5]s%[2]s)", v.format(f), u, v.Name, v.format(v.Min), v.format(v.Max))
 	}
 	return f, nil
 }

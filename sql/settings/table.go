@@ -182,6 +182,7 @@ var effective = []Variable{
 	{Name: "enable_sort", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables the planner's use of explicit sort steps.",
 		apply: func(v *Values, s string) { v.Planner.NoSort = s == "off" }},
 	{Name: "escape_string_warning", Kind: Bool, Context: User, Boot: "on", Category: catCompat, Desc: "Warn about backslash escapes in ordinary string literals."},
+	{Name: "event_triggers", Kind: Bool, Context: Superuser, Boot: "on", Category: "Client Connection Defaults / Statement Behavior", Desc: "Enables event triggers."},
 	{Name: "extra_float_digits", Kind: Integer, Context: User, Boot: "1", Min: -15, Max: 3, Category: catLocale, Desc: "Sets the number of digits displayed for floating-point values.",
 		apply: func(v *Values, s string) { v.Conversion.ExtraFloatDigits = int(atoi(s)) }},
 	{Name: "debug_parallel_query", Kind: Enum, Context: User, Boot: "off", Values: []string{"off", "on", "regress"}, Category: "Developer Options", Desc: "Forces use of parallel query facilities.",

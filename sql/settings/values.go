@@ -206,7 +206,7 @@ func parseDateStyle(s string) (string, error) {
 		}
 	}
 	if conflict {
-		return "", &valueError{value: s, detail: `Conflicting "datestyle" specifications.`}
+		return "", &valueError{value: s, detail: `Conflicting "DateStyle" specifications.`}
 	}
 	if german && order == "" {
 		order = "DMY"

@@ -3,6 +3,7 @@ package types
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -200,11 +201,14 @@ func (p *arrayParser) parse() (*Array, error) {
 		if err1 != nil || err2 != nil {
 			return nil, errArrayLiteral(p.text, `"[" must introduce explicitly-specified array dimensions.`)
 		}
+		if h == math.MaxInt32 {
+			return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "array upper bound is too large: %d", h)
+		}
 		if h < l {
 			return nil, sqlstate.New(sqlstate.ArraySubscriptError, "upper bound cannot be less than lower bound")
 		}
 		if len(explicit) == arrayMaxDims {
-			return nil, errDimensions(len(explicit) + 1)
+			return nil, errTextDimensions()
 		}
 		if h-l+1 > arrayMaxElems {
 			return nil, errArraySize()
@@ -256,12 +260,19 @@ func (p *arrayParser) parse() (*Array, error) {
 	return p.out, nil
 }
 
-var errArrayShape = "Multidimensional arrays must have sub-arrays with matching dimensions."
+const (
+	errArrayShape  = "Multidimensional arrays must have sub-arrays with matching dimensions."
+	errArrayQuotes = "Incorrectly quoted array element."
+)
+
+func errTextDimensions() error {
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "number of array dimensions exceeds the maximum allowed (%d)", arrayMaxDims)
+}
 
 // level reads {...} at the given depth. It adds the lengths of the dimensions to dims.
 func (p *arrayParser) level(depth int, dims *[]int32) error {
 	if depth >= arrayMaxDims {
-		return errDimensions(depth + 1)
+		return errTextDimensions()
 	}
 	if p.depth > 0 && depth >= p.depth {
 		return errArrayLiteral(p.text, errArrayShape)
@@ -295,7 +306,7 @@ func (p *arrayParser) level(depth int, dims *[]int32) error {
 				p.depth = depth + 1
 			}
 			if p.depth != depth+1 {
-				return errArrayLiteral(p.text, "Unexpected array element.")
+				return errArrayLiteral(p.text, errArrayShape)
 			}
 			if err := p.element(); err != nil {
 				return err
@@ -352,7 +363,7 @@ func (p *arrayParser) element() error {
 		}
 		p.s = p.s[i+1:]
 		if p.skip(); p.s != "" && p.s[0] != p.delimiter && p.s[0] != '}' {
-			return errArrayLiteral(p.text, "Unexpected array element.")
+			return errArrayLiteral(p.text, errArrayQuotes)
 		}
 	} else {
 		i, last := 0, 0
@@ -362,7 +373,7 @@ func (p *arrayParser) element() error {
 				return errArrayLiteral(p.text, `Unexpected "{" character.`)
 			}
 			if c == '"' {
-				return errArrayLiteral(p.text, "Unexpected array element.")
+				return errArrayLiteral(p.text, errArrayQuotes)
 			}
 			if c == '\\' && i+1 < len(p.s) {
 				i++

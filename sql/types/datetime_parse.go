@@ -71,7 +71,7 @@ func (e dtError) err(typeName, text, zone string) error {
 	case dtRange, dtOrderRange:
 		err := sqlstate.New(sqlstate.DatetimeFieldOverflow, "date/time field value out of range: \"%s\"", text)
 		if e == dtOrderRange {
-			return err.WithHint("Perhaps you need a different \"datestyle\" setting.")
+			return err.WithHint("Perhaps you need a different \"DateStyle\" setting.")
 		}
 		return err
 	case dtZoneRange:

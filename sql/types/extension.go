@@ -110,17 +110,22 @@ var extensionOf = map[OID]string{}
 // Register adds the types and casts of an extension. Only extension.Register calls it, while the program is initialised.
 func Register(extension string, defined []*T, conversions []CastDefinition) {
 	for _, t := range defined {
-		if byOID[t.OID] != nil || byOID[t.ArrayOID] != nil {
-			panic("types: the OID of " + t.Name + " is taken")
-		}
+		RegisterOID(t)
 		extensionOf[t.OID] = extension
-		array := newArray(t)
-		byOID[t.OID], byOID[array.OID], arrayOf[t.OID] = t, array, array
 	}
 	extensionTypes = append(extensionTypes, defined...)
 	for _, c := range conversions {
 		casts[castKey{c.From.OID, c.To.OID}] = castEntry{c.Context, c.Fn}
 	}
+}
+
+// RegisterOID makes ByOID find a type and its array. It may only be called while the program is initialised.
+func RegisterOID(t *T) {
+	if byOID[t.OID] != nil || byOID[t.ArrayOID] != nil {
+		panic("types: the OID of " + t.Name + " is taken")
+	}
+	array := newArray(t)
+	byOID[t.OID], byOID[array.OID], arrayOf[t.OID] = t, array, array
 }
 
 // OfExtension returns the extension that defines the type t or its elements. It returns an empty string for other types.

@@ -184,13 +184,18 @@ func newGeneralPair(t *testing.T, database string) *pair {
 }
 
 func newDatabase(t *testing.T, config func(string) *pgconn.Config, database string) *client {
+	return newDatabaseWith(t, config, database, os.Getenv("SPANLITE_DIFFTEST_DATABASE"))
+}
+
+// newDatabaseWith creates a database with options of CREATE DATABASE, and connects to it.
+func newDatabaseWith(t *testing.T, config func(string) *pgconn.Config, database, options string) *client {
 	ctx := t.Context()
 	admin, err := pgconn.ConnectConfig(ctx, config(""))
 	require.NoError(t, err)
 	defer admin.Close(ctx)
 	_, err = admin.Exec(ctx, "drop database if exists "+database).ReadAll()
 	require.NoError(t, err)
-	_, err = admin.Exec(ctx, "create database "+database).ReadAll()
+	_, err = admin.Exec(ctx, "create database "+database+" "+options).ReadAll()
 	require.NoError(t, err)
 	return connect(t, config(database))
 }

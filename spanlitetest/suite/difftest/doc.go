@@ -34,6 +34,8 @@
 //
 // Each file also runs with spanlite.fast_paths = off, so the general path and its shortcuts must give the same answers.
 //
+// SPANLITE_DIFFTEST_DATABASE has options for CREATE DATABASE, such as "template template0 locale_provider icu icu_locale 'en'".
+//
 // TestProtocol sends random sequences of protocol messages instead of statements (protocol_test.go).
 //
 // TestCluster runs some of the files on three nodes while ranges are split and leases move (cluster_test.go). With

@@ -117,7 +117,7 @@ func Of(coll *catalog.Collection, oid types.OID) (*catalog.Sequence, error) {
 	case nil:
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "could not open relation with OID %d", oid)
 	default:
-		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a sequence", d.Head().Name)
+		return nil, catalog.WrongKind(d.Head().Name, catalog.KindName(d))
 	}
 }
 

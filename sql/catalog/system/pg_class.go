@@ -156,6 +156,10 @@ func classRow(r *reader, rel catalog.Relation) {
 		r.set("reloptions", optionsOf(d.Options))
 	case *catalog.Class:
 		r.set("reltype", oid(d.Type))
+	case *catalog.Virtual:
+		if d.RowType != nil {
+			r.set("reltype", types.NewOID(d.RowType.OID))
+		}
 	case *catalog.Sequence:
 		r.set("relfilenode", oid(h.ID))
 		if d.Unlogged {

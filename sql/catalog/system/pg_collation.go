@@ -33,7 +33,9 @@ func pgCollation(r *reader) {
 		}
 		r.set("collcollate", textOrNull(c.Collate))
 		r.set("collctype", textOrNull(c.Ctype))
-		r.set("colllocale", textOrNull(c.Locale))
+		if c.Provider != catalog.CollationLibc {
+			r.set("colllocale", textOrNull(c.Locale))
+		}
 		r.set("collversion", textOrNull(c.Release))
 		r.emit()
 	})

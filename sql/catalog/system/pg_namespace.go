@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -42,13 +43,16 @@ func pgDatabase(r *reader) {
 		r.set("datname", text(d.Name))
 		r.set("datdba", oid(d.OwnerID()))
 		r.set("encoding", number(6)) // UTF8
-		r.set("datlocprovider", char('c'))
+		r.set("datlocprovider", char(cmp.Or(d.Locale.Provider, catalog.CollationLibc)))
+		if d.Locale.Provider != catalog.CollationLibc {
+			r.set("datlocale", textOrNull(d.Locale.Locale))
+		}
 		r.set("datistemplate", boolean(d.Template))
 		r.set("datallowconn", boolean(!d.NoConnections))
 		r.set("datconnlimit", number(int64(d.ConnLimit)))
 		r.set("dattablespace", oid(1663))
-		r.set("datcollate", text("C"))
-		r.set("datctype", text("C"))
+		r.set("datcollate", text(cmp.Or(d.Locale.Collate, "C")))
+		r.set("datctype", text(cmp.Or(d.Locale.Ctype, "C")))
 		r.set("datacl", aclOf(r, &d.Header))
 		r.emit()
 	})

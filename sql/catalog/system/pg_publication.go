@@ -56,7 +56,7 @@ func pgPublicationTables(r *reader) {
 		for _, how := range r.cat.PublishedTables(p) {
 			var names []string
 			for _, c := range how.As.Live {
-				if how.Columns == nil || slices.Contains(how.Columns, c.Num) {
+				if how.Has(c) {
 					names = append(names, c.Name)
 				}
 			}
@@ -74,10 +74,25 @@ func pgPublicationTables(r *reader) {
 	})
 }
 
-// PublicationTables returns the rows of pg_get_publication_tables.
-func PublicationTables(c *catalog.Collection, p *catalog.Publication) (rows []types.Row) {
-	for _, how := range c.PublishedTables(p) {
-		rows = append(rows, types.Row{oid(how.As.ID), columnVector(how.Columns), storedExpr(how.Filter)})
+// PublicationTables returns the rows of pg_get_publication_tables. It omits a partition whose changes one of the publications sends
+// as those of an ancestor.
+func PublicationTables(c *catalog.Collection, publications []*catalog.Publication) (rows []types.Row) {
+	for _, p := range publications {
+		for _, how := range c.PublishedTables(p) {
+			if slices.ContainsFunc(publications, func(other *catalog.Publication) bool {
+				there, ok := c.Published(other, how.As)
+				return ok && there.Level > 0
+			}) {
+				continue
+			}
+			var columns []catalog.AttNum
+			for _, column := range how.As.Live {
+				if how.Has(column) {
+					columns = append(columns, column.Num)
+				}
+			}
+			rows = append(rows, types.Row{oid(p.ID), oid(how.As.ID), columnVector(columns), storedExpr(how.Filter)})
+		}
 	}
 	return rows
 }

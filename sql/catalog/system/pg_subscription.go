@@ -20,6 +20,7 @@ type SubscriptionHost interface {
 // Subscription has what the views show of a subscription in addition to its descriptor. Package subscription explains the fields.
 type Subscription struct {
 	Enabled, Binary, DisableOnError     bool
+	Streaming                           byte
 	Connection, Slot, SynchronousCommit string
 	Publications                        []string
 	Applied, Skip                       uint64
@@ -68,7 +69,8 @@ func pgSubscription(r *reader) {
 		r.set("subowner", oid(sub.OwnerID()))
 		r.set("subenabled", boolean(s.Enabled))
 		r.set("subbinary", boolean(s.Binary))
-		r.set("substream", char('f'))
+		r.set("substream", char(cmp.Or(s.Streaming, 'f')))
+		r.set("subpasswordrequired", types.True)
 		r.set("suborigin", text("any"))
 		r.set("subtwophasestate", char('d'))
 		r.set("subdisableonerr", boolean(s.DisableOnError))

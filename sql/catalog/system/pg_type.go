@@ -16,15 +16,28 @@ func pgType(r *reader) {
 		if len(ids) == 0 {
 			return
 		}
+		wanted := func(id catalog.ID, _ string) bool { return slices.Contains(ids, id) }
 		if ids[0] < catalog.FirstUserID {
 			builtinTypes(r)
+			systemRowTypes(r, wanted)
 		}
-		userTypes(r, func(id catalog.ID, _ string) bool { return slices.Contains(ids, id) }, ids)
+		userTypes(r, wanted, ids)
 		return
 	}
 	builtinTypes(r)
 	names, byName := r.wantsNames("typname")
-	userTypes(r, func(id catalog.ID, name string) bool { return !byName || slices.Contains(names, name) }, nil)
+	wanted := func(_ catalog.ID, name string) bool { return !byName || slices.Contains(names, name) }
+	systemRowTypes(r, wanted)
+	userTypes(r, wanted, nil)
+}
+
+// systemRowTypes emits the row types of the system relations for which wanted returns true.
+func systemRowTypes(r *reader, wanted func(catalog.ID, string) bool) {
+	for i := range definitions {
+		d := &definitions[i]
+		h := catalog.Header{Name: d.name, Schema: d.schemaID(), Owner: catalog.RoleRoot}
+		rowTypes(r, wanted, &h, d.rowType, d.arrayType, d.oid)
+	}
 }
 
 // extensionTypes emits the types of the database's extensions.

@@ -20,6 +20,13 @@ type definition struct {
 	columns            string
 }
 
+func (d *definition) schemaID() catalog.ID {
+	if d.schema == catalog.InformationSchemaName {
+		return catalog.SchemaInformationSchema
+	}
+	return catalog.SchemaPgCatalog
+}
+
 // relation is a virtual relation together with the function that computes its rows.
 type relation struct {
 	virtual catalog.Virtual
@@ -58,10 +65,7 @@ func newRelation(d *definition, src source) *relation {
 	rel := &relation{ord: map[string]int{}}
 	v := &rel.virtual
 	v.ID, v.Name, v.Kind = d.oid, d.name, d.kind
-	v.Schema = catalog.SchemaPgCatalog
-	if d.schema == catalog.InformationSchemaName {
-		v.Schema = catalog.SchemaInformationSchema
-	}
+	v.Schema = d.schemaID()
 	v.Owner = catalog.RoleRoot
 	if slices.Contains(secretRelations, d.name) {
 		v.Readers = catalog.RoleRoot
@@ -76,7 +80,7 @@ func newRelation(d *definition, src source) *relation {
 			panic("system: bad definition of " + d.name + ": " + item)
 		}
 		col := catalog.Column{Num: catalog.AttNum(i + 1), Name: parts[0], Type: columnType(types.OID(oid)), NotNull: len(parts) > 2}
-		if t := col.Type; d.kind == 'r' && v.Schema == catalog.SchemaPgCatalog && (t.CollationOf() != 0 || t.OID == types.OIDPgNodeTree) {
+		if t := col.Type; (d.kind == 'r' || v.Schema == catalog.SchemaInformationSchema) && (t.CollationOf() != 0 || t.OID == types.OIDPgNodeTree) {
 			col.Collation = catalog.CollationIDC
 		}
 		if col.Name == "subconninfo" {
@@ -87,6 +91,9 @@ func newRelation(d *definition, src source) *relation {
 		rel.zero = append(rel.zero, zeroOf(col))
 	}
 	v.RowsPerObject = rowsPerObject[d.name]
+	if d.arrayType != 0 {
+		v.RowType = types.ByOID(types.OID(d.rowType))
+	}
 	for _, k := range src.keys {
 		v.Keys = append(v.Keys, rel.ord[k])
 	}
@@ -100,6 +107,16 @@ func newRelation(d *definition, src source) *relation {
 		return r.err
 	}
 	return rel
+}
+
+// The row types of the system relations are built-in types, because stored functions and views can refer to them.
+func init() {
+	for i := range definitions {
+		d := &definitions[i]
+		row := catalog.RowType(&newRelation(d, source{}).virtual)
+		schema := strings.TrimPrefix(d.schema, catalog.PgCatalogName)
+		types.RegisterOID(types.NewComposite(types.OID(d.rowType), types.OID(d.arrayType), schema, d.name, row.Fields))
+	}
 }
 
 // columnType returns the type of a system column. Columns of unsupported types, such as anyarray and pg_ndistinct, have type

@@ -144,6 +144,10 @@ func sources() map[string]source {
 
 		"pg_stat_statements":              {rows: pgStatStatements},
 		"pg_stat_statements_info":         {rows: pgStatStatementsInfo},
+		"pg_stat_bgwriter":                {rows: noActivity},
+		"pg_stat_checkpointer":            {rows: noActivity},
+		"pg_stat_archiver":                {rows: noActivity},
+		"pg_stat_wal":                     {rows: noActivity},
 		"pg_stat_database":                {rows: pgStatDatabase},
 		"pg_extension":                    {rows: pgExtension},
 		"pg_collation":                    {rows: pgCollation},

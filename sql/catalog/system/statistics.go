@@ -215,3 +215,19 @@ func pgStatDatabase(r *reader) {
 		r.emit()
 	})
 }
+
+// noActivity emits the only row of a view about a background process of PostgreSQL. Its counters are 0, because a node has no
+// such process. Monitoring tools expect the row.
+func noActivity(r *reader) {
+	for i, c := range r.rel.virtual.Columns {
+		switch c.Type.OID {
+		case types.OIDInt8:
+			r.row[i] = types.NewInt(0)
+		case types.OIDFloat8:
+			r.row[i] = types.NewFloat(0)
+		case types.OIDNumeric:
+			r.row[i] = types.NewNumeric(types.NumericFromInt(0))
+		}
+	}
+	r.emit()
+}

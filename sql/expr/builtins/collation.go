@@ -3,6 +3,7 @@ package builtins
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -25,28 +26,9 @@ func collationFunctions() []*expr.Function {
 		"spanlite_collation_key":     collate.AppendKey,
 		"spanlite_collation_weights": collate.AppendWeights,
 	} {
-		key := func(ec *ctx, a, locale datum) (datum, error) {
-			if err := checkRoom(ec, 16*int64(len(a.Bytes()))); err != nil {
-				return null, err
-			}
-			return types.NewBytes(appendKey(nil, locale.Str(), a.Str())), nil
-		}
+		key := collationKey(appendKey)
 		f = append(f, fn2(name, text, text, text, key), fn2(name, textArray, textArray, text, func(ec *ctx, a, locale datum) (datum, error) {
-			out := *a.Array()
-			out.Elems = make([]datum, len(out.Elems))
-			for i, e := range a.Array().Elems {
-				if e.IsNull() {
-					continue
-				}
-				err := ec.Canceled()
-				if err != nil {
-					return null, err
-				}
-				if out.Elems[i], err = key(ec, e, locale); err != nil {
-					return null, err
-				}
-			}
-			return types.NewArrayDatum(&out), nil
+			return mapTexts(ec, textArray, a, func(d datum) (datum, error) { return key(ec, d, locale) })
 		}))
 	}
 	for name, casing := range map[string]func(language.Tag, ...cases.Option) cases.Caser{
@@ -85,13 +67,60 @@ func collationFunctions() []*expr.Function {
 			return d, m.err
 		})),
 		agg("spanlite_first", anyelement, args(anyelement), newFirst),
-		fn1("spanlite_collated_text", text, text, func(_ *ctx, key datum) (datum, error) {
-			s := collate.Text(key.Bytes())
-			if s == nil {
-				return null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid collation key")
-			}
-			return types.NewBytes(s), nil
+		fnC("spanlite_collation_keys", anyelement, args(anyelement, text), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
+			return mapTexts(ec, c.Args[0].Type(), a[0], func(d datum) (datum, error) { return collationKey(collate.AppendKey)(ec, d, a[1]) })
+		}),
+		fn1("spanlite_collated_text", text, text, func(_ *ctx, key datum) (datum, error) { return collatedText(key) }),
+		fn1("spanlite_collated_text", textArray, textArray, func(ec *ctx, keys datum) (datum, error) {
+			return mapTexts(ec, textArray, keys, collatedText)
 		}))
+}
+
+func collationKey(appendKey func(dst []byte, locale, text string) []byte) func(ec *ctx, a, locale datum) (datum, error) {
+	return func(ec *ctx, a, locale datum) (datum, error) {
+		if err := checkRoom(ec, 16*int64(len(a.Bytes()))); err != nil {
+			return null, err
+		}
+		return types.NewBytes(appendKey(nil, locale.Str(), a.Str())), nil
+	}
+}
+
+func collatedText(key datum) (datum, error) {
+	s := collate.Text(key.Bytes())
+	if s == nil {
+		return null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid collation key")
+	}
+	return types.NewBytes(s), nil
+}
+
+// mapTexts applies f to the texts with the default collation in d, also in its elements and fields. t is the type of d.
+func mapTexts(ec *ctx, t *types.T, d datum, f func(datum) (datum, error)) (_ datum, err error) {
+	if err := ec.Canceled(); err != nil || d.IsNull() {
+		return d, err
+	}
+	switch family := d.Family(); {
+	case family == types.FamArray:
+		out := *d.Array()
+		out.Elems = slices.Clone(out.Elems)
+		for i := 0; i < len(out.Elems) && err == nil; i++ {
+			out.Elems[i], err = mapTexts(ec, out.Elem, out.Elems[i], f)
+		}
+		return types.NewArrayDatum(&out), err
+	case family == types.FamRecord:
+		out := *d.Record()
+		out.Fields = slices.Clone(out.Fields)
+		for i := 0; i < len(out.Fields) && err == nil; i++ {
+			out.Fields[i], err = mapTexts(ec, out.FieldType(t.Basic(), i), out.Fields[i], f)
+		}
+		return types.NewRecordDatum(&out), err
+	case t.Basic().CollationOf() != types.CollationDefault && t.OID != types.OIDUnknown:
+		return d, nil
+	case family == types.FamBpchar:
+		return f(str(strings.TrimRight(d.Str(), " ")))
+	case family == types.FamCitext:
+		return f(str(strings.ToLower(d.Str())))
+	}
+	return f(d)
 }
 
 // looseMatcher finds the texts that a nondeterministic collation does not distinguish from a value.

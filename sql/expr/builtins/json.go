@@ -434,12 +434,12 @@ func jsonStripNulls(ec *ctx, a []datum) (datum, error) {
 	if err := checkEscapes(ec, a[0].Str()); err != nil {
 		return null, err
 	}
-	b, err := stripNullsText(ec, nil, longbytes.CloneString(a[0].Str()), len(a) > 1 && a[1].Bool())
+	b, err := stripNullsText(ec, nil, longbytes.CloneString(a[0].Str()), a[1].Bool())
 	return types.NewBytes(b), err
 }
 
 func jsonbStripNulls(ec *ctx, a []datum) (datum, error) {
-	v, err := stripNulls(ec, a[0].JSON(), len(a) > 1 && a[1].Bool())
+	v, err := stripNulls(ec, a[0].JSON(), a[1].Bool())
 	return newJSONB(v), err
 }
 
@@ -846,10 +846,8 @@ func jsonFunctions() []*expr.Function {
 			b, err := a.JSON().AppendPretty(nil, ec.Meter)
 			return types.NewBytes(b), err
 		}),
-		named(fnN("json_strip_nulls", json, args(json), jsonStripNulls), "target"),
-		named(fnN("json_strip_nulls", json, args(json, boolean), jsonStripNulls), "target", "strip_in_arrays"),
-		named(fnN("jsonb_strip_nulls", jsonb, args(jsonb), jsonbStripNulls), "target"),
-		named(fnN("jsonb_strip_nulls", jsonb, args(jsonb, boolean), jsonbStripNulls), "target", "strip_in_arrays"),
+		defaults(named(fnN("json_strip_nulls", json, args(json, boolean), jsonStripNulls), "target", "strip_in_arrays"), types.False),
+		defaults(named(fnN("jsonb_strip_nulls", jsonb, args(jsonb, boolean), jsonbStripNulls), "target", "strip_in_arrays"), types.False),
 		stable(nullable(fnC("jsonb_populate_record_valid", boolean, args(anyelement, jsonb), populateIsValid))),
 		variadic(fn2("json_extract_path", json, json, textArray, jsonPath(false))),
 		variadic(fn2("json_extract_path_text", text, json, textArray, jsonPath(true))),

@@ -207,12 +207,11 @@ func (r *pathRun) literal(n *jsonpath.Node) (pathItem, error) {
 			return r.passed(n.Text)
 		}
 		if r.vars != nil {
-			v, ok := r.vars.Get(n.Text)
-			if !ok {
-				return pathItem{}, errNoVariable(n.Text)
+			if v, ok := r.vars.Get(n.Text); ok {
+				return pathItem{json: v, document: 1}, nil
 			}
-			return pathItem{json: v, document: 1}, nil
 		}
+		return pathItem{}, errNoVariable(n.Text)
 	}
 	return pathItem{json: types.JSONScalar(types.JSONNull)}, nil
 }

@@ -249,19 +249,14 @@ func typeOf(ec *ctx, o types.OID) *types.T {
 // toReg defines to_regclass or a similar function. It returns NULL for an unknown name.
 func toReg(name string, t *types.T) *expr.Function {
 	return stable(fn1(name, t, text, func(ec *ctx, a datum) (datum, error) {
-		// Unlike the input function of the type, to_regclass does not accept a number or "-".
-		var d datum
-		var err error
-		if names := ec.Settings.Names; names != nil {
-			var id types.OID
-			id, err = names.LookupReg(t, string(a.Bytes()))
-			d = types.NewOID(id)
-		} else {
-			d, err = types.ParseText(t, string(a.Bytes()), ec.Settings)
-		}
+		d, err := types.ParseText(t, string(a.Bytes()), ec.Settings)
 		if err != nil {
 			switch sqlstate.CodeOf(err) {
-			case sqlstate.UndefinedTable, sqlstate.UndefinedObject, sqlstate.UndefinedFunction, sqlstate.InvalidSchemaName, sqlstate.AmbiguousFunction:
+			case sqlstate.UndefinedTable, sqlstate.UndefinedObject, sqlstate.UndefinedFunction, sqlstate.InvalidSchemaName, sqlstate.AmbiguousFunction,
+				sqlstate.InvalidName, sqlstate.InvalidTextRepresentation, sqlstate.NumericOutOfRange:
+				return null, nil
+			}
+			if strings.TrimSpace(a.Str()) == "" {
 				return null, nil
 			}
 			return null, err

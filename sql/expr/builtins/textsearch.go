@@ -114,7 +114,7 @@ func wordsOf(d datum) map[string]bool {
 func setWeight(v textsearch.Vector, weight datum, selected func(word string) bool) (textsearch.Vector, error) {
 	w, ok := textsearch.ParseWeight(byte(weight.Int()))
 	if !ok {
-		return nil, errf(sqlstate.InternalError, "unrecognized weight: %d", weight.Int())
+		return nil, errf(sqlstate.InvalidParameterValue, "unrecognized weight: \"%c\"", byte(weight.Int()))
 	}
 	return v.SetWeight(w, selected), nil
 }

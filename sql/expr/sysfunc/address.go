@@ -204,6 +204,11 @@ func (c *call) relation(names []string) (catalog.ID, error) {
 		}
 		names = names[1:]
 	}
+	if len(names) == 2 {
+		if _, err := c.coll.Schema(c.ec.Ctx, names[0]); err != nil {
+			return 0, err
+		}
+	}
 	id, err := c.names().LookupReg(types.Regclass, quote.Qualified(names...))
 	return catalog.ID(id), err
 }

@@ -280,7 +280,7 @@ var setFunctions = map[string]func(*call) ([]types.Row, error){
 	"pg_options_to_table(_text) returns setof (option_name text, option_value text)": func(*call) ([]types.Row, error) {
 		return nil, nil
 	},
-	"pg_get_publication_tables(text) returns setof (relid oid, attrs int2vector, qual pg_node_tree)": (*call).publicationTables,
+	"pg_get_publication_tables(variadic _text) returns setof (pubid oid, relid oid, attrs int2vector, qual pg_node_tree)": (*call).publicationTables,
 
 	"pg_event_trigger_dropped_objects() returns setof (classid oid, objid oid, objsubid int4, original bool, " +
 		"normal bool, is_temporary bool, object_type text, schema_name text, object_name text, object_identity text, " +

@@ -165,7 +165,7 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 		kinds, known = objectClasses[from.Name]
 	}
 	if !known {
-		return identity{}, sqlstate.New(sqlstate.InternalError, "unrecognized object class: %d", class)
+		return identity{}, sqlstate.New(sqlstate.InternalError, "unsupported object class: %d", class)
 	}
 	if sub != 0 && from.Name != "pg_class" {
 		return identity{}, sqlstate.New(sqlstate.InternalError, "invalid non-zero objectSubId for object class %d", class)

@@ -48,12 +48,6 @@ func (n Names) LookupReg(t *types.T, text string) (types.OID, error) {
 		return 0, err
 	}
 	if full.Schema != "" && full.Schema != catalog.PgCatalogName {
-		switch t.OID {
-		case types.OIDRegoper, types.OIDRegproc, types.OIDRegprocedure, types.OIDRegclass:
-			if _, err := coll.Schema(ctx, full.Schema); err != nil {
-				return 0, err
-			}
-		}
 		if t.OID == types.OIDRegproc || t.OID == types.OIDRegprocedure {
 			return 0, errNoFunction(text) // the functions below are in pg_catalog
 		}

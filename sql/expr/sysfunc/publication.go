@@ -9,15 +9,21 @@ import (
 
 // publicationTables implements pg_get_publication_tables.
 func (c *call) publicationTables() ([]types.Row, error) {
-	name := c.args[0].Str()
-	p, err := c.coll.LookupPublication(c.ec.Ctx, name)
-	if err != nil {
-		return nil, err
+	var all []*catalog.Publication
+	for _, name := range c.args[0].Array().Elems {
+		if name.IsNull() {
+			return nil, sqlstate.New(sqlstate.NullValueNotAllowed, "null array element not allowed in this context")
+		}
+		p, err := c.coll.LookupPublication(c.ec.Ctx, name.Str())
+		if err != nil {
+			return nil, err
+		}
+		if p == nil {
+			return nil, catalog.UndefinedPublication(name.Str())
+		}
+		all = append(all, p)
 	}
-	if p == nil {
-		return nil, catalog.UndefinedPublication(name)
-	}
-	return system.PublicationTables(c.coll, p), nil
+	return system.PublicationTables(c.coll, all), nil
 }
 
 // isPublishable implements pg_relation_is_publishable.

@@ -33,7 +33,9 @@ type scanner struct {
 	meter *types.Meter
 }
 
-func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\n' || c == '\r' || c == '\f' }
+func isSpace(c byte) bool {
+	return c == ' ' || c == '\t' || c == '\n' || c == '\r' || c == '\f' || c == '\v'
+}
 
 // skipSpace reports whether something follows the white space.
 func (s *scanner) skipSpace() bool {
@@ -43,13 +45,13 @@ func (s *scanner) skipSpace() bool {
 	return s.at < len(s.text)
 }
 
-// unexpected returns the error for the next character. PostgreSQL 15 gives these errors no code of their own.
+// unexpected returns the error for the next character.
 func (s *scanner) unexpected() error {
 	if s.at >= len(s.text) {
-		return sqlstate.New(sqlstate.InternalError, "Unexpected end of string")
+		return sqlstate.New(sqlstate.SyntaxError, "syntax error in hstore: unexpected end of string")
 	}
 	c, _ := utf8.DecodeRuneInString(s.text[s.at:])
-	return sqlstate.New(sqlstate.InternalError, "Syntax error near \"%c\" at position %d", c, s.at)
+	return sqlstate.New(sqlstate.SyntaxError, "syntax error in hstore, near \"%c\" at position %d", c, s.at)
 }
 
 func (s *scanner) expect(c byte) error {

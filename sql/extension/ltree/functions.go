@@ -18,7 +18,7 @@ func functions() []*expr.Function {
 			return types.NewInt(int64(pathOf(p).levels())), nil
 		}),
 		expr.Func1("ltree2text", types.Text, pathType, func(_ *expr.EvalContext, p types.Datum) (types.Datum, error) {
-			return types.NewString(p.Str()), nil
+			return types.NewBytes(appendText(nil, p.Bytes())), nil
 		}),
 		expr.Func1("text2ltree", pathType, types.Text, textToPath),
 		expr.Func1("lca", pathType, types.ArrayOf(pathType), func(ec *expr.EvalContext, array types.Datum) (types.Datum, error) {

@@ -21,7 +21,7 @@ import (
 // Extension describes ltree.
 var Extension = &extension.Extension{
 	Name:      "ltree",
-	Version:   "1.2",
+	Version:   "1.3",
 	Comment:   "data type for hierarchical tree-like structures",
 	Types:     []*types.T{pathType, patternType, textQueryType},
 	Functions: functions,
@@ -34,8 +34,6 @@ var (
 	patternType   = define(22, "lquery", &types.Definition{Parse: parsePattern, Format: appendText})
 	textQueryType = define(24, "ltxtquery", &types.Definition{Parse: textQuerySyntax.Parse, Format: boolquery.Format})
 )
-
-func appendText(dst, value []byte) []byte { return append(dst, value...) }
 
 // binaryVersion is the first byte of the binary form of all types. The text follows it.
 const binaryVersion = 1

@@ -14,17 +14,34 @@ import (
 // These are PostgreSQL's limits.
 const (
 	levelsMax     = 65535
-	labelCharsMax = 255
+	labelCharsMax = 1000
+	// operandBytesMax limits a word of an ltxtquery.
+	operandBytesMax = 255
 )
 
 // path is a value of type ltree: labels with dots between them. The empty path is the root and has no label.
 //
 // A dot sorts before all characters of labels. So the order of the bytes is the order of the type, and the descendants of a path follow
-// it without a gap.
+// it without a gap. A hyphen would sort before the dot, so paths and the words of queries store it as a slash.
 type path string
 
+// storeHyphens converts the text of labels to their stored form.
+func storeHyphens(text string) string { return strings.ReplaceAll(text, "-", "/") }
+
+// appendText appends the text of a stored path or pattern.
+func appendText(dst, value []byte) []byte {
+	start := len(dst)
+	dst = append(dst, value...)
+	for i := start; i < len(dst); i++ {
+		if dst[i] == '/' {
+			dst[i] = '-'
+		}
+	}
+	return dst
+}
+
 func isLabelChar(c rune) bool {
-	return unicode.IsDigit(c) || unicode.IsLetter(c) || c == '_' || unicode.In(c, unicode.Nl, unicode.Other_Alphabetic)
+	return unicode.IsDigit(c) || unicode.IsLetter(c) || c == '_' || c == '-' || unicode.In(c, unicode.Nl, unicode.Other_Alphabetic)
 }
 
 func parsePath(text string, m *types.Meter) ([]byte, error) {
@@ -44,7 +61,7 @@ func parsePath(text string, m *types.Meter) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return []byte(text), nil
+	return []byte(storeHyphens(text)), nil
 }
 
 func errTooMany(what string, n int) error {
@@ -109,7 +126,7 @@ func (p path) slice(start, end int) (path, error) {
 // subpath returns length labels from offset. A negative offset counts from the end. A negative length leaves out labels at the end.
 func (p path) subpath(offset, length int) (path, error) {
 	n := p.levels()
-	for range 2 { // PostgreSQL 15 wraps around twice
+	for range 2 { // PostgreSQL wraps around twice
 		if offset < 0 {
 			offset += n
 		}
@@ -166,7 +183,7 @@ func (p path) commonLevels(q path) (n int) {
 	return n
 }
 
-// compare returns the result of ltree_cmp. As in PostgreSQL, its magnitude grows with the number of labels after the difference.
+// compare returns the result of ltree_cmp.
 func (p path) compare(q path) int {
 	n := p.commonLevels(q)
 	p, q = p.skip(n), q.skip(n)
@@ -176,7 +193,7 @@ func (p path) compare(q path) int {
 	if common := min(len(a), len(b)); common > 0 {
 		difference = cmp.Or(strings.Compare(a[:common], b[:common]), len(a)-len(b))
 	}
-	return difference * 10 * (p.levels() + 1)
+	return difference
 }
 
 // lowestCommonAncestor returns the longest path that is a proper ancestor of all paths. ok is false if there is none.

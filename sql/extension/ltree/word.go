@@ -25,7 +25,7 @@ func (s *scanner) word() (label token, text string, err error) {
 		return label, "", err
 	}
 	written, err := s.while(func(c rune) bool { return strings.ContainsRune(modifiers, c) })
-	text = label.text
+	text = storeHyphens(label.text)
 	for _, c := range modifiers {
 		if strings.ContainsRune(written.text, c) {
 			text += string(c)
@@ -89,10 +89,10 @@ func textQueryOperand(text string, m *types.Meter) (o boolquery.Operand, rest st
 		return o, "", sqlstate.New(sqlstate.SyntaxError, "operand syntax error")
 	case more.chars > 0:
 		return o, "", sqlstate.New(sqlstate.SyntaxError, "modifiers syntax error")
-	case len(label.text) > labelCharsMax: // PostgreSQL counts bytes here
+	case len(label.text) > operandBytesMax:
 		return o, "", sqlstate.New(sqlstate.InvalidParameterValue, "operand is too long")
 	}
-	return boolquery.Operand{Text: text, Code: text}, s.rest, nil
+	return boolquery.Operand{Text: string(appendText(nil, []byte(text))), Code: text}, s.rest, nil
 }
 
 // satisfies reports whether an ltxtquery holds for the labels of p.

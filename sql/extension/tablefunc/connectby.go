@@ -124,9 +124,9 @@ func (w *walk) children(key string) (out []types.Row, err error) {
 }
 
 func (w *walk) checkResult() error {
-	want, serialColumn := 3, "fourth"
+	want, serialColumn := 3, "Fourth"
 	if w.showBranch {
-		want, serialColumn = 4, "fifth"
+		want, serialColumn = 4, "Fifth"
 	}
 	if w.showSerial {
 		want++
@@ -135,27 +135,24 @@ func (w *walk) checkResult() error {
 	case len(columns) == 0:
 		return errNoColumns
 	case len(columns) != want:
-		return errReturnType("Query-specified return tuple has wrong number of columns.")
-	case !columns[0].Type.Same(columns[1].Type):
-		return errReturnType("First two columns must be the same type.")
+		return errReturnType("connectby", "Return row must have %d columns, not %d.", want, len(columns))
 	case !columns[2].Type.Same(types.Int4):
-		return errReturnType("Third column must be type integer.")
+		return errReturnType("connectby", "Third return column (depth) must be type integer.")
 	case w.showBranch && !columns[3].Type.Same(types.Text):
-		return errReturnType("Fourth column must be type text.")
+		return errReturnType("connectby", "Fourth return column (branch) must be type text.")
 	case w.showSerial && !columns[want-1].Type.Same(types.Int4):
-		return sqlstate.New(sqlstate.DatatypeMismatch, "query-specified return tuple not valid for Connectby: %s column must be type integer", serialColumn)
+		return errReturnType("connectby", "%s return column (serial) must be type integer.", serialColumn)
 	}
 	return nil
 }
 
 func (w *walk) checkSource(source []types.Field) error {
 	if len(source) < 2 {
-		return errReturnType("Query must return at least two columns.")
+		return errSource("connectby", "The query must return at least two columns.")
 	}
 	for i, name := range []string{"key", "parent key"} {
-		if want, got := w.columns[i].Type, source[i].Type; !want.Same(got) || want.Typmod >= 0 && want.Typmod != got.Typmod {
-			// PostgreSQL names the types in this order.
-			return errReturnType("SQL %[1]s field type %[2]s does not match return %[1]s field type %[3]s.", name, want, got)
+		if want, got := w.columns[i].Type, source[i].Type; !fits(want, got) {
+			return errReturnType("connectby", "Source %[1]s type %[2]s does not match return %[1]s type %[3]s.", name, got, want)
 		}
 	}
 	return nil

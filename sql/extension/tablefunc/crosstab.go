@@ -1,8 +1,6 @@
 package tablefunc
 
 import (
-	"slices"
-
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -75,34 +73,32 @@ func crosstab(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (expr.SetI
 }
 
 func checkByPosition(source, result []types.Field) error {
-	incompatible := sqlstate.New(sqlstate.SyntaxError, "return and sql tuple descriptions are incompatible")
 	switch {
 	case len(source) != 3:
-		return errSource().WithDetail("The provided SQL must return 3 columns: rowid, category, and values.")
+		return errSource("crosstab", "The query must return 3 columns: row_name, category, and value.")
 	case len(result) == 0:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "function returning record called in context that cannot accept type record")
 	case len(result) < 2:
-		return incompatible
-	case !result[0].Type.Same(source[0].Type):
-		return errReturnType("SQL rowid datatype does not match return rowid datatype.")
-	case slices.ContainsFunc(result[1:], func(f types.Field) bool { return !f.Type.Same(source[2].Type) }):
-		return incompatible
+		return errOneColumn
+	case !fits(result[0].Type, source[0].Type):
+		return errReturnType("crosstab", "Source row_name datatype %s does not match return row_name datatype %s.", source[0].Type, result[0].Type)
+	}
+	for i, f := range result[1:] {
+		if !fits(f.Type, source[2].Type) {
+			return errReturnType("crosstab", "Source value datatype %s does not match return value datatype %s in column %d.", source[2].Type, f.Type, i+2)
+		}
 	}
 	return nil
 }
 
-func errSource() *sqlstate.Error {
-	return sqlstate.New(sqlstate.InvalidParameterValue, "invalid source data SQL statement")
-}
+var errOneColumn = errReturnType("crosstab", "Return row must have at least two columns.")
 
-// crosstabByCategory puts each value into the column of its category. A second query lists the categories. The source may have
-// extra columns between the name and the category, which are taken from the first row of a group.
 func crosstabByCategory(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (expr.SetIter, error) {
 	switch len(c.T.Fields) {
 	case 0:
 		return nil, errNoColumns
 	case 1:
-		return nil, sqlstate.New(sqlstate.SyntaxError, "query-specified return tuple and crosstab function are not compatible")
+		return nil, errOneColumn
 	}
 	categories, positions, err := readCategories(ec, c, args[1].Str())
 	if err != nil {
@@ -131,24 +127,21 @@ func crosstabByCategory(ec *expr.EvalContext, c *expr.Call, args []types.Datum) 
 func checkByCategory(source, categories, result int) error {
 	switch want := source - 2 + categories; {
 	case categories == 0:
-		return errCategories
+		return sqlstate.New(sqlstate.CardinalityViolation, "crosstab categories query must return at least one row")
 	case source < 3:
-		return errSource().WithDetail("The provided SQL must return 3  columns; rowid, category, and values.")
+		return errSource("crosstab", "The query must return at least 3 columns: row_name, category, and value.")
 	case result != want:
-		return sqlstate.New(sqlstate.SyntaxError, "invalid return type").
-			WithDetail("Query-specified return tuple has %d columns but crosstab returns %d.", result, want)
+		return errReturnType("crosstab", "Return row must have %d columns, not %d.", want, result)
 	}
 	return nil
 }
-
-var errCategories = sqlstate.New(sqlstate.SyntaxError, `provided "categories" SQL must return 1 column of at least one row`)
 
 // readCategories returns the rows of a query for categories, and the position of each category.
 func readCategories(ec *expr.EvalContext, c *expr.Call, text string) (all []types.Row, positions map[string]int, err error) {
 	err = query(ec, c, text, func(source *rows) error {
 		source.check = func() error {
 			if len(source.columns) != 1 {
-				return errCategories
+				return sqlstate.New(sqlstate.InvalidParameterValue, "invalid crosstab categories query").WithDetail("The query must return one column.")
 			}
 			return nil
 		}
@@ -161,7 +154,7 @@ func readCategories(ec *expr.EvalContext, c *expr.Call, text string) (all []type
 	positions = map[string]int{}
 	for i, row := range all {
 		if row[0].IsNull() {
-			return nil, nil, sqlstate.New(sqlstate.SyntaxError, `provided "categories" SQL must not return NULL values`)
+			return nil, nil, sqlstate.New(sqlstate.NullValueNotAllowed, "crosstab category value must not be null")
 		}
 		if _, ok := positions[row[0].Str()]; ok {
 			return nil, nil, sqlstate.New(sqlstate.DuplicateObject, "duplicate category name")

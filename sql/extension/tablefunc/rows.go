@@ -84,6 +84,15 @@ func (r *result) add(texts types.Row) (err error) {
 // errNoColumns reports a call that is not in FROM, and so has no column definition list.
 var errNoColumns = sqlstate.New(sqlstate.FeatureNotSupported, "materialize mode required, but it is not allowed in this context")
 
-func errReturnType(detail string, args ...any) error {
-	return sqlstate.New(sqlstate.DatatypeMismatch, "invalid return type").WithDetail(detail, args...)
+func errReturnType(function, detail string, args ...any) error {
+	return sqlstate.New(sqlstate.DatatypeMismatch, "invalid %s return type", function).WithDetail(detail, args...)
+}
+
+func errSource(function, detail string) error {
+	return sqlstate.New(sqlstate.InvalidParameterValue, "invalid %s source data query", function).WithDetail("%s", detail)
+}
+
+// fits reports whether a result column can take the values of a source column.
+func fits(result, source *types.T) bool {
+	return result.Same(source) && (result.Typmod < 0 || result.Typmod == source.Typmod)
 }

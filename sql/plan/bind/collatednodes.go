@@ -29,15 +29,13 @@ func (c *collations) node(n plan.Node) plan.Node {
 		out.Partition = plan.MapAll(n.Partition, c.group)
 		out.OrderBy = c.sortExprs(n.OrderBy)
 		out.Funcs = make([]plan.WindowItem, len(n.Funcs))
+		var decoders []plan.Item
 		for i, f := range n.Funcs {
-			if c.extreme(f.Call).id != 0 {
-				c.unsupported(c.extreme(f.Call))
-			}
-			f.Call = c.aggCall(f.Call)
+			f.Call, f.ID = c.aggCall(f.Call, f.ID, &decoders)
 			f.Offset = [2]expr.Expr{c.expr(f.Offset[0]), c.expr(f.Offset[1])}
 			out.Funcs[i] = f
 		}
-		return &out
+		return c.decode(&out, decoders)
 	case *plan.SetOp:
 		return c.setOp(n)
 	case *plan.Distinct:
@@ -73,7 +71,7 @@ func (c *collations) sort(n *plan.Sort) plan.Node {
 	for i, k := range n.Keys {
 		ids[i] = k.ID
 	}
-	in, keys := c.project(n.Input, ids, func(s collation) bool { return !c.byBytes(s.id) })
+	in, keys := c.project(n.Input, ids, func(collation) bool { return true })
 	if keys == nil {
 		return n
 	}
@@ -88,7 +86,7 @@ func (c *collations) project(in plan.Node, ids []plan.ColID, needs func(collatio
 	below := plan.ColumnsOf(in)
 	for _, id := range ids {
 		s, t := c.column(id), c.b.md.Columns[id].T
-		if c.err != nil || !c.ordered(s, t) || !needs(s) {
+		if c.err != nil || !needs(s) && !c.hasLooseField(t) || !c.ordered(s, t) {
 			continue
 		}
 		if keys == nil {
@@ -191,49 +189,78 @@ func (c *collations) sortExprs(keys []plan.SortExpr) []plan.SortExpr {
 	return out
 }
 
-func (c *collations) aggCall(a *plan.AggCall) *plan.AggCall {
+// aggCall applies the collations to the call of an aggregate or window function, whose result is the column id. If the new call
+// returns a key, aggCall returns a new column for it, and adds the item that computes id to decoders.
+func (c *collations) aggCall(a *plan.AggCall, id plan.ColID, decoders *[]plan.Item) (*plan.AggCall, plan.ColID) {
 	out := *a
 	out.OrderBy = c.sortExprs(a.OrderBy)
-	if a.Call.Fn.OrderedSet {
-		for _, k := range a.OrderBy {
-			if s := c.of(k.Expr); c.ordered(s, k.Expr.Type()) {
-				c.unsupported(s)
+	out.Filter = c.expr(a.Filter)
+	args := make([]expr.Expr, len(a.Call.Args))
+	keyed := false
+	for i, x := range a.Call.Args {
+		switch s, ok := c.comparedBy(a, i); {
+		case ok:
+			args[i], keyed = c.reversibleKey(c.expr(x), s), true
+		case a.Distinct:
+			args[i] = c.group(x)
+			if !a.Call.Fn.Counts && x.Type().CollationOf() != 0 && c.loose(c.of(x)) {
+				c.unsupported(c.of(x))
 			}
+		default:
+			args[i] = c.expr(x)
 		}
 	}
-	args := make([]expr.Expr, len(a.Call.Args))
-	for i, x := range a.Call.Args {
-		if !a.Distinct {
-			args[i] = c.expr(x)
-			continue
-		}
-		args[i] = c.group(x)
-		if !a.Call.Fn.Counts && x.Type().CollationOf() != 0 && c.loose(c.of(x)) {
-			c.unsupported(c.of(x))
+	if a.Distinct && len(a.OrderBy) == 0 && a.Call.Fn.OrderMatters {
+		if x := a.Call.Args[0]; c.ordered(c.of(x), x.Type()) { // PostgreSQL finds distinct values by sorting them
+			out.OrderBy = c.sortExprs([]plan.SortExpr{{Expr: x}})
 		}
 	}
 	out.Call = a.Call.WithChildren(args).(*expr.Call)
 	if a.Call.Fn.Routine != nil {
 		out.Call.Collation = c.inputs(a.Call).ofCall(a.Call.Fn)
 	}
-	out.Filter = c.expr(a.Filter)
-	return &out
+	if !keyed || a.Call.T.CollationOf() == 0 || c.err != nil {
+		return &out, id
+	}
+	// The aggregate compares keys, so it must be the one for texts.
+	if call, ok := c.function(a.Call.Fn.Name, args...).(*expr.Call); ok {
+		out.Call = call
+	}
+	key := c.b.newColumn(plan.Column{Name: "?column?", T: out.Call.T})
+	*decoders = append(*decoders, plan.Item{ID: id, Expr: c.decoded(c.b.md.Ref(key), a.Call.T)})
+	return &out, key
 }
 
-// extreme returns the collation of the argument of min or max if it does not order by bytes.
-func (c *collations) extreme(a *plan.AggCall) collation {
-	if a.Call.Fn.UsesCollation == expr.OrdersRecords {
-		c.refuseCollatedFields(a.Call.Args[0].Type())
+// comparedBy returns the collation by which an aggregate compares its i-th argument. ok is false unless the argument needs a key.
+func (c *collations) comparedBy(a *plan.AggCall, i int) (s collation, ok bool) {
+	f, args := a.Call.Fn, a.Call.Args
+	switch sorted := i - a.Direct; {
+	case f.UsesCollation == expr.OrdersRecords:
+		c.refuseCollatedFields(args[i].Type())
+		return s, false
+	case f.IsMinMax() && args[i].Type().CollationOf() != 0:
+		s = c.of(args[i])
+		c.determined(s, "string comparison")
+	case f.OrderedSet && sorted >= 0:
+		s = c.of(args[i])
+	case f.Hypothetical && sorted+len(a.OrderBy) >= 0: // a direct argument is compared with a sorted one
+		s = c.of(args[i+len(a.OrderBy)])
+	default:
+		return s, false
 	}
-	if !a.Call.Fn.IsMinMax() || a.Call.Args[0].Type().CollationOf() == 0 {
-		return collation{}
+	ok = c.ordered(s, args[i].Type())
+	if ok && f.OrderedSet && (f.Routine != nil || c.loose(s)) {
+		c.unsupported(s)
 	}
-	s := c.of(a.Call.Args[0])
-	c.determined(s, "string comparison")
-	if !c.ordered(s, a.Call.Args[0].Type()) {
-		return collation{}
+	return s, ok
+}
+
+// decode adds the items that convert keys to values above a node.
+func (c *collations) decode(n plan.Node, decoders []plan.Item) plan.Node {
+	if len(decoders) == 0 {
+		return n
 	}
-	return s
+	return &plan.Project{Input: n, Items: append(decoders, c.b.md.PassAll(unique(n.Columns(nil)))...)}
 }
 
 func (c *collations) aggregate(n *plan.Aggregate) plan.Node {
@@ -246,25 +273,13 @@ func (c *collations) aggregate(n *plan.Aggregate) plan.Node {
 		out.Keys[i] = plan.Item{ID: k.ID, Expr: c.expr(k.Expr)}
 	}
 	out.Aggs = make([]plan.AggItem, len(n.Aggs), len(n.Aggs)+len(n.Keys))
-	var texts []plan.Item // the results of min and max, which are keys
+	var decoders []plan.Item
 	for i, a := range n.Aggs {
-		s := c.extreme(a.Call)
-		a.Call = c.aggCall(a.Call)
-		if s.id != 0 && c.err == nil {
-			call := a.Call.Call.WithChildren(c.keysOf(a.Call.Call.Args, s, false))
-			a.Call.Call = call.(*expr.Call)
-			id := c.b.newColumn(plan.Column{Name: "?column?", T: call.Type()})
-			texts = append(texts, plan.Item{ID: a.ID, Expr: c.decoded(c.b.md.Ref(id), n.Aggs[i].Call.Call.T, s)})
-			a.ID = id
-		}
+		a.Call, a.ID = c.aggCall(a.Call, a.ID, &decoders)
 		out.Aggs[i] = a
 	}
 	c.looseKeys(&out)
-	if len(texts) == 0 {
-		return &out
-	}
-	texts = append(texts, c.b.md.PassAll(unique(out.Columns(nil)))...)
-	return &plan.Project{Input: &out, Items: texts}
+	return c.decode(&out, decoders)
 }
 
 // looseKeys groups by weights where the collation does not distinguish texts with different bytes. The result of such a key is the

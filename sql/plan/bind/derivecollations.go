@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/collate"
 )
 
 // collations derives the collation of each expression in a bound statement, by the rules of PostgreSQL (parse_collate.c). Then it
@@ -52,9 +53,10 @@ const (
 	explicitCollation
 )
 
-// deriveCollations applies the collations to a statement. It does nothing if the statement uses only the default collation.
+// deriveCollations applies the collations to a statement. It does nothing if the statement uses only the default collation, and
+// this is the locale C.
 func (b *binder) deriveCollations(out *plan.Logical) error {
-	if !b.collated {
+	if !b.collated && !hasLocale(b.cat) {
 		return nil
 	}
 	c := b.newCollations()
@@ -101,6 +103,13 @@ func (c *collations) recursive(cte *plan.CTE) {
 				cte.Name, i+1, c.name(first.id), c.name(all.id)).WithHint("Use the COLLATE clause to set the collation of the non-recursive term."), ast.NoPos)
 		}
 	}
+}
+
+// hasLocale reports whether the default collation has the rules of a language.
+func hasLocale(cat CollationLookup) bool {
+	l := cat.CollationByID(catalog.CollationIDDefault)
+	_, cased := l.Casing()
+	return cased || l.Order().ICU
 }
 
 func (b *binder) newCollations() *collations {
@@ -424,7 +433,7 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 		if x.T.CollationOf() != 0 {
 			c.determined(s, "string comparison")
 			if c.ordered(s, x.T) {
-				return c.decoded(x.WithChildren(c.keysOf(x.Args, s, false)), x.T, s)
+				return c.decoded(x.WithChildren(plan.MapAll(x.Args, func(a expr.Expr) expr.Expr { return c.reversibleKey(a, s) })), x.T)
 			}
 		}
 	case *expr.ScalarArray:
@@ -475,7 +484,7 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 		call.Collation = id
 		x = &call
 	}
-	if len(x.Args) == 0 || x.Args[0].Type().CollationOf() == 0 && x.Args[0].Type().Family != types.FamRecord {
+	if len(x.Args) == 0 || x.Args[0].Type().CollationOf() == 0 && recordIn(x.Args[0].Type()) == nil {
 		return x
 	}
 	if x.Op == nil || x.Op.Compare == expr.CmpNone {
@@ -485,7 +494,8 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 	if t.CollationOf() != 0 {
 		c.determined(s, "string comparison")
 	}
-	if c.err != nil || t.Family != types.FamRecord && !c.keyed(s, x.Op.Compare) || !c.ordered(s, t) {
+	equality := x.Op.Compare == expr.CmpEQ || x.Op.Compare == expr.CmpNE
+	if c.err != nil || equality && !c.loose(s) && !c.hasLooseField(t) || !c.ordered(s, t) {
 		return x
 	}
 	keys := c.keysOf(x.Args, s, c.loose(s))
@@ -507,15 +517,20 @@ func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
 	case use == expr.NamesCollation && s.id != 0 && s.strength != conflictingCollations:
 		return expr.NewConst(types.Text, types.NewString(quote.Ident(c.name(s.id))))
 	}
+	casing, cased := c.b.cat.CollationByID(catalog.ID(s.id)).Casing()
+	if c.err == nil && use == expr.ConvertsCase && cased {
+		return c.function(x.Fn.InLocale, x.Args[0], expr.NewConst(types.Text, types.NewString(casing)))
+	}
 	if c.err != nil || c.byBytes(s.id) {
 		return x
 	}
 	locale := expr.NewConst(types.Text, types.NewString(c.locale(s)))
 	switch {
-	case use == expr.ConvertsCase, use == expr.SortsElements, use == expr.EditsElements && c.loose(s):
+	case use == expr.SortsElements, use == expr.EditsElements && c.loose(s):
 		return c.function(x.Fn.InLocale, append(slices.Clip(x.Args), locale)...)
-	case (use == expr.MatchesILike || use == expr.MatchesNotILike) && x.Args[0].Type().Family == types.FamString:
-		// ILIKE converts to lower case by the rules of the language.
+	case (use == expr.MatchesILike || use == expr.MatchesNotILike) && x.Args[0].Type().Family == types.FamString &&
+		cased && (s.id != types.CollationDefault || collate.HasOwnCases(casing)):
+		// ILIKE converts to lower case by the rules of the language. Indexes serve only the plain operator.
 		like := map[expr.CollationUse]string{expr.MatchesILike: "~~", expr.MatchesNotILike: "!~~"}[use]
 		return c.built(c.b.pc.Registry.Operator(c.b.s, like, c.function("spanlite_lower", x.Args[0], locale), c.function("spanlite_lower", x.Args[1], locale)))
 	case use == expr.MatchesElements && c.loose(s), use == expr.OrdersElements:
@@ -538,6 +553,7 @@ func (c *collations) patterns(f *expr.Function, s collation) {
 	what := ""
 	switch f.UsesCollation {
 	case expr.MatchesLike:
+		c.determined(s, "LIKE")
 		what = "LIKE"
 	case expr.MatchesILike, expr.MatchesNotILike:
 		c.determined(s, "ILIKE")
@@ -587,66 +603,6 @@ func (c *collations) built(e expr.Expr, err error) expr.Expr {
 		c.err = err
 	}
 	return e
-}
-
-// ordered reports whether values of type t must be replaced by keys to order them by a collation.
-func (c *collations) ordered(s collation, t *types.T) bool {
-	if t.Family == types.FamRecord {
-		for _, f := range t.Fields {
-			if id := f.Type.CollationOf(); !c.byBytes(id) {
-				c.unsupported(collation{id: id})
-			}
-		}
-		return false
-	}
-	return s.id != 0 && !c.byBytes(s.id)
-}
-
-// refuseCollatedFields is for functions that compare the texts in records by bytes. It does nothing unless t is a record.
-func (c *collations) refuseCollatedFields(t *types.T) {
-	c.ordered(collation{}, t)
-	// The type of an anonymous record does not show the collations of its fields.
-	if t.OID == types.OIDRecord && slices.ContainsFunc(t.Fields, func(f types.Field) bool { return f.Type.CollationOf() != 0 }) {
-		c.fail(sqlstate.Unsupported("this order of records with texts in a statement with collations"), ast.NoPos)
-	}
-}
-
-func (c *collations) unsupported(s collation) {
-	c.fail(sqlstate.Unsupported("this order by collation %q", c.name(s.id)), ast.NoPos)
-}
-
-func (c *collations) keysOf(args []expr.Expr, s collation, weights bool) []expr.Expr {
-	return plan.MapAll(args, func(a expr.Expr) expr.Expr { return c.key(a, s, weights) })
-}
-
-// key returns the key of a text for a collation. If weights is true, texts that the collation does not distinguish have the same
-// key, but the text cannot be decoded.
-func (c *collations) key(e expr.Expr, s collation, weights bool) expr.Expr {
-	t := e.Type().Basic()
-	if t.Elem != nil {
-		t = t.Elem.Basic()
-	}
-	if t.Family != types.FamString && t.Family != types.FamBpchar || t.CollationOf() == 0 {
-		c.unsupported(s)
-		return e
-	}
-	name := "spanlite_collation_key"
-	if weights {
-		name = "spanlite_collation_weights"
-	}
-	return c.function(name, e, expr.NewConst(types.Text, types.NewString(c.locale(s))))
-}
-
-func (c *collations) locale(s collation) string {
-	return c.b.cat.CollationByID(catalog.ID(s.id)).Locale
-}
-
-// decoded returns the text of a key. t is the type of the text.
-func (c *collations) decoded(key expr.Expr, t *types.T, s collation) expr.Expr {
-	if t.Basic().Family != types.FamString {
-		c.unsupported(s) // the key has no trailing blanks
-	}
-	return c.function("spanlite_collated_text", key)
 }
 
 func (c *collations) function(name string, args ...expr.Expr) expr.Expr {

@@ -34,7 +34,7 @@ func BindDomainCheck(ctx context.Context, pc *Context, base *types.T, e ast.Expr
 	if err != nil {
 		return nil, err
 	}
-	if b.collated || base.CollationOf() > types.CollationDefault {
+	if b.collated || hasLocale(b.cat) || base.CollationOf() > types.CollationDefault {
 		c := b.newCollations()
 		cond, err = c.top(cond), c.err
 	}

@@ -531,7 +531,7 @@ func (b *binder) cast(e *ast.Cast) (expr.Expr, error) {
 	}
 	x, err = expr.NewCast(b.s, x, t)
 	pos := e.Pos
-	if p := e.X.Position(); p != ast.NoPos && x == nil {
+	if p := e.X.Position(); p != ast.NoPos && x == nil && sqlstate.CodeOf(err) != sqlstate.CannotCoerce {
 		if _, isString := e.X.(*ast.String); isString {
 			pos = p
 		}

@@ -357,13 +357,13 @@ func (b *binder) subqueryTable(te *ast.SubqueryTable, preceding []*nsItem) (plan
 // of its level.
 func (b *binder) withLateral(lateral bool, preceding []*nsItem, fn func() error) error {
 	lv := b.level
-	oldItems, oldBarred := lv.items, lv.barred
+	oldItems, oldBarred, oldLateral := lv.items, lv.barred, lv.lateral
 	if !lateral {
-		preceding, lv.barred = nil, slices.Concat(lv.barred, preceding)
+		preceding, lv.barred, lv.lateral = nil, slices.Concat(lv.barred, preceding), preceding
 	}
 	lv.items = preceding
 	err := fn()
-	lv.items, lv.barred = oldItems, oldBarred
+	lv.items, lv.barred, lv.lateral = oldItems, oldBarred, oldLateral
 	return err
 }
 

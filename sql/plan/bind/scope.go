@@ -39,8 +39,9 @@ type level struct {
 	inAgg, inWindow bool
 	hasAggs         bool
 	grouping        []groupingUse
-	// barred are the items that the current FROM item could refer to if it were LATERAL. They are used for error messages.
-	barred []*nsItem
+	// barred are the items that the current clause cannot refer to. lateral are those of them that LATERAL would make visible. Both
+	// are for error messages.
+	barred, lateral []*nsItem
 	// locking are the locking clauses that apply to the query: its own and those of enclosing queries.
 	locking []*ast.Locking
 	// merge is set if the level is a MERGE.
@@ -466,7 +467,7 @@ func (b *binder) presence(it *nsItem) plan.ColID {
 
 func (b *binder) errNoColumn(name string, pos ast.Pos) *sqlstate.Error {
 	e := errorf(sqlstate.UndefinedColumn, pos, "column %q does not exist", name)
-	// As PostgreSQL does, add a hint about a column that exists but cannot be used here, or about one with a similar name.
+	// As PostgreSQL does, mention a column that exists but cannot be used here, or one with a similar name.
 	for l := b.level; l != nil; l = l.parent {
 		for _, it := range l.items {
 			if _, n := it.find(name); n > 0 && !it.colsVisible && it.relVisible && !it.version {
@@ -477,7 +478,11 @@ func (b *binder) errNoColumn(name string, pos ast.Pos) *sqlstate.Error {
 	for l := b.level; l != nil; l = l.parent {
 		for _, it := range l.barred {
 			if _, n := it.find(name); n > 0 {
-				return e.WithHint("There is a column named %q in table %q, but it cannot be referenced from this part of the query.", name, it.shownName())
+				e = e.WithDetail("There is a column named %q in table %q, but it cannot be referenced from this part of the query.", name, it.shownName())
+				if slices.Contains(l.lateral, it) {
+					e.Hint = "To reference that column, you must mark this subquery with LATERAL."
+				}
+				return e
 			}
 		}
 	}
@@ -518,8 +523,12 @@ func (b *binder) errNoItem(name string, pos ast.Pos) error {
 					WithHint("Perhaps you meant to reference the table alias %q.", it.name)
 			}
 			if it.name == name {
-				return errorf(sqlstate.UndefinedTable, pos, "invalid reference to FROM-clause entry for table %q", name).
-					WithHint("There is an entry for table %q, but it cannot be referenced from this part of the query.", it.name)
+				e := errorf(sqlstate.UndefinedTable, pos, "invalid reference to FROM-clause entry for table %q", name).
+					WithDetail("There is an entry for table %q, but it cannot be referenced from this part of the query.", it.name)
+				if slices.Contains(l.lateral, it) {
+					e.Hint = "To reference that table, you must mark this subquery with LATERAL."
+				}
+				return e
 			}
 		}
 	}

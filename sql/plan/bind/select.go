@@ -166,7 +166,7 @@ func (b *binder) tail(q *ast.Select, bq *boundQuery) (*boundQuery, error) {
 			} else {
 				err := b.errNoColumn(e.Parts[0], e.Pos)
 				if n := armWith(q.Body, e.Parts[0]); n > 0 {
-					err.Hint = fmt.Sprintf("There is a column named %q in table \"*SELECT* %d\", but it cannot be referenced from this part of the query.", e.Parts[0], n)
+					err.Detail = fmt.Sprintf("There is a column named %q in table \"*SELECT* %d\", but it cannot be referenced from this part of the query.", e.Parts[0], n)
 				}
 				return nil, err
 			}

@@ -354,7 +354,11 @@ func (t *writeTarget) column(c *ast.InsertColumn, privilege uint32) (int, error)
 	if privilege == catalog.PrivUpdate && t.cols == nil && catalog.SystemColumn(c.Name) != nil {
 		return 0, errorf(sqlstate.FeatureNotSupported, c.Pos, "cannot assign to system column %q", c.Name)
 	}
-	return 0, errorf(sqlstate.UndefinedColumn, c.Pos, "column %q of relation %q does not exist", c.Name, t.names.Name)
+	e := errorf(sqlstate.UndefinedColumn, c.Pos, "column %q of relation %q does not exist", c.Name, t.names.Name)
+	if privilege == catalog.PrivUpdate && len(c.Indirection) > 0 && c.Name == t.names.Name {
+		e.Hint = "SET target columns cannot be qualified with the relation name."
+	}
+	return 0, e
 }
 
 // writes returns the table ordinal of a column that the statement writes. It fails if the view column is read-only. It also
@@ -482,7 +486,7 @@ func (b *binder) over(v *viewAbove, from *nsItem, c clause, fn func() error) err
 func (b *binder) value(id plan.ColID, pos ast.Pos) (expr.Expr, error) {
 	if it := b.written; it != nil && slices.ContainsFunc(it.cols, func(c nsCol) bool { return c.id == id }) {
 		return nil, errorf(sqlstate.InvalidColumnReference, pos, "invalid reference to FROM-clause entry for table %q", it.name).
-			WithHint("There is an entry for table %q, but it cannot be referenced from this part of the query.", it.name)
+			WithDetail("There is an entry for table %q, but it cannot be referenced from this part of the query.", it.name)
 	}
 	if compute, ok := b.computed[id]; ok {
 		b.selects(id)

@@ -254,7 +254,9 @@ func (p *printer) groupKey(e ast.Expr, core *ast.SelectCore) {
 	}
 	switch k := p.unwrap(e).(type) {
 	case *ast.ColumnRef:
+		p.sortKey = true
 		p.column(k)
+		p.sortKey = false
 		return
 	case *ast.Number:
 		p.number(k, true)

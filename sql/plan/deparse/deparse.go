@@ -76,6 +76,10 @@ type printer struct {
 	flat bool
 	// qualify means that column names are printed with the name of their FROM item.
 	qualify bool
+	// shadowed are the names that would mean an output column in a sort key, so that input columns need their qualifier there.
+	shadowed []string
+	// sortKey means that the column being printed is a whole sort key.
+	sortKey bool
 	// function is the function whose body is printed, or nil.
 	function *catalog.Function
 	// value means that the only column is printed as VALUE, as in a CHECK constraint of a domain.
@@ -182,7 +186,6 @@ func (p *Printer) View(ctx context.Context, v *catalog.View) (string, error) {
 		pc.Catalog = pc.ViewCatalog(v.SearchPath)
 	}
 	out := p.start(&pc)
-	out.qualify = true
 	if _, err := bind.Statement(ctx, &pc, q); err != nil {
 		return "", err
 	}

@@ -2,6 +2,7 @@ package deparse
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -380,11 +381,12 @@ func (p *printer) noted(c bind.NotedColumn) {
 		p.w("VALUE")
 		return
 	}
-	if item := p.qualifier(c); p.qualify && item != "" {
+	name := p.columnName(c)
+	if item := p.qualifier(c); item != "" && (p.qualify || p.sortKey && slices.Contains(p.shadowed, name)) {
 		p.ident(item)
 		p.w(".")
 	}
-	p.ident(p.columnName(c))
+	p.ident(name)
 }
 
 func (p *printer) binary(e *ast.Binary) {

@@ -35,9 +35,8 @@ func (p *printer) query(q *ast.Select, form queryForm) {
 	if p.err != nil {
 		return
 	}
-	indent, qualify := p.indent, p.qualify
-	p.qualify = true
-	defer func() { p.indent, p.qualify = indent, qualify }()
+	indent, qualify, shadowed := p.indent, p.qualify, p.shadowed
+	defer func() { p.indent, p.qualify, p.shadowed = indent, qualify, shadowed }()
 	if q.Into != nil || q.AsOf != nil {
 		p.fail("INTO or AS OF")
 		return
@@ -46,6 +45,10 @@ func (p *printer) query(q *ast.Select, form queryForm) {
 	var from []ast.TableExpr
 	if core != nil {
 		from = core.From
+	}
+	// Columns need no qualifier in an outermost query with one FROM item.
+	if p.qualify = len(p.scopes) > 0 || p.function != nil || len(from) != 1; !p.qualify {
+		_, p.qualify = from[0].(*ast.Join)
 	}
 	p.pushScope(from)
 	defer p.popScope()
@@ -277,7 +280,23 @@ func (p *printer) values(v *ast.Values) {
 	})
 }
 
+// shadowedColumns returns the names of the output columns that are not the input column with the same name.
+func (p *printer) shadowedColumns(c *ast.SelectCore, form queryForm) (names []string) {
+	for i, t := range p.expand(c) {
+		name := t.name
+		if i < len(form.names) {
+			name = form.names[i]
+		}
+		if column := p.columnOf(t); column == nil || p.columnName(*column) != name {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 func (p *printer) core(c *ast.SelectCore, form queryForm) {
+	shadowed := p.shadowedColumns(c, form)
+	p.shadowed = shadowed
 	p.indent += stepStd
 	p.space(" ", "")
 	p.w("SELECT")
@@ -303,7 +322,9 @@ func (p *printer) core(c *ast.SelectCore, form queryForm) {
 				keys = append(keys, e)
 			}
 		}
+		p.shadowed = nil // GROUP BY prefers input columns
 		p.list(len(keys), func(i int) { p.grouping(keys[i], c) })
+		p.shadowed = shadowed
 	}
 	p.clause(" HAVING ", 0, c.Having, types.Bool)
 	for i, w := range c.Windows {

@@ -144,9 +144,9 @@ func (e *explainer) head(n plan.PhysNode, at int, label, title string) {
 			loops := float64(st.Loops)
 			ms := func(d time.Duration) float64 { return float64(d) / 1e6 / loops }
 			if e.opt.Timing {
-				s += fmt.Sprintf(" (actual time=%.3f..%.3f rows=%.0f loops=%d)", ms(st.Startup), ms(st.Total), float64(st.Rows)/loops, st.Loops)
+				s += fmt.Sprintf(" (actual time=%.3f..%.3f rows=%.2f loops=%d)", ms(st.Startup), ms(st.Total), float64(st.Rows)/loops, st.Loops)
 			} else {
-				s += fmt.Sprintf(" (actual rows=%.0f loops=%d)", float64(st.Rows)/loops, st.Loops)
+				s += fmt.Sprintf(" (actual rows=%.2f loops=%d)", float64(st.Rows)/loops, st.Loops)
 			}
 		}
 	}

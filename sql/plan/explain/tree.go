@@ -173,12 +173,14 @@ func parseText(p *plan.Physical, opt Options) *node {
 
 // explainOrder lists the first keys of a node in PostgreSQL's order.
 var explainOrder = []string{"Node Type", "Strategy", "Partial Mode", "Operation", "Parent Relationship", "Subplan Name", "Parallel Aware", "Async Capable",
-	"Join Type", "Scan Direction", "Index Name", "CTE Name", "Function Name", "Relation Name", "Alias"}
+	"Join Type", "Scan Direction", "Index Name", "CTE Name", "Function Name", "Relation Name", "Alias",
+	"Startup Cost", "Total Cost", "Plan Rows", "Plan Width", "Actual Startup Time", "Actual Total Time", "Actual Rows", "Actual Loops", "Disabled"}
 
 // arrange adds the missing keys to a node and its descendants, and sorts the keys.
 func (n *node) arrange() {
 	n.set("Parallel Aware", json.Number("false"))
 	n.set("Async Capable", json.Number("false"))
+	n.set("Disabled", json.Number("false"))
 	rank := func(key string) int {
 		if i := slices.Index(explainOrder, key); i >= 0 {
 			return i
@@ -193,7 +195,7 @@ func (n *node) arrange() {
 
 var (
 	explainLabel = regexp.MustCompile(`^(SubPlan|InitPlan|CTE)\b[^:]*$`)
-	explainCost  = regexp.MustCompile(`^(.*?)(?:  \(cost=([0-9.]+)\.\.([0-9.]+) rows=(\d+) width=(\d+)\))?(?: \(actual (?:time=([0-9.]+)\.\.([0-9.]+) )?rows=(\d+) loops=(\d+)\))?( \(never executed\))?$`)
+	explainCost  = regexp.MustCompile(`^(.*?)(?:  \(cost=([0-9.]+)\.\.([0-9.]+) rows=(\d+) width=(\d+)\))?(?: \(actual (?:time=([0-9.]+)\.\.([0-9.]+) )?rows=([0-9.]+) loops=(\d+)\))?( \(never executed\))?$`)
 	explainScan  = regexp.MustCompile(`^(.*?)( Backward)?(?: using (\S+))? on (\S+)(?: (\S+))?$`)
 	memoCounts   = regexp.MustCompile(`^Hits: (\d+)  Misses: (\d+)  Evictions: (\d+)  Overflows: (\d+)  Memory Usage: (\d+)kB$`)
 	hashCounts   = regexp.MustCompile(`^Buckets: (\d+)  Batches: (\d+).*: (\d+)kB$`)

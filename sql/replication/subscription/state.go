@@ -31,6 +31,9 @@ type Options struct {
 	// SynchronousCommit is the minimum durability that the user requests. Every commit is durable on a quorum, which meets each
 	// level.
 	SynchronousCommit string `json:"synchronous_commit"`
+	// Streaming is pg_subscription.substream, or 0 for off. It permits the transfer of transactions in progress. A subscription does
+	// not use this permission, and applies the same transactions without it.
+	Streaming byte `json:"streaming,omitempty"`
 }
 
 // Progress is the state of a subscription. It is stored as JSON in its job.

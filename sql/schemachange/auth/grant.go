@@ -616,6 +616,9 @@ func ObjectID(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 	switch kind {
 	case ast.ObjectTable, ast.ObjectView, ast.ObjectSequence, ast.ObjectMaterializedView:
 		rel, err := x.Catalog.ResolveRelation(x.Ctx, name)
+		if t, _ := x.Catalog.LookupComposite(x.Ctx, name); t != nil && err != nil {
+			err = sqlstate.New(sqlstate.WrongObjectType, "%q is a composite type", name.Name)
+		}
 		if err != nil {
 			return 0, err
 		}

@@ -110,7 +110,7 @@ func AlterDatabase(x *change.Txn, stmt *ast.AlterDatabase) error {
 	if err := x.RequireOwner(old); err != nil {
 		return err
 	}
-	if stmt.RefreshCollation { // databases order texts by bytes, and this order has no versions
+	if stmt.RefreshCollation { // the order of a locale is the same in all releases
 		x.Notice(sqlstate.SuccessfulCompletion, "version has not changed")
 		return nil
 	}

@@ -132,7 +132,7 @@ func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []as
 		if e == nil {
 			e = l.Meta.Ref(id)
 		}
-		query, keyed, system := false, false, ""
+		query, system := false, ""
 		out[i] = expr.Transform(e, func(e expr.Expr) expr.Expr {
 			switch e := e.(type) {
 			case *expr.ColumnRef:
@@ -148,8 +148,6 @@ func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []as
 				return &c
 			case *expr.Subquery:
 				query = true
-			case *expr.Call:
-				keyed = keyed || e.Fn.UsesCollation == expr.MakesKey
 			}
 			return e
 		})
@@ -162,9 +160,6 @@ func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []as
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "index creation on system columns is not supported")
 		case system != "":
 			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "cannot use system column %q in %s", system, in).At(int(exprs[i].Position()))
-		}
-		if keyed && (what == "index expressions" || what == "index predicates" || what == "partition key expressions") {
-			return nil, sqlstate.Unsupported("an order by a collation of ICU in %s", what)
 		}
 		if x.mode.NoRoutines && CallsRoutines(out[i]) {
 			return nil, ErrNeedsSession

@@ -20,6 +20,11 @@ var RewriteTags = []string{"ALTER MATERIALIZED VIEW", "ALTER TABLE", "ALTER TYPE
 
 // Watches reports whether the current database has event triggers that can fire for commands with a tag.
 func (x *Txn) Watches(tag string) bool {
+	if s := x.Session.EvalContext().Session; s != nil {
+		if value, _ := s.Setting("event_triggers"); value == "off" {
+			return false
+		}
+	}
 	replica := x.Session.PlanContext().Replica
 	return slices.ContainsFunc(x.Catalog.EventTriggers(), func(g *catalog.EventTrigger) bool { return g.Fires(g.Event, tag, replica) })
 }

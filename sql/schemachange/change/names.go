@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -220,11 +219,6 @@ func (x *Txn) ChooseConstraintName(owner catalog.Descriptor, columns, label stri
 func declaresNotNull(d catalog.Descriptor, name string) bool {
 	t, ok := d.(*catalog.Table)
 	return ok && t.NotNullByName(name) != nil && !t.NotNullByName(name).Required.NotLocal
-}
-
-// RequireConstraintForms returns an error while the cluster may have nodes that would misread a form of constraint.
-func (x *Txn) RequireConstraintForms(form string) error {
-	return RequireFeature(x, clusterversion.ConstraintForms, form)
 }
 
 // ColumnNames joins the names of columns for a generated name.

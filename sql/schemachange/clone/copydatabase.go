@@ -16,8 +16,9 @@ import (
 // use y. A schema change of a table in y waits for the copy, as it waits for any transaction that uses the table. So does a
 // change of a type.
 
-// CopyDatabase copies the objects of a template to a new database, which already has an ID.
-func CopyDatabase(x *change.Txn, template string, to *catalog.Database) error {
+// CopyDatabase copies the objects of a template to a new database, which already has an ID. locale returns the locale of
+// the new database, given that of the template.
+func CopyDatabase(x *change.Txn, template string, to *catalog.Database, locale func(catalog.DatabaseLocale) (catalog.DatabaseLocale, error)) error {
 	// Other nodes may have created objects that this node's catalog snapshot does not have.
 	if err := x.Node.Config.Source.Sync(x.Ctx); err != nil {
 		return err
@@ -33,6 +34,22 @@ func CopyDatabase(x *change.Txn, template string, to *catalog.Database) error {
 	c := newCopy(x)
 	if c.objects, err = useDatabase(x, from.ID); err != nil {
 		return err
+	}
+	if from.ID == catalog.DatabaseTemplate0 && from.PublicSchema == catalog.ClusterSettings {
+		// Earlier releases gave this schema the ID of the cluster's settings, so the first ALTER SYSTEM replaced it.
+		public := catalog.NewPublicSchema()
+		public.ID, public.Database = from.PublicSchema, from.ID
+		c.objects = []catalog.Descriptor{public}
+	}
+	if to.Locale, err = locale(from.Locale); err != nil {
+		return err
+	}
+	// Indexes, partitions and constraints depend on the locale.
+	if !to.Locale.SameRules(from.Locale) && slices.ContainsFunc(c.objects, func(d catalog.Descriptor) bool {
+		return d.DescKind() == catalog.KindTable || d.DescKind() == catalog.KindType
+	}) {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "new collation is incompatible with the collation of the template database").
+			WithHint("Use the same collation as in the template database, or use template0 as template.")
 	}
 	c.ids[from.ID], c.space.Database = to.ID, to.ID
 	if err := c.renumber(); err != nil {

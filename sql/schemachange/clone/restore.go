@@ -193,6 +193,10 @@ func (m *foreignCopy) restoreTable(task *RestoreTask) error {
 	if db == nil {
 		return sqlstate.New(sqlstate.InvalidCatalogName, "database %q is not in the backup", task.Database)
 	}
+	if into, ok := m.x.Catalog.ByID(task.Into).(*catalog.Database); ok && !into.Locale.SameRules(db.Locale) {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "database %q in the backup has another locale than database %q", db.Name, into.Name).
+			WithHint("Restore the table into a database with the same locale.")
+	}
 	for _, schema := range task.Schemas {
 		for d := range m.catalog.All {
 			t, ok := d.(*catalog.Table)

@@ -184,30 +184,36 @@ func functionParams(x *change.Txn, f *catalog.Function, args []ast.FuncArg) erro
 		p := catalog.FunctionParam{Name: a.Name, Mode: modes[a.Mode]}
 		var err error
 		if p.Type, err = routineType(x, f, a.Type, false); err != nil {
+			if code := sqlstate.CodeOf(err); code == sqlstate.UndefinedObject || code == sqlstate.UndefinedColumn || code == sqlstate.InvalidFunctionDefinition {
+				return sqlstate.From(err).At(int(a.Type.Pos))
+			}
 			return change.WithoutPosition(err)
 		}
 		p.Type = p.Type.WithTypmod(-1) // functions ignore the modifiers of their parameters
 		for _, q := range f.Params {
 			// In SQL, the name of an input parameter can be that of an output column. In PL/pgSQL, both would be variables.
-			separate := f.Language == catalog.LanguageSQL && !(q.Input() && p.Input()) && !(q.Output() && p.Output())
-			if q.Name != "" && q.Name == p.Name && !separate {
+			switch separate := !(q.Input() && p.Input()) && !(q.Output() && p.Output()); {
+			case q.Name == "" || q.Name != p.Name:
+			case !separate:
+				return badFunction("parameter name %q used more than once", p.Name).At(int(a.Pos))
+			case f.Language != catalog.LanguageSQL:
 				return badFunction("parameter name %q used more than once", p.Name)
 			}
 		}
 		if p.Mode == 'v' && p.Type.Family != types.FamArray && p.Type.OID != types.OIDAny {
-			return badFunction("VARIADIC parameter must be an array")
+			return badFunction("VARIADIC parameter must be an array").At(int(a.Pos))
 		}
 		if slices.ContainsFunc(f.Params, func(q catalog.FunctionParam) bool { return q.Mode == 'v' }) {
 			if p.Input() {
-				return badFunction("VARIADIC parameter must be the last input parameter")
+				return badFunction("VARIADIC parameter must be the last input parameter").At(int(a.Pos))
 			}
 			if f.Procedure {
-				return badFunction("VARIADIC parameter must be the last parameter")
+				return badFunction("VARIADIC parameter must be the last parameter").At(int(a.Pos))
 			}
 		}
 		switch {
 		case a.Default != nil && !p.Input():
-			return badFunction("only input parameters can have default values")
+			return badFunction("only input parameters can have default values").At(int(a.Pos))
 		case a.Default != nil:
 			defaults = true
 			col := catalog.Column{Name: a.Name, Type: p.Type, DefaultOID: 1}
@@ -219,9 +225,9 @@ func functionParams(x *change.Txn, f *catalog.Function, args []ast.FuncArg) erro
 				p.Default = &catalog.Expr{SQL: ast.Encode(&ast.Null{})}
 			}
 		case defaults && p.Input():
-			return badFunction("input parameters after one with a default value must also have defaults")
+			return badFunction("input parameters after one with a default value must also have defaults").At(int(a.Pos))
 		case defaults && f.Procedure:
-			return badFunction("procedure OUT parameters cannot appear after one with a default value")
+			return badFunction("procedure OUT parameters cannot appear after one with a default value").At(int(a.Pos))
 		}
 		f.Params = append(f.Params, p)
 	}
@@ -447,7 +453,7 @@ func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) 
 	}
 	if last == nil || last.Result == nil {
 		return badFunction("return type mismatch in function declared to return %s", f.Result.Plain()).
-			WithDetail("Function's final statement must be SELECT or INSERT/UPDATE/DELETE RETURNING.")
+			WithDetail("Function's final statement must be SELECT or INSERT/UPDATE/DELETE/MERGE RETURNING.")
 	}
 	_, _, err := bind.RoutineCasts(x.Catalog, f, resultType(f), last.Result)
 	return err

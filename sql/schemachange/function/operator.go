@@ -51,15 +51,8 @@ func CreateOperator(x *change.Txn, stmt *ast.CreateOperator) error {
 	if err := operatorFunction(x, o, opts["function"].Func); err != nil {
 		return err
 	}
-	for _, flag := range []struct {
-		name string
-		to   *bool
-	}{{"hashes", &o.Hashes}, {"merges", &o.Merges}} {
-		if d := opts[flag.name]; d != nil {
-			if *flag.to, err = change.OptionBool(ast.Option{Pos: d.Pos, Name: d.Name, Value: d.Value}); err != nil {
-				return err
-			}
-		}
+	if err := setFlags(o, opts); err != nil {
+		return err
 	}
 	if err := setEstimators(x, o, opts["restrict"], opts["join"]); err != nil {
 		return err
@@ -81,18 +74,8 @@ func CreateOperator(x *change.Txn, stmt *ast.CreateOperator) error {
 	if err != nil {
 		return err
 	}
-	if d := opts["commutator"]; d != nil {
-		if o.Commutator, err = relatedOperator(x, o, d, o.Right, o.Left); err != nil {
-			return err
-		}
-	}
-	if d := opts["negator"]; d != nil {
-		if o.Negator, err = relatedOperator(x, o, d, o.Left, o.Right); err != nil {
-			return err
-		}
-		if o.Negator == o.ID {
-			return badFunction("operator cannot be its own negator or sort operator")
-		}
+	if err := setRelated(x, o, opts["commutator"], opts["negator"]); err != nil {
+		return err
 	}
 	if err := x.LockDependencies(o); err != nil {
 		return err
@@ -101,6 +84,31 @@ func CreateOperator(x *change.Txn, stmt *ast.CreateOperator) error {
 		return err
 	}
 	return linkOperator(x, o)
+}
+
+// setFlags sets the attributes hashes and merges, if opts has them.
+func setFlags(o *catalog.Operator, opts map[string]*ast.DefinitionItem) (err error) {
+	for name, flag := range map[string]*bool{"hashes": &o.Hashes, "merges": &o.Merges} {
+		if d := opts[name]; d != nil && err == nil {
+			*flag, err = change.OptionBool(ast.Option{Pos: d.Pos, Name: d.Name, Value: d.Value})
+		}
+	}
+	return err
+}
+
+// setRelated sets the commutator and the negator of o, unless their definitions are nil.
+func setRelated(x *change.Txn, o *catalog.Operator, commutator, negator *ast.DefinitionItem) (err error) {
+	if commutator != nil {
+		if o.Commutator, err = relatedOperator(x, o, commutator, o.Right, o.Left); err != nil {
+			return err
+		}
+	}
+	if negator != nil {
+		if o.Negator, err = relatedOperator(x, o, negator, o.Left, o.Right); err == nil && o.Negator == o.ID {
+			return badFunction("operator cannot be its own negator")
+		}
+	}
+	return err
 }
 
 // operandType returns the type of an operand, or 0 if the definition has none.
@@ -246,10 +254,7 @@ func checkOperator(o *catalog.Operator, commutator, negator bool) error {
 // relatedOperator returns the commutator or negator of o, whose operands have the given types. If there is no such operator, it
 // creates one that has no function yet.
 func relatedOperator(x *change.Txn, o *catalog.Operator, d *ast.DefinitionItem, left, right catalog.ID) (catalog.ID, error) {
-	name := ast.ObjectName{Pos: ast.NoPos, Schema: d.Operator.Schema, Name: d.Operator.Name}
-	if s, ok := d.Value.(*ast.String); ok {
-		name.Name = s.Value
-	}
+	name := relatedName(d)
 	// The name of an operator cannot be quoted, so it must be a single token.
 	if name.Name == "" || len(name.Name) > 63 || strings.Trim(name.Name, "~!@#^&|`?+-*/%<>=") != "" ||
 		strings.Contains(name.Name, "--") || strings.Contains(name.Name, "/*") {
@@ -281,6 +286,14 @@ func relatedOperator(x *change.Txn, o *catalog.Operator, d *ast.DefinitionItem, 
 	}
 	err = x.PutNew(shell)
 	return shell.ID, err
+}
+
+func relatedName(d *ast.DefinitionItem) ast.ObjectName {
+	name := ast.ObjectName{Pos: ast.NoPos, Schema: d.Operator.Schema, Name: d.Operator.Name}
+	if s, ok := d.Value.(*ast.String); ok {
+		name.Name = s.Value
+	}
+	return name
 }
 
 // linkOperator makes o the commutator and negator of its own commutator and negator, unless they already have others.
@@ -392,7 +405,11 @@ func Operator(x *change.Txn, n ast.ObjectName, args ast.FuncArgs) (*catalog.Oper
 	case ids[1] == 0:
 		return nil, sqlstate.New(sqlstate.SyntaxError, "postfix operators are not supported")
 	}
-	return nil, sqlstate.New(sqlstate.UndefinedFunction, "operator does not exist: %s", strings.TrimLeft(names[0]+" "+change.NameText(n)+" "+names[1], " "))
+	return nil, errNoOperator(names[0], n, names[1])
+}
+
+func errNoOperator(left string, n ast.ObjectName, right string) error {
+	return sqlstate.New(sqlstate.UndefinedFunction, "operator does not exist: %s", strings.TrimLeft(left+" "+change.NameText(n)+" "+right, " "))
 }
 
 // DroppedOperator returns an operator that DROP names. It returns nil if the operator does not exist and the statement has IF
@@ -435,25 +452,77 @@ func AlterOperator(x *change.Txn, stmt *ast.AlterOperator) error {
 	if _, err := Operator(x, stmt.Name, stmt.Args); err != nil {
 		return err
 	}
-	var restrict, join *ast.DefinitionItem
+	opts := map[string]*ast.DefinitionItem{}
 	for i := range stmt.Options {
 		switch d := &stmt.Options[i]; d.Name {
-		case "restrict":
-			restrict = d
-		case "join":
-			join = d
-		case "leftarg", "rightarg", "function", "procedure", "commutator", "negator", "hashes", "merges":
+		case "restrict", "join", "commutator", "negator", "hashes", "merges":
+			opts[d.Name] = d
+		case "leftarg", "rightarg", "function", "procedure":
 			return sqlstate.New(sqlstate.SyntaxError, "operator attribute \"%s\" cannot be changed", d.Name)
 		default:
 			return sqlstate.New(sqlstate.SyntaxError, "operator attribute \"%s\" not recognized", d.Name)
 		}
 	}
-	return ChangeOperator(x, stmt.Name, stmt.Args, func(o *catalog.Operator) error {
-		if err := setEstimators(x, o, restrict, join); err != nil {
-			return err
+	var altered *catalog.Operator
+	if err := ChangeOperator(x, stmt.Name, stmt.Args, func(o *catalog.Operator) error {
+		altered = o
+		return alterAttributes(x, o, opts)
+	}); err != nil {
+		return err
+	}
+	return linkOperator(x, altered)
+}
+
+// alterAttributes changes the attributes of an operator. Plans rely on all but the estimators, so these can only be added.
+func alterAttributes(x *change.Txn, o *catalog.Operator, opts map[string]*ast.DefinitionItem) error {
+	old := *o
+	if err := setFlags(o, opts); err != nil {
+		return err
+	}
+	if err := setEstimators(x, o, opts["restrict"], opts["join"]); err != nil {
+		return err
+	}
+	if err := checkOperator(o, opts["commutator"] != nil, opts["negator"] != nil); err != nil {
+		return err
+	}
+	for _, related := range []struct {
+		d           *ast.DefinitionItem
+		left, right catalog.ID
+	}{{opts["commutator"], o.Right, o.Left}, {opts["negator"], o.Left, o.Right}} {
+		if related.d == nil {
+			continue
 		}
-		return checkOperator(o, false, false)
-	})
+		// Unlike CREATE OPERATOR, this statement creates no shells.
+		name := relatedName(related.d)
+		if found, id, err := operatorWith(x, name, related.left, related.right); err != nil {
+			return err
+		} else if found == nil && id == 0 {
+			operand := func(id catalog.ID) string {
+				if t := x.Catalog.TypeByOID(types.OID(id)); t != nil {
+					return t.Plain()
+				}
+				return ""
+			}
+			return errNoOperator(operand(related.left), name, operand(related.right))
+		}
+	}
+	if err := setRelated(x, o, opts["commutator"], opts["negator"]); err != nil {
+		return err
+	}
+	changed := ""
+	switch {
+	case old.Commutator != 0 && o.Commutator != old.Commutator:
+		changed = "commutator"
+	case old.Negator != 0 && o.Negator != old.Negator:
+		changed = "negator"
+	case old.Merges && !o.Merges:
+		changed = "merges"
+	case old.Hashes && !o.Hashes:
+		changed = "hashes"
+	default:
+		return nil
+	}
+	return badFunction("operator attribute %q cannot be changed if it has already been set", changed)
 }
 
 // MoveOperator executes ALTER OPERATOR ... SET SCHEMA.

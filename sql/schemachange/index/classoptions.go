@@ -18,13 +18,13 @@ import (
 
 // setClassOptions checks the options of a column's operator class, such as gist_ltree_ops (siglen = 100). Like storage parameters, they
 // have no effect, and are kept for the catalogs and for dumps.
-func setClassOptions(method string, c *catalog.IndexColumn, el *ast.IndexElem) error {
+func setClassOptions(x *change.Txn, method string, c *catalog.IndexColumn, el *ast.IndexElem) error {
 	if len(el.OpOptions) == 0 || method == catalog.MethodBRIN {
 		return nil
 	}
 	class := inverted.ClassOf(method, c)
 	if class == nil || len(class.Options) == 0 {
-		return sqlstate.New(sqlstate.InvalidParameterValue, "operator class %s has no options", el.OpClass.Name)
+		return sqlstate.New(sqlstate.InvalidParameterValue, "operator class %s has no options", ExtensionPrefix(x, c)+el.OpClass.Name)
 	}
 	options := change.Params(el.OpOptions)
 	if err := checkClassOptions(class.Options, options); err != nil {
@@ -49,6 +49,15 @@ func checkClassOptions(declared []inverted.Option, options []catalog.Param) erro
 		}
 	}
 	return nil
+}
+
+// ExtensionPrefix returns the schema of the extension that has the class of a column, and a dot. It returns "" for other classes.
+// PostgreSQL defines indexes with an empty search path, so its messages qualify such names.
+func ExtensionPrefix(x *change.Txn, c *catalog.IndexColumn) string {
+	if e := x.Catalog.ByID(c.Extension); e != nil {
+		return x.Catalog.SchemaName(e.Head().Schema) + "."
+	}
+	return ""
 }
 
 // Nondeterministic reports whether texts of type t can be equal if their bytes are different.

@@ -99,7 +99,7 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 		if err := ResolveOpClass(x, ix.Method, &c); err != nil {
 			return nil, err
 		}
-		if err := setClassOptions(ix.Method, &c, el); err != nil {
+		if err := setClassOptions(x, ix.Method, &c, el); err != nil {
 			return nil, err
 		}
 		if err := checkOrdering(ix.Method, el); err != nil {

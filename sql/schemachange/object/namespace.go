@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/schemachange/clone"
 	"github.com/spanlite/spanlite/sql/schemachange/index"
 	"github.com/spanlite/spanlite/sql/schemachange/publish"
+	"github.com/spanlite/spanlite/sql/schemachange/search"
 	"github.com/spanlite/spanlite/sql/schemachange/table"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -134,10 +135,6 @@ func CreateDatabase(x *change.Txn, stmt *ast.CreateDatabase) error {
 			if v := strings.ToLower(strings.ReplaceAll(value, "-", "")); v != "utf8" && v != "unicode" && v != "default" {
 				return change.UnsupportedAt(o.Pos, "encoding %q", value)
 			}
-		case "locale", "lc_collate", "icu_locale":
-			if language, _, _ := strings.Cut(value, "."); o.Value != nil && language != "C" && language != "POSIX" {
-				x.Warning(sqlstate.FeatureNotSupported, "locale %q is ignored; texts without a collation sort by bytes", value)
-			}
 		case "template":
 			if o.Value != nil {
 				template = value
@@ -151,7 +148,9 @@ func CreateDatabase(x *change.Txn, stmt *ast.CreateDatabase) error {
 	if db.ID, err = x.NewID(); err != nil {
 		return err
 	}
-	return clone.CopyDatabase(x, template, db)
+	return clone.CopyDatabase(x, template, db, func(of catalog.DatabaseLocale) (catalog.DatabaseLocale, error) {
+		return search.DatabaseLocale(x, stmt.Options, of)
+	})
 }
 
 // DropDatabase runs DROP DATABASE.

@@ -18,7 +18,7 @@ import (
 // CreateSubscription runs CREATE SUBSCRIPTION.
 func CreateSubscription(x *change.Txn, stmt *ast.CreateSubscription) error {
 	r := new(subscription.Record)
-	r.Options = subscription.Options{Connection: stmt.Connection, Publications: stmt.Publications, Slot: stmt.Name, SynchronousCommit: "off"}
+	r.Options = subscription.Options{Connection: stmt.Connection, Publications: stmt.Publications, Slot: stmt.Name, SynchronousCommit: "off", Streaming: 'p'}
 	p, err := parseSubscriptionOptions(r, stmt.Options, createSubscriptionOptions...)
 	if err != nil {
 		return err

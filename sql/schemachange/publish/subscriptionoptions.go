@@ -22,8 +22,9 @@ type subscriptionParams struct {
 
 // The options of each statement.
 var (
-	alterSubscriptionOptions  = []string{"slot_name", "synchronous_commit", "binary", "streaming", "disable_on_error"}
-	createSubscriptionOptions = append([]string{"connect", "enabled", "create_slot", "copy_data", "two_phase"}, alterSubscriptionOptions...)
+	alterSubscriptionOptions = []string{"slot_name", "synchronous_commit", "binary", "streaming", "disable_on_error", "two_phase",
+		"origin", "failover", "run_as_owner", "password_required"}
+	createSubscriptionOptions = append([]string{"connect", "enabled", "create_slot", "copy_data"}, alterSubscriptionOptions...)
 )
 
 // parseSubscriptionOptions reads the options of a statement. It sets the stored ones in r.
@@ -50,15 +51,21 @@ func (p *subscriptionParams) set(o ast.Option) (err error) {
 	var unsupported bool
 	flag := map[string]*bool{
 		"connect": &p.connect, "enabled": &p.enabled, "create_slot": &p.createSlot, "copy_data": &p.copyData, "refresh": &p.refresh,
-		"binary": &p.Binary, "disable_on_error": &p.DisableOnError, "streaming": &unsupported, "two_phase": &unsupported,
+		"binary": &p.Binary, "disable_on_error": &p.DisableOnError,
+		"two_phase": &unsupported, "failover": &unsupported, "run_as_owner": &unsupported, "password_required": new(bool),
 	}[o.Name]
 	if flag != nil {
 		*flag, err = change.OptionBool(o)
 		if unsupported {
-			return sqlstate.Unsupported("the subscription parameter %s = true", o.Name).
-				WithHint("Without it, each transaction is applied when it has committed at the publisher.")
+			return sqlstate.Unsupported("the subscription parameter %s = true", o.Name)
+		}
+		if o.Name == "password_required" && err == nil && !*flag {
+			return sqlstate.Unsupported("the subscription parameter password_required = false")
 		}
 		return err
+	}
+	if o.Name == "streaming" {
+		return p.setStreaming(o)
 	}
 	if o.Value == nil {
 		return sqlstate.New(sqlstate.SyntaxError, "%s requires a parameter", o.Name)
@@ -67,6 +74,11 @@ func (p *subscriptionParams) set(o ast.Option) (err error) {
 	case o.Name == "synchronous_commit":
 		p.SynchronousCommit = text
 		_, err = settings.Check(o.Name, text)
+	case o.Name == "origin" && strings.EqualFold(text, "none"):
+		err = sqlstate.Unsupported("the subscription parameter origin = none")
+	case o.Name == "origin" && !strings.EqualFold(text, "any"):
+		err = sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized origin value: %q", text)
+	case o.Name == "origin":
 	case o.Name == "slot_name" && text == "none":
 		p.Slot = ""
 	case o.Name == "slot_name":
@@ -80,6 +92,20 @@ func (p *subscriptionParams) set(o ast.Option) (err error) {
 		}
 	}
 	return err
+}
+
+func (p *subscriptionParams) setStreaming(o ast.Option) error {
+	switch on, err := change.OptionBool(o); {
+	case o.Value != nil && strings.EqualFold(change.OptionText(o.Value), "parallel"):
+		p.Streaming = 'p'
+	case err != nil:
+		return sqlstate.New(sqlstate.SyntaxError, `streaming requires a Boolean value or "parallel"`)
+	case on:
+		p.Streaming = 't'
+	default:
+		p.Streaming = 0
+	}
+	return nil
 }
 
 // checkSubscriptionSlot returns an error if no publisher would accept the name of a slot.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -22,6 +23,11 @@ func CreateCollation(x *change.Txn, stmt *ast.CreateCollation) error {
 	c, err := collationOptions(x, stmt)
 	if err != nil {
 		return err
+	}
+	if c.Provider != catalog.CollationICU && c.Locale != "" {
+		if err := change.RequireFeature(x, clusterversion.Locales, "this collation"); err != nil {
+			return err
+		}
 	}
 	taken, err := x.Catalog.LockName(x.Ctx, schema.ID, catalog.ClassCollation, stmt.Name.Name)
 	if err != nil {
@@ -50,7 +56,7 @@ func collationOptions(x *change.Txn, stmt *ast.CreateCollation) (*catalog.Collat
 	given := map[string]ast.Option{}
 	for _, o := range stmt.Options {
 		switch o.Name {
-		case "from", "locale", "lc_collate", "lc_ctype", "provider", "deterministic", "version":
+		case "from", "locale", "lc_collate", "lc_ctype", "provider", "deterministic", "rules", "version":
 		default:
 			return nil, sqlstate.New(sqlstate.SyntaxError, "collation attribute %q not recognized", o.Name).At(int(o.Pos))
 		}
@@ -88,11 +94,13 @@ func collationOptions(x *change.Txn, stmt *ast.CreateCollation) (*catalog.Collat
 		return c, nil
 	}
 	c := &catalog.Collation{Provider: catalog.CollationLibc}
-	switch provider := text("provider"); {
-	case strings.EqualFold(provider, "icu"):
-		c.Provider = catalog.CollationICU
-	case has("provider") && !strings.EqualFold(provider, "libc"):
-		return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "unrecognized collation provider: %s", provider)
+	if has("provider") {
+		if c.Provider = providers[strings.ToLower(text("provider"))]; c.Provider == 0 {
+			return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "unrecognized collation provider: %s", text("provider"))
+		}
+	}
+	if has("rules") {
+		return nil, errRules(c.Provider)
 	}
 	if has("deterministic") {
 		on, err := change.OptionBool(given["deterministic"])
@@ -104,34 +112,31 @@ func collationOptions(x *change.Txn, stmt *ast.CreateCollation) (*catalog.Collat
 	missing := func(name string) error {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "parameter %q must be specified", name)
 	}
-	if c.Provider == catalog.CollationICU {
-		if !has("locale") {
-			return nil, missing("locale")
-		}
-		c.Locale = text("locale")
-		if !collate.Supports(c.Locale) {
-			return nil, sqlstate.Unsupported("the ICU locale %q", c.Locale)
-		}
-	} else {
-		c.Collate, c.Ctype, c.UTF8 = text("locale"), text("locale"), true
-		if !has("locale") {
-			c.Collate, c.Ctype = text("lc_collate"), text("lc_ctype")
-		}
-		switch {
-		case !has("locale") && !has("lc_collate"):
-			return nil, missing("lc_collate")
-		case !has("locale") && !has("lc_ctype"):
-			return nil, missing("lc_ctype")
-		case c.Nondeterministic:
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "nondeterministic collations not supported with this provider")
-		}
+	var err error
+	switch {
+	case c.Provider != catalog.CollationLibc && !has("locale"):
+		return nil, missing("locale")
+	case !has("locale") && !has("lc_collate"):
+		return nil, missing("lc_collate")
+	case !has("locale") && !has("lc_ctype"):
+		return nil, missing("lc_ctype")
+	case c.Nondeterministic && c.Provider != catalog.CollationICU:
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "nondeterministic collations not supported with this provider")
+	case c.Provider == catalog.CollationLibc:
+		c.Collate, c.Ctype = cmp.Or(text("locale"), text("lc_collate")), cmp.Or(text("locale"), text("lc_ctype"))
 		for _, locale := range []string{c.Collate, c.Ctype} {
-			if !libcLocale(locale) {
+			if _, ok := collate.OfLibc(locale); !ok {
 				return nil, sqlstate.New(sqlstate.InvalidParameterValue, "could not create locale \"%s\": No such file or directory", locale).
 					WithDetail("The operating system could not find any locale data for the locale name \"%s\".", locale)
 			}
 		}
+		c.Locale, _ = collate.OfLibc(c.Collate)
+	default:
+		if c.Locale, err = standardLocale(x, c.Provider, text("locale")); err != nil {
+			return nil, err
+		}
 	}
+	c.UTF8 = c.Provider == catalog.CollationLibc || c.Provider == catalog.CollationBuiltin && c.Locale != "C"
 	c.Release = text("version")
 	if !has("version") {
 		c.Release = releaseOf(c)
@@ -148,18 +153,12 @@ func OrderedByBytes(x *change.Txn, what string, t *types.T) error {
 	return nil
 }
 
-// libcLocale reports whether the C library of every system has a locale. An empty name is the server's locale, which is C.
-func libcLocale(name string) bool {
-	switch strings.ToLower(strings.ReplaceAll(name, "-", "")) {
-	case "", "c", "posix", "c.utf8":
-		return true
-	}
-	return false
-}
-
 // releaseOf returns the present version of the order of a collation, or "" if the order never changes.
 func releaseOf(c *catalog.Collation) string {
-	if c.Provider != catalog.CollationICU {
+	switch {
+	case c.Provider == catalog.CollationBuiltin:
+		return catalog.BuiltinRelease
+	case c.ByBytes():
 		return ""
 	}
 	return catalog.ICURelease

@@ -3,6 +3,7 @@ package table
 import (
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -53,7 +54,7 @@ func checkAddColumn(a *Alteration, act *ast.AlterAction, p position) error {
 	}
 	identity := slices.ContainsFunc(act.Column.Constraints, func(c *ast.ColumnConstraint) bool { return c.Kind == ast.ConstraintIdentity })
 	if identity && a.T.Partitioned() && len(a.T.Partitioning.Partitions) > 0 {
-		return a.Txn.RequireConstraintForms("a new identity column of a table with partitions")
+		return change.RequireFeature(a.Txn, clusterversion.ConstraintForms, "a new identity column of a table with partitions")
 	}
 	if identity && newInDescendants {
 		return invalidDefinition("cannot recursively add identity column to table that has child tables")
@@ -257,11 +258,11 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	}
 	typ, err := x.UsableType(act.Type)
 	if err != nil {
-		return change.WithoutPosition(err)
+		return err
 	}
 	collation, err := bind.Collation(x.Ctx, x.Catalog, act.Collation, typ)
 	if err != nil {
-		return change.WithoutPosition(err)
+		return err
 	}
 	if err := rowsNotStored(x, t); err != nil {
 		return err

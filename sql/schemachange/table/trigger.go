@@ -28,7 +28,7 @@ func CreateTrigger(x *change.Txn, stmt *ast.CreateTrigger) error {
 		g.Type |= catalog.TriggerInstead
 	}
 	if stmt.Constraint != nil && stmt.OrReplace {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "CREATE OR REPLACE CONSTRAINT TRIGGER is not supported")
+		return sqlstate.New(sqlstate.FeatureNotSupported, "CREATE OR REPLACE CONSTRAINT TRIGGER is not supported").At(int(stmt.Pos))
 	}
 	if stmt.Row {
 		g.Type |= catalog.TriggerRow
@@ -364,7 +364,7 @@ func RenameTrigger(x *change.Txn, stmt *ast.Rename) error {
 	var of, renamed catalog.ID
 	if err := ChangeTrigger(x, stmt.Object, stmt.Old, func(t *catalog.Table, g *catalog.Trigger) error {
 		if g.Parent != 0 {
-			return sqlstate.New(sqlstate.InternalError, "cannot rename trigger %q on table %q", g.Name, t.Name).
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot rename trigger %q on table %q", g.Name, t.Name).
 				WithHint("Rename the trigger on the partitioned table %q instead.", x.Catalog.Table(t.Parent).Name)
 		}
 		of, renamed = t.ID, g.OID

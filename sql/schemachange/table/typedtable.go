@@ -15,7 +15,7 @@ import (
 func typeOfTable(x *change.Txn, n *ast.TypeName) (*catalog.Type, error) {
 	t, err := x.UsableType(n)
 	if err != nil {
-		return nil, change.WithoutPosition(err)
+		return nil, err
 	}
 	of, ok := x.Catalog.ByID(catalog.ID(t.OID)).(*catalog.Type)
 	if !ok || of.Composite == nil {

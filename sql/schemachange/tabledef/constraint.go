@@ -3,6 +3,7 @@ package tabledef
 import (
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -162,7 +163,7 @@ func AddCheck(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (string, 
 // mayBeEnforced returns an error for NOT ENFORCED if some nodes would enforce the constraint.
 func mayBeEnforced(x *change.Txn, k *ast.TableConstraint) error {
 	if k.NotEnforced {
-		return x.RequireConstraintForms("NOT ENFORCED")
+		return change.RequireFeature(x, clusterversion.ConstraintForms, "NOT ENFORCED")
 	}
 	return nil
 }

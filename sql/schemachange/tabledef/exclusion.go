@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -18,7 +19,7 @@ import (
 // AddExclusion adds an EXCLUDE constraint to t. Its index is appended to t.Indexes.
 func AddExclusion(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 	if t.Partitioning != nil {
-		if err := x.RequireConstraintForms("an exclusion constraint on a partitioned table"); err != nil {
+		if err := change.RequireFeature(x, clusterversion.ConstraintForms, "an exclusion constraint on a partitioned table"); err != nil {
 			return err
 		}
 	}
@@ -97,7 +98,7 @@ func addPeriodKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint, nums 
 	if k.NullsNotDistinct {
 		return sqlstate.Unsupported("NULLS NOT DISTINCT with WITHOUT OVERLAPS")
 	}
-	if err := x.RequireConstraintForms("WITHOUT OVERLAPS"); err != nil {
+	if err := change.RequireFeature(x, clusterversion.ConstraintForms, "WITHOUT OVERLAPS"); err != nil {
 		return err
 	}
 	def := *k
@@ -137,7 +138,11 @@ func checkExcluding(x *change.Txn, ix *catalog.Index, c *catalog.IndexColumn) er
 	} else if c.Exclude == "=" || c.Exclude == "<>" && ix.Method == catalog.MethodGiST {
 		return nil // all classes of extensions have these operators
 	} else if o := classOperator(x, ix.Method, c); o != nil && o.Commutator != o.Strategy() {
-		return errNotCommutative(o.Name, o.Right.Plain())
+		schema, operand := index.ExtensionPrefix(x, c), o.Right.Plain()
+		if types.OfExtension(o.Right) != "" {
+			operand = schema + operand
+		}
+		return errNotCommutative(schema+o.Name, operand)
 	} else if o != nil {
 		return nil
 	}

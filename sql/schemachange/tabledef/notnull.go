@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -70,7 +71,7 @@ func NotNullColumn(t *catalog.Table, k *ast.TableConstraint) (*catalog.Column, e
 // caller must verify the rows.
 func AddNotNull(x *change.Txn, t *catalog.Table, c *catalog.Column, k catalog.NotNullConstraint, valid bool) (err error) {
 	if k.NoInherit || !valid {
-		if err := x.RequireConstraintForms("NOT NULL with NOT VALID or NO INHERIT"); err != nil {
+		if err := change.RequireFeature(x, clusterversion.ConstraintForms, "NOT NULL with NOT VALID or NO INHERIT"); err != nil {
 			return err
 		}
 	}

@@ -27,7 +27,7 @@ var partitionStrategies = map[string]byte{"range": catalog.PartitionByRange, "li
 func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, generated []string) error {
 	strategy, ok := partitionStrategies[strings.ToLower(spec.Strategy)]
 	if !ok {
-		return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized partitioning strategy %q", spec.Strategy)
+		return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized partitioning strategy %q", spec.Strategy).At(int(spec.Pos))
 	}
 	p := &catalog.Partitioning{Strategy: strategy}
 	if strategy == catalog.PartitionByList && len(spec.Keys) != 1 {

@@ -3,8 +3,6 @@ package view
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -29,7 +27,7 @@ func CreateRule(x *change.Txn, stmt *ast.CreateRule) error {
 		return sqlstate.New(sqlstate.WrongObjectType, "relation %q cannot have rules", old.Name).WithDetail("This operation is not supported for materialized views.")
 	}
 	if stmt.Name == viewRule { // reserved for the query of a view
-		return sqlstate.New(sqlstate.InvalidObjectDefinition, "non-view rule for %q must not be named %q", old.Name, stmt.Name)
+		return errReservedRule(old)
 	}
 	r := catalog.Rule{Name: stmt.Name, Event: table.TriggerEvents[stmt.Event], Instead: stmt.Instead}
 	if stmt.When != nil {
@@ -187,8 +185,8 @@ func ChangeRule(x *change.Txn, on ast.ObjectName, name string, edit func(*catalo
 	})
 }
 
-// viewRule is the name of the rule that is the query of a view in PostgreSQL. A rule ON SELECT with this name turns a table into a
-// view, or replaces the query of a view. Dumps of old releases contain such rules.
+// viewRule is the name of the rule that is the query of a view in PostgreSQL. A rule ON SELECT with this name replaces the query
+// of a view. Dumps use it to break cycles of dependencies.
 const viewRule = "_RETURN"
 
 // createViewRule executes CREATE RULE ... ON SELECT.
@@ -200,6 +198,9 @@ func createViewRule(x *change.Txn, stmt *ast.CreateRule, rel catalog.Relation) e
 	}
 	h := rel.Head()
 	switch {
+	case rel.RelKind() != 'v':
+		return sqlstate.New(sqlstate.WrongObjectType, "relation %q cannot have ON SELECT rules", h.Name).
+			WithDetail("This operation is not supported for %ss.", catalog.KindName(rel))
 	case len(stmt.Actions) > 1:
 		return refused("multiple actions for rules on SELECT are not implemented")
 	case !stmt.Instead || !ok:
@@ -216,11 +217,10 @@ func createViewRule(x *change.Txn, stmt *ast.CreateRule, rel catalog.Relation) e
 	if err != nil {
 		return err
 	}
-	t, isTable := rel.(*catalog.Table)
 	if err := sameColumns(catalog.Written(rel), q.cols); err != nil {
 		return err
 	}
-	if !isTable && !stmt.OrReplace {
+	if !stmt.OrReplace {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "%q is already a view", h.Name)
 	}
 	if stmt.Name != viewRule {
@@ -230,14 +230,6 @@ func createViewRule(x *change.Txn, stmt *ast.CreateRule, rel catalog.Relation) e
 	for _, c := range rel.Cols() {
 		if !c.Dropped && !c.Hidden {
 			view.Columns = append(view.Columns, ast.Name{Pos: stmt.Pos, Text: c.Name})
-		}
-	}
-	if isTable {
-		if err := convertible(x, t); err != nil {
-			return err
-		}
-		if err := x.Execute(&ast.Drop{Pos: stmt.Pos, Kind: ast.ObjectTable, Names: []ast.ObjectName{view.Name}}); err != nil {
-			return err
 		}
 	}
 	return Create(x, view)
@@ -268,42 +260,8 @@ func sameColumns(t *catalog.Table, cols []catalog.Column) error {
 	return nil
 }
 
-// convertible returns an error if a table cannot become a view.
-func convertible(x *change.Txn, t *catalog.Table) error {
-	switch {
-	case t.Partitioned():
-		return sqlstate.New(sqlstate.WrongObjectType, "cannot convert partitioned table %q to a view", t.Name)
-	case t.Parent != 0:
-		return sqlstate.New(sqlstate.WrongObjectType, "cannot convert partition %q to a view", t.Name)
-	case slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return c.Dropped }):
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot convert relation containing dropped columns to view")
-	}
-	why := ""
-	var rows kv.Rows
-	start := keys.TablePrefix(nil, uint32(t.ID))
-	_, err := x.Catalog.Txn().ScanPage(x.Ctx, start, keys.PrefixEnd(start), 1, &rows)
-	_, _, _, _, full := rows.Next(0)
-	switch {
-	case err != nil:
-		return err
-	case full:
-		why = "it is not empty"
-	case len(t.Triggers) > 0:
-		why = "it has triggers"
-	case len(t.Indexes) > 0 || !t.HasRowID():
-		why = "it has indexes"
-	case len(t.InheritedBy) > 0:
-		why = "it has child tables"
-	case len(t.InheritsFrom) > 0:
-		why = "it has parent tables"
-	case t.RowSecurity:
-		why = "it has row security enabled"
-	case len(t.Policies) > 0:
-		why = "it has row security policies"
-	default:
-		return nil
-	}
-	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "could not convert table %q to a view because %s", t.Name, why)
+func errReservedRule(t *catalog.Table) error {
+	return sqlstate.New(sqlstate.InvalidObjectDefinition, "non-view rule for %q must not be named %q", t.Name, viewRule)
 }
 
 // RenameRule runs ALTER RULE ... RENAME.
@@ -319,6 +277,9 @@ func RenameRule(x *change.Txn, stmt *ast.Rename) error {
 	return ChangeRule(x, stmt.Object, stmt.Old, func(t *catalog.Table, r *catalog.Rule) error {
 		if t.RuleByName(stmt.New) != nil {
 			return duplicateRule(t, stmt.New)
+		}
+		if stmt.New == viewRule {
+			return errReservedRule(t)
 		}
 		r.Name = stmt.New
 		t.SortRules()

@@ -3,6 +3,7 @@ package parser
 import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"slices"
 )
 
 // selectExtra holds the parts of a SELECT that the grammar lacks. Its carrier is the first item of the select list. The DISTINCT
@@ -22,6 +23,7 @@ type tail struct {
 	// limit is set for FETCH FIRST ROW ONLY, which has no expression.
 	limit    ast.Expr
 	withTies bool
+	tiesPos  ast.Pos
 	locking  []*ast.Locking
 	asOf     ast.Expr
 }
@@ -517,10 +519,11 @@ func (p *parser) rwTails() {
 			}
 			p.either(kwRow, kwRows)
 			if !p.accept(kwOnly) {
+				at := p.pos()
 				p.expect(kwWith, kwTies)
-				t.withTies = true
+				t.withTies, t.tiesPos = true, at
 				if !ordered {
-					p.errorAt(ast.NoPos, sqlstate.SyntaxError, "WITH TIES cannot be specified without ORDER BY clause")
+					p.errorAt(at, sqlstate.SyntaxError, "WITH TIES cannot be specified without ORDER BY clause")
 				}
 			}
 		case p.is(kwFor):
@@ -543,9 +546,13 @@ func (p *parser) rwTails() {
 			}
 			t.asOf = p.asOf()
 		default:
-			if t != nil {
-				p.emit(")", p.i)
+			if t == nil {
+				return
 			}
+			if t.withTies && slices.ContainsFunc(t.locking, func(l *ast.Locking) bool { return l.Wait == ast.LockSkipLocked }) {
+				p.errorAt(t.tiesPos, sqlstate.SyntaxError, "SKIP LOCKED and WITH TIES options cannot be used together")
+			}
+			p.emit(")", p.i)
 			return
 		}
 	}

@@ -7,6 +7,7 @@ package collate
 
 import (
 	"encoding/binary"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -28,6 +29,48 @@ func Supports(locale string) bool {
 func Language(locale string) language.Tag {
 	tag, _ := parse(locale)
 	return tag
+}
+
+// HasOwnCases reports whether the language of a locale has its own pairs of upper-case and lower-case letters, as Turkish has.
+func HasOwnCases(locale string) bool {
+	base, _ := Language(locale).Base()
+	return slices.Contains([]string{"tr", "az", "lt"}, base.String())
+}
+
+// Standard returns the language tag of a locale, such as de-AT for de_AT. It returns other texts unchanged.
+func Standard(locale string) string {
+	name, _, _ := strings.Cut(locale, "@")
+	name, _, _ = strings.Cut(name, ".")
+	if _, err := language.Parse(name); err != nil && name != "" {
+		return locale
+	}
+	_, options, hasOptions := strings.Cut(locale, "@")
+	if hasOptions {
+		name += "@" + options
+	}
+	tag, ok := parse(name)
+	if !ok {
+		return locale
+	}
+	return strings.ReplaceAll(tag.String(), "-true", "")
+}
+
+var libcName = regexp.MustCompile(`^([a-z]{2,3}_[A-Z]{2})(?i:\.utf-?8)?$`)
+
+// OfLibc returns the locale here that is closest to a locale of the GNU C library, such as de_DE.UTF-8. Like that library, it
+// ignores spaces and punctuation unless the texts are otherwise equal. The result is empty for the order of bytes. ok is false if
+// the name is invalid.
+func OfLibc(name string) (locale string, ok bool) {
+	switch strings.ToLower(strings.ReplaceAll(name, "-", "")) {
+	case "", "c", "posix", "c.utf8":
+		return "", true
+	}
+	m := libcName.FindStringSubmatch(name)
+	if m == nil {
+		return "", false
+	}
+	tag, err := language.Parse(m[1])
+	return tag.String() + "-u-ka-shifted", err == nil
 }
 
 // options are the keys of language tags that have an effect here, by the names that ICU gives them after an @.

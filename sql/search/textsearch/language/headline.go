@@ -3,6 +3,7 @@ package language
 import (
 	"math"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
@@ -58,13 +59,13 @@ func ParseHeadlineOptions(text string) (*HeadlineOptions, error) {
 	switch {
 	case o.HighlightAll:
 	case o.MinWords >= o.MaxWords:
-		problem = "MinWords should be less than MaxWords"
+		problem = "MinWords must be less than MaxWords"
 	case o.MinWords <= 0:
-		problem = "MinWords should be positive"
+		problem = "MinWords must be positive"
 	case o.ShortWord < 0:
-		problem = "ShortWord should be >= 0"
+		problem = "ShortWord must be >= 0"
 	case o.MaxFragments < 0:
-		problem = "MaxFragments should be >= 0"
+		problem = "MaxFragments must be >= 0"
 	}
 	if problem != "" {
 		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "%s", problem)
@@ -130,8 +131,6 @@ type headline struct {
 	query  *textsearch.Query
 	step   textsearch.Step
 	pieces []piece
-	// coverMax is the maximum length of a part of the text that is compared with the query.
-	coverMax int
 }
 
 // piece is a token of the text. If a token matches several operands of the query, it is followed by a copy for each further one.
@@ -152,10 +151,7 @@ type excerpt struct {
 
 // Headline returns the parts of a text that match a query best, with the matching words marked.
 func (c *Config) Headline(text string, q *textsearch.Query, o *HeadlineOptions, step textsearch.Step) (string, error) {
-	h := &headline{HeadlineOptions: o, query: q, step: step, coverMax: max(10*o.MaxWords, 100)}
-	if o.MaxFragments > 0 {
-		h.coverMax *= o.MaxFragments
-	}
+	h := &headline{HeadlineOptions: o, query: q, step: step}
 	if err := h.read(c, text); err != nil {
 		return "", err
 	}
@@ -255,45 +251,39 @@ func (h *headline) add(e *excerpt, i, sign int) {
 	}
 }
 
-// nextOperand returns the first piece from i on that occurs in the query, or -1.
-func (h *headline) nextOperand(i int) int {
-	for ; i < len(h.pieces); i++ {
-		if h.pieces[i].operand != nil {
-			return i
-		}
-	}
-	return -1
-}
-
-// cover returns the first and shortest range from the given piece on that matches the query. ok is false if there is none.
-func (h *headline) cover(start int) (from, to int, ok bool, err error) {
-	if h.query == nil {
-		return 0, 0, false, nil
-	}
-	for from = h.nextOperand(start); from >= 0; from = h.nextOperand(from + 1) {
-		for to = from; to >= 0 && (to == from || to-from < h.coverMax); to = h.nextOperand(to + 1) {
-			if h.step != nil {
-				if err := h.step(10 * (to - from + 1)); err != nil {
-					return 0, 0, false, err
-				}
-			}
-			if h.query.Evaluate(h.finder(from, to)) {
-				return from, to, true, nil
-			}
-		}
-	}
-	return 0, 0, false, nil
-}
-
-// eachCover calls f for each range that cover finds. The ranges can overlap.
+// eachCover calls f for each shortest range of pieces that matches the query. The ranges can overlap.
 func (h *headline) eachCover(f func(from, to int)) error {
+	var hits []int // the pieces that occur in the query
+	for i := range h.pieces {
+		if h.pieces[i].operand != nil {
+			hits = append(hits, i)
+		}
+	}
+	// hitsBefore returns the number of hits before a position.
+	hitsBefore := func(position int) int {
+		return sort.Search(len(hits), func(i int) bool { return h.pieces[hits[i]].position >= position })
+	}
+	terms, err := h.query.Terms(h.finder(0, len(h.pieces)-1), func(n int) error { return h.step(n + len(h.pieces)) })
+	if err != nil {
+		return err
+	}
 	for start := 0; ; {
-		from, to, ok, err := h.cover(start)
-		if !ok || err != nil {
+		first, last, ok := terms.Span(start)
+		if !ok {
+			return nil
+		}
+		start = first + 1
+		i, j := hitsBefore(first), hitsBefore(last+1)-1
+		if i > j {
+			continue
+		}
+		from, to := hits[i], hits[j]
+		if err := h.step(len(terms) + 10*(to-from+1)); err != nil {
 			return err
 		}
-		f(from, to)
-		start = from + 1
+		if h.query.Evaluate(h.finder(from, to)) { // the terms ignore negations
+			f(from, to)
+		}
 	}
 }
 

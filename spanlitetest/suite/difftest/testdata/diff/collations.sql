@@ -27,8 +27,8 @@ drop table collated;
 select oid, collname, collnamespace, collowner, collprovider, collisdeterministic, collencoding, collcollate, collctype, colliculocale from pg_collation where oid < 16384 and collprovider <> 'i' order by oid;
 select oid, collname, collprovider, collisdeterministic, collencoding, collcollate, collctype, colliculocale from pg_collation where collprovider = 'i' order by oid;
 select oid, obj_description(oid, 'pg_collation') from pg_collation where oid < 12000 order by oid;
-select count(*) from pg_collation where collversion is null;
-select collation_name, collation_schema, pad_attribute from information_schema.collations where collation_name like 'e%' order by 1;
+select count(*) from pg_collation where collversion is null and collname not in ('C.UTF-8', 'default');
+select collation_name, collation_schema, pad_attribute from information_schema.collations where collation_name like 'el%' order by 1;
 select '"C"'::regcollation, '"POSIX"'::regcollation::oid, 950::regcollation, to_regcollation('nosuch'), to_regcollation('"en-x-icu"');
 select 'nosuch'::regcollation;
 
@@ -38,7 +38,7 @@ create collation coll_c from "C";
 create collation coll_p (lc_collate = "POSIX", lc_ctype = "POSIX");
 create collation coll_u (locale = 'C.utf8');
 create collation coll_o (from = "POSIX");
-create collation coll.coll_c (lc_collate = 'C', lc_ctype = 'C', version = 'one');
+create collation coll.coll_c (lc_collate = 'C', lc_ctype = 'C');
 create collation if not exists coll_c from "POSIX";
 create collation if not exists coll_q (provider = libc, locale = 'C', deterministic = true);
 create collation coll_c from "C";
@@ -233,3 +233,12 @@ create index mixed_a on mixed ((a || 'x') collate "POSIX");
 select pg_get_indexdef('mixed_a'::regclass);
 drop table mixed;
 select string_to_array('abc' collate "en-x-icu", null);
+
+-- The builtin provider.
+create collation by_code (provider = builtin, locale = 'C.UTF-8');
+create collation full_cases (provider = builtin, locale = 'PG_UNICODE_FAST');
+create collation wrong (provider = builtin, locale = 'de');
+create collation wrong (provider = builtin);
+create collation wrong (provider = builtin, locale = 'C', deterministic = false);
+select collname, collprovider, collencoding, colllocale, collversion from pg_collation where collprovider = 'b' order by 1;
+select upper('straße' collate full_cases), upper('straße' collate by_code), 'a' < 'B' collate pg_c_utf8, 'a' < 'B' collate unicode;

@@ -3,7 +3,7 @@ create extension earthdistance;
 create schema geo;
 create extension earthdistance with schema geo cascade;
 select extname, extversion, extnamespace::regnamespace::text from pg_extension where extname in ('cube', 'earthdistance') order by 1;
-select name, requires, trusted from pg_available_extension_versions where name = 'earthdistance';
+select name, requires, trusted from pg_available_extension_versions where name = 'earthdistance' and installed;
 select typname, typtype, typbasetype::regtype::text from pg_type where typname in ('cube', 'earth', '_earth') order by 1;
 set search_path = public, geo;
 -- Input and output

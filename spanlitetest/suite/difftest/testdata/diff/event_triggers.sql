@@ -147,3 +147,12 @@ drop function tell() cascade;
 select count(*) from pg_event_trigger;
 drop owned by poor;
 drop role poor;
+
+-- The setting event_triggers turns them off.
+create function refuse_all() returns event_trigger language plpgsql as $$ begin raise 'refused'; end $$;
+create event trigger refuse_all on ddl_command_start execute function refuse_all();
+create table refused ();
+set event_triggers = off;
+create table refused ();
+reset event_triggers;
+drop event trigger refuse_all;

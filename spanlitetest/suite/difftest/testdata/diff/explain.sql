@@ -25,7 +25,6 @@ create function explained(query text) returns text language plpgsql as $$
 declare line text; lines text := '';
 begin for line in execute query loop lines := lines || line || E'\n'; end loop; return lines; end $$;
 set plan_cache_mode = force_generic_plan;
-set enable_sort = off;
 select regexp_replace(explained('explain (settings, summary off, costs off) select 1'), '(jit|max_parallel_workers_per_gather) = .[^,]*, ', '', 'g');
 select explained('explain (settings, summary off, costs off, format json) select 1')::jsonb #> '{0,Settings}' - 'jit' - 'max_parallel_workers_per_gather';
 reset all;

@@ -7,8 +7,8 @@ begin
 	for line in execute query loop found_it := found_it or line ~ pattern; end loop;
 	return next found_it;
 end $$;
-select finds('explain analyze select * from t where n = 1', 'rows=20 loops=1');
-select finds('explain (analyze, costs off, timing off, summary off) select count(*) from t', 'actual rows=1 loops=1');
+select finds('explain analyze select * from t where n = 1', 'rows=20.00 loops=1');
+select finds('explain (analyze, costs off, timing off, summary off) select count(*) from t', 'actual rows=1.00 loops=1');
 select finds('explain select * from t', 'actual');
 select finds('explain (analyze) insert into t values (101, 1)', 'Insert');
 select count(*) from t;

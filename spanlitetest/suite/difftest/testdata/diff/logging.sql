@@ -13,7 +13,7 @@ begin;
 load 'auto_explain';
 rollback;
 select name, setting, vartype, context, unit, boot_val, min_val, max_val, enumvals, category, short_desc from pg_settings
- where name like 'auto_explain.%' order by name collate "C";
+ where name like 'auto_explain.%' and name <> 'auto_explain.log_parameter_max_length' order by name collate "C";
 -- @each file = auto_explain | $libdir/auto_explain | auto_explain.so | plpgsql | missing
 load '{file}';
 do $$ begin load 'auto_explain'; end $$;

@@ -108,3 +108,8 @@ drop domain topic;
 drop index comment_top;
 drop table comment;
 drop extension ltree;
+
+-- Hyphens in labels sort like other characters of labels.
+select p from unnest('{a,a-b,a.b,a-b.c,a0,a_b,a.b-c,a.b.c}'::ltree[]) p order by p;
+select 'a-b.c'::ltree ~ 'a-*.c', 'a-b.c'::ltree @ 'a-b & c', 'a-b'::ltree <@ 'a', ltree2text('a-b'), text2ltree('a-b') = 'a-b', 'x-y.*'::lquery, 'x-y | z'::ltxtquery;
+select 'a/b'::ltree;

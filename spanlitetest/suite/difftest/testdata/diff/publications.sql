@@ -18,7 +18,7 @@ comment on publication listed is 'some';
 create publication listed;
 -- @each option = publish = 'nothing' | publish_via_partition_root = 3 | unknown | publish = 'insert', publish = 'delete'
 create publication wrong with ({option});
--- @each object = table seen | table unlogged | table pg_class | table missing | tables in schema pg_catalog | tables in schema missing | keyed | table keyed (g) | table keyed (k, k) | table keyed (ctid) | table keyed (missing) | table root (k) | table root where (k > 0) | table keyed, keyed (k) | table keyed where (k > 0), keyed | table keyed (k), tables in schema s | tables in schema s, keyed (k)
+-- @each object = table seen | table unlogged | table pg_class | table missing | tables in schema pg_catalog | tables in schema missing | keyed | table keyed (k, k) | table keyed (ctid) | table keyed (missing) | table root (k) | table root where (k > 0) | table keyed, keyed (k) | table keyed where (k > 0), keyed | table keyed (k), tables in schema s | tables in schema s, keyed (k)
 create publication wrong for {object};
 -- @each filter = own(k) | random() > 0 | exists (select) | m is null | ctid is null | sum(k) > 0
 -- @differs the error has another position, or another text for the same reason

@@ -158,7 +158,7 @@ drop table act_t, act_log;
 drop function act_f;
 
 -- Rules ON SELECT.
-create table sel_t(a int, b text);
+create view sel_t as select 0 as a, ''::text as b;
 create rule "_RETURN" as on select to sel_t do instead select 1 as a;
 create rule "_RETURN" as on select to sel_t do instead select 1 as a, 'x'::text as c;
 create rule "_RETURN" as on select to sel_t do instead select 1 as a, 2 as b;
@@ -168,11 +168,11 @@ create rule "_RETURN" as on select to sel_t do instead nothing;
 create rule "_RETURN" as on select to sel_t do also select 1 as a, 'x'::text as b;
 create rule "_RETURN" as on select to sel_t where true do instead select 1 as a, 'x'::text as b;
 create rule "_RETURN" as on select to sel_t do instead delete from sel_t returning *;
-insert into sel_t values (1, 'x');
 create rule "_RETURN" as on select to sel_t do instead select 1 as a, 'x'::text as b;
-delete from sel_t;
 create table sel_key(a int primary key);
 create rule "_RETURN" as on select to sel_key do instead select 1 as a;
+create rule other as on insert to sel_key do nothing;
+alter rule other on sel_key rename to "_RETURN";
 drop table sel_key;
 create rule "_RETURN" as on select to sel_t do instead select 1 as a, 'x'::text as b;
 select * from sel_t;

@@ -40,7 +40,7 @@ update kept set r.category_2 = 'x' where (r).row_name = 'b';
 select r, (r).category_1, list, to_json(r) from kept where r <> '(a,b,c)' order by (r).row_name collate "C";
 select '(a,b,c,d)'::tablefunc_crosstab_3, row('a', 1, 2)::tablefunc_crosstab_2;
 create view wide as select * from crosstab2('table source');
-create materialized view frozen as select * from crosstab('table source') as t(shop text, x text);
+create materialized view frozen as select * from crosstab('table public.source') as t(shop text, x text);
 select pg_get_viewdef('wide'), pg_get_viewdef('frozen');
 select * from wide natural join (select shop as row_name, x from frozen) f;
 

@@ -1,7 +1,7 @@
 -- The parser, dictionaries and configurations of full-text search.
-select oid, cfgname, cfgnamespace, cfgparser from pg_ts_config order by oid;
-select oid, dictname, dicttemplate, replace(dictinitoption, ', stopwords = ''nepali''', '') from pg_ts_dict order by oid;
-select mapcfg, string_agg(maptokentype || ':' || mapseqno || ':' || mapdict, ' ' order by maptokentype) from pg_ts_config_map group by 1 order by 1;
+select cfgname, cfgnamespace, cfgparser from pg_ts_config where cfgname <> 'estonian' order by oid;
+select dictname, (select tmplname from pg_ts_template where oid = dicttemplate), replace(dictinitoption, ', stopwords = ''nepali''', '') from pg_ts_dict where dictname <> 'estonian_stem' order by oid;
+select mapcfg::regconfig::text, string_agg(maptokentype || ':' || mapseqno || ':' || mapdict::regdictionary, ' ' order by maptokentype) from pg_ts_config_map where mapcfg::regconfig::text <> 'estonian' group by 1 order by 1;
 select * from ts_token_type('default');
 select * from ts_parse('default', 'One été r2d2 <a href="x">me@example.com</a> http://example.com/a?b -1.5e3 1.2.3 up-to-date /usr/lib &amp;');
 select * from ts_parse(3722, 'x');

@@ -64,4 +64,4 @@ select open_jobs('open');
 fetch all from found;
 commit;
 select name, setting from pg_show_all_settings() where name = 'plan_cache_mode';
-select utc_offset from pg_timezone_abbrevs() where abbrev = 'CET';
+select utc_offset from pg_timezone_abbrevs_abbrevs() where abbrev = 'CET';

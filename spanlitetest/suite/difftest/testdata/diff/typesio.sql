@@ -36,7 +36,6 @@ select {reg}::regproc;
 select {reg}::regnamespace;
 select to_regtype({reg}), to_regclass({reg});
 select 'pg_class'::regclass, 'pg_class'::regproc;
--- @differs the tables of pg_catalog have no row types
 select 'pg_class'::regtype;
 select 'pg_class'::regclass::oid = 1259, 1259::regclass, 23::regtype, 'int4'::regtype::oid, 0::regclass, 999999::regclass, 'pg_catalog'::regnamespace, 'lower(text)'::regprocedure, '+(int4,int4)'::regoperator, 'now'::regproc, 'root'::regrole;
 select 'abs'::regproc;
