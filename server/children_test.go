@@ -22,11 +22,11 @@ func TestChildrenOfOtherOwners(t *testing.T) {
 		create type pair as (a int, b int);
 		create domain dom as int;
 		create table keys (a int primary key);
-		create table p (a int, b int, d dom, g int generated always as (a) stored, constraint old check (a > 0)) partition by list (a);
+		create table p (a int, b int, n int not null default 0, d dom, g int generated always as (a) stored, constraint old check (a > 0)) partition by list (a);
 		create index ix on p (b);
 		create trigger old after insert on p for each row execute function f();
 		create table mid partition of p for values in (1) partition by list (a);
-		create table base (a int, b int, d dom, constraint old check (a > 0));
+		create table base (a int, b int, n int not null, d dom, constraint old check (a > 0));
 		alter table base add constraint later check (a < 9) not valid;
 		create table top (like p including generated including constraints) partition by list (a);
 		reset role;
@@ -38,7 +38,7 @@ func TestChildrenOfOtherOwners(t *testing.T) {
 	var refused []string
 	for _, action := range []string{
 		"add c int", "drop b", "alter b type bigint", "alter b set default 1", "alter b drop default", "alter b set not null",
-		"alter b drop not null", "alter b set statistics 5", "alter b set storage plain", "add check (b > 0)", "drop constraint old",
+		"alter n drop not null", "alter b set statistics 5", "alter b set storage plain", "add check (b > 0)", "drop constraint old",
 		"add primary key (a)", "rename b to c", "rename constraint old to new",
 	} {
 		refused = append(refused, "alter table p "+action, "alter table base "+action)

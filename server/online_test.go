@@ -121,6 +121,9 @@ func TestIndexBesideWriters(t *testing.T) {
 				"ALTER TABLE t ADD CONSTRAINT ref FOREIGN KEY (v) REFERENCES parent",
 				"ALTER TABLE t ADD CONSTRAINT later CHECK (k >= 0) NOT VALID",
 				"ALTER TABLE t VALIDATE CONSTRAINT later",
+				"ALTER TABLE t ALTER u DROP NOT NULL",
+				"ALTER TABLE t ADD CONSTRAINT filled NOT NULL u NOT VALID",
+				"ALTER TABLE t VALIDATE CONSTRAINT filled",
 			} {
 				require.NoError(t, ddl.exec(ctx, text), text)
 			}
@@ -130,7 +133,7 @@ func TestIndexBesideWriters(t *testing.T) {
 			}
 			rows, err := ddl.query(ctx, "SELECT conname, convalidated FROM pg_constraint WHERE conrelid = 't'::regclass ORDER BY 1")
 			require.NoError(t, err)
-			require.Equal(t, []string{"[later t]", "[positive t]", "[ref t]", "[t_pkey t]", "[t_uk t]"}, rows)
+			require.Equal(t, []string{"[filled t]", "[later t]", "[positive t]", "[ref t]", "[t_k_not_null t]", "[t_pkey t]", "[t_uk t]", "[t_v_not_null t]"}, rows)
 			require.Equal(t, "23503", code(ddl.exec(ctx, "INSERT INTO t VALUES (1000000001, 1000000000, 2000000)")))
 		})
 	}

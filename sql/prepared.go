@@ -168,6 +168,8 @@ func innerQuery(st ast.Statement) ast.Statement {
 		return innerQuery(st.Query)
 	case *ast.DeclareCursor:
 		return st.Query
+	case *ast.InvalidateConstraints:
+		return st.Query
 	}
 	if bind.Handles(st) {
 		return st

@@ -216,7 +216,7 @@ func (c *tableCopy) prune(t *catalog.Table) error {
 			return c.errNeeds(t, id)
 		}
 		if lost(col.Default, "the default of column", col.Name) || lost(&col.Sequence, "the identity of column", col.Name) {
-			col.Default, col.DefaultOID, col.Identity, col.Sequence = nil, 0, 0, 0
+			col.Default, col.DefaultOID, col.Identity, col.Sequence, col.SharesIdentity = nil, 0, 0, 0, false
 		}
 		if lost(col.Generated, "the expression of column", col.Name) {
 			col.Generated, col.Virtual, col.DefaultOID = nil, false, 0

@@ -75,7 +75,9 @@ func onIdentity(apply func(*Alteration, *catalog.Column, *ast.AlterAction) error
 		if act.Kind == ast.AlterColumnAddIdentity && c.Default != nil {
 			return a.errHasDefault(c)
 		}
-		shareIdentity(a.Txn, a.Txn.Catalog.Table(a.T.Parent), c)
+		if act.Kind == ast.AlterColumnAddIdentity || c.SharesIdentity {
+			shareIdentity(a.Txn, a.Txn.Catalog.Table(a.T.Parent), c)
+		}
 		return nil
 	})
 }

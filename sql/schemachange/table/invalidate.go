@@ -11,7 +11,7 @@ import (
 // Invalidate marks foreign keys and check constraints as NOT VALID, so that VALIDATE CONSTRAINT verifies the rows again. Rails does this
 // after it has loaded fixtures with disabled triggers. Writers obey such constraints as before, so the statement does not block them.
 func Invalidate(x *change.Txn, stmt *ast.InvalidateConstraints) error {
-	rel, err := x.Relation(stmt.Table.Name)
+	rel, err := x.Relation(stmt.Table)
 	switch {
 	case err != nil:
 		return err
@@ -21,12 +21,9 @@ func Invalidate(x *change.Txn, stmt *ast.InvalidateConstraints) error {
 		return change.Denied("permission denied for table pg_constraint")
 	}
 	x.MarkAuthorized()
-	// Each row has all OIDs. Fill keeps one row, and counts all of them for the command tag.
-	all := &ast.FuncCall{Pos: ast.NoPos, Name: ast.ObjectName{Pos: ast.NoPos, Schema: catalog.PgCatalogName, Name: "array_agg"},
-		Args: []ast.Expr{&ast.ColumnRef{Pos: ast.NoPos, Parts: []string{"oid"}}}, Over: &ast.Window{Pos: ast.NoPos}}
-	query := &ast.SelectCore{Targets: []*ast.Target{{Pos: ast.NoPos, Expr: all}}, From: []ast.TableExpr{stmt.Table}, Where: stmt.Where}
+	// Fill keeps one row, and counts all of them for the command tag.
 	var row types.Row
-	if err := x.Session.Fill(x.Ctx, new(catalog.Table), &ast.Select{Body: query}, &row); row == nil || err != nil {
+	if err := x.Session.Fill(x.Ctx, new(catalog.Table), stmt.Query, &row); row == nil || err != nil {
 		return err
 	}
 	for _, d := range row[0].Array().Elems {

@@ -296,8 +296,9 @@ type AlterOwner struct {
 // InvalidateConstraints is UPDATE pg_constraint SET convalidated = false, which is a schema change here.
 type InvalidateConstraints struct {
 	Pos
-	Table *TableRef
-	Where Expr // may be nil
+	Table ObjectName
+	// Query has a row for each constraint to update. Its only column is an array of the OIDs of all these constraints.
+	Query *Select
 }
 
 // Tag returns the command tag.

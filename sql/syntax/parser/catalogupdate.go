@@ -15,5 +15,8 @@ func asSchemaChange(st ast.Statement) ast.Statement {
 	if value, ok := u.Set[0].Value.(*ast.Bool); !ok || value.Value || column.Name != "convalidated" || column.Indirection != nil {
 		return st
 	}
-	return &ast.InvalidateConstraints{Pos: u.Pos, Table: u.Table, Where: u.Where}
+	all := &ast.FuncCall{Pos: ast.NoPos, Name: systemFunc(ast.NoPos, "array_agg"),
+		Args: []ast.Expr{&ast.ColumnRef{Pos: ast.NoPos, Parts: []string{"oid"}}}, Over: &ast.Window{Pos: ast.NoPos}}
+	query := &ast.SelectCore{Targets: []*ast.Target{{Pos: ast.NoPos, Expr: all}}, From: []ast.TableExpr{u.Table}, Where: u.Where}
+	return &ast.InvalidateConstraints{Pos: u.Pos, Table: u.Table.Name, Query: &ast.Select{Body: query}}
 }

@@ -171,6 +171,26 @@ CREATE TABLE shop.rebate (
   CONSTRAINT rebate_small CHECK (shop.half(id) < 1000000) NOT VALID
 );
 INSERT INTO shop.rebate (id, part, contact, mac, net, parent) VALUES (1, 5, 'a@b.c', '08:00:2b:01:02:03', '10.0.0.0/8', 2), (2, 10.5, NULL, NULL, NULL, NULL);
+CREATE TABLE shop.tariff (
+  zone int4range CONSTRAINT tariff_has_zone NOT NULL,
+  during daterange,
+  fee int NOT NULL NO INHERIT CHECK (fee > 0) NOT ENFORCED,
+  note text,
+  PRIMARY KEY (zone, during WITHOUT OVERLAPS)
+);
+ALTER TABLE shop.tariff ADD CONSTRAINT tariff_has_note NOT NULL note NOT VALID;
+COMMENT ON CONSTRAINT tariff_has_zone ON shop.tariff IS 'every tariff has a zone';
+CREATE TABLE shop.special_tariff (fee int NOT NULL) INHERITS (shop.tariff);
+CREATE DOMAIN shop.weight AS int CONSTRAINT has_weight NOT NULL;
+CREATE TABLE shop.parcel (
+  id int GENERATED ALWAYS AS IDENTITY,
+  zone int4range,
+  during daterange,
+  rebate int REFERENCES shop.rebate NOT ENFORCED,
+  FOREIGN KEY (zone, PERIOD during) REFERENCES shop.tariff,
+  EXCLUDE USING gist (during WITH &&, zone WITH =)
+) PARTITION BY LIST (zone);
+CREATE TABLE shop.parcel_0 PARTITION OF shop.parcel (during NOT NULL) DEFAULT;
 CREATE MATERIALIZED VIEW shop.dear AS SELECT region, max(price) AS price FROM shop.product GROUP BY region;
 CREATE UNIQUE INDEX dear_region ON shop.dear (region);
 CREATE MATERIALIZED VIEW shop.empty AS SELECT 1 AS one WITH NO DATA;
