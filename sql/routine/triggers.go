@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
 	"github.com/spanlite/spanlite/sql/types"
@@ -236,11 +237,11 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 	c.rows = types.ArrayOf(c.row)
 	source := f.Body
 	if g.When != nil {
-		source += g.When.SQL
 		q, err := bind.Query(r.host.EvalContext().Ctx, r.host.PlanContext(), g.When.SQL)
 		if err != nil {
 			return nil, err
 		}
+		source += ast.Format(q)
 		c.when = &plpgsql.SQL{Statement: parser.Statement{AST: q, Text: g.When.SQL}, Slot: code.Slots}
 		code.Slots++
 		c.virtual = map[int]expr.Expr{}

@@ -76,8 +76,8 @@ var regressSpecial = map[string]string{
 	"subscription":   "logical replication",
 	"sysviews":       "the server's files and memory",
 	"test_setup":     "runs before all other files",
-	"xml":            "the type xml",
-	"xmlmap":         "the type xml",
+	"xml":            "the functions for XML",
+	"xmlmap":         "the functions for XML",
 }
 
 // regressModules are the folders of PL/pgSQL and of the extensions in PostgreSQL's source that have a suite of their own.

@@ -187,13 +187,24 @@ func RecordMembers(x *change.Txn, stmt ast.Statement, changes *catalog.ChangeSet
 			case m != nil || !canBeMember(x, is):
 			case was == nil:
 				s.Members = append(s.Members, catalog.ExtensionMember{ID: h.ID, Grants: slices.Clone(h.Grants)})
-			case is.DescKind() == replaces:
+			case is.DescKind() == replaces, isShell(was) && !isShell(is):
 				return errNoMember(x, is, e).WithDetail("An extension is not allowed to replace an object that it does not own.")
 			}
 		}
 		slices.SortFunc(s.Members, func(a, b catalog.ExtensionMember) int { return cmp.Compare(a.ID, b.ID) })
 		return nil
 	})
+}
+
+// isShell reports whether an object is a type or an operator that has only a name so far. CREATE replaces such an object.
+func isShell(d catalog.Descriptor) bool {
+	switch d := d.(type) {
+	case *catalog.Operator:
+		return d.Function == 0
+	case *catalog.Type:
+		return d.Base != nil && d.Base.Like == nil
+	}
+	return false
 }
 
 // AlterExtensionMember executes ALTER EXTENSION ... ADD and DROP.

@@ -25,9 +25,6 @@ func Conform(text string, warn func(*sqlstate.Error)) (string, error) {
 			return "", s.err
 		case t.kind == tEOF:
 			return b.String() + text[copied:], nil
-		case t.kind == tString && (source[0] == 'u' || source[0] == 'U'):
-			return "", sqlstate.New(sqlstate.FeatureNotSupported, "unsafe use of string constant with Unicode escapes").At(at).
-				WithDetail(`String constants with Unicode escapes cannot be used when "standard_conforming_strings" is off.`)
 		case t.kind != tNational && (t.kind != tString || source[0] != '\''), !strings.Contains(source, `\`):
 			continue
 		}
@@ -44,6 +41,11 @@ func Conform(text string, warn func(*sqlstate.Error)) (string, error) {
 			warn(escapeWarning(source[strings.IndexByte(source, '\\')+1]).At(at))
 		}
 	}
+}
+
+func errUnsafeUnicode() *sqlstate.Error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "unsafe use of string constant with Unicode escapes").
+		WithDetail(`String constants with Unicode escapes cannot be used when "standard_conforming_strings" is off.`)
 }
 
 // escapeWarning returns the warning of escape_string_warning for the character after the first backslash of a string.

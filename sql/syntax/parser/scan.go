@@ -166,6 +166,9 @@ func (s *scanner) next() token {
 		if (c == 'u' || c == 'U') && s.peekAt(start+1) == '&' {
 			switch s.peekAt(start + 2) {
 			case '\'':
+				if s.backslashes {
+					return s.failWith(start, errUnsafeUnicode().At(start))
+				}
 				s.pos = start + 2
 				return s.unicode(start, s.str(start, tString, false))
 			case '"':

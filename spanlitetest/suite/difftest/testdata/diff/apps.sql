@@ -63,6 +63,9 @@ create trigger c after update on watched for each row when (new.tableoid = old.t
 select pg_get_triggerdef(oid) from pg_trigger where tgname = 'c' order by 1;
 insert into watched values (2, 0);
 update watched set v = 1;
+create function say() returns trigger language plpgsql as $$ begin raise notice 'fired'; return null; end $$;
+create or replace trigger c after update on watched for each row when (new.tableoid <> 0 and old.xmin <> '0') execute function say();
+update watched set v = 2;
 
 -- The rows before an error.
 begin;
@@ -85,6 +88,7 @@ set escape_string_warning = off;
 select 'a\x41', text'\102', n'\103', '\\001'::bytea, "a\b" from (select 1 as "a\b") s;
 -- @direct the other ways quote the text
 select u&'\0041';
+select u&'\wrong';
 select 'a\';
 do $$ begin raise notice 'a\x41'; execute $q$ select 'it\'s' $q$; end $$;
 create function new_slash() returns text language sql as $$ select 'it\'s' $$;

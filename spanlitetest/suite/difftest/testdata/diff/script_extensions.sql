@@ -84,6 +84,8 @@ create extension anyone schema "it's";
 -- A failure leaves nothing.
 -- @each version = commit | fail | nested
 create extension anyone version '{version}';
+create operator >>> (leftarg = int, rightarg = int, function = int4gt, commutator = <<<);
+create extension anyone version 'operator';
 -- @differs Spanlite runs no code in C
 create extension anyone version 'c';
 begin;
@@ -116,6 +118,10 @@ select extname from pg_extension order by 1;
 
 -- What pgTAP needs: the names of the types of arguments, and prepared statements in dynamic SQL.
 select array_to_string(proargtypes::regtype[], ','), proargtypes::regtype[]::text from pg_proc where proname = 'members';
+begin;
+create temp table scratch ();
+select pg_my_temp_schema() = relnamespace from pg_class where relname = 'scratch';
+rollback;
 create table log (n int);
 prepare numbers (int) as select generate_series(1, $1);
 prepare note (int) as insert into log values ($1);

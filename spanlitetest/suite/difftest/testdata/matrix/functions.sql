@@ -126,7 +126,7 @@ select pg_basetype('vault.positive');
 
 -- Extensions
 select bt_index_check(0), bt_index_parent_check(0), gin_index_check(0) from verify_heapam(0);
-select * from pg_extension_update_paths('shop');
+select * from pg_extension_update_paths('shop') order by 1, 2;
 select pg_extension_config_dump('vault.secret', '');
 
 -- Functions that PostgreSQL does not have, or not without an extension
