@@ -66,6 +66,7 @@ var Registry = sync.OnceValue(func() *expr.Registry {
 		functionsOf(largeobject.Functions, func(s *Session) *largeobject.Files { return s.files }),
 		functionsOf(advisory.Functions, func(s *Session) *advisory.Locks { return s.advisory }),
 		functionsOf(slotFunctions, func(s *Session) *walSender { return s.sender }),
+		functionsOf(sequenceFunctions, func(s *Session) *viewHost { return s.views }),
 		functionsOf(sessionFunctions, func(s *Session) *Session { return s }),
 	)
 	for signature, body := range sessionSetFunctions {

@@ -73,6 +73,11 @@ func (c *Collation) Casing() (locale string, ok bool) {
 	return c.Locale, c.Provider == CollationICU
 }
 
+// HasOwnCases reports whether the collation pairs upper-case and lower-case letters in its own way, as Turkish does.
+func (c *Collation) HasOwnCases() bool {
+	return c.Provider == CollationICU && collate.HasOwnCases(c.Locale)
+}
+
 // DatabaseLocale describes the default collation of a database. The fields are those of Collation. The zero value is the locale C.
 type DatabaseLocale struct {
 	Provider byte   `d:"1"`

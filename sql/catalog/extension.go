@@ -88,7 +88,7 @@ func FindExtension(folder control.Folder, name string) (*control.Extension, erro
 	if IsBuiltinExtension(name) {
 		p.Relocatable, p.Schema = false, PgCatalogName
 	}
-	return control.Bundled(name, a.Release, p), nil
+	return control.Bundled(name, a.Release, a.Earlier, p), nil
 }
 
 // ExtensionNames returns the names that FindExtension knows, in order.
@@ -104,6 +104,7 @@ func ExtensionNames(folder control.Folder) ([]string, error) {
 // AvailableExtension is a bundled extension. Its fields are those of extension.Extension.
 type AvailableExtension struct {
 	Name, Release, Comment string
+	Earlier                string
 	Untrusted, Private     bool
 	Since                  clusterversion.Feature
 	Requires               []string

@@ -36,7 +36,7 @@ func (t *Table) NotNullByOID(oid ID) *Column {
 }
 
 // NotNullParents returns the columns of t's parents from which a column inherits a NOT NULL constraint.
-func (c *Collection) NotNullParents(t *Table, column string) (from []*Column) {
+func NotNullParents(c *Collection, t *Table, column string) (from []*Column) {
 	for _, up := range c.ParentsOf(t) {
 		if col, _, ok := up.ColumnByName(column); ok && col.PassesNotNull() {
 			from = append(from, col)

@@ -42,6 +42,8 @@ import (
 type Extension struct {
 	// Name, Version and Comment are as in pg_available_extensions.
 	Name, Version, Comment string
+	// Earlier is the version that existing databases and migrations name, or empty. It has the same objects as Version.
+	Earlier string
 	// Untrusted means that only superusers can create the extension. Otherwise, the privilege CREATE on the database suffices.
 	Untrusted bool
 	// Since is the cluster version from which the extension can be created, or 0.
@@ -90,7 +92,7 @@ type TreeClass struct {
 // the tables that it changes.
 func Register(extensions ...*Extension) {
 	for _, e := range extensions {
-		catalog.RegisterExtension(catalog.AvailableExtension{Name: e.Name, Release: e.Version, Comment: e.Comment,
+		catalog.RegisterExtension(catalog.AvailableExtension{Name: e.Name, Release: e.Version, Earlier: e.Earlier, Comment: e.Comment,
 			Untrusted: e.Untrusted, Private: e.Private, Since: e.Since, Requires: e.Requires, Views: e.Views, Templates: e.Templates, Dictionaries: e.Dictionaries,
 			Objects: sync.OnceValue(e.objects)})
 		types.Register(e.Name, e.Types, e.Casts)

@@ -66,6 +66,8 @@ func (emptyCatalog) Functions(context.Context, string, string) ([]*catalog.Funct
 	return nil, nil
 }
 
+func (emptyCatalog) CollationByID(catalog.ID) *catalog.Collation { return nil }
+
 func (emptyCatalog) HasCasts() bool            { return false }
 func (emptyCatalog) HasAlteredFunctions() bool { return false }
 

@@ -226,7 +226,7 @@ var effective = []Variable{
 		holdsRole: true, apply: func(v *Values, s string) { v.Role = ParseRole(s) }},
 	{Name: "row_security", Kind: Bool, Context: User, Boot: "on", Category: catClient, Desc: "Enables row security.",
 		apply: func(v *Values, s string) { v.NoRowSecurity = s == "off" }},
-	{Name: "search_path", Kind: String, Context: User, Boot: `"$user", public`, Category: catClient, Desc: "Sets the schema search order for names that are not schema-qualified.",
+	{Name: "search_path", Kind: String, Context: User, Boot: `"$user", public`, Report: true, Category: catClient, Desc: "Sets the schema search order for names that are not schema-qualified.",
 		parse: parseNameList, apply: applySearchPath},
 	{Name: "server_encoding", Kind: String, Context: Internal, Boot: "UTF8", Report: true, Category: catPreset, Desc: "Shows the server (database) character set encoding."},
 	{Name: "server_version", Kind: String, Context: Internal, Boot: ServerVersion, Report: true, Category: catPreset, Desc: "Shows the server version."},

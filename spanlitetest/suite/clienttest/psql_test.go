@@ -21,8 +21,8 @@ var psqlExceptions = []struct{ command, line, reason string }{
 	{`\dS pg_`, `(?s)Indexes:\n(    .*?\n)+`, "the system relations are virtual and have no indexes"},
 	{`\dnS`, ` pg_toast .*\n|\(\d+ rows\)\n`, "there are no TOAST tables"},
 	{`\l`, ` defaultdb .*\n`, "the size is an estimate"},
-	{`\dT int`, `.*range.*\n|\(\d+ rows\)\n`, "there are no range types"},
-	{`\conninfo`, `port "\d+"`, "the port"},
+	{`\conninfo`, ` (Server Port|Backend PID) .*\n`, "the port and the process"},
+	{`\dF`, `.*estonian.*\n|\(\d+ rows\)\n`, "there is no stemmer for Estonian"},
 	{`\dconfig work_`, ` work_mem .*\n`, "the default differs"},
 }
 

@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -108,6 +109,11 @@ func converse(t *testing.T, url, lines string) (transcript []string) {
 				note("Complete %s", m.CommandTag)
 			case *pgproto3.ParameterStatus:
 				note("Status %s=%s", m.Name, m.Value)
+				first := len(transcript) - 1
+				for first > 0 && strings.HasPrefix(transcript[first-1], "Status ") {
+					first--
+				}
+				slices.Sort(transcript[first:]) // the protocol defines no order
 			default:
 				note("%s", strings.TrimPrefix(fmt.Sprintf("%T", m), "*pgproto3."))
 			}

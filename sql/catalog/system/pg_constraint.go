@@ -96,7 +96,7 @@ func (k *constraint) inherited(c *catalog.Collection) (parent catalog.ID, count 
 	case k.check != nil:
 		return 0, c.CheckParents(k.table, k.name)
 	case k.column != nil:
-		return 0, len(c.NotNullParents(k.table, k.column.Name))
+		return 0, len(catalog.NotNullParents(c, k.table, k.column.Name))
 	case k.fk != nil && k.fk.Parent != 0:
 		return k.fk.Parent, 1
 	case k.fk != nil, k.trigger != nil: // PostgreSQL does not report that the constraint of a trigger is inherited

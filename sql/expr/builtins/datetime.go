@@ -509,13 +509,13 @@ func datetimeFunctions() []*expr.Function {
 		stable(fn2("date_trunc", timestamptz, text, timestamptz, func(ec *ctx, a, b datum) (datum, error) {
 			return truncTimestamp(a.Str(), b.Int(), ec.Location, true)
 		})),
-		stable(fnN("date_trunc", timestamptz, args(text, timestamptz, text), func(_ *ctx, a []datum) (datum, error) {
+		fnN("date_trunc", timestamptz, args(text, timestamptz, text), func(_ *ctx, a []datum) (datum, error) {
 			loc, err := zoneNamed(a[2].Str())
 			if err != nil {
 				return null, err
 			}
 			return truncTimestamp(a[0].Str(), a[1].Int(), loc, true)
-		})),
+		}),
 		fn2("date_trunc", interval, text, interval, func(_ *ctx, a, b datum) (datum, error) { return truncInterval(a.Str(), b.Interval()) }),
 		fnN("date_bin", timestamp, args(interval, timestamp, timestamp), func(_ *ctx, a []datum) (datum, error) {
 			return dateBin(a[0].Interval(), a[1].Int(), a[2].Int())

@@ -300,7 +300,6 @@ var refused = []string{
 	"pg_relation_filenode(regclass) returns oid",
 	"pg_relation_filepath(regclass) returns text",
 	"pg_safe_snapshot_blocking_pids(int4) volatile returns _int4",
-	"pg_sequence_last_value(regclass) volatile returns int8",
 	"pg_stat_get_dead_tuples(oid) returns int8",
 	"pg_stat_get_live_tuples(oid) returns int8",
 	"pg_stat_get_numscans(oid) returns int8",

@@ -8,7 +8,7 @@ import (
 
 // Extension describes citext.
 var Extension = &extension.Extension{
-	Name: "citext", Version: "1.8", Comment: "data type for case-insensitive character strings",
+	Name: "citext", Version: "1.8", Earlier: "1.6", Comment: "data type for case-insensitive character strings",
 	Types: []*types.T{citext},
 	Casts: []types.CastDefinition{
 		{From: citext, To: types.Text, Context: types.CastImplicit, Fn: relabel},

@@ -45,8 +45,13 @@ type Properties struct {
 }
 
 // Bundled describes an extension that is part of the program. It has one version and no scripts.
-func Bundled(name, version string, p Properties) *Extension {
-	return &Extension{Name: name, DefaultVersion: version, Properties: p, next: map[string][]string{version: nil}, installable: []string{version}}
+// earlier is another name of its version, or empty.
+func Bundled(name, version, earlier string, p Properties) *Extension {
+	e := &Extension{Name: name, DefaultVersion: version, Properties: p, next: map[string][]string{version: nil}, installable: []string{version}}
+	if earlier != "" {
+		e.next[earlier], e.installable = []string{version}, append(e.installable, earlier)
+	}
+	return e
 }
 
 // HasScripts reports whether the extension comes from a Folder.

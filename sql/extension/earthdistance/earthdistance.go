@@ -19,7 +19,7 @@ import (
 
 // Extension describes earthdistance.
 var Extension = &extension.Extension{
-	Name: "earthdistance", Version: "1.2", Comment: "calculate great-circle distances on the surface of the Earth",
+	Name: "earthdistance", Version: "1.2", Earlier: "1.1", Comment: "calculate great-circle distances on the surface of the Earth",
 	Untrusted: true, Requires: []string{cube.Extension.Name},
 	Types: []*types.T{earth}, Functions: functions,
 	Operators: func() []*expr.Operator {

@@ -22,6 +22,7 @@ import (
 var Extension = &extension.Extension{
 	Name:      "ltree",
 	Version:   "1.3",
+	Earlier:   "1.2",
 	Comment:   "data type for hierarchical tree-like structures",
 	Types:     []*types.T{pathType, patternType, textQueryType},
 	Functions: functions,

@@ -24,7 +24,7 @@ import (
 )
 
 // Extension describes pgcrypto.
-var Extension = &extension.Extension{Name: "pgcrypto", Version: "1.3", Comment: "cryptographic functions", Functions: functions}
+var Extension = &extension.Extension{Name: "pgcrypto", Version: "1.4", Earlier: "1.3", Comment: "cryptographic functions", Functions: functions}
 
 func functions() []*expr.Function {
 	text, bytea, int4 := types.Text, types.Bytea, types.Int4
@@ -43,6 +43,9 @@ func functions() []*expr.Function {
 			return types.NewBytes(randomBytes(int(n.Int()))), nil
 		})),
 		builtins.RandomUUID("gen_random_uuid"),
+		expr.Nondeterministic(expr.FuncN("fips_mode", types.Bool, nil, func(*expr.EvalContext, []types.Datum) (types.Datum, error) {
+			return types.False, nil
+		})),
 	}
 	for _, t := range []*types.T{text, bytea} {
 		fs = append(fs, expr.Func2("digest", bytea, t, text, digest), expr.FuncN("hmac", bytea, []*types.T{t, t, text}, keyedDigest))

@@ -7,7 +7,7 @@
 --     -- ## feature: 0A000     the last statement below it is refused with the SQLSTATE
 --     -- comment
 --
--- All statements but those of the last two groups are valid in PostgreSQL 15, which another test asks.
+-- All statements but those of the last group are valid in PostgreSQL 18, which another test asks.
 
 -- # Tables of the examples
 create table t (id int primary key, a int, b text, c numeric(8,2), d date, j jsonb, arr int[]);
@@ -430,8 +430,8 @@ set session_replication_role = replica;
 insert into u values (100, 12345, 1);
 reset session_replication_role;
 -- ## rules ON SELECT
-create table fresh (id int);
-create rule "_RETURN" as on select to fresh do instead select 1 as id;
+create view fresh as select 0 as id;
+create or replace rule "_RETURN" as on select to fresh do instead select 1 as id;
 -- ## row-level security
 alter table t enable row level security;
 create policy p on t for update to current_user using (a > 0) with check (a > 1);

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // This file applies the collations to the nodes of a plan: sorts, groups, windows, DISTINCT and set operations.
@@ -222,9 +223,15 @@ func (c *collations) aggCall(a *plan.AggCall, id plan.ColID, decoders *[]plan.It
 	if !keyed || a.Call.T.CollationOf() == 0 || c.err != nil {
 		return &out, id
 	}
-	// The aggregate compares keys, so it must be the one for texts.
-	if call, ok := c.function(a.Call.Fn.Name, args...).(*expr.Call); ok {
-		out.Call = call
+	switch name := map[expr.Extreme]string{expr.Min: "min", expr.Max: "max"}[a.Call.Fn.Extreme]; {
+	case name != "": // keys need the overload for texts
+		if call, ok := c.function(name, args...).(*expr.Call); ok {
+			out.Call = call
+		}
+	case a.Call.T.IsArray():
+		out.Call.T = types.TextArray
+	default:
+		out.Call.T = types.Text
 	}
 	key := c.b.newColumn(plan.Column{Name: "?column?", T: out.Call.T})
 	*decoders = append(*decoders, plan.Item{ID: id, Expr: c.decoded(c.b.md.Ref(key), a.Call.T)})

@@ -11,7 +11,6 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/sql/types/collate"
 )
 
 // collations derives the collation of each expression in a bound statement, by the rules of PostgreSQL (parse_collate.c). Then it
@@ -517,7 +516,8 @@ func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
 	case use == expr.NamesCollation && s.id != 0 && s.strength != conflictingCollations:
 		return expr.NewConst(types.Text, types.NewString(quote.Ident(c.name(s.id))))
 	}
-	casing, cased := c.b.cat.CollationByID(catalog.ID(s.id)).Casing()
+	l := c.b.cat.CollationByID(catalog.ID(s.id))
+	casing, cased := l.Casing()
 	if c.err == nil && use == expr.ConvertsCase && cased {
 		return c.function(x.Fn.InLocale, x.Args[0], expr.NewConst(types.Text, types.NewString(casing)))
 	}
@@ -529,7 +529,7 @@ func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
 	case use == expr.SortsElements, use == expr.EditsElements && c.loose(s):
 		return c.function(x.Fn.InLocale, append(slices.Clip(x.Args), locale)...)
 	case (use == expr.MatchesILike || use == expr.MatchesNotILike) && x.Args[0].Type().Family == types.FamString &&
-		cased && (s.id != types.CollationDefault || collate.HasOwnCases(casing)):
+		cased && (s.id != types.CollationDefault || l.HasOwnCases()):
 		// ILIKE converts to lower case by the rules of the language. Indexes serve only the plain operator.
 		like := map[expr.CollationUse]string{expr.MatchesILike: "~~", expr.MatchesNotILike: "!~~"}[use]
 		return c.built(c.b.pc.Registry.Operator(c.b.s, like, c.function("spanlite_lower", x.Args[0], locale), c.function("spanlite_lower", x.Args[1], locale)))

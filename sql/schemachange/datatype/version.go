@@ -6,7 +6,6 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -20,7 +19,7 @@ func CheckVersion(x *change.Txn, changes *catalog.ChangeSet) error {
 	}
 	for _, is := range changes.All {
 		if is != nil && slices.ContainsFunc(catalog.References(is), isXML) {
-			return sqlstate.Unsupported("type xml before the upgrade of the cluster is finalised")
+			return change.RequireFeature(x, clusterversion.XML, "type xml")
 		}
 	}
 	return nil

@@ -117,8 +117,8 @@ func (in installer) create(name string, wanted *string) (*catalog.Extension, err
 	if !files.HasScripts() {
 		return e, createBundled(x, e, sc)
 	}
-	if !x.Node.Config.Version.Active(clusterversion.ScriptExtensions) {
-		return nil, sqlstate.Unsupported("an extension with scripts before the upgrade of the cluster is finalised")
+	if err := change.RequireFeature(x, clusterversion.ScriptExtensions, "an extension with scripts"); err != nil {
+		return nil, err
 	}
 	e.Script = &catalog.ExtensionScript{Relocatable: p.Relocatable, Requires: p.Requires, NoRelocate: p.NoRelocate}
 	if err := x.PutNew(e); err != nil {
@@ -306,6 +306,9 @@ func (in installer) update(id catalog.ID, files *control.Extension, path []strin
 		}
 		if err := mayInstall(x, "update", files.Name, p); err != nil {
 			return err
+		}
+		if !files.HasScripts() {
+			return change.Update(x, id, func(e *catalog.Extension) { e.Release = version })
 		}
 		err = change.Update(x, id, func(e *catalog.Extension) {
 			e.Release, e.Script.Relocatable, e.Script.Requires, e.Script.NoRelocate = version, p.Relocatable, p.Requires, p.NoRelocate

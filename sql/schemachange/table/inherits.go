@@ -269,7 +269,7 @@ func keepOwn(x *change.Txn, t *catalog.Table) (changed bool) {
 		if c.NotLocal && x.Catalog.ColumnParents(t, c.Name) == 0 {
 			c.NotLocal, changed = false, true
 		}
-		if c.Required.NotLocal && len(x.Catalog.NotNullParents(t, c.Name)) == 0 {
+		if c.Required.NotLocal && len(catalog.NotNullParents(x.Catalog, t, c.Name)) == 0 {
 			c.Required.NotLocal, changed = false, true
 		}
 	}

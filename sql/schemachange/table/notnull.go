@@ -48,7 +48,7 @@ func (a *Alteration) errNotValid(c *catalog.Column) error {
 
 // inheritedNotNull returns the constraint that a column gets from the table's parents, and whether it must be valid.
 func (a *Alteration) inheritedNotNull(c *catalog.Column) (k catalog.NotNullConstraint, valid bool) {
-	for _, from := range slices.Backward(a.Txn.Catalog.NotNullParents(a.T, c.Name)) {
+	for _, from := range slices.Backward(catalog.NotNullParents(a.Txn.Catalog, a.T, c.Name)) {
 		k, valid = catalog.NotNullConstraint{Name: from.Required.Name, NotLocal: true}, valid || from.NotNull
 	}
 	return k, valid
@@ -213,7 +213,7 @@ func (a *Alteration) dropNotNull(c *catalog.Column, _ *ast.AlterAction) error {
 		return nil
 	case c.Identity != 0:
 		return a.errIdentity(c)
-	case a.origin != FromParent && a.T.Parent != 0 && len(a.Txn.Catalog.NotNullParents(a.T, c.Name)) > 0:
+	case a.origin != FromParent && a.T.Parent != 0 && len(catalog.NotNullParents(a.Txn.Catalog, a.T, c.Name)) > 0:
 		return invalidDefinition("column %q is marked NOT NULL in parent table", c.Name)
 	}
 	return a.removeNotNull(c)
@@ -221,7 +221,7 @@ func (a *Alteration) dropNotNull(c *catalog.Column, _ *ast.AlterAction) error {
 
 // removeNotNull drops the NOT NULL constraint of a column.
 func (a *Alteration) removeNotNull(c *catalog.Column) error {
-	if a.origin != FromParent && len(a.Txn.Catalog.NotNullParents(a.T, c.Name)) > 0 {
+	if a.origin != FromParent && len(catalog.NotNullParents(a.Txn.Catalog, a.T, c.Name)) > 0 {
 		return errDropInherited(a.T, c.Required.Name)
 	}
 	has := func(ix *catalog.Index) bool {
@@ -252,7 +252,7 @@ func recurseDropNotNull(r *recursion, act *ast.AlterAction) (bool, error) {
 	case r.stmt.Only:
 		return false, r.disinherit(func(t *catalog.Table) { keepOwn(r.x, t) })
 	}
-	return r.partitioned != nil || len(r.x.Catalog.NotNullParents(r.child, act.Name)) == 0, nil
+	return r.partitioned != nil || len(catalog.NotNullParents(r.x.Catalog, r.child, act.Name)) == 0, nil
 }
 
 // setInherit executes ALTER CONSTRAINT ... INHERIT and NO INHERIT.
@@ -261,7 +261,7 @@ func (a *Alteration) setInherit(c *catalog.Column, inherit bool) error {
 	case inherit:
 	case a.T.Partitioned():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "not-null constraint %q on partitioned table %q cannot be NO INHERIT", name, a.T.Name)
-	case len(a.Txn.Catalog.NotNullParents(a.T, c.Name)) > 0:
+	case len(catalog.NotNullParents(a.Txn.Catalog, a.T, c.Name)) > 0:
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot alter inherited constraint %q on relation %q", name, a.T.Name)
 	}
 	c.Required.NoInherit = !inherit

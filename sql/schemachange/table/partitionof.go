@@ -342,7 +342,7 @@ func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	a.T.Parent = id
 	shareIdentities(x, parent, a.T)
 	for _, c := range a.T.Live {
-		c.Required.NotLocal = len(x.Catalog.NotNullParents(a.T, c.Name)) > 0
+		c.Required.NotLocal = len(catalog.NotNullParents(x.Catalog, a.T, c.Name)) > 0
 	}
 	if err := tabledef.CheckHeirs(x, old, a.T, true); err != nil {
 		return err

@@ -142,7 +142,7 @@ func checkExcluding(x *change.Txn, ix *catalog.Index, c *catalog.IndexColumn) er
 		if types.OfExtension(o.Right) != "" {
 			operand = schema + operand
 		}
-		return errNotCommutative(schema+o.Name, operand)
+		return errNotCommutative(schema, o.Name, operand)
 	} else if o != nil {
 		return nil
 	}
@@ -156,7 +156,7 @@ func checkExcluding(x *change.Txn, ix *catalog.Index, c *catalog.IndexColumn) er
 	}
 	switch {
 	case !system.Commutative(op):
-		return errNotCommutative(c.Exclude, name)
+		return errNotCommutative("", c.Exclude, name)
 	case class == nil || c.Extension != 0 || !class.Has(op):
 		return sqlstate.New(sqlstate.WrongObjectType, "operator %s(%s,%[2]s) is not a member of operator family %q", c.Exclude, name, family).
 			WithDetail("The exclusion operator must be related to the index operator class for the constraint.")
@@ -179,8 +179,8 @@ func classOperator(x *change.Txn, method string, c *catalog.IndexColumn) *expr.O
 	return o
 }
 
-func errNotCommutative(operator, typeName string) error {
-	return sqlstate.New(sqlstate.WrongObjectType, "operator %s(%s,%[2]s) is not commutative", operator, typeName).
+func errNotCommutative(schema, operator, typeName string) error {
+	return sqlstate.New(sqlstate.WrongObjectType, "operator %s(%s,%[2]s) is not commutative", schema+operator, typeName).
 		WithDetail("Only commutative operators can be used in exclusion constraints.")
 }
 

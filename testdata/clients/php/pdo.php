@@ -74,6 +74,6 @@ check('PHP PDO', phpversion('pdo_pgsql'), [
             $db = new PDO($dsn, $url['user'], null, [PDO::ATTR_PERSISTENT => true]);
             same(1, (int) $db->query('select 1')->fetchColumn());
         }
-        same(true, str_starts_with($db->getAttribute(PDO::ATTR_SERVER_VERSION), '15'));
+        same(true, str_starts_with($db->getAttribute(PDO::ATTR_SERVER_VERSION), '18'));
     },
 ]);

@@ -27,7 +27,7 @@ def run(sql, args=None):
 
 
 def status():
-    assert conn.server_version >= 150000
+    assert conn.server_version >= 180000
     assert conn.get_parameter_status("TimeZone")
     assert conn.encoding == "UTF8"
 

@@ -42,7 +42,7 @@ create table child (like p including all, extra int); select column_name, column
 create or replace procedure bump(x int) language sql as $$ update p set pos = pos + x where id = 1; insert into p(name) values ('proc'); $$; call bump(5); select pos from p where id = 1;
 create function add_tax(numeric, rate numeric default 0.19) returns numeric immutable strict parallel safe language sql return round($1 * (1 + rate), 2); select add_tax(100), add_tax(100, rate => 0.07), add_tax(null);
 alter sequence p_id_seq restart with 500; insert into p(name) values ('after') returning id; select setval('p_id_seq', (select max(id) from p)), currval('p_id_seq'), lastval();
-select pg_get_serial_sequence('p', 'id'), pg_typeof(1.5), pg_column_size(1) > 0, version() ~ 'PostgreSQL 15', current_schema, obj_description('p'::regclass), has_table_privilege('p', 'select'), to_regclass('nope'), 'p'::regclass::text;
+select pg_get_serial_sequence('p', 'id'), pg_typeof(1.5), pg_column_size(1) > 0, version() ~ 'PostgreSQL 18', current_schema, obj_description('p'::regclass), has_table_privilege('p', 'select'), to_regclass('nope'), 'p'::regclass::text;
 select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid = 'p'::regclass order by 1;
 select t.typname, e.enumlabel from pg_type t left join pg_enum e on e.enumtypid = t.oid where t.typname = 'bool';
 grant select on p to public; revoke all on p from public; select relacl is null from pg_class where relname = 'p';

@@ -17,6 +17,7 @@ select pg_indexes_size({rel}::regclass) is null;
 select pg_relation_size({rel}::regclass) is null;
 select pg_relation_size({rel}::regclass, 'main') is null;
 select pg_total_relation_size({rel}::regclass) is null;
+select last_value is null from pg_get_sequence_data({rel}::regclass);
 select pg_relation_filepath({rel}::regclass) is null;
 select pg_relation_filenode({rel}::regclass) is null;
 select pg_relation_is_updatable({rel}::regclass, true);
@@ -119,9 +120,7 @@ select pg_notification_queue_usage();
 
 select current_schemas(false);
 
--- @differs PostgreSQL 15 lacks them; the name of a type needs USAGE on its schema, as in a cast
 select pg_input_is_valid('sad', 'closed.mood'), pg_input_error_info('0', 'vault.positive'), to_regtypemod('closed.mood');
--- @differs PostgreSQL 15 lacks it
 select pg_basetype('vault.positive');
 
 -- Extensions
