@@ -11,7 +11,7 @@ import (
 )
 
 // without removes a column from the result of a function.
-func without(column int, body setBody) setBody {
+func withoutColumn(column int, body setBody) setBody {
 	return func(s *Session, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
 		rows, err := body(s, ec, args)
 		for i := range rows {

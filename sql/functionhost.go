@@ -105,9 +105,9 @@ var sessionSetFunctions = map[string]setBody{
 		return sysfunc.TextSearchStatistics(ec, mem.Grow, args)
 	},
 
-	"pg_available_extensions() returns setof (name name, default_version text, comment text)": without(2, systemView("pg_available_extensions")),
+	"pg_available_extensions() returns setof (name name, default_version text, comment text)": withoutColumn(2, systemView("pg_available_extensions")),
 	"pg_available_extension_versions() returns setof (name name, version text, superuser bool, trusted bool, relocatable bool, " +
-		"schema name, requires _name, comment text)": without(2, systemView("pg_available_extension_versions")),
+		"schema name, requires _name, comment text)": withoutColumn(2, systemView("pg_available_extension_versions")),
 	"pg_extension_update_paths(name) returns setof (source text, target text, path text)": updatePaths,
 
 	"pg_timezone_names() returns setof (name text, abbrev text, utc_offset interval, is_dst bool)": systemView("pg_timezone_names"),

@@ -22,7 +22,8 @@ type Collation struct {
 	// Collate and Ctype are the locales of CollationLibc.
 	Collate string `d:"4"`
 	Ctype   string `d:"5"`
-	// Locale is the locale of CollationICU and CollationBuiltin. For CollationLibc, it is the result of collate.OfLibc.
+	// Locale is the locale of CollationICU and CollationBuiltin. For CollationLibc, it is the closest locale of
+	// package collate, or empty for the order of bytes.
 	Locale string `d:"6"`
 	// Release is pg_collation.collversion: the version of the order when the collation was created or last refreshed.
 	Release string `d:"7"`
@@ -43,6 +44,7 @@ const (
 	CollationIDDefault = ID(types.CollationDefault)
 	CollationIDC       = ID(types.CollationC)
 	CollationIDPosix   = ID(951)
+	CollationIDUnicode = ID(963)
 	collationUCSBasic  = ID(962)
 	// earlierUCSBasic is the OID of ucs_basic in the descriptors of earlier releases.
 	earlierUCSBasic = ID(12340)
@@ -178,7 +180,7 @@ var builtinCollationsOnce = sync.OnceValue(func() *builtinCollations {
 	add(CollationIDC, "C", Collation{Provider: CollationLibc, Collate: "C", Ctype: "C"})
 	add(CollationIDPosix, "POSIX", Collation{Provider: CollationLibc, Collate: "POSIX", Ctype: "POSIX"})
 	add(collationUCSBasic, "ucs_basic", Collation{Provider: CollationBuiltin, Locale: "C", Release: BuiltinRelease, UTF8: true})
-	add(963, "unicode", Collation{Provider: CollationICU, Locale: "und", Release: ICURelease})
+	add(CollationIDUnicode, "unicode", Collation{Provider: CollationICU, Locale: "und", Release: ICURelease})
 	add(6411, "pg_unicode_fast", Collation{Provider: CollationBuiltin, Locale: UnicodeFast, Release: BuiltinRelease, UTF8: true})
 	add(12341, "C.utf8", Collation{Provider: CollationLibc, Collate: "C.utf8", Ctype: "C.utf8", UTF8: true})
 	id := firstICUCollation
@@ -267,7 +269,7 @@ func (t *Type) Collations() (ids []ID) {
 	return ids
 }
 
-// identifyCollations replaces the names of collations by their IDs. The first releases stored names.
+// identifyCollations converts the collations in descriptors of earlier releases: names become IDs, and ucs_basic gets its present OID.
 func identifyCollations(d Descriptor) {
 	replace := func(name *string, id *ID) {
 		if c := builtinCollationsOnce().byName[*name]; *name != "" && c != nil {
@@ -300,6 +302,9 @@ func identifyCollations(d Descriptor) {
 	case *Type:
 		if d.Composite != nil {
 			columns(d.Composite.Columns)
+		}
+		if d.Range != nil {
+			replace(new(string), &d.Range.Collation)
 		}
 		if d.Domain != nil {
 			replace(&d.Domain.CollationName, &d.Domain.Collation)

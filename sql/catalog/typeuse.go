@@ -362,10 +362,13 @@ func (c *Collection) HoldersOfChanged() (holders []ID) {
 	return holders
 }
 
-// isSystemRow reports whether t is the row type of a virtual relation, or an array or domain of it.
+// isSystemRow reports whether t is the row type of a virtual relation, or an array, range or domain of it.
 func isSystemRow(t *types.T) bool {
-	for t = t.Basic(); t.Elem != nil; {
-		t = t.Elem.Basic()
+	switch t = t.Basic(); {
+	case t.Elem != nil:
+		return isSystemRow(t.Elem)
+	case t.Ranges != nil:
+		return isSystemRow(t.Ranges.Subtype)
 	}
 	return t.Kind == 'c' && ID(t.OID) < FirstUserID
 }

@@ -48,7 +48,18 @@ type Planner struct {
 // Conform returns the text of a client's message in the form that has the same meaning with standard_conforming_strings = on.
 func (pl *Planner) Conform(text string) (string, error) {
 	s := pl.state
-	if !s.Vars.Conversion.BackslashEscapes || s.Args.Subscriber || s.Args.Maintenance {
+	if s.Args.Subscriber || s.Args.Maintenance {
+		return text, nil
+	}
+	if strings.Contains(text, `\'`) {
+		// In some encodings, a client that escapes each byte can turn the backslash into a part of a character.
+		if v, _ := s.Vars.Get("backslash_quote"); v == "off" || v == "safe_encoding" && s.Vars.Conversion.ClientEncoding.HidesASCII() {
+			if err := parser.RefuseEscapedQuotes(text, s.Vars.Conversion.BackslashEscapes); err != nil {
+				return "", err
+			}
+		}
+	}
+	if !s.Vars.Conversion.BackslashEscapes {
 		return text, nil
 	}
 	if on, _ := s.Vars.Get("escape_string_warning"); on == "off" {

@@ -18,6 +18,8 @@ func (r *Runner) RunScript(ec *expr.EvalContext, file, text string) error {
 	statements, err := parser.Parse(text)
 	if e, ok := errors.AsType[*sqlstate.Error](err); ok {
 		return inScript(e, file, text, max(e.ByteOffset-1, 0))
+	} else if err != nil {
+		return err
 	}
 	for _, st := range statements {
 		if err := checkInScript(st.AST); err != nil {
@@ -32,7 +34,7 @@ func (r *Runner) RunScript(ec *expr.EvalContext, file, text string) error {
 			return inScript(err, file, text, statements[i].Offset)
 		}
 	}
-	return err
+	return nil
 }
 
 // checkInScript returns an error for a statement that a script must not contain.

@@ -46,7 +46,7 @@ func (e *Executor) Execute(ctx context.Context, s *change.Session, stmt ast.Stat
 	}
 	start, changes := e.Config.Source.Snapshot(), catalog.WatchChanges(x.Catalog)
 	defer changes.Close()
-	if err := object.CheckInScript(x, stmt); err != nil {
+	if err := object.CheckIfNotExists(x, stmt); err != nil {
 		return err
 	}
 	if err := x.Execute(stmt); err != nil {

@@ -1,6 +1,6 @@
 package sqlstate
 
-// The condition codes of PostgreSQL 15 (appendix A) that Spanlite raises.
+// The condition codes of PostgreSQL 18 (appendix A) that Spanlite raises.
 const (
 	SuccessfulCompletion Code = "00000"
 	Warning              Code = "01000"

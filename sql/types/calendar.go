@@ -272,6 +272,9 @@ func appendOffset(dst []byte, secs int) []byte {
 	} else {
 		dst = append(dst, '+')
 	}
+	if secs >= 100*3600 { // a POSIX zone can have up to 167 hours
+		dst = append(dst, '1')
+	}
 	dst = append2(dst, secs/3600)
 	if secs%3600 != 0 {
 		dst = append2(append(dst, ':'), secs/60%60)

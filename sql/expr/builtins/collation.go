@@ -93,7 +93,8 @@ func collatedText(key datum) (datum, error) {
 	return types.NewBytes(s), nil
 }
 
-// mapTexts applies f to the texts with the default collation in d, also in its elements and fields. t is the type of d.
+// mapTexts applies f to the texts with the default collation in d, also in its elements and fields, and to a
+// jsonb value that is a string. t is the type of d.
 func mapTexts(ec *ctx, t *types.T, d datum, f func(datum) (datum, error)) (_ datum, err error) {
 	if err := ec.Canceled(); err != nil || d.IsNull() {
 		return d, err
@@ -113,6 +114,12 @@ func mapTexts(ec *ctx, t *types.T, d datum, f func(datum) (datum, error)) (_ dat
 			out.Fields[i], err = mapTexts(ec, out.FieldType(t.Basic(), i), out.Fields[i], f)
 		}
 		return types.NewRecordDatum(&out), err
+	case t.Basic().OID == types.OIDJSONB && d.JSON().Kind() == types.JSONString:
+		key, err := f(types.NewBytes(d.JSON().Text()))
+		if err != nil {
+			return null, err
+		}
+		return types.NewJSONB(types.JSONFromString(key.Str()))
 	case t.Basic().CollationOf() != types.CollationDefault && t.OID != types.OIDUnknown:
 		return d, nil
 	case family == types.FamBpchar:

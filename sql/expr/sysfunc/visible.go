@@ -1,6 +1,7 @@
 package sysfunc
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -38,8 +39,10 @@ func (c *call) tableVisible(id catalog.ID) (types.Datum, error) {
 }
 
 func (c *call) typeVisible(id catalog.ID) (types.Datum, error) {
-	switch {
-	case types.ByOID(types.OID(id)) != nil:
+	switch t := types.ByOID(types.OID(id)); {
+	case t != nil && cmp.Or(t.Elem, t).Schema == catalog.InformationSchemaName:
+		return types.NewBool(slices.Contains(c.coll.Path.Schemas, catalog.InformationSchemaName)), nil
+	case t != nil:
 		return types.True, nil
 	case c.coll.TypeByOID(types.OID(id)) == nil:
 		return null, nil
@@ -53,7 +56,7 @@ func (c *call) collationVisible(id catalog.ID) (types.Datum, error) {
 		return null, nil
 	}
 	found, err := c.coll.LookupCollation(c.ec.Ctx, catalog.Name{Name: collation.Name, Offset: -1})
-	return types.NewBool(found == collation), err
+	return types.NewBool(found != nil && found.ID == id), err
 }
 
 func (c *call) textSearchVisible(id catalog.ID) (types.Datum, error) {

@@ -646,6 +646,21 @@ select jsonb_path_query('"12"', '$.integer() + 0x1_0'), jsonb_path_query('"2024-
 -- ## strip_in_arrays, casts of the jsonb null, jsonb_populate_record_valid
 select jsonb_strip_nulls('[null]', true), 'null'::jsonb::int, jsonb_populate_record_valid(null::t, '{}');
 
+-- ## the builtin provider of collations, `pg_c_utf8`, `pg_unicode_fast` and `unicode`
+create collation by_code (provider = builtin, locale = 'C.UTF-8');
+select 'a' < 'B' collate unicode, upper('ß' collate pg_unicode_fast);
+-- ## ALTER OPERATOR with COMMUTATOR, NEGATOR, HASHES and MERGES
+create operator === (leftarg = int, rightarg = int, function = int4eq);
+alter operator === (int, int) set (commutator = ===, hashes);
+-- ## event triggers for REINDEX, and the setting `event_triggers`
+select set_config('event_triggers', 'on', true);
+-- ## event triggers on login: 0A000
+create function on_login() returns event_trigger language plpgsql as 'begin end';
+create event trigger on_login on login execute function on_login();
+-- ## LIKE with a nondeterministic collation: 0A000
+create collation loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+select 'a' like 'A' collate loose;
+
 -- # Beyond PostgreSQL
 -- ## queries of the past
 select * from t as of system time '-1us';

@@ -561,9 +561,19 @@ func (b *binder) sortExprs(list []*ast.SortBy) (order []plan.SortExpr, err error
 		if k.Desc, k.NullsFirst, err = sortDirection(o); err != nil {
 			return nil, err
 		}
+		k.Expr = cmp.Or(patternOrder(b, o, k.Expr), k.Expr)
 		order = append(order, k)
 	}
 	return order, nil
+}
+
+// patternOrder returns x with the collation C if a key uses an operator of text_pattern_ops, which compares bytes. It returns nil if
+// x needs no change.
+func patternOrder(b *binder, o *ast.SortBy, x expr.Expr) expr.Expr {
+	if o.Direction != ast.SortUsing || !strings.HasPrefix(o.Using.Name, "~") || !b.collated && !hasLocale(b.cat) {
+		return nil
+	}
+	return expr.NewCollate(x, types.CollationC)
 }
 
 func sortDirection(o *ast.SortBy) (desc, nullsFirst bool, err error) {
@@ -572,7 +582,7 @@ func sortDirection(o *ast.SortBy) (desc, nullsFirst bool, err error) {
 		desc = true
 	case ast.SortUsing:
 		switch o.Using.Name {
-		case "<", "~<~": // all comparisons of text ignore the collation, like those of text_pattern_ops
+		case "<", "~<~":
 		case ">", "~>~":
 			desc = true
 		default:

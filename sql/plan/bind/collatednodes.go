@@ -242,12 +242,14 @@ func (c *collations) aggCall(a *plan.AggCall, id plan.ColID, decoders *[]plan.It
 func (c *collations) comparedBy(a *plan.AggCall, i int) (s collation, ok bool) {
 	f, args := a.Call.Fn, a.Call.Args
 	switch sorted := i - a.Direct; {
-	case f.UsesCollation == expr.OrdersRecords:
-		c.refuseCollatedFields(args[i].Type())
+	case f.UsesCollation == expr.OrdersRecords, f.IsMinMax() && recordIn(args[i].Type()) != nil:
+		c.refuseCollatedFields(recordIn(args[i].Type()))
 		return s, false
 	case f.IsMinMax() && args[i].Type().CollationOf() != 0:
 		s = c.of(args[i])
 		c.determined(s, "string comparison")
+	case isJSONB(args[i].Type()): // its keys cannot be decoded
+		return s, false
 	case f.OrderedSet && sorted >= 0:
 		s = c.of(args[i])
 	case f.Hypothetical && sorted+len(a.OrderBy) >= 0: // a direct argument is compared with a sorted one

@@ -25,9 +25,15 @@ func recordIn(t *types.T) *types.T {
 	return t
 }
 
+// isJSONB reports whether t is jsonb, whose strings have the default collation.
+func isJSONB(t *types.T) bool { return t.Basic().OID == types.OIDJSONB }
+
 // ordered reports whether values of type t must be replaced by keys to order them by a collation. Records have keys only for the
 // default collation, because their values do not show the collations of their fields.
 func (c *collations) ordered(s collation, t *types.T) bool {
+	if isJSONB(t) {
+		return !c.byBytes(types.CollationDefault)
+	}
 	record := recordIn(t)
 	if record == nil {
 		return s.id != 0 && !c.byBytes(s.id)
@@ -38,9 +44,12 @@ func (c *collations) ordered(s collation, t *types.T) bool {
 		if id > types.CollationDefault && f.Type.OID != types.OIDName && !(c.byBytes(id) && c.byBytes(types.CollationDefault)) {
 			c.unsupported(collation{id: id})
 		}
-		texts = texts || id == types.CollationDefault || recordIn(f.Type) != nil
+		texts = texts || id == types.CollationDefault || recordIn(f.Type) != nil || isJSONB(f.Type)
 	}
-	return texts && !c.byBytes(types.CollationDefault)
+	if texts = texts && !c.byBytes(types.CollationDefault); texts {
+		c.refuseAnonymous(record)
+	}
+	return texts
 }
 
 // hasLooseField reports whether t is a record with a field of a nondeterministic collation.
@@ -49,12 +58,19 @@ func (c *collations) hasLooseField(t *types.T) bool {
 	return record != nil && slices.ContainsFunc(record.Fields, func(f types.Field) bool { return c.loose(collation{id: f.Type.CollationOf()}) })
 }
 
-// refuseCollatedFields is for functions that compare the texts in records by bytes. It does nothing unless t is a record.
+// refuseCollatedFields is for functions that compare the texts in records by bytes. t is a record, or nil.
 func (c *collations) refuseCollatedFields(t *types.T) {
+	if t == nil {
+		return
+	}
 	if c.ordered(collation{}, t) {
 		c.unsupported(collation{id: types.CollationDefault})
 	}
-	// The type of an anonymous record does not show the collations of its fields.
+	c.refuseAnonymous(t)
+}
+
+// refuseAnonymous refuses the order of an anonymous record whose fields may have collations, because its type does not show them.
+func (c *collations) refuseAnonymous(t *types.T) {
 	if c.b.collated && t.OID == types.OIDRecord && slices.ContainsFunc(t.Fields, func(f types.Field) bool { return f.Type.CollationOf() != 0 }) {
 		c.fail(sqlstate.Unsupported("this order of records with texts in a statement with collations"), ast.NoPos)
 	}
@@ -71,8 +87,8 @@ func (c *collations) keysOf(args []expr.Expr, s collation, weights bool) []expr.
 // key returns the key of a text, or of the texts in an array or record. If weights is true, texts that the collation does not
 // distinguish have the same key, but the text cannot be decoded.
 func (c *collations) key(e expr.Expr, s collation, weights bool) expr.Expr {
-	locale := expr.NewConst(types.Text, types.NewString(c.locale(s)))
-	if recordIn(e.Type()) != nil {
+	locale := c.localeOf(s)
+	if recordIn(e.Type()) != nil || isJSONB(e.Type()) {
 		return c.function("spanlite_collation_keys", e, locale)
 	}
 	if e.Type().Basic().Family == types.FamCitext {
@@ -96,7 +112,7 @@ func (c *collations) key(e expr.Expr, s collation, weights bool) expr.Expr {
 func (c *collations) reversibleKey(e expr.Expr, s collation) expr.Expr {
 	// Case and trailing blanks matter only between texts that are otherwise equal.
 	switch t := e.Type().Basic(); {
-	case recordIn(t) != nil:
+	case recordIn(t) != nil || isJSONB(t):
 		c.unsupported(collation{id: types.CollationDefault})
 	case t.Family == types.FamCitext:
 		e = c.cast(e, types.Text)
@@ -122,7 +138,8 @@ func (c *collations) cast(e expr.Expr, to *types.T) expr.Expr {
 	return c.built(x, err)
 }
 
-// locale returns the locale of a collation's order. A record has no collation, and uses the default.
-func (c *collations) locale(s collation) string {
-	return c.b.cat.CollationByID(catalog.ID(cmp.Or(s.id, types.CollationDefault))).Locale
+// localeOf returns the locale of a collation's order. A record has no collation, and uses the default.
+func (c *collations) localeOf(s collation) expr.Expr {
+	l := c.b.cat.CollationByID(catalog.ID(cmp.Or(s.id, types.CollationDefault)))
+	return expr.NewConst(types.Text, types.NewString(l.Locale))
 }

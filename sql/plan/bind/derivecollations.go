@@ -169,7 +169,7 @@ func (c *collations) find(n plan.Node) {
 	}
 	funcs := func(items []plan.FuncItem) {
 		for _, f := range items {
-			if len(f.Cols) == 1 {
+			if len(f.Cols) == 1 && f.Call.Type().Basic().Family != types.FamRecord {
 				item(f.Cols[0], f.Call)
 			}
 		}
@@ -429,7 +429,9 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 	case *expr.Call:
 		return c.call(x, s)
 	case *expr.MinMax:
-		if x.T.CollationOf() != 0 {
+		if record := recordIn(x.T); record != nil {
+			c.refuseCollatedFields(record)
+		} else if x.T.CollationOf() != 0 {
 			c.determined(s, "string comparison")
 			if c.ordered(s, x.T) {
 				return c.decoded(x.WithChildren(plan.MapAll(x.Args, func(a expr.Expr) expr.Expr { return c.reversibleKey(a, s) })), x.T)
@@ -441,7 +443,11 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 			call.Collation = id
 			e = &call
 		}
-		if x.Left.Type().CollationOf() == 0 {
+		if t := x.Left.Type(); t.CollationOf() == 0 {
+			if op := x.Op.Compare; op != expr.CmpNone && op != expr.CmpEQ && op != expr.CmpNE && c.ordered(s, t) {
+				keys := []expr.Expr{c.key(x.Left, s, false), c.function("spanlite_collation_keys", x.Right, c.localeOf(s))}
+				return c.built(c.b.pc.Registry.NewScalarArray(c.b.s, op.String(), keys[0], keys[1], x.All))
+			}
 			break
 		}
 		c.determined(s, "string comparison")
@@ -483,7 +489,7 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 		call.Collation = id
 		x = &call
 	}
-	if len(x.Args) == 0 || x.Args[0].Type().CollationOf() == 0 && recordIn(x.Args[0].Type()) == nil {
+	if len(x.Args) == 0 || x.Args[0].Type().CollationOf() == 0 && recordIn(x.Args[0].Type()) == nil && !isJSONB(x.Args[0].Type()) {
 		return x
 	}
 	if x.Op == nil || x.Op.Compare == expr.CmpNone {
@@ -510,9 +516,10 @@ func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
 	switch {
 	case use == expr.ConvertsCase:
 		c.determined(s, fmt.Sprintf("%s() function", x.Fn.Name))
-	case use == expr.SortsElements && x.T.Elem != nil:
+	case use == expr.SortsElements && recordIn(x.T) != nil:
+		c.refuseCollatedFields(recordIn(x.T))
+	case use == expr.SortsElements && x.T.CollationOf() != 0:
 		c.determined(s, "string comparison")
-		c.refuseCollatedFields(x.T.Elem)
 	case use == expr.NamesCollation && s.id != 0 && s.strength != conflictingCollations:
 		return expr.NewConst(types.Text, types.NewString(quote.Ident(c.name(s.id))))
 	}
@@ -524,7 +531,7 @@ func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
 	if c.err != nil || c.byBytes(s.id) {
 		return x
 	}
-	locale := expr.NewConst(types.Text, types.NewString(c.locale(s)))
+	locale := c.localeOf(s)
 	switch {
 	case use == expr.SortsElements, use == expr.EditsElements && c.loose(s):
 		return c.function(x.Fn.InLocale, append(slices.Clip(x.Args), locale)...)

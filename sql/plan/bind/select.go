@@ -632,6 +632,9 @@ func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, erro
 		if err := checkOrderable(t.Type(), it.pos); err != nil {
 			return nil, err
 		}
+		if x := patternOrder(b, o, t); x != nil {
+			it.x, it.target = x, -1
+		}
 		out = append(out, it)
 	}
 	return out, nil

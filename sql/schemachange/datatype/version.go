@@ -9,9 +9,9 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// CheckVersion returns an error if a statement has stored a type that nodes of the previous release do not know.
+// CheckVersion returns an error if a statement has stored a type or a collation that nodes of the previous release do not know.
 func CheckVersion(x *change.Txn, changes *catalog.ChangeSet) error {
-	if x.Node.Config.Version.Active(clusterversion.XML) {
+	if x.Node.Config.Version.Active(clusterversion.XML) && x.Node.Config.Version.Active(clusterversion.Locales) {
 		return nil
 	}
 	isXML := func(id catalog.ID) bool {
@@ -20,6 +20,9 @@ func CheckVersion(x *change.Txn, changes *catalog.ChangeSet) error {
 	for _, is := range changes.All {
 		if is != nil && slices.ContainsFunc(catalog.References(is), isXML) {
 			return change.RequireFeature(x, clusterversion.XML, "type xml")
+		}
+		if is != nil && slices.Contains(catalog.References(is), catalog.CollationIDUnicode) {
+			return change.RequireFeature(x, clusterversion.Locales, `collation "unicode"`)
 		}
 	}
 	return nil

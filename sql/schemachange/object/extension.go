@@ -152,8 +152,8 @@ func createBundled(x *change.Txn, e *catalog.Extension, sc *catalog.Schema) erro
 		return function.ErrOperatorExists(o)
 	}
 	available := catalog.FindAvailableExtension(e.Name)
-	if !x.Node.Config.Version.Active(available.Since) {
-		return sqlstate.Unsupported("extension %q before the upgrade of the cluster is finalised", e.Name)
+	if err := change.RequireFeature(x, available.Since, "extension "+e.Name); err != nil {
+		return err
 	}
 	if available.Private {
 		for _, f := range catalog.ObjectsOf[*catalog.Function](e, "") {

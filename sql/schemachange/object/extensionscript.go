@@ -94,8 +94,8 @@ func installing(x *change.Txn) *catalog.Extension {
 	return e
 }
 
-// CheckInScript keeps IF NOT EXISTS in a script from accepting an object of somebody else, who may have prepared it for an attack.
-func CheckInScript(x *change.Txn, stmt ast.Statement) error {
+// CheckIfNotExists keeps IF NOT EXISTS in a script from accepting an object of somebody else, who may have prepared it for an attack.
+func CheckIfNotExists(x *change.Txn, stmt ast.Statement) error {
 	e := installing(x)
 	if e == nil {
 		return nil

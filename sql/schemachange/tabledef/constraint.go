@@ -202,7 +202,9 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 		return nil, err
 	}
 	ref := t
-	if r.Table.Name != t.Name || r.Table.Schema != "" && r.Table.Schema != x.Catalog.SchemaName(t.Schema) {
+	if self, err := namesItself(x, t, r.Table); err != nil {
+		return nil, err
+	} else if !self {
 		rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(r.Table))
 		if err != nil {
 			return nil, err
@@ -289,6 +291,23 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 		}
 	}
 	return &t.ForeignKeys[len(t.ForeignKeys)-1], nil
+}
+
+// namesItself reports whether a name in the definition of t means t, which may not be in the catalog yet.
+func namesItself(x *change.Txn, t *catalog.Table, n ast.ObjectName) (bool, error) {
+	if n.Name != t.Name || n.Schema != "" {
+		return n.Name == t.Name && n.Schema == x.Catalog.SchemaName(t.Schema), nil
+	}
+	path, err := x.Catalog.SearchSchemas(x.Ctx, true)
+	for _, sc := range path {
+		if sc.ID == t.Schema {
+			break
+		}
+		if id, err := x.Catalog.OIDIn(x.Ctx, sc, n.Name); id != 0 || err != nil {
+			return false, err
+		}
+	}
+	return true, err
 }
 
 // referencedKey sets fk.RefColumns, and returns the index of ref that has these columns.

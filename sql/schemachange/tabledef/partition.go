@@ -113,6 +113,11 @@ func isRowOf(t *catalog.Table, plain, el *ast.IndexElem) bool {
 // matter only for ranges.
 func partitionOrder(x *change.Txn, t *catalog.Table, strategy byte, k *catalog.IndexColumn, el *ast.IndexElem) (catalog.TextOrder, error) {
 	id := catalog.ID(k.ValueType(t).CollationOf())
+	if key := k.ValueType(t).Basic(); strategy == catalog.PartitionByRange && !x.Catalog.CollationByID(catalog.CollationIDDefault).ByBytes() {
+		if family := cmp.Or(key.Elem, key).Basic().Family; family == types.FamRecord || family == types.FamJSONB {
+			return catalog.TextOrder{}, sqlstate.Unsupported("a range partition key of type %s in a database with a locale", key.Plain())
+		}
+	}
 	if id != 0 && k.Expr != nil && el.Collation.IsZero() {
 		l, err := bind.Statement(x.Ctx, x.PlanContext(change.ColumnsOnly(t)), change.SelectOver(t, el.Expr))
 		if err != nil {

@@ -3,6 +3,7 @@ package parser
 import "github.com/spanlite/spanlite/sql/syntax/ast"
 
 // asSchemaChange returns the schema change that an update of a system catalog stands for. It returns other statements unchanged.
+// bind.asIndexPause handles the only other update of a system catalog that Spanlite accepts.
 func asSchemaChange(st ast.Statement) ast.Statement {
 	u, ok := st.(*ast.Update)
 	if !ok || u.Table.Name.Name != "pg_constraint" || u.Table.Name.Schema != "" && u.Table.Name.Schema != "pg_catalog" {

@@ -43,6 +43,22 @@ func Conform(text string, warn func(*sqlstate.Error)) (string, error) {
 	}
 }
 
+// RefuseEscapedQuotes returns an error if a string in the text writes a quote as \'. backslashes means that plain strings have escapes.
+func RefuseEscapedQuotes(text string, backslashes bool) error {
+	for s := (scanner{src: text, backslashes: backslashes}); ; {
+		t := s.next()
+		if t.kind == tError || t.kind == tEOF {
+			return nil // the parser reports errors
+		}
+		source := text[t.pos:t.end]
+		escapes := t.kind == tString && (source[0]|' ' == 'e' || backslashes && source[0] == '\'') || t.kind == tNational && backslashes
+		if escapes && strings.Contains(strings.ReplaceAll(source, `\\`, ""), `\'`) {
+			return sqlstate.New(sqlstate.NonstandardEscape, `unsafe use of \' in a string literal`).At(int(t.pos)).
+				WithHint(`Use '' to write quotes in strings. \' is insecure in client-only encodings.`)
+		}
+	}
+}
+
 func errUnsafeUnicode() *sqlstate.Error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "unsafe use of string constant with Unicode escapes").
 		WithDetail(`String constants with Unicode escapes cannot be used when "standard_conforming_strings" is off.`)

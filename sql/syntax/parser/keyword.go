@@ -1,6 +1,6 @@
 package parser
 
-// This file has the keywords of PostgreSQL 15, as pg_get_keywords() lists them. The class of a keyword says where it can be used
+// This file has the keywords of PostgreSQL 18, as pg_get_keywords() lists them. The class of a keyword says where it can be used
 // as a name:
 //
 //	unreserved    any name

@@ -308,3 +308,9 @@ func untranslatable(char []byte, from, to *Encoding) error {
 	return sqlstate.New(sqlstate.UntranslatableCharacter, "character with byte sequence %s in encoding \"%s\" has no equivalent in encoding \"%s\"",
 		fmt.Sprintf("% #x", char), from.Name, to.Name)
 }
+
+// HidesASCII reports whether the later bytes of a character can look like ASCII characters, as in SJIS. e may be nil.
+func (e *Encoding) HidesASCII() bool {
+	const firstClientOnly = 35 // PostgreSQL numbers these encodings last
+	return e != nil && e.Number >= firstClientOnly
+}

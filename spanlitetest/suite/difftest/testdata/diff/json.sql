@@ -23,7 +23,7 @@ select json_object_keys({j});
 select jsonb_set({j}, '{a}', '"new"'), jsonb_set({j}, '{a,b}', '[1]', false), jsonb_set({j}, '{b,1}', '"x"'), jsonb_set({j}, '{b,-5}', '"x"');
 select jsonb_insert({j}, '{b,1}', '"x"'), jsonb_insert({j}, '{b,1}', '"x"', true), jsonb_insert({j}, '{zz}', '1');
 select jsonb_set_lax({j}, '{a}', null), jsonb_set_lax({j}, '{a}', null, true, 'delete_key'), jsonb_set_lax({j}, '{a}', null, true, 'return_target');
--- diff18/sqljson.sql has the casts of the JSON null.
+-- sqljson.sql has the casts of the JSON null.
 select nullif({j}::jsonb, 'null')::int;
 select {j}::jsonb::text, nullif({j}::jsonb, 'null')::numeric;
 select nullif({j}::jsonb, 'null')::bool;
