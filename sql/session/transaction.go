@@ -81,8 +81,9 @@ type Txn struct {
 func (t *Txn) SnapshotMoves() bool { return t.Isolation == kv.ReadCommitted }
 
 // InBlock reports whether statements such as LOCK TABLE are permitted, which have no effect after the end of the transaction.
+// As in PostgreSQL, a pipeline counts as a block from its second statement on.
 func (t *Txn) InBlock() bool {
-	return t.Block == BlockOpen || t.Block == BlockImplicit && t.OneMessage
+	return t.Block == BlockOpen || t.Block == BlockImplicit && (t.OneMessage || t.Statements > 0)
 }
 
 // RunAlone reports whether a statement that is not allowed in a transaction block may run. As in PostgreSQL, it must be alone in its

@@ -83,7 +83,7 @@ var (
 var logging = []Variable{
 	{Name: "deadlock_timeout", Kind: Integer, Context: Superuser, Unit: "ms", Boot: "1000", Min: 1, Max: 1<<31 - 1, Category: catLock, Desc: "Sets the time to wait on a lock before checking for deadlock.",
 		apply: func(v *Values, s string) { v.Log.LockWaitTime = millis(s) }},
-	{Name: "log_connections", Kind: Bool, Context: SuperuserBackend, System: true, Boot: "off", Category: catLogged, Desc: "Logs specified aspects of connection establishment and setup.",
+	{Name: "log_connections", Kind: Bool, Context: SuperuserBackend, System: true, Boot: "off", Category: catLogged, Desc: "Logs each successful connection.",
 		apply: func(v *Values, s string) { v.Log.Connections = s == "on" }},
 	{Name: "log_disconnections", Kind: Bool, Context: SuperuserBackend, System: true, Boot: "off", Category: catLogged, Desc: "Logs end of a session, including duration.",
 		apply: func(v *Values, s string) { v.Log.Disconnections = s == "on" }},

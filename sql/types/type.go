@@ -134,7 +134,7 @@ var (
 	Unknown     = pseudo(OIDUnknown, "unknown", FamString, CatUnknown, -2)
 	Cidr        = base(OIDCidr, "cidr", FamInet, CatNetwork, false, -1, 651)
 	Inet        = base(OIDInet, "inet", FamInet, CatNetwork, true, -1, 1041)
-	Aclitem     = base(OIDAclitem, "aclitem", FamString, CatUser, false, 12, 1034)
+	Aclitem     = base(OIDAclitem, "aclitem", FamString, CatUser, false, 16, 1034)
 	Bpchar      = base(OIDBpchar, "bpchar", FamBpchar, CatString, false, -1, 1014)
 	Varchar     = base(OIDVarchar, "varchar", FamString, CatString, false, -1, 1015)
 	Date        = base(OIDDate, "date", FamInt, CatDateTime, false, 4, 1182)

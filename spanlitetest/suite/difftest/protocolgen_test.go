@@ -84,7 +84,7 @@ type stepGenerator struct {
 	params map[string]bool
 	// returning means that a portal may have a statement that writes and returns rows.
 	returning bool
-	// parsesFetch means that Parse messages may contain FETCH. Describe messages then name only cursors, because PostgreSQL 15
+	// parsesFetch means that Parse messages may contain FETCH. Describe messages then name only cursors, because PostgreSQL
 	// crashes if it describes a FETCH whose cursor is gone.
 	parsesFetch bool
 }
@@ -111,6 +111,34 @@ func randomSteps(r *rand.Rand) (steps []protocolStep) {
 	}
 	if g.IntN(10) == 0 {
 		steps = append(steps, g.disconnect())
+	}
+	return endPipelines(steps)
+}
+
+// endPipelines avoids an intended difference. If a Query with one statement or a FunctionCall follows an Execute without Sync,
+// PostgreSQL leaves the implicit transaction open, contrary to its manual. A Query with several statements ends it on both servers.
+func endPipelines(steps []protocolStep) []protocolStep {
+	open := false
+	for i := range steps {
+		var messages []message
+		for _, m := range steps[i].messages {
+			switch m := m.(type) {
+			case *pgproto3.Execute:
+				open = true
+			case *pgproto3.Sync:
+				open = open && len(steps[i].messages) > 1 // COPY ignores a Sync among its data
+			case *pgproto3.Query:
+				if open {
+					m.String += strings.Repeat("; show transaction_read_only", 2) // the text may be empty
+				}
+			case *pgproto3.FunctionCall:
+				if open {
+					messages = append(messages, &pgproto3.Sync{})
+				}
+			}
+			messages = append(messages, m)
+		}
+		steps[i].messages = messages
 	}
 	return steps
 }

@@ -229,7 +229,7 @@ var placementSteps = [][2]string{
 	{"CREATE TEMP TABLE t (a int); ALTER TABLE t SET (constraints = 'region=*:1')", "0A000"},
 	{"CREATE TABLE t (a int) WITH (toast.replicas = 3)", "unrecognized parameter"},
 	{"CREATE TABLE t (a int) WITH (fillfactor = 50, replicas = 5) PARTITION BY LIST (a)", "42601"},
-	{"CREATE TABLE t (a int) PARTITION BY LIST (a) WITH (replicas = 5, fillfactor = 50)", `unrecognized parameter "fillfactor"`},
+	{"CREATE TABLE t (a int) PARTITION BY LIST (a) WITH (replicas = 5, fillfactor = 50)", "cannot specify storage parameters for a partitioned table"},
 
 	// Each option is inherited on its own.
 	{"ALTER DATABASE defaultdb SET spanlite.lease_preferences = 'region=us'", ""},

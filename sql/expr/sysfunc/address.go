@@ -459,7 +459,7 @@ func (c *call) defaultACLAddress(_ string, names, args []string) (address, error
 	what := defaultACLKinds[kind]
 	if what == "" {
 		return address{}, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized default ACL object type \"%c\"", kind).
-			WithHint("Valid object types are \"r\", \"S\", \"f\", \"T\", \"n\".")
+			WithHint("Valid object types are \"r\", \"S\", \"f\", \"T\", \"n\", \"L\".")
 	}
 	role, err := c.namedAddress("role", names[:1], nil)
 	if err != nil {

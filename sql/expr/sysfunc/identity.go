@@ -77,7 +77,7 @@ var relationKinds = map[byte]string{
 }
 
 // defaultACLKinds has the names of pg_default_acl.defaclobjtype.
-var defaultACLKinds = map[byte]string{'r': "tables", 'S': "sequences", 'f': "functions", 'T': "types", 'n': "schemas"}
+var defaultACLKinds = map[byte]string{'r': "tables", 'S': "sequences", 'f': "functions", 'T': "types", 'n': "schemas", 'L': "large objects"}
 
 // identity has the names of an object.
 type identity struct {

@@ -486,7 +486,7 @@ func (b *binder) over(v *viewAbove, from *nsItem, c clause, fn func() error) err
 func (b *binder) value(id plan.ColID, pos ast.Pos) (expr.Expr, error) {
 	if it := b.written; it != nil && slices.ContainsFunc(it.cols, func(c nsCol) bool { return c.id == id }) {
 		return nil, errorf(sqlstate.InvalidColumnReference, pos, "invalid reference to FROM-clause entry for table %q", it.name).
-			WithDetail("There is an entry for table %q, but it cannot be referenced from this part of the query.", it.name)
+			WithHint("There is an entry for table %q, but it cannot be referenced from this part of the query.", it.name)
 	}
 	if compute, ok := b.computed[id]; ok {
 		b.selects(id)

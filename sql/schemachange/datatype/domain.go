@@ -93,6 +93,9 @@ func setDomainDefault(x *change.Txn, t *catalog.Type, e ast.Expr) error {
 	// Check the default like that of a column with the base type.
 	col := catalog.Column{Name: t.Name, Type: t.Domain.Base.Basic(), DefaultOID: 1}
 	if err := x.SetDefault(&col, e); err != nil {
+		if invalid, ok := err.(*sqlstate.Error); ok && invalid.Code == sqlstate.InvalidTextRepresentation {
+			return change.WithoutPosition(invalid).(*sqlstate.Error).At(int(e.Position()))
+		}
 		return err
 	}
 	t.Domain.Default = col.Default

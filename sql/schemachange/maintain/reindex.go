@@ -301,7 +301,7 @@ func rebuildOnline(x *change.Txn, id catalog.ID, how reindexing, include func(*c
 			x.Warning(sqlstate.FeatureNotSupported, "cannot reindex exclusion constraint index \"%s\" concurrently, skipping", name)
 			continue
 		case ix.State.Changing() || ix.State == catalog.IndexInvalid && !how.named:
-			x.Warning(sqlstate.FeatureNotSupported, "cannot reindex invalid index \"%s\" concurrently, skipping", name)
+			x.Warning(sqlstate.ObjectNotInPrereqState, "skipping reindex of invalid index \"%s\"", name)
 			continue
 		}
 		var copied catalog.ID

@@ -281,12 +281,20 @@ func (a *Alteration) run(act *ast.AlterAction, only bool) error {
 		}
 	}
 	if action.notOnTyped != "" && t.OfType != 0 && a.origin != fromType {
-		return sqlstate.New(sqlstate.WrongObjectType, "cannot %s typed table", action.notOnTyped)
+		return atColumn(act, sqlstate.New(sqlstate.WrongObjectType, "cannot %s typed table", action.notOnTyped))
 	}
 	if action.apply == nil {
 		return a.refuseUnsupported(act) // an action with runAlone among others
 	}
 	return action.apply(a, act)
+}
+
+// atColumn lets an error of ALTER COLUMN ... TYPE point to the column, as PostgreSQL does for this action only.
+func atColumn(act *ast.AlterAction, err error) error {
+	if e, ok := err.(*sqlstate.Error); ok && act.Kind == ast.AlterColumnType && act.NamePos > 0 && e.ByteOffset == 0 {
+		return e.At(int(act.NamePos))
+	}
+	return err
 }
 
 const hintWithoutOnly = "Do not specify the ONLY keyword."

@@ -225,7 +225,7 @@ func recurseDropColumn(r *recursion, act *ast.AlterAction) (bool, error) {
 
 func checkColumnType(a *Alteration, act *ast.AlterAction, p position) error {
 	if err := checkOwnColumn(a, act.Name, "alter", p); err != nil || !p.ancestor {
-		return err
+		return atColumn(act, err)
 	}
 	if _, _, ok := a.T.ColumnByName(act.Name); ok && p.only {
 		return invalidDefinition("type of inherited column %q must be changed in child tables too", act.Name)

@@ -229,6 +229,7 @@ type AlterAction struct {
 	Pos
 	Kind       AlterActionKind
 	Name       string
+	NamePos    Pos
 	IfExists   bool
 	Cascade    bool
 	Column     *ColumnDef

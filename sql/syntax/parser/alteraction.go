@@ -58,6 +58,7 @@ func (p *parser) alterWord(forms []ast.AlterForm, a *ast.AlterAction) string {
 func (p *parser) alterOperand(operand string, a *ast.AlterAction) bool {
 	switch operand {
 	case "<name>":
+		a.NamePos = p.pos()
 		a.Name = p.colID().Text
 	case "<value>":
 		a.Value = p.colID().Text
@@ -76,7 +77,11 @@ func (p *parser) alterOperand(operand string, a *ast.AlterAction) bool {
 	case "<cascade>":
 		a.Cascade = p.dropBehavior()
 	case "<type>":
-		a.Type, a.Collation = p.typeName(), p.optionalCollation()
+		a.Type = p.typeName()
+		at := p.pos()
+		if a.Collation = p.optionalCollation(); !a.Collation.IsZero() {
+			a.Collation.Pos = at
+		}
 	case "<row_type>":
 		a.Type = &ast.TypeName{Pos: p.pos(), Name: p.objectName()}
 	case "<using>":
@@ -92,6 +97,8 @@ func (p *parser) alterOperand(operand string, a *ast.AlterAction) bool {
 		p.expect(kwOids)
 		a.Options = []ast.Option{{Pos: a.Pos, Name: "oids"}}
 	case "<column>":
+		p.accept(kwColumn)
+		a.NamePos = p.pos()
 		a.Name = p.alteredColumn()
 	case "<column_definition>":
 		p.accept(kwColumn)
@@ -146,7 +153,6 @@ func (p *parser) optionalCollation() (name ast.ObjectName) {
 
 // alteredColumn parses the column of ALTER COLUMN. The columns of an index have numbers.
 func (p *parser) alteredColumn() string {
-	p.accept(kwColumn)
 	if p.peek().kind != tInteger {
 		return p.colID().Text
 	}

@@ -29,7 +29,7 @@ select oid, collname, collprovider, collisdeterministic, collencoding, collcolla
 select oid, obj_description(oid, 'pg_collation') from pg_collation where oid < 12000 order by oid;
 select count(*) from pg_collation where collversion is null and collname not in ('C.UTF-8', 'default');
 select collation_name, collation_schema, pad_attribute from information_schema.collations where collation_name like 'el%' order by 1;
-select '"C"'::regcollation, '"POSIX"'::regcollation::oid, 950::regcollation, to_regcollation('nosuch'), to_regcollation('"en-x-icu"');
+select '"C"'::regcollation, '"POSIX"'::regcollation::oid, 950::regcollation, to_regcollation('nosuch'), to_regcollation('"en-x-icu"')::text;
 select 'nosuch'::regcollation;
 
 -- CREATE COLLATION

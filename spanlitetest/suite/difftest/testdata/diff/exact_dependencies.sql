@@ -41,7 +41,7 @@ drop table kr, k;
 
 -- A view or an expression depends on the functions that it names, but not on those that its tables, views and functions use.
 create function inner_f(int) returns int language sql immutable as 'select 2 * $1';
-create function outer_f(int) returns int language sql immutable as 'select inner_f($1) + 1';
+create function outer_f(int) returns int language sql immutable as 'select public.inner_f($1) + 1';
 create table by_outer (a int default outer_f(1) check (outer_f(a) > 0), b int generated always as (outer_f(a)) stored);
 create index on by_outer (outer_f(a)) where outer_f(a) > 3;
 drop function inner_f;

@@ -27,9 +27,7 @@ merge into mt using {source} on id = k when not matched by source then update se
 merge into mt using {source} on id = k and n > 0 when matched then update set n = n + 1 when not matched by source and id < 4 then update set n = n - 1 when not matched and false then insert values (k) returning old.n, new.n, k, d;
 merge into mt using ms on false when not matched by source and id = 4 then update set n = default returning *;
 merge into mt using ms on id = k when not matched by source then do nothing returning *;
--- @differs the explanation is a hint, as in release 15
 merge into mt using ms on id = k when not matched by source then update set n = d;
--- @differs the explanation is a hint, as in release 15
 merge into mt using ms on id = k when not matched by source and ms.d > 0 then delete;
 merge into mt using ms on id = k when not matched by source then insert values (1);
 merge into mt using ms on id = k when not matched by target then delete;

@@ -169,7 +169,7 @@ create operator <=< (leftarg = int8, rightarg = int8, function = int8le);
 create operator >=> (leftarg = int8, rightarg = int8, function = int8ge);
 alter operator <=< (int8, int8) set (negator = >>>);
 alter operator <=< (int8, int8) set (commutator = >=>, hashes);
-select oprname, oprcom::regoperator, oprnegate::regoperator, oprcanhash from pg_operator where oprname in ('<=<', '>=>', '>>>') order by 1;
+select oprname, oprcom::regoperator::text, oprnegate::regoperator::text, oprcanhash from pg_operator where oprname in ('<=<', '>=>', '>>>') order by 1;
 alter operator <=< (int8, int8) set (commutator = <=<);
 alter operator <=< (int8, int8) set (hashes = false);
 alter operator >=> (int8, int8) set (negator = >=>);

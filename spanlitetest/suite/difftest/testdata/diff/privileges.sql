@@ -500,7 +500,7 @@ drop table sys_columns;
 create role "x=y";
 create role "Q r";
 select makeaclitem('"x=y"'::regrole, '"Q r"'::regrole, 'insert', true)::text, makeaclitem(0, '"Q r"'::regrole, 'SELECT', false)::text;
-select makeaclitem(0, 0, 'select, insert', true);
+select makeaclitem(0, 0, 'select, insert', true)::text;
 select '  =rr*w/"x=y"'::aclitem::text, 'user "x=y"=wr/"Q r"'::aclitem::text, '"x=y"=/lang_b'::aclitem::text;
 select '""=r*/""'::aclitem;
 select 'foo "x=y"=wr/"Q r"'::aclitem;

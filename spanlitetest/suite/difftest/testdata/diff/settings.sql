@@ -1,8 +1,8 @@
 -- Spanlite has all settings of PostgreSQL, with the same types, contexts, units and limits. Only max_prepared_transactions needs no
--- restart.
+-- restart. A node has the option --extension-dir instead of extension_control_path. log_connections takes only Boolean values.
 select name, vartype, case name when 'max_prepared_transactions' then 'sighup' else context end as context,
        unit, min_val, max_val, enumvals, category, short_desc from pg_settings
- where name not like 'spanlite.%' and name not like 'plpgsql.%' and name not in ('hba_rules')
+ where name not like 'spanlite.%' and name not like 'plpgsql.%' and name not in ('hba_rules', 'extension_control_path', 'log_connections')
    and name not in ('client_connection_check_interval', 'tcp_keepalives_count', 'tcp_keepalives_idle', 'tcp_keepalives_interval')
  order by name collate "C";
 -- @each on = true | yes | 1 | off

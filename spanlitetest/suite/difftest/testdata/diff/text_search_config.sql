@@ -9,12 +9,12 @@ select * from ts_parse('other', 'x');
 select ts_lexize('english_stem', 'Running'), ts_lexize('english_stem', 'the'), ts_lexize('simple', 'The'), ts_lexize('german_stem', 'Häuser');
 select ts_lexize('russian_stem', 'берёза'), ts_lexize('french_stem', 'ambiguïté'), ts_lexize('spanish_stem', 'hablando');
 select ts_lexize('klingon_stem', 'x');
-select * from ts_debug('english', 'The quick-witted fox 12');
+select alias, description, token, dictionaries::text, dictionary::text, lexemes from ts_debug('english', 'The quick-witted fox 12');
 
 -- The default configuration.
 set default_text_search_config = 'german';
 show default_text_search_config;
-select get_current_ts_config(), alias, dictionary, lexemes from ts_debug('Die Häuser');
+select get_current_ts_config()::text, alias, dictionary::text, lexemes from ts_debug('Die Häuser');
 set default_text_search_config = 'klingon';
 select set_config('default_text_search_config', 'simple', false);
 reset default_text_search_config;

@@ -84,7 +84,6 @@ create or replace trigger r before insert on t for each row execute function not
 create trigger x before insert on t for each row when (old.v = 1) execute function note();
 -- @differs PostgreSQL points to the column
 create trigger x before delete on t for each row when (new.v = 1) execute function note();
--- @differs PostgreSQL points to the column
 create trigger x before delete on t when (old.v = 1) execute function note();
 create trigger x before update of nosuch on t for each row execute function note();
 create trigger x before insert on nosuch for each row execute function note();

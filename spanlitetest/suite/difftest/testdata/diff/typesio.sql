@@ -25,7 +25,6 @@ insert into bits values (B'101', B'111111', B'1');
 select * from bits;
 select bit_and(a), bit_or(a), bit_xor(a), max(b), count(distinct a) from bits;
 select 1::money;
--- @differs xml is not supported (0A000)
 select '1'::xml;
 select 'a'::tsvector;
 select '(1,2)'::point;
