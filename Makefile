@@ -22,7 +22,7 @@ TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --
 # Tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay).
 SEEDED_TEST = $(GO) run ./spanlitetest/suite/sim/overlay bin/overlay && $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build help run deb test test-long lint difftest pgregress isolation upgradetest fixture fuzz sim mutations bench clients console generate clean
+.PHONY: build help run deb test test-long lint difftest pgregress isolation frameworks upgradetest fixture fuzz sim mutations bench clients console generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -59,6 +59,9 @@ isolation:        ## the isolation suite of PostgreSQL 18, from the same source,
 	@mkdir -p bin
 	SPANLITE_ISOLATION=$$(./testdata/pgregress/source.sh)/../isolation && export SPANLITE_ISOLATION && \
 	$(GO) test -count=1 -timeout 5h -parallel 4 -v -run '^TestIsolation$$' ./spanlitetest/suite/difftest -isolation-report $(CURDIR)/bin/isolation.txt
+
+frameworks: $(if $(SPANLITE),,build) ## the test suites of frameworks and drivers that match FRAMEWORKS, on PostgreSQL 18 and Spanlite
+	@testdata/frameworks/run.py '$(or $(SPANLITE),bin/spanlite)' '$(value FRAMEWORKS)'
 
 upgradetest:      ## a rolling upgrade from the program EARLIER under load; difftest on a store that it has begun
 	$(GO) test -count=1 -timeout 20m -v -run '^TestRollingUpgrade$$' ./spanlitetest/suite/crashtest -earlier $(EARLIER)
