@@ -69,7 +69,7 @@ func newTarget(s Session, remote *remoteTable, t *catalog.Table) (*target, error
 // usableKey returns the positions of the columns of an index, or nil if the index does not identify the row of a change.
 func (g *target) usableKey(x *catalog.Index) (key []int) {
 	// A deferrable key can have duplicates in the middle of a transaction.
-	if !x.Unique || x.Hidden || x.Deferrable || x.Predicate != nil || x.State != catalog.IndexPublic {
+	if !x.IsKey() || x.Hidden || x.Deferrable || x.Predicate != nil || x.State != catalog.IndexPublic {
 		return nil
 	}
 	for _, part := range x.Columns {
