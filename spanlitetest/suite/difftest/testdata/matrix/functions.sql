@@ -8,6 +8,7 @@ select currval({seq});
 select setval({seq}, 5);
 select pg_sequence_last_value({seq}) is null;
 select setval({seq}, 5, false);
+select setval({seq}, 5);
 select pg_sequence_parameters({seq}::regclass::oid);
 select nextval('vault.counter'), lastval();
 select lastval();
