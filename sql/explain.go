@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -42,8 +43,13 @@ func readExplainOptions(st *ast.Explain) (*explainOptions, error) {
 			}
 			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized value for EXPLAIN option \"format\": \"%s\"", session.OptionText(o)).At(o.Pos.Offset())
 		}
+		if o.Name == "serialize" && (o.Value == nil || !slices.Contains([]string{"none", "off"}, strings.ToLower(session.OptionText(o)))) {
+			return nil, sqlstate.Unsupported("EXPLAIN (SERIALIZE)").At(o.Pos.Offset())
+		} else if o.Name == "serialize" {
+			continue
+		}
 		target := map[string]*bool{"analyze": &x.analyze, "verbose": &x.Verbose, "costs": &x.Costs, "timing": &x.Timing, "summary": &x.summary,
-			"buffers": new(bool), "settings": &x.settings, "wal": new(bool)}[o.Name]
+			"buffers": new(bool), "settings": &x.settings, "wal": new(bool), "memory": new(bool), "generic_plan": new(bool)}[o.Name]
 		if target == nil {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "unrecognized EXPLAIN option \"%s\"", o.Name).At(o.Pos.Offset())
 		}
@@ -52,8 +58,8 @@ func readExplainOptions(st *ast.Explain) (*explainOptions, error) {
 			return nil, err
 		}
 		*target = b
-		if b && o.Name == "wal" {
-			return nil, sqlstate.Unsupported("EXPLAIN (WAL)").At(o.Pos.Offset())
+		if b && (o.Name == "wal" || o.Name == "memory" || o.Name == "generic_plan") {
+			return nil, sqlstate.Unsupported("EXPLAIN (%s)", strings.ToUpper(o.Name)).At(o.Pos.Offset())
 		}
 	}
 	if x.Timing && !x.analyze {

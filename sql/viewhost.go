@@ -136,6 +136,9 @@ func (h *viewHost) PreparedStatements(emit func(system.PreparedStatement) error)
 			for _, t := range ps.compiled.Params {
 				out.ParamTypes = append(out.ParamTypes, types.OID(t.OID))
 			}
+			for _, c := range ps.compiled.Columns {
+				out.ResultTypes = append(out.ResultTypes, c.Type.OID)
+			}
 		}
 		if err := emit(out); err != nil {
 			return err

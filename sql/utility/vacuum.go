@@ -27,14 +27,17 @@ func (u *Runner) Vacuum(st *ast.Vacuum) error {
 	if options["analyze"] && u.State.Txn.AsOf != 0 {
 		return session.ReadOnlyError("ANALYZE")
 	}
+	if options["only_database_stats"] {
+		return nil
+	}
 	u.State.EnsureTxn()
 	tables, err := u.tablesToVacuum(st)
 	if err != nil {
 		return err
 	}
 	var done []catalog.ID
-	for _, t := range tables {
-		for _, part := range u.State.Catalog().WithPartitions(t) {
+	for _, family := range tables {
+		for _, part := range family {
 			if slices.Contains(done, part.ID) {
 				continue
 			}
@@ -47,8 +50,8 @@ func (u *Runner) Vacuum(st *ast.Vacuum) error {
 			if err != nil {
 				return err
 			}
-			if skipped != nil && part == t && len(st.Tables) > 0 {
-				u.State.Warning(skipped.Code, "skipping %s of \"%s\" --- %s", vacuumVerb(st), t.Name, skipped.Message)
+			if skipped != nil && part == family[0] && len(st.Tables) > 0 {
+				u.State.Warning(skipped.Code, "skipping %s of \"%s\" --- %s", vacuumVerb(st), part.Name, skipped.Message)
 			}
 		}
 	}
@@ -82,7 +85,7 @@ func (u *Runner) vacuumTable(id catalog.ID, st *ast.Vacuum, options map[string]b
 	if t.Partitioned() {
 		return nil, nil // the planner adds up the statistics of the partitions
 	}
-	if !st.AnalyzeOnly {
+	if !st.AnalyzeOnly && options["process_main"] {
 		err = u.Schema.CompactVectors(ctx, t)
 	}
 	if options["analyze"] && err == nil {
@@ -92,7 +95,8 @@ func (u *Runner) vacuumTable(id catalog.ID, st *ast.Vacuum, options map[string]b
 }
 
 // vacuumFlags are the boolean options of VACUUM. Most have no effect. ANALYZE has the first two.
-var vacuumFlags = []string{"verbose", "skip_locked", "analyze", "freeze", "full", "disable_page_skipping", "index_cleanup", "process_toast", "truncate"}
+var vacuumFlags = []string{"verbose", "skip_locked", "analyze", "freeze", "full", "disable_page_skipping", "index_cleanup", "process_toast", "truncate",
+	"process_main", "skip_database_stats", "only_database_stats"}
 
 const parallelWorkersMax = 1024
 
@@ -102,7 +106,7 @@ func vacuumOptions(st *ast.Vacuum) (set map[string]bool, err error) {
 	if st.AnalyzeOnly {
 		verb, flags = "ANALYZE", vacuumFlags[:2]
 	}
-	set, workers := map[string]bool{"analyze": st.AnalyzeOnly, "process_toast": true}, int64(0)
+	set, workers := map[string]bool{"analyze": st.AnalyzeOnly, "process_toast": true, "process_main": true}, int64(0)
 	for _, o := range st.Options {
 		invalid := func(format string, args ...any) error {
 			return sqlstate.New(sqlstate.SyntaxError, format, args...).At(o.Pos.Offset())
@@ -112,6 +116,10 @@ func vacuumOptions(st *ast.Vacuum) (set map[string]bool, err error) {
 		case slices.Contains(flags, o.Name):
 			if set[o.Name], err = session.OptionBool(o); err != nil {
 				return nil, err
+			}
+		case o.Name == "buffer_usage_limit": // a hint for PostgreSQL's buffers
+			if o.Value == nil {
+				return nil, sqlstate.New(sqlstate.SyntaxError, "%s requires a parameter", o.Name)
 			}
 		case o.Name != "parallel" || st.AnalyzeOnly:
 			return nil, invalid("unrecognized %s option \"%s\"", verb, o.Name)
@@ -131,6 +139,8 @@ func vacuumOptions(st *ast.Vacuum) (set map[string]bool, err error) {
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "VACUUM FULL cannot be performed in parallel")
 	case !set["analyze"] && slices.ContainsFunc(st.Tables, func(t ast.VacuumTable) bool { return t.Columns != nil }):
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "ANALYZE option must be specified when a column list is provided")
+	case set["only_database_stats"] && len(st.Tables) > 0:
+		err = sqlstate.New(sqlstate.FeatureNotSupported, "ONLY_DATABASE_STATS cannot be specified with a list of tables")
 	case set["full"] && !set["process_toast"]:
 		err = sqlstate.New(sqlstate.FeatureNotSupported, "PROCESS_TOAST required with VACUUM FULL")
 	}
@@ -152,7 +162,8 @@ func analyzable(t *catalog.Table, columns []ast.Name) error {
 }
 
 // tablesToVacuum returns the tables of a VACUUM or ANALYZE: the named ones, or all of the database that the role may process.
-func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err error) {
+// Each element has a table, followed by its descendants unless the statement has ONLY.
+func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables [][]*catalog.Table, err error) {
 	coll, verb := u.State.Catalog(), vacuumVerb(st)
 	for _, t := range st.Tables {
 		name := bind.ObjectName(t.Name)
@@ -164,7 +175,13 @@ func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err er
 			if err := analyzable(table, t.Columns); err != nil && u.maySweep(table) {
 				return nil, err
 			}
-			tables = append(tables, table)
+			family := []*catalog.Table{table}
+			if !t.Only {
+				family = coll.WithChildren(table)
+			} else if table.Partitioned() && !st.AnalyzeOnly {
+				u.State.Warning(sqlstate.Warning, "VACUUM ONLY of partitioned table \"%s\" has no effect", table.Name)
+			}
+			tables = append(tables, family)
 			continue
 		}
 		if rel != nil && rel.Head().ID < catalog.FirstUserID && rel.RelKind() == 'r' {
@@ -180,7 +197,7 @@ func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err er
 	if len(st.Tables) == 0 {
 		for t := range catalog.Referring[*catalog.Table](coll, u.State.Database) {
 			if t.Database == u.State.Database && u.maySweep(t) {
-				tables = append(tables, t)
+				tables = append(tables, coll.WithPartitions(t))
 			}
 		}
 	}

@@ -150,7 +150,9 @@ type PreparedStatement struct {
 	Name, Statement string
 	PreparedAt      time.Time
 	ParamTypes      []types.OID
-	FromSQL         bool
+	// ResultTypes is nil if the statement returns no rows.
+	ResultTypes []types.OID
+	FromSQL     bool
 	// Executions includes those with custom plans.
 	Executions, CustomPlans int64
 }
@@ -246,11 +248,17 @@ func pgPreparedStatements(r *reader) {
 		r.set("name", text(p.Name))
 		r.set("statement", text(p.Statement))
 		r.set("prepare_time", timestamp(p.PreparedAt))
-		elems := make([]types.Datum, len(p.ParamTypes))
-		for i, t := range p.ParamTypes {
-			elems[i] = types.NewOID(t)
+		regtypes := func(oids []types.OID) types.Datum {
+			elems := make([]types.Datum, len(oids))
+			for i, t := range oids {
+				elems[i] = types.NewOID(t)
+			}
+			return arrayOf(types.Regtype, elems)
 		}
-		r.set("parameter_types", arrayOf(types.Regtype, elems))
+		r.set("parameter_types", regtypes(p.ParamTypes))
+		if p.ResultTypes != nil {
+			r.set("result_types", regtypes(p.ResultTypes))
+		}
 		r.set("from_sql", boolean(p.FromSQL))
 		r.set("generic_plans", number(p.Executions-p.CustomPlans))
 		r.set("custom_plans", number(p.CustomPlans))

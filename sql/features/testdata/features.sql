@@ -654,6 +654,10 @@ create operator === (leftarg = int, rightarg = int, function = int4eq);
 alter operator === (int, int) set (commutator = ===, hashes);
 -- ## event triggers for REINDEX, and the setting `event_triggers`
 select set_config('event_triggers', 'on', true);
+-- ## ANALYZE ONLY, and the options PROCESS_MAIN, SKIP_DATABASE_STATS and BUFFER_USAGE_LIMIT
+analyze (buffer_usage_limit '1MB') only t;
+-- ## EXPLAIN with GENERIC_PLAN, MEMORY or SERIALIZE: 0A000
+explain (memory) select 1;
 -- ## event triggers on login: 0A000
 create function on_login() returns event_trigger language plpgsql as 'begin end';
 create event trigger on_login on login execute function on_login();

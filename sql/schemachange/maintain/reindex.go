@@ -68,6 +68,9 @@ func Reindex(x *change.Txn, stmt *ast.Reindex) error {
 		if rel != nil && rel.DescKind() == catalog.KindVirtual && how.concurrently {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot reindex system catalogs concurrently")
 		}
+		if rel != nil && rel.DescKind() == catalog.KindVirtual && rel.RelKind() == 'r' {
+			return x.Require(rel, catalog.PrivMaintain) // system catalogs are computed, and have no indexes
+		}
 		if !ok {
 			return sqlstate.New(sqlstate.WrongObjectType, "%q is not a table or materialized view", stmt.Name.Name)
 		}

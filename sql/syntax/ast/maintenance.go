@@ -20,6 +20,8 @@ type VacuumTable struct {
 	Pos
 	Name    ObjectName
 	Columns []Name
+	// Only excludes partitions and inheriting tables.
+	Only bool
 }
 
 // Checkpoint is CHECKPOINT.

@@ -62,7 +62,7 @@ func (p *parser) vacuum() ast.Statement {
 		return s
 	}
 	for more := true; more; more = p.acceptPunct(',') {
-		t := ast.VacuumTable{Pos: p.pos(), Name: p.objectName()}
+		t := ast.VacuumTable{Pos: p.pos(), Only: p.accept(kwOnly), Name: p.objectName()}
 		t.Columns = p.optionalNameList()
 		s.Tables = append(s.Tables, t)
 	}
@@ -77,7 +77,9 @@ func (p *parser) reindex() ast.Statement {
 	}
 	s.Kind = upper(p.oneOf(kwIndex, kwTable, kwSchema, kwSystem, kwDatabase))
 	s.Concurrently = p.accept(kwConcurrently)
-	s.Name = p.objectName()
+	if !p.atEnd() || s.Kind != "DATABASE" && s.Kind != "SYSTEM" {
+		s.Name = p.objectName()
+	}
 	return s
 }
 

@@ -139,7 +139,7 @@ func (p *parse) cursorArguments(name string, c *Cursor, tok *parser.Token) []Arg
 	args := make([]Argument, len(c.Params))
 	for n := 0; ; n++ {
 		at, to := p.tok(), n
-		if isSymbol(p.ahead(1), ":=") {
+		if isSymbol(p.ahead(1), ":=") || isSymbol(p.ahead(1), "=>") {
 			param := p.name()
 			for to = 0; to < len(args) && c.Params[to].Name != param; to++ {
 			}
