@@ -39,6 +39,7 @@ type cluster struct {
 	// These are set from stageStore on.
 	identity storage.Identity
 	cfg      *Config
+	clock    *hlc.Clock
 	journal  *events.Journal
 	peers    *peer.Set
 	dialer   *rpc.Dialer
@@ -340,6 +341,11 @@ func (c *cluster) coordinatorState(t *kv.TxnMeta, lock keys.Key) participant.Coo
 	ctx, cancel := context.WithTimeout(context.Background(), gatewayTimeout)
 	defer cancel()
 	alive, err := peer.Call[bool](ctx, c.dialer.Call, t.GatewayNode, callTxnAlive, t.ID)
+	if err == nil && !alive {
+		var now hlc.Timestamp
+		now, err = peer.Call[hlc.Timestamp](ctx, c.dialer.Call, t.GatewayNode, clock.Call, clock.Request{})
+		c.clock.Update(now)
+	}
 	if err == nil {
 		return answer(alive)
 	}

@@ -494,7 +494,7 @@ func (n *Node) openStore(context.Context) error {
 // connectParts gives the parts of the node the layers up to the store.
 func (n *Node) connectParts() {
 	c := &n.cluster
-	c.identity, c.cfg, c.journal, c.peers, c.dialer = n.identity, &n.cfg, n.journal, &n.peers, n.dialer
+	c.identity, c.cfg, c.clock, c.journal, c.peers, c.dialer = n.identity, &n.cfg, n.clock, n.journal, &n.peers, n.dialer
 	c.wakeups = wakeup.New(&n.peers)
 	n.witnesses = witnesses{peers: &n.peers, store: n.store, self: n.identity.Store, clock: n.clock}
 	n.upgrader = upgrade.Upgrader{

@@ -118,13 +118,26 @@ func TestSettleWithoutClocks(t *testing.T) {
 // holder. A SERIALIZABLE transaction then notices that it has not seen the holder's writes.
 func TestLocksCountUntilCommit(t *testing.T) {
 	ctx := t.Context()
-	for _, written := range []string{"a", "y"} { // in another range than the lock, and in the same
+	for _, tc := range []struct {
+		name, written string
+		unlock        fault
+	}{
+		{"write in the range of the lock", "y", deliver},
+		{"write in another range", "a", deliver},
+		{"the waiter finds that the holder has ended", "a", loseBefore},
+	} {
 		for _, opt := range []txn.Options{committed, snapshot} {
 			c := newCluster(t, txn.Config{}, "m")
 			c.put("x", "1")
+			c.inject(func(_ *member, b *kv.Batch) fault {
+				if op := &b.Ops[0]; op.Kind == kv.OpUnlock && op.Commit {
+					return tc.unlock
+				}
+				return deliver
+			})
 			late := c.db.Begin(serializable)
 			defer late.Close()
-			_, found, err := late.Get(ctx, key(written), txn.Locking{})
+			_, found, err := late.Get(ctx, key(tc.written), txn.Locking{})
 			require.NoError(t, err)
 			require.False(t, found)
 			first := c.db.Begin(opt)
@@ -132,12 +145,12 @@ func TestLocksCountUntilCommit(t *testing.T) {
 			_, _, err = first.Get(ctx, key("x"), txn.Locking{Strength: kv.LockKeyShare})
 			require.NoError(t, err)
 			first.SetWindow(c.clock.Now().Add(time.Millisecond), 0) // as a later statement would
-			require.NoError(t, write(ctx, first, written, "2"))
+			require.NoError(t, write(ctx, first, tc.written, "2"))
 			require.NoError(t, first.Commit(ctx))
 			_, _, err = late.Get(ctx, key("x"), txn.ForUpdate)
 			require.NoError(t, err)
 			require.NoError(t, write(ctx, late, "x", ""))
-			require.True(t, txn.Retryable(late.Commit(ctx)), "%v, %s", opt.Isolation, written)
+			require.True(t, txn.Retryable(late.Commit(ctx)), "%v, %s", opt.Isolation, tc.name)
 		}
 	}
 }

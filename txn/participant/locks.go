@@ -56,6 +56,14 @@ func (p *Participant) releaseSilent(id kv.TxnID) {
 	p.locks.ReleaseExpired(id, now)
 }
 
+// releaseEnded releases the locks of a transaction that has ended, before its own request to release them arrives. It may have
+// committed, so the locks count until now (heldUntilCommit). The clock must have reached the timestamp of this commit.
+func (p *Participant) releaseEnded(id kv.TxnID) {
+	now := p.r.Clock().Now()
+	p.noteHeld(id, everything, now)
+	p.locks.ReleaseGone(id, now)
+}
+
 // verifyLock evaluates an OpVerifyLock.
 func (e *evaluation) verifyLock(o *kv.Op) error {
 	t := e.b.Txn

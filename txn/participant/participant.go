@@ -58,7 +58,8 @@ type CoordinatorState uint8
 const (
 	// CoordinatorUnknown means that the gateway has not answered.
 	CoordinatorUnknown CoordinatorState = iota
-	// CoordinatorAlive and CoordinatorEnded are answers of the gateway.
+	// CoordinatorAlive and CoordinatorEnded are answers of the gateway. With CoordinatorEnded, the local clock has reached the
+	// gateway's, and so the commit timestamp if the transaction has committed.
 	CoordinatorAlive
 	CoordinatorEnded
 	// CoordinatorSilent means that the gateway has not answered and seems to be dead. It may still run the transaction.

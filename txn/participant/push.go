@@ -29,7 +29,7 @@ func (p *Participant) push(ctx context.Context, req *replica.Request, st *reques
 			return 0, nil
 		case len(b.Txn.Anchor) > 0: // the record decides
 		case state == CoordinatorEnded:
-			p.locks.ReleaseGone(b.Txn.ID, p.r.Clock().Now())
+			p.releaseEnded(b.Txn.ID)
 		case state == CoordinatorSilent:
 			p.releaseSilent(b.Txn.ID)
 		}
@@ -158,7 +158,10 @@ func ignorable(ctx context.Context, err error) error {
 // more. All these keys are in span.
 func (p *Participant) clear(ctx context.Context, b locktable.Blocker, more []keys.Key, span keys.Span, status kv.TxnStatus, rec *kv.TxnRecord) error {
 	if !b.Intent && !p.kept.has(b.Txn.ID, b.Key) {
-		p.locks.ReleaseGone(b.Txn.ID, p.r.Clock().Now())
+		if rec != nil && status == kv.TxnCommitted {
+			p.r.Clock().Update(rec.Txn.WriteTS)
+		}
+		p.releaseEnded(b.Txn.ID)
 		return nil
 	}
 	t := b.Txn
