@@ -40,17 +40,14 @@ func parseXML(text string, s *Settings) (Datum, error) {
 // checkXML checks a text after its declaration. A document has one root element, and so has content with a document type. Errors of
 // the syntax are not of the type *sqlstate.Error.
 func checkXML(text string, document bool, m *Meter) error {
-	d := xml.NewDecoder(strings.NewReader(text))
+	d := xml.NewDecoder(meteredReader{strings.NewReader(text), m})
 	d.Entity = map[string]string{}
 	var open []xml.Name
 	roots, loose, typed := 0, false, false // loose is text outside of elements
-	for read := int64(0); ; read = d.InputOffset() {
+	for {
 		token, err := d.RawToken()
 		if err != nil && err != io.EOF {
 			return err
-		}
-		if err := m.Step(int(d.InputOffset() - read)); err != nil {
-			return sqlstate.From(err)
 		}
 		problem := ""
 		switch t := token.(type) {
@@ -95,6 +92,19 @@ func checkXML(text string, document bool, m *Meter) error {
 			return fmt.Errorf("line %d: %s", line, problem)
 		}
 	}
+}
+
+// meteredReader reports each byte as a step, so that a statement can be cancelled in the middle of a long token.
+type meteredReader struct {
+	r io.Reader
+	m *Meter
+}
+
+func (r meteredReader) Read(p []byte) (int, error) {
+	if err := r.m.Step(len(p)); err != nil {
+		return 0, sqlstate.From(err)
+	}
+	return r.r.Read(p)
 }
 
 // declareEntities makes d accept the entities of a document type. An external one is not read, so it may declare any entity in text.
