@@ -44,7 +44,7 @@ type Properties struct {
 	// UsesCollation says how the function depends on the collation of its arguments. The order of comparison operators is in
 	// Operator.Compare instead.
 	UsesCollation CollationUse
-	// InLocale is the built-in function that replaces a function with ConvertsCase, EditsElements or SortsElements in other collations.
+	// InLocale is the built-in function that replaces this one in the collations that it does not know. Without it, these are refused.
 	// It takes the locale as an additional argument.
 	InLocale string
 }

@@ -21,7 +21,7 @@ const casingPart = 64 << 10
 // binder can order texts by any collation. For arrays, they convert the elements. Other functions convert texts to upper and lower
 // case by the rules of a language.
 func collationFunctions() []*expr.Function {
-	var f []*expr.Function
+	f := looseSearchFunctions()
 	for name, appendKey := range map[string]func(dst []byte, locale, text string) []byte{
 		"spanlite_collation_key":     collate.AppendKey,
 		"spanlite_collation_weights": collate.AppendWeights,
@@ -152,11 +152,12 @@ func (m *looseMatcher) matches(d datum) bool {
 }
 
 func (m *looseMatcher) weights(d datum) []byte {
+	const weightSteps = 16 // the cost of a call for a short text
 	s := d.Str()
 	if d.Family() == types.FamBpchar {
 		s = strings.TrimRight(s, " ")
 	}
-	m.err = cmp.Or(m.err, m.ec.Step(len(s)), checkRoom(m.ec, 16*int64(len(s))))
+	m.err = cmp.Or(m.err, m.ec.Step(weightSteps+len(s)), checkRoom(m.ec, 16*int64(len(s))))
 	if m.err != nil {
 		return nil
 	}

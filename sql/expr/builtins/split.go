@@ -9,8 +9,8 @@ import (
 )
 
 // splitText splits a text as string_to_array(s, sep [, nullText]) does. If sep is NULL, it splits the text into characters. If sep is
-// empty, it does not split. Fields that equal nullText become NULL.
-func splitText(ec *ctx, a []datum) ([]datum, error) {
+// empty, it does not split. Fields that equal nullText become NULL. cut finds the separator, as strings.Cut does.
+func splitText(ec *ctx, a []datum, cut func(s, sep string) (before, after string, found bool)) ([]datum, error) {
 	s, sep, nullText := a[0], a[1], null
 	if len(a) > 2 {
 		nullText = a[2]
@@ -27,7 +27,7 @@ func splitText(ec *ctx, a []datum) ([]datum, error) {
 		case sep.Str() == "":
 			part, more = rest, false
 		default:
-			part, rest, more = strings.Cut(rest, sep.Str())
+			part, rest, more = cut(rest, sep.Str())
 		}
 		d := str(part)
 		if !nullText.IsNull() && part == nullText.Str() {
@@ -51,11 +51,11 @@ func splitFunctions() []*expr.Function {
 		if a[0].IsNull() {
 			return null, nil
 		}
-		parts, err := splitText(ec, a)
+		parts, err := splitText(ec, a, strings.Cut)
 		return types.NewArrayDatum(types.NewArray(text, parts)), err
 	}
 	toTable := func(ec *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {
-		parts, err := splitText(ec, a)
+		parts, err := splitText(ec, a, strings.Cut)
 		return newSliceIter(parts), err
 	}
 	return []*expr.Function{
@@ -65,3 +65,5 @@ func splitFunctions() []*expr.Function {
 		nullable(setFn("string_to_table", text, args(text, text, text), toTable)),
 	}
 }
+
+var errZeroField = errArgument("field position must not be zero")

@@ -193,7 +193,7 @@ func pad(ec *ctx, s string, n int64, fill string, left bool) (datum, error) {
 // splitPart returns the n-th field. Negative numbers count from the end.
 func splitPart(ec *ctx, s, sep string, n int64) (string, error) {
 	if n == 0 {
-		return "", errArgument("field position must not be zero")
+		return "", errZeroField
 	}
 	if s == "" {
 		return "", nil

@@ -509,10 +509,13 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 
 // applied applies a collation to a call that is not a comparison.
 func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
+	use := x.Fn.UsesCollation
+	if (use == expr.MatchesLike || use == expr.SearchesText) && x.Fn.InLocale != "" && c.loose(s) {
+		return c.function(x.Fn.InLocale, append(slices.Clip(x.Args), c.localeOf(s))...)
+	}
 	if k, ok := x.Args[min(1, len(x.Args)-1)].(*expr.Const); !ok || !k.Value.IsNull() || x.Op != nil { // NULL separates characters
 		c.patterns(x.Fn, s)
 	}
-	use := x.Fn.UsesCollation
 	switch {
 	case use == expr.ConvertsCase:
 		c.determined(s, fmt.Sprintf("%s() function", x.Fn.Name))
