@@ -62,6 +62,9 @@ const VirtualColumns Feature = 5
 // ScriptExtensions are extensions with members (catalog.Extension.Script). A node of an earlier release would drop them separately.
 const ScriptExtensions Feature = 5
 
+// PublishedGenerated is the option publish_generated_columns. A node of an earlier release would not send these columns.
+const PublishedGenerated Feature = 5
+
 // XML is the type xml in descriptors.
 const XML Feature = 5
 

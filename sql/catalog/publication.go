@@ -17,6 +17,8 @@ type Publication struct {
 	Actions   Actions `d:"3"`
 	// ViaRoot sends the changes of partitions as changes of their highest published ancestor.
 	ViaRoot bool `d:"4"`
+	// Generated sends the stored generated columns of tables without a column list.
+	Generated bool `d:"5"`
 }
 
 // Actions is a set of kinds of changes. The values are stored.
@@ -145,12 +147,14 @@ type Published struct {
 	// Columns and Filter refer to As. They are as in PublicationMember.
 	Columns []AttNum
 	Filter  *Expr
+	// Generated is as in Publication.
+	Generated bool
 }
 
-// Has reports whether a column of p.As is published. A generated column must be in the column list.
+// Has reports whether a column of p.As is published.
 func (p *Published) Has(c *Column) bool {
 	if p.Columns == nil {
-		return c.Generated == nil
+		return c.Generated == nil || p.Generated && !c.Virtual
 	}
 	return slices.Contains(p.Columns, c.Num)
 }
@@ -160,7 +164,7 @@ func (c *Collection) Published(p *Publication, t *Table) (how Published, ok bool
 	if !t.Publishable() {
 		return how, false
 	}
-	how.As = t
+	how.As, how.Generated = t, p.Generated
 	for level, up := 0, t; up != nil; level, up = level+1, c.Table(up.Parent) {
 		if p.AllTables || c.Member(p, up.ID) != nil || c.Member(p, up.Schema) != nil {
 			ok = true

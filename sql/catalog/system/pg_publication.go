@@ -19,7 +19,9 @@ func pgPublication(r *reader) {
 		r.set("pubupdate", boolean(p.Actions&catalog.ActionUpdate != 0))
 		r.set("pubdelete", boolean(p.Actions&catalog.ActionDelete != 0))
 		r.set("pubtruncate", boolean(p.Actions&catalog.ActionTruncate != 0))
-		r.set("pubgencols", char('n'))
+		if r.set("pubgencols", char('n')); p.Generated {
+			r.set("pubgencols", char('s'))
+		}
 		r.set("pubviaroot", boolean(p.ViaRoot))
 		r.emit()
 	})

@@ -192,7 +192,7 @@ func (p *Publisher) copyQuery(ctx context.Context, table catalog.Name, publicati
 		") AND t.schemaname = " + quote.Literal(table.Schema) + " AND t.tablename = " + quote.Literal(table.Name)
 	query = "SELECT a.attname, c.relkind FROM pg_catalog.pg_class c JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid WHERE c.oid = " +
 		quote.Literal(qualified(table)) + "::pg_catalog.regclass AND a.attnum > 0 AND NOT a.attisdropped"
-	if p.version() >= 12 {
+	if v := p.version(); v >= 12 && v < 18 { // later releases can publish generated columns
 		query += " AND a.attgenerated = ''"
 	}
 	var filters [][]string

@@ -2,7 +2,9 @@ package publish
 
 import (
 	"slices"
+	"strings"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -28,7 +30,7 @@ func CreatePublication(x *change.Txn, stmt *ast.CreatePublication) error {
 	p := &catalog.Publication{
 		Header: catalog.Header{Name: stmt.Name, Database: db.ID, Owner: x.Session.UserID()}, AllTables: stmt.AllTables, Actions: catalog.AllActions,
 	}
-	if err := setPublicationOptions(p, stmt.Options); err != nil {
+	if err := setPublicationOptions(x, p, stmt.Options); err != nil {
 		return err
 	}
 	if namesSchemas(stmt.Objects) && !x.Superuser() {
@@ -46,7 +48,7 @@ func namesSchemas(objects []ast.PublicationObject) bool {
 
 const viaRootOption = "publish_via_partition_root"
 
-func setPublicationOptions(p *catalog.Publication, options []ast.Option) (err error) {
+func setPublicationOptions(x *change.Txn, p *catalog.Publication, options []ast.Option) (err error) {
 	for i, o := range options {
 		if slices.ContainsFunc(options[:i], func(earlier ast.Option) bool { return earlier.Name == o.Name }) {
 			return change.ErrRedundantOptions().At(int(o.Pos))
@@ -63,6 +65,18 @@ func setPublicationOptions(p *catalog.Publication, options []ast.Option) (err er
 			var ok bool
 			if p.ViaRoot, ok = settings.ParseBool(change.OptionText(o.Value)); !ok {
 				return sqlstate.New(sqlstate.SyntaxError, "%s requires a Boolean value", o.Name)
+			}
+		case "publish_generated_columns":
+			value := ""
+			if o.Value != nil {
+				value = change.OptionText(o.Value)
+			}
+			if p.Generated = strings.EqualFold(value, "stored"); !p.Generated && !strings.EqualFold(value, "none") {
+				return sqlstate.New(sqlstate.SyntaxError, "invalid value for publication parameter %q: %q", o.Name, value).
+					WithDetail(`Valid values are "none" and "stored".`)
+			}
+			if err := change.RequireFeature(x, clusterversion.PublishedGenerated, o.Name); err != nil {
+				return err
 			}
 		default:
 			return sqlstate.New(sqlstate.SyntaxError, "unrecognized publication parameter: %q", o.Name)
@@ -94,7 +108,7 @@ func parseActions(list string) (all catalog.Actions, err error) {
 func AlterPublication(x *change.Txn, stmt *ast.AlterPublication) error {
 	return changePublication(x, stmt.Name, func(p *catalog.Publication) error {
 		if stmt.Options != nil {
-			if err := setPublicationOptions(p, stmt.Options); err != nil {
+			if err := setPublicationOptions(x, p, stmt.Options); err != nil {
 				return err
 			}
 			return checkViaRoot(x, p)

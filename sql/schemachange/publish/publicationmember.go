@@ -187,8 +187,6 @@ func columnList(x *change.Txn, p *catalog.Publication, t *catalog.Table, names [
 			return nil, change.ErrNoColumn(n.Text, t.Name)
 		case c.Virtual:
 			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "cannot use virtual generated column %q in publication column list", n.Text)
-		case c.Generated != nil:
-			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "cannot use generated column %q in publication column list", n.Text)
 		case slices.Contains(nums, c.Num):
 			return nil, sqlstate.New(sqlstate.DuplicateObject, "duplicate column %q in publication column list", n.Text)
 		default:
