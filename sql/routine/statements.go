@@ -699,6 +699,10 @@ func (x *interpreter) diagnostics(st *plpgsql.GetDiagnostics) error {
 		switch st.Items[i].Item {
 		case "row_count":
 			d, t = types.NewInt(x.rowCount), types.Int8
+		case "pg_routine_oid":
+			if d, t = types.NewOID(0), types.Oid; x.function != nil {
+				d = types.NewOID(types.OID(x.function.ID))
+			}
 		case "pg_context":
 			where, _ := errors.AsType[*sqlstate.Error](x.withContext(sqlstate.New(sqlstate.InternalError, "")))
 			text = where.Where

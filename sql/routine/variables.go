@@ -1,6 +1,7 @@
 package routine
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,7 +46,7 @@ func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
 		return x.variable(d.AliasFor)
 	}
 	v := &variable{declared: d.Name, dynamic: d.Record}
-	if len(d.LikeColumn) == 1 {
+	if len(d.LikeColumn) == 1 && !d.ArrayOfLike {
 		like, err := x.variable(d.LikeColumn[0])
 		v.dynamic = err == nil && like.dynamic
 	}
@@ -53,6 +54,11 @@ func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
 		var err error
 		if v.t, err = x.declaredType(d); err != nil {
 			return nil, err
+		}
+		if elem := cmp.Or(v.t, types.RecordT); d.ArrayOfLike {
+			if v.t = types.ArrayOf(elem); v.t == nil {
+				return nil, sqlstate.New(sqlstate.UndefinedObject, "could not find array type for data type %s", elem.Plain())
+			}
 		}
 		if d.LikeColumn == nil {
 			v.t = collated(v.t, x.collation)

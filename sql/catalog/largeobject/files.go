@@ -166,6 +166,9 @@ var Functions = map[string]func(*Files, *expr.EvalContext, []types.Datum) (types
 		return types.NewBytes(b), err
 	},
 	"lo_put(oid, int8, bytea) volatile returns void": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+		if fs.state.ReadOnly() {
+			return types.Null, session.ReadOnlyError("lo_put()")
+		}
 		f, err := fs.openLargeObject(catalog.ID(args[0].OID()), true)
 		if err != nil {
 			return types.Null, err
@@ -194,7 +197,7 @@ func (fs *Files) createLargeObject(id catalog.ID, data []byte) (types.Datum, err
 }
 
 func (fs *Files) newLargeObject(id catalog.ID) (*Object, error) {
-	if fs.state.ReadsPast() {
+	if fs.state.ReadOnly() {
 		return nil, session.ReadOnlyError("lo_create()")
 	}
 	fs.state.EnsureTxn()
@@ -236,7 +239,7 @@ func (fs *Files) openLargeObject(id catalog.ID, writes bool) (*file, error) {
 	fs.state.EnsureTxn()
 	lock, need := kv.LockNone, catalog.PrivSelect
 	if writes {
-		if fs.state.ReadsPast() {
+		if fs.state.ReadOnly() {
 			return nil, session.ReadOnlyError("lo_open(INV_WRITE)")
 		}
 		lock, need = kv.LockKeyShare, catalog.PrivSelect|catalog.PrivUpdate
@@ -257,7 +260,7 @@ func (fs *Files) openLargeObject(id catalog.ID, writes bool) (*file, error) {
 
 // unlink deletes a large object.
 func (fs *Files) unlink(id catalog.ID) error {
-	if fs.state.ReadsPast() {
+	if fs.state.ReadOnly() {
 		return session.ReadOnlyError("lo_unlink()")
 	}
 	fs.state.EnsureTxn()

@@ -363,7 +363,22 @@ func regexpFunctions() []*expr.Function {
 		as := args(text, text, int4, int4, text, int4)[:n]
 		f = append(f, fnN("regexp_substr", text, as, regexpSubstr))
 	}
+	for _, fn := range f {
+		if names, ok := regexpParams[fn.Name]; ok {
+			fn.ArgNames = strings.Fields("string pattern " + names)[:len(fn.Args)]
+			if last := len(fn.Args) - 1; fn.ArgNames[last] == "start" && fn.Args[last] == text { // regexp_replace without a start
+				fn.ArgNames[last] = "flags"
+			}
+		}
+	}
 	return f
+}
+
+// regexpParams has the names of the parameters that follow the text and the pattern.
+var regexpParams = map[string]string{
+	"regexp_match": "flags", "regexp_matches": "flags", "regexp_like": "flags", "regexp_split_to_array": "flags", "regexp_split_to_table": "flags",
+	"regexp_count": "start flags", "regexp_replace": "replacement start N flags", "regexp_substr": "start N flags subexpr",
+	"regexp_instr": "start N endoption flags subexpr",
 }
 
 func hintMatches(err error) error {

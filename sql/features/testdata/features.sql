@@ -661,9 +661,50 @@ explain (memory) select 1;
 -- ## event triggers on login: 0A000
 create function on_login() returns event_trigger language plpgsql as 'begin end';
 create event trigger on_login on login execute function on_login();
--- ## LIKE with a nondeterministic collation: 0A000
+-- ## LIKE and searches for substrings with a nondeterministic collation
 create collation loose (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
-select 'a' like 'A' collate loose;
+select 'a' like 'A' collate loose, strpos('ab' collate loose, 'B');
+-- ## CREATE STATISTICS without a name
+create table unnamed_statistics (a int, b int);
+create statistics on a, b from unnamed_statistics;
+-- ## GET DIAGNOSTICS with PG_ROUTINE_OID
+do $$ declare o oid; begin get diagnostics o = pg_routine_oid; end $$;
+-- ## arrays of %TYPE and %ROWTYPE, and `=>` for the arguments of cursors
+do $$ declare a t.a%type[]; r t%rowtype[]; c cursor (n int) for select n; begin open c(n => 1); end $$;
+-- ## named arguments of the functions for regular expressions
+select regexp_like(string => 'a', pattern => 'a');
+-- ## SET STATISTICS DEFAULT, SET STORAGE DEFAULT, STORAGE in CREATE TABLE
+create table stored (a text storage external);
+alter table stored alter a set storage default, alter a set statistics default;
+-- ## SET ACCESS METHOD DEFAULT: 0A000
+alter table t set access method default;
+-- ## identity columns, exclusion constraints and NOT VALID foreign keys of partitioned tables; DROP CONSTRAINT with ONLY
+create table parted (a int generated always as identity constraint positive check (a > 0), exclude (a with =)) partition by list (a);
+alter table parted add foreign key (a) references t not valid;
+alter table only parted drop constraint positive;
+-- ## NOT NULL as a constraint of a domain
+create domain required int;
+alter domain required add constraint present not null;
+-- ## `transaction_timeout`
+select set_config('transaction_timeout', '1h', true);
+-- ## `pg_stat_io`, `pg_stat_checkpointer`, and the new columns of `pg_stat_all_tables` and `pg_prepared_statements`
+select from pg_stat_io, pg_stat_checkpointer, (select last_seq_scan from pg_stat_all_tables) a, (select result_types from pg_prepared_statements) p;
+-- ## `scram_iterations`: 0A000
+set scram_iterations = 10000;
+-- ## `log_lock_failures`: 0A000
+set log_lock_failures = on;
+-- ## the import of statistics: 0A000
+select pg_clear_relation_stats(current_schema, 't');
+-- ## collations with ICU rules: 0A000
+create collation ruled (provider = icu, locale = '', rules = '&a < g');
+-- ## Estonian in full-text search: 42704
+select to_tsvector('estonian', 'majad');
+-- ## pg_column_toast_chunk_id: 0A000
+select pg_column_toast_chunk_id(b) from t;
+-- ## pg_get_loaded_modules: 0A000
+select pg_get_loaded_modules();
+-- ## publish_generated_columns
+create publication with_generated with (publish_generated_columns = stored);
 
 -- # Beyond PostgreSQL
 -- ## queries of the past

@@ -339,14 +339,11 @@ func (b *binder) findUnqualified(name string, pos ast.Pos) (plan.ColID, error) {
 			return found, nil
 		}
 		for _, it := range l.items {
-			if !it.relVisible || it.version {
+			if !it.relVisible || !it.colsVisible || it.version { // a join has no system columns
 				continue
 			}
 			switch id := b.systemColumn(it, name); {
 			case id == plan.NoCol:
-			case l.merge == nil || l.clause != inReturning:
-				return id, nil
-			case !it.colsVisible:
 			case found != plan.NoCol:
 				return plan.NoCol, errorf(sqlstate.AmbiguousColumn, pos, "column reference %q is ambiguous", name)
 			default:

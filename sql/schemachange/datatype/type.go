@@ -201,7 +201,7 @@ func CreateRange(x *change.Txn, stmt *ast.CreateRange) error {
 	if stmt.Subtype == nil {
 		return sqlstate.New(sqlstate.SyntaxError, "type attribute \"subtype\" is required")
 	}
-	subtype, err := bind.ResolveType(x.Ctx, x.Catalog, stmt.Subtype)
+	subtype, err := x.UsableType(stmt.Subtype)
 	if err != nil {
 		return change.WithoutPosition(err)
 	}

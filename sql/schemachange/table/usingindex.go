@@ -31,6 +31,9 @@ func (a *Alteration) useIndex(k *ast.TableConstraint) error {
 	if k.Kind == ast.ConstraintPrimaryKey && t.PrimaryKey() != nil {
 		return tabledef.MultiplePrimaryKeys(t)
 	}
+	if k.Kind == ast.ConstraintPrimaryKey && ix.NullsNotDistinct {
+		return sqlstate.New(sqlstate.InvalidTableDefinition, "primary keys cannot use NULLS NOT DISTINCT indexes")
+	}
 	if t.CheckByName(ix.Name) != nil || t.ForeignKeyByName(ix.Name) != nil || t.NotNullByName(ix.Name) != nil {
 		return tabledef.DuplicateConstraint(t, ix.Name)
 	}

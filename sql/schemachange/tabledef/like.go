@@ -166,17 +166,7 @@ func CopyLike(x *change.Txn, t *catalog.Table, elements []ast.TableElement) erro
 				s.Exprs[i] = *Moved(&s.Exprs[i], src, t)
 				parts = strings.TrimPrefix(parts+"_expr", "_")
 			}
-			for n := 0; ; n++ {
-				label := "stat"
-				if n > 0 {
-					label += strconv.Itoa(n)
-				}
-				s.Name = catalog.MakeName(t.Name, parts, label)
-				same := func(o catalog.Statistics) bool { return o.Name == s.Name }
-				if of, _ := FindStatistics(x, s.Schema, s.Name); of == nil && !slices.ContainsFunc(t.Statistics, same) {
-					break
-				}
-			}
+			s.Name = statisticsName(x, t, parts)
 			if !included["comments"] {
 				s.Comment = ""
 			}

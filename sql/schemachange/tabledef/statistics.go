@@ -3,6 +3,8 @@ package tabledef
 import (
 	"cmp"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -38,11 +40,15 @@ func CreateStatistics(x *change.Txn, stmt *ast.CreateStatistics) error {
 	if err := x.RequireOwner(t); err != nil {
 		return err
 	}
-	schema, err := x.TargetSchema(stmt.Name)
+	name := stmt.Name
+	if name.IsZero() {
+		name.Schema, name.Name = x.Catalog.SchemaName(t.Schema), statisticsName(x, t, statisticsParts(stmt.Exprs))
+	}
+	schema, err := x.TargetSchema(name)
 	if err != nil {
 		return err
 	}
-	s := catalog.Statistics{Name: stmt.Name.Name, Schema: schema.ID}
+	s := catalog.Statistics{Name: name.Name, Schema: schema.ID}
 	if of, _ := FindStatistics(x, schema.ID, s.Name); of != nil {
 		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateObject, "statistics object %q already exists", s.Name))
 	}
@@ -100,6 +106,26 @@ func CreateStatistics(x *change.Txn, stmt *ast.CreateStatistics) error {
 	}
 	m.Statistics = append(m.Statistics, s)
 	return x.Catalog.Put(x.Ctx, m)
+}
+
+// statisticsParts returns the part of a generated name that lists the columns and expressions.
+func statisticsParts(list []*ast.IndexElem) string {
+	var parts []string
+	for _, e := range list {
+		parts = append(parts, cmp.Or(e.Column, "expr"))
+	}
+	return strings.Join(parts, "_")
+}
+
+// statisticsName returns an unused name for statistics of t.
+func statisticsName(x *change.Txn, t *catalog.Table, parts string) string {
+	for n, label := 1, "stat"; ; n, label = n+1, "stat"+strconv.Itoa(n) {
+		name := catalog.MakeName(t.Name, parts, label)
+		same := func(s catalog.Statistics) bool { return s.Name == name }
+		if of, _ := FindStatistics(x, t.Schema, name); of == nil && !slices.ContainsFunc(t.Statistics, same) {
+			return name
+		}
+	}
 }
 
 // addStatisticsExpr adds an expression to s. combined means that s has further columns or expressions.

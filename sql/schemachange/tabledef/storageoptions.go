@@ -124,6 +124,9 @@ var AttributeOptions = map[string]index.StorageOption{
 
 // StatTarget returns the target of SET STATISTICS in the form of Column.StatTarget.
 func StatTarget(x *change.Txn, act *ast.AlterAction) (int32, error) {
+	if act.Expr == nil { // DEFAULT
+		return 0, nil
+	}
 	n, err := strconv.ParseInt(act.Expr.(*ast.Number).Text, 10, 32)
 	if err != nil {
 		return 0, sqlstate.New(sqlstate.SyntaxError, "syntax error at or near %q", act.Expr.(*ast.Number).Text).At(int(act.Expr.Position()))

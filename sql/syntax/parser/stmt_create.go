@@ -408,7 +408,9 @@ func (p *parser) createStatistics(pos ast.Pos) ast.Statement {
 	s := &ast.CreateStatistics{Pos: pos}
 	p.expect(kwStatistics)
 	s.IfNotExists = p.ifNotExists()
-	s.Name = p.objectName()
+	if s.IfNotExists || !p.is(kwOn) && !p.isPunct('(') {
+		s.Name = p.objectName()
+	}
 	s.Kinds = p.optionalNameList()
 	p.expect(kwOn)
 	s.Exprs = commaList(p, p.indexedValue)

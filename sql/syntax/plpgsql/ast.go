@@ -19,10 +19,11 @@ type Variable struct {
 	Name string
 	Line int
 	// Type is the text of the type. Record says that it is RECORD. LikeColumn and LikeRow are the parts of the name before %TYPE
-	// and %ROWTYPE.
+	// and %ROWTYPE. ArrayOfLike means that the type is the array type of that one.
 	Type                string
 	Record              bool
 	LikeColumn, LikeRow []string
+	ArrayOfLike         bool
 	Collation           ast.ObjectName
 	Constant, NotNull   bool
 	Default             *SQL

@@ -381,7 +381,13 @@ func (p *parse) variableType(v *Variable) {
 		v.Record = true
 		return
 	}
-	if n := len(toks); n >= 3 && isSymbol(&toks[n-2], "%") && isWord(&toks[n-1], "type", "rowtype") {
+	n := 2 + slices.IndexFunc(toks, func(t parser.Token) bool { return isSymbol(&t, "%") }) // the number of tokens up to TYPE
+	if n >= 3 && n <= len(toks) && isWord(&toks[n-1], "type", "rowtype") {
+		if v.ArrayOfLike = n < len(toks); v.ArrayOfLike {
+			if _, err := parser.ParseType("int " + p.text[toks[n].Pos:toks[len(toks)-1].End]); err != nil {
+				failAt(toks[n].Pos, "syntax error at or near %q", toks[n].Text)
+			}
+		}
 		var parts []string
 		for i := 0; i < n-2; i += 2 {
 			parts = append(parts, toks[i].Text)

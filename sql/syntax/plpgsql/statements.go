@@ -470,7 +470,7 @@ func (p *parse) getDiagnostics(line at) Stmt {
 		t := p.tok()
 		d.Item = p.name()
 		switch d.Item {
-		case "row_count", "pg_context":
+		case "row_count", "pg_context", "pg_routine_oid":
 			if st.Stacked {
 				p.i--
 				p.fail()
