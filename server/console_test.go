@@ -116,6 +116,7 @@ func TestConsoleSessionEnds(t *testing.T) {
 		"ALTER ROLE mona NOLOGIN":                                                       http.StatusForbidden,
 		"ALTER ROLE mona PASSWORD NULL":                                                 http.StatusForbidden,
 		"ALTER ROLE mona SUPERUSER PASSWORD 'new'":                                      http.StatusForbidden,
+		"ALTER ROLE mona VALID UNTIL '2000-01-01 00:00+00'":                             http.StatusForbidden,
 		"ALTER ROLE mona VALID UNTIL '2001-01-01'":                                      http.StatusForbidden,
 		"DROP ROLE mona; CREATE USER mona SUPERUSER":                                    http.StatusForbidden,
 		"ALTER ROLE mona RENAME TO old; CREATE USER mona SUPERUSER":                     http.StatusOK,

@@ -128,7 +128,8 @@ func (a *authenticator) Credentials(user string) (scram.StoredCredentials, bool,
 }
 
 func expired(r *catalog.Role) bool {
-	return r.ValidUntil != 0 && types.TimestampFromTime(time.Now()) > r.ValidUntil
+	until, ok := r.Expiry()
+	return ok && types.TimestampFromTime(time.Now()) > until
 }
 
 // role returns the role with a name, or nil if there is none. A role that was just created may be missing in the node's catalog

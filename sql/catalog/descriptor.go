@@ -271,14 +271,20 @@ type Role struct {
 	ConnLimit   int32 `d:"9"` // -1 means no limit
 	// Password is a SCRAM-SHA-256 verifier in PostgreSQL's text form, or "".
 	Password string `d:"10"`
-	// ValidUntil is in microseconds since 2000-01-01 UTC. 0 means no limit.
-	ValidUntil int64 `d:"11"`
+	// ValidUntil is in microseconds since 2000-01-01 UTC. 0 means no limit, unless ValidUntilZero is set (see Expiry).
+	ValidUntil     int64 `d:"11"`
+	ValidUntilZero bool  `d:"15"`
 	// MemberOf are the roles of which this one is a direct member.
 	MemberOf []Membership `d:"12"`
 	// Settings are set by ALTER ROLE ... SET.
 	Settings []Param `d:"13"`
 	// DatabaseSettings are set by ALTER ROLE ... IN DATABASE ... SET.
 	DatabaseSettings []DatabaseSettings `d:"14"`
+}
+
+// Expiry returns the time of VALID UNTIL, which may be infinite. ok is false if the role has none.
+func (r *Role) Expiry() (timestamp int64, ok bool) {
+	return r.ValidUntil, r.ValidUntil != 0 || r.ValidUntilZero
 }
 
 // DatabaseSettings are settings for one database.

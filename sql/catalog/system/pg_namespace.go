@@ -94,8 +94,8 @@ func roleRow(r *reader, d *catalog.Role) {
 	r.set("rolreplication", boolean(d.Replication))
 	r.set("rolbypassrls", boolean(d.BypassRLS))
 	r.set("rolconnlimit", number(int64(d.ConnLimit)))
-	if d.ValidUntil != 0 {
-		r.set("rolvaliduntil", number(d.ValidUntil))
+	if until, ok := d.Expiry(); ok {
+		r.set("rolvaliduntil", number(until))
 	}
 }
 
@@ -137,8 +137,8 @@ func loginRoles(r *reader, password func(*catalog.Role) types.Datum) {
 		r.set("userepl", boolean(d.Replication))
 		r.set("usebypassrls", boolean(d.BypassRLS))
 		r.set("passwd", password(d))
-		if d.ValidUntil != 0 {
-			r.set("valuntil", number(d.ValidUntil))
+		if until, ok := d.Expiry(); ok {
+			r.set("valuntil", number(until))
 		}
 		r.set("useconfig", optionsOf(d.Settings))
 		r.emit()
@@ -212,7 +212,7 @@ func (r *reader) comments(d catalog.Descriptor) {
 	switch d.(type) {
 	case *catalog.Schema, *catalog.Type, *catalog.Function, *catalog.Extension, *catalog.Collation, *catalog.TextSearchConfig,
 		*catalog.TextSearchDict, *catalog.Subscription, *catalog.Operator, *catalog.OperatorGroup, *catalog.Publication,
-		*catalog.EventTrigger, catalog.Relation:
+		*catalog.EventTrigger, *catalog.Cast, catalog.Relation:
 		r.comment(d.Head().ID, classOf(d), 0, d.Head().Comment)
 	}
 	catalog.Parts(d, func(p catalog.Part) { r.comment(p.ID, classIDs()[p.Catalog], p.Column, p.Comment) })

@@ -8,7 +8,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -185,10 +184,7 @@ func roleOptions(x *change.Txn, r *catalog.Role, opts []ast.Option) error {
 			if err != nil {
 				return err
 			}
-			r.ValidUntil = d.Int()
-			if r.ValidUntil == math.MaxInt64 {
-				r.ValidUntil = 0
-			}
+			r.ValidUntil, r.ValidUntilZero = d.Int(), d.Int() == 0
 		case "in_role", "role", "admin":
 		case "sysid":
 			x.Notice(sqlstate.SuccessfulCompletion, "SYSID can no longer be specified")
