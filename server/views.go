@@ -13,7 +13,7 @@ import (
 )
 
 // The OIDs of the cluster's views. They are below those of users' objects and above those of PostgreSQL.
-// sql/catalog/system/statistics.go uses 15905 to 15909.
+// sql/catalog/system/statistics.go uses 15905 to 15909, and 15911. The row types have 16000 to 16099 (system.rowTypeOf).
 const (
 	nodesViewID         catalog.ID = 15901
 	rangesViewID        catalog.ID = 15902

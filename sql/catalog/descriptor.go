@@ -365,6 +365,8 @@ type Range struct {
 	MultirangeOID   ID       `d:"3"`
 	MultirangeArray ID       `d:"4"`
 	Collation       ID       `d:"8"`
+	// Diff is the function of SUBTYPE_DIFF, or 0. It is kept for dumps, and no index calls it.
+	Diff ID `d:"9"`
 }
 
 // Base is a type whose input and output functions are those of a built-in type.
@@ -383,8 +385,11 @@ type Base struct {
 	Storage byte  `d:"9"`
 }
 
-// Dependencies returns the functions of a base type.
+// Dependencies returns the functions of a base type or a range type.
 func (t *Type) Dependencies() []Dependency {
+	if t.Range != nil {
+		return dependOnObjects(t.Range.Diff)
+	}
 	b := t.Base
 	if b == nil {
 		return nil

@@ -508,6 +508,9 @@ func (c *Collection) Visible(ctx context.Context, id ID) (bool, error) {
 		return found != nil && found.ID == id, err
 	case *TextSearchConfig, *TextSearchDict:
 		found, err := c.LookupTextSearch(ctx, d.DescKind(), Name{Name: d.Head().Name, Offset: -1})
+		if sqlstate.CodeOf(err) == sqlstate.UndefinedObject {
+			return false, nil
+		}
 		return err == nil && found.Head().ID == id, err
 	}
 	if d == nil {

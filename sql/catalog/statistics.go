@@ -14,6 +14,8 @@ type Statistics struct {
 	// values.
 	Kinds   string `d:"5"`
 	Comment string `d:"6"`
+	// Target is like Column.StatTarget. It is kept for dumps.
+	Target int32 `d:"7"`
 	// Exprs are kept for dumps, but ANALYZE does not compute them.
 	Exprs []Expr `d:"80"`
 }

@@ -168,7 +168,7 @@ func TypeStorage(t *types.T) byte {
 		return 'p'
 	case t.OID == types.OIDNumeric || t.OID == types.OIDInet || t.OID == types.OIDCidr:
 		return 'm'
-	case t.OID == types.OIDInt2Vector || t.OID == types.OIDOidVector:
+	case t.OID == types.OIDInt2Vector || t.OID == types.OIDOidVector || t.OID == types.OIDTSQuery:
 		return 'p'
 	}
 	return 'x'

@@ -146,6 +146,7 @@ func init() {
 	define(tabledef.AlterSequence)
 	define(tabledef.CreateSequence)
 	defineWithoutPosition(tabledef.CreateStatistics)
+	define(tabledef.AlterStatistics)
 
 	define(view.CreateRule)
 	define(view.CreateTableAs)

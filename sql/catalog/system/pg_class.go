@@ -157,9 +157,8 @@ func classRow(r *reader, rel catalog.Relation) {
 	case *catalog.Class:
 		r.set("reltype", oid(d.Type))
 	case *catalog.Virtual:
-		if d.RowType != nil {
-			r.set("reltype", types.NewOID(d.RowType.OID))
-		}
+		rowType, _ := rowTypeOf(d)
+		r.set("reltype", oid(rowType))
 	case *catalog.Sequence:
 		r.set("relfilenode", oid(h.ID))
 		if d.Unlogged {
@@ -377,7 +376,7 @@ func indexColumn(t *catalog.Table, x *catalog.Index, n int) catalog.Column {
 		num = x.Include[n-1-len(x.Columns)]
 	}
 	if base := t.Column(num); num != 0 && base != nil {
-		c.Name, c.Type = base.Name, base.Type
+		c.Name, c.Type, c.Storage = base.Name, base.Type, base.Storage
 		if c.Collation == 0 {
 			c.Collation = base.Collation
 		}

@@ -18,6 +18,9 @@ func pgStatisticExt(r *reader) {
 			r.set("stxname", text(s.Name))
 			r.set("stxnamespace", oid(s.Schema))
 			r.set("stxowner", oid(t.OwnerID()))
+			if s.Target != 0 {
+				r.set("stxstattarget", number(int64(s.Target-1)))
+			}
 			var kinds []types.Datum
 			for _, k := range []byte(s.Kinds) {
 				kinds = append(kinds, char(k))

@@ -33,11 +33,22 @@ func pgType(r *reader) {
 
 // systemRowTypes emits the row types of the system relations for which wanted returns true.
 func systemRowTypes(r *reader, wanted func(catalog.ID, string) bool) {
-	for i := range definitions {
-		d := &definitions[i]
-		h := catalog.Header{Name: d.name, Schema: d.schemaID(), Owner: catalog.RoleRoot}
-		rowTypes(r, wanted, &h, d.rowType, d.arrayType, d.oid)
+	for v := range r.cat.Source().Virtual().All {
+		rowType, array := rowTypeOf(v)
+		rowTypes(r, wanted, &v.Header, rowType, array, v.ID)
 	}
+}
+
+// rowTypeOffset is the distance between the OIDs of a view of the cluster and of its row type.
+const rowTypeOffset = 100
+
+// rowTypeOf returns the row type of a system relation and its array. The rows of the cluster's views are anonymous records. The
+// catalogs still list a type for them, because clients such as PostGraphile expect one for each relation.
+func rowTypeOf(v *catalog.Virtual) (rowType, array catalog.ID) {
+	if v.RowType == nil {
+		return v.ID + rowTypeOffset, 0
+	}
+	return catalog.ID(v.RowType.OID), catalog.ID(v.RowType.ArrayOID)
 }
 
 // extensionTypes emits the types of the database's extensions.
@@ -177,6 +188,7 @@ func userRanges(r *reader) {
 		r.set("rngsubtype", oid(catalog.ID(t.Range.Subtype.OID)))
 		r.set("rngmultitypid", oid(t.Range.MultirangeOID))
 		r.set("rngcollation", types.NewOID(t.Range.Subtype.WithCollation(types.OID(t.Range.Collation)).CollationOf()))
+		r.set("rngsubdiff", oid(t.Range.Diff))
 		r.set("rngsubopc", oid(opClassOf(&catalog.Index{}, "", t.Range.Subtype)))
 		r.emit()
 	})

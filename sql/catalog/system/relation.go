@@ -91,9 +91,7 @@ func newRelation(d *definition, src source) *relation {
 		rel.zero = append(rel.zero, zeroOf(col))
 	}
 	v.RowsPerObject = rowsPerObject[d.name]
-	if d.arrayType != 0 {
-		v.RowType = types.ByOID(types.OID(d.rowType))
-	}
+	v.RowType = types.ByOID(types.OID(d.rowType))
 	for _, k := range src.keys {
 		v.Keys = append(v.Keys, rel.ord[k])
 	}
@@ -111,8 +109,8 @@ func newRelation(d *definition, src source) *relation {
 
 // The row types of the system relations are built-in types, because stored functions and views can refer to them.
 func init() {
-	for i := range definitions {
-		d := &definitions[i]
+	for i := range allRelations {
+		d := &allRelations[i]
 		row := catalog.RowType(&newRelation(d, source{}).virtual)
 		schema := strings.TrimPrefix(d.schema, catalog.PgCatalogName)
 		types.RegisterOID(types.NewComposite(types.OID(d.rowType), types.OID(d.arrayType), schema, d.name, row.Fields))

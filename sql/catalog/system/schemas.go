@@ -23,9 +23,8 @@ func NewSchemas(extra ...*catalog.Virtual) *Schemas {
 		byID: map[catalog.ID]*catalog.Virtual{},
 	}
 	srcs := sources()
-	all := slices.Concat(definitions, extensionRelations)
-	for i := range all {
-		d := &all[i]
+	for i := range allRelations {
+		d := &allRelations[i]
 		key := d.name
 		if d.schema == catalog.InformationSchemaName {
 			key = d.schema + "." + d.name

@@ -1,6 +1,8 @@
 package system
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/types"
@@ -12,9 +14,12 @@ import (
 // extensionRelations are the views of the extension pg_stat_statements. They exist even if the extension is not installed (see
 // catalog.StatementStatistics). PostgreSQL assigns no fixed OIDs to them.
 var extensionRelations = []definition{
-	{"pg_catalog", "pg_stat_statements", 15905, 'v', 15906, 0, "userid 26,dbid 26,toplevel 16,queryid 20,query 25,plans 20,total_plan_time 701,min_plan_time 701,max_plan_time 701,mean_plan_time 701,stddev_plan_time 701,calls 20,total_exec_time 701,min_exec_time 701,max_exec_time 701,mean_exec_time 701,stddev_exec_time 701,rows 20,shared_blks_hit 20,shared_blks_read 20,shared_blks_dirtied 20,shared_blks_written 20,local_blks_hit 20,local_blks_read 20,local_blks_dirtied 20,local_blks_written 20,temp_blks_read 20,temp_blks_written 20,blk_read_time 701,blk_write_time 701,temp_blk_read_time 701,temp_blk_write_time 701,wal_records 20,wal_fpi 20,wal_bytes 1700,jit_functions 20,jit_generation_time 701,jit_inlining_count 20,jit_inlining_time 701,jit_optimization_count 20,jit_optimization_time 701,jit_emission_count 20,jit_emission_time 701"},
-	{"pg_catalog", "pg_stat_statements_info", 15907, 'v', 15908, 0, "dealloc 20,stats_reset 1184"},
+	{"pg_catalog", "pg_stat_statements", 15905, 'v', 15906, 15909, "userid 26,dbid 26,toplevel 16,queryid 20,query 25,plans 20,total_plan_time 701,min_plan_time 701,max_plan_time 701,mean_plan_time 701,stddev_plan_time 701,calls 20,total_exec_time 701,min_exec_time 701,max_exec_time 701,mean_exec_time 701,stddev_exec_time 701,rows 20,shared_blks_hit 20,shared_blks_read 20,shared_blks_dirtied 20,shared_blks_written 20,local_blks_hit 20,local_blks_read 20,local_blks_dirtied 20,local_blks_written 20,temp_blks_read 20,temp_blks_written 20,blk_read_time 701,blk_write_time 701,temp_blk_read_time 701,temp_blk_write_time 701,wal_records 20,wal_fpi 20,wal_bytes 1700,jit_functions 20,jit_generation_time 701,jit_inlining_count 20,jit_inlining_time 701,jit_optimization_count 20,jit_optimization_time 701,jit_emission_count 20,jit_emission_time 701"},
+	{"pg_catalog", "pg_stat_statements_info", 15907, 'v', 15908, 15911, "dealloc 20,stats_reset 1184"},
 }
+
+// allRelations are the definitions of all system relations.
+var allRelations = slices.Concat(definitions, extensionRelations)
 
 // Statement is a row of pg_stat_statements. Times are in milliseconds.
 type Statement struct {

@@ -239,7 +239,7 @@ var functions = map[string]body{
 	"pg_ts_config_is_visible(oid) returns bool":      isVisible((*call).textSearchVisible),
 	"pg_ts_dict_is_visible(oid) returns bool":        isVisible((*call).textSearchVisible),
 	"pg_ts_parser_is_visible(oid) returns bool":      isVisible((*call).builtinVisible),
-	"pg_ts_template_is_visible(oid) returns bool":    isVisible((*call).builtinVisible),
+	"pg_ts_template_is_visible(oid) returns bool":    isVisible((*call).templateVisible),
 	"pg_type_is_visible(oid) returns bool":           isVisible((*call).typeVisible),
 
 	privilegeSignature("database"):             hasPrivilege("database"),

@@ -365,6 +365,8 @@ func (c *call) nameVisible(catalogName string, id catalog.ID) bool {
 		visible = (*call).collationVisible
 	case "pg_ts_config", "pg_ts_dict":
 		visible = (*call).textSearchVisible
+	case "pg_ts_template":
+		visible = (*call).templateVisible
 	case "pg_statistic_ext":
 		visible = (*call).statisticsVisible
 	case "pg_opclass", "pg_opfamily":

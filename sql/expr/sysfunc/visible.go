@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -42,9 +43,9 @@ func (c *call) typeVisible(id catalog.ID) (types.Datum, error) {
 	switch t := types.ByOID(types.OID(id)); {
 	case t != nil && cmp.Or(t.Elem, t).Schema == catalog.InformationSchemaName:
 		return types.NewBool(slices.Contains(c.coll.Path.Schemas, catalog.InformationSchemaName)), nil
-	case t != nil:
+	case t != nil && types.OfExtension(t) == "":
 		return types.True, nil
-	case c.coll.TypeByOID(types.OID(id)) == nil:
+	case t == nil && c.coll.TypeByOID(types.OID(id)) == nil:
 		return null, nil
 	}
 	return c.onPath(id)
@@ -64,6 +65,18 @@ func (c *call) textSearchVisible(id catalog.ID) (types.Datum, error) {
 		return null, nil
 	}
 	return c.onPath(id)
+}
+
+func (c *call) templateVisible(id catalog.ID) (types.Datum, error) {
+	t := catalog.TextSearchTemplate(id)
+	if t == nil {
+		return null, nil
+	}
+	found, _, err := c.coll.LookupTemplate(c.ec.Ctx, catalog.Name{Name: t.Name, Offset: -1})
+	if sqlstate.CodeOf(err) == sqlstate.UndefinedObject {
+		return types.False, nil
+	}
+	return types.NewBool(found == t), err
 }
 
 func (c *call) functionVisible(id catalog.ID) (types.Datum, error) {

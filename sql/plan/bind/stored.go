@@ -339,7 +339,7 @@ func (pc *Context) nameNode(ctx context.Context, node any) (err error) {
 			n.Name, err = pc.nameOfCalled(ctx, n)
 		}
 	case *ast.TableRef:
-		return pc.nameRelation(n)
+		return cmp.Or(pc.nameRelation(n), pc.nameSampleMethod(ctx, n.Sample))
 	case *ast.Row:
 		return pc.fitRow(n)
 	case *ast.Field:

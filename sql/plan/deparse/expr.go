@@ -192,6 +192,12 @@ func (p *printer) explicitCast(e *ast.Cast) {
 			p.array(x, t)
 			return
 		}
+	case *ast.Row:
+		if t.Kind == 'c' {
+			p.rowConstructor(x)
+			p.w("::", p.typeName(t))
+			return
+		}
 	}
 	p.cast(operand{e: e.X}, t, relabels(p.typeOf(e.X), t))
 }
@@ -794,7 +800,7 @@ func (p *printer) array(e *ast.Array, t *types.T) {
 
 func (p *printer) subscript(e *ast.Subscript) {
 	_, isParam := p.notes.Exprs[e.X].(*expr.Param)
-	bare := (ast.Is[*ast.ColumnRef](e.X) || ast.Is[*ast.Field](e.X)) && !isParam
+	bare := (ast.Is[*ast.ColumnRef](e.X) && !p.value || ast.Is[*ast.Field](e.X)) && !isParam
 	p.enclosed(!bare, operand{e: e.X, implicit: true}, inCall)
 	index := types.Int4
 	if t := p.typeOf(e.X); t.OID == types.OIDJSONB {

@@ -577,7 +577,7 @@ func (p *printer) item(te ast.TableExpr) {
 }
 
 func (p *printer) sample(t *ast.TableSample) {
-	p.w(" TABLESAMPLE ", quote.Ident(t.Method.Name), " (")
+	p.w(" TABLESAMPLE ", p.Names.FunctionName(&ast.FuncCall{Name: t.Method}, nil), " (")
 	p.list(len(t.Args), func(i int) { p.inner(operand{e: t.Args[i]}, inCast) })
 	p.w(")")
 	if t.Repeatable != nil {

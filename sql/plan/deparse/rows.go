@@ -17,7 +17,10 @@ func splitRows(e ast.Expr) ast.Expr {
 		if l == nil {
 			return e
 		}
-		distinct := combine(false, len(l), func(i int) ast.Expr { return &ast.IsDistinct{L: l[i], R: r[i], Implied: e.Implied} })
+		var distinct ast.Expr = &ast.IsDistinct{L: l[0], R: r[0], Implied: e.Implied}
+		for i := 1; i < len(l); i++ { // PostgreSQL nests these
+			distinct = &ast.Or{Args: []ast.Expr{distinct, &ast.IsDistinct{L: l[i], R: r[i], Implied: e.Implied}}}
+		}
 		if e.Not {
 			return &ast.Not{X: distinct}
 		}

@@ -212,10 +212,11 @@ func CreateRange(x *change.Txn, stmt *ast.CreateRange) error {
 		return sqlstate.New(sqlstate.UndefinedObject, "data type %s has no default operator class for access method \"btree\"", subtype.Plain()).
 			WithHint("You must specify an operator class for the range type or define a default operator class for the subtype.")
 	}
-	if err := cmp.Or(checkSubtypeDiff(x, stmt.Diff, subtype), checkMultirangeSchema(x, t, stmt.Multirange)); err != nil {
+	diff, err := subtypeDiff(x, stmt.Diff, subtype)
+	if err := cmp.Or(err, checkMultirangeSchema(x, t, stmt.Multirange)); err != nil {
 		return err
 	}
-	t.Range = &catalog.Range{Subtype: subtype.WithTypmod(-1), Multirange: stmt.Multirange.Name}
+	t.Range = &catalog.Range{Subtype: subtype.WithTypmod(-1), Multirange: stmt.Multirange.Name, Diff: diff}
 	if t.Range.Collation, err = bind.Collation(x.Ctx, x.Catalog, stmt.Collation, subtype); err != nil {
 		return change.WithoutPosition(err)
 	}
@@ -243,16 +244,16 @@ func CreateRange(x *change.Txn, stmt *ast.CreateRange) error {
 	return x.Catalog.Put(x.Ctx, t)
 }
 
-// checkSubtypeDiff checks the function for the distance of two values, which may be zero. No index calls it.
-func checkSubtypeDiff(x *change.Txn, name ast.ObjectName, subtype *types.T) error {
+// subtypeDiff returns the function for the distance of two values, or 0 if the name is zero.
+func subtypeDiff(x *change.Txn, name ast.ObjectName, subtype *types.T) (catalog.ID, error) {
 	if name.IsZero() {
-		return nil
+		return 0, nil
 	}
-	_, result, err := function.FunctionWith(x, name, []types.OID{subtype.OID, subtype.OID})
+	id, result, err := function.FunctionWith(x, name, []types.OID{subtype.OID, subtype.OID})
 	if err == nil && result != types.OIDFloat8 {
-		return sqlstate.New(sqlstate.InvalidObjectDefinition, "range subtype diff function %s(%s, %[2]s) must return type double precision", change.NameText(name), subtype.Plain())
+		return 0, sqlstate.New(sqlstate.InvalidObjectDefinition, "range subtype diff function %s(%s, %[2]s) must return type double precision", change.NameText(name), subtype.Plain())
 	}
-	return change.WithoutPosition(err)
+	return id, change.WithoutPosition(err)
 }
 
 // checkMultirangeSchema returns an error if the name of a multirange type has another schema than its range type t.

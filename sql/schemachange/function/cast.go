@@ -161,6 +161,33 @@ func DroppedCast(x *change.Txn, stmt *ast.Drop) (catalog.Descriptor, error) {
 		}
 		return nil, change.ErrBuiltin("cast from %s to %s", from.Plain(), to.Plain())
 	}
-	return nil, x.IfExists(stmt.IfExists,
-		sqlstate.New(sqlstate.UndefinedObject, "cast from type %s to type %s does not exist", from.Plain(), to.Plain()))
+	return nil, x.IfExists(stmt.IfExists, errNoCast(from, to))
+}
+
+func errNoCast(from, to *types.T) *sqlstate.Error {
+	return sqlstate.New(sqlstate.UndefinedObject, "cast from type %s to type %s does not exist", from.Plain(), to.Plain())
+}
+
+// CommentCast executes COMMENT ON CAST.
+func CommentCast(x *change.Txn, args ast.FuncArgs, text string) error {
+	from, to, err := castTypes(x, args)
+	if err != nil {
+		return change.WithoutPosition(err)
+	}
+	k := x.Catalog.CastBetween(catalog.ID(from.OID), catalog.ID(to.OID))
+	if k == nil && (from.OID == to.OID || !types.HasCast(from.OID, to.OID)) {
+		return errNoCast(from, to)
+	}
+	if err := x.RequireCastOwner(from, to); err != nil {
+		return err
+	}
+	if k == nil {
+		return sqlstate.Unsupported("a comment on a built-in object")
+	}
+	d, err := x.Lock(k.ID)
+	if err != nil {
+		return err
+	}
+	d.Head().Comment = text
+	return x.Catalog.Put(x.Ctx, d)
 }

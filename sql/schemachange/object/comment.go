@@ -143,6 +143,8 @@ func Comment(x *change.Txn, stmt *ast.Comment) error {
 		return nil // dumps set the comment that the extension already has
 	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:
 		return function.ChangeOperatorGroup(x, stmt.Kind, stmt.Object, stmt.Part, setComment[*catalog.OperatorGroup](text))
+	case ast.ObjectCast:
+		return function.CommentCast(x, stmt.Args, text)
 	case ast.ObjectOperator:
 		return function.ChangeOperator(x, stmt.Object, stmt.Args, setComment[*catalog.Operator](text))
 	case ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate:

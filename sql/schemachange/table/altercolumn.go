@@ -608,7 +608,8 @@ func (a *Alteration) setStatistics(c *catalog.Column, act *ast.AlterAction) (err
 	if c.Virtual {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter statistics on virtual generated column %q", c.Name)
 	}
-	c.StatTarget, err = tabledef.StatTarget(a.Txn, act)
+	target, _ := act.Expr.(*ast.Number)
+	c.StatTarget, err = tabledef.StatTarget(a.Txn, target)
 	return err
 }
 

@@ -100,7 +100,8 @@ func indexStatistics(x *change.Txn, t *catalog.Table, ix *catalog.Index, act *as
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter statistics on non-expression column %q of index %q", t.Column(key.Num).Name, ix.Name).
 			WithHint("Alter statistics on table column instead.")
 	}
-	key.StatTarget, err = tabledef.StatTarget(x, act)
+	target, _ := act.Expr.(*ast.Number)
+	key.StatTarget, err = tabledef.StatTarget(x, target)
 	return err
 }
 

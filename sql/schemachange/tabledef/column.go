@@ -141,6 +141,9 @@ func AddColumn(x *change.Txn, t *catalog.Table, def *ast.ColumnDef, schema *cata
 		return nil, sqlstate.New(sqlstate.SyntaxError, "both %s and generation expression specified for column %q of table %q", what, col.Name, t.Name).At(int(nc.generatedAt))
 	}
 	if taken {
+		if slices.ContainsFunc(def.Constraints, func(k *ast.ColumnConstraint) bool { return k.Kind == ast.ConstraintDefault }) {
+			inherited.Default, inherited.DefaultOID = nil, 0 // DEFAULT NULL also replaces it
+		}
 		return nc, mergeDeclared(x, inherited, &col, nc.Generated != nil)
 	}
 	if hidden {

@@ -235,6 +235,22 @@ func OwnStatistics(x *change.Txn, stmt *ast.AlterOwner) error {
 	})
 }
 
+// AlterStatistics executes ALTER STATISTICS ... SET STATISTICS.
+func AlterStatistics(x *change.Txn, stmt *ast.AlterStatistics) error {
+	target, err := StatTarget(x, stmt.Target)
+	if err != nil {
+		return err
+	}
+	err = ChangeStatistics(x, stmt.Name, func(s *catalog.Statistics) (bool, error) {
+		s.Target = target
+		return true, nil
+	})
+	if e, ok := err.(*sqlstate.Error); ok && e.Code == sqlstate.UndefinedObject {
+		return x.IfExists(stmt.IfExists, e)
+	}
+	return err
+}
+
 // DropStatistics runs DROP STATISTICS.
 func DropStatistics(x *change.Txn, stmt *ast.Drop) error {
 	for _, n := range stmt.Names {

@@ -26,6 +26,8 @@ var TableOptions = map[string]index.StorageOption{
 	"vacuum_truncate":                       {Boolean: true, Toast: true},
 	"vacuum_index_cleanup":                  {Words: []string{"on", "off", "auto", "true", "false", "yes", "no", "1", "0"}, Toast: true},
 	"autovacuum_vacuum_threshold":           {Hi: math.MaxInt32, Toast: true},
+	"autovacuum_vacuum_max_threshold":       {Lo: -1, Hi: math.MaxInt32, Toast: true},
+	"vacuum_max_eager_freeze_failure_rate":  {Hi: 1, Number: true, Toast: true},
 	"autovacuum_vacuum_insert_threshold":    {Lo: -1, Hi: math.MaxInt32, Toast: true},
 	"autovacuum_vacuum_scale_factor":        {Hi: 100, Number: true, Toast: true},
 	"autovacuum_vacuum_insert_scale_factor": {Hi: 100, Number: true, Toast: true},
@@ -122,14 +124,14 @@ var AttributeOptions = map[string]index.StorageOption{
 	"n_distinct_inherited": {Lo: -1, Hi: math.MaxFloat64, Number: true},
 }
 
-// StatTarget returns the target of SET STATISTICS in the form of Column.StatTarget.
-func StatTarget(x *change.Txn, act *ast.AlterAction) (int32, error) {
-	if act.Expr == nil { // DEFAULT
+// StatTarget returns the target of SET STATISTICS in the form of Column.StatTarget. A nil target stands for DEFAULT.
+func StatTarget(x *change.Txn, target *ast.Number) (int32, error) {
+	if target == nil {
 		return 0, nil
 	}
-	n, err := strconv.ParseInt(act.Expr.(*ast.Number).Text, 10, 32)
+	n, err := strconv.ParseInt(target.Text, 10, 32)
 	if err != nil {
-		return 0, sqlstate.New(sqlstate.SyntaxError, "syntax error at or near %q", act.Expr.(*ast.Number).Text).At(int(act.Expr.Position()))
+		return 0, sqlstate.New(sqlstate.SyntaxError, "syntax error at or near %q", target.Text).At(int(target.Position()))
 	}
 	if n < -1 {
 		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "statistics target %d is too low", n)

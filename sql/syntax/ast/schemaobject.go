@@ -193,6 +193,14 @@ type CreateStatistics struct {
 	From        []TableExpr
 }
 
+// AlterStatistics is ALTER STATISTICS ... SET STATISTICS.
+type AlterStatistics struct {
+	Pos
+	Name     ObjectName
+	IfExists bool
+	Target   *Number // -1 for DEFAULT
+}
+
 // CreatePolicy is CREATE POLICY or, if Alter is set, ALTER POLICY. ALTER POLICY only has the parts that it changes.
 type CreatePolicy struct {
 	Pos
@@ -270,6 +278,5 @@ type Comment struct {
 	Object ObjectName
 	Part   string
 	Args   FuncArgs
-	Type   *TypeName // target type of a cast
-	Text   *string   // nil for IS NULL
+	Text   *string // nil for IS NULL
 }

@@ -72,6 +72,8 @@ func (*AlterCollation) Tag() string { return "ALTER COLLATION" }
 
 func (*CreateStatistics) Tag() string { return "CREATE STATISTICS" }
 
+func (*AlterStatistics) Tag() string { return "ALTER STATISTICS" }
+
 func (*Truncate) Tag() string { return "TRUNCATE TABLE" }
 
 func (*Comment) Tag() string { return "COMMENT" }

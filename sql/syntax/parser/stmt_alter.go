@@ -60,11 +60,15 @@ func (p *parser) alter() ast.Statement {
 	}
 	var name ast.ObjectName
 	var args ast.FuncArgs
+	ifExists := kind == ast.ObjectStatistics && p.accept2(kwIf, kwExists)
 	if isRoutine(kind) {
 		name = p.functionName()
 		args = p.routineArgs(kind)
 	} else {
 		name = p.objectName()
+	}
+	if ifExists || kind == ast.ObjectStatistics && p.is(kwSet) && !p.isMoveOrOwn() {
+		return p.alterStatistics(pos, name, ifExists)
 	}
 	if p.accept2(kwRename, kwTo) {
 		return &ast.Rename{Pos: pos, Kind: kind, Object: name, Args: args.Args, HasArgs: args.Given, New: p.colID().Text}
@@ -98,6 +102,16 @@ func (p *parser) alter() ast.Statement {
 	}
 	p.fail()
 	return nil
+}
+
+// alterStatistics parses the text after ALTER STATISTICS name.
+func (p *parser) alterStatistics(pos ast.Pos, name ast.ObjectName, ifExists bool) ast.Statement {
+	p.expect(kwSet, kwStatistics)
+	s := &ast.AlterStatistics{Pos: pos, Name: name, IfExists: ifExists, Target: &ast.Number{Text: "-1"}}
+	if !p.accept(kwDefault) {
+		s.Target = p.number()
+	}
+	return s
 }
 
 // updateExtension parses the rest of ALTER EXTENSION name UPDATE.

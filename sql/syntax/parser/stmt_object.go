@@ -187,7 +187,7 @@ func (p *parser) comment() ast.Statement {
 		s.Object = p.objectName()
 		s.Part = p.usingMethod()
 	case ast.ObjectCast:
-		p.unsupported(s.Pos, "COMMENT ON %s", kind)
+		s.Args = p.castTypes()
 	case ast.ObjectLargeObject:
 		s.Object = ast.ObjectName{Pos: p.pos(), Name: p.number().Text}
 	default:

@@ -1,7 +1,7 @@
 -- The row types of system relations.
 select reltype <> 0, reltype::regtype::text from pg_class where oid in ('pg_class'::regclass, 'pg_roles'::regclass, 'information_schema.tables'::regclass) order by relname;
 select typname, typtype, typcategory, typrelid::regclass::text, typelem::regtype::text, typarray::regtype::text, typnamespace::regnamespace::text from pg_type where typname in ('pg_class', '_pg_class', 'pg_tables', 'schemata') order by 1;
-select count(*) from pg_class c where relkind in ('r', 'v') and relname like 'pg\_%' and relname not like 'pg\_stat\_statements%' and not exists (select from pg_type t where t.oid = c.reltype and t.typrelid = c.oid);
+select count(*) from pg_class c where relkind in ('r', 'v') and not exists (select from pg_type t where t.oid = c.reltype and t.typrelid = c.oid);
 select pg_typeof(n), (n).nspname from pg_namespace n where nspname = 'public';
 select pg_typeof(array_agg(s))::text from information_schema.schemata s;
 select (null::pg_class).relname, ('(1,x,10,)'::pg_namespace).nspname, (null::information_schema.tables).table_name is null;

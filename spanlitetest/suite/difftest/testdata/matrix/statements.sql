@@ -396,6 +396,7 @@ drop operator class if exists missing using btree;
 create cast (vault.mood as int) with inout;
 create cast (vault.mood as int) with function vault.rank(vault.mood);
 select 'sad'::vault.mood::bigint;
+comment on cast (vault.mood as bigint) is 'x';
 drop cast (vault.mood as bigint);
 drop cast (int4 as int8);
 create conversion open.new for 'UTF8' to 'LATIN1' from utf8_to_iso8859_1;
