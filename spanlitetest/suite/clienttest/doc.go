@@ -6,7 +6,7 @@
 //	catalog_test.go   the columns of the system relations
 //	wire_test.go      single protocol messages (testdata/clients/wire)
 //	deparse_test.go   how pg_get_viewdef prints queries of all kinds
-//	dump_test.go      pg_dump and pg_restore between both servers, in all directions
+//	dump_test.go      pg_dump and pg_restore between both servers, in all directions, and pg_dumpall
 //	programs_test.go  drivers, ORMs and migration tools (testdata/clients)
 //
 // Each test has a table of exceptions, which lists intended differences with their reasons. Any other difference fails the test.

@@ -53,7 +53,46 @@ func TestDump(t *testing.T) {
 	}
 }
 
+// TestDumpAll copies a cluster of PostgreSQL with pg_dumpall. Spanlite's dump of the copy must be the same text.
+func TestDumpAll(t *testing.T) {
+	postgres, ours := startClusters(t)
+	masked := func(url string) string { return verifier.ReplaceAllString(maskTimes(dumpAll(t, url)), "VERIFIER") }
+	requireSameDump(t, masked(postgres), masked(ours))
+
+	// PostgreSQL's own dump changes once when it is restored (see TestDump).
+	want := restoreAll(t, dumpAll(t, postgres), startPostgres(t))
+	requireSameDump(t, want, restoreAll(t, want, startSpanlite(t)))
+}
+
+// startClusters starts both servers with the objects of schema.sql and cluster.sql. It returns the URLs of their database rich.
+func startClusters(t *testing.T) (postgres, ours string) {
+	postgres, ours = createDatabase(t, startPostgres(t), "rich"), createDatabase(t, startSpanlite(t), "rich")
+	execSQL(t, postgres, createPostgresRole)
+	const dir = "../../../testdata/clients/psql/"
+	for _, url := range []string{postgres, ours} {
+		runPsql(t, clientProgram(t, "psql"), url, "-v", "ON_ERROR_STOP=1", "-f", dir+"schema.sql", "-f", dir+"cluster.sql")
+	}
+	return postgres, ours
+}
+
+func dumpAll(t *testing.T, url string) string {
+	t.Helper()
+	return restricted.ReplaceAllString(run(t, nil, clientProgram(t, "pg_dumpall"), "-d", url), "")
+}
+
+// restoreAll loads the output of pg_dumpall into a new cluster, and returns the dump of this cluster.
+func restoreAll(t *testing.T, dump, url string) string {
+	t.Helper()
+	execSQL(t, url, "do $$ begin "+createPostgresRole+"; exception when duplicate_object then null; end $$")
+	run(t, []byte(initial.ReplaceAllString(dump, "")), clientProgram(t, "psql"), "-X", "-q", "-v", "ON_ERROR_STOP=1", "-d", url)
+	return dumpAll(t, url)
+}
+
 var (
+	// initial matches the creation of the objects that a new cluster already has. PostgreSQL also refuses these statements.
+	initial = regexp.MustCompile(`(?m)^CREATE (ROLE (root|postgres);|DATABASE defaultdb .*)\n`)
+	// verifier matches a stored password, which has a random salt.
+	verifier = regexp.MustCompile(`SCRAM-SHA-256[^']*`)
 	// restricted matches the lines with a random key and with the server's version.
 	restricted = regexp.MustCompile(`(?m)^\\(un)?restrict .*\n|^-- Dumped .*\n`)
 	times      = regexp.MustCompile(`\d\d\d\d-\d\d-\d\d( \d\d:\d\d:\d\d(\.\d+)?(\+\d\d)?)?|[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}`)

@@ -33,33 +33,27 @@ var psqlSkipped = map[string]string{
 }
 
 var (
-	size   = regexp.MustCompile(`\b\d+ (bytes|kB|MB)\b`)
-	spaces = regexp.MustCompile(`[ -]+`)
+	size       = regexp.MustCompile(`\b\d+ (bytes|kB|MB)\b`)
+	oidLiteral = regexp.MustCompile(`'\d+'::oid`)
+	spaces     = regexp.MustCompile(`[ -]+`)
 )
+
+// createPostgresRole creates the second superuser that Spanlite has, because some tools expect it.
+const createPostgresRole = "create role postgres superuser createdb createrole replication bypassrls login"
 
 func TestPsql(t *testing.T) {
 	psql := clientProgram(t, "psql")
 	postgres, ours := createDatabase(t, startPostgres(t), "rich"), createDatabase(t, startSpanlite(t), "rich")
 	schema, err := filepath.Abs("../../../testdata/clients/psql/schema.sql")
 	require.NoError(t, err)
-	// Spanlite has a second superuser, because some tools expect it.
-	execSQL(t, postgres, "create role postgres superuser createdb createrole replication bypassrls login")
+	execSQL(t, postgres, createPostgresRole)
 	for _, url := range []string{postgres, ours} {
 		runPsql(t, psql, url, "-v", "ON_ERROR_STOP=1", "-f", schema)
 	}
 	b, err := os.ReadFile("../../../testdata/clients/psql/commands.txt")
 	require.NoError(t, err)
-	var script strings.Builder
 	commands := strings.Split(strings.TrimSpace(string(b)), "\n")
-	for _, c := range commands {
-		fmt.Fprintf(&script, "\\echo ==\n%s\n", c)
-	}
-	file := filepath.Join(t.TempDir(), "commands.sql")
-	require.NoError(t, os.WriteFile(file, []byte(script.String()), 0o644))
-	want := strings.Split(runPsql(t, psql, postgres, "-f", file), "==\n")[1:]
-	got := strings.Split(runPsql(t, psql, ours, "-f", file), "==\n")[1:]
-	require.Len(t, got, len(commands))
-	require.Len(t, want, len(commands))
+	want, got := runCommands(t, postgres, commands), runCommands(t, ours, commands)
 	agreed := 0
 	for i, c := range commands {
 		if psqlSkipped[c] != "" {
@@ -73,6 +67,71 @@ func TestPsql(t *testing.T) {
 		agreed++
 	}
 	t.Logf("%d of %d commands print the same, %d are not compared", agreed, len(commands), len(psqlSkipped))
+}
+
+// describeCommands are all commands of psql that list objects, by a pattern that chooses objects of startClusters.
+var describeCommands = map[string]string{
+	"shop.*":       "d da dc dC dd dD ddp dE det df dfa dfn dfp dft dfw dF dFd dFp dFt di dm do dO dp dP dPi dPn dPt ds dt dT dv dX z",
+	"shop*":        "dg dn du",
+	"btree":        "dA",
+	"btree shop.*": "dAo dAp",
+	"btree citext": "dAf",
+	"hash text":    "dAc",
+	"plpgsql":      "dL",
+	"unaccent":     "dx",
+	"search_path":  "dconfig",
+	"":             "db des deu dew dl drds drg dRp dRs dy l",
+}
+
+// describeExceptions match the lines that may differ in TestPsqlDescribes. docs/compatibility.md lists the reasons.
+var describeExceptions = regexp.MustCompile(`(?m)^(` +
+	`shop\|spans?\|shop\.spans?\|.*\|func.*|shop\.span\|shop\.spans\|.*|` + // the constructors of a range type, and its cast
+	`function ext\.unaccent_(init|lexize)\(.*|` + // the support functions of an extension
+	`\(\d+ rows?\))\n`)
+
+// indexColumns matches the columns of an index that is no B-tree. PostgreSQL shows the types in which it stores their keys.
+var indexColumns = regexp.MustCompile(`(?m)^(?:\w+\|[^|\n]+\|yes\|.*\n)+(.*\b(?:hash|gin|gist|spgist|brin|bloom), for table)`)
+
+// TestPsqlDescribes runs each command that lists objects, with and without S and +. With its pattern, a command must print the
+// same on both servers. Without, it also lists built-in objects, so it must only succeed.
+func TestPsqlDescribes(t *testing.T) {
+	postgres, ours := startClusters(t)
+	var all, chosen []string
+	for pattern, names := range describeCommands {
+		for name := range strings.FieldsSeq(names) {
+			for _, modifiers := range []string{"", "+", "S", "S+"} {
+				all, chosen = append(all, `\`+name+modifiers), append(chosen, `\`+name+modifiers+" "+pattern)
+			}
+		}
+	}
+	for i, out := range runCommands(t, ours, all, "-A") {
+		if strings.Contains(out, "ERROR:") {
+			t.Errorf("%s\n%s", all[i], out)
+		}
+	}
+	want, got := runCommands(t, postgres, chosen, "-A"), runCommands(t, ours, chosen, "-A")
+	for i, c := range chosen {
+		clean := func(out string) string {
+			out = indexColumns.ReplaceAllString(describeExceptions.ReplaceAllString(out, ""), "$1")
+			return comparable(c, oidLiteral.ReplaceAllString(out, "OID"))
+		}
+		if w, g := clean(want[i]), clean(got[i]); w != g {
+			t.Errorf("%s\nPostgreSQL:\n%s\nSpanlite:\n%s", c, firstDifference(w, g), firstDifference(g, w))
+		}
+	}
+}
+
+// runCommands runs commands in one session of psql, and returns the output of each.
+func runCommands(t *testing.T, url string, commands []string, args ...string) []string {
+	var script strings.Builder
+	for _, c := range commands {
+		fmt.Fprintf(&script, "\\echo ==\n%s\n", c)
+	}
+	file := filepath.Join(t.TempDir(), "commands.sql")
+	require.NoError(t, os.WriteFile(file, []byte(script.String()), 0o644))
+	out := strings.Split(runPsql(t, clientProgram(t, "psql"), url, append(args, "-f", file)...), "==\n")[1:]
+	require.Len(t, out, len(commands))
+	return out
 }
 
 // runPsql returns the output of psql, including messages.
