@@ -1,10 +1,8 @@
 package exec
 
 import (
-	"cmp"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -21,9 +19,12 @@ type filterOp struct {
 	rescans rescans
 	// rehearsals is nil, or has an element for each condition.
 	rehearsals []*rehearsal
+	// failure is the error of a row after those that have been returned.
+	failure error
 }
 
 func (f *filterOp) Open() error {
+	f.failure = nil
 	if err := f.rescans.open(f.r, f.n); f.rescans.active || err != nil {
 		return err
 	}
@@ -37,6 +38,9 @@ func (f *filterOp) Close() {
 
 // batch returns the next rows that satisfy the conditions, or nil at the end. The batch may be empty.
 func (f *filterOp) batch() (*types.Batch, error) {
+	if f.failure != nil {
+		return nil, f.failure
+	}
 	if f.rescans.active {
 		return f.rescans.stored.next()
 	}
@@ -52,7 +56,7 @@ func (f *filterOp) batch() (*types.Batch, error) {
 	f.rescans.examined += int64(before)
 	for i := 0; i < len(f.n.Conds) && b.Len() > 0; i++ {
 		if err := filterRehearsed(f.r.ec, f.n.Conds, f.rehearsals, i, b); err != nil {
-			return nil, err
+			f.failure = err
 		}
 	}
 	if f.stats != nil {
@@ -129,9 +133,14 @@ type projectOp struct {
 	exprs []expr.Expr
 	out   types.Batch
 	own   []*types.Vec
-	// effects is the number of calls with side effects in the expressions (see run.effects). If there are several, the
-	// expressions are evaluated row by row, because a row may depend on the effects of earlier rows.
+	// effects is the number of calls with side effects in the expressions (see run.effects).
 	effects int
+	// byRow makes the evaluation go row by row. With several effects, a row may depend on those of earlier rows. A volatile
+	// user-defined function cannot be called again to find out for which row it has failed.
+	byRow bool
+	// all is set if the reader takes all rows (demand.all). done is the number of rows that eachRow has completed before its error.
+	all  bool
+	done int
 	// rowsMax is the number of rows that the reader still needs. It is set only if there are effects. 0 means no limit.
 	rowsMax int64
 	row     types.Row
@@ -160,6 +169,7 @@ func newProject(r *run, in operator, exprs []expr.Expr) *projectOp {
 	p.own = make([]*types.Vec, len(exprs))
 	for i, e := range exprs {
 		p.effects += r.effects(e)
+		p.byRow = p.byRow || p.effects > 1 || p.effects > 0 && callsVolatileRoutine(e)
 		if _, ok := e.(*expr.ColumnRef); !ok {
 			p.own[i] = &types.Vec{}
 			p.grows = p.grows || mayGrow(e)
@@ -268,9 +278,8 @@ func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
 			p.out.Cols[i] = p.own[i]
 		}
 	}
-	if p.effects > 1 {
-		_, err := p.eachRow(b)
-		return &p.out, err
+	if p.byRow {
+		return &p.out, p.eachRow(b)
 	}
 	for i, e := range p.exprs {
 		if p.own[i] == nil {
@@ -283,36 +292,8 @@ func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
 	return &p.out, nil
 }
 
-// rowsBeforeError returns the rows of b before the first one whose value is an error, as PostgreSQL does. The next call of Next
-// returns the error. This requires a second evaluation, so it is limited to expressions that only compute.
-func (p *projectOp) rowsBeforeError(b *types.Batch, cause error) (*types.Batch, error) {
-	const dataException = "22"
-	if p.effects > 0 || b.Len() < 2 || !strings.HasPrefix(string(sqlstate.CodeOf(cause)), dataException) || slices.ContainsFunc(p.exprs, runsStatements) {
-		return nil, cause
-	}
-	n, err := p.eachRow(b)
-	if n == 0 || err == nil {
-		return nil, cmp.Or(err, cause)
-	}
-	p.failure, p.out.Sel = err, make([]uint16, n)
-	for k := range n {
-		p.out.Sel[k] = uint16(b.RowAt(k))
-	}
-	return &p.out, nil
-}
-
-// runsStatements reports whether e has a subquery or calls a user-defined function.
-func runsStatements(e expr.Expr) (runs bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		f := expr.FunctionOf(e)
-		runs = runs || plan.Is[*expr.Subquery](e) || f != nil && f.Routine != nil
-		return !runs
-	})
-	return runs
-}
-
-// eachRow evaluates all expressions for one row before it starts the next row. It returns the number of complete rows.
-func (p *projectOp) eachRow(b *types.Batch) (int, error) {
+// eachRow evaluates all expressions for one row before it starts the next row.
+func (p *projectOp) eachRow(b *types.Batch) error {
 	for i, own := range p.own {
 		if own != nil {
 			own.Init(p.exprs[i].Type())
@@ -328,12 +309,13 @@ func (p *projectOp) eachRow(b *types.Batch) (int, error) {
 			}
 			d, err := e.Eval(p.r.ec, p.row)
 			if err != nil {
-				return k, err
+				p.done = k
+				return err
 			}
 			p.own[i].SetCopy(at, d)
 		}
 	}
-	return b.Len(), nil
+	return nil
 }
 
 // valuesOp returns the rows of a VALUES list.

@@ -109,7 +109,8 @@ func (d *decoder) add(k, v []byte, ts hlc.Timestamp) {
 
 // decode returns the rows added since begin that satisfy the conditions. Byte values alias the packed rows. Each column is
 // decoded when a condition first needs it, only for rows that have satisfied the earlier conditions.
-func (d *decoder) decode(ec *expr.EvalContext) (*types.Batch, error) {
+// If a condition fails, decode returns its error together with the rows before the failing one.
+func (d *decoder) decode(ec *expr.EvalContext) (_ *types.Batch, failure error) {
 	b := d.out
 	b.N, b.Sel = len(d.keys), nil
 	for k, cols := range d.stages {
@@ -125,13 +126,13 @@ func (d *decoder) decode(ec *expr.EvalContext) (*types.Batch, error) {
 			break
 		}
 		if err := filterRehearsed(ec, d.filter, d.rehearsals, k, b); err != nil {
-			return nil, err
+			failure = err
 		}
 		if b.Len() == 0 {
 			break
 		}
 	}
-	return b, nil
+	return b, failure
 }
 
 // compact removes the rows that are not selected from the decoded columns.

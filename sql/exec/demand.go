@@ -46,6 +46,7 @@ func (d demand) tell(op operator) {
 	case *timedOp:
 		d.tell(op.op)
 	case *projectOp:
+		op.all = op.all || d.all
 		d.tell(op.in)
 	case *onceOp:
 		d.tell(op.in)

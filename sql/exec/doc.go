@@ -28,7 +28,8 @@
 // Foreign keys are checked, and their actions run, at the end of the statement.
 //
 // Expressions are evaluated for a batch of rows at a time. Expressions with side effects, such as taking a sequence number or a
-// lock, are evaluated only for the rows that are returned, and in their order (effects.go).
+// lock, are evaluated only for the rows that are returned, and in their order (effects.go). The rows of a batch before a failing
+// row are returned before its error (failure.go).
 //
 // # Round trips
 //

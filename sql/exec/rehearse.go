@@ -72,13 +72,18 @@ func conditionRehearsals(r *run, conds []expr.Expr) (list []*rehearsal) {
 }
 
 // filterRehearsed narrows the selection of b by condition i. rehearsals is the result of conditionRehearsals.
+// After an error, b has only rows before the failing one, and the caller may go on with these (failure.go).
 func filterRehearsed(ec *expr.EvalContext, conds []expr.Expr, rehearsals []*rehearsal, i int, b *types.Batch) error {
 	if rehearsals != nil {
 		if err := rehearsals[i].prepare(b); err != nil {
+			b.Sel = b.SelBuffer()
 			return err
 		}
 	}
-	return expr.Filter(ec, conds[i], b)
+	if err := expr.Filter(ec, conds[i], b); err != nil {
+		return filterBeforeError(ec, conds[i], b, err)
+	}
+	return nil
 }
 
 // lateralRehearsal is like newRehearsal for the right side of a LATERAL join.

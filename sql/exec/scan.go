@@ -119,6 +119,8 @@ type scanOp struct {
 	keys [][]byte
 	// results is the batch that readResult reuses.
 	results *types.Batch
+	// failure is the error of a row after those that have been returned.
+	failure error
 
 	// push is also set by the aggregation, hash join or sort above the scan.
 	push   scanPushdown
@@ -323,7 +325,7 @@ func (s *scanOp) stop() {
 	s.rescans.examined += s.counts.read
 	s.counts = scanCounts{stats: s.counts.stats}
 	s.push = scanPushdown{agg: s.push.agg}
-	s.source, s.page, s.keys = nil, nil, nil
+	s.source, s.page, s.keys, s.failure = nil, nil, nil, nil
 }
 
 func (s *scanOp) Close() {
@@ -356,6 +358,9 @@ func (s *scanOp) Next() (*types.Batch, error) {
 
 // batch returns the next rows that satisfy the conditions. The batch may be empty. It is nil at the end.
 func (s *scanOp) batch() (*types.Batch, error) {
+	if s.failure != nil {
+		return nil, s.failure
+	}
 	if s.rescans.active {
 		return s.rescans.stored.next()
 	}
@@ -368,9 +373,10 @@ func (s *scanOp) batch() (*types.Batch, error) {
 		}
 		if examined := s.dec.len(); examined > 0 {
 			b, err := s.dec.decode(s.r.ec)
-			if err != nil {
+			if b == nil {
 				return nil, err
 			}
+			s.failure = err
 			s.counts.examined(int64(examined), int64(examined-b.Len()))
 			return b, nil
 		}
