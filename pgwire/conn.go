@@ -261,13 +261,15 @@ func (c *conn) run() error {
 		}
 		c.busy = c.busy || typ != 'd' && typ != 'c' && typ != 'f' // no ReadyForQuery follows the rest of a failed COPY
 		c.watchClient(s.ClientCheckInterval())
-		switch {
-		case isRefused && (typ == 'Q' || typ == 'F'):
-			s.Reject(refused.err)
-			err = c.answered(s, refused.err)
+		if err = c.checkTimeout(s, typ); isRefused {
+			err = refused.err
+		}
+		if err != nil {
+			if typ == 'Q' || typ == 'F' || typ == 'S' && !isRefused {
+				s.Reject(err)
+				err = c.answered(s, err)
+			}
 			typ = 0
-		case isRefused:
-			err, typ = refused.err, 0
 		}
 		switch typ {
 		case 0:
@@ -318,6 +320,19 @@ func (c *conn) run() error {
 			c.skipToSync = true
 		}
 	}
+}
+
+// checkTimeout returns an error if statement_timeout has expired between earlier messages and one of type typ.
+func (c *conn) checkTimeout(s *sql.Session, typ byte) error {
+	switch typ {
+	case 'P', 'B', 'D', 'E':
+		return s.CarryTimeout(true)
+	case 'S', 'Q', 'F':
+		if err := s.CarryTimeout(false); !c.skipToSync { // otherwise the client has an error already
+			return err
+		}
+	}
+	return nil
 }
 
 // simpleQuery handles a Query message. It sends the answer and ReadyForQuery.

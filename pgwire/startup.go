@@ -53,7 +53,8 @@ func (c *conn) startup() (err error) {
 	for tries := 0; ; tries++ {
 		body, err := c.rd.nextStartup()
 		if err != nil {
-			if err == io.EOF {
+			// A client that sends an invalid length probably speaks another protocol. As in PostgreSQL, it gets no answer.
+			if _, invalid := errors.AsType[*messageTooLargeError](err); invalid || err == io.EOF {
 				return errNoSession
 			}
 			return err

@@ -383,6 +383,9 @@ func (s *Session) Execute(name []byte, rowsMax int64) error {
 	p.executing = true
 	err = s.execute(p, rowsMax)
 	p.executing = false
+	if err != nil || p.run == nil && p.held == nil { // the time of a suspended portal continues
+		s.state.DropTimeout()
+	}
 	if err != nil {
 		return s.failed(err, p.text)
 	}

@@ -245,6 +245,10 @@ func (s *Session) ClientCheckInterval() time.Duration { return s.state.Vars.Clie
 // KeepAlive returns the keep-alive settings for the client's socket.
 func (s *Session) KeepAlive() settings.KeepAlive { return s.state.Vars.KeepAlive }
 
+// CarryTimeout is called before a message, which fails with the returned error. As in PostgreSQL, statement_timeout runs from the
+// first message of the extended protocol until an Execute completes, or until a message that is not extended, such as Sync.
+func (s *Session) CarryTimeout(extended bool) error { return s.state.CarryTimeout(extended) }
+
 // IdleTimeout returns how long the session may currently be idle. 0 means no limit.
 func (s *Session) IdleTimeout() time.Duration {
 	if s.state.Txn.Block == session.BlockNone {

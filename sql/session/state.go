@@ -114,6 +114,8 @@ type State struct {
 	databaseSeen uint64
 	// lastWrite is a timestamp after the session's last commit with writes. See NoteWrite.
 	lastWrite hlc.Timestamp
+	// timeoutAt is the time at which statement_timeout ends a statement of the extended protocol, or zero. See CarryTimeout.
+	timeoutAt time.Time
 	// siblings are the session's other transactions. See SetSiblings.
 	siblings []kv.TxnID
 	// reserveWrites is HoldInTxn as a function value, which transactions need.
@@ -195,6 +197,9 @@ func (s *State) EvalContext(params []types.Datum) *expr.EvalContext {
 // BeginStatement starts the clock and the timeouts of a statement, and returns its time. The caller must call Ctx.Finish.
 func (s *State) BeginStatement() (now time.Time) {
 	timeout, cause := s.Vars.Timeouts.Statement, error(errStatementTime)
+	if !s.timeoutAt.IsZero() {
+		timeout = max(time.Until(s.timeoutAt), 1)
+	}
 	if left, ok := s.TxnTimeLeft(); ok && (timeout == 0 || left < timeout) {
 		timeout, cause = left, ErrTxnTime
 	}
@@ -205,6 +210,24 @@ func (s *State) BeginStatement() (now time.Time) {
 	s.Temp.Space.SetLimit(s.Vars.TempLimitBytes)
 	return now
 }
+
+// CarryTimeout lets statement_timeout span the messages of the extended protocol. It is called before a message, and returns an
+// error if the time has run out since an earlier one. If keep is set, the time starts or continues until DropTimeout.
+func (s *State) CarryTimeout(keep bool) error {
+	switch timeout := s.Vars.Timeouts.Statement; {
+	case !s.timeoutAt.IsZero() && time.Until(s.timeoutAt) <= 0:
+		s.DropTimeout()
+		return errStatementTime
+	case !keep || timeout == 0:
+		s.DropTimeout()
+	case s.timeoutAt.IsZero():
+		s.timeoutAt = time.Now().Add(timeout)
+	}
+	return nil
+}
+
+// DropTimeout gives the next statement the full statement_timeout.
+func (s *State) DropTimeout() { s.timeoutAt = time.Time{} }
 
 // StartClock sets the result of now() for an expression that is evaluated before the transaction is open.
 func (s *State) StartClock() {

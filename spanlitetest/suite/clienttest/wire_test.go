@@ -51,6 +51,13 @@ func converse(t *testing.T, url, lines string) (transcript []string) {
 	for line := range strings.Lines(lines) {
 		line = strings.TrimSpace(line)
 		note("> %s", line)
+		if millis, ok := strings.CutPrefix(line, "Pause "); ok {
+			pause, err := time.ParseDuration(millis + "ms")
+			require.NoError(t, err)
+			require.NoError(t, r.frontend.Flush())
+			time.Sleep(pause)
+			continue
+		}
 		msg := frontendMessage(t, line)
 		r.frontend.Send(msg)
 		switch msg.(type) {
@@ -253,6 +260,7 @@ func TestStartup(t *testing.T) {
 	who := []string{"user", "root", "database", "defaultdb"}
 	for name, request := range map[string][]byte{
 		"SSLRequest":            {0, 0, 0, 8, 4, 210, 22, 47},
+		"an invalid length":     {'X', 0, 0, 0, 4},
 		"an option of protocol": startup(3<<16, append(who, "_pq_.something", "1")...),
 		"no such database":      startup(3<<16, "user", "root", "database", "nosuch"),
 		"no such user":          startup(3<<16, "user", "nosuch", "database", "defaultdb"),
