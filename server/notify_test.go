@@ -104,6 +104,18 @@ func TestNotify(t *testing.T) {
 	require.Len(t, l.got[2], 2+7999)
 }
 
+// TestNotifyBeforeAnswer checks that a listener has the notifications of its node's earlier commits when its query returns.
+func TestNotifyBeforeAnswer(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	sender, l := connectTo(t, ctx, n), listenOn(t, ctx, n, "a")
+	for i := range 200 {
+		require.NoError(t, sender.exec(ctx, "NOTIFY a"))
+		require.NoError(t, l.exec(ctx, "SELECT 1"))
+		require.Len(t, l.got, i+1)
+	}
+}
+
 // TestNotifyOrder checks that notifications arrive in the order of commits. The order in which the transactions began, or sent
 // their last statements, must not matter, whether they have written or not.
 func TestNotifyOrder(t *testing.T) {

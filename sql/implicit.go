@@ -108,6 +108,7 @@ func (s *Session) Sync() (status byte, err error) {
 		return TxnFailed, err
 	}
 	s.portals.closeCursors() // portals that have not started need no transaction, but end with it
+	s.notifications.CatchUp()
 	return TxnIdle, err
 }
 

@@ -188,7 +188,7 @@ func (b *block) ended(committed bool) {
 		}
 	}
 	b.state.Vars.EndTxn(committed)
-	b.notifications.End(b.state.Ctx, committed)
+	b.notifications.End(committed)
 	b.advisory.ReleaseTxn(0)
 	b.files.Reset()
 	b.recorder.EndTransaction(committed)

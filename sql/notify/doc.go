@@ -14,6 +14,8 @@
 // Wake-up messages to the nodes with listeners reduce the delay, but are not required. Every node with listeners also reads at least once in
 // every tailInterval.
 //
+// A listener's query waits for a round if its own node has committed an unread notification for it (Session.CatchUp).
+//
 // LISTEN waits for a round that begins after it. Every transaction that commits after LISTEN has returned has a later timestamp
 // than this round, regardless of clock differences.
 //

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -64,6 +65,7 @@ type Hub struct {
 		started, closed bool
 		stop            context.CancelFunc
 		channels        map[channelKey]listeners
+		unread          map[channelKey]hlc.Timestamp // time of this node's last commit for a channel with listeners, until a round reads it
 		waiters         []*roundWaiter
 		last            hlc.Timestamp // timestamp T of the last round
 		swept           time.Time
@@ -91,7 +93,7 @@ type roundWaiter struct {
 func NewHub(cfg Config) *Hub {
 	h := &Hub{cfg: cfg, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), announce: make(chan struct{}, 1)}
 	h.listening = make(chan struct{}, 1)
-	h.mu.channels = map[channelKey]listeners{}
+	h.mu.channels, h.mu.unread = map[channelKey]listeners{}, map[channelKey]hlc.Timestamp{}
 	h.group.hub, h.group.wanted = h, make(chan struct{}, 1)
 	return h
 }
@@ -134,11 +136,32 @@ func signal(c chan struct{}) {
 }
 
 // committed makes all nodes read the notifications that a transaction of this node has committed.
-func (h *Hub) committed() {
-	if h.start() {
-		signal(h.wake)
-		signal(h.announce)
+func (h *Hub) committed(sent []notification) {
+	if !h.start() {
+		return
 	}
+	now := h.cfg.DB.Now()
+	h.mu.Lock()
+	for i := range sent {
+		if k := (channelKey{sent[i].database, sent[i].channel}); h.mu.channels[k] != nil {
+			h.mu.unread[k] = max(h.mu.unread[k], now)
+		}
+	}
+	h.mu.Unlock()
+	signal(h.wake)
+	signal(h.announce)
+}
+
+// hasUnread reports whether this node has committed notifications for a session that no round has read yet.
+func (h *Hub) hasUnread(s *Session) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for k := range h.mu.unread {
+		if _, listens := h.mu.channels[k][s]; listens {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitRound waits for a round that begins now or later. From that round on, the session listens to the channels.
@@ -239,6 +262,7 @@ func (h *Hub) round(ctx context.Context) error {
 	h.mu.Lock()
 	if h.idleLocked() {
 		h.mu.last = 0
+		clear(h.mu.unread)
 		h.mu.Unlock()
 		return nil
 	}
@@ -268,6 +292,7 @@ func (h *Hub) round(ctx context.Context) error {
 		}
 	}
 	h.mu.last = at
+	maps.DeleteFunc(h.mu.unread, func(_ channelKey, committed hlc.Timestamp) bool { return committed <= at })
 	for _, w := range waiters {
 		i := slices.Index(h.mu.waiters, w)
 		if i < 0 {

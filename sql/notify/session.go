@@ -192,7 +192,7 @@ func (s *Session) Commit(ctx context.Context, t *txn.Txn, leased func() (hlc.Tim
 
 // End is called at the end of the transaction. If it has committed, the changes of channels take effect, and the listeners are
 // woken.
-func (s *Session) End(ctx context.Context, committed bool) {
+func (s *Session) End(committed bool) {
 	if !s.Pending() && len(s.added) == 0 {
 		return
 	}
@@ -209,8 +209,7 @@ func (s *Session) End(ctx context.Context, committed bool) {
 			s.channels = s.changed()
 		}
 		if len(s.sent) > 0 {
-			s.hub.committed()
-			s.awaitOwn(ctx)
+			s.hub.committed(s.sent)
 		}
 	}
 	s.sent, s.changes, s.added, s.dropped, s.seen = s.sent[:0], s.changes[:0], nil, nil, nil
@@ -219,17 +218,13 @@ func (s *Session) End(ctx context.Context, committed bool) {
 	}
 }
 
-// awaitOwn waits for the session's own notifications if it listens to their channels. As in PostgreSQL, the client receives them
-// before the result of its statement.
-func (s *Session) awaitOwn(ctx context.Context) {
-	own := slices.ContainsFunc(s.sent, func(n notification) bool {
-		_, found := slices.BinarySearch(s.channels, n.channel)
-		return found
-	})
-	if !own {
+// CatchUp waits until the inbox has the notifications that this node has committed, which include the session's own. As in
+// PostgreSQL, the client then receives them before ReadyForQuery.
+func (s *Session) CatchUp() {
+	if len(s.channels) == 0 || !s.hub.hasUnread(s) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = s.hub.awaitRound(ctx, s, nil) // if this fails, the notifications arrive later
 }
