@@ -523,6 +523,9 @@ func (b *binder) cast(e *ast.Cast) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	if c, ok := x.(*expr.Const); ok && t.OID == types.OIDAnyArray && c.T.OID == types.OIDUnknown && c.Value.IsNull() {
+		return expr.NewConst(t, types.Null), nil // any other value keeps its type
+	}
 	if b.descends(x.Type(), t) {
 		return expr.NewRowCast(x, t), nil
 	}

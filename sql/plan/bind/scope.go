@@ -306,16 +306,22 @@ func TableOID(t *catalog.Table) expr.Expr {
 
 // attribute binds item.f as f(item), if there is a function f for the rows of the item. Otherwise it returns nil.
 func (b *binder) attribute(e *ast.ColumnRef, name string) (expr.Expr, error) {
-	fns, err := b.cat.Functions(b.ctx, "", name)
-	if err != nil || !slices.ContainsFunc(fns, func(f *catalog.Function) bool {
-		return len(f.Params) == 1 && f.Params[0].Type.Family == types.FamRecord
-	}) {
-		return nil, err
-	}
 	row := &ast.Star{Pos: e.Pos, Parts: e.Parts[:len(e.Parts)-1]}
 	call := &ast.FuncCall{Pos: e.Pos, Name: ast.ObjectName{Pos: e.Pos, Name: name}, Args: []ast.Expr{row}}
+	if !slices.ContainsFunc(b.functions(call), func(f *expr.Function) bool { return len(f.Args) == 1 && mayBeRow(f.Args[0]) }) {
+		return nil, nil
+	}
 	b.noteMeaning(e, call)
-	return b.call(call)
+	x, err := b.call(call)
+	if code := sqlstate.CodeOf(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
+		return nil, nil
+	}
+	return x, err
+}
+
+// mayBeRow reports whether a parameter of type t can accept a row.
+func mayBeRow(t *types.T) bool {
+	return t.Family == types.FamRecord || t.OID == types.OIDAny || t.IsPolymorphic()
 }
 
 // findUnqualified finds a column in the current level or else in the nearest enclosing level.
