@@ -383,6 +383,14 @@ func UndefinedRelation(name Name) error {
 // LookupType returns the user-defined type, array type or row type with the name, or nil if there is none. It does not find
 // built-in types. The caller looks these up with types.ByName, before or after this call, depending on the search path.
 func (c *Collection) LookupType(ctx context.Context, name Name) (*types.T, error) {
+	if t, err := lookupDeclaredType(ctx, c, name); t != nil || err != nil {
+		return t, err
+	}
+	return lookupArrayType(ctx, c, name)
+}
+
+// lookupDeclaredType is like LookupType, but finds no array types.
+func lookupDeclaredType(ctx context.Context, c *Collection, name Name) (*types.T, error) {
 	if t, err := c.extensionType(ctx, name); t != nil || err != nil {
 		return t, err
 	}
@@ -391,7 +399,7 @@ func (c *Collection) LookupType(ctx context.Context, name Name) (*types.T, error
 	} else if at := slices.Index(c.Path.Schemas, InformationSchemaName); t != nil && name.Schema == "" && at >= 0 {
 		earlier := c.Path
 		earlier.Schemas = earlier.Schemas[:at]
-		own, err := c.WithPath(earlier).LookupType(ctx, name)
+		own, err := lookupDeclaredType(ctx, c.WithPath(earlier), name)
 		return cmp.Or(own, t), err
 	}
 	t, v, err := c.lookupName(ctx, name)
@@ -412,14 +420,6 @@ func (c *Collection) LookupType(ctx context.Context, name Name) (*types.T, error
 		}
 	} else if d, ok := c.ByID(t.table).(*Type); ok { // a multirange type, which belongs to its range type
 		return typeOf(d, t.id, c.SchemaName), nil
-	}
-	if len(name.Name) > 1 && name.Name[0] == '_' {
-		name.Name = name.Name[1:]
-		elem, err := c.LookupType(ctx, name)
-		if err != nil || elem == nil {
-			return nil, err
-		}
-		return types.ArrayOf(elem), nil
 	}
 	return nil, nil
 }

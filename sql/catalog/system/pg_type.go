@@ -104,7 +104,7 @@ func userTypes(r *reader, wanted func(catalog.ID, string) bool, ids []catalog.ID
 				setTypeFunctions(r, 3504, 3505, 3532, 3533)
 				r.emit()
 			}
-			if wanted(d.ArrayOID, "_"+d.Name) {
+			if wanted(d.ArrayOID, r.arrayName(h, d.Name)) {
 				arrayTypeRow(r, d.ArrayOID, h, d.Name, d.ID)
 				r.set("typcollation", types.NewOID(d.SQLType().CollationOf()))
 				r.emit()
@@ -147,7 +147,7 @@ func baseTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type)
 		setTypeFunctions(r, b.Input, b.Output, b.Receive, b.Send)
 		r.emit()
 	}
-	if b.Like == nil || !wanted(t.ArrayOID, "_"+t.Name) {
+	if b.Like == nil || !wanted(t.ArrayOID, r.arrayName(&t.Header, t.Name)) {
 		return
 	}
 	arrayTypeRow(r, t.ArrayOID, &t.Header, t.Name, t.ID)
@@ -171,7 +171,7 @@ func rangeTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type
 			}
 			r.emit()
 		}
-		if wanted(one.array, "_"+one.name) {
+		if wanted(one.array, r.arrayName(&t.Header, one.name)) {
 			arrayTypeRow(r, one.array, &t.Header, one.name, one.id)
 			r.emit()
 		}
@@ -203,7 +203,7 @@ func rowTypes(r *reader, wanted func(catalog.ID, string) bool, h *catalog.Header
 		setTypeFunctions(r, 2290, 2291, 2402, 2403)
 		r.emit()
 	}
-	if array != 0 && wanted(array, "_"+h.Name) {
+	if array != 0 && wanted(array, r.arrayName(h, h.Name)) {
 		arrayTypeRow(r, array, h, h.Name, rowType)
 		r.emit()
 	}
@@ -258,8 +258,13 @@ func domainRow(r *reader, t *catalog.Type) {
 	}
 }
 
+// arrayName returns the name of the array of the type elem, which belongs to h.
+func (r *reader) arrayName(h *catalog.Header, elem string) string {
+	return catalog.ArrayTypeName(r.cat, h.Schema, elem)
+}
+
 func arrayTypeRow(r *reader, id catalog.ID, h *catalog.Header, elem string, elemID catalog.ID) {
-	typeRow(r, id, h, "_"+elem, 'b', types.CatArray, -1)
+	typeRow(r, id, h, r.arrayName(h, elem), 'b', types.CatArray, -1)
 	r.set("typelem", oid(elemID))
 	r.set("typsubscript", oid(6179))
 	setTypeFunctions(r, 750, 751, 2400, 2401)
