@@ -6,6 +6,7 @@ Usage: run.py SPANLITE [REGEXP]
 A suite is a script NAME.sh in this folder. Comments at its start say what it needs:
 
     # source: the source package of Debian with the tests, or
+    # folder: the environment variable that names a checkout with the tests; the suite is skipped if it is not set, or
     # module: the Go module with the tests, in the version of go.mod
     # packages: the binary packages of Debian that the tests run with
     # varies: a regular expression for the parts of the tests' names that differ between runs; optional
@@ -90,18 +91,24 @@ def install(name, needs):
     if not (home / "version").exists():
         shutil.rmtree(home, ignore_errors=True)
         root.mkdir(parents=True)
+        version = ""
         with tempfile.TemporaryDirectory() as downloads:
-            apt(downloads, "source", "--download-only", needs["source"])
+            if "source" in needs:
+                apt(downloads, "source", "--download-only", needs["source"])
+                dsc = next(Path(downloads).glob("*.dsc"))
+                output("dpkg-source", "-q", "--no-check", "--no-copy", "-x", dsc, home / "src")
+                version = dsc.stem.split("_")[1]
             apt(downloads, "install", "--download-only", "--yes", "--no-install-recommends", *BASE_PACKAGES, *needs["packages"].split())
-            dsc = next(Path(downloads).glob("*.dsc"))
-            output("dpkg-source", "-q", "--no-check", "--no-copy", "-x", dsc, home / "src")
             for deb in sorted(Path(downloads).glob("*.deb")):
                 output("dpkg-deb", "-x", deb, root)
         for folder in ("src", "out"):
             (root / folder).mkdir()
         (root / "etc/passwd").write_text("root:x:0:0:root:/tmp:/bin/sh\n")
         (root / "etc/hosts").write_text("127.0.0.1 localhost\n")
-        (home / "version").write_text(dsc.stem.split("_")[1])
+        (home / "version").write_text(version)
+    if "folder" in needs:
+        source = Path(os.environ[needs["folder"]]).resolve()
+        return digest(*(file.read_text() for file in sorted(source.rglob("*.py")))), source, root
     return (home / "version").read_text(), home / "src", root
 
 
@@ -190,8 +197,11 @@ def known(name):
 def compare(script, pgbin, spanlite):
     """Runs a suite on both servers, prints its totals, and reports whether all is as expected."""
     name, text = script.stem, script.read_text()
-    needs = dict(re.findall(r"^# (source|module|packages|varies): (.*)", text, re.M))
+    needs = dict(re.findall(r"^# (source|folder|module|packages|varies): (.*)", text, re.M))
     varies = needs.pop("varies", "")
+    if "folder" in needs and not os.environ.get(needs["folder"]):
+        print(f"{name}: skipped, because {needs['folder']} does not name its source")
+        return True
     version, source, root = install(name, needs)
     theirs = CACHE / "results" / name / f"postgresql-{digest(text, version, output(pgbin / 'postgres', '--version'))}"
     ours = theirs.with_name("spanlite")
