@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -411,19 +412,37 @@ func (c *cursor) mayGo(to int64) error {
 }
 
 // settle reads the remaining rows of all portals except the running one. Their queries must not see later writes of the
-// transaction. As in PostgreSQL, this also applies to a query that is bound and has not started. If a query fails, the next fetch
-// returns the error.
-func (ps *portals) settle(running *portal) {
+// transaction. As in PostgreSQL, this also applies to a query that is bound and has not started. Errors are as in settleOne.
+func (ps *portals) settle(running *portal) (err error) {
 	ps.each(func(p *portal) {
-		if p == running {
+		if p == running || err != nil {
 			return
 		}
 		if p.isUnstartedQuery() && ps.state.Txn.Block != session.BlockFailed && ps.enter(p, false) == nil && ps.open(p, nil, false) == nil {
 			ps.state.Txn.PortalHasRows = true
 		}
-		p.settle()
+		err = ps.settleOne(p.settle)
 	})
-	ps.settleCursors()
+	if err != nil {
+		return err
+	}
+	return ps.settleCursors()
+}
+
+// settleOne calls a function that reads the remaining rows of a query. If the query fails, its next fetch returns the error. But
+// that fetch may never come. So if the query has written meanwhile, settleOne returns the error, and the present statement must
+// fail. Otherwise the transaction could commit the writes of a function that has failed.
+func (ps *portals) settleOne(settle func() error) error {
+	t := ps.state.Txn.KV
+	if t == nil {
+		_ = settle()
+		return nil
+	}
+	before := t.Meta().Seq
+	if err := settle(); t.Meta().Seq != before {
+		return err
+	}
+	return nil
 }
 
 // isUnstartedQuery reports whether the portal has a query that only reads tables, and whose first Execute has not come yet.
@@ -434,20 +453,22 @@ func (p *portal) isUnstartedQuery() bool {
 
 // settleCursors reads the remaining rows of cursors, but not those of other portals. It is called before a statement that runs
 // inside another one.
-func (ps *portals) settleCursors() {
+func (ps *portals) settleCursors() (err error) {
 	for _, p := range ps.named {
 		if p.cursor != nil {
-			_ = p.cursor.settle()
+			err = cmp.Or(err, ps.settleOne(p.cursor.settle))
 		}
 	}
+	return err
 }
 
-func (p *portal) settle() {
+func (p *portal) settle() (err error) {
 	if r := p.run; r != nil && !r.settled {
 		r.settled = true
-		_ = r.cursor.Settle(r.batch.From(r.pos))
+		err = r.cursor.Settle(r.batch.From(r.pos))
 		r.batch, r.pos = nil, 0
 	}
+	return err
 }
 
 // holdCursors reads the remaining rows of cursors WITH HOLD before their transaction commits.

@@ -59,7 +59,9 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	}
 	// The end of a transaction closes the other portals. A commit settles the cursors WITH HOLD itself.
 	if (len(s.portals.named) > 0 || p != &s.portals.unnamed) && !is(p.stmt.AST, leavesRows|endsTxn) {
-		s.portals.settle(p)
+		if err := s.portals.settle(p); err != nil {
+			return err
+		}
 	}
 	s.advisory.BeginStatement()
 	policy := s.retryPolicy(p, rowsMax, x)

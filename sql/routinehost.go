@@ -137,7 +137,9 @@ func (h routineTransaction) EnterBlock() (leave func()) {
 }
 
 func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
-	h.portals.settleCursors()
+	if err := h.portals.settleCursors(); err != nil {
+		return err
+	}
 	if !h.state.OwnSnapshots {
 		return run()
 	}
@@ -193,7 +195,7 @@ func (h routineTransaction) End(commit, chain bool) error {
 type routineCursors struct{ *portals }
 
 func (h routineCursors) CursorExists(name string) bool { return h.named[name] != nil }
-func (h routineCursors) SettleCursors()                { h.settleCursors() }
+func (h routineCursors) SettleCursors() error          { return h.settleCursors() }
 
 func (h routineCursors) OpenCursor(n *routine.NewCursor) routine.Cursor {
 	c, cur := n.Plan.(*query.Plan), h.newCursor(n.Rows, n.Mem)

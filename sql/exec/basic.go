@@ -133,14 +133,9 @@ type projectOp struct {
 	exprs []expr.Expr
 	out   types.Batch
 	own   []*types.Vec
-	// effects is the number of calls with side effects in the expressions (see run.effects).
+	// effects is the number of calls with side effects in the expressions (see run.effects). If there are several, the
+	// expressions are evaluated row by row, because a row may depend on the effects of earlier rows.
 	effects int
-	// byRow makes the evaluation go row by row. With several effects, a row may depend on those of earlier rows. A volatile
-	// user-defined function cannot be called again to find out for which row it has failed.
-	byRow bool
-	// all is set if the reader takes all rows (demand.all). done is the number of rows that eachRow has completed before its error.
-	all  bool
-	done int
 	// rowsMax is the number of rows that the reader still needs. It is set only if there are effects. 0 means no limit.
 	rowsMax int64
 	row     types.Row
@@ -169,7 +164,6 @@ func newProject(r *run, in operator, exprs []expr.Expr) *projectOp {
 	p.own = make([]*types.Vec, len(exprs))
 	for i, e := range exprs {
 		p.effects += r.effects(e)
-		p.byRow = p.byRow || p.effects > 1 || p.effects > 0 && callsVolatileRoutine(e)
 		if _, ok := e.(*expr.ColumnRef); !ok {
 			p.own[i] = &types.Vec{}
 			p.grows = p.grows || mayGrow(e)
@@ -278,8 +272,9 @@ func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
 			p.out.Cols[i] = p.own[i]
 		}
 	}
-	if p.byRow {
-		return &p.out, p.eachRow(b)
+	if p.effects > 1 {
+		_, err := p.eachRow(b)
+		return &p.out, err
 	}
 	for i, e := range p.exprs {
 		if p.own[i] == nil {
@@ -292,8 +287,8 @@ func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
 	return &p.out, nil
 }
 
-// eachRow evaluates all expressions for one row before it starts the next row.
-func (p *projectOp) eachRow(b *types.Batch) error {
+// eachRow evaluates all expressions for one row before it starts the next row. It returns the number of complete rows.
+func (p *projectOp) eachRow(b *types.Batch) (int, error) {
 	for i, own := range p.own {
 		if own != nil {
 			own.Init(p.exprs[i].Type())
@@ -309,13 +304,12 @@ func (p *projectOp) eachRow(b *types.Batch) error {
 			}
 			d, err := e.Eval(p.r.ec, p.row)
 			if err != nil {
-				p.done = k
-				return err
+				return k, err
 			}
 			p.own[i].SetCopy(at, d)
 		}
 	}
-	return nil
+	return b.Len(), nil
 }
 
 // valuesOp returns the rows of a VALUES list.

@@ -46,7 +46,6 @@ func (d demand) tell(op operator) {
 	case *timedOp:
 		d.tell(op.op)
 	case *projectOp:
-		op.all = op.all || d.all
 		d.tell(op.in)
 	case *onceOp:
 		d.tell(op.in)
@@ -63,7 +62,6 @@ func (d demand) tell(op operator) {
 	case *nestLoopOp:
 		d.uncounted().tell(op.leftOp)
 	case *lookupJoinOp:
-		op.all = op.all || d.all
 		d.uncounted().tell(op.leftOp)
 	case *scanOp:
 		op.onlyFirst = op.onlyFirst || d.onlyFirst

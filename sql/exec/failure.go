@@ -2,7 +2,7 @@ package exec
 
 import (
 	"cmp"
-	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -14,21 +14,15 @@ import (
 // sees no error. Scans, filters and projections imitate this: they return the rows of the batch before the failing one, and the
 // error with the next call.
 //
-// Only errors that depend on the values of the row may wait. A conflict, a cancellation or a lack of memory ends the statement at
-// once. The failing row is found by a second evaluation, row by row, so a statement without errors pays nothing.
+// Only a data error in expressions without side effects may wait. A reader may stop early, and then nothing would undo the writes
+// of the failing row. Any other error drops the whole batch. A second evaluation, row by row, finds the failing row. So a statement
+// without errors pays nothing.
 
-// isOfClass reports whether the SQLSTATE of err begins with one of the classes.
-func isOfClass(err error, classes ...sqlstate.Code) bool {
-	code := sqlstate.CodeOf(err)
-	return len(code) > 2 && slices.Contains(classes, code[:2])
-}
-
-// The classes of errors that depend on the values of a row.
-const classCardinality, classData, classConstraint, classPLpgSQL = "21", "22", "23", "P0"
+func isDataError(err error) bool { return strings.HasPrefix(string(sqlstate.CodeOf(err)), "22") }
 
 // mayEvaluateAgain reports whether a second evaluation of expressions would repeat their error, and have no other effect.
 func mayEvaluateAgain(cause error, exprs ...expr.Expr) bool {
-	may := isOfClass(cause, classData)
+	may := isDataError(cause)
 	for _, e := range exprs {
 		expr.Walk(e, func(e expr.Expr) bool {
 			f := expr.FunctionOf(e)
@@ -41,16 +35,6 @@ func mayEvaluateAgain(cause error, exprs ...expr.Expr) bool {
 	return may
 }
 
-// callsVolatileRoutine reports whether e calls a volatile user-defined function outside of its subqueries.
-func callsVolatileRoutine(e expr.Expr) (calls bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		f := expr.FunctionOf(e)
-		calls = calls || f != nil && f.Routine != nil && f.Volatility == expr.Volatile
-		return !calls
-	})
-	return calls
-}
-
 // filterBeforeError is called after a condition has failed for b. It selects the rows before the first failing one that satisfy the
 // condition, and returns the error of that row. If the row cannot be found, it selects no rows.
 func filterBeforeError(ec *expr.EvalContext, cond expr.Expr, b *types.Batch, cause error) error {
@@ -60,7 +44,7 @@ func filterBeforeError(ec *expr.EvalContext, cond expr.Expr, b *types.Batch, cau
 		for k := range b.Len() {
 			one.Sel = append(one.SelBuffer(), uint16(b.RowAt(k)))
 			if err := expr.Filter(ec, cond, one); err != nil {
-				if !isOfClass(err, classData) {
+				if !isDataError(err) {
 					kept = kept[:0]
 				}
 				b.Sel = kept
@@ -74,27 +58,16 @@ func filterBeforeError(ec *expr.EvalContext, cond expr.Expr, b *types.Batch, cau
 }
 
 // rowsBeforeError is called after the expressions have failed for b. It returns the rows before the first failing one, if it can.
-func (p *projectOp) rowsBeforeError(b *types.Batch, err error) (*types.Batch, error) {
-	switch {
-	case p.byRow:
-		// The failing row may have written. Only its error undoes this, so the reader must get that far.
-		if !p.all || !isOfClass(err, classCardinality, classData, classConstraint, classPLpgSQL) {
-			return nil, err
-		}
-	case b.Len() > 1 && mayEvaluateAgain(err, p.exprs...):
-		again := p.eachRow(b)
-		if again == nil || !isOfClass(again, classData) {
-			return nil, cmp.Or(again, err)
-		}
-		err = again
-	default:
-		return nil, err
+func (p *projectOp) rowsBeforeError(b *types.Batch, cause error) (*types.Batch, error) {
+	if p.effects > 0 || b.Len() < 2 || !mayEvaluateAgain(cause, p.exprs...) {
+		return nil, cause
 	}
-	if p.done == 0 {
-		return nil, err
+	n, err := p.eachRow(b)
+	if n == 0 || err == nil || !isDataError(err) {
+		return nil, cmp.Or(err, cause)
 	}
-	p.failure, p.out.Sel = err, make([]uint16, p.done)
-	for k := range p.done {
+	p.failure, p.out.Sel = err, make([]uint16, n)
+	for k := range n {
 		p.out.Sel[k] = uint16(b.RowAt(k))
 	}
 	return &p.out, nil

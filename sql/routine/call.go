@@ -43,7 +43,9 @@ func (x *interpreter) call(q *plpgsql.SQL) error {
 	if err != nil {
 		return err
 	}
-	x.host.SettleCursors()
+	if err := x.host.SettleCursors(); err != nil {
+		return err
+	}
 	result, err := call.Call.Eval(x.ec.Nested(slices.Clone(params)), nil)
 	if err != nil || len(outputs) == 0 {
 		return err

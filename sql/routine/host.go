@@ -121,7 +121,7 @@ type Cursors interface {
 	// Cursor returns the cursor with the name.
 	Cursor(name string) (Cursor, error)
 	// SettleCursors reads the remaining rows of all cursors, so that the next statement cannot change them.
-	SettleCursors()
+	SettleCursors() error
 }
 
 // NewCursor describes a cursor to open.
