@@ -59,6 +59,7 @@ func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
 			if v.t = types.ArrayOf(elem); v.t == nil {
 				return nil, sqlstate.New(sqlstate.UndefinedObject, "could not find array type for data type %s", elem.Plain())
 			}
+			v.t = collated(v.t, elem.CollationOf())
 		}
 		if d.LikeColumn == nil {
 			v.t = collated(v.t, x.collation)

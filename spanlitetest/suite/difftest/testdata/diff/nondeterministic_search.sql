@@ -23,3 +23,6 @@ insert into people values ('Anna'), ('ANTON'), ('Berta');
 select name from people where name like 'an%' order by 1;
 select name from people where not name like 'an%' order by 1;
 select name from people where name like 'anna';
+select pg_catalog.like('ABC' collate no_case, 'ab%'), notlike('ABC' collate no_case, 'ab%');
+create function first_is(wanted text) returns bool language plpgsql as $$ declare a people.name%type[] := '{abc}'; begin return a[1] = wanted; end $$;
+select first_is('ABC');
