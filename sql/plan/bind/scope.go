@@ -471,12 +471,23 @@ func (b *binder) presence(it *nsItem) plan.ColID {
 func (b *binder) errNoColumn(name string, pos ast.Pos) *sqlstate.Error {
 	e := errorf(sqlstate.UndefinedColumn, pos, "column %q does not exist", name)
 	// As PostgreSQL does, mention a column that exists but cannot be used here, or one with a similar name.
+	joined := 0 // tables in joins, which have a system column of this name
 	for l := b.level; l != nil; l = l.parent {
 		for _, it := range l.items {
-			if _, n := it.find(name); n > 0 && !it.colsVisible && it.relVisible && !it.version {
+			if it.colsVisible || !it.relVisible || it.version {
+				continue
+			}
+			if _, n := it.find(name); n > 0 {
 				return e
 			}
+			if b.systemColumn(it, name) != plan.NoCol {
+				joined++
+			}
 		}
+	}
+	if joined > 1 {
+		return e.WithDetail("There are columns named %q, but they are in tables that cannot be referenced from this part of the query.", name).
+			WithHint("Try using a table-qualified name.")
 	}
 	for l := b.level; l != nil; l = l.parent {
 		for _, it := range l.barred {

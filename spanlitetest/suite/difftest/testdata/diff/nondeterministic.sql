@@ -20,7 +20,6 @@ select i from a where {c} in ('ABC', 'dEf') order by 1;
 select i from a where {c} not in ('ABC', 'dEf') order by 1;
 select i from a where {c} = any (array['ABC', 'dEf']) order by 1;
 select i from a where {c} between 'ABC' and 'ABC' order by 1;
--- @differs patterns and substrings with nondeterministic collations are refused
 select i from a where {c} like 'a%';
 select i from a where {c} ilike 'a%';
 select i from a where {c} ~ 'a';
@@ -34,11 +33,8 @@ select i, rank() over (order by {c}), row_number() over (partition by {c} order 
 select distinct on ({c}) {c}, i from a order by {c}, i desc;
 select lower({c}), upper({c}), length({c}) from a order by i;
 select string_agg({c}, ',' order by i) from a;
--- @differs patterns and substrings with nondeterministic collations are refused
 select replace({c}, 'a', 'b') from a;
--- @differs patterns and substrings with nondeterministic collations are refused
 select position('a' in {c}) from a;
--- @differs patterns and substrings with nondeterministic collations are refused
 select split_part({c}, 'a', 1) from a;
 
 select a.i, b.i from a join b on a.x = b.x order by 1, 2;
@@ -60,7 +56,6 @@ select 'a' = 'A' collate ci, 'a' = 'A' collate old_ci, 'a' < 'B' collate ci, 'a'
 select array['a'] = array['A'] collate ci, array['a'] @> array['A'] collate "C";
 select 'côté' = 'cote' collate no_accents, 'côté' = 'Cote' collate no_accents, 'ὀδυσσεύς' = 'ὈΔΥΣΣΕΎΣ' collate ci;
 select U&'\00E4bc' = U&'\0061\0308bc' collate forms, U&'\00E4bc' = U&'\0061\0308bc';
--- @differs patterns and substrings with nondeterministic collations are refused
 select string_to_array('ABC,DEF' collate ci, ',', 'abc');
 select x from a where x = 'ABC' collate "C";
 -- Indexes
