@@ -62,6 +62,7 @@ func (d demand) tell(op operator) {
 	case *nestLoopOp:
 		d.uncounted().tell(op.leftOp)
 	case *lookupJoinOp:
+		op.all = op.all || d.all
 		d.uncounted().tell(op.leftOp)
 	case *scanOp:
 		op.onlyFirst = op.onlyFirst || d.onlyFirst
