@@ -1,7 +1,6 @@
 package kv
 
 import (
-	"encoding/binary"
 	"encoding/hex"
 	"fmt"
 
@@ -14,10 +13,6 @@ type TxnID [16]byte
 
 // String returns the id in hexadecimal.
 func (id TxnID) String() string { return hex.EncodeToString(id[:]) }
-
-// XID returns 32 bits of the id, for clients that expect PostgreSQL's transaction ids. A node repeats a value only after about
-// four billion transactions. The values 0 to 2 do not occur, because PostgreSQL reserves them.
-func (id TxnID) XID() uint32 { return max(binary.BigEndian.Uint32(id[:4]), 3) }
 
 // Short returns the first 8 hexadecimal digits, for logs.
 func (id TxnID) Short() string { return hex.EncodeToString(id[:4]) }

@@ -27,7 +27,8 @@ const (
 func (n *Node) registerConflictCalls() {
 	handle(n, callTxnDescribe, serving(n, func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) { return n.sql.DescribeTxn(id), nil }))
 	handle(n, callTxnOutcome, n.cluster.localOutcome)
-	handle(n, callNumberedTxn, serving(n, func(_ context.Context, number int64) (*txn.Handle, error) { return n.sql.NumberedTxn(number), nil }))
+	handle(n, callNumberedTxn, serving(n, func(_ context.Context, number txn.Number) (*txn.Handle, error) { return n.db.Numbered(number), nil }))
+	handle(n, callRunningAt, serving(n, func(_ context.Context, ts hlc.Timestamp) ([]txn.Number, error) { return n.db.RunningAt(ts) }))
 	handle(n, callCommitter, serving(n, func(_ context.Context, ts hlc.Timestamp) ([]observe.TxnInfo, error) {
 		if info := n.sql.Observer().Committer(ts); info != nil {
 			return []observe.TxnInfo{*info}, nil

@@ -3,8 +3,13 @@ package server
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql"
@@ -62,11 +67,40 @@ func (c *cluster) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome,
 	return out, err
 }
 
-// callNumberedTxn asks a gateway for its transaction with a number: int64 -> *txn.Handle.
+// callNumberedTxn asks a gateway for its transaction with a number: txn.Number -> *txn.Handle.
 const callNumberedTxn = "txn.numbered"
 
 // NumberedTxn implements sql.Cluster.
-func (c *cluster) NumberedTxn(ctx context.Context, number int64) (found *txn.Handle) {
+func (c *cluster) NumberedTxn(ctx context.Context, number txn.Number) (found *txn.Handle) {
 	askOthers(ctx, c, callNumberedTxn, number, func(h *txn.Handle) { found = cmp.Or(found, h) })
 	return found
+}
+
+// callRunningAt asks a gateway for its running transactions: hlc.Timestamp -> []txn.Number.
+const callRunningAt = "txn.running"
+
+// RunningAt implements sql.Cluster. The catalog leases say which nodes could commit after ts. Heartbeats do not,
+// because those of a new node arrive late.
+func (c *cluster) RunningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Number, error) {
+	own, err := c.db.RunningAt(ts)
+	if err != nil || c.catalog.Alone() {
+		return own, err
+	}
+	others, err := c.catalog.OthersLeasedAfter(ctx, ts)
+	if err != nil {
+		return nil, err
+	}
+	others = c.peers.AddLive(others)
+	lists := make([][]txn.Number, len(others))
+	g, ctx := errgroup.WithContext(ctx)
+	for i, to := range others {
+		g.Go(func() (err error) {
+			if lists[i], err = peer.CallWithin[[]txn.Number](ctx, peer.Timeout, c.dialer.Call, to, callRunningAt, ts); err != nil {
+				return fmt.Errorf("node %d: %w", to, err)
+			}
+			return nil
+		})
+	}
+	err = g.Wait()
+	return append(own, slices.Concat(lists...)...), err
 }

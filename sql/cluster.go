@@ -17,7 +17,9 @@ type Cluster interface {
 	// TxnOutcome finds out how a transaction has ended.
 	TxnOutcome(ctx context.Context, h txn.Handle) (TxnOutcome, error)
 	// NumberedTxn returns the transaction of another node that has a number, or nil if no node remembers one.
-	NumberedTxn(ctx context.Context, number int64) *txn.Handle
+	NumberedTxn(ctx context.Context, number txn.Number) *txn.Handle
+	// RunningAt joins the results of txn.DB.RunningAt of all nodes, including this one. It fails if a node does not answer.
+	RunningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Number, error)
 	// Committer returns the transaction that committed at ts, or nil if no node remembers it.
 	Committer(ctx context.Context, ts hlc.Timestamp) (*observe.TxnInfo, error)
 	// Waits returns the transactions that wait for row locks. They come from all nodes that answer.

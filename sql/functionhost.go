@@ -174,6 +174,8 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 	"pg_current_xact_id_if_assigned() returns xid8": (*Session).assignedTransaction,
 	"txid_status(int8) volatile returns text":       (*Session).transactionStatus,
 	"pg_xact_status(xid8) volatile returns text":    (*Session).transactionStatus,
+	"txid_current_snapshot() returns txid_snapshot": (*Session).currentSnapshot,
+	"pg_current_snapshot() returns pg_snapshot":     (*Session).currentSnapshot,
 	"pg_export_snapshot() volatile returns text":    (*Session).exportSnapshot,
 	"pg_settings_get_flags(text) returns _text": func(_ *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		names, ok := settings.Flags(args[0].Str())

@@ -100,8 +100,6 @@ type Server struct {
 	journals  *replication.Journals
 
 	yielders expr.Yielders
-	// numbers has the last transactions of this node whose numbers clients have asked for.
-	numbers observe.Ring[txn.Handle]
 
 	mu struct {
 		sync.Mutex
@@ -119,7 +117,7 @@ func (srv *Server) Observer() *observe.Node { return srv.observer }
 // NewServer returns the SQL layer of a node. The caller must call Close.
 func NewServer(cfg Config) *Server {
 	srv := &Server{cfg: cfg, started: time.Now(), yielders: expr.NewYielders()}
-	srv.mu.sessions, srv.numbers.Capacity = map[uint64]*Session{}, numbersKept
+	srv.mu.sessions = map[uint64]*Session{}
 	srv.node = &session.Node{
 		ID: cfg.Node, DB: cfg.DB, Catalog: cfg.Catalog, Waits: cfg.Waits, Memory: cfg.Memory, Temp: cfg.Temp, GCTTL: cfg.GCTTL, Logger: cfg.Logger,
 		AwaitSerializable: func(ctx context.Context, database catalog.ID) error {

@@ -1,42 +1,28 @@
 package sql
 
 import (
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
 
-// This file implements pg_current_xact_id, pg_xact_status and their older names. The number of a transaction has 64 bits. The
-// lower half equals the xmin of its rows. That half is random. The upper half is the second in which the transaction began. So numbers
-// grow from second to second, but have no order within a second. A number is too short to find the transaction, so the gateway
-// remembers the numbers that it has given to clients.
-
-// numbersKept is the capacity of Server.numbers.
-const numbersKept = 1 << 15
-
-func numberOf(h txn.Handle) int64 { return h.StartTS.Micros()/1e6<<32 | int64(h.ID.XID()) }
-
-// NumberedTxn returns the transaction of this node that has a number, or nil if the node does not remember one.
-func (srv *Server) NumberedTxn(number int64) *txn.Handle {
-	return srv.numbers.Find(func(h *txn.Handle) bool { return numberOf(*h) == number })
-}
+// This file implements pg_current_xact_id, pg_xact_status, pg_current_snapshot and their older names, on top of txn.Number.
 
 // currentTransaction implements pg_current_xact_id.
 func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	t := s.state.EnsureTxn()
-	h := t.Handle()
-	if n := numberOf(h); s.state.XactID.Swap(n) != n {
-		t.Announce()
-		s.srv.numbers.Add(h)
-	}
-	return types.NewInt(numberOf(h)), nil
+	return types.NewInt(int64(s.state.EnsureTxn().Announce())), nil
 }
 
-// assignedTransaction implements pg_current_xact_id_if_assigned. It returns NULL unless the transaction has written something or
-// has asked for its number.
+// assignedTransaction implements pg_current_xact_id_if_assigned.
 func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	if t := s.state.EnsureTxn(); !t.HasWrites() && s.state.XactID.Load() != numberOf(t.Handle()) {
+	if s.state.EnsureTxn().Traceless() {
 		return types.Null, nil
 	}
 	return s.currentTransaction(nil, nil)
@@ -44,14 +30,14 @@ func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.D
 
 // transactionStatus implements pg_xact_status. It returns NULL if the transaction is forgotten.
 func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-	number, clock := args[0].Int(), s.state.Node.DB.Clock()
+	number, db := txn.Number(args[0].Int()), s.state.Node.DB
 	switch {
 	case number == 1, number == 2: // PostgreSQL reserves these numbers for rows that all transactions see
 		return types.NewString(txn.Committed.String()), nil
-	case uint64(number)>>32 > uint64(clock.Now().Add(clock.MaxOffset()).Micros()/1e6):
-		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "transaction ID %d is in the future", uint64(number))
+	case number >= txn.FirstNumber(db.Now().Add(db.Clock().MaxOffset())):
+		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "transaction ID %d is in the future", number)
 	}
-	h := s.srv.NumberedTxn(number)
+	h := db.Numbered(number)
 	if h == nil {
 		h = s.srv.cfg.Cluster.NumberedTxn(ec.Ctx, number)
 	}
@@ -63,4 +49,76 @@ func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (t
 		return types.Null, err
 	}
 	return types.NewString(out.Outcome.String()), nil
+}
+
+// currentSnapshot implements pg_current_snapshot. It fixes the snapshot of the statement, and asks all nodes which transactions
+// were running then.
+func (s *Session) currentSnapshot(ec *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+	if !s.srv.cfg.ClusterVersion.Active(clusterversion.OrderedNumbers) {
+		return types.Null, sqlstate.Unsupported("pg_current_snapshot before the upgrade is finalised")
+	}
+	t := s.state.EnsureTxn()
+	if err := t.PinSnapshot(ec.Ctx); err != nil {
+		return types.Null, err
+	}
+	// The commits that are under way change the answer of the nodes, but all calls for one snapshot must agree.
+	cached, ts := &s.state.Txn.Described, t.ReadTimestamp()
+	if cached.TS == ts {
+		return cached.Value, nil
+	}
+	running, err := s.srv.runningAt(ec.Ctx, ts)
+	if err != nil {
+		return types.Null, err
+	}
+	bound := uint64(txn.FirstNumber(ts))
+	snapshot := types.Snapshot{Xmin: bound, Xmax: bound}
+	own, _ := s.state.Node.DB.Lookup(t.ID())
+	for _, n := range running {
+		snapshot.Xmin = min(snapshot.Xmin, uint64(n))
+		if n != own.Number { // as in PostgreSQL
+			snapshot.Running = append(snapshot.Running, uint64(n))
+		}
+	}
+	cached.TS, cached.Value = ts, snapshot.Datum()
+	return cached.Value, nil
+}
+
+// runningAt returns the numbers of the transactions of all nodes that were running or prepared at ts, in order.
+func (srv *Server) runningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Number, error) {
+	running, err := srv.cfg.Cluster.RunningAt(ctx, ts)
+	if err != nil {
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		return nil, sqlstate.New(sqlstate.SerializationFailure, "could not determine the running transactions: %v", err).
+			WithHint("The transaction might succeed if retried.")
+	}
+	// A transaction that was prepared after ts is known to its gateway. All others had their row at ts.
+	db := srv.node.CatalogDB()
+	then, err := catalog.PreparedTransactionsAt(ctx, db, ts)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range then {
+		left, err := srv.leftByCrash(ctx, p)
+		if err != nil {
+			return nil, err
+		}
+		if !left && p.Number != 0 && txn.Number(p.Number) < txn.FirstNumber(ts) {
+			running = append(running, txn.Number(p.Number))
+		}
+	}
+	slices.Sort(running)
+	return slices.Compact(running), nil
+}
+
+// leftByCrash reports whether the row p still exists although its transaction has ended long ago. Such a row must not hold back the
+// snapshots for ever.
+func (srv *Server) leftByCrash(ctx context.Context, p *catalog.Prepared) (bool, error) {
+	rec, err := p.Record(ctx, srv.node.CatalogDB())
+	if err != nil || rec != nil {
+		return false, err
+	}
+	now, err := srv.prepared(ctx, p.GID)
+	return now != nil && now.ID == p.ID && !p.Stands(nil), err
 }

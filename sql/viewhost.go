@@ -222,7 +222,7 @@ func (h *viewHost) Prepared(emit func(system.PreparedTransaction) error) error {
 	coll := h.state.Catalog()
 	for _, row := range list {
 		if err := emit(system.PreparedTransaction{
-			XID: row.ID.XID(), GID: row.GID, Prepared: row.At, Owner: catalog.NameOf(coll.ByID(row.Owner)), Database: catalog.NameOf(coll.ByID(row.Database)),
+			XID: uint32(row.Number), GID: row.GID, Prepared: row.At, Owner: catalog.NameOf(coll.ByID(row.Owner)), Database: catalog.NameOf(coll.ByID(row.Database)),
 		}); err != nil {
 			return err
 		}

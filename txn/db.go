@@ -49,13 +49,14 @@ type Config struct {
 
 // DB creates transactions and does their background work. It is safe for concurrent use.
 type DB struct {
-	cfg      Config
-	idPrefix uint64 // random for each process; makes ids unique, together with idNext
-	idNext   atomic.Uint64
-	pool     sync.Pool
-	finisher finisher
-	registry registry
-	metrics  Metrics
+	cfg       Config
+	idPrefix  uint64 // random for each process; makes ids unique, together with idNext
+	idNext    atomic.Uint64
+	pool      sync.Pool
+	finisher  finisher
+	registry  registry
+	numbering numbering
+	metrics   Metrics
 	// heldSnapshot is the latest timestamp that was passed to NoteSnapshot.
 	heldSnapshot atomic.Uint64
 	// askClocksAfter is the timestamp until which SERIALIZABLE does not read the clocks of other nodes, because one has not answered.
@@ -101,6 +102,7 @@ func NewDB(cfg Config) *DB {
 		return t
 	}
 	db.registry.init()
+	db.numbering.completeFrom = cfg.Clock.Peek() // an earlier process may have had transactions
 	db.finisher.start(db)
 	return db
 }

@@ -25,16 +25,6 @@ func (t *Txn) Handle() Handle {
 	return Handle{Gateway: t.meta.GatewayNode, StartTS: t.meta.StartTS, ID: t.meta.ID}
 }
 
-// XID returns a 32-bit id, for clients that expect PostgreSQL's transaction ids.
-func (t *Txn) XID() uint32 { return t.meta.ID.XID() }
-
-// Announce adds the transaction to the gateway's registry although it has no locks, so that clients can ask for its outcome.
-func (t *Txn) Announce() {
-	if t.status == statusOpen {
-		t.db.registry.add(t)
-	}
-}
-
 // String returns the text form.
 func (h Handle) String() string {
 	return fmt.Sprintf("%d-%x-%s", uint32(h.Gateway), uint64(h.StartTS), h.ID)

@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/outcome"
 )
 
-// registry has the transactions of this gateway that hold locks or may have written intents. Transactions that wait for one of
+// registry has the transactions of this gateway that hold locks, may have written intents, or have a Number. Transactions that wait for one of
 // them ask here whether its coordinator is alive and what it is doing. The registry is divided into shards by id, because every
 // UPDATE adds to it.
 type registry struct {
@@ -32,9 +32,19 @@ type registered struct {
 	txn *Txn
 }
 
+// registryEntry is what a transaction knows of its entry in the registry.
+type registryEntry struct {
+	// registered is true if the transaction is in the registry.
+	registered bool
+	// announced is true if a client may know the number.
+	announced bool
+	number    Number
+}
+
 // Info describes a transaction to other nodes.
 type Info struct {
 	ID        kv.TxnID
+	Number    Number
 	Name      string
 	Session   uint64 // Options.Session
 	StartTS   hlc.Timestamp
@@ -53,21 +63,24 @@ func (r *registry) init() {
 func (r *registry) shard(id kv.TxnID) *registryShard { return &r.shards[id[0]%registryShards] }
 
 func (r *registry) add(t *Txn) {
-	if t.registered {
+	if t.entry.registered {
 		return
 	}
-	t.registered = true
 	s := r.shard(t.meta.ID)
 	s.mu.Lock()
-	s.txns[t.meta.ID] = registered{Info{ID: t.meta.ID, Name: t.opts.Name, Session: t.opts.Session, StartTS: t.meta.StartTS, Isolation: t.opts.Isolation}, t}
+	t.entry = registryEntry{registered: true, number: t.db.numbering.next(t.db.cfg.Clock.Peek(), t.db.cfg.Node)}
+	s.txns[t.meta.ID] = registered{Info{ID: t.meta.ID, Number: t.entry.number, Name: t.opts.Name, Session: t.opts.Session, StartTS: t.meta.StartTS, Isolation: t.opts.Isolation}, t}
 	s.mu.Unlock()
 }
 
 func (t *Txn) unregister() {
-	if !t.registered {
+	if !t.entry.registered {
 		return
 	}
-	t.registered = false
+	t.entry.registered = false
+	if t.entry.announced {
+		t.db.numbering.noteEnd(t)
+	}
 	// Store the outcome before the transaction is removed from the list, so that Lookup or LocalOutcome finds it at every moment.
 	switch t.status {
 	case statusCommitted:

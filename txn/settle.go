@@ -28,6 +28,21 @@ func (t *Txn) Settle(ctx context.Context) error {
 	return t.settleAt(ctx, latest)
 }
 
+// PinSnapshot is like Settle, but also works at SERIALIZABLE. Afterwards, the snapshot counts as used, although nothing was read.
+func (t *Txn) PinSnapshot(ctx context.Context) error {
+	if t.status == statusOpen && t.meta.UncertaintyLimit > t.meta.ReadTS {
+		latest, err := t.db.latestClock(ctx, t.meta.UncertaintyLimit)
+		if err == nil {
+			err = t.settleAt(ctx, latest)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	t.snapshot.used = true
+	return nil
+}
+
 // settleAt ends the uncertainty of the snapshot. latest is the latest time of all clocks.
 func (t *Txn) settleAt(ctx context.Context, latest hlc.Timestamp) error {
 	if latest > t.meta.ReadTS {

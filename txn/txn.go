@@ -77,9 +77,8 @@ type Txn struct {
 	spilled intentSet
 	inserts unverifiedInserts
 	// claims are in the order of their writes.
-	claims []claim
-	// registered is true if the transaction is in the registry.
-	registered  bool
+	claims      []claim
+	entry       registryEntry
 	heartbeat   *heartbeat
 	savepoints  savepointList
 	baselines   []*baseline
@@ -209,7 +208,8 @@ func (t *Txn) reset() {
 	t.spilled.reset()
 	t.mem.reset()
 	t.stepMem.reset()
-	t.snapshot.used, t.snapshot.settleNext, t.locks.requested, t.registered, t.aside, t.snapshot.stale = false, false, false, false, false, false
+	t.snapshot.used, t.snapshot.settleNext, t.locks.requested, t.aside, t.snapshot.stale = false, false, false, false, false
+	t.entry = registryEntry{}
 	t.savepoints, t.writes, t.snapshot.taken, t.snapshot.held = t.savepoints[:0], 0, false, false
 	t.trace, t.deadline, t.locks.validUntil, t.locks.verifiedAt = nil, 0, 0, 0
 	t.committer.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
@@ -249,7 +249,7 @@ func (t *Txn) HasWrites() bool { return t.buf.len() > 0 || !t.spilled.empty() }
 
 // Traceless reports whether the transaction has no writes and no locks, and is unknown to other transactions. Its commit sends
 // nothing.
-func (t *Txn) Traceless() bool { return !t.HasWrites() && !t.registered }
+func (t *Txn) Traceless() bool { return !t.HasWrites() && !t.entry.registered }
 
 // Writes returns the number of writes so far. For a nil Txn, it returns 0.
 func (t *Txn) Writes() int {
@@ -459,6 +459,7 @@ func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
 
 // buffer gives w the next sequence number, and adds a copy to the buffer.
 func (t *Txn) buffer(w bufferedWrite) error {
+	t.db.registry.add(t)
 	if err := t.admit(int64(len(w.key) + len(w.value))); err != nil {
 		return err
 	}

@@ -77,6 +77,9 @@ const Locales Feature = 5
 // RoutedProbes lets the gateway of a transaction forward deadlock probes to the nodes at which the transaction may wait.
 const RoutedProbes Feature = 5
 
+// OrderedNumbers are the numbers of transactions in the order of time (txn.Number), also in the rows of prepared transactions.
+const OrderedNumbers Feature = 5
+
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe
 // for concurrent use.
 type Gate struct{ version atomic.Uint32 }

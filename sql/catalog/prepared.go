@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/unpack"
 )
@@ -42,6 +43,8 @@ type Prepared struct {
 	Tables  []PreparedTable
 	// Marks are the keys that represent the transaction's advisory locks.
 	Marks []keys.Key
+	// Number is the transaction's txn.Number. It is 0 in rows from before clusterversion.OrderedNumbers.
+	Number uint64
 }
 
 // PreparedTable describes how a prepared transaction uses a table or other object.
@@ -119,8 +122,10 @@ var errPrepared = errors.New("catalog: malformed entry of a prepared transaction
 //	+-----------+--------+-----------+--------------+-------------------+------------+
 //	| anchor | number, tables: id u32, version u32, mode u8, keeps u8 | number, marks |
 //	+--------+--------------------------------------------------------+---------------+
+//	| Number u64, unless it is 0 |
+//	+----------------------------+
 //
-// Numbers are uvarints. Each key is preceded by its length.
+// The numbers of tables and marks are uvarints. Each key is preceded by its length.
 func (p *Prepared) Encode() []byte {
 	b := append(make([]byte, 0, 64+len(p.Anchor)+10*len(p.Tables)), preparedFormat)
 	b = append(b, p.ID[:]...)
@@ -144,6 +149,9 @@ func (p *Prepared) Encode() []byte {
 	for _, k := range p.Marks {
 		key(k)
 	}
+	if p.Number != 0 {
+		b = binary.BigEndian.AppendUint64(b, p.Number)
+	}
 	return b
 }
 
@@ -164,6 +172,9 @@ func DecodePrepared(gid string, b []byte) (*Prepared, error) {
 	}
 	for range in.Uvarint(uint64(in.Len())) {
 		p.Marks = append(p.Marks, slices.Clone(in.Bytes()))
+	}
+	if in.Len() != 0 {
+		p.Number = in.Uint(8)
 	}
 	if in.Err() != nil || in.Len() != 0 {
 		return nil, errPrepared
@@ -190,12 +201,20 @@ func (p *Prepared) Stands(rec *kv.TxnRecord) bool {
 // PreparedTransactions returns the rows of all prepared transactions. The result may include rows that remain from crashes. Use
 // Stands to detect them.
 func PreparedTransactions(ctx context.Context, db DB) ([]*Prepared, error) {
+	return PreparedTransactionsAt(ctx, db, 0)
+}
+
+// PreparedTransactionsAt is like PreparedTransactions, but reads at ts unless this is zero.
+func PreparedTransactionsAt(ctx context.Context, db DB, ts hlc.Timestamp) ([]*Prepared, error) {
 	prefix := append(SystemKey(SysPrepared), 'g')
 	var out []*Prepared
 	var rows kv.Rows
 	for start := prefix; start != nil; {
 		rows.Reset()
 		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: keys.PrefixEnd(prefix), Rows: &rows}}}
+		if !ts.IsZero() {
+			b.Txn = &kv.TxnMeta{ReadTS: ts, WriteTS: ts, StartTS: ts, UncertaintyLimit: ts}
+		}
 		if err := db.Send(ctx, &b); err != nil {
 			return nil, err
 		}

@@ -15,7 +15,7 @@ func FuzzDecodePrepared(f *testing.F) {
 	full := &Prepared{
 		GID: "gid", ID: kv.TxnID{1, 2}, Owner: 3, Database: 4, At: time.UnixMicro(5), Anchor: keys.Key("anchor"), Changes: true,
 		Tables: []PreparedTable{{ID: 6, Version: 7, Mode: UseWrite, Keeps: HoldAll}, {ID: 8, Keeps: HoldFrom(UseLock)}},
-		Marks:  []keys.Key{keys.Key("a"), keys.Key("b")},
+		Marks:  []keys.Key{keys.Key("a"), keys.Key("b")}, Number: 9,
 	}
 	back, err := DecodePrepared("gid", full.Encode())
 	require.NoError(f, err)

@@ -141,12 +141,12 @@ func (r *Recorder) Export(ts hlc.Timestamp) {
 func (r *Recorder) Activity() Activity {
 	s, a := r.state, &r.activity
 	var locks []catalog.TableLockInfo
-	id, xid := "", uint32(s.XactID.Load())
+	id, xid := "", uint32(0)
 	if c := s.TxnCatalog.Load(); c != nil {
 		holder := c.Locks.Holder().ID
 		locks, id = c.Locks.RelationLocks(), holder.Short()
-		if slices.ContainsFunc(locks, func(k catalog.TableLockInfo) bool { return k.Mode != "AccessShareLock" }) {
-			xid = holder.XID()
+		if info, ok := s.Node.DB.Lookup(holder); ok {
+			xid = info.Number.XID()
 		}
 	}
 	a.mu.Lock()

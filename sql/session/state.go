@@ -102,8 +102,6 @@ type State struct {
 	// TxnCatalog is Txn.Catalog, or nil outside of a transaction. Other goroutines may read it, for example to find out which session blocks
 	// their transaction.
 	TxnCatalog atomic.Pointer[catalog.Collection]
-	// XactID is the last result of pg_current_xact_id in the transaction, or 0. Other goroutines may read it.
-	XactID atomic.Int64
 	// MayPrecede is true in a SERIALIZABLE transaction block that has a snapshot and may write. Such a transaction can commit at a
 	// timestamp in the past. Other goroutines may read it.
 	MayPrecede atomic.Bool

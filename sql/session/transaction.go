@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -75,6 +76,14 @@ type Txn struct {
 	PortalHasRows bool
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
+	// Described is the last result of pg_current_snapshot.
+	Described DescribedSnapshot
+}
+
+// DescribedSnapshot is a value of type pg_snapshot, with the timestamp that it describes.
+type DescribedSnapshot struct {
+	TS    hlc.Timestamp
+	Value types.Datum
 }
 
 // SnapshotMoves reports whether each statement may take a new snapshot.
@@ -288,9 +297,9 @@ func (s *State) ResetTxn() {
 	t.Block, t.EndsWithStatement, t.PortalHasRows, t.Started = BlockNone, false, false, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
+	t.Described = DescribedSnapshot{}
 	s.Journal.End()
 	s.TxnCatalog.Store(nil)
-	s.XactID.Store(0)
 	s.MayPrecede.Store(false)
 	s.Temp.usage.endTransaction()
 	_ = s.HoldInTxn(-t.HeldBytes)

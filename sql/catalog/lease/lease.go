@@ -657,6 +657,8 @@ type Holder struct {
 	Node keys.NodeID
 	// AsOf is the timestamp up to which the node's snapshot is complete.
 	AsOf hlc.Timestamp
+	// until is the timestamp above which the node cannot commit with this lease.
+	until hlc.Timestamp
 }
 
 // Holders returns the nodes with a valid lease. If this node was alone until now, it first acquires one.
@@ -673,6 +675,16 @@ func (s *Source) Holders(ctx context.Context) ([]Holder, error) {
 		}
 	})
 	return out, err
+}
+
+// OthersLeasedAfter returns the other nodes whose leases permit commits above ts, even if the leases have ended since.
+func (s *Source) OthersLeasedAfter(ctx context.Context, ts hlc.Timestamp) (nodes []keys.NodeID, err error) {
+	err = s.eachLease(ctx, func(h Holder, _ bool) {
+		if h.Node != s.cfg.Node && h.until > ts {
+			nodes = append(nodes, h.Node)
+		}
+	})
+	return nodes, err
 }
 
 // Ended reports whether a node had a lease that has expired. Such a node must acquire a new lease before it commits anything. The
@@ -696,7 +708,7 @@ func (s *Source) eachLease(ctx context.Context, f func(h Holder, ended bool)) er
 			continue
 		}
 		node := keys.NodeID(binary.BigEndian.Uint64(key[len(key)-8:]))
-		f(Holder{Node: node, AsOf: r.asOf}, s.hasEnded(ctx, node, value, &r))
+		f(Holder{Node: node, AsOf: r.asOf, until: r.expires.Add(margin)}, s.hasEnded(ctx, node, value, &r))
 	}
 	return nil
 }

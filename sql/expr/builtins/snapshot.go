@@ -5,8 +5,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// snapshotFunctions returns the functions that read values of the types pg_snapshot and txid_snapshot. There is no
-// pg_current_snapshot, because no node knows the running transactions of all others.
+// snapshotFunctions returns the functions that read values of the types pg_snapshot and txid_snapshot.
 func snapshotFunctions() []*expr.Function {
 	out := []*expr.Function{fn2("xid8cmp", int4, types.Xid8, types.Xid8, func(_ *ctx, a, b datum) (datum, error) {
 		return types.NewInt(int64(types.Compare(a, b))), nil

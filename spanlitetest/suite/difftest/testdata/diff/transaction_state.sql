@@ -15,6 +15,9 @@ execute undone;
 select what, pg_xact_status(number) from seen;
 select pg_xact_status('2'), pg_xact_status(null), txid_status(9000000000000000000);
 select pg_xact_status('2'), pg_xact_status(null);
+insert into seen values ('later', pg_current_xact_id());
+select what, pg_visible_in_snapshot(number, pg_current_snapshot()) from seen order by number;
+select txid_current() >= txid_snapshot_xmin(txid_current_snapshot());
 
 create table shelf (id int, label text);
 create view labels as select label from shelf;
