@@ -17,12 +17,15 @@ import (
 
 // currentTransaction implements pg_current_xact_id.
 func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	return types.NewInt(int64(s.state.EnsureTxn().Announce())), nil
+	number := s.state.EnsureTxn().Announce()
+	s.state.Txn.Numbers.Asked = true
+	return types.NewInt(int64(number)), nil
 }
 
-// assignedTransaction implements pg_current_xact_id_if_assigned.
+// assignedTransaction implements pg_current_xact_id_if_assigned. It returns NULL unless the transaction has written something or
+// has asked for its number.
 func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	if s.state.EnsureTxn().Traceless() {
+	if !s.state.EnsureTxn().HasWrites() && !s.state.Txn.Numbers.Asked {
 		return types.Null, nil
 	}
 	return s.currentTransaction(nil, nil)
@@ -62,9 +65,9 @@ func (s *Session) currentSnapshot(ec *expr.EvalContext, _ []types.Datum) (types.
 		return types.Null, err
 	}
 	// The commits that are under way change the answer of the nodes, but all calls for one snapshot must agree.
-	cached, ts := &s.state.Txn.Described, t.ReadTimestamp()
-	if cached.TS == ts {
-		return cached.Value, nil
+	cached, ts := &s.state.Txn.Numbers, t.ReadTimestamp()
+	if cached.SnapshotTS == ts {
+		return cached.Snapshot, nil
 	}
 	running, err := s.srv.runningAt(ec.Ctx, ts)
 	if err != nil {
@@ -75,12 +78,12 @@ func (s *Session) currentSnapshot(ec *expr.EvalContext, _ []types.Datum) (types.
 	own, _ := s.state.Node.DB.Lookup(t.ID())
 	for _, n := range running {
 		snapshot.Xmin = min(snapshot.Xmin, uint64(n))
-		if n != own.Number { // as in PostgreSQL
+		if n != own.Number { // PostgreSQL counts the own number for Xmin, but does not list it
 			snapshot.Running = append(snapshot.Running, uint64(n))
 		}
 	}
-	cached.TS, cached.Value = ts, snapshot.Datum()
-	return cached.Value, nil
+	cached.SnapshotTS, cached.Snapshot = ts, snapshot.Datum()
+	return cached.Snapshot, nil
 }
 
 // runningAt returns the numbers of the transactions of all nodes that were running or prepared at ts, in order.

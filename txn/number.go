@@ -16,7 +16,7 @@ import (
 //	| second, 32 bits | microsecond, 20 bits | node, 12 bits |
 //	+-----------------+----------------------+---------------+
 //
-// The lower half is the xmin of the transaction's rows.
+// The lower half is the xmin that the transaction sees in its own rows.
 type Number uint64
 
 const (
@@ -25,7 +25,7 @@ const (
 	nodeParts   = 1<<12 - nodePartMin
 )
 
-// FirstNumber returns a bound between numbers. The numbers that were taken up to ts are below it, and later ones are not.
+// FirstNumber returns a bound between numbers. Those whose Time is at most ts are below it. Those taken after ts are not.
 func FirstNumber(ts hlc.Timestamp) Number {
 	micros := ts.Micros() + 1
 	return Number(micros/1e6<<32 | micros%1e6<<12 | nodePartMin)
@@ -79,10 +79,10 @@ func (n *numbering) next(now hlc.Timestamp, node keys.NodeID) Number {
 // noteEnd remembers the end of an announced transaction.
 func (n *numbering) noteEnd(t *Txn) {
 	e := endedTxn{t.Handle(), t.entry.number, t.db.Now()}
-	switch t.status {
-	case statusCommitted:
+	switch {
+	case t.status == statusCommitted && t.HasWrites(): // a reader commits at its snapshot, but has been running since
 		e.end = t.commitTS
-	case statusAmbiguous:
+	case t.status == statusAmbiguous:
 		e.end = max(e.end, t.deadline) // it may still commit until then
 	}
 	n.mu.Lock()
@@ -144,7 +144,7 @@ func (db *DB) RunningAt(ts hlc.Timestamp) (running []Number, err error) {
 	db.cfg.Clock.Update(ts)
 	bound := FirstNumber(ts)
 	db.Holders(func(i Info) {
-		if i.Number < bound {
+		if i.ForClient && i.Number < bound {
 			running = append(running, i.Number)
 		}
 	})

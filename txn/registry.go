@@ -45,6 +45,7 @@ type registryEntry struct {
 type Info struct {
 	ID        kv.TxnID
 	Number    Number
+	ForClient bool // Options.ForClient
 	Name      string
 	Session   uint64 // Options.Session
 	StartTS   hlc.Timestamp
@@ -69,7 +70,8 @@ func (r *registry) add(t *Txn) {
 	s := r.shard(t.meta.ID)
 	s.mu.Lock()
 	t.entry = registryEntry{registered: true, number: t.db.numbering.next(t.db.cfg.Clock.Peek(), t.db.cfg.Node)}
-	s.txns[t.meta.ID] = registered{Info{ID: t.meta.ID, Number: t.entry.number, Name: t.opts.Name, Session: t.opts.Session, StartTS: t.meta.StartTS, Isolation: t.opts.Isolation}, t}
+	s.txns[t.meta.ID] = registered{Info{ID: t.meta.ID, Number: t.entry.number, ForClient: t.opts.ForClient,
+		Name: t.opts.Name, Session: t.opts.Session, StartTS: t.meta.StartTS, Isolation: t.opts.Isolation}, t}
 	s.mu.Unlock()
 }
 
@@ -94,7 +96,7 @@ func (t *Txn) unregister() {
 	s.mu.Unlock()
 }
 
-// Lookup returns a transaction of this gateway that holds locks or has written intents. If ok is false, its coordinator has ended
+// Lookup returns a transaction of this gateway that is in the registry. If ok is false, its coordinator has ended
 // it, or has died with an earlier process. Its in-memory locks are then void.
 func (db *DB) Lookup(id kv.TxnID) (Info, bool) {
 	s := db.registry.shard(id)
@@ -104,7 +106,7 @@ func (db *DB) Lookup(id kv.TxnID) (Info, bool) {
 	return r.Info, ok
 }
 
-// Holders calls f for each transaction of this gateway that holds locks.
+// Holders calls f for each transaction of this gateway that has locked or written something, or has a Number.
 func (db *DB) Holders(f func(Info)) {
 	for i := range db.registry.shards {
 		s := &db.registry.shards[i]

@@ -21,6 +21,8 @@ type Options struct {
 	Name string
 	// Session is the id of the session that runs the transaction; see Info.
 	Session uint64
+	// ForClient says that a client may ask for the transaction's Number. Only such transactions count in DB.RunningAt.
+	ForClient bool
 	// AsOf, if set, is the timestamp of all reads. The transaction is then read-only.
 	AsOf hlc.Timestamp
 	// AnyReplica lets the nearest replica serve the reads at AsOf.

@@ -76,14 +76,16 @@ type Txn struct {
 	PortalHasRows bool
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
-	// Described is the last result of pg_current_snapshot.
-	Described DescribedSnapshot
+	Numbers TxnNumbers
 }
 
-// DescribedSnapshot is a value of type pg_snapshot, with the timestamp that it describes.
-type DescribedSnapshot struct {
-	TS    hlc.Timestamp
-	Value types.Datum
+// TxnNumbers is what a transaction has told its client about the numbers of transactions.
+type TxnNumbers struct {
+	// Asked means that the client has called pg_current_xact_id.
+	Asked bool
+	// Snapshot is the last result of pg_current_snapshot, which describes SnapshotTS.
+	Snapshot   types.Datum
+	SnapshotTS hlc.Timestamp
 }
 
 // SnapshotMoves reports whether each statement may take a new snapshot.
@@ -166,6 +168,7 @@ func (s *State) openTxn() {
 		Isolation:  s.Txn.Isolation,
 		Name:       s.Vars.ApplicationName,
 		Session:    s.ID,
+		ForClient:  true,
 		AsOf:       s.Txn.AsOf,
 		AnyReplica: s.Txn.AnyReplica,
 		Reserve:    s.reserveWrites,
@@ -297,7 +300,7 @@ func (s *State) ResetTxn() {
 	t.Block, t.EndsWithStatement, t.PortalHasRows, t.Started = BlockNone, false, false, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
-	t.Described = DescribedSnapshot{}
+	t.Numbers = TxnNumbers{}
 	s.Journal.End()
 	s.TxnCatalog.Store(nil)
 	s.MayPrecede.Store(false)

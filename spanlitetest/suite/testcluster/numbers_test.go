@@ -64,6 +64,23 @@ func TestCurrentSnapshot(t *testing.T) {
 	})
 }
 
+// TestCurrentSnapshotCountsClients checks which transactions hold back the lower bound of a snapshot.
+func TestCurrentSnapshotCountsClients(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		cluster := Start(t, Options{Nodes: 1})
+		reader, other := connect(t, cluster, 1), connect(t, cluster, 1)
+		const ended = "SELECT '%s' < pg_snapshot_xmin(pg_current_snapshot())"
+		exec(t, other, "SELECT pg_advisory_lock(1)")
+		number := exec(t, other, "SELECT pg_current_xact_id()")[0][0]
+		require.Equal(t, [][]string{{"t"}}, exec(t, reader, fmt.Sprintf(ended, number)), "a session lock is no transaction")
+
+		number = exec(t, other, "BEGIN; SELECT pg_current_xact_id()")[0][0]
+		exec(t, reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM pg_class")
+		exec(t, other, "COMMIT")
+		require.Equal(t, [][]string{{"f"}}, exec(t, reader, fmt.Sprintf(ended, number)), "a reader ends at its COMMIT")
+	})
+}
+
 // TestCurrentSnapshotLosesNode checks that a snapshot is refused if a lost node may have committed after it, and only then.
 func TestCurrentSnapshotLosesNode(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
