@@ -3,12 +3,15 @@
 // A counter in the key-value store contains the last allocated number. It changes outside of transactions. Its key includes the
 // incarnation of the sequence. ALTER SEQUENCE ... RESTART is transactional, because it starts a new incarnation. With CACHE n, a
 // node allocates n numbers at a time. A Reservation does the same for the triggers of one statement.
+//
+// The counter alone cannot tell setval(5, false) from setval(4). So a second key, the mark, says how the counter was last set.
 package sequence
 
 import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -107,6 +110,20 @@ func (c *Counters) Prune(s *catalog.Snapshot) {
 // Key returns the key of a sequence's counter.
 func Key(id catalog.ID, incarnation uint32) keys.Key {
 	return catalog.SystemKey(catalog.SysSequences, uint64(id), uint64(incarnation))
+}
+
+// MarkKey returns the key of a counter's mark, which follows the key of the counter. A counter that was never set has no mark.
+func MarkKey(id catalog.ID, incarnation uint32) keys.Key {
+	return catalog.SystemKey(catalog.SysSequences, uint64(id), uint64(incarnation), 0)
+}
+
+// mark returns the value of a mark: the counter and last_value as decimal numbers, such as "4 5". They differ if is_called is false.
+// Marks are only compared, and never decoded.
+func mark(counter, lastValue int64) []byte { return fmt.Appendf(nil, "%d %d", counter, lastValue) }
+
+// putMark returns the operation that writes the mark of a sequence.
+func putMark(seq *catalog.Sequence, counter, lastValue int64) kv.Op {
+	return kv.Op{Kind: kv.OpPut, Key: MarkKey(seq.ID, seq.Incarnation), Value: mark(counter, lastValue)}
 }
 
 // Of returns the sequence with an OID. It returns an error for other objects.
@@ -233,8 +250,10 @@ func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent in
 		if whole {
 			before = start
 		}
-		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpCompareAndPut, Key: key,
-			Expected: strconv.AppendInt(nil, last, 10), Value: strconv.AppendInt(nil, before, 10)}}}
+		b := kv.Batch{Ops: []kv.Op{
+			{Kind: kv.OpCompareAndPut, Key: key, Expected: strconv.AppendInt(nil, last, 10), Value: strconv.AppendInt(nil, before, 10)},
+			putMark(seq, start, start), // the counter will pass the value of the old mark again
+		}}
 		err = c.db.Send(ctx, &b)
 		if err == nil && whole {
 			return start, 1, nil
@@ -279,13 +298,20 @@ func (c *Counters) Close() {
 	}
 }
 
-// Set sets the last allocated number. It discards the numbers that this node has cached.
-func (c *Counters) Set(ctx context.Context, id catalog.ID, incarnation uint32, last int64) error {
-	b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: Key(id, incarnation), Value: strconv.AppendInt(nil, last, 10)}}}
+// Set is like Setval, but checks and locks nothing. It discards the numbers that this node has cached.
+func (c *Counters) Set(ctx context.Context, seq *catalog.Sequence, value int64, isCalled bool) error {
+	last := value
+	if !isCalled {
+		last -= seq.Increment
+	}
+	b := kv.Batch{Ops: []kv.Op{
+		{Kind: kv.OpPut, Key: Key(seq.ID, seq.Incarnation), Value: strconv.AppendInt(nil, last, 10)},
+		putMark(seq, last, value),
+	}}
 	if err := c.db.Send(ctx, &b); err != nil {
 		return err
 	}
-	c.sequences.drop(cacheKey{id, incarnation})
+	c.sequences.drop(cacheKey{seq.ID, seq.Incarnation})
 	return nil
 }
 
@@ -298,10 +324,7 @@ func (c *Counters) Setval(ctx context.Context, coll *catalog.Collection, oid typ
 	if value < seq.Min || value > seq.Max {
 		return sqlstate.New(sqlstate.NumericOutOfRange, "setval: value %d is out of bounds for sequence %q (%d..%d)", value, seq.Name, seq.Min, seq.Max)
 	}
-	if !isCalled {
-		value -= seq.Increment
-	}
-	return c.Set(ctx, seq.ID, seq.Incarnation, value)
+	return c.Set(ctx, seq, value, isCalled)
 }
 
 // SequenceRow returns the row of a sequence read as a relation: last_value, log_cnt, is_called.
@@ -318,16 +341,16 @@ func (c *Counters) SequenceRows(ctx context.Context, seqs []*catalog.Sequence) (
 	if len(seqs) == 0 {
 		return nil, nil
 	}
-	b := kv.Batch{Ops: make([]kv.Op, len(seqs))}
-	for i, seq := range seqs {
-		b.Ops[i] = Read(seq)
+	b := kv.Batch{Ops: make([]kv.Op, 0, 2*len(seqs))}
+	for _, seq := range seqs {
+		b.Ops = append(b.Ops, Read(seq), ReadMark(seq))
 	}
 	if err := c.db.Send(ctx, &b); err != nil {
 		return nil, err
 	}
 	rows := make([]types.Row, len(seqs))
 	for i, seq := range seqs {
-		rows[i] = sequenceRow(seq, b.Ops[i].Result)
+		rows[i] = sequenceRow(seq, b.Ops[2*i].Result, b.Ops[2*i+1].Value)
 	}
 	return rows, nil
 }
@@ -337,9 +360,17 @@ func Read(seq *catalog.Sequence) kv.Op {
 	return kv.Op{Kind: kv.OpIncrement, Key: Key(seq.ID, seq.Incarnation), Ahead: numbersAhead}
 }
 
-// sequenceRow returns the row for the last allocated number.
-func sequenceRow(seq *catalog.Sequence, last int64) types.Row {
-	called := last >= seq.Min && last <= seq.Max && last != seq.Start-seq.Increment
+// ReadMark returns the operation that reads the mark of the counter.
+func ReadMark(seq *catalog.Sequence) kv.Op {
+	return kv.Op{Kind: kv.OpGet, Key: MarkKey(seq.ID, seq.Incarnation)}
+}
+
+// sequenceRow returns the row for the last allocated number and the stored mark, which is empty if there is none.
+func sequenceRow(seq *catalog.Sequence, last int64, stored []byte) types.Row {
+	if len(stored) == 0 {
+		stored = mark(seq.Start-seq.Increment, seq.Start)
+	}
+	called := last >= seq.Min && last <= seq.Max && !bytes.Equal(stored, mark(last, last+seq.Increment))
 	if !called {
 		last += seq.Increment
 	}

@@ -339,11 +339,13 @@ func (d *dataCopy) table(from, to *catalog.Table, advance func() error) error {
 	})
 }
 
-// sequenceRows returns the counters of the sequences, in key order.
+// sequenceRows returns the counters of the sequences and their marks, in key order.
 func (d *dataCopy) sequenceRows() (rows []systemRow) {
 	for i, o := range d.objects {
 		if from, ok := o.(*catalog.Sequence); ok {
-			rows = append(rows, systemRow{sequence.Read(from), sequence.Key(d.copies[i].Head().ID, from.Incarnation)})
+			to := d.copies[i].Head().ID
+			rows = append(rows, systemRow{sequence.Read(from), sequence.Key(to, from.Incarnation)},
+				systemRow{sequence.ReadMark(from), sequence.MarkKey(to, from.Incarnation)})
 		}
 	}
 	return rows

@@ -191,9 +191,9 @@ func newSequence(x *change.Txn, schema *catalog.Schema, name string, t *types.T,
 	if first == nil {
 		first = &seq.Start
 	}
-	// A missing counter counts as 0, so 0 need not be written.
-	if last := *first - seq.Increment; last != 0 {
-		if err := x.Node.Set(x.Ctx, id, 0, last); err != nil {
+	// A missing counter counts as 0, and as not called if the start is next. So the usual sequence needs no write.
+	if *first != seq.Increment || *first != seq.Start {
+		if err := x.Node.Set(x.Ctx, seq, *first, false); err != nil {
 			return nil, err
 		}
 	}
@@ -321,7 +321,7 @@ func AlterSequence(x *change.Txn, stmt *ast.AlterSequence) error {
 func RestartSequence(x *change.Txn, seq *catalog.Sequence, next int64) error {
 	seq.Incarnation++
 	// Set the counter although it is new, because a transaction that rolled back may have used the same incarnation.
-	return x.Node.Set(x.Ctx, seq.ID, seq.Incarnation, next-seq.Increment)
+	return x.Node.Set(x.Ctx, seq, next, false)
 }
 
 // ChangeOwnedSequences calls edit for the sequences that belong to a table's columns, and writes them.
