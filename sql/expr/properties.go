@@ -44,6 +44,8 @@ type Properties struct {
 	// UsesCollation says how the function depends on the collation of its arguments. The order of comparison operators is in
 	// Operator.Compare instead.
 	UsesCollation CollationUse
+	// Compares is set if the function is that of a comparison operator, such as text_lt. It follows collations as the operator does.
+	Compares CompareOp
 	// InLocale is the built-in function that replaces this one in the collations that it does not know. Without it, these are refused.
 	// It takes the locale as an additional argument.
 	InLocale string

@@ -57,7 +57,7 @@ func numberOperators(operators []*expr.Operator) []*expr.Function {
 		if !seen[of] { // several operators may share a function
 			seen[of] = true
 			f := *o.Fn
-			f.Name, f.OID = name, of
+			f.Name, f.OID, f.Compares = name, of, o.Compare
 			functions = append(functions, &f)
 		}
 	}

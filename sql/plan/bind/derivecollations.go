@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -492,19 +493,23 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 	if len(x.Args) == 0 || x.Args[0].Type().CollationOf() == 0 && recordIn(x.Args[0].Type()) == nil && !isJSONB(x.Args[0].Type()) {
 		return x
 	}
-	if x.Op == nil || x.Op.Compare == expr.CmpNone {
+	op := x.Fn.Compares
+	if x.Op != nil {
+		op = cmp.Or(x.Op.Compare, op)
+	}
+	if op == expr.CmpNone {
 		return c.applied(x, s)
 	}
 	t := x.Args[0].Type()
 	if t.CollationOf() != 0 {
 		c.determined(s, "string comparison")
 	}
-	equality := x.Op.Compare == expr.CmpEQ || x.Op.Compare == expr.CmpNE
+	equality := op == expr.CmpEQ || op == expr.CmpNE
 	if c.err != nil || equality && !c.loose(s) && !c.hasLooseField(t) || !c.ordered(s, t) {
 		return x
 	}
 	keys := c.keysOf(x.Args, s, c.loose(s))
-	return c.built(c.b.pc.Registry.Operator(c.b.s, x.Op.Compare.String(), keys[0], keys[1]))
+	return c.built(c.b.pc.Registry.Operator(c.b.s, op.String(), keys[0], keys[1]))
 }
 
 // applied applies a collation to a call that is not a comparison.

@@ -63,3 +63,9 @@ select earlier('a', 'B'), inlined('a', 'B'), inlined(name, 'B') from person orde
 create table "Upper" ();
 select relname from pg_class where relname in ('Upper', 'part') order by 1;
 select table_name::text from information_schema.tables t where table_name in ('Upper', 'part') order by t.table_name;
+-- The functions of comparison operators follow the collation.
+select id, text_lt(name, 'B'), text_le(name, 'B'), text_gt(name, 'b'), text_ge(name, 'b'), bpcharlt(code, 'B'), array_lt(tags, '{B}'),
+  record_lt(p, (1, 'B')::pair), text_pattern_lt(name, 'B'), text_lt(name, 'B' collate "C") from person order by id;
+select text_lt('a', 'B' collate "en-x-icu"), text_ge('a' collate "en-x-icu", 'B');
+create collation any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+select texteq('a', 'A' collate any_case), textne('a', 'A' collate any_case);
