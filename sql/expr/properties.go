@@ -31,6 +31,8 @@ type Properties struct {
 	Ranks bool
 	// TestsPrefix says that the function reports whether its first argument, a text, begins with the second one.
 	TestsPrefix bool
+	// SeesImage says that the function compares stored bytes, so that its result can differ for equal values such as 1.0 and 1.00.
+	SeesImage bool
 	// SamplesBlocks says that the function implements TABLESAMPLE SYSTEM. Its arguments are an integer key, a percentage and maybe a
 	// seed. It has one result for each block of SampleBlock keys.
 	SamplesBlocks bool

@@ -49,10 +49,12 @@ func comparisonOperators() []*expr.Operator {
 	}
 	// These compare the stored bytes of rows. REFRESH MATERIALIZED VIEW CONCURRENTLY finds changed rows with them.
 	for name, op := range map[string]expr.CompareOp{"*=": expr.CmpEQ, "*<>": expr.CmpNE, "*<": expr.CmpLT, "*<=": expr.CmpLE, "*>": expr.CmpGT, "*>=": expr.CmpGE} {
-		ops = append(ops, op2(name, record, record, boolean, func(_ *ctx, a, b datum) (datum, error) {
+		o := op2(name, record, record, boolean, func(_ *ctx, a, b datum) (datum, error) {
 			c, err := types.CompareImages(a.Record(), b.Record())
 			return types.NewBool(op.Holds(c)), err
-		}))
+		})
+		o.Fn.SeesImage = true
+		ops = append(ops, o)
 	}
 	return ops
 }

@@ -183,9 +183,19 @@ func volatile(e expr.Expr) bool {
 // movable reports whether e may be evaluated at another place of the plan, or more than once.
 func movable(e expr.Expr) bool { return !volatile(e) && !plan.HasSubquery(e) }
 
-// within reports whether e may be moved below n. e must not be volatile, and must not use columns of n that are not in cols.
+// seesImage reports whether e compares stored bytes. Below a node that groups equal values, it would remove a part of a group.
+func seesImage(e expr.Expr) (found bool) {
+	expr.Walk(e, func(e expr.Expr) bool {
+		f := expr.FunctionOf(e)
+		found = found || f != nil && f.SeesImage
+		return !found
+	})
+	return found
+}
+
+// within reports whether e may be moved below n, which groups rows by cols. e must have one result for each group.
 func within(e expr.Expr, cols plan.ColSet, n plan.Node) bool {
-	if volatile(e) {
+	if volatile(e) || seesImage(e) {
 		return false
 	}
 	produced := plan.ColumnsOf(n)

@@ -73,7 +73,7 @@ func (nz *normalizer) normalizeAggregate(n *plan.Aggregate, conds []expr.Expr) p
 		if len(keys) == 0 || volatile(e) || !cheap(e) { // testing e for each group is cheaper, as there are fewer groups than rows
 			return false
 		}
-		ok := staysSmall(e, keys)
+		ok := staysSmall(e, keys) && !seesImage(e)
 		plan.FreeOf(e, func(id plan.ColID) {
 			if own.Has(id) && keys[id] == nil {
 				ok = false
@@ -102,7 +102,8 @@ func (nz *normalizer) normalizeSetOp(n *plan.SetOp, conds []expr.Expr) plan.Node
 			return nil
 		}
 	}
-	below, above := partition(conds, movable)
+	groups := n.Kind != plan.Union || !n.All
+	below, above := partition(conds, func(e expr.Expr) bool { return movable(e) && (!groups || !seesImage(e)) })
 	var l, r []expr.Expr
 	for _, e := range below {
 		l = append(l, plan.Substitute(e, side(n.LeftCols)))
