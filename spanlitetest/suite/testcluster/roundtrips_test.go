@@ -77,6 +77,8 @@ var roundTripCases = []struct {
 		WHERE id BETWEEN #00 AND #99`, 3, 3},
 	{"LATERAL with the last row of an index", `SELECT * FROM product p, LATERAL (SELECT id FROM grandchild WHERE child = p.v ORDER BY id DESC LIMIT 1) g
 		WHERE p.id BETWEEN #00 AND #99`, 2, 2},
+	{"look-up join that gathers 100 rows from many batches", `SELECT p.v FROM generate_series(1, 10000) g
+		LEFT JOIN product p ON p.id = g / 100 WHERE g % 100 < 1`, 1, 1},
 	{"100 rows with an audit trigger", "INSERT INTO audited SELECT g, 0 FROM $rows", 5, 5},
 	{"DELETE that cascades to 100 children, each with a child", "DELETE FROM parent WHERE id = #", 7, 7},
 	{"DELETE of 100 rows with SET NULL and NO ACTION", "DELETE FROM team WHERE id BETWEEN #00 AND #99", 6, 6},
