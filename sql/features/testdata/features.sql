@@ -703,6 +703,38 @@ select to_tsvector('estonian', 'majad');
 select pg_column_toast_chunk_id(b) from t;
 -- ## pg_get_loaded_modules: 0A000
 select pg_get_loaded_modules();
+-- ## CLUSTER with options and without a table, VACUUM (ONLY_DATABASE_STATS)
+cluster (verbose false);
+vacuum (only_database_stats);
+-- ## USING heap for partitioned tables
+create table with_method (a int) partition by list (a) using heap;
+-- ## a new label of an enum in the transaction that creates the type
+begin;
+create type young as enum ('a');
+alter type young add value 'b';
+select 'b'::young;
+-- ## `+infinity` as a date or timestamp; date_trunc with a time zone in indexes
+select '+infinity'::date, '+infinity'::timestamp;
+create table truncated (at timestamptz);
+create index on truncated (date_trunc('day', at, 'UTC'));
+-- ## makeaclitem with several privileges, icu_unicode_version
+select makeaclitem(0, 10, 'select, update', false), icu_unicode_version();
+-- ## %TYPE of an attribute of a composite type: 42809
+create type located as (x int);
+do $$ declare v located.x%type; begin end $$;
+-- ## xmltext, XMLSERIALIZE with INDENT: 0A000
+select xmltext('a');
+-- ## daitch_mokotoff of fuzzystrmatch: 42883
+begin;
+create extension if not exists fuzzystrmatch;
+select daitch_mokotoff('a');
+-- ## subscriptions with `origin = none`, `run_as_owner`, `failover` or `password_required = false`: 0A000
+begin;
+create subscription no_origin connection 'dbname=x' publication p with (connect = false, origin = none);
+-- ## pg_split_walfile_name, pg_available_wal_summaries, pg_log_standby_snapshot, pg_sync_replication_slots: 0A000
+select pg_split_walfile_name('000000010000000000000001');
+-- ## pg_stat_get_backend_subxact, pg_stat_reset_shared, pg_stat_reset_slru: 0A000
+select pg_stat_get_backend_subxact(1);
 -- ## publish_generated_columns
 create publication with_generated with (publish_generated_columns = stored);
 
