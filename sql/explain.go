@@ -24,8 +24,8 @@ import (
 // explainOptions are the options of EXPLAIN.
 type explainOptions struct {
 	explain.Options
-	analyze, summary, settings bool
-	format                     string
+	analyze, summary, settings, generic bool
+	format                              string
 }
 
 // readExplainOptions returns the options of EXPLAIN, with PostgreSQL's defaults and errors. BUFFERS has no effect, because there
@@ -49,7 +49,7 @@ func readExplainOptions(st *ast.Explain) (*explainOptions, error) {
 			continue
 		}
 		target := map[string]*bool{"analyze": &x.analyze, "verbose": &x.Verbose, "costs": &x.Costs, "timing": &x.Timing, "summary": &x.summary,
-			"buffers": new(bool), "settings": &x.settings, "wal": new(bool), "memory": new(bool), "generic_plan": new(bool)}[o.Name]
+			"buffers": new(bool), "settings": &x.settings, "wal": new(bool), "memory": new(bool), "generic_plan": &x.generic}[o.Name]
 		if target == nil {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "unrecognized EXPLAIN option \"%s\"", o.Name).At(o.Pos.Offset())
 		}
@@ -58,12 +58,15 @@ func readExplainOptions(st *ast.Explain) (*explainOptions, error) {
 			return nil, err
 		}
 		*target = b
-		if b && (o.Name == "wal" || o.Name == "memory" || o.Name == "generic_plan") {
+		if b && (o.Name == "wal" || o.Name == "memory") {
 			return nil, sqlstate.Unsupported("EXPLAIN (%s)", strings.ToUpper(o.Name)).At(o.Pos.Offset())
 		}
 	}
 	if x.Timing && !x.analyze {
 		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "EXPLAIN option TIMING requires ANALYZE")
+	}
+	if x.generic && x.analyze {
+		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "EXPLAIN options ANALYZE and GENERIC_PLAN cannot be used together")
 	}
 	if !given["timing"] {
 		x.Timing = x.analyze
@@ -118,7 +121,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 		of := *st
 		of.Statement = ps.stmt.AST
 		st, args = &of, routine.Arguments{Values: values, Types: ps.compiled.Params}
-	} else if p.scope == nil {
+	} else if p.scope == nil && !x.generic { // without ps, the values of parameters do not shape the plan
 		ps = p.ps
 	}
 	if !bind.Handles(st.Statement) {

@@ -656,7 +656,9 @@ alter operator === (int, int) set (commutator = ===, hashes);
 select set_config('event_triggers', 'on', true);
 -- ## ANALYZE ONLY, and the options PROCESS_MAIN, SKIP_DATABASE_STATS and BUFFER_USAGE_LIMIT
 analyze (buffer_usage_limit '1MB') only t;
--- ## EXPLAIN with GENERIC_PLAN, MEMORY or SERIALIZE: 0A000
+-- ## EXPLAIN with GENERIC_PLAN
+explain (generic_plan) select * from t where id = $1;
+-- ## EXPLAIN with MEMORY or SERIALIZE: 0A000
 explain (memory) select 1;
 -- ## event triggers on login: 0A000
 create function on_login() returns event_trigger language plpgsql as 'begin end';
