@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"sync"
 	"time"
 
@@ -27,6 +28,8 @@ import (
 
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/console/backend"
+	"github.com/spanlite/spanlite/server/objectstore"
 )
 
 // Options configures a node. The zero value is a node in memory, with a socket on a free port of the loopback interface.
@@ -38,8 +41,12 @@ type Options struct {
 	SQLAddr string
 	// NoSocket opens no socket. Then only this process can connect, with DB and Dial.
 	NoSocket bool
-	// HTTPAddr is the address of the console and the metrics. If it is empty, the node does not serve them.
+	// HTTPAddr is the address of /health, /metrics and the console. If it is empty, the node does not serve them.
 	HTTPAddr string
+	// Console adds the console to HTTPAddr. Set it to Routes of package server/console.
+	Console func(backend.Node) map[string]http.Handler
+	// Buckets lets backups and change feeds use S3. Set it to Open of package server/objectstore/s3.
+	Buckets objectstore.Buckets
 	// CacheBytes is the memory for cached rows and blocks. Default 64 MB.
 	CacheBytes int64
 	// MemoryBytes limits the memory of all queries together. Default 256 MB.
@@ -73,8 +80,11 @@ func Start(ctx context.Context, opts Options) (*Server, error) {
 		StoreDir: opts.Dir, ListenAddr: "none", SQLAddr: opts.SQLAddr, HTTPAddr: opts.HTTPAddr,
 		CacheBytes: opts.CacheBytes, SQLMemoryBytes: opts.MemoryBytes, GCTTL: opts.GCTTL, Logger: opts.Logger,
 		DictionaryDir: opts.DictionaryDir, ExtensionDir: opts.ExtensionDir,
+		Parts: server.Parts{Console: opts.Console, Buckets: opts.Buckets},
 	}
 	switch {
+	case opts.Console != nil && opts.HTTPAddr == "":
+		return nil, errors.New("spanlite: Console needs HTTPAddr")
 	case opts.NoSocket && opts.SQLAddr != "":
 		return nil, errors.New("spanlite: NoSocket and SQLAddr exclude each other")
 	case opts.NoSocket:

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/server/backupjob"
@@ -17,11 +18,13 @@ func (c *AdminClient) Backup(ctx context.Context, req utility.BackupRequest, pro
 	if progress == nil {
 		progress = func(string) {}
 	}
-	store, err := objectstore.Open(req.URL)
-	if err != nil {
-		return info, err
+	if !strings.HasPrefix(req.URL, "s3://") { // the node checks these
+		store, err := objectstore.Open(req.URL, nil)
+		if err != nil {
+			return info, err
+		}
+		store.Close()
 	}
-	store.Close()
 	id, err := adminCall[uint64](ctx, c, callBackupStart, req)
 	if err != nil {
 		return info, err

@@ -22,7 +22,7 @@ func fullBackup(url string) utility.BackupRequest {
 
 // snapshotIn returns a snapshot of a location without encryption.
 func snapshotIn(t *testing.T, url string, at hlc.Timestamp) *backup.Snapshot {
-	loc, err := backup.Open(t.Context(), url, nil)
+	loc, err := backup.Open(t.Context(), url, nil, nil)
 	require.NoError(t, err)
 	t.Cleanup(loc.Close)
 	s, err := loc.At(t.Context(), at)
@@ -198,7 +198,7 @@ func TestBackupTargets(t *testing.T) {
 	for _, target := range []string{"s3:/bucket/x", "S3://bucket/x", "s3:bucket", "gs://bucket", "https://host/x", "host:/x"} {
 		_, err := admin.Backup(t.Context(), fullBackup(target), nil)
 		require.ErrorContains(t, err, target)
-		_, err = backup.Open(t.Context(), target, nil)
+		_, err = backup.Open(t.Context(), target, nil, nil)
 		require.ErrorContains(t, err, target)
 		require.ErrorContains(t, Config{StoreDir: target}.Validate(), "--store="+target)
 		require.ErrorContains(t, Config{AuditLog: target}.Validate(), "--audit-log="+target)

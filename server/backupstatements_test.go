@@ -273,7 +273,7 @@ func TestRetention(t *testing.T) {
 	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
 	connectTo(t, ctx, n).must(ctx, fmt.Sprintf(
 		"CREATE SCHEDULE s FOR BACKUP INTO '%s' RECURRING '@every 1s' FULL BACKUP '@every 2s' WITH (retention = '%s')", dir, retention))
-	loc, err := backup.Open(ctx, dir, nil)
+	loc, err := backup.Open(ctx, dir, nil, nil)
 	require.NoError(t, err)
 	defer loc.Close()
 	var first hlc.Timestamp

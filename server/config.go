@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"strconv"
 	"strings"
@@ -17,6 +18,8 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/server/console/backend"
+	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/server/tracing"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -98,8 +101,19 @@ type Config struct {
 	// of vector indexes.
 	PauseJobs bool
 
+	Parts
 	Process
 	Simulation
+}
+
+// Parts are the optional parts of a node. They have large dependencies, so only a program that names them links them.
+type Parts struct {
+	// Console is console.Routes, or nil for a node without a console.
+	Console func(backend.Node) map[string]http.Handler
+	// Buckets is s3.Open, or nil for a node whose backups and change feeds cannot use S3.
+	Buckets objectstore.Buckets
+	// Tracer is otlp.New. Only a node with an OTLPEndpoint needs it.
+	Tracer func(context.Context, tracing.Config) (tracing.Tracer, error)
 }
 
 // Process connects a node with the program that runs it. An embedded node needs none of it.
@@ -239,6 +253,9 @@ func (c Config) Validate() error {
 	if c.OTLPEndpoint != "" {
 		if err := tracing.CheckEndpoint(c.OTLPEndpoint); err != nil {
 			return fmt.Errorf("--otlp-endpoint: %w", err)
+		}
+		if c.Tracer == nil {
+			return errors.New("OTLPEndpoint needs a Tracer")
 		}
 	}
 	for _, f := range [][2]string{{"dictionary-dir", c.DictionaryDir}, {"extension-dir", c.ExtensionDir}} {

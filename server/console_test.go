@@ -15,6 +15,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 	"github.com/xdg-go/scram"
+
+	"github.com/spanlite/spanlite/server/console"
 )
 
 // This file tests who can use the console, and for how long. TestConsole in spanlitetest/suite/crashtest tests the pages.
@@ -65,6 +67,7 @@ func (b *browser) logIn(role, password string) int {
 func consoleWithPasswords(t *testing.T) (*Node, client) {
 	cfg := inMemory()
 	cfg.HTTPAddr = "127.0.0.1:0"
+	cfg.Console = console.Routes
 	n := startNode(t, cfg)
 	root := connectTo(t, t.Context(), n)
 	root.must(t.Context(), `CREATE USER ada SUPERUSER PASSWORD 'a'; CREATE USER mona IN ROLE pg_monitor PASSWORD 'm'; CREATE USER eve PASSWORD 'e';

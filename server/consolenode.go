@@ -9,7 +9,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/pgwire"
-	"github.com/spanlite/spanlite/server/console"
+	"github.com/spanlite/spanlite/server/console/backend"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
@@ -17,7 +17,7 @@ import (
 // consoleNode gives the console access to a node.
 type consoleNode struct{ n *Node }
 
-// Dial implements console.Node.
+// Dial implements backend.Node.
 func (c consoleNode) Dial(peer pgwire.Peer) (*pgwire.Pipe, error) {
 	if c.n.draining.Load() {
 		return nil, errDraining
@@ -25,7 +25,7 @@ func (c consoleNode) Dial(peer pgwire.Peer) (*pgwire.Pipe, error) {
 	return c.n.wire.Dial(peer), nil
 }
 
-// RoleWithoutPassword implements console.Node.
+// RoleWithoutPassword implements backend.Node.
 func (c consoleNode) RoleWithoutPassword(peer pgwire.Peer) string {
 	role := cmp.Or(peer.Certificate, sql.RootUser)
 	method, err := c.n.auth.Load().Method(pgwire.Login{User: role, Database: sql.DefaultDatabase, Peer: peer})
@@ -35,31 +35,31 @@ func (c consoleNode) RoleWithoutPassword(peer pgwire.Peer) string {
 	return role
 }
 
-// Rights implements console.Node.
-func (c consoleNode) Rights(ctx context.Context, name string) func() console.Rights {
+// Rights implements backend.Node.
+func (c consoleNode) Rights(ctx context.Context, name string) func() backend.Rights {
 	roles := func() *catalog.Collection { return catalog.NewCollection(c.n.catalog, nil, nil) }
 	role, err := roles().Role(ctx, name)
-	return func() console.Rights {
+	return func() backend.Rights {
 		if err != nil {
-			return console.None
+			return backend.None
 		}
 		now := roles()
 		present, _ := now.ByID(role.ID).(*catalog.Role)
 		switch {
 		case present == nil || !present.Login || present.Password != role.Password:
-			return console.None
+			return backend.None
 		case present.Password != "" && expired(present):
-			return console.None
+			return backend.None
 		case now.Rights().IsSuperuser(role.ID):
-			return console.Act
+			return backend.Act
 		case now.Rights().HasRightsOf(role.ID, catalog.RoleMonitor):
-			return console.Look
+			return backend.Look
 		}
-		return console.None
+		return backend.None
 	}
 }
 
-// Status implements console.Node.
+// Status implements backend.Node.
 func (c consoleNode) Status(ctx context.Context) (any, error) {
 	nodes, err := c.n.cluster.Nodes(ctx)
 	if err != nil {
@@ -71,13 +71,13 @@ func (c consoleNode) Status(ctx context.Context) (any, error) {
 	}, nil
 }
 
-// Drain implements console.Node.
+// Drain implements backend.Node.
 func (c consoleNode) Drain(ctx context.Context, node uint32) error {
 	_, err := c.n.admin.handleDrain(ctx, nodeRequest{keys.NodeID(node)})
 	return err
 }
 
-// Decommission implements console.Node.
+// Decommission implements backend.Node.
 func (c consoleNode) Decommission(ctx context.Context, node uint32) error {
 	n, id := c.n, keys.NodeID(node)
 	if _, err := n.admin.handleDecommission(ctx, decommissionRequest{nodeRequest: nodeRequest{id}}); err != nil {
@@ -87,13 +87,13 @@ func (c consoleNode) Decommission(ctx context.Context, node uint32) error {
 	return nil
 }
 
-// Recommission implements console.Node.
+// Recommission implements backend.Node.
 func (c consoleNode) Recommission(ctx context.Context, node uint32) error {
 	_, err := c.n.admin.handleRecommission(ctx, nodeRequest{keys.NodeID(node)})
 	return err
 }
 
-// Audit implements console.Node.
+// Audit implements backend.Node.
 func (c consoleNode) Audit(role string, peer pgwire.Peer, action string, node uint32) {
 	c.n.audit.Record(role, "console action", slog.String("user", role), slog.String("client", peer.Addr.String()),
 		slog.String("action", action), slog.String("subject", keys.NodeID(node).String()))

@@ -30,6 +30,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/pgwire"
+	"github.com/spanlite/spanlite/server/console"
 	"github.com/spanlite/spanlite/sql"
 )
 
@@ -120,6 +121,7 @@ var endPoints = map[string]audience{
 	"call txn.describe":         administrators,
 	"call txn.locks":            administrators,
 	"call txn.numbered":         administrators,
+	"call txn.running":          administrators,
 	"call txn.outcome":          administrators,
 	"call upgrade.finalize":     administrators,
 	"call upgrade.status":       administrators,
@@ -165,6 +167,7 @@ func TestEndPoints(t *testing.T) {
 	authority.install(time.Hour)
 	cfg := inMemory()
 	cfg.HTTPAddr, cfg.CertsDir = "127.0.0.1:0", authority.dir
+	cfg.Console = console.Routes
 	n := startNode(t, cfg)
 
 	s, err := pgconn.ConnectConfig(t.Context(), inProcess(t, n))

@@ -25,7 +25,7 @@ func TestHistoryIsInvisible(t *testing.T) {
 		_, err := admin.Split(ctx, 0, key)
 		require.NoError(t, err)
 	}
-	loc, err := backup.Create(ctx, t.TempDir(), nil, n.ClusterID())
+	loc, err := backup.Create(ctx, t.TempDir(), nil, nil, n.ClusterID())
 	require.NoError(t, err)
 	defer loc.Close()
 	requireNoExport := func(after hlc.Timestamp) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -12,7 +13,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv/liveness"
-	"github.com/spanlite/spanlite/server/console"
+	"github.com/spanlite/spanlite/server/console/backend"
 	"github.com/spanlite/spanlite/sql"
 )
 
@@ -47,8 +48,10 @@ func (n *Node) startPages() map[string]http.Handler {
 
 // readyPages returns /metrics and the pages of the console, like startPages.
 func (n *Node) readyPages() map[string]http.Handler {
-	pages := console.New(consoleNode{n}).Routes()
-	pages["GET /metrics"] = n.metricsHandler()
+	pages := map[string]http.Handler{"GET /metrics": n.metricsHandler()}
+	if n.cfg.Console != nil {
+		maps.Copy(pages, n.cfg.Console(consoleNode{n}))
+	}
 	return pages
 }
 
@@ -66,7 +69,7 @@ func (n *Node) forAdministrators(h http.Handler) http.Handler {
 // isAdministrator reports whether a request has the certificate of root or of a node. If the node has no certificates, it reports
 // whether the client could log in as root without a password.
 func (n *Node) isAdministrator(r *http.Request) bool {
-	peer := console.PeerOf(r)
+	peer := backend.PeerOf(r)
 	if n.cfg.CertsDir != "" {
 		return peer.Certificate == sql.RootUser || peer.Certificate == NodeCertName
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/spanlite/spanlite/kv/dist"
+	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/metrics"
 	"github.com/spanlite/spanlite/server/tracing"
@@ -19,7 +21,7 @@ type telemetry struct {
 	// metrics are cheap to gather and never wait for other nodes. probed has the others. Both are set from stageSQL on.
 	metrics, probed *prometheus.Registry
 	// tracer is nil without Config.OTLPEndpoint.
-	tracer       *tracing.Tracer
+	tracer       tracing.Tracer
 	traceMetrics tracing.Metrics
 }
 
@@ -82,10 +84,18 @@ func scheduleState(j *job.Job) (state metrics.Schedule, err error) {
 // openTracer starts the export of traces, if the node has an endpoint for them.
 func (n *Node) openTracer(ctx context.Context) (err error) {
 	if n.cfg.OTLPEndpoint != "" {
-		n.tracer, err = tracing.New(ctx, tracing.Config{
+		n.tracer, err = n.cfg.Tracer(ctx, tracing.Config{
 			Endpoint: n.cfg.OTLPEndpoint, Node: n.identity.Node, Cluster: n.ClusterID(), Release: release,
 			Metrics: &n.traceMetrics, Logger: n.log,
 		})
 	}
 	return err
+}
+
+// traced returns the store and the transport to other nodes. They record their requests if t is not nil.
+func traced(t tracing.Tracer, store rpc.Backend, transport dist.Transport) (rpc.Backend, dist.Transport) {
+	if t == nil {
+		return store, transport
+	}
+	return t.Store(store), t.Transport(transport)
 }

@@ -49,7 +49,6 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/replication/journal"
@@ -480,14 +479,15 @@ func (n *Node) openStore(context.Context) error {
 		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
 	}
 	n.registry.SetStoreAlive(n.store.Host().Liveness().StoreAlive)
+	local, remote := traced(n.tracer, n.store, n.dialer)
 	n.dist = dist.New(dist.Config{
-		Clock: n.clock, LocalStore: n.identity.Store, Local: n.tracer.Store(n.store), LocalFirstRange: n.store.FirstRange,
-		Transport: n.prober.Requests.Transport(n.tracer.Transport(n.dialer)), Nodes: n.registry.Nodes, Distance: n.registry.Distance,
+		Clock: n.clock, LocalStore: n.identity.Store, Local: local, LocalFirstRange: n.store.FirstRange,
+		Transport: n.prober.Requests.Transport(remote), Nodes: n.registry.Nodes, Distance: n.registry.Distance,
 	})
 	n.sender.s.Store(n.dist)
 	n.connectParts()
 	n.stage.Store(stageStore)
-	n.service.SetStore(n.tracer.Store(n.store))
+	n.service.SetStore(local)
 	return n.store.Start(store.Cluster{Sender: n.dist, Learn: n.dist.Learn, Peers: n.dialer})
 }
 
@@ -639,18 +639,14 @@ func (n *Node) openSQL(ctx context.Context) error {
 	n.jobs = n.newJobRunner()
 	n.backups = backupjob.Service{
 		Cluster: n.ClusterID(), Release: release, Format: n.engine.Format, Clock: n.clock, Sender: n.dist, DB: catalogDB, Peers: &n.peers,
-		Ranges: n.cluster.backupRanges, Jobs: n.jobs, Schema: n.schema.Node, Log: n.log,
-	}
-	var tracer observe.Tracer
-	if n.tracer != nil {
-		tracer = n.tracer
+		Ranges: n.cluster.backupRanges, Jobs: n.jobs, Schema: n.schema.Node, Buckets: n.cfg.Buckets, Log: n.log,
 	}
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,
 		Memory: n.memory, PostingBytes: n.cfg.SQLMemoryBytes / 16, Scans: n.scans, PauseStatistics: n.cfg.PauseJobs,
 		Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
 		GCTTL: n.cfg.GCTTL, Cluster: &n.cluster, Logger: n.log, StatementLog: n.loggers.Verbatim(), Audit: n.audit, Backups: &n.backups,
-		Waits: &n.tableWaits, Changefeeds: n.changefeeds(), Tracer: tracer, Dictionaries: dictionaries,
+		Waits: &n.tableWaits, Changefeeds: n.changefeeds(), Tracer: n.tracer, Dictionaries: dictionaries,
 		ClusterVersion: n.version, AwaitWriters: schemaLocks.AwaitWriters, AwaitSerializable: schemaLocks.AwaitSerializable,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
@@ -734,7 +730,7 @@ func (n *Node) URL() string {
 
 // ConsoleURL returns the address of the console, or "" if there is none.
 func (n *Node) ConsoleURL() string {
-	if n.httpListen == nil {
+	if n.httpListen == nil || n.cfg.Console == nil {
 		return ""
 	}
 	scheme := "http"

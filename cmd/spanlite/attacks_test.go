@@ -111,7 +111,7 @@ func newVictim(t *testing.T) *victim {
 	}
 	var err error
 	v.node, err = server.Start(ctx, server.Config{
-		ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", HTTPAddr: "127.0.0.1:0", CertsDir: v.dir, CacheBytes: 8 << 20, SQLMemoryBytes: 32 << 20,
+		ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", HTTPAddr: "127.0.0.1:0", Parts: allParts(), CertsDir: v.dir, CacheBytes: 8 << 20, SQLMemoryBytes: 32 << 20,
 		AuditLog: v.auditFile, Logger: slog.New(slog.NewTextHandler(v.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 	})
 	require.NoError(t, err)
@@ -558,7 +558,7 @@ func httpPaths(t *testing.T, v *victim) {
 		require.GreaterOrEqual(t, get(path), 300, path)
 	}
 
-	open, err := server.Start(v.ctx, server.Config{ListenAddr: "none", SQLAddr: "none", HTTPAddr: "127.0.0.1:0", CacheBytes: 8 << 20, SQLMemoryBytes: 32 << 20})
+	open, err := server.Start(v.ctx, server.Config{ListenAddr: "none", SQLAddr: "none", HTTPAddr: "127.0.0.1:0", Parts: allParts(), CacheBytes: 8 << 20, SQLMemoryBytes: 32 << 20})
 	require.NoError(t, err)
 	defer open.Stop()
 	ask := func(host, site string) int {

@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/objectstore"
+	"github.com/spanlite/spanlite/server/objectstore/s3"
 	"github.com/spanlite/spanlite/sql/utility"
 )
 
@@ -51,7 +52,7 @@ func (l *locationFlags) read(location string, f func(context.Context, *backup.Lo
 	}
 	ctx, stop := interruptible()
 	defer stop()
-	loc, err := backup.Open(ctx, t.URL, t.Key)
+	loc, err := backup.Open(ctx, t.URL, s3.Open, t.Key)
 	if err != nil {
 		return err
 	}
@@ -64,7 +65,7 @@ func warnIfElsewhere(ctx context.Context, t utility.BackupTarget, host string) {
 	if !objectstore.IsFolder(t.URL) {
 		return
 	}
-	if loc, err := backup.Open(ctx, t.URL, t.Key); err == nil {
+	if loc, err := backup.Open(ctx, t.URL, s3.Open, t.Key); err == nil {
 		loc.Close()
 	} else if errors.Is(err, backup.ErrNoBackup) {
 		warn(fmt.Sprintf("%s is a folder on the machine of the node at %s, not on this one", t.URL, host))

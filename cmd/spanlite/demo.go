@@ -55,7 +55,7 @@ func runDemo(count int, logLevel string) error {
 	}()
 	base := server.Config{
 		SQLAddr: "127.0.0.1:0", HTTPAddr: "127.0.0.1:0", ListenAddr: "127.0.0.1:0",
-		CacheBytes: 16 << 20, KeepHistory: true, Logger: logger,
+		CacheBytes: 16 << 20, KeepHistory: true, Logger: logger, Parts: allParts(),
 	}
 	for i := range count {
 		cfg := base

@@ -178,13 +178,16 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/doctor", ""},
 	{"server/logfile", ""},
 	{"server/objectstore", ""},
+	{"server/objectstore/s3", "server/objectstore"},
 	{"server/report", ""},
-	{"server/console", "pgwire"},
+	{"server/console/backend", "pgwire"},
+	{"server/console", "pgwire server/console/backend"},
 	{"server/events", "kv sql/catalog"},
 	{"server/history", "kv kv/store sql/catalog"},
 	{"server/keyname", "sql/catalog sql/catalog/rowenc sql/types"},
 	{"server/metrics", "kv/liveness kv/rpc kv/storage kv/store raftgroup/transport sql/exec sql/job sql/replication/slot sql/sqlstate sql/replication/subscription sql/observe"},
-	{"server/tracing", "kv kv/dist kv/rpc sql/sqlstate sql/observe"},
+	{"server/tracing", "kv/dist kv/rpc sql/observe"},
+	{"server/tracing/otlp", "kv kv/dist kv/rpc sql/sqlstate sql/observe server/tracing"},
 	{"server/backup", "server/objectstore sql/catalog sql/job sql/catalog/sequence"},
 	{"server/changefeed", "kv server/objectstore sql/syntax/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/replication/logical sql/sqlstate sql/types"},
 	{"server/peer", "kv/liveness"},
@@ -195,12 +198,12 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/locks", "kv kv/dist kv/liveness server/peer txn txn/locktable"},
 	{"server/wakeup", "kv/liveness server/peer"},
 	{"server/upgrade", "kv kv/liveness kv/storage server/peer"},
-	{"server", "server/backup server/changefeed server/clusterwatch server/console server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/upgrade server/wakeup"},
-	{".", "pgwire server"},
+	{"server", "server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/upgrade server/wakeup"},
+	{".", "pgwire server server/console/backend server/objectstore"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
 	{"cmd/spanlite/config", ""},
-	{"cmd/spanlite", "server server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/workload server/backupjob server/upgrade sql/utility"}, // sql is only for the types of administrative calls
+	{"cmd/spanlite", "server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/workload server/backupjob server/upgrade sql/utility"}, // sql is only for the types of administrative calls
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
@@ -221,13 +224,13 @@ var doors = []struct {
 	{"github.com/cockroachdb/pebble", []string{"kv/storage", "kv/mvcc", "kv/replica"}},
 	// The log uses the same file system as Pebble.
 	{"github.com/cockroachdb/pebble/v2/vfs", []string{"kv/storage", "kv/replica", "raftgroup", "raftgroup/logstore", "server", "server/clock"}},
-	{"github.com/minio/minio-go", []string{"server/objectstore"}},
+	{"github.com/minio/minio-go", []string{"server/objectstore/s3"}},
 	{"github.com/robfig/cron", []string{"server/backupjob"}},
 	{"github.com/coreos/go-systemd", []string{"cmd/spanlite"}},
 	{"github.com/spf13/cobra", []string{"cmd/spanlite"}},
 	{"github.com/prometheus/client_model", []string{"server/history"}},
 	{"github.com/prometheus/client_golang", []string{"server", "server/history", "server/metrics"}},
-	{"go.opentelemetry.io", []string{"server/tracing"}},
+	{"go.opentelemetry.io", []string{"server/tracing/otlp"}},
 }
 
 func TestImportsGoDown(t *testing.T) {
@@ -270,6 +273,32 @@ func TestImportsGoDown(t *testing.T) {
 	for _, row := range mayImport {
 		if !seen[row.pkg] {
 			t.Errorf("the table lists %s, which does not exist", row.pkg)
+		}
+	}
+}
+
+// optionalParts are the packages that a program links only if it asks for them (server.Parts), with the packages below them.
+var optionalParts = []string{
+	module + "/cmd", module + "/server/objectstore/s3", module + "/server/tracing/otlp",
+	"github.com/minio/minio-go", "github.com/spf13", "go.opentelemetry.io", "github.com/stretchr/testify",
+}
+
+// TestImportsOfEmbeddedPackages checks that the tests of an application do not link the console, S3, the export of traces or the
+// command.
+func TestImportsOfEmbeddedPackages(t *testing.T) {
+	list := func(args ...string) []string {
+		out, err := exec.Command("go", append([]string{"list"}, args...)...).Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Fields(string(out))
+	}
+	embedded := slices.DeleteFunc(list(module, module+"/spanlitetest/..."), func(pkg string) bool {
+		return match(relative(pkg), "spanlitetest/suite/...")
+	})
+	for _, pkg := range list(append([]string{"-deps"}, embedded...)...) {
+		if pkg == module+"/server/console" || slices.ContainsFunc(optionalParts, func(tree string) bool { return match(pkg, tree+"/...") }) {
+			t.Errorf("the embedded packages link %s", pkg)
 		}
 	}
 }

@@ -105,7 +105,7 @@ func (o *startOptions) resolve() error {
 	if o.join != "" {
 		o.cfg.Join = strings.Split(o.join, ",")
 	}
-	o.cfg.KeepHistory = true
+	o.cfg.KeepHistory, o.cfg.Parts = true, allParts()
 	o.cfg.LogFile, o.cfg.Flags = o.log.file, config.Values(o.flags)
 	switch {
 	case o.cfg.StoreDir == "":

@@ -102,7 +102,7 @@ func (h history) write(t *testing.T, l *Location, layer Layer) {
 }
 
 func create(t *testing.T, dir string, key Key) *Location {
-	l, err := Create(t.Context(), dir, key, "cluster")
+	l, err := Create(t.Context(), dir, nil, key, "cluster")
 	require.NoError(t, err)
 	t.Cleanup(l.Close)
 	return l
@@ -245,7 +245,7 @@ func TestDamage(t *testing.T) {
 
 func TestWrongLocations(t *testing.T) {
 	ctx, plain, encrypted := t.Context(), t.TempDir(), t.TempDir()
-	_, err := Open(ctx, plain, nil)
+	_, err := Open(ctx, plain, nil, nil)
 	require.ErrorIs(t, err, ErrNoBackup)
 	l := create(t, plain, nil)
 	create(t, encrypted, testKey)
@@ -260,7 +260,7 @@ func TestWrongLocations(t *testing.T) {
 		{encrypted, "cluster", make(Key, 32), "another key"},
 		{filepath.Dir(plain), "cluster", nil, "not empty"},
 	} {
-		_, err := Create(ctx, c.dir, c.key, c.cluster)
+		_, err := Create(ctx, c.dir, nil, c.key, c.cluster)
 		require.ErrorIs(t, err, ErrMismatch)
 		require.ErrorContains(t, err, c.want)
 	}
@@ -332,6 +332,6 @@ func TestFinalLayerIsNotContinued(t *testing.T) {
 func TestOlderFormat(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "MANIFEST.json"), []byte("{}"), 0o600))
-	_, err := Open(t.Context(), dir, nil)
+	_, err := Open(t.Context(), dir, nil, nil)
 	require.ErrorContains(t, err, clusterversion.LastUpgrader)
 }

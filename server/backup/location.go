@@ -61,13 +61,13 @@ type Location struct {
 }
 
 // Open opens an existing location. key must be empty if the location is not encrypted.
-func Open(ctx context.Context, url string, key Key) (*Location, error) {
-	return open(url, key, func(l *Location) error { return l.readLabel(ctx) })
+func Open(ctx context.Context, url string, buckets objectstore.Buckets, key Key) (*Location, error) {
+	return open(url, buckets, key, func(l *Location) error { return l.readLabel(ctx) })
 }
 
 // Create opens a location for new backups of a cluster. The location must be empty, or belong to this cluster.
-func Create(ctx context.Context, url string, key Key, cluster string) (*Location, error) {
-	return open(url, key, func(l *Location) error {
+func Create(ctx context.Context, url string, buckets objectstore.Buckets, key Key, cluster string) (*Location, error) {
+	return open(url, buckets, key, func(l *Location) error {
 		switch err := l.readLabel(ctx); {
 		case errors.Is(err, ErrNoBackup):
 			return l.writeLabel(ctx, cluster)
@@ -78,8 +78,8 @@ func Create(ctx context.Context, url string, key Key, cluster string) (*Location
 	})
 }
 
-func open(url string, key Key, prepare func(*Location) error) (*Location, error) {
-	store, err := objectstore.Open(url)
+func open(url string, buckets objectstore.Buckets, key Key, prepare func(*Location) error) (*Location, error) {
+	store, err := objectstore.Open(url, buckets)
 	if err != nil {
 		return nil, err
 	}

@@ -130,7 +130,7 @@ func (s *Snapshot) rows(ctx context.Context, layers []*Manifest, span keys.Span,
 		if dir, err = filepath.Abs(dir); err != nil {
 			return err
 		}
-		if scratch.store, err = objectstore.Open(dir); err != nil {
+		if scratch.store, err = objectstore.Open(dir, nil); err != nil {
 			return err
 		}
 		defer scratch.Close()

@@ -46,7 +46,9 @@ type Service struct {
 	Ranges func(context.Context) ([]Range, error)
 	Jobs   *job.Runner
 	Schema *change.Node
-	Log    *slog.Logger
+	// Buckets opens locations in S3. It may be nil.
+	Buckets objectstore.Buckets
+	Log     *slog.Logger
 }
 
 // Range describes a range. Leaseholder and Bytes are 0 if they are unknown.
@@ -75,7 +77,7 @@ func (w worker) Clean(ctx context.Context, run *job.Run) error { return w.clean(
 
 // Sees reports whether this node can open a location.
 func (b *Service) Sees(ctx context.Context, p Place) (bool, error) {
-	loc, err := p.open(ctx)
+	loc, err := b.open(ctx, p)
 	if err == nil {
 		loc.Close()
 	}
@@ -100,8 +102,8 @@ type Place struct {
 // errUnseen means that a node cannot find the location with which a job started.
 var errUnseen = errors.New("the location has disappeared, or is a folder on the machine of another node")
 
-func (p Place) open(ctx context.Context) (*backup.Location, error) {
-	loc, err := backup.Open(ctx, p.URL, p.Key)
+func (b *Service) open(ctx context.Context, p Place) (*backup.Location, error) {
+	loc, err := backup.Open(ctx, p.URL, b.Buckets, p.Key)
 	if err == nil && loc.ID() == p.ID {
 		return loc, nil
 	}
@@ -129,7 +131,7 @@ func (b *Service) openForJob(ctx context.Context, run *job.Run, p Place) (*backu
 
 // findForJob opens the location of a job. If only other nodes can open a folder, it passes the job to one of them.
 func (b *Service) findForJob(ctx context.Context, run *job.Run, p Place) (*backup.Location, error) {
-	loc, err := p.open(ctx)
+	loc, err := b.open(ctx, p)
 	if err == nil || !objectstore.IsFolder(p.URL) {
 		return loc, err
 	}
@@ -154,12 +156,12 @@ func keyOf(t utility.BackupTarget) (backup.Key, error) {
 }
 
 // openTarget opens a location that exists. Its errors have a SQLSTATE.
-func openTarget(ctx context.Context, t utility.BackupTarget) (*backup.Location, Place, error) {
+func (b *Service) openTarget(ctx context.Context, t utility.BackupTarget) (*backup.Location, Place, error) {
 	key, err := keyOf(t)
 	if err != nil {
 		return nil, Place{}, backupError(err)
 	}
-	loc, err := backup.Open(ctx, t.URL, key)
+	loc, err := backup.Open(ctx, t.URL, b.Buckets, key)
 	if err != nil {
 		return nil, Place{}, backupError(err)
 	}
@@ -174,8 +176,8 @@ func (b *Service) Prepare(ctx context.Context, t utility.BackupTarget, create bo
 	}
 	cluster := b.Cluster
 	if create {
-		loc, err = backup.Create(ctx, t.URL, key, cluster)
-	} else if loc, err = backup.Open(ctx, t.URL, key); err == nil {
+		loc, err = backup.Create(ctx, t.URL, b.Buckets, key, cluster)
+	} else if loc, err = backup.Open(ctx, t.URL, b.Buckets, key); err == nil {
 		if err = loc.BelongsTo(cluster); err != nil {
 			loc.Close()
 		}
@@ -304,7 +306,7 @@ func (b *Service) Status(ctx context.Context, id uint64) (Status, error) {
 
 // List implements utility.Backups.
 func (b *Service) List(ctx context.Context, t utility.BackupTarget) ([]utility.BackupInfo, error) {
-	loc, _, err := openTarget(ctx, t)
+	loc, _, err := b.openTarget(ctx, t)
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ type exportReply struct {
 
 // ExportForPeer writes files for the node that coordinates a layer.
 func (b *Service) ExportForPeer(ctx context.Context, req exportRequest) (reply exportReply, err error) {
-	loc, err := req.Place.open(ctx)
+	loc, err := b.open(ctx, req.Place)
 	if err != nil {
 		return reply, err
 	}

@@ -26,7 +26,7 @@ type restoreJob struct {
 
 // StartRestore implements utility.Backups.
 func (b *Service) StartRestore(ctx context.Context, req utility.RestoreRequest) (uint64, error) {
-	loc, place, err := openTarget(ctx, req.BackupTarget)
+	loc, place, err := b.openTarget(ctx, req.BackupTarget)
 	if err != nil {
 		return 0, err
 	}

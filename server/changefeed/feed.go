@@ -45,7 +45,7 @@ func (f *Feeds) Run(ctx context.Context, run *job.Run) error {
 	if err := json.Unmarshal(run.Job.Payload, t); err != nil {
 		return job.Permanent(job.ErrMalformed)
 	}
-	s, err := openSink(t, fmt.Sprintf("%d-%x", run.Job.ID, uint64(f.DB.Now())))
+	s, err := f.openSink(t, fmt.Sprintf("%d-%x", run.Job.ID, uint64(f.DB.Now())))
 	if err != nil {
 		return job.Permanent(err)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/changefeed/feedtest"
 	"github.com/spanlite/spanlite/server/objectstore"
+	"github.com/spanlite/spanlite/server/objectstore/s3"
 	"github.com/spanlite/spanlite/server/objectstore/s3test"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
@@ -41,7 +42,7 @@ func start(t *testing.T, setup string) *node {
 func startAlone(t *testing.T, setup string, options ...func(*server.Config)) *node {
 	t.TempDir() // so that the test's folders are removed after the node has stopped writing to them
 	c := testcluster.Start(t, testcluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) {
-		cfg.GCTTL = 2 * time.Minute
+		cfg.GCTTL, cfg.Buckets = 2*time.Minute, s3.Open
 		for _, set := range options {
 			set(cfg)
 		}
@@ -90,7 +91,7 @@ func (n *node) requireSame(r *feedtest.Replica, tables ...string) {
 
 // files returns the content of the files in a sink, in the order of their names.
 func files(t *testing.T, url string) (all []byte) {
-	store, err := objectstore.Open(url)
+	store, err := objectstore.Open(url, s3.Open)
 	require.NoError(t, err)
 	defer store.Close()
 	days, err := store.List(t.Context(), "")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -21,6 +22,8 @@ type Feeds struct {
 	DB      catalog.DB
 	Catalog catalog.Source
 	Version *clusterversion.Gate
+	// Buckets opens sinks in S3. It may be nil.
+	Buckets objectstore.Buckets
 }
 
 // task is the payload of a job, in JSON. Sink and AuthHeader are secret.
@@ -73,7 +76,7 @@ func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, st *ast.Crea
 	if err := t.setOptions(st.Options, timeOf); err != nil {
 		return job.Spec{}, err
 	}
-	if err := t.checkSink(ctx); err != nil {
+	if err := f.checkSink(ctx, t); err != nil {
 		return job.Spec{}, err
 	}
 	if err := f.checkStart(ctx, t); err != nil {
@@ -84,8 +87,8 @@ func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, st *ast.Crea
 }
 
 // checkSink returns an error if the sink is malformed or evidently wrong.
-func (t *task) checkSink(ctx context.Context) error {
-	s, err := openSink(t, "")
+func (f *Feeds) checkSink(ctx context.Context, t *task) error {
+	s, err := f.openSink(t, "")
 	if err != nil {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid sink: %v", err)
 	}

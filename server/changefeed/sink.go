@@ -34,11 +34,11 @@ type batch struct {
 }
 
 // openSink returns the sink of a task, without accessing it. attempt is a unique name of the attempt at the job.
-func openSink(t *task, attempt string) (sink, error) {
+func (f *Feeds) openSink(t *task, attempt string) (sink, error) {
 	if isWebhook(t.Sink) {
 		return newWebhook(t)
 	}
-	store, err := objectstore.Open(t.Sink)
+	store, err := objectstore.Open(t.Sink, f.Buckets)
 	if e, ok := errors.AsType[*objectstore.URLError](err); ok {
 		return nil, fmt.Errorf("%s (a webhook begins with https:// or http://)", e.Reason)
 	}

@@ -7,59 +7,26 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"net/http"
-	"net/netip"
 	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/spanlite/spanlite/pgwire"
+	"github.com/spanlite/spanlite/server/console/backend"
 )
 
 //go:embed static queries
 var files embed.FS
 
-// Rights says what a role may do in the console. Each value includes the lower ones.
-type Rights int
-
-// Members of pg_monitor may look, and superusers may act.
-const (
-	None Rights = iota
-	Look
-	Act
-)
-
-// Node is what the console needs from its node.
-type Node interface {
-	// Dial opens an SQL connection for a browser. The node closes it when it drains or stops.
-	Dial(peer pgwire.Peer) (*pgwire.Pipe, error)
-	// RoleWithoutPassword returns the role as which a browser can log in without a password, or "".
-	RoleWithoutPassword(peer pgwire.Peer) string
-	// Rights looks up a role. The result returns the present rights of this role, also after a rename. These are None
-	// once the role may not log in, or its password has changed or expired. It needs no quorum.
-	Rights(ctx context.Context, role string) func() Rights
-	// Status returns the type Status of web/src/api.ts. It needs no quorum.
-	Status(ctx context.Context) (any, error)
-	// Drain, Decommission and Recommission start the operation of the same name. It continues after the call.
-	Drain(ctx context.Context, node uint32) error
-	Decommission(ctx context.Context, node uint32) error
-	Recommission(ctx context.Context, node uint32) error
-	// Audit records that a role has asked for one of these operations.
-	Audit(role string, peer pgwire.Peer, action string, node uint32)
-}
-
-// Console serves the pages and their data. It is safe for concurrent use, and has no goroutines of its own.
-type Console struct {
-	node     Node
+// console serves the pages and their data. It is safe for concurrent use, and has no goroutines of its own.
+type console struct {
+	node     backend.Node
 	sessions sessions
 }
 
-// New returns the console of a node.
-func New(node Node) *Console { return &Console{node: node} }
-
-// Routes returns the handlers, indexed by the pattern of http.ServeMux. The static files are open to all, and contain no data.
-func (c *Console) Routes() map[string]http.Handler {
+// Routes returns the handlers of a new console, indexed by the pattern of http.ServeMux. The static files are open to all, and contain no data.
+func Routes(node backend.Node) map[string]http.Handler {
+	c := &console{node: node}
 	static, err := fs.Sub(files, "static")
 	if err != nil {
 		panic(err) // cannot fail, because the folder is embedded
@@ -68,17 +35,11 @@ func (c *Console) Routes() map[string]http.Handler {
 		"GET /":                         http.FileServerFS(static),
 		"GET /api/login":                serveJSON(c.loginOptions),
 		"POST /api/login":               serveJSON(c.login),
-		"POST /api/logout":              serveJSON(c.needs(None, c.logout)),
+		"POST /api/logout":              serveJSON(c.needs(backend.None, c.logout)),
 		"GET /api/status":               serveJSON(c.status),
-		"GET /api/queries/{name}":       serveJSON(c.needs(Look, query)),
-		"POST /api/actions/{name}/{id}": serveJSON(c.needs(Act, c.act)),
+		"GET /api/queries/{name}":       serveJSON(c.needs(backend.Look, query)),
+		"POST /api/actions/{name}/{id}": serveJSON(c.needs(backend.Act, c.act)),
 	}
-}
-
-// PeerOf returns the client of a request. It always has a TCP address, because other kinds of connections need no authentication.
-func PeerOf(r *http.Request) pgwire.Peer {
-	addr, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value matches no address of an access rule
-	return pgwire.NewPeer(net.TCPAddrFromAddrPort(addr), r.TLS)
 }
 
 // handler answers a request with a value for JSON.
@@ -97,8 +58,8 @@ var (
 	errNotFound  = &httpError{http.StatusNotFound, "there is no such query or action"}
 	// errDenied has the error for each of the Rights that a role can lack.
 	errDenied = [...]error{
-		Look: &httpError{http.StatusForbidden, "the console is for superusers and members of pg_monitor"},
-		Act:  &httpError{http.StatusForbidden, "only superusers may do this"},
+		backend.Look: &httpError{http.StatusForbidden, "the console is for superusers and members of pg_monitor"},
+		backend.Act:  &httpError{http.StatusForbidden, "only superusers may do this"},
 	}
 )
 
@@ -128,7 +89,7 @@ func message(err error) string {
 }
 
 // needs returns a handler that calls h if the request belongs to a session with the given rights.
-func (c *Console) needs(rights Rights, h func(*http.Request, *session) (any, error)) handler {
+func (c *console) needs(rights backend.Rights, h func(*http.Request, *session) (any, error)) handler {
 	return func(r *http.Request) (any, error) {
 		s := c.sessions.find(r)
 		switch {
@@ -142,12 +103,12 @@ func (c *Console) needs(rights Rights, h func(*http.Request, *session) (any, err
 }
 
 // status returns the state of the cluster. A role that needs no password needs no session either, because a log-in needs a quorum.
-func (c *Console) status(r *http.Request) (any, error) {
-	role := c.node.RoleWithoutPassword(PeerOf(r))
-	if role != "" && c.node.Rights(r.Context(), role)() >= Look {
+func (c *console) status(r *http.Request) (any, error) {
+	role := c.node.RoleWithoutPassword(backend.PeerOf(r))
+	if role != "" && c.node.Rights(r.Context(), role)() >= backend.Look {
 		return c.node.Status(r.Context())
 	}
-	return c.needs(Look, func(r *http.Request, _ *session) (any, error) { return c.node.Status(r.Context()) })(r)
+	return c.needs(backend.Look, func(r *http.Request, _ *session) (any, error) { return c.node.Status(r.Context()) })(r)
 }
 
 // query returns the rows of a file in the folder queries. The values of the parameter p are its arguments.
@@ -172,14 +133,14 @@ var sqlActions = map[string]string{
 	"cancel-job": "CANCEL JOB %d",
 }
 
-var nodeActions = map[string]func(Node, context.Context, uint32) error{
-	"drain":        Node.Drain,
-	"decommission": Node.Decommission,
-	"recommission": Node.Recommission,
+var nodeActions = map[string]func(backend.Node, context.Context, uint32) error{
+	"drain":        backend.Node.Drain,
+	"decommission": backend.Node.Decommission,
+	"recommission": backend.Node.Recommission,
 }
 
 // act performs an action on the session, job or node with the given ID.
-func (c *Console) act(r *http.Request, s *session) (any, error) {
+func (c *console) act(r *http.Request, s *session) (any, error) {
 	name := r.PathValue("name")
 	if action, ok := nodeActions[name]; ok {
 		node, err := parseID(r, 32)
@@ -188,7 +149,7 @@ func (c *Console) act(r *http.Request, s *session) (any, error) {
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
-		c.node.Audit(s.role, PeerOf(r), name, uint32(node))
+		c.node.Audit(s.role, backend.PeerOf(r), name, uint32(node))
 		return nil, action(c.node, ctx, uint32(node))
 	}
 	statement, ok := sqlActions[name]

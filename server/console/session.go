@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/spanlite/spanlite/pgwire"
+	"github.com/spanlite/spanlite/server/console/backend"
 )
 
 const (
@@ -44,7 +45,7 @@ var sessionSettings = map[string]string{
 // session is the SQL session of a browser.
 type session struct {
 	token, role string
-	rights      func() Rights
+	rights      func() backend.Rights
 	pipe        *pgwire.Pipe
 	// conn holds the connection while no request uses it.
 	conn chan *pgconn.PgConn
@@ -114,18 +115,18 @@ func (t *sessions) find(r *http.Request) *session {
 type credentials struct{ Role, Password, Database string }
 
 // loginOptions tells the browser the role as which it can log in without asking the user.
-func (c *Console) loginOptions(r *http.Request) (any, error) {
-	return map[string]string{"role": c.node.RoleWithoutPassword(PeerOf(r))}, nil
+func (c *console) loginOptions(r *http.Request) (any, error) {
+	return map[string]string{"role": c.node.RoleWithoutPassword(backend.PeerOf(r))}, nil
 }
 
-func (c *Console) login(r *http.Request) (any, error) {
+func (c *console) login(r *http.Request) (any, error) {
 	var cred credentials
 	if err := json.NewDecoder(io.LimitReader(r.Body, loginBytesMax)).Decode(&cred); err != nil || strings.ContainsRune(cred.Role+cred.Database, 0) {
 		return nil, &httpError{http.StatusBadRequest, "the log-in is malformed"}
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	pipe, err := c.node.Dial(PeerOf(r))
+	pipe, err := c.node.Dial(backend.PeerOf(r))
 	if err != nil {
 		return nil, err
 	}
@@ -136,16 +137,16 @@ func (c *Console) login(r *http.Request) (any, error) {
 		return nil, err
 	}
 	s.rights = c.node.Rights(ctx, cred.Role)
-	if s.rights() < Look {
+	if s.rights() < backend.Look {
 		s.close()
-		return nil, errDenied[Look]
+		return nil, errDenied[backend.Look]
 	}
 	s.conn <- conn
 	c.sessions.add(s)
-	return map[string]any{"token": s.token, "role": s.role, "mayAct": s.rights() >= Act}, nil
+	return map[string]any{"token": s.token, "role": s.role, "mayAct": s.rights() >= backend.Act}, nil
 }
 
-func (c *Console) logout(_ *http.Request, s *session) (any, error) {
+func (c *console) logout(_ *http.Request, s *session) (any, error) {
 	s.close()
 	return nil, nil
 }

@@ -22,7 +22,7 @@ func (f folder) path(name string) string { return filepath.Join(string(f), filep
 
 // Put implements Store.
 func (f folder) Put(ctx context.Context, name string, data []byte) error {
-	if err := cmp.Or(checkName(name), ctx.Err()); err != nil {
+	if err := cmp.Or(CheckName(name), ctx.Err()); err != nil {
 		return err
 	}
 	dir := filepath.Dir(f.path(name))
@@ -70,14 +70,14 @@ func syncDir(dir string) error {
 
 // Get implements Store.
 func (f folder) Get(ctx context.Context, name string) ([]byte, error) {
-	if err := cmp.Or(checkName(name), ctx.Err()); err != nil {
+	if err := cmp.Or(CheckName(name), ctx.Err()); err != nil {
 		return nil, err
 	}
 	info, err := os.Stat(f.path(name))
 	if err != nil {
 		return nil, err
 	}
-	if !info.Mode().IsRegular() || info.Size() > objectBytesMax {
+	if !info.Mode().IsRegular() || info.Size() > ObjectBytesMax {
 		return nil, fmt.Errorf("%s is too large, or is not a regular file", f.path(name))
 	}
 	return os.ReadFile(f.path(name))
@@ -85,7 +85,7 @@ func (f folder) Get(ctx context.Context, name string) ([]byte, error) {
 
 // List implements Store.
 func (f folder) List(ctx context.Context, name string) ([]string, error) {
-	if err := cmp.Or(checkFolder(name), ctx.Err()); err != nil {
+	if err := cmp.Or(CheckFolder(name), ctx.Err()); err != nil {
 		return nil, err
 	}
 	entries, err := os.ReadDir(f.path(name))
@@ -106,7 +106,7 @@ func (f folder) List(ctx context.Context, name string) ([]string, error) {
 
 // Delete implements Store.
 func (f folder) Delete(ctx context.Context, name string) error {
-	if err := cmp.Or(checkName(name), ctx.Err()); err != nil {
+	if err := cmp.Or(CheckName(name), ctx.Err()); err != nil {
 		return err
 	}
 	if strings.HasSuffix(name, "/") {

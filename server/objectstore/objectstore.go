@@ -38,8 +38,8 @@ type Store interface {
 	Close()
 }
 
-// objectBytesMax is the size of the largest object that Get reads. It has room for the largest row.
-const objectBytesMax = 2<<30 - 1
+// ObjectBytesMax is the size of the largest object that Get reads. It has room for the largest row.
+const ObjectBytesMax = 2<<30 - 1
 
 // URLError is the error of Open for a URL that is not supported or is malformed.
 type URLError struct {
@@ -51,19 +51,29 @@ func (e *URLError) Error() string {
 	return fmt.Sprintf("invalid storage location %q: %s", e.URL, e.Reason)
 }
 
+// Buckets returns the store that the URL s3://place?query names. Its errors quote no part of the URL. Package s3 implements it.
+type Buckets func(place, query string) (Store, error)
+
 // Open returns the store that a URL names. It checks only the URL, and touches neither files nor the network. The caller must
-// close the store.
-func Open(location string) (Store, error) {
-	s, err := open(location)
+// close the store. If buckets is nil, URLs of S3 are refused.
+func Open(location string, buckets Buckets) (Store, error) {
+	s, err := open(location, buckets)
 	if err != nil {
 		return nil, &URLError{Redact(location), err.Error()}
 	}
 	return s, nil
 }
 
-func open(location string) (Store, error) {
+func open(location string, buckets Buckets) (Store, error) {
 	if rest, ok := strings.CutPrefix(location, "s3://"); ok {
-		return openS3(rest)
+		place, query, _ := strings.Cut(rest, "?")
+		switch {
+		case strings.Contains(place, "@") || parameters.MatchString(place):
+			return nil, errors.New("write s3://bucket/path?NAME=value&NAME=value")
+		case buckets == nil:
+			return nil, errors.New("this node has no client for S3; an embedded node needs the option Buckets")
+		}
+		return buckets(place, query)
 	}
 	if strings.ContainsAny(location, "?\x00") && IsFolder(location) {
 		return nil, errors.New("a folder has no parameters")
@@ -108,21 +118,21 @@ func Redact(location string) string {
 	return location
 }
 
-// checkName refuses a name that could lead out of the store. It accepts a final slash.
-func checkName(name string) error {
+// CheckName refuses a name that could lead out of the store. It accepts a final slash.
+func CheckName(name string) error {
 	if path := strings.TrimSuffix(name, "/"); !fs.ValidPath(path) || path == "." || strings.Contains(path, `\`) {
 		return fmt.Errorf("invalid object name %q", name)
 	}
 	return nil
 }
 
-// checkFolder is checkName for the argument of List.
-func checkFolder(name string) error {
+// CheckFolder is CheckName for the argument of List.
+func CheckFolder(name string) error {
 	if name == "" {
 		return nil
 	}
 	if !strings.HasSuffix(name, "/") {
 		return fmt.Errorf("invalid folder name %q", name)
 	}
-	return checkName(name)
+	return CheckName(name)
 }

@@ -1,4 +1,4 @@
-package objectstore
+package objectstore_test
 
 // These tests run the same scenario on a folder and on a MinIO server, and check that wrong URLs are refused.
 
@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/server/objectstore"
+	"github.com/spanlite/spanlite/server/objectstore/s3"
 	"github.com/spanlite/spanlite/server/objectstore/s3test"
 )
 
@@ -19,7 +21,7 @@ func TestS3(t *testing.T) {
 	url := s3test.Start(t).URL("some/path")
 	testStore(t, url)
 	for _, wrong := range []string{url + "x", strings.Replace(url, "//bucket", "//other", 1)} {
-		s, err := Open(wrong)
+		s, err := objectstore.Open(wrong, s3.Open)
 		require.NoError(t, err)
 		_, getErr := s.Get(t.Context(), "a")
 		_, listErr := s.List(t.Context(), "")
@@ -34,7 +36,7 @@ func TestS3(t *testing.T) {
 
 func testStore(t *testing.T, url string) {
 	ctx := t.Context()
-	s, err := Open(url)
+	s, err := objectstore.Open(url, s3.Open)
 	require.NoError(t, err)
 	defer s.Close()
 	list := func(folder string) []string {
@@ -78,10 +80,12 @@ var wrongURLs = []string{
 
 func TestWrongURLs(t *testing.T) {
 	for _, url := range wrongURLs {
-		_, err := Open(url)
-		require.ErrorAs(t, err, new(*URLError), url)
+		_, err := objectstore.Open(url, s3.Open)
+		require.ErrorAs(t, err, new(*objectstore.URLError), url)
 		require.NotContains(t, err.Error(), "hush")
 	}
+	_, err := objectstore.Open("s3://bucket/x", nil)
+	require.ErrorContains(t, err, "no client for S3")
 }
 
 func FuzzOpen(f *testing.F) {
@@ -89,9 +93,9 @@ func FuzzOpen(f *testing.F) {
 		f.Add(url)
 	}
 	f.Fuzz(func(t *testing.T, url string) {
-		if s, err := Open(url); err == nil {
+		if s, err := objectstore.Open(url, s3.Open); err == nil {
 			s.Close()
 		}
-		require.NotContains(t, Redact(url+"?AWS_SECRET_ACCESS_KEY=x"), "?")
+		require.NotContains(t, objectstore.Redact(url+"?AWS_SECRET_ACCESS_KEY=x"), "?")
 	})
 }

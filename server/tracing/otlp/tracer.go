@@ -1,12 +1,8 @@
-package tracing
+package otlp
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
-	"net/url"
-	"sync/atomic"
 	"time"
 
 	"go.opentelemetry.io/otel/attribute"
@@ -15,7 +11,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/tracing"
 )
 
 const (
@@ -30,37 +26,9 @@ const (
 	warningPause = 10 * time.Minute
 )
 
-// Config configures a Tracer. All fields are required.
-type Config struct {
-	// Endpoint is the URL of a collector that accepts OTLP over gRPC. See CheckEndpoint.
-	Endpoint string
-	// Node, Cluster and Release describe the source of the spans.
-	Node             keys.NodeID
-	Cluster, Release string
-	Metrics          *Metrics
-	Logger           *slog.Logger
-}
-
-// Metrics has the counters of a Tracer.
-type Metrics struct {
-	SpansStarted  atomic.Int64 `help:"Spans of distributed traces that this node has started."`
-	SpansExported atomic.Int64 `help:"Spans that the collector of traces has accepted."`
-	SpansRefused  atomic.Int64 `help:"Spans that were not started, because their statement or role had too many."`
-	ExportErrors  atomic.Int64 `help:"Failed attempts to send spans to the collector. These spans are lost."`
-}
-
-// CheckEndpoint returns an error if a URL cannot be Config.Endpoint. The error does not repeat the URL, which may have a password.
-func CheckEndpoint(endpoint string) error {
-	u, err := url.Parse(endpoint)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || u.User != nil || u.RawQuery != "" || len(u.Path) > 1 {
-		return errors.New("want http://HOST:PORT or https://HOST:PORT of a collector that accepts OTLP over gRPC")
-	}
-	return nil
-}
-
 // Tracer creates the spans of a node and exports them. It is safe for concurrent use.
 type Tracer struct {
-	cfg      Config
+	cfg      tracing.Config
 	provider *sdktrace.TracerProvider
 	tracer   trace.Tracer
 	roles    roleBudgets
@@ -69,7 +37,7 @@ type Tracer struct {
 }
 
 // New returns a Tracer. It connects to the collector when it has spans. The caller must close it.
-func New(ctx context.Context, cfg Config) (*Tracer, error) {
+func New(ctx context.Context, cfg tracing.Config) (tracing.Tracer, error) {
 	otlp, err := otlptracegrpc.New(ctx, otlptracegrpc.WithEndpointURL(cfg.Endpoint), otlptracegrpc.WithTimeout(exportTimeout))
 	if err != nil {
 		return nil, fmt.Errorf("export traces: %w", err)
@@ -77,7 +45,7 @@ func New(ctx context.Context, cfg Config) (*Tracer, error) {
 	return newTracer(cfg, otlp), nil
 }
 
-func newTracer(cfg Config, to sdktrace.SpanExporter) *Tracer {
+func newTracer(cfg tracing.Config, to sdktrace.SpanExporter) *Tracer {
 	source := resource.NewSchemaless(
 		attribute.String("service.name", "spanlite"), attribute.String("service.version", cfg.Release),
 		attribute.String("service.instance.id", cfg.Node.String()), attribute.String("spanlite.cluster", cfg.Cluster),
@@ -101,7 +69,7 @@ func (t *Tracer) Close() {
 // exporter counts and logs the outcomes of exports. Only one goroutine of the SDK exports.
 type exporter struct {
 	sdktrace.SpanExporter
-	cfg       Config
+	cfg       tracing.Config
 	warned    time.Time
 	abandoned context.Context
 }

@@ -1,4 +1,4 @@
-package tracing
+package otlp
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/tracing"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -33,7 +34,7 @@ func (brokenCollector) Shutdown(context.Context) error { return nil }
 
 func testTracer(t *testing.T) (*Tracer, *strings.Builder) {
 	log := new(strings.Builder)
-	cfg := Config{Metrics: new(Metrics), Logger: slog.New(slog.NewTextHandler(log, nil))}
+	cfg := tracing.Config{Metrics: new(tracing.Metrics), Logger: slog.New(slog.NewTextHandler(log, nil))}
 	tracer := newTracer(cfg, brokenCollector{})
 	t.Cleanup(tracer.Close)
 	return tracer, log
@@ -100,6 +101,6 @@ func TestCheckEndpoint(t *testing.T) {
 		"http://localhost:4317": true, "https://[::1]:443/": true,
 		"localhost:4317": false, "http://localhost": false, "https://me:secret@host:1": false, "http://host:4318/v1/traces": false,
 	} {
-		require.Equal(t, ok, CheckEndpoint(endpoint) == nil, endpoint)
+		require.Equal(t, ok, tracing.CheckEndpoint(endpoint) == nil, endpoint)
 	}
 }

@@ -1,4 +1,4 @@
-// Package tracing adds the work of a cluster to the distributed traces of its clients, and exports it with OpenTelemetry.
+// Package otlp adds the work of a cluster to the distributed traces of its clients, and exports it with OpenTelemetry.
 //
 // A client names one of its spans in a comment or a setting (sql/observe/tracing.go). Its statement then gets these spans:
 //
@@ -26,4 +26,4 @@
 // # Secrets
 //
 // Spans leave the database. They have no constants, parameters, keys, comments or texts of errors.
-package tracing
+package otlp

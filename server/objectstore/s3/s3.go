@@ -1,4 +1,5 @@
-package objectstore
+// Package s3 stores objects in a bucket of Amazon S3, or of a compatible server. Only programs that pass Open to a node link it.
+package s3
 
 import (
 	"bytes"
@@ -17,6 +18,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/spanlite/spanlite/server/objectstore"
 )
 
 // The parameters of an S3 URL. CockroachDB uses the same names.
@@ -33,7 +36,7 @@ var s3Parameters = []string{paramKeyID, paramSecret, paramToken, paramEndpoint, 
 // transferTimeout limits the transfer of one object, so that a connection which stalls does not block its caller for ever.
 const transferTimeout = 10 * time.Minute
 
-// bucket is a Store in a bucket of S3.
+// bucket is an objectstore.Store in a bucket of S3.
 type bucket struct {
 	client    *minio.Client
 	transport *http.Transport
@@ -41,12 +44,8 @@ type bucket struct {
 	prefix    string // empty, or ends in a slash
 }
 
-// openS3 opens the store that the URL s3://rest names. Its errors quote no part of the URL.
-func openS3(rest string) (Store, error) {
-	place, query, _ := strings.Cut(rest, "?")
-	if strings.Contains(place, "@") || parameters.MatchString(place) {
-		return nil, errors.New("write s3://bucket/path?NAME=value&NAME=value")
-	}
+// Open implements objectstore.Buckets.
+func Open(place, query string) (objectstore.Store, error) {
 	name, path, _ := strings.Cut(place, "/")
 	if s3utils.CheckValidBucketNameStrict(name) != nil {
 		return nil, errors.New("the name of the bucket is invalid")
@@ -55,7 +54,7 @@ func openS3(rest string) (Store, error) {
 	if path == "" {
 		prefix = ""
 	}
-	if err != nil || checkFolder(prefix) != nil {
+	if err != nil || objectstore.CheckFolder(prefix) != nil {
 		return nil, errors.New("the path is invalid")
 	}
 	params, err := parseParameters(query)
@@ -122,9 +121,9 @@ func (b *bucket) describe(op, name string, err error) error {
 	return fmt.Errorf("%s s3://%s/%s%s: %w", op, b.name, b.prefix, name, err)
 }
 
-// Put implements Store.
+// Put implements objectstore.Store.
 func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
-	if err := checkName(name); err != nil {
+	if err := objectstore.CheckName(name); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
@@ -135,9 +134,9 @@ func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
 	return b.describe("write", name, err)
 }
 
-// Get implements Store.
+// Get implements objectstore.Store.
 func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
-	if err := checkName(name); err != nil {
+	if err := objectstore.CheckName(name); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
@@ -147,7 +146,7 @@ func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
 		return nil, b.describe("read", name, err)
 	}
 	defer body.Close()
-	if info.Size < 0 || info.Size > objectBytesMax {
+	if info.Size < 0 || info.Size > objectstore.ObjectBytesMax {
 		return nil, b.describe("read", name, fmt.Errorf("invalid size %d", info.Size))
 	}
 	data := make([]byte, info.Size)
@@ -157,9 +156,9 @@ func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
 	return data, nil
 }
 
-// List implements Store.
+// List implements objectstore.Store.
 func (b *bucket) List(ctx context.Context, folder string) ([]string, error) {
-	if err := checkFolder(folder); err != nil {
+	if err := objectstore.CheckFolder(folder); err != nil {
 		return nil, err
 	}
 	names, err := b.list(ctx, folder, false)
@@ -184,9 +183,9 @@ func (b *bucket) list(ctx context.Context, folder string, recursive bool) ([]str
 	return names, nil
 }
 
-// Delete implements Store.
+// Delete implements objectstore.Store.
 func (b *bucket) Delete(ctx context.Context, name string) error {
-	if err := checkName(name); err != nil {
+	if err := objectstore.CheckName(name); err != nil {
 		return err
 	}
 	suffixes := []string{""}
@@ -210,5 +209,5 @@ func (b *bucket) remove(ctx context.Context, name string) error {
 	return b.describe("delete", name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }
 
-// Close implements Store.
+// Close implements objectstore.Store.
 func (b *bucket) Close() { b.transport.CloseIdleConnections() }

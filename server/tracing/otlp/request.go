@@ -1,4 +1,4 @@
-package tracing
+package otlp
 
 import (
 	"context"
@@ -14,11 +14,8 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 )
 
-// Store returns a store that adds spans for the traced batches of this node and of others. If t is nil, it returns store itself.
+// Store returns a store that adds spans for the traced batches of this node and of others.
 func (t *Tracer) Store(store rpc.Backend) rpc.Backend {
-	if t == nil {
-		return store
-	}
 	return &tracedStore{store, t}
 }
 
@@ -47,12 +44,8 @@ func (ts *tracedStore) Send(ctx context.Context, b *kv.Batch) error {
 	return err
 }
 
-// Transport returns a transport that adds spans for traced batches, and passes them on to the leaseholders. If t is nil, it returns
-// transport itself.
+// Transport returns a transport that adds spans for traced batches, and passes them on to the leaseholders.
 func (t *Tracer) Transport(transport dist.Transport) dist.Transport {
-	if t == nil {
-		return transport
-	}
 	return &tracedTransport{transport}
 }
 
