@@ -9,7 +9,8 @@
 // through an in-process pipe, and any PostgreSQL driver can connect to URL. Package spanlitetest gives each test its own
 // database.
 //
-// An in-process node accepts only connections to loopback addresses, and needs no passwords.
+// An in-process node accepts only connections to loopback addresses, and needs no passwords. DB, OpenDB and Config ignore the
+// environment variables of PostgreSQL's clients, such as PGTZ.
 package spanlite
 
 import (
@@ -27,6 +28,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/spanlite/spanlite/pgwire"
+	"github.com/spanlite/spanlite/pgwire/client"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/console/backend"
 	"github.com/spanlite/spanlite/server/objectstore"
@@ -63,7 +65,8 @@ type Options struct {
 
 // Server is a running node. Its methods are safe for concurrent use.
 type Server struct {
-	node *server.Node
+	node   *server.Node
+	client *pgx.ConnConfig
 
 	mu     sync.Mutex
 	pools  []*sql.DB
@@ -98,6 +101,11 @@ func Start(ctx context.Context, opts Options) (*Server, error) {
 	if cfg.SQLMemoryBytes == 0 {
 		cfg.SQLMemoryBytes = 256 << 20
 	}
+	s := new(Server)
+	var err error
+	if s.client, err = client.Config("root", "", func(context.Context) (net.Conn, error) { return s.Dial() }); err != nil {
+		return nil, fmt.Errorf("spanlite: %w", err)
+	}
 	node, err := server.Start(ctx, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("spanlite: %w", err)
@@ -106,7 +114,8 @@ func Start(ctx context.Context, opts Options) (*Server, error) {
 	if err := node.FinalizeUpgrade(ctx); err != nil {
 		return nil, fmt.Errorf("spanlite: %w", errors.Join(err, node.Stop()))
 	}
-	return &Server{node: node}, nil
+	s.node = node
+	return s, nil
 }
 
 // URL returns the URL of the default database for root, for any PostgreSQL client. With NoSocket, it is "".
@@ -132,14 +141,8 @@ func (s *Server) Dial() (net.Conn, error) {
 
 // Config returns a configuration with which pgx connects to a database through Dial, as root.
 func (s *Server) Config(database string) *pgx.ConnConfig {
-	cfg, err := pgx.ParseConfig("host=127.0.0.1 port=1 user=root sslmode=disable")
-	if err != nil {
-		panic(err) // cannot fail: the text is constant, except PG* environment variables
-	}
-	cfg.Host, cfg.Port, cfg.User, cfg.Password, cfg.Database = "spanlite", 1, "root", "", database
-	cfg.TLSConfig, cfg.Fallbacks = nil, nil
-	cfg.DialFunc = func(context.Context, string, string) (net.Conn, error) { return s.Dial() }
-	cfg.LookupFunc = func(_ context.Context, host string) ([]string, error) { return []string{host}, nil }
+	cfg := s.client.Copy()
+	cfg.Database = database
 	return cfg
 }
 

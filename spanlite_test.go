@@ -3,6 +3,7 @@ package spanlite_test
 import (
 	"context"
 	"database/sql"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,6 +29,25 @@ func TestInMemory(t *testing.T) {
 	require.NoError(t, err)
 	defer db.Close()
 	require.NoError(t, db.Ping())
+}
+
+func TestEnvironmentIsIgnored(t *testing.T) {
+	t.Setenv("PGTZ", "Asia/Tokyo")
+	t.Setenv("TZ", "Asia/Tokyo")
+	t.Setenv("PGOPTIONS", "-c search_path=elsewhere")
+	t.Setenv("PGTARGETSESSIONATTRS", "standby")
+	for _, name := range strings.Fields(`HOST PORT DATABASE USER PASSWORD PASSFILE APPNAME CONNECT_TIMEOUT SSLMODE SSLKEY SSLCERT
+		SSLCERTMODE SSLSNI SSLROOTCERT SSLPASSWORD SSLNEGOTIATION SERVICEFILE MINPROTOCOLVERSION MAXPROTOCOLVERSION CHANNELBINDING
+		REQUIREAUTH`) {
+		t.Setenv("PG"+name, "nosuch")
+	}
+	for _, service := range []string{"", "nosuch"} {
+		t.Setenv("PGSERVICE", service)
+		var session string
+		require.NoError(t, start(t, spanlite.Options{NoSocket: true}).DB().QueryRow(`SELECT concat_ws('|', current_user,
+			current_database(), current_setting('TimeZone'), current_setting('search_path'), current_setting('application_name'))`).Scan(&session))
+		require.Equal(t, `root|defaultdb|UTC|"$user", public|`, session)
+	}
 }
 
 func TestFolderKeepsData(t *testing.T) {

@@ -1,13 +1,10 @@
 package spanlitetest
 
 import (
-	"context"
 	"database/sql"
 	"fmt"
 	"sync"
 	"testing"
-
-	"github.com/spanlite/spanlite"
 )
 
 // Template is a database that is filled once and then copied for each test. The first test that needs it fills it. A copy of a
@@ -45,8 +42,8 @@ func NewTemplate(fill func(*sql.DB) error) *Template {
 	})}
 }
 
-// New returns the connection pool of a new copy, which is dropped when the test ends.
-func (t *Template) New(tb testing.TB) *sql.DB {
+// Open returns a new copy, which is dropped when the test ends.
+func (t *Template) Open(tb testing.TB) *Database {
 	tb.Helper()
 	name, err := t.database()
 	if err != nil {
@@ -55,33 +52,8 @@ func (t *Template) New(tb testing.TB) *sql.DB {
 	return newDatabase(tb, " TEMPLATE "+name)
 }
 
-// newDatabase creates a database with the given options of CREATE DATABASE.
-func newDatabase(tb testing.TB, options string) *sql.DB {
+// New is short for Open(tb).DB().
+func (t *Template) New(tb testing.TB) *sql.DB {
 	tb.Helper()
-	srv, err := shared()
-	if err != nil {
-		tb.Fatalf("spanlitetest: %v", err)
-	}
-	name := fmt.Sprintf("test_%d", databases.Add(1))
-	if err := execute(srv, "CREATE DATABASE "+name+options); err != nil {
-		tb.Fatalf("spanlitetest: %v", err)
-	}
-	db := srv.OpenDB(name)
-	tb.Cleanup(func() {
-		if err := db.Close(); err != nil {
-			tb.Errorf("spanlitetest: %v", err)
-		}
-		if err := execute(srv, "DROP DATABASE "+name+" WITH (FORCE)"); err != nil {
-			tb.Errorf("spanlitetest: %v", err)
-		}
-	})
-	return db
-}
-
-// execute runs a statement in the default database.
-func execute(srv *spanlite.Server, statement string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
-	defer cancel()
-	_, err := srv.DB().ExecContext(ctx, statement)
-	return err
+	return t.Open(tb).DB()
 }

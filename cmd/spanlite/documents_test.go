@@ -320,7 +320,7 @@ func commandExists(line string) bool {
 	for _, word := range words {
 		name, isFlag := strings.CutPrefix(word, "--")
 		name, _, _ = strings.Cut(name, "=")
-		if isFlag && name != "help" && !hasFlag(command, name) {
+		if isFlag && name != "" && name != "help" && !hasFlag(command, name) {
 			return false
 		}
 	}

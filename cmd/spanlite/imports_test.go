@@ -172,6 +172,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/utility", "sql/catalog sql/catalog/stats sql/catalog/stats/analyst sql/exec sql/job sql/observe sql/plan/bind sql/query sql/schemachange/change sql/schemachange/clone sql/session sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types sql/utility/copyfmt sql/types/charset"},
 	{"sql", "kv sql/... sql/guard txn"},
 
+	{"pgwire/client", ""},
 	{"pgwire", "sql sql/observe/audit sql/guard sql/settings sql/sqlstate sql/types sql/session sql/types/charset"},
 
 	// A node and its users. The server connects the layers, so it imports all of them.
@@ -181,7 +182,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/objectstore/s3", "server/objectstore"},
 	{"server/report", ""},
 	{"server/console/backend", "pgwire"},
-	{"server/console", "pgwire server/console/backend"},
+	{"server/console", "pgwire pgwire/client server/console/backend"},
 	{"server/events", "kv sql/catalog"},
 	{"server/history", "kv kv/store sql/catalog"},
 	{"server/keyname", "sql/catalog sql/catalog/rowenc sql/types"},
@@ -199,7 +200,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/wakeup", "kv/liveness server/peer"},
 	{"server/upgrade", "kv kv/liveness kv/storage server/peer"},
 	{"server", "server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/upgrade server/wakeup"},
-	{".", "pgwire server server/console/backend server/objectstore"},
+	{".", "pgwire pgwire/client server server/console/backend server/objectstore"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
 	{"cmd/spanlite/config", ""},
@@ -216,7 +217,7 @@ var doors = []struct {
 }{
 	{"github.com/pingcap/tidb", []string{"sql/syntax/parser"}},
 	{"github.com/jackc/pgproto3", []string{"pgwire"}},
-	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/workload", "server/console", "sql/catalog/system/gen", "sql/replication/subscription"}}, // clients
+	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/workload", "pgwire/client", "server/console", "spanlitetest", "sql/catalog/system/gen", "sql/replication/subscription"}}, // clients
 	{"go.etcd.io/raft", []string{"raftgroup", "raftgroup/logstore"}},
 	{"google.golang.org/grpc", []string{"raftgroup/transport", "kv/rpc", "server"}},
 	{"github.com/ProtonMail/go-crypto", []string{"sql/extension/pgcrypto"}},

@@ -1,6 +1,6 @@
 // Command spanlite runs a node, an SQL shell, and the commands for administration.
 //
-// Exit codes: 0 success; 1 the command failed; 2 wrong usage.
+// Exit codes: 0 success; 1 the command failed; 2 wrong usage. 'spanlite test-server' passes on the code of its command.
 package main
 
 import (
@@ -23,6 +23,11 @@ type usageError struct{ error }
 // errPrinted is the result of a command that has failed and has printed its error itself.
 var errPrinted = errors.New("the command has failed")
 
+// exitCode is the result of a command that has nothing to print and chooses its exit code itself.
+type exitCode int
+
+func (c exitCode) Error() string { return fmt.Sprintf("exit code %d", int(c)) }
+
 func errorLine(err error) string { return fmt.Sprintf("spanlite: %v\n", err) }
 
 // environmentFlags are the flags that all commands take from the environment. They say how to reach a node. Other flags are left
@@ -32,6 +37,9 @@ var environmentFlags = []string{"host", "certs-dir", "http-addr"}
 func main() {
 	root := newRoot()
 	if err := root.Execute(); err != nil {
+		if code, ok := errors.AsType[exitCode](err); ok {
+			os.Exit(int(code))
+		}
 		if !errors.Is(err, errPrinted) {
 			fmt.Fprint(os.Stderr, errorLine(err))
 		}

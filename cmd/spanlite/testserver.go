@@ -2,66 +2,170 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"net/url"
 	"os"
+	"os/exec"
 	"os/signal"
+	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/spanlite/spanlite/server"
 )
 
 func newTestServer() *cobra.Command {
-	var sqlAddr string
+	var o testServerOptions
 	cmd := &cobra.Command{
-		Use:   "test-server",
+		Use:   "test-server [flags] [-- COMMAND...]",
 		Short: "Start a node in memory for the tests of a program in any language",
-		Long: `Start a node in memory, and print its URL as the first line of the output. The node ends
-when its standard input ends, so it ends with the process that started it. SIGTERM also ends it.
+		Long: `Start a node in memory, run a command, and end with the exit code of the command:
 
-Each test can create its own database. CREATE DATABASE takes about a millisecond. With a
-template, it copies tables and rows, in about ten milliseconds:
-CREATE DATABASE test_1 TEMPLATE shop. Sessions may be connected to the template.
+  spanlite test-server -- pytest
 
-  # Python
-  server = subprocess.Popen(["spanlite", "test-server"], stdin=PIPE, stdout=PIPE, text=True)
-  url = server.stdout.readline().strip()`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, os.Interrupt)
-			defer stop()
-			return runTestServer(ctx, sqlAddr, os.Stdin, os.Stdout)
+The command finds the node in DATABASE_URL, and in PGHOST, PGPORT, PGUSER and PGDATABASE.
+Each test can create its own database, also as a copy: CREATE DATABASE test_1 TEMPLATE shop.
+
+Without a command, print the URL as the first line of the output, and run until SIGTERM,
+SIGHUP or Ctrl-C. If the standard input is a pipe, its end also stops the node. So a program
+that starts the node with a pipe never leaves it behind, even if it crashes.`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, command []string) error {
+			signals := make(chan os.Signal, 2)
+			signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP, os.Interrupt)
+			defer signal.Stop(signals)
+			return runTestServer(cmd.Context(), o, command, testProcess{os.Stdin, os.Stdout, os.Stderr, os.Environ(), signals})
 		},
 	}
-	cmd.Flags().StringVar(&sqlAddr, "sql-addr", "127.0.0.1:0", "where clients connect; port 0 is a free one")
+	cmd.Flags().SetInterspersed(false) // the flags after the command's name are its own
+	cmd.Flags().StringVar(&o.sqlAddr, "sql-addr", "127.0.0.1:0", "where clients connect; port 0 is a free one")
 	return cmd
 }
 
-// runTestServer runs a server until its input or ctx ends.
-func runTestServer(ctx context.Context, sqlAddr string, in io.Reader, out io.Writer) error {
-	startCtx, cancel := context.WithTimeout(ctx, demoStartTimeout)
+type testServerOptions struct {
+	sqlAddr string
+}
+
+// start starts the server. It returns the URL for clients, and a function that stops the server.
+func (o testServerOptions) start(ctx context.Context) (url string, stop func() error, err error) {
+	ctx, cancel := context.WithTimeout(ctx, demoStartTimeout)
 	defer cancel()
 	logger, err := newLogger("error", "text")
 	if err != nil {
-		return err
+		return "", nil, err
 	}
-	node, err := server.Start(startCtx, server.Config{SQLAddr: sqlAddr, ListenAddr: "none", CacheBytes: 64 << 20, SQLMemoryBytes: 256 << 20, Logger: logger})
+	node, err := server.Start(ctx, server.Config{SQLAddr: o.sqlAddr, ListenAddr: "none", CacheBytes: 64 << 20, SQLMemoryBytes: 256 << 20, Logger: logger})
+	if err != nil {
+		return "", nil, err
+	}
+	return node.URL(), node.Stop, nil
+}
+
+// testProcess is what a test server gets from the program that starts it.
+type testProcess struct {
+	stdin, stdout, stderr *os.File
+	environment           []string
+	signals               <-chan os.Signal
+}
+
+// runTestServer runs a server for the duration of a command, or without one until it is told to stop.
+func runTestServer(ctx context.Context, o testServerOptions, command []string, p testProcess) error {
+	url, stop, err := o.start(ctx)
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintln(out, node.URL()); err != nil {
-		node.Stop()
+	if len(command) == 0 {
+		return errors.Join(p.serve(url), stop())
+	}
+	err = p.run(url, command)
+	if err := stop(); err != nil { // the result of the tests stands
+		fmt.Fprint(p.stderr, errorLine(err))
+	}
+	return err
+}
+
+// serve prints the URL, and waits for a signal or for the end of a pipe. It reads no other kind of input: a shell gives /dev/null
+// to a job in the background, or suspends the job if it reads the terminal.
+func (p testProcess) serve(url string) error {
+	if _, err := fmt.Fprintln(p.stdout, url); err != nil {
 		return err
 	}
 	ended := make(chan struct{})
-	go func() { // may run until the process ends, because reading cannot be interrupted
-		defer close(ended)
-		io.Copy(io.Discard, in)
-	}()
+	// The pipes of Node.js are sockets.
+	if info, err := p.stdin.Stat(); err == nil && info.Mode()&(fs.ModeNamedPipe|fs.ModeSocket) != 0 {
+		go func() { // may run until the process ends, because reading cannot be interrupted
+			defer close(ended)
+			io.Copy(io.Discard, p.stdin)
+		}()
+	}
 	select {
 	case <-ended:
-	case <-ctx.Done():
+		fmt.Fprintln(p.stderr, "spanlite: the test server stops, because its standard input has ended")
+	case <-p.signals:
 	}
-	return node.Stop()
+	return nil
+}
+
+// run runs a command and returns its exit code, with the conventions of a shell. Signals go to the command, so that it still has
+// the server while it cleans up.
+func (p testProcess) run(url string, command []string) error {
+	cmd := exec.Command(command[0], command[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.stdin, p.stdout, p.stderr
+	var err error
+	if cmd.Env, err = clientEnvironment(p.environment, url); err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		fmt.Fprint(p.stderr, errorLine(err))
+		if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
+			return exitCode(127)
+		}
+		return exitCode(126)
+	}
+	ended := make(chan error)
+	go func() { ended <- cmd.Wait() }()
+	for {
+		select {
+		case s := <-p.signals:
+			// A terminal sends Ctrl-C to the command too. Many test runners skip their cleanup after a second one.
+			if s != os.Interrupt || !p.hasTerminal() {
+				_ = cmd.Process.Signal(s) // fails if the command has just ended
+			}
+		case err := <-ended:
+			exit, ok := errors.AsType[*exec.ExitError](err)
+			if !ok {
+				return err
+			}
+			if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
+				return exitCode(128 + int(status.Signal()))
+			}
+			return exitCode(exit.ExitCode())
+		}
+	}
+}
+
+func (p testProcess) hasTerminal() bool {
+	return slices.ContainsFunc([]*os.File{p.stdin, p.stdout, p.stderr}, func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) })
+}
+
+// otherServer has the prefixes of the variables that would lead a client to another server, or make it refuse this one.
+var otherServer = []string{"PGHOSTADDR=", "PGSERVICE", "PGPASS", "PGSSL", "PGGSS", "PGREQUIRE", "PGCHANNELBINDING=", "PGTARGETSESSIONATTRS="}
+
+// clientEnvironment returns an environment in which clients connect to a URL. Of two values for a variable, the later one counts.
+func clientEnvironment(inherited []string, address string) ([]string, error) {
+	u, err := url.Parse(address)
+	if err != nil {
+		return nil, err
+	}
+	kept := slices.DeleteFunc(slices.Clone(inherited), func(variable string) bool {
+		return slices.ContainsFunc(otherServer, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })
+	})
+	return append(kept, "DATABASE_URL="+address, "SPANLITE_URL="+address, "PGHOST="+u.Hostname(), "PGPORT="+u.Port(),
+		"PGUSER="+u.User.Username(), "PGDATABASE="+strings.TrimPrefix(u.Path, "/"), "PGSSLMODE=disable"), nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/spanlite/spanlite/pgwire"
+	"github.com/spanlite/spanlite/pgwire/client"
 	"github.com/spanlite/spanlite/server/console/backend"
 )
 
@@ -153,20 +154,17 @@ func (c *console) logout(_ *http.Request, s *session) (any, error) {
 
 // connect logs in on a connection.
 func connect(ctx context.Context, pipe net.Conn, cred credentials) (*pgconn.PgConn, error) {
-	cfg, err := pgconn.ParseConfig("host=127.0.0.1 sslmode=disable target_session_attrs=any")
-	if err != nil {
-		return nil, err
-	}
-	// This also replaces the values from the node's environment and from its password file.
-	cfg.User, cfg.Password, cfg.Database = cred.Role, cred.Password, cmp.Or(cred.Database, defaultDatabase)
-	cfg.RuntimeParams = sessionSettings
 	var dialed sync.Once
-	cfg.DialFunc = func(context.Context, string, string) (conn net.Conn, err error) {
+	cfg, err := client.Config(cred.Role, cmp.Or(cred.Database, defaultDatabase), func(context.Context) (conn net.Conn, err error) {
 		err = errors.ErrUnsupported // pgconn dials again to cancel a statement, which the end of the connection does as well
 		dialed.Do(func() { conn, err = pipe, nil })
 		return conn, err
+	})
+	if err != nil {
+		return nil, err
 	}
-	conn, err := pgconn.ConnectConfig(ctx, cfg)
+	cfg.Password, cfg.RuntimeParams = cred.Password, sessionSettings
+	conn, err := pgconn.ConnectConfig(ctx, &cfg.Config)
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(e.Code, "28") { // invalid authorization
 		return nil, &httpError{http.StatusUnauthorized, e.Message}
 	}
