@@ -202,6 +202,8 @@ var mayImport = []struct{ pkg, may string }{
 	{"server", "server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/upgrade server/wakeup"},
 	{".", "pgwire pgwire/client server server/console/backend server/objectstore"},
 	{"spanlitetest", "."},
+	{"spanlitetest/cluster/network", "kv"},
+	{"spanlitetest/cluster", "server spanlitetest/cluster/network"},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
 	{"cmd/spanlite/config", ""},
 	{"cmd/spanlite", "server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/workload server/backupjob server/upgrade sql/utility"}, // sql is only for the types of administrative calls
@@ -217,14 +219,14 @@ var doors = []struct {
 }{
 	{"github.com/pingcap/tidb", []string{"sql/syntax/parser"}},
 	{"github.com/jackc/pgproto3", []string{"pgwire"}},
-	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/workload", "pgwire/client", "server/console", "spanlitetest", "sql/catalog/system/gen", "sql/replication/subscription"}}, // clients
+	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/workload", "pgwire/client", "server/console", "spanlitetest", "spanlitetest/cluster", "sql/catalog/system/gen", "sql/replication/subscription"}}, // clients
 	{"go.etcd.io/raft", []string{"raftgroup", "raftgroup/logstore"}},
 	{"google.golang.org/grpc", []string{"raftgroup/transport", "kv/rpc", "server"}},
 	{"github.com/ProtonMail/go-crypto", []string{"sql/extension/pgcrypto"}},
 	{"github.com/blevesearch/snowballstem", []string{"sql/search/textsearch/stemmer/..."}},
 	{"github.com/cockroachdb/pebble", []string{"kv/storage", "kv/mvcc", "kv/replica"}},
 	// The log uses the same file system as Pebble.
-	{"github.com/cockroachdb/pebble/v2/vfs", []string{"kv/storage", "kv/replica", "raftgroup", "raftgroup/logstore", "server", "server/clock"}},
+	{"github.com/cockroachdb/pebble/v2/vfs", []string{"kv/storage", "kv/replica", "raftgroup", "raftgroup/logstore", "server", "server/clock", "spanlitetest/cluster"}},
 	{"github.com/minio/minio-go", []string{"server/objectstore/s3"}},
 	{"github.com/robfig/cron", []string{"server/backupjob"}},
 	{"github.com/coreos/go-systemd", []string{"cmd/spanlite"}},

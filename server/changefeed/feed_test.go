@@ -24,6 +24,7 @@ import (
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/server/objectstore/s3"
 	"github.com/spanlite/spanlite/server/objectstore/s3test"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
 
@@ -41,13 +42,13 @@ func start(t *testing.T, setup string) *node {
 
 func startAlone(t *testing.T, setup string, options ...func(*server.Config)) *node {
 	t.TempDir() // so that the test's folders are removed after the node has stopped writing to them
-	c := testcluster.Start(t, testcluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) {
 		cfg.GCTTL, cfg.Buckets = 2*time.Minute, s3.Open
 		for _, set := range options {
 			set(cfg)
 		}
 	}})
-	s, err := c.Connect(t.Context(), 1)
+	s, err := testcluster.Connect(t.Context(), c, 1)
 	require.NoError(t, err)
 	t.Cleanup(func() { s.Close(context.Background()) })
 	n := &node{t, s}

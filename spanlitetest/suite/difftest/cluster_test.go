@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
 
@@ -36,14 +37,14 @@ func TestCluster(t *testing.T) {
 	}
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			c := testcluster.Start(t, testcluster.Options{Seed: seed, Config: func(_ int, cfg *server.Config) {
+			c := cluster.Start(t, cluster.Options{Seed: seed, Config: func(_ int, cfg *server.Config) {
 				cfg.SQLMemoryBytes = 256 << 20 // endless recursion must exhaust the stack first
 				cfg.DictionaryDir, cfg.ExtensionDir = DictionaryDir(), extensionDir
 			}})
 			first, err := c.ConnConfig(1, "defaultdb")
 			require.NoError(t, err)
 			require.NoError(t, enablePrepared(t.Context(), first))
-			defer c.Disturb(seed)()
+			defer testcluster.Disturb(c, seed)()
 			defer restoreRoles(t)()
 			rng := rand.New(rand.NewPCG(seed, 0x64696666))
 			rng.Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })

@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/spanlitetest/suite/isolation"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
@@ -223,11 +224,11 @@ func (s *isolationSuite) print(w io.Writer, specs int) {
 
 // startNodes starts a cluster, and waits until each node has a replica of each range.
 func startNodes(t *testing.T, n int) (nodes []func(database string) *pgconn.Config) {
-	c := testcluster.Start(t, testcluster.Options{Nodes: n, Logger: slog.New(shared.panics), Config: func(_ int, cfg *server.Config) {
+	c := cluster.Start(t, cluster.Options{Nodes: n, Logger: slog.New(shared.panics), Config: func(_ int, cfg *server.Config) {
 		cfg.CacheBytes, cfg.SQLMemoryBytes = 64<<20, 1<<30
 	}})
 	require.Eventually(t, func() bool {
-		ranges, err := c.Ranges(t.Context(), 1)
+		ranges, err := testcluster.Ranges(t.Context(), c, 1)
 		return err == nil && !slices.ContainsFunc(ranges, func(r server.RangeInfo) bool { return len(r.Replicas) < n })
 	}, 2*time.Minute, 20*time.Millisecond)
 	for node := 1; node <= n; node++ {

@@ -19,7 +19,7 @@ import (
 
 	"github.com/spanlite/spanlite"
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 var (
@@ -103,7 +103,7 @@ func threeNodes(t *testing.T) func(database string) *pgconn.Config {
 	if testing.Short() {
 		t.Skip("a cluster")
 	}
-	c := testcluster.Start(t, testcluster.Options{Nodes: 3, Config: func(node int, cfg *server.Config) {
+	c := cluster.Start(t, cluster.Options{Nodes: 3, Config: func(node int, cfg *server.Config) {
 		cfg.Locality = fmt.Sprint("node=", node)
 	}})
 	next := 0

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 )
@@ -48,8 +49,8 @@ func TestMetamorphic(t *testing.T) {
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0x6d657461))
-			c := testcluster.Start(t, testcluster.Options{Seed: seed})
-			defer c.Disturb(seed)()
+			c := cluster.Start(t, cluster.Options{Seed: seed})
+			defer testcluster.Disturb(c, seed)()
 			rng.Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })
 			for _, path := range paths[:count] {
 				node := 1 + rng.IntN(c.Nodes())

@@ -72,7 +72,7 @@ func (cl *client) connect(ctx context.Context) bool {
 	node := 1 + cl.rng.IntN(cl.r.cfg.Nodes)
 	dial, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	s, err := cl.r.c.Connect(dial, node)
+	s, err := testcluster.Connect(dial, cl.r.c, node)
 	if err != nil {
 		pause(ctx, 50*time.Millisecond)
 		return false

@@ -1,4 +1,4 @@
-// Package sim searches for bugs. It runs a cluster in virtual time (package testcluster) with random faults and random clients.
+// Package sim searches for bugs. It runs a cluster in virtual time (package cluster) with random faults and random clients.
 // Then it checks what the clients have observed (package history).
 //
 // # A run

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
@@ -138,15 +139,15 @@ func (n *nemesis) outage(ctx context.Context, hold time.Duration) {
 }
 
 func (n *nemesis) isolate(ctx context.Context, node int, hold time.Duration) {
-	n.log("isolate %s for %s", testcluster.HostName(node), hold)
-	n.r.c.Net.Partition([]string{testcluster.HostName(node)}, n.others(node))
+	n.log("isolate %s for %s", cluster.HostName(node), hold)
+	n.r.c.Net.Partition([]string{cluster.HostName(node)}, n.others(node))
 	pause(ctx, hold)
 	n.r.c.Net.Heal()
 }
 
 func (n *nemesis) crash(node int, down time.Duration) {
 	mode := n.crashMode()
-	n.log("crash %s %+v for %s", testcluster.HostName(node), mode, down)
+	n.log("crash %s %+v for %s", cluster.HostName(node), mode, down)
 	n.r.c.Crash(node, mode)
 	n.restart(node, down)
 }
@@ -165,7 +166,7 @@ func (n *nemesis) others(node int) []string {
 	var names []string
 	for _, i := range n.rng.Perm(n.r.cfg.Nodes) {
 		if i+1 != node {
-			names = append(names, testcluster.HostName(i+1))
+			names = append(names, cluster.HostName(i+1))
 		}
 	}
 	return names
@@ -174,7 +175,7 @@ func (n *nemesis) others(node int) []string {
 // act causes one fault. Faults of the network last from 0.5 s to 6 s.
 func (n *nemesis) act(ctx context.Context, f Fault) {
 	c, node := n.r.c, n.node()
-	name, hold := testcluster.HostName(node), 500*time.Millisecond+upTo(n.rng, 5500*time.Millisecond)
+	name, hold := cluster.HostName(node), 500*time.Millisecond+upTo(n.rng, 5500*time.Millisecond)
 	switch f {
 	case Isolate:
 		n.isolate(ctx, node, hold)
@@ -198,16 +199,16 @@ func (n *nemesis) act(ctx context.Context, f Fault) {
 		// refuses requests.
 		offset := time.Duration(n.rng.Int64N(int64(maxOffset)+1)) - maxOffset/2
 		n.log("clock of %s to %s", name, offset)
-		c.Clock(node).Set(offset)
+		c.SkewClock(node, offset)
 	case WrongClock:
 		offset := time.Duration(float64(10*time.Hour) * math.Pow(10, -5*n.rng.Float64()))
 		if n.rng.IntN(2) == 0 {
 			offset = -offset
 		}
 		n.log("clock of %s wrong by %s for %s", name, offset, hold)
-		c.Clock(node).Set(offset)
+		c.SkewClock(node, offset)
 		pause(ctx, hold)
-		c.Clock(node).Set(0)
+		c.SkewClock(node, 0)
 	case StallDisk:
 		n.log("stall the disk of %s for %s", name, hold)
 		c.Stall(node)
@@ -253,10 +254,10 @@ func (n *nemesis) disturbLink(ctx context.Context, f Fault, from, to string, hol
 }
 
 func (n *nemesis) drain(ctx context.Context, node int) {
-	n.log("drain %s", testcluster.HostName(node))
+	n.log("drain %s", cluster.HostName(node))
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	if err := n.r.c.Admin(node, func(a *server.AdminClient) error {
+	if err := testcluster.Admin(n.r.c, node, func(a *server.AdminClient) error {
 		_, err := a.Drain(ctx, 0)
 		return err
 	}); err != nil {
@@ -266,15 +267,15 @@ func (n *nemesis) drain(ctx context.Context, node int) {
 
 // stop stops a node gracefully, and restarts it later.
 func (n *nemesis) stop(node int, down time.Duration) {
-	n.log("stop %s for %s", testcluster.HostName(node), down)
+	n.log("stop %s for %s", cluster.HostName(node), down)
 	if err := n.r.c.Stop(node); err != nil {
 		n.log("stop: %v", err)
 	}
 	n.restart(node, down)
 }
 
-func (n *nemesis) crashMode() testcluster.CrashMode {
-	return testcluster.CrashMode{Silent: n.rng.IntN(2) == 0, UnsyncedPercent: []int{0, 0, 50, 100}[n.rng.IntN(4)]}
+func (n *nemesis) crashMode() cluster.CrashMode {
+	return cluster.CrashMode{Silent: n.rng.IntN(2) == 0, UnsyncedPercent: []int{0, 0, 50, 100}[n.rng.IntN(4)]}
 }
 
 // restart starts a node in the background after some time.
@@ -306,7 +307,7 @@ func (n *nemesis) start(ctx context.Context, node int) error {
 	if !errors.Is(err, liveness.ErrDecommissioned) {
 		return err
 	}
-	n.log("%s is decommissioned: replace it", testcluster.HostName(node))
+	n.log("%s is decommissioned: replace it", cluster.HostName(node))
 	n.mu.Lock()
 	delete(n.decommissioned, node)
 	n.mu.Unlock()
@@ -323,7 +324,7 @@ func (n *nemesis) admin(ctx context.Context, f Fault, node int) {
 	row, pick, to := n.rng.IntN(count), n.rng.IntN(1<<20), uint32(n.node())
 	n.log("%s by n%d: %s %d, to n%d", f, node, table, row, to)
 	n.background(ctx, func(ctx context.Context) {
-		_ = n.r.c.Admin(node, func(a *server.AdminClient) error {
+		_ = testcluster.Admin(n.r.c, node, func(a *server.AdminClient) error {
 			if f == Split {
 				return n.split(ctx, a, node, table, row)
 			}
@@ -365,14 +366,14 @@ func (n *nemesis) decommission(ctx context.Context, node int) {
 		return
 	}
 	id := target.ID()
-	n.log("decommission %s, node %d, by %s", testcluster.HostName(node), id, testcluster.HostName(by))
+	n.log("decommission %s, node %d, by %s", cluster.HostName(node), id, cluster.HostName(by))
 	n.r.members.leaving(keys.NodeID(id), time.Hour)
 	n.work.Go(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), decommissionTimeout)
 		defer cancel()
 		for begun := false; ctx.Err() == nil; pause(ctx, 200*time.Millisecond) {
 			var state server.NodeState
-			err := n.r.c.Admin(by, func(a *server.AdminClient) (err error) {
+			err := testcluster.Admin(n.r.c, by, func(a *server.AdminClient) (err error) {
 				state, err = a.Decommission(ctx, id)
 				return err
 			})
@@ -403,7 +404,7 @@ func (n *nemesis) markDecommissioned(node int, id uint32) {
 func (n *nemesis) recommission(by, node int, id uint32) {
 	ctx, cancel := context.WithTimeout(context.Background(), adminTimeout)
 	defer cancel()
-	err := n.r.c.Admin(by, func(a *server.AdminClient) error {
+	err := testcluster.Admin(n.r.c, by, func(a *server.AdminClient) error {
 		_, err := a.Recommission(ctx, id)
 		return err
 	})
@@ -430,9 +431,9 @@ func (n *nemesis) replaceDecommissioned() {
 		if !found {
 			continue
 		}
-		n.log("replace %s", testcluster.HostName(node))
+		n.log("replace %s", cluster.HostName(node))
 		n.r.members.leave(keys.NodeID(id))
-		n.r.c.Crash(node, testcluster.CrashMode{})
+		n.r.c.Kill(node)
 		n.r.c.Wipe(node)
 		n.restart(node, 0)
 	}
@@ -452,7 +453,7 @@ func (n *nemesis) settle(t *testing.T) {
 		}
 		var nodes []server.NodeInfo
 		for ctx.Err() == nil && nodes == nil {
-			_ = n.r.c.Admin(node, func(a *server.AdminClient) (err error) {
+			_ = testcluster.Admin(n.r.c, node, func(a *server.AdminClient) (err error) {
 				nodes, err = a.Nodes(ctx)
 				return err
 			})
@@ -469,7 +470,7 @@ func (n *nemesis) settle(t *testing.T) {
 
 // rowKey returns the key of a row, or the first key of the table.
 func (n *nemesis) rowKey(ctx context.Context, node int, table string, row int) (keys.Key, error) {
-	s, err := n.r.c.Connect(ctx, node)
+	s, err := testcluster.Connect(ctx, n.r.c, node)
 	if err != nil {
 		return nil, err
 	}
@@ -503,7 +504,7 @@ func (n *nemesis) calm(t *testing.T) {
 	n.work.Wait()
 	for node := range n.r.cfg.Nodes {
 		node++
-		n.r.c.Clock(node).Set(0)
+		n.r.c.SkewClock(node, 0)
 		ctx, cancel := context.WithTimeout(t.Context(), setupTimeout)
 		if n.r.c.Node(node) == nil {
 			if err := n.start(ctx, node); err != nil {

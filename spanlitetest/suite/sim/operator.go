@@ -10,6 +10,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
 
@@ -67,15 +68,15 @@ func (n *nemesis) upgrade(ctx context.Context, by int) {
 	node, previous := n.r.releases.next(n.rng)
 	if node == 0 {
 		n.background(ctx, func(ctx context.Context) {
-			err := n.r.c.Admin(by, func(a *server.AdminClient) error { return a.FinalizeUpgrade(ctx) })
-			n.log("finalise by %s: %v", testcluster.HostName(by), err)
+			err := testcluster.Admin(n.r.c, by, func(a *server.AdminClient) error { return a.FinalizeUpgrade(ctx) })
+			n.log("finalise by %s: %v", cluster.HostName(by), err)
 		})
 		return
 	}
 	if n.r.c.Node(node) == nil {
 		return // it may be starting with its present release
 	}
-	n.log("install on %s: previous release %t", testcluster.HostName(node), previous)
+	n.log("install on %s: previous release %t", cluster.HostName(node), previous)
 	n.r.releases.install(node, previous)
 	n.stop(node, upTo(n.rng, time.Second))
 }
@@ -98,7 +99,7 @@ func (n *nemesis) place(ctx context.Context, node int) {
 	statement := "ALTER TABLE " + table + " " + changes[n.rng.IntN(len(changes))]
 	n.session(ctx, node, func(ctx context.Context, s *testcluster.Session) {
 		_, err := s.Exec(ctx, statement)
-		n.log("%s by %s: %v", statement, testcluster.HostName(node), err)
+		n.log("%s by %s: %v", statement, cluster.HostName(node), err)
 		if err == nil {
 			n.r.events.count("policy changed")
 		}
@@ -112,7 +113,7 @@ const hotspotEvery = 2 * time.Millisecond
 func (n *nemesis) hotspot(ctx context.Context, node int) {
 	table, count := n.table()
 	rng := rand.New(rand.NewPCG(n.rng.Uint64(), 0))
-	n.log("hot spot in %s from %s", table, testcluster.HostName(node))
+	n.log("hot spot in %s from %s", table, cluster.HostName(node))
 	n.session(ctx, node, func(ctx context.Context, s *testcluster.Session) {
 		// The first column of each table is its key.
 		for ctx.Err() == nil && !s.Broken() {
@@ -139,7 +140,7 @@ func (n *nemesis) background(ctx context.Context, f func(context.Context)) {
 // session is like background, with a session on a node. It does nothing if the node does not answer.
 func (n *nemesis) session(ctx context.Context, node int, f func(context.Context, *testcluster.Session)) {
 	n.background(ctx, func(ctx context.Context) {
-		if s, err := n.r.c.Connect(ctx, node); err == nil {
+		if s, err := testcluster.Connect(ctx, n.r.c, node); err == nil {
 			defer s.Close(ctx)
 			f(ctx, s)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/spanlitetest/suite/sim/history"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
@@ -62,7 +63,7 @@ type Result struct {
 	Faults map[Fault]int
 	// Events counts some things that the cluster has done, such as splits by load.
 	Events map[string]int
-	// Fingerprint identifies the course of the run: see testcluster.Network.Fingerprint.
+	// Fingerprint identifies the course of the run: see network.Network.Fingerprint.
 	Fingerprint uint64
 	// Schedule has the faults in order, and their results.
 	Schedule []string
@@ -129,7 +130,7 @@ func Run(t *testing.T, cfg Config) *Result {
 // run is the state of one run. Everything except the checks happens in virtual time.
 type run struct {
 	cfg       Config
-	c         *testcluster.Cluster
+	c         *cluster.Cluster
 	members   *redundancy
 	workloads []workload
 	events    eventCounts
@@ -170,21 +171,21 @@ func (r *run) simulate(t *testing.T) {
 	if r.cfg.Log != nil {
 		log = slog.NewTextHandler(r.cfg.Log, &slog.HandlerOptions{Level: slog.LevelDebug})
 	}
-	r.c = testcluster.Start(t, testcluster.Options{
+	r.c = cluster.Start(t, cluster.Options{
 		Nodes: r.cfg.Nodes, Seed: r.cfg.Seed, MaxOffset: maxOffset, Config: r.configure,
 		Logger: slog.New(logHandler{log, r}), Trace: r.cfg.Trace,
 		Fatal: func(node int, err error) { r.fail("node %d: %v", node, err) },
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), setupTimeout)
 	defer cancel()
-	s, err := r.c.Connect(ctx, 1)
+	s, err := testcluster.Connect(ctx, r.c, 1)
 	require.NoError(t, err)
 	nem := newNemesis(r)
 	for _, w := range r.workloads {
 		require.NoError(t, w.setup(s))
 		if d, ok := w.(dividedWorkload); ok {
 			table, _ := w.tables()
-			require.NoError(t, r.c.Admin(1, func(a *server.AdminClient) error { return nem.split(ctx, a, 1, table, d.firstSplit()) }))
+			require.NoError(t, testcluster.Admin(r.c, 1, func(a *server.AdminClient) error { return nem.split(ctx, a, 1, table, d.firstSplit()) }))
 		}
 	}
 	s.Close(ctx)
@@ -273,7 +274,7 @@ func (r *run) final(t *testing.T) {
 		var err error
 		for ctx.Err() == nil {
 			var s *testcluster.Session
-			if s, err = r.c.Connect(ctx, i%r.cfg.Nodes+1); err == nil {
+			if s, err = testcluster.Connect(ctx, r.c, i%r.cfg.Nodes+1); err == nil {
 				err = w.finish(s)
 				s.Close(ctx)
 			}

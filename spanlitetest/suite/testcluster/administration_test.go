@@ -12,30 +12,31 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // decommission sends one call to decommission a node. The node via receives the call.
-func decommission(t *testing.T, c *Cluster, via, node int) (state server.NodeState, err error) {
+func decommission(t *testing.T, c *cluster.Cluster, via, node int) (state server.NodeState, err error) {
 	t.Helper()
-	err = c.Admin(via, func(a *server.AdminClient) (err error) {
+	err = Admin(c, via, func(a *server.AdminClient) (err error) {
 		state, err = a.Decommission(t.Context(), uint32(node))
 		return err
 	})
 	return state, err
 }
 
-func drain(t *testing.T, c *Cluster, node int) error {
+func drain(t *testing.T, c *cluster.Cluster, node int) error {
 	t.Helper()
-	return c.Admin(node, func(a *server.AdminClient) error {
+	return Admin(c, node, func(a *server.AdminClient) error {
 		_, err := a.Drain(t.Context(), 0)
 		return err
 	})
 }
 
 // placed reports whether the replicas of all ranges are on exactly these nodes.
-func placed(t *testing.T, c *Cluster, by int, nodes ...keys.NodeID) bool {
+func placed(t *testing.T, c *cluster.Cluster, by int, nodes ...keys.NodeID) bool {
 	t.Helper()
-	ranges, err := c.Ranges(t.Context(), by)
+	ranges, err := Ranges(t.Context(), c, by)
 	for _, r := range ranges {
 		if len(r.Replicas) != len(nodes) || len(r.Learners) > 0 {
 			return false
@@ -53,7 +54,7 @@ func placed(t *testing.T, c *Cluster, by int, nodes ...keys.NodeID) bool {
 // has three replicas.
 func TestDecommission(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 3})
+		c := cluster.Start(t, cluster.Options{Nodes: 3})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY)")
 		replicated(t, c, 1)
 		for node := 1; node <= 3; node++ {
@@ -61,7 +62,7 @@ func TestDecommission(t *testing.T) {
 			require.ErrorContains(t, err, fmt.Sprintf("n%d cannot be decommissioned: 3 live nodes must remain", node))
 			require.ErrorContains(t, err, "start another node first")
 		}
-		require.Error(t, c.Admin(1, func(a *server.AdminClient) error {
+		require.Error(t, Admin(c, 1, func(a *server.AdminClient) error {
 			_, err := a.Move(t.Context(), 1, 3, 2) // node 2 already has a replica
 			return err
 		}))
@@ -69,17 +70,17 @@ func TestDecommission(t *testing.T) {
 		require.True(t, placed(t, c, 1, 1, 2, 3))
 	})
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 4})
+		c := cluster.Start(t, cluster.Options{Nodes: 4})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY)")
 		replicated(t, c, 1)
 
 		// Node 4 is needed only if it lacks a range. Usually, it has joined last and lacks all.
 		eventually(t, func() bool {
-			ranges, err := c.Ranges(t.Context(), 1)
+			ranges, err := Ranges(t.Context(), c, 1)
 			require.NoError(t, err)
 			for _, to := range []keys.NodeID{1, 2, 3} {
 				if !slices.Contains(ranges[0].Replicas, to) {
-					_ = c.Admin(1, func(a *server.AdminClient) error { // the next round tries again
+					_ = Admin(c, 1, func(a *server.AdminClient) error { // the next round tries again
 						_, err := a.Move(t.Context(), 1, 4, uint32(to))
 						return err
 					})
@@ -90,7 +91,7 @@ func TestDecommission(t *testing.T) {
 		})
 
 		// Node 4 dies just before it is needed. The replicas must stay until it is back.
-		c.Crash(4, CrashMode{})
+		c.Kill(4)
 		state, err := decommission(t, c, 1, 3)
 		require.NoError(t, err)
 		require.Equal(t, "decommissioning", state.State)
@@ -98,7 +99,7 @@ func TestDecommission(t *testing.T) {
 		state, err = decommission(t, c, 1, 3)
 		require.NoError(t, err)
 		require.Contains(t, state.Waiting, "n4 does not answer", "%+v", state)
-		ranges, err := c.Ranges(t.Context(), 1)
+		ranges, err := Ranges(t.Context(), c, 1)
 		require.NoError(t, err)
 		for _, r := range ranges {
 			require.Len(t, r.Replicas, 3)
@@ -119,9 +120,9 @@ func TestDecommission(t *testing.T) {
 // TestDecommissionTakenBack checks that a command that waits for a decommission does not begin it again.
 func TestDecommissionTakenBack(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 4})
+		c := cluster.Start(t, cluster.Options{Nodes: 4})
 		replicated(t, c, 1)
-		require.NoError(t, c.Admin(2, func(a *server.AdminClient) error {
+		require.NoError(t, Admin(c, 2, func(a *server.AdminClient) error {
 			state, err := a.Decommission(t.Context(), 1)
 			require.NoError(t, err)
 			require.Equal(t, "decommissioning", state.State)
@@ -137,7 +138,7 @@ func TestDecommissionTakenBack(t *testing.T) {
 // TestTwoDecommissionsAtOnce requests two decommissions at the same time. At most one may begin.
 func TestTwoDecommissionsAtOnce(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 4})
+		c := cluster.Start(t, cluster.Options{Nodes: 4})
 		replicated(t, c, 1)
 		var wg sync.WaitGroup
 		errs := make([]error, 2)
@@ -147,7 +148,7 @@ func TestTwoDecommissionsAtOnce(t *testing.T) {
 		wg.Wait()
 		require.False(t, errs[0] == nil && errs[1] == nil)
 		time.Sleep(20 * time.Second)
-		ranges, err := c.Ranges(t.Context(), 1)
+		ranges, err := Ranges(t.Context(), c, 1)
 		require.NoError(t, err)
 		for _, r := range ranges {
 			require.Len(t, r.Replicas, 3)
@@ -158,7 +159,7 @@ func TestTwoDecommissionsAtOnce(t *testing.T) {
 // TestShrinkToOneNode checks that the replicas of a cluster of two nodes move to the remaining one.
 func TestShrinkToOneNode(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 2})
+		c := cluster.Start(t, cluster.Options{Nodes: 2})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
 		eventually(t, func() bool {
 			state, err := decommission(t, c, 2, 1)
@@ -175,7 +176,7 @@ func TestShrinkToOneNode(t *testing.T) {
 // TestDrainInTurn drains, stops and restarts each node. A drain must be refused if the other nodes need the node.
 func TestDrainInTurn(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY)")
 		replicated(t, c, 1)
 		for node := 1; node <= 3; node++ {
@@ -184,13 +185,13 @@ func TestDrainInTurn(t *testing.T) {
 			require.NoError(t, c.Stop(node))
 			require.NoError(t, c.Restart(t.Context(), node))
 		}
-		c.Crash(1, CrashMode{})
+		c.Kill(1)
 		time.Sleep(3 * time.Second)
 		require.ErrorContains(t, drain(t, c, 2), "no majority of replicas")
 		require.NoError(t, c.Restart(t.Context(), 1))
 		eventually(t, func() bool { return drain(t, c, 1) == nil })
 		require.ErrorContains(t, drain(t, c, 2), "no majority of replicas")
-		require.ErrorContains(t, c.Admin(3, func(a *server.AdminClient) error {
+		require.ErrorContains(t, Admin(c, 3, func(a *server.AdminClient) error {
 			_, err := a.Recommission(t.Context(), 1)
 			return err
 		}), "restart it")
@@ -202,7 +203,7 @@ func TestDrainInTurn(t *testing.T) {
 // within the first seconds.
 func TestLeasesRestAfterRestart(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		for _, table := range []string{"a", "b", "c", "d"} {
 			exec(t, s, fmt.Sprintf("CREATE TABLE %s (id int PRIMARY KEY, v int); INSERT INTO %[1]s VALUES (1, 0)", table))
@@ -226,14 +227,14 @@ func TestLeasesRestAfterRestart(t *testing.T) {
 			})
 		}
 		time.Sleep(35 * time.Second)
-		c.Crash(3, CrashMode{})
+		c.Kill(3)
 		time.Sleep(35 * time.Second)
 		require.NoError(t, c.Restart(t.Context(), 3))
 
 		back := time.Now()
 		leaders, moves := map[keys.RangeID]keys.NodeID{}, map[keys.RangeID]int{}
 		for time.Since(back) < time.Minute {
-			ranges, err := c.Ranges(t.Context(), 1)
+			ranges, err := Ranges(t.Context(), c, 1)
 			require.NoError(t, err)
 			for _, r := range ranges {
 				if r.Leaseholder == 0 {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestBatchesKeepLockOrder lets a statement on many rows meet a lock at one of them. While it waits, it must not have locked a later row.
@@ -33,7 +35,7 @@ func TestBatchesKeepLockOrder(t *testing.T) {
 			"INSERT INTO p VALUES (101), (110)", "INSERT 0 1"},
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		x, y := connect(t, c, 1), connect(t, c, 1)
 		for _, s := range []*Session{x, y} {
 			exec(t, s, "SET default_transaction_isolation = 'read committed'")
@@ -80,7 +82,7 @@ func TestBatchesKeepLockOrder(t *testing.T) {
 // TestTriggeredInsertKeepsOrder checks that the rows of a table with an AFTER trigger fail and take their numbers one after the other.
 func TestTriggeredInsertKeepsOrder(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connect(t, Start(t, Options{Nodes: 1}), 1)
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
 		exec(t, s, `CREATE TABLE t (id serial PRIMARY KEY, code int UNIQUE, v int CHECK (v <> 13));
 			CREATE FUNCTION nothing() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
 			CREATE TRIGGER nothing AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION nothing()`)
@@ -127,12 +129,12 @@ var batchStatements = []string{
 // TestBatchesChangeNoResult runs random statements with and without fast paths, through a node without leases.
 func TestBatchesChangeNoResult(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		fast, slow := connect(t, c, 1), connect(t, c, 1)
 		exec(t, fast, "CREATE SCHEMA fast; SET search_path = fast; SET enable_seqscan = off;"+batchSchema)
 		exec(t, slow, "CREATE SCHEMA slow; SET search_path = slow; SET spanlite.fast_paths = off;"+batchSchema)
 		replicated(t, c, 1)
-		ranges, err := c.Ranges(t.Context(), 1)
+		ranges, err := Ranges(t.Context(), c, 1)
 		require.NoError(t, err)
 		for _, r := range ranges {
 			moveLease(t, c, uint64(r.Range), 2)

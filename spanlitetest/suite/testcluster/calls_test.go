@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // callCases run on node 1. grows marks the statements that still call all nodes.
@@ -46,7 +47,7 @@ func TestCallsOfStatements(t *testing.T) {
 func countCalls(t *testing.T, nodes int) (means []float64) {
 	const runs = 10
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: nodes, Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		c := cluster.Start(t, cluster.Options{Nodes: nodes, Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
 		s, other := connect(t, c, 1), connect(t, c, 2)
 		exec(t, s, `SET default_transaction_isolation = 'read committed'; CREATE TABLE empty (id int);
 			CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT g, 0 FROM generate_series(1, 3000) g`)
@@ -96,14 +97,14 @@ func countCalls(t *testing.T, nodes int) (means []float64) {
 // TestListenersAreWoken checks that a node which senders have learnt to skip gets notifications at once when it has a listener.
 func TestListenersAreWoken(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		sender := connect(t, c, 1)
 		for _, restart := range []bool{false, false, true} {
 			time.Sleep(time.Second)
 			exec(t, sender, "NOTIFY c") // node 2 has no listeners
 			time.Sleep(time.Second)
 			if restart {
-				c.Crash(2, CrashMode{})
+				c.Kill(2)
 				require.NoError(t, c.Restart(t.Context(), 2))
 				time.Sleep(5 * time.Second)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestCapacityGrows compares the statements that 3 and SPANLITE_NODES nodes serve if each can receive a fixed number of bytes a
@@ -38,7 +39,7 @@ func capacity(t *testing.T, nodes int) (rate float64) {
 	}
 	var progress atomic.Bool
 	simulate(t, &progress, func(t *testing.T) {
-		c := Start(t, Options{Nodes: nodes, Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		c := cluster.Start(t, cluster.Options{Nodes: nodes, Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
 		exec(t, connect(t, c, 1), fmt.Sprintf("CREATE TABLE kv (k int PRIMARY KEY, v int); INSERT INTO kv SELECT generate_series(0, %d), 0", rows))
 		time.Sleep(25 * time.Second)
 		light := startLoad(t, c, c.Running(), 20*time.Millisecond, statement)
@@ -71,7 +72,7 @@ func capacity(t *testing.T, nodes int) (rate float64) {
 // TestReturningNodeGetsChanges checks that a node which was down receives what it has missed, and not whole ranges.
 func TestReturningNodeGetsChanges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		const text = "(SELECT string_agg(md5(g || ' ' || id || random()), '') FROM generate_series(1, 32) g)"
 		exec(t, s, "CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t SELECT id, "+text+" FROM generate_series(1, 20000) id")
@@ -79,7 +80,7 @@ func TestReturningNodeGetsChanges(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		received := func(node int) (bytes int64) {
 			for from := range c.Nodes() {
-				bytes += c.Net.Sent(HostName(from+1), HostName(node))
+				bytes += c.Net.Sent(cluster.HostName(from+1), cluster.HostName(node))
 			}
 			return bytes
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -19,7 +20,7 @@ import (
 // these objects. The next statement on any node must use the new definition, also in a transaction block.
 func TestCatalogIsCurrentEverywhere(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		var sessions, blocks []*Session
 		for node := range 3 {
 			sessions, blocks = append(sessions, connect(t, c, node+1)), append(blocks, connect(t, c, node+1))
@@ -51,7 +52,7 @@ func TestCatalogIsCurrentEverywhere(t *testing.T) {
 // answers take too long for it, the statement must use the ordinary method.
 func TestIndexOverSlowNetwork(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
 		replicated(t, c, 1)
@@ -71,7 +72,7 @@ func TestIndexOverSlowNetwork(t *testing.T) {
 // 200 ms. No statement may fail on any node.
 func TestLargeSchemaChanges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Config: func(node int, cfg *server.Config) { cfg.Locality = fmt.Sprint("node=", node) }})
+		c := cluster.Start(t, cluster.Options{Config: func(node int, cfg *server.Config) { cfg.Locality = fmt.Sprint("node=", node) }})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE hits (node int PRIMARY KEY, n int); INSERT INTO hits VALUES (1, 0), (2, 0), (3, 0); CREATE ROLE r")
 		exec(t, s, "ALTER SYSTEM SET spanlite.lease_preferences = 'node=1'")
@@ -85,7 +86,7 @@ func TestLargeSchemaChanges(t *testing.T) {
 		m := &Session{conn}
 		for from := 1; from <= 3; from++ {
 			for _, to := range []int{from%3 + 1, (from+1)%3 + 1} {
-				c.Net.Slow(HostName(from), HostName(to), 200*time.Millisecond)
+				c.Net.Slow(cluster.HostName(from), cluster.HostName(to), 200*time.Millisecond)
 			}
 		}
 		var clients sync.WaitGroup
@@ -125,7 +126,7 @@ func TestLargeSchemaChanges(t *testing.T) {
 // TestIDsWrapAround moves the counter of IDs to its end. New objects must then skip the IDs of existing and recently dropped ones.
 func TestIDsWrapAround(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = time.Minute }})
+		c := cluster.Start(t, cluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = time.Minute }})
 		s, open := connect(t, c, 1), connect(t, c, 1)
 		db, _ := c.Node(1).Catalog()
 		oid := func(table string) int {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -46,7 +47,7 @@ func TestCatalogVisits(t *testing.T) {
 		"DROP DATABASE d",
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
 		s := connect(t, c, 1)
 		visits := func() (sum int64) {
 			time.Sleep(3 * time.Second) // all nodes adopt the changes
@@ -91,7 +92,7 @@ func TestCatalogVisits(t *testing.T) {
 // TestPlansSurviveOtherChanges changes tables that a statement does not use, and then each thing that it does use.
 func TestPlansSurviveOtherChanges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
 		ddl, s := connect(t, c, 1), connect(t, c, 2)
 		exec(t, ddl, `CREATE SCHEMA first; CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1); CREATE ROLE r;
 			CREATE VIEW v AS SELECT v FROM t; CREATE FUNCTION f(int) RETURNS int LANGUAGE sql AS 'SELECT $1'; ANALYZE`)
@@ -138,7 +139,7 @@ func TestCachedPlansFollowOtherSessions(t *testing.T) {
 		reshape = `ALTER TABLE t ADD c int; ALTER TABLE t DROP a`
 	)
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		ddl, s := connect(t, c, 1), connect(t, c, 1)
 		exec(t, ddl, "CREATE ROLE r")
 		exec(t, s, "SET ROLE r; SET search_path = s")
@@ -175,7 +176,7 @@ func TestIdleDatabases(t *testing.T) {
 	databases, _ := strconv.Atoi(os.Getenv("SPANLITE_DATABASES"))
 	databases = max(databases, 100)
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		admin := connect(t, c, 1)
 		for i := range databases {
 			name := fmt.Sprint("d", i)

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestAbsurdClock sets the clock of one of three nodes wrong by hours for 30 s, while the node runs or before it starts.
@@ -20,17 +22,17 @@ func TestAbsurdClock(t *testing.T) {
 	}{{8 * h, ""}, {8 * h, "before"}, {-8 * h, "after"}, {9 * time.Second, ""}} {
 		t.Run(fmt.Sprintf("%s, restart %s", f.offset, f.restart), func(t *testing.T) {
 			Simulate(t, func(t *testing.T) {
-				c := Start(t, Options{})
+				c := cluster.Start(t, cluster.Options{})
 				s := connect(t, c, 1)
 				exec(t, s, "CREATE TABLE t (id int PRIMARY KEY)")
 				replicated(t, c, 1)
 				moveLease(t, c, splitBefore(t, c, "t"), 3)
 
 				if f.restart == "before" {
-					c.Crash(3, CrashMode{})
+					c.Kill(3)
 					time.Sleep(time.Second)
 				}
-				c.Clock(3).Set(f.offset)
+				c.SkewClock(3, f.offset)
 				if f.restart == "before" {
 					require.NoError(t, c.Restart(t.Context(), 3))
 				}
@@ -42,9 +44,9 @@ func TestAbsurdClock(t *testing.T) {
 					time.Sleep(200 * time.Millisecond)
 				}
 
-				c.Clock(3).Set(0)
+				c.SkewClock(3, 0)
 				if f.restart == "after" {
-					c.Crash(3, CrashMode{})
+					c.Kill(3)
 					require.NoError(t, c.Restart(t.Context(), 3))
 				}
 				within(t, 5*time.Second, func() bool { return try(t, c, 3, "INSERT INTO t VALUES (-1)") == nil })
@@ -59,26 +61,26 @@ func TestAbsurdClock(t *testing.T) {
 // After the correction, it must serve clients again as soon as all other nodes have answered.
 func TestAbsurdClockBound(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY)")
 		replicated(t, c, 1)
 		for node := 1; node <= 3; node++ {
-			c.Crash(node, CrashMode{})
+			c.Kill(node)
 		}
 		start := func(node int, patience time.Duration) error {
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
 			return c.Restart(ctx, node)
 		}
-		c.Clock(3).Set(3 * 365 * 24 * time.Hour)
+		c.SkewClock(3, 3*365*24*time.Hour)
 		require.Error(t, start(3, 20*time.Second), "it has no quorum")
-		c.Clock(3).Set(0)
+		c.SkewClock(3, 0)
 
 		first := make(chan error)
 		go func() { first <- start(1, time.Minute) }()
 		require.NoError(t, start(2, time.Minute))
 		require.NoError(t, <-first)
-		c.Crash(1, CrashMode{})
+		c.Kill(1)
 		require.Error(t, start(3, 20*time.Second), "node 1 may have followed its clock")
 		require.NoError(t, start(1, time.Minute))
 		require.NoError(t, start(3, 5*time.Second))
@@ -91,11 +93,11 @@ func TestAbsurdClockBound(t *testing.T) {
 // TestClockSetRight checks that a node does not correct its clock by measurements from the time when the machine's clock was wrong.
 func TestClockSetRight(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		for hold := 4 * time.Second; hold < 6*time.Second; hold += 250 * time.Millisecond {
-			c.Clock(1).Set(-1200 * time.Millisecond)
+			c.SkewClock(1, -1200*time.Millisecond)
 			time.Sleep(hold)
-			c.Clock(1).Set(0)
+			c.SkewClock(1, 0)
 			for range 120 {
 				time.Sleep(100 * time.Millisecond)
 				require.Less(t, time.Until(c.Node(1).Clock().Peek().Time()), 100*time.Millisecond, "after %s with a wrong clock", hold)
@@ -108,14 +110,14 @@ func TestClockSetRight(t *testing.T) {
 // has just started and has had no heartbeat from them.
 func TestSnapshotWithSilentNodes(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		replicated(t, c, 1)
 		writer := connect(t, c, 2)
 		exec(t, writer, "CREATE TABLE t (n int); INSERT INTO t VALUES (0)")
 		moveLease(t, c, splitBefore(t, c, "t"), 2)
-		c.Clock(2).Set(100 * time.Millisecond)
+		c.SkewClock(2, 100*time.Millisecond)
 		for round := 1; round <= 20; round++ {
-			c.Crash(1, CrashMode{})
+			c.Kill(1)
 			time.Sleep(3*time.Second + time.Duration(round)*110*time.Millisecond) // the others wait longer before they connect again
 			require.NoError(t, c.Restart(t.Context(), 1))
 			reader := connect(t, c, 1)
@@ -133,11 +135,11 @@ func TestSnapshotWithSilentNodes(t *testing.T) {
 // the answer of the third node is delayed by as much as the clock has jumped.
 func TestLateAnswerConfirmsNoJump(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		replicated(t, c, 1)
-		c.Net.Cut(HostName(1), HostName(2))
-		c.Net.Cut(HostName(3), HostName(2))
-		c.Clock(1).Set(850 * time.Millisecond)
+		c.Net.Cut(cluster.HostName(1), cluster.HostName(2))
+		c.Net.Cut(cluster.HostName(3), cluster.HostName(2))
+		c.SkewClock(1, 850*time.Millisecond)
 		time.Sleep(900 * time.Millisecond)
 		c.Net.Heal()
 		for range 30 {

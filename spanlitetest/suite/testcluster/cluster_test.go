@@ -10,13 +10,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // replicated waits until each range has all its replicas.
-func replicated(t *testing.T, c *Cluster, by int) {
+func replicated(t *testing.T, c *cluster.Cluster, by int) {
 	t.Helper()
 	eventually(t, func() bool {
-		ranges, err := c.Ranges(t.Context(), by)
+		ranges, err := Ranges(t.Context(), c, by)
 		if err != nil {
 			return false
 		}
@@ -47,18 +48,18 @@ func within(t *testing.T, d time.Duration, f func() bool) {
 	}
 }
 
-func connect(t *testing.T, c *Cluster, node int) *Session {
+func connect(t *testing.T, c *cluster.Cluster, node int) *Session {
 	t.Helper()
-	s, err := c.Connect(t.Context(), node)
+	s, err := Connect(t.Context(), c, node)
 	require.NoError(t, err)
 	t.Cleanup(func() { s.Close(context.Background()) })
 	return s
 }
 
 // try runs a statement in a new session on a node, which may refuse it.
-func try(t *testing.T, c *Cluster, node int, text string) error {
+func try(t *testing.T, c *cluster.Cluster, node int, text string) error {
 	t.Helper()
-	s, err := c.Connect(t.Context(), node)
+	s, err := Connect(t.Context(), c, node)
 	if err != nil {
 		return err
 	}
@@ -80,12 +81,12 @@ func TestCrashEach(t *testing.T) {
 	for _, silent := range []bool{false, true} {
 		t.Run(fmt.Sprintf("silent=%v", silent), func(t *testing.T) {
 			Simulate(t, func(t *testing.T) {
-				c := Start(t, Options{})
+				c := cluster.Start(t, cluster.Options{})
 				exec(t, connect(t, c, 1), "CREATE TABLE t (k int PRIMARY KEY)")
 				replicated(t, c, 1)
 				for node := range 3 {
 					node++
-					c.Crash(node, CrashMode{Silent: silent})
+					c.Crash(node, cluster.CrashMode{Silent: silent})
 					s := connect(t, c, node%3+1)
 					within(t, 10*time.Second, func() bool {
 						_, err := s.Exec(t.Context(), fmt.Sprintf("INSERT INTO t VALUES (%d) ON CONFLICT DO NOTHING", node))
@@ -104,18 +105,18 @@ func TestCrashEach(t *testing.T) {
 // nodes must work.
 func TestIsolation(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)")
 		replicated(t, c, 1)
 		for round := range 6 {
 			node := round%3 + 1
-			others := []string{HostName(node%3 + 1), HostName((node+1)%3 + 1)}
+			others := []string{cluster.HostName(node%3 + 1), cluster.HostName((node+1)%3 + 1)}
 			inside, outside := connect(t, c, node), connect(t, c, node%3+1)
 			if round < 3 {
-				c.Net.Partition([]string{HostName(node)}, others)
+				c.Net.Partition([]string{cluster.HostName(node)}, others)
 			} else { // the node receives messages, but no other node receives its messages
-				c.Net.Cut(HostName(node), others[0])
-				c.Net.Cut(HostName(node), others[1])
+				c.Net.Cut(cluster.HostName(node), others[0])
+				c.Net.Cut(cluster.HostName(node), others[1])
 			}
 			within(t, 10*time.Second, func() bool {
 				_, err := outside.Exec(t.Context(), fmt.Sprintf("UPDATE t SET v = %d", round+1))
@@ -137,12 +138,12 @@ func TestIsolation(t *testing.T) {
 // acknowledged before the read began.
 func TestClocks(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{MaxOffset: 400 * time.Millisecond})
+		c := cluster.Start(t, cluster.Options{MaxOffset: 400 * time.Millisecond})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)")
 		replicated(t, c, 1)
 		var sessions []*Session
 		for i := range 3 {
-			c.Clock(i + 1).Set(time.Duration(i-1) * 199 * time.Millisecond)
+			c.SkewClock(i+1, time.Duration(i-1)*199*time.Millisecond)
 			sessions = append(sessions, connect(t, c, i+1))
 		}
 		for i := range 30 {
@@ -156,13 +157,13 @@ func TestClocks(t *testing.T) {
 // change may be lost.
 func TestLockOutlastsRestart(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (k int PRIMARY KEY, v text); INSERT INTO t VALUES (1, '')")
 		replicated(t, c, 1)
 		for range 3 {
 			leaseholder := 0
 			eventually(t, func() bool {
-				ranges, err := c.Ranges(t.Context(), 1)
+				ranges, err := Ranges(t.Context(), c, 1)
 				if err == nil {
 					leaseholder = int(ranges[len(ranges)-1].Leaseholder)
 				}
@@ -203,11 +204,11 @@ func TestLockOutlastsRestart(t *testing.T) {
 // with an error that says how wrong its clock is. When the clock is correct again, it must serve requests.
 func TestStrayClock(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 3, Seed: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 3, Seed: 1})
 		good, bad := connect(t, c, 1), connect(t, c, 3)
 		exec(t, good, "CREATE TABLE t (id int PRIMARY KEY)")
 		replicated(t, c, 1)
-		c.Clock(3).Set(-400 * time.Millisecond)
+		c.SkewClock(3, -400*time.Millisecond)
 		within(t, 15*time.Second, func() bool {
 			_, err := bad.Exec(t.Context(), "SELECT * FROM t")
 			return SQLState(err) == "57P03"
@@ -216,11 +217,11 @@ func TestStrayClock(t *testing.T) {
 		require.ErrorContains(t, err, "400ms behind the others'")
 		require.Contains(t, Detail(err), "2 of 2 nodes")
 		eventually(t, func() bool {
-			ranges, err := c.Ranges(t.Context(), 1)
+			ranges, err := Ranges(t.Context(), c, 1)
 			return err == nil && !slices.ContainsFunc(ranges, func(r server.RangeInfo) bool { return r.Leaseholder == 3 })
 		})
 		exec(t, good, "INSERT INTO t VALUES (2)")
-		c.Clock(3).Set(0)
+		c.SkewClock(3, 0)
 		within(t, 15*time.Second, func() bool {
 			rows, err := bad.Exec(t.Context(), "SELECT id FROM t")
 			return err == nil && len(rows) == 1
@@ -232,7 +233,7 @@ func TestStrayClock(t *testing.T) {
 // with the offset. The time between two extensions of the lease must not grow, or statements would have to wait.
 func TestGreatMaxOffset(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{MaxOffset: 10 * time.Second})
+		c := cluster.Start(t, cluster.Options{MaxOffset: 10 * time.Second})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
 		replicated(t, c, 1)

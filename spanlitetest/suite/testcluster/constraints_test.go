@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // This file creates random schemas that combine constraints, and runs random DML and DDL on them concurrently. Statements may fail,
@@ -39,7 +41,7 @@ func TestConstraints(t *testing.T) {
 	const roundsPerCluster = 4
 	var committed, rounds int64
 	for began := time.Now(); !t.Failed() && (rounds < 2*roundsPerCluster || time.Since(began).Minutes() < minutes); {
-		c := Start(t, Options{Nodes: 1 + 2*int(seed/roundsPerCluster%2)})
+		c := cluster.Start(t, cluster.Options{Nodes: 1 + 2*int(seed/roundsPerCluster%2)})
 		for range roundsPerCluster {
 			committed += constraintRound(t, c, seed)
 			seed, rounds = seed+1, rounds+1
@@ -50,7 +52,7 @@ func TestConstraints(t *testing.T) {
 }
 
 // constraintRound tests one schema, and returns the number of committed transactions.
-func constraintRound(t *testing.T, c *Cluster, seed uint64) int64 {
+func constraintRound(t *testing.T, c *cluster.Cluster, seed uint64) int64 {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	admin := connectTo(t, c, 1, "defaultdb")

@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/replication/logical"
@@ -120,7 +121,7 @@ func TestDecoding(t *testing.T) {
 		{sql: "UNDROP TABLE t", want: "truncate t t(>1,null,7)"},
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		n, s := c.Node(1), connect(t, c, 1)
 		start := n.Clock().Now()
 		follower := newStream(n, start, 0)
@@ -149,7 +150,7 @@ func TestDecoding(t *testing.T) {
 // TestDecodingPassesOpenTransactions checks that a transaction with intents neither stops a stream nor gets lost.
 func TestDecodingPassesOpenTransactions(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		n, s, open := c.Node(1), connect(t, c, 1), connect(t, c, 1)
 		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
@@ -170,7 +171,7 @@ func TestDecodingPassesOpenTransactions(t *testing.T) {
 // TestDecodingAwaitsPreparedSchemaChange starts a stream after a schema change that is prepared and cannot commit any later.
 func TestDecodingAwaitsPreparedSchemaChange(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		n, s := c.Node(1), connect(t, c, 1)
 		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
 		exec(t, s, "CREATE TABLE other AS SELECT 1 AS k")
@@ -192,7 +193,7 @@ func TestDecodingAwaitsPreparedSchemaChange(t *testing.T) {
 // TestDecodingIgnoresOtherDatabases is like TestDecodingAwaitsPreparedSchemaChange, but the transaction is in another database.
 func TestDecodingIgnoresOtherDatabases(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		n, s := c.Node(1), connect(t, c, 1)
 		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
@@ -238,7 +239,7 @@ func (d *countingDB) Send(ctx context.Context, b *kv.Batch) error {
 // during its waits.
 func TestCommitWakesAllRanges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		n, s := c.Node(3), connect(t, c, 1)
 		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY); CREATE TABLE other (k int); CREATE TABLE u (k int PRIMARY KEY)")
@@ -285,7 +286,7 @@ func TestCommitWakesAllRanges(t *testing.T) {
 		middle, err := rowenc.Of(table).AppendRowKey(nil, types.Row{types.NewInt(100)})
 		require.NoError(t, err)
 		eventually(t, func() bool {
-			return c.Admin(1, func(a *server.AdminClient) error {
+			return Admin(c, 1, func(a *server.AdminClient) error {
 				_, err := a.Split(t.Context(), 0, middle)
 				return err
 			}) == nil
@@ -350,7 +351,7 @@ func decodeUnderFaults(t *testing.T, journal bool) {
 	Simulate(t, func(t *testing.T) {
 		seed := rand.Uint64()
 		t.Log("seed", seed)
-		c := Start(t, Options{Seed: seed})
+		c := cluster.Start(t, cluster.Options{Seed: seed})
 		n, s := c.Node(1), connect(t, c, 1)
 		stream, mirror := newStream(n, n.Clock().Now(), 4<<10), &bankMirror{t: t, balances: map[int64]int64{}}
 		if journal {
@@ -360,9 +361,9 @@ func decodeUnderFaults(t *testing.T, journal bool) {
 		exec(t, s, "CREATE TABLE a (k int PRIMARY KEY, v int); ALTER TABLE a REPLICA IDENTITY FULL")
 		exec(t, s, fmt.Sprintf("INSERT INTO a SELECT generate_series(0, %d), 0", accounts-1))
 		replicated(t, c, 1)
-		c.Clock(2).Set(100 * time.Millisecond)
-		c.Clock(3).Set(-100 * time.Millisecond)
-		stopDisturbing := c.Disturb(seed)
+		c.SkewClock(2, 100*time.Millisecond)
+		c.SkewClock(3, -100*time.Millisecond)
+		stopDisturbing := Disturb(c, seed)
 		ctx, stop := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		for i := range 6 {
@@ -371,7 +372,7 @@ func decodeUnderFaults(t *testing.T, journal bool) {
 		wg.Go(func() {
 			for _, node := range []int{2, 3} {
 				time.Sleep(4 * time.Second)
-				c.Crash(node, CrashMode{})
+				c.Kill(node)
 				time.Sleep(3 * time.Second)
 				require.NoError(t, c.Restart(t.Context(), node))
 			}
@@ -399,9 +400,9 @@ func decodeUnderFaults(t *testing.T, journal bool) {
 }
 
 // transferMoney moves money between accounts until ctx ends. It ignores errors.
-func transferMoney(ctx context.Context, c *Cluster, node int, rng *rand.Rand, accounts int) {
+func transferMoney(ctx context.Context, c *cluster.Cluster, node int, rng *rand.Rand, accounts int) {
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
-		s, err := c.Connect(ctx, node)
+		s, err := Connect(ctx, c, node)
 		if err != nil {
 			continue
 		}

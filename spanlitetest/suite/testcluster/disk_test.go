@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestStalledDisk blocks the disk of the leaseholder for 8 s while its process runs. Clients of the other nodes must wait no
 // longer than 3 s.
 func TestStalledDisk(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE TABLE t (id int PRIMARY KEY)")
 		replicated(t, c, 1)
@@ -38,8 +40,8 @@ func TestStalledDisk(t *testing.T) {
 // TestStallAfterCrash blocks the disk of a node that has crashed and restarts. The crashed instance must still be able to end.
 func TestStallAfterCrash(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
-		c.Crash(3, CrashMode{})
+		c := cluster.Start(t, cluster.Options{})
+		c.Kill(3)
 		c.Stall(3)
 		require.NoError(t, c.Restart(t.Context(), 3))
 		c.Unstall(3)

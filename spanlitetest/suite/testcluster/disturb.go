@@ -9,6 +9,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
@@ -18,7 +19,7 @@ import (
 const disturbEvery = 150 * time.Millisecond
 
 // Disturb splits ranges at random keys, mostly between rows of tables, and transfers leases to random nodes, until stop is called.
-func (c *Cluster) Disturb(seed uint64) (stop func()) {
+func Disturb(c *cluster.Cluster, seed uint64) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -34,9 +35,9 @@ func (c *Cluster) Disturb(seed uint64) (stop func()) {
 			}
 			// Ignore errors: there may be no table, a boundary already, or no replica on the node.
 			if rng.IntN(2) == 0 {
-				_ = c.splitSomewhere(ctx, rng)
+				_ = splitSomewhere(ctx, c, rng)
 			} else {
-				_ = c.transferSomeLease(ctx, rng)
+				_ = transferSomeLease(ctx, c, rng)
 			}
 		}
 	}()
@@ -48,8 +49,8 @@ func (c *Cluster) Disturb(seed uint64) (stop func()) {
 
 // splitSomewhere splits a range at a small integer in the primary key of a table in the newest database. It guesses the id of the
 // table. Ids are allocated in order, and the id of a table's first index is three higher than that of the table.
-func (c *Cluster) splitSomewhere(ctx context.Context, rng *rand.Rand) error {
-	s, err := c.Connect(ctx, 1)
+func splitSomewhere(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) error {
+	s, err := Connect(ctx, c, 1)
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func (c *Cluster) splitSomewhere(ctx context.Context, rng *rand.Rand) error {
 	if err != nil {
 		return err
 	}
-	return c.Admin(1, func(a *server.AdminClient) error {
+	return Admin(c, 1, func(a *server.AdminClient) error {
 		_, err := a.Split(ctx, 0, key)
 		return err
 	})
@@ -75,8 +76,8 @@ func (c *Cluster) splitSomewhere(ctx context.Context, rng *rand.Rand) error {
 
 // transferSomeLease transfers the lease of a random range with tables to a random node. It spares ranges with system data, because
 // sequences skip numbers when their lease moves.
-func (c *Cluster) transferSomeLease(ctx context.Context, rng *rand.Rand) error {
-	ranges, err := c.Ranges(ctx, 1)
+func transferSomeLease(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) error {
+	ranges, err := Ranges(ctx, c, 1)
 	if err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func (c *Cluster) transferSomeLease(ctx context.Context, rng *rand.Rand) error {
 		return nil
 	}
 	r := ranges[rng.IntN(len(ranges))]
-	return c.Admin(1, func(a *server.AdminClient) error {
+	return Admin(c, 1, func(a *server.AdminClient) error {
 		_, err := a.TransferLease(ctx, uint64(r.Range), uint32(1+rng.IntN(c.Nodes())))
 		return err
 	})

@@ -9,16 +9,17 @@ import (
 
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/doctor"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // These tests cause faults, and check that the findings of package doctor name them. Its own tests cover the checks; these cover the
 // collection of the facts.
 
 // problems returns the findings above notice that a node reports, each as "check/node".
-func problems(t *testing.T, c *Cluster, via int) (list []string) {
+func problems(t *testing.T, c *cluster.Cluster, via int) (list []string) {
 	t.Helper()
 	began := time.Now()
-	require.NoError(t, c.Admin(via, func(a *server.AdminClient) error {
+	require.NoError(t, Admin(c, via, func(a *server.AdminClient) error {
 		d, err := a.Diagnose(t.Context())
 		for _, f := range d.Findings {
 			if f.Severity != doctor.Notice {
@@ -32,7 +33,7 @@ func problems(t *testing.T, c *Cluster, via int) (list []string) {
 }
 
 // awaitProblem waits until a problem is the worst one. "" stands for none.
-func awaitProblem(t *testing.T, c *Cluster, via int, limit time.Duration, want string) {
+func awaitProblem(t *testing.T, c *cluster.Cluster, via int, limit time.Duration, want string) {
 	t.Helper()
 	for deadline := time.Now().Add(limit); ; time.Sleep(500 * time.Millisecond) {
 		got := append(problems(t, c, via), "")
@@ -45,10 +46,10 @@ func awaitProblem(t *testing.T, c *Cluster, via int, limit time.Duration, want s
 
 func TestNoFindingsWhileDisturbed(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		require.Empty(t, problems(t, c, 1))
 		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 100)")
-		defer c.Disturb(1)()
+		defer Disturb(c, 1)()
 		for i := range 30 {
 			require.Empty(t, problems(t, c, 1+i%3))
 			time.Sleep(100 * time.Millisecond)
@@ -58,7 +59,7 @@ func TestNoFindingsWhileDisturbed(t *testing.T) {
 
 func TestFindingsNameTheNode(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		replicated(t, c, 1)
 
 		c.Stall(3)
@@ -66,7 +67,7 @@ func TestFindingsNameTheNode(t *testing.T) {
 		awaitProblem(t, c, 1, 3*time.Second, "disk-hangs/3")
 		time.Sleep(5 * time.Second)
 		awaitProblem(t, c, 3, 0, "disk-hangs/3")
-		require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+		require.NoError(t, Admin(c, 1, func(a *server.AdminClient) error {
 			_, err := a.Report(t.Context(), 3, 0)
 			return err
 		}))
@@ -79,31 +80,31 @@ func TestFindingsNameTheNode(t *testing.T) {
 			})
 		}
 
-		c.Clock(2).Set(time.Second)
+		c.SkewClock(2, time.Second)
 		awaitProblem(t, c, 1, 5*time.Second, "clock/2")
-		c.Clock(2).Set(0)
+		c.SkewClock(2, 0)
 		awaitProblem(t, c, 1, 5*time.Second, "")
 
-		c.Crash(3, CrashMode{})
+		c.Kill(3)
 		awaitProblem(t, c, 1, 6*time.Second, "node-down/3")
-		c.Crash(2, CrashMode{})
+		c.Kill(2)
 		awaitProblem(t, c, 1, 3*time.Second, "no-quorum/0")
 	})
 }
 
 func TestFindingsOfAReplacement(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 4})
+		c := cluster.Start(t, cluster.Options{Nodes: 4})
 		replicated(t, c, 1)
-		require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+		require.NoError(t, Admin(c, 1, func(a *server.AdminClient) error {
 			_, err := a.Drain(t.Context(), 4)
 			return err
 		}))
 		awaitProblem(t, c, 1, 6*time.Second, "node-drained/4")
-		c.Crash(4, CrashMode{})
+		c.Kill(4)
 		awaitProblem(t, c, 1, 6*time.Second, "node-down/4")
 		within(t, time.Minute, func() (done bool) {
-			require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+			require.NoError(t, Admin(c, 1, func(a *server.AdminClient) error {
 				s, err := a.Decommission(t.Context(), 4)
 				done = s.State == "decommissioned"
 				return err
@@ -118,7 +119,7 @@ func TestFindingsOfAReplacement(t *testing.T) {
 
 func TestFindingsOfForgottenWork(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = 2 * time.Minute }})
+		c := cluster.Start(t, cluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = 2 * time.Minute }})
 		s, idle, waiter := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0)")
 		exec(t, s, "SELECT pg_create_logical_replication_slot('forgotten', 'test_decoding')")

@@ -8,13 +8,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestDrainSteps checks when a drain ends each kind of session.
 func TestDrainSteps(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		const wait, timeout = 3 * time.Second, 10 * time.Second
-		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.DrainWait, cfg.DrainTimeout = wait, timeout }})
+		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.DrainWait, cfg.DrainTimeout = wait, timeout }})
 		replicated(t, c, 1)
 		block, endless := connect(t, c, 1), connect(t, c, 1)
 		exec(t, block, "CREATE TABLE t (id int PRIMARY KEY)")

@@ -9,10 +9,12 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // connectAs opens a session of a user in a database.
-func connectAs(t *testing.T, c *Cluster, node int, user, database string) *Session {
+func connectAs(t *testing.T, c *cluster.Cluster, node int, user, database string) *Session {
 	t.Helper()
 	cfg, err := c.ConnConfig(node, database)
 	require.NoError(t, err)
@@ -35,7 +37,7 @@ func refused(t *testing.T, s *Session, text, code, message, detail string) {
 // TestDropDatabaseInUse checks that a session on any node prevents DROP DATABASE, and that the statement waits for sessions to end.
 func TestDropDatabaseInUse(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		admin := connect(t, c, 1)
 		exec(t, admin, "CREATE DATABASE shop")
 		near, far := connectAs(t, c, 1, "root", "shop"), connectAs(t, c, 2, "root", "shop")
@@ -61,7 +63,7 @@ func TestDropDatabaseInUse(t *testing.T) {
 // TestDropDatabaseWithForce checks that FORCE ends all sessions, or none if the user may not end one of them.
 func TestDropDatabaseWithForce(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		root := connect(t, c, 1)
 		exec(t, root, "CREATE USER owner; CREATE USER guest")
 		exec(t, root, "CREATE DATABASE shop OWNER owner")
@@ -95,7 +97,7 @@ func TestDropDatabaseWithForce(t *testing.T) {
 
 func TestDropDatabaseWithPreparedTransaction(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		admin := connect(t, c, 1)
 		exec(t, admin, "ALTER SYSTEM SET max_prepared_transactions = 5")
 		exec(t, admin, "CREATE DATABASE shop")
@@ -114,12 +116,12 @@ func TestDropDatabaseWithPreparedTransaction(t *testing.T) {
 // TestSessionOfDroppedDatabase checks a session that DROP DATABASE has not seen, because its node was cut off.
 func TestSessionOfDroppedDatabase(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		admin := connect(t, c, 1)
 		exec(t, admin, "CREATE DATABASE shop")
 		replicated(t, c, 1)
 		s := connectAs(t, c, 3, "root", "shop")
-		c.Net.Partition([]string{HostName(1), HostName(2)}, []string{HostName(3)})
+		c.Net.Partition([]string{cluster.HostName(1), cluster.HostName(2)}, []string{cluster.HostName(3)})
 		time.Sleep(30 * time.Second)
 		exec(t, admin, "DROP DATABASE shop")
 		c.Net.Heal()
@@ -132,7 +134,7 @@ func TestSessionOfDroppedDatabase(t *testing.T) {
 // TestDropDatabaseInUseOnNewNodes has sessions only on nodes whose first heartbeats may not have arrived yet.
 func TestDropDatabaseInUseOnNewNodes(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		admin := connect(t, c, 1)
 		exec(t, admin, "CREATE DATABASE shop")
 		connectAs(t, c, 2, "root", "shop")
@@ -144,7 +146,7 @@ func TestDropDatabaseInUseOnNewNodes(t *testing.T) {
 // TestDropDatabaseAfterLockWait has a session that logs in while the statement waits for the lock on the database.
 func TestDropDatabaseAfterLockWait(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		admin, holder := connect(t, c, 1), connect(t, c, 2)
 		exec(t, admin, "CREATE DATABASE shop")
 		exec(t, holder, "BEGIN; ALTER DATABASE shop CONNECTION LIMIT 10")
@@ -164,7 +166,7 @@ func TestDropDatabaseAfterLockWait(t *testing.T) {
 // database of the other session. At most one of the two may succeed.
 func TestDropDatabasesOfEachOther(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		admin := connect(t, c, 1)
 		replicated(t, c, 1)
 		c.Net.SetDelay(5*time.Millisecond, 0)
@@ -193,7 +195,7 @@ func TestDropDatabasesOfEachOther(t *testing.T) {
 // TestDropDatabaseInPipeline checks that the statement commits at once. Otherwise it could end sessions and then roll back.
 func TestDropDatabaseInPipeline(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		admin := connect(t, c, 1)
 		for _, first := range []string{"DROP DATABASE shop WITH (FORCE)", "VACUUM", "DISCARD ALL"} {
 			exec(t, admin, "DROP DATABASE IF EXISTS shop")
@@ -212,7 +214,7 @@ func TestDropDatabaseInPipeline(t *testing.T) {
 // TestStatementsOutsideOfBlocks checks that several statements in one message count as a transaction block, also for the first.
 func TestStatementsOutsideOfBlocks(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connect(t, Start(t, Options{}), 1)
+		s := connect(t, cluster.Start(t, cluster.Options{}), 1)
 		exec(t, s, `CREATE TABLE t (id int PRIMARY KEY, v int); CREATE INDEX x ON t (v);
 			CREATE TABLE parted (id int) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF parted FOR VALUES IN (1)`)
 		for _, text := range []string{"VACUUM t", "DISCARD ALL", "CLUSTER", "CREATE INDEX CONCURRENTLY ON t (v)", "REINDEX TABLE CONCURRENTLY t",

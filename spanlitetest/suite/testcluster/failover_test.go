@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // clientWork has the statements that clients run while a node fails. %n is the client's number, and %r a random row.
@@ -31,25 +33,28 @@ var clientWork = map[string][]string{
 // nodes must not wait much longer than it takes to elect new leaseholders. This includes requests that wait for the node itself,
 // or for a lock of its clients. Each interrupted statement must succeed, or return an error that says whether it took effect.
 func TestFailover(t *testing.T) {
-	others := []string{HostName(1), HostName(2)}
+	others := []string{cluster.HostName(1), cluster.HostName(2)}
 	for _, f := range []struct {
 		name  string
 		limit time.Duration
-		fail  func(c *Cluster)
+		fail  func(c *cluster.Cluster)
 	}{
-		{"killed", 2 * time.Second, func(c *Cluster) { c.Crash(3, CrashMode{}) }},
-		{"without power", 2500 * time.Millisecond, func(c *Cluster) { c.Crash(3, CrashMode{Silent: true}) }},
-		{"cut off", 2500 * time.Millisecond, func(c *Cluster) { c.Net.Partition([]string{HostName(3)}, others) }},
-		{"cut off from one", 2500 * time.Millisecond, func(c *Cluster) { c.Net.Partition([]string{HostName(3)}, others[:1]) }},
-		{"disk stalled", 3 * time.Second, func(c *Cluster) { c.Stall(3) }},
-		{"deaf", 4 * time.Second, func(c *Cluster) { c.Net.Cut(others[0], HostName(3)); c.Net.Cut(others[1], HostName(3)) }},
+		{"killed", 2 * time.Second, func(c *cluster.Cluster) { c.Kill(3) }},
+		{"without power", 2500 * time.Millisecond, func(c *cluster.Cluster) { c.PowerOff(3) }},
+		{"cut off", 2500 * time.Millisecond, func(c *cluster.Cluster) { c.Net.Partition([]string{cluster.HostName(3)}, others) }},
+		{"cut off from one", 2500 * time.Millisecond, func(c *cluster.Cluster) { c.Net.Partition([]string{cluster.HostName(3)}, others[:1]) }},
+		{"disk stalled", 3 * time.Second, func(c *cluster.Cluster) { c.Stall(3) }},
+		{"deaf", 4 * time.Second, func(c *cluster.Cluster) {
+			c.Net.Cut(others[0], cluster.HostName(3))
+			c.Net.Cut(others[1], cluster.HostName(3))
+		}},
 	} {
 		t.Run(f.name, func(t *testing.T) {
 			if testing.Short() && f.name != "cut off" {
 				t.Skip("-short: one kind of failure")
 			}
 			Simulate(t, func(t *testing.T) {
-				c := Start(t, Options{})
+				c := cluster.Start(t, cluster.Options{})
 				s := connect(t, c, 1)
 				for _, table := range []string{"a", "b", "c"} {
 					exec(t, s, fmt.Sprintf("CREATE TABLE %s (id int PRIMARY KEY, v int); INSERT INTO %[1]s SELECT i, 0 FROM generate_series(1, 100) i", table))
@@ -86,7 +91,7 @@ func TestFailover(t *testing.T) {
 
 // watch runs clients and measures how long the statements of nodes 1 and 2 take.
 type watch struct {
-	c      *Cluster
+	c      *cluster.Cluster
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
@@ -97,7 +102,7 @@ type watch struct {
 	codes, errs []string
 }
 
-func startWatch(c *Cluster, clientWork map[string][]string) *watch {
+func startWatch(c *cluster.Cluster, clientWork map[string][]string) *watch {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &watch{c: c, cancel: cancel}
 	n := 0
@@ -135,7 +140,7 @@ func (w *watch) client(ctx context.Context, node, n int, work []string) {
 		}
 	}
 	for ; ctx.Err() == nil; pause(50 * time.Millisecond) {
-		s, err := w.c.Connect(ctx, node)
+		s, err := Connect(ctx, w.c, node)
 		if err != nil {
 			continue
 		}

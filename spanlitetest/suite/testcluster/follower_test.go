@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // These tests recognise a follower read by its duration: it does not cross a slow link.
@@ -15,15 +16,15 @@ import (
 const farAway = 20 * time.Millisecond
 
 // startFar starts a cluster whose node 3 is far from the others. setup creates the table t, whose lease then moves to node 1.
-func startFar(t *testing.T, setup string) (c *Cluster, id uint64) {
-	c = Start(t, Options{})
+func startFar(t *testing.T, setup string) (c *cluster.Cluster, id uint64) {
+	c = cluster.Start(t, cluster.Options{})
 	exec(t, connect(t, c, 1), setup)
 	replicated(t, c, 1)
 	id = splitBefore(t, c, "t")
 	moveLease(t, c, id, 1)
-	for _, other := range []string{HostName(1), HostName(2)} {
-		c.Net.Slow(other, HostName(3), farAway)
-		c.Net.Slow(HostName(3), other, farAway)
+	for _, other := range []string{cluster.HostName(1), cluster.HostName(2)} {
+		c.Net.Slow(other, cluster.HostName(3), farAway)
+		c.Net.Slow(cluster.HostName(3), other, farAway)
 	}
 	return c, id
 }
@@ -120,7 +121,7 @@ func TestReadsStayLocalWhileLeaseMoves(t *testing.T) {
 				for _, to := range []uint32{3, 1} {
 					moved := make(chan error, 1)
 					go func() {
-						moved <- c.Admin(1, func(a *server.AdminClient) error {
+						moved <- Admin(c, 1, func(a *server.AdminClient) error {
 							_, err := a.TransferLease(t.Context(), id, to)
 							return err
 						})
@@ -174,7 +175,7 @@ func TestLargeObjectsOfSnapshot(t *testing.T) {
 		"BEGIN ISOLATION LEVEL REPEATABLE READ", "BEGIN ISOLATION LEVEL SERIALIZABLE", "BEGIN ISOLATION LEVEL READ COMMITTED, READ ONLY",
 	} {
 		Simulate(t, func(t *testing.T) {
-			c := Start(t, Options{Nodes: 1})
+			c := cluster.Start(t, cluster.Options{Nodes: 1})
 			writer, reader := connect(t, c, 1), connect(t, c, 1)
 			exec(t, writer, "CREATE TABLE doc (o oid); INSERT INTO doc VALUES (lo_from_bytea(900, 'old')); COMMENT ON LARGE OBJECT 900 IS 'first'")
 			exec(t, reader, "SET spanlite.max_staleness = '30s'") // applies to the read-only transaction

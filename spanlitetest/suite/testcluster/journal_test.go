@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/replication/logical"
@@ -52,7 +53,7 @@ func TestJournal(t *testing.T) {
 		{"CREATE TEMPORARY TABLE tmp AS SELECT 1; CREATE MATERIALIZED VIEW v AS SELECT 1", ""},
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		n, s := c.Node(1), connect(t, c, 1)
 		exec(t, s, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
 		start := n.Clock().Now()
@@ -73,7 +74,7 @@ func TestJournal(t *testing.T) {
 // TestJournalOfHugeTransaction rolls back records that have already become intents.
 func TestJournalOfHugeTransaction(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connect(t, Start(t, Options{Nodes: 1}), 1)
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY, v text)")
 		exec(t, s, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
 		const wide = "DO $$BEGIN FOR k IN %d..%d LOOP INSERT INTO t VALUES (k, repeat('x', 1 << 20)); END LOOP; END$$"
@@ -97,7 +98,7 @@ func TestSlotAwaitsWriters(t *testing.T) {
 		then, end string
 	}{{1, "", "COMMIT"}, {2, "", "COMMIT"}, {2, "PREPARE TRANSACTION 'p'", "COMMIT PREPARED 'p'"}} {
 		Simulate(t, func(t *testing.T) {
-			c := Start(t, Options{Nodes: 2})
+			c := cluster.Start(t, cluster.Options{Nodes: 2})
 			s, writer, reader := connect(t, c, 1), connect(t, c, test.node), connect(t, c, test.node)
 			exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
 			exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
@@ -127,7 +128,7 @@ func TestSlotAwaitsWriters(t *testing.T) {
 func TestSlotWaitIsKnown(t *testing.T) {
 	for node := 1; node <= 2; node++ {
 		Simulate(t, func(t *testing.T) {
-			c := Start(t, Options{Nodes: 2})
+			c := cluster.Start(t, cluster.Options{Nodes: 2})
 			s, writer := connect(t, c, 1), connect(t, c, node)
 			exec(t, s, "CREATE TABLE t (k int PRIMARY KEY); CREATE TABLE u ()")
 			pid := exec(t, s, "SELECT pg_backend_pid()")[0][0]
@@ -153,7 +154,7 @@ func TestTrimSparesOpenTransactions(t *testing.T) {
 	for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
 		for _, ranges := range []int{1, 2} {
 			Simulate(t, func(t *testing.T) {
-				c := Start(t, Options{Nodes: 1})
+				c := cluster.Start(t, cluster.Options{Nodes: 1})
 				s := connect(t, c, 1)
 				exec(t, s, "CREATE TABLE t (k int PRIMARY KEY, v text)")
 				if ranges == 2 {
@@ -173,7 +174,7 @@ func TestTrimSparesOpenTransactions(t *testing.T) {
 // TestPreparedArrivesAtItsCommit commits a transaction between PREPARE and COMMIT PREPARED of another one.
 func TestPreparedArrivesAtItsCommit(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connect(t, Start(t, Options{Nodes: 1}), 1)
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
 		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
 		exec(t, s, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
@@ -187,7 +188,7 @@ func TestPreparedArrivesAtItsCommit(t *testing.T) {
 // TestJournalIsOnlyForSlots checks who writes records, and that a slot still has them after they were trimmed.
 func TestJournalIsOnlyForSlots(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		n, s := c.Node(1), connect(t, c, 1)
 		db, _ := n.Catalog()
 		span := journal.Span(catalog.DatabaseDefault)
@@ -227,7 +228,7 @@ func TestJournalIsOnlyForSlots(t *testing.T) {
 // TestCommitWakesStream checks in virtual time that a stream neither polls nor lags, whether a commit needs one range or two.
 func TestCommitWakesStream(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
 		exec(t, s, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
@@ -262,7 +263,7 @@ func TestCommitWakesStream(t *testing.T) {
 func TestSlotSurvivesUpgrade(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		version := clusterversion.Version(clusterversion.Journal - 1)
-		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.MaxVersion = version }})
+		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.MaxVersion = version }})
 		replicated(t, c, 1)
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")

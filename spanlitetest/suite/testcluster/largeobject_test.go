@@ -4,12 +4,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestOpenLargeObjectIsStable reads an object at READ COMMITTED while another transaction deletes it.
 func TestOpenLargeObjectIsStable(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		reader, writer := connect(t, c, 1), connect(t, c, 2)
 		exec(t, writer, "SELECT lo_from_bytea(1, repeat('x', 600000)::bytea)")
 		exec(t, reader, "BEGIN ISOLATION LEVEL READ COMMITTED; SELECT loread(lo_open(1, 262144), 100)")
@@ -21,7 +23,7 @@ func TestOpenLargeObjectIsStable(t *testing.T) {
 // TestDeletedLargeObjectStaysPrivate lets a role take over the ID of a deleted object, which its snapshot still has.
 func TestDeletedLargeObjectStaysPrivate(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		owner, thief, accomplice := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
 		exec(t, owner, "CREATE ROLE thief; CREATE TABLE t (); GRANT SELECT ON t TO thief")
 		exec(t, thief, "SET ROLE thief")

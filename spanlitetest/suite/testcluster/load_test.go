@@ -13,6 +13,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // kvLoad is a set of clients that run statements with a pause between them.
@@ -22,7 +23,7 @@ type kvLoad struct {
 }
 
 // startLoad starts a client on each of the nodes. They stop at the end of the test. Each error fails the test.
-func startLoad(t *testing.T, c *Cluster, nodes []int, pause time.Duration, statement func(*rand.Rand) string) *kvLoad {
+func startLoad(t *testing.T, c *cluster.Cluster, nodes []int, pause time.Duration, statement func(*rand.Rand) string) *kvLoad {
 	l := new(kvLoad)
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -54,7 +55,7 @@ type period struct {
 	shares []float64
 }
 
-func (l *kvLoad) observe(t *testing.T, c *Cluster) (p period) {
+func (l *kvLoad) observe(t *testing.T, c *cluster.Cluster) (p period) {
 	l.mu.Lock()
 	l.latencies = nil
 	l.mu.Unlock()
@@ -62,7 +63,7 @@ func (l *kvLoad) observe(t *testing.T, c *Cluster) (p period) {
 	total := 0.0
 	for range 10 {
 		time.Sleep(time.Second)
-		require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+		require.NoError(t, Admin(c, 1, func(a *server.AdminClient) error {
 			nodes, err := a.Nodes(t.Context())
 			for _, n := range nodes {
 				p.shares[n.Node-1] += n.QPS
@@ -102,7 +103,7 @@ func TestLoadSpreads(t *testing.T) {
 		t.Skip("-short: simulates minutes of load")
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		exec(t, connect(t, c, 1), "CREATE TABLE kv (k int PRIMARY KEY, v int); INSERT INTO kv SELECT generate_series(0, 1999), 0")
 		load := startLoad(t, c, []int{1, 2, 3, 1, 2, 3}, 20*time.Millisecond, func(rnd *rand.Rand) string {
 			if rnd.IntN(2) == 0 {
@@ -132,7 +133,7 @@ func TestLoadSpreads(t *testing.T) {
 // because the commits would need two ranges. Its lease must move to this node, and the list of ranges must say why.
 func TestLeaseFollowsClients(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (k int8 PRIMARY KEY, v int8); CREATE INDEX ON t (v)")
 		replicated(t, c, 1)
@@ -162,11 +163,11 @@ func TestLeaseFollowsClients(t *testing.T) {
 // has confirmed the present leaseholder. This also holds for the right side of a split.
 func TestLeaseStays(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		exec(t, connect(t, c, 1), "CREATE TABLE u (k int8 PRIMARY KEY)")
 		replicated(t, c, 1)
 		last := func() (id uint64, leaseholder int) {
-			ranges, err := c.Ranges(t.Context(), 1)
+			ranges, err := Ranges(t.Context(), c, 1)
 			require.NoError(t, err)
 			return uint64(ranges[len(ranges)-1].Range), int(ranges[len(ranges)-1].Leaseholder)
 		}
@@ -198,18 +199,18 @@ func TestLeaseStays(t *testing.T) {
 // for their votes if these arrive while they apply the split.
 func TestSplitPausesBriefly(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
 		replicated(t, c, 1)
 		for i := range uint32(100) {
 			began := time.Now()
-			require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+			require.NoError(t, Admin(c, 1, func(a *server.AdminClient) error {
 				_, err := a.Split(t.Context(), 0, keys.TablePrefix(nil, keys.FirstUserTable+1000+i))
 				return err
 			}))
 			eventually(t, func() bool {
-				ranges, err := c.Ranges(t.Context(), 1)
+				ranges, err := Ranges(t.Context(), c, 1)
 				return err == nil && ranges[len(ranges)-1].Leaseholder != 0
 			})
 			require.Less(t, time.Since(began), 200*time.Millisecond, "split %d", i)
@@ -223,7 +224,7 @@ func TestAscendingKeysSpread(t *testing.T) {
 		t.Skip("-short: simulates a minute of load")
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE log (k bigint GENERATED ALWAYS AS IDENTITY (CACHE 1000) PRIMARY KEY, v int) PARTITION BY HASH (k)")
 		const shards = 12

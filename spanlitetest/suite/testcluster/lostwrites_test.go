@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestDiskLosesSyncedWrites gives a follower its disk of a moment earlier. The node must end with an error about a damaged log, for
@@ -15,17 +15,17 @@ import (
 func TestDiskLosesSyncedWrites(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		fatal := make(chan error, 1)
-		c := Start(t, Options{Fatal: func(_ int, err error) { fatal <- err }})
+		c := cluster.Start(t, cluster.Options{Fatal: func(_ int, err error) { fatal <- err }})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (id int PRIMARY KEY)")
 		replicated(t, c, 1)
 		moveLease(t, c, 1, 1)
 		moveLease(t, c, 2, 1)
-		earlier := c.nodes[2].fs.CrashClone(vfs.CrashCloneCfg{})
+		restore := c.SaveDisk(3)
 		exec(t, s, "INSERT INTO t VALUES (1)")
 		time.Sleep(time.Second)
-		c.Crash(3, CrashMode{})
-		c.nodes[2].fs = earlier
+		c.Kill(3)
+		restore()
 		err := c.Restart(t.Context(), 3)
 		if err == nil {
 			exec(t, s, "INSERT INTO t VALUES (2)")

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestMajorityOfFive stops two of five nodes, each pair in turn, and restarts them. The others must continue. System data has
@@ -17,23 +18,23 @@ func TestMajorityOfFive(t *testing.T) {
 	const limit = 3 * time.Second
 	for _, f := range []struct {
 		name string
-		fail func(c *Cluster, lost, others []int)
-		heal func(t *testing.T, c *Cluster, lost []int)
+		fail func(c *cluster.Cluster, lost, others []int)
+		heal func(t *testing.T, c *cluster.Cluster, lost []int)
 	}{
-		{"partition", func(c *Cluster, lost, others []int) {
+		{"partition", func(c *cluster.Cluster, lost, others []int) {
 			var sides [2][]string
 			for side, nodes := range [][]int{lost, others} {
 				for _, node := range nodes {
-					sides[side] = append(sides[side], HostName(node))
+					sides[side] = append(sides[side], cluster.HostName(node))
 				}
 			}
 			c.Net.Partition(sides[0], sides[1])
-		}, func(_ *testing.T, c *Cluster, _ []int) { c.Net.Heal() }},
-		{"death", func(c *Cluster, lost, _ []int) {
+		}, func(_ *testing.T, c *cluster.Cluster, _ []int) { c.Net.Heal() }},
+		{"death", func(c *cluster.Cluster, lost, _ []int) {
 			for _, node := range lost {
-				c.Crash(node, CrashMode{Silent: node%2 == 0})
+				c.Crash(node, cluster.CrashMode{Silent: node%2 == 0})
 			}
-		}, func(t *testing.T, c *Cluster, lost []int) {
+		}, func(t *testing.T, c *cluster.Cluster, lost []int) {
 			for _, node := range lost {
 				require.NoError(t, c.Restart(t.Context(), node))
 			}
@@ -41,7 +42,7 @@ func TestMajorityOfFive(t *testing.T) {
 	} {
 		t.Run(f.name, func(t *testing.T) {
 			Simulate(t, func(t *testing.T) {
-				c := Start(t, Options{Nodes: 5})
+				c := cluster.Start(t, cluster.Options{Nodes: 5})
 				exec(t, connect(t, c, 1), "CREATE TABLE t (id serial PRIMARY KEY, v int)")
 				replicated(t, c, 1)
 				for a := 1; a <= 5; a++ {
@@ -80,18 +81,18 @@ func TestMajorityOfFive(t *testing.T) {
 // replicas and keep them until the merge.
 func TestMergeIntoSystemRange(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 5})
+		c := cluster.Start(t, cluster.Options{Nodes: 5})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
 		replicated(t, c, 1)
 		for range 5 {
 			id := splitBefore(t, c, "t")
 			eventually(t, func() bool {
-				ranges, err := c.Ranges(t.Context(), 1)
+				ranges, err := Ranges(t.Context(), c, 1)
 				return err == nil && slices.ContainsFunc(ranges, func(r server.RangeInfo) bool {
 					return uint64(r.Range) == id && len(r.Replicas) == 3
 				})
 			})
-			require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+			require.NoError(t, Admin(c, 1, func(a *server.AdminClient) error {
 				_, err := a.Merge(t.Context(), 2)
 				return err
 			}))

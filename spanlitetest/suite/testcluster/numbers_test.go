@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -18,12 +19,12 @@ func TestCurrentSnapshot(t *testing.T) {
 		seed := rand.Uint64()
 		t.Logf("seed %d", seed)
 		rng := rand.New(rand.NewPCG(seed, 0))
-		cluster := Start(t, Options{})
-		other := connect(t, cluster, 1)
+		tc := cluster.Start(t, cluster.Options{})
+		other := connect(t, tc, 1)
 		exec(t, other, "CREATE TABLE log (number xid8); CREATE TABLE o (a int); ALTER SYSTEM SET max_prepared_transactions = 10")
 		time.Sleep(5 * time.Second) // until all nodes know the addresses of the others
-		cluster.Clock(1).Set(20 * time.Millisecond)
-		cluster.Clock(3).Set(-20 * time.Millisecond)
+		tc.SkewClock(1, 20*time.Millisecond)
+		tc.SkewClock(3, -20*time.Millisecond)
 
 		// Each program is a list of steps. The reader's last step returns the snapshot and the rows that it sees.
 		const observe = "SELECT pg_current_snapshot(), coalesce(array_agg(number ORDER BY number), '{}') FROM log"
@@ -45,7 +46,7 @@ func TestCurrentSnapshot(t *testing.T) {
 		for step := range 600 {
 			i := rng.IntN(len(sessions))
 			if sessions[i] == nil {
-				sessions[i] = connect(t, cluster, i%3+1)
+				sessions[i] = connect(t, tc, i%3+1)
 			}
 			if len(left[i]) == 0 {
 				all := programs(step)
@@ -67,8 +68,8 @@ func TestCurrentSnapshot(t *testing.T) {
 // TestCurrentSnapshotCountsClients checks which transactions hold back the lower bound of a snapshot.
 func TestCurrentSnapshotCountsClients(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		cluster := Start(t, Options{Nodes: 1})
-		reader, other := connect(t, cluster, 1), connect(t, cluster, 1)
+		tc := cluster.Start(t, cluster.Options{Nodes: 1})
+		reader, other := connect(t, tc, 1), connect(t, tc, 1)
 		const ended = "SELECT '%s' < pg_snapshot_xmin(pg_current_snapshot())"
 		exec(t, other, "SELECT pg_advisory_lock(1)")
 		number := exec(t, other, "SELECT pg_current_xact_id()")[0][0]
@@ -84,13 +85,13 @@ func TestCurrentSnapshotCountsClients(t *testing.T) {
 // TestCurrentSnapshotLosesNode checks that a snapshot is refused if a lost node may have committed after it, and only then.
 func TestCurrentSnapshotLosesNode(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		cluster := Start(t, Options{})
-		reader, writer := connect(t, cluster, 1), connect(t, cluster, 3)
+		tc := cluster.Start(t, cluster.Options{})
+		reader, writer := connect(t, tc, 1), connect(t, tc, 3)
 		exec(t, reader, "CREATE TABLE o (a int)")
 		exec(t, writer, "BEGIN; INSERT INTO o VALUES (1); SELECT pg_current_xact_id()")
 		exec(t, reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM o")
 		exec(t, writer, "COMMIT")
-		cluster.Crash(3, CrashMode{})
+		tc.Kill(3)
 		time.Sleep(time.Minute)
 		_, err := reader.Exec(t.Context(), "SELECT pg_current_snapshot()")
 		require.ErrorContains(t, err, string(sqlstate.SerializationFailure))

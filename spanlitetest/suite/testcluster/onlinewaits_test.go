@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 const onlineSchema = `CREATE TABLE t (a int); INSERT INTO t VALUES (1); CREATE INDEX old ON t (a);
@@ -17,7 +19,7 @@ const onlineLeftovers = `SELECT (SELECT count(*) - 1 FROM pg_index WHERE indreli
 // TestTimeoutsOfOnlineChanges lets changes wait for an older transaction: on the same node, on another one, and a prepared one.
 func TestTimeoutsOfOnlineChanges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s, near, far := connect(t, c, 1), connect(t, c, 1), connect(t, c, 2)
 		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 5")
 		exec(t, s, onlineSchema)
@@ -54,7 +56,7 @@ func TestTimeoutsOfOnlineChanges(t *testing.T) {
 // not wait for that transaction, and the index must not be completed later.
 func TestInterruptedChangeOfLockedTable(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		s, older, locker := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
 		exec(t, s, onlineSchema)
 		for _, limit := range []struct {
@@ -102,7 +104,7 @@ func begun(t *testing.T, s *Session, text string) (waits bool, outcome func() st
 // TestPreparedBlockerIsZero checks that pg_blocking_pids shows a prepared transaction as PostgreSQL does.
 func TestPreparedBlockerIsZero(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		a, b := connect(t, c, 1), connect(t, c, 2)
 		exec(t, a, "ALTER SYSTEM SET max_prepared_transactions = 1")
 		exec(t, a, "CREATE TABLE t (a int PRIMARY KEY)")

@@ -10,11 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // inRegions starts a node in each of the given regions. Each node has a zone of its own.
-func inRegions(t *testing.T, regions ...string) *Cluster {
-	return Start(t, Options{Nodes: len(regions), Config: func(node int, cfg *server.Config) {
+func inRegions(t *testing.T, regions ...string) *cluster.Cluster {
+	return cluster.Start(t, cluster.Options{Nodes: len(regions), Config: func(node int, cfg *server.Config) {
 		cfg.Locality = fmt.Sprintf("region=%s,zone=z%d", regions[node-1], node)
 		cfg.TimeUntilStoreDead = 15 * time.Second
 	}})
@@ -63,7 +64,7 @@ func TestLossOfRegion(t *testing.T) {
 		inPlace()
 
 		for node := 1; node <= 3; node++ {
-			c.Crash(node, CrashMode{Silent: true})
+			c.PowerOff(node)
 		}
 		for _, text := range []string{
 			"INSERT INTO orders VALUES (2) ON CONFLICT DO NOTHING", "INSERT INTO prices VALUES (2) ON CONFLICT DO NOTHING",
@@ -98,7 +99,7 @@ func TestReadLocallyEverywhere(t *testing.T) {
 		for from := range regions {
 			for to := range regions {
 				if regions[from] != regions[to] {
-					c.Net.Slow(HostName(from+1), HostName(to+1), far)
+					c.Net.Slow(cluster.HostName(from+1), cluster.HostName(to+1), far)
 				}
 			}
 		}
@@ -162,7 +163,7 @@ func TestPolicyIsKept(t *testing.T) {
 		var id uint64
 		_, err := fmt.Sscan(before[0][0], &id)
 		require.NoError(t, err)
-		require.ErrorContains(t, c.Admin(1, func(a *server.AdminClient) error {
+		require.ErrorContains(t, Admin(c, 1, func(a *server.AdminClient) error {
 			_, err := a.Merge(t.Context(), id)
 			return err
 		}), "different placement policies")
@@ -172,7 +173,7 @@ func TestPolicyIsKept(t *testing.T) {
 
 		// After a start of all nodes, ranges have leaseholders before any node has read the catalog.
 		for node := 1; node <= 5; node++ {
-			c.Crash(node, CrashMode{})
+			c.Kill(node)
 		}
 		errs := make(chan error)
 		for node := 1; node <= 5; node++ {

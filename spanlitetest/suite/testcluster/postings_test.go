@@ -16,6 +16,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -40,7 +41,7 @@ func differences(query string) string {
 		(TABLE i EXCEPT ALL TABLE t) UNION ALL (TABLE t EXCEPT ALL TABLE i)`, query)
 }
 
-func connectSearcher(t *testing.T, c *Cluster, node int) *Session {
+func connectSearcher(t *testing.T, c *cluster.Cluster, node int) *Session {
 	s := connect(t, c, node)
 	exec(t, s, "SET enable_seqscan = off; SET default_transaction_isolation = 'read committed'")
 	return s
@@ -55,7 +56,7 @@ func requireSameAsTable(t *testing.T, s *Session, after string) {
 
 func TestPostingsFollowChanges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		s, other, old := connectSearcher(t, c, 1), connectSearcher(t, c, 1), connectSearcher(t, c, 1)
 		createDocuments(t, s)
 		require.Contains(t, fmt.Sprint(exec(t, s, "EXPLAIN "+differences("a"))), "Bitmap Index Scan")
@@ -88,7 +89,7 @@ func TestPostingsFollowChanges(t *testing.T) {
 // TestPostingsAfterGC deletes rows of a cached list, and searches only after the tombstones are gone.
 func TestPostingsAfterGC(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = time.Minute }})
+		c := cluster.Start(t, cluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = time.Minute }})
 		s := connectSearcher(t, c, 1)
 		createDocuments(t, s)
 		requireSameAsTable(t, s, "the load")
@@ -101,7 +102,7 @@ func TestPostingsAfterGC(t *testing.T) {
 // TestPostingsInCluster searches on all nodes while rows change, ranges split and leases move.
 func TestPostingsInCluster(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		nodes := []*Session{connectSearcher(t, c, 1), connectSearcher(t, c, 2), connectSearcher(t, c, 3)}
 		createDocuments(t, nodes[0])
 		var first, second int
@@ -113,13 +114,13 @@ func TestPostingsInCluster(t *testing.T) {
 		splitLists(t, c, nodes[0], "doc", 700)
 
 		// A node whose clock is behind must see a committed row.
-		c.Clock(2).Set(100 * time.Millisecond)
+		c.SkewClock(2, 100*time.Millisecond)
 		exec(t, nodes[1], "INSERT INTO doc VALUES (0, 'a')")
 		for _, s := range nodes {
 			require.Equal(t, [][]string{{"0"}}, exec(t, s, "SELECT min(id + 0) FROM doc WHERE words @@ 'a'"))
 		}
 
-		defer c.Disturb(1)()
+		defer Disturb(c, 1)()
 		var clients sync.WaitGroup
 		defer clients.Wait()
 		for i, s := range nodes {
@@ -142,12 +143,12 @@ func TestPostingsInCluster(t *testing.T) {
 }
 
 // splitLists splits the first index of a table after every n entries. It returns the ranges that begin at these entries.
-func splitLists(t *testing.T, c *Cluster, s *Session, name string, n int) []uint64 {
+func splitLists(t *testing.T, c *cluster.Cluster, s *Session, name string, n int) []uint64 {
 	return splitSpan(t, c, s, name, n, func(table *catalog.Table) keys.Span { return table.IndexSpan(&table.Indexes[0]) })
 }
 
 // splitSpan is like splitLists for any span of a table.
-func splitSpan(t *testing.T, c *Cluster, s *Session, name string, n int, span func(*catalog.Table) keys.Span) (ids []uint64) {
+func splitSpan(t *testing.T, c *cluster.Cluster, s *Session, name string, n int, span func(*catalog.Table) keys.Span) (ids []uint64) {
 	id, err := strconv.Atoi(exec(t, s, fmt.Sprintf("SELECT '%s'::regclass::oid", name))[0][0])
 	require.NoError(t, err)
 	db, source := c.Node(1).Catalog()
@@ -156,7 +157,7 @@ func splitSpan(t *testing.T, c *Cluster, s *Session, name string, n int, span fu
 	require.NoError(t, catalog.ScanAll(t.Context(), catalog.PastTxn{Sender: db, At: db.Now()}, span(table), func(key, _ []byte) error {
 		if entries++; entries%n == 0 {
 			eventually(t, func() bool {
-				return c.Admin(1, func(a *server.AdminClient) error {
+				return Admin(c, 1, func(a *server.AdminClient) error {
 					_, err := a.Split(t.Context(), 0, key)
 					return err
 				}) == nil
@@ -169,8 +170,8 @@ func splitSpan(t *testing.T, c *Cluster, s *Session, name string, n int, span fu
 }
 
 // rangeAt returns the range that begins at a key.
-func rangeAt(t *testing.T, c *Cluster, start []byte) uint64 {
-	ranges, err := c.Ranges(t.Context(), 1)
+func rangeAt(t *testing.T, c *cluster.Cluster, start []byte) uint64 {
+	ranges, err := Ranges(t.Context(), c, 1)
 	require.NoError(t, err)
 	i := slices.IndexFunc(ranges, func(r server.RangeInfo) bool { return bytes.Equal(r.Start, start) })
 	require.NotEqual(t, -1, i)
@@ -189,7 +190,7 @@ func bytesMoved(t *testing.T, s *Session, query string) int {
 // the cached list.
 func TestPostingsSeeWritesOfTheirReader(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connectSearcher(t, Start(t, Options{Nodes: 1}), 1)
+		s := connectSearcher(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
 		createDocuments(t, s)
 		for i, level := range []string{"SERIALIZABLE", "REPEATABLE READ", "READ COMMITTED"} {
 			exec(t, s, "REINDEX TABLE doc") // the new index is not in the cache
@@ -206,7 +207,7 @@ func TestPostingsLeaveMemory(t *testing.T) {
 	const insert = `INSERT INTO post SELECT lpad(i::text, 400), array(SELECT generate_series(1, 40)) FROM generate_series(%d, %d) i`
 	const search = `SELECT length(repeat('x', 2000000 + count(*)::int)) - 2000000 FROM post WHERE tags && array(SELECT generate_series(1, 40))`
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.SQLMemoryBytes = 24 << 20 }})
+		c := cluster.Start(t, cluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.SQLMemoryBytes = 24 << 20 }})
 		s := connectSearcher(t, c, 1)
 		exec(t, s, "CREATE TABLE post (id text PRIMARY KEY, tags int[]); CREATE INDEX ON post USING gin (tags)")
 		exec(t, s, fmt.Sprintf(insert, 1, 30))
@@ -225,7 +226,7 @@ func TestPostingsLeaveMemory(t *testing.T) {
 // TestPostingsPreventWriteSkew lets two transactions add a row to the cached list that the other one has read.
 func TestPostingsPreventWriteSkew(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		first, second := connectSearcher(t, c, 1), connectSearcher(t, c, 1)
 		createDocuments(t, first)
 		requireSameAsTable(t, first, "the load")

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // changeDocuments adds, changes and removes entries throughout the lists. Each n from 0 to 9 changes other rows.
@@ -20,7 +21,7 @@ func changeDocuments(t *testing.T, s *Session, n int) {
 
 func TestPostingsAfterSplitAndMerge(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		s := connectSearcher(t, c, 1)
 		createDocuments(t, s)
 		requireSameAsTable(t, s, "the load")
@@ -38,7 +39,7 @@ func TestPostingsAfterSplitAndMerge(t *testing.T) {
 // TestPostingsAfterMergeOfCollectedRange merges a range that has lost its tombstones into a range that has never had garbage.
 func TestPostingsAfterMergeOfCollectedRange(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = time.Minute }})
+		c := cluster.Start(t, cluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = time.Minute }})
 		s := connectSearcher(t, c, 1)
 		createDocuments(t, s)
 		ranges := splitLists(t, c, s, "doc", 700)
@@ -53,7 +54,7 @@ func TestPostingsAfterMergeOfCollectedRange(t *testing.T) {
 // TestPostingsAfterLeaseholderFails searches on node 1 while the leaseholder crashes, and applies the changes again from its log.
 func TestPostingsAfterLeaseholderFails(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connectSearcher(t, c, 1)
 		createDocuments(t, s)
 		replicated(t, c, 1)
@@ -62,14 +63,14 @@ func TestPostingsAfterLeaseholderFails(t *testing.T) {
 		requireSameAsTable(t, s, "the load")
 
 		changeDocuments(t, s, 0)
-		c.Crash(3, CrashMode{})
+		c.Kill(3)
 		changeDocuments(t, s, 1)
 		require.NoError(t, c.Restart(t.Context(), 3))
 		moveLease(t, c, table, 3)
 		requireSameAsTable(t, s, "a restart")
 
 		changeDocuments(t, s, 2)
-		c.Crash(3, CrashMode{})
+		c.Kill(3)
 		requireSameAsTable(t, s, "a failover")
 	})
 }
@@ -77,7 +78,7 @@ func TestPostingsAfterLeaseholderFails(t *testing.T) {
 // TestPostingsOfReplacedTable brings back earlier contents of a table whose later lists are in the cache.
 func TestPostingsOfReplacedTable(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connectSearcher(t, Start(t, Options{Nodes: 1}), 1)
+		s := connectSearcher(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
 		createDocuments(t, s)
 		backup := t.TempDir()
 		exec(t, s, fmt.Sprintf("BACKUP INTO '%s'", backup))
@@ -112,7 +113,7 @@ func TestPostingsWhenSnapshotMoves(t *testing.T) {
 		for _, level := range []string{"READ COMMITTED", "SERIALIZABLE"} {
 			t.Run(test.name+"/"+level, func(t *testing.T) {
 				Simulate(t, func(t *testing.T) {
-					c := Start(t, Options{})
+					c := cluster.Start(t, cluster.Options{})
 					s, old, writer := connectSearcher(t, c, 1), connectSearcher(t, c, 1), connect(t, c, 2)
 					createDocuments(t, s)
 					replicated(t, c, 1)
@@ -121,7 +122,7 @@ func TestPostingsWhenSnapshotMoves(t *testing.T) {
 					// The snapshot of a block would not move.
 					exec(t, s, "SET default_transaction_isolation = '"+level+"'")
 					time.Sleep(time.Second) // until these writes are certain
-					c.Clock(2).Set(100 * time.Millisecond)
+					c.SkewClock(2, 100*time.Millisecond)
 
 					found := make(chan [][]string)
 					go func() {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // sampleTable creates the table "sample" with a column for each type, named like the type. The values of a column are the first
@@ -125,7 +127,7 @@ const unusualSettings = `SET TimeZone = 'Asia/Kolkata'; SET DateStyle = 'SQL, DM
 // the catalog, so it also covers new ones. The nodes take turns as the gateway, so programs run both in pieces and on other nodes.
 func TestPushdownAnswers(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		plain := connect(t, c, 1)
 		for _, sql := range []string{sampleTable, domainTables, specialTables, unusualSettings, "SET spanlite.push_down = off; SET enable_sort = off"} {
 			exec(t, plain, sql)

@@ -4,13 +4,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestPushdownWithoutCatalog reads tables with user-defined types and indexes on expressions, on each node. A leaseholder must decode
 // their rows and keys without the catalog.
 func TestPushdownWithoutCatalog(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		exec(t, connect(t, c, 1), `CREATE DOMAIN small AS int2; CREATE DOMAIN medium AS int; CREATE DOMAIN day AS date; CREATE DOMAIN label AS text;
 			CREATE TYPE mood AS ENUM ('low', 'high'); CREATE DOMAIN temper AS mood;
 			CREATE TABLE t (id medium PRIMARY KEY, s small, d day, m mood, e temper, n int, tags int[]);

@@ -9,20 +9,21 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 // splitBefore splits the ranges at the start of a table, and returns the id of the table's range.
-func splitBefore(t *testing.T, c *Cluster, table string) uint64 {
+func splitBefore(t *testing.T, c *cluster.Cluster, table string) uint64 {
 	t.Helper()
 	start := keys.TablePrefix(nil, uint32(tableID(t, connect(t, c, 1), table)))
 	var found uint64
 	eventually(t, func() bool {
-		err := c.Admin(1, func(a *server.AdminClient) error {
+		err := Admin(c, 1, func(a *server.AdminClient) error {
 			_, err := a.Split(t.Context(), 0, start)
 			return err
 		})
-		ranges, listErr := c.Ranges(t.Context(), 1)
+		ranges, listErr := Ranges(t.Context(), c, 1)
 		for _, r := range ranges {
 			if string(r.Start) == string(start) {
 				found = uint64(r.Range)
@@ -34,10 +35,10 @@ func splitBefore(t *testing.T, c *Cluster, table string) uint64 {
 }
 
 // moveLease transfers the lease of a range to a node, and repeats this until it succeeds.
-func moveLease(t *testing.T, c *Cluster, id uint64, to int) {
+func moveLease(t *testing.T, c *cluster.Cluster, id uint64, to int) {
 	t.Helper()
 	eventually(t, func() bool {
-		return c.Admin(1, func(a *server.AdminClient) error {
+		return Admin(c, 1, func(a *server.AdminClient) error {
 			_, err := a.TransferLease(t.Context(), id, uint32(to))
 			return err
 		}) == nil
@@ -52,9 +53,9 @@ func tableID(t *testing.T, s *Session, table string) (id catalog.ID) {
 }
 
 // mergeWithNext merges a range with its right neighbour, and repeats this until it succeeds.
-func mergeWithNext(t *testing.T, c *Cluster, id uint64) {
+func mergeWithNext(t *testing.T, c *cluster.Cluster, id uint64) {
 	eventually(t, func() bool {
-		return c.Admin(1, func(a *server.AdminClient) error {
+		return Admin(c, 1, func(a *server.AdminClient) error {
 			_, err := a.Merge(t.Context(), id)
 			return err
 		}) == nil
@@ -65,7 +66,7 @@ func mergeWithNext(t *testing.T, c *Cluster, id uint64) {
 // are on different leaseholders.
 func TestDeadlockAcrossNodes(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		x, y := connect(t, c, 1), connect(t, c, 2)
 		exec(t, x, "CREATE TABLE t (id int PRIMARY KEY, v int); CREATE TABLE u (id int PRIMARY KEY, v int)")
 		exec(t, x, "INSERT INTO t VALUES (1, 0); INSERT INTO u VALUES (1, 0)")
@@ -90,7 +91,7 @@ func TestDeadlockAcrossNodes(t *testing.T) {
 // still wait.
 func TestLocksMoveWithTheLease(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		x, y := connect(t, c, 1), connect(t, c, 2)
 		exec(t, x, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)")
 		replicated(t, c, 1)
@@ -116,7 +117,7 @@ func TestLocksMoveWithTheLease(t *testing.T) {
 // on every node.
 func TestPowerCut(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Seed: 7})
+		c := cluster.Start(t, cluster.Options{Seed: 7})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY, v text); CREATE INDEX ON t (v)")
 		replicated(t, c, 1)
 		for round, percent := range []int{0, 50, 100} {
@@ -125,7 +126,7 @@ func TestPowerCut(t *testing.T) {
 				exec(t, s, fmt.Sprintf("INSERT INTO t VALUES (%d, repeat('x', %d))", round*100+i, 10*i))
 			}
 			for node := range 3 {
-				c.Crash(node+1, CrashMode{Silent: true, UnsyncedPercent: percent})
+				c.Crash(node+1, cluster.CrashMode{Silent: true, UnsyncedPercent: percent})
 			}
 			restarted := make(chan error, 3)
 			for node := range 3 {
@@ -150,7 +151,7 @@ func TestPowerCut(t *testing.T) {
 // the outcome is unknown, not that the statement was cancelled.
 func TestTimeoutDuringCommit(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (id int PRIMARY KEY)")
 		replicated(t, c, 1)
@@ -158,8 +159,8 @@ func TestTimeoutDuringCommit(t *testing.T) {
 		exec(t, s, "INSERT INTO t VALUES (1)") // opens the connection between the nodes
 		exec(t, s, "SET statement_timeout = 300; BEGIN; INSERT INTO t VALUES (2)")
 		// Block the answers of all nodes, because the lease may have moved already.
-		c.Net.Cut(HostName(2), HostName(1))
-		c.Net.Cut(HostName(3), HostName(1))
+		c.Net.Cut(cluster.HostName(2), cluster.HostName(1))
+		c.Net.Cut(cluster.HostName(3), cluster.HostName(1))
 		began := time.Now()
 		_, err := s.Exec(t.Context(), "COMMIT")
 		require.Equal(t, "40003", SQLState(err), "%v", err)
@@ -178,7 +179,7 @@ func TestLocksOutliveLeaseholder(t *testing.T) {
 	for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
 		t.Run(level, func(t *testing.T) {
 			Simulate(t, func(t *testing.T) {
-				c := Start(t, Options{})
+				c := cluster.Start(t, cluster.Options{})
 				x, y := connect(t, c, 1), connect(t, c, 2)
 				exec(t, x, "CREATE TABLE t (id int PRIMARY KEY, v int); CREATE TABLE u (id int PRIMARY KEY, v int)")
 				exec(t, x, "INSERT INTO t VALUES (1, 0); INSERT INTO u VALUES (1, 0)")
@@ -193,7 +194,7 @@ func TestLocksOutliveLeaseholder(t *testing.T) {
 					waits <- err
 				}()
 				time.Sleep(time.Second)
-				c.Crash(3, CrashMode{})
+				c.Kill(3)
 				time.Sleep(5 * time.Second) // until the ranges have another leaseholder
 				exec(t, x, "UPDATE u SET v = v + 1; COMMIT")
 				require.NoError(t, <-waits)

@@ -16,11 +16,12 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // recovering is a cluster whose nodes restart when a recovery asks for it, as the program does.
 type recovering struct {
-	*Cluster
+	*cluster.Cluster
 	t        *testing.T
 	admin    *server.AdminClient
 	starting sync.WaitGroup
@@ -29,7 +30,7 @@ type recovering struct {
 // startRecovering starts a cluster. The administrator is connected to the node via.
 func startRecovering(t *testing.T, nodes, via int) *recovering {
 	r := &recovering{t: t}
-	r.Cluster = Start(t, Options{Nodes: nodes, Fatal: func(node int, err error) {
+	r.Cluster = cluster.Start(t, cluster.Options{Nodes: nodes, Fatal: func(node int, err error) {
 		if !errors.Is(err, server.ErrRestart) {
 			t.Errorf("node %d: %v", node, err)
 		} else if err := r.Stop(node); err != nil {
@@ -38,7 +39,7 @@ func startRecovering(t *testing.T, nodes, via int) *recovering {
 		r.startLater(node)
 	}})
 	replicated(t, r.Cluster, 1)
-	r.admin = server.NewAdminClientOn(r.Net.Host("admin"), listenAddr(via))
+	r.admin = server.NewAdminClientOn(r.Net.Host("admin"), cluster.HostName(via)+":"+server.DefaultListenPort)
 	t.Cleanup(func() {
 		r.starting.Wait()
 		r.admin.Close()
@@ -80,13 +81,13 @@ func TestRecoverOneOfThree(t *testing.T) {
 		_, err := r.admin.PlanRecovery(t.Context(), []keys.NodeID{1, 3})
 		require.ErrorContains(t, err, "n1 is not lost")
 
-		r.Crash(3, CrashMode{})
+		r.Kill(3)
 		plan, err := r.admin.PlanRecovery(t.Context(), []keys.NodeID{3})
 		require.NoError(t, err)
 		require.Empty(t, plan.Losses)
 		exec(t, s, "INSERT INTO t VALUES (2)")
-		r.Crash(2, CrashMode{})
-		r.Crash(1, CrashMode{})
+		r.Kill(2)
+		r.Kill(1)
 		r.startLater(2)
 		eventually(t, func() bool {
 			_, err := r.admin.PlanRecovery(t.Context(), []keys.NodeID{1, 3})
@@ -134,7 +135,7 @@ func TestRecoverTwoOfFive(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second) // the stores delete the replicas that have moved
 		for node := 3; node <= 5; node++ {
-			r.Crash(node, CrashMode{Silent: true})
+			r.PowerOff(node)
 		}
 		survivors := make(map[string]keys.NodeID)
 		for _, l := range r.recoverWithout(3, 4, 5) {
@@ -151,8 +152,8 @@ func TestRecoverTwoOfFive(t *testing.T) {
 			}
 		}
 		// A second start must not apply the plan again.
-		r.Crash(1, CrashMode{})
-		r.Crash(2, CrashMode{})
+		r.Kill(1)
+		r.Kill(2)
 		restartAll(t, r.Cluster, 1, 2)
 		require.Equal(t, [][]string{{"2"}}, exec(t, connect(t, r.Cluster, 1), "SELECT count(*) FROM c"))
 	})
@@ -164,9 +165,9 @@ func TestRecoverInterrupted(t *testing.T) {
 	for delay := time.Millisecond; delay < 30*time.Millisecond; delay *= 3 {
 		Simulate(t, func(t *testing.T) {
 			r := startRecovering(t, 5, 1)
-			cluster, lost := r.Node(1).ClusterID(), []keys.NodeID{3, 4, 5}
+			clusterID, lost := r.Node(1).ClusterID(), []keys.NodeID{3, 4, 5}
 			for _, node := range lost {
-				r.Crash(int(node), CrashMode{})
+				r.Kill(int(node))
 			}
 			plan, err := r.admin.PlanRecovery(t.Context(), lost)
 			require.NoError(t, err)
@@ -177,7 +178,7 @@ func TestRecoverInterrupted(t *testing.T) {
 
 			plan, err = r.admin.PlanRecovery(t.Context(), lost)
 			require.NoError(t, err)
-			if n := r.Node(1); n != nil && n.ClusterID() == cluster {
+			if n := r.Node(1); n != nil && n.ClusterID() == clusterID {
 				require.False(t, plan.Resumed, "a node runs with a plan that it has not carried out")
 			}
 			if len(plan.Losses) > 0 {
@@ -191,10 +192,10 @@ func TestRecoverInterrupted(t *testing.T) {
 }
 
 // moveReplicasTo moves the three replicas of a range to the nodes.
-func moveReplicasTo(t *testing.T, c *Cluster, id uint64, nodes []keys.NodeID) {
+func moveReplicasTo(t *testing.T, c *cluster.Cluster, id uint64, nodes []keys.NodeID) {
 	t.Helper()
 	eventually(t, func() bool {
-		ranges, _ := c.Ranges(t.Context(), 1)
+		ranges, _ := Ranges(t.Context(), c, 1)
 		for _, r := range ranges {
 			if uint64(r.Range) != id {
 				continue
@@ -204,7 +205,7 @@ func moveReplicasTo(t *testing.T, c *Cluster, id uint64, nodes []keys.NodeID) {
 			if from < 0 || to < 0 {
 				return from == to
 			}
-			_ = c.Admin(1, func(a *server.AdminClient) error {
+			_ = Admin(c, 1, func(a *server.AdminClient) error {
 				_, err := a.Move(t.Context(), id, uint32(r.Replicas[from]), uint32(nodes[to]))
 				return err
 			})
@@ -252,7 +253,7 @@ func recoverAtRandom(t *testing.T, rng *rand.Rand) {
 	time.Sleep(time.Second + time.Duration(rng.Int64N(int64(2*time.Second))))
 	var lost []keys.NodeID
 	for node := nodes; node > nodes/2; node-- {
-		r.Crash(node, CrashMode{Silent: true})
+		r.PowerOff(node)
 		lost = append(lost, keys.NodeID(node))
 		time.Sleep(time.Duration(rng.Int64N(int64(30 * time.Millisecond))))
 	}
@@ -278,7 +279,7 @@ func recoverAtRandom(t *testing.T, rng *rand.Rand) {
 		require.NoError(t, r.Restart(t.Context(), int(node)))
 	}
 	eventually(t, func() bool {
-		ranges, err := r.Ranges(t.Context(), 1)
+		ranges, err := Ranges(t.Context(), r.Cluster, 1)
 		return err == nil && !slices.ContainsFunc(ranges, func(info server.RangeInfo) bool {
 			return len(info.Replicas) < 3 || slices.ContainsFunc(info.Replicas, func(n keys.NodeID) bool { return slices.Contains(lost, n) })
 		})

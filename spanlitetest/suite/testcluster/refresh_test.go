@@ -4,12 +4,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestRefreshAdmitsReaders reads a materialized view during and after REFRESH CONCURRENTLY. Only another refresh waits.
 func TestRefreshAdmitsReaders(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		first, second, slow, older := connect(t, c, 1), connect(t, c, 2), connect(t, c, 1), connect(t, c, 3)
 		exec(t, first, `CREATE TABLE t (a int); INSERT INTO t VALUES (1);
 			CREATE MATERIALIZED VIEW m AS SELECT a FROM t WHERE pg_advisory_xact_lock_shared(7) IS NOT NULL; CREATE UNIQUE INDEX ON m (a)`)

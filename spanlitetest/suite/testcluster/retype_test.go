@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -54,7 +55,7 @@ func TestOnlineRetype(t *testing.T) {
 	}
 	const last = "UPDATE t SET later = 6, u = u + 100000 WHERE k > 1090"
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s, older, writer := connect(t, c, 1), connect(t, c, 1), connect(t, c, 2)
 		exec(t, s, retypeSchema)
 		exec(t, s, "PREPARE one AS SELECT k FROM t WHERE k = 2; PREPARE counted AS SELECT count(*) FROM t WHERE u = 2")
@@ -85,7 +86,7 @@ func TestOnlineRetype(t *testing.T) {
 // the first wait for older transactions, so the change needs several attempts and rounds.
 func TestOnlineRetypeOfIdentity(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		s, older, writer := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY GENERATED ALWAYS AS IDENTITY, n int); INSERT INTO t (n) SELECT generate_series(1, 1001)")
 		exec(t, writer, "SET lock_timeout = '500ms'; SET default_transaction_isolation = 'read committed'")
@@ -113,7 +114,7 @@ func TestOnlineRetypeOfIdentity(t *testing.T) {
 // TestFailedOnlineRetype lets changes fail after they have copied the rows. The table must stay as it is, and the copies must go.
 func TestFailedOnlineRetype(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		s, older, writer := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
 		exec(t, s, `CREATE TYPE mood AS ENUM ('sad'); CREATE TABLE named ();
 			CREATE TABLE t (k int PRIMARY KEY, u int UNIQUE, v text NOT NULL, n int CHECK (n <> 0), m mood, r regclass DEFAULT 'named');
@@ -151,7 +152,7 @@ func TestFailedOnlineRetype(t *testing.T) {
 		before := exec(t, s, retypeState)
 		exec(t, older, "BEGIN; SELECT FROM t LIMIT 1")
 		_, outcome := begun(t, s, "ALTER TABLE t ALTER k TYPE bigint")
-		c.Crash(1, CrashMode{})
+		c.Kill(1)
 		outcome()
 		require.NoError(t, c.Restart(t.Context(), 1))
 		require.Equal(t, before, exec(t, connect(t, c, 1), retypeState))
@@ -163,7 +164,7 @@ func TestFailedOnlineRetype(t *testing.T) {
 }
 
 // keysOfTable counts the keys of t, also those of indexes that its descriptor does not have.
-func keysOfTable(t *testing.T, c *Cluster) (n int) {
+func keysOfTable(t *testing.T, c *cluster.Cluster) (n int) {
 	db, source := c.Node(1).Catalog()
 	for d := range source.Snapshot().All {
 		if table, ok := d.(*catalog.Table); ok && table.Name == "t" {
@@ -179,7 +180,7 @@ func keysOfTable(t *testing.T, c *Cluster) (n int) {
 // TestRetypeUnderLock has the changes that cannot run online. They copy nothing before they have the lock.
 func TestRetypeUnderLock(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		s, older := connect(t, c, 1), connect(t, c, 1)
 		exec(t, s, `CREATE TABLE t (k int PRIMARY KEY, n int); INSERT INTO t SELECT i, i FROM generate_series(1, 1001) i;
 			CREATE FUNCTION f(i bigint) RETURNS bigint IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN i; END'`)
@@ -213,7 +214,7 @@ func TestRetypeUnderLock(t *testing.T) {
 // TestRetypeAndNewDependents creates objects that forbid the change of a type, around its copy. Only one of both may succeed.
 func TestRetypeAndNewDependents(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		s, older, other := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
 		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 1")
 		exec(t, other, "SET lock_timeout = '500ms'")
@@ -244,7 +245,7 @@ func TestRetypeAndNewDependents(t *testing.T) {
 // TestOnlineRetypeOfKeyAlone changes a table whose rows have nothing but their key, to a domain that others try to restrict.
 func TestOnlineRetypeOfKeyAlone(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		s, older, writer := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
 		exec(t, s, "CREATE DOMAIN d AS bigint; CREATE TABLE t (k int PRIMARY KEY); INSERT INTO t SELECT 10 * generate_series(1, 1001)")
 		err := besideRetype(t, s, older, "ALTER TABLE t ALTER k TYPE int USING k / 10", func() { exec(t, writer, "INSERT INTO t VALUES (11)") })

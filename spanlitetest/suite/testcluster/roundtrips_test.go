@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 const roundTripSchema = `
@@ -99,7 +100,7 @@ func TestRoundTrips(t *testing.T) {
 	const roundTrip = 2 * time.Millisecond
 	Simulate(t, func(t *testing.T) {
 		// New statistics would make statements plan again at random moments, which costs as much as a new query text.
-		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
 		s := connect(t, c, 1)
 		exec(t, s, roundTripSchema)
 		exec(t, s, "ANALYZE")
@@ -108,7 +109,7 @@ func TestRoundTrips(t *testing.T) {
 		for _, table := range exec(t, s, "SELECT tablename FROM pg_tables WHERE schemaname = 'public'") {
 			splitBefore(t, c, table[0])
 		}
-		ranges, err := c.Ranges(t.Context(), 1)
+		ranges, err := Ranges(t.Context(), c, 1)
 		require.NoError(t, err)
 		c.Net.SetDelay(roundTrip/2, 0)
 		took := func(text string) time.Duration {
@@ -144,7 +145,7 @@ func TestRoundTrips(t *testing.T) {
 // TestUserSchemaOfOtherNode checks that a session uses the schema "$user" as soon as another node has created it.
 func TestUserSchemaOfOtherNode(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s, other := connect(t, c, 1), connect(t, c, 2)
 		require.Equal(t, [][]string{{"public"}}, exec(t, s, "SELECT current_schema()"))
 		exec(t, other, "CREATE SCHEMA AUTHORIZATION current_user")

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -34,7 +35,7 @@ func TestRowFetch(t *testing.T) {
 		"SELECT id, xmin::text <> '' FROM article WHERE DOC @@ 'b' AND score = 2 ORDER BY id FOR SHARE",
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		createArticles(t, connect(t, c, 1))
 		splitSpan(t, c, connect(t, c, 1), "article", 2000, func(table *catalog.Table) keys.Span { return table.IndexSpan(&table.Primary) })
 		for node := 1; node <= 3; node++ {
@@ -55,7 +56,7 @@ func TestRowFetch(t *testing.T) {
 // TestRowFetchPushesDown checks that other nodes send only the columns and rows that a search needs.
 func TestRowFetchPushesDown(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		createArticles(t, connect(t, c, 1))
 		moved := func(query string) (n int) {
 			for node := 1; node <= 3; node++ {
@@ -73,7 +74,7 @@ func TestRowFetchPushesDown(t *testing.T) {
 func TestRowFetchOfWideRows(t *testing.T) {
 	const rowBytes = 256 << 10
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, tags int[], n int, body text); CREATE INDEX ON wide USING gin (tags)`)
 		for i := range 60 {

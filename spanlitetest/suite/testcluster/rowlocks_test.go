@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestWaitsOfOnConflict runs a statement beside an open transaction, which then commits.
@@ -38,7 +40,7 @@ func TestWaitsOfOnConflict(t *testing.T) {
 		{"DELETE FROM t", upsert, true, inserted},
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		one, two := connect(t, c, 2), connect(t, c, 3)
 		exec(t, one, "CREATE TABLE t (k int PRIMARY KEY, u int UNIQUE, n int DEFAULT 0)")
 		for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
@@ -62,7 +64,7 @@ func TestWaitsOfOnConflict(t *testing.T) {
 // TestSkippedRowIsARead checks that SERIALIZABLE finds a write skew although DO NOTHING keeps no lock.
 func TestSkippedRowIsARead(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		one, two := connect(t, c, 1), connect(t, c, 1)
 		exec(t, one, "CREATE TABLE t (k int PRIMARY KEY); INSERT INTO t VALUES (1), (2)")
 		exec(t, one, "BEGIN; INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING")
@@ -76,7 +78,7 @@ func TestSkippedRowIsARead(t *testing.T) {
 // TestForeignKeyPassesWaiter checks that a foreign key waits only for holders. Advisory locks stay in the order of their requests.
 func TestForeignKeyPassesWaiter(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		holder, waiter, third := connect(t, c, 1), connect(t, c, 2), connect(t, c, 3)
 		exec(t, holder, `CREATE TABLE p (k int PRIMARY KEY, u int UNIQUE, n int); INSERT INTO p VALUES (1, 1);
 			CREATE TABLE c (k int REFERENCES p, u int REFERENCES p (u))`)

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestPagesStream reads 40 MB through a node that is far from the leaseholder. These are more than 20 pages, but they must need
@@ -17,7 +18,7 @@ func TestPagesStream(t *testing.T) {
 		t.Skip("-short: replicates 40 MB")
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		near, far := connect(t, c, 1), connect(t, c, 2)
 		exec(t, near, "CREATE TABLE t (k int PRIMARY KEY, v text)")
 		for i := 0; i < 4000; i += 200 {
@@ -29,8 +30,8 @@ func TestPagesStream(t *testing.T) {
 		moveLease(t, c, id, 1) // the lease stays for some time
 		exec(t, far, "SELECT v FROM t WHERE k = 1")
 		const roundTrip = 40 * time.Millisecond
-		c.Net.Slow(HostName(1), HostName(2), roundTrip/2)
-		c.Net.Slow(HostName(2), HostName(1), roundTrip/2)
+		c.Net.Slow(cluster.HostName(1), cluster.HostName(2), roundTrip/2)
+		c.Net.Slow(cluster.HostName(2), cluster.HostName(1), roundTrip/2)
 		for _, query := range []string{"SELECT * FROM t", "SELECT * FROM t ORDER BY k DESC"} {
 			began := time.Now()
 			require.Len(t, exec(t, far, query), 4000)
@@ -51,7 +52,7 @@ func TestPagesStream(t *testing.T) {
 // TestWorkStaysWithData counts the bytes that a node receives for a top-N and for ANALYZE. They must hardly grow with the table.
 func TestWorkStaysWithData(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
 		near, far := connect(t, c, 1), connect(t, c, 2)
 		exec(t, near, "CREATE TABLE t (k int PRIMARY KEY, n int, v text)")
 		replicated(t, c, 1)
@@ -64,9 +65,9 @@ func TestWorkStaysWithData(t *testing.T) {
 			for _, text := range statements {
 				moveLease(t, c, id, 3)
 				moveLease(t, c, id, 1) // the lease stays for some time
-				before := c.Net.Sent(HostName(1), HostName(2))
+				before := c.Net.Sent(cluster.HostName(1), cluster.HostName(2))
 				got := exec(t, far, text)
-				bytes = append(bytes, c.Net.Sent(HostName(1), HostName(2))-before)
+				bytes = append(bytes, c.Net.Sent(cluster.HostName(1), cluster.HostName(2))-before)
 				require.Equal(t, exec(t, near, "SET spanlite.fast_paths = off; "+text), got)
 			}
 			exec(t, far, "ANALYZE t")

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // background runs a statement while the test continues. It returns when the statement has had the time to end or to block. The
@@ -43,7 +45,7 @@ func TestConcurrentCycles(t *testing.T) {
 			"CREATE OR REPLACE VIEW a AS SELECT 1 x, NULL::b y", "CREATE OR REPLACE VIEW b AS SELECT 1 x, NULL::a y", "DROP VIEW a, b"},
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		one, two := connect(t, c, 1), connect(t, c, 2)
 		for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
 			for _, k := range cases {
@@ -87,7 +89,7 @@ func TestChecksAfterWait(t *testing.T) {
 		{"DROP INDEX by_b", "ALTER INDEX by_b SET (fillfactor = 50)", "42P01", ""},
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		one, two := connect(t, c, 1), connect(t, c, 2)
 		exec(t, two, "SET search_path = s; SET default_transaction_isolation = 'read committed'")
 		for _, k := range cases {
@@ -108,7 +110,7 @@ func TestChecksAfterWait(t *testing.T) {
 // TestDetachConcurrently interrupts the statement while it waits for a reader, and completes it with FINALIZE.
 func TestDetachConcurrently(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		admin, other := connect(t, c, 1), connect(t, c, 2)
 		code := func(s *Session, text string) string {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

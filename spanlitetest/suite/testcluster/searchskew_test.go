@@ -4,13 +4,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestSearchWriteSkew lets two transactions each insert a row that the other's search in an index would have found. The error
 // describes the key of the conflict, which is not a value of the indexed column.
 func TestSearchWriteSkew(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		a, b := connect(t, c, 1), connect(t, c, 1)
 		createItems(t, a, 300)
 		exec(t, a, `ALTER TABLE item ADD words tsvector;

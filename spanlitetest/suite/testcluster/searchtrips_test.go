@@ -5,13 +5,15 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestSearchRoundTrips checks that the round trips of a search do not grow with its number of words.
 func TestSearchRoundTrips(t *testing.T) {
 	const roundTrip = 20 * time.Millisecond
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		exec(t, connect(t, c, 1), `CREATE TABLE doc (id int PRIMARY KEY, words tsvector);
 			INSERT INTO doc SELECT i, 'a b c d' FROM generate_series(1, 3000) i;
 			INSERT INTO doc VALUES (0, 'a b c d rare pa qa');

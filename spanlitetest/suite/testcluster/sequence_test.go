@@ -11,17 +11,18 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestBusySequence checks that a busy sequence rarely waits for a reservation, and that only a busy one skips more than 32 numbers
 // when its leaseholder dies.
 func TestBusySequence(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE SEQUENCE busy; CREATE SEQUENCE quiet")
 		replicated(t, c, 1)
-		ranges, err := c.Ranges(t.Context(), 1)
+		ranges, err := Ranges(t.Context(), c, 1)
 		require.NoError(t, err)
 		for _, r := range ranges {
 			moveLease(t, c, uint64(r.Range), 2)
@@ -46,7 +47,7 @@ func TestBusySequence(t *testing.T) {
 		require.Less(t, slow, calls/2/200)
 		quiet, _ := next("quiet")
 
-		c.Crash(2, CrashMode{})
+		c.Kill(2)
 		n, _ := next("busy")
 		require.Greater(t, n, last)
 		require.LessOrEqual(t, n-last, int(110*time.Millisecond/usual))
@@ -60,17 +61,17 @@ func TestBusySequence(t *testing.T) {
 func TestSequenceOverDistance(t *testing.T) {
 	const clients, roundTrip = 40, 60 * time.Millisecond
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (id bigserial PRIMARY KEY)")
 		replicated(t, c, 1)
-		ranges, err := c.Ranges(t.Context(), 1)
+		ranges, err := Ranges(t.Context(), c, 1)
 		require.NoError(t, err)
 		for _, r := range ranges {
 			moveLease(t, c, uint64(r.Range), 1)
 		}
 		for from := 1; from <= 3; from++ {
 			for _, to := range []int{from%3 + 1, (from+1)%3 + 1} {
-				c.Net.Slow(HostName(from), HostName(to), roundTrip/2)
+				c.Net.Slow(cluster.HostName(from), cluster.HostName(to), roundTrip/2)
 			}
 		}
 		var given atomic.Int64

@@ -3,12 +3,14 @@ package testcluster
 import (
 	"fmt"
 	"testing"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestSetRoleOfOtherNode uses roles that another node has just created.
 func TestSetRoleOfOtherNode(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		a, b := connect(t, c, 1), connect(t, c, 2)
 		for i, set := range []string{"SET ROLE", "SET SESSION AUTHORIZATION", "BEGIN; SET LOCAL ROLE"} {
 			exec(t, a, fmt.Sprintf("CREATE ROLE r%d", i))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // tardyDisks are the disks of three nodes. Each sync of a node's log takes the time in syncs, in ns. While stuck is set, writes of
@@ -23,8 +24,8 @@ type tardyDisks struct {
 }
 
 // start starts a cluster on the disks, with a table t whose leaseholder is node 3. It returns a session on node 1.
-func (d *tardyDisks) start(t *testing.T) (c *Cluster, s *Session, table uint64) {
-	c = Start(t, Options{Config: func(node int, cfg *server.Config) {
+func (d *tardyDisks) start(t *testing.T) (c *cluster.Cluster, s *Session, table uint64) {
+	c = cluster.Start(t, cluster.Options{Config: func(node int, cfg *server.Config) {
 		cfg.FS = errorfs.Wrap(cfg.FS, errorfs.InjectorFunc(func(op errorfs.Op) error {
 			if op.Kind == errorfs.OpFileSyncData && strings.Contains(op.Path, "/log/") {
 				time.Sleep(time.Duration(d.syncs[node].Load()))
@@ -55,8 +56,8 @@ func slowestInsert(t *testing.T, s *Session, d time.Duration) (longest time.Dura
 }
 
 // leasesOn returns the ranges of which a node is the leaseholder.
-func leasesOn(t *testing.T, c *Cluster, node keys.NodeID) (ids []uint64) {
-	ranges, err := c.Ranges(t.Context(), 1)
+func leasesOn(t *testing.T, c *cluster.Cluster, node keys.NodeID) (ids []uint64) {
+	ranges, err := Ranges(t.Context(), c, 1)
 	require.NoError(t, err)
 	for _, r := range slices.DeleteFunc(ranges, func(r server.RangeInfo) bool { return r.Leaseholder != node }) {
 		ids = append(ids, uint64(r.Range))
@@ -109,14 +110,14 @@ func TestStuckStateEngine(t *testing.T) {
 			Simulate(t, func(t *testing.T) {
 				var d tardyDisks
 				c, s, table := d.start(t)
-				require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+				require.NoError(t, Admin(c, 1, func(a *server.AdminClient) error {
 					_, err := a.Split(t.Context(), table, keys.TablePrefix(nil, 1<<30))
 					return err
 				}))
 				d.stuck[3].Store(true)
 				if cause == "merge" {
 					go func() {
-						_ = c.Admin(1, func(a *server.AdminClient) error {
+						_ = Admin(c, 1, func(a *server.AdminClient) error {
 							_, err := a.Merge(t.Context(), table)
 							return err
 						})
@@ -153,7 +154,7 @@ func TestOutcomeAfterMerge(t *testing.T) {
 		time.Sleep(time.Second) // until the commit has left no transaction record
 		mergeWithNext(t, c, table)
 		exec(t, s, "BEGIN; INSERT INTO u VALUES (2)")
-		c.Crash(3, CrashMode{Silent: true})
+		c.PowerOff(3)
 		exec(t, s, "COMMIT")
 		require.Equal(t, "committed", exec(t, s, fmt.Sprintf("SELECT * FROM spanlite_txn_outcome('%s')", id))[0][0])
 	})
@@ -165,12 +166,12 @@ func TestLateSurvivors(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		var d tardyDisks
 		c, s, table := d.start(t)
-		c.Crash(2, CrashMode{})
+		c.Kill(2)
 		slowestInsert(t, s, 3*time.Second)
 		for _, ms := range []time.Duration{500, 1400, 300, 2000, 1600, 1200} {
-			c.Net.Slow(HostName(3), HostName(1), ms*time.Millisecond)
+			c.Net.Slow(cluster.HostName(3), cluster.HostName(1), ms*time.Millisecond)
 			time.Sleep(400 * time.Millisecond)
-			c.Net.Slow(HostName(3), HostName(1), 0)
+			c.Net.Slow(cluster.HostName(3), cluster.HostName(1), 0)
 			slowestInsert(t, s, 3*time.Second)
 			require.Contains(t, leasesOn(t, c, 3), table)
 		}
@@ -182,7 +183,7 @@ func TestReturnIsSmooth(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		var d tardyDisks
 		c, s, _ := d.start(t)
-		c.Crash(3, CrashMode{})
+		c.Kill(3)
 		slowestInsert(t, s, 3*time.Second)
 		for range 40 {
 			exec(t, s, "INSERT INTO t (v) VALUES (repeat('x', 200000))")

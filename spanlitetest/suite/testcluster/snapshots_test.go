@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -16,12 +17,12 @@ var isolationLevels = []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABL
 // eachPlacement calls f with three sessions, for each way to give them different nodes, and with all on one node. The clocks of
 // the nodes differ by skew.
 func eachPlacement(t *testing.T, skew time.Duration, f func(where string, a, b, c *Session)) {
-	cluster := Start(t, Options{})
-	exec(t, connect(t, cluster, 1), "CREATE TABLE x (a int); CREATE TABLE y (a int); CREATE TABLE o (a int); ALTER SYSTEM SET max_prepared_transactions = 1")
-	cluster.Clock(1).Set(skew)
-	cluster.Clock(3).Set(-skew)
+	tc := cluster.Start(t, cluster.Options{})
+	exec(t, connect(t, tc, 1), "CREATE TABLE x (a int); CREATE TABLE y (a int); CREATE TABLE o (a int); ALTER SYSTEM SET max_prepared_transactions = 1")
+	tc.SkewClock(1, skew)
+	tc.SkewClock(3, -skew)
 	for _, at := range [][3]int{{2, 2, 2}, {1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
-		f(fmt.Sprint("nodes ", at), connect(t, cluster, at[0]), connect(t, cluster, at[1]), connect(t, cluster, at[2]))
+		f(fmt.Sprint("nodes ", at), connect(t, tc, at[0]), connect(t, tc, at[1]), connect(t, tc, at[2]))
 	}
 }
 
@@ -88,7 +89,7 @@ func TestCommitBeforeChangedRead(t *testing.T) {
 func TestKeysAndSnapshots(t *testing.T) {
 	const keyShare = "SELECT FROM p WHERE k = 1 AND n = 0 FOR KEY SHARE"
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		one, two := connect(t, c, 2), connect(t, c, 3)
 		exec(t, one, "CREATE TABLE p (k int PRIMARY KEY, u int UNIQUE, n int DEFAULT 0); CREATE TABLE c (k int REFERENCES p, u int REFERENCES p (u))")
 		for _, k := range []struct {
@@ -131,7 +132,7 @@ func TestKeysAndSnapshots(t *testing.T) {
 // snapshot.
 func TestSnapshotOfFunctionsAndErrors(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		reader, writer := connect(t, c, 1), connect(t, c, 1)
 		exec(t, writer, `CREATE TABLE x (a int); CREATE FUNCTION late() RETURNS SETOF x LANGUAGE plpgsql AS
 			$$ BEGIN PERFORM pg_advisory_xact_lock(7); RETURN QUERY TABLE x; END $$`)
@@ -157,7 +158,7 @@ func TestSnapshotOfFunctionsAndErrors(t *testing.T) {
 // change.
 func TestChangedReadInAnotherRange(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		one, two := connect(t, c, 1), connect(t, c, 1)
 		exec(t, one, "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (45), (55)")
 		splitSpan(t, c, one, "t", 2, func(table *catalog.Table) keys.Span { return table.IndexSpan(&table.Primary) })

@@ -14,12 +14,13 @@ import (
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // nearAndFar calls f for sessions on node 1, and for sessions on other nodes. ddl is always on node 1. Each call has its own schema.
 func nearAndFar(t *testing.T, f func(t *testing.T, ddl, a, b *Session)) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		for i, nodes := range [][2]int{{1, 1}, {2, 3}} {
 			ddl, a, b := connect(t, c, 1), connect(t, c, nodes[0]), connect(t, c, nodes[1])
 			exec(t, ddl, fmt.Sprintf("CREATE SCHEMA s%d", i))
@@ -234,7 +235,7 @@ func TestPreparedLightChange(t *testing.T) {
 // TestLockLevelsNeedClusterVersion checks that a change excludes readers while nodes of the previous release may run.
 func TestLockLevelsNeedClusterVersion(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Config: func(_ int, cfg *server.Config) {
+		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) {
 			cfg.MaxVersion = clusterversion.Version(clusterversion.LockLevels) - 1
 		}})
 		ddl, a := connect(t, c, 1), connect(t, c, 2)
@@ -299,7 +300,7 @@ func TestRoutineAndCopyAfterChange(t *testing.T) {
 // TestCycleThroughPause closes a cycle while a change blocks new users for a moment. Nobody must be aborted.
 func TestCycleThroughPause(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		for node := 1; node <= 3; node++ { // one of them has the locks on rows
 			ddl, first, a, b := connect(t, c, 1), connect(t, c, 1), connect(t, c, node), connect(t, c, node)
 			exec(t, ddl, "CREATE TABLE t (id int); CREATE TABLE u (id int); INSERT INTO u VALUES (1)")
@@ -419,7 +420,7 @@ func TestValidateWaitsForEarlierWriter(t *testing.T) {
 // first to use the new version.
 func TestRowKeysBesideOldSnapshot(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		ddl, old, fresh := connect(t, c, 1), connect(t, c, 2), connect(t, c, 2)
 		exec(t, ddl, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 2)")
 		const query = "SELECT ctid, * FROM t"

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // snapshotReads has different ways to read tables t and u in the same snapshot. Each of them calls the function between after it
@@ -73,7 +75,7 @@ func (f writerFunc) Write(b []byte) (int, error) {
 // the rest without an error, as PostgreSQL does.
 func TestOutputEndsUncertainty(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		reader, writer := connect(t, c, 1), connect(t, c, 3)
 		exec(t, reader, "CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE u (id int PRIMARY KEY, n int)")
 		replicated(t, c, 1)
@@ -116,7 +118,7 @@ var uncertainReads = []struct{ name, statement string }{
 // statement then cannot know whether its snapshot is older than the change. It must start over, and must not fail or write twice.
 func TestUncertainStatement(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		reader, writer := connect(t, c, 1), connect(t, c, 3)
 		exec(t, reader, `CREATE TABLE t (n int); CREATE TABLE u (n int); CREATE TABLE log (id int PRIMARY KEY); CREATE TABLE fires (id int);
 			CREATE VIEW counters AS SELECT n FROM t UNION ALL SELECT 0 FROM pg_sleep(0.1) s WHERE s IS NULL UNION ALL SELECT n FROM u;
@@ -153,7 +155,7 @@ func TestUncertainStatement(t *testing.T) {
 // the row, but the query must still start over.
 func TestUncertainXmin(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		reader, writer := connect(t, c, 1), connect(t, c, 3)
 		exec(t, reader, "CREATE TABLE t (n int); CREATE TABLE u (n int); INSERT INTO t VALUES (0); INSERT INTO u VALUES (0)")
 		replicated(t, c, 1)

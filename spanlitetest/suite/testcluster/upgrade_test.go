@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/upgrade"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // nextVersion is the version of a later release. It has the same formats, so only the upgrade itself is tested.
@@ -18,14 +19,14 @@ const nextVersion = clusterversion.Latest + 1
 
 // upgrading is a cluster whose nodes begin with this release.
 type upgrading struct {
-	*Cluster
+	*cluster.Cluster
 	t        *testing.T
 	releases map[int]clusterversion.Version
 }
 
 func startUpgrading(t *testing.T, nodes int) *upgrading {
 	u := &upgrading{t: t, releases: make(map[int]clusterversion.Version)}
-	u.Cluster = Start(t, Options{Nodes: nodes, Config: func(node int, cfg *server.Config) {
+	u.Cluster = cluster.Start(t, cluster.Options{Nodes: nodes, Config: func(node int, cfg *server.Config) {
 		cfg.MaxVersion = max(u.releases[node], clusterversion.Latest)
 	}})
 	replicated(t, u.Cluster, 1)
@@ -91,12 +92,12 @@ func TestFinalizeUpgradeInterrupted(t *testing.T) {
 			defer cancel()
 			_ = u.Node(1).FinalizeUpgrade(ctx)
 			for node := 1; node <= 3; node++ {
-				u.Crash(node, CrashMode{Silent: true})
+				u.PowerOff(node)
 			}
 			restartAll(t, u.Cluster, 1, 2, 3)
 			time.Sleep(5 * time.Second)
 			var versions []upgrade.NodeVersion
-			require.NoError(t, u.Admin(3, func(a *server.AdminClient) (err error) {
+			require.NoError(t, Admin(u.Cluster, 3, func(a *server.AdminClient) (err error) {
 				versions, err = a.Versions(t.Context())
 				return err
 			}))
@@ -109,7 +110,7 @@ func TestFinalizeUpgradeInterrupted(t *testing.T) {
 }
 
 // restartAll starts nodes at the same time, because none of them can start alone.
-func restartAll(t *testing.T, c *Cluster, nodes ...int) {
+func restartAll(t *testing.T, c *cluster.Cluster, nodes ...int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

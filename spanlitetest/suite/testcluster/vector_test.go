@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -59,7 +60,7 @@ const (
 )
 
 // indexContents returns the number of keys and bytes of the first index of item, by the letter that begins the keys.
-func indexContents(t *testing.T, c *Cluster, s *Session) (counts, sizes map[byte]int) {
+func indexContents(t *testing.T, c *cluster.Cluster, s *Session) (counts, sizes map[byte]int) {
 	id, err := strconv.Atoi(exec(t, s, "SELECT 'item'::regclass::oid")[0][0])
 	require.NoError(t, err)
 	db, source := c.Node(1).Catalog()
@@ -77,7 +78,7 @@ func indexContents(t *testing.T, c *Cluster, s *Session) (counts, sizes map[byte
 
 func TestVectorQueries(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connect(t, Start(t, Options{Nodes: 1}), 1)
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
 		createItems(t, s, 1500)
 		exec(t, s, `CREATE INDEX ON item USING hnsw (e vector_l2_ops) WITH (m = 8);
 			CREATE INDEX ON item USING ivfflat (e vector_ip_ops) WITH (lists = 10);
@@ -141,7 +142,7 @@ func TestVectorQueries(t *testing.T) {
 // TestVectorPolicy checks that a search finds enough permitted rows, and shows no others to the user's functions.
 func TestVectorPolicy(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connect(t, Start(t, Options{Nodes: 1}), 1)
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
 		createItems(t, s, 1000)
 		exec(t, s, `CREATE INDEX ON item USING hnsw (e vector_l2_ops);
 			CREATE ROLE reader; GRANT SELECT ON item TO reader;
@@ -153,7 +154,7 @@ func TestVectorPolicy(t *testing.T) {
 // TestVectorSnapshots searches old snapshots after flushes and merges have replaced all graphs. A transaction stays open meanwhile.
 func TestVectorSnapshots(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		s, old, slow := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
 		createItems(t, s, 600)
 		exec(t, s, "CREATE INDEX ON item USING hnsw (e vector_l2_ops)")
@@ -188,7 +189,7 @@ func TestVectorSnapshots(t *testing.T) {
 // TestVectorLockedTable checks that a locked table does not hold up the background work for other tables.
 func TestVectorLockedTable(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Nodes: 1})
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
 		s, locker := connect(t, c, 1), connect(t, c, 1)
 		createItems(t, s, 600)
 		exec(t, s, "CREATE INDEX ON item USING hnsw (e vector_l2_ops); CREATE TABLE other (LIKE item INCLUDING ALL)")
@@ -205,7 +206,7 @@ func TestVectorLockedTable(t *testing.T) {
 // TestVectorIndexExceedsMemory builds an index that is larger than the memory for graphs.
 func TestVectorIndexExceedsMemory(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connect(t, Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.SQLMemoryBytes = 8 << 20 }}), 1)
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.SQLMemoryBytes = 8 << 20 }}), 1)
 		createItems(t, s, 600)
 		exec(t, s, `CREATE FUNCTION wide(e vector) RETURNS vector IMMUTABLE LANGUAGE sql AS 'SELECT e || array_fill(0, ARRAY[1997])::vector'`)
 		exec(t, s, "CREATE INDEX ON item USING hnsw ((wide(e)::vector(2000)) vector_l2_ops) WITH (m = 2, ef_construction = 4)")
@@ -216,11 +217,11 @@ func TestVectorIndexExceedsMemory(t *testing.T) {
 // TestVectorFaults builds an index online and writes through all nodes, while leases move and nodes crash.
 func TestVectorFaults(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Seed: 1})
+		c := cluster.Start(t, cluster.Options{Seed: 1})
 		s := connect(t, c, 1)
 		createItems(t, s, 1100)
-		c.Clock(2).Set(100 * time.Millisecond)
-		c.Clock(3).Set(-100 * time.Millisecond)
+		c.SkewClock(2, 100*time.Millisecond)
+		c.SkewClock(3, -100*time.Millisecond)
 		ctx, cancel := context.WithCancel(t.Context())
 		var writers sync.WaitGroup
 		defer writers.Wait()
@@ -229,10 +230,10 @@ func TestVectorFaults(t *testing.T) {
 			writers.Go(func() { writeItems(ctx, c, w) })
 		}
 		exec(t, s, "CREATE INDEX CONCURRENTLY ON item USING hnsw (e vector_l2_ops)")
-		stop := c.Disturb(1)
+		stop := Disturb(c, 1)
 		for _, node := range []int{2, 3} {
 			time.Sleep(6 * time.Second)
-			c.Crash(node, CrashMode{})
+			c.Kill(node)
 			require.NoError(t, c.Restart(ctx, node))
 		}
 		time.Sleep(6 * time.Second)
@@ -249,10 +250,10 @@ func TestVectorFaults(t *testing.T) {
 }
 
 // writeItems changes rows in transactions of up to three seconds until ctx ends. It ignores errors.
-func writeItems(ctx context.Context, c *Cluster, writer int) {
+func writeItems(ctx context.Context, c *cluster.Cluster, writer int) {
 	random := rand.New(rand.NewPCG(uint64(writer), 0))
 	for next := (writer + 1) * 100_000; kv.Sleep(ctx, 200*time.Millisecond) == nil; next += 100 {
-		s, err := c.Connect(ctx, writer%3+1)
+		s, err := Connect(ctx, c, writer%3+1)
 		if err != nil {
 			continue
 		}

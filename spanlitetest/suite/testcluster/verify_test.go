@@ -9,14 +9,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql"
 )
 
 // verify returns the problems that 'spanlite debug check' finds in the rows.
-func verify(ctx context.Context, t *testing.T, c *Cluster) []string {
+func verify(ctx context.Context, t *testing.T, c *cluster.Cluster) []string {
 	t.Helper()
 	var v sql.Verdict
-	require.NoError(t, c.Admin(1, func(a *server.AdminClient) (err error) {
+	require.NoError(t, Admin(c, 1, func(a *server.AdminClient) (err error) {
 		v, err = a.Verify(ctx)
 		return err
 	}))
@@ -24,7 +25,7 @@ func verify(ctx context.Context, t *testing.T, c *Cluster) []string {
 }
 
 // connectTo opens a session with the default settings.
-func connectTo(t *testing.T, c *Cluster, node int, database string) *Session {
+func connectTo(t *testing.T, c *cluster.Cluster, node int, database string) *Session {
 	t.Helper()
 	cfg, err := c.ConnConfig(node, database)
 	require.NoError(t, err)
@@ -36,7 +37,7 @@ func connectTo(t *testing.T, c *Cluster, node int, database string) *Session {
 // TestVerifyFindsPlantedFaults breaks each kind of constraint and index. Most faults come from redefining the immutable function f.
 func TestVerifyFindsPlantedFaults(t *testing.T) {
 	ctx := t.Context()
-	c := Start(t, Options{Nodes: 1})
+	c := cluster.Start(t, cluster.Options{Nodes: 1})
 	s := connectTo(t, c, 1, "defaultdb")
 	defer s.Close(ctx)
 	f := func(result string) string {

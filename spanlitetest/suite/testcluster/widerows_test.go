@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestWideRowsByKey reads wide rows by their keys, in each way and through each node. The reads must proceed in pages
@@ -33,7 +34,7 @@ func TestWideRowsByKey(t *testing.T) {
 		"DELETE FROM wide WHERE tags @> '{1}'",
 	}
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, k int, n int, tags int[], body text);
 			CREATE INDEX ON wide (k); CREATE INDEX ON wide USING gin (tags)`)
@@ -71,7 +72,7 @@ func TestWideRowsByKey(t *testing.T) {
 // scan has read later jobs or their index entries. Another transaction has finished one of these jobs, so it must not be returned.
 func TestSkipLockedAfterSnapshotMoves(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		worker, other := connect(t, c, 1), connect(t, c, 1)
 		exec(t, worker, "SET enable_seqscan = off")
 		for _, q := range []struct {
@@ -97,7 +98,7 @@ func TestSkipLockedAfterSnapshotMoves(t *testing.T) {
 // PostgreSQL, MERGE must fail when it reaches that row.
 func TestMergeOfWideRowsThatAFunctionChanges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connect(t, Start(t, Options{}), 1)
+		s := connect(t, cluster.Start(t, cluster.Options{}), 1)
 		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, n int, body text);
 			INSERT INTO wide SELECT g, 0, repeat('x', 300000) FROM generate_series(1, 20) g`)
 		for _, change := range []string{"DELETE FROM wide", "UPDATE wide SET n = 100"} {
@@ -113,7 +114,7 @@ func TestMergeOfWideRowsThatAFunctionChanges(t *testing.T) {
 // actions again for all of them.
 func TestMergeOfWideRowsAfterWaiting(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{})
+		c := cluster.Start(t, cluster.Options{})
 		s, other := connect(t, c, 1), connect(t, c, 2)
 		exec(t, s, "SET default_transaction_isolation = 'read committed'")
 		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, n int, body text);
@@ -136,7 +137,7 @@ func TestMergeOfWideRowsAfterWaiting(t *testing.T) {
 // version it has not kept. MERGE must not take this for the work of the other transaction.
 func TestMergeOfWideRowsThatBothChange(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.SQLMemoryBytes = 256 << 20 }})
+		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.SQLMemoryBytes = 256 << 20 }})
 		s, other := connect(t, c, 1), connect(t, c, 2)
 		exec(t, s, "SET default_transaction_isolation = 'read committed'")
 		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, n int, body text);
@@ -164,7 +165,7 @@ func TestMergeOfWideRowsThatBothChange(t *testing.T) {
 // TestCascadeToWideRows deletes a row to which more wide rows refer than fit into memory.
 func TestCascadeToWideRows(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		s := connect(t, Start(t, Options{Nodes: 1}), 1)
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
 		exec(t, s, `CREATE TABLE folder (id int PRIMARY KEY); INSERT INTO folder VALUES (1);
 			CREATE TABLE doc (id int PRIMARY KEY, folder int REFERENCES folder ON DELETE CASCADE, body text);
 			CREATE TABLE note (doc int REFERENCES doc ON DELETE SET NULL); CREATE INDEX ON note (doc)`)

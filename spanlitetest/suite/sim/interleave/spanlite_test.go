@@ -12,6 +12,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -36,8 +37,8 @@ var (
 	threeNodes    = layout{"three nodes", 3, true, 10 * time.Millisecond}
 )
 
-// cluster is a Server whose sessions are called directly, without a network.
-type cluster struct {
+// direct is a Server whose sessions are called directly, without a network.
+type direct struct {
 	patience time.Duration
 	timer    *time.Timer
 	sessions [Sessions]struct {
@@ -46,9 +47,9 @@ type cluster struct {
 	}
 }
 
-func startCluster(t *testing.T, l layout) *cluster {
-	ctx, c := t.Context(), &cluster{patience: l.patience, timer: time.NewTimer(0)}
-	tc := testcluster.Start(t, testcluster.Options{Nodes: l.nodes, Config: func(_ int, cfg *server.Config) {
+func startCluster(t *testing.T, l layout) *direct {
+	ctx, c := t.Context(), &direct{patience: l.patience, timer: time.NewTimer(0)}
+	tc := cluster.Start(t, cluster.Options{Nodes: l.nodes, Config: func(_ int, cfg *server.Config) {
 		cfg.FS = vfs.NewMem() // a disk that can crash copies a file at each sync
 	}})
 	tc.Net.SetDelay(100*time.Microsecond, 0)
@@ -58,7 +59,7 @@ func startCluster(t *testing.T, l layout) *cluster {
 		s.Session, err = tc.Node(node).SQL().NewSession(ctx, session.Args{User: sql.RootUser, Database: sql.DefaultDatabase, PID: uint32(i + 1)}, s.out.client())
 		require.NoError(t, err)
 		t.Cleanup(s.Close)
-		tc.Clock(node).Set(time.Duration(node-1) * 3 * time.Millisecond)
+		tc.SkewClock(node, time.Duration(node-1)*3*time.Millisecond)
 	}
 	mustExec(t, c, Schema)
 	if !l.split {
@@ -77,7 +78,7 @@ func startCluster(t *testing.T, l layout) *cluster {
 		bounds = append(bounds, key)
 	}
 	for _, key := range bounds {
-		require.NoError(t, tc.Admin(1, func(a *server.AdminClient) error {
+		require.NoError(t, testcluster.Admin(tc, 1, func(a *server.AdminClient) error {
 			_, err := a.Split(ctx, 0, key)
 			return err
 		}))
@@ -92,7 +93,7 @@ func mustExec(t *testing.T, s Server, text string) Answer {
 	return a
 }
 
-func (c *cluster) Exec(session int, text string) (Answer, error) {
+func (c *direct) Exec(session int, text string) (Answer, error) {
 	s := &c.sessions[session]
 	s.out.Answer = Answer{}
 	err := s.Query(text)
@@ -103,7 +104,7 @@ func (c *cluster) Exec(session int, text string) (Answer, error) {
 }
 
 // Await relies on virtual time, which passes only while all goroutines wait.
-func (c *cluster) Await(_ int, done <-chan struct{}) bool {
+func (c *direct) Await(_ int, done <-chan struct{}) bool {
 	c.timer.Reset(c.patience)
 	defer c.timer.Stop()
 	select {

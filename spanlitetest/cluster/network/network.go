@@ -1,4 +1,7 @@
-package testcluster
+// Package network connects named hosts in memory, as TCP does. Its connections implement net.Conn, and both gRPC and the clients'
+// protocol use them. Bytes arrive in order and with a delay. A partition holds them up, and they arrive afterwards. The death of a
+// host resets its connections or leaves them without an answer.
+package network
 
 import (
 	"context"
@@ -47,14 +50,17 @@ type link struct{ from, to string }
 // retransmission timer grows during a partition.
 const healPause = 200 * time.Millisecond
 
-// NewNetwork returns a network without faults. The delay in each direction is 0.2 to 0.5 ms.
-func NewNetwork(seed uint64) *Network {
+// New returns a network without faults. The delay in each direction is 0.2 to 0.5 ms.
+func New(seed uint64) *Network {
 	return &Network{
 		rng: rand.New(rand.NewPCG(seed, 0x6e6574)), hosts: make(map[string]*Host),
 		cut: make(map[link]bool), slow: make(map[link]time.Duration), pipes: make(map[link]map[*pipe]struct{}),
 		delay: 200 * time.Microsecond, jitter: 300 * time.Microsecond, changed: make(chan struct{}),
 	}
 }
+
+// Trace writes a line to w for each write to the network. It must be called before the first host is added.
+func (n *Network) Trace(w io.Writer) { n.trace = w }
 
 // SetDelay sets the delay in each direction to d plus a random part of jitter.
 func (n *Network) SetDelay(d, jitter time.Duration) {
@@ -304,9 +310,9 @@ func (n *Network) connect(from, to *Host, l *listener) (net.Conn, error) {
 	return near, nil
 }
 
-// kill disconnects the host, so that later actions of its process are not visible. If silent is set, as after a power failure,
+// Kill disconnects the host, so that later actions of its process are not visible. If silent is set, as after a power failure,
 // the other hosts learn nothing until a new host has the same name. Otherwise, their connections are reset.
-func (h *Host) kill(silent bool) {
+func (h *Host) Kill(silent bool) {
 	h.net.mu.Lock()
 	h.dead, h.silent = true, silent
 	conns := make([]*conn, 0, len(h.conns))

@@ -1,4 +1,4 @@
-package testcluster
+package network
 
 import (
 	"sync"
@@ -10,7 +10,7 @@ import (
 
 // TestBothEndsClose closes both ends of connections at the same time. Neither may wait for the other.
 func TestBothEndsClose(t *testing.T) {
-	n := NewNetwork(1)
+	n := New(1)
 	n.SetDelay(0, 0)
 	a, b := n.Host("a"), n.Host("b")
 	l, err := b.Listen("b:1")

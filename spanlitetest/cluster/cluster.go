@@ -1,4 +1,4 @@
-package testcluster
+package cluster
 
 import (
 	"context"
@@ -13,9 +13,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
-	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster/network"
 )
 
 // Options configures a cluster. The zero value is three nodes without faults.
@@ -39,7 +39,8 @@ type Options struct {
 // Cluster has several nodes in this process, with the numbers 1 to Nodes. It is safe for concurrent use, but only one goroutine
 // at a time may start and stop a node.
 type Cluster struct {
-	Net *Network
+	// Net has the faults of single links. HostName and ClientName return the names of its hosts.
+	Net *network.Network
 
 	tb    testing.TB
 	opts  Options
@@ -49,18 +50,18 @@ type Cluster struct {
 	// dying waits for crashed instances that have not ended yet.
 	dying sync.WaitGroup
 	// clients has the hosts of the clients, one for each node.
-	clients []*Host
+	clients []*network.Host
 }
 
 // member is one node, including its restarts.
 type member struct {
-	clock *Clock
+	clock clock
 
 	// The following fields are guarded by Cluster.mu.
 	fs   *vfs.MemFS
 	disk *disk        // disk of the current instance
 	node *server.Node // nil while the node is down
-	host *Host
+	host *network.Host
 	stop context.CancelFunc // stops watching node
 	// replaced is true if the node has a new disk. This matters for node 1, which has created the cluster on its first disk.
 	replaced bool
@@ -81,20 +82,22 @@ func Start(tb testing.TB, opts Options) *Cluster {
 	if opts.Logger == nil {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
-	c := &Cluster{Net: NewNetwork(opts.Seed), tb: tb, opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 0x6e6f6465))}
-	c.Net.trace = opts.Trace
+	c := &Cluster{Net: network.New(opts.Seed), tb: tb, opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 0x6e6f6465))}
+	c.Net.Trace(opts.Trace)
 	tb.Cleanup(c.Close)
 	for range opts.Nodes {
 		c.addMember()
 	}
 	for i := range opts.Nodes {
-		require.NoError(tb, c.Restart(context.Background(), i+1))
+		if err := c.Restart(context.Background(), i+1); err != nil {
+			tb.Fatal(err)
+		}
 	}
 	return c
 }
 
 func (c *Cluster) addMember() {
-	c.nodes = append(c.nodes, &member{clock: new(Clock), fs: vfs.NewCrashableMem()})
+	c.nodes = append(c.nodes, &member{fs: vfs.NewCrashableMem()})
 	c.clients = append(c.clients, c.Net.Host(ClientName(len(c.nodes))))
 }
 
@@ -115,9 +118,6 @@ func sqlAddr(node int) string    { return HostName(node) + ":" + server.DefaultS
 
 // Nodes returns the number of nodes, running or not.
 func (c *Cluster) Nodes() int { return len(c.nodes) }
-
-// Clock returns a node's clock.
-func (c *Cluster) Clock(node int) *Clock { return c.nodes[node-1].clock }
 
 // Node returns a node, or nil if it is down.
 func (c *Cluster) Node(node int) *server.Node {
@@ -146,12 +146,12 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 	m := c.nodes[node-1]
 	if m.node != nil {
 		c.mu.Unlock()
-		return fmt.Errorf("testcluster: node %d is running", node)
+		return fmt.Errorf("cluster: node %d is running", node)
 	}
 	host := c.Net.Host(HostName(node))
 	m.disk = new(disk)
 	cfg := server.Config{
-		Simulation: server.Simulation{FS: errorfs.Wrap(m.fs, m.disk), Network: host, ClockSource: m.clock.Now}, MaxOffset: c.opts.MaxOffset,
+		Simulation: server.Simulation{FS: errorfs.Wrap(m.fs, m.disk), Network: host, ClockSource: m.clock.now}, MaxOffset: c.opts.MaxOffset,
 		ListenAddr: listenAddr(node), SQLAddr: sqlAddr(node), Insecure: true,
 		CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
 		Logger: c.opts.Logger.With("process", node),
@@ -171,7 +171,7 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 
 	n, err := server.Start(ctx, cfg)
 	if err != nil {
-		host.kill(false)
+		host.Kill(false)
 		return fmt.Errorf("start node %d: %w", node, err)
 	}
 	watch, stop := context.WithCancel(context.Background())
@@ -209,7 +209,7 @@ func (c *Cluster) Stop(node int) error {
 	}
 	m.disk.end()
 	err := n.Stop()
-	m.host.kill(false)
+	m.host.Kill(false)
 	return err
 }
 
@@ -219,10 +219,29 @@ func (c *Cluster) Wipe(node int) {
 	defer c.mu.Unlock()
 	m := c.nodes[node-1]
 	if m.node != nil {
-		panic(fmt.Sprintf("testcluster: node %d is running", node))
+		panic(fmt.Sprintf("cluster: node %d is running", node))
 	}
 	m.fs, m.replaced = vfs.NewCrashableMem(), true
 }
+
+// SaveDisk copies the synced data of a node's disk. restore replaces the disk by this copy, and needs the node to be down.
+func (c *Cluster) SaveDisk(node int) (restore func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m := c.nodes[node-1]
+	saved := m.fs.CrashClone(vfs.CrashCloneCfg{})
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		m.fs = saved
+	}
+}
+
+// Kill ends the process of a node at once. Its connections are reset, and it loses the data that it has not synced.
+func (c *Cluster) Kill(node int) { c.Crash(node, CrashMode{}) }
+
+// PowerOff is like Kill, but the connections of the node stay open and silent until it restarts.
+func (c *Cluster) PowerOff(node int) { c.Crash(node, CrashMode{Silent: true}) }
 
 // CrashMode describes a crash.
 type CrashMode struct {
@@ -242,7 +261,7 @@ func (c *Cluster) Crash(node int, mode CrashMode) {
 	}
 	// Disconnect the network before the disk is copied. Everything that the node has promised until then is synced. Other nodes
 	// hear nothing of what the dying instance still does.
-	m.host.kill(mode.Silent)
+	m.host.Kill(mode.Silent)
 	c.mu.Lock()
 	cfg := vfs.CrashCloneCfg{UnsyncedDataPercent: mode.UnsyncedPercent, RNG: rand.New(rand.NewPCG(c.rng.Uint64(), 1))}
 	m.fs = m.fs.CrashClone(cfg)
@@ -269,36 +288,9 @@ func (c *Cluster) Close() {
 	wg.Wait()
 	c.dying.Wait()
 	for _, h := range c.clients {
-		h.kill(false)
+		h.Kill(false)
 	}
 	if err := errors.Join(errs...); err != nil {
 		c.tb.Error(err)
 	}
-}
-
-// Ranges returns all ranges that a node knows.
-func (c *Cluster) Ranges(ctx context.Context, node int) ([]server.RangeInfo, error) {
-	var list []server.RangeInfo
-	err := c.Admin(node, func(a *server.AdminClient) error {
-		listed, err := a.Ranges(ctx)
-		for _, r := range listed {
-			list = append(list, r.RangeInfo)
-		}
-		return err
-	})
-	return list, err
-}
-
-// ErrDown means that the node is not running.
-var ErrDown = errors.New("testcluster: node is down")
-
-// Admin calls f with an administrator's connection to a node.
-func (c *Cluster) Admin(node int, f func(*server.AdminClient) error) error {
-	n := c.Node(node)
-	if n == nil {
-		return ErrDown
-	}
-	a := n.Admin()
-	defer a.Close()
-	return f(a)
 }
