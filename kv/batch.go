@@ -38,6 +38,10 @@ type Header struct {
 	// must not span ranges. ReadTS is ignored if Txn is set.
 	ReadTS hlc.Timestamp
 
+	// PinnedFor, if not zero, says that a Pin keeps the versions that the batch reads, for a reader at this timestamp. The GC threshold
+	// then applies to PinnedFor instead of ReadTS. It needs clusterversion.Branches.
+	PinnedFor hlc.Timestamp
+
 	// Now is the sender's clock. Each receiver moves its own clock to at least this timestamp. In the reply, Now is the
 	// receiver's clock.
 	Now hlc.Timestamp
@@ -290,14 +294,15 @@ const (
 // GCRequest removes versions that no permitted read can see any more.
 type GCRequest struct {
 	Threshold hlc.Timestamp
-	// Keys has the newest version to remove for each key. Older versions of the key are removed too.
+	// Keys has the versions to remove. If it is empty, the request removes dropped spans, except those that Pins keeps.
 	Keys []GCKey
+	Pins Pins
 }
 
-// GCKey removes versions of Key at or below TS.
+// GCKey removes the versions of Key in (Above, TS].
 type GCKey struct {
-	Key keys.Key
-	TS  hlc.Timestamp
+	Key       keys.Key
+	TS, Above hlc.Timestamp
 }
 
 // Span returns the span of keys that the operation uses.

@@ -50,6 +50,7 @@ const (
 	batchFresh        = 1 << 3
 	batchAnyReplica   = 1 << 4
 	batchHasParent    = 1 << 5
+	batchPinned       = 1 << 6
 )
 
 // These bits say which fields of an Op are present. The first bits are flags without further data.
@@ -132,6 +133,9 @@ func (c Codec) AppendBatch(dst []byte, b *Batch) []byte {
 	if b.TraceParent != nil {
 		flags |= batchHasParent
 	}
+	if b.PinnedFor != 0 {
+		flags |= batchPinned
+	}
 	dst = append(dst, batchVersion, flags, uint8(b.Wait))
 	dst = appendU64(dst, uint64(b.RangeID))
 	dst = appendU64(dst, b.RangeGeneration)
@@ -142,6 +146,9 @@ func (c Codec) AppendBatch(dst []byte, b *Batch) []byte {
 	dst = appendU64(dst, uint64(b.LockTimeoutMicros))
 	dst = appendU64(dst, uint64(b.MaxRows))
 	dst = appendU64(dst, uint64(b.MaxBytes))
+	if b.PinnedFor != 0 {
+		dst = appendU64(dst, uint64(b.PinnedFor))
+	}
 	if p := b.TraceParent; p != nil {
 		dst = appendBytes(dst, append(p.Trace[:], p.Span[:]...))
 	}
@@ -161,7 +168,7 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 	r := WireReader{b: src}
 	r.Version(batchVersion, "batch")
 	flags := r.U8()
-	if flags&^(batchHasTxn|batchInconsistent|batchTraced|batchFresh|batchAnyReplica|batchHasParent) != 0 {
+	if flags&^(batchHasTxn|batchInconsistent|batchTraced|batchFresh|batchAnyReplica|batchHasParent|batchPinned) != 0 {
 		r.fail("unknown batch flag")
 	}
 	b.Header = Header{
@@ -178,6 +185,9 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 		LockTimeoutMicros: r.I64(),
 		MaxRows:           r.I64(),
 		MaxBytes:          r.I64(),
+	}
+	if flags&batchPinned != 0 {
+		b.PinnedFor = r.TS()
 	}
 	if flags&batchTraced != 0 {
 		b.Trace = new(Trace)
@@ -304,8 +314,9 @@ func appendOp(dst []byte, o *Op) []byte {
 		dst = appendU64(dst, uint64(o.GC.Threshold))
 		dst = appendU32(dst, uint32(len(o.GC.Keys)))
 		for _, k := range o.GC.Keys {
-			dst = appendU64(appendBytes(dst, k.Key), uint64(k.TS))
+			dst = appendU64(appendU64(appendBytes(dst, k.Key), uint64(k.TS)), uint64(k.Above))
 		}
+		dst = o.GC.Pins.append(dst)
 	}
 	if o.PushedTS != 0 {
 		f |= opPushedTS
@@ -437,9 +448,10 @@ func (c Codec) decodeOp(r *WireReader, o *Op) error {
 		if n := r.Count(12); n > 0 {
 			o.GC.Keys = make([]GCKey, n)
 			for i := range o.GC.Keys {
-				o.GC.Keys[i] = GCKey{Key: r.Bytes(), TS: r.TS()}
+				o.GC.Keys[i] = GCKey{Key: r.Bytes(), TS: r.TS(), Above: r.TS()}
 			}
 		}
+		o.GC.Pins = r.pins()
 	}
 	if has(opPushedTS) {
 		o.PushedTS = r.TS()

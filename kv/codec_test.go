@@ -94,7 +94,7 @@ func sampleBatch() *Batch {
 		{Kind: OpPushTxn, Key: keys.Key("k"), PushTxn: sampleTxn(), PushKind: PushAbort, Reply: Reply{PushedTS: 13}},
 		{Kind: OpResolveIntent, Key: keys.Key("k"), PushTxn: sampleTxn(), TxnStatus: TxnCommitted, Commit: true},
 		{Kind: OpUnlock, Key: keys.Key("k"), EndKey: keys.Key("l"), UnlockFrom: 2},
-		{Kind: OpGC, Key: keys.Key("k"), GC: &GCRequest{Threshold: 14, Keys: []GCKey{{keys.Key("d"), 15}}}},
+		{Kind: OpGC, Key: keys.Key("k"), GC: &GCRequest{Threshold: 14, Keys: []GCKey{{Key: keys.Key("d"), TS: 15}}}},
 		{Kind: OpPut, Key: keys.Key("ts"), TS: 16},
 		{Kind: OpQueryOutcome, Key: keys.Key("a"), TS: 18, PushTxn: sampleTxn()},
 	}

@@ -136,6 +136,13 @@ const (
 	// one range, and the operation must be alone in its batch. Results: TS, a timestamp up to which the history is worth reading.
 	// This is only a hint: the wait can end without a commit, and can miss one. It needs clusterversion.Journal.
 	OpWatch
+	// OpNoteRead enters the keys from Key to EndKey (exclusive), or Key alone, in the timestamp cache, like a read that finds nothing. It
+	// needs clusterversion.Branches.
+	OpNoteRead
+	// OpFill is like OpPutRows, but writes versions at TS, and only for keys that have none. Other requests may use the keys, so the
+	// versions must not change what these see (package kv/branch). RefreshFrom is a time at which the keys had no deletions. If garbage
+	// collection has passed it, the error is a BeforeGCError. It needs clusterversion.Branches.
+	OpFill
 
 	opKindEnd
 )
@@ -169,6 +176,8 @@ var requests = [opKindEnd]request{
 	OpPutRows:       {"PutRows", AddsRows, once, LatchBackfill, DivideRows, Unordered},
 	OpClose:         {"Close", Unreplicated, idempotent, LatchRead, DivideNever, Unordered},
 	OpWatch:         {"Watch", Unreplicated, idempotent, LatchOnDemand, DivideNever, Unordered},
+	OpNoteRead:      {"NoteRead", VerifiesRows, idempotent, LatchRead, DivideSpan, SeesRows},
+	OpFill:          {"Fill", AddsRows, idempotent, LatchWrite, DivideRows, Unordered},
 }
 
 // Effect says what an operation does to the state of its range.

@@ -50,6 +50,17 @@ func (r *Rows) Until(end keys.Key) int {
 	}
 }
 
+// Relabel changes the pairs from offset pos on. Their keys begin with prefix afterwards, and their timestamps are ts. Empty keys and
+// zero timestamps stay, because they are results of a RowFilter.
+func (r *Rows) Relabel(pos int, prefix []byte, ts hlc.Timestamp) {
+	for key, _, old, next, ok := r.Next(pos); ok; key, _, old, next, ok = r.Next(pos) {
+		if copy(key, prefix); old != 0 {
+			binary.LittleEndian.PutUint64(r.Buf[pos+8:], uint64(ts))
+		}
+		pos = next
+	}
+}
+
 // Reset removes all pairs and keeps the memory.
 func (r *Rows) Reset() { r.Buf, r.Count = r.Buf[:0], 0 }
 

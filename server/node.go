@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -600,7 +601,9 @@ func (n *Node) openSQL(ctx context.Context) error {
 		return err
 	}
 	n.cluster.clocks = &clock.Rounds{Ask: n.cluster.askClocks, Go: n.spawn, Timeout: n.cfg.MaxOffset}
-	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.cluster.latestClock, Node: n.identity.Node, Logger: n.log})
+	// The catalog is loaded before any table of a user is read.
+	rows := &branch.Sender{Next: n.dist, Clock: n.clock, Find: func(table uint32) *branch.Branch { return n.catalog.Snapshot().BranchOf(table) }}
+	n.db = txn.NewDB(txn.Config{Sender: rows, Clock: n.clock, LatestClock: n.cluster.latestClock, Node: n.identity.Node, Logger: n.log})
 	catalogDB := session.CatalogDB(n.db)
 	schemaLocks := schemalock.New(n.ctx, schemalock.Config{
 		Node: n.identity.Node, Clock: n.clock, DB: catalogDB, Logger: n.log, Spawn: n.spawn,
@@ -631,7 +634,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	dictionaries := lexicon.NewLibrary(catalogDB, n.cfg.DictionaryDir)
 	n.schema = schemachange.New(change.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: query.CatalogParser(), CheckProcedure: query.CheckProcedure,
-		Postgres: query.PostgresNames{}, Peers: schemaLocks, Placer: &n.cluster, Logger: n.log, Version: n.version,
+		Postgres: query.PostgresNames{}, Present: n.db.Present, Peers: schemaLocks, Placer: &n.cluster, Logger: n.log, Version: n.version,
 		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Extensions: control.Folder(n.cfg.ExtensionDir), Memory: n.schemaAccount,
 		Clock: n.clock, VectorBytes: n.cfg.SQLMemoryBytes / 2, JobMemory: n.jobMemory,
 		Start: job.Start{Culprit: job.Culprit(n.cfg.LastCrash), PauseAll: n.cfg.PauseJobs},

@@ -23,6 +23,7 @@ const (
 	placementViewID     catalog.ID = 15920
 	schedulesViewID     catalog.ID = 15935
 	droppedTablesViewID catalog.ID = 15940
+	branchesViewID      catalog.ID = 15941
 	statementsViewID    catalog.ID = 15950
 	eventsViewID        catalog.ID = 15951
 	tablesViewID        catalog.ID = 15952
@@ -38,7 +39,7 @@ const (
 func (n *Node) clusterViews() []*catalog.Virtual {
 	c := &n.cluster
 	return []*catalog.Virtual{
-		c.nodesView(), n.cluster.rangesView(), c.jobsView(), c.droppedTablesView(), c.eventsView(), c.conflictsView(), c.statementsView(),
+		c.nodesView(), n.cluster.rangesView(), c.jobsView(), c.droppedTablesView(), c.branchesView(), c.eventsView(), c.conflictsView(), c.statementsView(),
 		featuresView(), c.placementView(), schedulesView(&n.backups), n.findingsView(), tablesView(), indexesView(),
 		c.historyView(), c.nodeHistoryView(), c.rangeHistoryView(),
 	}

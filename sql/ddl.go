@@ -43,7 +43,8 @@ type ddl struct {
 }
 
 func (d *ddl) session() *change.Session {
-	return &change.Session{Environment: d, Client: d, Databases: d, Journal: &d.state.Journal, Installing: d.state.Installing, RunScript: d.runScript}
+	return &change.Session{Environment: d, Client: d, Databases: d, Journal: &d.state.Journal, Installing: d.state.Installing, RunScript: d.runScript,
+		PastTime: d.past.Timestamp}
 }
 
 // runScript is for change.Session.

@@ -83,3 +83,10 @@ func (db *DB) latestClock(ctx context.Context, limit hlc.Timestamp) (hlc.Timesta
 	}
 	return limit, nil
 }
+
+// Present returns a timestamp at or above all commits that have ended on any node. The clock of this node has reached it.
+func (db *DB) Present(ctx context.Context) (hlc.Timestamp, error) {
+	latest, err := db.latestClock(ctx, db.Now().Add(db.cfg.Clock.MaxOffset()))
+	db.cfg.Clock.Update(latest)
+	return db.Now(), err
+}

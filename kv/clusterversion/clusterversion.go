@@ -80,6 +80,9 @@ const RoutedProbes Feature = 5
 // OrderedNumbers are the numbers of transactions in the order of time (txn.Number), also in the rows of prepared transactions.
 const OrderedNumbers Feature = 5
 
+// Branches are databases that share the rows of their templates (package kv/branch).
+const Branches Feature = 5
+
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe
 // for concurrent use.
 type Gate struct{ version atomic.Uint32 }

@@ -228,7 +228,7 @@ func (s *scenario) step(t *testing.T, f []string) string {
 			out = s.err(err)
 		}
 	case "gc":
-		g, err := FindGarbage(s.e, keys.Key("0"), keys.Key("~"), num(arg(0)), 1000)
+		g, err := FindGarbage(s.e, keys.Key("0"), keys.Key("~"), num(arg(0)), nil, 1000)
 		require.NoError(t, err)
 		require.NoError(t, CollectGarbage(c, w, g.Keys, &s.stats))
 		out = fmt.Sprintf("%d versions", g.Versions)

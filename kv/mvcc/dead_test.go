@@ -94,7 +94,7 @@ func TestScanSkipsDeletedKeys(t *testing.T) {
 	first(hlc.Max, n+100, true)
 
 	// After garbage collection, the scan must not read the deleted keys again.
-	g, err := FindGarbage(e, jobKey(0), jobKey(n), 3*n+2, 1000)
+	g, err := FindGarbage(e, jobKey(0), jobKey(n), 3*n+2, nil, 1000)
 	require.NoError(t, err)
 	require.Equal(t, 1000, g.Versions)
 	c, b := NewCursor(e), e.NewBatch()

@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -24,8 +25,8 @@ type Garbage struct {
 
 // FindGarbage searches [start, end) for versions that no read at or above threshold sees. It stops after about maxVersions of
 // them. For each key, it first finds the newest version at or below threshold. All older versions are garbage. The version itself
-// is garbage too if it is a tombstone or covered by a range tombstone.
-func FindGarbage(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp, maxVersions int) (g Garbage, err error) {
+// is garbage too if it is a tombstone or covered by a range tombstone. The versions that pins need are no garbage.
+func FindGarbage(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp, pins kv.Pins, maxVersions int) (g Garbage, err error) {
 	// Skip blocks that only have versions above the threshold. This makes the search fast if most of the range was written
 	// recently.
 	o := pebble.IterOptions{LowerBound: storage.AppendKey(nil, start), UpperBound: storage.AppendKey(nil, end),
@@ -39,9 +40,7 @@ func FindGarbage(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp,
 	}
 	defer func() { err = errors.Join(err, storage.ReadError(c.it.Close())) }()
 
-	var last []byte
-	started := false // last is set
-	visible := false // the version that a read at threshold sees was found
+	old := oldVersions{pins: pins}
 	cover := hlc.Timestamp(0)
 	for valid := c.it.First(); valid; valid = c.it.Next() {
 		hasPoint, hasRange := c.it.HasPointAndRange()
@@ -62,13 +61,12 @@ func FindGarbage(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp,
 		if err != nil {
 			return g, err
 		}
-		if !started || string(key) != string(last) {
-			if g.Versions >= maxVersions {
+		if old.key == nil || string(key) != string(old.key) {
+			if old.addGarbage(&g); g.Versions >= maxVersions {
 				g.Resume = keys.Clone(key)
 				return g, nil
 			}
-			started, visible = true, false
-			last = append(last[:0], key...)
+			old.key = append(old.key[:0], key...)
 		}
 		if ts > threshold {
 			continue
@@ -77,22 +75,54 @@ func FindGarbage(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp,
 		if err != nil {
 			return g, storage.ReadError(err)
 		}
-		if !visible {
-			visible = true
-			if !isTombstone(v) && ts > cover {
-				continue
-			}
-		}
-		if n := len(g.Keys); n == 0 || string(g.Keys[n-1].Key) != string(key) {
-			g.Keys = append(g.Keys, kv.GCKey{Key: keys.Clone(key), TS: ts})
-		}
-		g.Versions++
-		g.Bytes += int64(len(ek) + len(v))
+		old.list = append(old.list, oldVersion{ts: ts, bytes: len(ek) + len(v), tombstone: isTombstone(v), covered: ts <= cover})
 	}
+	old.addGarbage(&g)
 	return g, storage.ReadError(c.it.Error())
 }
 
-// CollectGarbage removes the versions of each key at or below its TS. garbage must come from FindGarbage, or be a part of its
+// oldVersions has the versions of one key at or below the threshold, newest first.
+type oldVersions struct {
+	key  keys.Key
+	list []oldVersion
+	pins kv.Pins
+	// times are those of the pins on table.
+	table uint32
+	times []hlc.Timestamp
+}
+
+type oldVersion struct {
+	ts    hlc.Timestamp
+	bytes int
+	// covered means that a range tombstone hides the version at the threshold.
+	tombstone, covered bool
+}
+
+// addGarbage adds the versions that nobody needs to g, and empties the list.
+func (o *oldVersions) addGarbage(g *Garbage) {
+	if table, _, _ := keys.DecodeTable(o.key); table != o.table {
+		o.table, o.times = table, o.pins.Times(table)
+	}
+	kept, inRun := hlc.Timestamp(0), false // kept is the newest version so far that stays
+	for i, v := range slices.Backward(o.list) {
+		k, _ := slices.BinarySearch(o.times, v.ts)
+		pinned := k < len(o.times) && (i == 0 || o.times[k] < o.list[i-1].ts)
+		// A reader that should find nothing needs a version only to hide an older one.
+		if (pinned || i == 0) && (kept != 0 || !v.tombstone && (pinned || !v.covered)) {
+			kept, inRun = v.ts, false
+			continue
+		}
+		if !inRun {
+			g.Keys, inRun = append(g.Keys, kv.GCKey{Key: keys.Clone(o.key), Above: kept}), true
+		}
+		g.Keys[len(g.Keys)-1].TS = v.ts
+		g.Versions++
+		g.Bytes += int64(v.bytes)
+	}
+	o.list = o.list[:0]
+}
+
+// CollectGarbage removes the listed versions. garbage must come from FindGarbage, or be a part of its
 // result.
 func CollectGarbage(c *Cursor, w *storage.Batch, garbage []kv.GCKey, d *Stats) error {
 	if err := c.open(); err != nil {
@@ -113,6 +143,9 @@ func CollectGarbage(c *Cursor, w *storage.Batch, garbage []kv.GCKey, d *Stats) e
 			_, ts, err := splitVersion(ek)
 			if err != nil {
 				return err
+			}
+			if ts <= g.Above {
+				break
 			}
 			if ts > g.TS {
 				newest = false
@@ -148,8 +181,8 @@ type RangeTombstone struct {
 }
 
 // FindDropped returns the first part of [start, end) that a range tombstone at or below threshold covers and that has neither
-// later versions nor intents. DropSpan removes this dropped data without reading single keys.
-func FindDropped(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp) (span keys.Span, ok bool, err error) {
+// later versions, intents nor earlier pins. DropSpan removes this dropped data without reading single keys.
+func FindDropped(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp, pins kv.Pins) (span keys.Span, ok bool, err error) {
 	tombstones, err := RangeTombstones(r, start, end)
 	if err != nil {
 		return span, false, err
@@ -159,7 +192,9 @@ func FindDropped(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp)
 		if t.TS > threshold || span.Start != nil && string(t.Start) == string(span.Start) {
 			continue
 		}
-		span = t.Span
+		if span = t.Span; pins.Below(span, t.TS) {
+			continue
+		}
 		newer, err := NewestInSpan(r, t.Start, t.End, t.TS)
 		if err != nil {
 			return span, false, err

@@ -279,12 +279,12 @@ func runModel(t *testing.T, seed uint64, steps int) {
 			}
 			limit := 1 + rng.IntN(20)
 			for start := keys.Key("\x10"); start != nil; {
-				g, err := FindGarbage(e, start, keys.Key("\x11"), threshold, limit)
+				g, err := FindGarbage(e, start, keys.Key("\x11"), threshold, nil, limit)
 				require.NoError(t, err)
 				commit(func(c *Cursor, w *storage.Batch) { require.NoError(t, CollectGarbage(c, w, g.Keys, &stats)) })
 				start = g.Resume
 			}
-			g, err := FindGarbage(e, keys.Key("\x10"), keys.Key("\x11"), threshold, 1<<30)
+			g, err := FindGarbage(e, keys.Key("\x10"), keys.Key("\x11"), threshold, nil, 1<<30)
 			require.NoError(t, err)
 			require.Zero(t, g.Versions)
 		case op < 69:

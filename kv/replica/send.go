@@ -202,8 +202,8 @@ func (r *Replica) complete(ctx context.Context, req *Request) error {
 		// Check the threshold after the read. It rises before versions are removed, so if it is still below the read timestamp,
 		// the read has missed nothing.
 		threshold := r.GCThreshold()
-		if req.ReadTS <= threshold && req.ReadTS != 0 && readsAtTS(req.Batch) {
-			return &kv.BeforeGCError{TS: req.ReadTS, Threshold: threshold}
+		if ts := max(req.ReadTS, req.Batch.PinnedFor); ts <= threshold && ts != 0 && readsAtTS(req.Batch) {
+			return &kv.BeforeGCError{TS: ts, Threshold: threshold}
 		}
 		for i := range req.Batch.Ops {
 			if o := &req.Batch.Ops[i]; o.Mode == kv.ScanHistory && o.RefreshFrom < threshold {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/mvcc"
@@ -58,7 +60,7 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 			return 0, err
 		}
 	}
-	dropped, err := s.hasDropped(h.r.Desc())
+	dropped, err := s.hasDropped(h.r.Desc(), func() (kv.Pins, error) { return s.pins(ctx, s.gcThreshold(h.r.Desc())) })
 	if err != nil {
 		return 0, err
 	}
@@ -87,11 +89,24 @@ func (s *Store) hasRecords(d *kv.RangeDescriptor) (bool, error) {
 	return false, err
 }
 
-// hasDropped reports whether a range has range tombstones. It reads the engine, because the range's statistics do not count
-// tombstones that were cut by a split.
-func (s *Store) hasDropped(d *kv.RangeDescriptor) (bool, error) {
+// hasDropped reports whether a range has range tombstones whose data no pin keeps. It reads the engine, because the range's
+// statistics do not count tombstones that were cut by a split.
+func (s *Store) hasDropped(d *kv.RangeDescriptor, readPins func() (kv.Pins, error)) (bool, error) {
 	tombstones, err := mvcc.RangeTombstones(s.cfg.Engine, d.Start, d.End)
-	return len(tombstones) > 0, err
+	if err != nil || len(tombstones) == 0 {
+		return false, err
+	}
+	pins, err := readPins()
+	return slices.ContainsFunc(tombstones, func(t mvcc.RangeTombstone) bool { return !pins.Below(t.Span, t.TS) }), err
+}
+
+// pins returns the pins that a collection with this threshold must respect.
+func (s *Store) pins(ctx context.Context, threshold hlc.Timestamp) (kv.Pins, error) {
+	forget := threshold
+	if s.scarce.Load() != nil {
+		forget = 0 // other stores have lower thresholds
+	}
+	return branch.Pins(ctx, s.cluster.Load().Sender, threshold, forget)
 }
 
 // gcThreshold returns the timestamp up to which old versions of a range may be removed.
@@ -122,20 +137,32 @@ func (s *Store) AdminGC(ctx context.Context, id keys.RangeID) (versions int, byt
 // or below it are refused, so no read can miss a removed version.
 func (s *Store) collect(ctx context.Context, id keys.RangeID, h *handle, threshold hlc.Timestamp) (versions int, bytes int64, err error) {
 	d, before := h.r.Desc(), h.r.Stats()
+	pins, err := s.pins(ctx, threshold)
+	if err != nil {
+		return 0, 0, err
+	}
+	// raise also reads the pins again, because a new branch may have checked the old threshold (branch.Definition.Prepare).
 	raised := false
+	raise := func() (err error) {
+		if err = h.r.SetGCThreshold(ctx, threshold); err == nil {
+			pins, err = s.pins(ctx, threshold)
+		}
+		raised = true
+		return err
+	}
 	for start := d.Start; start != nil; {
 		snap := s.cfg.Engine.NewSnapshot()
-		g, err := mvcc.FindGarbage(snap, start, d.End, threshold, gcBatch)
+		g, err := mvcc.FindGarbage(snap, start, d.End, threshold, pins, gcBatch)
 		if err = errors.Join(err, snap.Close()); err != nil {
 			return versions, bytes, err
 		}
-		if len(g.Keys) > 0 {
-			if !raised {
-				if err := h.r.SetGCThreshold(ctx, threshold); err != nil {
-					return versions, bytes, err
-				}
-				raised = true
+		if len(g.Keys) > 0 && !raised {
+			if err := raise(); err != nil {
+				return versions, bytes, err
 			}
+			continue
+		}
+		if len(g.Keys) > 0 {
 			// Set the end key, so that the command fails if the range has been split in the meantime.
 			b := kv.Batch{Header: kv.Header{RangeID: id}, Ops: []kv.Op{{
 				Kind: kv.OpGC, Key: g.Keys[0].Key, EndKey: keys.Next(g.Keys[len(g.Keys)-1].Key),
@@ -152,12 +179,17 @@ func (s *Store) collect(ctx context.Context, id keys.RangeID, h *handle, thresho
 	if err != nil {
 		return versions, bytes, err
 	}
-	dropped, err := s.hasDropped(d)
+	dropped, err := s.hasDropped(d, func() (kv.Pins, error) { return pins, nil })
 	if err != nil {
 		return versions, bytes, err
 	}
 	if dropped || records {
-		if err := s.dropSpans(ctx, id, h, d, threshold); err != nil {
+		if !raised {
+			if err := raise(); err != nil {
+				return versions, bytes, err
+			}
+		}
+		if err := s.dropSpans(ctx, id, h, d, &kv.GCRequest{Threshold: threshold, Pins: pins}); err != nil {
 			return versions, bytes, err
 		}
 	}
@@ -174,13 +206,10 @@ func (s *Store) collect(ctx context.Context, id keys.RangeID, h *handle, thresho
 }
 
 // dropSpans removes keys that range tombstones cover, and old transaction records.
-func (s *Store) dropSpans(ctx context.Context, id keys.RangeID, h *handle, d *kv.RangeDescriptor, threshold hlc.Timestamp) error {
-	if err := h.r.SetGCThreshold(ctx, threshold); err != nil {
-		return err
-	}
+func (s *Store) dropSpans(ctx context.Context, id keys.RangeID, h *handle, d *kv.RangeDescriptor, req *kv.GCRequest) error {
 	for range 1000 {
 		b := kv.Batch{Header: kv.Header{RangeID: id}, Ops: []kv.Op{{
-			Kind: kv.OpGC, Key: d.Start, EndKey: d.End, GC: &kv.GCRequest{Threshold: threshold},
+			Kind: kv.OpGC, Key: d.Start, EndKey: d.End, GC: req,
 		}}}
 		if err := h.r.Send(ctx, &b); err != nil {
 			return fmt.Errorf("collect dropped spans: %w", err)

@@ -140,6 +140,13 @@ func (w *Writer) flush(ctx context.Context) error {
 	return nil
 }
 
+// Rewind stores the present file. The next record may have any key.
+func (w *Writer) Rewind(ctx context.Context) error {
+	err := w.flush(ctx)
+	w.lastKey = w.lastKey[:0]
+	return err
+}
+
 // Finish stores the last file, and returns all files.
 func (w *Writer) Finish(ctx context.Context) ([]File, error) {
 	err := w.flush(ctx)

@@ -1,6 +1,7 @@
 package backupjob
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -67,13 +69,20 @@ func (b *Service) Export(ctx context.Context, w *backup.Writer, after, upTo hlc.
 	if len(stuck) > 0 {
 		rows = omittingSender{b.Sender, stuck}
 	}
-	add := func(r backup.Record) error { return w.Add(ctx, r) }
+	var branches []storedBranch
+	// created says that no earlier layer has the key.
+	add := func(r backup.Record, created bool) error {
+		if value, def := catalog.WithoutBranch(r.Key, r.Value); def != nil {
+			if r.Value = value; created {
+				branches = append(branches, storedBranch{def, r.TS})
+			}
+		}
+		return w.Add(ctx, r)
+	}
 	for _, span := range spans {
 		var err error
 		if after == 0 {
-			for span.Start != nil && err == nil {
-				span.Start, err = exportPage(ctx, rows, span, upTo, exportPageBytes, add)
-			}
+			err = exportRows(ctx, rows, span, upTo, func(r backup.Record) error { return add(r, true) })
 		} else {
 			err = b.exportChanges(ctx, span, after, upTo, add)
 		}
@@ -81,7 +90,45 @@ func (b *Service) Export(ctx context.Context, w *backup.Writer, after, upTo hlc.
 			return nil, err
 		}
 	}
+	for _, br := range branches {
+		if err := b.exportBranch(ctx, w, rows, br, upTo); err != nil {
+			return nil, err
+		}
+	}
 	return w.Finish(ctx)
+}
+
+// storedBranch is a branch that a layer is the first to have. created is the timestamp of its descriptor, or 0 in a full layer.
+type storedBranch struct {
+	*branch.Definition
+	created hlc.Timestamp
+}
+
+// exportBranch writes the rows of a branch, so that a backup has it like any other database. The files of the other tasks have only
+// the chunks that are filled. Both contain these rows, with the same values.
+func (b *Service) exportBranch(ctx context.Context, w *backup.Writer, next kv.Sender, br storedBranch, upTo hlc.Timestamp) error {
+	if err := w.Rewind(ctx); err != nil {
+		return err
+	}
+	rows := br.Sender(next, b.Clock)
+	for _, index := range br.Indexes {
+		err := exportRows(ctx, rows, index.IDs[0].Span(), cmp.Or(br.created, upTo), func(r backup.Record) error {
+			r.TS = br.created
+			return w.Add(ctx, r)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// exportRows calls add for the rows of a span.
+func exportRows(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Timestamp, add func(backup.Record) error) (err error) {
+	for span.Start != nil && err == nil {
+		span.Start, err = exportPage(ctx, sender, span, at, exportPageBytes, add)
+	}
+	return err
 }
 
 // exportPage calls add for the first rows of a span. It returns the key at which the next page begins, or nil after the last one.
@@ -105,17 +152,17 @@ func exportPage(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Ti
 	return b.Ops[0].Resume, nil
 }
 
-func (b *Service) exportChanges(ctx context.Context, span keys.Span, after, upTo hlc.Timestamp, add func(backup.Record) error) error {
+func (b *Service) exportChanges(ctx context.Context, span keys.Span, after, upTo hlc.Timestamp, add func(r backup.Record, created bool) error) error {
 	return changes.Read(ctx, namingSender{b}, span, after, upTo, func(c changes.Change) error {
 		switch {
 		case c.EndKey != nil:
-			return add(backup.Record{Op: backup.DeleteRange, TS: c.TS, Key: c.Key, Value: c.EndKey})
+			return add(backup.Record{Op: backup.DeleteRange, TS: c.TS, Key: c.Key, Value: c.EndKey}, false)
 		case !belongsInBackup(c.Key, c.Value):
 			return nil
 		case c.Deleted:
-			return add(backup.Record{Op: backup.Delete, TS: c.TS, Key: c.Key})
+			return add(backup.Record{Op: backup.Delete, TS: c.TS, Key: c.Key}, false)
 		}
-		return add(backup.Record{Op: backup.Put, TS: c.TS, Key: c.Key, Value: c.Value})
+		return add(backup.Record{Op: backup.Put, TS: c.TS, Key: c.Key, Value: c.Value}, c.Previous == nil)
 	})
 }
 
@@ -131,7 +178,9 @@ func belongsInBackup(key keys.Key, value []byte) bool {
 	table, _, ok := keys.DecodeTable(key)
 	switch {
 	case !ok:
-		return !liveness.IsOwnRow(key)
+		return !liveness.IsOwnRow(key) && !branch.IsPinRow(key)
+	case keys.IsChunkMarker(key):
+		return false
 	case table == catalog.SysJobs:
 		j, err := job.Decode(key, value)
 		return err != nil || j.Kind != job.Backup && j.Kind != job.Schedule && j.Kind != job.Restore && j.Kind != job.Changefeed

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"github.com/spanlite/spanlite/kv/branch"
 	"reflect"
 	"slices"
 	"strings"
@@ -236,6 +237,8 @@ type Database struct {
 	Followed Followed `d:"8"`
 	// Locale is the default collation. It never changes.
 	Locale DatabaseLocale `d:"9"`
+	// Branch is set if the database shares rows with its template. It never changes. Backups have the rows instead.
+	Branch *branch.Definition `d:"10"`
 }
 
 // Schema is a name space within a database.

@@ -27,6 +27,8 @@ type Snapshot struct {
 	// references is the index of references.go. revisions has an item for each database (revision.go).
 	references *btree.BTreeG[reference]
 	revisions  *btree.BTreeG[revision]
+	// branches has an item for each database that is a branch (branch.go).
+	branches *btree.BTreeG[branchItem]
 	// visits is the result of Visits. All snapshots that derive from one another share it.
 	visits *atomic.Int64
 	// bytes is the sum of the sizes of all descriptors.
@@ -56,7 +58,8 @@ const btreeDegree = 32
 // NewSnapshot returns an empty snapshot.
 func NewSnapshot() *Snapshot {
 	return &Snapshot{
-		visits: new(atomic.Int64),
+		visits:   new(atomic.Int64),
+		branches: btree.NewG(btreeDegree, func(a, b branchItem) bool { return a.last < b.last }),
 
 		byID: btree.NewG(btreeDegree, func(a, b idItem) bool { return a.id < b.id }),
 		names: btree.NewG(btreeDegree, func(a, b nameItem) bool {
@@ -147,6 +150,7 @@ func (s *Snapshot) Edit() *SnapshotEdit {
 			owners:     s.owners.Clone(),
 			references: s.references.Clone(),
 			revisions:  s.revisions.Clone(),
+			branches:   s.branches.Clone(),
 
 			unreadable: s.unreadable,
 			visits:     s.visits,
@@ -191,6 +195,7 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 		e.revise(d, 0)
 	}
 	e.reindex(old, d)
+	e.noteBranch(old, d)
 	names, parts := namesOf(d)
 	for _, n := range names {
 		e.s.names.ReplaceOrInsert(n)
@@ -210,6 +215,7 @@ func (e *SnapshotEdit) Remove(id ID) {
 		e.noteUnreadable(id, nil)
 		e.revise(old, -1)
 		e.reindex(old, nil)
+		e.noteBranch(old, nil)
 	}
 }
 

@@ -321,6 +321,10 @@ func (e *evaluation) op(i int) error {
 		return e.compareAndPut(o)
 	case kv.OpPutRows:
 		return e.putRows(o)
+	case kv.OpFill:
+		return e.fill(o)
+	case kv.OpNoteRead:
+		return e.noteRead(o)
 	case kv.OpDeleteRange:
 		return e.deleteRange(o)
 	case kv.OpRefresh:
@@ -791,16 +795,54 @@ func (e *evaluation) putRows(o *kv.Op) error {
 	if err := e.covered(ts); err != nil {
 		return err
 	}
-	rows, w := kv.Rows{Buf: o.Value}, e.write()
+	return e.eachRow(o, func(key keys.Key, value []byte) error {
+		mvcc.Put(e.write(), key, ts, value, mvcc.Newest{}, &e.req.Stats)
+		return nil
+	})
+}
+
+// eachRow calls put for the pairs in the Value of an operation.
+func (e *evaluation) eachRow(o *kv.Op, put func(key keys.Key, value []byte) error) error {
+	rows := kv.Rows{Buf: o.Value}
 	for pos := 0; pos < len(o.Value); {
 		key, value, _, next, ok := rows.Next(pos)
 		if !ok || !o.Span().Contains(key) {
 			return fmt.Errorf("participant: malformed rows at byte %d of %d", pos, len(o.Value))
 		}
-		mvcc.Put(w, key, ts, value, mvcc.Newest{}, &e.req.Stats)
+		if err := put(key, value); err != nil {
+			return err
+		}
 		pos = next
 	}
 	return e.wrote()
+}
+
+// fill evaluates an OpFill. It ignores intents: their writers have filled the keys, which therefore have versions.
+func (e *evaluation) fill(o *kv.Op) error {
+	if e.b.Txn != nil {
+		return errNoTxn
+	}
+	err := e.eachRow(o, func(key keys.Key, value []byte) error {
+		n, err := e.c.Newest(key)
+		if err == nil && n.TS == 0 {
+			mvcc.Put(e.write(), key, o.TS, value, n, &e.req.Stats)
+		}
+		return err
+	})
+	// A late fill must not bring back a row whose tombstone is gone. The threshold rises first, so it is checked last.
+	if threshold := e.p.r.GCThreshold(); err == nil && o.RefreshFrom <= threshold {
+		return &kv.BeforeGCError{TS: o.RefreshFrom, Threshold: threshold}
+	}
+	return err
+}
+
+// noteRead evaluates an OpNoteRead.
+func (e *evaluation) noteRead(o *kv.Op) error {
+	if e.req.Cache == nil {
+		return errors.New("participant: only the leaseholder notes reads")
+	}
+	noteRead(e.req.Cache, o.Span(), e.readUpTo(), e.reader())
+	return nil
 }
 
 // deleteRange evaluates an OpDeleteRange.
@@ -877,7 +919,7 @@ func (e *evaluation) gc(o *kv.Op) error {
 	if err := e.gcRecords(o); err != nil {
 		return err
 	}
-	span, ok, err := mvcc.FindDropped(e.p.r.Engine(), o.Key, o.EndKey, o.GC.Threshold)
+	span, ok, err := mvcc.FindDropped(e.p.r.Engine(), o.Key, o.EndKey, o.GC.Threshold, o.GC.Pins)
 	if err != nil || !ok {
 		return err
 	}

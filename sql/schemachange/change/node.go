@@ -44,6 +44,9 @@ type Config struct {
 	Peers Peers
 	// Version is the cluster version. nil stands for the latest one.
 	Version *clusterversion.Gate
+	// Present returns a timestamp that is not below any commit of the cluster. It is nil if DB cannot read branches. Copies of
+	// databases then have their own rows.
+	Present func(context.Context) (hlc.Timestamp, error)
 	// Placer checks placement policies. If it is nil, they are refused.
 	Placer Placer
 	Logger *slog.Logger
@@ -173,6 +176,8 @@ type Session struct {
 	Installing catalog.ID
 	// RunScript runs the statements of a script in the session's transaction. It is nil in the background.
 	RunScript func(*Script) error
+	// PastTime evaluates the time of AS OF SYSTEM TIME. It is nil in the background.
+	PastTime func(ast.Expr) (hlc.Timestamp, error)
 }
 
 // Script is a script of an extension.

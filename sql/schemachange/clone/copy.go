@@ -56,6 +56,8 @@ type objectCopy struct {
 	indexes map[uint32]uint32
 	// uses are the types that each copy needs.
 	uses map[catalog.Descriptor][]catalog.ID
+	// shared has the IDs of the copies that inherit their rows (branch.go).
+	shared map[catalog.ID]bool
 	// space contains all data of the copies.
 	space copySpace
 	// watcher follows the progress. It may be nil.
@@ -168,7 +170,9 @@ func (c *objectCopy) eachTable(yield func(from, to *catalog.Table) bool) {
 // spans returns the spans of the data of the copies. Each belongs to one object.
 func (c *objectCopy) spans() (spans []keys.Span) {
 	for _, t := range c.eachTable {
-		spans = append(spans, t.Span())
+		if !c.shared[t.ID] {
+			spans = append(spans, t.Span())
+		}
 	}
 	if c.space.Database != 0 {
 		spans = append(spans, catalog.LargeObjectSpans(c.space.Database)...)
@@ -298,6 +302,9 @@ func (d *dataCopy) tables() error {
 
 // table copies the entries of the indexes that the copy has.
 func (d *dataCopy) table(from, to *catalog.Table, advance func() error) error {
+	if d.shared[to.ID] {
+		return nil
+	}
 	live := map[uint32]bool{}
 	for ix := range to.AllIndexes {
 		live[ix.ID] = true

@@ -1,10 +1,12 @@
 package clone
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -12,29 +14,114 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// This file copies whole databases (see copy.go). CREATE DATABASE x TEMPLATE y reads the data of y at one timestamp while others
-// use y. A schema change of a table in y waits for the copy, as it waits for any transaction that uses the table. So does a
-// change of a type.
+// This file copies whole databases (see copy.go). CREATE DATABASE x TEMPLATE y takes the data of y at one timestamp while others
+// use y. A schema change of a table in y waits for the statement, as it waits for any transaction that uses the table. So does a
+// change of a type. Most rows are not copied, but shared (branch.go).
 
-// CopyDatabase copies the objects of a template to a new database, which already has an ID. locale returns the locale of
-// the new database, given that of the template.
-func CopyDatabase(x *change.Txn, template string, to *catalog.Database, locale func(catalog.DatabaseLocale) (catalog.DatabaseLocale, error)) error {
+// Template names the database that CREATE DATABASE copies. At is a time in the past, or zero for the present.
+type Template struct {
+	Name string
+	At   hlc.Timestamp
+}
+
+// LocaleFunc returns the locale of a new database, given that of its template.
+type LocaleFunc func(catalog.DatabaseLocale) (catalog.DatabaseLocale, error)
+
+// CopyDatabase copies the objects of a template to a new database, which already has an ID.
+func CopyDatabase(x *change.Txn, template Template, to *catalog.Database, locale LocaleFunc) error {
+	if template.At != 0 {
+		past := pastOrigin{ownOrigin{catalog.PastTxn{Sender: x.Node.Config.DB, At: template.At}}}
+		return copyForeign(x, past, func(m *foreignCopy) error { return m.copyPastDatabase(template, to, locale) })
+	}
 	// Other nodes may have created objects that this node's catalog snapshot does not have.
 	if err := x.Node.Config.Source.Sync(x.Ctx); err != nil {
 		return err
 	}
-	from, err := x.Catalog.Database(x.Ctx, template)
+	from, err := x.Catalog.Database(x.Ctx, template.Name)
 	if err != nil {
-		return sqlstate.New(sqlstate.InvalidCatalogName, "template database %q does not exist", template)
+		return errNoTemplate(template.Name)
 	}
-	if !from.Template && !x.Owns(&from.Header) {
-		return change.Denied("permission denied to copy database %q", template)
+	if err := checkMayCopy(x, from); err != nil {
+		return err
 	}
-	tabledef.CopyPlacement(from, to)
 	c := newCopy(x)
 	if c.objects, err = useDatabase(x, from.ID); err != nil {
 		return err
 	}
+	if err := c.defineDatabase(from, to, locale); err != nil {
+		return err
+	}
+	store := func() error { return c.putDatabase(to) }
+	if has, err := c.hasData(from); err != nil {
+		return err
+	} else if !has {
+		return store()
+	}
+	at := x.Node.Config.DB.Now()
+	if present := x.Node.Config.Present; present != nil {
+		if at, err = present(x.Ctx); err != nil {
+			return err
+		}
+	}
+	origin := ownOrigin{catalog.PastTxn{Sender: x.Node.Config.DB, At: at}}
+	return c.fillFromTemplate(from, to, at, func() error {
+		return c.copyDatabaseData(x.Ctx, origin, from.ID, func(catalog.Descriptor) error { return nil })
+	}, store)
+}
+
+func errNoTemplate(name string) error {
+	return sqlstate.New(sqlstate.InvalidCatalogName, "template database %q does not exist", name)
+}
+
+func checkMayCopy(x *change.Txn, db *catalog.Database) error {
+	if !db.Template && !x.Owns(&db.Header) {
+		return change.Denied("permission denied to copy database %q", db.Name)
+	}
+	return nil
+}
+
+// pastOrigin is an origin in this cluster whose objects may no longer exist. So their present counters mean nothing.
+type pastOrigin struct{ ownOrigin }
+
+// copyPastDatabase is CopyDatabase for a time in the past. The user needs the right to copy the template then and, if it still
+// exists, now.
+func (m *foreignCopy) copyPastDatabase(template Template, to *catalog.Database, locale LocaleFunc) error {
+	x := m.x
+	m.past, m.fallbackOwner = true, x.Session.UserID()
+	from := databaseNamed(m.catalog, template.Name)
+	if from == nil {
+		return errNoTemplate(template.Name)
+	}
+	now, exists := x.Catalog.ByID(from.ID).(*catalog.Database)
+	if !exists {
+		now = &catalog.Database{Header: from.Header} // only its owner may bring it back
+	}
+	if err := cmp.Or(checkMayCopy(x, from), checkMayCopy(x, now)); err != nil {
+		return err
+	}
+	if err := m.adoptDatabase(from); err != nil {
+		return err
+	}
+	last := len(m.objects) - 1
+	from, m.objects = m.objects[last].(*catalog.Database), m.objects[:last]
+	if err := m.defineDatabase(from, to, locale); err != nil {
+		return err
+	}
+	// If the template was a branch and has been dropped, the node no longer knows it.
+	rows := from.Branch.Sender(x.Node.Config.DB, x.Node.Config.Clock)
+	m.origin = pastOrigin{ownOrigin{catalog.PastTxn{Sender: rows, At: template.At}}}
+	return m.fillFromTemplate(from, to, template.At, func() error { return m.copyForeignData(from.ID) }, func() error {
+		if err := m.lockRoles(); err != nil { // large objects may have added roles
+			return err
+		}
+		return m.putDatabase(to)
+	})
+}
+
+// defineDatabase completes the descriptor of the new database, and creates the copies of the objects.
+func (c *objectCopy) defineDatabase(from, to *catalog.Database, locale LocaleFunc) (err error) {
+	x := c.x
+	tabledef.CopyPlacement(from, to)
 	if from.ID == catalog.DatabaseTemplate0 && from.PublicSchema == catalog.ClusterSettings {
 		// Earlier releases gave this schema the ID of the cluster's settings, so the first ALTER SYSTEM replaced it.
 		public := catalog.NewPublicSchema()
@@ -62,12 +149,15 @@ func CopyDatabase(x *change.Txn, template string, to *catalog.Database, locale f
 		}
 		to.Defaults = append(to.Defaults, g)
 	}
-	return c.fillFromTemplate(from, func() error {
-		if err := x.Catalog.Put(x.Ctx, to); err != nil {
-			return err
-		}
-		return c.put()
-	})
+	return nil
+}
+
+// putDatabase stores a new database and the copies.
+func (c *objectCopy) putDatabase(db *catalog.Database) error {
+	if err := c.x.Catalog.Put(c.x.Ctx, db); err != nil {
+		return err
+	}
+	return c.put()
 }
 
 // useDatabase returns the objects of a database. Its tables and types cannot change until the transaction ends, so they describe
@@ -129,35 +219,30 @@ func objectsOf(in catalog.Searchable, db catalog.ID) (objects []catalog.Descript
 
 var errFound = errors.New("schemachange: found")
 
-// fillFromTemplate copies the data of a template, if it has any. Then it calls store.
-func (c *objectCopy) fillFromTemplate(from *catalog.Database, store func() error) error {
-	x := c.x
-	hasData := slices.ContainsFunc(c.objects, func(d catalog.Descriptor) bool {
+// hasData reports whether a template has tables, sequences or large objects.
+func (c *objectCopy) hasData(from *catalog.Database) (bool, error) {
+	if slices.ContainsFunc(c.objects, func(d catalog.Descriptor) bool {
 		return d.DescKind() == catalog.KindTable || d.DescKind() == catalog.KindSequence
-	})
-	if !hasData {
-		if err := x.Catalog.LargeObjects().All(x.Ctx, from.ID, func(*catalog.LargeObject) error { return errFound }); err == nil {
-			return store()
-		} else if err != errFound {
-			return err
-		}
+	}) {
+		return true, nil
 	}
-	if !x.Session.RunAlone() {
+	err := c.x.Catalog.LargeObjects().All(c.x.Ctx, from.ID, func(*catalog.LargeObject) error { return errFound })
+	if err == errFound {
+		return true, nil
+	}
+	return false, err
+}
+
+// fillFromTemplate is like fill, but first lets the new database share what it can of the template's rows at a timestamp.
+func (c *objectCopy) fillFromTemplate(from, to *catalog.Database, at hlc.Timestamp, write, store func() error) error {
+	if !c.x.Session.RunAlone() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "CREATE DATABASE cannot run inside a transaction block").
 			WithDetail("The template database %q has tables, sequences or large objects.", from.Name)
 	}
-	attempts := 0
-	return c.fill(func() error {
-		return x.Node.Config.DB.Run(x.Ctx, func(ctx context.Context, txn catalog.Txn) error {
-			if attempts++; attempts > 1 {
-				// This attempt reads at a later timestamp, at which some rows of the previous one may no longer exist.
-				if err := clearCopy(ctx, x.Node, c.space); err != nil {
-					return err
-				}
-			}
-			return c.copyDatabaseData(ctx, ownOrigin{txn}, from.ID, func(catalog.Descriptor) error { return nil })
-		})
-	}, store)
+	if err := c.share(from, to, at); err != nil {
+		return err
+	}
+	return c.fill(write, store)
 }
 
 // copyDatabaseData is like copyData, and also copies the large objects of a database. They keep their IDs, which rows refer to.
@@ -192,6 +277,25 @@ func (m *foreignCopy) restoreDatabase(name, as string) error {
 	} else if id != 0 {
 		return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", as)
 	}
+	if err := m.adoptDatabase(from); err != nil {
+		return err
+	}
+	if err := m.renumber(); err != nil {
+		return err
+	}
+	m.space.Database = m.ids[from.ID]
+	m.copyOf(from.ID).Head().Name = as
+	m.noteOIDs()
+	return m.fill(func() error { return m.copyForeignData(from.ID) }, func() error {
+		if err := m.lockRoles(); err != nil { // large objects may have added roles
+			return err
+		}
+		return m.put()
+	})
+}
+
+// adoptDatabase chooses the objects of a database, and the database itself as the last one. Their roles must have counterparts.
+func (m *foreignCopy) adoptDatabase(from *catalog.Database) error {
 	m.objects = append(objectsOf(m.catalog, from.ID), from)
 	if err := m.adoptRoles(); err != nil {
 		return err
@@ -203,24 +307,15 @@ func (m *foreignCopy) restoreDatabase(name, as string) error {
 			}
 		}
 	}
-	if err := m.renumber(); err != nil {
+	return nil
+}
+
+// copyForeignData copies the data of a database and the files of its dictionaries.
+func (m *foreignCopy) copyForeignData(db catalog.ID) error {
+	if err := m.copyDictionaryFiles(); err != nil {
 		return err
 	}
-	m.space.Database = m.ids[from.ID]
-	m.copyOf(from.ID).Head().Name = as
-	m.noteOIDs()
-	write := func() error {
-		if err := m.copyDictionaryFiles(); err != nil {
-			return err
-		}
-		return m.copyDatabaseData(x.Ctx, m.origin, from.ID, m.adoptLargeObject)
-	}
-	return m.fill(write, func() error {
-		if err := m.lockRoles(); err != nil { // large objects may have added roles
-			return err
-		}
-		return m.put()
-	})
+	return m.copyDatabaseData(m.x.Ctx, m.origin, db, m.adoptLargeObject)
 }
 
 // adoptLargeObject replaces the roles of a large object by their counterparts.

@@ -148,7 +148,13 @@ func CreateDatabase(x *change.Txn, stmt *ast.CreateDatabase) error {
 	if db.ID, err = x.NewID(); err != nil {
 		return err
 	}
-	return clone.CopyDatabase(x, template, db, func(of catalog.DatabaseLocale) (catalog.DatabaseLocale, error) {
+	source := clone.Template{Name: template}
+	if stmt.AsOf != nil {
+		if source.At, err = x.Session.PastTime(stmt.AsOf); err != nil {
+			return err
+		}
+	}
+	return clone.CopyDatabase(x, source, db, func(of catalog.DatabaseLocale) (catalog.DatabaseLocale, error) {
 		return search.DatabaseLocale(x, stmt.Options, of)
 	})
 }
@@ -212,6 +218,11 @@ func DropDatabase(x *change.Txn, stmt *ast.DropDatabase) error {
 	// Sessions may have logged in while the statement waited for locks.
 	if err := x.Session.Vacate(x.Ctx, old.Head(), stmt.Force); err != nil {
 		return err
+	}
+	if d, ok := db.(*catalog.Database); ok {
+		if err := clone.ReleaseOrigin(x, d); err != nil {
+			return err
+		}
 	}
 	return x.Catalog.Remove(x.Ctx, db)
 }

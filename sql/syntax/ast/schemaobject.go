@@ -7,6 +7,8 @@ type CreateDatabase struct {
 	// IfNotExists is set for IF NOT EXISTS, which PostgreSQL does not support here.
 	IfNotExists bool
 	Options     []Option
+	// AsOf is the time of AS OF SYSTEM TIME, at which the template is copied, or nil.
+	AsOf Expr
 }
 
 // AlterDatabase is ALTER DATABASE name with options.

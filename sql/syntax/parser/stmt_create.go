@@ -259,6 +259,9 @@ func (p *parser) createDatabase(pos ast.Pos) ast.Statement {
 	s.Name = p.colID().Text
 	p.accept(kwWith)
 	s.Options = p.databaseOptions()
+	if p.isAsOf() {
+		s.AsOf = p.asOf()
+	}
 	return s
 }
 

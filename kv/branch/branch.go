@@ -1,0 +1,164 @@
+package branch
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"sort"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// DepthMax is the maximum number of origins of an index. A read of an inherited row visits each of them.
+const DepthMax = 16
+
+// IndexID identifies an index: the table's ID in the upper half, and the index's ID in the lower half.
+type IndexID uint64
+
+// NewIndexID returns the IndexID for the arguments of keys.IndexPrefix.
+func NewIndexID(table, index uint32) IndexID { return IndexID(table)<<32 | IndexID(index) }
+
+// Table returns the ID of the table.
+func (id IndexID) Table() uint32 { return uint32(id >> 32) }
+
+// Span returns the keys of the index.
+func (id IndexID) Span() keys.Span {
+	prefix := keys.IndexPrefix(nil, id.Table(), uint32(id))
+	return keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}
+}
+
+// Definition is the stored form of a Branch. It never changes.
+type Definition struct {
+	// Times has the timestamp at which the branch has copied its origin, then that at which the origin has copied its own, and so on.
+	Times []hlc.Timestamp `d:"1"`
+	// Indexes is in the order of the IDs in the branch.
+	Indexes []Lineage `d:"2"`
+}
+
+// Lineage has an index of a branch, then the index that it has copied, and so on. It has at least two elements.
+type Lineage struct {
+	IDs []IndexID `d:"1"`
+}
+
+// Define returns the Definition of a branch without indexes, which copies at ts. origin is nil unless the origin is a branch.
+func Define(origin *Definition, ts hlc.Timestamp) *Definition {
+	d := &Definition{Times: []hlc.Timestamp{ts}}
+	if origin != nil {
+		d.Times = append(d.Times, origin.Times[:min(len(origin.Times), DepthMax-1)]...)
+	}
+	return d
+}
+
+// Lineage returns the lineage of an index, which is the index alone if it inherits nothing. d may be nil.
+func (d *Definition) Lineage(id IndexID) []IndexID {
+	if d != nil {
+		if i, ok := slices.BinarySearchFunc(d.Indexes, id, func(l Lineage, id IndexID) int { return cmp.Compare(l.IDs[0], id) }); ok {
+			return d.Indexes[i].IDs
+		}
+	}
+	return []IndexID{id}
+}
+
+// Inherit adds an index that copies the first index of a lineage. The lineage must have at most DepthMax elements.
+func (d *Definition) Inherit(id IndexID, from []IndexID) {
+	i := sort.Search(len(d.Indexes), func(i int) bool { return d.Indexes[i].IDs[0] > id })
+	d.Indexes = slices.Insert(d.Indexes, i, Lineage{append([]IndexID{id}, from...)})
+}
+
+// Tables returns the lowest and the highest ID of the branch's tables. The branch must have an index.
+func (d *Definition) Tables() (first, last uint32) {
+	return d.Indexes[0].IDs[0].Table(), d.Indexes[len(d.Indexes)-1].IDs[0].Table()
+}
+
+// Branch is a Definition together with the markers that this node has seen. It is safe for concurrent use.
+type Branch struct {
+	top func() *level
+}
+
+// New returns the Branch of a Definition.
+func New(d *Definition) *Branch {
+	return &Branch{top: sync.OnceValue(func() *level { return newLevel(d, 0) })}
+}
+
+// level is a branch or one of its origins that is a branch itself.
+type level struct {
+	ts hlc.Timestamp
+	// indexes has the indexes that inherit rows, in key order.
+	indexes []*index
+	// origin is nil if the origin inherits nothing.
+	origin *level
+}
+
+// index is an index that inherits rows.
+type index struct {
+	keys.Span
+	from   keys.Span // the index in the origin
+	filled spanCache
+}
+
+// newLevel returns the level at a depth, or nil if no index inherits there.
+func newLevel(d *Definition, depth int) *level {
+	var indexes []*index
+	for _, l := range d.Indexes {
+		if depth+1 < len(l.IDs) {
+			indexes = append(indexes, &index{Span: l.IDs[depth].Span(), from: l.IDs[depth+1].Span()})
+		}
+	}
+	if len(indexes) == 0 {
+		return nil
+	}
+	slices.SortFunc(indexes, func(a, b *index) int { return bytes.Compare(a.Start, b.Start) })
+	return &level{ts: d.Times[depth], indexes: indexes, origin: newLevel(d, depth+1)}
+}
+
+// overlapping returns the indexes that have keys of a span, which may be a point.
+func (l *level) overlapping(s keys.Span) []*index {
+	list := l.indexes[sort.Search(len(l.indexes), func(i int) bool { return less(s.Start, l.indexes[i].End) }):]
+	if s.IsPoint() {
+		if len(list) == 0 || less(s.Start, list[0].Start) {
+			return nil
+		}
+		return list[:1]
+	}
+	return list[:sort.Search(len(list), func(i int) bool { return !less(list[i].Start, s.End) })]
+}
+
+// toOrigin and fromOrigin translate a key or the end of a span. They keep nil.
+func (x *index) toOrigin(key keys.Key) keys.Key   { return move(key, x.Span, x.from) }
+func (x *index) fromOrigin(key keys.Key) keys.Key { return move(key, x.from, x.Span) }
+
+func move(key keys.Key, from, to keys.Span) keys.Key {
+	switch {
+	case key == nil:
+		return nil
+	case !less(key, from.End):
+		return to.End
+	}
+	return slices.Concat(to.Start, key[keys.IndexPrefixLen:])
+}
+
+// clip returns the part of a span that is in the index. For a point, it returns a span with this key alone.
+func (x *index) clip(s keys.Span) keys.Span {
+	if s.IsPoint() {
+		return keys.Span{Start: s.Start, End: keys.Next(s.Start)}
+	}
+	return keys.Span{Start: greater(s.Start, x.Start), End: lesser(s.End, x.End)}
+}
+
+func less(a, b keys.Key) bool { return bytes.Compare(a, b) < 0 }
+
+func lesser(a, b keys.Key) keys.Key {
+	if less(a, b) {
+		return a
+	}
+	return b
+}
+
+func greater(a, b keys.Key) keys.Key {
+	if less(a, b) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,222 @@
+package branch
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"math"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+const (
+	// chunkBytes is the average size of a chunk. It is part of the stored format.
+	chunkBytes = 8 << 10
+	// fillBytes is the size of rows at which a filler writes them.
+	fillBytes = 1 << 20
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// beginsChunk reports whether an inherited row is the first of its chunk. The probability is proportional to the row's size.
+func beginsChunk(key, value []byte) bool {
+	// A checksum is linear, so the multiplication must spread similar keys.
+	hash := crc32.Checksum(key[keys.IndexPrefixLen:], castagnoli) * 0x9e3779b1
+	return uint64(hash)*chunkBytes>>32 < uint64(len(key)+len(value))
+}
+
+// fill fills all chunks that have keys of the spans, which may be points.
+func (r *request) fill(ctx context.Context, spans []keys.Span) error {
+	if len(spans) == 0 {
+		return nil
+	}
+	f := r.newFiller()
+	var probes []*probe
+	for _, s := range spans {
+		for _, x := range r.l.overlapping(s) {
+			probes = append(probes, &probe{x: x, span: x.clip(s)})
+		}
+	}
+	for len(probes) > 0 {
+		if err := f.probe(ctx, probes...); err != nil {
+			return err
+		}
+		unfinished := probes[:0]
+		for _, p := range probes {
+			if !p.filled && !p.fromCache() && !f.has(p.x, p.part) {
+				if _, err := f.copy(ctx, p.x, p.part, false, math.MaxInt); err != nil {
+					return err
+				}
+			}
+			if p.span.Start = p.part.End; less(p.span.Start, p.span.End) {
+				unfinished = append(unfinished, p)
+			}
+		}
+		probes = unfinished
+	}
+	return f.flush(ctx)
+}
+
+// filler copies chunks. It collects their rows and markers, so that one batch writes many.
+type filler struct {
+	*request
+	// writes are the rows that have not been sent, and bytes is their size.
+	writes []kv.Op
+	bytes  int
+	// chunks are those whose rows have all been collected, and whose markers have not been sent.
+	chunks []chunk
+	copied map[*index]*spanCache
+}
+
+type chunk struct {
+	x *index
+	keys.Span
+	bytes int
+}
+
+func (r *request) newFiller() *filler {
+	return &filler{request: r, copied: map[*index]*spanCache{}}
+}
+
+// has reports whether the filler has already copied a span.
+func (f *filler) has(x *index, s keys.Span) bool {
+	c := f.copied[x]
+	if c == nil {
+		return false
+	}
+	known, ok := c.find(s, false)
+	return ok && !less(known.End, s.End)
+}
+
+// copy collects the chunks of an inherited span, from its beginning or, if reverse is set, from its end. It ends with the chunk in
+// which it has read limit bytes. It returns the keys of these chunks.
+func (f *filler) copy(ctx context.Context, x *index, s keys.Span, reverse bool, limit int) (copied keys.Span, err error) {
+	// Find the bound at or before the first key to copy.
+	before, size := keys.Span{Start: x.Start, End: keys.Next(s.Start)}, 0
+	if reverse {
+		before.End = s.End
+	}
+	copied.Start = x.Start
+	err = f.scanOrigin(ctx, x, before, true, func(key, value []byte) (bool, error) {
+		size += len(key) + len(value)
+		if beginsChunk(key, value) && (size >= limit || !less(s.Start, key)) {
+			copied.Start = keys.Clone(key)
+			return false, nil
+		}
+		return true, nil
+	})
+	if err != nil {
+		return copied, err
+	}
+	if size = 0; reverse {
+		limit = math.MaxInt // the search has applied it
+	}
+	start, rows := copied.Start, kv.Rows{}
+	var last keys.Key
+	inChunk := 0 // bytes since start
+	copied.End = x.End
+	err = f.scanOrigin(ctx, x, keys.Span{Start: start, End: x.End}, false, func(key, value []byte) (more bool, err error) {
+		if less(start, key) && beginsChunk(key, value) {
+			end := keys.Clone(key)
+			f.write(&rows, last)
+			f.chunks, start, inChunk = append(f.chunks, chunk{x, keys.Span{Start: start, End: end}, inChunk}), end, 0
+			if size >= limit || !less(key, s.End) {
+				copied.End = end
+				return false, nil
+			}
+		}
+		if f.bytes+len(rows.Buf)+len(value) > fillBytes {
+			f.write(&rows, last)
+			err = f.flush(ctx)
+		}
+		rows.Append(key, value, 0)
+		inChunk += len(key) + len(value)
+		if last = append(last[:0], key...); !less(key, s.Start) {
+			size += len(key) + len(value)
+		}
+		return true, err
+	})
+	if err != nil {
+		return copied, err
+	}
+	if less(start, copied.End) {
+		f.write(&rows, last)
+		f.chunks = append(f.chunks, chunk{x, keys.Span{Start: start, End: x.End}, inChunk})
+	}
+	if f.copied[x] == nil {
+		f.copied[x] = new(spanCache)
+	}
+	f.copied[x].add(copied)
+	return copied, nil
+}
+
+// scanOrigin calls fn for the inherited rows of a span, with the keys of the branch, as long as it returns true.
+func (f *filler) scanOrigin(ctx context.Context, x *index, s keys.Span, reverse bool, fn func(key, value []byte) (bool, error)) error {
+	var rows kv.Rows
+	for page := int64(chunkBytes); ; page = min(2*page, fillBytes) {
+		rows.Reset()
+		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpScan, Key: s.Start, EndKey: s.End, Reverse: reverse, MaxBytes: page, Rows: &rows}}}
+		if err := f.readOrigin(ctx, x, &b, []rowsMark{{rows: &rows}}); err != nil {
+			return err
+		}
+		for key, value := range rows.Pairs {
+			if more, err := fn(key, value); !more || err != nil {
+				return err
+			}
+		}
+		switch resume := b.Ops[0].Resume; {
+		case resume == nil:
+			return nil
+		case reverse:
+			s.End = resume
+		default:
+			s.Start = resume
+		}
+	}
+}
+
+// write takes the rows, whose last key is last, for the next flush.
+func (f *filler) write(rows *kv.Rows, last keys.Key) {
+	if first, _, _, _, ok := rows.Next(0); ok {
+		f.writes, f.bytes = append(f.writes, f.fillOp(first, last, rows.Buf)), f.bytes+len(rows.Buf)
+	}
+	*rows = kv.Rows{}
+}
+
+func (f *filler) fillOp(first, last keys.Key, rows []byte) kv.Op {
+	return kv.Op{Kind: kv.OpFill, Key: first, EndKey: keys.Next(last), Value: rows, TS: f.l.ts, RefreshFrom: f.began}
+}
+
+// flush writes the collected rows, and afterwards the markers of the complete chunks.
+func (f *filler) flush(ctx context.Context) error {
+	markers := make([]kv.Op, len(f.chunks))
+	for i, c := range f.chunks {
+		var row kv.Rows
+		key := c.x.markerKey(c.End)
+		row.Append(key, append(binary.BigEndian.AppendUint64(nil, uint64(c.bytes)), c.Start[keys.IndexPrefixLen:]...), 0)
+		markers[i] = f.fillOp(key, key, row.Buf)
+	}
+	for _, ops := range [][]kv.Op{f.writes, markers} {
+		if len(ops) == 0 {
+			continue
+		}
+		if err := f.Next.Send(ctx, &kv.Batch{Header: f.header(0, 0), Ops: ops}); err != nil {
+			return unambiguous(err)
+		}
+	}
+	for _, c := range f.chunks {
+		c.x.filled.add(c.Span)
+	}
+	f.writes, f.bytes, f.chunks = nil, 0, nil
+	return nil
+}
+
+// unambiguous hides that the outcome of a fill is unknown. The batch that needs the fill has not been sent.
+func unambiguous(err error) error {
+	if kv.IsAmbiguous(err) {
+		return &kv.UnavailableError{Cause: errors.New(err.Error())}
+	}
+	return err
+}

@@ -1,0 +1,205 @@
+package branch
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"sort"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// A marker says that a chunk is filled. Its key has the end of the chunk, so the first marker after a key is the only one that can
+// cover it. Both bounds lack the prefix of the index:
+//
+//	+-------------------+-------+---------+-----+      +----------+-------+
+//	| keys.ChunkMarkers | index | last u8 | end |  ->  | size u64 | start |
+//	+-------------------+-------+---------+-----+      +----------+-------+
+//
+// last is 1 for the chunk that ends with the index. Then end is empty. size is that of the chunk's keys and values in bytes.
+
+// markerHeadLen is the length of a marker's key before end.
+const markerHeadLen = keys.IndexPrefixLen + 1 + 4 + 1
+
+// markerKey returns the key of the marker for a chunk with the given end.
+func (x *index) markerKey(end keys.Key) keys.Key {
+	table, id, _ := keys.DecodeTable(x.Start)
+	key := append(keys.ChunkMarkers(make(keys.Key, 0, markerHeadLen+len(end)), table), id...)
+	if !less(end, x.End) {
+		return append(key, 1)
+	}
+	return append(append(key, 0), end[keys.IndexPrefixLen:]...)
+}
+
+var errMarker = errors.New("branch: malformed marker")
+
+// chunkOf decodes a marker.
+func (x *index) chunkOf(key, value []byte) (keys.Span, error) {
+	if len(key) < markerHeadLen || len(value) < 8 {
+		return keys.Span{}, errMarker
+	}
+	chunk := keys.Span{Start: slices.Concat(x.Start, value[8:]), End: x.End}
+	if key[markerHeadLen-1] == 0 {
+		chunk.End = slices.Concat(x.Start, key[markerHeadLen:])
+	}
+	return chunk, nil
+}
+
+// CopiedBytes returns the size of the rows that a branch has copied from its origin. now is the present time.
+func (d *Definition) CopiedBytes(ctx context.Context, s kv.Sender, now hlc.Timestamp) (total int64, _ error) {
+	var rows kv.Rows
+	for i, l := range d.Indexes {
+		table := l.IDs[0].Table()
+		if i > 0 && d.Indexes[i-1].IDs[0].Table() == table {
+			continue
+		}
+		prefix := keys.ChunkMarkers(nil, table)
+		for start := prefix; start != nil; rows.Reset() {
+			op := kv.Op{Kind: kv.OpScan, Key: start, EndKey: keys.PrefixEnd(prefix), MaxBytes: fillBytes, Rows: &rows}
+			b := kv.Batch{Header: kv.Header{ReadTS: now}, Ops: []kv.Op{op}}
+			if err := s.Send(ctx, &b); err != nil {
+				return 0, err
+			}
+			for _, value := range rows.Pairs {
+				if len(value) < 8 {
+					return 0, errMarker
+				}
+				total += int64(binary.BigEndian.Uint64(value))
+			}
+			start = b.Ops[0].Resume
+		}
+	}
+	return total, nil
+}
+
+// markersAhead is the number of markers that a scan reads at once.
+const markersAhead = 64
+
+// probe finds the state of the keys at the beginning of a span, or at its end if reverse is set.
+type probe struct {
+	x       *index
+	span    keys.Span // within x
+	reverse bool
+	// The results are the longest known part of span that has one state, and this state.
+	part   keys.Span
+	filled bool
+}
+
+// fromCache sets the results if the cache knows that the keys are filled.
+func (p *probe) fromCache() bool {
+	known, ok := p.x.filled.find(p.span, p.reverse)
+	if ok {
+		p.setFilled(known)
+	}
+	return ok
+}
+
+func (p *probe) setFilled(s keys.Span) {
+	p.part, p.filled = keys.Span{Start: greater(s.Start, p.span.Start), End: lesser(s.End, p.span.End)}, true
+}
+
+// appendScans appends the scans of markers that the probe needs. The first one finds the only chunk that can have the first key.
+func (p *probe) appendScans(ops []kv.Op) []kv.Op {
+	x := p.x
+	next := kv.Op{Kind: kv.OpScan, EndKey: keys.Next(x.markerKey(x.End)), MaxRows: 1, Rows: new(kv.Rows)}
+	if p.reverse {
+		next.Key = x.markerKey(p.span.End)
+		return append(ops, next,
+			kv.Op{Kind: kv.OpScan, Reverse: true, Key: x.markerKey(x.Start), EndKey: next.Key, MaxRows: markersAhead, Rows: new(kv.Rows)})
+	}
+	if next.Key = keys.Next(x.markerKey(p.span.Start)); len(p.span.End) != len(p.span.Start)+1 {
+		next.MaxRows = markersAhead
+	}
+	return append(ops, next)
+}
+
+// takeScans sets the results from the scans at the beginning of ops, and returns the other operations.
+func (p *probe) takeScans(ops []kv.Op) ([]kv.Op, error) {
+	p.part, p.filled = p.span, false
+	next, err := p.learn(ops[0].Rows)
+	if err != nil {
+		return nil, err
+	}
+	if !p.reverse {
+		if next.Start != nil && !less(p.span.Start, next.Start) {
+			p.setFilled(next)
+		} else if next.Start != nil {
+			p.part.End = lesser(p.span.End, next.Start)
+		}
+		p.fromCache() // it may know a longer part
+		return ops[1:], nil
+	}
+	previous, err := p.learn(ops[1].Rows)
+	if next.Start != nil && less(next.Start, p.span.End) {
+		p.setFilled(next)
+	} else if previous.Start != nil {
+		p.part.Start = greater(p.span.Start, previous.End)
+	}
+	p.fromCache()
+	return ops[2:], err
+}
+
+// learn adds markers to the cache, and returns the chunk of the first one, if there is one.
+func (p *probe) learn(markers *kv.Rows) (first keys.Span, _ error) {
+	for key, value := range markers.Pairs {
+		chunk, err := p.x.chunkOf(key, value)
+		if err != nil {
+			return first, err
+		}
+		if p.x.filled.add(chunk); first.Start == nil {
+			first = chunk
+		}
+	}
+	return first, nil
+}
+
+// cachedSpansMax is the number of spans at which a spanCache starts again.
+const cachedSpansMax = 8192
+
+// spanCache is a set of keys that may forget its content. It is safe for concurrent use.
+type spanCache struct {
+	mu sync.RWMutex
+	// spans are in key order, and do not touch each other. Their keys are never changed.
+	spans []keys.Span
+}
+
+func (c *spanCache) add(s keys.Span) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.spans) == cachedSpansMax {
+		c.spans = nil
+	}
+	from := sort.Search(len(c.spans), func(i int) bool { return !less(c.spans[i].End, s.Start) })
+	to := from
+	for ; to < len(c.spans) && !less(s.End, c.spans[to].Start); to++ {
+		s = keys.Span{Start: lesser(s.Start, c.spans[to].Start), End: greater(s.End, c.spans[to].End)}
+	}
+	c.spans = slices.Replace(c.spans, from, to, s)
+}
+
+// find returns the span that has the first key of s, or its last key if reverse is set.
+func (c *spanCache) find(s keys.Span, reverse bool) (_ keys.Span, ok bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	i := sort.Search(len(c.spans), func(i int) bool {
+		if reverse {
+			return !less(c.spans[i].End, s.End)
+		}
+		return less(s.Start, c.spans[i].End)
+	})
+	if i == len(c.spans) || reverse && !less(c.spans[i].Start, s.End) || !reverse && less(s.Start, c.spans[i].Start) {
+		return keys.Span{}, false
+	}
+	return c.spans[i], true
+}
+
+// covers reports whether the cache has all keys of the index that are in s, which may be a point.
+func (x *index) covers(s keys.Span) bool {
+	s.Start = greater(s.Start, x.Start)
+	known, ok := x.filled.find(s, false)
+	return ok && (s.IsPoint() || !less(known.End, lesser(s.End, x.End)))
+}

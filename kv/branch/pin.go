@@ -1,0 +1,135 @@
+package branch
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/unpack"
+)
+
+// Each branch has a system row with its pins:
+//
+//	+-----------+-----------+--------------------------------------------------+
+//	| format u8 | until u64 | for each pin: ts u64, number, differences of IDs |
+//	+-----------+-----------+--------------------------------------------------+
+//
+// The number of tables and the differences are uvarints. The branch ends at until or at the timestamp of the row, whichever is later.
+// The row stays until garbage collection has passed this time, because backups read the past.
+
+const (
+	pinPrefix = "pinned/"
+	pinFormat = 1
+	// creationMax is how long the pins of a branch last whose creation has neither committed nor ended.
+	creationMax = 24 * time.Hour
+)
+
+// IsPinRow reports whether a key is that of a branch's pins.
+func IsPinRow(key keys.Key) bool { return pinSpan().Contains(key) }
+
+func pinSpan() keys.Span {
+	prefix := keys.System(pinPrefix)
+	return keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}
+}
+
+// pins returns a pin for each origin.
+func (d *Definition) pins() (pins []kv.Pin) {
+	for depth, ts := range d.Times {
+		pin := kv.Pin{TS: ts}
+		for _, l := range d.Indexes {
+			if depth+1 < len(l.IDs) {
+				pin.Tables = append(pin.Tables, l.IDs[depth+1].Table())
+			}
+		}
+		if slices.Sort(pin.Tables); len(pin.Tables) > 0 {
+			pin.Tables = slices.Compact(pin.Tables)
+			pins = append(pins, pin)
+		}
+	}
+	return pins
+}
+
+// PinRow returns the row that keeps the origins for reads of the branch up to until. The transaction that creates the branch writes
+// it with hlc.Max. The one that drops the branch writes it with 0.
+func (d *Definition) PinRow(until hlc.Timestamp) (key keys.Key, value []byte) {
+	value = binary.BigEndian.AppendUint64([]byte{pinFormat}, uint64(until))
+	for _, pin := range d.pins() {
+		value = binary.AppendUvarint(binary.BigEndian.AppendUint64(value, uint64(pin.TS)), uint64(len(pin.Tables)))
+		previous := uint32(0)
+		for _, table := range pin.Tables {
+			value, previous = binary.AppendUvarint(value, uint64(table-previous)), table
+		}
+	}
+	first, _ := d.Tables()
+	return keys.System(pinPrefix + strconv.FormatUint(uint64(first), 10)), value
+}
+
+var errPinRow = errors.New("branch: malformed pins")
+
+func decodePinRow(value []byte) (pins []kv.Pin, until hlc.Timestamp, _ error) {
+	in := unpack.NewReader(value, errPinRow)
+	if in.Uint(1) != pinFormat {
+		return nil, 0, errPinRow
+	}
+	for until = hlc.Timestamp(in.Uint(8)); in.Len() > 0 && in.Err() == nil; {
+		pin, table := kv.Pin{TS: hlc.Timestamp(in.Uint(8))}, uint32(0)
+		for range in.Uvarint(uint64(in.Len())) {
+			table += uint32(in.Uvarint(math.MaxUint32))
+			pin.Tables = append(pin.Tables, table)
+		}
+		pins = append(pins, pin)
+	}
+	return pins, until, in.Err()
+}
+
+// Prepare fixes the content of a new branch. It keeps the origins from garbage collection for a while, and moves later writes of
+// the origin above the time of the copy. It returns a *kv.BeforeGCError if this time is too long ago.
+//
+// Garbage collection raises its threshold before it reads the pins for the last time. Prepare writes the pins before it checks the
+// thresholds. So at least one of them notices the other.
+func (d *Definition) Prepare(ctx context.Context, s kv.Sender, now hlc.Timestamp) error {
+	key, value := d.PinRow(now.Add(creationMax))
+	if err := s.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: key, Value: value}}}); err != nil {
+		return err
+	}
+	// The older origins were pinned at the time of the copy. So they are complete if their thresholds are below it, too.
+	b := kv.Batch{Header: kv.Header{ReadTS: d.Times[0]}}
+	for _, pin := range d.pins() {
+		first, last := pin.Tables[0], pin.Tables[len(pin.Tables)-1]
+		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpNoteRead, Key: keys.TablePrefix(nil, first), EndKey: keys.PrefixEnd(keys.TablePrefix(nil, last))})
+	}
+	return s.Send(ctx, &b)
+}
+
+// Pins returns the pins that reads above threshold need. It removes the rows of the branches that had ended at forget, which must
+// not be above the threshold that any range will use next.
+func Pins(ctx context.Context, s kv.Sender, threshold, forget hlc.Timestamp) (pins kv.Pins, _ error) {
+	span := pinSpan()
+	var rows kv.Rows
+	if err := s.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, Rows: &rows}}}); err != nil {
+		return nil, err
+	}
+	var remove kv.Batch
+	for key, value, ts, pos, ok := rows.Next(0); ok; key, value, ts, pos, ok = rows.Next(pos) {
+		list, until, err := decodePinRow(value)
+		switch until = max(until, ts); {
+		case err != nil:
+			return nil, err
+		case until > threshold:
+			pins = append(pins, list...)
+		case until <= forget:
+			remove.Ops = append(remove.Ops, kv.Op{Kind: kv.OpDelete, Key: key})
+		}
+	}
+	if len(remove.Ops) == 0 {
+		return pins, nil
+	}
+	return pins, s.Send(ctx, &remove)
+}

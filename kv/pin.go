@@ -1,0 +1,64 @@
+package kv
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Pin makes garbage collection keep the versions that are visible at TS in some tables, even below the GC threshold.
+type Pin struct {
+	TS hlc.Timestamp
+	// Tables has IDs in ascending order.
+	Tables []uint32
+}
+
+// Pins is a list of pins.
+type Pins []Pin
+
+// Times returns the timestamps of the pins on a table, in ascending order.
+func (ps Pins) Times(table uint32) (times []hlc.Timestamp) {
+	for _, p := range ps {
+		if _, ok := slices.BinarySearch(p.Tables, table); ok {
+			times = append(times, p.TS)
+		}
+	}
+	slices.Sort(times)
+	return slices.Compact(times)
+}
+
+// Below reports whether a pin below ts has a table with keys in span.
+func (ps Pins) Below(span keys.Span, ts hlc.Timestamp) bool {
+	first, _, _ := keys.DecodeTable(span.Start)
+	for _, p := range ps {
+		if i, _ := slices.BinarySearch(p.Tables, first); p.TS < ts && i < len(p.Tables) && string(keys.TablePrefix(nil, p.Tables[i])) < string(span.End) {
+			return true
+		}
+	}
+	return false
+}
+
+// append encodes the pins: their number u32, and for each the timestamp u64, the number of tables u32 and their IDs u32.
+func (ps Pins) append(dst []byte) []byte {
+	dst = appendU32(dst, uint32(len(ps)))
+	for _, p := range ps {
+		dst = appendU32(appendU64(dst, uint64(p.TS)), uint32(len(p.Tables)))
+		for _, table := range p.Tables {
+			dst = appendU32(dst, table)
+		}
+	}
+	return dst
+}
+
+// pins reads what Pins.append has written.
+func (r *WireReader) pins() (ps Pins) {
+	for range r.Count(12) {
+		p := Pin{TS: r.TS()}
+		for range r.Count(4) {
+			p.Tables = append(p.Tables, r.U32())
+		}
+		ps = append(ps, p)
+	}
+	return ps
+}
