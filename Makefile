@@ -41,7 +41,7 @@ test:             ## the tests of each package, and the SQL logic tests; lists t
 
 test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
 	$(TEST) -p 4 -timeout 40m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)
-	$(TEST) -race -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
+	$(TEST) -race -tags invariants -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
 
 lint:             ## gofmt, vet, staticcheck; shares its compiled packages with test
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi

@@ -1014,7 +1014,7 @@ func TestAllocations(t *testing.T) {
 		}
 		tx.Close()
 	})
-	if !invariant.Expensive { // the race detector empties pools at random
+	if !invariant.Expensive && !invariant.Race {
 		require.LessOrEqual(t, reads, 1.0)
 		require.LessOrEqual(t, writes, 4.0)
 	}

@@ -5,7 +5,8 @@
 //
 //	if invariant.Expensive { ... }
 //
-// This constant is true under the race detector and with the build tag "invariants". Otherwise, the compiler removes the code.
+// This constant is true only with the build tag "invariants". Otherwise, the compiler removes the code. The race detector does not
+// imply it, because applications use the race detector for their own tests.
 //
 // Assertions are for bugs. Anything that a user, another node or a disk can cause is an error.
 package invariant

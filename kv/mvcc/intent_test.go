@@ -474,7 +474,7 @@ func TestGetAllocatesNothing(t *testing.T) {
 		}
 		_ = c.Close()
 	})
-	if !invariant.Expensive { // the race detector empties pools at random
+	if !invariant.Expensive && !invariant.Race {
 		require.LessOrEqual(t, allocs, 0.5)
 	}
 }

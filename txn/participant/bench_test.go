@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -85,7 +86,7 @@ func TestGetAllocations(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	if !raceEnabled {
+	if !invariant.Race {
 		require.LessOrEqual(t, n, 1.0)
 	}
 }

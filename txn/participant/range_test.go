@@ -18,6 +18,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/mvcc"
 	"github.com/spanlite/spanlite/kv/replica"
@@ -226,7 +227,7 @@ func TestBank(t *testing.T) {
 			c := newCluster(t)
 			const accounts, clients = 8, 6
 			rounds := 150
-			if testing.Short() || raceEnabled {
+			if testing.Short() || invariant.Race {
 				rounds = 40
 			}
 			name := func(i int) string { return fmt.Sprintf("acc%d", i) }
