@@ -48,14 +48,28 @@ func makeDir(fs vfs.FS, dir string) error {
 // again, the node creates a new one.
 
 const (
-	ballastFile = "ballast"
+	ballastFile                      = "ballast"
+	ballastBytesMin, ballastBytesMax = 8 << 20, 128 << 20
 	// ballastEvery is how often the node checks whether there is space for a ballast.
 	ballastEvery = 10 * time.Second
 )
 
 // ballastBytes returns the size of the ballast. It is twice the space that a node may need to start, because the start writes the
-// contents of the log to new tables.
-func ballastBytes(capacity int64) int64 { return min(128<<20, capacity/16) }
+// contents of the log to new tables. So it grows with the log, in steps that double it.
+func (f *folder) ballastBytes(capacity int64) int64 {
+	var logBytes int64
+	files, _ := os.ReadDir(filepath.Join(f.dir, "log")) // a new store has no log
+	for _, file := range files {
+		if info, err := file.Info(); err == nil {
+			logBytes += info.Size()
+		}
+	}
+	size := int64(ballastBytesMin)
+	for size < 2*logBytes {
+		size *= 2
+	}
+	return min(size, ballastBytesMax, capacity/16)
+}
 
 // onDisk reports whether the store is in a folder of the operating system and not in memory.
 func (f *folder) onDisk() bool { return f.fs == diskFS }
@@ -66,7 +80,7 @@ func (f *folder) makeRoom() error {
 		return nil
 	}
 	capacity, available := diskSpace(f.dir)
-	need := ballastBytes(capacity) / 2
+	need := f.ballastBytes(capacity) / 2
 	if available >= need {
 		return nil
 	}
@@ -83,13 +97,13 @@ func (f *folder) makeRoom() error {
 	return fmt.Errorf("--store=%s: the disk is full: free %d MB by deleting or moving files outside of this folder", f.dir, (need-available)>>20+1)
 }
 
-// keepBallast creates the ballast when there is space for it, until ctx ends.
+// keepBallast creates or enlarges the ballast when there is space for it, until ctx ends.
 func (f *folder) keepBallast(ctx context.Context) {
 	for ; ctx.Err() == nil; _ = kv.Sleep(ctx, ballastEvery) {
 		capacity, available := diskSpace(f.dir)
-		size := ballastBytes(capacity)
+		size := f.ballastBytes(capacity)
 		path := filepath.Join(f.dir, ballastFile)
-		if _, err := os.Stat(path); err == nil || size == 0 || available < 5*size {
+		if info, err := os.Stat(path); err == nil && info.Size() >= size || size == 0 || available < 5*size {
 			continue
 		}
 		if err := allocate(path, size); err != nil {

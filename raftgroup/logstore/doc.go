@@ -14,7 +14,8 @@
 //
 // # Files
 //
-// A segment is a file NNNNNNNNNN.log of Options.SegmentSize bytes, preallocated and recycled. Numbers are consecutive. Each
+// A segment is a file NNNNNNNNNN.log of Options.SegmentSize bytes. Files are recycled. A new one is preallocated, unless
+// it is the first since Open. Numbers are consecutive. Each
 // segment has a random generation, which is in all of its frames. So the old contents of a recycled file are not mistaken for
 // frames, even if a user has chosen them. In version 1 of the format, the generation is the low half of the number, and its field
 // in the header is 0. A new file may have zeros after its last frame. All integers are little-endian.

@@ -107,6 +107,8 @@ type segment struct {
 	chunks []*chunk // chunks in memory, ordered by offset
 	// filled is the number of bytes of the file that have been written at least once. Only the goroutine that syncs uses it.
 	filled int64
+	// preallocate is set if this process has filled the previous segment. So a store with few writes stays small.
+	preallocate bool
 }
 
 // chunk is a part of a segment in memory. It is first a write buffer and then a cache. Its bytes never change once they are
@@ -164,7 +166,7 @@ func (l *Log) appendFrame(kind frameKind, group uint64, size int, payload func(d
 // tailFor returns the tail segment. If size more bytes and the seal do not fit into it, or if its format is outdated, tailFor
 // creates a new one. The caller holds mu.
 func (l *Log) tailFor(size int64) *segment {
-	var number uint64 = 1
+	number, follows := uint64(1), false
 	if n := len(l.mu.segments); n > 0 {
 		tail := l.mu.segments[n-1]
 		if l.mu.tail+size+frameHeaderSize <= tail.size && tail.version == versionRandom {
@@ -173,9 +175,11 @@ func (l *Log) tailFor(size int64) *segment {
 		number = tail.number + 1
 		if l.mu.tail < tail.size { // not sealed yet
 			l.seal(tail)
+			follows = true
 		}
 	}
 	seg := &segment{
+		preallocate:   follows,
 		segmentHeader: randomHeader(number),
 		size:          max(l.opts.SegmentSize, segmentHeaderSize+size+frameHeaderSize),
 		name:          l.segmentName(number),
@@ -426,11 +430,11 @@ func (l *Log) createSegment(seg *segment) error {
 	if err != nil {
 		return err
 	}
-	if recycled == "" {
+	if recycled != "" {
+		seg.filled = seg.size
+	} else if seg.preallocate {
 		// Ignore the error: if a file system cannot preallocate, the file grows as it is written.
 		_ = f.Preallocate(0, seg.size)
-	} else {
-		seg.filled = seg.size
 	}
 	// The name is durable first, so that a crash leaves no free file with a new header.
 	if err = l.dir.Sync(); err == nil {
