@@ -187,6 +187,7 @@ func FindDropped(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp,
 	if err != nil {
 		return span, false, err
 	}
+	var run keys.Span
 	for _, t := range tombstones {
 		// If a fragment has several tombstones, the newest comes first.
 		if t.TS > threshold || span.Start != nil && string(t.Start) == string(span.Start) {
@@ -203,11 +204,39 @@ func FindDropped(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp,
 		if err != nil {
 			return span, false, err
 		}
-		if newer == 0 && intents.Intents == 0 {
-			return t.Span, true, nil
+		if newer != 0 || intents.Intents != 0 {
+			continue
 		}
+		// Join neighbours, such as the tables of a database. Each removal is a command, and slows down the engine's iterators.
+		if run.Start == nil {
+			run.Start = t.Start
+		} else if empty, err := isUnused(r, run.End, t.Start); !empty || err != nil {
+			return run, err == nil, err
+		}
+		run.End = t.End
 	}
-	return keys.Span{}, false, nil
+	return run, run.Start != nil, nil
+}
+
+// isUnused reports whether [start, end) has no entries, range tombstones or intents.
+func isUnused(r storage.Reader, start, end keys.Key) (bool, error) {
+	if string(start) == string(end) {
+		return true, nil
+	}
+	it, err := r.NewIter(&pebble.IterOptions{
+		LowerBound: storage.AppendKey(nil, start),
+		UpperBound: storage.AppendKey(nil, end),
+		KeyTypes:   pebble.IterKeyTypePointsAndRanges,
+	})
+	if err != nil {
+		return false, storage.ReadError(err)
+	}
+	found := it.First()
+	if err := it.Close(); found || err != nil {
+		return false, storage.ReadError(err)
+	}
+	intents, err := CountIntents(r, start, end)
+	return intents.Intents == 0, err
 }
 
 // DropSpan removes all versions and range tombstones of a span that FindDropped has returned.
