@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -29,14 +30,22 @@ type planCache struct {
 	boundedMap[planKey, *Plan]
 	// recent has statements that get a shared plan if they come again (Planner.Shared).
 	recent recentKeys
+	puts   atomic.Uint64
 }
 
-func (c *planCache) put(k planKey, p *Plan) {
+// planSweepPuts is the number of new plans after which those of dropped databases are removed.
+const planSweepPuts = 256
+
+// put adds a plan. now is the present catalog.
+func (c *planCache) put(k planKey, p *Plan, now *catalog.Snapshot) {
 	if len(k.text) > planTextMax {
 		return
 	}
 	k.text = strings.Clone(k.text)
 	c.boundedMap.put(k, p, planCacheBytes)
+	if c.puts.Add(1)%planSweepPuts == 0 {
+		c.removeFunc(func(k planKey) bool { return now.ByID(catalog.ID(k.database)) == nil })
+	}
 }
 
 // planCacheBytes limits the memory of all cached plans of a node.
@@ -100,6 +109,18 @@ func (c *boundedMap[K, V]) put(k K, v V, bytesMax int64) {
 		}
 	}
 	c.m[k] = v
+}
+
+// removeFunc removes the entries for whose key unused returns true.
+func (c *boundedMap[K, V]) removeFunc(unused func(K) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for k := range c.m {
+		if unused(k) {
+			c.bytes -= k.size()
+			delete(c.m, k)
+		}
+	}
 }
 
 // syntaxCache has the syntax trees of texts that clients send repeatedly. Many drivers send the whole text with each execution, and

@@ -148,7 +148,7 @@ func (pl *Planner) Compile(st *parser.Statement, declared []*types.T) (*Plan, er
 		return nil, err
 	}
 	if !c.private {
-		pl.node.plans.put(key, c)
+		pl.node.plans.put(key, c, pl.state.Node.Catalog.Snapshot())
 	}
 	return c, nil
 }
@@ -530,7 +530,7 @@ func (pl *Planner) Shared(text string) *Plan {
 	if len(c.Params) != len(n.Literals) {
 		c.point = nil
 	}
-	pl.node.plans.put(planKey{text: string(n.Key), path: path, user: pl.state.User, database: uint32(pl.state.Database), temp: uint32(pl.state.Temp.Schema)}, c)
+	pl.node.plans.put(planKey{text: string(n.Key), path: path, user: pl.state.User, database: uint32(pl.state.Database), temp: uint32(pl.state.Temp.Schema)}, c, pl.state.Node.Catalog.Snapshot())
 	if c.point == nil {
 		return nil
 	}

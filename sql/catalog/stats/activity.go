@@ -76,7 +76,10 @@ type DatabaseActivity struct {
 
 // Database returns the activity of a database. It always returns the same object for a database.
 func (c *Cache) Database(id catalog.ID) *DatabaseActivity {
-	d, _ := c.databases.LoadOrStore(id, new(DatabaseActivity))
+	d, known := c.databases.LoadOrStore(id, new(DatabaseActivity))
+	if !known {
+		c.added.Add(1)
+	}
 	return d.(*DatabaseActivity)
 }
 

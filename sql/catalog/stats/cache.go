@@ -20,6 +20,8 @@ type Cache struct {
 	indexes   [indexShards]indexShard
 	// generation changes when new plans may be better than cached ones.
 	generation atomic.Uint64
+	// added counts the tables and databases that were added since the last sweep.
+	added atomic.Int64
 
 	mu sync.Mutex
 	// due are the tables whose statistics must be loaded or collected. It is protected by mu.
@@ -69,6 +71,7 @@ func (c *Cache) entry(id catalog.ID) *entry {
 	e, ok := c.tables.Load(id)
 	if !ok {
 		e, _ = c.tables.LoadOrStore(id, &entry{})
+		c.added.Add(1)
 	}
 	return e.(*entry)
 }
@@ -214,12 +217,37 @@ func (c *Cache) Postpone(id catalog.ID) {
 // Forget removes the statistics and activity of a table.
 func (c *Cache) Forget(id catalog.ID) {
 	c.tables.Delete(id)
+	c.forgetScans(func(table catalog.ID) bool { return table == id })
+}
+
+// forgetScans removes the scan activity of the tables for which dropped returns true.
+func (c *Cache) forgetScans(dropped func(catalog.ID) bool) {
 	for i := range c.indexes {
 		s := &c.indexes[i]
 		s.mu.Lock()
-		maps.DeleteFunc(s.m, func(x Index, _ *ScanActivity) bool { return x.Table == id })
+		maps.DeleteFunc(s.m, func(x Index, _ *ScanActivity) bool { return dropped(x.Table) })
 		s.mu.Unlock()
 	}
+}
+
+// sweepMin is the number of new entries below which Sweep does nothing.
+const sweepMin = 256
+
+// Sweep forgets the tables and databases that a catalog lacks. It works only if many were added since the last time. So its cost is
+// small, and a table whose transaction is still open rarely loses its statistics.
+func (c *Cache) Sweep(snapshot *catalog.Snapshot) {
+	if c.added.Load() < int64(sweepMin+snapshot.Len()) {
+		return
+	}
+	c.added.Store(0)
+	for _, m := range []*sync.Map{&c.tables, &c.databases} {
+		for id := range m.Range {
+			if snapshot.ByID(id.(catalog.ID)) == nil {
+				m.Delete(id)
+			}
+		}
+	}
+	c.forgetScans(func(id catalog.ID) bool { return snapshot.ByID(id) == nil })
 }
 
 // Cached calls f for every table in the cache.

@@ -100,6 +100,7 @@ func (a *Analyst) run(ctx context.Context) {
 			err = a.serve(ctx, a.cfg.Stats.Due())
 		case <-poll:
 			poll = tick.After(pollInterval)
+			a.cfg.Stats.Sweep(a.cfg.Node.Catalog.Snapshot())
 			err = a.exchange(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
