@@ -304,6 +304,9 @@ func (c *Collection) present(d Descriptor) bool {
 
 // anywhere is like ByID, but finds objects of all databases.
 func (c *Collection) anywhere(id ID) Descriptor {
+	if id == 0 { // frequent, because it is the result of a name that was not found
+		return nil
+	}
 	if ch, ok := c.changed[id]; ok {
 		return ch.desc
 	}

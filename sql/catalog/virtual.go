@@ -44,6 +44,8 @@ type Lookup struct {
 	Active bool
 	Column int
 	Values []types.Datum
+	// Needed has the ordinals of the columns that the caller reads, or is nil for all. The others may have any value.
+	Needed []int
 }
 
 // VirtualEnv is the environment in which a virtual relation is read.

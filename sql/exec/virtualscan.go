@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -49,6 +51,9 @@ func (v *virtualScanOp) fill() error {
 				return err
 			}
 			look = catalog.Lookup{Active: true, Column: v.n.LookupOrd, Values: values}
+		}
+		if !slices.ContainsFunc(v.n.Ords, func(ord int) bool { return ord < 0 }) { // system columns are hashes of the others
+			look.Needed = v.n.Ords
 		}
 		env := &v.r.c.Virtual
 		if env.Catalog == nil {

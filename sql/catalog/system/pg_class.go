@@ -165,7 +165,9 @@ func classRow(r *reader, rel catalog.Relation) {
 			r.set("relpersistence", char('u'))
 		}
 	}
-	r.set("relacl", aclOf(r, h))
+	if r.needs("relacl") {
+		r.set("relacl", aclOf(r, h))
+	}
 }
 
 // blockBytes is PostgreSQL's block_size. Clients estimate row counts as reltuples / relpages * size / block_size.

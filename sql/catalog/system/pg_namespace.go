@@ -11,12 +11,23 @@ import (
 // This file contains the relations about schemas, databases and roles, and all comments.
 
 func pgNamespace(r *reader) {
-	for _, sc := range r.schemas() {
+	row := func(sc *catalog.Schema) {
 		r.set("oid", oid(sc.ID))
 		r.set("nspname", text(sc.Name))
 		r.set("nspowner", oid(sc.OwnerID()))
-		r.set("nspacl", aclOf(r, &sc.Header))
+		if r.needs("nspacl") {
+			r.set("nspacl", aclOf(r, &sc.Header))
+		}
 		r.emit()
+	}
+	ids, byID := r.wantsIDs("oid")
+	if !byID {
+		eachOf(r, slices.Values(r.schemas()), row)
+	}
+	for _, id := range ids {
+		if sc, ok := r.cat.ByID(id).(*catalog.Schema); ok && r.here(sc) {
+			row(sc)
+		}
 	}
 }
 

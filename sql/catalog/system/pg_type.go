@@ -2,6 +2,7 @@ package system
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
@@ -203,7 +204,7 @@ func rowTypes(r *reader, wanted func(catalog.ID, string) bool, h *catalog.Header
 		setTypeFunctions(r, 2290, 2291, 2402, 2403)
 		r.emit()
 	}
-	if array != 0 && wanted(array, r.arrayName(h, h.Name)) {
+	if array != 0 && r.wantsArray(wanted, array, h) {
 		arrayTypeRow(r, array, h, h.Name, rowType)
 		r.emit()
 	}
@@ -285,4 +286,13 @@ func pgEnum(r *reader) {
 			r.emit()
 		}
 	})
+}
+
+// wantsArray reports whether the scan wants the array of a row type. It avoids computing the name, which begins with an underscore.
+func (r *reader) wantsArray(wanted func(catalog.ID, string) bool, array catalog.ID, h *catalog.Header) bool {
+	names, _ := r.wants("typname")
+	if slices.ContainsFunc(names, func(d types.Datum) bool { return !d.IsNull() && strings.HasPrefix(d.Str(), "_") }) {
+		return wanted(array, r.arrayName(h, h.Name))
+	}
+	return wanted(array, "_")
 }

@@ -215,6 +215,11 @@ func (r *reader) wants(column string) (values []types.Datum, ok bool) {
 	return r.look.Values, true
 }
 
+// needs reports whether the caller reads a column. Columns that are expensive to compute ask.
+func (r *reader) needs(column string) bool {
+	return r.look.Needed == nil || slices.Contains(r.look.Needed, r.rel.ord[column])
+}
+
 // wantsIDs is like wants, but for an OID column.
 func (r *reader) wantsIDs(column string) (ids []catalog.ID, ok bool) {
 	values, ok := r.wants(column)

@@ -390,22 +390,7 @@ func (n Names) extensionTypeName(coll *catalog.Collection, t *types.T, typmod in
 
 // relationName returns the name of a relation or index. It is qualified unless the search path finds it.
 func (n Names) relationName(coll *catalog.Collection, id catalog.ID) (string, bool) {
-	d := coll.ByID(id)
-	name := ""
-	if rel, ok := d.(catalog.Relation); ok {
-		name = rel.Head().Name
-	} else {
-		switch t := coll.Owner(id).(type) {
-		case *catalog.Table:
-			if x := t.IndexByOID(id); x != nil {
-				d, name = t, x.Name
-			}
-		case *catalog.Type:
-			if t.Composite != nil && t.Composite.RelOID == id {
-				d, name = t, t.Name
-			}
-		}
-	}
+	d, name := classByOID(coll, id)
 	if name == "" {
 		return "", false
 	}
@@ -532,3 +517,24 @@ func hiddenByUser(ctx context.Context, coll *catalog.Collection, b *expr.Functio
 }
 
 func isTypeOf(t *types.T, p catalog.FunctionParam) bool { return t.Same(p.Type) }
+
+// classByOID returns the name of a row of pg_class, or "", and the descriptor that has it.
+func classByOID(coll *catalog.Collection, id catalog.ID) (catalog.Descriptor, string) {
+	d := coll.ByID(id)
+	name := ""
+	if rel, ok := d.(catalog.Relation); ok {
+		name = rel.Head().Name
+	} else {
+		switch t := coll.Owner(id).(type) {
+		case *catalog.Table:
+			if x := t.IndexByOID(id); x != nil {
+				d, name = t, x.Name
+			}
+		case *catalog.Type:
+			if t.Composite != nil && t.Composite.RelOID == id {
+				d, name = t, t.Name
+			}
+		}
+	}
+	return d, name
+}

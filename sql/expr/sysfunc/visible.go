@@ -33,7 +33,7 @@ func (c *call) onPath(id catalog.ID) (types.Datum, error) {
 }
 
 func (c *call) tableVisible(id catalog.ID) (types.Datum, error) {
-	if _, ok := c.names().RegName(types.Regclass, types.OID(id)); !ok {
+	if _, name := classByOID(c.coll, id); name == "" {
 		return null, nil
 	}
 	return c.onPath(id)
