@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -40,6 +41,11 @@ that starts the node with a pipe never leaves it behind, even if it crashes.`,
 			signals := make(chan os.Signal, 2)
 			signal.Notify(signals, syscall.SIGTERM, syscall.SIGHUP, os.Interrupt)
 			defer signal.Stop(signals)
+			tuning, end := context.WithCancel(context.Background())
+			var tuner sync.WaitGroup
+			defer tuner.Wait()
+			defer end()
+			tuner.Go(func() { tuneGC(tuning, server.MemoryLimit(), func() int64 { return 0 }) })
 			return runTestServer(cmd.Context(), o, command, testProcess{os.Stdin, os.Stdout, os.Stderr, os.Environ(), signals})
 		},
 	}
