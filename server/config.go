@@ -83,7 +83,8 @@ type Config struct {
 
 	// RangeMaxBytes is the size in bytes above which a range splits. Default 512 MB.
 	RangeMaxBytes int64
-	// GCTTL is how long old versions are kept. Default 4 h.
+	// GCTTL is how long old versions are kept. Default 4 h. By default, a node in memory without a ListenAddr removes them
+	// earlier if they need much memory (package retention).
 	GCTTL time.Duration
 	// TimeUntilStoreDead is how long a node may be silent before its replicas are replaced. Default 1 min.
 	TimeUntilStoreDead time.Duration

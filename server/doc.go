@@ -42,6 +42,7 @@
 //	Keeper.Watch          compares the clock with those of other nodes
 //	watchForRecovery      ends the node if the others were recovered without it
 //	keepBallast           creates the ballast file
+//	retention.Keeper.Run  limits the history of a node in memory
 //	watchFreeSpace        warns of a disk that fills up
 //	watchDiskWait         warns of a disk that hangs
 //	certificates.warn     warns of certificates that expire

@@ -40,6 +40,7 @@ import (
 	"github.com/spanlite/spanlite/server/locks"
 	"github.com/spanlite/spanlite/server/logfile"
 	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/server/retention"
 	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/server/upgrade"
 	"github.com/spanlite/spanlite/server/wakeup"
@@ -135,6 +136,7 @@ type network struct {
 type storageKV struct {
 	engine      *storage.Engine
 	store       *store.Store
+	retention   retention.Keeper
 	raftMetrics *raftgroup.Metrics
 	registry    *liveness.Registry
 	graph       *locktable.Graph
@@ -211,6 +213,7 @@ func (l *lazySender) Send(ctx context.Context, b *kv.Batch) error {
 // Start starts a node. It returns when the node serves SQL. If the node has join addresses, it first waits until its cluster is
 // initialised. ctx limits only the start. If the error is ErrRestart, the caller must call Start again.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
+	limitsHistory := cfg.GCTTL == 0 && cfg.StoreDir == "" && cfg.FS == nil && cfg.ListenAddr == noSocket
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -224,6 +227,13 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 		}
 		n.cancel()
 		return nil, errors.Join(n.damaged(err), n.Stop())
+	}
+	if limitsHistory {
+		n.spawn(func(ctx context.Context) {
+			n.retention.Run(ctx, n.store, n.engine, n.sql.Activities, func(err error) {
+				n.log.Info("old versions cannot be removed now; the node tries again when its store has grown", "error", err)
+			})
+		})
 	}
 	n.ready.Store(true)
 	return n, nil
@@ -446,6 +456,9 @@ func (n *Node) openStore(context.Context) error {
 	}
 	if inMemory {
 		raft.SegmentSize, raft.CacheBytes = 1<<20, 2<<20
+		if n.cfg.FS == nil {
+			raft.MaxLogBytes = 12 << 20 // each truncation flushes the engine, and every few flushes rewrite a small store
+		}
 	} else if capacity, _ := diskSpace(n.folder.dir); capacity > 0 && capacity < 4<<30 {
 		raft.SegmentSize = max(1<<20, capacity/64) // use a small log on a small disk
 	}
@@ -458,7 +471,7 @@ func (n *Node) openStore(context.Context) error {
 	if disk == nil && !inMemory {
 		disk = func() (capacity, available int64) { return diskSpace(n.folder.dir) }
 	}
-	ttl := n.cfg.GCTTL
+	n.retention.TTL = n.cfg.GCTTL
 	n.store, err = store.Open(store.Config{
 		Engine: n.engine, Clock: n.clock, Raft: raft, Registry: n.registry, Record: n.record(),
 		NewParticipant: participant.Factory(participant.Config{
@@ -466,7 +479,7 @@ func (n *Node) openStore(context.Context) error {
 			Unordered: isCatalogKey, InOrder: catalog.InOrder,
 		}),
 		RangeMaxBytes:       n.cfg.RangeMaxBytes,
-		GCTTL:               func(*kv.RangeDescriptor) time.Duration { return ttl },
+		GCTTL:               n.retention.GCTTL,
 		ConsistencyInterval: consistencyInterval,
 		Protected:           n.protected,
 		Disk:                disk,

@@ -1,0 +1,107 @@
+// Package retention limits the history of a single node in memory.
+//
+// Each test of an application leaves a dropped database behind. If the node kept these for the GC TTL, its memory would grow for
+// hours. So a Keeper collects garbage early when the store has grown by more than a budget. It spares the versions that sessions
+// may still read. Only a node without peers knows all its sessions.
+package retention
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/sql/observe"
+)
+
+const (
+	// budgetBytes is the growth of the store, before compression, that starts a collection. A large store may grow by half.
+	budgetBytes = 32 << 20
+	// ageMin is the age of the youngest versions that are removed, counted from the start of the oldest open transaction. It leaves time
+	// to the node's own transactions, and to statements that read the recent past.
+	ageMin        = 5 * time.Second
+	checkInterval = time.Second
+)
+
+// Keeper decides how long a store keeps old versions. It is safe for concurrent use.
+type Keeper struct {
+	// TTL is the configured time.
+	TTL time.Duration
+	// sessions is set during an early collection.
+	sessions atomic.Pointer[Sessions]
+}
+
+// Sessions returns what all sessions of the node are doing.
+type Sessions func() []observe.Activity
+
+// GCTTL implements store.Config.GCTTL.
+func (k *Keeper) GCTTL(*kv.RangeDescriptor) time.Duration {
+	sessions := k.sessions.Load()
+	if sessions == nil {
+		return k.TTL
+	}
+	return min(k.TTL, sessions.neededAge())
+}
+
+// neededAge returns the age of the oldest snapshot that may be in use.
+func (s Sessions) neededAge() time.Duration {
+	var oldest time.Duration
+	for _, a := range s() {
+		if !a.TransactionStart.IsZero() {
+			oldest = max(oldest, time.Since(a.TransactionStart))
+		}
+	}
+	return oldest + ageMin
+}
+
+// Run keeps a store within the budget until ctx ends. It calls failed if a collection fails.
+func (k *Keeper) Run(ctx context.Context, s *store.Store, engine *storage.Engine, sessions Sessions, failed func(error)) {
+	size := func() (bytes int64) {
+		for _, r := range s.Infos() {
+			bytes += r.Bytes
+		}
+		return bytes
+	}
+	var kept int64
+	var full time.Time // when the store has exceeded the budget, or zero
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.After(checkInterval):
+		}
+		if full.IsZero() && size() >= kept+max(budgetBytes, kept/2) {
+			full = time.Now()
+		}
+		// Wait until the garbage that has filled the store can be removed.
+		if full.IsZero() || time.Since(full) < sessions.neededAge() {
+			continue
+		}
+		if err := k.collect(ctx, s, engine, sessions); err != nil && ctx.Err() == nil {
+			failed(err)
+		}
+		kept, full = size(), time.Time{}
+	}
+}
+
+// collect removes old versions, and frees their memory.
+func (k *Keeper) collect(ctx context.Context, s *store.Store, engine *storage.Engine, sessions Sessions) error {
+	k.sessions.Store(&sessions)
+	defer k.sessions.Store(nil)
+	removed := 0
+	for _, d := range s.Descriptors() {
+		versions, _, err := s.AdminGC(ctx, d.RangeID)
+		if err != nil {
+			return err
+		}
+		removed += versions
+	}
+	if removed == 0 {
+		return nil
+	}
+	return engine.Compact(ctx, keys.Span{Start: keys.Key{}, End: keys.KeyMax})
+}
