@@ -27,6 +27,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/pgwire/client"
 	"github.com/spanlite/spanlite/server"
@@ -59,6 +60,9 @@ type Options struct {
 	DictionaryDir string
 	// ExtensionDir is the folder with the control files and scripts of extensions. It may be empty.
 	ExtensionDir string
+	// TestClock lets a test move the clock of the node, with Advance or the SQL function spanlite.advance_clock. It excludes Dir,
+	// because the data would stay in the future.
+	TestClock bool
 	// Logger receives the log of the node. By default, it is discarded.
 	Logger *slog.Logger
 }
@@ -85,7 +89,12 @@ func Start(ctx context.Context, opts Options) (*Server, error) {
 		DictionaryDir: opts.DictionaryDir, ExtensionDir: opts.ExtensionDir,
 		Parts: server.Parts{Console: opts.Console, Buckets: opts.Buckets},
 	}
+	if opts.TestClock {
+		cfg.Time = tick.NewClock()
+	}
 	switch {
+	case opts.TestClock && opts.Dir != "":
+		return nil, errors.New("spanlite: TestClock and Dir exclude each other")
 	case opts.Console != nil && opts.HTTPAddr == "":
 		return nil, errors.New("spanlite: Console needs HTTPAddr")
 	case opts.NoSocket && opts.SQLAddr != "":
@@ -128,6 +137,21 @@ func (s *Server) URL() string {
 
 // ConsoleURL returns the address of the console, or "" if there is none.
 func (s *Server) ConsoleURL() string { return s.node.ConsoleURL() }
+
+// Now returns the time of the node, which includes what Advance has skipped. An application can use it in place of time.Now.
+func (s *Server) Now() time.Time { return s.node.Clock().Time().Now() }
+
+// Advance moves the clock of the node forward, for all its databases. It needs Options.TestClock.
+func (s *Server) Advance(ctx context.Context, d time.Duration) error {
+	clock := s.node.Clock().Time()
+	if clock == nil {
+		return errors.New("spanlite: Advance needs Options.TestClock")
+	}
+	if err := clock.Advance(ctx, d); err != nil {
+		return fmt.Errorf("spanlite: %w", err)
+	}
+	return nil
+}
 
 // Dial returns a new connection for PostgreSQL's protocol. It needs no socket. Use it with drivers that accept a dial function.
 func (s *Server) Dial() (net.Conn, error) {

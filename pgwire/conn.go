@@ -182,35 +182,32 @@ func (c *conn) read() (typ byte, body []byte, err error) {
 	if err := c.wr.maybeFlush(); err != nil { // a client may send requests without ever waiting
 		return 0, nil, errClientGone
 	}
+	var deadline time.Time
+	expired := func() bool { return !deadline.IsZero() && s.Time().Since(deadline) >= 0 }
+	stopTimer := func() bool { return false }
+	defer func() { stopTimer() }()
 	for {
-		var idle time.Duration
-		var deadline time.Time
-		waiting := !c.rd.buffered()
-		if waiting {
+		if !c.rd.buffered() {
+			// The time starts before the client has the answer, so that it includes whatever the client skips next.
+			if idle := s.IdleTimeout(); idle > 0 && deadline.IsZero() {
+				deadline = s.Time().Now().Add(idle)
+				stopTimer = s.Time().At(deadline, c.wake)
+			}
 			s.DeliverNotifications()
 			if err := c.answer(); err != nil {
 				return 0, nil, errClientGone
-			}
-			idle = s.IdleTimeout()
-			if idle > 0 {
-				deadline = time.Now().Add(idle)
-				c.nc.SetReadDeadline(deadline)
-				// If a notification has arrived since the call above, wake has set a deadline, which SetReadDeadline may have
-				// overwritten. So check for notifications again.
-				s.DeliverNotifications()
-				if err := c.answer(); err != nil {
-					return 0, nil, errClientGone
-				}
 			}
 		}
 		if err := c.interrupted(s); err != nil {
 			return 0, nil, err
 		}
-		typ, body, err = c.rd.next()
-		if waiting && idle > 0 {
-			c.nc.SetReadDeadline(time.Time{})
+		if expired() {
+			return 0, nil, s.IdleTimeoutError()
 		}
+		typ, body, err = c.rd.next()
 		switch {
+		case err == nil && expired():
+			return 0, nil, s.IdleTimeoutError()
 		case err == nil:
 			return typ, body, nil
 		case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed):
@@ -218,12 +215,9 @@ func (c *conn) read() (typ byte, body []byte, err error) {
 		case !isTimeout(err):
 			return 0, nil, err
 		}
-		// The read has timed out. Either the idle timeout has expired, or kill, drain or wake has set a deadline in the past.
+		// The read has timed out, because kill, drain or wake has set a deadline in the past. The next round finds out why.
 		if err := c.interrupted(s); err != nil {
 			return 0, nil, err
-		}
-		if idle > 0 && !time.Now().Before(deadline) {
-			return 0, nil, s.IdleTimeoutError()
 		}
 		c.nc.SetReadDeadline(time.Time{})
 	}

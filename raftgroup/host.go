@@ -610,6 +610,13 @@ func (h *Host) StoreAlive(id StoreID) bool {
 	return id == h.cfg.Store || h.liveness != nil && h.liveness.Alive(id)
 }
 
+// Beat asks the other stores for support now, instead of with the next periodic heartbeat.
+func (h *Host) Beat() {
+	if h.liveness != nil {
+		h.liveness.Beat()
+	}
+}
+
 // Support is the support that another store has promised to this one.
 type Support = storeliveness.Peer
 

@@ -48,7 +48,7 @@ func (n *Node) registerBackupCalls() {
 func (n *Node) protected(*kv.RangeDescriptor) hlc.Timestamp {
 	ctx, cancel := context.WithTimeout(n.ctx, 5*time.Second)
 	defer cancel()
-	least, err := liveness.Protected(ctx, n.dist, time.Now())
+	least, err := liveness.Protected(ctx, n.dist, n.clock.Time().Now())
 	if err != nil {
 		n.log.Warn("garbage collection waits, because it cannot read which versions backups and streams still need", "error", err)
 		return 1

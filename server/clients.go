@@ -63,7 +63,7 @@ func (n *Node) serveHTTP(tlsConfig *tls.Config) error {
 
 // admitClients permits log-ins.
 func (n *Node) admitClients(context.Context) error {
-	auth := &authenticator{catalog: n.catalog, builtin: insecureRules}
+	auth := &authenticator{time: n.cfg.Time, catalog: n.catalog, builtin: insecureRules}
 	if n.certs != nil {
 		auth.builtin = secureRules
 		n.wg.Go(func() { n.certs.warn(n.ctx) })

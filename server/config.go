@@ -18,6 +18,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/console/backend"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/server/tracing"
@@ -141,6 +142,9 @@ type Simulation struct {
 	Network Network
 	// ClockSource replaces the machine's clock.
 	ClockSource hlc.Source
+	// Time is a clock that the test moves, also with the SQL function spanlite.advance_clock. All nodes of a cluster must have the
+	// same one.
+	Time *tick.Clock
 	// LogSegmentBytes is the size of a file of the Raft log, for simulation. By default, it depends on the size of the disk.
 	LogSegmentBytes int64
 	// MaxVersion is the highest cluster version that the node supports. Tests raise it to simulate the next release. Default
@@ -156,10 +160,14 @@ type Simulation struct {
 
 // registry returns the built-in functions and operators.
 func (c *Config) registry() *expr.Registry {
-	if c.functions == nil {
+	more := c.functions
+	if c.Time != nil {
+		more = append(sql.TestClockFunctions(), more...)
+	}
+	if more == nil {
 		return sql.Registry()
 	}
-	return sql.Registry().Extend(c.functions, nil)
+	return sql.Registry().Extend(more, nil)
 }
 
 // Network provides listeners and connections, for other nodes and for clients. Addresses have the form HOST:PORT.

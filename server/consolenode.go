@@ -48,7 +48,7 @@ func (c consoleNode) Rights(ctx context.Context, name string) func() backend.Rig
 		switch {
 		case present == nil || !present.Login || present.Password != role.Password:
 			return backend.None
-		case present.Password != "" && expired(present):
+		case present.Password != "" && expired(present, c.n.clock.Time().Now()):
 			return backend.None
 		case now.Rights().IsSuperuser(role.ID):
 			return backend.Act

@@ -348,6 +348,7 @@ func (n *Node) openEngine(context.Context) error {
 	}
 	n.clock = hlc.NewClock(n.cfg.ClockSource, 0)
 	n.clock.KeepSteady()
+	n.clock.SetTime(n.cfg.Time)
 	if n.folder.onDisk() {
 		n.spawn(n.folder.keepBallast)
 		n.spawn(n.folder.watchFreeSpace)
@@ -442,7 +443,7 @@ func (n *Node) openStore(context.Context) error {
 	n.nodesChanged() // sets the clock's maximum offset before the store is opened
 	n.graph = locktable.NewGraph(locktable.GraphConfig{
 		Node: n.identity.Node, Prober: &n.prober, MaxLocks: int(memoryShare(8, 64<<20) / locktable.LockBytes),
-		TableLocks: catalog.DescriptorSpan(),
+		TableLocks: catalog.DescriptorSpan(), Time: n.cfg.Time,
 	})
 	n.prober = locks.Prober{Requests: new(locks.Requests), Version: n.version, Peers: &n.peers, Graph: n.graph, Spawn: n.spawn}
 	n.tableWaits.graph = n.graph
@@ -672,6 +673,9 @@ func (n *Node) openSQL(ctx context.Context) error {
 	n.spawn(n.sql.KeepJournals)
 	n.stage.Store(stageSQL)
 	n.jobs.Serve(n.jobWorkers())
+	if n.cfg.Time != nil {
+		followSkips(n)
+	}
 	return nil
 }
 

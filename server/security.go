@@ -15,6 +15,7 @@ import (
 
 	"github.com/xdg-go/scram"
 
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -33,6 +34,7 @@ const (
 // so that it can correct them. It has no password. Connections within the process need no authentication, because the process
 // controls the node anyway.
 type authenticator struct {
+	time    *tick.Clock
 	catalog catalog.Source
 	builtin string
 	// parsed caches the current rules, so that they are parsed only after a change.
@@ -117,7 +119,7 @@ func (a *authenticator) Credentials(user string) (scram.StoredCredentials, bool,
 	ctx, cancel := context.WithTimeout(context.Background(), authTimeout)
 	defer cancel()
 	role, err := a.role(ctx, user)
-	if err != nil || role == nil || user == sql.RootUser || !role.Login || role.Password == "" || expired(role) {
+	if err != nil || role == nil || user == sql.RootUser || !role.Login || role.Password == "" || expired(role, a.time.Now()) {
 		return scram.StoredCredentials{}, false, err
 	}
 	secret, err := parseVerifier(role.Password)
@@ -127,9 +129,9 @@ func (a *authenticator) Credentials(user string) (scram.StoredCredentials, bool,
 	return secret, true, nil
 }
 
-func expired(r *catalog.Role) bool {
+func expired(r *catalog.Role, now time.Time) bool {
 	until, ok := r.Expiry()
-	return ok && types.TimestampFromTime(time.Now()) > until
+	return ok && types.TimestampFromTime(now) > until
 }
 
 // role returns the role with a name, or nil if there is none. A role that was just created may be missing in the node's catalog

@@ -7,7 +7,8 @@
 //	}
 //
 // All tests of a process share one node in memory, which the first of them starts. A database costs about as much as a table.
-// Tests may run in parallel. If all tests need the same tables and rows at the start, use Template.
+// Tests may run in parallel. If all tests need the same tables and rows at the start, use Template. A test that moves the
+// clock uses OpenWithClock.
 package spanlitetest
 
 import (

@@ -18,13 +18,14 @@ import (
 //		...
 //	}
 type Template struct {
+	fill     func(*sql.DB) error
 	database func() (string, error)
 }
 
 // NewTemplate returns a Template. fill receives an empty database and fills it. If fill fails, each test that uses the Template
 // fails too.
 func NewTemplate(fill func(*sql.DB) error) *Template {
-	return &Template{database: sync.OnceValues(func() (string, error) {
+	return &Template{fill: fill, database: sync.OnceValues(func() (string, error) {
 		srv, err := shared()
 		if err != nil {
 			return "", err

@@ -59,7 +59,7 @@ type cursor struct {
 
 // newCursor returns a cursor for the remaining rows of run, which may be nil.
 func (ps *portals) newCursor(run *exec.Cursor, mem *exec.Monitor) *cursor {
-	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: time.Now(), opener: ps.state.Frame, state: ps.state}
+	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: ps.state.Node.Time.Now(), opener: ps.state.Frame, state: ps.state}
 	if t := ps.state.Txn.KV; t != nil {
 		c.snapshot, c.lastWrite = t.ReadTimestamp(), t.Meta().Seq
 	}

@@ -2,7 +2,6 @@ package sql
 
 import (
 	"slices"
-	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
@@ -181,7 +180,7 @@ func (h routineTransaction) End(commit, chain bool) error {
 		return err
 	}
 	if chain {
-		s.Txn.Started = time.Now()
+		s.Txn.Started = s.Node.Time.Now()
 	} else {
 		s.StartModes()
 	}

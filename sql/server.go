@@ -120,6 +120,7 @@ func NewServer(cfg Config) *Server {
 	srv.mu.sessions = map[uint64]*Session{}
 	srv.node = &session.Node{
 		ID: cfg.Node, DB: cfg.DB, Catalog: cfg.Catalog, Waits: cfg.Waits, Memory: cfg.Memory, Temp: cfg.Temp, GCTTL: cfg.GCTTL, Logger: cfg.Logger,
+		Time: cfg.DB.Clock().Time(),
 		AwaitSerializable: func(ctx context.Context, database catalog.ID) error {
 			if !cfg.ClusterVersion.Active(clusterversion.Journal) {
 				return nil // other nodes may not know the call

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
@@ -260,6 +261,9 @@ func (s *Session) IdleTimeout() time.Duration {
 	}
 	return idle
 }
+
+// Time returns the clock for IdleTimeout.
+func (s *Session) Time() *tick.Clock { return s.state.Node.Time }
 
 // IdleTimeoutError returns the error for a session that was idle for too long.
 func (s *Session) IdleTimeoutError() error {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -97,7 +96,7 @@ func (b *block) rollbackStatement(chain bool) (session.Tag, error) {
 func (b *block) chain(chain bool) {
 	if chain {
 		b.state.Txn.Block = session.BlockOpen
-		b.state.Txn.Started = time.Now()
+		b.state.Txn.Started = b.state.Node.Time.Now()
 		b.state.Txn.Statements, b.state.Txn.Queried = 0, false
 	}
 }

@@ -29,11 +29,11 @@ const ofExtensions = "sql/catalog sql/expr sql/expr/builtins sql/extension sql/s
 var mayImport = []struct{ pkg, may string }{
 	{"kv/clusterversion", ""},
 	{"kv/histogram", ""},
-	{"kv/hlc", ""},
+	{"kv/tick", ""},
+	{"kv/hlc", "kv/tick"},
 	{"kv/invariant", ""},
 	{"kv/keys", ""},
 	{"kv/longbytes", ""},
-	{"kv/tick", ""},
 	{"kv/unpack", ""},
 	{"sql/quote", ""},
 

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server"
 )
 
@@ -32,6 +33,7 @@ func newTestServer() *cobra.Command {
 
 The command finds the node in DATABASE_URL, and in PGHOST, PGPORT, PGUSER and PGDATABASE.
 Each test can create its own database, also as a copy: CREATE DATABASE test_1 TEMPLATE shop.
+SELECT spanlite.advance_clock('30 days') moves the clock of the server.
 
 Without a command, print the URL as the first line of the output, and run until SIGTERM,
 SIGHUP or Ctrl-C. If the standard input is a pipe, its end also stops the node. So a program
@@ -66,7 +68,10 @@ func (o testServerOptions) start(ctx context.Context) (url string, stop func() e
 	if err != nil {
 		return "", nil, err
 	}
-	node, err := server.Start(ctx, server.Config{SQLAddr: o.sqlAddr, ListenAddr: "none", CacheBytes: 64 << 20, SQLMemoryBytes: 256 << 20, Logger: logger})
+	node, err := server.Start(ctx, server.Config{
+		SQLAddr: o.sqlAddr, ListenAddr: "none", CacheBytes: 64 << 20, SQLMemoryBytes: 256 << 20, Logger: logger,
+		Simulation: server.Simulation{Time: tick.NewClock()},
+	})
 	if err != nil {
 		return "", nil, err
 	}

@@ -14,7 +14,7 @@
 //
 //   - Now never returns a timestamp twice and never goes back within a process. Its result is always above all timestamps that
 //     were passed to Update.
-//   - Physical time comes only from the Source that was passed to NewClock, so tests and simulations control it.
+//   - Physical time comes only from the Source that was passed to NewClock, and from SetTime, so tests and simulations control it.
 //   - After a restart, a node must not issue a timestamp again. So the server stores an upper bound before it is reached. After
 //     a restart, it passes this bound to Update.
 //
@@ -25,6 +25,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/spanlite/spanlite/kv/tick"
 )
 
 // Timestamp is a hybrid logical timestamp. Zero is before all others and means "none".
@@ -85,6 +87,7 @@ func WallSource() int64 { return time.Now().UnixMicro() }
 // Clock issues Timestamps. All methods are safe for concurrent use.
 type Clock struct {
 	source    Source
+	skips     *tick.Clock  // set before the clock is shared
 	maxOffset atomic.Int64 // time.Duration
 	last      atomic.Uint64
 	bound     atomic.Uint64
@@ -104,6 +107,17 @@ func NewClock(source Source, maxOffset time.Duration) *Clock {
 	c.SetMaxOffset(maxOffset)
 	c.SetBound(Max)
 	return c
+}
+
+// SetTime adds the time that a test skips on t to physical time. Call it before the clock is shared.
+func (c *Clock) SetTime(t *tick.Clock) { c.skips = t }
+
+// Time returns the clock for dates and timeouts. It is nil, which means the machine's clock, unless SetTime was called.
+func (c *Clock) Time() *tick.Clock {
+	if c == nil {
+		return nil
+	}
+	return c.skips
 }
 
 // Now returns a new Timestamp. It is above all results of Now and all arguments of Update, and not below physical time.

@@ -38,7 +38,10 @@ const (
 )
 
 // Physical returns physical time in microseconds since 1970.
-func (c *Clock) Physical() int64 {
+func (c *Clock) Physical() int64 { return c.Unskipped() + c.skips.Skipped().Microseconds() }
+
+// Unskipped is Physical without the time that a test has skipped. It measures delays.
+func (c *Clock) Unskipped() int64 {
 	if c.jumped == nil {
 		return c.source()
 	}

@@ -603,3 +603,5 @@ func (n *fakeNet) elect() {
 }
 
 func (h *fakeHost) Liveness() Liveness { return h }
+
+func (h *fakeHost) Beat() {}

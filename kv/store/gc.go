@@ -34,7 +34,7 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 	if !h.holdsLease() || h.r.Frozen() {
 		return 0, nil
 	}
-	now := time.Now().UnixMicro()
+	now := s.cfg.Clock.Physical()
 	h.mu.Lock()
 	recent := now-h.mu.lastGC < gcMinInterval.Microseconds()
 	tooYoung := now < h.mu.vainUntil && s.scarce.Load() == nil
@@ -60,7 +60,7 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 			return 0, err
 		}
 	}
-	dropped, err := s.hasDropped(h.r.Desc(), func() (kv.Pins, error) { return s.pins(ctx, s.gcThreshold(h.r.Desc())) })
+	dropped, err := hasDropped(s.cfg.Engine, h.r.Desc(), func() (kv.Pins, error) { return s.pins(ctx, s.gcThreshold(h.r.Desc())) })
 	if err != nil {
 		return 0, err
 	}
@@ -78,6 +78,16 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 	return 0, err
 }
 
+// CollectSoon makes the store look for garbage in all ranges, without waiting for their turns.
+func (s *Store) CollectSoon() {
+	s.table.each(func(id keys.RangeID, h *handle) bool {
+		if h.leased.Load() {
+			s.queues.gc.add(id)
+		}
+		return true
+	})
+}
+
 var errFound = errors.New("found")
 
 // hasRecords reports whether a range has transaction records. Coordinators remove most of them, and the GC queue the rest.
@@ -91,8 +101,8 @@ func (s *Store) hasRecords(d *kv.RangeDescriptor) (bool, error) {
 
 // hasDropped reports whether a range has range tombstones whose data no pin keeps. It reads the engine, because the range's
 // statistics do not count tombstones that were cut by a split.
-func (s *Store) hasDropped(d *kv.RangeDescriptor, readPins func() (kv.Pins, error)) (bool, error) {
-	tombstones, err := mvcc.RangeTombstones(s.cfg.Engine, d.Start, d.End)
+func hasDropped(engine *storage.Engine, d *kv.RangeDescriptor, readPins func() (kv.Pins, error)) (bool, error) {
+	tombstones, err := mvcc.RangeTombstones(engine, d.Start, d.End)
 	if err != nil || len(tombstones) == 0 {
 		return false, err
 	}
@@ -179,7 +189,7 @@ func (s *Store) collect(ctx context.Context, id keys.RangeID, h *handle, thresho
 	if err != nil {
 		return versions, bytes, err
 	}
-	dropped, err := s.hasDropped(d, func() (kv.Pins, error) { return pins, nil })
+	dropped, err := hasDropped(s.cfg.Engine, d, func() (kv.Pins, error) { return pins, nil })
 	if err != nil {
 		return versions, bytes, err
 	}

@@ -24,7 +24,7 @@ type gossip struct {
 
 // refresh updates the load figures. pulse calls it.
 func (g *gossip) refresh(s *Store, m storage.Metrics) {
-	now := s.cfg.Clock.Physical()
+	now := s.cfg.Clock.Unskipped()
 	batches := s.metrics.Reads.Load() + s.metrics.Writes.Load()
 	load := liveness.Load{Ranges: int32(s.metrics.Ranges.Load()), Leases: int32(s.metrics.Leases.Load())}
 	if dt := float64(now-g.lastMicros) / 1e6; g.lastMicros > 0 && dt > 0 {

@@ -24,6 +24,7 @@ type Host interface {
 // Liveness is what a Host knows about other stores.
 type Liveness interface {
 	WatchStore(id keys.StoreID)
+	Beat()
 	StoreAlive(id keys.StoreID) bool
 	StoreSilent(id keys.StoreID) bool
 	StoreImpaired(id keys.StoreID) bool

@@ -1,4 +1,4 @@
-// Package tick lets periodic work share its wake-ups.
+// Package tick lets periodic work share its wake-ups, and has the clock that tests move (Clock).
 //
 // A process at rest spends most of its processor time on waking threads and putting them to sleep, not on its periodic work. So
 // this work runs at multiples of its interval on the machine's clock. If all intervals are multiples of 200 ms, a node wakes five

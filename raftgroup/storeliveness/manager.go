@@ -113,6 +113,8 @@ type Manager struct {
 		// beaten is the time of the last call of Beat, as Unix time in µs. pause has the delays of these calls.
 		beaten int64
 		pause  peak
+		// skipped is the time that a test had skipped at the last call of followSkipsLocked.
+		skipped time.Duration
 	}
 	// persist contains an element while the state is being written, so that only one goroutine writes it. It is not a mutex,
 	// because no mutex may be held during I/O.
@@ -266,7 +268,7 @@ func (m *Manager) Silent(store keys.StoreID) bool {
 
 // Hears reports whether a heartbeat of another store has arrived within Config.Duration. Support does not matter for this.
 func (m *Manager) Hears(store keys.StoreID) bool {
-	now := m.cfg.Clock.Physical()
+	now := m.cfg.Clock.Unskipped()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.mu.peers[store]
@@ -300,6 +302,7 @@ func (m *Manager) Beat() {
 	var beats []beat
 	var lost []keys.StoreID
 	m.mu.Lock()
+	m.followSkipsLocked()
 	kind, until := Heartbeat, now.Add(m.cfg.Duration)
 	if impaired {
 		kind = Impaired
@@ -338,7 +341,7 @@ func (m *Manager) report() *Report {
 	if m.cfg.DiskDelay != nil {
 		r.DiskDelay = m.cfg.DiskDelay()
 	}
-	now := m.cfg.Clock.Physical()
+	now := m.cfg.Clock.Unskipped()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.pause.note(now, m.lateness(m.mu.beaten, now))
@@ -364,6 +367,7 @@ func (m *Manager) Expire() time.Duration {
 	next := now.Add(m.cfg.Duration / 2)
 	var ended []keys.StoreID
 	m.mu.Lock()
+	m.followSkipsLocked()
 	for _, id := range slices.Sorted(maps.Keys(m.mu.peers)) {
 		p := m.mu.peers[id]
 		if p.given.epoch == 0 || p.given.withdrawing {
@@ -437,6 +441,7 @@ func (m *Manager) heartbeat(from keys.StoreID, msg *Message) {
 	// No promise is longer than Duration, whatever the other store asks for. New relies on this after a restart.
 	until := min(msg.Until, now.Add(m.cfg.Duration))
 	m.mu.Lock()
+	m.followSkipsLocked()
 	p := m.peer(from)
 	p.watched = true
 	p.lastHeard = msg.Stamp

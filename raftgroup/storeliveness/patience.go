@@ -3,6 +3,7 @@ package storeliveness
 import (
 	"time"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -48,7 +49,7 @@ func (m *Manager) lateness(before, now int64) time.Duration {
 // noteArrivalLocked records a heartbeat. A silence that has ended the support does not count as a delay, because a partition of the
 // network has the same effect. If the sender was starved, its report says so.
 func (m *Manager) noteArrivalLocked(p *peerState, msg *Message) {
-	now := m.cfg.Clock.Physical()
+	now := m.cfg.Clock.Unskipped()
 	if !p.disconnected && !p.given.withdrawing {
 		p.late.note(now, m.lateness(p.arrived, now))
 	}
@@ -61,7 +62,7 @@ func (m *Manager) patienceLocked(p *peerState) time.Duration {
 	if p.disconnected || !p.asks {
 		return 0
 	}
-	late := p.late.get(m.cfg.Clock.Physical())
+	late := p.late.get(m.cfg.Clock.Unskipped())
 	if p.report != nil {
 		late = max(late, p.report.Pause)
 	}
@@ -71,7 +72,7 @@ func (m *Manager) patienceLocked(p *peerState) time.Duration {
 // Lateness returns the longest recent delay of heartbeats from the most punctual store that this one supports. If the heartbeats of
 // all stores are late, this process is probably starved.
 func (m *Manager) Lateness() (least time.Duration) {
-	now, found := m.cfg.Clock.Physical(), false
+	now, found := m.cfg.Clock.Unskipped(), false
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range m.mu.peers {
@@ -100,6 +101,28 @@ func (m *Manager) Excuse(pause time.Duration) {
 	for _, p := range m.mu.peers {
 		if !p.disconnected {
 			p.given.extend(pause, 2*m.cfg.Duration)
+		}
+	}
+}
+
+// followSkipsLocked extends the promises by the time that a test has skipped, in which no store could send a heartbeat. Otherwise,
+// each skip would cause elections in all ranges. To keep a promise longer is always safe. The support that this store has received
+// does expire, until the next heartbeat is answered. The caller must have read the clock before.
+func (m *Manager) followSkipsLocked() {
+	d := m.cfg.Clock.Time().Skipped() - m.mu.skipped
+	if d == 0 {
+		return
+	}
+	m.mu.skipped += d
+	limit := m.cfg.Clock.Peek().Add(m.cfg.Duration)
+	for _, p := range m.mu.peers {
+		if p.disconnected {
+			continue // its process has died
+		}
+		for _, ts := range []*hlc.Timestamp{&p.given.until, &p.lastHeard, &p.lastEcho, &p.first} {
+			if *ts != 0 {
+				*ts = max(*ts, min(ts.Add(d), limit))
+			}
 		}
 	}
 }

@@ -329,10 +329,8 @@ func (s *scheduleRun) awaitNext(ctx context.Context, p ScheduleProgress) (pendin
 	if err != nil {
 		return nil, err
 	}
-	for wait := time.Duration(0); s.b.Clock.Now().Time().Before(next); wait = next.Sub(s.b.Clock.Now().Time()) {
-		if err := kv.Sleep(ctx, wait); err != nil {
-			return nil, err
-		}
+	if err := s.sleepUntil(ctx, next); err != nil {
+		return nil, err
 	}
 	upTo, err := s.b.LaterThanAll(ctx)
 	if err != nil {
@@ -354,10 +352,23 @@ func (s *scheduleRun) awaitNext(ctx context.Context, p ScheduleProgress) (pendin
 	return pending, nil
 }
 
+// sleepUntil waits until the node's timestamps have reached t.
+func (s *scheduleRun) sleepUntil(ctx context.Context, t time.Time) error {
+	for clock := s.b.Clock.Time(); ctx.Err() == nil; {
+		began := clock.Now()
+		wait := t.Sub(s.b.Clock.Now().Time())
+		if wait <= 0 {
+			break
+		}
+		_ = clock.SleepUntil(ctx, began.Add(wait)) // the loop checks ctx
+	}
+	return ctx.Err()
+}
+
 // archive writes the changes after a timestamp every few seconds, until there is an error.
 func (s *scheduleRun) archive(ctx context.Context, after hlc.Timestamp) error {
 	for {
-		if err := kv.Sleep(ctx, max(0, s.Archive+archiveLag-s.b.Clock.Now().Sub(after))); err != nil {
+		if err := s.sleepUntil(ctx, after.Add(s.Archive+archiveLag).Time()); err != nil {
 			return err
 		}
 		layer := backup.Layer{Kind: backup.Archive, After: after, UpTo: hlc.FromMicros(s.b.Clock.Now().Add(-archiveLag).Micros())}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/tick"
 )
 
 // Locks has the uses and table locks of one transaction.
@@ -17,6 +18,8 @@ type Locks struct {
 	// zero. The session sets both.
 	Waits   Waits
 	Timeout time.Duration
+	// Time is the clock for Timeout.
+	Time *tick.Clock
 	// mu protects used, locks, wanted, altered, id and began. Other sessions read these fields to find out for which transactions they
 	// wait. Only the session's own goroutine changes the fields, so it may read them without the lock.
 	mu    sync.Mutex
@@ -85,7 +88,7 @@ func (l *Locks) begin(ctx context.Context, t *Table, mode UseMode) (bool, error)
 
 func (l *Locks) awaitAdmission(ctx context.Context, t *Table, mode UseMode) error {
 	defer l.Want(t.ID, useNames[max(mode, UseRead)])()
-	ctx, cancel := LimitWait(ctx, t.ID, l.Timeout)
+	ctx, cancel := LimitWait(ctx, l.Time, t.ID, l.Timeout)
 	defer cancel()
 	return l.Waiter(ctx).await(ctx, t, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
 }
@@ -167,11 +170,11 @@ func (l *Locks) Waiter(ctx context.Context) Waiter {
 }
 
 // LimitWait returns a context that ends with LockTimeout after d, unless d is 0.
-func LimitWait(ctx context.Context, table ID, d time.Duration) (context.Context, context.CancelFunc) {
+func LimitWait(ctx context.Context, clock *tick.Clock, table ID, d time.Duration) (context.Context, context.CancelFunc) {
 	if d <= 0 {
 		return ctx, func() {}
 	}
-	return context.WithTimeoutCause(ctx, d, LockTimeout(table))
+	return clock.WithTimeoutCause(ctx, d, LockTimeout(table))
 }
 
 // Want records that the transaction waits for a lock. TableLocks lists it as not granted until the caller calls done.

@@ -6,6 +6,7 @@ import (
 	"runtime/metrics"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -23,8 +24,8 @@ type EvalContext struct {
 	Turn time.Time
 	// Yielders limits the statements of a node that wait in the queue of the Go scheduler. If it is nil, there is no limit.
 	Yielders Yielders
-	// Clock reads the wall clock for clock_timestamp and timeofday. If it is nil, they return StmtTime.
-	Clock func() time.Time
+	// Clock is the clock of clock_timestamp, timeofday and pg_sleep.
+	Clock *tick.Clock
 	// Random returns 64 random bits. It is nil until setseed sets it.
 	Random func() uint64
 	// UUIDTime is the time in the last UUID of version 7, in nanoseconds since 1970. The next one gets a later time.

@@ -20,6 +20,8 @@ import (
 //
 // Types have their names in pg_type. The last parameter may begin with "variadic". A function is stable and strict, unless it has
 // the options volatile, immutable or nullable. SystemFunc panics if the signature is malformed.
+//
+// A name may begin with TestSchema and a dot. Calls then need this prefix too.
 func SystemFunc[S any](signature string, body func(S, *EvalContext, *Call, []types.Datum) (types.Datum, error)) []*Function {
 	name, overloads := declare(signature, ScalarFunction)
 	for _, f := range overloads {
@@ -50,13 +52,16 @@ func SystemSetFunc[S any](signature string, body func(S, *EvalContext, []types.D
 	return overloads
 }
 
+// TestSchema is the prefix of the functions that only servers for tests have, as in spanlite.advance_clock. It is not in the catalog.
+const TestSchema = "spanlite"
+
 // NotAvailable returns the error for a function that needs more than the EvalContext has.
 func NotAvailable(function string) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "function %s is not available in this context", function)
 }
 
 var (
-	signatureSyntax = regexp.MustCompile(`^(\w+)\((.*)\)((?: volatile| immutable| nullable)*) returns (setof )?(?:(\w+)|\((.+)\))$`)
+	signatureSyntax = regexp.MustCompile(`^((?:spanlite\.)?\w+)\((.*)\)((?: volatile| immutable| nullable)*) returns (setof )?(?:(\w+)|\((.+)\))$`)
 	parameterSyntax = regexp.MustCompile(`^(variadic )?(?:(\w+) )?(\w+)(?: = (.+))?$`)
 )
 

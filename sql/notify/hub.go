@@ -273,7 +273,7 @@ func (h *Hub) round(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, notificationGap/2)
 	defer cancel()
 	at := h.cfg.DB.Now() // after copying the waiters, so that the round begins after their requests
-	if since != 0 && at.Sub(since) > notificationGap {
+	if since != 0 && at.Sub(since) > notificationGap+h.skipped() {
 		h.disconnect()
 		since = 0
 	}
@@ -379,6 +379,9 @@ func (h *Hub) disconnect() {
 	clear(h.mu.channels)
 }
 
+// skipped returns the time that a test has skipped. Rows are kept this much longer, so that a skip disconnects no listener.
+func (h *Hub) skipped() time.Duration { return h.cfg.DB.Clock().Time().Skipped() }
+
 // sweep removes rows older than notificationTTL, at most once in every notificationSweep.
 func (h *Hub) sweep(ctx context.Context) {
 	h.mu.Lock()
@@ -393,7 +396,7 @@ func (h *Hub) sweep(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	old := h.cfg.DB.Now().Add(-notificationTTL)
+	old := h.cfg.DB.Now().Add(-notificationTTL - h.skipped())
 	t := h.cfg.DB.Begin(txn.Options{Isolation: kv.ReadCommitted, Name: "notifications"})
 	defer t.Close()
 	var rows kv.Rows

@@ -85,7 +85,7 @@ func (r *Recorder) BeginActivity(query string) {
 	if len(query) > activityQueryBytesMax {
 		query = query[:activityQueryBytesMax]
 	}
-	now := time.Now()
+	now := r.state.Node.Time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r.countState(now)
@@ -111,7 +111,7 @@ func (r *Recorder) countState(now time.Time) {
 // EndActivity records the end of a statement.
 func (r *Recorder) EndActivity() {
 	a := &r.activity
-	now := time.Now()
+	now := r.state.Node.Time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r.countState(now)

@@ -3,7 +3,6 @@ package observe
 import (
 	"context"
 	"log/slog"
-	"time"
 	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/kv"
@@ -106,14 +105,14 @@ func (r *Recorder) Connected() {
 	r.usage.Sessions.Add(1)
 	a := &r.activity
 	a.mu.Lock()
-	a.started, a.state, a.application = time.Now(), "idle", r.state.Vars.ApplicationName
+	a.started, a.state, a.application = r.state.Node.Time.Now(), "idle", r.state.Vars.ApplicationName
 	a.mu.Unlock()
 	r.logConnection()
 }
 
 // Disconnected records the end of the session.
 func (r *Recorder) Disconnected() {
-	r.usage.SessionTime.Add(time.Since(r.activity.started).Microseconds())
+	r.usage.SessionTime.Add(r.state.Node.Time.Since(r.activity.started).Microseconds())
 	r.logDisconnection()
 }
 

@@ -22,7 +22,7 @@ const sweepInterval = 5 * time.Second
 
 // sweepLoop calls Sweep periodically until Close. It also discards the cached numbers of dropped objects.
 func (e *Executor) sweepLoop() {
-	for pruned := time.Now(); ; {
+	for pruned, clock := time.Now(), e.Config.Clock.Time(); ; {
 		if err := e.Sweep(e.Ctx); err != nil && e.Ctx.Err() == nil {
 			e.Log.Warn("the jobs of schema changes cannot run, so interrupted changes and the deletion of dropped data wait; the node retries", "error", err)
 		}
@@ -30,9 +30,7 @@ func (e *Executor) sweepLoop() {
 			e.Counters.Prune(e.Config.Source.Snapshot())
 			pruned = time.Now()
 		}
-		select {
-		case <-tick.After(sweepInterval):
-		case <-e.Ctx.Done():
+		if clock.SleepUntil(e.Ctx, clock.Now().Add(tick.Until(sweepInterval))) != nil {
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -26,18 +27,20 @@ var (
 // statement.
 type Context struct {
 	parent context.Context
+	// clock is the clock for timeouts.
+	clock *tick.Clock
 	// onCancel is called when a running statement is cancelled. It may be nil.
 	onCancel func()
 	// span is the current span of a traced statement, or nil.
 	span atomic.Pointer[kv.TraceSpan]
 
-	mu       sync.Mutex
-	running  bool
-	done     chan struct{} // created on first use, and replaced after it has been closed
-	closed   bool
-	err      error
-	deadline time.Time
-	timer    *time.Timer
+	mu        sync.Mutex
+	running   bool
+	done      chan struct{} // created on first use, and replaced after it has been closed
+	closed    bool
+	err       error
+	deadline  time.Time
+	stopTimer func() bool
 	// generation lets a timer detect that its statement has already ended.
 	generation uint64
 
@@ -68,7 +71,7 @@ func (c *Context) Begin(timeout time.Duration, timeoutErr error) {
 	if timeout > 0 {
 		c.deadline = time.Now().Add(timeout)
 		generation := c.generation
-		c.timer = time.AfterFunc(timeout, func() {
+		c.stopTimer = c.clock.At(c.clock.Now().Add(timeout), func() {
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			if c.generation == generation {
@@ -86,10 +89,22 @@ func (c *Context) Finish() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running = false
+	c.stopTimeoutLocked()
+}
+
+// StopTimeout lets the running statement continue without a timeout.
+func (c *Context) StopTimeout() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.deadline = time.Time{}
+	c.stopTimeoutLocked()
+}
+
+func (c *Context) stopTimeoutLocked() {
 	c.generation++
-	if c.timer != nil {
-		c.timer.Stop()
-		c.timer = nil
+	if c.stopTimer != nil {
+		c.stopTimer()
+		c.stopTimer = nil
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/exec"
@@ -36,6 +37,8 @@ type Node struct {
 	// GCTTL is how long old versions are kept. 0 means that it is unknown.
 	GCTTL  time.Duration
 	Logger *slog.Logger
+	// Time is the clock for dates and timeouts.
+	Time *tick.Clock
 
 	roleShares roleShares
 	// reloads counts the calls of Reload.
@@ -136,13 +139,13 @@ func (e *Effects) Irrevocably() { e.Lasting, e.Irrevocable = e.Lasting+1, e.Irre
 
 // New logs in a user. The session ends when ctx is cancelled. The caller must call Close.
 func New(ctx context.Context, node *Node, args Args, client Client) (*State, error) {
-	s := &State{Node: node, Args: args, Client: client, Vars: settings.New(), Ctx: &Context{parent: ctx}}
+	s := &State{Node: node, Args: args, Client: client, Vars: settings.New(), Ctx: &Context{parent: ctx, clock: node.Time}}
 	if err := s.login(ctx); err != nil {
 		return nil, err
 	}
 	s.Vars.AssignInternal("session_authorization", s.loginRole().Value())
 	s.Eval = &expr.EvalContext{
-		Ctx: s.Ctx, Settings: &s.Vars.Conversion, Clock: time.Now,
+		Ctx: s.Ctx, Settings: &s.Vars.Conversion, Clock: node.Time,
 		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
 	}
 	s.Temp.Space = node.Temp.SessionShare()
@@ -196,7 +199,7 @@ func (s *State) EvalContext(params []types.Datum) *expr.EvalContext {
 func (s *State) BeginStatement() (now time.Time) {
 	timeout, cause := s.Vars.Timeouts.Statement, error(errStatementTime)
 	if !s.timeoutAt.IsZero() {
-		timeout = max(time.Until(s.timeoutAt), 1)
+		timeout = max(-s.Node.Time.Since(s.timeoutAt), 1)
 	}
 	if left, ok := s.TxnTimeLeft(); ok && (timeout == 0 || left < timeout) {
 		timeout, cause = left, ErrTxnTime
@@ -213,13 +216,13 @@ func (s *State) BeginStatement() (now time.Time) {
 // error if the time has run out since an earlier one. If keep is set, the time starts or continues until DropTimeout.
 func (s *State) CarryTimeout(keep bool) error {
 	switch timeout := s.Vars.Timeouts.Statement; {
-	case !s.timeoutAt.IsZero() && time.Until(s.timeoutAt) <= 0:
+	case !s.timeoutAt.IsZero() && s.Node.Time.Since(s.timeoutAt) >= 0:
 		s.DropTimeout()
 		return errStatementTime
 	case !keep || timeout == 0:
 		s.DropTimeout()
 	case s.timeoutAt.IsZero():
-		s.timeoutAt = time.Now().Add(timeout)
+		s.timeoutAt = s.Node.Time.Now().Add(timeout)
 	}
 	return nil
 }
@@ -230,7 +233,7 @@ func (s *State) DropTimeout() { s.timeoutAt = time.Time{} }
 // StartClock sets the result of now() for an expression that is evaluated before the transaction is open.
 func (s *State) StartClock() {
 	if s.Txn.KV == nil {
-		s.startTransactionClock(time.Now(), false)
+		s.startTransactionClock(s.Node.Time.Now(), false)
 	}
 }
 
@@ -320,7 +323,7 @@ func (s *State) BeginUntimed() {
 // startStatementClock sets the result of statement_timestamp() and restarts the measurement of the statement's processor time.
 func (s *State) startStatementClock(t time.Time) {
 	ec := s.Eval
-	ec.StmtTime, ec.Turn = types.TimestampFromTime(t), t
+	ec.StmtTime, ec.Turn = types.TimestampFromTime(t)+s.Node.Time.Skipped().Microseconds(), t
 	ec.Params, ec.Outer = nil, ec.Outer[:0]
 	ec.ForgetArrays()
 }

@@ -134,7 +134,7 @@ func (s *State) StartModes() {
 	s.Txn.Isolation, s.Txn.IsolationName = s.Vars.DefaultIsolation, s.Vars.DefaultIsolationName
 	s.Txn.ReadOnly = s.Vars.DefaultReadOnly
 	s.Txn.Deferrable = s.Vars.DefaultDeferrable
-	s.Txn.Started = time.Now()
+	s.Txn.Started = s.Node.Time.Now()
 	s.Txn.Statements, s.Txn.Queried, s.Txn.CommittedSeparately = 0, false, false
 }
 
@@ -180,7 +180,7 @@ func (s *State) openTxn() {
 		s.Txn.KV.SetSiblings(s.siblings)
 	}
 	s.Txn.Catalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), CatalogTxn{s.Txn.KV})
-	s.Txn.Catalog.Locks.Waits = s.Node.Waits
+	s.Txn.Catalog.Locks.Waits, s.Txn.Catalog.Locks.Time = s.Node.Waits, s.Node.Time
 	s.TxnCatalog.Store(s.Txn.Catalog)
 	s.SetPath(s.Txn.Catalog)
 	s.Journal.Begin(s.Txn.KV, s.Txn.Catalog, s.Node.DB)
@@ -196,7 +196,7 @@ func (s *State) TxnTimeLeft() (time.Duration, bool) {
 	if s.Txn.Block == BlockNone || s.Txn.Started.IsZero() {
 		return bound, true
 	}
-	return max(time.Nanosecond, bound-time.Since(s.Txn.Started)), true
+	return max(time.Nanosecond, bound-s.Node.Time.Since(s.Txn.Started)), true
 }
 
 // HoldInTxn accounts for n bytes until the end of the transaction. A negative n releases them earlier.

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/tick"
 )
 
 // DefaultProbeAfter is how long a transaction waits before it searches for deadlocks that involve other processes. Nearly all
@@ -36,6 +37,8 @@ type GraphConfig struct {
 	TableLocks keys.Span
 	// MaxLocks is the maximum number of locks in all Tables together. Zero means DefaultMaxLocks.
 	MaxLocks int
+	// Time is the clock for lock timeouts.
+	Time *tick.Clock
 }
 
 // LockBytes is the approximate memory of a lock, in bytes.

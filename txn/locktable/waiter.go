@@ -105,6 +105,12 @@ func (w *Waiter) Wait(ctx context.Context, opt WaitOptions) error {
 	defer g.remove(w)
 	g.breakCycles(w)
 
+	var timedOut chan struct{}
+	if opt.LockTimeout > 0 {
+		due := make(chan struct{})
+		defer g.cfg.Time.At(g.cfg.Time.Now().Add(opt.LockTimeout), func() { close(due) })()
+		timedOut = due
+	}
 	start := time.Now()
 	pushAt, pushEvery := opt.PushAfter, opt.PushAfter
 	probeAt := g.cfg.ProbeAfter
@@ -114,9 +120,6 @@ func (w *Waiter) Wait(ctx context.Context, opt WaitOptions) error {
 	for {
 		// next is the time after start at which the next action is due.
 		next := time.Duration(1<<63 - 1)
-		if opt.LockTimeout > 0 {
-			next = opt.LockTimeout
-		}
 		if opt.Push != nil {
 			next = min(next, pushAt)
 		}
@@ -135,14 +138,14 @@ func (w *Waiter) Wait(ctx context.Context, opt WaitOptions) error {
 		case <-ctx.Done():
 			w.timer.Stop()
 			return w.abandon(context.Cause(ctx))
-		case <-w.timer.C:
-		}
-		waited := time.Since(start)
-		if opt.LockTimeout > 0 && waited >= opt.LockTimeout {
+		case <-timedOut:
+			w.timer.Stop()
 			b, _ := w.blocker()
 			return w.abandon(&kv.LockNotAvailableError{
 				Conflict: kv.Conflict{Key: b.Key, Holder: b.Txn}, TimedOut: true})
+		case <-w.timer.C:
 		}
+		waited := time.Since(start)
 		if g.cfg.Prober != nil && waited >= probeAt {
 			g.probe(ctx, w)
 			probeAt = waited + max(g.cfg.ProbeAfter, waited) // increasing intervals: 100, 200, 400 ms ...

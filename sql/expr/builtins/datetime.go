@@ -352,10 +352,7 @@ func nowFn(name string) *expr.Function {
 
 // clockNow returns the present time, or the time of the statement if there is no clock.
 func clockNow(ec *ctx) int64 {
-	if ec.Clock == nil {
-		return ec.StmtTime
-	}
-	return types.TimestampFromTime(ec.Clock())
+	return types.TimestampFromTime(ec.Clock.Now())
 }
 
 // dateBin implements date_bin. It returns the start of the bin that contains ts, where bins have the length v.
@@ -656,14 +653,8 @@ func currentTime(ec *ctx, precision int32) (datum, error) {
 // sleep waits for the given number of seconds, or until the statement is cancelled.
 func sleep(ec *ctx, seconds float64) (datum, error) {
 	d := time.Duration(min(seconds, math.MaxInt64/2/1e9) * float64(time.Second))
-	if d > 0 {
-		t := time.NewTimer(d)
-		defer t.Stop()
-		select {
-		case <-t.C:
-		case <-ec.Ctx.Done():
-			return null, ec.Canceled()
-		}
+	if d > 0 && ec.Clock.SleepUntil(ec.Ctx, ec.Clock.Now().Add(d)) != nil {
+		return null, ec.Canceled()
 	}
 	return str(""), nil
 }

@@ -26,6 +26,9 @@ func (b *binder) call(e *ast.FuncCall) (expr.Expr, error) {
 			return nil, at(sqlstate.Unsupported("function %s", e.Name.Name), e.Pos)
 		}
 	}
+	if e.Name.Schema == expr.TestSchema && sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName {
+		err = new(*sqlstate.From(err)).WithHint("Only servers for tests have it: 'spanlite test-server', or in Go spanlitetest.OpenWithClock.")
+	}
 	return x, err
 }
 

@@ -227,6 +227,10 @@ func (b *binder) userFunctions(e *ast.FuncCall) (fns []*expr.Function, usersOnly
 		return fns, false, nil
 	case catalog.InformationSchemaName:
 		return fns, !strings.HasPrefix(e.Name.Name, "_pg_"), nil // all functions of this schema have this prefix
+	case expr.TestSchema:
+		if forTests := b.pc.Registry.Functions(expr.TestSchema + "." + e.Name.Name); len(forTests) > 0 {
+			return forTests, true, nil
+		}
 	}
 	found, err := b.cat.Functions(b.ctx, e.Name.Schema, e.Name.Name)
 	if err != nil {

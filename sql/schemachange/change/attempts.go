@@ -34,7 +34,7 @@ func (x *Txn) SchemaLockAfter(id catalog.ID, prepare func() error) error {
 // AwaitPrepared waits for the prepared transactions that use a table or depend on its definition, and then reads their changes of the
 // catalog. A lock on the descriptor does not do this, because they have released their shared locks.
 func (x *Txn) AwaitPrepared(id catalog.ID) error {
-	ctx, cancel := catalog.LimitWait(x.Ctx, id, x.lockWait())
+	ctx, cancel := catalog.LimitWait(x.Ctx, x.Catalog.Locks.Time, id, x.lockWait())
 	defer cancel()
 	if err := catalog.AwaitPrepared(ctx, x.Node.Config.DB, id, catalog.UseDefinition, 0); err != nil {
 		return causeOf(ctx, err)

@@ -204,7 +204,7 @@ type lockRequest struct {
 // exclude locks a committed table on all nodes, and waits for its conflicting users. The transaction has locked the descriptor.
 // No lock remains after an error.
 func (e *Node) exclude(ctx context.Context, locks *catalog.Locks, r lockRequest) error {
-	ctx, cancel := catalog.LimitWait(ctx, r.Table, r.timeout)
+	ctx, cancel := catalog.LimitWait(ctx, e.Config.Clock.Time(), r.Table, r.timeout)
 	defer cancel()
 	held, err := e.tryExclude(ctx, locks, r)
 	if err == nil {
@@ -334,7 +334,7 @@ func (e *Node) drain(ctx context.Context, users catalog.Users, prepared catalog.
 	if t == nil {
 		return nil
 	}
-	ctx, cancel := catalog.LimitWait(ctx, t.ID, timeout)
+	ctx, cancel := catalog.LimitWait(ctx, e.Config.Clock.Time(), t.ID, timeout)
 	defer cancel()
 	waits := []func(context.Context) error{func(ctx context.Context) error { return t.AwaitUsers(ctx, users, w) }}
 	if e.Config.Peers != nil {

@@ -1,0 +1,35 @@
+package server
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/tick"
+)
+
+// Package spanlitetest has the tests of the effects that a client can see.
+
+func TestPasswordsAndGarbageFollowSkips(t *testing.T) {
+	cfg := inMemory()
+	cfg.Time = tick.NewClock()
+	n := startNode(t, cfg)
+	c := connectTo(t, t.Context(), n)
+	for _, s := range []string{
+		"CREATE ROLE ann LOGIN PASSWORD 'secret' VALID UNTIL '" + time.Now().Add(72*time.Hour).Format(time.DateOnly) + "'",
+		"CREATE TABLE t AS SELECT generate_series(1, 5000) AS n", "UPDATE t SET n = -n",
+	} {
+		require.NoError(t, c.exec(t.Context(), s))
+	}
+	auth := &authenticator{time: cfg.Time, catalog: n.catalog}
+	valid := func() bool {
+		_, ok, err := auth.Credentials("ann")
+		require.NoError(t, err)
+		return ok
+	}
+	require.True(t, valid())
+	require.NoError(t, cfg.Time.Advance(t.Context(), 30*24*time.Hour))
+	require.False(t, valid())
+	require.Eventually(t, func() bool { return n.store.Metrics().GCVersions.Load() >= 5000 }, 20*time.Second, time.Millisecond)
+}
