@@ -89,7 +89,7 @@ bench: $(if $(SPANLITE),,build) ## Spanlite and PostgreSQL 18 in turn, on the li
 
 clients:          ## drivers, ORMs and tools of other languages against a node (those that are installed)
 	@if command -v npm >/dev/null; then for d in node prisma liquibase; do [ -d testdata/clients/$$d/node_modules ] || npm install --prefix testdata/clients/$$d --no-audit --no-fund; done; fi
-	SPANLITE_CLIENTS=1 $(GO) test -count=1 -timeout 20m -v -run 'TestPrograms|TestCorpus|TestCatalog|TestPsql|TestWire|TestStartup|TestDump' ./spanlitetest/suite/clienttest
+	SPANLITE_CLIENTS=1 $(GO) test -count=1 -timeout 20m -v -run 'TestPrograms|TestRecipes|TestCorpus|TestCatalog|TestPsql|TestWire|TestStartup|TestDump' ./spanlitetest/suite/clienttest
 
 console:          ## the static files of the console, which are committed
 	cd server/console/web && npm ci --no-audit --no-fund && npm run build
