@@ -36,7 +36,7 @@ var recipes = []recipe{
 	{"pytest", "python3 -c 'import pytest, psycopg'", nil, "3 passed"},
 	{"Django", "python3 -c 'import django, psycopg2'", nil, "Ran 1 test"},
 	{"Rails", `ruby -e 'require "rails"; require "active_record"; require "pg"'`, map[string]string{
-		"bin/rails":           "#!/usr/bin/env ruby\nAPP_PATH = File.expand_path('../config/application', __dir__)\nrequire 'rails/commands'\n",
+		"bin/rails":           "#!/usr/bin/env ruby\nrequire 'pathname'\nAPP_PATH = File.expand_path('../config/application', __dir__)\nrequire 'rails/commands'\n",
 		"config.ru":           "",
 		"Rakefile":            "require_relative 'config/application'\nRails.application.load_tasks\n",
 		"config/database.yml": "test:\n  adapter: postgresql\n  database: shop_test\n",
