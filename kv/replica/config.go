@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -29,6 +30,9 @@ type Config struct {
 	// once. It may keep the Replica but must not use it yet.
 	NewParticipant func(*Replica) Participant
 
+	// Pools is shared by the replicas of a store. By default, the replica has its own.
+	Pools *Pools
+
 	// Hooks notify the store of events. They are optional.
 	Hooks Hooks
 	// Admit, if set, can refuse a batch with writes before it starts.
@@ -44,7 +48,14 @@ type Config struct {
 	MaxCommandBytes int
 }
 
+// Pools keeps the memory of finished requests for reuse. It is not global, because this memory has channels, and a channel from a
+// bubble of testing/synctest must not be used outside of it.
+type Pools struct{ requests, pendings sync.Pool }
+
 func (c Config) withDefaults() Config {
+	if c.Pools == nil {
+		c.Pools = new(Pools)
+	}
 	c.LeaseWait = cmp.Or(c.LeaseWait, time.Second)
 	c.ProposalWait = cmp.Or(c.ProposalWait, 10*time.Second)
 	c.MaxCommandBytes = cmp.Or(c.MaxCommandBytes, 24<<20)

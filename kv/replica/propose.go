@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-	"sync"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -15,12 +14,6 @@ import (
 )
 
 var errInconsistentWrite = errors.New("replica: only plain reads may be inconsistent")
-
-var pendingPool = sync.Pool{New: func() any {
-	p := new(pending)
-	p.proposal.Owner = p
-	return p
-}}
 
 // lostCommand is a command whose proposer has stopped waiting. Its writes were checked only against earlier reads, so later reads
 // of the same keys must wait until the writes take effect. Its latches therefore stay until it is applied, or until the term ends
@@ -37,7 +30,7 @@ type lostCommand struct {
 // The group says whether an outcome is definite. Neither the group nor this package proposes a command twice. So a command takes
 // effect at most once, and the caller may send the request again if nothing was done (I10).
 func (r *Replica) propose(ctx context.Context, req *Request) error {
-	p := pendingPool.Get().(*pending)
+	p := r.cfg.Pools.newPending()
 	p.batch = req.writes
 	p.proposal.Company, p.proposal.Routine = req.Batch.Parts, true
 	c := command{kind: cmdWrite, stats: req.Stats, writes: req.writes.Repr()}
@@ -57,17 +50,26 @@ func (r *Replica) propose(ctx context.Context, req *Request) error {
 		req.keep = true
 		return err
 	}
-	freePending(p)
+	r.cfg.Pools.freePending(p)
 	return err
 }
 
-func freePending(p *pending) {
+func (ps *Pools) newPending() *pending {
+	p, ok := ps.pendings.Get().(*pending)
+	if !ok {
+		p = new(pending)
+		p.proposal.Owner = p
+	}
+	return p
+}
+
+func (ps *Pools) freePending(p *pending) {
 	if cap(p.buf) > 256<<10 {
 		p.buf = nil
 	}
 	p.proposal.Data = nil
 	p.batch, p.desc, p.right, p.rejected = nil, nil, nil, false
-	pendingPool.Put(p)
+	ps.pendings.Put(p)
 }
 
 // run proposes c and waits until it is applied. term is the term of the lease under which c was evaluated. After an

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"slices"
-	"sync"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -66,10 +65,11 @@ type Request struct {
 	keep bool
 }
 
-var requestPool = sync.Pool{New: func() any { return new(Request) }}
-
 func newRequest(r *Replica, b *kv.Batch) *Request {
-	req := requestPool.Get().(*Request)
+	req, ok := r.cfg.Pools.requests.Get().(*Request)
+	if !ok {
+		req = new(Request)
+	}
 	req.Replica, req.Batch = r, b
 	return req
 }
@@ -86,9 +86,10 @@ func (req *Request) recycle() {
 	if cap(req.keyBuf) > 64<<10 {
 		req.keyBuf = nil
 	}
+	pools := req.Replica.cfg.Pools
 	*req = Request{State: req.State, latches: req.latches[:0], keyBuf: req.keyBuf[:0], ReadSpans: req.ReadSpans[:0],
 		Outcomes: req.Outcomes[:0], trigger: req.trigger[:0]}
-	requestPool.Put(req)
+	pools.requests.Put(req)
 }
 
 // Reader returns the state that the request reads.

@@ -167,8 +167,6 @@ type clientStream struct {
 // call waits for one reply.
 type call struct{ reply chan reply }
 
-var callPool = sync.Pool{New: func() any { return &call{reply: make(chan reply, 1)} }}
-
 // reply is the payload of a reply record. frame is the buffer that contains it, or nil if other records share that buffer.
 type reply struct{ payload, frame []byte }
 
@@ -293,12 +291,15 @@ func timeLeft(ctx context.Context) time.Duration {
 
 // start sends a record that expects a reply, and does not wait for it. A timeout of 0 means none. The error is a *dist.SendError.
 func (st *clientStream) start(kind uint8, timeout time.Duration, fill func([]byte) []byte) (request, error) {
-	w := callPool.Get().(*call)
+	w, ok := st.c.d.calls.Get().(*call)
+	if !ok {
+		w = &call{reply: make(chan reply, 1)}
+	}
 	st.mu.Lock()
 	if st.err != nil {
 		err := st.err
 		st.mu.Unlock()
-		callPool.Put(w)
+		st.c.d.calls.Put(w)
 		return request{}, &dist.SendError{Node: st.c.node, Cause: err}
 	}
 	st.nextID++
@@ -324,7 +325,7 @@ func (st *clientStream) start(kind uint8, timeout time.Duration, fill func([]byt
 func (st *clientStream) await(ctx context.Context, q request) (reply, error) {
 	select {
 	case r := <-q.w.reply:
-		callPool.Put(q.w)
+		st.c.d.calls.Put(q.w)
 		return r, nil
 	case <-ctx.Done():
 		st.cancelRequest(q)
@@ -348,7 +349,7 @@ func (st *clientStream) abandon(id uint64, w *call) {
 	delete(st.calls, id)
 	st.mu.Unlock()
 	if waiting {
-		callPool.Put(w)
+		st.c.d.calls.Put(w)
 	}
 }
 

@@ -104,6 +104,8 @@ type Dialer struct {
 	wg     sync.WaitGroup // waits for readers, openers and the monitor
 	// suspect wakes the monitor.
 	suspect chan struct{}
+	// calls has idle values of *call. It is not global, because their channels may belong to a bubble of testing/synctest.
+	calls sync.Pool
 
 	mu struct {
 		sync.Mutex

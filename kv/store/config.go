@@ -112,6 +112,7 @@ type Events struct {
 }
 
 func (c Config) withDefaults() Config {
+	c.Replica.Pools = new(replica.Pools)
 	c.RangeMaxBytes = cmp.Or(c.RangeMaxBytes, 512<<20)
 	c.BalanceInterval = cmp.Or(c.BalanceInterval, time.Second)
 	c.PulseInterval = cmp.Or(c.PulseInterval, time.Second)
