@@ -140,8 +140,8 @@ type Simulation struct {
 	// like a store in memory.
 	FS      vfs.FS
 	Network Network
-	// ClockSource replaces the machine's clock.
-	ClockSource hlc.Source
+	// ClockSkew returns by how much the machine's clock seems wrong, for timestamps and for SQL functions such as now(). It may be nil.
+	ClockSkew func() time.Duration
 	// Time is a clock that the test moves, also with the SQL function spanlite.advance_clock. All nodes of a cluster must have the
 	// same one.
 	Time *tick.Clock
@@ -150,17 +150,27 @@ type Simulation struct {
 	// MaxVersion is the highest cluster version that the node supports. Tests raise it to simulate the next release. Default
 	// clusterversion.Latest.
 	MaxVersion clusterversion.Version
-	// functions are additional built-in functions, for tests.
-	functions []*expr.Function
+	// BeforeCommit injects faults into commits. It may be nil.
+	BeforeCommit sql.CommitHook
+	// Functions are additional built-in functions.
+	Functions []*expr.Function
 	// beforeAccount is called before a schema change or a vector index opens an account of memory, for tests. It may be nil.
 	beforeAccount func()
 	// disk replaces the size and the free space that the store sees, for tests. It may be nil.
 	disk func() (capacity, available int64)
 }
 
+// clockSource returns the machine's clock with its skew.
+func (c *Config) clockSource() hlc.Source {
+	if c.ClockSkew == nil {
+		return hlc.WallSource
+	}
+	return func() int64 { return hlc.WallSource() + c.ClockSkew().Microseconds() }
+}
+
 // registry returns the built-in functions and operators.
 func (c *Config) registry() *expr.Registry {
-	more := c.functions
+	more := c.Functions
 	if c.Time != nil {
 		more = append(sql.TestClockFunctions(), more...)
 	}
@@ -205,9 +215,6 @@ const noSocket = "none"
 // withDefaults returns the configuration with defaults filled in.
 func (c Config) withDefaults() Config {
 	c.MaxOffset = cmp.Or(c.MaxOffset, 250*time.Millisecond)
-	if c.ClockSource == nil {
-		c.ClockSource = hlc.WallSource
-	}
 	if c.Network == nil {
 		c.Network = tcp{}
 	}

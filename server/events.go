@@ -95,7 +95,7 @@ func (n *Node) commonLog() *slog.Logger {
 
 // knownRanges implements clusterwatch.Config.Ranges.
 func (n *Node) knownRanges(ctx context.Context) (list []*kv.RangeDescriptor, local bool, err error) {
-	if n.cutOff() {
+	if n.CutOff() {
 		return n.store.Descriptors(), true, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, censusTimeout)
@@ -127,7 +127,7 @@ func (n *Node) closeLog(wasReady bool) {
 		return
 	}
 	n.log.Info(fmt.Sprintf("%s stops", n.identity.Node), events.About(events.Node, nil))
-	if n.storesEvents() && (n.draining.Load() || n.alone()) && !n.cutOff() {
+	if n.storesEvents() && (n.draining.Load() || n.alone()) && !n.CutOff() {
 		ctx, cancel := context.WithTimeout(n.ctx, lastEventsTimeout)
 		defer cancel()
 		_, _ = n.journal.Flush(ctx, session.CatalogDB(n.db)) // ignore the error: the log has the events

@@ -128,7 +128,7 @@ func (n *Node) facts(parent context.Context, maxAge time.Duration) doctor.Facts 
 	if n.stage.Load() >= stageSQL {
 		f.UnreadableObjects = len(n.catalog.Snapshot().Unreadable())
 	}
-	if n.ready.Load() && !n.cutOff() {
+	if n.ready.Load() && !n.CutOff() {
 		wg.Go(func() {
 			if work, at := n.lastWork.get(ctx, n, maxAge, workReader{&n.cluster, &n.backups}.readWork); time.Since(at) < staleAge {
 				f.Work = work

@@ -154,7 +154,7 @@ func (n *Node) health(ctx context.Context) error {
 	switch _, err := liveness.Settings(ctx, n.dist); {
 	case err == nil:
 		return n.catalog.Check() // without a catalog lease, no statement can commit
-	case n.cutOff():
+	case n.CutOff():
 		return errors.New("no quorum: this node does not reach a majority of the nodes; 'spanlite doctor' names the missing ones")
 	case ctx.Err() != nil:
 		return errors.New("the cluster does not answer in time: nodes have just failed or are overloaded; run 'spanlite doctor'")

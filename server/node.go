@@ -346,7 +346,7 @@ func (n *Node) openEngine(context.Context) error {
 	if id, ok, _ := engine.Identity(); ok { // identify reports an error
 		n.nameInLog(id.Node)
 	}
-	n.clock = hlc.NewClock(n.cfg.ClockSource, 0)
+	n.clock = hlc.NewClock(n.cfg.clockSource(), 0)
 	n.clock.KeepSteady()
 	n.clock.SetTime(n.cfg.Time)
 	if n.folder.onDisk() {
@@ -664,6 +664,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
 		GCTTL: n.cfg.GCTTL, Cluster: &n.cluster, Logger: n.log, StatementLog: n.loggers.Verbatim(), Audit: n.audit, Backups: &n.backups,
 		Waits: &n.tableWaits, Changefeeds: n.changefeeds(), Tracer: n.tracer, Dictionaries: dictionaries,
+		BeforeCommit: n.cfg.BeforeCommit, ClockSkew: n.cfg.ClockSkew,
 		ClusterVersion: n.version, AwaitWriters: schemaLocks.AwaitWriters, AwaitSerializable: schemaLocks.AwaitSerializable,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})

@@ -29,7 +29,7 @@ type ListedRange struct {
 // listRanges returns all ranges in key order.
 func (n *Node) listRanges(ctx context.Context) ([]ListedRange, error) {
 	ranges, err := n.cluster.Ranges(ctx)
-	if err != nil && n.cutOff() {
+	if err != nil && n.CutOff() {
 		err = fmt.Errorf("most nodes with the list of ranges do not answer: start them, or see 'spanlite debug recover' if they are lost: %w", err)
 	}
 	if err != nil {

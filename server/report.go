@@ -120,7 +120,7 @@ func (n *Node) withSQL(read reportReader) reportReader {
 // withQuorum wraps a reader that would wait for a quorum.
 func (n *Node) withQuorum(read reportReader) reportReader {
 	return func(ctx context.Context) (any, error) {
-		if n.cutOff() {
+		if n.CutOff() {
 			return nil, errNoQuorum
 		}
 		return n.withSQL(read)(ctx)

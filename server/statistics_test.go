@@ -222,7 +222,7 @@ func TestAnalystSurvivesPanic(t *testing.T) {
 		return d, nil
 	})
 	ctx, cfg := t.Context(), inMemory()
-	cfg.functions = []*expr.Function{buggy}
+	cfg.Functions = []*expr.Function{buggy}
 	c := connectTo(t, ctx, startNode(t, cfg))
 	// One transaction makes all tables due at once. The analyst takes them in random order.
 	c.must(ctx, `DO $$ BEGIN FOR i IN 1..3 LOOP

@@ -81,7 +81,7 @@ func (n *Node) drain(ctx context.Context) {
 func (n *Node) watchPeers(ctx context.Context, cancel context.CancelCauseFunc) {
 	since := time.Now()
 	for ctx.Err() == nil {
-		if !n.cutOff() {
+		if !n.CutOff() {
 			since = time.Now()
 		} else if time.Since(since) >= cutOffPatience {
 			cancel(errCutOff)
@@ -94,8 +94,8 @@ func (n *Node) watchPeers(ctx context.Context, cancel context.CancelCauseFunc) {
 // alone reports whether this is the only node of its cluster.
 func (n *Node) alone() bool { return n.registry == nil || len(n.registry.Nodes()) <= 1 }
 
-// cutOff reports whether most replicas of range 1 cannot be reached. Nothing can be committed then.
-func (n *Node) cutOff() bool {
+// CutOff reports whether most replicas of range 1 cannot be reached. Nothing can be committed then.
+func (n *Node) CutOff() bool {
 	if n.stage.Load() < stageStore {
 		return false
 	}
@@ -127,7 +127,7 @@ func (n *Node) stop() error {
 	var errs []error
 	add := func(err error) { errs = append(errs, err) }
 	patience := stopPatience
-	if n.cutOff() {
+	if n.CutOff() {
 		patience /= 10
 	}
 	late := time.AfterFunc(patience, n.forceStop)

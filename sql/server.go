@@ -82,9 +82,17 @@ type Config struct {
 	Waits catalog.Waits
 	// Tracer records distributed traces. It may be nil.
 	Tracer observe.Tracer
+	// BeforeCommit injects faults. It may be nil.
+	BeforeCommit CommitHook
+	// ClockSkew is added to the time that SQL functions show, for tests. It may be nil.
+	ClockSkew func() time.Duration
 	// PauseStatistics keeps the node from collecting statistics in the background, which evaluates indexed expressions.
 	PauseStatistics bool
 }
+
+// CommitHook is called for tests before a client commits a transaction that has written. client is the address of the connection.
+// An error rolls the transaction back. Otherwise, after runs when the commit has ended and before its answer is sent, unless it is nil.
+type CommitHook func(client string) (after func(), err error)
 
 // Server is the SQL layer of one node. It creates sessions and contains their shared state. It is safe for concurrent use.
 type Server struct {
@@ -120,7 +128,7 @@ func NewServer(cfg Config) *Server {
 	srv.mu.sessions = map[uint64]*Session{}
 	srv.node = &session.Node{
 		ID: cfg.Node, DB: cfg.DB, Catalog: cfg.Catalog, Waits: cfg.Waits, Memory: cfg.Memory, Temp: cfg.Temp, GCTTL: cfg.GCTTL, Logger: cfg.Logger,
-		Time: cfg.DB.Clock().Time(),
+		Time: cfg.DB.Clock().Time(), ClockSkew: cfg.ClockSkew,
 		AwaitSerializable: func(ctx context.Context, database catalog.ID) error {
 			if !cfg.ClusterVersion.Active(clusterversion.Journal) {
 				return nil // other nodes may not know the call

@@ -127,6 +127,16 @@ func (b *block) commit() error {
 		b.abort()
 		return err
 	}
+	if hook, client := b.srv.cfg.BeforeCommit, b.state.Args.RemoteAddr; hook != nil && client != "" && t.HasWrites() {
+		after, err := hook(client)
+		if err != nil {
+			b.abort()
+			return err
+		}
+		if after != nil {
+			defer after()
+		}
+	}
 	wrote, step := t.HasWrites(), b.recorder.BeginStep("commit")
 	var err error
 	switch {

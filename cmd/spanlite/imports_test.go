@@ -205,10 +205,11 @@ var mayImport = []struct{ pkg, may string }{
 	{".", "pgwire pgwire/client server server/console/backend server/objectstore"},
 	{"spanlitetest", "."},
 	{"spanlitetest/cluster/network", "kv"},
-	{"spanlitetest/cluster", "server spanlitetest/cluster/network"},
+	{"spanlitetest/cluster", "kv pgwire/client server spanlitetest/cluster/network sql/expr sql/sqlstate sql/types"},
+	{"spanlitetest/cluster/payment", ""},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
 	{"cmd/spanlite/config", ""},
-	{"cmd/spanlite", "server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/workload server/backupjob server/upgrade sql/utility"}, // sql is only for the types of administrative calls
+	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/workload server/backupjob server/upgrade sql/utility"}, // sql is only for the types of administrative calls
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.

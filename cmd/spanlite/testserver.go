@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net/url"
+	"net"
 	"os"
 	"os/exec"
 	"os/signal"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 func newTestServer() *cobra.Command {
@@ -34,6 +36,10 @@ func newTestServer() *cobra.Command {
 The command finds the node in DATABASE_URL, and in PGHOST, PGPORT, PGUSER and PGDATABASE.
 Each test can create its own database, also as a copy: CREATE DATABASE test_1 TEMPLATE shop.
 SELECT spanlite.advance_clock('30 days') moves the clock of the server.
+
+With --nodes=3, start a cluster that tests can break: SELECT spanlite.kill(1). DATABASE_URL, PGHOST
+and PGPORT then list all nodes. The functions for faults also work at SPANLITE_CONTROL_URL, which
+no fault strikes. Without a command, this URL is the second line of the output.
 
 Without a command, print the URL as the first line of the output, and run until SIGTERM,
 SIGHUP or Ctrl-C. If the standard input is a pipe, its end also stops the node. So a program
@@ -53,29 +59,47 @@ that starts the node with a pipe never leaves it behind, even if it crashes.`,
 	}
 	cmd.Flags().SetInterspersed(false) // the flags after the command's name are its own
 	cmd.Flags().StringVar(&o.sqlAddr, "sql-addr", "127.0.0.1:0", "where clients connect; port 0 is a free one")
+	cmd.Flags().IntVar(&o.nodes, "nodes", 1, "the number of nodes; several nodes get consecutive ports, and SQL functions for faults")
 	return cmd
 }
 
 type testServerOptions struct {
 	sqlAddr string
+	nodes   int
 }
 
-// start starts the server. It returns the URL for clients, and a function that stops the server.
-func (o testServerOptions) start(ctx context.Context) (url string, stop func() error, err error) {
+// testNodesMax limits the memory of a test server.
+const testNodesMax = 9
+
+// testURLs are the addresses of a test server. Only a cluster has control.
+type testURLs struct{ database, control string }
+
+// start starts the server. It returns the URLs for clients, and a function that stops the server.
+func (o testServerOptions) start(ctx context.Context) (urls testURLs, stop func() error, err error) {
+	if o.nodes < 1 || o.nodes > testNodesMax {
+		return urls, nil, fmt.Errorf("--nodes must be between 1 and %d", testNodesMax)
+	}
 	ctx, cancel := context.WithTimeout(ctx, demoStartTimeout)
 	defer cancel()
 	logger, err := newLogger("error", "text")
 	if err != nil {
-		return "", nil, err
+		return urls, nil, err
+	}
+	if o.nodes > 1 {
+		s, err := cluster.Serve(ctx, o.sqlAddr, cluster.Options{Nodes: o.nodes, Logger: logger})
+		if err != nil {
+			return urls, nil, err
+		}
+		return testURLs{s.URL(), s.ControlURL()}, s.Close, nil
 	}
 	node, err := server.Start(ctx, server.Config{
 		SQLAddr: o.sqlAddr, ListenAddr: "none", CacheBytes: 64 << 20, SQLMemoryBytes: 256 << 20, Logger: logger,
 		Simulation: server.Simulation{Time: tick.NewClock()},
 	})
 	if err != nil {
-		return "", nil, err
+		return urls, nil, err
 	}
-	return node.URL(), node.Stop, nil
+	return testURLs{database: node.URL()}, node.Stop, nil
 }
 
 // testProcess is what a test server gets from the program that starts it.
@@ -87,24 +111,24 @@ type testProcess struct {
 
 // runTestServer runs a server for the duration of a command, or without one until it is told to stop.
 func runTestServer(ctx context.Context, o testServerOptions, command []string, p testProcess) error {
-	url, stop, err := o.start(ctx)
+	urls, stop, err := o.start(ctx)
 	if err != nil {
 		return err
 	}
 	if len(command) == 0 {
-		return errors.Join(p.serve(url), stop())
+		return errors.Join(p.serve(urls), stop())
 	}
-	err = p.run(url, command)
+	err = p.run(urls, command)
 	if err := stop(); err != nil { // the result of the tests stands
 		fmt.Fprint(p.stderr, errorLine(err))
 	}
 	return err
 }
 
-// serve prints the URL, and waits for a signal or for the end of a pipe. It reads no other kind of input: a shell gives /dev/null
+// serve prints the URLs, and waits for a signal or for the end of a pipe. It reads no other kind of input: a shell gives /dev/null
 // to a job in the background, or suspends the job if it reads the terminal.
-func (p testProcess) serve(url string) error {
-	if _, err := fmt.Fprintln(p.stdout, url); err != nil {
+func (p testProcess) serve(urls testURLs) error {
+	if _, err := fmt.Fprintln(p.stdout, strings.TrimSpace(urls.database+"\n"+urls.control)); err != nil {
 		return err
 	}
 	ended := make(chan struct{})
@@ -125,11 +149,11 @@ func (p testProcess) serve(url string) error {
 
 // run runs a command and returns its exit code, with the conventions of a shell. Signals go to the command, so that it still has
 // the server while it cleans up.
-func (p testProcess) run(url string, command []string) error {
+func (p testProcess) run(urls testURLs, command []string) error {
 	cmd := exec.Command(command[0], command[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = p.stdin, p.stdout, p.stderr
 	var err error
-	if cmd.Env, err = clientEnvironment(p.environment, url); err != nil {
+	if cmd.Env, err = clientEnvironment(p.environment, urls); err != nil {
 		return err
 	}
 	if err := cmd.Start(); err != nil {
@@ -166,17 +190,33 @@ func (p testProcess) hasTerminal() bool {
 }
 
 // otherServer has the prefixes of the variables that would lead a client to another server, or make it refuse this one.
-var otherServer = []string{"PGHOSTADDR=", "PGSERVICE", "PGPASS", "PGSSL", "PGGSS", "PGREQUIRE", "PGCHANNELBINDING=", "PGTARGETSESSIONATTRS="}
+var otherServer = []string{"PGHOSTADDR=", "PGSERVICE", "PGPASS", "PGSSL", "PGGSS", "PGREQUIRE", "PGCHANNELBINDING=", "PGTARGETSESSIONATTRS=", "SPANLITE_CONTROL_URL="}
 
-// clientEnvironment returns an environment in which clients connect to a URL. Of two values for a variable, the later one counts.
-func clientEnvironment(inherited []string, address string) ([]string, error) {
-	u, err := url.Parse(address)
-	if err != nil {
-		return nil, err
+// testURL matches the URL of a test server. Package url does not split a list of hosts.
+var testURL = regexp.MustCompile(`^postgresql://(\w+)@([^/]+)/(\w+)\?.*?(?:connect_timeout=(\d+))?$`)
+
+// clientEnvironment returns an environment in which clients connect to a server. Of two values for a variable, the later one counts.
+func clientEnvironment(inherited []string, urls testURLs) ([]string, error) {
+	m := testURL.FindStringSubmatch(urls.database)
+	if m == nil {
+		return nil, fmt.Errorf("unexpected URL %q", urls.database)
 	}
-	kept := slices.DeleteFunc(slices.Clone(inherited), func(variable string) bool {
+	user, addrs, database, timeout := m[1], m[2], m[3], m[4]
+	var hosts, ports []string
+	for addr := range strings.SplitSeq(addrs, ",") {
+		host, port, err := net.SplitHostPort(addr)
+		if err != nil {
+			return nil, err
+		}
+		hosts, ports = append(hosts, host), append(ports, port)
+	}
+	env := slices.DeleteFunc(slices.Clone(inherited), func(variable string) bool {
 		return slices.ContainsFunc(otherServer, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })
 	})
-	return append(kept, "DATABASE_URL="+address, "SPANLITE_URL="+address, "PGHOST="+u.Hostname(), "PGPORT="+u.Port(),
-		"PGUSER="+u.User.Username(), "PGDATABASE="+strings.TrimPrefix(u.Path, "/"), "PGSSLMODE=disable"), nil
+	env = append(env, "DATABASE_URL="+urls.database, "SPANLITE_URL="+urls.database, "PGHOST="+strings.Join(hosts, ","),
+		"PGPORT="+strings.Join(ports, ","), "PGUSER="+user, "PGDATABASE="+database, "PGSSLMODE=disable")
+	if urls.control != "" {
+		env = append(env, "SPANLITE_CONTROL_URL="+urls.control, "PGCONNECT_TIMEOUT="+timeout)
+	}
+	return env, nil
 }

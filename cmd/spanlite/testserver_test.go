@@ -26,11 +26,15 @@ func pipe(t *testing.T) (r, w *os.File) {
 }
 
 func startTestServer(t *testing.T, stdin *os.File, command ...string) testServerRun {
+	return startTestNodes(t, 1, stdin, command...)
+}
+
+func startTestNodes(t *testing.T, nodes int, stdin *os.File, command ...string) testServerRun {
 	r, w := pipe(t)
 	run := testServerRun{bufio.NewReader(r), make(chan os.Signal), make(chan error, 1)}
 	environment := []string{"PATH=" + os.Getenv("PATH"), "PGHOST=production", "PGHOSTADDR=192.0.2.1", "PGSERVICE=production", "PGSSLMODE=require", "PGTZ=Asia/Tokyo"}
 	go func() {
-		run.done <- runTestServer(t.Context(), testServerOptions{sqlAddr: "127.0.0.1:0"}, command, testProcess{stdin, w, w, environment, run.signals})
+		run.done <- runTestServer(t.Context(), testServerOptions{sqlAddr: "127.0.0.1:0", nodes: nodes}, command, testProcess{stdin, w, w, environment, run.signals})
 	}()
 	return run
 }
@@ -85,6 +89,21 @@ func TestTestServerRunsCommand(t *testing.T) {
 
 	require.NoError(t, <-startTestServer(t, stdin, "true").done)
 	require.Equal(t, exitCode(127), <-startTestServer(t, stdin, "no-such-program").done)
+}
+
+func TestTestServerWithNodes(t *testing.T) {
+	stdin, parent := pipe(t)
+	run := startTestNodes(t, 3, stdin, "sh", "-c", `echo "$DATABASE_URL"; echo "$SPANLITE_CONTROL_URL"
+		echo "host=$PGHOST port=$PGPORT user=$PGUSER dbname=$PGDATABASE connect_timeout=$PGCONNECT_TIMEOUT"; read end`)
+	url, control, parts := run.line(t), run.line(t), run.line(t)
+	require.Regexp(t, `^host=127.0.0.1,127.0.0.1,127.0.0.1 port=\d+,\d+,\d+ user=root dbname=defaultdb connect_timeout=2$`, parts)
+	for _, address := range []string{url, control, parts} {
+		requireServes(t, address)
+	}
+	_, err := parent.WriteString("\n")
+	require.NoError(t, err)
+	require.NoError(t, <-run.done)
+	require.ErrorContains(t, <-startTestNodes(t, 0, stdin, "true").done, "--nodes")
 }
 
 // TestTestServerPassesSignalsOn uses a command that cleans up after SIGTERM, and is killed by SIGHUP.

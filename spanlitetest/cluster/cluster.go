@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +15,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/jackc/pgx/v5"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster/network"
 )
@@ -22,7 +26,7 @@ import (
 type Options struct {
 	// Nodes is the number of nodes. Default 3.
 	Nodes int
-	// Seed determines delays, and which unsynced data survives a crash.
+	// Seed determines the faults of InjectFaults, the delays of messages, and which unsynced data survives a crash.
 	Seed uint64
 	// MaxOffset is the maximum clock offset in the configuration of the nodes. Default 250 ms.
 	MaxOffset time.Duration
@@ -36,26 +40,39 @@ type Options struct {
 	Trace io.Writer
 }
 
-// Cluster has several nodes in this process, with the numbers 1 to Nodes. It is safe for concurrent use, but only one goroutine
-// at a time may start and stop a node.
+// Cluster has several nodes in this process, with the numbers 1 to Nodes. It is safe for concurrent use.
 type Cluster struct {
 	// Net has the faults of single links. HostName and ClientName return the names of its hosts.
 	Net *network.Network
 
-	tb    testing.TB
-	opts  Options
-	rng   *rand.Rand // guarded by mu
-	mu    sync.Mutex
-	nodes []*member
+	opts   Options
+	client *pgx.ConnConfig
+	nodes  []*member
+	// ctx ends when the cluster closes.
+	ctx    context.Context
+	cancel context.CancelFunc
 	// dying waits for crashed instances that have not ended yet.
 	dying sync.WaitGroup
-	// clients has the hosts of the clients, one for each node.
-	clients []*network.Host
+	// close runs stopAll once.
+	close func() error
+	logf  func(format string, args ...any)
+	// reachable learns when the machine of a node starts and stops to refuse connections.
+	reachable func(node int, reachable bool) error
+
+	// mu guards the following fields.
+	mu    sync.Mutex
+	rng   *rand.Rand
+	plan  plan
+	pools []*sql.DB
 }
 
 // member is one node, including its restarts.
 type member struct {
 	clock clock
+	// clients is the host of the node's clients.
+	clients *network.Host
+	// starting has an element while the node starts. It is not a mutex, because virtual time must pass for its waiters.
+	starting chan struct{}
 
 	// The following fields are guarded by Cluster.mu.
 	fs   *vfs.MemFS
@@ -67,38 +84,118 @@ type member struct {
 	replaced bool
 }
 
-// Start starts a cluster and stops it at the end of the test.
-func Start(tb testing.TB, opts Options) *Cluster {
+// New starts a cluster and stops it at the end of the test. It returns when all data has its replicas, so that a cluster of
+// three nodes survives the loss of any one.
+func New(tb testing.TB, opts Options) *Cluster {
 	tb.Helper()
-	if opts.Nodes == 0 {
-		opts.Nodes = 3
-	}
-	if opts.MaxOffset == 0 {
-		opts.MaxOffset = 250 * time.Millisecond
-	}
-	if opts.Fatal == nil {
-		opts.Fatal = func(node int, err error) { tb.Errorf("node %d: %v", node, err) }
-	}
-	if opts.Logger == nil {
-		opts.Logger = slog.New(slog.DiscardHandler)
-	}
-	c := &Cluster{Net: network.New(opts.Seed), tb: tb, opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 0x6e6f6465))}
-	c.Net.Trace(opts.Trace)
-	tb.Cleanup(c.Close)
-	for range opts.Nodes {
-		c.addMember()
-	}
-	for i := range opts.Nodes {
-		if err := c.Restart(context.Background(), i+1); err != nil {
-			tb.Fatal(err)
-		}
+	c := Start(tb, opts)
+	if err := c.awaitReplicas(tb.Context()); err != nil {
+		tb.Fatal(err)
 	}
 	return c
 }
 
+// Start is like New, but returns as soon as the nodes serve SQL. At first, only node 1 has the data.
+func Start(tb testing.TB, opts Options) *Cluster {
+	tb.Helper()
+	if opts.Fatal == nil {
+		opts.Fatal = func(node int, err error) { tb.Errorf("node %d: %v", node, err) }
+	}
+	c, err := newCluster(opts)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	c.logf = tb.Logf
+	tb.Cleanup(func() {
+		if err := c.close(); err != nil {
+			tb.Error(err)
+		}
+	})
+	if err := c.start(context.Background()); err != nil {
+		tb.Fatal(err)
+	}
+	return c
+}
+
+func newCluster(opts Options) (c *Cluster, err error) {
+	if opts.Nodes < 0 {
+		return nil, fmt.Errorf("cluster: Options.Nodes is %d", opts.Nodes)
+	}
+	opts.Nodes = cmp.Or(opts.Nodes, 3)
+	opts.MaxOffset = cmp.Or(opts.MaxOffset, 250*time.Millisecond)
+	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
+	if opts.Fatal == nil {
+		opts.Fatal = func(node int, err error) { opts.Logger.Error("a node has failed", "node", node, "error", err) }
+	}
+	c = &Cluster{
+		Net: network.New(opts.Seed), opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 0x6e6f6465)),
+		logf: func(string, ...any) {}, reachable: func(int, bool) error { return nil },
+	}
+	if c.client, err = c.newClientConfig(); err != nil {
+		return nil, err
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.close = sync.OnceValue(c.stopAll)
+	c.Net.Trace(opts.Trace)
+	for range opts.Nodes {
+		c.addMember()
+	}
+	return c, nil
+}
+
+func (c *Cluster) start(ctx context.Context) error {
+	for _, node := range c.all() {
+		if err := c.Restart(ctx, node); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// retryPause is the time between two looks at something that sends no signal.
+const retryPause = 20 * time.Millisecond
+
+// awaitReplicas waits until each range has three replicas, or one on each node of a smaller cluster.
+func (c *Cluster) awaitReplicas(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	admin := c.Node(1).Admin()
+	defer admin.Close()
+	for {
+		ranges, err := admin.Ranges(ctx)
+		ready := err == nil
+		for _, r := range ranges {
+			ready = ready && len(r.Replicas) >= min(3, c.Nodes())
+		}
+		if ready {
+			return nil
+		}
+		if ended := kv.Sleep(ctx, retryPause); ended != nil {
+			return fmt.Errorf("wait for replicas: %w", errors.Join(err, ended))
+		}
+	}
+}
+
 func (c *Cluster) addMember() {
-	c.nodes = append(c.nodes, &member{fs: vfs.NewCrashableMem()})
-	c.clients = append(c.clients, c.Net.Host(ClientName(len(c.nodes))))
+	clients := c.Net.Host(ClientName(len(c.nodes) + 1))
+	c.nodes = append(c.nodes, &member{clients: clients, starting: make(chan struct{}, 1), fs: vfs.NewCrashableMem()})
+}
+
+// member panics if the node does not exist.
+func (c *Cluster) member(node int) *member {
+	if node < 1 || node > len(c.nodes) {
+		panic(fmt.Sprintf("cluster: there is no node %d, only 1 to %d", node, len(c.nodes)))
+	}
+	return c.nodes[node-1]
+}
+
+// all returns the numbers of all nodes.
+func (c *Cluster) all() []int {
+	nodes := make([]int, len(c.nodes))
+	for i := range nodes {
+		nodes[i] = i + 1
+	}
+	return nodes
 }
 
 // Add starts another node, which joins the cluster. No other goroutine may call methods of c meanwhile.
@@ -123,7 +220,7 @@ func (c *Cluster) Nodes() int { return len(c.nodes) }
 func (c *Cluster) Node(node int) *server.Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.nodes[node-1].node
+	return c.member(node).node
 }
 
 // Running returns the numbers of the running nodes.
@@ -139,22 +236,42 @@ func (c *Cluster) Running() []int {
 	return up
 }
 
+var errRunning = errors.New("it is running")
+
 // Restart starts a node that is down. It returns when the node serves SQL or ctx ends. Without a quorum, the node cannot start
 // and stays down.
 func (c *Cluster) Restart(ctx context.Context, node int) error {
+	m := c.member(node)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.ctx, cancel)()
+	select {
+	case m.starting <- struct{}{}:
+		defer func() { <-m.starting }()
+	case <-ctx.Done():
+		return fmt.Errorf("start node %d: %w", node, ctx.Err())
+	}
 	c.mu.Lock()
-	m := c.nodes[node-1]
 	if m.node != nil {
 		c.mu.Unlock()
-		return fmt.Errorf("cluster: node %d is running", node)
+		return fmt.Errorf("start node %d: %w", node, errRunning)
 	}
 	host := c.Net.Host(HostName(node))
 	m.disk = new(disk)
 	cfg := server.Config{
-		Simulation: server.Simulation{FS: errorfs.Wrap(m.fs, m.disk), Network: host, ClockSource: m.clock.now}, MaxOffset: c.opts.MaxOffset,
+		Simulation: server.Simulation{FS: errorfs.Wrap(m.fs, m.disk), Network: host, ClockSkew: m.clock.get}, MaxOffset: c.opts.MaxOffset,
 		ListenAddr: listenAddr(node), SQLAddr: sqlAddr(node), Insecure: true,
 		CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
 		Logger: c.opts.Logger.With("process", node),
+	}
+	cfg.BeforeCommit = func(client string) (func(), error) {
+		c.mu.Lock()
+		alive := m.host == host && m.node != nil
+		c.mu.Unlock()
+		if !alive {
+			return nil, nil // a crashed instance must not use up a fault
+		}
+		return c.beforeCommit(commit{node, client})
 	}
 	if node > 1 || m.replaced {
 		for other := range c.nodes {
@@ -176,8 +293,8 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 	}
 	watch, stop := context.WithCancel(context.Background())
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	m.node, m.stop = n, stop
-	c.mu.Unlock()
 	c.dying.Go(func() {
 		select {
 		case err := <-n.Fatal():
@@ -185,25 +302,25 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 		case <-watch.Done():
 		}
 	})
-	return nil
+	return c.reachable(node, true)
 }
 
-// take marks a node as down and returns its current instance.
-func (c *Cluster) take(node int) (*member, *server.Node) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	m := c.nodes[node-1]
+// takeLocked marks a node as down and returns its current instance.
+func (m *member) takeLocked() *server.Node {
 	n := m.node
 	m.node = nil
 	if n != nil {
 		m.stop()
 	}
-	return m, n
+	return n
 }
 
-// Stop stops a node gracefully.
+// Stop stops a node gracefully. The node must not be restarted before Stop returns.
 func (c *Cluster) Stop(node int) error {
-	m, n := c.take(node)
+	m := c.member(node)
+	c.mu.Lock()
+	n := m.takeLocked()
+	c.mu.Unlock()
 	if n == nil {
 		return nil
 	}
@@ -215,9 +332,9 @@ func (c *Cluster) Stop(node int) error {
 
 // Wipe replaces the disk of a stopped node by an empty one. At its next start, the node joins the cluster as a new node.
 func (c *Cluster) Wipe(node int) {
+	m := c.member(node)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m := c.nodes[node-1]
 	if m.node != nil {
 		panic(fmt.Sprintf("cluster: node %d is running", node))
 	}
@@ -226,9 +343,9 @@ func (c *Cluster) Wipe(node int) {
 
 // SaveDisk copies the synced data of a node's disk. restore replaces the disk by this copy, and needs the node to be down.
 func (c *Cluster) SaveDisk(node int) (restore func()) {
+	m := c.member(node)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m := c.nodes[node-1]
 	saved := m.fs.CrashClone(vfs.CrashCloneCfg{})
 	return func() {
 		c.mu.Lock()
@@ -255,42 +372,52 @@ type CrashMode struct {
 // Crash stops a node at once. It loses its unsynced data, except a part that UnsyncedPercent determines. Messages that it has
 // sent still arrive.
 func (c *Cluster) Crash(node int, mode CrashMode) {
-	m, n := c.take(node)
+	m := c.member(node)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := m.takeLocked()
 	if n == nil {
 		return
+	}
+	if !mode.Silent {
+		_ = c.reachable(node, false) // cannot fail
 	}
 	// Disconnect the network before the disk is copied. Everything that the node has promised until then is synced. Other nodes
 	// hear nothing of what the dying instance still does.
 	m.host.Kill(mode.Silent)
-	c.mu.Lock()
 	cfg := vfs.CrashCloneCfg{UnsyncedDataPercent: mode.UnsyncedPercent, RNG: rand.New(rand.NewPCG(c.rng.Uint64(), 1))}
 	m.fs = m.fs.CrashClone(cfg)
-	c.mu.Unlock()
 	m.disk.end()
 	c.dying.Go(func() { _ = n.Stop() }) // n still uses the old file system
 }
 
-// Close stops all nodes. It may be called more than once.
-func (c *Cluster) Close() {
+// Close stops all nodes before the end of the test. It may be called more than once.
+func (c *Cluster) Close() error { return c.close() }
+
+func (c *Cluster) stopAll() error {
+	c.cancel()
+	_ = c.cancelPlan().end(context.Background()) // cannot fail
 	c.Net.Heal()
+	errs := make([]error, len(c.nodes))
 	var wg sync.WaitGroup
-	var mu sync.Mutex
-	var errs []error
-	for i := range c.nodes {
+	for i, m := range c.nodes {
 		wg.Go(func() {
+			m.starting <- struct{}{} // for ever
 			if err := c.Stop(i + 1); err != nil {
-				mu.Lock()
-				defer mu.Unlock()
-				errs = append(errs, fmt.Errorf("stop node %d: %w", i+1, err))
+				errs[i] = fmt.Errorf("stop node %d: %w", i+1, err)
 			}
 		})
 	}
+	c.mu.Lock()
+	pools := c.pools
+	c.mu.Unlock()
 	wg.Wait()
 	c.dying.Wait()
-	for _, h := range c.clients {
-		h.Kill(false)
+	for _, m := range c.nodes {
+		m.clients.Kill(false)
 	}
-	if err := errors.Join(errs...); err != nil {
-		c.tb.Error(err)
+	for _, db := range pools {
+		db.Close()
 	}
+	return errors.Join(errs...)
 }

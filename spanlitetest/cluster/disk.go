@@ -36,7 +36,7 @@ func (c *Cluster) Unstall(node int) {
 func (c *Cluster) disk(node int) *disk {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.nodes[node-1].disk
+	return c.member(node).disk
 }
 
 func (d *disk) resume() {

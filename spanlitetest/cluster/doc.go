@@ -1,26 +1,30 @@
-// Package cluster runs whole nodes in one process, for tests. The code is the same as in a real node, from the SQL session to
-// the log. The test controls the network, the disks and the clocks.
+// Package cluster runs a cluster inside a test, and lets the test break it. The nodes have the same code as real ones, from the
+// SQL session to the log. Only their network, disks and clocks are in memory. docs/testing.md is the guide.
 //
 //	synctest.Test(t, func(t *testing.T) {
-//		c := cluster.Start(t, cluster.Options{Nodes: 3, Seed: seed})
+//		c := cluster.New(t, cluster.Options{}) // three nodes
+//		db := c.DB()                           // fails over to the next node
 //		...
-//		c.Net.Cut("n1", "n3")               // n3 no longer hears n1
-//		c.PowerOff(1)
-//		c.SkewClock(2, 100 * time.Millisecond)
+//		c.Kill(1)
+//		c.AtNextCommit(cluster.LostAnswer)
 //	})
+//
+// There are three kinds of faults:
+//
+//   - Kill, PowerOff, Partition, Delay, SkewClock and Stall happen at once.
+//   - FailNext and AtNextCommit wait for the next commit.
+//   - InjectFaults lets Options.Seed choose commits and their faults. Seeds tries many seeds.
+//
+// Repair ends all of them. Methods panic for a wrong argument, such as the number of a node that does not exist.
 //
 // # Virtual time
 //
-// Simulate runs everything in a bubble of testing/synctest. While any goroutine in the bubble can run, its clock stands still.
-// When all of them wait, the clock jumps to the next timer. So a minute of virtual time takes only as long as the work in it,
-// often a second or two. A busy machine changes nothing, because a timeout cannot expire while a goroutine waits for a processor.
+// In a bubble of testing/synctest, the clock stands still while any goroutine can run. When all of them wait, it jumps to the next
+// timer. So a minute takes only as long as the work in it. A busy machine changes nothing, because a timeout cannot expire while a
+// goroutine waits for a processor. The cluster also works outside of a bubble, in real time.
 //
-// There is one restriction. If a goroutine waits for a mutex whose holder waits for time to pass, the bubble is neither idle nor
-// able to run. It hangs until Simulate's watchdog prints all goroutines. This is a bug in the tested code, not in the test: a
-// mutex that is held during I/O prevents its waiters from noticing that their contexts have ended. To find it, search the output
-// for sync.Mutex.Lock. A loop that retries without a pause hangs in the same way, with a busy processor.
-//
-// The cluster also works without Simulate, in real time.
+// Time stands still for ever if a goroutine waits for a real socket, or for a mutex whose holder waits for the database. The
+// timeout of go test then prints all goroutines.
 //
 // # The network
 //
@@ -34,10 +38,9 @@
 //  2. It copies the disk for the next start. The copy has all synced data and a random part of the rest.
 //  3. It lets the old instance end on the old disk.
 //
-// Stall blocks all writes of a node until Unstall, while the node runs.
+// # What a seed repeats
 //
-// # What a seed reproduces
-//
-// Options.Seed determines delays and the data that survives crashes. In an ordinary build, Go still decides the order of
-// goroutines. So a failing seed repeats its faults, but not always the failure.
+// A seed determines which commits InjectFaults strikes, counted from its call, and with which faults. Go still decides the order
+// of goroutines. So a test that commits from one goroutine meets the same faults at the same statements in each run. If several
+// goroutines commit, a fault may strike another one of them.
 package cluster

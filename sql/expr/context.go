@@ -26,6 +26,8 @@ type EvalContext struct {
 	Yielders Yielders
 	// Clock is the clock of clock_timestamp, timeofday and pg_sleep.
 	Clock *tick.Clock
+	// SkewMicros is by how much a test has made the clock of this node wrong. TxnTime and StmtTime include it, and Clock does not.
+	SkewMicros int64
 	// Random returns 64 random bits. It is nil until setseed sets it.
 	Random func() uint64
 	// UUIDTime is the time in the last UUID of version 7, in nanoseconds since 1970. The next one gets a later time.

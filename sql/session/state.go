@@ -39,6 +39,8 @@ type Node struct {
 	Logger *slog.Logger
 	// Time is the clock for dates and timeouts.
 	Time *tick.Clock
+	// ClockSkew is added to the time that SQL functions show. It is nil outside of tests.
+	ClockSkew func() time.Duration
 
 	roleShares roleShares
 	// reloads counts the calls of Reload.
@@ -307,7 +309,7 @@ func (s *State) login(ctx context.Context) error {
 // says that a procedure has ended the previous transaction, so the client's statement began before this one.
 func (s *State) startTransactionClock(t time.Time, inside bool) {
 	ec := s.Eval
-	ec.TxnTime = types.TimestampFromTime(t)
+	ec.TxnTime = types.TimestampFromTime(t) + ec.SkewMicros
 	if ec.StmtTime != 0 && !inside {
 		ec.TxnTime = min(ec.TxnTime, ec.StmtTime)
 	}
@@ -323,7 +325,10 @@ func (s *State) BeginUntimed() {
 // startStatementClock sets the result of statement_timestamp() and restarts the measurement of the statement's processor time.
 func (s *State) startStatementClock(t time.Time) {
 	ec := s.Eval
-	ec.StmtTime, ec.Turn = types.TimestampFromTime(t)+s.Node.Time.Skipped().Microseconds(), t
+	if s.Node.ClockSkew != nil {
+		ec.SkewMicros = s.Node.ClockSkew().Microseconds()
+	}
+	ec.StmtTime, ec.Turn = types.TimestampFromTime(t)+s.Node.Time.Skipped().Microseconds()+ec.SkewMicros, t
 	ec.Params, ec.Outer = nil, ec.Outer[:0]
 	ec.ForgetArrays()
 }

@@ -34,6 +34,8 @@ type Network struct {
 	changed chan struct{}
 	// fingerprint is a hash of all segments so far.
 	fingerprint uint64
+	// connections counts the connections so far.
+	connections int
 	// sent counts the bytes of each link.
 	sent map[link]int64
 	// capacity is the argument of SetCapacity. busy has the time until which each host receives the bytes that were sent to it.
@@ -293,8 +295,10 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 // connect creates a connection. The caller holds mu.
 func (n *Network) connect(from, to *Host, l *listener) (net.Conn, error) {
 	there, back := newPipe(n, link{from.name, to.name}), newPipe(n, link{to.name, from.name})
-	near := &conn{host: from, local: address(from.name), remote: l.addr, in: back, out: there}
-	far := &conn{host: to, local: l.addr, remote: address(from.name), in: there, out: back}
+	n.connections++
+	source := address(fmt.Sprintf("%s/%d", from.name, n.connections))
+	near := &conn{host: from, local: source, remote: l.addr, in: back, out: there}
+	far := &conn{host: to, local: l.addr, remote: source, in: there, out: back}
 	select {
 	case l.conns <- far:
 	default:
@@ -327,6 +331,22 @@ func (h *Host) Kill(silent bool) {
 	h.net.mu.Unlock()
 	for _, c := range conns {
 		c.orphan(silent)
+	}
+}
+
+// Reset breaks the connection that the host has opened from a local address. Both ends get an error at once.
+func (h *Host) Reset(local string) {
+	h.net.mu.Lock()
+	var found *conn
+	for c := range h.conns {
+		if c.local == address(local) {
+			found = c
+		}
+	}
+	h.net.mu.Unlock()
+	if found != nil {
+		found.in.fail(errReset)
+		found.out.fail(errReset)
 	}
 }
 
@@ -394,7 +414,7 @@ func (l *listener) Close() error {
 // Addr implements net.Listener.
 func (l *listener) Addr() net.Addr { return l.addr }
 
-// address is HOST:PORT, or HOST for the side that has opened the connection.
+// address is HOST:PORT, or HOST/NUMBER for the side that has opened the connection.
 type address string
 
 // Network implements net.Addr.

@@ -46,6 +46,8 @@ var recipes = []recipe{
 	}, "1 runs, 1 assertions, 0 failures, 0 errors"},
 	{"node:test", `node -e 'require("pg"); require("node:test")'`, nil, "pass 1"},
 	{"JUnit", "javac -version && ls " + driverJar + " /usr/share/java/junit-platform-console.jar", nil, "2 tests successful"},
+	{"Clusters and faults", "go version", goProject, `ok\s+shop`},
+	{"Faults in other languages", "python3 -c 'import pytest, psycopg'", nil, "1 passed"},
 	{"Without a command", "true", nil, `\(1 row\)`},
 }
 

@@ -41,8 +41,7 @@ func TestCluster(t *testing.T) {
 				cfg.SQLMemoryBytes = 256 << 20 // endless recursion must exhaust the stack first
 				cfg.DictionaryDir, cfg.ExtensionDir = DictionaryDir(), extensionDir
 			}})
-			first, err := c.ConnConfig(1, "defaultdb")
-			require.NoError(t, err)
+			first := testcluster.ConnConfig(c, 1, "defaultdb")
 			require.NoError(t, enablePrepared(t.Context(), first))
 			defer testcluster.Disturb(c, seed)()
 			defer restoreRoles(t)()
@@ -57,8 +56,7 @@ func TestCluster(t *testing.T) {
 						if database == "" {
 							database = "defaultdb"
 						}
-						cfg, err := c.ConnConfig(node, database)
-						require.NoError(t, err)
+						cfg := testcluster.ConnConfig(c, node, database)
 						return cfg
 					}
 					database := "cluster_" + name

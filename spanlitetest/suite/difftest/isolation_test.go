@@ -232,8 +232,7 @@ func startNodes(t *testing.T, n int) (nodes []func(database string) *pgconn.Conf
 		return err == nil && !slices.ContainsFunc(ranges, func(r server.RangeInfo) bool { return len(r.Replicas) < n })
 	}, 2*time.Minute, 20*time.Millisecond)
 	for node := 1; node <= n; node++ {
-		cfg, err := c.ConnConfig(node, "defaultdb")
-		require.NoError(t, err)
+		cfg := testcluster.ConnConfig(c, node, "defaultdb")
 		nodes = append(nodes, func(database string) *pgconn.Config {
 			cfg := cfg.Copy()
 			cfg.Database = cmp.Or(database, cfg.Database)

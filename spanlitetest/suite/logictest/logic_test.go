@@ -20,6 +20,7 @@ import (
 	"github.com/spanlite/spanlite"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
 
 var (
@@ -112,8 +113,7 @@ func threeNodes(t *testing.T) func(database string) *pgconn.Config {
 			database = "defaultdb"
 		}
 		next++
-		cfg, err := c.ConnConfig(next%3+1, database)
-		require.NoError(t, err)
+		cfg := testcluster.ConnConfig(c, next%3+1, database)
 		return cfg
 	}
 }

@@ -58,8 +58,7 @@ func TestMetamorphic(t *testing.T) {
 					if database == "" {
 						database = "defaultdb"
 					}
-					cfg, err := c.ConnConfig(node, database)
-					require.NoError(t, err)
+					cfg := testcluster.ConnConfig(c, node, database)
 					return cfg
 				}
 				settings := fmt.Sprintf("set spanlite.push_down = %t; set spanlite.scan_page_size = %d; set work_mem = %d",

@@ -108,8 +108,7 @@ func TestListenersAreWoken(t *testing.T) {
 				require.NoError(t, c.Restart(t.Context(), 2))
 				time.Sleep(5 * time.Second)
 			}
-			cfg, err := c.ConnConfig(2, "defaultdb")
-			require.NoError(t, err)
+			cfg := ConnConfig(c, 2, "defaultdb")
 			listener, err := pgconn.ConnectConfig(t.Context(), cfg)
 			require.NoError(t, err)
 			exec(t, &Session{listener}, "LISTEN c")

@@ -79,8 +79,7 @@ func TestLargeSchemaChanges(t *testing.T) {
 		replicated(t, c, 1)
 		moveLease(t, c, 1, 1)
 		moveLease(t, c, 2, 1)
-		migration, err := c.ConnConfig(1, "postgres")
-		require.NoError(t, err)
+		migration := ConnConfig(c, 1, "postgres")
 		conn, err := pgconn.ConnectConfig(t.Context(), migration)
 		require.NoError(t, err)
 		m := &Session{conn}

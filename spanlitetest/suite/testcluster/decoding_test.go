@@ -197,8 +197,7 @@ func TestDecodingIgnoresOtherDatabases(t *testing.T) {
 		n, s := c.Node(1), connect(t, c, 1)
 		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
-		cfg, err := c.ConnConfig(1, "postgres")
-		require.NoError(t, err)
+		cfg := ConnConfig(c, 1, "postgres")
 		conn, err := pgconn.ConnectConfig(t.Context(), cfg)
 		require.NoError(t, err)
 		other := &Session{conn}

@@ -16,8 +16,7 @@ import (
 // connectAs opens a session of a user in a database.
 func connectAs(t *testing.T, c *cluster.Cluster, node int, user, database string) *Session {
 	t.Helper()
-	cfg, err := c.ConnConfig(node, database)
-	require.NoError(t, err)
+	cfg := ConnConfig(c, node, database)
 	cfg.User = user
 	conn, err := pgconn.ConnectConfig(t.Context(), cfg)
 	require.NoError(t, err)
@@ -180,8 +179,7 @@ func TestDropDatabasesOfEachOther(t *testing.T) {
 				result <- err
 			}()
 			time.Sleep(time.Duration(i) * 5 * time.Millisecond)
-			cfg, err := c.ConnConfig(3, other)
-			require.NoError(t, err)
+			cfg := ConnConfig(c, 3, other)
 			conn, err := pgconn.ConnectConfig(t.Context(), cfg)
 			if err == nil {
 				_, err = conn.Exec(t.Context(), "DROP DATABASE "+one).ReadAll()

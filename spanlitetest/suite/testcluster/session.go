@@ -13,12 +13,16 @@ import (
 // Session is a client's connection to a node. One goroutine at a time may use it.
 type Session struct{ conn *pgconn.PgConn }
 
+// ConnConfig returns a configuration that connects to a database on one node, without a timeout.
+func ConnConfig(c *cluster.Cluster, node int, database string) *pgconn.Config {
+	cfg := &c.Config(node).Config
+	cfg.Database, cfg.ConnectTimeout = database, 0
+	return cfg
+}
+
 // Connect opens a session on a node. Its default isolation level is SERIALIZABLE.
 func Connect(ctx context.Context, c *cluster.Cluster, node int) (*Session, error) {
-	cfg, err := c.ConnConfig(node, "defaultdb")
-	if err != nil {
-		return nil, err
-	}
+	cfg := ConnConfig(c, node, "defaultdb")
 	cfg.RuntimeParams["default_transaction_isolation"] = "serializable"
 	conn, err := pgconn.ConnectConfig(ctx, cfg)
 	if err != nil {

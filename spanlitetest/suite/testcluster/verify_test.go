@@ -27,8 +27,7 @@ func verify(ctx context.Context, t *testing.T, c *cluster.Cluster) []string {
 // connectTo opens a session with the default settings.
 func connectTo(t *testing.T, c *cluster.Cluster, node int, database string) *Session {
 	t.Helper()
-	cfg, err := c.ConnConfig(node, database)
-	require.NoError(t, err)
+	cfg := ConnConfig(c, node, database)
 	conn, err := pgconn.ConnectConfig(t.Context(), cfg)
 	require.NoError(t, err)
 	return &Session{conn}

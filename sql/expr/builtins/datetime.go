@@ -352,7 +352,7 @@ func nowFn(name string) *expr.Function {
 
 // clockNow returns the present time, or the time of the statement if there is no clock.
 func clockNow(ec *ctx) int64 {
-	return types.TimestampFromTime(ec.Clock.Now())
+	return types.TimestampFromTime(ec.Clock.Now()) + ec.SkewMicros
 }
 
 // dateBin implements date_bin. It returns the start of the bin that contains ts, where bins have the length v.
