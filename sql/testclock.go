@@ -41,7 +41,9 @@ func advanceClock(s *Session, ec *expr.EvalContext, _ *expr.Call, args []types.D
 	const century = 100 * 366 * 24 * 3600 * types.MicrosPerSecond
 	micros := min(max(to, from-1), from+century) - from
 	s.state.Ctx.StopTimeout() // this statement is not slow
+	s.state.Effects.Irrevocably()
 	err = clock.Advance(ec.Ctx, time.Duration(micros)*time.Microsecond)
+	s.state.Catalog().AdoptLease() // the skip has ended the old one
 	if errors.Is(err, tick.ErrBackwards) || errors.Is(err, tick.ErrTooFar) {
 		err = sqlstate.New(sqlstate.InvalidParameterValue, "%v", err)
 	}

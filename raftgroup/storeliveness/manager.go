@@ -147,6 +147,7 @@ type peerState struct {
 // New returns a Manager with a new epoch. state is what Config.Persist last wrote, or nil for a new store.
 func New(cfg Config, state []byte) (*Manager, error) {
 	m := &Manager{cfg: cfg, persist: make(chan struct{}, 1)}
+	m.mu.skipped = cfg.Clock.Time().Skipped()
 	m.mu.peers = map[keys.StoreID]*peerState{}
 	if state != nil {
 		duration, err := m.decode(state)

@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster/network"
 )
@@ -46,6 +47,7 @@ type Cluster struct {
 	Net *network.Network
 
 	opts   Options
+	time   *tick.Clock
 	client *pgx.ConnConfig
 	nodes  []*member
 	// ctx ends when the cluster closes.
@@ -128,7 +130,7 @@ func newCluster(opts Options) (c *Cluster, err error) {
 		opts.Fatal = func(node int, err error) { opts.Logger.Error("a node has failed", "node", node, "error", err) }
 	}
 	c = &Cluster{
-		Net: network.New(opts.Seed), opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 0x6e6f6465)),
+		Net: network.New(opts.Seed), opts: opts, time: tick.NewClock(), rng: rand.New(rand.NewPCG(opts.Seed, 0x6e6f6465)),
 		logf: func(string, ...any) {}, reachable: func(int, bool) error { return nil },
 	}
 	if c.client, err = c.newClientConfig(); err != nil {
@@ -259,8 +261,8 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 	host := c.Net.Host(HostName(node))
 	m.disk = new(disk)
 	cfg := server.Config{
-		Simulation: server.Simulation{FS: errorfs.Wrap(m.fs, m.disk), Network: host, ClockSkew: m.clock.get}, MaxOffset: c.opts.MaxOffset,
-		ListenAddr: listenAddr(node), SQLAddr: sqlAddr(node), Insecure: true,
+		Simulation: server.Simulation{FS: errorfs.Wrap(m.fs, m.disk), Network: host, ClockSkew: m.clock.get, Time: c.time},
+		ListenAddr: listenAddr(node), SQLAddr: sqlAddr(node), Insecure: true, MaxOffset: c.opts.MaxOffset,
 		CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
 		Logger: c.opts.Logger.With("process", node),
 	}

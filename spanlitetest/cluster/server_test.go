@@ -35,6 +35,10 @@ func TestServer(t *testing.T) {
 	require.NoError(t, run(s.URL(), "SELECT sum(k), spanlite.node() FROM t", &sum, &node))
 	require.Equal(t, []int{2, 2}, []int{sum, node})
 
+	var moved bool
+	require.NoError(t, run(s.URL(), "SELECT spanlite.advance_clock('30 days') > now() + '29 days'", &moved))
+	require.True(t, moved)
+
 	// The control node works without a quorum.
 	require.NoError(t, run(s.ControlURL(), "SELECT spanlite.power_off(2), spanlite.partition(1, 3), spanlite.delay(3, '1 ms')"))
 	require.NoError(t, run(s.ControlURL(), "SELECT spanlite.skew_clock(3, '-1 ms'), spanlite.heal(), spanlite.restart(1)"))

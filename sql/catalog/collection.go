@@ -285,6 +285,13 @@ func (c *Collection) Check() error {
 	return nil
 }
 
+// AdoptLease makes Check accept the node's present lease, if the transaction has neither used a table nor changed an object.
+func (c *Collection) AdoptLease() {
+	if c.epochs != nil && len(c.Locks.used)+len(c.Locks.locks) == 0 && !c.HasChanges() {
+		c.epoch = c.epochs.Epoch()
+	}
+}
+
 // ByID returns the descriptor with the ID as the transaction sees it, or nil. It also finds virtual relations. Users can enter
 // IDs as numbers or regclass values, so ByID does not find objects of databases other than Path.Database.
 func (c *Collection) ByID(id ID) Descriptor {
