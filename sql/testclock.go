@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/session"
@@ -43,7 +44,7 @@ func advanceClock(s *Session, ec *expr.EvalContext, _ *expr.Call, args []types.D
 	s.state.Ctx.StopTimeout() // this statement is not slow
 	s.state.Effects.Irrevocably()
 	err = clock.Advance(ec.Ctx, time.Duration(micros)*time.Microsecond)
-	s.state.Catalog().AdoptLease() // the skip has ended the old one
+	catalog.AdoptLease(s.state.Catalog()) // the skip has ended the old one
 	if errors.Is(err, tick.ErrBackwards) || errors.Is(err, tick.ErrTooFar) {
 		err = sqlstate.New(sqlstate.InvalidParameterValue, "%v", err)
 	}

@@ -285,8 +285,8 @@ func (c *Collection) Check() error {
 	return nil
 }
 
-// AdoptLease makes Check accept the node's present lease, if the transaction has neither used a table nor changed an object.
-func (c *Collection) AdoptLease() {
+// AdoptLease makes c.Check accept the node's present lease, if the transaction has neither used a table nor changed an object.
+func AdoptLease(c *Collection) {
 	if c.epochs != nil && len(c.Locks.used)+len(c.Locks.locks) == 0 && !c.HasChanges() {
 		c.epoch = c.epochs.Epoch()
 	}
