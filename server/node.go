@@ -472,7 +472,7 @@ func (n *Node) openStore(context.Context) error {
 	if disk == nil && !inMemory {
 		disk = func() (capacity, available int64) { return diskSpace(n.folder.dir) }
 	}
-	n.retention.TTL = n.cfg.GCTTL
+	n.retention.TTL, n.retention.Now = n.cfg.GCTTL, n.cfg.Time.Now
 	n.store, err = store.Open(store.Config{
 		Engine: n.engine, Clock: n.clock, Raft: raft, Registry: n.registry, Record: n.record(),
 		NewParticipant: participant.Factory(participant.Config{

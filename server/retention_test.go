@@ -7,13 +7,15 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/tick"
 )
 
 // TestHistoryInMemoryIsLimited drops more than the budget of package retention. The data must stay while a transaction may read
 // them, and go long before the GC TTL.
 func TestHistoryInMemoryIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := startNode(t, Config{ListenAddr: noSocket, SQLAddr: noSocket})
+		n := startNode(t, Config{ListenAddr: noSocket, SQLAddr: noSocket, Simulation: Simulation{Time: tick.NewClock()}})
 		connect := func() func(string) string {
 			c, err := pgconn.ConnectConfig(t.Context(), inProcess(t, n))
 			require.NoError(t, err)
@@ -35,6 +37,7 @@ func TestHistoryInMemoryIsLimited(t *testing.T) {
 			}
 			return bytes >> 20
 		}
+		writer("SELECT spanlite.advance_clock('1 hour')")
 		writer("CREATE TABLE kept AS SELECT 'old' AS v")
 		reader("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
 		writer("UPDATE kept SET v = 'new'")

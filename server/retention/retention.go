@@ -31,6 +31,8 @@ const (
 type Keeper struct {
 	// TTL is the configured time.
 	TTL time.Duration
+	// Now returns the time as sessions see it. Tests may move it.
+	Now func() time.Time
 	// sessions is set during an early collection.
 	sessions atomic.Pointer[Sessions]
 }
@@ -44,15 +46,15 @@ func (k *Keeper) GCTTL(*kv.RangeDescriptor) time.Duration {
 	if sessions == nil {
 		return k.TTL
 	}
-	return min(k.TTL, sessions.neededAge())
+	return min(k.TTL, k.neededAge(*sessions))
 }
 
 // neededAge returns the age of the oldest snapshot that may be in use.
-func (s Sessions) neededAge() time.Duration {
+func (k *Keeper) neededAge(sessions Sessions) time.Duration {
 	var oldest time.Duration
-	for _, a := range s() {
+	for _, a := range sessions() {
 		if !a.TransactionStart.IsZero() {
-			oldest = max(oldest, time.Since(a.TransactionStart))
+			oldest = max(oldest, k.Now().Sub(a.TransactionStart))
 		}
 	}
 	return oldest + ageMin
@@ -78,7 +80,7 @@ func (k *Keeper) Run(ctx context.Context, s *store.Store, engine *storage.Engine
 			full = time.Now()
 		}
 		// Wait until the garbage that has filled the store can be removed.
-		if full.IsZero() || time.Since(full) < sessions.neededAge() {
+		if full.IsZero() || time.Since(full) < k.neededAge(sessions) {
 			continue
 		}
 		if err := k.collect(ctx, s, engine, sessions); err != nil && ctx.Err() == nil {
