@@ -16,6 +16,7 @@ package spanlite
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -73,7 +74,7 @@ type Server struct {
 	client *pgx.ConnConfig
 
 	mu     sync.Mutex
-	pools  []*sql.DB
+	pools  map[*sql.DB]bool // those that are open
 	db     *sql.DB
 	closed bool
 }
@@ -175,19 +176,41 @@ func (s *Server) DB() *sql.DB {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.db == nil {
-		s.db = stdlib.OpenDB(*s.Config("defaultdb"))
-		s.pools = append(s.pools, s.db)
+		s.db = s.openLocked("defaultdb")
 	}
 	return s.db
 }
 
 // OpenDB returns a new connection pool for an existing database. The caller may close it. Otherwise, Close does.
 func (s *Server) OpenDB(database string) *sql.DB {
-	db := stdlib.OpenDB(*s.Config(database))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.pools = append(s.pools, db)
-	return db
+	return s.openLocked(database)
+}
+
+func (s *Server) openLocked(database string) *sql.DB {
+	c := &connector{Connector: stdlib.GetConnector(*s.Config(database)), server: s}
+	c.pool = sql.OpenDB(c)
+	if s.pools == nil {
+		s.pools = map[*sql.DB]bool{}
+	}
+	s.pools[c.pool] = true
+	return c.pool
+}
+
+// connector makes the server forget a pool when it is closed.
+type connector struct {
+	driver.Connector
+	server *Server
+	pool   *sql.DB
+}
+
+// Close is called by sql.DB.Close.
+func (c *connector) Close() error {
+	c.server.mu.Lock()
+	defer c.server.mu.Unlock()
+	delete(c.server.pools, c.pool)
+	return nil
 }
 
 // Close closes all connection pools and connections, and stops the node. It may be called more than once.
@@ -198,7 +221,7 @@ func (s *Server) Close() error {
 	s.pools = nil
 	s.mu.Unlock()
 	var errs []error
-	for _, db := range pools {
+	for db := range pools {
 		errs = append(errs, db.Close())
 	}
 	return errors.Join(append(errs, s.node.Stop())...)
