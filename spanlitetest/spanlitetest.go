@@ -26,7 +26,7 @@ import (
 	"github.com/spanlite/spanlite"
 )
 
-// startTimeout limits the start of the node, and the creation of a database.
+// startTimeout limits the start of the node.
 const startTimeout = 30 * time.Second
 
 // shared is the node of this process. It runs until the process ends.
@@ -97,10 +97,8 @@ func newDatabase(tb testing.TB, options string) *Database {
 	return &Database{srv, name, db}
 }
 
-// execute runs a statement in the default database.
+// execute runs a statement in the default database. It has no time limit, because it may wait behind hundreds of other tests.
 func execute(srv *spanlite.Server, statement string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
-	defer cancel()
-	_, err := srv.DB().ExecContext(ctx, statement)
+	_, err := srv.DB().Exec(statement)
 	return err
 }
