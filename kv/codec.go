@@ -445,7 +445,7 @@ func (c Codec) decodeOp(r *WireReader, o *Op) error {
 	}
 	if has(opGC) {
 		o.GC = &GCRequest{Threshold: r.TS()}
-		if n := r.Count(12); n > 0 {
+		if n := r.Count(20); n > 0 {
 			o.GC.Keys = make([]GCKey, n)
 			for i := range o.GC.Keys {
 				o.GC.Keys[i] = GCKey{Key: r.Bytes(), TS: r.TS(), Above: r.TS()}

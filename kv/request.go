@@ -104,7 +104,8 @@ const (
 	// positive, it releases only locks with a sequence number of at least UnlockFrom (ROLLBACK TO SAVEPOINT). Commit says that
 	// the transaction has committed.
 	OpUnlock
-	// OpGC removes versions that are no longer needed. Only kv/store uses it.
+	// OpGC removes versions that are no longer needed. Only kv/store sends it, to its own replica. So its encoding needs no
+	// version.
 	OpGC
 	// OpQueryOutcome asks the range of Key whether PushTxn has committed there, in an attempt that was made at TS or later
 	// (EndTxn.SentAt). After the answer, no attempt that was sent before the question can commit in one phase or create a record.

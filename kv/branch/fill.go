@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// chunkBytes is the average size of a chunk. It is part of the stored format.
+	// chunkBytes is the average size of a chunk. A random row is in a chunk of twice this size, on average. The value is
+	// part of the stored format.
 	chunkBytes = 8 << 10
 	// fillBytes is the size of rows at which a filler writes them.
 	fillBytes = 1 << 20

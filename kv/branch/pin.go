@@ -27,7 +27,7 @@ import (
 const (
 	pinPrefix = "pinned/"
 	pinFormat = 1
-	// creationMax is how long the pins of a branch last whose creation has neither committed nor ended.
+	// creationMax is how long pins last if the creation of their branch does not commit.
 	creationMax = 24 * time.Hour
 )
 
@@ -99,8 +99,9 @@ func (d *Definition) Prepare(ctx context.Context, s kv.Sender, now hlc.Timestamp
 	if err := s.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: key, Value: value}}}); err != nil {
 		return err
 	}
-	// The older origins were pinned at the time of the copy. So they are complete if their thresholds are below it, too.
-	b := kv.Batch{Header: kv.Header{ReadTS: d.Times[0]}}
+	// The template's own pins kept the older origins until the copy. So thresholds below the time of the copy prove that these are
+	// complete. This includes the threshold of the pins' range (ForgetPins).
+	b := kv.Batch{Header: kv.Header{ReadTS: d.Times[0]}, Ops: []kv.Op{{Kind: kv.OpNoteRead, Key: key}}}
 	for _, pin := range d.pins() {
 		first, last := pin.Tables[0], pin.Tables[len(pin.Tables)-1]
 		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpNoteRead, Key: keys.TablePrefix(nil, first), EndKey: keys.PrefixEnd(keys.TablePrefix(nil, last))})
@@ -108,28 +109,44 @@ func (d *Definition) Prepare(ctx context.Context, s kv.Sender, now hlc.Timestamp
 	return s.Send(ctx, &b)
 }
 
-// Pins returns the pins that reads above threshold need. It removes the rows of the branches that had ended at forget, which must
-// not be above the threshold that any range will use next.
-func Pins(ctx context.Context, s kv.Sender, threshold, forget hlc.Timestamp) (pins kv.Pins, _ error) {
+// Pins returns the pins that reads above threshold need.
+func Pins(ctx context.Context, s kv.Sender, threshold hlc.Timestamp) (pins kv.Pins, err error) {
+	err = eachPinRow(ctx, s, func(_ keys.Key, list []kv.Pin, end hlc.Timestamp) {
+		if end > threshold {
+			pins = append(pins, list...)
+		}
+	})
+	return pins, err
+}
+
+// ForgetPins removes the rows of the branches that had ended at threshold. This must be the GC threshold of the range with the
+// rows. Nobody can read such a branch any more: a backup holds this threshold back, and Prepare checks it.
+func ForgetPins(ctx context.Context, s kv.Sender, threshold hlc.Timestamp) error {
+	var remove kv.Batch
+	err := eachPinRow(ctx, s, func(key keys.Key, _ []kv.Pin, end hlc.Timestamp) {
+		if end <= threshold {
+			remove.Ops = append(remove.Ops, kv.Op{Kind: kv.OpDelete, Key: key})
+		}
+	})
+	if err != nil || len(remove.Ops) == 0 {
+		return err
+	}
+	return s.Send(ctx, &remove)
+}
+
+// eachPinRow calls fn with the pins of each branch, and the time at which the branch ends.
+func eachPinRow(ctx context.Context, s kv.Sender, fn func(key keys.Key, pins []kv.Pin, end hlc.Timestamp)) error {
 	span := pinSpan()
 	var rows kv.Rows
 	if err := s.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, Rows: &rows}}}); err != nil {
-		return nil, err
+		return err
 	}
-	var remove kv.Batch
 	for key, value, ts, pos, ok := rows.Next(0); ok; key, value, ts, pos, ok = rows.Next(pos) {
-		list, until, err := decodePinRow(value)
-		switch until = max(until, ts); {
-		case err != nil:
-			return nil, err
-		case until > threshold:
-			pins = append(pins, list...)
-		case until <= forget:
-			remove.Ops = append(remove.Ops, kv.Op{Kind: kv.OpDelete, Key: key})
+		pins, until, err := decodePinRow(value)
+		if err != nil {
+			return err
 		}
+		fn(key, pins, max(until, ts))
 	}
-	if len(remove.Ops) == 0 {
-		return pins, nil
-	}
-	return pins, s.Send(ctx, &remove)
+	return nil
 }

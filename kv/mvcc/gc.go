@@ -25,7 +25,7 @@ type Garbage struct {
 
 // FindGarbage searches [start, end) for versions that no read at or above threshold sees. It stops after about maxVersions of
 // them. For each key, it first finds the newest version at or below threshold. All older versions are garbage. The version itself
-// is garbage too if it is a tombstone or covered by a range tombstone. The versions that pins need are no garbage.
+// is garbage too if it is a tombstone or covered by a range tombstone. The versions that pins need are not garbage.
 func FindGarbage(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp, pins kv.Pins, maxVersions int) (g Garbage, err error) {
 	// Skip blocks that only have versions above the threshold. This makes the search fast if most of the range was written
 	// recently.
@@ -107,8 +107,9 @@ func (o *oldVersions) addGarbage(g *Garbage) {
 	for i, v := range slices.Backward(o.list) {
 		k, _ := slices.BinarySearch(o.times, v.ts)
 		pinned := k < len(o.times) && (i == 0 || o.times[k] < o.list[i-1].ts)
-		// A reader that should find nothing needs a version only to hide an older one.
-		if (pinned || i == 0) && (kept != 0 || !v.tombstone && (pinned || !v.covered)) {
+		read := pinned || i == 0 // by a pin, or at the threshold
+		visible := !v.tombstone && (pinned || !v.covered)
+		if read && (visible || kept != 0) { // a deletion stays only to hide an older version that stays
 			kept, inRun = v.ts, false
 			continue
 		}

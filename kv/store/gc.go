@@ -60,12 +60,15 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 			return 0, err
 		}
 	}
+	if tooYoung && !records {
+		return 0, nil
+	}
 	dropped, err := hasDropped(s.cfg.Engine, h.r.Desc(), func() (kv.Pins, error) { return s.pins(ctx, s.gcThreshold(h.r.Desc())) })
 	if err != nil {
 		return 0, err
 	}
 	garbage := st.Garbage()
-	if !records && (tooYoung || !dropped && (garbage < gcMinGarbage || float64(garbage) < gcMinFraction*float64(st.Versions))) {
+	if !records && !dropped && (garbage < gcMinGarbage || float64(garbage) < gcMinFraction*float64(st.Versions)) {
 		return 0, nil
 	}
 	threshold := s.gcThreshold(h.r.Desc())
@@ -112,11 +115,7 @@ func hasDropped(engine *storage.Engine, d *kv.RangeDescriptor, readPins func() (
 
 // pins returns the pins that a collection with this threshold must respect.
 func (s *Store) pins(ctx context.Context, threshold hlc.Timestamp) (kv.Pins, error) {
-	forget := threshold
-	if s.scarce.Load() != nil {
-		forget = 0 // other stores have lower thresholds
-	}
-	return branch.Pins(ctx, s.cluster.Load().Sender, threshold, forget)
+	return branch.Pins(ctx, s.cluster.Load().Sender, threshold)
 }
 
 // gcThreshold returns the timestamp up to which old versions of a range may be removed.
@@ -212,7 +211,10 @@ func (s *Store) collect(ctx context.Context, id keys.RangeID, h *handle, thresho
 	if f := s.cfg.Events.GarbageCollected; f != nil && versions > 0 {
 		f(id, versions, bytes)
 	}
-	return versions, bytes, nil
+	if id == keys.MetaRangeID {
+		err = branch.ForgetPins(ctx, s.cluster.Load().Sender, h.r.GCThreshold())
+	}
+	return versions, bytes, err
 }
 
 // dropSpans removes keys that range tombstones cover, and old transaction records.

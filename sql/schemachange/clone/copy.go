@@ -39,7 +39,11 @@ type Origin interface {
 }
 
 // ownOrigin is an Origin in this cluster.
-type ownOrigin struct{ txn catalog.Txn }
+type ownOrigin struct {
+	txn catalog.Txn
+	// pastCounters says that the copy gets the counters as txn sees them, because the present ones may be gone or reset.
+	pastCounters bool
+}
 
 func (o ownOrigin) Scan(ctx context.Context, span keys.Span, fn func(key, value []byte) error) error {
 	return catalog.ScanAll(ctx, o.txn, span, fn)
@@ -254,7 +258,7 @@ type systemRow struct {
 func (c *objectCopy) copyData(ctx context.Context, from Origin, more func(*backfill.Copier) error) error {
 	d := &dataCopy{objectCopy: c, ctx: ctx, from: from, out: backfill.NewCopier(ctx, c.x.Node.Config.DB)}
 	counters := d.storedRows
-	if _, own := from.(ownOrigin); own {
+	if own, ok := from.(ownOrigin); ok && !own.pastCounters {
 		counters = d.newestRows
 	}
 	err := d.tables()

@@ -30,7 +30,7 @@ type LocaleFunc func(catalog.DatabaseLocale) (catalog.DatabaseLocale, error)
 // CopyDatabase copies the objects of a template to a new database, which already has an ID.
 func CopyDatabase(x *change.Txn, template Template, to *catalog.Database, locale LocaleFunc) error {
 	if template.At != 0 {
-		past := pastOrigin{ownOrigin{catalog.PastTxn{Sender: x.Node.Config.DB, At: template.At}}}
+		past := ownOrigin{txn: catalog.PastTxn{Sender: x.Node.Config.DB, At: template.At}, pastCounters: true}
 		return copyForeign(x, past, func(m *foreignCopy) error { return m.copyPastDatabase(template, to, locale) })
 	}
 	// Other nodes may have created objects that this node's catalog snapshot does not have.
@@ -63,7 +63,7 @@ func CopyDatabase(x *change.Txn, template Template, to *catalog.Database, locale
 			return err
 		}
 	}
-	origin := ownOrigin{catalog.PastTxn{Sender: x.Node.Config.DB, At: at}}
+	origin := ownOrigin{txn: catalog.PastTxn{Sender: x.Node.Config.DB, At: at}}
 	return c.fillFromTemplate(from, to, at, func() error {
 		return c.copyDatabaseData(x.Ctx, origin, from.ID, func(catalog.Descriptor) error { return nil })
 	}, store)
@@ -79,9 +79,6 @@ func checkMayCopy(x *change.Txn, db *catalog.Database) error {
 	}
 	return nil
 }
-
-// pastOrigin is an origin in this cluster whose objects may no longer exist. So their present counters mean nothing.
-type pastOrigin struct{ ownOrigin }
 
 // copyPastDatabase is CopyDatabase for a time in the past. The user needs the right to copy the template then and, if it still
 // exists, now.
@@ -109,7 +106,7 @@ func (m *foreignCopy) copyPastDatabase(template Template, to *catalog.Database, 
 	}
 	// If the template was a branch and has been dropped, the node no longer knows it.
 	rows := from.Branch.Sender(x.Node.Config.DB, x.Node.Config.Clock)
-	m.origin = pastOrigin{ownOrigin{catalog.PastTxn{Sender: rows, At: template.At}}}
+	m.origin = ownOrigin{txn: catalog.PastTxn{Sender: rows, At: template.At}, pastCounters: true}
 	return m.fillFromTemplate(from, to, template.At, func() error { return m.copyForeignData(from.ID) }, func() error {
 		if err := m.lockRoles(); err != nil { // large objects may have added roles
 			return err

@@ -120,7 +120,7 @@ func Undrop(x *change.Txn, stmt *ast.Undrop) error {
 	if err != nil {
 		return err
 	}
-	err = copyForeign(x, ownOrigin{catalog.PastTxn{Sender: x.Node.Config.DB, At: found.Dropped - 1}}, func(m *foreignCopy) error { return m.copyDropped(found, stmt.As) })
+	err = copyForeign(x, ownOrigin{txn: catalog.PastTxn{Sender: x.Node.Config.DB, At: found.Dropped - 1}}, func(m *foreignCopy) error { return m.copyDropped(found, stmt.As) })
 	if _, late := errors.AsType[*kv.BeforeGCError](err); late {
 		return sqlstate.New(sqlstate.UndefinedTable, "garbage collection has removed table %q", found.Name).WithHint("RESTORE TABLE reads it from a backup.")
 	}
