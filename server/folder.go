@@ -103,11 +103,17 @@ func (f *folder) keepBallast(ctx context.Context) {
 		capacity, available := diskSpace(f.dir)
 		size := f.ballastBytes(capacity)
 		path := filepath.Join(f.dir, ballastFile)
-		if info, err := os.Stat(path); err == nil && info.Size() >= size || size == 0 || available < 5*size {
+		var present int64
+		if info, err := os.Stat(path); err == nil {
+			present = info.Size()
+		}
+		if present >= size || available < 5*size {
 			continue
 		}
 		if err := allocate(path, size); err != nil {
-			_ = os.Remove(path)
+			if present == 0 { // a smaller ballast still helps
+				_ = os.Remove(path)
+			}
 			f.log.Warn("the ballast cannot be created, so the node may not start if its disk becomes full", "error", err)
 			return
 		}
