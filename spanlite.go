@@ -55,7 +55,8 @@ type Options struct {
 	CacheBytes int64
 	// MemoryBytes limits the memory of all queries together. Default 256 MB.
 	MemoryBytes int64
-	// GCTTL is how long old versions of rows are kept. Default 4 h.
+	// GCTTL is how long old versions of rows are kept. By default, this is 4 h, and a node in memory removes them earlier once
+	// they take about 32 MB.
 	GCTTL time.Duration
 	// DictionaryDir is the folder with the files for new text search dictionaries. It may be empty.
 	DictionaryDir string

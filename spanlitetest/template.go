@@ -7,9 +7,8 @@ import (
 	"testing"
 )
 
-// Template is a database that is filled once and then copied for each test. The first test that needs it fills it. A copy of a
-// hundred tables with ten thousand rows takes about ten milliseconds, however long the migrations have taken. Template is safe
-// for concurrent use.
+// Template is a database that is filled once and then copied for each test. The first test that needs it fills it. A copy shares the
+// rows of the template, so its time depends only on the number of tables and other objects. Template is safe for concurrent use.
 //
 //	var shop = spanlitetest.NewTemplate(func(db *sql.DB) error { return migrate.Up(db) })
 //

@@ -15,8 +15,8 @@ import (
 // A nil Clock is the machine's clock. All nodes outside of tests have this one, and it costs them nothing. All nodes of a test
 // cluster share one Clock, so they skip at the same instant and their clocks never differ because of it.
 //
-// Everything that users can see as a date or can set as a duration reads this clock: hlc.Clock includes it, and so do now() and
-// the timeouts of sessions. Measurements and the deadlines of messages do not, because no real work takes longer after a skip.
+// hlc.Clock, now() and the timeouts of sessions read this clock.
+// Measurements and the deadlines of messages do not, because no real work takes longer after a skip.
 type Clock struct {
 	skipped atomic.Int64 // time.Duration; changes only under mu
 

@@ -107,7 +107,8 @@ func (m *Manager) Excuse(pause time.Duration) {
 
 // followSkipsLocked extends the promises by the time that a test has skipped, in which no store could send a heartbeat. Otherwise,
 // each skip would cause elections in all ranges. To keep a promise longer is always safe. The support that this store has received
-// does expire, until the next heartbeat is answered. The caller must have read the clock before.
+// does expire, until the next heartbeat is answered. The caller must read its time first. Otherwise, it could see a
+// skip that the promises do not include yet.
 func (m *Manager) followSkipsLocked() {
 	d := m.cfg.Clock.Time().Skipped() - m.mu.skipped
 	if d == 0 {

@@ -282,11 +282,11 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 			}
 		}
 	}
+	m.host = host
+	c.mu.Unlock()
 	if c.opts.Config != nil {
 		c.opts.Config(node, &cfg)
 	}
-	m.host = host
-	c.mu.Unlock()
 
 	n, err := server.Start(ctx, cfg)
 	if err != nil {

@@ -111,7 +111,7 @@ const (
 	holdMin, holdSpread = time.Second, 11 * time.Second
 )
 
-// plan has the faults of the coming commits. Only the number of a commit decides on its fault, and no time. So a seed repeats its
+// plan has the faults of the coming commits. A fault depends only on the number of its commit, not on time. So a seed repeats its
 // faults, although Go's scheduler changes the timing from run to run.
 type plan struct {
 	// next has the faults of FailNext and AtNextCommit, in their order.

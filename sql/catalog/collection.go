@@ -285,7 +285,8 @@ func (c *Collection) Check() error {
 	return nil
 }
 
-// AdoptLease makes c.Check accept the node's present lease, if the transaction has neither used a table nor changed an object.
+// AdoptLease moves the transaction to the node's present catalog lease, after a skip of the clock has ended the old one. It does
+// nothing if the transaction has used a table or changed an object.
 func AdoptLease(c *Collection) {
 	if c.epochs != nil && len(c.Locks.used)+len(c.Locks.locks) == 0 && !c.HasChanges() {
 		c.epoch = c.epochs.Epoch()

@@ -2,12 +2,12 @@ package catalog
 
 import (
 	"cmp"
-	"github.com/spanlite/spanlite/kv/branch"
 	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
 
+	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

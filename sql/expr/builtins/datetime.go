@@ -350,7 +350,7 @@ func nowFn(name string) *expr.Function {
 	return stable(fn0(name, timestamptz, func(ec *ctx) (datum, error) { return types.NewInt(ec.TxnTime), nil }))
 }
 
-// clockNow returns the present time, or the time of the statement if there is no clock.
+// clockNow returns the present time of the node.
 func clockNow(ec *ctx) int64 {
 	return types.TimestampFromTime(ec.Clock.Now()) + ec.SkewMicros
 }
