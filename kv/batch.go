@@ -213,6 +213,9 @@ type Reply struct {
 // RowFilter is work that is pushed down to the leaseholder. It sees each row of a scan and decides what is returned. Package
 // sql/exec implements it. kv/rpc sends the bytes of Encode to another node, where a decoder that the server has registered
 // recreates the filter.
+//
+// The scan of a branch may see the keys of its origin, which have another index prefix. kv/branch corrects the keys of the pairs
+// in the result. A filter that puts keys into values must correct them itself.
 type RowFilter interface {
 	// Within sets the context for the following pages. The filter stops when the context ends.
 	Within(ctx context.Context)

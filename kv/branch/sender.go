@@ -135,7 +135,8 @@ func inPieces(o *kv.Op) bool {
 // header returns the header for a batch outside of the transaction.
 func (r *request) header(ts, pinnedFor hlc.Timestamp) kv.Header {
 	b := r.b
-	return kv.Header{ReadTS: ts, PinnedFor: pinnedFor, GatewayNode: b.GatewayNode, Trace: b.Trace, TraceParent: b.TraceParent, TraceSpan: b.TraceSpan}
+	return kv.Header{ReadTS: ts, PinnedFor: pinnedFor, GatewayNode: b.GatewayNode, LockTimeoutMicros: b.LockTimeoutMicros,
+		Trace: b.Trace, TraceParent: b.TraceParent, TraceSpan: b.TraceSpan}
 }
 
 // probe sets the results of the probes, with at most one batch.

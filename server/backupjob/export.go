@@ -110,9 +110,14 @@ func (b *Service) exportBranch(ctx context.Context, w *backup.Writer, next kv.Se
 	if err := w.Rewind(ctx); err != nil {
 		return err
 	}
-	rows := br.Sender(next, b.Clock)
+	rows, at := br.Sender(next, b.Clock), cmp.Or(br.created, upTo)
 	for _, index := range br.Indexes {
-		err := exportRows(ctx, rows, index.IDs[0].Span(), cmp.Or(br.created, upTo), func(r backup.Record) error {
+		if exists, err := indexExists(ctx, catalog.PastTxn{Sender: next, At: at}, index.IDs[0]); err != nil {
+			return err
+		} else if !exists {
+			continue
+		}
+		err := exportRows(ctx, rows, index.IDs[0].Span(), at, func(r backup.Record) error {
 			r.TS = br.created
 			return w.Add(ctx, r)
 		})
@@ -121,6 +126,23 @@ func (b *Service) exportBranch(ctx context.Context, w *backup.Writer, next kv.Se
 		}
 	}
 	return nil
+}
+
+// indexExists reports whether the catalog has an index. An unreadable descriptor may have any.
+func indexExists(ctx context.Context, past catalog.PastTxn, id branch.IndexID) (exists bool, err error) {
+	key := catalog.DescriptorKey(catalog.ID(id.Table()))
+	// It must be a scan, for omittingSender.
+	err = catalog.ScanAll(ctx, past, keys.Span{Start: key, End: keys.Next(key)}, func(_, value []byte) error {
+		d, _ := catalog.DecodeDescriptor(value)
+		t, readable := d.(*catalog.Table)
+		if exists = !readable; readable {
+			for ix := range t.AllIndexes {
+				exists = exists || branch.NewIndexID(id.Table(), ix.ID) == id
+			}
+		}
+		return nil
+	})
+	return exists, err
 }
 
 // exportRows calls add for the rows of a span.

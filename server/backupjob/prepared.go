@@ -76,8 +76,12 @@ type omittingSender struct {
 // Send implements kv.Sender.
 func (s omittingSender) Send(ctx context.Context, b *kv.Batch) error {
 	scan, end := b.Ops[0], b.Ops[0].EndKey
+	if scan.Kind != kv.OpScan { // a branch notes its reads
+		return s.sender.Send(ctx, b)
+	}
+	before := *scan.Rows
 	for began := time.Now(); ; {
-		scan.Rows.Reset()
+		*scan.Rows = before
 		b.Ops[0] = scan
 		err := changes.Impatient{Sender: s.sender, Wait: stuckWait}.Send(ctx, b)
 		busy, ok := errors.AsType[*kv.LockNotAvailableError](err)

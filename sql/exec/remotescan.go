@@ -106,6 +106,8 @@ var errResult = errors.New("exec: malformed result of a remote scan")
 
 // remoteScan runs a program on the rows of one range. It implements kv.RowFilter.
 type remoteScan struct {
+	// prefix is that of the index in the program.
+	prefix  keys.Key
 	s       *RemoteScans
 	program []byte
 	run     run
@@ -169,7 +171,7 @@ func (s *RemoteScans) load(program []byte) (*remoteScan, error) {
 		}
 		x = &t.Indexes[0]
 	}
-	r := &remoteScan{s: s, program: program, wanted: make([]bool, d.Count())}
+	r := &remoteScan{s: s, program: program, prefix: keys.IndexPrefix(nil, uint32(t.ID), x.ID), wanted: make([]bool, d.Count())}
 	ords, ts := make([]int, len(r.wanted)), make([]*types.T, len(r.wanted))
 	for i := range ords {
 		ords[i], r.wanted[i] = d.Int(), d.Bool()
@@ -325,6 +327,7 @@ func (r *remoteScan) work(out *kv.Rows) error {
 	if rows.Count == 0 {
 		return nil
 	}
+	rows.Relabel(0, r.prefix, 0) // the results may contain keys; see kv.RowFilter
 	r.dec.begin()
 	for pos := 0; ; {
 		key, value, ts, next, ok := rows.Next(pos)

@@ -88,6 +88,8 @@ func randomChange(rng *rand.Rand) string {
 		"INSERT INTO item SELECT %[1]d + i, i, 'name ' || %[1]d / 2 + i, '{1}' FROM generate_series(1, 9) i ON CONFLICT DO NOTHING",
 		"INSERT INTO item VALUES (%[1]d, 1) ON CONFLICT (id) DO UPDATE SET kind = item.kind + %[2]d",
 		"INSERT INTO note VALUES (%[1]d, '%[2]d')",
+		"DELETE FROM note WHERE item = %[2]d",
+		"UPDATE item SET kind = 0 WHERE length(pad) = %[2]d",
 		"DELETE FROM note WHERE item %% 200 = %[2]d",
 		"UPDATE part SET id = -id WHERE id = %[2]d %% 30",
 		"BEGIN; DELETE FROM item WHERE id > %[1]d; ROLLBACK",
@@ -183,7 +185,16 @@ func TestBranches(t *testing.T) {
 		}
 		create("CREATE DATABASE %s", branchSchema)
 		run("d1", branchSchema...)
-		run("defaultdb", "BACKUP INTO '"+backups+"'")
+		var lastBackup time.Time
+		backUp := func() {
+			latest := ""
+			if time.Since(lastBackup) < branchGCTTL-5*time.Second {
+				latest = "LATEST IN "
+			}
+			lastBackup = time.Now()
+			run("defaultdb", "BACKUP INTO "+latest+"'"+backups+"'")
+		}
+		backUp()
 		for range steps {
 			past = slices.DeleteFunc(past, func(p modelDatabase) bool { return time.Since(p.taken) > branchGCTTL-5*time.Second })
 			i := len(live) - 1 - min(rng.IntN(len(live)), rng.IntN(len(live)))
@@ -202,14 +213,17 @@ func TestBranches(t *testing.T) {
 				p := past[rng.IntN(len(past))]
 				create("CREATE DATABASE %s TEMPLATE "+p.name+" AS OF SYSTEM TIME '"+p.at+"'", p.history)
 			case n < 33:
+				if time.Since(lastBackup) > branchGCTTL/2 {
+					backUp()
+				}
 				remember(d)
 				p := past[len(past)-1]
-				run("defaultdb", "BACKUP INTO LATEST IN '"+backups+"'")
+				backUp()
 				create("RESTORE DATABASE "+p.name+" AS %s FROM '"+backups+"' AS OF SYSTEM TIME '"+p.at+"'", p.history)
 			case n < 38:
 				t.Log("collect garbage")
 				collectGarbage(t, c)
-				run("defaultdb", "BACKUP INTO '"+backups+"'")
+				backUp()
 			case n < 42:
 				node := 1 + rng.IntN(3)
 				t.Log("restart", node)
@@ -312,5 +326,64 @@ func TestBranchSharesStorage(t *testing.T) {
 		require.InDelta(t, 0, copies(), 0.3)
 		_, err := connect(t, c, 1).Exec(t.Context(), "CREATE DATABASE late TEMPLATE two AS OF SYSTEM TIME '-4min'")
 		require.ErrorContains(t, err, "is before the oldest that is kept")
+	})
+}
+
+// TestBranchWritesItsOwnRows changes rows that another node has selected from the template's keys.
+func TestBranchWritesItsOwnRows(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := startForBranches(t, 1)
+		inDatabase(t, c, 1, "defaultdb", "CREATE TABLE t (id int PRIMARY KEY, a int, b int, c text); CREATE INDEX ON t (b)",
+			"INSERT INTO t SELECT i, i, i % 3, md5(i::text) FROM generate_series(1, 4000) i", "ANALYZE t")
+		const state = "SELECT count(*), sum(a), (SELECT count(*) FROM t WHERE b >= 0) FROM t"
+		original := inDatabase(t, c, 1, "defaultdb", state)
+		for i, change := range []string{
+			"DELETE FROM t WHERE a = 3346",
+			"UPDATE t SET a = 0, b = 7 WHERE a = 3000",
+			"UPDATE t SET a = 0 WHERE b = 1 AND a % 1000 = 0",
+			"DELETE FROM t WHERE ctid IN (SELECT ctid FROM t ORDER BY c LIMIT 3)",
+			"DELETE FROM t WHERE id IN (SELECT id FROM t ORDER BY c LIMIT 3 FOR UPDATE)",
+			"MERGE INTO t USING (VALUES (3500)) v (a) ON t.a = v.a WHEN MATCHED THEN DELETE",
+		} {
+			want := inDatabase(t, c, 1, "defaultdb", "BEGIN", change, state)
+			for _, node := range c.Running() {
+				name := fmt.Sprintf("b%d_%d", i, node)
+				inDatabase(t, c, node, "defaultdb", "CREATE DATABASE "+name+" TEMPLATE defaultdb")
+				require.Equal(t, want, inDatabase(t, c, node, name, change, state), "%s on node %d", change, node)
+				require.Equal(t, original, inDatabase(t, c, node, "defaultdb", state), "%s on node %d", change, node)
+			}
+		}
+	})
+}
+
+// TestBranchEdges checks the rights for a copy of the past, a prepared transaction of the template, and the backup of a branch that
+// has dropped a table.
+func TestBranchEdges(t *testing.T) {
+	backups := t.TempDir()
+	Simulate(t, func(t *testing.T) {
+		c := startForBranches(t, 1)
+		s := connect(t, c, 1)
+		exec(t, s, "CREATE ROLE reader CREATEDB IN ROLE pg_read_past")
+		exec(t, s, "CREATE DATABASE origin OWNER reader")
+		_, err := s.Exec(t.Context(), "SET ROLE reader; CREATE DATABASE past TEMPLATE origin AS OF SYSTEM TIME '-1 ms'")
+		require.ErrorContains(t, err, "42501")
+		exec(t, s, "RESET ROLE; ALTER SYSTEM SET max_prepared_transactions = 1")
+
+		// The transaction cannot move above the copy, because its read has changed.
+		inDatabase(t, c, 1, "origin", "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT i, 0 FROM generate_series(1, 5000) i",
+			"BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT v FROM t WHERE id = 1; UPDATE t SET v = 1 WHERE id = 2; PREPARE TRANSACTION 'p'",
+			"UPDATE t SET v = 1 WHERE id = 1")
+		exec(t, s, "SET statement_timeout = '5s'")
+		_, err = s.Exec(t.Context(), "CREATE DATABASE copy TEMPLATE origin")
+		require.ErrorContains(t, err, "57014")
+		inDatabase(t, c, 1, "origin", "COMMIT PREPARED 'p'")
+		exec(t, s, "CREATE DATABASE copy TEMPLATE origin")
+
+		inDatabase(t, c, 1, "copy", "DROP TABLE t")
+		exec(t, s, "DROP DATABASE origin WITH (FORCE)")
+		time.Sleep(time.Minute) // until the rows are deleted
+		rows, err := strconv.Atoi(exec(t, s, "BACKUP INTO '"+backups+"'")[0][2])
+		require.NoError(t, err)
+		require.Less(t, rows, 5000)
 	})
 }

@@ -1,7 +1,6 @@
 package clone
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -30,6 +29,9 @@ type LocaleFunc func(catalog.DatabaseLocale) (catalog.DatabaseLocale, error)
 // CopyDatabase copies the objects of a template to a new database, which already has an ID.
 func CopyDatabase(x *change.Txn, template Template, to *catalog.Database, locale LocaleFunc) error {
 	if template.At != 0 {
+		if !x.Superuser() { // the copy has the owners and privileges of the past
+			return change.Denied("must be superuser to copy a database with AS OF SYSTEM TIME")
+		}
 		past := ownOrigin{txn: catalog.PastTxn{Sender: x.Node.Config.DB, At: template.At}, pastCounters: true}
 		return copyForeign(x, past, func(m *foreignCopy) error { return m.copyPastDatabase(template, to, locale) })
 	}
@@ -41,8 +43,8 @@ func CopyDatabase(x *change.Txn, template Template, to *catalog.Database, locale
 	if err != nil {
 		return errNoTemplate(template.Name)
 	}
-	if err := checkMayCopy(x, from); err != nil {
-		return err
+	if !from.Template && !x.Owns(&from.Header) {
+		return change.Denied("permission denied to copy database %q", template.Name)
 	}
 	c := newCopy(x)
 	if c.objects, err = useDatabase(x, from.ID); err != nil {
@@ -73,28 +75,13 @@ func errNoTemplate(name string) error {
 	return sqlstate.New(sqlstate.InvalidCatalogName, "template database %q does not exist", name)
 }
 
-func checkMayCopy(x *change.Txn, db *catalog.Database) error {
-	if !db.Template && !x.Owns(&db.Header) {
-		return change.Denied("permission denied to copy database %q", db.Name)
-	}
-	return nil
-}
-
-// copyPastDatabase is CopyDatabase for a time in the past. The user needs the right to copy the template then and, if it still
-// exists, now.
+// copyPastDatabase is CopyDatabase for a time in the past.
 func (m *foreignCopy) copyPastDatabase(template Template, to *catalog.Database, locale LocaleFunc) error {
 	x := m.x
 	m.past, m.fallbackOwner = true, x.Session.UserID()
 	from := databaseNamed(m.catalog, template.Name)
 	if from == nil {
 		return errNoTemplate(template.Name)
-	}
-	now, exists := x.Catalog.ByID(from.ID).(*catalog.Database)
-	if !exists {
-		now = &catalog.Database{Header: from.Header} // only its owner may bring it back
-	}
-	if err := cmp.Or(checkMayCopy(x, from), checkMayCopy(x, now)); err != nil {
-		return err
 	}
 	if err := m.adoptDatabase(from); err != nil {
 		return err
