@@ -71,7 +71,7 @@ func CopyDatabase(x *change.Txn, template Template, to *catalog.Database, locale
 	}, store)
 }
 
-func errNoTemplate(name string) error {
+func errNoTemplate(name string) *sqlstate.Error {
 	return sqlstate.New(sqlstate.InvalidCatalogName, "template database %q does not exist", name)
 }
 
@@ -81,7 +81,7 @@ func (m *foreignCopy) copyPastDatabase(template Template, to *catalog.Database, 
 	m.past, m.fallbackOwner = true, x.Session.UserID()
 	from := databaseNamed(m.catalog, template.Name)
 	if from == nil {
-		return errNoTemplate(template.Name)
+		return errNoTemplate(template.Name).WithDetail("No database had this name at the requested time.")
 	}
 	if err := m.adoptDatabase(from); err != nil {
 		return err
