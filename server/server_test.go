@@ -13,6 +13,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server/console"
 )
 
 func inMemory() Config {
@@ -36,7 +38,9 @@ func TestHealthNeedsCatalogLease(t *testing.T) {
 }
 
 func TestHTTP(t *testing.T) {
-	n := startNode(t, inMemory())
+	cfg := inMemory()
+	cfg.Console = console.Routes
+	n := startNode(t, cfg)
 	c := connectTo(t, t.Context(), n)
 	before := n.sql.Observer().Metrics.Commits.Load()
 	require.NoError(t, c.exec(t.Context(), "SELECT 1"))
