@@ -137,8 +137,9 @@ const (
 	// one range, and the operation must be alone in its batch. Results: TS, a timestamp up to which the history is worth reading.
 	// This is only a hint: the wait can end without a commit, and can miss one. It needs clusterversion.Journal.
 	OpWatch
-	// OpNoteRead enters the keys from Key to EndKey (exclusive), or Key alone, in the timestamp cache, like a read that finds nothing. It
-	// needs clusterversion.Branches.
+	// OpNoteRead enters the keys from Key to EndKey (exclusive), or Key alone, in the timestamp cache, like a read that finds nothing. With
+	// Commit, it also makes sure that no transaction with an intent there can still commit at or below the batch's ReadTS, as ScanHistory
+	// does. It needs clusterversion.Branches.
 	OpNoteRead
 	// OpFill is like OpPutRows, but writes versions at TS, and only for keys that have none. Other requests may use the keys, so the
 	// versions must not change what these see (package kv/branch). RefreshFrom is a time at which the keys had no deletions. If garbage

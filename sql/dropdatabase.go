@@ -65,7 +65,12 @@ func (srv *Server) sessionsOf(ctx context.Context, db catalog.ID) ([]observe.Act
 	if err != nil {
 		return nil, err
 	}
-	all := append(srv.Activities(), others...)
+	all := others
+	srv.eachSession(func(s *Session) {
+		if s.state.Database == db {
+			all = append(all, s.activity())
+		}
+	})
 	// The node's own maintenance has no process ID.
 	return slices.DeleteFunc(all, func(a observe.Activity) bool { return a.DatabaseID != db || a.PID == 0 }), nil
 }

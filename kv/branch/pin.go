@@ -89,8 +89,9 @@ func decodePinRow(value []byte) (pins []kv.Pin, until hlc.Timestamp, _ error) {
 	return pins, until, in.Err()
 }
 
-// Prepare fixes the content of a new branch. It keeps the origins from garbage collection for a while, and moves later writes of
-// the origin above the time of the copy. It returns a *kv.BeforeGCError if this time is too long ago.
+// Prepare fixes the content of a new branch. It keeps the origins from garbage collection for a while, and moves all undecided and
+// later writes of the origin above the time of the copy. It waits for a prepared transaction that cannot move.
+// It returns a *kv.BeforeGCError if this time is too long ago.
 //
 // Garbage collection raises its threshold before it reads the pins for the last time. Prepare writes the pins before it checks the
 // thresholds. So at least one of them notices the other.
@@ -102,9 +103,11 @@ func (d *Definition) Prepare(ctx context.Context, s kv.Sender, now hlc.Timestamp
 	// The template's own pins kept the older origins until the copy. So thresholds below the time of the copy prove that these are
 	// complete. This includes the threshold of the pins' range (ForgetPins).
 	b := kv.Batch{Header: kv.Header{ReadTS: d.Times[0]}, Ops: []kv.Op{{Kind: kv.OpNoteRead, Key: key}}}
-	for _, pin := range d.pins() {
-		first, last := pin.Tables[0], pin.Tables[len(pin.Tables)-1]
-		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpNoteRead, Key: keys.TablePrefix(nil, first), EndKey: keys.PrefixEnd(keys.TablePrefix(nil, last))})
+	for depth, pin := range d.pins() {
+		for _, table := range pin.Tables {
+			start := keys.TablePrefix(nil, table)
+			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpNoteRead, Key: start, EndKey: keys.PrefixEnd(start), Commit: depth == 0})
+		}
 	}
 	return s.Send(ctx, &b)
 }

@@ -841,6 +841,22 @@ func (e *evaluation) noteRead(o *kv.Op) error {
 	if e.req.Cache == nil {
 		return errors.New("participant: only the leaseholder notes reads")
 	}
+	if o.Commit && !e.req.NoIntents {
+		var undecided []kv.Conflict
+		err := mvcc.ScanIntents(e.c, o.Key, o.EndKey, func(i *mvcc.Intent) bool {
+			if len(i.Writes) > 0 && e.p.committedFor(i) == nil && e.mayCommit(i) {
+				undecided = append(undecided, i.Conflict())
+			}
+			return len(undecided) < manyIntents
+		})
+		if err != nil {
+			return err
+		}
+		if undecided != nil {
+			e.st.undecided, e.st.pushTS = undecided, e.outOfTheWay()
+			return replica.ErrConflict
+		}
+	}
 	noteRead(e.req.Cache, o.Span(), e.readUpTo(), e.reader())
 	return nil
 }

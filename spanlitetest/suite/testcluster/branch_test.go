@@ -356,8 +356,8 @@ func TestBranchWritesItsOwnRows(t *testing.T) {
 	})
 }
 
-// TestBranchEdges checks the rights for a copy of the past, a prepared transaction of the template, and the backup of a branch that
-// has dropped a table.
+// TestBranchEdges checks the rights for a copy of the past, undecided transactions and temporary tables of the template, and the backup
+// of a branch that has dropped a table.
 func TestBranchEdges(t *testing.T) {
 	backups := t.TempDir()
 	Simulate(t, func(t *testing.T) {
@@ -370,7 +370,7 @@ func TestBranchEdges(t *testing.T) {
 		exec(t, s, "RESET ROLE; ALTER SYSTEM SET max_prepared_transactions = 1")
 
 		// The transaction cannot move above the copy, because its read has changed.
-		inDatabase(t, c, 1, "origin", "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT i, 0 FROM generate_series(1, 5000) i",
+		inDatabase(t, c, 1, "origin", "CREATE TABLE wide (v text)", "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT i, 0 FROM generate_series(1, 5000) i",
 			"BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT v FROM t WHERE id = 1; UPDATE t SET v = 1 WHERE id = 2; PREPARE TRANSACTION 'p'",
 			"UPDATE t SET v = 1 WHERE id = 1")
 		exec(t, s, "SET statement_timeout = '5s'")
@@ -378,6 +378,21 @@ func TestBranchEdges(t *testing.T) {
 		require.ErrorContains(t, err, "57014")
 		inDatabase(t, c, 1, "origin", "COMMIT PREPARED 'p'")
 		exec(t, s, "CREATE DATABASE copy TEMPLATE origin")
+
+		// The same holds for an open transaction that has already written intents.
+		open := connectTo(t, c, 2, "origin")
+		defer open.Close(t.Context())
+		exec(t, open, `BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT v FROM t WHERE id = 1; UPDATE t SET v = 7 WHERE id = 3;
+			INSERT INTO wide SELECT repeat('x', 100000) FROM generate_series(1, 200); SELECT count(*) FROM wide`)
+		inDatabase(t, c, 1, "origin", "UPDATE t SET v = 2 WHERE id = 1")
+		exec(t, s, "CREATE DATABASE later TEMPLATE origin")
+		_, _ = open.Exec(t.Context(), "COMMIT")
+		require.Equal(t, "0", inDatabase(t, c, 1, "later", "SELECT count(*) FROM wide")[0][0])
+		exec(t, s, "DROP DATABASE later WITH (FORCE)")
+
+		exec(t, open, "CREATE TEMP TABLE scratch (a int); CREATE TABLE holder (x scratch)")
+		_, err = s.Exec(t.Context(), "CREATE DATABASE broken TEMPLATE origin")
+		require.ErrorContains(t, err, "55006")
 
 		inDatabase(t, c, 1, "copy", "DROP TABLE t")
 		exec(t, s, "DROP DATABASE origin WITH (FORCE)")

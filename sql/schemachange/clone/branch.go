@@ -1,10 +1,7 @@
 package clone
 
 import (
-	"slices"
-
 	"github.com/spanlite/spanlite/kv/branch"
-	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -30,31 +27,12 @@ func (c *objectCopy) share(from, to *catalog.Database, at hlc.Timestamp) error {
 	if len(def.Indexes) == 0 {
 		return nil
 	}
-	if err := c.awaitPrepared(from, at); err != nil {
-		return err
-	}
 	if err := def.Prepare(x.Ctx, cfg.DB, cfg.DB.Now()); err != nil {
 		return err
 	}
 	to.Branch = def
 	key, value := def.PinRow(hlc.Max)
 	return x.Catalog.Txn().Put(x.Ctx, key, value)
-}
-
-// awaitPrepared moves the prepared transactions of a template above a timestamp, or waits for their decisions. Otherwise, the
-// readers of the branch would have to.
-func (c *objectCopy) awaitPrepared(from *catalog.Database, at hlc.Timestamp) error {
-	x := c.x
-	prepared, err := catalog.PreparedTransactions(x.Ctx, x.Node.Config.DB)
-	if err != nil || !slices.ContainsFunc(prepared, func(p *catalog.Prepared) bool { return p.Database == from.ID }) {
-		return err
-	}
-	for origin := range c.eachTable {
-		if err := changes.AwaitPrepared(x.Ctx, x.Node.Config.DB, origin.Span(), at); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // lineages returns the lineages of a table's indexes, by the IDs of their copies. It returns nil if the rows must be copied: because

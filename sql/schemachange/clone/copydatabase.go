@@ -50,6 +50,9 @@ func CopyDatabase(x *change.Txn, template Template, to *catalog.Database, locale
 	if c.objects, err = useDatabase(x, from.ID); err != nil {
 		return err
 	}
+	if err := checkNoTemporaryTypes(x.Catalog, from); err != nil {
+		return err
+	}
 	if err := c.defineDatabase(from, to, locale); err != nil {
 		return err
 	}
@@ -88,6 +91,9 @@ func (m *foreignCopy) copyPastDatabase(template Template, to *catalog.Database, 
 	}
 	last := len(m.objects) - 1
 	from, m.objects = m.objects[last].(*catalog.Database), m.objects[:last]
+	if err := checkNoTemporaryTypes(m.catalog, from); err != nil {
+		return err
+	}
 	if err := m.defineDatabase(from, to, locale); err != nil {
 		return err
 	}
@@ -199,6 +205,30 @@ func objectsOf(in catalog.Searchable, db catalog.ID) (objects []catalog.Descript
 	}
 	// This is done last, because an object can come before its schema.
 	return slices.DeleteFunc(objects, func(d catalog.Descriptor) bool { return slices.Contains(temporary, d.Head().Schema) })
+}
+
+// checkNoTemporaryTypes returns an error if a table or type of a template refers to a temporary object. The copy
+// would lack this object, and could not be read or dropped.
+func checkNoTemporaryTypes(in catalog.Searchable, db *catalog.Database) error {
+	for schema := range catalog.Referring[*catalog.Schema](in, db.ID) {
+		if !schema.Temporary() {
+			continue
+		}
+		for temporary := range catalog.Referring[catalog.Descriptor](in, schema.ID) {
+			if temporary.Head().Schema != schema.ID {
+				continue
+			}
+			ids := slices.Collect(catalog.IDs(temporary))
+			for d := range catalog.Referring[catalog.Descriptor](in, ids...) {
+				if kind := d.DescKind(); (kind == catalog.KindTable || kind == catalog.KindType) && d.Head().Database == db.ID && d.Head().Schema != schema.ID &&
+					slices.ContainsFunc(catalog.References(d), func(id catalog.ID) bool { return slices.Contains(ids, id) }) {
+					return sqlstate.New(sqlstate.ObjectInUse, "source database %q is being accessed by other users", db.Name).
+						WithDetail("The %s depends on the temporary %s.", named(d), named(temporary))
+				}
+			}
+		}
+	}
+	return nil
 }
 
 var errFound = errors.New("schemachange: found")
