@@ -82,6 +82,7 @@ func countCalls(t *testing.T, nodes int) (means []float64) {
 				exec(t, s, k.text)
 				holder.Wait()
 			}
+			keepReplica(t, c, table, 1)
 			moveLease(t, c, table, 1) // a lock wait needs no calls if the lease has moved to the holder's node
 			run()
 			means = append(means, (during(func() {

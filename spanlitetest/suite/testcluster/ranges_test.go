@@ -2,9 +2,11 @@ package testcluster
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/keys"
@@ -34,14 +36,34 @@ func splitBefore(t *testing.T, c *cluster.Cluster, table string) uint64 {
 	return found
 }
 
+// keepReplica moves a replica of a range to a node that has none. In a large cluster, rebalancing may have taken it away.
+func keepReplica(t *testing.T, c *cluster.Cluster, id uint64, node keys.NodeID) {
+	t.Helper()
+	eventually(t, func() bool {
+		ranges, err := Ranges(t.Context(), c, 1)
+		i := slices.IndexFunc(ranges, func(r server.RangeInfo) bool { return uint64(r.Range) == id })
+		if err != nil || i < 0 {
+			return false
+		}
+		return slices.Contains(ranges[i].Replicas, node) || Admin(c, 1, func(a *server.AdminClient) error {
+			t.Logf("range %d has moved to the nodes %v", id, ranges[i].Replicas)
+			_, err := a.Move(t.Context(), id, uint32(ranges[i].Replicas[0]), uint32(node))
+			return err
+		}) == nil
+	})
+}
+
 // moveLease transfers the lease of a range to a node, and repeats this until it succeeds.
 func moveLease(t *testing.T, c *cluster.Cluster, id uint64, to int) {
 	t.Helper()
+	var last error
+	defer func() { assert.NoError(t, last) }()
 	eventually(t, func() bool {
-		return Admin(c, 1, func(a *server.AdminClient) error {
+		last = Admin(c, 1, func(a *server.AdminClient) error {
 			_, err := a.TransferLease(t.Context(), id, uint32(to))
 			return err
-		}) == nil
+		})
+		return last == nil
 	})
 }
 
