@@ -65,14 +65,14 @@ func (srv *Server) sessionsOf(ctx context.Context, db catalog.ID) ([]observe.Act
 	if err != nil {
 		return nil, err
 	}
-	all := others
+	var all []observe.Activity
 	srv.eachSession(func(s *Session) {
 		if s.state.Database == db {
 			all = append(all, s.activity())
 		}
 	})
 	// The node's own maintenance has no process ID.
-	return slices.DeleteFunc(all, func(a observe.Activity) bool { return a.DatabaseID != db || a.PID == 0 }), nil
+	return slices.DeleteFunc(append(all, others...), func(a observe.Activity) bool { return a.DatabaseID != db || a.PID == 0 }), nil
 }
 
 // usedBy adds the detail that says what uses a database.
