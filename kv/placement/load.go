@@ -21,8 +21,9 @@ type Client struct {
 
 const (
 	// gapShare is the largest load that moves, as a fraction of the difference between the two stores. Up to 1, a move would reduce
-	// the difference. With 1/2, the target never ends up with more than the source, so noise does not move the load back.
-	gapShare = 0.5
+	// the difference, but noise would move the load back. It is above 1/2, because that is the share of one of several equal
+	// ranges when one store has two more than another.
+	gapShare = 0.6
 	// nodeShare is the part of a range's load with which a node attracts the lease.
 	nodeShare = 0.6
 	// keepShare is the part of a range's load with which a node keeps the lease, although other stores have less load. It is lower

@@ -233,6 +233,10 @@ func TestAscendingKeysSpread(t *testing.T) {
 		}
 		load := startLoad(t, c, []int{1, 2, 3, 1, 2, 3}, 20*time.Millisecond, func(*rand.Rand) string { return "INSERT INTO log (v) VALUES (0)" })
 		time.Sleep(50 * time.Second)
-		requireEven(t, load.observe(t, c), load.observe(t, c))
+		earlier, later := load.observe(t, c), load.observe(t, c)
+		for _, row := range exec(t, s, "SELECT range_id, leaseholder, load, last_change FROM spanlite_ranges ORDER BY 2, 1") {
+			t.Log(row)
+		}
+		requireEven(t, earlier, later)
 	})
 }
