@@ -1,6 +1,7 @@
 // Command spanlite runs a node, an SQL shell, and the commands for administration.
 //
-// Exit codes: 0 success; 1 the command failed; 2 wrong usage. 'spanlite test-server' passes on the code of its command.
+// Exit codes: 0 success; 1 the command failed; 2 wrong usage; 3 'spanlite migrate' has found a difference.
+// 'spanlite test-server' passes on the code of its command.
 package main
 
 import (
@@ -70,7 +71,7 @@ func newRoot() *cobra.Command {
 	})
 	root.AddCommand(
 		newStart(), newCheckConfig(), newInit(), newDemo(), newTestServer(), newSQL(), newNode(), newRange(), newUpgrade(), newBackup(),
-		newRestore(), newCert(), newWorkload(), newHealth(), newDoctor(), newDebug(), newMan(), newVersion(),
+		newRestore(), newMigrate(), newCert(), newWorkload(), newHealth(), newDoctor(), newDebug(), newMan(), newVersion(),
 	)
 	for _, c := range root.Commands() {
 		if c.RunE != nil && c.Args == nil {

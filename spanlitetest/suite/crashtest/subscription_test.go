@@ -121,8 +121,7 @@ func awaitAnswer(t *testing.T, url, query, want string, limit time.Duration) {
 	})
 }
 
-// awaitSubscriber waits until the only subscription has applied everything that the origin has committed, as docs/migration.md
-// describes.
+// awaitSubscriber waits until the only subscription has applied everything that the origin has committed.
 func (o *origin) awaitSubscriber(t *testing.T, url string, limit time.Duration) {
 	t.Helper()
 	lsn := strings.TrimSpace(answer(o.url, "SELECT pg_logical_emit_message(true, 'migration', 'end')"))
@@ -179,7 +178,7 @@ SELECT count(*), sum(tbalance::int8 * tid) FROM pgbench_tellers;
 SELECT count(*), sum(bbalance::int8 * bid) FROM pgbench_branches;
 SELECT count(*), sum(delta::int8 * (aid % 1009)), max(mtime) FROM pgbench_history`
 
-// TestMigration follows docs/migration.md while pgbench writes to PostgreSQL. The node with the subscription is killed during the
+// TestMigration subscribes to PostgreSQL while pgbench writes to it. The node with the subscription is killed during the
 // copy, and again while it applies changes. pgbench_history has no key, so it would show a transaction that was applied twice.
 func TestMigration(t *testing.T) {
 	o := startOrigin(t)

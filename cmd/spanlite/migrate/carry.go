@@ -1,0 +1,255 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/sql/quote"
+)
+
+// This file copies what no stream carries.
+
+// cargo is a kind of object that the command copies itself.
+type cargo struct {
+	kind string
+	// fingerprints returns a text for each object of a side, by its name. Equal objects have equal texts.
+	fingerprints func(m *migration, ctx context.Context, s *session) (map[string]string, error)
+	// copy makes some objects of the follower like those that the leader's session reads. wanted has their fingerprints.
+	copy func(m *migration, ctx context.Context, from *session, names []string, wanted map[string]string) error
+}
+
+var cargoes = []cargo{
+	{"sequence", (*migration).sequenceValues, (*migration).copySequences},
+	{"table", (*migration).tableChecksums, (*migration).copyTables},
+	{"large object", (*migration).objectChecksums, (*migration).copyObjects},
+}
+
+// carry copies the objects that have changed on the leader since the last carry. It does not read the follower.
+func (m *migration) carry(ctx context.Context) error {
+	defer m.endSnapshot(ctx)
+	if err := m.leader.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ"); err != nil {
+		return err
+	}
+	for _, c := range cargoes {
+		wanted, err := c.fingerprints(m, ctx, m.leader.session)
+		if err != nil {
+			return err
+		}
+		if err := c.copy(m, ctx, m.leader.session, differing(wanted, m.carried[c.kind]), wanted); err != nil {
+			return err
+		}
+		m.carried[c.kind] = wanted
+	}
+	return nil
+}
+
+func (m *migration) endSnapshot(ctx context.Context) {
+	if m.leader.conn == nil || m.leader.conn.IsClosed() || m.leader.exec(ctx, "ROLLBACK") != nil {
+		m.leader.close()
+	}
+}
+
+// differing returns the sorted names that have different values, or are in only one map.
+func differing(a, b map[string]string) []string {
+	all := maps.Clone(a)
+	maps.Copy(all, b)
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return a[name] == b[name] })
+}
+
+// compareCarried copies the objects that differ, and verifies the result. A sequence of the leader moves all the time, so that of the
+// follower is also compared with the value that the command last gave it.
+func (m *migration) compareCarried(ctx context.Context) (err error) {
+	m.out.status("copying sequences and large objects")
+	m.carried = map[string]map[string]string{}
+	for _, c := range cargoes {
+		if m.carried[c.kind], err = c.fingerprints(m, ctx, m.follower.session); err != nil {
+			return err
+		}
+	}
+	given, err := m.follower.facts(ctx, factSequence)
+	if err != nil {
+		return err
+	}
+	before := m.carried["sequence"]
+	for _, name := range differing(given, before) {
+		if given[name] != "" && before[name] != "" {
+			m.out.finding(difference, "sequence %s: it was changed on %s from (%s) to (%s). It gets the value of %s again.",
+				name, m.follower.name, given[name], before[name], m.leader.name)
+		}
+	}
+	for name := range before { // copySequences remembers the values
+		if given[name] != before[name] {
+			m.carried["sequence"][name] = "unknown"
+		}
+	}
+	moved := maps.Clone(before)
+	if err := m.carry(ctx); err != nil {
+		return err
+	}
+	if moved := differing(moved, m.carried["sequence"]); len(moved) > 0 {
+		m.out.line("The values of %s are copied: %s.", count(len(moved), "sequence"), some(moved))
+	}
+	for _, c := range cargoes {
+		got, err := c.fingerprints(m, ctx, m.follower.session)
+		if err != nil {
+			return err
+		}
+		for _, name := range differing(m.carried[c.kind], got) {
+			m.out.finding(difference, "%s %s: the copy has %q instead of %q.", c.kind, name, got[name], m.carried[c.kind][name])
+		}
+	}
+	return nil
+}
+
+// sequenceValues returns the last two arguments of setval for each sequence.
+func (m *migration) sequenceValues(ctx context.Context, s *session) (map[string]string, error) {
+	queries := make([]string, len(m.sequences))
+	for i, name := range m.sequences {
+		queries[i] = "SELECT " + quote.Literal(name) + ", last_value || ', ' || is_called FROM " + name
+	}
+	return s.pairs(ctx, queries...)
+}
+
+func (m *migration) copySequences(ctx context.Context, _ *session, names []string, wanted map[string]string) error {
+	var forgetting, setting []string
+	for _, name := range names {
+		forgetting = append(forgetting, forget(factSequence+name))
+		setting = append(setting, "SELECT setval("+quote.Literal(name)+", "+wanted[name]+")", remember(factSequence+name, wanted[name]))
+	}
+	// A rollback does not undo setval, so the old facts must go first.
+	if err := m.follower.exec(ctx, forgetting...); err != nil {
+		return err
+	}
+	return m.follower.exec(ctx, setting...)
+}
+
+func (m *migration) tableChecksums(ctx context.Context, s *session) (map[string]string, error) {
+	queries := make([]string, len(m.unstreamed))
+	for i, t := range m.unstreamed {
+		queries[i] = "SELECT " + quote.Literal(t.name) + ", (" + t.checksumQuery() + ")"
+	}
+	return s.pairs(ctx, queries...)
+}
+
+func (m *migration) copyTables(ctx context.Context, from *session, names []string, _ map[string]string) error {
+	for _, t := range m.unstreamed {
+		if has(names, t.name) {
+			if err := copyTable(ctx, from, m.follower.session, t); err != nil {
+				m.follower.close()
+				return fmt.Errorf("copy table %s: %w", t.name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// copyTable replaces the rows of a table. TRUNCATE would fail for a table that others refer to.
+func copyTable(ctx context.Context, from, to *session, t table) error {
+	if err := to.exec(ctx, "BEGIN", "DELETE FROM ONLY "+t.name); err != nil {
+		return err
+	}
+	statement := "COPY " + t.name
+	if t.writable != "" {
+		statement += " (" + t.writable + ")"
+	}
+	r, w := io.Pipe()
+	var sender errgroup.Group
+	sender.Go(func() error {
+		_, err := from.conn.CopyTo(ctx, w, statement+" TO STDOUT")
+		w.CloseWithError(err)
+		return from.describe(err)
+	})
+	_, err := to.conn.CopyFrom(ctx, r, statement+" FROM STDIN")
+	_ = r.Close() // never fails
+	if err := errors.Join(to.describe(err), sender.Wait()); err != nil {
+		return err
+	}
+	return to.exec(ctx, "COMMIT")
+}
+
+// objectPieceBytes is the size of the pieces in which large objects are read.
+const objectPieceBytes = 1 << 20
+
+// objectsQuery returns a hash of the contents of each large object, followed by the statements that give it its owner, its
+// privileges and its comment.
+var objectsQuery = fmt.Sprintf(`
+WITH RECURSIVE piece (object, next, more, hash) AS (
+  SELECT oid, 0::int8, true, '' FROM pg_largeobject_metadata
+  UNION ALL
+  SELECT object, next + %[1]d, length(bytes) = %[1]d, md5(hash || md5(bytes)) FROM piece, lo_get(object, next, %[1]d) bytes WHERE more)
+SELECT object, concat(hash, format(';ALTER LARGE OBJECT %%s OWNER TO %%s', object, lomowner::regrole),
+  (SELECT string_agg(g, '' ORDER BY g COLLATE "C") FROM (
+    SELECT DISTINCT format(';GRANT %%s ON LARGE OBJECT %%s TO %%s%%s', privilege_type, object,
+      CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END, CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END)
+    FROM aclexplode(lomacl) WHERE grantee <> lomowner) grants (g)),
+  ';COMMENT ON LARGE OBJECT ' || object || ' IS ' || quote_literal(d.description))
+FROM piece JOIN pg_largeobject_metadata l ON l.oid = object
+  LEFT JOIN pg_description d ON d.objoid = object AND d.classoid = 'pg_largeobject'::regclass
+WHERE NOT more`, objectPieceBytes)
+
+func (m *migration) objectChecksums(ctx context.Context, s *session) (map[string]string, error) {
+	return s.pairs(ctx, objectsQuery)
+}
+
+// copyObjects writes large objects in transactions of a limited size. An object that an interruption leaves incomplete has another
+// checksum, so the next run copies it again.
+func (m *migration) copyObjects(ctx context.Context, from *session, names []string, wanted map[string]string) error {
+	const batchBytesMax, batchStatementsMax = 8 << 20, 500
+	var batch []string
+	size := 0
+	add := func(statement string) (err error) {
+		if batch, size = append(batch, statement), size+len(statement); size > batchBytesMax || len(batch) > batchStatementsMax {
+			err, batch, size = m.follower.exec(ctx, batch...), nil, 0
+		}
+		return err
+	}
+	bar := progress{out: m.out, verb: "large objects"}
+	for i, oid := range names {
+		bar.report(int64(i), int64(len(names)))
+		if err := add("SELECT lo_unlink(oid) FROM pg_largeobject_metadata WHERE oid = '" + oid + "'"); err != nil {
+			return err
+		}
+		_, properties, exists := strings.Cut(wanted[oid], ";")
+		if !exists {
+			continue
+		}
+		if err := add("SELECT lo_create('" + oid + "');" + properties); err != nil {
+			return err
+		}
+		for at, more := 0, true; more; at += objectPieceBytes {
+			piece, err := from.value(ctx, fmt.Sprintf("SELECT encode(lo_get('%s', %d, %d), 'hex')", oid, at, objectPieceBytes))
+			if err == nil && piece != "" {
+				err = add(fmt.Sprintf(`SELECT lo_put('%s', %d, '\x%s')`, oid, at, piece))
+			}
+			if err != nil {
+				return fmt.Errorf("copy large object %s: %w", oid, err)
+			}
+			more = len(piece) == 2*objectPieceBytes
+		}
+	}
+	return m.follower.exec(ctx, batch...)
+}
+
+// refreshViews refreshes the materialized views that have rows on the leader.
+func (m *migration) refreshViews(ctx context.Context) error {
+	populated, err := m.leader.relations(ctx, "c.relkind = 'm' AND c.relispopulated")
+	if err != nil {
+		return err
+	}
+	for _, name := range m.views {
+		if has(populated, name) {
+			m.out.status("refreshing %s", name)
+			if err := m.follower.exec(ctx, "REFRESH MATERIALIZED VIEW "+name); err != nil {
+				return fmt.Errorf("refresh %s: %w", name, err)
+			}
+		}
+	}
+	return nil
+}

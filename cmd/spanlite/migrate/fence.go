@@ -1,0 +1,92 @@
+package migrate
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/quote"
+)
+
+// A fence keeps the application from writing to the follower. It has two parts:
+//
+//   - The database is read-only by default. Clients with target_session_attrs=read-write then choose the other side.
+//   - A session can override that default. So each table also has a trigger that refuses all writes, even those of superusers.
+//
+// The triggers are created before the pause of a switch, and call a function that does nothing. The pause only replaces this
+// function. Subscriptions do not fire the triggers.
+
+const (
+	readOnly = "default_transaction_read_only"
+	// readOnlyQuery returns the name of the database if it is read-only by default.
+	readOnlyQuery = `SELECT datname FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
+		WHERE datname = current_database() AND setrole = 0 AND '` + readOnly + `=on' = ANY (setconfig)`
+
+	// open and closed are the bodies of the function.
+	open   = "RETURN NULL"
+	closed = "RAISE read_only_sql_transaction USING MESSAGE = 'cannot write to a database that follows another one', " +
+		"HINT = 'spanlite migrate has switched the application to the other server.'"
+
+	// applicationSessions selects the sessions of the database, except those of the command and of the streams.
+	applicationSessions = `FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'
+		AND application_name <> '` + application + `' AND application_name NOT LIKE '` + own + `%'
+		AND pid NOT IN (SELECT pid FROM pg_stat_replication UNION ALL SELECT pid FROM pg_stat_subscription WHERE pid IS NOT NULL)`
+
+	// isArmed is the condition for a table c with the trigger.
+	isArmed = "EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgname = '" + own + "')"
+)
+
+func defineFence(body string) string {
+	return "CREATE OR REPLACE FUNCTION " + own + ".fence() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN " + body + "; END$$"
+}
+
+// arm gives each table of a side the trigger.
+func (m *migration) arm(ctx context.Context, s *side) error {
+	return m.eachTable(ctx, s, "NOT "+isArmed, func(table string) string {
+		return "CREATE TRIGGER " + own + " BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON " + table + " EXECUTE FUNCTION " + own + ".fence()"
+	})
+}
+
+func (m *migration) disarm(ctx context.Context, s *side) error {
+	return m.eachTable(ctx, s, isArmed, func(table string) string { return "DROP TRIGGER " + own + " ON " + table })
+}
+
+// eachTable runs a statement for each table that meets a condition. It locks one table at a time.
+func (m *migration) eachTable(ctx context.Context, s *side, condition string, statement func(table string) string) error {
+	tables, err := s.relations(ctx, "c.relkind IN ('r', 'p') AND "+condition)
+	bar := progress{out: m.out, verb: "triggers on " + s.name}
+	for i, table := range tables {
+		bar.report(int64(i), int64(len(tables)))
+		if err := m.politely(ctx, s.session, table, statement(table)); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// setFence closes or opens a side, unless it is in this state. It ends the sessions that have the previous default.
+func (s *side) setFence(ctx context.Context, body string) error {
+	name, err := s.value(ctx, readOnlyQuery)
+	if err != nil || (name != "") == (body == closed) {
+		return err
+	}
+	change := " RESET " + readOnly
+	if body == closed {
+		change = " SET " + readOnly + " = on"
+	}
+	if err := s.exec(ctx, defineFence(body), "ALTER DATABASE "+quote.Ident(s.config.Database)+change); err != nil {
+		return err
+	}
+	return s.endSessions(ctx)
+}
+
+// endSessions ends the present sessions of the application, and waits until their transactions have committed or rolled back.
+func (s *side) endSessions(ctx context.Context) error {
+	pids, err := s.column(ctx, "SELECT pid "+applicationSessions)
+	if err != nil || pids == nil {
+		return err
+	}
+	return poll(ctx, func() (bool, error) {
+		left, err := s.column(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid IN ("+strings.Join(pids, ", ")+")")
+		return left == nil, err
+	})
+}

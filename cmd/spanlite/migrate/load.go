@@ -1,0 +1,237 @@
+package migrate
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/spanlite/spanlite/sql/quote"
+)
+
+// begin checks the source, and creates its roles and schema on the target. The attempt is the check: it runs in one transaction,
+// which commits only if nothing stops the migration.
+func (m *migration) begin(ctx context.Context, onlyCheck bool) error {
+	m.out.line("Checking the database %s.", m.source.config.Database)
+	if err := m.checkSource(ctx); err != nil {
+		return err
+	}
+	source, err := m.dump(ctx, m.source)
+	if err != nil {
+		return err
+	}
+	cluster := m.maintenance()
+	defer cluster.close()
+	missing := code(m.target.connect(ctx)) == undefinedDatabase
+	if missing {
+		create := encoding.ReplaceAllString(source.createDatabase, " ENCODING = 'UTF8'")
+		if err := cluster.exec(ctx, create); code(err) != "" {
+			m.report(obstacle, "%s: %s. Create the database with a similar locale yourself.", create, message(err))
+			return ErrDiffers
+		} else if err != nil {
+			return err
+		}
+	}
+	err = m.load(ctx, source)
+	if err == nil && m.out.stoppers == 0 && !onlyCheck {
+		return m.commitLoad(ctx)
+	}
+	m.target.close()
+	if missing {
+		err = errors.Join(err, cluster.exec(context.WithoutCancel(ctx), "DROP DATABASE "+quote.Ident(m.target.config.Database)+" WITH (FORCE)"))
+	}
+	switch {
+	case err != nil:
+		return err
+	case m.out.stoppers > 0:
+		m.out.line("The check has found %s. Nothing has been changed. Remove each obstacle, and remove each difference or add --accept.",
+			count(m.out.stoppers, "problem"))
+		return ErrDiffers
+	}
+	m.out.line("The database can be migrated. Nothing has been changed.")
+	return nil
+}
+
+var (
+	encoding = regexp.MustCompile(` ENCODING = '\w+'`)
+	// notValid matches a constraint that old rows may violate. The copy would check it.
+	notValid = regexp.MustCompile(`(?s)^ALTER (?:TABLE|DOMAIN) (?:ONLY )?\S+\s+ADD (?:CONSTRAINT (\S+) )?(?:CHECK|NOT NULL) .*NOT VALID$`)
+)
+
+// load creates the definitions in a transaction that it leaves open, and reports those that fail.
+func (m *migration) load(ctx context.Context, source *dump) error {
+	target, err := m.dump(ctx, m.target)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(target.definitions, func(d definition) bool { return d.kind == "TABLE" }) {
+		m.report(obstacle, "The database %s on Spanlite has tables. Name a database that does not exist.", m.target.config.Database)
+		return nil
+	}
+	if err := m.checkOrder(ctx); err != nil {
+		return err
+	}
+	present, wanted := target.texts(), source.texts()
+	settings, err := m.serverSettings(ctx, wanted)
+	if err != nil {
+		return err
+	}
+	if err := m.target.exec(ctx, "BEGIN", createOwnSchema, defineFence(open)); err != nil {
+		return err
+	}
+	for _, setting := range settings {
+		refusal, err := m.try(ctx, setting.sql, remember(factAccepted+setting.key, ""))
+		if err != nil {
+			return err
+		} else if refusal != "" {
+			m.report(difference, "%s, for a setting of PostgreSQL's server: %s", setting.sql, refusal)
+		} else {
+			m.report(note, "A setting of PostgreSQL's server becomes one of the database: %s", setting.sql)
+		}
+	}
+	bar := progress{out: m.out, verb: "schema"}
+	var deferred []string // the beginnings of the comments on deferred constraints
+	for i, d := range source.definitions {
+		bar.report(int64(i), int64(len(source.definitions)))
+		var refusal string
+		switch text, exists := present[d.key]; {
+		case text == wanted[d.key]:
+		case exists && d.kind == kindAttributes:
+			refusal = "Spanlite already has this role, with other ones. They stay as they are"
+		case notValid.MatchString(quote.Mask(d.sql)):
+			at := notValid.FindStringSubmatchIndex(quote.Mask(d.sql))
+			if at[2] >= 0 {
+				deferred = append(deferred, "COMMENT ON CONSTRAINT "+d.sql[at[2]:at[3]]+" ON ")
+			}
+			fallthrough
+		case slices.ContainsFunc(deferred, func(prefix string) bool { return strings.HasPrefix(d.sql, prefix) }):
+			err = m.target.exec(ctx, remember(fmt.Sprintf("%s%09d %s", factDeferred, i, d.key), d.sql))
+		default:
+			refusal, err = m.create(ctx, d)
+		}
+		if refusal != "" {
+			if d.kind == "TABLE" {
+				refusal += ". The table and its rows will be missing"
+			}
+			m.report(difference, "%s: %s.", d.key, refusal)
+			err = m.target.exec(ctx, remember(factAccepted+d.key, ""))
+		}
+		if err != nil {
+			return fmt.Errorf("create %s: %w", d.key, err)
+		}
+	}
+	refusal, err := m.try(ctx, "CREATE SUBSCRIPTION "+own+" CONNECTION "+quote.Literal(m.sourceConnection())+" PUBLICATION "+own+
+		" WITH (create_slot = false, enabled = false, copy_data = false, slot_name = NONE)", "DROP SUBSCRIPTION "+own)
+	if refusal != "" {
+		m.report(obstacle, "Spanlite cannot subscribe to PostgreSQL: %s. Admit the nodes in pg_hba.conf, or give them another URL with --source-from-target.", refusal)
+	}
+	return err
+}
+
+var md5Password = regexp.MustCompile(` PASSWORD 'md5[0-9a-f]{32}'`)
+
+// create runs a definition. It returns the reason if the target cannot have it as it is.
+func (m *migration) create(ctx context.Context, d definition) (refusal string, err error) {
+	if d.kind != kindAttributes || !md5Password.MatchString(d.sql) {
+		return m.try(ctx, d.sql)
+	}
+	if refusal, err = m.try(ctx, md5Password.ReplaceAllString(d.sql, "")); refusal != "" || err != nil {
+		return refusal, err
+	}
+	return "the password is an MD5 hash, so the role will have none. Set it again with password_encryption = 'scram-sha-256'", nil
+}
+
+// try runs statements in the open transaction of the target. If the target refuses one, try undoes them and returns the message.
+func (m *migration) try(ctx context.Context, statements ...string) (refusal string, err error) {
+	err = m.target.exec(ctx, slices.Concat([]string{"SAVEPOINT s"}, statements, []string{"RELEASE s"})...)
+	if code(err) == "" || m.target.conn.IsClosed() || strings.HasPrefix(code(err), "40") {
+		return "", err
+	}
+	return message(err), m.target.exec(ctx, "ROLLBACK TO s", "RELEASE s")
+}
+
+// message returns the text of a server's error, on one line.
+func message(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return strings.Join(strings.Fields(e.Message), " ")
+	}
+	return err.Error()
+}
+
+// serverSettings returns the settings of PostgreSQL's server that change what statements do, as settings of the target's database.
+// It leaves out those that the target has anyway, and those that the source's database overrides.
+func (m *migration) serverSettings(ctx context.Context, overridden map[string]string) ([]definition, error) {
+	source, target := &session{name: m.source.name, config: m.source.plain}, &session{name: m.target.name, config: m.target.plain}
+	defer source.close()
+	defer target.close()
+	wanted, err := source.pairs(ctx, `SELECT name, current_setting(name) FROM pg_settings
+		WHERE source IN ('configuration file', 'command line', 'environment variable', 'global') AND context = 'user'
+		AND (category LIKE 'Client Connection Defaults / %' OR category LIKE 'Version and Platform Compatibility / %')
+		AND name NOT IN ('client_encoding', 'default_tablespace', 'temp_tablespaces', 'default_toast_compression', '`+readOnly+`')
+		AND name NOT LIKE 'vacuum%' AND NOT (name LIKE 'lc\_%' AND setting ~* '^(C|POSIX|en_US)\M')`)
+	if err != nil {
+		return nil, err
+	}
+	present, err := target.pairs(ctx, "SELECT name, current_setting(name) FROM pg_settings")
+	var settings []definition
+	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+		value := wanted[name]
+		key := "ALTER DATABASE " + quote.Ident(m.target.config.Database) + " SET " + quote.Ident(name)
+		if _, ok := overridden[key]; ok || strings.TrimPrefix(value, "Etc/") == present[name] {
+			continue
+		}
+		settings = append(settings, definition{key: key, sql: key + " TO " + settingValue(name, value)})
+	}
+	return settings, err
+}
+
+// settingValue returns the value of a setting for SET. The elements of search_path are single values.
+func settingValue(name, value string) string {
+	if name != "search_path" || value == "" {
+		return quote.Literal(value)
+	}
+	elements := quote.Split(value, ",")
+	for i, e := range elements {
+		if e = strings.TrimSpace(e); strings.HasPrefix(e, `"`) {
+			elements[i] = quote.Literal(strings.ReplaceAll(strings.Trim(e, `"`), `""`, `"`))
+		} else {
+			elements[i] = quote.Literal(strings.ToLower(e))
+		}
+	}
+	return strings.Join(elements, ", ")
+}
+
+// commitLoad begins the migration. The source learns its id first, so that a target with an id always has a source.
+func (m *migration) commitLoad(ctx context.Context) error {
+	if m.id == "" {
+		m.id = own + "_" + strings.ToLower(rand.Text()[:8])
+		err := m.source.exec(ctx, createOwnSchema, defineFence(open), "INSERT INTO "+own+".mark VALUES (1, '')",
+			remember(factID, m.id), remember(factLeader, m.source.name))
+		if err != nil {
+			return err
+		}
+	}
+	if err := m.target.exec(ctx, remember(factID, m.id), remember(factDeferred+"statistics", "ANALYZE"), "COMMIT"); err != nil {
+		return err
+	}
+	m.leader, m.follower = m.source, m.target
+	m.out.line("The roles, the settings and the schema are copied.")
+	return nil
+}
+
+// runDeferred runs the statements that have waited for the end of the copy.
+func (m *migration) runDeferred(ctx context.Context) error {
+	deferred, err := m.target.facts(ctx, factDeferred)
+	for _, name := range slices.Sorted(maps.Keys(deferred)) {
+		if err := m.target.exec(ctx, deferred[name], forget(factDeferred+name)); err != nil {
+			return fmt.Errorf("%s: %w", deferred[name], err)
+		}
+	}
+	return err
+}

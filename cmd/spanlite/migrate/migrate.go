@@ -1,0 +1,229 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+)
+
+// Action is what a run of the command does.
+type Action int
+
+const (
+	// Follow begins or continues a migration, and compares the sides.
+	Follow Action = iota
+	// Check lists what would differ, and changes nothing.
+	Check
+	// Switch is like Follow, and then makes Spanlite the leader.
+	Switch
+	// Return is like Follow, and then makes PostgreSQL the leader.
+	Return
+	// Finish removes the migration from both sides.
+	Finish
+)
+
+// Config describes a run.
+type Config struct {
+	// Source and Target are the URLs of the two databases. Both name a superuser.
+	Source, Target string
+	// SourceFromTarget and TargetFromSource are the connection strings of the subscriptions. If empty, they follow from the URLs.
+	SourceFromTarget, TargetFromSource string
+	// Programs is the folder with pg_dump and pg_dumpall. If empty, they are in PATH.
+	Programs string
+	// Accept accepts the present differences of definitions for the rest of the migration.
+	Accept bool
+	// SkipChecksums leaves out the comparison of the streamed tables.
+	SkipChecksums bool
+	// PauseMax is the time after which a switch gives up, and lets the writers continue where they were.
+	PauseMax time.Duration
+	// Out gets the report. Terminal says that it can redraw a line.
+	Out      io.Writer
+	Terminal bool
+}
+
+// ErrDiffers is the result of a run that has printed a difference or an obstacle.
+var ErrDiffers = errors.New("the sides differ")
+
+// migration is the state of one run. One goroutine uses it.
+type migration struct {
+	Config
+	out            *output
+	source, target *side
+	// leader and follower are the source and the target in some order. They are nil until the migration has begun.
+	leader, follower *side
+	// id is the name of the subscriptions, of their slots, and of the role with which PostgreSQL reads Spanlite.
+	id string
+	// streamed and unstreamed are the tables that both sides have.
+	streamed, unstreamed []table
+	// sequences are those that both sides have. views are the materialized views of the target, each after those that it reads.
+	sequences, views []string
+	// carried has the fingerprints of the follower's objects, by their kind, as of the last carry.
+	carried map[string]map[string]string
+	// stamp is the fingerprint of the leader's schema from before the comparison.
+	stamp string
+}
+
+// Run does an action. After any error, the same action can be run again.
+func Run(ctx context.Context, action Action, cfg Config) (err error) {
+	m := &migration{Config: cfg, out: &output{w: cfg.Out, terminal: cfg.Terminal, shown: time.Now()}}
+	defer m.out.clear()
+	if m.source, err = newSide("PostgreSQL", cfg.Source); err != nil {
+		return err
+	}
+	if m.target, err = newSide("Spanlite", cfg.Target); err != nil {
+		return err
+	}
+	defer m.source.close()
+	defer m.target.close()
+	lock := m.source.another()
+	defer lock.close()
+	// The server needs a moment to notice that an earlier run was killed.
+	if err := lock.exec(ctx, "SET lock_timeout = '3s'", "SELECT pg_advisory_lock(hashtext('"+own+"'))"); lockRefused(err) {
+		return errors.New("another 'spanlite migrate' is running for this database")
+	} else if err != nil {
+		return err
+	}
+	if err := m.checkServers(ctx); err != nil {
+		return err
+	}
+	if action == Finish {
+		return m.finish(ctx)
+	}
+	if err := m.resume(ctx); err != nil {
+		return err
+	}
+	if action == Check && m.leader != nil {
+		return errors.New("the migration has begun; without --check, the command compares the sides")
+	}
+	if action == Return && m.leader == nil {
+		return errors.New("no migration has begun, so there is nothing to return from")
+	}
+	if m.leader == nil {
+		if err := m.begin(ctx, action == Check); err != nil || action == Check {
+			return err
+		}
+	}
+	if err := m.persist(ctx, m.follow); err != nil {
+		return err
+	}
+	if wanted := map[Action]*side{Switch: m.target, Return: m.source}[action]; wanted == m.follower {
+		if err := m.switchOver(ctx); err != nil {
+			return err
+		}
+	}
+	m.out.line("The application writes to %s, and %s follows.", m.leader.name, m.follower.name)
+	if m.leader == m.source {
+		m.out.line("Run this command with --switch to move the application to Spanlite, or with --finish to end the migration.")
+	} else {
+		m.out.line("Run this command with --finish to end the migration, or with --return to move the application back to PostgreSQL.")
+	}
+	return nil
+}
+
+// identities returns the id of the migration that each side is part of, or "".
+func (m *migration) identities(ctx context.Context) (source, target string, err error) {
+	if source, err = m.source.fact(ctx, factID); err != nil {
+		return "", "", err
+	}
+	if target, err = m.target.fact(ctx, factID); err != nil && code(err) != undefinedDatabase {
+		return "", "", err
+	}
+	if target != "" && source != target {
+		return "", "", errors.New("the target is part of the migration of another database")
+	}
+	return source, target, nil
+}
+
+// resume finds the leader if the migration has begun.
+func (m *migration) resume(ctx context.Context) error {
+	source, target, err := m.identities(ctx)
+	if m.id = source; err != nil || source == "" {
+		return err
+	}
+	subscribed, err := m.source.fact(ctx, factSubscribed)
+	if err != nil || target == "" && subscribed == "" { // the schema has not been loaded yet
+		return err
+	}
+	if target == "" {
+		return errors.New("the source is part of a migration to another database; end that one with --finish")
+	}
+	return m.readLeader(ctx)
+}
+
+func (m *migration) readLeader(ctx context.Context) error {
+	name, err := m.source.fact(ctx, factLeader)
+	switch {
+	case err != nil:
+		return err
+	case name == m.source.name:
+		m.leader, m.follower = m.source, m.target
+	case name == m.target.name:
+		m.leader, m.follower = m.target, m.source
+	default:
+		return errors.New("--finish was interrupted; run it again")
+	}
+	return nil
+}
+
+// persist repeats a step that has lost a connection or a conflict, as when a node dies.
+func (m *migration) persist(ctx context.Context, step func(context.Context) error) error {
+	const attempts, pause = 10, 2 * time.Second
+	for i := 1; ; i++ {
+		err := step(ctx)
+		if i == attempts || ctx.Err() != nil || !transient(err) {
+			return err
+		}
+		m.out.line("Trying again after: %v", err)
+		m.source.close()
+		m.target.close()
+		if err := sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// follow brings the follower up to date, and compares the sides.
+func (m *migration) follow(ctx context.Context) (err error) {
+	m.out.stoppers = 0
+	if err := m.settle(ctx); err != nil {
+		return err
+	}
+	if err := m.findTables(ctx); err != nil {
+		return err
+	}
+	for _, s := range []*side{m.follower, m.leader} {
+		if err := m.identifyRows(ctx, s); err != nil {
+			return err
+		}
+	}
+	if m.stamp, err = m.leader.value(ctx, stampQuery); err != nil {
+		return err
+	}
+	// A change of the schema can stop the stream, so the definitions come first.
+	alike, err := m.compareDefinitions(ctx)
+	if err != nil {
+		return err
+	}
+	if alike {
+		for _, step := range []func(context.Context) error{m.subscribe, m.awaitCopy, m.runDeferred, m.catchUp, m.compareCarried, m.refreshViews, m.compareRows} {
+			if err := step(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	if m.out.stoppers > 0 {
+		m.out.line("The sides differ in %s. Nothing has been switched.", count(m.out.stoppers, "point"))
+		return ErrDiffers
+	}
+	m.out.line("The comparison has found no difference.")
+	return nil
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -1,0 +1,168 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// settleTimeout limits the steps that let the application write again. They also run after an interrupt.
+const settleTimeout = 30 * time.Second
+
+// switchOver makes the follower the leader.
+func (m *migration) switchOver(ctx context.Context) error {
+	from, to := m.leader, m.follower
+	m.out.line("Preparing the switch to %s.", to.name)
+	var paused time.Time
+	err := m.prepareSwitch(ctx)
+	if err == nil {
+		paused = time.Now()
+		err = m.pause(ctx)
+	}
+	urgent, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
+	defer cancel()
+	if err == nil {
+		if err = m.source.exec(urgent, remember(factLeader, to.name)); err == nil {
+			m.leader, m.follower = to, from
+		} else if unknown := m.readLeader(urgent); unknown != nil {
+			return fmt.Errorf("both sides are read-only until this command runs again: %w", errors.Join(err, unknown))
+		}
+	}
+	if opening := m.persist(urgent, func(ctx context.Context) error { return m.leader.setFence(ctx, open) }); opening != nil {
+		return fmt.Errorf("both sides are read-only until this command runs again: %w", errors.Join(err, opening))
+	}
+	if !paused.IsZero() {
+		m.out.line("Writes were paused for %.2f s. %s accepts them now.", time.Since(paused).Seconds(), m.leader.name)
+	}
+	if m.leader == from {
+		return errors.Join(fmt.Errorf("no switch, and the application stays on %s: %w", from.name, err), m.settle(urgent))
+	}
+	return m.persist(ctx, func(ctx context.Context) error {
+		if err := m.settle(ctx); err != nil {
+			return err
+		}
+		var values []string
+		for name, value := range m.carried["sequence"] {
+			values = append(values, remember(factSequence+name, value))
+		}
+		if err := m.follower.exec(ctx, values...); err != nil {
+			return err
+		}
+		return m.drain(ctx, m.watch(ctx)) // shows that the new stream works
+	})
+}
+
+// prepareSwitch does all that needs no pause. The stream in the other direction then exists, but is disabled.
+func (m *migration) prepareSwitch(ctx context.Context) (err error) {
+	if err := errors.Join(m.arm(ctx, m.leader), m.publish(ctx, m.follower)); err != nil {
+		return err
+	}
+	connection, options := m.sourceConnection(), "enabled = false, copy_data = false"
+	if m.leader == m.source {
+		if connection, err = m.targetConnection(ctx); err != nil {
+			return err
+		}
+		// Since release 16, PostgreSQL writes as the owner of a table, and stops if policies apply to this role.
+		if forced, err := m.source.value(ctx, forcedSecurityQuery+" AND current_setting('server_version_num')::int >= 160000"); err != nil {
+			return err
+		} else if forced != "" {
+			options += ", run_as_owner = true"
+		}
+	}
+	if err := m.createSubscription(ctx, m.leader, m.follower, connection, options); err != nil {
+		return fmt.Errorf("subscribe to %s (see --target-from-source and --source-from-target): %w", m.follower.name, err)
+	}
+	// The first round copies what has changed during the comparison. The second one shows how long the pause will be.
+	var took time.Duration
+	for range 2 {
+		if err := m.catchUp(ctx); err != nil {
+			return err
+		}
+		began := time.Now()
+		if err := m.handOver(ctx); err != nil {
+			return err
+		}
+		took = time.Since(began)
+	}
+	if took > m.PauseMax {
+		return fmt.Errorf("writes would pause for about %.1f s; raise --max-pause, or see the notes of the check", took.Seconds())
+	}
+	return nil
+}
+
+// pause fences the leader, and gives the follower the last changes.
+func (m *migration) pause(ctx context.Context) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, m.PauseMax, fmt.Errorf("the follower was not ready within %s (--max-pause)", m.PauseMax))
+	defer cancel()
+	err := m.leader.setFence(ctx, closed)
+	if err == nil {
+		err = m.handOver(ctx)
+	}
+	if err == nil { // a session that was logging in at the moment of the fence has the old default
+		err = m.leader.endSessions(ctx)
+	}
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// handOver gives the follower all that the leader has. Then it moves the follower's slot past these changes, so that they do not return.
+func (m *migration) handOver(ctx context.Context) error {
+	// A prepared transaction could commit behind the fence.
+	err := poll(ctx, func() (bool, error) {
+		prepared, err := m.leader.column(ctx, "SELECT gid FROM pg_prepared_xacts WHERE database = current_database()")
+		if prepared != nil {
+			m.out.status("waiting for the prepared transactions %s", some(prepared))
+		}
+		return prepared == nil, err
+	})
+	if err != nil {
+		return err
+	}
+	if err := m.drain(ctx, func() error { return nil }); err != nil {
+		return err
+	}
+	if stamp, err := m.leader.value(ctx, stampQuery); err != nil {
+		return err
+	} else if stamp != m.stamp {
+		return fmt.Errorf("the schema has changed on %s since the comparison", m.leader.name)
+	}
+	if err := m.carry(ctx); err != nil {
+		return err
+	}
+	// PostgreSQL's subscriptions commit without waiting for the disk. This commit waits for their commits too.
+	if err := m.follower.exec(ctx, remember(factHandedOver, time.Now().String())); err != nil {
+		return err
+	}
+	return m.follower.exec(ctx, "SELECT pg_replication_slot_advance('"+m.id+"', pg_current_wal_lsn())")
+}
+
+// settle makes the fences and the streams agree with the leader.
+func (m *migration) settle(ctx context.Context) error {
+	if err := m.leader.setFence(ctx, open); err != nil {
+		return err
+	}
+	if err := m.follower.setFence(ctx, closed); err != nil {
+		return err
+	}
+	if err := m.dropSubscription(ctx, m.leader); err != nil {
+		return err
+	}
+	if err := m.dropPublication(ctx, m.follower); err != nil {
+		return err
+	}
+	if state, err := m.subscription(ctx, m.follower); err != nil {
+		return err
+	} else if state == "f" {
+		if err := m.follower.exec(ctx, "ALTER SUBSCRIPTION "+m.id+" ENABLE"); err != nil {
+			return err
+		}
+	}
+	// The application moves the sequences of the leader.
+	if err := m.leader.exec(ctx, "DELETE FROM "+own+".state WHERE starts_with(name, '"+factSequence+"')"); err != nil {
+		return err
+	}
+	return m.disarm(ctx, m.leader)
+}

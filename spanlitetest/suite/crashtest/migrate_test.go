@@ -1,0 +1,287 @@
+package crashtest
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+)
+
+// These tests run 'spanlite migrate' between a real PostgreSQL server and real nodes.
+
+// move has the two URLs of a migration.
+type move struct {
+	t              *testing.T
+	bin, pgBin     string
+	source, target string
+}
+
+func (m *move) command(flags ...string) *exec.Cmd {
+	ctx, cancel := context.WithTimeout(m.t.Context(), 5*time.Minute)
+	m.t.Cleanup(cancel)
+	return exec.CommandContext(ctx, m.bin, append([]string{"migrate", m.source, m.target, "--pg-bin=" + m.pgBin}, flags...)...)
+}
+
+// run runs the command, and checks its exit code and parts of its output.
+func (m *move) run(flags string, code int, parts ...string) string {
+	m.t.Helper()
+	cmd := m.command(strings.Fields(flags)...)
+	out, _ := cmd.CombinedOutput()
+	require.Equalf(m.t, code, cmd.ProcessState.ExitCode(), "%s", out)
+	for _, part := range parts {
+		require.Contains(m.t, string(out), part)
+	}
+	require.NotContains(m.t, string(out), "hush", "a password")
+	return string(out)
+}
+
+// killAt runs the command, and kills it when it prints a text.
+func (m *move) killAt(text string, flags ...string) {
+	m.t.Helper()
+	cmd := m.command(flags...)
+	pipe, err := cmd.StdoutPipe()
+	require.NoError(m.t, err)
+	cmd.Stderr = cmd.Stdout
+	require.NoError(m.t, cmd.Start())
+	var out strings.Builder
+	for lines := bufio.NewScanner(io.TeeReader(pipe, &out)); lines.Scan() && !strings.Contains(lines.Text(), text); {
+	}
+	_ = cmd.Process.Kill()
+	_ = cmd.Wait()
+	require.Contains(m.t, out.String(), text)
+}
+
+func (m *move) dump(url string) string {
+	out, err := exec.Command(filepath.Join(m.pgBin, "pg_dump"), "--schema-only", "--restrict-key=k", url+"&options=-c%20TimeZone%3DUTC").CombinedOutput()
+	require.NoErrorf(m.t, err, "%s", out)
+	return regexp.MustCompile(`(?m)^(-- Dumped|    CONSTRAINT person_kind_check).*`).ReplaceAllString(string(out), "")
+}
+
+// newSecureCluster starts three nodes with certificates. It returns a function that gives the URL of a database for root.
+func newSecureCluster(t *testing.T) (*cluster, func(database string) string) {
+	bin, err := binary()
+	require.NoError(t, err)
+	certs := t.TempDir()
+	for _, args := range []string{"create-ca", "create-node 127.0.0.1", "create-client root"} {
+		out, err := exec.Command(bin, append(strings.Fields("cert "+args), "--certs-dir="+certs)...).CombinedOutput()
+		require.NoErrorf(t, err, "%s", out)
+	}
+	c := newClusterOf(t, bin, 0, "--certs-dir="+certs)
+	var hosts, join []string
+	for range 3 {
+		p := c.add()
+		hosts, join = append(hosts, p.sql), append(join, p.listen)
+	}
+	for _, p := range c.nodes {
+		p.join = strings.Join(join, ",")
+		p.start()
+	}
+	c.eventually(time.Minute, "init", func() error {
+		_, err := c.admin(c.nodes[0], "init", c.flags[0])
+		return err
+	})
+	c.eventually(2*time.Minute, "three replicas", func() error {
+		ranges, err := c.table(c.nodes[0], "range", "list", c.flags[0])
+		for _, r := range ranges {
+			if len(strings.FieldsFunc(r["replicas"], func(r rune) bool { return r == ' ' || r == ',' })) < 3 || strings.Contains(r["replicas"], "(") {
+				err = fmt.Errorf("range %v", r)
+			}
+		}
+		return err
+	})
+	return c, func(database string) string {
+		return fmt.Sprintf("postgres://root@%s/%s?sslmode=verify-full&sslrootcert=%[3]s/ca.crt&sslcert=%[3]s/client.root.crt&sslkey=%[3]s/client.root.key",
+			strings.Join(hosts, ","), database, certs)
+	}
+}
+
+// shopLoad writes to the database of testdata/migrate.sql, and notes the acknowledged transactions.
+type shopLoad struct {
+	ctx     context.Context
+	writers sync.WaitGroup
+	next    atomic.Int64
+	mu      sync.Mutex
+	tokens  []string
+	// last is the time of the latest acknowledgement, and gap the longest time between two.
+	last time.Time
+	gap  time.Duration
+}
+
+// write starts a client that connects again after each error.
+func (l *shopLoad) write(url, begin string) {
+	l.writers.Go(func() {
+		pace := time.NewTicker(40 * time.Millisecond)
+		defer pace.Stop()
+		for ; l.ctx.Err() == nil; <-pace.C {
+			conn, err := pgconn.Connect(l.ctx, url)
+			for ; err == nil && l.ctx.Err() == nil; <-pace.C {
+				n := l.next.Add(1)
+				_, err = conn.Exec(context.Background(), fmt.Sprintf(`%s; INSERT INTO entry (token) VALUES ('%d');
+					UPDATE account SET balance = balance + 1 WHERE id = %[2]d %% 20000 + 1; INSERT INTO event VALUES (%[2]d %% 20);
+					UPDATE keyless SET n = n + 1; UPDATE keyless_json SET n = n + 1; UPDATE keyless_generated SET n = n + 1; UPDATE cache SET n = n + 1;
+					UPDATE private SET n = n + 1; SELECT lo_put(5001, 0, '%[2]d'); COMMIT`, begin, n)).ReadAll()
+				if err == nil {
+					l.acknowledge(n)
+				}
+			}
+			if conn != nil {
+				_ = conn.Close(context.Background())
+			}
+		}
+	})
+}
+
+func (l *shopLoad) acknowledge(n int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.last.IsZero() {
+		l.gap = max(l.gap, time.Since(l.last))
+	}
+	l.tokens, l.last = append(l.tokens, fmt.Sprint(n)), time.Now()
+}
+
+// await waits for further acknowledgements. It returns the longest gap since the previous call.
+func (l *shopLoad) await(c *cluster) (gap time.Duration) {
+	wanted := -1
+	c.eventually(time.Minute, "writes", func() error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if wanted < 0 {
+			wanted = len(l.tokens) + 20
+		}
+		if len(l.tokens) < wanted {
+			return errors.New("too few")
+		}
+		gap, l.gap = l.gap, 0
+		return nil
+	})
+	return gap
+}
+
+// TestMigrate moves an application to a secure cluster and back while it writes. The command and a node are killed on the way. One
+// client is a superuser that ignores the read-only default, and keeps trying PostgreSQL.
+func TestMigrate(t *testing.T) {
+	o := startOrigin(t)
+	c, targetURL := newSecureCluster(t)
+	out, err := exec.Command(filepath.Join(o.bin, "psql"), "-X", "-v", "ON_ERROR_STOP=1", "-f", "testdata/migrate.sql", o.url).CombinedOutput()
+	require.NoErrorf(t, err, "%s", out)
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: strings.Replace(o.url, "/postgres?", "/shop?", 1), target: targetURL("shop")}
+	schema := m.dump(m.source)
+	source, err := url.Parse(m.source)
+	require.NoError(t, err)
+	hosts := strings.Join([]string{source.Host, c.nodes[0].sql, c.nodes[1].sql, c.nodes[2].sql}, ",")
+
+	ctx, stop := context.WithCancel(t.Context())
+	load := &shopLoad{ctx: ctx}
+	defer load.writers.Wait()
+	defer stop()
+	for range 2 {
+		load.write("postgres://app:secret@"+hosts+"/shop?target_session_attrs=read-write&connect_timeout=2", "BEGIN")
+	}
+	load.write(m.source, "BEGIN READ WRITE")
+	load.await(c)
+
+	m.killAt("The roles, the settings and the schema are copied")
+	m.killAt("Preparing the switch", "--switch")
+	// A slow machine must not fail the test, so the pause is only logged.
+	const patient = " --max-pause=1m"
+	load.await(c)
+	m.run("--switch"+patient, 0, "Spanlite accepts them now")
+	t.Logf("the longest gap between writes around the switch: %s", load.await(c))
+	require.Contains(t, answer(m.source, "BEGIN READ WRITE; DELETE FROM event_old"), "25006: cannot write")
+	require.Equal(t, "anna,Bert,Émile,zoe\n4\n77\nshop, public\nt\n", answer(m.target, `SELECT string_agg(name, ',' ORDER BY name) FROM person;
+		TABLE name_count;
+		SELECT nextval('unused');
+		SHOW search_path;
+		SELECT pg_has_role('app', 'staff', 'USAGE')`))
+
+	c.nodes[0].kill()
+	load.await(c)
+	c.nodes[0].start()
+	require.Equal(t, "1|5003\n", answer(m.target, "SELECT lo_unlink(5002), lo_from_bytea(5003, 'new');\nTRUNCATE child"))
+	load.await(c)
+	m.killAt("PostgreSQL accepts them now", strings.Fields("--return"+patient)...)
+	t.Logf("the longest gap between writes around the return: %s", load.await(c))
+	require.Contains(t, answer(m.target, "BEGIN READ WRITE; DELETE FROM event_old"), "25006: cannot write")
+	m.run("--return", 0, "The application writes to PostgreSQL")
+
+	stop()
+	load.writers.Wait()
+	m.run("", 0, "no difference")
+	state := `SELECT count(*) FROM entry WHERE token = ANY ('{` + strings.Join(load.tokens, ",") + `}');
+		SELECT count(DISTINCT n) FROM (SELECT count(*) FROM entry UNION ALL SELECT count(*) FROM audit UNION ALL SELECT sum(balance) FROM account
+			UNION ALL SELECT count(*) - 20 FROM event UNION ALL SELECT n FROM keyless UNION ALL SELECT n FROM keyless_json
+			UNION ALL SELECT twice / 2 FROM keyless_generated UNION ALL SELECT n FROM cache UNION ALL SELECT n FROM private) counters (n);
+		SELECT count(*) FROM child;
+		SELECT string_agg(oid::text, ',' ORDER BY oid) FROM pg_largeobject_metadata;
+		SELECT length(lo_get(5000)), obj_description(5000, 'pg_largeobject'), has_largeobject_privilege('staff', 5000, 'SELECT')`
+	m.run("--finish", 0)
+	for _, url := range []string{m.source, m.target} {
+		require.Equal(t, fmt.Sprintf("%d\n1\n0\n5000,5001,5003\n1500000|it's large|t\n", len(load.tokens)), answer(url, state))
+		require.Equal(t, schema, m.dump(url))
+		require.Empty(t, answer(url, `SELECT slot_name FROM pg_replication_slots UNION ALL SELECT subname FROM pg_subscription
+			UNION ALL SELECT rolname FROM pg_roles WHERE rolname LIKE 'spanlite%'`))
+	}
+}
+
+// TestMigrateReports plants differences, and checks that the command names each one and exits with 3.
+func TestMigrateReports(t *testing.T) {
+	o := startOrigin(t)
+	c := newCluster(t, 1)
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: o.url, target: strings.Replace(c.nodes[0].libpqURL(), "defaultdb", "shop", 1)}
+	both := func(statement string) {
+		require.Empty(t, answer(m.target, "BEGIN READ WRITE; "+statement+"; COMMIT")+answer(m.source, statement))
+	}
+	plant := func(statement string) {
+		require.NotRegexp(t, `\w{5}: `, answer(m.target, "BEGIN READ WRITE; "+statement+"; COMMIT"))
+	}
+	answer(o.url, `CREATE ROLE staff; CREATE ROLE app IN ROLE staff; CREATE ROLE old PASSWORD 'md5`+strings.Repeat("0", 32)+`';
+		CREATE TABLE item (id serial PRIMARY KEY, name text); INSERT INTO item (name) VALUES ('a'), ('b');
+		CREATE EXTENSION isn; CREATE TABLE book (isbn isbn);
+		ALTER SYSTEM SET TimeZone = 'Asia/Tokyo';
+		SELECT pg_reload_conf()`)
+	awaitAnswer(t, o.url, "SHOW TimeZone", "Asia/Tokyo\n", time.Minute)
+
+	for _, flags := range []string{"--check", ""} {
+		m.run(flags, 3, "difference  extension isn", "difference  table book", "role old: the password is an MD5 hash")
+		require.Empty(t, answer(c.nodes[0].libpqURL(), "SELECT datname FROM pg_database WHERE datname = 'shop' UNION SELECT rolname FROM pg_roles WHERE rolname = 'app'"))
+	}
+	m.run("--accept", 0, "no difference")
+	require.Equal(t, "Asia/Tokyo\n", answer(m.target, "SHOW TimeZone"))
+
+	plant("UPDATE item SET name = 'x' WHERE id = 2; SELECT setval('item_id_seq', 1); REVOKE staff FROM app; GRANT old TO app")
+	m.run("--switch", 3, "rows of table public.item", "sequence public.item_id_seq: it was changed on Spanlite",
+		"GRANT staff TO app WITH INHERIT TRUE: only PostgreSQL has it", "GRANT old TO app WITH INHERIT TRUE: only Spanlite has it")
+	plant("UPDATE item SET name = 'b' WHERE id = 2; GRANT staff TO app; REVOKE old FROM app")
+
+	// A change of the schema is reported until both sides have it.
+	require.Empty(t, answer(m.source, "CREATE TABLE late (n int); INSERT INTO late VALUES (1)"))
+	m.run("", 3, "table late in schema public: only PostgreSQL has it")
+	plant("CREATE TABLE late (n int)")
+	both("ALTER TABLE item ADD price int")
+
+	// A switch that cannot end in time leaves the application where it is.
+	m.run("--switch --max-pause=1ns", 1, "the application stays on PostgreSQL")
+	require.Empty(t, answer(m.source, "UPDATE late SET n = 2"))
+
+	// A run that is killed in the pause leaves both sides read-only. The next one undoes that.
+	require.Empty(t, answer(m.source, "ALTER DATABASE postgres SET default_transaction_read_only = on"))
+	m.run("", 0, "The application writes to PostgreSQL")
+	require.Empty(t, answer(m.source, "UPDATE late SET n = n + 1"))
+	m.run("--switch --max-pause=1m", 0)
+	m.run("--finish", 0, "The database on PostgreSQL gets no more changes")
+	require.Equal(t, "3\n3\n", answer(m.target, "UPDATE late SET n = n RETURNING n;\nSELECT nextval('item_id_seq')"))
+}
