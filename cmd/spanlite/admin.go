@@ -27,13 +27,17 @@ func (a *admin) addFlags(cmd *cobra.Command) {
 	f.DurationVar(&a.timeout, "timeout", time.Minute, "give up after this long")
 }
 
+// addr returns the host with its port.
+func (a *admin) addr() string {
+	if strings.Contains(a.host, ":") {
+		return a.host
+	}
+	return a.host + ":" + server.DefaultListenPort
+}
+
 // run connects to the node and calls f. A signal ends f's context.
 func (a *admin) run(f func(context.Context, *server.AdminClient) error) error {
-	addr := a.host
-	if !strings.Contains(addr, ":") {
-		addr += ":" + server.DefaultListenPort
-	}
-	client, err := server.NewAdminClient(addr, a.certsDir)
+	client, err := server.NewAdminClient(a.addr(), a.certsDir)
 	if err != nil {
 		return err
 	}

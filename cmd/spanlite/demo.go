@@ -2,95 +2,84 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
-	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
+	"github.com/spanlite/spanlite/cmd/spanlite/demo"
 	"github.com/spanlite/spanlite/server"
 )
 
 func newDemo() *cobra.Command {
-	var nodes int
-	var logLevel string
+	cfg := demo.Config{Out: os.Stdout}
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Start a temporary cluster in memory with an SQL shell",
-		Long: `Start a cluster in this process, in memory and on free ports of this machine, and
-open an SQL shell. Everything is gone when the shell ends.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if nodes < 1 || nodes > 9 {
-				return usageError{fmt.Errorf("--nodes=%d: want 1 to 9", nodes)}
+		Short: "Start a temporary cluster with sample data and a load, and kill its nodes",
+		Long: `Start a cluster on this machine, with a process for each node. It has the tables of a small
+bank, and clients that move money all the time. An SQL shell opens, which has three more
+commands:
+
+  \status      show the nodes and the load
+  \kill N      end the process of a node with SIGKILL
+  \restart N   start the node again
+
+The web console shows what the cluster does meanwhile. The nodes and their data are gone when
+the shell ends. If the input is /dev/null, the demo runs until SIGTERM or Ctrl-C.`,
+		RunE: func(*cobra.Command, []string) error {
+			if cfg.Nodes < 1 || cfg.Nodes > 9 {
+				return usageError{fmt.Errorf("--nodes=%d: want 1 to 9", cfg.Nodes)}
 			}
-			return runDemo(nodes, logLevel)
+			return runDemo(cfg)
 		},
 	}
-	cmd.Flags().IntVar(&nodes, "nodes", 3, "number of nodes")
-	cmd.Flags().StringVar(&logLevel, "log-level", "error", "debug, info, warn or error")
+	cmd.Flags().IntVar(&cfg.Nodes, "nodes", 3, "number of nodes")
+	cmd.Flags().BoolVar(&cfg.Empty, "empty", false, "no sample data and no load")
+	cmd.AddCommand(newDemoNode())
 	return cmd
 }
 
-// demoStartTimeout limits the start of all nodes.
-const demoStartTimeout = time.Minute
-
-func runDemo(count int, logLevel string) error {
-	logger, err := newLogger(logLevel, "text")
-	if err != nil {
-		return usageError{err}
+// newDemoNode returns the command for a node of the demo. It is 'spanlite start', except that the node ends and deletes its store when
+// its input ends. So even a demo that is killed leaves no node behind.
+func newDemoNode() *cobra.Command {
+	cmd := newStart()
+	cmd.Use, cmd.Hidden = "node", true
+	cmd.PreRun = func(*cobra.Command, []string) {
+		go func() { // runs until the process ends
+			io.Copy(io.Discard, os.Stdin)
+			demo.RemoveStore(cmd.Flag("store").Value.String())
+			os.Exit(1)
+		}()
 	}
-	ctx := context.Background()
-	startCtx, cancel := context.WithTimeout(ctx, demoStartTimeout)
-	defer cancel()
+	return cmd
+}
 
-	var nodes []*server.Node
-	defer func() {
-		for _, n := range nodes {
-			n.Stop()
-		}
-	}()
-	base := server.Config{
-		SQLAddr: "127.0.0.1:0", HTTPAddr: "127.0.0.1:0", ListenAddr: "127.0.0.1:0",
-		CacheBytes: 16 << 20, KeepHistory: true, Logger: logger, Parts: allParts(),
-	}
-	for i := range count {
-		cfg := base
-		cfg.Locality = fmt.Sprintf("region=demo,zone=z%d", i+1)
-		if i > 0 {
-			cfg.Join = []string{nodes[0].ListenAddr()}
-		}
-		n, err := server.Start(startCtx, cfg)
-		if err != nil {
-			return fmt.Errorf("start node %d of %d: %w", i+1, count, err)
-		}
-		nodes = append(nodes, n)
-	}
-
-	fmt.Printf("%s\n\n", server.Version())
-	for _, n := range nodes {
-		fmt.Printf("n%d: psql '%s'\n", n.ID(), n.URL())
-	}
-	fmt.Printf("console: %s\n\n", nodes[0].ConsoleURL())
-
-	shell, err := openShell(ctx, nodes[0].URL(), os.Stdout)
+func runDemo(cfg demo.Config) error {
+	program, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	defer shell.close()
-	if err := shell.loop(ctx, os.Stdin); err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
+	cfg.Program, cfg.NodeArgs = program, []string{os.Args[0], "demo", "node"}
+	fmt.Println(server.Version())
+	signalled, stop := interruptible()
+	defer stop()
+	d, err := demo.Start(signalled, cfg)
+	if err != nil {
 		return err
 	}
-	if !term.IsTerminal(int(os.Stdin.Fd())) && isDevNull(os.Stdin) {
-		// The demo was started in the background. Keep the cluster running until the process gets a signal.
-		ctx, stop := interruptible()
-		defer stop()
-		<-ctx.Done()
+	defer d.Close()
+	if isDevNull(os.Stdin) {
+		<-signalled.Done()
+		return nil
 	}
-	return nil
+	stop()
+	sh, err := openShell(context.Background(), d.URL(), "table", d.Commands()...)
+	if err != nil {
+		return err
+	}
+	defer sh.Close()
+	return sh.Run(context.Background())
 }
 
 // isDevNull reports whether a file is the null device, which means that the demo was started in the background.

@@ -210,7 +210,9 @@ var mayImport = []struct{ pkg, may string }{
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
 	{"cmd/spanlite/config", ""},
 	{"cmd/spanlite/migrate", ""}, // uses both databases only as a client
-	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/migrate cmd/spanlite/workload server/backupjob server/upgrade sql/utility"}, // sql is only for the types of administrative calls
+	{"cmd/spanlite/shell", "sql/sqlstate sql/syntax/parser"},
+	{"cmd/spanlite/demo", "cmd/spanlite/shell server"},
+	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell cmd/spanlite/workload server/backupjob server/upgrade sql/utility"}, // sql is only for the types of administrative calls
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
@@ -223,7 +225,7 @@ var doors = []struct {
 }{
 	{"github.com/pingcap/tidb", []string{"sql/syntax/parser"}},
 	{"github.com/jackc/pgproto3", []string{"pgwire"}},
-	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/migrate", "cmd/spanlite/workload", "pgwire/client", "server/console", "spanlitetest", "spanlitetest/cluster", "sql/catalog/system/gen", "sql/replication/subscription"}}, // clients
+	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/demo", "cmd/spanlite/migrate", "cmd/spanlite/shell", "cmd/spanlite/workload", "pgwire/client", "server/console", "spanlitetest", "spanlitetest/cluster", "sql/catalog/system/gen", "sql/replication/subscription"}}, // clients
 	{"go.etcd.io/raft", []string{"raftgroup", "raftgroup/logstore"}},
 	{"google.golang.org/grpc", []string{"raftgroup/transport", "kv/rpc", "server"}},
 	{"github.com/ProtonMail/go-crypto", []string{"sql/extension/pgcrypto"}},
@@ -234,6 +236,7 @@ var doors = []struct {
 	{"github.com/minio/minio-go", []string{"server/objectstore/s3"}},
 	{"github.com/robfig/cron", []string{"server/backupjob"}},
 	{"github.com/coreos/go-systemd", []string{"cmd/spanlite"}},
+	{"github.com/peterh/liner", []string{"cmd/spanlite/shell"}},
 	{"github.com/spf13/cobra", []string{"cmd/spanlite"}},
 	{"github.com/prometheus/client_model", []string{"server/history"}},
 	{"github.com/prometheus/client_golang", []string{"server", "server/history", "server/metrics"}},

@@ -58,7 +58,7 @@ func newRoot() *cobra.Command {
 		Long: `Spanlite is a distributed SQL database that speaks PostgreSQL.
 
   spanlite start --store=data          one durable node; prints how to connect
-  spanlite demo                        a temporary cluster in memory with a shell
+  spanlite demo                        a temporary cluster whose nodes you can kill
   spanlite start --join=a:7433,b:7433  a node of a cluster; then once: spanlite init`,
 		SilenceUsage:  true,
 		SilenceErrors: true,

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -38,16 +37,16 @@ command is interrupted.
 			ctx, stop := interruptible()
 			defer stop()
 			if r.url == "" {
-				if r.url, err = shellURL(nil); err != nil {
+				if r.url, err = defaultURL(); err != nil {
 					return err
 				}
 			}
-			sh, err := openShell(ctx, r.url, os.Stdout)
+			sh, err := openShell(ctx, r.url, "table")
 			if err != nil {
 				return err
 			}
-			defer sh.close()
-			return sh.run(ctx, statement)
+			defer sh.Close()
+			return sh.Execute(ctx, statement)
 		},
 	}
 	r.addFlags(cmd)

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -79,7 +80,7 @@ func (o testServerOptions) start(ctx context.Context) (urls testURLs, stop func(
 	if o.nodes < 1 || o.nodes > testNodesMax {
 		return urls, nil, fmt.Errorf("--nodes must be between 1 and %d", testNodesMax)
 	}
-	ctx, cancel := context.WithTimeout(ctx, demoStartTimeout)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	logger, err := newLogger("error", "text")
 	if err != nil {

@@ -3,7 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"net"
 	"net/url"
 	"os"
@@ -21,29 +21,45 @@ import (
 // askTimeout limits the question for the SQL address of a node.
 const askTimeout = 10 * time.Second
 
-// shellURL returns the URL of the server to which the shell connects: the argument, or what the environment says.
-func shellURL(args []string) (string, error) {
-	if len(args) == 1 {
-		return args[0], nil
-	}
-	if u := os.Getenv("SPANLITE_URL"); u != "" {
+// sqlTarget says how a command connects with SQL if it gets no URL. Empty fields have their defaults.
+type sqlTarget struct {
+	host, certsDir, user, database string
+	// hostGiven is true if the command line has the host, and flagGiven if it has any field. They then override the environment.
+	hostGiven, flagGiven bool
+}
+
+// defaultURL returns the URL of the server to which the shell connects without flags.
+func defaultURL() (string, error) {
+	return sqlTarget{host: os.Getenv(config.Variable("host")), certsDir: os.Getenv(config.Variable("certs-dir"))}.url()
+}
+
+func (t sqlTarget) url() (string, error) {
+	if u := os.Getenv("SPANLITE_URL"); u != "" && !t.hostGiven {
+		if t.flagGiven {
+			return "", usageError{errors.New("SPANLITE_URL excludes --certs-dir, --user and --database, unless --host replaces it")}
+		}
 		return u, nil
 	}
-	a := admin{host: os.Getenv(config.Variable("host")), certsDir: os.Getenv(config.Variable("certs-dir")), timeout: askTimeout}
 	host, port := os.Getenv("PGHOST"), os.Getenv("PGPORT")
-	addr := net.JoinHostPort(cmp.Or(host, "127.0.0.1"), cmp.Or(port, "7432"))
-	if host == "" && port == "" && a.host != "" {
-		// The variable has the port for nodes. Only the node knows its port for clients.
+	user, database := cmp.Or(t.user, os.Getenv("PGUSER"), sql.RootUser), cmp.Or(t.database, os.Getenv("PGDATABASE"), sql.DefaultDatabase)
+	addr := net.JoinHostPort(cmp.Or(host, "127.0.0.1"), cmp.Or(port, server.DefaultSQLPort))
+	switch {
+	case t.host == "" || !t.hostGiven && host+port != "":
+	case t.certsDir != "" && !hasClientCertificate(t.certsDir, sql.RootUser) && user != sql.RootUser:
+		addr = sqlAddrVia(t.host, t.certsDir, addr) // the node answers only administrators
+	default:
+		// The host has the port for nodes. Only the node knows its port for clients.
+		a := admin{host: t.host, certsDir: t.certsDir, timeout: askTimeout}
 		err := a.run(func(ctx context.Context, c *server.AdminClient) error {
 			d, err := c.Diagnose(ctx)
-			addr = sqlAddrVia(a.host, a.certsDir, d.SQLAddr)
+			addr = sqlAddrVia(t.host, t.certsDir, d.SQLAddr)
 			return err
 		})
 		if err != nil {
-			return "", fmt.Errorf("%s=%s: %w", config.Variable("host"), a.host, err)
+			return "", err
 		}
 	}
-	return clientURL(addr, cmp.Or(os.Getenv("PGUSER"), sql.RootUser), cmp.Or(os.Getenv("PGDATABASE"), sql.DefaultDatabase), a.certsDir), nil
+	return clientURL(addr, user, database, t.certsDir), nil
 }
 
 // sqlAddrVia returns the SQL address of the node that has answered at host. With certificates, it prefers the name in host, because

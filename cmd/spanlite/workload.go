@@ -121,7 +121,7 @@ func addCheck(cmd *cobra.Command, w workload.Workload) {
 // connectors returns the functions that connect to the servers, one for each URL.
 func connectors(urls []string, isolation string) ([]workload.Connect, error) {
 	if len(urls) == 0 {
-		u, err := shellURL(nil)
+		u, err := defaultURL()
 		if err != nil {
 			return nil, err
 		}

@@ -139,13 +139,16 @@ func set(flags *pflag.FlagSet, name, value, origin string) error {
 	return flags.SetAnnotation(name, originKey, []string{origin})
 }
 
+// CommandLine is the origin of a flag that the command line has set.
+const CommandLine = "command line"
+
 // Origin says where a flag has its value from: a variable, a line of the file, or the command line. It returns "" for a default.
 func Origin(f *pflag.Flag) string {
 	if origin := f.Annotations[originKey]; origin != nil {
 		return origin[0]
 	}
 	if f.Changed {
-		return "command line"
+		return CommandLine
 	}
 	return ""
 }
