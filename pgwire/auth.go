@@ -2,6 +2,7 @@ package pgwire
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
@@ -25,11 +26,15 @@ const (
 	Certificate
 	// SCRAM requires a password with SCRAM-SHA-256 (RFC 5802, RFC 7677).
 	SCRAM
+	// LDAP requires a password in clear text, which a directory checks.
+	LDAP
+	// OAuth requires a bearer token (RFC 7628).
+	OAuth
 )
 
 // String returns the method's name.
 func (m Method) String() string {
-	return [...]string{Trust: "trust", Certificate: "cert", SCRAM: "scram-sha-256"}[m]
+	return [...]string{Trust: "trust", Certificate: "cert", SCRAM: "scram-sha-256", LDAP: "ldap", OAuth: "oauth"}[m]
 }
 
 // Peer describes the other end of a connection.
@@ -38,8 +43,10 @@ type Peer struct {
 	Encrypted bool
 	// Certificate is the common name of the client's verified certificate, or "" if it has presented none.
 	Certificate string
-	// subject is the distinguished name in this certificate.
-	subject string
+	// Subject is the distinguished name in this certificate.
+	Subject string
+	// Nonce is set only for a single sign-on in the console. The token is then an ID token with this nonce.
+	Nonce string
 }
 
 // NewPeer returns the Peer at an address. state is nil if the connection is not encrypted.
@@ -47,7 +54,7 @@ func NewPeer(addr net.Addr, state *tls.ConnectionState) Peer {
 	p := Peer{Addr: addr, Encrypted: state != nil}
 	if state != nil && len(state.VerifiedChains) > 0 {
 		p.Certificate = state.VerifiedChains[0][0].Subject.CommonName
-		p.subject = state.VerifiedChains[0][0].Subject.String()
+		p.Subject = state.VerifiedChains[0][0].Subject.String()
 	}
 	return p
 }
@@ -68,11 +75,20 @@ type Login struct {
 	Peer
 }
 
+// Challenge says how a client must prove its identity.
+type Challenge struct {
+	Method Method
+	// Check reports whether a password for LDAP or a token for OAuth permits the log-in, and returns the name of its user.
+	Check func(ctx context.Context, secret string) (name string, ok bool)
+	// Discovery and Scope tell a client of OAuth where to get a token, and which one.
+	Discovery, Scope string
+}
+
 // Authenticator decides which clients may log in, and how. Its methods may wait for the catalog. They are safe for concurrent
 // use.
 type Authenticator interface {
-	// Method returns the authentication method for a client. If the client may not log in, it returns the error for the client.
-	Method(l Login) (Method, error)
+	// Challenge returns what a client must do. If the client may not log in, it returns the error for the client.
+	Challenge(l Login) (Challenge, error)
 	// Credentials returns the stored SCRAM secret of a user. ok is false if there is no such user or if the user has no password.
 	// The server then still completes the exchange, so that a client cannot find out whether the user exists.
 	Credentials(user string) (secret scram.StoredCredentials, ok bool, err error)
@@ -93,25 +109,27 @@ const (
 	authSASLFinal    = 12
 )
 
-// authenticate performs the authentication that the Authenticator requires. startup then sends AuthenticationOk with other
-// messages.
-func (c *conn) authenticate(user, database string) (Method, error) {
-	method, err := c.backend.Auth.Method(Login{User: user, Database: database, Peer: c.peer()})
-	if err == nil && method == SCRAM {
+// authenticate performs the authentication that the Authenticator requires, and returns the value of SYSTEM_USER. startup then sends
+// AuthenticationOk with other messages.
+func (c *conn) authenticate(user, database string) (method Method, systemUser string, err error) {
+	ch, err := c.backend.Auth.Challenge(Login{User: user, Database: database, Peer: c.peer()})
+	if err != nil {
+		return 0, "", err
+	}
+	name := user
+	switch ch.Method {
+	case Trust:
+		return Trust, "", nil
+	case Certificate:
+		name = c.peer().Subject
+	case LDAP:
+		name, err = c.ldap(ch, user)
+	case OAuth:
+		name, err = c.oauth(ch, user)
+	default:
 		err = c.scram(user)
 	}
-	return method, err
-}
-
-// systemUser returns the value of SYSTEM_USER after a login.
-func (c *conn) systemUser(method Method, user string) string {
-	switch method {
-	case Trust:
-		return ""
-	case Certificate:
-		user = c.peer().subject
-	}
-	return method.String() + ":" + user
+	return ch.Method, ch.Method.String() + ":" + name, err
 }
 
 // endpointBinding returns the data to which SCRAM binds on a TLS connection: a hash of the server's certificate
@@ -223,7 +241,7 @@ func (c *conn) passwordMessage() ([]byte, error) {
 	if typ != 'p' {
 		return nil, fatal(sqlstate.ProtocolViolation, "expected password response, got message type %d", typ)
 	}
-	if len(body) > startupBytesMax {
+	if len(body) > c.rd.limit {
 		return nil, fatal(sqlstate.ProtocolViolation, "invalid password packet size")
 	}
 	return body, nil

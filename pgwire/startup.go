@@ -106,7 +106,7 @@ func (c *conn) startup() (err error) {
 	if c.backend == nil {
 		return c.srv.notOpen()
 	}
-	if method, err = c.authenticate(args.User, args.Database); err != nil {
+	if method, args.SystemUser, err = c.authenticate(args.User, args.Database); err != nil {
 		return err
 	}
 	if err := c.backend.Audit.Admit(c.ctx, args.User); err != nil {
@@ -116,7 +116,6 @@ func (c *conn) startup() (err error) {
 	c.srv.register(c, secretBytes)
 	args.RemoteAddr = c.nc.RemoteAddr().String()
 	args.Encrypted = c.peer().Encrypted
-	args.SystemUser = c.systemUser(method, args.User)
 	args.PID = c.pid
 	c.wr.message(&authenticationOK)
 	s, err := c.backend.NewSession(c.ctx, args, session.Client{Results: c, Messages: c, CopyStream: c, OutputBuffer: c})
@@ -142,7 +141,7 @@ func (c *conn) startup() (err error) {
 
 // auditLogin logs the result of an attempt to log in. It ignores connections that have not sent a user name.
 func (c *conn) auditLogin(args *session.Args, method Method, err error) {
-	if c.backend == nil || c.backend.Audit == nil || errors.Is(err, errClientGone) {
+	if c.backend == nil || c.backend.Audit == nil || errors.Is(err, errClientGone) || errors.Is(err, errDiscovery) {
 		return
 	}
 	log := c.backend.Audit

@@ -34,7 +34,7 @@ func (n *Node) registerBackupCalls() {
 		return none{}, err
 	}))
 	handle(n, callScheduleDrop, serving(n, func(ctx context.Context, name string) (none, error) {
-		err := b.DropSchedule(ctx, name)
+		err := b.DropSchedule(ctx, name, func(catalog.ID) bool { return true }) // the caller is an administrator
 		if err == nil {
 			n.auditAction("backup schedule drop", name)
 		}

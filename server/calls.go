@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/server/wakeup"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/secret"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -35,7 +36,8 @@ const (
 	callStats    = "sql.stats"    // sql.StatisticsRequest -> sql.Statistics
 	callSignal   = "sql.signal"   // sql.SignalRequest -> sql.SignalResult
 
-	callJoinToken = "join.token" // -> string
+	callJoinToken  = "join.token"  // -> string
+	callSecretKeys = "secret.keys" // []secret.Key -> []secret.Key
 
 	callUpgradeStatus   = "upgrade.status" // -> []NodeVersion
 	callUpgradeFinalize = "upgrade.finalize"
@@ -115,6 +117,9 @@ func (n *Node) registerCalls() {
 	}))
 	handle(n, locks.CallHeld, func(_ context.Context, spans []keys.Span) ([]txn.HeldLock, error) {
 		return n.cluster.heldLocks(spans), nil
+	})
+	handle(n, callSecretKeys, func(_ context.Context, theirs []secret.Key) ([]secret.Key, error) {
+		return mergeKeys(n.secrets.Load(), theirs)
 	})
 	n.registerConflictCalls()
 	n.registerUpgradeCalls()

@@ -272,6 +272,7 @@ func forEachClient(server func() *tls.Config) *tls.Config {
 // certificate that an authority of the cluster has signed. It must belong to a node or, for administration, to root.
 func (c *certificates) nodeServer() *tls.Config {
 	cfg := c.server(tls.RequireAndVerifyClientCert)
+	cfg.MinVersion = tls.VersionTLS13 // only Spanlite's own programs connect
 	notRevoked := cfg.VerifyConnection
 	cfg.VerifyConnection = func(s tls.ConnectionState) error {
 		if err := notRevoked(s); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/server/clock"
+	"github.com/spanlite/spanlite/server/login"
 )
 
 // This file opens the sockets for clients. They accept connections from the beginning, even if the node still waits for its
@@ -31,8 +32,8 @@ func (n *Node) greetClients(context.Context) error {
 	var sqlTLS func() *tls.Config
 	var httpTLS *tls.Config
 	if n.certs != nil {
-		sqlTLS = func() *tls.Config { return n.certs.server(tls.VerifyClientCertIfGiven) }
-		httpTLS = forEachClient(func() *tls.Config { return n.certs.server(tls.VerifyClientCertIfGiven, "h2", "http/1.1") })
+		sqlTLS = func() *tls.Config { return clientTLS(&n.security) }
+		httpTLS = forEachClient(func() *tls.Config { return clientTLS(&n.security, "h2", "http/1.1") })
 	}
 	n.wire = pgwire.NewServer(pgwire.Config{TLS: sqlTLS, Starting: n.starting, Logger: n.log})
 	if n.sqlListen != nil {
@@ -54,6 +55,15 @@ func (n *Node) greetClients(context.Context) error {
 	return nil
 }
 
+// clientTLS returns the configuration for the next client. The settings apply from the moment at which clients can log in.
+func clientTLS(s *security, protocols ...string) *tls.Config {
+	cfg := s.certs.server(tls.VerifyClientCertIfGiven, protocols...)
+	if auth := s.auth.Load(); auth != nil {
+		cfg.MinVersion, cfg.MaxVersion = auth.TLSVersions()
+	}
+	return cfg
+}
+
 func (n *Node) serveHTTP(tlsConfig *tls.Config) error {
 	if tlsConfig != nil {
 		return n.http.ServeTLS(n.httpListen, "", "")
@@ -63,9 +73,10 @@ func (n *Node) serveHTTP(tlsConfig *tls.Config) error {
 
 // admitClients permits log-ins.
 func (n *Node) admitClients(context.Context) error {
-	auth := &authenticator{time: n.cfg.Time, catalog: n.catalog, builtin: insecureRules}
+	auth := &login.Authenticator{
+		Time: n.cfg.Time, Catalog: n.catalog, Secrets: n.secrets.Load(), Log: n.log, Insecure: n.certs == nil, LDAP: n.cfg.LDAP, OpenID: n.cfg.OpenID,
+	}
 	if n.certs != nil {
-		auth.builtin = secureRules
 		n.wg.Go(func() { n.certs.warn(n.ctx) })
 	}
 	n.spawn(func(ctx context.Context) {

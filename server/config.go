@@ -20,6 +20,7 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/console/backend"
+	"github.com/spanlite/spanlite/server/login"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/server/tracing"
 	"github.com/spanlite/spanlite/sql"
@@ -116,6 +117,9 @@ type Parts struct {
 	Buckets objectstore.Buckets
 	// Tracer is otlp.New. Only a node with an OTLPEndpoint needs it.
 	Tracer func(context.Context, tracing.Config) (tracing.Tracer, error)
+	// LDAP is an ldap.Client, and OpenID the result of openid.New. Without them, the access rules of these methods refuse all clients.
+	LDAP   login.LDAP
+	OpenID login.OpenID
 }
 
 // Process connects a node with the program that runs it. An embedded node needs none of it.

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/server/console/backend"
+	"github.com/spanlite/spanlite/server/login"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
@@ -25,11 +26,14 @@ func (c consoleNode) Dial(peer pgwire.Peer) (*pgwire.Pipe, error) {
 	return c.n.wire.Dial(peer), nil
 }
 
+// Logins implements backend.Node.
+func (c consoleNode) Logins() *login.Authenticator { return c.n.auth.Load() }
+
 // RoleWithoutPassword implements backend.Node.
 func (c consoleNode) RoleWithoutPassword(peer pgwire.Peer) string {
 	role := cmp.Or(peer.Certificate, sql.RootUser)
-	method, err := c.n.auth.Load().Method(pgwire.Login{User: role, Database: sql.DefaultDatabase, Peer: peer})
-	if err != nil || method == pgwire.SCRAM {
+	ch, err := c.Logins().Challenge(pgwire.Login{User: role, Database: sql.DefaultDatabase, Peer: peer})
+	if err != nil || ch.Method != pgwire.Trust && ch.Method != pgwire.Certificate {
 		return ""
 	}
 	return role
@@ -48,7 +52,7 @@ func (c consoleNode) Rights(ctx context.Context, name string) func() backend.Rig
 		switch {
 		case present == nil || !present.Login || present.Password != role.Password:
 			return backend.None
-		case present.Password != "" && expired(present, c.n.clock.Time().Now()):
+		case present.Password != "" && login.Expired(present, c.n.clock.Time().Now()):
 			return backend.None
 		case now.Rights().IsSuperuser(role.ID):
 			return backend.Act

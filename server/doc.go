@@ -59,7 +59,7 @@
 // Other nodes and administrators use the same port and the same calls (calls.go, admin.go). AdminClient is the client of these
 // calls. If the cluster uses certificates, only nodes and root can connect to this port.
 //
-// SQL clients are authenticated by the rules in the setting hba_rules (package hba). By default, a client needs the certificate
+// SQL clients are authenticated by the rules in the setting hba_rules (package login). By default, a client needs the certificate
 // or the password of its role.
 //
 // The console has log-ins like those of SQL clients (package console). /health and /metrics are open to all (http.go). Without

@@ -22,13 +22,13 @@ func (n *Node) jobWorkers() map[job.Kind]job.Worker {
 }
 
 func (n *Node) changefeeds() *changefeed.Feeds {
-	return &changefeed.Feeds{DB: session.CatalogDB(n.db), Catalog: n.catalog, Version: n.version, Buckets: n.cfg.Buckets}
+	return &changefeed.Feeds{DB: session.CatalogDB(n.db), Catalog: n.catalog, Version: n.version, Buckets: n.cfg.Buckets, Secrets: n.secrets.Load()}
 }
 
 func (n *Node) newJobRunner() *job.Runner {
 	return job.NewRunner(job.Config{
 		Queue: n.schema.Queue, Cluster: n.ClusterID(), Live: n.seemsLive, Protection: liveness.LastingProtection,
-		Logger: n.log,
+		Secrets: n.secrets.Load(), Logger: n.log,
 	})
 }
 

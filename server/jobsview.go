@@ -9,7 +9,7 @@ import (
 )
 
 // jobsView returns spanlite_jobs. It lists the jobs of all nodes, and those that have ended recently. Descriptions and errors can
-// name files and hosts, so only superusers see them.
+// name files and hosts, so only the roles that control a job see them.
 func (c *cluster) jobsView() *catalog.Virtual {
 	v := view(jobsViewID, "spanlite_jobs",
 		column("job", types.Int8), column("kind", types.Text), column("node", types.Int8), column("created", types.TimestampTZ),
@@ -21,9 +21,9 @@ func (c *cluster) jobsView() *catalog.Virtual {
 		if err != nil {
 			return err
 		}
-		reader, _ := env.Host.(interface{ Superuser() bool })
+		reader, _ := env.Host.(interface{ Controls(*job.Job) bool })
 		for _, j := range jobs {
-			if reader == nil || !reader.Superuser() {
+			if reader == nil || !reader.Controls(j) {
 				j.Description, j.Error = "", ""
 			}
 			if err := emit(jobRow(env, j)); err != nil {

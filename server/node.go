@@ -39,6 +39,7 @@ import (
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/locks"
 	"github.com/spanlite/spanlite/server/logfile"
+	"github.com/spanlite/spanlite/server/login"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/server/retention"
 	"github.com/spanlite/spanlite/server/schemalock"
@@ -57,6 +58,7 @@ import (
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
+	"github.com/spanlite/spanlite/sql/secret"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/txn"
 	"github.com/spanlite/spanlite/txn/locktable"
@@ -114,7 +116,8 @@ type security struct {
 	// certs is nil without --certs-dir. joinTokens is nil if the node does not have the key of the authority.
 	certs      *certificates
 	joinTokens *joinTokens
-	auth       atomic.Pointer[authenticator]
+	auth       atomic.Pointer[login.Authenticator]
+	secrets    atomic.Pointer[secret.Keyring]
 }
 
 // network has the listeners of a node, the servers for them, and the connections to other nodes.
@@ -612,6 +615,9 @@ func (n *Node) tempSpace() (*exec.TempSpace, error) {
 // openSQL opens the transaction layer and the SQL layer.
 func (n *Node) openSQL(ctx context.Context) error {
 	if err := n.openAudit(); err != nil {
+		return err
+	}
+	if err := openSecrets(n); err != nil {
 		return err
 	}
 	n.cluster.clocks = &clock.Rounds{Ask: n.cluster.askClocks, Go: n.spawn, Timeout: n.cfg.MaxOffset}

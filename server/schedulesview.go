@@ -15,7 +15,7 @@ func schedulesView(b *backupjob.Service) *catalog.Virtual {
 		column("recurring", types.Text), column("full_backup", types.Text), column("archive", types.IntervalT),
 		column("retention", types.IntervalT), column("encrypted", types.Bool), column("last_backup", types.TimestampTZ),
 		column("next_backup", types.TimestampTZ), column("restorable_to", types.TimestampTZ), column("error", types.Text))
-	v.Readers = catalog.RoleRoot
+	v.Readers = catalog.RoleCreateBackup
 	period := func(d time.Duration) types.Datum {
 		if d == 0 {
 			return types.Null

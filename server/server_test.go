@@ -194,17 +194,6 @@ func TestKeyText(t *testing.T) {
 	}
 }
 
-func TestVerifier(t *testing.T) {
-	c, err := parseVerifier("SCRAM-SHA-256$4096:QnCBpPxqlZFYvkC5JCXLcg==$V9hYVBkhPrWxeHPGPk3MdHSSYlNvqfJwJpbHpAXQ8XA=:GRwhRSnSGDgEu5xIx7sg5XBUNnd8rdiA4DqwTBGOhNw=")
-	require.NoError(t, err)
-	require.Equal(t, 4096, c.Iters)
-	require.Len(t, c.Salt, 16)
-	for _, bad := range []string{"", "md5abc", "SCRAM-SHA-256$0:AA==$AA==:AA==", "SCRAM-SHA-256$4096:AA==$AA==:AA==", "SCRAM-SHA-256$4096$x:y"} {
-		_, err := parseVerifier(bad)
-		require.Error(t, err, bad)
-	}
-}
-
 func TestReachable(t *testing.T) {
 	n := startNode(t, Config{ListenAddr: "localhost:0", SQLAddr: "none", CacheBytes: 8 << 20, SQLMemoryBytes: 32 << 20})
 	require.Regexp(t, `^localhost:\d+$`, n.ListenAddr())

@@ -22,7 +22,7 @@ func TestPasswordsAndGarbageFollowSkips(t *testing.T) {
 	} {
 		require.NoError(t, c.exec(t.Context(), s))
 	}
-	auth := &authenticator{time: cfg.Time, catalog: n.catalog}
+	auth := n.auth.Load()
 	valid := func() bool {
 		_, ok, err := auth.Credentials("ann")
 		require.NoError(t, err)

@@ -17,10 +17,12 @@ import (
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/replication/subscription"
+	"github.com/spanlite/spanlite/sql/secret"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/session/access"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/utility"
 )
 
 // viewHost implements system.Host for the session that reads a system view.
@@ -240,6 +242,10 @@ func (h *viewHost) Subscription(ctx context.Context, coll *catalog.Collection, s
 	if err != nil {
 		return nil, err
 	}
+	// Without its key, the connection string stays sealed. The view must work, so that the subscription can be repaired.
+	if connection, err := h.srv.cfg.Jobs.Secrets().Open(ctx, secret.Subscription, r.Connection); err == nil {
+		r.Connection = connection
+	}
 	return &system.Subscription{
 		Enabled: j.Status == job.Running, Binary: r.Binary, DisableOnError: r.DisableOnError, Streaming: r.Streaming,
 		Connection: r.Connection, Slot: r.Slot,
@@ -312,6 +318,11 @@ func (h *viewHost) Usage() *stats.Usage {
 
 // Superuser reports whether the reader of a view is a superuser.
 func (h *viewHost) Superuser() bool { return h.state.IsSuperuser() }
+
+// Controls reports whether the current role may see the details of a job.
+func (h *viewHost) Controls(j *job.Job) bool {
+	return utility.Controls(h.state.Catalog().Rights(), h.state.UserID, j)
+}
 
 // Statistics implements system.Host.
 func (h *viewHost) Statistics() system.Statistics { return h }

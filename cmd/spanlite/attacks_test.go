@@ -100,7 +100,7 @@ func (l *lockedBuffer) String() string {
 
 const evesPassword = "hunter2-of-eve"
 
-func newVictim(t *testing.T) *victim {
+func newVictim(t *testing.T, options ...func(*server.Config)) *victim {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(cancel)
 	v := &victim{ctx: ctx, dir: filepath.Join(t.TempDir(), "certs"), log: &lockedBuffer{}, auditFile: filepath.Join(t.TempDir(), "audit")}
@@ -109,11 +109,15 @@ func newVictim(t *testing.T) *victim {
 		cmd.SetArgs(append([]string{"cert", "--certs-dir=" + v.dir}, args...))
 		require.NoError(t, cmd.Execute(), args)
 	}
-	var err error
-	v.node, err = server.Start(ctx, server.Config{
+	cfg := server.Config{
 		ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", HTTPAddr: "127.0.0.1:0", Parts: allParts(), CertsDir: v.dir, CacheBytes: 8 << 20, SQLMemoryBytes: 32 << 20,
 		AuditLog: v.auditFile, Logger: slog.New(slog.NewTextHandler(v.log, &slog.HandlerOptions{Level: slog.LevelDebug})),
-	})
+	}
+	for _, option := range options {
+		option(&cfg)
+	}
+	var err error
+	v.node, err = server.Start(ctx, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, v.node.Stop()) })
 	v.root, err = v.connect("root", "root", "")

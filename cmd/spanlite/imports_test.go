@@ -69,6 +69,7 @@ var mayImport = []struct{ pkg, may string }{
 
 	// SQL. These packages know batches (kv) and transactions (txn), but neither replicas nor Raft groups.
 	{"sql/sqlstate", "kv"},
+	{"sql/secret", "sql/sqlstate"},
 	{"sql/stackdepth", "sql/sqlstate"},
 	{"sql/observe/audit", "sql/sqlstate"},
 	{"sql/types/regex", ""},
@@ -140,9 +141,9 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/replication/logical", "kv kv/changes sql/catalog sql/catalog/rowenc sql/types sql/replication/journal"},
 	{"sql/notify", "kv sql/catalog sql/sqlstate txn"},
 	{"sql/catalog/sequence", "kv sql/catalog sql/sqlstate sql/types"},
-	{"sql/job", "kv sql/catalog sql/guard sql/sqlstate"},
+	{"sql/job", "kv sql/catalog sql/guard sql/sqlstate sql/secret"},
 	{"sql/replication/slot", "kv kv/liveness sql/catalog sql/sqlstate"},
-	{"sql/replication/subscription", "kv sql/syntax/ast sql/catalog sql/guard sql/job sql/replication/slot sql/sqlstate sql/types"},
+	{"sql/replication/subscription", "kv sql/syntax/ast sql/catalog sql/guard sql/job sql/replication/slot sql/sqlstate sql/types sql/secret"},
 	{"sql/schemachange/backfill", "kv kv/changes sql/catalog sql/expr sql/search/inverted sql/catalog/partitioning sql/catalog/rowenc sql/job sql/sqlstate sql/types sql/search/vectorindex"},
 	{"sql/schemachange/change", "sql/extension/control kv sql/catalog sql/catalog/lease sql/catalog/sequence sql/expr sql/job sql/plan sql/plan/bind sql/schemachange/backfill sql/search/lexicon sql/search/vectorindex sql/settings sql/sqlstate sql/syntax/ast sql/types sql/replication/journal"},
 	{"sql/schemachange/index", "sql/catalog sql/catalog/partitioning sql/catalog/rowenc sql/catalog/system sql/expr sql/plan/bind sql/schemachange/change sql/search/inverted sql/search/vectorindex sql/settings sql/sqlstate sql/syntax/ast sql/types"},
@@ -153,7 +154,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/schemachange/table", "kv sql/catalog sql/catalog/partitioning sql/catalog/rowenc sql/expr sql/guard sql/job sql/plan sql/plan/bind sql/schemachange/backfill sql/schemachange/change sql/schemachange/index sql/schemachange/publish sql/schemachange/tabledef sql/search/vectorindex sql/sqlstate sql/syntax/ast sql/types"},
 	{"sql/schemachange/datatype", "sql/catalog sql/expr sql/plan/bind sql/schemachange/backfill sql/schemachange/change sql/schemachange/function sql/schemachange/index sql/schemachange/search sql/schemachange/table sql/schemachange/tabledef sql/sqlstate sql/syntax/ast sql/types"},
 	{"sql/schemachange/view", "kv sql/catalog sql/plan sql/plan/bind sql/schemachange/change sql/schemachange/index sql/schemachange/table sql/schemachange/tabledef sql/sqlstate sql/syntax/ast sql/types"},
-	{"sql/schemachange/auth", "kv sql/catalog sql/plan/bind sql/schemachange/change sql/schemachange/datatype sql/schemachange/function sql/schemachange/publish sql/schemachange/search sql/schemachange/tabledef sql/schemachange/view sql/settings sql/sqlstate sql/syntax/ast sql/types"},
+	{"sql/schemachange/auth", "kv sql/catalog sql/plan/bind sql/schemachange/change sql/schemachange/datatype sql/schemachange/function sql/schemachange/publish sql/schemachange/search sql/schemachange/tabledef sql/schemachange/view sql/settings sql/sqlstate sql/syntax/ast sql/types sql/secret sql/settings/hba"},
 	{"sql/schemachange/clone", "kv kv/branch kv/changes sql/catalog sql/catalog/rowenc sql/catalog/sequence sql/job sql/schemachange/auth sql/schemachange/backfill sql/schemachange/change sql/schemachange/table sql/schemachange/tabledef sql/sqlstate sql/syntax/ast sql/types sql/replication/journal"},
 	{"sql/schemachange/maintain", "sql/catalog sql/job sql/plan/bind sql/schemachange/backfill sql/schemachange/change sql/schemachange/index sql/schemachange/table sql/schemachange/tabledef sql/sqlstate sql/syntax/ast sql/types sql/replication/journal"},
 	{"sql/schemachange/object", "sql/extension/control sql/types/charset sql/catalog sql/plan/bind sql/schemachange/auth sql/schemachange/change sql/schemachange/clone sql/schemachange/datatype sql/schemachange/function sql/schemachange/index sql/schemachange/publish sql/schemachange/search sql/schemachange/table sql/schemachange/tabledef sql/schemachange/view sql/sqlstate sql/syntax/ast sql/types"},
@@ -168,9 +169,9 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/expr/sysfunc", "kv sql/syntax/ast sql/catalog sql/catalog/system sql/plan/deparse sql/expr sql/syntax/parser sql/plan/bind sql/settings sql/sqlstate sql/catalog/stats sql/types sql/search/textsearch"},
 	{"sql/catalog/stats/analyst", "kv sql/catalog sql/catalog/stats sql/exec sql/expr sql/guard sql/plan sql/schemachange/change sql/session sql/sqlstate sql/types txn sql/replication/journal"},
 	{"sql/advisory", "kv sql/catalog sql/catalog/system sql/expr sql/session sql/sqlstate sql/types txn"},
-	{"sql/observe", "kv sql/advisory sql/catalog sql/catalog/rowenc sql/catalog/stats sql/exec sql/guard sql/observe/audit sql/plan sql/plan/explain sql/replication sql/session sql/settings sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types txn"},
+	{"sql/observe", "kv sql/advisory sql/catalog sql/catalog/rowenc sql/catalog/stats sql/exec sql/guard sql/observe/audit sql/plan sql/plan/explain sql/replication sql/session sql/settings sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types txn sql/settings/hba"},
 	{"sql/query", "kv sql/catalog sql/catalog/rowenc sql/catalog/sequence sql/catalog/stats sql/catalog/stats/analyst sql/catalog/system sql/exec sql/expr sql/guard sql/observe sql/plan sql/plan/bind sql/plan/opt sql/plan/opt/rule sql/routine sql/schemachange/change sql/session sql/session/access sql/settings sql/sqlstate sql/stackdepth sql/syntax/ast sql/syntax/parser sql/syntax/plpgsql sql/types txn"},
-	{"sql/utility", "sql/catalog sql/catalog/stats sql/catalog/stats/analyst sql/exec sql/job sql/observe sql/plan/bind sql/query sql/schemachange/change sql/schemachange/clone sql/session sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types sql/utility/copyfmt sql/types/charset"},
+	{"sql/utility", "sql/catalog sql/catalog/stats sql/catalog/stats/analyst sql/exec sql/job sql/observe sql/plan/bind sql/query sql/schemachange/change sql/schemachange/clone sql/session sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types sql/utility/copyfmt sql/types/charset sql/settings"},
 	{"sql", "kv sql/... sql/guard txn"},
 
 	{"pgwire/client", ""},
@@ -182,8 +183,11 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/objectstore", ""},
 	{"server/objectstore/s3", "server/objectstore"},
 	{"server/report", ""},
-	{"server/console/backend", "pgwire"},
-	{"server/console", "pgwire pgwire/client server/console/backend"},
+	{"server/login", "pgwire sql sql/catalog sql/secret sql/settings sql/settings/hba sql/sqlstate sql/types"},
+	{"server/login/ldap", "sql/settings/hba"},
+	{"server/login/openid", "server/login sql/settings/hba"},
+	{"server/console/backend", "pgwire server/login"},
+	{"server/console", "pgwire pgwire/client server/console/backend server/login"},
 	{"server/events", "kv sql/catalog"},
 	{"server/history", "kv kv/store sql/catalog"},
 	{"server/keyname", "sql/catalog sql/catalog/rowenc sql/types"},
@@ -191,17 +195,17 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/tracing", "kv/dist kv/rpc sql/observe"},
 	{"server/tracing/otlp", "kv kv/dist kv/rpc sql/sqlstate sql/observe server/tracing"},
 	{"server/backup", "server/objectstore sql/catalog sql/job sql/catalog/sequence"},
-	{"server/changefeed", "kv server/objectstore sql/syntax/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/replication/logical sql/sqlstate sql/types"},
+	{"server/changefeed", "kv server/objectstore sql/syntax/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/replication/logical sql/sqlstate sql/types sql/secret"},
 	{"server/peer", "kv/liveness"},
 	{"server/schemalock", "kv sql/catalog sql/catalog/lease sql/sqlstate server/peer sql/schemachange/change"},
 	{"server/clusterwatch", "kv kv/liveness kv/placement server/events"},
-	{"server/backupjob", "kv kv/branch kv/changes kv/liveness server/backup server/events server/objectstore server/peer sql/catalog sql/job sql/schemachange/change sql/schemachange/clone sql/sqlstate sql/utility"},
+	{"server/backupjob", "kv kv/branch kv/changes kv/liveness server/backup server/events server/objectstore server/peer sql/catalog sql/job sql/schemachange/change sql/schemachange/clone sql/sqlstate sql/utility sql/secret"},
 	{"server/clock", "kv kv/replica kv/rpc kv/storage server/doctor server/events server/peer sql/sqlstate"},
 	{"server/locks", "kv kv/dist kv/liveness server/peer txn txn/locktable"},
 	{"server/retention", "kv kv/storage kv/store sql/observe"},
 	{"server/wakeup", "kv/liveness server/peer"},
 	{"server/upgrade", "kv kv/liveness kv/storage server/peer"},
-	{"server", "server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/retention server/upgrade server/wakeup"},
+	{"server", "server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/retention server/upgrade server/wakeup server/login"},
 	{".", "pgwire pgwire/client server server/console/backend server/objectstore"},
 	{"spanlitetest", "."},
 	{"spanlitetest/cluster/network", "kv"},
@@ -212,7 +216,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"cmd/spanlite/migrate", ""}, // uses both databases only as a client
 	{"cmd/spanlite/shell", "sql/sqlstate sql/syntax/parser"},
 	{"cmd/spanlite/demo", "cmd/spanlite/shell server"},
-	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell cmd/spanlite/workload server/backupjob server/upgrade sql/utility"}, // sql is only for the types of administrative calls
+	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell cmd/spanlite/workload server/backupjob server/upgrade sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
@@ -234,6 +238,9 @@ var doors = []struct {
 	// The log uses the same file system as Pebble.
 	{"github.com/cockroachdb/pebble/v2/vfs", []string{"kv/storage", "kv/replica", "raftgroup", "raftgroup/logstore", "server", "server/clock", "spanlitetest/cluster"}},
 	{"github.com/minio/minio-go", []string{"server/objectstore/s3"}},
+	{"github.com/go-ldap", []string{"server/login/ldap"}},
+	{"github.com/coreos/go-oidc", []string{"server/login/openid"}},
+	{"golang.org/x/oauth2", []string{"server/login/openid"}},
 	{"github.com/robfig/cron", []string{"server/backupjob"}},
 	{"github.com/coreos/go-systemd", []string{"cmd/spanlite"}},
 	{"github.com/peterh/liner", []string{"cmd/spanlite/shell"}},
@@ -291,10 +298,11 @@ func TestImportsGoDown(t *testing.T) {
 var optionalParts = []string{
 	module + "/cmd", module + "/server/objectstore/s3", module + "/server/tracing/otlp",
 	"github.com/minio/minio-go", "github.com/spf13", "go.opentelemetry.io", "github.com/stretchr/testify",
+	"github.com/go-ldap", "github.com/coreos/go-oidc", "golang.org/x/oauth2",
 }
 
-// TestImportsOfEmbeddedPackages checks that the tests of an application do not link the console, S3, the export of traces or the
-// command.
+// TestImportsOfEmbeddedPackages checks that the tests of an application do not link the console, S3, the export of traces, the
+// clients for LDAP and OpenID, or the command.
 func TestImportsOfEmbeddedPackages(t *testing.T) {
 	list := func(args ...string) []string {
 		out, err := exec.Command("go", append([]string{"list"}, args...)...).Output()

@@ -83,6 +83,15 @@ const OrderedNumbers Feature = 5
 // Branches are databases that share the rows of their templates (package kv/branch).
 const Branches Feature = 5
 
+// SealedSecrets are encrypted credentials in jobs and settings, and the call that exchanges their keys (package sql/secret).
+const SealedSecrets Feature = 5
+
+// MoreLogins are access rules with options, maps of names, and the choice of the version of TLS.
+const MoreLogins Feature = 5
+
+// FeedsOfRoles are change feeds that end with the privileges of their role. A node of an earlier release would continue them.
+const FeedsOfRoles Feature = 5
+
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe
 // for concurrent use.
 type Gate struct{ version atomic.Uint32 }

@@ -92,7 +92,7 @@ func (b *Service) mayBeSeenLater(err error) bool {
 // backupAttemptsMax is the number of failed attempts after which a single backup fails. A schedule never gives up.
 const backupAttemptsMax = 5
 
-// Place is a location as jobs and calls refer to it. It contains secrets.
+// Place is a location as jobs and calls refer to it. Its secrets are sealed, unless it is from before an upgrade.
 type Place struct {
 	utility.BackupTarget
 	// ID identifies the location. Another machine can have another location at the same path.
@@ -103,7 +103,11 @@ type Place struct {
 var errUnseen = errors.New("the location has disappeared, or is a folder on the machine of another node")
 
 func (b *Service) open(ctx context.Context, p Place) (*backup.Location, error) {
-	loc, err := backup.Open(ctx, p.URL, b.Buckets, p.Key)
+	t, err := b.unseal(ctx, p.BackupTarget)
+	if err != nil {
+		return nil, err
+	}
+	loc, err := backup.Open(ctx, t.URL, b.Buckets, t.Key)
 	if err == nil && loc.ID() == p.ID {
 		return loc, nil
 	}
@@ -165,7 +169,7 @@ func (b *Service) openTarget(ctx context.Context, t utility.BackupTarget) (*back
 	if err != nil {
 		return nil, Place{}, backupError(err)
 	}
-	return loc, Place{utility.BackupTarget{URL: t.URL, Key: key}, loc.ID()}, nil
+	return b.placeOf(ctx, loc, t.URL, key)
 }
 
 // Prepare opens a location for new layers. It creates the location if create is set.
@@ -185,7 +189,7 @@ func (b *Service) Prepare(ctx context.Context, t utility.BackupTarget, create bo
 	if err != nil {
 		return nil, p, backupError(err)
 	}
-	return loc, Place{utility.BackupTarget{URL: t.URL, Key: key}, loc.ID()}, nil
+	return b.placeOf(ctx, loc, t.URL, key)
 }
 
 // backupError adds the SQLSTATE to an error of a location or of a backup.

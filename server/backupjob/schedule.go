@@ -175,15 +175,19 @@ func (b *Service) startSchedule(ctx context.Context, s ScheduleJob) error {
 }
 
 // DropSchedule implements utility.Backups.
-func (b *Service) DropSchedule(ctx context.Context, name string) error {
+func (b *Service) DropSchedule(ctx context.Context, name string, owns func(creator catalog.ID) bool) error {
 	all, err := b.Schedules(ctx)
 	if err != nil {
 		return err
 	}
 	for _, s := range all {
-		if s.Name == name {
-			return b.Jobs.Cancel(ctx, s.Job)
+		if s.Name != name {
+			continue
 		}
+		if !owns(s.Creator) {
+			return sqlstate.New(sqlstate.InsufficientPrivilege, "must be owner of schedule %s", name)
+		}
+		return b.Jobs.Cancel(ctx, s.Job)
 	}
 	return sqlstate.New(sqlstate.UndefinedObject, "schedule %q does not exist", name)
 }
@@ -222,7 +226,7 @@ func (b *Service) Schedules(ctx context.Context) (list []ScheduleInfo, err error
 			BackupSchedule: s.BackupSchedule, Job: j.ID, Status: j.Status.String(), Encrypted: len(s.Key) > 0,
 			LastBackup: p.Backup, RestorableTo: j.HighWater, Error: cmp.Or(j.Error, p.Failure), locationID: s.LocationID,
 		}
-		info.BackupTarget = utility.BackupTarget{URL: objectstore.Redact(s.URL)}
+		info.BackupTarget, info.Creator = utility.BackupTarget{URL: objectstore.Redact(s.URL)}, j.Creator
 		if next, _, err := s.Due(p); err == nil && p.Backup != 0 {
 			info.NextBackup = hlc.FromTime(next)
 		}

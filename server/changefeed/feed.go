@@ -1,6 +1,7 @@
 package changefeed
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -37,6 +38,8 @@ type view struct {
 	coll        *catalog.Collection
 	topics      []*topic
 	differences []difference
+	// denied is the error if the catalog does not let the role of the feed read the tables.
+	denied error
 }
 
 // Run implements job.Worker.
@@ -44,6 +47,9 @@ func (f *Feeds) Run(ctx context.Context, run *job.Run) error {
 	t := new(task)
 	if err := json.Unmarshal(run.Job.Payload, t); err != nil {
 		return job.Permanent(job.ErrMalformed)
+	}
+	if err := t.convert(ctx, f.Secrets.Open); err != nil {
+		return err
 	}
 	s, err := f.openSink(t, fmt.Sprintf("%d-%x", run.Job.ID, uint64(f.DB.Now())))
 	if err != nil {
@@ -79,7 +85,7 @@ func (f *feed) run(stream *logical.Stream, scan bool) error {
 		return err
 	}
 	f.topics = topicsOf(stream.Catalog(), f.task.Tables)
-	if err := checkExist(f.topics); err != nil {
+	if err := cmp.Or(checkExist(f.topics), job.Permanent(f.task.checkPastRights(stream.Catalog()))); err != nil {
 		return err
 	}
 	if scan {
@@ -139,7 +145,7 @@ func (f *feed) watches(coll *catalog.Collection, t *catalog.Table) bool {
 
 // viewOf compares the watched tables in a catalog with those at the start of the window.
 func (f *feed) viewOf(coll *catalog.Collection) view {
-	v := view{coll: coll, topics: topicsOf(coll, f.task.Tables)}
+	v := view{coll: coll, topics: topicsOf(coll, f.task.Tables), denied: job.Permanent(f.task.checkPastRights(coll))}
 	for i, t := range f.topics {
 		v.differences = append(v.differences, t.differenceTo(v.topics[i]))
 	}
@@ -147,9 +153,10 @@ func (f *feed) viewOf(coll *catalog.Collection) view {
 }
 
 // endsWindow reports whether a schema change has changed the rows of a watched table. So only the last transaction of a window has
-// differences.
+// differences. The loss of a privilege also ends the window, and then the feed.
 func (f *feed) endsWindow(coll *catalog.Collection) bool {
-	return slices.ContainsFunc(f.viewOf(coll).differences, func(d difference) bool { return !d.empty() })
+	v := f.viewOf(coll)
+	return v.denied != nil || slices.ContainsFunc(v.differences, func(d difference) bool { return !d.empty() })
 }
 
 // Begin implements logical.Handler.
@@ -173,7 +180,7 @@ func (*feed) Commit(hlc.Timestamp) error { return nil }
 // Row implements logical.Handler. It leaves out the rows that endWindow sends.
 func (f *feed) Row(r logical.Row) error {
 	for i, t := range f.view.topics {
-		if t.leafOf[r.Table.ID] == nil {
+		if t.leafOf[r.Table.ID] == nil || f.view.denied != nil {
 			continue
 		}
 		d := &f.view.differences[i]
@@ -210,12 +217,12 @@ func (f *feed) endWindow(coll *catalog.Collection, ts hlc.Timestamp) error {
 	if coll != f.view.coll {
 		f.view = f.viewOf(coll)
 	}
-	if dropped := checkExist(f.view.topics); dropped != nil {
-		// The feed is complete up to the transaction before the drop.
+	if end := cmp.Or(checkExist(f.view.topics), f.view.denied); end != nil {
+		// The feed is complete up to the transaction before the drop or the loss.
 		if err := f.out.checkpoint(f.ctx, ts.Prev()); err != nil {
 			return err
 		}
-		return dropped
+		return end
 	}
 	for i, t := range f.view.topics {
 		if err := f.sendDifference(f.topics[i], t, f.view.differences[i], ts); err != nil {

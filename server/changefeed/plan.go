@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/replication/logical"
+	"github.com/spanlite/spanlite/sql/secret"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -24,9 +25,10 @@ type Feeds struct {
 	Version *clusterversion.Gate
 	// Buckets opens sinks in S3. It may be nil.
 	Buckets objectstore.Buckets
+	Secrets *secret.Keyring
 }
 
-// task is the payload of a job, in JSON. Sink and AuthHeader are secret.
+// task is the payload of a job, in JSON. Sink and AuthHeader are secret, so they are stored in sealed form.
 type task struct {
 	Database catalog.ID    `json:"database"`
 	Tables   []namedTable  `json:"tables"`
@@ -46,6 +48,56 @@ type task struct {
 	AuthHeader string        `json:"auth_header,omitempty"`
 	CA         string        `json:"ca,omitempty"`
 	Timeout    time.Duration `json:"timeout"`
+
+	// Sealed says that Sink and AuthHeader are results of secret.Keyring.Seal.
+	Sealed bool `json:"sealed,omitempty"`
+	// Role is the role whose privileges the feed needs, or 0 for the feed of a superuser.
+	Role catalog.ID `json:"role,omitempty"`
+}
+
+// convert replaces the secrets by the results of f, which seals or opens them.
+func (t *task) convert(ctx context.Context, f func(context.Context, secret.Purpose, string) (string, error)) (err error) {
+	if !t.Sealed {
+		return nil
+	}
+	if t.Sink, err = f(ctx, secret.Changefeed, t.Sink); err == nil && t.AuthHeader != "" {
+		t.AuthHeader, err = f(ctx, secret.Changefeed, t.AuthHeader)
+	}
+	return err
+}
+
+// checkPastRights is like checkRights, for the catalog of a stream. Such a catalog would otherwise apply the present privileges.
+func (t *task) checkPastRights(coll *catalog.Collection) error {
+	return t.checkRights(coll.WithPastRights())
+}
+
+// checkRights returns an error unless a catalog lets the role of the feed read all rows and columns of its tables.
+func (t *task) checkRights(coll *catalog.Collection) error {
+	if t.Role == 0 {
+		return nil
+	}
+	rights := coll.Rights()
+	if coll.ByID(t.Role) == nil || !rights.HasRightsOf(t.Role, catalog.RoleCreateChangefeed) {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "the role of the change feed lacks the privileges of pg_create_changefeed")
+	}
+	for _, n := range t.Tables {
+		table := coll.Table(n.ID)
+		if table == nil {
+			continue
+		}
+		for _, need := range []struct {
+			on        catalog.Descriptor
+			privilege uint32
+		}{{coll.ByID(t.Database), catalog.PrivConnect}, {coll.ByID(table.Schema), catalog.PrivUsage}, {table, catalog.PrivSelect}} {
+			if have, _ := rights.Privileges(t.Role, need.on); have&need.privilege == 0 {
+				return catalog.PermissionDenied(need.on)
+			}
+		}
+		if restricted, _ := rights.Subject(table, t.Role); restricted {
+			return sqlstate.New(sqlstate.InsufficientPrivilege, "change feed would be affected by row-level security policy for table \"%s\"", table.Name)
+		}
+	}
+	return nil
 }
 
 // namedTable is a table with its name in messages, which does not change with a rename.
@@ -61,8 +113,8 @@ const (
 	probeTimeout = 10 * time.Second
 )
 
-// Plan checks a statement and returns its job. tables are the tables that it names. timeOf evaluates a time as in AS OF SYSTEM TIME.
-func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, st *ast.CreateChangefeed, tables []*catalog.Table, timeOf func(ast.Expr) (hlc.Timestamp, error)) (job.Spec, error) {
+// Plan implements utility.Changefeeds.
+func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, role catalog.ID, st *ast.CreateChangefeed, tables []*catalog.Table, timeOf func(ast.Expr) (hlc.Timestamp, error)) (job.Spec, error) {
 	t := &task{Database: coll.Path.Database, Sink: st.Sink, Start: f.DB.Now()}
 	for _, table := range tables {
 		if table.Persistence == 't' {
@@ -73,6 +125,15 @@ func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, st *ast.Crea
 			t.Tables = append(t.Tables, n)
 		}
 	}
+	if !coll.Rights().IsSuperuser(role) {
+		if !f.Version.Active(clusterversion.FeedsOfRoles) {
+			return job.Spec{}, sqlstate.New(sqlstate.ObjectNotInPrereqState, "only superusers can create change feeds until the upgrade is finalised")
+		}
+		t.Role = role
+	}
+	if err := t.checkRights(coll); err != nil {
+		return job.Spec{}, err
+	}
 	if err := t.setOptions(st.Options, timeOf); err != nil {
 		return job.Spec{}, err
 	}
@@ -80,6 +141,10 @@ func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, st *ast.Crea
 		return job.Spec{}, err
 	}
 	if err := f.checkStart(ctx, t); err != nil {
+		return job.Spec{}, err
+	}
+	t.Sealed = !objectstore.IsFolder(t.Sink)
+	if err := t.convert(ctx, f.Secrets.Seal); err != nil {
 		return job.Spec{}, err
 	}
 	payload, err := json.Marshal(t)
@@ -104,8 +169,8 @@ func (f *Feeds) checkSink(ctx context.Context, t *task) error {
 	return nil
 }
 
-// checkStart returns an error unless all tables exist at the start. It also reads their changes at this instant. So transactions
-// that commit later get later timestamps, even on a node whose clock is behind.
+// checkStart returns an error unless all tables exist at the start, and the role could read them. It also reads their changes at
+// this instant. So transactions that commit later get later timestamps, even on a node whose clock is behind.
 func (f *Feeds) checkStart(ctx context.Context, t *task) error {
 	probe := &feed{task: t}
 	stream := f.stream(probe, t.Start.Prev())
@@ -118,7 +183,7 @@ func (f *Feeds) checkStart(ctx context.Context, t *task) error {
 				WithHint("The transaction that creates the table must commit first, and a cursor must be later.")
 		}
 	}
-	return nil
+	return t.checkPastRights(stream.Catalog())
 }
 
 // Redact returns a copy of a valid statement without secrets and certificates.

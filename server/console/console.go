@@ -35,6 +35,7 @@ func Routes(node backend.Node) map[string]http.Handler {
 		"GET /":                         http.FileServerFS(static),
 		"GET /api/login":                serveJSON(c.loginOptions),
 		"POST /api/login":               serveJSON(c.login),
+		"POST /api/signon":              serveJSON(c.beginSignOn),
 		"POST /api/logout":              serveJSON(c.needs(backend.None, c.logout)),
 		"GET /api/status":               serveJSON(c.status),
 		"GET /api/queries/{name}":       serveJSON(c.needs(backend.Look, query)),
@@ -54,8 +55,9 @@ type httpError struct {
 func (e *httpError) Error() string { return e.message }
 
 var (
-	errLoggedOut = &httpError{http.StatusUnauthorized, "the session has ended"}
-	errNotFound  = &httpError{http.StatusNotFound, "there is no such query or action"}
+	errLoggedOut      = &httpError{http.StatusUnauthorized, "the session has ended"}
+	errMalformedLogin = &httpError{http.StatusBadRequest, "the log-in is malformed"}
+	errNotFound       = &httpError{http.StatusNotFound, "there is no such query or action"}
 	// errDenied has the error for each of the Rights that a role can lack.
 	errDenied = [...]error{
 		backend.Look: &httpError{http.StatusForbidden, "the console is for superusers and members of pg_monitor"},

@@ -9,6 +9,8 @@
 // The browser gets a random token, and sends it in the header Authorization. There are no cookies, so other sites cannot make
 // requests in the name of a user. Each request checks the present Rights of the role.
 //
+// With single sign-on, the console gets an ID token from the provider (login.Flow), and logs in with it instead of a password.
+//
 // # Data
 //
 // The pages show the results of the queries in the folder queries. They run as the role that has logged in, so the console shows

@@ -7,6 +7,7 @@ import (
 	"crypto/subtle"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -113,21 +114,34 @@ func (t *sessions) find(r *http.Request) *session {
 	return nil
 }
 
-type credentials struct{ Role, Password, Database string }
+type credentials struct {
+	Role, Password, Database string
+	// SignOn replaces the password. It yields the ID token.
+	SignOn *signOn
+	token  string
+}
 
-// loginOptions tells the browser the role as which it can log in without asking the user.
+// loginOptions tells the browser the role as which it can log in without asking the user, and whether it can use single sign-on.
 func (c *console) loginOptions(r *http.Request) (any, error) {
-	return map[string]string{"role": c.node.RoleWithoutPassword(backend.PeerOf(r))}, nil
+	peer := backend.PeerOf(r)
+	return map[string]any{"role": c.node.RoleWithoutPassword(peer), "signOn": c.node.Logins().OffersSignOn(peer)}, nil
 }
 
 func (c *console) login(r *http.Request) (any, error) {
 	var cred credentials
 	if err := json.NewDecoder(io.LimitReader(r.Body, loginBytesMax)).Decode(&cred); err != nil || strings.ContainsRune(cred.Role+cred.Database, 0) {
-		return nil, &httpError{http.StatusBadRequest, "the log-in is malformed"}
+		return nil, errMalformedLogin
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	pipe, err := c.node.Dial(backend.PeerOf(r))
+	peer := backend.PeerOf(r)
+	if cred.SignOn != nil {
+		if err := c.finishSignOn(ctx, r, &cred); err != nil {
+			return nil, err
+		}
+		peer.Nonce = cred.SignOn.Nonce()
+	}
+	pipe, err := c.node.Dial(peer)
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +178,16 @@ func connect(ctx context.Context, pipe net.Conn, cred credentials) (*pgconn.PgCo
 		return nil, err
 	}
 	cfg.Password, cfg.RuntimeParams = cred.Password, sessionSettings
+	wantsToken := false
+	cfg.OAuthTokenProvider = func(context.Context) (string, error) {
+		wantsToken = true
+		return cred.token, nil
+	}
 	conn, err := pgconn.ConnectConfig(ctx, &cfg.Config)
+	if _, reported := errors.AsType[*pgconn.PgError](err); err != nil && wantsToken && !reported && ctx.Err() == nil {
+		// pgconn gives up before it reads the server's error.
+		return nil, &httpError{http.StatusUnauthorized, fmt.Sprintf("role %q needs single sign-on with an account that may use it", cred.Role)}
+	}
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(e.Code, "28") { // invalid authorization
 		return nil, &httpError{http.StatusUnauthorized, e.Message}
 	}

@@ -28,6 +28,9 @@ const (
 	roleExecuteProgram     ID = 4571
 	// RoleReadPast may use AS OF SYSTEM TIME. PostgreSQL lacks this role, and its releases do not use the OID.
 	RoleReadPast ID = 9471
+	// RoleCreateBackup and RoleCreateChangefeed may create backups and change feeds. PostgreSQL lacks them too.
+	RoleCreateBackup     ID = 9472
+	RoleCreateChangefeed ID = 9473
 )
 
 // PredefinedRoles are PostgreSQL's predefined roles, in its order, and then those of Spanlite. They are not stored and cannot be changed.
@@ -49,6 +52,8 @@ var PredefinedRoles = []*Role{
 	predefined(RoleCreateSubscription, "pg_create_subscription"),
 	predefined(roleSignalAutovacuum, "pg_signal_autovacuum_worker"),
 	predefined(RoleReadPast, "pg_read_past"),
+	predefined(RoleCreateBackup, "pg_create_backup"),
+	predefined(RoleCreateChangefeed, "pg_create_changefeed"),
 }
 
 // firstMembership is the OID of the first membership of pg_monitor. No other predefined role is a member.

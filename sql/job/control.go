@@ -29,7 +29,7 @@ type Spec struct {
 	Creator catalog.ID
 	// Description is shown to operators. It must not contain secrets.
 	Description string
-	// Payload tells the Worker what to do. It may contain secrets, and is deleted when the job ends.
+	// Payload tells the Worker what to do. It is deleted when the job ends. Seal the secrets in it with Runner.Secrets.
 	Payload []byte
 	// State is the state in which the job begins.
 	State State

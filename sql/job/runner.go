@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/secret"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -120,7 +121,9 @@ type Config struct {
 	Live func(keys.NodeID) bool
 	// Protection returns the row that keeps the versions of a timestamp from garbage collection.
 	Protection func(name string, oldest hlc.Timestamp) (key keys.Key, value []byte)
-	Logger     *slog.Logger
+	// Secrets seals the credentials in payloads.
+	Secrets *secret.Keyring
+	Logger  *slog.Logger
 }
 
 // Runner runs the jobs of a node, except for those of schema changes. It is safe for concurrent use.
@@ -146,6 +149,9 @@ type task struct {
 func NewRunner(cfg Config) *Runner {
 	return &Runner{cfg: cfg, q: cfg.Queue, stop: func() {}, tasks: map[uint64]task{}}
 }
+
+// Secrets returns the keyring of the node.
+func (r *Runner) Secrets() *secret.Keyring { return r.cfg.Secrets }
 
 // Serve runs jobs in the background until Close.
 func (r *Runner) Serve(workers map[Kind]Worker) {

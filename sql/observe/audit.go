@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/settings/hba"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -161,6 +162,11 @@ func auditText(st ast.Statement, text string) string {
 			return value
 		case secretAfter != "" && previous == secretAfter:
 			return hiddenPassword
+		case isSetting && loginSecrets.MatchString(value):
+			if rules, err := hba.ReplaceSecrets(value, func(string) (string, error) { return hiddenPassword, nil }); err == nil {
+				return rules
+			}
+			value = loginSecrets.ReplaceAllString(value, "${1}"+hiddenPassword)
 		}
 		return s3Credentials.ReplaceAllString(value, "${1}"+hiddenPassword)
 	})

@@ -18,10 +18,15 @@ var secrets = []struct {
 }{
 	{"subscription", regexp.MustCompile(`(?is)(\bsubscription\b.*?\bconnection\b).*`), "${1} '" + hiddenPassword + "' ..."},
 	{"changefeed", regexp.MustCompile(`(?is)(\bcreate\b.*?\bchangefeed\b.*?\binto\b).*`), "${1} '" + hiddenPassword + "' ..."},
+	{"ldapbindpasswd", loginSecrets, "${1}" + hiddenPassword},
+	{"console_client_secret", loginSecrets, "${1}" + hiddenPassword},
 	{"s3:", s3Credentials, "${1}" + hiddenPassword},
 	{"aws_", s3Credentials, "${1}" + hiddenPassword},
 	{"password", regexp.MustCompile(`(?is)(\bpassword)\s*(?:(?:[en]|u&)?'|\$[^\s$]*\$|/\*|--).*`), "${1} '" + hiddenPassword + "' ..."},
 }
+
+// loginSecrets matches the first secret in access rules, and the rest of the text.
+var loginSecrets = regexp.MustCompile(`(?is)((?:ldapbindpasswd|console_client_secret)\W).*`)
 
 // s3Credentials matches the password or the parameters of an S3 URL up to the end of the string, also if the URL is mistyped.
 var s3Credentials = regexp.MustCompile(`(?i)(\bs3://[^'?/]*:|\bs3:[^'?]*\?|aws_(?:secret|session|access)\w*=)[^']*`)
@@ -52,7 +57,7 @@ func HasSecrets(text string) bool {
 func hideStrings(query string) string { return parser.WithoutStrings(query, "'"+hiddenPassword+"'") }
 
 // secretStart matches everything from the first place at which a secret may begin in a text with a syntax error.
-var secretStart = regexp.MustCompile(`(?is)(password)\b.*|(?:['"$:=]|/\*|--).*`)
+var secretStart = regexp.MustCompile(`(?is)(password|ldapbindpasswd|console_client_secret)\b.*|(?:['"$:=]|/\*|--).*`)
 
 // hideMistyped is like hideStrings, for a text in which the quotes of a secret may be wrong or missing.
 func hideMistyped(query string) string { return secretStart.ReplaceAllString(query, "${1} ...") }

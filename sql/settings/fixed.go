@@ -180,8 +180,6 @@ var fixed = []Variable{
 	{Name: "ssl_groups", Kind: String, Context: Sighup, Boot: "X25519:prime256v1", Private: true, Category: "Connections and Authentication / SSL", Desc: "Sets the group(s) to use for Diffie-Hellman key exchange."},
 	{Name: "ssl_key_file", Kind: String, Context: Sighup, Category: "Connections and Authentication / SSL", Desc: "Location of the SSL server private key file."},
 	{Name: "ssl_library", Kind: String, Context: Internal, Boot: "Go", Category: "Preset Options", Desc: "Shows the name of the SSL library."},
-	{Name: "ssl_max_protocol_version", Kind: Enum, Context: Sighup, Private: true, Values: []string{"", "TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"}, Category: "Connections and Authentication / SSL", Desc: "Sets the maximum SSL/TLS protocol version to use."},
-	{Name: "ssl_min_protocol_version", Kind: Enum, Context: Sighup, Private: true, Boot: "TLSv1.2", Values: []string{"TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"}, Category: "Connections and Authentication / SSL", Desc: "Sets the minimum SSL/TLS protocol version to use."},
 	{Name: "ssl_passphrase_command", Kind: String, Context: Sighup, Private: true, Category: "Connections and Authentication / SSL", Desc: "Command to obtain passphrases for SSL."},
 	{Name: "ssl_passphrase_command_supports_reload", Kind: Bool, Context: Sighup, Boot: "off", Category: "Connections and Authentication / SSL", Desc: "Controls whether \"ssl_passphrase_command\" is called during server reload."},
 	{Name: "ssl_prefer_server_ciphers", Kind: Bool, Context: Sighup, Boot: "on", Category: "Connections and Authentication / SSL", Desc: "Give priority to server ciphersuite order."},

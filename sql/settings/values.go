@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
-	"github.com/spanlite/spanlite/sql/settings/hba"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/sql/types/charset"
@@ -258,10 +257,4 @@ func applyTimeZone(v *Values, s string) {
 	if loc, ok := types.FullZone(s); ok {
 		v.Conversion.Location = loc
 	}
-}
-
-// parseHBA returns an error if the rules have a syntax error.
-func parseHBA(s string) (string, error) {
-	_, err := hba.Parse(s)
-	return s, err
 }

@@ -34,8 +34,8 @@ type Backups interface {
 	StartRestore(ctx context.Context, req RestoreRequest) (job uint64, err error)
 	// CreateSchedule starts the job of a schedule. The code of the error is DuplicateObject if the name is in use.
 	CreateSchedule(ctx context.Context, schedule BackupSchedule) error
-	// DropSchedule ends a schedule. The code of the error is UndefinedObject if there is none with the name.
-	DropSchedule(ctx context.Context, name string) error
+	// DropSchedule ends a schedule if owns accepts its creator. The code of the error is UndefinedObject if there is none with the name.
+	DropSchedule(ctx context.Context, name string, owns func(creator catalog.ID) bool) error
 }
 
 // BackupTarget is a location of backups. It contains secrets.
@@ -44,6 +44,8 @@ type BackupTarget struct {
 	// KeyFile is the path of the key on this node, or empty. The server replaces it by Key before it stores the target.
 	KeyFile string `json:"-"`
 	Key     []byte `json:"key,omitempty"`
+	// SealedURL is set in a stored target with secrets. URL then lacks its parameters, and Key is sealed too.
+	SealedURL string `json:"sealed_url,omitempty"`
 }
 
 // BackupRequest describes one backup.
@@ -97,8 +99,12 @@ var (
 // BackupStatement executes a statement about backups.
 func (u *Runner) BackupStatement(source *parser.Statement, formats []int16) error {
 	st := source.AST
-	if !u.State.IsSuperuser() {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to manage backups")
+	// A restore would give the role the rows of others.
+	if _, restores := st.(*ast.Restore); restores && !u.State.IsSuperuser() {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to restore backups")
+	}
+	if err := u.requireRole(catalog.RoleCreateBackup, "manage backups"); err != nil {
+		return err
 	}
 	if show, ok := st.(*ast.ShowBackups); ok {
 		return u.showBackups(show, formats)
@@ -118,11 +124,12 @@ func (u *Runner) BackupStatement(source *parser.Statement, formats []int16) erro
 		return u.createSchedule(source, st)
 	}
 	drop := st.(*ast.DropSchedule)
-	return u.scheduleChanged(source, u.Backups.DropSchedule(u.State.Ctx, drop.Name), drop.IfExists, sqlstate.UndefinedObject)
+	owns := func(creator catalog.ID) bool { return u.State.Catalog().Rights().HasRightsOf(u.State.UserID, creator) }
+	return u.scheduleChanged(source, u.Backups.DropSchedule(u.State.Ctx, drop.Name, owns), drop.IfExists, sqlstate.UndefinedObject)
 }
 
 func (u *Runner) backup(source *parser.Statement, st *ast.Backup, formats []int16) error {
-	o, err := parseBackupOptions(st.Options, "key_file", "detached")
+	o, err := u.targetOptions(st.URL, st.Options, "detached")
 	if err != nil {
 		return err
 	}
@@ -144,7 +151,7 @@ func (u *Runner) backup(source *parser.Statement, st *ast.Backup, formats []int1
 }
 
 func (u *Runner) showBackups(st *ast.ShowBackups, formats []int16) error {
-	o, err := parseBackupOptions(st.Options, "key_file")
+	o, err := u.targetOptions(st.URL, st.Options)
 	if err != nil {
 		return err
 	}
@@ -173,7 +180,7 @@ func backupTime(ts hlc.Timestamp) types.Datum {
 }
 
 func (u *Runner) createSchedule(source *parser.Statement, st *ast.CreateSchedule) error {
-	o, err := parseBackupOptions(st.Options, "key_file", "archive", "retention")
+	o, err := u.targetOptions(st.URL, st.Options, "archive", "retention")
 	if err != nil {
 		return err
 	}

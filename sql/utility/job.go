@@ -2,12 +2,14 @@ package utility
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -16,9 +18,9 @@ import (
 
 // Changefeeds plans change feeds. Package server/changefeed implements it.
 type Changefeeds interface {
-	// Plan checks a statement and returns its job. tables are the tables that it names. timeOf evaluates a time as in AS OF SYSTEM
-	// TIME.
-	Plan(ctx context.Context, coll *catalog.Collection, st *ast.CreateChangefeed, tables []*catalog.Table, timeOf func(ast.Expr) (hlc.Timestamp, error)) (job.Spec, error)
+	// Plan checks a statement and the privileges of a role on its tables, and returns its job. timeOf evaluates a time as in AS OF
+	// SYSTEM TIME.
+	Plan(ctx context.Context, coll *catalog.Collection, role catalog.ID, st *ast.CreateChangefeed, tables []*catalog.Table, timeOf func(ast.Expr) (hlc.Timestamp, error)) (job.Spec, error)
 	// Redact returns a copy of a valid statement without secrets.
 	Redact(st *ast.CreateChangefeed) *ast.CreateChangefeed
 }
@@ -29,8 +31,16 @@ var ChangefeedColumns = []session.Column{{Name: "job", Type: types.Int8}}
 // CreateChangefeed executes CREATE CHANGEFEED. The feed starts when the transaction commits.
 func (u *Runner) CreateChangefeed(st *ast.CreateChangefeed, formats []int16) error {
 	u.State.EnsureTxn()
-	if !u.State.Txn.Catalog.Rights().IsSuperuser(u.State.UserID) {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to create a change feed")
+	if err := u.requireRole(catalog.RoleCreateChangefeed, "create change feeds"); err != nil {
+		return err
+	}
+	if err := u.requireListed(settings.ChangefeedSinks, st.Sink); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(st.Options, func(o ast.Option) bool { return o.Name == "cursor" }) {
+		if err := u.requireRole(catalog.RoleReadPast, "read the past"); err != nil {
+			return err
+		}
 	}
 	tables := make([]*catalog.Table, len(st.Tables))
 	for i, name := range st.Tables {
@@ -39,7 +49,7 @@ func (u *Runner) CreateChangefeed(st *ast.CreateChangefeed, formats []int16) err
 			return err
 		}
 	}
-	spec, err := u.Changefeeds.Plan(u.State.Ctx, u.State.Txn.Catalog, st, tables, u.Past.Timestamp)
+	spec, err := u.Changefeeds.Plan(u.State.Ctx, u.State.Txn.Catalog, u.State.UserID, st, tables, u.Past.Timestamp)
 	if err != nil {
 		return err
 	}
@@ -56,10 +66,18 @@ func (u *Runner) CreateChangefeed(st *ast.CreateChangefeed, formats []int16) err
 func (u *Runner) ControlJob(source *parser.Statement) error {
 	st := source.AST.(*ast.ControlJob)
 	u.State.EnsureTxn()
-	if !u.State.Txn.Catalog.Rights().IsSuperuser(u.State.UserID) {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to control jobs")
+	// Check before the change locks the job. Its kind and creator never change.
+	j, err := u.Jobs.Read(u.State.Ctx, u.State.Txn.Catalog.Txn(), uint64(st.Job))
+	if sqlstate.CodeOf(err) == sqlstate.UndefinedObject {
+		j = new(job.Job) // only a superuser learns that it is missing
+	} else if err != nil {
+		return err
 	}
-	err := u.Jobs.Change(u.State.Ctx, u.State.Txn.Catalog, uint64(st.Job), func(j *job.Job) error {
+	if !Controls(u.State.Txn.Catalog.Rights(), u.State.UserID, j) {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to control jobs").
+			WithDetail("Other roles may control only their own backups, schedules and change feeds.")
+	}
+	err = u.Jobs.Change(u.State.Ctx, u.State.Txn.Catalog, uint64(st.Job), func(j *job.Job) error {
 		switch {
 		case j.Kind == job.Subscription:
 			return sqlstate.New(sqlstate.WrongObjectType, "job %d belongs to a subscription", j.ID).

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 
 	"github.com/spanlite/spanlite/pgwire"
+	"github.com/spanlite/spanlite/server/login"
 )
 
 // Rights says what a role may do in the console. Each value includes the lower ones.
@@ -25,6 +26,8 @@ const (
 type Node interface {
 	// Dial opens an SQL connection for a browser. The node closes it when it drains or stops.
 	Dial(peer pgwire.Peer) (*pgwire.Pipe, error)
+	// Logins returns the node's authenticator, for single sign-on.
+	Logins() *login.Authenticator
 	// RoleWithoutPassword returns the role as which a browser can log in without a password, or "".
 	RoleWithoutPassword(peer pgwire.Peer) string
 	// Rights looks up a role. The result returns the present rights of this role, also after a rename. These are None

@@ -234,6 +234,29 @@ func pgHBAFileRules(r *reader) {
 		r.set("address", textOrNull(address))
 		r.set("netmask", textOrNull(mask))
 		r.set("auth_method", text(string(rule.Method)))
+		var options []string
+		for _, o := range rule.Options {
+			options = append(options, o.Name+"="+o.Value) // secrets are sealed
+		}
+		if options != nil {
+			r.set("options", texts(types.Text, options))
+		}
+		r.emit()
+	}
+}
+
+// pgIdentFileMappings returns the cluster's maps of names.
+func pgIdentFileMappings(r *reader) {
+	maps, err := hba.ParseMaps(catalog.SystemSetting(r.cat.ByID(catalog.ClusterSettings), hba.MapsSetting))
+	if r.fail(err) { // the maps were validated when they were set
+		return
+	}
+	for i, m := range maps {
+		r.set("map_number", number(int64(i+1)))
+		r.set("line_number", number(int64(m.Line)))
+		r.set("map_name", text(m.Map))
+		r.set("sys_name", text(m.Name.Text))
+		r.set("pg_username", text(m.Role.Text))
 		r.emit()
 	}
 }

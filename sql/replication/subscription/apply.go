@@ -122,7 +122,7 @@ func (p *applier) serve(ctx context.Context) (err error) {
 func (p *applier) connect(ctx context.Context) (*Publisher, error) {
 	const attempts, pause = 10, 100 * time.Millisecond
 	for i := 1; ; i++ {
-		publisher, err := Connect(ctx, p.sub.Name, p.options.Connection)
+		publisher, err := Connect(ctx, p.run.Runner.Secrets(), p.sub.Name, p.options.Connection)
 		if err != nil {
 			return nil, err
 		}

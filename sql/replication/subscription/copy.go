@@ -62,7 +62,7 @@ func (a *attempt) pendingTables(ctx context.Context) ([]catalog.ID, error) {
 
 // copier copies tables from one snapshot of the publisher, until the queue is empty.
 func (a *attempt) copier(ctx context.Context, queue <-chan catalog.ID) error {
-	p, err := Connect(ctx, a.sub.Name, a.options.Connection)
+	p, err := Connect(ctx, a.run.Runner.Secrets(), a.sub.Name, a.options.Connection)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/replication/slot"
+	"github.com/spanlite/spanlite/sql/secret"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -54,12 +55,6 @@ func remoteCode(err error) sqlstate.Code {
 	return ""
 }
 
-// CheckConnection returns an error if a connection string is invalid.
-func CheckConnection(connection string) error {
-	_, err := parseConnection(connection)
-	return err
-}
-
 func parseConnection(connection string) (*pgconn.Config, error) {
 	cfg, err := pgconn.ParseConfig(connection)
 	if err != nil {
@@ -71,7 +66,11 @@ func parseConnection(connection string) (*pgconn.Config, error) {
 }
 
 // Connect connects to a publisher. name is the name of the subscription. The caller must call Close.
-func Connect(ctx context.Context, name, connection string) (*Publisher, error) {
+func Connect(ctx context.Context, ring *secret.Keyring, name, sealed string) (*Publisher, error) {
+	connection, err := ring.Open(ctx, secret.Subscription, sealed)
+	if err != nil {
+		return nil, err
+	}
 	cfg, err := parseConnection(connection)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/replication/slot"
+	"github.com/spanlite/spanlite/sql/secret"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -21,7 +22,7 @@ type LSN = slot.LSN
 
 // Options are the definition of a subscription. They are stored as JSON in the payload of its job.
 type Options struct {
-	// Connection is a connection string of libpq. It may contain a password.
+	// Connection is a connection string of libpq. It may contain a password, so it is sealed.
 	Connection   string   `json:"connection"`
 	Publications []string `json:"publications"`
 	// Slot is the name of the publisher's replication slot, or empty.
@@ -85,6 +86,14 @@ func Decode(j *job.Job) (*Record, error) {
 		return nil, fmt.Errorf("progress of the subscription with job %d: %w", j.ID, err)
 	}
 	return r, nil
+}
+
+// SetConnection checks a connection string, and seals it.
+func (o *Options) SetConnection(ctx context.Context, ring *secret.Keyring, connection string) (err error) {
+	if _, err = parseConnection(connection); err == nil {
+		o.Connection, err = ring.Seal(ctx, secret.Subscription, connection)
+	}
+	return err
 }
 
 // Encode returns the payload and the progress of a job.

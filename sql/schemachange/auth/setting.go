@@ -27,16 +27,22 @@ func AlterSetting(x *change.Txn, stmt *ast.AlterSetting) error {
 		if stmt.Reset != nil && stmt.Reset.Name == "" && !x.Superuser() {
 			return change.Denied("permission denied to perform ALTER SYSTEM RESET ALL")
 		}
-		if _, _, err := x.Session.Setting(stmt); sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
+		name, _, err := x.Session.Setting(stmt)
+		if sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
 			return err // before the lock on the descriptor
 		}
-		return clusterSettings(x, stmt, func(c *catalog.Cluster) *[]catalog.Param { return &c.System })
+		return changeCluster(x, func(c *catalog.Cluster) error {
+			if err := changeWithPlacement(x, stmt, c, &c.System); err != nil {
+				return err
+			}
+			return settleAccess(x, c, name)
+		})
 	case stmt.Role != nil:
 		return alterRoleSetting(x, stmt, database)
 	case stmt.AllRoles && !x.Superuser():
 		return change.Denied("permission denied to alter setting").WithDetail("Only roles with the SUPERUSER attribute may alter settings globally.")
 	case database == 0:
-		return clusterSettings(x, stmt, func(c *catalog.Cluster) *[]catalog.Param { return &c.Settings })
+		return changeCluster(x, func(c *catalog.Cluster) error { return changeWithPlacement(x, stmt, c, &c.Settings) })
 	}
 	return change.EditOwned(x, x.Catalog.ByID(database), func(d catalog.Descriptor) error {
 		return changeWithPlacement(x, stmt, d, &d.(*catalog.Database).Settings)
@@ -75,8 +81,8 @@ func alterRoleSetting(x *change.Txn, stmt *ast.AlterSetting, database catalog.ID
 	return x.Catalog.Put(x.Ctx, r)
 }
 
-// clusterSettings changes a list of settings in the cluster's descriptor, which it creates if necessary.
-func clusterSettings(x *change.Txn, stmt *ast.AlterSetting, list func(*catalog.Cluster) *[]catalog.Param) error {
+// changeCluster lets edit change the cluster's descriptor, which it creates if necessary.
+func changeCluster(x *change.Txn, edit func(*catalog.Cluster) error) error {
 	x.MarkAuthorized()
 	d, err := x.Catalog.Mutable(x.Ctx, catalog.ClusterSettings)
 	if err != nil {
@@ -86,7 +92,7 @@ func clusterSettings(x *change.Txn, stmt *ast.AlterSetting, list func(*catalog.C
 	if !ok {
 		c = &catalog.Cluster{Header: catalog.Header{ID: catalog.ClusterSettings}}
 	}
-	if err := changeWithPlacement(x, stmt, c, list(c)); err != nil {
+	if err := edit(c); err != nil {
 		return err
 	}
 	return x.Catalog.Put(x.Ctx, c)

@@ -18,7 +18,7 @@ import (
 // CreateSubscription runs CREATE SUBSCRIPTION.
 func CreateSubscription(x *change.Txn, stmt *ast.CreateSubscription) error {
 	r := new(subscription.Record)
-	r.Options = subscription.Options{Connection: stmt.Connection, Publications: stmt.Publications, Slot: stmt.Name, SynchronousCommit: "off", Streaming: 'p'}
+	r.Options = subscription.Options{Publications: stmt.Publications, Slot: stmt.Name, SynchronousCommit: "off", Streaming: 'p'}
 	p, err := parseSubscriptionOptions(r, stmt.Options, createSubscriptionOptions...)
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func CreateSubscription(x *change.Txn, stmt *ast.CreateSubscription) error {
 	if err := x.ClaimInDatabase(catalog.ClassSubscription, "subscription", stmt.Name); err != nil {
 		return err
 	}
-	if err := subscription.CheckConnection(r.Connection); err != nil {
+	if err := r.SetConnection(x.Ctx, x.Session.Jobs().Secrets(), stmt.Connection); err != nil {
 		return err
 	}
 	if err := checkPublicationNames(r.Publications); err != nil {
@@ -124,7 +124,7 @@ func ownSubscription(x *change.Txn, name string) (*catalog.Subscription, error) 
 }
 
 func withPublisher(x *change.Txn, sub *catalog.Subscription, r *subscription.Record, fn func(*subscription.Publisher) error) error {
-	publisher, err := subscription.Connect(x.Ctx, sub.Name, r.Connection)
+	publisher, err := subscription.Connect(x.Ctx, x.Session.Jobs().Secrets(), sub.Name, r.Connection)
 	if err != nil {
 		return err
 	}
@@ -205,8 +205,7 @@ func changeSubscription(x *change.Txn, stmt *ast.AlterSubscription, sub *catalog
 	case ast.SubscriptionDisable:
 		return j.SetStatus(job.Paused)
 	case ast.SubscriptionConnection:
-		r.Connection = stmt.Connection
-		return subscription.CheckConnection(r.Connection)
+		return r.SetConnection(x.Ctx, x.Session.Jobs().Secrets(), stmt.Connection)
 	case ast.SubscriptionSet:
 		_, err := parseSubscriptionOptions(r, stmt.Options, alterSubscriptionOptions...)
 		if err == nil && r.Slot == "" && j.Status == job.Running {

@@ -8,9 +8,9 @@
 //
 // The first rule that matches the connection type, database, user and address decides. If no rule matches, the login is rejected.
 // "local" rules never match, because Spanlite has no Unix-domain sockets. Unsupported features are errors: other methods, GSSAPI,
-// host names, options, and files of names.
+// host names, unknown options, and files of names.
 //
-// Source: PostgreSQL 15 manual, chapter 21.1 "The pg_hba.conf File".
+// Source: PostgreSQL 18 manual, chapter 20 "Client Authentication".
 package hba
 
 import (
@@ -29,10 +29,14 @@ const (
 	Trust  Method = "trust"
 	Reject Method = "reject"
 	SCRAM  Method = "scram-sha-256"
-	// Cert requires a client certificate whose common name is the name of the role.
+	// Cert requires a client certificate whose name is that of the role, or is mapped to it.
 	Cert Method = "cert"
 	// CertOrSCRAM accepts such a certificate. Clients without a certificate need a password.
 	CertOrSCRAM Method = "cert-or-scram-sha-256"
+	// LDAP lets a directory check the password.
+	LDAP Method = "ldap"
+	// OAuth requires a token of an OpenID provider.
+	OAuth Method = "oauth"
 )
 
 // Rule is one line.
@@ -44,6 +48,14 @@ type Rule struct {
 	// Address is the text of the address. It is empty for "local".
 	Address string
 	Method  Method
+	// Options are the options as they were written. The remaining fields have their meaning.
+	Options []Option
+	// Map names one of the Maps, or is empty. UsesDN means that the name of a certificate is its whole subject.
+	Map    string
+	UsesDN bool
+	// Provider is set for OAuth, and Directory for LDAP.
+	Provider  *Provider
+	Directory *Directory
 
 	from netip.Prefix // the zero Prefix if the rule applies to all addresses
 }
@@ -52,6 +64,18 @@ type Rule struct {
 type Name struct {
 	Text   string
 	Quoted bool
+
+	start, end int // the place in the line
+}
+
+func (n Name) isAll() bool   { return !n.Quoted && n.Text == "all" }
+func (n Name) isGroup() bool { return !n.Quoted && strings.HasPrefix(n.Text, "+") }
+
+func (n Name) matchesRole(role string, member func(role, group string) bool) bool {
+	if n.isGroup() {
+		return member(role, n.Text[1:])
+	}
+	return n.isAll() || n.Text == role
 }
 
 // Login describes a login attempt.
@@ -72,8 +96,11 @@ func invalid(line int, format string, args ...any) error {
 }
 
 // Parse parses rules. An error contains the line number.
-func Parse(text string) (Rules, error) {
-	var rules Rules
+func Parse(text string) (Rules, error) { return parseLines(text, parseRule) }
+
+// parseLines calls parse for each line that has fields.
+func parseLines[T any](text string, parse func(line int, fields [][]Name) (T, error)) ([]T, error) {
+	var rules []T
 	for i, line := range strings.Split(text, "\n") {
 		fields, err := split(i+1, line)
 		if err != nil {
@@ -82,7 +109,7 @@ func Parse(text string) (Rules, error) {
 		if len(fields) == 0 {
 			continue
 		}
-		r, err := parseRule(i+1, fields)
+		r, err := parse(i+1, fields)
 		if err != nil {
 			return nil, err
 		}
@@ -96,9 +123,10 @@ func split(line int, text string) (fields [][]Name, err error) {
 	var field []Name
 	var word strings.Builder
 	quoted, inQuotes, open := false, false, false
+	start, i := 0, 0
 	endWord := func() {
 		if open {
-			field = append(field, Name{word.String(), quoted})
+			field = append(field, Name{word.String(), quoted, start, i})
 		}
 		word.Reset()
 		quoted, open = false, false
@@ -109,8 +137,14 @@ func split(line int, text string) (fields [][]Name, err error) {
 			fields, field = append(fields, field), nil
 		}
 	}
-	for i := 0; i < len(text); i++ {
+	for ; i < len(text); i++ {
+		if !open {
+			start = i
+		}
 		switch c := text[i]; {
+		case inQuotes && strings.HasPrefix(text[i:], `""`):
+			word.WriteByte(c)
+			i++
 		case c == '"':
 			inQuotes, quoted, open = !inQuotes, true, true
 		case inQuotes:
@@ -194,16 +228,16 @@ func parseRule(line int, fields [][]Name) (r Rule, err error) {
 	}
 	r.Method = Method(method)
 	switch r.Method {
-	case Trust, Reject, SCRAM:
+	case Trust, Reject, SCRAM, LDAP, OAuth:
 	case Cert, CertOrSCRAM:
 		if r.Type != "hostssl" {
 			return r, invalid(line, "method \"%s\" needs the connection type hostssl", method)
 		}
 	default:
-		return r, invalid(line, "method \"%s\" is not supported (trust, reject, scram-sha-256, cert, cert-or-scram-sha-256 are)", method)
+		return r, invalid(line, "method \"%s\" is not supported (trust, reject, scram-sha-256, cert, cert-or-scram-sha-256, ldap, oauth are)", method)
 	}
-	if len(fields) > 0 {
-		return r, invalid(line, "options are not supported: %s", fields[0][0].Text)
+	if err := r.setOptions(slices.Concat(fields...)); err != nil {
+		return r, invalid(line, "%v", err)
 	}
 	return r, nil
 }
@@ -261,14 +295,15 @@ func (r *Rule) Network() (address, mask string) {
 // Match returns the first rule that matches a login, or nil. member reports whether a role is a member of a group.
 func (rules Rules) Match(l Login, member func(role, group string) bool) *Rule {
 	for i := range rules {
-		if r := &rules[i]; r.connection(l) && r.database(l, member) && r.user(l, member) {
+		if r := &rules[i]; r.MatchesConnection(l) && r.database(l, member) && r.user(l, member) {
 			return r
 		}
 	}
 	return nil
 }
 
-func (r *Rule) connection(l Login) bool {
+// MatchesConnection reports whether the rule applies to the type and the address of a connection.
+func (r *Rule) MatchesConnection(l Login) bool {
 	if r.Type == "local" || r.Type == "hostssl" && !l.Encrypted || r.Type == "hostnossl" && l.Encrypted {
 		return false
 	}
@@ -294,15 +329,5 @@ func (r *Rule) database(l Login, member func(role, group string) bool) bool {
 }
 
 func (r *Rule) user(l Login, member func(role, group string) bool) bool {
-	return slices.ContainsFunc(r.Users, func(n Name) bool {
-		if !n.Quoted {
-			if n.Text == "all" {
-				return true
-			}
-			if group, ok := strings.CutPrefix(n.Text, "+"); ok {
-				return member(l.User, group)
-			}
-		}
-		return n.Text == l.User
-	})
+	return slices.ContainsFunc(r.Users, func(n Name) bool { return n.matchesRole(l.User, member) })
 }

@@ -53,7 +53,7 @@ func TestParseErrors(t *testing.T) {
 		"host all all 10.0.0.0/33 trust":            "invalid address",
 		"host all all 10.0.0.0 255.0.255.0 trust":   "invalid mask",
 		"host all all all cert":                     "needs the connection type hostssl",
-		"host all all all scram-sha-256 map=x":      "options are not supported",
+		"host all all all scram-sha-256 map=x":      `option "map" is not valid for authentication method scram-sha-256`,
 		"host @names all all trust":                 "files of names",
 		`host "all all all trust`:                   "a quote is not closed",
 		"host all ,x all trust":                     "a name is missing",
@@ -68,10 +68,71 @@ func TestParseErrors(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	f.Add("host all all 10.0.0.0 255.0.0.0 trust")
+	f.Add(`host all all all ldap ldapurl=ldap://x/dc=x?uid?sub ldapbinddn=x ldapbindpasswd="y"`)
+	f.Add(`m /(.*) \1`)
 	f.Fuzz(func(t *testing.T, text string) {
+		_, _ = ReplaceSecrets(text, func(s string) (string, error) { return s, nil })
+		maps, _ := ParseMaps(text)
+		maps.Roles("m", "u")
 		rules, err := Parse(text)
 		if err == nil {
 			rules.Match(Login{Database: "d", User: "u", Addr: netip.MustParseAddr("::1")}, func(string, string) bool { return false })
 		}
 	})
+}
+
+func TestOptionErrors(t *testing.T) {
+	const oauth, search = "oauth scope=s audience=a ", "ldap ldapserver=x ldapbasedn=dc=x "
+	for method, want := range map[string]string{
+		"oauth issuer=https://x scope=s":                      `requires argument "audience"`,
+		"oauth issuer=https://x audience=a":                   `requires argument "scope"`,
+		oauth + "issuer=http://example.com":                   "must be an https URL",
+		oauth + "issuer=https://x delegate_ident_mapping=1":   "unrecognized authentication option",
+		oauth + "issuer=https://x console_client_secret=hush": "needs console_client_id",
+		"cert map=a map=b":                                    "repeated",
+		"cert clientname=O":                                   "invalid value",
+		"ldap ldapprefix=x":                                   `requires argument "ldapserver"`,
+		"ldap ldapserver=x":                                   `requires argument "ldapbasedn"`,
+		"ldap ldapurl=http://x":                               "could not parse",
+		search + "ldapprefix=x":                               "cannot mix",
+		search + "ldapport=x":                                 "invalid LDAP port",
+		search + "ldapsearchfilter=(uid=ada)":                 "$username",
+		search + "ldapbinddn=x ldapbindpasswd=a hush":         "not in name=value format",
+		search + "ldapbinddn=x ldapbindpasswd=a,hush=b":       "after a secret",
+	} {
+		_, err := Parse("hostssl all all all " + method)
+		require.ErrorContains(t, err, want, method)
+		require.NotContains(t, err.Error(), "hush")
+	}
+}
+
+func TestReplaceSecrets(t *testing.T) {
+	const rule = "# first\nhost all all all ldap ldapurl=ldap://x/dc=x "
+	got, err := ReplaceSecrets(rule+`ldapbindpasswd="a ""#b"c ldapbinddn=x # end`, func(s string) (string, error) { return "<" + s + ">", nil })
+	require.NoError(t, err)
+	require.Equal(t, rule+`ldapbindpasswd="<a ""#bc>" ldapbinddn=x # end`, got)
+}
+
+func TestMaps(t *testing.T) {
+	maps, err := ParseMaps(`m /^(.*)@x$ \1
+m ada +ops
+m ada admin
+m bob /^test_
+m eve "all"
+other zoe all`)
+	require.NoError(t, err)
+	member := func(role, group string) bool { return role == "ann" && group == "ops" }
+	for c, want := range map[[3]string]bool{
+		{"", "ada", "ada"}: true, {"", "ada", "admin"}: false, {"m", "ada", "ada"}: false, {"m", "ada", "ann"}: true,
+		{"m", "ada@x", "ada"}: true, {"m", "ada@x\n", "ada"}: false, {"m", "all@x", "ada"}: false, {"m", "+ops@x", "ann"}: false,
+		{"m", "/.@x", "ann"}: false, {"m", "bob", "test_1"}: true, {"m", "bob", "admin"}: false, {"m", "eve", "admin"}: false,
+		{"m", "zoe", "admin"}: false, {"other", "zoe", "admin"}: true,
+	} {
+		require.Equal(t, want, maps.Permit(c[0], c[1], c[2], member), c)
+	}
+	require.Equal(t, []string{"admin"}, maps.Roles("m", "ada"))
+	for _, text := range []string{"m a", "m a b c", "m a,b c", "m /( a", `m /a \1`} {
+		_, err := ParseMaps(text)
+		require.ErrorContains(t, err, "line 1", text)
+	}
 }

@@ -112,6 +112,29 @@ export async function logIn(role: string, password = "", database = "") {
   session.set(await request<Session>("POST", "login", { body: { role, password, database } }));
 }
 
+/** Goes to the page of the provider. Only this window knows the verifier, so nobody else can use the code that it brings back. */
+export async function beginSignOn(role: string, database: string) {
+  const redirect = location.origin + location.pathname;
+  const { url, verifier } = await request<{ url?: string; verifier: string }>("POST", "signon", { body: { redirect } });
+  if (!url) throw new ApiError("single sign-on is no longer available", 401);
+  sessionStorage.setItem("signOn", JSON.stringify({ role, database, verifier, redirect, page: location.hash }));
+  location.assign(url);
+}
+
+/** Reports whether the provider has just sent the browser back. */
+export const backFromSignOn = () => new URLSearchParams(location.search).has("state");
+
+/** Logs in with the answer of the provider, and removes it from the address. */
+export async function finishSignOn() {
+  const answer = new URLSearchParams(location.search);
+  const { role, database, verifier, redirect, page } = JSON.parse(sessionStorage.getItem("signOn") ?? "{}");
+  sessionStorage.removeItem("signOn");
+  history.replaceState(null, "", location.pathname + (page ?? ""));
+  if (!answer.has("code")) throw new ApiError("the provider has refused the single sign-on", 401);
+  const signOn = { verifier, redirect, code: answer.get("code"), state: answer.get("state") };
+  session.set(await request<Session>("POST", "login", { body: { role, database, signOn } }));
+}
+
 /** Performs an action on a session, job or node, and then reloads the data of the page. */
 export async function act(action: string, id: number | string) {
   try {

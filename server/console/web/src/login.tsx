@@ -1,5 +1,15 @@
 import { useEffect, useState } from "preact/hooks";
-import { type ApiError, logIn, type Status, Stored, usePolled, useStored } from "./api";
+import {
+  type ApiError,
+  backFromSignOn,
+  beginSignOn,
+  finishSignOn,
+  logIn,
+  type Status,
+  Stored,
+  usePolled,
+  useStored,
+} from "./api";
 import { sentence } from "./format";
 import { Findings, Unavailable } from "./health";
 
@@ -8,25 +18,26 @@ export const loggedOut = new Stored<boolean>("loggedOut");
 
 /** The form for role and password. If the browser needs no password, it logs in at once. */
 export function Login({ status }: { status?: Status }) {
-  const options = usePolled<{ role: string }>("login", 2000, 4000);
+  const options = usePolled<{ role: string; signOn: boolean }>("login", 2000, 4000);
   const automatic = useStored(loggedOut) ? "" : options.data?.role;
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<ApiError>();
   const refused = error?.code === 401 || error?.code === 403;
 
-  const attempt = (role: string, password?: string, database?: string) => {
+  const attempt = (login: Promise<void>) => {
     setBusy(true);
-    logIn(role, password, database)
-      .then(() => loggedOut.set(false), setError)
-      .finally(() => setBusy(false));
+    login.then(() => loggedOut.set(false), setError).finally(() => setBusy(false));
   };
   useEffect(() => {
-    if (automatic && !busy && !refused && !options.error) attempt(automatic);
+    if (backFromSignOn()) attempt(finishSignOn());
+    else if (automatic && !busy && !refused && !options.error) attempt(logIn(automatic));
   }, [options]);
   const submit = (e: SubmitEvent) => {
     e.preventDefault();
     const form = new FormData(e.currentTarget as HTMLFormElement);
-    attempt(String(form.get("role")), String(form.get("password")), String(form.get("database")));
+    const [role, password, database] = ["role", "password", "database"].map((name) => String(form.get(name)));
+    if (e.submitter?.id === "signOn") beginSignOn(role, database).catch(setError);
+    else attempt(logIn(role, password, database));
   };
 
   const failure = options.error ?? (refused ? undefined : error);
@@ -60,6 +71,11 @@ export function Login({ status }: { status?: Status }) {
           <button class="primary" disabled={busy}>
             Log in
           </button>
+          {options.data.signOn && (
+            <button id="signOn" formnovalidate disabled={busy}>
+              Single sign-on
+            </button>
+          )}
           <p class="hint">Members of pg_monitor may look. Superusers may also act.</p>
         </form>
       )}

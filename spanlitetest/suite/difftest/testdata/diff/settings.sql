@@ -2,7 +2,7 @@
 -- restart. A node has the option --extension-dir instead of extension_control_path. log_connections takes only Boolean values.
 select name, vartype, case name when 'max_prepared_transactions' then 'sighup' else context end as context,
        unit, min_val, max_val, enumvals, category, short_desc from pg_settings
- where name not like 'spanlite.%' and name not like 'plpgsql.%' and name not in ('hba_rules', 'extension_control_path', 'log_connections')
+ where name not like 'spanlite.%' and name not like 'plpgsql.%' and name not in ('hba_rules', 'ident_maps', 'extension_control_path', 'log_connections')
    and name not in ('client_connection_check_interval', 'tcp_keepalives_count', 'tcp_keepalives_idle', 'tcp_keepalives_interval')
  order by name collate "C";
 -- @each on = true | yes | 1 | off
@@ -90,7 +90,7 @@ create role plain;
 set role plain;
 show data_directory;
 select name from pg_settings where name in ('data_directory', 'config_file', 'port', 'session_preload_libraries');
-select name, pg_settings_get_flags(name) from pg_settings where name not like 'spanlite.%' and name not like 'plpgsql.%' and name not in ('hba_rules') order by name collate "C";
+select name, pg_settings_get_flags(name) from pg_settings where name not like 'spanlite.%' and name not like 'plpgsql.%' and name not in ('hba_rules', 'ident_maps') order by name collate "C";
 select pg_settings_get_flags('nosuch'), pg_settings_get_flags(null);
 -- @each custom = my.name | my.own.name | my."bad-name" | "my name".x | "my..name" | "my.1x" | "my.x$1" | "my."
 set {custom} = 1;

@@ -1,0 +1,146 @@
+package server
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/sql/secret"
+)
+
+// keyFiles keeps the keys of package secret. Each key is a file "secrets*.key" with 64 hex digits. The files belong beside the
+// node's private key, where a copy of the store does not include them. The store's folder is the last resort.
+type keyFiles struct {
+	folders []keyFolder
+	log     *slog.Logger
+}
+
+type keyFolder struct {
+	fs  vfs.FS
+	dir string
+}
+
+// keyExchangeTimeout limits the wait for a node that has just failed. The call may write a file.
+const keyExchangeTimeout = 3 * time.Second
+
+// openSecrets creates the keyring, and fetches the keys that the other nodes have.
+func openSecrets(n *Node) error {
+	files := keyFiles{folders: []keyFolder{{n.folder.fs, n.folder.dir}}, log: n.log}
+	if n.cfg.CertsDir != "" {
+		files.folders = slices.Insert(files.folders, 0, keyFolder{diskFS, n.cfg.CertsDir})
+	}
+	ring := secret.New(secret.Config{
+		Version: n.version, Load: files.load, Save: files.save,
+		Exchange: func(ctx context.Context, own []secret.Key) (all []secret.Key) {
+			if !n.version.Active(clusterversion.SealedSecrets) {
+				return nil
+			}
+			// A node that has just started has not heard from the others yet.
+			nodes := n.peers.Others(func(s liveness.Status) bool { return !s.Down && s.State != liveness.Decommissioned })
+			peer.Ask(ctx, &n.peers, nodes, keyExchangeTimeout, callSecretKeys, own, func(_ keys.NodeID, theirs []secret.Key) {
+				all = append(all, theirs...)
+			})
+			return all
+		},
+	})
+	if _, err := ring.Merge(nil); err != nil {
+		return err
+	}
+	n.secrets.Store(ring)
+	n.spawn(func(ctx context.Context) {
+		if _, err := ring.Share(ctx); err != nil {
+			n.log.Warn("this node lacks the key for secrets, so it cannot run jobs with credentials; check its folders", "error", err)
+		}
+	})
+	return nil
+}
+
+// mergeKeys answers callSecretKeys. ring is nil while the node starts.
+func mergeKeys(ring *secret.Keyring, theirs []secret.Key) ([]secret.Key, error) {
+	if ring == nil {
+		return nil, peer.ErrStarting
+	}
+	return ring.Merge(theirs)
+}
+
+func (k keyFiles) load() (all []secret.Key, err error) {
+	for _, f := range k.folders {
+		names, err := f.fs.List(f.dir)
+		if err != nil && !errors.Is(err, fs.ErrPermission) { // a node needs no right to list the folder of its certificates
+			return nil, err
+		}
+		slices.Sort(names)
+		for _, name := range names {
+			if ok, _ := path.Match("secrets*.key", name); !ok {
+				continue
+			}
+			key, err := f.read(f.fs.PathJoin(f.dir, name))
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, key)
+		}
+	}
+	return all, nil
+}
+
+func (f keyFolder) read(name string) (secret.Key, error) {
+	file, err := f.fs.Open(name)
+	if err != nil {
+		return secret.Key{}, err
+	}
+	defer file.Close()
+	text, err := io.ReadAll(file)
+	if err != nil {
+		return secret.Key{}, err
+	}
+	b, err := hex.DecodeString(strings.TrimSpace(string(text)))
+	if err != nil || len(b) != len(secret.Key{}) {
+		return secret.Key{}, fmt.Errorf("%s: want 64 hex digits", name)
+	}
+	return secret.Key(b), nil
+}
+
+func (k keyFiles) save(key secret.Key) error {
+	err := k.folders[0].write(key)
+	if err != nil && len(k.folders) > 1 {
+		k.log.Warn("the key for secrets goes to the store, where a thief of the store finds it; move its file to --certs-dir",
+			"file", secret.FileName(key.ID()), "error", err)
+		err = k.folders[1].write(key)
+	}
+	return err
+}
+
+// write creates the file of a key atomically. Nodes that share the folder may do this at the same time.
+func (f keyFolder) write(key secret.Key) error {
+	name := f.fs.PathJoin(f.dir, secret.FileName(key.ID()))
+	temporary := name + "." + rand.Text()
+	file, err := f.fs.Create(temporary, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(append(hex.AppendEncode(nil, key[:]), '\n'))
+	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+		return errors.Join(err, f.fs.Remove(temporary))
+	}
+	if err := f.fs.Rename(temporary, name); err != nil {
+		return err
+	}
+	return storage.SyncDir(f.fs, f.dir)
+}
