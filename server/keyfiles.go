@@ -12,10 +12,12 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -39,23 +41,31 @@ type keyFolder struct {
 // keyExchangeTimeout limits the wait for a node that has just failed. The call may write a file.
 const keyExchangeTimeout = 3 * time.Second
 
-// openSecrets creates the keyring, and fetches the keys that the other nodes have.
+// openSecrets creates the keyring, and fetches the keys that the other nodes have. It repeats this until all live nodes have
+// answered, because the only one with the key could be lost before this node needs it.
 func openSecrets(n *Node) error {
 	files := keyFiles{folders: []keyFolder{{n.folder.fs, n.folder.dir}}, log: n.log}
 	if n.cfg.CertsDir != "" {
 		files.folders = slices.Insert(files.folders, 0, keyFolder{diskFS, n.cfg.CertsDir})
 	}
+	var heardAll atomic.Bool
 	ring := secret.New(secret.Config{
 		Version: n.version, Load: files.load, Save: files.save,
 		Exchange: func(ctx context.Context, own []secret.Key) (all []secret.Key) {
 			if !n.version.Active(clusterversion.SealedSecrets) {
+				heardAll.Store(true) // there are no keys yet
 				return nil
 			}
 			// A node that has just started has not heard from the others yet.
 			nodes := n.peers.Others(func(s liveness.Status) bool { return !s.Down && s.State != liveness.Decommissioned })
+			missing := len(nodes)
 			peer.Ask(ctx, &n.peers, nodes, keyExchangeTimeout, callSecretKeys, own, func(_ keys.NodeID, theirs []secret.Key) {
 				all = append(all, theirs...)
+				missing--
 			})
+			if missing == 0 {
+				heardAll.Store(true)
+			}
 			return all
 		},
 	})
@@ -64,8 +74,13 @@ func openSecrets(n *Node) error {
 	}
 	n.secrets.Store(ring)
 	n.spawn(func(ctx context.Context) {
-		if _, err := ring.Share(ctx); err != nil {
-			n.log.Warn("this node lacks the key for secrets, so it cannot run jobs with credentials; check its folders", "error", err)
+		for {
+			if _, err := ring.Share(ctx); err != nil {
+				n.log.Warn("this node lacks the key for secrets, so it cannot run jobs with credentials; check its folders", "error", err)
+			}
+			if heardAll.Load() || kv.Sleep(ctx, keyExchangeTimeout) != nil {
+				return
+			}
 		}
 	})
 	return nil

@@ -330,6 +330,14 @@ func TestLDAP(t *testing.T) {
 	}
 	v.set(t, "hba_rules", strings.TrimSpace(v.must(t, v.root, "SHOW hba_rules")))
 	require.Equal(t, eve, logIn(v, "eve", right), "the result of SHOW can be set again")
+	v.must(t, v.root, "GRANT pg_monitor TO eve")
+	browser := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: rootsIn(t, v.dir)}, DisableKeepAlives: true}}
+	for password, want := range map[string]int{right: http.StatusOK, evesPassword: http.StatusUnauthorized} {
+		reply, err := browser.Post(v.node.ConsoleURL()+"api/login", "", strings.NewReader(fmt.Sprintf(`{"role": "eve", "password": %q}`, password)))
+		require.NoError(t, err)
+		reply.Body.Close()
+		require.Equal(t, want, reply.StatusCode, "in the console")
+	}
 	v.requireHidden(t, `search""`)
 	v.requireHidden(t, `search\"`)
 

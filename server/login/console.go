@@ -64,7 +64,7 @@ func (a *Authenticator) BeginSignOn(ctx context.Context, peer pgwire.Peer, f Flo
 	}
 	url, err := a.OpenID.AuthorizationURL(ctx, *rule.Provider, f)
 	if err != nil {
-		a.logRefusal(pgwire.Login{Peer: peer}, rule, err)
+		a.logRefusal(ctx, pgwire.Login{Peer: peer}, rule, err)
 		return "", ErrSignOn
 	}
 	return url, nil
@@ -78,7 +78,7 @@ func (a *Authenticator) FinishSignOn(ctx context.Context, peer pgwire.Peer, f Fl
 		return "", nil, err
 	}
 	if token, roles, err = a.redeem(ctx, rule, f, code); err != nil {
-		a.logRefusal(pgwire.Login{Peer: peer}, rule, err)
+		a.logRefusal(ctx, pgwire.Login{Peer: peer}, rule, err)
 		return "", nil, ErrSignOn
 	}
 	return token, roles, nil

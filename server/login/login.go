@@ -208,15 +208,20 @@ func (a *Authenticator) checking(l pgwire.Login, rule *hba.Rule, check checker) 
 			name, err = check(ctx, l, rule, proof)
 		}
 		if err != nil {
-			a.logRefusal(l, rule, err)
+			a.logRefusal(ctx, l, rule, err)
 		}
 		return name, err == nil
 	}
 }
 
-// logRefusal logs the reason for a refusal. The log holds back repetitions for each subject, whose number the rules bound.
-func (a *Authenticator) logRefusal(l pgwire.Login, rule *hba.Rule, reason error) {
-	a.Log.Info("a log-in was refused", "subject", fmt.Sprintf("%s rule in line %d", rule.Method, rule.Line),
+// logRefusal logs the reason for a refusal. The log holds back repetitions for each subject, whose number the rules bound. It
+// holds back nothing at the level debug.
+func (a *Authenticator) logRefusal(ctx context.Context, l pgwire.Login, rule *hba.Rule, reason error) {
+	level := slog.LevelInfo
+	if a.Log.Enabled(ctx, slog.LevelDebug) {
+		level = slog.LevelDebug
+	}
+	a.Log.Log(ctx, level, "a log-in was refused", "subject", fmt.Sprintf("%s rule in line %d", rule.Method, rule.Line),
 		"role", fmt.Sprintf("%.63s", l.User), "client", l.Addr, "reason", fmt.Sprintf("%.500s", reason))
 }
 

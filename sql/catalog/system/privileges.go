@@ -227,6 +227,7 @@ func pgHBAFileRules(r *reader) {
 	for i := range rules {
 		rule := &rules[i]
 		address, mask := rule.Network()
+		r.set("rule_number", number(int64(i+1)))
 		r.set("line_number", number(int64(rule.Line)))
 		r.set("type", text(rule.Type))
 		r.set("database", names(rule.Databases))
