@@ -21,6 +21,11 @@ func (t *Txn) Settle(ctx context.Context) error {
 	if t.Settled() {
 		return nil
 	}
+	return settleNow(ctx, t)
+}
+
+// settleNow asks the other nodes for their clocks, and ends the uncertainty of t's snapshot.
+func settleNow(ctx context.Context, t *Txn) error {
 	latest, err := t.db.latestClock(ctx, t.meta.UncertaintyLimit)
 	if err != nil {
 		return err
@@ -31,11 +36,7 @@ func (t *Txn) Settle(ctx context.Context) error {
 // PinSnapshot is like Settle, but also works at SERIALIZABLE. Afterwards, the snapshot counts as used, although nothing was read.
 func (t *Txn) PinSnapshot(ctx context.Context) error {
 	if t.status == statusOpen && t.meta.UncertaintyLimit > t.meta.ReadTS {
-		latest, err := t.db.latestClock(ctx, t.meta.UncertaintyLimit)
-		if err == nil {
-			err = t.settleAt(ctx, latest)
-		}
-		if err != nil {
+		if err := settleNow(ctx, t); err != nil {
 			return err
 		}
 	}
