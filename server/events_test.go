@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -42,7 +43,40 @@ func TestEventsOfChanges(t *testing.T) {
 1|info|setting|search_path|root has set search_path for the cluster
 1|info|setting|search_path|root has reset search_path for the cluster
 1|info|schema|s|root has created schema s, created table s.a, created view s.b
-1|info|schema|s|root has dropped schema s, dropped table s.a, dropped view s.b
+1|info|drop|s|root has dropped schema s, dropped table s.a, dropped view s.b
 1|info|node|n1|n1 stops
 1|info|node|n1|n1 has started and serves clients`, strings.NewReplacer("[", "", "]", "").Replace(strings.Join(rows, "\n")))
+}
+
+// TestEachDropIsAnEvent drops objects after so many other changes that these are held back.
+func TestEachDropIsAnEvent(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	c := connectTo(t, ctx, startNode(t, cfg))
+	c.must(ctx, enablePrepared)
+	c.must(ctx, "CREATE DATABASE shop")
+	c.must(ctx, "CREATE ROLE eve; CREATE TABLE t (a int, b int CHECK (b > 0), c int, d int); CREATE INDEX i ON t (a); CREATE INDEX ON t (d)")
+	for i := range 60 {
+		c.must(ctx, fmt.Sprintf("CREATE VIEW v%d AS SELECT", i))
+		c.must(ctx, fmt.Sprintf("DROP VIEW v%d", i))
+	}
+	for _, text := range []string{
+		"CREATE TABLE a (); CREATE TABLE b (); CREATE TABLE c (); CREATE TABLE d (); CREATE TABLE e (); CREATE TABLE f ()", "DROP TABLE a, b, c, d, e, f",
+		"ALTER TABLE t RENAME c TO x", "ALTER TABLE t ALTER d TYPE text", "REINDEX TABLE t", "ALTER INDEX t_d_idx RENAME TO j",
+		"ALTER TABLE t DROP b", "DROP INDEX CONCURRENTLY i", "DROP ROLE eve", "DROP DATABASE shop",
+		"BEGIN; DROP TABLE t; PREPARE TRANSACTION 'p'", "COMMIT PREPARED 'p'",
+	} {
+		c.must(ctx, text)
+	}
+	require.Equal(t, "[60]", c.line("SELECT count(*) FROM spanlite_events WHERE message LIKE 'root has dropped view%'"))
+	rows, err := c.query(ctx, `SELECT regexp_replace(message, ' \(.*', '') FROM spanlite_events WHERE kind = 'drop' AND subject NOT LIKE 'public.v%'`)
+	require.NoError(t, err)
+	require.Equal(t, []string{
+		"[root has dropped table public.a, dropped table public.b, dropped table public.c, dropped table public.d, dropped table public.e]",
+		"[root has dropped table public.f]",
+		"[root has dropped column b of table public.t, dropped constraint t_b_check of table public.t]",
+		"[root has dropped index i of table public.t]",
+		"[root has dropped role eve]",
+		"[root has dropped database shop, dropped schema public]",
+		"[root has prepared a transaction that has dropped table public.t]",
+	}, rows)
 }

@@ -94,6 +94,9 @@ func (b *block) prepareAs(gid string) error {
 			return b.srv.reserveGID(ctx, row)
 		})
 	})
+	if err == nil && b.state.Txn.Defined {
+		b.recorder.LogPreparedDrops(b.state.Txn.Catalog)
+	}
 	if err != nil && row != nil && !kv.IsAmbiguous(err) {
 		// Make the identifier available for the next attempt at once. If this fails, its reservation expires soon
 		// (catalog.Prepared.Stands).

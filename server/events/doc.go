@@ -21,6 +21,7 @@
 // Callers need no rate limits of their own. A message that repeats is held back and counted. Its last record appears later with the
 // attribute "repeated". So a message must be constant, with the variable parts in attributes, unless it is an event. Events
 // also have a budget for each kind and user, so that the flood of one user does not hold back the events of others.
+// Events of the kind Drop are never held back.
 //
 // # The journal
 //

@@ -24,6 +24,8 @@ const (
 	Setting     Kind = "setting"
 	Role        Kind = "role"
 	Schema      Kind = "schema"
+	// Drop is never held back, because an operator needs the moment of a mistake.
+	Drop Kind = "drop"
 )
 
 // The attributes that this package interprets or adds.

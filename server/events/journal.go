@@ -21,7 +21,7 @@ const (
 	// The cluster keeps keptPerKind events of each kind, for at most keptFor. The function share chooses them.
 	keptPerKind = 1000
 	keptFor     = 90 * 24 * time.Hour
-	// pendingPerKind limits the events that wait in memory in the same way.
+	// pendingPerKind limits the events that wait in memory in the same way. For drops, the limit is keptPerKind.
 	pendingPerKind = 200
 	// writePause is the least time between two writes, so that a burst of events costs few of them.
 	writePause = time.Second
@@ -71,7 +71,11 @@ func (j *Journal) add(e Event) {
 	defer j.mu.Unlock()
 	j.mu.last++
 	e.number = j.mu.last
-	j.mu.pending[e.Kind], _ = share(append(j.mu.pending[e.Kind], e), pendingPerKind, func(e Event) string { return e.User })
+	limit := pendingPerKind
+	if e.Kind == Drop {
+		limit = keptPerKind
+	}
+	j.mu.pending[e.Kind], _ = share(append(j.mu.pending[e.Kind], e), limit, func(e Event) string { return e.User })
 	j.Wake()
 }
 

@@ -47,7 +47,7 @@ func (l *limiter) admit(r slog.Record, write func(slog.Record)) bool {
 	kind := Attribute(r, kindKey)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.closed {
+	if l.closed || kind == string(Drop) {
 		return true
 	}
 	// An event of the level info is a new fact even if it has the text of an earlier one, such as the second start of a node.

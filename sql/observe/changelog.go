@@ -20,6 +20,7 @@ const (
 	schemaEvent  = "schema"
 	roleEvent    = "role"
 	settingEvent = "setting"
+	dropEvent    = "drop"
 )
 
 // changesNamed is the number of changes that one line names.
@@ -28,7 +29,8 @@ const changesNamed = 5
 // loggedChange is one part of a line, such as "created table public.t".
 type loggedChange struct {
 	kind, subject, text string
-	// incidental is set for altered objects, which are often a consequence of a created or dropped one.
+	// incidental is set for altered objects, which are often a consequence of a created or dropped one. It is also set for the
+	// contents of a dropped schema or database.
 	incidental bool
 	id         catalog.ID
 }
@@ -52,13 +54,24 @@ func (r *Recorder) NoteDefinition(st ast.Statement) {
 	}
 }
 
-// LogChanges logs the changes of a committed transaction, with one line for each kind.
+// LogChanges logs the changes of a committed transaction, with one line for each kind. Drops get as many lines as their names need.
 func (r *Recorder) LogChanges(coll *catalog.Collection) {
-	var all []loggedChange
-	coll.EachChange(func(was, is catalog.Descriptor) bool {
+	all := describeChanges(coll)
+	for _, kind := range []string{settingEvent, roleEvent, schemaEvent, dropEvent} {
+		r.logKind(all, kind, "")
+	}
+}
+
+// LogPreparedDrops logs the drops of a transaction that has been prepared. The session that commits it does not know them.
+func (r *Recorder) LogPreparedDrops(coll *catalog.Collection) {
+	r.logKind(describeChanges(coll), dropEvent, "prepared a transaction that has ")
+}
+
+// describeChanges returns the changes of a transaction, with the incidental ones last.
+func describeChanges(coll *catalog.Collection) (all []loggedChange) {
+	for was, is := range coll.EachChange {
 		all = append(all, describeChange(coll, was, is)...)
-		return true
-	})
+	}
 	slices.SortStableFunc(all, func(a, b loggedChange) int {
 		switch {
 		case a.incidental == b.incidental:
@@ -68,20 +81,23 @@ func (r *Recorder) LogChanges(coll *catalog.Collection) {
 		}
 		return -1
 	})
-	for _, kind := range []string{settingEvent, roleEvent, schemaEvent} {
-		var subject string
+	return all
+}
+
+// logKind logs the changes of one kind.
+func (r *Recorder) logKind(all []loggedChange, kind, prefix string) {
+	rest := slices.DeleteFunc(slices.Clone(all), func(c loggedChange) bool { return c.kind != kind })
+	for len(rest) > 0 {
+		line := rest[:min(len(rest), changesNamed)]
+		rest = rest[len(line):]
 		var texts []string
-		for _, c := range all {
-			if c.kind == kind {
-				subject, texts = cmp.Or(subject, c.subject), append(texts, c.text)
-			}
+		for _, c := range line {
+			texts = append(texts, c.text)
 		}
-		if more := len(texts) - changesNamed; more > 0 {
-			texts = append(texts[:changesNamed], fmt.Sprintf("and changed %d more", more))
+		if len(rest) > 0 && (kind != dropEvent || rest[0].incidental) {
+			texts, rest = append(texts, fmt.Sprintf("and changed %d more", len(rest))), nil
 		}
-		if len(texts) > 0 {
-			r.logChange(kind, subject, strings.Join(texts, ", "))
-		}
+		r.logChange(kind, line[0].subject, prefix+strings.Join(texts, ", "))
 	}
 }
 
@@ -126,11 +142,80 @@ func describeChange(coll *catalog.Collection, was, is catalog.Descriptor) []logg
 			c.subject = quote.Ident(schema.Name) + "." + c.subject
 		}
 	}
-	if c.incidental && was.Head().Name != h.Name {
+	if is == nil {
+		gone := func(id catalog.ID) bool { return id != 0 && coll.Original(id) != nil && coll.ByID(id) == nil }
+		c.kind, c.incidental, details = dropEvent, gone(h.Schema) || gone(h.Database), ""
+	} else if c.incidental && was.Head().Name != h.Name {
 		details = ", formerly " + quote.Ident(was.Head().Name) + details
 	}
 	c.text = fmt.Sprintf("%s %s %s%s", verb, d.DescKind(), c.subject, details)
-	return []loggedChange{c}
+	list := []loggedChange{c}
+	for _, p := range droppedParts(was, is) {
+		text := fmt.Sprintf("dropped %s %s of %s %s", p.kind, quote.Ident(p.name), d.DescKind(), c.subject)
+		list = append(list, loggedChange{kind: dropEvent, subject: c.subject, text: text, id: h.ID})
+	}
+	return list
+}
+
+// part is a part of a table or view that DROP can remove. id is its number or OID.
+type part struct {
+	kind, name string
+	id         uint32
+}
+
+// droppedParts returns the parts that an altered object has lost. A renamed part keeps its ID, and a rebuilt one its name.
+func droppedParts(was, is catalog.Descriptor) []part {
+	if was == nil || is == nil {
+		return nil
+	}
+	kept := map[part]bool{}
+	for _, p := range partsOf(is) {
+		kept[part{kind: p.kind, name: p.name}], kept[part{kind: p.kind, id: p.id}] = true, true
+	}
+	return slices.DeleteFunc(partsOf(was), func(p part) bool {
+		return kept[part{kind: p.kind, name: p.name}] || p.id != 0 && kept[part{kind: p.kind, id: p.id}]
+	})
+}
+
+func partsOf(d catalog.Descriptor) (parts []part) {
+	add := func(kind, name string, id catalog.ID) { parts = append(parts, part{kind, name, uint32(id)}) }
+	var triggers []catalog.Trigger
+	var rules []catalog.Rule
+	switch d := d.(type) {
+	case *catalog.View:
+		triggers, rules = d.Triggers, d.Rules
+	case *catalog.Table:
+		triggers, rules = d.Triggers, d.Rules
+		for _, c := range d.Columns {
+			if !c.Dropped && !c.Hidden {
+				add("column", c.Name, catalog.ID(c.Num))
+			}
+		}
+		for ix := range d.AllIndexes {
+			if !ix.Hidden && !ix.State.Changing() {
+				add("index", ix.Name, ix.OID)
+			}
+		}
+		for _, c := range d.Checks {
+			add("constraint", c.Name, c.OID)
+		}
+		for _, fk := range d.ForeignKeys {
+			add("constraint", fk.Name, fk.OID)
+		}
+		for _, p := range d.Policies {
+			add("policy", p.Name, p.OID)
+		}
+		for _, s := range d.Statistics {
+			add("statistics object", s.Name, s.OID)
+		}
+	}
+	for _, t := range triggers {
+		add("trigger", t.Name, t.OID)
+	}
+	for _, r := range rules {
+		add("rule", r.Name, r.OID)
+	}
+	return parts
 }
 
 // describeRole names the changes of a role that concern security.
