@@ -136,6 +136,16 @@ type Process struct {
 	Flags map[string]string
 	// LastCrash is the runtime's report of the crash that has ended the node's previous process, or nil.
 	LastCrash []byte
+	// CPUTimes returns how long the threads of the process have run, and how long they have waited for a processor. It may be nil.
+	CPUTimes func() (ran, waited time.Duration)
+}
+
+// cpuTimes calls CPUTimes, or returns zeros.
+func cpuTimes(p *Process) (ran, waited time.Duration) {
+	if p.CPUTimes == nil {
+		return 0, 0
+	}
+	return p.CPUTimes()
 }
 
 // Simulation replaces parts of a node for tests.

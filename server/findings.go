@@ -29,6 +29,7 @@ import (
 const (
 	callFindings = "doctor.findings" // -> Diagnosis
 	callVitals   = "doctor.vitals"   // -> *doctor.Vitals
+	callDamage   = "doctor.damage"   // -> []backupjob.Damage
 )
 
 const (
@@ -58,7 +59,9 @@ type diagnosis struct {
 	lastVitals   recent[doctor.Vitals]
 	lastWork     recent[*doctor.Work]
 	lastStranded recent[int]
-	// underReplicated and misplaced belong to the read of lastVitals.
+	lastDamage   recent[[]backupjob.Damage]
+	// cpuWatch, underReplicated and misplaced belong to the read of lastVitals.
+	cpuWatch                   doctor.CPUWatch
 	underReplicated, misplaced onset
 	// lingering has the time since which doctor.Node.Lingers is true.
 	lingering sync.Map // keys.NodeID -> time.Time
@@ -95,8 +98,42 @@ func (n *Node) registerDoctorCalls() {
 	handle(n, callVitals, running(n, func(ctx context.Context, _ none) (*doctor.Vitals, error) { return n.vitals(ctx), nil }))
 	handle(n, callFarewell, running(n, n.handleFarewell))
 	handle(n, callFindings, running(n, func(ctx context.Context, _ none) (Diagnosis, error) {
-		return Diagnosis{Findings: doctor.Examine(n.facts(ctx, 0)), SQLAddr: n.SQLAddr()}, nil
+		var damage []doctor.Damage
+		var wg sync.WaitGroup
+		wg.Go(func() { damage = askDamage(ctx, n) })
+		facts := n.facts(ctx, 0)
+		wg.Wait()
+		facts.Damage = damage
+		return Diagnosis{Findings: doctor.Examine(facts), SQLAddr: n.SQLAddr()}, nil
 	}))
+	handle(n, callDamage, serving(n, func(ctx context.Context, _ none) ([]backupjob.Damage, error) { return ownDamage(ctx, n), nil }))
+}
+
+// askDamage lets all nodes inspect the backups that they have written. Only the command does this, because the console asks too often.
+func askDamage(ctx context.Context, n *Node) (list []doctor.Damage) {
+	if !n.ready.Load() || n.CutOff() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
+	defer cancel()
+	var own []backupjob.Damage
+	var wg sync.WaitGroup
+	wg.Go(func() { own = ownDamage(ctx, n) })
+	others := fromAll[backupjob.Damage](ctx, &n.cluster, nil, callDamage, none{})
+	wg.Wait()
+	for _, d := range slices.Concat(own, others) {
+		list = append(list, damageFact(d))
+	}
+	return list
+}
+
+// ownDamage inspects the backups that this node has written. It returns when ctx ends, even if a file system hangs.
+func ownDamage(ctx context.Context, n *Node) []backupjob.Damage {
+	began := time.Now()
+	if found, at := n.lastDamage.get(ctx, n, 0, n.backups.Inspect); began.Sub(at) < factsTimeout {
+		return found
+	}
+	return nil
 }
 
 // findings returns the problems of the cluster, the worst first. It is cheap enough for many callers that ask every second, and
@@ -188,7 +225,7 @@ func (n *Node) nodeFacts() (nodes []doctor.Node) {
 			continue
 		}
 		nodes = append(nodes, doctor.Node{
-			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent,
+			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent, Up: s.Up,
 			Impaired: n.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
 			DiskFailed:    n.farewells.has(s.Node, s.StartedMicros),
 			Stuck:         s.State == liveness.Decommissioning && n.cluster.checkDecommission(s.Store) != nil,
@@ -257,7 +294,9 @@ func (n *Node) diskWait() time.Duration {
 
 func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
 	health, m := n.store.Health(), n.store.Metrics()
+	ran, waited := cpuTimes(&n.cfg.Process)
 	v := doctor.Vitals{
+		CPU: n.cpuWatch.Observe(time.Now(), ran, waited), Unreplicated: health.Unreplicated,
 		Unavailable: health.Unavailable, UnderReplicated: n.underReplicated.observe(health.UnderReplicated), Misplaced: n.misplaced.observe(health.Misplaced),
 		FailedReplicas: int(m.FailedReplicas.Load()), DifferingReplicas: int(m.ReplicasDiffer.Load()),
 		Connections: n.wire.Connections(), MaxConnections: n.cfg.MaxConnections,

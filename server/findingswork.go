@@ -50,12 +50,21 @@ func timeOrZero(ts hlc.Timestamp) time.Time {
 func (r workReader) readSchedules(ctx context.Context, w *doctor.Work) error {
 	schedules, err := r.backups.Schedules(ctx)
 	for _, s := range schedules {
-		w.Schedules = append(w.Schedules, doctor.Schedule{
+		fact := doctor.Schedule{
 			Job: s.Job, Paused: s.Status == job.Paused.String(), Failing: s.Error != "", Archive: s.Archive,
 			Last: timeOrZero(s.LastBackup), Next: timeOrZero(s.NextBackup), RestorableTo: timeOrZero(s.RestorableTo),
-		})
+			Began: timeOrZero(s.Began), Damage: damageFact(s.Checks.Damage),
+		}
+		if r := s.Checks.Rehearsal; r.Error != "" {
+			fact.FailedRehearsal = r.Ended.Time()
+		}
+		w.Schedules = append(w.Schedules, fact)
 	}
 	return err
+}
+
+func damageFact(d backupjob.Damage) doctor.Damage {
+	return doctor.Damage{Job: d.Job, GapFrom: timeOrZero(d.Gap.From), GapTo: timeOrZero(d.Gap.To), Gone: d.Job != 0 && d.Object == "" && d.Gap.To == 0}
 }
 
 func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {
@@ -74,7 +83,11 @@ func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {
 		case j.Kind == job.Backup && j.Status == job.Failed:
 			w.FailedBackup, w.FailedAt = j.ID, j.Finished.Time()
 		case j.Kind == job.Backup && j.Status == job.Succeeded:
-			w.FailedBackup = 0
+			w.FailedBackup, w.LastBackup = 0, j.Finished.Time()
+		case j.Kind == job.Schedule && j.Status == job.Failed:
+			w.FailedSchedule = j.ID
+		case j.Kind == job.Schedule && j.Status.Ended():
+			w.FailedSchedule = 0
 		case j.Kind != job.Schedule && (j.Status == job.Running || j.Status == job.Paused):
 			w.Jobs = append(w.Jobs, doctor.Job{
 				ID: j.ID, Kind: j.Kind.String(), Continuous: j.Kind == job.Changefeed, Paused: j.Status == job.Paused, Failing: j.Error != "",

@@ -37,6 +37,10 @@ func (n *Node) openMetrics() {
 		TableWaits: &n.tableWaits.times,
 		Memory:     n.memory, MemoryBytes: n.cfg.SQLMemoryBytes, MaxConnections: n.cfg.MaxConnections, MaxOffset: n.cfg.MaxOffset,
 		Connections: n.wire.Connections, Disk: n.storeDiskSpace, DiskWait: n.diskWait, Certificates: n.certificateExpiries,
+		CPUWait: func() time.Duration {
+			_, waited := cpuTimes(&n.cfg.Process)
+			return waited
+		},
 	})
 	n.probed = metrics.NewProbed(metrics.Probed{
 		Spawn: n.spawn, Health: n.health, Schedule: scheduleState,
@@ -74,7 +78,8 @@ func scheduleState(j *job.Job) (state metrics.Schedule, err error) {
 	if s.Archive > 0 {
 		state.Archived = p.Archived
 	}
-	state.Due = j.Created.Time()
+	state.Failing, state.Damaged, state.RehearsalFailed = p.Failure != "", p.Checks.Damage.Job != 0, p.Checks.Rehearsal.Error != ""
+	state.Due = p.Began().Time()
 	if p.Backup != 0 {
 		state.Due, _, err = s.Due(p)
 	}

@@ -250,6 +250,7 @@ func newNode(cfg Config) *Node {
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.openLog()
 	n.folder.log = n.log
+	n.cpuWatch.Observe(time.Now(), 0, 0) // the process has just started
 	n.cluster.stage, n.cluster.storageKV, n.cluster.sqlLayer = &n.stage, &n.storageKV, &n.sqlLayer
 	n.admin = admin{cluster: &n.cluster, node: n, ready: &n.ready, draining: &n.draining, connections: func() int { return n.wire.Connections() }}
 	return n
@@ -660,9 +661,13 @@ func (n *Node) openSQL(ctx context.Context) error {
 		Start: job.Start{Culprit: job.Culprit(n.cfg.LastCrash), PauseAll: n.cfg.PauseJobs},
 	})
 	n.jobs = n.newJobRunner()
+	rehearse, err := rehearser(&n.folder)
+	if err != nil {
+		return err
+	}
 	n.backups = backupjob.Service{
 		Cluster: n.ClusterID(), Release: release, Format: n.engine.Format, Clock: n.clock, Sender: n.dist, DB: catalogDB, Peers: &n.peers,
-		Ranges: n.cluster.backupRanges, Jobs: n.jobs, Schema: n.schema.Node, Buckets: n.cfg.Buckets, Log: n.log,
+		Ranges: n.cluster.backupRanges, Jobs: n.jobs, Schema: n.schema.Node, Rehearse: rehearse, Buckets: n.cfg.Buckets, Log: n.log,
 	}
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,

@@ -157,7 +157,7 @@ func newBackupVerify() *cobra.Command {
 		Use:   "verify LOCATION",
 		Short: "Read all backups in a location and check them",
 		Long: `Read all files of all backups in a location, and check their checksums and their records. The command
-fails if a file is damaged or missing, or if a backup continues one that is missing. It needs no cluster.`,
+fails if a file is damaged or missing, or if the backups have a gap. It needs no cluster.`,
 		Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error { return l.read(args[0], verifyBackups) },
 	}
@@ -165,30 +165,26 @@ fails if a file is damaged or missing, or if a backup continues one that is miss
 	return cmd
 }
 
-func verifyBackups(ctx context.Context, loc *backup.Location) error {
-	layers, err := loc.Layers(ctx)
-	if err != nil {
-		return err
-	}
-	if len(layers.Restorable()) == 0 {
-		return fmt.Errorf("%s holds no complete full backup", loc)
-	}
-	var problems []error
-	for _, layer := range layers.Unreachable() {
-		problems = append(problems, fmt.Errorf("%s cannot be restored, because earlier backups are missing", layer))
-	}
+// problemsOf reads all backups in a location. It returns their gaps and damage, and an error if it could not read them.
+func problemsOf(ctx context.Context, loc *backup.Location) (problems []error, layers backup.Layers, err error) {
 	p := progress{}
-	for i, layer := range layers {
-		p.tell("%d of %d backups and archives", i, len(layers))
-		err := loc.Verify(ctx, layer)
-		if _, damaged := errors.AsType[*backup.DamageError](err); damaged {
-			problems = append(problems, err)
-		} else if err != nil {
-			return err
+	check := backup.Check{Progress: func(done, layers int) { p.tell("%d of %d backups and archives", done, layers) }}
+	for err := range loc.Problems(ctx, check) {
+		if !backupjob.IsA[*backup.DamageError](err) && !backupjob.IsA[*backup.GapError](err) {
+			return nil, nil, err
 		}
+		problems = append(problems, err)
 	}
-	if len(problems) > 0 {
-		return errors.Join(problems...)
+	if layers, err = loc.Layers(ctx); err == nil && len(problems) == 0 && len(layers) == 0 {
+		problems = append(problems, fmt.Errorf("%s holds no complete full backup", loc))
+	}
+	return problems, layers, err
+}
+
+func verifyBackups(ctx context.Context, loc *backup.Location) error {
+	problems, layers, err := problemsOf(ctx, loc)
+	if err := errors.Join(append(problems, err)...); err != nil {
+		return err
 	}
 	fmt.Printf("%s is intact. These moments can be restored:\n", loc)
 	for _, period := range layers.Restorable() {
@@ -201,6 +197,7 @@ func newRestore() *cobra.Command {
 	var cfg server.Config
 	var l locationFlags
 	var logLevel, asOf string
+	var allowGap bool
 	cmd := &cobra.Command{
 		Use:   "restore LOCATION --store=FOLDER",
 		Short: "Restore a backup as the first node of a new cluster",
@@ -222,15 +219,22 @@ afterwards ('spanlite start --store=FOLDER'), and other nodes join it.
 					return usageError{err}
 				}
 			}
-			return l.read(args[0], func(ctx context.Context, loc *backup.Location) error { return restore(ctx, cfg, loc, at) })
+			return l.read(args[0], func(ctx context.Context, loc *backup.Location) error { return restore(ctx, cfg, loc, at, allowGap) })
 		},
 	}
 	l.addFlags(cmd)
 	cmd.Flags().StringVar(&asOf, "as-of", "", "the moment to restore, such as 2026-01-02T15:04:05Z; default: the latest")
+	addAllowGap(cmd, &allowGap)
 	cmd.Flags().StringVar(&cfg.StoreDir, "store", "", "folder of the new node's data; made if it does not exist")
 	cmd.Flags().StringVar(&logLevel, "log-level", "warn", "debug, info, warn or error")
 	cmd.AddCommand(newRestoreObject("database"), newRestoreObject("table"))
 	return cmd
+}
+
+// addAllowGap adds the flag --allow-gap to a command that has --as-of.
+func addAllowGap(cmd *cobra.Command, allow *bool) {
+	cmd.Flags().BoolVar(allow, "allow-gap", false, "if backups are missing, restore the last moment before the gap instead of failing")
+	cmd.MarkFlagsMutuallyExclusive("allow-gap", "as-of")
 }
 
 // parseMoment parses a time as RFC 3339 or as SQL shows it. It requires a time zone, because a guess could be wrong by hours.
@@ -243,10 +247,15 @@ func parseMoment(text string) (hlc.Timestamp, error) {
 	return 0, fmt.Errorf("--as-of=%s: want a time with its zone, such as 2026-01-02T15:04:05Z or '2026-01-02 16:04:05+01'", text)
 }
 
-func restore(ctx context.Context, cfg server.Config, loc *backup.Location, at hlc.Timestamp) error {
-	snapshot, err := loc.At(ctx, at)
-	if err != nil {
+func restore(ctx context.Context, cfg server.Config, loc *backup.Location, at hlc.Timestamp, allowGap bool) error {
+	snapshot, warning, err := backupjob.Choose(ctx, loc, at, allowGap)
+	if gap, ok := errors.AsType[*backup.GapError](err); ok && gap.From != 0 && !allowGap {
+		return fmt.Errorf("%w; put the missing backups back, or restore the last moment before the gap with --allow-gap", err)
+	} else if err != nil {
 		return err
+	}
+	if warning != "" {
+		warn(warning)
 	}
 	snapshot.TempDir = cfg.StoreDir
 	p := progress{}

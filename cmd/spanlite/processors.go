@@ -1,8 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
+	"time"
 )
 
 // spareProcessors is the number of processors that the Go scheduler gets in addition to one for each core.
@@ -19,4 +22,17 @@ func addSpareProcessors() {
 	if cores := runtime.NumCPU(); os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) == cores {
 		runtime.GOMAXPROCS(cores + spareProcessors)
 	}
+}
+
+// cpuTimes implements server.Process.CPUTimes with the statistics of Linux's scheduler. Other systems have none, and get zeros.
+func cpuTimes() (ran, waited time.Duration) {
+	threads, _ := filepath.Glob("/proc/self/task/*/schedstat") // the pattern is valid
+	for _, name := range threads {
+		var r, w time.Duration
+		if text, err := os.ReadFile(name); err == nil { // the thread may have ended
+			_, _ = fmt.Sscan(string(text), &r, &w)
+		}
+		ran, waited = ran+r, waited+w
+	}
+	return ran, waited
 }

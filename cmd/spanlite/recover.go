@@ -115,6 +115,8 @@ func printLosses(r *server.Recovery) error {
 	fmt.Print(`
 A transaction can be lost in some ranges and kept in others. Indexes and constraints may then
 disagree with the rows. The lost nodes can never come back, even with their data.
+All replication slots are lost. Change feeds and subscriptions are paused. Schedules of backups
+continue with a full backup.
 `)
 	if len(r.Unfenced) > 0 {
 		fmt.Printf("The nodes %v have another release, and could serve obsolete data if they came back. Make sure that they cannot start.\n", r.Unfenced)

@@ -12,6 +12,7 @@ import (
 type objectRestore struct {
 	locationFlags
 	as, asOf, owner, url string
+	allowGap             bool
 }
 
 // newRestoreObject returns the command that restores a database or a table, as kind says, into a running cluster.
@@ -53,6 +54,7 @@ command is interrupted.
 	f := cmd.Flags()
 	f.StringVar(&r.as, "as", "", "the new name")
 	f.StringVar(&r.asOf, "as-of", "", "the moment to restore, such as 2026-01-02T15:04:05Z; default: the latest")
+	addAllowGap(cmd, &r.allowGap)
 	f.StringVar(&r.owner, "owner", "", "the role that gets the objects of roles that do not exist")
 	f.StringVar(&r.url, "url", "", "connection URL of a superuser; default: as for 'spanlite sql'")
 	return cmd
@@ -86,6 +88,9 @@ func (r *objectRestore) statement(kind, name, location string) (string, error) {
 	}
 	if r.owner != "" {
 		options = append(options, "owner = "+r.owner)
+	}
+	if r.allowGap {
+		options = append(options, "allow_gap")
 	}
 	if options != nil {
 		text += " WITH (" + strings.Join(options, ", ") + ")"

@@ -61,17 +61,30 @@ func newScheduleCreate(a *admin) *cobra.Command {
 	cmd.Flags().StringVar(&s.Full, "full", "", "when to make a full backup; the others are incremental; default: all are full")
 	cmd.Flags().Var((*periodFlag)(&s.Archive), "archive", "archive the changes at this interval, such as 5s; default: never")
 	cmd.Flags().Var((*periodFlag)(&s.Retention), "retention", "delete backups that no moment of this period needs, such as 7d; default: keep all")
+	cmd.Flags().StringVar(&s.Rehearse, "rehearse", "", "when to restore the latest backup as a test, such as @weekly; default: never")
 	return cmd
+}
+
+// rehearsalText describes the last rehearsal of a schedule.
+func rehearsalText(r backupjob.Rehearsal) string {
+	switch {
+	case r.Ended == 0:
+		return ""
+	case r.Error != "":
+		return fmt.Sprintf("failed at %s: %s", timeText(r.Ended), r.Error)
+	}
+	return fmt.Sprintf("succeeded at %s: %d rows in %s", timeText(r.Ended), r.Rows, r.Took.Round(time.Millisecond))
 }
 
 func scheduleTable(list []backupjob.ScheduleInfo) *table {
 	t := &table{columns: []string{
 		"name", "job", "status", "location", "recurring", "full", "archive", "retention", "last_backup", "restorable_to", "error",
+		"damage", "rehearsal",
 	}}
 	for _, s := range list {
 		t.rows = append(t.rows, []string{
 			s.Name, strconv.FormatUint(s.Job, 10), s.Status, s.URL, s.Recurring, s.Full, periodText(s.Archive), periodText(s.Retention),
-			timeText(s.LastBackup), timeText(s.RestorableTo), s.Error,
+			timeText(s.LastBackup), timeText(s.RestorableTo), s.Error, s.Checks.Damage.Text, rehearsalText(s.Checks.Rehearsal),
 		})
 	}
 	return t

@@ -109,7 +109,8 @@ groups:
           description: >-
             The cluster has not replaced missing replicas yet. One more failure can make these ranges unavailable.
           action: >-
-            If the number falls, wait. Otherwise start the node that is down, or add a node with free disk space.
+            If the number falls, wait. Otherwise start the node that is down, or add a node with free disk space. After
+            spanlite debug recover, add nodes until there are three.
 
       - alert: SpanliteRangesMisplaced
         expr: sum by (job) (spanlite_store_ranges_misplaced) > 0
@@ -181,6 +182,19 @@ groups:
             Writes fail when the disk reaches its reserve.
           action: >-
             Enlarge the disk or add a node now, or drop tables that you do not need.
+
+      - alert: SpanliteWaitsForProcessor
+        expr: >-
+          rate(spanlite_cpu_wait_seconds_total[5m]) > 0.5
+          and rate(spanlite_cpu_wait_seconds_total[5m]) > rate(process_cpu_seconds_total[5m])
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} waits for a processor for longer than it runs."
+          description: >-
+            Its statements are slow, although it may use little CPU time.
+          action: >-
+            Stop other programs on its machine, raise the CPU limit of its container, or add processors.
 
       - alert: SpanliteDiskSlow
         expr: histogram_quantile(0.99, rate(spanlite_raft_sync_seconds_bucket[5m])) > 0.2
@@ -285,6 +299,42 @@ groups:
             The backup fails, is paused, or takes more than two hours.
           action: >-
             The view spanlite_backup_schedules has the status and the error, and spanlite_jobs the progress.
+
+      - alert: SpanliteNoBackups
+        expr: >-
+          max by (job) (spanlite_backup_schedules) == 0
+          and max by (job) (spanlite_backup_latest_timestamp_seconds == 0 or time() - spanlite_backup_latest_timestamp_seconds > 2 * 86400)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has no schedule of backups, and no backup of the last two days."
+          description: >-
+            Replicas do not protect against a mistake or the loss of the whole cluster.
+          action: >-
+            Run spanlite backup schedule create.
+
+      - alert: SpanliteBackupDamaged
+        expr: max by (job) (spanlite_backup_schedules_damaged) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Backups are missing or damaged."
+          description: >-
+            Some moments cannot be restored. If the latest one is among them, the schedule has begun a full backup.
+          action: >-
+            The column damage of spanlite_backup_schedules has the first problem, and spanlite backup verify lists all. Put the
+            files back, and find out what has changed them.
+
+      - alert: SpanliteRehearsalFailed
+        expr: max by (job) (spanlite_backup_rehearsals_failed) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last rehearsal of a restore has failed."
+          description: >-
+            A real restore may fail in the same way.
+          action: >-
+            Read the column rehearsal_error of spanlite_backup_schedules, and remove the cause.
 
       - alert: SpanliteJobFails
         expr: max by (job) (spanlite_jobs_failing) > 0

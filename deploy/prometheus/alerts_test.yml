@@ -36,6 +36,12 @@ tests:
       - {series: 'spanlite_replication_lag_seconds{job="spanlite",instance="a",kind="archive"}', values: '6x200'}
       - {series: 'spanlite_backup_overdue_seconds{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'spanlite_jobs_failing{job="spanlite",instance="a"}', values: '0x200'}
+      - {series: 'spanlite_backup_schedules{job="spanlite",instance="a"}', values: '0x200'}
+      - {series: 'spanlite_backup_latest_timestamp_seconds{job="spanlite",instance="a"}', values: '1x200'}
+      - {series: 'spanlite_backup_schedules_damaged{job="spanlite",instance="a"}', values: '0x200'}
+      - {series: 'spanlite_backup_rehearsals_failed{job="spanlite",instance="a"}', values: '0x200'}
+      - {series: 'spanlite_cpu_wait_seconds_total{job="spanlite",instance="a"}', values: '0+40x200'}
+      - {series: 'process_cpu_seconds_total{job="spanlite",instance="a"}', values: '0+100x200'}
     promql_expr_test:
       - eval_time: 3h
         expr: count_over_time(ALERTS{alertstate="firing"}[3h])
@@ -75,6 +81,12 @@ tests:
       - {series: 'spanlite_replication_lag_seconds{job="spanlite",instance="a",kind="archive"}', values: '0+60x200'}
       - {series: 'spanlite_backup_overdue_seconds{job="spanlite",instance="a"}', values: '0+60x200'}
       - {series: 'spanlite_jobs_failing{job="spanlite",instance="a"}', values: '1x200'}
+      - {series: 'spanlite_backup_schedules{job="spanlite",instance="a"}', values: '0x200'}
+      - {series: 'spanlite_backup_latest_timestamp_seconds{job="spanlite",instance="a"}', values: '0x200'}
+      - {series: 'spanlite_backup_schedules_damaged{job="spanlite",instance="a"}', values: '1x200'}
+      - {series: 'spanlite_backup_rehearsals_failed{job="spanlite",instance="a"}', values: '1x200'}
+      - {series: 'spanlite_cpu_wait_seconds_total{job="spanlite",instance="a"}', values: '0+50x200'}
+      - {series: 'process_cpu_seconds_total{job="spanlite",instance="a"}', values: '0+1x200'}
     promql_expr_test:
       - eval_time: 3h
         expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -103,4 +115,8 @@ tests:
           - {labels: '{alertname="SpanliteSlotLost"}', value: 1}
           - {labels: '{alertname="SpanliteArchiveBehind"}', value: 1}
           - {labels: '{alertname="SpanliteBackupOverdue"}', value: 1}
+          - {labels: '{alertname="SpanliteNoBackups"}', value: 1}
+          - {labels: '{alertname="SpanliteBackupDamaged"}', value: 1}
+          - {labels: '{alertname="SpanliteRehearsalFailed"}', value: 1}
+          - {labels: '{alertname="SpanliteWaitsForProcessor"}', value: 1}
           - {labels: '{alertname="SpanliteJobFails"}', value: 1}

@@ -92,6 +92,12 @@ const MoreLogins Feature = 5
 // FeedsOfRoles are change feeds that end with the privileges of their role. A node of an earlier release would continue them.
 const FeedsOfRoles Feature = 5
 
+// Rehearsals is the option rehearse of schedules. A node of an earlier release would ignore it.
+const Rehearsals Feature = 5
+
+// AdoptedLocations are locations with backups from before and after a recovery. An earlier release takes the former for damaged.
+const AdoptedLocations Feature = 5
+
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe
 // for concurrent use.
 type Gate struct{ version atomic.Uint32 }

@@ -19,6 +19,25 @@ type Health struct {
 	Unavailable int
 	// Misplaced counts ranges that violate their placement policy, or still have to split because of it.
 	Misplaced int
+	// Unreplicated means that the cluster has had enough nodes for redundancy, and that a recovery has left too few. All ranges then
+	// count as under-replicated, although placement wants no more replicas than the remaining nodes can hold. Only the stores that
+	// have survived the recovery know this.
+	Unreplicated bool
+}
+
+// lostRedundancy returns Health.Unreplicated. A decommission cannot cause this state (placement.CheckDecommission).
+func lostRedundancy(s *Store, stores []placement.Store) bool {
+	members, wanted := 0, s.cfg.Placement.WithDefaults().Replicas
+	for _, st := range stores {
+		if st.State != liveness.Decommissioned {
+			members++
+		}
+	}
+	if members >= wanted || len(stores) < wanted {
+		return false
+	}
+	last, err := s.LastRecovery()
+	return err == nil && last.Step != 0
 }
 
 // Health counts the ranges for which this store is responsible. Each range is counted by one store of the cluster: its
@@ -30,13 +49,14 @@ func (s *Store) Health() (health Health) {
 	for _, st := range stores {
 		alive[st.Store] = st.Alive
 	}
+	health.Unreplicated = lostRedundancy(s, stores)
 	s.table.each(func(_ keys.RangeID, h *handle) bool {
 		d := h.r.Desc()
 		if d == nil || !h.leased.Load() && !s.speaksFor(h, d, alive) {
 			return true
 		}
 		r := placement.Range{Desc: d, Policy: policies.Of(d.Start, d.End)}
-		if placement.UnderReplicated(s.cfg.Placement, stores, r) {
+		if health.Unreplicated || placement.UnderReplicated(s.cfg.Placement, stores, r) {
 			health.UnderReplicated++
 		}
 		if h.leased.Load() {

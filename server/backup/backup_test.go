@@ -6,9 +6,11 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
+	"math/bits"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -156,9 +158,7 @@ func TestSnapshotsAgreeWithHistory(t *testing.T) {
 	begun, err := l.list(t.Context(), dataFolder)
 	require.NoError(t, err)
 	require.Equal(t, layers, begun)
-	for _, layer := range layers {
-		require.NoError(t, l.Verify(t.Context(), layer))
-	}
+	require.Empty(t, slices.Collect(l.Problems(t.Context(), Check{})))
 }
 
 // TestRandomLayers checks that Restorable, path and obsolete agree with each other, and with the definition.
@@ -236,7 +236,9 @@ func TestDamage(t *testing.T) {
 					_, err = scan(t, s, everything, func() {})
 				}
 				require.ErrorAs(t, err, new(*DamageError), path)
-				require.True(t, l.Verify(t.Context(), full) != nil || l.Verify(t.Context(), changes) != nil)
+				problems := slices.Collect(l.Problems(t.Context(), Check{}))
+				require.Len(t, problems, 1, path)
+				require.ErrorContains(t, problems[0], d.Name())
 			}
 			return os.WriteFile(path, good, 0o600)
 		}))
@@ -334,4 +336,67 @@ func TestOlderFormat(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "MANIFEST.json"), []byte("{}"), 0o600))
 	_, err := Open(t.Context(), dir, nil, nil)
 	require.ErrorContains(t, err, clusterversion.LastUpgrader)
+}
+
+// TestMissingLayers removes each subset of the layers of a chain. A restore must have the latest rows, or name the first gap.
+func TestMissingLayers(t *testing.T) {
+	ctx, dir := t.Context(), t.TempDir()
+	h, l := randomHistory(rand.New(rand.NewPCG(1, 0)), 9), create(t, dir, testKey)
+	chain := []Layer{layer(Full, 0, 1), layer(Incremental, 1, 3), layer(Incremental, 3, 5), layer(Archive, 5, 7), layer(Archive, 7, 9)}
+	for _, layer := range chain {
+		h.write(t, l, layer)
+	}
+	for set := 1; set < 1<<len(chain); set++ {
+		move := func(from, to string) {
+			for i, layer := range chain {
+				if name := filepath.Join(dir, manifestFolder, layer.String()); set>>i&1 == 1 {
+					require.NoError(t, os.Rename(name+from, name+to))
+				}
+			}
+		}
+		move("", ".away")
+		first := bits.TrailingZeros(uint(set))
+		last := chain[first+bits.TrailingZeros(^uint(set>>first))-1]
+		_, err := l.At(ctx, 0)
+		gap, ok := errors.AsType[*GapError](err)
+		require.True(t, ok, "set %b: %v", set, err)
+		require.Equal(t, []hlc.Timestamp{chain[first].After, last.UpTo}, []hlc.Timestamp{gap.From, gap.To}, "set %b", set)
+		require.Contains(t, slices.Collect(l.Problems(ctx, Check{OnlyGaps: true})), gap)
+
+		if s, err := l.Latest(ctx, true); first == 0 {
+			require.Equal(t, gap, err)
+		} else {
+			require.NoError(t, err)
+			require.Equal(t, gap, s.Gap)
+			rows, err := scan(t, s, everything, func() {})
+			require.NoError(t, err)
+			require.Equal(t, h.rows(gap.From, everything), rows)
+		}
+		move(".away", "")
+	}
+
+	// A full layer after a gap makes the latest moment restorable, but not those in the gap.
+	require.NoError(t, l.store.Delete(ctx, manifestFolder+chain[1].String()))
+	h.write(t, l, layer(Full, 0, 10))
+	_, err := l.At(ctx, 0)
+	require.NoError(t, err)
+	_, err = l.At(ctx, at(4))
+	require.ErrorContains(t, err, "the changes from "+FormatTime(at(1))+" to "+FormatTime(at(3))+" are missing")
+	require.Len(t, slices.Collect(l.Problems(ctx, Check{})), 1)
+}
+
+// TestAdopt checks that the histories before and after a recovery are never mixed.
+func TestAdopt(t *testing.T) {
+	ctx, dir, h := t.Context(), t.TempDir(), randomHistory(rand.New(rand.NewPCG(1, 0)), 9)
+	old, l := create(t, dir, nil), create(t, dir, nil)
+	h.write(t, old, layer(Full, 0, 1))
+	require.NoError(t, l.Adopt(ctx, "recovered"))
+	require.ErrorIs(t, old.Commit(ctx, &Manifest{Layer: layer(Archive, 1, 2), Cluster: old.Cluster()}), ErrMismatch)
+	require.ErrorIs(t, l.Adopt(ctx, old.Cluster()), ErrMismatch)
+	h.write(t, l, layer(Incremental, 1, 3))
+	h.write(t, l, layer(Full, 0, 5))
+	for second, restorable := range map[int]bool{1: true, 3: false, 5: true} {
+		_, err := l.At(ctx, at(second))
+		require.Equal(t, restorable, err == nil, "second %d: %v", second, err)
+	}
 }

@@ -57,25 +57,20 @@ func (s *Snapshot) advancedCounters(ctx context.Context, layers []*Manifest) ([]
 	}
 	spans := CounterSpans()
 	span := keys.Span{Start: spans[0].Start, End: spans[len(spans)-1].End}
-	runs := later.split(span)
-	if len(runs) == 0 {
+	if len(later.split(span)) == 0 {
 		return nil, nil
 	}
 	counters, err := s.existingCounters(ctx, layers)
 	if err != nil {
 		return nil, err
 	}
-	for _, r := range runs {
-		for c := (cursor{run: r, span: span}); ; {
-			if ok, err := c.advance(ctx); err != nil {
-				return nil, err
-			} else if !ok {
-				break
-			}
-			if counter := counters[string(c.record.Key)]; counter != nil && c.record.Op == Put {
-				counter.include(c.record.Value)
-			}
+	err = later.each(ctx, span, func(r *Record) {
+		if counter := counters[string(r.Key)]; counter != nil && r.Op == Put {
+			counter.include(r.Value)
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
 	var advanced []counter
 	for _, key := range slices.Sorted(maps.Keys(counters)) {

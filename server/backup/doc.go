@@ -17,6 +17,7 @@
 // # Objects
 //
 //	LOCATION                the cluster, and whether there is a key
+//	LATEST                  the newest layer, as a manifest without files; it shows the loss of this layer (gap.go)
 //	manifests/LAYER         the list of the layer's files, with their checksums and key bounds
 //	data/LAYER/RANDOM       a file of records in key order (file.go)
 //	data/LAYER/PROGRESS     the part of an unfinished layer that is already written

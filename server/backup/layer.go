@@ -119,14 +119,6 @@ func (ls Layers) IntervalOf(ts hlc.Timestamp) (Interval, bool) {
 	return Interval{}, false
 }
 
-// Unreachable returns the layers that restore nothing, because there is a gap between them and the last full layer.
-func (ls Layers) Unreachable() Layers {
-	periods := ls.Restorable()
-	return slices.DeleteFunc(slices.Clone(ls), func(l Layer) bool {
-		return slices.ContainsFunc(periods, func(i Interval) bool { return i.Contains(l.UpTo) })
-	})
-}
-
 // LastBackup returns the end of the newest full or incremental layer that can be restored, or zero if there is none. The next
 // incremental backup begins there.
 func (ls Layers) LastBackup() hlc.Timestamp {
@@ -167,7 +159,13 @@ func (ls Layers) path(ts hlc.Timestamp) ([]Layer, error) {
 		path, ok, reach = append(path, best), best.UpTo > reach, best.UpTo
 	}
 	if !ok {
-		return nil, &NotRestorableError{ts, ls.Restorable()}
+		err := &NotRestorableError{Time: ts, Restorable: ls.Restorable()}
+		for _, gap := range ls.gaps(0) {
+			if gap.From < ts && ts <= gap.End {
+				err.Gap = &gap
+			}
+		}
+		return nil, err
 	}
 	return path, nil
 }
@@ -176,9 +174,14 @@ func (ls Layers) path(ts hlc.Timestamp) ([]Layer, error) {
 type NotRestorableError struct {
 	Time       hlc.Timestamp
 	Restorable []Interval
+	// Gap is the gap that is the cause, or nil.
+	Gap *GapError
 }
 
 func (e *NotRestorableError) Error() string {
+	if e.Gap != nil {
+		return fmt.Sprintf("%s cannot be restored, because %v", FormatTime(e.Time), e.Gap)
+	}
 	if len(e.Restorable) == 0 {
 		return "the location holds no complete backup"
 	}

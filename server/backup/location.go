@@ -17,6 +17,7 @@ import (
 
 const (
 	labelName      = "LOCATION"
+	latestName     = "LATEST"
 	manifestFolder = "manifests/"
 	dataFolder     = "data/"
 )
@@ -28,6 +29,8 @@ type label struct {
 	// ID is random. It distinguishes folders that have the same path on different machines.
 	ID      string `json:"id"`
 	Cluster string `json:"cluster"`
+	// Earlier has the ids that the cluster had before its recoveries (Adopt).
+	Earlier []string `json:"earlier,omitempty"`
 	// KeyCheck is ID sealed with the key. It is empty if the location is not encrypted.
 	KeyCheck []byte `json:"key_check,omitempty"`
 }
@@ -100,6 +103,9 @@ func (l *Location) noLabel(ctx context.Context) error {
 	if _, err := l.store.Get(ctx, "MANIFEST.json"); err == nil {
 		return l.mismatch("its format is too old; restore it with the program of commit %s", clusterversion.LastUpgrader)
 	}
+	if layers, _ := l.Layers(ctx); len(layers) > 0 {
+		return &DamageError{labelName, fmt.Errorf("it is missing from %s", l)}
+	}
 	return fmt.Errorf("%s: %w", l, ErrNoBackup)
 }
 
@@ -142,6 +148,10 @@ func (l *Location) writeLabel(ctx context.Context, cluster string) (err error) {
 			return err
 		}
 	}
+	return l.putLabel(ctx)
+}
+
+func (l *Location) putLabel(ctx context.Context) error {
 	text, err := json.MarshalIndent(l.label, "", "  ")
 	if err != nil {
 		return err
@@ -149,13 +159,13 @@ func (l *Location) writeLabel(ctx context.Context, cluster string) (err error) {
 	return l.store.Put(ctx, labelName, append(text, '\n'))
 }
 
-// checkLabel returns an error if the location has been emptied or replaced since it was opened.
+// checkLabel returns an error if the location has been emptied, replaced or adopted since it was opened.
 func (l *Location) checkLabel(ctx context.Context) error {
 	text, err := l.store.Get(ctx, labelName)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if now := new(label); json.Unmarshal(text, now) != nil || now.ID != l.label.ID {
+	if now := new(label); json.Unmarshal(text, now) != nil || now.ID != l.label.ID || now.Cluster != l.label.Cluster {
 		return l.mismatch("its object %s has been deleted or replaced", labelName)
 	}
 	return nil
@@ -176,6 +186,16 @@ func (l *Location) BelongsTo(cluster string) error {
 		return l.mismatch("it belongs to cluster %s; use a new location", l.label.Cluster)
 	}
 	return nil
+}
+
+// Adopt passes the location to the new id that a recovery has given to its cluster. The earlier layers stay restorable, but only a
+// full layer can follow them. The former id can never write again. Nothing else may use l during the call.
+func (l *Location) Adopt(ctx context.Context, cluster string) error {
+	if slices.Contains(l.label.Earlier, cluster) {
+		return l.BelongsTo(cluster)
+	}
+	l.label.Earlier, l.label.Cluster = append(l.label.Earlier, l.label.Cluster), cluster
+	return l.putLabel(ctx)
 }
 
 // ID returns the random identifier of the location. A copy of the location has the same ID.

@@ -85,7 +85,16 @@ func (l *Location) putManifest(ctx context.Context, name string, m *Manifest) er
 	return l.store.Put(ctx, name, data)
 }
 
+// getManifest is like readManifest, and checks that the manifest describes a layer of this location.
 func (l *Location) getManifest(ctx context.Context, name string, layer Layer) (*Manifest, error) {
+	m, err := l.readManifest(ctx, name)
+	if err == nil && (m.Layer != layer || m.Cluster != l.label.Cluster && !slices.Contains(l.label.Earlier, m.Cluster)) {
+		return nil, &DamageError{name, fmt.Errorf("it describes layer %s of cluster %s", m.Layer, m.Cluster)}
+	}
+	return m, err
+}
+
+func (l *Location) readManifest(ctx context.Context, name string) (*Manifest, error) {
 	data, err := l.store.Get(ctx, name)
 	if err != nil {
 		return nil, err
@@ -99,8 +108,6 @@ func (l *Location) getManifest(ctx context.Context, name string, layer Layer) (*
 		return nil, &DamageError{name, err}
 	case m.Format > clusterversion.Latest:
 		return nil, l.mismatch("%s has format %d, and this release reads up to %d", name, m.Format, clusterversion.Latest)
-	case m.Layer != layer || m.Cluster != l.label.Cluster:
-		return nil, &DamageError{name, fmt.Errorf("it describes layer %s of cluster %s", m.Layer, m.Cluster)}
 	}
 	return m, nil
 }
@@ -126,7 +133,10 @@ func (l *Location) Commit(ctx context.Context, m *Manifest) error {
 	}
 	complete := *m
 	complete.Spans = nil
-	return l.putManifest(ctx, manifestFolder+m.Layer.String(), &complete)
+	if err := l.putManifest(ctx, manifestFolder+m.Layer.String(), &complete); err != nil {
+		return err
+	}
+	return l.advanceLatest(ctx, m)
 }
 
 // checkFiles returns a *DamageError if a file of m is missing.

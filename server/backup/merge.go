@@ -44,6 +44,21 @@ func (r run) split(span keys.Span) []run {
 	return runs
 }
 
+// each calls fn for the records of r that affect a span, in no particular order.
+func (r run) each(ctx context.Context, span keys.Span, fn func(*Record)) error {
+	for _, part := range r.split(span) {
+		for c := (cursor{run: part, span: span}); ; {
+			if ok, err := c.advance(ctx); err != nil {
+				return err
+			} else if !ok {
+				break
+			}
+			fn(&c.record)
+		}
+	}
+	return nil
+}
+
 // cursor reads the records of a run that affect a span.
 type cursor struct {
 	run

@@ -32,6 +32,10 @@ type Snapshot struct {
 	Time hlc.Timestamp
 	// Format is the cluster version at that moment.
 	Format clusterversion.Version
+	// Cluster is the id of the cluster at that moment.
+	Cluster string
+	// Gap is the gap after Time that the caller of Location.Latest has accepted, or nil.
+	Gap *GapError
 	// TempDir is the folder in which scans create their temporary files. The default is that of the operating system.
 	TempDir string
 
@@ -42,16 +46,23 @@ type Snapshot struct {
 	counters atomic.Pointer[[]counter]
 }
 
-// At returns the snapshot at ts, or the latest one if ts is zero. It returns a NotRestorableError if the layers do not cover ts.
+// At returns the snapshot at ts. It returns a *NotRestorableError if the layers do not cover ts. If ts is zero, At is like Latest and
+// allows no gap.
 func (l *Location) At(ctx context.Context, ts hlc.Timestamp) (*Snapshot, error) {
-	var previous, final []Layer
+	if ts == 0 {
+		return l.Latest(ctx, false)
+	}
+	return l.at(ctx, ts)
+}
+
+func (l *Location) at(ctx context.Context, at hlc.Timestamp) (*Snapshot, error) {
+	var previous, unusable []Layer
 	for {
 		layers, err := l.Layers(ctx)
 		if err != nil {
 			return nil, err
 		}
-		at := cmp.Or(ts, layers.end())
-		layers = slices.DeleteFunc(layers, func(l Layer) bool { return slices.Contains(final, l) })
+		layers = slices.DeleteFunc(layers, func(l Layer) bool { return slices.Contains(unusable, l) })
 		path, err := layers.path(at)
 		if err != nil {
 			return nil, err
@@ -65,10 +76,15 @@ func (l *Location) At(ctx context.Context, ts hlc.Timestamp) (*Snapshot, error) 
 			return nil, err
 		}
 		if manifests[0].Final && len(path) > 1 {
-			final = append(final, path[0])
+			unusable = append(unusable, path[0])
 			continue // the later layers continue an earlier full one
 		}
-		return &Snapshot{Time: at, Format: manifests[len(manifests)-1].Format, loc: l, layers: manifests, runsMax: runsMax}, nil
+		cluster := manifests[0].Cluster
+		if i := slices.IndexFunc(manifests, func(m *Manifest) bool { return m.Cluster != cluster }); i >= 0 {
+			unusable = append(unusable, path[i])
+			continue // the layers before and after a recovery have different histories
+		}
+		return &Snapshot{Time: at, Format: manifests[len(manifests)-1].Format, Cluster: cluster, loc: l, layers: manifests, runsMax: runsMax}, nil
 	}
 }
 

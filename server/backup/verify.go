@@ -2,31 +2,124 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
+	"iter"
+	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// Verify reads all files of a layer, and checks their checksums and their records. It returns nil if the layer has been deleted in
-// the meantime.
-func (l *Location) Verify(ctx context.Context, layer Layer) error {
+// Check says how much Location.Problems reads.
+type Check struct {
+	// Written is a moment up to which the caller knows that layers were written, or zero.
+	Written hlc.Timestamp
+	// OnlyGaps limits the check to the list of layers.
+	OnlyGaps bool
+	// Progress, if set, is called before the files of each layer are read.
+	Progress func(done, layers int)
+}
+
+// Problems returns a *GapError for each gap, and a *DamageError for each damaged layer. Any other error means that the check could
+// not be completed, and is the last one. A caller with little time gets the most useful answers first: the cheap checks precede the
+// contents of the files, and new layers precede old ones.
+func (l *Location) Problems(ctx context.Context, c Check) iter.Seq[error] {
+	return func(yield func(error) bool) {
+		goOn := func(err error) bool {
+			_, damaged := errors.AsType[*DamageError](err)
+			return err == nil || yield(err) && damaged
+		}
+		layers, gaps, err := l.survey(ctx, c.Written)
+		if !goOn(err) {
+			return
+		}
+		if err != nil { // LATEST is damaged
+			if layers, err = l.Layers(ctx); !goOn(err) {
+				return
+			}
+			gaps = layers.gaps(c.Written)
+		}
+		for _, gap := range slices.Backward(gaps) {
+			if !yield(&gap) {
+				return
+			}
+		}
+		if c.OnlyGaps {
+			return
+		}
+		var complete Layers
+		for _, layer := range slices.Backward(layers) {
+			if err := l.inspect(ctx, layer, func(m *Manifest) error { return l.checkFiles(ctx, m) }); err == nil {
+				complete = append(complete, layer)
+			} else if !goOn(err) {
+				return
+			}
+		}
+		for i, layer := range complete {
+			if c.Progress != nil {
+				c.Progress(i, len(complete))
+			}
+			if !goOn(l.verify(ctx, layer, "")) {
+				return
+			}
+		}
+	}
+}
+
+// inspect calls check with the manifest of a layer. It returns nil if the layer has been deleted in the meantime.
+func (l *Location) inspect(ctx context.Context, layer Layer, check func(*Manifest) error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	m, err := l.Manifest(ctx, layer)
-	var r fileReader
-	for i := 0; err == nil && i < len(m.Files); i++ {
-		err = l.verifyFile(ctx, &r, m.Files[i], layer)
+	if err == nil {
+		err = check(m)
 	}
-	for i := 0; err == nil && i < len(m.Later); i++ {
-		err = l.verifyFile(ctx, &r, m.Later[i], Layer{Incremental, layer.UpTo, hlc.Max})
-	}
-	if errors.Is(err, fs.ErrNotExist) {
+	if err != nil {
 		if _, again := l.Manifest(ctx, layer); errors.Is(again, fs.ErrNotExist) {
 			return nil
 		}
 	}
 	return err
+}
+
+// verify reads the files of a layer, and checks their checksums and their records. If only is not empty, it reads only the file with
+// this name.
+func (l *Location) verify(ctx context.Context, layer Layer, only string) error {
+	return l.inspect(ctx, layer, func(m *Manifest) error {
+		var r fileReader
+		for i, f := range slices.Concat(m.Files, m.Later) {
+			bounds := layer
+			if i >= len(m.Files) {
+				bounds = Layer{Incremental, layer.UpTo, hlc.Max}
+			}
+			if only == "" || only == f.Name {
+				if err := cmp.Or(l.verifyFile(ctx, &r, f, bounds), ctx.Err()); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// LayerOf returns the layer to which the manifest or file with a name belongs.
+func LayerOf(object string) (Layer, bool) {
+	_, rest, _ := strings.Cut(object, "/")
+	name, _, _ := strings.Cut(rest, "/")
+	return parseLayer(name)
+}
+
+// Recheck reads the manifest or file again that a DamageError has named. It returns nil if the object is intact or no longer needed.
+func (l *Location) Recheck(ctx context.Context, object string) error {
+	if layer, ok := LayerOf(object); ok {
+		return l.verify(ctx, layer, object)
+	}
+	return nil
 }
 
 func (l *Location) verifyFile(ctx context.Context, r *fileReader, f File, layer Layer) error {

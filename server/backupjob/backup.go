@@ -46,6 +46,9 @@ type Service struct {
 	Ranges func(context.Context) ([]Range, error)
 	Jobs   *job.Runner
 	Schema *change.Node
+	// Rehearse restores a snapshot as a new cluster in a temporary folder, checks this cluster, and deletes it. It returns the number of
+	// restored rows.
+	Rehearse func(context.Context, *backup.Snapshot) (rows int64, err error)
 	// Buckets opens locations in S3. It may be nil.
 	Buckets objectstore.Buckets
 	Log     *slog.Logger
@@ -74,6 +77,11 @@ type worker struct {
 
 func (w worker) Run(ctx context.Context, run *job.Run) error   { return w.run(ctx, run) }
 func (w worker) Clean(ctx context.Context, run *job.Run) error { return w.clean(ctx, run) }
+
+// active reports whether the cluster version has a feature.
+func (b *Service) active(f clusterversion.Feature) bool {
+	return b.Format() >= clusterversion.Version(f)
+}
 
 // Sees reports whether this node can open a location.
 func (b *Service) Sees(ctx context.Context, p Place) (bool, error) {
@@ -202,7 +210,7 @@ func backupError(err error) error {
 		code = sqlstate.InvalidParameterValue
 	case errors.Is(err, backup.ErrNoBackup):
 		code = sqlstate.UndefinedFile
-	case IsA[*backup.DamageError](err):
+	case IsA[*backup.DamageError](err), IsA[*backup.GapError](err):
 		code = sqlstate.DataCorrupted
 	case IsA[*kv.LockNotAvailableError](err), errors.Is(err, errPreparedInTheWay):
 		code = sqlstate.LockNotAvailable
@@ -228,6 +236,8 @@ type backupJob struct {
 type backupProgress struct {
 	Failures int                `json:"failures,omitempty"`
 	Result   utility.BackupInfo `json:"result"`
+	// Folder is the location of a complete backup, if it is a folder without a key. An ended job has no payload.
+	Folder Place `json:"folder,omitzero"`
 }
 
 // Start implements utility.Backups.
@@ -252,6 +262,12 @@ func (b *Service) Start(ctx context.Context, req utility.BackupRequest) (uint64,
 		} else if final {
 			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "the last backup in %s cannot be continued", loc).
 				WithDetail("It omits a prepared transaction that can commit at an earlier time.").WithHint("Take a full backup.")
+		}
+		if last, err := loc.At(ctx, layer.After); err != nil {
+			return 0, restoreError(err)
+		} else if last.Cluster != b.Cluster {
+			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "the last backup in %s cannot be continued", loc).
+				WithDetail("The cluster has been recovered from a lost quorum since.").WithHint("Take a full backup.")
 		}
 	}
 	if layer.UpTo, err = b.LaterThanAll(ctx); err != nil {
@@ -421,6 +437,9 @@ func (b *Service) runBackup(ctx context.Context, run *job.Run) error {
 	switch {
 	case err == nil:
 		progress.Result = describeLayer(m)
+		if objectstore.IsFolder(spec.Place.URL) && len(spec.Place.Key) == 0 {
+			progress.Folder = spec.Place
+		}
 	case ctx.Err() != nil, errors.Is(err, job.ErrTaken):
 		return err
 	case b.mayBeSeenLater(err):

@@ -111,10 +111,17 @@ func (b *Service) exportBranch(ctx context.Context, w *backup.Writer, next kv.Se
 		return err
 	}
 	rows, at := br.Sender(next, b.Clock), cmp.Or(br.created, upTo)
-	for _, index := range br.Indexes {
-		if exists, err := indexExists(ctx, catalog.PastTxn{Sender: next, At: at}, index.IDs[0]); err != nil {
-			return err
-		} else if !exists {
+	var table uint32
+	var exists func(branch.IndexID) bool
+	for _, index := range br.Indexes { // those of a table are adjacent
+		if id := index.IDs[0].Table(); id != table {
+			var err error
+			if exists, err = indexesOf(ctx, catalog.PastTxn{Sender: next, At: at}, id); err != nil {
+				return err
+			}
+			table = id
+		}
+		if !exists(index.IDs[0]) {
 			continue
 		}
 		err := exportRows(ctx, rows, index.IDs[0].Span(), at, func(r backup.Record) error {
@@ -128,21 +135,22 @@ func (b *Service) exportBranch(ctx context.Context, w *backup.Writer, next kv.Se
 	return nil
 }
 
-// indexExists reports whether the catalog has an index. An unreadable descriptor may have any.
-func indexExists(ctx context.Context, past catalog.PastTxn, id branch.IndexID) (exists bool, err error) {
-	key := catalog.DescriptorKey(catalog.ID(id.Table()))
+// indexesOf returns a function that reports whether a table has an index. An unreadable descriptor may have any.
+func indexesOf(ctx context.Context, past catalog.PastTxn, table uint32) (exists func(branch.IndexID) bool, err error) {
+	var ids []branch.IndexID
+	unreadable, key := false, catalog.DescriptorKey(catalog.ID(table))
 	// It must be a scan, for omittingSender.
 	err = catalog.ScanAll(ctx, past, keys.Span{Start: key, End: keys.Next(key)}, func(_, value []byte) error {
 		d, _ := catalog.DecodeDescriptor(value)
 		t, readable := d.(*catalog.Table)
-		if exists = !readable; readable {
+		if unreadable = !readable; readable {
 			for ix := range t.AllIndexes {
-				exists = exists || branch.NewIndexID(id.Table(), ix.ID) == id
+				ids = append(ids, branch.NewIndexID(table, ix.ID))
 			}
 		}
 		return nil
 	})
-	return exists, err
+	return func(id branch.IndexID) bool { return unreadable || slices.Contains(ids, id) }, err
 }
 
 // exportRows calls add for the rows of a span.

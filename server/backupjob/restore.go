@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange/clone"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -25,21 +27,36 @@ type restoreJob struct {
 }
 
 // StartRestore implements utility.Backups.
-func (b *Service) StartRestore(ctx context.Context, req utility.RestoreRequest) (uint64, error) {
+func (b *Service) StartRestore(ctx context.Context, req utility.RestoreRequest) (id uint64, gap string, err error) {
 	loc, place, err := b.openTarget(ctx, req.BackupTarget)
 	if err != nil {
-		return 0, err
+		return 0, "", err
 	}
 	defer loc.Close()
-	snapshot, err := loc.At(ctx, req.At)
-	if err != nil {
-		return 0, restoreError(err)
+	snapshot, gap, err := Choose(ctx, loc, req.At, req.AllowGap)
+	if e, ok := errors.AsType[*backup.GapError](err); ok && e.From != 0 {
+		return 0, "", sqlstate.New(sqlstate.DataCorrupted, "%v", err).
+			WithHint("Put the missing backups back, or restore the last moment before the gap with the option allow_gap.")
+	} else if err != nil {
+		return 0, "", restoreError(err)
 	}
-	return b.Jobs.Start(ctx, job.Spec{
+	id, err = b.Jobs.Start(ctx, job.Spec{
 		Kind: job.Restore, Creator: req.Creator,
 		Description: fmt.Sprintf("restore %s from %s as of %s", req.Task, loc, backup.FormatTime(snapshot.Time)),
 		Payload:     mustJSON(restoreJob{place, snapshot.Time, req.Task}),
 	})
+	return id, gap, err
+}
+
+// Choose returns the snapshot that a restore reads: that of a moment, or the latest one if at is zero. warning describes the gap that
+// allowGap has accepted, or is empty.
+func Choose(ctx context.Context, loc *backup.Location, at hlc.Timestamp, allowGap bool) (s *backup.Snapshot, warning string, err error) {
+	if at != 0 {
+		s, err = loc.At(ctx, at)
+	} else if s, err = loc.Latest(ctx, allowGap); err == nil && s.Gap != nil {
+		warning = fmt.Sprintf("%v; restoring the state of %s", s.Gap, backup.FormatTime(s.Time))
+	}
+	return s, warning, err
 }
 
 // restoreError is like backupError, for the errors of reading a backup.
@@ -50,8 +67,23 @@ func restoreError(err error) error {
 	return backupError(err)
 }
 
-// backupOrigin implements schemachange.Origin. It gives the errors of the backup a SQLSTATE, so that they end the job.
-type backupOrigin struct{ snapshot *backup.Snapshot }
+// backupOrigin implements clone.Backup. It gives the errors of the backup a SQLSTATE, so that they end the job.
+type backupOrigin struct {
+	loc      *backup.Location
+	snapshot *backup.Snapshot
+}
+
+// searchTimeout limits the search for an object in other moments, which only improves an error.
+const searchTimeout = 20 * time.Second
+
+func (o backupOrigin) LastMoment(ctx context.Context, match func(catalog.Descriptor) bool) (hlc.Timestamp, error) {
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	return o.loc.LastMoment(ctx, catalog.DescriptorSpan(), func(value []byte) bool {
+		d, err := catalog.DecodeDescriptor(value)
+		return err == nil && match(d)
+	})
+}
 
 func (o backupOrigin) Scan(ctx context.Context, span keys.Span, fn func(key, value []byte) error) error {
 	var own error
@@ -77,14 +109,14 @@ func (b *Service) runRestore(ctx context.Context, run *job.Run) error {
 			loc.Close()
 		}
 	}()
-	return clone.Restore(ctx, b.Schema, run, spec.Task, func() (_ clone.Origin, err error) {
+	return clone.Restore(ctx, b.Schema, run, spec.Task, func() (_ clone.Backup, err error) {
 		var snapshot *backup.Snapshot
 		if loc, err = b.findForJob(ctx, run, spec.Place); err == nil {
 			snapshot, err = loc.At(ctx, spec.At)
 		}
 		switch {
 		case err == nil:
-			return backupOrigin{snapshot}, nil
+			return backupOrigin{loc, snapshot}, nil
 		case ctx.Err() != nil, errors.Is(err, job.ErrTaken):
 			return nil, err
 		case b.mayBeSeenLater(err):

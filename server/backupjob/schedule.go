@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/events"
@@ -24,7 +25,7 @@ import (
 )
 
 // A schedule is a job that never ends by itself. One goroutine writes its backups and deletes obsolete layers. Another one archives
-// the changes, also while a backup runs or fails.
+// the changes, also while a backup runs or fails. Two more look for damage (check.go) and rehearse restores (rehearse.go).
 
 const (
 	// archiveIntervalMin is the shortest interval at which a schedule archives.
@@ -54,6 +55,15 @@ type ScheduleProgress struct {
 	Archived hlc.Timestamp `json:"archived"`
 	// Failure is the last error of a backup, until one succeeds. The job's error cannot keep it, because archiving clears that.
 	Failure string `json:"failure,omitempty"`
+	Checks  Checks `json:"checks,omitzero"`
+}
+
+// Began returns the time of the full backup with which the schedule has begun or begun again. It is 0 once this backup is complete.
+func (p *ScheduleProgress) Began() hlc.Timestamp {
+	if p.Backup != 0 || len(p.Pending) == 0 {
+		return 0
+	}
+	return p.Pending[0].UpTo
 }
 
 // beginAt returns the progress of a schedule that begins with a full backup.
@@ -134,6 +144,14 @@ func (b *Service) CreateSchedule(ctx context.Context, req utility.BackupSchedule
 	if s.Name == "" || s.Retention < 0 || s.Archive != 0 && s.Archive < archiveIntervalMin {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "a schedule needs a name, a positive retention, and at least 1s between archives")
 	}
+	if s.Rehearse != "" {
+		if _, err := parseCron(s.Rehearse); err != nil {
+			return err
+		}
+		if !b.active(clusterversion.Rehearsals) {
+			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "the option rehearse is not available until the upgrade is finalised")
+		}
+	}
 	// A lock on a key without a row orders the statements that create schedules.
 	return b.DB.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
 		if _, _, err := txn.Get(ctx, catalog.SystemKey(catalog.SysJobs), kv.LockUpdate); err != nil {
@@ -187,7 +205,10 @@ func (b *Service) DropSchedule(ctx context.Context, name string, owns func(creat
 		if !owns(s.Creator) {
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "must be owner of schedule %s", name)
 		}
-		return b.Jobs.Cancel(ctx, s.Job)
+		if err = b.Jobs.Cancel(ctx, s.Job); err == nil {
+			b.Log.Info("the backup schedule "+name+" has been dropped, and writes no more backups", events.About(events.Drop, name))
+		}
+		return err
 	}
 	return sqlstate.New(sqlstate.UndefinedObject, "schedule %q does not exist", name)
 }
@@ -204,6 +225,9 @@ type ScheduleInfo struct {
 	NextBackup   hlc.Timestamp `json:"next_backup"`
 	RestorableTo hlc.Timestamp `json:"restorable_to"`
 	Error        string        `json:"error,omitempty"`
+	// Began is the result of ScheduleProgress.Began.
+	Began  hlc.Timestamp `json:"began"`
+	Checks Checks        `json:"checks"`
 
 	locationID string
 }
@@ -225,6 +249,7 @@ func (b *Service) Schedules(ctx context.Context) (list []ScheduleInfo, err error
 		info := ScheduleInfo{
 			BackupSchedule: s.BackupSchedule, Job: j.ID, Status: j.Status.String(), Encrypted: len(s.Key) > 0,
 			LastBackup: p.Backup, RestorableTo: j.HighWater, Error: cmp.Or(j.Error, p.Failure), locationID: s.LocationID,
+			Began: p.Began(), Checks: p.Checks,
 		}
 		info.BackupTarget, info.Creator = utility.BackupTarget{URL: objectstore.Redact(s.URL)}, j.Creator
 		if next, _, err := s.Due(p); err == nil && p.Backup != 0 {
@@ -244,7 +269,7 @@ type scheduleRun struct {
 }
 
 // errBackupsLost means that the location lacks the backups which the next layer would continue.
-var errBackupsLost = errors.New("the last backup is missing from the location")
+var errBackupsLost = errors.New("the last backups are missing from the location, or damaged")
 
 // needsFullBackup reports whether err means that no layer can continue the earlier ones.
 func needsFullBackup(err error) bool {
@@ -396,29 +421,68 @@ func (b *Service) runSchedule(ctx context.Context, run *job.Run) error {
 		return err
 	}
 	s := &scheduleRun{ScheduleJob: spec, b: b, run: run}
-	if s.loc, err = s.b.openForJob(ctx, run, s.place()); err != nil {
+	if s.loc, err = s.b.findForJob(ctx, run, s.place()); err != nil {
 		return backupError(err)
 	}
 	defer s.loc.Close()
+	if s.loc.Cluster() != b.Cluster {
+		if progress, err = s.adopt(ctx); err != nil {
+			return backupError(err)
+		}
+	}
 	for {
 		group, both := errgroup.WithContext(ctx)
 		group.Go(func() error { return s.retryBackups(both, progress) })
+		group.Go(func() error { return s.watch(both) })
+		if s.Rehearse != "" {
+			group.Go(func() error { return s.rehearse(both) })
+		}
 		if s.Archive > 0 {
 			group.Go(func() error { return s.archive(both, progress.Archived) })
 		}
 		if err = group.Wait(); !needsFullBackup(err) {
 			return backupError(err)
 		}
-		b.Log.Warn("a schedule cannot continue its last backup and begins again with a full one; the time in between cannot be restored",
-			events.About(events.Job, s.Name), "reason", err)
-		first, err := s.b.LaterThanAll(ctx)
-		if err != nil {
-			return err
-		}
-		if progress, err = s.update(ctx, s.run.Note, func(p *ScheduleProgress) { *p = beginAt(first) }); err != nil {
+		if progress, err = s.beginAgain(ctx, err); err != nil {
 			return err
 		}
 	}
+}
+
+// beginAgain makes a full backup the next layer.
+func (s *scheduleRun) beginAgain(ctx context.Context, reason error) (ScheduleProgress, error) {
+	s.b.Log.Warn("a schedule cannot continue its last backup and begins again with a full one; the time in between cannot be restored",
+		events.About(events.Job, s.Name), "reason", reason)
+	first, err := s.b.LaterThanAll(ctx)
+	if err != nil {
+		return ScheduleProgress{}, err
+	}
+	return s.update(ctx, s.run.Note, func(p *ScheduleProgress) {
+		checks := p.Checks
+		*p = beginAt(first)
+		p.Checks = checks
+	})
+}
+
+// adopt continues a schedule after a recovery has given the cluster a new id. The backups may have transactions that the cluster has
+// lost, so no layer may continue them. The progress is saved first, because only the label shows that this has yet to be done.
+func (s *scheduleRun) adopt(ctx context.Context) (ScheduleProgress, error) {
+	if !s.b.active(clusterversion.AdoptedLocations) {
+		return ScheduleProgress{}, sqlstate.New(sqlstate.ObjectNotInPrereqState, "after a recovery, a schedule cannot continue until the upgrade is finalised")
+	}
+	p, err := s.beginAgain(ctx, errors.New("the cluster has been recovered from a lost quorum"))
+	if err != nil {
+		return p, err
+	}
+	return p, s.loc.Adopt(ctx, s.b.Cluster)
+}
+
+// saved returns the job as it is now, and its progress.
+func (s *scheduleRun) saved(ctx context.Context) (j *job.Job, p ScheduleProgress, err error) {
+	if j, err = s.b.Jobs.Get(ctx, s.run.Job.ID); err == nil {
+		err = json.Unmarshal(j.Progress, &p)
+	}
+	return j, p, err
 }
 
 // cleanSchedule deletes the unfinished files of the job of a schedule.

@@ -21,7 +21,8 @@
 //
 // # Not done here
 //
-// The checks read no user data, so their time does not grow with it. 'spanlite debug check' reads all data.
+// The checks read no user data, so their time does not grow with it. 'spanlite debug check' reads all data. The facts about damaged
+// backups cover only the files that could be read in time, and those that a schedule has read before.
 package doctor
 
 import (
@@ -64,8 +65,8 @@ type Finding struct {
 // before their effects, and present problems before past ones.
 var checks = []func(*exam){
 	checkQuorum, checkDownNodes, checkDisks, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
-	checkDecommissions, checkReplication, checkPlacement, checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
-	checkSchedules, checkLastBackup, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
+	checkDecommissions, checkLostRedundancy, checkReplication, checkCPU, checkPlacement, checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
+	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
 	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule,
 }
 

@@ -39,6 +39,15 @@ func (f *Facts) kill(ids ...int) {
 	}
 }
 
+// cpuAfter observes a process every second. Its threads run and wait for the given seconds in each.
+func cpuAfter(d time.Duration, runs, waits float64) (c CPU) {
+	var w CPUWatch
+	for age := time.Duration(0); age <= d; age += time.Second {
+		c = w.Observe(now.Add(age), time.Duration(float64(age)*runs), time.Duration(float64(age)*waits))
+	}
+	return c
+}
+
 // TestExamine changes the facts of a healthy cluster, and compares the findings.
 func TestExamine(t *testing.T) {
 	const ms = time.Millisecond
@@ -174,6 +183,33 @@ func TestExamine(t *testing.T) {
 		{"failed backup", 1, func(f *Facts) { f.Work.FailedBackup, f.Work.FailedAt = 9, ago(10*time.Second) },
 			"warning backup-failing 0: The last backup failed 10 seconds ago."},
 		{"failed backup before a good one", 1, func(f *Facts) { f.Work.FailedBackup, f.Work.FailedAt = 9, ago(time.Hour) }, ""},
+		{"first backup never ends", 1, func(f *Facts) { f.Work.Schedules[0] = Schedule{Job: 7, Began: ago(7 * time.Hour)} },
+			"warning backup-stale 0: The backup schedule of job 7 is late, and nothing can be restored yet."},
+		{"damage", 1, func(f *Facts) {
+			f.Work.Schedules[0].Damage = Damage{Job: 7}
+			f.Damage = []Damage{{Job: 7}, {Job: 3, GapFrom: ago(time.Hour), GapTo: now}, {Job: 8, GapTo: now}, {Job: 9, Gone: true}}
+		}, `warning backup-damaged 0: The backups of job 3 have a gap from 2029-12-31T23:00:00Z to 2030-01-01T00:00:00Z, so some moments cannot be restored.
+			warning backup-damaged 0: The backups of job 7 have a missing or damaged file, so some moments cannot be restored.
+			warning backup-damaged 0: The backups of job 8 lack the full backup for 2030-01-01T00:00:00Z, so some moments cannot be restored.
+			warning backup-damaged 0: The backups of job 9 have disappeared from their location, so some moments cannot be restored.`},
+		{"failed rehearsal", 1, func(f *Facts) { f.Work.Schedules[0].FailedRehearsal = ago(3 * time.Hour) },
+			"warning rehearsal-failed 0: The backup schedule of job 7 failed to rehearse a restore 3 hours ago."},
+		{"failed schedule", 1, func(f *Facts) { f.Work.Schedules, f.Work.FailedSchedule = nil, 7 },
+			"warning no-backups 0: The cluster has no schedule of backups, because that of job 7 has failed."},
+		{"old cluster without backups", 1, func(f *Facts) { f.Work.Schedules, f.n(1).Up = nil, 50*time.Hour },
+			"warning no-backups 0: The cluster has no schedule of backups, and no backup of the last 2 days."},
+		{"old cluster with single backups", 1, func(f *Facts) { f.Work.Schedules, f.n(1).Up, f.Work.LastBackup = nil, 50*time.Hour, ago(time.Hour) },
+			"notice no-backups 0: The cluster has no schedule of backups."},
+		{"recovered", 2, func(f *Facts) { f.n(1).Vitals.Unreplicated, f.n(1).Vitals.UnderReplicated.Ranges = true, 4 },
+			"warning redundancy-lost 0: Since a recovery, the cluster has only 2 nodes and stores each range once, so the loss of a disk loses data."},
+		{"busy node", 1, func(f *Facts) { f.n(1).Vitals.CPU = cpuAfter(time.Hour, 2, 1) }, ""},
+		{"idle node on a busy machine", 1, func(f *Facts) { f.n(1).Vitals.CPU = cpuAfter(time.Hour, 0.001, 0.1) }, ""},
+		{"busy machine", 1, func(f *Facts) { f.n(1).Vitals.CPU = cpuAfter(time.Hour, 0.5, 2) },
+			"notice cpu-wait 1: n1 waits for a processor for 80 % of the time in which it has work, so its statements are slow."},
+		{"briefly starved", 1, func(f *Facts) { f.n(1).Vitals.CPU = cpuAfter(30*time.Second, 0.05, 2) },
+			"notice cpu-wait 1: n1 waits for a processor for 97 % of the time in which it has work, so its statements are slow."},
+		{"starved", 1, func(f *Facts) { f.n(1).Vitals.CPU = cpuAfter(2*time.Minute, 0.05, 2) },
+			"warning cpu-wait 1: n1 waits for a processor for 97 % of the time in which it has work, so its statements are slow."},
 		{"slots", 1, func(f *Facts) {
 			f.Work.Slots = []Slot{{"fine", false, ago(time.Hour)}, {"old", false, ago(5 * time.Hour)}, {"gone", true, ago(99 * time.Hour)}}
 		}, `warning gc-held 0: The replication slot old keeps the old versions of the last 5 hours on the disks.

@@ -26,6 +26,8 @@ type Facts struct {
 	UnreadableObjects int
 	// Work is nil if it could not be read.
 	Work *Work
+	// Damage has the problems that the nodes have just found in the locations of backups.
+	Damage []Damage
 }
 
 // State is the state that an operator has requested for a node.
@@ -47,6 +49,8 @@ type Node struct {
 	// Down is true if the heartbeats of the node have stopped. Silent is the time since the last one.
 	Down   bool
 	Silent time.Duration
+	// Up is how long the node has run, at least.
+	Up time.Duration
 	// Impaired is true if the last heartbeat said that the node's disk does not answer, or that its clock has jumped.
 	Impaired bool
 	// DiskFailed is true if the node has ended because its disk returned an error.
@@ -74,6 +78,9 @@ type Clock struct{ Ahead, Error time.Duration }
 type Vitals struct {
 	Starting bool `json:"starting,omitempty"`
 	Disk     Disk `json:"disk"`
+	CPU      CPU  `json:"cpu,omitzero"`
+	// Unreplicated is true if a recovery has left the cluster with too few nodes for the replicas that it had.
+	Unreplicated bool `json:"unreplicated,omitempty"`
 
 	// Each range is counted by one node of the cluster.
 	Unavailable     int       `json:"unavailable,omitempty"`
@@ -113,7 +120,11 @@ type Work struct {
 	// FailedBackup is the job of the last single backup if it has failed, or 0. FailedAt is its end.
 	FailedBackup uint64
 	FailedAt     time.Time
-	Slots        []Slot
+	// LastBackup is the end of the last single backup that has succeeded, or zero.
+	LastBackup time.Time
+	// FailedSchedule is the job of the last schedule that has ended, if it has failed. Otherwise, it is 0.
+	FailedSchedule uint64
+	Slots          []Slot
 	// Prepared has the times at which the undecided transactions were prepared. It may omit those younger than PreparedAgeMax.
 	Prepared []time.Time
 	Blockers []Blocker
@@ -128,6 +139,21 @@ type Schedule struct {
 	Last, Next, RestorableTo time.Time
 	// Archive is the interval of archiving, or 0.
 	Archive time.Duration
+	// Began is the time of the first backup while it is unfinished, and otherwise zero.
+	Began time.Time
+	// Damage is what the schedule has found in its location, or zero.
+	Damage Damage
+	// FailedRehearsal is the end of the last rehearsal if it has failed, or zero.
+	FailedRehearsal time.Time
+}
+
+// Damage says that backups of a job are missing or damaged.
+type Damage struct {
+	Job uint64
+	// The changes from GapFrom to GapTo are missing. GapFrom is zero if a full backup is missing, and both are zero without a gap.
+	GapFrom, GapTo time.Time
+	// Gone is true if the location no longer exists, or has been replaced.
+	Gone bool
 }
 
 // Job is an unfinished job.

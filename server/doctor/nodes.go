@@ -254,7 +254,7 @@ func checkInsecure(e *exam) {
 }
 
 func checkRedundancy(e *exam) {
-	if len(e.Nodes) == 2 {
+	if len(e.Nodes) == 2 && !e.unreplicated() {
 		e.report(Notice, "two-nodes", 0, "A cluster of two nodes stores each range only once, and needs both nodes.").
 			remedy("spanlite start --store=FOLDER --join=%s", e.Nodes[0].Addr).hint("Add a third node.")
 	}

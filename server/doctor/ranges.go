@@ -1,6 +1,9 @@
 package doctor
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // repairTime is how long the cluster may work on the replicas of ranges by itself until that needs attention.
 const repairTime = 10 * time.Minute
@@ -35,12 +38,24 @@ func (e *exam) total(of func(*Vitals) Condition) (sum Condition) {
 	return sum
 }
 
+// unreplicated reports whether a recovery has left too few nodes for redundancy.
+func (e *exam) unreplicated() bool {
+	return slices.ContainsFunc(e.answering(), func(n Node) bool { return n.Vitals.Unreplicated })
+}
+
+func checkLostRedundancy(e *exam) {
+	if e.unreplicated() {
+		e.report(Warning, "redundancy-lost", 0, "Since a recovery, the cluster has only %s and stores each range once, so the loss of a disk loses data.", count(len(e.Nodes), "node")).
+			remedy("spanlite start --store=FOLDER --join=%s", e.Nodes[0].Addr).hint("Add nodes until there are three.")
+	}
+}
+
 func checkReplication(e *exam) {
 	const check = "ranges-under-replicated"
 	c := e.total(func(v *Vitals) Condition { return v.UnderReplicated })
 	have := counted(c.Ranges, "range", "has", "have")
 	switch down := e.nodes(func(n Node) bool { return n.unheard() || n.hangs() }); {
-	case c.Ranges == 0 || len(e.lostVoters()) > 0:
+	case c.Ranges == 0 || len(e.lostVoters()) > 0 || e.unreplicated():
 	case len(down) > 0:
 		e.report(Warning, check, 0, "%s too few replicas, so another failure can stop statements.", have).
 			remedy("spanlite node status").hint("Bring %s back, or add a node. If there is a spare node, the cluster copies the ranges by itself.", names(down))

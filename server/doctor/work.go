@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -15,6 +16,8 @@ const (
 	lateMin, lateMax = 5 * time.Minute, 6 * time.Hour
 	// failureMemory is how long the failure of a single backup is reported.
 	failureMemory = 24 * time.Hour
+	// A cluster without a schedule needs attention if it has run for backupAgeMax without a single backup.
+	backupAgeMax = 48 * time.Hour
 )
 
 // work returns the Work, which is empty if it could not be read.
@@ -52,7 +55,8 @@ func checkSchedules(e *exam) {
 			restorable = "the last " + period(e.Now.Sub(s.RestorableTo)) + " cannot be restored"
 		}
 		late := !s.Next.IsZero() && e.Now.Sub(s.Next) > min(max(s.Next.Sub(s.Last), lateMin), lateMax) ||
-			s.Archive > 0 && !s.RestorableTo.IsZero() && e.Now.Sub(s.RestorableTo) > s.Archive+lateMin
+			s.Archive > 0 && !s.RestorableTo.IsZero() && e.Now.Sub(s.RestorableTo) > s.Archive+lateMin ||
+			!s.Began.IsZero() && e.Now.Sub(s.Began) > lateMax
 		switch {
 		case s.Paused:
 			e.report(Warning, "backup-stale", 0, "The backup schedule of job %d is paused, and %s.", s.Job, restorable).
@@ -68,6 +72,39 @@ func checkSchedules(e *exam) {
 	}
 }
 
+func checkDamage(e *exam) {
+	all := slices.Clone(e.Damage)
+	for _, s := range e.work().Schedules {
+		if s.Damage.Job != 0 && !slices.ContainsFunc(all, func(d Damage) bool { return d.Job == s.Job }) {
+			all = append(all, s.Damage)
+		}
+	}
+	slices.SortFunc(all, func(a, b Damage) int { return cmp.Compare(a.Job, b.Job) })
+	for _, d := range all {
+		problem := "have a missing or damaged file"
+		switch {
+		case d.Gone:
+			problem = "have disappeared from their location"
+		case !d.GapFrom.IsZero():
+			problem = "have a gap from " + d.GapFrom.UTC().Format(time.RFC3339) + " to " + d.GapTo.UTC().Format(time.RFC3339)
+		case !d.GapTo.IsZero():
+			problem = "lack the full backup for " + d.GapTo.UTC().Format(time.RFC3339)
+		}
+		e.report(Warning, "backup-damaged", 0, "The backups of job %d %s, so some moments cannot be restored.", d.Job, problem).
+			statement("SELECT description FROM spanlite_jobs WHERE job = %d", d.Job).
+			hint("The command shows the location, and 'spanlite backup verify LOCATION' lists all problems. Put the files back, or make a full backup and delete the damaged ones.")
+	}
+}
+
+func checkRehearsals(e *exam) {
+	for _, s := range e.work().Schedules {
+		if !s.FailedRehearsal.IsZero() {
+			e.report(Warning, "rehearsal-failed", 0, "The backup schedule of job %d failed to rehearse a restore %s ago.", s.Job, period(e.Now.Sub(s.FailedRehearsal))).
+				remedy("spanlite backup schedule list").hint("The command shows the error. The finding ends when a rehearsal succeeds.")
+		}
+	}
+}
+
 func checkLastBackup(e *exam) {
 	w := e.work()
 	madeUp := slices.ContainsFunc(w.Schedules, func(s Schedule) bool { return s.Last.After(w.FailedAt) })
@@ -79,11 +116,22 @@ func checkLastBackup(e *exam) {
 }
 
 func checkNoSchedule(e *exam) {
-	if e.Work != nil && len(e.Work.Schedules) == 0 && !e.Unfinalized {
-		e.report(Notice, "no-backups", 0, "The cluster has no schedule of backups.").
-			remedy("spanlite backup schedule create main LOCATION --recurring=@hourly --full=@daily --archive=5s --retention=7d").
-			hint("LOCATION is a folder that all nodes share, or a URL of S3.")
+	w := e.Work
+	if w == nil || len(w.Schedules) > 0 || e.Unfinalized {
+		return
 	}
+	const check = "no-backups"
+	var f *Finding
+	switch old := slices.ContainsFunc(e.Nodes, func(n Node) bool { return n.Up >= backupAgeMax }); {
+	case w.FailedSchedule != 0:
+		f = e.report(Warning, check, 0, "The cluster has no schedule of backups, because that of job %d has failed.", w.FailedSchedule)
+	case (old || e.unreplicated()) && e.Now.Sub(w.LastBackup) >= backupAgeMax:
+		f = e.report(Warning, check, 0, "The cluster has no schedule of backups, and no backup of the last %s.", period(backupAgeMax))
+	default:
+		f = e.report(Notice, check, 0, "The cluster has no schedule of backups.")
+	}
+	f.remedy("spanlite backup schedule create main LOCATION --recurring=@hourly --full=@daily --archive=5s --retention=7d").
+		hint("LOCATION is a folder that all nodes share, or a URL of S3.")
 }
 
 // holdsBack reports whether a protection since a time keeps versions that garbage collection would remove. A consumer that keeps up

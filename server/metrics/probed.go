@@ -38,6 +38,8 @@ type Schedule struct {
 	Due time.Time
 	// Archived is the timestamp up to which the changes are archived. It is 0 if the schedule does not archive.
 	Archived hlc.Timestamp
+	// Failing is true while the backups fail, also if archiving continues. Damaged is true if backups are missing or damaged.
+	Failing, Damaged, RehearsalFailed bool
 }
 
 // NewProbed returns the probed metrics of a node. Gather takes at most 2 s.
@@ -111,14 +113,21 @@ func (p Probed) reportSlots(ctx context.Context, r *report) error {
 }
 
 func (p Probed) reportJobs(ctx context.Context, r *report) error {
-	jobs, err := p.Jobs.Unfinished(ctx)
+	jobs, err := p.Jobs.List(ctx)
 	if err != nil {
 		return err
 	}
 	now := p.Clock.Now()
 	var feeds, subscriptions, archives, overdue time.Duration
-	var paused, failing float64
+	var paused, failing, schedules, damaged, rehearsals float64
+	var backedUp hlc.Timestamp
 	for _, j := range jobs {
+		if j.Kind == job.Backup && j.Status == job.Succeeded {
+			backedUp = max(backedUp, j.Created)
+		}
+		if j.Status.Ended() {
+			continue
+		}
 		paused += oneIf(j.Status == job.Paused)
 		failing += oneIf(j.Error != "")
 		switch j.Kind {
@@ -136,12 +145,19 @@ func (p Probed) reportJobs(ctx context.Context, r *report) error {
 				return err
 			}
 			archives, overdue = max(archives, now.Sub(cmp.Or(s.Archived, now))), max(overdue, now.Time().Sub(s.Due))
+			schedules, damaged, rehearsals = schedules+1, damaged+oneIf(s.Damaged), rehearsals+oneIf(s.RehearsalFailed)
+			failing, backedUp = failing+oneIf(s.Failing && j.Error == ""), max(backedUp, j.HighWater)
 		}
 	}
 	reportLag(r, "changefeed", feeds)
 	reportLag(r, "subscription", subscriptions)
 	reportLag(r, "archive", archives)
 	r.gauge("backup_overdue_seconds", "Time since the oldest unfinished backup of a schedule of the cluster was due, in seconds.", overdue.Seconds())
+	r.gauge("backup_schedules", "Schedules of backups in the cluster.", schedules)
+	r.gauge("backup_schedules_damaged", "Schedules that have found missing or damaged backups in their locations.", damaged)
+	r.gauge("backup_rehearsals_failed", "Schedules whose last rehearsal of a restore has failed.", rehearsals)
+	r.gauge("backup_latest_timestamp_seconds", "Unix time of the newest moment that a schedule, or a single backup of the last week, has saved, in seconds. 0 if there is none.",
+		float64(backedUp.Micros())/1e6)
 	r.gauge("jobs_paused", "Paused jobs of the cluster.", paused)
 	r.gauge("jobs_failing", "Unfinished jobs of the cluster whose last attempt has failed.", failing)
 	return nil

@@ -176,8 +176,11 @@ func (r *Runner) find(ctx context.Context, txn catalog.Txn, id uint64, lock kv.L
 	return j, nil
 }
 
-// Foreign reports whether a job of a Runner is a copy from another cluster.
-func (r *Runner) Foreign(j *Job) bool { return j.Cluster != r.cfg.Cluster && !j.Kind.SchemaChange() }
+// Foreign reports whether a job of a Runner is a copy from another cluster. Backups contain no schedules. So a schedule with another
+// cluster ID is the cluster's own, from before a recovery.
+func (r *Runner) Foreign(j *Job) bool {
+	return j.Cluster != r.cfg.Cluster && !j.Kind.SchemaChange() && j.Kind != Schedule
+}
 
 // pauseForeign shows an unfinished job of another cluster as paused.
 func (r *Runner) pauseForeign(j *Job) {

@@ -30,8 +30,9 @@ type Backups interface {
 	Wait(ctx context.Context, job uint64) (BackupInfo, error)
 	// List returns the backups in a location, oldest first.
 	List(ctx context.Context, target BackupTarget) ([]BackupInfo, error)
-	// StartRestore starts the job of a restore into the running cluster, and returns its ID.
-	StartRestore(ctx context.Context, req RestoreRequest) (job uint64, err error)
+	// StartRestore starts the job of a restore into the running cluster, and returns its ID. gap describes the gap that
+	// RestoreRequest.AllowGap has accepted, or is empty.
+	StartRestore(ctx context.Context, req RestoreRequest) (job uint64, gap string, err error)
 	// CreateSchedule starts the job of a schedule. The code of the error is DuplicateObject if the name is in use.
 	CreateSchedule(ctx context.Context, schedule BackupSchedule) error
 	// DropSchedule ends a schedule if owns accepts its creator. The code of the error is UndefinedObject if there is none with the name.
@@ -66,7 +67,9 @@ type BackupSchedule struct {
 	Archive time.Duration `json:"archive,omitempty"`
 	// Retention is how long each moment stays restorable, or 0 for ever.
 	Retention time.Duration `json:"retention,omitempty"`
-	Creator   catalog.ID    `json:"-"`
+	// Rehearse is the cron expression for the rehearsals of a restore, or "" for none.
+	Rehearse string     `json:"rehearse,omitempty"`
+	Creator  catalog.ID `json:"-"`
 }
 
 // BackupInfo describes a backup, or a period of continuous archiving.
@@ -180,13 +183,13 @@ func backupTime(ts hlc.Timestamp) types.Datum {
 }
 
 func (u *Runner) createSchedule(source *parser.Statement, st *ast.CreateSchedule) error {
-	o, err := u.targetOptions(st.URL, st.Options, "archive", "retention")
+	o, err := u.targetOptions(st.URL, st.Options, "archive", "retention", "rehearse")
 	if err != nil {
 		return err
 	}
 	err = u.Backups.CreateSchedule(u.State.Ctx, BackupSchedule{
 		BackupTarget: BackupTarget{URL: st.URL, KeyFile: o.keyFile}, Name: st.Name, Recurring: st.Recurring, Full: st.Full,
-		Archive: o.archive, Retention: o.retention, Creator: u.State.UserID,
+		Archive: o.archive, Retention: o.retention, Rehearse: o.rehearse, Creator: u.State.UserID,
 	})
 	return u.scheduleChanged(source, err, st.IfNotExists, sqlstate.DuplicateObject)
 }
@@ -205,9 +208,9 @@ func (u *Runner) scheduleChanged(source *parser.Statement, err error, lenient bo
 
 // backupOptions are the options of the statements about backups.
 type backupOptions struct {
-	keyFile, owner     string
-	detached           bool
-	archive, retention time.Duration
+	keyFile, owner, rehearse string
+	detached, allowGap       bool
+	archive, retention       time.Duration
 }
 
 // parseBackupOptions parses options. It refuses those that are not allowed, and repeated ones.
@@ -220,12 +223,16 @@ func parseBackupOptions(list []ast.Option, allowed ...string) (out backupOptions
 			err = sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(o.Pos.Offset())
 		case o.Name == "detached":
 			out.detached, err = session.OptionBool(o)
+		case o.Name == "allow_gap":
+			out.allowGap, err = session.OptionBool(o)
 		case session.OptionText(o) == "":
 			err = sqlstate.New(sqlstate.SyntaxError, "%s requires a parameter", o.Name).At(o.Pos.Offset())
 		case o.Name == "key_file":
 			out.keyFile = session.OptionText(o)
 		case o.Name == "owner":
 			out.owner = session.OptionText(o)
+		case o.Name == "rehearse":
+			out.rehearse = session.OptionText(o)
 		case o.Name == "archive":
 			out.archive, err = ParsePeriod(session.OptionText(o))
 		case o.Name == "retention":
@@ -260,9 +267,11 @@ func ParsePeriod(text string) (time.Duration, error) {
 type RestoreRequest struct {
 	BackupTarget
 	// At is the moment to restore, or 0 for the latest.
-	At      hlc.Timestamp
-	Task    clone.RestoreTask
-	Creator catalog.ID
+	At hlc.Timestamp
+	// AllowGap restores the last moment before a gap in the backups, if the latest moment is behind one.
+	AllowGap bool
+	Task     clone.RestoreTask
+	Creator  catalog.ID
 }
 
 // restore executes RESTORE for BackupStatement, which has checked the privileges. It starts a job and waits for it.
@@ -272,9 +281,12 @@ func (u *Runner) restore(source *parser.Statement, st *ast.Restore) error {
 	if err != nil {
 		return err
 	}
-	id, err := u.Backups.StartRestore(u.State.Ctx, req)
+	id, gap, err := u.Backups.StartRestore(u.State.Ctx, req)
 	if err != nil {
 		return err
+	}
+	if gap != "" {
+		u.State.Warning(sqlstate.DataCorrupted, "%s", gap)
 	}
 	u.Recorder.AuditCommitted(source)
 	j, err := u.Jobs.Wait(u.State.Ctx, id)
@@ -294,9 +306,12 @@ func (u *Runner) restore(source *parser.Statement, st *ast.Restore) error {
 }
 
 func (u *Runner) restoreRequest(st *ast.Restore) (req RestoreRequest, err error) {
-	o, err := parseBackupOptions(st.Options, "key_file", "owner")
+	o, err := parseBackupOptions(st.Options, "key_file", "owner", "allow_gap")
 	if err != nil {
 		return req, err
+	}
+	if req.AllowGap = o.allowGap; o.allowGap && st.AsOf != nil {
+		return req, sqlstate.New(sqlstate.SyntaxError, "cannot specify both allow_gap and AS OF SYSTEM TIME")
 	}
 	req.BackupTarget, req.Creator = BackupTarget{URL: st.URL, KeyFile: o.keyFile}, u.State.UserID
 	if req.Task, err = clone.NewRestoreTask(u.State.Catalog(), st); err != nil {

@@ -86,8 +86,8 @@ func TestSupportWithDeadNodes(t *testing.T) {
 	first, second, third := c.nodes[0], c.nodes[1].id(), c.nodes[2].id()
 	c.awaitReplicas(first, 3, "", 30*time.Second)
 	for _, f := range c.diagnose(first) {
-		// The disk of a machine for tests may be full or slow.
-		require.True(t, f.Severity == doctor.Notice || strings.HasPrefix(f.Check, "disk-"), "%v", f)
+		// The disk of a machine for tests may be full or slow, and its processors may be overloaded.
+		require.True(t, f.Severity == doctor.Notice || strings.HasPrefix(f.Check, "disk-") || f.Check == "cpu-wait", "%v", f)
 	}
 
 	c.nodes[2].kill()

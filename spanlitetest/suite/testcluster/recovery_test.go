@@ -306,3 +306,39 @@ func reshape(ctx context.Context, a *server.AdminClient, rng *rand.Rand, starts 
 		}
 	}
 }
+
+// TestScheduleSurvivesRecovery checks that backups go on after a recovery, and that the findings name what is lost.
+func TestScheduleSurvivesRecovery(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		r, dir := startRecovering(t, 3, 2), t.TempDir()
+		s := connect(t, r.Cluster, 2)
+		exec(t, s, "CREATE TABLE t AS SELECT 1 AS v")
+		exec(t, s, "SELECT pg_create_logical_replication_slot('consumer', 'test_decoding')")
+		exec(t, s, "CREATE SCHEDULE main FOR BACKUP INTO '"+dir+"' RECURRING '@yearly' FULL BACKUP '@yearly' WITH (archive = '2s')")
+		backedUp := func() string {
+			now := exec(t, s, "SELECT now() + interval '1s'")[0][0]
+			within(t, time.Minute, func() bool {
+				return len(exec(t, s, "SELECT 1 FROM spanlite_backup_schedules WHERE restorable_to > '"+now+"'")) == 1
+			})
+			return now
+		}
+		before := backedUp()
+		r.Kill(1)
+		r.Kill(3)
+		r.recoverWithout(1, 3)
+
+		s = connect(t, r.Cluster, 2)
+		exec(t, s, "UPDATE t SET v = 2")
+		backedUp()
+		exec(t, s, "RESTORE TABLE t AS later FROM '"+dir+"'")
+		exec(t, s, "RESTORE TABLE t AS earlier FROM '"+dir+"' AS OF SYSTEM TIME '"+before+"'")
+		require.Equal(t, [][]string{{"1", "2"}}, exec(t, s, "SELECT * FROM earlier, later"))
+		require.Equal(t, []string{"redundancy-lost/0", "slot-lost/0"}, problems(t, r.Cluster, 2))
+		require.Positive(t, r.Node(2).Store().Health().UnderReplicated)
+
+		r.Wipe(1)
+		r.Wipe(3)
+		restartAll(t, r.Cluster, 1, 3)
+		awaitProblem(t, r.Cluster, 2, time.Minute, "slot-lost/0")
+	})
+}

@@ -748,6 +748,11 @@ create table earlier as select * from t as of system time '-1us';
 -- ## UNDROP TABLE
 drop table u;
 undrop table u;
+-- ## UNDROP DATABASE
+create database dropped;
+drop database dropped;
+undrop database dropped;
+drop database dropped;
 -- ## reads from the nearest replica
 alter table t set (max_staleness = '5s');
 set spanlite.max_staleness = '5s';

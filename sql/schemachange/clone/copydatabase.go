@@ -21,6 +21,8 @@ import (
 type Template struct {
 	Name string
 	At   hlc.Timestamp
+	// whole gives the copy the owner, privileges, settings and options of the database itself. It needs At.
+	whole bool
 }
 
 // LocaleFunc returns the locale of a new database, given that of its template.
@@ -96,6 +98,12 @@ func (m *foreignCopy) copyPastDatabase(template Template, to *catalog.Database, 
 	}
 	if err := m.defineDatabase(from, to, locale); err != nil {
 		return err
+	}
+	if template.whole {
+		own, _ := catalog.Renumber(from, m.ids)
+		db := own.(*catalog.Database)
+		to.Owner, to.Grants, to.Comment, to.KnowsMaintain = db.Owner, db.Grants, db.Comment, db.KnowsMaintain
+		to.Settings, to.ConnLimit, to.NoConnections = db.Settings, db.ConnLimit, db.NoConnections
 	}
 	// If the template was a branch and has been dropped, the node no longer knows it.
 	rows := from.Branch.Sender(x.Node.Config.DB, x.Node.Config.Clock)
@@ -280,12 +288,8 @@ func (c *objectCopy) copyDatabaseData(ctx context.Context, from Origin, db catal
 }
 
 // restoreDatabase copies a database of a backup. as is its new name.
-func (m *foreignCopy) restoreDatabase(name, as string) error {
+func (m *foreignCopy) restoreDatabase(from *catalog.Database, as string) error {
 	x := m.x
-	from := databaseNamed(m.catalog, name)
-	if from == nil {
-		return sqlstate.New(sqlstate.InvalidCatalogName, "database %q is not in the backup", name)
-	}
 	if id, err := x.Catalog.LockName(x.Ctx, 0, catalog.ClassDatabase, as); err != nil {
 		return err
 	} else if id != 0 {

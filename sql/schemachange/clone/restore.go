@@ -6,10 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -48,6 +50,13 @@ func (t RestoreTask) String() string {
 		return fmt.Sprintf("database %s as %s", t.Database, t.NewDatabase)
 	}
 	return fmt.Sprintf("table %s of database %s as %s", t.Table, t.Database, cmp.Or(t.NewTable, t.Table))
+}
+
+// Backup is one moment of the backups in a location.
+type Backup interface {
+	Origin
+	// LastMoment returns the last moment of the location at which an object matches, or 0 if there is none.
+	LastMoment(ctx context.Context, match func(catalog.Descriptor) bool) (hlc.Timestamp, error)
 }
 
 // restoreProgress is the progress of a job, as JSON.
@@ -105,7 +114,7 @@ func progressOf(j *job.Job) (p restoreProgress, err error) {
 }
 
 // Restore is the Run method of the job's worker. open returns the backup. It is not called if the work is already done.
-func Restore(ctx context.Context, e *change.Node, run *job.Run, task RestoreTask, open func() (Origin, error)) error {
+func Restore(ctx context.Context, e *change.Node, run *job.Run, task RestoreTask, open func() (Backup, error)) error {
 	progress, err := progressOf(run.Job)
 	if err != nil || progress.Done {
 		return err
@@ -136,7 +145,7 @@ func CleanRestore(ctx context.Context, e *change.Node, run *job.Run) error {
 }
 
 // attempt restores the objects in the transaction of x.
-func (a *restoreRun) attempt(x *change.Txn, from Origin) error {
+func (a *restoreRun) attempt(x *change.Txn, from Backup) error {
 	if err := clearCopy(x.Ctx, a.e, a.progress.Space); err != nil {
 		return err
 	}
@@ -152,10 +161,17 @@ func (a *restoreRun) attempt(x *change.Txn, from Origin) error {
 	x.Session, x.Catalog.Path.Database = w.Session(), a.task.Into
 	err := copyForeign(x, from, func(m *foreignCopy) error {
 		m.fallbackOwner, m.watcher = a.task.FallbackOwner, a
-		if a.task.Table == "" {
-			return m.restoreDatabase(a.task.Database, a.task.NewDatabase)
+		db := databaseNamed(m.catalog, a.task.Database)
+		switch {
+		case db == nil:
+			missing := sqlstate.New(sqlstate.InvalidCatalogName, "database %q is not in the backup", a.task.Database)
+			return withMoment(x.Ctx, missing, from, func(d catalog.Descriptor) bool {
+				return d.DescKind() == catalog.KindDatabase && d.Head().Name == a.task.Database
+			})
+		case a.task.Table == "":
+			return m.restoreDatabase(db, a.task.NewDatabase)
 		}
-		return m.restoreTable(&a.task)
+		return m.restoreTable(&a.task, db, from)
 	})
 	if err != nil {
 		return err
@@ -184,14 +200,21 @@ func (a *restoreRun) advance(ctx context.Context, table string, done, tables int
 	})
 }
 
-// restoreTable copies a table of a backup.
-func (m *foreignCopy) restoreTable(task *RestoreTask) error {
+// withMoment adds a hint to the error for a missing object, if the backups have it at another moment.
+func withMoment(ctx context.Context, missing *sqlstate.Error, from Backup, match func(catalog.Descriptor) bool) error {
+	switch at, err := from.LastMoment(ctx, match); {
+	case err != nil:
+		return missing.WithHint("If it was dropped, restore an earlier moment with AS OF SYSTEM TIME. The view spanlite_events has the time of each DROP.")
+	case at != 0:
+		return missing.WithHint("The backups have it at another moment. The last one is AS OF SYSTEM TIME '%s'.", at.Time().UTC().Format("2006-01-02 15:04:05.000000-07"))
+	}
+	return missing
+}
+
+// restoreTable copies a table of a database of a backup.
+func (m *foreignCopy) restoreTable(task *RestoreTask, db *catalog.Database, from Backup) error {
 	if ok, err := m.x.Catalog.LockShared(m.x.Ctx, task.Into); !ok {
 		return cmp.Or(err, error(sqlstate.New(sqlstate.InvalidCatalogName, "the database has been dropped")))
-	}
-	db := databaseNamed(m.catalog, task.Database)
-	if db == nil {
-		return sqlstate.New(sqlstate.InvalidCatalogName, "database %q is not in the backup", task.Database)
 	}
 	if into, ok := m.x.Catalog.ByID(task.Into).(*catalog.Database); ok && !into.Locale.SameRules(db.Locale) {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "database %q in the backup has another locale than database %q", db.Name, into.Name).
@@ -209,6 +232,11 @@ func (m *foreignCopy) restoreTable(task *RestoreTask) error {
 			return m.copyTable(t, ast.ObjectName{Pos: ast.NoPos, Schema: task.NewSchema, Name: task.NewTable}, nil)
 		}
 	}
-	return sqlstate.New(sqlstate.UndefinedTable, "table %q of database %q is not in the backup", task.Table, task.Database).
+	missing := sqlstate.New(sqlstate.UndefinedTable, "table %q of database %q is not in the backup", task.Table, task.Database).
 		WithDetail("The schemas searched were: %s.", strings.Join(task.Schemas, ", "))
+	return withMoment(m.x.Ctx, missing, from, func(d catalog.Descriptor) bool {
+		t, ok := d.(*catalog.Table)
+		return ok && t.Name == task.Table && t.Database == db.ID && t.Persistence != 't' &&
+			(m.catalog.ByID(t.Schema) == nil || slices.Contains(task.Schemas, m.nameOf(t.Schema))) // the schema may be dropped too
+	})
 }

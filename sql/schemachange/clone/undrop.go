@@ -41,6 +41,18 @@ func eachDrop(ctx context.Context, e *change.Node, span keys.Span, after, upTo h
 	})
 }
 
+// eachRecentDrop is eachDrop for all drops up to now that garbage collection has left. fn may get a drop more than once.
+func eachRecentDrop(ctx context.Context, e *change.Node, now hlc.Timestamp, fn func(catalog.Descriptor, hlc.Timestamp)) error {
+	for after := now.Add(-e.Config.GCTTL); ; {
+		err := eachDrop(ctx, e, catalog.DescriptorSpan(), after, now, fn)
+		late, ok := errors.AsType[*kv.BeforeGCError](err)
+		if !ok || late.Threshold <= after {
+			return err
+		}
+		after = late.Threshold // garbage collection has moved on, or the window was shorter before
+	}
+}
+
 // DroppedTables returns the tables of the current database that can be brought back, the most recently dropped first.
 func DroppedTables(ctx context.Context, e *change.Node, coll *catalog.Collection) ([]DroppedTable, error) {
 	now := e.Config.DB.Now()
@@ -59,15 +71,7 @@ func DroppedTables(ctx context.Context, e *change.Node, coll *catalog.Collection
 			}
 		}
 	}
-	var err error
-	for after := now.Add(-e.Config.GCTTL); ; {
-		err = eachDrop(ctx, e, catalog.DescriptorSpan(), after, now, note)
-		late, ok := errors.AsType[*kv.BeforeGCError](err)
-		if !ok || late.Threshold <= after {
-			break
-		}
-		after = late.Threshold // garbage collection has moved on, or the window was shorter before
-	}
+	err := eachRecentDrop(ctx, e, now, note)
 	if err == nil {
 		err = e.Config.Source.Sync(ctx)
 	}
@@ -114,8 +118,56 @@ func LastVersion(ctx context.Context, e *change.Node, d catalog.Descriptor, at h
 	return last, err
 }
 
-// Undrop executes UNDROP TABLE.
+// undropDatabase makes a branch of the most recently dropped database with a name, as of the moment before the drop.
+func undropDatabase(x *change.Txn, name, as string) error {
+	if !x.Superuser() { // the copy has the owners and privileges of the past
+		return change.Denied("must be superuser to bring back a dropped database")
+	}
+	if !x.Session.RunAlone() {
+		return sqlstate.New(sqlstate.ActiveSQLTransaction, "UNDROP DATABASE cannot run inside a transaction block")
+	}
+	if id, err := x.Catalog.LockName(x.Ctx, 0, catalog.ClassDatabase, as); err != nil {
+		return err
+	} else if id != 0 {
+		return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", as).WithHint("Give the dropped database another name with AS.")
+	}
+	now, err := x.Node.Config.DB.Now(), error(nil)
+	if present := x.Node.Config.Present; present != nil { // another node may have dropped it a moment ago
+		if now, err = present(x.Ctx); err != nil {
+			return err
+		}
+	}
+	var dropped hlc.Timestamp
+	err = eachRecentDrop(x.Ctx, x.Node, now, func(d catalog.Descriptor, ts hlc.Timestamp) {
+		if d.DescKind() == catalog.KindDatabase && d.Head().Name == name {
+			dropped = max(dropped, ts)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	const hint = "RESTORE DATABASE reads it from a backup."
+	if dropped == 0 {
+		return sqlstate.New(sqlstate.InvalidCatalogName, "there is no dropped database %q", name).
+			WithDetail("A database can be brought back for %s.", x.Node.Config.GCTTL).WithHint(hint)
+	}
+	db := &catalog.Database{Header: catalog.Header{Name: as}}
+	if db.ID, err = x.NewID(); err != nil {
+		return err
+	}
+	same := func(l catalog.DatabaseLocale) (catalog.DatabaseLocale, error) { return l, nil }
+	err = CopyDatabase(x, Template{Name: name, At: dropped.Prev(), whole: true}, db, same)
+	if _, late := errors.AsType[*kv.BeforeGCError](err); late {
+		return sqlstate.New(sqlstate.InvalidCatalogName, "garbage collection has removed database %q", name).WithHint(hint)
+	}
+	return err
+}
+
+// Undrop executes UNDROP TABLE and UNDROP DATABASE.
 func Undrop(x *change.Txn, stmt *ast.Undrop) error {
+	if stmt.Database {
+		return undropDatabase(x, stmt.Name.Name, cmp.Or(stmt.As.Name, stmt.Name.Name))
+	}
 	found, err := findDropped(x, stmt.Name)
 	if err != nil {
 		return err

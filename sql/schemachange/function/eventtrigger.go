@@ -42,7 +42,9 @@ func EventTag(stmt ast.Statement) string {
 	kind := ast.ObjectTable
 	switch stmt := stmt.(type) {
 	case *ast.Undrop:
-		return "CREATE TABLE"
+		if !stmt.Database {
+			return "CREATE TABLE"
+		}
 	case *ast.Comment:
 		kind = stmt.Kind
 	case *ast.Grant:

@@ -1,9 +1,10 @@
 package ast
 
-// Undrop is UNDROP TABLE.
+// Undrop is UNDROP TABLE or, with Database set, UNDROP DATABASE.
 type Undrop struct {
 	Pos
-	Name ObjectName
+	Database bool
+	Name     ObjectName
 	// As is the new name, or zero.
 	As ObjectName
 }
@@ -23,7 +24,12 @@ type Restore struct {
 }
 
 // Tag implements Statement.
-func (*Undrop) Tag() string { return "UNDROP TABLE" }
+func (s *Undrop) Tag() string {
+	if s.Database {
+		return "UNDROP DATABASE"
+	}
+	return "UNDROP TABLE"
+}
 
 // Tag implements Statement.
 func (s *Restore) Tag() string {

@@ -9,11 +9,7 @@ func (p *parser) restoration() ast.Statement {
 	case verb.text == "undrop":
 		s := &ast.Undrop{Pos: p.pos()}
 		p.i++
-		p.expect(kwTable)
-		s.Name = p.objectName()
-		if p.accept(kwAs) {
-			s.As = p.objectName()
-		}
+		s.Database, s.Name, s.As = p.restoredObject()
 		return s
 	case verb.text == "restore":
 		return p.restore()
@@ -21,19 +17,26 @@ func (p *parser) restoration() ast.Statement {
 	return nil
 }
 
-func (p *parser) restore() ast.Statement {
-	s := &ast.Restore{Pos: p.pos(), Kind: ast.ObjectTable}
-	p.i++
-	name := p.objectName
-	if p.accept(kwDatabase) {
-		s.Kind = ast.ObjectDatabase
-		name = p.plainName
+// restoredObject parses TABLE or DATABASE, a name, and an optional new name.
+func (p *parser) restoredObject() (database bool, name, as ast.ObjectName) {
+	parseName := p.objectName
+	if database = p.accept(kwDatabase); database {
+		parseName = p.plainName
 	} else {
 		p.expect(kwTable)
 	}
-	s.Name = name()
-	if p.accept(kwAs) {
-		s.As = name()
+	if name = parseName(); p.accept(kwAs) {
+		as = parseName()
+	}
+	return database, name, as
+}
+
+func (p *parser) restore() ast.Statement {
+	s := &ast.Restore{Pos: p.pos(), Kind: ast.ObjectTable}
+	p.i++
+	var database bool
+	if database, s.Name, s.As = p.restoredObject(); database {
+		s.Kind = ast.ObjectDatabase
 	}
 	p.expect(kwFrom)
 	s.URL = p.stringConst()

@@ -1,0 +1,187 @@
+package server
+
+// These tests damage backups and drop objects, and check that restores, findings and schedules say so.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/doctor"
+)
+
+// filesOf returns the files of a location that match a pattern, oldest first.
+func filesOf(t *testing.T, dir, pattern string) []string {
+	files, err := filepath.Glob(filepath.Join(dir, pattern))
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	return files
+}
+
+// TestEachDamageIsRefusedAndFound removes, truncates and alters each object of a location.
+func TestEachDamageIsRefusedAndFound(t *testing.T) {
+	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+	for range 2 {
+		c.must(ctx, "UPDATE t SET v = v + 1")
+		c.must(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", dir))
+	}
+	require.Empty(t, askDamage(ctx, n))
+	restore, manifests := fmt.Sprintf("RESTORE TABLE t AS u FROM '%s'", dir), filesOf(t, dir, "manifests/*")
+	// A restore reads the later values of counters only from its last layer.
+	loc, err := backup.Open(ctx, dir, nil, nil)
+	require.NoError(t, err)
+	defer loc.Close()
+	layers, err := loc.Layers(ctx)
+	require.NoError(t, err)
+	unneeded := map[string]bool{}
+	for _, layer := range layers[:2] {
+		m, err := loc.Manifest(ctx, layer)
+		require.NoError(t, err)
+		for _, f := range m.Later {
+			unneeded[filepath.Base(f.Name)] = true
+		}
+	}
+	for _, name := range slices.Concat(manifests, filesOf(t, dir, "data/*/*"), filesOf(t, dir, "L*")) {
+		good, err := os.ReadFile(name)
+		require.NoError(t, err)
+		altered := slices.Clone(good)
+		altered[len(good)-12] ^= 1
+		for _, bad := range [][]byte{nil, good[:len(good)/2], altered} {
+			if bad == nil && filepath.Base(name) == "LATEST" {
+				continue // as in a location of release 0.4
+			}
+			require.NoError(t, os.Remove(name))
+			if bad != nil {
+				require.NoError(t, os.WriteFile(name, bad, 0o600))
+			}
+			if err := c.exec(ctx, restore); unneeded[filepath.Base(name)] {
+				require.NoError(t, err)
+				require.Equal(t, "[3]", c.line("SELECT v FROM u"))
+				c.must(ctx, "DROP TABLE u")
+			} else {
+				require.Equal(t, "XX001", code(err), "%s with %d bytes", name, len(bad))
+			}
+			require.Eventually(t, func() bool { return len(askDamage(ctx, n)) == 1 }, time.Minute, time.Millisecond, name)
+			require.NoError(t, os.WriteFile(name, good, 0o600))
+		}
+	}
+
+	require.NoError(t, os.Remove(manifests[1]))
+	require.ErrorContains(t, c.exec(ctx, restore), "the backups have a gap: the changes from")
+	require.Equal(t, "42601", code(c.exec(ctx, restore+" AS OF SYSTEM TIME '-1ms' WITH (allow_gap)")))
+	c.must(ctx, restore+" WITH (allow_gap)")
+	require.Equal(t, "[1]", c.line("SELECT v FROM u"))
+}
+
+// TestScheduleRepairsDamage moves the clock, so that a schedule reads its files.
+func TestScheduleRepairsDamage(t *testing.T) {
+	ctx, dir, cfg := t.Context(), t.TempDir(), inMemory()
+	cfg.Time = tick.NewClock()
+	n := startNode(t, cfg)
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
+	c.must(ctx, fmt.Sprintf("CREATE SCHEDULE s FOR BACKUP INTO '%s' RECURRING '@every 9000h'", dir))
+	c.await("SELECT last_backup IS NOT NULL FROM spanlite_backup_schedules", "[t]")
+	awaitMinutes := func(condition string) {
+		c.await("SELECT bool_and("+condition+") FROM spanlite_backup_schedules, spanlite.advance_clock('1 minute')", "[t]")
+	}
+	file := filesOf(t, dir, "data/*/*")[0]
+	good, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(file, good[1:], 0o600))
+	first := strings.Trim(c.line("SELECT last_backup FROM spanlite_backup_schedules"), "[]")
+	c.must(ctx, "SELECT spanlite.advance_clock('1 day')")
+	awaitMinutes(fmt.Sprintf("damage LIKE '%%%s%%' AND last_backup > '%s'", filepath.Base(file), first))
+	require.Equal(t, "[1]", restoredClient(t, dir, 0).line("SELECT v FROM t"))
+	require.Eventually(t, func() bool {
+		return slices.ContainsFunc(n.findings(ctx), func(f doctor.Finding) bool { return f.Check == "backup-damaged" })
+	}, time.Minute, 20*time.Millisecond)
+
+	require.NoError(t, os.WriteFile(file, good, 0o600))
+	awaitMinutes("damage IS NULL")
+	require.Len(t, filesOf(t, dir, "manifests/*"), 2)
+	require.NoError(t, os.Remove(filesOf(t, dir, "manifests/*")[1]))
+	require.Eventually(t, func() bool {
+		c.must(ctx, "SELECT spanlite.advance_clock('1 minute')")
+		loc, err := backup.Open(ctx, dir, nil, nil)
+		if err == nil {
+			defer loc.Close()
+			_, err = loc.Latest(ctx, false)
+		}
+		return err == nil
+	}, time.Minute, 20*time.Millisecond)
+}
+
+func TestRehearsal(t *testing.T) {
+	ctx, dir, cfg := t.Context(), t.TempDir(), inMemory()
+	cfg.StoreDir = t.TempDir()
+	c := connectTo(t, ctx, startNode(t, cfg))
+	c.must(ctx, "CREATE TABLE t (v int UNIQUE); INSERT INTO t SELECT generate_series(1, 100)")
+	schedule := fmt.Sprintf("CREATE SCHEDULE s FOR BACKUP INTO '%s' RECURRING '@every 9000h' WITH (rehearse = ", dir)
+	require.Equal(t, "22023", code(c.exec(ctx, schedule+"'often')")))
+	c.must(ctx, schedule+"'@every 1s')")
+	c.await("SELECT rehearsal_rows > 200, rehearsal_error IS NULL FROM spanlite_backup_schedules", "[t t]")
+	require.NoError(t, os.Truncate(filesOf(t, dir, "data/*/*")[0], 10))
+	c.await("SELECT rehearsal_error LIKE '%damaged%' FROM spanlite_backup_schedules", "[t]")
+	c.must(ctx, "DROP SCHEDULE s")
+	c.await("SELECT status FROM spanlite_jobs WHERE kind LIKE '%schedule'", "[cancelled]")
+	left, err := os.ReadDir(filepath.Join(cfg.StoreDir, rehearsalsFolder))
+	require.NoError(t, err)
+	require.Empty(t, left)
+}
+
+// TestDroppedDatabase brings a database back from the past, and from the moment of a backup that the hint names.
+func TestDroppedDatabase(t *testing.T) {
+	ctx, dir := t.Context(), t.TempDir()
+	n := startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	for _, text := range []string{
+		"CREATE ROLE ann CREATEDB; CREATE ROLE bob; CREATE ROLE gone", "CREATE DATABASE shop OWNER ann CONNECTION LIMIT 7",
+		"REVOKE ALL ON DATABASE shop FROM public; GRANT CONNECT ON DATABASE shop TO bob, gone",
+		"ALTER DATABASE shop SET work_mem = '9MB'; COMMENT ON DATABASE shop IS 'ours'", fmt.Sprintf("BACKUP INTO '%s'", dir),
+	} {
+		c.must(ctx, text)
+	}
+	inside := func(database, text string) string {
+		db := connectToDatabase(t, ctx, n, database)
+		defer db.c.Close(ctx)
+		return db.line(text)
+	}
+	inside("shop", "CREATE TABLE t AS SELECT 42 AS v")
+	require.Equal(t, "3D000", code(c.exec(ctx, "UNDROP DATABASE shop AS other")))
+	c.must(ctx, "DROP DATABASE shop (FORCE)")
+	c.must(ctx, "DROP ROLE gone")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", dir))
+
+	for text, want := range map[string]string{
+		"SET ROLE ann; UNDROP DATABASE shop": "42501", "BEGIN; UNDROP DATABASE shop": "25001", "BEGIN READ ONLY; UNDROP DATABASE shop": "25006",
+		"UNDROP DATABASE shop AS defaultdb": "42P04",
+	} {
+		require.Equal(t, want, code(c.exec(ctx, text)), text)
+		c.must(ctx, "ROLLBACK")
+	}
+	c.must(ctx, "UNDROP DATABASE shop")
+	require.Equal(t, "[ann 7 {ann=CTc/ann,bob=c/ann} ours]",
+		c.line("SELECT datdba::regrole, datconnlimit, datacl, shobj_description(oid, 'pg_database') FROM pg_database WHERE datname = 'shop'"))
+	require.Equal(t, "[42 9MB]", inside("shop", "SELECT v, current_setting('work_mem') FROM t"))
+
+	var missing *pgconn.PgError
+	restore := fmt.Sprintf("RESTORE DATABASE shop AS restored FROM '%s' ", dir)
+	require.ErrorAs(t, c.exec(ctx, restore), &missing)
+	_, moment, found := strings.Cut(strings.TrimSuffix(missing.Hint, "."), "The last one is ")
+	require.True(t, found, missing.Hint)
+	c.must(ctx, restore+moment)
+	require.Equal(t, "[42]", inside("restored", "SELECT v FROM t"))
+}

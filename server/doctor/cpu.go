@@ -1,0 +1,73 @@
+package doctor
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// CPU.Recent covers at least recentTime, and CPU.Lasting at least lastingTime.
+	recentTime, lastingTime = 10 * time.Second, time.Minute
+	// A node is starved if it waits starvedRatio times as long as it runs. A machine that is merely busy stays well below this.
+	starvedRatio = 10
+)
+
+// CPUTimes says how long the threads of a process have run in a period, and how long they were ready to run but had no processor.
+type CPUTimes struct {
+	Period time.Duration `json:"period"`
+	Ran    time.Duration `json:"ran"`
+	Waited time.Duration `json:"waited"`
+}
+
+// waits reports whether the process has waited for much of the period, and ratio times as long as it has run.
+func (t CPUTimes) waits(ratio time.Duration) bool {
+	return t.Period > 0 && t.Waited >= t.Period/2 && t.Waited >= ratio*t.Ran
+}
+
+// CPU describes two periods that end now. Each is zero until the node has run for long enough.
+type CPU struct {
+	Recent  CPUTimes `json:"recent"`
+	Lasting CPUTimes `json:"lasting"`
+}
+
+// CPUWatch turns readings of the times of a process into periods. The zero value is ready for use. It is not safe for concurrent use.
+type CPUWatch struct{ readings []cpuReading }
+
+type cpuReading struct {
+	at          time.Time
+	ran, waited time.Duration
+}
+
+// Observe takes the times since the start of the process.
+func (w *CPUWatch) Observe(now time.Time, ran, waited time.Duration) (c CPU) {
+	needed := 0
+	for i, r := range w.readings {
+		t := CPUTimes{now.Sub(r.at), max(ran-r.ran, 0), max(waited-r.waited, 0)} // the times of a thread end with it
+		if t.Period >= recentTime {
+			c.Recent = t
+		}
+		if t.Period >= lastingTime {
+			c.Lasting, needed = t, i
+		}
+	}
+	w.readings = slices.Delete(w.readings, 0, needed)
+	if n := len(w.readings); n == 0 || now.Sub(w.readings[n-1].at) >= recentTime/2 {
+		w.readings = append(w.readings, cpuReading{now, ran, waited})
+	}
+	return c
+}
+
+func checkCPU(e *exam) {
+	for _, n := range e.answering() {
+		c, severity := n.Vitals.CPU, Notice
+		if !c.Recent.waits(1) {
+			continue
+		}
+		if c.Lasting.waits(starvedRatio) {
+			severity = Warning
+		}
+		e.report(severity, "cpu-wait", n.ID, "%s waits for a processor for %d %% of the time in which it has work, so its statements are slow.",
+			n.ID, int(100*c.Recent.Waited.Seconds()/(c.Recent.Waited+c.Recent.Ran).Seconds())).
+			remedy("top").hint("Run this %s. Stop other programs, raise the CPU limit of the container, or add processors.", n.place())
+	}
+}

@@ -1,0 +1,82 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/server/backup"
+)
+
+const (
+	// rehearsalsFolder is the folder in the store for the clusters that schedules restore as a test.
+	rehearsalsFolder = "rehearsals"
+	// The restored node shares the memory of the process with the real one.
+	rehearsalCacheBytes, rehearsalSQLBytes = 64 << 20, 256 << 20
+	// A rehearsal fails if fewer than rehearsalReserves times the reserve of the store are free.
+	rehearsalReserves = 4
+)
+
+var errRehearsalSpace = errors.New("the disk of the node has too little free space for a restored copy of the cluster")
+
+// rehearser returns backupjob.Service.Rehearse for a node. It deletes what an earlier process has left behind.
+func rehearser(of *folder) (func(context.Context, *backup.Snapshot) (int64, error), error) {
+	parent := os.TempDir()
+	if of.onDisk() {
+		parent = filepath.Join(of.dir, rehearsalsFolder)
+		if err := os.RemoveAll(parent); err != nil {
+			return nil, err
+		}
+	}
+	return func(ctx context.Context, from *backup.Snapshot) (rows int64, err error) {
+		if err := os.MkdirAll(parent, privateFolder); err != nil {
+			return 0, err
+		}
+		dir, err := os.MkdirTemp(parent, "spanlite-rehearsal-")
+		if err != nil {
+			return 0, err
+		}
+		rows, err = rehearse(ctx, dir, from)
+		return rows, errors.Join(err, os.RemoveAll(dir))
+	}, nil
+}
+
+// rehearse restores a snapshot into a folder, starts the node without sockets, and makes the checks of 'spanlite debug check'. As in
+// any restored cluster, subscriptions are disabled, so the node contacts nobody.
+func rehearse(ctx context.Context, dir string, from *backup.Snapshot) (rows int64, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	checkSpace := func(int64) {
+		if capacity, available := diskSpace(dir); capacity > 0 && available < rehearsalReserves*store.SpaceReserve(capacity) {
+			cancel(errRehearsalSpace)
+		}
+	}
+	checkSpace(0)
+	cfg := Config{
+		StoreDir: dir, ListenAddr: noSocket, SQLAddr: noSocket, CacheBytes: rehearsalCacheBytes, SQLMemoryBytes: rehearsalSQLBytes, PauseJobs: true,
+	}
+	from.TempDir = dir
+	if rows, err = Restore(ctx, cfg, from, checkSpace); err != nil {
+		return 0, cmp.Or(context.Cause(ctx), err)
+	}
+	n, err := Start(ctx, cfg)
+	if err != nil {
+		return rows, fmt.Errorf("start the restored node: %w", err)
+	}
+	defer func() { err = errors.Join(err, n.Stop()) }()
+	if unreadable := n.catalog.Snapshot().Unreadable(); len(unreadable) > 0 {
+		return rows, fmt.Errorf("the definitions of %d restored objects cannot be read; 'spanlite debug check' shows whether the cluster has this problem too", len(unreadable))
+	}
+	verdict, err := n.sql.Verify(ctx)
+	if err != nil {
+		return rows, fmt.Errorf("verify the restored tables: %w", err)
+	}
+	if len(verdict.Problems) > 0 { // they may contain keys of rows, which the log must not have
+		return rows, fmt.Errorf("the restored rows disagree with %d constraints or indexes; 'spanlite debug check' shows whether the cluster has this problem too", len(verdict.Problems))
+	}
+	return rows, nil
+}
