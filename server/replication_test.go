@@ -279,6 +279,7 @@ func TestSlotConsumers(t *testing.T) {
 	require.Equal(t, "57014", code(r.end(ctx)))
 
 	r, _ = startAt(0, end, 2)
+	c.await("SELECT xact_start IS NULL FROM pg_stat_activity JOIN pg_replication_slots ON pid = active_pid", "[t]")
 	c.must(ctx, "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots")
 	require.Equal(t, "57P01", code(r.end(ctx)))
 

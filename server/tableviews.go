@@ -38,7 +38,8 @@ func indexesView() *catalog.Virtual {
 	v := view(indexesViewID, "spanlite_indexes",
 		column("database", types.Text), column("schema", types.Text), column("table_name", types.Text), column("name", types.Text),
 		column("is_unique", types.Bool), column("bytes", types.Int8), column("scans", types.Int8),
-		column("is_constraint", types.Bool), column("relid", types.Oid), column("indexrelid", types.Oid))
+		column("is_constraint", types.Bool), column("relid", types.Oid), column("indexrelid", types.Oid),
+		column("is_partitioned", types.Bool), column("parent_indexrelid", types.Oid))
 	v.Readers = catalog.RoleReadAllStats
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
 		return eachTable(ctx, env, func(t *tableFigures) error {
@@ -46,10 +47,15 @@ func indexesView() *catalog.Virtual {
 				if x.Hidden {
 					continue
 				}
+				parent := types.Null
+				if x.Parent != 0 {
+					parent = types.NewOID(types.OID(x.Parent))
+				}
 				err := emit(types.Row{
 					types.NewString(t.database), types.NewString(t.schema), types.NewString(t.Name), types.NewString(x.Name),
 					types.NewBool(x.Unique), types.NewInt(int64(t.stats.IndexBytes())), types.NewInt(t.indexes.Of(t.Table, x).Scans),
 					types.NewBool(x.Constraint != 0), types.NewOID(types.OID(t.ID)), types.NewOID(types.OID(x.OID)),
+					types.NewBool(t.Partitioned()), parent,
 				})
 				if err != nil {
 					return err

@@ -32,6 +32,8 @@ const (
 	historyViewID       catalog.ID = 15955
 	findingsViewID      catalog.ID = 15956
 	rangeHistoryViewID  catalog.ID = 15959
+
+	recentStatementsViewID catalog.ID = 15960
 )
 
 // clusterViews returns spanlite_nodes, spanlite_ranges and similar views. They are in pg_catalog, and therefore on every search
@@ -41,7 +43,7 @@ func (n *Node) clusterViews() []*catalog.Virtual {
 	return []*catalog.Virtual{
 		c.nodesView(), n.cluster.rangesView(), c.jobsView(), c.droppedTablesView(), c.branchesView(), c.eventsView(), c.conflictsView(), c.statementsView(),
 		featuresView(), c.placementView(), schedulesView(&n.backups), n.findingsView(), tablesView(), indexesView(),
-		c.historyView(), c.nodeHistoryView(), c.rangeHistoryView(),
+		c.historyView(), c.nodeHistoryView(), c.rangeHistoryView(), recentStatementsView(c),
 	}
 }
 

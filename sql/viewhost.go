@@ -53,13 +53,19 @@ func (h *viewHost) Settings(emit func(system.Setting) error) error {
 			continue
 		}
 		out := system.Setting{
-			Name: v.Name, Value: h.state.Vars.Raw(v), Unit: v.Unit, Category: v.Category, Desc: v.Desc,
+			Name: v.Name, Value: h.state.Vars.Raw(v), Unit: v.Unit, Category: v.Category, Desc: v.Desc, Note: v.Note(),
 			Context: string(v.Context), Kind: string(v.Kind), Boot: v.Boot, EnumValues: v.Values,
 		}
 		out.Source, out.Reset = h.state.Vars.Origin(v)
 		if v.Cluster {
-			out.Value, _ = v.Stored(h.variables.ClusterSetting(v))
-			out.Reset = out.Value
+			stored := h.variables.ClusterSetting(v)
+			out.Value, _ = v.Stored(stored)
+			if out.Reset = out.Value; stored != "" {
+				out.Source = "configuration file" // as for ALTER SYSTEM in PostgreSQL
+			}
+		}
+		if _, ofNode := h.srv.cfg.Settings[v.Name]; ofNode || v.Name == "max_connections" {
+			out.Source, out.Reset, out.Note = "override", out.Value, ""
 		}
 		out.Min, out.Max = v.Limits()
 		if err := emit(out); err != nil {
@@ -88,6 +94,9 @@ func (h *viewHost) Activity(emit func(system.Activity) error) error {
 			out.QueryID, out.Sender = a.QueryID, shownSender(a.Stream)
 			out.WaitType, out.WaitEvent = waitEvent(a, waits)
 			out.BackendStart, out.QueryStart, out.StateChanged, out.TxnStart = a.BackendStart, a.QueryStart, a.StateChange, a.TransactionStart
+			if a.Replication && a.State == "active" && a.Txn == "" { // a stream is one long command, but no transaction
+				out.TxnStart = time.Time{}
+			}
 			out.State, out.Query, out.ClientPort = a.State, a.Query, -1
 			if hostPart, port, err := net.SplitHostPort(a.RemoteAddr); err == nil {
 				out.ClientAddr = hostPart

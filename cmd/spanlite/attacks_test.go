@@ -400,7 +400,7 @@ func settingRole(t *testing.T, v *victim) {
 func readSecrets(t *testing.T, v *victim) {
 	c := v.eve(t)
 	for _, rel := range []string{"pg_authid", "pg_shadow", "pg_statistic", "pg_hba_file_rules", "spanlite_conflicts", "spanlite_findings", "spanlite_ranges",
-		"spanlite_events", "spanlite_tables", "spanlite_indexes", "spanlite_statements", "spanlite_history", "spanlite_node_history", "spanlite_range_history"} {
+		"spanlite_events", "spanlite_tables", "spanlite_indexes", "spanlite_statements", "spanlite_recent_statements", "spanlite_history", "spanlite_node_history", "spanlite_range_history"} {
 		v.refused(t, c, "42501", "select * from "+rel)
 	}
 	v.refused(t, c, "42501", "show hba_rules")

@@ -21,7 +21,7 @@ import (
 )
 
 // This file collects the data for pg_stat_statements and spanlite_statements: the number and duration of executions of each
-// statement, regardless of its constants. A cached plan has a pointer to its counters. Counting therefore costs only two clock
+// statement, regardless of its constants. A cached plan has a pointer to its counters. Counting therefore costs only three clock
 // readings and an uncontended lock.
 
 // StatementKey identifies a statement.
@@ -48,6 +48,8 @@ type StatementStats struct {
 	// Plan is the EXPLAIN text without constants of the execution at time Planned. It is empty if there is no plan.
 	Plan    string    `json:"plan,omitempty"`
 	Planned time.Time `json:"planned,omitzero"`
+	// Recent has the work in each of Windows. It is set only together with the plans, and not by nodes of release 0.4.
+	Recent []Work `json:"recent,omitempty"`
 }
 
 // add adds an execution (Welford, 1962).
@@ -75,6 +77,10 @@ func (s *StatementStats) Merge(o *StatementStats) {
 	s.Total += o.Total
 	s.Min, s.Max = min(s.Min, o.Min), max(s.Max, o.Max)
 	s.Retries += o.Retries
+	s.Recent = append(s.Recent, make([]Work, max(len(o.Recent)-len(s.Recent), 0))...)
+	for i, w := range o.Recent {
+		s.Recent[i].add(w)
+	}
 	if o.Planned.After(s.Planned) {
 		s.Plan, s.Planned = o.Plan, o.Planned
 	}
@@ -101,8 +107,9 @@ type Counter struct {
 	// removed means that the counter was removed from the registry. The plan must then look up the statement again.
 	removed atomic.Bool
 
-	mu    sync.Mutex
-	stats StatementStats
+	mu     sync.Mutex
+	stats  StatementStats
+	recent recentWork
 	// usage decreases with every clean-up, so that unused statements are removed first.
 	usage float64
 	// sampled is the epoch of the plan in stats, or 0 if there is none.
@@ -210,10 +217,13 @@ func (r *statementRegistry) evicted() (count int64, since time.Time) {
 func (r *statementRegistry) all(plans bool) []StatementStats {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	out := make([]StatementStats, 0, len(r.counters))
+	out, now := make([]StatementStats, 0, len(r.counters)), time.Now()
 	for _, c := range r.counters {
 		c.mu.Lock()
 		st := c.stats
+		if plans {
+			st.Recent = c.recent.windows(now)
+		}
 		c.mu.Unlock()
 		if !plans {
 			st.Plan, st.Planned = "", time.Time{}
@@ -238,8 +248,10 @@ func (r *Recorder) Count(c *Counter, executed *plan.Physical, epoch uint64, tag 
 	if tag.HasCount {
 		rows = tag.Count
 	}
+	now, ms := time.Now(), took.Seconds()*1000
 	c.mu.Lock()
 	c.stats.add(took, rows)
+	c.recent.add(now, Work{Calls: 1, Rows: rows, Total: ms, Max: ms})
 	c.usage++
 	sample := executed != nil && epoch > c.sampled
 	if sample {
@@ -247,7 +259,7 @@ func (r *Recorder) Count(c *Counter, executed *plan.Physical, epoch uint64, tag 
 	}
 	c.mu.Unlock()
 	if sample {
-		text, now := r.samplePlan(executed), time.Now()
+		text := r.samplePlan(executed)
 		c.mu.Lock()
 		c.stats.Plan, c.stats.Planned = text, now
 		c.mu.Unlock()
@@ -269,6 +281,7 @@ func (r *Recorder) CountRetry(conflict error) {
 	if c := r.counter; c != nil {
 		c.mu.Lock()
 		c.stats.Retries++
+		c.recent.add(time.Now(), Work{Retries: 1})
 		c.mu.Unlock()
 	}
 }
@@ -346,7 +359,7 @@ func withoutValue(set *ast.Set) string {
 type StatisticsRequest struct {
 	Usage      bool `json:"usage"`
 	Statements bool `json:"statements"`
-	// Plans adds the sample plans to the statements.
+	// Plans adds the sample plans and the recent work to the statements.
 	Plans bool `json:"plans,omitempty"`
 	// Forget selects statements whose statistics are removed (pg_stat_statements_reset). It may be nil.
 	Forget *StatementKey `json:"forget,omitempty"`

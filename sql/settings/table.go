@@ -67,7 +67,9 @@ type Variable struct {
 	// Library is the library that defines the variable, or "". SHOW ALL and pg_settings list it only after the library is loaded.
 	Library string
 	// fixed means that Boot is the only permitted value.
-	fixed    bool
+	fixed bool
+	// ignored means that the variable is in hints.
+	ignored  bool
 	Category string
 	Desc     string
 	// parse validates a value and returns its canonical form. If it is nil, only Kind is checked.
@@ -104,9 +106,23 @@ var table = func() []Variable {
 	for i := range fixed {
 		all[len(all)-1-i].fixed = true
 	}
+	for i := range hints {
+		all[len(effective)+len(logging)+i].ignored = true
+	}
 	slices.SortFunc(all, compareNames)
 	return all
 }()
+
+// Note says that a variable exists only for compatibility with PostgreSQL. It is empty if the variable has an effect.
+func (v *Variable) Note() string {
+	switch {
+	case v.fixed:
+		return "Spanlite has this setting only for compatibility with PostgreSQL. It cannot be changed."
+	case v.ignored:
+		return "Spanlite has this setting only for compatibility with PostgreSQL. It has no effect."
+	}
+	return ""
+}
 
 func compareNames(a, b Variable) int {
 	return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name))
@@ -148,9 +164,6 @@ var effective = []Variable{
 		parse: parseDateStyle, complete: completeDateStyle, apply: applyDateStyle},
 	{Name: "default_statistics_target", Kind: Integer, Context: User, Boot: "100", Min: 1, Max: 10000, Category: "Query Tuning / Other Planner Options", Desc: "Sets the default statistics target.",
 		apply: func(v *Values, s string) { v.StatisticsTarget = int(atoi(s)) }},
-	{Name: "default_table_access_method", Kind: String, Context: User, Boot: "heap", Category: catClient, Desc: "Sets the default table access method for new tables."},
-	{Name: "default_tablespace", Kind: String, Context: User, Category: catClient, Desc: "Sets the default tablespace to create tables and indexes in."},
-	{Name: "default_toast_compression", Kind: Enum, Context: User, Boot: "pglz", Values: []string{"pglz", "lz4"}, Category: catClient, Desc: "Sets the default compression method for compressible values."},
 	{Name: "default_text_search_config", Kind: String, Context: User, Boot: "pg_catalog.english", Category: catLocale, Desc: "Sets default text search configuration."},
 	{Name: "default_transaction_deferrable", Kind: Bool, Context: User, Boot: "off", Category: catClient, Desc: "Sets the default deferrable status of new transactions.",
 		apply: func(v *Values, s string) { v.DefaultDeferrable = s == "on" }},
@@ -187,7 +200,6 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.Conversion.ExtraFloatDigits = int(atoi(s)) }},
 	{Name: "debug_parallel_query", Kind: Enum, Context: User, Boot: "off", Values: []string{"off", "on", "regress"}, Category: "Developer Options", Desc: "Forces the planner's use parallel query nodes.",
 		apply: func(v *Values, s string) { v.ForceParallel = s != "off" }},
-	{Name: "gin_fuzzy_search_limit", Kind: Integer, Context: User, Boot: "0", Max: 1<<31 - 1, Category: catDefaults, Desc: "Sets the maximum allowed result for exact search by GIN."},
 	{Name: hba.Setting, Kind: String, Context: Sighup, Private: true, Cluster: true, Category: "Connections and Authentication / Authentication", Desc: "Sets the host-based authentication rules, in the format of pg_hba.conf.",
 		parse: parseHBA},
 	{Name: hba.MapsSetting, Kind: String, Context: Sighup, Private: true, Cluster: true, Category: "Connections and Authentication / Authentication", Desc: "Sets the maps from the names in certificates and tokens to roles, in the format of pg_ident.conf.",
@@ -201,7 +213,6 @@ var effective = []Variable{
 	{Name: "IntervalStyle", Kind: Enum, Context: User, Boot: "postgres", Values: []string{"postgres", "postgres_verbose", "sql_standard", "iso_8601"}, Report: true, Category: catLocale, Desc: "Sets the display format for interval values.",
 		apply: applyIntervalStyle},
 	{Name: "is_superuser", Kind: Bool, Context: Internal, Boot: "on", Report: true, NoReset: true, Hidden: true, Category: catPreset, Desc: "Shows whether the current user is a superuser."},
-	{Name: "jit", Kind: Bool, Context: User, Boot: "off", Category: catPlans, Desc: "Allow JIT compilation."},
 	{Name: "join_collapse_limit", Kind: Integer, Context: User, Boot: "8", Min: 1, Max: 1<<31 - 1, Category: catPlans, Desc: "Sets the FROM-list size beyond which JOIN constructs are not flattened.",
 		apply: func(v *Values, s string) { v.Planner.WrittenJoinOrder = s == "1" }},
 	{Name: "lc_messages", Kind: String, Context: Superuser, Boot: "C", Category: catLocale, Desc: "Sets the language in which messages are displayed.", parse: parseLocale},
@@ -210,7 +221,6 @@ var effective = []Variable{
 	{Name: "lc_time", Kind: String, Context: User, Boot: "C", Category: catLocale, Desc: "Sets the locale for formatting date and time values.", parse: parseLocale},
 	{Name: "lock_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed duration of any wait for a lock.",
 		apply: func(v *Values, s string) { v.Timeouts.Lock = millis(s) }},
-	{Name: "maintenance_work_mem", Kind: Integer, Context: User, Unit: "kB", Boot: "65536", Min: 64, Max: 1<<31 - 1, Category: catResource, Desc: "Sets the maximum memory to be used for maintenance operations."},
 	{Name: "max_connections", Kind: Integer, Context: Postmaster, Boot: "100", Min: 1, Max: 262143, Category: catConnection, Desc: "Sets the maximum number of concurrent connections."},
 	{Name: "max_identifier_length", Kind: Integer, Context: Internal, Boot: "63", Min: 63, Max: 63, Category: catPreset, Desc: "Shows the maximum identifier length."},
 	{Name: "max_index_keys", Kind: Integer, Context: Internal, Boot: "32", Min: 32, Max: 32, Category: catPreset, Desc: "Shows the maximum number of index keys."},
@@ -274,7 +284,6 @@ var effective = []Variable{
 	{Name: "statement_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed duration of any statement.",
 		apply: func(v *Values, s string) { v.Timeouts.Statement = millis(s) }},
 	{Name: "superuser_reserved_connections", Kind: Integer, Context: Postmaster, Boot: "3", Max: 262143, Category: catConnection, Desc: "Sets the number of connection slots reserved for superusers."},
-	{Name: "synchronize_seqscans", Kind: Bool, Context: User, Boot: "on", Category: catCompat, Desc: "Enables synchronized sequential scans."},
 	{Name: "synchronous_commit", Kind: Enum, Context: User, Boot: "on", Values: []string{"local", "remote_write", "remote_apply", "on", "off"}, Category: "Write-Ahead Log / Settings", Desc: "Sets the current transaction's synchronization level.", parse: parseSynchronousCommit},
 	{Name: "tcp_keepalives_count", Kind: Integer, Context: User, Boot: "9", Max: 127, Category: catConnection, Desc: "Maximum number of TCP keepalive retransmits.",
 		apply: func(v *Values, s string) { v.KeepAlive.Count = int(atoi(s)) }},
@@ -295,7 +304,6 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.Timeouts.Sender = millis(s) }},
 	{Name: "work_mem", Kind: Integer, Context: User, Unit: "kB", Boot: "65536", Min: 64, Max: 1<<31 - 1, Category: catResource, Desc: "Sets the maximum memory to be used for query workspaces.",
 		apply: func(v *Values, s string) { v.WorkMemBytes = atoi(s) << 10 }},
-	{Name: "xmlbinary", Kind: Enum, Context: User, Boot: "base64", Values: []string{"base64", "hex"}, Category: catClient, Desc: "Sets how binary values are to be encoded in XML."},
 	{Name: "xmloption", Kind: Enum, Context: User, Boot: "content", Values: []string{"content", "document"}, Category: catClient, Desc: "Sets whether XML data in implicit parsing and serialization operations is to be considered as documents or content fragments.",
 		apply: func(v *Values, s string) { v.Conversion.XMLDocument = s == "document" }},
 }

@@ -1,7 +1,9 @@
 SELECT concat_ws('/', queryid, userid, dbid) AS id, query, plan, calls, rows, retries,
        total_exec_time / 1000 AS total, mean_exec_time / 1000 AS mean, max_exec_time / 1000 AS max,
        pg_get_userbyid(userid) AS role, datname AS database
-FROM spanlite_statements LEFT JOIN pg_database d ON d.oid = dbid
+FROM (SELECT *, 0::float8 AS seconds FROM spanlite_statements WHERE $4::float8 = 0
+      UNION ALL SELECT * FROM spanlite_recent_statements WHERE $4::float8 > 0 AND seconds = $4::float8) s
+LEFT JOIN pg_database d ON d.oid = dbid
 WHERE strpos(lower(query), lower($1)) > 0
   AND ($2 OR query NOT LIKE 'SELECT coalesce(json_agg(console_row)%'
           OR userid NOT IN (SELECT oid FROM pg_roles WHERE pg_has_role(oid, 'pg_monitor', 'usage')))

@@ -227,7 +227,7 @@ func TestOtherDatabases(t *testing.T) {
 	require.NoError(t, catalogs.err)
 	require.Greater(t, len(catalogs.rows), 100)
 	// These views describe the whole cluster to operators. Ordinary roles must not read them at all.
-	forOperators := []string{"spanlite_events", "spanlite_indexes", "spanlite_range_history", "spanlite_ranges", "spanlite_statements", "spanlite_tables"}
+	forOperators := []string{"spanlite_events", "spanlite_indexes", "spanlite_range_history", "spanlite_ranges", "spanlite_recent_statements", "spanlite_statements", "spanlite_tables"}
 	require.NoError(t, here.run(t.Context(), "create role elsewhere_outsider", simple).err)
 	defer here.run(t.Context(), "drop role elsewhere_outsider", simple)
 	for _, c := range catalogs.rows {

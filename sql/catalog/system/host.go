@@ -108,6 +108,8 @@ type Setting struct {
 	Name, Value, Unit, Category, Desc, Context, Kind, Source, Boot, Reset string
 	Min, Max                                                              string
 	EnumValues                                                            []string
+	// Note is the column extra_desc.
+	Note string
 }
 
 // PreparedTransaction is a row of pg_prepared_xacts.
@@ -190,6 +192,7 @@ func pgSettings(r *reader) {
 		r.set("unit", textOrNull(s.Unit))
 		r.set("category", text(s.Category))
 		r.set("short_desc", text(s.Desc))
+		r.set("extra_desc", textOrNull(s.Note))
 		r.set("context", text(s.Context))
 		r.set("vartype", text(s.Kind))
 		r.set("source", text(s.Source))

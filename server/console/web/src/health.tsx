@@ -15,6 +15,8 @@ export function verdict(status: Status): { tone: Tone; summary: string; text: st
   // The doctor waits a few seconds before it warns of a node.
   const silent = status.nodes.find((n) => !n.live);
   if (silent) return { tone: "notice", summary: "Checking", text: `${node(silent.node)} does not answer at the moment.` };
+  const slow = status.findings?.find((f) => f.check === "cpu-wait");
+  if (slow) return { tone: "notice", summary: "Slow", text: slow.message };
   const n = status.nodes.length;
   return {
     tone: "good",

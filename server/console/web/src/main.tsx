@@ -5,11 +5,13 @@ import { type Polled, request, type Session, session, type Status, usePolled, us
 import { node } from "./format";
 import { knownNodes, Unavailable, verdict } from "./health";
 import { loggedOut, Login } from "./login";
+import { Backups } from "./pages/backups";
 import { Events } from "./pages/events";
 import { Jobs } from "./pages/jobs";
 import { Nodes } from "./pages/nodes";
 import { Overview } from "./pages/overview";
 import { Ranges } from "./pages/ranges";
+import { Replication } from "./pages/replication";
 import { Sessions } from "./pages/sessions";
 import { Settings } from "./pages/settings";
 import { Statements } from "./pages/statements";
@@ -24,14 +26,18 @@ const pages: Record<string, FunctionComponent<{ status: Status }>> = {
   Tables,
   Ranges,
   Jobs,
+  Backups,
+  Replication,
   Nodes,
   Events,
   Settings,
 };
 const names = Object.keys(pages);
 const link = (name: string) => `#/${name.toLowerCase()}`;
+/** The key that opens each page. */
+const shortcuts = [..."123456br789"];
 
-/** Returns the name of the page in the address. The keys 1 to 9 choose a page. */
+/** Returns the name of the page in the address. */
 function usePage() {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {
@@ -45,7 +51,7 @@ function usePage() {
 
 function shortcut(e: KeyboardEvent) {
   if (e.ctrlKey || e.metaKey || e.altKey || (e.target as Element).closest("input[type=search], dialog")) return;
-  const name = names[Number(e.key) - 1];
+  const name = names[shortcuts.indexOf(e.key)];
   if (name) location.hash = link(name);
   if (e.key === "/") {
     e.preventDefault();
@@ -78,8 +84,8 @@ function Frame({ user, status: { data, error } }: { user: Session; status: Polle
         </a>
         <nav>
           {names.map((n, i) => (
-            <a href={link(n)} aria-current={n === name ? "page" : undefined} aria-keyshortcuts={String(i + 1)}>
-              {n} <kbd aria-hidden="true">{i + 1}</kbd>
+            <a href={link(n)} aria-current={n === name ? "page" : undefined} aria-keyshortcuts={shortcuts[i]}>
+              {n} <kbd aria-hidden="true">{shortcuts[i]}</kbd>
             </a>
           ))}
         </nav>

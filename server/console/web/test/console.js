@@ -2,6 +2,8 @@
 // each other. With SPANLITE_SCREENSHOTS, they save a picture of each page in that folder.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { after, before, test } from "node:test";
 import axe from "axe-core";
 import { chromium } from "playwright-core";
@@ -9,7 +11,21 @@ import { chromium } from "playwright-core";
 const cluster = JSON.parse(process.env.CONSOLE_TEST);
 const [first, second, third, fourth] = cluster.nodes;
 const screenshots = process.env.SPANLITE_SCREENSHOTS;
-const pages = ["Overview", "Statements", "Sessions", "Tables", "Ranges", "Jobs", "Nodes", "Events", "Settings"];
+const pages = [
+  "Overview",
+  "Statements",
+  "Sessions",
+  "Tables",
+  "Ranges",
+  "Jobs",
+  "Backups",
+  "Replication",
+  "Nodes",
+  "Events",
+  "Settings",
+];
+
+const backups = mkdtempSync(`${tmpdir()}/spanlite-console-`);
 
 let browser, page;
 const clients = [];
@@ -61,6 +77,9 @@ before(async () => {
     CREATE TABLE customers (id int PRIMARY KEY, email text UNIQUE, country text);
     CREATE TABLE orders (id int PRIMARY KEY, customer int, total numeric, note text);
     CREATE INDEX orders_by_total ON orders (total);
+    CREATE TABLE visits (day int, page text) PARTITION BY LIST (day);
+    CREATE TABLE visits_1 PARTITION OF visits FOR VALUES IN (1);
+    CREATE INDEX visits_by_page ON visits (page);
     CREATE TABLE "<img src=x onerror=alert(1)>" (id int);
     INSERT INTO customers SELECT i, i || '@example.com', 'de' FROM generate_series(1, 2000) i;
     INSERT INTO orders SELECT i, i % 2000, i % 97, repeat(md5(i::text), 5) FROM generate_series(1, 8000) i;
@@ -80,16 +99,21 @@ before(async () => {
 after(async () => {
   for (const client of clients) client.kill("SIGKILL");
   await browser?.close();
+  rmSync(backups, { recursive: true });
 });
 
 test("root needs no password, and the cluster is healthy", async () => {
-  // The machine of the test may really have a full disk.
-  await sees(page.getByRole("status"), /The cluster is healthy: all 4 nodes are up|The disk of n\d is nearly full/);
+  // The machine of the test may really have a full disk, or too few processors.
+  await sees(
+    page.getByRole("status"),
+    /The cluster is healthy: all 4 nodes are up|The disk of n\d is nearly full|waits for a processor/,
+  );
 });
 
 test("the slowest statement and its plan", async () => {
   await open("Statements");
   await page.getByRole("searchbox").fill("select");
+  await button("1 day").click();
   await button("Mean").click();
   await sees(rows("Statements").first(), "pg_sleep");
   await rows("Statements").first().getByRole("button").click();
@@ -102,13 +126,26 @@ test("the largest table and the unused index", async () => {
   await sees(rows("Tables"), "<img src=x");
   assert.equal(await rows("Tables").first().locator('[data-title="Rows written"]').textContent(), "8,000");
   assert.equal(sql("SELECT n_tup_ins FROM pg_stat_user_tables WHERE relname = 'orders'"), "8000");
-  assert.deepEqual(await rows("Unused indexes").locator("b").allTextContents(), ["orders_by_total"]);
+  const drops = await rows("Unused indexes").locator("code").allTextContents();
+  assert.deepEqual(drops, ["DROP INDEX CONCURRENTLY public.orders_by_total;", "DROP INDEX public.visits_by_page;"]);
+  sql(drops[1]);
 });
 
 test("the hottest range", async () => {
   await open("Ranges");
   await sees(rows("Ranges").first(), "from customers");
   await page.getByRole("img", { name: "Heat map" }).waitFor();
+});
+
+// A new slot waits for open transactions, so this test precedes the next one.
+test("a schedule, and a slot without a consumer", async () => {
+  await open("Backups");
+  await page.getByText("The cluster has no schedule of backups.").waitFor();
+  sql(`CREATE SCHEDULE nightly FOR BACKUP INTO '${backups}' RECURRING '@daily';
+    SELECT pg_create_logical_replication_slot('warehouse', 'pgoutput');`);
+  await sees(rows("Schedules").filter({ hasText: "nightly" }), "running");
+  await page.keyboard.press("r");
+  await sees(rows("Replication slots").filter({ hasText: "warehouse" }), /inactive.* s of 1 d/);
 });
 
 test("a blocked session and its blocker, on two other nodes", async () => {
@@ -125,6 +162,15 @@ test("a job can be paused", async () => {
   await open("Jobs");
   await confirm(/^Pause job/);
   await sees(rows("Jobs"), "paused");
+});
+
+test("only the settings with a meaning, and only real changes", async () => {
+  await open("Settings");
+  await page.getByLabel("Only changed settings").check();
+  assert.deepEqual(await rows("Settings").locator("b").allTextContents(), ["hba_rules changed"]);
+  await page.getByLabel("Only changed settings").uncheck();
+  await page.getByRole("searchbox").fill("archive_mode");
+  await page.getByText("No settings found.").waitFor();
 });
 
 for (const [width, height, colorScheme] of [

@@ -77,21 +77,28 @@ function actions(j: Job) {
   );
 }
 
+/** Lists the jobs of some kinds, or all. */
+export function JobList({ kinds, empty }: { kinds?: string[]; empty: string }) {
+  return (
+    <Loaded from={useQuery<Job>("jobs", 3000)}>
+      {(rows) => (
+        <Table
+          label="Jobs"
+          rows={rows.filter((j) => kinds?.includes(j.kind) ?? true)}
+          columns={columns}
+          id={(j) => `${j.kind} ${j.job}`}
+          sortBy="Created"
+          empty={empty}
+        />
+      )}
+    </Loaded>
+  );
+}
+
 export function Jobs() {
   return (
     <Card hint="Backups, restores, change feeds, subscriptions and long schema changes. Finished jobs stay for a week.">
-      <Loaded from={useQuery<Job>("jobs", 3000)}>
-        {(rows) => (
-          <Table
-            label="Jobs"
-            rows={rows}
-            columns={columns}
-            id={(j) => `${j.kind} ${j.job}`}
-            sortBy="Created"
-            empty="There are no jobs."
-          />
-        )}
-      </Loaded>
+      <JobList empty="There are no jobs." />
     </Card>
   );
 }

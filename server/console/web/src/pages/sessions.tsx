@@ -147,6 +147,7 @@ function Identity({ session: s }: { session: Session }) {
 
 function State({ session: s }: { session: Session }) {
   if (s.blockers.length > 0) return <Badge tone="critical">blocked</Badge>;
+  if (s.state === "streaming") return <Badge tone="notice">replication stream</Badge>;
   return <Badge tone={s.state === "active" ? "good" : s.state === "idle" ? "plain" : "warning"}>{s.state}</Badge>;
 }
 

@@ -7,7 +7,12 @@ interface Setting {
   name: string;
   value: string;
   description: string;
+  /** The default is in this unit. */
+  default: string;
+  unit: string | null;
   changed: boolean;
+  /** A flag of the node determines the value. */
+  of_node: boolean;
 }
 
 const columns: Column<Setting>[] = [
@@ -19,12 +24,22 @@ const columns: Column<Setting>[] = [
       <span class="stack">
         <b>
           {s.name} {s.changed && <Badge tone="notice">changed</Badge>}
+          {s.of_node && <Badge tone="plain">flag of the node</Badge>}
         </b>
         <small>{s.description}</small>
       </span>
     ),
   },
-  { title: "Value", kind: "wide", cell: (s) => <code>{s.value}</code> },
+  {
+    title: "Value",
+    kind: "wide",
+    cell: (s) => (
+      <span class="stack">
+        <code>{s.value}</code>
+        {s.changed && <small>Default: {s.default === "" ? "empty" : [s.default, s.unit].join(" ")}</small>}
+      </span>
+    ),
+  },
 ];
 
 export function Settings() {
@@ -34,7 +49,7 @@ export function Settings() {
   const shown = (s: Setting) => (s.changed || !onlyChanged) && matches(search, s.name, s.description);
   const hint = (
     <>
-      The values for your role. To change one on all nodes, run{" "}
+      The settings that have an effect in Spanlite, with the values for your role. To change one on all nodes, run{" "}
       <Command text="ALTER SYSTEM SET name = 'value'; SELECT pg_reload_conf();" />
     </>
   );

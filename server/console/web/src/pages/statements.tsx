@@ -2,7 +2,7 @@ import { useState } from "preact/hooks";
 import { useQuery } from "../api";
 import { count, duration } from "../format";
 import { type Column, numeric, Table } from "../table";
-import { Card, Check, Loaded, Search } from "../widgets";
+import { Card, Check, Choice, Loaded, Search } from "../widgets";
 
 /** The times are in seconds. */
 interface Statement {
@@ -30,18 +30,28 @@ const columns: Column<Statement>[] = [
   numeric("Retries", (s) => s.retries, count),
 ];
 
+/** The lengths are those of spanlite_recent_statements. */
+const periods = [
+  { name: "5 min", seconds: 300 },
+  { name: "1 hour", seconds: 3600 },
+  { name: "1 day", seconds: 86400 },
+  { name: "Since start", seconds: 0 },
+];
+
 export function Statements() {
+  const [period, setPeriod] = useState(periods[1]);
   const [search, setSearch] = useState("");
   const [own, setOwn] = useState(false);
   const [sortBy, setSortBy] = useState("Total");
-  const statements = useQuery<Statement>("statements", 5000, search, own, sortBy.toLowerCase());
+  const statements = useQuery<Statement>("statements", 5000, search, own, sortBy.toLowerCase(), period.seconds);
   return (
     <>
       <div class="toolbar">
         <Search label="Search statements" value={search} onChange={setSearch} />
+        <Choice label="Period" options={periods} value={period} onChange={setPeriod} />
         <Check label="Include the console's statements" checked={own} onChange={setOwn} />
       </div>
-      <Card hint="The top 200 statements of all nodes, as in pg_stat_statements. Open one to see its plan.">
+      <Card hint="The top 200 statements of all nodes in this period. A restart of a node resets its counts. Open a statement to see its plan.">
         <Loaded from={statements}>
           {(rows) => (
             <Table
