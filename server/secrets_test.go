@@ -197,6 +197,7 @@ func TestDelegatedBackupsAndFeeds(t *testing.T) {
 		{ops, "SHOW BACKUPS IN 'DIR/a'" + key, ""},
 		{ops, "CREATE SCHEDULE own FOR BACKUP INTO 'DIR/s' RECURRING '@yearly'" + key, ""},
 		{ops, "TABLE spanlite_backup_schedules", ""},
+		{ops, "CREATE SCHEDULE x FOR BACKUP INTO 'DIR/a' RECURRING '@yearly' WITH (key_file = 'DIR/key', rehearse = '@daily')", "42501"},
 		{bare, "DROP SCHEDULE own", "42501"},
 		{ops, "DROP SCHEDULE own", ""},
 		{ops, "DROP SCHEDULE main", "42501"},

@@ -187,6 +187,9 @@ func (u *Runner) createSchedule(source *parser.Statement, st *ast.CreateSchedule
 	if err != nil {
 		return err
 	}
+	if o.rehearse != "" && !u.State.IsSuperuser() { // a rehearsal takes the disk and the memory of a node
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to rehearse restores")
+	}
 	err = u.Backups.CreateSchedule(u.State.Ctx, BackupSchedule{
 		BackupTarget: BackupTarget{URL: st.URL, KeyFile: o.keyFile}, Name: st.Name, Recurring: st.Recurring, Full: st.Full,
 		Archive: o.archive, Retention: o.retention, Rehearse: o.rehearse, Creator: u.State.UserID,

@@ -6,8 +6,11 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -311,10 +314,13 @@ func reshape(ctx context.Context, a *server.AdminClient, rng *rand.Rand, starts 
 func TestScheduleSurvivesRecovery(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		r, dir := startRecovering(t, 3, 2), t.TempDir()
+		keyFile := filepath.Join(t.TempDir(), "key")
+		require.NoError(t, os.WriteFile(keyFile, []byte(strings.Repeat("ab", 32)), 0o600))
+		key := "key_file = '" + keyFile + "'"
 		s := connect(t, r.Cluster, 2)
 		exec(t, s, "CREATE TABLE t AS SELECT 1 AS v")
 		exec(t, s, "SELECT pg_create_logical_replication_slot('consumer', 'test_decoding')")
-		exec(t, s, "CREATE SCHEDULE main FOR BACKUP INTO '"+dir+"' RECURRING '@yearly' FULL BACKUP '@yearly' WITH (archive = '2s')")
+		exec(t, s, "CREATE SCHEDULE main FOR BACKUP INTO '"+dir+"' RECURRING '@yearly' FULL BACKUP '@yearly' WITH (archive = '2s', "+key+")")
 		backedUp := func() string {
 			now := exec(t, s, "SELECT now() + interval '1s'")[0][0]
 			within(t, time.Minute, func() bool {
@@ -330,8 +336,8 @@ func TestScheduleSurvivesRecovery(t *testing.T) {
 		s = connect(t, r.Cluster, 2)
 		exec(t, s, "UPDATE t SET v = 2")
 		backedUp()
-		exec(t, s, "RESTORE TABLE t AS later FROM '"+dir+"'")
-		exec(t, s, "RESTORE TABLE t AS earlier FROM '"+dir+"' AS OF SYSTEM TIME '"+before+"'")
+		exec(t, s, "RESTORE TABLE t AS later FROM '"+dir+"' WITH ("+key+")")
+		exec(t, s, "RESTORE TABLE t AS earlier FROM '"+dir+"' AS OF SYSTEM TIME '"+before+"' WITH ("+key+")")
 		require.Equal(t, [][]string{{"1", "2"}}, exec(t, s, "SELECT * FROM earlier, later"))
 		require.Equal(t, []string{"redundancy-lost/0", "slot-lost/0"}, problems(t, r.Cluster, 2))
 		require.Positive(t, r.Node(2).Store().Health().UnderReplicated)
