@@ -4,6 +4,9 @@ GO ?= go
 PKGS ?= ./...
 FUZZTIME ?= 10m
 COMMIT ?= $(shell git rev-parse --short=10 HEAD 2>/dev/null)
+VERSION = $(shell sed -n 's/^const release = "\(.*\)"/\1/p' server/version.go)
+MAINTAINER ?= $(shell git log -1 --format='%an <%ae>')
+GOVULNCHECK ?= $(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0
 SIM_SEED ?= 1000
 SIM_RUNS ?= 200
 SIM_SECONDS ?= 60
@@ -22,7 +25,7 @@ TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --
 # Tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay).
 SEEDED_TEST = $(GO) run ./spanlitetest/suite/sim/overlay bin/overlay && $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build help run deb test test-long lint difftest pgregress isolation frameworks upgradetest fixture fuzz sim mutations bench clients console generate clean
+.PHONY: build help run version release test test-long lint difftest pgregress isolation frameworks upgradetest fixture fuzz sim mutations bench clients console generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -33,8 +36,12 @@ help:             ## this list
 run: build        ## a node with its data in ./data
 	bin/spanlite start --store=data
 
-deb: build        ## a Debian package for this machine's architecture, in ./bin (docs/install.md)
-	GO=$(GO) deploy/debian/build.sh bin/spanlite bin
+version:          ## the release of this source
+	@echo $(VERSION)
+
+release: build    ## archives, packages, the Helm chart, SBOMs and checksums, in bin/release (CONTRIBUTING.md)
+	VERSION=$(VERSION) COMMIT=$(COMMIT) MAINTAINER='$(MAINTAINER)' goreleaser release --snapshot --clean --timeout 1h -f deploy/release/goreleaser.yaml
+	cp bin/release-files/*.tgz bin/release/
 
 test:             ## the tests of each package, and the SQL logic tests; lists those that it leaves to test-long
 	$(FAST_LINK) $(TEST) -short -p 4 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
@@ -43,9 +50,11 @@ test-long:        ## the other suites: clusters, real processes, PostgreSQL and 
 	$(TEST) -p 4 -timeout 40m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)
 	$(TEST) -race -tags invariants -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
 
-lint:             ## gofmt, vet, staticcheck; shares its compiled packages with test
+lint:             ## gofmt, vet, staticcheck, govulncheck; shares its compiled packages with test
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
 	$(FAST_LINK) $(GO) vet $(PKGS) && $(GO) tool staticcheck $(PKGS)
+	@$(FAST_LINK) if $(GOVULNCHECK) -version 2>/dev/null | grep -q '^DB updated'; then $(GOVULNCHECK) $(PKGS); \
+	else echo "govulncheck is skipped, because its database cannot be reached"; fi
 
 difftest:         ## against PostgreSQL 18: all files, TPC-H, and 100,000 random queries
 	SPANLITE_DIFFTEST_QUERIES=100000 $(GO) test -count=1 -timeout 60m -v ./spanlitetest/suite/difftest

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -100,17 +101,20 @@ func TestImage(t *testing.T) {
 // TestBuildContext checks that the image's build gets all folders with code.
 func TestBuildContext(t *testing.T) {
 	ignore := strings.Split(repositoryOnce().read("deploy/Dockerfile.dockerignore"), "\n")
-	for _, row := range mayImport {
-		if folder, _, _ := strings.Cut(row.pkg, "/"); folder != "." && folder != "spanlitetest" {
-			require.Contains(t, ignore, "!"+folder)
+	packages, err := exec.Command("go", "list", "-deps", ".").Output()
+	require.NoError(t, err)
+	for pkg := range strings.FieldsSeq(string(packages)) {
+		if folder, ok := strings.CutPrefix(pkg, module+"/"); ok {
+			require.True(t, slices.ContainsFunc(ignore, func(line string) bool { return strings.HasPrefix("!"+folder+"/", line+"/") }), folder)
 		}
 	}
 }
 
 // object has the fields of Kubernetes objects that the test needs.
 type object struct {
-	Kind string
-	Data map[string]string
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
 	Spec struct {
 		Replicas int
 		Template struct {
@@ -121,6 +125,7 @@ type object struct {
 
 type container struct {
 	Image     string
+	Command   []string
 	Args      []string
 	Env       []struct{ Name, Value string }
 	Readiness probe `yaml:"readinessProbe"`
@@ -142,29 +147,83 @@ func (p probe) succeeds(m machine) bool {
 	return response.StatusCode == http.StatusOK
 }
 
-// manifests returns the objects in a file, by kind.
-func manifests(t *testing.T, name string) map[string]object {
+// renderChart runs Helm for a release with the name spanlite.
+func renderChart(t *testing.T, values string) ([]byte, error) {
+	if _, err := exec.LookPath("helm"); err != nil {
+		t.Skip("Helm is not installed")
+	}
+	return exec.Command("helm", "template", "spanlite", "../../deploy/helm/spanlite", "--set="+values).Output()
+}
+
+// manifests returns the objects of the chart, by kind and name.
+func manifests(t *testing.T, values string) map[string]object {
+	text, err := renderChart(t, values)
+	require.NoError(t, err)
 	objects := map[string]object{}
-	for decoder := yaml.NewDecoder(strings.NewReader(repositoryOnce().read("deploy/kubernetes/" + name))); ; {
+	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
 		var o object
 		err := decoder.Decode(&o)
 		if errors.Is(err, io.EOF) {
 			return objects
 		}
 		require.NoError(t, err)
-		objects[o.Kind] = o
+		objects[o.Kind+"/"+o.Metadata.Name] = o
+	}
+}
+
+func (o object) container() container { return o.Spec.Template.Spec.Containers[0] }
+
+// command returns the process of a container on a machine, with the variables of the image and with env.
+func (c container) command(t *testing.T, m machine, env ...string) *exec.Cmd {
+	env = slices.Concat(strings.Fields(dockerfile()["ENV"][0]), env)
+	for _, e := range c.Env {
+		env = slices.Insert(env, 0, e.Name+"="+e.Value)
+	}
+	cmd := program(t, m.local(env...), m.local(c.Args...)...)
+	if c.Command != nil {
+		bin := t.TempDir()
+		require.NoError(t, os.Symlink(cmd.Path, filepath.Join(bin, "spanlite")))
+		cmd.Path, cmd.Args = "/bin/"+c.Command[0], slices.Concat(c.Command, cmd.Args[1:])
+		cmd.Env = append(cmd.Env, "PATH="+bin+":/usr/bin:/bin")
+	}
+	return cmd
+}
+
+func TestChartRefuses(t *testing.T) {
+	for _, values := range []string{
+		"replicas=3", "tls.secretName=a,tls.issuerRef.name=b", "tls.secretName=a,replica=5", "tls.secretName=a,config.insecure=true",
+		"tls.secretName=a,backup.location=/folder", "tls.secretName=a,backup.keySecret=b",
+	} {
+		_, err := renderChart(t, values)
+		require.Error(t, err, values)
+	}
+	objects := manifests(t, "tls.issuerRef.name=a,monitoring.enabled=true,monitoring.dashboard=true")
+	require.Contains(t, objects, "Certificate/spanlite")
+	require.Contains(t, objects, "PrometheusRule/spanlite")
+	require.Equal(t, repositoryOnce().read("deploy/grafana/spanlite.json"), objects["ConfigMap/spanlite-dashboard"].Data["spanlite.json"])
+}
+
+// TestReleaseIsNamed checks the files that repeat the number of the release.
+func TestReleaseIsNamed(t *testing.T) {
+	release := strings.Fields(server.Version())[1]
+	require.Contains(t, repositoryOnce().read("deploy/helm/spanlite/Chart.yaml"), "\nversion: "+release+"\nappVersion: "+release+"\n")
+	require.Regexp(t, `^# Changelog\n[^#]*## `+regexp.QuoteMeta(release)+`\n`, repositoryOnce().read("CHANGELOG.md"))
+	for _, name := range []string{"docs/install.md", "deploy/Dockerfile"} {
+		for _, m := range regexp.MustCompile(`spanlite[-_:](\d+\.\d+\.\d+(-rc\.\d+)?)`).FindAllStringSubmatch(repositoryOnce().read(name), -1) {
+			require.Equal(t, release, m[1], name)
+		}
 	}
 }
 
 func TestKubernetes(t *testing.T) {
-	objects := manifests(t, "spanlite.yaml")
-	set := objects["StatefulSet"].Spec
-	pod, job := set.Template.Spec.Containers[0], manifests(t, "init.yaml")["Job"].Spec.Template.Spec.Containers[0]
+	const values = "tls.secretName=certs,backup.location=s3://bucket"
+	objects := manifests(t, values)
+	set := objects["StatefulSet/spanlite"]
+	pod, job := set.container(), objects["Job/spanlite-init"].container()
 	image := "spanlite:" + strings.Fields(server.Version())[1]
 	require.Equal(t, []string{image, image}, []string{pod.Image, job.Image})
-	env := append(strings.Fields(dockerfile()["ENV"][0]), "SPANLITE_DRAIN_WAIT=0s")
-	for _, e := range pod.Env {
-		env = append(env, e.Name+"="+e.Value)
+	startPod := func(m machine, env ...string) *exec.Cmd {
+		return startInBackground(t, pod.command(t, m, append(env, "SPANLITE_DRAIN_WAIT=0s")...))
 	}
 
 	secret := t.TempDir()
@@ -174,16 +233,16 @@ func TestKubernetes(t *testing.T) {
 	if os.Geteuid() == 0 {
 		mode = 0o440 // the files of a secret belong to root and to the group of the pod
 	}
-	machines := newMachines(t, set.Replicas)
+	machines := newMachines(t, set.Spec.Replicas)
 	var nodes []*exec.Cmd
-	for _, m := range machines {
+	for i, m := range machines {
 		for _, name := range []string{"ca.crt", "node.crt", "node.key"} {
 			text, err := os.ReadFile(filepath.Join(secret, name))
 			require.NoError(t, err)
 			m.write(t, "/etc/spanlite/certs/"+name, string(text), mode)
 		}
-		m.write(t, "/etc/spanlite/config/spanlite.yaml", m.Replace(objects["ConfigMap"].Data["spanlite.yaml"]), 0o644)
-		nodes = append(nodes, background(t, m.local(env...), m.local(pod.Args...)...))
+		m.write(t, "/etc/spanlite/config/spanlite.yaml", m.Replace(objects["ConfigMap/spanlite"].Data["spanlite.yaml"]), 0o644)
+		nodes = append(nodes, startPod(m, "REGION=eu", "ZONE="+[]string{"a", "b", ""}[i]))
 	}
 	for _, m := range machines {
 		await(t, "the pod is alive before init", func() bool { return pod.Liveness.succeeds(m) })
@@ -191,20 +250,35 @@ func TestKubernetes(t *testing.T) {
 	}
 
 	first, last := machines[0], machines[len(machines)-1]
-	await(t, "the job succeeds", func() bool { return program(t, nil, first.local(job.Args...)...).Run() == nil })
+	succeed(t, nil, first.local(job.Args...)...)
+	admin := first.local("SPANLITE_HOST="+first.nodes, "SPANLITE_CERTS_DIR=/etc/spanlite/certs")
 	require.Contains(t, succeed(t, nil, first.local(job.Args...)...), "already initialised")
 	for _, m := range machines {
 		await(t, "the pod is ready", func() bool { return pod.Readiness.succeeds(m) })
 	}
 	await(t, "the pods are one cluster", func() bool {
-		out, _ := program(t, first.local(env...), "node", "status", "--host="+first.nodes).Output()
+		out, _ := program(t, admin, "node", "status").Output()
 		return !slices.ContainsFunc(machines, func(m machine) bool { return !strings.Contains(string(out), m.nodes) })
 	})
+	require.Contains(t, succeed(t, admin, "node", "status"), "region=eu,zone=b")
+
+	// The job for backups replaces its schedule only if the values change. A folder stands for the bucket.
+	folder := t.TempDir()
+	schedule := func(values string) string {
+		job := manifests(t, values)["Job/spanlite-schedule"].container()
+		job.Args[1] = folder
+		out, err := job.command(t, first).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return string(out)
+	}
+	require.Contains(t, schedule(values), "is created")
+	require.Empty(t, schedule(values))
+	require.Regexp(t, `(?s)is dropped.*is created`, schedule(values+",backup.retention=30d"))
 
 	node := nodes[len(nodes)-1]
 	require.NoError(t, node.Process.Signal(syscall.SIGTERM))
 	require.NoError(t, node.Wait())
-	background(t, last.local(env...), last.local(pod.Args...)...)
+	startPod(last)
 	await(t, "the pod is ready after a restart", func() bool { return pod.Readiness.succeeds(last) })
 }
 

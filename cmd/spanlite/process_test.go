@@ -50,13 +50,17 @@ func succeed(t *testing.T, env []string, args ...string) string {
 
 // background starts the program. It is killed at the end of the test.
 func background(t *testing.T, env []string, args ...string) *exec.Cmd {
-	cmd, out := program(t, env, args...), new(lockedBuffer)
+	return startInBackground(t, program(t, env, args...))
+}
+
+func startInBackground(t *testing.T, cmd *exec.Cmd) *exec.Cmd {
+	out := new(lockedBuffer)
 	cmd.Stdout, cmd.Stderr = out, out
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = cmd.Wait()
 		if t.Failed() {
-			t.Logf("output of %s:\n%s", args, out)
+			t.Logf("output of %s:\n%s", cmd.Args, out)
 		}
 	})
 	return cmd

@@ -1,0 +1,8 @@
+apiVersion: v2
+name: spanlite
+description: A distributed SQL database that speaks PostgreSQL
+type: application
+version: 1.0.0-rc.1
+appVersion: 1.0.0-rc.1
+kubeVersion: ">=1.27.0-0"
+home: https://github.com/spanlite/spanlite
