@@ -39,7 +39,7 @@ Exit codes: 0 done; 1 failed; 2 wrong usage; 3 a difference or an obstacle was f
 	}
 	f := cmd.Flags()
 	actions := map[migrate.Action]*bool{
-		migrate.Check:  f.Bool("check", false, "list what will differ, and change nothing"),
+		migrate.Check:  f.Bool("check", false, "list what will differ, or what differs once the migration has begun; change nothing"),
 		migrate.Switch: f.Bool("switch", false, "after the comparison, make PostgreSQL read-only and Spanlite writable"),
 		migrate.Return: f.Bool("return", false, "after the comparison, make Spanlite read-only and PostgreSQL writable"),
 		migrate.Finish: f.Bool("finish", false, "end the migration; the application stays where it is"),
@@ -68,8 +68,8 @@ Exit codes: 0 done; 1 failed; 2 wrong usage; 3 a difference or an obstacle was f
 			return usageError{errors.New("--max-pause needs --switch or --return")}
 		case cfg.PauseMax <= 0:
 			return usageError{fmt.Errorf("--max-pause=%s: want a positive time", cfg.PauseMax)}
-		case cfg.SkipChecksums && (action == migrate.Check || action == migrate.Finish), cfg.Accept && action == migrate.Finish:
-			return usageError{errors.New("--check compares no rows, and --finish compares nothing")}
+		case action == migrate.Finish && (cfg.SkipChecksums || cfg.Accept):
+			return usageError{errors.New("--finish compares nothing, so it takes neither --skip-checksums nor --accept")}
 		}
 		ctx, stop := interruptible()
 		defer stop()

@@ -63,10 +63,10 @@ func differing(a, b map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return a[name] == b[name] })
 }
 
-// compareCarried copies the objects that differ, and verifies the result. A sequence of the leader moves all the time, so that of the
-// follower is also compared with the value that the command last gave it.
-func (m *migration) compareCarried(ctx context.Context) (err error) {
-	m.out.status("copying sequences and large objects")
+// readCarried reads the objects of the follower. A sequence of the leader moves all the time, so that of the follower is compared with
+// the value that the command last gave it.
+func (m *migration) readCarried(ctx context.Context) (err error) {
+	m.out.status("reading sequences and large objects")
 	m.carried = map[string]map[string]string{}
 	for _, c := range cargoes {
 		if m.carried[c.kind], err = c.fingerprints(m, ctx, m.follower.session); err != nil {
@@ -77,23 +77,40 @@ func (m *migration) compareCarried(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	values := m.carried["sequence"]
+	for _, name := range differing(given, values) {
+		if given[name] != "" && values[name] != "" {
+			m.out.finding(difference, "sequence %s: it was changed on %s from (%s) to (%s). A run without --check gives it the value of %s again.",
+				name, m.follower.name, given[name], values[name], m.leader.name)
+		}
+		if values[name] != "" {
+			values[name] = "unknown" // so that carry sets and remembers it
+		}
+	}
+	return nil
+}
+
+// listOutdated notes the objects that carry would copy.
+func (m *migration) listOutdated(ctx context.Context) error {
+	for _, c := range cargoes {
+		wanted, err := c.fingerprints(m, ctx, m.leader.session)
+		if err != nil {
+			return err
+		}
+		if names := differing(wanted, m.carried[c.kind]); len(names) > 0 {
+			m.out.finding(note, "The next run or the switch will copy %s: %s.", count(len(names), c.kind), some(names))
+		}
+	}
+	return nil
+}
+
+// updateCarried copies the objects that differ, and verifies the result.
+func (m *migration) updateCarried(ctx context.Context) error {
 	before := m.carried["sequence"]
-	for _, name := range differing(given, before) {
-		if given[name] != "" && before[name] != "" {
-			m.out.finding(difference, "sequence %s: it was changed on %s from (%s) to (%s). It gets the value of %s again.",
-				name, m.follower.name, given[name], before[name], m.leader.name)
-		}
-	}
-	for name := range before { // copySequences remembers the values
-		if given[name] != before[name] {
-			m.carried["sequence"][name] = "unknown"
-		}
-	}
-	moved := maps.Clone(before)
 	if err := m.carry(ctx); err != nil {
 		return err
 	}
-	if moved := differing(moved, m.carried["sequence"]); len(moved) > 0 {
+	if moved := differing(before, m.carried["sequence"]); len(moved) > 0 {
 		m.out.line("The values of %s are copied: %s.", count(len(moved), "sequence"), some(moved))
 	}
 	for _, c := range cargoes {
@@ -133,7 +150,7 @@ func (m *migration) copySequences(ctx context.Context, _ *session, names []strin
 func (m *migration) tableChecksums(ctx context.Context, s *session) (map[string]string, error) {
 	queries := make([]string, len(m.unstreamed))
 	for i, t := range m.unstreamed {
-		queries[i] = "SELECT " + quote.Literal(t.name) + ", (" + t.checksumQuery() + ")"
+		queries[i] = "SELECT " + quote.Literal(t.name) + ", (" + m.checksumQuery(t) + ")"
 	}
 	return s.pairs(ctx, queries...)
 }

@@ -82,6 +82,8 @@ var sourceChecks = []struct {
 	{note, "The database sorts by the locale %s. Texts that differ only in symbols or rare characters can sort differently on Spanlite.",
 		`SELECT coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', datcollate) FROM pg_database d
 		WHERE datname = current_database() AND 'a' < 'B'::text`},
+	{note, "With the locale %s, PostgreSQL knows upper and lower case only for the letters of ASCII. Spanlite knows them for all letters.",
+		"SELECT datctype FROM pg_database WHERE datname = current_database() AND CASE getdatabaseencoding() WHEN 'UTF8' THEN upper(chr(233)) = chr(233) END"},
 	{note, "%s is not copied. Spanlite checks passwords and certificates of all clients if it has --certs-dir; its setting hba_rules can restrict them.",
 		"SELECT 'pg_hba.conf'"},
 }
@@ -130,7 +132,9 @@ const orderQuery = `SELECT string_agg(word, ', ' ORDER BY word) FROM unnest('{an
 // checkOrder reports if the sides sort texts differently.
 func (m *migration) checkOrder(ctx context.Context) error {
 	want, err := m.source.value(ctx, orderQuery)
-	if err != nil {
+	if code(err) == untranslatable { // the encoding has been reported
+		return nil
+	} else if err != nil {
 		return err
 	}
 	got, err := m.target.value(ctx, orderQuery)

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -145,6 +146,8 @@ type comparer struct {
 	lock *session
 	// readers has a session of the source, and one of the target.
 	readers [2]*session
+	// showProgress is called while a table is read.
+	showProgress func(t table)
 }
 
 // compareRows reports the streamed tables whose checksums differ.
@@ -152,7 +155,7 @@ func (m *migration) compareRows(ctx context.Context) error {
 	if m.SkipChecksums {
 		return nil
 	}
-	c := comparer{m, m.leader.another(), [2]*session{m.source.another(), m.target.another()}}
+	c := comparer{migration: m, lock: m.leader.another(), readers: [2]*session{m.source.another(), m.target.another()}}
 	defer c.lock.close()
 	defer c.readers[0].close()
 	defer c.readers[1].close()
@@ -163,9 +166,9 @@ func (m *migration) compareRows(ctx context.Context) error {
 		total += tableBytes + t.bytes
 	}
 	bar := progress{out: m.out, verb: "checksums"}
+	c.showProgress = func(t table) { bar.report(done, total, t.name) }
 	for _, t := range m.streamed {
-		bar.report(done, total)
-		done += tableBytes + t.bytes
+		c.showProgress(t)
 		// Most small tables are idle, and need no lock.
 		sums, err := [2]string{"?"}, error(nil)
 		if t.bytes < smallBytes {
@@ -179,7 +182,7 @@ func (m *migration) compareRows(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if sums[0] != sums[1] {
+		if done += tableBytes + t.bytes; sums[0] != sums[1] {
 			m.out.finding(difference, "rows of table %s: PostgreSQL has %s, and Spanlite has %s.", t.name, sums[0], sums[1])
 		}
 	}
@@ -189,14 +192,22 @@ func (m *migration) compareRows(ctx context.Context) error {
 
 // checksums reads a table on both sides, and ends the transactions of the readers.
 func (c comparer) checksums(ctx context.Context, t table) (sums [2]string, err error) {
-	group, ctx := errgroup.WithContext(ctx)
+	ended := make(chan error, len(c.readers))
 	for i, s := range c.readers {
-		group.Go(func() (err error) {
-			sums[i], err = s.value(ctx, t.checksumQuery(), "ROLLBACK")
-			return err
-		})
+		go func() {
+			var err error
+			sums[i], err = s.value(ctx, c.checksumQuery(t), "ROLLBACK")
+			ended <- err
+		}()
 	}
-	err = group.Wait()
+	for running := len(c.readers); running > 0; {
+		select {
+		case e := <-ended:
+			running, err = running-1, cmp.Or(err, e)
+		case <-time.After(time.Second):
+			c.showProgress(t)
+		}
+	}
 	return sums, err
 }
 

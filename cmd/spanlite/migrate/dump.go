@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,9 +74,9 @@ func (m *migration) run(ctx context.Context, program string, args ...string) (st
 		return string(out), nil
 	}
 	if strings.Contains(problems.String(), "closed the connection") || strings.Contains(problems.String(), "SSL SYSCALL") {
-		err = errDumpCut
+		return "", fmt.Errorf("%s: %w", program, errDumpCut)
 	}
-	return "", fmt.Errorf("%s: %w", strings.TrimSpace(program+" "+problems.String()), err)
+	return "", fmt.Errorf("%s: %w", cmp.Or(strings.TrimSpace(problems.String()), program), err)
 }
 
 func (m *migration) dump(ctx context.Context, s *side) (*dump, error) {

@@ -12,7 +12,7 @@ import (
 //   - The database is read-only by default. Clients with target_session_attrs=read-write then choose the other side.
 //   - A session can override that default. So each table also has a trigger that refuses all writes, even those of superusers.
 //
-// The triggers are created before the pause of a switch, and call a function that does nothing. The pause only replaces this
+// The triggers are created before the pause of a switch, and call a function that lets writes pass. The pause only replaces this
 // function. Subscriptions do not fire the triggers.
 
 const (
@@ -21,8 +21,8 @@ const (
 	readOnlyQuery = `SELECT datname FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
 		WHERE datname = current_database() AND setrole = 0 AND '` + readOnly + `=on' = ANY (setconfig)`
 
-	// open and closed are the bodies of the function.
-	open   = "RETURN NULL"
+	// open and closed are the bodies of the function. The first one gives each writer a weak lock, for awaitWriters.
+	open   = "PERFORM FROM " + own + ".state LIMIT 0; RETURN NULL"
 	closed = "RAISE read_only_sql_transaction USING MESSAGE = 'cannot write to a database that follows another one', " +
 		"HINT = 'spanlite migrate has switched the application to the other server.'"
 
@@ -36,7 +36,8 @@ const (
 )
 
 func defineFence(body string) string {
-	return "CREATE OR REPLACE FUNCTION " + own + ".fence() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN " + body + "; END$$"
+	return "CREATE OR REPLACE FUNCTION " + own + ".fence() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = '' AS $$BEGIN " +
+		body + "; END$$"
 }
 
 // arm gives each table of a side the trigger.
@@ -89,4 +90,10 @@ func (s *side) endSessions(ctx context.Context) error {
 		left, err := s.column(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid IN ("+strings.Join(pids, ", ")+")")
 		return left == nil, err
 	})
+}
+
+// awaitWriters waits for the transactions that have passed the open fence. endSessions can miss some, because Spanlite's
+// pg_stat_activity lacks the sessions of a node that is slow to answer.
+func (s *side) awaitWriters(ctx context.Context) error {
+	return s.exec(ctx, "BEGIN", "LOCK TABLE "+own+".state", "COMMIT")
 }

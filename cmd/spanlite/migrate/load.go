@@ -102,7 +102,8 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 		var refusal string
 		switch text, exists := present[d.key]; {
 		case text == wanted[d.key]:
-		case exists && d.kind == kindAttributes:
+		// Each cluster has the role postgres from its start. It is in use once it has a password.
+		case exists && d.kind == kindAttributes && (d.roles[0] != "postgres" || strings.Contains(text, " PASSWORD ")):
 			refusal = "Spanlite already has this role, with other ones. They stay as they are"
 		case notValid.MatchString(quote.Mask(d.sql)):
 			at := notValid.FindStringSubmatchIndex(quote.Mask(d.sql))

@@ -14,7 +14,7 @@ type Action int
 const (
 	// Follow begins or continues a migration, and compares the sides.
 	Follow Action = iota
-	// Check lists what would differ, and changes nothing.
+	// Check lists what would differ, or what differs if the migration has begun. It changes nothing.
 	Check
 	// Switch is like Follow, and then makes Spanlite the leader.
 	Switch
@@ -61,6 +61,8 @@ type migration struct {
 	sequences, views []string
 	// carried has the fingerprints of the follower's objects, by their kind, as of the last carry.
 	carried map[string]map[string]string
+	// hash is the format of the expression that hashes the text of a row.
+	hash string
 	// stamp is the fingerprint of the leader's schema from before the comparison.
 	stamp string
 }
@@ -95,7 +97,8 @@ func Run(ctx context.Context, action Action, cfg Config) (err error) {
 		return err
 	}
 	if action == Check && m.leader != nil {
-		return errors.New("the migration has begun; without --check, the command compares the sides")
+		m.Accept = false
+		return m.persist(ctx, m.inspect)
 	}
 	if action == Return && m.leader == nil {
 		return errors.New("no migration has begun, so there is nothing to return from")
@@ -168,10 +171,10 @@ func (m *migration) readLeader(ctx context.Context) error {
 }
 
 // persist repeats a step that has lost a connection or a conflict, as when a node dies.
-func (m *migration) persist(ctx context.Context, step func(context.Context) error) error {
+func (m *migration) persist(ctx context.Context, s step) error {
 	const attempts, pause = 10, 2 * time.Second
 	for i := 1; ; i++ {
-		err := step(ctx)
+		err := s(ctx)
 		if i == attempts || ctx.Err() != nil || !transient(err) {
 			return err
 		}
@@ -184,13 +187,21 @@ func (m *migration) persist(ctx context.Context, step func(context.Context) erro
 	}
 }
 
-// follow brings the follower up to date, and compares the sides.
-func (m *migration) follow(ctx context.Context) (err error) {
-	m.out.stoppers = 0
-	if err := m.settle(ctx); err != nil {
-		return err
+// step is a part of a run.
+type step func(context.Context) error
+
+func inTurn(ctx context.Context, steps ...step) error {
+	for _, s := range steps {
+		if err := s(ctx); err != nil {
+			return err
+		}
 	}
-	if err := m.findTables(ctx); err != nil {
+	return nil
+}
+
+// follow brings the follower up to date, and compares the sides.
+func (m *migration) follow(ctx context.Context) error {
+	if err := inTurn(ctx, m.settle, m.findTables); err != nil {
 		return err
 	}
 	for _, s := range []*side{m.follower, m.leader} {
@@ -198,20 +209,26 @@ func (m *migration) follow(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	return m.compare(ctx, m.subscribe, m.awaitCopy, m.runDeferred, m.catchUp, m.readCarried, m.updateCarried, m.refreshViews, m.compareRows)
+}
+
+// inspect only compares the sides.
+func (m *migration) inspect(ctx context.Context) error {
+	return m.compare(ctx, m.findTables, m.awaitCopy, m.catchUp, m.readCarried, m.listOutdated, m.compareRows)
+}
+
+// compare compares the definitions, runs the steps, and gives the verdict. The steps need the stream, so they do not run if a table differs.
+func (m *migration) compare(ctx context.Context, steps ...step) (err error) {
+	m.out.stoppers = 0
 	if m.stamp, err = m.leader.value(ctx, stampQuery); err != nil {
 		return err
 	}
-	// A change of the schema can stop the stream, so the definitions come first.
 	alike, err := m.compareDefinitions(ctx)
+	if err == nil && alike {
+		err = inTurn(ctx, append([]step{m.chooseHash}, steps...)...)
+	}
 	if err != nil {
 		return err
-	}
-	if alike {
-		for _, step := range []func(context.Context) error{m.subscribe, m.awaitCopy, m.runDeferred, m.catchUp, m.compareCarried, m.refreshViews, m.compareRows} {
-			if err := step(ctx); err != nil {
-				return err
-			}
-		}
 	}
 	if m.out.stoppers > 0 {
 		m.out.line("The sides differ in %s. Nothing has been switched.", count(m.out.stoppers, "point"))

@@ -71,11 +71,12 @@ type progress struct {
 	first int64
 }
 
-func (p *progress) report(done, total int64) {
+func (p *progress) report(done, total int64, details ...string) {
 	if p.began.IsZero() {
 		p.began, p.first = time.Now(), done
 	}
-	p.out.status("%s %s", p.verb, bar(done, total, done-p.first, time.Since(p.began)))
+	text := p.verb + " " + bar(done, total, done-p.first, time.Since(p.began))
+	p.out.status("%s", strings.Join(append([]string{text}, details...), ", "))
 }
 
 // bar draws the progress of a step that has done the recent part of its work in the elapsed time. The total is an estimate, so the
@@ -85,7 +86,7 @@ func bar(done, total, recent int64, elapsed time.Duration) string {
 	share := min(float64(done)/float64(max(total, 1)), 0.99)
 	filled := int(share * width)
 	text := fmt.Sprintf("[%s%s] %2.0f%%", strings.Repeat("#", filled), strings.Repeat("-", width-filled), 100*share)
-	if recent > 0 && done < total {
+	if recent > total/50 && done < total { // less is no basis for an estimate
 		left := time.Duration(float64(elapsed) * float64(total-done) / float64(recent))
 		text += fmt.Sprintf(", %s left", max(left.Round(time.Second), time.Second))
 	}

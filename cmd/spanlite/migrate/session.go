@@ -218,6 +218,7 @@ const (
 	undefinedSchema   = "3F000"
 	undefinedDatabase = "3D000"
 	undefinedFunction = "42883"
+	untranslatable    = "22P05"
 	inUse             = "55006"
 )
 

@@ -214,12 +214,17 @@ func (m *migration) watch(ctx context.Context) func() error {
 // awaitCopy shows the progress until the follower has copied all tables.
 func (m *migration) awaitCopy(ctx context.Context) error {
 	bar, failing := progress{out: m.out, verb: "copy"}, m.watch(ctx)
+	waited, lastSent := 0, ""
 	err := poll(ctx, func() (bool, error) {
 		pending, err := m.subscribedTables(ctx, "r.srsubstate <> 'r'")
 		if err != nil || pending == nil {
 			return true, err
 		}
 		sent, err := m.source.value(ctx, "SELECT sum(tuples_processed) FROM pg_stat_progress_copy JOIN pg_stat_activity USING (pid) WHERE application_name = '"+m.id+"'")
+		if sent == "" && len(pending) == waited {
+			sent = lastSent // PostgreSQL has sent a table, and Spanlite commits it
+		}
+		waited, lastSent = len(pending), sent
 		done, total := number(sent), int64(0)
 		for _, t := range m.streamed {
 			if total += t.rows; !has(pending, t.name) {

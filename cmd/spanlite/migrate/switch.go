@@ -95,13 +95,9 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 func (m *migration) pause(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, m.PauseMax, fmt.Errorf("the follower was not ready within %s (--max-pause)", m.PauseMax))
 	defer cancel()
-	err := m.leader.setFence(ctx, closed)
-	if err == nil {
-		err = m.handOver(ctx)
-	}
-	if err == nil { // a session that was logging in at the moment of the fence has the old default
-		err = m.leader.endSessions(ctx)
-	}
+	fence := func(ctx context.Context) error { return m.leader.setFence(ctx, closed) }
+	// The last step is for a session that was logging in at the moment of the fence, and has the old default.
+	err := inTurn(ctx, fence, m.leader.awaitWriters, m.handOver, m.leader.endSessions)
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

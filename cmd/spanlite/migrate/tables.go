@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,10 +140,25 @@ func (m *migration) identifyRows(ctx context.Context, s *side) error {
 	return nil
 }
 
+// chooseHash finds a hash of texts on which both sides agree. The first one takes a quarter of the time, but depends on the encoding
+// and on the byte order of the machine.
+func (m *migration) chooseHash(ctx context.Context) error {
+	m.hash = `hashtextextended(%s COLLATE "C", 0)`
+	probe := "SELECT getdatabaseencoding() || " + fmt.Sprintf(m.hash, "'a text of several words'")
+	source, err := m.source.value(ctx, probe)
+	if err != nil {
+		return err
+	}
+	target, err := m.target.value(ctx, probe)
+	if source != target {
+		m.hash = "('x' || substr(md5(convert_to(%s, 'UTF8')), 1, 16))::bit(64)::int8"
+	}
+	return err
+}
+
 // checksumQuery returns the query for the number of rows and the sum of their hashes, which does not depend on their order.
-func (t table) checksumQuery() string {
-	return "SELECT count(*) || ' rows with the checksum ' || coalesce(abs(sum(('x' || substr(md5(convert_to(ROW(" + t.stored +
-		")::text, 'UTF8')), 1, 16))::bit(64)::int8)), 0) FROM ONLY " + t.name
+func (m *migration) checksumQuery(t table) string {
+	return "SELECT count(*) || ' rows with the checksum ' || coalesce(abs(sum(" + fmt.Sprintf(m.hash, "ROW("+t.stored+")::text") + ")), 0) FROM ONLY " + t.name
 }
 
 // number returns the value of an integer that a server has sent, or 0 for NULL.

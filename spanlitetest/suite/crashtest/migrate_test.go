@@ -249,7 +249,7 @@ func TestMigrateReports(t *testing.T) {
 		require.NotRegexp(t, `\w{5}: `, answer(m.target, "BEGIN READ WRITE; "+statement+"; COMMIT"))
 	}
 	answer(o.url, `CREATE ROLE staff; CREATE ROLE app IN ROLE staff; CREATE ROLE old PASSWORD 'md5`+strings.Repeat("0", 32)+`';
-		CREATE TABLE item (id serial PRIMARY KEY, name text); INSERT INTO item (name) VALUES ('a'), ('b');
+		CREATE ROLE postgres SUPERUSER LOGIN PASSWORD 'hush'; CREATE TABLE item (id serial PRIMARY KEY, name text); INSERT INTO item (name) VALUES ('a'), ('b');
 		CREATE EXTENSION isn; CREATE TABLE book (isbn isbn);
 		ALTER SYSTEM SET TimeZone = 'Asia/Tokyo';
 		SELECT pg_reload_conf()`)
@@ -260,11 +260,13 @@ func TestMigrateReports(t *testing.T) {
 		require.Empty(t, answer(c.nodes[0].libpqURL(), "SELECT datname FROM pg_database WHERE datname = 'shop' UNION SELECT rolname FROM pg_roles WHERE rolname = 'app'"))
 	}
 	m.run("--accept", 0, "no difference")
-	require.Equal(t, "Asia/Tokyo\n", answer(m.target, "SHOW TimeZone"))
+	require.Equal(t, "Asia/Tokyo\nt\n", answer(m.target, "SHOW TimeZone; SELECT rolpassword IS NOT NULL FROM pg_authid WHERE rolname = 'postgres'"))
 
 	plant("UPDATE item SET name = 'x' WHERE id = 2; SELECT setval('item_id_seq', 1); REVOKE staff FROM app; GRANT old TO app")
-	m.run("--switch", 3, "rows of table public.item", "sequence public.item_id_seq: it was changed on Spanlite",
-		"GRANT staff TO app WITH INHERIT TRUE: only PostgreSQL has it", "GRANT old TO app WITH INHERIT TRUE: only Spanlite has it")
+	for _, flag := range []string{"--check", "--switch"} {
+		m.run(flag, 3, "rows of table public.item", "sequence public.item_id_seq: it was changed on Spanlite",
+			"GRANT staff TO app WITH INHERIT TRUE: only PostgreSQL has it", "GRANT old TO app WITH INHERIT TRUE: only Spanlite has it")
+	}
 	plant("UPDATE item SET name = 'b' WHERE id = 2; GRANT staff TO app; REVOKE old FROM app")
 
 	// A change of the schema is reported until both sides have it.
