@@ -56,7 +56,7 @@ var sourceChecks = []struct {
 	{obstacle, "The stream back to PostgreSQL needs a worker. Raise %s, and restart PostgreSQL.",
 		"SELECT name FROM pg_settings WHERE name IN ('max_logical_replication_workers', 'max_active_replication_origins') AND setting = '0'"},
 	{obstacle, "The database %s is read-only. Run ALTER DATABASE ... RESET " + readOnly + ".", readOnlyQuery},
-	{difference, "The encoding %s becomes UTF8.", "SELECT getdatabaseencoding() WHERE getdatabaseencoding() <> 'UTF8'"},
+	{difference, "The encoding %s becomes UTF8. Spanlite streams only to databases in UTF8, so the switch is final, and ends the migration.", otherEncodingQuery},
 	{difference, "Subscriptions are not copied, and the switch does not stop their writes: %s. Disable them before the switch.",
 		"SELECT subname FROM pg_subscription WHERE subenabled AND subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())"},
 	{difference, "Publications of all tables will include the tables in the schema " + own + ": %s. Their subscribers must have or ignore these tables.",
@@ -88,7 +88,10 @@ var sourceChecks = []struct {
 		"SELECT 'pg_hba.conf'"},
 }
 
-const forcedSecurityQuery = "SELECT oid::regclass FROM pg_class WHERE relrowsecurity AND relforcerowsecurity"
+const (
+	forcedSecurityQuery = "SELECT oid::regclass FROM pg_class WHERE relrowsecurity AND relforcerowsecurity"
+	otherEncodingQuery  = "SELECT getdatabaseencoding() WHERE getdatabaseencoding() <> 'UTF8'"
+)
 
 // checkSource reports what the catalogs of the source show.
 func (m *migration) checkSource(ctx context.Context) error {

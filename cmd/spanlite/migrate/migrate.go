@@ -112,8 +112,18 @@ func Run(ctx context.Context, action Action, cfg Config) (err error) {
 		return err
 	}
 	if wanted := map[Action]*side{Switch: m.target, Return: m.source}[action]; wanted == m.follower {
-		if err := m.switchOver(ctx); err != nil {
+		encoding, err := m.source.value(ctx, otherEncodingQuery)
+		if err == nil {
+			err = m.switchOver(ctx)
+		}
+		if err != nil {
 			return err
+		}
+		if encoding != "" { // there can be no stream back
+			return m.finish(ctx)
+		}
+		if err := m.persist(ctx, m.completeSwitch); err != nil {
+			return fmt.Errorf("the application writes to %s now, but %s does not follow yet: %w", m.leader.name, m.follower.name, err)
 		}
 	}
 	m.out.line("The application writes to %s, and %s follows.", m.leader.name, m.follower.name)

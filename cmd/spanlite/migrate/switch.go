@@ -38,19 +38,22 @@ func (m *migration) switchOver(ctx context.Context) error {
 	if m.leader == from {
 		return errors.Join(fmt.Errorf("no switch, and the application stays on %s: %w", from.name, err), m.settle(urgent))
 	}
-	return m.persist(ctx, func(ctx context.Context) error {
-		if err := m.settle(ctx); err != nil {
-			return err
-		}
-		var values []string
-		for name, value := range m.carried["sequence"] {
-			values = append(values, remember(factSequence+name, value))
-		}
-		if err := m.follower.exec(ctx, values...); err != nil {
-			return err
-		}
-		return m.drain(ctx, m.watch(ctx)) // shows that the new stream works
-	})
+	return nil
+}
+
+// completeSwitch starts the stream in the new direction, and shows that it works.
+func (m *migration) completeSwitch(ctx context.Context) error {
+	if err := m.settle(ctx); err != nil {
+		return err
+	}
+	var values []string
+	for name, value := range m.carried["sequence"] {
+		values = append(values, remember(factSequence+name, value))
+	}
+	if err := m.follower.exec(ctx, values...); err != nil {
+		return err
+	}
+	return m.drain(ctx, m.watch(ctx))
 }
 
 // prepareSwitch does all that needs no pause. The stream in the other direction then exists, but is disabled.
