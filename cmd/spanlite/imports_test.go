@@ -199,7 +199,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/peer", "kv/liveness"},
 	{"server/schemalock", "kv sql/catalog sql/catalog/lease sql/sqlstate server/peer sql/schemachange/change"},
 	{"server/clusterwatch", "kv kv/liveness kv/placement server/events"},
-	{"server/backupjob", "kv kv/branch kv/changes kv/liveness server/backup server/events server/objectstore server/peer sql/catalog sql/job sql/schemachange/change sql/schemachange/clone sql/sqlstate sql/utility sql/secret"},
+	{"server/backupjob", "kv kv/branch kv/changes kv/liveness server/backup server/events server/objectstore server/peer sql/catalog sql/guard sql/job sql/schemachange/change sql/schemachange/clone sql/sqlstate sql/utility sql/secret"},
 	{"server/clock", "kv kv/replica kv/rpc kv/storage server/doctor server/events server/peer sql/sqlstate"},
 	{"server/locks", "kv kv/dist kv/liveness server/peer txn txn/locktable"},
 	{"server/retention", "kv kv/storage kv/store sql/observe"},

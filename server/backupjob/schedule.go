@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/utility"
@@ -432,15 +433,18 @@ func (b *Service) runSchedule(ctx context.Context, run *job.Run) error {
 	}
 	for {
 		group, both := errgroup.WithContext(ctx)
-		group.Go(func() error { return s.retryBackups(both, progress) })
-		group.Go(func() error { return s.watch(both) })
+		spawn := func(work func() error) { group.Go(func() error { return guard.Run(work) }) }
+		spawn(func() error { return s.retryBackups(both, progress) })
+		spawn(func() error { return s.watch(both) })
 		if s.Rehearse != "" {
-			group.Go(func() error { return s.rehearse(both) })
+			spawn(func() error { return s.rehearse(both) })
 		}
 		if s.Archive > 0 {
-			group.Go(func() error { return s.archive(both, progress.Archived) })
+			spawn(func() error { return s.archive(both, progress.Archived) })
 		}
-		if err = group.Wait(); !needsFullBackup(err) {
+		if err = group.Wait(); guard.Panicked(err) {
+			return err // the Runner pauses the job
+		} else if !needsFullBackup(err) {
 			return backupError(err)
 		}
 		if progress, err = s.beginAgain(ctx, err); err != nil {
