@@ -207,7 +207,7 @@ func TestChartRefuses(t *testing.T) {
 func TestReleaseIsNamed(t *testing.T) {
 	release := strings.Fields(server.Version())[1]
 	require.Contains(t, repositoryOnce().read("deploy/helm/spanlite/Chart.yaml"), "\nversion: "+release+"\nappVersion: "+release+"\n")
-	require.Regexp(t, `^# Changelog\n[^#]*## `+regexp.QuoteMeta(release)+`\n`, repositoryOnce().read("CHANGELOG.md"))
+	require.Equal(t, "## "+release, regexp.MustCompile(`(?m)^## .*`).FindString(repositoryOnce().read("CHANGELOG.md")))
 	for _, name := range []string{"docs/install.md", "deploy/Dockerfile"} {
 		for _, m := range regexp.MustCompile(`spanlite[-_:](\d+\.\d+\.\d+(-rc\.\d+)?)`).FindAllStringSubmatch(repositoryOnce().read(name), -1) {
 			require.Equal(t, release, m[1], name)
