@@ -180,8 +180,13 @@ func (c *AdminClient) describe(err error) error {
 	}
 	if s, ok := status.FromError(e.Cause); ok && s.Code() == codes.Unavailable {
 		hint := ""
-		if !c.secure && strings.Contains(s.Message(), "server preface") {
+		switch {
+		case !c.secure && strings.Contains(s.Message(), "server preface"):
 			hint = " (--host must be the --listen-addr of a node; if the cluster uses certificates, give --certs-dir)"
+		case strings.Contains(s.Message(), "no application protocol"):
+			hint = " (--host must be the --listen-addr of a node, not its --sql-addr)"
+		case strings.Contains(s.Message(), "connection refused"):
+			hint = " (if this node is down, name another one with --host)"
 		}
 		return fmt.Errorf("cannot reach a node at %s: %s%s", c.addr, s.Message(), hint)
 	}

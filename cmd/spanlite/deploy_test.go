@@ -115,7 +115,7 @@ type object struct {
 	Kind     string
 	Metadata struct{ Name string }
 	Data     map[string]string
-	Spec struct {
+	Spec     struct {
 		Replicas int
 		Template struct {
 			Spec struct{ Containers []container }

@@ -13,6 +13,7 @@ type objectRestore struct {
 	locationFlags
 	as, asOf, owner, url string
 	allowGap             bool
+	server               sqlTarget
 }
 
 // newRestoreObject returns the command that restores a database or a table, as kind says, into a running cluster.
@@ -37,12 +38,11 @@ command is interrupted.
 			}
 			ctx, stop := interruptible()
 			defer stop()
-			if r.url == "" {
-				if r.url, err = defaultURL(); err != nil {
-					return err
-				}
+			url, err := r.server.resolve(cmd.Flags(), r.url)
+			if err != nil {
+				return err
 			}
-			sh, err := openShell(ctx, r.url, "table")
+			sh, err := openShell(ctx, url, "table")
 			if err != nil {
 				return err
 			}
@@ -56,7 +56,9 @@ command is interrupted.
 	f.StringVar(&r.asOf, "as-of", "", "the moment to restore, such as 2026-01-02T15:04:05Z; default: the latest")
 	addAllowGap(cmd, &r.allowGap)
 	f.StringVar(&r.owner, "owner", "", "the role that gets the objects of roles that do not exist")
-	f.StringVar(&r.url, "url", "", "connection URL of a superuser; default: as for 'spanlite sql'")
+	r.server.addFlags(f)
+	f.StringVar(&r.server.database, "database", "", "the database to connect to, in which a table is restored (or PGDATABASE; default defaultdb)")
+	f.StringVar(&r.url, "url", "", "connection URL of a superuser, instead of the other flags for the connection")
 	return cmd
 }
 

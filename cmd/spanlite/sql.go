@@ -1,16 +1,19 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
 
-	"github.com/spanlite/spanlite/cmd/spanlite/config"
 	"github.com/spanlite/spanlite/cmd/spanlite/shell"
+	"github.com/spanlite/spanlite/sql"
 )
 
 func newSQL() *cobra.Command {
@@ -27,20 +30,11 @@ The server is the first of these that is set: the URL, --host, $SPANLITE_URL, th
 PG* variables, $SPANLITE_HOST, and a node on this machine.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			given := func(name string) bool { return config.Origin(cmd.Flags().Lookup(name)) == config.CommandLine }
-			target.hostGiven = given("host")
-			target.flagGiven = given("host") || given("certs-dir") || given("user") || given("database")
-			if len(args) == 1 && target.flagGiven {
-				return usageError{errors.New("a URL excludes --host, --certs-dir, --user and --database")}
+			url, err := target.resolve(cmd.Flags(), cmp.Or(args...))
+			if err != nil {
+				return err
 			}
-			if len(args) == 0 {
-				url, err := target.url()
-				if err != nil {
-					return err
-				}
-				args = []string{url}
-			}
-			sh, err := openShell(cmd.Context(), args[0], format)
+			sh, err := openShell(cmd.Context(), url, format)
 			if err != nil {
 				return err
 			}
@@ -59,8 +53,7 @@ PG* variables, $SPANLITE_HOST, and a node on this machine.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&target.host, "host", "", "--listen-addr of any node of the cluster (or SPANLITE_HOST)")
-	f.StringVar(&target.certsDir, "certs-dir", "", "folder with ca.crt, and the certificate of the role if it has one (or SPANLITE_CERTS_DIR)")
+	target.addFlags(f)
 	f.StringVarP(&target.user, "user", "U", "", "the role (or PGUSER; default root)")
 	f.StringVarP(&target.database, "database", "d", "", "the database (or PGDATABASE; default defaultdb)")
 	f.StringArrayVarP(&execute, "execute", "e", nil, "run these statements or this command, and exit")
@@ -80,7 +73,11 @@ func openShell(ctx context.Context, url, format string, commands ...shell.Comman
 	if err := print(io.Discard, nil, nil); err != nil {
 		return nil, err // before any statement has run
 	}
-	return shell.Open(ctx, shell.Config{
+	sh, err := shell.Open(ctx, shell.Config{
 		Server: server, In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Print: print, Quiet: format != "table", Commands: commands,
 	})
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(e.Code, "28") && !strings.Contains(url, "sslcert") && server.User == sql.RootUser {
+		err = fmt.Errorf("%w\nroot logs in with its certificate: give --certs-dir", err)
+	}
+	return sh, err
 }

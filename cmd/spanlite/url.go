@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"github.com/spanlite/spanlite/cmd/spanlite/config"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/sql"
@@ -26,6 +28,25 @@ type sqlTarget struct {
 	host, certsDir, user, database string
 	// hostGiven is true if the command line has the host, and flagGiven if it has any field. They then override the environment.
 	hostGiven, flagGiven bool
+}
+
+// addFlags adds the flags that name the node.
+func (t *sqlTarget) addFlags(f *pflag.FlagSet) {
+	f.StringVar(&t.host, "host", "", "--listen-addr of any node of the cluster (or SPANLITE_HOST)")
+	f.StringVar(&t.certsDir, "certs-dir", "", "folder with ca.crt, and the certificate of the role if it has one (or SPANLITE_CERTS_DIR)")
+}
+
+// resolve returns the URL that a command uses. given is the URL in its command line, or empty.
+func (t sqlTarget) resolve(f *pflag.FlagSet, given string) (string, error) {
+	isGiven := func(name string) bool { return config.Origin(f.Lookup(name)) == config.CommandLine }
+	t.hostGiven, t.flagGiven = isGiven("host"), isGiven("host") || isGiven("certs-dir") || t.user != "" || t.database != ""
+	switch {
+	case given == "":
+		return t.url()
+	case t.flagGiven:
+		return "", usageError{errors.New("a URL excludes the other flags for the connection")}
+	}
+	return given, nil
 }
 
 // defaultURL returns the URL of the server to which the shell connects without flags.
@@ -46,7 +67,10 @@ func (t sqlTarget) url() (string, error) {
 	switch {
 	case t.host == "" || !t.hostGiven && host+port != "":
 	case t.certsDir != "" && !hasClientCertificate(t.certsDir, sql.RootUser) && user != sql.RootUser:
-		addr = sqlAddrVia(t.host, t.certsDir, addr) // the node answers only administrators
+		addr = sqlAddrVia(t.host, t.certsDir, addr)
+		if strings.Contains(t.host, ":") {
+			warn("connecting to " + addr + ", because a node tells its SQL port only to the certificate of root; PGPORT names another port")
+		}
 	default:
 		// The host has the port for nodes. Only the node knows its port for clients.
 		a := admin{host: t.host, certsDir: t.certsDir, timeout: askTimeout}

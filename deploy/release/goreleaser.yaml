@@ -42,6 +42,7 @@ archives:
       - deploy/grafana
       - deploy/prometheus
       - deploy/systemd
+      - spanlitetest/cluster/payment/payment.go # the README links to it
       - {src: bin/release-files/third-party-licences.gz, strip_parent: true}
 
 nfpms:

@@ -7,17 +7,19 @@ import (
 	"time"
 )
 
+const isVisible = `relnamespace IN (SELECT oid FROM pg_namespace WHERE nspname = ANY (` + userSchemas + `))`
+
 // These queries return the words that begin with $1.
 const (
-	relationNames = `SELECT quote_ident(relname) FROM pg_catalog.pg_class WHERE starts_with(quote_ident(relname), $1) AND relkind::text ~ '[rpvmS]'
-			AND pg_catalog.pg_table_is_visible(oid) AND (relnamespace <> 'pg_catalog'::regnamespace OR $1 ~ '^(pg_|spanlite_)')
-		UNION SELECT quote_ident(nspname) || '.' FROM pg_catalog.pg_namespace WHERE starts_with(quote_ident(nspname), $1) AND $1 <> ''
-		UNION SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM pg_catalog.pg_class WHERE strpos($1, '.') > 0
+	relationNames = `SELECT quote_ident(relname) FROM pg_class WHERE starts_with(quote_ident(relname), $1) AND relkind::text ~ '[rpvmS]'
+			AND ` + isVisible + ` AND (relnamespace <> 'pg_catalog'::regnamespace OR $1 ~ '^(pg_|spanlite_)')
+		UNION SELECT quote_ident(nspname) || '.' FROM pg_namespace WHERE starts_with(quote_ident(nspname), $1) AND $1 <> ''
+		UNION SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM pg_class WHERE strpos($1, '.') > 0
 			AND relkind::text ~ '[rpvmS]' AND starts_with(format('%s.%I', relnamespace::regnamespace, relname), $1)`
-	columnNames = `SELECT DISTINCT quote_ident(attname) FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_class c ON c.oid = attrelid
+	columnNames = `SELECT DISTINCT quote_ident(attname) FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
 		WHERE starts_with(quote_ident(attname), $1) AND attnum > 0 AND NOT attisdropped AND relkind::text ~ '[rpvm]'
-			AND relnamespace <> 'pg_catalog'::regnamespace AND pg_catalog.pg_table_is_visible(c.oid)`
-	databaseNames = `SELECT quote_ident(datname) FROM pg_catalog.pg_database WHERE starts_with(quote_ident(datname), $1)`
+			AND relnamespace <> 'pg_catalog'::regnamespace AND ` + isVisible
+	databaseNames = `SELECT quote_ident(datname) FROM pg_database WHERE starts_with(quote_ident(datname), $1)`
 )
 
 // statementWords begin statements, and clauseWords continue them. The list of all keywords would bury the names.

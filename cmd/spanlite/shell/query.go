@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -184,6 +185,16 @@ func (r *inlineRows) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
+// The shell's own queries run with only the catalog in the search path. Otherwise, any role could make them call its functions with
+// the rights of the shell's user. These statements surround each query. userSchemas is the user's path meanwhile.
+const (
+	restrictPath = `SELECT pg_catalog.set_config('shell.schemas', pg_catalog.current_schemas(true)::pg_catalog.text, true),
+		pg_catalog.set_config('shell.path', pg_catalog.current_setting('search_path'), true),
+		pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true)`
+	restorePath = `SELECT set_config('search_path', current_setting('shell.path'), true)`
+	userSchemas = `current_setting('shell.schemas')::name[]`
+)
+
 // fetch returns the result of one of the shell's own queries.
 func (s *Shell) fetch(ctx context.Context, query string, args ...string) (columns []string, rows [][]string, err error) {
 	if err := cmp.Or(ctx.Err(), s.ready(ctx)); err != nil {
@@ -195,14 +206,24 @@ func (s *Shell) fetch(ctx context.Context, query string, args ...string) (column
 	for _, arg := range args {
 		params = append(params, []byte(arg))
 	}
-	result := s.conn.ExecParams(ctx, query, params, nil, nil, nil)
-	for _, f := range result.FieldDescriptions() {
-		columns = append(columns, f.Name)
+	var batch pgconn.Batch
+	batch.ExecParams(restrictPath, nil, nil, nil, nil)
+	batch.ExecParams(query, params, nil, nil, nil)
+	batch.ExecParams(restorePath, nil, nil, nil, nil)
+	results := s.conn.ExecBatch(ctx, &batch)
+	for i := 0; results.NextResult(); i++ {
+		result := results.ResultReader()
+		if i == 1 {
+			for _, f := range result.FieldDescriptions() {
+				columns = append(columns, f.Name)
+			}
+			for result.NextRow() {
+				rows = append(rows, texts(result.Values()))
+			}
+		}
+		_, _ = result.Close() // results.Close returns the error
 	}
-	for result.NextRow() {
-		rows = append(rows, texts(result.Values()))
-	}
-	_, err = result.Close()
+	err = results.Close()
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		err = &Error{e}
 	}
@@ -220,13 +241,21 @@ func texts(values [][]byte) []string {
 // say prints a line that is not part of a result.
 func (s *Shell) say(format string, args ...any) {
 	if !s.cfg.Quiet {
-		fmt.Fprintf(s.cfg.Out, format+"\n", args...)
+		fmt.Fprintln(s.cfg.Out, escapeControls(fmt.Sprintf(format, args...)))
 	}
 }
 
 // printRows prints a result. After \x, each value has a line of its own.
 func (s *Shell) printRows(columns []string, rows [][]string) error {
-	if !s.expanded || s.cfg.Quiet || len(rows) == 0 {
+	if s.cfg.Quiet {
+		return s.cfg.Print(s.cfg.Out, columns, rows)
+	}
+	for _, row := range append(rows, columns) {
+		for i, value := range row {
+			row[i] = escapeControls(value)
+		}
+	}
+	if !s.expanded || len(rows) == 0 {
 		return s.cfg.Print(s.cfg.Out, columns, rows)
 	}
 	width := 0
@@ -240,4 +269,17 @@ func (s *Shell) printRows(columns []string, rows [][]string) error {
 		}
 	}
 	return nil
+}
+
+// escapeControls writes the characters that could control a terminal as psql does, except for line feeds and tabs.
+func escapeControls(text string) string {
+	var escaped strings.Builder
+	for _, r := range text {
+		if unicode.IsControl(r) && r != '\n' && r != '\t' {
+			fmt.Fprintf(&escaped, `\x%02X`, r)
+		} else {
+			escaped.WriteRune(r)
+		}
+	}
+	return escaped.String()
 }

@@ -255,7 +255,7 @@ func (e *Error) Error() string {
 	if e.Where != "" && e.SeverityUnlocalized == "ERROR" {
 		text += "\nCONTEXT:  " + e.Where
 	}
-	return text
+	return escapeControls(text)
 }
 
 // Unwrap returns the message of the server.
