@@ -3,8 +3,9 @@ Output docs/demo.gif
 Set Shell bash
 Set FontFamily "DejaVu Sans Mono"
 Set FontSize 15
-Set Width 860
-Set Height 560
+Set LetterSpacing 0
+Set Width 900
+Set Height 490
 Set Padding 14
 Set Framerate 10
 Set CursorBlink false
