@@ -21,8 +21,8 @@ func (d *Demo) Commands() []shell.Command {
 	}
 }
 
-// patience limits the waits for a cluster that may have lost too many nodes.
-const patience = 30 * time.Second
+// waitMax limits the waits for a cluster that may have lost too many nodes.
+const waitMax = time.Minute
 
 func (d *Demo) node(argument string) (*node, error) {
 	number, err := strconv.Atoi(strings.TrimPrefix(argument, "n"))
@@ -73,7 +73,7 @@ func (d *Demo) restart(ctx context.Context, sh *shell.Shell, argument string) er
 		return err
 	}
 	if d.hasMajority() {
-		limited, cancel := context.WithTimeout(ctx, patience)
+		limited, cancel := context.WithTimeout(ctx, waitMax)
 		defer cancel()
 		if err := n.awaitReady(limited); err != nil {
 			return err
@@ -89,7 +89,7 @@ func (d *Demo) awaitService(ctx context.Context, sh *shell.Shell) error {
 		d.sayNoMajority()
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitMax)
 	defer cancel()
 	if d.bank != nil {
 		if err := d.bank.awaitCommits(ctx); err != nil {
@@ -126,7 +126,7 @@ func (d *Demo) sayAudit(ctx context.Context) error {
 }
 
 func (d *Demo) status(ctx context.Context, _ *shell.Shell, _ string) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitMax)
 	defer cancel()
 	var ranges []server.ListedRange
 	if d.hasMajority() {

@@ -47,7 +47,7 @@ func Start(ctx context.Context, cfg Config) (_ *Demo, err error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	d := &Demo{cfg: cfg}
-	if d.dir, err = os.MkdirTemp("", "spanlite-demo-"); err != nil {
+	if d.dir, err = os.MkdirTemp("", folderPrefix); err != nil {
 		return nil, err
 	}
 	defer func() {

@@ -26,8 +26,8 @@ type node struct {
 	ended chan struct{}
 }
 
-// firstPort is where the search for free ports begins. The system does not lend ports of this range to outgoing connections, so they
-// stay free while a node is dead.
+// The nodes use ports from firstPort to lastPort. The system does not give these to outgoing connections, so they stay free while a
+// node is dead.
 const firstPort, lastPort = 7501, 7999
 
 // freeAddrs returns n addresses on which nothing listens.
@@ -69,9 +69,24 @@ func newNodes(cfg Config, dir string) (nodes []*node, err error) {
 
 func logFile(store string) string { return store + ".log" }
 
+const (
+	// folderPrefix begins the name of the temporary folder of a demo.
+	folderPrefix   = "spanlite-demo-"
+	removeAttempts = 10
+)
+
 // RemoveStore deletes the files of a node whose demo has ended, and the folder of the demo if no other node is left.
+// It does nothing to a store outside of such a folder.
 func RemoveStore(store string) {
-	os.RemoveAll(store)
+	if !strings.HasPrefix(filepath.Base(filepath.Dir(store)), folderPrefix) {
+		return
+	}
+	// The node still runs, and may create a file meanwhile.
+	for range removeAttempts {
+		if os.RemoveAll(store) == nil {
+			break
+		}
+	}
 	os.Remove(logFile(store))
 	os.Remove(filepath.Dir(store))
 }
