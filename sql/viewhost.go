@@ -325,9 +325,6 @@ func (h *viewHost) Usage() *stats.Usage {
 	return sum
 }
 
-// Superuser reports whether the reader of a view is a superuser.
-func (h *viewHost) Superuser() bool { return h.state.IsSuperuser() }
-
 // Controls reports whether the current role may see the details of a job.
 func (h *viewHost) Controls(j *job.Job) bool {
 	return utility.Controls(h.state.Catalog().Rights(), h.state.UserID, j)
