@@ -23,7 +23,7 @@ const (
 	readInterval  = 24 * time.Hour
 	// InspectTime limits Inspect.
 	InspectTime = 800 * time.Millisecond
-	// inspectedMax is the number of locations from which Inspect takes no more single backups.
+	// Inspect adds the locations of single backups to those of schedules, until it has inspectedMax locations.
 	inspectedMax = 10
 )
 
@@ -48,12 +48,12 @@ type Damage struct {
 	Gap    backup.GapError `json:"gap,omitzero"`
 }
 
-// damageOf converts the error of a check. It returns err if this says nothing about the backups, as a failure of the network does.
+// damageOf converts the error of a check. It returns err itself if err says nothing about the backups, such as a failure of the network.
 func damageOf(id uint64, err error) (Damage, error) {
 	if gap, ok := errors.AsType[*backup.GapError](err); ok {
 		// The end grows while a schedule archives, which must not count as a new problem.
-		same := backup.GapError{From: gap.From, To: gap.To}
-		return Damage{Job: id, Text: same.Error(), Gap: same}, nil
+		missing := backup.GapError{From: gap.From, To: gap.To}
+		return Damage{Job: id, Text: missing.Error(), Gap: missing}, nil
 	} else if e, ok := errors.AsType[*backup.DamageError](err); ok {
 		return Damage{Job: id, Text: e.Error(), Object: e.Object}, nil
 	} else if errors.Is(err, errUnseen) {

@@ -29,7 +29,8 @@ type Rehearsal struct {
 	Error string `json:"error,omitempty"`
 }
 
-// rehearse restores the latest moment whenever this is due, until there is an error of the job. A failed rehearsal is none.
+// rehearse restores the latest moment whenever this is due. It returns only errors of the job. It records a failed rehearsal, and
+// continues.
 func (s *scheduleRun) rehearse(ctx context.Context) error {
 	times, err := parseCron(s.Rehearse)
 	for err == nil {

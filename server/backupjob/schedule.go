@@ -432,15 +432,15 @@ func (b *Service) runSchedule(ctx context.Context, run *job.Run) error {
 		}
 	}
 	for {
-		group, both := errgroup.WithContext(ctx)
+		group, groupCtx := errgroup.WithContext(ctx)
 		spawn := func(work func() error) { group.Go(func() error { return guard.Run(work) }) }
-		spawn(func() error { return s.retryBackups(both, progress) })
-		spawn(func() error { return s.watch(both) })
+		spawn(func() error { return s.retryBackups(groupCtx, progress) })
+		spawn(func() error { return s.watch(groupCtx) })
 		if s.Rehearse != "" {
-			spawn(func() error { return s.rehearse(both) })
+			spawn(func() error { return s.rehearse(groupCtx) })
 		}
 		if s.Archive > 0 {
-			spawn(func() error { return s.archive(both, progress.Archived) })
+			spawn(func() error { return s.archive(groupCtx, progress.Archived) })
 		}
 		if err = group.Wait(); guard.Panicked(err) {
 			return err // the Runner pauses the job
