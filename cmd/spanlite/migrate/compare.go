@@ -216,10 +216,13 @@ func (c comparer) checksums(ctx context.Context, t table) (sums [2]string, err e
 func (c comparer) align(ctx context.Context, t table) error {
 	for {
 		err := c.tryAlign(ctx, t)
-		if !lockRefused(err) && !errors.Is(err, errBehind) {
+		if !lockRefused(err) && !errors.Is(err, errBehind) && code(err) != idleTooLong {
 			return err
 		}
+		// The readers may have snapshots from after the loss of the lock.
 		c.lock.close()
+		c.readers[0].close()
+		c.readers[1].close()
 		c.out.status("waiting for the transactions that write to %s", t.name)
 		if err := errors.Join(sleep(ctx, time.Second), c.catchUp(ctx)); err != nil {
 			return err

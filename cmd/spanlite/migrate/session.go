@@ -138,7 +138,7 @@ func (s *session) column(ctx context.Context, statements ...string) (values []st
 	return values, err
 }
 
-// value returns the first column of the first row, or "".
+// value returns the first value of column that is not empty, or "".
 func (s *session) value(ctx context.Context, statements ...string) (string, error) {
 	values, err := s.column(ctx, statements...)
 	return cmp.Or(values...), err
@@ -220,6 +220,7 @@ const (
 	undefinedFunction = "42883"
 	untranslatable    = "22P05"
 	inUse             = "55006"
+	idleTooLong       = "25P03"
 )
 
 // code returns the SQLSTATE of an error, or "".
