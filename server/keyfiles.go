@@ -12,7 +12,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -41,20 +40,19 @@ type keyFolder struct {
 // keyExchangeTimeout limits the wait for a node that has just failed. The call may write a file.
 const keyExchangeTimeout = 3 * time.Second
 
-// openSecrets creates the keyring, and fetches the keys that the other nodes have. It repeats this until all live nodes have
-// answered, because the only one with the key could be lost before this node needs it.
+// openSecrets creates the keyring, and fetches the keys that the other nodes have. The node repeats each exchange until all live nodes
+// have answered, because the only one with a key could be lost before another needs it.
 func openSecrets(n *Node) error {
 	files := keyFiles{folders: []keyFolder{{n.folder.fs, n.folder.dir}}, log: n.log}
 	if n.cfg.CertsDir != "" {
 		files.folders = slices.Insert(files.folders, 0, keyFolder{diskFS, n.cfg.CertsDir})
 	}
-	var heardAll atomic.Bool
+	incomplete := make(chan struct{}, 1)
 	ring := secret.New(secret.Config{
 		Version: n.version, Load: files.load, Save: files.save,
 		Exchange: func(ctx context.Context, own []secret.Key) (all []secret.Key) {
 			if !n.version.Active(clusterversion.SealedSecrets) {
-				heardAll.Store(true) // there are no keys yet
-				return nil
+				return nil // there are no keys yet
 			}
 			// A node that has just started has not heard from the others yet.
 			nodes := n.peers.Others(func(s liveness.Status) bool { return !s.Down && s.State != liveness.Decommissioned })
@@ -63,8 +61,11 @@ func openSecrets(n *Node) error {
 				all = append(all, theirs...)
 				missing--
 			})
-			if missing == 0 {
-				heardAll.Store(true)
+			if missing > 0 {
+				select {
+				case incomplete <- struct{}{}:
+				default:
+				}
 			}
 			return all
 		},
@@ -78,7 +79,11 @@ func openSecrets(n *Node) error {
 			if _, err := ring.Share(ctx); err != nil {
 				n.log.Warn("this node lacks the key for secrets, so it cannot run jobs with credentials; check its folders", "error", err)
 			}
-			if heardAll.Load() || kv.Sleep(ctx, keyExchangeTimeout) != nil {
+			select {
+			case <-incomplete:
+			case <-ctx.Done():
+			}
+			if kv.Sleep(ctx, keyExchangeTimeout) != nil {
 				return
 			}
 		}
