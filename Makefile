@@ -54,7 +54,7 @@ lint:             ## gofmt, vet, staticcheck, govulncheck; shares its compiled p
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
 	$(FAST_LINK) $(GO) vet $(PKGS) && $(GO) tool staticcheck $(PKGS)
 	@$(FAST_LINK) if $(GOVULNCHECK) -version 2>/dev/null | grep -q '^DB updated'; then $(GOVULNCHECK) $(PKGS); \
-	else echo "govulncheck is skipped, because its database cannot be reached"; fi
+	else echo "govulncheck is skipped, because it or its database cannot be fetched"; fi
 
 difftest:         ## against PostgreSQL 18: all files, TPC-H, and 100,000 random queries
 	SPANLITE_DIFFTEST_QUERIES=100000 $(GO) test -count=1 -timeout 60m -v ./spanlitetest/suite/difftest

@@ -77,6 +77,8 @@ backup:
   full: "@daily"
   archive: 5s
   retention: 7d
+  # When to restore the latest backup into a temporary node as a test, such as "@weekly".
+  rehearse: ""
   # A secret with the key for the encryption in backup.key. Keep a copy outside of Kubernetes.
   keySecret: ""
 

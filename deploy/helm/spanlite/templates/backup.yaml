@@ -39,7 +39,7 @@ spec:
             {{- with .Values.backup }}
             - chart_{{ toJson . | sha256sum | trunc 8 }}
             - {{ .location | quote }}
-            {{- range $flag, $value := pick . "recurring" "full" "archive" "retention" }}
+            {{- range $flag, $value := pick . "recurring" "full" "archive" "retention" "rehearse" }}
             {{- if $value }}
             - {{ printf "--%s=%s" $flag $value | quote }}
             {{- end }}
