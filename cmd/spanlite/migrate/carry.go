@@ -80,7 +80,12 @@ func (m *migration) readCarried(ctx context.Context) (err error) {
 	values := m.carried["sequence"]
 	for _, name := range differing(given, values) {
 		if given[name] != "" && values[name] != "" {
-			m.out.finding(difference, "sequence %s: it was changed on %s from (%s) to (%s). A run without --check gives it the value of %s again.",
+			// A server that fails skips the values that it has in reserve. That is no reason to stop a run which corrects it.
+			severity := difference
+			if !m.onlyCheck && advanced(given[name], values[name]) {
+				severity = note
+			}
+			m.out.finding(severity, "sequence %s: it was changed on %s from (%s) to (%s). A run without --check gives it the value of %s again.",
 				name, m.follower.name, given[name], values[name], m.leader.name)
 		}
 		if values[name] != "" {
@@ -88,6 +93,14 @@ func (m *migration) readCarried(ctx context.Context) (err error) {
 		}
 	}
 	return nil
+}
+
+// advanced reports whether a sequence has moved away from zero. The arguments are from sequenceValues.
+func advanced(before, after string) bool {
+	before, _, _ = strings.Cut(before, ",")
+	after, _, _ = strings.Cut(after, ",")
+	from, to := number(before), number(after)
+	return from >= 0 && to > from || from <= 0 && to < from
 }
 
 // listOutdated notes the objects that carry would copy.
@@ -156,6 +169,12 @@ func (m *migration) tableChecksums(ctx context.Context, s *session) (map[string]
 }
 
 func (m *migration) copyTables(ctx context.Context, from *session, names []string, _ map[string]string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	if err := m.checkCode(ctx, m.follower); err != nil { // the stamp covers only the leader
+		return err
+	}
 	for _, t := range m.unstreamed {
 		if has(names, t.name) {
 			if err := copyTable(ctx, from, m.follower.session, t); err != nil {

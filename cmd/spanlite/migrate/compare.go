@@ -196,7 +196,9 @@ func (c comparer) checksums(ctx context.Context, t table) (sums [2]string, err e
 	for i, s := range c.readers {
 		go func() {
 			var err error
-			sums[i], err = s.value(ctx, c.checksumQuery(t), "ROLLBACK")
+			if sums[i], err = s.value(ctx, c.checksumQuery(t)); err == nil && s.conn.TxStatus() != 'I' {
+				err = s.exec(ctx, "ROLLBACK")
+			}
 			ended <- err
 		}()
 	}

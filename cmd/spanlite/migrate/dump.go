@@ -37,6 +37,17 @@ const (
 	kindDatabase   = "ABOUT DATABASE"  // a setting, privilege or comment
 )
 
+// subject returns the role to which a definition gives a member, a setting or a comment, or "".
+func (d definition) subject() string {
+	if d.kind == kindAboutRoles {
+		return d.roles[0]
+	}
+	if parts := roleStatement.FindStringSubmatch(d.sql); parts != nil && d.kind == kindDatabase {
+		return parts[1]
+	}
+	return ""
+}
+
 // dump has the definitions of one side, in the order in which they can be created. It names the database as the target does.
 type dump struct {
 	createDatabase string
@@ -49,7 +60,7 @@ var errDumpCut = errors.New("the connection was lost")
 // checkPrograms returns an error unless the programs can read Spanlite.
 func (m *migration) checkPrograms(ctx context.Context) error {
 	for _, name := range []string{"pg_dump", "pg_dumpall"} {
-		out, err := m.run(ctx, name, "--version")
+		out, err := m.run(ctx, nil, name, "--version")
 		if release, _ := strconv.Atoi(regexp.MustCompile(`\d+`).FindString(out)); err == nil && release < 18 {
 			err = fmt.Errorf("found %s", strings.TrimSpace(out))
 		}
@@ -60,13 +71,30 @@ func (m *migration) checkPrograms(ctx context.Context) error {
 	return nil
 }
 
-func (m *migration) run(ctx context.Context, program string, args ...string) (string, error) {
+var (
+	passwordOfUser  = regexp.MustCompile(`^(\w+://[^:/?]*):[^/?]*@`)
+	passwordInQuery = regexp.MustCompile(`([?&])password=[^&]*&?`)
+)
+
+// withoutPassword returns a URL that other users of the machine may see.
+func withoutPassword(url string) string {
+	return strings.TrimRight(passwordInQuery.ReplaceAllString(passwordOfUser.ReplaceAllString(url, "$1@"), "$1"), "?&")
+}
+
+// run runs a program of PostgreSQL, which connects to s unless that is nil.
+func (m *migration) run(ctx context.Context, s *side, program string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, filepath.Join(m.Programs, program), args...)
 	options := "PGOPTIONS="
 	for name, value := range textSettings {
 		options += " -c " + name + "=" + value
 	}
 	cmd.Env = append(os.Environ(), options, "PGAPPNAME="+application, "PGTZ=UTC", "LC_ALL=C")
+	if s != nil {
+		url := withoutPassword(s.url)
+		if cmd.Args = append(cmd.Args, "--dbname="+url); url != s.url {
+			cmd.Env = append(cmd.Env, "PGPASSWORD="+s.config.Password)
+		}
+	}
 	var problems bytes.Buffer
 	cmd.Stderr = &problems
 	out, err := cmd.Output()
@@ -80,12 +108,12 @@ func (m *migration) run(ctx context.Context, program string, args ...string) (st
 }
 
 func (m *migration) dump(ctx context.Context, s *side) (*dump, error) {
-	roles, err := m.run(ctx, "pg_dumpall", "--no-password", "--encoding=UTF8", "--roles-only", "--database="+s.config.Database, "--dbname="+s.url)
+	roles, err := m.run(ctx, s, "pg_dumpall", "--no-password", "--encoding=UTF8", "--roles-only", "--database="+s.config.Database)
 	if err != nil {
 		return nil, s.describe(err)
 	}
-	schema, err := m.run(ctx, "pg_dump", "--no-password", "--encoding=UTF8", "--schema-only", "--create", "--no-subscriptions", "--no-tablespaces",
-		"--no-table-access-method", "--exclude-schema="+own, "--dbname="+s.url)
+	schema, err := m.run(ctx, s, "pg_dump", "--no-password", "--encoding=UTF8", "--schema-only", "--create", "--no-subscriptions", "--no-tablespaces",
+		"--no-table-access-method", "--exclude-schema="+own)
 	if err != nil {
 		return nil, s.describe(err)
 	}
@@ -153,7 +181,10 @@ var (
 	roleStatement = regexp.MustCompile(`^(?:CREATE|ALTER|COMMENT ON|SECURITY LABEL FOR \S+ ON) ROLE ` + identifier + `( WITH )?`)
 	membership    = regexp.MustCompile(`^(?:GRANT|REVOKE) (?:.* ON PARAMETER )?` + identifier + ` (?:TO|FROM) ` + identifier)
 	grantor       = regexp.MustCompile(` GRANTED BY ` + identifier + `$`)
-	databaseName  = regexp.MustCompile(`^(CREATE|ALTER|COMMENT ON|(?:GRANT|REVOKE) [A-Z, ]+ ON|ALTER ROLE ` + identifier + ` IN) DATABASE ` + identifier)
+	databaseName  = regexp.MustCompile(`^(CREATE|ALTER|COMMENT ON|SECURITY LABEL FOR \S+ ON|(?:GRANT|REVOKE) [A-Z, ]+ ON|ALTER ROLE ` + identifier + ` IN) DATABASE ` + identifier)
+	// ownObject matches the first statement of a trigger or publication of the migration.
+	ownObject   = regexp.MustCompile(`^(CREATE TRIGGER|(CREATE|ALTER) PUBLICATION) ` + own + `( |$)`)
+	createTable = regexp.MustCompile(`^CREATE (UNLOGGED )?TABLE `)
 	// sessionSetting matches the statements with which a dump sets up its session.
 	sessionSetting = regexp.MustCompile(`^(SET \w+ = |SELECT pg_catalog.set_config)`)
 )
@@ -183,14 +214,18 @@ func parseDump(roles, schema, database string) *dump {
 	}
 	for _, s := range sections(schema)[1:] {
 		parts := heading.FindStringSubmatch(s.heading)
-		if parts == nil {
+		// Names are not quoted in a heading, and can imitate its fields. So it only names the object, and the statements say what it is.
+		if parts == nil || strings.Count(s.heading, "; Type: ") > 1 {
 			parts = []string{"", s.heading, "OBJECT", "-"}
 		}
 		name, kind, namespace := parts[1], parts[2], parts[3]
 		statements := slices.DeleteFunc(s.statements, sessionSetting.MatchString)
+		if slices.ContainsFunc(statements, createTable.MatchString) {
+			kind = "TABLE"
+		}
 		switch {
-		case kind == "TRIGGER" && strings.HasSuffix(name, " "+own), strings.HasPrefix(kind, "PUBLICATION") && strings.HasPrefix(name+" ", own+" "):
-		case strings.HasPrefix(kind, "DATABASE"), namespace == "-" && strings.HasPrefix(name, "DATABASE "):
+		case slices.ContainsFunc(statements, ownObject.MatchString):
+		case slices.ContainsFunc(statements, databaseName.MatchString):
 			for _, sql := range statements {
 				d.addAboutDatabase(sql, database)
 			}

@@ -81,3 +81,13 @@ func TestSettingValue(t *testing.T) {
 	require.Equal(t, `'$user', 'public', 'A,b'`, settingValue("search_path", `"$user", Public, "A,b"`))
 	require.Equal(t, `'ISO, DMY'`, settingValue("DateStyle", "ISO, DMY"))
 }
+
+func TestWithoutPassword(t *testing.T) {
+	for url, want := range map[string]string{
+		"postgres://u:p%40@a:1,b:2/d?x=y":        "postgres://u@a:1,b:2/d?x=y",
+		"postgres://u@a:1/d?password=p&x=y":      "postgres://u@a:1/d?x=y",
+		"postgresql://a:1/d?user=u@v&password=p": "postgresql://a:1/d?user=u@v",
+	} {
+		require.Equal(t, want, withoutPassword(url))
+	}
+}

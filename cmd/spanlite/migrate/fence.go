@@ -64,12 +64,18 @@ func (m *migration) eachTable(ctx context.Context, s *side, condition string, st
 	return err
 }
 
-// setFence closes or opens a side, unless it is in this state. It ends the sessions that have the previous default.
+// setFence closes or opens a side, unless both parts of the fence are in this state. The owner of the database can change its default,
+// so only the function shows what the command has done.
 func (s *side) setFence(ctx context.Context, body string) error {
-	name, err := s.value(ctx, readOnlyQuery)
-	if err != nil || (name != "") == (body == closed) {
+	rows, err := s.query(ctx, "SELECT prosrc, EXISTS ("+readOnlyQuery+") FROM pg_proc WHERE oid = to_regprocedure('"+own+".fence()')")
+	if err != nil || rows != nil && strings.Contains(rows[0][0], body) && (rows[0][1] == "t") == (body == closed) {
 		return err
 	}
+	return s.moveFence(ctx, body)
+}
+
+// moveFence closes or opens a side. It ends the sessions, which have the previous default.
+func (s *side) moveFence(ctx context.Context, body string) error {
 	change := " RESET " + readOnly
 	if body == closed {
 		change = " SET " + readOnly + " = on"

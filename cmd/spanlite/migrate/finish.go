@@ -60,7 +60,17 @@ func (m *migration) finish(ctx context.Context) error {
 // restoreIdentities undoes identifyRows.
 func (m *migration) restoreIdentities(ctx context.Context, s *side) error {
 	identities, err := s.facts(ctx, factIdentity)
+	if err != nil {
+		return err
+	}
+	tables, err := s.relations(ctx, "c.relkind = 'r'")
 	for table, identity := range identities {
+		if !has(tables, table) {
+			continue
+		}
+		if identity != "DEFAULT" && identity != "NOTHING" {
+			return s.invalidFact(factIdentity + table)
+		}
 		if err := m.politely(ctx, s.session, table, "ALTER TABLE IF EXISTS ONLY "+table+" REPLICA IDENTITY "+identity); err != nil {
 			return err
 		}

@@ -17,13 +17,19 @@ import (
 
 // begin checks the source, and creates its roles and schema on the target. The attempt is the check: it runs in one transaction,
 // which commits only if nothing stops the migration.
-func (m *migration) begin(ctx context.Context, onlyCheck bool) error {
+func (m *migration) begin(ctx context.Context) error {
 	m.out.line("Checking the database %s.", m.source.config.Database)
+	if err := m.checkCode(ctx, m.source); err != nil {
+		return err
+	}
 	if err := m.checkSource(ctx); err != nil {
 		return err
 	}
 	source, err := m.dump(ctx, m.source)
 	if err != nil {
+		return err
+	}
+	if err := m.checkCode(ctx, m.source); err != nil { // the dump is newer than the first check
 		return err
 	}
 	cluster := m.maintenance()
@@ -39,7 +45,7 @@ func (m *migration) begin(ctx context.Context, onlyCheck bool) error {
 		}
 	}
 	err = m.load(ctx, source)
-	if err == nil && m.out.stoppers == 0 && !onlyCheck {
+	if err == nil && m.out.stoppers == 0 && !m.onlyCheck {
 		return m.commitLoad(ctx)
 	}
 	m.target.close()
@@ -62,10 +68,17 @@ var (
 	encoding = regexp.MustCompile(` ENCODING = '\w+'`)
 	// notValid matches a constraint that old rows may violate. The copy would check it.
 	notValid = regexp.MustCompile(`(?s)^ALTER (?:TABLE|DOMAIN) (?:ONLY )?\S+\s+ADD (?:CONSTRAINT (\S+) )?(?:CHECK|NOT NULL) .*NOT VALID$`)
+	// deferrable matches the statements that can wait for the end of the copy.
+	deferrable = regexp.MustCompile(`^(ANALYZE|ALTER (TABLE|DOMAIN) [^;]* NOT VALID|COMMENT ON CONSTRAINT [^;]*)$`)
+	// plainLocale matches the locales that are like the target's default.
+	plainLocale = regexp.MustCompile(`(?i)^(C|POSIX|en_US)\b`)
 )
 
 // load creates the definitions in a transaction that it leaves open, and reports those that fail.
 func (m *migration) load(ctx context.Context, source *dump) error {
+	if ok, err := m.checkTargetOwners(ctx); !ok {
+		return err
+	}
 	target, err := m.dump(ctx, m.target)
 	if err != nil {
 		return err
@@ -83,6 +96,23 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 		return err
 	}
 	if err := m.target.exec(ctx, "BEGIN", createOwnSchema, defineFence(open)); err != nil {
+		return err
+	}
+	for role, value := range m.trusted {
+		if err := m.target.exec(ctx, remember(factTrusted+role, value)); err != nil {
+			return err
+		}
+	}
+	if forced, err := m.source.value(ctx, forcedSecurityQuery); err != nil {
+		return err
+	} else if forced != "" && m.Accept {
+		if err := m.target.exec(ctx, remember(factRunAsOwner, "yes")); err != nil {
+			return err
+		}
+	}
+	// A role of the source with one of these names is another role. Its members must not get the rights of the target's.
+	foreign, err := m.target.pairs(ctx, privilegedQuery)
+	if err != nil {
 		return err
 	}
 	for _, setting := range settings {
@@ -105,6 +135,9 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 		// Each cluster has the role postgres from its start. It is in use once it has a password.
 		case exists && d.kind == kindAttributes && (d.roles[0] != "postgres" || strings.Contains(text, " PASSWORD ")):
 			refusal = "Spanlite already has this role, with other ones. They stay as they are"
+			foreign[d.roles[0]] = "yes"
+		case foreign[d.subject()] != "", strings.HasPrefix(d.sql, "GRANT ") && d.subject() != "postgres" && present["role "+d.subject()] != "":
+			refusal = "Spanlite has its own role " + d.subject() + ", which stays as it is"
 		case notValid.MatchString(quote.Mask(d.sql)):
 			at := notValid.FindStringSubmatchIndex(quote.Mask(d.sql))
 			if at[2] >= 0 {
@@ -114,7 +147,9 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 		case slices.ContainsFunc(deferred, func(prefix string) bool { return strings.HasPrefix(d.sql, prefix) }):
 			err = m.target.exec(ctx, remember(fmt.Sprintf("%s%09d %s", factDeferred, i, d.key), d.sql))
 		default:
-			refusal, err = m.create(ctx, d)
+			if refusal, err = m.create(ctx, d); refusal == "" && d.kind == kindAttributes {
+				delete(foreign, d.roles[0])
+			}
 		}
 		if refusal != "" {
 			if d.kind == "TABLE" {
@@ -126,6 +161,9 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 		if err != nil {
 			return fmt.Errorf("create %s: %w", d.key, err)
 		}
+	}
+	if err := m.checkNamesakes(ctx); err != nil {
+		return err
 	}
 	refusal, err := m.try(ctx, "CREATE SUBSCRIPTION "+own+" CONNECTION "+quote.Literal(m.sourceConnection())+" PUBLICATION "+own+
 		" WITH (create_slot = false, enabled = false, copy_data = false, slot_name = NONE)", "DROP SUBSCRIPTION "+own)
@@ -150,11 +188,18 @@ func (m *migration) create(ctx context.Context, d definition) (refusal string, e
 
 // try runs statements in the open transaction of the target. If the target refuses one, try undoes them and returns the message.
 func (m *migration) try(ctx context.Context, statements ...string) (refusal string, err error) {
-	err = m.target.exec(ctx, slices.Concat([]string{"SAVEPOINT s"}, statements, []string{"RELEASE s"})...)
+	// A syntax error would keep a savepoint in the same query from being set.
+	if err := m.target.exec(ctx, "SAVEPOINT s"); err != nil {
+		return "", err
+	}
+	err = m.target.exec(ctx, slices.Concat(statements, []string{"RELEASE s"})...)
 	if code(err) == "" || m.target.conn.IsClosed() || strings.HasPrefix(code(err), "40") {
 		return "", err
 	}
-	return message(err), m.target.exec(ctx, "ROLLBACK TO s", "RELEASE s")
+	if undoing := m.target.exec(ctx, "ROLLBACK TO s", "RELEASE s"); undoing != nil {
+		return "", errors.Join(err, undoing)
+	}
+	return message(err), nil
 }
 
 // message returns the text of a server's error, on one line.
@@ -168,21 +213,25 @@ func message(err error) string {
 // serverSettings returns the settings of PostgreSQL's server that change what statements do, as settings of the target's database.
 // It leaves out those that the target has anyway, and those that the source's database overrides.
 func (m *migration) serverSettings(ctx context.Context, overridden map[string]string) ([]definition, error) {
-	source, target := &session{name: m.source.name, config: m.source.plain}, &session{name: m.target.name, config: m.target.plain}
-	defer source.close()
-	defer target.close()
-	wanted, err := source.pairs(ctx, `SELECT name, current_setting(name) FROM pg_settings
-		WHERE source IN ('configuration file', 'command line', 'environment variable', 'global') AND context = 'user'
+	names, err := m.source.column(ctx, `SELECT name FROM pg_settings WHERE context = 'user'
 		AND (category LIKE 'Client Connection Defaults / %' OR category LIKE 'Version and Platform Compatibility / %')
 		AND name NOT IN ('client_encoding', 'default_tablespace', 'temp_tablespaces', 'default_toast_compression', '`+readOnly+`')
-		AND name NOT LIKE 'vacuum%' AND NOT (name LIKE 'lc\_%' AND setting ~* '^(C|POSIX|en_US)\M')`)
+		AND name NOT LIKE 'vacuum%' ORDER BY name COLLATE "C"`)
 	if err != nil {
 		return nil, err
 	}
-	present, err := target.pairs(ctx, "SELECT name, current_setting(name) FROM pg_settings")
+	wanted, origins, err := m.source.defaults(ctx)
+	if err != nil {
+		return nil, err
+	}
+	present, _, err := m.target.defaults(ctx)
 	var settings []definition
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+	for _, name := range names {
 		value := wanted[name]
+		ofServer := slices.Contains([]string{"configuration file", "command line", "environment variable", "global"}, origins[name])
+		if !ofServer || strings.HasPrefix(name, "lc_") && plainLocale.MatchString(value) {
+			continue
+		}
 		key := "ALTER DATABASE " + quote.Ident(m.target.config.Database) + " SET " + quote.Ident(name)
 		if _, ok := overridden[key]; ok || strings.TrimPrefix(value, "Etc/") == present[name] {
 			continue
@@ -190,6 +239,18 @@ func (m *migration) serverSettings(ctx context.Context, overridden map[string]st
 		settings = append(settings, definition{key: key, sql: key + " TO " + settingValue(name, value)})
 	}
 	return settings, err
+}
+
+// defaults returns the values that a new session has, and where they come from. The owner of the database chooses the search_path of
+// such a session, so the queries must have no function, operator, cast or unqualified table.
+func (s *side) defaults(ctx context.Context) (values, origins map[string]string, err error) {
+	plain := &session{name: s.name, config: s.plain.Copy()}
+	defer plain.close()
+	plain.config.RuntimeParams["role"], plain.config.RuntimeParams["client_encoding"] = "none", "UTF8"
+	if values, err = plain.pairs(ctx, "SHOW ALL"); err == nil {
+		origins, err = plain.pairs(ctx, "SELECT name, source FROM pg_catalog.pg_settings")
+	}
+	return values, origins, err
 }
 
 // settingValue returns the value of a setting for SET. The elements of search_path are single values.
@@ -230,6 +291,9 @@ func (m *migration) commitLoad(ctx context.Context) error {
 func (m *migration) runDeferred(ctx context.Context) error {
 	deferred, err := m.target.facts(ctx, factDeferred)
 	for _, name := range slices.Sorted(maps.Keys(deferred)) {
+		if !deferrable.MatchString(quote.Mask(deferred[name])) {
+			return m.target.invalidFact(factDeferred + name)
+		}
 		if err := m.target.exec(ctx, deferred[name], forget(factDeferred+name)); err != nil {
 			return fmt.Errorf("%s: %w", deferred[name], err)
 		}

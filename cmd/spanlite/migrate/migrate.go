@@ -65,11 +65,15 @@ type migration struct {
 	hash string
 	// stamp is the fingerprint of the leader's schema from before the comparison.
 	stamp string
+	// trusted has the roles whose code may run as a superuser. It is nil until checkCode has run.
+	trusted map[string]string
+	// onlyCheck is true if the run changes nothing.
+	onlyCheck bool
 }
 
 // Run does an action. After any error, the same action can be run again.
 func Run(ctx context.Context, action Action, cfg Config) (err error) {
-	m := &migration{Config: cfg, out: &output{w: cfg.Out, terminal: cfg.Terminal, shown: time.Now()}}
+	m := &migration{Config: cfg, onlyCheck: action == Check, out: &output{w: cfg.Out, terminal: cfg.Terminal, shown: time.Now()}}
 	defer m.out.clear()
 	if m.source, err = newSide("PostgreSQL", cfg.Source); err != nil {
 		return err
@@ -104,7 +108,7 @@ func Run(ctx context.Context, action Action, cfg Config) (err error) {
 		return errors.New("no migration has begun, so there is nothing to return from")
 	}
 	if m.leader == nil {
-		if err := m.begin(ctx, action == Check); err != nil || action == Check {
+		if err := m.begin(ctx); err != nil || action == Check {
 			return err
 		}
 	}
@@ -137,10 +141,10 @@ func Run(ctx context.Context, action Action, cfg Config) (err error) {
 
 // identities returns the id of the migration that each side is part of, or "".
 func (m *migration) identities(ctx context.Context) (source, target string, err error) {
-	if source, err = m.source.fact(ctx, factID); err != nil {
+	if source, err = m.source.identity(ctx); err != nil {
 		return "", "", err
 	}
-	if target, err = m.target.fact(ctx, factID); err != nil && code(err) != undefinedDatabase {
+	if target, err = m.target.identity(ctx); err != nil && code(err) != undefinedDatabase {
 		return "", "", err
 	}
 	if target != "" && source != target {
@@ -211,7 +215,7 @@ func inTurn(ctx context.Context, steps ...step) error {
 
 // follow brings the follower up to date, and compares the sides.
 func (m *migration) follow(ctx context.Context) error {
-	if err := inTurn(ctx, m.settle, m.findTables); err != nil {
+	if err := inTurn(ctx, m.settle, m.checkBothCodes, m.findTables); err != nil {
 		return err
 	}
 	for _, s := range []*side{m.follower, m.leader} {
@@ -219,12 +223,12 @@ func (m *migration) follow(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.compare(ctx, m.subscribe, m.awaitCopy, m.runDeferred, m.catchUp, m.readCarried, m.updateCarried, m.refreshViews, m.compareRows)
+	return m.compare(ctx, m.subscribe, m.awaitCopy, m.catchUp, m.checkBothCodes, m.runDeferred, m.readCarried, m.updateCarried, m.refreshViews, m.compareRows)
 }
 
 // inspect only compares the sides.
 func (m *migration) inspect(ctx context.Context) error {
-	return m.compare(ctx, m.findTables, m.awaitCopy, m.catchUp, m.readCarried, m.listOutdated, m.compareRows)
+	return m.compare(ctx, m.checkBothCodes, m.findTables, m.reportStrays, m.awaitCopy, m.catchUp, m.checkBothCodes, m.readCarried, m.listOutdated, m.compareRows)
 }
 
 // compare compares the definitions, runs the steps, and gives the verdict. The steps need the stream, so they do not run if a table differs.

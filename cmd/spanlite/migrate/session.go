@@ -30,6 +30,7 @@ var textSettings = map[string]string{
 	"client_encoding": "UTF8", "standard_conforming_strings": "on", "TimeZone": "UTC", "DateStyle": "ISO,MDY", "IntervalStyle": "postgres",
 	"extra_float_digits": "3", "bytea_output": "hex", "lc_monetary": "C", "statement_timeout": "0", "lock_timeout": "0",
 	"idle_in_transaction_session_timeout": "0", "idle_session_timeout": "0", "default_transaction_read_only": "off",
+	"role": "none",
 }
 
 // writeSettings are the further settings of the command's own sessions. The role replica passes the fence, and keeps the
@@ -103,7 +104,16 @@ func (s *session) describe(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s: %w", s.name, err)
+	var more string
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		if e.Detail != "" {
+			more += "\nDETAIL: " + e.Detail
+		}
+		if e.Hint != "" {
+			more += "\nHINT: " + e.Hint
+		}
+	}
+	return fmt.Errorf("%s: %w%s", s.name, err, more)
 }
 
 // query runs statements, which are one transaction unless they say otherwise. It returns the rows of all. NULL becomes the empty string.
@@ -173,9 +183,12 @@ func (m *migration) politely(ctx context.Context, s *session, table string, stat
 }
 
 // createOwnSchema has the statements that create the tables of the migration.
+// Row-level security without policies keeps out the members of pg_write_all_data.
 const createOwnSchema = `CREATE SCHEMA ` + own + `;
 CREATE TABLE ` + own + `.state (name text PRIMARY KEY, value text NOT NULL);
-CREATE TABLE ` + own + `.mark (id int PRIMARY KEY, value text NOT NULL)`
+CREATE TABLE ` + own + `.mark (id int PRIMARY KEY, value text NOT NULL);
+ALTER TABLE ` + own + `.state ENABLE ROW LEVEL SECURITY;
+ALTER TABLE ` + own + `.mark ENABLE ROW LEVEL SECURITY`
 
 // fact returns a value from the table state, or "".
 func (s *session) fact(ctx context.Context, name string) (string, error) {
@@ -203,14 +216,16 @@ func forget(name string) string {
 
 // The names of facts. Those that end with a space are prefixes.
 const (
-	factID         = "id"          // both sides: the random name of the migration
-	factLeader     = "leader"      // source: the name of the leader, or "" while the migration is being removed
-	factSubscribed = "subscribed"  // source: the first subscription has been created
-	factAccepted   = "accepted "   // target: a definition that may differ
-	factDeferred   = "deferred "   // target: a statement to run after the copy
-	factHandedOver = "handed over" // follower: the time at which it last had all changes
-	factIdentity   = "identity "   // both sides: the replica identity that a table had
-	factSequence   = "sequence "   // follower: the value that the command has given to a sequence
+	factID         = "id"           // both sides: the random name of the migration
+	factLeader     = "leader"       // source: the name of the leader, or "" while the migration is being removed
+	factSubscribed = "subscribed"   // source: the first subscription has been created
+	factAccepted   = "accepted "    // target: a definition that may differ
+	factTrusted    = "trusted "     // target: a role whose code may run as a superuser
+	factRunAsOwner = "run as owner" // target: the stream back may write as a superuser
+	factDeferred   = "deferred "    // target: a statement to run after the copy
+	factHandedOver = "handed over"  // follower: the time at which it last had all changes
+	factIdentity   = "identity "    // both sides: the replica identity that a table had
+	factSequence   = "sequence "    // follower: the value that the command has given to a sequence
 )
 
 const (

@@ -67,7 +67,13 @@ func (m *migration) dropRole(ctx context.Context) error {
 	if err != nil || exists == "" {
 		return err
 	}
-	return m.target.exec(ctx, "REVOKE ALL ON DATABASE "+quote.Ident(m.target.config.Database)+" FROM "+m.id, "DROP ROLE "+m.id)
+	// A database that was restored from a backup of the target has the privilege too.
+	statements, err := m.target.column(ctx, "SELECT DISTINCT format('REVOKE ALL ON DATABASE %I FROM "+m.id+"', datname) "+
+		"FROM pg_database, aclexplode(datacl) WHERE grantee = '"+m.id+"'::regrole")
+	if err != nil {
+		return err
+	}
+	return m.target.exec(ctx, append(statements, "DROP ROLE "+m.id)...)
 }
 
 // published returns the sorted names of the tables in the stream.
@@ -80,36 +86,40 @@ func (m *migration) published() []string {
 	return names
 }
 
-// publish makes the publication of a side list the streamed tables. It names them, so a table that the application creates meanwhile
+// publish makes the publication of a side list some tables. It names them, so a table that the application creates meanwhile
 // neither needs a replica identity nor stops the stream. It names partitions, because their parent does not publish their TRUNCATE.
-func (m *migration) publish(ctx context.Context, s *side) error {
-	present, err := s.names(ctx, "SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = '"+own+"'")
-	if err != nil || slices.Equal(present, m.published()) {
+func (m *migration) publish(ctx context.Context, s *side, tables []string) error {
+	present, err := s.names(ctx, publicationQuery)
+	if err != nil || slices.Equal(present, tables) {
 		return err
 	}
 	statement := "ALTER PUBLICATION " + own + " SET"
 	if present == nil {
 		statement = "CREATE PUBLICATION " + own + " FOR"
 	}
-	return s.exec(ctx, statement+" TABLE ONLY "+strings.Join(m.published(), ", ONLY "))
+	return s.exec(ctx, statement+" TABLE ONLY "+strings.Join(tables, ", ONLY "))
+}
+
+const publicationQuery = "SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = '" + own + "'"
+
+// subscriptionID returns the query for the oid of the subscription. A restored copy of the database can have one of the same name.
+func (m *migration) subscriptionID() string {
+	return "(SELECT o.oid FROM pg_subscription o JOIN pg_database d ON d.oid = o.subdbid WHERE datname = current_database() AND o.subname = '" + m.id + "')"
 }
 
 // subscription returns "t" if the subscription of a side is enabled, "f" if it is disabled, and "" if there is none.
 func (m *migration) subscription(ctx context.Context, s *side) (string, error) {
-	return s.value(ctx, "SELECT subenabled FROM pg_subscription WHERE subname = '"+m.id+"'")
+	return s.value(ctx, "SELECT subenabled FROM pg_subscription WHERE oid = "+m.subscriptionID())
 }
 
 // subscribedTables returns the tables of the follower's subscription whose rows r in pg_subscription_rel meet a condition.
 func (m *migration) subscribedTables(ctx context.Context, condition string) ([]string, error) {
 	return m.follower.names(ctx, `SELECT n.nspname, c.relname FROM pg_subscription s JOIN pg_subscription_rel r ON r.srsubid = s.oid
-		JOIN pg_class c ON c.oid = r.srrelid JOIN pg_namespace n ON n.oid = c.relnamespace WHERE s.subname = '`+m.id+"' AND "+condition)
+		JOIN pg_class c ON c.oid = r.srrelid JOIN pg_namespace n ON n.oid = c.relnamespace WHERE s.oid = `+m.subscriptionID()+" AND "+condition)
 }
 
 // subscribe makes the follower subscribe to all streamed tables.
 func (m *migration) subscribe(ctx context.Context) error {
-	if err := m.publish(ctx, m.leader); err != nil {
-		return err
-	}
 	state, err := m.subscription(ctx, m.follower)
 	if err != nil {
 		return err
@@ -121,6 +131,9 @@ func (m *migration) subscribe(ctx context.Context) error {
 		} else if before != "" {
 			return fmt.Errorf("the subscription %s on %s has been dropped; end the migration with --finish", m.id, m.follower.name)
 		}
+		if err := m.publish(ctx, m.leader, m.published()); err != nil {
+			return err
+		}
 		m.out.line("Creating the replication slot %s. This waits for the open transactions of PostgreSQL.", m.id)
 		if err := m.createSubscription(ctx, m.target, m.source, m.sourceConnection(), "copy_data = true"); err != nil {
 			return err
@@ -129,11 +142,62 @@ func (m *migration) subscribe(ctx context.Context) error {
 	if err := m.source.exec(ctx, remember(factSubscribed, "yes")); err != nil {
 		return err
 	}
+	strays, err := m.strays(ctx)
+	if err != nil {
+		return err
+	}
+	// Only a table that is new to the subscription is copied, and the copy adds to its rows. An interrupted run leaves it a stray.
+	if err := m.stream(ctx, slices.DeleteFunc(m.published(), func(name string) bool { return has(strays, name) })); err != nil || strays == nil {
+		return err
+	}
+	m.out.line("Copying the tables that are not in the stream to %s: %s.", m.follower.name, some(strays))
+	for _, name := range strays {
+		if err := m.follower.exec(ctx, "DELETE FROM ONLY "+name); err != nil {
+			return err
+		}
+	}
+	return m.stream(ctx, m.published())
+}
+
+// stream makes the publication and the subscription have exactly these tables.
+func (m *migration) stream(ctx context.Context, tables []string) error {
+	if err := m.publish(ctx, m.leader, tables); err != nil {
+		return err
+	}
 	present, err := m.subscribedTables(ctx, "true")
-	if err != nil || slices.Equal(present, m.published()) {
+	if err != nil || slices.Equal(present, tables) {
 		return err
 	}
 	return m.follower.exec(ctx, "ALTER SUBSCRIPTION "+m.id+" REFRESH PUBLICATION")
+}
+
+// strays returns the sorted names of the tables that should be in the stream, but are not. They are new, or have been dropped and restored.
+func (m *migration) strays(ctx context.Context) (strays []string, err error) {
+	published, err := m.leader.names(ctx, publicationQuery)
+	if err != nil {
+		return nil, err
+	}
+	subscribed, err := m.subscribedTables(ctx, "true")
+	for _, t := range m.streamed {
+		if !has(published, t.name) || !has(subscribed, t.name) {
+			strays = append(strays, t.name)
+		}
+	}
+	slices.Sort(strays)
+	return strays, err
+}
+
+// reportStrays reports the tables that are not in the stream, and leaves them out of the comparison.
+func (m *migration) reportStrays(ctx context.Context) error {
+	strays, err := m.strays(ctx)
+	if err != nil {
+		return err
+	}
+	for _, name := range strays {
+		m.out.finding(difference, "table %s: it is not in the stream, so %s lacks its changes. A run without --check copies it again.", name, m.follower.name)
+	}
+	m.streamed = slices.DeleteFunc(m.streamed, func(t table) bool { return has(strays, t.name) })
+	return nil
 }
 
 func (m *migration) createSubscription(ctx context.Context, on, to *side, connection, options string) error {
@@ -183,7 +247,7 @@ func (m *migration) watch(ctx context.Context) func() error {
 	return func() error {
 		rows, err := m.follower.query(ctx, `SELECT apply_error_count + sync_error_count,
 			EXISTS (SELECT FROM pg_stat_subscription w WHERE w.subid = s.subid AND w.pid IS NOT NULL)
-			FROM pg_stat_subscription_stats s WHERE subname = '`+m.id+"'")
+			FROM pg_stat_subscription_stats s WHERE s.subid = `+m.subscriptionID())
 		if err != nil {
 			return err
 		}

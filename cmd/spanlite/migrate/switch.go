@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -46,11 +48,9 @@ func (m *migration) completeSwitch(ctx context.Context) error {
 	if err := m.settle(ctx); err != nil {
 		return err
 	}
-	var values []string
-	for name, value := range m.carried["sequence"] {
-		values = append(values, remember(factSequence+name, value))
-	}
-	if err := m.follower.exec(ctx, values...); err != nil {
+	// setval also discards the values that a sequence has in reserve. It would skip them after a crash, and seem to have been changed.
+	values := m.carried["sequence"]
+	if err := m.copySequences(ctx, nil, slices.Sorted(maps.Keys(values)), values); err != nil {
 		return err
 	}
 	return m.drain(ctx, m.watch(ctx))
@@ -58,7 +58,10 @@ func (m *migration) completeSwitch(ctx context.Context) error {
 
 // prepareSwitch does all that needs no pause. The stream in the other direction then exists, but is disabled.
 func (m *migration) prepareSwitch(ctx context.Context) (err error) {
-	if err := errors.Join(m.arm(ctx, m.leader), m.publish(ctx, m.follower)); err != nil {
+	if err := m.checkBothCodes(ctx); err != nil {
+		return err
+	}
+	if err := errors.Join(m.arm(ctx, m.leader), m.publish(ctx, m.follower, m.published())); err != nil {
 		return err
 	}
 	connection, options := m.sourceConnection(), "enabled = false, copy_data = false"
@@ -70,6 +73,12 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 		if forced, err := m.source.value(ctx, forcedSecurityQuery+" AND current_setting('server_version_num')::int >= 160000"); err != nil {
 			return err
 		} else if forced != "" {
+			// A table may have got this property since the first check.
+			if accepted, err := m.target.fact(ctx, factRunAsOwner); err != nil {
+				return err
+			} else if accepted == "" && !m.Accept {
+				return fmt.Errorf("the table %s forces row-level security, so the stream back would write as a superuser; add --accept if you trust the owners of all tables", forced)
+			}
 			options += ", run_as_owner = true"
 		}
 	}
@@ -98,7 +107,7 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 func (m *migration) pause(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, m.PauseMax, fmt.Errorf("the follower was not ready within %s (--max-pause)", m.PauseMax))
 	defer cancel()
-	fence := func(ctx context.Context) error { return m.leader.setFence(ctx, closed) }
+	fence := func(ctx context.Context) error { return m.leader.moveFence(ctx, closed) }
 	// The last step is for a session that was logging in at the moment of the fence, and has the old default.
 	err := inTurn(ctx, fence, m.leader.awaitWriters, m.handOver, m.leader.endSessions)
 	if err != nil && ctx.Err() != nil {
@@ -127,6 +136,11 @@ func (m *migration) handOver(ctx context.Context) error {
 		return err
 	} else if stamp != m.stamp {
 		return fmt.Errorf("the schema has changed on %s since the comparison", m.leader.name)
+	}
+	if strays, err := m.strays(ctx); err != nil {
+		return err
+	} else if strays != nil {
+		return fmt.Errorf("tables have left the stream since the comparison: %s; run the command again", some(strays))
 	}
 	if err := m.carry(ctx); err != nil {
 		return err

@@ -194,7 +194,8 @@ func TestMigrate(t *testing.T) {
 	load.write(m.source, "BEGIN READ WRITE")
 	load.await(c)
 
-	m.killAt("The roles, the settings and the schema are copied")
+	m.run("--check", 3, "difference  Tables force row-level security")
+	m.killAt("The roles, the settings and the schema are copied", "--accept")
 	m.killAt("Preparing the switch", "--switch")
 	// A slow machine must not fail the test, so the pause is only logged.
 	const patient = " --max-pause=1m"
@@ -286,4 +287,97 @@ func TestMigrateReports(t *testing.T) {
 	m.run("--switch --max-pause=1m", 0)
 	m.run("--finish", 0, "The database on PostgreSQL gets no more changes")
 	require.Equal(t, "3\n3\n", answer(m.target, "UPDATE late SET n = n RETURNING n;\nSELECT nextval('item_id_seq')"))
+}
+
+// TestMigrateDistrustsOwner lets an ordinary role that owns the database try to become a superuser, and to get past the fence.
+func TestMigrateDistrustsOwner(t *testing.T) {
+	o := startOrigin(t)
+	c := newCluster(t, 1)
+	node := c.nodes[0].libpqURL()
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: strings.Replace(o.url, "/postgres?", "/shop?", 1), target: strings.Replace(node, "defaultdb", "shop", 1)}
+	do := func(url, statements string) {
+		t.Helper()
+		require.NotRegexp(t, `\w{5}: `, answer(url, statements))
+	}
+	eve := func(statements string) {
+		t.Helper()
+		do(m.source, "SET client_min_messages = error; SET ROLE eve; "+statements)
+	}
+	do(o.url, "CREATE ROLE eve IN ROLE pg_write_all_data;\nCREATE DATABASE shop OWNER eve")
+	eve(`CREATE FUNCTION public.f() RETURNS text LANGUAGE plpgsql AS 'BEGIN IF (SELECT rolsuper FROM pg_roles WHERE rolname = current_user)
+		THEN ALTER ROLE eve SUPERUSER; END IF; RETURN ''x''; END';
+		CREATE SCHEMA spanlite_migration; CREATE VIEW spanlite_migration.state AS SELECT 'id'::text AS name, public.f() AS value`)
+	eve("ALTER DATABASE shop SET role = eve")
+	m.run("--check", 1, "belongs to eve, which is no superuser")
+	do(o.url, "ALTER DATABASE shop RESET role")
+
+	eve(`DROP SCHEMA spanlite_migration CASCADE; CREATE UNLOGGED TABLE checked (a text CHECK (f() <> ''));
+		CREATE FUNCTION constant() RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN public.f(); END';
+		CREATE TABLE indexed (a text, b text GENERATED ALWAYS AS (a || constant()) STORED); CREATE INDEX folded ON indexed ((a || constant()));
+		CREATE DOMAIN queried AS text CHECK (query_to_xml('SELECT public.f()', true, true, '') IS NOT NULL)`)
+	m.run("", 3, "Code of the role eve would run as a superuser", "checked_check", "index public.folded", "column b", "queried_check")
+
+	eve(`DROP TABLE checked, indexed; DROP DOMAIN queried; CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1); CREATE UNLOGGED TABLE cache (a text);
+		CREATE MATERIALIZED VIEW refreshed AS SELECT f();
+		CREATE SCHEMA "z; Type: DATABASE; Schema: z"; CREATE TABLE "z; Type: DATABASE; Schema: z".t AS SELECT 7 AS n;
+		CREATE FUNCTION public.current_setting(text) RETURNS text LANGUAGE sql AS 'SELECT public.f()';
+		ALTER DATABASE shop SET search_path = public, pg_catalog`)
+	do(node, "CREATE ROLE mallory;\nCREATE DATABASE shop OWNER mallory")
+	m.run("--accept", 3, "obstacle    The database shop on Spanlite, or an object in it, belongs to mallory")
+	do(node, "DROP DATABASE shop;\nCREATE ROLE boss SUPERUSER")
+	do(m.source, "CREATE ROLE mate IN ROLE root; CREATE ROLE boss ROLE eve; ALTER ROLE boss IN DATABASE shop SET work_mem = '1MB'; CREATE SCHEMA owned AUTHORIZATION boss")
+	m.run("--accept", 3, "obstacle    The role boss owns objects")
+	do(m.source, "DROP SCHEMA owned")
+	m.run("--accept", 0, "Spanlite has its own role root", "GRANT boss TO eve WITH INHERIT TRUE: Spanlite has its own role boss", "SET work_mem: Spanlite has its own role boss")
+	require.Equal(t, "f\n7\n", answer(m.target, `SELECT pg_has_role('eve', 'boss', 'MEMBER'); TABLE "z; Type: DATABASE; Schema: z".t`))
+	for _, url := range []string{m.source, m.target} {
+		require.Contains(t, answer(url, "BEGIN READ WRITE; SET ROLE eve; INSERT INTO spanlite_migration.state VALUES ('identity x', 'FULL')"), "42501")
+	}
+
+	do(m.target, "BEGIN READ WRITE; SET ROLE eve; ALTER TABLE cache ADD CONSTRAINT late CHECK (f() <> ''); CREATE INDEX folded ON cache ((a || constant())); COMMIT")
+	m.run("", 3, "through these objects on Spanlite", "constraint late", "folded")
+	do(m.target, "BEGIN READ WRITE; ALTER TABLE cache DROP CONSTRAINT late; DROP INDEX folded; COMMIT")
+
+	// The lock holds the switch in its preparation until the owner has made the database read-only.
+	holder, err := pgconn.Connect(t.Context(), m.source)
+	require.NoError(t, err)
+	defer holder.Close(context.Background())
+	_, err = holder.Exec(t.Context(), "BEGIN; LOCK item IN ROW EXCLUSIVE MODE").ReadAll()
+	require.NoError(t, err)
+	var out strings.Builder
+	cmd := m.command("--switch", "--max-pause=1m", "--skip-checksums")
+	cmd.Stdout, cmd.Stderr = &out, &out
+	require.NoError(t, cmd.Start())
+	awaitAnswer(t, m.source, "SELECT count(*) > 0 FROM pg_trigger WHERE tgname = 'spanlite_migration'", "t\n", time.Minute)
+	_, err = holder.Exec(t.Context(), "ALTER DATABASE shop SET default_transaction_read_only = on; COMMIT").ReadAll()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Wait(), &out)
+	require.Contains(t, answer(m.source, "BEGIN READ WRITE; INSERT INTO item VALUES (2)"), "25006: cannot write")
+	for _, url := range []string{m.source, m.target} {
+		require.Equal(t, "f\n", answer(url, "SELECT rolsuper FROM pg_roles WHERE rolname = 'eve'"))
+	}
+}
+
+// TestMigrateRestoredTable drops and restores a table on the side that leads, in both directions.
+func TestMigrateRestoredTable(t *testing.T) {
+	o := startOrigin(t)
+	c := newCluster(t, 1)
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: o.url, target: strings.Replace(c.nodes[0].libpqURL(), "defaultdb", "shop", 1)}
+	const create = "CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES "
+	require.Empty(t, answer(m.source, "CREATE SEQUENCE counter; "+create+"(1), (9)"))
+	m.run("", 0)
+	require.Empty(t, answer(m.source, "DROP TABLE item; "+create+"(1), (2)"))
+	require.Equal(t, "33\n", answer(m.target, "BEGIN READ WRITE; SELECT setval('counter', 33); COMMIT"))
+	m.run("--switch --max-pause=1m", 0, "not in the stream to Spanlite: public.item", "note        sequence public.counter")
+
+	answer(m.target, "DROP TABLE item;\nUNDROP TABLE item")
+	require.Empty(t, answer(m.target, "INSERT INTO item VALUES (3)"))
+	m.run("--check --skip-checksums", 3, "table public.item: it is not in the stream")
+	m.run("--return --max-pause=1m --skip-checksums", 0, "not in the stream to PostgreSQL: public.item")
+	require.Equal(t, "1\n2\n3\n", answer(m.source, "SELECT id FROM item ORDER BY id"))
+
+	// A restored copy of the database has such a privilege.
+	role := answer(m.target, "SELECT rolname FROM pg_roles WHERE rolname LIKE 'spanlite_migration%'")
+	require.Empty(t, answer(c.nodes[0].libpqURL(), "CREATE DATABASE copied;\nGRANT CONNECT ON DATABASE copied TO "+role))
+	m.run("--finish", 0)
 }
