@@ -15,6 +15,8 @@ type Virtual struct {
 	RowType *types.T
 	// Kind is pg_class.relkind: 'r' for catalogs, 'v' for views.
 	Kind byte
+	// Definitions says that the rows describe objects of the catalog, and not the state of servers or sessions.
+	Definitions bool
 	// Readers is the role whose members may read the relation. Superusers always may. 0 means everybody.
 	Readers ID
 	// Secret is the only column that Readers protects, or 0 if it protects all of them.

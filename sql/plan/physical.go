@@ -51,6 +51,8 @@ type Physical struct {
 	// AsksSession says that an expression may use the transaction through the session. Examples are user-defined functions, some
 	// system functions and conversions of catalog names.
 	AsksSession bool
+	// ReadsDefinitions says that the statement reads a relation with catalog.Virtual.Definitions.
+	ReadsDefinitions bool
 	// Failure is the error of a constant expression such as 1/0. The execution always returns it, even if there are no rows.
 	// Planning succeeds, so that the statement can be prepared.
 	Failure error

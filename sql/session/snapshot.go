@@ -41,7 +41,13 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 	// HoldSnapshot sends messages to all nodes. At SERIALIZABLE, a pipeline without BEGIN saves them, because it usually has one
 	// statement.
 	if s.Txn.InBlock() || s.Txn.Block != BlockNone && s.Txn.Isolation == kv.RepeatableRead {
-		return t.HoldSnapshot(s.Ctx)
+		if err := t.HoldSnapshot(s.Ctx); err != nil {
+			return err
+		}
+	}
+	// Nodes learn of a new object only by its name or at their next poll. A list of objects must have all that the snapshot has.
+	if p.ReadsDefinitions && age <= 0 && s.Txn.AsOf == 0 {
+		return s.Node.Catalog.Sync(s.Ctx)
 	}
 	return nil
 }

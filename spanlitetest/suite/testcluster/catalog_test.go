@@ -48,6 +48,26 @@ func TestCatalogIsCurrentEverywhere(t *testing.T) {
 	})
 }
 
+// TestNewTablesAreListedEverywhere reads the catalog as pg_dump does, without naming the table that another node has just created.
+func TestNewTablesAreListedEverywhere(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		reader, writer := connect(t, c, 1), connect(t, c, 2)
+		for i, list := range []string{
+			"SELECT count(*) FROM pg_class WHERE relname LIKE 'fresh_'",
+			"SELECT (SELECT count(*) FROM pg_tables WHERE tablename LIKE 'fresh_')",
+			"SELECT count(*) FROM information_schema.tables WHERE table_name LIKE 'fresh_'",
+		} {
+			exec(t, writer, fmt.Sprintf("CREATE TABLE fresh%d (id int PRIMARY KEY)", 2*i))
+			require.Equal(t, [][]string{{fmt.Sprint(2*i + 1)}}, exec(t, reader, list), list)
+			exec(t, writer, fmt.Sprintf("CREATE TABLE fresh%d (id int PRIMARY KEY)", 2*i+1))
+			exec(t, reader, "BEGIN; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY")
+			require.Equal(t, [][]string{{fmt.Sprint(2*i + 2)}}, exec(t, reader, list), list)
+			exec(t, reader, "COMMIT")
+		}
+	})
+}
+
 // TestIndexOverSlowNetwork checks CREATE INDEX when the other nodes answer slowly. Small tables have a fast method. If the
 // answers take too long for it, the statement must use the ordinary method.
 func TestIndexOverSlowNetwork(t *testing.T) {

@@ -11,7 +11,7 @@
 // because the lease's row says how recent the snapshot is, and schema changes wait for a node that is behind.
 //
 // New objects are visible on all nodes at once: if a node does not know a name, it looks the name up in the key space
-// (catalog.Collection).
+// (catalog.Collection). A query that lists objects, such as one of pg_class, first reads the counter (Sync).
 //
 // # The two-version rule
 //

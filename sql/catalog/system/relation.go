@@ -60,6 +60,9 @@ var rowsPerObject = map[string]float64{
 // serverStatistics can also be read by the members of pg_read_all_stats.
 var serverStatistics = []string{"pg_backend_memory_contexts", "pg_shmem_allocations", "pg_shmem_allocations_numa", "pg_aios"}
 
+// serverState are the relations besides pg_stat_* that show no definitions. Reading them does not wait for the catalog's range.
+var serverState = []string{"pg_settings", "pg_locks", "pg_cursors", "pg_prepared_statements", "pg_timezone_names", "pg_timezone_abbrevs"}
+
 // newRelation returns a relation. If src.rows is nil, the relation is always empty.
 func newRelation(d *definition, src source) *relation {
 	rel := &relation{ord: map[string]int{}}
@@ -91,6 +94,7 @@ func newRelation(d *definition, src source) *relation {
 		rel.zero = append(rel.zero, zeroOf(col))
 	}
 	v.RowsPerObject = rowsPerObject[d.name]
+	v.Definitions = src.rows != nil && !strings.HasPrefix(d.name, "pg_stat_") && !slices.Contains(serverState, d.name)
 	v.RowType = types.ByOID(types.OID(d.rowType))
 	for _, k := range src.keys {
 		v.Keys = append(v.Keys, rel.ord[k])

@@ -244,6 +244,9 @@ func (o *optimizer) number(p *plan.Physical) {
 			read(n.Table.ID)
 		case *plan.PVirtualScan:
 			p.AsksSession = true
+			if v, ok := n.Rel.(*catalog.Virtual); ok && v.Definitions {
+				p.ReadsDefinitions = true
+			}
 		case *plan.PLockRows:
 			visit(n.Recheck)
 		case *plan.PAggregate:
