@@ -3,6 +3,7 @@ package server
 // These tests damage backups and drop objects, and check that restores, findings and schedules say so.
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -83,6 +84,16 @@ func TestEachDamageIsRefusedAndFound(t *testing.T) {
 	require.Equal(t, "42601", code(c.exec(ctx, restore+" AS OF SYSTEM TIME '-1ms' WITH (allow_gap)")))
 	c.must(ctx, restore+" WITH (allow_gap)")
 	require.Equal(t, "[1]", c.line("SELECT v FROM u"))
+	require.Eventually(t, func() bool {
+		return slices.ContainsFunc(askDamage(ctx, n), func(d doctor.Damage) bool { return d.Location == dir })
+	}, time.Minute, time.Millisecond)
+
+	// A new incremental backup closes the gap.
+	require.NoError(t, os.Remove(manifests[2]))
+	c.must(ctx, "DROP TABLE u")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", dir))
+	c.must(ctx, restore)
+	require.Equal(t, "[3]", c.line("SELECT v FROM u"))
 }
 
 // TestScheduleRepairsDamage moves the clock, so that a schedule reads its files.
@@ -140,6 +151,35 @@ func TestRehearsal(t *testing.T) {
 	left, err := os.ReadDir(filepath.Join(cfg.StoreDir, rehearsalsFolder))
 	require.NoError(t, err)
 	require.Empty(t, left)
+}
+
+// TestEndlessCheck has a constraint that never returns while it is verified.
+func TestEndlessCheck(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	cfg.StoreDir, cfg.Time = t.TempDir(), tick.NewClock()
+	n := startNode(t, cfg)
+	c := connectTo(t, ctx, n)
+	c.must(ctx, `CREATE FUNCTION h(i int) RETURNS bool IMMUTABLE LANGUAGE plpgsql AS $$BEGIN
+			IF current_setting('application_name') = 'maintenance' THEN PERFORM pg_sleep(1e6); END IF;
+			RETURN true;
+		END$$;
+		CREATE TABLE t (i int PRIMARY KEY CHECK (h(i))); INSERT INTO t VALUES (1)`)
+	short, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	defer cancel()
+	_, err := n.sql.Verify(short)
+	require.Error(t, err)
+
+	c.must(ctx, fmt.Sprintf("CREATE SCHEDULE s FOR BACKUP INTO '%s' RECURRING '@every 9000h' WITH (rehearse = '@every 1s')", t.TempDir()))
+	copies := func() []string {
+		found, _ := filepath.Glob(filepath.Join(cfg.StoreDir, rehearsalsFolder, "*"))
+		return found
+	}
+	require.Eventually(t, func() bool { return len(copies()) > 0 }, time.Minute, 10*time.Millisecond)
+	c.must(ctx, "SELECT spanlite.advance_clock('61 minutes')")
+	c.await("SELECT rehearsal_error LIKE '%has not ended within%' FROM spanlite_backup_schedules", "[t]")
+	c.must(ctx, "DROP SCHEDULE s")
+	c.await("SELECT status FROM spanlite_jobs WHERE kind LIKE '%schedule'", "[cancelled]")
+	require.Empty(t, copies())
 }
 
 // TestDroppedDatabase brings a database back from the past, and from the moment of a backup that the hint names.

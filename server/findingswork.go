@@ -64,7 +64,10 @@ func (r workReader) readSchedules(ctx context.Context, w *doctor.Work) error {
 }
 
 func damageFact(d backupjob.Damage) doctor.Damage {
-	return doctor.Damage{Job: d.Job, GapFrom: timeOrZero(d.Gap.From), GapTo: timeOrZero(d.Gap.To), Gone: d.Job != 0 && d.Object == "" && d.Gap.To == 0}
+	return doctor.Damage{
+		Job: d.Job, Location: d.Location, GapFrom: timeOrZero(d.Gap.From), GapTo: timeOrZero(d.Gap.To),
+		Gone: d.Job != 0 && d.Object == "" && d.Gap.To == 0,
+	}
 }
 
 func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {

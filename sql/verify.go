@@ -47,6 +47,7 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 		return err
 	}
 	defer s.Close()
+	defer context.AfterFunc(ctx, s.Terminate)() // constraints and indexes call functions of users, which may never return
 	s.state.Ctx.Begin(0, nil)
 	defer s.state.Ctx.Finish()
 	s.state.Txn.Block = session.BlockOpen

@@ -142,7 +142,13 @@ func newBackupList() *cobra.Command {
 						b.Kind, timeText(b.Start), timeText(b.End), rows, bytes, timeText(b.RestorableFrom), timeText(b.RestorableTo),
 					})
 				}
-				return t.print(os.Stdout, format)
+				if err := t.print(os.Stdout, format); err != nil {
+					return err
+				}
+				for problem := range loc.Problems(ctx, backup.Check{OnlyGaps: true}) {
+					fmt.Fprintln(os.Stderr, "warning:", problem)
+				}
+				return nil
 			})
 		},
 	}

@@ -46,6 +46,15 @@ type Snapshot struct {
 	counters atomic.Pointer[[]counter]
 }
 
+// Bytes returns the size of the files of the snapshot.
+func (s *Snapshot) Bytes() (total int64) {
+	for _, m := range s.layers {
+		_, size := m.Totals()
+		total += size
+	}
+	return total
+}
+
 // At returns the snapshot at ts. It returns a *NotRestorableError if the layers do not cover ts. If ts is zero, At is like Latest and
 // allows no gap.
 func (l *Location) At(ctx context.Context, ts hlc.Timestamp) (*Snapshot, error) {

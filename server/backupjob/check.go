@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/events"
+	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/sql/job"
 )
 
@@ -43,6 +44,8 @@ type Damage struct {
 	Job uint64 `json:"job"`
 	// Text may name the location.
 	Text string `json:"text"`
+	// Location is the URL without credentials. Only Inspect sets it.
+	Location string `json:"location,omitempty"`
 	// Object is the damaged object, or empty. Gap is zero unless the problem is a gap. Without both, the location is gone.
 	Object string          `json:"object,omitempty"`
 	Gap    backup.GapError `json:"gap,omitzero"`
@@ -160,6 +163,7 @@ func (b *Service) Inspect(ctx context.Context) ([]Damage, error) {
 			problem := b.firstProblem(ctx, t.place, backup.Check{Written: t.written})
 			if t.job.Kind == job.Schedule || !errors.Is(problem, errUnseen) { // users move and delete single backups
 				found[i], _ = damageOf(t.job.ID, problem)
+				found[i].Location = objectstore.Redact(t.place.URL)
 			}
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -17,6 +18,10 @@ const (
 	rehearsalAttemptsMax = 3
 	// rehearsalPoll is how often a rehearsal that is due looks whether the first backup is complete.
 	rehearsalPoll = time.Second
+	// A rehearsal fails after rehearsalTime, plus rehearsalTimePerMB for each MB of its files. A function of any user can keep it
+	// from ending.
+	rehearsalTime      = time.Hour
+	rehearsalTimePerMB = 2 * time.Second
 )
 
 // Rehearsal is the result of a restore that a schedule has made as a test.
@@ -77,10 +82,22 @@ func (s *scheduleRun) restoreLatest(ctx context.Context) (rows int64, err error)
 			return 0, err
 		}
 		// The retention may delete the moment while it is restored.
-		if rows, err = s.b.Rehearse(ctx, snapshot); last || !IsA[*backup.NotRestorableError](err) {
+		if rows, err = s.restoreInTime(ctx, snapshot); last || !IsA[*backup.NotRestorableError](err) {
 			return rows, err
 		}
 	}
+}
+
+// restoreInTime calls Service.Rehearse with a time limit.
+func (s *scheduleRun) restoreInTime(ctx context.Context, snapshot *backup.Snapshot) (rows int64, err error) {
+	limit := rehearsalTime + time.Duration(snapshot.Bytes()/1e6)*rehearsalTimePerMB
+	late := fmt.Errorf("the rehearsal has not ended within %s; if 'spanlite debug check' does not end either, a constraint or an index calls a function that hangs", limit)
+	ctx, cancel := s.b.Clock.Time().WithTimeoutCause(ctx, limit, late)
+	defer cancel()
+	if rows, err = s.b.Rehearse(ctx, snapshot); err != nil {
+		err = cmp.Or(context.Cause(ctx), err)
+	}
+	return rows, err
 }
 
 // endRehearsal saves and logs the result of a rehearsal.

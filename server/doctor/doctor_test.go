@@ -187,10 +187,10 @@ func TestExamine(t *testing.T) {
 			"warning backup-stale 0: The backup schedule of job 7 is late, and nothing can be restored yet."},
 		{"damage", 1, func(f *Facts) {
 			f.Work.Schedules[0].Damage = Damage{Job: 7}
-			f.Damage = []Damage{{Job: 7}, {Job: 3, GapFrom: ago(time.Hour), GapTo: now}, {Job: 8, GapTo: now}, {Job: 9, Gone: true}}
+			f.Damage = []Damage{{Job: 7}, {Job: 3, GapFrom: ago(time.Hour), GapTo: now}, {Job: 8, Location: "/b", GapTo: now}, {Job: 9, Gone: true}}
 		}, `warning backup-damaged 0: The backups of job 3 have a gap from 2029-12-31T23:00:00Z to 2030-01-01T00:00:00Z, so some moments cannot be restored.
 			warning backup-damaged 0: The backups of job 7 have a missing or damaged file, so some moments cannot be restored.
-			warning backup-damaged 0: The backups of job 8 lack the full backup for 2030-01-01T00:00:00Z, so some moments cannot be restored.
+			warning backup-damaged 0: The backups of job 8 in /b lack the full backup for 2030-01-01T00:00:00Z, so some moments cannot be restored.
 			warning backup-damaged 0: The backups of job 9 have disappeared from their location, so some moments cannot be restored.`},
 		{"failed rehearsal", 1, func(f *Facts) { f.Work.Schedules[0].FailedRehearsal = ago(3 * time.Hour) },
 			"warning rehearsal-failed 0: The backup schedule of job 7 failed to rehearse a restore 3 hours ago."},

@@ -150,6 +150,8 @@ type Schedule struct {
 // Damage says that backups of a job are missing or damaged.
 type Damage struct {
 	Job uint64
+	// Location has no credentials. Only Facts.Damage has it, because other findings go into reports, which have no URLs.
+	Location string
 	// The changes from GapFrom to GapTo are missing. GapFrom is zero if a full backup is missing, and both are zero without a gap.
 	GapFrom, GapTo time.Time
 	// Gone is true if the location no longer exists, or has been replaced.

@@ -90,6 +90,9 @@ func checkDamage(e *exam) {
 		case !d.GapTo.IsZero():
 			problem = "lack the full backup for " + d.GapTo.UTC().Format(time.RFC3339)
 		}
+		if d.Location != "" {
+			problem = "in " + d.Location + " " + problem
+		}
 		e.report(Warning, "backup-damaged", 0, "The backups of job %d %s, so some moments cannot be restored.", d.Job, problem).
 			statement("SELECT description FROM spanlite_jobs WHERE job = %d", d.Job).
 			hint("The command shows the location, and 'spanlite backup verify LOCATION' lists all problems. Put the files back, or make a full backup and delete the damaged ones.")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/changes"
@@ -138,9 +139,10 @@ func undropDatabase(x *change.Txn, name, as string) error {
 		}
 	}
 	var dropped hlc.Timestamp
+	var owner catalog.ID
 	err = eachRecentDrop(x.Ctx, x.Node, now, func(d catalog.Descriptor, ts hlc.Timestamp) {
-		if d.DescKind() == catalog.KindDatabase && d.Head().Name == name {
-			dropped = max(dropped, ts)
+		if d.DescKind() == catalog.KindDatabase && d.Head().Name == name && ts > dropped {
+			dropped, owner = ts, d.Head().Owner
 		}
 	})
 	if err != nil {
@@ -159,6 +161,10 @@ func undropDatabase(x *change.Txn, name, as string) error {
 	err = CopyDatabase(x, Template{Name: name, At: dropped.Prev(), whole: true}, db, same)
 	if _, late := errors.AsType[*kv.BeforeGCError](err); late {
 		return sqlstate.New(sqlstate.InvalidCatalogName, "garbage collection has removed database %q", name).WithHint(hint)
+	}
+	if err == nil { // any role with CREATEDB can create and drop another database of this name
+		x.Notice(sqlstate.SuccessfulCompletion, "database %q was owned by %q and dropped at %s",
+			name, x.Catalog.Rights().RoleName(owner), dropped.Time().UTC().Format(time.RFC3339))
 	}
 	return err
 }
