@@ -81,6 +81,7 @@ var endPoints = map[string]audience{
 	"call catalog.unreadable":   administrators,
 	"call catalog.verify":       administrators,
 	"call cluster.report":       administrators,
+	"call doctor.damage":        administrators,
 	"call doctor.farewell":      administrators,
 	"call doctor.findings":      administrators,
 	"call doctor.vitals":        administrators,
