@@ -82,7 +82,7 @@ func compareDumps(source, target *dump) (found []deviation) {
 		case d.roles != nil || d.kind == kindDatabase: // the texts can have secrets
 			dev.text = "the sides have different values."
 		case plainSpelling(a) == plainSpelling(b):
-			dev.severity, dev.text = note, "the dumps differ only in parentheses and casts to text."
+			dev.severity, dev.text = note, "the dumps spell the same expression differently."
 		default:
 			a, b = firstDifference(a, b)
 			dev.text = "PostgreSQL has \"" + a + "\", and Spanlite has \"" + b + "\"."
@@ -92,18 +92,53 @@ func compareDumps(source, target *dump) (found []deviation) {
 	return found
 }
 
-var spelling = regexp.MustCompile(`[()]|::text(\[\])?`)
+// These match a list of constants in a masked text. It has one cast of the array, or a cast of each element.
+var (
+	castOfArray   = regexp.MustCompile(`(\()ARRAY\[[^()\[\]]*\](\)::text\[\])`)
+	castOfElement = regexp.MustCompile(`(\()x+::(?:character varying|varchar)(\)::text)`)
+)
 
-// plainSpelling removes what changes when a dump is loaded and dumped again, even by PostgreSQL. For example, IN on a column of type
-// varchar first has one cast of the array, and then a cast of each element.
+// plainSpelling removes what changes when a dump is loaded and dumped again, even by PostgreSQL. The casts in IN on a column of type
+// varchar move from the array to its elements. A conjunction at the start of another, as from BETWEEN, loses its parentheses.
 func plainSpelling(sql string) string {
-	var plain strings.Builder
-	at := 0
-	for _, match := range spelling.FindAllStringIndex(quote.Mask(sql), -1) {
-		plain.WriteString(sql[at:match[0]])
-		at = match[1]
+	masked := quote.Mask(sql)
+	omitted := make([]bool, len(sql))
+	for _, m := range slices.Concat(castOfArray.FindAllStringSubmatchIndex(masked, -1), castOfElement.FindAllStringSubmatchIndex(masked, -1)) {
+		omitted[m[2]] = true
+		for i := m[4]; i < m[5]; i++ {
+			omitted[i] = true
+		}
 	}
-	return plain.String() + sql[at:]
+	type group struct {
+		start int
+		// and and or say which operators the group has outside of inner groups.
+		and, or bool
+	}
+	var open []group
+	for i := range len(masked) {
+		switch last := len(open) - 1; {
+		case masked[i] == '(':
+			open = append(open, group{start: i})
+		case last < 0:
+		case strings.HasPrefix(masked[i:], " AND "):
+			open[last].and = true
+		case strings.HasPrefix(masked[i:], " OR "):
+			open[last].or = true
+		case masked[i] == ')':
+			g := open[last]
+			open = open[:last]
+			if g.and && !g.or && last > 0 && open[last-1].start == g.start-1 && strings.HasPrefix(masked[i+1:], " AND ") {
+				omitted[g.start], omitted[i] = true, true
+			}
+		}
+	}
+	var plain strings.Builder
+	for i := range len(sql) {
+		if !omitted[i] {
+			plain.WriteByte(sql[i])
+		}
+	}
+	return plain.String()
 }
 
 // firstDifference returns the first lines in which two texts differ. A comma at the end of a line does not count.

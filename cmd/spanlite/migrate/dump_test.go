@@ -60,7 +60,10 @@ func TestCompareDumps(t *testing.T) {
 		{"a int\n);", "a int\n);", ""},
 		{"a int\n);", "a int,\nb int\n);", `difference PostgreSQL has ")", and Spanlite has "b int".`},
 		{"CHECK (a = ANY ((ARRAY['x'::varchar])::text[])));", "CHECK (a = ANY (ARRAY[('x'::varchar)::text])));",
-			"note the dumps differ only in parentheses and casts to text."},
+			"note the dumps spell the same expression differently."},
+		{"CHECK ((((a > 1) AND (a < 5)) AND b)));", "CHECK (((a > 1) AND (a < 5) AND b)));", "note the dumps spell the same expression differently."},
+		{"CHECK (((a OR b) AND c)));", "CHECK ((a OR (b AND c))));", `difference PostgreSQL has "CHECK (((a OR b) AND c)))", and Spanlite has "CHECK ((a OR (b AND c))))".`},
+		{"DEFAULT ((a + b) * c));", "DEFAULT (a + (b * c)));", `difference PostgreSQL has "DEFAULT ((a + b) * c))", and Spanlite has "DEFAULT (a + (b * c)))".`},
 		{"DEFAULT '(x)');", "DEFAULT 'x');", `difference PostgreSQL has "DEFAULT '(x)')", and Spanlite has "DEFAULT 'x')".`},
 	} {
 		got := ""

@@ -27,7 +27,7 @@ func (m *migration) switchOver(ctx context.Context) error {
 	if err == nil {
 		if err = m.source.exec(urgent, remember(factLeader, to.name)); err == nil {
 			m.leader, m.follower = to, from
-		} else if unknown := m.readLeader(urgent); unknown != nil {
+		} else if unknown := inTurn(urgent, m.awaitLeader, m.readLeader); unknown != nil {
 			return fmt.Errorf("both sides are read-only until this command runs again: %w", errors.Join(err, unknown))
 		}
 	}
@@ -41,6 +41,11 @@ func (m *migration) switchOver(ctx context.Context) error {
 		return errors.Join(fmt.Errorf("no switch, and the application stays on %s: %w", from.name, err), m.settle(urgent))
 	}
 	return nil
+}
+
+// awaitLeader waits for a change of the leader whose connection has broken, but which may still commit.
+func (m *migration) awaitLeader(ctx context.Context) error {
+	return m.source.exec(ctx, "SELECT FROM "+own+".state WHERE name = '"+factLeader+"' FOR UPDATE")
 }
 
 // completeSwitch starts the stream in the new direction, and shows that it works.
