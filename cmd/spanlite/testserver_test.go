@@ -106,7 +106,8 @@ func TestTestServerWithNodes(t *testing.T) {
 	require.ErrorContains(t, <-startTestNodes(t, 0, stdin, "true").done, "--nodes")
 }
 
-// TestTestServerPassesSignalsOn uses a command that cleans up after SIGTERM, and is killed by SIGHUP.
+// TestTestServerPassesSignalsOn uses a command that cleans up after SIGTERM, and is killed by SIGUSR1. Under nohup, it would
+// ignore SIGHUP.
 func TestTestServerPassesSignalsOn(t *testing.T) {
 	stdin, _ := pipe(t)
 	run := startTestServer(t, stdin, "sh", "-c", `trap 'echo cleaning' TERM; echo "$DATABASE_URL"; while :; do sleep 0.01; done`)
@@ -114,6 +115,6 @@ func TestTestServerPassesSignalsOn(t *testing.T) {
 	run.signals <- syscall.SIGTERM
 	require.Equal(t, "cleaning", run.line(t))
 	requireServes(t, url)
-	run.signals <- syscall.SIGHUP
-	require.Equal(t, exitCode(128+syscall.SIGHUP), <-run.done)
+	run.signals <- syscall.SIGUSR1
+	require.Equal(t, exitCode(128+syscall.SIGUSR1), <-run.done)
 }
