@@ -44,7 +44,11 @@ func advanceClock(s *Session, ec *expr.EvalContext, _ *expr.Call, args []types.D
 	s.state.Ctx.StopTimeout() // this statement is not slow
 	s.state.Effects.Irrevocably()
 	err = clock.Advance(ec.Ctx, time.Duration(micros)*time.Microsecond)
-	catalog.AdoptLease(s.state.Catalog()) // the skip has ended the old one
+	if err == nil {
+		// The skip has ended the catalog lease. Advance gives up on the new one after a second, which a fail-over can exceed.
+		_, err = s.srv.cfg.Catalog.Await(ec.Ctx)
+		catalog.AdoptLease(s.state.Catalog())
+	}
 	if errors.Is(err, tick.ErrBackwards) || errors.Is(err, tick.ErrTooFar) {
 		err = sqlstate.New(sqlstate.InvalidParameterValue, "%v", err)
 	}
