@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -212,6 +213,12 @@ func (n *Node) handleInit(ctx context.Context, _ none) (string, error) {
 	}
 	if !first || n.identity.Node != 1 {
 		return "", ErrInitialised
+	}
+	// The caller's next step is usually to connect.
+	for n.stage.Load() < stageSQL && n.ctx.Err() == nil {
+		if err := kv.Sleep(ctx, 10*time.Millisecond); err != nil {
+			return "", err
+		}
 	}
 	return n.ClusterID(), nil
 }
