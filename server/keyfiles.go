@@ -40,7 +40,7 @@ type keyFolder struct {
 // keyExchangeTimeout limits the wait for a node that has just failed. The call may write a file.
 const keyExchangeTimeout = 3 * time.Second
 
-// openSecrets creates the keyring, and fetches the keys that the other nodes have. The node repeats each exchange until all live nodes
+// openSecrets creates the keyring, and fetches the keys that the other nodes have. The node repeats each exchange until all nodes
 // have answered, because the only one with a key could be lost before another needs it.
 func openSecrets(n *Node) error {
 	files := keyFiles{folders: []keyFolder{{n.folder.fs, n.folder.dir}}, log: n.log}
@@ -57,6 +57,9 @@ func openSecrets(n *Node) error {
 			// A node that has just started has not heard from the others yet.
 			nodes := n.peers.Others(func(s liveness.Status) bool { return !s.Down && s.State != liveness.Decommissioned })
 			missing := len(nodes)
+			if len(own) > 0 { // a node that is down may come back without a restart
+				missing = len(n.peers.Others(func(s liveness.Status) bool { return s.State != liveness.Decommissioned }))
+			}
 			peer.Ask(ctx, &n.peers, nodes, keyExchangeTimeout, callSecretKeys, own, func(_ keys.NodeID, theirs []secret.Key) {
 				all = append(all, theirs...)
 				missing--
