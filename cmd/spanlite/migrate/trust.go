@@ -56,10 +56,11 @@ func (m *migration) checkTargetOwners(ctx context.Context) (bool, error) {
 }
 
 // codeQuery returns ordinary roles, each with an object through which its code runs as whoever creates, reads or writes a table.
-// Even a SELECT does so: the planner evaluates the constant parts of an index. The three parts are:
+// Even a SELECT does so: the planner evaluates the constant parts of an index. The parts are:
 //
 //   - the role's functions and operators in constraints, indexes, statistics, partition keys, generated columns and types
 //   - the role's constraints that call a built-in function which has effects or runs a query; pg_depend does not list these
+//   - the role's casts to json, which to_json and its relatives call without a dependency
 //   - the triggers and rules of the role's tables that fire in spite of session_replication_role
 const codeQuery = `
 SELECT owner::regrole::text, object FROM (
@@ -73,6 +74,8 @@ SELECT owner::regrole::text, object FROM (
     LEFT JOIN pg_class c ON c.oid = k.conrelid LEFT JOIN pg_type t ON t.oid = k.contypid,
     regexp_matches(pg_get_constraintdef(k.oid), '(\w+)"?\(', 'g') AS called (name)
     WHERE k.contype = 'c' AND called.name[1] IN (SELECT proname::text FROM pg_proc WHERE provolatile = 'v' OR proname ~ '_to_xml')
+  UNION SELECT proowner, 'cast from ' || castsource::regtype::text || ' to json' FROM pg_cast JOIN pg_proc p ON p.oid = castfunc
+    WHERE casttarget = 'json'::regtype
   UNION SELECT relowner, 'trigger ' || tgname || ' on table ' || c.oid::regclass::text FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid WHERE tgenabled IN ('A', 'R')
   UNION SELECT relowner, 'rule ' || rulename || ' on table ' || c.oid::regclass::text FROM pg_rewrite JOIN pg_class c ON c.oid = ev_class WHERE ev_enabled IN ('A', 'R')
 ) code (owner, object) WHERE owner IN ` + ordinary + ` ORDER BY 1, 2`

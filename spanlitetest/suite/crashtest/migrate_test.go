@@ -317,7 +317,11 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 		CREATE DOMAIN queried AS text CHECK (query_to_xml('SELECT public.f()', true, true, '') IS NOT NULL)`)
 	m.run("", 3, "Code of the role eve would run as a superuser", "checked_check", "index public.folded", "column b", "queried_check")
 
-	eve(`DROP TABLE checked, indexed; DROP DOMAIN queried; CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1); CREATE UNLOGGED TABLE cache (a text);
+	eve(`DROP TABLE checked, indexed; DROP DOMAIN queried; CREATE TYPE mood AS ENUM ('a');
+		CREATE FUNCTION mood_json(mood) RETURNS json LANGUAGE sql AS 'SELECT to_json(public.f())'; CREATE CAST (mood AS json) WITH FUNCTION mood_json`)
+	m.run("", 3, "cast from public.mood to json")
+
+	eve(`DROP TYPE mood CASCADE; CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1); CREATE UNLOGGED TABLE cache (a text);
 		CREATE MATERIALIZED VIEW refreshed AS SELECT f();
 		CREATE SCHEMA "z; Type: DATABASE; Schema: z"; CREATE TABLE "z; Type: DATABASE; Schema: z".t AS SELECT 7 AS n;
 		CREATE FUNCTION public.current_setting(text) RETURNS text LANGUAGE sql AS 'SELECT public.f()';
