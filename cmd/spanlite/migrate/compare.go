@@ -81,7 +81,7 @@ func compareDumps(source, target *dump) (found []deviation) {
 			dev.text = "only Spanlite has it."
 		case d.roles != nil || d.kind == kindDatabase: // the texts can have secrets
 			dev.text = "the sides have different values."
-		case plainSpelling(a) == plainSpelling(b):
+		case !strings.Contains(a, "AS $") && plainSpelling(a) == plainSpelling(b): // the text of a function never changes
 			dev.severity, dev.text = note, "the dumps spell the same expression differently."
 		default:
 			a, b = firstDifference(a, b)
@@ -99,7 +99,7 @@ var (
 )
 
 // plainSpelling removes what changes when a dump is loaded and dumped again, even by PostgreSQL. The casts in IN on a column of type
-// varchar move from the array to its elements. A conjunction at the start of another, as from BETWEEN, loses its parentheses.
+// varchar move from the array to its elements. An AND or OR at the start of another, as from BETWEEN, loses its parentheses.
 func plainSpelling(sql string) string {
 	masked := quote.Mask(sql)
 	omitted := make([]bool, len(sql))
@@ -111,8 +111,8 @@ func plainSpelling(sql string) string {
 	}
 	type group struct {
 		start int
-		// and and or say which operators the group has outside of inner groups.
-		and, or bool
+		// operator is the AND or OR of the group outside of inner groups. A dump never has both without parentheses.
+		operator string
 	}
 	var open []group
 	for i := range len(masked) {
@@ -121,13 +121,13 @@ func plainSpelling(sql string) string {
 			open = append(open, group{start: i})
 		case last < 0:
 		case strings.HasPrefix(masked[i:], " AND "):
-			open[last].and = true
+			open[last].operator = " AND "
 		case strings.HasPrefix(masked[i:], " OR "):
-			open[last].or = true
+			open[last].operator = " OR "
 		case masked[i] == ')':
 			g := open[last]
 			open = open[:last]
-			if g.and && !g.or && last > 0 && open[last-1].start == g.start-1 && strings.HasPrefix(masked[i+1:], " AND ") {
+			if g.operator != "" && last > 0 && open[last-1].start == g.start-1 && strings.HasPrefix(masked[i+1:], g.operator) {
 				omitted[g.start], omitted[i] = true, true
 			}
 		}

@@ -62,6 +62,7 @@ func TestCompareDumps(t *testing.T) {
 		{"CHECK (a = ANY ((ARRAY['x'::varchar])::text[])));", "CHECK (a = ANY (ARRAY[('x'::varchar)::text])));",
 			"note the dumps spell the same expression differently."},
 		{"CHECK ((((a > 1) AND (a < 5)) AND b)));", "CHECK (((a > 1) AND (a < 5) AND b)));", "note the dumps spell the same expression differently."},
+		{"CHECK ((((a OR b) OR c) OR d)));", "CHECK ((a OR b OR c OR d)));", "note the dumps spell the same expression differently."},
 		{"CHECK (((a OR b) AND c)));", "CHECK ((a OR (b AND c))));", `difference PostgreSQL has "CHECK (((a OR b) AND c)))", and Spanlite has "CHECK ((a OR (b AND c))))".`},
 		{"DEFAULT ((a + b) * c));", "DEFAULT (a + (b * c)));", `difference PostgreSQL has "DEFAULT ((a + b) * c))", and Spanlite has "DEFAULT (a + (b * c)))".`},
 		{"DEFAULT '(x)');", "DEFAULT 'x');", `difference PostgreSQL has "DEFAULT '(x)')", and Spanlite has "DEFAULT 'x')".`},
