@@ -247,14 +247,14 @@ func TestArchivingOutlastsFailingBackup(t *testing.T) {
 // TestScheduleKeepsError checks that a new attempt at a backup does not clear the error of the previous one.
 func TestScheduleKeepsError(t *testing.T) {
 	t.Parallel()
-	ctx, n := t.Context(), startNode(t, inMemory())
+	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
 	c := connectTo(t, ctx, n)
 	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
 	c.must(ctx, enablePrepared)
 	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM t; CREATE TABLE u (); PREPARE TRANSACTION 'stuck'")
 	c.must(ctx, "UPDATE t SET v = 2")
 	require.NoError(t, n.backups.CreateSchedule(ctx, utility.BackupSchedule{
-		BackupTarget: utility.BackupTarget{URL: t.TempDir()}, Name: "s", Recurring: "@yearly",
+		BackupTarget: utility.BackupTarget{URL: dir}, Name: "s", Recurring: "@yearly",
 	}))
 	const failing = "SELECT error LIKE '%stuck%' FROM spanlite_backup_schedules"
 	c.await(failing, "[t]")

@@ -145,8 +145,8 @@ func TestIdleSessionsFollowTheClock(t *testing.T) {
 }
 
 func TestSchedulesFollowTheClock(t *testing.T) {
+	location := "'" + t.TempDir() + "'" // before the node, which writes to it until it stops
 	d := accounts.OpenWithClock(t)
-	location := "'" + t.TempDir() + "'"
 	conn := connect(t, d.Config(), "CREATE SCHEDULE yearly FOR BACKUP INTO "+location+" RECURRING '@yearly'")
 	backups := func() int {
 		results, err := conn.PgConn().Exec(t.Context(), "SHOW BACKUPS IN "+location).ReadAll()

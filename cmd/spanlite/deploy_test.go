@@ -226,7 +226,7 @@ func TestKubernetes(t *testing.T) {
 		return startInBackground(t, pod.command(t, m, append(env, "SPANLITE_DRAIN_WAIT=0s")...))
 	}
 
-	secret := t.TempDir()
+	secret, folder := t.TempDir(), t.TempDir()
 	succeed(t, nil, "cert", "create-ca", "--certs-dir="+secret)
 	succeed(t, nil, "cert", "create-node", "--certs-dir="+secret, "localhost")
 	mode := os.FileMode(0o400)
@@ -263,7 +263,6 @@ func TestKubernetes(t *testing.T) {
 	require.Contains(t, succeed(t, admin, "node", "status"), "region=eu,zone=b")
 
 	// The job for backups replaces its schedule only if the values change. A folder stands for the bucket.
-	folder := t.TempDir()
 	schedule := func(values string) string {
 		job := manifests(t, values)["Job/spanlite-schedule"].container()
 		job.Args[1] = folder

@@ -313,7 +313,7 @@ func reshape(ctx context.Context, a *server.AdminClient, rng *rand.Rand, starts 
 // TestScheduleSurvivesRecovery checks that backups go on after a recovery, and that the findings name what is lost.
 func TestScheduleSurvivesRecovery(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		r, dir := startRecovering(t, 3, 2), t.TempDir()
+		dir, r := t.TempDir(), startRecovering(t, 3, 2)
 		keyFile := filepath.Join(t.TempDir(), "key")
 		require.NoError(t, os.WriteFile(keyFile, []byte(strings.Repeat("ab", 32)), 0o600))
 		key := "key_file = '" + keyFile + "'"
