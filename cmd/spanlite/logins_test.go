@@ -259,7 +259,7 @@ access to * by dn.exact="uid=search,dc=example" read by * auth
 	out, err := load.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	for range 5 { // another process may take a port first
-		ports := [2]string{unusedPort(t), unusedPort(t)}
+		ports := [2]string(freePorts(t, 2))
 		cmd := exec.CommandContext(t.Context(), slapd, "-d", "none", "-f", file, "-h", "ldap://127.0.0.1:"+ports[0]+" ldaps://127.0.0.1:"+ports[1])
 		log, ended := &lockedBuffer{}, make(chan struct{})
 		cmd.Stderr = log
@@ -284,11 +284,15 @@ access to * by dn.exact="uid=search,dc=example" read by * auth
 
 const slapd = "/usr/sbin/slapd"
 
-func unusedPort(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer l.Close()
-	return fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
+// freePorts returns n different ports that are not in use.
+func freePorts(t *testing.T, n int) (ports []string) {
+	for range n {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		defer l.Close()
+		ports = append(ports, fmt.Sprint(l.Addr().(*net.TCPAddr).Port))
+	}
+	return ports
 }
 
 func TestLDAP(t *testing.T) {

@@ -66,17 +66,6 @@ func startInBackground(t *testing.T, cmd *exec.Cmd) *exec.Cmd {
 	return cmd
 }
 
-// freePorts returns n different ports that are not in use.
-func freePorts(t *testing.T, n int) (ports []string) {
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		defer l.Close()
-		ports = append(ports, fmt.Sprint(l.Addr().(*net.TCPAddr).Port))
-	}
-	return ports
-}
-
 func await(t *testing.T, what string, condition func() bool) {
 	t.Helper()
 	require.Eventually(t, condition, time.Minute, 50*time.Millisecond, what)

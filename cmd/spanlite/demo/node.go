@@ -127,7 +127,7 @@ func (n *node) running() bool {
 	}
 }
 
-// kill ends the process with SIGKILL, if there is one.
+// kill ends a running process with SIGKILL.
 func (n *node) kill() {
 	if n.running() {
 		_ = n.process.Process.Kill() // fails if the process has just ended
