@@ -61,7 +61,12 @@ func (b *BulkTxn) Add(ctx context.Context, key, value []byte) error {
 func (ex *Executor) Fill(
 	ctx context.Context, ddl *change.Session, t *catalog.Table, st ast.Statement, args routine.Arguments, result *types.Row,
 ) (int64, error) {
-	c, err := ex.Enter(st, func(bool) (*Plan, error) { return ex.planner.BindWith(st, args, false) })
+	c, err := ex.Enter(st, func(bool) (*Plan, error) {
+		if t.Materialized() {
+			return ex.planner.bindRefresh(st)
+		}
+		return ex.planner.BindWith(st, args, false)
+	})
 	if err != nil {
 		return 0, err
 	}

@@ -183,6 +183,15 @@ func (pl *Planner) BindWith(st ast.Statement, args routine.Arguments, cursor boo
 	return c, err
 }
 
+// bindRefresh returns a new plan for a statement that fills a materialized view. The statement names only this view, and runs as its
+// owner. The owner needs no privilege on the view's schema.
+func (pl *Planner) bindRefresh(st ast.Statement) (*Plan, error) {
+	coll := pl.state.Catalog()
+	pc := pl.Context(coll, nil)
+	pc.ImplicitCasts, pc.Catalog = true, pc.ViewCatalog(nil)
+	return pl.Optimize(coll, pc, st)
+}
+
 const (
 	// triedPlans is the number of custom plans after which their average cost is compared with that of the generic plan.
 	triedPlans = 5
@@ -287,7 +296,7 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 	defer func(outer types.Labels) { conversion.Labels = outer }(conversion.Labels)
 	conversion.Labels = labels
 	if _, query := st.(*ast.Select); query && coll.Locks.ReadsOutdated() {
-		pc.Catalog.Relations = asFirstRead{coll, &coll.Locks}
+		pc.Catalog.Relations = asFirstRead{pc.Catalog.Relations, &coll.Locks}
 	}
 	step := pl.recorder.BeginStep("plan")
 	physical, err := pl.planOf(pc, st)
