@@ -115,7 +115,7 @@ func (a *attempt) copyTable(ctx context.Context, p *Publisher, s Session, id cat
 
 // copyRows connects a COPY TO of the publisher with a local COPY FROM.
 func (a *attempt) copyRows(ctx context.Context, p *Publisher, s Session, t *catalog.Table, name catalog.Name) error {
-	columns, query, err := p.copyQuery(ctx, name, a.options.Publications)
+	columns, statement, err := p.copyStatement(ctx, name, a.options.Publications)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (a *attempt) copyRows(ctx context.Context, p *Publisher, s Session, t *cata
 	sent := make(chan error, 1)
 	go func() {
 		buffer := bufio.NewWriterSize(w, copyPieceBytes)
-		_, err := p.conn.CopyTo(ctx, buffer, "COPY ("+query+") TO STDOUT")
+		_, err := p.conn.CopyTo(ctx, buffer, statement)
 		if err == nil {
 			err = buffer.Flush()
 		}

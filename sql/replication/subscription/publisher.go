@@ -185,12 +185,21 @@ func (p *Publisher) beginSnapshot(ctx context.Context, name string) (LSN, error)
 	return slot.ParseLSN(rows[0][1])
 }
 
-// copyQuery returns the published columns of a table, and the query for its published rows.
-func (p *Publisher) copyQuery(ctx context.Context, table catalog.Name, publications []string) (columns []string, query string, err error) {
+// copyStatement returns the published columns of a table, and the COPY statement for its published rows.
+//
+// Like PostgreSQL, it uses a query only where a plain COPY cannot do. The plan of a query evaluates the constant parts of indexes. So it
+// runs functions of the table's owner with the rights of the connection.
+func (p *Publisher) copyStatement(ctx context.Context, table catalog.Name, publications []string) (columns []string, statement string, err error) {
 	published := "FROM pg_catalog.pg_publication_tables t WHERE t.pubname IN (" + list(publications, quote.PortableLiteral) +
 		") AND t.schemaname = " + quote.Literal(table.Schema) + " AND t.tablename = " + quote.Literal(table.Name)
-	query = "SELECT a.attname, c.relkind FROM pg_catalog.pg_class c JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid WHERE c.oid = " +
-		quote.Literal(qualified(table)) + "::pg_catalog.regclass AND a.attnum > 0 AND NOT a.attisdropped"
+	generated := "false"
+	if p.version() >= 18 {
+		generated = "a.attgenerated <> ''"
+	}
+	// A cast to regclass would ignore the snapshot, and could find another table of this name.
+	query := "SELECT a.attname, c.relkind, " + generated + " FROM pg_catalog.pg_class c JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid" +
+		" JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = " + quote.Literal(table.Schema) +
+		" AND c.relname = " + quote.Literal(table.Name) + " AND a.attnum > 0 AND NOT a.attisdropped"
 	if v := p.version(); v >= 12 && v < 18 { // later releases can publish generated columns
 		query += " AND a.attgenerated = ''"
 	}
@@ -201,7 +210,7 @@ func (p *Publisher) copyQuery(ctx context.Context, table catalog.Name, publicati
 	}
 	var rows [][]string
 	if err == nil {
-		rows, err = p.query(ctx, 2, query+" ORDER BY a.attnum")
+		rows, err = p.query(ctx, 3, query+" ORDER BY a.attnum")
 	}
 	if err == nil && len(rows) == 0 {
 		err = errors.New("the publications have no columns of it")
@@ -209,15 +218,20 @@ func (p *Publisher) copyQuery(ctx context.Context, table catalog.Name, publicati
 	if err != nil {
 		return nil, "", failed(err, "could not fetch table info for table %s from publisher", qualified(table))
 	}
+	where, err := rowFilter(table, filters)
+	partitioned := rows[0][1] == "p"
+	needsQuery := partitioned || where != ""
 	for _, r := range rows {
-		columns = append(columns, r[0])
+		columns, needsQuery = append(columns, r[0]), needsQuery || r[2] == "t"
+	}
+	if !needsQuery {
+		return columns, "COPY " + qualified(table) + " (" + list(columns, quote.Always) + ") TO STDOUT", err
 	}
 	only := "ONLY "
-	if rows[0][1] == "p" {
+	if partitioned {
 		only = ""
 	}
-	where, err := rowFilter(table, filters)
-	return columns, "SELECT " + list(columns, quote.Always) + " FROM " + only + qualified(table) + where, err
+	return columns, "COPY (SELECT " + list(columns, quote.Always) + " FROM " + only + qualified(table) + where + ") TO STDOUT", err
 }
 
 // rowFilter returns the WHERE clause for the rows that at least one publication has. Each element of publications has the
