@@ -32,6 +32,9 @@ func (h routineSession) Enter(f *catalog.Function, e *exec.TriggerEvent, body fu
 		// the statement is executed.
 		return sqlstate.New(sqlstate.NoActiveSQLTransaction, "function %s is called outside of a transaction", f.Name)
 	}
+	if !s.RunsUserCode() {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot call function %s while spanlite.run_user_code is off", f.Name)
+	}
 	if err := stackdepth.Check(); err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func (c domains) CheckDomain(t *types.T, d types.Datum) error {
 
 // check evaluates the CHECK constraints of the base domains and then those of t.
 func (c domains) check(t, outer *types.T, d types.Datum) error {
-	if !t.IsDomain() {
+	if !t.IsDomain() || !c.state.RunsUserCode() {
 		return nil
 	}
 	if err := c.check(t.Domain.Base, outer, d); err != nil || len(t.Domain.Checks) == 0 {

@@ -145,6 +145,10 @@ func (s *State) Maintain(owner catalog.ID, fn func() error) error {
 	return s.Within(s.WithRole(owner, Restricted, s.Frame), nil, fn)
 }
 
+// RunsUserCode reports whether user-defined functions and the CHECK constraints of domains may run. A superuser turns them off to load
+// the definitions of other roles. The scripts of extensions are exempt, because only an administrator can install their files.
+func (s *State) RunsUserCode() bool { return !s.Vars.NoUserCode || s.Installing != 0 }
+
 // KeepSnapshot makes the functions that a statement calls use the statement's snapshot, until end is called. This applies only if
 // the statement reads tables.
 func (f *Frame) KeepSnapshot(reads bool) (end func()) {

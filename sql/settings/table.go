@@ -274,6 +274,8 @@ var effective = []Variable{
 	{Name: MaxSlotAge, Kind: Integer, Context: Sighup, Cluster: true, Unit: "s", Boot: "86400", Min: 1, Max: 1<<31 - 1, Category: "Replication / Sending Servers", Desc: "Sets how far a replication slot may fall behind before it is lost."},
 	{Name: "spanlite.push_down", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables filtering and partial aggregation of rows on the leaseholders of their ranges.",
 		apply: func(v *Values, s string) { v.PushDown = s == "on" }},
+	{Name: "spanlite.run_user_code", Kind: Bool, Context: Superuser, Boot: "on", Category: catClient, Desc: "Allows user-defined functions and the CHECK constraints of domains to run.",
+		apply: func(v *Values, s string) { v.NoUserCode = s == "off" }},
 	{Name: "spanlite.scan_page_size", Kind: Integer, Context: User, Unit: "B", Boot: "65536", Min: 1, Max: 16 << 20, Category: catPlanner, Desc: "Sets the size of the first page of a scan. Later pages are up to 32 times as large.",
 		apply: func(v *Values, s string) { v.ScanPageBytes = int64(atoi(s)) }},
 	{Name: "spanlite.traceparent", Kind: String, Context: User, Category: "Statistics / Monitoring", Desc: "Sets the span of a distributed trace to which statements belong, in the format of W3C Trace Context.",
@@ -369,6 +371,8 @@ type Values struct {
 	TraceParent kv.TraceParent
 	// NoRowSecurity makes queries fail if row-level security would filter their rows.
 	NoRowSecurity bool
+	// NoUserCode means that spanlite.run_user_code is off.
+	NoUserCode bool
 	// PushDown allows filters and partial aggregates of scans to run on the leaseholders.
 	PushDown bool
 	// ParallelWorkers is the maximum number of extra goroutines that read or sort for a statement. ForceParallel starts them even
