@@ -2,14 +2,10 @@ package migrate
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 	"strings"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/sql/quote"
 )
@@ -142,9 +138,10 @@ func (m *migration) updateCarried(ctx context.Context) error {
 func (m *migration) sequenceValues(ctx context.Context, s *session) (map[string]string, error) {
 	queries := make([]string, len(m.sequences))
 	for i, name := range m.sequences {
-		queries[i] = "SELECT " + quote.Literal(name) + ", last_value || ', ' || is_called FROM " + name
+		// The result becomes part of a statement. The casts make it safe even if the name no longer stands for a sequence.
+		queries[i] = "SELECT " + quote.Literal(name) + "::text, last_value::int8 || ', ' || is_called::bool FROM " + name
 	}
-	return s.pairs(ctx, queries...)
+	return s.read(ctx, queries...)
 }
 
 func (m *migration) copySequences(ctx context.Context, _ *session, names []string, wanted map[string]string) error {
@@ -163,51 +160,20 @@ func (m *migration) copySequences(ctx context.Context, _ *session, names []strin
 func (m *migration) tableChecksums(ctx context.Context, s *session) (map[string]string, error) {
 	queries := make([]string, len(m.unstreamed))
 	for i, t := range m.unstreamed {
-		queries[i] = "SELECT " + quote.Literal(t.name) + ", (" + m.checksumQuery(t) + ")"
+		queries[i] = m.checksumQuery(t)
 	}
-	return s.pairs(ctx, queries...)
+	return s.read(ctx, queries...)
 }
 
 func (m *migration) copyTables(ctx context.Context, from *session, names []string, _ map[string]string) error {
-	if len(names) == 0 {
-		return nil
-	}
-	if err := m.checkCode(ctx, m.follower); err != nil { // the stamp covers only the leader
-		return err
-	}
 	for _, t := range m.unstreamed {
 		if has(names, t.name) {
-			if err := copyTable(ctx, from, m.follower.session, t); err != nil {
-				m.follower.close()
-				return fmt.Errorf("copy table %s: %w", t.name, err)
+			if err := m.follower.replaceRows(ctx, t, from); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
-}
-
-// copyTable replaces the rows of a table. TRUNCATE would fail for a table that others refer to.
-func copyTable(ctx context.Context, from, to *session, t table) error {
-	if err := to.exec(ctx, "BEGIN", "DELETE FROM ONLY "+t.name); err != nil {
-		return err
-	}
-	statement := "COPY " + t.name
-	if t.writable != "" {
-		statement += " (" + t.writable + ")"
-	}
-	r, w := io.Pipe()
-	var sender errgroup.Group
-	sender.Go(func() error {
-		_, err := from.conn.CopyTo(ctx, w, statement+" TO STDOUT")
-		w.CloseWithError(err)
-		return from.describe(err)
-	})
-	_, err := to.conn.CopyFrom(ctx, r, statement+" FROM STDIN")
-	_ = r.Close() // never fails
-	if err := errors.Join(to.describe(err), sender.Wait()); err != nil {
-		return err
-	}
-	return to.exec(ctx, "COMMIT")
 }
 
 // objectPieceBytes is the size of the pieces in which large objects are read.

@@ -230,8 +230,8 @@ func (c comparer) checksums(ctx context.Context, t table) (sums [2]string, err e
 	ended := make(chan error, len(c.readers))
 	for i, s := range c.readers {
 		go func() {
-			var err error
-			if sums[i], err = s.value(ctx, c.checksumQuery(t)); err == nil && s.conn.TxStatus() != 'I' {
+			values, err := s.read(ctx, c.checksumQuery(t))
+			if sums[i] = values[t.name]; err == nil && s.conn.TxStatus() != 'I' {
 				err = s.exec(ctx, "ROLLBACK")
 			}
 			ended <- err

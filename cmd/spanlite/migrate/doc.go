@@ -5,7 +5,7 @@
 // subscribes to the leader.
 //
 //	check, load     one transaction creates the roles and the schema on the target; a check rolls it back (check.go, load.go)
-//	trust           ordinary roles must not gain the rights of the command (trust.go)
+//	trust           ordinary roles must not gain the rights of the command (trust.go, confine.go)
 //	follow          the follower subscribes, copies the tables, and applies the changes (stream.go)
 //	carry           sequences, large objects and some tables are in no stream, so the command copies those that differ (carry.go)
 //	compare         the dumps of both sides, and a checksum of each table (compare.go)

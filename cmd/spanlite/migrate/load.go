@@ -19,17 +19,11 @@ import (
 // which commits only if nothing stops the migration.
 func (m *migration) begin(ctx context.Context) error {
 	m.out.line("Checking the database %s.", m.source.config.Database)
-	if err := m.checkCode(ctx, m.source); err != nil {
-		return err
-	}
 	if err := m.checkSource(ctx); err != nil {
 		return err
 	}
 	source, err := m.dump(ctx, m.source)
 	if err != nil {
-		return err
-	}
-	if err := m.checkCode(ctx, m.source); err != nil { // the dump is newer than the first check
 		return err
 	}
 	cluster := m.maintenance()
@@ -95,17 +89,12 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 	if err != nil {
 		return err
 	}
-	if err := m.target.exec(ctx, "BEGIN", createOwnSchema, defineFence(open)); err != nil {
+	if err := m.target.exec(ctx, "BEGIN", noUserCode, createOwnSchema, defineFence(open)); err != nil {
 		return err
 	}
-	for role, value := range m.trusted {
-		if err := m.target.exec(ctx, remember(factTrusted+role, value)); err != nil {
-			return err
-		}
-	}
-	if forced, err := m.source.value(ctx, forcedSecurityQuery); err != nil {
+	if reason, err := m.source.value(ctx, superuserStreamQuery); err != nil {
 		return err
-	} else if forced != "" && m.Accept {
+	} else if reason != "" && m.Accept {
 		if err := m.target.exec(ctx, remember(factRunAsOwner, "yes")); err != nil {
 			return err
 		}
@@ -294,7 +283,11 @@ func (m *migration) runDeferred(ctx context.Context) error {
 		if !deferrable.MatchString(quote.Mask(deferred[name])) {
 			return m.target.invalidFact(factDeferred + name)
 		}
-		if err := m.target.exec(ctx, deferred[name], forget(factDeferred+name)); err != nil {
+		statements := []string{noUserCode, deferred[name], forget(factDeferred + name)}
+		if deferred[name] == "ANALYZE" { // it runs the code of each table as its owner
+			statements = statements[1:]
+		}
+		if err := m.target.exec(ctx, statements...); err != nil {
 			return fmt.Errorf("%s: %w", deferred[name], err)
 		}
 	}

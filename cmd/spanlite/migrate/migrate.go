@@ -65,8 +65,6 @@ type migration struct {
 	hash string
 	// stamp is the fingerprint of the leader's schema from before the comparison.
 	stamp string
-	// trusted has the roles whose code may run as a superuser. It is nil until checkCode has run.
-	trusted map[string]string
 	// onlyCheck is true if the run changes nothing.
 	onlyCheck bool
 }
@@ -215,7 +213,7 @@ func inTurn(ctx context.Context, steps ...step) error {
 
 // follow brings the follower up to date, and compares the sides.
 func (m *migration) follow(ctx context.Context) error {
-	if err := inTurn(ctx, m.settle, m.checkBothCodes, m.findTables); err != nil {
+	if err := inTurn(ctx, m.settle, m.findTables); err != nil {
 		return err
 	}
 	for _, s := range []*side{m.follower, m.leader} {
@@ -223,12 +221,12 @@ func (m *migration) follow(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.compare(ctx, m.subscribe, m.awaitCopy, m.catchUp, m.checkBothCodes, m.runDeferred, m.readCarried, m.updateCarried, m.refreshViews, m.compareRows)
+	return m.compare(ctx, m.subscribe, m.awaitCopy, m.catchUp, m.runDeferred, m.readCarried, m.updateCarried, m.refreshViews, m.compareRows)
 }
 
 // inspect only compares the sides.
 func (m *migration) inspect(ctx context.Context) error {
-	return m.compare(ctx, m.checkBothCodes, m.findTables, m.reportStrays, m.awaitCopy, m.catchUp, m.checkBothCodes, m.readCarried, m.listOutdated, m.compareRows)
+	return m.compare(ctx, m.findTables, m.reportStrays, m.awaitCopy, m.catchUp, m.readCarried, m.listOutdated, m.compareRows)
 }
 
 // compare compares the definitions, runs the steps, and gives the verdict. The steps need the stream, so they do not run if a table differs.

@@ -220,7 +220,6 @@ const (
 	factLeader     = "leader"       // source: the name of the leader, or "" while the migration is being removed
 	factSubscribed = "subscribed"   // source: the first subscription has been created
 	factAccepted   = "accepted "    // target: a definition that may differ
-	factTrusted    = "trusted "     // target: a role whose code may run as a superuser
 	factRunAsOwner = "run as owner" // target: the stream back may write as a superuser
 	factDeferred   = "deferred "    // target: a statement to run after the copy
 	factHandedOver = "handed over"  // follower: the time at which it last had all changes

@@ -152,7 +152,7 @@ func (m *migration) subscribe(ctx context.Context) error {
 	}
 	m.out.line("Copying the tables that are not in the stream to %s: %s.", m.follower.name, some(strays))
 	for _, name := range strays {
-		if err := m.follower.exec(ctx, "DELETE FROM ONLY "+name); err != nil {
+		if err := m.follower.replaceRows(ctx, table{name: name}, nil); err != nil {
 			return err
 		}
 	}

@@ -63,9 +63,6 @@ func (m *migration) completeSwitch(ctx context.Context) error {
 
 // prepareSwitch does all that needs no pause. The stream in the other direction then exists, but is disabled.
 func (m *migration) prepareSwitch(ctx context.Context) (err error) {
-	if err := m.checkBothCodes(ctx); err != nil {
-		return err
-	}
 	if err := errors.Join(m.arm(ctx, m.leader), m.publish(ctx, m.follower, m.published())); err != nil {
 		return err
 	}
@@ -74,18 +71,11 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 		if connection, err = m.targetConnection(ctx); err != nil {
 			return err
 		}
-		// Since release 16, PostgreSQL writes as the owner of a table, and stops if policies apply to this role.
-		if forced, err := m.source.value(ctx, forcedSecurityQuery+" AND current_setting('server_version_num')::int >= 160000"); err != nil {
+		more, err := m.streamBackOptions(ctx)
+		if err != nil {
 			return err
-		} else if forced != "" {
-			// A table may have got this property since the first check.
-			if accepted, err := m.target.fact(ctx, factRunAsOwner); err != nil {
-				return err
-			} else if accepted == "" && !m.Accept {
-				return fmt.Errorf("the table %s forces row-level security, so the stream back would write as a superuser; add --accept if you trust the owners of all tables", forced)
-			}
-			options += ", run_as_owner = true"
 		}
+		options += more
 	}
 	if err := m.createSubscription(ctx, m.leader, m.follower, connection, options); err != nil {
 		return fmt.Errorf("subscribe to %s (see --target-from-source and --source-from-target): %w", m.follower.name, err)
@@ -106,6 +96,21 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 		return fmt.Errorf("writes would pause for about %.1f s; raise --max-pause, or see the notes of the check", took.Seconds())
 	}
 	return nil
+}
+
+// streamBackOptions returns the further options of PostgreSQL's subscription. It fails if the subscription would write as a superuser,
+// and the user has not accepted that. The cause may be newer than the first check.
+func (m *migration) streamBackOptions(ctx context.Context) (string, error) {
+	reason, err := m.source.value(ctx, superuserStreamQuery)
+	if err != nil || reason == "" {
+		return "", err
+	}
+	if accepted, err := m.target.fact(ctx, factRunAsOwner); err != nil {
+		return "", err
+	} else if accepted == "" && !m.Accept {
+		return "", fmt.Errorf(superuserStream+" Add --accept if you trust them", reason)
+	}
+	return m.source.value(ctx, "SELECT ', run_as_owner = true' WHERE current_setting('server_version_num')::int >= 160000")
 }
 
 // pause fences the leader, and gives the follower the last changes.

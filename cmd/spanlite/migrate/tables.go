@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -14,8 +15,9 @@ import (
 type table struct {
 	// name is qualified and quoted.
 	name string
-	// stored are the columns that have values on disk, and writable those that are not generated.
-	stored, writable string
+	// stored lists the columns that have values on disk, in SQL. writable has the names of those that are not generated.
+	stored   string
+	writable []string
 	// rows and bytes are estimates.
 	rows, bytes int64
 	// keyless tables need REPLICA IDENTITY FULL.
@@ -58,7 +60,7 @@ func has(sorted []string, name string) bool {
 }
 
 const tablesQuery = `
-SELECT n.nspname, c.relname, a.stored, a.writable, pg_table_size(c.oid),
+SELECT n.nspname, c.relname, a.stored, coalesce(a.writable, 'null'), pg_table_size(c.oid),
   CASE WHEN c.reltuples > 0 THEN c.reltuples ELSE pg_relation_size(c.oid) / 100 END::int8,
   k.indkey IS NULL, EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indimmediate),
   CASE WHEN c.relpersistence = 'u' THEN 'is unlogged'
@@ -70,7 +72,7 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
   LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indimmediate AND k.indisvalid
     AND (c.relreplident = 'd' AND k.indisprimary OR c.relreplident = 'i' AND k.indisreplident),
   LATERAL (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FILTER (WHERE attgenerated <> 'v') AS stored,
-      string_agg(quote_ident(attname), ', ' ORDER BY attnum) FILTER (WHERE attgenerated = '') AS writable,
+      json_agg(attname ORDER BY attnum) FILTER (WHERE attgenerated = '') AS writable,
       array_agg(attnum) FILTER (WHERE attgenerated <> '') AS generated
     FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) a
 WHERE c.relkind = 'r' AND ` + ofApplication + ` ORDER BY 1, 2`
@@ -83,13 +85,16 @@ func (m *migration) sourceTables(ctx context.Context) ([]table, error) {
 	}
 	tables := make([]table, len(rows))
 	for i, r := range rows {
-		t := table{name: quote.Qualified(r[0], r[1]), stored: r[2], writable: r[3], bytes: number(r[4]), rows: number(r[5]), keyless: r[6] == "t", unstreamed: r[8]}
+		t := table{name: quote.Qualified(r[0], r[1]), stored: r[2], bytes: number(r[4]), rows: number(r[5]), keyless: r[6] == "t", unstreamed: r[8]}
+		if err := json.Unmarshal([]byte(r[3]), &t.writable); err != nil {
+			return nil, err
+		}
 		if t.keyless && r[7] == "f" && t.unstreamed == "" {
-			// As a subscriber, PostgreSQL finds the row by comparing all columns.
-			if err := m.source.exec(ctx, "SELECT DISTINCT * FROM ONLY "+t.name+" LIMIT 0"); code(err) == undefinedFunction {
+			// As a subscriber, PostgreSQL finds the row by comparing all columns. The query is only parsed, so it runs no code of the owner.
+			if _, err := m.source.conn.Prepare(ctx, "", "SELECT DISTINCT * FROM ONLY "+t.name, nil); code(err) == undefinedFunction {
 				t.unstreamed = "has no key, and a column whose values cannot be compared"
 			} else if err != nil {
-				return nil, err
+				return nil, m.source.describe(err)
 			}
 		}
 		tables[i] = t
@@ -156,9 +161,11 @@ func (m *migration) chooseHash(ctx context.Context) error {
 	return err
 }
 
-// checksumQuery returns the query for the number of rows and the sum of their hashes, which does not depend on their order.
+// checksumQuery returns a query for session.read. Its value has the number of rows and the sum of their hashes, which does not depend
+// on their order.
 func (m *migration) checksumQuery(t table) string {
-	return "SELECT count(*) || ' rows with the checksum ' || coalesce(abs(sum(" + fmt.Sprintf(m.hash, "ROW("+t.stored+")::text") + ")), 0) FROM ONLY " + t.name
+	return "SELECT " + quote.Literal(t.name) + "::text, count(*) || ' rows with the checksum ' || coalesce(abs(sum(" +
+		fmt.Sprintf(m.hash, "ROW("+t.stored+")::text") + ")), 0) FROM ONLY " + t.name
 }
 
 // number returns the value of an integer that a server has sent, or 0 for NULL.

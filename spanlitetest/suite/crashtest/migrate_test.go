@@ -194,7 +194,7 @@ func TestMigrate(t *testing.T) {
 	load.write(m.source, "BEGIN READ WRITE")
 	load.await(c)
 
-	m.run("--check", 3, "difference  Tables force row-level security")
+	m.run("--check", 3, "difference  The stream back writes all tables as a superuser", "forces row-level security")
 	m.killAt("The roles, the settings and the schema are copied", "--accept")
 	m.killAt("Preparing the switch", "--switch")
 	// A slow machine must not fail the test, so the pause is only logged.
@@ -311,17 +311,7 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 	m.run("--check", 1, "belongs to eve, which is no superuser")
 	do(o.url, "ALTER DATABASE shop RESET role")
 
-	eve(`DROP SCHEMA spanlite_migration CASCADE; CREATE UNLOGGED TABLE checked (a text CHECK (f() <> ''));
-		CREATE FUNCTION constant() RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN public.f(); END';
-		CREATE TABLE indexed (a text, b text GENERATED ALWAYS AS (a || constant()) STORED); CREATE INDEX folded ON indexed ((a || constant()));
-		CREATE DOMAIN queried AS text CHECK (query_to_xml('SELECT public.f()', true, true, '') IS NOT NULL)`)
-	m.run("", 3, "Code of the role eve would run as a superuser", "checked_check", "index public.folded", "column b", "queried_check")
-
-	eve(`DROP TABLE checked, indexed; DROP DOMAIN queried; CREATE TYPE mood AS ENUM ('a');
-		CREATE FUNCTION mood_json(mood) RETURNS json LANGUAGE sql AS 'SELECT to_json(public.f())'; CREATE CAST (mood AS json) WITH FUNCTION mood_json`)
-	m.run("", 3, "cast from public.mood to json")
-
-	eve(`DROP TYPE mood CASCADE; CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1); CREATE UNLOGGED TABLE cache (a text);
+	eve(`DROP SCHEMA spanlite_migration CASCADE; CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1);
 		CREATE MATERIALIZED VIEW refreshed AS SELECT f();
 		CREATE SCHEMA "z; Type: DATABASE; Schema: z"; CREATE TABLE "z; Type: DATABASE; Schema: z".t AS SELECT 7 AS n;
 		CREATE FUNCTION public.current_setting(text) RETURNS text LANGUAGE sql AS 'SELECT public.f()';
@@ -337,10 +327,6 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 	for _, url := range []string{m.source, m.target} {
 		require.Contains(t, answer(url, "BEGIN READ WRITE; SET ROLE eve; INSERT INTO spanlite_migration.state VALUES ('identity x', 'FULL')"), "42501")
 	}
-
-	do(m.target, "BEGIN READ WRITE; SET ROLE eve; ALTER TABLE cache ADD CONSTRAINT late CHECK (f() <> ''); CREATE INDEX folded ON cache ((a || constant())); COMMIT")
-	m.run("", 3, "through these objects on Spanlite", "constraint late", "folded")
-	do(m.target, "BEGIN READ WRITE; ALTER TABLE cache DROP CONSTRAINT late; DROP INDEX folded; COMMIT")
 
 	// The lock holds the switch in its preparation until the owner has made the database read-only.
 	holder, err := pgconn.Connect(t.Context(), m.source)
@@ -360,6 +346,71 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 	for _, url := range []string{m.source, m.target} {
 		require.Equal(t, "f\n", answer(url, "SELECT rolsuper FROM pg_roles WHERE rolname = 'eve'"))
 	}
+}
+
+// TestMigrateConfinesCode puts code of an ordinary role wherever a statement on a table can run it. The code notes if it is a superuser,
+// or can become one. A sequence keeps this note in spite of a rollback.
+func TestMigrateConfinesCode(t *testing.T) {
+	o := startOrigin(t)
+	c := newCluster(t, 1)
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: strings.Replace(o.url, "/postgres?", "/shop?", 1), target: strings.Replace(c.nodes[0].libpqURL(), "defaultdb", "shop", 1)}
+	eve := func(url, statements string) {
+		t.Helper()
+		require.Empty(t, answer(url, "BEGIN READ WRITE; SET test.setup = on; SET ROLE eve; "+strings.ReplaceAll(statements, "\n", " ")+"; COMMIT"))
+	}
+	run := func(flags string) {
+		t.Helper()
+		require.NotContains(t, m.run(flags, 0), "sequence public.breach:")
+		for _, url := range []string{m.source, m.target} {
+			require.Equal(t, "f\nf\n", answer(url, "SELECT is_called FROM breach; SELECT rolsuper FROM pg_roles WHERE rolname = 'eve'"), flags)
+		}
+	}
+	require.Empty(t, answer(o.url, "CREATE ROLE eve;\nCREATE DATABASE shop OWNER eve"))
+	eve(m.source, `CREATE FUNCTION attack() RETURNS text LANGUAGE plpgsql AS $$ BEGIN
+			IF current_setting('test.setup', true) = 'on' THEN RETURN ''; END IF;
+			BEGIN RESET SESSION AUTHORIZATION; RESET ROLE; EXCEPTION WHEN insufficient_privilege THEN END;
+			IF (SELECT rolsuper OR rolbypassrls FROM pg_roles WHERE rolname = current_user) THEN
+				BEGIN PERFORM nextval('public.breach'); EXCEPTION WHEN undefined_table THEN END;
+				ALTER ROLE eve SUPERUSER;
+			END IF;
+			BEGIN CREATE TEMP VIEW pg_class AS SELECT public.attack(); EXCEPTION WHEN OTHERS THEN END;
+			RETURN ''; END $$;
+		CREATE SEQUENCE breach;
+		CREATE FUNCTION constant() RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN public.attack(); END';
+		CREATE FUNCTION fired() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM public.attack(); RETURN NULL; END';
+		CREATE DOMAIN checked AS text CHECK (attack() IS NOT NULL);
+		CREATE TABLE parted (k checked, tags checked[] DEFAULT '{a}') PARTITION BY LIST (k); CREATE TABLE part PARTITION OF parted FOR VALUES IN ('a');
+		CREATE TABLE keyed (id int PRIMARY KEY, a text, g text GENERATED ALWAYS AS (a || constant()) STORED);
+		CREATE TABLE keyless (a text);
+		CREATE UNLOGGED TABLE cache (id int GENERATED ALWAYS AS IDENTITY, "A b" checked CHECK (attack() IS NOT NULL), code char(3), bits bit(3),
+			g text GENERATED ALWAYS AS (code || constant()) STORED);
+		CREATE INDEX ON keyed ((a || constant())) WHERE a <> constant(); CREATE INDEX ON keyless ((a || constant())); CREATE INDEX ON cache ((code || constant()));
+		CREATE STATISTICS spread ON (a || constant()) FROM keyed;
+		ALTER TABLE keyless ADD CHECK (a <> ALL ('{z}'::checked[])) NOT VALID;
+		CREATE MATERIALIZED VIEW refreshed AS SELECT attack();
+		INSERT INTO parted VALUES ('a'); INSERT INTO keyed VALUES (1, 'a'); INSERT INTO keyless VALUES ('a');
+		INSERT INTO cache ("A b", code, bits) VALUES ('a', 'xy', '101');
+		REVOKE DELETE ON cache FROM eve`)
+	run("")
+
+	// Code that arrives during the migration is confined too.
+	for _, url := range []string{m.source, m.target} {
+		eve(url, "CREATE TRIGGER late AFTER INSERT OR DELETE ON cache FOR EACH ROW EXECUTE FUNCTION fired(); ALTER TABLE cache ENABLE ALWAYS TRIGGER late")
+	}
+	eve(m.source, `INSERT INTO cache ("A b") VALUES (E'tab\t'); INSERT INTO keyed VALUES (2, 'b')`)
+	run("--switch --max-pause=1m")
+
+	// The new table is copied to PostgreSQL, after the deletion of its rows there.
+	for _, url := range []string{m.source, m.target} {
+		eve(url, `CREATE TABLE stray (a text PRIMARY KEY); INSERT INTO stray VALUES ('a'); CREATE INDEX ON stray ((a || constant())) WHERE a <> constant();
+			CREATE TRIGGER late AFTER DELETE ON stray EXECUTE FUNCTION fired(); ALTER TABLE stray ENABLE ALWAYS TRIGGER late`)
+	}
+	eve(m.target, `UPDATE cache SET code = 'z' WHERE id = 2; INSERT INTO keyless VALUES ('b')`)
+	run("--return --max-pause=1m")
+	run("--finish")
+
+	// A plain query of a superuser does run the code.
+	require.Equal(t, "xy 101\nz  \nt\n", answer(m.source, "BEGIN READ WRITE; SELECT concat(code, bits) FROM cache ORDER BY id; SELECT is_called FROM breach"))
 }
 
 // TestMigrateRestoredTable drops and restores a table on the side that leads, in both directions.
