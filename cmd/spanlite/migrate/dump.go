@@ -192,7 +192,7 @@ var (
 // parseDump returns the definitions in the output of pg_dumpall and pg_dump, without those that the migration has added.
 func parseDump(roles, schema, database string) *dump {
 	d := &dump{}
-	for _, sql := range sections(roles)[0].statements {
+	for _, sql := range withInherit(sections(roles)[0].statements) {
 		def := definition{key: statementKey(grantor.ReplaceAllString(sql, "")), kind: kindAboutRoles, sql: sql}
 		if parts := roleStatement.FindStringSubmatch(sql); parts != nil {
 			def.roles = parts[1:2]
@@ -238,6 +238,31 @@ func parseDump(roles, schema, database string) *dump {
 		}
 	}
 	return d
+}
+
+// plainMembership matches a membership of release 15 in a masked text. Later releases always have the option INHERIT.
+var plainMembership = regexp.MustCompile(`^GRANT \S+ TO (\S+)( WITH ADMIN OPTION)?( GRANTED BY \S+)?$`)
+
+// withInherit spells the memberships of release 15 as later releases do. There, the attribute of the member determines the option.
+func withInherit(statements []string) []string {
+	noInherit := map[string]bool{}
+	for i, sql := range statements {
+		masked := quote.Mask(sql)
+		if parts := roleStatement.FindStringSubmatch(sql); parts != nil && parts[2] != "" {
+			noInherit[parts[1]] = strings.Contains(masked, " NOINHERIT ")
+		}
+		at := plainMembership.FindStringSubmatchIndex(masked)
+		if at == nil {
+			continue
+		}
+		end, option := at[3], " WITH INHERIT "
+		if at[5] >= 0 {
+			end, option = at[5], ", INHERIT "
+		}
+		option += strings.ToUpper(strconv.FormatBool(!noInherit[sql[at[2]:at[3]]]))
+		statements[i] = sql[:end] + option + sql[end:]
+	}
+	return statements
 }
 
 func (d *dump) addAboutDatabase(sql, database string) {

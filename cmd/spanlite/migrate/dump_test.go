@@ -95,3 +95,11 @@ func TestWithoutPassword(t *testing.T) {
 		require.Equal(t, want, withoutPassword(url))
 	}
 }
+
+func TestMembershipsOfRelease15(t *testing.T) {
+	const roles = `ALTER ROLE app WITH NOSUPERUSER INHERIT LOGIN; ALTER ROLE "a TO b" WITH NOSUPERUSER NOINHERIT LOGIN;`
+	old := parseDump(roles+`GRANT staff TO app GRANTED BY postgres; GRANT staff TO "a TO b" WITH ADMIN OPTION; GRANT SET ON PARAMETER x TO app;`, "", "shop")
+	present := parseDump(roles+`GRANT staff TO app WITH INHERIT TRUE GRANTED BY root; GRANT staff TO "a TO b" WITH ADMIN OPTION, INHERIT FALSE;
+		GRANT SET ON PARAMETER x TO app;`, "", "shop")
+	require.Equal(t, present.texts(), old.texts())
+}
