@@ -169,12 +169,10 @@ func (x *Txn) ChooseName(schema catalog.ID, name1, name2, label string, taken fu
 	}
 }
 
-// ConstraintNamed reports whether t has a constraint with the name.
+// ConstraintNamed reports whether t has a constraint with the name. An index that enforces no constraint does not count.
 func ConstraintNamed(t *catalog.Table, name string) bool {
-	for i := range t.AllIndexes {
-		if i.Name == name && !i.Hidden {
-			return true
-		}
+	if ix := t.IndexByName(name); ix != nil && ix.Constraint != 0 {
+		return true
 	}
 	return t.CheckByName(name) != nil || t.ForeignKeyByName(name) != nil || t.NotNullByName(name) != nil
 }

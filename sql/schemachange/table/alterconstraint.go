@@ -188,7 +188,7 @@ func (v validatable) enforced() bool {
 func toValidate(t *catalog.Table, name string) (validatable, error) {
 	v := validatable{t.CheckByName(name), t.ForeignKeyByName(name), t.NotNullByName(name)}
 	switch oid, notValid := v.state(); {
-	case oid == 0 && hasConstraint(t, name):
+	case oid == 0 && change.ConstraintNamed(t, name):
 		return v, sqlstate.New(sqlstate.WrongObjectType, "cannot validate constraint %q of relation %q", name, t.Name).
 			WithDetail("This operation is not supported for this type of constraint.")
 	case oid == 0:
@@ -199,12 +199,6 @@ func toValidate(t *catalog.Table, name string) (validatable, error) {
 		return validatable{}, nil
 	}
 	return v, nil
-}
-
-// hasConstraint is like change.ConstraintNamed, but ignores the indexes that belong to no constraint.
-func hasConstraint(t *catalog.Table, name string) bool {
-	ix := t.IndexByName(name)
-	return change.ConstraintNamed(t, name) && (ix == nil || ix.Constraint != 0)
 }
 
 func errValidateChildren() error {
@@ -267,7 +261,7 @@ func (a *Alteration) alterConstraint(act *ast.AlterAction) error {
 	switch {
 	case a.only && t.Partitioned():
 		return invalidDefinition("constraint must be altered in child tables too").WithHint(hintWithoutOnly)
-	case !hasConstraint(t, act.Name):
+	case !change.ConstraintNamed(t, act.Name):
 		return undefinedConstraint(t, act.Name)
 	case defers && fk == nil:
 		return refuse("constraint %q of relation %q is not a foreign key constraint")

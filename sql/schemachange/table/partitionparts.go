@@ -449,7 +449,7 @@ func alterPartitions(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table)
 
 // partConstraint returns the name of a partition's part of a constraint, or "" if it has none.
 func partConstraint(t, part *catalog.Table, name string) string {
-	if ix := t.IndexByName(name); ix != nil {
+	if ix := t.IndexByName(name); ix != nil && ix.Constraint != 0 {
 		for px := range part.AllIndexes {
 			if px.Parent == ix.OID {
 				return px.Name

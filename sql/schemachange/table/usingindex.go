@@ -34,7 +34,7 @@ func (a *Alteration) useIndex(k *ast.TableConstraint) error {
 	if k.Kind == ast.ConstraintPrimaryKey && ix.NullsNotDistinct {
 		return sqlstate.New(sqlstate.InvalidTableDefinition, "primary keys cannot use NULLS NOT DISTINCT indexes")
 	}
-	if t.CheckByName(ix.Name) != nil || t.ForeignKeyByName(ix.Name) != nil || t.NotNullByName(ix.Name) != nil {
+	if change.ConstraintNamed(t, ix.Name) {
 		return tabledef.DuplicateConstraint(t, ix.Name)
 	}
 	if ix.ConstraintOID, err = x.NewID(); err != nil {

@@ -66,7 +66,7 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 		label, cols = "pkey", ""
 	}
 	if name == "" {
-		name, err = x.ChooseName(t.Schema, t.Name, cols, label, func(n string) bool { return n == t.Name || change.ConstraintNamed(t, n) })
+		name, err = x.ChooseName(t.Schema, t.Name, cols, label, usedBy(t))
 	} else {
 		err = claimConstraint(x, t, name)
 	}
@@ -166,6 +166,13 @@ func mayBeEnforced(x *change.Txn, k *ast.TableConstraint) error {
 		return change.RequireFeature(x, clusterversion.ConstraintForms, "NOT ENFORCED")
 	}
 	return nil
+}
+
+// usedBy returns a test for the names that a new index of t must avoid. The catalog may not have them yet.
+func usedBy(t *catalog.Table) func(string) bool {
+	return func(name string) bool {
+		return name == t.Name || t.IndexByName(name) != nil || change.ConstraintNamed(t, name)
+	}
 }
 
 // claimConstraint reserves the name of a constraint that has an index.

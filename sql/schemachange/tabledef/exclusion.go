@@ -49,7 +49,7 @@ func AddExclusion(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error
 		for _, n := range k.Include {
 			label = index.DistinctLabel(label, n.Text)
 		}
-		stmt.Name, err = x.ChooseName(t.Schema, t.Name, strings.Join(label, "_"), "excl", func(n string) bool { return n == t.Name || change.ConstraintNamed(t, n) })
+		stmt.Name, err = x.ChooseName(t.Schema, t.Name, strings.Join(label, "_"), "excl", usedBy(t))
 	} else {
 		err = claimConstraint(x, t, k.Name)
 	}

@@ -408,7 +408,7 @@ func IndexPart(x *change.Txn, parent *catalog.Table, px *catalog.Index, t *catal
 		word = "excl"
 	}
 	var err error
-	if ix.Name, err = x.ChooseName(t.Schema, t.Name, names, word, func(n string) bool { return n == t.Name || change.ConstraintNamed(t, n) || t.IndexByName(n) != nil }); err != nil {
+	if ix.Name, err = x.ChooseName(t.Schema, t.Name, names, word, usedBy(t)); err != nil {
 		return nil, err
 	}
 	if ix.OID, err = x.NewID(); err != nil {
