@@ -2,12 +2,15 @@ package difftest
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"hash/fnv"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,22 +25,25 @@ import (
 var earlierProgram = flag.String("earlier", "", "the spanlite program of an earlier release, for TestEarlierRelease")
 
 // TestEarlierRelease runs the first part of each file on an earlier release. Then it opens the store with the present program, and
-// runs the rest. The answers must be those of PostgreSQL.
+// runs the rest. The answers must be those of PostgreSQL. To run one file, use -run TestEarlierRelease/cube.
 //
-// The earlier release may lack features. PostgreSQL does not run the statements that it refuses, so that both have the same
-// objects. The log has the statements that only the earlier release has accepted, because they can cause later differences.
+// The rest does not run as in TestFiles: it has a new session, and lacks the objects that the earlier release could not create. So
+// it can meet differences that have nothing to do with an upgrade. These are only logged, if a store that the present program has
+// written from the start gives the same answer.
 func TestEarlierRelease(t *testing.T) {
 	needOracle(t)
 	if *earlierProgram == "" {
 		t.Skip("set -earlier to the program of an earlier release")
 	}
-	paths, err := filepath.Glob("testdata/diff/*.sql")
-	require.NoError(t, err)
 	dir := t.TempDir()
 	earlier := startEarlier(t, dir)
-	rest := map[string][]statement{}
-	for _, path := range paths {
-		rest[path] = begin(t, path, earlier)
+	var files []*upgradeFile
+	for _, path := range filesIn(t, "diff") {
+		f := &upgradeFile{path: path, name: strings.TrimSuffix(filepath.Base(path), ".sql")}
+		t.Run(f.name+"/before", func(t *testing.T) {
+			f.begin(t, earlier.config)
+			files = append(files, f)
+		})
 	}
 	require.NoError(t, earlier.cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(t, earlier.cmd.Wait())
@@ -46,52 +52,143 @@ func TestEarlierRelease(t *testing.T) {
 	require.NoError(t, err)
 	defer srv.Close()
 	require.NoError(t, enablePrepared(t.Context(), &srv.Config("defaultdb").Config))
-	for _, path := range paths {
-		t.Run(strings.TrimSuffix(filepath.Base(path), ".sql"), func(t *testing.T) {
-			database := upgradeDatabase(path)
-			p := &pair{postgres: connect(t, shared.postgres(database)), spanlite: connect(t, &srv.Config(database).Config)}
-			for _, s := range rest[path] {
-				if d := p.differ(t.Context(), s.sql, simple); d != "" && s.differs == "" {
-					t.Errorf("%s:%d: %s\n   %s", path, s.line, s.sql, d)
-				}
-			}
-		})
+	for _, f := range files {
+		t.Run(f.name+"/after", func(t *testing.T) { f.finish(t, &srv.Config(f.database()).Config) })
 	}
 }
 
-// upgradeDatabase returns the name of the database for a file.
-func upgradeDatabase(path string) string {
-	return "upgrade_" + strings.TrimSuffix(filepath.Base(path), ".sql")
+// endBefore has, for some files, the first statement that succeeds in 0.4.0 with another effect than in PostgreSQL. The servers would
+// have different objects after it, so the first part ends there.
+var endBefore = map[string]string{
+	// As in PostgreSQL 15, this changes the existing memberships.
+	"memberships": "alter role mb_ann noinherit",
+	// PostgreSQL refuses these.
+	"notnull":      "create table bad (a int constraint x not null, b int constraint x not null)",
+	"partidentity": "alter table whole attach partition own for values in (3)",
 }
 
-// begin runs a part of a file on PostgreSQL and on an earlier release. It returns the other statements.
-func begin(t *testing.T, path string, earlier *earlierNode) []statement {
-	statements, err := parseFile(path)
+// keptAsStored has the statements whose answers differ because an object stays as 0.4.0 has stored it. They are given by their
+// beginnings. docs/upgrade.md must describe each case.
+var keptAsStored = map[string][]string{
+	// Extensions keep the numbers of their versions.
+	"exclusion":         {"select extname, extversion from pg_extension"},
+	"extension_objects": {"alter extension citext update"},
+	// Range types have no subtype_diff.
+	"dumped_properties": {"select rngtypid::regtype::text, rngsubdiff", "drop function distance", "select to_regtype('span')"},
+	// Partitions do not share the identity columns of their parents.
+	"partidentity": {"insert into one (k)", "select * from whole", "table ids"},
+}
+
+// upgradeFile is a file whose first part runs before an upgrade, and whose rest runs after it.
+type upgradeFile struct {
+	path, name string
+	begun      []string    // what PostgreSQL has run before the upgrade
+	settings   []string    // those of them that a client repeats in its new session
+	rest       []statement // what runs after the upgrade
+}
+
+func (f *upgradeFile) database() string { return "upgrade_" + f.name }
+
+var (
+	writesRows  = regexp.MustCompile(`(?i)^\s*(insert|update|delete|merge)\b`)
+	setsSession = regexp.MustCompile(`(?i)^\s*(set|reset|load|discard)\b[^;]*$`)
+)
+
+// begin runs the first part on an earlier release and on PostgreSQL.
+//
+// The earlier release may lack features. PostgreSQL does not keep the effects of the statements that it refuses, so that both have
+// the same objects. The log has the statements that only the earlier release has accepted, because they can cause later differences.
+func (f *upgradeFile) begin(t *testing.T, config func(string) *pgconn.Config) {
+	statements, err := parseFile(f.path)
 	require.NoError(t, err)
-	database := upgradeDatabase(path)
-	p := &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, earlier.config, database)}
-	defer p.postgres.conn.Close(t.Context())
-	defer p.spanlite.conn.Close(t.Context())
-	run := func(c *client, sql string) error {
-		ctx, cancel := context.WithTimeout(t.Context(), statementTimeout)
-		defer cancel()
-		return c.run(ctx, sql, simple).err
+	postgres, earlier := newDatabase(t, shared.postgres, f.database()), newDatabase(t, config, f.database())
+	follow := func(sql ...string) error {
+		f.begun = append(f.begun, sql...)
+		return runEach(t, postgres, sql...).err
 	}
 	h := fnv.New32a()
-	h.Write([]byte(path))
+	h.Write([]byte(f.path))
 	least := len(statements)/4 + int(h.Sum32())%(len(statements)/2+1)
 	for i, s := range statements {
-		if i >= least && p.postgres.conn.TxStatus() == 'I' {
-			return statements[i:]
+		idle := postgres.conn.TxStatus() == 'I'
+		if idle && (i >= least || s.sql == endBefore[f.name]) {
+			f.rest = statements[i:]
+			return
 		}
-		if run(p.spanlite, s.sql) != nil && p.postgres.conn.TxStatus() == 'I' {
+		refusal := runEach(t, earlier, s.sql).err
+		if refusal != nil && idle {
+			if writesRows.MatchString(s.sql) && !notUnderstood(refusal) {
+				require.NoError(t, follow("begin", s.sql, "rollback")) // it may have used numbers of sequences
+			}
 			continue
 		}
-		if err := run(p.postgres, s.sql); err != nil && !p.spanlite.failed {
-			t.Logf("%s:%d: only the earlier release accepts: %s\n   %v", path, s.line, s.sql, err)
+		switch err := follow(s.sql); {
+		case err != nil && refusal == nil:
+			t.Logf("%s:%d: only the earlier release accepts: %s\n   %v", f.path, s.line, s.sql, err)
+		case err == nil && idle && setsSession.MatchString(s.sql):
+			f.settings = append(f.settings, s.sql)
 		}
 	}
-	return nil
+}
+
+// notUnderstood reports whether an error is of a class with which a server refuses a statement that it does not understand.
+func notUnderstood(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return !ok || strings.HasPrefix(e.Code, "42") || strings.HasPrefix(e.Code, "0A")
+}
+
+// finish runs the rest on the upgraded store and compares the answers.
+func (f *upgradeFile) finish(t *testing.T, upgraded *pgconn.Config) {
+	postgres, present := f.resume(t, shared.postgres(f.database())), f.resume(t, upgraded)
+	var fresh []answer
+	for i, s := range f.rest {
+		want, got := runEach(t, postgres, s.sql), runEach(t, present, s.sql)
+		d := compare(s.sql, want, got)
+		if d == "" || s.differs != "" {
+			continue
+		}
+		if fresh == nil {
+			fresh = f.withoutUpgrade(t)
+		}
+		switch {
+		case compare(s.sql, fresh[i], got) == "":
+			t.Logf("%s:%d: also differs without an upgrade: %s\n   %s", f.path, s.line, s.sql, d)
+		case slices.ContainsFunc(keptAsStored[f.name], func(start string) bool { return strings.HasPrefix(s.sql, start) }):
+			t.Logf("%s:%d: kept as stored: %s\n   %s", f.path, s.line, s.sql, d)
+		default:
+			t.Errorf("%s:%d: %s\n   %s", f.path, s.line, s.sql, d)
+		}
+	}
+}
+
+// resume opens the session for the rest.
+func (f *upgradeFile) resume(t *testing.T, cfg *pgconn.Config) *client {
+	c := connect(t, cfg)
+	runEach(t, c, f.settings...)
+	return c
+}
+
+// withoutUpgrade runs both parts on the present program, and returns the answers to the rest.
+func (f *upgradeFile) withoutUpgrade(t *testing.T) []answer {
+	c := newDatabase(t, shared.spanlite, f.database())
+	runEach(t, c, f.begun...)
+	require.NoError(t, c.conn.Close(t.Context()))
+	c = f.resume(t, shared.spanlite(f.database()))
+	answers := make([]answer, len(f.rest))
+	for i, s := range f.rest {
+		answers[i] = runEach(t, c, s.sql)
+	}
+	return answers
+}
+
+// runEach runs statements, also after errors, and returns the last answer.
+func runEach(t *testing.T, c *client, statements ...string) (last answer) {
+	for _, sql := range statements {
+		ctx, cancel := context.WithTimeout(t.Context(), statementTimeout)
+		last = c.run(ctx, sql, simple)
+		cancel()
+	}
+	return last
 }
 
 // earlierNode is a process of an earlier release.
