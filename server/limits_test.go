@@ -192,3 +192,31 @@ func TestJSONTableMemory(t *testing.T) {
 		strings.Repeat("nested '$x[*]' columns (", levels) + "n for ordinality" + strings.Repeat(")", levels) + ")) limit 1"
 	require.Equal(t, "53200", code(connectTo(t, ctx, startNode(t, cfg)).exec(ctx, query)))
 }
+
+// TestLongSources passes texts to parsers that need many times their length in memory, or recurse for each of their parts.
+func TestLongSources(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	cfg.SQLMemoryBytes = 64 << 20
+	c := connectTo(t, ctx, startNode(t, cfg))
+	long := "array[" + strings.Repeat("1,", 400_000) + "1]"
+	for _, test := range []struct{ name, text, want string }{
+		{"json path", "select ('$' || repeat('.a', 100000))::jsonpath is null", "0A000"},
+		{"json path of subscripts", "select (repeat('$[', 100000) || '0' || repeat(']', 100000))::jsonpath is null", "0A000"},
+		{"quotes in comments", "select /*'*/ " + long + " is null /*'*/", "53200"},
+		{"execute", "do $$ begin execute 'select array[' || repeat('1,', 400000) || '1] is null'; end $$", "53200"},
+		{"body in PL/pgSQL", "do 'begin if false then perform " + long + "; end if; end'", "53200"},
+		{"body in SQL", "create function f() returns int[] language sql as 'select " + long + "'", "53200"},
+		{"query of a function", "select ts_stat('select ' || repeat('1,', 400000))", "53200"},
+		{"type name", "select pg_input_is_valid('{}', 'int' || repeat('[]', 100000))", "54000"},
+		{"name of a table", "select repeat('a.', 100000)::regclass", "54000"},
+		{"bracket expression", "select 'a' ~ ('[' || repeat('ac', 1000000) || ']')", "2201B"},
+		{"iterations", "select regexp_match(repeat('ab', 1000000), '^((a)|b)*$')", "53200"},
+		{"multirange", "select ('{' || repeat('(,),', 1000000) || '(,)}')::int4multirange", "53200"},
+		{"attributes", "select ('<a ' || repeat('a=\"\" ', 500000) || '/>')::xml", "53200"},
+	} {
+		t.Run(test.name, func(t *testing.T) { require.Equal(t, test.want, code(c.exec(ctx, test.text))) })
+	}
+	// The longest path that is accepted can be evaluated.
+	require.Equal(t, "[f]", c.line("select '{}'::jsonb @? ('$' || repeat('.a', 30000))::jsonpath"))
+	require.Equal(t, "[t]", c.line("select '1'::jsonb @? ('$' || repeat('[0]', 20000))::jsonpath"))
+}

@@ -408,7 +408,7 @@ func (s *Session) endActivity() {
 	if len(s.portals.named) == 0 && s.portals.unnamed.run == nil {
 		s.state.Memory.Pool.Forget()
 	}
-	_ = s.state.Memory.ReserveSyntax("") // it cannot fail
+	_ = s.state.Memory.ReserveSyntax(0) // it cannot fail
 	s.recorder.EndActivity()
 }
 

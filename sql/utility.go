@@ -293,7 +293,7 @@ func (s *Session) do(st *ast.Do) error {
 	if st.Language != "plpgsql" {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "language %q does not support inline code execution", st.Language)
 	}
-	source, err := routine.Conform(st.Code, &s.state.Vars.Conversion)
+	source, err := routine.Source(st.Code, &s.state.Vars.Conversion)
 	if err != nil {
 		return sqlstate.Shifted(err, int(st.CodePos))
 	}

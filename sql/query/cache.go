@@ -143,7 +143,7 @@ const syntaxCacheBytes = 16 << 20
 // size returns the estimated memory of the key's entry.
 func (k syntaxKey) size() int64 {
 	const entryBytes = 1 << 10
-	return entryBytes + int64(len(k.text)) + session.SyntaxBytes(k.text)
+	return entryBytes + int64(len(k.text)) + parser.TreeBytes(k.text)
 }
 
 // parse is like parseQuery, but may return a shared result.

@@ -48,7 +48,7 @@ func (catalogParser) ParseExpr(text string) (ast.Expr, error) { return parser.Pa
 
 // ParseBody implements bind.Parser.
 func (p catalogParser) ParseBody(text string, s *types.Settings) ([]ast.Statement, error) {
-	text, err := routine.Conform(text, s)
+	text, err := routine.Source(text, s)
 	if err != nil {
 		return nil, err
 	}

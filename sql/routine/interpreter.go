@@ -163,7 +163,7 @@ func (r *Runner) programOf(f *catalog.Function, c *expr.Call) (*program, error) 
 
 // Parse parses the body of a function in PL/pgSQL.
 func Parse(f *catalog.Function, s *types.Settings) (*plpgsql.Routine, error) {
-	body, err := Conform(f.Body, s)
+	body, err := Source(f.Body, s)
 	if err != nil {
 		return nil, err
 	}
@@ -189,21 +189,29 @@ func Parse(f *catalog.Function, s *types.Settings) (*plpgsql.Routine, error) {
 	return plpgsql.Parse(body, f.Name, params, returns)
 }
 
-// Conform applies standard_conforming_strings to the source of a routine, or to a text that it executes.
-func Conform(text string, s *types.Settings) (string, error) {
-	if !s.BackslashEscapes {
-		return text, nil
+// Source prepares the body of a routine, or a text that it executes, for the parser. It applies standard_conforming_strings, and
+// returns an error if there is no memory for the syntax trees.
+func Source(text string, s *types.Settings) (_ string, err error) {
+	if s.BackslashEscapes {
+		if text, err = parser.Conform(text, nil); err != nil {
+			return "", err
+		}
 	}
-	return parser.Conform(text, nil)
+	return text, s.Meter.Room(parser.LongTreeBytes(text))
 }
 
 // parseSQL parses the statements in the source of a routine, or in a text that it executes.
 func (r *Runner) parseSQL(text string) ([]parser.Statement, error) {
-	text, err := Conform(text, r.host.EvalContext().Settings)
+	ec := r.host.EvalContext()
+	text, err := Source(text, ec.Settings)
 	if err != nil {
 		return nil, err
 	}
-	return parser.Parse(text)
+	statements, err := parser.ParseLong(text, ec.Canceled)
+	if err != nil {
+		return nil, err
+	}
+	return statements, types.KeepSlice(ec.Meter, statements, parser.LongTreeBytes(text)) // nested calls each keep their trees
 }
 
 // run executes the program.

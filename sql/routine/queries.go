@@ -307,7 +307,8 @@ func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, p
 		if err != nil {
 			return nil, nil, nil, nil, err
 		}
-		return []parser.Statement{*st}, args.Values, args.Types, args.Scope, nil
+		statements[0] = *st // the memory of the tree is accounted for as long as this slice lives
+		return statements, args.Values, args.Types, args.Scope, nil
 	}
 	return statements, params, ts, scope, err
 }

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"strings"
 	"sync"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -100,49 +99,13 @@ func (m *Memory) ReserveMessage(n int) error {
 	return m.message.Grow(2 * int64(n))
 }
 
-// ReserveSyntax reserves memory for the syntax trees of a text, instead of those of the previous one.
-func (m *Memory) ReserveSyntax(text string) error {
+// ReserveSyntax reserves n bytes for the syntax trees of a text, instead of those of the previous one.
+func (m *Memory) ReserveSyntax(n int64) error {
 	m.syntax.Close()
-	if len(text) < syntaxMin {
+	if n == 0 {
 		return nil
 	}
-	return m.syntax.Grow(SyntaxBytes(text))
-}
-
-// SyntaxBytes returns the estimated memory of the syntax trees of a text.
-func SyntaxBytes(text string) int64 { return tokenBytes * int64(countTokens(text)) }
-
-// syntaxMin is the minimum length in bytes of a message whose syntax trees are accounted for.
-const syntaxMin = 64 << 10
-
-// tokenBytes is the estimated memory of a token in a syntax tree, including the memory that the parser needs.
-const tokenBytes = 100
-
-// countTokens estimates the number of tokens in a text. Each name, number, quoted string and other character counts as one.
-func countTokens(text string) (n int) {
-	word := false
-	for i := 0; i < len(text); i++ {
-		c := text[i]
-		switch {
-		case c == '\'':
-			if end := strings.IndexByte(text[i+1:], '\''); end >= 0 {
-				i += end + 1
-			}
-			n++
-			word = false
-		case c == '_' || c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z' || c >= 0x80:
-			if !word {
-				n++
-			}
-			word = true
-		case c > ' ':
-			n++
-			word = false
-		default:
-			word = false
-		}
-	}
-	return n
+	return m.syntax.Grow(n)
 }
 
 const (

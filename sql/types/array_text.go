@@ -153,10 +153,12 @@ func parseArrayText(t *T, text string, s *Settings) (Datum, error) {
 		var elems []Datum
 		for f := range strings.FieldsSeq(text) {
 			d, err := ParseText(t.Elem, f, s)
+			if err == nil {
+				elems, err = appendMetered(s.MeterOrNil(), elems, d)
+			}
 			if err != nil {
 				return Null, err
 			}
-			elems = append(elems, d)
 		}
 		return NewArrayDatum(NewVector(t.Elem, elems)), nil
 	}

@@ -115,3 +115,11 @@ func TestLongTextOfNumbers(t *testing.T) {
 		require.Equal(t, c.want, TextOf(c.to, d, s))
 	}
 }
+
+// TestLongVectorMemory checks that the input of a vector asks for memory before it has made the value.
+func TestLongVectorMemory(t *testing.T) {
+	s := DefaultSettings()
+	s.Meter = &Meter{Memory: smallMemory(1 << 20)}
+	_, err := ParseText(ByName("oidvector"), strings.Repeat("1 ", 100_000), s)
+	require.ErrorIs(t, err, errNoRoom)
+}

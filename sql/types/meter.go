@@ -65,6 +65,16 @@ func (m *Meter) Room(n int64) error {
 	return m.Memory.Room(n)
 }
 
+// appendMetered is append for a list that is parsed from a shorter text. It reports a step, and asks for room before the list grows.
+func appendMetered[E any](m *Meter, list []E, e E) ([]E, error) {
+	if len(list) == cap(list) {
+		if err := m.Room(3 * int64(len(list)) * int64(unsafe.Sizeof(e))); err != nil { // the old and the new array
+			return nil, err
+		}
+	}
+	return append(list, e), m.Step(1)
+}
+
 // extend reports whether a conversion to text may append n more bytes to dst. If not, the conversion must stop.
 func (m *Meter) extend(dst []byte, n int) bool {
 	if m == nil {

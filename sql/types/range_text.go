@@ -193,10 +193,12 @@ func parseMultirange(t *T, text string, s *Settings) (Datum, error) {
 			return refuse("Expected range start.")
 		}
 		d, err := parseRange(t.Ranges.Range, in[:n], s)
+		if err == nil {
+			rs, err = appendMetered(s.MeterOrNil(), rs, *d.Range())
+		}
 		if err != nil {
 			return Null, err
 		}
-		rs = append(rs, *d.Range())
 		in = trimLeftSpace(in[n:])
 	}
 }
@@ -293,10 +295,12 @@ func parseMultirangeBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 			return Null, err
 		}
 		d, err := parseRangeBinary(t.Ranges.Range, value, s)
+		if err == nil {
+			rs, err = appendMetered(s.MeterOrNil(), rs, *d.Range())
+		}
 		if err != nil {
 			return Null, err
 		}
-		rs = append(rs, *d.Range())
 	}
 	if in.Len() > 0 {
 		return Null, ErrTrailing

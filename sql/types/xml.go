@@ -1,6 +1,8 @@
 package types
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -40,11 +42,13 @@ func parseXML(text string, s *Settings) (Datum, error) {
 // checkXML checks a text after its declaration. A document has one root element, and so has content with a document type. Errors of
 // the syntax are not of the type *sqlstate.Error.
 func checkXML(text string, document bool, m *Meter) error {
-	d := xml.NewDecoder(meteredReader{strings.NewReader(text), m})
+	in := &meteredReader{r: strings.NewReader(text), m: m}
+	d := xml.NewDecoder(in)
 	d.Entity = map[string]string{}
 	var open []xml.Name
 	roots, loose, typed := 0, false, false // loose is text outside of elements
 	for {
+		in.attributes = 0
 		token, err := d.RawToken()
 		if err != nil && err != io.EOF {
 			return err
@@ -98,13 +102,20 @@ func checkXML(text string, document bool, m *Meter) error {
 type meteredReader struct {
 	r io.Reader
 	m *Meter
+	// attributes is at least the number of attributes in the present token, apart from those that were read ahead.
+	attributes int64
 }
 
-func (r meteredReader) Read(p []byte) (int, error) {
-	if err := r.m.Step(len(p)); err != nil {
+// xmlAttributeBytes is the approximate memory for checking an attribute.
+const xmlAttributeBytes = 200
+
+func (r *meteredReader) Read(p []byte) (int, error) {
+	if err := cmp.Or(r.m.Step(len(p)), r.m.Room(r.attributes*xmlAttributeBytes)); err != nil {
 		return 0, sqlstate.From(err)
 	}
-	return r.r.Read(p)
+	n, err := r.r.Read(p)
+	r.attributes += int64(bytes.Count(p[:n], []byte("=")))
+	return n, err
 }
 
 // declareEntities makes d accept the entities of a document type. An external one is not read, so it may declare any entity in text.

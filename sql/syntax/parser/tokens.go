@@ -48,3 +48,28 @@ func Tokens(text string) ([]Token, error) {
 		out = append(out, k)
 	}
 }
+
+const (
+	// tokenBytes is the estimated memory of a token in a syntax tree, including the memory that the parser needs.
+	tokenBytes = 100
+	// longTextMin is the minimum length in bytes of a text whose syntax trees are accounted for.
+	longTextMin = 64 << 10
+)
+
+// TreeBytes returns the estimated memory of the syntax trees of a text. It uses the scanner, because a text could hide its tokens
+// from any simpler way to count them. A string is one token, so the body of a routine needs its own estimate when it is parsed.
+func TreeBytes(text string) (n int64) {
+	for s := (scanner{src: text}); ; n += tokenBytes {
+		if t := s.next(); t.kind == tError || t.kind == tEOF {
+			return n
+		}
+	}
+}
+
+// LongTreeBytes is like TreeBytes, but returns 0 for a text that is too short to be accounted for.
+func LongTreeBytes(text string) int64 {
+	if len(text) < longTextMin {
+		return 0
+	}
+	return TreeBytes(text)
+}

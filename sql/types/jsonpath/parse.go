@@ -53,6 +53,7 @@ type parser struct {
 	s       string
 	i       int
 	tok     token
+	tokens  int
 	depth   int
 	filters int // number of enclosing filters, in which @ is allowed
 	subs    int // number of enclosing subscripts, in which last is allowed
@@ -65,6 +66,10 @@ type failure struct{ error }
 
 // depthMax is the maximum nesting, which limits the stack.
 const depthMax = 1000
+
+// tokensMax limits the memory of a path and the height of its tree. Chains of accessors or operators need no nesting, but printing and
+// evaluation recurse for each link.
+const tokensMax = 1 << 16
 
 // LikeFlags returns the regular expression flags of a LikeRegex node.
 func LikeFlags(flags string) regex.Flags {
@@ -133,6 +138,9 @@ func isSpecial(c byte) bool { return strings.IndexByte(special, c) >= 0 }
 func (p *parser) advance() {
 	if err := p.step(1); err != nil {
 		panic(failure{err})
+	}
+	if p.tokens++; p.tokens > tokensMax {
+		panic(failure{&Error{Kind: Unsupported, Message: "jsonpath is too long"}})
 	}
 	p.tok = p.scan()
 }

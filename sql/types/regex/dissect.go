@@ -106,8 +106,11 @@ func (m *matcher) dissectLoop(x *part, begin, end int) bool {
 		return a
 	}
 	rounds := []attempt{begun(begin, 1)}
+	outer := m.rounds
+	defer func() { m.rounds = outer }()
 	for len(rounds) > 0 && m.err == nil {
 		n := len(rounds)
+		m.rounds = outer + n + len(failed)
 		r := &rounds[n-1]
 		to := -1
 		if r.least <= r.most {
@@ -146,6 +149,9 @@ func (m *matcher) dissectLoop(x *part, begin, end int) bool {
 	}
 	return false
 }
+
+// roundBytes is the approximate memory of an iteration that dissectLoop remembers, including the growth of its slice or map.
+const roundBytes = 64
 
 // round is the n-th iteration of a loop, if it begins at a given offset.
 type round struct{ begin, n int }

@@ -6,8 +6,9 @@ import (
 	"unicode/utf8"
 )
 
-// Interrupt is called regularly during long work. If it returns an error, the work stops with that error. It may be nil.
-type Interrupt func() error
+// Interrupt is called regularly during long work, with the memory that grows with the text. If it returns an error, the work stops with
+// that error. It may be nil.
+type Interrupt func(bytes int64) error
 
 // matcher holds the state for matching in one goroutine: the machines and the states that they have created.
 type matcher struct {
@@ -26,6 +27,7 @@ type matcher struct {
 	interrupt Interrupt
 	work      int // characters read and instructions followed since the last call of interrupt
 	held      int // memory for the states of all machines in words
+	rounds    int // iterations that the running calls of dissectLoop remember
 	err       error
 }
 
@@ -58,7 +60,7 @@ func (m *matcher) stop(read int) bool {
 	if m.work > workMax && m.err == nil {
 		m.work = 0
 		if m.interrupt != nil {
-			m.err = m.interrupt()
+			m.err = m.interrupt(roundBytes * int64(m.rounds))
 		}
 	}
 	return m.err != nil

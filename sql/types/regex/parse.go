@@ -107,6 +107,7 @@ type parser struct {
 	looks  int // nesting of look-around, in which groups do not capture
 	parens int
 	depth  int
+	tokens int
 	// atoms counts the parts that need at least one instruction.
 	atoms int
 }
@@ -117,7 +118,15 @@ func fail(err SyntaxError) { panic(err) }
 // depthMax is the maximum nesting of parentheses.
 const depthMax = 1000
 
-func (p *parser) advance() { p.tok = p.next() }
+// tokensMax limits the syntax tree, also if it has few atoms. An atom comes with a quantifier, a parenthesis and a bar at most.
+const tokensMax = 4 * instsMax
+
+func (p *parser) advance() {
+	if p.tokens++; p.tokens > tokensMax {
+		fail(errTooBig)
+	}
+	p.tok = p.next()
+}
 
 // setsMax is the maximum number of character sets. The time to determine the color of a character is proportional to it.
 const setsMax = 10_000

@@ -52,6 +52,9 @@ func colorOf(sets []charSet, colors []color, r rune) (uint16, []color) {
 	return uint16(len(colors)), append(colors, c)
 }
 
+// patternBytesMax limits the memory of bracket expressions, each of which is only one token.
+const patternBytesMax = 1 << 20
+
 // Compile parses and compiles a regular expression. An error has the type SyntaxError.
 func Compile(pattern string, f Flags) (re *Regexp, err error) {
 	defer func() {
@@ -63,6 +66,9 @@ func Compile(pattern string, f Flags) (re *Regexp, err error) {
 			re, err = nil, e
 		}
 	}()
+	if len(pattern) > patternBytesMax {
+		return nil, errTooBig
+	}
 	p := &parser{lexer: lexer{s: pattern, f: f}, closed: map[int]*part{}}
 	p.prefix()
 	p.advance()

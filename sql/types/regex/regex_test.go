@@ -57,11 +57,11 @@ func TestInterrupt(t *testing.T) {
 	re, err := Compile(`^(a*)*(\1b)*$`, Flags{})
 	require.NoError(t, err)
 	stop := errors.New("stop")
-	_, err = re.Match(strings.Repeat("a", 3000)+"bbbc"+strings.Repeat("b", 100), func() error { return stop })
+	_, err = re.Match(strings.Repeat("a", 3000)+"bbbc"+strings.Repeat("b", 100), func(int64) error { return stop })
 	require.True(t, err == nil || errors.Is(err, stop))
 	re, err = Compile(`(a+)(a+)(a+)(a+)\1\2\3\4c`, Flags{})
 	require.NoError(t, err)
-	_, err = re.Match(strings.Repeat("a", 500)+"c", func() error { return stop })
+	_, err = re.Match(strings.Repeat("a", 500)+"c", func(int64) error { return stop })
 	require.ErrorIs(t, err, stop)
 }
 
@@ -79,7 +79,7 @@ func FuzzCompile(f *testing.F) {
 			return
 		}
 		asked := 0
-		m, err := re.Find(text, 0, func() error {
+		m, err := re.Find(text, 0, func(int64) error {
 			if asked++; asked > 3 {
 				return errors.New("enough")
 			}
@@ -129,5 +129,16 @@ func TestSize(t *testing.T) {
 		real := int(after.HeapAlloc - before.HeapAlloc)
 		require.Less(t, real, 2*stated, "%.20s", pattern)
 		runtime.KeepAlive(held)
+	}
+}
+
+// TestNoAtoms checks that the parser gives up on expressions that have many tokens, but no atoms.
+func TestNoAtoms(t *testing.T) {
+	for _, token := range []string{"|", "^"} {
+		p := &parser{lexer: lexer{s: strings.Repeat(token, 1<<20)}}
+		require.PanicsWithValue(t, errTooBig, func() {
+			p.advance()
+			p.alternatives()
+		})
 	}
 }
