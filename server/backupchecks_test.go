@@ -225,3 +225,26 @@ func TestDroppedDatabase(t *testing.T) {
 	c.must(ctx, restore+moment)
 	require.Equal(t, "[42]", inside("restored", "SELECT v FROM t"))
 }
+
+// TestForgedDatabase lets a role with CREATEDB use the name of a database that was dropped.
+func TestForgedDatabase(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE ROLE ann; CREATE ROLE eve CREATEDB")
+	c.must(ctx, "CREATE DATABASE shop OWNER ann")
+	connectToDatabase(t, ctx, n, "shop").must(ctx, "CREATE TABLE t AS SELECT 42 AS v")
+	for _, text := range []string{"DROP DATABASE shop (FORCE)", "SET ROLE eve", "CREATE DATABASE shop", "DROP DATABASE shop", "RESET ROLE"} {
+		c.must(ctx, text)
+	}
+	var refused *pgconn.PgError
+	require.ErrorAs(t, c.exec(ctx, "UNDROP DATABASE shop"), &refused)
+	require.Equal(t, "55000", refused.Code)
+	moment, _, found := strings.Cut(strings.TrimPrefix(refused.Detail, "The last moment is "), ` for that of "ann"`)
+	require.True(t, found, refused.Detail)
+	c.must(ctx, "CREATE DATABASE shop TEMPLATE shop AS OF SYSTEM TIME "+moment)
+	require.Equal(t, "[42]", connectToDatabase(t, ctx, n, "shop").line("SELECT v FROM t"))
+
+	c.must(ctx, "DROP DATABASE shop (FORCE)")
+	c.must(ctx, "UNDROP DATABASE shop") // that of a superuser is no forgery
+}

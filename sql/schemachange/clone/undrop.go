@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -12,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -140,9 +143,13 @@ func undropDatabase(x *change.Txn, name, as string) error {
 	}
 	var dropped hlc.Timestamp
 	var owner catalog.ID
+	lastOf := map[catalog.ID]hlc.Timestamp{} // by owner
 	err = eachRecentDrop(x.Ctx, x.Node, now, func(d catalog.Descriptor, ts hlc.Timestamp) {
-		if d.DescKind() == catalog.KindDatabase && d.Head().Name == name && ts > dropped {
-			dropped, owner = ts, d.Head().Owner
+		if h := d.Head(); d.DescKind() == catalog.KindDatabase && h.Name == name {
+			lastOf[h.OwnerID()] = max(lastOf[h.OwnerID()], ts)
+			if ts > dropped {
+				dropped, owner = ts, h.OwnerID()
+			}
 		}
 	})
 	if err != nil {
@@ -153,6 +160,9 @@ func undropDatabase(x *change.Txn, name, as string) error {
 		return sqlstate.New(sqlstate.InvalidCatalogName, "there is no dropped database %q", name).
 			WithDetail("A database can be brought back for %s.", x.Node.Config.GCTTL).WithHint(hint)
 	}
+	if len(lastOf) > 1 && !x.Catalog.Rights().IsSuperuser(owner) {
+		return errSeveralOwners(x, name, as, lastOf)
+	}
 	db := &catalog.Database{Header: catalog.Header{Name: as}}
 	if db.ID, err = x.NewID(); err != nil {
 		return err
@@ -162,11 +172,25 @@ func undropDatabase(x *change.Txn, name, as string) error {
 	if _, late := errors.AsType[*kv.BeforeGCError](err); late {
 		return sqlstate.New(sqlstate.InvalidCatalogName, "garbage collection has removed database %q", name).WithHint(hint)
 	}
-	if err == nil { // any role with CREATEDB can create and drop another database of this name
+	if err == nil {
 		x.Notice(sqlstate.SuccessfulCompletion, "database %q was owned by %q and dropped at %s",
 			name, x.Catalog.Rights().RoleName(owner), dropped.Time().UTC().Format(time.RFC3339))
 	}
 	return err
+}
+
+// errSeveralOwners returns the error for a name that databases of different owners have had. Any role with CREATEDB can create and drop
+// a database with a free name, so the latest one may be a forgery. lastOf has the last drop for each owner.
+func errSeveralOwners(x *change.Txn, name, as string, lastOf map[catalog.ID]hlc.Timestamp) error {
+	var list []string
+	for owner, ts := range lastOf {
+		moment := ts.Time().Add(-time.Microsecond).UTC().Format("2006-01-02 15:04:05.000000-07")
+		list = append(list, fmt.Sprintf("'%s' for that of %q", moment, x.Catalog.Rights().RoleName(owner)))
+	}
+	slices.Sort(list)
+	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "dropped databases of different owners have the name %q", name).
+		WithDetail("The last moment is %s.", strings.Join(list, ", and ")).
+		WithHint("Choose one with CREATE DATABASE %s TEMPLATE %s AS OF SYSTEM TIME and its last moment.", quote.Ident(as), quote.Ident(name))
 }
 
 // Undrop executes UNDROP TABLE and UNDROP DATABASE.
