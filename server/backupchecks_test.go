@@ -248,3 +248,25 @@ func TestForgedDatabase(t *testing.T) {
 	c.must(ctx, "DROP DATABASE shop (FORCE)")
 	c.must(ctx, "UNDROP DATABASE shop") // that of a superuser is no forgery
 }
+
+// TestUndropPartitionRights lets a superuser bring back a partition whose key runs the code of another role.
+func TestUndropPartitionRights(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, `CREATE ROLE eve; GRANT CREATE ON SCHEMA public TO eve; SET ROLE eve;
+		CREATE FUNCTION f(i int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$BEGIN
+			IF current_user <> 'eve' THEN RAISE 'runs as %', current_user; END IF;
+			RETURN i;
+		END$$;
+		CREATE DOMAIN d AS int CHECK (f(VALUE) > 0);
+		CREATE TABLE p (i int) PARTITION BY LIST (f(i));
+		CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); CREATE TABLE p2 PARTITION OF p DEFAULT; INSERT INTO p VALUES (1), (2);
+		CREATE TABLE q (i d PRIMARY KEY) PARTITION BY LIST (i); CREATE TABLE q1 PARTITION OF q FOR VALUES IN (1); INSERT INTO q VALUES (1);
+		CREATE TABLE r (i d REFERENCES q); INSERT INTO r VALUES (1); CREATE TABLE s (i int REFERENCES q); INSERT INTO s VALUES (1);
+		RESET ROLE; ALTER TABLE p2 OWNER TO root`)
+	for _, table := range []string{"p1", "p2", "r", "s", "q1"} {
+		c.must(ctx, "DROP TABLE "+table+" CASCADE")
+		c.must(ctx, "UNDROP TABLE "+table)
+	}
+	require.Equal(t, "[2 1]", c.line("SELECT (SELECT count(*) FROM p), (SELECT count(*) FROM q)"))
+}

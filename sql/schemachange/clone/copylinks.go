@@ -213,7 +213,7 @@ func (c *tableCopy) attach() error {
 	}
 	t := x.Catalog.Table(c.ids[c.root.ID])
 	name := ast.ObjectName{Pos: ast.NoPos, Schema: x.Catalog.SchemaName(t.Schema), Name: t.Name}
-	err = table.AttachPartition(x, parent.ID, &ast.AlterAction{Pos: ast.NoPos, Kind: ast.AttachPartition, Ref: name, Bound: bound})
+	err = table.ReattachPartition(x, parent.ID, &ast.AlterAction{Pos: ast.NoPos, Kind: ast.AttachPartition, Ref: name, Bound: bound})
 	if e, ok := err.(*sqlstate.Error); ok {
 		return e.WithHint("With AS and a name, the partition comes back as a table of its own.")
 	}

@@ -267,6 +267,17 @@ func VerifyBounds(x *change.Txn, parent, t, leaf *catalog.Table) error {
 // AttachPartition executes ALTER TABLE ... ATTACH PARTITION. It locks the new partition and the default partition. The users of the
 // parent continue, and their later statements see the new partition.
 func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
+	return attachPartition(x, id, act, func(_ catalog.ID, fn func() error) error { return fn() }) // as in PostgreSQL
+}
+
+// ReattachPartition is like AttachPartition, but evaluates the partition keys as the owner of the parent. They may call the code of this
+// owner, which must not get the rights of a superuser who brings back a table.
+func ReattachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
+	return attachPartition(x, id, act, x.Session.Maintain)
+}
+
+// attachPartition passes the steps that evaluate partition keys to evaluate, together with the owner of the parent.
+func attachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction, evaluate func(catalog.ID, func() error) error) error {
 	if act.Bound == nil { // the parser accepts this for indexes
 		return sqlstate.New(sqlstate.SyntaxError, "syntax error at end of input")
 	}
@@ -326,14 +337,18 @@ func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	if err != nil {
 		return err
 	}
-	p, at, err := tabledef.PartitionBound(x, parent, old.Name, act.Bound)
+	var p catalog.Partition
+	var at int
+	err = evaluate(parent.OwnerID(), func() (err error) {
+		if p, at, err = tabledef.PartitionBound(x, parent, old.Name, act.Bound); err != nil {
+			return err
+		}
+		if err := fits(x, parent, a.T); err != nil {
+			return err
+		}
+		return verifyPartition(x, parent, a.old, p, at)
+	})
 	if err != nil {
-		return err
-	}
-	if err := fits(x, parent, a.T); err != nil {
-		return err
-	}
-	if err := verifyPartition(x, parent, a.old, p, at); err != nil {
 		return err
 	}
 	if parent, err = onParent.MutableTable(id); err != nil {
@@ -362,7 +377,7 @@ func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	if parent, err = onParent.MutableTable(id); err != nil { // a foreign key of the partition may have changed the parent
 		return err
 	}
-	return addPartition(x, parent, a.T, p, at)
+	return evaluate(parent.OwnerID(), func() error { return addPartition(x, parent, a.T, p, at) })
 }
 
 func notPartitioned(t *catalog.Table) error {
