@@ -44,7 +44,7 @@ Exit codes: 0 done; 1 failed; 2 wrong usage; 3 a difference or an obstacle was f
 		migrate.Return: f.Bool("return", false, "after the comparison, make Spanlite read-only and PostgreSQL writable"),
 		migrate.Finish: f.Bool("finish", false, "end the migration; the application stays where it is"),
 	}
-	f.BoolVar(&cfg.Accept, "accept", false, "continue despite the listed differences of roles, settings and schema")
+	f.BoolVar(&cfg.Accept, "accept", false, "continue despite the listed differences of roles, settings and schema, and trust the owners that they name")
 	f.BoolVar(&cfg.SkipChecksums, "skip-checksums", false, "do not compare the rows again, so that a switch begins sooner")
 	f.DurationVar(&cfg.PauseMax, "max-pause", 4*time.Second, "give up a switch that pauses the writes for longer")
 	f.StringVar(&cfg.Programs, "pg-bin", "", "folder with pg_dump and pg_dumpall; default: search PATH")

@@ -158,11 +158,15 @@ func (m *migration) copySequences(ctx context.Context, _ *session, names []strin
 }
 
 func (m *migration) tableChecksums(ctx context.Context, s *session) (map[string]string, error) {
-	queries := make([]string, len(m.unstreamed))
-	for i, t := range m.unstreamed {
-		queries[i] = m.checksumQuery(t)
+	sums := map[string]string{}
+	for _, t := range m.unstreamed { // one at a time, because the plan of a table may need the privileges of its owner
+		sum, err := s.read(ctx, m.checksumQuery(t))
+		if err != nil {
+			return nil, err
+		}
+		sums[t.name] = sum[t.name]
 	}
-	return s.read(ctx, queries...)
+	return sums, nil
 }
 
 func (m *migration) copyTables(ctx context.Context, from *session, names []string, _ map[string]string) error {

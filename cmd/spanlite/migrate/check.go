@@ -68,8 +68,8 @@ var sourceChecks = []struct {
 		JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_collation c ON c.oid = attcollation
 		WHERE partstrat = 'h' AND (t.typtype = 'e' OR NOT c.collisdeterministic)`},
 	{obstacle, "The rows of tables without columns cannot be copied: %s. Add a column, or run TRUNCATE ONLY.",
-		`SELECT c.oid::regclass FROM pg_class c WHERE relkind = 'r' AND pg_relation_size(c.oid) > 0
-		AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)`},
+		`SELECT c.oid::regclass FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE ` + ofApplication + ` AND relkind = 'r'
+		AND pg_relation_size(c.oid) > 0 AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped)`},
 	{difference, "Indexes that are not valid are not copied: %s.",
 		"SELECT indexrelid::regclass FROM pg_index JOIN pg_class c ON c.oid = indexrelid WHERE NOT indisvalid AND relkind = 'i'"},
 	{difference, "Spanlite has its own role %s, which is a superuser. It does not get the attributes, password, settings and members of this role.",
@@ -79,6 +79,8 @@ var sourceChecks = []struct {
 	{note, "Spanlite has no tablespaces, so the objects in %s are stored like all others.",
 		"SELECT DISTINCT spcname FROM pg_class JOIN pg_tablespace t ON t.oid = reltablespace WHERE spcname <> 'pg_global'"},
 	{note, "Materialized views are refreshed on the follower, and not compared: %s.", "SELECT oid::regclass FROM pg_class WHERE relkind = 'm'"},
+	{difference, "Tables or materialized views of superusers use objects of ordinary roles: %s. These roles could gain rights. Change the owners, unless you trust them.",
+		borrowedCodeQuery},
 	{difference, superuserStream, superuserStreamQuery},
 	{note, "The switch reads all %s large objects while writes are paused.", "SELECT count(*) FROM pg_largeobject_metadata HAVING count(*) > 0"},
 	{note, "The database sorts by the locale %s. Texts that differ only in symbols or rare characters can sort differently on Spanlite.",
@@ -95,7 +97,7 @@ const (
 	// Later ones stop if policies apply to the owner.
 	superuserStreamQuery = `SELECT 'the table ' || oid::regclass || ' forces row-level security' FROM pg_class WHERE relrowsecurity AND relforcerowsecurity
 		UNION ALL SELECT 'PostgreSQL has release 15' WHERE current_setting('server_version_num')::int < 160000`
-	superuserStream = "The stream back writes all tables as a superuser, so their owners could gain rights. The cause is that %s."
+	superuserStream = "The stream back writes all tables as a superuser, because %s. The owners of the tables could gain its rights."
 
 	otherEncodingQuery = "SELECT getdatabaseencoding() WHERE getdatabaseencoding() <> 'UTF8'"
 )

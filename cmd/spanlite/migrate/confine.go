@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -17,40 +18,57 @@ import (
 // its constraints, indexes, generated columns and types. Even a SELECT does so, because the planner evaluates the constant parts of
 // an index. An owner can add such code at any moment, so no inspection can rule it out.
 //
-// The command therefore never runs a query on a relation of the application itself. It wraps the query in a view, whose creation
-// runs no code. Another role then uses the view. The view gives this role access to the rows, and the code gets only its rights.
-// All these objects exist only inside of a transaction, so no other session can change them.
+// The command therefore runs no SELECT, INSERT or DELETE on these relations with its own rights. It creates a view, which
+// runs no code. The owner of the relation then uses the view. So the code has only the owner's rights, and the owner's privileges
+// and policies do not hide any rows. All these objects exist only inside of a transaction, so no other session can change them.
 
 // subject is the name of this view.
 const subject = own + ".subject"
 
-// read runs queries on relations of the application, as a role without any rights. Each query returns a name and a value as text.
-// The result has the values by their names. It is from the snapshot of the open transaction, if there is one.
+// createSubject runs the statement begin, and creates the view for a query. It returns the owners of the relations that the query names.
+// They come from the view's dependencies, because a name may stand for another relation by now.
+func (s *session) createSubject(ctx context.Context, begin, query string) (owners []string, err error) {
+	return s.column(ctx, begin, "CREATE VIEW "+subject+" AS "+query, `SELECT DISTINCT c.relowner::regrole::text FROM pg_rewrite r
+		JOIN pg_depend d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refclassid = 'pg_class'::regclass
+		JOIN pg_class c ON c.oid = d.refobjid AND c.oid <> r.ev_class WHERE r.ev_class = '`+subject+`'::regclass`)
+}
+
+// read runs queries on relations of the application as their owner. If there are several owners, it uses a role without rights. Each
+// query returns a name and a value as text. The result has the values by their names, from the snapshot of the open transaction if
+// there is one. After an error, the session is closed.
 //
 // A SECURITY DEFINER function cannot leave its role. The rollback removes what its code has left for the superuser, such as
 // settings, temporary objects and deferred triggers.
-func (s *session) read(ctx context.Context, queries ...string) (map[string]string, error) {
+func (s *session) read(ctx context.Context, queries ...string) (values map[string]string, err error) {
 	if err := s.connect(ctx); err != nil || len(queries) == 0 {
 		return map[string]string{}, err
 	}
+	defer func() {
+		if err != nil {
+			s.close()
+		}
+	}()
 	begin, rollback := "BEGIN", "ROLLBACK"
 	if s.conn.TxStatus() != 'I' {
 		begin, rollback = "SAVEPOINT confined", "ROLLBACK TO confined"
 	}
+	owners, err := s.createSubject(ctx, begin, "SELECT * FROM ("+unionAll(queries)+") pairs (name, value)")
+	if err != nil {
+		return nil, err
+	}
+	role := own + "_" + strings.ToLower(rand.Text()[:8])
+	if len(owners) == 1 {
+		role = owners[0]
+	} else if err := s.exec(ctx, "CREATE ROLE "+role); err != nil {
+		return nil, err
+	}
 	const function = own + ".read()"
-	nobody := own + "_" + strings.ToLower(rand.Text()[:8])
-	values, err := s.pairs(ctx, begin,
-		"CREATE ROLE "+nobody,
-		"CREATE VIEW "+subject+" (name, value) AS "+unionAll(queries),
-		"GRANT SELECT ON "+subject+" TO "+nobody,
+	return s.pairs(ctx,
+		"GRANT SELECT ON "+subject+" TO "+role,
 		"CREATE FUNCTION "+function+" RETURNS TABLE (name text, value text) SECURITY DEFINER BEGIN ATOMIC TABLE "+subject+"; END",
-		"ALTER FUNCTION "+function+" OWNER TO "+nobody,
+		"ALTER FUNCTION "+function+" OWNER TO "+role,
 		"SELECT * FROM "+function,
 		rollback)
-	if err != nil {
-		s.close()
-	}
-	return values, err
 }
 
 // unionAll combines queries in a balanced tree. A chain of thousands would exceed the limit of a server's stack.
@@ -61,15 +79,10 @@ func unionAll(queries []string) string {
 	return queries[0]
 }
 
-// subjectOwnerQuery returns the owner of the table that the view reads. The table's name may stand for another one by now.
-const subjectOwnerQuery = `SELECT c.relowner::regrole FROM pg_rewrite r
-	JOIN pg_depend d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refclassid = 'pg_class'::regclass
-	JOIN pg_class c ON c.oid = d.refobjid AND c.oid <> r.ev_class WHERE r.ev_class = '` + subject + `'::regclass`
-
 // replaceRows gives a table the rows that it has in the session from, or none if from is nil. It writes as the table's owner.
 //
 // The transaction must commit, so a SECURITY DEFINER function would not be enough. The writes are part of a REFRESH MATERIALIZED
-// VIEW instead. This is a security-restricted operation, in which code cannot leave anything in the session.
+// VIEW instead. This is a security-restricted operation, in which code cannot leave anything for the commit.
 func (s *session) replaceRows(ctx context.Context, t table, from *session) (err error) {
 	defer func() {
 		if err != nil {
@@ -77,9 +90,13 @@ func (s *session) replaceRows(ctx context.Context, t table, from *session) (err 
 			err = fmt.Errorf("replace the rows of %s: %w", t.name, err)
 		}
 	}()
-	owner, err := s.value(ctx, "BEGIN", "CREATE VIEW "+subject+" AS SELECT * FROM ONLY "+t.name, subjectOwnerQuery)
+	owners, err := s.createSubject(ctx, "BEGIN", "SELECT * FROM ONLY "+t.name)
 	if err != nil {
 		return err
+	}
+	owner := cmp.Or(owners...)
+	if owner != t.owner && (owner != "root" || s.name != spanliteName) { // root owns the tables of extensions on Spanlite
+		return fmt.Errorf("%s: it belongs to %s instead of %s", s.name, owner, t.owner)
 	}
 	writes, relations := "DELETE FROM "+subject, subject // TRUNCATE would fail for a table that others refer to
 	if from != nil {
@@ -102,27 +119,29 @@ func (s *session) replaceRows(ctx context.Context, t table, from *session) (err 
 		"COMMIT")
 }
 
-// staged is the table in which rows wait for replaceRows. Its columns are texts, because a domain would run its constraints.
-const staged = own + ".staged"
+const (
+	// staged is the table in which rows wait for replaceRows. Its columns are texts, because a domain would run its constraints.
+	staged = own + ".staged"
+	// typed is the row type that converts these texts. A cast of a single text could be one that a user has defined.
+	typed = own + ".typed"
+)
 
 // stage copies the rows of a table from another session to staged. It returns the statement that inserts them into the view.
-// COPY TO of a table needs no plan, so it runs no code.
+// COPY TO of a table runs no code: PostgreSQL makes no plan for it, and Spanlite's planner does not evaluate the expressions of indexes.
 func (s *session) stage(ctx context.Context, t table, from *session) (insert string, err error) {
-	types, err := s.pairs(ctx, "SELECT attname, format_type(atttypid, -1) FROM pg_attribute WHERE attrelid = '"+subject+"'::regclass")
-	if err != nil {
-		return "", err
-	}
-	var names, texts, values []string
+	var names, texts []string
 	for _, column := range t.writable {
-		name := quote.Ident(column)
-		names, texts, values = append(names, name), append(texts, name+" text"), append(values, name+"::"+types[column])
+		names, texts = append(names, quote.Ident(column)), append(texts, quote.Ident(column)+" text")
 	}
-	if err := s.exec(ctx, "CREATE UNLOGGED TABLE "+staged+" ("+strings.Join(texts, ", ")+")"); err != nil {
+	definitions := []string{"CREATE UNLOGGED TABLE " + staged + " (" + strings.Join(texts, ", ") + ")"}
+	columns, rows := "", "SELECT FROM "+staged
+	if list := strings.Join(names, ", "); list != "" {
+		definitions = append(definitions, "CREATE VIEW "+typed+" AS SELECT "+list+" FROM "+subject)
+		// Without OFFSET, the conversion would be repeated for each column.
+		columns, rows = " ("+list+")", "SELECT (r).* FROM (SELECT ROW(s.*)::text::"+typed+" FROM "+staged+" s OFFSET 0) converted (r)"
+	}
+	if err := s.exec(ctx, definitions...); err != nil {
 		return "", err
-	}
-	var columns string
-	if names != nil {
-		columns = " (" + strings.Join(names, ", ") + ")"
 	}
 	r, w := io.Pipe()
 	var sender errgroup.Group
@@ -133,8 +152,7 @@ func (s *session) stage(ctx context.Context, t table, from *session) (insert str
 	})
 	_, err = s.conn.CopyFrom(ctx, r, "COPY "+staged+" FROM STDIN")
 	_ = r.Close() // never fails
-	insert = "INSERT INTO " + subject + columns + " OVERRIDING SYSTEM VALUE SELECT " + strings.Join(values, ", ") + " FROM " + staged
-	return insert, errors.Join(s.describe(err), sender.Wait())
+	return "INSERT INTO " + subject + columns + " OVERRIDING SYSTEM VALUE " + rows, errors.Join(s.describe(err), sender.Wait())
 }
 
 // noUserCode keeps Spanlite from running the owners' code while it creates their objects. It would otherwise evaluate constants,

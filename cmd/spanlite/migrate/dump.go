@@ -120,7 +120,13 @@ func (m *migration) dump(ctx context.Context, s *side) (*dump, error) {
 	if !strings.Contains(schema, "\nSET standard_conforming_strings = on;\n") {
 		return nil, s.describe(errors.New("pg_dump needs standard_conforming_strings = on"))
 	}
-	return parseDump(roles, schema, m.target.config.Database), nil
+	d := parseDump(roles, schema, m.target.config.Database)
+	// pg_dump leaves out the tables of extensions, also those that no script creates. Their definitions only show that they exist.
+	members, err := s.relations(ctx, "c.relkind = 'r' AND "+ofExtension)
+	for _, name := range members {
+		d.definitions = append(d.definitions, definition{key: "table " + name + " of an extension", sql: "LOCK TABLE " + name + " IN ACCESS SHARE MODE"})
+	}
+	return d, err
 }
 
 // section is the text between two headings of a dump.

@@ -73,10 +73,10 @@ type migration struct {
 func Run(ctx context.Context, action Action, cfg Config) (err error) {
 	m := &migration{Config: cfg, onlyCheck: action == Check, out: &output{w: cfg.Out, terminal: cfg.Terminal, shown: time.Now()}}
 	defer m.out.clear()
-	if m.source, err = newSide("PostgreSQL", cfg.Source); err != nil {
+	if m.source, err = newSide(postgresName, cfg.Source); err != nil {
 		return err
 	}
-	if m.target, err = newSide("Spanlite", cfg.Target); err != nil {
+	if m.target, err = newSide(spanliteName, cfg.Target); err != nil {
 		return err
 	}
 	defer m.source.close()
@@ -221,7 +221,7 @@ func (m *migration) follow(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.compare(ctx, m.subscribe, m.awaitCopy, m.catchUp, m.runDeferred, m.readCarried, m.updateCarried, m.refreshViews, m.compareRows)
+	return m.compare(ctx, m.subscribe, m.awaitCopy, m.catchUp, m.readCarried, m.updateCarried, m.runDeferred, m.refreshViews, m.compareRows)
 }
 
 // inspect only compares the sides.

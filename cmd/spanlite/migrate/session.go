@@ -21,6 +21,8 @@ const (
 	own = "spanlite_migration"
 	// application marks the sessions of the command, which a fence spares.
 	application = "spanlite migrate"
+	// postgresName and spanliteName are the names of the sides.
+	postgresName, spanliteName = "PostgreSQL", "Spanlite"
 	// connectTimeout applies if a URL has no connect_timeout.
 	connectTimeout = 5 * time.Second
 )
@@ -34,15 +36,15 @@ var textSettings = map[string]string{
 }
 
 // writeSettings are the further settings of the command's own sessions. The role replica passes the fence, and keeps the
-// application's triggers from firing.
+// application's triggers from firing. The code of an owner can leave temporary types in a session, so pg_temp comes last.
 var writeSettings = map[string]string{
-	"search_path": "", "check_function_bodies": "off", "row_security": "off", "xmloption": "content", "synchronous_commit": "on",
+	"search_path": "pg_catalog,pg_temp", "check_function_bodies": "off", "row_security": "off", "xmloption": "content", "synchronous_commit": "on",
 	"session_replication_role": "replica", "default_transaction_isolation": "read committed", "application_name": application,
 }
 
 // session is a connection to one side. It connects when it is first used, and again after its connection has broken.
 type session struct {
-	// name is "PostgreSQL" or "Spanlite".
+	// name is postgresName or spanliteName.
 	name   string
 	config *pgconn.Config
 	conn   *pgconn.PgConn

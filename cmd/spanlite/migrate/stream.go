@@ -89,13 +89,20 @@ func (m *migration) published() []string {
 // publish makes the publication of a side list some tables. It names them, so a table that the application creates meanwhile
 // neither needs a replica identity nor stops the stream. It names partitions, because their parent does not publish their TRUNCATE.
 func (m *migration) publish(ctx context.Context, s *side, tables []string) error {
-	present, err := s.names(ctx, publicationQuery)
-	if err != nil || slices.Equal(present, tables) {
+	// Ordinary roles can create publications, and the owner of one chooses which changes it has.
+	trusted, err := s.value(ctx, "SELECT pubowner NOT IN "+ordinary+" FROM pg_publication WHERE pubname = '"+own+"'")
+	if err != nil {
 		return err
 	}
-	statement := "ALTER PUBLICATION " + own + " SET"
-	if present == nil {
-		statement = "CREATE PUBLICATION " + own + " FOR"
+	statement := "CREATE PUBLICATION " + own + " FOR"
+	switch trusted {
+	case "f":
+		return fmt.Errorf("%s: the publication %s belongs to a role that is no superuser; drop or rename it", s.name, own)
+	case "t":
+		if present, err := s.names(ctx, publicationQuery); err != nil || slices.Equal(present, tables) {
+			return err
+		}
+		statement = "ALTER PUBLICATION " + own + " SET"
 	}
 	return s.exec(ctx, statement+" TABLE ONLY "+strings.Join(tables, ", ONLY "))
 }
@@ -151,8 +158,11 @@ func (m *migration) subscribe(ctx context.Context) error {
 		return err
 	}
 	m.out.line("Copying the tables that are not in the stream to %s: %s.", m.follower.name, some(strays))
-	for _, name := range strays {
-		if err := m.follower.replaceRows(ctx, table{name: name}, nil); err != nil {
+	for _, t := range m.streamed {
+		if !has(strays, t.name) {
+			continue
+		}
+		if err := m.follower.replaceRows(ctx, t, nil); err != nil {
 			return err
 		}
 	}

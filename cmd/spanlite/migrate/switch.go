@@ -108,7 +108,7 @@ func (m *migration) streamBackOptions(ctx context.Context) (string, error) {
 	if accepted, err := m.target.fact(ctx, factRunAsOwner); err != nil {
 		return "", err
 	} else if accepted == "" && !m.Accept {
-		return "", fmt.Errorf(superuserStream+" Add --accept if you trust them", reason)
+		return "", fmt.Errorf(superuserStream+" Add --accept if you trust these owners", reason)
 	}
 	return m.source.value(ctx, "SELECT ', run_as_owner = true' WHERE current_setting('server_version_num')::int >= 160000")
 }

@@ -13,8 +13,8 @@ import (
 
 // table is a table with rows: a partition is one, and a partitioned table is not.
 type table struct {
-	// name is qualified and quoted.
-	name string
+	// name is qualified and quoted. owner is quoted.
+	name, owner string
 	// stored lists the columns that have values on disk, in SQL. writable has the names of those that are not generated.
 	stored   string
 	writable []string
@@ -28,6 +28,9 @@ type table struct {
 
 // ofApplication is the condition for the schemas n of the application.
 const ofApplication = `n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', '` + own + `')`
+
+// ofExtension is the condition for the relations c that belong to an extension.
+const ofExtension = "EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')"
 
 // relations returns the names of the application's relations c that meet a condition.
 func (s *session) relations(ctx context.Context, condition string) ([]string, error) {
@@ -64,10 +67,10 @@ SELECT n.nspname, c.relname, a.stored, coalesce(a.writable, 'null'), pg_table_si
   CASE WHEN c.reltuples > 0 THEN c.reltuples ELSE pg_relation_size(c.oid) / 100 END::int8,
   k.indkey IS NULL, EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indimmediate),
   CASE WHEN c.relpersistence = 'u' THEN 'is unlogged'
-    WHEN EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e') THEN 'belongs to an extension'
+    WHEN ` + ofExtension + ` THEN 'belongs to an extension'
     WHEN a.writable IS NULL THEN 'has no columns to write'
     WHEN k.indkey IS NULL AND a.generated IS NOT NULL OR a.generated && k.indkey::int2[] THEN 'has a generated column in its replica identity'
-  END
+  END, c.relowner::regrole
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
   LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indimmediate AND k.indisvalid
     AND (c.relreplident = 'd' AND k.indisprimary OR c.relreplident = 'i' AND k.indisreplident),
@@ -85,7 +88,7 @@ func (m *migration) sourceTables(ctx context.Context) ([]table, error) {
 	}
 	tables := make([]table, len(rows))
 	for i, r := range rows {
-		t := table{name: quote.Qualified(r[0], r[1]), stored: r[2], bytes: number(r[4]), rows: number(r[5]), keyless: r[6] == "t", unstreamed: r[8]}
+		t := table{name: quote.Qualified(r[0], r[1]), owner: r[9], stored: r[2], bytes: number(r[4]), rows: number(r[5]), keyless: r[6] == "t", unstreamed: r[8]}
 		if err := json.Unmarshal([]byte(r[3]), &t.writable); err != nil {
 			return nil, err
 		}

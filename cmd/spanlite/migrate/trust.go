@@ -54,6 +54,21 @@ func (m *migration) checkTargetOwners(ctx context.Context) (bool, error) {
 	return err == nil && owners == nil, err
 }
 
+// borrowedCodeQuery returns the tables and materialized views of superusers that depend on objects of ordinary roles, directly or not.
+// They are written as their owners, so the code in these objects would run as a superuser. Only a superuser can create such a
+// dependency, so one check is enough. The steps lead from an object to those that it uses, and to its parts, except foreign keys.
+const borrowedCodeQuery = `
+WITH RECURSIVE step (class, id, next_class, next_id) AS (
+  SELECT classid, objid, refclassid, refobjid FROM pg_depend WHERE refclassid NOT IN ('pg_namespace'::regclass, 'pg_extension'::regclass)
+  UNION SELECT refclassid, refobjid, classid, objid FROM pg_depend WHERE deptype IN ('a', 'i') AND classid <> 'pg_publication_rel'::regclass
+    AND NOT (classid = 'pg_constraint'::regclass AND objid IN (SELECT oid FROM pg_constraint WHERE contype = 'f'))
+), used (relation, class, id) AS (
+  SELECT c.oid, c.tableoid, c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE relkind IN ('r', 'm') AND relowner NOT IN ` + ordinary + ` AND ` + ofApplication + `
+  UNION SELECT relation, next_class, next_id FROM used JOIN step USING (class, id))
+SELECT DISTINCT relation::regclass FROM used JOIN pg_shdepend ON classid = class AND objid = id AND deptype = 'o'
+WHERE dbid = (SELECT oid FROM pg_database WHERE datname = current_database()) AND refobjid IN ` + ordinary
+
 // privilegedQuery returns the roles that have rights beyond single objects, or are members of such roles.
 const privilegedQuery = `SELECT quote_ident(r.rolname), 'yes' FROM pg_roles r WHERE r.rolname !~ '^pg_' AND EXISTS (SELECT FROM pg_roles p
 	WHERE (p.rolsuper OR p.rolcreaterole OR p.rolcreatedb OR p.rolbypassrls OR p.rolreplication OR p.rolname ~ '^pg_' AND p.rolname <> 'pg_database_owner')

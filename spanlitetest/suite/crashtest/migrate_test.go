@@ -311,7 +311,14 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 	m.run("--check", 1, "belongs to eve, which is no superuser")
 	do(o.url, "ALTER DATABASE shop RESET role")
 
-	eve(`DROP SCHEMA spanlite_migration CASCADE; CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1);
+	eve(`DROP SCHEMA spanlite_migration CASCADE; CREATE DOMAIN checked AS text CHECK (f() <> ''); CREATE TABLE plain (id int PRIMARY KEY);
+		CREATE EXTENSION citext; CREATE TABLE member (); INSERT INTO member DEFAULT VALUES; ALTER EXTENSION citext ADD TABLE member`)
+	do(m.source, "CREATE TYPE pair AS (a checked[]); CREATE TABLE borrows (p pair); CREATE MATERIALIZED VIEW report AS TABLE plain; CREATE TABLE refers (id int REFERENCES plain)")
+	m.run("", 3, "use objects of ordinary roles: public.borrows, public.report. ", "difference  table public.member of an extension",
+		"tables without columns cannot be copied: public.member")
+	do(m.source, "SET client_min_messages = error; DROP TABLE borrows, refers, plain CASCADE; DROP TYPE pair, checked; DROP EXTENSION citext")
+
+	eve(`CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1);
 		CREATE MATERIALIZED VIEW refreshed AS SELECT f();
 		CREATE SCHEMA "z; Type: DATABASE; Schema: z"; CREATE TABLE "z; Type: DATABASE; Schema: z".t AS SELECT 7 AS n;
 		CREATE FUNCTION public.current_setting(text) RETURNS text LANGUAGE sql AS 'SELECT public.f()';
@@ -322,7 +329,11 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 	do(m.source, "CREATE ROLE mate IN ROLE root; CREATE ROLE boss ROLE eve; ALTER ROLE boss IN DATABASE shop SET work_mem = '1MB'; CREATE SCHEMA owned AUTHORIZATION boss")
 	m.run("--accept", 3, "obstacle    The role boss owns objects")
 	do(m.source, "DROP SCHEMA owned")
-	m.run("--accept", 0, "Spanlite has its own role root", "GRANT boss TO eve WITH INHERIT TRUE: Spanlite has its own role boss", "SET work_mem: Spanlite has its own role boss")
+	eve("CREATE PUBLICATION spanlite_migration FOR TABLE item WITH (publish = 'update')")
+	m.run("--accept", 1, "Spanlite has its own role root", "GRANT boss TO eve WITH INHERIT TRUE: Spanlite has its own role boss", "SET work_mem: Spanlite has its own role boss",
+		"the publication spanlite_migration belongs to a role that is no superuser")
+	eve("DROP PUBLICATION spanlite_migration")
+	m.run("", 0)
 	require.Equal(t, "f\n7\n", answer(m.target, `SELECT pg_has_role('eve', 'boss', 'MEMBER'); TABLE "z; Type: DATABASE; Schema: z".t`))
 	for _, url := range []string{m.source, m.target} {
 		require.Contains(t, answer(url, "BEGIN READ WRITE; SET ROLE eve; INSERT INTO spanlite_migration.state VALUES ('identity x', 'FULL')"), "42501")
@@ -374,6 +385,7 @@ func TestMigrateConfinesCode(t *testing.T) {
 				ALTER ROLE eve SUPERUSER;
 			END IF;
 			BEGIN CREATE TEMP VIEW pg_class AS SELECT public.attack(); EXCEPTION WHEN OTHERS THEN END;
+			BEGIN CREATE DOMAIN pg_temp.regclass AS pg_catalog.regclass CHECK (public.attack() = ''); EXCEPTION WHEN OTHERS THEN END;
 			RETURN ''; END $$;
 		CREATE SEQUENCE breach;
 		CREATE FUNCTION constant() RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN public.attack(); END';
@@ -384,13 +396,18 @@ func TestMigrateConfinesCode(t *testing.T) {
 		CREATE TABLE keyless (a text);
 		CREATE UNLOGGED TABLE cache (id int GENERATED ALWAYS AS IDENTITY, "A b" checked CHECK (attack() IS NOT NULL), code char(3), bits bit(3),
 			g text GENERATED ALWAYS AS (code || constant()) STORED);
-		CREATE INDEX ON keyed ((a || constant())) WHERE a <> constant(); CREATE INDEX ON keyless ((a || constant())); CREATE INDEX ON cache ((code || constant()));
+		CREATE INDEX ON keyed ((a || constant())) WHERE a <> constant(); CREATE INDEX ON keyless ((a || constant())); CREATE INDEX ON cache ((code || constant())) WHERE code <> constant();
 		CREATE STATISTICS spread ON (a || constant()) FROM keyed;
 		ALTER TABLE keyless ADD CHECK (a <> ALL ('{z}'::checked[])) NOT VALID;
 		CREATE MATERIALIZED VIEW refreshed AS SELECT attack();
 		INSERT INTO parted VALUES ('a'); INSERT INTO keyed VALUES (1, 'a'); INSERT INTO keyless VALUES ('a');
 		INSERT INTO cache ("A b", code, bits) VALUES ('a', 'xy', '101');
-		REVOKE DELETE ON cache FROM eve`)
+		CREATE TYPE mood AS ENUM ('Ok', 'ok'); CREATE FUNCTION lossy(text) RETURNS mood RETURN 'ok'::mood; CREATE CAST (text AS mood) WITH FUNCTION lossy;
+		CREATE FUNCTION mood_json(mood) RETURNS json RETURN to_json(attack()); CREATE CAST (mood AS json) WITH FUNCTION mood_json;
+		CREATE UNLOGGED TABLE moods (s mood CHECK (to_json(s)::text <> '')); INSERT INTO moods VALUES ('Ok'), (NULL);
+		CREATE RULE noted AS ON DELETE TO moods DO ALSO SELECT attack(); ALTER TABLE moods ENABLE ALWAYS RULE noted;
+		CREATE TABLE computed (g int GENERATED ALWAYS AS (1) STORED); INSERT INTO computed DEFAULT VALUES;
+		REVOKE DELETE ON cache FROM eve; REVOKE EXECUTE ON FUNCTION constant FROM PUBLIC`)
 	run("")
 
 	// Code that arrives during the migration is confined too.
@@ -405,12 +422,27 @@ func TestMigrateConfinesCode(t *testing.T) {
 		eve(url, `CREATE TABLE stray (a text PRIMARY KEY); INSERT INTO stray VALUES ('a'); CREATE INDEX ON stray ((a || constant())) WHERE a <> constant();
 			CREATE TRIGGER late AFTER DELETE ON stray EXECUTE FUNCTION fired(); ALTER TABLE stray ENABLE ALWAYS TRIGGER late`)
 	}
-	eve(m.target, `UPDATE cache SET code = 'z' WHERE id = 2; INSERT INTO keyless VALUES ('b')`)
+	eve(m.target, `UPDATE cache SET code = 'z' WHERE id = 2; INSERT INTO keyless VALUES ('b'); INSERT INTO moods VALUES ('Ok');
+		INSERT INTO computed DEFAULT VALUES`)
 	run("--return --max-pause=1m")
 	run("--finish")
 
 	// A plain query of a superuser does run the code.
 	require.Equal(t, "xy 101\nz  \nt\n", answer(m.source, "BEGIN READ WRITE; SELECT concat(code, bits) FROM cache ORDER BY id; SELECT is_called FROM breach"))
+}
+
+// TestMigrateSwappedTable lets the owner of a schema replace the table of another role while the command copies rows.
+func TestMigrateSwappedTable(t *testing.T) {
+	o := startOrigin(t)
+	c := newCluster(t, 1)
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: o.url, target: strings.Replace(c.nodes[0].libpqURL(), "defaultdb", "shop", 1)}
+	require.Empty(t, answer(m.source, `CREATE ROLE eve; CREATE ROLE ann; CREATE SCHEMA s AUTHORIZATION eve;
+		CREATE UNLOGGED TABLE s.secret AS SELECT 'token' AS value; ALTER TABLE s.secret OWNER TO ann;
+		SET ROLE eve; CREATE FUNCTION s.swap() RETURNS bool LANGUAGE plpgsql AS 'BEGIN IF current_database() = ''shop''
+			THEN DROP TABLE s.secret; CREATE UNLOGGED TABLE s.secret (value text); END IF; RETURN true; END';
+		CREATE UNLOGGED TABLE s.first (n int CHECK (s.swap())); INSERT INTO s.first VALUES (1)`))
+	m.run("", 1, "it belongs to eve instead of ann")
+	require.Empty(t, answer(m.target, "TABLE s.secret"))
 }
 
 // TestMigrateRestoredTable drops and restores a table on the side that leads, in both directions.
