@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -67,16 +66,36 @@ var endBefore = map[string]string{
 	"partidentity": "alter table whole attach partition own for values in (3)",
 }
 
-// keptAsStored has the statements whose answers differ because an object stays as 0.4.0 has stored it. They are given by their
-// beginnings. docs/upgrade.md must describe each case.
-var keptAsStored = map[string][]string{
+// keptAsStored has the statements whose answers differ because an object stays as 0.4.0 has stored it. Each entry has the beginning
+// of a statement, and a part of its difference. docs/upgrade.md must describe each case.
+var keptAsStored = map[string][]struct{ start, difference string }{
 	// Extensions keep the numbers of their versions.
-	"exclusion":         {"select extname, extversion from pg_extension"},
-	"extension_objects": {"alter extension citext update"},
+	"exclusion":         {{"select extname, extversion from pg_extension", "got btree_gist|1.7"}},
+	"extension_objects": {{"alter extension citext update", `1.6\" of extension`}},
 	// Range types have no subtype_diff.
-	"dumped_properties": {"select rngtypid::regtype::text, rngsubdiff", "drop function distance", "select to_regtype('span')"},
-	// Partitions do not share the identity columns of their parents.
-	"partidentity": {"insert into one (k)", "select * from whole", "table ids"},
+	"dumped_properties": {
+		{"select rngtypid::regtype::text, rngsubdiff", "got floats|-"},
+		{"drop function distance", "got success"},
+		{"drop function distance cascade", "got 42883"},
+		{"select to_regtype('span')", "got f"},
+	},
+	// Partitions do not share the identity columns of their parents. So one row is missing, and later numbers are lower.
+	"partidentity": {
+		{"insert into one (k)", "got 23502"},
+		{"insert into one (k) values (1) returning", "got 1|50|12"},
+		{"select * from whole order by k", "want SELECT 2, got SELECT 1"},
+		{"table ids", "want leaf|id|d|f"},
+	},
+}
+
+// isKeptAsStored reports whether keptAsStored explains a difference.
+func isKeptAsStored(file, sql, difference string) bool {
+	for _, k := range keptAsStored[file] {
+		if strings.HasPrefix(sql, k.start) && strings.Contains(difference, k.difference) {
+			return true
+		}
+	}
+	return false
 }
 
 // upgradeFile is a file whose first part runs before an upgrade, and whose rest runs after it.
@@ -153,7 +172,7 @@ func (f *upgradeFile) finish(t *testing.T, upgraded *pgconn.Config) {
 		switch {
 		case compare(s.sql, fresh[i], got) == "":
 			t.Logf("%s:%d: also differs without an upgrade: %s\n   %s", f.path, s.line, s.sql, d)
-		case slices.ContainsFunc(keptAsStored[f.name], func(start string) bool { return strings.HasPrefix(s.sql, start) }):
+		case isKeptAsStored(f.name, s.sql, d):
 			t.Logf("%s:%d: kept as stored: %s\n   %s", f.path, s.line, s.sql, d)
 		default:
 			t.Errorf("%s:%d: %s\n   %s", f.path, s.line, s.sql, d)
