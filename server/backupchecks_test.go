@@ -240,7 +240,7 @@ func TestForgedDatabase(t *testing.T) {
 	var refused *pgconn.PgError
 	require.ErrorAs(t, c.exec(ctx, "UNDROP DATABASE shop"), &refused)
 	require.Equal(t, "55000", refused.Code)
-	moment, _, found := strings.Cut(strings.TrimPrefix(refused.Detail, "The last moment is "), ` for that of "ann"`)
+	moment, _, found := strings.Cut(strings.TrimPrefix(refused.Detail, `The database of "ann" existed until `), `. The database of "eve"`)
 	require.True(t, found, refused.Detail)
 	c.must(ctx, "CREATE DATABASE shop TEMPLATE shop AS OF SYSTEM TIME "+moment)
 	require.Equal(t, "[42]", connectToDatabase(t, ctx, n, "shop").line("SELECT v FROM t"))

@@ -204,6 +204,8 @@ func TestLongSources(t *testing.T) {
 		{"json path of subscripts", "select (repeat('$[', 100000) || '0' || repeat(']', 100000))::jsonpath is null", "0A000"},
 		{"quotes in comments", "select /*'*/ " + long + " is null /*'*/", "53200"},
 		{"execute", "do $$ begin execute 'select array[' || repeat('1,', 400000) || '1] is null'; end $$", "53200"},
+		{"nested execute", `create function deep(n int) returns void language plpgsql as $$ begin
+			execute 'select deep($1 - 1) where $1 > 0 and array[' || repeat('1,', 30000) || '1] is not null' using n; end $$; select deep(30)`, "53200"},
 		{"body in PL/pgSQL", "do 'begin if false then perform " + long + "; end if; end'", "53200"},
 		{"body in SQL", "create function f() returns int[] language sql as 'select " + long + "'", "53200"},
 		{"query of a function", "select ts_stat('select ' || repeat('1,', 400000))", "53200"},

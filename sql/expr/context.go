@@ -186,8 +186,8 @@ func (ec *EvalContext) Step(n int) error {
 // Room returns an error if there is not enough memory for a value of n bytes.
 func (ec *EvalContext) Room(n int64) error { return ec.Meter.Room(n) }
 
-// Holding combines Canceled and Room, for long work that holds n bytes.
-func (ec *EvalContext) Holding(n int64) error {
+// CanceledOrNoRoom combines Canceled and Room, for long work that holds n bytes.
+func (ec *EvalContext) CanceledOrNoRoom(n int64) error {
 	if err := ec.Canceled(); err != nil {
 		return err
 	}

@@ -314,8 +314,9 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 		return nil, err
 	}
 	c := &Plan{
-		Plan: physical, reads: reads, epoch: generation + statistics, private: coll.Private() || pl.state.Txn.AsOf != 0 || physical.ReadsPast(),
-		user: pl.state.UserID, noRowSecurity: pl.state.Vars.NoRowSecurity, replica: pl.state.Vars.Planner.Replica,
+		Plan: physical, reads: reads, epoch: generation + statistics,
+		private: coll.Private() || pl.state.Txn.AsOf != 0 || physical.ReadsPast() || pl.state.Vars.NoUserCode,
+		user:    pl.state.UserID, noRowSecurity: pl.state.Vars.NoRowSecurity, replica: pl.state.Vars.Planner.Replica,
 		tempSchema: pl.state.Temp.Schema, SearchPath: pl.state.Vars.SearchPath, Params: physical.Params, Columns: ResultColumns(physical.Result),
 		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), Labels: labels,
 	}

@@ -211,7 +211,7 @@ func (r *Runner) parseSQL(text string) ([]parser.Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	return statements, types.KeepSlice(ec.Meter, statements, parser.LongTreeBytes(text)) // nested calls each keep their trees
+	return statements, types.KeepSlice(ec.Meter, statements, parser.TreeBytes(text)) // nested calls each keep their trees
 }
 
 // run executes the program.

@@ -302,7 +302,7 @@ func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, p
 		}
 		params, ts, scope.Tables = append(params, v.value), append(ts, v.t), append(scope.Tables, v.table)
 	}
-	if statements, err = x.parseSQL(text); len(statements) == 1 {
+	if statements, err = x.parseSQL(text); err == nil && len(statements) == 1 {
 		st, args, err := x.resolve(&statements[0], Arguments{params, ts, scope})
 		if err != nil {
 			return nil, nil, nil, nil, err

@@ -449,7 +449,7 @@ func (r *pathRun) holds(n *jsonpath.Node, a, b pathItem) (truth, error) {
 		if err != nil {
 			return isUnknown, err
 		}
-		found, err := re.Match(string(a.json.Text()), r.ec.Holding)
+		found, err := re.Match(string(a.json.Text()), r.ec.CanceledOrNoRoom)
 		return truthOf(found), err
 	}
 	var order int

@@ -18,7 +18,7 @@ func matchFn(fold, not bool) func(*ctx, datum, datum) (datum, error) {
 		if err != nil {
 			return null, err
 		}
-		found, err := re.Match(a.Str(), ec.Holding)
+		found, err := re.Match(a.Str(), ec.CanceledOrNoRoom)
 		return types.NewBool(found != not), err
 	}
 }
@@ -33,7 +33,7 @@ func matchKernel(fold, not bool) expr.BatchFn {
 				return err
 			}
 		}
-		interrupt := ec.Holding
+		interrupt := ec.CanceledOrNoRoom
 		for _, row := range expr.Selected(sel, n) {
 			i := int(row)
 			if out.HasNulls && out.Nulls.Get(i) {
@@ -136,7 +136,7 @@ const matchSteps = 100
 // continues one character later.
 func eachMatch(ec *ctx, re *regex.Regexp, s string, start int, fn func(m []int) bool) error {
 	for start <= len(s) {
-		m, err := re.Find(s, start, ec.Holding)
+		m, err := re.Find(s, start, ec.CanceledOrNoRoom)
 		if err != nil || m == nil || !fn(m) {
 			return err
 		}
@@ -213,7 +213,7 @@ func regexpFunctions() []*expr.Function {
 		if err != nil {
 			return null, hintMatches(err)
 		}
-		m, err := re.Find(a[0].Str(), 0, ec.Holding)
+		m, err := re.Find(a[0].Str(), 0, ec.CanceledOrNoRoom)
 		if m == nil {
 			return null, err
 		}
@@ -291,7 +291,7 @@ func regexpFunctions() []*expr.Function {
 		if err != nil {
 			return null, err
 		}
-		found, err := re.Match(a[0].Str(), ec.Holding)
+		found, err := re.Match(a[0].Str(), ec.CanceledOrNoRoom)
 		return types.NewBool(found), err
 	}
 	count := func(ec *ctx, a []datum) (datum, error) {
@@ -312,7 +312,7 @@ func regexpFunctions() []*expr.Function {
 		if err != nil {
 			return null, err
 		}
-		m, err := re.Find(a.Str(), 0, ec.Holding)
+		m, err := re.Find(a.Str(), 0, ec.CanceledOrNoRoom)
 		if m == nil {
 			return null, err
 		}

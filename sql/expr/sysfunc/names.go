@@ -19,12 +19,9 @@ import (
 // Names implements types.Names. For the reg* types, it finds objects by their names, and returns the names of objects.
 type Names struct{ host Host }
 
-// nameBytesMax limits the text of a reg* type, because each of its parts takes many times its length in memory.
-const nameBytesMax = 64 << 10
-
 // LookupReg implements types.Names.
 func (n Names) LookupReg(t *types.T, text string) (types.OID, error) {
-	if len(text) > nameBytesMax {
+	if len(text) > parser.NameTextBytesMax {
 		return 0, sqlstate.New(sqlstate.ProgramLimitExceeded, "the name for type %s is too long", t)
 	}
 	if t.OID == types.OIDRegproc || t.OID == types.OIDRegprocedure {

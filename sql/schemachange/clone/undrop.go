@@ -185,12 +185,12 @@ func errSeveralOwners(x *change.Txn, name, as string, lastOf map[catalog.ID]hlc.
 	var list []string
 	for owner, ts := range lastOf {
 		moment := ts.Time().Add(-time.Microsecond).UTC().Format("2006-01-02 15:04:05.000000-07")
-		list = append(list, fmt.Sprintf("'%s' for that of %q", moment, x.Catalog.Rights().RoleName(owner)))
+		list = append(list, fmt.Sprintf("The database of %q existed until '%s'.", x.Catalog.Rights().RoleName(owner), moment))
 	}
 	slices.Sort(list)
 	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "dropped databases of different owners have the name %q", name).
-		WithDetail("The last moment is %s.", strings.Join(list, ", and ")).
-		WithHint("Choose one with CREATE DATABASE %s TEMPLATE %s AS OF SYSTEM TIME and its last moment.", quote.Ident(as), quote.Ident(name))
+		WithDetail("%s", strings.Join(list, " ")).
+		WithHint("Copy one with CREATE DATABASE %s TEMPLATE %s AS OF SYSTEM TIME and its timestamp.", quote.Ident(as), quote.Ident(name))
 }
 
 // Undrop executes UNDROP TABLE and UNDROP DATABASE.

@@ -144,7 +144,7 @@ func ParseType(sql string) (typ *ast.TypeName, err error) {
 	p := parsers.Get().(*parser)
 	defer p.finish(&err)
 	p.begin(sql)
-	if len(sql) >= longTextMin { // callers do not account for the tree
+	if len(sql) > NameTextBytesMax {
 		p.bail(sqlstate.New(sqlstate.ProgramLimitExceeded, "type name is too long"))
 	}
 	p.scanStatement()

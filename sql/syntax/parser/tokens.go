@@ -56,6 +56,9 @@ const (
 	longTextMin = 64 << 10
 )
 
+// NameTextBytesMax limits a text that names a type or another object. No memory is reserved for its parts.
+const NameTextBytesMax = 64 << 10
+
 // TreeBytes returns the estimated memory of the syntax trees of a text. It uses the scanner, because a text could hide its tokens
 // from any simpler way to count them. A string is one token, so the body of a routine needs its own estimate when it is parsed.
 func TreeBytes(text string) (n int64) {
