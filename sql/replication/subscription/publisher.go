@@ -79,7 +79,8 @@ func Connect(ctx context.Context, ring *secret.Keyring, name, sealed string) (*P
 	params := cfg.RuntimeParams
 	params["application_name"] = cmp.Or(params["application_name"], name)
 	params["replication"], params["client_encoding"], params["standard_conforming_strings"] = "database", "UTF8", "on"
-	params["search_path"], params["statement_timeout"] = "", "0"
+	// The owner of the database could otherwise choose a role to which its policies apply, and their code could leave this role.
+	params["search_path"], params["role"], params["statement_timeout"] = "", "none", "0"
 	// The text of a value must not depend on the settings of the publisher.
 	params["DateStyle"], params["IntervalStyle"], params["extra_float_digits"] = "ISO", "postgres", "3"
 	conn, err := pgconn.ConnectConfig(ctx, cfg)
