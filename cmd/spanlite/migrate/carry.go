@@ -252,7 +252,7 @@ func (m *migration) refreshViews(ctx context.Context) error {
 	for _, name := range m.views {
 		if has(populated, name) {
 			m.out.status("refreshing %s", name)
-			if err := m.follower.exec(ctx, "REFRESH MATERIALIZED VIEW "+name); err != nil {
+			if err := m.follower.exec(ctx, "REFRESH MATERIALIZED VIEW "+name, afterRefresh); err != nil {
 				return fmt.Errorf("refresh %s: %w", name, err)
 			}
 		}

@@ -79,7 +79,7 @@ var sourceChecks = []struct {
 	{note, "Spanlite has no tablespaces, so the objects in %s are stored like all others.",
 		"SELECT DISTINCT spcname FROM pg_class JOIN pg_tablespace t ON t.oid = reltablespace WHERE spcname <> 'pg_global'"},
 	{note, "Materialized views are refreshed on the follower, and not compared: %s.", "SELECT oid::regclass FROM pg_class WHERE relkind = 'm'"},
-	{difference, "Tables or materialized views of superusers use objects of ordinary roles: %s. These roles could gain rights. Change the owners, unless you trust them.",
+	{difference, "Tables or materialized views of superusers can use objects of ordinary roles: %s. These roles could gain rights. Change the owners, unless you trust them.",
 		borrowedCodeQuery},
 	{difference, superuserStream, superuserStreamQuery},
 	{note, "The switch reads all %s large objects while writes are paused.", "SELECT count(*) FROM pg_largeobject_metadata HAVING count(*) > 0"},

@@ -116,8 +116,11 @@ func (s *session) replaceRows(ctx context.Context, t table, from *session) (err 
 		"REFRESH MATERIALIZED VIEW "+operation,
 		"DROP VIEW "+subject+" CASCADE",
 		"DROP TABLE IF EXISTS "+staged,
-		"COMMIT")
+		"COMMIT", afterRefresh)
 }
+
+// afterRefresh follows each REFRESH. The code of an owner can leave temporary types, which could hide those that later code uses.
+const afterRefresh = "DISCARD TEMP"
 
 const (
 	// staged is the table in which rows wait for replaceRows. Its columns are texts, because a domain would run its constraints.

@@ -40,9 +40,19 @@ func defineFence(body string) string {
 		body + "; END$$"
 }
 
-// arm gives each table of a side the trigger.
-func (m *migration) arm(ctx context.Context, s *side) error {
-	return m.eachTable(ctx, s, "NOT "+isArmed, func(table string) string {
+// armCarried gives the trigger to the follower's tables that no stream carries. A copy would overwrite a write to them, whereas the
+// checksums find one in any other table.
+func (m *migration) armCarried(ctx context.Context) error {
+	names := make([]string, len(m.unstreamed))
+	for i, t := range m.unstreamed {
+		names[i] = quote.Literal(t.name)
+	}
+	return m.arm(ctx, m.follower, "c.oid = ANY (ARRAY["+strings.Join(names, ", ")+"]::regclass[])")
+}
+
+// arm gives the trigger to the tables c of a side that meet a condition.
+func (m *migration) arm(ctx context.Context, s *side, condition string) error {
+	return m.eachTable(ctx, s, condition+" AND NOT "+isArmed, func(table string) string {
 		return "CREATE TRIGGER " + own + " BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON " + table + " EXECUTE FUNCTION " + own + ".fence()"
 	})
 }

@@ -79,10 +79,8 @@ func (m *migration) restoreIdentities(ctx context.Context, s *side) error {
 }
 
 func (m *migration) dropOwn(ctx context.Context, s *side) error {
-	if s == m.target {
-		if err := m.dropRole(ctx); err != nil {
-			return err
-		}
+	if err := m.dropRole(ctx, s); err != nil {
+		return err
 	}
 	return s.exec(ctx, "DROP SCHEMA "+own+" CASCADE")
 }

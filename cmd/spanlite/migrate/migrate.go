@@ -53,7 +53,7 @@ type migration struct {
 	source, target *side
 	// leader and follower are the source and the target in some order. They are nil until the migration has begun.
 	leader, follower *side
-	// id is the name of the subscriptions, of their slots, and of the role with which PostgreSQL reads Spanlite.
+	// id is the name of the subscriptions, of their slots, and of the role that the stream back has on each side.
 	id string
 	// streamed and unstreamed are the tables that both sides have.
 	streamed, unstreamed []table
@@ -213,7 +213,7 @@ func inTurn(ctx context.Context, steps ...step) error {
 
 // follow brings the follower up to date, and compares the sides.
 func (m *migration) follow(ctx context.Context) error {
-	if err := inTurn(ctx, m.settle, m.findTables); err != nil {
+	if err := inTurn(ctx, m.settle, m.findTables, m.armCarried); err != nil {
 		return err
 	}
 	for _, s := range []*side{m.follower, m.leader} {

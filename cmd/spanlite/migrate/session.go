@@ -32,13 +32,13 @@ var textSettings = map[string]string{
 	"client_encoding": "UTF8", "standard_conforming_strings": "on", "TimeZone": "UTC", "DateStyle": "ISO,MDY", "IntervalStyle": "postgres",
 	"extra_float_digits": "3", "bytea_output": "hex", "lc_monetary": "C", "statement_timeout": "0", "lock_timeout": "0",
 	"idle_in_transaction_session_timeout": "0", "idle_session_timeout": "0", "default_transaction_read_only": "off",
-	"role": "none",
+	"role": "none", "array_nulls": "on", "xmloption": "content",
 }
 
 // writeSettings are the further settings of the command's own sessions. The role replica passes the fence, and keeps the
-// application's triggers from firing. The code of an owner can leave temporary types in a session, so pg_temp comes last.
+// application's triggers from firing.
 var writeSettings = map[string]string{
-	"search_path": "pg_catalog,pg_temp", "check_function_bodies": "off", "row_security": "off", "xmloption": "content", "synchronous_commit": "on",
+	"search_path": "", "check_function_bodies": "off", "row_security": "off", "synchronous_commit": "on",
 	"session_replication_role": "replica", "default_transaction_isolation": "read committed", "application_name": application,
 }
 

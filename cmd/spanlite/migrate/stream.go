@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -39,12 +40,7 @@ func (m *migration) targetConnection(ctx context.Context) (string, error) {
 		return m.TargetFromSource, nil
 	}
 	config, password := m.target.config, rand.Text()
-	if err := m.dropRole(ctx); err != nil {
-		return "", err
-	}
-	err := m.target.exec(ctx, "CREATE ROLE "+m.id+" LOGIN REPLICATION BYPASSRLS IN ROLE pg_read_all_data PASSWORD "+quote.Literal(password),
-		"GRANT CONNECT ON DATABASE "+quote.Ident(config.Database)+" TO "+m.id)
-	if err != nil {
+	if err := m.createRole(ctx, m.target, "REPLICATION BYPASSRLS IN ROLE pg_read_all_data PASSWORD "+quote.Literal(password)); err != nil {
 		return "", err
 	}
 	hosts, ports := []string{config.Host}, []string{strconv.Itoa(int(config.Port))}
@@ -62,18 +58,38 @@ func (m *migration) targetConnection(ctx context.Context) (string, error) {
 		strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(config.Database), m.id, password, security), nil
 }
 
-func (m *migration) dropRole(ctx context.Context) error {
-	exists, err := m.target.value(ctx, "SELECT 1 FROM pg_roles WHERE rolname = '"+m.id+"'")
+// createRole creates the role of the stream back on a side. Its settings override those that the owner of the database can choose.
+func (m *migration) createRole(ctx context.Context, s *side, attributes string) error {
+	if err := m.dropRole(ctx, s); err != nil {
+		return err
+	}
+	settings := maps.Clone(textSettings)
+	if s == m.source {
+		// PostgreSQL applies changes in spite of this. But the code of one owner cannot leave temporary types for that of another.
+		settings[readOnly] = "on"
+	} else {
+		// PostgreSQL would also copy a view that has taken the name of a table.
+		settings["restrict_nonsystem_relation_kind"] = "view"
+	}
+	statements := []string{"CREATE ROLE " + m.id + " LOGIN " + attributes, "GRANT CONNECT ON DATABASE " + quote.Ident(s.config.Database) + " TO " + m.id}
+	for name, value := range settings {
+		statements = append(statements, "ALTER ROLE "+m.id+" SET "+quote.Ident(name)+" = "+quote.Literal(value))
+	}
+	return s.exec(ctx, statements...)
+}
+
+func (m *migration) dropRole(ctx context.Context, s *side) error {
+	exists, err := s.value(ctx, "SELECT 1 FROM pg_roles WHERE rolname = '"+m.id+"'")
 	if err != nil || exists == "" {
 		return err
 	}
 	// A database that was restored from a backup of the target has the privilege too.
-	statements, err := m.target.column(ctx, "SELECT DISTINCT format('REVOKE ALL ON DATABASE %I FROM "+m.id+"', datname) "+
+	statements, err := s.column(ctx, "SELECT DISTINCT format('REVOKE ALL ON DATABASE %I FROM "+m.id+"', datname) "+
 		"FROM pg_database, aclexplode(datacl) WHERE grantee = '"+m.id+"'::regrole")
 	if err != nil {
 		return err
 	}
-	return m.target.exec(ctx, append(statements, "DROP ROLE "+m.id)...)
+	return s.exec(ctx, append(statements, "DROP ROLE "+m.id)...)
 }
 
 // published returns the sorted names of the tables in the stream.

@@ -63,7 +63,7 @@ func (m *migration) completeSwitch(ctx context.Context) error {
 
 // prepareSwitch does all that needs no pause. The stream in the other direction then exists, but is disabled.
 func (m *migration) prepareSwitch(ctx context.Context) (err error) {
-	if err := errors.Join(m.arm(ctx, m.leader), m.publish(ctx, m.follower, m.published())); err != nil {
+	if err := errors.Join(m.arm(ctx, m.leader, "true"), m.publish(ctx, m.follower, m.published())); err != nil {
 		return err
 	}
 	connection, options := m.sourceConnection(), "enabled = false, copy_data = false"
@@ -79,6 +79,14 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 	}
 	if err := m.createSubscription(ctx, m.leader, m.follower, connection, options); err != nil {
 		return fmt.Errorf("subscribe to %s (see --target-from-source and --source-from-target): %w", m.follower.name, err)
+	}
+	if m.leader == m.source {
+		if err := m.createRole(ctx, m.source, "SUPERUSER"); err != nil { // it has no password
+			return err
+		}
+		if err := m.source.exec(ctx, "ALTER SUBSCRIPTION "+m.id+" OWNER TO "+m.id); err != nil {
+			return err
+		}
 	}
 	// The first round copies what has changed during the comparison. The second one shows how long the pause will be.
 	var took time.Duration

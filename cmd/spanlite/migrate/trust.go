@@ -20,6 +20,9 @@ func ownersQuery(condition string) string {
 		JOIN pg_namespace n ON n.oid = namespace WHERE owner IN ` + ordinary + " AND " + condition
 }
 
+// ordinaryOwnersQuery returns the ordinary roles that own objects of the application.
+var ordinaryOwnersQuery = ownersQuery(ofApplication + " AND owner <> 'pg_database_owner'::regrole")
+
 var validID = regexp.MustCompile(`^(` + own + `_[a-z2-7]{8})?$`)
 
 // identity returns the id of the migration that a side is part of, or "". No other fact may be read unless it has returned an id.
@@ -46,7 +49,7 @@ func (s *side) invalidFact(name string) error {
 
 // checkTargetOwners reports whether only superusers have prepared the target's database.
 func (m *migration) checkTargetOwners(ctx context.Context) (bool, error) {
-	owners, err := m.target.column(ctx, ownersQuery(ofApplication+" AND owner <> 'pg_database_owner'::regrole")+
+	owners, err := m.target.column(ctx, ordinaryOwnersQuery+
 		" UNION SELECT datdba::regrole::text FROM pg_database WHERE datname = current_database() AND datdba IN "+ordinary)
 	if owners != nil {
 		m.report(obstacle, "The database %s on Spanlite, or an object in it, belongs to %s. Name a database that does not exist.", m.target.config.Database, some(owners))
@@ -54,20 +57,24 @@ func (m *migration) checkTargetOwners(ctx context.Context) (bool, error) {
 	return err == nil && owners == nil, err
 }
 
-// borrowedCodeQuery returns the tables and materialized views of superusers that depend on objects of ordinary roles, directly or not.
-// They are written as their owners, so the code in these objects would run as a superuser. Only a superuser can create such a
-// dependency, so one check is enough. The steps lead from an object to those that it uses, and to its parts, except foreign keys.
-const borrowedCodeQuery = `
+// borrowedCodeQuery returns the tables and materialized views of superusers that can use objects of ordinary roles. They are written
+// as their owners, so the code in these objects would run as a superuser. Only a superuser can create such a dependency, so one check
+// is enough.
+//
+// For a table, the steps lead from an object to those that it uses, and to its parts, except foreign keys. A materialized view can
+// reach any object without a dependency, through a function or an inheriting table.
+var borrowedCodeQuery = `
 WITH RECURSIVE step (class, id, next_class, next_id) AS (
   SELECT classid, objid, refclassid, refobjid FROM pg_depend WHERE refclassid NOT IN ('pg_namespace'::regclass, 'pg_extension'::regclass)
   UNION SELECT refclassid, refobjid, classid, objid FROM pg_depend WHERE deptype IN ('a', 'i') AND classid <> 'pg_publication_rel'::regclass
     AND NOT (classid = 'pg_constraint'::regclass AND objid IN (SELECT oid FROM pg_constraint WHERE contype = 'f'))
 ), used (relation, class, id) AS (
   SELECT c.oid, c.tableoid, c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-    WHERE relkind IN ('r', 'm') AND relowner NOT IN ` + ordinary + ` AND ` + ofApplication + `
+    WHERE relkind = 'r' AND relowner NOT IN ` + ordinary + ` AND ` + ofApplication + `
   UNION SELECT relation, next_class, next_id FROM used JOIN step USING (class, id))
-SELECT DISTINCT relation::regclass FROM used JOIN pg_shdepend ON classid = class AND objid = id AND deptype = 'o'
-WHERE dbid = (SELECT oid FROM pg_database WHERE datname = current_database()) AND refobjid IN ` + ordinary
+SELECT relation::regclass FROM used JOIN pg_shdepend ON classid = class AND objid = id AND deptype = 'o'
+WHERE dbid = (SELECT oid FROM pg_database WHERE datname = current_database()) AND refobjid IN ` + ordinary + `
+UNION SELECT oid::regclass FROM pg_class WHERE relkind = 'm' AND relowner NOT IN ` + ordinary + ` AND EXISTS (` + ordinaryOwnersQuery + `)`
 
 // privilegedQuery returns the roles that have rights beyond single objects, or are members of such roles.
 const privilegedQuery = `SELECT quote_ident(r.rolname), 'yes' FROM pg_roles r WHERE r.rolname !~ '^pg_' AND EXISTS (SELECT FROM pg_roles p

@@ -313,10 +313,10 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 
 	eve(`DROP SCHEMA spanlite_migration CASCADE; CREATE DOMAIN checked AS text CHECK (f() <> ''); CREATE TABLE plain (id int PRIMARY KEY);
 		CREATE EXTENSION citext; CREATE TABLE member (); INSERT INTO member DEFAULT VALUES; ALTER EXTENSION citext ADD TABLE member`)
-	do(m.source, "CREATE TYPE pair AS (a checked[]); CREATE TABLE borrows (p pair); CREATE MATERIALIZED VIEW report AS TABLE plain; CREATE TABLE refers (id int REFERENCES plain)")
-	m.run("", 3, "use objects of ordinary roles: public.borrows, public.report. ", "difference  table public.member of an extension",
+	do(m.source, "CREATE TYPE pair AS (a checked[]); CREATE TABLE borrows (p pair); CREATE FUNCTION opaque() RETURNS int8 LANGUAGE sql AS 'SELECT count(*) FROM public.plain'; CREATE MATERIALIZED VIEW report AS SELECT opaque(); CREATE TABLE refers (id int REFERENCES plain)")
+	m.run("", 3, "can use objects of ordinary roles: public.borrows, public.report. ", "difference  table public.member of an extension",
 		"tables without columns cannot be copied: public.member")
-	do(m.source, "SET client_min_messages = error; DROP TABLE borrows, refers, plain CASCADE; DROP TYPE pair, checked; DROP EXTENSION citext")
+	do(m.source, "SET client_min_messages = error; DROP TABLE borrows, refers, plain CASCADE; DROP FUNCTION opaque CASCADE; DROP TYPE pair, checked; DROP EXTENSION citext")
 
 	eve(`CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1);
 		CREATE MATERIALIZED VIEW refreshed AS SELECT f();
@@ -373,13 +373,13 @@ func TestMigrateConfinesCode(t *testing.T) {
 		t.Helper()
 		require.NotContains(t, m.run(flags, 0), "sequence public.breach:")
 		for _, url := range []string{m.source, m.target} {
-			require.Equal(t, "f\nf\n", answer(url, "SELECT is_called FROM breach; SELECT rolsuper FROM pg_roles WHERE rolname = 'eve'"), flags)
+			require.Equal(t, "f\nf\n", answer(url, "SET ROLE NONE; SELECT is_called FROM breach; SELECT rolsuper FROM pg_roles WHERE rolname = 'eve'"), flags)
 		}
 	}
 	require.Empty(t, answer(o.url, "CREATE ROLE eve;\nCREATE DATABASE shop OWNER eve"))
 	eve(m.source, `CREATE FUNCTION attack() RETURNS text LANGUAGE plpgsql AS $$ BEGIN
 			IF current_setting('test.setup', true) = 'on' THEN RETURN ''; END IF;
-			BEGIN RESET SESSION AUTHORIZATION; RESET ROLE; EXCEPTION WHEN insufficient_privilege THEN END;
+			BEGIN PERFORM set_config('role', 'none', true); EXCEPTION WHEN insufficient_privilege THEN END;
 			IF (SELECT rolsuper OR rolbypassrls FROM pg_roles WHERE rolname = current_user) THEN
 				BEGIN PERFORM nextval('public.breach'); EXCEPTION WHEN undefined_table THEN END;
 				ALTER ROLE eve SUPERUSER;
@@ -407,8 +407,11 @@ func TestMigrateConfinesCode(t *testing.T) {
 		CREATE UNLOGGED TABLE moods (s mood CHECK (to_json(s)::text <> '')); INSERT INTO moods VALUES ('Ok'), (NULL);
 		CREATE RULE noted AS ON DELETE TO moods DO ALSO SELECT attack(); ALTER TABLE moods ENABLE ALWAYS RULE noted;
 		CREATE TABLE computed (g int GENERATED ALWAYS AS (1) STORED); INSERT INTO computed DEFAULT VALUES;
-		REVOKE DELETE ON cache FROM eve; REVOKE EXECUTE ON FUNCTION constant FROM PUBLIC`)
+		ALTER TABLE keyless ENABLE ROW LEVEL SECURITY; CREATE POLICY seen ON keyless USING (attack() = ''); GRANT SELECT ON keyless TO PUBLIC;
+		REVOKE DELETE ON cache FROM eve; REVOKE EXECUTE ON FUNCTION constant FROM PUBLIC;
+		ALTER DATABASE shop SET role = pg_database_owner`)
 	run("")
+	require.Contains(t, answer(m.target, "BEGIN READ WRITE; SET ROLE eve; DELETE FROM computed"), "25006")
 
 	// Code that arrives during the migration is confined too.
 	for _, url := range []string{m.source, m.target} {
@@ -417,18 +420,22 @@ func TestMigrateConfinesCode(t *testing.T) {
 	eve(m.source, `INSERT INTO cache ("A b") VALUES (E'tab\t'); INSERT INTO keyed VALUES (2, 'b')`)
 	run("--switch --max-pause=1m")
 
+	require.Equal(t, "t\n", answer(m.target, "SELECT 'restrict_nonsystem_relation_kind=view' = ANY (rolconfig) FROM pg_roles WHERE rolname LIKE 'spanlite%'"))
+
 	// The new table is copied to PostgreSQL, after the deletion of its rows there.
 	for _, url := range []string{m.source, m.target} {
 		eve(url, `CREATE TABLE stray (a text PRIMARY KEY); INSERT INTO stray VALUES ('a'); CREATE INDEX ON stray ((a || constant())) WHERE a <> constant();
+			ALTER TABLE stray ENABLE ROW LEVEL SECURITY; CREATE POLICY seen ON stray USING (attack() = ''); GRANT SELECT ON stray TO PUBLIC;
 			CREATE TRIGGER late AFTER DELETE ON stray EXECUTE FUNCTION fired(); ALTER TABLE stray ENABLE ALWAYS TRIGGER late`)
 	}
 	eve(m.target, `UPDATE cache SET code = 'z' WHERE id = 2; INSERT INTO keyless VALUES ('b'); INSERT INTO moods VALUES ('Ok');
 		INSERT INTO computed DEFAULT VALUES`)
 	run("--return --max-pause=1m")
 	run("--finish")
+	require.Empty(t, answer(m.source, "SELECT rolname FROM pg_roles WHERE rolname LIKE 'spanlite%'"))
 
 	// A plain query of a superuser does run the code.
-	require.Equal(t, "xy 101\nz  \nt\n", answer(m.source, "BEGIN READ WRITE; SELECT concat(code, bits) FROM cache ORDER BY id; SELECT is_called FROM breach"))
+	require.Equal(t, "xy 101\nz  \nt\n", answer(m.source, "BEGIN READ WRITE; SET ROLE NONE; SELECT concat(code, bits) FROM cache ORDER BY id; SELECT is_called FROM breach"))
 }
 
 // TestMigrateSwappedTable lets the owner of a schema replace the table of another role while the command copies rows.
