@@ -79,8 +79,6 @@ var sourceChecks = []struct {
 	{note, "Spanlite has no tablespaces, so the objects in %s are stored like all others.",
 		"SELECT DISTINCT spcname FROM pg_class JOIN pg_tablespace t ON t.oid = reltablespace WHERE spcname <> 'pg_global'"},
 	{note, "Materialized views are refreshed on the follower, and not compared: %s.", "SELECT oid::regclass FROM pg_class WHERE relkind = 'm'"},
-	{difference, "Tables or materialized views of superusers can use objects of ordinary roles: %s. These roles could gain rights. Change the owners, unless you trust them.",
-		borrowedCodeQuery},
 	{difference, superuserStream, superuserStreamQuery},
 	{note, "The switch reads all %s large objects while writes are paused.", "SELECT count(*) FROM pg_largeobject_metadata HAVING count(*) > 0"},
 	{note, "The database sorts by the locale %s. Texts that differ only in symbols or rare characters can sort differently on Spanlite.",
@@ -93,9 +91,10 @@ var sourceChecks = []struct {
 }
 
 const (
-	// superuserStreamQuery returns the reasons why PostgreSQL cannot apply changes as the owners of the tables. Release 15 never does.
-	// Later ones stop if policies apply to the owner.
+	// superuserStreamQuery returns the reasons why the rights of the owners are not enough for PostgreSQL to apply changes.
 	superuserStreamQuery = `SELECT 'the table ' || oid::regclass || ' forces row-level security' FROM pg_class WHERE relrowsecurity AND relforcerowsecurity
+		UNION ALL SELECT 'the owner of ' || c.oid::regclass || ' may not use its schema' FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+			WHERE relkind = 'r' AND ` + ofApplication + ` AND NOT has_schema_privilege(relowner, n.oid, 'USAGE')
 		UNION ALL SELECT 'PostgreSQL has release 15' WHERE current_setting('server_version_num')::int < 160000`
 	superuserStream = "The stream back writes all tables as a superuser, because %s. The owners of the tables could gain its rights."
 

@@ -40,8 +40,8 @@ func defineFence(body string) string {
 		body + "; END$$"
 }
 
-// armCarried gives the trigger to the follower's tables that no stream carries. A copy would overwrite a write to them, whereas the
-// checksums find one in any other table.
+// armCarried gives the trigger to the follower's tables that no stream carries. A copy would overwrite a write to them. The other
+// tables get it at the first switch.
 func (m *migration) armCarried(ctx context.Context) error {
 	names := make([]string, len(m.unstreamed))
 	for i, t := range m.unstreamed {

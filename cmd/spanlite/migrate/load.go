@@ -92,6 +92,11 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 	if err := m.target.exec(ctx, "BEGIN", noUserCode, createOwnSchema, defineFence(open)); err != nil {
 		return err
 	}
+	if accept, err := m.checkStrangers(ctx, nil); err != nil {
+		return err
+	} else if err := m.target.exec(ctx, accept...); err != nil {
+		return err
+	}
 	if reason, err := m.source.value(ctx, superuserStreamQuery); err != nil {
 		return err
 	} else if reason != "" && m.Accept {

@@ -213,7 +213,7 @@ func inTurn(ctx context.Context, steps ...step) error {
 
 // follow brings the follower up to date, and compares the sides.
 func (m *migration) follow(ctx context.Context) error {
-	if err := inTurn(ctx, m.settle, m.findTables, m.armCarried); err != nil {
+	if err := inTurn(ctx, m.settle, m.findTables, m.recheckStrangers, m.armCarried); err != nil {
 		return err
 	}
 	for _, s := range []*side{m.follower, m.leader} {
@@ -226,7 +226,7 @@ func (m *migration) follow(ctx context.Context) error {
 
 // inspect only compares the sides.
 func (m *migration) inspect(ctx context.Context) error {
-	return m.compare(ctx, m.findTables, m.reportStrays, m.awaitCopy, m.catchUp, m.readCarried, m.listOutdated, m.compareRows)
+	return m.compare(ctx, m.findTables, m.recheckStrangers, m.reportStrays, m.awaitCopy, m.catchUp, m.readCarried, m.listOutdated, m.compareRows)
 }
 
 // compare compares the definitions, runs the steps, and gives the verdict. The steps need the stream, so they do not run if a table differs.

@@ -185,12 +185,11 @@ func (m *migration) politely(ctx context.Context, s *session, table string, stat
 }
 
 // createOwnSchema has the statements that create the tables of the migration.
-// Row-level security without policies keeps out the members of pg_write_all_data.
+// Row-level security without policies keeps the members of pg_write_all_data out of the facts.
 const createOwnSchema = `CREATE SCHEMA ` + own + `;
 CREATE TABLE ` + own + `.state (name text PRIMARY KEY, value text NOT NULL);
 CREATE TABLE ` + own + `.mark (id int PRIMARY KEY, value text NOT NULL);
-ALTER TABLE ` + own + `.state ENABLE ROW LEVEL SECURITY;
-ALTER TABLE ` + own + `.mark ENABLE ROW LEVEL SECURITY`
+ALTER TABLE ` + own + `.state ENABLE ROW LEVEL SECURITY`
 
 // fact returns a value from the table state, or "".
 func (s *session) fact(ctx context.Context, name string) (string, error) {
@@ -222,6 +221,7 @@ const (
 	factLeader     = "leader"       // source: the name of the leader, or "" while the migration is being removed
 	factSubscribed = "subscribed"   // source: the first subscription has been created
 	factAccepted   = "accepted "    // target: a definition that may differ
+	factTrusted    = "trusted "     // target: a role whose code may gain the rights of other owners
 	factRunAsOwner = "run as owner" // target: the stream back may write as a superuser
 	factDeferred   = "deferred "    // target: a statement to run after the copy
 	factHandedOver = "handed over"  // follower: the time at which it last had all changes

@@ -64,11 +64,7 @@ func (m *migration) createRole(ctx context.Context, s *side, attributes string) 
 		return err
 	}
 	settings := maps.Clone(textSettings)
-	if s == m.source {
-		// PostgreSQL applies changes in spite of this. But the code of one owner cannot leave temporary types for that of another.
-		settings[readOnly] = "on"
-	} else {
-		// PostgreSQL would also copy a view that has taken the name of a table.
+	if s == m.target { // PostgreSQL would also copy a view that has taken the name of a table
 		settings["restrict_nonsystem_relation_kind"] = "view"
 	}
 	statements := []string{"CREATE ROLE " + m.id + " LOGIN " + attributes, "GRANT CONNECT ON DATABASE " + quote.Ident(s.config.Database) + " TO " + m.id}
@@ -89,7 +85,7 @@ func (m *migration) dropRole(ctx context.Context, s *side) error {
 	if err != nil {
 		return err
 	}
-	return s.exec(ctx, append(statements, "DROP ROLE "+m.id)...)
+	return s.exec(ctx, append(statements, "DROP OWNED BY "+m.id, "DROP ROLE "+m.id)...)
 }
 
 // published returns the sorted names of the tables in the stream.
@@ -174,6 +170,11 @@ func (m *migration) subscribe(ctx context.Context) error {
 		return err
 	}
 	m.out.line("Copying the tables that are not in the stream to %s: %s.", m.follower.name, some(strays))
+	if m.follower == m.source {
+		if err := m.authorizeStreamBack(ctx); err != nil {
+			return err
+		}
+	}
 	for _, t := range m.streamed {
 		if !has(strays, t.name) {
 			continue

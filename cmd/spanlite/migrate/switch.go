@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // settleTimeout limits the steps that let the application write again. They also run after an interrupt.
@@ -66,25 +69,20 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 	if err := errors.Join(m.arm(ctx, m.leader, "true"), m.publish(ctx, m.follower, m.published())); err != nil {
 		return err
 	}
-	connection, options := m.sourceConnection(), "enabled = false, copy_data = false"
+	connection := m.sourceConnection()
 	if m.leader == m.source {
 		if connection, err = m.targetConnection(ctx); err != nil {
 			return err
 		}
-		more, err := m.streamBackOptions(ctx)
-		if err != nil {
-			return err
-		}
-		options += more
 	}
-	if err := m.createSubscription(ctx, m.leader, m.follower, connection, options); err != nil {
+	if err := m.createSubscription(ctx, m.leader, m.follower, connection, "enabled = false, copy_data = false"); err != nil {
 		return fmt.Errorf("subscribe to %s (see --target-from-source and --source-from-target): %w", m.follower.name, err)
 	}
 	if m.leader == m.source {
-		if err := m.createRole(ctx, m.source, "SUPERUSER"); err != nil { // it has no password
+		if err := m.createRole(ctx, m.source, ""); err != nil { // it has no password
 			return err
 		}
-		if err := m.source.exec(ctx, "ALTER SUBSCRIPTION "+m.id+" OWNER TO "+m.id); err != nil {
+		if err := m.authorizeStreamBack(ctx); err != nil {
 			return err
 		}
 	}
@@ -106,19 +104,43 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 	return nil
 }
 
-// streamBackOptions returns the further options of PostgreSQL's subscription. It fails if the subscription would write as a superuser,
-// and the user has not accepted that. The cause may be newer than the first check.
-func (m *migration) streamBackOptions(ctx context.Context) (string, error) {
+// authorizeStreamBack gives PostgreSQL's subscription to the role of the migration, and gives this role the rights to write the tables.
+//
+// Code in a table can get the rights of the subscription's owner, even if PostgreSQL runs it as the table's owner. So the role has only
+// the rights of the owners, unless one of them is a superuser or the user has accepted more.
+func (m *migration) authorizeStreamBack(ctx context.Context) error {
 	reason, err := m.source.value(ctx, superuserStreamQuery)
-	if err != nil || reason == "" {
-		return "", err
+	if err != nil {
+		return err
 	}
 	if accepted, err := m.target.fact(ctx, factRunAsOwner); err != nil {
-		return "", err
-	} else if accepted == "" && !m.Accept {
-		return "", fmt.Errorf(superuserStream+" Add --accept if you trust these owners", reason)
+		return err
+	} else if reason != "" && accepted == "" && !m.Accept { // the reason is newer than the first check
+		return fmt.Errorf(superuserStream+" Add --accept if you trust these owners", reason)
 	}
-	return m.source.value(ctx, "SELECT ', run_as_owner = true' WHERE current_setting('server_version_num')::int >= 160000")
+	var owners []string
+	for _, t := range m.streamed {
+		owners = append(owners, quote.Literal(t.owner))
+	}
+	// This has each owner, and whether it is a superuser.
+	isSuper, err := m.source.pairs(ctx, "SELECT r.oid::regrole, rolsuper FROM pg_roles r WHERE r.oid IN (SELECT "+actualOwner("owner::oid")+
+		" FROM unnest(ARRAY["+strings.Join(owners, ", ")+"]::regrole[]) owner)")
+	if err != nil {
+		return err
+	}
+	statements := []string{"GRANT USAGE ON SCHEMA " + own + " TO " + m.id, "GRANT SELECT, UPDATE ON " + own + ".mark TO " + m.id}
+	superuser := reason != "" || slices.Contains(slices.Collect(maps.Values(isSuper)), "t")
+	if superuser {
+		statements = append(statements, "ALTER ROLE "+m.id+" SUPERUSER")
+	} else if len(isSuper) > 0 {
+		statements = append(statements, "GRANT "+strings.Join(slices.Sorted(maps.Keys(isSuper)), ", ")+" TO "+m.id)
+	}
+	if recent, err := m.source.value(ctx, "SELECT current_setting('server_version_num')::int >= 160000"); err != nil {
+		return err
+	} else if recent == "t" { // release 15 always runs as the owner of the subscription
+		statements = append(statements, fmt.Sprintf("ALTER SUBSCRIPTION %s SET (password_required = false, run_as_owner = %t)", m.id, !superuser || reason != ""))
+	}
+	return m.source.exec(ctx, append(statements, "ALTER SUBSCRIPTION "+m.id+" OWNER TO "+m.id)...)
 }
 
 // pause fences the leader, and gives the follower the last changes.

@@ -3,6 +3,7 @@ package migrate
 import (
 	"context"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 )
@@ -19,9 +20,6 @@ func ownersQuery(condition string) string {
 		UNION ALL SELECT oprnamespace, oprowner FROM pg_operator UNION ALL SELECT extnamespace, extowner FROM pg_extension) o (namespace, owner)
 		JOIN pg_namespace n ON n.oid = namespace WHERE owner IN ` + ordinary + " AND " + condition
 }
-
-// ordinaryOwnersQuery returns the ordinary roles that own objects of the application.
-var ordinaryOwnersQuery = ownersQuery(ofApplication + " AND owner <> 'pg_database_owner'::regrole")
 
 var validID = regexp.MustCompile(`^(` + own + `_[a-z2-7]{8})?$`)
 
@@ -49,7 +47,7 @@ func (s *side) invalidFact(name string) error {
 
 // checkTargetOwners reports whether only superusers have prepared the target's database.
 func (m *migration) checkTargetOwners(ctx context.Context) (bool, error) {
-	owners, err := m.target.column(ctx, ordinaryOwnersQuery+
+	owners, err := m.target.column(ctx, ownersQuery(ofApplication+" AND owner <> 'pg_database_owner'::regrole")+
 		" UNION SELECT datdba::regrole::text FROM pg_database WHERE datname = current_database() AND datdba IN "+ordinary)
 	if owners != nil {
 		m.report(obstacle, "The database %s on Spanlite, or an object in it, belongs to %s. Name a database that does not exist.", m.target.config.Database, some(owners))
@@ -57,24 +55,57 @@ func (m *migration) checkTargetOwners(ctx context.Context) (bool, error) {
 	return err == nil && owners == nil, err
 }
 
-// borrowedCodeQuery returns the tables and materialized views of superusers that can use objects of ordinary roles. They are written
-// as their owners, so the code in these objects would run as a superuser. Only a superuser can create such a dependency, so one check
-// is enough.
+// actualOwner returns the expression for the role that acts as an owner. The owner of the database acts as pg_database_owner.
+func actualOwner(owner string) string {
+	return "CASE " + owner + " WHEN 'pg_database_owner'::regrole THEN (SELECT datdba FROM pg_database WHERE datname = current_database()) ELSE " + owner + " END"
+}
+
+// strangersQuery returns each ordinary role that owns code, and a table or materialized view whose owner's rights the role lacks.
+// Tables and types count as code, because their constraints and indexes can be changed at any moment.
+var strangersQuery = `
+WITH author (role) AS (
+  SELECT DISTINCT ` + actualOwner("owner") + ` FROM (SELECT relnamespace, relowner FROM pg_class WHERE relkind <> 'S' UNION SELECT pronamespace, proowner FROM pg_proc
+    UNION SELECT typnamespace, typowner FROM pg_type UNION SELECT oprnamespace, oprowner FROM pg_operator) o (namespace, owner)
+  JOIN pg_namespace n ON n.oid = namespace WHERE ` + ofApplication + `)
+SELECT role::regrole, min(c.oid::regclass::text) FROM author, pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+WHERE relkind IN ('r', 'm') AND ` + ofApplication + ` AND NOT pg_has_role(role, relowner, 'MEMBER') GROUP BY role`
+
+// checkStrangers reports the roles that could gain the rights of other owners. It returns the statements that note their acceptance.
 //
-// For a table, the steps lead from an object to those that it uses, and to its parts, except foreign keys. A materialized view can
-// reach any object without a dependency, through a function or an inheriting table.
-var borrowedCodeQuery = `
-WITH RECURSIVE step (class, id, next_class, next_id) AS (
-  SELECT classid, objid, refclassid, refobjid FROM pg_depend WHERE refclassid NOT IN ('pg_namespace'::regclass, 'pg_extension'::regclass)
-  UNION SELECT refclassid, refobjid, classid, objid FROM pg_depend WHERE deptype IN ('a', 'i') AND classid <> 'pg_publication_rel'::regclass
-    AND NOT (classid = 'pg_constraint'::regclass AND objid IN (SELECT oid FROM pg_constraint WHERE contype = 'f'))
-), used (relation, class, id) AS (
-  SELECT c.oid, c.tableoid, c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-    WHERE relkind = 'r' AND relowner NOT IN ` + ordinary + ` AND ` + ofApplication + `
-  UNION SELECT relation, next_class, next_id FROM used JOIN step USING (class, id))
-SELECT relation::regclass FROM used JOIN pg_shdepend ON classid = class AND objid = id AND deptype = 'o'
-WHERE dbid = (SELECT oid FROM pg_database WHERE datname = current_database()) AND refobjid IN ` + ordinary + `
-UNION SELECT oid::regclass FROM pg_class WHERE relkind = 'm' AND relowner NOT IN ` + ordinary + ` AND EXISTS (` + ordinaryOwnersQuery + `)`
+// Each table is read and written as its owner. That is no barrier between owners: a table can use the objects of another role, and in
+// PostgreSQL, the code of one role can influence what later code in the same session calls.
+func (m *migration) checkStrangers(ctx context.Context, trusted map[string]string) (accept []string, err error) {
+	tables, err := m.source.pairs(ctx, strangersQuery)
+	for _, role := range slices.Sorted(maps.Keys(tables)) {
+		if _, ok := trusted[role]; ok {
+			continue
+		}
+		m.report(difference, "The role %s owns objects, but not all tables, such as %s. Its code could gain the rights of their owners. "+
+			"Add --accept if you trust it.", role, tables[role])
+		if m.Accept {
+			accept = append(accept, remember(factTrusted+role, ""))
+		}
+	}
+	return accept, err
+}
+
+// recheckStrangers is checkStrangers for a migration that has begun. It follows findTables, so it has seen the owners of all tables that
+// the run will use.
+func (m *migration) recheckStrangers(ctx context.Context) error {
+	trusted, err := m.target.facts(ctx, factTrusted)
+	if err != nil {
+		return err
+	}
+	before := m.out.stoppers
+	accept, err := m.checkStrangers(ctx, trusted)
+	if err != nil {
+		return err
+	}
+	if m.out.stoppers > before {
+		return ErrDiffers
+	}
+	return m.target.exec(ctx, accept...)
+}
 
 // privilegedQuery returns the roles that have rights beyond single objects, or are members of such roles.
 const privilegedQuery = `SELECT quote_ident(r.rolname), 'yes' FROM pg_roles r WHERE r.rolname !~ '^pg_' AND EXISTS (SELECT FROM pg_roles p

@@ -244,7 +244,8 @@ func TestMigrateReports(t *testing.T) {
 	c := newCluster(t, 1)
 	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: o.url, target: strings.Replace(c.nodes[0].libpqURL(), "defaultdb", "shop", 1)}
 	both := func(statement string) {
-		require.Empty(t, answer(m.target, "BEGIN READ WRITE; "+statement+"; COMMIT")+answer(m.source, statement))
+		statement = "BEGIN READ WRITE; " + statement + "; COMMIT"
+		require.Empty(t, answer(m.target, statement)+answer(m.source, statement))
 	}
 	plant := func(statement string) {
 		require.NotRegexp(t, `\w{5}: `, answer(m.target, "BEGIN READ WRITE; "+statement+"; COMMIT"))
@@ -285,6 +286,10 @@ func TestMigrateReports(t *testing.T) {
 	m.run("", 0, "The application writes to PostgreSQL")
 	require.Empty(t, answer(m.source, "UPDATE late SET n = n + 1"))
 	m.run("--switch --max-pause=1m", 0)
+	both("CREATE ROLE author; CREATE TYPE mood AS ENUM (); ALTER TYPE mood OWNER TO author")
+	m.run("", 3, "The role author owns objects, but not all tables")
+	m.run("--accept --skip-checksums", 0)
+	m.run("--check --skip-checksums", 0)
 	m.run("--finish", 0, "The database on PostgreSQL gets no more changes")
 	require.Equal(t, "3\n3\n", answer(m.target, "UPDATE late SET n = n RETURNING n;\nSELECT nextval('item_id_seq')"))
 }
@@ -313,10 +318,11 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 
 	eve(`DROP SCHEMA spanlite_migration CASCADE; CREATE DOMAIN checked AS text CHECK (f() <> ''); CREATE TABLE plain (id int PRIMARY KEY);
 		CREATE EXTENSION citext; CREATE TABLE member (); INSERT INTO member DEFAULT VALUES; ALTER EXTENSION citext ADD TABLE member`)
-	do(m.source, "CREATE TYPE pair AS (a checked[]); CREATE TABLE borrows (p pair); CREATE FUNCTION opaque() RETURNS int8 LANGUAGE sql AS 'SELECT count(*) FROM public.plain'; CREATE MATERIALIZED VIEW report AS SELECT opaque(); CREATE TABLE refers (id int REFERENCES plain)")
-	m.run("", 3, "can use objects of ordinary roles: public.borrows, public.report. ", "difference  table public.member of an extension",
+	eve("ALTER TABLE plain OWNER TO pg_database_owner")
+	do(m.source, "CREATE TABLE borrows (a checked)")
+	m.run("", 3, "The role eve owns objects, but not all tables, such as public.borrows", "difference  table public.member of an extension",
 		"tables without columns cannot be copied: public.member")
-	do(m.source, "SET client_min_messages = error; DROP TABLE borrows, refers, plain CASCADE; DROP FUNCTION opaque CASCADE; DROP TYPE pair, checked; DROP EXTENSION citext")
+	do(m.source, "SET client_min_messages = error; DROP TABLE borrows, plain; DROP TYPE checked; DROP EXTENSION citext")
 
 	eve(`CREATE TABLE item (id int PRIMARY KEY); INSERT INTO item VALUES (1);
 		CREATE MATERIALIZED VIEW refreshed AS SELECT f();
@@ -422,6 +428,14 @@ func TestMigrateConfinesCode(t *testing.T) {
 
 	require.Equal(t, "t\n", answer(m.target, "SELECT 'restrict_nonsystem_relation_kind=view' = ANY (rolconfig) FROM pg_roles WHERE rolname LIKE 'spanlite%'"))
 
+	// PostgreSQL fires this trigger outside of a restricted operation, and runs the query of its cursor at the commit.
+	for _, url := range []string{m.source, m.target} {
+		eve(url, `CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN IF to_regclass(''spanlite_jobs'') IS NULL
+				THEN EXECUTE ''DECLARE c CURSOR WITH HOLD FOR SELECT public.attack()''; END IF; RETURN NULL; END';
+			CREATE TRIGGER late AFTER TRUNCATE ON keyed EXECUTE FUNCTION hold(); ALTER TABLE keyed ENABLE ALWAYS TRIGGER late`)
+	}
+	eve(m.target, "TRUNCATE keyed")
+
 	// The new table is copied to PostgreSQL, after the deletion of its rows there.
 	for _, url := range []string{m.source, m.target} {
 		eve(url, `CREATE TABLE stray (a text PRIMARY KEY); INSERT INTO stray VALUES ('a'); CREATE INDEX ON stray ((a || constant())) WHERE a <> constant();
@@ -448,7 +462,7 @@ func TestMigrateSwappedTable(t *testing.T) {
 		SET ROLE eve; CREATE FUNCTION s.swap() RETURNS bool LANGUAGE plpgsql AS 'BEGIN IF current_database() = ''shop''
 			THEN DROP TABLE s.secret; CREATE UNLOGGED TABLE s.secret (value text); END IF; RETURN true; END';
 		CREATE UNLOGGED TABLE s.first (n int CHECK (s.swap())); INSERT INTO s.first VALUES (1)`))
-	m.run("", 1, "it belongs to eve instead of ann")
+	m.run("--accept", 1, "it belongs to eve instead of ann")
 	require.Empty(t, answer(m.target, "TABLE s.secret"))
 }
 
