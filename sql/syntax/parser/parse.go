@@ -46,6 +46,7 @@ type parser struct {
 	scan scanner
 
 	depth    int
+	nesting  int // number of parsers that wait for this one; see again
 	logicals int
 	maxParam int
 	paramPos ast.Pos
@@ -187,7 +188,7 @@ func (p *parser) finish(err *error) {
 	}
 	p.src = ""
 	p.scan = scanner{}
-	p.interrupted, p.steps = nil, 0
+	p.interrupted, p.steps, p.nesting = nil, 0, 0
 	const keep = 4096 // do not keep the memory of large statements
 	if cap(p.toks) > keep || cap(p.carriers) > keep {
 		p.toks, p.carriers, p.spare = nil, nil, nil

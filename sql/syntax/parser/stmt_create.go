@@ -1,7 +1,6 @@
 package parser
 
 import (
-	"errors"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -454,8 +453,7 @@ func (p *parser) createFunction(pos ast.Pos, replace bool) ast.Statement {
 	return s
 }
 
-// atomicBody parses the statements of BEGIN ATOMIC up to END. Each statement is parsed separately. Its text is padded with blanks
-// on the left, so that the positions of errors are correct.
+// atomicBody parses the statements of BEGIN ATOMIC up to END. Each statement is parsed separately.
 func (p *parser) atomicBody() []ast.Statement {
 	body := []ast.Statement{}
 	for depth := 0; ; {
@@ -472,11 +470,8 @@ func (p *parser) atomicBody() []ast.Statement {
 		}
 		if p.i > start {
 			if p.toks[start].kw == kwReturn {
-				text := strings.Repeat(" ", int(p.toks[start].end)) + p.src[p.toks[start].end:p.toks[p.i-1].end]
-				e, err := ParseExpr(text)
-				if e, ok := errors.AsType[*sqlstate.Error](err); ok {
-					p.bail(e)
-				}
+				var e ast.Expr
+				p.again(p.toks[start].end, func(q *parser) { e = q.expr() })
 				body = append(body, &ast.Select{Pos: ast.Pos(p.toks[start].pos), Body: &ast.SelectCore{Targets: []*ast.Target{{Pos: e.Position(), Expr: e}}}})
 			} else {
 				body = append(body, p.apart(start))
@@ -491,13 +486,33 @@ func (p *parser) atomicBody() []ast.Statement {
 
 // apart parses the tokens from start up to the current one as a separate statement. The current token is a semicolon or a
 // bracket.
-func (p *parser) apart(start int) ast.Statement {
-	from := p.toks[start].pos
-	st, err := ParseOne(strings.Repeat(" ", int(from)) + p.src[from:p.toks[p.i-1].end])
-	if e, ok := errors.AsType[*sqlstate.Error](err); ok {
-		p.bail(e)
+func (p *parser) apart(start int) (st ast.Statement) {
+	p.again(p.toks[start].pos, func(q *parser) { st = asSchemaChange(q.statement()) })
+	return st
+}
+
+// nestingMax is the maximum nesting of parser.again. No valid statement has more than one level.
+const nestingMax = 3
+
+// again passes the text from an offset up to the current token to another parser. parse must read all of it.
+func (p *parser) again(from int32, parse func(q *parser)) {
+	if p.nesting == nestingMax {
+		p.bail(sqlstate.New(sqlstate.StatementTooComplex, "statements are nested too deeply").At(int(from)))
 	}
-	return st.AST
+	err := func() (err error) {
+		q := parsers.Get().(*parser)
+		defer q.finish(&err)
+		q.begin(p.src[:p.toks[p.i-1].end])
+		q.scan.pos, q.nesting, q.interrupted = int(from), p.nesting+1, p.interrupted
+		q.scanStatement()
+		parse(q)
+		q.expectEnd()
+		return nil
+	}()
+	if err != nil {
+		p.bail(sqlstate.From(err))
+	}
+	p.step(1)
 }
 
 // paramName parses the name of a parameter (type_function_name).
