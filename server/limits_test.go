@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -221,4 +222,48 @@ func TestLongSources(t *testing.T) {
 	// The longest path that is accepted can be evaluated.
 	require.Equal(t, "[f]", c.line("select '{}'::jsonb @? ('$' || repeat('.a', 30000))::jsonpath"))
 	require.Equal(t, "[t]", c.line("select '1'::jsonb @? ('$' || repeat('[0]', 20000))::jsonpath"))
+}
+
+// TestLargeResults evaluates short expressions whose results would need several times the memory for queries.
+func TestLargeResults(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	cfg.SQLMemoryBytes = 16 << 20
+	node := startNode(t, cfg)
+	xs, zeros := strings.Repeat("x,", 89)+"x", "('$[' || repeat('0,', 89) || '0]"
+	columns := make([]string, 90)
+	for i := range columns {
+		columns[i] = fmt.Sprint("x as a", i)
+	}
+	for name, statement := range map[string]string{
+		"array":               "perform to_jsonb(array[" + xs + "])",
+		"row":                 "perform to_json(row(" + xs + "))",
+		"arguments":           "perform json_array(" + xs + ")",
+		"array of a function": "perform to_jsonb(array_replace(array_fill('b'::text, array[90]), 'b', x))",
+		"row of a table":      "create temp table wide as select " + strings.Join(columns, ","),
+		"padding in a cast":   "perform array_fill('a'::text, array[90])::char(400000)[]",
+		"short padding":       "perform array_fill('a'::text, array[9000])::char(4000)[]",
+		"padding of bits":     "perform array_fill(B'1', array[90])::bit(3200000)[]",
+		"padding in input":    "create temp table t (a char(400000)[]); perform ('(\"{' || repeat('a,', 89) || 'a}\")')::t",
+		"exponents":           "perform ('{' || repeat('1e4000,', 20000) || '1}')::numeric[]",
+		"exponents in JSON":   "perform ('[' || repeat('1e4000,', 30000) || '1]')::jsonb",
+		"exponents in a path": "perform ('$[' || repeat('1e4000,', 30000) || '1]')::jsonpath",
+		"array of a path":     "perform jsonb_path_query_array(to_jsonb(x), " + zeros + "')::jsonpath)",
+		"results of a method": "perform jsonb_path_query_first(jsonb_build_object('a', x), " + zeros + ".keyvalue()')::jsonpath)",
+		"operand in a path":   "perform jsonb_path_exists(to_jsonb(array_fill(1, array[999])), ('$[' || repeat('0 to last,', 999) || '0] == 2')::jsonpath)",
+		"replacement":         "perform regexp_replace(x, '.+', repeat('\\&', 90))",
+		"headline":            "perform ts_headline('simple', repeat('a ', 5000), 'a', 'HighlightAll=on, StartSel=' || left(x, 30000))",
+		"headlines in JSON":   "perform ts_headline('simple', to_jsonb(array_fill('a'::text, array[5000])), 'a', 'StartSel=' || left(x, 30000))",
+		"normal form":         "perform normalize(repeat(U&'\\FDFA', 1000000), nfkd)",
+		"raise":               "raise debug '" + strings.Repeat("% ", 90) + "', " + xs,
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := connectTo(t, ctx, node)
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			err := c.exec(ctx, "do $$ declare x text = repeat('a', 1500000); begin "+statement+"; end $$")
+			runtime.ReadMemStats(&after)
+			require.Equal(t, "53200", code(err), "%v", err)
+			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(100<<20), "the error must come before the result is made")
+		})
+	}
 }

@@ -121,6 +121,15 @@ func (s *rowStore) addVecs(cols []*types.Vec, b *types.Batch) error {
 		if !narrow {
 			count, wideBytes = nextRows(cols, b, k)
 		}
+		if wideBytes >= batchBytes && s.mem.pool != nil { // all columns may refer to one large value
+			row := make(types.Row, len(cols))
+			for c, v := range cols {
+				row[c] = v.Get(b.RowAt(k))
+			}
+			if err := (&types.Meter{Memory: s.mem.pool}).RoomForParts(row); err != nil {
+				return err
+			}
+		}
 		t := s.tail(wideBytes)
 		count = min(count, types.BatchSize-t.N)
 		var size int64

@@ -621,11 +621,15 @@ func (w *writer) insert(row types.Row) error {
 }
 
 // encode sets w.value to the encoded row.
-func (w *writer) encode(row types.Row) {
+func (w *writer) encode(row types.Row) error {
+	if err := w.r.ec.Meter.RoomForParts(row); err != nil {
+		return err
+	}
 	w.value = w.codec.AppendRow(w.value[:0], row)
 	if w.stamps {
 		w.value = rowenc.AppendStamp(w.value, w.r.txn().XID())
 	}
+	return nil
 }
 
 // putRow writes a row and its index entries.
@@ -634,7 +638,9 @@ func (w *writer) putRow(row types.Row) error {
 	if w.key, err = w.codec.AppendRowKey(w.key[:0], row); err != nil {
 		return err
 	}
-	w.encode(row)
+	if err := w.encode(row); err != nil {
+		return err
+	}
 	if err := w.insertKey(w.key, w.value, !w.t.HasRowID()); err != nil {
 		return err
 	}
@@ -779,7 +785,9 @@ func (w *writer) update(old, row types.Row, oldKey []byte) error {
 	if w.key, err = w.codec.AppendRowKey(w.key[:0], row); err != nil {
 		return err
 	}
-	w.encode(row)
+	if err := w.encode(row); err != nil {
+		return err
+	}
 	if !bytes.Equal(w.key, oldKey) {
 		if err := w.r.writes.delete(oldKey); err != nil {
 			return err

@@ -132,7 +132,7 @@ func coerceUnknown(s *types.Settings, e Expr, to *types.T, context types.CastCon
 		}
 		if to.Typmod != -1 {
 			var err error
-			d, err = types.CoerceTypmod(d, to, context == types.CastExplicit)
+			d, err = s.CoerceTypmod(d, to, context == types.CastExplicit)
 			if err != nil {
 				break // as in PostgreSQL, the error occurs at execution
 			}

@@ -186,6 +186,14 @@ func (ec *EvalContext) Step(n int) error {
 // Room returns an error if there is not enough memory for a value of n bytes.
 func (ec *EvalContext) Room(n int64) error { return ec.Meter.Room(n) }
 
+// roomForParts is types.Meter.RoomForParts. Like Step, it needs no context.
+func (ec *EvalContext) roomForParts(parts []types.Datum) error {
+	if ec == nil {
+		return nil
+	}
+	return ec.MeterOrNil().RoomForParts(parts)
+}
+
 // CanceledOrNoRoom combines Canceled and Room, for long work that holds n bytes.
 func (ec *EvalContext) CanceledOrNoRoom(n int64) error {
 	if err := ec.Canceled(); err != nil {

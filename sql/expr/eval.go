@@ -76,6 +76,12 @@ func (e *Call) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 		ec.stack = append(ec.stack, d)
 	}
 	args := ec.stack[base:len(ec.stack):len(ec.stack)]
+	if len(args) > fewArgs {
+		if err := ec.roomForParts(args); err != nil {
+			ec.stack = ec.stack[:base]
+			return types.Null, err
+		}
+	}
 	d, err := fn.FnN(ec, e, args)
 	if d.MayBeLarge() && err == nil {
 		err = ec.Meter.Keep(d, args...)
@@ -83,6 +89,9 @@ func (e *Call) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 	ec.stack = ec.stack[:base]
 	return d, err
 }
+
+// fewArgs is the number of arguments above which they count as the parts of the result, as for json_array.
+const fewArgs = 4
 
 func errNotScalar(fn *Function) error {
 	switch fn.Kind {
@@ -392,6 +401,9 @@ func (e *ArrayExpr) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 		}
 		elems = append(elems, d)
 	}
+	if err := ec.roomForParts(elems); err != nil {
+		return types.Null, err
+	}
 	if e.T.OID == types.OIDOidVector || e.T.OID == types.OIDInt2Vector {
 		if e.Nested || slices.ContainsFunc(elems, types.Datum.IsNull) {
 			return types.Null, sqlstate.New(sqlstate.DatatypeMismatch, "array is not a valid %s", e.T.Name)
@@ -441,7 +453,7 @@ func (e *RowExpr) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 		}
 		r.Fields[i], r.Types[i], r.Names[i] = d, e.T.Fields[i].Type, e.T.Fields[i].Name
 	}
-	return types.NewRecordDatum(r), nil
+	return types.NewRecordDatum(r), ec.roomForParts(r.Fields)
 }
 
 // Eval implements Expr.

@@ -658,6 +658,9 @@ func (x *interpreter) format(format string, args []*plpgsql.SQL) (string, error)
 			if null {
 				text = "<NULL>"
 			}
+			if err := x.ec.Room(2 * int64(b.Len()+len(text))); err != nil { // growing the buffer copies it
+				return "", err
+			}
 			b.WriteString(text)
 			args = args[1:]
 		}

@@ -466,7 +466,7 @@ func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		if err != nil {
 			return Null, err
 		}
-		return CoerceTypmod(d, t, false)
+		return s.CoerceTypmod(d, t, false)
 	case OIDInet, OIDCidr:
 		return parseInetBinary(buf, t.OID == OIDCidr)
 	case OIDTSVector, OIDTSQuery:
@@ -505,7 +505,7 @@ func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 	if t.OID == OIDName {
 		return NewString(TruncateName(string(buf))), nil
 	}
-	return CoerceTypmod(NewBytesOf(t.Family, buf), t, false)
+	return s.CoerceTypmod(NewBytesOf(t.Family, buf), t, false)
 }
 
 func parseArrayBinary(t *T, buf []byte, s *Settings) (Datum, error) {

@@ -103,7 +103,7 @@ func withTypmod(fn CastFunc, to *T) CastFunc {
 		if err != nil {
 			return Null, err
 		}
-		return CoerceTypmod(d, to, explicit)
+		return s.CoerceTypmod(d, to, explicit)
 	}
 }
 
@@ -123,14 +123,22 @@ func Cast(s *Settings, d Datum, from, to *T) (Datum, error) {
 }
 
 // CoerceTypmod applies the modifier of t to a value of t's type. Unless explicit is set, truncating anything but blanks is an
-// error (22001).
-func CoerceTypmod(d Datum, t *T, explicit bool) (Datum, error) {
+// error (22001). s may be nil.
+func (s *Settings) CoerceTypmod(d Datum, t *T, explicit bool) (Datum, error) {
 	if t.Typmod == -1 || d.IsNull() {
 		return d, nil
 	}
 	if t.Elem != nil {
-		return coerceArrayTypmod(d, t, explicit)
+		return s.coerceArrayTypmod(d, t, explicit)
 	}
+	out, err := coerceScalarTypmod(d, t, explicit)
+	if err != nil || out.p == d.p {
+		return out, err
+	}
+	return out, s.MeterOrNil().KeepGrown(out, d.Size()) // padding can add megabytes to each element of an array
+}
+
+func coerceScalarTypmod(d Datum, t *T, explicit bool) (Datum, error) {
 	if t.Definition != nil {
 		return d, t.Definition.Modifier.Fits(d.Bytes(), int(t.Typmod))
 	}
@@ -185,12 +193,12 @@ func CoerceTypmod(d Datum, t *T, explicit bool) (Datum, error) {
 	return d, nil
 }
 
-func coerceArrayTypmod(d Datum, t *T, explicit bool) (Datum, error) {
+func (s *Settings) coerceArrayTypmod(d Datum, t *T, explicit bool) (Datum, error) {
 	a := *d.Array()
 	a.Elem = t.Elem
 	a.Elems = make([]Datum, len(a.Elems))
 	for i, e := range d.Array().Elems {
-		c, err := CoerceTypmod(e, t.Elem, explicit)
+		c, err := s.CoerceTypmod(e, t.Elem, explicit)
 		if err != nil {
 			return Null, err
 		}
@@ -213,8 +221,8 @@ func cutChars(s string, n int) (head, tail string) {
 	return s, ""
 }
 
-func castTypmod(_ *Settings, d Datum, _, to *T, explicit bool) (Datum, error) {
-	return CoerceTypmod(d, to, explicit)
+func castTypmod(s *Settings, d Datum, _, to *T, explicit bool) (Datum, error) {
+	return s.CoerceTypmod(d, to, explicit)
 }
 
 func castToText(s *Settings, d Datum, from, to *T, explicit bool) (Datum, error) {
@@ -226,7 +234,7 @@ func castToText(s *Settings, d Datum, from, to *T, explicit bool) (Datum, error)
 	if to.OID == OIDName {
 		return NewString(TruncateName(out.Str())), nil
 	}
-	return CoerceTypmod(out, to, explicit)
+	return s.CoerceTypmod(out, to, explicit)
 }
 
 func castFromText(s *Settings, d Datum, from, to *T, explicit bool) (Datum, error) {
@@ -244,7 +252,7 @@ func castFromText(s *Settings, d Datum, from, to *T, explicit bool) (Datum, erro
 	if err != nil {
 		return Null, err
 	}
-	return CoerceTypmod(out, to, explicit)
+	return s.CoerceTypmod(out, to, explicit)
 }
 
 // baseForInput returns t without its modifier. The caller applies the modifier afterwards, because an explicit cast truncates

@@ -179,8 +179,8 @@ func appendExtensionText(dst []byte, t *T, d Datum, s *Settings) []byte {
 
 // extensionDatum returns the result of Definition.Parse or Definition.Receive as a value of the type t.
 func extensionDatum(t *T, value []byte, err error) (Datum, error) {
-	if err != nil {
-		return Null, err
+	if err == nil && t.Typmod != -1 {
+		err = t.Definition.Modifier.Fits(value, int(t.Typmod))
 	}
-	return CoerceTypmod(NewBytesOf(t.Family, value), t, false)
+	return NewBytesOf(t.Family, value), err
 }

@@ -326,7 +326,8 @@ func (p *jsonParser) number() (JSONValue, error) {
 	if err != nil {
 		return nil, err
 	}
-	return JSONFromNumeric(n), nil
+	v := JSONFromNumeric(n)
+	return v, p.meter.KeepGrown(NewBytes(v), int64(p.i-start))
 }
 
 func (p *jsonParser) str() (string, error) {

@@ -16,7 +16,11 @@ const jsonPathVersion = 1
 func ParseJSONPath(text string, m *Meter) (*jsonpath.Path, error) {
 	path, err := jsonpath.Parse(text, func(digits string) (string, error) {
 		n, err := ParseNumeric(digits)
-		return n.String(), err
+		if err != nil {
+			return "", err
+		}
+		s := n.String()
+		return s, m.KeepGrown(NewString(s), int64(len(digits)))
 	}, m.Step)
 	var e *jsonpath.Error
 	if !errors.As(err, &e) {

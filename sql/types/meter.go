@@ -1,6 +1,9 @@
 package types
 
-import "unsafe"
+import (
+	"slices"
+	"unsafe"
+)
 
 // Meter limits the time and memory of an evaluation. Functions whose work grows with their input report progress to Step. They
 // call Room before they make a value that may be much larger than their input. A nil Meter sets no limits. A Meter belongs to one
@@ -16,7 +19,7 @@ type Meter struct {
 	steps int
 	// large counts the calls of Memory.Made.
 	large int
-	// rowBytes is the size of the rows that KeepRow has not accounted for yet.
+	// rowBytes is the size of the rows and values that KeepRow and KeepGrown have not accounted for yet.
 	rowBytes int64
 	// failed is the error that has stopped the current conversion to text. See AppendLongText.
 	failed error
@@ -152,8 +155,16 @@ func (m *Meter) KeepVec(v *Vec, n int) error {
 
 // Keep accounts for a value that a function has returned. It does not count a value that is part of one of the arguments.
 func (m *Meter) Keep(d Datum, args ...Datum) error {
+	if m == nil || m.Memory == nil {
+		return nil
+	}
+	if d.fam == FamArray && !slices.ContainsFunc(args, func(a Datum) bool { return a.p == d.p }) {
+		if err := m.RoomForParts(d.Array().Elems); err != nil {
+			return err
+		}
+	}
 	p, n := d.Large()
-	if p == nil || m == nil || m.Memory == nil {
+	if p == nil {
 		return nil
 	}
 	for _, a := range args {
@@ -162,6 +173,44 @@ func (m *Meter) Keep(d Datum, args ...Datum) error {
 		}
 	}
 	return m.made(p, n)
+}
+
+// RoomForParts returns an error if there is not enough memory for a copy of each part of a new array or record. The parts may all share
+// the memory of one value. But whatever converts or stores the whole makes these copies. The largest part is left out, because one copy
+// of it is no larger than the input.
+func (m *Meter) RoomForParts(parts []Datum) error {
+	var size, largest, checked int64
+	for _, d := range parts {
+		n := d.Size() - datumSize
+		size, largest = size+min(n, largest), max(n, largest)
+		if size > checked+checked/8+LargeBytes { // stop early, because Size reads all nested parts
+			if err := m.Room(size); err != nil {
+				return err
+			}
+			checked = size
+		}
+	}
+	return nil
+}
+
+// grownBytes is the growth from which KeepGrown accounts for a value.
+const grownBytes = 128
+
+// KeepGrown accounts for a new value until it is garbage collected, if it is much larger than the from bytes that it was made of. It is
+// for the parts of a result, of which there can be any number. It adds up small values, as KeepRow does.
+func (m *Meter) KeepGrown(d Datum, from int64) error {
+	n := d.Size()
+	if n < from+grownBytes || m == nil {
+		return nil
+	}
+	if err := m.Step(int(n)); err != nil || m.Memory == nil {
+		return err
+	}
+	if m.rowBytes += n; m.rowBytes < LargeBytes {
+		return nil
+	}
+	n, m.rowBytes = m.rowBytes, 0
+	return m.made((*byte)(d.p), n)
 }
 
 // KeepRow accounts for a row that a function collects, until the row is garbage collected. It adds up small rows, and charges them to

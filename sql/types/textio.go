@@ -363,7 +363,11 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 		if err == nil && t.Typmod != -1 {
 			v, err = applyNumericTypmod(v, t.Typmod)
 		}
-		return NewNumeric(v), err
+		if err != nil {
+			return Null, err
+		}
+		d := NewNumeric(v)
+		return d, s.MeterOrNil().KeepGrown(d, int64(len(text))) // an exponent stands for up to 131,071 digits
 	case OIDBytea:
 		b, err := parseBytea(text)
 		return NewBytes(b), err
@@ -405,7 +409,7 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 		if err != nil {
 			return Null, err
 		}
-		return CoerceTypmod(d, t, false)
+		return s.CoerceTypmod(d, t, false)
 	case OIDMacaddr:
 		return parseMacaddr(text)
 	case OIDMacaddr8:
@@ -417,7 +421,7 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 	case OIDName:
 		return NewString(TruncateName(text)), nil
 	case OIDVarchar, OIDBpchar:
-		return CoerceTypmod(NewBytesOf(t.Family, NewString(text).Bytes()), t, false)
+		return s.CoerceTypmod(NewBytesOf(t.Family, NewString(text).Bytes()), t, false)
 	case OIDAclitem:
 		a, err := ParseACLItem(text)
 		return NewString(a.String()), err

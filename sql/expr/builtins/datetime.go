@@ -534,7 +534,7 @@ func datetimeFunctions() []*expr.Function {
 		})),
 		nowFn("now"), nowFn("transaction_timestamp"), nowFn("current_timestamp"),
 		stable(fn1("current_timestamp", timestamptz, int4, func(ec *ctx, a datum) (datum, error) {
-			return types.CoerceTypmod(types.NewInt(ec.TxnTime), timestamptz.WithTypmod(int32(a.Int())), true)
+			return ec.CoerceTypmod(types.NewInt(ec.TxnTime), timestamptz.WithTypmod(int32(a.Int())), true)
 		})),
 		stable(fn0("statement_timestamp", timestamptz, func(ec *ctx) (datum, error) { return types.NewInt(ec.StmtTime), nil })),
 		expr.Nondeterministic(fn0("clock_timestamp", timestamptz, func(ec *ctx) (datum, error) { return types.NewInt(clockNow(ec)), nil })),
@@ -546,7 +546,7 @@ func datetimeFunctions() []*expr.Function {
 		})),
 		stable(fn0("localtimestamp", timestamp, func(ec *ctx) (datum, error) { return types.NewInt(types.ToLocal(ec.TxnTime, ec.Location)), nil })),
 		stable(fn1("localtimestamp", timestamp, int4, func(ec *ctx, a datum) (datum, error) {
-			return types.CoerceTypmod(types.NewInt(types.ToLocal(ec.TxnTime, ec.Location)), timestamp.WithTypmod(int32(a.Int())), true)
+			return ec.CoerceTypmod(types.NewInt(types.ToLocal(ec.TxnTime, ec.Location)), timestamp.WithTypmod(int32(a.Int())), true)
 		})),
 		stable(fn0("localtime", time_, func(ec *ctx) (datum, error) {
 			_, us := types.SplitTimestamp(types.ToLocal(ec.TxnTime, ec.Location))
@@ -554,7 +554,7 @@ func datetimeFunctions() []*expr.Function {
 		})),
 		stable(fn1("localtime", time_, int4, func(ec *ctx, a datum) (datum, error) {
 			_, us := types.SplitTimestamp(types.ToLocal(ec.TxnTime, ec.Location))
-			return types.CoerceTypmod(types.NewInt(us), time_.WithTypmod(int32(a.Int())), true)
+			return ec.CoerceTypmod(types.NewInt(us), time_.WithTypmod(int32(a.Int())), true)
 		})),
 		stable(fn0("current_time", timetz, func(ec *ctx) (datum, error) { return currentTime(ec, -1) })),
 		stable(fn1("current_time", timetz, int4, func(ec *ctx, a datum) (datum, error) { return currentTime(ec, int32(a.Int())) })),
@@ -647,7 +647,7 @@ func zoneless(ec *ctx, t *types.T) *types.Settings {
 func currentTime(ec *ctx, precision int32) (datum, error) {
 	off, _ := types.ZoneOffset(ec.TxnTime, ec.Location)
 	_, us := types.SplitTimestamp(ec.TxnTime + int64(off)*types.MicrosPerSecond)
-	return types.CoerceTypmod(types.NewTimeTZ(types.TimeTZ{Micros: us, Zone: int32(-off)}), timetz.WithTypmod(precision), true)
+	return ec.CoerceTypmod(types.NewTimeTZ(types.TimeTZ{Micros: us, Zone: int32(-off)}), timetz.WithTypmod(precision), true)
 }
 
 // sleep waits for the given number of seconds, or until the statement is cancelled.

@@ -30,7 +30,15 @@ func headlineFunctions() []*expr.Function {
 			if err := ec.Room(30 * int64(len(a[0].Bytes()))); err != nil {
 				return null, err
 			}
-			f := func(s string) (string, error) { return c.Headline(s, q, o, ec.Step) }
+			size := int64(0) // of the headlines for all strings of a JSON value
+			f := func(s string) (string, error) {
+				s, err := c.Headline(s, q, o, ec)
+				if err != nil {
+					return "", err
+				}
+				size += int64(len(s))
+				return s, checkSize(ec, size)
+			}
 			switch t {
 			case jsonb:
 				v, err := mapJSONStrings(a[0].JSON(), f)

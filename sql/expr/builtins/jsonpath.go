@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"unsafe"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -82,6 +83,15 @@ func (r *pathRun) step(n *jsonpath.Node, v pathItem, unwrap bool, out yield) err
 		}
 		return r.step(n.Next, v, r.lax, out)
 	}
+	// made is next for the result of a computation. A path can hold any number of these.
+	made := func(item pathItem) error {
+		if unsafe.SliceData(item.json) != unsafe.SliceData(v.json) {
+			if err := r.ec.Meter.KeepGrown(types.NewBytes(item.json), 0); err != nil {
+				return err
+			}
+		}
+		return next(item)
+	}
 	isArray := v.time == nil && v.json.Kind() == types.JSONArray
 	if unwrap && isArray && n.Op.Unwraps() {
 		return v.each(func(e pathItem) error { return r.step(n, e, false, out) })
@@ -96,13 +106,16 @@ func (r *pathRun) step(n *jsonpath.Node, v pathItem, unwrap bool, out yield) err
 		if err != nil {
 			return err
 		}
-		return next(item)
+		if n.Op == jsonpath.Variable {
+			return next(item)
+		}
+		return made(item)
 	case jsonpath.Add, jsonpath.Sub, jsonpath.Mul, jsonpath.Div, jsonpath.Mod:
 		item, err := r.binary(n, v)
 		if err != nil {
 			return err
 		}
-		return next(item)
+		return made(item)
 	case jsonpath.Plus, jsonpath.Minus:
 		items, err := r.operand(n.Args[0], v, true)
 		if err != nil {
@@ -113,9 +126,11 @@ func (r *pathRun) step(n *jsonpath.Node, v pathItem, unwrap bool, out yield) err
 				return soft(sqlstate.JSONNumberNotFound, "operand of unary jsonpath operator %s is not a numeric value", n.Op)
 			}
 			if n.Op == jsonpath.Minus {
-				i = pathItem{json: types.JSONFromNumeric(i.json.Numeric().Neg())}
+				err = made(pathItem{json: types.JSONFromNumeric(i.json.Numeric().Neg())})
+			} else {
+				err = next(i)
 			}
-			if err := next(i); err != nil {
+			if err != nil {
 				return err
 			}
 		}
@@ -164,7 +179,7 @@ func (r *pathRun) step(n *jsonpath.Node, v pathItem, unwrap bool, out yield) err
 		}
 		return next(pathItem{json: result})
 	}
-	return r.method(n, v, next)
+	return r.method(n, v, made)
 }
 
 // inner returns an item for a part of the item's value.
@@ -223,17 +238,25 @@ func errNoVariable(name string) error {
 // operand evaluates an operand. If unwrap is set, lax mode replaces an array by its elements.
 func (r *pathRun) operand(n *jsonpath.Node, v pathItem, unwrap bool) ([]pathItem, error) {
 	var items []pathItem
-	add := func(i pathItem) error {
-		items = append(items, i)
-		return nil
-	}
+	add := func(i pathItem) error { return r.collect(&items, i) }
 	err := r.step(n, v, r.lax, func(i pathItem) error {
 		if unwrap && r.lax && i.time == nil && i.json.Kind() == types.JSONArray {
 			return i.each(add)
 		}
 		return add(i)
 	})
-	return items, err
+	if err != nil {
+		return items, err
+	}
+	return items, types.KeepSlice(r.ec.Meter, items, 0)
+}
+
+// collect appends an item to a list, if there is enough memory.
+func (r *pathRun) collect(list *[]pathItem, i pathItem) error {
+	if *list = append(*list, i); len(*list)%1024 == 0 {
+		return r.ec.Room(int64(len(*list)) * int64(unsafe.Sizeof(i)))
+	}
+	return nil
 }
 
 func (r *pathRun) binary(n *jsonpath.Node, v pathItem) (pathItem, error) {

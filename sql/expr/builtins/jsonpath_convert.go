@@ -73,7 +73,7 @@ func (r *pathRun) toNumber(n *jsonpath.Node, v pathItem) (x types.Numeric, err e
 	if t, err = decimalType(n); err != nil {
 		return x, err
 	}
-	if d, err = types.CoerceTypmod(d, t, false); err != nil {
+	if d, err = r.ec.CoerceTypmod(d, t, false); err != nil {
 		return x, errMethodArgument(n.Op, v, numeric)
 	}
 	return d.Numeric(), nil
@@ -161,7 +161,7 @@ func (r *pathRun) toTime(n *jsonpath.Node, s string) (*pathTime, error) {
 		}
 	}
 	if precision < 6 {
-		if d, err = types.CoerceTypmod(d, to.WithTypmod(int32(precision)), true); err != nil {
+		if d, err = r.ec.CoerceTypmod(d, to.WithTypmod(int32(precision)), true); err != nil {
 			return nil, err
 		}
 	}

@@ -1,8 +1,6 @@
 package builtins
 
 import (
-	"unsafe"
-
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -51,12 +49,7 @@ func (c *pathCall) hush(err error) (failed bool, _ error) {
 
 // all returns the results of a path. After an error, it returns those before the error.
 func (r *pathRun) all(path *jsonpath.Path) (found []pathItem, err error) {
-	err = r.step(path.Root, r.root, r.lax, func(i pathItem) error {
-		if found = append(found, i); len(found)%1024 == 0 {
-			return r.ec.Room(int64(len(found)) * int64(unsafe.Sizeof(i)))
-		}
-		return nil
-	})
+	err = r.step(path.Root, r.root, r.lax, func(i pathItem) error { return r.collect(&found, i) })
 	return found, err
 }
 
@@ -67,6 +60,18 @@ func jsonOf(ec *ctx, items []pathItem) []types.JSONValue {
 		values[i] = item.value(ec)
 	}
 	return values
+}
+
+// wrapItems returns the results of a path as an array. They may all be the same large part of the document.
+func wrapItems(ec *ctx, values []types.JSONValue) (datum, error) {
+	size := int64(0)
+	for _, v := range values {
+		size += int64(len(v))
+	}
+	if err := checkSize(ec, size); err != nil {
+		return null, err
+	}
+	return types.NewJSONB(types.JSONFromArray(values))
 }
 
 // value returns the item as JSON.
@@ -143,7 +148,7 @@ func jsonPathFunctions() []*expr.Function {
 			if err != nil {
 				return null, err
 			}
-			return types.NewJSONB(types.JSONFromArray(found))
+			return wrapItems(c.run.ec, found)
 		})
 		scalar("jsonb_path_query_first", jsonb, func(c *pathCall) (datum, error) {
 			found, err := c.items()

@@ -554,6 +554,6 @@ func (p *dtParsed) local() (int64, error) {
 	if p.precision == 0 {
 		return ts, nil
 	}
-	d, err := types.CoerceTypmod(types.NewInt(ts), timestamp.WithTypmod(int32(p.precision)), true)
+	d, err := types.Cast(nil, types.NewInt(ts), timestamp, timestamp.WithTypmod(int32(p.precision)))
 	return d.Int(), err
 }

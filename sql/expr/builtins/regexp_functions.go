@@ -101,7 +101,7 @@ func submatches(s string, m []int) datum {
 }
 
 // expandReplacement appends the replacement of a match. \1 to \9 stand for groups, and \& stands for the whole match.
-func expandReplacement(dst []byte, repl, s string, m []int) []byte {
+func expandReplacement(ec *ctx, dst []byte, repl, s string, m []int) ([]byte, error) {
 	for i := 0; i < len(repl); i++ {
 		c := repl[i]
 		if c != '\\' || i+1 == len(repl) {
@@ -124,9 +124,12 @@ func expandReplacement(dst []byte, repl, s string, m []int) []byte {
 		}
 		if 2*g+1 < len(m) && m[2*g] >= 0 {
 			dst = longbytes.AppendString(dst, s[m[2*g]:m[2*g+1]])
+			if err := checkSize(ec, int64(len(dst))); err != nil {
+				return nil, err
+			}
 		}
 	}
-	return dst
+	return dst, checkSize(ec, int64(len(dst)))
 }
 
 // matchSteps is the fixed cost of a search, in steps of types.Meter.
@@ -161,9 +164,8 @@ func regexpReplace(ec *ctx, re *regex.Regexp, s, repl string, start int, n int) 
 			return true
 		}
 		out = longbytes.AppendString(out, s[last:m[0]])
-		out = expandReplacement(out, repl, s, m)
+		out, tooLarge = expandReplacement(ec, out, repl, s, m)
 		last = m[1]
-		tooLarge = checkSize(ec, int64(len(out)))
 		return n == 0 && tooLarge == nil
 	})
 	return types.NewBytes(longbytes.AppendString(out, s[last:])), cmp.Or(err, tooLarge)

@@ -212,14 +212,7 @@ func (q *jsonQuery) scalar(items []pathItem) (datum, error) {
 func (q *jsonQuery) wrapped(items []pathItem) (datum, error) {
 	switch {
 	case q.has(expr.JSONWrapAlways) || q.has(expr.JSONWrapSeveral) && len(items) > 1:
-		values, size := jsonOf(q.ec, items), int64(0)
-		for _, v := range values {
-			size += int64(len(v))
-		}
-		if err := checkSize(q.ec, size); err != nil {
-			return null, err
-		}
-		array, err := types.NewJSONB(types.JSONFromArray(values))
+		array, err := wrapItems(q.ec, jsonOf(q.ec, items))
 		if err != nil {
 			return null, err
 		}

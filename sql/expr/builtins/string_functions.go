@@ -209,12 +209,12 @@ func stringFunctions() []*expr.Function {
 			s, err := unistr(a.Str())
 			return str(s), err
 		}),
-		defaults(fn2("normalize", text, text, text, func(_ *ctx, a, b datum) (datum, error) {
+		defaults(fn2("normalize", text, text, text, func(ec *ctx, a, b datum) (datum, error) {
 			form, err := normalForm(b.Str())
 			if err != nil {
 				return null, err
 			}
-			return str(form.String(a.Str())), nil
+			return normalize(ec, form, a.Str())
 		}), str("NFC")),
 		defaults(fn2("is_normalized", boolean, text, text, func(_ *ctx, a, b datum) (datum, error) {
 			form, err := normalForm(b.Str())

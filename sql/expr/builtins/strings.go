@@ -462,6 +462,22 @@ func normalForm(form string) (norm.Form, error) {
 	return 0, errArgument("invalid normalization form: %s", form)
 }
 
+// normalize converts a text to a normal form of Unicode, which can be eleven times as long.
+func normalize(ec *ctx, form norm.Form, s string) (datum, error) {
+	if len(s) <= pieceBytes {
+		return str(form.String(s)), nil
+	}
+	var out []byte
+	var it norm.Iter
+	for it.InitString(form, s); !it.Done(); {
+		out = append(out, it.Next()...)
+		if err := checkSize(ec, int64(len(out))); err != nil {
+			return null, err
+		}
+	}
+	return types.NewBytes(out), nil
+}
+
 // textForm returns the text of a value for concat and format.
 func textForm(ec *ctx, t *types.T, d datum) (string, error) {
 	if t.OID == types.OIDBpchar {

@@ -150,8 +150,8 @@ type excerpt struct {
 }
 
 // Headline returns the parts of a text that match a query best, with the matching words marked.
-func (c *Config) Headline(text string, q *textsearch.Query, o *HeadlineOptions, step textsearch.Step) (string, error) {
-	h := &headline{HeadlineOptions: o, query: q, step: step}
+func (c *Config) Headline(text string, q *textsearch.Query, o *HeadlineOptions, limits textsearch.Limits) (string, error) {
+	h := &headline{HeadlineOptions: o, query: q, step: limits.Step}
 	if err := h.read(c, text); err != nil {
 		return "", err
 	}
@@ -164,7 +164,10 @@ func (c *Config) Headline(text string, q *textsearch.Query, o *HeadlineOptions, 
 	default:
 		err = h.chooseExcerpt()
 	}
-	return h.text(), err
+	if err != nil {
+		return "", err
+	}
+	return h.text(limits)
 }
 
 // read makes the pieces. Each token of a phrase matches all lexemes that replace the phrase.
@@ -472,9 +475,9 @@ func (h *headline) show(from, to int) {
 }
 
 // text returns the pieces that are shown.
-func (h *headline) text() string {
+func (h *headline) text(limits textsearch.Limits) (string, error) {
 	var b strings.Builder
-	fragments, inside := 0, false
+	fragments, checked, inside := 0, 0, false
 	for i := range h.pieces {
 		p := &h.pieces[i]
 		switch {
@@ -499,6 +502,12 @@ func (h *headline) text() string {
 		default:
 			b.WriteString(p.Text)
 		}
+		if b.Len() > 2*checked { // the options can add 96 kB to each word
+			checked = b.Len()
+			if err := limits.Room(3 * int64(checked)); err != nil {
+				return "", err
+			}
+		}
 	}
-	return b.String()
+	return b.String(), nil
 }
