@@ -85,7 +85,7 @@ func (r *pathRun) step(n *jsonpath.Node, v pathItem, unwrap bool, out yield) err
 	}
 	// made is next for the result of a computation. A path can hold any number of these.
 	made := func(item pathItem) error {
-		if unsafe.SliceData(item.json) != unsafe.SliceData(v.json) {
+		if len(item.json) > 0 && (len(v.json) == 0 || &item.json[0] != &v.json[0]) {
 			if err := r.ec.Meter.KeepGrown(types.NewBytes(item.json), 0); err != nil {
 				return err
 			}
