@@ -161,6 +161,11 @@ func (m *migration) subscribe(ctx context.Context) error {
 	if err := m.source.exec(ctx, remember(factSubscribed, "yes")); err != nil {
 		return err
 	}
+	if m.follower == m.source { // tables may be new, or have other owners
+		if err := m.authorizeStreamBack(ctx); err != nil {
+			return err
+		}
+	}
 	strays, err := m.strays(ctx)
 	if err != nil {
 		return err
@@ -170,11 +175,6 @@ func (m *migration) subscribe(ctx context.Context) error {
 		return err
 	}
 	m.out.line("Copying the tables that are not in the stream to %s: %s.", m.follower.name, some(strays))
-	if m.follower == m.source {
-		if err := m.authorizeStreamBack(ctx); err != nil {
-			return err
-		}
-	}
 	for _, t := range m.streamed {
 		if !has(strays, t.name) {
 			continue

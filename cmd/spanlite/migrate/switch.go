@@ -79,7 +79,8 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 		return fmt.Errorf("subscribe to %s (see --target-from-source and --source-from-target): %w", m.follower.name, err)
 	}
 	if m.leader == m.source {
-		if err := m.createRole(ctx, m.source, ""); err != nil { // it has no password
+		// Code that runs as this role could give it a password.
+		if err := m.createRole(ctx, m.source, "VALID UNTIL '-infinity'"); err != nil {
 			return err
 		}
 		if err := m.authorizeStreamBack(ctx); err != nil {
@@ -113,18 +114,24 @@ func (m *migration) authorizeStreamBack(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if accepted, err := m.target.fact(ctx, factRunAsOwner); err != nil {
+	accepted, err := m.target.fact(ctx, factRunAsOwner)
+	if err == nil && reason != "" && accepted == "" { // the reason is newer than the first check
+		if !m.Accept {
+			return fmt.Errorf(superuserStream+" Add --accept if you trust these owners", reason)
+		}
+		err = m.target.exec(ctx, remember(factRunAsOwner, "yes"))
+	}
+	if err != nil {
 		return err
-	} else if reason != "" && accepted == "" && !m.Accept { // the reason is newer than the first check
-		return fmt.Errorf(superuserStream+" Add --accept if you trust these owners", reason)
 	}
 	var owners []string
 	for _, t := range m.streamed {
 		owners = append(owners, quote.Literal(t.owner))
 	}
-	// This has each owner, and whether it is a superuser.
-	isSuper, err := m.source.pairs(ctx, "SELECT r.oid::regrole, rolsuper FROM pg_roles r WHERE r.oid IN (SELECT "+actualOwner("owner::oid")+
-		" FROM unnest(ARRAY["+strings.Join(owners, ", ")+"]::regrole[]) owner)")
+	// isSuper has each owner. The role pg_database_owner cannot be granted, so the owner of the database stands for it.
+	isSuper, err := m.source.pairs(ctx, "SELECT r.oid::regrole, rolsuper FROM pg_roles r WHERE r.oid IN (SELECT "+
+		"CASE owner::text WHEN 'pg_database_owner' THEN datdba ELSE owner::oid END "+
+		"FROM unnest(ARRAY["+strings.Join(owners, ", ")+"]::regrole[]) owner, pg_database WHERE datname = current_database())")
 	if err != nil {
 		return err
 	}

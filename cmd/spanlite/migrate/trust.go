@@ -55,20 +55,20 @@ func (m *migration) checkTargetOwners(ctx context.Context) (bool, error) {
 	return err == nil && owners == nil, err
 }
 
-// actualOwner returns the expression for the role that acts as an owner. The owner of the database acts as pg_database_owner.
-func actualOwner(owner string) string {
-	return "CASE " + owner + " WHEN 'pg_database_owner'::regrole THEN (SELECT datdba FROM pg_database WHERE datname = current_database()) ELSE " + owner + " END"
-}
-
-// strangersQuery returns each ordinary role that owns code, and a table or materialized view whose owner's rights the role lacks.
-// Tables and types count as code, because their constraints and indexes can be changed at any moment.
-var strangersQuery = `
-WITH author (role) AS (
-  SELECT DISTINCT ` + actualOwner("owner") + ` FROM (SELECT relnamespace, relowner FROM pg_class WHERE relkind <> 'S' UNION SELECT pronamespace, proowner FROM pg_proc
-    UNION SELECT typnamespace, typowner FROM pg_type UNION SELECT oprnamespace, oprowner FROM pg_operator) o (namespace, owner)
-  JOIN pg_namespace n ON n.oid = namespace WHERE ` + ofApplication + `)
-SELECT role::regrole, min(c.oid::regclass::text) FROM author, pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-WHERE relkind IN ('r', 'm') AND ` + ofApplication + ` AND NOT pg_has_role(role, relowner, 'MEMBER') GROUP BY role`
+// strangersQuery returns each role that owns or can create code, and a table or materialized view whose owner's rights the role lacks.
+// Tables and types count as code, because of their constraints and indexes. The right to create them counts too, because a role can
+// hide its objects from the query by dropping them for a moment.
+const strangersQuery = `
+WITH n AS (SELECT * FROM pg_namespace n WHERE ` + ofApplication + `), owner (role) AS (
+  SELECT relowner FROM pg_class WHERE relnamespace IN (SELECT oid FROM n) UNION SELECT proowner FROM pg_proc WHERE pronamespace IN (SELECT oid FROM n)
+  UNION SELECT typowner FROM pg_type WHERE typnamespace IN (SELECT oid FROM n) UNION SELECT oprowner FROM pg_operator WHERE oprnamespace IN (SELECT oid FROM n)
+  UNION SELECT nspowner FROM n UNION SELECT datdba FROM pg_database WHERE datname = current_database()
+), author AS MATERIALIZED (
+  SELECT r.oid FROM pg_roles r WHERE rolname !~ '^pg_' AND (r.oid IN (TABLE owner) OR has_database_privilege(r.oid, current_database(), 'CREATE')
+    OR EXISTS (SELECT FROM n WHERE has_schema_privilege(r.oid, n.oid, 'CREATE'))))
+SELECT a.oid::regrole, min(c.name) FROM author a,
+  (SELECT relowner, min(oid::regclass::text) FROM pg_class WHERE relkind IN ('r', 'm') AND relnamespace IN (SELECT oid FROM n) GROUP BY relowner) c (role, name)
+WHERE NOT pg_has_role(a.oid, c.role, 'USAGE') GROUP BY a.oid`
 
 // checkStrangers reports the roles that could gain the rights of other owners. It returns the statements that note their acceptance.
 //
@@ -76,21 +76,21 @@ WHERE relkind IN ('r', 'm') AND ` + ofApplication + ` AND NOT pg_has_role(role, 
 // PostgreSQL, the code of one role can influence what later code in the same session calls.
 func (m *migration) checkStrangers(ctx context.Context, trusted map[string]string) (accept []string, err error) {
 	tables, err := m.source.pairs(ctx, strangersQuery)
-	for _, role := range slices.Sorted(maps.Keys(tables)) {
-		if _, ok := trusted[role]; ok {
-			continue
-		}
-		m.report(difference, "The role %s owns objects, but not all tables, such as %s. Its code could gain the rights of their owners. "+
-			"Add --accept if you trust it.", role, tables[role])
-		if m.Accept {
-			accept = append(accept, remember(factTrusted+role, ""))
+	roles := slices.DeleteFunc(slices.Sorted(maps.Keys(tables)), func(role string) bool { return role == m.id || trusted[role] != "" })
+	if len(roles) == 0 {
+		return nil, err
+	}
+	m.report(difference, "These roles own or can create objects, but do not own all tables, such as %s: %s. Their code could gain the rights of other owners. "+
+		"Add --accept if you trust them.", tables[roles[0]], some(roles))
+	if m.Accept {
+		for _, role := range roles {
+			accept = append(accept, remember(factTrusted+role, "yes"))
 		}
 	}
 	return accept, err
 }
 
-// recheckStrangers is checkStrangers for a migration that has begun. It follows findTables, so it has seen the owners of all tables that
-// the run will use.
+// recheckStrangers is checkStrangers for a migration that has begun.
 func (m *migration) recheckStrangers(ctx context.Context) error {
 	trusted, err := m.target.facts(ctx, factTrusted)
 	if err != nil {

@@ -286,8 +286,8 @@ func TestMigrateReports(t *testing.T) {
 	m.run("", 0, "The application writes to PostgreSQL")
 	require.Empty(t, answer(m.source, "UPDATE late SET n = n + 1"))
 	m.run("--switch --max-pause=1m", 0)
-	both("CREATE ROLE author; CREATE TYPE mood AS ENUM (); ALTER TYPE mood OWNER TO author")
-	m.run("", 3, "The role author owns objects, but not all tables")
+	both("CREATE ROLE author; GRANT CREATE ON SCHEMA public TO author")
+	m.run("", 3, "do not own all tables, such as public.book: author.")
 	m.run("--accept --skip-checksums", 0)
 	m.run("--check --skip-checksums", 0)
 	m.run("--finish", 0, "The database on PostgreSQL gets no more changes")
@@ -320,7 +320,7 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 		CREATE EXTENSION citext; CREATE TABLE member (); INSERT INTO member DEFAULT VALUES; ALTER EXTENSION citext ADD TABLE member`)
 	eve("ALTER TABLE plain OWNER TO pg_database_owner")
 	do(m.source, "CREATE TABLE borrows (a checked)")
-	m.run("", 3, "The role eve owns objects, but not all tables, such as public.borrows", "difference  table public.member of an extension",
+	m.run("", 3, "do not own all tables, such as public.borrows: eve.", "difference  table public.member of an extension",
 		"tables without columns cannot be copied: public.member")
 	do(m.source, "SET client_min_messages = error; DROP TABLE borrows, plain; DROP TYPE checked; DROP EXTENSION citext")
 
@@ -428,6 +428,8 @@ func TestMigrateConfinesCode(t *testing.T) {
 
 	require.Equal(t, "t\n", answer(m.target, "SELECT 'restrict_nonsystem_relation_kind=view' = ANY (rolconfig) FROM pg_roles WHERE rolname LIKE 'spanlite%'"))
 
+	require.Equal(t, "f|-infinity\n", answer(m.source, "SELECT concat_ws('|', rolsuper, rolvaliduntil) FROM pg_roles WHERE rolname LIKE 'spanlite%'"))
+
 	// PostgreSQL fires this trigger outside of a restricted operation, and runs the query of its cursor at the commit.
 	for _, url := range []string{m.source, m.target} {
 		eve(url, `CREATE FUNCTION hold() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN IF to_regclass(''spanlite_jobs'') IS NULL
@@ -444,7 +446,12 @@ func TestMigrateConfinesCode(t *testing.T) {
 	}
 	eve(m.target, `UPDATE cache SET code = 'z' WHERE id = 2; INSERT INTO keyless VALUES ('b'); INSERT INTO moods VALUES ('Ok');
 		INSERT INTO computed DEFAULT VALUES`)
-	run("--return --max-pause=1m")
+	run("")
+	for _, url := range []string{m.source, m.target} {
+		require.Empty(t, answer(url, "BEGIN READ WRITE; SET ROLE NONE; CREATE ROLE heir ROLE eve; GRANT ALL ON SCHEMA public TO heir; ALTER TABLE part OWNER TO heir; COMMIT"))
+	}
+	eve(m.target, "INSERT INTO parted VALUES ('a')")
+	run("--return --max-pause=1m --accept")
 	run("--finish")
 	require.Empty(t, answer(m.source, "SELECT rolname FROM pg_roles WHERE rolname LIKE 'spanlite%'"))
 
