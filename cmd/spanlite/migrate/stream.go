@@ -162,7 +162,7 @@ func (m *migration) subscribe(ctx context.Context) error {
 		return err
 	}
 	if m.follower == m.source { // tables may be new, or have other owners
-		if err := m.authorizeStreamBack(ctx); err != nil {
+		if err := m.authorizeStreamBack(ctx, true); err != nil {
 			return err
 		}
 	}

@@ -83,7 +83,7 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 		if err := m.createRole(ctx, m.source, "VALID UNTIL '-infinity'"); err != nil {
 			return err
 		}
-		if err := m.authorizeStreamBack(ctx); err != nil {
+		if err := m.authorizeStreamBack(ctx, false); err != nil {
 			return err
 		}
 	}
@@ -108,46 +108,63 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 // authorizeStreamBack gives PostgreSQL's subscription to the role of the migration, and gives this role the rights to write the tables.
 //
 // Code in a table can get the rights of the subscription's owner, even if PostgreSQL runs it as the table's owner. So the role has only
-// the rights of the owners, unless one of them is a superuser or the user has accepted more.
-func (m *migration) authorizeStreamBack(ctx context.Context) error {
-	reason, err := m.source.value(ctx, superuserStreamQuery)
+// the rights of the owners, unless one of them is a superuser or the user has accepted more. used says that the role has applied changes.
+// It may then own functions of that code, so the user must accept any further right.
+func (m *migration) authorizeStreamBack(ctx context.Context, used bool) error {
+	overrides, err := m.streamBackOverrides(ctx)
 	if err != nil {
 		return err
 	}
-	accepted, err := m.target.fact(ctx, factRunAsOwner)
-	if err == nil && reason != "" && accepted == "" { // the reason is newer than the first check
-		if !m.Accept {
-			return fmt.Errorf(superuserStream+" Add --accept if you trust these owners", reason)
-		}
-		err = m.target.exec(ctx, remember(factRunAsOwner, "yes"))
-	}
-	if err != nil {
-		return err
-	}
-	var owners []string
+	var names []string
 	for _, t := range m.streamed {
-		owners = append(owners, quote.Literal(t.owner))
+		names = append(names, quote.Literal(t.owner))
 	}
-	// isSuper has each owner. The role pg_database_owner cannot be granted, so the owner of the database stands for it.
-	isSuper, err := m.source.pairs(ctx, "SELECT r.oid::regrole, rolsuper FROM pg_roles r WHERE r.oid IN (SELECT "+
-		"CASE owner::text WHEN 'pg_database_owner' THEN datdba ELSE owner::oid END "+
-		"FROM unnest(ARRAY["+strings.Join(owners, ", ")+"]::regrole[]) owner, pg_database WHERE datname = current_database())")
+	// The role pg_database_owner cannot be granted, so the owner of the database stands for it.
+	owners, err := m.source.query(ctx, `SELECT r.oid::regrole, r.rolsuper, pg_has_role('`+m.id+`', r.oid, 'USAGE') FROM pg_roles r WHERE r.oid IN (
+		SELECT CASE owner::text WHEN 'pg_database_owner' THEN datdba ELSE owner::oid END
+		FROM unnest(ARRAY[`+strings.Join(names, ", ")+`]::regrole[]) owner, pg_database WHERE datname = current_database())`)
 	if err != nil {
 		return err
 	}
-	statements := []string{"GRANT USAGE ON SCHEMA " + own + " TO " + m.id, "GRANT SELECT, UPDATE ON " + own + ".mark TO " + m.id}
-	superuser := reason != "" || slices.Contains(slices.Collect(maps.Values(isSuper)), "t")
+	superuser := overrides || slices.ContainsFunc(owners, func(o []string) bool { return o[1] == "t" })
+	var statements []string
+	for _, o := range owners {
+		if o[2] == "t" {
+			continue
+		}
+		if used && !m.Accept {
+			return fmt.Errorf("tables have new owners, such as %s. The earlier owners could gain their rights. Add --accept if you trust those", o[0])
+		}
+		if !superuser {
+			statements = append(statements, "GRANT "+o[0]+" TO "+m.id)
+		}
+	}
 	if superuser {
 		statements = append(statements, "ALTER ROLE "+m.id+" SUPERUSER")
-	} else if len(isSuper) > 0 {
-		statements = append(statements, "GRANT "+strings.Join(slices.Sorted(maps.Keys(isSuper)), ", ")+" TO "+m.id)
 	}
 	if recent, err := m.source.value(ctx, "SELECT current_setting('server_version_num')::int >= 160000"); err != nil {
 		return err
 	} else if recent == "t" { // release 15 always runs as the owner of the subscription
-		statements = append(statements, fmt.Sprintf("ALTER SUBSCRIPTION %s SET (password_required = false, run_as_owner = %t)", m.id, !superuser || reason != ""))
+		statements = append(statements, fmt.Sprintf("ALTER SUBSCRIPTION %s SET (password_required = false, run_as_owner = %t)", m.id, overrides || !superuser))
 	}
-	return m.source.exec(ctx, append(statements, "ALTER SUBSCRIPTION "+m.id+" OWNER TO "+m.id)...)
+	return m.source.exec(ctx, append(statements, "GRANT USAGE ON SCHEMA "+own+" TO "+m.id, "GRANT SELECT, UPDATE ON "+own+".mark TO "+m.id,
+		"ALTER SUBSCRIPTION "+m.id+" OWNER TO "+m.id)...)
+}
+
+// streamBackOverrides reports whether the stream back must override policies or privileges as a superuser. It fails unless the user
+// has accepted that. The reason may be newer than the first check.
+func (m *migration) streamBackOverrides(ctx context.Context) (bool, error) {
+	reason, err := m.source.value(ctx, superuserStreamQuery)
+	if err != nil || reason == "" {
+		return false, err
+	}
+	if accepted, err := m.target.fact(ctx, factRunAsOwner); err != nil || accepted != "" {
+		return true, err
+	}
+	if !m.Accept {
+		return false, fmt.Errorf(superuserStream+" Add --accept if you trust these owners", reason)
+	}
+	return true, m.target.exec(ctx, remember(factRunAsOwner, "yes"))
 }
 
 // pause fences the leader, and gives the follower the last changes.

@@ -448,9 +448,10 @@ func TestMigrateConfinesCode(t *testing.T) {
 		INSERT INTO computed DEFAULT VALUES`)
 	run("")
 	for _, url := range []string{m.source, m.target} {
-		require.Empty(t, answer(url, "BEGIN READ WRITE; SET ROLE NONE; CREATE ROLE heir ROLE eve; GRANT ALL ON SCHEMA public TO heir; ALTER TABLE part OWNER TO heir; COMMIT"))
+		require.Empty(t, answer(url, "BEGIN READ WRITE; SET ROLE NONE; CREATE ROLE heir ROLE eve; GRANT USAGE ON SCHEMA public TO heir; ALTER TABLE part OWNER TO heir; COMMIT"))
 	}
 	eve(m.target, "INSERT INTO parted VALUES ('a')")
+	m.run("", 3, "do not own all tables")
 	run("--return --max-pause=1m --accept")
 	run("--finish")
 	require.Empty(t, answer(m.source, "SELECT rolname FROM pg_roles WHERE rolname LIKE 'spanlite%'"))
@@ -471,6 +472,21 @@ func TestMigrateSwappedTable(t *testing.T) {
 		CREATE UNLOGGED TABLE s.first (n int CHECK (s.swap())); INSERT INTO s.first VALUES (1)`))
 	m.run("--accept", 1, "it belongs to eve instead of ann")
 	require.Empty(t, answer(m.target, "TABLE s.secret"))
+}
+
+// TestMigrateNewOwner checks that the role of the stream back gets no more rights by itself, once the code of an owner has run as this role.
+func TestMigrateNewOwner(t *testing.T) {
+	o := startOrigin(t)
+	c := newCluster(t, 1)
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: o.url, target: strings.Replace(c.nodes[0].libpqURL(), "defaultdb", "shop", 1)}
+	require.Empty(t, answer(m.source, "CREATE ROLE eve; CREATE TABLE item (id int PRIMARY KEY); ALTER TABLE item OWNER TO eve"))
+	m.run("--switch --max-pause=1m", 0)
+	m.run("", 0)
+	for _, url := range []string{m.source, m.target} {
+		require.Empty(t, answer(url, "BEGIN READ WRITE; ALTER TABLE item OWNER TO root; COMMIT"))
+	}
+	m.run("", 1, "tables have new owners")
+	m.run("--accept", 0)
 }
 
 // TestMigrateRestoredTable drops and restores a table on the side that leads, in both directions.
