@@ -240,6 +240,12 @@ func TestLargeResults(t *testing.T) {
 		"arguments":           "perform json_array(" + xs + ")",
 		"array of a function": "perform to_jsonb(array_replace(array_fill('b'::text, array[90]), 'b', x))",
 		"row of a table":      "create temp table wide as select " + strings.Join(columns, ","),
+		"row in a variable":   "declare r record; begin r = row(" + xs + "); end",
+		"select into":         "declare r record; begin select " + xs + " into r; end",
+		"row of a function":   "create function pg_temp.f(x text) returns record language sql as 'select " + xs + "'; perform pg_temp.f(x)",
+		"values":              "perform from (values (" + strings.ReplaceAll(xs, ",", "), (") + ")) v where length(column1) = 0",
+		"window":              "perform length(first_value(case g when 1 then x end) over (order by g)) from generate_series(1, 90) g",
+		"percentiles":         "perform to_jsonb(percentile_disc(array_fill(0.5::float8, array[90])) within group (order by y)) from (values (x)) v (y)",
 		"padding in a cast":   "perform array_fill('a'::text, array[90])::char(400000)[]",
 		"short padding":       "perform array_fill('a'::text, array[9000])::char(4000)[]",
 		"padding of bits":     "perform array_fill(B'1', array[90])::bit(3200000)[]",
@@ -266,4 +272,6 @@ func TestLargeResults(t *testing.T) {
 			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(100<<20), "the error must come before the result is made")
 		})
 	}
+	err := connectTo(t, ctx, node).exec(ctx, "copy (select "+xs+" from repeat('a', 1500000) x) to stdout")
+	require.Equal(t, "53200", code(err), "%v", err)
 }

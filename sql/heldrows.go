@@ -30,12 +30,19 @@ func (s *Session) holdRows(p *portal) (session.Tag, error) {
 
 // Row implements Results.
 func (h *heldRows) Row(row types.Row) error {
-	own, bytes := make(types.Row, len(row)), int64(0)
+	bytes := int64(0)
+	for _, d := range row {
+		bytes += d.Size()
+	}
+	if err := h.grow(bytes); err != nil {
+		return err
+	}
+	own := make(types.Row, len(row))
 	for i, d := range row {
-		own[i], bytes = d.Clone(), bytes+d.Size()
+		own[i] = d.Clone()
 	}
 	h.rows = append(h.rows, own)
-	return h.grow(bytes)
+	return nil
 }
 
 // Batch implements Results.

@@ -287,6 +287,13 @@ func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
 	return &p.out, nil
 }
 
+// roomForCopy returns an error if there is no memory for a copy of d in a batch. copied is the size of the batch's earlier copies, which
+// may all be of one value.
+func (r *run) roomForCopy(copied *int64, d types.Datum) error {
+	*copied += d.Size()
+	return r.ec.Room(*copied)
+}
+
 // eachRow evaluates all expressions for one row before it starts the next row. It returns the number of complete rows.
 func (p *projectOp) eachRow(b *types.Batch) (int, error) {
 	for i, own := range p.own {
@@ -295,6 +302,7 @@ func (p *projectOp) eachRow(b *types.Batch) (int, error) {
 			own.Resize(b.N)
 		}
 	}
+	var copied int64
 	for k := range b.Len() {
 		at := b.RowAt(k)
 		p.row = b.ReadRow(p.row[:0], at)
@@ -304,6 +312,9 @@ func (p *projectOp) eachRow(b *types.Batch) (int, error) {
 			}
 			d, err := e.Eval(p.r.ec, p.row)
 			if err != nil {
+				return k, err
+			}
+			if err := p.r.roomForCopy(&copied, d); err != nil {
 				return k, err
 			}
 			p.own[i].SetCopy(at, d)
@@ -353,6 +364,7 @@ func (v *valuesOp) Next() (*types.Batch, error) {
 			col.Resize(size)
 		}
 	}
+	var copied int64
 	for v.out.N < size {
 		for i, e := range v.n.Rows[v.next] {
 			if i == v.n.Together {
@@ -360,6 +372,9 @@ func (v *valuesOp) Next() (*types.Batch, error) {
 			}
 			d, err := e.Eval(v.r.ec, nil)
 			if err != nil {
+				return nil, err
+			}
+			if err := v.r.roomForCopy(&copied, d); err != nil {
 				return nil, err
 			}
 			v.out.Cols[i].SetCopy(v.out.N, d)

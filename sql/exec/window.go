@@ -126,11 +126,15 @@ func (w *windowOp) Next() (_ *types.Batch, err error) {
 	n := len(w.idx)
 	w.out.Reset()
 	w.part.gather(w.out.Cols[:len(w.cols)], w.cols, w.idx)
+	var copied int64
 	for i := range n {
 		w.moveTo(w.next + i)
 		for x, f := range w.funcs {
 			d, err := f.value(w.next + i)
 			if err != nil {
+				return nil, err
+			}
+			if err := w.r.roomForCopy(&copied, d); err != nil {
 				return nil, err
 			}
 			w.out.Cols[len(w.cols)+x].AppendCopy(d)

@@ -453,7 +453,10 @@ func (e *RowExpr) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 		}
 		r.Fields[i], r.Types[i], r.Names[i] = d, e.T.Fields[i].Type, e.T.Fields[i].Name
 	}
-	return types.NewRecordDatum(r), ec.roomForParts(r.Fields)
+	if err := ec.roomForParts(r.Fields); err != nil {
+		return types.Null, err
+	}
+	return types.NewRecordDatum(r), nil
 }
 
 // Eval implements Expr.

@@ -390,7 +390,10 @@ func (r *source) next() (types.Row, error) {
 	i := r.batch.RowAt(r.at)
 	r.at++
 	for c := range row {
-		row[c] = r.batch.Cols[c].Get(i).Clone()
+		row[c] = r.batch.Cols[c].Get(i)
+	}
+	if err := r.host.EvalContext().Meter.CloneParts(row); err != nil {
+		return nil, err
 	}
 	return row, nil
 }

@@ -200,7 +200,10 @@ func (r *Runner) resultRow(ec *expr.EvalContext, b *sqlBody, batch *types.Batch,
 		if err != nil {
 			return nil, err
 		}
-		out[c] = d.Clone()
+		out[c] = d
+	}
+	if err := ec.Meter.CloneParts(out); err != nil {
+		return nil, err
 	}
 	return out, nil
 }

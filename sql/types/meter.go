@@ -193,6 +193,17 @@ func (m *Meter) RoomForParts(parts []Datum) error {
 	return nil
 }
 
+// CloneParts replaces each part of a new row or record by a copy, unless RoomForParts fails.
+func (m *Meter) CloneParts(parts []Datum) error {
+	if err := m.RoomForParts(parts); err != nil {
+		return err
+	}
+	for i, d := range parts {
+		parts[i] = d.Clone()
+	}
+	return nil
+}
+
 // grownBytes is the growth from which KeepGrown accounts for a value.
 const grownBytes = 128
 

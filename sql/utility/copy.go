@@ -640,6 +640,9 @@ func (c *copySink) Rows(b *types.Batch) error {
 			if err := c.appendField(b.Cols[col], i, col); err != nil {
 				return err
 			}
+			if err := c.u.State.Eval.Room(int64(len(c.buf))); err != nil { // all columns may refer to one large value
+				return err
+			}
 		}
 		if c.o.Kind != copyfmt.Binary {
 			c.buf = append(c.buf, '\n')

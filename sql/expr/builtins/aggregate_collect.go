@@ -232,7 +232,7 @@ func (s *percentile) add(_ *ctx, a []datum) error {
 	return nil
 }
 
-func (s *percentile) result(*ctx) (datum, error) {
+func (s *percentile) result(ec *ctx) (datum, error) {
 	if s.fraction.IsNull() {
 		return null, nil
 	}
@@ -253,6 +253,9 @@ func (s *percentile) result(*ctx) (datum, error) {
 			return null, err
 		}
 		out.Elems[i] = d
+	}
+	if err := ec.Meter.RoomForParts(out.Elems); err != nil {
+		return null, err
 	}
 	return types.NewArrayDatum(out), nil
 }
