@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // These constants control how much the heap may grow between two garbage collections. A small heap may grow to five times its
@@ -69,6 +71,32 @@ func tuneGC(ctx context.Context, memoryLimit int64, cached func() int64) {
 		if want := gcPercent(live, scanned, uint64(cachedBytes)); max(want-percent, percent-want) >= min(gcPercentStep, percent/5) {
 			percent = want
 			debug.SetGCPercent(percent)
+		}
+	}
+}
+
+// watchHeap keeps statements from making large values while the live heap is close to its limit, until ctx ends. The collections become
+// frequent near this limit, so it learns of the danger in time.
+func watchHeap(ctx context.Context) {
+	const firstRecheck = 100 * time.Millisecond
+	defer types.SetHeapExhausted(false)
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
+	var recheck <-chan time.Time
+	for collected, pause := collections(ctx), firstRecheck; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-collected:
+		case <-recheck: // the failed statements have left garbage, and nothing else may cause a collection
+			runtime.GC()
+			recheck, pause = nil, 2*pause
+		}
+		metrics.Read(samples)
+		exhausted := samples[0].Value.Uint64() > samples[1].Value.Uint64()/8*7
+		if types.SetHeapExhausted(exhausted); !exhausted {
+			recheck, pause = nil, firstRecheck
+		} else if recheck == nil {
+			recheck = time.After(pause)
 		}
 	}
 }

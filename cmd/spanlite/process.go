@@ -64,6 +64,7 @@ func runNode(o *startOptions, args []string) error {
 	defer wg.Wait()
 	defer end()
 	wg.Go(func() { tuneGC(running, server.MemoryLimit(), p.rowCacheBytes) })
+	wg.Go(func() { watchHeap(running) })
 	wg.Go(func() { trimAfterCollections(running) })
 	wg.Go(func() { onSignal(running, hangups, p.reload) })
 	wg.Go(func() {

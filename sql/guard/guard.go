@@ -36,12 +36,12 @@ func Run(work func() error) (err error) {
 	return work()
 }
 
-// Mismatch is like Run, but only for the panic of an accessor of types.Datum. It must be deferred. The accessor has changed nothing,
-// so only the statement fails, and its session can continue.
+// Mismatch is like Run, but only for the panics of types.Datum: of an accessor, or of a copy in an exhausted heap. It must be deferred.
+// These have changed nothing, so only the statement fails, and its session can continue.
 func Mismatch(err *error) {
 	switch p := recover().(type) {
 	case nil:
-	case types.Mismatch:
+	case types.Mismatch, types.HeapExhausted:
 		*err = errorOf(p)
 	default:
 		panic(p)
@@ -51,6 +51,9 @@ func Mismatch(err *error) {
 // errorOf must be called while the goroutine panics, because the stack still has the origin of the panic then.
 func errorOf(p any) error {
 	err := sqlstate.New(sqlstate.InternalError, "internal error: %v", p)
+	if full, ok := p.(types.HeapExhausted); ok {
+		err = full.Err()
+	}
 	err.Cause = &recovered{p, debug.Stack()}
 	return err
 }

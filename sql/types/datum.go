@@ -237,9 +237,11 @@ func (f Family) byteHeld() bool { return byteFamilies.has(f) }
 func (d Datum) Clone() Datum {
 	switch {
 	case d.fam.byteHeld():
+		beforeCopy(int(d.n))
 		return NewBytesOf(d.fam, longbytes.Clone(d.Bytes()))
 	case d.fam == FamArray:
 		a := d.Array()
+		beforeCopy(len(a.Elems) * int(datumSize))
 		c := *a
 		c.Elems = make([]Datum, len(a.Elems))
 		for i, e := range a.Elems {

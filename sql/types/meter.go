@@ -65,6 +65,9 @@ func (m *Meter) Room(n int64) error {
 	if m == nil || m.Memory == nil || n < LargeBytes {
 		return nil
 	}
+	if heapExhausted.Load() {
+		return HeapExhausted{}.Err()
+	}
 	return m.Memory.Room(n)
 }
 

@@ -200,7 +200,9 @@ func (v *Vec) copyBytes(b []byte) []byte {
 		return emptyBytes
 	}
 	if cap(v.arena)-len(v.arena) < len(b) {
-		v.arena = make([]byte, 0, max(2*cap(v.arena), 256, len(b)))
+		size := max(2*cap(v.arena), 256, len(b))
+		beforeCopy(size)
+		v.arena = make([]byte, 0, size)
 	}
 	at := len(v.arena)
 	v.arena = longbytes.Append(v.arena, b)
