@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -472,7 +473,8 @@ func (p *portal) settle() (err error) {
 }
 
 // holdCursors reads the remaining rows of cursors WITH HOLD before their transaction commits.
-func (ps *portals) holdCursors() error {
+func (ps *portals) holdCursors() (err error) {
+	defer guard.Mismatch(&err)
 	for _, p := range ps.named {
 		if p.cursor != nil && p.cursor.held && !p.cursor.kept {
 			if err := p.cursor.settle(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -209,7 +210,8 @@ func (p *portal) ParameterType(i int) *types.T {
 }
 
 // parameter decodes a parameter. The returned Datum does not refer to raw.
-func (s *Session) parameter(p *portal, i int, raw []byte, formats []int16) (types.Datum, error) {
+func (s *Session) parameter(p *portal, i int, raw []byte, formats []int16) (_ types.Datum, err error) {
+	defer guard.Mismatch(&err)
 	t := p.ParameterType(i)
 	if raw == nil {
 		return types.Null, s.state.Vars.Conversion.CheckDomain(t, types.Null)
@@ -222,7 +224,6 @@ func (s *Session) parameter(p *portal, i int, raw []byte, formats []int16) (type
 		format = formats[i]
 	}
 	var d types.Datum
-	var err error
 	if format == 0 {
 		if raw, err = s.state.Vars.Conversion.ClientEncoding.Decode(raw); err == nil {
 			err = sqlstate.CheckUTF8(raw)

@@ -75,10 +75,10 @@ func tuneGC(ctx context.Context, memoryLimit int64, cached func() int64) {
 	}
 }
 
-// watchHeap keeps statements from making large values while the live heap is close to its limit, until ctx ends. The collections become
+// watchHeap makes statements that take much memory fail while the live heap is close to its limit, until ctx ends. The collections become
 // frequent near this limit, so it learns of the danger in time.
 func watchHeap(ctx context.Context) {
-	const firstRecheck = 100 * time.Millisecond
+	const firstRecheck, lastRecheck = 100 * time.Millisecond, 10 * time.Second
 	defer types.SetHeapExhausted(false)
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
 	var recheck <-chan time.Time
@@ -89,7 +89,7 @@ func watchHeap(ctx context.Context) {
 		case <-collected:
 		case <-recheck: // the failed statements have left garbage, and nothing else may cause a collection
 			runtime.GC()
-			recheck, pause = nil, 2*pause
+			recheck, pause = nil, min(2*pause, lastRecheck)
 		}
 		metrics.Read(samples)
 		exhausted := samples[0].Value.Uint64() > samples[1].Value.Uint64()/8*7

@@ -216,7 +216,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"cmd/spanlite/migrate", ""}, // uses both databases only as a client
 	{"cmd/spanlite/shell", "sql/sqlstate sql/syntax/parser"},
 	{"cmd/spanlite/demo", "cmd/spanlite/shell server"},
-	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell cmd/spanlite/workload server/backupjob server/upgrade sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls
+	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell cmd/spanlite/workload server/backupjob server/upgrade sql/types sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls, and the state of the heap
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.

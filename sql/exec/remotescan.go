@@ -243,10 +243,23 @@ func (r *remoteScan) Encode(dst []byte) []byte { return append(dst, r.program...
 func (r *remoteScan) Clone() kv.RowFilter {
 	c, err := r.s.decode(r.program)
 	if err != nil {
-		panic(err) // impossible: the same program has been decoded before
+		return failedScan{r.program, err} // the program has been decoded before, so memory is short
 	}
 	return c
 }
+
+// failedScan is a kv.RowFilter whose program could not be decoded.
+type failedScan struct {
+	program []byte
+	err     error
+}
+
+func (f failedScan) Within(context.Context)                        {}
+func (f failedScan) Begin()                                        {}
+func (f failedScan) Next(keys.Key, []byte, *kv.Rows) (bool, error) { return false, f.err }
+func (f failedScan) Finish(*kv.Rows) error                         { return f.err }
+func (f failedScan) Encode(dst []byte) []byte                      { return append(dst, f.program...) }
+func (f failedScan) Clone() kv.RowFilter                           { return f }
 
 // Within implements kv.RowFilter.
 func (r *remoteScan) Within(ctx context.Context) { r.run.ctx, r.run.ec.Ctx = ctx, ctx }

@@ -237,11 +237,11 @@ func (f Family) byteHeld() bool { return byteFamilies.has(f) }
 func (d Datum) Clone() Datum {
 	switch {
 	case d.fam.byteHeld():
-		beforeCopy(int(d.n))
+		beforeCopy(d.n)
 		return NewBytesOf(d.fam, longbytes.Clone(d.Bytes()))
 	case d.fam == FamArray:
 		a := d.Array()
-		beforeCopy(len(a.Elems) * int(datumSize))
+		beforeCopy(int64(len(a.Elems)) * datumSize)
 		c := *a
 		c.Elems = make([]Datum, len(a.Elems))
 		for i, e := range a.Elems {
@@ -250,6 +250,7 @@ func (d Datum) Clone() Datum {
 		return NewArrayDatum(&c)
 	case d.fam == FamRecord:
 		r := d.Record()
+		beforeCopy(int64(len(r.Fields)) * datumSize)
 		c := *r
 		c.Fields = make([]Datum, len(r.Fields))
 		for i, f := range r.Fields {

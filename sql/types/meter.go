@@ -65,7 +65,7 @@ func (m *Meter) Room(n int64) error {
 	if m == nil || m.Memory == nil || n < LargeBytes {
 		return nil
 	}
-	if heapExhausted.Load() {
+	if heapRefuses(n) {
 		return HeapExhausted{}.Err()
 	}
 	return m.Memory.Room(n)

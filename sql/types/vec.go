@@ -201,7 +201,7 @@ func (v *Vec) copyBytes(b []byte) []byte {
 	}
 	if cap(v.arena)-len(v.arena) < len(b) {
 		size := max(2*cap(v.arena), 256, len(b))
-		beforeCopy(size)
+		beforeCopy(int64(size))
 		v.arena = make([]byte, 0, size)
 	}
 	at := len(v.arena)

@@ -15,6 +15,7 @@ func TestHeapBackstop(t *testing.T) {
 	xs := strings.Repeat("x, ", 499) + "x"
 	for _, statement := range []string{
 		"DO $$ DECLARE x text = repeat('a', 4000000); BEGIN EXECUTE 'SELECT 1' USING " + xs + "; END $$",
+		"DO $$ DECLARE x text[] = array_fill(repeat('a', 400), ARRAY[10000]); BEGIN EXECUTE 'SELECT 1' USING " + xs + "; END $$",
 		"SELECT (" + xs + ") = (SELECT " + xs + ") FROM repeat('a', 4000000) x",
 	} {
 		require.Contains(t, answer(url, statement), "53200")
