@@ -27,25 +27,25 @@ type restoreJob struct {
 }
 
 // StartRestore implements utility.Backups.
-func (b *Service) StartRestore(ctx context.Context, req utility.RestoreRequest) (id uint64, gap string, err error) {
+func (b *Service) StartRestore(ctx context.Context, req utility.RestoreRequest) (id uint64, at hlc.Timestamp, gap string, err error) {
 	loc, place, err := b.openTarget(ctx, req.BackupTarget)
 	if err != nil {
-		return 0, "", err
+		return 0, 0, "", err
 	}
 	defer loc.Close()
 	snapshot, gap, err := Choose(ctx, loc, req.At, req.AllowGap)
 	if e, ok := errors.AsType[*backup.GapError](err); ok && e.From != 0 {
-		return 0, "", sqlstate.New(sqlstate.DataCorrupted, "%v", err).
+		return 0, 0, "", sqlstate.New(sqlstate.DataCorrupted, "%v", err).
 			WithHint("Put the missing backups back, or restore the last moment before the gap with the option allow_gap.")
 	} else if err != nil {
-		return 0, "", restoreError(err)
+		return 0, 0, "", restoreError(err)
 	}
 	id, err = b.Jobs.Start(ctx, job.Spec{
 		Kind: job.Restore, Creator: req.Creator,
 		Description: fmt.Sprintf("restore %s from %s as of %s", req.Task, loc, backup.FormatTime(snapshot.Time)),
 		Payload:     mustJSON(restoreJob{place, snapshot.Time, req.Task}),
 	})
-	return id, gap, err
+	return id, snapshot.Time, gap, err
 }
 
 // Choose returns the snapshot that a restore reads: that of a moment, or the latest one if at is zero. warning describes the gap that

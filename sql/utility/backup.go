@@ -30,9 +30,9 @@ type Backups interface {
 	Wait(ctx context.Context, job uint64) (BackupInfo, error)
 	// List returns the backups in a location, oldest first.
 	List(ctx context.Context, target BackupTarget) ([]BackupInfo, error)
-	// StartRestore starts the job of a restore into the running cluster, and returns its ID. gap describes the gap that
-	// RestoreRequest.AllowGap has accepted, or is empty.
-	StartRestore(ctx context.Context, req RestoreRequest) (job uint64, gap string, err error)
+	// StartRestore starts the job of a restore into the running cluster, and returns its ID and the moment that it restores. gap describes
+	// the gap that RestoreRequest.AllowGap has accepted, or is empty.
+	StartRestore(ctx context.Context, req RestoreRequest) (job uint64, at hlc.Timestamp, gap string, err error)
 	// CreateSchedule starts the job of a schedule. The code of the error is DuplicateObject if the name is in use.
 	CreateSchedule(ctx context.Context, schedule BackupSchedule) error
 	// DropSchedule ends a schedule if owns accepts its creator. The code of the error is UndefinedObject if there is none with the name.
@@ -284,7 +284,7 @@ func (u *Runner) restore(source *parser.Statement, st *ast.Restore) error {
 	if err != nil {
 		return err
 	}
-	id, gap, err := u.Backups.StartRestore(u.State.Ctx, req)
+	id, at, gap, err := u.Backups.StartRestore(u.State.Ctx, req)
 	if err != nil {
 		return err
 	}
@@ -300,6 +300,9 @@ func (u *Runner) restore(source *parser.Statement, st *ast.Restore) error {
 	notices, err := clone.RestoreOutcome(j, err)
 	if err != nil {
 		return err
+	}
+	if req.At == 0 {
+		notices = append(notices, "restored as of "+at.Time().UTC().Format(time.RFC3339)+", the latest moment of the backups; later changes are not included")
 	}
 	for _, text := range notices {
 		u.State.Notice(sqlstate.New(sqlstate.SuccessfulCompletion, "%s", text))

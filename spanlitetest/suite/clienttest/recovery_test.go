@@ -17,7 +17,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "write the output of the scripts in testdata/recovery")
 
 // varying matches the parts of messages that differ between runs.
-var varying = regexp.MustCompile(` at character \d+`)
+var varying = regexp.MustCompile(` at character \d+| as of \d{4}-\S+Z`)
 
 // TestRecoveryScripts runs scripts in psql, and compares the statements, results and messages with a file.
 func TestRecoveryScripts(t *testing.T) {
