@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/query"
@@ -444,7 +445,8 @@ func (b *block) setTransaction(st *ast.SetTransaction) error {
 }
 
 // prepareCommit runs the checks that are only possible at the end of a transaction.
-func (b *block) prepareCommit() error {
+func (b *block) prepareCommit() (err error) {
+	defer guard.Mismatch(&err)
 	if err := b.state.Node.Refused(); err != nil {
 		return err
 	}

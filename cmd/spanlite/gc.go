@@ -79,7 +79,7 @@ func tuneGC(ctx context.Context, memoryLimit int64, cached func() int64) {
 // frequent near this limit, so it learns of the danger in time.
 func watchHeap(ctx context.Context) {
 	const firstRecheck, lastRecheck = 100 * time.Millisecond, 10 * time.Second
-	defer types.SetHeapExhausted(false)
+	defer types.RationHeap(0)
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
 	var recheck <-chan time.Time
 	for collected, pause := collections(ctx), firstRecheck; ; {
@@ -92,13 +92,25 @@ func watchHeap(ctx context.Context) {
 			recheck, pause = nil, min(2*pause, lastRecheck)
 		}
 		metrics.Read(samples)
-		exhausted := samples[0].Value.Uint64() > samples[1].Value.Uint64()/8*7
-		if types.SetHeapExhausted(exhausted); !exhausted {
+		ration := heapRation(samples[0].Value.Uint64(), samples[1].Value.Uint64())
+		if types.RationHeap(ration); ration == 0 {
 			recheck, pause = nil, firstRecheck
 		} else if recheck == nil {
 			recheck = time.After(pause)
 		}
 	}
+}
+
+// heapRation returns the argument of types.RationHeap. The first level stops a single statement. The second one also stops a series of
+// small statements that each keep some memory.
+func heapRation(liveBytes, limitBytes uint64) int64 {
+	switch {
+	case liveBytes > limitBytes:
+		return 16 << 10
+	case liveBytes > limitBytes/8*7:
+		return 4 << 20
+	}
+	return 0
 }
 
 // trimInterval is the minimum time between two calls of trimMalloc, which locks the heaps of glibc for a moment.

@@ -11,22 +11,19 @@ import (
 
 // heap is global, because all nodes of a process share one.
 var heap struct {
-	exhausted atomic.Bool
-	// requested counts the bytes that were requested while the heap was exhausted.
-	requested atomic.Int64
+	// ration is the argument of RationHeap, and requested counts the bytes that were requested while it was not 0.
+	ration, requested atomic.Int64
 }
 
-// refusalBytes is the distance between two refusals in heap.requested.
-const refusalBytes = 4 << 20
-
-// SetHeapExhausted says whether the live heap of the process is close to its limit. Meanwhile, Meter.Room refuses some requests, and some
-// copies of values panic with HeapExhausted.
-func SetHeapExhausted(on bool) { heap.exhausted.Store(on) }
+// RationHeap makes one request for memory fail for every n bytes that are requested. A Meter then returns an error, and a copy of a value
+// panics with HeapExhausted. 0 ends this. The process calls it while its live heap is close to the limit.
+func RationHeap(n int64) { heap.ration.Store(n) }
 
 // heapRefuses reports whether a request for n bytes must fail. The chance grows with n. So a statement that fills the heap soon fails, even
 // if its values are small, and most others continue.
 func heapRefuses(n int64) bool {
-	return heap.exhausted.Load() && heap.requested.Add(n)%refusalBytes < n
+	ration := heap.ration.Load()
+	return ration != 0 && heap.requested.Add(n)%ration < n
 }
 
 // HeapExhausted is the panic of a copy that has no way to return an error. The copy has changed nothing. Package guard turns the panic

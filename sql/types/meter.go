@@ -62,11 +62,13 @@ func (m *Meter) WriteTemporary(n int) error {
 
 // Room returns an error if there is not enough memory for a value of n bytes.
 func (m *Meter) Room(n int64) error {
-	if m == nil || m.Memory == nil || n < LargeBytes {
+	switch {
+	case m == nil || m.Memory == nil:
 		return nil
-	}
-	if heapRefuses(n) {
+	case heapRefuses(n):
 		return HeapExhausted{}.Err()
+	case n < LargeBytes:
+		return nil
 	}
 	return m.Memory.Room(n)
 }
@@ -168,6 +170,9 @@ func (m *Meter) Keep(d Datum, args ...Datum) error {
 	}
 	p, n := d.Large()
 	if p == nil {
+		if d.fam.byteHeld() && heapRefuses(d.n) {
+			return HeapExhausted{}.Err()
+		}
 		return nil
 	}
 	for _, a := range args {

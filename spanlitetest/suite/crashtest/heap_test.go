@@ -16,6 +16,8 @@ func TestHeapBackstop(t *testing.T) {
 	for _, statement := range []string{
 		"DO $$ DECLARE x text = repeat('a', 4000000); BEGIN EXECUTE 'SELECT 1' USING " + xs + "; END $$",
 		"DO $$ DECLARE x text[] = array_fill(repeat('a', 400), ARRAY[10000]); BEGIN EXECUTE 'SELECT 1' USING " + xs + "; END $$",
+		"CREATE FUNCTION f(n int) RETURNS int LANGUAGE plpgsql AS $$ DECLARE x text = repeat('a', 60000); BEGIN IF n > 0 THEN PERFORM " +
+			strings.Repeat("x || n, ", 500) + "f(n - 1); END IF; RETURN 0; END $$; SELECT f(70)",
 		"SELECT (" + xs + ") = (SELECT " + xs + ") FROM repeat('a', 4000000) x",
 	} {
 		require.Contains(t, answer(url, statement), "53200")
