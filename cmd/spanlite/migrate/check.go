@@ -79,7 +79,7 @@ var sourceChecks = []struct {
 	{note, "Spanlite has no tablespaces, so the objects in %s are stored like all others.",
 		"SELECT DISTINCT spcname FROM pg_class JOIN pg_tablespace t ON t.oid = reltablespace WHERE spcname <> 'pg_global'"},
 	{note, "Materialized views are refreshed on the follower, and not compared: %s.", "SELECT oid::regclass FROM pg_class WHERE relkind = 'm'"},
-	{difference, superuserStream, superuserStreamQuery},
+	{difference, "The stream back writes all tables as a superuser, because %s. The owners of the tables could gain its rights.", superuserStreamQuery},
 	{note, "The switch reads all %s large objects while writes are paused.", "SELECT count(*) FROM pg_largeobject_metadata HAVING count(*) > 0"},
 	{note, "The database sorts by the locale %s. Texts that differ only in symbols or rare characters can sort differently on Spanlite.",
 		`SELECT coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', datcollate) FROM pg_database d
@@ -96,7 +96,6 @@ const (
 		UNION ALL SELECT 'the owner of ' || c.oid::regclass || ' may not use its schema' FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 			WHERE relkind = 'r' AND ` + ofApplication + ` AND NOT has_schema_privilege(relowner, n.oid, 'USAGE')
 		UNION ALL SELECT 'PostgreSQL has release 15' WHERE current_setting('server_version_num')::int < 160000`
-	superuserStream = "The stream back writes all tables as a superuser, because %s. The owners of the tables could gain its rights."
 
 	otherEncodingQuery = "SELECT getdatabaseencoding() WHERE getdatabaseencoding() <> 'UTF8'"
 )

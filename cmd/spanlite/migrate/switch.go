@@ -162,7 +162,7 @@ func (m *migration) streamBackOverrides(ctx context.Context) (bool, error) {
 		return true, err
 	}
 	if !m.Accept {
-		return false, fmt.Errorf(superuserStream+" Add --accept if you trust these owners", reason)
+		return false, fmt.Errorf("the stream back would write as a superuser, because %s; add --accept if you trust the owners of all tables", reason)
 	}
 	return true, m.target.exec(ctx, remember(factRunAsOwner, "yes"))
 }
