@@ -76,9 +76,9 @@ func (m *migration) readCarried(ctx context.Context) (err error) {
 	values := m.carried["sequence"]
 	for _, name := range differing(given, values) {
 		if given[name] != "" && values[name] != "" {
-			// A server that fails skips the values that it has in reserve. That is no reason to stop a run which corrects it.
+			// A server that fails skips the values that it has in reserve. That is no reason to stop a switch, which corrects it.
 			severity := difference
-			if !m.onlyCheck && advanced(given[name], values[name]) {
+			if (m.action == Switch || m.action == Return) && advanced(given[name], values[name]) {
 				severity = note
 			}
 			m.out.finding(severity, "sequence %s: it was changed on %s from (%s) to (%s). A run without --check gives it the value of %s again.",
@@ -120,7 +120,7 @@ func (m *migration) updateCarried(ctx context.Context) error {
 		return err
 	}
 	if moved := differing(before, m.carried["sequence"]); len(moved) > 0 {
-		m.out.line("The values of %s are copied: %s.", count(len(moved), "sequence"), some(moved))
+		m.out.line("The state of %s is copied: %s.", count(len(moved), "sequence"), some(moved))
 	}
 	for _, c := range cargoes {
 		got, err := c.fingerprints(m, ctx, m.follower.session)
@@ -160,6 +160,11 @@ func (m *migration) copySequences(ctx context.Context, _ *session, names []strin
 func (m *migration) tableChecksums(ctx context.Context, s *session) (map[string]string, error) {
 	sums := map[string]string{}
 	for _, t := range m.unstreamed { // one at a time, because the plan of a table may need the privileges of its owner
+		if s.inTransaction() { // the lock keeps TRUNCATE away until the copy, which the snapshot cannot do
+			if err := s.exec(ctx, "LOCK TABLE ONLY "+t.name+" IN ACCESS SHARE MODE"); err != nil {
+				return nil, err
+			}
+		}
 		sum, err := s.read(ctx, m.checksumQuery(t))
 		if err != nil {
 			return nil, err

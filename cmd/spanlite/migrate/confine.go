@@ -34,8 +34,8 @@ func (s *session) createSubject(ctx context.Context, begin, query string) (owner
 }
 
 // read runs queries on relations of the application as their owner. If there are several owners, it uses a role without rights. Each
-// query returns a name and a value as text. The result has the values by their names, from the snapshot of the open transaction if
-// there is one. After an error, the session is closed.
+// query returns a name and a value as text. The result maps the names to the values. If a transaction is open, the queries use its
+// snapshot. An error closes the session.
 //
 // A SECURITY DEFINER function cannot leave its role. The rollback removes what its code has left for the superuser, such as
 // settings, temporary objects and deferred triggers.
@@ -49,8 +49,8 @@ func (s *session) read(ctx context.Context, queries ...string) (values map[strin
 		}
 	}()
 	begin, rollback := "BEGIN", "ROLLBACK"
-	if s.conn.TxStatus() != 'I' {
-		begin, rollback = "SAVEPOINT confined", "ROLLBACK TO confined"
+	if s.inTransaction() {
+		begin, rollback = "SAVEPOINT confined", "ROLLBACK TO confined; RELEASE confined"
 	}
 	owners, err := s.createSubject(ctx, begin, "SELECT * FROM ("+unionAll(queries)+") pairs (name, value)")
 	if err != nil {

@@ -39,7 +39,7 @@ func (m *migration) begin(ctx context.Context) error {
 		}
 	}
 	err = m.load(ctx, source)
-	if err == nil && m.out.stoppers == 0 && !m.onlyCheck {
+	if err == nil && m.out.stoppers == 0 && m.action != Check {
 		return m.commitLoad(ctx)
 	}
 	m.target.close()
@@ -238,7 +238,7 @@ func (m *migration) serverSettings(ctx context.Context, overridden map[string]st
 // defaults returns the values that a new session has, and where they come from. The owner of the database chooses the search_path of
 // such a session, so the queries must have no function, operator, cast or unqualified table.
 func (s *side) defaults(ctx context.Context) (values, origins map[string]string, err error) {
-	plain := &session{name: s.name, config: s.plain.Copy()}
+	plain := &session{name: s.name, config: s.plain.Copy(), keepsSettings: true}
 	defer plain.close()
 	plain.config.RuntimeParams["role"], plain.config.RuntimeParams["client_encoding"] = "none", "UTF8"
 	if values, err = plain.pairs(ctx, "SHOW ALL"); err == nil {

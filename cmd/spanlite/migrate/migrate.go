@@ -65,13 +65,13 @@ type migration struct {
 	hash string
 	// stamp is the fingerprint of the leader's schema from before the comparison.
 	stamp string
-	// onlyCheck is true if the run changes nothing.
-	onlyCheck bool
+	// action is what the run does.
+	action Action
 }
 
 // Run does an action. After any error, the same action can be run again.
 func Run(ctx context.Context, action Action, cfg Config) (err error) {
-	m := &migration{Config: cfg, onlyCheck: action == Check, out: &output{w: cfg.Out, terminal: cfg.Terminal, shown: time.Now()}}
+	m := &migration{Config: cfg, action: action, out: &output{w: cfg.Out, terminal: cfg.Terminal, shown: time.Now()}}
 	defer m.out.clear()
 	if m.source, err = newSide(postgresName, cfg.Source); err != nil {
 		return err

@@ -32,7 +32,7 @@ var textSettings = map[string]string{
 	"client_encoding": "UTF8", "standard_conforming_strings": "on", "TimeZone": "UTC", "DateStyle": "ISO,MDY", "IntervalStyle": "postgres",
 	"extra_float_digits": "3", "bytea_output": "hex", "lc_monetary": "C", "statement_timeout": "0", "lock_timeout": "0",
 	"idle_in_transaction_session_timeout": "0", "idle_session_timeout": "0", "default_transaction_read_only": "off",
-	"role": "none", "array_nulls": "on", "xmloption": "content",
+	"role": "none", "array_nulls": "on", "xmloption": "content", "spanlite.max_staleness": "0", "quote_all_identifiers": "off",
 }
 
 // writeSettings are the further settings of the command's own sessions. The role replica passes the fence, and keeps the
@@ -48,6 +48,8 @@ type session struct {
 	name   string
 	config *pgconn.Config
 	conn   *pgconn.PgConn
+	// keepsSettings means that the session has the settings of the database, like one of the application.
+	keepsSettings bool
 }
 
 // side is the source or the target, with its main session.
@@ -87,11 +89,20 @@ func (s *session) inDatabase(name string) *session {
 }
 
 func (s *session) connect(ctx context.Context) (err error) {
-	if s.conn == nil || s.conn.IsClosed() {
-		s.conn, err = pgconn.ConnectConfig(ctx, s.config)
+	if s.conn != nil && !s.conn.IsClosed() {
+		return nil
+	}
+	if s.conn, err = pgconn.ConnectConfig(ctx, s.config); err == nil && !s.keepsSettings {
+		if err = s.conn.Exec(ctx, resetDatabaseSettings).Close(); err != nil {
+			s.close()
+		}
 	}
 	return s.describe(err)
 }
+
+// resetDatabaseSettings replaces the other settings that the database's owner can choose by their built-in defaults. A setting without
+// such a default keeps its value.
+const resetDatabaseSettings = "SELECT set_config(name, boot_val, false) FROM pg_settings WHERE source = 'database' AND context = 'user'"
 
 // close also rolls back an open transaction. The session may be used again.
 func (s *session) close() {
@@ -184,11 +195,17 @@ func (m *migration) politely(ctx context.Context, s *session, table string, stat
 	}
 }
 
+func (s *session) inTransaction() bool {
+	return s.conn != nil && !s.conn.IsClosed() && s.conn.TxStatus() != 'I'
+}
+
 // createOwnSchema has the statements that create the tables of the migration.
-// Row-level security without policies keeps the members of pg_write_all_data out of the facts.
+// Row-level security without policies keeps the members of pg_write_all_data out of the facts. PostgreSQL's subscriber refuses such a
+// table, so a constraint protects the mark. A forged mark would end a switch before the last writes have arrived.
 const createOwnSchema = `CREATE SCHEMA ` + own + `;
 CREATE TABLE ` + own + `.state (name text PRIMARY KEY, value text NOT NULL);
-CREATE TABLE ` + own + `.mark (id int PRIMARY KEY, value text NOT NULL);
+CREATE TABLE ` + own + `.mark (id int PRIMARY KEY, value text NOT NULL,
+  CONSTRAINT only_for_migrate CHECK (current_setting('is_superuser') = 'on' OR current_setting('session_replication_role') = 'replica'));
 ALTER TABLE ` + own + `.state ENABLE ROW LEVEL SECURITY`
 
 // fact returns a value from the table state, or "".

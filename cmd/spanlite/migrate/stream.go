@@ -79,6 +79,14 @@ func (m *migration) dropRole(ctx context.Context, s *side) error {
 	if err != nil || exists == "" {
 		return err
 	}
+	// The role owns what triggers have created while it applied changes. DROP OWNED would delete this data.
+	owned, err := s.column(ctx, "SELECT pg_describe_object(classid, objid, 0) FROM pg_shdepend, pg_database d WHERE deptype = 'o' AND refobjid = '"+m.id+
+		"'::regrole AND classid IN ('pg_class'::regclass, 'pg_largeobject'::regclass) AND dbid = d.oid AND datname = current_database() ORDER BY 1")
+	if err != nil {
+		return err
+	} else if len(owned) > 0 {
+		return fmt.Errorf("%s: the role %s owns %s; give these objects another owner, or drop them", s.name, m.id, some(owned))
+	}
 	// A database that was restored from a backup of the target has the privilege too.
 	statements, err := s.column(ctx, "SELECT DISTINCT format('REVOKE ALL ON DATABASE %I FROM "+m.id+"', datname) "+
 		"FROM pg_database, aclexplode(datacl) WHERE grantee = '"+m.id+"'::regrole")
@@ -326,7 +334,7 @@ func (m *migration) awaitCopy(ctx context.Context) error {
 		return false, errors.Join(err, failing())
 	})
 	if err == nil && !bar.began.IsZero() {
-		m.out.line("The rows of %s are copied.", count(len(m.streamed), "table"))
+		m.out.line("The first copy of %s is complete.", count(len(m.streamed), "table"))
 	}
 	return err
 }

@@ -108,9 +108,9 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 // authorizeStreamBack gives PostgreSQL's subscription to the role of the migration, and gives this role the rights to write the tables.
 //
 // Code in a table can get the rights of the subscription's owner, even if PostgreSQL runs it as the table's owner. So the role has only
-// the rights of the owners, unless one of them is a superuser or the user has accepted more. used says that the role has applied changes.
-// It may then own functions of that code, so the user must accept any further right.
-func (m *migration) authorizeStreamBack(ctx context.Context, used bool) error {
+// the rights of the owners, unless one of them is a superuser or the user has accepted more. hasApplied says that the role has already
+// applied changes. It may then own functions that an owner's code has created, so the user must accept each further right.
+func (m *migration) authorizeStreamBack(ctx context.Context, hasApplied bool) error {
 	overrides, err := m.streamBackOverrides(ctx)
 	if err != nil {
 		return err
@@ -132,8 +132,8 @@ func (m *migration) authorizeStreamBack(ctx context.Context, used bool) error {
 		if o[2] == "t" {
 			continue
 		}
-		if used && !m.Accept {
-			return fmt.Errorf("tables have new owners, such as %s. The earlier owners could gain their rights. Add --accept if you trust those", o[0])
+		if hasApplied && !m.Accept {
+			return fmt.Errorf("the earlier owners of tables could gain the rights of the new owner %s; add --accept if you trust the earlier owners", o[0])
 		}
 		if !superuser {
 			statements = append(statements, "GRANT "+o[0]+" TO "+m.id)

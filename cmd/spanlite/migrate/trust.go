@@ -80,8 +80,8 @@ func (m *migration) checkStrangers(ctx context.Context, trusted map[string]strin
 	if len(roles) == 0 {
 		return nil, err
 	}
-	m.report(difference, "These roles own or can create objects, but do not own all tables, such as %s: %s. Their code could gain the rights of other owners. "+
-		"Add --accept if you trust them.", tables[roles[0]], some(roles))
+	m.report(difference, "These roles own or can create objects: %s. Other roles own tables, such as %s. The code of the listed roles could gain "+
+		"the rights of these owners. Add --accept if you trust the listed roles.", some(roles), tables[roles[0]])
 	if m.Accept {
 		for _, role := range roles {
 			accept = append(accept, remember(factTrusted+role, "yes"))

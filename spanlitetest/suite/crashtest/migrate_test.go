@@ -271,6 +271,10 @@ func TestMigrateReports(t *testing.T) {
 	}
 	plant("UPDATE item SET name = 'b' WHERE id = 2; GRANT staff TO app; REVOKE old FROM app")
 
+	m.run("", 0)
+	plant("SELECT setval('item_id_seq', 999)")
+	m.run("", 3, "sequence public.item_id_seq: it was changed on Spanlite")
+
 	// A change of the schema is reported until both sides have it.
 	require.Empty(t, answer(m.source, "CREATE TABLE late (n int); INSERT INTO late VALUES (1)"))
 	m.run("", 3, "table late in schema public: only PostgreSQL has it")
@@ -287,7 +291,7 @@ func TestMigrateReports(t *testing.T) {
 	require.Empty(t, answer(m.source, "UPDATE late SET n = n + 1"))
 	m.run("--switch --max-pause=1m", 0)
 	both("CREATE ROLE author; GRANT CREATE ON SCHEMA public TO author")
-	m.run("", 3, "do not own all tables, such as public.book: author.")
+	m.run("", 3, "can create objects: author. Other roles own tables, such as public.book.")
 	m.run("--accept --skip-checksums", 0)
 	m.run("--check --skip-checksums", 0)
 	m.run("--finish", 0, "The database on PostgreSQL gets no more changes")
@@ -320,7 +324,7 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 		CREATE EXTENSION citext; CREATE TABLE member (); INSERT INTO member DEFAULT VALUES; ALTER EXTENSION citext ADD TABLE member`)
 	eve("ALTER TABLE plain OWNER TO pg_database_owner")
 	do(m.source, "CREATE TABLE borrows (a checked)")
-	m.run("", 3, "do not own all tables, such as public.borrows: eve.", "difference  table public.member of an extension",
+	m.run("", 3, "can create objects: eve. Other roles own tables, such as public.borrows.", "difference  table public.member of an extension",
 		"tables without columns cannot be copied: public.member")
 	do(m.source, "SET client_min_messages = error; DROP TABLE borrows, plain; DROP TYPE checked; DROP EXTENSION citext")
 
@@ -333,7 +337,9 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 	m.run("--accept", 3, "obstacle    The database shop on Spanlite, or an object in it, belongs to mallory")
 	do(node, "DROP DATABASE shop;\nCREATE ROLE boss SUPERUSER")
 	do(m.source, "CREATE ROLE mate IN ROLE root; CREATE ROLE boss ROLE eve; ALTER ROLE boss IN DATABASE shop SET work_mem = '1MB'; CREATE SCHEMA owned AUTHORIZATION boss")
+	eve("ALTER DATABASE shop SET quote_all_identifiers = on")
 	m.run("--accept", 3, "obstacle    The role boss owns objects")
+	eve("ALTER DATABASE shop RESET quote_all_identifiers")
 	do(m.source, "DROP SCHEMA owned")
 	eve("CREATE PUBLICATION spanlite_migration FOR TABLE item WITH (publish = 'update')")
 	m.run("--accept", 1, "Spanlite has its own role root", "GRANT boss TO eve WITH INHERIT TRUE: Spanlite has its own role boss", "SET work_mem: Spanlite has its own role boss",
@@ -343,6 +349,7 @@ func TestMigrateDistrustsOwner(t *testing.T) {
 	require.Equal(t, "f\n7\n", answer(m.target, `SELECT pg_has_role('eve', 'boss', 'MEMBER'); TABLE "z; Type: DATABASE; Schema: z".t`))
 	for _, url := range []string{m.source, m.target} {
 		require.Contains(t, answer(url, "BEGIN READ WRITE; SET ROLE eve; INSERT INTO spanlite_migration.state VALUES ('identity x', 'FULL')"), "42501")
+		require.Contains(t, answer(url, "BEGIN READ WRITE; SET SESSION AUTHORIZATION eve; UPDATE spanlite_migration.mark SET value = 'forged'"), "23514")
 	}
 
 	// The lock holds the switch in its preparation until the owner has made the database read-only.
@@ -451,7 +458,7 @@ func TestMigrateConfinesCode(t *testing.T) {
 		require.Empty(t, answer(url, "BEGIN READ WRITE; SET ROLE NONE; CREATE ROLE heir ROLE eve; GRANT USAGE ON SCHEMA public TO heir; ALTER TABLE part OWNER TO heir; COMMIT"))
 	}
 	eve(m.target, "INSERT INTO parted VALUES ('a')")
-	m.run("", 3, "do not own all tables")
+	m.run("", 3, "Other roles own tables")
 	run("--return --max-pause=1m --accept")
 	run("--finish")
 	require.Empty(t, answer(m.source, "SELECT rolname FROM pg_roles WHERE rolname LIKE 'spanlite%'"))
@@ -485,8 +492,44 @@ func TestMigrateNewOwner(t *testing.T) {
 	for _, url := range []string{m.source, m.target} {
 		require.Empty(t, answer(url, "BEGIN READ WRITE; ALTER TABLE item OWNER TO root; COMMIT"))
 	}
-	m.run("", 1, "tables have new owners")
+	m.run("", 1, "the rights of the new owner root")
 	m.run("--accept", 0)
+}
+
+// TestMigrateKeepsObjectsOfItsRole checks that the end of a migration does not drop what triggers have created in the stream back.
+func TestMigrateKeepsObjectsOfItsRole(t *testing.T) {
+	o := startOrigin(t)
+	c := newCluster(t, 1)
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: o.url, target: strings.Replace(c.nodes[0].libpqURL(), "defaultdb", "shop", 1)}
+	require.Empty(t, answer(m.source, "CREATE TABLE item (id int PRIMARY KEY)"))
+	m.run("--switch --max-pause=1m", 0)
+	role := strings.TrimSpace(answer(m.source, "SELECT subname FROM pg_subscription"))
+	require.Equal(t, "7\n", answer(m.source, "BEGIN READ WRITE; SELECT lo_create(7); ALTER LARGE OBJECT 7 OWNER TO "+role+"; COMMIT"))
+	m.run("--finish", 1, "owns large object 7")
+	require.Empty(t, answer(m.source, "BEGIN READ WRITE; ALTER LARGE OBJECT 7 OWNER TO root; COMMIT"))
+	m.run("--finish", 0)
+}
+
+// TestMigrateLocksCarriedTable checks that a table cannot be truncated between its checksum and its copy.
+func TestMigrateLocksCarriedTable(t *testing.T) {
+	o := startOrigin(t)
+	c := newCluster(t, 1)
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: o.url, target: strings.Replace(c.nodes[0].libpqURL(), "defaultdb", "shop", 1)}
+	require.Empty(t, answer(m.source, "CREATE UNLOGGED TABLE cache (id int PRIMARY KEY)"))
+	m.run("--accept", 0)
+	require.Empty(t, answer(m.source, "INSERT INTO cache VALUES (1)"))
+	holder, err := pgconn.Connect(t.Context(), m.target)
+	require.NoError(t, err)
+	defer holder.Close(context.Background())
+	_, err = holder.Exec(t.Context(), "BEGIN READ WRITE; LOCK cache IN SHARE MODE").ReadAll()
+	require.NoError(t, err)
+	cmd := m.command("--accept")
+	require.NoError(t, cmd.Start())
+	awaitAnswer(t, m.target, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'", "1\n", time.Minute)
+	require.Contains(t, answer(m.source, "SET lock_timeout = 100; TRUNCATE cache"), "55P03")
+	require.NoError(t, holder.Close(t.Context()))
+	require.NoError(t, cmd.Wait())
+	require.Equal(t, "1\n", answer(m.target, "TABLE cache"))
 }
 
 // TestMigrateRestoredTable drops and restores a table on the side that leads, in both directions.
