@@ -161,6 +161,21 @@ func TestConsoleIgnoresSearchPath(t *testing.T) {
 	require.NotContains(t, reply, "hijacked")
 }
 
+// TestConsoleShowsOverriddenSettings checks that the page Settings has the role's values of the settings that the console itself changes.
+func TestConsoleShowsOverriddenSettings(t *testing.T) {
+	n, root := consoleWithPasswords(t)
+	root.must(t.Context(), "ALTER ROLE ada SET statement_timeout = '77s'; ALTER ROLE ada SET TimeZone = 'Asia/Tokyo'")
+	b := newBrowser(t, n, nil)
+	b.logIn("ada", "a")
+	code, reply := b.send("/api/queries/settings", nil)
+	require.Equal(t, http.StatusOK, code, reply)
+	for name, want := range map[string]string{
+		"statement_timeout": `"77000ms"[^}]*"changed": ?true`, "TimeZone": `"Asia/Tokyo"[^}]*"changed": ?true`, "idle_session_timeout": `"0"[^}]*"changed": ?false`,
+	} {
+		require.Regexp(t, `"`+name+`", ?"value": ?`+want, reply)
+	}
+}
+
 // TestConsoleLimitsIterations checks that a role cannot make the node compute an expensive hash of its own choice.
 func TestConsoleLimitsIterations(t *testing.T) {
 	n, root := consoleWithPasswords(t)

@@ -33,16 +33,9 @@ const (
 	defaultDatabase    = "defaultdb"
 )
 
-// sessionSettings override the settings of the role and of the database. The search path keeps the functions of other users out
-// of the queries.
-var sessionSettings = map[string]string{
-	"application_name":     "spanlite console",
-	"client_encoding":      "UTF8",
-	"idle_session_timeout": "1h",
-	"search_path":          "pg_catalog",
-	"statement_timeout":    "10s",
-	"TimeZone":             "UTC",
-}
+// setUp overrides the settings of the role and of the database. The search path keeps the functions of other users out of the queries.
+// They are set after the log-in, because the page Settings reads the original values from pg_settings.reset_val.
+const setUp = "SET statement_timeout = '10s'; SET idle_session_timeout = '1h'; SET search_path = pg_catalog; SET TimeZone = 'UTC'"
 
 // session is the SQL session of a browser.
 type session struct {
@@ -177,7 +170,7 @@ func connect(ctx context.Context, pipe net.Conn, cred credentials) (*pgconn.PgCo
 	if err != nil {
 		return nil, err
 	}
-	cfg.Password, cfg.RuntimeParams = cred.Password, sessionSettings
+	cfg.Password, cfg.RuntimeParams = cred.Password, map[string]string{"application_name": "spanlite console", "client_encoding": "UTF8"}
 	wantsToken := false
 	cfg.OAuthTokenProvider = func(context.Context) (string, error) {
 		wantsToken = true
@@ -194,5 +187,8 @@ func connect(ctx context.Context, pipe net.Conn, cred credentials) (*pgconn.PgCo
 	if pgconn.Timeout(err) {
 		return nil, errors.New("the cluster does not answer; run 'spanlite doctor' to find the cause")
 	}
-	return conn, err
+	if err != nil {
+		return nil, err
+	}
+	return conn, conn.Exec(ctx, setUp).Close()
 }
