@@ -270,3 +270,16 @@ func TestUndropPartitionRights(t *testing.T) {
 	}
 	require.Equal(t, "[2 1]", c.line("SELECT (SELECT count(*) FROM p), (SELECT count(*) FROM q)"))
 }
+
+// TestBackupsOfDroppedScheduleCount checks the fact from which the doctor concludes that a cluster has no recent backup.
+func TestBackupsOfDroppedScheduleCount(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, fmt.Sprintf("CREATE SCHEDULE s FOR BACKUP INTO '%s' RECURRING '@every 9000h'", t.TempDir()))
+	c.await("SELECT restorable_to IS NOT NULL FROM spanlite_backup_schedules", "[t]")
+	c.must(ctx, "DROP SCHEDULE s")
+	var w doctor.Work
+	require.NoError(t, workReader{&n.cluster, &n.backups}.readJobs(ctx, &w))
+	require.WithinDuration(t, time.Now(), w.LastBackup, time.Hour)
+}

@@ -76,7 +76,11 @@ func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {
 		return err
 	}
 	changes, err := r.schema.Jobs(ctx)
+	var backedUp hlc.Timestamp
 	for _, j := range append(jobs, changes...) {
+		if j.Kind == job.Schedule {
+			backedUp = max(backedUp, j.HighWater)
+		}
 		switch {
 		case j.Status == job.Paused && j.Crashed():
 			w.Jobs = append(w.Jobs, doctor.Job{ID: j.ID, Kind: j.Kind.String(), Crashed: true})
@@ -86,7 +90,7 @@ func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {
 		case j.Kind == job.Backup && j.Status == job.Failed:
 			w.FailedBackup, w.FailedAt = j.ID, j.Finished.Time()
 		case j.Kind == job.Backup && j.Status == job.Succeeded:
-			w.FailedBackup, w.LastBackup = 0, j.Finished.Time()
+			w.FailedBackup, backedUp = 0, max(backedUp, j.Finished)
 		case j.Kind == job.Schedule && j.Status == job.Failed:
 			w.FailedSchedule = j.ID
 		case j.Kind == job.Schedule && j.Status.Ended():
@@ -98,6 +102,7 @@ func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {
 			})
 		}
 	}
+	w.LastBackup = timeOrZero(backedUp)
 	return err
 }
 

@@ -36,7 +36,7 @@ func (b *Service) StartRestore(ctx context.Context, req utility.RestoreRequest) 
 	snapshot, gap, err := Choose(ctx, loc, req.At, req.AllowGap)
 	if e, ok := errors.AsType[*backup.GapError](err); ok && e.From != 0 {
 		return 0, 0, "", sqlstate.New(sqlstate.DataCorrupted, "%v", err).
-			WithHint("Put the missing backups back, or restore the last moment before the gap with the option allow_gap.")
+			WithHint("Put the missing backups back, or restore the last moment before the gap with the option allow_gap (--allow-gap on the command line).")
 	} else if err != nil {
 		return 0, 0, "", restoreError(err)
 	}

@@ -120,7 +120,7 @@ type Work struct {
 	// FailedBackup is the job of the last single backup if it has failed, or 0. FailedAt is its end.
 	FailedBackup uint64
 	FailedAt     time.Time
-	// LastBackup is the end of the last single backup that has succeeded, or zero.
+	// LastBackup is the end of the last backup that has succeeded, or zero. It may be that of a schedule which no longer exists.
 	LastBackup time.Time
 	// FailedSchedule is the job of the last schedule that has ended, if it has failed. Otherwise, it is 0.
 	FailedSchedule uint64
