@@ -661,14 +661,25 @@ func (o *insertOp) conflict(to insertInto, hit *uniqueKey, value []byte, row typ
 	}
 	old := append(types.Row(nil), both[:width]...)
 	copy(both[width:], row)
+	violation, err := to.w.policyViolation(to.n.Conflict.Using, both, "new row", " (USING expression)")
+	if err != nil {
+		return err
+	}
+	if violation != nil {
+		if hidden, err := to.w.policyViolation(to.n.Conflict.Visible, both, "", ""); err != nil {
+			return err
+		} else if hidden != nil {
+			clear(both[:width]) // the result of WHERE, or its error, would reveal the row
+		}
+	}
 	if to.n.Conflict.Where != nil {
 		d, err := to.n.Conflict.Where.Eval(o.r.ec, both)
-		if err != nil || !d.Bool() {
+		if err != nil || d.IsNull() || !d.Bool() {
 			return err
 		}
 	}
-	if err := to.w.checkPolicies(to.n.Conflict.Using, both, "new row", " (USING expression)"); err != nil {
-		return err
+	if violation != nil {
+		return violation
 	}
 	next := append(types.Row(nil), old...)
 	if err := assign(o.r.ec, next, to.n.Conflict.Set, both); err != nil {

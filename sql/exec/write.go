@@ -338,10 +338,16 @@ func (w *writer) checkViews(checks []plan.Check, row types.Row) error {
 // checkPolicies checks a row against conditions of row-level security. rowName stands for the row in error messages, as in "new
 // row". clause is " (USING expression)" for an existing row, and empty for a new one.
 func (w *writer) checkPolicies(checks []plan.Check, row types.Row, rowName, clause string) error {
+	violation, err := w.policyViolation(checks, row, rowName, clause)
+	return cmp.Or(err, violation)
+}
+
+// policyViolation is like checkPolicies, but separates the violation from the errors of the evaluation.
+func (w *writer) policyViolation(checks []plan.Check, row types.Row, rowName, clause string) (violation, err error) {
 	for _, k := range checks {
 		d, err := k.Expr.Eval(w.r.ec, row)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if d.IsNull() || !d.Bool() {
 			name := ""
@@ -352,10 +358,10 @@ func (w *writer) checkPolicies(checks []plan.Check, row types.Row, rowName, clau
 			if w.w.Whole != nil {
 				t = w.w.Whole // the policies belong to the table that the statement names
 			}
-			return sqlstate.New(sqlstate.InsufficientPrivilege, "%s violates row-level security policy%s%s for table %q", rowName, name, clause, t.Name)
+			return sqlstate.New(sqlstate.InsufficientPrivilege, "%s violates row-level security policy%s%s for table %q", rowName, name, clause, t.Name), nil
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // maxDetailBytes is the maximum length of a value in an error detail, as in PostgreSQL.

@@ -70,13 +70,15 @@ type Conflict struct {
 	// Using are the policy conditions that the existing row has to satisfy. RowChecks are those for the updated row, instead of
 	// TargetWrite.RowChecks.
 	Using, RowChecks []Check
+	// Visible are the conditions of the SELECT policies for the existing row, if there is a Where. Using includes them.
+	Visible []Check
 }
 
 // MapExprs returns a copy with fn applied to each expression.
 func (c *Conflict) MapExprs(fn func(expr.Expr) expr.Expr) *Conflict {
 	out := *c
 	out.Set, out.Where = mapSet(c.Set, fn), mapOptional(c.Where, fn)
-	out.Using, out.RowChecks = mapChecks(c.Using, fn), mapChecks(c.RowChecks, fn)
+	out.Visible, out.Using, out.RowChecks = mapChecks(c.Visible, fn), mapChecks(c.Using, fn), mapChecks(c.RowChecks, fn)
 	return &out
 }
 

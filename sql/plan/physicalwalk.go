@@ -198,7 +198,7 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 		if c := n.Conflict; c != nil {
 			set(c.Set)
 			each(c.Where)
-			checks(c.Using, c.RowChecks)
+			checks(c.Visible, c.Using, c.RowChecks)
 		}
 		for _, p := range n.Parts {
 			EachPhysExpr(p, fn)

@@ -163,6 +163,11 @@ func (b *binder) enforceOne(g *guard) error {
 	if g.conflict.Using, err = b.checks(g, g.conflict.Existing, selects(g.policies('w', true))); err != nil {
 		return err
 	}
+	if g.conflict.Where != nil {
+		if g.conflict.Visible, err = b.checks(g, g.conflict.Existing, selects()); err != nil {
+			return err
+		}
+	}
 	g.conflict.RowChecks, err = b.checks(g, g.write.New, selects(g.policies('w', false)))
 	return err
 }

@@ -198,6 +198,7 @@ func (o *optimizer) conflict(n *plan.Insert, c *plan.Conflict) *plan.Conflict {
 	if c.Where != nil {
 		pc.Where = o.lowerFolded(plan.Substitute(c.Where, constants), both)
 	}
+	pc.Visible = o.lowerChecks(c.Visible, both)
 	pc.Using, pc.RowChecks = o.lowerChecks(c.Using, both), o.lowerChecks(c.RowChecks, rowLayout(n.New))
 	return pc
 }
