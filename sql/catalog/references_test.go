@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/spanlite/spanlite/sql/catalog/fields"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -52,5 +53,22 @@ func TestReferencesReachAllIDs(t *testing.T) {
 		if k.stored != nil {
 			check(k.stored.Name(), k.stored, true)
 		}
+	}
+}
+
+// TestReferencesDecodeOnlyTrees puts an encoded tree into the fields for trees, and into those whose text a user chooses.
+func TestReferencesDecodeOnlyTrees(t *testing.T) {
+	const id = ID(77777)
+	tree := ast.Encode(&ast.FuncCall{OID: ast.OID(id)})
+	for _, part := range []any{
+		&View{Query: tree}, &Table{StoredQuery: StoredQuery{Query: tree}}, &Rule{Actions: []string{tree}}, &Rule{When: &Expr{SQL: tree}},
+		&Function{Body: tree, Standard: 'a'},
+	} {
+		assert.Contains(t, References(part), id, "%T", part)
+	}
+	for _, part := range []any{
+		&View{Header: Header{Comment: tree}}, &Function{Body: tree}, &Trigger{Args: []string{tree}}, &Database{Settings: []Param{{Value: tree}}},
+	} {
+		assert.NotContains(t, References(part), id, "%T", part)
 	}
 }

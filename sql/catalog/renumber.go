@@ -60,10 +60,30 @@ type renumbering struct {
 	uses    []ID
 }
 
-// tree replaces the OIDs of objects in a stored expression.
-func (r *renumbering) tree(v reflect.Value) {
+// trees replaces the OIDs in those fields of a struct that hold stored syntax trees. The contents cannot identify these fields, because a
+// user can write an encoded tree into a comment.
+func (r *renumbering) trees(p any) {
+	switch p := p.(type) {
+	case *Expr:
+		r.tree(&p.SQL)
+	case *View:
+		r.tree(&p.Query)
+	case *Table:
+		r.tree(&p.Query)
+	case *Rule:
+		for i := range p.Actions {
+			r.tree(&p.Actions[i])
+		}
+	case *Function:
+		if p.Standard != 0 {
+			r.tree(&p.Body)
+		}
+	}
+}
+
+func (r *renumbering) tree(stored *string) {
 	changed := false
-	text := ast.MapStored(v.String(), func(oid ast.OID) ast.OID {
+	text := ast.MapStored(*stored, func(oid ast.OID) ast.OID {
 		if id, ok := r.replace(ID(oid)); ok {
 			changed = true
 			return ast.OID(id)
@@ -71,7 +91,7 @@ func (r *renumbering) tree(v reflect.Value) {
 		return oid
 	}, func(num int16) int16 { return num })
 	if changed {
-		v.SetString(text)
+		*stored = text
 	}
 }
 
@@ -89,12 +109,9 @@ func (r *renumbering) walk(v reflect.Value) {
 		for _, f := range fields.Of(v.Type()) {
 			r.walk(v.FieldByIndex(f.Index))
 		}
-	case reflect.String:
-		if ast.IsTree(v.String()) {
-			r.tree(v)
-		}
+		r.trees(v.Addr().Interface())
 	case reflect.Slice:
-		if k := v.Type().Elem().Kind(); k == reflect.String || k == reflect.Uint32 || k == reflect.Struct || k == reflect.Pointer {
+		if k := v.Type().Elem().Kind(); k == reflect.Uint32 || k == reflect.Struct || k == reflect.Pointer {
 			for i := range v.Len() {
 				r.walk(v.Index(i))
 			}
