@@ -1,6 +1,7 @@
 package builtins
 
 import (
+	"errors"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -64,9 +65,11 @@ func compile(ec *ctx, pattern string, f regex.Flags) (*regex.Regexp, error) {
 		return nil, err
 	}
 	key.pattern = strings.Clone(pattern)
-	re, err := regex.Compile(key.pattern, f)
-	if err != nil {
-		return nil, errf(sqlstate.InvalidRegularExpression, "invalid regular expression: %s", err)
+	re, err := regex.Compile(key.pattern, f, ec.CanceledOrNoRoom)
+	if e, ok := errors.AsType[regex.SyntaxError](err); ok {
+		return nil, errf(sqlstate.InvalidRegularExpression, "invalid regular expression: %s", e)
+	} else if err != nil {
+		return nil, err
 	}
 	compiled.mu.Lock()
 	compiled.bytes += re.Size()

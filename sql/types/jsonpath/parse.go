@@ -512,8 +512,12 @@ func (p *parser) likeRegex(arg *Node) *Node {
 	if strings.Contains(n.Flags, "x") && !strings.Contains(n.Flags, "q") {
 		panic(failure{&Error{Kind: Unsupported, Message: `XQuery "x" flag (expanded regular expressions) is not implemented`}})
 	}
-	if _, err := regex.Compile(n.Text, LikeFlags(n.Flags)); err != nil {
-		panic(failure{&Error{Kind: BadRegex, Message: "invalid regular expression: " + err.Error()}})
+	_, err := regex.Compile(n.Text, LikeFlags(n.Flags), func(bytes int64) error { return p.step(int(bytes)) })
+	if e, ok := err.(regex.SyntaxError); ok {
+		err = &Error{Kind: BadRegex, Message: "invalid regular expression: " + e.Error()}
+	}
+	if err != nil {
+		panic(failure{err})
 	}
 	return n
 }

@@ -99,6 +99,7 @@ const (
 
 type parser struct {
 	lexer
+	meter *meter
 	tok   token
 	sets  []charSet
 	conds []cond
@@ -125,6 +126,7 @@ func (p *parser) advance() {
 	if p.tokens++; p.tokens > tokensMax {
 		fail(errTooBig)
 	}
+	p.meter.grow(tokenBytes)
 	p.tok = p.next()
 }
 

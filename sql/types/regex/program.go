@@ -33,6 +33,7 @@ const (
 type compiler struct {
 	programs map[*lang]*program
 	work     int
+	meter    *meter
 	*program
 }
 
@@ -61,6 +62,7 @@ func (p *program) add(i inst) int32 {
 }
 
 func (p *compiler) emit(l *lang, next int32) int32 {
+	p.meter.grow(instBytes)
 	p.work++
 	if p.work > workTotalMax {
 		fail(errTooBig)

@@ -55,21 +55,42 @@ func colorOf(sets []charSet, colors []color, r rune) (uint16, []color) {
 // patternBytesMax limits the memory of bracket expressions, each of which is only one token.
 const patternBytesMax = 1 << 20
 
-// Compile parses and compiles a regular expression. An error has the type SyntaxError.
-func Compile(pattern string, f Flags) (re *Regexp, err error) {
+// meter calls the Interrupt of Compile while the memory grows.
+type meter struct {
+	interrupt Interrupt
+	bytes     int64
+}
+
+// interrupted carries the error of an Interrupt to Compile by a panic.
+type interrupted struct{ error }
+
+func (m *meter) grow(n int64) {
+	const interval = 256 << 10
+	if m.bytes += n; m.bytes%interval < n && m.interrupt != nil {
+		if err := m.interrupt(m.bytes); err != nil {
+			panic(interrupted{err})
+		}
+	}
+}
+
+// Compile parses and compiles a regular expression. An error has the type SyntaxError, or comes from interrupt, which may be nil.
+func Compile(pattern string, f Flags, interrupt Interrupt) (re *Regexp, err error) {
 	defer func() {
-		if r := recover(); r != nil {
-			e, ok := r.(SyntaxError)
-			if !ok {
-				panic(r)
-			}
-			re, err = nil, e
+		switch r := recover().(type) {
+		case nil:
+		case SyntaxError:
+			re, err = nil, r
+		case interrupted:
+			re, err = nil, r.error
+		default:
+			panic(r)
 		}
 	}()
 	if len(pattern) > patternBytesMax {
 		return nil, errTooBig
 	}
-	p := &parser{lexer: lexer{s: pattern, f: f}, closed: map[int]*part{}}
+	m := &meter{interrupt: interrupt}
+	p := &parser{lexer: lexer{s: pattern, f: f}, meter: m, closed: map[int]*part{}}
 	p.prefix()
 	p.advance()
 	root := p.alternatives()
@@ -77,7 +98,7 @@ func Compile(pattern string, f Flags) (re *Regexp, err error) {
 		fail(errParens)
 	}
 	re = &Regexp{root: root, groups: p.groups, fold: p.f.Fold, sets: p.sets, conds: p.conds}
-	var c compiler
+	c := compiler{meter: m}
 	for _, cond := range re.conds {
 		var prog *program
 		if cond.lang != nil {
@@ -111,6 +132,8 @@ const (
 	instBytes = 16
 	// charBytes is the approximate memory for the syntax tree in bytes for each byte of the pattern.
 	charBytes = 96
+	// tokenBytes is the same for each token.
+	tokenBytes = 2 * charBytes
 )
 
 // Size returns the approximate memory use of the expression in bytes.

@@ -35,7 +35,7 @@ func TestFind(t *testing.T) {
 		{`\mb\w*`, "ab bc", "bc"},
 		{`[a-c0-9-]+`, "x a-1", "a-1"},
 	} {
-		re, err := Compile(c.pattern, Flags{})
+		re, err := Compile(c.pattern, Flags{}, nil)
 		require.NoError(t, err, c.pattern)
 		m, err := re.Find(c.text, 0, nil)
 		require.NoError(t, err)
@@ -54,12 +54,12 @@ func TestFind(t *testing.T) {
 
 // TestInterrupt checks that Interrupt can stop a match that would take almost forever.
 func TestInterrupt(t *testing.T) {
-	re, err := Compile(`^(a*)*(\1b)*$`, Flags{})
+	re, err := Compile(`^(a*)*(\1b)*$`, Flags{}, nil)
 	require.NoError(t, err)
 	stop := errors.New("stop")
 	_, err = re.Match(strings.Repeat("a", 3000)+"bbbc"+strings.Repeat("b", 100), func(int64) error { return stop })
 	require.True(t, err == nil || errors.Is(err, stop))
-	re, err = Compile(`(a+)(a+)(a+)(a+)\1\2\3\4c`, Flags{})
+	re, err = Compile(`(a+)(a+)(a+)(a+)\1\2\3\4c`, Flags{}, nil)
 	require.NoError(t, err)
 	_, err = re.Match(strings.Repeat("a", 500)+"c", func(int64) error { return stop })
 	require.ErrorIs(t, err, stop)
@@ -74,7 +74,7 @@ func FuzzCompile(f *testing.F) {
 		if len(pattern) > 40 || len(text) > 40 {
 			t.Skip()
 		}
-		re, err := Compile(pattern, Flags{})
+		re, err := Compile(pattern, Flags{}, nil)
 		if err != nil {
 			return
 		}
@@ -97,7 +97,7 @@ func FuzzCompile(f *testing.F) {
 func BenchmarkMatch(b *testing.B) {
 	text := strings.Repeat("the quick brown fox jumps over ", 4) + "order 1234-5678"
 	for _, pattern := range []string{`\d+-\d+`, `^the .*8$`, `fox`, `(?i)ORDER`, `(\w+) (\d+)`} {
-		re, err := Compile(pattern, Flags{})
+		re, err := Compile(pattern, Flags{}, nil)
 		require.NoError(b, err)
 		b.Run(pattern, func(b *testing.B) {
 			b.ReportAllocs()
@@ -120,7 +120,7 @@ func TestSize(t *testing.T) {
 		held := make([]*Regexp, expressions)
 		stated := 0
 		for i := range held {
-			re, err := Compile(pattern, Flags{})
+			re, err := Compile(pattern, Flags{}, nil)
 			require.NoError(t, err)
 			held[i], stated = re, stated+re.Size()
 		}
@@ -135,10 +135,19 @@ func TestSize(t *testing.T) {
 // TestNoAtoms checks that the parser gives up on expressions that have many tokens, but no atoms.
 func TestNoAtoms(t *testing.T) {
 	for _, token := range []string{"|", "^"} {
-		p := &parser{lexer: lexer{s: strings.Repeat(token, 1<<20)}}
+		p := &parser{lexer: lexer{s: strings.Repeat(token, 1<<20)}, meter: &meter{}}
 		require.PanicsWithValue(t, errTooBig, func() {
 			p.advance()
 			p.alternatives()
 		})
+	}
+}
+
+func TestCompileIsInterrupted(t *testing.T) {
+	stop := errors.New("stop")
+	for _, pattern := range []string{strings.Repeat("(a|b)", 5000), "((a{200}){200})"} { // long to parse, and long to compile
+		if _, err := Compile(pattern, Flags{}, func(int64) error { return stop }); !errors.Is(err, stop) {
+			t.Errorf("%.20s: got the error %v", pattern, err)
+		}
 	}
 }
