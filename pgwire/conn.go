@@ -97,9 +97,11 @@ func (c *conn) serve() {
 		}
 		return c.run()
 	})
-	if guard.Log(c.log, err, "a session, which is closed and rolled back") {
+	if guard.Panicked(err) {
+		guard.Log(c.log, err, "a session, which is closed and rolled back")
 		c.wr.abandon()
-		err = fatal(sqlstate.InternalError, "%s", sqlstate.From(err).Message)
+		e := sqlstate.From(err)
+		err = fatal(e.Code, "%s", e.Message)
 	}
 	c.fail(err)
 	if errors.Is(err, errDrained) {
@@ -225,7 +227,8 @@ func (c *conn) read() (typ byte, body []byte, err error) {
 
 // interrupted returns an error if the server wants to end the connection now.
 func (c *conn) interrupted(s *sql.Session) error {
-	if err := s.Ended(); err != nil {
+	// The last Execute may have committed. The client learns this only from the answer to its Sync.
+	if err := s.Ended(); err != nil && !(c.pipelining && c.SyncFollows()) {
 		return err
 	}
 	switch {

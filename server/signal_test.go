@@ -3,10 +3,12 @@ package server
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -67,4 +69,23 @@ func TestCancelRequest(t *testing.T) {
 		require.Equal(t, "57014", code(sleep.Close()))
 		require.NoError(t, conn.Close(ctx))
 	}
+}
+
+// TestTerminatedSessionReportsCommit ends a session between the commit of an Execute message and the Sync that follows it.
+func TestTerminatedSessionReportsCommit(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	var afterCommit atomic.Pointer[func()]
+	cfg.BeforeCommit = func(string) (func(), error) {
+		if f := afterCommit.Swap(nil); f != nil {
+			return *f, nil
+		}
+		return nil, nil
+	}
+	n := startNode(t, cfg)
+	a, b := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	a.must(ctx, "CREATE TABLE t (id int)")
+	terminate := fmt.Sprintf("SELECT pg_terminate_backend(%d)", b.c.PID())
+	afterCommit.Store(new(func() { assert.NoError(t, a.exec(ctx, terminate)) }))
+	require.NoError(t, b.c.ExecParams(ctx, "INSERT INTO t VALUES (1)", nil, nil, nil, nil).Read().Err)
+	require.Error(t, b.exec(ctx, "SELECT 1"))
 }
