@@ -287,7 +287,12 @@ func (b *binder) insertSource(ins *plan.Insert, w *writeTarget, s *ast.Insert, t
 		for _, d := range defaults {
 			v.Cols = append(v.Cols, column(d.Ord))
 		}
+		const exprBytes = 16
+		if err := b.pc.Eval.MeterOrNil().Room(exprBytes * int64(len(rows)) * int64(len(defaults))); err != nil {
+			return err
+		}
 		for _, row := range rows {
+			row = slices.Grow(row, len(defaults))
 			for _, d := range defaults {
 				row = append(row, d.Expr)
 			}
@@ -381,7 +386,7 @@ func (b *binder) insertValues(t *catalog.Table, s *ast.Insert, v *ast.Values, ta
 			if err := checkWidth(len(r), len(targets), s.Columns, pos); err != nil {
 				return err
 			}
-			row := make([]expr.Expr, 0, len(t.Columns))
+			row := make([]expr.Expr, 0, len(r))
 			for i, e := range r {
 				c := &t.Columns[targets[i]]
 				marker, isDefault := e.(*ast.Default)

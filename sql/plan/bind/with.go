@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -53,11 +54,15 @@ func (b *binder) with(w *ast.With) error {
 	}
 	later := b.later
 	defer func() { b.later = later }()
+	if err := b.pc.Eval.Step(len(later)); err != nil {
+		return err
+	}
+	names := slices.Clone(later)
+	for _, c := range slices.Backward(order) {
+		names = append(names, c.Name)
+	}
 	for i, c := range order {
-		b.later = later
-		for _, l := range order[i:] {
-			b.later = append(b.later[:len(b.later):len(b.later)], l.Name)
-		}
+		b.later = names[:len(names)-i]
 		var err error
 		switch {
 		case recursive[c]:

@@ -21,6 +21,7 @@
 package deparse
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -278,7 +279,7 @@ func (p *printer) line(s string, step, nextStep, plus int) {
 		return
 	}
 	p.indent += step
-	p.buf = []byte(strings.TrimRight(string(p.buf), " "))
+	p.buf = bytes.TrimRight(p.buf, " ")
 	n := max(p.indent, 0)
 	if n >= indentMax {
 		n = indentMax + (n-indentMax)%(indentMax/stepStd)

@@ -1,6 +1,7 @@
 package deparse
 
 import (
+	"bytes"
 	"slices"
 	"strconv"
 	"strings"
@@ -429,7 +430,7 @@ func (p *printer) targets(c *ast.SelectCore, form queryForm) {
 			}
 		})
 		if strings.HasPrefix(text, "\n") {
-			p.buf = []byte(strings.TrimRight(string(p.buf), " "))
+			p.buf = bytes.TrimRight(p.buf, " ")
 		} else if i > 0 {
 			p.line("", -stepStd, stepStd, stepVar)
 		}
