@@ -176,13 +176,18 @@ func (c *conn) Row(row types.Row) error {
 	return c.endRow(m)
 }
 
+func isLarge(d types.Datum) bool {
+	p, _ := d.Large()
+	return p != nil
+}
+
 // value appends the length and the encoded form of a value, which must not be NULL.
 func (c *conn) value(d types.Datum, col int) (err error) {
-	defer guard.Mismatch(&err) // the caller must get an error, to remove the incomplete message
+	defer guard.Values(&err) // the caller must get an error, to remove the incomplete message
 	w := &c.wr
 	t := c.rowColumns[col].Type
 	binaryFormat := formatOf(c.rowFormats, col) != 0
-	if d.MayBeLarge() && sentAsHeld(t, binaryFormat) && !w.encoding().Converts() {
+	if isLarge(d) && sentAsHeld(t, binaryFormat) && !w.encoding().Converts() {
 		b := d.Bytes()
 		w.int32(int32(len(b)))
 		w.raw(b)

@@ -474,7 +474,7 @@ func (p *portal) settle() (err error) {
 
 // holdCursors reads the remaining rows of cursors WITH HOLD before their transaction commits.
 func (ps *portals) holdCursors() (err error) {
-	defer guard.Mismatch(&err)
+	defer guard.Values(&err)
 	for _, p := range ps.named {
 		if p.cursor != nil && p.cursor.held && !p.cursor.kept {
 			if err := p.cursor.settle(); err != nil {

@@ -44,7 +44,7 @@ func (s *Session) executePortal(p *portal, rowsMax int64, x execution) error {
 
 // advancePortal runs a portal that has not finished.
 func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err error) {
-	defer guard.Mismatch(&err)
+	defer guard.Values(&err)
 	if err := s.state.CheckDatabase(); err != nil {
 		return err
 	}

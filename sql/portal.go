@@ -211,7 +211,7 @@ func (p *portal) ParameterType(i int) *types.T {
 
 // parameter decodes a parameter. The returned Datum does not refer to raw.
 func (s *Session) parameter(p *portal, i int, raw []byte, formats []int16) (_ types.Datum, err error) {
-	defer guard.Mismatch(&err)
+	defer guard.Values(&err)
 	t := p.ParameterType(i)
 	if raw == nil {
 		return types.Null, s.state.Vars.Conversion.CheckDomain(t, types.Null)

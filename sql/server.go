@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/stats/analyst"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/heaplimit"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -108,6 +109,8 @@ type Server struct {
 	journals  *replication.Journals
 
 	yielders expr.Yielders
+	// leaveHeap undoes heaplimit.Register.
+	leaveHeap func()
 
 	mu struct {
 		sync.Mutex
@@ -157,11 +160,19 @@ func NewServer(cfg Config) *Server {
 		return settings.SlotAge(srv.node.SystemSetting(settings.MaxSlotAge))
 	}}
 	srv.journals = srv.newJournals()
+	srv.leaveHeap = heaplimit.Register(heaplimit.Holder{DropCaches: srv.dropCaches, EndSessions: srv.endSessions})
 	return srv
+}
+
+// dropCaches drops the caches whose size follows from what users define.
+func (srv *Server) dropCaches() {
+	srv.queries.DropCaches()
+	srv.cfg.Catalog.Snapshot().DropAux()
 }
 
 // Close stops background work. All sessions must have ended.
 func (srv *Server) Close() {
+	srv.leaveHeap()
 	srv.queries.Analyst.Close()
 	srv.observer.Close()
 	srv.notify.Close()

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/heaplimit"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -95,6 +96,18 @@ func (srv *Server) eachSession(f func(*Session)) {
 	}
 }
 
+// endSessions ends all sessions to free their memory. Nothing shows which of them has filled the heap.
+func (srv *Server) endSessions() {
+	srv.eachSession(func(s *Session) { s.state.Terminate(errHeapOverflow) })
+	srv.cfg.Logger.Error("the heap has exceeded its limit, so the node has ended all its sessions; if this recurs, add memory or lower --max-sql-memory",
+		"event", "node", "subject", srv.cfg.Node.String())
+}
+
+var errHeapOverflow = &sqlstate.Error{
+	Code: sqlstate.OutOfMemory, Severity: "FATAL", Message: "terminating connection because the node is out of memory",
+	Hint: "In a moment you should be able to reconnect to the database.",
+}
+
 // reservedConnections is the number of sessions of a node that are reserved for superusers (superuser_reserved_connections).
 const reservedConnections = 3
 
@@ -122,6 +135,9 @@ func (srv *Server) admit(s *Session) error {
 
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
+	if ordinary && heaplimit.Overflowed() {
+		return heaplimit.Err().WithHint("Only superusers can connect until it has room again.")
+	}
 	limit, sessions := srv.cfg.MaxConnections, len(srv.mu.sessions)+1
 	// The last limit/10 connections of a node are reserved for roles that have at most limit/10 connections.
 	reserved := limit / 10

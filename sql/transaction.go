@@ -446,7 +446,7 @@ func (b *block) setTransaction(st *ast.SetTransaction) error {
 
 // prepareCommit runs the checks that are only possible at the end of a transaction.
 func (b *block) prepareCommit() (err error) {
-	defer guard.Mismatch(&err)
+	defer guard.Values(&err)
 	if err := b.state.Node.Refused(); err != nil {
 		return err
 	}

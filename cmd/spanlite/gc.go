@@ -2,13 +2,14 @@ package main
 
 import (
 	"context"
+	"math"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
 
-	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/heaplimit"
 )
 
 // These constants control how much the heap may grow between two garbage collections. A small heap may grow to five times its
@@ -75,12 +76,15 @@ func tuneGC(ctx context.Context, memoryLimit int64, cached func() int64) {
 	}
 }
 
-// watchHeap makes statements that take much memory fail while the live heap is close to its limit, until ctx ends. The collections become
-// frequent near this limit, so it learns of the danger in time.
+// watchHeap reports the size of the heap to package heaplimit, until ctx ends. The collections become frequent near the limit, so it
+// learns of the danger in time.
 func watchHeap(ctx context.Context) {
 	const firstRecheck, lastRecheck = 100 * time.Millisecond, 10 * time.Second
-	defer types.RationHeap(0)
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
+	if runtime.GOOS != "linux" && os.Getenv("GOMEMLIMIT") == "" {
+		return // the node does not know the size of the memory, so its limit is only a guess
+	}
+	defer heaplimit.Observe(0, math.MaxInt64)
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
 	var recheck <-chan time.Time
 	for collected, pause := collections(ctx), firstRecheck; ; {
 		select {
@@ -92,25 +96,13 @@ func watchHeap(ctx context.Context) {
 			recheck, pause = nil, min(2*pause, lastRecheck)
 		}
 		metrics.Read(samples)
-		ration := heapRation(samples[0].Value.Uint64(), samples[1].Value.Uint64())
-		if types.RationHeap(ration); ration == 0 {
+		heaplimit.Observe(samples[0].Value.Uint64()+samples[1].Value.Uint64(), samples[2].Value.Uint64())
+		if !heaplimit.Near() {
 			recheck, pause = nil, firstRecheck
 		} else if recheck == nil {
 			recheck = time.After(pause)
 		}
 	}
-}
-
-// heapRation returns the argument of types.RationHeap. The first level stops a single statement. The second one also stops a series of
-// small statements that each keep some memory.
-func heapRation(liveBytes, limitBytes uint64) int64 {
-	switch {
-	case liveBytes > limitBytes:
-		return 16 << 10
-	case liveBytes > limitBytes/8*7:
-		return 4 << 20
-	}
-	return 0
 }
 
 // trimInterval is the minimum time between two calls of trimMalloc, which locks the heaps of glibc for a moment.

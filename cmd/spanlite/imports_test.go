@@ -70,7 +70,8 @@ var mayImport = []struct{ pkg, may string }{
 	// SQL. These packages know batches (kv) and transactions (txn), but neither replicas nor Raft groups.
 	{"sql/sqlstate", "kv"},
 	{"sql/secret", "sql/sqlstate"},
-	{"sql/stackdepth", "sql/sqlstate"},
+	{"sql/heaplimit", "sql/sqlstate"},
+	{"sql/stackdepth", "sql/heaplimit sql/sqlstate"},
 	{"sql/observe/audit", "sql/sqlstate"},
 	{"sql/types/regex", ""},
 	{"sql/types/jsonpath", "sql/types/regex"},
@@ -84,8 +85,8 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/search/textsearch/stemmer/greek", ""}, // stands for the generated packages, which import no others
 	{"sql/search/textsearch/stemmer", "sql/search/textsearch/stemmer/..."},
 	{"sql/search/textsearch/language", "sql/sqlstate sql/stackdepth sql/search/textsearch sql/search/textsearch/ispell sql/search/textsearch/stemmer"},
-	{"sql/types", "sql/types/geometry sql/types/jsonpath sql/sqlstate sql/search/textsearch sql/types/charset"},
-	{"sql/guard", "sql/sqlstate sql/types"},
+	{"sql/types", "sql/heaplimit sql/types/geometry sql/types/jsonpath sql/sqlstate sql/search/textsearch sql/types/charset"},
+	{"sql/guard", "sql/heaplimit sql/sqlstate sql/types"},
 	{"sql/catalog/fields", ""},
 	{"sql/syntax/ast", "sql/catalog/fields"},
 	{"sql/syntax/parser", "sql/syntax/ast sql/sqlstate"},
@@ -97,12 +98,12 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/settings", "kv sql/settings/hba sql/plan/opt/rule sql/sqlstate sql/types sql/types/charset"},
 	{"sql/expr", "sql/sqlstate sql/search/textsearch/language sql/types"},
 	{"sql/expr/builtins", "sql/types/collate sql/expr sql/types/geometry sql/types/jsonpath sql/types/regex sql/sqlstate sql/search/textsearch sql/search/textsearch/language sql/types sql/types/charset"},
-	{"sql/catalog", "sql/extension/control kv kv/branch sql/syntax/ast sql/types/collate sql/catalog/fields sql/sqlstate sql/search/textsearch/language sql/types"},
+	{"sql/catalog", "sql/extension/control kv kv/branch sql/syntax/ast sql/types/collate sql/catalog/fields sql/heaplimit sql/sqlstate sql/search/textsearch/language sql/types"},
 	{"sql/catalog/catalogtest", "kv sql/catalog"},
 	{"sql/catalog/lease", "kv sql/catalog sql/sqlstate"},
 	{"sql/catalog/system/gen", ""},
 	{"sql/search/lexicon", "sql/catalog sql/sqlstate sql/search/textsearch/language sql/types"},
-	{"sql/catalog/stats", "kv sql/catalog sql/search/textsearch sql/types"},
+	{"sql/catalog/stats", "kv sql/catalog sql/heaplimit sql/search/textsearch sql/types"},
 	{"sql/catalog/rowenc", "sql/catalog sql/sqlstate sql/types"},
 	{"sql/catalog/partitioning", "sql/catalog sql/expr sql/catalog/rowenc sql/types"},
 	{"sql/search/hnsw", "sql/guard"},
@@ -159,7 +160,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/schemachange/maintain", "sql/catalog sql/job sql/plan/bind sql/schemachange/backfill sql/schemachange/change sql/schemachange/index sql/schemachange/table sql/schemachange/tabledef sql/sqlstate sql/syntax/ast sql/types sql/replication/journal"},
 	{"sql/schemachange/object", "sql/extension/control sql/types/charset sql/catalog sql/plan/bind sql/schemachange/auth sql/schemachange/change sql/schemachange/clone sql/schemachange/datatype sql/schemachange/function sql/schemachange/index sql/schemachange/publish sql/schemachange/search sql/schemachange/table sql/schemachange/tabledef sql/schemachange/view sql/sqlstate sql/syntax/ast sql/types"},
 	{"sql/schemachange", "sql/syntax/ast sql/catalog sql/catalog/lease sql/guard sql/job sql/sqlstate sql/schemachange/auth sql/schemachange/change sql/schemachange/clone sql/schemachange/datatype sql/schemachange/function sql/schemachange/maintain sql/schemachange/object sql/schemachange/publish sql/schemachange/search sql/schemachange/table sql/schemachange/tabledef sql/schemachange/view"},
-	{"sql/exec", "kv sql/syntax/ast sql/catalog sql/expr sql/guard sql/search/inverted sql/catalog/partitioning sql/plan sql/search/postings sql/catalog/rowenc sql/sqlstate sql/catalog/stats sql/types sql/search/vectorindex txn sql/replication/journal"},
+	{"sql/exec", "kv sql/syntax/ast sql/catalog sql/expr sql/guard sql/heaplimit sql/search/inverted sql/catalog/partitioning sql/plan sql/search/postings sql/catalog/rowenc sql/sqlstate sql/catalog/stats sql/types sql/search/vectorindex txn sql/replication/journal"},
 	{"sql/replication", "kv sql/catalog sql/expr sql/replication/logical sql/replication/slot sql/catalog/rowenc sql/settings sql/sqlstate sql/types sql/replication/journal"},
 	{"sql/session", "kv sql/catalog sql/catalog/lease sql/catalog/stats sql/exec sql/expr sql/notify sql/plan sql/replication sql/settings sql/settings/hba sql/sqlstate sql/syntax/ast sql/types txn sql/replication/journal"},
 	{"sql/session/access", "kv sql/catalog sql/catalog/sequence sql/plan sql/plan/bind sql/session sql/sqlstate sql/types txn"},
@@ -216,7 +217,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"cmd/spanlite/migrate", ""}, // uses both databases only as a client
 	{"cmd/spanlite/shell", "sql/sqlstate sql/syntax/parser"},
 	{"cmd/spanlite/demo", "cmd/spanlite/shell server"},
-	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell cmd/spanlite/workload server/backupjob server/upgrade sql/types sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls, and the state of the heap
+	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell cmd/spanlite/workload server/backupjob server/upgrade sql/heaplimit sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls, and the state of the heap
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.

@@ -443,7 +443,7 @@ func (b *Service) runSchedule(ctx context.Context, run *job.Run) error {
 			spawn(func() error { return s.archive(groupCtx, progress.Archived) })
 		}
 		if err = group.Wait(); guard.Panicked(err) {
-			return err // the Runner pauses the job
+			return err // the Runner pauses the job after a bug, and retries it after a lack of memory
 		} else if !needsFullBackup(err) {
 			return backupError(err)
 		}

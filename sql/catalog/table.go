@@ -198,7 +198,7 @@ func (c *IndexColumn) ValueType(t *Table) *types.T {
 type Expr struct {
 	// SQL is an encoded syntax tree (ast.Encode). Expressions over a row of a table contain no names (see bind.Analyze). Queries,
 	// rules and policies contain only the names of relations and columns (see bind.Resolve). The first release stored SQL text
-	// instead.
+	// instead. Each other field with a tree must be listed in renumbering.trees.
 	SQL       string       `d:"1"`
 	Columns   []AttNum     `d:"2"` // in the same table
 	DependsOn []Dependency `d:"3"` // sequences, types and other objects
@@ -703,27 +703,34 @@ type AuxSlot int
 
 const (
 	AuxRowCodec AuxSlot = iota
-	AuxBinder
-	AuxStats
 	AuxPartitions
 	auxSlots
 )
 
 // Aux returns the cached object in a slot. If there is none, it calls build and caches the result. Concurrent calls may call
-// build several times, but all return the same result. All values of a slot must have the same concrete type. Unpublished clones
-// and the results of Locks.AsFirstRead cache nothing, because an object may point into the Table for which it was built.
+// build several times. Unpublished clones and the results of Locks.AsFirstRead cache nothing, because an object may point into the Table
+// for which it was built.
 func (t *Table) Aux(slot AuxSlot, build func() any) any {
 	if t.rt == nil || t.whole != nil {
 		return build()
 	}
 	if v := t.rt.aux[slot].Load(); v != nil {
-		return v
+		return *v
 	}
 	v := build()
-	if !t.rt.aux[slot].CompareAndSwap(nil, v) {
-		return t.rt.aux[slot].Load()
-	}
+	t.rt.aux[slot].Store(&v)
 	return v
+}
+
+// DropAux frees the objects that Table.Aux has cached for the tables of the snapshot.
+func (s *Snapshot) DropAux() {
+	for d := range s.All {
+		if t, ok := d.(*Table); ok && t.rt != nil {
+			for i := range t.rt.aux {
+				t.rt.aux[i].Store(nil)
+			}
+		}
+	}
 }
 
 // StoredQuery has the fields of a Table that is a materialized view.

@@ -30,7 +30,7 @@ type tableRuntime struct {
 	// lock conflicts, so the others continue with their version.
 	previous atomic.Pointer[Table]
 	// aux caches objects that other packages derive from the table, such as row codecs.
-	aux [auxSlots]atomic.Value
+	aux [auxSlots]atomic.Pointer[any]
 }
 
 // begin registers the transaction of l as a user. It returns false if the transaction may not use the version now.

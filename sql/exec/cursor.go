@@ -212,7 +212,7 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 			c.err = err
 		}
 	}()
-	defer guard.Mismatch(&err)
+	defer guard.Values(&err)
 	defer recoverAbort(&err)
 	return fn()
 }

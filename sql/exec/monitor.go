@@ -3,7 +3,9 @@ package exec
 import (
 	"math"
 
+	"github.com/spanlite/spanlite/sql/heaplimit"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // Monitor accounts for the memory of one query against a Pool.
@@ -71,6 +73,11 @@ func (p *Pool) Used() int64 { return p.quota.used.Load() }
 
 // grow takes n bytes. If there is not enough memory, it stops counting values that have been garbage-collected and tries again.
 func (p *Pool) grow(n int64) error {
+	if n >= types.LargeBytes { // the heap may be full although the pool is not
+		if err := heaplimit.Request(n); err != nil {
+			return err
+		}
+	}
 	limit, ok := p.quota.take(n)
 	if !ok && p.collect(n) {
 		limit, ok = p.quota.take(n)

@@ -317,7 +317,7 @@ func (e *Call) each1(ec *EvalContext, a *types.Vec, in *types.Batch, out *types.
 		}
 		x := a.Get(i)
 		d, err := e.Fn.Fn1(ec, x)
-		if d.MayBeLarge() && err == nil {
+		if d.NeedsKeep() && err == nil {
 			err = ec.Meter.Keep(d, x)
 		}
 		if err != nil {
@@ -337,7 +337,7 @@ func (e *Call) each2(ec *EvalContext, a, b *types.Vec, in *types.Batch, out *typ
 		}
 		x, y := a.Get(i), b.Get(i)
 		d, err := e.Fn.Fn2(ec, x, y)
-		if d.MayBeLarge() && err == nil {
+		if d.NeedsKeep() && err == nil {
 			err = ec.Meter.Keep(d, x, y)
 		}
 		if err != nil {

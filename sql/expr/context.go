@@ -186,7 +186,7 @@ func (ec *EvalContext) Step(n int) error {
 // Room returns an error if there is not enough memory for a value of n bytes.
 func (ec *EvalContext) Room(n int64) error { return ec.Meter.Room(n) }
 
-// roomForParts is types.Meter.RoomForParts. Like Step, it needs no context.
+// roomForParts is types.Meter.RoomForParts. ec may be nil.
 func (ec *EvalContext) roomForParts(parts []types.Datum) error {
 	if ec == nil {
 		return nil

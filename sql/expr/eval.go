@@ -47,7 +47,7 @@ func (e *Call) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 			return types.Null, err
 		}
 		d, err := fn.Fn2(ec, a, b)
-		if d.MayBeLarge() && err == nil {
+		if d.NeedsKeep() && err == nil {
 			err = ec.Meter.Keep(d, a, b)
 		}
 		return d, err
@@ -57,7 +57,7 @@ func (e *Call) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 			return types.Null, err
 		}
 		d, err := fn.Fn1(ec, a)
-		if d.MayBeLarge() && err == nil {
+		if d.NeedsKeep() && err == nil {
 			err = ec.Meter.Keep(d, a)
 		}
 		return d, err
@@ -83,7 +83,7 @@ func (e *Call) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 		}
 	}
 	d, err := fn.FnN(ec, e, args)
-	if d.MayBeLarge() && err == nil {
+	if d.NeedsKeep() && err == nil {
 		err = ec.Meter.Keep(d, args...)
 	}
 	ec.stack = ec.stack[:base]
@@ -145,7 +145,7 @@ func (e *Cast) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 // cast converts a value.
 func (e *Cast) cast(ec *EvalContext, from types.Datum) (types.Datum, error) {
 	d, err := e.fn(ec.Settings, from, e.Arg.Type(), e.T, e.explicit)
-	if d.MayBeLarge() && err == nil {
+	if d.NeedsKeep() && err == nil {
 		err = ec.Meter.Keep(d, from)
 	}
 	return d, err

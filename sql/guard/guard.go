@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"runtime/debug"
 
+	"github.com/spanlite/spanlite/sql/heaplimit"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -36,12 +37,12 @@ func Run(work func() error) (err error) {
 	return work()
 }
 
-// Mismatch is like Run, but only for the panics of types.Datum: of an accessor, or of a copy in an exhausted heap. It must be deferred.
-// These have changed nothing, so only the statement fails, and its session can continue.
-func Mismatch(err *error) {
+// Values is like Run, but only for the panics of operations on values: types.Mismatch and heaplimit.Refusal. It must be deferred. These
+// operations have changed nothing, so only the statement fails, and its session can continue.
+func Values(err *error) {
 	switch p := recover().(type) {
 	case nil:
-	case types.Mismatch, types.HeapExhausted:
+	case types.Mismatch, heaplimit.Refusal:
 		*err = errorOf(p)
 	default:
 		panic(p)
@@ -51,8 +52,8 @@ func Mismatch(err *error) {
 // errorOf must be called while the goroutine panics, because the stack still has the origin of the panic then.
 func errorOf(p any) error {
 	err := sqlstate.New(sqlstate.InternalError, "internal error: %v", p)
-	if full, ok := p.(types.HeapExhausted); ok {
-		err = full.Err()
+	if _, ok := p.(heaplimit.Refusal); ok {
+		err = heaplimit.Err()
 	}
 	err.Cause = &recovered{p, debug.Stack()}
 	return err
@@ -64,12 +65,13 @@ func Panicked(err error) bool {
 	return ok
 }
 
-// Log logs the stack of an error that was a panic, and reports whether it was one. work names the work and the consequence, as in
-// "a job, which is paused". attrs are passed to the logger.
+// Log logs the stack of an error that was a panic, and reports whether it did. It ignores heaplimit.Refusal, which is no bug. work names
+// the work and the consequence, as in "a job, which is paused". attrs are passed to the logger.
 func Log(log *slog.Logger, err error, work string, attrs ...any) bool {
 	r, ok := errors.AsType[*recovered](err)
-	if ok {
-		log.Error("a bug has caused a panic in "+work+"; please report this", append(attrs, "panic", r.value, "stack", string(r.stack))...)
+	if !ok || r.value == (heaplimit.Refusal{}) {
+		return false
 	}
-	return ok
+	log.Error("a bug has caused a panic in "+work+"; please report this", append(attrs, "panic", r.value, "stack", string(r.stack))...)
+	return true
 }

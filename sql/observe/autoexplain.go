@@ -85,7 +85,8 @@ func (r *Recorder) printSafely(print func() string) (text string) {
 		text = print()
 		return nil
 	})
-	if guard.Log(r.state.Node.Logger, err, "the printing of a plan") {
+	if err != nil {
+		guard.Log(r.state.Node.Logger, err, "the printing of a plan")
 		return "(cannot be printed)"
 	}
 	return text

@@ -72,7 +72,7 @@ var recentKeysSeed = maphash.MakeSeed()
 // entries, this is nearly as good as the best policy, and a hit needs no bookkeeping. It is safe for concurrent use.
 type boundedMap[K sizedKey, V any] struct {
 	mu    sync.RWMutex
-	m     map[K]V
+	m     map[K]sized[V]
 	bytes int64
 }
 
@@ -83,11 +83,17 @@ type sizedKey interface {
 	size() int64
 }
 
+// sized is a value with the size of its entry, which is costly to compute.
+type sized[V any] struct {
+	value V
+	size  int64
+}
+
 // get returns the value of a key, or the zero value.
 func (c *boundedMap[K, V]) get(k K) V {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.m[k]
+	return c.m[k].value
 }
 
 // put sets the value of a key. It removes other entries until all fit into bytesMax.
@@ -96,28 +102,28 @@ func (c *boundedMap[K, V]) put(k K, v V, bytesMax int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.m == nil {
-		c.m = map[K]V{}
+		c.m = map[K]sized[V]{}
 	}
 	if _, ok := c.m[k]; !ok {
 		c.bytes += size
-		for old := range c.m {
+		for old, e := range c.m {
 			if c.bytes <= bytesMax {
 				break
 			}
-			c.bytes -= old.size()
+			c.bytes -= e.size
 			delete(c.m, old)
 		}
 	}
-	c.m[k] = v
+	c.m[k] = sized[V]{v, size}
 }
 
 // removeFunc removes the entries for whose key unused returns true.
 func (c *boundedMap[K, V]) removeFunc(unused func(K) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for k := range c.m {
+	for k, e := range c.m {
 		if unused(k) {
-			c.bytes -= k.size()
+			c.bytes -= e.size
 			delete(c.m, k)
 		}
 	}

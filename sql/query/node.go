@@ -28,6 +28,12 @@ type Node struct {
 	syntax syntaxCache
 }
 
+// DropCaches frees the memory of cached plans and statistics. It is safe for concurrent use.
+func (n *Node) DropCaches() {
+	n.plans.removeFunc(func(planKey) bool { return true })
+	n.Analyst.Unload()
+}
+
 // Config has the parts of a session that its queries use.
 type Config struct {
 	State    *session.State

@@ -335,7 +335,7 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 
 // planOf returns the plan of a statement, including the commands that rules add.
 func (pl *Planner) planOf(pc *bind.Context, st ast.Statement) (_ *plan.Physical, err error) {
-	defer guard.Mismatch(&err) // constants are evaluated during planning
+	defer guard.Values(&err) // constants are evaluated during planning
 	steps, params, ruled, err := bind.Rewrite(pl.state.Ctx, pc, st)
 	if err != nil {
 		return nil, err
@@ -497,7 +497,7 @@ func (pl *Planner) Shared(text string) *Plan {
 	n := &pl.normalizer
 	path := pl.pathKey()
 	pl.node.plans.mu.RLock() // a call of get would allocate the text of the key
-	c := pl.node.plans.m[planKey{text: string(n.Key), path: path, user: pl.state.User, database: uint32(pl.state.Database), temp: uint32(pl.state.Temp.Schema)}]
+	c := pl.node.plans.m[planKey{text: string(n.Key), path: path, user: pl.state.User, database: uint32(pl.state.Database), temp: uint32(pl.state.Temp.Schema)}].value
 	pl.node.plans.mu.RUnlock()
 	if c != nil && pl.Fresh(c) {
 		if c.point == nil {

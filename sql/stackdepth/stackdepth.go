@@ -14,18 +14,27 @@
 // share one limit.
 package stackdepth
 
-import "github.com/spanlite/spanlite/sql/sqlstate"
+import (
+	"github.com/spanlite/spanlite/sql/heaplimit"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
 
 // Limit is the maximum stack size in bytes for which Check succeeds.
 const Limit = 8 << 20
 
-// Check returns PostgreSQL's error 54001 if the calling goroutine uses more than Limit bytes of stack. It takes about a
-// nanosecond.
+// shallowBytesMax replaces Limit while the heap is near its limit, because the stacks of all sessions are part of it.
+const shallowBytesMax = 128 << 10
+
+// Check returns PostgreSQL's error 54001 if the calling goroutine uses more than Limit bytes of stack. It returns 53200 if a deep stack
+// must not grow for lack of memory. It takes about a nanosecond.
 func Check() error {
-	if used() <= Limit {
-		return nil
+	switch n := used(); {
+	case n > Limit:
+		return errTooDeep
+	case n > shallowBytesMax && heaplimit.Near():
+		return heaplimit.Err()
 	}
-	return errTooDeep
+	return nil
 }
 
 var errTooDeep = sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").

@@ -3,6 +3,8 @@ package types
 import (
 	"slices"
 	"unsafe"
+
+	"github.com/spanlite/spanlite/sql/heaplimit"
 )
 
 // Meter limits the time and memory of an evaluation. Functions whose work grows with their input report progress to Step. They
@@ -13,7 +15,7 @@ type Meter struct {
 	Temporary func(n int64) error
 	// Interrupted returns an error if the work must stop. If the function is nil, the work is never interrupted.
 	Interrupted func() error
-	// Memory accounts for large values. If it is nil, memory is not limited.
+	// Memory accounts for large values. If it is nil, only the size of each value and package heaplimit limit the memory.
 	Memory Memory
 
 	steps int
@@ -60,15 +62,18 @@ func (m *Meter) WriteTemporary(n int) error {
 	return m.Temporary(int64(n))
 }
 
+// unaccountedBytesMax is the size of the largest value for a Meter without Memory. It is PostgreSQL's limit for all values.
+const unaccountedBytesMax = 1 << 30
+
 // Room returns an error if there is not enough memory for a value of n bytes.
 func (m *Meter) Room(n int64) error {
 	switch {
-	case m == nil || m.Memory == nil:
+	case m == nil || n < LargeBytes:
 		return nil
-	case heapRefuses(n):
-		return HeapExhausted{}.Err()
-	case n < LargeBytes:
-		return nil
+	case m.Memory == nil && uint64(n) > min(heaplimit.Limit()/8, unaccountedBytesMax):
+		return heaplimit.Err()
+	case m.Memory == nil:
+		return heaplimit.Request(n)
 	}
 	return m.Memory.Room(n)
 }
@@ -125,8 +130,10 @@ func (d Datum) Large() (p *byte, n int64) {
 	return nil, 0
 }
 
-// MayBeLarge is a cheap check that returns false only if Large returns nil.
-func (d Datum) MayBeLarge() bool { return d.p != nil && (d.n >= LargeBytes || d.fam == FamArray) }
+// NeedsKeep is a cheap check that returns false only if Meter.Keep would do nothing.
+func (d Datum) NeedsKeep() bool {
+	return d.p != nil && (d.n >= LargeBytes || d.fam == FamArray || heaplimit.Near())
+}
 
 // largeBatchBytes is the minimum total size at which the small values of a vector are accounted for.
 const largeBatchBytes = 16 * LargeBytes
@@ -160,19 +167,21 @@ func (m *Meter) KeepVec(v *Vec, n int) error {
 
 // Keep accounts for a value that a function has returned. It does not count a value that is part of one of the arguments.
 func (m *Meter) Keep(d Datum, args ...Datum) error {
-	if m == nil || m.Memory == nil {
+	if m == nil || slices.ContainsFunc(args, func(a Datum) bool { return a.p == d.p && a.n >= d.n }) {
 		return nil
 	}
-	if d.fam == FamArray && !slices.ContainsFunc(args, func(a Datum) bool { return a.p == d.p }) {
+	if d.fam == FamArray {
 		if err := m.RoomForParts(d.Array().Elems); err != nil {
 			return err
 		}
 	}
-	p, n := d.Large()
-	if p == nil {
-		if d.fam.byteHeld() && heapRefuses(d.n) {
-			return HeapExhausted{}.Err()
+	if heaplimit.Near() {
+		if err := heaplimit.Request(d.Size()); err != nil {
+			return err
 		}
+	}
+	p, n := d.Large()
+	if p == nil || m.Memory == nil {
 		return nil
 	}
 	for _, a := range args {
@@ -187,8 +196,14 @@ func (m *Meter) Keep(d Datum, args ...Datum) error {
 // the memory of one value. But whatever converts or stores the whole makes these copies. The largest part is left out, because one copy
 // of it is no larger than the input.
 func (m *Meter) RoomForParts(parts []Datum) error {
+	if m == nil || len(parts) < 2 {
+		return nil
+	}
 	var size, largest, checked int64
 	for _, d := range parts {
+		if d.p == nil {
+			continue
+		}
 		n := d.Size() - datumSize
 		size, largest = size+min(n, largest), max(n, largest)
 		if size > checked+checked/8+LargeBytes { // stop early, because Size reads all nested parts
@@ -212,10 +227,10 @@ func (m *Meter) CloneParts(parts []Datum) error {
 	return nil
 }
 
-// grownBytes is the growth from which KeepGrown accounts for a value.
+// grownBytes is the minimum growth in bytes that KeepGrown accounts for.
 const grownBytes = 128
 
-// KeepGrown accounts for a new value until it is garbage collected, if it is much larger than the from bytes that it was made of. It is
+// KeepGrown accounts for a new value until it is garbage collected, if it is much larger than its input, which had from bytes. It is
 // for the parts of a result, of which there can be any number. It adds up small values, as KeepRow does.
 func (m *Meter) KeepGrown(d Datum, from int64) error {
 	n := d.Size()
@@ -228,8 +243,12 @@ func (m *Meter) KeepGrown(d Datum, from int64) error {
 	if m.rowBytes += n; m.rowBytes < LargeBytes {
 		return nil
 	}
-	n, m.rowBytes = m.rowBytes, 0
-	return m.made((*byte)(d.p), n)
+	if err := m.made((*byte)(d.p), m.rowBytes); err != nil {
+		m.rowBytes = LargeBytes // the next value fails too, in case the caller ignores this error
+		return err
+	}
+	m.rowBytes = 0
+	return nil
 }
 
 // KeepRow accounts for a row that a function collects, until the row is garbage collected. It adds up small rows, and charges them to

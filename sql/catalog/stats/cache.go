@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/heaplimit"
 )
 
 // Cache contains the statistics of a node's tables for the planner, and the activity that makes them outdated. Look-ups never
@@ -42,6 +43,20 @@ type entry struct {
 	invalidated atomic.Uint64
 	// waiting means that the table is in due.
 	waiting atomic.Bool
+
+	// mu orders Put, Unload and setLoaded.
+	mu sync.Mutex
+	// unloaded has the time and the mark of the statistics that Unload has freed, or is nil.
+	unloaded *collection
+}
+
+// setLoaded notes that the table has no stored statistics, unless it has had some.
+func (e *entry) setLoaded() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.unloaded == nil {
+		e.loaded.Store(true)
+	}
 }
 
 // collection contains the statistics of a table, and the values that its change counters had before the table was read. The
@@ -195,10 +210,16 @@ func (m Mark) Including(own *Changes, id catalog.ID) Mark {
 // Put replaces the statistics of a table by t, which includes the changes up to m.
 func (c *Cache) Put(t *Table, m Mark) {
 	e := c.entry(t.ID)
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	defer e.loaded.Store(true)
 	if old := e.collected.Load(); old != nil && old.CollectedAt >= t.CollectedAt {
 		return
 	}
+	if e.unloaded != nil && e.unloaded.CollectedAt == t.CollectedAt {
+		m = e.unloaded.until // the changes since then still count
+	}
+	e.unloaded = nil
 	e.collected.Store(&collection{t, m})
 	e.planned.Store(int64(t.Rows))
 	c.invalidate(e)
@@ -218,6 +239,19 @@ func (c *Cache) Postpone(id catalog.ID) {
 func (c *Cache) Forget(id catalog.ID) {
 	c.tables.Delete(id)
 	c.forgetScans(func(table catalog.ID) bool { return table == id })
+}
+
+// Unload frees the statistics of all tables, and keeps their activity. Each table's statistics are loaded again when it is next used.
+func (c *Cache) Unload() {
+	for _, v := range c.tables.Range {
+		e := v.(*entry)
+		e.mu.Lock()
+		if old := e.collected.Swap(nil); old != nil {
+			e.unloaded = &collection{&Table{CollectedAt: old.CollectedAt}, old.until}
+			e.loaded.Store(false)
+		}
+		e.mu.Unlock()
+	}
 }
 
 // forgetScans removes the scan activity of the tables for which dropped returns true.
@@ -336,11 +370,14 @@ func (c *Cache) take(table *catalog.Table, stored []byte) error {
 	return nil
 }
 
-// LoadAll loads the statistics of all tables in a snapshot.
+// LoadAll loads the statistics of all tables in a snapshot. It fails if the heap has no room for them.
 func (c *Cache) LoadAll(ctx context.Context, txn catalog.Txn, snapshot *catalog.Snapshot) error {
 	err := catalog.ScanAll(ctx, txn, catalog.SystemSpan(catalog.SysStatistics), func(key, value []byte) error {
 		id := catalog.ID(binary.BigEndian.Uint64(key[len(key)-8:]))
 		if t, ok := snapshot.ByID(id).(*catalog.Table); ok && !c.Loaded(id) {
+			if heaplimit.Near() {
+				return heaplimit.Err()
+			}
 			return c.take(t, value)
 		}
 		return nil
@@ -350,7 +387,7 @@ func (c *Cache) LoadAll(ctx context.Context, txn catalog.Txn, snapshot *catalog.
 	}
 	for d := range snapshot.All {
 		if t, ok := d.(*catalog.Table); ok {
-			c.entry(t.ID).loaded.Store(true)
+			c.entry(t.ID).setLoaded()
 		}
 	}
 	return nil

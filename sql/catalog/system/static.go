@@ -92,7 +92,7 @@ func (s *staticRows) load(rel *relation) []types.Row {
 				if err != nil {
 					panic(fmt.Sprintf("system: static row of %s: %s: %v", rel.virtual.Name, part.columns[i-1], err))
 				}
-				row[col] = d.Clone()
+				row[col] = d // Clone can panic near the heap's limit, which would leave the rows incomplete for good
 			}
 			s.rows = append(s.rows, row)
 		}

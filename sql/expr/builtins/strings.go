@@ -470,7 +470,10 @@ func normalize(ec *ctx, form norm.Form, s string) (datum, error) {
 	var out []byte
 	var it norm.Iter
 	for it.InitString(form, s); !it.Done(); {
-		out = append(out, it.Next()...)
+		before := len(out)
+		if out = append(out, it.Next()...); len(out)/pieceBytes == before/pieceBytes {
+			continue
+		}
 		if err := checkSize(ec, int64(len(out))); err != nil {
 			return null, err
 		}

@@ -184,6 +184,12 @@ func (a *Analyst) load(ctx context.Context, tables []*catalog.Table) error {
 	})
 }
 
+// Unload frees the statistics in the cache. They are loaded again when they are needed.
+func (a *Analyst) Unload() {
+	a.cfg.Stats.Unload()
+	a.loadedAll.Store(false)
+}
+
 // LoadAll loads the statistics of all tables on the first call. Afterwards exchange keeps them up to date.
 func (a *Analyst) LoadAll(ctx context.Context) error {
 	if a.loadedAll.Load() {

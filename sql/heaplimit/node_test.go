@@ -1,0 +1,64 @@
+package heaplimit_test
+
+import (
+	"math"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest"
+	"github.com/spanlite/spanlite/sql/heaplimit"
+)
+
+// TestNode reports sizes of the heap to a real node. It cannot share its process with parallel tests.
+func TestNode(t *testing.T) {
+	db := spanlitetest.New(t)
+	conn, err := db.Conn(t.Context())
+	require.NoError(t, err)
+	defer conn.Close()
+	exec := func(statement string) error {
+		_, err := conn.ExecContext(t.Context(), statement)
+		return err
+	}
+	require.NoError(t, exec(`CREATE TABLE t (id int);
+		CREATE FUNCTION down(n int) RETURNS int LANGUAGE plpgsql AS $$ BEGIN RETURN CASE n WHEN 0 THEN 0 ELSE down(n - 1) END; END $$`))
+	defer heaplimit.Observe(0, math.MaxInt64)
+
+	for _, statement := range []string{
+		"SELECT down(500)",
+		"SELECT length(repeat('a', n)) FROM generate_series(5000000, 5000001) n",
+		"SELECT count(repeat('a', n)) FROM generate_series(10000, 11000) n",
+		"DO $$ DECLARE x numeric = repeat('9', 100000); BEGIN FOR i IN 1..200 LOOP PERFORM -x; END LOOP; END $$",
+	} {
+		heaplimit.Observe(1500<<20, 1600<<20)
+		require.ErrorContains(t, exec(statement), "53200", statement)
+		heaplimit.Observe(100<<20, 1600<<20)
+		require.NoError(t, exec(statement), statement)
+	}
+
+	// A refusal must not leave a part of a catalog in memory.
+	heaplimit.Observe(1650<<20, 1600<<20)
+	_ = exec("SELECT count(t) FROM pg_description t") // may fail
+	heaplimit.Observe(100<<20, 1600<<20)
+	var comments int
+	require.NoError(t, db.QueryRow("SELECT count(*) FROM pg_description").Scan(&comments))
+	require.Greater(t, comments, 4000)
+
+	require.NoError(t, exec("CREATE TABLE measured AS SELECT generate_series(1, 100) AS n; ANALYZE measured"))
+	for range 2 { // the statistics return after they were dropped
+		var columns int
+		require.NoError(t, db.QueryRow("SELECT count(*) FROM pg_stats WHERE tablename = 'measured'").Scan(&columns))
+		require.Equal(t, 1, columns)
+		heaplimit.Observe(1500<<20, 1600<<20)
+		heaplimit.Observe(100<<20, 1600<<20)
+	}
+
+	require.NoError(t, exec("BEGIN; INSERT INTO t VALUES (1)"))
+	heaplimit.Observe(2000<<20, 1600<<20)
+	heaplimit.Observe(100<<20, 1600<<20)
+	require.Error(t, exec("COMMIT"))
+	var rows int
+	db.SetMaxIdleConns(0) // the idle connections have ended, too
+	require.NoError(t, db.QueryRow("SELECT count(*) FROM t").Scan(&rows))
+	require.Zero(t, rows)
+}
