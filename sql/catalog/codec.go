@@ -60,8 +60,40 @@ func DecodeDescriptor(b []byte) (Descriptor, error) {
 			return nil, err
 		}
 	}
-	d.Head().size = len(b)
+	d.Head().size = weigh(d, len(b))
 	return d, nil
+}
+
+// decodedFactor is the maximum ratio of a descriptor's memory to its size.
+const decodedFactor = 4
+
+// weigh returns the size of a descriptor: the length of its encoding, or more if the decoded form is much larger. A column, for example,
+// has a dozen encoded bytes, but hundreds in memory.
+func weigh(d Descriptor, encodedBytes int) int {
+	return max(encodedBytes, referredBytes(reflect.ValueOf(d))/decodedFactor)
+}
+
+// referredBytes returns the memory to which a value refers through its stored fields.
+func referredBytes(v reflect.Value) (n int) {
+	switch v.Kind() {
+	case reflect.String:
+		n = v.Len()
+	case reflect.Struct:
+		for _, f := range fields.Of(v.Type()) {
+			n += referredBytes(v.FieldByIndex(f.Index))
+		}
+	case reflect.Slice:
+		n = v.Len() * int(v.Type().Elem().Size())
+		for i := 0; i < v.Len() && v.Type().Elem().Kind() != reflect.Uint8; i++ {
+			n += referredBytes(v.Index(i))
+		}
+	case reflect.Pointer:
+		shared := v.Type() == codec.Leaf && !v.IsNil() && v.Interface().(*types.T).Typmod < 0
+		if !v.IsNil() && !shared {
+			n = int(v.Type().Elem().Size()) + referredBytes(v.Elem())
+		}
+	}
+	return n
 }
 
 // newDescriptor returns an empty descriptor, or nil for a kind that is unknown or not stored.

@@ -89,7 +89,7 @@ func TestDescriptorRoundTrip(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		d := randomDescriptor(rng)
 		enc := EncodeDescriptor(d)
-		d.Head().size = len(enc)
+		d.Head().size = weigh(d, len(enc))
 		back, err := DecodeDescriptor(enc)
 		require.NoError(t, err, "seed %d", seed)
 		require.Equal(t, d, back, "seed %d", seed)
@@ -119,7 +119,7 @@ func TestDescriptorUnknownField(t *testing.T) {
 	enc := EncodeDescriptor(d)
 	enc = append(enc, 200<<1&0x7f|0x80, 200<<1>>7, 9)         // field 200, an integer
 	enc = append(enc, 201<<1&0x7f|1|0x80, 201<<1>>7, 2, 1, 2) // field 201, two bytes
-	d.size = len(enc)
+	d.size = weigh(d, len(enc))
 	back, err := DecodeDescriptor(enc)
 	require.NoError(t, err)
 	require.Equal(t, d, back)
@@ -198,5 +198,12 @@ func BenchmarkDecodeDescriptor(b *testing.B) {
 		if _, err := DecodeDescriptor(enc); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+// TestSizeFollowsMemory checks descriptors whose parts have a short encoding.
+func TestSizeFollowsMemory(t *testing.T) {
+	for _, d := range []*Table{{Columns: make([]Column, 1000)}, {Triggers: []Trigger{{Args: make([]string, 20000)}}}} {
+		require.Greater(t, decodedFactor*weigh(d, len(EncodeDescriptor(d))), 150_000)
 	}
 }

@@ -165,13 +165,13 @@ type Header struct {
 	OwnedBy ColumnRef `d:"9"`
 	// KnowsMaintain means that the access control lists for relations say who has PrivMaintain (see upgradeGrants).
 	KnowsMaintain bool `d:"10"`
-	// size is the length in bytes of the encoded descriptor, or 0 if it has not been stored.
+	// size is the result of weigh, or 0 if the descriptor has not been stored.
 	size int
 	// indexed is the result of indexKeys for a descriptor in a Snapshot.
 	indexed []ID
 }
 
-// sizeOf returns the length in bytes of the encoded descriptor. d may be nil.
+// sizeOf returns the size of a stored descriptor for the limits of the catalog. d may be nil.
 func sizeOf(d Descriptor) int {
 	if d == nil {
 		return 0

@@ -119,7 +119,7 @@ func (s *Snapshot) Date(now hlc.Timestamp) {
 
 // MemoryBytes returns the estimated memory of the descriptors, and of their indexes in s.
 func (s *Snapshot) MemoryBytes() int64 {
-	const decodedFactor, entryBytes = 6, 1000
+	const entryBytes = 1000
 	return decodedFactor*int64(s.bytes) + entryBytes*int64(s.Len())
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/heaplimit"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -21,9 +22,12 @@ import (
 // descriptorBytesMax is the maximum size of a descriptor. All nodes keep it in memory, and decode it again after each change.
 const descriptorBytesMax = 4 << 20
 
-// catalogBytesMax is the maximum total size of the descriptors whose owners are not superusers. A descriptor needs about four
-// times its size in the memory of each node.
+// catalogBytesMax is the maximum total size of the descriptors whose owners are not superusers.
 const catalogBytesMax = 256 << 20
+
+// catalogLimit returns catalogBytesMax, or less on a small node. A change of a type can copy all descriptors, so they must fit into
+// the heap twice.
+func catalogLimit() int { return int(min(catalogBytesMax, heaplimit.Limit()/(2*decodedFactor))) }
 
 // Mutable locks a descriptor until the transaction ends, and returns a modifiable copy of its newest version. It returns nil if
 // the object has been dropped. The caller passes the modified copy to Put.
@@ -201,15 +205,16 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "definition of %q is too large", h.Name).
 			WithDetail("It has %d bytes with its comments. The maximum is %d.", len(row), descriptorBytesMax)
 	}
-	growth := len(row) - sizeOf(old)
+	size := weigh(d, len(row))
+	growth := size - sizeOf(old)
 	if growth > 0 && !c.hasRoom(h.Owner, growth) {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the definitions of the objects of one role are too large").
-			WithDetail("All definitions together can have %d bytes. One role can use half of what the others leave.", catalogBytesMax)
+			WithDetail("All definitions together can take %d bytes of memory. One role can use half of what the others leave.", decodedFactor*catalogLimit())
 	}
 	if err := c.txn.Put(ctx, DescriptorKey(h.ID), row); err != nil {
 		return err
 	}
-	h.size = len(row)
+	h.size = size
 	c.growth += growth
 	if err := c.txn.Put(ctx, versionKey(h.ID), encodeVersion(h.Version)); err != nil {
 		return err
@@ -233,7 +238,7 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 // do not count.
 func (c *Collection) hasRoom(owner ID, growth int) bool {
 	s := c.src.Snapshot()
-	if s.bytes+c.growth+growth <= catalogBytesMax/2 || c.Rights().IsSuperuser(owner) {
+	if s.bytes+c.growth+growth <= catalogLimit()/2 || c.Rights().IsSuperuser(owner) {
 		return true
 	}
 	sizes := map[ID]int{owner: growth} // by owner
@@ -247,7 +252,7 @@ func (c *Collection) hasRoom(owner ID, growth int) bool {
 			sizes[ch.desc.Head().Owner] += sizeOf(ch.desc)
 		}
 	}
-	free := catalogBytesMax
+	free := catalogLimit()
 	for role, size := range sizes {
 		if !c.Rights().IsSuperuser(role) {
 			free -= size

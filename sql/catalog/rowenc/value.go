@@ -224,6 +224,10 @@ func getAny(b []byte, t *types.T) (types.Datum, error) {
 	return getVariable(b, t)
 }
 
+// FitsCatalog reports whether a descriptor may hold d, whose encoding is given. The catalog counts only the encoding, but each node also
+// keeps the decoded value. A decoded array can be many times as large.
+func FitsCatalog(d types.Datum, encoded []byte) bool { return d.Size() <= 4<<10+2*int64(len(encoded)) }
+
 // EncodeMissing returns the encoding of catalog.Column.Missing. This is the value of a column in rows that were written before
 // the column was added. nil is NULL.
 func EncodeMissing(t *types.T, d types.Datum) []byte {

@@ -120,7 +120,11 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 		if err != nil {
 			return err
 		}
-		col.Missing = rowenc.EncodeMissing(col.Type, d)
+		if missing := rowenc.EncodeMissing(col.Type, d); rowenc.FitsCatalog(d, missing) {
+			col.Missing = missing
+		} else {
+			a.rewrite, a.reason = true, a.reason|catalog.RewriteDefault
+		}
 		if d.IsNull() && col.NotNull {
 			a.check.NotNull = append(a.check.NotNull, num)
 		}

@@ -172,7 +172,11 @@ func boundValue(x *change.Txn, parent *catalog.Table, k *catalog.IndexColumn, e 
 	if err != nil {
 		return catalog.BoundValue{}, err
 	}
-	return catalog.BoundValue{Value: rowenc.EncodeMissing(k.Type, d)}, nil
+	encoded := rowenc.EncodeMissing(k.Type, d)
+	if !rowenc.FitsCatalog(d, encoded) {
+		return catalog.BoundValue{}, sqlstate.New(sqlstate.ProgramLimitExceeded, "partition bound has too many elements").At(int(e.Position()))
+	}
+	return catalog.BoundValue{Value: encoded}, nil
 }
 
 // rangeBound evaluates the lower or upper bound of a range partition.
