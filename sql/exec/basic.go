@@ -287,11 +287,14 @@ func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
 	return &p.out, nil
 }
 
-// roomForCopy returns an error if there is no memory for a copy of d in a batch. copied is the size of the batch's earlier copies, which
-// may all be of one value.
-func (r *run) roomForCopy(copied *int64, d types.Datum) error {
-	*copied += d.Size()
-	return r.ec.Room(*copied)
+// roomForCopy returns an error if there is no memory for n more bytes of a batch or a list of keys, or if the statement is cancelled.
+// copied is the size of the earlier parts. These may all be copies of one value, so the input does not limit their size.
+func (r *run) roomForCopy(copied *int64, n int64) error {
+	before := *copied
+	if *copied += n; *copied/types.LargeBytes == before/types.LargeBytes {
+		return nil
+	}
+	return r.ec.CanceledOrNoRoom(*copied)
 }
 
 // eachRow evaluates all expressions for one row before it starts the next row. It returns the number of complete rows.
@@ -314,7 +317,7 @@ func (p *projectOp) eachRow(b *types.Batch) (int, error) {
 			if err != nil {
 				return k, err
 			}
-			if err := p.r.roomForCopy(&copied, d); err != nil {
+			if err := p.r.roomForCopy(&copied, d.Size()); err != nil {
 				return k, err
 			}
 			p.own[i].SetCopy(at, d)
@@ -374,7 +377,7 @@ func (v *valuesOp) Next() (*types.Batch, error) {
 			if err != nil {
 				return nil, err
 			}
-			if err := v.r.roomForCopy(&copied, d); err != nil {
+			if err := v.r.roomForCopy(&copied, d.Size()); err != nil {
 				return nil, err
 			}
 			v.out.Cols[i].SetCopy(v.out.N, d)

@@ -183,7 +183,10 @@ func (l *lookupJoinOp) lookup(b *types.Batch) error {
 		return err
 	}
 	defer returnAll(l.r.ec, l.keys, owned)
-	distinct := l.distinct(b)
+	distinct, err := l.distinct(b)
+	if err != nil {
+		return err
+	}
 	l.found, l.rowsOf = sized(l.found, len(distinct)), l.rowsOf[:0]
 	clear(l.found)
 	if l.point {
@@ -196,9 +199,10 @@ func (l *lookupJoinOp) lookup(b *types.Batch) error {
 }
 
 // distinct returns the sorted distinct keys of a left batch, and records the key of each row in groups.
-func (l *lookupJoinOp) distinct(b *types.Batch) [][]byte {
+func (l *lookupJoinOp) distinct(b *types.Batch) ([][]byte, error) {
 	codec := codecOf(l.n.Table)
 	l.mem, l.wanted, l.groups = l.mem[:0], l.wanted[:0], sized(l.groups, b.N)
+	var copied int64
 rows:
 	for k, n := 0, b.Len(); k < n; k++ {
 		i := b.RowAt(k)
@@ -222,6 +226,9 @@ rows:
 				l.mem = codec.appendKey(l.mem, l.n.Index, c, v.Get(i))
 			}
 		}
+		if err := l.r.roomForCopy(&copied, 2*int64(len(l.mem))-copied); err != nil { // also for the ends of ranges
+			return nil, err
+		}
 		l.wanted = append(l.wanted, wantedKey{end: len(l.mem), row: uint16(i)})
 	}
 	start := 0
@@ -239,7 +246,7 @@ rows:
 		l.groups[w.row] = uint16(len(distinct))
 	}
 	l.distinctKeys = distinct
-	return distinct
+	return distinct, nil
 }
 
 // fetchPoints reads the rows with the given keys.

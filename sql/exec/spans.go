@@ -13,6 +13,9 @@ import (
 
 // This file turns the bounds of a scan into spans of keys. rangesearch.go has the searches for ranges and networks.
 
+// keyOverheadBytes is the memory that a span needs besides the bytes of its keys.
+const keyOverheadBytes = 96
+
 // spans returns the ranges of an index that satisfy the bounds, in key order.
 func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []span) ([]span, error) {
 	prefix := keys.IndexPrefix(make([]byte, 0, keys.IndexPrefixLen), uint32(t.ID), x.ID)
@@ -27,6 +30,7 @@ func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []sp
 		return r.sampleSpans(t, prefix, b.Sample, dst)
 	}
 	heads := [][]byte{prefix}
+	var copied int64
 	for i, part := range b.Prefix {
 		values, err := r.alternatives(part)
 		if err != nil {
@@ -39,13 +43,17 @@ func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []sp
 			}
 			break
 		}
-		next := make([][]byte, 0, len(heads)*len(values))
+		next := make([][]byte, 0, max(len(heads), len(values))) // the product may be far too large
 		for _, v := range values {
 			if outOfRange(x.Columns[i].Type, t, x.Columns[i].Num, v) != 0 {
 				continue // no row can have this value
 			}
 			for _, h := range heads {
-				next = append(next, codec.appendKey(extensible(h), x, i, v))
+				key := codec.appendKey(extensible(h), x, i, v)
+				if err := r.roomForCopy(&copied, keyOverheadBytes+2*int64(len(key))); err != nil { // also for the end of the span
+					return nil, err
+				}
+				next = append(next, key)
 			}
 		}
 		heads = next
@@ -139,6 +147,9 @@ func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []sp
 			if toIncl {
 				sp.end = keys.PrefixEnd(to)
 			}
+		}
+		if err := r.roomForCopy(&copied, int64(len(from)+len(to))); err != nil {
+			return nil, err
 		}
 		if bytes.Compare(sp.start, sp.end) < 0 {
 			dst = append(dst, sp)

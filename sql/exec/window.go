@@ -134,7 +134,7 @@ func (w *windowOp) Next() (_ *types.Batch, err error) {
 			if err != nil {
 				return nil, err
 			}
-			if err := w.r.roomForCopy(&copied, d); err != nil {
+			if err := w.r.roomForCopy(&copied, d.Size()); err != nil {
 				return nil, err
 			}
 			w.out.Cols[len(w.cols)+x].AppendCopy(d)
