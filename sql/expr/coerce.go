@@ -133,7 +133,9 @@ func coerceUnknown(s *types.Settings, e Expr, to *types.T, context types.CastCon
 		if to.Typmod != -1 {
 			var err error
 			d, err = s.CoerceTypmod(d, to, context == types.CastExplicit)
-			if err != nil {
+			if code := sqlstate.CodeOf(err); err != nil && (code == sqlstate.OutOfMemory || code == sqlstate.QueryCanceled) {
+				return nil, false, err
+			} else if err != nil {
 				break // as in PostgreSQL, the error occurs at execution
 			}
 		}

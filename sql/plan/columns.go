@@ -1,10 +1,12 @@
 package plan
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -432,14 +434,27 @@ func ExprKey(e expr.Expr) string {
 	return b.String()
 }
 
+// constKeyBytesMax is the length above which a key has the hash of a constant instead of its text.
+const constKeyBytesMax = 256
+
+// unprintable counts the constants whose text was too long for the memory.
+var unprintable atomic.Uint64
+
 // writeConstKey writes the type and the value of a constant.
 func writeConstKey(b *strings.Builder, t *types.T, d types.Datum) {
 	if d.IsNull() {
 		fmt.Fprintf(b, "#%d.%d-", t.OID, t.Typmod)
 		return
 	}
-	text := types.AppendText(nil, t, d, keySettings)
-	fmt.Fprintf(b, "#%d.%d:%d:%s", t.OID, t.Typmod, len(text), text)
+	text, err := types.AppendLongText(nil, t, d, keySettings)
+	switch {
+	case err != nil: // the text is incomplete, so the key must equal no other
+		fmt.Fprintf(b, "#%d.%d!%d", t.OID, t.Typmod, unprintable.Add(1))
+	case len(text) > constKeyBytesMax: // an expression can use one constant many times
+		fmt.Fprintf(b, "#%d.%d=%x", t.OID, t.Typmod, sha256.Sum256(text))
+	default:
+		fmt.Fprintf(b, "#%d.%d:%d:%s", t.OID, t.Typmod, len(text), text)
+	}
 }
 
 // writeFunctionKey writes the function of a call.

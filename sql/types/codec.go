@@ -17,6 +17,10 @@ func AppendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 
 // AppendLongText is like AppendText but returns an error if the text exceeds the limits of s.Meter.
 func AppendLongText(dst []byte, t *T, d Datum, s *Settings) ([]byte, error) {
+	if nests := d.fam == FamArray || d.fam == FamRecord || d.fam == FamRange || d.fam == FamMultirange; nests && s != nil && s.Meter == nil {
+		s = new(*s)
+		s.Meter = &Meter{} // each level of nesting can double the quotes, so a small value can have a text of any size
+	}
 	dst = appendText(dst, t, d, s)
 	return dst, s.MeterOrNil().failure()
 }

@@ -1,6 +1,7 @@
 package crashtest
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -18,9 +19,45 @@ func TestHeapBackstop(t *testing.T) {
 		"DO $$ DECLARE x text[] = array_fill(repeat('a', 400), ARRAY[10000]); BEGIN EXECUTE 'SELECT 1' USING " + xs + "; END $$",
 		"CREATE FUNCTION f(n int) RETURNS int LANGUAGE plpgsql AS $$ DECLARE x text = repeat('a', 60000); BEGIN IF n > 0 THEN PERFORM " +
 			strings.Repeat("x || n, ", 500) + "f(n - 1); END IF; RETURN 0; END $$; SELECT f(70)",
+		"CREATE FUNCTION g(n int, x numeric) RETURNS int LANGUAGE plpgsql AS $$ BEGIN IF n > 0 THEN PERFORM " +
+			strings.Repeat("-x, ", 500) + "g(n - 1, x); END IF; RETURN 0; END $$; SELECT g(80, repeat('9', 130000)::numeric)",
 		"SELECT (" + xs + ") = (SELECT " + xs + ") FROM repeat('a', 4000000) x",
 	} {
 		require.Contains(t, answer(url, statement), "53200")
 		awaitAnswer(t, url, "SELECT length(x) FROM repeat('a', 4000000) x", "4000000\n", time.Minute)
 	}
+}
+
+// TestKeysAreAccounted runs scans whose keys would need gigabytes.
+func TestKeysAreAccounted(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "500MiB")
+	url := newCluster(t, 1).nodes[0].libpqURL()
+	require.Empty(t, answer(url, "CREATE TABLE p (a int, b int, c text, PRIMARY KEY (a, b)); CREATE INDEX ON p (c, b); CREATE INDEX ON p (b, c)"))
+	const many = "ANY (ARRAY(SELECT generate_series(1, 200000)))"
+	for _, condition := range []string{
+		"a = " + many + " AND b = " + many, "c = repeat('x', 1000000) AND b = " + many, "b = " + many + " AND c > repeat('x', 1000000)",
+	} {
+		got := answer(url, "SET enable_seqscan = off; SELECT * FROM p WHERE "+condition)
+		require.Regexp(t, "^$|53200", got)
+		awaitAnswer(t, url, "SELECT length(x) FROM repeat('a', 4000000) x", "4000000\n", time.Minute)
+	}
+}
+
+// TestTextsAreBounded runs statements that would print a constant, or the quotes of nested records, until the memory is full.
+func TestTextsAreBounded(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "500MiB")
+	url := newCluster(t, 1).nodes[0].libpqURL()
+	nested := `ROW('"')`
+	require.Empty(t, answer(url, "CREATE TYPE r0 AS (a text)"))
+	for i := range 33 {
+		require.Empty(t, answer(url, fmt.Sprintf("CREATE TYPE r%d AS (a r%d)", i+1, i)))
+		nested = "ROW(" + nested + ")"
+	}
+	require.Empty(t, answer(url, "CREATE TABLE t (a int); ALTER TABLE t ADD b r33 DEFAULT "+nested+"::r33"))
+	require.Regexp(t, "^t\n$|53200", answer(url, "SELECT length(attmissingval::text) < 1e8 FROM pg_attribute WHERE attrelid = 't'::regclass AND attname = 'b'"))
+
+	long := "'" + strings.Repeat("x", 4<<20) + "'"
+	require.Contains(t, answer(url, "SELECT ("+long+" || g) IN ("+strings.Repeat("g || 'a', ", 1000)+"g) FROM (SELECT random()::text g) s"), "54001")
+	branches := strings.Repeat("SELECT g::text a FROM generate_series(1, 2) g UNION ALL ", 50) + "SELECT ''"
+	require.Less(t, len(answer(url, "EXPLAIN SELECT 1 FROM ("+branches+") s WHERE a > "+long)), 50<<20)
 }

@@ -15,6 +15,8 @@ const (
 	nodesPerWritten = 10
 	// smallExpr is the size below which an expression is not worth measuring or remembering.
 	smallExpr = 12
+	// constBytesPerNode makes a large constant count as many nodes. One of 1 GB still fits.
+	constBytesPerNode = 8 << 10
 )
 
 // sizeLimit limits the number of nodes in the expressions of a statement. A shared operand counts once for each use.
@@ -59,6 +61,9 @@ func (l *sizeLimit) of(e expr.Expr) int {
 		return n
 	}
 	n := 1
+	if c, ok := e.(*expr.Const); ok {
+		n += int(c.Value.Size() / constBytesPerNode)
+	}
 	for _, c := range e.Children() {
 		n += l.of(c)
 	}

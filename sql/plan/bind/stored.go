@@ -288,6 +288,11 @@ func Decode(ctx context.Context, pc *Context, table *catalog.Table, stored strin
 		}
 		return e, err
 	}
+	// A statement can use a stored tree, such as a default, any number of times.
+	const decodedFactor = 10
+	if err := cmp.Or(pc.Eval.Step(len(stored)), pc.Eval.MeterOrNil().Room(decodedFactor*int64(len(stored)))); err != nil {
+		return nil, err
+	}
 	var invalid error
 	n, err := ast.DecodeWith(stored, func(n any) any {
 		c, ok := n.(*ast.RowColumn)

@@ -31,7 +31,7 @@ func (e *explainer) array(vs []expr.Expr) string {
 		return "?"
 	}
 	d := types.NewArrayDatum(types.NewArray(t, elems))
-	return "'" + types.TextOf(at, d, e.settings) + "'::" + at.String()
+	return "'" + e.textOf(at, d) + "'::" + at.String()
 }
 
 func (e *explainer) keys(ks []plan.POrder, in plan.PhysNode) string {
@@ -217,6 +217,14 @@ func is(not bool) string {
 	return " IS "
 }
 
+// textOf returns the text of a constant, and counts a long one as several parts. A plan can have one constant in each of its branches.
+func (e *explainer) textOf(t *types.T, d types.Datum) string {
+	const bytesPerPart = 32
+	text := types.TextOf(t, d, e.settings)
+	e.parts += len(text) / bytesPerPart
+	return text
+}
+
 func (e *explainer) constant(c *expr.Const) string {
 	if e.opt.NoConstants {
 		return "?"
@@ -224,7 +232,7 @@ func (e *explainer) constant(c *expr.Const) string {
 	if c.Value.IsNull() {
 		return "NULL::" + c.T.String()
 	}
-	text := types.TextOf(c.T, c.Value, e.settings)
+	text := e.textOf(c.T, c.Value)
 	switch c.T.OID {
 	case types.OIDBool:
 		return strconv.FormatBool(c.Value.Bool())
