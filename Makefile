@@ -20,8 +20,8 @@ SHORTENED = $(sort $(dir $(shell grep -rl --include='*_test.go' 'testing.Short()
 # Linking the test programs takes half of the time of make test. It is faster without C code and without debugging information.
 # An empty FAST_LINK builds the tests like the program.
 FAST_LINK ?= export CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -gcflags=all=-dwarf=false";
-# Like go test, and ends with each skipped test and its reason.
-TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --
+# Like go test, and ends with each skipped test and its reason. It leaves vet to make lint, because vet would check all dependencies again.
+TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off
 # Tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay).
 SEEDED_TEST = $(GO) run ./spanlitetest/suite/sim/overlay bin/overlay && $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 

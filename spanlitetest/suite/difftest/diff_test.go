@@ -168,6 +168,7 @@ func needOracle(t *testing.T) {
 
 func newPair(t *testing.T, database string) *pair {
 	needOracle(t)
+	dropAtEnd(t, database)
 	return &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, shared.spanlite, database)}
 }
 
@@ -175,12 +176,28 @@ func newPair(t *testing.T, database string) *pair {
 // connection, so RESET ALL does not undo it.
 func newGeneralPair(t *testing.T, database string) *pair {
 	needOracle(t)
+	dropAtEnd(t, database)
 	general := func(database string) *pgconn.Config {
 		cfg := shared.spanlite(database).Copy()
 		cfg.RuntimeParams["spanlite.fast_paths"] = "off"
 		return cfg
 	}
 	return &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, general, database), general: true}
+}
+
+// dropAtEnd drops a database on both servers when the test ends. PostgreSQL would otherwise write gigabytes to the disk, and their
+// removal would take minutes.
+func dropAtEnd(t *testing.T, database string) {
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), statementTimeout)
+		defer cancel()
+		for _, config := range []*pgconn.Config{shared.postgres(""), shared.spanlite("")} {
+			admin, err := pgconn.ConnectConfig(ctx, config)
+			require.NoError(t, err)
+			_ = admin.Exec(ctx, "drop database if exists "+database+" with (force)").Close() // a slot or a prepared transaction may keep it
+			require.NoError(t, admin.Close(ctx))
+		}
+	})
 }
 
 func newDatabase(t *testing.T, config func(string) *pgconn.Config, database string) *client {
