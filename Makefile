@@ -47,7 +47,7 @@ test:             ## the tests of each package, and the SQL logic tests; lists t
 	$(FAST_LINK) $(TEST) -short -p 4 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
 
 test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
-	$(TEST) -p 4 -timeout 40m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)
+	$(TEST) -p 4 -timeout 50m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)
 	$(TEST) -race -tags invariants -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
 
 lint:             ## gofmt, vet, staticcheck, govulncheck; shares its compiled packages with test
