@@ -17,9 +17,9 @@ LINES =
 LONG_SUITES = clienttest crashtest difftest sim testcluster
 # The packages in which -short leaves something out.
 SHORTENED = $(sort $(dir $(shell grep -rl --include='*_test.go' 'testing.Short()' .)))
-# Linking the test programs takes half of the time of make test. It is faster without C code and without debugging information.
-# An empty FAST_LINK builds the tests like the program.
-FAST_LINK ?= export CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -gcflags=all=-dwarf=false";
+# All targets compile with the same flags, so each package is compiled once, also for other clones.
+# Debugging information would slow down the compiler and the linker. Profiles and stack traces do not need it.
+export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 # Like go test, and ends with each skipped test and its reason. It leaves vet to make lint, because vet would check all dependencies again.
 TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off
 # Tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay).
@@ -44,7 +44,7 @@ release: build    ## archives, packages, the Helm chart, SBOMs and checksums, in
 	cp bin/release-files/*.tgz bin/release/
 
 test:             ## the tests of each package, and the SQL logic tests; lists those that it leaves to test-long
-	$(FAST_LINK) $(TEST) -short -p 4 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
+	$(TEST) -short -p 4 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
 
 test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
 	$(TEST) -p 4 -timeout 50m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)
@@ -52,8 +52,8 @@ test-long:        ## the other suites: clusters, real processes, PostgreSQL and 
 
 lint:             ## gofmt, vet, staticcheck, govulncheck; shares its compiled packages with test
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
-	$(FAST_LINK) $(GO) vet $(PKGS) && $(GO) tool staticcheck $(PKGS)
-	@$(FAST_LINK) if $(GOVULNCHECK) -version 2>/dev/null | grep -q '^DB updated'; then $(GOVULNCHECK) $(PKGS); \
+	$(GO) vet $(PKGS) && $(GO) tool staticcheck $(PKGS)
+	@if $(GOVULNCHECK) -version 2>/dev/null | grep -q '^DB updated'; then $(GOVULNCHECK) $(PKGS); \
 	else echo "govulncheck is skipped, because it or its database cannot be fetched"; fi
 
 difftest:         ## against PostgreSQL 18: all files, TPC-H, and 100,000 random queries
