@@ -495,8 +495,8 @@ func (b *block) afterCommit(coll *catalog.Collection, wrote bool) error {
 		defer b.state.NoteWrite()
 	}
 	if coll.HasChanges() {
-		if err := b.srv.cfg.Schema.AfterCommit(b.state.Ctx, coll); err != nil {
-			return err
+		if warning := b.srv.cfg.Schema.AfterCommit(b.state.Ctx, coll); warning != nil {
+			b.state.Notice(warning)
 		}
 		b.state.AdoptTemporary(coll)
 		b.reviewSlots(coll)

@@ -226,7 +226,9 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 		}
 		return err
 	}
-	b.srv.cfg.Schema.AfterPrepared(b.state.Ctx, row)
+	if warning := b.srv.cfg.Schema.AfterPrepared(b.state.Ctx, row); warning != nil {
+		b.state.Notice(warning)
+	}
 	if row.Changes {
 		b.recorder.FinishedPrepared(gid, commit)
 	}

@@ -172,8 +172,8 @@ func (c *Collection) SearchSchemas(ctx context.Context, implicit bool) ([]*Schem
 }
 
 // schemaInPath returns the schema for an element of the search path, or nil. "$user" is in the default path and usually does not
-// exist, so each new statement would ask the key space for it. That is unnecessary, because CREATE SCHEMA waits until all nodes know
-// the schema.
+// exist, so each new statement would ask the key space for it. That is unnecessary, because each schema change waits until all
+// nodes know it.
 func (c *Collection) schemaInPath(ctx context.Context, name string) (*Schema, error) {
 	if name != "$user" {
 		return c.LookupSchema(ctx, name)

@@ -50,13 +50,6 @@ func (vs *Variables) permittedRole(name string) (settings.Role, error) {
 
 func (vs *Variables) namedRole(name string) (settings.Role, error) {
 	r, err := vs.state.Catalog().Role(vs.state.Ctx, name)
-	if err != nil && vs.state.Txn.Catalog == nil {
-		// Another node may have created the role recently. Only the catalog of a transaction looks for unknown names itself.
-		if err := vs.state.Node.Catalog.Refresh(vs.state.Ctx); err != nil {
-			return settings.Role{}, err
-		}
-		r, err = vs.state.Catalog().Role(vs.state.Ctx, name)
-	}
 	if err != nil {
 		return settings.Role{}, sqlstate.New(sqlstate.InvalidParameterValue, "role \"%s\" does not exist", name)
 	}

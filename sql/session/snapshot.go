@@ -45,7 +45,8 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 			return err
 		}
 	}
-	// Nodes learn of a new object only by its name or at their next poll. A list of objects must have all that the snapshot has.
+	// This node may not know a change that has committed, but is not acknowledged yet.
+	// A list of objects must have all that the snapshot has.
 	if p.ReadsDefinitions && age <= 0 && s.Txn.AsOf == 0 {
 		return s.Node.Catalog.Sync(s.Ctx)
 	}

@@ -97,7 +97,7 @@ func (n *Node) Begin() {
 func (n *Node) Commit() {
 	require.NoError(n.t, n.Executor.BeforeCommit(context.Background(), n.Coll))
 	n.Txn.Commit()
-	require.NoError(n.t, n.Executor.AfterCommit(context.Background(), n.Coll))
+	require.Nil(n.t, n.Executor.AfterCommit(context.Background(), n.Coll))
 	n.Coll.Release()
 	n.Begin()
 }

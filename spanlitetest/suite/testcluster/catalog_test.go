@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -189,5 +190,38 @@ func TestIDsWrapAround(t *testing.T) {
 			return oid("again") == dropped
 		})
 		require.Empty(t, exec(t, s, "TABLE again"))
+	})
+}
+
+// TestNewObjectsHideOthersEverywhere creates objects whose names hide others in the search path. The next statement on another
+// node must find the new object, also with a cached plan.
+func TestNewObjectsHideOthersEverywhere(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		a, b := connect(t, c, 1), connect(t, c, 2)
+		exec(t, a, `ALTER SYSTEM SET max_prepared_transactions = 1`)
+		exec(t, a, `CREATE TABLE orders AS SELECT 'public' AS x; CREATE SEQUENCE s; CREATE TYPE e AS ENUM ('public');
+			CREATE COLLATION k (locale = 'C'); CREATE TEXT SEARCH CONFIGURATION words (COPY = simple)`)
+		for i, kind := range []struct{ create, query string }{
+			{"CREATE TABLE orders AS SELECT 'tenant' AS x", "SELECT x = 'tenant' FROM orders"},
+			{"CREATE VIEW orders AS SELECT 'tenant' AS x", "SELECT x = 'tenant' FROM orders"},
+			{"CREATE MATERIALIZED VIEW orders AS SELECT 'tenant' AS x", "SELECT x = 'tenant' FROM orders"},
+			{"CREATE SEQUENCE s START 100", "SELECT nextval('s') = 100"},
+			{"CREATE TYPE e AS ENUM ('tenant')", "SELECT enum_first(NULL::e)::text = 'tenant'"},
+			{"CREATE DOMAIN e AS int", "SELECT pg_typeof(NULL::e)::oid <> 'public.e'::regtype"},
+			{"CREATE COLLATION k (provider = icu, locale = 'en')", "SELECT 'a' < 'B' COLLATE k"},
+			{"CREATE TEXT SEARCH CONFIGURATION words (COPY = english)", "SELECT to_tsvector('words', 'the') = ''"},
+			{"BEGIN; CREATE VIEW orders AS SELECT 'tenant' AS x; PREPARE TRANSACTION 'p'", "SELECT x = 'tenant' FROM orders"},
+		} {
+			path := fmt.Sprintf("SET search_path = tenant%d, public", i)
+			exec(t, a, fmt.Sprintf("CREATE SCHEMA tenant%d; %s", i, path))
+			exec(t, b, path)
+			require.Equal(t, [][]string{{"f"}}, exec(t, b, kind.query), kind.create)
+			exec(t, a, kind.create)
+			if strings.HasPrefix(kind.create, "BEGIN") {
+				exec(t, connect(t, c, 3), "COMMIT PREPARED 'p'")
+			}
+			require.Equal(t, [][]string{{"t"}}, exec(t, b, kind.query), kind.create)
+		}
 	})
 }

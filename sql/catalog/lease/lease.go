@@ -10,8 +10,9 @@
 // One goroutine follows the counter, and another one renews the lease. So a large change cannot make a lease expire. This is safe
 // because the lease's row says how recent the snapshot is, and schema changes wait for a node that is behind.
 //
-// New objects are visible on all nodes at once: if a node does not know a name, it looks the name up in the key space
-// (catalog.Collection). A query that lists objects, such as one of pg_class, first reads the counter (Sync).
+// The node of a change does not acknowledge it before all nodes with a lease have it (change.Node.AfterCommit). Until then, other
+// nodes can already see the rows of its transaction. So a node looks an unknown name up in the key space (catalog.Collection), and a
+// query that lists objects, such as one of pg_class, first reads the counter (Sync).
 //
 // # The two-version rule
 //

@@ -2,57 +2,82 @@ package change
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // AfterCommit publishes the changes of a committed transaction on this node and informs the others. It also starts the deletion
 // of data of dropped objects in the background.
 //
-// The session calls it before coll.Release, which releases the schema locks. When it returns, new statements on all nodes use the
-// new version of a changed object. The error is nil once the changes are published on this node. Other nodes that cannot be
-// reached find the changes themselves.
-func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) error {
+// The session calls it before coll.Release, which releases the schema locks. When it returns, each new statement on each node sees
+// the changes. If it cannot ensure this, it returns a warning for the client. The other nodes then find the changes themselves.
+func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warning *sqlstate.Error) {
 	if !coll.HasChanges() {
 		return nil
 	}
+	committed := e.Config.DB.Now()
 	if err := e.Config.Source.Publish(ctx, coll.Changes()); err != nil {
 		e.Log.Warn("a committed schema change cannot be announced, so nodes see it some seconds late", "error", err)
 	}
+	var lifting sync.WaitGroup
 	if lifts := coll.Locks.TakeLifts(); len(lifts) > 0 {
-		runLifts(context.WithoutCancel(ctx), lifts)
-	} else if e.Config.Peers != nil && replaces(coll) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), liftTimeout)
-		defer cancel()
-		if err := e.Config.Peers.TakeUp(ctx); err != nil {
-			e.Log.Warn("some nodes have not confirmed a schema change, so they may see it some seconds late", "error", err)
-		}
+		lifting.Go(func() { runLifts(context.WithoutCancel(ctx), lifts) })
 	}
+	if !onlyCreatesTemporary(coll) {
+		warning = e.awaitOthers(ctx, committed)
+	}
+	lifting.Wait()
 	if jobs := e.Queue.Take(coll); len(jobs) > 0 && e.Ctx.Err() == nil {
 		e.Go(func() { e.finishJobs(jobs) })
 	}
-	return nil
+	return warning
 }
 
-// replaces reports whether other nodes might use outdated definitions until they have the changes: an earlier version of an
-// object, or another function or operator of the same name. A new schema also counts, because nodes skip "$user" in the search path
-// if they know no such schema. Other new objects are no problem, because nodes look up unknown names.
-func replaces(coll *catalog.Collection) (is bool) {
+// takeUpTimeout limits the calls of awaitOthers.
+const takeUpTimeout = 10 * time.Second
+
+// awaitOthers waits until each other node has the changes that were committed before a timestamp, or has lost its catalog lease.
+//
+// A new object needs this wait as much as a changed one. Its name can hide another object in the search path, and a node that
+// finds that object has no reason to ask.
+func (e *Node) awaitOthers(ctx context.Context, committed hlc.Timestamp) (warning *sqlstate.Error) {
+	if e.Config.Peers == nil {
+		return nil
+	}
+	calling, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeUpTimeout)
+	defer cancel()
+	err := e.Config.Peers.TakeUp(calling)
+	if err != nil {
+		// A node can keep its lease although it does not answer this one. Its lease says how recent its catalog is.
+		err = e.Config.Source.AwaitAdopted(ctx, committed)
+	}
+	if err == nil {
+		return nil
+	}
+	e.Log.Warn("some nodes have not confirmed a schema change, so they may see it some seconds late", "error", err)
+	return &sqlstate.Error{
+		Severity: "WARNING", Code: sqlstate.Warning, Message: "some nodes have not confirmed the schema change",
+		Detail: "The transaction has committed, but statements on these nodes may use the earlier definitions for some seconds.",
+	}
+}
+
+// onlyCreatesTemporary reports whether all changes are new objects in a temporary schema. No name of another session finds them.
+func onlyCreatesTemporary(coll *catalog.Collection) (only bool) {
 	coll.EachChange(func(was, now catalog.Descriptor) bool {
-		switch now := now.(type) {
-		case *catalog.Schema:
-			is = was != nil || !now.Temporary()
-		case *catalog.Function, *catalog.Operator, *catalog.OperatorGroup, *catalog.Cast, *catalog.EventTrigger, *catalog.Publication,
-			*catalog.PublicationMember:
-			is = true
-		default:
-			is = was != nil
+		if only = was == nil; only && now != nil {
+			schema, ok := now.(*catalog.Schema)
+			if !ok {
+				schema, ok = coll.ByID(now.Head().Schema).(*catalog.Schema)
+			}
+			only = ok && schema.Temporary()
 		}
-		return !is
+		return only
 	})
-	return is
+	return only
 }
 
 // AfterPrepare keeps the table locks of a prepared transaction until the transaction is decided. The session releases coll as
@@ -67,7 +92,8 @@ func (e *Node) AfterPrepare(coll *catalog.Collection) {
 
 // AfterPrepared corresponds to AfterCommit for a prepared transaction that has committed or rolled back, from any session. The
 // next sweep runs its jobs.
-func (e *Node) AfterPrepared(ctx context.Context, p *catalog.Prepared) {
+func (e *Node) AfterPrepared(ctx context.Context, p *catalog.Prepared) (warning *sqlstate.Error) {
+	committed := e.Config.DB.Now()
 	if p.Changes {
 		err := e.Config.Source.Refresh(context.WithoutCancel(ctx))
 		if err == nil {
@@ -82,6 +108,10 @@ func (e *Node) AfterPrepared(ctx context.Context, p *catalog.Prepared) {
 		defer cancel()
 		e.Config.Peers.Decided(ctx, p.ID)
 	}
+	if !p.Changes {
+		return nil
+	}
+	return e.awaitOthers(ctx, committed)
 }
 
 // AfterUnknown handles a transaction whose commit has an unknown outcome. It keeps the schema locks until the node has read the

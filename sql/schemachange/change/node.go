@@ -308,7 +308,9 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 	}
 	defer coll.Release()
 	if err == nil {
-		return e.AfterCommit(ctx, coll)
+		if warning := e.AfterCommit(ctx, coll); warning != nil && s != nil {
+			s.Notice(warning)
+		}
 	}
 	if kv.IsAmbiguous(err) {
 		e.AfterUnknown(coll)
