@@ -155,7 +155,7 @@ type Op struct {
 	MaxRows     int64
 	MaxBytes    int64
 
-	TS          hlc.Timestamp // result of OpGet: the version's timestamp
+	TS          hlc.Timestamp // result of OpGet and OpIncrement: the version's timestamp
 	RefreshFrom hlc.Timestamp
 	// Until is a result of locking reads. Before this time, no other transaction can get a conflicting lock, even if the
 	// leaseholder fails. A transaction that relies on the lock at a later time must verify it, with OpVerifyLock, or with Lock in

@@ -52,7 +52,8 @@ const (
 	// writes new keys for readers of the history, as in the journal of changes. Its timestamp moves above the tombstone.
 	OpDeleteRange
 	// OpIncrement adds Delta to the decimal integer at Key, outside of transactions. It is never applied twice (I10). If the sum
-	// exceeds an int64, it returns a ConditionFailedError with the current number. Results: Result.
+	// exceeds an int64, it returns a ConditionFailedError with the current number. Results: Result, and as TS the timestamp of the
+	// stored number that covers it.
 	//
 	// If Ahead is set, the leaseholder counts in memory. It stores a number that is up to Ahead beyond the counter, in the
 	// direction of Delta, so that most increments need no replicated write. If the lease moves, the counter continues from the

@@ -40,20 +40,6 @@ func TestEachDamageIsRefusedAndFound(t *testing.T) {
 	}
 	require.Empty(t, askDamage(ctx, n))
 	restore, manifests := fmt.Sprintf("RESTORE TABLE t AS u FROM '%s'", dir), filesOf(t, dir, "manifests/*")
-	// A restore reads the later values of counters only from its last layer.
-	loc, err := backup.Open(ctx, dir, nil, nil)
-	require.NoError(t, err)
-	defer loc.Close()
-	layers, err := loc.Layers(ctx)
-	require.NoError(t, err)
-	unneeded := map[string]bool{}
-	for _, layer := range layers[:2] {
-		m, err := loc.Manifest(ctx, layer)
-		require.NoError(t, err)
-		for _, f := range m.Later {
-			unneeded[filepath.Base(f.Name)] = true
-		}
-	}
 	for _, name := range slices.Concat(manifests, filesOf(t, dir, "data/*/*"), filesOf(t, dir, "L*")) {
 		good, err := os.ReadFile(name)
 		require.NoError(t, err)
@@ -67,13 +53,7 @@ func TestEachDamageIsRefusedAndFound(t *testing.T) {
 			if bad != nil {
 				require.NoError(t, os.WriteFile(name, bad, 0o600))
 			}
-			if err := c.exec(ctx, restore); unneeded[filepath.Base(name)] {
-				require.NoError(t, err)
-				require.Equal(t, "[3]", c.line("SELECT v FROM u"))
-				c.must(ctx, "DROP TABLE u")
-			} else {
-				require.Equal(t, "XX001", code(err), "%s with %d bytes", name, len(bad))
-			}
+			require.Equal(t, "XX001", code(c.exec(ctx, restore)), "%s with %d bytes", name, len(bad))
 			require.Eventually(t, func() bool { return len(askDamage(ctx, n)) == 1 }, time.Minute, time.Millisecond, name)
 			require.NoError(t, os.WriteFile(name, good, 0o600))
 		}

@@ -74,21 +74,23 @@ func TestRestoreWithinIncrementalBackup(t *testing.T) {
 	}
 }
 
-// TestRestoredCountersRepeatNothing restores a moment at which a transaction has committed, but has not yet drawn its numbers.
+// TestRestoredCountersRepeatNothing restores a moment at which a transaction has committed, but has not yet taken its numbers. The
+// counters have reserved them before.
 func TestRestoredCountersRepeatNothing(t *testing.T) {
 	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
 	c := connectTo(t, ctx, n)
 	c.must(ctx, "CREATE SEQUENCE down INCREMENT -1; CREATE TABLE t (a serial UNIQUE, b int DEFAULT nextval('down') UNIQUE); CREATE TABLE o ()")
 	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+	c.must(ctx, "INSERT INTO t DEFAULT VALUES")
 	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM o")
 	connectTo(t, ctx, n).must(ctx, "INSERT INTO o DEFAULT VALUES") // c must commit before this change of its read
 	at := moment(t, n)
-	c.must(ctx, "INSERT INTO t SELECT FROM generate_series(1, 100); COMMIT")
+	c.must(ctx, "INSERT INTO t SELECT FROM generate_series(1, 20); COMMIT")
 	c.must(ctx, "SELECT setval('t_a_seq', 1); DROP SEQUENCE down CASCADE")
 	c.must(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", dir))
 	restored := restoredClient(t, dir, at)
 	restored.must(ctx, "INSERT INTO t SELECT FROM generate_series(1, 100)")
-	require.Equal(t, "[200]", restored.line("SELECT count(*) FROM t"))
+	require.Equal(t, "[121]", restored.line("SELECT count(*) FROM t"))
 }
 
 // TestRestoredClusterIsIndependent checks that a restored cluster has the large objects of its source, but neither its slots nor its

@@ -32,14 +32,11 @@ func (srv *Server) UnjournaledWriters(database catalog.ID, generation uint64) []
 	})
 }
 
-// finishJournal writes the last records of the transaction. It also keeps the commit timestamp above the definitions of the
-// tables, because streams decode the records with the catalog from just before this timestamp.
+// finishJournal writes the last records of the transaction.
 func (b *block) finishJournal() error {
-	j, t := &b.state.Journal, b.state.Txn.KV
+	j := &b.state.Journal
 	if !j.Used() && !(b.state.Txn.Catalog.HasChanges() && j.Followed()) {
 		return nil
 	}
-	// A SERIALIZABLE transaction may commit before the present, but not before the definitions that it may have used.
-	t.CommitNotBefore(b.state.TablesValidFrom())
 	return j.Flush(b.state.Ctx)
 }

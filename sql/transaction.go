@@ -465,8 +465,11 @@ func (b *block) prepareCommit() (err error) {
 		return err
 	}
 	if b.state.Txn.Catalog.HasChanges() {
-		return b.srv.cfg.Schema.BeforeCommit(b.state.Ctx, b.state.Txn.Catalog)
+		if err := b.srv.cfg.Schema.BeforeCommit(b.state.Ctx, b.state.Txn.Catalog); err != nil {
+			return err
+		}
 	}
+	b.state.Txn.Catalog.CommitAfterDefinitions()
 	return nil
 }
 

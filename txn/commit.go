@@ -65,6 +65,7 @@ type committer struct {
 func (m *committer) run(ctx context.Context) error {
 	t := m.txn
 	if t.HasWrites() && m.staging == notStaged {
+		m.reachFloor()
 		if err := m.approachPresent(ctx); err != nil {
 			return err
 		}
@@ -117,6 +118,13 @@ func (m *committer) run(ctx context.Context) error {
 		}
 	}
 	return m.giveUp(ctx, &kv.RetryError{Reason: kv.RetryPushed, RetryTS: t.db.cfg.Clock.Now()})
+}
+
+// reachFloor moves the commit timestamp to the latest argument of CommitNotBefore. This has the effect of a push: the commit of a
+// SERIALIZABLE transaction verifies its reads up to this timestamp.
+func (m *committer) reachFloor() {
+	t := m.txn
+	t.meta.WriteTS = max(t.meta.WriteTS, hlc.Timestamp(t.floor.Load()))
 }
 
 // staging says how far the parallel commits of an epoch have come.

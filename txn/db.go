@@ -130,18 +130,21 @@ func (db *DB) Send(ctx context.Context, b *kv.Batch) error {
 // again. So numbers can be skipped, but are never returned twice.
 //
 // If reserve is not zero, one replicated write reserves this many further numbers. They can be skipped when the lease moves.
-func (db *DB) Increment(ctx context.Context, key []byte, delta, reserve int64) (int64, error) {
+//
+// The stored counter covers the sum from the timestamp since on. A transaction that stores the number passes since to CommitNotBefore.
+func (db *DB) Increment(ctx context.Context, key []byte, delta, reserve int64) (sum int64, since hlc.Timestamp, err error) {
 	for attempt := 0; ; attempt++ {
 		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpIncrement, Key: key, Delta: delta, Ahead: reserve}}}
 		err := db.Send(ctx, &b)
 		if err == nil {
-			return b.Ops[0].Result, nil
+			db.cfg.Clock.Update(b.Ops[0].TS)
+			return b.Ops[0].Result, b.Ops[0].TS, nil
 		}
 		if !kv.IsAmbiguous(err) || attempt == attemptsMax {
-			return 0, err
+			return 0, 0, err
 		}
 		if err := kv.Sleep(ctx, outcomePause); err != nil {
-			return 0, err // numbers may have been skipped, which does not matter
+			return 0, 0, err // numbers may have been skipped, which does not matter
 		}
 	}
 }

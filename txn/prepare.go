@@ -35,6 +35,7 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 	if t.status != statusOpen {
 		return ErrFinished
 	}
+	t.committer.reachFloor()
 	if err := t.committer.verifyLocks(ctx, nil, 0); err != nil {
 		return t.failed(err)
 	}

@@ -20,7 +20,8 @@ import (
 //
 // A SERIALIZABLE transaction cannot commit above a change of its reads (I12). It takes the timestamp just below the first such change
 // instead, which puts it before that writer in the serial order. It fails if this timestamp is not above all snapshots of
-// REPEATABLE READ. A later SERIALIZABLE snapshot may see it, which agrees with the serial order.
+// REPEATABLE READ. A later SERIALIZABLE snapshot may see it, which agrees with the serial order. It also fails if the timestamp is
+// below a definition or a number that it has used (CommitNotBefore).
 //
 // The latest possible timestamp also avoids failures. A writer W must commit above the readers of its writes, and below the
 // transactions that have changed its reads. If these have committed as late as possible, W fails only if one of them has

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -88,6 +89,7 @@ type Txn struct {
 	lockTimeout int64
 	trace       *kv.Trace
 	deadline    hlc.Timestamp // last permitted commit timestamp; zero means none
+	floor       atomic.Uint64 // first permitted commit timestamp (CommitNotBefore)
 	committer   committer
 	commitTS    hlc.Timestamp
 	resolution  Resolution
@@ -216,6 +218,7 @@ func (t *Txn) reset() {
 	t.trace, t.deadline, t.locks.validUntil, t.locks.verifiedAt = nil, 0, 0, 0
 	t.committer.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
 	t.committer.end = kv.EndTxn{}
+	t.floor.Store(0)
 	t.scratch.batch, t.scratch.spillOps = kv.Batch{Ops: t.scratch.batch.Ops[:0]}, nil
 	if cap(t.scratch.rows.Buf) > 1<<20 {
 		t.scratch.rows = kv.Rows{}
@@ -300,8 +303,16 @@ func (t *Txn) SetWindow(from, until hlc.Timestamp) {
 	}
 }
 
-// CommitNotBefore moves the commit timestamp to ts, unless it is later. At SERIALIZABLE, the commit then verifies the reads.
-func (t *Txn) CommitNotBefore(ts hlc.Timestamp) { t.meta.WriteTS = max(t.meta.WriteTS, ts) }
+// CommitNotBefore says that the writes depend on something that exists since ts, but that no read of the transaction covers. Examples
+// are the definition of a table and a number of a sequence. The transaction then commits at ts or later, so each snapshot with its
+// writes also has their premises. At SERIALIZABLE, the commit fails if a read has changed before ts.
+//
+// The clock of the node must have reached ts. CommitNotBefore is safe for concurrent use.
+func (t *Txn) CommitNotBefore(ts hlc.Timestamp) {
+	for old := t.floor.Load(); old < uint64(ts) && !t.floor.CompareAndSwap(old, uint64(ts)); {
+		old = t.floor.Load()
+	}
+}
 
 // StepStatement starts a new statement. At READ COMMITTED, it takes a new snapshot. At other levels, it does so only if nothing
 // was read yet, because the snapshot is taken by the first statement and not by BEGIN. It reports whether it has taken one.

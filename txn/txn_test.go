@@ -1023,7 +1023,7 @@ func TestAllocations(t *testing.T) {
 func TestIncrement(t *testing.T) {
 	c := newCluster(t, txn.Config{})
 	for i := range int64(3) {
-		n, err := c.db.Increment(context.Background(), key("seq"), 5, 0)
+		n, _, err := c.db.Increment(context.Background(), key("seq"), 5, 0)
 		require.NoError(t, err)
 		require.Equal(t, 5*(i+1), n)
 	}

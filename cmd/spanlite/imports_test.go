@@ -195,7 +195,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/metrics", "kv/liveness kv/rpc kv/storage kv/store raftgroup/transport sql/exec sql/job sql/replication/slot sql/sqlstate sql/replication/subscription sql/observe"},
 	{"server/tracing", "kv/dist kv/rpc sql/observe"},
 	{"server/tracing/otlp", "kv kv/dist kv/rpc sql/sqlstate sql/observe server/tracing"},
-	{"server/backup", "server/objectstore sql/catalog sql/job sql/catalog/sequence"},
+	{"server/backup", "server/objectstore"},
 	{"server/changefeed", "kv server/objectstore sql/syntax/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/replication/logical sql/sqlstate sql/types sql/secret"},
 	{"server/peer", "kv/liveness"},
 	{"server/schemalock", "kv sql/catalog sql/catalog/lease sql/sqlstate server/peer sql/schemachange/change"},

@@ -1,5 +1,5 @@
 // Package backup defines how backups are stored, and reads the rows of a cluster as of any moment that they cover. It interprets
-// no keys and values, except for counters (counters.go). Package server decides what to write and when.
+// no keys and values. Package server decides what to write and when.
 //
 // # Layers
 //

@@ -27,8 +27,6 @@ type Manifest struct {
 	// Spans are the keys that the layer has copied so far.
 	Spans []keys.Span `json:"spans,omitempty"`
 	Files []File      `json:"files"`
-	// Later has the versions of counters from UpTo until Files were written (counters.go).
-	Later []File `json:"later,omitempty"`
 	// Final means that no layer may continue this full one. This layer omits a prepared transaction that can commit at or before UpTo.
 	Final bool `json:"final,omitempty"`
 }
@@ -141,15 +139,14 @@ func (l *Location) Commit(ctx context.Context, m *Manifest) error {
 
 // checkFiles returns a *DamageError if a file of m is missing.
 func (l *Location) checkFiles(ctx context.Context, m *Manifest) error {
-	files := slices.Concat(m.Files, m.Later)
-	if len(files) == 0 {
+	if len(m.Files) == 0 {
 		return nil
 	}
 	names, err := l.store.List(ctx, m.folder())
 	if err != nil {
 		return err
 	}
-	for _, f := range files {
+	for _, f := range m.Files {
 		if _, found := slices.BinarySearch(names, path.Base(f.Name)); !found {
 			return &DamageError{f.Name, fmt.Errorf("it was written, but is missing from %s", l)}
 		}

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -42,8 +41,6 @@ type Snapshot struct {
 	loc     *Location
 	layers  []*Manifest // a full layer, and those that lead from there to Time
 	runsMax int
-	// counters is the result of advancedCounters, once it is known.
-	counters atomic.Pointer[[]counter]
 }
 
 // Bytes returns the size of the files of the snapshot.
@@ -118,7 +115,7 @@ func (s *Snapshot) Scan(ctx context.Context, span keys.Span, fn func(key keys.Ke
 	}
 	var last keys.Key
 	for layers := s.layers; ; {
-		err := s.advancedRows(ctx, layers, span, func(key keys.Key, value []byte) error {
+		err := s.rows(ctx, layers, span, func(key keys.Key, value []byte) error {
 			last = append(last[:0], key...)
 			return fn(key, value)
 		})

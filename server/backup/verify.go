@@ -92,13 +92,9 @@ func (l *Location) inspect(ctx context.Context, layer Layer, check func(*Manifes
 func (l *Location) verify(ctx context.Context, layer Layer, only string) error {
 	return l.inspect(ctx, layer, func(m *Manifest) error {
 		var r fileReader
-		for i, f := range slices.Concat(m.Files, m.Later) {
-			bounds := layer
-			if i >= len(m.Files) {
-				bounds = Layer{Incremental, layer.UpTo, hlc.Max}
-			}
+		for _, f := range m.Files {
 			if only == "" || only == f.Name {
-				if err := cmp.Or(l.verifyFile(ctx, &r, f, bounds), ctx.Err()); err != nil {
+				if err := cmp.Or(l.verifyFile(ctx, &r, f, layer), ctx.Err()); err != nil {
 					return err
 				}
 			}

@@ -80,9 +80,6 @@ func (b *Service) WriteLayer(
 			return nil, cmp.Or(err, errOmittedDecided)
 		}
 	}
-	if m.Later, err = b.Export(ctx, loc.NewWriter(layer), layer.UpTo, b.Clock.Now(), backup.CounterSpans(), nil); err != nil {
-		return nil, err
-	}
 	return m, loc.Commit(ctx, m)
 }
 

@@ -285,6 +285,29 @@ func (c *Collection) Check() error {
 	return nil
 }
 
+// CommitNotBefore calls Txn.CommitNotBefore. If c has no transaction, the next one begins after ts anyway.
+func (c *Collection) CommitNotBefore(ts hlc.Timestamp) {
+	if c.txn != nil {
+		c.txn.CommitNotBefore(ts)
+	}
+}
+
+// CommitAfterDefinitions keeps the commit of the transaction above all definitions that it can have used. It is called after the
+// last statement.
+//
+// Statements use the newest catalog, whatever their snapshot is, and they do not read it through the transaction. Without this
+// rule, a copy or a stream of the past could have rows that were written for a later definition. All objects of the database
+// count, because rows also depend on types, functions and the absence of other objects.
+func (c *Collection) CommitAfterDefinitions() {
+	switch s := c.src.Snapshot(); {
+	case s.changedBy <= c.txn.ReadTimestamp(): // the usual case
+	case c.Path.Database == 0: // background work
+		c.txn.CommitNotBefore(s.changedBy)
+	default:
+		c.txn.CommitNotBefore(s.TablesValidFrom(c.Path.Database))
+	}
+}
+
 // AdoptLease moves the transaction to the node's present catalog lease, after a skip of the clock has ended the old one. It does
 // nothing if the transaction has used a table or changed an object.
 func AdoptLease(c *Collection) {

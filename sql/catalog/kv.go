@@ -25,6 +25,8 @@ type Txn interface {
 	Delete(ctx context.Context, key []byte) error
 	// ReadTimestamp is the timestamp of the transaction's reads.
 	ReadTimestamp() hlc.Timestamp
+	// CommitNotBefore says that the writes depend on something that exists since ts. It is safe for concurrent use.
+	CommitNotBefore(ts hlc.Timestamp)
 	// AtSnapshot returns the same transaction, with reads that see its snapshot instead of the newest values.
 	AtSnapshot() Txn
 }
@@ -40,8 +42,8 @@ type DB interface {
 	// Run executes fn in a new transaction and commits it. After a conflict it runs fn again.
 	Run(ctx context.Context, fn func(context.Context, Txn) error) error
 	// Increment adds to a counter outside of transactions and returns the sum. If ahead is not 0, one write reserves this many
-	// numbers. The counter may skip reserved numbers if a node dies.
-	Increment(ctx context.Context, key []byte, by, ahead int64) (int64, error)
+	// numbers. The counter may skip reserved numbers if a node dies. The stored counter covers the sum from since on.
+	Increment(ctx context.Context, key []byte, by, ahead int64) (sum int64, since hlc.Timestamp, err error)
 	// Send executes a batch outside of transactions. It is used for bulk writes to spans that nobody else can access, and to
 	// delete the data of dropped objects.
 	Send(ctx context.Context, b *kv.Batch) error

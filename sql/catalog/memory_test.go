@@ -32,9 +32,9 @@ func (s *memStore) Run(ctx context.Context, fn func(context.Context, Txn) error)
 	return nil
 }
 
-func (s *memStore) Increment(_ context.Context, key []byte, by, _ int64) (int64, error) {
+func (s *memStore) Increment(_ context.Context, key []byte, by, _ int64) (int64, hlc.Timestamp, error) {
 	s.counters[string(key)] += by
-	return s.counters[string(key)], nil
+	return s.counters[string(key)], 0, nil
 }
 
 // Send is called only for prepared transactions, and there are none.
@@ -132,5 +132,7 @@ func (m *memSource) take(now *Snapshot, gone []*Table) {
 	}
 	m.generation++
 }
+
+func (*memTxn) CommitNotBefore(hlc.Timestamp) {}
 
 func (t *memTxn) AtSnapshot() Txn { return t }

@@ -59,5 +59,8 @@ func (PastTxn) Delete(context.Context, []byte) error { return errPast }
 // ReadTimestamp implements Txn.
 func (t PastTxn) ReadTimestamp() hlc.Timestamp { return t.At }
 
+// CommitNotBefore implements Txn. A PastTxn does not commit.
+func (PastTxn) CommitNotBefore(hlc.Timestamp) {}
+
 // AtSnapshot implements Txn.
 func (t PastTxn) AtSnapshot() Txn { return t }

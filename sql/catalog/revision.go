@@ -1,10 +1,6 @@
 package catalog
 
-import (
-	"sync/atomic"
-
-	"github.com/spanlite/spanlite/kv/hlc"
-)
+import "github.com/spanlite/spanlite/kv/hlc"
 
 // revision summarises the changes of the objects in one database. The objects in no database have that of the ID 0.
 type revision struct {
@@ -13,8 +9,8 @@ type revision struct {
 	number uint64
 	// objects is the number of descriptors.
 	objects int
-	// tablesFrom belongs to TablesValidFrom, and is zero before its first call. Snapshots with the same tables share it.
-	tablesFrom *atomic.Uint64
+	// validFrom belongs to TablesValidFrom. It is zero from a change until Snapshot.Date.
+	validFrom hlc.Timestamp
 }
 
 // revisionsOf returns the numbers of a database and of the objects in none.
@@ -52,7 +48,7 @@ func (e *SnapshotEdit) revise(d Descriptor, growth int) {
 	case *Database:
 		database = d.ID
 	}
-	r, _ := e.s.revisions.Get(revision{database: database})
+	r, known := e.s.revisions.Get(revision{database: database})
 	r.database, r.objects = database, r.objects+growth
 	if database != 0 && r.objects == 0 {
 		e.s.revisions.Delete(r)
@@ -61,40 +57,29 @@ func (e *SnapshotEdit) revise(d Descriptor, growth int) {
 	if endsAllPlans {
 		r.number++
 	}
-	if r.tablesFrom == nil || e.s.decidesReads(d) {
-		r.tablesFrom = new(atomic.Uint64)
+	if !known || r.validFrom != 0 && !e.s.isTemporary(d) {
+		r.validFrom, e.s.undatedRevisions = 0, append(e.s.undatedRevisions, database)
 	}
 	e.s.revisions.ReplaceOrInsert(r)
 }
 
-// decidesReads reports whether an object may affect which rows other sessions can read.
-func (s *Snapshot) decidesReads(d Descriptor) bool {
+// isTemporary reports whether an object belongs to one session. It then affects no rows that others can read.
+func (s *Snapshot) isTemporary(d Descriptor) bool {
 	switch d := d.(type) {
 	case *Table:
-		return d.Persistence != 't'
+		return d.Persistence == 't'
 	case *Schema:
-		return !d.Temporary()
-	case *Sequence:
-		return false
+		return d.Temporary()
 	}
 	sc, ok := s.ByID(d.Head().Schema).(*Schema)
-	return !ok || !sc.Temporary()
+	return ok && sc.Temporary()
 }
 
 // TablesValidFrom returns a timestamp at which all tables of a database, except temporary ones, already had their definitions in s.
-// Earlier rows may violate their constraints, or be missing from their indexes. The same holds for roles, views and functions,
-// because they decide who may read these rows.
-func (s *Snapshot) TablesValidFrom(database ID, clock *hlc.Clock) (from hlc.Timestamp) {
-	for _, id := range [...]ID{0, database} {
-		r, ok := s.revisions.Get(revision{database: id})
-		if !ok {
-			continue
-		}
-		if r.tablesFrom.Load() == 0 {
-			// The node has read or committed all descriptors, so its clock has passed their commits.
-			r.tablesFrom.CompareAndSwap(0, uint64(clock.Now()))
-		}
-		from = max(from, hlc.Timestamp(r.tablesFrom.Load()))
-	}
-	return from
+// Earlier rows may violate their constraints, or be missing from their indexes. The same holds for all other objects, because they
+// decide what is in these rows and who may read them. Date must have been called.
+func (s *Snapshot) TablesValidFrom(database ID) hlc.Timestamp {
+	own, _ := s.revisions.Get(revision{database: database})
+	shared, _ := s.revisions.Get(revision{})
+	return max(own.validFrom, shared.validFrom)
 }

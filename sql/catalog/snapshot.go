@@ -35,6 +35,10 @@ type Snapshot struct {
 	bytes int
 	// undated has the tables with a new ValidFrom, until Date is called.
 	undated []*Table
+	// undatedRevisions has the databases whose revision.validFrom waits for Date.
+	undatedRevisions []ID
+	// changedBy is the latest revision.validFrom.
+	changedBy hlc.Timestamp
 }
 
 // idItem repeats the ID, so that a search does not touch the descriptors on its way.
@@ -114,7 +118,13 @@ func (s *Snapshot) Date(now hlc.Timestamp) {
 	for _, t := range s.undated {
 		t.rt.committedBy = now
 	}
-	s.undated = nil
+	for _, database := range s.undatedRevisions {
+		if r, ok := s.revisions.Get(revision{database: database}); ok {
+			r.validFrom, s.changedBy = now, now
+			s.revisions.ReplaceOrInsert(r)
+		}
+	}
+	s.undated, s.undatedRevisions = nil, nil
 }
 
 // MemoryBytes returns the estimated memory of the descriptors, and of their indexes in s.
@@ -155,6 +165,7 @@ func (s *Snapshot) Edit() *SnapshotEdit {
 			unreadable: s.unreadable,
 			visits:     s.visits,
 			bytes:      s.bytes,
+			changedBy:  s.changedBy,
 		},
 		put: map[ID]bool{},
 	}

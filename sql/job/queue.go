@@ -30,8 +30,11 @@ func historyKey(id uint64) keys.Key {
 	return binary.BigEndian.AppendUint64(slices.Clone(historyPrefix), id)
 }
 
-// CounterKey returns the key of the counter of job IDs.
-func CounterKey() keys.Key { return counter }
+// Put writes the row of a job in a transaction. This does not commit before the counter has covered the ID of the job.
+func Put(ctx context.Context, txn catalog.Txn, j *Job) error {
+	txn.CommitNotBefore(j.Created)
+	return txn.Put(ctx, j.Key(), j.Encode())
+}
 
 // Queue is a node's view of the jobs. It is safe for concurrent use.
 type Queue struct {
@@ -63,7 +66,7 @@ func NewQueue(db catalog.DB, node keys.NodeID, start Start) *Queue {
 
 // New returns a job that this process works on until Release. Its row does not exist yet.
 func (q *Queue) New(ctx context.Context, kind Kind, spans ...keys.Span) (*Job, error) {
-	id, err := q.db.Increment(ctx, counter, 1, 0)
+	id, _, err := q.db.Increment(ctx, counter, 1, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +97,7 @@ func (q *Queue) replace(ctx context.Context, old, j *Job) error {
 		if err := Lock(ctx, txn, old); err != nil {
 			return err
 		}
-		return txn.Put(ctx, j.Key(), j.Encode())
+		return Put(ctx, txn, j)
 	})
 }
 

@@ -204,7 +204,7 @@ func (h execHost) Firing(done, left int) {
 func (h execHost) SchemaName(id catalog.ID) string { return h.state.Catalog().SchemaName(id) }
 
 func (h execHost) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
-	return h.node.Schema.RowID(ctx, t)
+	return h.node.Schema.RowID(ctx, h.state.Txn.Catalog, t)
 }
 
 func (h execHost) SequenceRow(ctx context.Context, seq *catalog.Sequence) (types.Row, error) {

@@ -36,7 +36,7 @@ func (n *node) insert(name string, rows ...types.Row) {
 			i++
 		}
 		if t.HasRowID() {
-			id, err := n.Executor.RowID(ctx, t)
+			id, err := n.Executor.RowID(ctx, n.Coll, t)
 			require.NoError(n.t, err)
 			row[len(row)-1] = types.NewInt(id)
 		}

@@ -50,7 +50,7 @@ func (d catalogDB) Run(ctx context.Context, fn func(context.Context, catalog.Txn
 }
 
 // Increment implements catalog.DB.
-func (d catalogDB) Increment(ctx context.Context, key []byte, by, ahead int64) (int64, error) {
+func (d catalogDB) Increment(ctx context.Context, key []byte, by, ahead int64) (int64, hlc.Timestamp, error) {
 	return d.db.Increment(ctx, key, by, ahead)
 }
 

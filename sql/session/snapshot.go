@@ -55,7 +55,7 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 
 // TablesValidFrom is catalog.Snapshot.TablesValidFrom for the session's database and the present catalog.
 func (s *State) TablesValidFrom() hlc.Timestamp {
-	return s.Node.Catalog.Snapshot().TablesValidFrom(s.Database, s.Node.DB.Clock())
+	return s.Node.Catalog.Snapshot().TablesValidFrom(s.Database)
 }
 
 // NoteWrite makes all later snapshots of the session include the writes that it has committed.

@@ -85,6 +85,7 @@ func (e *evaluation) increment(o *kv.Op) error {
 		if known || sum != last {
 			e.p.counters.set(o.Key, exactValue{last: sum, versionTS: n.TS})
 		}
+		o.TS = n.TS
 		return e.covered(e.req.Now)
 	}
 	next := sum + o.Ahead

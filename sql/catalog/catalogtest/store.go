@@ -90,10 +90,10 @@ func (s *Store) Run(ctx context.Context, fn func(context.Context, catalog.Txn) e
 }
 
 // Increment implements catalog.DB.
-func (s *Store) Increment(ctx context.Context, key []byte, by, _ int64) (int64, error) {
+func (s *Store) Increment(ctx context.Context, key []byte, by, _ int64) (int64, hlc.Timestamp, error) {
 	b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpIncrement, Key: key, Delta: by}}}
 	err := s.Send(ctx, &b)
-	return b.Ops[0].Result, err
+	return b.Ops[0].Result, 0, err
 }
 
 // Send implements catalog.DB.
@@ -192,6 +192,9 @@ func (t *Txn) Get(_ context.Context, key []byte, _ kv.LockStrength) ([]byte, boo
 
 // pageRows is the size of a page if the caller does not choose it. It is small, so that scans have several pages.
 const pageRows = 7
+
+// CommitNotBefore implements catalog.Txn. The store has no history.
+func (*Txn) CommitNotBefore(hlc.Timestamp) {}
 
 // AtSnapshot implements catalog.Txn.
 func (t *Txn) AtSnapshot() catalog.Txn { return t }

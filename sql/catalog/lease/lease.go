@@ -166,6 +166,7 @@ func Open(ctx context.Context, cfg Config) (*Source, error) {
 	err := cfg.DB.Run(ctx, func(ctx context.Context, t catalog.Txn) error {
 		snap, err := catalog.LoadSnapshot(ctx, t)
 		if err == nil {
+			snap.Date(cfg.DB.Now())
 			s.snapshot.Store(snap)
 		}
 		return err
@@ -312,7 +313,7 @@ func (s *Source) Publish(ctx context.Context, changes []catalog.Change) error {
 
 // Announce informs the other nodes that the catalog has changed. This node must already know the changes.
 func (s *Source) Announce(ctx context.Context) error {
-	n, err := s.cfg.DB.Increment(ctx, counterKey, 1, 0)
+	n, _, err := s.cfg.DB.Increment(ctx, counterKey, 1, 0)
 	if err != nil {
 		return err
 	}

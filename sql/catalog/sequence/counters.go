@@ -4,6 +4,8 @@
 // incarnation of the sequence. ALTER SEQUENCE ... RESTART is transactional, because it starts a new incarnation. With CACHE n, a
 // node allocates n numbers at a time. A Reservation does the same for the triggers of one statement.
 //
+// A transaction never commits below the stored counter that covers its numbers. So a copy or a backup of any moment repeats none.
+//
 // The counter alone cannot tell setval(5, false) from setval(4). So a second key, the mark, says how the counter was last set.
 package sequence
 
@@ -20,6 +22,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -55,6 +58,8 @@ type block struct {
 	next int64
 	step int64
 	left int64
+	// since is the timestamp from which the stored counter covers the numbers.
+	since hlc.Timestamp
 	// size is the number of numbers in the last allocation.
 	size int64
 	// demand counts the numbers of a sequence. It does not need busy.
@@ -171,7 +176,7 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 	for i := range out {
 		if b.left == 0 || b.step != seq.Increment { // with another step, the numbers would leave the allocation
 			start := time.Now()
-			if b.next, b.left, err = c.take(ctx, seq, max(size, int64(len(out)-i)), recent); err != nil {
+			if b.next, b.left, b.since, err = c.take(ctx, seq, max(size, int64(len(out)-i)), recent); err != nil {
 				return err
 			}
 			b.step = seq.Increment
@@ -181,6 +186,7 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 		b.next += b.step
 		b.left--
 	}
+	coll.CommitNotBefore(b.since)
 	return nil
 }
 
@@ -192,17 +198,19 @@ const (
 	lossPart     = 1000
 )
 
-// take allocates up to n numbers from the counter. It returns the first one and their count. recent is the result of demand.add.
-func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent int64) (first, count int64, err error) {
+// take allocates up to n numbers from the counter. It returns the first one, their count and block.since.
+// recent is the result of demand.add.
+func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent int64) (first, count int64, since hlc.Timestamp, err error) {
 	key, step := Key(seq.ID, seq.Incarnation), uint64(max(seq.Increment, -seq.Increment))
 	size := int64((uint64(seq.Max) - uint64(seq.Min)) / step / 2) // half of the sequence's numbers
 	wanted := max(1, min(n, size))
 	ahead := min(max(numbersAhead, wanted, recent), size/lossPart) * int64(step)
 	for n = wanted; ; {
-		last, err := c.db.Increment(ctx, key, n*seq.Increment, ahead)
+		var last int64
+		last, since, err = c.db.Increment(ctx, key, n*seq.Increment, ahead)
 		if full, ok := errors.AsType[*kv.ConditionFailedError](err); ok {
 			if last, err = strconv.ParseInt(string(full.Actual), 10, 64); err != nil {
-				return 0, 0, sqlstate.New(sqlstate.DataCorrupted, "counter of sequence %q is damaged", seq.Name)
+				return 0, 0, 0, sqlstate.New(sqlstate.DataCorrupted, "counter of sequence %q is damaged", seq.Name)
 			}
 			if left := steps(seq, last); left > 0 {
 				n = min(n, left)
@@ -210,31 +218,31 @@ func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent in
 			}
 			n = 0 // the sequence has no numbers left
 		} else if err != nil {
-			return 0, 0, err
+			return 0, 0, 0, err
 		}
 		first = last - (n-1)*seq.Increment
 		if count = min(n, steps(seq, first-seq.Increment)); count == n && n > 0 {
-			return first, count, nil
+			return first, count, since, nil
 		}
 		if !seq.Cycle && n > 0 {
 			// Give the excess numbers back. Do not retry this after an ambiguous error, because the sequence would then repeat
 			// numbers.
 			back := kv.Batch{Ops: []kv.Op{{Kind: kv.OpIncrement, Key: key, Delta: (count - n) * seq.Increment}}}
 			if err := c.db.Send(ctx, &back); err != nil && !kv.IsAmbiguous(err) {
-				return 0, 0, err
+				return 0, 0, 0, err
 			}
 		}
 		switch {
 		case count > 0:
-			return first, count, nil
+			return first, count, since, nil
 		case !seq.Cycle && seq.Increment > 0:
-			return 0, 0, sqlstate.New(sqlstate.SequenceGeneratorLimit, "nextval: reached maximum value of sequence %q (%d)", seq.Name, seq.Max)
+			return 0, 0, 0, sqlstate.New(sqlstate.SequenceGeneratorLimit, "nextval: reached maximum value of sequence %q (%d)", seq.Name, seq.Max)
 		case !seq.Cycle:
-			return 0, 0, sqlstate.New(sqlstate.SequenceGeneratorLimit, "nextval: reached minimum value of sequence %q (%d)", seq.Name, seq.Min)
+			return 0, 0, 0, sqlstate.New(sqlstate.SequenceGeneratorLimit, "nextval: reached minimum value of sequence %q (%d)", seq.Name, seq.Min)
 		}
 		// The stored counter may be ahead of the last allocated number. An increment by 0 makes it exact.
-		if last, err = c.db.Increment(ctx, key, 0, 0); err != nil {
-			return 0, 0, err
+		if last, _, err = c.db.Increment(ctx, key, 0, 0); err != nil {
+			return 0, 0, 0, err
 		}
 		if last >= seq.Min && last <= seq.Max && steps(seq, last) > 0 {
 			n = wanted
@@ -256,13 +264,13 @@ func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent in
 		}}
 		err = c.db.Send(ctx, &b)
 		if err == nil && whole {
-			return start, 1, nil
+			return start, 1, c.db.Now(), nil
 		}
 		// A conflict means that another node has wrapped the counter. If the outcome is unknown, the next iteration determines
 		// it.
 		_, conflict := errors.AsType[*kv.ConditionFailedError](err)
 		if err != nil && !conflict && !kv.IsAmbiguous(err) {
-			return 0, 0, err
+			return 0, 0, 0, err
 		}
 		n = wanted
 	}
@@ -299,7 +307,7 @@ func (c *Counters) Close() {
 }
 
 // Set is like Setval, but checks and locks nothing. It discards the numbers that this node has cached.
-func (c *Counters) Set(ctx context.Context, seq *catalog.Sequence, value int64, isCalled bool) error {
+func (c *Counters) Set(ctx context.Context, coll *catalog.Collection, seq *catalog.Sequence, value int64, isCalled bool) error {
 	last := value
 	if !isCalled {
 		last -= seq.Increment
@@ -311,6 +319,7 @@ func (c *Counters) Set(ctx context.Context, seq *catalog.Sequence, value int64, 
 	if err := c.db.Send(ctx, &b); err != nil {
 		return err
 	}
+	coll.CommitNotBefore(b.Ops[0].TS)
 	c.sequences.drop(cacheKey{seq.ID, seq.Incarnation})
 	return nil
 }
@@ -324,7 +333,7 @@ func (c *Counters) Setval(ctx context.Context, coll *catalog.Collection, oid typ
 	if value < seq.Min || value > seq.Max {
 		return sqlstate.New(sqlstate.NumericOutOfRange, "setval: value %d is out of bounds for sequence %q (%d..%d)", value, seq.Name, seq.Min, seq.Max)
 	}
-	return c.Set(ctx, seq, value, isCalled)
+	return c.Set(ctx, coll, seq, value, isCalled)
 }
 
 // SequenceRow returns the row of a sequence read as a relation: last_value, log_cnt, is_called.
@@ -387,7 +396,7 @@ const (
 const rowIDBlocksAhead = 32
 
 // RowID returns a new hidden row ID for a table without a primary key.
-func (c *Counters) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
+func (c *Counters) RowID(ctx context.Context, coll *catalog.Collection, t *catalog.Table) (int64, error) {
 	b := c.rowIDs.get(cacheKey{id: t.ID})
 	if err := b.acquire(ctx); err != nil {
 		return 0, err
@@ -395,12 +404,13 @@ func (c *Counters) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
 	defer b.release()
 	if b.left == 0 {
 		n := max(minRowIDs, min(maxRowIDs, 2*b.size))
-		end, err := c.db.Increment(ctx, catalog.SystemKey(catalog.SysRowIDs, uint64(t.ID)), n, rowIDBlocksAhead*n)
+		end, since, err := c.db.Increment(ctx, catalog.SystemKey(catalog.SysRowIDs, uint64(t.ID)), n, rowIDBlocksAhead*n)
 		if err != nil {
 			return 0, err
 		}
-		b.next, b.left, b.size = end-n+1, n, n
+		b.next, b.left, b.size, b.since = end-n+1, n, n, since
 	}
+	coll.CommitNotBefore(b.since)
 	v := b.next
 	b.next++
 	b.left--

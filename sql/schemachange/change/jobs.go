@@ -42,7 +42,7 @@ func (e *Node) BeforeCommit(ctx context.Context, coll *catalog.Collection) error
 		return err
 	}
 	e.Queue.Attach(coll, j)
-	return coll.Txn().Put(ctx, j.Key(), j.Encode())
+	return job.Put(ctx, coll.Txn(), j)
 }
 
 // dateNewIndexes sets Table.ValidFrom for indexes that a transaction with a fixed snapshot has built. Their entries are writes of

@@ -348,6 +348,7 @@ func (e *Node) Run(ctx context.Context, fn func(ctx context.Context, coll *catal
 		if err := fn(ctx, coll); err != nil {
 			return err
 		}
+		coll.CommitAfterDefinitions()
 		return e.lease(ctx, txn, coll)
 	})
 	returned = true

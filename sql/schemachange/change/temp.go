@@ -67,7 +67,7 @@ func (x *Txn) tempSchema(n ast.ObjectName) (*catalog.Schema, error) {
 	x.Node.temps[id] = j
 	x.Node.tempsMu.Unlock()
 	x.Catalog.Path.TempSchema = id
-	return sc, x.Catalog.Txn().Put(x.Ctx, j.Key(), j.Encode())
+	return sc, job.Put(x.Ctx, x.Catalog.Txn(), j)
 }
 
 // MayMove returns an error if an object would be moved into or out of a temporary schema.

@@ -201,7 +201,7 @@ func (h RowHost) TempFile() (backfill.TempFile, error) { return h.x.Session.Temp
 func (h RowHost) Vectors() *vectorindex.Store { return h.x.Node.vectors }
 
 func (h RowHost) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
-	return h.x.Node.RowID(ctx, t)
+	return h.x.Node.RowID(ctx, h.x.Catalog, t)
 }
 
 // RunUsing runs fn in a new transaction that uses t. It returns current = false instead if there is a newer version of t.

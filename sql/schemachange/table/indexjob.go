@@ -107,7 +107,7 @@ func advance(ctx context.Context, e *change.Node, j *job.Job, from catalog.Index
 			ix.State = catalog.IndexWriteOnly
 		case catalog.IndexWriteOnly:
 			ix.State = catalog.IndexValidating
-			if err := x.Catalog.Txn().Put(x.Ctx, j.Key(), j.Encode()); err != nil {
+			if err := job.Put(x.Ctx, x.Catalog.Txn(), j); err != nil {
 				return err
 			}
 		case catalog.IndexValidating:

@@ -55,7 +55,7 @@ func Begin(x *change.Txn, fn func(y *change.Txn) (*job.Job, error)) error {
 		if j == nil || err != nil {
 			return err
 		}
-		return y.Catalog.Txn().Put(y.Ctx, j.Key(), j.Encode())
+		return job.Put(y.Ctx, y.Catalog.Txn(), j)
 	})
 	if j == nil {
 		return err

@@ -193,7 +193,7 @@ func newSequence(x *change.Txn, schema *catalog.Schema, name string, t *types.T,
 	}
 	// A missing counter counts as 0, and as not called if the start is next. So the usual sequence needs no write.
 	if *first != seq.Increment || *first != seq.Start {
-		if err := x.Node.Set(x.Ctx, seq, *first, false); err != nil {
+		if err := x.Node.Set(x.Ctx, x.Catalog, seq, *first, false); err != nil {
 			return nil, err
 		}
 	}
@@ -321,7 +321,7 @@ func AlterSequence(x *change.Txn, stmt *ast.AlterSequence) error {
 func RestartSequence(x *change.Txn, seq *catalog.Sequence, next int64) error {
 	seq.Incarnation++
 	// Set the counter although it is new, because a transaction that rolled back may have used the same incarnation.
-	return x.Node.Set(x.Ctx, seq, next, false)
+	return x.Node.Set(x.Ctx, x.Catalog, seq, next, false)
 }
 
 // ChangeOwnedSequences calls edit for the sequences that belong to a table's columns, and writes them.

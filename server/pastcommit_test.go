@@ -1,0 +1,57 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestCommitIsNotBelowItsPremises lets a SERIALIZABLE transaction use a definition or a number that is newer than a change of its
+// reads. It can commit neither above that change nor below the thing that it has used.
+func TestCommitIsNotBelowItsPremises(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	a, b := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	b.must(ctx, "ALTER SYSTEM SET max_prepared_transactions = 1")
+	for i, c := range []struct{ before, meanwhile, use, want string }{
+		{"", "", "INSERT INTO t VALUES (1)", ""},
+		{"", "CREATE TEMP TABLE mine ()", "INSERT INTO t VALUES (1)", ""},
+		{"SELECT nextval('s')", "", "INSERT INTO t VALUES (nextval('s'))", ""}, // the counter has reserved the number
+		{"", "", "INSERT INTO t VALUES (nextval('s'))", "40001"},
+		{"ALTER SEQUENCE s CACHE 10", "SELECT nextval('s')", "INSERT INTO t VALUES (nextval('s'))", "40001"},
+		{"", "SELECT nextval('s')", "INSERT INTO t VALUES (nextval('s'))", "40001"},
+		{"", "", "INSERT INTO t VALUES (7); SELECT setval('s', 7)", "40001"},
+		{"", "", "INSERT INTO note VALUES ('one')", "40001"},
+		{"", "INSERT INTO note VALUES ('one')", "INSERT INTO note VALUES ('two')", "40001"},
+		{"", "", "SELECT lo_create(0) FROM generate_series(1, 40)", "40001"},
+		{"CREATE UNIQUE INDEX i ON t (u)", "DROP INDEX i", "INSERT INTO t VALUES (1, 5), (2, 5)", "40001"},
+		{"", "ALTER TABLE t ADD w int", "INSERT INTO t (id, w) VALUES (1, 1)", "40001"},
+		{"ALTER TABLE t ADD CONSTRAINT k CHECK (u > 0)", "ALTER TABLE t DROP CONSTRAINT k", "INSERT INTO t VALUES (1, 0)", "40001"},
+		{"CREATE TYPE e AS ENUM (); ALTER TABLE t ADD e e", "ALTER TYPE e ADD VALUE 'x'", "INSERT INTO t (id, e) VALUES (1, 'x')", "40001"},
+		{"", "CREATE TABLE fresh (id int PRIMARY KEY)", "INSERT INTO fresh VALUES (1)", "40001"},
+	} {
+		path := fmt.Sprintf("SET search_path = s%d", i)
+		b.must(ctx, fmt.Sprintf(`CREATE SCHEMA s%d; %s; CREATE TABLE o AS SELECT 1 AS v; CREATE TABLE note (x text); CREATE SEQUENCE s;
+			CREATE TABLE t (id int PRIMARY KEY, u int); %s`, i, path, c.before))
+		a.must(ctx, path)
+		a.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM o")
+		b.must(ctx, "UPDATE o SET v = 2")
+		b.must(ctx, c.meanwhile)
+		if err := a.exec(ctx, c.use+"; COMMIT"); c.want == "" {
+			require.NoError(t, err, "%+v", c)
+		} else {
+			require.Equal(t, c.want, code(err), "%+v", c)
+		}
+		a.must(ctx, "ROLLBACK")
+	}
+
+	// A prepared transaction can commit in the past at each level.
+	for i, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
+		b.must(ctx, fmt.Sprintf("CREATE TABLE public.p%d (id serial PRIMARY KEY)", i))
+		a.must(ctx, "BEGIN ISOLATION LEVEL "+level+"; SELECT 1")
+		at := moment(t, n)
+		a.must(ctx, fmt.Sprintf("INSERT INTO public.p%d DEFAULT VALUES; PREPARE TRANSACTION 'p'", i))
+		b.must(ctx, "COMMIT PREPARED 'p'")
+		require.Equal(t, "[0]", b.line(fmt.Sprintf("SELECT count(*) FROM public.p%d AS OF SYSTEM TIME '%s'", i, at.Time().Format("2006-01-02 15:04:05.999999Z07"))), level)
+	}
+}
