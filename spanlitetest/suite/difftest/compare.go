@@ -40,6 +40,8 @@ type client struct {
 	cfg     *pgconn.Config
 	notices []string
 	failed  bool // whether the last statement has failed
+	// before is called before each statement, and may replace conn. It may be nil.
+	before func(ctx context.Context, sql string)
 }
 
 func dial(ctx context.Context, cfg *pgconn.Config) (*client, error) {
@@ -59,6 +61,9 @@ const float4OID, float8OID = 700, 701
 
 // run sends a statement and returns the answer.
 func (c *client) run(ctx context.Context, sql string, p protocol) answer {
+	if c.before != nil {
+		c.before(ctx, sql)
+	}
 	c.notices = nil
 	var a answer
 	if c.conn.IsClosed() { // the previous statement has ended the connection, by a timeout or a fatal error
