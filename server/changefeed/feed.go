@@ -31,6 +31,8 @@ type feed struct {
 	// ts is the timestamp of the present transaction, and view has the tables after this transaction.
 	ts   hlc.Timestamp
 	view view
+	// held has the changes of the present transaction that wait for its end.
+	held heldChanges
 }
 
 // view has the watched tables in one catalog, and their differences from feed.topics.
@@ -175,7 +177,18 @@ func (*feed) Truncate(logical.Truncation) error { return nil }
 func (*feed) Message(logical.Message) error { return nil }
 
 // Commit implements logical.Handler.
-func (*feed) Commit(hlc.Timestamp) error { return nil }
+func (f *feed) Commit(hlc.Timestamp) error {
+	held := f.held
+	f.held = heldChanges{}
+	for _, c := range held.list {
+		if c.isPending() && !f.view.differences[c.topic].reload {
+			if err := f.send(f.view.topics[c.topic], c.leaf, f.ts, c.old, c.new); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
 
 // Row implements logical.Handler. It leaves out the rows that endWindow sends.
 func (f *feed) Row(r logical.Row) error {
@@ -190,16 +203,38 @@ func (f *feed) Row(r logical.Row) error {
 		if d.reload || f.topics[i].leafOf[r.Table.ID] == nil {
 			continue
 		}
-		old := r.Old
-		if old != nil && r.New != nil && !f.enc.sameKey(t, r.Table, old, r.New) {
-			if err := f.send(t, r.Table, f.ts, old, nil); err != nil {
-				return err
-			}
-			old = nil
-		}
-		if err := f.send(t, r.Table, f.ts, old, r.New); err != nil {
+		if err := f.change(i, r); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// change sends the change of a row in the topic with the index i, or holds it back (held.go).
+func (f *feed) change(i int, r logical.Row) error {
+	t, leaf := f.view.topics[i], r.Table
+	clustered := keyOf(leaf) == &leaf.Primary
+	if clustered && (r.Old == nil || r.New == nil) {
+		return f.send(t, leaf, f.ts, r.Old, r.New)
+	}
+	was, is := f.enc.keyText(t, leaf, r.Old), f.enc.keyText(t, leaf, r.New)
+	switch {
+	case was == is:
+		return f.send(t, leaf, f.ts, r.Old, r.New)
+	case clustered:
+		if err := f.send(t, leaf, f.ts, r.Old, nil); err != nil {
+			return err
+		}
+		return f.send(t, leaf, f.ts, nil, r.New)
+	case r.Old == nil: // inserts come last
+		return f.send(t, leaf, f.ts, f.held.takeOld(heldKey{i, is}), r.New)
+	}
+	f.held.at(heldKey{i, was}, leaf).old = f.held.keep(r.Old)
+	if r.New != nil {
+		f.held.at(heldKey{i, is}, leaf).new = f.held.keep(r.New)
+	}
+	if r.Large && f.held.bytes > heldBytesMax {
+		f.view.differences[i] = difference{reload: true} // the transaction ends its window
 	}
 	return nil
 }

@@ -386,3 +386,38 @@ func TestRefusals(t *testing.T) {
 		n.exec("ROLLBACK")
 	}
 }
+
+// TestKeysBesideRowIDs checks the primary keys under which a table does not store its rows.
+func TestKeysBesideRowIDs(t *testing.T) {
+	n := start(t, `CREATE EXTENSION btree_gist; CREATE COLLATION ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+		CREATE TABLE d (k int PRIMARY KEY DEFERRABLE, v int); CREATE TABLE c (k text COLLATE ci PRIMARY KEY);
+		CREATE TABLE p (k int, r int4range, PRIMARY KEY (k, r WITHOUT OVERLAPS)) PARTITION BY LIST (k); CREATE TABLE p1 PARTITION OF p DEFAULT`)
+	dir := t.TempDir()
+	job := n.exec("CREATE CHANGEFEED FOR TABLE d, c, p INTO '%s' WITH min_checkpoint_frequency = '1ms'", dir)[0]
+	for _, text := range []string{
+		"INSERT INTO d VALUES (1, 1), (2, 2)",
+		"UPDATE d SET k = 3 - k",
+		"BEGIN; DELETE FROM d WHERE k = 1; INSERT INTO d VALUES (1, 3); COMMIT",
+		"ALTER TABLE d DROP CONSTRAINT d_pkey, ADD PRIMARY KEY (v) DEFERRABLE",
+		"INSERT INTO c VALUES ('a')",
+		"UPDATE c SET k = 'A'",
+		"INSERT INTO p VALUES (7, '[1,3)')",
+		"DROP TABLE p",
+	} {
+		n.exec("%s", text)
+	}
+	n.await("SELECT status = 'failed' FROM spanlite_jobs WHERE job = %s", job)
+	require.Equal(t, `"key":[1],"before":null,"after":{"k":1,"v":1}}
+"key":[2],"before":null,"after":{"k":2,"v":2}}
+"key":[1],"before":{"k":1,"v":1},"after":{"k":1,"v":2}}
+"key":[2],"before":{"k":2,"v":2},"after":{"k":2,"v":1}}
+"key":[1],"before":{"k":1,"v":2},"after":{"k":1,"v":3}}
+"truncate":true}
+"key":[1],"before":null,"after":{"k":2,"v":1}}
+"key":[3],"before":null,"after":{"k":1,"v":3}}
+"key":["a"],"before":null,"after":{"k":"a"}}
+"key":["a"],"before":{"k":"a"},"after":null}
+"key":["A"],"before":null,"after":{"k":"A"}}
+"key":[7,"[1,3)"],"before":null,"after":{"k":7,"r":"[1,3)"}}
+`, regexp.MustCompile(`\{"table":"[^"]*","updated":"[^"]*",`).ReplaceAllString(string(files(t, dir)), ""))
+}

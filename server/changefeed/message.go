@@ -1,7 +1,6 @@
 package changefeed
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"strconv"
@@ -73,22 +72,21 @@ func (e *encoder) change(t *topic, leaf *catalog.Table, ts hlc.Timestamp, old, n
 	return append(e.buf, '}'), e.err
 }
 
-// sameKey reports whether two versions of a row have the same key in JSON. Keys that are equal in SQL can differ, as 1.0 and 1.00.
-func (e *encoder) sameKey(t *topic, leaf *catalog.Table, old, new types.Row) bool {
-	e.buf = e.buf[:0]
-	e.key(t, leaf, old)
-	n := len(e.buf)
-	e.key(t, leaf, new)
-	return bytes.Equal(e.buf[:n], e.buf[n:])
+// keyText returns the key of a row in JSON, or "" if row is nil. Keys that are equal in SQL can differ, as 1.0 and 1.00.
+func (e *encoder) keyText(t *topic, leaf *catalog.Table, row types.Row) string {
+	if e.buf = e.buf[:0]; row != nil {
+		e.key(t, leaf, row)
+	}
+	return string(e.buf)
 }
 
 // key appends the primary key of a row. If the table has none, the partition and its own key identify the row.
 func (e *encoder) key(t *topic, leaf *catalog.Table, row types.Row) {
 	e.buf = append(e.buf, '[')
-	if leaf.ID != t.ID && t.table.HasRowID() {
+	if leaf.ID != t.ID && keyOf(t.table).Hidden {
 		e.buf = append(strconv.AppendUint(e.buf, uint64(leaf.ID), 10), ',')
 	}
-	for i, c := range leaf.Primary.Columns {
+	for i, c := range keyOf(leaf).Columns {
 		if i > 0 {
 			e.buf = append(e.buf, ',')
 		}

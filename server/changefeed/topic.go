@@ -50,7 +50,7 @@ func (d *difference) empty() bool { return !d.reload && d.added == nil && d.remo
 
 // differenceTo returns the effect of the transaction that has turned t into next.
 func (t *topic) differenceTo(next *topic) (d difference) {
-	if next.table == nil || t.table.HasRowID() != next.table.HasRowID() {
+	if next.table == nil || !sameKey(t.table, next.table) {
 		return difference{reload: true}
 	}
 	for _, leaf := range next.leaves {
@@ -73,6 +73,19 @@ func (t *topic) differenceTo(next *topic) (d difference) {
 
 // rewritten reports whether the rows of a table may differ between two versions, although no statement has written them.
 func rewritten(old, next *catalog.Table) bool {
-	return old.Primary.ID != next.Primary.ID || old.Reloads != next.Reloads || old.HasRowID() != next.HasRowID() ||
+	return old.Primary.ID != next.Primary.ID || old.Reloads != next.Reloads || !sameKey(old, next) ||
 		slices.ContainsFunc(next.Columns, func(c catalog.Column) bool { return c.Missing != nil && !c.Dropped && old.Column(c.Num) == nil })
+}
+
+// keyOf returns the index whose columns are the key of the messages: the primary key, or the hidden row ID if there is none.
+func keyOf(t *catalog.Table) *catalog.Index {
+	if x := t.PrimaryKey(); x != nil && x.State.Readable() {
+		return x
+	}
+	return &t.Primary
+}
+
+// sameKey reports whether the keys of two versions of a table have the same columns.
+func sameKey(old, next *catalog.Table) bool {
+	return slices.EqualFunc(keyOf(old).Columns, keyOf(next).Columns, func(a, b catalog.IndexColumn) bool { return a.Num == b.Num })
 }

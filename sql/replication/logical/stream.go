@@ -81,6 +81,8 @@ type Row struct {
 	// Rewritten says that the transaction has rewritten the table, and that New may be an old row. Such an insert is correct only
 	// together with the truncation before it.
 	Rewritten bool
+	// Large says that the changes of the transaction exceed Config.WindowBytes. Its window has no other transaction.
+	Large bool
 }
 
 // Truncation empties tables.

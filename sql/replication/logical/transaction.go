@@ -56,6 +56,8 @@ const (
 
 // output passes transactions to a handler.
 type output struct {
+	// large is set during storedRows.
+	large bool
 	s *Stream
 	h Handler
 	// ts and epoch are those of the present transaction. begun says that Handler.Begin has been called for it.
@@ -161,7 +163,7 @@ func (o *output) hasChange(ctx context.Context, span keys.Span, f func(*change) 
 
 // row delivers the change of a row.
 func (o *output) row(c *change) (err error) {
-	r := Row{Catalog: o.epoch.coll, Table: c.table, Rewritten: o.renewed[c.table] == rewritten}
+	r := Row{Catalog: o.epoch.coll, Table: c.table, Rewritten: o.renewed[c.table] == rewritten, Large: o.large}
 	if c.old != nil {
 		if o.old, err = decode(o.old, c.table, c.key, c.old); err != nil {
 			return err
@@ -208,6 +210,8 @@ func (o *output) listedRows(list []change) error {
 //
 // It cannot order the updates. If the rows of a table have handed over unique values, it splits all updates of this table.
 func (o *output) storedRows(ctx context.Context) error {
+	o.large = true
+	defer func() { o.large = false }()
 	var tables []storedTable
 	for _, t := range o.epoch.tables {
 		if o.renewed[t] == notRenewed {
