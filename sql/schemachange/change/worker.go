@@ -27,8 +27,8 @@ type Worker struct {
 	ec   *expr.EvalContext
 	// OnNotice receives the notices. It may be nil.
 	OnNotice func(*sqlstate.Error)
-	// mayExecute is bind.Authorizer.MayExecute. It is nil unless the worker evaluates the expressions of a table.
-	mayExecute func(*catalog.Function, catalog.ID) error
+	// owner is the role for which the worker evaluates expressions. If it is 0, the worker may call no function that needs a privilege.
+	owner catalog.ID
 }
 
 func (w *Worker) Session() *Session { return &Session{Environment: w, Client: w, Databases: w} }
@@ -74,12 +74,15 @@ func (e *Node) RowHost(ctx context.Context, coll *catalog.Collection, t *catalog
 func (w *Worker) actFor(t *catalog.Table, memory types.Memory) {
 	w.ec.Meter.Memory = memory
 	w.coll.Path = catalog.SearchPath{Database: t.Database, Schemas: []string{w.coll.SchemaName(t.Schema), "public"}, Role: t.OwnerID()}
-	w.mayExecute = func(f *catalog.Function, role catalog.ID) error {
-		if have, _ := w.coll.Rights().Privileges(cmp.Or(role, t.OwnerID()), f); have&catalog.PrivExecute == 0 {
-			return catalog.PermissionDenied(f)
-		}
-		return nil
+	w.owner = t.OwnerID()
+}
+
+// mayExecute implements bind.Authorizer.MayExecute.
+func (w *Worker) mayExecute(f *catalog.Function, role catalog.ID) error {
+	if have, _ := w.coll.Rights().Privileges(cmp.Or(role, w.owner), f); w.owner == 0 || have&catalog.PrivExecute == 0 {
+		return catalog.PermissionDenied(f)
 	}
+	return nil
 }
 
 func (w *Worker) Catalog() *catalog.Collection { return w.coll }
@@ -94,9 +97,6 @@ func (w *Worker) Notice(e *sqlstate.Error) {
 // PlanContext returns the context in which expressions over t are bound. t may be a version that the catalog does not have yet.
 func (w *Worker) PlanContext() *bind.Context {
 	skip := bind.Privileges | bind.Policies // the expressions of a table read no other rows
-	if w.mayExecute == nil {
-		skip |= bind.MayExecute
-	}
 	return &bind.Context{Catalog: bind.CatalogOf(w.coll), Registry: w.e.Config.Registry, Parser: w.e.Config.Parser, Eval: w.ec,
 		Auth: bind.Authorizer{Skip: skip, MayExecute: w.mayExecute}}
 }
