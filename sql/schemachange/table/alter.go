@@ -35,7 +35,7 @@ type Alteration struct {
 	reason  catalog.RewriteReason // 0 if only the order of the rows changes
 	// compute has the new values of columns, for the rewrite.
 	compute   map[catalog.AttNum]expr.Expr
-	generated []catalog.AttNum // stored columns with a new expression
+	generated []catalog.AttNum // generated columns with new values
 	// check has the conditions that the existing rows must satisfy.
 	check backfill.Conditions
 	// rows reads the rows for check. If it is nil, the transaction reads them.

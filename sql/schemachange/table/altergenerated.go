@@ -47,8 +47,9 @@ func (a *Alteration) setExpression(c *catalog.Column, act *ast.AlterAction) erro
 
 // regenerate makes finish store the new values of a generated column, unless it is virtual, and verify its constraints.
 func (a *Alteration) regenerate(c *catalog.Column) error {
+	a.generated = append(a.generated, c.Num)
 	if !c.Virtual {
-		a.rewrite, a.generated = true, append(a.generated, c.Num)
+		a.rewrite = true
 		a.reason |= catalog.RewriteDefault
 	}
 	if c.NotNull {

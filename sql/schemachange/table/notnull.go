@@ -184,7 +184,8 @@ func recurseAddNotNull(r *recursion, act *ast.AlterAction) (bool, error) {
 	return !r.stmt.Only && len(columns) > 0, nil
 }
 
-// provenNotNull reports whether a valid check constraint has kept NULL out of a column so far.
+// provenNotNull reports whether a valid check constraint has kept NULL out of a column so far. The constraint says nothing
+// about the values of a new expression.
 func (a *Alteration) provenNotNull(num catalog.AttNum) bool {
 	var proves func(e ast.Expr) bool
 	proves = func(e ast.Expr) bool {
@@ -197,7 +198,7 @@ func (a *Alteration) provenNotNull(num catalog.AttNum) bool {
 		}
 		return false
 	}
-	return slices.ContainsFunc(a.old.Checks, func(k catalog.Check) bool {
+	return !slices.Contains(a.generated, num) && slices.ContainsFunc(a.old.Checks, func(k catalog.Check) bool {
 		if k.NotValid || !slices.Contains(k.Expr.Columns, num) {
 			return false
 		}

@@ -161,3 +161,11 @@ select total from item;
 reset role;
 drop owned by virtual_reader;
 drop role virtual_reader;
+
+-- A dropped constraint proves nothing about a new expression.
+create table proven (a int, g int generated always as (a) virtual not null, constraint ck check (g is not null));
+insert into proven values (1);
+alter table proven drop constraint ck, alter g set expression as (nullif(a, 1));
+alter table proven alter g drop not null;
+alter table proven drop constraint ck, alter g set expression as (nullif(a, 1)), alter g set not null;
+select * from proven;
