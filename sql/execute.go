@@ -101,7 +101,7 @@ func (s *Session) retryPolicy(p *portal, rowsMax int64, x execution) retryPolicy
 		return retryPolicy{newSnapshot: query, undoes: query && later, newTxn: query || is(p.stmt.AST, repeatable), alone: x.alone}
 	}
 	mayCommit := p.compiled.Call && !s.state.Txn.InBlock() // a savepoint would prevent this
-	undoes := later && !s.isPoint(p, rowsMax) && session.MayWrite(p.compiled.Plan) && !mayCommit
+	undoes := later && session.MayWrite(p.compiled.Plan) && !mayCommit && !(s.isPoint(p, rowsMax) && p.compiled.EndsWithWrite())
 	return retryPolicy{newSnapshot: true, undoes: undoes, newTxn: true, alone: x.alone}
 }
 

@@ -287,6 +287,16 @@ func (x *Index) Excludes() bool { return x.Constraint == ConstraintExclusion || 
 // IsKey reports whether a foreign key may reference the index. A change of its columns must then lock the row FOR UPDATE.
 func (x *Index) IsKey() bool { return x.Unique || x.Period }
 
+// InKey reports whether a column is part of a key that a foreign key may reference.
+func (t *Table) InKey(num AttNum) bool {
+	for x := range t.AllIndexes {
+		if x.IsKey() && slices.ContainsFunc(x.Columns, func(c IndexColumn) bool { return c.Num == num }) {
+			return true
+		}
+	}
+	return false
+}
+
 // CheckPeriod returns an error if the values of an index of t have an empty range WITHOUT OVERLAPS.
 func (x *Index) CheckPeriod(t *Table, values []types.Datum) error {
 	if last := len(values) - 1; x.Period && last >= 0 && !values[last].IsNull() && len(types.RangesOf(values[last])) == 0 {
@@ -398,10 +408,10 @@ func IndexedAs(t *types.T) types.OID {
 
 // IndexColumn is one key column of an index.
 type IndexColumn struct {
-	// Num is the column number, or 0 if the key is an expression.
+	// Num is the column number, or 0 if the key is an expression. It alone says what the key is for users, locks and foreign keys.
 	Num AttNum `d:"1"`
-	// Expr is the indexed expression, or nil for a plain column. Its type is Type. If the collation of a column is
-	// nondeterministic, Expr has the weights of its texts.
+	// Expr computes the value that the index stores, or is nil if this is the value of the column. Its type is Type. A column with a
+	// nondeterministic collation has both Num and Expr, which gives the weights of its texts.
 	Expr       *Expr    `d:"2"`
 	Type       *types.T `d:"3"`
 	Desc       bool     `d:"4"`

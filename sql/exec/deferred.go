@@ -196,51 +196,66 @@ func (q *fkQueue) runAlone(ctx context.Context, c *Context, late bool) error {
 
 func (u *uniqueCheck) of() *catalog.Index { return &u.w.Table.Indexes[u.index] }
 
-// stands reports whether the row of a check still exists with the values for which the check was queued.
-func (q *fkQueue) stands(c *fkCheck) (bool, error) {
-	value, ok, err := q.r.txn().Get(q.r.ctx, c.rowKey, txn.Locking{})
-	if !ok || err != nil {
-		return false, err
-	}
+// isVoid reports whether all rows of a check have been deleted, or have other values by now.
+func (q *fkQueue) isVoid(c *fkCheck) (bool, error) {
 	row := make(types.Row, len(c.table.Columns))
-	if err := codecOf(c.table).DecodeRow(row, c.rowKey, value); err != nil {
-		return false, err
-	}
-	for i, n := range c.fk.Columns {
-		if differ(row[c.table.MustOrdinal(n)], c.values[i]) {
-			return false, nil
+rows:
+	for _, key := range c.rowKeys {
+		value, ok, err := q.r.withWrites().Get(q.r.ctx, key, txn.Locking{})
+		if err != nil {
+			return false, err
 		}
+		if !ok {
+			continue
+		}
+		if err := codecOf(c.table).DecodeRow(row, key, value); err != nil {
+			return false, err
+		}
+		for i, n := range c.fk.Columns {
+			if differ(row[c.table.MustOrdinal(n)], c.values[i]) {
+				continue rows
+			}
+		}
+		return false, nil
 	}
-	return true, nil
+	return c.rowKeys != nil, nil
 }
 
 // written queues the checks of the deferrable unique constraints for a row. If old is not nil, the row has replaced it.
-func (q *fkQueue) written(w *writer, old, row types.Row) {
+func (q *fkQueue) written(w *writer, old, row types.Row) error {
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
 		if !x.Deferrable || x.Constraint == 0 || x.Excludes() || !x.State.WritesInserts() {
 			continue
 		}
-		key := w.constraintKey(x, row)
-		if key == nil || old != nil && slices.Equal(w.constraintKey(x, old), key) {
-			continue
+		key, err := w.constraintKey(i, row)
+		if err != nil {
+			return err
 		}
-		q.uniques = append(q.uniques, uniqueCheck{w: w.w, index: i, key: key, row: cloneRow(row)})
+		was, err := w.constraintKey(i, old)
+		if err != nil {
+			return err
+		}
+		if key != nil && !slices.Equal(was, key) {
+			q.uniques = append(q.uniques, uniqueCheck{w: w.w, index: i, key: key, row: cloneRow(row)})
+		}
 	}
+	return nil
 }
 
-// constraintKey returns the prefix of an index entry's key that must be unique, or nil if the row cannot violate the
-// constraint.
-func (w *writer) constraintKey(x *catalog.Index, row types.Row) []byte {
-	key := keys.IndexPrefix(nil, uint32(w.t.ID), x.ID)
-	for i, c := range x.Columns {
-		d := row[w.t.MustOrdinal(c.Num)]
-		if d.IsNull() && !x.NullsNotDistinct {
-			return nil
-		}
-		key = w.codec.appendKey(key, x, i, d)
+// constraintKey returns the prefix of a row's entry in index i that must be unique. It returns nil if row is nil or cannot violate
+// the constraint.
+func (w *writer) constraintKey(i int, row types.Row) ([]byte, error) {
+	x := &w.t.Indexes[i]
+	values, err := w.indexedValues(i, row, nil)
+	if values == nil || err != nil || !x.NullsNotDistinct && slices.ContainsFunc(values, types.Datum.IsNull) {
+		return nil, err
 	}
-	return key
+	key := keys.IndexPrefix(nil, uint32(w.t.ID), x.ID)
+	for j, d := range values {
+		key = w.codec.appendKey(key, x, j, d)
+	}
+	return key, nil
 }
 
 // alone verifies that no other row has the key of a check. It locks the bare key, which has no value, so that transactions that

@@ -19,40 +19,66 @@ import (
 // conflicts among the existing rows. So two bookings of the same room wait for each other, and bookings of different rooms do
 // not.
 //
-// rowenc.Codec.ExclusionSpans returns the spans to search. The search takes place after all changes of the statement, or at the
-// end of the transaction if the constraint is deferred.
+// rowenc.Codec.ExclusionSpans returns the spans to search. As in PostgreSQL, the search follows the write of each row. So the
+// changes are valid in the order of the journal, and a subscriber can apply them one by one. A deferrable constraint, which a
+// subscriber does not check, waits for the end of the statement or the transaction.
 
-// exclude queues the exclusion checks of a row. If old is not nil, the row has replaced it.
+// exclude checks the exclusion constraints for a row that has been written, or queues the checks. If old is not nil, the row has
+// replaced it.
 func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
 	for i := range w.t.Indexes {
-		x := &w.t.Indexes[i]
-		if !x.Excludes() || !x.State.WritesInserts() || x.Deferrable && w.triggersOff() {
-			continue
-		}
-		values, err := w.excluding(i, row)
+		values, err := w.newlyExcluding(i, old, row)
 		if err != nil {
 			return err
 		}
 		if values == nil {
 			continue
 		}
-		// A queued check finds its row by the primary key, so a row that gets another key needs a new check.
-		if old != nil && !w.changesPrimaryKey(old, row) {
-			was, err := w.excluding(i, old)
-			if err != nil {
-				return err
-			}
-			if was != nil && !slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 }) && slices.EqualFunc(was, values, types.Equal) {
-				continue
-			}
-		}
-		key, err := w.codec.ExclusionLock(x, values)
-		if err != nil {
+		u := uniqueCheck{w: w.w, index: i, row: cloneRow(row)}
+		if u.key, err = w.codec.ExclusionLock(u.of(), values); err != nil {
 			return err
 		}
-		q.uniques = append(q.uniques, uniqueCheck{w: w.w, index: i, key: key, row: cloneRow(row)})
+		if u.of().Deferrable {
+			q.uniques = append(q.uniques, u)
+		} else if err := q.excluded(u); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// newlyExcluding is like excluding, but also returns nil if index i needs no check for the change from old to row. old may be nil.
+func (w *writer) newlyExcluding(i int, old, row types.Row) ([]types.Datum, error) {
+	x := &w.t.Indexes[i]
+	if !x.Excludes() || !x.State.WritesInserts() || x.Deferrable && w.triggersOff() {
+		return nil, nil
+	}
+	values, err := w.excluding(i, row)
+	// A check finds its row by the primary key, so a row that gets another key needs a new check.
+	if values == nil || old == nil || w.changesPrimaryKey(old, row) || slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 }) {
+		return values, err
+	}
+	was, err := w.excluding(i, old)
+	if err != nil || slices.EqualFunc(was, values, types.Equal) {
+		return nil, err
+	}
+	return values, nil
+}
+
+// mayConflictMeanwhile reports whether an update gives its row other values for an exclusion constraint that is not deferrable.
+// The row may then conflict with the old version of a later row of the statement.
+func (p *pendingUpdate) mayConflictMeanwhile() bool {
+	w := p.to.w
+	for i := range w.t.Indexes {
+		x := &w.t.Indexes[i]
+		differs := func(c catalog.Column) bool {
+			return x.Uses(c.Num) && changes(w.t, []catalog.AttNum{c.Num}, p.old, p.row)
+		}
+		if x.Excludes() && !x.Deferrable && (w != p.from.w || slices.ContainsFunc(w.t.Columns, differs)) {
+			return true
+		}
+	}
+	return false
 }
 
 // excluding returns the values of a row that an exclusion constraint compares, or nil if the row cannot violate it.
@@ -89,25 +115,29 @@ func (q *fkQueue) excluded(u uniqueCheck) error {
 		return err
 	}
 	x := u.of()
-	values, other = x.ValuesAsDeclared(values), x.ValuesAsDeclared(other)
-	x = x.AsDeclared()
-	columns := "(" + w.indexColumns(x) + ")="
+	key, err := w.keyText(x, u.row)
+	if err != nil {
+		return err
+	}
+	existing, err := w.keyText(x, other)
+	if err != nil {
+		return err
+	}
 	e := sqlstate.New(sqlstate.ExclusionViolation, "conflicting key value violates exclusion constraint %q", x.Name)
-	return w.tableError(q.r.c.withKey(e, w.t, keyColumns(x), columns+"("+w.valuesText(x, values)+")", "conflicts with existing key "+columns+"("+w.valuesText(x, other)+").",
-		"Key conflicts with existing key."), "", x.Name)
+	return w.tableError(q.r.c.withKey(e, w.t, keyColumns(x), key, "conflicts with existing key "+existing+".", "Key conflicts with existing key."), "", x.Name)
 }
 
-// conflicting returns the values of a row that conflicts with the given values, or nil if there is none. ownKey is the key of the
+// conflicting returns a row that conflicts with the given values, or nil if there is none. ownKey is the key of the
 // entry from which the given values come. This entry is ignored. ownKey is nil if the entry has not been written yet. The caller
 // must hold the lock on the key of ExclusionLock.
-func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) ([]types.Datum, error) {
+func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) (types.Row, error) {
 	x := &w.t.Indexes[i]
 	spans, err := w.codec.ExclusionSpans(x, values)
 	if err != nil {
 		return nil, err
 	}
 	row := make(types.Row, len(w.t.Columns))
-	test := func(key, value []byte) ([]types.Datum, error) {
+	test := func(key, value []byte) (types.Row, error) {
 		if bytes.Equal(key, ownKey) {
 			return nil, nil
 		}
@@ -129,10 +159,10 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) ([]type
 		if ok, err := w.w.Exclusions[i].Conflict(w.r.ec, values, other); !ok {
 			return nil, err
 		}
-		return other, nil
+		return row, nil
 	}
 	for _, span := range spans {
-		var other []types.Datum
+		var other types.Row
 		err := w.r.eachInSpan(span, txn.ForUpdate, func(key, value []byte) (more bool, err error) {
 			other, err = test(key, value)
 			return other == nil, err

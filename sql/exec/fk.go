@@ -30,8 +30,8 @@ type fkQueue struct {
 	checks  []fkCheck
 	actions []fkAction
 	uniques []uniqueCheck
-	// seen has the values of the checks, unless there are only a few.
-	seen map[string]bool
+	// seen has the position in checks for the values of each check, unless there are only a few.
+	seen map[string]int
 	// keyMem is the last key of a probe. Its spare capacity is the rest of a block of keyBlockBytes.
 	keyMem        []byte
 	keyBlockBytes int
@@ -46,9 +46,11 @@ type fkCheck struct {
 	table   *catalog.Table
 	fk      *catalog.ForeignKey
 	values  []types.Datum
-	// rowKey is the key of the row. It is set if the row may change before the check. If the row has changed, the check is
-	// skipped, because the change has queued another one.
-	rowKey []byte
+	// rowKeys are the keys of the rows that have got the values. The check is void if none of them has the values any more, because
+	// each later change queues its own check. rowKeys is nil if the rows cannot change before the check.
+	rowKeys [][]byte
+	// late means that the row has probably changed, so this is tested first. Other checks test it only before they fail.
+	late bool
 	// moved means that only the primary key of the row has changed. PostgreSQL has no such check, so it does not wait for table locks.
 	moved bool
 }
@@ -108,7 +110,7 @@ func (q *fkQueue) inserted(w *writer, row types.Row) error {
 		}
 	}
 	if w.deferrable {
-		q.written(w, nil, row)
+		return q.written(w, nil, row)
 	}
 	return nil
 }
@@ -130,34 +132,47 @@ func (q *fkQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved 
 	if fk.NotEnforced || nulls == len(values) || nulls > 0 && !fk.MatchFull {
 		return nil
 	}
-	if deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred); deferred || moved {
+	deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred)
+	c := fkCheck{related: w.w.Related, table: w.t, fk: fk, late: deferred || moved, moved: moved && !deferred}
+	if c.late || q.r.mayChangeWrittenRows() {
 		rowKey, err := w.codec.AppendRowKey(nil, row)
 		if err != nil {
 			return err
 		}
-		list := &q.checks
-		if deferred {
-			list = &q.r.c.Deferred.checks
-		}
-		*list = append(*list, fkCheck{related: w.w.Related, table: w.t, fk: fk, values: cloneRow(values), rowKey: rowKey, moved: !deferred})
-		return nil
+		c.rowKeys = [][]byte{rowKey}
 	}
 	// Each distinct value is checked only once. For the few checks of a single row, the map would cost more than it can save.
-	if len(q.checks) >= len(w.t.ForeignKeys) {
+	if !c.late && len(q.checks) >= len(w.t.ForeignKeys) {
 		k := binary.LittleEndian.AppendUint32(q.keyBuffer(), uint32(fk.OID))
 		for i, d := range values {
 			k = appendMemoKey(k, w.t.Column(fk.Columns[i]).Type, d)
 		}
-		if q.seen[string(k)] {
-			return nil
+		if at, ok := q.seen[string(k)]; ok {
+			if c.rowKeys == nil {
+				return nil
+			}
+			const sliceBytes = 24
+			q.checks[at].rowKeys = append(q.checks[at].rowKeys, c.rowKeys[0])
+			return q.r.c.Mem.Grow(sliceBytes + int64(len(c.rowKeys[0])))
 		}
 		if q.seen == nil {
-			q.seen = make(map[string]bool)
+			q.seen = make(map[string]int)
 		}
-		q.seen[string(k)] = true
+		q.seen[string(k)] = len(q.checks)
 	}
-	q.checks = append(q.checks, fkCheck{related: w.w.Related, table: w.t, fk: fk, values: cloneRow(values)})
+	if c.values = cloneRow(values); deferred {
+		q.r.c.Deferred.checks = append(q.r.c.Deferred.checks, c)
+	} else {
+		q.checks = append(q.checks, c)
+	}
 	return nil
+}
+
+// mayChangeWrittenRows reports whether a row that the statement writes can change again before its checks: by the action of a foreign
+// key, a function or a trigger. Only a plain INSERT has none of them.
+func (r *run) mayChangeWrittenRows() bool {
+	insert, ok := r.plan.Root.(*plan.PInsert)
+	return !ok || insert.Conflict != nil && insert.Conflict.DoUpdate || r.plan.CallsMayWrite || r.writes.hide
 }
 
 func (q *fkQueue) deleted(w *writer, row types.Row) {
@@ -209,7 +224,9 @@ func (q *fkQueue) updated(w *writer, old, row types.Row) error {
 		}
 	}
 	if w.deferrable {
-		q.written(w, old, row)
+		if err := q.written(w, old, row); err != nil {
+			return err
+		}
 	}
 	if err := q.keyUpdated(w.w, old, row); err != nil {
 		return err
@@ -230,11 +247,8 @@ func (q *fkQueue) keyUpdated(w *plan.TableWrite, old, row types.Row) error {
 	for _, in := range t.Inbound {
 		child := w.Related[in.Table]
 		if child == nil {
-			changed := func(c catalog.IndexColumn) bool { return c.Num != 0 && changes(t, []catalog.AttNum{c.Num}, old, row) }
-			for x := range t.AllIndexes { // one of these is the referenced key
-				if x.IsKey() && slices.ContainsFunc(x.Columns, changed) {
-					return unreadableChild(t, in)
-				}
+			if changesKeys(t, old, row) { // one of these is the referenced key
+				return unreadableChild(t, in)
 			}
 			continue
 		}
@@ -340,18 +354,8 @@ func (a *fkAction) referenced(row types.Row) string {
 	return string(key)
 }
 
-// run runs all actions and then all checks. Exclusion constraints that are not deferrable come first, because PostgreSQL checks
-// them for each row. The searches for periods also rely on them.
+// run runs all actions and then all checks.
 func (q *fkQueue) run() error {
-	later := q.uniques[:0:0]
-	for _, u := range q.uniques {
-		if u.of().Deferrable {
-			later = append(later, u)
-		} else if err := q.excluded(u); err != nil {
-			return err
-		}
-	}
-	q.uniques = later
 	for len(q.actions) > 0 {
 		n := min(len(q.actions), q.batchSize())
 		batch := q.actions[:n]
@@ -473,7 +477,8 @@ func (q *fkQueue) act(a fkAction) error {
 	if events == catalog.TriggerUpdate && from != child.Table {
 		events |= catalog.TriggerDelete | catalog.TriggerInsert // the rows may move to other partitions
 	}
-	if ruled || firesBefore(from, events) || firesBefore(child.Table, events) { // their code may wait for any row
+	// The code of rules and triggers may wait for any row, and so may the check of an exclusion constraint.
+	if ruled || firesBefore(from, events) || firesBefore(child.Table, events) || w.excludes && events != catalog.TriggerDelete {
 		if err := q.r.writes.stopPrefetch(); err != nil {
 			return err
 		}
@@ -547,7 +552,7 @@ func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKe
 	if fk = child.ForeignKeyByOID(fk.OID); fk == nil || child.Partitioned() {
 		return nil // the transaction has dropped the foreign key, or each partition has its own action
 	}
-	return q.eachReference(parent, child, fk, sought, kv.LockKeyShare, 1, func(types.Row, []byte) error {
+	return q.eachReference(parent, child, fk, sought, kv.LockKeyShare, 1, func() {}, func(types.Row, []byte) error {
 		from, fk := declared(a.w.Related, child, fk)
 		e := sqlstate.New(sqlstate.ForeignKeyViolation,
 			"update or delete on table %q violates foreign key constraint %q on table %q", parent.Name, fk.Name, from.Name)
@@ -567,7 +572,7 @@ func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.Foreign
 	hits := newPagedStore(q.r, []*types.T{types.Bytea, types.Bytea}) // keys and encoded rows
 	defer hits.reset()
 	var value []byte
-	err := q.eachReference(a.w.Table, child.Table, fk, values, kv.LockUpdate, 0, func(row types.Row, key []byte) error {
+	err := q.eachReference(a.w.Table, child.Table, fk, values, kv.LockUpdate, 0, hits.reset, func(row types.Row, key []byte) error {
 		value = w.codec.AppendRow(value[:0], row)
 		return hits.addRow(types.Row{types.NewBytes(key), types.NewBytes(value)})
 	})
@@ -674,7 +679,27 @@ func (q *fkQueue) newValues(a fkAction, child *plan.TableWrite, fk *catalog.Fore
 // The lock on the referenced row prevents new references. But other transactions may have committed references after the
 // statement's snapshot and before that lock. So eachReference reads the newest versions instead of the snapshot. At REPEATABLE
 // READ, changing a row that is newer than the snapshot fails with 40001.
-func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, strength kv.LockStrength, limit int, fn func(types.Row, []byte) error) error {
+//
+// If a row gets another primary key while eachReference waits for it, eachReference calls forget and searches again. The search does
+// not use the statement's snapshot, so the statement need not start over. It could not always do so, for example at the commit.
+func (q *fkQueue) eachReference(
+	parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, strength kv.LockStrength, limit int,
+	forget func(), fn func(types.Row, []byte) error,
+) error {
+	for {
+		err := q.tryEachReference(parent, child, fk, values, strength, limit, fn)
+		if !rowHasMoved(err) {
+			return err
+		}
+		if err := q.r.canceled(); err != nil {
+			return err
+		}
+		forget()
+	}
+}
+
+// tryEachReference is one search of eachReference.
+func (q *fkQueue) tryEachReference(parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, strength kv.LockStrength, limit int, fn func(types.Row, []byte) error) error {
 	codec := codecOf(child)
 	x, prefix := q.indexFor(parent, child, fk, values)
 	scan := txn.ScanOptions{MaxBytes: pageBytesMax}

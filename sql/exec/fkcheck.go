@@ -56,9 +56,9 @@ func (q *fkQueue) verify(checks []fkCheck) error {
 	probes := make([]fkProbe, 0, len(checks))
 	var later error // it counts only if the earlier checks pass
 	for i := 0; i < len(checks) && later == nil; i++ {
-		c, stands := &checks[i], true
-		if c.rowKey != nil {
-			if stands, later = q.stands(c); !stands {
+		c, void := &checks[i], false
+		if c.late || slices.ContainsFunc(c.values, types.Datum.IsNull) { // probeFor fails for a NULL
+			if void, later = q.isVoid(c); void || later != nil {
 				continue
 			}
 		}
@@ -97,9 +97,12 @@ func (q *fkQueue) tryProbes(probes []fkProbe) (done int, err error) {
 	return len(probes), q.r.canceled()
 }
 
-// missing returns the error for a reference without a row. In a Load, it postpones the check instead.
+// missing returns the error for a reference without a row, unless the check is void. In a Load, it postpones the check instead.
 func (q *fkQueue) missing(p *fkProbe) error {
 	c := p.check
+	if void, err := q.isVoid(c); void || err != nil {
+		return err
+	}
 	if p.err != nil {
 		return p.err
 	}
@@ -355,7 +358,7 @@ func (q *fkQueue) readNext(probes []fkProbe, lock txn.Locking, f probeReader) er
 func (q *fkQueue) readAlone(p *fkProbe, lock txn.Locking, f probeReader) error {
 	key := p.next
 	value, ok, err := q.r.txn().Get(q.r.ctx, key, lock)
-	if retry, is := errors.AsType[*kv.RetryError](err); err != nil && (!is || retry.Reason != kv.RetryRowMoved) {
+	if err != nil && !rowHasMoved(err) {
 		return err
 	}
 	p.next = nil

@@ -2,7 +2,6 @@ package exec
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -102,7 +101,7 @@ func (q *fkQueue) gaps(p *fkProbe, lock txn.Locking) (gaps []types.Range, change
 // overlapping returns the period of a row if the row has the values of a probe and overlaps its period. Otherwise it returns nil.
 func (q *fkQueue) overlapping(p *fkProbe, rowKey []byte, lock txn.Locking) ([]types.Range, error) {
 	value, ok, err := q.r.withWrites().Get(q.r.ctx, rowKey, lock)
-	if retry, is := errors.AsType[*kv.RetryError](err); is && retry.Reason == kv.RetryRowMoved {
+	if rowHasMoved(err) {
 		return nil, nil
 	}
 	if !ok || err != nil {

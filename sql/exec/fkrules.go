@@ -33,7 +33,7 @@ func (q *fkQueue) changeByStatement(a fkAction, child *plan.TableWrite, fk *cata
 	stmt.Table, _ = declared(child.Related, t, fk)
 	var held int64
 	defer func() { q.r.c.Mem.Shrink(held) }()
-	err := q.eachReference(a.w.Table, t, fk, values, kv.LockUpdate, 0, func(_ types.Row, key []byte) error {
+	err := q.eachReference(a.w.Table, t, fk, values, kv.LockUpdate, 0, func() { stmt.Rows = nil }, func(_ types.Row, key []byte) error {
 		tid := codec.Tid(key).Clone()
 		if err := q.r.c.Mem.Grow(tid.Size()); err != nil {
 			return err

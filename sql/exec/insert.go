@@ -465,15 +465,8 @@ func (to insertInto) rowLock() txn.Locking {
 	if !c.DoUpdate {
 		return lockIfAbsent
 	}
-	for x := range t.AllIndexes {
-		for i := 0; i < len(x.Columns) && x.IsKey(); i++ {
-			isKey := func(s plan.Computed) bool { return t.Columns[s.Ord].Num == x.Columns[i].Num }
-			if slices.ContainsFunc(c.Set, isKey) || slices.ContainsFunc(to.w.w.Generated, isKey) {
-				return lockFor(true)
-			}
-		}
-	}
-	return lockFor(false)
+	isKey := func(s plan.Computed) bool { return t.InKey(t.Columns[s.Ord].Num) }
+	return lockFor(slices.ContainsFunc(c.Set, isKey) || slices.ContainsFunc(to.w.w.Generated, isKey))
 }
 
 // keyLock returns the lock for a new row's key in the unique index x. Each of these locks excludes other inserters of an absent key.

@@ -2,8 +2,10 @@ package exec
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -43,4 +45,10 @@ func (l changedKeys) check(r *run, snapshot hlc.Timestamp) error {
 		return nil
 	}
 	return r.txn().CheckMoved(r.ctx, l, snapshot)
+}
+
+// rowHasMoved reports whether a locking read has failed because its row has another primary key by now.
+func rowHasMoved(err error) bool {
+	retry, ok := errors.AsType[*kv.RetryError](err)
+	return ok && retry.Reason == kv.RetryRowMoved
 }

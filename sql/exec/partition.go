@@ -108,7 +108,8 @@ func (w *writer) noPartition(lv *plan.PartitionLevel, row types.Row) error {
 	at := &writer{r: w.r, t: lv.Table}
 	e := sqlstate.New(sqlstate.CheckViolation, "no partition of relation %q found for row", lv.Table.Name)
 	if w.r.c.maySelect(w.t, keyColumns(x)...) {
-		e = e.WithDetail("Partition key of the failing row contains (%s) = (%s).", at.indexColumns(x), at.valuesText(x, key))
+		names, values := at.columnsText(x, key)
+		e = e.WithDetail("Partition key of the failing row contains (%s) = (%s).", names, values)
 	}
 	return tableError(w.r, lv.Table, e, "", "")
 }

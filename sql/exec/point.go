@@ -226,6 +226,14 @@ func (pt *Point) setInsert(n *plan.PInsert) bool {
 	return true
 }
 
+// ReadsAfterWrite reports whether the statement may read at its snapshot, or wait for a row, after it has written. It can then start
+// over only with a savepoint. The checks of foreign keys do not count, because they read the newest rows.
+func (pt *Point) ReadsAfterWrite() bool {
+	w := pt.write
+	return pt.plan.CallsMayWrite || w != nil && (pt.plan.CallsStable || pt.delete != nil && len(w.Table.Inbound)+len(w.Above) > 0 ||
+		len(w.Exclusions) > 0)
+}
+
 // Run executes the statement and returns the number of rows returned or changed. It passes the rows to sink, which may be nil if
 // the statement returns none.
 func (pt *Point) Run(ctx context.Context, st *PointState, c *Context, sink Sink) (_ int64, err error) {

@@ -510,11 +510,9 @@ func (w *writer) lockKeys(old, row types.Row, key []byte) error {
 // changesKeys reports whether two versions of a row differ in a column of a unique index. A foreign key may then refer to the old
 // version.
 func changesKeys(t *catalog.Table, old, row types.Row) bool {
-	for x := range t.AllIndexes {
-		for i := 0; i < len(x.Columns) && x.IsKey(); i++ {
-			if x.Columns[i].Expr == nil && changes(t, []catalog.AttNum{x.Columns[i].Num}, old, row) {
-				return true
-			}
+	for ord := range t.Columns {
+		if !types.Identical(old[ord], row[ord]) && t.InKey(t.Columns[ord].Num) {
+			return true
 		}
 	}
 	return false

@@ -293,8 +293,17 @@ func (o *updateOp) execute() error {
 	if err != nil || len(moving) == 0 {
 		return err
 	}
-	if err := o.move(moving); err != nil || !o.r.plan.CallsMayWrite {
-		return err
+	together := len(moving)
+	if slices.ContainsFunc(moving, func(p pendingUpdate) bool { return p.mayConflictMeanwhile() }) {
+		together = 1
+	}
+	for rows := range slices.Chunk(moving, together) {
+		if err := o.move(rows); err != nil {
+			return err
+		}
+	}
+	if !o.r.plan.CallsMayWrite {
+		return nil
 	}
 	for _, p := range moving {
 		if err := o.ret.add(p.to.n.Returning, p.returned); err != nil {

@@ -543,22 +543,11 @@ func (w *writer) stillAbsent(row, old types.Row) error {
 
 // duplicate returns the unique violation error (23505) for a row.
 func (w *writer) duplicate(x *catalog.Index, row types.Row) error {
-	vals := make([]types.Datum, len(x.Columns))
-	for i := range w.t.Indexes {
-		if &w.t.Indexes[i] == x {
-			var err error
-			if vals, err = w.keyValues(i, row, vals[:0]); err != nil {
-				return err
-			}
-		}
-	}
-	for i, c := range x.Columns {
-		if c.Num != 0 {
-			vals[i] = row[w.t.MustOrdinal(c.Num)] // the key may have the weights of a text
-		}
+	key, err := w.keyText(x, row)
+	if err != nil {
+		return err
 	}
 	e := sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", x.Name)
-	key := "(" + w.indexColumns(x) + ")=(" + w.valuesText(x, vals) + ")"
 	return w.tableError(w.r.c.withKey(e, w.t, keyColumns(x), key, "already exists.", ""), "", x.Name)
 }
 
@@ -574,38 +563,41 @@ func keyColumns(x *catalog.Index) (nums []catalog.AttNum) {
 	return nums
 }
 
-func (w *writer) indexColumns(x *catalog.Index) string {
-	var b strings.Builder
-	for i, c := range x.Columns {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		if c.Num == 0 {
-			b.WriteString(w.r.c.Host.IndexColumn(w.t, x, i+1))
-		} else {
-			b.WriteString(quote.Ident(w.t.Column(c.Num).Name))
+// keyText prints the key of a row in an index as "(columns)=(values)". It shows the values of columns, and never their weights.
+func (w *writer) keyText(x *catalog.Index, row types.Row) (string, error) {
+	vals := make([]types.Datum, len(x.Columns))
+	for i := range w.t.Indexes {
+		if &w.t.Indexes[i] == x {
+			var err error
+			if vals, err = w.keyValues(i, row, vals[:0]); err != nil {
+				return "", err
+			}
 		}
 	}
-	return b.String()
+	for i, c := range x.Columns {
+		if c.Num != 0 {
+			vals[i] = row[w.t.MustOrdinal(c.Num)]
+		}
+	}
+	names, values := w.columnsText(x.AsDeclared(), x.ValuesAsDeclared(vals))
+	return "(" + names + ")=(" + values + ")", nil
 }
 
-func (w *writer) valuesText(x *catalog.Index, vals []types.Datum) string {
-	var b strings.Builder
+// columnsText prints the columns of an index or partition key, and values for them, as two lists.
+func (w *writer) columnsText(x *catalog.Index, vals []types.Datum) (names, values string) {
+	nameList, valueList := make([]string, len(vals)), make([]string, len(vals))
 	for i, d := range vals {
-		if i > 0 {
-			b.WriteString(", ")
+		c := &x.Columns[i]
+		if c.Num == 0 {
+			nameList[i] = w.r.c.Host.IndexColumn(w.t, x, i+1)
+		} else {
+			nameList[i] = quote.Ident(w.t.Column(c.Num).Name)
 		}
-		if d.IsNull() {
-			b.WriteString("null")
-			continue
+		if valueList[i] = "null"; !d.IsNull() {
+			valueList[i] = string(types.AppendText(nil, c.Source(w.t), d, w.r.ec.Settings))
 		}
-		t := x.Columns[i].Type
-		if t == nil {
-			t = w.t.Column(x.Columns[i].Num).Type
-		}
-		b.Write(types.AppendText(nil, t, d, w.r.ec.Settings))
 	}
-	return b.String()
+	return strings.Join(nameList, ", "), strings.Join(valueList, ", ")
 }
 
 // insert writes a new row. The caller must have checked that its keys do not exist, unless they are checked late.

@@ -40,6 +40,9 @@ func (ex *Executor) IsPoint(c *Plan) bool {
 	return c.point != nil && !(ex.state.Vars.AutoExplain.Analyze && ex.recorder.Explains())
 }
 
+// EndsWithWrite reports whether a point statement never has to start over once it has written.
+func (c *Plan) EndsWithWrite() bool { return !c.point.ReadsAfterWrite() }
+
 // RunPoint is like Run for a point statement. last is exec.Context.Last.
 func (ex *Executor) RunPoint(c *Plan, params []types.Datum, text string, sink exec.Sink, last bool) (int64, error) {
 	pp := &ex.point

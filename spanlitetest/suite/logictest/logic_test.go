@@ -93,7 +93,7 @@ func TestIsolationCluster(t *testing.T) {
 	config := threeNodes(t)
 	// The leases must stay in place. After a transfer, recent writes are uncertain for older snapshots, and a read may fail.
 	require.NoError(t, exec(t.Context(), connect(t.Context(), t, config), "ALTER SYSTEM SET spanlite.lease_preferences = 'node=1'"))
-	for _, name := range []string{"isolation_rc", "isolation_rr", "isolation_ser", "for_update_rc", "moved_rows_rc", "savepoint_locks", "exclusion", "merge"} {
+	for _, name := range []string{"isolation_rc", "isolation_rr", "isolation_ser", "for_update_rc", "moved_rows_rc", "changed_keys_rc", "savepoint_locks", "exclusion", "merge"} {
 		t.Run(name, func(t *testing.T) { runFile(t, config, "testdata/logic/"+name+".test", name, plain, "") })
 	}
 }

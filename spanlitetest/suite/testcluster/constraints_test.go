@@ -3,8 +3,9 @@ package testcluster
 import (
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
-	"os"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // This file creates random schemas that combine constraints, and runs random DML and DDL on them concurrently. Statements may fail,
@@ -26,29 +28,24 @@ import (
 //	leaf     references child and itself.
 //	counter  has rows that change their keys and partitions, but are never deleted. Each counts its committed increments.
 //	         Further rows make it so large that changes of its types run online.
+//	ticket   has a deferrable primary key.
+//	booking  has a temporal primary key, which stay references.
+//
+// A subscriber with the same keys follows the tables that no schema change reshapes. It must arrive at the same rows.
 
 const (
 	constraintWorkers    = 4
-	constraintStatements = 60 // for each worker and round
+	constraintStatements = 80 // for each worker and round
 	counterRows          = 3
 	ballastRows          = 1000
 )
 
-// TestConstraints runs a few rounds, or rounds for SPANLITE_CONSTRAINT_MINUTES. SPANLITE_CONSTRAINT_SEED sets the first seed.
+// TestConstraints tests one schema in each round. Every other round has three nodes.
 func TestConstraints(t *testing.T) {
-	minutes, _ := strconv.ParseFloat(os.Getenv("SPANLITE_CONSTRAINT_MINUTES"), 64)
-	seed, _ := strconv.ParseUint(os.Getenv("SPANLITE_CONSTRAINT_SEED"), 10, 64)
-	const roundsPerCluster = 4
-	var committed, rounds int64
-	for began := time.Now(); !t.Failed() && (rounds < 2*roundsPerCluster || time.Since(began).Minutes() < minutes); {
-		c := cluster.Start(t, cluster.Options{Nodes: 1 + 2*int(seed/roundsPerCluster%2)})
-		for range roundsPerCluster {
-			committed += constraintRound(t, c, seed)
-			seed, rounds = seed+1, rounds+1
-		}
-		c.Close()
-	}
-	t.Logf("%d rounds, %d committed transactions", rounds, committed)
+	soak.Rounds(t, 5, func(t *testing.T, seed uint64) {
+		c := cluster.Start(t, cluster.Options{Nodes: 3 - 2*int(seed%2)})
+		soak.Count(t, int(constraintRound(t, c, seed)), "transactions")
+	})
 }
 
 // constraintRound tests one schema, and returns the number of committed transactions.
@@ -57,15 +54,20 @@ func constraintRound(t *testing.T, c *cluster.Cluster, seed uint64) int64 {
 	defer cancel()
 	admin := connectTo(t, c, 1, "defaultdb")
 	defer admin.Close(ctx)
-	_, err := admin.Exec(ctx, "create database round")
-	require.NoError(t, err)
+	exec(t, admin, "create database round")
 	s := connectTo(t, c, 1, "round")
-	g := newSchemaGenerator(rand.New(rand.NewPCG(seed, 0)))
+	defer s.Close(ctx)
+	g := newSchemaGenerator(rand.New(rand.NewPCG(seed, 0)), keyTypes[seed%uint64(len(keyTypes))])
 	schema := g.schema()
 	for _, text := range schema {
-		_, err := s.Exec(ctx, text)
-		require.NoError(t, err, "seed %d: %s", seed, text)
+		exec(t, s, text)
 	}
+	exec(t, admin, "create database follower template round")
+	follower := connectTo(t, c, c.Nodes(), "follower")
+	defer follower.Close(ctx)
+	exec(t, follower, "drop table parent, child cascade") // with the foreign keys that refer to them
+	exec(t, s, "create publication followed for table progress, "+strings.Join(followedTables, ", "))
+	exec(t, follower, fmt.Sprintf("create subscription s connection '%s' publication followed with (copy_data = false, disable_on_error)", overLoopback(t, c, "round")))
 
 	var run constraintRun
 	var workers sync.WaitGroup
@@ -79,7 +81,7 @@ func constraintRound(t *testing.T, c *cluster.Cluster, seed uint64) int64 {
 	}
 	workers.Wait()
 
-	problems := append(run.problems, verify(ctx, t, c)...)
+	problems := slices.Concat(run.problems, compareFollower(t, s, follower), verify(ctx, t, c))
 	counts, err := s.Exec(ctx, "select n from counter where tag >= 0 order by tag")
 	require.NoError(t, err)
 	var want [][]string
@@ -93,10 +95,59 @@ func constraintRound(t *testing.T, c *cluster.Cluster, seed uint64) int64 {
 		t.Errorf("seed %d, %d nodes:\n%s\n\nschema:\n%s;\n\nschema changes:\n%s", seed, c.Nodes(), strings.Join(problems, "\n"),
 			strings.Join(schema, ";\n"), strings.Join(run.changes, "\n"))
 	}
-	s.Close(ctx)
-	_, err = admin.Exec(ctx, "drop database round with (force)")
-	require.NoError(t, err)
 	return run.committed.Load()
+}
+
+var followedTables = []string{"ticket", "booking", "stay", "leaf", "counter"}
+
+// compareFollower waits until the subscriber has all changes or has failed, and returns the differences between the databases.
+func compareFollower(t *testing.T, publisher, follower *Session) (problems []string) {
+	exec(t, publisher, "insert into progress default values")
+	within(t, time.Minute, func() bool {
+		return exec(t, follower, "select exists (table progress) or not subenabled from pg_subscription")[0][0] == "t"
+	})
+	if len(exec(t, follower, "table progress")) == 0 {
+		return []string{fmt.Sprint("the subscriber has failed: ", exec(t, follower, "select error from spanlite_jobs where error <> ''"))}
+	}
+	for _, table := range followedTables {
+		query := fmt.Sprintf(`select r::text collate "C" from %s r order by 1`, table)
+		if want, got := exec(t, publisher, query), exec(t, follower, query); !slices.EqualFunc(want, got, slices.Equal) {
+			problems = append(problems, fmt.Sprintf("the subscriber has %.20v in %s instead of %.20v", got, table, want))
+		}
+	}
+	return problems
+}
+
+// overLoopback returns a connection string for a database on node 1. A subscription cannot use the simulated network, so its
+// connections are forwarded from a real port.
+func overLoopback(t *testing.T, c *cluster.Cluster, database string) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	cfg, ctx := ConnConfig(c, 1, database), t.Context()
+	var forwarders sync.WaitGroup
+	t.Cleanup(forwarders.Wait)
+	context.AfterFunc(ctx, func() { listener.Close() })
+	forward := func(from, to net.Conn) {
+		defer context.AfterFunc(ctx, func() { from.Close() })()
+		_, _ = io.Copy(to, from) // an error is the end of the connection
+		to.Close()
+	}
+	forwarders.Go(func() {
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			node, err := cfg.DialFunc(ctx, "tcp", net.JoinHostPort(cfg.Host, strconv.Itoa(int(cfg.Port))))
+			if err != nil {
+				client.Close()
+				continue
+			}
+			forwarders.Go(func() { forward(client, node) })
+			forwarders.Go(func() { forward(node, client) })
+		}
+	})
+	return fmt.Sprintf("postgresql://%s@%s/%s?sslmode=disable", cfg.User, listener.Addr(), database)
 }
 
 // constraintRun collects what the workers of a round have seen.
@@ -179,6 +230,7 @@ var keyTypes = []keyType{
 	{"text", []string{`''`, `'a'`, `'aa'`, `'b'`}},
 	{"int", []string{"0", "1", "256", "-1"}},
 	{"numeric", []string{"0", "1.0", "1.00", "2"}},
+	{"text collate ci", []string{`''`, `'a'`, `'A'`, `'b'`}},
 }
 
 // schemaGenerator makes the schema of a round, and statements for it.
@@ -189,8 +241,8 @@ type schemaGenerator struct {
 	partitioned struct{ parent, child, counter bool }
 }
 
-func newSchemaGenerator(r *rand.Rand) schemaGenerator {
-	g := schemaGenerator{Rand: r, key: keyTypes[r.IntN(len(keyTypes))]}
+func newSchemaGenerator(r *rand.Rand, key keyType) schemaGenerator {
+	g := schemaGenerator{Rand: r, key: key}
 	g.partitioned.parent, g.partitioned.child, g.partitioned.counter = r.IntN(2) == 0, r.IntN(2) == 0, r.IntN(2) == 0
 	return g
 }
@@ -232,7 +284,8 @@ func (g schemaGenerator) reference() string {
 }
 
 func (g schemaGenerator) schema() []string {
-	all := []string{"create extension vector", "create extension btree_gist", "create table audit(id int)"}
+	all := []string{"create extension vector", "create extension btree_gist", "create table audit(id int)", "create table progress()",
+		"create collation ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false)"}
 	table := func(name, columns string, partitioned bool, column string, bounds ...string) {
 		if !partitioned {
 			all = append(all, fmt.Sprintf("create table %s(%s)", name, columns))
@@ -251,6 +304,12 @@ func (g schemaGenerator) schema() []string {
 		"foreign key (a, b) references parent on delete set null on update cascade", g.partitioned.counter, "part", "0", "1")
 	all = append(all, "create table leaf(id int primary key, child int, part int, next int references leaf"+g.reference()+
 		", foreign key (child, part) references child"+g.reference()+")",
+		"create table ticket(k "+g.key.name+" primary key deferrable"+g.oneOf("", " initially deferred")+", n int)",
+		"alter table ticket replica identity full",
+		"create table booking(room int, during int4range, code int unique, primary key (room, during without overlaps))",
+		"create table stay(id int primary key, room int, during int4range, foreign key (room, period during) references booking"+
+			g.oneOf("", " deferrable initially deferred")+")",
+		"insert into booking values (0, '[0,3)', 0), (0, '[3,)', 1), (1, '[0,)', 2)",
 		"create function adjust() returns trigger language plpgsql as 'begin new.u = new.u / 2 * 2; return new; end'",
 		"create function note() returns trigger language plpgsql as 'begin insert into audit values (1); return null; end'",
 		"create function renumber(int) returns int language plpgsql as 'begin update child set u = (u + 5) % 12 where id = $1; return $1; end'",
@@ -377,6 +436,21 @@ func (g schemaGenerator) change() string {
 		"insert into leaf values (#10, #20, #2, null)",
 		"update leaf set id = #10, next = #10 where id = #10",
 		"delete from leaf where id = #10",
+		"update leaf set id = id + 10, next = #10 where id < 10",
+		"insert into ticket values (?, #100)",
+		"insert into ticket values (?, #100), (?, #100)",
+		"update ticket set k = ? where k = ?",
+		"delete from ticket where k = ?",
+		"insert into booking values (#2, int4range(#9, 9 + #3), #8)",
+		"with closed as (update booking set during = int4range(lower(during), lower(during) + 2) where room = 1 and upper_inf(during)) "+
+			"insert into booking select room, int4range(lower(during) + 2, null) from booking where room = 1 and upper_inf(during)",
+		"update booking set during = int4range(lower(during) + 1, upper(during) + 1) where room = #2",
+		"update booking set during = int4range(lower(during) - 1, upper(during) - 1), code = code + 1 where room = #2",
+		"update booking set room = 1 - room",
+		"update booking set code = #8 - code",
+		"delete from booking where room = #2 and during @> #20",
+		"insert into stay values (#5, #2, int4range(#4, 4 + #3))",
+		"delete from stay where id <> #5",
 		"update counter set id = 3 + #1000 where tag = #3",
 		"update counter set part = 1 - part where tag = #3",
 		"update counter set a = ?, b = ? where tag = #3",

@@ -476,7 +476,7 @@ func (b *binder) onConflict(ins *plan.Insert, w *writeTarget, s *ast.Insert) err
 					b.use(x.ConstraintOID)
 				}
 				for _, k := range x.Columns {
-					if k.Expr == nil {
+					if k.Num != 0 {
 						b.selects(ins.New[t.MustOrdinal(k.Num)])
 					}
 				}

@@ -309,7 +309,7 @@ func keyChanged(t *catalog.Table, set map[int]bool, generated []plan.Computed) b
 			continue
 		}
 		for _, c := range x.Columns {
-			if c.Expr != nil || set[t.MustOrdinal(c.Num)] {
+			if c.Num == 0 || set[t.MustOrdinal(c.Num)] {
 				return true
 			}
 		}
@@ -351,13 +351,7 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 	delete(need, plan.NoCol)
 	node := &plan.PMerge{Xmin: -1, HasSource: -1, Instead: n.Instead}
 	o.md.Partitions.NeedAll(n.Rel.Table)
-	var on []expr.Expr
-	for _, e := range n.On {
-		if !plan.HasSubquery(e) {
-			on = append(on, e)
-			need.AddUsed(e)
-		}
-	}
+	need.AddUsed(n.On...)
 	for _, a := range n.Actions {
 		need.AddUsed(a.Cond)
 		for _, s := range a.Set {
@@ -366,7 +360,7 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 	}
 	in := o.plan(n.Source, &request{cols: need})
 	lay := in.layout()
-	for _, e := range on {
+	for _, e := range plan.MapAll(n.On, o.ownSubqueries()) {
 		node.On = append(node.On, o.lowerFolded(e, lay))
 	}
 	for _, e := range plan.MapAll(n.Visible, o.ownSubqueries()) {

@@ -220,13 +220,18 @@ func (w *indexEncoder) deferrable() error {
 
 // duplicate returns the 23505 error for two rows with equal values.
 func (w *indexEncoder) duplicate(values []types.Datum) error {
+	return duplicateKey(w.h, w.t, w.ix, w.shown(values))
+}
+
+// shown returns the values of the present row's key as users know them.
+func (w *indexEncoder) shown(values []types.Datum) []types.Datum {
 	values = slices.Clone(values)
 	for i, c := range w.ix.Columns {
 		if c.Num != 0 {
 			values[i] = w.row[w.t.MustOrdinal(c.Num)] // the key may have the weights of a text
 		}
 	}
-	return duplicateKey(w.h, w.t, w.ix, values)
+	return values
 }
 
 func duplicateKey(h Host, t *catalog.Table, ix *catalog.Index, values []types.Datum) error {

@@ -11,9 +11,12 @@ import (
 // exclusions are the rows of a table to which an exclusion constraint is added, grouped by the columns that are compared with =.
 type exclusions struct {
 	operators expr.Exclusion
-	groups    map[string][][]types.Datum
+	groups    map[string][]excludedRow
 	rows      int
 }
+
+// excludedRow has the values of a row in the index, and those that an error shows. They differ only if the index has weights.
+type excludedRow struct{ values, shown []types.Datum }
 
 // exclusionsMax is the maximum number of rows of a table to which an exclusion constraint can be added, because the rows are held
 // in memory.
@@ -36,33 +39,42 @@ func (e *exclusions) add(w *indexEncoder) error {
 	if err != nil || len(spans) == 0 {
 		return err
 	}
-	values := make([]types.Datum, len(w.values))
-	for i, d := range w.values {
-		values[i] = d.Clone()
+	values := cloneValues(w.values)
+	row := excludedRow{values, values}
+	if w.ix.Weighted() {
+		row.shown = cloneValues(w.shown(values))
 	}
 	group := e.groups[string(key)]
 	at, look := len(group), group
 	if last := len(values) - 1; len(spans) > 1 {
 		// The earlier ranges do not overlap each other, so the new one can conflict only with its neighbours.
-		at, _ = slices.BinarySearchFunc(group, values, func(a, b []types.Datum) int { return types.Compare(a[last], b[last]) })
+		at, _ = slices.BinarySearchFunc(group, values, func(a excludedRow, b []types.Datum) int { return types.Compare(a.values[last], b[last]) })
 		look = group[max(at-1, 0):min(at+1, len(group))]
 	}
 	for _, other := range look {
-		conflict, err := e.operators.Conflict(w.h.EvalContext(), values, other)
+		conflict, err := e.operators.Conflict(w.h.EvalContext(), values, other.values)
 		if err != nil {
 			return err
 		}
 		if conflict {
 			s, columns := w.h.EvalContext().Settings, w.ix.AsDeclared().Columns
-			names, has := indexKeyText(w.h, w.t, columns, w.ix.ValuesAsDeclared(values), s)
-			_, had := indexKeyText(w.h, w.t, columns, w.ix.ValuesAsDeclared(other), s)
+			names, has := indexKeyText(w.h, w.t, columns, w.ix.ValuesAsDeclared(row.shown), s)
+			_, had := indexKeyText(w.h, w.t, columns, w.ix.ValuesAsDeclared(other.shown), s)
 			return violation(w.h, w.t, w.ix.Name, sqlstate.New(sqlstate.ExclusionViolation, "could not create exclusion constraint %q", w.ix.Name).
 				WithDetail("Key (%s)=(%s) conflicts with key (%s)=(%s).", names, had, names, has))
 		}
 	}
 	if e.groups == nil {
-		e.groups = make(map[string][][]types.Datum)
+		e.groups = make(map[string][]excludedRow)
 	}
-	e.groups[string(key)] = slices.Insert(group, at, values)
+	e.groups[string(key)] = slices.Insert(group, at, row)
 	return nil
+}
+
+func cloneValues(values []types.Datum) []types.Datum {
+	out := make([]types.Datum, len(values))
+	for i, d := range values {
+		out[i] = d.Clone()
+	}
+	return out
 }
