@@ -140,6 +140,7 @@ func TestTokens(t *testing.T) {
 		{"other key", "eve", other.token(claims{"iss": f.issuer}), ""},
 		{"other audience", "eve", f.token(claims{"aud": "mail"}), ""},
 		{"token of the console", "eve", f.token(claims{"aud": "console", "nonce": ""}), ""},
+		{"ID token with the audience", "eve", f.token(claims{"nonce": "n"}), ""},
 		{"no scope", "eve", f.token(claims{"scope": "mail"}), ""},
 		{"no name", "eve", f.token(claims{"email": nil}), ""},
 		{"unverified name", "eve", f.token(claims{"email_verified": false}), ""},

@@ -5,9 +5,12 @@
 package openid
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -140,7 +143,10 @@ func (c claims) user(claim string) (string, error) {
 }
 
 // requestScopes only ask for claims or for a kind of token. Providers need not repeat them in an access token.
-var requestScopes = []string{"openid", "profile", "email", "address", "phone", "offline_access", ".default"}
+var requestScopes = []string{"openid", "profile", "email", "address", "phone", "offline_access"}
+
+// defaultScope, alone or after the name of an API, asks for all scopes that an administrator has granted to the client.
+const defaultScope = ".default"
 
 // checkScopes returns an error unless the token grants all required scopes. For api://shop/read, some providers grant "read".
 func (c claims) checkScopes(required string) error {
@@ -157,8 +163,46 @@ func (c claims) checkScopes(required string) error {
 	}
 	for scope := range strings.FieldsSeq(required) {
 		short := scope[strings.LastIndexByte(scope, '/')+1:]
-		if !slices.Contains(granted, scope) && !slices.Contains(granted, short) && !slices.Contains(requestScopes, short) {
+		if slices.Contains(requestScopes, scope) || short == defaultScope {
+			continue
+		}
+		// A short name that is also a scope of OpenID Connect, such as "profile", may have been granted as that.
+		if !slices.Contains(granted, scope) && (!slices.Contains(granted, short) || slices.Contains(requestScopes, short)) {
 			return fmt.Errorf("the token lacks the scope %q", scope)
+		}
+	}
+	return nil
+}
+
+// checkAccessType returns an error if a verified token says that it is no access token. A provider signs its ID tokens, refresh
+// tokens and logout tokens with the same keys (RFC 8725, section 3.11). Many providers give access tokens no type, so none is required.
+func (c claims) checkAccessType(token string) error {
+	var header struct {
+		Type string `json:"typ"`
+	}
+	encoded, _, _ := strings.Cut(token, ".")
+	if text, err := base64.RawURLEncoding.DecodeString(encoded); err != nil || json.Unmarshal(text, &header) != nil {
+		return errors.New("the token has no compact form")
+	}
+	switch kind := strings.TrimPrefix(strings.ToLower(header.Type), "application/"); kind {
+	case "at+jwt": // RFC 9068
+		return nil
+	case "", "jwt":
+	default:
+		return fmt.Errorf("the token has the type %q, and is no access token", header.Type)
+	}
+	for _, claim := range []string{"typ", "token_use"} { // Keycloak and Amazon Cognito
+		switch kind, _ := c[claim].(string); strings.ToLower(kind) {
+		case "":
+		case "bearer", "access":
+			return nil
+		default:
+			return fmt.Errorf("the token has the type %q, and is no access token", kind)
+		}
+	}
+	for _, claim := range []string{"nonce", "at_hash", "c_hash", "events"} {
+		if _, ok := c[claim]; ok {
+			return fmt.Errorf("the token has the claim %q, and so is no access token", claim)
 		}
 	}
 	return nil
@@ -168,7 +212,7 @@ func (c claims) checkScopes(required string) error {
 func (c *Client) CheckAccessToken(ctx context.Context, p hba.Provider, token string) (string, error) {
 	all, err := c.verify(ctx, p, p.Audience, token)
 	if err == nil {
-		err = all.checkScopes(p.Scope)
+		err = cmp.Or(all.checkAccessType(token), all.checkScopes(p.Scope))
 	}
 	if err != nil {
 		return "", err
