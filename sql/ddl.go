@@ -44,7 +44,13 @@ type ddl struct {
 
 func (d *ddl) session() *change.Session {
 	return &change.Session{Environment: d, Client: d, Databases: d, Journal: &d.state.Journal, Installing: d.state.Installing, RunScript: d.runScript,
-		PastTime: d.past.Timestamp}
+		PastTime: d.past.Timestamp, Emptied: d.emptied}
+}
+
+// emptied implements change.Session.Emptied.
+func (d *ddl) emptied(table catalog.ID) {
+	d.srv.queries.Analyst.Table(d.state.Ctx, table) // loads the number of rows that the commit subtracts
+	d.state.Txn.Changes.Empty(table)
 }
 
 // runScript is for change.Session.

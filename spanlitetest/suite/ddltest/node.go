@@ -80,7 +80,7 @@ func (n *Node) Start(start job.Start) {
 
 // Session returns n as the session of a statement.
 func (n *Node) Session() *change.Session {
-	return &change.Session{Environment: n, Client: n, Databases: n}
+	return &change.Session{Environment: n, Client: n, Databases: n, Emptied: func(catalog.ID) {}}
 }
 
 // NewTxn returns the open transaction as one statement uses it.

@@ -100,6 +100,9 @@ type scans struct {
 type tableChanges struct {
 	id                         catalog.ID
 	inserted, updated, deleted int64
+	// emptied is true if the transaction has replaced the data of the table. discarded is its own growth of the table until then.
+	emptied   bool
+	discarded int64
 }
 
 func (c *Changes) of(id catalog.ID) *tableChanges {
@@ -121,6 +124,12 @@ func (c *Changes) Update(id catalog.ID) { c.of(id).updated++ }
 
 // Delete counts a deleted row.
 func (c *Changes) Delete(id catalog.ID) { c.of(id).deleted++ }
+
+// Empty notes that all rows of a table are removed at once. They do not count as deleted rows, as in PostgreSQL.
+func (c *Changes) Empty(id catalog.ID) {
+	t := c.of(id)
+	t.emptied, t.discarded = true, t.inserted-t.deleted
+}
 
 // Scan counts scans of an index and the rows that they have read. full means that they were scans of the complete index.
 func (c *Changes) Scan(x Index, full bool, count, rows int64) {
@@ -168,8 +177,12 @@ func (c *Cache) Record(changes *Changes, committed bool, db *DatabaseActivity) {
 		if !committed {
 			continue
 		}
-		e.changed.Add(t.inserted + t.updated + t.deleted)
-		if grown := t.inserted - t.deleted; grown != 0 {
+		var removed int64
+		if t.emptied {
+			_, removed = e.rows()
+		}
+		e.changed.Add(t.inserted + t.updated + t.deleted + removed)
+		if grown := t.inserted - t.deleted - t.discarded - removed; grown != 0 {
 			e.grown.Add(grown)
 			c.resized(e)
 		}

@@ -178,6 +178,8 @@ type Session struct {
 	RunScript func(*Script) error
 	// PastTime evaluates the time of AS OF SYSTEM TIME. It is nil in the background.
 	PastTime func(ast.Expr) (hlc.Timestamp, error)
+	// Emptied tells the statistics that the transaction removes all rows of a table. It is nil in the background.
+	Emptied func(table catalog.ID)
 }
 
 // Script is a script of an extension.

@@ -50,6 +50,7 @@ func Truncate(x *change.Txn, stmt *ast.Truncate) error {
 			return err
 		}
 		t.Reloads++
+		x.Session.Emptied(id)
 		if err := x.Catalog.Put(x.Ctx, t); err != nil {
 			return err
 		}

@@ -41,6 +41,7 @@ func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
 		return err
 	}
 	t.Reloads++
+	x.Session.Emptied(t.ID)
 	t.Populated = !stmt.NoData
 	if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
 		return err
