@@ -62,6 +62,7 @@ const (
 	callNodeReport       = "node.report"       // reportRequest -> []report.File
 	callClusterReport    = "cluster.report"    // -> []report.File
 	callRangeList        = "range.list"        // -> []ListedRange
+	callRangeReclaim     = "range.reclaim"     // time.Duration -> Reclaimed
 	callRangeAdmin       = "range.admin"       // rangeRequest -> store.AdminReply
 )
 
@@ -183,6 +184,7 @@ func (n *Node) registerCalls() {
 	handle(n, callNodeReport, running(n, n.handleReport))
 	handle(n, callClusterReport, running(n, n.handleClusterReport))
 	handle(n, callRangeList, running(n, noRequest(n.listRanges)))
+	handle(n, callRangeReclaim, serving(n, n.admin.handleReclaim))
 	handle(n, callRangeAdmin, running(n, n.admin.handleRange))
 	handle(n, callVerify, serving(n, func(ctx context.Context, _ none) (sql.Verdict, error) { return n.sql.Verify(ctx) }))
 	handle(n, callUnreadable, running(n, func(context.Context, none) ([]string, error) {

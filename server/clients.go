@@ -87,6 +87,7 @@ func (n *Node) admitClients(context.Context) error {
 		}})
 	})
 	n.spawn(n.sampleVitals)
+	n.spawn(func(ctx context.Context) { n.cluster.protectSnapshots(ctx, n.log) })
 	n.auth.Store(auth)
 	pages := newMux(n.readyPages())
 	n.pages.Store(&pages)

@@ -43,6 +43,7 @@
 //	watchForRecovery      ends the node if the others were recovered without it
 //	keepBallast           creates the ballast file
 //	retention.Keeper.Run  limits the history of a node in memory
+//	protectSnapshots      keeps the old versions that long transactions read
 //	watchFreeSpace        warns of a disk that fills up
 //	watchDiskWait         warns of a disk that hangs
 //	certificates.warn     warns of certificates that expire

@@ -103,6 +103,7 @@ var endPoints = map[string]audience{
 	"call node.status":          administrators,
 	"call node.version":         administrators,
 	"call ping":                 administrators,
+	"call range.reclaim":        administrators,
 	"call range.admin":          administrators,
 	"call range.list":           administrators,
 	"call recovery.last":        administrators,

@@ -305,6 +305,9 @@ func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
 			"range-max-bytes": strconv.FormatInt(n.cfg.RangeMaxBytes, 10),
 		},
 	}
+	if n.folder.dir != "" || n.cfg.FS != nil { // a node in memory does not promise its history
+		v.HistoryFrom = timeOrZero(n.store.HistoryFrom())
+	}
 	if err := n.auditLog().Err(); err != nil {
 		v.AuditError = err.Error()
 	}

@@ -34,7 +34,7 @@ type workReader struct {
 func (r workReader) readWork(ctx context.Context) (*doctor.Work, error) {
 	w := new(doctor.Work)
 	group, ctx := errgroup.WithContext(ctx)
-	for _, read := range []func(context.Context, *doctor.Work) error{r.readSchedules, r.readJobs, r.readSlots, r.readPrepared, r.readBlockers} {
+	for _, read := range []func(context.Context, *doctor.Work) error{r.readSchedules, r.readJobs, r.readSlots, r.readPrepared, r.readBlockers, r.readReader} {
 		group.Go(func() error { return read(ctx, w) }) // each sets other fields
 	}
 	return w, group.Wait()
@@ -167,6 +167,13 @@ func (r workReader) readBlockers(ctx context.Context, w *doctor.Work) error {
 		if strings.HasPrefix(info.State, "idle in transaction") {
 			w.Blockers = append(w.Blockers, h.Blocker)
 		}
+	}
+	return nil
+}
+
+func (r workReader) readReader(ctx context.Context, w *doctor.Work) error {
+	if a := r.oldestSnapshot(ctx); a != nil {
+		w.Reader = doctor.Reader{PID: a.PID, Since: a.ReadsFrom(), AgeMax: r.snapshotAgeMax()}
 	}
 	return nil
 }

@@ -485,6 +485,7 @@ func (n *Node) openStore(context.Context) error {
 		}),
 		RangeMaxBytes:       n.cfg.RangeMaxBytes,
 		GCTTL:               n.retention.GCTTL,
+		ScanInterval:        min(max(n.cfg.GCTTL, time.Minute), 10*time.Minute), // a short TTL is meant to free space soon
 		ConsistencyInterval: consistencyInterval,
 		Protected:           n.protected,
 		Disk:                disk,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/kv/storage"
@@ -98,6 +99,10 @@ func (n *Node) storeEvents() store.Events {
 		ReplicasDiffer: func(r keys.RangeID, bad []keys.StoreID) {
 			log.Error("the replicas of a range differ, so a disk is damaged or there is a bug; check the disks of these nodes, and report this",
 				events.About(events.Redundancy, r), "nodes", n.withNodeNames(bad))
+		},
+		HistoryShortened: func(r keys.RangeID, upTo hlc.Timestamp) {
+			log.Warn("old versions are removed before --gc-ttl has passed, because disks are full or an operator has asked for it; AS OF SYSTEM TIME and UNDROP no longer reach them",
+				aboutDisk, "range", r, "up_to", upTo.Time().UTC())
 		},
 		DiskNearlyFull: func(available int64) {
 			log.Error("the disk is nearly full, so ranges that need this node for a quorum accept no new rows; delete files or rows, or enlarge the disk",

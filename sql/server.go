@@ -157,7 +157,7 @@ func NewServer(cfg Config) *Server {
 		DB: cfg.DB, Logger: cfg.Logger, WakeOthers: cfg.Cluster.WakeListeners, Subscribe: cfg.Cluster.SubscribeListeners,
 	})
 	srv.slots = &slot.Store{DB: srv.node.CatalogDB(), Cluster: cfg.ClusterID, MaxAge: func() time.Duration {
-		return settings.SlotAge(srv.node.SystemSetting(settings.MaxSlotAge))
+		return settings.Age(settings.MaxSlotAge, srv.node.SystemSetting(settings.MaxSlotAge))
 	}}
 	srv.journals = srv.newJournals()
 	srv.leaveHeap = heaplimit.Register(heaplimit.Holder{DropCaches: srv.dropCaches, EndSessions: srv.endSessions})

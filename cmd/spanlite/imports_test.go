@@ -203,7 +203,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/backupjob", "kv kv/branch kv/changes kv/liveness server/backup server/events server/objectstore server/peer sql/catalog sql/guard sql/job sql/schemachange/change sql/schemachange/clone sql/sqlstate sql/utility sql/secret"},
 	{"server/clock", "kv kv/replica kv/rpc kv/storage server/doctor server/events server/peer sql/sqlstate"},
 	{"server/locks", "kv kv/dist kv/liveness server/peer txn txn/locktable"},
-	{"server/retention", "kv kv/storage kv/store sql/observe"},
+	{"server/retention", "kv kv/liveness kv/storage kv/store sql/observe sql/session"},
 	{"server/wakeup", "kv/liveness server/peer"},
 	{"server/upgrade", "kv kv/liveness kv/storage server/peer"},
 	{"server", "server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/retention server/upgrade server/wakeup server/login"},

@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,9 +16,9 @@ import (
 
 func newRange() *cobra.Command {
 	var a admin
-	cmd := group("range", "List, split and move ranges",
+	cmd := group("range", "List, split and move ranges, and free their space",
 		listing(&a, "list", "List the ranges in key order", (*server.AdminClient).Ranges, rangeTable),
-		newRangeSplit(&a), newRangeMerge(&a), newRangeMove(&a), newRangeTransferLease(&a))
+		newRangeSplit(&a), newRangeMerge(&a), newRangeMove(&a), newRangeTransferLease(&a), newRangeReclaim(&a))
 	a.addFlags(cmd)
 	return cmd
 }
@@ -138,5 +140,44 @@ func newRangeTransferLease(a *admin) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "", "node that gets the lease")
+	return cmd
+}
+
+func newRangeReclaim(a *admin) *cobra.Command {
+	var keep time.Duration
+	cmd := &cobra.Command{
+		Use:   "reclaim --keep=DURATION",
+		Short: "Free the space of dropped tables and deleted rows now",
+		Long: `Free the space of dropped tables and deleted rows, without waiting for --gc-ttl.
+
+This gives up history for good. In each range that has at least 1 MB to free,
+AS OF SYSTEM TIME and UNDROP then reach back only as far as --keep, for all its
+tables. Versions that open transactions, backups, change feeds, slots or branches
+still need are kept.`,
+		Example: "  spanlite range reclaim --keep=0s",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !cmd.Flags().Changed("keep") || keep < 0 {
+				return usageError{errors.New("say how much history to keep, such as --keep=10m, or --keep=0s for none")}
+			}
+			return a.run(func(ctx context.Context, c *server.AdminClient) error {
+				r, err := c.Reclaim(ctx, keep)
+				if err != nil {
+					return err
+				}
+				upTo := r.UpTo.UTC().Format(time.DateTime + " UTC")
+				if r.HeldBy != "" {
+					warn(fmt.Sprintf("the versions since %s are kept for %s", upTo, r.HeldBy))
+				}
+				if r.Ranges == 0 {
+					fmt.Printf("no range has 1 MB of old versions from before %s\n", upTo)
+					return nil
+				}
+				fmt.Printf("removed %d MB of old versions from before %s (ranges: %d); the nodes free the space in the background\n", r.Bytes>>20, upTo, r.Ranges)
+				return nil
+			})
+		},
+	}
+	cmd.Flags().DurationVar(&keep, "keep", 0, "how much of the recent history stays")
 	return cmd
 }

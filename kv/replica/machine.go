@@ -174,6 +174,9 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 	}
 	a.state.stats.Add(c.stats)
 	if c.kind == cmdWrite {
+		if f := r.cfg.Hooks.VersionsRemoved; c.stats.Versions < 0 && f != nil {
+			f(r, -c.stats.Bytes())
+		}
 		if len(c.trigger) > 0 {
 			if err := remember(&r.outcomes, c.trigger); err != nil {
 				return err

@@ -291,7 +291,7 @@ func (e *Engine) Checkpoint(dir string) error {
 	return nil
 }
 
-// Compact rewrites the sorted tables that overlap span to the last level. It is for tests, benchmarks and requests of operators.
+// Compact rewrites the sorted tables that overlap span to the last level. This frees the space of deleted keys.
 func (e *Engine) Compact(ctx context.Context, span keys.Span) error {
 	return e.db.Compact(ctx, AppendKey(nil, span.Start), AppendKey(nil, span.End), true)
 }

@@ -49,7 +49,7 @@ func TestAbandonedTransactions(t *testing.T) {
 			require.NoError(t, n.store.cleanIntents(ctx, h))
 			require.NoError(t, n.store.cleanRecords(ctx, h))
 			left += h.r.Stats().Intents
-			records, err := n.store.hasRecords(d)
+			records, err := n.store.gc.hasRecords(d)
 			require.NoError(t, err)
 			if records {
 				left++

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/raftgroup"
 )
@@ -30,6 +31,8 @@ const (
 	VerbTransferLease Verb = "transfer-lease"
 	// VerbGC removes old versions in Range now.
 	VerbGC Verb = "gc"
+	// VerbReclaim removes the versions in Range up to Threshold, unless this frees almost nothing.
+	VerbReclaim Verb = "reclaim"
 	// VerbCheck compares the replicas of Range.
 	VerbCheck Verb = "check"
 
@@ -57,15 +60,16 @@ const (
 
 // AdminRequest is an administrative request. It is sent as JSON, because it is rare and gets new fields over time.
 type AdminRequest struct {
-	Verb   Verb           `json:"verb"`
-	Range  keys.RangeID   `json:"range,omitempty"`
-	Key    keys.Key       `json:"key,omitempty"`
-	Store  keys.StoreID   `json:"store,omitempty"`
-	From   keys.StoreID   `json:"from,omitempty"`
-	Stores []keys.StoreID `json:"stores,omitempty"`
-	Index  uint64         `json:"index,omitempty"`
-	ID     uint64         `json:"id,omitempty"`
-	Offer  *Offer         `json:"offer,omitempty"`
+	Verb      Verb           `json:"verb"`
+	Range     keys.RangeID   `json:"range,omitempty"`
+	Key       keys.Key       `json:"key,omitempty"`
+	Store     keys.StoreID   `json:"store,omitempty"`
+	From      keys.StoreID   `json:"from,omitempty"`
+	Stores    []keys.StoreID `json:"stores,omitempty"`
+	Index     uint64         `json:"index,omitempty"`
+	ID        uint64         `json:"id,omitempty"`
+	Offer     *Offer         `json:"offer,omitempty"`
+	Threshold hlc.Timestamp  `json:"threshold,omitempty"`
 }
 
 // AdminReply is the answer to an AdminRequest. The verb determines which fields are set.
@@ -138,6 +142,13 @@ func (s *Store) Admin(ctx context.Context, req *AdminRequest) (*AdminReply, erro
 	case VerbGC:
 		var err error
 		reply.Versions, reply.Bytes, err = s.AdminGC(ctx, req.Range)
+		return reply, err
+	case VerbReclaim:
+		h, err := s.leader(req.Range)
+		if err != nil {
+			return nil, err
+		}
+		reply.Versions, reply.Bytes, err = s.gc.reclaim(ctx, req.Range, h, req.Threshold)
 		return reply, err
 	case VerbCheck:
 		var err error

@@ -105,6 +105,9 @@ type Events struct {
 	ConsistencyChecked func(r keys.RangeID)
 	// BoundsChanged is called when this store has split a range by size or load, or has given it to its left neighbour.
 	BoundsChanged func(r keys.RangeID, reason string)
+	// HistoryShortened is called when a range gives up versions that are younger than its GC TTL. It can no longer be read at or
+	// below upTo.
+	HistoryShortened func(r keys.RangeID, upTo hlc.Timestamp)
 	// DiskNearlyFull is called when the free space of the store's disk has fallen below the reserve.
 	DiskNearlyFull func(available int64)
 	// QueueFailed is called when background work has failed. It will be retried. failures counts the consecutive failures for r.
@@ -195,4 +198,12 @@ type Metrics struct {
 
 	LockWaiters     atomic.Int64        `kind:"gauge" help:"Requests that wait at this store for a row lock or an advisory lock of another transaction."`
 	LockWaitSeconds histogram.Durations `help:"Duration of the waits at this store for row locks and advisory locks, in seconds."`
+}
+
+// disk returns the result of Disk, or zeros if it is unknown.
+func (c *Config) disk() (capacity, available int64) {
+	if c.Disk == nil {
+		return 0, 0
+	}
+	return c.Disk()
 }

@@ -1,10 +1,12 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -20,14 +22,34 @@ const (
 	gcBatch = 1000
 	// gcMinInterval is the minimum time between two collections in a range.
 	gcMinInterval = time.Minute
-	// A range is read for garbage only if it has at least gcMinGarbage old versions, and these are at least gcMinFraction of all
-	// versions.
+	// A range is read for garbage at its next turn if the garbage is at least gcMinFraction of its versions, and has at least
+	// gcMinGarbage versions or about gcMinBytes.
 	gcMinGarbage  = 1000
+	gcMinBytes    = 1 << 20
 	gcMinFraction = 0.1
+	// gcSweepBytesPerSecond is the rate at which a store reads the ranges that have fewer old versions (isSwept).
+	gcSweepBytesPerSecond = 4 << 20
+	// A replica compacts its span once collections have removed compactMinBytes, and 1/compactPart of the remaining size. So the
+	// compaction writes at most compactPart times as much as it frees.
+	compactMinBytes = 16 << 20
+	compactPart     = 4
+	// compactPause is the time without removals after which a collection counts as finished.
+	compactPause = time.Second
 	// If a collection finds that most old versions of a range are still too young, the range is not read again for 1/gcVainPart
 	// of its GC TTL.
 	gcVainPart = 16
 )
+
+// collector removes the old versions of a store's ranges, and frees their space.
+type collector struct {
+	cfg     *Config
+	metrics *Metrics
+	scarce  *atomic.Pointer[scarceSpace]
+	// sender returns a sender that reaches all ranges.
+	sender func() kv.Sender
+	// emptied is called when a range has lost its last version.
+	emptied func(keys.RangeID)
+}
 
 // processGC removes versions that no read may see any more, and resolves abandoned intents.
 func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
@@ -37,7 +59,7 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 	now := s.cfg.Clock.Physical()
 	h.mu.Lock()
 	recent := now-h.mu.lastGC < gcMinInterval.Microseconds()
-	tooYoung := now < h.mu.vainUntil && s.scarce.Load() == nil
+	tooYoung := now < h.mu.vainUntil && !s.scarce.Load().shortageOf(h.r.Desc()).shortensHistory()
 	if !recent {
 		h.mu.lastGC = now
 	}
@@ -51,7 +73,7 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 			return 0, err
 		}
 	}
-	records, err := s.hasRecords(h.r.Desc())
+	records, err := s.gc.hasRecords(h.r.Desc())
 	if err != nil {
 		return 0, err
 	}
@@ -63,22 +85,37 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 	if tooYoung && !records {
 		return 0, nil
 	}
-	dropped, err := hasDropped(s.cfg.Engine, h.r.Desc(), func() (kv.Pins, error) { return s.pins(ctx, s.gcThreshold(h.r.Desc())) })
+	dropped, err := hasDropped(s.cfg.Engine, h.r.Desc(), func() (kv.Pins, error) { return s.gc.pins(ctx, s.gc.threshold(h.r.Desc())) })
 	if err != nil {
 		return 0, err
 	}
 	garbage := st.Garbage()
-	if !records && !dropped && (garbage < gcMinGarbage || float64(garbage) < gcMinFraction*float64(st.Versions)) {
+	if !records && !dropped && !hasMuchGarbage(st) && (garbage == 0 || !s.gc.isSwept(id)) {
 		return 0, nil
 	}
-	threshold := s.gcThreshold(h.r.Desc())
-	versions, _, err := s.collect(ctx, id, h, threshold)
+	versions, _, err := s.gc.collect(ctx, id, h, s.gc.threshold(h.r.Desc()))
 	if err == nil && int64(versions) < garbage/2 {
 		h.mu.Lock()
 		h.mu.vainUntil = now + (s.cfg.GCTTL(h.r.Desc()) / gcVainPart).Microseconds()
 		h.mu.Unlock()
 	}
 	return 0, err
+}
+
+// hasMuchGarbage reports whether the statistics of a range promise that a collection pays.
+func hasMuchGarbage(st mvcc.Stats) bool {
+	garbage := st.Garbage()
+	share := float64(garbage) / float64(max(st.Versions, 1))
+	return share >= gcMinFraction && (garbage >= gcMinGarbage || share*float64(st.Bytes()) >= gcMinBytes)
+}
+
+// isSwept reports whether a range with few old versions is read in this round of the scanner. The statistics do not have the size of
+// these versions, because many writers do not read the version that they replace. A few large ones can be most of the range. So each
+// range has a turn, as often as gcSweepBytesPerSecond permits for the size of the store.
+func (c *collector) isSwept(id keys.RangeID) bool {
+	round := c.cfg.Clock.Physical() / c.cfg.ScanInterval.Microseconds()
+	rounds := 1 + int64(float64(c.cfg.Engine.Metrics().DiskBytes)/gcSweepBytesPerSecond/c.cfg.ScanInterval.Seconds())
+	return (round+int64(id))%rounds == 0
 }
 
 // CollectSoon makes the store look for garbage in all ranges, without waiting for their turns.
@@ -94,8 +131,8 @@ func (s *Store) CollectSoon() {
 var errFound = errors.New("found")
 
 // hasRecords reports whether a range has transaction records. Coordinators remove most of them, and the GC queue the rest.
-func (s *Store) hasRecords(d *kv.RangeDescriptor) (bool, error) {
-	err := storage.ScanUnversioned(s.cfg.Engine, keys.TxnRecordSpan(d.Start, d.End), func(keys.Key, []byte) error { return errFound })
+func (c *collector) hasRecords(d *kv.RangeDescriptor) (bool, error) {
+	err := storage.ScanUnversioned(c.cfg.Engine, keys.TxnRecordSpan(d.Start, d.End), func(keys.Key, []byte) error { return errFound })
 	if errors.Is(err, errFound) {
 		return true, nil
 	}
@@ -114,19 +151,23 @@ func hasDropped(engine *storage.Engine, d *kv.RangeDescriptor, readPins func() (
 }
 
 // pins returns the pins that a collection with this threshold must respect.
-func (s *Store) pins(ctx context.Context, threshold hlc.Timestamp) (kv.Pins, error) {
-	return branch.Pins(ctx, s.cluster.Load().Sender, threshold)
+func (c *collector) pins(ctx context.Context, threshold hlc.Timestamp) (kv.Pins, error) {
+	return branch.Pins(ctx, c.sender(), threshold)
 }
 
-// gcThreshold returns the timestamp up to which old versions of a range may be removed.
-func (s *Store) gcThreshold(d *kv.RangeDescriptor) hlc.Timestamp {
-	ttl := s.cfg.GCTTL(d)
-	if s.scarce.Load() != nil {
-		ttl = min(ttl, scarceGCTTL)
+// threshold returns the timestamp up to which old versions of a range may be removed.
+func (c *collector) threshold(d *kv.RangeDescriptor) hlc.Timestamp {
+	ttl := c.cfg.GCTTL(d)
+	if c.scarce.Load().shortageOf(d).shortensHistory() {
+		ttl = min(ttl, ScarceGCTTL)
 	}
-	threshold := s.cfg.Clock.Peek().Add(-ttl)
-	if s.cfg.Protected != nil {
-		if p := s.cfg.Protected(d); p != 0 {
+	return c.belowProtections(d, c.cfg.Clock.Peek().Add(-ttl))
+}
+
+// belowProtections lowers a threshold so that it spares all protected versions.
+func (c *collector) belowProtections(d *kv.RangeDescriptor, threshold hlc.Timestamp) hlc.Timestamp {
+	if c.cfg.Protected != nil {
+		if p := c.cfg.Protected(d); p != 0 {
 			threshold = min(threshold, p.Prev())
 		}
 	}
@@ -139,30 +180,63 @@ func (s *Store) AdminGC(ctx context.Context, id keys.RangeID) (versions int, byt
 	if err != nil {
 		return 0, 0, err
 	}
-	return s.collect(ctx, id, h, s.gcThreshold(h.r.Desc()))
+	return s.gc.collect(ctx, id, h, s.gc.threshold(h.r.Desc()))
+}
+
+// reclaim removes the unprotected versions up to threshold, even if they are younger than the GC TTL. It spares the history
+// of a range in which this would free less than gcMinBytes.
+func (c *collector) reclaim(ctx context.Context, id keys.RangeID, h *handle, threshold hlc.Timestamp) (versions int, bytes int64, err error) {
+	d := h.r.Desc()
+	threshold = c.belowProtections(d, min(threshold, c.cfg.Clock.Peek()))
+	pins, err := c.pins(ctx, threshold)
+	if err != nil {
+		return 0, 0, err
+	}
+	wanted := int64(gcMinBytes)
+	for start := d.Start; start != nil && wanted > 0; {
+		g, err := c.findGarbage(start, d.End, threshold, pins)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return 0, 0, err
+		}
+		wanted, start = wanted-g.Bytes, g.Resume
+	}
+	if wanted > 0 {
+		return 0, 0, nil
+	}
+	return c.collect(ctx, id, h, threshold)
+}
+
+// findGarbage returns the garbage for one command.
+func (c *collector) findGarbage(start, end keys.Key, threshold hlc.Timestamp, pins kv.Pins) (mvcc.Garbage, error) {
+	snap := c.cfg.Engine.NewSnapshot()
+	g, err := mvcc.FindGarbage(snap, start, end, threshold, pins, gcBatch)
+	return g, errors.Join(err, snap.Close())
 }
 
 // collect removes versions that no read above threshold can see. It first raises the range's GC threshold. From then on, reads at
 // or below it are refused, so no read can miss a removed version.
-func (s *Store) collect(ctx context.Context, id keys.RangeID, h *handle, threshold hlc.Timestamp) (versions int, bytes int64, err error) {
+func (c *collector) collect(ctx context.Context, id keys.RangeID, h *handle, threshold hlc.Timestamp) (versions int, bytes int64, err error) {
 	d, before := h.r.Desc(), h.r.Stats()
-	pins, err := s.pins(ctx, threshold)
+	pins, err := c.pins(ctx, threshold)
 	if err != nil {
 		return 0, 0, err
 	}
 	// raise also reads the pins again, because a new branch may have checked the old threshold (branch.Definition.Prepare).
 	raised := false
 	raise := func() (err error) {
-		if err = h.r.SetGCThreshold(ctx, threshold); err == nil {
-			pins, err = s.pins(ctx, threshold)
+		if err := h.r.SetGCThreshold(ctx, threshold); err != nil {
+			return err
 		}
+		if f := c.cfg.Events.HistoryShortened; f != nil && threshold > c.cfg.Clock.Peek().Add(-c.cfg.GCTTL(d)) {
+			f(id, threshold)
+		}
+		pins, err = c.pins(ctx, threshold)
 		raised = true
 		return err
 	}
 	for start := d.Start; start != nil; {
-		snap := s.cfg.Engine.NewSnapshot()
-		g, err := mvcc.FindGarbage(snap, start, d.End, threshold, pins, gcBatch)
-		if err = errors.Join(err, snap.Close()); err != nil {
+		g, err := c.findGarbage(start, d.End, threshold, pins)
+		if err != nil {
 			return versions, bytes, err
 		}
 		if len(g.Keys) > 0 && !raised {
@@ -184,11 +258,11 @@ func (s *Store) collect(ctx context.Context, id keys.RangeID, h *handle, thresho
 		}
 		start = g.Resume
 	}
-	records, err := s.hasRecords(d)
+	records, err := c.hasRecords(d)
 	if err != nil {
 		return versions, bytes, err
 	}
-	dropped, err := hasDropped(s.cfg.Engine, d, func() (kv.Pins, error) { return pins, nil })
+	dropped, err := hasDropped(c.cfg.Engine, d, func() (kv.Pins, error) { return pins, nil })
 	if err != nil {
 		return versions, bytes, err
 	}
@@ -198,27 +272,27 @@ func (s *Store) collect(ctx context.Context, id keys.RangeID, h *handle, thresho
 				return versions, bytes, err
 			}
 		}
-		if err := s.dropSpans(ctx, id, h, d, &kv.GCRequest{Threshold: threshold, Pins: pins}); err != nil {
+		if err := c.dropSpans(ctx, id, h, d, &kv.GCRequest{Threshold: threshold, Pins: pins}); err != nil {
 			return versions, bytes, err
 		}
 	}
 	if after := h.r.Stats(); !before.Empty() && after.Empty() {
 		h.emptied.Store(true)
-		s.queues.merge.add(id)
+		c.emptied(id)
 	}
-	s.metrics.GCVersions.Add(uint64(versions))
-	s.metrics.GCBytes.Add(uint64(bytes))
-	if f := s.cfg.Events.GarbageCollected; f != nil && versions > 0 {
+	c.metrics.GCVersions.Add(uint64(versions))
+	c.metrics.GCBytes.Add(uint64(bytes))
+	if f := c.cfg.Events.GarbageCollected; f != nil && versions > 0 {
 		f(id, versions, bytes)
 	}
 	if id == keys.MetaRangeID {
-		err = branch.ForgetPins(ctx, s.cluster.Load().Sender, h.r.GCThreshold())
+		err = branch.ForgetPins(ctx, c.sender(), h.r.GCThreshold())
 	}
 	return versions, bytes, err
 }
 
 // dropSpans removes keys that range tombstones cover, and old transaction records.
-func (s *Store) dropSpans(ctx context.Context, id keys.RangeID, h *handle, d *kv.RangeDescriptor, req *kv.GCRequest) error {
+func (c *collector) dropSpans(ctx context.Context, id keys.RangeID, h *handle, d *kv.RangeDescriptor, req *kv.GCRequest) error {
 	for range 1000 {
 		b := kv.Batch{Header: kv.Header{RangeID: id}, Ops: []kv.Op{{
 			Kind: kv.OpGC, Key: d.Start, EndKey: d.End, GC: req,
@@ -231,4 +305,39 @@ func (s *Store) dropSpans(ctx context.Context, id keys.RangeID, h *handle, d *kv
 		}
 	}
 	return nil
+}
+
+// processCompact returns the space of removed versions to the disk. A removal only writes tombstones. The engine would drop them
+// and their values after enough further writes, which an idle or full store does not get.
+func (c *collector) processCompact(ctx context.Context, _ keys.RangeID, h *handle) (time.Duration, error) {
+	removed := h.removedBytes.Load()
+	if removed < compactMinBytes {
+		return 0, nil
+	}
+	if h.removedSeen.Swap(removed) != removed {
+		return compactPause, nil // the collection may still be running
+	}
+	d, st := h.r.Desc(), h.r.Stats()
+	if d == nil || removed < st.Bytes()/compactPart {
+		return 0, nil
+	}
+	// The flush lets the engine delete files that have only removed data, which needs no space. A compaction first writes the rest.
+	err := c.cfg.Engine.Flush()
+	if capacity, available := c.cfg.disk(); err == nil && (capacity == 0 || available > st.Bytes()) {
+		err = c.cfg.Engine.Compact(ctx, keys.Span{Start: d.Start, End: d.End})
+	}
+	if err == nil {
+		h.removedBytes.Add(-removed)
+		h.removedSeen.Store(0)
+	}
+	return 0, err
+}
+
+// HistoryFrom returns the latest GC threshold of this store's replicas. Reads at or below it fail in at least one range.
+func (s *Store) HistoryFrom() (from hlc.Timestamp) {
+	s.table.each(func(_ keys.RangeID, h *handle) bool {
+		from = max(from, h.r.GCThreshold())
+		return true
+	})
+	return from
 }

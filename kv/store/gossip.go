@@ -33,9 +33,7 @@ func (g *gossip) refresh(s *Store, m storage.Metrics) {
 	g.lastBatches, g.lastMicros = batches, now
 	load.CPU = s.loads.total()
 	load.UsedBytes, load.L0Sublevels = int64(m.DiskBytes), int32(m.L0Sublevels)
-	if s.cfg.Disk != nil {
-		load.CapacityBytes, load.AvailableBytes = s.cfg.Disk()
-	}
+	load.CapacityBytes, load.AvailableBytes = s.cfg.disk()
 	g.load.Store(&load)
 	g.encode(s)
 	self := liveness.Gossip{Record: s.cfg.Record, Load: load}

@@ -46,6 +46,11 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 		LeaseChanged: func(r *replica.Replica, l raftgroup.Lease) { s.leaseChanged(h, r, l) },
 		Served:       func(b *kv.Batch, rows, writeBytes int) { s.served(h, b, rows, writeBytes) },
 		Checksum:     s.onChecksum,
+		VersionsRemoved: func(r *replica.Replica, bytes int64) {
+			if h.removedBytes.Add(bytes) >= compactMinBytes {
+				s.queues.compact.add(r.RangeID())
+			}
+		},
 		FollowerRead: func() { s.metrics.FollowerReads.Add(1) },
 		Wait:         s.countWait,
 		Background: func(f func(context.Context, kv.Sender)) {

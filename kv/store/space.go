@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"context"
+	"maps"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -15,7 +16,8 @@ import (
 // compactions that free the space.
 //
 // A range accepts no new user data if it would lose its quorum without the stores that have reached their reserve. Users can
-// still delete rows and drop tables, and old versions are kept only for a short time.
+// still delete rows and drop tables. If the disks of most replicas have reached their reserve, the range also keeps its old versions
+// only for a short time. A minority never causes this loss, because its replicas can be replaced.
 
 const (
 	// spaceReserveMax is the reserve in bytes, except on very small disks. A few sorted tables of the engine fit into it.
@@ -23,8 +25,8 @@ const (
 	// spaceWatchMin is the interval between two checks of the free space when it approaches the reserve. Otherwise, the interval
 	// is spaceWatchMax. At 500 MB/s, 25 MB can be written in 50 ms.
 	spaceWatchMin, spaceWatchMax = 50 * time.Millisecond, time.Second
-	// scarceGCTTL is how long old versions are kept when disks are nearly full.
-	scarceGCTTL = 10 * time.Minute
+	// ScarceGCTTL is how long old versions are kept when the disks of most replicas are nearly full.
+	ScarceGCTTL = 10 * time.Minute
 )
 
 // SpaceReserve returns the free space in bytes below which a store on a disk of this capacity accepts no new data.
@@ -84,40 +86,53 @@ func (s *Store) findScarceSpace(capacity, available int64) {
 			s.cfg.Events.DiskNearlyFull(left)
 		}
 	}
-	if before == nil { // old versions may be removed earlier from now on
-		s.table.each(func(id keys.RangeID, h *handle) bool {
-			if h.leased.Load() {
-				s.queues.gc.add(id)
-			}
-			return true
-		})
+	if before == nil || !maps.EqualFunc(*before, scarce, func(a, b int64) bool { return a < 0 == (b < 0) }) {
+		s.CollectSoon() // old versions may be removed earlier from now on
 	}
 }
 
-// admit implements replica.Config.Admit. It refuses new data that could cost the range its quorum.
-func (s *Store) admit(d *kv.RangeDescriptor, b *kv.Batch) error {
-	scarce := s.scarce.Load()
-	if scarce == nil || d == nil || !s.adds(b) {
-		return nil
+// shortage describes the voters of a range that cannot accept new data.
+type shortage struct {
+	voters, full, silent int
+	// example is one of the nearly full disks.
+	example kv.DiskFullError
+}
+
+// shortageOf describes a range. scarce is nil if no disk is nearly full.
+func (scarce *scarceSpace) shortageOf(d *kv.RangeDescriptor) (sh shortage) {
+	if scarce == nil || d == nil {
+		return sh
 	}
-	var voters, lost int
-	var full kv.DiskFullError
 	for _, r := range d.Replicas {
 		if r.Role == kv.Learner || r.Role == kv.VoterOutgoing {
 			continue
 		}
-		voters++
-		if left, ok := (*scarce)[r.Store]; ok {
-			lost++
-			if left >= 0 {
-				full = kv.DiskFullError{Node: r.Node, Available: left}
-			}
+		sh.voters++
+		switch left, ok := (*scarce)[r.Store]; {
+		case ok && left >= 0:
+			sh.full++
+			sh.example = kv.DiskFullError{Node: r.Node, Available: left}
+		case ok:
+			sh.silent++
 		}
 	}
-	if full.Node == 0 || voters-lost > voters/2 {
-		return nil
+	return sh
+}
+
+// refusesData reports whether each quorum needs a nearly full disk.
+func (sh shortage) refusesData() bool {
+	return sh.full > 0 && sh.voters-sh.full-sh.silent <= sh.voters/2
+}
+
+// shortensHistory reports whether most disks are nearly full.
+func (sh shortage) shortensHistory() bool { return sh.full > sh.voters/2 }
+
+// admit implements replica.Config.Admit. It refuses new data that could cost the range its quorum.
+func (s *Store) admit(d *kv.RangeDescriptor, b *kv.Batch) error {
+	if sh := s.scarce.Load().shortageOf(d); sh.refusesData() && s.adds(b) {
+		return new(sh.example)
 	}
-	return &full
+	return nil
 }
 
 // adds reports whether a batch adds user data. Deletions do not count.

@@ -37,10 +37,11 @@ type Store struct {
 	loads    loads
 	// scarce has the stores that cannot accept new data, or nil if no disk is nearly full.
 	scarce atomic.Pointer[scarceSpace]
+	gc     collector
 	// reserved has the spans of the splits, merges and Raft snapshots that are being applied.
 	reserved reservations
 
-	queues struct{ directory, split, replicate, gc, merge, consistency, remove *queue }
+	queues struct{ directory, split, replicate, gc, compact, merge, consistency, remove *queue }
 
 	checks checksums
 	// merges is a semaphore that permits one merge at a time.
@@ -84,9 +85,13 @@ func Open(cfg Config) (*Store, error) {
 	s.queues.split = newQueue("split", 1, s.processSplit)
 	s.queues.replicate = newQueue("replicate", 3, s.processReplicate)
 	s.queues.gc = newQueue("gc", readers, s.processGC)
+	s.queues.compact = newQueue("compact", 1, s.gc.processCompact)
 	s.queues.merge = newQueue("merge", 1, s.processMerge)
 	s.queues.consistency = newQueue("consistency", readers, s.processConsistency)
 	s.queues.remove = newQueue("remove", 1, s.processRemove)
+	s.gc = collector{
+		cfg: &s.cfg, metrics: &s.metrics, scarce: &s.scarce, sender: func() kv.Sender { return s.cluster.Load().Sender }, emptied: s.queues.merge.add,
+	}
 	if err := s.emptyTempDir(); err != nil {
 		return nil, err
 	}
@@ -274,7 +279,7 @@ func (s *Store) runQueues(ctx context.Context, sender kv.Sender) {
 }
 
 func (s *Store) allQueues() []*queue {
-	return []*queue{s.queues.directory, s.queues.split, s.queues.replicate, s.queues.gc, s.queues.merge, s.queues.consistency, s.queues.remove}
+	return []*queue{s.queues.directory, s.queues.split, s.queues.replicate, s.queues.gc, s.queues.compact, s.queues.merge, s.queues.consistency, s.queues.remove}
 }
 
 // background runs fn on a goroutine that Close waits for. If the store is closing, it does nothing and returns false.

@@ -28,6 +28,9 @@ type handle struct {
 	holdOff atomic.Int64
 	// emptied is true if garbage collection has removed the last version. It is false for ranges that never had data.
 	emptied atomic.Bool
+	// removedBytes is the size of the versions that were removed since the last compaction. removedSeen is the value that
+	// processCompact has last read.
+	removedBytes, removedSeen atomic.Int64
 	// gone is closed when the handle is removed from the table, or shortly before.
 	gone chan struct{}
 	once sync.Once

@@ -66,7 +66,7 @@ type Finding struct {
 var checks = []func(*exam){
 	checkQuorum, checkDownNodes, checkDisks, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
 	checkDecommissions, checkLostRedundancy, checkReplication, checkCPU, checkPlacement, checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
-	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
+	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
 	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule,
 }
 

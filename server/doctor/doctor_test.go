@@ -210,6 +210,10 @@ func TestExamine(t *testing.T) {
 			"notice cpu-wait 1: n1 waits for a processor for 97 % of the time in which it has work, so its statements are slow."},
 		{"starved", 1, func(f *Facts) { f.n(1).Vitals.CPU = cpuAfter(2*time.Minute, 0.05, 2) },
 			"warning cpu-wait 1: n1 waits for a processor for 97 % of the time in which it has work, so its statements are slow."},
+		{"lost history", 3, func(f *Facts) { f.n(1).Vitals.HistoryFrom, f.n(2).Vitals.HistoryFrom = ago(4*time.Hour), ago(11*time.Minute) },
+			"warning history-lost 0: Some tables have only the history of the last 11 minutes, instead of 4 hours. AS OF SYSTEM TIME and UNDROP fail for earlier times."},
+		{"old snapshot", 1, func(f *Facts) { f.Work.Reader = Reader{PID: 42, Since: ago(5 * time.Hour), AgeMax: 24 * time.Hour} },
+			"warning gc-held 0: The transaction of session 42 keeps the old versions of the last 5 hours on the disks."},
 		{"slots", 1, func(f *Facts) {
 			f.Work.Slots = []Slot{{"fine", false, ago(time.Hour)}, {"old", false, ago(5 * time.Hour)}, {"gone", true, ago(99 * time.Hour)}}
 		}, `warning gc-held 0: The replication slot old keeps the old versions of the last 5 hours on the disks.

@@ -91,6 +91,9 @@ type Vitals struct {
 	FailedReplicas    int `json:"failed_replicas,omitempty"`
 	DifferingReplicas int `json:"differing_replicas,omitempty"`
 
+	// HistoryFrom is the time up to which garbage collection has passed in some replica of the node, or zero.
+	HistoryFrom time.Time `json:"history_from,omitzero"`
+
 	// AuditError says why the audit log cannot be written, or is empty.
 	AuditError string `json:"audit_error,omitempty"`
 
@@ -128,6 +131,16 @@ type Work struct {
 	// Prepared has the times at which the undecided transactions were prepared. It may omit those younger than PreparedAgeMax.
 	Prepared []time.Time
 	Blockers []Blocker
+	// Reader has the oldest protected snapshot. It is zero if there is none.
+	Reader Reader
+}
+
+// Reader is a session with an open transaction.
+type Reader struct {
+	PID uint32
+	// Since is the time of its snapshot. The snapshot is protected up to the age AgeMax.
+	Since  time.Time
+	AgeMax time.Duration
 }
 
 // Schedule is a schedule of backups.

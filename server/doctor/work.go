@@ -143,6 +143,30 @@ func (e *exam) holdsBack(since time.Time) bool {
 	return !since.IsZero() && e.Now.Sub(since) > max(e.GCTTL, time.Minute)
 }
 
+// checkHistory reports versions that were removed although they are younger than --gc-ttl.
+func checkHistory(e *exam) {
+	var from time.Time
+	for _, n := range e.answering() {
+		if n.Vitals.HistoryFrom.After(from) {
+			from = n.Vitals.HistoryFrom
+		}
+	}
+	if kept := e.Now.Sub(from); kept < e.GCTTL-e.MaxOffset {
+		e.report(Warning, "history-lost", 0, "Some tables have only the history of the last %s, instead of %s. AS OF SYSTEM TIME and UNDROP fail for earlier times.",
+			period(kept), period(e.GCTTL)).
+			statement("SELECT * FROM spanlite_events WHERE kind = 'disk'").
+			hint("The causes are full disks, \"spanlite range reclaim\", or an increase of --gc-ttl. The finding ends when the history has grown again.")
+	}
+}
+
+func checkReader(e *exam) {
+	if r := e.work().Reader; e.holdsBack(r.Since) {
+		e.report(Warning, "gc-held", 0, "The transaction of session %d keeps the old versions of the last %s on the disks.", r.PID, period(e.Now.Sub(r.Since))).
+			statement("SELECT pg_terminate_backend(%d)", r.PID).
+			hint("End it only if it is forgotten. It loses its snapshot at the age of %s (spanlite.max_snapshot_age).", period(r.AgeMax))
+	}
+}
+
 func checkSlots(e *exam) {
 	const drop = "SELECT pg_drop_replication_slot('%s')"
 	for _, s := range e.work().Slots {

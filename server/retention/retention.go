@@ -1,8 +1,10 @@
-// Package retention limits the history of a single node in memory.
+// Package retention adapts the history of the data to the sessions that read it.
 //
-// Each test of an application leaves a dropped database behind. If the node kept these for the GC TTL, its memory would grow for
-// hours. So a Keeper collects garbage early when the store has grown by more than a budget. It spares the versions that sessions
-// may still read. Only a node without peers knows all its sessions.
+// A Protector keeps the versions of open snapshots beyond the GC TTL.
+//
+// A Keeper limits the history of a single node in memory. Each test of an application leaves a dropped database behind. If the node
+// kept these for the GC TTL, its memory would grow for hours. So a Keeper collects garbage early when the store has grown by more
+// than a budget. It spares the versions that sessions may still read. Only a node without peers knows all its sessions.
 package retention
 
 import (
@@ -51,13 +53,10 @@ func (k *Keeper) GCTTL(*kv.RangeDescriptor) time.Duration {
 
 // neededAge returns the age of the oldest snapshot that may be in use.
 func (k *Keeper) neededAge(sessions Sessions) time.Duration {
-	var oldest time.Duration
-	for _, a := range sessions() {
-		if !a.TransactionStart.IsZero() {
-			oldest = max(oldest, k.Now().Sub(a.TransactionStart))
-		}
+	if a := Oldest(sessions(), time.Time{}); a != nil {
+		return k.Now().Sub(a.ReadsFrom()) + ageMin
 	}
-	return oldest + ageMin
+	return ageMin
 }
 
 // Run keeps a store within the budget until ctx ends. It calls failed if a collection fails.

@@ -69,11 +69,22 @@ type Activity struct {
 	TableLocks []catalog.TableLockInfo `json:",omitempty"`
 	// AdvisoryLocks are the advisory locks that the session holds.
 	AdvisoryLocks []advisory.Lock `json:",omitempty"`
+	// AsOf is the oldest time that the transaction reads through AS OF SYSTEM TIME or an imported snapshot, or 0.
+	AsOf hlc.Timestamp `json:",omitempty"`
 	// Snapshots are the snapshots that the open transaction has exported.
 	Snapshots []hlc.Timestamp `json:",omitempty"`
 	// Replication is set for a replication connection, and Stream while it sends changes.
 	Replication bool                `json:",omitempty"`
 	Stream      *replication.Status `json:",omitempty"`
+}
+
+// ReadsFrom returns the time of the oldest snapshot that the session may still read, or zero if it has no transaction. It ignores
+// max_staleness.
+func (a *Activity) ReadsFrom() time.Time {
+	if a.AsOf != 0 && !a.TransactionStart.IsZero() && a.AsOf.Time().Before(a.TransactionStart) {
+		return a.AsOf.Time()
+	}
+	return a.TransactionStart
 }
 
 // activityQueryBytesMax is PostgreSQL's track_activity_query_size.
@@ -152,7 +163,7 @@ func (r *Recorder) Activity() Activity {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return Activity{
-		Txn: id, XID: xid, TableLocks: locks, Snapshots: a.snapshots,
+		Txn: id, XID: xid, TableLocks: locks, Snapshots: a.snapshots, AsOf: hlc.Timestamp(s.OldestRead.Load()),
 		PID: s.Args.PID, User: s.Args.User, Database: s.Args.Database, RemoteAddr: s.Args.RemoteAddr,
 		BackendStart: a.started, QueryStart: a.queryStart, StateChange: a.changed,
 		State: a.state, Query: hideSecrets(a.query), SessionID: s.ID,

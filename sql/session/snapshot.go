@@ -18,15 +18,15 @@ import (
 // This file chooses the snapshots of statements. A stale statement (max_staleness) is an ordinary statement with an older snapshot, so
 // that the nearest replica can serve it. In contrast to AS OF SYSTEM TIME, it uses the present catalog and cached plans.
 
-// staleAgeMax limits the age of a stale snapshot, whatever max_staleness permits. Half of Node.GCTTL is another limit.
-const staleAgeMax = time.Minute
+// StaleAgeMax limits the age of a stale snapshot, whatever max_staleness permits. Half of Node.GCTTL is another limit.
+const StaleAgeMax = time.Minute
 
 // TakeSnapshot starts a statement in the open transaction. Its snapshot is as old as max_staleness permits. tables is
 // the lowest max_staleness of the tables of p. validFrom is the result of TablesValidFrom after p was planned.
 func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom hlc.Timestamp) error {
 	t, clock := s.Txn.KV, s.Node.DB.Clock()
 	// The clock of a writer may be ahead of this one, so its commit may look more recent than it is.
-	age := min(s.stalenessOf(p, tables), staleAgeMax, cmp.Or(s.Node.GCTTL/2, staleAgeMax)) - clock.MaxOffset()
+	age := min(s.stalenessOf(p, tables), StaleAgeMax, cmp.Or(s.Node.GCTTL/2, StaleAgeMax)) - clock.MaxOffset()
 	if age <= 0 {
 		t.StepStatement()
 	} else {
@@ -65,11 +65,22 @@ func (s *State) NoteWrite() { s.lastWrite = s.Node.DB.Now() }
 func (s *State) stalenessOf(p *plan.Physical, tables time.Duration) time.Duration {
 	switch {
 	case s.Txn.Block == BlockNone && OnlyReadsTables(p):
-		return max(s.Vars.MaxStaleness, tables)
-	case s.Vars.MaxStaleness > 0 && s.staysReadOnly():
-		return s.Vars.MaxStaleness
+		return max(s.permittedStaleness(), tables)
+	case s.Vars.Staleness.Wanted > 0 && s.staysReadOnly():
+		return s.permittedStaleness()
 	}
 	return 0
+}
+
+// permittedStaleness returns the setting max_staleness, within the limit that an administrator has set. Policies and SECURITY
+// DEFINER functions decide about rights by the rows of the snapshot. So a role must not choose the age of these rows by itself.
+// The client's role decides, because the owner of a function would lend it its own right.
+func (s *State) permittedStaleness() time.Duration {
+	wanted, limit := s.Vars.Staleness.Wanted, s.Vars.Staleness.Limit
+	if wanted <= limit || s.Catalog().Rights().HasRightsOf(s.ClientRoleID, catalog.RoleReadPast) {
+		return wanted
+	}
+	return limit
 }
 
 // staysReadOnly reports whether the transaction is read-only until its end. The end of a savepoint restores the earlier mode.
@@ -116,6 +127,9 @@ func (s *State) OpenPast(ts hlc.Timestamp, anyReplica bool) error {
 
 // PastCatalog returns the catalog as of the timestamp of a transaction in the past.
 func (s *State) PastCatalog(t *txn.Txn) (*catalog.Collection, error) {
+	if old := s.OldestRead.Load(); old == 0 || uint64(t.ReadTimestamp()) < old {
+		s.OldestRead.Store(uint64(t.ReadTimestamp()))
+	}
 	// Each such transaction has its own copy of its database's catalog. Its size is likely to be that of the present one.
 	mem, expected := s.Memory.NewMonitor(), s.Node.Catalog.Snapshot().DatabaseMemoryBytes(s.Database)
 	if err := mem.Grow(expected); err != nil {

@@ -110,6 +110,8 @@ type State struct {
 	// MayPrecede is true in a SERIALIZABLE transaction block that has a snapshot and may write. Such a transaction can commit at a
 	// timestamp in the past. Other goroutines may read it.
 	MayPrecede atomic.Bool
+	// OldestRead is the oldest hlc.Timestamp in the past at which the transaction reads, or 0. Other goroutines may read it.
+	OldestRead atomic.Uint64
 
 	// idleCatalog is the catalog outside of transactions.
 	idleCatalog *catalog.Collection

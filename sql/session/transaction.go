@@ -304,6 +304,7 @@ func (s *State) ResetTxn() {
 	s.Journal.End()
 	s.TxnCatalog.Store(nil)
 	s.MayPrecede.Store(false)
+	s.OldestRead.Store(0)
 	s.Temp.usage.endTransaction()
 	_ = s.HoldInTxn(-t.HeldBytes)
 	s.UseRole()

@@ -56,7 +56,14 @@ func (vs *Variables) Set(st *ast.Set) error {
 	if err != nil {
 		return err
 	}
-	return vs.assign(st.Name, value, st.Local)
+	if err := vs.assign(st.Name, value, st.Local); err != nil {
+		return err
+	}
+	if s := vs.state; strings.EqualFold(st.Name, "spanlite."+settings.StalenessOption) && s.permittedStaleness() < s.Vars.Staleness.Wanted {
+		s.Warning(sqlstate.InsufficientPrivilege, "data will be at most %d ms old, which is the value of %s",
+			s.Vars.Staleness.Limit.Milliseconds(), settings.StalenessLimit)
+	}
+	return nil
 }
 
 // assign gives a variable a value. The caller must have called mayAssign.

@@ -633,9 +633,9 @@ func (v *Variable) Stored(value string) (raw, shown string) {
 	return raw, v.show(raw)
 }
 
-// SlotAge converts a value of the setting MaxSlotAge from the catalog.
-func SlotAge(value string) time.Duration {
-	v, _ := Lookup(MaxSlotAge)
+// Age converts a value of the setting MaxSlotAge or MaxSnapshotAge from the catalog.
+func Age(name, value string) time.Duration {
+	v, _ := Lookup(name)
 	raw, _ := v.Stored(value)
 	return time.Duration(atoi(raw)) * time.Second
 }

@@ -269,9 +269,12 @@ var effective = []Variable{
 		parse: parseFence,
 		apply: func(v *Values, s string) { v.Fence, _ = readFence(s) }},
 	{Name: "spanlite." + StalenessOption, Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets how old the data of read-only transactions and single queries may be, so that the nearest replica can serve them.",
-		apply: func(v *Values, s string) { v.MaxStaleness = millis(s) }},
+		apply: func(v *Values, s string) { v.Staleness.Wanted = millis(s) }},
+	{Name: StalenessLimit, Kind: Integer, Context: Superuser, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the highest spanlite.max_staleness for roles that may not read the past.",
+		apply: func(v *Values, s string) { v.Staleness.Limit = millis(s) }},
 	{Name: MaxPrepared, Kind: Integer, Context: Sighup, Cluster: true, Boot: "0", Max: PreparedUnlimited, Category: "Resource Usage / Memory", Desc: "Sets the maximum number of simultaneously prepared transactions."},
 	{Name: MaxSlotAge, Kind: Integer, Context: Sighup, Cluster: true, Unit: "s", Boot: "86400", Min: 1, Max: 1<<31 - 1, Category: "Replication / Sending Servers", Desc: "Sets how far a replication slot may fall behind before it is lost."},
+	{Name: MaxSnapshotAge, Kind: Integer, Context: Sighup, Cluster: true, Unit: "s", Boot: "86400", Min: 1, Max: 1<<31 - 1, Category: catClient, Desc: "Sets how long an open transaction keeps the old versions that it can read."},
 	{Name: "spanlite.push_down", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables filtering and partial aggregation of rows on the leaseholders of their ranges.",
 		apply: func(v *Values, s string) { v.PushDown = s == "on" }},
 	{Name: "spanlite.run_user_code", Kind: Bool, Context: Superuser, Boot: "on", Category: catClient, Desc: "Allows user-defined functions and the CHECK constraints of domains to run.",
@@ -318,6 +321,12 @@ const (
 
 // MaxSlotAge is the name of the cluster setting that bounds the history that replication slots keep.
 const MaxSlotAge = "spanlite.max_slot_age"
+
+// MaxSnapshotAge is the name of the cluster setting that bounds the history that open transactions keep.
+const MaxSnapshotAge = "spanlite.max_snapshot_age"
+
+// StalenessLimit is the name of the setting with which an administrator permits stale reads.
+const StalenessLimit = "spanlite.staleness_limit"
 
 const (
 	// MaxPrepared is the name of the cluster setting that limits the number of prepared transactions.
@@ -366,7 +375,7 @@ type Values struct {
 	Fence            Fence
 	KeepAlive        KeepAlive
 	Timeouts         Timeouts
-	MaxStaleness     time.Duration
+	Staleness        Staleness
 	// TraceParent is the span of the client to which statements belong, unless their comments name one.
 	TraceParent kv.TraceParent
 	// NoRowSecurity makes queries fail if row-level security would filter their rows.
@@ -412,4 +421,10 @@ type Timeouts struct {
 	IdleInTransaction, IdleSession time.Duration
 	// Sender is the time after which a replication stream to a silent client ends.
 	Sender time.Duration
+}
+
+// Staleness has the settings for reads of old snapshots.
+type Staleness struct {
+	// Wanted is spanlite.max_staleness. Limit bounds it for roles that may not read the past.
+	Wanted, Limit time.Duration
 }

@@ -1,0 +1,103 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/server/retention"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/settings"
+)
+
+// Reclaimed is the result of AdminClient.Reclaim.
+type Reclaimed struct {
+	// Ranges is the number of ranges that have given up history. Bytes is the size of the removed versions in one replica, before
+	// compression.
+	Ranges int   `json:"ranges"`
+	Bytes  int64 `json:"bytes"`
+	// UpTo is the time up to which these ranges can no longer be read.
+	UpTo time.Time `json:"up_to"`
+	// HeldBy names the reader that still needs the versions after UpTo. It is empty if the request has determined UpTo.
+	HeldBy string `json:"held_by,omitempty"`
+}
+
+// Reclaim removes the old versions of rows that are older than keep, without waiting for the GC TTL. It spares the versions that open
+// transactions, backups, change feeds, slots and branches need.
+func (c *AdminClient) Reclaim(ctx context.Context, keep time.Duration) (Reclaimed, error) {
+	return adminCall[Reclaimed](ctx, c, callRangeReclaim, keep)
+}
+
+// reclaimPause lets the short transactions end that have begun before a reclaim.
+const reclaimPause = time.Second
+
+func (a *admin) handleReclaim(ctx context.Context, keep time.Duration) (r Reclaimed, err error) {
+	if keep < 0 {
+		return r, errors.New("the time to keep must not be negative")
+	}
+	a.node.auditAction("range reclaim", keep)
+	// The first offset includes the last commits of a node whose clock is ahead. After the second, no node takes a snapshot below upTo.
+	upTo := a.clock.Now().Add(a.cfg.MaxOffset - keep)
+	if err := kv.Sleep(ctx, 2*a.cfg.MaxOffset+reclaimPause); err != nil {
+		return r, err
+	}
+	if s := a.oldestSnapshot(ctx); s != nil && s.ReadsFrom().Before(upTo.Time()) {
+		upTo, r.HeldBy = hlc.FromMicros(s.ReadsFrom().UnixMicro()).Prev(), fmt.Sprintf("the transaction of the session with the PID %d", s.PID)
+	}
+	protected, err := liveness.Protected(ctx, a.dist, a.clock.Time().Now())
+	if err != nil {
+		return r, err
+	}
+	if protected != 0 && protected <= upTo {
+		upTo = protected.Prev()
+		if r.HeldBy == "" {
+			r.HeldBy = "a backup, a change feed, a replication slot, or a long transaction that has just ended"
+		}
+	}
+	r.UpTo = upTo.Time()
+	var ranges []*kv.RangeDescriptor
+	if err := a.store.Directory(ctx, func(d *kv.RangeDescriptor) bool { ranges = append(ranges, d); return true }); err != nil {
+		return r, err
+	}
+	var errs []error // one range without a quorum must not keep the others from freeing their space
+	for _, d := range ranges {
+		reply, err := store.AskLeader(ctx, d, &store.AdminRequest{Verb: store.VerbReclaim, Range: d.RangeID, Threshold: upTo}, a.adminAt)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", d.RangeID, err))
+		} else if reply.Versions > 0 {
+			r.Ranges, r.Bytes = r.Ranges+1, r.Bytes+reply.Bytes
+		}
+	}
+	if len(errs) > 0 {
+		return r, fmt.Errorf("%d of %d ranges have failed, so repeat the command; the first is %w", len(errs), len(ranges), errs[0])
+	}
+	return r, nil
+}
+
+// oldestSnapshot returns the session of the cluster with the oldest protected snapshot, or nil. It skips nodes that do not answer.
+func (c *cluster) oldestSnapshot(ctx context.Context) *observe.Activity {
+	return retention.Oldest(fromAll(ctx, c, c.sql.Activities(), callSessions, none{}), c.clock.Time().Now().Add(-c.snapshotAgeMax()))
+}
+
+// snapshotAgeMax returns the setting spanlite.max_snapshot_age.
+func (c *cluster) snapshotAgeMax() time.Duration {
+	stored := catalog.SystemSetting(c.catalog.Snapshot().ByID(catalog.ClusterSettings), settings.MaxSnapshotAge)
+	return settings.Age(settings.MaxSnapshotAge, stored)
+}
+
+// protectSnapshots keeps the versions that the transactions of this node can read, until ctx ends.
+func (c *cluster) protectSnapshots(ctx context.Context, log *slog.Logger) {
+	p := retention.Protector{
+		Node: c.identity.Node, Sender: c.dist, TTL: c.cfg.GCTTL, Sessions: c.sql.Activities, AgeMax: c.snapshotAgeMax, Now: c.cfg.Time.Now,
+	}
+	p.Run(ctx, func(err error) {
+		log.Info("the old versions that open transactions need cannot be protected now; the node tries again", "error", err)
+	})
+}

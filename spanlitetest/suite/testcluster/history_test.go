@@ -1,0 +1,163 @@
+package testcluster
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
+)
+
+// These tests show which old versions a cluster keeps, and when it gives their space back.
+
+func withGCTTL(nodes int, ttl time.Duration) cluster.Options {
+	return cluster.Options{Nodes: nodes, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = ttl }}
+}
+
+// storedMB returns the size of all versions on a node.
+func storedMB(c *cluster.Cluster, node int) (size int64) {
+	for _, r := range c.Node(node).Store().Infos() {
+		size += r.Bytes
+	}
+	return size >> 20
+}
+
+// TestFewLargeVersionsAreCollected deletes rows that are a small part of a range by their number, and most of it by their size.
+func TestFewLargeVersionsAreCollected(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, withGCTTL(1, 20*time.Second))
+		s := connect(t, c, 1)
+		exec(t, s, `CREATE TABLE small AS SELECT generate_series(1, 5000) i;
+			CREATE TABLE large AS SELECT repeat(md5(i::text), 32768) FROM generate_series(1, 4) i`)
+		exec(t, s, "DELETE FROM large")
+		require.EqualValues(t, 4, storedMB(c, 1))
+		within(t, 3*time.Minute, func() bool { return storedMB(c, 1) == 0 })
+	})
+}
+
+// TestOpenSnapshotsKeepTheirVersions reads through one node while the leaseholder collects garbage.
+func TestOpenSnapshotsKeepTheirVersions(t *testing.T) {
+	for name, begin := range map[string]string{
+		"own":  "BEGIN ISOLATION LEVEL REPEATABLE READ",
+		"past": "BEGIN AS OF SYSTEM TIME '-10s'",
+	} {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c := cluster.Start(t, withGCTTL(2, 20*time.Second))
+				writer, reader := connect(t, c, 1), connect(t, c, 2)
+				exec(t, writer, "ALTER SYSTEM SET spanlite.max_snapshot_age = '100s'")
+				exec(t, writer, "CREATE TABLE t AS SELECT 'old' v")
+				time.Sleep(11 * time.Second)
+				exec(t, reader, begin+"; SELECT 1")
+				exec(t, writer, "UPDATE t SET v = 'new'")
+				collect := func(after time.Duration) {
+					time.Sleep(after)
+					ranges, err := Ranges(t.Context(), c, 1)
+					require.NoError(t, err)
+					for _, r := range ranges {
+						_, _, err := c.Node(int(r.Leaseholder)).Store().AdminGC(t.Context(), r.Range)
+						require.NoError(t, err)
+					}
+				}
+				collect(70 * time.Second)
+				require.Equal(t, "old", exec(t, reader, "TABLE t")[0][0])
+				require.Contains(t, strings.Join(problems(t, c, 1), "\n"), "gc-held")
+				collect(40 * time.Second)
+				_, err := reader.Exec(t.Context(), "TABLE t")
+				require.Equal(t, "22023", SQLState(err), "beyond the limit")
+			})
+		})
+	}
+}
+
+// TestReclaim frees dropped data long before the GC TTL, but not while a transaction can read it.
+func TestReclaim(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		s, reader := connect(t, c, 1), connect(t, c, 2)
+		replicated(t, c, 1)
+		reclaim := func(keep time.Duration) (r server.Reclaimed) {
+			require.NoError(t, Admin(c, 3, func(a *server.AdminClient) (err error) {
+				r, err = a.Reclaim(t.Context(), keep)
+				return err
+			}))
+			return r
+		}
+		exec(t, s, `CREATE TABLE kept AS SELECT 'old' v; CREATE TABLE dropped AS SELECT repeat(md5(i::text), 32768) FROM generate_series(1, 2) i;
+			CREATE TABLE truncated AS TABLE dropped`)
+		exec(t, reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+		exec(t, s, "UPDATE kept SET v = 'new'; DROP TABLE dropped; TRUNCATE truncated")
+
+		held := reclaim(0)
+		require.Zero(t, held.Bytes)
+		require.Contains(t, held.HeldBy, exec(t, reader, "SELECT pg_backend_pid()")[0][0])
+		require.Equal(t, "old", exec(t, reader, "TABLE kept")[0][0])
+		exec(t, reader, "COMMIT")
+		require.Zero(t, reclaim(time.Hour).Bytes)
+		require.NotContains(t, strings.Join(problems(t, c, 1), "\n"), "history-lost")
+
+		require.EqualValues(t, 4, reclaim(0).Bytes>>20)
+		eventually(t, func() bool { return storedMB(c, 1)+storedMB(c, 2)+storedMB(c, 3) == 0 })
+		require.Equal(t, "new", exec(t, s, "TABLE kept")[0][0])
+		require.Error(t, try(t, c, 1, "UNDROP TABLE dropped"))
+		eventually(t, func() bool { return strings.Contains(strings.Join(problems(t, c, 1), "\n"), "history-lost") })
+		eventually(t, func() bool {
+			return len(exec(t, s, "SELECT 1 FROM spanlite_events WHERE kind = 'disk' AND message LIKE 'old versions are removed%'")) > 0
+		})
+	})
+}
+
+// TestSizeAfterTruncate checks that the estimated size follows the statements that replace all rows.
+func TestSizeAfterTruncate(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{Nodes: 2})
+		s, other := connect(t, c, 1), connect(t, c, 2)
+		exec(t, s, "CREATE TABLE t AS SELECT generate_series(1, 2000) i; CREATE MATERIALIZED VIEW v AS TABLE t; ANALYZE")
+		isEmpty := func(s *Session, table string) bool {
+			return exec(t, s, "SELECT pg_table_size('"+table+"') + bytes FROM spanlite_tables WHERE name = '"+table+"'")[0][0] == "0"
+		}
+		exec(t, other, "TABLE t")
+		eventually(t, func() bool { return !isEmpty(other, "t") })
+		exec(t, s, "BEGIN; TRUNCATE t; ROLLBACK")
+		require.False(t, isEmpty(s, "t"))
+		exec(t, s, "BEGIN; INSERT INTO t VALUES (0); TRUNCATE t; COMMIT; REFRESH MATERIALIZED VIEW v")
+		require.True(t, isEmpty(s, "t"))
+		require.True(t, isEmpty(s, "v"))
+		within(t, time.Minute, func() bool { return isEmpty(other, "t") })
+	})
+}
+
+// TestStalenessNeedsPermission deletes a key that a SECURITY DEFINER function and a policy read.
+func TestStalenessNeedsPermission(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
+		root := connect(t, c, 1)
+		exec(t, root, `CREATE ROLE app; CREATE TABLE keys AS SELECT 'k' k; CREATE TABLE doc AS SELECT 'secret' body; GRANT SELECT ON keys, doc TO app;
+			CREATE FUNCTION valid() RETURNS bool SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN RETURN EXISTS (TABLE keys); END';
+			ALTER TABLE doc ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON doc USING (EXISTS (TABLE keys))`)
+		time.Sleep(2 * time.Minute)
+		exec(t, root, "DELETE FROM keys")
+		time.Sleep(10 * time.Second)
+		accepted := func(limit string) (times int) {
+			s := connect(t, c, 1)
+			exec(t, s, "SET spanlite.staleness_limit = '"+limit+"'; SET spanlite.max_staleness = '1min'; SET ROLE app")
+			for _, query := range []string{
+				"SELECT 1 FROM doc",
+				"BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SELECT 1 WHERE valid()",
+				"BEGIN READ ONLY; SELECT 1 WHERE valid()",
+			} {
+				times += len(exec(t, s, query))
+				exec(t, s, "ROLLBACK")
+			}
+			_, err := s.Exec(t.Context(), "SET spanlite.staleness_limit = '1min'")
+			require.Equal(t, "42501", SQLState(err))
+			return times
+		}
+		require.Zero(t, accepted("0"))
+		require.Zero(t, accepted("5s"))
+		require.NotZero(t, accepted("1min"))
+	})
+}
