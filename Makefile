@@ -7,25 +7,25 @@ COMMIT ?= $(shell git rev-parse --short=10 HEAD 2>/dev/null)
 VERSION = $(shell sed -n 's/^const release = "\(.*\)"/\1/p' server/version.go)
 MAINTAINER ?= $(shell git log -1 --format='%an <%ae>')
 GOVULNCHECK ?= $(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0
-SIM_SEED ?= 1000
-SIM_RUNS ?= 200
-SIM_SECONDS ?= 60
+MINUTES ?= 30
 SIM_TEST ?= TestRandom
 # Only the command line sets LINES. In the environment, it is the height of the terminal.
 LINES =
 # The suites that take minutes each, or need other programs than Go.
 LONG_SUITES = clienttest crashtest difftest sim testcluster
-# The packages in which -short leaves something out.
-SHORTENED = $(sort $(dir $(shell grep -rl --include='*_test.go' 'testing.Short()' .)))
+# The other packages in which -short leaves something out, and the tests that it shortens.
+SHORTENED = $(filter-out $(LONG_SUITES:%=./spanlitetest/suite/%/),$(sort $(dir $(shell grep -rl --include='*_test.go' 'testing.Short()' .))))
+SHORTENED_TESTS = ^($(shell awk -f .ci/shortened.awk $(SHORTENED:%=%*_test.go) | sort -u | paste -sd '|' -))$$
 # All targets compile with the same flags, so each package is compiled once, also for other clones.
 # Debugging information would slow down the compiler and the linker. Profiles and stack traces do not need it.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 # Like go test, and ends with each skipped test and its reason. It leaves vet to make lint, because vet would check all dependencies again.
 TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off
-# Tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay).
-SEEDED_TEST = $(GO) run ./spanlitetest/suite/sim/overlay bin/overlay && $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
+# The flags for tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay). Mutations are off until a test
+# activates one, so sim, mutations and soak share one build.
+SEEDED = -overlay bin/overlay/overlay.json -tags seeded,mutation
 
-.PHONY: build help run version release test test-long lint difftest pgregress isolation frameworks upgradetest fixture fuzz sim mutations bench clients console generate clean
+.PHONY: build help run version release test test-long lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak sim mutations bench clients console generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -47,7 +47,8 @@ test:             ## the tests of each package, and the SQL logic tests; lists t
 	$(TEST) -short -p 4 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
 
 test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
-	$(TEST) -p 4 -timeout 50m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)
+	$(TEST) -p 4 -timeout 50m $(LONG_SUITES:%=./spanlitetest/suite/%/...)
+	$(TEST) -p 4 -timeout 20m -run '$(SHORTENED_TESTS)' $(SHORTENED)
 	$(TEST) -race -tags invariants -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
 
 lint:             ## gofmt, vet, staticcheck, govulncheck; shares its compiled packages with test
@@ -56,8 +57,8 @@ lint:             ## gofmt, vet, staticcheck, govulncheck; shares its compiled p
 	@if $(GOVULNCHECK) -version 2>/dev/null | grep -q '^DB updated'; then $(GOVULNCHECK) $(PKGS); \
 	else echo "govulncheck is skipped, because it or its database cannot be fetched"; fi
 
-difftest:         ## against PostgreSQL 18: all files, TPC-H, and 100,000 random queries
-	SPANLITE_DIFFTEST_QUERIES=100000 $(GO) test -count=1 -timeout 60m -v ./spanlitetest/suite/difftest
+difftest:         ## the comparisons with PostgreSQL 18, which are a part of test-long
+	$(TEST) -count=1 -timeout 30m ./spanlitetest/suite/difftest
 
 pgregress:        ## the regression suite of PostgreSQL 18, from PGSOURCE or the distribution; differences in bin/pgregress.txt
 	@mkdir -p bin
@@ -85,12 +86,17 @@ fuzz:             ## every fuzz target for FUZZTIME, with checks of unsafe point
 	    echo "== $$pkg $$target"; $(GO) test -gcflags=all=-d=checkptr -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) $$pkg || exit 1; \
 	  done; done
 
-sim:              ## simulated clusters that a seed reproduces: SIM_RUNS seeds from SIM_SEED, of SIM_SECONDS each
-	export SPANLITE_SIM_SEED=$(SIM_SEED) SPANLITE_SIM_RUNS=$(SIM_RUNS) SPANLITE_SIM_SECONDS=$(SIM_SECONDS) && \
-	$(SEEDED_TEST) -tags seeded -run $(SIM_TEST) ./spanlitetest/suite/sim
+overlay:
+	@$(GO) run ./spanlitetest/suite/sim/overlay bin/overlay
 
-mutations:        ## builds that lack one protection each: the checkers must notice
-	$(SEEDED_TEST) -tags seeded,mutation -run 'TestSameCourse|TestMutations/$(MUTATIONS)' ./spanlitetest/suite/sim ./spanlitetest/suite/sim/interleave
+soak: overlay     ## all generators and checkers with fresh seeds for MINUTES; CHECKERS selects some, SEED repeats a finding
+	@$(GO) run ./spanlitetest/suite/soak/runner -minutes=$(MINUTES) -checkers='$(value CHECKERS)' -seed=$(or $(SEED),0) -seeded='$(SEEDED)'
+
+sim: overlay      ## one simulated cluster, exactly as SEED has determined it; FLAGS=-log=file writes the logs of its nodes
+	$(GO) test $(SEEDED) -vet=off -count=1 -timeout 0 -v -run '^$(SIM_TEST)$$' ./spanlitetest/suite/sim -soak.seed=$(or $(SEED),1) $(FLAGS)
+
+mutations: overlay ## builds that lack one protection each: the checkers must notice
+	$(GO) test $(SEEDED) -vet=off -count=1 -timeout 0 -v -run 'TestSameCourse|TestMutations/$(MUTATIONS)' ./spanlitetest/suite/sim ./spanlitetest/suite/sim/interleave $(FLAGS)
 
 bench: $(if $(SPANLITE),,build) ## Spanlite and PostgreSQL 18 in turn, on the lines that match LINES (docs/benchmarks.md)
 	@$(GO) build -o bin/bench ./cmd/bench

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // These tests run groups with one replica. They check that a commit runs on the proposer's goroutine, survives a crash at any
@@ -104,8 +105,8 @@ func TestSoloConcurrent(t *testing.T) {
 
 // TestSoloCrash crashes at random moments. After recovery, each acknowledged command must be applied exactly once and in order.
 func TestSoloCrash(t *testing.T) {
-	for seed := range 40 {
-		rng := rand.New(rand.NewPCG(uint64(seed), 1))
+	soak.Rounds(t, 40, func(t *testing.T, seed uint64) {
+		rng := rand.New(rand.NewPCG(seed, 1))
 		fs := vfs.NewCrashableMem()
 		m := newList(fs)
 		var acked []string
@@ -131,9 +132,9 @@ func TestSoloCrash(t *testing.T) {
 			m.fs = fs
 		}
 		h, _ := openSolo(t, fs, m)
-		require.Equal(t, acked, m.list(), "seed %d", seed)
+		require.Equal(t, acked, m.list())
 		require.NoError(t, h.Close())
-	}
+	})
 }
 
 func BenchmarkSoloPropose(b *testing.B) {

@@ -3,10 +3,8 @@ package spanlitetest_test
 import (
 	"database/sql"
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/spanlitetest"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // migrate creates tables as an application would, with keys, indexes and some rows.
@@ -69,13 +68,10 @@ func TestManyDatabasesAtOnce(t *testing.T) {
 	ended.Wait()
 }
 
-// TestMemoryIsLevel runs SPANLITE_MEMORY_TESTS tests, and compares the heap in the last third with that in the first. It
+// TestMemoryIsLevel runs -soak.size tests, and compares the heap in the last third with that in the first. It
 // compares medians, because the heap rises and falls with the collection of old versions.
 func TestMemoryIsLevel(t *testing.T) {
-	tests, _ := strconv.Atoi(os.Getenv("SPANLITE_MEMORY_TESTS"))
-	if tests < 1000 {
-		t.Skip("set SPANLITE_MEMORY_TESTS to 1000 or more")
-	}
+	tests := max(soak.RequireSize(t), 1000)
 	template := spanlitetest.NewTemplate(func(db *sql.DB) error { return migrate(db, 20) })
 	var heapMB []uint64
 	for i := 1; i <= tests; i++ {

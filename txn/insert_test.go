@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -20,7 +21,7 @@ import (
 // background. Some answers to writes are lost.
 func TestInsert(t *testing.T) {
 	ctx := t.Context()
-	for seed := range uint64(30) {
+	soak.Rounds(t, 30, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		c := newCluster(t, txn.Config{BufferBytesMax: 500}, "k100")
 		var batches atomic.Int64
@@ -58,7 +59,7 @@ func TestInsert(t *testing.T) {
 					if err = tx.Insert(ctx, key(k), []byte(loaded[k])); err == nil && !duplicate && rng.IntN(5) == 0 {
 						got, err := all(ctx, tx, "a", "z", txn.ScanOptions{})
 						require.NoError(t, err)
-						require.Equal(t, len(loaded), strings.Count(got, "="), "seed %d", seed)
+						require.Equal(t, len(loaded), strings.Count(got, "="))
 					}
 				}
 				if err == nil {
@@ -76,9 +77,9 @@ func TestInsert(t *testing.T) {
 			}
 			require.NoError(t, tx.Commit(ctx))
 			tx.Close()
-			require.Equal(t, text(), c.now("a", "z"), "seed %d", seed)
+			require.Equal(t, text(), c.now("a", "z"))
 		}
-	}
+	})
 }
 
 // TestInsertMeetsOthers inserts a key that another transaction has written. The outcome of that transaction decides.

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -27,7 +28,7 @@ func TestUpdatesAndViews(t *testing.T) {
 		}
 		return s
 	}
-	for seed := range uint64(40) {
+	soak.Rounds(t, 40, func(t *testing.T, seed uint64) {
 		ctx, random := t.Context(), rand.New(rand.NewPCG(seed, 0))
 		c := newCluster(t, txn.Config{BufferBytesMax: 150 + 100*int64(seed%5)}, "c")
 		c.put("a", "11")
@@ -77,8 +78,8 @@ func TestUpdatesAndViews(t *testing.T) {
 		}
 		require.NoError(t, tx.Commit(ctx))
 		tx.Close()
-		require.Equal(t, text(rows), c.now("a", "z"), "seed %d", seed)
-	}
+		require.Equal(t, text(rows), c.now("a", "z"))
+	})
 }
 
 func release(tx *txn.Txn, s txn.Savepoint, v *txn.View) {

@@ -18,6 +18,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/rowcache"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // This file compares reads with a model that keeps all versions in a map. Both receive the same random history of writes,
@@ -156,9 +157,7 @@ func eitherCursor(rng *rand.Rand, e *storage.Engine) *Cursor {
 }
 
 func TestAgainstModel(t *testing.T) {
-	for seed := range uint64(30) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { runModel(t, seed, 400) })
-	}
+	soak.Rounds(t, 30, func(t *testing.T, seed uint64) { runModel(t, seed, 400) })
 }
 
 func runModel(t *testing.T, seed uint64, steps int) {

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestPins writes random versions in a table and drops it. Garbage collection must not change what the pins and later readers see. It
@@ -18,7 +19,7 @@ import (
 func TestPins(t *testing.T) {
 	const table, keyCount, end = 20000, 8, hlc.Timestamp(100)
 	span := keys.Span{Start: keys.TablePrefix(nil, table), End: keys.TablePrefix(nil, table+1)}
-	for seed := range uint64(50) {
+	soak.Rounds(t, 50, func(t *testing.T, seed uint64) {
 		rng, e := rand.New(rand.NewPCG(seed, 2)), testEngine(t)
 		var stats Stats
 		commit := func(fn func(*Cursor, *storage.Batch) error) {
@@ -63,10 +64,10 @@ func TestPins(t *testing.T) {
 			g, err := FindGarbage(e, span.Start, span.End, threshold, pins, 1000)
 			require.NoError(t, err)
 			commit(func(c *Cursor, w *storage.Batch) error { return CollectGarbage(c, w, g.Keys, &stats) })
-			require.Equal(t, before, read(), "seed %d", seed)
+			require.Equal(t, before, read())
 			actual, err := ComputeStats(e, span.Start, span.End)
 			require.NoError(t, err)
-			require.Equal(t, actual, stats, "seed %d", seed)
+			require.Equal(t, actual, stats)
 			_, dropped, err := FindDropped(e, span.Start, span.End, threshold, pins)
 			require.NoError(t, err)
 			require.Equal(t, pins == nil, dropped)
@@ -76,5 +77,5 @@ func TestPins(t *testing.T) {
 		require.LessOrEqual(t, stats.Versions, int64(keyCount*(len(pins)+1)))
 		collect(end+1, nil)
 		require.Zero(t, stats.Versions)
-	}
+	})
 }

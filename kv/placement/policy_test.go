@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // located returns the stores for lines such as "region=eu 1 2 3".
@@ -165,7 +166,7 @@ func satisfiable(stores []Store, policy Policy) bool {
 // TestRandomPolicies gives random policies to the ranges of random clusters, with balance turned on. The moves must end, no move may
 // reduce redundancy, and each range must conform if any placement does.
 func TestRandomPolicies(t *testing.T) {
-	for seed := range uint64(150) {
+	soak.Rounds(t, 150, func(t *testing.T, seed uint64) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		var stores []Store
 		for i := range 5 + rnd.IntN(5) {
@@ -203,5 +204,5 @@ func TestRandomPolicies(t *testing.T) {
 				require.False(t, possible, "seed %d: %+v: %v", seed, r.Policy.text, err)
 			}
 		}
-	}
+	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // deadState is what an iterator sees: the newest version of each key, and the newest range tombstone.
@@ -29,7 +30,7 @@ func deadKey(i int) keys.Key { return keys.Key(fmt.Sprintf("\x10%02d", i)) }
 func TestDeadSpans(t *testing.T) {
 	const n = 40
 	found := 0
-	for seed := range uint64(20) {
+	soak.Rounds(t, 20, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		e := open(t, vfs.NewMem())
 		type scan struct {
@@ -104,7 +105,7 @@ func TestDeadSpans(t *testing.T) {
 		for _, s := range scans {
 			require.NoError(t, s.it.Close())
 		}
-	}
+	})
 	require.Greater(t, found, 1000)
 }
 

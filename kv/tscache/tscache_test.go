@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 func k(i int) keys.Key { return keys.Key(fmt.Sprintf("k%05d", i)) }
@@ -24,7 +25,7 @@ type read struct {
 // TestAgainstModel compares the cache with a model that forgets nothing. The cache must never return a timestamp below the latest
 // read. If it also returns a transaction, no other transaction may have read at a higher timestamp.
 func TestAgainstModel(t *testing.T) {
-	for seed := range uint64(20) {
+	soak.Rounds(t, 20, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		nKeys := []int{20, 2000, 50000}[seed%3]
 		c := New(5)
@@ -90,7 +91,7 @@ func TestAgainstModel(t *testing.T) {
 			})
 		}
 		require.Equal(t, mark{}, below)
-	}
+	})
 }
 
 // TestPrefixReads compares the cache with a list of all reads, for random spans of which many are prefixes.

@@ -17,6 +17,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 func open(t testing.TB, fs vfs.FS, segment int64) *Log {
@@ -111,9 +112,7 @@ func TestReclaim(t *testing.T) {
 // TestCrash appends, truncates, resets and removes at random. It crashes at random moments, and a part of the unsynced data
 // survives. For each group, the recovered log must be equal to a state of the model at or after the last sync.
 func TestCrash(t *testing.T) {
-	for seed := range uint64(30) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { testCrash(t, seed) })
-	}
+	soak.Rounds(t, 30, testCrash)
 }
 
 type model struct {

@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // These tests check recovery. Synced data survives a crash at any moment, damage is reported with its place, and files are freed
@@ -477,7 +478,7 @@ func sameLog(g *Group, history []expectedGroup) error {
 // TestCrashes writes at random and crashes at random points, many times. Everything that Sync has acknowledged must be there (L1)
 // and without gaps (L3), also after segments were freed and recycled (L4).
 func TestCrashes(t *testing.T) {
-	for seed := range uint64(60) {
+	soak.Rounds(t, 60, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		fs := vfs.NewCrashableMem()
 		// history[id] has the states of a group since the last sync. The first one is durable.
@@ -555,7 +556,7 @@ func TestCrashes(t *testing.T) {
 			require.NoError(t, l.Close())
 			fs = crashed
 		}
-	}
+	})
 }
 
 func TestUnknownVersionIsNotOverwritten(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 var (
@@ -121,9 +122,9 @@ func scan(t *testing.T, s *Snapshot, span keys.Span, each func()) (map[string]st
 	return rows, err
 }
 
-func TestSnapshotsAgreeWithHistory(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+func TestSnapshotsAgreeWithHistory(t *testing.T) { soak.Rounds(t, 1, testSnapshotsAgreeWithHistory) }
+
+func testSnapshotsAgreeWithHistory(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	h, l := randomHistory(rng, 60), create(t, t.TempDir(), testKey)
 	for _, layer := range []Layer{layer(Full, 0, 5), layer(Incremental, 5, 20), layer(Incremental, 15, 25), layer(Full, 0, 32)} {

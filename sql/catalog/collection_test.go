@@ -15,6 +15,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -366,7 +367,7 @@ func shape(t *types.T) string {
 }
 
 func TestCollectionAgainstModel(t *testing.T) {
-	for seed := range uint64(60) {
+	soak.Rounds(t, 60, func(t *testing.T, seed uint64) {
 		h := newHarness(t, seed)
 		for range 40 {
 			var undo func()
@@ -397,7 +398,7 @@ func TestCollectionAgainstModel(t *testing.T) {
 				require.Equal(t, contents(loaded), contents(h.peer.snapshot), "seed %d: refreshed", seed)
 			}
 		}
-	}
+	})
 }
 
 // TestLookupBeyondSnapshot checks that a name created by another node is found before this node's snapshot contains it.

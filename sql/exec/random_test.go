@@ -2,7 +2,6 @@ package exec_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -12,16 +11,15 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/plan/opt"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
-var (
-	randomSeed    = flag.Uint64("random-seed", 1, "seed of TestRandomQueries")
-	randomQueries = flag.Int("random-queries", 150, "number of queries of TestRandomQueries")
-)
+// randomQueries is the number of queries in a round of TestRandomQueries.
+const randomQueries = 150
 
 // querygen generates random queries over three small tables with many NULLs and duplicates.
 type querygen struct {
@@ -173,8 +171,10 @@ func (g *querygen) setup() []string {
 
 // TestRandomQueries runs random queries under several planner configurations, which must all return the same rows. With -pg,
 // PostgreSQL must return them as well.
-func TestRandomQueries(t *testing.T) {
-	g := &querygen{r: rand.New(rand.NewPCG(*randomSeed, 7))}
+func TestRandomQueries(t *testing.T) { soak.Rounds(t, 1, testRandomQueries) }
+
+func testRandomQueries(t *testing.T, seed uint64) {
+	g := &querygen{r: rand.New(rand.NewPCG(seed, 7))}
 	db := newTestDB()
 	ctx := context.Background()
 	var conn *pgconn.PgConn
@@ -196,7 +196,7 @@ func TestRandomQueries(t *testing.T) {
 	}
 	configs := []opt.Methods{{}, {HashJoin: true}, {MergeJoin: true}, {NestLoop: true}, {IndexScan: true}, {HashJoin: true, NestLoop: true}, {HashJoin: true, NestLoop: true, IndexScan: true},
 		{HashJoin: true, NestLoop: true, Sort: true, HashAgg: true}, {HashJoin: true, MergeJoin: true, IndexScan: true}, {Memoize: true}}
-	for range *randomQueries {
+	for range randomQueries {
 		q := g.query()
 		want := ""
 		for i, m := range configs {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 var naive = flag.Bool("naive", false, "test the service that has the bug")
@@ -44,7 +45,7 @@ func balance(t *testing.T, db *sql.DB, name string) (amount int) {
 	return amount
 }
 
-// TestSeedFindsAndRepeatsTheBug runs TestPaysOnce with the bug, and then the command that it prints. SPANLITE_PAYMENT_REPEATS is
+// TestSeedFindsAndRepeatsTheBug runs TestPaysOnce with the bug, and then the command that it prints. -soak.size is
 // the number of repetitions.
 func TestSeedFindsAndRepeatsTheBug(t *testing.T) {
 	run := func(pattern string, count int) string {
@@ -58,12 +59,7 @@ func TestSeedFindsAndRepeatsTheBug(t *testing.T) {
 	require.NotEmpty(t, command, out)
 	require.NotEmpty(t, paid, out)
 
-	count := 2
-	if text := os.Getenv("SPANLITE_PAYMENT_REPEATS"); text != "" {
-		var err error
-		count, err = strconv.Atoi(text)
-		require.NoError(t, err)
-	}
+	count := soak.Size(2)
 	repeated := strings.Count(run(command[1], count), paid)
 	t.Logf("%s has paid the same wrong sum in %d of %d runs", command[1], repeated, count)
 	require.GreaterOrEqual(t, 100*repeated, 95*count)

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server/objectstore/s3test"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestRestoreToAnySecond runs TPC-B on three nodes while a schedule makes a full backup and incremental ones, and archives
@@ -22,13 +23,13 @@ import (
 // In each restored cluster the sums must agree, and the history must match the log of the clients. The location is encrypted, and is
 // in MinIO if that is installed.
 //
-// SPANLITE_BACKUP_MINUTES selects the full size: an incremental backup every minute, and 20 restores.
+// -soak.size is a number of minutes, and selects the full size: an incremental backup every minute, and 20 restores.
 func TestRestoreToAnySecond(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: runs a load for some seconds")
 	}
 	length, recurring, archive, accounts, restores := 8*time.Second, "@every 3s", "1s", 1000, 3
-	if minutes := envNumber(t, "SPANLITE_BACKUP_MINUTES", 0); minutes > 0 {
+	if minutes := soak.Size(0); minutes > 0 {
 		length, recurring, archive, accounts, restores = time.Duration(minutes)*time.Minute, "@every 1m", "2s", 400_000, 20
 	}
 	location, keyFile := filepath.Join(t.TempDir(), "backups"), filepath.Join(t.TempDir(), "key")

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server/changefeed/feedtest"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestChangefeedLosesNodes runs two feeds under load, and kills the nodes that run them. One feed writes files. The other has a
@@ -50,7 +51,7 @@ func TestChangefeedLosesNodes(t *testing.T) {
 		})
 	}
 	catchUp(c.nodes[0])
-	for round := range envNumber(t, "SPANLITE_FEED_KILLS", 2) {
+	for round := range soak.Size(2) {
 		var owner int
 		c.eventually(time.Minute, "the node of a job", func() error {
 			return c.nodes[0].query("SELECT node FROM spanlite_jobs WHERE job = "+strconv.Itoa(jobs[round%2]), &owner)

@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +19,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // binary builds cmd/spanlite once per test process.
@@ -45,18 +46,7 @@ func TestMain(m *testing.M) {
 }
 
 // rounds returns how often a test repeats its faults.
-func rounds(t *testing.T) int { return envNumber(t, "SPANLITE_SOAK_ROUNDS", 1) }
-
-// envNumber returns the number in an environment variable, or otherwise if the variable is not set.
-func envNumber(t *testing.T, name string, otherwise int) int {
-	s := os.Getenv(name)
-	if s == "" {
-		return otherwise
-	}
-	n, err := strconv.Atoi(s)
-	require.NoError(t, err, name)
-	return n
-}
+func rounds() int { return soak.Size(1) }
 
 // cluster is a set of node processes.
 type cluster struct {

@@ -17,7 +17,7 @@ func TestCrashCluster(t *testing.T) {
 	defer l.stop()
 	l.awaitInserts(1000)
 
-	for round := range rounds(t) {
+	for round := range rounds() {
 		// In every other round, kill the leaseholder of the table. In the others, kill the nodes in turn.
 		victim := c.nodes[round%3]
 		if round%2 == 0 {

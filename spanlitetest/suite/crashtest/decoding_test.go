@@ -18,14 +18,17 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestSameChanges runs random transactions on a node and on PostgreSQL. Their slots must deliver the same changes.
-//
-// SPANLITE_DECODING_TRANSACTIONS is the number of transactions. SPANLITE_DECODING_SEED selects others.
-func TestSameChanges(t *testing.T) {
+func TestSameChanges(t *testing.T) { soak.Rounds(t, 1, testSameChanges) }
+
+func testSameChanges(t *testing.T, seed uint64) {
 	server := startOrigin(t)
-	count, seed := envNumber(t, "SPANLITE_DECODING_TRANSACTIONS", 400), envNumber(t, "SPANLITE_DECODING_SEED", 1)
+	count := soak.Size(400)
+	soak.Count(t, count, "transactions")
 	node := newCluster(t, 1).nodes[0]
 	node.awaitSQL(patience)
 	require.Empty(t, answer(node.url(), "ALTER SYSTEM SET max_prepared_transactions = 1"))
@@ -41,7 +44,7 @@ func TestSameChanges(t *testing.T) {
 	}
 	require.True(t, both(changeSchema))
 	require.True(t, both("CREATE PUBLICATION chosen FOR TABLE tree, note WITH (publish_via_partition_root)"))
-	g := changeGenerator{rand.New(rand.NewPCG(uint64(seed), 0)), slices.Concat(harmlessSchemaChanges, otherSchemaChanges), true, both}
+	g := changeGenerator{rand.New(rand.NewPCG(seed, 0)), slices.Concat(harmlessSchemaChanges, otherSchemaChanges), true, both}
 
 	// At first, only published tables are followed.
 	require.True(t, both("SELECT pg_create_logical_replication_slot('chosen', 'pgoutput')"))
@@ -170,11 +173,16 @@ func tupleText(kind byte, tuple *pglogrepl.TupleData) (text string) {
 // TestPostgresFollowsRandomChanges lets a PostgreSQL subscriber follow random transactions on all nodes, while nodes are killed. The
 // subscriber must apply each change without an error, and end with the same rows.
 //
-// SPANLITE_FOLLOW_KILLS is the number of kills, and SPANLITE_DECODING_TRANSACTIONS the minimum number of transactions.
+// -soak.size is the number of kills in a round.
 // SPANLITE_SUBSCRIBER_BIN is the folder of the subscriber's programs, which may have any version from 15 on.
 func TestPostgresFollowsRandomChanges(t *testing.T) {
+	soak.Rounds(t, 1, testPostgresFollowsRandomChanges)
+}
+
+func testPostgresFollowsRandomChanges(t *testing.T, seed uint64) {
 	server := startSubscriber(t)
-	kills, count := envNumber(t, "SPANLITE_FOLLOW_KILLS", 1), envNumber(t, "SPANLITE_DECODING_TRANSACTIONS", 200)
+	kills := soak.Size(1)
+	count := 200 * kills
 	f := &follower{t: t, c: newCluster(t, 3), server: server}
 	f.c.awaitReplicas(f.c.nodes[0], 3, "", patience)
 	const beat = "; CREATE TABLE beat (n int PRIMARY KEY)"
@@ -193,13 +201,13 @@ func TestPostgresFollowsRandomChanges(t *testing.T) {
 	defer wg.Wait()
 	defer stop()
 	for i, p := range f.c.nodes {
-		wg.Go(func() { changeRandomly(ctx, p, rand.New(rand.NewPCG(1, uint64(i))), &done) })
+		wg.Go(func() { changeRandomly(ctx, p, rand.New(rand.NewPCG(seed, uint64(i))), &done) })
 	}
 	for i := range kills {
 		for done.Load() < int64(count*(i+1)/kills) {
 			f.beat()
 		}
-		f.kill(i%2 == 0)
+		f.kill((seed+uint64(i))%2 == 1)
 	}
 	stop()
 	wg.Wait()
@@ -209,7 +217,8 @@ func TestPostgresFollowsRandomChanges(t *testing.T) {
 	for line := range strings.Lines(server.log()) {
 		require.NotRegexp(t, `conflict detected|violates|cannot truncate|did not find row|target relation`, line)
 	}
-	t.Logf("%d transactions, %d kills", done.Load(), kills)
+	soak.Count(t, int(done.Load()), "transactions")
+	soak.Count(t, kills, "kills")
 }
 
 // changeRandomly runs transactions on a node until ctx ends, and counts them. It connects again when the node has been killed.

@@ -21,8 +21,8 @@
 //
 // # Running it
 //
-// `go test ./spanlitetest/suite/crashtest` runs one short round of each test. SPANLITE_SOAK_ROUNDS is the number of rounds.
+// `go test ./spanlitetest/suite/crashtest` runs one short round of each test. -soak.size makes a test larger or longer.
 // -short skips the long tests. With -v, the log has the measured times, such as gaps and recovery times.
 //
-// Some tests run only on request, such as TestRandomKills and TestManyRanges. CONTRIBUTING.md lists their variables.
+// Some tests run only on request, such as TestRandomKills and TestManyRanges. CONTRIBUTING.md lists them.
 package crashtest

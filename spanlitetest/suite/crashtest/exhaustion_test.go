@@ -3,6 +3,7 @@ package crashtest
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"regexp"
@@ -20,30 +21,31 @@ import (
 
 // The limits of the node that TestExhaustion attacks.
 const (
-	victimSQLMemory  = 256 << 20
-	victimTempBytes  = 256 << 20
-	victimFiles      = 1024
-	victimMemoryMax  = 1600 << 20 // resident memory: cache, SQL memory, and the same amount of garbage
-	victimRecovery   = 10 * time.Second
-	longWindow       = 3 * time.Second
-	shortWindow      = 150 * time.Millisecond
-	longLatencyMax   = 200 * time.Millisecond // for the 99th percentile
-	shortLatencyMax  = 5 * time.Second        // for the slowest statement; long, because CI machines are shared
-	exhaustionEnvVar = "SPANLITE_EXHAUSTION"
+	victimSQLMemory = 256 << 20
+	victimTempBytes = 256 << 20
+	victimFiles     = 1024
+	victimMemoryMax = 1600 << 20 // resident memory: cache, SQL memory, and the same amount of garbage
+	victimRecovery  = 10 * time.Second
+	longWindow      = 3 * time.Second
+	shortWindow     = 150 * time.Millisecond
+	longLatencyMax  = 200 * time.Millisecond // for the 99th percentile
+	shortLatencyMax = 5 * time.Second        // for the slowest statement; long, because CI machines are shared
 )
+
+var longAttempts = flag.String("attempts", "", "a regular expression for the attempts of TestExhaustion that run in their long form")
 
 // TestExhaustion lets the role eve, which only owns a schema, try to use up a resource of the node. Each element of attempts is
 // one way. Meanwhile, other sessions run small statements. An attempt may succeed or end with an error. But the node must not end
 // or exceed its memory limit, and it must not delay or fail the other sessions. It must release the resources soon after the
 // attacker has left.
 //
-// By default, each attempt is short, and only very long delays fail the test. With SPANLITE_EXHAUSTION=1, each attempt runs for
-// some seconds, and percentiles are checked. SPANLITE_EXHAUSTION=REGEXP runs only the attempts with matching names.
+// By default, each attempt is short, and only very long delays fail the test. With -attempts=REGEXP, each matching attempt runs for
+// some seconds, and percentiles are checked.
 func TestExhaustion(t *testing.T) {
 	if testing.Short() {
 		t.Skip("half a minute")
 	}
-	only := os.Getenv(exhaustionEnvVar)
+	only := *longAttempts
 	c := newCluster(t, 0, fmt.Sprintf("--max-sql-memory=%d", victimSQLMemory), fmt.Sprintf("--max-temp-storage=%d", victimTempBytes))
 	p := c.add()
 	p.filesMax = victimFiles
@@ -68,7 +70,7 @@ func TestExhaustion(t *testing.T) {
 	defer v.stop()
 
 	for _, a := range attempts {
-		if v.long && only != "1" && !regexp.MustCompile(only).MatchString(a.name) {
+		if v.long && !regexp.MustCompile(only).MatchString(a.name) {
 			continue
 		}
 		v.try(a)

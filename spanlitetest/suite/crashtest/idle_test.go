@@ -12,14 +12,12 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestIdleRanges creates many ranges and measures the node while it is idle. It must use less than a twentieth of a processor.
 func TestIdleRanges(t *testing.T) {
-	ranges := 1000
-	if os.Getenv("SPANLITE_SOAK_ROUNDS") != "" {
-		ranges = 10_000
-	}
+	ranges := soak.Size(1000)
 	c := newCluster(t, 1)
 	p := c.nodes[0]
 	admin, err := server.NewAdminClient(p.listen, "")

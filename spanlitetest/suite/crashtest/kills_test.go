@@ -1,6 +1,7 @@
 package crashtest
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 const (
@@ -25,29 +28,29 @@ const (
 // TestRandomKills kills one of three nodes at random, again and again, under load. No row may be lost or doubled. The gap of a
 // kill is the longest time without an acknowledged insert until the next node is killed. Its 99th percentile must be below gapGoal.
 //
-// SPANLITE_KILLS is the number of kills, and SPANLITE_KILLS_RATE the number of transactions in a second. SPANLITE_STARVE is the
-// number of busy threads that compete with the nodes for each core.
-func TestRandomKills(t *testing.T) {
-	kills := envNumber(t, "SPANLITE_KILLS", 0)
-	if kills == 0 {
-		t.Skip("SPANLITE_KILLS is not set")
-	}
+// -soak.size is the number of kills in a round. The seed determines the victims and the pauses, but not the timing of the nodes.
+func TestRandomKills(t *testing.T) { soak.Rounds(t, 0, testRandomKills) }
+
+var busyThreads = flag.Int("busy-threads", 0, "the number of threads that compete with the nodes of TestRandomKills for each core")
+
+func testRandomKills(t *testing.T, seed uint64) {
+	kills, rng := soak.Size(10), rand.New(rand.NewPCG(seed, 0))
 	c := newCluster(t, 3)
 	c.awaitReplicas(c.nodes[0], 3, "", patience)
 	schema(t, c)
 	c.awaitReplicas(c.nodes[0], 3, "", patience)
-	starve(t, envNumber(t, "SPANLITE_STARVE", 0)*runtime.NumCPU())
+	starve(t, *busyThreads*runtime.NumCPU())
 	const inserters, bankers = 6, 2
-	l := startPacedLoad(c, inserters, bankers, envNumber(t, "SPANLITE_KILLS_RATE", 100))
+	l := startPacedLoad(c, inserters, bankers, 100)
 	defer l.stop()
 	l.awaitInserts(50)
 	l.takeGaps()
 
 	var gaps, clientGaps durations
 	for began := time.Now(); len(gaps) < kills && !t.Failed(); {
-		before, victim := len(gaps), c.nodes[rand.IntN(len(c.nodes))]
+		before, victim := len(gaps), c.nodes[rng.IntN(len(c.nodes))]
 		at := time.Now()
-		n, story := killAndRestart(l, victim)
+		n, story := killAndRestart(l, victim, rng)
 		gap, clientGap := l.takeGaps()
 		for range n {
 			gaps, clientGaps = append(gaps, gap), append(clientGaps, clientGap)
@@ -70,24 +73,25 @@ func TestRandomKills(t *testing.T) {
 	}
 	ok, open, no := l.counts()
 	t.Logf("%d inserts acknowledged, %d ambiguous, %d refused; %d transfers, %d failed", ok, open, no, l.transfers.Load(), l.retries.Load())
+	soak.Count(t, len(gaps), "kills")
 	require.Less(t, gaps.percentile(99), gapGoal)
 }
 
 // killAndRestart kills a node and starts it again, at once or after the other nodes have taken over. Sometimes it kills the node
 // again during its start. It returns when the node answers queries and each client has written. The node may still be catching up,
 // so the next kill can hit it in this state, or make the cluster depend on it.
-func killAndRestart(l *load, p *process) (kills int, story string) {
+func killAndRestart(l *load, p *process, rng *rand.Rand) (kills int, story string) {
 	require.Truef(l.c.t, p.running(), "n%d has ended by itself: %v", p.i, p.err)
 	p.kill()
 	kills, story = 1, "killed"
-	if rand.IntN(3) > 0 {
+	if rng.IntN(3) > 0 {
 		l.armWorkers()
 		l.awaitAll(patience)
 		story += ", left down"
 	}
 	p.start()
-	for rand.IntN(5) == 0 {
-		after := rand.N(time.Second).Round(time.Millisecond)
+	for rng.IntN(5) == 0 {
+		after := time.Duration(rng.IntN(1000)) * time.Millisecond
 		time.Sleep(after)
 		require.Truef(l.c.t, p.running(), "n%d has ended by itself: %v", p.i, p.err)
 		p.kill()
@@ -95,7 +99,7 @@ func killAndRestart(l *load, p *process) (kills int, story string) {
 		kills, story = kills+1, fmt.Sprintf("%s, killed %s after its start", story, after)
 	}
 	p.awaitSQL(patience)
-	time.Sleep(rand.N(500 * time.Millisecond))
+	time.Sleep(time.Duration(rng.IntN(500)) * time.Millisecond)
 	l.armWorkers()
 	l.awaitAll(patience)
 	return kills, story

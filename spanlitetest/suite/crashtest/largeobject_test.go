@@ -19,6 +19,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // objectClient is a program that copies its standard input to a large object, and the object to its standard output.
@@ -58,7 +60,7 @@ func TestLargeObjectLosesNode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: starts processes")
 	}
-	size := int64(envNumber(t, "SPANLITE_OBJECT_MIB", 16)) << 20
+	size := int64(soak.Size(16)) << 20
 	_, _ = binary() // builds before GODEBUG is set, because the build cache would keep the traces
 	t.Setenv("GODEBUG", "gctrace=1")
 	c := newCluster(t, 3)

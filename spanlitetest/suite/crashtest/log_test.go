@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // lines returns the log of a node from an offset on.
@@ -33,9 +35,9 @@ func (p *process) awaitLines(from int64, patterns ...string) {
 	})
 }
 
-// TestSteadyLogIsQuiet puts a steady load on three nodes. SPANLITE_QUIET_SECONDS says for how long.
+// TestSteadyLogIsQuiet puts a steady load on three nodes. -soak.size says for how long.
 func TestSteadyLogIsQuiet(t *testing.T) {
-	duration := time.Duration(envNumber(t, "SPANLITE_QUIET_SECONDS", 6)) * time.Second
+	duration := time.Duration(soak.Size(6)) * time.Second
 	c := newCluster(t, 3)
 	schema(t, c)
 	c.awaitReplicas(c.nodes[0], 3, "", time.Minute)

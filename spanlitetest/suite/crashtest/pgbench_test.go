@@ -36,7 +36,7 @@ func TestPgbenchLosesNode(t *testing.T) {
 	c.awaitReplicas(c.nodes[0], 3, "", 30*time.Second)
 	const seconds = 12
 	history := 0
-	for round := range rounds(t) {
+	for round := range rounds() {
 		victim := c.leaseholder("/Table")
 		var others []*process
 		for _, p := range c.nodes {

@@ -17,6 +17,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 const (
@@ -30,11 +32,11 @@ const (
 // runs on all nodes, also during the initial copy. At the end, the tables must be identical. pgbench_history has no key, so it
 // would show a duplicate as well as a gap.
 //
-// SPANLITE_FOLLOW_KILLS is the number of kills. If it is set, the test also measures the cost of a slot and the lag.
+// -soak.size is the number of kills. If it is set, the test also measures the cost of a slot and the lag.
 func TestPostgresFollows(t *testing.T) {
 	server := startSubscriber(t)
-	kills := envNumber(t, "SPANLITE_FOLLOW_KILLS", 0)
-	seconds := envNumber(t, "SPANLITE_FOLLOW_SECONDS", 15)
+	kills := soak.Size(0)
+	const seconds = 15
 	f := &follower{t: t, c: newCluster(t, 3), server: server}
 	f.c.awaitReplicas(f.c.nodes[0], 3, "", patience)
 	scale := "1"

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -27,13 +28,10 @@ const (
 	coldStartGoal = 30 * time.Second
 )
 
-// TestManyRanges gives each of SPANLITE_RANGES rows its own range, on three nodes. It measures the nodes at rest. Then it kills
+// TestManyRanges gives each of -soak.size rows its own range, on three nodes. It measures the nodes at rest. Then it kills
 // and starts all of them, and measures the time until each range has answered a read and taken a write.
 func TestManyRanges(t *testing.T) {
-	ranges := envNumber(t, "SPANLITE_RANGES", 0)
-	if ranges == 0 {
-		t.Skip("SPANLITE_RANGES is not set")
-	}
+	ranges := soak.RequireSize(t)
 	c := newCluster(t, 3)
 	c.awaitReplicas(c.nodes[0], 3, "", patience)
 	splitRows(t, c, ranges)

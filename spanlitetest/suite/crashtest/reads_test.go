@@ -10,15 +10,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestCostOfReads measures the processor time of all nodes for each statement of pgbench -S. It compares three gateways: the
-// leaseholder, another node, and another node with follower reads. SPANLITE_READS is the number of statements in one round.
+// leaseholder, another node, and another node with follower reads. -soak.size is the number of statements in one round.
 func TestCostOfReads(t *testing.T) {
-	statements := envNumber(t, "SPANLITE_READS", 0)
-	if statements == 0 {
-		t.Skip("SPANLITE_READS is not set")
-	}
+	statements := soak.RequireSize(t)
 	c := newCluster(t, 3)
 	c.awaitReplicas(c.nodes[0], 3, "", 30*time.Second)
 	// Only a lease preference keeps the lease away from the clients, and it needs localities.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestCrashSplitAndRepair copies rows until the table has many ranges, and reads all the time. Then a node dies permanently and a
@@ -22,7 +23,7 @@ func TestCrashSplitAndRepair(t *testing.T) {
 	}
 	rows, batch := 40_000, 10_000
 	maxBytes := 1 << 20
-	if os.Getenv("SPANLITE_SOAK_ROUNDS") != "" {
+	if soak.Size(0) > 0 {
 		rows, batch, maxBytes = 1_000_000, 50_000, 8<<20
 	}
 	c := newCluster(t, 3, fmt.Sprintf("--range-max-bytes=%d", maxBytes), "--time-until-store-dead=5s")

@@ -8,12 +8,14 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestKillDuringRestore drops a table and brings it back through another node. It then kills the node that restores the table from
-// a backup. Another node must finish the job. SPANLITE_RESTORE_ROWS sets the size of the table.
+// a backup. Another node must finish the job. -soak.size sets the size of the table.
 func TestKillDuringRestore(t *testing.T) {
-	rows := envNumber(t, "SPANLITE_RESTORE_ROWS", 40_000)
+	rows := soak.Size(40_000)
 	c := newCluster(t, 3)
 	victim, observer := c.nodes[0], c.nodes[1]
 	c.awaitReplicas(victim, 3, "", time.Minute)

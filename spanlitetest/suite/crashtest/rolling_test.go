@@ -152,7 +152,7 @@ func TestRollingRestart(t *testing.T) {
 		t.Skip("-short: runs pgbench for some seconds")
 	}
 	r := startRolling(newCluster(t, 3, drainWait))
-	for i := range 3 * rounds(t) {
+	for i := range 3 * rounds() {
 		r.restart(i%3, i%2 == 0, r.bin, drainWait)
 	}
 	r.finish()

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // migration is a schema change. Its statements are separated as for answer.
@@ -49,7 +51,7 @@ func safeMigrations(rows int) []migration {
 }
 
 // TestSchemaChangesUnderLoad runs migrations under pgbench, and reports for each the longest time in which no transaction has ended.
-// With SPANLITE_DDL_SCALE, pgbench runs at full speed, and this time must not exceed a second.
+// With -soak.size as its scale, pgbench runs on three nodes at full speed, and this time must not exceed a second.
 func TestSchemaChangesUnderLoad(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: runs pgbench for some seconds")
@@ -57,7 +59,10 @@ func TestSchemaChangesUnderLoad(t *testing.T) {
 	if _, err := exec.LookPath("pgbench"); err != nil {
 		t.Skip("pgbench is not installed")
 	}
-	scale, nodes := envNumber(t, "SPANLITE_DDL_SCALE", 1), envNumber(t, "SPANLITE_DDL_NODES", 1)
+	scale, nodes, long := soak.Size(1), 1, soak.Size(0) > 0
+	if long {
+		nodes = 3
+	}
 	c := newCluster(t, nodes)
 	c.awaitReplicas(c.nodes[0], min(nodes, 3), "", 30*time.Second)
 	url := c.nodes[0].libpqURL()
@@ -67,7 +72,6 @@ func TestSchemaChangesUnderLoad(t *testing.T) {
 	var report bytes.Buffer
 	prefix := filepath.Join(t.TempDir(), "load")
 	args := []string{"-n", "-c", "4", "-T", "86400", "--max-tries=10", "-l", "--log-prefix", prefix}
-	long := os.Getenv("SPANLITE_DDL_SCALE") != ""
 	if !long {
 		args = append(args, "-R", "200")
 	}

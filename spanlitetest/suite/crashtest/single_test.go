@@ -24,7 +24,7 @@ func TestCrashSingleNode(t *testing.T) {
 	schema(t, c)
 	l := startLoad(c, 8, 2)
 	defer l.stop()
-	for round := range rounds(t) {
+	for round := range rounds() {
 		l.awaitInserts(1000 + rand.Int64N(500))
 		p.kill()
 		l.arm()

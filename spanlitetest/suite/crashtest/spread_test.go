@@ -14,6 +14,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 const (
@@ -27,12 +29,9 @@ const (
 // a tenth of the throughput. The 99th percentile of the latency, from the start of the nodes until the shares are even, must be
 // less than twice that of the time before. Single periods are only logged: on a shared machine, they differ by more without a cause.
 //
-// SPANLITE_SPREAD_RATE is the number of statements per second. The machine must be able to run six nodes at this rate.
+// -soak.size is the number of statements per second. The machine must be able to run six nodes at this rate.
 func TestLoadSpreads(t *testing.T) {
-	rate := envNumber(t, "SPANLITE_SPREAD_RATE", 0)
-	if rate == 0 {
-		t.Skip("SPANLITE_SPREAD_RATE is not set")
-	}
+	rate := soak.RequireSize(t)
 	c := newCluster(t, 3)
 	c.awaitReplicas(c.nodes[0], 3, "", 30*time.Second)
 	l := startUniformLoad(c, rate)

@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/spanlitetest/suite/difftest"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // These tests make Spanlite a subscriber of a real PostgreSQL server, and of another cluster.
@@ -182,7 +183,7 @@ SELECT count(*), sum(delta::int8 * (aid % 1009)), max(mtime) FROM pgbench_histor
 // copy, and again while it applies changes. pgbench_history has no key, so it would show a transaction that was applied twice.
 func TestMigration(t *testing.T) {
 	o := startOrigin(t)
-	scale, rate := envNumber(t, "SPANLITE_MIGRATION_SCALE", 1), envNumber(t, "SPANLITE_MIGRATION_RATE", 200)
+	scale, rate := soak.Size(1), 200
 	limit := time.Minute + time.Duration(scale)*10*time.Second
 	run := func(stdin []byte, name string, args ...string) []byte {
 		cmd := exec.Command(filepath.Join(o.bin, name), args...)
@@ -211,7 +212,7 @@ func TestMigration(t *testing.T) {
 	t.Logf("scale %d is copied after %s", scale, time.Since(began))
 	o.awaitSubscriber(t, url, limit)
 	t.Logf("the changes during the copy are applied after %s", time.Since(began))
-	for range rounds(t) {
+	for range min(scale, 3) {
 		url = killSubscriber(c).libpqURL()
 		o.awaitSubscriber(t, url, limit)
 	}

@@ -1,11 +1,8 @@
 package difftest
 
 import (
-	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -14,10 +11,11 @@ import (
 
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
 
-// clusterFiles is the number of files in an ordinary run of TestCluster. SPANLITE_DIFFTEST_CLUSTER=n runs all files with n seeds.
+// clusterFiles is the number of files in a round of TestCluster.
 const clusterFiles = 6
 
 // TestCluster runs the files on three nodes. Meanwhile, ranges are split at random keys, and leases move. Each file uses a random
@@ -29,42 +27,34 @@ func TestCluster(t *testing.T) {
 	}
 	paths, err := filepath.Glob("testdata/diff/*.sql")
 	require.NoError(t, err)
-	seeds, count := 1, clusterFiles
-	if s := os.Getenv("SPANLITE_DIFFTEST_CLUSTER"); s != "" {
-		seeds, err = strconv.Atoi(s)
-		require.NoError(t, err)
-		count = len(paths)
-	}
-	for seed := range uint64(seeds) {
-		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			c := cluster.Start(t, cluster.Options{Seed: seed, Config: func(_ int, cfg *server.Config) {
-				cfg.SQLMemoryBytes = 256 << 20 // endless recursion must exhaust the stack first
-				cfg.DictionaryDir, cfg.ExtensionDir = DictionaryDir(), extensionDir
-			}})
-			first := testcluster.ConnConfig(c, 1, "defaultdb")
-			require.NoError(t, enablePrepared(t.Context(), first))
-			defer testcluster.Disturb(c, seed)()
-			defer restoreRoles(t)()
-			rng := rand.New(rand.NewPCG(seed, 0x64696666))
-			rng.Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })
-			for _, path := range paths[:count] {
-				name := strings.TrimSuffix(filepath.Base(path), ".sql")
-				node, how := 1+rng.IntN(c.Nodes()), []protocol{simple, extended}[rng.IntN(2)]
-				t.Run(name, func(t *testing.T) {
-					t.Logf("node %d, %s", node, how)
-					config := func(database string) *pgconn.Config {
-						if database == "" {
-							database = "defaultdb"
-						}
-						cfg := testcluster.ConnConfig(c, node, database)
-						return cfg
+	soak.Rounds(t, 1, func(t *testing.T, seed uint64) {
+		c := cluster.Start(t, cluster.Options{Seed: seed, Config: func(_ int, cfg *server.Config) {
+			cfg.SQLMemoryBytes = 256 << 20 // endless recursion must exhaust the stack first
+			cfg.DictionaryDir, cfg.ExtensionDir = DictionaryDir(), extensionDir
+		}})
+		first := testcluster.ConnConfig(c, 1, "defaultdb")
+		require.NoError(t, enablePrepared(t.Context(), first))
+		defer testcluster.Disturb(c, seed)()
+		defer restoreRoles(t)()
+		rng := rand.New(rand.NewPCG(seed, 0x64696666))
+		for _, i := range rng.Perm(len(paths))[:clusterFiles] {
+			path := paths[i]
+			name := strings.TrimSuffix(filepath.Base(path), ".sql")
+			node, how := 1+rng.IntN(c.Nodes()), []protocol{simple, extended}[rng.IntN(2)]
+			t.Run(name, func(t *testing.T) {
+				t.Logf("node %d, %s", node, how)
+				config := func(database string) *pgconn.Config {
+					if database == "" {
+						database = "defaultdb"
 					}
-					database := "cluster_" + name
-					runFile(t, &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, config, database), cluster: true}, path, how)
-				})
-			}
-		})
-	}
+					cfg := testcluster.ConnConfig(c, node, database)
+					return cfg
+				}
+				database := "cluster_" + name
+				runFile(t, &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, config, database), cluster: true}, path, how)
+			})
+		}
+	})
 }
 
 // restoreRoles returns a function that drops the cluster's databases and all new roles in PostgreSQL. Later tests compare the same

@@ -26,6 +26,8 @@ var postgresURL = flag.String("postgres", "", "a running PostgreSQL 18 (superuse
 
 var spanliteURL = flag.String("spanlite", "", "a running Spanlite to test instead of a node of this process: a cluster, or one with other settings (options=-c...)")
 
+var databaseOptions = flag.String("database", "", "options of CREATE DATABASE for the databases of the tests")
+
 // servers has both servers.
 type servers struct {
 	postgres, spanlite func(database string) *pgconn.Config
@@ -146,17 +148,12 @@ type pair struct {
 	general bool
 	// cluster means that Spanlite has several nodes.
 	cluster bool
+	// allWays runs each query in all other ways instead of one.
+	allWays bool
 }
 
-// setUp is run on new connections. With SPANLITE_PARALLEL, scans have small pages, and other goroutines process them. PostgreSQL's
-// plans do not change, because it has no workers.
-var setUp = func() string {
-	const always = "set timezone = 'UTC'"
-	if os.Getenv("SPANLITE_PARALLEL") != "" {
-		return always + "; set debug_parallel_query = on; set spanlite.scan_page_size = 20"
-	}
-	return always
-}()
+// setUp is run on new connections.
+const setUp = "set timezone = 'UTC'"
 
 // needOracle skips a test if PostgreSQL is not installed.
 func needOracle(t *testing.T) {
@@ -170,19 +167,6 @@ func newPair(t *testing.T, database string) *pair {
 	needOracle(t)
 	dropAtEnd(t, database)
 	return &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, shared.spanlite, database)}
-}
-
-// newGeneralPair is like newPair, but Spanlite uses no fast paths, caches and optimizer rules. The setting is a parameter of the
-// connection, so RESET ALL does not undo it.
-func newGeneralPair(t *testing.T, database string) *pair {
-	needOracle(t)
-	dropAtEnd(t, database)
-	general := func(database string) *pgconn.Config {
-		cfg := shared.spanlite(database).Copy()
-		cfg.RuntimeParams["spanlite.fast_paths"] = "off"
-		return cfg
-	}
-	return &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, general, database), general: true}
 }
 
 // dropAtEnd drops a database on both servers when the test ends. PostgreSQL would otherwise write gigabytes to the disk, and their
@@ -201,7 +185,7 @@ func dropAtEnd(t *testing.T, database string) {
 }
 
 func newDatabase(t *testing.T, config func(string) *pgconn.Config, database string) *client {
-	return newDatabaseWith(t, config, database, os.Getenv("SPANLITE_DIFFTEST_DATABASE"))
+	return newDatabaseWith(t, config, database, *databaseOptions)
 }
 
 // newDatabaseWith creates a database with options of CREATE DATABASE, and connects to it.
@@ -241,16 +225,13 @@ func (p *pair) differ(ctx context.Context, sql string, how protocol) string {
 // repeatable matches statements that may run a second time, with another format.
 var repeatable = regexp.MustCompile(`(?is)^\s*(select|values|table|show)\b`)
 
-// allWays is the environment variable that makes TestFiles run each query in all ways instead of one.
-const allWays = "SPANLITE_DIFFTEST_WAYS"
-
 // otherWays runs a successful query in one or all other ways, outside of transactions.
 func (p *pair) otherWays(ctx context.Context, sql string) string {
 	if !query.MatchString(sql) || unfit.MatchString(sql) || p.postgres.conn.TxStatus() != 'I' {
 		return ""
 	}
 	try := []way{wayOf(sql)}
-	if os.Getenv(allWays) != "" {
+	if p.allWays {
 		try = ways
 	}
 	var all []string
@@ -273,72 +254,4 @@ func filesIn(t *testing.T, folder string) []string {
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
 	return paths
-}
-
-func TestFiles(t *testing.T) {
-	needOracle(t)
-	for _, path := range filesIn(t, "diff") {
-		name := strings.TrimSuffix(filepath.Base(path), ".sql")
-		for _, how := range []protocol{simple, extended} {
-			t.Run(name+"/"+string(how), func(t *testing.T) { runFile(t, newPair(t, "diff_"+name+"_"+string(how)), path, how) })
-		}
-		t.Run(name+"/general", func(t *testing.T) { runFile(t, newGeneralPair(t, "diff_"+name+"_general"), path, simple) })
-	}
-}
-
-// showsPlan matches statements that always keep the optimizer's rules, like those with the directive @optimized.
-var showsPlan = regexp.MustCompile(`(?i)^\s*explain\b`)
-
-// reportsPerTemplate limits how often a statement with placeholders is reported without -v.
-const reportsPerTemplate = 3
-
-// runFile runs the statements of a file in new databases.
-func runFile(t *testing.T, p *pair, path string, how protocol) {
-	statements, err := parseFile(path)
-	require.NoError(t, err)
-	differing := 0
-	reported := map[int]int{}
-	expected := map[int]string{} // for each template, the complaint if none of its statements differs as expected
-	for _, s := range statements {
-		if s.local && p.cluster {
-			continue
-		}
-		lifted := p.general && (s.optimized || showsPlan.MatchString(s.sql))
-		if lifted {
-			p.spanlite.run(t.Context(), "set spanlite.fast_paths = on", simple)
-		}
-		d := p.differ(t.Context(), s.sql, how)
-		if lifted {
-			p.spanlite.run(t.Context(), "reset spanlite.fast_paths", simple)
-		}
-		if d == "" && how == extended && repeatable.MatchString(s.sql) {
-			if d = p.differ(t.Context(), s.sql, binary); d != "" {
-				d = "binary " + d
-			}
-		}
-		if d == "" && !p.postgres.failed && how == simple && !p.general && s.differs == "" && !s.direct {
-			d = p.otherWays(t.Context(), s.sql)
-		}
-		switch {
-		case s.differs != "" && d != "":
-			expected[s.template] = ""
-		case s.differs != "":
-			if _, ok := expected[s.template]; !ok {
-				expected[s.template] = fmt.Sprintf("%s:%d: does not differ any longer: %s", path, s.line, s.sql)
-			}
-		case d != "":
-			differing++
-			t.Fail()
-			if reported[s.template]++; reported[s.template] > reportsPerTemplate && !testing.Verbose() {
-				continue
-			}
-			t.Errorf("%s:%d: %s\n   %s", path, s.line, s.sql, d)
-		}
-	}
-	for _, complaint := range expected {
-		if complaint != "" {
-			t.Error(complaint)
-		}
-	}
-	t.Logf("%d statements, %d disagreements", len(statements), differing)
 }

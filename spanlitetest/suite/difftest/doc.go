@@ -23,23 +23,23 @@
 //
 // # Recordings
 //
-// Each file testdata/diff/*.out has PostgreSQL's answers to the statements of the file beside it. TestRecorded compares Spanlite with
-// them, and needs no PostgreSQL. TestRecordings checks them against PostgreSQL, and writes them with -rewrite.
+// Each file testdata/diff/*.out has PostgreSQL's answers to the statements of the file beside it. TestFiles checks them while it
+// compares the servers. TestRecorded compares only Spanlite with them, and needs no PostgreSQL. TestRecordings compares only
+// PostgreSQL, and writes them with -rewrite.
 //
 // # Indirect queries
 //
 // Bugs often involve several features. So TestFiles runs each query again in another way (ways_test.go): prepared, through a
 // cursor, in a view, a function or a subquery, with parameters instead of literals, and so on. The text of the query determines
-// the way. With SPANLITE_DIFFTEST_WAYS=all, each query runs in all ways. The directive @direct exempts a query.
+// the way. TestVariedFiles runs each query in all ways. The directive @direct exempts a query.
 //
 // Each file also runs with spanlite.fast_paths = off, so the general path and its shortcuts must give the same answers.
 //
-// SPANLITE_DIFFTEST_DATABASE has options for CREATE DATABASE, such as "template template0 locale_provider icu icu_locale 'en'".
+// The flag -database has options for CREATE DATABASE, such as "template template0 locale_provider icu icu_locale 'en'".
 //
 // TestProtocol sends random sequences of protocol messages instead of statements (protocol_test.go).
 //
-// TestCluster runs some of the files on three nodes while ranges are split and leases move (cluster_test.go). With
-// SPANLITE_DIFFTEST_CLUSTER=n, it runs all files with n seeds.
+// TestCluster runs some of the files on three nodes while ranges are split and leases move (cluster_test.go).
 //
 // # PostgreSQL's regression suite
 //

@@ -16,6 +16,8 @@ import (
 //	-- @direct why               the next query differs in one of the other ways (ways_test.go), so it runs in none
 //	-- @optimized why            the next statement depends on its plan, so it uses the fast paths in all runs
 //	-- @local why                the next query has one answer only on a single node, so it does not run in a cluster
+//	-- @separate why             PostgreSQL runs the whole file once for each variant (files_test.go), because its answers depend
+//	                             on the protocol, or because the repetition of a query changes later answers
 //
 // A statement with placeholders runs with all combinations.
 
@@ -70,6 +72,7 @@ func parseStatements(path, content string) ([]statement, error) {
 				direct = true
 			case "optimized":
 				optimized = true
+			case "separate": // TestFiles looks for it
 			case "local":
 				local = true
 			default:

@@ -8,54 +8,52 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestFuzz attacks Spanlite as an ordinary role. It sends mutated statements of the test files, and calls functions, operators and casts
 // with edge values. A finding is a lost connection, or an internal error that PostgreSQL does not give for the same statement.
 //
-// The default run is short and always the same. SPANLITE_FUZZ_MINUTES makes it long. A crash ends the process of the test, so a long
-// run keeps its latest statement in a file.
-func TestFuzz(t *testing.T) {
+// A crash ends the process of the test, so a long run keeps its latest statement in a file.
+func TestFuzz(t *testing.T) { soak.Rounds(t, 1, testFuzz) }
+
+func testFuzz(t *testing.T, seed uint64) {
 	needOracle(t)
-	f := &fuzzer{t: t, rng: rand.New(rand.NewPCG(*seed, 0)), findings: map[string]*finding{}}
+	f := &fuzzer{t: t, seed: seed, rng: rand.New(rand.NewPCG(seed, 0)), findings: map[string]*finding{}}
 	paths, err := filepath.Glob("testdata/diff/*.sql")
 	require.NoError(t, err)
-	rounds, began, end := 1, time.Now(), time.Time{}
-	if s := os.Getenv("SPANLITE_FUZZ_MINUTES"); s != "" {
-		minutes, err := strconv.ParseFloat(s, 64)
-		require.NoError(t, err)
-		end = began.Add(time.Duration(minutes * float64(time.Minute)))
+	if soak.Long() {
 		f.latest, err = os.CreateTemp("", "spanlite-fuzz-*.sql")
 		require.NoError(t, err)
 		defer os.Remove(f.latest.Name())
 		defer f.latest.Close()
-		t.Logf("seed %d; the latest statement is in %s", *seed, f.latest.Name())
+		t.Log("the latest statement is in", f.latest.Name())
 	}
-	for round := 0; round < rounds || time.Now().Before(end); round++ {
-		f.callFunctions(3000)
-		for range 5 {
-			f.mutateFile(paths[f.rng.IntN(len(paths))])
-		}
+	f.callFunctions(3000)
+	for range 5 {
+		f.mutateFile(paths[f.rng.IntN(len(paths))])
 	}
 	for _, found := range f.findings {
 		if !found.excused {
 			t.Error(found.example)
 		}
 	}
-	t.Logf("%d statements in %s, of which %d succeeded", f.sent, time.Since(began).Round(time.Second), f.succeeded)
+	soak.Count(t, f.sent, "statements")
+	soak.Count(t, f.succeeded, "successful")
 }
 
 // fuzzer is the state of TestFuzz.
 type fuzzer struct {
-	t   *testing.T
-	rng *rand.Rand
+	t    *testing.T
+	seed uint64
+	rng  *rand.Rand
 	// conn is the connection to Spanlite. history has the statements that may have changed its database or its session.
 	conn    *pgconn.PgConn
 	history []string
@@ -162,7 +160,7 @@ func (f *fuzzer) send(sql string) {
 // judge records an internal error, and asks PostgreSQL whether it has one too after the same history. Nothing excuses a panic or a lost
 // connection.
 func (f *fuzzer) judge(sql string, err error) {
-	example := fmt.Sprintf("seed %d: %s\n   %v", *seed, sql, err)
+	example := fmt.Sprintf("seed %d: %s\n   %v", f.seed, sql, err)
 	if f.conn.IsClosed() || strings.Contains(err.Error(), "internal error") {
 		f.t.Error(example)
 		return

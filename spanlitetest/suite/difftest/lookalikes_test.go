@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // lookAlikes are groups of expressions that look or print alike but differ in meaning.
@@ -46,12 +48,14 @@ var lookAlikeForms = []string{
 }
 
 // TestLookAlikes checks that the server never confuses two different expressions.
-func TestLookAlikes(t *testing.T) {
-	p := newPair(t, fmt.Sprint("diff_look_alikes_", *seed))
+func TestLookAlikes(t *testing.T) { soak.Rounds(t, 1, testLookAlikes) }
+
+func testLookAlikes(t *testing.T, seed uint64) {
+	p := newPair(t, "diff_look_alikes")
 	for _, sql := range []string{"CREATE TABLE look (i int, v text)", "INSERT INTO look VALUES (1, 'null'), (2, NULL), (3, ''), (12, 'ab')"} {
 		require.Empty(t, p.differ(t.Context(), sql, simple), sql)
 	}
-	rng := rand.New(rand.NewPCG(*seed, 0))
+	rng := rand.New(rand.NewPCG(seed, 0))
 	differing := 0
 	for i, group := range lookAlikes {
 		for _, form := range lookAlikeForms {
@@ -60,7 +64,7 @@ func TestLookAlikes(t *testing.T) {
 				sql := "/* any order */ " + fmt.Sprintf(form, a, b)
 				if d := p.differ(t.Context(), sql, []protocol{simple, extended, binary}[i%3]); d != "" {
 					if differing++; differing <= mostReports {
-						t.Errorf("seed %d: %s\n   %s", *seed, sql, d)
+						t.Errorf("%s\n   %s", sql, d)
 					}
 				}
 			}

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -55,7 +56,9 @@ const extensionDir = "testdata/extension"
 var extensions embed.FS
 
 // DictionaryDir returns the folder with PostgreSQL's files for full-text search, or "" if it is unknown.
-func DictionaryDir() string {
+func DictionaryDir() string { return dictionaryDir() }
+
+var dictionaryDir = sync.OnceValue(func() string {
 	bin, err := FindPostgres()
 	if err != nil {
 		return ""
@@ -65,7 +68,7 @@ func DictionaryDir() string {
 		return ""
 	}
 	return filepath.Join(strings.TrimSpace(string(share)), "tsearch_data")
-}
+})
 
 // startOracle creates a database cluster and starts a server on it. It returns errNoOracle if PostgreSQL is not installed.
 func startOracle(ctx context.Context) (*oracle, error) {

@@ -5,9 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // This file sends random sequences of protocol messages to both servers. It compares the replies, and the rows and locks that a
@@ -27,22 +27,27 @@ const protocolSchema = `
 // protocolReset restores the rows between two sequences.
 const protocolReset = `drop table if exists u; delete from t; insert into t select i, 0 from generate_series(1, 4) i`
 
-// TestProtocol runs 500 sequences, or as many as SPANLITE_PROTOCOL_SEQUENCES says. SPANLITE_PROTOCOL_SEED sets the first seed.
-func TestProtocol(t *testing.T) {
+// protocolSequences is the number of sequences in a round.
+const protocolSequences = 500
+
+// TestProtocol compares the replies, rows and locks after random sequences of messages.
+func TestProtocol(t *testing.T) { soak.Rounds(t, 1, testProtocol) }
+
+func testProtocol(t *testing.T, seed uint64) {
 	p := newPair(t, "protocol")
 	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("protocol")), newPeer(t, p.spanlite, shared.spanlite("protocol"))
-	first, count := numberFromEnv(t, "SPANLITE_PROTOCOL_SEED", 1), numberFromEnv(t, "SPANLITE_PROTOCOL_SEQUENCES", 500)
+	soak.Count(t, protocolSequences, "sequences")
 	failures := 0
-	for seed := first; seed < first+count && failures < 10; seed++ {
+	for i := uint64(1); i <= protocolSequences && failures < 10; i++ {
 		// Half of the sequences run without fast paths. PostgreSQL ignores the setting.
-		setUp := fmt.Sprintf("set spanlite.fast_paths = %t", seed%2 == 0)
+		setUp := fmt.Sprintf("set spanlite.fast_paths = %t", i%2 == 0)
 		differ := func(steps []protocolStep) string {
 			return firstDifference(postgres.play(setUp, steps), spanlite.play(setUp, steps))
 		}
-		steps := randomSteps(rand.New(rand.NewPCG(uint64(seed), 0)))
+		steps := randomSteps(rand.New(rand.NewPCG(i, seed-1)))
 		if d := differ(steps); d != "" {
 			steps, d = reduce(steps, d, differ)
-			t.Errorf("seed %d, %s:\n%s\n%s", seed, setUp, describeSteps(steps), d)
+			t.Errorf("sequence %d, %s:\n%s\n%s", i, setUp, describeSteps(steps), d)
 			failures++
 		}
 	}
@@ -72,16 +77,6 @@ func TestCursorStartsPipeline(t *testing.T) {
 	}
 	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("held")), newPeer(t, p.spanlite, shared.spanlite("held"))
 	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
-}
-
-func numberFromEnv(t *testing.T, name string, byDefault int) int {
-	text := os.Getenv(name)
-	if text == "" {
-		return byDefault
-	}
-	n, err := strconv.Atoi(text)
-	require.NoError(t, err, name)
-	return n
 }
 
 // reduce removes all steps that the difference d does not need.

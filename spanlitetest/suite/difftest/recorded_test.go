@@ -1,13 +1,11 @@
 package difftest
 
 import (
-	"context"
 	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,10 +20,16 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "make TestRecordings write PostgreSQL's answers to testdata/diff/*.out")
 
+// recordedDatabase is the name of the database in the recordings.
+const recordedDatabase = "recorded"
+
 // TestRecorded compares Spanlite with the recorded answers of PostgreSQL. It needs no PostgreSQL.
 //
 // The files create roles, which outlive their databases. So this test and TestRecordings do not use the shared servers.
 func TestRecorded(t *testing.T) {
+	if comparedRecordings {
+		return
+	}
 	paths := filesIn(t, "diff")
 	if *spanliteURL != "" {
 		checkRecordings(t, shared.spanlite, paths, false)
@@ -39,6 +43,9 @@ func TestRecorded(t *testing.T) {
 
 // TestRecordings checks that PostgreSQL gives the recorded answers.
 func TestRecordings(t *testing.T) {
+	if comparedRecordings && !*rewrite {
+		return
+	}
 	o, err := startOracle(t.Context())
 	if errors.Is(err, errNoOracle) {
 		t.Skip(err)
@@ -51,28 +58,34 @@ func TestRecordings(t *testing.T) {
 
 func checkRecordings(t *testing.T, server func(string) *pgconn.Config, paths []string, write bool) {
 	for _, path := range paths {
-		base := strings.TrimSuffix(path, ".sql")
-		t.Run(filepath.Base(base), func(t *testing.T) {
+		t.Run(fileName(path), func(t *testing.T) {
 			statements, err := parseFile(path)
 			require.NoError(t, err)
 			if DictionaryDir() == "" && slices.ContainsFunc(statements, func(s statement) bool { return strings.Contains(s.sql, "ispell_sample") }) {
 				t.Skip("needs the sample dictionaries of PostgreSQL")
 			}
-			got := transcript(t.Context(), newDatabase(t, server, "recorded"), statements)
+			c := newDatabase(t, server, recordedDatabase)
+			got := transcript(statements, func(s statement) answer { return c.run(t.Context(), s.sql, simple) })
 			if write {
-				require.NoError(t, os.WriteFile(base+".out", []byte(got), 0o644))
-				return
+				require.NoError(t, os.WriteFile(recordingOf(path), []byte(got), 0o644))
 			}
-			want, err := os.ReadFile(base + ".out")
-			require.NoError(t, err, "run TestRecordings with -rewrite")
-			blocks := strings.Split(got, "\n\n")
-			for i, block := range strings.Split(string(want), "\n\n") {
-				require.Less(t, i, len(blocks))
-				assert.Equal(t, block, blocks[i])
-			}
-			require.True(t, t.Failed() || string(want) == got, "the file has more statements than its recording")
+			requireRecording(t, path, got)
 		})
 	}
+}
+
+func recordingOf(path string) string { return strings.TrimSuffix(path, ".sql") + ".out" }
+
+// requireRecording compares a transcript with the recording of a file.
+func requireRecording(t *testing.T, path, got string) {
+	want, err := os.ReadFile(recordingOf(path))
+	require.NoError(t, err, "run TestRecordings with -rewrite")
+	blocks := strings.Split(got, "\n\n")
+	for i, block := range strings.Split(string(want), "\n\n") {
+		require.Less(t, i, len(blocks))
+		assert.Equal(t, block, blocks[i])
+	}
+	require.True(t, t.Failed() || string(want) == got, "the file has more statements than its recording")
 }
 
 // A transcript shows the beginning of what is long, and has a digest of the whole.
@@ -86,14 +99,14 @@ const (
 var unrecorded = regexp.MustCompile(`(?i)\b(now|current_date|current_time\w*|localtime\w*|today|tomorrow|yesterday|age|\w+_timestamp\(\)|pg_database|pg_roles|pg_authid|pg_auth_members|pg_user|pg_shdepend|pg_timezone_\w+)(\W|$)`)
 
 // transcript runs statements, and returns them with their answers. An empty line follows each template.
-func transcript(ctx context.Context, c *client, statements []statement) string {
+func transcript(statements []statement, run func(statement) answer) string {
 	var out strings.Builder
 	for len(statements) > 0 {
 		var shown, all []string
 		n := 0
 		for ; n < len(statements) && statements[n].template == statements[0].template; n++ {
 			s := statements[n]
-			a := c.run(ctx, s.sql, simple)
+			a := run(s)
 			lines := []string{strings.Join(strings.Fields(s.sql), " ")}
 			if s.differs == "" && !unrecorded.MatchString(s.sql) {
 				lines = append(lines, a.lines(s.sql)...)

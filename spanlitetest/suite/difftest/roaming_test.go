@@ -5,7 +5,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -40,7 +39,7 @@ func TestRoaming(t *testing.T) {
 		require.NoError(t, enablePrepared(t.Context(), testcluster.ConnConfig(c, 1, "defaultdb")))
 		for i := range uint64(roamingFiles) {
 			path := paths[(seed*roamingFiles+i)%uint64(len(paths))]
-			t.Run(strings.TrimSuffix(filepath.Base(path), ".sql"), func(t *testing.T) { roamFile(t, c, path) })
+			t.Run(fileName(path), func(t *testing.T) { roamFile(t, c, path) })
 		}
 	})
 }
@@ -53,10 +52,10 @@ func roamFile(t *testing.T, c *cluster.Cluster, path string) {
 	}
 	first := newDatabase(t, func(database string) *pgconn.Config {
 		return testcluster.ConnConfig(c, 1, cmp.Or(database, "defaultdb"))
-	}, "recorded")
+	}, recordedDatabase)
 	r := &roamer{client: first, conns: []*pgconn.PgConn{first.conn}}
 	for node := 2; node <= c.Nodes(); node++ {
-		cfg := testcluster.ConnConfig(c, node, "recorded")
+		cfg := testcluster.ConnConfig(c, node, recordedDatabase)
 		cfg.OnNotice = first.cfg.OnNotice
 		conn, err := pgconn.ConnectConfig(t.Context(), cfg)
 		require.NoError(t, err)
@@ -71,8 +70,8 @@ func roamFile(t *testing.T, c *cluster.Cluster, path string) {
 	}
 	t.Cleanup(func() { first.conn = r.conns[0] })
 	first.before = r.moveOn
-	got := strings.Split(transcript(t.Context(), r.client, statements), "\n\n")
-	want, err := os.ReadFile(strings.TrimSuffix(path, ".sql") + ".out")
+	got := strings.Split(transcript(statements, func(s statement) answer { return r.run(t.Context(), s.sql, simple) }), "\n\n")
+	want, err := os.ReadFile(recordingOf(path))
 	require.NoError(t, err)
 	for i, block := range strings.Split(string(want), "\n\n") {
 		if !slices.ContainsFunc(statements, func(s statement) bool { return s.template == i+1 && s.local }) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
@@ -249,14 +249,16 @@ func usersOf(relation string) []string {
 }
 
 // TestTableLocks runs each kind of DDL beside an open reader, locker and writer, and these beside the open DDL. Spanlite must wait
-// exactly where PostgreSQL does. Three nodes get a part of the statements, or all with SPANLITE_DIFFTEST_CLUSTER.
-func TestTableLocks(t *testing.T) {
+// exactly where PostgreSQL does. Three nodes get a twelfth of the statements, which depends on the seed.
+func TestTableLocks(t *testing.T) { soak.Rounds(t, 1, testTableLocks) }
+
+func testTableLocks(t *testing.T, seed uint64) {
 	needOracle(t)
 	postgres := newLockSessions(t, shared.postgres)
 	one, three := newLockSessions(t, shared.spanlite), newLockSessions(t, startNodes(t, 3)...)
 	for i, ddl := range lockedDDLs {
 		servers := []*lockSessions{one}
-		if i%12 == 0 || os.Getenv("SPANLITE_DIFFTEST_CLUSTER") != "" {
+		if uint64(i+1)%12 == seed%12 {
 			servers = append(servers, three)
 		}
 		want := postgres.waitsOf(ddl)

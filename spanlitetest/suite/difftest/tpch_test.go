@@ -1,19 +1,18 @@
 package difftest
 
 import (
-	"cmp"
 	"fmt"
-	"os"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
-// tpchSuppliers is the default number of suppliers, which corresponds to a scale factor of 0.002. SPANLITE_DIFFTEST_TPCH
+// tpchSuppliers is the default number of suppliers, which corresponds to a scale factor of 0.002. -soak.size
 // overrides it. 100 suppliers correspond to 0.01.
-const tpchSuppliers = "20"
+const tpchSuppliers = 20
 
 // With -v, a query is reported if it takes more than slowFactor times as long as on PostgreSQL. Its plan is then probably bad.
 const slowFactor = 20
@@ -21,9 +20,7 @@ const slowFactor = 20
 // TestTPCH compares the answers to the queries of TPC-H and prints the times.
 func TestTPCH(t *testing.T) {
 	p := newPair(t, "diff_tpch")
-	suppliers, err := strconv.Atoi(cmp.Or(os.Getenv("SPANLITE_DIFFTEST_TPCH"), tpchSuppliers))
-	require.NoError(t, err)
-	schema, queries := TPCH(suppliers)
+	schema, queries := TPCH(soak.Size(tpchSuppliers))
 	for _, sql := range schema {
 		require.Empty(t, p.differ(t.Context(), sql, simple), sql)
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 const applicationTables = `
@@ -203,20 +205,20 @@ func (a *application) transaction() error {
 
 // TestApplicationsNeedNoRetries runs transactions of ordinary applications at the default isolation level. As with PostgreSQL,
 // the only errors may be violations of unique constraints.
-func TestApplicationsNeedNoRetries(t *testing.T) {
-	t.Run("node", func(t *testing.T) { runApplications(t, target(t)) })
+func TestApplicationsNeedNoRetries(t *testing.T) { soak.Rounds(t, 1, testApplicationsNeedNoRetries) }
+
+func testApplicationsNeedNoRetries(t *testing.T, seed uint64) {
+	t.Run("node", func(t *testing.T) { runApplications(t, seed, target(t)) })
 	if *serverURL == "" {
-		t.Run("cluster", func(t *testing.T) { runApplications(t, threeNodes(t)) })
+		t.Run("cluster", func(t *testing.T) { runApplications(t, seed, threeNodes(t)) })
 	}
 }
 
-func runApplications(t *testing.T, config func(string) *pgconn.Config) {
+func runApplications(t *testing.T, seed uint64, config func(string) *pgconn.Config) {
 	const clients, transactions = 8, 120
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	var counted atomic.Int64
-	seed := uint64(time.Now().UnixNano())
-	t.Log("seed", seed)
 	client := func(i int) *application {
 		return &application{ctx, connect(ctx, t, config), rand.New(rand.NewPCG(seed, uint64(i))), &counted}
 	}

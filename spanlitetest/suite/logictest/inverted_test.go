@@ -11,13 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestInvertedIndexAnswers changes random documents and arrays in a table. It runs the same queries with inverted indexes and
 // without them.
-func TestInvertedIndexAnswers(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+func TestInvertedIndexAnswers(t *testing.T) { soak.Rounds(t, 1, testInvertedIndexAnswers) }
+
+func testInvertedIndexAnswers(t *testing.T, seed uint64) {
 	r := &documents{rand.New(rand.NewPCG(seed, 0))}
 	ctx := context.Background()
 	srv, err := spanlite.Start(ctx, spanlite.Options{NoSocket: true})

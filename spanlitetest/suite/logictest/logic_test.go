@@ -39,17 +39,13 @@ func TestLogic(t *testing.T) {
 	paths, err := filepath.Glob("testdata/logic/*.test")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
-	settings := ""
-	if os.Getenv("SPANLITE_PARALLEL") != "" {
-		settings = "set debug_parallel_query = on; set spanlite.scan_page_size = 20"
-	}
 	for _, path := range paths {
 		name := strings.TrimSuffix(filepath.Base(path), ".test")
 		for k, v := range variants() {
 			if !runsAt(t, path, v) {
 				continue
 			}
-			t.Run(name+"/"+v.protocol+"/"+v.level, func(t *testing.T) { runFile(t, config, path, fmt.Sprint(name, k), v, settings) })
+			t.Run(name+"/"+v.protocol+"/"+v.level, func(t *testing.T) { runFile(t, config, path, fmt.Sprint(name, k), v, "") })
 			if testing.Short() {
 				break
 			}

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -13,11 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 )
 
-// metamorphicFiles is the number of files in an ordinary run. SPANLITE_METAMORPHIC=n runs all files with n seeds.
+// metamorphicFiles is the number of files in a round.
 const metamorphicFiles = 4
 
 // TestMetamorphic runs the files on three nodes. Meanwhile, ranges are split at random keys, and leases move. Each connection uses
@@ -40,42 +40,35 @@ func TestMetamorphic(t *testing.T) {
 			paths = append(paths, path)
 		}
 	}
-	seeds, count := 1, metamorphicFiles
-	if s := os.Getenv("SPANLITE_METAMORPHIC"); s != "" {
-		seeds, err = strconv.Atoi(s)
-		require.NoError(t, err)
-		count = len(paths)
-	}
-	for seed := range uint64(seeds) {
-		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			rng := rand.New(rand.NewPCG(seed, 0x6d657461))
-			c := cluster.Start(t, cluster.Options{Seed: seed})
-			defer testcluster.Disturb(c, seed)()
-			rng.Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })
-			for _, path := range paths[:count] {
-				node := 1 + rng.IntN(c.Nodes())
-				config := func(database string) *pgconn.Config {
-					if database == "" {
-						database = "defaultdb"
-					}
-					cfg := testcluster.ConnConfig(c, node, database)
-					return cfg
+	soak.Rounds(t, 1, func(t *testing.T, seed uint64) {
+		soak.Count(t, metamorphicFiles, "files")
+		rng := rand.New(rand.NewPCG(seed, 0x6d657461))
+		c := cluster.Start(t, cluster.Options{Seed: seed})
+		defer testcluster.Disturb(c, seed)()
+		for _, i := range rng.Perm(len(paths))[:metamorphicFiles] {
+			path := paths[i]
+			node := 1 + rng.IntN(c.Nodes())
+			config := func(database string) *pgconn.Config {
+				if database == "" {
+					database = "defaultdb"
 				}
-				settings := fmt.Sprintf("set spanlite.push_down = %t; set spanlite.scan_page_size = %d; set work_mem = %d",
-					rng.IntN(4) > 0, []int{1, 50, 500, 65536}[rng.IntN(4)], []int{64, 256, 4096, 65536}[rng.IntN(4)])
-				settings += fmt.Sprintf("; set debug_parallel_query = %s", []string{"off", "on"}[rng.IntN(2)])
-				joins, rules := rng.IntN(4), rule.Set(rng.Uint64()&rng.Uint64())
-				if !shown[path] {
-					settings += []string{"", "; set enable_hashjoin = off", "; set enable_hashjoin = off; set enable_nestloop = off", "; set enable_mergejoin = off"}[joins]
-					settings += fmt.Sprintf("; set spanlite.disabled_rules = '%s'", rules)
-				}
-				name := strings.TrimSuffix(filepath.Base(path), ".test")
-				v := variant{[]string{"simple", "extended"}[rng.IntN(2)], levels[rng.IntN(len(levels))]}
-				t.Run(name, func(t *testing.T) {
-					t.Logf("node %d, %s, %s: %s", node, v.protocol, v.level, settings)
-					runFile(t, config, path, fmt.Sprintf("%s_%d", name, seed), v, settings)
-				})
+				cfg := testcluster.ConnConfig(c, node, database)
+				return cfg
 			}
-		})
-	}
+			settings := fmt.Sprintf("set spanlite.push_down = %t; set spanlite.scan_page_size = %d; set work_mem = %d",
+				rng.IntN(4) > 0, []int{1, 50, 500, 65536}[rng.IntN(4)], []int{64, 256, 4096, 65536}[rng.IntN(4)])
+			settings += fmt.Sprintf("; set debug_parallel_query = %s", []string{"off", "on"}[rng.IntN(2)])
+			joins, rules := rng.IntN(4), rule.Set(rng.Uint64()&rng.Uint64())
+			if !shown[path] {
+				settings += []string{"", "; set enable_hashjoin = off", "; set enable_hashjoin = off; set enable_nestloop = off", "; set enable_mergejoin = off"}[joins]
+				settings += fmt.Sprintf("; set spanlite.disabled_rules = '%s'", rules)
+			}
+			name := strings.TrimSuffix(filepath.Base(path), ".test")
+			v := variant{[]string{"simple", "extended"}[rng.IntN(2)], levels[rng.IntN(len(levels))]}
+			t.Run(name, func(t *testing.T) {
+				t.Logf("node %d, %s, %s: %s", node, v.protocol, v.level, settings)
+				runFile(t, config, path, fmt.Sprintf("%s_%d", name, seed), v, settings)
+			})
+		}
+	})
 }

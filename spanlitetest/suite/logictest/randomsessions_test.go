@@ -14,6 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // sessionTables creates the tables for sessionStatements. Table child references both keys of table parent, and a trigger counts
@@ -121,7 +123,7 @@ func (a *application) randomTransaction() error {
 // TestRandomSessions lets sessions run random transactions at READ COMMITTED, and never repeats a transaction. The sessions must
 // get no error that PostgreSQL would not return, and leave no row that a constraint forbids. The test also passes with PostgreSQL
 // (-url).
-func TestRandomSessions(t *testing.T) { runSessions(t, target(t), 60) }
+func TestRandomSessions(t *testing.T) { soak.Rounds(t, 1, runSessions) }
 
 func detailOf(err error) string {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
@@ -130,12 +132,11 @@ func detailOf(err error) string {
 	return ""
 }
 
-func runSessions(t *testing.T, config func(string) *pgconn.Config, transactions int) {
-	const clients = 6
+func runSessions(t *testing.T, seed uint64) {
+	const clients, transactions = 6, 60
+	config := target(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	seed := uint64(time.Now().UnixNano())
-	t.Log("seed", seed)
 	client := func(i int) *application {
 		return &application{ctx, connect(ctx, t, config), rand.New(rand.NewPCG(seed, uint64(i))), new(atomic.Int64)}
 	}

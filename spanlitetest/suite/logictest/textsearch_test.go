@@ -11,13 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // TestTextSearchIndexAnswers runs random searches with indexes and without them, and expects the same rows and ranks. The documents
 // change between the searches, also within a transaction. Small pages make the lists of entries long.
-func TestTextSearchIndexAnswers(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+func TestTextSearchIndexAnswers(t *testing.T) { soak.Rounds(t, 1, testTextSearchIndexAnswers) }
+
+func testTextSearchIndexAnswers(t *testing.T, seed uint64) {
 	r := &texts{documents{rand.New(rand.NewPCG(seed, 0))}}
 	ctx := context.Background()
 	srv, err := spanlite.Start(ctx, spanlite.Options{NoSocket: true})

@@ -9,13 +9,14 @@
 //	                           replica moves, decommissions, drains, upgrades,
 //	                           placement policies, hot spots that split ranges
 //
-//	             ──> clients   of six workloads, at one isolation level
+//	             ──> clients   of seven workloads, at one isolation level
 //	                           lists      dependency cycles (G0 to G2)
 //	                           registers  linearizability of single rows
 //	                           bank       a sum that must not change, and an index
 //	                           groups     predicates (phantoms), acknowledged rows
 //	                           marks      sequential and monotonic reads on any nodes
 //	                           stale      follower reads: consistent, recent, repeatable
+//	                           triangles  dependency cycles with commits in the past
 //
 //	                           or of three others (Config.Scans, 4 of 13 seeds)
 //	                           scans      locking reads of all strengths agree with plain reads
@@ -35,16 +36,15 @@
 // goroutines. Equal fingerprints show this, and TestSameCourse checks it. Under a plain go test, goroutines run in parallel,
 // and the seed determines only the faults and the clients. Package testcluster lists what remains random.
 //
-// To study a failure, repeat it with SPANLITE_SIM_LOG=file for the logs of the nodes, or SPANLITE_SIM_TRACE=file for all traffic.
+// To study a failure, repeat it with FLAGS=-log=file for the logs of the nodes, or FLAGS=-trace=file for all traffic.
 // Added print statements do not change the course. If two runs of a seed differ, the first difference in their traces shows why.
 //
 // # Long runs
 //
 // A run of TestLong is one cluster hour. It has two bursts of 20 s, each followed by a quiet period. In a quiet period, each
 // client has a transaction about once a minute, and a node may be away for minutes. Old versions expire, and dead stores are
-// replaced. The totals show the hours in bursts apart from the quiet ones, and count faults and their effects. A quiet
-// hour of three nodes needs about 11 s of CPU time. To use several cores, start several commands with distant seeds. In the same
-// time, the short runs of make sim cause many more faults, so run them first.
+// replaced. A quiet
+// hour of three nodes needs about 11 s of CPU time. In the same time, the short runs of TestRandom cause many more faults.
 //
 // # Can it fail?
 //

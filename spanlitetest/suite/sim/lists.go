@@ -14,27 +14,27 @@ import (
 // listKeys is the number of lists. It is small, so that transactions conflict.
 const listKeys = 8
 
-// listAppends has the statements that append the number $n to the list $k.
+// listAppends has the statements that append the number $n to the list $k in the table $t.
 var listAppends = []string{
-	"UPDATE lists SET v = v || '$n,' WHERE k = $k",
-	"UPDATE lists SET v = v || '$n,' WHERE k BETWEEN $k AND $k",
-	"UPDATE lists SET v = v || '$n,' WHERE k IN ($k, -1) AND v <> 'x'",
-	"INSERT INTO lists VALUES ($k, '') ON CONFLICT (k) DO UPDATE SET v = lists.v || '$n,'",
-	"MERGE INTO lists USING (VALUES ($k)) s (id) ON k = id WHEN MATCHED THEN UPDATE SET v = v || '$n,'",
-	"SAVEPOINT s; UPDATE lists SET v = v || '$n,' WHERE k = $k; RELEASE s",
+	"UPDATE $t SET v = v || '$n,' WHERE k = $k",
+	"UPDATE $t SET v = v || '$n,' WHERE k BETWEEN $k AND $k",
+	"UPDATE $t SET v = v || '$n,' WHERE k IN ($k, -1) AND v <> 'x'",
+	"INSERT INTO $t VALUES ($k, '') ON CONFLICT (k) DO UPDATE SET v = $t.v || '$n,'",
+	"MERGE INTO $t USING (VALUES ($k)) s (id) ON k = id WHEN MATCHED THEN UPDATE SET v = v || '$n,'",
+	"SAVEPOINT s; UPDATE $t SET v = v || '$n,' WHERE k = $k; RELEASE s",
 }
 
 // listReads has the ways to read the list $k. The statement query returns it, and after follows. The lock is chosen separately.
 var listReads = []struct{ query, after string }{
-	{query: "SELECT v FROM lists WHERE k = $k $lock"},
-	{query: "SELECT v FROM lists WHERE k IN ($k, -1) $lock"},
-	{query: "SELECT v FROM lists WHERE k >= $k ORDER BY k LIMIT 1 $lock"},
-	{query: "DECLARE c CURSOR FOR SELECT v FROM lists WHERE k = $k $lock; FETCH c", after: "CLOSE c"},
-	{query: "SAVEPOINT s; SELECT v FROM lists WHERE k = $k $lock", after: "ROLLBACK TO s; RELEASE s"},
+	{query: "SELECT v FROM $t WHERE k = $k $lock"},
+	{query: "SELECT v FROM $t WHERE k IN ($k, -1) $lock"},
+	{query: "SELECT v FROM $t WHERE k >= $k ORDER BY k LIMIT 1 $lock"},
+	{query: "DECLARE c CURSOR FOR SELECT v FROM $t WHERE k = $k $lock; FETCH c", after: "CLOSE c"},
+	{query: "SAVEPOINT s; SELECT v FROM $t WHERE k = $k $lock", after: "ROLLBACK TO s; RELEASE s"},
 	// Writes whose conditions match nothing, and checks of unique and foreign keys, lock the row before it is read.
-	{query: "UPDATE lists SET v = '' WHERE k = $k AND v = 'x'; SELECT v FROM lists WHERE k = $k"},
-	{query: "INSERT INTO lists VALUES ($k, '') ON CONFLICT DO NOTHING; SELECT v FROM lists WHERE k = $k"},
-	{query: "SAVEPOINT s; INSERT INTO list_users VALUES ($k); ROLLBACK TO s; RELEASE s; SELECT v FROM lists WHERE k = $k"},
+	{query: "UPDATE $t SET v = '' WHERE k = $k AND v = 'x'; SELECT v FROM $t WHERE k = $k"},
+	{query: "INSERT INTO $t VALUES ($k, '') ON CONFLICT DO NOTHING; SELECT v FROM $t WHERE k = $k"},
+	{query: "SAVEPOINT s; INSERT INTO $t_users VALUES ($k); ROLLBACK TO s; RELEASE s; SELECT v FROM $t WHERE k = $k"},
 }
 
 // listLocks has the locking clauses. Half of all reads have none.
@@ -43,47 +43,59 @@ var listLocks = []string{"", "", "", "", "FOR UPDATE", "FOR NO KEY UPDATE", "FOR
 // lists is a workload with lists. Each transaction has one to four steps on random lists. A step is an append or a read, in one of the
 // forms that package interleave enumerates.
 type lists struct {
+	table string
+	keys  int
+
 	mu    sync.Mutex
 	next  int
 	txns  []history.ListTxn
 	final map[int][]int
 }
 
-func (*lists) tables() (string, int) { return "lists", listKeys }
+func newLists(table string, keys int) *lists { return &lists{table: table, keys: keys} }
 
-func (*lists) setup(s *testcluster.Session) error {
+func (w *lists) tables() (string, int) { return w.table, w.keys }
+
+func (w *lists) setup(s *testcluster.Session) error {
 	_, err := s.Exec(context.Background(), fmt.Sprintf(
-		"CREATE TABLE lists (k int PRIMARY KEY, v text NOT NULL); INSERT INTO lists SELECT g, '' FROM generate_series(0, %d) g;"+
-			"CREATE TABLE list_users (k int REFERENCES lists)", listKeys-1))
+		"CREATE TABLE %[1]s (k int PRIMARY KEY, v text NOT NULL); INSERT INTO %[1]s SELECT g, '' FROM generate_series(0, %[2]d) g;"+
+			"CREATE TABLE %[1]s_users (k int REFERENCES %[1]s)", w.table, w.keys-1))
 	return err
 }
 
 func (w *lists) step(cl *client) {
-	txn := history.ListTxn{Client: fmt.Sprintf("client %d", cl.id), Begin: now()}
-	txn.Outcome = cl.transact(cl.r.cfg.Level, func() error {
-		steps, key, appends := 1+cl.rng.IntN(4), cl.rng.IntN(listKeys), cl.rng.IntN(2) == 0
+	w.transact(cl, func(txn *history.ListTxn) error {
+		steps, key, appends := 1+cl.rng.IntN(4), cl.rng.IntN(w.keys), cl.rng.IntN(2) == 0
 		// Half of the transactions read one list of a pair and append to the other, with a pause. Two of them can form a write skew.
 		skew := cl.rng.IntN(2) == 0
 		if skew {
 			steps, key = 2, key%4
 		}
 		for range steps {
-			step := w.read
+			var err error
 			if appends {
-				step = w.add
+				err = w.add(cl, txn, key)
+			} else {
+				err = w.read(cl, txn, key, oneOf(cl.rng, listLocks...))
 			}
-			if err := step(cl, &txn, key); err != nil {
+			if err != nil {
 				return err
 			}
 			if skew {
 				key, appends = key^1, !appends
 				pause(cl.ctx, upTo(cl.rng, thinkTime))
 			} else {
-				key, appends = cl.rng.IntN(listKeys), cl.rng.IntN(2) == 0
+				key, appends = cl.rng.IntN(w.keys), cl.rng.IntN(2) == 0
 			}
 		}
 		return nil
 	})
+}
+
+// transact runs body in a transaction, and adds the transaction to the history.
+func (w *lists) transact(cl *client, body func(*history.ListTxn) error) {
+	txn := history.ListTxn{Client: fmt.Sprintf("client %d", cl.id), Begin: now()}
+	txn.Outcome = cl.transact(cl.r.cfg.Level, func() error { return body(&txn) })
 	txn.End = now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -98,13 +110,13 @@ func (w *lists) add(cl *client, txn *history.ListTxn, key int) error {
 	w.mu.Unlock()
 	// Note the step first, because the statement may take effect even if it returns an error.
 	txn.Ops = append(txn.Ops, history.ListOp{Key: key, Append: n})
-	_, err := cl.s.Exec(cl.ctx, strings.NewReplacer("$k", strconv.Itoa(key), "$n", strconv.Itoa(n)).Replace(oneOf(cl.rng, listAppends...)))
+	_, err := cl.s.Exec(cl.ctx, strings.NewReplacer("$t", w.table, "$k", strconv.Itoa(key), "$n", strconv.Itoa(n)).Replace(oneOf(cl.rng, listAppends...)))
 	return err
 }
 
-func (w *lists) read(cl *client, txn *history.ListTxn, key int) error {
+func (w *lists) read(cl *client, txn *history.ListTxn, key int, lock string) error {
 	form := oneOf(cl.rng, listReads...)
-	rows, err := cl.s.Exec(cl.ctx, strings.NewReplacer("$k", strconv.Itoa(key), "$lock", oneOf(cl.rng, listLocks...)).Replace(form.query))
+	rows, err := cl.s.Exec(cl.ctx, strings.NewReplacer("$t", w.table, "$k", strconv.Itoa(key), "$lock", lock).Replace(form.query))
 	if err != nil {
 		return err
 	}
@@ -136,7 +148,7 @@ func parseList(rows [][]string) ([]int, error) {
 }
 
 func (w *lists) finish(s *testcluster.Session) error {
-	rows, err := s.Exec(context.Background(), "SELECT k, v FROM lists")
+	rows, err := s.Exec(context.Background(), "SELECT k, v FROM "+w.table)
 	if err != nil {
 		return err
 	}

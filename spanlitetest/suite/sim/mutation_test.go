@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,13 +12,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/spanlitetest/suite/sim/history"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // mutants has the faults under which each mutation is detected soonest.
@@ -48,26 +49,26 @@ var mutants = map[invariant.Mutation]struct {
 const mutationSeeds = 20
 
 // mutate disables a protection until the test ends, and returns the run with a seed.
-func mutate(t *testing.T, m invariant.Mutation) func(seed int) *Result {
+func mutate(t *testing.T, m invariant.Mutation) func(seed uint64) *Result {
 	how, ok := mutants[m]
 	require.True(t, ok, "no faults are listed for this mutation")
 	invariant.Mutate(m)
 	t.Cleanup(func() { invariant.Mutate("") })
-	return func(seed int) *Result {
-		return Run(t, Config{Seed: uint64(seed), Level: how.level, Faults: how.faults, Duration: 20 * time.Second, Clients: 5})
+	return func(seed uint64) *Result {
+		return Run(t, Config{Seed: seed, Level: how.level, Faults: how.faults, Duration: burst, Clients: 5})
 	}
 }
 
 // TestMutations disables one protection at a time. If no run detects this, the checkers, the clients or the faults are too weak.
 //
-// SPANLITE_SIM_REPEATS is the number of times that the failing seed runs again, each time in a new process. At least 95 % of
+// -soak.size is the number of times that the failing seed runs again, each time in a new process. At least 95 % of
 // these runs must have the same course and the same failure.
 func TestMutations(t *testing.T) {
-	repeats := number(t, "SPANLITE_SIM_REPEATS", 0)
+	repeats := soak.Size(0)
 	for _, m := range invariant.Mutations {
 		t.Run(string(m), func(t *testing.T) {
 			run := mutate(t, m)
-			for seed := range mutationSeeds {
+			for seed := uint64(1); seed <= mutationSeeds; seed++ {
 				if r := run(seed); len(r.Anomalies) > 0 {
 					t.Logf("caught with seed %d: %s", seed, verdict(r))
 					repeat(t, m, seed, verdict(r), repeats)
@@ -90,7 +91,7 @@ func verdict(r *Result) string {
 }
 
 // repeat runs TestMutant in new processes, and counts those with the wanted verdict.
-func repeat(t *testing.T, m invariant.Mutation, seed int, want string, times int) {
+func repeat(t *testing.T, m invariant.Mutation, seed uint64, want string, times int) {
 	if times == 0 {
 		return
 	}
@@ -99,8 +100,7 @@ func repeat(t *testing.T, m invariant.Mutation, seed int, want string, times int
 	g.SetLimit(runtime.NumCPU())
 	for range times {
 		g.Go(func() error {
-			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestMutant$", "-test.v")
-			cmd.Env = append(os.Environ(), "SPANLITE_SIM_MUTATION="+string(m), fmt.Sprintf("SPANLITE_SIM_SEED=%d", seed))
+			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestMutant$", "-test.v", "-mutation="+string(m), fmt.Sprint("-soak.seed=", seed))
 			out, err := cmd.CombinedOutput()
 			if err == nil && strings.Contains(string(out), want) {
 				same.Add(1)
@@ -115,13 +115,16 @@ func repeat(t *testing.T, m invariant.Mutation, seed int, want string, times int
 	require.GreaterOrEqual(t, 100*int(same.Load()), 95*times)
 }
 
-// TestMutant runs SPANLITE_SIM_SEED with the mutation SPANLITE_SIM_MUTATION, and logs the result.
+var mutation = flag.String("mutation", "", "the mutation of TestMutant")
+
+// TestMutant runs a seed with the mutation of the flag, and logs the result.
 func TestMutant(t *testing.T) {
-	m := os.Getenv("SPANLITE_SIM_MUTATION")
-	if m == "" {
-		t.Skip("SPANLITE_SIM_MUTATION is not set")
+	if *mutation == "" {
+		t.Skip("needs -mutation")
 	}
-	r := mutate(t, invariant.Mutation(m))(number(t, "SPANLITE_SIM_SEED", 0))
-	t.Log(verdict(r))
-	t.Log(r)
+	soak.Rounds(t, 1, func(t *testing.T, seed uint64) {
+		r := mutate(t, invariant.Mutation(*mutation))(seed)
+		t.Log(verdict(r))
+		t.Log(r)
+	})
 }

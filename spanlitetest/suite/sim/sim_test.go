@@ -1,12 +1,11 @@
 package sim
 
 import (
-	"fmt"
+	"flag"
 	"io"
 	"math/rand/v2"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,35 +14,31 @@ import (
 
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/suite/sim/history"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
 
-// number returns the value of an environment variable, or defaultValue if it is not set.
-func number(t *testing.T, name string, defaultValue int) int {
-	s := os.Getenv(name)
-	if s == "" {
-		return defaultValue
-	}
-	n, err := strconv.Atoi(s)
-	if err != nil {
-		t.Fatalf("%s=%s: want a number", name, s)
-	}
-	return n
-}
+var (
+	logPath   = flag.String("log", "", "a file to which runs append the logs of their nodes")
+	tracePath = flag.String("trace", "", "a file to which runs append their traffic")
+)
 
-// firstScanSeed is the first of four consecutive seeds with Config.Scans.
-const firstScanSeed = 9
+// burst is the virtual time in which clients are busy and faults follow each other.
+const burst = 20 * time.Second
+
+// scanClients is the number of clients for Config.Scans. Most anomalies of these workloads need three transactions at a time.
+const scanClients = 6
 
 // randomConfig returns the cluster for a seed. The periods have no common divisor, so all combinations occur.
-func randomConfig(seed int, burst time.Duration) Config {
-	cfg := Config{Seed: uint64(seed), Level: history.Level(seed % 3), Duration: burst}
+func randomConfig(seed uint64) Config {
+	cfg := Config{Seed: seed, Level: history.Level(seed % 3), Duration: burst}
 	if seed%4 == 3 {
 		cfg.Nodes = 5
 	}
 	cfg.Faults = AllFaults
 	if seed%11 > 6 {
 		// With few kinds of faults, each combination of them is frequent (Groce et al., "Swarm Testing", 2012).
-		rng := rand.New(rand.NewPCG(uint64(seed), 0))
+		rng := rand.New(rand.NewPCG(seed, 0))
 		cfg.Faults = []Fault{Crash}
 		for range 3 {
 			cfg.Faults = append(cfg.Faults, AllFaults[rng.IntN(len(AllFaults))])
@@ -55,19 +50,18 @@ func randomConfig(seed int, burst time.Duration) Config {
 	if seed%7 > 2 {
 		cfg.Regions = 3
 	}
-	if seed%13 >= firstScanSeed {
-		// Most anomalies of these workloads need three transactions at a time.
-		cfg.Scans, cfg.Clients = true, 6
+	if seed%13 >= 9 {
+		cfg.Scans, cfg.Clients = true, scanClients
 	}
 	// Old versions expire during a long quiet period.
 	cfg.Node = func(_ int, c *server.Config) { c.GCTTL = 10 * time.Minute }
 	return cfg
 }
 
-// observed makes a run append the logs of its nodes to the file SPANLITE_SIM_LOG, and its traffic to SPANLITE_SIM_TRACE.
+// observed makes a run write to the files of the flags -log and -trace.
 func observed(t *testing.T, cfg Config) Config {
-	for name, w := range map[string]*io.Writer{"SPANLITE_SIM_LOG": &cfg.Log, "SPANLITE_SIM_TRACE": &cfg.Trace} {
-		if path := os.Getenv(name); path != "" {
+	for w, path := range map[*io.Writer]string{&cfg.Log: *logPath, &cfg.Trace: *tracePath} {
+		if path != "" {
 			f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
 			require.NoError(t, err)
 			t.Cleanup(func() { require.NoError(t, f.Close()) })
@@ -77,84 +71,69 @@ func observed(t *testing.T, cfg Config) Config {
 	return cfg
 }
 
-// report logs the result of a run. After a failure, it adds the details and the command that repeats the run.
-func report(t *testing.T, r *Result, command string) {
+// check makes a run and reports its result. After a failure, it adds the details.
+func check(t *testing.T, cfg Config) {
 	t.Helper()
+	r := Run(t, observed(t, cfg))
+	soak.Count(t, r.Committed, "commits")
+	soak.Count(t, sum(r.Faults), "faults")
 	if len(r.Anomalies) == 0 && !t.Failed() {
-		t.Log(r, r.Events)
+		t.Log(cfg.Level, r, r.Events)
 		return
 	}
 	t.Log("\n" + strings.Join(slices.Concat(r.Schedule, r.Replicas), "\n"))
 	if !testcluster.Reproducible {
-		command += " (the same faults; this build has not used the seed for the order of goroutines)"
+		t.Log("this build has not used the seed for the order of goroutines, as make sim does")
 	}
-	t.Errorf("%s\n%s", command, r)
+	test, _, _ := strings.Cut(t.Name(), "/")
+	t.Errorf("make sim SIM_TEST=%s SEED=%d\n%s: %s", test, cfg.Seed, cfg.Level, r)
 }
 
-// TestSameCourse runs each of some seeds twice. The runs must be equal to the last byte. It uses the variables of
-// TestRandom.
+// TestSameCourse runs a seed twice. The runs must be equal to the last byte.
 func TestSameCourse(t *testing.T) {
 	if !testcluster.Reproducible {
 		t.Skip("needs the seeded runtime: make mutations")
 	}
-	first, runs := number(t, "SPANLITE_SIM_SEED", 1), number(t, "SPANLITE_SIM_RUNS", 4)
-	for seed := first; seed < first+runs; seed++ {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			cfg := observed(t, randomConfig(seed, time.Duration(number(t, "SPANLITE_SIM_SECONDS", 20))*time.Second))
-			cfg.Quiet = 2 * time.Minute
-			one, other := Run(t, cfg), Run(t, cfg)
-			t.Log(one)
-			require.Equal(t, one.Schedule, other.Schedule)
-			require.Equal(t, one.String(), other.String())
-		})
-	}
+	soak.Rounds(t, 4, func(t *testing.T, seed uint64) {
+		cfg := observed(t, randomConfig(seed))
+		cfg.Quiet = 2 * time.Minute
+		one, other := Run(t, cfg), Run(t, cfg)
+		t.Log(one)
+		require.Equal(t, one.Schedule, other.Schedule)
+		require.Equal(t, one.String(), other.String())
+	})
 }
 
-// TestRandom runs random faults and random clients. Three environment variables configure it. SPANLITE_SIM_SEED is the first
-// seed, SPANLITE_SIM_RUNS the number of runs, and SPANLITE_SIM_SECONDS the virtual time of each run.
+// TestRandom runs random faults and random clients.
 func TestRandom(t *testing.T) {
-	runs := 6
-	if testing.Short() {
-		runs = 2
-	}
-	first := number(t, "SPANLITE_SIM_SEED", 1)
-	runs = number(t, "SPANLITE_SIM_RUNS", runs)
-	seconds := number(t, "SPANLITE_SIM_SECONDS", 20)
-	runSeeds(t, first, runs, seconds)
+	soak.Rounds(t, 6, func(t *testing.T, seed uint64) { check(t, randomConfig(seed)) })
 }
 
 // TestScans runs the workloads of Config.Scans, which the first seeds of TestRandom do not have. Each isolation level gets a short run.
 func TestScans(t *testing.T) {
-	runs := 3
-	if testing.Short() {
-		runs = 1
-	}
-	runSeeds(t, firstScanSeed, runs, 8)
-}
-
-// runSeeds runs consecutive seeds as subtests.
-func runSeeds(t *testing.T, first, runs, seconds int) {
-	for seed := first; seed < first+runs; seed++ {
-		cfg := randomConfig(seed, time.Duration(seconds)*time.Second)
-		t.Run(fmt.Sprintf("seed=%d/%s", seed, cfg.Level), func(t *testing.T) {
-			report(t, Run(t, observed(t, cfg)), fmt.Sprintf("make sim SIM_SEED=%d SIM_RUNS=1 SIM_SECONDS=%d", seed, seconds))
-		})
-	}
+	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {
+		cfg := randomConfig(seed)
+		cfg.Scans, cfg.Clients, cfg.Duration = true, scanClients, 8*time.Second
+		check(t, cfg)
+	})
 }
 
 // TestStalledDisks blocks disks repeatedly while ranges and leases move. The run hangs if a mutex is held while a disk is
-// written, because virtual time does not pass while a goroutine waits for a mutex. It uses SPANLITE_SIM_SEED and
-// SPANLITE_SIM_RUNS like TestRandom, with one run by default.
+// written, because virtual time does not pass while a goroutine waits for a mutex.
 func TestStalledDisks(t *testing.T) {
-	first, runs := number(t, "SPANLITE_SIM_SEED", 1), number(t, "SPANLITE_SIM_RUNS", 1)
-	for seed := first; seed < first+runs; seed++ {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
-			r := Run(t, Config{Seed: uint64(seed), Duration: 20 * time.Second, Faults: []Fault{
-				StallDisk, StallDisk, StallDisk, Isolate, Crash, Split, Merge, MoveReplica, MoveLease,
-			}})
-			if len(r.Anomalies) > 0 {
-				t.Errorf("%s\n%s", r, strings.Join(r.Schedule, "\n"))
-			}
-		})
-	}
+	soak.Rounds(t, 1, func(t *testing.T, seed uint64) {
+		check(t, Config{Seed: seed, Duration: burst, Faults: []Fault{
+			StallDisk, StallDisk, StallDisk, Isolate, Crash, Split, Merge, MoveReplica, MoveLease,
+		}})
+	})
+}
+
+// TestLong simulates one hour of a cluster in each round: two bursts, each followed by a quiet period.
+func TestLong(t *testing.T) {
+	soak.Rounds(t, 0, func(t *testing.T, seed uint64) {
+		cfg := randomConfig(seed)
+		cfg.Bursts, cfg.Quiet = 2, 30*time.Minute-burst
+		soak.Count(t, 1, "cluster hours")
+		check(t, cfg)
+	})
 }

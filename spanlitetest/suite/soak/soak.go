@@ -1,15 +1,19 @@
 // Package soak decides how long the tests with generated input run, and with which seeds.
 //
-// Such a test consists of rounds, and a seed determines the input of a round. Two flags of the test select the seeds:
+// Such a test consists of rounds, and a seed determines the input of a round. Flags of the test select the seeds:
 //
-//	(none)           a few fixed seeds, so that the result does not change from run to run
-//	-soak.time=10m   fresh seeds until the time is up
-//	-soak.seed=123   this seed only, to repeat a finding
+//	(none)                          a few fixed seeds, so that the input does not change from run to run
+//	-soak.time=10m                  fresh seeds until the time is up
+//	-soak.seed=123                  this seed only, to repeat a finding
+//	-soak.seed=123 -soak.time=10m   the seeds from 123 on
+//
+// Tests that measure something have one size instead, such as a number of ranges. The flag -soak.size sets it.
 //
 // "make soak" divides its time among all these tests. spanlitetest/suite/soak/runner lists them.
 package soak
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -18,8 +22,9 @@ import (
 )
 
 var (
-	duration = flag.Duration("soak.time", 0, "run rounds with fresh seeds for this long")
-	onlySeed = flag.Uint64("soak.seed", 0, "run only the round with this seed")
+	duration  = flag.Duration("soak.time", 0, "run rounds with fresh seeds for this long")
+	firstSeed = flag.Uint64("soak.seed", 0, "run the round with this seed")
+	size      = flag.Int("soak.size", 0, "the size of a measurement; the comment of the test has its unit")
 )
 
 // failuresMax ends a long run. Further failures probably have the same cause.
@@ -36,16 +41,16 @@ func Rounds(t *testing.T, n int, round func(t *testing.T, seed uint64)) {
 		}
 	}
 	switch {
-	case *onlySeed != 0:
-		run(*onlySeed)
 	case *duration > 0:
-		began := time.Now()
-		for done := time.Duration(1); failures < failuresMax; done++ {
-			run(1 + rand.Uint64N(1e12))
+		began, seed := time.Now(), cmp.Or(*firstSeed, FreshSeed())
+		for done := time.Duration(1); failures < failuresMax; done, seed = done+1, seed+1 {
+			run(seed)
 			if spent := time.Since(began); spent+spent/done > *duration {
 				break
 			}
 		}
+	case *firstSeed != 0:
+		run(*firstSeed)
 	case n == 0:
 		t.Skip("runs only in make soak")
 	default:
@@ -55,10 +60,24 @@ func Rounds(t *testing.T, n int, round func(t *testing.T, seed uint64)) {
 	}
 }
 
+// FreshSeed returns a seed that probably no run has used.
+func FreshSeed() uint64 { return 1 + rand.Uint64N(1e12) }
+
 // Long reports whether a flag has selected the seeds. A round may then be larger than by default.
-func Long() bool { return *duration > 0 || *onlySeed != 0 }
+func Long() bool { return *duration > 0 || *firstSeed != 0 }
 
 // Count reports work that a round has done, such as 500 "queries". The table of "make soak" shows the sum for each unit.
 func Count(t *testing.T, n int, unit string) {
 	t.Attr("count", fmt.Sprint(n, " ", unit))
+}
+
+// Size returns the value of -soak.size, or byDefault if the flag is not set.
+func Size(byDefault int) int { return cmp.Or(*size, byDefault) }
+
+// RequireSize returns the value of -soak.size. It skips the test if the flag is not set.
+func RequireSize(t *testing.T) int {
+	if *size == 0 {
+		t.Skip("a measurement; needs -soak.size")
+	}
+	return *size
 }

@@ -2,10 +2,8 @@ package testcluster
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +15,7 @@ import (
 
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
@@ -149,14 +148,11 @@ type modelDatabase struct {
 }
 
 // TestBranches builds random trees of branches. It compares each with a twin, which has run the same statements from the beginning.
-// SPANLITE_BRANCH_STEPS makes it longer, and SPANLITE_BRANCH_SEED repeats its steps.
-func TestBranches(t *testing.T) {
-	steps, _ := strconv.Atoi(cmp.Or(os.Getenv("SPANLITE_BRANCH_STEPS"), "80"))
-	seed, err := strconv.ParseUint(os.Getenv("SPANLITE_BRANCH_SEED"), 10, 64)
-	if err != nil {
-		seed = rand.Uint64()
-	}
-	t.Logf("seed %d", seed)
+func TestBranches(t *testing.T) { soak.Rounds(t, 1, testBranches) }
+
+func testBranches(t *testing.T, seed uint64) {
+	steps := soak.Size(80)
+	soak.Count(t, steps, "steps")
 	backups := t.TempDir()
 	Simulate(t, func(t *testing.T) {
 		rng, c := rand.New(rand.NewPCG(seed, 0)), startForBranches(t, seed)

@@ -2,8 +2,6 @@ package testcluster
 
 import (
 	"context"
-	"os"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // callCases run on node 1. grows marks the statements that still call all nodes.
@@ -31,11 +30,10 @@ var callCases = []struct {
 	{"TRUNCATE", "TRUNCATE empty", true},
 }
 
-// TestCallsOfStatements compares the calls between nodes that statements cause in clusters of two sizes. SPANLITE_NODES sets the
+// TestCallsOfStatements compares the calls between nodes that statements cause in clusters of two sizes. -soak.size sets the
 // size of the larger one.
 func TestCallsOfStatements(t *testing.T) {
-	nodes, _ := strconv.Atoi(os.Getenv("SPANLITE_NODES"))
-	nodes = max(nodes, 8)
+	nodes := soak.Size(8)
 	few, many := countCalls(t, 3), countCalls(t, nodes)
 	for i, k := range callCases {
 		t.Logf("%s: %.1f calls on 3 nodes, %.1f on %d", k.name, few[i], many[i], nodes)

@@ -3,9 +3,7 @@ package testcluster
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,15 +12,13 @@ import (
 
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
-// TestCapacityGrows compares the statements that 3 and SPANLITE_NODES nodes serve if each can receive a fixed number of bytes a
+// TestCapacityGrows compares the statements that 3 and -soak.size nodes serve if each can receive a fixed number of bytes a
 // second. The load reads and updates rows by key, through all nodes.
 func TestCapacityGrows(t *testing.T) {
-	nodes, _ := strconv.Atoi(os.Getenv("SPANLITE_NODES"))
-	if nodes == 0 {
-		t.Skip("SPANLITE_NODES is not set")
-	}
+	nodes := soak.RequireSize(t)
 	few, many := capacity(t, 3), capacity(t, nodes)
 	t.Logf("3 nodes serve %.0f statements a second, and %d serve %.0f: %.1f times as many", few, nodes, many, many/few)
 	require.Greater(t, many/few, float64(nodes)/3*7/8)

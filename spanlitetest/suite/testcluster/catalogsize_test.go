@@ -3,9 +3,7 @@ package testcluster
 import (
 	"context"
 	"fmt"
-	"os"
 	"runtime"
-	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -26,7 +25,7 @@ func createTables(prefix string, n int) string {
 }
 
 // TestCatalogVisits counts the descriptors that statements visit on all nodes. Other tables of the same schema must not add any.
-// SPANLITE_TABLES sets their number.
+// -soak.size sets their number.
 func TestCatalogVisits(t *testing.T) {
 	statements := []string{
 		"CREATE TABLE x (id serial PRIMARY KEY, n int CHECK (n > 0), t int REFERENCES t1)",
@@ -77,8 +76,7 @@ func TestCatalogVisits(t *testing.T) {
 		exec(t, s, createTables("t", 10))
 		measure() // creates the temporary schema
 		few := measure()
-		tables, _ := strconv.Atoi(os.Getenv("SPANLITE_TABLES"))
-		for i := range max(tables/500, 1) {
+		for i := range max(soak.Size(0)/500, 1) {
 			exec(t, s, createTables(fmt.Sprintf("other%d_", i), 500))
 		}
 		exec(t, s, "ALTER TABLE t1 ADD n int") // the next update of the catalog reads the last changes once more
@@ -171,10 +169,9 @@ func TestCachedPlansFollowOtherSessions(t *testing.T) {
 }
 
 // TestIdleDatabases creates databases of ten tables on three nodes, and uses each one. It measures the memory of their descriptors,
-// which is all that a node keeps for them outside of its caches. SPANLITE_DATABASES sets their number.
+// which is all that a node keeps for them outside of its caches. -soak.size sets their number.
 func TestIdleDatabases(t *testing.T) {
-	databases, _ := strconv.Atoi(os.Getenv("SPANLITE_DATABASES"))
-	databases = max(databases, 100)
+	databases := soak.Size(100)
 	Simulate(t, func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{})
 		admin := connect(t, c, 1)

@@ -20,6 +20,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/replication/logical"
@@ -340,16 +341,16 @@ func (m *bankMirror) Commit(ts hlc.Timestamp) error {
 }
 
 // TestDecodingUnderFaults follows transfers between ranges while ranges split, leases move, clocks differ and nodes crash.
-func TestDecodingUnderFaults(t *testing.T) {
-	t.Run("versions", func(t *testing.T) { decodeUnderFaults(t, false) })
-	t.Run("journal", func(t *testing.T) { decodeUnderFaults(t, true) })
+func TestDecodingUnderFaults(t *testing.T) { soak.Rounds(t, 1, testDecodingUnderFaults) }
+
+func testDecodingUnderFaults(t *testing.T, seed uint64) {
+	t.Run("versions", func(t *testing.T) { decodeUnderFaults(t, seed, false) })
+	t.Run("journal", func(t *testing.T) { decodeUnderFaults(t, seed, true) })
 }
 
-func decodeUnderFaults(t *testing.T, journal bool) {
+func decodeUnderFaults(t *testing.T, seed uint64, journal bool) {
 	const accounts = 40
 	Simulate(t, func(t *testing.T) {
-		seed := rand.Uint64()
-		t.Log("seed", seed)
 		c := cluster.Start(t, cluster.Options{Seed: seed})
 		n, s := c.Node(1), connect(t, c, 1)
 		stream, mirror := newStream(n, n.Clock().Now(), 4<<10), &bankMirror{t: t, balances: map[int64]int64{}}

@@ -9,15 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // TestCurrentSnapshot runs random transactions on three nodes with different clocks. Each adds a row with its number. Every reader
 // must see exactly the rows whose numbers pg_current_snapshot calls visible.
-func TestCurrentSnapshot(t *testing.T) {
+func TestCurrentSnapshot(t *testing.T) { soak.Rounds(t, 1, testCurrentSnapshot) }
+
+func testCurrentSnapshot(t *testing.T, seed uint64) {
 	Simulate(t, func(t *testing.T) {
-		seed := rand.Uint64()
-		t.Logf("seed %d", seed)
 		rng := rand.New(rand.NewPCG(seed, 0))
 		tc := cluster.Start(t, cluster.Options{})
 		other := connect(t, tc, 1)

@@ -3,7 +3,6 @@ package testcluster
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -20,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // recovering is a cluster whose nodes restart when a recovery asks for it, as the program does.
@@ -220,14 +220,10 @@ func moveReplicasTo(t *testing.T, c *cluster.Cluster, id uint64, nodes []keys.No
 // TestRecoverAtRandom loses a majority at a random moment, while rows are written and ranges split, merge and move. Afterwards, all
 // keys must be served, and no row may be lost that was written long before and has a surviving replica.
 func TestRecoverAtRandom(t *testing.T) {
-	for seed := range uint64(*recoverySeeds) {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			Simulate(t, func(t *testing.T) { recoverAtRandom(t, rand.New(rand.NewPCG(seed, 0))) })
-		})
-	}
+	soak.Rounds(t, 4, func(t *testing.T, seed uint64) {
+		Simulate(t, func(t *testing.T) { recoverAtRandom(t, rand.New(rand.NewPCG(seed, 0))) })
+	})
 }
-
-var recoverySeeds = flag.Int("recovery-seeds", 4, "the number of runs of TestRecoverAtRandom")
 
 func recoverAtRandom(t *testing.T, rng *rand.Rand) {
 	const tables = 6

@@ -12,12 +12,10 @@
 // The tests run on one range, on several ranges, and on three nodes whose clocks differ. They use virtual time, so they know at once
 // whether a step waits. The default run has each form of read once. These commands run more:
 //
-//	SPANLITE_HISTORIES=1000000 go test -timeout 1h -v -run TestSpanlite ./spanlitetest/suite/sim/interleave
+//	make soak CHECKERS=interleavings
 //	SPANLITE_POSTGRES=postgres://user@host/postgres go test -v -run TestPostgres ./spanlitetest/suite/sim/interleave
 //	go test -tags mutation -v -run TestMutations ./spanlitetest/suite/sim/interleave
 //
 // PostgreSQL 15 passes, except where a check of a unique index is the read. It does not track these reads, so ON CONFLICT admits a
 // write skew there. The forms say which conflicts this concerns, and Spanlite must pass them too.
-//
-// SPANLITE_FIRST_PROGRAM skips programs, to repeat a failure or to continue a run.
 package interleave

@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
 // postgres is a Server in a schema of a PostgreSQL database.
@@ -84,24 +86,20 @@ func TestPostgres(t *testing.T) {
 	pg := connectPostgres(t)
 	var totals Totals
 	defer func() { t.Logf("%+v", totals) }()
-	histories, programs := number(t, "SPANLITE_HISTORIES"), slices.All(Basic())
-	if histories > 0 {
-		programs = Programs()
-	}
-	first := number(t, "SPANLITE_FIRST_PROGRAM")
-	for n, p := range programs {
-		if n < first {
-			continue
-		}
+	check := func(t *testing.T, p *Program) {
 		err := Explore(pg, p, &totals)
 		if _, anomaly := errors.AsType[*Anomaly](err); anomaly && p.Untracked {
-			t.Logf("program %d, as expected: %v", n, err)
+			t.Logf("as expected: %v", err)
 		} else if err != nil {
-			t.Errorf("program %d: %v", n, err)
-		}
-		if histories > 0 && totals.Histories >= histories {
-			return
+			t.Error(err)
 		}
 		mustExec(t, pg, "VACUUM t, c")
+	}
+	if soak.Long() {
+		soak.Rounds(t, 0, func(t *testing.T, seed uint64) { check(t, ProgramOf(seed)) })
+		return
+	}
+	for _, p := range Basic() {
+		check(t, p)
 	}
 }

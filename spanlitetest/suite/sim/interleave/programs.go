@@ -2,7 +2,6 @@ package interleave
 
 import (
 	"fmt"
-	"iter"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -44,9 +43,6 @@ func conflicts(writes []form) (all []conflict) {
 	}
 	return all
 }
-
-// plainWrites is the number of plain forms at the start of writes.
-const plainWrites = 4
 
 // use is a form on a row.
 type use struct {
@@ -186,40 +182,14 @@ func Basic() (all []*Program) {
 	return append(all, observedLate(variant{main: conflict{locking, writes[0]}, other: plain}))
 }
 
-// Programs returns the programs in a fixed order, with their numbers. The most systematic ones come first:
-//
-//  1. each conflict in a write skew with a plain conflict,
-//  2. each read with its plain writes in the remaining orders of steps, and in a lost update,
-//  3. each read in the three large shapes,
-//  4. without end: all shapes with arbitrary pairs of conflicts.
-func Programs() iter.Seq2[int, *Program] {
-	return func(yield func(int, *Program) bool) {
-		n, more := 0, true
-		add := func(shape func(variant) *Program, v variant) {
-			more = more && yield(n, shape(v))
-			n++
-		}
-		all := conflicts(writes)
-		for _, c := range all {
-			add(skew, variant{main: c, other: plain})
-		}
-		for _, c := range conflicts(writes[:plainWrites]) {
-			add(skew, variant{main: c, other: plain, neighbour: true})
-			for flips := 1; flips < 4; flips++ {
-				add(skew, variant{main: c, other: plain, flips: flips})
-			}
-			add(lostUpdate, variant{main: c, other: c})
-		}
-		for _, c := range conflicts(writes[:1]) {
-			add(observed, variant{main: c, other: plain})
-			add(observedLate, variant{main: c, other: plain})
-			add(ring, variant{main: c, other: plain})
-		}
-		rng := rand.New(rand.NewPCG(1, 1))
-		shapes := append(slices.Repeat([]func(variant) *Program{skew}, 16), lostUpdate, lostUpdate, observed, observedLate, ring)
-		for more {
-			v := variant{main: all[rng.IntN(len(all))], other: all[rng.IntN(len(all))], flips: rng.IntN(8), neighbour: rng.IntN(4) == 0}
-			add(shapes[rng.IntN(len(shapes))], v)
-		}
+// ProgramOf returns the program for a seed. Half of all programs combine two random conflicts. The others combine one with a plain
+// conflict. Most have the shape of a write skew.
+func ProgramOf(seed uint64) *Program {
+	rng, all := rand.New(rand.NewPCG(seed, 1)), conflicts(writes)
+	v := variant{main: all[rng.IntN(len(all))], other: plain, flips: rng.IntN(8), neighbour: rng.IntN(4) == 0}
+	if rng.IntN(2) == 0 {
+		v.other = all[rng.IntN(len(all))]
 	}
+	shapes := append(slices.Repeat([]func(variant) *Program{skew}, 16), lostUpdate, lostUpdate, observed, observedLate, ring)
+	return shapes[rng.IntN(len(shapes))](v)
 }

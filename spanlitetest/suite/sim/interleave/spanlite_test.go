@@ -2,7 +2,6 @@ package interleave
 
 import (
 	"errors"
-	"os"
 	"strconv"
 	"testing"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -177,44 +177,27 @@ func exploreOn(t *testing.T, l layout, totals *Totals, programs ...*Program) (er
 	return err
 }
 
-// number returns the value of an environment variable, or 0.
-func number(t *testing.T, name string) int {
-	if os.Getenv(name) == "" {
-		return 0
-	}
-	n, err := strconv.Atoi(os.Getenv(name))
-	require.NoError(t, err, name)
-	return n
-}
-
+// TestSpanlite runs each form of read once.
 func TestSpanlite(t *testing.T) {
 	var totals Totals
 	defer func() { t.Logf("%+v", totals) }()
-	histories := number(t, "SPANLITE_HISTORIES")
-	if histories == 0 {
-		basic := Basic()
-		require.NoError(t, exploreOn(t, oneRange, &totals, basic...))
-		require.NoError(t, exploreOn(t, severalRanges, &totals, basic...))
-		require.NoError(t, exploreOn(t, threeNodes, &totals, basic[4])) // FOR UPDATE
-		return
-	}
-	first := number(t, "SPANLITE_FIRST_PROGRAM")
-	for n, p := range Programs() {
-		if n < first {
-			continue
-		}
+	basic := Basic()
+	require.NoError(t, exploreOn(t, oneRange, &totals, basic...))
+	require.NoError(t, exploreOn(t, severalRanges, &totals, basic...))
+	require.NoError(t, exploreOn(t, threeNodes, &totals, basic[4])) // FOR UPDATE
+}
+
+// TestPrograms runs the program of a seed in each round.
+func TestPrograms(t *testing.T) {
+	soak.Rounds(t, 0, func(t *testing.T, seed uint64) {
+		var totals Totals
 		layouts := []layout{oneRange, severalRanges}
-		if n%50 == 0 { // three nodes are several times slower
+		if seed%25 == 0 { // three nodes are several times slower
 			layouts = append(layouts, threeNodes)
-			t.Logf("before program %d: %+v", n, totals)
 		}
 		for _, l := range layouts {
-			if err := exploreOn(t, l, &totals, p); err != nil {
-				t.Errorf("program %d, %s: %v", n, l.name, err)
-			}
+			require.NoError(t, exploreOn(t, l, &totals, ProgramOf(seed)), l.name)
 		}
-		if totals.Histories >= histories {
-			return
-		}
-	}
+		soak.Count(t, totals.Histories, "histories")
+	})
 }

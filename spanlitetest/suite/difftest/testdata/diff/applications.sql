@@ -1,4 +1,5 @@
 -- What frameworks, dashboards and migrations send, over the schema of a shop.
+-- @separate the repetition of a query changes later answers
 create extension if not exists plpgsql;
 create table schema_migrations (version character varying not null primary key);
 create table ar_internal_metadata (key varchar not null primary key, value varchar, created_at timestamp(6) without time zone not null, updated_at timestamp(6) without time zone not null);

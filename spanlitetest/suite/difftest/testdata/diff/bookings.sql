@@ -1,4 +1,5 @@
 -- A booking platform: its schema, its reports, and what its migrations do later
+-- @separate some statements have another answer in the extended protocol
 create schema ord create view vv as select * from tt create table tt(a int primary key) create index on tt(a) create sequence sq;
 create table base(a int);
 create view bv as select * from base;

@@ -1,4 +1,5 @@
 -- Primary keys, foreign keys and partitions that compare texts by a collation of ICU.
+-- @separate some statements have another answer in the extended protocol
 create collation any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
 
 create table member (mail text collate any_case primary key, n int);

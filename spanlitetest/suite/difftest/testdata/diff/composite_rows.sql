@@ -1,4 +1,5 @@
 -- Rows as values: columns of composite types with defaults, constraints and triggers, comparison, JSON, set functions.
+-- @separate some statements have another answer in the extended protocol
 create table emp (id int, n text);
 create table h (e emp);
 create index hi on h (e);

@@ -1,4 +1,5 @@
 -- Composite types in what PostgreSQL tests of them: input, nested assignments, comparison, functions of rows, domains.
+-- @separate some statements have another answer in the extended protocol
 create type complex as (r float8, i float8);
 create temp table fullname (first text, last text);
 create type quad as (c1 complex, c2 complex);

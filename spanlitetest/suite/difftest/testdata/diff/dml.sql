@@ -1,4 +1,5 @@
 -- INSERT, UPDATE, DELETE, RETURNING, ON CONFLICT, data-modifying WITH.
+-- @separate some statements have another answer in the extended protocol
 create table p (id int primary key, u int unique, v text default 'dflt', n int not null default 7, check (n >= 0));
 insert into p values (1, 10, 'one', 1);
 insert into p (id) values (2), (3) returning *;

@@ -1,4 +1,5 @@
 -- Things that applications do now and then
+-- @separate some statements have another answer in the extended protocol
 create table p(id serial primary key, parent_id int references p, name text, pos int, path text, data jsonb default '{}', created_at timestamptz default '2024-01-01');
 insert into p(parent_id, name, pos) values (null,'root',1),(1,'a',1),(1,'b',2),(2,'a1',1),(2,'a2',2),(3,'b1',1),(6,'b11',1);
 with recursive tree as (select id, name, 0 as depth, array[pos] as sort, name::text as path from p where parent_id is null union all select p.id, p.name, depth + 1, sort || p.pos, tree.path || '/' || p.name from p join tree on p.parent_id = tree.id) select repeat('  ', depth) || name as label, path from tree order by sort;

@@ -1,4 +1,5 @@
 -- Queries that need few rows of their tables. Their plans stop early, which must not change an answer.
+-- @separate the repetition of a query changes later answers
 create table t (id int primary key, a int, b int2, c text, n numeric, done bool);
 insert into t select i, nullif(i % 60, 7), nullif(i % 11, 3), nullif('c' || i % 17, 'c5'), i % 7 / 2.0, nullif(i % 50 > 0, i % 333 = 0 and i % 50 > 0 or null)
   from generate_series(1, 2400) i;

@@ -1,4 +1,5 @@
 -- Rails: ActiveRecord's migrations and queries.
+-- @separate the repetition of a query changes later answers
 create table schema_migrations (version character varying not null primary key);
 create table ar_internal_metadata (key character varying not null primary key, value character varying, created_at timestamp(6) not null, updated_at timestamp(6) not null);
 create table "users" ("id" bigserial primary key, "email" character varying default '' not null, "encrypted_password" character varying default '' not null, "roles" character varying[] default '{}', "settings" jsonb default '{}' not null, "sign_in_count" integer default 0 not null, "discarded_at" timestamp(6), "created_at" timestamp(6) not null, "updated_at" timestamp(6) not null);

@@ -1,4 +1,5 @@
 -- Hibernate
+-- @separate the repetition of a query changes later answers
 create sequence hib_seq start with 1 increment by 50;
 create table h_order (id bigint not null, customer varchar(255), total numeric(38,2), created_at timestamp(6) with time zone, status smallint check (status between 0 and 3), version integer not null, kind varchar(31) not null check (kind in ('WEB','SHOP')), primary key (id));
 create table h_line (order_id bigint not null, pos integer not null, sku varchar(255), qty integer, primary key (order_id, pos));

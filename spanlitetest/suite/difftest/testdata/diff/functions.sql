@@ -1,4 +1,5 @@
 -- Functions and procedures in SQL.
+-- @separate some statements have another answer in the extended protocol
 create table t (id int primary key, name text, n int);
 insert into t values (1, 'a', 10), (2, 'b', 20), (3, 'c', null);
 create function add(a int, b int) returns int language sql immutable as 'select a + b';

@@ -1,4 +1,5 @@
 -- Generated columns.
+-- @separate the repetition of a query changes later answers
 create table g (a int primary key, b int generated always as (a * 2) stored, c text);
 insert into g (a, c) values (1, 'x'), (2, 'y') returning *;
 insert into g values (3, default, 'z') returning b;

@@ -1,4 +1,5 @@
 -- IN, BETWEEN, CASE x WHEN, NULLIF, IS DISTINCT FROM and LIKE apply user-defined operators.
+-- @separate some statements have another answer in the extended protocol
 create type price as (amount numeric, unit text);
 -- @each name = eq | ne | lt | le | gt | ge
 create function price_{name}(a price, b numeric) returns bool language sql immutable strict as 'select numeric_{name}(a.amount, b)';

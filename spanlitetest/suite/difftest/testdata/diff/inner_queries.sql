@@ -1,4 +1,5 @@
 -- A statement that contains a query passes the parameters and variables of its caller to this query.
+-- @separate some statements have another answer in the extended protocol
 create table shop(id int primary key);
 insert into shop select generate_series(1, 20);
 

@@ -1,4 +1,5 @@
 -- Large objects: the functions lo_*, privileges, and the catalogs.
+-- @separate the repetition of a query changes later answers
 select lo_create(70001), lo_create(70002), lo_creat(-1) > 0;
 select lo_create(70001);
 begin;

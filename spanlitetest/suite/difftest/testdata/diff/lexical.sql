@@ -1,4 +1,5 @@
 -- Lexical rules: chapter "Lexical Structure".
+-- @separate some statements have another answer in the extended protocol
 
 -- Identifiers and keywords.
 select 1 as Foo, 2 as "Foo", 3 as foo_$1, 4 as "a""b";

@@ -1,4 +1,5 @@
 -- The settings of the log. TestStatementLog in spanlitetest/suite/crashtest reads the lines.
+-- @separate the repetition of a query changes later answers
 -- @each setting = log_statement = 'MOD' | log_statement = 'some' | log_min_duration_statement = '2h' | log_min_duration_statement = -2 | log_duration = no | log_lock_waits = on | log_parameter_max_length = '1kB' | log_min_error_statement = fatal | log_connections = on | log_disconnections = on | shared_preload_libraries = 'auto_explain' | session_preload_libraries = auto_explain
 set {setting};
 select name, setting from pg_settings

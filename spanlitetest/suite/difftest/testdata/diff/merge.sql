@@ -1,4 +1,5 @@
 -- MERGE.
+-- @separate the repetition of a query changes later answers
 create table t (id int primary key, v int, name text default 'none', twice int generated always as (v * 2) stored);
 create table s (id int, w int);
 insert into t values (1, 10), (2, 20), (3, 30);

@@ -1,4 +1,5 @@
 -- Statements like those in the migrations of applications, and what dumps need to restore their results.
+-- @separate some statements have another answer in the extended protocol
 
 -- A domain has the operator class of its base type.
 create extension citext;

@@ -1,4 +1,5 @@
 -- An INSERT may check its unique keys after it has written them. Its errors and effects must not show this.
+-- @separate the repetition of a query changes later answers
 create table parent (id int primary key);
 create table t (id int primary key, code int unique, parent int references parent, v int check (v >= 0));
 create index on t ((100 / (v + 1 - 8 * (v / 7))));

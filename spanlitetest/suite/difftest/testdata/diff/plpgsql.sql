@@ -1,4 +1,5 @@
 -- Functions, procedures and DO in PL/pgSQL.
+-- @separate some statements have another answer in the extended protocol
 
 create table account (id int primary key, owner text not null, balance numeric(10,2) not null default 0, note text);
 insert into account values (1, 'ann', 100, null), (2, 'bob', 50, 'x'), (3, 'cid', 0, null);

@@ -1,4 +1,5 @@
 -- Cursors in PL/pgSQL, transactions in procedures, slices of arrays.
+-- @separate the repetition of a query changes later answers
 create table t (id int primary key, v text);
 insert into t select i, 'v' || i from generate_series(1, 5) i;
 do $$

@@ -1,4 +1,5 @@
 -- GRANT and REVOKE, what they let a role do, and what it is told.
+-- @separate some statements have another answer in the extended protocol
 create role q_a;
 create role q_b;
 create role q_c;

@@ -1,4 +1,5 @@
 -- Stable functions in statements that write, operators in IN, and other corners of queries and values.
+-- @separate the repetition of a query changes later answers
 create table score (id int primary key, points int);
 insert into score values (1, 10), (2, 20), (3, 30);
 create function best() returns int stable language plpgsql as 'begin return (select max(points) from score); end';

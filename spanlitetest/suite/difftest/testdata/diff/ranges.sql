@@ -1,4 +1,5 @@
 -- Range and multirange types.
+-- @separate some statements have another answer in the extended protocol
 select '[1,5)'::int4range, '(1,5]'::int4range, '[1,1)'::int4range, 'empty'::int4range, '(,5)'::int4range, '[1,]'::int4range, '(,)'::int8range, ' [ 1 , 5 ] '::int4range;
 select '[1.10,5.00)'::numrange, '(1,5]'::numrange, '[1,1]'::numrange, '(1,1]'::numrange, '[1.0,2.0]'::numrange = '[1.00,2]'::numrange;
 select '[2020-01-01,2020-01-31]'::daterange, '(2020-01-01,infinity)'::daterange, '[2020-01-01 10:00,2020-01-01 11:00)'::tsrange, '[2020-01-01 10:00+00,)'::tstzrange, '[-infinity,infinity]'::tsrange;

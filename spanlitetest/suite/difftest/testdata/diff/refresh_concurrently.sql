@@ -1,4 +1,5 @@
 -- REFRESH MATERIALIZED VIEW CONCURRENTLY applies a difference.
+-- @separate the repetition of a query changes later answers
 create table base (k int, u int, n numeric, j json, t text collate "C");
 insert into base values (1, 1, 1.0, '{}', 'a'), (2, 2, 2, '[]', 'b'), (3, 3, null, null, null), (null, null, 0, '1', ''), (null, null, 0, '1', '');
 create materialized view "a {key}" as select k as "{view}", u, n, j, t as o from base with no data;

@@ -1,4 +1,5 @@
 -- The rows old and new in RETURNING.
+-- @separate some statements have another answer in the extended protocol
 create table rv (id int primary key, gone int, n int not null default 7, s text collate "C", g int generated always as (n * 2) stored);
 alter table rv drop gone;
 insert into rv values (1, 1, 'a'), (2, 2, null) returning old.*, new.*, *, old, new, old is null, old.id is null, old.tableoid, new.tableoid::regclass;

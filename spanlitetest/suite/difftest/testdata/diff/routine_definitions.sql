@@ -1,4 +1,5 @@
 -- Aggregates with moving states. The state records the calls.
+-- @separate the repetition of a query changes later answers
 create function put(s text, v int) returns text language sql immutable as $$select s || ' +' || coalesce(v::text, 'null')$$;
 create function take(s text, v int) returns text language sql immutable as $$select case when v is distinct from 4 then s || ' -' || coalesce(v::text, 'null') end$$;
 create function strict_put(s text, v int) returns text language sql immutable strict as 'select put(s, v)';

@@ -1,4 +1,5 @@
 -- Rules, which make other statements of one.
+-- @separate the repetition of a query changes later answers
 create table t (id int primary key, v int, name text default 'dflt');
 create table log (n serial, what text, id int, v int);
 insert into t values (1,10,'a'),(2,20,'b'),(3,30,'c');

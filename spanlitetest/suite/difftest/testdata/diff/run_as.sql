@@ -1,5 +1,6 @@
 -- Which role runs code that belongs to the owner of an object, and what may the code do? The role ras_eve owns functions
 -- that turn bad once they are in use everywhere. The superuser root and the role ras_bob do something that calls them.
+-- @separate the repetition of a query changes later answers
 create role ras_eve;
 create role ras_bob;
 grant ras_bob to ras_eve;

@@ -1,4 +1,5 @@
 -- The options of identity and serial columns: names, types, owners and persistence of their sequences.
+-- @separate the repetition of a query changes later answers
 create schema other;
 create table ticket (id int not null, k bigint not null, s smallint not null);
 alter table ticket alter column id add generated always as identity (sequence name public.old_name_seq);

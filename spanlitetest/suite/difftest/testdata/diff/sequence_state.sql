@@ -1,4 +1,5 @@
 -- last_value and is_called after each way to set a sequence.
+-- @separate the repetition of a query changes later answers
 create sequence s;
 select last_value, is_called from s;
 select setval('s', 5, false);

@@ -1,4 +1,5 @@
 -- Set-returning functions in the select list: the arguments of other set-returning functions, and grouping keys.
+-- @separate the repetition of a query changes later answers
 create table s (a int primary key, b int);
 insert into s values (1, 2), (2, 3), (3, 3);
 select generate_series(1, generate_series(1, 3));

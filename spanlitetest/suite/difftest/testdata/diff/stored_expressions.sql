@@ -1,4 +1,5 @@
 -- Variables of a function are not visible to the expressions of a table or a view.
+-- @separate the repetition of a query changes later answers
 CREATE TABLE lot (id int PRIMARY KEY, price int CHECK (price > 0), twice int GENERATED ALWAYS AS (price * 2) STORED, d int DEFAULT 3);
 CREATE VIEW lots AS SELECT id, price FROM lot WHERE price < 100;
 CREATE FUNCTION put_lot(price int) RETURNS void LANGUAGE plpgsql AS $$ #variable_conflict use_variable

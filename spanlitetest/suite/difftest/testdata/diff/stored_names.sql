@@ -1,5 +1,6 @@
 -- Stored queries keep their meaning, and show the present names, when relations, columns, fields and functions are renamed, and
 -- when columns are added or dropped. The new names collide with other names of the queries.
+-- @separate the repetition of a query changes later answers
 
 create schema east;
 create schema west;

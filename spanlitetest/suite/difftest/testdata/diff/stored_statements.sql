@@ -1,4 +1,5 @@
 -- Rules, policies and bodies in standard SQL after renames of everything that they use.
+-- @separate the repetition of a query changes later answers
 create schema a;
 create type a.kind as enum ('x', 'y');
 create type a.point2 as (px int, py int);

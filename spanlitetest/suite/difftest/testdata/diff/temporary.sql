@@ -1,4 +1,5 @@
 -- Temporary objects of all kinds, and permanent ones that refer to them
+-- @separate the repetition of a query changes later answers
 create temp sequence ts;
 select nextval('ts');
 select relname, relpersistence, relnamespace::regnamespace::text like 'pg_temp%' from pg_class where relname in ('ts');

@@ -1,4 +1,5 @@
 -- chat, audit, multi-tenant, inventory
+-- @separate some statements have another answer in the extended protocol
 create table tenants(id uuid primary key default gen_random_uuid(), slug text unique not null);
 insert into tenants values ('00000000-0000-0000-0000-000000000001', 't1'), ('00000000-0000-0000-0000-000000000002', 't2');
 create table items(tenant_id uuid not null references tenants on delete cascade, sku varchar(40) not null, stock int not null default 0 check (stock >= 0), reserved int not null default 0, updated_at timestamptz not null default now(), attrs jsonb, primary key (tenant_id, sku), constraint enough check (reserved <= stock));

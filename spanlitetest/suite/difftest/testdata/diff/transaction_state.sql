@@ -1,4 +1,5 @@
 -- Numbers of transactions, pg_locks, read-only transactions and the counts of prepared statements.
+-- @separate some statements have another answer in the extended protocol
 create table seen (what text, number xid8);
 begin;
 select pg_current_xact_id_if_assigned() is null;

@@ -1,5 +1,6 @@
 -- Views whose joins merge columns keep their meaning when columns are added or renamed. Their text shows unique names, for which
 -- PostgreSQL renames columns in the aliases of FROM items.
+-- @separate some statements have another answer in the extended protocol
 create schema vc; set search_path = vc;
 create table tt2 (a int, b int, c int);
 create table tt3 (ax int8, b int2, c numeric);

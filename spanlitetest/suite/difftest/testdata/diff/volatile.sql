@@ -1,4 +1,5 @@
 -- How often functions with effects are called, and for which row first.
+-- @separate the repetition of a query changes later answers
 create table jobs (id int primary key, done bool);
 insert into jobs select x, x % 2 = 0 from generate_series(1, 500) x;
 analyze jobs;
