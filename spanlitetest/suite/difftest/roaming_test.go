@@ -3,6 +3,7 @@ package difftest
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"regexp"
@@ -32,11 +33,15 @@ func TestRoaming(t *testing.T) {
 	paths := filesIn(t, "diff")
 	rand.New(rand.NewPCG(0, 0)).Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })
 	soak.Rounds(t, 1, func(t *testing.T, seed uint64) {
-		c := cluster.Start(t, cluster.Options{Seed: seed, Config: func(_ int, cfg *server.Config) {
+		c := cluster.Start(t, cluster.Options{Seed: seed, Config: func(node int, cfg *server.Config) {
+			cfg.Locality = fmt.Sprint("node=", node)
 			cfg.SQLMemoryBytes = 256 << 20 // endless recursion must exhaust the stack first
 			cfg.DictionaryDir, cfg.ExtensionDir = DictionaryDir(), extensionDir
 		}})
 		require.NoError(t, enablePrepared(t.Context(), testcluster.ConnConfig(c, 1, "defaultdb")))
+		// Sequences skip numbers when their lease moves.
+		admin := connect(t, testcluster.ConnConfig(c, 1, "defaultdb"))
+		require.NoError(t, admin.run(t.Context(), "ALTER SYSTEM SET spanlite.lease_preferences = 'node=1'", simple).err)
 		for i := range uint64(roamingFiles) {
 			path := paths[(seed*roamingFiles+i)%uint64(len(paths))]
 			t.Run(fileName(path), func(t *testing.T) { roamFile(t, c, path) })
