@@ -181,6 +181,15 @@ func (w *writer) putEntry(key, value []byte, replaces bool) error {
 	return w.add(key, value)
 }
 
+// ownRow returns an error if the key of a row that the statement has read is not one of the table. Only a bug can cause this. But the
+// rows of a branch are read from the keys of its template, so such a bug would change another database.
+func (w *writer) ownRow(key []byte) error {
+	if id := tableOf(key); id != w.t.ID {
+		return internalError("a change of table %d has the key of a row in table %d", w.t.ID, id)
+	}
+	return nil
+}
+
 // removeEntry deletes an index entry of a row that the statement has read.
 func (w *writer) removeEntry(key []byte) error {
 	if err := w.r.writes.note(key); err != nil {
@@ -694,6 +703,9 @@ func (w *writer) remove(row types.Row, rowKey []byte) error {
 }
 
 func (w *writer) deleteRow(row types.Row, rowKey []byte) error {
+	if err := w.ownRow(rowKey); err != nil {
+		return err
+	}
 	if err := w.r.writes.delete(rowKey); err != nil {
 		return err
 	}
@@ -776,7 +788,7 @@ func (w *writer) discard(read []int, row types.Row, rowKey []byte) (ok bool, err
 
 // update replaces old by row. The caller must have checked that the new keys do not exist.
 func (w *writer) update(old, row types.Row, oldKey []byte) error {
-	err := w.w.Faults.Err(w.t, catalog.TriggerUpdate)
+	err := cmp.Or(w.w.Faults.Err(w.t, catalog.TriggerUpdate), w.ownRow(oldKey))
 	if err != nil {
 		return err
 	}
