@@ -1,11 +1,13 @@
 package branch
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"math"
 	"slices"
+	"sort"
 	"strconv"
 	"time"
 
@@ -23,6 +25,10 @@ import (
 //
 // The number of tables and the differences are uvarints. The branch ends at until or at the timestamp of the row, whichever is later.
 // The row stays until garbage collection has passed this time, because backups read the past.
+//
+// A table of the branch can end earlier, when it is dropped or rewritten. It then gets a row of the same format, whose key is that of the
+// branch with a slash and the table's ID. This row has the pins that only the table needs, and takes them out of the row of the branch
+// from its timestamp on. So transactions that drop different tables do not conflict.
 
 const (
 	pinPrefix = "pinned/"
@@ -56,6 +62,22 @@ func (d *Definition) pins() (pins []kv.Pin) {
 	return pins
 }
 
+// ReleaseRow returns the row that ends the pins of one table of the branch. The transaction that makes the table's inherited rows
+// unreachable writes it.
+func (d *Definition) ReleaseRow(table uint32) (key keys.Key, value []byte) {
+	at := func(table uint32) int {
+		return sort.Search(len(d.Indexes), func(i int) bool { return d.Indexes[i].IDs[0].Table() >= table })
+	}
+	own := &Definition{Times: d.Times, Indexes: d.Indexes[at(table):at(table+1)]}
+	_, value = own.PinRow(0)
+	return strconv.AppendUint(append(d.pinKey(), '/'), uint64(table), 10), value
+}
+
+func (d *Definition) pinKey() keys.Key {
+	first, _ := d.Tables()
+	return keys.System(pinPrefix + strconv.FormatUint(uint64(first), 10))
+}
+
 // PinRow returns the row that keeps the origins for reads of the branch up to until. The transaction that creates the branch writes
 // it with hlc.Max. The one that drops the branch writes it with 0.
 func (d *Definition) PinRow(until hlc.Timestamp) (key keys.Key, value []byte) {
@@ -67,8 +89,7 @@ func (d *Definition) PinRow(until hlc.Timestamp) (key keys.Key, value []byte) {
 			value, previous = binary.AppendUvarint(value, uint64(table-previous)), table
 		}
 	}
-	first, _ := d.Tables()
-	return keys.System(pinPrefix + strconv.FormatUint(uint64(first), 10)), value
+	return d.pinKey(), value
 }
 
 var errPinRow = errors.New("branch: malformed pins")
@@ -114,9 +135,26 @@ func (d *Definition) Prepare(ctx context.Context, s kv.Sender, now hlc.Timestamp
 
 // Pins returns the pins that reads above threshold need.
 func Pins(ctx context.Context, s kv.Sender, threshold hlc.Timestamp) (pins kv.Pins, err error) {
-	err = eachPinRow(ctx, s, func(_ keys.Key, list []kv.Pin, end hlc.Timestamp) {
-		if end > threshold {
-			pins = append(pins, list...)
+	err = eachPinRow(ctx, s, func(branch pinRow, tables []pinRow) {
+		if branch.end <= threshold {
+			return
+		}
+		type pinned struct {
+			ts    hlc.Timestamp
+			table uint32
+		}
+		released := map[pinned]bool{}
+		for _, row := range tables {
+			for _, pin := range row.pins {
+				for _, table := range pin.Tables {
+					released[pinned{pin.TS, table}] = row.end <= threshold
+				}
+			}
+		}
+		for _, pin := range branch.pins {
+			if pin.Tables = slices.DeleteFunc(pin.Tables, func(table uint32) bool { return released[pinned{pin.TS, table}] }); len(pin.Tables) > 0 {
+				pins = append(pins, pin)
+			}
 		}
 	})
 	return pins, err
@@ -126,9 +164,11 @@ func Pins(ctx context.Context, s kv.Sender, threshold hlc.Timestamp) (pins kv.Pi
 // rows. Nobody can read such a branch any more: a backup holds this threshold back, and Prepare checks it.
 func ForgetPins(ctx context.Context, s kv.Sender, threshold hlc.Timestamp) error {
 	var remove kv.Batch
-	err := eachPinRow(ctx, s, func(key keys.Key, _ []kv.Pin, end hlc.Timestamp) {
-		if end <= threshold {
-			remove.Ops = append(remove.Ops, kv.Op{Kind: kv.OpDelete, Key: key})
+	err := eachPinRow(ctx, s, func(branch pinRow, tables []pinRow) {
+		if branch.end <= threshold {
+			for _, row := range append([]pinRow{branch}, tables...) {
+				remove.Ops = append(remove.Ops, kv.Op{Kind: kv.OpDelete, Key: row.key})
+			}
 		}
 	})
 	if err != nil || len(remove.Ops) == 0 {
@@ -137,19 +177,37 @@ func ForgetPins(ctx context.Context, s kv.Sender, threshold hlc.Timestamp) error
 	return s.Send(ctx, &remove)
 }
 
-// eachPinRow calls fn with the pins of each branch, and the time at which the branch ends.
-func eachPinRow(ctx context.Context, s kv.Sender, fn func(key keys.Key, pins []kv.Pin, end hlc.Timestamp)) error {
+// pinRow is a decoded row. end is the time at which its branch or table ends.
+type pinRow struct {
+	key  keys.Key
+	pins []kv.Pin
+	end  hlc.Timestamp
+}
+
+// eachPinRow calls fn with the row of each branch, and those of its tables that have ended.
+func eachPinRow(ctx context.Context, s kv.Sender, fn func(branch pinRow, tables []pinRow)) error {
 	span := pinSpan()
 	var rows kv.Rows
 	if err := s.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, Rows: &rows}}}); err != nil {
 		return err
 	}
+	var list []pinRow
 	for key, value, ts, pos, ok := rows.Next(0); ok; key, value, ts, pos, ok = rows.Next(pos) {
 		pins, until, err := decodePinRow(value)
 		if err != nil {
 			return err
 		}
-		fn(key, pins, max(until, ts))
+		list = append(list, pinRow{key, pins, max(until, ts)})
+	}
+	for len(list) > 0 { // a slash sorts before all digits, so the rows of tables follow that of their branch
+		n, prefix := 1, slices.Concat(list[0].key, []byte{'/'})
+		for n < len(list) && bytes.HasPrefix(list[n].key, prefix) {
+			n++
+		}
+		if !bytes.Contains(list[0].key[len(span.Start):], []byte{'/'}) {
+			fn(list[0], list[1:n])
+		}
+		list = list[n:]
 	}
 	return nil
 }

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"context"
+
 	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -53,4 +55,42 @@ func (e *SnapshotEdit) noteBranch(old, d Descriptor) {
 		_, last := was.Branch.Tables()
 		e.s.branches.Delete(branchItem{last: last})
 	}
+}
+
+// ReleaseOrigins lets garbage collection remove the rows of templates that only the changes of the transaction have made unreachable:
+// those of a dropped branch, and those of a table in a branch that was dropped, truncated or rewritten.
+func ReleaseOrigins(ctx context.Context, c *Collection) error {
+	for was, is := range c.EachChange {
+		var key, value []byte
+		switch was := was.(type) {
+		case *Database:
+			if was.Branch != nil && is == nil {
+				key, value = was.Branch.PinRow(0)
+			}
+		case *Table:
+			now, _ := is.(*Table)
+			if db, ok := c.anywhere(was.Database).(*Database); ok && db.Branch != nil && readsTemplate(db.Branch, was) && !readsTemplate(db.Branch, now) {
+				key, value = db.Branch.ReleaseRow(uint32(was.ID))
+			}
+		}
+		if key == nil {
+			continue
+		}
+		if err := c.txn.Put(ctx, key, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readsTemplate reports whether an index of a table reads from the template. t may be nil.
+func readsTemplate(def *branch.Definition, t *Table) bool {
+	if t != nil {
+		for x := range t.AllIndexes {
+			if len(def.Lineage(branch.NewIndexID(uint32(t.ID), x.ID))) > 1 {
+				return true
+			}
+		}
+	}
+	return false
 }

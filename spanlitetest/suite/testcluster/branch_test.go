@@ -325,6 +325,28 @@ func TestBranchSharesStorage(t *testing.T) {
 	})
 }
 
+// TestBranchReleasesTables checks that the rows of a template go when the last branch no longer has their table.
+func TestBranchReleasesTables(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		const size = 1_000_000
+		c := startForBranches(t, 1)
+		empty := collectGarbage(t, c)
+		tables := func() float64 { return float64(collectGarbage(t, c)-empty) / size }
+		inDatabase(t, c, 1, "defaultdb", "CREATE DATABASE origin")
+		for _, name := range []string{"dropped", "truncated", "kept"} {
+			inDatabase(t, c, 1, "origin", "CREATE TABLE "+name+" AS SELECT repeat('a', 2000) FROM generate_series(1, 500)")
+		}
+		inDatabase(t, c, 2, "defaultdb", "CREATE DATABASE one TEMPLATE origin", "CREATE DATABASE two TEMPLATE one", "DROP DATABASE origin WITH (FORCE)")
+		inDatabase(t, c, 3, "one", "DROP TABLE dropped", "TRUNCATE truncated")
+		require.InDelta(t, 3, tables(), 0.4)
+		require.Equal(t, "500", inDatabase(t, c, 1, "two", "SELECT count(*) FROM dropped")[0][0])
+		inDatabase(t, c, 1, "two", "DROP TABLE dropped", "TRUNCATE truncated", "BEGIN; DROP TABLE kept; ROLLBACK")
+		tables()
+		require.InDelta(t, 1, tables(), 0.4)
+		require.Equal(t, "500", inDatabase(t, c, 1, "two", "SELECT count(*) FROM kept")[0][0])
+	})
+}
+
 // TestBranchWritesItsOwnRows changes rows that another node has selected from the template's keys.
 func TestBranchWritesItsOwnRows(t *testing.T) {
 	Simulate(t, func(t *testing.T) {

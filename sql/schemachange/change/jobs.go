@@ -30,6 +30,9 @@ func (e *Node) BeforeCommit(ctx context.Context, coll *catalog.Collection) error
 	if err := e.dateNewIndexes(ctx, coll); err != nil {
 		return err
 	}
+	if err := catalog.ReleaseOrigins(ctx, coll); err != nil {
+		return err
+	}
 	spans := garbage(coll)
 	for _, t := range dropped {
 		spans = append(spans, t.(*catalog.Table).Span())

@@ -6,7 +6,6 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
-	"github.com/spanlite/spanlite/sql/schemachange/change"
 )
 
 // share makes a new database a branch of its template at a timestamp (package kv/branch). The copy then skips the shared tables.
@@ -53,13 +52,4 @@ func (c *objectCopy) lineages(def *branch.Definition, t *catalog.Table) map[uint
 		lineages[c.indexes[ix.ID]] = lineage
 	}
 	return lineages
-}
-
-// ReleaseOrigin lets garbage collection remove the rows that only a dropped database needs.
-func ReleaseOrigin(x *change.Txn, db *catalog.Database) error {
-	if db.Branch == nil {
-		return nil
-	}
-	key, value := db.Branch.PinRow(0)
-	return x.Catalog.Txn().Put(x.Ctx, key, value)
 }

@@ -219,11 +219,6 @@ func DropDatabase(x *change.Txn, stmt *ast.DropDatabase) error {
 	if err := x.Session.Vacate(x.Ctx, old.Head(), stmt.Force); err != nil {
 		return err
 	}
-	if d, ok := db.(*catalog.Database); ok {
-		if err := clone.ReleaseOrigin(x, d); err != nil {
-			return err
-		}
-	}
 	return x.Catalog.Remove(x.Ctx, db)
 }
 
