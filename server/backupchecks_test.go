@@ -227,6 +227,17 @@ func TestForgedDatabase(t *testing.T) {
 
 	c.must(ctx, "DROP DATABASE shop (FORCE)")
 	c.must(ctx, "UNDROP DATABASE shop") // that of a superuser is no forgery
+
+	for _, text := range []string{
+		"CREATE DATABASE bank OWNER ann", "DROP DATABASE bank", "SET ROLE eve", "CREATE DATABASE bank", "RESET ROLE",
+		"REASSIGN OWNED BY eve TO root", "DROP DATABASE bank", "CREATE DATABASE only_forged OWNER eve", "DROP DATABASE only_forged",
+	} {
+		c.must(ctx, text)
+	}
+	require.Equal(t, "55000", code(c.exec(ctx, "UNDROP DATABASE bank")))
+	require.Equal(t, "3D000", code(c.exec(ctx, "UNDROP DATABASE only_forged OWNER ann")))
+	c.must(ctx, "UNDROP DATABASE bank OWNER ann")
+	require.Equal(t, "[ann]", c.line("SELECT datdba::regrole FROM pg_database WHERE datname = 'bank'"))
 }
 
 // TestUndropPartitionRights lets a superuser bring back a partition whose key runs the code of another role.

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -47,8 +49,13 @@ func eachDrop(ctx context.Context, e *change.Node, span keys.Span, after, upTo h
 
 // eachRecentDrop is eachDrop for all drops up to now that garbage collection has left. fn may get a drop more than once.
 func eachRecentDrop(ctx context.Context, e *change.Node, now hlc.Timestamp, fn func(catalog.Descriptor, hlc.Timestamp)) error {
+	return sinceGC(e, now, func(after hlc.Timestamp) error { return eachDrop(ctx, e, catalog.DescriptorSpan(), after, now, fn) })
+}
+
+// sinceGC calls read with the start of the history that garbage collection has left. It calls it again if this start has moved.
+func sinceGC(e *change.Node, now hlc.Timestamp, read func(after hlc.Timestamp) error) error {
 	for after := now.Add(-e.Config.GCTTL); ; {
-		err := eachDrop(ctx, e, catalog.DescriptorSpan(), after, now, fn)
+		err := read(after)
 		late, ok := errors.AsType[*kv.BeforeGCError](err)
 		if !ok || late.Threshold <= after {
 			return err
@@ -123,7 +130,8 @@ func LastVersion(ctx context.Context, e *change.Node, d catalog.Descriptor, at h
 }
 
 // undropDatabase makes a branch of the most recently dropped database with a name, as of the moment before the drop.
-func undropDatabase(x *change.Txn, name, as string) error {
+// ownerName is as in ast.Undrop.
+func undropDatabase(x *change.Txn, name, as, ownerName string) error {
 	if !x.Superuser() { // the copy has the owners and privileges of the past
 		return change.Denied("must be superuser to bring back a dropped database")
 	}
@@ -141,28 +149,26 @@ func undropDatabase(x *change.Txn, name, as string) error {
 			return err
 		}
 	}
-	var dropped hlc.Timestamp
-	var owner catalog.ID
-	lastOf := map[catalog.ID]hlc.Timestamp{} // by owner
-	err = eachRecentDrop(x.Ctx, x.Node, now, func(d catalog.Descriptor, ts hlc.Timestamp) {
-		if h := d.Head(); d.DescKind() == catalog.KindDatabase && h.Name == name {
-			lastOf[h.OwnerID()] = max(lastOf[h.OwnerID()], ts)
-			if ts > dropped {
-				dropped, owner = ts, h.OwnerID()
-			}
-		}
-	})
+	list, err := droppedDatabases(x, name, now)
 	if err != nil {
 		return err
 	}
+	if ownerName != "" {
+		role, err := x.Catalog.Role(x.Ctx, ownerName)
+		if err != nil {
+			return err
+		}
+		list = slices.DeleteFunc(list, func(d *droppedDatabase) bool { return d.owner() != role.ID })
+	}
 	const hint = "RESTORE DATABASE reads it from a backup."
-	if dropped == 0 {
+	if len(list) == 0 {
 		return sqlstate.New(sqlstate.InvalidCatalogName, "there is no dropped database %q", name).
 			WithDetail("A database can be brought back for %s.", x.Node.Config.GCTTL).WithHint(hint)
 	}
-	if len(lastOf) > 1 && !x.Catalog.Rights().IsSuperuser(owner) {
-		return errSeveralOwners(x, name, as, lastOf)
+	if mayBeForged(x, list) {
+		return errSeveralOwners(x, name, as, list)
 	}
+	dropped, owner := list[0].dropped, list[0].owner()
 	db := &catalog.Database{Header: catalog.Header{Name: as}}
 	if db.ID, err = x.NewID(); err != nil {
 		return err
@@ -179,24 +185,83 @@ func undropDatabase(x *change.Txn, name, as string) error {
 	return err
 }
 
-// errSeveralOwners returns the error for a name that databases of different owners have had. Any role with CREATEDB can create and drop
-// a database with a free name, so the latest one may be a forgery. lastOf has the last drop for each owner.
-func errSeveralOwners(x *change.Txn, name, as string, lastOf map[catalog.ID]hlc.Timestamp) error {
-	var list []string
-	for owner, ts := range lastOf {
-		moment := ts.Time().Add(-time.Microsecond).UTC().Format("2006-01-02 15:04:05.000000-07")
-		list = append(list, fmt.Sprintf("The database of %q existed until '%s'.", x.Catalog.Rights().RoleName(owner), moment))
+// droppedDatabase is a database that UNDROP can bring back.
+type droppedDatabase struct {
+	dropped hlc.Timestamp
+	// owners are its owners since the oldest version that is left, in the order of time.
+	owners []catalog.ID
+}
+
+func (d *droppedDatabase) owner() catalog.ID { return d.owners[len(d.owners)-1] }
+
+// droppedDatabases returns the dropped databases with a name, the most recently dropped first.
+func droppedDatabases(x *change.Txn, name string, now hlc.Timestamp) (list []*droppedDatabase, err error) {
+	err = sinceGC(x.Node, now, func(after hlc.Timestamp) error {
+		list = nil
+		owners := map[catalog.ID]map[hlc.Timestamp]catalog.ID{} // by database, and by the end of each version
+		drops := map[catalog.ID]hlc.Timestamp{}
+		err := changes.Read(x.Ctx, x.Node.Config.DB, catalog.DescriptorSpan(), after, now, func(c changes.Change) error {
+			if c.Previous == nil {
+				return nil
+			}
+			d, _ := catalog.DecodeDescriptor(c.Previous) // an unreadable object cannot come back
+			if db, ok := d.(*catalog.Database); ok {
+				if owners[db.ID] == nil {
+					owners[db.ID] = map[hlc.Timestamp]catalog.ID{}
+				}
+				if owners[db.ID][c.TS] = db.OwnerID(); c.Deleted && db.Name == name {
+					drops[db.ID] = c.TS
+				}
+			}
+			return nil
+		})
+		for id, dropped := range drops {
+			d := &droppedDatabase{dropped: dropped}
+			for _, ts := range slices.Sorted(maps.Keys(owners[id])) {
+				d.owners = append(d.owners, owners[id][ts])
+			}
+			list = append(list, d)
+		}
+		return err
+	})
+	slices.SortFunc(list, func(a, b *droppedDatabase) int { return cmp.Compare(b.dropped, a.dropped) })
+	return list, err
+}
+
+// mayBeForged reports whether the first database of a list may be a substitute for one of the others. Any role with CREATEDB can create
+// a database with a free name. So each role that has owned it must be a superuser, or the owner of all the others. Its last owner
+// proves nothing, because an administrator may have reassigned the objects of that role.
+func mayBeForged(x *change.Txn, list []*droppedDatabase) bool {
+	return slices.ContainsFunc(list[0].owners, func(role catalog.ID) bool {
+		return !x.Catalog.Rights().IsSuperuser(role) && slices.ContainsFunc(list[1:], func(d *droppedDatabase) bool { return d.owner() != role })
+	})
+}
+
+// errSeveralOwners returns the error for a list that mayBeForged.
+func errSeveralOwners(x *change.Txn, name, as string, list []*droppedDatabase) error {
+	var lines []string
+	told := map[string]bool{}
+	for _, d := range list {
+		var owners []string
+		for _, role := range slices.Compact(slices.Clone(d.owners)) {
+			owners = append(owners, strconv.Quote(x.Catalog.Rights().RoleName(role)))
+		}
+		if whose := strings.Join(owners, " and then of "); !told[whose] {
+			moment := d.dropped.Time().Add(-time.Microsecond).UTC().Format("2006-01-02 15:04:05.000000-07")
+			lines, told[whose] = append(lines, fmt.Sprintf("The database of %s existed until '%s'.", whose, moment)), true
+		}
 	}
-	slices.Sort(list)
+	slices.Sort(lines)
 	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "dropped databases of different owners have the name %q", name).
-		WithDetail("%s", strings.Join(list, " ")).
-		WithHint("Copy one with CREATE DATABASE %s TEMPLATE %s AS OF SYSTEM TIME and its timestamp.", quote.Ident(as), quote.Ident(name))
+		WithDetail("%s", strings.Join(lines, " ")).
+		WithHint("Name the owner with UNDROP DATABASE ... OWNER, or copy one with CREATE DATABASE %s TEMPLATE %s AS OF SYSTEM TIME and its timestamp.",
+			quote.Ident(as), quote.Ident(name))
 }
 
 // Undrop executes UNDROP TABLE and UNDROP DATABASE.
 func Undrop(x *change.Txn, stmt *ast.Undrop) error {
 	if stmt.Database {
-		return undropDatabase(x, stmt.Name.Name, cmp.Or(stmt.As.Name, stmt.Name.Name))
+		return undropDatabase(x, stmt.Name.Name, cmp.Or(stmt.As.Name, stmt.Name.Name), stmt.Owner)
 	}
 	found, err := findDropped(x, stmt.Name)
 	if err != nil {

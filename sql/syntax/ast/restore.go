@@ -7,6 +7,8 @@ type Undrop struct {
 	Name     ObjectName
 	// As is the new name, or zero.
 	As ObjectName
+	// Owner selects the database of a role among those with the name, or is empty.
+	Owner string
 }
 
 // Restore is RESTORE DATABASE or RESTORE TABLE.

@@ -10,6 +10,9 @@ func (p *parser) restoration() ast.Statement {
 		s := &ast.Undrop{Pos: p.pos()}
 		p.i++
 		s.Database, s.Name, s.As = p.restoredObject()
+		if s.Database && p.accept(kwOwner) {
+			s.Owner = p.plainName().Name
+		}
 		return s
 	case verb.text == "restore":
 		return p.restore()
