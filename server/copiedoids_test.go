@@ -23,7 +23,13 @@ func TestCopiesHaveNewOIDs(t *testing.T) {
 		CREATE INDEX ON managed USING gin (tags);
 		INSERT INTO managed VALUES ('d', 'd', 'pair', '{d,NULL,pg_class}', (1, 'd'), '{a}'), ('pg_class', 'c', NULL, NULL, NULL, '{b}');
 		CREATE TABLE child (rel regclass REFERENCES managed);
-		INSERT INTO child VALUES ('d')`)
+		INSERT INTO child VALUES ('d');
+		CREATE TABLE l (r regclass) PARTITION BY LIST (r); CREATE TABLE l1 PARTITION OF l FOR VALUES IN ('d', 'child'); INSERT INTO l VALUES ('d');
+		CREATE TABLE s (n int, r regclass) PARTITION BY RANGE (n, r); CREATE TABLE s1 PARTITION OF s FOR VALUES FROM (1, 'd') TO (1, 'l');
+		INSERT INTO s VALUES (1, 'child');
+		ALTER TABLE child ADD added regclass DEFAULT 'l', ADD many regclass[] DEFAULT '{d,l}', ADD CHECK (rel = ANY ('{d}'::regclass[]));
+		CREATE VIEW v AS SELECT '(1,d)'::pair AS p, '{l}'::regclass[] AS a;
+		ANALYZE l1`)
 	require.NoError(t, c.c.Close(ctx))
 	root.must(ctx, "CREATE DATABASE copied TEMPLATE origin")
 	root.must(ctx, "DROP DATABASE origin")
@@ -36,10 +42,27 @@ func TestCopiesHaveNewOIDs(t *testing.T) {
 		{"SELECT concat(rel, rels) FROM managed WHERE t = 'pair'::regtype", "d{d,NULL,pg_class}"},
 		{"SELECT rel FROM managed WHERE tags @> '{a}'", "d"},
 		{"SELECT name FROM child JOIN managed USING (rel)", "d"},
+		{"SELECT count(*) FROM l WHERE r = 'd'::regclass", "1"},
+		{"INSERT INTO l VALUES ('child') RETURNING tableoid::regclass", "l1"},
+		{"SELECT r FROM s WHERE n = 1 AND r = 'child'::regclass", "child"},
+		{"SELECT attmissingval::text::regclass[] FROM pg_attribute WHERE attname = 'added'", "{l}"},
+		{"INSERT INTO child VALUES ('d') RETURNING concat(added, many)", "l{d,l}"},
+		{"SELECT concat(p, a) FROM v", "(1,d){l}"},
 		{"DELETE FROM d RETURNING id", "1"},
 	} {
 		rows, err := c.query(ctx, q[0])
 		require.NoError(t, err, q[0])
 		require.Equal(t, []string{"[" + q[1] + "]"}, rows, q[0])
+	}
+	c.must(ctx, "CREATE TABLE own (r regclass) PARTITION BY LIST (r); CREATE TABLE own1 (r regclass); INSERT INTO own1 VALUES ('own1')")
+	for _, text := range []string{"ALTER TABLE own ATTACH PARTITION own1 FOR VALUES IN ('own1')", "DROP TABLE own1", "UNDROP TABLE own1", "DROP TABLE own", "UNDROP TABLE own"} {
+		c.must(ctx, text)
+	}
+	require.Equal(t, "[1]", c.line("SELECT count(*) FROM own WHERE r = 'own1'::regclass"))
+
+	for _, columns := range []string{"(r regclass) PARTITION BY HASH (r)", "(r regclass) PARTITION BY LIST ((r::oid))", "(r classes)"} {
+		c.must(ctx, "DROP TYPE IF EXISTS classes; CREATE TYPE classes AS RANGE (subtype = regclass); CREATE TABLE numbers "+columns)
+		require.Equal(t, "0A000", code(root.exec(ctx, "CREATE DATABASE refused TEMPLATE copied")), columns)
+		c.must(ctx, "DROP TABLE numbers")
 	}
 }

@@ -28,9 +28,11 @@ func IDs(d Descriptor) func(yield func(ID) bool) {
 
 // Renumber returns a copy of a descriptor in which all IDs are replaced as specified in ids. This includes the IDs of parts and
 // of other objects. uses are the new IDs of the types that the copy needs. They must exist before Put.
-func Renumber(d Descriptor, ids map[ID]ID) (copied Descriptor, uses []ID) {
+//
+// The values in d can contain IDs, too: bounds of partitions, missing values of columns, and constants. values replaces those.
+func Renumber(d Descriptor, ids map[ID]ID, values ValueMapper) (copied Descriptor, uses []ID) {
 	copied = Clone(d)
-	r := renumbering{replace: func(id ID) (ID, bool) {
+	r := renumbering{values: values, replace: func(id ID) (ID, bool) {
 		to, ok := ids[id]
 		return to, ok
 	}}
@@ -40,6 +42,9 @@ func Renumber(d Descriptor, ids map[ID]ID) (copied Descriptor, uses []ID) {
 	}
 	return copied, r.uses
 }
+
+// ValueMapper replaces the IDs in a value that rowenc.EncodeMissing has encoded. typ is the old OID of its type.
+type ValueMapper func(typ types.OID, encoded []byte) []byte
 
 // References returns the IDs that Renumber would look up. part points to a descriptor or to a part of one,
 // such as an Index. An ID can occur several times.
@@ -57,7 +62,27 @@ func References(part any) (ids []ID) {
 // renumbering visits the IDs in a descriptor. It writes only to the fields in which it replaces an ID.
 type renumbering struct {
 	replace func(ID) (to ID, ok bool)
-	uses    []ID
+	// values is nil if the walk changes nothing.
+	values ValueMapper
+	uses   []ID
+}
+
+// ownValues maps the values in the fields of a struct, while their types still have the old OIDs.
+func (r *renumbering) ownValues(p any) {
+	switch p := p.(type) {
+	case *Column:
+		if p.Missing != nil && !p.Dropped {
+			p.Missing = r.values(p.Type.OID, p.Missing)
+		}
+	case *Partitioning:
+		for _, part := range p.Partitions {
+			for _, list := range [...][]BoundValue{part.Values, part.From, part.To} {
+				for i := range list { // the values of a list all belong to its only key
+					list[i].Value = r.values(p.Keys[i%len(p.Keys)].Type.OID, list[i].Value)
+				}
+			}
+		}
+	}
 }
 
 // trees replaces the OIDs in those fields of a struct that hold stored syntax trees. The contents cannot identify these fields, because a
@@ -82,6 +107,9 @@ func (r *renumbering) trees(p any) {
 }
 
 func (r *renumbering) tree(stored *string) {
+	if r.values != nil {
+		*stored = ast.EditConstants(*stored, func(k *ast.Const) { k.Value = r.values(types.OID(k.Type), k.Value) })
+	}
 	changed := false
 	text := ast.MapStored(*stored, func(oid ast.OID) ast.OID {
 		if id, ok := r.replace(ID(oid)); ok {
@@ -106,6 +134,9 @@ func (r *renumbering) walk(v reflect.Value) {
 			}
 		}
 	case reflect.Struct:
+		if r.values != nil {
+			r.ownValues(v.Addr().Interface())
+		}
 		for _, f := range fields.Of(v.Type()) {
 			r.walk(v.FieldByIndex(f.Index))
 		}

@@ -24,8 +24,9 @@ func (c *Codec) HasOIDs() bool {
 	return slices.ContainsFunc(c.Table.Columns, func(col catalog.Column) bool { return !col.Dropped && hasOIDs(col.Type) })
 }
 
-// CanMapOIDs reports whether MapOIDs keeps the rows and all indexes consistent.
-func (c *Codec) CanMapOIDs() bool {
+// CanMapOIDs reports whether MapOIDs keeps the rows, all indexes and the partitions consistent. ordered says that the new OIDs have the
+// order of the old ones.
+func (c *Codec) CanMapOIDs(ordered bool) bool {
 	if !c.HasOIDs() {
 		return true
 	}
@@ -53,14 +54,31 @@ func (c *Codec) CanMapOIDs() bool {
 			return false
 		}
 	}
-	if p := t.Partitioning; p != nil && p.Strategy == catalog.PartitionByHash {
+	if p := t.Partitioning; p != nil {
+		keepsPlace := p.Strategy == catalog.PartitionByList || p.Strategy == catalog.PartitionByRange && ordered
 		for _, k := range p.Keys {
-			if k.Num == 0 || hasOIDs(t.Column(k.Num).Type) {
-				return false // the row would belong to another partition
+			usesOIDs := k.Num == 0 && slices.ContainsFunc(k.Expr.Columns, func(n catalog.AttNum) bool { return hasOIDs(t.Column(n).Type) })
+			if hasOIDs(k.Type) && !keepsPlace || usesOIDs && !hasOIDs(k.Type) {
+				return false // the row could belong to another partition
 			}
 		}
 	}
-	return !slices.ContainsFunc(t.Columns, func(col catalog.Column) bool { return col.Generated != nil && col.Type.Contains(types.OIDOid) })
+	rangeOfOIDs := func(t *types.T) bool { return t.Ranges != nil && hasOIDs(t) }
+	return !slices.ContainsFunc(t.Columns, func(col catalog.Column) bool {
+		return !col.Dropped && (col.Generated != nil && col.Type.Contains(types.OIDOid) || col.Type.ContainsFunc(rangeOfOIDs))
+	})
+}
+
+// MapOIDsInValue is like MapOIDs for a result of EncodeMissing. It does not change a value that it cannot decode.
+func MapOIDsInValue(t *types.T, encoded []byte, to func(types.OID) types.OID) []byte {
+	if !hasOIDs(t) {
+		return encoded
+	}
+	d, err := DecodeMissing(t, encoded)
+	if err != nil {
+		return encoded // each use of the value reports the error
+	}
+	return EncodeMissing(t, mapOIDs(t, d, to))
 }
 
 // MapOIDs returns a row or an entry of index x in which the function to has replaced each OID. CanMapOIDs must be true.

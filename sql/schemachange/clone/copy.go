@@ -30,7 +30,7 @@ import (
 //
 // Keys and values are copied as they are, apart from the prefix of the key. This is possible because rows identify the labels of
 // enums and the attributes of composite types by numbers that a copy keeps. Only values of the reg* types, such as regclass,
-// get the new OIDs. A value of type oid is a plain number, and stays.
+// get the new OIDs, in rows as well as in descriptors. A value of type oid is a plain number, and stays.
 
 // Origin is the key space of a cluster at one timestamp.
 type Origin interface {
@@ -52,6 +52,8 @@ func (o ownOrigin) Scan(ctx context.Context, span keys.Span, fn func(key, value 
 // objectCopy is the state of one copy.
 type objectCopy struct {
 	x *change.Txn
+	// originTypes finds the types of the origin.
+	originTypes func(types.OID) *types.T
 	// objects are descriptors of the origin. copies are their copies, in the same order.
 	objects, copies []catalog.Descriptor
 	// ids maps IDs of the origin to IDs of this cluster. It also has the objects that the copies refer to.
@@ -60,6 +62,9 @@ type objectCopy struct {
 	indexes map[uint32]uint32
 	// uses are the types that each copy needs.
 	uses map[catalog.Descriptor][]catalog.ID
+	// dependsOnOIDs is a table that does not permit new OIDs in its rows, or nil. If there is one, no value gets them, so that foreign
+	// keys still hold.
+	dependsOnOIDs *catalog.Table
 	// shared has the IDs of the copies that inherit their rows (branch.go).
 	shared map[catalog.ID]bool
 	// space contains all data of the copies.
@@ -108,12 +113,14 @@ func clearCopy(ctx context.Context, e *change.Node, s copySpace) error {
 	return nil
 }
 
-func newCopy(x *change.Txn) *objectCopy {
-	return &objectCopy{x: x, ids: map[catalog.ID]catalog.ID{}, indexes: map[uint32]uint32{}, uses: map[catalog.Descriptor][]catalog.ID{}}
+func newCopy(x *change.Txn, origin *catalog.Collection) *objectCopy {
+	return &objectCopy{x: x, originTypes: origin.TypeByOID,
+		ids: map[catalog.ID]catalog.ID{}, indexes: map[uint32]uint32{}, uses: map[catalog.Descriptor][]catalog.ID{}}
 }
 
 // renumber creates the copies. Indexes get new IDs too, because this cluster may later allocate the IDs that the origin has used.
-func (c *objectCopy) renumber() error {
+// whole says that the objects are all those of a database, so that their order among each other is all that matters.
+func (c *objectCopy) renumber(whole bool) error {
 	slices.SortFunc(c.objects, func(a, b catalog.Descriptor) int { return cmp.Compare(a.Head().ID, b.Head().ID) })
 	var objects []catalog.ID
 	var indexes []uint32
@@ -123,6 +130,9 @@ func (c *objectCopy) renumber() error {
 		}
 		objects = slices.AppendSeq(objects, catalog.IDs(d))
 		if t, ok := d.(*catalog.Table); ok {
+			if !rowenc.Of(t).CanMapOIDs(whole) {
+				c.dependsOnOIDs = cmp.Or(c.dependsOnOIDs, t)
+			}
 			for ix := range t.AllIndexes {
 				if ix.ID != 0 {
 					indexes = append(indexes, ix.ID)
@@ -149,7 +159,7 @@ func (c *objectCopy) renumber() error {
 	}
 	c.space.End = next
 	for _, d := range c.objects {
-		copied, types := catalog.Renumber(d, c.ids)
+		copied, types := catalog.Renumber(d, c.ids, c.newValue)
 		c.copies, c.uses[copied] = append(c.copies, copied), types
 		if t, ok := copied.(*catalog.Table); ok {
 			t.FirstID = 0
@@ -160,6 +170,18 @@ func (c *objectCopy) renumber() error {
 		}
 	}
 	return nil
+}
+
+func (c *objectCopy) newOID(old types.OID) types.OID {
+	return cmp.Or(types.OID(c.ids[catalog.ID(old)]), old)
+}
+
+// newValue is a catalog.ValueMapper.
+func (c *objectCopy) newValue(typ types.OID, encoded []byte) []byte {
+	if c.dependsOnOIDs != nil {
+		return encoded
+	}
+	return rowenc.MapOIDsInValue(c.originTypes(typ), encoded, c.newOID)
 }
 
 // eachTable calls yield for each table of the origin and its copy.
@@ -243,8 +265,6 @@ type dataCopy struct {
 	from  Origin
 	out   *backfill.Copier
 	bytes int64
-	// keepsOIDs is set if some table does not permit new OIDs in its rows. Then none gets them, so that foreign keys still hold.
-	keepsOIDs bool
 }
 
 // systemRow is a row of a system table that belongs to an object, such as the counter of a sequence.
@@ -279,12 +299,11 @@ func (c *objectCopy) copyData(ctx context.Context, from Origin, more func(*backf
 
 func (d *dataCopy) tables() error {
 	done, all := 0, 0
-	for from := range d.eachTable {
+	for range d.eachTable {
 		all++
-		if !d.keepsOIDs && !rowenc.Of(from).CanMapOIDs() {
-			d.keepsOIDs = true
-			d.x.Warning(sqlstate.Warning, "values of types such as regclass keep their old OIDs, because table %q depends on the numbers", from.Name)
-		}
+	}
+	if t := d.dependsOnOIDs; t != nil {
+		d.x.Warning(sqlstate.Warning, "values of types such as regclass keep their old OIDs, because table %q depends on the numbers", t.Name)
 	}
 	for from, to := range d.eachTable {
 		advance := func() error {
@@ -315,12 +334,11 @@ func (d *dataCopy) table(from, to *catalog.Table, advance func() error) error {
 	}
 	codec := rowenc.Of(from)
 	withOIDs := map[uint32]*catalog.Index{} // by the ID of the copy
-	if !d.keepsOIDs && codec.HasOIDs() {
+	if d.dependsOnOIDs == nil && codec.HasOIDs() {
 		for ix := range from.AllIndexes {
 			withOIDs[d.indexes[ix.ID]] = ix
 		}
 	}
-	newOID := func(old types.OID) types.OID { return cmp.Or(types.OID(d.ids[catalog.ID(old)]), old) }
 	var renamed keys.Key
 	return d.from.Scan(d.ctx, from.Span(), func(key, value []byte) error {
 		_, rest, _ := keys.DecodeTable(key)
@@ -340,7 +358,7 @@ func (d *dataCopy) table(from, to *catalog.Table, advance func() error) error {
 		}
 		if ix := withOIDs[index]; ix != nil {
 			var err error
-			if key, value, err = codec.MapOIDs(ix, key, value, newOID); err != nil {
+			if key, value, err = codec.MapOIDs(ix, key, value, d.newOID); err != nil {
 				return err
 			}
 			_, rest, _ = keys.DecodeTable(key)
@@ -365,13 +383,15 @@ func (d *dataCopy) sequenceRows() (rows []systemRow) {
 // tableRows returns the rows that the tables may have in a system table, in key order.
 func (d *dataCopy) tableRows(system uint32) (rows []systemRow) {
 	for from, to := range d.eachTable {
+		if system == catalog.SysStatistics && rowenc.Of(from).HasOIDs() {
+			continue // they describe the old OIDs
+		}
 		rows = append(rows, systemRow{kv.Op{Kind: kv.OpGet, Key: catalog.SystemKey(system, uint64(from.ID))}, catalog.SystemKey(system, uint64(to.ID))})
 	}
 	return rows
 }
 
-// newestRows copies the present values of counters in this cluster. They are read after the rows, so no number is used twice. A
-// backup ensures this itself.
+// newestRows copies the present values of counters in this cluster. They are read after the rows, so no number is used twice.
 func (d *dataCopy) newestRows(rows []systemRow) error {
 	var b kv.Batch
 	for _, r := range rows {

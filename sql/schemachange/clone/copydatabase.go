@@ -48,7 +48,7 @@ func CopyDatabase(x *change.Txn, template Template, to *catalog.Database, locale
 	if !from.Template && !x.Owns(&from.Header) {
 		return change.Denied("permission denied to copy database %q", template.Name)
 	}
-	c := newCopy(x)
+	c := newCopy(x, x.Catalog.WithPath(catalog.SearchPath{Database: from.ID}))
 	if c.objects, err = useDatabase(x, from.ID); err != nil {
 		return err
 	}
@@ -57,6 +57,11 @@ func CopyDatabase(x *change.Txn, template Template, to *catalog.Database, locale
 	}
 	if err := c.defineDatabase(from, to, locale); err != nil {
 		return err
+	}
+	if t := c.dependsOnOIDs; t != nil { // a copy of the past or of a backup only warns, because it may be the last chance for the data
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot copy database %q, because table %q depends on the numbers of OIDs", from.Name, t.Name).
+			WithDetail("The objects of a copy have new OIDs, so values of types such as regclass would refer to the wrong objects.").
+			WithHint("Use pg_dump, which copies such values by name.")
 	}
 	store := func() error { return c.putDatabase(to) }
 	if has, err := c.hasData(from); err != nil {
@@ -100,7 +105,7 @@ func (m *foreignCopy) copyPastDatabase(template Template, to *catalog.Database, 
 		return err
 	}
 	if template.whole {
-		own, _ := catalog.Renumber(from, m.ids)
+		own, _ := catalog.Renumber(from, m.ids, m.newValue)
 		db := own.(*catalog.Database)
 		to.Owner, to.Grants, to.Comment, to.KnowsMaintain = db.Owner, db.Grants, db.Comment, db.KnowsMaintain
 		to.Settings, to.ConnLimit, to.NoConnections = db.Settings, db.ConnLimit, db.NoConnections
@@ -137,7 +142,7 @@ func (c *objectCopy) defineDatabase(from, to *catalog.Database, locale LocaleFun
 			WithHint("Use the same collation as in the template database, or use template0 as template.")
 	}
 	c.ids[from.ID], c.space.Database = to.ID, to.ID
-	if err := c.renumber(); err != nil {
+	if err := c.renumber(true); err != nil {
 		return err
 	}
 	to.PublicSchema = c.ids[from.PublicSchema]
@@ -298,7 +303,7 @@ func (m *foreignCopy) restoreDatabase(from *catalog.Database, as string) error {
 	if err := m.adoptDatabase(from); err != nil {
 		return err
 	}
-	if err := m.renumber(); err != nil {
+	if err := m.renumber(true); err != nil {
 		return err
 	}
 	m.space.Database = m.ids[from.ID]

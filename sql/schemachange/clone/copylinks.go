@@ -199,7 +199,7 @@ func (c *tableCopy) attach() error {
 		x.Notice(sqlstate.SuccessfulCompletion, "table %q is no longer a partition of %q", c.name, was.Name)
 		return nil
 	}
-	bound, err := boundOf(x, parent, was.PartitionOf(c.root.ID))
+	bound, err := c.boundOf(was, parent)
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,8 @@ func (c *tableCopy) attach() error {
 }
 
 // boundOf returns the syntax of the bound of a partition.
-func boundOf(x *change.Txn, parent *catalog.Table, p *catalog.Partition) (_ *ast.PartitionBound, err error) {
+func (c *tableCopy) boundOf(was, parent *catalog.Table) (_ *ast.PartitionBound, err error) {
+	p := was.PartitionOf(c.root.ID)
 	exprs := func(values []catalog.BoundValue, list bool) (out []ast.Expr) {
 		for i, v := range values {
 			if list {
@@ -237,7 +238,7 @@ func boundOf(x *change.Txn, parent *catalog.Table, p *catalog.Partition) (_ *ast
 				out = append(out, &ast.Null{Pos: ast.NoPos})
 			case err == nil:
 				var d types.Datum
-				if d, err = rowenc.DecodeMissing(t, v.Value); err == nil {
+				if d, err = rowenc.DecodeMissing(t, c.newValue(was.Partitioning.Keys[i].Type.OID, v.Value)); err == nil {
 					out = append(out, &ast.String{Pos: ast.NoPos, Value: string(types.AppendText(nil, t, d, types.DefaultSettings()))})
 				}
 			}

@@ -53,7 +53,7 @@ func (m *foreignCopy) copyTable(root *catalog.Table, as ast.ObjectName, dropped 
 			return err
 		}
 	}
-	for _, step := range []func() error{c.choose, c.renumber, c.place} {
+	for _, step := range []func() error{c.choose, func() error { return c.renumber(false) }, c.place} {
 		if err := step(); err != nil {
 			return err
 		}

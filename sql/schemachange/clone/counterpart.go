@@ -302,7 +302,7 @@ func (c *tableCopy) sameDefinition(was, is catalog.Descriptor) bool {
 	if c.lacks(was) != 0 {
 		return false
 	}
-	was, _ = catalog.Renumber(was, c.ids)
+	was, _ = catalog.Renumber(was, c.ids, c.newValue)
 	return bytes.Equal(catalog.EncodeDescriptor(was), catalog.EncodeDescriptor(is))
 }
 

@@ -40,7 +40,8 @@ func copyForeign(x *change.Txn, from Origin, fn func(*foreignCopy) error) error 
 	if err != nil {
 		return err
 	}
-	return fn(&foreignCopy{objectCopy: newCopy(x), origin: from, catalog: snapshot, missing: map[catalog.ID]bool{}, reported: map[catalog.ID]bool{}})
+	return fn(&foreignCopy{objectCopy: newCopy(x, catalog.NewDetached(x.Node.Config.Source, snapshot, 0)),
+		origin: from, catalog: snapshot, missing: map[catalog.ID]bool{}, reported: map[catalog.ID]bool{}})
 }
 
 // copyOf returns the copy of an object.

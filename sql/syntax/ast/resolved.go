@@ -83,6 +83,21 @@ func (*Const) exprNode()     {}
 // MapStored replaces the identifiers of objects and columns in a stored expression. It does not change SQL texts, nor trees that
 // cannot be decoded.
 func MapStored(stored string, object func(OID) OID, column func(int16) int16) string {
+	return editStored(stored, func(tree Node) { mapTree(tree, object, column) })
+}
+
+// EditConstants is like MapStored, but lets edit change the constants.
+func EditConstants(stored string, edit func(*Const)) string {
+	return editStored(stored, func(tree Node) {
+		EachNode(tree, func(n any) {
+			if k, ok := n.(*Const); ok {
+				edit(k)
+			}
+		})
+	})
+}
+
+func editStored(stored string, edit func(Node)) string {
 	if !IsTree(stored) {
 		return stored
 	}
@@ -92,7 +107,7 @@ func MapStored(stored string, object func(OID) OID, column func(int16) int16) st
 		if err != nil {
 			return stored
 		}
-		mapTree(tree, object, column)
+		edit(tree)
 		out = append(out, encode(versionOf(one), tree))
 	}
 	return JoinTrees(out)
