@@ -127,10 +127,29 @@ func (m *Manager) Drain(ctx context.Context, users catalog.Users, w catalog.Wait
 	return group.Wait()
 }
 
-// TakeUp implements change.Peers. It calls Drain, because each node reads the new catalog before it answers such a call. No
-// table has the ID 0, so the nodes do not wait for transactions.
+// TakeUp implements change.Peers. It makes the calls of Drain, because each node reads the new catalog before it answers them. No
+// table has the ID 0, so the nodes do not wait for transactions. The calls of the live nodes do not wait for the list of leases.
 func (m *Manager) TakeUp(ctx context.Context) error {
-	return m.Drain(ctx, catalog.Users{}, catalog.Waiter{})
+	group, ctx := errgroup.WithContext(ctx)
+	call := func(to keys.NodeID) {
+		group.Go(func() error {
+			return m.drainedAt(ctx, to, 0, callDrained, drainRequest{}, func() bool { return false })
+		})
+	}
+	live := m.cfg.AddLive(nil)
+	for _, to := range live {
+		call(to)
+	}
+	group.Go(func() error {
+		users, err := m.CatalogUsers(ctx, m.catalog)
+		for _, to := range users {
+			if !slices.Contains(live, to) {
+				call(to)
+			}
+		}
+		return err
+	})
+	return group.Wait()
 }
 
 // drainedAt repeats a call to a node until the node answers that the users of the table have ended, or until the node can no longer

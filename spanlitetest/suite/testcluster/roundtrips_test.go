@@ -90,8 +90,8 @@ var roundTripCases = []struct {
 	{"a query, and then a new query text", "BEGIN; SELECT * FROM product WHERE id = #; SELECT v AS v# FROM account WHERE id = 1; COMMIT", 2, 2},
 	{"nextval", "SELECT nextval('single')", 1, 0},
 	{"nextval with CACHE", "SELECT nextval('cached')", 0, 0},
-	{"CREATE TABLE", "CREATE TABLE new# (id int PRIMARY KEY)", 13, 4},
-	{"ADD COLUMN", "ALTER TABLE plain ADD COLUMN c# int", 19, 5},
+	{"CREATE TABLE", "CREATE TABLE new# (id int PRIMARY KEY)", 14, 4},
+	{"ADD COLUMN", "ALTER TABLE plain ADD COLUMN c# int", 17, 5},
 	{"a temporary table with one row", "CREATE TEMPORARY TABLE temp# AS SELECT 1", 11, 0},
 }
 

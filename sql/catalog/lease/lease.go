@@ -4,7 +4,7 @@
 // # Updates
 //
 // A transaction that changes the catalog writes rows of system tables. After the commit, its node applies the changes to its own
-// snapshot (Publish) and increments a counter. Every node reads this counter about once a second. If it has changed, the node
+// snapshot (Publish) and increments a counter (Announce). Every node reads this counter about once a second. If it has changed, the node
 // reads the rows that have changed since its snapshot (Refresh).
 //
 // One goroutine follows the counter, and another one renews the lease. So a large change cannot make a lease expire. This is safe
@@ -290,8 +290,7 @@ func (s *Source) logUnreadable(old *catalog.Snapshot) {
 	}
 }
 
-// Publish applies the changes of a transaction that has committed on this node, and informs the other nodes. An error means only
-// that the other nodes will see the changes later.
+// Publish applies the changes of a transaction that has committed on this node. The caller then calls Announce.
 func (s *Source) Publish(ctx context.Context, changes []catalog.Change) error {
 	if len(changes) == 0 {
 		return nil
@@ -308,7 +307,7 @@ func (s *Source) Publish(ctx context.Context, changes []catalog.Change) error {
 	if err != nil {
 		return s.Refresh(ctx)
 	}
-	return s.Announce(ctx)
+	return nil
 }
 
 // Announce informs the other nodes that the catalog has changed. This node must already know the changes.

@@ -103,6 +103,7 @@ func (n *node) addSchema(t *testing.T, name string) catalog.ID {
 		return coll.Put(ctx, &catalog.Schema{Header: catalog.Header{ID: id, Name: name, Database: catalog.DatabaseDefault}})
 	}))
 	require.NoError(t, n.Publish(t.Context(), coll.Changes()))
+	require.NoError(t, n.Announce(t.Context()))
 	return id
 }
 

@@ -20,17 +20,23 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 		return nil
 	}
 	committed := e.Config.DB.Now()
-	if err := e.Config.Source.Publish(ctx, coll.Changes()); err != nil {
-		e.Log.Warn("a committed schema change cannot be announced, so nodes see it some seconds late", "error", err)
-	}
-	var lifting sync.WaitGroup
+	err := e.Config.Source.Publish(ctx, coll.Changes())
+	var telling sync.WaitGroup // the three ways to tell other nodes share their round trips
+	telling.Go(func() {
+		if err == nil {
+			err = e.Config.Source.Announce(ctx)
+		}
+		if err != nil {
+			e.Log.Warn("a committed schema change cannot be announced, so nodes see it some seconds late", "error", err)
+		}
+	})
 	if lifts := coll.Locks.TakeLifts(); len(lifts) > 0 {
-		lifting.Go(func() { runLifts(context.WithoutCancel(ctx), lifts) })
+		telling.Go(func() { runLifts(context.WithoutCancel(ctx), lifts) })
 	}
 	if !onlyCreatesTemporary(coll) {
 		warning = e.awaitOthers(ctx, committed)
 	}
-	lifting.Wait()
+	telling.Wait()
 	if jobs := e.Queue.Take(coll); len(jobs) > 0 && e.Ctx.Err() == nil {
 		e.Go(func() { e.finishJobs(jobs) })
 	}
