@@ -421,3 +421,20 @@ func TestKeysBesideRowIDs(t *testing.T) {
 "key":[7,"[1,3)"],"before":null,"after":{"k":7,"r":"[1,3)"}}
 `, regexp.MustCompile(`\{"table":"[^"]*","updated":"[^"]*",`).ReplaceAllString(string(files(t, dir)), ""))
 }
+
+// TestManyKeysGivenUp deletes more rows than a feed holds back.
+func TestManyKeysGivenUp(t *testing.T) {
+	if testing.Short() {
+		t.Skip("70 MB of rows")
+	}
+	t.Parallel()
+	n := startAlone(t, "CREATE TABLE d (k int PRIMARY KEY DEFERRABLE, v text); INSERT INTO d SELECT i, repeat('x', 1 << 16) FROM generate_series(1, 1100) i",
+		func(cfg *server.Config) { cfg.SQLMemoryBytes = 1 << 30 })
+	dir := t.TempDir()
+	job := n.exec("CREATE CHANGEFEED FOR TABLE d INTO '%s' WITH initial_scan = 'no', min_checkpoint_frequency = '1ms'", dir)[0]
+	n.exec("BEGIN; DELETE FROM d; INSERT INTO d VALUES (1, 'new'); COMMIT")
+	n.exec("DROP TABLE d")
+	n.await("SELECT status = 'failed' FROM spanlite_jobs WHERE job = %s", job)
+	require.Equal(t, []string{`{"k":1,"v":"new"}`}, replay(t, dir).Rows("public.d"))
+	require.Contains(t, string(files(t, dir)), `"truncate":true`)
+}

@@ -101,11 +101,11 @@ type roamer struct {
 
 var (
 	// repeatedState matches statements whose effect on a session can be repeated in the others.
-	repeatedState = regexp.MustCompile(`(?is)^\s*(set|reset|deallocate|discard|prepare \w+ ?(\(|as))\b[^;]*$`)
+	repeatedState = regexp.MustCompile(`(?is)^\s*(set|reset|deallocate|discard|prepare \S+ ?(\(.*)? as)\b[^;]*$`)
 	// transactionState matches those of them that last only for a transaction.
 	transactionState = regexp.MustCompile(`(?i)^\s*set (local|transaction|constraints)\b`)
 	// ownState matches statements that may leave other state in a session.
-	ownState = regexp.MustCompile(`(?i)\b(temp|temporary|pg_temp|with hold|listen|set_config|setseed|pg_advisory\w+|cache \d+|load)\b|[;'$]\s*(begin\s+)?(set|prepare) `)
+	ownState = regexp.MustCompile(`(?i)\b(temp|temporary|pg_temp|with hold|listen|set_config|set_limit|setseed|pg_advisory\w+|cache \d+|load)\b|[;'$]\s*(begin\s+)?(set|prepare) `)
 	// readsState matches statements that depend on everything that their session or node has done.
 	readsState = regexp.MustCompile(`(?i)\b(currval|lastval|pg_prepared_statements|pg_stat_\w+)\b`)
 )

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/spanlitetest/suite/ddltest"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 )
 
@@ -39,6 +40,14 @@ func TestDropperFindsDependents(t *testing.T) {
 	require.NoError(t, d.FindDependents())
 	details, _ := d.Reasons()
 	require.ElementsMatch(t, []string{"view v depends on table t", "view w depends on view v", "constraint c_a_fkey on table c depends on table t"}, details)
+}
+
+// TestWorkerWithoutOwnerCallsNoFunction checks that background work has no privileges unless it acts for a table's owner.
+func TestWorkerWithoutOwnerCallsNoFunction(t *testing.T) {
+	n := ddltest.New(t)
+	auth := n.Executor.NewWorker(t.Context(), n.Coll).PlanContext().Auth
+	require.False(t, auth.Skips(bind.MayExecute))
+	require.Error(t, auth.MayExecute(&catalog.Function{}, 0))
 }
 
 // TestSeparateTransactionCallsNoRoutines checks the way around a deadlock. A user's function runs in the session's transaction, so it
