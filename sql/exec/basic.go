@@ -397,6 +397,7 @@ type limitOp struct {
 	in            operator
 	count, offset expr.Expr
 	ties          []plan.POrder
+	keepsSkipped  bool
 	left, skip    int64
 	unlimited     bool
 	last          *rowStore // the last row within the limit, for WITH TIES
@@ -424,6 +425,9 @@ func (l *limitOp) Open() error {
 		if l.skip, _, err = evalLimit(l.r, l.offset, "OFFSET", sqlstate.InvalidRowCountInOffset); err != nil {
 			return err
 		}
+	}
+	if l.keepsSkipped {
+		l.left, l.skip = l.left+min(l.skip, math.MaxInt64-l.left), 0
 	}
 	l.tying = false
 	if err := l.in.Open(); err != nil {

@@ -99,7 +99,7 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 	case *plan.PSort:
 		return newSort(r, in[0], n), nil
 	case *plan.PLimit:
-		l := &limitOp{r: r, in: in[0], count: n.Count, offset: n.Offset, ties: n.TieKeys}
+		l := &limitOp{r: r, in: in[0], count: n.Count, offset: n.Offset, ties: n.TieKeys, keepsSkipped: n.KeepsSkipped}
 		if p, ok := in[0].(*projectOp); ok && p.effects > 0 && n.TieKeys == nil {
 			l.project = p
 		}

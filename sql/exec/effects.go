@@ -17,7 +17,7 @@ func (r *run) effects(e expr.Expr) (n int) {
 			n++
 		}
 		if q, ok := e.(*expr.Subquery); ok {
-			n += r.planEffects(q.Plan.(*plan.Subplan).Phys)
+			n += r.effects(q.Test) + r.planEffects(q.Plan.(*plan.Subplan).Phys)
 		}
 		return true
 	})

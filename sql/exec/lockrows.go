@@ -84,6 +84,10 @@ func lockAsRead(n plan.PhysNode, lock *plan.RowLock) plan.PhysNode {
 		c := *n
 		c.Input = lockAsRead(n.Input, lock)
 		return &c
+	case *plan.PFilter: // a one-time filter
+		c := *n
+		c.Input = lockAsRead(n.Input, lock)
+		return &c
 	case *plan.PSort:
 		c := *n
 		c.Input = lockAsRead(n.Input, lock)

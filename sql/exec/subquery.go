@@ -13,9 +13,11 @@ type subState struct {
 	opened bool
 	// store holds the rows of a subquery that does not depend on outer rows.
 	store *rowStore
-	// index finds the rows of store for an IN or a similar comparison. It is nil if the comparison has no keys.
-	index   *subIndex
-	indexed bool // whether index has been determined
+	// index finds the rows of store for an IN or a similar comparison. It is nil until a comparison has keys.
+	index *subIndex
+	// The copies of an uncorrelated subquery share the state, but each has its own test. left are the keys on the left side of test.
+	test expr.Expr
+	left []expr.Expr
 	// array is the value of ARRAY(query), once it has been built from store.
 	array types.Datum
 	// busy is set while op is running.

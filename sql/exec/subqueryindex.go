@@ -10,9 +10,8 @@ import (
 // subIndex finds the rows of an uncorrelated subquery that can decide x IN (query) or x NOT IN (query). These are the rows equal
 // to x and those with NULLs. All other rows do not affect the result.
 type subIndex struct {
-	left, right []expr.Expr // the compared values, over a row that consists of the left side and of a row of the query
-	table       *hashTable
-	nulls       []int // the rows with a NULL among the values of right
+	table *hashTable
+	nulls []int // the rows with a NULL among their keys
 }
 
 // CompareSubquery implements expr.SubqueryRunner.
@@ -24,25 +23,25 @@ func (r *run) CompareSubquery(ec *expr.EvalContext, sq *expr.Subquery, outer, le
 	if err := r.fillSubquery(ec, sq, s, outer); err != nil {
 		return err
 	}
-	if !s.indexed {
-		index, err := r.newSubIndex(ec, sq, s.store)
-		if err != nil {
-			return err
+	if s.test != sq.Test {
+		left, right := comparedValues(sq)
+		if right != nil && s.index == nil {
+			var err error
+			if s.index, err = r.newSubIndex(ec, sq, right, s.store); err != nil {
+				return err
+			}
 		}
-		s.index, s.indexed = index, true
+		s.test, s.left = sq.Test, left
 	}
-	if s.index == nil {
+	if s.left == nil {
 		return r.RunSubquery(ec, sq, outer, row)
 	}
-	return s.index.lookup(ec, left, row)
+	return s.index.lookup(ec, s.left, left, row)
 }
 
-// newSubIndex returns nil if the test of the subquery does not consist of equalities.
-func (r *run) newSubIndex(ec *expr.EvalContext, sq *expr.Subquery, store *rowStore) (*subIndex, error) {
+// newSubIndex hashes the rows of a subquery by keys, which are the right side of its test.
+func (r *run) newSubIndex(ec *expr.EvalContext, sq *expr.Subquery, keys []expr.Expr, store *rowStore) (*subIndex, error) {
 	x := &subIndex{table: newHashTable(store, nil)}
-	if !x.keys(sq) {
-		return nil, nil
-	}
 	row := make(types.Row, len(sq.Left))
 	for i := range store.len() {
 		if i%types.BatchSize == 0 {
@@ -51,7 +50,7 @@ func (r *run) newSubIndex(ec *expr.EvalContext, sq *expr.Subquery, store *rowSto
 			}
 		}
 		row = store.row(row[:len(sq.Left)], i)
-		h, null, err := hashKeys(ec, x.right, row)
+		h, null, err := hashKeys(ec, keys, row)
 		if err != nil {
 			return nil, err
 		}
@@ -68,8 +67,9 @@ func (r *run) newSubIndex(ec *expr.EvalContext, sq *expr.Subquery, store *rowSto
 	return x, nil
 }
 
-// keys splits the test of a subquery into the compared values. It returns false if the test has another form.
-func (x *subIndex) keys(sq *expr.Subquery) bool {
+// comparedValues splits the test of a subquery into the two sides of its equalities. Both are expressions over a row that consists of
+// sq.Left and a row of the query. They are nil if the test has another form.
+func comparedValues(sq *expr.Subquery) (leftKeys, rightKeys []expr.Expr) {
 	// (a, b) IN (query) tests whether a = x AND b = y for any row, and NOT IN whether a <> x OR b <> y for all rows.
 	tests, op, of := []expr.Expr{sq.Test}, expr.CmpEQ, expr.And
 	if sq.Kind == expr.SubAll {
@@ -81,7 +81,7 @@ func (x *subIndex) keys(sq *expr.Subquery) bool {
 	for _, t := range tests {
 		c, ok := t.(*expr.Call)
 		if !ok || c.Op == nil || c.Op.Compare != op || c.Args[0].Type().Family != c.Args[1].Type().Family || expr.VolatilityOf(c) == expr.Volatile {
-			return false
+			return nil, nil
 		}
 		for _, arg := range c.Args {
 			left, right := false, false
@@ -93,15 +93,18 @@ func (x *subIndex) keys(sq *expr.Subquery) bool {
 			})
 			switch {
 			case right && !left:
-				x.right = append(x.right, arg)
+				rightKeys = append(rightKeys, arg)
 			case !right:
-				x.left = append(x.left, arg)
+				leftKeys = append(leftKeys, arg)
 			default:
-				return false
+				return nil, nil
 			}
 		}
 	}
-	return len(x.left) == len(tests) && len(x.right) == len(tests)
+	if len(leftKeys) != len(tests) || len(rightKeys) != len(tests) {
+		return nil, nil
+	}
+	return leftKeys, rightKeys
 }
 
 // hashKeys returns the hash of the values of keys, and whether one of them is NULL.
@@ -117,10 +120,10 @@ func hashKeys(ec *expr.EvalContext, keys []expr.Expr, row types.Row) (h uint64, 
 	return h, null, nil
 }
 
-// lookup calls fn for the rows that can decide the comparison with left, until fn returns false. The rows that are equal come
-// first.
-func (x *subIndex) lookup(ec *expr.EvalContext, left types.Row, fn func(types.Row) (bool, error)) error {
-	h, null, err := hashKeys(ec, x.left, left)
+// lookup calls fn for the rows that can decide the comparison with the keys of left, until fn returns false. The rows that are
+// equal come first.
+func (x *subIndex) lookup(ec *expr.EvalContext, keys []expr.Expr, left types.Row, fn func(types.Row) (bool, error)) error {
+	h, null, err := hashKeys(ec, keys, left)
 	if err != nil {
 		return err
 	}
@@ -145,7 +148,7 @@ func (x *subIndex) lookup(ec *expr.EvalContext, left types.Row, fn func(types.Ro
 	if null {
 		n = store.len()
 	}
-	if len(x.left) == 1 {
+	if len(keys) == 1 {
 		n = min(n, 1) // each of these rows makes the result NULL
 	}
 	for k := range n {

@@ -163,6 +163,13 @@ func allTrue(ec *expr.EvalContext, conds []expr.Expr, row types.Row) (bool, erro
 // assign evaluates the expressions of set over the row in, and stores their values in dst.
 func assign(ec *expr.EvalContext, dst types.Row, set []plan.Computed, in types.Row) error {
 	for _, s := range set {
+		if s.Shared != nil {
+			d, err := s.Shared.Eval(ec, in)
+			if err != nil {
+				return err
+			}
+			in = append(slices.Clip(in), d)
+		}
 		d, err := s.Expr.Eval(ec, in)
 		if err != nil {
 			return err
@@ -315,7 +322,7 @@ func (o *updateOp) execute() error {
 
 // readsAfterWrites reports whether new values or the checks of views may read the table that the statement writes.
 func (r *run) readsAfterWrites(set []plan.Computed, views []plan.Check) bool {
-	return r.mayReread() && (slices.ContainsFunc(set, func(s plan.Computed) bool { return readsTables(s.Expr) }) ||
+	return r.mayReread() && (slices.ContainsFunc(set, func(s plan.Computed) bool { return s.Shared != nil || readsTables(s.Expr) }) ||
 		slices.ContainsFunc(views, func(k plan.Check) bool { return readsTables(k.Expr) }))
 }
 

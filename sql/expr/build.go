@@ -215,11 +215,52 @@ func (r *Registry) Compare(s *types.Settings, op string, left, right Expr) (Expr
 		if err != nil {
 			return nil, err
 		}
+		if c, ok := less.(*Call); ok && mustNotRepeat(c) {
+			if out, err = r.compareOnce(s, c, out); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		equal, err := r.Compare(s, "=", l.Fields[i], rt.Fields[i])
 		if err != nil {
 			return nil, err
 		}
 		out = &BoolOp{Op: Or, Args: []Expr{less, &BoolOp{Op: And, Args: []Expr{equal, out}}}}
+	}
+	return out, nil
+}
+
+// mustNotRepeat reports whether an operand of a comparison may have another value each time, and compareOnce supports the comparison.
+func mustNotRepeat(c *Call) (volatile bool) {
+	if c.Op == nil || c.Op.Compare == CmpNone || c.Args[0].Type().Family != c.Args[1].Type().Family {
+		return false
+	}
+	Walk(c, func(e Expr) bool {
+		q, isQuery := e.(*Subquery)
+		f := FunctionOf(e)
+		volatile = volatile || isQuery && q.Correlated || f != nil && f.Volatility == Volatile
+		return !volatile
+	})
+	return volatile
+}
+
+// compareOnce returns "a < b OR (a = b AND tied)" in a form that evaluates a and b once. less is a < b or a > b.
+func (r *Registry) compareOnce(s *types.Settings, less *Call, tied Expr) (Expr, error) {
+	sign := &Function{Name: "compare", Ret: types.Int4, Args: []*types.T{less.Args[0].Type(), less.Args[1].Type()}, FnN: func(_ *EvalContext, _ *Call, args []types.Datum) (types.Datum, error) {
+		if args[0].IsNull() || args[1].IsNull() {
+			return types.Null, nil
+		}
+		return types.NewInt(int64(types.Compare(args[0], args[1]))), nil
+	}}
+	sign.UsesCollation, sign.NotStrict = OrdersElements, true // a strict call with a NULL literal would be folded
+	out := &Case{Operand: &Call{Fn: sign, Args: less.Args, T: types.Int4}, T: types.Bool}
+	results := []Expr{tied, NewConst(types.Bool, types.True), NewConst(types.Bool, types.False)}
+	for i, op := range []CompareOp{CmpEQ, less.Op.Compare, less.Op.Compare.Commuted()} {
+		cond, err := r.Operator(s, op.String(), &CaseOperand{T: types.Int4}, NewConst(types.Int4, types.NewInt(0)))
+		if err != nil {
+			return nil, err
+		}
+		out.Whens = append(out.Whens, When{Cond: cond, Result: results[i]})
 	}
 	return out, nil
 }

@@ -254,6 +254,7 @@ type Subquery struct {
 	Test Expr
 	// Correlated says that the plan refers to the outer row. Otherwise the executor may cache the result.
 	Correlated bool
-	// ID identifies the subquery within its statement, for the executor's caches.
+	// ID identifies the subquery within a logical plan, where its copies keep the ID. In a physical plan, it identifies Plan and its
+	// state in the executor.
 	ID int
 }

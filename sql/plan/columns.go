@@ -235,7 +235,7 @@ func mapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
 		c := *n
 		c.TargetWrite = n.TargetWrite.mapExprs(fn)
 		if n.Conflict != nil {
-			c.Conflict = n.Conflict.MapExprs(fn)
+			c.Conflict = n.Conflict.mapExprs(fn)
 		}
 		return &c
 	case *Update:

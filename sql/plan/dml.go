@@ -74,8 +74,7 @@ type Conflict struct {
 	Visible []Check
 }
 
-// MapExprs returns a copy with fn applied to each expression.
-func (c *Conflict) MapExprs(fn func(expr.Expr) expr.Expr) *Conflict {
+func (c *Conflict) mapExprs(fn func(expr.Expr) expr.Expr) *Conflict {
 	out := *c
 	out.Set, out.Where = mapSet(c.Set, fn), mapOptional(c.Where, fn)
 	out.Visible, out.Using, out.RowChecks = mapChecks(c.Visible, fn), mapChecks(c.Using, fn), mapChecks(c.RowChecks, fn)

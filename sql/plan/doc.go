@@ -20,7 +20,8 @@
 // # Subqueries
 //
 // A subquery in an expression is an *expr.Subquery whose Plan is a *Subplan. The optimizer turns most subqueries into joins. The
-// executor runs the others: once if the subquery has no free variables, else for each row.
+// executor runs the others: once if the subquery has no free variables, else for each row. Package verify checks that
+// no two operators share the state of a subquery.
 //
 // # Utility statements
 //

@@ -25,7 +25,7 @@ type Metadata struct {
 	Partitions *PartitionChoice
 	// CTEs are the WITH queries in the order of their execution.
 	CTEs []*CTE
-	// Subqueries counts the subqueries in expressions. The count provides expr.Subquery.ID.
+	// Subqueries counts the subqueries in expressions. The count provides their IDs in the logical plan.
 	Subqueries int
 	// NeedsParams says that the indexes of ON CONFLICT depend on the values of parameters, so each execution needs its own plan.
 	// Failure is the error of an execution without such a plan, if there is no index then.
@@ -371,6 +371,8 @@ type Limit struct {
 	Count, Offset expr.Expr
 	// TieKeys is the order for WITH TIES, or nil.
 	TieKeys []SortKey
+	// KeepsSkipped says that the node also returns the rows before Offset.
+	KeepsSkipped bool
 }
 
 // SetOpKind is the type of a set operation.

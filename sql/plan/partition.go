@@ -38,12 +38,10 @@ func (r *Relation) Partition(i int) *Relation {
 }
 
 // ForPart returns the target for one partition. It combines part with the policy checks, view checks and RETURNING list of the
-// statement, whose expressions fn maps.
-func (w *TargetWrite) ForPart(part *TargetWrite, fn func(expr.Expr) expr.Expr) *TargetWrite {
-	said := TargetWrite{RowChecks: w.RowChecks, ViewChecks: w.ViewChecks, Returning: w.Returning}
-	said = said.mapExprs(fn)
+// statement.
+func (w *TargetWrite) ForPart(part *TargetWrite) *TargetWrite {
 	out, rel := *part, *part.Rel
 	rel.hidden = w.Rel.hidden
-	out.Rel, out.RowChecks, out.ViewChecks, out.Returning = &rel, said.RowChecks, said.ViewChecks, said.Returning
+	out.Rel, out.RowChecks, out.ViewChecks, out.Returning = &rel, w.RowChecks, w.ViewChecks, w.Returning
 	return &out
 }

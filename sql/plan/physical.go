@@ -56,7 +56,7 @@ type Physical struct {
 	// Failure is the error of a constant expression such as 1/0. The execution always returns it, even if there are no rows.
 	// Planning succeeds, so that the statement can be prepared.
 	Failure error
-	// Nodes is the number of nodes, and the upper bound of PhysBase.ID. Subqueries is the number of subqueries in expressions.
+	// Nodes is the number of nodes, and the upper bound of PhysBase.ID. Subqueries is the upper bound of expr.Subquery.ID.
 	Nodes, Subqueries int
 	ParamSensitivity
 	// Ruled says that rules have replaced the statement by Steps. They run one after the other instead of Root. Steps may be
@@ -509,6 +509,7 @@ type PLimit struct {
 	Input         PhysNode
 	Count, Offset expr.Expr
 	TieKeys       []POrder
+	KeepsSkipped  bool // see Limit
 }
 
 // PDistinct removes duplicates by the On columns. Sorted says that the input is ordered by them.

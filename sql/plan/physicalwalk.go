@@ -96,7 +96,7 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 	}
 	set := func(items []Computed) {
 		for _, s := range items {
-			fn(s.Expr)
+			each(s.Shared, s.Expr)
 		}
 	}
 	checks := func(lists ...[]Check) {
@@ -246,14 +246,18 @@ func Repeatable(n PhysNode) bool {
 	case *PCTEScan:
 		ok = !n.CTE.Correlated && n.CTE.WorkTables == nil
 	}
-	varies := func(e expr.Expr) bool {
-		f := expr.FunctionOf(e)
-		q, isQuery := e.(*expr.Subquery)
-		return f != nil && f.Volatility == expr.Volatile || isQuery && !Repeatable(q.Plan.(*Subplan).Phys)
-	}
 	EachPhysExpr(n, func(e expr.Expr) { ok = ok && !Contains(e, varies) })
 	for _, k := range n.Kids() {
 		ok = ok && Repeatable(k)
 	}
 	return ok
+}
+
+// varies reports whether e itself is a volatile call, or a subquery that is not repeatable.
+func varies(e expr.Expr) bool {
+	if q, ok := e.(*expr.Subquery); ok {
+		return Contains(q.Test, varies) || !Repeatable(q.Plan.(*Subplan).Phys)
+	}
+	f := expr.FunctionOf(e)
+	return f != nil && f.Volatility == expr.Volatile
 }

@@ -60,6 +60,9 @@ type Check struct {
 type Computed struct {
 	Ord  int // table ordinal
 	Expr expr.Expr
+	// Shared is the subquery of SET (a, b) = (SELECT ...) in a physical plan, if this is the first assignment that uses it. Its value
+	// extends the row over which this and later assignments are evaluated.
+	Shared expr.Expr
 }
 
 // TableWrite describes the target of a physical DML node.

@@ -389,6 +389,7 @@ func (pl *Planner) optimizeOne(pc *bind.Context, logical *plan.Logical) (*plan.P
 	}
 	return opt.Optimize(&opt.Config{
 		Eval: pc.Eval, Disable: disabledMethods(pl.state.Vars.Planner), DisabledRules: disabledRules(pl.state.Vars.Planner), Registry: pl.node.Registry,
+		Seed:     pl.state.Vars.Planner.Seed,
 		Stats:    func(id catalog.ID) *stats.Table { return pl.node.Analyst.Table(pl.state.Ctx, id) },
 		NewShare: pl.node.Stats.NewShare, CatalogObjects: func() int { return catalog.CountObjects(pl.state.Catalog()) },
 	}, logical)

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -275,6 +276,8 @@ var effective = []Variable{
 	{Name: MaxPrepared, Kind: Integer, Context: Sighup, Cluster: true, Boot: "0", Max: PreparedUnlimited, Category: "Resource Usage / Memory", Desc: "Sets the maximum number of simultaneously prepared transactions."},
 	{Name: MaxSlotAge, Kind: Integer, Context: Sighup, Cluster: true, Unit: "s", Boot: "86400", Min: 1, Max: 1<<31 - 1, Category: "Replication / Sending Servers", Desc: "Sets how far a replication slot may fall behind before it is lost."},
 	{Name: MaxSnapshotAge, Kind: Integer, Context: Sighup, Cluster: true, Unit: "s", Boot: "86400", Min: 1, Max: 1<<31 - 1, Category: catClient, Desc: "Sets how long an open transaction keeps the old versions that it can read."},
+	{Name: "spanlite.plan_seed", Kind: Integer, Context: User, Boot: "0", Max: 1<<31 - 1, Category: catPlanner, Desc: "Perturbs the estimates and costs of the optimizer, unless it is 0. This never changes a result.",
+		apply: func(v *Values, s string) { v.Planner.Seed, _ = strconv.ParseUint(s, 10, 64) }},
 	{Name: "spanlite.push_down", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables filtering and partial aggregation of rows on the leaseholders of their ranges.",
 		apply: func(v *Values, s string) { v.PushDown = s == "on" }},
 	{Name: "spanlite.run_user_code", Kind: Bool, Context: Superuser, Boot: "on", Category: catClient, Desc: "Allows user-defined functions and the CHECK constraints of domains to run.",
@@ -351,6 +354,8 @@ type Planner struct {
 	NoFastPaths bool
 
 	DisabledRules rule.Set
+	// Seed perturbs estimates and costs, unless it is 0.
+	Seed uint64
 }
 
 // Values contains the variables that the session itself uses, in parsed form. Only Set changes them.

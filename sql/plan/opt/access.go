@@ -286,7 +286,7 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 		if p.bounds == nil && x != &t.Primary && len(order) == 0 && !p.covering && x.Predicate == nil {
 			continue
 		}
-		p.rows = max(rows*p.sel, 1)
+		p.rows = max(rows*o.perturbShare(p.sel), 1)
 		if p.unique {
 			p.rows = min(p.rows, p.points)
 		}
@@ -304,7 +304,7 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 		default:
 			p.cost = costSeek*p.points + p.rows*perRow
 		}
-		p.cost += p.rows * p.filterCost(conds)
+		p.cost = o.perturbCost(p.cost+p.rows*p.filterCost(conds), p.startup)
 		if sequential := x == &t.Primary && p.bounds == nil; sequential && o.cfg.Disable.SeqScan || !sequential && o.cfg.Disable.IndexScan {
 			p.cost += costDisabled
 		}

@@ -13,12 +13,18 @@ func (nz *normalizer) pullCorrelated(n plan.Node, outer plan.ColSet) (_ plan.Nod
 	if !plan.FreeColumns(n).Overlaps(outer) {
 		return n, nil, true
 	}
+	// A volatile function must be called again for each outer row.
+	repeatable := true
+	plan.EachExpr(n, func(e expr.Expr) { repeatable = repeatable && !volatile(e) })
+	if !repeatable {
+		return nil, nil, false
+	}
 	correlated := func(e expr.Expr) bool { return plan.Mentions(e, outer) }
 	switch n := n.(type) {
 	case *plan.Filter:
 		in, pulled, ok := nz.pullCorrelated(n.Input, outer)
 		own, rest := partition(n.Conds, correlated)
-		if !ok || slices.ContainsFunc(own, volatile) {
+		if !ok {
 			return nil, nil, false
 		}
 		pulled = append(pulled, own...)

@@ -72,8 +72,9 @@ func sortCost(rows float64) float64 {
 
 // sorting returns the cost of sorting this number of rows.
 func (o *optimizer) sorting(rows float64) float64 {
+	cost := o.perturbCost(sortCost(rows), 0)
 	if o.cfg.Disable.Sort {
-		return sortCost(rows) + costDisabled
+		cost += costDisabled
 	}
-	return sortCost(rows)
+	return cost
 }

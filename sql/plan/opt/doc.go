@@ -27,6 +27,11 @@
 //
 // After a change, go test ./sql/plan/opt -rewrite writes the new plans into the files.
 //
+// # Many plans for one statement
+//
+// An answer must not depend on the plan. Each value of the setting spanlite.plan_seed perturbs estimates and costs in another way
+// (perturb.go), and TestPlans in spanlitetest/suite/difftest compares the answers. In tests, package verify checks each plan.
+//
 // # Costs
 //
 // Costs are in PostgreSQL's unit, so that EXPLAIN looks familiar. The constants are those of a store in which each read is a

@@ -59,11 +59,11 @@ func (o *optimizer) hashedExists(s *expr.Subquery, root plan.Node, each *phys, r
 		innerKeys, tests = append(innerKeys, &expr.IsNull{Arg: in, Not: true}), append(tests, &expr.IsNull{Arg: out, Not: true})
 	}
 	ids := slices.Sorted(maps.Keys(cols))
-	in := &expr.Subquery{Kind: expr.SubAny, T: types.Bool, ID: s.ID, Test: expr.Conjunction(equalities),
+	in := &expr.Subquery{Kind: expr.SubAny, T: types.Bool, Test: expr.Conjunction(equalities),
 		Plan: &plan.Subplan{Root: &plan.Distinct{Input: filter(query, innerKeys), On: ids}, Cols: ids, Normal: true}}
 	var lowered expr.Expr
 	all := o.secondAttempt(func() *phys {
-		lowered = o.lowerSubquery(in, lay)
+		lowered = o.lowerCopy(in, subqueryOrigin{s.ID, s.Plan.(*plan.Subplan)}, lay)
 		return &phys{node: lowered.(*expr.Subquery).Plan.(*plan.Subplan).Phys}
 	})
 	loops := rows * (costRun + each.costOfFirst(max(missingShare*each.rows(), 1)))

@@ -135,6 +135,7 @@ func (o *optimizer) joinMethods(a *alternatives, j *joining, ls, rs []*phys, rl 
 func (o *optimizer) hashJoin(a *alternatives, j *joining, l, r *phys) {
 	startup := r.cost() + r.rows()*costHashBuild + l.base().Startup
 	cost := startup + l.cost() - l.base().Startup + l.rows()*costHashProbe + j.rows*costOutRow
+	cost = o.perturbCost(cost, l.cost()+r.cost())
 	if o.cfg.Disable.HashJoin {
 		cost += costDisabled
 	}
@@ -153,6 +154,7 @@ func (o *optimizer) hashJoin(a *alternatives, j *joining, l, r *phys) {
 func (o *optimizer) nestLoop(a *alternatives, j *joining, l, r *phys) {
 	startup := l.base().Startup + r.cost()
 	cost := l.cost() + r.cost() + l.rows()*r.rows()*(costCond*float64(1+len(j.on))) + j.rows*costOutRow
+	cost = o.perturbCost(cost, l.cost()+r.cost())
 	if o.cfg.Disable.NestLoop {
 		cost += costDisabled
 	}

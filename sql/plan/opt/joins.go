@@ -307,7 +307,7 @@ func (o *optimizer) lateralJoin(kind plan.JoinKind, l *phys, right plan.Node, rr
 	cols, pos := outColumns(kind, l, r.cols(), need)
 	node.Out = pos
 	rows := joinRows(kind, l.rows(), r.rows(), o.est.conjunction(on))
-	node.PhysBase = o.baseOf(cols, rows, l.base().Startup, l.cost()+l.rows()*runCost(r.node))
+	node.PhysBase = o.baseOf(cols, rows, l.base().Startup, o.perturbCost(l.cost()+l.rows()*runCost(r.node), l.cost()))
 	return &phys{node: node, order: keptOrder(kind, l, nil, nil)}
 }
 

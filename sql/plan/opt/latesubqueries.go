@@ -9,7 +9,7 @@ import (
 // lateSubqueries moves the correlated subqueries of a select list above a small LIMIT, and returns the normalized result. Otherwise they
 // would run for all rows before a sort, or become a join with all groups (groupSubquery). It returns nil if there are none.
 func (nz *normalizer) lateSubqueries(n *plan.Limit) plan.Node {
-	if n.Count == nil || n.TieKeys != nil || !nz.applies(rule.LateSubqueries) {
+	if n.Count == nil || n.KeepsSkipped || n.TieKeys != nil || plan.Contains(n.Offset, callsVolatile) || !nz.applies(rule.LateSubqueries) {
 		return nil
 	}
 	input := n.Input
@@ -34,7 +34,13 @@ func (nz *normalizer) lateSubqueries(n *plan.Limit) plan.Node {
 		limit.Input = &plan.Sort{Input: below, Keys: keys}
 	}
 	limit.Input = nz.normalize(limit.Input, nil)
-	return &plan.Project{Input: limit, Items: plan.MapItems(above, nz.fold)}
+	late := &plan.Project{Input: limit, Items: plan.MapItems(above, nz.fold)}
+	if limit.Offset == nil {
+		return late
+	}
+	// A subquery also runs for the rows that OFFSET skips, because it may fail.
+	limit.KeepsSkipped = true
+	return &plan.Limit{Input: late, Offset: limit.Offset}
 }
 
 // callsVolatile reports whether e itself is the call of a volatile function, or a subquery with such a call or with row locks.

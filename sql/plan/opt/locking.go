@@ -123,20 +123,17 @@ func eachNode(n plan.Node, fn func(plan.Node)) {
 // singleRows copies a query and replaces its FROM items by sources of r. optional says that an outer join may have no row for the
 // item.
 func (o *optimizer) singleRows(n plan.Node, targets []plan.LockTarget, used plan.ColSet, r *recheck, optional bool) plan.Node {
-	own := func(n plan.Node) plan.Node { return plan.MapExprs(n, o.againExpr) }
 	switch x := n.(type) {
 	case *plan.Project, *plan.Filter:
-		return plan.WithInputs(own(n), []plan.Node{o.singleRows(n.Inputs()[0], targets, used, r, optional)})
+		return plan.WithInputs(n, []plan.Node{o.singleRows(n.Inputs()[0], targets, used, r, optional)})
 	case *plan.Sort:
 		return o.singleRows(x.Input, targets, used, r, optional)
 	case *plan.Join:
 		right := x.Right
-		if x.Kind == plan.SemiJoin || x.Kind == plan.AntiJoin {
-			right = o.again(right)
-		} else {
+		if x.Kind != plan.SemiJoin && x.Kind != plan.AntiJoin {
 			right = o.singleRows(right, targets, used, r, optional || x.Kind == plan.LeftJoin || x.Kind == plan.FullJoin)
 		}
-		return plan.WithInputs(own(n), []plan.Node{o.singleRows(x.Left, targets, used, r, optional || x.Kind == plan.RightJoin || x.Kind == plan.FullJoin), right})
+		return plan.WithInputs(n, []plan.Node{o.singleRows(x.Left, targets, used, r, optional || x.Kind == plan.RightJoin || x.Kind == plan.FullJoin), right})
 	}
 	s := &lockSource{}
 	s.Target, s.Optional = -1, optional
@@ -163,25 +160,6 @@ func (o *optimizer) singleRows(n plan.Node, targets []plan.LockTarget, used plan
 	}
 	o.ctes[cte.ID] = s.Row
 	return &plan.WorkTable{CTE: cte, Cols: s.cols}
-}
-
-// againExpr copies an expression so that it can be planned a second time.
-func (o *optimizer) againExpr(e expr.Expr) expr.Expr {
-	return expr.Transform(o.ownSubqueries()(e), func(e expr.Expr) expr.Expr {
-		s, ok := e.(*expr.Subquery)
-		if !ok {
-			return e
-		}
-		sp := s.Plan.(*plan.Subplan)
-		c := *s
-		c.Plan = &plan.Subplan{Root: o.again(sp.Root), Cols: sp.Cols, Normal: sp.Normal}
-		return &c
-	})
-}
-
-// again copies a query so that it can be planned a second time.
-func (o *optimizer) again(n plan.Node) plan.Node {
-	return plan.MapInputs(plan.MapExprs(n, o.againExpr), o.again)
 }
 
 // passOn extends the projections of a query so that they pass on the input columns in cols.

@@ -92,6 +92,7 @@ func (o *optimizer) lookupJoin(a *alternatives, j *joining, l *phys, rl *leaf, w
 	}
 	startup := l.base().Startup
 	cost := l.cost() + costLookup + o.est.keysPerBatch(l.rows(), w.keys)*(perKey+each*perRow) + j.rows*costOutRow
+	cost = o.perturbCost(cost, l.cost())
 	if o.cfg.Disable.NestLoop {
 		cost += costDisabled
 	}

@@ -95,33 +95,51 @@ func (o *optimizer) lowerAll(es []expr.Expr, lay layout) []expr.Expr {
 }
 
 // lowerSubquery plans a subquery in an expression over rows with the given layout.
+//
+// The optimizer copies expressions freely: into each partition, each side of an OR, each alternative and each recheck. The executor
+// keeps one state for each ID, so only planSubquery assigns IDs, and each ID has exactly one plan. A correlated plan refers to
+// positions in its outer rows, so each copy gets its own. An uncorrelated query must run only once, because it may be volatile. So its
+// copies share the first plan.
 func (o *optimizer) lowerSubquery(s *expr.Subquery, lay layout) expr.Expr {
-	sp := s.Plan.(*plan.Subplan)
-	root := sp.Root
-	if !sp.Normal {
-		root = o.rules.normalize(root, nil)
+	origin := subqueryOrigin{id: s.ID}
+	if s.Correlated {
+		origin.query = s.Plan.(*plan.Subplan)
 	}
+	return o.lowerCopy(s, origin, lay)
+}
+
+// subqueryOrigin identifies the copies of a subquery that return the same rows, provided that they are uncorrelated.
+type subqueryOrigin struct {
+	// id is the ID in the logical plan.
+	id int
+	// query is set if the binder has found outer references. Rules may have replaced them by other constants in each copy.
+	query *plan.Subplan
+}
+
+// lowerCopy is lowerSubquery for one of the copies with an origin.
+func (o *optimizer) lowerCopy(s *expr.Subquery, origin subqueryOrigin, lay layout) expr.Expr {
+	sp := s.Plan.(*plan.Subplan)
 	rows := o.evaluations
 	defer o.evaluating(0)()
-	o.outer = append(o.outer, lay)
-	req := &request{cols: plan.SetOf(sp.Cols)}
-	if s.Kind == expr.SubExists {
-		req.cols, req.limit = plan.ColSet{}, 1
+	planned := o.uncorrelated[origin]
+	if planned == nil || planned.Kind != s.Kind {
+		root := sp.Root
+		if !sp.Normal {
+			root = o.rules.normalize(root, nil)
+		}
+		var each *phys
+		planned, each = o.planSubquery(s, root, lay)
+		if hashed := o.hashedExists(s, root, each, rows, lay); hashed != nil {
+			return hashed
+		}
+		if !planned.Correlated {
+			if o.uncorrelated == nil {
+				o.uncorrelated = make(map[subqueryOrigin]*expr.Subquery)
+			}
+			o.uncorrelated[origin] = planned
+		}
 	}
-	ph := o.plan(root, req)
-	if s.Kind != expr.SubExists {
-		ph = o.arrange(ph, sp.Cols)
-	}
-	each := ph
-	ph = o.memoize(ph, root, 0, s.Kind == expr.SubExists)
-	o.outer = o.outer[:len(o.outer)-1]
-	if hashed := o.hashedExists(s, root, each, rows, lay); hashed != nil {
-		return hashed
-	}
-	out := *s
-	out.Plan = &plan.Subplan{Cols: sp.Cols, Normal: true, Phys: ph.node}
-	// A query that reads a working table has another result in each iteration, as if it read an outer row.
-	out.Correlated = len(plan.FreeColumns(root)) > 0 || readsWorkTable(ph.node)
+	out := *planned
 	if s.Test == nil {
 		return &out
 	}
@@ -131,8 +149,7 @@ func (o *optimizer) lowerSubquery(s *expr.Subquery, lay layout) expr.Expr {
 		own[id] = i
 	}
 	test := make(layout)
-	out.Left = nil
-	comparison := o.extractVolatile(s.Test, plan.SetOf(sp.Cols), func(id plan.ColID, operand expr.Expr) {
+	comparison := o.extractOperands(s.Test, plan.SetOf(sp.Cols), func(id plan.ColID, operand expr.Expr) {
 		test[id] = len(out.Left)
 		out.Left = append(out.Left, o.lower(operand, lay))
 	})
@@ -153,16 +170,37 @@ func (o *optimizer) lowerSubquery(s *expr.Subquery, lay layout) expr.Expr {
 	return &out
 }
 
-// extractVolatile replaces the volatile operands in the comparison with a subquery by new columns, and passes both to define. So an
-// operand is evaluated once, and not for each row of the subquery. right has the columns of the subquery.
-func (o *optimizer) extractVolatile(e expr.Expr, right plan.ColSet, define func(plan.ColID, expr.Expr)) expr.Expr {
+// planSubquery returns s with a physical plan and a new ID, but without its comparison. root is the normalized query. each is the plan
+// for one outer row, without a cache.
+func (o *optimizer) planSubquery(s *expr.Subquery, root plan.Node, lay layout) (planned *expr.Subquery, each *phys) {
+	cols := s.Plan.(*plan.Subplan).Cols
+	o.outer = append(o.outer, lay)
+	if s.Kind == expr.SubExists {
+		each = o.plan(root, &request{cols: plan.ColSet{}, limit: 1})
+	} else {
+		each = o.arrange(o.plan(root, &request{cols: plan.SetOf(cols)}), cols)
+	}
+	node := o.memoize(each, root, 0, s.Kind == expr.SubExists).node
+	o.outer = o.outer[:len(o.outer)-1]
+	o.subqueries++
+	return &expr.Subquery{
+		Kind: s.Kind, T: s.T, ID: o.subqueries - 1, Plan: &plan.Subplan{Cols: cols, Normal: true, Phys: node},
+		// A query that reads a working table has another result in each iteration, as if it read an outer row.
+		Correlated: len(plan.FreeColumns(root)) > 0 || readsWorkTable(node),
+	}, each
+}
+
+// extractOperands replaces operands in the comparison with a subquery by new columns, and passes both to define. So a volatile operand
+// is evaluated once, and not for each row of the subquery. And no subquery remains in Test, where expr.Walk would miss it. right has
+// the columns of the subquery.
+func (o *optimizer) extractOperands(e expr.Expr, right plan.ColSet, define func(plan.ColID, expr.Expr)) expr.Expr {
 	switch {
-	case !plan.Contains(e, callsVolatile):
+	case movable(e):
 		return e
 	case !plan.Mentions(e, right):
 		id := o.md.NewColumn(plan.Column{Name: "?column?", T: e.Type()})
 		define(id, e)
 		return o.md.Ref(id)
 	}
-	return e.WithChildren(plan.MapAll(e.Children(), func(e expr.Expr) expr.Expr { return o.extractVolatile(e, right, define) }))
+	return e.WithChildren(plan.MapAll(e.Children(), func(e expr.Expr) expr.Expr { return o.extractOperands(e, right, define) }))
 }

@@ -17,7 +17,7 @@ func (o *optimizer) memoize(p *phys, n plan.Node, calls float64, single bool) *p
 	if len(free) == 0 || o.cfg.Disable.Memoize || !plan.Repeatable(p.node) {
 		return p
 	}
-	misses := o.misses(free, calls)
+	misses := min(o.distort(o.misses(free, calls), 2), 1)
 	if misses > memoWorthMisses {
 		return p
 	}

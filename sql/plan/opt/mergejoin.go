@@ -104,6 +104,7 @@ func (o *optimizer) mergeJoin(a *alternatives, j *joining, l, r *phys, keys []me
 	if len(rest) > 0 {
 		cost += l.rows() * r.rows() * o.est.conjunction(used) * (costOutRow + costCond*float64(len(rest)))
 	}
+	cost = o.perturbCost(cost, l.cost()+r.cost())
 	if o.cfg.Disable.MergeJoin {
 		cost += costDisabled
 	}

@@ -169,11 +169,11 @@ func every[E any](list []E, pred func(E) bool) bool {
 	return !slices.ContainsFunc(list, func(e E) bool { return !pred(e) })
 }
 
-// volatile reports whether e calls a volatile function.
+// volatile reports whether each evaluation of e calls a volatile function. An uncorrelated subquery runs only once.
 func volatile(e expr.Expr) bool {
 	return plan.Contains(e, func(e expr.Expr) bool {
 		if s, ok := e.(*expr.Subquery); ok {
-			return volatile(s.Test)
+			return volatile(s.Test) || s.Correlated && callsVolatile(s)
 		}
 		f := expr.FunctionOf(e)
 		return f != nil && f.Volatility == expr.Volatile

@@ -3,12 +3,15 @@ package opt
 import (
 	"cmp"
 	"slices"
+	"testing"
 
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/plan/verify"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -30,6 +33,8 @@ type Config struct {
 	Disable Methods
 	// DisabledRules are the rules that the optimizer must not apply.
 	DisabledRules rule.Set
+	// Seed, unless it is 0, perturbs estimates and costs (perturb.go).
+	Seed uint64
 }
 
 // Methods are the planner methods that can be disabled.
@@ -63,7 +68,10 @@ type optimizer struct {
 	unlocked bool
 	// outer are the layouts of the outer rows of a subquery or lateral item, the nearest last.
 	outer []layout
-	nodes int
+	// uncorrelated has the subqueries that are planned only once (see lowerSubquery).
+	uncorrelated map[subqueryOrigin]*expr.Subquery
+	// nodes and subqueries count the IDs of the physical plan.
+	nodes, subqueries int
 	// evaluations is the number of rows for which the expressions that are being lowered will be evaluated, or 0 if unknown.
 	evaluations float64
 	// failure is the error of the first constant expression that has failed and is part of the plan.
@@ -151,10 +159,13 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 			p.EarlyUses = early
 		}
 	}
-	p.Subqueries, p.Failure, p.Guessed = l.Meta.Subqueries, cmp.Or(o.failure, l.Meta.Failure), o.est.guessed || l.Meta.NeedsParams
+	p.Subqueries, p.Failure, p.Guessed = o.subqueries, cmp.Or(o.failure, l.Meta.Failure), o.est.guessed || l.Meta.NeedsParams
 	p.NeedsParams = l.Meta.NeedsParams
 	if p.Guessed {
 		p.OutlierTests = o.est.outlierTests(p.Root)
+	}
+	if testing.Testing() || invariant.Expensive || cfg.Seed != 0 {
+		verify.Plan(p)
 	}
 	return p, nil
 }
@@ -230,6 +241,7 @@ func (o *optimizer) number(p *plan.Physical) {
 	}
 	var partitioned []plan.PhysNode // the nodes whose uses depend on the reads
 	var visit func(n plan.PhysNode)
+	var visitExpr func(e expr.Expr) bool
 	visit = func(n plan.PhysNode) {
 		o.noteUses(p, n)
 		if w, ok := n.(interface{ Target() *catalog.Table }); ok && w.Target().Partitioned() {
@@ -261,20 +273,20 @@ func (o *optimizer) number(p *plan.Physical) {
 		for _, k := range n.Kids() {
 			visit(k)
 		}
-		plan.EachPhysExpr(n, func(e expr.Expr) {
-			expr.Walk(e, func(e expr.Expr) bool {
-				p.AsksSession = p.AsksSession || asksSession(e.Type())
-				if q, ok := e.(*expr.Subquery); ok {
-					depth++
-					visit(q.Plan.(*plan.Subplan).Phys)
-					depth--
-				}
-				if f := expr.FunctionOf(e); f != nil {
-					calls(f)
-				}
-				return true
-			})
-		})
+		plan.EachPhysExpr(n, func(e expr.Expr) { expr.Walk(e, visitExpr) })
+	}
+	visitExpr = func(e expr.Expr) bool {
+		p.AsksSession = p.AsksSession || asksSession(e.Type())
+		if q, ok := e.(*expr.Subquery); ok {
+			expr.Walk(q.Test, visitExpr)
+			depth++
+			visit(q.Plan.(*plan.Subplan).Phys)
+			depth--
+		}
+		if f := expr.FunctionOf(e); f != nil {
+			calls(f)
+		}
+		return true
 	}
 	visit(p.Root)
 	depth++ // a subquery may be the first to read a WITH query

@@ -237,8 +237,9 @@ func oldOrds(whole, part *plan.TargetWrite, old []int, lay layout) []int {
 }
 
 // partConflict returns the ON CONFLICT clause for one partition.
-func (o *optimizer) partConflict(n *plan.Insert, part *plan.TargetWrite) *plan.Conflict {
-	c := n.Conflict.MapExprs(o.ownSubqueries()) // the rows of a partition have another layout
+func partConflict(n *plan.Insert, part *plan.TargetWrite) *plan.Conflict {
+	c := new(*n.Conflict)
+	c.Set = slices.Clone(c.Set)
 	if c.Arbiters != nil {
 		c.Arbiters = partArbiters(part.Rel.Table, c.Arbiters, part.Above)
 	}
@@ -306,25 +307,4 @@ func partArbiters(part *catalog.Table, of []*catalog.Index, above []plan.Partiti
 		}
 	}
 	return out
-}
-
-// ownSubqueries returns a function that copies expressions, so that they can be lowered a second time. The subqueries of the
-// copies get new IDs, and thus their own state. Two expressions that share a subquery still do so after they are copied.
-func (o *optimizer) ownSubqueries() func(expr.Expr) expr.Expr {
-	ids := map[int]int{}
-	return func(e expr.Expr) expr.Expr {
-		return expr.Transform(e, func(e expr.Expr) expr.Expr {
-			s, ok := e.(*expr.Subquery)
-			if !ok {
-				return e
-			}
-			if _, ok := ids[s.ID]; !ok {
-				ids[s.ID] = o.md.Subqueries
-				o.md.Subqueries++
-			}
-			own := *s
-			own.ID = ids[s.ID]
-			return &own
-		})
-	}
 }

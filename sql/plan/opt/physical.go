@@ -696,7 +696,10 @@ func (o *optimizer) planLimit(n *plan.Limit, req *request) *phys {
 			limit = max(v, 1)
 		}
 		if v, ok := constInt(n.Offset); ok {
-			limit, skip = limit+v, v
+			limit += v
+			if !n.KeepsSkipped {
+				skip = v
+			}
 		}
 	}
 	sub := &request{cols: req.cols.Clone(), limit: limit, skip: skip}
@@ -709,7 +712,7 @@ func (o *optimizer) planLimit(n *plan.Limit, req *request) *phys {
 	} else {
 		in = o.plan(n.Input, sub)
 	}
-	node := &plan.PLimit{Input: in.node}
+	node := &plan.PLimit{Input: in.node, KeepsSkipped: n.KeepsSkipped}
 	node.Count = o.lower(n.Count, layout{})
 	node.Offset = o.lower(n.Offset, layout{})
 	if n.TieKeys != nil {

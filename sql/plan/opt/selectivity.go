@@ -47,10 +47,10 @@ func (est *estimator) tableRows(r *plan.Relation) float64 {
 		return est.virtualRows(r)
 	}
 	if s := est.relation(r); s != nil && s.Rows >= 1 {
-		return s.Rows
+		return est.perturbRows(s.Rows)
 	}
 	// An empty table will probably be filled soon.
-	return defaultRows
+	return est.perturbRows(defaultRows)
 }
 
 // column returns the statistics of a column and the number of rows of its table.
@@ -416,7 +416,7 @@ func (est *estimator) conjunction(es []expr.Expr) float64 {
 			s *= b.hi
 		}
 	}
-	return min(max(s, 0), 1)
+	return est.perturbShare(min(max(s, 0), 1))
 }
 
 // stripRelabel removes casts that change neither the representation nor the order of a value. Examples are casts between string

@@ -98,8 +98,8 @@ func (nz *normalizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 	return nil
 }
 
-// neverNull reports whether the operands of a comparison are never NULL. This holds if they are NOT NULL columns of tables, and
-// no outer join below can add NULLs.
+// neverNull reports whether the operands of a comparison are never NULL. This holds if they are NOT NULL columns that the nodes
+// produce, and no outer join below can add NULLs. A column of an enclosing query may have passed an outer join there.
 func (nz *normalizer) neverNull(test expr.Expr, nodes ...plan.Node) bool {
 	if slices.ContainsFunc(nodes, hasOuterJoin) {
 		return false
@@ -113,7 +113,7 @@ func (nz *normalizer) neverNull(test expr.Expr, nodes ...plan.Node) bool {
 		for _, a := range c.Args {
 			switch a := a.(type) {
 			case *expr.ColumnRef:
-				ok = ok && nz.md.Columns[a.Ordinal].NotNull
+				ok = ok && slices.ContainsFunc(nodes, func(n plan.Node) bool { return nz.notNullIn(n, plan.ColID(a.Ordinal)) })
 			case *expr.Const:
 				ok = ok && !a.Value.IsNull()
 			default:
@@ -122,6 +122,22 @@ func (nz *normalizer) neverNull(test expr.Expr, nodes ...plan.Node) bool {
 		}
 	}
 	return ok
+}
+
+// notNullIn reports whether a column is NOT NULL, and comes from within n.
+func (nz *normalizer) notNullIn(n plan.Node, id plan.ColID) bool {
+	if !slices.Contains(n.Columns(nil), id) {
+		return false
+	}
+	if p, ok := n.(*plan.Project); ok {
+		ref, ok := p.Items[slices.IndexFunc(p.Items, func(it plan.Item) bool { return it.ID == id })].Expr.(*expr.ColumnRef)
+		return ok && nz.notNullIn(p.Input, plan.ColID(ref.Ordinal))
+	}
+	inputs := n.Inputs()
+	if len(inputs) == 0 {
+		return nz.md.Columns[id].NotNull
+	}
+	return slices.ContainsFunc(inputs, func(in plan.Node) bool { return nz.notNullIn(in, id) })
 }
 
 func hasOuterJoin(n plan.Node) bool {

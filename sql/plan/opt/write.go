@@ -1,6 +1,7 @@
 package opt
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -29,7 +30,7 @@ func (o *optimizer) tableWrite(w *plan.TargetWrite, extra []plan.PhysCol, writte
 
 // partWrite lowers the target for one partition. The partitioned table itself has already been lowered.
 func (o *optimizer) partWrite(whole *plan.TargetWrite, into *plan.TableWrite, part *plan.TargetWrite, extra []plan.PhysCol, written bool) plan.TableWrite {
-	w := whole.ForPart(part, o.ownSubqueries())
+	w := whole.ForPart(part)
 	out := o.lowerWrite(w, into.Related, false)
 	out.Related, out.Whole = into.Related, into.Table
 	o.returning(whole, w, out, extra, written)
@@ -164,7 +165,7 @@ func (o *optimizer) planInsert(n *plan.Insert) *phys {
 		if c := n.Conflict; c != nil {
 			own := *n
 			own.TargetWrite = *part
-			p.Conflict = o.conflict(&own, o.partConflict(n, part))
+			p.Conflict = o.conflict(&own, partConflict(n, part))
 		}
 		node.Parts = append(node.Parts, p)
 	}
@@ -192,9 +193,11 @@ func (o *optimizer) conflict(n *plan.Insert, c *plan.Conflict) *plan.Conflict {
 		}
 		return nil
 	}
-	for _, s := range c.Set {
-		pc.Set = append(pc.Set, plan.Computed{Ord: s.Ord, Expr: o.lowerFolded(plan.Substitute(s.Expr, constants), both)})
+	set := slices.Clone(c.Set)
+	for i := range set {
+		set[i].Expr = plan.Substitute(set[i].Expr, constants)
 	}
+	pc.Set = o.lowerSet(set, both, 2*len(n.Rel.Table.Columns))
 	if c.Where != nil {
 		pc.Where = o.lowerFolded(plan.Substitute(c.Where, constants), both)
 	}
@@ -228,10 +231,30 @@ func (o *optimizer) writeSource(rel *plan.Relation, source plan.Node, need plan.
 	return in, old, !lockable(source, locks.Targets)
 }
 
-// lowerSet lowers assignments.
-func (o *optimizer) lowerSet(set []plan.Computed, lay layout) (out []plan.Computed) {
-	for _, s := range set {
-		out = append(out, plan.Computed{Ord: s.Ord, Expr: o.lowerFolded(s.Expr, lay)})
+// lowerSet lowers assignments over a row with the given layout and width. A correlated subquery that several of them use runs once for
+// each row (plan.Computed.Shared).
+func (o *optimizer) lowerSet(set []plan.Computed, lay layout, width int) (out []plan.Computed) {
+	shared := map[int]plan.ColID{} // by the ID of the subquery
+	for i, s := range set {
+		c := plan.Computed{Ord: s.Ord}
+		e := expr.Transform(s.Expr, func(e expr.Expr) expr.Expr {
+			q, ok := e.(*expr.Subquery)
+			if !ok || q.Kind != expr.SubRow || !q.Correlated {
+				return e
+			}
+			if _, ok := shared[q.ID]; !ok {
+				same := func(e expr.Expr) bool { other, ok := e.(*expr.Subquery); return ok && other.ID == q.ID }
+				if c.Shared != nil || !slices.ContainsFunc(set[i+1:], func(s plan.Computed) bool { return plan.Contains(s.Expr, same) }) {
+					return e
+				}
+				c.Shared, shared[q.ID] = o.lowerFolded(q, lay), o.md.NewColumn(plan.Column{Name: "?column?", T: q.T})
+				lay = maps.Clone(lay)
+				lay[shared[q.ID]] = width + len(shared) - 1
+			}
+			return o.md.Ref(shared[q.ID])
+		})
+		c.Expr = o.lowerFolded(e, lay)
+		out = append(out, c)
 	}
 	return out
 }
@@ -274,7 +297,7 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockNoKeyUpdate)
 	lay := in.layout()
 	node.RowKey = lay[n.Rel.Hidden(plan.RowKeyOrd)]
-	node.Set = o.lowerSet(n.Set, lay)
+	node.Set = o.lowerSet(n.Set, lay, len(in.cols()))
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), true)
 	for _, part := range n.Parts {
@@ -360,10 +383,10 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 	}
 	in := o.plan(n.Source, &request{cols: need})
 	lay := in.layout()
-	for _, e := range plan.MapAll(n.On, o.ownSubqueries()) {
+	for _, e := range n.On {
 		node.On = append(node.On, o.lowerFolded(e, lay))
 	}
-	for _, e := range plan.MapAll(n.Visible, o.ownSubqueries()) {
+	for _, e := range n.Visible {
 		node.Visible = append(node.Visible, o.lowerFolded(e, lay))
 	}
 	if n.HasSource != plan.NoCol {
@@ -371,7 +394,7 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 	}
 	for _, a := range n.Actions {
 		p := plan.PMergeAction{At: len(node.Actions), Match: a.Match, Event: a.Event}
-		p.Cond, p.Set = o.lowerFolded(a.Cond, lay), o.lowerSet(a.Set, lay)
+		p.Cond, p.Set = o.lowerFolded(a.Cond, lay), o.lowerSet(a.Set, lay, len(in.cols()))
 		p.KeyChanged = a.Event == catalog.TriggerUpdate && changesKeys(&n.TargetWrite, a.Set)
 		node.Actions = append(node.Actions, p)
 	}
@@ -408,7 +431,7 @@ func (o *optimizer) planInsteadOf(n *plan.InsteadOf) *phys {
 	for _, id := range n.Old {
 		node.Old = append(node.Old, lay[id])
 	}
-	node.Set = o.lowerSet(n.Set, lay)
+	node.Set = o.lowerSet(n.Set, lay, len(in.cols()))
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), false)
 	b := in.base()

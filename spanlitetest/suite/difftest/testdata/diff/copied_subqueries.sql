@@ -1,0 +1,98 @@
+-- The optimizer copies a condition into several inputs, whose columns differ. Each copy of a correlated subquery has its own state.
+create table doc (id int primary key, x int, owner int, body text);
+create index on doc (x);
+insert into doc select i, i, i % 2 + 1, 'text ' || i from generate_series(1, 3000) i;
+create table acl (owner int primary key, ok bool);
+insert into acl values (1, true), (2, false);
+analyze;
+-- @each id = 1 | 4
+-- @each allowed = (select ok from acl where acl.owner = doc.owner) | (owner = 0 or exists (select from acl where acl.owner = doc.owner and ok)) | true = any (select ok from acl where acl.owner = doc.owner limit 1) | array(select ok from acl where acl.owner = doc.owner) = '{t}'
+select id from doc where (x = 2 or id = {id}) and {allowed};
+begin;
+delete from doc where (x = 2 or id = 1) and (select ok from acl where acl.owner = doc.owner) returning id;
+rollback;
+create role copied_clerk;
+grant select on doc, acl to copied_clerk;
+alter table doc enable row level security;
+create policy p on doc using (owner = 0 or exists (select from acl where acl.owner = doc.owner and ok));
+set role copied_clerk;
+select id, body from doc where x = 2 or id = {id};
+reset role;
+drop owned by copied_clerk;
+drop role copied_clerk;
+
+-- Partitions and children with other orders of columns and other indexes.
+create table parts (id int, x int, owner int) partition by range (id);
+create table parts1 partition of parts for values from (0) to (10);
+create table parts2 (owner int, x int, id int);
+create index on parts2 (x);
+alter table parts attach partition parts2 for values from (10) to (5000);
+insert into parts select i, i % 500, i % 2 + 1 from generate_series(1, 3000) i;
+create table above (id int, x int, owner int);
+create table below (owner int, x int, id int primary key);
+alter table below inherit above;
+insert into above values (1, 1, 2), (2, 2, 1);
+insert into below select i % 2 + 1, i % 500, i from generate_series(3, 3000) i;
+analyze;
+-- @each t = parts | above
+select id from {t} doc where x in (1, 2) and {allowed} order by id;
+select id from {t} where x < 3 and (owner + 0 in (select owner from acl where ok) or x = 0) order by id;
+
+-- An uncorrelated subquery runs once, however often it is copied.
+create sequence s;
+select count(*) from {t} where x > 0 * (select nextval('s'));
+select nextval('s');
+select count(*) from doc where (x = 2 or id = 1) and owner > 0 * (select nextval('s'));
+select nextval('s');
+with w as (update {t} set x = x where x = 1 returning (select nextval('s')) n) select count(distinct n) from w;
+with w as (insert into parts values (1), (11) returning (select nextval('s')) n) select count(distinct n) from w;
+update doc set (x, owner) = (select nextval('s'), nextval('s')) where id < 3 returning owner - x;
+select nextval('s');
+
+-- A correlated subquery for several columns runs once for each row.
+update doc set (x, owner) = (select nextval('s'), currval('s') where doc.id > 0), body = 'b' where id < 3 returning owner - x;
+update parts set (x, owner) = (select nextval('s'), currval('s') where parts.id > 0) where id in (2, 12) returning owner - x;
+insert into doc values (1) on conflict (id) do update set (x, owner) = (select nextval('s'), currval('s') where excluded.id = doc.id) returning owner - x;
+merge into doc using acl on id = acl.owner when matched then update set (x, owner) = (select nextval('s'), currval('s') where acl.ok) returning doc.owner - x;
+select nextval('s');
+
+-- A comparison of rows evaluates each operand once.
+-- @each right = any (select 1000, 1) | all (values (1000, 1)) | (1000, 1) | (nextval('s'), 0) | (null, 1) | (currval('s'), 2)
+-- @each op = < | >=
+select (nextval('s'), 1) {op} {right}, nextval('s');
+create view numbered as select (1000, 1) > (nextval('s'), 1) as less;
+select pg_get_viewdef('numbered'), less, nextval('s') from numbered;
+create collation folded (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create function noisy(t text) returns text language plpgsql as $$ begin raise notice 'called'; return t; end $$;
+-- @each collation = "C" | "en-x-icu" | folded
+select (noisy('a') collate {collation}, 1) {op} ('B', 0), (noisy('a') collate {collation}, 1) {op} ('A', 0);
+
+-- A subquery on the left of IN belongs to the statement like any other. It does not see the statement's writes.
+create table counted (id int primary key, v int);
+insert into counted select i, 0 from generate_series(1, 3000) i;
+update counted c set v = case when (select v from counted where id = c.id - 1) in (select 0) then 1 else 2 end;
+select v, count(*) from counted group by v order by v;
+
+-- A subquery runs for the rows that OFFSET skips, but not for those after LIMIT.
+-- @each offset = 0 | 2 | (select 2) | null
+-- @each order = id | id + 0
+-- @optimized without the rule, a subquery also runs for later rows
+select id, (select 1 / (c.id - 2) from acl where ok) from counted c where id < 100 order by {order} limit 1 offset {offset};
+-- @optimized without the rule, a subquery also runs for later rows
+select id, (select 1 / (c.id - 9) from acl where ok) from counted c where id < 100 order by id limit 2 offset {offset};
+
+-- A NOT NULL column of an enclosing query can be NULL after an outer join or a grouping set.
+-- @each test = c.id not in (select owner from acl) | d.id not in (select c.id from acl) | not (c.id = any (select owner from acl)) | d.id not in (select id from (select c.id) q)
+select (select count(*) from doc d where {test}) from acl left join counted c on c.id = -acl.owner;
+select (select count(*) from acl a where c.id not in (select owner from acl)) from counted c where id = 3 group by rollup (c.id);
+
+-- A volatile function in a correlated query is called for each outer row.
+select count(distinct n) from counted c, lateral (select nextval('s') n from acl where owner = c.id % 2 + 1) l where id <= 10;
+select count(*) from doc where x = 7 or id = 8 and (select nextval('s') > 0 where doc.id > 0);
+select count(*) from doc where (id = 8 and (select nextval('s') < 0 where doc.id > 0)) or x = 8;
+select nextval('s');
+
+-- A condition without columns above rows that are locked.
+select id from counted where id < 3 and exists (select from acl) for update;
+select id from parts where id < 3 and not exists (select from acl offset 5) for share;
+select count(*) from (select from counted where exists (select from acl) for update) q;
