@@ -21,6 +21,8 @@
 //	testdata/tpch         the queries of TPC-H; SQL creates the data on both servers
 //	random.go             random queries for a fixed schema, from a seed; random_forms.go has the less common forms
 //
+// TestPlans generates schemas and statements, and runs each statement with many plans (plans_test.go).
+//
 // # Recordings
 //
 // Each file testdata/diff/*.out has PostgreSQL's answers to the statements of the file beside it. TestFiles checks them while it
