@@ -6,16 +6,31 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // inlineWith returns the query for a reference to a WITH query, or nil if the WITH query has to run separately.
 func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 	c := n.CTE
-	if c.Rec != nil || c.Modifies {
+	if c.Modifies {
 		return nil
 	}
-	// A correlated query cannot run separately.
+	// A correlated query cannot run separately. Each reference runs a copy, so all copies must give the same rows.
 	correlated := len(plan.FreeColumns(c.Plan)) > 0
+	if correlated && c.Refs > 1 {
+		eachNode(c.Plan, func(n plan.Node) {
+			plan.EachExpr(n, func(e expr.Expr) {
+				if volatile(e) {
+					panic(sqlstate.Unsupported("a second reference to WITH query %q", c.Name).
+						WithDetail("The query calls a volatile function, and uses a column of an enclosing query.").
+						WithHint("Call the function outside of the WITH query, or declare it STABLE."))
+				}
+			})
+		})
+	}
+	if c.Rec != nil {
+		return nil
+	}
 	if !correlated && (c.Refs != 1 || c.Materialize == 1 || anyVolatile(c.Plan) || !nz.applies(rule.InlineWith)) {
 		return nil
 	}

@@ -1,4 +1,5 @@
 -- The optimizer copies a condition into several inputs, whose columns differ. Each copy of a correlated subquery has its own state.
+-- @separate the repetition of a query changes the numbers of a sequence
 create table doc (id int primary key, x int, owner int, body text);
 create index on doc (x);
 insert into doc select i, i, i % 2 + 1, 'text ' || i from generate_series(1, 3000) i;
@@ -96,3 +97,7 @@ select nextval('s');
 select id from counted where id < 3 and exists (select from acl) for update;
 select id from parts where id < 3 and not exists (select from acl offset 5) for share;
 select count(*) from (select from counted where exists (select from acl) for update) q;
+
+-- @differs each reference would call the function again, so the query is refused
+select (with w as (select random() + owner as r) select a.r = b.r from w a, w b) from acl;
+select (with w as (select owner as r) select a.r = b.r from w a, w b) from acl;
