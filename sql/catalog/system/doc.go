@@ -7,11 +7,11 @@
 //	                gen reads them from a running server
 //	static.gz       rows that describe the system itself, such as built-in types and
 //	                operators; also written by gen, and read by static.go
-//	schemas.go      the list of relations; those without a source of rows are empty,
-//	                which is enough for most clients
+//	schemas.go      the list of relations; reading one without a source of rows
+//	                is an error, so that no relation is empty by omission
 //	relation.go     the computation of a relation's rows, and look-up by key
 //	pg_*.go         rows computed from descriptors, with one file for each subject
-//	infoschema.go   information_schema
+//	info*.go        information_schema
 //
 // # Look-up
 //

@@ -228,25 +228,32 @@ func isColumns(r *reader) {
 	})
 }
 
-// setType sets the columns that describe a type. prefix determines the columns for its name: udt stands for udt_catalog,
-// udt_schema and udt_name.
-func setType(r *reader, t *types.T, prefix string) {
-	dataType, schema := types.FormatType(t, -1, false), t.Schema
+// setTypeName is like setName for a type. It reports whether the type is built in.
+func (r *reader) setTypeName(prefix string, t *types.T) (builtin bool) {
+	schema := t.Schema
 	if ext := types.OfExtension(t); ext != "" {
 		if e, err := r.cat.LookupExtension(r.ctx, ext); e != nil && err == nil {
 			schema = r.cat.SchemaName(e.Schema)
 		}
 	}
-	switch {
-	case t.Family == types.FamArray && t.OID != types.OIDInt2Vector && t.OID != types.OIDOidVector:
-		dataType = "ARRAY"
-	case schema != "":
-		dataType = "USER-DEFINED"
-	}
-	r.set("data_type", text(dataType))
 	r.set(prefix+"_catalog", catalogName(r))
 	r.set(prefix+"_schema", text(cmp.Or(schema, catalog.PgCatalogName)))
 	r.set(prefix+"_name", text(t.Name))
+	return schema == ""
+}
+
+// setType sets the columns that describe a type. prefix determines the columns for its name: udt stands for udt_catalog,
+// udt_schema and udt_name.
+func setType(r *reader, t *types.T, prefix string) {
+	dataType := types.FormatType(t, -1, false)
+	builtin := r.setTypeName(prefix, t)
+	switch {
+	case t.Family == types.FamArray && t.OID != types.OIDInt2Vector && t.OID != types.OIDOidVector:
+		dataType = "ARRAY"
+	case !builtin:
+		dataType = "USER-DEFINED"
+	}
+	r.set("data_type", text(dataType))
 	switch t.OID {
 	case types.OIDInt2, types.OIDInt4, types.OIDInt8:
 		r.set("numeric_precision", number(int64(t.Len)*8))

@@ -156,6 +156,8 @@ func pgConstraint(r *reader) {
 	tables, byTable := r.wantsIDs("conrelid")
 	ids, byID := r.wantsIDs("oid")
 	refs, byRef := r.wantsIDs("confrelid")
+	// The constraints of domains have no table, and only foreign keys reference one.
+	byTable, byRef = byTable && !slices.Contains(tables, 0), byRef && !slices.Contains(refs, 0)
 	idColumn := ""
 	switch {
 	case byTable:

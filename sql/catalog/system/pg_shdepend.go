@@ -35,6 +35,9 @@ func (r *reader) classOfID(id catalog.ID) catalog.ID {
 	if d == nil && r.cat.TypeByOID(types.OID(id)) != nil {
 		return classPgType
 	}
+	if t, ok := r.cat.Owner(id).(*catalog.Table); ok && t.IndexByOID(id) != nil {
+		return classPgClass
+	}
 	return classOf(d)
 }
 

@@ -130,6 +130,43 @@ func usagePrivileges(r *reader, enabled bool) {
 	})
 }
 
+func isRoutinePrivileges(r *reader) { routinePrivileges(r, false) }
+func isRoleRoutineGrants(r *reader) { routinePrivileges(r, true) }
+
+func routinePrivileges(r *reader, enabled bool) {
+	eachWithExtensions(r, func(f *catalog.Function) {
+		eachGrant(r, f.OwnerID(), objectGrants(f, 0), enabled, func(uint32) {
+			r.setName("specific", f.Schema, specificName(&f.Header))
+			r.setName("routine", f.Schema, f.Name)
+			r.emit()
+		})
+	})
+}
+
+func isUDTPrivileges(r *reader) { udtPrivileges(r, false) }
+func isRoleUDTGrants(r *reader) { udtPrivileges(r, true) }
+
+// udtPrivileges lists the privileges on composite types, and on the row types of relations.
+func udtPrivileges(r *reader, enabled bool) {
+	emit := func(t *catalog.Type) {
+		eachGrant(r, t.OwnerID(), objectGrants(t, 0), enabled, func(uint32) {
+			r.setName("udt", t.Schema, t.Name)
+			r.set("privilege_type", text("TYPE USAGE"))
+			r.emit()
+		})
+	}
+	each(r, func(t *catalog.Type) {
+		if t.Composite != nil {
+			emit(t)
+		}
+	})
+	r.relations("", "", func(rel catalog.Relation) {
+		if h := rel.Head(); rel.RelKind() != 'S' {
+			emit(&catalog.Type{Header: catalog.Header{Schema: h.Schema, Name: h.Name, Owner: h.OwnerID()}})
+		}
+	})
+}
+
 func isApplicableRoles(r *reader)    { applicableRoles(r, false) }
 func isAdministrableRoles(r *reader) { applicableRoles(r, true) }
 

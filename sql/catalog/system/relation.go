@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -42,6 +43,8 @@ type rowsFunc func(r *reader)
 type source struct {
 	rows rowsFunc
 	keys []string
+	// empty replaces rows if the relation never has any.
+	empty bool
 }
 
 // secretRelations contain passwords, samples of users' data, authentication rules or the state of the server. Only superusers may
@@ -63,7 +66,7 @@ var serverStatistics = []string{"pg_backend_memory_contexts", "pg_shmem_allocati
 // serverState are the relations besides pg_stat_* that show no definitions. Reading them does not wait for the catalog's range.
 var serverState = []string{"pg_settings", "pg_locks", "pg_cursors", "pg_prepared_statements", "pg_timezone_names", "pg_timezone_abbrevs"}
 
-// newRelation returns a relation. If src.rows is nil, the relation is always empty.
+// newRelation returns a relation. If src is the zero value, reading the relation is an error.
 func newRelation(d *definition, src source) *relation {
 	rel := &relation{ord: map[string]int{}}
 	v := &rel.virtual
@@ -100,8 +103,11 @@ func newRelation(d *definition, src source) *relation {
 		v.Keys = append(v.Keys, rel.ord[k])
 	}
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, look catalog.Lookup, emit func(types.Row) error) error {
-		if src.rows == nil {
+		switch {
+		case src.empty:
 			return nil
+		case src.rows == nil:
+			return sqlstate.Unsupported("reading %s.%s", d.schema, d.name)
 		}
 		r := &reader{ctx: ctx, env: env, cat: env.Catalog, look: look, out: emit, rel: rel, row: make(types.Row, len(rel.zero))}
 		copy(r.row, rel.zero)

@@ -2,6 +2,7 @@ package system
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 )
@@ -65,7 +66,23 @@ func (s *Schemas) All(yield func(*catalog.Virtual) bool) {
 	}
 }
 
-// sources returns the source of each relation that has rows. The keys are the names of relations in pg_catalog, and the qualified
+// alwaysEmpty are the relations about things that Spanlite does not have: foreign data, transforms, security labels, replication origins,
+// files of settings, shared memory, a WAL receiver, and counters for functions and system tables. Commands report no progress.
+const alwaysEmpty = `pg_foreign_data_wrapper pg_foreign_server pg_foreign_table pg_user_mapping pg_user_mappings pg_transform
+	pg_seclabel pg_seclabels pg_shseclabel pg_replication_origin pg_replication_origin_status pg_config pg_file_settings
+	pg_aios pg_backend_memory_contexts pg_shmem_allocations pg_shmem_allocations_numa pg_stat_slru pg_stat_io pg_stat_gssapi
+	pg_stat_wal_receiver pg_stat_recovery_prefetch pg_stat_database_conflicts pg_stat_replication_slots
+	pg_stat_user_functions pg_stat_xact_user_functions
+	pg_stat_sys_indexes pg_stat_sys_tables pg_stat_xact_sys_tables pg_statio_sys_indexes pg_statio_sys_sequences pg_statio_sys_tables
+	pg_stat_progress_analyze pg_stat_progress_basebackup pg_stat_progress_cluster pg_stat_progress_copy pg_stat_progress_create_index
+	pg_stat_progress_vacuum
+	information_schema._pg_foreign_data_wrappers information_schema._pg_foreign_servers information_schema._pg_foreign_table_columns
+	information_schema._pg_foreign_tables information_schema._pg_user_mappings information_schema.column_options
+	information_schema.foreign_data_wrapper_options information_schema.foreign_data_wrappers information_schema.foreign_server_options
+	information_schema.foreign_servers information_schema.foreign_table_options information_schema.foreign_tables
+	information_schema.transforms information_schema.user_mapping_options information_schema.user_mappings`
+
+// sources returns the source of each relation that can be read. The keys are the names of relations in pg_catalog, and the qualified
 // names of those in information_schema.
 func sources() map[string]source {
 	m := map[string]source{
@@ -195,6 +212,24 @@ func sources() map[string]source {
 		"information_schema.enabled_roles":                     {rows: isEnabledRoles},
 		"information_schema.routines":                          {rows: isRoutines},
 		"information_schema.parameters":                        {rows: isParameters},
+		"information_schema.view_table_usage":                  {rows: isViewTableUsage},
+		"information_schema.view_column_usage":                 {rows: isViewColumnUsage},
+		"information_schema.view_routine_usage":                {rows: isViewRoutineUsage},
+		"information_schema.check_constraint_routine_usage":    {rows: isCheckConstraintRoutineUsage},
+		"information_schema.constraint_table_usage":            {rows: isConstraintTableUsage},
+		"information_schema.triggered_update_columns":          {rows: isTriggeredUpdateColumns, keys: []string{"event_object_table"}},
+		"information_schema.column_udt_usage":                  {rows: isColumnUDTUsage, keys: []string{"table_name"}},
+		"information_schema.domain_udt_usage":                  {rows: isDomainUDTUsage},
+		"information_schema.data_type_privileges":              {rows: isDataTypePrivileges},
+		"information_schema.element_types":                     {rows: isElementTypes},
+		"information_schema.character_sets":                    {rows: isCharacterSets},
+		"information_schema.routine_privileges":                {rows: isRoutinePrivileges},
+		"information_schema.role_routine_grants":               {rows: isRoleRoutineGrants},
+		"information_schema.udt_privileges":                    {rows: isUDTPrivileges},
+		"information_schema.role_udt_grants":                   {rows: isRoleUDTGrants},
+	}
+	for name := range strings.FieldsSeq(alwaysEmpty) {
+		m[name] = source{empty: true}
 	}
 	byTable := []string{"relid", "relname"}
 	for _, which := range []string{"all", "user"} {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -85,6 +86,7 @@ func scan(t testing.TB, c *catalog.Collection, schema catalog.ID, name string, l
 func TestEveryRelationScans(t *testing.T) {
 	c := testCatalog(t)
 	n := 0
+	var refused []string
 	c.Source().Virtual().All(func(v *catalog.Virtual) bool {
 		rows := 0
 		err := v.Scan(context.Background(), &catalog.VirtualEnv{Catalog: c}, catalog.Lookup{}, func(row types.Row) error {
@@ -100,11 +102,17 @@ func TestEveryRelationScans(t *testing.T) {
 			}
 			return nil
 		})
-		require.NoError(t, err, v.Name)
+		if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
+			refused = append(refused, v.Name)
+		} else {
+			require.NoError(t, err, v.Name)
+		}
 		n++
 		return true
 	})
 	require.Greater(t, n, 190)
+	require.ElementsMatch(t, []string{"pg_statistic", "pg_statistic_ext_data", "pg_stats_ext", "pg_stats_ext_exprs", "pg_stat_ssl", "pg_wait_events",
+		"pg_stat_xact_all_tables", "pg_stat_xact_user_tables", "sql_features", "sql_implementation_info", "sql_parts", "sql_sizing"}, refused)
 }
 
 func TestTableRows(t *testing.T) {

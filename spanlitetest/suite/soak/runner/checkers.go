@@ -33,6 +33,8 @@ var checkers = []checker{
 	{"files-cluster", suite + "difftest", "TestCluster", 4},
 	{"files-roaming", suite + "difftest", "TestRoaming", 4},
 	{"queries", suite + "difftest", "TestRandom", 6},
+	{"plans", suite + "difftest", "TestPlans", 10},
+	{"catalog-lookups", suite + "difftest", "TestCatalogLookups", 1},
 	{"queries-garbled", suite + "difftest", "TestGarbage", 1},
 	{"queries-alike", suite + "difftest", "TestLookAlikes", 1},
 	{"fuzz", suite + "difftest", "TestFuzz", 4},
