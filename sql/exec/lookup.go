@@ -213,7 +213,10 @@ rows:
 			}
 		}
 		if l.n.Ctid {
-			l.mem = codec.AppendTidKey(l.mem, l.keys[0].Get(i))
+			var err error
+			if l.mem, err = codec.AppendTidKey(l.mem, l.keys[0].Get(i)); err != nil {
+				return nil, err
+			}
 		} else {
 			for c, v := range l.keys {
 				ic := &l.n.Index.Columns[c]

@@ -39,7 +39,11 @@ func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []sp
 		if b.Ctid {
 			heads = heads[:0]
 			for _, v := range values {
-				heads = append(heads, codec.AppendTidKey(nil, v))
+				key, err := codec.AppendTidKey(nil, v)
+				if err != nil {
+					return nil, err
+				}
+				heads = append(heads, key)
 			}
 			break
 		}

@@ -79,7 +79,9 @@ func virtualColumn(rel catalog.Relation, ord int, row types.Row) types.Datum {
 		if ord == plan.XminOrd {
 			return types.NewInt(int64(max(uint32(h.Sum64()), 3)))
 		}
-		return types.NewTid(h.Sum(nil)[2:])
+		n := h.Sum(nil)[2:]
+		n[0] = n[0]&0x3f | 0x80 // like the ctid of a table's row
+		return types.NewTid(n)
 	}
 	return types.NewInt(0)
 }

@@ -702,7 +702,7 @@ func Filter(ec *EvalContext, pred Expr, b *types.Batch) error {
 		}
 		return nil
 	}
-	if c, ok := pred.(*Call); ok && c.Op != nil && c.Op.Compare != CmpNone {
+	if c, ok := pred.(*Call); ok && c.Op != nil && c.Op.Compare != CmpNone && c.Op.Left.OID != types.OIDTid { // see types.OrderTids
 		if done, err := filterCompare(ec, c, b); done || err != nil {
 			return err
 		}

@@ -237,7 +237,7 @@ func compareArgs(ec *EvalContext, c *Call, row types.Row) (a, b, equal types.Dat
 
 // callOperator applies a binary operator to values that are not NULL.
 func callOperator(ec *EvalContext, op *Operator, a, b types.Datum) (types.Datum, error) {
-	if op.Compare != CmpNone {
+	if op.Compare != CmpNone && op.Left.OID != types.OIDTid { // see types.OrderTids
 		return types.NewBool(op.Compare.Holds(types.Compare(a, b))), nil
 	}
 	if op.Fn.Fn2 != nil {

@@ -1,9 +1,12 @@
 package types
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math/big"
 	"strings"
+
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // A value of type tid is a natural number of any length. PostgreSQL's 32-bit block number and 16-bit offset are its lowest 48
@@ -26,6 +29,54 @@ func NewTid(number []byte) Datum {
 
 // TidNumber returns the number of a tid, most significant byte first.
 func TidNumber(d Datum) []byte { return d.Bytes()[tidPrefixLen:] }
+
+// Tables have no pages, so the ctid of a row is never a tid that clients compute from the size of a table. A comparison of the two
+// would silently select no row or all rows. The kinds of tids are in ascending order.
+const (
+	tidBeforeAll = iota // (0,0) and (0,1), with which ranges begin
+	tidOfPage           // other blocks below 2^31
+	tidOfRow            // see rowenc.Codec.Tid
+	tidAfterAll         // the highest blocks, with which ranges end
+)
+
+func tidKind(d Datum) int {
+	switch n := TidNumber(d); {
+	case len(n) == 0 || len(n) == 1 && n[0] == 1:
+		return tidBeforeAll
+	case len(n) < 6 || len(n) == 6 && n[0] < 0x80:
+		return tidOfPage
+	case len(n) == 6 && n[0] == 0xff:
+		return tidAfterAll
+	}
+	return tidOfRow
+}
+
+func errNoPages(d Datum) error {
+	return sqlstate.Unsupported("selecting rows by the page of their ctid").
+		WithDetail("Tables have no pages, so no row has a ctid near %s.", appendTid(nil, d)).
+		WithHint("Use the primary key, or values of ctid that a query has returned.")
+}
+
+// OrderTids is Compare for the operators < and >. It refuses to compare the ctid of a row with a position within the pages of a table.
+func OrderTids(a, b Datum) (int, error) {
+	switch x, y := tidKind(a), tidKind(b); {
+	case x == tidOfRow && y == tidOfPage:
+		return 0, errNoPages(b)
+	case x == tidOfPage && y == tidOfRow:
+		return 0, errNoPages(a)
+	case x != y:
+		return cmp.Compare(x, y), nil
+	}
+	return Compare(a, b), nil
+}
+
+// CheckRowTid returns an error if a tid by which a statement looks up a row is a position in a page. (0,0) stands for no row.
+func CheckRowTid(d Datum) error {
+	if tidKind(d) < tidOfRow && len(TidNumber(d)) > 0 {
+		return errNoPages(d)
+	}
+	return nil
+}
 
 func appendTid(dst []byte, d Datum) []byte {
 	n := new(big.Int).SetBytes(TidNumber(d))

@@ -70,7 +70,12 @@ func Comparisons(left, right *types.T) []*expr.Operator {
 
 func comparison(op expr.CompareOp, l, r *types.T) *expr.Operator {
 	f := fn2(op.String(), boolean, l, r, compareFn(op, l.Family))
-	if l.Family == r.Family {
+	if l.OID == types.OIDTid && op >= expr.CmpLT {
+		f.Fn2 = func(_ *ctx, a, b datum) (datum, error) {
+			c, err := types.OrderTids(a, b)
+			return types.NewBool(op.Holds(c)), err
+		}
+	} else if l.Family == r.Family {
 		f.Batch = expr.CompareKernel(op, l.Family)
 	}
 	return &expr.Operator{Name: op.String(), Left: l, Right: r, Fn: f, Compare: op,

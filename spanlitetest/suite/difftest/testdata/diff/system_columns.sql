@@ -106,3 +106,19 @@ select * from own order by id;
 rollback to a;
 select id, own_touch(id) from (select id from own where v > 0 order by id for update) s;
 rollback;
+
+-- Tables have no pages. A range of ctid has all rows, or is refused.
+create table by_uuid (id uuid primary key default gen_random_uuid(), v int);
+create table by_bool (id bool primary key, v int);
+create table by_int (id bigint primary key, v int);
+insert into by_uuid (v) select generate_series(1, 100);
+insert into by_bool values (true, 1), (false, 2);
+insert into by_int values (-1, 1), (0, 2), ((1::int8 << 47) - 1, 3), (1::int8 << 50, 4);
+-- @each t = by_uuid | by_bool | by_int | bare
+select count(*) from {t} where ctid between '(0,0)' and '(4294967295,0)';
+select count(*) from {t} where ctid >= '(0,1)';
+select count(*) from {t} where ctid > (select min(ctid) from {t});
+select count(*) from {t} where ctid = any (array(select ctid from {t}));
+-- @each pages = ctid < '(100,0)' | '(1,0)' > ctid | (ctid, 1) < ('(9,0)'::tid, 1) | ctid < any ('{"(5,0)"}') | ctid = '(0,1)' | ctid in (select format('(0,%s)', i)::tid from generate_series(1, 1) i) and ctid < '(1,0)'
+-- @differs tables have no pages
+select count(*) from {t} where {pages};
