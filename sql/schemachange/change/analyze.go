@@ -68,7 +68,17 @@ func (x *Txn) NamedIn(deps []catalog.Dependency, stored string) []catalog.Depend
 		d := x.Catalog.Object(x.Ctx, catalog.ID(k.Object))
 		switch types.OID(k.Type) {
 		case types.OIDRegclass:
-			_, ok = d.(catalog.Relation)
+			if _, ok = d.(catalog.Relation); d != nil {
+				break
+			}
+			switch owner := x.Catalog.Owner(catalog.ID(k.Object)).(type) {
+			case *catalog.Table:
+				if owner.IndexByOID(catalog.ID(k.Object)) != nil {
+					deps = dependOn(deps, catalog.ID(k.Object))
+				}
+			case *catalog.Type:
+				d, ok = owner, owner.Composite != nil && owner.Composite.RelOID == catalog.ID(k.Object)
+			}
 		case types.OIDRegconfig:
 			_, ok = d.(*catalog.TextSearchConfig)
 		case types.OIDRegdictionary:

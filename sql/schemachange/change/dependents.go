@@ -78,8 +78,51 @@ func (d *Dropper) Visit(p Part) {
 	d.Seen[k] = true
 	if p.Kind == WholeObject {
 		d.dependents(p)
+	} else if p.Kind == IndexPart {
+		t := p.Obj.(*catalog.Table)
+		d.VisitAll(d.Txn.IndexUsers(t, t.IndexByOID(p.ID)))
 	}
 	d.Parts = append(d.Parts, p)
+}
+
+// IndexUsers returns the objects and parts that name an index of t in a constant of type regclass, or its part in a partition.
+func (x *Txn) IndexUsers(t *catalog.Table, ix *catalog.Index) (users []Part) {
+	add := func(p Part) {
+		p.On = x.DescribeIndex(t, ix)
+		users = append(users, p)
+	}
+	for m := range catalog.Referring[catalog.Descriptor](x.Catalog, ix.OID) {
+		if DependsOn(m, ix.OID) {
+			add(Part{Obj: m, ID: m.Head().ID})
+			continue
+		}
+		expressionParts(m, ix.OID, func(*types.T, Part) bool { return false }, add)
+		if part, ok := m.(*catalog.Table); ok && part.Parent == t.ID {
+			for px := range part.AllIndexes {
+				if px.Parent == ix.OID {
+					users = append(users, x.IndexUsers(part, px)...)
+				}
+			}
+		}
+	}
+	return users
+}
+
+// expressionParts calls add for the parts of a type, table or view that depend on an object.
+func expressionParts(m catalog.Descriptor, id catalog.ID, typed func(*types.T, Part) bool, add func(Part)) {
+	switch m := m.(type) {
+	case *catalog.Type:
+		typeParts(m, id, typed, add)
+	case *catalog.Table:
+		tableParts(m, id, typed, add)
+	case *catalog.View:
+		WrittenParts(m, id, add)
+		for i := range m.Columns {
+			if c := &m.Columns[i]; needs(c.Default, id) {
+				add(Part{Obj: m, Kind: DefaultPart, ID: c.DefaultOID, Column: c.Num, Name: c.Name})
+			}
+		}
+	}
 }
 
 // dependents visits everything that depends on a whole object.
@@ -135,6 +178,9 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 		return true
 	}
 	if t, ok := of.Obj.(*catalog.Table); ok {
+		for ix := range t.AllIndexes {
+			found = append(found, d.Txn.IndexUsers(t, ix)...)
+		}
 		for _, in := range d.Txn.Referencing(t) {
 			if from := d.Txn.Catalog.Table(in.Table); from != nil && from.ID != t.ID {
 				if fk := from.ForeignKeyByOID(in.Constraint); fk != nil {
@@ -218,12 +264,7 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 			}
 			tableParts(m, id, typed, add)
 		case *catalog.View:
-			WrittenParts(m, id, add)
-			for i := range m.Columns {
-				if c := &m.Columns[i]; needs(c.Default, id) {
-					add(Part{Obj: m, Kind: DefaultPart, ID: c.DefaultOID, Column: c.Num, Name: c.Name})
-				}
-			}
+			expressionParts(m, id, typed, add)
 		}
 	}
 	d.VisitAll(found)

@@ -280,7 +280,7 @@ func (a *Alteration) run(act *ast.AlterAction, only bool) error {
 			return err
 		}
 	}
-	if action.notOnTyped != "" && t.OfType != 0 && a.origin != fromType {
+	if action.notOnTyped != "" && t.OfType != 0 && a.origin == fromStatement {
 		return atColumn(act, sqlstate.New(sqlstate.WrongObjectType, "cannot %s typed table", action.notOnTyped))
 	}
 	if action.apply == nil {

@@ -195,12 +195,15 @@ func dropKeyUsers(x *change.Txn, t *catalog.Table, key *catalog.Index, what, on 
 	if err := dropReferences(x, t, key.OID, what, on, cascade); err != nil {
 		return err
 	}
-	var users []change.Part
+	users := x.IndexUsers(t, key)
 	add := func(p change.Part) {
 		p.On = what
 		users = append(users, p)
 	}
 	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, key.ConstraintOID) {
+		if key.ConstraintOID == 0 {
+			break
+		}
 		if change.DependsOn(d, key.ConstraintOID) {
 			add(change.Part{Obj: d, ID: d.Head().ID})
 		} else if rel, ok := d.(catalog.Relation); ok && catalog.Written(d) != nil && d.Head().ID != t.ID {

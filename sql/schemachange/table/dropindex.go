@@ -53,7 +53,7 @@ func DropIndexes(x *change.Txn, stmt *ast.Drop) error {
 			return change.ErrRequiredBy("index "+ix.Name, "constraint "+ix.Name+" on table "+x.Catalog.QualifiedName(x.Ctx, t.Head()))
 		}
 		what := x.DescribeIndex(t, ix)
-		if err := dropReferences(x, t, oid, what, what, stmt.Cascade); err != nil {
+		if err := dropKeyUsers(x, t, new(*ix), what, what, stmt.Cascade); err != nil {
 			return err
 		}
 		if stmt.Concurrently && t.Partitioned() && t.Persistence != 't' {
