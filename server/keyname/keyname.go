@@ -150,7 +150,7 @@ func (n *Namer) literal(v rowenc.KeyValue) string {
 	if v.Datum.IsNull() {
 		return "NULL"
 	}
-	text := string(types.AppendText(nil, v.Type, v.Datum, n.settings))
+	text := types.ShownText(v.Type, v.Datum, n.settings, types.LargeBytes)
 	if runes := []rune(text); len(runes) > valueRunesMax {
 		text = string(runes[:valueRunesMax]) + ellipsis
 	}

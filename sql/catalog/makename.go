@@ -1,6 +1,10 @@
 package catalog
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
 
 // MaxName is the maximum length of an identifier in bytes (PostgreSQL's NAMEDATALEN-1).
 const MaxName = 63
@@ -23,23 +27,12 @@ func MakeName(name1, name2, label string) string {
 			n2--
 		}
 	}
-	parts := []string{Clip(name1, n1)}
+	parts := []string{sqlstate.Clip(name1, n1)}
 	if name2 != "" {
-		parts = append(parts, Clip(name2, n2))
+		parts = append(parts, sqlstate.Clip(name2, n2))
 	}
 	if label != "" {
 		parts = append(parts, label)
 	}
 	return strings.Join(parts, "_")
-}
-
-// Clip truncates s to at most n bytes without splitting a character.
-func Clip(s string, n int) string {
-	if n >= len(s) {
-		return s
-	}
-	for n > 0 && s[n]&0xC0 == 0x80 {
-		n--
-	}
-	return s[:n]
 }

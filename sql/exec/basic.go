@@ -408,7 +408,11 @@ type limitOp struct {
 	wanted int64
 }
 
-func (l *limitOp) Close() { l.in.Close() }
+func (l *limitOp) Close() {
+	l.last.reset()
+	l.last = nil
+	l.in.Close()
+}
 
 func (l *limitOp) Open() error {
 	var err error
@@ -529,15 +533,17 @@ func (l *limitOp) extend(b *types.Batch, from, to int) (int, error) {
 	}
 	l.tying = to == n
 	if !l.tying {
+		l.last.reset()
 		l.last = nil
 		l.left = int64(to - from)
 		return to, nil
 	}
-	last := &rowStore{ts: typesOf(b.Cols), mem: NewMonitor(nil, 0)} // one row, like the batch, is not counted
+	last := l.r.newStore(typesOf(b.Cols))
 	one := types.Batch{Cols: b.Cols, N: b.N, Sel: []uint16{uint16(b.RowAt(n - 1))}}
 	if err := last.add(&one); err != nil {
 		return 0, err
 	}
+	l.last.reset()
 	l.last = last
 	l.left = int64(to - from)
 	return to, nil

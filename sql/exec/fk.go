@@ -412,7 +412,7 @@ func (q *fkQueue) valuesText(t *catalog.Table, cols []catalog.AttNum, values []t
 			out[i] = "null"
 			continue
 		}
-		out[i] = types.TextOf(t.Column(cols[i]).Type, d, q.r.ec.Settings)
+		out[i] = types.ShownText(t.Column(cols[i]).Type, d, q.r.ec.Settings, types.LargeBytes)
 	}
 	return strings.Join(out, ", ")
 }

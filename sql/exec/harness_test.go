@@ -595,7 +595,7 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 		Vectors: new(vectorindex.Store), Postings: new(postings.Cache),
 	}
 	return new(env.NewContext(exec.Statement{
-		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, exec.NewMonitor(nil, 0)), WorkMem: db.work, ScanPageBytes: page,
+		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, exec.NewMonitor(exec.NewPool(1<<32), 0)), WorkMem: db.work, ScanPageBytes: page,
 		FastPaths: exec.FastPaths{PushDown: db.scans != nil, ReadAhead: true, Batches: true, BlindWrites: true, Workers: db.workers, ForceParallel: true},
 	}))
 }

@@ -1,8 +1,7 @@
 package exec
 
 import (
-	"math"
-
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/heaplimit"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -50,8 +49,9 @@ const (
 	sessionPart = 0.5
 )
 
-// NewPool returns a pool of limitBytes; 0 means unlimited.
+// NewPool returns a pool of limitBytes, which must be positive.
 func NewPool(limitBytes int64) *Pool {
+	invariant.Check(limitBytes > 0, "a pool of memory lacks its limit")
 	return &Pool{quota: quota{limit: limitBytes, smallMax: smallShareBytes}}
 }
 
@@ -62,9 +62,6 @@ func (p *Pool) RoleShare() *Pool { return p.share(rolePart) }
 func (p *Pool) SessionShare() *Pool { return p.share(sessionPart) }
 
 func (p *Pool) share(part float64) *Pool {
-	if p == nil {
-		return nil
-	}
 	return &Pool{quota: quota{parent: &p.quota, part: part}}
 }
 
@@ -88,8 +85,9 @@ func (p *Pool) grow(n int64) error {
 	return nil
 }
 
-// NewMonitor returns a monitor of a pool, which may be nil. limitBytes is the monitor's own limit, 0 for none.
+// NewMonitor returns a monitor of a pool. limitBytes is the monitor's own limit, 0 for none.
 func NewMonitor(p *Pool, limitBytes int64) *Monitor {
+	invariant.Check(p != nil, "a memory account lacks its pool")
 	return &Monitor{pool: p, limit: limitBytes}
 }
 
@@ -99,7 +97,7 @@ func (m *Monitor) Grow(n int64) error {
 	if m.limit > 0 && used > m.limit {
 		return outOfMemory(n, m.limit)
 	}
-	if m.pool != nil && used > m.got {
+	if used > m.got {
 		// The first block is small, because each nested statement has its own Monitor.
 		block := min(max(m.got, firstBlockBytes), poolBlockBytes)
 		need := (used - m.got + block - 1) / block * block
@@ -115,13 +113,9 @@ func (m *Monitor) Grow(n int64) error {
 
 // room returns approximately how many more bytes Grow accepts.
 func (m *Monitor) room() int64 {
-	room := int64(math.MaxInt64)
+	room, _ := m.pool.quota.room(false)
 	if m.limit > 0 {
-		room = m.limit - m.used
-	}
-	if m.pool != nil {
-		left, _ := m.pool.quota.room(false)
-		room = min(room, left)
+		room = min(room, m.limit-m.used)
 	}
 	return room
 }
@@ -153,8 +147,6 @@ func (m *Monitor) Peak() int64 { return m.peak }
 
 // Close returns all memory to the pool. The monitor may be used again.
 func (m *Monitor) Close() {
-	if m.pool != nil {
-		m.pool.quota.give(m.got)
-	}
+	m.pool.quota.give(m.got)
 	m.used, m.got, m.peak = 0, 0, 0
 }

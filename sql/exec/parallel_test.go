@@ -54,7 +54,7 @@ func TestParallelScans(t *testing.T) {
 	} {
 		db.scans, db.workers, db.work, db.mem = nil, 0, 0, nil
 		want := db.exec(c.query)
-		db.scans = exec.NewRemoteScans(builtins.Registry(), nil, slog.Default())
+		db.scans = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
 		for _, db.workers = range []int{1, 4} {
 			db.forking.flaky = db.workers == 1
 			for _, db.work = range []int64{0, 4 << 10} {
@@ -82,7 +82,7 @@ func TestParallelScans(t *testing.T) {
 // TestParallelScanEnds checks that a cancelled statement stops its goroutines. Each row takes them long.
 func TestParallelScanEnds(t *testing.T) {
 	db := newOrders(t, 1000)
-	db.scans, db.workers = exec.NewRemoteScans(builtins.Registry(), nil, slog.Default()), 3
+	db.scans, db.workers = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default()), 3
 	p, _, ec := db.prepare(t, "select count(*) from orders where md5(repeat(note, 100000)) = note")
 	requireStops(t, db, p, ec, "remoteScan).process")
 }

@@ -114,8 +114,8 @@ func FuzzDecodeFilter(f *testing.F) {
 	}
 	_, err := db.run("insert into t select i, i % 7, 'n' || i from generate_series(1, 100) i", nil)
 	require.NoError(f, err)
-	codec := exec.NewRemoteScans(builtins.Registry(), nil, slog.Default()).Codec()
-	db.scans = exec.NewRemoteScans(builtins.Registry(), nil, slog.Default())
+	codec := exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default()).Codec()
+	db.scans = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
 	db.scattered = &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: codec, seen: func(program []byte) { f.Add(program) }}
 	for _, q := range []string{
 		"select a, count(*), min(b) filter (where id > 3) from t where b like 'n%' or case a when 1 then true end group by a",
@@ -145,7 +145,7 @@ func TestPushedDown(t *testing.T) {
 		out, err := db.run(s, nil)
 		require.NoError(t, err, out)
 	}
-	scans := exec.NewRemoteScans(builtins.Registry(), nil, slog.Default())
+	scans := exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
 	s := &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: scans.Codec()}
 	for _, q := range []string{
 		"select count(*) from t",
@@ -192,7 +192,7 @@ func TestJoinKeys(t *testing.T) {
 	db := newTestDB()
 	db.must(t, "create table t (id int primary key, s text)")
 	db.must(t, "insert into t select i, 'name ' || i % 100 from generate_series(1, 3000) i")
-	db.scans = exec.NewRemoteScans(builtins.Registry(), nil, slog.Default())
+	db.scans = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
 	sent := false
 	db.scattered = &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: db.scans.Codec(), seen: func(program []byte) {
 		sent = sent || bytes.Contains(program, []byte("name 42"))
@@ -206,7 +206,7 @@ func TestFailedFilterFreesMemory(t *testing.T) {
 	db := newOrders(t, 1000)
 	pool := exec.NewPool(1 << 30)
 	var program []byte
-	db.scans = exec.NewRemoteScans(builtins.Registry(), nil, slog.Default())
+	db.scans = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
 	db.scattered = &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: db.scans.Codec(), seen: func(p []byte) { program = p }}
 	require.Contains(t, db.exec("select note, sum(1 / (id - 200)) from orders group by note"), "22012")
 	filter, err := exec.NewRemoteScans(builtins.Registry(), pool, slog.Default()).Codec().DecodeFilter(program)

@@ -12,7 +12,7 @@ import (
 // memory stays low, but the released chunks must not add up.
 func TestChunkCacheIsBounded(t *testing.T) {
 	const valueBytes = reuseBytesMax / 4
-	r := &run{c: &Context{Statement: Statement{Mem: NewMonitor(nil, 0)}}}
+	r := &run{c: &Context{Statement: Statement{Mem: NewMonitor(NewPool(1<<32), 0)}}}
 	ts := []*types.T{types.Bytea}
 	row := newBatch(ts)
 	row.Cols[0].AppendCopy(types.NewBytes(make([]byte, valueBytes)))

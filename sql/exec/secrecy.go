@@ -59,11 +59,7 @@ func (w *writer) valueText(c *catalog.Column, d types.Datum) string {
 	if d.IsNull() {
 		return "null"
 	}
-	text := types.AppendText(nil, c.Type, d, w.r.ec.Settings)
-	if len(text) > maxDetailBytes {
-		return string(text[:maxDetailBytes]) + "..."
-	}
-	return string(text)
+	return types.ShownText(c.Type, d, w.r.ec.Settings, maxDetailBytes)
 }
 
 // withKey adds the detail "Key (...)=(...) reason" to an error if the role may see the key. Otherwise it adds fallback as the

@@ -135,7 +135,7 @@ func (f *setFunc) check(row types.Row) error {
 	if len(rec.Types) != len(rec.Fields) {
 		return nil
 	}
-	return plan.CheckRowTypes(rec.Types, f.columns)
+	return types.CheckRowTypes(rec.Types, f.columns)
 }
 
 // spread appends a row in the form that the plan expects: a single value or record, or one column for each field.

@@ -67,7 +67,7 @@ func checkWide(t *testing.T, db *testDB, queries ...wideQuery) {
 		db.work, db.mem, db.temp = 1<<30, nil, nil
 		want, wantData, err := run()
 		require.NoError(t, err, q.sql)
-		db.work, db.mem, db.temp = 4<<20, exec.NewMonitor(nil, 16<<20), exec.NewTempSpace(t.TempDir(), 0, 0)
+		db.work, db.mem, db.temp = 4<<20, exec.NewMonitor(exec.NewPool(1<<32), 16<<20), exec.NewTempSpace(t.TempDir(), 0, 0)
 		got, gotData, err := run()
 		if !assert.NoError(t, err, q.sql) {
 			continue

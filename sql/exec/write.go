@@ -603,7 +603,7 @@ func (w *writer) columnsText(x *catalog.Index, vals []types.Datum) (names, value
 			nameList[i] = quote.Ident(w.t.Column(c.Num).Name)
 		}
 		if valueList[i] = "null"; !d.IsNull() {
-			valueList[i] = string(types.AppendText(nil, c.Source(w.t), d, w.r.ec.Settings))
+			valueList[i] = types.ShownText(c.Source(w.t), d, w.r.ec.Settings, types.LargeBytes)
 		}
 	}
 	return strings.Join(nameList, ", "), strings.Join(valueList, ", ")

@@ -109,6 +109,8 @@ type Routines interface {
 	CallRoutineSet(ec *EvalContext, c *Call, args []types.Datum) (SetIter, error)
 	// BindCall returns a call of the function with an OID. Its arguments are $1, $2 and so on, with the given types.
 	BindCall(ec *EvalContext, id types.OID, args []*types.T) (Expr, error)
+	// BindCast returns the call of the function of a user-defined cast with the argument $1, or nil if there is none.
+	BindCast(ec *EvalContext, from, to *types.T) (Expr, error)
 	// Query implements EvalContext.Query.
 	Query(ec *EvalContext, name, text string, read QueryReader) error
 }
@@ -138,6 +140,19 @@ func (ec *EvalContext) Support(id types.OID, a, b *types.T) (func(a, b types.Dat
 		}
 		return d, err
 	}, err
+}
+
+// UserCast converts a value with the function of a user-defined cast. ok is false if there is none.
+func (ec *EvalContext) UserCast(d types.Datum, from, to *types.T) (_ types.Datum, ok bool, err error) {
+	if ec.Routines == nil {
+		return d, false, nil
+	}
+	call, err := ec.Routines.BindCast(ec, from, to)
+	if call == nil || err != nil {
+		return d, false, err
+	}
+	d, err = evalWith(ec, call, []types.Datum{d})
+	return d, true, err
 }
 
 // RowSet is a SetIter over rows that exist already.

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // endExports is called at the end of a transaction.
@@ -93,9 +94,7 @@ const activityQueryBytesMax = 1024
 // BeginActivity records the start of a statement.
 func (r *Recorder) BeginActivity(query string) {
 	a := &r.activity
-	if len(query) > activityQueryBytesMax {
-		query = query[:activityQueryBytesMax]
-	}
+	query = sqlstate.Clip(query, activityQueryBytesMax)
 	now := r.state.Node.Time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()

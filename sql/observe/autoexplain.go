@@ -63,7 +63,9 @@ func (r *Recorder) LogPlan(p *plan.Physical, source ast.Statement, text string, 
 	opt := explain.Options{
 		Costs: true, Verbose: a.Verbose, Stats: stats, Timing: a.Timing, PartsMax: loggedBytesMax / partBytes, IndexColumn: r.indexColumn,
 	}
-	render := func() string { return explain.Logged(a.Format, shorten(text, loggedBytesMax/2), p, opt, facts) }
+	render := func() string {
+		return explain.Logged(a.Format, sqlstate.Shorten(text, loggedBytesMax/2), p, opt, facts)
+	}
 	// The plan may have secrets that the text has not, such as the values of parameters.
 	shown := r.printSafely(render)
 	if secret || HasSecrets(text) || HasSecrets(shown) {

@@ -143,7 +143,7 @@ func (r *Recorder) placeOf(key keys.Key) (p place) {
 			}
 			text := "null"
 			if !d.IsNull() {
-				text = string(types.AppendText(nil, typ, d, &r.state.Vars.Conversion))
+				text = types.ShownText(typ, d, &r.state.Vars.Conversion, loggedBytesMax)
 			}
 			columns, values = append(columns, name), append(values, text)
 		}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -149,7 +148,7 @@ func (r *Recorder) LogStatement(class settings.StatementClass) {
 	r.handling.logged = true
 	text, details := r.loggedMessage()
 	for msg := string(r.handling.step); text != ""; msg, details = "statement continues", nil {
-		part := prefix(text, loggedBytesMax)
+		part := sqlstate.Clip(text, loggedBytesMax)
 		r.log(msg, append(details, slog.String("statement", part))...)
 		text = text[len(part):]
 	}
@@ -196,11 +195,11 @@ func (r *Recorder) loggedValue(t *types.T, d types.Datum, secret bool) string {
 	case d.Size() > types.LargeBytes:
 		return fmt.Sprintf("(about %d bytes)", d.Size())
 	}
-	text := types.TextOf(t, d, &r.state.Vars.Conversion)
+	text := types.ShownText(t, d, &r.state.Vars.Conversion, loggedBytesMax)
 	if limit := r.state.Vars.Log.ParameterBytes; secret || HasSecrets(text) {
 		text = hiddenPassword
 	} else if limit > 0 {
-		text = shorten(text, limit)
+		text = sqlstate.Shorten(text, limit)
 	}
 	return quote.Literal(text)
 }
@@ -266,23 +265,6 @@ func (r *Recorder) logAs(application, msg string, attrs []slog.Attr) {
 }
 
 // loggedText returns an attribute with a text of any length.
-func loggedText(key, text string) slog.Attr { return slog.String(key, shorten(text, loggedBytesMax)) }
-
-// shorten cuts a text after at most n bytes, and marks the cut with dots.
-func shorten(text string, n int) string {
-	if len(text) <= n {
-		return text
-	}
-	return prefix(text, n) + "..."
-}
-
-// prefix returns at most the first n bytes of a text. It does not divide a character.
-func prefix(text string, n int) string {
-	if len(text) <= n {
-		return text
-	}
-	for i := 1; i < utf8.UTFMax && n > 0 && !utf8.RuneStart(text[n]); i++ {
-		n--
-	}
-	return text[:n]
+func loggedText(key, text string) slog.Attr {
+	return slog.String(key, sqlstate.Shorten(text, loggedBytesMax))
 }

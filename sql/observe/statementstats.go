@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan/explain"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
@@ -151,7 +152,7 @@ func (r *statementRegistry) counter(key StatementKey, text string) *Counter {
 		return c
 	}
 	// Copy the text, because it may be part of a larger one.
-	text = strings.ToValidUTF8(strings.Clone(text[:min(len(text), statementTextMax)]), "")
+	text = strings.Clone(sqlstate.Clip(text, statementTextMax))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c = r.counters[key]
@@ -272,7 +273,7 @@ func (r *Recorder) samplePlan(p *plan.Physical) string {
 		opt := explain.Options{Costs: true, NoConstants: true, PartsMax: statementPlanMax / partBytes, IndexColumn: r.indexColumn}
 		return strings.Join(explain.Text(p, opt), "\n")
 	})
-	return shorten(text, statementPlanMax)
+	return sqlstate.Shorten(text, statementPlanMax)
 }
 
 // CountRetry adds a retry to the session's latest statement, and to the metrics.

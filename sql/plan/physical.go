@@ -7,7 +7,6 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -652,22 +651,4 @@ func (p *Physical) ReadsPast() bool {
 		v, ok := r.(*catalog.Virtual)
 		return ok && v.Stream != nil
 	})
-}
-
-// CheckRowTypes returns an error if the fields of a function's record do not fit the columns that the query expects.
-func CheckRowTypes(returned, expected []*types.T) error {
-	err := sqlstate.New(sqlstate.DatatypeMismatch, "function return row and query-specified return row do not match")
-	if len(returned) != len(expected) {
-		attributes := "attributes"
-		if len(returned) == 1 {
-			attributes = "attribute"
-		}
-		return err.WithDetail("Returned row contains %d %s, but query expects %d.", len(returned), attributes, len(expected))
-	}
-	for i, t := range returned {
-		if t.Basic().OID != expected[i].Basic().OID {
-			return err.WithDetail("Returned type %s at ordinal position %d, but query expects %s.", t.Plain(), i+1, expected[i].Plain())
-		}
-	}
-	return nil
 }

@@ -117,6 +117,16 @@ func (r *Runner) BindCall(ec *expr.EvalContext, id types.OID, args []*types.T) (
 	return bind.BindCall(ec.Ctx, r.host.PlanContext(), catalog.ID(id), args)
 }
 
+// BindCast implements expr.Routines.
+func (r *Runner) BindCast(ec *expr.EvalContext, from, to *types.T) (expr.Expr, error) {
+	pc := r.host.PlanContext()
+	k := pc.Catalog.CastBetween(catalog.ID(from.OID), catalog.ID(to.OID))
+	if k == nil || k.Function == 0 {
+		return nil, nil
+	}
+	return bind.BindCall(ec.Ctx, pc, k.Function, []*types.T{from})
+}
+
 // CallRoutineSet implements expr.Routines. It computes all rows at once, because all statements must run even if the caller does
 // not read all rows.
 func (r *Runner) CallRoutineSet(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (expr.SetIter, error) {

@@ -59,12 +59,18 @@ func New(code Code, format string, args ...any) *Error {
 	if len(args) == 0 {
 		return &Error{Code: code, Message: format}
 	}
-	return &Error{Code: code, Message: fmt.Sprintf(format, shortenArgs(args)...)}
+	return &Error{Code: code, Message: sprintf(format, args...)}
 }
 
 // argumentBytesMax is the maximum length of a value that a message quotes. Errors are copied, logged and sent, so they must be
 // short.
 const argumentBytesMax = 64 << 10
+
+// sprintf formats a part of an error. The result is valid UTF-8 even if an argument is a part of a character, because PL/pgSQL can
+// store it.
+func sprintf(format string, args ...any) string {
+	return strings.ToValidUTF8(fmt.Sprintf(format, shortenArgs(args)...), "?")
+}
 
 // shortenArgs cuts long strings among the arguments of a message.
 func shortenArgs(args []any) []any {
@@ -74,7 +80,7 @@ func shortenArgs(args []any) []any {
 			if !cloned {
 				args, cloned = slices.Clone(args), true
 			}
-			args[i] = strings.ToValidUTF8(s[:argumentBytesMax], "") + "..."
+			args[i] = Shorten(s, argumentBytesMax)
 		}
 	}
 	return args
@@ -87,13 +93,13 @@ func Unsupported(format string, args ...any) *Error {
 
 // WithDetail sets the detail line and returns e.
 func (e *Error) WithDetail(format string, args ...any) *Error {
-	e.Detail = fmt.Sprintf(format, shortenArgs(args)...)
+	e.Detail = sprintf(format, args...)
 	return e
 }
 
 // WithHint sets the hint line and returns e.
 func (e *Error) WithHint(format string, args ...any) *Error {
-	e.Hint = fmt.Sprintf(format, args...)
+	e.Hint = sprintf(format, args...)
 	return e
 }
 

@@ -45,3 +45,22 @@ func CheckUTF8String(text string) error {
 	}
 	return CheckUTF8([]byte(text))
 }
+
+// Clip returns at most the first n bytes of a text. It does not divide a character.
+func Clip[T string | []byte](text T, n int) T {
+	if len(text) <= n {
+		return text
+	}
+	for i := 1; i < utf8.UTFMax && n > 0 && !utf8.RuneStart(text[n]); i++ {
+		n--
+	}
+	return text[:n]
+}
+
+// Shorten is like Clip, but marks the cut with dots.
+func Shorten[T string | []byte](text T, n int) string {
+	if len(text) <= n {
+		return string(text)
+	}
+	return string(Clip(text, n)) + "..."
+}

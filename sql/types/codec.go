@@ -1,24 +1,44 @@
 package types
 
 import (
+	"cmp"
+	"strings"
 	"unsafe"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/heaplimit"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // AppendText appends the text form of d, a value of type t that is not NULL, as PostgreSQL's output function prints it. Scalars
-// do not allocate beyond growing dst. If the text exceeds the limits of s.Meter, it is incomplete and there is no error. Use
-// AppendLongText for values from users.
+// do not allocate beyond growing dst. The text is always complete: AppendText ignores cancellation, and panics with heaplimit.Refusal
+// if memory is short, as a copy of a value does. Use AppendLongText for values from users, and ShownText for messages.
 func AppendText(dst []byte, t *T, d Datum, s *Settings) []byte {
-	dst, _ = AppendLongText(dst, t, d, s)
-	return dst
+	out, err := AppendLongText(dst, t, d, s)
+	if err != nil && s.MeterOrNil() != nil && s.Meter.Interrupted != nil {
+		patient := *s
+		patient.Meter = &Meter{Memory: s.Meter.Memory}
+		out, err = AppendLongText(dst, t, d, &patient)
+	}
+	if err != nil {
+		panic(heaplimit.Refusal{})
+	}
+	return out
+}
+
+// ShownText returns about the first n bytes of the text form of d, for a message. Dots mark an incomplete text.
+func ShownText(t *T, d Datum, s *Settings, n int) string {
+	text, err := AppendLongText(nil, t, d, s)
+	if err != nil {
+		return strings.ToValidUTF8(string(sqlstate.Clip(text, n)), "") + "..."
+	}
+	return sqlstate.Shorten(text, n)
 }
 
 // AppendLongText is like AppendText but returns an error if the text exceeds the limits of s.Meter.
 func AppendLongText(dst []byte, t *T, d Datum, s *Settings) ([]byte, error) {
-	if nests := d.fam == FamArray || d.fam == FamRecord || d.fam == FamRange || d.fam == FamMultirange; nests && s != nil && s.Meter == nil {
-		s = new(*s)
+	if nests := d.fam == FamArray || d.fam == FamRecord || d.fam == FamRange || d.fam == FamMultirange; (nests || d.NeedsKeep()) && s.MeterOrNil() == nil {
+		s = new(*cmp.Or(s, DefaultSettings()))
 		s.Meter = &Meter{} // each level of nesting can double the quotes, so a small value can have a text of any size
 	}
 	dst = appendText(dst, t, d, s)
@@ -33,7 +53,7 @@ func ParseNullable(t *T, text Datum, s *Settings) (Datum, error) {
 	return ParseText(t, text.Str(), s)
 }
 
-// TextOf returns the text form of d as a new string.
+// TextOf is like AppendText, but returns a new string.
 func TextOf(t *T, d Datum, s *Settings) string {
 	if t.isPlainText() {
 		return longbytes.CloneString(d.Str())

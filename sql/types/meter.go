@@ -8,8 +8,8 @@ import (
 )
 
 // Meter limits the time and memory of an evaluation. Functions whose work grows with their input report progress to Step. They
-// call Room before they make a value that may be much larger than their input. A nil Meter sets no limits. A Meter belongs to one
-// goroutine.
+// call Room before they make a value that may be much larger than their input. A nil Meter has the limits of the zero Meter. A Meter
+// belongs to one goroutine.
 type Meter struct {
 	// Temporary accounts for n bytes that are written to temporary tables. It is nil without a session, which has no such tables.
 	Temporary func(n int64) error
@@ -68,14 +68,14 @@ const unaccountedBytesMax = 1 << 30
 // Room returns an error if there is not enough memory for a value of n bytes.
 func (m *Meter) Room(n int64) error {
 	switch {
-	case m == nil || n < LargeBytes:
+	case n < LargeBytes:
 		return nil
-	case m.Memory == nil && uint64(n) > min(heaplimit.Limit()/8, unaccountedBytesMax):
+	case m != nil && m.Memory != nil:
+		return m.Memory.Room(n)
+	case uint64(n) > min(heaplimit.Limit()/8, unaccountedBytesMax):
 		return heaplimit.Err()
-	case m.Memory == nil:
-		return heaplimit.Request(n)
 	}
-	return m.Memory.Room(n)
+	return heaplimit.Request(n)
 }
 
 // appendMetered is append for a list that is parsed from a shorter text. It reports a step, and asks for room before the list grows.
@@ -90,7 +90,7 @@ func appendMetered[E any](m *Meter, list []E, e E) ([]E, error) {
 
 // extend reports whether a conversion to text may append n more bytes to dst. If not, the conversion must stop.
 func (m *Meter) extend(dst []byte, n int) bool {
-	if m == nil {
+	if m == nil { // AppendLongText provides a Meter if the text can be long
 		return true
 	}
 	if m.failed == nil {
@@ -167,7 +167,7 @@ func (m *Meter) KeepVec(v *Vec, n int) error {
 
 // Keep accounts for a value that a function has returned. It does not count a value that is part of one of the arguments.
 func (m *Meter) Keep(d Datum, args ...Datum) error {
-	if m == nil || slices.ContainsFunc(args, func(a Datum) bool { return a.p == d.p && a.n >= d.n }) {
+	if slices.ContainsFunc(args, func(a Datum) bool { return a.p == d.p && a.n >= d.n }) {
 		return nil
 	}
 	if d.fam == FamArray {
@@ -181,7 +181,7 @@ func (m *Meter) Keep(d Datum, args ...Datum) error {
 		}
 	}
 	p, n := d.Large()
-	if p == nil || m.Memory == nil {
+	if p == nil || m == nil || m.Memory == nil {
 		return nil
 	}
 	for _, a := range args {
@@ -196,7 +196,7 @@ func (m *Meter) Keep(d Datum, args ...Datum) error {
 // the memory of one value. But whatever converts or stores the whole makes these copies. The largest part is left out, because one copy
 // of it is no larger than the input.
 func (m *Meter) RoomForParts(parts []Datum) error {
-	if m == nil || len(parts) < 2 {
+	if len(parts) < 2 {
 		return nil
 	}
 	var size, largest, checked int64

@@ -64,7 +64,7 @@ type Settings struct {
 	Casts any
 	// Labels is set while a statement is planned, and nil at all other times.
 	Labels Labels
-	// Meter limits the time and memory of conversions. If it is nil, there are no limits.
+	// Meter limits the time and memory of conversions. If it is nil, only the size of each value and the heap limit them.
 	Meter *Meter
 }
 

@@ -489,16 +489,7 @@ func (t *T) hasShortText() bool {
 const nameMax = 63
 
 // TruncateName truncates an identifier to the maximum length of a name, which is 63 bytes. It does not split a character.
-func TruncateName(s string) string {
-	if len(s) <= nameMax {
-		return s
-	}
-	n := nameMax
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n]
-}
+func TruncateName(s string) string { return sqlstate.Clip(s, nameMax) }
 
 func parseBool(text string) (value, ok bool) {
 	s := trimSpace(text)

@@ -3,7 +3,6 @@ package utility
 import (
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -95,14 +94,7 @@ func shownField(field []byte) string {
 	if field == nil {
 		return "null input"
 	}
-	if len(field) <= shownBytesMax {
-		return `"` + string(field) + `"`
-	}
-	n := shownBytesMax
-	for n > 0 && !utf8.RuneStart(field[n]) {
-		n--
-	}
-	return `"` + string(field[:n]) + `..."`
+	return `"` + sqlstate.Shorten(field, shownBytesMax) + `"`
 }
 
 // reportSkipped tells the client how many rows were skipped.

@@ -891,17 +891,15 @@ func jsonFunctions() []*expr.Function {
 				return populateSet(c.Fn.Name, c.T, a[0], a[1], ec, true)
 			})),
 			populating(b.binary, fnC(b.prefix+"_populate_record", anyelement, args(anyelement, b.t), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-				if a[1].IsNull() {
-					return a[0], nil
-				}
-				if len(c.T.Fields) == 0 {
-					return null, errNoRowType(c.Fn.Name)
+				t, err := populatedType(c.Fn.Name, c.T, a[0])
+				if err != nil || a[1].IsNull() {
+					return a[0], err
 				}
 				v, err := sourceOf(ec, a[1])
 				if err != nil {
 					return null, err
 				}
-				d, err := populate(ec, c.T, a[0], v)
+				d, err := populate(ec, t, a[0], v)
 				if err != nil {
 					return null, err
 				}

@@ -56,12 +56,24 @@ func appendJSON(ec *ctx, dst []byte, t *types.T, d datum, pretty bool) ([]byte, 
 	return types.AppendJSONString(dst, s), nil
 }
 
-// valueForJSON returns the value from which the JSON form of d is made. This is the text for a user-defined base type, and the result
-// of the cast for an extension's type with a cast to json. For all other types, it is d.
+// firstUserOID is the smallest OID of a type that is not built in.
+const firstUserOID = 16384
+
+// valueForJSON returns the value from which the JSON form of d is made. This is the result of the cast for a scalar type with a cast to
+// json, and else the text for a user-defined base type. For all other types, it is d.
 func valueForJSON(ec *ctx, t *types.T, d datum) (*types.T, datum, error) {
+	if t.OID >= firstUserOID && d.Family() != types.FamArray && d.Family() != types.FamRecord {
+		if d, ok, err := ec.UserCast(d, t.Basic(), json); ok || err != nil {
+			if d.IsNull() {
+				d = str("null")
+			}
+			return json, d, err
+		}
+	}
 	switch {
 	case t.Like != nil:
-		return text, types.NewString(types.TextOf(t, d, ec.Settings)), nil
+		s, err := types.LongTextOf(t, d, ec.Settings)
+		return text, types.NewString(s), err
 	case t.Definition != nil && types.HasCast(t.OID, types.OIDJSON):
 		cast, _, _ := types.FindCast(t, json)
 		d, err := cast(ec.Settings, d, t, json, true)

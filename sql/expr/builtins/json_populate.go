@@ -56,11 +56,8 @@ func (v jsonSource) eachElem(fn func(i int, e jsonSource) error) error {
 
 // populate converts a JSON object to a record of type t. Fields without a member keep the value of base.
 func populate(ec *ctx, t *types.T, base datum, v jsonSource) (datum, error) {
-	if v.Kind() == types.JSONNull {
-		return base, nil
-	}
 	if v.Kind() != types.JSONObject {
-		return null, errArgument("cannot call %s on a %s", "populate_composite", jsonbTypeName(v.JSONValue))
+		return null, errArgument("cannot call populate_composite on %s", nonObjectName(v.JSONValue))
 	}
 	r := &types.Record{}
 	member := v.members()
@@ -193,6 +190,11 @@ func (p *arrayPopulator) errNoArray() error {
 
 // populateSet returns the rows of json_to_record, json_populate_record and the variants that return a set.
 func populateSet(fn string, t *types.T, base, d datum, ec *ctx, many bool) (expr.SetIter, error) {
+	untyped := len(t.Fields) == 0 // each row must then describe its fields
+	t, err := populatedType(fn, t, base)
+	if err != nil {
+		return nil, err
+	}
 	if d.IsNull() {
 		if many {
 			return &expr.RowSet{}, nil
@@ -201,9 +203,6 @@ func populateSet(fn string, t *types.T, base, d datum, ec *ctx, many bool) (expr
 			return &expr.RowSet{Rows: []types.Row{make(types.Row, len(t.Fields))}}, nil
 		}
 		return &expr.RowSet{Rows: []types.Row{base.Record().Fields}}, nil
-	}
-	if len(t.Fields) == 0 {
-		return nil, errNoRowType(fn)
 	}
 	v, err := sourceOf(ec, d)
 	if err != nil {
@@ -214,9 +213,6 @@ func populateSet(fn string, t *types.T, base, d datum, ec *ctx, many bool) (expr
 		if many && e.Kind() != types.JSONObject {
 			return errArgument("argument of %s must be an array of objects", fn)
 		}
-		if !many && e.Kind() != types.JSONObject {
-			return errArgument("cannot call populate_composite on %s", nonObjectName(e.JSONValue))
-		}
 		r, err := populate(ec, t, base, e)
 		if err == nil {
 			err = ec.Settings.CheckDomain(t, r)
@@ -224,7 +220,11 @@ func populateSet(fn string, t *types.T, base, d datum, ec *ctx, many bool) (expr
 		if err != nil {
 			return err
 		}
-		rows = append(rows, r.Record().Fields)
+		row := types.Row{r}
+		if !untyped {
+			row = r.Record().Fields
+		}
+		rows = append(rows, row)
 		return ec.Room(int64(len(rows) * len(t.Fields) * 24))
 	}
 	if !many {
@@ -234,19 +234,14 @@ func populateSet(fn string, t *types.T, base, d datum, ec *ctx, many bool) (expr
 	} else if err = ec.Step(v.Len() * types.JSONPartSteps); err == nil {
 		err = v.eachElem(add)
 	}
-	return &expr.RowSet{Rows: rows}, err
+	return &expr.RowSet{Rows: rows, Values: untyped}, err
 }
 
 // populateIsValid implements jsonb_populate_record_valid.
 func populateIsValid(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-	t := c.Args[0].Type()
-	switch {
-	case t.Basic().Family != types.FamRecord:
-		return null, errf(sqlstate.DatatypeMismatch, "first argument of %s must be a row type", c.Fn.Name)
-	case a[1].IsNull():
-		return types.True, nil
-	case len(t.Fields) == 0:
-		return null, errNoRowType(c.Fn.Name)
+	t, err := populatedType(c.Fn.Name, c.Args[0].Type(), a[0])
+	if err != nil || a[1].IsNull() {
+		return types.True, err
 	}
 	d, err := populate(ec, t, a[0], jsonSource{JSONValue: a[1].JSON()})
 	if err == nil {
@@ -258,9 +253,31 @@ func populateIsValid(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 	return types.True, err
 }
 
-func errNoRowType(fn string) error {
-	return errf(sqlstate.FeatureNotSupported, "could not determine row type for result of %s", fn).
-		WithHint("Provide a non-null record argument, or call the function in the FROM clause using a column definition list.")
+// populatedType returns the type of the rows that the function fn makes. t is the type that the query expects, and base the row with the
+// default values. An anonymous record has its own type, which may not be known before the execution.
+func populatedType(fn string, t *types.T, base datum) (*types.T, error) {
+	switch {
+	case t.Family != types.FamRecord:
+		return nil, errf(sqlstate.DatatypeMismatch, "first argument of %s must be a row type", fn)
+	case t.OID != types.OIDRecord || base.IsNull() && len(t.Fields) > 0:
+		return t, nil
+	case base.IsNull():
+		return nil, errf(sqlstate.FeatureNotSupported, "could not determine row type for result of %s", fn).
+			WithHint("Provide a non-null record argument, or call the function in the FROM clause using a column definition list.")
+	}
+	var fields []types.Field
+	var have, want []*types.T
+	for i := range base.Record().Fields {
+		ft, name := fieldOf(nil, base.Record(), i)
+		fields, have = append(fields, types.Field{Name: name, Type: ft}), append(have, ft)
+	}
+	if len(t.Fields) == 0 {
+		return types.NewRecord(fields), nil
+	}
+	for _, f := range t.Fields {
+		want = append(want, f.Type)
+	}
+	return t, types.CheckRowTypes(have, want)
 }
 
 func nonObjectName(v types.JSONValue) string {

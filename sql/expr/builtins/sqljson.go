@@ -125,7 +125,7 @@ func jsonKey(ec *ctx, t *types.T, d datum) (string, error) {
 	case t.OID == types.OIDDate || t.OID == types.OIDTimestamp || t.OID == types.OIDTimestampTZ:
 		return isoText(ec, t, d), nil
 	}
-	return types.TextOf(t, d, ec.Settings), nil
+	return types.LongTextOf(t, d, ec.Settings)
 }
 
 // isJSON implements IS JSON.

@@ -483,7 +483,7 @@ func (b *binder) funcItem(fs *plan.FuncScan, it *nsItem, e ast.Expr, defs []ast.
 		// The type of the call tells the function which columns to return. A polymorphic function returns the columns of its
 		// argument instead.
 		if c, ok := x.(*expr.Call); ok && c.Fn.Ret.IsPolymorphic() && len(t.Fields) > 0 {
-			if err := plan.CheckRowTypes(fieldTypes(t.Fields), fieldTypes(fields)); err != nil {
+			if err := types.CheckRowTypes(fieldTypes(t.Fields), fieldTypes(fields)); err != nil {
 				return err
 			}
 		} else if ok {

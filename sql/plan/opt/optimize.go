@@ -228,7 +228,9 @@ func (o *optimizer) noteUses(p *plan.Physical, n plan.PhysNode) {
 // number assigns the IDs of nodes, and counts the reads of each table.
 func (o *optimizer) number(p *plan.Physical) {
 	o.reads = make(map[catalog.ID]int)
-	calls := func(f *expr.Function) {
+	calls := func(f *expr.Function, args []expr.Expr) {
+		// A stable function, such as to_json, may apply the user-defined casts of its arguments.
+		p.AsksSession = p.AsksSession || f.Volatility == expr.Stable && slices.ContainsFunc(args, func(a expr.Expr) bool { return catalog.ID(a.Type().OID) >= catalog.FirstUserID })
 		p.TakesNumbers = p.TakesNumbers || f.SetsSequence
 		p.CallsStable = p.CallsStable || f.ReadsSnapshot()
 		p.AsksSession = p.AsksSession || f.Routine != nil || f.AsksSession || f.Volatility == expr.Volatile
@@ -263,11 +265,11 @@ func (o *optimizer) number(p *plan.Physical) {
 			visit(n.Recheck)
 		case *plan.PAggregate:
 			for _, a := range n.Aggs {
-				calls(a.Call.Fn)
+				calls(a.Call.Fn, a.Call.Args)
 			}
 		case *plan.PWindow:
 			for _, f := range n.Funcs {
-				calls(f.Call.Call.Fn)
+				calls(f.Call.Call.Fn, f.Call.Call.Args)
 			}
 		}
 		for _, k := range n.Kids() {
@@ -284,7 +286,7 @@ func (o *optimizer) number(p *plan.Physical) {
 			depth--
 		}
 		if f := expr.FunctionOf(e); f != nil {
-			calls(f)
+			calls(f, e.Children())
 		}
 		return true
 	}

@@ -271,7 +271,7 @@ func indexKeyText(h Host, t *catalog.Table, columns []catalog.IndexColumn, value
 		if values[i].IsNull() {
 			vals += "null"
 		} else {
-			vals += types.TextOf(typ, values[i], s)
+			vals += types.ShownText(typ, values[i], s, types.LargeBytes)
 		}
 	}
 	return names, vals

@@ -271,7 +271,7 @@ func (c *tableCopy) place() error {
 				return
 			}
 			suffix := strings.TrimPrefix(strconv.Itoa(n), "0")
-			*name = catalog.Clip(base, catalog.MaxName-len(suffix)) + suffix
+			*name = sqlstate.Clip(base, catalog.MaxName-len(suffix)) + suffix
 		}
 	}
 	for i, d := range c.copies {
@@ -325,7 +325,7 @@ func (c *tableCopy) renameStatistics(t *catalog.Table) {
 			if of, _ := tabledef.FindStatistics(c.x, s.Schema, s.Name); of == nil {
 				break
 			}
-			s.Name = catalog.Clip(base, catalog.MaxName-len(strconv.Itoa(n))) + strconv.Itoa(n)
+			s.Name = sqlstate.Clip(base, catalog.MaxName-len(strconv.Itoa(n))) + strconv.Itoa(n)
 		}
 	}
 }

@@ -277,16 +277,7 @@ func (s *scanner) cutName(name string) string {
 }
 
 // CutName returns a name truncated to the maximum length.
-func CutName(name string) string {
-	if len(name) <= nameLenMax {
-		return name
-	}
-	n := nameLenMax
-	for n > nameLenMax-utf8.UTFMax && !utf8.RuneStart(name[n]) {
-		n--
-	}
-	return name[:n]
-}
+func CutName(name string) string { return sqlstate.Clip(name, nameLenMax) }
 
 func (s *scanner) quoted(start int) token {
 	i := s.pos + 1
