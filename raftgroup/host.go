@@ -380,7 +380,7 @@ func (h *Host) Prepare(group GroupID, replica ReplicaID) error {
 }
 
 // RecordCommit writes a group's commit index to the log. It does not sync. If any later write to the log survives a crash, Open
-// applies the group's entries up to this index, without a leader. RecordCommit must be called from StateMachine.Apply of the group.
+// applies the group's entries up to this index, without a leader. RecordCommit must be called while the group applies entries.
 func (h *Host) RecordCommit(group GroupID) {
 	lg := h.log.Group(group)
 	lg.SetState(lg.State())
