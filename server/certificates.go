@@ -230,15 +230,45 @@ func (s *certificateSet) expiring(now time.Time) (soon []*x509.Certificate) {
 	return soon
 }
 
-// warn logs certificates that expire soon, until ctx ends.
+// fileOf returns the file of the node's certificate, or of its authority.
+func (c *certificates) fileOf(cert *x509.Certificate) string {
+	if cert.IsCA {
+		return c.caFile
+	}
+	return c.certFile
+}
+
+// checkExpiry returns an error if the node's certificate or that of its authority has expired.
+func (c *certificates) checkExpiry() error {
+	now := time.Now()
+	for _, cert := range c.get().expiring(now) {
+		if now.After(cert.NotAfter) {
+			return fmt.Errorf("the certificate in %s has expired, so new connections fail; renew it", filepath.Base(c.fileOf(cert)))
+		}
+	}
+	return nil
+}
+
+// warn logs certificates that expire soon, and again at the moment of their expiry, until ctx ends.
 func (c *certificates) warn(ctx context.Context) {
-	for ; ctx.Err() == nil; _ = kv.Sleep(ctx, expiryEvery) {
-		for _, cert := range c.get().expiring(time.Now()) {
-			file := c.certFile
-			if cert.IsCA {
-				file = c.caFile
+	for ctx.Err() == nil {
+		now, s, pause := time.Now(), c.get(), expiryEvery
+		for _, cert := range s.expiring(now) {
+			about := events.About(events.Certificate, c.fileOf(cert))
+			if now.After(cert.NotAfter) {
+				c.log.Error("a certificate has expired, so new connections and /health fail; renew it", about, "expired", cert.NotAfter)
+			} else {
+				c.log.Warn("a certificate expires soon, and connections will fail then; renew it", about, "expires", cert.NotAfter)
 			}
-			c.log.Warn("a certificate expires soon, and connections will fail then; renew it", events.About(events.Certificate, file), "expires", cert.NotAfter)
+		}
+		for _, cert := range []*x509.Certificate{s.pair.Leaf, s.issuer()} {
+			if !now.After(cert.NotAfter) {
+				pause = min(pause, cert.NotAfter.Sub(now)+time.Millisecond)
+			}
+		}
+		// A renewed certificate may expire before the next warning.
+		for end := now.Add(pause); time.Now().Before(end) && c.get() == s && ctx.Err() == nil; {
+			_ = kv.Sleep(ctx, min(time.Until(end), time.Minute))
 		}
 	}
 }

@@ -12,11 +12,15 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/server/events"
 )
 
 // testAuthority writes its own certificates to a folder.
@@ -157,4 +161,30 @@ func TestExpiring(t *testing.T) {
 		soon := s.expiring(now)
 		require.Equal(t, c.soon, len(soon) == 2, "%v of %v", c.left, c.life)
 	}
+}
+
+// TestExpiryIsReported checks the log and the health at the moment of the expiry, and after a renewal.
+func TestExpiryIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newTestAuthority(t)
+		a.install(10 * time.Minute)
+		var lines atomic.Int32
+		log := slog.NewTextHandler(events.Lines(func(string) { lines.Add(1) }), &slog.HandlerOptions{Level: slog.LevelError})
+		c, err := openCertificates(a.dir, "node", slog.New(log))
+		require.NoError(t, err)
+		go c.warn(t.Context())
+		time.Sleep(10*time.Minute - time.Second)
+		require.NoError(t, c.checkExpiry())
+		require.Zero(t, lines.Load())
+		time.Sleep(2 * time.Second)
+		require.ErrorContains(t, c.checkExpiry(), "node.crt has expired")
+		require.EqualValues(t, 1, lines.Load())
+
+		a.install(2 * time.Hour)
+		c.lookAgain()
+		require.NoError(t, c.checkExpiry())
+		time.Sleep(time.Hour)
+		require.ErrorContains(t, c.checkExpiry(), "ca.crt has expired")
+		require.EqualValues(t, 2, lines.Load())
+	})
 }

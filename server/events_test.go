@@ -80,3 +80,20 @@ func TestEachDropIsAnEvent(t *testing.T) {
 		"[root has prepared a transaction that has dropped table public.t]",
 	}, rows)
 }
+
+// TestEventsOfNamelessObjects changes publications and casts, whose descriptors have no names.
+func TestEventsOfNamelessObjects(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	for _, text := range []string{
+		"CREATE TABLE t (); CREATE TABLE u ()", "CREATE PUBLICATION p FOR TABLE t", "ALTER PUBLICATION p ADD TABLE u", "ALTER PUBLICATION p DROP TABLE u",
+		"DROP PUBLICATION p", "CREATE CAST (t AS u) WITH INOUT", "DROP CAST (t AS u)",
+	} {
+		c.must(ctx, text)
+	}
+	require.Equal(t, "[0]", c.line(`SELECT count(*) FROM spanlite_events WHERE message LIKE '%""%'`))
+	requireRows(t, ctx, c, `SELECT regexp_replace(message, ' \(.*', '') FROM spanlite_events WHERE subject = 'p'`,
+		"[root has created publication p]", "[root has added table u to publication p, altered publication p]",
+		"[root has removed table u from publication p, altered publication p]",
+		"[root has dropped publication p]")
+}

@@ -113,7 +113,7 @@ func quantileOrNull(h history.Histogram, q float64) types.Datum {
 func (c *cluster) rangeHistoryView() *catalog.Virtual {
 	v := view(rangeHistoryViewID, "spanlite_range_history",
 		column("time", types.TimestampTZ), column("seconds", types.Float8), column("start_key", types.Bytea), column("end_key", types.Bytea),
-		column("start_value", types.Text), column("load", types.Float8), column("qps", types.Float8))
+		column("start_value", types.Text), column("load", types.Float8), column("qps", types.Float8), column("first_table", types.Text))
 	v.Readers = catalog.RoleReadAllStats
 	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
 		list, err := history.Ranges(ctx, c.db)
@@ -132,6 +132,7 @@ func (c *cluster) rangeHistoryView() *catalog.Virtual {
 				err := emit(types.Row{
 					timeDatum(i.End), types.NewFloat(seconds), types.NewBytes(r.Span.Start), types.NewBytes(r.Span.End),
 					types.NewString(name), types.NewFloat(r.CPU.Seconds() * 1000 / seconds), types.NewFloat(float64(r.Batches) / seconds),
+					textOrNull(namer.FirstTable(r.Span)),
 				})
 				if err != nil {
 					return err

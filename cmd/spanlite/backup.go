@@ -270,8 +270,19 @@ func restore(ctx context.Context, cfg server.Config, loc *backup.Location, at hl
 		return err
 	}
 	fmt.Printf("%s holds %d rows as of %s; start it with: spanlite start --store=%s\n", cfg.StoreDir, rows, timeText(snapshot.Time), cfg.StoreDir)
+	fmt.Fprint(os.Stderr, notRestored)
 	return nil
 }
+
+// notRestored lists what a backup lacks (package backupjob), with the remedies.
+const notRestored = `The new cluster lacks these things of the old one:
+  schedules of backups   create a new schedule, with a new location
+  change feeds           create them again
+  replication slots      create them again, and let their consumers copy the tables again
+  the key for secrets    copy its file from the old cluster; subscriptions and the secrets in access rules need it
+  prepared transactions  they count as rolled back
+Subscriptions are disabled until ALTER SUBSCRIPTION ... ENABLE.
+`
 
 // progress prints the progress of a command to the standard error every few seconds.
 type progress struct{ last time.Time }

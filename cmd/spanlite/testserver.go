@@ -39,8 +39,9 @@ Each test can create its own database, also as a copy: CREATE DATABASE test_1 TE
 SELECT spanlite.advance_clock('30 days') moves the clock of the server.
 
 With --nodes=3, start a cluster that tests can break: SELECT spanlite.kill(1). DATABASE_URL, PGHOST
-and PGPORT then list all nodes. The functions for faults also work at SPANLITE_CONTROL_URL, which
-no fault strikes. Without a command, this URL is the second line of the output.
+and PGPORT then lead to the first node that runs, and SPANLITE_NODES_URL lists all nodes. The
+functions for faults also work at SPANLITE_CONTROL_URL, which no fault strikes. Without a command,
+the control URL is the second line of the output, and the list is the third.
 
 Without a command, print the URL as the first line of the output, and run until SIGTERM,
 SIGHUP or Ctrl-C. If the standard input is a pipe, its end also stops the node. So a program
@@ -72,8 +73,8 @@ type testServerOptions struct {
 // testNodesMax limits the memory of a test server.
 const testNodesMax = 9
 
-// testURLs are the addresses of a test server. Only a cluster has control.
-type testURLs struct{ database, control string }
+// testURLs are the addresses of a test server. Only a cluster has control and nodes.
+type testURLs struct{ database, control, nodes string }
 
 // start starts the server. It returns the URLs for clients, and a function that stops the server.
 func (o testServerOptions) start(ctx context.Context) (urls testURLs, stop func() error, err error) {
@@ -91,7 +92,7 @@ func (o testServerOptions) start(ctx context.Context) (urls testURLs, stop func(
 		if err != nil {
 			return urls, nil, err
 		}
-		return testURLs{s.URL(), s.ControlURL()}, s.Close, nil
+		return testURLs{s.CommonURL(), s.ControlURL(), s.URL()}, s.Close, nil
 	}
 	node, err := server.Start(ctx, server.Config{
 		SQLAddr: o.sqlAddr, ListenAddr: "none", CacheBytes: 64 << 20, SQLMemoryBytes: 256 << 20, Logger: logger,
@@ -129,7 +130,7 @@ func runTestServer(ctx context.Context, o testServerOptions, command []string, p
 // serve prints the URLs, and waits for a signal or for the end of a pipe. It reads no other kind of input: a shell gives /dev/null
 // to a job in the background, or suspends the job if it reads the terminal.
 func (p testProcess) serve(urls testURLs) error {
-	if _, err := fmt.Fprintln(p.stdout, strings.TrimSpace(urls.database+"\n"+urls.control)); err != nil {
+	if _, err := fmt.Fprintln(p.stdout, strings.TrimSpace(urls.database+"\n"+urls.control+"\n"+urls.nodes)); err != nil {
 		return err
 	}
 	ended := make(chan struct{})
@@ -191,9 +192,9 @@ func (p testProcess) hasTerminal() bool {
 }
 
 // otherServer has the prefixes of the variables that would lead a client to another server, or make it refuse this one.
-var otherServer = []string{"PGHOSTADDR=", "PGSERVICE", "PGPASS", "PGSSL", "PGGSS", "PGREQUIRE", "PGCHANNELBINDING=", "PGTARGETSESSIONATTRS=", "SPANLITE_CONTROL_URL="}
+var otherServer = []string{"PGHOSTADDR=", "PGSERVICE", "PGPASS", "PGSSL", "PGGSS", "PGREQUIRE", "PGCHANNELBINDING=", "PGTARGETSESSIONATTRS=", "SPANLITE_CONTROL_URL=", "SPANLITE_NODES_URL="}
 
-// testURL matches the URL of a test server. Package url does not split a list of hosts.
+// testURL matches the URL of a test server.
 var testURL = regexp.MustCompile(`^postgresql://(\w+)@([^/]+)/(\w+)\?.*?(?:connect_timeout=(\d+))?$`)
 
 // clientEnvironment returns an environment in which clients connect to a server. Of two values for a variable, the later one counts.
@@ -202,22 +203,18 @@ func clientEnvironment(inherited []string, urls testURLs) ([]string, error) {
 	if m == nil {
 		return nil, fmt.Errorf("unexpected URL %q", urls.database)
 	}
-	user, addrs, database, timeout := m[1], m[2], m[3], m[4]
-	var hosts, ports []string
-	for addr := range strings.SplitSeq(addrs, ",") {
-		host, port, err := net.SplitHostPort(addr)
-		if err != nil {
-			return nil, err
-		}
-		hosts, ports = append(hosts, host), append(ports, port)
+	user, addr, database, timeout := m[1], m[2], m[3], m[4]
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
 	}
 	env := slices.DeleteFunc(slices.Clone(inherited), func(variable string) bool {
 		return slices.ContainsFunc(otherServer, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })
 	})
-	env = append(env, "DATABASE_URL="+urls.database, "SPANLITE_URL="+urls.database, "PGHOST="+strings.Join(hosts, ","),
-		"PGPORT="+strings.Join(ports, ","), "PGUSER="+user, "PGDATABASE="+database, "PGSSLMODE=disable")
+	env = append(env, "DATABASE_URL="+urls.database, "SPANLITE_URL="+urls.database, "PGHOST="+host,
+		"PGPORT="+port, "PGUSER="+user, "PGDATABASE="+database, "PGSSLMODE=disable")
 	if urls.control != "" {
-		env = append(env, "SPANLITE_CONTROL_URL="+urls.control, "PGCONNECT_TIMEOUT="+timeout)
+		env = append(env, "SPANLITE_CONTROL_URL="+urls.control, "SPANLITE_NODES_URL="+urls.nodes, "PGCONNECT_TIMEOUT="+timeout)
 	}
 	return env, nil
 }

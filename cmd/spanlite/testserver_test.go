@@ -93,11 +93,13 @@ func TestTestServerRunsCommand(t *testing.T) {
 
 func TestTestServerWithNodes(t *testing.T) {
 	stdin, parent := pipe(t)
-	run := startTestNodes(t, 3, stdin, "sh", "-c", `echo "$DATABASE_URL"; echo "$SPANLITE_CONTROL_URL"
+	run := startTestNodes(t, 3, stdin, "sh", "-c", `echo "$DATABASE_URL"; echo "$SPANLITE_CONTROL_URL"; echo "$SPANLITE_NODES_URL"
 		echo "host=$PGHOST port=$PGPORT user=$PGUSER dbname=$PGDATABASE connect_timeout=$PGCONNECT_TIMEOUT"; read end`)
-	url, control, parts := run.line(t), run.line(t), run.line(t)
-	require.Regexp(t, `^host=127.0.0.1,127.0.0.1,127.0.0.1 port=\d+,\d+,\d+ user=root dbname=defaultdb connect_timeout=2$`, parts)
-	for _, address := range []string{url, control, parts} {
+	url, control, nodes, parts := run.line(t), run.line(t), run.line(t), run.line(t)
+	require.Regexp(t, `^host=127.0.0.1 port=\d+ user=root dbname=defaultdb connect_timeout=2$`, parts)
+	require.NotContains(t, url, ",")
+	require.Equal(t, 2, strings.Count(nodes, ","))
+	for _, address := range []string{url, control, nodes, parts} {
 		requireServes(t, address)
 	}
 	_, err := parent.WriteString("\n")

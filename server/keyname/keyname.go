@@ -71,6 +71,17 @@ func (n *Namer) Name(key keys.Key) string {
 	return printable("(after " + n.qualified(n.tables[i-1], n.tables[i-1].Name) + ")")
 }
 
+// FirstTable returns the name of the first table of a user that has keys in a span, or "" if there is none.
+func (n *Namer) FirstTable(span keys.Span) string {
+	i, _ := slices.BinarySearchFunc(n.tables, span.Start, func(t *catalog.Table, start keys.Key) int {
+		return cmp.Or(bytes.Compare(t.Span().End, start), -1) // finds the first table that ends after start
+	})
+	if i == len(n.tables) || bytes.Compare(n.tables[i].Span().Start, span.End) >= 0 {
+		return ""
+	}
+	return printable(n.qualified(n.tables[i], n.tables[i].Name))
+}
+
 // systemTables has the names of the system tables that can grow large.
 var systemTables = map[uint32]string{
 	catalog.SysJobs:          "(jobs)",

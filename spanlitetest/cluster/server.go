@@ -20,12 +20,14 @@ import (
 type Server struct {
 	c     *Cluster
 	ports []*port
+	// common leads to the first node that runs.
+	common *port
 	// control is a node outside of the cluster. It runs the SQL functions while the cluster cannot.
 	control *server.Node
 	wg      sync.WaitGroup // waits for the goroutines of the ports
 }
 
-// port passes TCP connections on to a node.
+// port passes TCP connections on to a node. With node 0, it chooses one for each connection.
 type port struct {
 	node int
 	addr string
@@ -34,7 +36,8 @@ type port struct {
 	listener net.Listener // nil while the port refuses connections
 }
 
-// Serve starts a Server. The nodes get consecutive ports from that of addr, or free ones if it is 0. ctx limits only the start.
+// Serve starts a Server. The nodes get consecutive ports from that of addr, or free ones if it is 0. The next port leads to
+// any node. ctx limits only the start.
 func Serve(ctx context.Context, addr string, opts Options) (_ *Server, err error) {
 	first, err := net.ResolveTCPAddr("tcp", addr)
 	if err != nil {
@@ -70,6 +73,14 @@ func Serve(ctx context.Context, addr string, opts Options) (_ *Server, err error
 			return nil, err
 		}
 	}
+	at := *first
+	if at.Port != 0 {
+		at.Port += len(s.ports)
+	}
+	s.common = &port{addr: at.String()}
+	if err := s.open(s.common); err != nil {
+		return nil, err
+	}
 	s.c.reachable = func(node int, reachable bool) error {
 		if reachable {
 			return s.open(s.ports[node-1])
@@ -91,9 +102,14 @@ func Serve(ctx context.Context, addr string, opts Options) (_ *Server, err error
 }
 
 // URL returns a URL with the addresses of all nodes. A client tries them in their order.
-func (s *Server) URL() string {
+func (s *Server) URL() string { return urlOf(s.ports...) }
+
+// CommonURL returns a URL with one address, which leads to the first node that runs. All drivers accept it.
+func (s *Server) CommonURL() string { return urlOf(s.common) }
+
+func urlOf(ports ...*port) string {
 	var addrs []string
-	for _, p := range s.ports {
+	for _, p := range ports {
 		p.mu.Lock()
 		addrs = append(addrs, p.addr)
 		p.mu.Unlock()
@@ -114,6 +130,9 @@ func (s *Server) Close() error {
 	err = errors.Join(err, s.c.close())
 	for _, p := range s.ports {
 		p.close()
+	}
+	if s.common != nil {
+		s.common.close()
 	}
 	s.wg.Wait()
 	return err
@@ -154,18 +173,30 @@ func (p *port) close() {
 	}
 }
 
+// dial connects to a node, or to the first one that runs if node is 0.
+func (s *Server) dial(ctx context.Context, node int) (net.Conn, error) {
+	if node != 0 {
+		return s.c.dial(ctx, node)
+	}
+	running := s.c.Running()
+	if len(running) == 0 {
+		return nil, errors.New("no node runs")
+	}
+	return s.c.dial(ctx, running[0])
+}
+
 // forward connects a client with a node, until one of them ends. While the node is off or starts, the client hears nothing. It
 // then tries the next node after its timeout. If the connection were closed instead, libpq would give up.
 func (s *Server) forward(outer net.Conn, node int) {
 	defer outer.Close()
 	ctx, cancel := context.WithTimeout(s.c.ctx, time.Minute)
 	defer cancel()
-	inner, err := s.c.dial(ctx, node)
+	inner, err := s.dial(ctx, node)
 	for err != nil {
 		if kv.Sleep(ctx, retryPause) != nil {
 			return
 		}
-		inner, err = s.c.dial(ctx, node)
+		inner, err = s.dial(ctx, node)
 	}
 	end := func() {
 		outer.Close()

@@ -35,6 +35,9 @@ func TestServer(t *testing.T) {
 	require.NoError(t, run(s.URL(), "SELECT sum(k), spanlite.node() FROM t", &sum, &node))
 	require.Equal(t, []int{2, 2}, []int{sum, node})
 
+	require.NoError(t, run(s.CommonURL(), "SELECT spanlite.node()", &node))
+	require.Equal(t, 2, node)
+
 	var moved bool
 	require.NoError(t, run(s.URL(), "SELECT spanlite.advance_clock('30 days') > now() + '29 days'", &moved))
 	require.True(t, moved)

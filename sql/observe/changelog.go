@@ -121,6 +121,10 @@ func describeChange(coll *catalog.Collection, was, is catalog.Descriptor) []logg
 	switch d := d.(type) {
 	case *catalog.LargeObject:
 		return nil
+	case *catalog.PublicationMember:
+		return describeMember(coll, d, was == nil, is == nil)
+	case *catalog.Cast:
+		c.subject = "with the OID " + fmt.Sprint(h.ID) // it has no name
 	case *catalog.Schema:
 		if d.Temporary() {
 			return nil
@@ -155,6 +159,23 @@ func describeChange(coll *catalog.Collection, was, is catalog.Descriptor) []logg
 		list = append(list, loggedChange{kind: dropEvent, subject: c.subject, text: text, id: h.ID})
 	}
 	return list
+}
+
+// describeMember describes a change of a member as one of its publication. The line for the publication or the table covers a member
+// that was created or dropped with it.
+func describeMember(coll *catalog.Collection, m *catalog.PublicationMember, created, dropped bool) []loggedChange {
+	publication, object := coll.ByID(m.Publication), coll.ByID(m.Object)
+	if publication == nil || object == nil || coll.Original(m.Publication) == nil {
+		return nil
+	}
+	format := "altered %s %s in publication %s"
+	if created {
+		format = "added %s %s to publication %s"
+	} else if dropped {
+		format = "removed %s %s from publication %s"
+	}
+	name := quote.Ident(publication.Head().Name)
+	return []loggedChange{{kind: schemaEvent, subject: name, text: fmt.Sprintf(format, object.DescKind(), quote.Ident(object.Head().Name), name), id: m.ID}}
 }
 
 // part is a part of a table or view that DROP can remove. id is its number or OID.

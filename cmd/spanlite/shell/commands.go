@@ -37,6 +37,8 @@ func builtinCommands() []Command {
 		{[]string{"copy"}, "... FROM|TO FILE ...", "COPY with a file of this machine", copyFile},
 		{[]string{"i", "include"}, "FILE", "execute a file", include},
 		{[]string{"echo"}, "TEXT", "print a text", echo},
+		{[]string{"g"}, "", "end the statement, or run the last one again", func(ctx context.Context, s *Shell, _ string) error { return s.repeat(ctx) }},
+		{[]string{"gx"}, "", `like \g, with each value on a line of its own`, repeatExpanded},
 		{[]string{"x"}, "[on|off]", "print each value on a line of its own", toggle("Expanded display", func(s *Shell) *bool { return &s.expanded })},
 		{[]string{"timing"}, "[on|off]", "print the duration of each statement", toggle("Timing", func(s *Shell) *bool { return &s.timing })},
 		{[]string{"?", "h"}, "", "list the commands", help},
@@ -75,6 +77,12 @@ func help(_ context.Context, s *Shell, _ string) error {
 	}
 	fmt.Fprintln(s.cfg.Out, "A pattern is NAME or SCHEMA.NAME, in which * stands for any text and ? for any character.")
 	return nil
+}
+
+func repeatExpanded(ctx context.Context, s *Shell, _ string) error {
+	defer func(was bool) { s.expanded = was }(s.expanded)
+	s.expanded = true
+	return s.repeat(ctx)
 }
 
 func echo(_ context.Context, s *Shell, text string) error {

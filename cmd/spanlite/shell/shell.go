@@ -1,7 +1,7 @@
 // Package shell is the SQL shell of "spanlite sql" and "spanlite demo". It follows psql, and has a subset of its commands.
 //
 // The shell reads lines from a terminal (terminal.go) or a script, and collects them until they hold a statement (split.go). It
-// sends each statement as a simple query (query.go). A line that begins with a backslash is a command of the shell (commands.go).
+// sends each statement as a simple query (query.go). A backslash outside of quotes begins a command of the shell (commands.go).
 package shell
 
 import (
@@ -42,6 +42,8 @@ type Shell struct {
 	input    lineReader
 
 	expanded, timing bool
+	// last is the last statement, for \g.
+	last string
 	// restrictKey is the argument of \restrict while that is in effect.
 	restrictKey string
 	// includeDepth counts the files of \i that are open.
@@ -194,6 +196,11 @@ func (s *Shell) read() (string, error) {
 		}
 		first := text.Len() == 0
 		text.WriteString(line + "\n")
+		if strings.Contains(line, `\`) {
+			if _, command := cutCommand(text.String()); command != "" {
+				return text.String(), nil
+			}
+		}
 		if !first && !strings.Contains(line, ";") && !strings.Contains(line, "*/") {
 			continue // so that a statement with many lines is not scanned for each of them
 		}
@@ -221,13 +228,21 @@ func (s *Shell) executeEach(ctx context.Context, text string) error {
 	if isCommand(text) {
 		return s.Execute(ctx, text)
 	}
-	statements, _ := split(text)
+	text, command := cutCommand(text)
+	statements, complete := split(text)
+	if command != "" && !complete {
+		last := len(statements) - 1
+		statements, command = statements[:last], statements[last]+command
+	}
 	for _, statement := range statements {
 		if err := s.Execute(ctx, statement); err != nil {
 			return err
 		}
 	}
-	return nil
+	if command == "" {
+		return nil
+	}
+	return s.Execute(ctx, command)
 }
 
 // Execute executes a command of the shell, or sends a text as one query. It prints the results. If ctx ends, it cancels the query.
@@ -236,7 +251,23 @@ func (s *Shell) Execute(ctx context.Context, text string) error {
 	if isCommand(text) {
 		return s.runCommand(ctx, text)
 	}
-	return s.query(ctx, text, copyStreams{from: &inlineRows{input: s.input}, to: s.cfg.Out})
+	statement, command := cutCommand(text)
+	s.last = statement
+	if command == "" {
+		return s.repeat(ctx)
+	}
+	if word := strings.Fields(command)[0]; !slices.Contains(sendCommands, strings.TrimRight(word, ";")) {
+		return fmt.Errorf(`%s cannot follow an unfinished statement; only \g and \gx can`, word)
+	}
+	return s.runCommand(ctx, command)
+}
+
+// sendCommands end a statement in place of a semicolon.
+var sendCommands = []string{`\g`, `\gx`}
+
+// repeat sends the last statement.
+func (s *Shell) repeat(ctx context.Context) error {
+	return s.query(ctx, s.last, copyStreams{from: &inlineRows{input: s.input}, to: s.cfg.Out})
 }
 
 // Error is an error or a notice of the server. Its text is like that of psql.

@@ -43,6 +43,14 @@ func split(text string) (statements []string, complete bool) {
 	return append(statements, text[tokens[first].Pos:]), false
 }
 
+// cutCommand divides a text at the first backslash outside of strings, quoted names and comments. command is empty if there is none.
+func cutCommand(text string) (before, command string) {
+	if at := parser.Backslash(text); at >= 0 {
+		return text[:at], text[at:]
+	}
+	return text, ""
+}
+
 func isWord(t parser.Token, words ...string) bool {
 	return t.Kind == parser.TokenWord && slices.Contains(words, t.Text)
 }

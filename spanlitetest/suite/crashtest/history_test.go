@@ -22,7 +22,7 @@ func TestHistory(t *testing.T) {
 	want := strings.Repeat("7|t|t|t|t|t\n", 3)
 	c.awaitReplicas(reader, 3, "", time.Minute)
 	awaitAnswer(t, reader.url(), counts, want, time.Minute)
-	awaitAnswer(t, reader.url(), "SELECT count(*) > 0 FROM spanlite_range_history WHERE start_value = '(system tables)' AND "+
+	awaitAnswer(t, reader.url(), "SELECT count(*) > 0 FROM spanlite_range_history WHERE start_value = '(system tables)' AND first_table = 't' AND "+
 		"qps > 0 AND (SELECT count(*) FROM t) = 0", "t\n", time.Minute) // reading t keeps its range busy
 
 	for _, p := range c.nodes {

@@ -49,6 +49,21 @@ func Tokens(text string) ([]Token, error) {
 	}
 }
 
+// Backslash returns the offset of the first backslash that is a token of a text, or -1. What follows it need not be SQL.
+func Backslash(text string) int {
+	if !strings.Contains(text, `\`) {
+		return -1
+	}
+	for s := (scanner{src: text}); ; {
+		switch t := s.next(); {
+		case t.kind == tError || t.kind == tEOF:
+			return -1
+		case text[t.pos] == '\\':
+			return int(t.pos)
+		}
+	}
+}
+
 const (
 	// tokenBytes is the estimated memory of a token in a syntax tree, including the memory that the parser needs.
 	tokenBytes = 100
