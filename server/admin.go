@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -66,10 +67,7 @@ func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (NodeState, er
 		return NodeState{}, peer.ErrStarting
 	}
 	if len(a.registry.Nodes()) > 1 && !a.draining.Load() {
-		if err := a.registry.Refresh(ctx, a.dist); err != nil {
-			return NodeState{}, err
-		}
-		if err := a.store.CheckStop(ctx); err != nil {
+		if err := a.checkStop(ctx, a.identity.Node); err != nil {
 			return NodeState{}, fmt.Errorf("%s cannot be drained: %w", a.identity.Node, err)
 		}
 	}
@@ -265,25 +263,53 @@ func (a *admin) handleRange(ctx context.Context, req rangeRequest) (*store.Admin
 	if admin.Store, err = a.peers.StoreOf(req.To); err != nil {
 		return nil, err
 	}
-	var desc *kv.RangeDescriptor
 	if req.Range == 0 {
-		desc, err = a.store.DirectoryRow(ctx, req.Key)
-	} else {
-		err = a.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
-			if d.RangeID == req.Range {
-				desc = d
-			}
-			return desc == nil
-		})
+		return a.askAtKey(ctx, admin)
 	}
-	if err != nil {
+	var desc *kv.RangeDescriptor
+	if err := a.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+		if d.RangeID == req.Range {
+			desc = d
+		}
+		return desc == nil
+	}); err != nil {
 		return nil, err
 	}
 	if desc == nil {
 		return nil, fmt.Errorf("there is no range %s", req.Range)
 	}
-	admin.Range = desc.RangeID
 	return store.AskLeader(ctx, desc, admin, a.adminAt)
+}
+
+// directoryPause is the time in which a split or a merge usually reaches the range directory.
+const directoryPause = 50 * time.Millisecond
+
+// askAtKey sends a request to the leaseholder of the range that has req.Key. It follows a split or a merge of this range.
+func (a *admin) askAtKey(ctx context.Context, req *store.AdminRequest) (reply *store.AdminReply, failure error) {
+	for asked := (*kv.RangeDescriptor)(nil); ; {
+		desc, err := a.store.DirectoryRow(ctx, req.Key)
+		switch {
+		case err != nil:
+			return nil, err
+		case desc == nil: // the directory has only one half of a split
+		case asked != nil && desc.RangeID == asked.RangeID && bytes.Equal(desc.End, asked.End) && (failure != nil || covers(reply, req)):
+			return reply, failure
+		default:
+			asked, req.Range = desc, desc.RangeID
+			reply, failure = store.AskLeader(ctx, desc, req, a.adminAt)
+			if failure == nil && covers(reply, req) && len(reply.Silent) == 0 {
+				return reply, nil
+			}
+		}
+		if err := kv.Sleep(ctx, directoryPause); err != nil {
+			return nil, cmp.Or(failure, err)
+		}
+	}
+}
+
+// covers reports whether the range that has answered a comparison still had the key of the request.
+func covers(reply *store.AdminReply, req *store.AdminRequest) bool {
+	return req.Verb != store.VerbCheck || reply.Ranges[0].Desc.Contains(req.Key)
 }
 
 // adminAt sends an administrative request to a node, which may be this one.

@@ -1,9 +1,11 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -139,11 +141,35 @@ func (c *AdminClient) TransferLease(ctx context.Context, id uint64, to uint32) (
 	return c.rangeCall(ctx, rangeRequest{Verb: store.VerbTransferLease, Range: keys.RangeID(id), To: keys.NodeID(to)})
 }
 
-// Check compares the replicas of a range. bad has the stores whose replicas differ from the others, and silent those that did not
-// answer.
-func (c *AdminClient) Check(ctx context.Context, id uint64) (bad, silent []keys.StoreID, err error) {
-	reply, err := adminCall[store.AdminReply](ctx, c, callRangeAdmin, rangeRequest{Verb: store.VerbCheck, Range: keys.RangeID(id)})
-	return reply.Bad, reply.Silent, err
+// RangeCheck is the result of a comparison of the replicas of a range.
+type RangeCheck struct {
+	Range keys.RangeID
+	// Bad has the stores whose replicas differ from the others, and Silent those that did not answer.
+	Bad, Silent []keys.StoreID
+	// Err says why the replicas were not compared.
+	Err error
+}
+
+// CheckRanges compares the replicas of all ranges, and calls f for each range. It proceeds by keys, so that it misses none while
+// ranges split and merge.
+func (c *AdminClient) CheckRanges(ctx context.Context, f func(RangeCheck)) error {
+	for key := keys.KeyMin; bytes.Compare(key, keys.KeyMax) < 0; {
+		reply, failure := adminCall[store.AdminReply](ctx, c, callRangeAdmin, rangeRequest{Verb: store.VerbCheck, Key: key})
+		if failure == nil {
+			d := reply.Ranges[0].Desc
+			f(RangeCheck{Range: d.RangeID, Bad: reply.Bad, Silent: reply.Silent})
+			key = d.End
+			continue
+		}
+		ranges, err := c.Ranges(ctx)
+		i := slices.IndexFunc(ranges, func(r ListedRange) bool { return bytes.Compare(key, r.End) < 0 })
+		if err != nil || i < 0 {
+			return failure
+		}
+		f(RangeCheck{Range: ranges[i].Range, Err: failure})
+		key = ranges[i].End
+	}
+	return nil
 }
 
 // Verify compares the rows of all tables with their constraints and indexes. It reads all data.

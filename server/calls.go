@@ -8,10 +8,11 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/server/catchup"
 	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/locks"
 	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/server/roster"
 	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/server/upgrade"
 	"github.com/spanlite/spanlite/server/wakeup"
@@ -25,9 +26,8 @@ import (
 // A node answers these calls of other nodes and of administrators, besides those of package rpc. Requests and replies are JSON.
 // The comments have the types as "request -> reply".
 const (
-	callInit        = "init"         // -> cluster id
-	callTxnAlive    = "txn.alive"    // kv.TxnID -> bool
-	callNodeRecords = "node.records" // -> []liveness.Record
+	callInit     = "init"      // -> cluster id
+	callTxnAlive = "txn.alive" // kv.TxnID -> bool
 
 	callUnreadable = "catalog.unreadable" // -> []string
 	callVerify     = "catalog.verify"     // -> sql.Verdict
@@ -55,6 +55,7 @@ const (
 
 	callNodeStatus       = "node.status"       // -> []sql.NodeInfo
 	callNodeDrain        = "node.drain"        // nodeRequest -> NodeState
+	callNodeMayStop      = "node.may-stop"     // nodeRequest -> StopVerdict
 	callNodeDecommission = "node.decommission" // nodeRequest -> NodeState
 	callNodeRebuild      = "node.rebuild"      // nodeRequest -> rebuildReply
 	callNodeRecommission = "node.recommission" // nodeRequest -> NodeState
@@ -156,7 +157,7 @@ func (n *Node) registerCalls() {
 			return n.schemaLocks.Load().Handle(ctx, name, payload)
 		})
 	}
-	handle(n, callNodeRecords, running(n, func(context.Context, none) ([]liveness.Record, error) { return n.registry.Records(), nil }))
+	handle(n, roster.Call, n.roster.Handle)
 	handle(n, callNodeStatus, running(n, noRequest(n.cluster.Nodes)))
 	handle(n, callJoinToken, func(context.Context, none) (string, error) {
 		token := n.JoinToken()
@@ -176,6 +177,8 @@ func (n *Node) registerCalls() {
 		return now, nil
 	}))
 	handle(n, callWithdrawal, running(n, n.witnesses.handleWithdrawal))
+	handle(n, catchup.Call, running(n, n.admin.handleApplied))
+	handle(n, callNodeMayStop, running(n, n.admin.handleMayStop))
 	handle(n, callNodeDrain, running(n, n.admin.handleDrain))
 	handle(n, callNodeDecommission, running(n, n.admin.handleDecommission))
 	handle(n, callNodeRebuild, running(n, n.admin.handleRebuild))

@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/server/roster"
 	"github.com/spanlite/spanlite/server/wakeup"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -43,6 +44,7 @@ type cluster struct {
 	journal  *events.Journal
 	peers    *peer.Set
 	dialer   *rpc.Dialer
+	roster   *roster.Roster
 	wakeups  *wakeup.Messenger
 
 	// These are the layers of the node. Those up to dist are open from stageStore on, and the others from stageSQL on.
@@ -65,6 +67,7 @@ func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
 			State: s.State.String(), Version: s.Version, Started: time.UnixMicro(s.StartedMicros).UTC(),
 			Live: s.Alive, Silent: s.Silent, Capacity: s.Load.CapacityBytes, Available: s.Load.AvailableBytes,
 			Used: s.Load.UsedBytes, Ranges: s.Load.Ranges, Leases: s.Load.Leases, QPS: s.Load.QPS, Load: s.Load.CPU,
+			Start: c.roster.Member(s.Node).Start.Number,
 		}
 		if s.Node == c.identity.Node {
 			m := c.store.Metrics()
@@ -213,6 +216,8 @@ type NodeInfo struct {
 	Started  time.Time     `json:"started"`
 	Live     bool          `json:"live"`
 	Silent   time.Duration `json:"silent_ns"`
+	// Start is the number of the node's latest known start.
+	Start uint64 `json:"start"`
 	// These fields describe the node's store as of its last heartbeat.
 	Capacity  int64   `json:"capacity_bytes"`
 	Available int64   `json:"available_bytes"`
@@ -269,6 +274,9 @@ func (c *cluster) latestClock(ctx context.Context, held hlc.Timestamp) (hlc.Time
 
 // askClocks implements clock.Rounds.Ask. It ignores a silent node only if the node has no catalog lease, without which it
 // cannot commit. Silence alone proves nothing: this node may be cut off, or may have just started.
+//
+// The registry has each node that can commit. A node calls all holders of catalog leases before it uses its own
+// (schemalock.Manager.Acquired), and two nodes enter each other's registries before their first call (cluster.met).
 func (c *cluster) askClocks(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
 	others := c.peers.Live()
 	if len(others) < len(c.registry.Nodes())-1 {
@@ -290,6 +298,13 @@ func (c *cluster) askClocks(ctx context.Context, held hlc.Timestamp) (hlc.Timest
 		return 0, err
 	}
 	return slices.Max(readings), nil
+}
+
+// met implements roster.Config.Met.
+func (c *cluster) met(rec liveness.Record) {
+	if c.stage.Load() >= stageStore {
+		c.registry.Seed([]liveness.Record{rec})
+	}
 }
 
 // silent reports whether a node was heard earlier and is silent now.

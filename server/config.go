@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -100,13 +101,21 @@ type Config struct {
 	// Logger must not block, because its callers may hold locks that other nodes wait for.
 	Logger *slog.Logger
 
-	// PauseJobs makes the node pause the jobs that it would continue. It also stops the collection of statistics and the maintenance
-	// of vector indexes.
-	PauseJobs bool
-
+	Startup
 	Parts
 	Process
 	Simulation
+}
+
+// Startup says what a node does with the store that it finds.
+type Startup struct {
+	// ClusterName is the name of a new cluster. Otherwise, the node refuses a cluster with another name. It may be empty.
+	ClusterName string
+	// Fork makes a store of a cluster with another name a node of the new cluster ClusterName, together with the copies at Join.
+	Fork bool
+	// PauseJobs makes the node pause the jobs that it would continue. It also stops the collection of statistics and the maintenance
+	// of vector indexes.
+	PauseJobs bool
 }
 
 // Parts are the optional parts of a node. They have large dependencies, so only a program that names them links them.
@@ -298,6 +307,12 @@ func (c Config) Validate() error {
 			return fmt.Errorf("--join=%s: want HOST:PORT", j)
 		}
 	}
+	if c.ClusterName != "" && !clusterName.MatchString(c.ClusterName) {
+		return fmt.Errorf("--cluster-name=%s: want at most 63 letters, digits, dots, hyphens and underscores", c.ClusterName)
+	}
+	if c.Fork && c.ClusterName == "" {
+		return errors.New("--fork needs --cluster-name, the name of the new cluster")
+	}
 	if _, err := liveness.ParseLocality(c.Locality); err != nil {
 		return fmt.Errorf("--locality=%s: want key=value,key=value", c.Locality)
 	}
@@ -314,6 +329,8 @@ func (c Config) Validate() error {
 	}
 	return nil
 }
+
+var clusterName = regexp.MustCompile(`^[\w.-]{1,63}$`)
 
 // checkLocal refuses URLs and HOST:PATH as names of files or folders. Otherwise, s3://bucket/x would be a path in a new folder
 // "s3:".

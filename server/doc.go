@@ -8,6 +8,7 @@
 //	storage.Engine   the state engine; its folder lock keeps other processes out
 //	grpc.Server      raftgroup/transport and kv/rpc; runs before the node has an
 //	                 identity, so that it can be initialised
+//	roster.Roster    refuses a copied store, and finds the other nodes (package roster)
 //	hlc.Clock        compared with other nodes' clocks, and started above every
 //	                 timestamp used before a restart (package clock)
 //	identity         from the engine, from a new cluster, or by joining one (join.go)
@@ -38,6 +39,7 @@
 //
 //	three accept loops    for nodes, SQL clients and HTTP
 //	Registry.Run          refreshes the records of the nodes
+//	Roster.Run            greets the nodes that this one does not hear
 //	Keeper.KeepBound      raises the stored bound of the clock
 //	Keeper.Watch          compares the clock with those of other nodes
 //	watchForRecovery      ends the node if the others were recovered without it
@@ -64,8 +66,8 @@
 // SQL clients are authenticated by the rules in the setting hba_rules (package login). By default, a client needs the certificate
 // or the password of its role.
 //
-// The console has log-ins like those of SQL clients (package console). /health and /metrics are open to all (http.go). Without
-// certificates, the console accepts only requests to an address or to one of the node's own names. So no foreign web page can read
+// The console has log-ins like those of SQL clients (package console). /health, /may-stop and /metrics are open to all (http.go).
+// Without certificates, the console accepts only requests to an address or to one of the node's own names. So no foreign web page can read
 // it through a visitor's browser.
 //
 // The audit log (audit.go) records log-ins and changes.

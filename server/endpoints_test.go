@@ -50,6 +50,7 @@ const (
 var endPoints = map[string]audience{
 	"/":                             everyone, // passes requests on to the pages of a ready node
 	"GET /health":                   everyone,
+	"GET /may-stop":                 everyone,
 	"GET /metrics":                  everyone,
 	"GET /":                         everyone,
 	"GET /debug/pprof/":             administrators,
@@ -92,13 +93,16 @@ var endPoints = map[string]audience{
 	"call lock.probe":           administrators,
 	"call lock.victim":          administrators,
 	"call lock.waits":           administrators,
+	"call node.applied":         administrators,
+	"call node.may-stop":        administrators,
+	"call doctor.strangers":     administrators,
 	"call node.changed":         administrators,
 	"call node.clock":           administrators,
 	"call node.decommission":    administrators,
 	"call node.drain":           administrators,
 	"call node.rebuild":         administrators,
 	"call node.recommission":    administrators,
-	"call node.records":         administrators,
+	"call node.greet":           administrators,
 	"call node.report":          administrators,
 	"call node.status":          administrators,
 	"call node.version":         administrators,
@@ -198,7 +202,7 @@ func TestEndPoints(t *testing.T) {
 			for pattern := range pages {
 				b := newBrowser(t, n, c.tls)
 				b.logIn(c.role, "")
-				example := strings.NewReplacer("queries/{name}", "queries/settings", "{name}/{id}", "cancel/1").Replace(pattern)
+				example := strings.NewReplacer("queries/{name}", "queries/settings", "{name}/{id}", "cancel/1", "may-stop", "may-stop?next=1").Replace(pattern)
 				code, _ := b.send(example, map[string]string{"role": c.role})
 				require.Equal(t, c.belongsTo(endPoints[pattern]), code == http.StatusOK, "%s: %d", pattern, code)
 			}

@@ -76,6 +76,7 @@ func (n *Node) startWatcher(context.Context) error {
 		Self: n.identity.Node, Log: n.loggers, Nodes: n.registry.Snapshot, Ranges: n.knownRanges, Policies: n.cluster.Policies,
 		Placement: placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
 		Ready:     n.ready.Load, Impaired: n.store.Host().Liveness().StoreImpaired, DiskFailed: n.farewells.has,
+		Behind: n.admin.replicasBehind, Unfound: n.roster.Unfound,
 	})
 	n.watcher.Store(w)
 	n.spawn(w.Run)

@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/backupjob"
+	"github.com/spanlite/spanlite/server/catchup"
 	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/doctor"
 	"github.com/spanlite/spanlite/server/peer"
@@ -27,9 +28,10 @@ import (
 // This file collects the facts for package doctor.
 
 const (
-	callFindings = "doctor.findings" // -> Diagnosis
-	callVitals   = "doctor.vitals"   // -> *doctor.Vitals
-	callDamage   = "doctor.damage"   // -> []backupjob.Damage
+	callFindings  = "doctor.findings"  // -> Diagnosis
+	callVitals    = "doctor.vitals"    // -> *doctor.Vitals
+	callStrangers = "doctor.strangers" // -> []doctor.Stranger
+	callDamage    = "doctor.damage"    // -> []backupjob.Damage
 )
 
 const (
@@ -59,6 +61,7 @@ type diagnosis struct {
 	lastVitals   recent[doctor.Vitals]
 	lastWork     recent[*doctor.Work]
 	lastStranded recent[int]
+	lastSurvey   recent[*catchup.Survey]
 	lastDamage   recent[[]backupjob.Damage]
 	// cpuWatch, underReplicated and misplaced belong to the read of lastVitals.
 	cpuWatch                   doctor.CPUWatch
@@ -101,12 +104,29 @@ func (n *Node) registerDoctorCalls() {
 		var damage []doctor.Damage
 		var wg sync.WaitGroup
 		wg.Go(func() { damage = askDamage(ctx, n) })
+		var own, others []doctor.Stranger
+		wg.Go(func() { own = n.cluster.strangers(ctx) })
+		wg.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, factsTimeout)
+			defer cancel()
+			others = fromAll[doctor.Stranger](ctx, &n.cluster, nil, callStrangers, none{})
+		})
 		facts := n.facts(ctx, 0)
 		wg.Wait()
-		facts.Damage = damage
+		facts.Damage, facts.Strangers = damage, append(own, others...)
 		return Diagnosis{Findings: doctor.Examine(facts), SQLAddr: n.SQLAddr()}, nil
 	}))
+	handle(n, callStrangers, running(n, func(ctx context.Context, _ none) ([]doctor.Stranger, error) { return n.cluster.strangers(ctx), nil }))
 	handle(n, callDamage, serving(n, func(ctx context.Context, _ none) ([]backupjob.Damage, error) { return ownDamage(ctx, n), nil }))
+}
+
+// strangers looks for other clusters at the addresses that this node knows. Only the command does this, as with askDamage.
+func (c *cluster) strangers(ctx context.Context) (list []doctor.Stranger) {
+	clusters, copies := c.roster.Strangers(ctx, c.peers.IsDecommissioned)
+	for _, addr := range slices.Concat(clusters, copies) {
+		list = append(list, doctor.Stranger{Node: c.identity.Node, Addr: addr, Copy: slices.Contains(copies, addr)})
+	}
+	return list
 }
 
 // askDamage lets all nodes inspect the backups that they have written. Only the command does this, because the console asks too often.
@@ -165,7 +185,13 @@ func (n *Node) facts(parent context.Context, maxAge time.Duration) doctor.Facts 
 	if n.stage.Load() >= stageSQL {
 		f.UnreadableObjects = len(n.catalog.Snapshot().Unreadable())
 	}
+	var behind map[keys.NodeID]int
 	if n.ready.Load() && !n.CutOff() {
+		wg.Go(func() {
+			if s, at := n.lastSurvey.get(ctx, n, maxAge, n.admin.surveyReplicas); time.Since(at) < maxAge+factsTimeout {
+				behind = s.Behind()
+			}
+		})
 		wg.Go(func() {
 			if work, at := n.lastWork.get(ctx, n, maxAge, workReader{&n.cluster, &n.backups}.readWork); time.Since(at) < staleAge {
 				f.Work = work
@@ -182,6 +208,9 @@ func (n *Node) facts(parent context.Context, maxAge time.Duration) doctor.Facts 
 	wg.Wait()
 	if time.Since(began) >= vitalsTimeout {
 		f.Nodes = n.updateNodeFacts(parent, f.Nodes)
+	}
+	for i, node := range f.Nodes {
+		f.Nodes[i].Behind = behind[node.ID]
 	}
 	f.Now = time.Now()
 	return f
@@ -227,6 +256,7 @@ func (n *Node) nodeFacts() (nodes []doctor.Node) {
 		nodes = append(nodes, doctor.Node{
 			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent, Up: s.Up,
 			Impaired: n.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
+			Unfound:       n.roster.Unfound(s.Node),
 			DiskFailed:    n.farewells.has(s.Node, s.StartedMicros),
 			Stuck:         s.State == liveness.Decommissioning && n.cluster.checkDecommission(s.Store) != nil,
 			CapacityBytes: s.Load.CapacityBytes, AvailableBytes: s.Load.AvailableBytes, ReserveBytes: store.SpaceReserve(s.Load.CapacityBytes),
@@ -255,8 +285,8 @@ func (n *Node) askVitals(ctx context.Context, node *doctor.Node) {
 // calls that need no disk. The call may run twice.
 func callSick[Reply any](ctx context.Context, n *Node, to keys.NodeID, name string, req any) (Reply, error) {
 	reply, err := peer.Call[Reply](ctx, n.dialer.Call, to, name, req)
-	if addr, ok := n.registry.NodeAddr(to); ok && backupjob.IsA[*rpc.CallError](err) && !n.peers.IsDown(to) {
-		return peer.Call[Reply](ctx, n.dialer.CallAddr, addr, name, req)
+	if backupjob.IsA[*rpc.CallError](err) && !n.peers.IsDown(to) {
+		return peer.Call[Reply](ctx, n.dialer.CallSilent, to, name, req)
 	}
 	return reply, err
 }

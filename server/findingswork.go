@@ -109,7 +109,11 @@ func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {
 func (r workReader) readSlots(ctx context.Context, w *doctor.Work) error {
 	slots, err := r.sql.Slots(ctx)
 	for _, s := range slots {
-		w.Slots = append(w.Slots, doctor.Slot{Name: s.Name, Lost: s.Lost, Protected: s.Needed.Snapshot().Time()})
+		w.Slots = append(w.Slots, doctor.Slot{
+			Name: s.Name, Lost: s.Lost, Protected: s.Needed.Snapshot().Time(),
+			// A slot for the first copy of a table is not read until the copy has ended.
+			Subscribed: s.Plugin == "pgoutput" && !s.Temporary && !strings.Contains(s.Name, "_sync_"),
+		})
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/clock"
+	"github.com/spanlite/spanlite/server/roster"
 )
 
 // folder is the folder of a node's store.
@@ -135,7 +136,7 @@ func (f *folder) makePrivate() error {
 			f.log.Warn("other users of the machine can list the folder of the store; run chmod 700 on it", "folder", f.dir, "error", err)
 		}
 	}
-	for _, name := range []string{"state", "log", "snapshots", "temp", clock.ClockFile, ballastFile, restoringFile} {
+	for _, name := range []string{"state", "log", "snapshots", "temp", clock.ClockFile, roster.File, ballastFile, restoringFile} {
 		err := filepath.WalkDir(filepath.Join(f.dir, name), func(path string, e fs.DirEntry, err error) error {
 			if err != nil {
 				return err

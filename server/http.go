@@ -35,6 +35,7 @@ func newMux(pages map[string]http.Handler) http.Handler {
 func (n *Node) startPages() map[string]http.Handler {
 	return map[string]http.Handler{
 		"GET /health":       http.HandlerFunc(n.serveHealth),
+		"GET /may-stop":     http.HandlerFunc(n.serveMayStop),
 		"GET /debug/pprof/": n.forAdministrators(debugHandler()),
 		"/": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if pages := n.pages.Load(); pages != nil {
@@ -77,7 +78,7 @@ func (n *Node) isAdministrator(r *http.Request) bool {
 }
 
 // isOpen reports whether a path is open to all. Monitoring uses these paths.
-func isOpen(path string) bool { return path == "/health" || path == "/metrics" }
+func isOpen(path string) bool { return path == "/health" || path == "/may-stop" || path == "/metrics" }
 
 // ownPages protects the console from foreign web pages that a visitor's browser has open. It refuses requests from other sites.
 // If no certificate protects the console, it also refuses requests to a host name that is not known to be this node's. This
@@ -118,8 +119,8 @@ func secureHeaders(h http.Handler) http.Handler {
 	})
 }
 
-// serveHealth answers 200 if the node is ready, can write its audit log, can read range 1 and has a catalog lease. With
-// ?live=1, it answers 200 as soon as the process runs.
+// serveHealth answers 200 if the node is ready, can write its audit log, has a valid certificate, can read range 1 and has a
+// catalog lease. With ?live=1, it answers 200 as soon as the process runs.
 func (n *Node) serveHealth(w http.ResponseWriter, r *http.Request) {
 	if !r.URL.Query().Has("live") {
 		if err := n.health(r.Context()); err != nil {
@@ -148,6 +149,11 @@ func (n *Node) health(ctx context.Context) error {
 	}
 	if err := n.audit.Err(); err != nil {
 		return err
+	}
+	if n.certs != nil {
+		if err := n.certs.checkExpiry(); err != nil {
+			return err
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()

@@ -28,7 +28,7 @@ func (n *Node) changefeeds() *changefeed.Feeds {
 func (n *Node) newJobRunner() *job.Runner {
 	return job.NewRunner(job.Config{
 		Queue: n.schema.Queue, Cluster: n.ClusterID(), Live: n.seemsLive, Protection: liveness.LastingProtection,
-		Secrets: n.secrets.Load(), Logger: n.log,
+		Secrets: n.secrets.Load(), Logger: n.log, Recovered: n.identity.Cluster.SameFamily,
 	})
 }
 

@@ -1,18 +1,23 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/events"
-	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/server/roster"
 )
 
 const (
@@ -24,67 +29,143 @@ const (
 	joinLogPause = 5 * time.Second
 )
 
-// identify finds out the identity of this node. The engine has it if the node was part of a cluster before. Otherwise, the node
-// becomes the first one of a new cluster, if it has no join addresses or init was called. In all other cases, it joins the
-// cluster of a join address.
-func (n *Node) identify(ctx context.Context) error {
-	defer close(n.identified)
+// resume takes the identity from the engine, if it has one, and begins the start of this node. It comes before openClock, which
+// raises the mark of the store.
+func (n *Node) resume(ctx context.Context) error {
 	id, ok, err := n.engine.Identity()
-	switch {
-	case err != nil:
-		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
-	case ok:
-		n.identity = id
-		return nil
-	case len(n.cfg.Join) == 0:
-		return n.bootstrap()
-	}
-	return n.awaitCluster(ctx)
-}
-
-// bootstrap makes this node the first one of a new cluster.
-func (n *Node) bootstrap() error {
-	id, err := store.Bootstrap(n.engine, n.clock)
-	if err == nil {
-		err = n.engine.RaiseClusterVersion(n.cfg.MaxVersion)
-	}
 	if err != nil {
-		return fmt.Errorf("initialise the cluster: %w", err)
+		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
+	}
+	if !ok {
+		if n.cfg.Fork && len(n.cfg.Join) == 0 {
+			return fmt.Errorf("--fork: --store=%s is empty, and not a copy", n.folder.dir)
+		}
+		n.roster.SetEmpty()
+		return nil
 	}
 	n.identity = id
+	otherName := n.cfg.ClusterName != "" && n.cfg.ClusterName != id.ClusterName()
+	if otherName && !n.cfg.Fork {
+		return fmt.Errorf("--cluster-name=%s: --store=%s belongs to cluster %q; if it is a copy that shall become a new cluster, add --fork",
+			n.cfg.ClusterName, n.folder.dir, id.ClusterName())
+	}
+	return n.beginStart(ctx, otherName)
+}
+
+// beginStart calls roster.Roster.Begin.
+func (n *Node) beginStart(ctx context.Context, fork bool) error {
+	mark, err := clock.ReadMark(n.folder.fs, n.folder.dir)
+	if err != nil {
+		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
+	}
+	rec := n.record()
+	rec.StartedMicros = 0 // the clock is not checked yet, and heartbeats bring the time
+	return n.roster.Begin(ctx, roster.Self{Identity: n.identity, Record: rec, Mark: mark, Fork: fork})
+}
+
+// identify gives an identity to a node with an empty store. The node becomes the first one of a new cluster, if it has no join
+// addresses or init was called. Otherwise, it joins the cluster of the join addresses.
+func (n *Node) identify(ctx context.Context) error {
+	defer close(n.identified)
+	if n.identity.Node != 0 {
+		return nil
+	}
+	j := joiner{
+		cfg: &n.cfg, addrs: n.joinAddrs(), engine: n.engine, clock: n.clock, dialer: n.dialer, roster: n.roster, record: n.record,
+		initialise: n.initialise, log: n.loggers.Verbatim(),
+	}
+	if len(n.cfg.Join) > 0 {
+		n.waitFor("The node waits for a cluster to join, or for \"spanlite init\" to make one.")
+	}
+	a, err := j.run(ctx)
+	if err != nil {
+		return err
+	}
+	id := a.Identity
+	n.identity, n.admitted = id, a.Nodes
 	n.nameInLog(id.Node)
-	n.log.Info(fmt.Sprintf("%s has created a new cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster)
+	if a.through == "" {
+		n.log.Info(fmt.Sprintf("%s has created a new cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster, "name", id.ClusterName())
+	} else {
+		n.log.Info(fmt.Sprintf("%s has joined the cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster, "through", a.through)
+	}
+	return n.beginStart(ctx, false)
+}
+
+// watchMembership ends this node when the others refuse it, or have been recovered without it.
+func (n *Node) watchMembership(context.Context) error {
+	if n.listen == nil {
+		return nil
+	}
+	n.spawn(n.watchForRecovery)
+	n.spawn(func(ctx context.Context) {
+		if err := n.roster.Run(ctx, n.peers.IsDecommissioned); err != nil {
+			n.fatal(err)
+		}
+	})
 	return nil
 }
 
-// awaitCluster asks the join addresses until one of them belongs to a cluster, or until init makes this node the first one of a
-// new cluster. After init, it asks all addresses once more, so that init on two nodes does not create two clusters.
-func (n *Node) awaitCluster(ctx context.Context) error {
-	n.waitFor("The node waits for a cluster to join, or for \"spanlite init\" to make one.")
+// joiner stores an identity in an empty engine.
+type joiner struct {
+	cfg *Config
+	// addrs has the join addresses of other nodes.
+	addrs  []string
+	engine *storage.Engine
+	clock  *hlc.Clock
+	dialer *rpc.Dialer
+	roster *roster.Roster
+	record func() liveness.Record
+	// initialise is closed by 'spanlite init'.
+	initialise <-chan struct{}
+	log        *slog.Logger
+}
+
+// admission is the result of a joiner. through is the address of the node that has admitted this one, or "" in a new cluster.
+type admission struct {
+	store.JoinReply
+	through string
+}
+
+// bootstrap makes this node the first one of a new cluster.
+func (j *joiner) bootstrap() (*admission, error) {
+	id, err := store.Bootstrap(j.engine, j.clock, j.cfg.ClusterName)
+	if err == nil {
+		err = j.engine.RaiseClusterVersion(j.cfg.MaxVersion)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("initialise the cluster: %w", err)
+	}
+	return &admission{JoinReply: store.JoinReply{Identity: id}}, nil
+}
+
+// run asks the join addresses until one of them belongs to a cluster, or until init makes this node the first one of a new
+// cluster. After init, it asks all addresses once more, so that init on two nodes does not create two clusters.
+func (j *joiner) run(ctx context.Context) (*admission, error) {
 	var lastLog time.Time
 	var logged []string
 	for {
-		initialise := false
+		initialise := len(j.cfg.Join) == 0
 		select {
-		case <-n.initialise:
+		case <-j.initialise:
 			initialise = true
 		default:
 		}
-		joined, problems, err := n.tryJoin(ctx)
-		if joined || err != nil {
-			return err
+		a, problems, err := j.tryJoin(ctx)
+		if a != nil || err != nil {
+			return a, err
 		}
 		if initialise {
-			return n.bootstrap()
+			return j.bootstrap()
 		}
 		if lastLog.IsZero() || time.Since(lastLog) >= joinLogPause && !slices.Equal(problems, logged) {
 			lastLog, logged = time.Now(), problems
-			n.loggers.Verbatim().Info("this node waits for a cluster to join, or for 'spanlite init' to create one", "tried", problems)
+			j.log.Info("this node waits for a cluster to join, or for 'spanlite init' to create one", "tried", problems)
 		}
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
-		case <-n.initialise:
+			return nil, ctx.Err()
+		case <-j.initialise:
 		case <-time.After(joinInterval):
 		}
 	}
@@ -92,39 +173,62 @@ func (n *Node) awaitCluster(ctx context.Context) error {
 
 // tryJoin asks each join address once. problems says for each address why the node could not join there. err is set only if
 // further attempts are useless.
-func (n *Node) tryJoin(ctx context.Context) (joined bool, problems []string, err error) {
-	for _, addr := range n.joinAddrs() {
+func (j *joiner) tryJoin(ctx context.Context) (a *admission, problems []string, err error) {
+	answers := j.roster.Ask(ctx, j.addrs)
+	if err := checkOneCluster(answers, j.cfg.ClusterName); err != nil {
+		return nil, nil, err
+	}
+	for _, addr := range j.addrs {
+		if i := slices.IndexFunc(answers, func(a roster.Answer) bool { return a.Addr == addr }); i >= 0 && answers[i].Phase != roster.Started {
+			problems = append(problems, addr+" has no cluster yet")
+			continue
+		}
 		callCtx, cancel := context.WithTimeout(ctx, joinTimeout)
-		reply, err := n.dialer.Join(callCtx, addr, store.JoinRequest{Record: n.record(), Supported: n.cfg.MaxVersion})
+		reply, err := j.dialer.Join(callCtx, addr, store.JoinRequest{Record: j.record(), Name: j.cfg.ClusterName, Supported: j.cfg.MaxVersion})
 		cancel()
 		if ctx.Err() != nil {
-			return false, nil, ctx.Err()
+			return nil, nil, ctx.Err()
 		}
 		if err != nil {
 			problems = append(problems, describeJoinError(addr, err))
 			continue
 		}
-		if err := n.storeAdmission(reply); err != nil {
-			return false, nil, fmt.Errorf("--store=%s: %w", n.folder.dir, err)
+		if err := j.storeAdmission(reply); err != nil {
+			return nil, nil, fmt.Errorf("--store=%s: %w", j.cfg.StoreDir, err)
 		}
-		n.identity, n.admitted = reply.Identity, reply.Nodes
-		n.nameInLog(n.identity.Node)
-		n.log.Info(fmt.Sprintf("%s has joined the cluster", n.identity.Node), events.About(events.Node, nil), "cluster", n.identity.Cluster, "through", addr)
-		return true, nil, nil
+		return &admission{reply, addr}, nil, nil
 	}
-	return false, problems, nil
+	return nil, problems, nil
+}
+
+// checkOneCluster returns an error if the nodes at the join addresses belong to two clusters, or to one without the wanted name.
+func checkOneCluster(answers []roster.Answer, name string) error {
+	var first *roster.Answer
+	for _, a := range answers {
+		switch {
+		case a.Phase != roster.Started:
+		case name != "" && a.Identity.ClusterName() != name:
+			return fmt.Errorf("--cluster-name=%s: --join names another cluster: the node at %s belongs to %s", name, a.Addr, a.Cluster())
+		case first == nil:
+			first = &a
+		case first.Identity.Cluster.Family() != a.Identity.Cluster.Family():
+			return fmt.Errorf("--join names two clusters: the node at %s belongs to %s, and that at %s to %s; name the nodes of only one",
+				first.Addr, first.Cluster(), a.Addr, a.Cluster())
+		}
+	}
+	return nil
 }
 
 // storeAdmission writes the versions of the cluster and the identity of this node to the engine. The identity comes last, because
 // it marks the engine as complete.
-func (n *Node) storeAdmission(reply store.JoinReply) error {
-	if err := n.engine.RaiseFormat(reply.Format); err != nil {
+func (j *joiner) storeAdmission(reply store.JoinReply) error {
+	if err := j.engine.RaiseFormat(reply.Format); err != nil {
 		return err
 	}
-	if err := n.engine.RaiseClusterVersion(reply.Active); err != nil {
+	if err := j.engine.RaiseClusterVersion(reply.Active); err != nil {
 		return err
 	}
-	return n.engine.SetIdentity(reply.Identity)
+	return j.engine.SetIdentity(reply.Identity)
 }
 
 // describeJoinError says briefly why the node at addr did not accept this node.
@@ -156,29 +260,6 @@ func (n *Node) isSelf(addr string) bool {
 	return ok && listen.IP.IsLoopback() && isLoopback(host) && port == fmt.Sprint(listen.Port)
 }
 
-// adoptPeers adds the peers to the registry, except those that it already knows. The registry then has their addresses.
-func (n *Node) adoptPeers(peers []liveness.Record) {
-	for _, r := range peers {
-		if _, known := n.registry.Node(r.Node); !known && r.Node != n.identity.Node {
-			n.registry.Observe(&liveness.Gossip{Record: r})
-		}
-	}
-}
-
-// findPeers asks the join addresses for the nodes of the cluster. This is needed if the node was stopped after it had joined and
-// before it had stored the other nodes, or if all of them have new addresses.
-func (n *Node) findPeers(ctx context.Context) {
-	for _, addr := range n.joinAddrs() {
-		records, err := peer.CallWithin[[]liveness.Record](ctx, joinTimeout, n.dialer.CallAddr, addr, callNodeRecords, nil)
-		if err != nil {
-			n.log.Debug("join address does not answer", "address", addr, "error", err)
-			continue
-		}
-		n.adoptPeers(records)
-		return
-	}
-}
-
 // clusterAddrs returns the addresses of the other nodes from the stored records, because the registry is not open yet.
 func (n *Node) clusterAddrs() ([]string, error) {
 	id, ok, err := n.engine.Identity()
@@ -192,7 +273,7 @@ func (n *Node) clusterAddrs() ([]string, error) {
 	var addrs []string
 	for _, r := range saved {
 		if r.Node != id.Node && r.Addr != "" && r.State != liveness.Decommissioned {
-			addrs = append(addrs, r.Addr)
+			addrs = append(addrs, cmp.Or(n.roster.Member(r.Node).Addr, r.Addr))
 		}
 	}
 	if !ok {

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,6 +43,7 @@ import (
 	"github.com/spanlite/spanlite/server/login"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/server/retention"
+	"github.com/spanlite/spanlite/server/roster"
 	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/server/upgrade"
 	"github.com/spanlite/spanlite/server/wakeup"
@@ -124,9 +126,12 @@ type security struct {
 type network struct {
 	listen, sqlListen, httpListen net.Listener
 
-	grpc      *grpc.Server
-	service   *rpc.Service
-	dialer    *rpc.Dialer
+	grpc    *grpc.Server
+	service *rpc.Service
+	dialer  *rpc.Dialer
+	// stranger names no cluster in its calls, so the nodes of all clusters answer it.
+	stranger  *rpc.Dialer
+	roster    *roster.Roster
 	transport *transport.GRPC
 	wire      *pgwire.Server
 	http      *http.Server
@@ -229,7 +234,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 			err = cmp.Or(context.Cause(ctx), err)
 		}
 		n.cancel()
-		return nil, errors.Join(n.damaged(err), n.Stop())
+		return nil, errors.Join(n.withRemedy(err), n.Stop())
 	}
 	if limitsHistory {
 		n.spawn(func(ctx context.Context) {
@@ -258,9 +263,9 @@ func newNode(cfg Config) *Node {
 
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
-		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.openClock, n.identify, n.openTracer,
-		n.openStore, n.startWatcher, n.startRecoveryWatch, n.joinCluster, n.upgrader.Resume, n.openSQL, n.recordHistory, n.admitClients,
-		n.startJournal,
+		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.resume, n.openClock, n.identify,
+		n.openTracer, n.openStore, n.fork, n.startWatcher, n.watchMembership, n.joinCluster, n.upgrader.Resume, n.openSQL, n.recordHistory,
+		n.admitClients, n.startJournal,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -377,26 +382,18 @@ func (n *Node) serveRPC(context.Context) error {
 	}
 	n.memory = exec.NewPool(n.cfg.SQLMemoryBytes)
 	n.scans = exec.NewRemoteScans(n.cfg.registry(), n.memory, n.log)
-	n.service = rpc.NewService(rpc.ServiceConfig{Clock: n.clock, Codec: n.scans.Codec()})
+	n.stranger = anonymousDialer(n.cfg.Network, clientCreds)
+	n.roster = roster.New(roster.Config{FS: n.folder.fs, Dir: n.folder.dir, Join: n.joinAddrs(), Send: n.stranger.CallAddr, Met: n.cluster.met, Log: n.log})
+	n.service = rpc.NewService(rpc.ServiceConfig{Clock: n.clock, Ticket: n.roster.NodeTicket, Codec: n.scans.Codec()})
 	n.registerCalls()
 	n.transport = transport.NewGRPC(transport.GRPCConfig{
 		Clock: n.clock, Credentials: clientCreds, Dial: n.cfg.Network.Dial,
-		Resolve: func(id keys.StoreID) (string, bool) {
-			if n.registry == nil {
-				return "", false
-			}
-			return n.registry.StoreAddr(id)
-		},
+		Resolve: n.roster.StoreAddr, Ticket: n.roster.StoreTicket,
 	})
 	n.dialer = rpc.NewDialer(rpc.Config{
 		Clock: n.clock, Credentials: clientCreds, Dial: dialSocket(n.cfg.Network), Codec: n.scans.Codec(),
 		Identity: func() storage.Identity { return n.identity }, Silent: n.cluster.silent, Impaired: n.cluster.impaired, Nodes: n.cluster.otherNodes,
-		Resolve: func(id keys.NodeID) (string, bool) {
-			if n.registry == nil {
-				return "", false
-			}
-			return n.registry.NodeAddr(id)
-		},
+		Resolve: n.roster.NodeAddr, Ticket: n.roster.NodeTicket,
 	})
 	n.service.Handle(rpc.CallRelay, n.dialer.Relay)
 	n.grpc = grpc.NewServer(opts...)
@@ -437,13 +434,17 @@ func (n *Node) openClock(ctx context.Context) error {
 func (n *Node) openStore(context.Context) error {
 	var err error
 	n.registry, err = liveness.NewRegistry(liveness.Config{
-		Self: n.identity.Node, Clock: n.clock, Engine: n.engine, Changed: n.nodesChanged,
+		Self: n.identity.Node, Clock: n.clock, Engine: n.engine, Changed: n.nodesChanged, Heard: n.roster.Heard,
 	})
 	if err != nil {
 		return err
 	}
 	n.peers = peer.Set{Self: n.identity.Node, Registry: n.registry, Send: n.dialer.Call}
-	n.adoptPeers(n.admitted)
+	for _, r := range n.admitted { // the node that has admitted this one has just heard them
+		if r.Node != n.identity.Node {
+			n.registry.Observe(&liveness.Gossip{Record: r})
+		}
+	}
 	n.nodesChanged() // sets the clock's maximum offset before the store is opened
 	n.graph = locktable.NewGraph(locktable.GraphConfig{
 		Node: n.identity.Node, Prober: &n.prober, MaxLocks: int(memoryShare(8, 64<<20) / locktable.LockBytes),
@@ -469,7 +470,7 @@ func (n *Node) openStore(context.Context) error {
 	}
 	raft.SegmentSize = cmp.Or(n.cfg.LogSegmentBytes, raft.SegmentSize)
 	if n.listen != nil {
-		n.transport.Identify(n.identity.Store, n.identity.Cluster.String())
+		n.transport.Identify(n.identity.Store)
 		raft.Transport = n.transport
 	}
 	disk := n.cfg.disk
@@ -478,7 +479,7 @@ func (n *Node) openStore(context.Context) error {
 	}
 	n.retention.TTL, n.retention.Now = n.cfg.GCTTL, n.cfg.Time.Now
 	n.store, err = store.Open(store.Config{
-		Engine: n.engine, Clock: n.clock, Raft: raft, Registry: n.registry, Record: n.record(),
+		Engine: n.engine, Clock: n.clock, Raft: raft, Registry: n.registry, Record: n.record(), Mark: n.clockKeeper.Mark,
 		NewParticipant: participant.Factory(participant.Config{
 			Graph: n.graph, Sender: &n.sender, Coordinator: n.cluster.coordinatorState, FindLocks: n.lockFinder.Find,
 			Unordered: isCatalogKey, InOrder: catalog.InOrder,
@@ -507,6 +508,7 @@ func (n *Node) openStore(context.Context) error {
 	n.sender.s.Store(n.dist)
 	n.connectParts()
 	n.stage.Store(stageStore)
+	n.registry.Seed(n.roster.Records()) // from now on, cluster.met does this
 	n.service.SetStore(local)
 	return n.store.Start(store.Cluster{Sender: n.dist, Learn: n.dist.Learn, Peers: n.dialer})
 }
@@ -515,7 +517,7 @@ func (n *Node) openStore(context.Context) error {
 func (n *Node) connectParts() {
 	c := &n.cluster
 	c.identity, c.cfg, c.clock, c.journal, c.peers, c.dialer = n.identity, &n.cfg, n.clock, n.journal, &n.peers, n.dialer
-	c.wakeups = wakeup.New(&n.peers)
+	c.roster, c.wakeups = n.roster, wakeup.New(&n.peers)
 	n.witnesses = witnesses{peers: &n.peers, store: n.store, self: n.identity.Store, clock: n.clock}
 	n.upgrader = upgrade.Upgrader{
 		Release: release, Supported: n.cfg.MaxVersion, Engine: n.engine, Peers: &n.peers, Sender: n.dist, Log: n.log, Spawn: n.spawn,
@@ -580,8 +582,11 @@ func (n *Node) joinCluster(ctx context.Context) error {
 		if errors.Is(err, liveness.ErrDecommissioned) {
 			return err
 		}
-		n.log.Warn("this node cannot start until a majority of the nodes runs and is reachable; start the other nodes", "error", err)
-		n.findPeers(ctx)
+		remedy := "start the other nodes"
+		if slices.ContainsFunc(n.registry.Nodes(), n.roster.Unfound) {
+			remedy = "this node has a new address, so start the other nodes and name them in --join"
+		}
+		n.log.Warn("this node cannot start until a majority of the nodes runs and is reachable; "+remedy, "error", err)
 		if err := kv.Sleep(ctx, joinInterval); err != nil {
 			return err
 		}
@@ -669,6 +674,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	n.backups = backupjob.Service{
 		Cluster: n.ClusterID(), Release: release, Format: n.engine.Format, Clock: n.clock, Sender: n.dist, DB: catalogDB, Peers: &n.peers,
 		Ranges: n.cluster.backupRanges, Jobs: n.jobs, Schema: n.schema.Node, Rehearse: rehearse, Buckets: n.cfg.Buckets, Log: n.log,
+		Recovered: n.identity.Cluster.SameFamily,
 	}
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,
@@ -714,7 +720,7 @@ func (n *Node) spawn(f func(ctx context.Context)) {
 func (n *Node) fatal(err error) {
 	n.abortStart(err)
 	n.sayFarewell(err)
-	err = n.damaged(err)
+	err = n.withRemedy(err)
 	n.log.Error("this node ends because of an error; start it again when the cause is removed", events.About(events.Node, nil), "error", err)
 	if n.cfg.FlushLog != nil {
 		n.cfg.FlushLog() // the caller may panic next
@@ -739,6 +745,9 @@ func (n *Node) ID() uint32 { return uint32(n.identity.Node) }
 
 // ClusterID returns the id of the cluster.
 func (n *Node) ClusterID() string { return n.identity.Cluster.String() }
+
+// ClusterName returns the name of the cluster.
+func (n *Node) ClusterName() string { return n.identity.ClusterName() }
 
 // SQL returns the SQL layer, for embedding.
 func (n *Node) SQL() *sql.Server { return n.sql }

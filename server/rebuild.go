@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/server/roster"
 )
 
 // This file replaces a damaged store. Its replicas must not come back without a part of their state or log. Otherwise they could
@@ -111,7 +112,7 @@ func (c *AdminClient) Rebuild(ctx context.Context, node uint32, dir string) (asi
 	if err := fs.MkdirAll(aside, 0o700); err != nil {
 		return "", err
 	}
-	if err := writeJoinFile(fs, dir, reply.Join); err != nil {
+	if err := storage.ReplaceFile(fs, dir, joinFile, []byte(strings.Join(reply.Join, "\n"))); err != nil {
 		return "", err
 	}
 	for _, name := range names {
@@ -127,20 +128,12 @@ func (c *AdminClient) Rebuild(ctx context.Context, node uint32, dir string) (asi
 // asidePrefix is the prefix of folders with damaged files.
 const asidePrefix = "damaged-"
 
-func writeJoinFile(fs vfs.FS, dir string, addrs []string) error {
-	f, err := fs.Create(fs.PathJoin(dir, joinFile), vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write([]byte(strings.Join(addrs, "\n")))
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
-}
-
-// readJoinFile returns the addresses in joinFile, or nil if there is none.
+// readJoinFile returns the addresses in joinFile, or nil if there is none. They count only for the first start, because
+// they would make a copy of the store name the original cluster.
 func readJoinFile(fs vfs.FS, dir string) []string {
+	if _, err := fs.Stat(fs.PathJoin(dir, roster.File)); err == nil {
+		return nil
+	}
 	f, err := fs.Open(fs.PathJoin(dir, joinFile))
 	if err != nil {
 		return nil
@@ -150,9 +143,19 @@ func readJoinFile(fs vfs.FS, dir string) []string {
 	return strings.Fields(string(b))
 }
 
-// damaged adds an explanation to errors about damaged files: how to get the node's data from other nodes. It returns other errors
-// unchanged.
-func (n *Node) damaged(err error) error {
+// withRemedy adds the commands that help to an error about a damaged, copied or foreign store. It returns other errors unchanged.
+func (n *Node) withRemedy(err error) error {
+	if e, ok := errors.AsType[*roster.CopyError](err); ok {
+		err = fmt.Errorf("--store=%s: %w\nTo make copies a cluster of their own, start each of them with\n"+
+			"  spanlite start --fork --cluster-name=NAME --join=ADDRESSES_OF_ALL_COPIES ...", n.folder.dir, err)
+		if e.Witness != "" {
+			err = fmt.Errorf("%w\nIf the node has no newer store, get its data from the other nodes with\n  %s", err, n.rebuildCommand(e.Witness))
+		}
+		return err
+	}
+	if _, ok := errors.AsType[*roster.ForeignError](err); ok {
+		return fmt.Errorf("%w\nCorrect --join. If one of the two nodes has made a cluster by mistake, stop it and start it with an empty --store", err)
+	}
 	_, state := errors.AsType[*storage.CorruptionError](err)
 	_, log := errors.AsType[*raftgroup.CorruptionError](err)
 	if !state && !log || !n.folder.onDisk() {

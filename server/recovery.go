@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -23,7 +22,7 @@ import (
 // This file recovers a cluster whose ranges have lost their quorum for good. Such a cluster cannot coordinate anything, so the
 // administrator's client talks to each survivor. kv/store/DESIGN.md, "Recovery", describes the protocol.
 
-// ErrRestart means that the node must be stopped and started again, to carry out a recovery. It comes from Start or Node.Fatal.
+// ErrRestart means that the node must be stopped and started again, to carry out a recovery or a fork. It comes from Start or Node.Fatal.
 var ErrRestart = errors.New("the node restarts for a recovery")
 
 var errLost = errors.New("the other nodes were recovered without this node ('spanlite debug recover'), so its data is obsolete: " +
@@ -70,26 +69,16 @@ func (n *Node) handleSurvey(context.Context, none) (sv survey, err error) {
 	return sv, err
 }
 
-// startRecoveryWatch starts watchForRecovery, unless the node cannot have peers.
-func (n *Node) startRecoveryWatch(context.Context) error {
-	if n.listen != nil {
-		n.spawn(n.watchForRecovery)
-	}
-	return nil
-}
-
 // watchForRecovery ends this node if the others were recovered without it. Otherwise, lost nodes that come back together would have
 // a quorum of the old ranges, and serve obsolete data.
 func (n *Node) watchForRecovery(ctx context.Context) {
-	admin := n.Admin() // the survivors refuse calls with this node's cluster id
-	defer admin.Close()
 	for {
 		for _, s := range n.registry.Snapshot() {
 			if s.Alive || s.State == liveness.Decommissioned {
 				continue
 			}
-			last, err := peer.CallWithin[store.Recovery](ctx, peer.Timeout, admin.dialer.CallAddr, s.Addr, callRecoveryLast, none{})
-			if err == nil && slices.Contains(last.Plan.From, n.identity.Cluster) && slices.Contains(last.Plan.Lost, n.identity.Node) {
+			last, err := peer.CallWithin[store.Recovery](ctx, peer.Timeout, n.stranger.CallAddr, s.Addr, callRecoveryLast, none{})
+			if err == nil && last.Plan.Fork == nil && slices.Contains(last.Plan.From, n.identity.Cluster) && slices.Contains(last.Plan.Lost, n.identity.Node) {
 				n.end(errLost)
 				return
 			}
@@ -144,6 +133,9 @@ func (c *AdminClient) PlanRecovery(ctx context.Context, lost []keys.NodeID) (*Re
 		last, err := peer.Call[store.Recovery](ctx, c.dialer.CallAddr, r.survivors[node], callRecoveryLast, none{})
 		if err != nil {
 			return nil, c.describe(err)
+		}
+		if last.Plan.Fork != nil {
+			continue
 		}
 		if slices.ContainsFunc(surveys, func(o survey) bool { return slices.Contains(last.Plan.From, o.Identity.Cluster) }) {
 			r.plan, r.Resumed = &last.Plan, true
@@ -214,15 +206,20 @@ func newRecoveryPlan(survivors []recovery.Survivor, records map[keys.NodeID]live
 	if err != nil {
 		return nil, err
 	}
+	completePlan(plan, survivors, records, earlier)
+	plan.To = cluster.Successor()
+	return plan, nil
+}
+
+// completePlan sets the fields of a plan that package recovery leaves empty, except for To.
+func completePlan(plan *recovery.Plan, survivors []recovery.Survivor, records map[keys.NodeID]liveness.Record, earlier []storage.ClusterID) {
 	for _, id := range slices.Sorted(maps.Keys(records)) {
 		plan.LastNode, plan.LastStore = id, max(plan.LastStore, records[id].Store)
 		if !slices.ContainsFunc(survivors, func(s recovery.Survivor) bool { return s.Identity.Node == id }) {
 			plan.Lost = append(plan.Lost, id)
 		}
 	}
-	plan.From = append(earlier, cluster)
-	_, err = rand.Read(plan.To[:])
-	return plan, err
+	plan.From = append(earlier, survivors[0].Identity.Cluster)
 }
 
 func describeLosses(plan *recovery.Plan, surveys []survey) []Loss {

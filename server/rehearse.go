@@ -57,7 +57,8 @@ func rehearse(ctx context.Context, dir string, from *backup.Snapshot) (rows int6
 	}
 	checkSpace(0)
 	cfg := Config{
-		StoreDir: dir, ListenAddr: noSocket, SQLAddr: noSocket, CacheBytes: rehearsalCacheBytes, SQLMemoryBytes: rehearsalSQLBytes, PauseJobs: true,
+		StoreDir: dir, ListenAddr: noSocket, SQLAddr: noSocket, CacheBytes: rehearsalCacheBytes, SQLMemoryBytes: rehearsalSQLBytes,
+		Startup: Startup{PauseJobs: true},
 	}
 	from.TempDir = dir
 	if rows, err = Restore(ctx, cfg, from, checkSpace); err != nil {

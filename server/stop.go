@@ -158,6 +158,7 @@ func (n *Node) stop() error {
 	n.spawning.Unlock()
 	if n.dialer != nil {
 		add(n.dialer.Close())
+		add(n.stranger.Close())
 	}
 	if n.store != nil {
 		add(n.store.Close())
@@ -173,7 +174,7 @@ func (n *Node) stop() error {
 		n.tracer.Close()
 	}
 	if n.engine != nil {
-		if n.clock != nil && n.alone() {
+		if n.registry != nil && n.alone() {
 			// The clock bound also protects promises to other nodes that last until a timestamp, such as support. There are none,
 			// because this is the only node. Lower the clock bound, so that the next start need not wait until it has passed.
 			add(clock.WriteBound(n.folder.fs, n.folder.dir, n.clock.Peek()))

@@ -31,10 +31,6 @@ It reads all data, so give a large cluster a longer --timeout. For the state of 
 see 'spanlite doctor', which reads no data.`,
 		Args: noArgs,
 		RunE: a.action(func(ctx context.Context, c *server.AdminClient) error {
-			ranges, err := c.Ranges(ctx)
-			if err != nil {
-				return err
-			}
 			var failed []error
 			unreadable, err := c.Unreadable(ctx)
 			if err != nil {
@@ -43,17 +39,20 @@ see 'spanlite doctor', which reads no data.`,
 			for _, object := range unreadable {
 				failed = append(failed, fmt.Errorf("the definition of an object cannot be read: %s", object))
 			}
-			for _, r := range ranges {
-				bad, silent, err := c.Check(ctx, uint64(r.Range))
-				if err != nil {
-					failed = append(failed, fmt.Errorf("%s: %w", r.Range, err))
+			ranges := 0
+			if err := c.CheckRanges(ctx, func(r server.RangeCheck) {
+				ranges++
+				if r.Err != nil {
+					failed = append(failed, fmt.Errorf("%s: %w", r.Range, r.Err))
 				}
-				if len(bad) > 0 {
-					failed = append(failed, fmt.Errorf("%s: the replicas on stores %v differ from the others", r.Range, bad))
+				if len(r.Bad) > 0 {
+					failed = append(failed, fmt.Errorf("%s: the replicas on stores %v differ from the others", r.Range, r.Bad))
 				}
-				if len(silent) > 0 {
-					failed = append(failed, fmt.Errorf("%s: the replicas on stores %v were not compared: the stores do not answer", r.Range, silent))
+				if len(r.Silent) > 0 {
+					failed = append(failed, fmt.Errorf("%s: the replicas on stores %v were not compared: the stores do not answer", r.Range, r.Silent))
 				}
+			}); err != nil {
+				return errors.Join(append(failed, err)...)
 			}
 			verdict, err := c.Verify(ctx)
 			if err != nil {
@@ -65,7 +64,7 @@ see 'spanlite doctor', which reads no data.`,
 			if len(failed) > 0 {
 				return errors.Join(failed...)
 			}
-			fmt.Printf("the replicas of %d ranges agree, and all objects can be read\n", len(ranges))
+			fmt.Printf("the replicas of %d ranges agree, and all objects can be read\n", ranges)
 			fmt.Printf("the rows of all tables (%d) agree with their constraints and indexes\n", verdict.Tables)
 			return nil
 		}),

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -15,19 +16,19 @@ func newNode() *cobra.Command {
 	var a admin
 	cmd := group("node", "List nodes, drain them, and remove them from the cluster",
 		listing(&a, "status", "List the nodes", (*server.AdminClient).Nodes, nodeTable),
-		newNodeDrain(&a), newNodeDecommission(&a), newNodeRecommission(&a), newNodeRebuild(&a), newJoinToken(&a))
+		newNodeMayStop(&a), newNodeDrain(&a), newNodeDecommission(&a), newNodeRecommission(&a), newNodeRebuild(&a), newJoinToken(&a))
 	a.addFlags(cmd)
 	return cmd
 }
 
 func nodeTable(nodes []server.NodeInfo) *table {
-	t := &table{columns: []string{"node", "live", "state", "address", "sql", "locality", "ranges", "leases", "load", "used_bytes", "available_bytes", "started", "version"}}
+	t := &table{columns: []string{"node", "live", "state", "address", "sql", "locality", "ranges", "leases", "load", "used_bytes", "available_bytes", "start", "started", "version"}}
 	for _, n := range nodes {
 		t.rows = append(t.rows, []string{
 			n.Node.String(), strconv.FormatBool(n.Live), n.State, n.Addr, n.SQLAddr, n.Locality,
 			strconv.Itoa(int(n.Ranges)), strconv.Itoa(int(n.Leases)), strconv.FormatFloat(n.Load, 'f', 1, 64),
 			strconv.FormatInt(n.Used, 10), strconv.FormatInt(n.Available, 10),
-			n.Started.Local().Format(time.DateTime), n.Version,
+			strconv.FormatUint(n.Start, 10), n.Started.Local().Format(time.DateTime), n.Version,
 		})
 	}
 	return t
@@ -51,6 +52,51 @@ hour, and as long as that node runs.`,
 	}
 }
 
+// mayStopPoll is how often 'may-stop --wait' asks.
+const mayStopPoll = 500 * time.Millisecond
+
+func newNodeMayStop(a *admin) *cobra.Command {
+	var wait bool
+	cmd := &cobra.Command{
+		Use:   "may-stop [NODE]",
+		Short: "Ask whether a node may be stopped now",
+		Long: `Ask whether each range keeps a majority of current replicas without a node. Replicas on
+nodes that are down, drained or still catching up do not count. The exit code is 0 if the
+node may be stopped. Otherwise it is 1, and the command prints the reason. Without NODE it
+is the one at --host. The HTTP path /may-stop of a node gives the same answer.
+
+The command reserves nothing, so stop one node at a time. With --wait and without
+--timeout it waits for a day.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: a.nodeAction(24*time.Hour, func(ctx context.Context, c *server.AdminClient, node uint32) error {
+			for shown := ""; ; {
+				v, err := c.MayStop(ctx, node)
+				if err == nil && v.Obstacle == "" {
+					fmt.Printf("%s may be stopped\n", v.Node)
+					return nil
+				}
+				if err == nil {
+					err = fmt.Errorf("%s must not be stopped now: %s", v.Node, v.Obstacle)
+				}
+				if !wait {
+					return err
+				}
+				if err.Error() != shown && ctx.Err() == nil {
+					shown = err.Error()
+					fmt.Printf("waiting: %s\n", shown)
+				}
+				select {
+				case <-ctx.Done():
+					return fmt.Errorf("stopped waiting: %s", cmp.Or(shown, err.Error()))
+				case <-time.After(mayStopPoll):
+				}
+			}
+		}),
+	}
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the node may be stopped, also while --host does not answer")
+	return cmd
+}
+
 func newNodeDrain(a *admin) *cobra.Command {
 	return &cobra.Command{
 		Use:   "drain [NODE]",
@@ -58,8 +104,8 @@ func newNodeDrain(a *admin) *cobra.Command {
 		Long: `Take a node out of service. First /health fails, and the node waits for its --drain-wait.
 Then it refuses new clients, ends sessions after their transactions with 57P01, and
 transfers its leases to other nodes. The node keeps running; a restart brings it back.
-Without NODE it is the one at --host. The command is refused if ranges would be
-unavailable without the node. Without --timeout it waits for an hour.`,
+Without NODE it is the one at --host. The command is refused unless 'spanlite node
+may-stop' agrees. Without --timeout it waits for an hour.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: a.nodeAction(time.Hour, drain),
 	}

@@ -172,7 +172,7 @@ func (p *process) serve(ctx context.Context) error {
 func banner(node *server.Node, cfg server.Config) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", server.Version())
-	fmt.Fprintf(&b, "node:    n%d of cluster %s\n", node.ID(), node.ClusterID())
+	fmt.Fprintf(&b, "node:    n%d of cluster %s (%s)\n", node.ID(), node.ClusterID(), node.ClusterName())
 	fmt.Fprintf(&b, "store:   %s\n", cfg.StoreDir)
 	if cfg.LogFile != "" {
 		fmt.Fprintf(&b, "log:     %s\n", cfg.LogFile)

@@ -26,6 +26,9 @@ func newStart() *cobra.Command {
 it waits until the cluster is initialised ('spanlite init', once) or joins the
 cluster that the named nodes belong to.
 
+A copy of a store does not start beside its original. To make copies a cluster of their
+own, start each with --fork, a new --cluster-name, and a --join that names all copies.
+
 Each flag is also an environment variable and a key in the file of --config. The
 first of these forms counts:
 
@@ -68,6 +71,8 @@ func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&cfg.SQLAddr, "sql-addr", "127.0.0.1:"+server.DefaultSQLPort, "where SQL clients connect")
 	f.StringVar(&cfg.HTTPAddr, "http-addr", "127.0.0.1:"+server.DefaultHTTPPort, "where /health, /metrics and the console are; empty for none")
 	f.StringVar(&o.join, "join", "", "nodes of the cluster to join, HOST:PORT,...")
+	f.StringVar(&cfg.ClusterName, "cluster-name", "", "name of a new cluster; later, the node refuses a store or a --join of a cluster with another name")
+	f.BoolVar(&cfg.Fork, "fork", false, "make this copy of a store, and the copies at --join, a new cluster with the name --cluster-name")
 	f.StringVar(&o.joinToken, "join-token", "", "token from 'spanlite node join-token': fetch this node's certificate into --certs-dir, if it has none")
 	f.StringVar(&cfg.Locality, "locality", "", "where the node is: region=..,zone=..")
 	f.StringVar(&cfg.CertsDir, "certs-dir", "", "folder with ca.crt, node.crt, node.key")

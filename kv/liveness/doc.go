@@ -15,8 +15,8 @@
 //
 // # Starting without range 1
 //
-// A node that restarts must know its peers' addresses before it can read range 1, which may need those very peers to
-// have a quorum. The Registry therefore keeps a copy of all records in the node's own engine, as a store-local item.
+// A node that restarts must know its peers before it can read range 1, which may need those very peers to have a
+// quorum. The Registry therefore keeps a copy of all records in the node's own engine, as a store-local item.
 //
 // # Other system rows
 //

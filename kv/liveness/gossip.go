@@ -26,6 +26,8 @@ type Load struct {
 type Gossip struct {
 	Record Record
 	Load   Load
+	// Mark says how far the process has come (package server/roster).
+	Mark uint64
 	// FirstRange is the encoded descriptor of range 1, if the store knows it.
 	FirstRange []byte
 }
@@ -35,9 +37,9 @@ type Gossip struct {
 //	+--------+--------------+-------------+-----------+----------+-----------+-----------+
 //	| ver u8 | capacity u64 | avail u64   | used u64  | ranges u32 | leases u32 | qps f64 |
 //	+--------+--------------+-------------+-----------+----------+-----------+-----------+
-//	| cpu f64      | l0 u32 | record: u32 length, bytes | first range: u32 length, bytes  |
-//	+--------------+--------+---------------------------+---------------------------------+
-const gossipVersion = 1
+//	| cpu f64 | l0 u32 | mark u64 | record: u32 length, bytes | first range: the same     |
+//	+---------+--------+----------+---------------------------+---------------------------+
+const gossipVersion = 2
 
 // Encode appends the payload to dst.
 func (g *Gossip) Encode(dst []byte) []byte {
@@ -50,6 +52,7 @@ func (g *Gossip) Encode(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(g.Load.QPS))
 	dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(g.Load.CPU))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(g.Load.L0Sublevels))
+	dst = binary.LittleEndian.AppendUint64(dst, g.Mark)
 	rec := g.Record.Encode(nil)
 	dst = append(binary.LittleEndian.AppendUint32(dst, uint32(len(rec))), rec...)
 	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(g.FirstRange))), g.FirstRange...)
@@ -65,6 +68,7 @@ func (g *Gossip) Decode(src []byte) error {
 		QPS: math.Float64frombits(d.U64()), CPU: math.Float64frombits(d.U64()),
 		L0Sublevels: int32(d.U32()),
 	}}
+	g.Mark = d.U64()
 	rec := d.Bytes()
 	g.FirstRange = d.Bytes()
 	if err := d.Done(); err != nil {

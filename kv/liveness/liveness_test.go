@@ -141,7 +141,7 @@ func TestRegistry(t *testing.T) {
 
 	other := sample(2)
 	require.NoError(t, r.Register(ctx, db, other))
-	addr, ok := r.StoreAddr(12)
+	addr, ok := r.NodeAddr(2)
 	require.True(t, ok)
 	require.Equal(t, other.Addr, addr)
 
@@ -248,4 +248,27 @@ func TestAllocatePauses(t *testing.T) {
 		require.Error(t, err)
 		require.Less(t, u.sent, 200)
 	})
+}
+
+// lateRead runs a function after the rows were read, and before the reader gets them.
+type lateRead struct {
+	kv.Sender
+	meanwhile func()
+}
+
+func (l lateRead) Send(ctx context.Context, b *kv.Batch) error {
+	defer l.meanwhile()
+	return l.Sender.Send(ctx, b)
+}
+
+// TestRefreshKeepsNewNode lets a node join during a read of the records. Snapshots would miss its clock if it were forgotten.
+func TestRefreshKeepsNewNode(t *testing.T) {
+	r, err := NewRegistry(Config{Self: 1, Clock: hlc.NewClock(hlc.WallSource, 0)})
+	require.NoError(t, err)
+	db := &rows{m: map[string][]byte{}}
+	require.NoError(t, r.Register(t.Context(), db, sample(1)))
+	require.NoError(t, r.Refresh(t.Context(), lateRead{db, func() { r.Seed([]Record{sample(2)}) }}))
+	require.Equal(t, []keys.NodeID{2, 1}, r.Nodes())
+	require.NoError(t, r.Refresh(t.Context(), db))
+	require.Equal(t, []keys.NodeID{1}, r.Nodes())
 }

@@ -42,6 +42,8 @@ type Config struct {
 	RefreshInterval time.Duration
 	// Changed is called after records were added or changed. Only one goroutine at a time calls it. May be nil.
 	Changed func()
+	// Heard is called for each heartbeat, with its Gossip.Mark. May be nil.
+	Heard func(node keys.NodeID, mark uint64)
 }
 
 // Registry has the nodes of the cluster, as this node knows them. It is safe for concurrent use.
@@ -90,7 +92,7 @@ func NewRegistry(cfg Config) (*Registry, error) {
 		if err != nil {
 			return nil, err
 		}
-		r.merge(records, false)
+		r.merge(records, nil)
 	}
 	return r, nil
 }
@@ -133,7 +135,7 @@ func (r *Registry) Register(ctx context.Context, s kv.Sender, rec Record) error 
 	if err != nil {
 		return err
 	}
-	r.merge([]*Record{written}, false)
+	r.merge([]*Record{written}, nil)
 	return nil
 }
 
@@ -155,11 +157,11 @@ func (r *Registry) SetState(ctx context.Context, s kv.Sender, n keys.NodeID, st 
 	if err != nil {
 		return err
 	}
-	r.merge([]*Record{written}, false)
+	r.merge([]*Record{written}, nil)
 	return nil
 }
 
-// Seed adds the records that a new node receives when it joins the cluster. It does not change known records.
+// Seed adds the records of nodes that this one has found without range 1. It does not change known records.
 func (r *Registry) Seed(records []Record) {
 	v := r.view.Load()
 	var fresh []*Record
@@ -168,11 +170,12 @@ func (r *Registry) Seed(records []Record) {
 			fresh = append(fresh, &rec)
 		}
 	}
-	r.merge(fresh, false)
+	r.merge(fresh, nil)
 }
 
 // Refresh reads all records from range 1.
 func (r *Registry) Refresh(ctx context.Context, s kv.Sender) error {
+	before := r.view.Load()
 	var records []*Record
 	err := scanPrefix(ctx, s, nodePrefix, func(_ string, value []byte) error {
 		rec := new(Record)
@@ -185,7 +188,7 @@ func (r *Registry) Refresh(ctx context.Context, s kv.Sender) error {
 	if err != nil {
 		return fmt.Errorf("read node records: %w", err)
 	}
-	r.merge(records, true)
+	r.merge(records, before)
 	return nil
 }
 
@@ -212,14 +215,17 @@ func (r *Registry) Kick() {
 	}
 }
 
-// merge adds records to the view. complete says that the cluster has no other nodes.
-func (r *Registry) merge(records []*Record, complete bool) {
+// merge adds records to the view. If they are all rows of range 1, before is the view at the start of their read. Its other nodes
+// are removed. A node that was added during the read stays, because it may have joined after it.
+func (r *Registry) merge(records []*Record, before *view) {
 	r.updating.Lock()
 	defer r.updating.Unlock()
 	old := r.view.Load()
 	next := &view{nodes: make(map[keys.NodeID]*Record), stores: make(map[keys.StoreID]*Record)}
-	if !complete {
-		maps.Copy(next.nodes, old.nodes)
+	for n, rec := range old.nodes {
+		if before == nil || before.nodes[n] == nil {
+			next.nodes[n] = rec
+		}
 	}
 	for _, rec := range records {
 		next.nodes[rec.Node] = rec
@@ -307,6 +313,9 @@ func (r *Registry) Observe(g *Gossip) {
 	r.mu.Lock()
 	r.mu.seen[g.Record.Store] = Seen{Store: g.Record.Store, Load: g.Load, AtMicros: now}
 	r.mu.Unlock()
+	if r.cfg.Heard != nil {
+		r.cfg.Heard(g.Record.Node, g.Mark)
+	}
 	known := r.view.Load().nodes[g.Record.Node]
 	// The rows in range 1 are authoritative, but a new address is needed at once.
 	if known == nil || known.StartedMicros < g.Record.StartedMicros {
@@ -314,7 +323,7 @@ func (r *Registry) Observe(g *Gossip) {
 		if known != nil {
 			rec.State = known.State
 		}
-		r.merge([]*Record{&rec}, false)
+		r.merge([]*Record{&rec}, nil)
 		r.Kick()
 	}
 }
@@ -327,17 +336,9 @@ func (r *Registry) Node(n keys.NodeID) (Record, bool) {
 	return Record{}, false
 }
 
-// NodeAddr returns the address of a node, for kv/rpc.
+// NodeAddr returns the address in the record of a node.
 func (r *Registry) NodeAddr(n keys.NodeID) (string, bool) {
 	if rec := r.view.Load().nodes[n]; rec != nil {
-		return rec.Addr, true
-	}
-	return "", false
-}
-
-// StoreAddr returns the address of a store, for raftgroup/transport.
-func (r *Registry) StoreAddr(s keys.StoreID) (string, bool) {
-	if rec := r.view.Load().stores[s]; rec != nil {
 		return rec.Addr, true
 	}
 	return "", false

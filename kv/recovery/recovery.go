@@ -68,6 +68,15 @@ type Plan struct {
 	LastRange keys.RangeID `json:"last_range"`
 	LastNode  keys.NodeID  `json:"last_node"`
 	LastStore keys.StoreID `json:"last_store"`
+	// Fork is nil unless the survivors are copies, and the lost nodes continue without them.
+	Fork *Fork `json:"fork,omitempty"`
+}
+
+// Fork describes a new cluster that is made of copied stores.
+type Fork struct {
+	Name string `json:"name"`
+	// Tokens identify the processes that were surveyed. Other copies of the same stores must not carry out the plan.
+	Tokens []string `json:"tokens"`
 }
 
 // Overlaps reports whether one of the new ranges has a key of d.
@@ -86,8 +95,12 @@ type candidate struct {
 
 // NewPlan returns a plan with the fields Ranges and LastRange. Ranges is empty if all ranges have a quorum. survivors must not be
 // empty. NewPlan returns an error if system data has no surviving replica, or if a healthy range is in the middle of a change.
-func NewPlan(survivors []Survivor) (*Plan, error) {
-	p := new(Plan)
+func NewPlan(survivors []Survivor) (*Plan, error) { return NewFork(survivors, nil) }
+
+// NewFork is like NewPlan, but no range counts as healthy unless fork is nil. Copies can be from different moments, so a quorum of
+// them may lack entries that another one has applied.
+func NewFork(survivors []Survivor, fork *Fork) (*Plan, error) {
+	p := &Plan{Fork: fork}
 	var all []candidate
 	holders := make(map[keys.RangeID][]candidate)
 	var generation uint64
@@ -109,7 +122,7 @@ func NewPlan(survivors []Survivor) (*Plan, error) {
 		if len(taken) == 0 {
 			continue
 		}
-		if m := survivingMembers(&c.Desc, holders[c.Desc.RangeID]); c.Desc.HasQuorum(storesOf(m)) {
+		if m := survivingMembers(&c.Desc, holders[c.Desc.RangeID]); fork == nil && c.Desc.HasQuorum(storesOf(m)) {
 			members = append(members, m...)
 			continue
 		}

@@ -19,10 +19,10 @@ import (
 
 // conn is the connection to one node for one class, with its stream.
 type conn struct {
-	d    *Dialer
-	node keys.NodeID
-	addr string
-	cc   *grpc.ClientConn
+	d            *Dialer
+	node         keys.NodeID
+	addr, ticket string
+	cc           *grpc.ClientConn
 	// broken means that the connection must be replaced.
 	broken atomic.Bool
 
@@ -32,8 +32,10 @@ type conn struct {
 	openErr error
 }
 
-// usable reports whether c exists, leads to addr and is not broken.
-func (c *conn) usable(addr string) bool { return c != nil && c.addr == addr && !c.broken.Load() }
+// usable reports whether c exists, leads to a process and is not broken.
+func (c *conn) usable(addr, ticket string) bool {
+	return c != nil && c.addr == addr && c.ticket == ticket && !c.broken.Load()
+}
 
 func (c *conn) close(err error) {
 	c.broken.Store(true)
@@ -96,7 +98,7 @@ func (c *conn) openStream(ctx context.Context) (*clientStream, error) {
 var streamDesc = &grpc.StreamDesc{StreamName: "Batches", ServerStreams: true, ClientStreams: true}
 
 func (c *conn) open(done chan struct{}) {
-	ctx, cancel := context.WithCancel(outgoing(c.d.ctx, c.d.cfg.Identity(), c.node))
+	ctx, cancel := context.WithCancel(c.d.outgoing(c.d.ctx, c.node))
 	// The timeout applies only until the stream is open.
 	timer := time.AfterFunc(c.d.cfg.ConnectTimeout, cancel)
 	g, err := c.cc.NewStream(ctx, streamDesc, "/"+serviceName+"/Batches")

@@ -45,8 +45,11 @@ type Config struct {
 	Clock *hlc.Clock
 	// Identity returns the identity of this node. It is zero before the node has joined a cluster. Required.
 	Identity func() storage.Identity
-	// Resolve returns the address of a node (liveness.Registry.NodeAddr). Required.
+	// Resolve returns the address of a node. Required.
 	Resolve func(keys.NodeID) (addr string, ok bool)
+	// Ticket returns the text that this process shares with the present process of a node, or "" if there is none. It is required
+	// unless Resolve knows no node.
+	Ticket func(keys.NodeID) string
 	// Credentials secures the connections. If it is nil, they are not encrypted (loopback, --insecure).
 	Credentials credentials.TransportCredentials
 	// Codec encodes and decodes errors and row filters of higher layers.
@@ -166,21 +169,24 @@ func (d *Dialer) Close() error {
 	return nil
 }
 
-// conn returns the connection to a node. If the node's address has changed, it opens a new connection. It does not open one to a
+// conn returns the connection to a node. If the node's process has changed, it opens a new connection. It does not open one to a
 // silent node.
 func (d *Dialer) conn(node keys.NodeID, class Class) (*conn, error) {
 	addr, ok := d.cfg.Resolve(node)
 	if !ok {
+		if d.silent(node) {
+			return nil, errSilent
+		}
 		return nil, fmt.Errorf("rpc: the address of %s is not known", node)
 	}
-	k := connKey{node, class}
+	k, ticket := connKey{node, class}, d.cfg.Ticket(node)
 	d.mu.Lock()
 	c, closed := d.mu.conns[k], d.mu.closed
 	d.mu.Unlock()
 	switch {
 	case closed:
 		return nil, ErrClosed
-	case c.usable(addr):
+	case c.usable(addr, ticket):
 		return c, nil
 	case d.silent(node):
 		return nil, errSilent
@@ -191,7 +197,7 @@ func (d *Dialer) conn(node keys.NodeID, class Class) (*conn, error) {
 		return nil, ErrClosed
 	}
 	c = d.mu.conns[k]
-	if c.usable(addr) {
+	if c.usable(addr, ticket) {
 		return c, nil
 	}
 	if c != nil {
@@ -201,7 +207,7 @@ func (d *Dialer) conn(node keys.NodeID, class Class) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c = &conn{d: d, node: node, addr: addr, cc: cc}
+	c = &conn{d: d, node: node, addr: addr, ticket: ticket, cc: cc}
 	d.mu.conns[k] = c
 	return c, nil
 }
@@ -332,6 +338,16 @@ func (d *Dialer) CallAddr(ctx context.Context, addr, name string, payload []byte
 	return d.invoke(ctx, cc, 0, addr, name, payload)
 }
 
+// CallSilent is like Call, but also calls a node that counts as silent. It uses a separate connection.
+func (d *Dialer) CallSilent(ctx context.Context, node keys.NodeID, name string, payload []byte) ([]byte, error) {
+	addr, ok := d.cfg.Resolve(node)
+	if !ok {
+		return nil, &CallError{Target: node.String(), Cause: errSilent}
+	}
+	// The metadata keep another node at this address from answering.
+	return d.CallAddr(d.outgoing(ctx, node), addr, name, payload)
+}
+
 func (d *Dialer) invoke(ctx context.Context, cc *grpc.ClientConn, to keys.NodeID, target, name string, payload []byte) ([]byte, error) {
 	out, err := d.exchangeCall(ctx, cc, to, encodeCall(name, payload))
 	if err != nil {
@@ -351,7 +367,7 @@ func (d *Dialer) exchangeCall(ctx context.Context, cc *grpc.ClientConn, to keys.
 	var out message
 	ctx, done := d.attend(ctx, to)
 	defer done()
-	err := cc.Invoke(outgoing(ctx, d.cfg.Identity(), to), "/"+serviceName+"/Call", &message{encoded}, &out)
+	err := cc.Invoke(d.outgoing(ctx, to), "/"+serviceName+"/Call", &message{encoded}, &out)
 	switch {
 	case err == nil:
 	case ctx.Err() != nil:

@@ -43,5 +43,6 @@
 // # Admission
 //
 // Each stream and call names the cluster, the calling node, and the node that it wants to reach. A server with another identity
-// refuses it. TLS authenticates the nodes: Config.Credentials.
+// refuses it. A stream, and a call to a node, also need the ticket of the two processes (Config.Ticket).
+// TLS authenticates the nodes: Config.Credentials.
 package rpc

@@ -33,12 +33,12 @@ func TestRemoteClient(t *testing.T) {
 	eng, err := storage.Open(storage.Options{FS: fs, Dir: "state"})
 	require.NoError(t, err)
 	defer eng.Close()
-	id, err := store.Bootstrap(eng, clock)
+	id, err := store.Bootstrap(eng, clock, "")
 	require.NoError(t, err)
 
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	svc := NewService(ServiceConfig{Clock: clock})
+	svc := NewService(ServiceConfig{Clock: clock, Ticket: sameTicket})
 	g := grpc.NewServer(ServerOptions()...)
 	svc.Register(g)
 	served := make(chan struct{})
@@ -49,6 +49,7 @@ func TestRemoteClient(t *testing.T) {
 	d := NewDialer(Config{
 		Clock:    hlc.NewClock(hlc.WallSource, 0),
 		Identity: func() storage.Identity { return storage.Identity{} },
+		Ticket:   sameTicket,
 		Resolve:  func(keys.NodeID) (string, bool) { return lis.Addr().String(), true },
 	})
 	defer d.Close()

@@ -132,7 +132,7 @@ func newPair(t *testing.T, mutate ...func(*Config)) *pair {
 	p := &pair{addr: lis.Addr().String(), clock: clock, conns: &wires{thaw: make(chan struct{})}}
 	id := storage.Identity{Cluster: storage.ClusterID{1}, Node: 2, Store: 2}
 	p.echo = &echo{id: id, waiting: make(chan struct{}, 10), ended: make(chan error, 10)}
-	p.svc = NewService(ServiceConfig{Clock: clock})
+	p.svc = NewService(ServiceConfig{Clock: clock, Ticket: sameTicket})
 	p.svc.SetStore(p.echo)
 	g := grpc.NewServer(ServerOptions()...)
 	p.svc.Register(g)
@@ -141,6 +141,7 @@ func newPair(t *testing.T, mutate ...func(*Config)) *pair {
 	cfg := Config{
 		Clock:    hlc.NewClock(hlc.WallSource, 0),
 		Identity: func() storage.Identity { return storage.Identity{Cluster: id.Cluster, Node: 1, Store: 1} },
+		Ticket:   sameTicket,
 		Resolve:  func(n keys.NodeID) (string, bool) { return p.addr, n != 99 },
 		Options: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 			c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
@@ -165,6 +166,8 @@ func newPair(t *testing.T, mutate ...func(*Config)) *pair {
 	})
 	return p
 }
+
+func sameTicket(keys.NodeID) string { return "ticket" }
 
 func get(key string) *kv.Batch {
 	return &kv.Batch{Header: kv.Header{RangeID: 5}, Ops: []kv.Op{{Kind: kv.OpGet, Key: keys.Key(key)}}}

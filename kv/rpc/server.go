@@ -30,6 +30,8 @@ import (
 type ServiceConfig struct {
 	// Clock is the node's clock. Required.
 	Clock *hlc.Clock
+	// Ticket is like Config.Ticket. Required.
+	Ticket func(keys.NodeID) string
 	// Codec encodes and decodes row filters and errors of higher layers.
 	Codec kv.Codec
 	// MaxInFlight limits the requests of one stream that are executed at the same time. Further requests are refused. Default
@@ -167,10 +169,42 @@ const (
 	metaCluster = "spanlite-cluster" // hexadecimal; absent if the node wants to join
 	metaTo      = "spanlite-to"      // node id; absent if only the address is known
 	metaFrom    = "spanlite-from"    // node id
+	metaTicket  = "spanlite-ticket"  // absent if only the address is known
 )
 
-// admit refuses requests that are for another node or cluster.
+// caller is the process that has sent a request to a node.
+type caller struct {
+	node   keys.NodeID
+	ticket string
+}
+
+func callerOf(ctx context.Context) (c caller) {
+	if v := metadata.ValueFromIncomingContext(ctx, metaFrom); len(v) > 0 {
+		node, _ := strconv.ParseUint(v[0], 10, 32) // no node has the id 0
+		c.node = keys.NodeID(node)
+	}
+	if v := metadata.ValueFromIncomingContext(ctx, metaTicket); len(v) > 0 {
+		c.ticket = v[0]
+	}
+	return c
+}
+
+// checkTicket refuses a caller that is not the present process of its node.
+func (s *Service) checkTicket(c caller) error {
+	if c.ticket == "" || c.ticket != s.cfg.Ticket(c.node) {
+		return status.Errorf(codes.FailedPrecondition, "the caller is not the known process of %s", c.node)
+	}
+	return nil
+}
+
+// admit refuses requests that are for another node or cluster, or from an unknown process of a node.
 func (s *Service) admit(ctx context.Context, needStore bool) error {
+	md, _ := metadata.FromIncomingContext(ctx)
+	if len(md.Get(metaTo)) > 0 {
+		if err := s.checkTicket(callerOf(ctx)); err != nil {
+			return err
+		}
+	}
 	st := s.backend()
 	if st == nil {
 		if needStore {
@@ -178,7 +212,6 @@ func (s *Service) admit(ctx context.Context, needStore bool) error {
 		}
 		return nil
 	}
-	md, _ := metadata.FromIncomingContext(ctx)
 	id := st.Identity()
 	if v := md.Get(metaCluster); len(v) > 0 && v[0] != id.Cluster.String() {
 		return status.Errorf(codes.FailedPrecondition, "this node belongs to cluster %s, not %s", id.Cluster, v[0])
@@ -189,13 +222,13 @@ func (s *Service) admit(ctx context.Context, needStore bool) error {
 	return nil
 }
 
-func outgoing(ctx context.Context, id storage.Identity, to keys.NodeID) context.Context {
+func (d *Dialer) outgoing(ctx context.Context, to keys.NodeID) context.Context {
 	var kv []string
-	if id.Cluster != (storage.ClusterID{}) {
+	if id := d.cfg.Identity(); id.Cluster != (storage.ClusterID{}) {
 		kv = append(kv, metaCluster, id.Cluster.String(), metaFrom, strconv.FormatUint(uint64(id.Node), 10))
 	}
 	if to != 0 {
-		kv = append(kv, metaTo, strconv.FormatUint(uint64(to), 10))
+		kv = append(kv, metaTo, strconv.FormatUint(uint64(to), 10), metaTicket, d.cfg.Ticket(to))
 	}
 	return metadata.AppendToOutgoingContext(ctx, kv...)
 }
@@ -255,12 +288,15 @@ func (s *Service) batches(g grpc.ServerStream) error {
 	defer ss.dismiss()
 	defer cancel()
 	defer ss.w.fail(errors.New("rpc: stream ended"))
-	for {
+	for from := callerOf(g.Context()); ; {
 		var m message
 		if err := g.RecvMsg(&m); err != nil {
 			if errors.Is(err, io.EOF) {
 				return nil
 			}
+			return err
+		}
+		if err := s.checkTicket(from); err != nil {
 			return err
 		}
 		err := readFrame(m.b, s.forward, func(r record) error {

@@ -1,9 +1,12 @@
 package storage
 
 import (
+	"cmp"
+	"crypto/rand"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -17,22 +20,42 @@ type ClusterID [16]byte
 // String returns the id in hexadecimal.
 func (c ClusterID) String() string { return hex.EncodeToString(c[:]) }
 
+// familyAt is the offset of the family in a ClusterID.
+const familyAt = 8
+
+// Family returns the second half of the id in hexadecimal. A recovery keeps it, and a fork does not.
+func (c ClusterID) Family() string { return hex.EncodeToString(c[familyAt:]) }
+
+// Successor returns a new id of the same family.
+func (c ClusterID) Successor() ClusterID {
+	rand.Read(c[:familyAt]) // never fails
+	return c
+}
+
+// SameFamily reports whether the id with the text other has the family of c.
+func (c ClusterID) SameFamily(other string) bool { return strings.HasSuffix(other, c.Family()) }
+
 // Identity says to which cluster, node and store an engine belongs. It is written when the node is initialised or joins a
-// cluster. Only a recovery from a lost quorum changes it.
+// cluster. Only a recovery or a fork changes it.
 type Identity struct {
 	Cluster ClusterID
 	Node    keys.NodeID
 	Store   keys.StoreID
+	// Name is the name that an operator has given to the cluster. It may be empty.
+	Name string
 }
+
+// ClusterName returns Name, or else a name that is derived from the id of the cluster.
+func (i Identity) ClusterName() string { return cmp.Or(i.Name, "cluster-"+i.Cluster.Family()[:8]) }
 
 // String returns "cluster <id> n<node> s<store>".
 func (i Identity) String() string { return fmt.Sprintf("cluster %s %s %s", i.Cluster, i.Node, i.Store) }
 
 // This is the format of the identity record:
 //
-//	+------------+-------------------+--------------+---------------+
-//	| version u8 | cluster, 16 bytes | node u32, BE | store u32, BE |
-//	+------------+-------------------+--------------+---------------+
+//	+------------+-------------------+--------------+---------------+------+
+//	| version u8 | cluster, 16 bytes | node u32, BE | store u32, BE | name |
+//	+------------+-------------------+--------------+---------------+------+
 const (
 	identityVersion = 1
 	identityLen     = 1 + 16 + 4 + 4
@@ -43,16 +66,17 @@ var identityKey = keys.StoreLocal("identity")
 func (i Identity) encode() []byte {
 	b := append([]byte{identityVersion}, i.Cluster[:]...)
 	b = binary.BigEndian.AppendUint32(b, uint32(i.Node))
-	return binary.BigEndian.AppendUint32(b, uint32(i.Store))
+	return append(binary.BigEndian.AppendUint32(b, uint32(i.Store)), i.Name...)
 }
 
 func decodeIdentity(b []byte) (i Identity, err error) {
-	if len(b) != identityLen || b[0] != identityVersion {
+	if len(b) < identityLen || b[0] != identityVersion {
 		return i, fmt.Errorf("identity record %x", b)
 	}
 	copy(i.Cluster[:], b[1:])
 	i.Node = keys.NodeID(binary.BigEndian.Uint32(b[17:]))
 	i.Store = keys.StoreID(binary.BigEndian.Uint32(b[21:]))
+	i.Name = string(b[identityLen:])
 	return i, nil
 }
 

@@ -151,8 +151,17 @@ func (s *Store) Admin(ctx context.Context, req *AdminRequest) (*AdminReply, erro
 		reply.Versions, reply.Bytes, err = s.gc.reclaim(ctx, req.Range, h, req.Threshold)
 		return reply, err
 	case VerbCheck:
-		var err error
+		h, err := s.leader(req.Range)
+		if err != nil {
+			return nil, err
+		}
+		// The reply has the keys that were in the range during the whole comparison.
+		d := *h.r.Desc()
 		reply.Bad, reply.Silent, err = s.AdminCheck(ctx, req.Range)
+		if after := h.r.Desc(); after != nil && bytes.Compare(after.End, d.End) < 0 {
+			d = *after
+		}
+		reply.Ranges = []RangeInfo{{Desc: d, Store: s.id.Store}}
 		return reply, err
 	case VerbInfo:
 		if req.Range == 0 {

@@ -27,14 +27,14 @@ var ErrBootstrapped = errors.New("store: engine has an identity already")
 // Bootstrap makes an empty engine the first store of a new cluster, s1 on node n1. It creates range 1 with the range directory
 // and the allocators of ids, and range 2 with all other keys. Each has one replica. The result is durable when Bootstrap returns.
 // After a crash, Bootstrap can be called again.
-func Bootstrap(e *storage.Engine, clock *hlc.Clock) (storage.Identity, error) {
+func Bootstrap(e *storage.Engine, clock *hlc.Clock, name string) (storage.Identity, error) {
 	if _, ok, err := e.Identity(); err != nil || ok {
 		if err == nil {
 			err = ErrBootstrapped
 		}
 		return storage.Identity{}, err
 	}
-	id := storage.Identity{Node: firstNode, Store: firstStore}
+	id := storage.Identity{Node: firstNode, Store: firstStore, Name: name}
 	if _, err := rand.Read(id.Cluster[:]); err != nil {
 		return id, fmt.Errorf("choose a cluster id: %w", err)
 	}

@@ -47,6 +47,8 @@ type Config struct {
 	Registry *liveness.Registry
 	// Record is this node's own record, which it sends to others.
 	Record liveness.Record
+	// Mark returns liveness.Gossip.Mark for the next heartbeat. By default, it is 0.
+	Mark func() uint64
 
 	// RangeMaxBytes is the size in bytes above which a range splits. Default 512 MB.
 	RangeMaxBytes int64
@@ -115,6 +117,9 @@ type Events struct {
 }
 
 func (c Config) withDefaults() Config {
+	if c.Mark == nil {
+		c.Mark = func() uint64 { return 0 }
+	}
 	c.Replica.Pools = new(replica.Pools)
 	c.RangeMaxBytes = cmp.Or(c.RangeMaxBytes, 512<<20)
 	c.BalanceInterval = cmp.Or(c.BalanceInterval, time.Second)

@@ -16,6 +16,8 @@ type gossip struct {
 	heard   atomic.Pointer[kv.RangeDescriptor]
 	// dirty is true if the descriptor of range 1 has changed since the payload was encoded.
 	dirty atomic.Bool
+	// mark is the Gossip.Mark in the payload.
+	mark atomic.Uint64
 
 	// lastBatches and the following fields are the counters at the last refresh, to compute rates. Only pulse uses them.
 	lastBatches uint64
@@ -44,7 +46,8 @@ func (g *gossip) refresh(s *Store, m storage.Metrics) {
 
 func (g *gossip) encode(s *Store) []byte {
 	g.dirty.Store(false)
-	msg := liveness.Gossip{Record: s.cfg.Record}
+	msg := liveness.Gossip{Record: s.cfg.Record, Mark: s.cfg.Mark()}
+	g.mark.Store(msg.Mark)
 	if l := g.load.Load(); l != nil {
 		msg.Load = *l
 	}
@@ -61,7 +64,7 @@ func (s *Store) gossipPayload(keys.StoreID) []byte {
 	if s.cfg.Record.Node == 0 {
 		return nil
 	}
-	if p := s.gossip.payload.Load(); p != nil && !s.gossip.dirty.Load() {
+	if p := s.gossip.payload.Load(); p != nil && !s.gossip.dirty.Load() && s.gossip.mark.Load() == s.cfg.Mark() {
 		return *p
 	}
 	return s.gossip.encode(s)

@@ -1,10 +1,6 @@
 package store
 
 import (
-	"context"
-	"errors"
-	"fmt"
-
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -100,29 +96,15 @@ func (s *Store) CheckDecommission(id keys.StoreID) error {
 	return placement.CheckDecommission(s.cfg.Placement, s.stores(), policies, id)
 }
 
-// CheckStop returns an error if the cluster needs this store, because no other store can take its leases, or because ranges would
-// lose their majority without it.
-func (s *Store) CheckStop(ctx context.Context) error {
-	alive := make(map[keys.StoreID]bool)
-	takesLeases := false
-	for _, st := range s.stores() {
-		if st.Store != s.id.Store {
-			alive[st.Store] = st.Alive && st.State != liveness.Draining // a drained node is about to stop
-			takesLeases = takesLeases || st.Alive && st.State == liveness.Live
-		}
-	}
-	if !takesLeases {
-		return errors.New("all other nodes are down or drained, too: restart one first")
-	}
-	lost := 0
-	err := s.Directory(ctx, func(d *kv.RangeDescriptor) bool {
-		if _, here := d.Replica(s.id.Store); here && !d.HasQuorum(alive) {
-			lost++
+// Applied returns the applied index of each replica that has a state and has not failed.
+func (s *Store) Applied() map[keys.RangeID]uint64 {
+	applied := make(map[keys.RangeID]uint64)
+	s.table.each(func(id keys.RangeID, h *handle) bool {
+		if h.r.Initialized() && h.failed.Load() == nil {
+			index, _ := h.r.AppliedIndex()
+			applied[id] = uint64(index)
 		}
 		return true
 	})
-	if err == nil && lost > 0 {
-		err = fmt.Errorf("%d ranges would have no majority of replicas without it: restart the nodes that are down or drained, or add nodes, first", lost)
-	}
-	return err
+	return applied
 }

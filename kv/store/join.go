@@ -14,6 +14,8 @@ import (
 type JoinRequest struct {
 	// Record is the record of the new node. Its fields Node and Store are empty.
 	Record liveness.Record `json:"record"`
+	// Name is the name that the cluster must have. If it is empty, any cluster will do.
+	Name string `json:"name,omitempty"`
 	// Supported is the highest version that the node supports.
 	Supported clusterversion.Version `json:"supported"`
 }
@@ -36,6 +38,9 @@ func (s *Store) Admit(ctx context.Context, req *JoinRequest) (*JoinReply, error)
 	if err := req.checkFormat(s.cfg.Engine.Format()); err != nil {
 		return nil, err
 	}
+	if name := s.id.ClusterName(); req.Name != "" && req.Name != name {
+		return nil, fmt.Errorf("the cluster is %q, not %q", name, req.Name)
+	}
 	node, st, err := liveness.AllocateNode(ctx, c.Sender)
 	if err != nil {
 		return nil, err
@@ -46,7 +51,7 @@ func (s *Store) Admit(ctx context.Context, req *JoinRequest) (*JoinReply, error)
 		return nil, err
 	}
 	// An upgrade raises the format and then reads the records. So either it finds the new record, or this check finds the format.
-	reply := &JoinReply{Identity: storage.Identity{Cluster: s.id.Cluster, Node: rec.Node, Store: rec.Store}}
+	reply := &JoinReply{Identity: storage.Identity{Cluster: s.id.Cluster, Node: rec.Node, Store: rec.Store, Name: s.id.Name}}
 	reply.Active, reply.Format = s.cfg.Engine.ClusterVersion().Version(), s.cfg.Engine.Format()
 	if err := req.checkFormat(reply.Format); err != nil {
 		return nil, errors.Join(err, s.cfg.Registry.SetState(ctx, c.Sender, rec.Node, liveness.Decommissioned))

@@ -94,7 +94,11 @@ func (s *Store) StageRecovery(plan *recovery.Plan) error {
 	}
 	b := s.cfg.Engine.NewBatch()
 	defer b.Close()
-	b.PutIdentity(storage.Identity{Cluster: plan.To, Node: s.id.Node, Store: s.id.Store})
+	id := s.id
+	if id.Cluster = plan.To; plan.Fork != nil {
+		id.Name = plan.Fork.Name
+	}
+	b.PutIdentity(id)
 	return s.commitRecovery(b, plan, RecoveryStaged)
 }
 

@@ -118,7 +118,7 @@ func (c *cluster) add() *node {
 	n.clock = hlc.NewClock(hlc.WallSource, 0)
 	n.openEngine()
 	if len(c.nodes) == 1 {
-		id, err := Bootstrap(n.eng, n.clock)
+		id, err := Bootstrap(n.eng, n.clock, "")
 		require.NoError(c.t, err)
 		n.id = id
 	} else {
@@ -469,7 +469,7 @@ func (c *cluster) split(key keys.Key) (left, right *kv.RangeDescriptor) {
 func TestBootstrapAndRestart(t *testing.T) {
 	c := newCluster(t, 1)
 	n := c.nodes[0]
-	_, err := Bootstrap(n.eng, n.clock)
+	_, err := Bootstrap(n.eng, n.clock, "")
 	require.ErrorIs(t, err, ErrBootstrapped)
 	require.NoError(t, n.put(1, "one"))
 	require.NoError(t, covered(c.directory()))

@@ -36,8 +36,9 @@ type GRPCConfig struct {
 	Clock *hlc.Clock
 	// Resolve returns the address of a store. Required.
 	Resolve func(keys.StoreID) (addr string, ok bool)
-	// Cluster identifies the cluster. Streams from other clusters are refused.
-	Cluster string
+	// Ticket returns the text that this process shares with the present process of a store, or "" if there is none. Each stream
+	// carries it, and ends when it changes. So no other process or cluster can speak for the store. Required.
+	Ticket func(keys.StoreID) string
 	// Credentials secures the connections. If it is nil, they are not encrypted.
 	Credentials credentials.TransportCredentials
 	// Dial opens the network connections. If it is nil, gRPC uses TCP.
@@ -77,8 +78,8 @@ type GRPC struct {
 var _ Transport = (*GRPC)(nil)
 
 type grpcConn struct {
-	addr string
-	cc   *grpc.ClientConn
+	addr, ticket string
+	cc           *grpc.ClientConn
 }
 
 // peer is the queue for one store and class. A goroutine sends its contents (pump).
@@ -108,10 +109,8 @@ func NewGRPC(cfg GRPCConfig) *GRPC {
 	return t
 }
 
-// Identify sets the store and the cluster if they were not known to NewGRPC. It must be called before Start.
-func (t *GRPC) Identify(store keys.StoreID, cluster string) {
-	t.cfg.Store, t.cfg.Cluster = store, cluster
-}
+// Identify sets the store if it was not known to NewGRPC. It must be called before Start.
+func (t *GRPC) Identify(store keys.StoreID) { t.cfg.Store = store }
 
 // codecName is the gRPC content subtype for Raft messages. The codec does not change the bytes.
 const codecName = "spanlite-raft"
@@ -190,10 +189,12 @@ func (t *GRPC) Start(h Handler) error {
 
 // These are the metadata keys of each stream.
 const (
-	metaFrom    = "spanlite-from"
-	metaTo      = "spanlite-to"
-	metaCluster = "spanlite-cluster"
+	metaFrom   = "spanlite-from"
+	metaTo     = "spanlite-to"
+	metaTicket = "spanlite-ticket"
 )
+
+var errTicket = status.Error(codes.FailedPrecondition, "the sender is not the known process of its store")
 
 // admit checks the sender of an incoming stream.
 func (t *GRPC) admit(ctx context.Context) (keys.StoreID, *Handler, error) {
@@ -215,15 +216,15 @@ func (t *GRPC) admit(ctx context.Context) (keys.StoreID, *Handler, error) {
 	if to := one(metaTo); to != strconv.FormatUint(uint64(t.cfg.Store), 10) {
 		return 0, nil, status.Errorf(codes.FailedPrecondition, "this is store %d, not %s", t.cfg.Store, to)
 	}
-	if one(metaCluster) != t.cfg.Cluster {
-		return 0, nil, status.Error(codes.FailedPrecondition, "store of another cluster")
+	if ticket := one(metaTicket); ticket == "" || ticket != t.cfg.Ticket(keys.StoreID(from)) {
+		return 0, nil, errTicket
 	}
 	return keys.StoreID(from), h, nil
 }
 
 func (t *GRPC) outgoing(ctx context.Context, to keys.StoreID) context.Context {
 	return metadata.AppendToOutgoingContext(ctx, metaFrom, strconv.FormatUint(uint64(t.cfg.Store), 10),
-		metaTo, strconv.FormatUint(uint64(to), 10), metaCluster, t.cfg.Cluster)
+		metaTo, strconv.FormatUint(uint64(to), 10), metaTicket, t.cfg.Ticket(to))
 }
 
 // enter admits a stream and registers its handler, for which Close waits. The handler calls t.wg.Done at its end.
@@ -265,9 +266,10 @@ func (t *GRPC) frames(st grpc.ServerStream) error {
 // receiveFrames passes the frames of a stream to the handler until the stream ends.
 func (t *GRPC) receiveFrames(st grpc.ServerStream, from keys.StoreID, h *Handler) error {
 	heard := t.heardFrom(from)
-	class := numClasses // unknown before the first frame
+	ticket := metadata.ValueFromIncomingContext(st.Context(), metaTicket)[0] // admit has checked it
+	class := numClasses                                                      // unknown before the first frame
 	defer func() {
-		if class != numClasses && h.Disconnected != nil {
+		if class != numClasses && h.Disconnected != nil && ticket == t.cfg.Ticket(from) {
 			h.Disconnected(from, class)
 		}
 	}()
@@ -277,6 +279,9 @@ func (t *GRPC) receiveFrames(st grpc.ServerStream, from keys.StoreID, h *Handler
 			return nil
 		} else if err != nil {
 			return err
+		}
+		if ticket != t.cfg.Ticket(from) {
+			return errTicket
 		}
 		f, err := decodeFrame(b)
 		if err != nil || f.From != from || f.To != t.cfg.Store {
@@ -368,6 +373,7 @@ func (t *GRPC) pump(p *peer, to keys.StoreID, class Class) {
 	var retryAt time.Time
 	heard := t.heardFrom(to)
 	var openedAt time.Time
+	var ticket string
 	for {
 		select {
 		case <-p.signal:
@@ -384,6 +390,11 @@ func (t *GRPC) pump(p *peer, to keys.StoreID, class Class) {
 			continue
 		}
 		now := time.Now()
+		if present := t.cfg.Ticket(to); present != ticket {
+			// The store has a new process.
+			cancel()
+			st, ticket, retryAt = nil, present, time.Time{}
+		}
 		if st != nil && now.Sub(openedAt) > t.cfg.SilentAfter && now.UnixNano()-heard.Load() > int64(t.cfg.SilentAfter) {
 			// The store has been silent for too long. Try a new connection.
 			cancel()
@@ -472,9 +483,10 @@ func (t *GRPC) open(to keys.StoreID, class Class) (grpc.ClientStream, context.Ca
 	return st, cancel, nil
 }
 
-// conn returns the connection to a store for a class. If the store's address has changed, it opens a new connection.
+// conn returns the connection to a store for a class. If the store's process has changed, it opens a new connection.
 func (t *GRPC) conn(to keys.StoreID, class Class) (*grpc.ClientConn, error) {
 	key := queueKey{to, class}
+	ticket := t.cfg.Ticket(to)
 	addr, ok := t.cfg.Resolve(to)
 	if !ok {
 		return nil, ErrNoAddress
@@ -485,7 +497,7 @@ func (t *GRPC) conn(to keys.StoreID, class Class) (*grpc.ClientConn, error) {
 		return nil, ErrClosed
 	}
 	if c := t.conns[key]; c != nil {
-		if c.addr == addr {
+		if c.addr == addr && c.ticket == ticket {
 			return c.cc, nil
 		}
 		c.cc.Close()
@@ -508,7 +520,7 @@ func (t *GRPC) conn(to keys.StoreID, class Class) (*grpc.ClientConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.conns[key] = &grpcConn{addr: addr, cc: cc}
+	t.conns[key] = &grpcConn{addr: addr, ticket: ticket, cc: cc}
 	return cc, nil
 }
 

@@ -58,10 +58,14 @@ func (b *book) resolve(id keys.StoreID) (string, bool) {
 	return a, ok
 }
 
+func always(ticket string) func(keys.StoreID) string {
+	return func(keys.StoreID) string { return ticket }
+}
+
 func newEnd(t *testing.T, b *book, id keys.StoreID, cluster, addr string) *end {
 	t.Helper()
 	e := &end{t: t, clock: hlc.NewClock(hlc.WallSource, 0)}
-	e.g = NewGRPC(GRPCConfig{Store: id, Clock: e.clock, Resolve: b.resolve, Cluster: cluster})
+	e.g = NewGRPC(GRPCConfig{Store: id, Clock: e.clock, Resolve: b.resolve, Ticket: always(cluster)})
 	e.server = grpc.NewServer(grpc.MaxRecvMsgSize(2 * MaxMessageSize))
 	e.g.Register(e.server)
 	l, err := net.Listen("tcp", addr)
@@ -231,7 +235,7 @@ func TestGRPCRefusesStrangers(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			elsewhere := newBook()
 			elsewhere.addrs[test.to] = two.addr
-			g := NewGRPC(GRPCConfig{Store: 1, Clock: hlc.NewClock(hlc.WallSource, 0), Resolve: elsewhere.resolve, Cluster: test.cluster})
+			g := NewGRPC(GRPCConfig{Store: 1, Clock: hlc.NewClock(hlc.WallSource, 0), Resolve: elsewhere.resolve, Ticket: always(test.cluster)})
 			defer g.Close()
 			s, err := g.OpenStream(ctx, test.to)
 			if err == nil {
@@ -245,7 +249,7 @@ func TestGRPCRefusesStrangers(t *testing.T) {
 	cc, err := grpc.NewClient("passthrough:///"+two.addr, grpc.WithTransportCredentials(NewGRPC(GRPCConfig{}).cfg.Credentials))
 	require.NoError(t, err)
 	defer cc.Close()
-	st, err := cc.NewStream(metadata.AppendToOutgoingContext(ctx, metaTo, "2", metaCluster, "c"), &framesStream, framesMethod, grpc.CallContentSubtype(codecName))
+	st, err := cc.NewStream(metadata.AppendToOutgoingContext(ctx, metaTo, "2", metaTicket, "c"), &framesStream, framesMethod, grpc.CallContentSubtype(codecName))
 	require.NoError(t, err)
 	var buf []byte
 	require.Equal(t, codes.InvalidArgument, status.Code(st.RecvMsg(&buf)))

@@ -24,7 +24,7 @@ func TestSilentPeerTakesBoundedMemory(t *testing.T) {
 	defer l.Close()
 	const limit = 64 << 10
 	tr := NewGRPC(GRPCConfig{
-		Store: 1, Clock: hlc.NewClock(hlc.WallSource, 0), QueueBytes: limit,
+		Store: 1, Clock: hlc.NewClock(hlc.WallSource, 0), QueueBytes: limit, Ticket: always("c"),
 		Resolve: func(keys.StoreID) (string, bool) { return l.Addr().String(), true },
 	})
 	require.NoError(t, tr.Start(Handler{}))

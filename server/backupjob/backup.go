@@ -36,6 +36,8 @@ const (
 type Service struct {
 	// Cluster is the id of the cluster, and Release names the program.
 	Cluster, Release string
+	// Recovered reports whether another id is that of this cluster before a recovery.
+	Recovered func(cluster string) bool
 	// Format returns the format of the node's store.
 	Format func() clusterversion.Version
 	Clock  *hlc.Clock

@@ -426,7 +426,10 @@ func (b *Service) runSchedule(ctx context.Context, run *job.Run) error {
 		return backupError(err)
 	}
 	defer s.loc.Close()
-	if s.loc.Cluster() != b.Cluster {
+	if owner := s.loc.Cluster(); owner != b.Cluster {
+		if !b.Recovered(owner) {
+			return backupError(s.loc.BelongsTo(b.Cluster)) // the original of a fork still writes there
+		}
 		if progress, err = s.adopt(ctx); err != nil {
 			return backupError(err)
 		}

@@ -20,10 +20,11 @@ import (
 
 // Open starts the clock above all timestamps that the node has used before. The caller must then run KeepBound.
 func (k *Keeper) Open(ctx context.Context) error {
-	bound, err := readClockBound(k.FS, k.Dir)
+	bound, mark, err := readClockFile(k.FS, k.Dir)
 	if err != nil {
 		return fmt.Errorf("--store=%s: %w", k.Dir, err)
 	}
+	k.mark.Store(mark)
 	if err := k.compareClock(ctx, bound); err != nil {
 		return err
 	}
@@ -47,8 +48,13 @@ func (k *Keeper) Open(ctx context.Context) error {
 	return nil
 }
 
-// ClockFile is the file with an upper bound of all timestamps that this node has issued. It has eight bytes, little-endian. After
-// a restart, the clock starts above the bound, even if the machine's clock was set back.
+// ClockFile is the file with an upper bound of all timestamps that this node has issued. After a restart, the clock starts above
+// the bound, even if the machine's clock was set back. The mark counts how often the bound was raised, so it shows that a store has
+// gone back in time (package roster). Both are little-endian. A file without a mark has the mark 0.
+//
+//	+-----------+----------+
+//	| bound u64 | mark u64 |
+//	+-----------+----------+
 const ClockFile = "clock-bound"
 
 // Every boundEvery, the node stores a bound that is boundAhead in the future. Both times are short, because a restart after a
@@ -76,41 +82,45 @@ func (k *Keeper) passClockBound(ctx context.Context, bound hlc.Timestamp) error 
 	return nil
 }
 
-// readClockBound returns the stored bound, or zero if there is none.
-func readClockBound(fs vfs.FS, dir string) (hlc.Timestamp, error) {
+// readClockFile returns the contents of ClockFile, or zeros if there is none.
+func readClockFile(fs vfs.FS, dir string) (bound hlc.Timestamp, mark uint64, err error) {
 	f, err := fs.Open(fs.PathJoin(dir, ClockFile))
 	if err != nil {
-		return 0, nil // a new store
+		return 0, 0, nil // a new store
 	}
 	defer f.Close()
 	b, err := io.ReadAll(f)
-	if err != nil {
-		return 0, err
+	switch {
+	case err != nil:
+		return 0, 0, err
+	case len(b) == 16:
+		mark = binary.LittleEndian.Uint64(b[8:])
+	case len(b) != 8:
+		return 0, 0, fmt.Errorf("%s is damaged: %d bytes", ClockFile, len(b))
 	}
-	if len(b) != 8 {
-		return 0, fmt.Errorf("%s is damaged: %d bytes", ClockFile, len(b))
-	}
-	return hlc.Timestamp(binary.LittleEndian.Uint64(b)), nil
+	return hlc.Timestamp(binary.LittleEndian.Uint64(b)), mark, nil
 }
 
-// WriteBound stores a bound durably.
+func encodeClockFile(bound hlc.Timestamp, mark uint64) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(bound)), mark)
+}
+
+// ReadMark returns the stored mark.
+func ReadMark(fs vfs.FS, dir string) (uint64, error) {
+	_, mark, err := readClockFile(fs, dir)
+	return mark, err
+}
+
+// Mark returns the last mark that is durable.
+func (k *Keeper) Mark() uint64 { return k.mark.Load() }
+
+// WriteBound stores a bound durably. It keeps the mark.
 func WriteBound(fs vfs.FS, dir string, ts hlc.Timestamp) error {
-	tmp := fs.PathJoin(dir, ClockFile+".tmp")
-	f, err := fs.Create(tmp, vfs.WriteCategoryUnspecified)
+	mark, err := ReadMark(fs, dir)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(binary.LittleEndian.AppendUint64(nil, uint64(ts)))
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := fs.Rename(tmp, fs.PathJoin(dir, ClockFile)); err != nil {
-		return err
-	}
-	return storage.SyncDir(fs, dir)
+	return storage.ReplaceFile(fs, dir, ClockFile, encodeClockFile(ts, mark))
 }
 
 // raiseClockBound stores a bound that is boundAhead in the future. It overwrites the open file f, which costs much less than a new
@@ -118,14 +128,15 @@ func WriteBound(fs vfs.FS, dir string, ts hlc.Timestamp) error {
 func (k *Keeper) raiseClockBound(f vfs.File) error {
 	k.DiskWatch.Begin(time.Now())
 	defer func() { k.DiskWatch.End(time.Now()) }()
-	bound := k.Clock.Peek().Add(boundAhead)
-	if _, err := f.WriteAt(binary.LittleEndian.AppendUint64(nil, uint64(bound)), 0); err != nil {
+	bound, mark := k.Clock.Peek().Add(boundAhead), k.mark.Load()+1
+	if _, err := f.WriteAt(encodeClockFile(bound, mark), 0); err != nil {
 		return err
 	}
 	if err := f.SyncData(); err != nil {
 		return err
 	}
 	k.Clock.SetBound(bound)
+	k.mark.Store(mark)
 	return nil
 }
 

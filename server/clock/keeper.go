@@ -5,6 +5,7 @@ package clock
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -48,6 +49,8 @@ type Keeper struct {
 	RebuildCommand func(addr string) string
 
 	bound vfs.File
+	// mark is the last mark that is durable.
+	mark atomic.Uint64
 }
 
 // Service is the work that a node must give up while its clock is wrong.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,8 @@ type rangeStory struct {
 	// lackingSince is the time since which ranges have lacked replicas, and lackingLooks the number of looks that have seen this.
 	lackingSince time.Time
 	lackingLooks int
+	// toldBehind is true if replicas that catch up were reported.
+	toldBehind bool
 	// due is the time of the next census, or zero if none is needed.
 	due time.Time
 }
@@ -78,10 +81,15 @@ func (w *Watcher) lookAtRanges(ctx context.Context, all []liveness.Status, nodes
 		return // the quorum is lost, but not all silent nodes have been reported yet
 	}
 	if c.lacking() == 0 {
+		if w.told.lacking() > 0 && !w.caughtUp(ctx) {
+			w.due = time.Now().Add(time.Duration(c.total) * time.Second / rangesPerSecond)
+			return
+		}
 		w.reportWhole(c)
 		w.rangeStory = rangeStory{}
 		return
 	}
+	w.toldBehind = false
 	w.lackingLooks++
 	if w.lackingLooks == 1 {
 		w.lackingSince = w.firstSilence(func(*node) bool { return true })
@@ -96,6 +104,24 @@ func (w *Watcher) lookAtRanges(ctx context.Context, all []liveness.Status, nodes
 		w.reportLacking(c)
 		w.told, w.toldAt = c, time.Now()
 	}
+}
+
+// caughtUp reports whether all replicas are current. Otherwise, it says once which nodes are behind.
+func (w *Watcher) caughtUp(ctx context.Context) bool {
+	behind, err := w.cfg.Behind(ctx)
+	if err != nil || len(behind) == 0 {
+		return err == nil
+	}
+	if !w.toldBehind {
+		w.toldBehind = true
+		var parts []string
+		for _, n := range slices.Sorted(maps.Keys(behind)) {
+			parts = append(parts, fmt.Sprintf("%s in %s", n, ranges(behind[n])))
+		}
+		w.Logger(0).Info("replicas are still catching up, on "+strings.Join(parts, " and on ")+": ask 'spanlite node may-stop' before you stop a node",
+			events.About(events.Redundancy, "cluster"))
+	}
+	return false
 }
 
 // count counts ranges. A node counts as alive until it is reported as silent, so that the lines about nodes and ranges agree.
@@ -162,8 +188,11 @@ func (w *Watcher) reportLacking(c census) {
 	parts := []string{"all data are still available"}
 	if c.unavailable > 0 {
 		level = slog.LevelError
-		parts[0] = fmt.Sprintf("%s UNAVAILABLE, because this node reaches no majority of the replicas: start %s again or repair the network; "+
-			"if the nodes are lost for good, see 'spanlite debug recover'", plural(c.unavailable, "range is", "ranges are"), c.silent)
+		action := "start " + c.silent + " again or repair the network; if the nodes are lost for good, see 'spanlite debug recover'"
+		if slices.ContainsFunc(slices.Collect(maps.Keys(w.nodes)), w.cfg.Unfound) {
+			action = "this node has a new address, so name the present addresses of " + c.silent + " in --join"
+		}
+		parts[0] = fmt.Sprintf("%s UNAVAILABLE, because this node reaches no majority of the replicas: %s", plural(c.unavailable, "range is", "ranges are"), action)
 	}
 	if c.repairing > 0 {
 		parts = append(parts, fmt.Sprintf("the repair of %s is running", ranges(c.repairing)))

@@ -49,6 +49,10 @@ type Config struct {
 	// Ranges returns the descriptors of all ranges. If the range directory has no quorum, it returns those that have a replica on
 	// this node, and local is true.
 	Ranges func(context.Context) (list []*kv.RangeDescriptor, local bool, err error)
+	// Behind counts the replicas of each node that are still catching up.
+	Behind func(context.Context) (map[keys.NodeID]int, error)
+	// Unfound reports whether this node has a new address, and has not found another node since.
+	Unfound func(keys.NodeID) bool
 	// Policies returns the placement policies, or nil if they are unknown.
 	Policies  func() *placement.Policies
 	Placement placement.Config

@@ -28,6 +28,7 @@ type model struct {
 	killed   map[keys.NodeID]time.Time
 	ranges   []*kv.RangeDescriptor
 	censuses int
+	behind   map[keys.NodeID]int
 	// impaired and diskFailed are nodes, or 0.
 	impaired, diskFailed keys.NodeID
 	lines                []string
@@ -95,6 +96,12 @@ func watch(t *testing.T, nodes int, ranges ...*kv.RangeDescriptor) *model {
 		Ready:      func() bool { return true },
 		Impaired:   func(s keys.StoreID) bool { return m.is(&m.impaired, keys.NodeID(s)) },
 		DiskFailed: func(n keys.NodeID, _ int64) bool { return m.is(&m.diskFailed, n) },
+		Unfound:    func(keys.NodeID) bool { return false },
+		Behind: func(context.Context) (map[keys.NodeID]int, error) {
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			return m.behind, nil
+		},
 		Ranges: func(context.Context) ([]*kv.RangeDescriptor, bool, error) {
 			m.mu.Lock()
 			defer m.mu.Unlock()
@@ -190,5 +197,18 @@ func TestTally(t *testing.T) {
 		lines := m.after(0, func() {})
 		require.Len(t, lines, 4)
 		require.Contains(t, lines[3], "ranges, moved 1 replica since")
+	})
+}
+
+// TestReturnedNodeIsBehind checks that the ranges do not count as whole until the node has caught up.
+func TestReturnedNodeIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := watch(t, 3, rangeOn(1, 2, 3))
+		m.after(20*time.Second, func() { m.killed[3] = time.Now() })
+		require.Equal(t, []string{
+			"INFO n3 is back after 22s: its replicas catch up",
+			"INFO replicas are still catching up, on n3 in 1 range: ask 'spanlite node may-stop' before you stop a node",
+		}, m.after(time.Minute, func() { clear(m.killed); m.behind = map[keys.NodeID]int{3: 1} }))
+		require.Equal(t, []string{"INFO no range is under-replicated any more, after 1m21s"}, m.after(time.Minute, func() { m.behind = nil }))
 	})
 }

@@ -64,8 +64,9 @@ type Finding struct {
 // checks has all checks. Findings of equal severity keep this order, and the first one is the headline of the console. So causes come
 // before their effects, and present problems before past ones.
 var checks = []func(*exam){
-	checkQuorum, checkDownNodes, checkDisks, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
-	checkDecommissions, checkLostRedundancy, checkReplication, checkCPU, checkPlacement, checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
+	checkStrangers, checkQuorum, checkDownNodes, checkDisks, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
+	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkCPU, checkPlacement,
+	checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
 	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
 	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule,
 }

@@ -22,7 +22,7 @@ func healthy(nodes int) Facts {
 	for id := range NodeID(nodes) {
 		f.Voters = append(f.Voters, id+1)
 		f.Nodes = append(f.Nodes, Node{
-			ID: id + 1, Addr: "10.0.0.1:7433", Release: "0.4.0", State: Live, Replicas: 5, Clock: &Clock{},
+			ID: id + 1, Addr: fmt.Sprintf("10.0.0.%d:7433", id+1), Release: "0.4.0", State: Live, Replicas: 5, Clock: &Clock{},
 			CapacityBytes: 100 << 30, AvailableBytes: 50 << 30, ReserveBytes: 256 << 20,
 			Vitals: &Vitals{MaxConnections: 100, Unprotected: []string{"127.0.0.1:7433"}, SharedFlags: map[string]string{"gc-ttl": "4h"}},
 		})
@@ -70,6 +70,12 @@ func TestExamine(t *testing.T) {
 		{"dead node", 3, func(f *Facts) { f.kill(3); f.n(1).Vitals.UnderReplicated.Ranges = 1 },
 			`warning node-down 3: n3 has been down for 12 seconds.
 			warning ranges-under-replicated 0: 1 range has too few replicas, so another failure can stop statements.`},
+		{"lost store", 4, func(f *Facts) { f.kill(3); f.n(4).Addr = f.n(3).Addr },
+			"warning store-lost 3: n3 has lost its store: the new node n4 runs at its address."},
+		{"node that is behind", 3, func(f *Facts) { f.n(3).Behind = 2 },
+			"warning replicas-behind 3: n3 is still catching up in 2 ranges, so the stop of another node can pause writes."},
+		{"other cluster", 3, func(f *Facts) { f.Strangers = []Stranger{{1, "a:1", false}, {2, "a:1", false}} },
+			"critical other-cluster 1: n1 expects a node of its cluster at a:1, but that node belongs to another cluster and serves other data."},
 		{"decommissioned node", 4, func(f *Facts) { f.kill(4); f.n(4).State, f.n(4).Release = Decommissioned, "0.3.0" }, ""},
 		{"no quorum", 3, func(f *Facts) { f.kill(2, 3); f.Work, f.n(1).Vitals.Unavailable = nil, 5 },
 			`critical no-quorum 0: The cluster has no quorum and cannot run statements, because n2 and n3 do not answer.
@@ -210,14 +216,19 @@ func TestExamine(t *testing.T) {
 			"notice cpu-wait 1: n1 waits for a processor for 97 % of the time in which it has work, so its statements are slow."},
 		{"starved", 1, func(f *Facts) { f.n(1).Vitals.CPU = cpuAfter(2*time.Minute, 0.05, 2) },
 			"warning cpu-wait 1: n1 waits for a processor for 97 % of the time in which it has work, so its statements are slow."},
-		{"lost history", 3, func(f *Facts) { f.n(1).Vitals.HistoryFrom, f.n(2).Vitals.HistoryFrom = ago(4*time.Hour), ago(11*time.Minute) },
+		{"lost history", 3, func(f *Facts) {
+			f.n(1).Vitals.HistoryFrom, f.n(2).Vitals.HistoryFrom = ago(4*time.Hour), ago(11*time.Minute)
+		},
 			"warning history-lost 0: Some tables have only the history of the last 11 minutes, instead of 4 hours. AS OF SYSTEM TIME and UNDROP fail for earlier times."},
 		{"old snapshot", 1, func(f *Facts) { f.Work.Reader = Reader{PID: 42, Since: ago(5 * time.Hour), AgeMax: 24 * time.Hour} },
 			"warning gc-held 0: The transaction of session 42 keeps the old versions of the last 5 hours on the disks."},
 		{"slots", 1, func(f *Facts) {
-			f.Work.Slots = []Slot{{"fine", false, ago(time.Hour)}, {"old", false, ago(5 * time.Hour)}, {"gone", true, ago(99 * time.Hour)}}
+			f.Work.Slots = []Slot{{"fine", false, ago(time.Hour), false}, {"old", false, ago(5 * time.Hour), true}, {"gone", true, ago(99 * time.Hour), true}}
 		}, `warning gc-held 0: The replication slot old keeps the old versions of the last 5 hours on the disks.
 			warning slot-lost 0: The replication slot gone is lost, so its consumer gets no more changes.`},
+		{"subscribers", 1, func(f *Facts) {
+			f.Work.Slots = []Slot{{"fine", false, ago(10 * time.Second), true}, {"broken", false, ago(5 * time.Minute), true}}
+		}, "warning slot-stalled 0: The subscriber of the replication slot broken lacks the changes of the last 5 minutes."},
 		{"jobs", 1, func(f *Facts) {
 			f.Work.Jobs = []Job{
 				{ID: 1, Kind: "backup", Protected: ago(5 * time.Hour)},

@@ -28,6 +28,16 @@ type Facts struct {
 	Work *Work
 	// Damage has the problems that the nodes have just found in the locations of backups.
 	Damage []Damage
+	// Strangers has the other clusters that the nodes have just found.
+	Strangers []Stranger
+}
+
+// Stranger is a process that a node cannot work with, at an address that the node knows.
+type Stranger struct {
+	Node NodeID `json:"node"`
+	Addr string `json:"addr"`
+	// Copy is true if the process runs on a copy of a store of this cluster, or on its original.
+	Copy bool `json:"copy,omitempty"`
 }
 
 // State is the state that an operator has requested for a node.
@@ -58,6 +68,10 @@ type Node struct {
 	// Replicas is the number of replicas on the node. Stuck is true if a decommission has no place for them.
 	Replicas int
 	Stuck    bool
+	// Behind counts the replicas that lack writes and do not get them within a moment.
+	Behind int
+	// Unfound is true if the node that has collected the facts has a new address, and has not found this node since.
+	Unfound bool
 	// Lingering is how long Lingers has been true.
 	Lingering time.Duration
 	// CapacityBytes is the size of the disk, or 0 for a store in memory. The node accepts no new rows below ReserveBytes.
@@ -192,6 +206,8 @@ type Slot struct {
 	Lost bool
 	// Protected is the time since which the slot keeps old versions.
 	Protected time.Time
+	// Subscribed is true if a subscriber should read the slot all the time.
+	Subscribed bool
 }
 
 // Blocker is a session that is idle in a transaction for which others have waited for at least WaitMax.

@@ -32,18 +32,56 @@ func (e *exam) lostVoters() []Node {
 }
 
 func checkQuorum(e *exam) {
-	if lost := e.lostVoters(); len(lost) > 0 {
+	switch lost := e.lostVoters(); {
+	case len(lost) == 0:
+	case slices.ContainsFunc(lost, func(n Node) bool { return n.Unfound }):
+		e.report(Critical, "no-quorum", 0, "The cluster has no quorum, because this node has a new address and has not found %s.", names(lost)).
+			remedy("spanlite start --store=FOLDER --join=ADDRESSES").
+			hint("Start all nodes with their present addresses in --join: nothing is lost then. If the store is a copy, see --fork in 'spanlite start --help'.")
+	default:
 		e.report(Critical, "no-quorum", 0, "The cluster has no quorum and cannot run statements, because %s not answer.", subject(lost, "does", "do")).
 			remedy(restart).
-			hint("Run this on the machine of %s, or repair the network: nothing is lost then. Only for nodes that are gone for good, see 'spanlite debug recover --help'.", names(lost))
+			hint("Run this on the machine of %s, repair the network, or put new addresses into --join: nothing is lost then. "+
+				"Only for nodes that are gone for good, see 'spanlite debug recover --help'.", names(lost))
 	}
 }
 
-func checkDownNodes(e *exam) {
-	for _, n := range e.down() {
-		var f *Finding
+func checkStrangers(e *exam) {
+	reported := map[string]bool{}
+	for _, s := range e.Strangers {
 		switch {
-		case n.State == Decommissioning || n.DiskFailed:
+		case reported[s.Addr]:
+		case s.Copy:
+			e.report(Critical, "copied-store", s.Node, "A copy of a store of this cluster, or its original, runs at %s, and may write to the same backups and feeds.", s.Addr).
+				remedy("spanlite start --store=FOLDER --fork --cluster-name=NAME --join=ADDRESSES").
+				hint("Stop the copies, or make them a cluster of their own with this command. The two sets of nodes do not exchange data.")
+		default:
+			e.report(Critical, "other-cluster", s.Node, "%s expects a node of its cluster at %s, but that node belongs to another cluster and serves other data.", s.Node, s.Addr).
+				remedy("spanlite node status --host=%s", s.Addr).
+				hint("Take that address out of the load balancer. If the node has made a cluster by mistake, start it with an empty --store and --join. Otherwise, correct --join of %s.", s.Node)
+		}
+		reported[s.Addr] = true
+	}
+}
+
+// successor returns the node that runs at the address of n and has joined later.
+func (e *exam) successor(n Node) (Node, bool) {
+	i := slices.IndexFunc(e.Nodes, func(o Node) bool { return o.ID > n.ID && o.Addr == n.Addr && o.Addr != "" && o.Vitals != nil })
+	if i < 0 || n.Vitals != nil {
+		return Node{}, false
+	}
+	return e.Nodes[i], true
+}
+
+func checkDownNodes(e *exam) {
+	for _, n := range e.Nodes {
+		var f *Finding
+		switch next, replaced := e.successor(n); {
+		case replaced && n.State != Decommissioning:
+			e.report(Warning, "store-lost", n.ID, "%s has lost its store: the new node %s runs at its address.", n.ID, next.ID).
+				remedy("spanlite node status").hint("Run 'spanlite node decommission %s', which copies its replicas to other nodes. Stop no node until it has ended.", n.ID)
+			continue
+		case !n.Down || n.State == Decommissioning || n.DiskFailed:
 			continue
 		case n.State == Draining:
 			f = e.report(Warning, "node-down", n.ID, "%s was drained, and has been down for %s.", n.ID, period(n.Silent))

@@ -68,6 +68,15 @@ func checkReplication(e *exam) {
 	}
 }
 
+func checkBehind(e *exam) {
+	for _, n := range e.answering() {
+		if n.Behind > 0 && !n.hangs() {
+			e.report(Warning, "replicas-behind", n.ID, "%s is still catching up in %s, so the stop of another node can pause writes.", n.ID, count(n.Behind, "range")).
+				remedy("spanlite node may-stop NODE --wait").hint("This ends by itself. Run the command before you stop another node.")
+		}
+	}
+}
+
 func checkPlacement(e *exam) {
 	const check, list = "ranges-misplaced", "SELECT * FROM spanlite_placement"
 	switch c := e.total(func(v *Vitals) Condition { return v.Misplaced }); {

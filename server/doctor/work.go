@@ -167,6 +167,9 @@ func checkReader(e *exam) {
 	}
 }
 
+// subscriberDelayMax is several times the interval at which a subscriber confirms its position, or retries after an error.
+const subscriberDelayMax = 30 * time.Second
+
 func checkSlots(e *exam) {
 	const drop = "SELECT pg_drop_replication_slot('%s')"
 	for _, s := range e.work().Slots {
@@ -177,6 +180,10 @@ func checkSlots(e *exam) {
 		case e.holdsBack(s.Protected):
 			e.report(Warning, "gc-held", 0, "The replication slot %s keeps the old versions of the last %s on the disks.", s.Name, period(e.Now.Sub(s.Protected))).
 				statement(drop, s.Name).hint("Drop the slot only if its consumer is gone for good. Otherwise, start the consumer.")
+		case s.Subscribed && e.Now.Sub(s.Protected) >= subscriberDelayMax:
+			e.report(Warning, "slot-stalled", 0, "The subscriber of the replication slot %s lacks the changes of the last %s.", s.Name, period(e.Now.Sub(s.Protected))).
+				statement("SELECT * FROM pg_replication_slots WHERE slot_name = '%s'", s.Name).
+				hint("Read the log of the subscriber. No stream carries schema changes, also after 'spanlite migrate': if a column is missing there, add it.")
 		}
 	}
 }

@@ -65,3 +65,9 @@ func (p *Set) StoreOf(id keys.NodeID) (keys.StoreID, error) {
 	}
 	return rec.Store, nil
 }
+
+// IsDecommissioned reports whether a node is known to be decommissioned.
+func (p *Set) IsDecommissioned(id keys.NodeID) bool {
+	rec, _ := p.Registry.Node(id)
+	return rec.State == liveness.Decommissioned
+}

@@ -66,6 +66,8 @@ type Cluster struct {
 	rng   *rand.Rand
 	plan  plan
 	pools []*sql.DB
+	// copies counts the calls of Copy.
+	copies int
 }
 
 // member is one node, including its restarts.
@@ -82,8 +84,9 @@ type member struct {
 	node *server.Node // nil while the node is down
 	host *network.Host
 	stop context.CancelFunc // stops watching node
-	// replaced is true if the node has a new disk. This matters for node 1, which has created the cluster on its first disk.
-	replaced bool
+	// joins is true if the node needs --join, also if it is node 1, which has created the cluster. moves counts the calls of Move.
+	joins bool
+	moves int
 }
 
 // New starts a cluster and stops it at the end of the test. It returns when all data has its replicas, so that a cluster of
@@ -212,8 +215,7 @@ func HostName(node int) string { return fmt.Sprintf("n%d", node) }
 // ClientName returns the name of the host of a node's clients.
 func ClientName(node int) string { return fmt.Sprintf("client%d", node) }
 
-func listenAddr(node int) string { return HostName(node) + ":" + server.DefaultListenPort }
-func sqlAddr(node int) string    { return HostName(node) + ":" + server.DefaultSQLPort }
+func sqlAddr(node int) string { return HostName(node) + ":" + server.DefaultSQLPort }
 
 // Nodes returns the number of nodes, running or not.
 func (c *Cluster) Nodes() int { return len(c.nodes) }
@@ -238,6 +240,14 @@ func (c *Cluster) Running() []int {
 	return up
 }
 
+// config returns the part of the configuration that all processes share.
+func (c *Cluster) config(fs vfs.FS, host *network.Host) server.Config {
+	return server.Config{
+		Simulation: server.Simulation{FS: fs, Network: host, Time: c.time},
+		Insecure:   true, MaxOffset: c.opts.MaxOffset, CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
+	}
+}
+
 var errRunning = errors.New("it is running")
 
 // Restart starts a node that is down. It returns when the node serves SQL or ctx ends. Without a quorum, the node cannot start
@@ -260,12 +270,8 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 	}
 	host := c.Net.Host(HostName(node))
 	m.disk = new(disk)
-	cfg := server.Config{
-		Simulation: server.Simulation{FS: errorfs.Wrap(m.fs, m.disk), Network: host, ClockSkew: m.clock.get, Time: c.time},
-		ListenAddr: listenAddr(node), SQLAddr: sqlAddr(node), Insecure: true, MaxOffset: c.opts.MaxOffset,
-		CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
-		Logger: c.opts.Logger.With("process", node),
-	}
+	cfg := c.config(errorfs.Wrap(m.fs, m.disk), host)
+	cfg.ListenAddr, cfg.SQLAddr, cfg.ClockSkew, cfg.Logger = c.listenAddrLocked(node), sqlAddr(node), m.clock.get, c.opts.Logger.With("process", node)
 	cfg.BeforeCommit = func(client string) (func(), error) {
 		c.mu.Lock()
 		alive := m.host == host && m.node != nil
@@ -275,10 +281,10 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 		}
 		return c.beforeCommit(commit{node, client})
 	}
-	if node > 1 || m.replaced {
+	if node > 1 || m.joins {
 		for other := range c.nodes {
 			if other+1 != node {
-				cfg.Join = append(cfg.Join, listenAddr(other+1))
+				cfg.Join = append(cfg.Join, c.listenAddrLocked(other+1))
 			}
 		}
 	}
@@ -340,7 +346,7 @@ func (c *Cluster) Wipe(node int) {
 	if m.node != nil {
 		panic(fmt.Sprintf("cluster: node %d is running", node))
 	}
-	m.fs, m.replaced = vfs.NewCrashableMem(), true
+	m.fs, m.joins = vfs.NewCrashableMem(), true
 }
 
 // SaveDisk copies the synced data of a node's disk. restore replaces the disk by this copy, and needs the node to be down.

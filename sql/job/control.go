@@ -176,10 +176,10 @@ func (r *Runner) find(ctx context.Context, txn catalog.Txn, id uint64, lock kv.L
 	return j, nil
 }
 
-// Foreign reports whether a job of a Runner is a copy from another cluster. Backups contain no schedules. So a schedule with another
-// cluster ID is the cluster's own, from before a recovery.
+// Foreign reports whether a job of a Runner is a copy from another cluster. A schedule from before a recovery is the
+// cluster's own.
 func (r *Runner) Foreign(j *Job) bool {
-	return j.Cluster != r.cfg.Cluster && !j.Kind.SchemaChange() && j.Kind != Schedule
+	return j.Cluster != r.cfg.Cluster && !j.Kind.SchemaChange() && (j.Kind != Schedule || !r.cfg.Recovered(j.Cluster))
 }
 
 // pauseForeign shows an unfinished job of another cluster as paused.

@@ -117,6 +117,8 @@ type Config struct {
 	Queue *Queue
 	// Cluster is the ID of the cluster.
 	Cluster string
+	// Recovered reports whether another ID is that of this cluster before a recovery.
+	Recovered func(cluster string) bool
 	// Live reports whether another node seems to be alive.
 	Live func(keys.NodeID) bool
 	// Protection returns the row that keeps the versions of a timestamp from garbage collection.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -107,13 +108,7 @@ func newClusterOf(t *testing.T, bin string, n int, flags ...string) *cluster {
 		c.add()
 	}
 	if n > 1 {
-		var join []string
-		for _, p := range c.nodes {
-			join = append(join, p.listen)
-		}
-		for _, p := range c.nodes {
-			p.join = strings.Join(join, ",")
-		}
+		c.joinAll()
 	}
 	for _, p := range c.nodes {
 		p.start()
@@ -241,7 +236,26 @@ func (p *process) awaitSQL(limit time.Duration) time.Duration {
 
 // url returns the URL for clients. Their default isolation level is SERIALIZABLE.
 func (p *process) url() string {
-	return "postgresql://root@" + p.sql + "/defaultdb?sslmode=disable&connect_timeout=2&default_transaction_isolation=serializable"
+	tls := "sslmode=disable"
+	if dir := p.c.certsDir(); dir != "" {
+		tls = fmt.Sprintf("sslmode=require&sslcert=%[1]s/client.root.crt&sslkey=%[1]s/client.root.key", url.QueryEscape(dir))
+	}
+	return "postgresql://root@" + p.sql + "/defaultdb?" + tls + "&connect_timeout=2&default_transaction_isolation=serializable"
+}
+
+// certsDir returns the folder of the nodes' certificates if it also has that of root, or "". c may be nil.
+func (c *cluster) certsDir() string {
+	if c == nil {
+		return ""
+	}
+	for _, flag := range c.flags {
+		if dir, ok := strings.CutPrefix(flag, "--certs-dir="); ok {
+			if _, err := os.Stat(filepath.Join(dir, "client.root.crt")); err == nil {
+				return dir
+			}
+		}
+	}
+	return ""
 }
 
 // admin runs a command of the program against a node.
@@ -251,6 +265,9 @@ func (c *cluster) admin(p *process, args ...string) (string, error) {
 	var out, errs bytes.Buffer
 	cmd := exec.CommandContext(ctx, c.bin, append(args, "--host="+p.listen)...)
 	cmd.Stdout, cmd.Stderr = &out, &errs
+	if dir := c.certsDir(); dir != "" {
+		cmd.Env = append(os.Environ(), "SPANLITE_CERTS_DIR="+dir)
+	}
 	if err := cmd.Run(); err != nil {
 		return out.String(), fmt.Errorf("spanlite %s: %w: %s", strings.Join(args, " "), err, errs.String())
 	}

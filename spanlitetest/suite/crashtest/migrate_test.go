@@ -74,11 +74,7 @@ func (m *move) dump(url string) string {
 func newSecureCluster(t *testing.T) (*cluster, func(database string) string) {
 	bin, err := binary()
 	require.NoError(t, err)
-	certs := t.TempDir()
-	for _, args := range []string{"create-ca", "create-node 127.0.0.1", "create-client root"} {
-		out, err := exec.Command(bin, append(strings.Fields("cert "+args), "--certs-dir="+certs)...).CombinedOutput()
-		require.NoErrorf(t, err, "%s", out)
-	}
+	certs := newCertificates(t, bin)
 	c := newClusterOf(t, bin, 0, "--certs-dir="+certs)
 	var hosts, join []string
 	for range 3 {

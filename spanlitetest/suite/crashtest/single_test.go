@@ -216,7 +216,7 @@ func (p *process) lastWords(limit time.Duration) string {
 	}
 	out, err := os.ReadFile(p.log)
 	require.NoError(p.c.t, err)
-	return strings.TrimSpace(string(tail(out, 300)))
+	return strings.TrimSpace(string(tail(out, 600)))
 }
 
 // terminate sends SIGTERM and waits until the process has ended.

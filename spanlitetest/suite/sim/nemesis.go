@@ -227,6 +227,8 @@ func (n *nemesis) act(ctx context.Context, f Fault) {
 		n.place(ctx, node)
 	case Hotspot:
 		n.hotspot(ctx, node)
+	default:
+		n.disturbIdentity(ctx, f, node, hold)
 	}
 }
 

@@ -4,9 +4,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
@@ -15,7 +18,17 @@ import (
 func TestDiskLosesSyncedWrites(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		fatal := make(chan error, 1)
-		c := cluster.Start(t, cluster.Options{Fatal: func(_ int, err error) { fatal <- err }})
+		var earlier vfs.FS
+		c := cluster.Start(t, cluster.Options{Fatal: func(_ int, err error) { fatal <- err }, Config: func(node int, cfg *server.Config) {
+			if node != 3 {
+				return
+			}
+			if earlier != nil { // only the data are lost, so the other nodes do not refuse the store
+				const file = "store/" + clock.ClockFile
+				require.NoError(t, vfs.CopyAcrossFS(earlier, file, cfg.FS, file))
+			}
+			earlier = cfg.FS
+		}})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (id int PRIMARY KEY)")
 		replicated(t, c, 1)

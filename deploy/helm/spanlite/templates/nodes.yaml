@@ -44,9 +44,8 @@ spec:
   replicas: {{ .Values.replicas }}
   # The default starts a pod only when the previous one is ready. The first one would wait forever for a majority.
   podManagementPolicy: Parallel
-  # An update restarts one pod at a time. Each gets this time to catch up before the next one stops.
+  # An update restarts one pod at a time. It continues when the startup probe of this pod has passed.
   updateStrategy: {type: RollingUpdate}
-  minReadySeconds: 30
   selector:
     matchLabels: {{- include "spanlite.nodeLabels" . | nindent 6 }}
   template:
@@ -98,14 +97,20 @@ spec:
             - {name: sql, containerPort: 7432}
             - {name: nodes, containerPort: 7433}
             - {name: http, containerPort: 7480}
+          # The next pod may stop when this node has caught up, or has replaced the replicas of its lost disk. This can take
+          # hours. The readiness probe must not ask, because one node that is behind would then take all out of service.
+          startupProbe:
+            httpGet: {scheme: HTTPS, port: http, path: "/may-stop?next=1"}
+            periodSeconds: 2
+            timeoutSeconds: 10
+            failureThreshold: 1000000
           readinessProbe:
             httpGet: {scheme: HTTPS, port: http, path: /health}
             periodSeconds: 2
             timeoutSeconds: 2
             # This outlasts an election, during which all nodes can fail the probe.
             failureThreshold: 4
-          # This probe does not depend on other nodes, because a restart would not bring a majority back. The node answers it
-          # before it opens its store, so a long start needs no startup probe.
+          # This probe does not depend on other nodes, because a restart would not bring a majority back.
           livenessProbe:
             httpGet: {scheme: HTTPS, port: http, path: "/health?live=1"}
             periodSeconds: 10

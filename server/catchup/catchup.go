@@ -1,0 +1,160 @@
+// Package catchup finds the replicas that are behind, and says whether a node may be stopped.
+//
+// A node that answers heartbeats may still lack hours of writes. Its replicas vote, but a range that depends on them waits until
+// they have the data. So a majority counts only with replicas that are current.
+//
+// A Survey asks all nodes for the applied index of each replica. The highest one of a range is its target. A replica is current if
+// it reaches this target within a moment. So the answer depends on neither the number nor the size of the missing entries, and
+// a busy range does not look as if its followers were behind.
+package catchup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Call asks a node for its Report.
+const Call = "node.applied"
+
+// A Survey asks the nodes that lack entries again, at most retriesMax times.
+const (
+	retryPause = 200 * time.Millisecond
+	retriesMax = 4
+)
+
+// Report is the answer of a node about itself.
+type Report struct {
+	// Serving is false while the node starts or drains, and while its heartbeats say that it is impaired.
+	Serving bool `json:"serving"`
+	// Applied has the applied index of each replica that works.
+	Applied map[keys.RangeID]uint64 `json:"applied"`
+}
+
+// Survey has the state of all replicas.
+type Survey struct {
+	ranges  []*kv.RangeDescriptor
+	targets map[keys.RangeID]uint64
+	reports map[keys.NodeID]Report
+}
+
+// Take surveys ranges. ask returns the reports of those nodes that answer.
+func Take(
+	ctx context.Context, ranges []*kv.RangeDescriptor, nodes []keys.NodeID, ask func(context.Context, []keys.NodeID) map[keys.NodeID]Report,
+) (*Survey, error) {
+	s := &Survey{ranges: ranges, targets: make(map[keys.RangeID]uint64, len(ranges)), reports: ask(ctx, nodes)}
+	for _, d := range ranges {
+		for _, r := range d.Replicas {
+			s.targets[d.RangeID] = max(s.targets[d.RangeID], s.reports[r.Node].Applied[d.RangeID])
+		}
+	}
+	for range retriesMax {
+		behind := s.Behind()
+		if len(behind) == 0 {
+			break
+		}
+		if err := kv.Sleep(ctx, retryPause); err != nil {
+			return nil, err
+		}
+		maps.Copy(s.reports, ask(ctx, slices.Sorted(maps.Keys(behind))))
+	}
+	return s, ctx.Err()
+}
+
+// current reports whether the replica of a range on a node has reached the target.
+func (s *Survey) current(id keys.RangeID, node keys.NodeID) bool {
+	applied, ok := s.reports[node].Applied[id]
+	return ok && applied >= s.targets[id]
+}
+
+// Behind counts the voting replicas that are not current, for each node that has answered and has any.
+func (s *Survey) Behind() map[keys.NodeID]int {
+	behind := map[keys.NodeID]int{}
+	for _, d := range s.ranges {
+		for _, r := range d.Replicas {
+			// Without a target, the range directory still has a range that was merged.
+			if _, answered := s.reports[r.Node]; answered && r.Role != kv.Learner && s.targets[d.RangeID] > 0 && !s.current(d.RangeID, r.Node) {
+				behind[r.Node]++
+			}
+		}
+	}
+	return behind
+}
+
+// CheckStop returns an error if a range with a replica on a node has no majority of current replicas on other nodes that serve.
+func (s *Survey) CheckStop(node keys.NodeID) error {
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(s.reports)), func(n keys.NodeID) bool { return n != node && s.reports[n].Serving }) {
+		return errors.New("no other node serves clients: start or restart one first")
+	}
+	lost, obstacles := 0, map[keys.NodeID]bool{}
+	for _, d := range s.ranges {
+		var lacking []keys.NodeID
+		stays, affected := map[keys.StoreID]bool{}, false
+		for _, r := range d.Replicas {
+			switch {
+			case r.Role == kv.Learner:
+			case r.Node == node:
+				affected = true
+			case s.reports[r.Node].Serving && s.current(d.RangeID, r.Node):
+				stays[r.Store] = true
+			default:
+				lacking = append(lacking, r.Node)
+			}
+		}
+		if affected && !d.HasQuorum(stays) {
+			lost++
+			for _, n := range lacking {
+				obstacles[n] = true
+			}
+		}
+	}
+	if lost == 0 {
+		return nil
+	}
+	return fmt.Errorf("%d of %d ranges would have no majority of replicas without it: %s", lost, len(s.ranges), s.describe(obstacles))
+}
+
+// describe says why the replicas on some nodes do not count.
+func (s *Survey) describe(nodes map[keys.NodeID]bool) string {
+	if len(nodes) == 0 {
+		return "they have fewer than three replicas; add nodes, or wait until the ranges are copied"
+	}
+	var reasons []string
+	for _, n := range slices.Sorted(maps.Keys(nodes)) {
+		switch report, answered := s.reports[n]; {
+		case !answered:
+			reasons = append(reasons, fmt.Sprintf("%s does not answer; start it, or wait until its replicas are replaced", n))
+		case !report.Serving:
+			reasons = append(reasons, fmt.Sprintf("%s is starting, drained or impaired", n))
+		default:
+			reasons = append(reasons, fmt.Sprintf("%s is still catching up", n))
+		}
+	}
+	return strings.Join(reasons, ", and ")
+}
+
+// CheckReturned returns an error if the stop of another node may still have to wait for a node. predecessors are the nodes whose
+// place it has taken with an empty store. Other nodes do not matter, so that one failed node does not hold back all that restart.
+func (s *Survey) CheckReturned(node keys.NodeID, predecessors []keys.NodeID) error {
+	if !s.reports[node].Serving {
+		return fmt.Errorf("%s is starting, drained or impaired", node)
+	}
+	if n := s.Behind()[node]; n > 0 {
+		return fmt.Errorf("%s is still catching up in %d of %d ranges", node, n, len(s.ranges))
+	}
+	for _, d := range s.ranges {
+		for _, r := range d.Replicas {
+			if r.Role != kv.Learner && slices.Contains(predecessors, r.Node) {
+				return fmt.Errorf("%s has taken the place of %s, whose replicas are not replaced yet", node, r.Node)
+			}
+		}
+	}
+	return nil
+}

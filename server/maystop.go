@@ -1,0 +1,126 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/server/catchup"
+	"github.com/spanlite/spanlite/server/peer"
+)
+
+// This file answers the question "may I stop this node?" with package catchup.
+
+// surveyLimit limits a survey of the replicas. Without a quorum, the range directory does not answer.
+const surveyLimit = 4 * time.Second
+
+// StopVerdict says whether a node may be stopped.
+type StopVerdict struct {
+	Node keys.NodeID `json:"node"`
+	// Obstacle says why not. It is empty if the node may be stopped.
+	Obstacle string `json:"obstacle,omitempty"`
+}
+
+// MayStop asks whether all ranges stay available without a node. 0 means the node to which the client is connected.
+func (c *AdminClient) MayStop(ctx context.Context, node uint32) (StopVerdict, error) {
+	return adminCall[StopVerdict](ctx, c, callNodeMayStop, nodeRequest{keys.NodeID(node)})
+}
+
+func (a *admin) handleMayStop(ctx context.Context, req nodeRequest) (StopVerdict, error) {
+	v := StopVerdict{Node: cmp.Or(req.Node, a.identity.Node)}
+	if _, err := a.peers.StoreOf(req.Node); err != nil {
+		return v, err
+	}
+	if err := a.checkStop(ctx, v.Node); err != nil {
+		v.Obstacle = err.Error()
+	}
+	return v, nil
+}
+
+// checkStop returns an error if the cluster needs a node, or if this node cannot tell.
+func (a *admin) checkStop(ctx context.Context, node keys.NodeID) error {
+	s, err := a.surveyReplicas(ctx)
+	if err != nil {
+		return err
+	}
+	return s.CheckStop(node)
+}
+
+// handleApplied answers catchup.Call.
+func (a *admin) handleApplied(context.Context, none) (catchup.Report, error) {
+	return catchup.Report{Serving: a.ready.Load() && !a.draining.Load(), Applied: a.store.Applied()}, nil
+}
+
+// surveyReplicas finds out which replicas of the cluster are current.
+func (a *admin) surveyReplicas(ctx context.Context) (*catchup.Survey, error) {
+	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
+	defer cancel()
+	var ranges []*kv.RangeDescriptor
+	if err := a.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+		ranges = append(ranges, d)
+		return true
+	}); err != nil {
+		return nil, fmt.Errorf("the list of ranges cannot be read, so most nodes may be down: %w", err)
+	}
+	return catchup.Take(ctx, ranges, append(a.peers.Live(), a.identity.Node), func(ctx context.Context, nodes []keys.NodeID) map[keys.NodeID]catchup.Report {
+		reports := map[keys.NodeID]catchup.Report{}
+		if i := slices.Index(nodes, a.identity.Node); i >= 0 {
+			nodes = slices.Delete(nodes, i, i+1)
+			reports[a.identity.Node], _ = a.handleApplied(ctx, none{})
+		}
+		peer.Ask(ctx, a.peers, nodes, peer.Timeout, catchup.Call, none{}, func(n keys.NodeID, r catchup.Report) {
+			r.Serving = r.Serving && !a.impaired(n)
+			reports[n] = r
+		})
+		return reports
+	})
+}
+
+// replicasBehind returns catchup.Survey.Behind.
+func (a *admin) replicasBehind(ctx context.Context) (map[keys.NodeID]int, error) {
+	s, err := a.surveyReplicas(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.Behind(), nil
+}
+
+// predecessors returns the earlier nodes at the address of this one. They have lost their stores.
+func (a *admin) predecessors() []keys.NodeID {
+	addr := a.node.advertised()
+	return a.peers.Others(func(s liveness.Status) bool { return s.Addr == addr && s.Node < a.identity.Node && !s.Supports })
+}
+
+// serveMayStop answers 200 if this node may be stopped. With ?next=1, it answers 200 if the stop of another node need not wait for
+// this one. The path is open to all, so concurrent requests share a survey.
+func (n *Node) serveMayStop(w http.ResponseWriter, r *http.Request) {
+	// The first survey may have begun before the request.
+	err, began := n.notReady(), time.Now()
+	for try := 0; try < 2 && n.ready.Load(); try++ {
+		s, at := n.lastSurvey.get(r.Context(), n, time.Since(began), n.admin.surveyReplicas)
+		if err = errors.New("the replicas cannot be surveyed, so most nodes may be down; run 'spanlite doctor'"); !at.Before(began) {
+			err = n.admin.judge(s, r.URL.Query().Has("next"))
+			break
+		}
+	}
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	fmt.Fprintln(w, "ok")
+}
+
+// judge returns the answer of serveMayStop.
+func (a *admin) judge(s *catchup.Survey, next bool) error {
+	if next {
+		return s.CheckReturned(a.identity.Node, a.predecessors())
+	}
+	return s.CheckStop(a.identity.Node)
+}

@@ -1,0 +1,355 @@
+package roster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/server/peer"
+)
+
+// Call is the greeting. It takes a Card, or nothing, and returns a Card.
+const Call = "node.greet"
+
+const (
+	// askTimeout is how long a start waits for an address. A node that has moved waits for movedTimeout, because only an answer
+	// shows that its store is a copy.
+	askTimeout   = time.Second
+	movedTimeout = 3 * time.Second
+	// meetTimeout limits a greeting in which both nodes write to their disks.
+	meetTimeout = 2 * time.Second
+	// The pause between two rounds of greetings doubles from pauseMin to pauseMax.
+	pauseMin, pauseMax = 100 * time.Millisecond, time.Second
+	// silentAfter is the time without a heartbeat after which a node is greeted again.
+	silentAfter = 2 * time.Second
+	// unsavedMarksMax is how far the mark of a running node may pass the stored one. It is about ten seconds.
+	unsavedMarksMax = 25
+)
+
+// Answer is the card of the process at an address.
+type Answer struct {
+	Addr string
+	*Card
+}
+
+// Ask returns the cards of the processes at addrs that answer in time. It changes nothing.
+func (r *Roster) Ask(ctx context.Context, addrs []string) []Answer {
+	return r.greet(ctx, addrs, askTimeout, nil)
+}
+
+// greet sends a card to all addresses at once, and meets the processes that have accepted it. The answers are ordered by address.
+func (r *Roster) greet(ctx context.Context, addrs []string, timeout time.Duration, own *Card) []Answer {
+	addrs = slices.Compact(slices.Sorted(slices.Values(addrs)))
+	answers := make([]Answer, len(addrs))
+	var wg sync.WaitGroup
+	for i, addr := range addrs {
+		if addr == "" {
+			continue
+		}
+		wg.Go(func() {
+			c, err := peer.CallWithin[Card](ctx, timeout, r.cfg.Send, addr, Call, own)
+			if err != nil {
+				return
+			}
+			answers[i] = Answer{addr, &c}
+			if own != nil && c.member(own.Identity.Node).Start.Token == own.Token {
+				_ = r.meet(ctx, &c) // after an error, Run greets the node again
+			}
+		})
+	}
+	wg.Wait()
+	return slices.DeleteFunc(answers, func(a Answer) bool { return a.Card == nil })
+}
+
+// Self describes the process that begins.
+type Self struct {
+	Identity storage.Identity
+	// Record has no address if the process does not listen. It then greets nobody.
+	Record liveness.Record
+	// Mark is the last mark that the store has. The node must not raise it before Begin has succeeded.
+	Mark uint64
+	// Fork makes the process enter the phase Forking, without any check.
+	Fork bool
+}
+
+// Begin checks that this process may be its node, stores the start, and meets the nodes that answer. If the process may not, Begin
+// changes nothing, and returns a *CopyError or a *ForeignError.
+func (r *Roster) Begin(ctx context.Context, self Self) error {
+	s, err := r.load(self)
+	if err != nil {
+		return err
+	}
+	var found []Answer
+	if !self.Fork && self.Record.Addr != "" {
+		if found, err = r.awaitVerdict(ctx, s); err != nil {
+			return err
+		}
+	}
+	if err := r.storeStart(ctx, self, found); err != nil {
+		return err
+	}
+	// A node names others. Meet those too, so that the first requests find their tickets.
+	var addrs, greeted []string
+	for _, a := range found {
+		addrs = append(addrs, a.Addr)
+	}
+	for len(addrs) > 0 {
+		answers := r.greet(ctx, addrs, meetTimeout, r.Card())
+		if err := r.Card().refusal(answers); err != nil {
+			return err
+		}
+		greeted, addrs = append(greeted, addrs...), nil
+		for _, m := range r.Card().Members {
+			asked := slices.ContainsFunc(s.Members, func(old Member) bool { return old.Addr == m.Addr })
+			if r.NodeTicket(m.Node) == "" && !asked && !slices.Contains(greeted, m.Addr) {
+				addrs = append(addrs, m.Addr)
+			}
+		}
+	}
+	return nil
+}
+
+// load reads the file, and enters the first phase.
+func (r *Roster) load(self Self) (state, error) {
+	s, err := readState(r.cfg.FS, r.cfg.Dir)
+	if err != nil {
+		return s, err
+	}
+	if family := self.Identity.Cluster.Family(); s.Family != family {
+		s.Family, s.Former, s.Members = family, "", nil // a new store, or a fork
+	}
+	if len(s.Starts) > 0 {
+		s.Starts[len(s.Starts)-1].Mark = self.Mark
+	}
+	addr := self.Record.Addr
+	moved := addr != "" && s.Addr != "" && addr != s.Addr
+	if moved {
+		s.Former = s.Addr
+		for i, m := range s.Members {
+			if m.Addr != "" {
+				s.Members[i].Addr, s.Members[i].Former = "", m.Addr
+			}
+		}
+	}
+	if addr != "" {
+		s.Addr = addr
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.identity, r.record, r.empty, r.moved, r.state, r.phase = self.Identity, self.Record, false, moved, s, Asking
+	if self.Fork {
+		r.phase = Forking
+	}
+	return s, nil
+}
+
+// awaitVerdict asks all known addresses until no node hears an earlier process of this node. It returns the fellows that this
+// process may greet.
+func (r *Roster) awaitVerdict(ctx context.Context, s state) ([]Answer, error) {
+	own, trusted, timeout := r.Card(), slices.Clone(r.cfg.Join), askTimeout
+	for _, m := range s.Members {
+		trusted = append(trusted, m.Addr)
+	}
+	addrs := trusted
+	if own.Moved {
+		addrs, timeout = slices.Concat(trusted, s.formerAddrs()), movedTimeout
+	}
+	for {
+		answers := r.greet(ctx, addrs, timeout, nil)
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		if err := own.verdict(answers, r.cfg.Join); err != nil {
+			return nil, err
+		}
+		answers = slices.DeleteFunc(answers, func(a Answer) bool { return own.relationTo(a.Card) != fellow })
+		if !slices.ContainsFunc(answers, func(a Answer) bool { return a.hearsAnother(own) }) {
+			return slices.DeleteFunc(answers, func(a Answer) bool { return !slices.Contains(trusted, a.Addr) }), nil
+		}
+		if err := kv.Sleep(ctx, pauseMin); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// formerAddrs returns the addresses of all nodes before the last move of this one.
+func (s *state) formerAddrs() []string {
+	addrs := []string{s.Former}
+	for _, m := range s.Members {
+		addrs = append(addrs, m.Former)
+	}
+	return addrs
+}
+
+// verdict returns an error if the answers forbid the start of c.
+func (c *Card) verdict(answers []Answer, join []string) error {
+	for _, a := range answers {
+		if c.relationTo(a.Card) == twin && (c.Moved || a.Phase == Started) {
+			return &CopyError{Reason: fmt.Sprintf("the store is a copy: %s of cluster %q already runs at %s", c.Identity.Node, c.Identity.ClusterName(), a.Addr)}
+		}
+	}
+	if err := c.refusal(answers); err != nil {
+		return err
+	}
+	// named means that --join names the cluster in which the store was. stayed is a node of this cluster that it does not name.
+	named := slices.ContainsFunc(c.Members, func(m Member) bool { return slices.Contains(join, m.Former) })
+	var stayed *Answer
+	for _, a := range answers {
+		switch rel, joins := c.relationTo(a.Card), slices.Contains(join, a.Addr); {
+		case joins && (rel == foreign || rel == diverged):
+			// A process that still asks is about to be refused itself. It stops only a node that has no peers.
+			if a.Phase == Started || len(c.Members) == 0 {
+				return c.foreignError(a)
+			}
+		case rel == diverged && c.Moved:
+			return c.staleError(a)
+		case rel == fellow && joins:
+			named = named || a.Phase == Started || !a.Moved
+		case rel == fellow && c.Moved:
+			stayed = &a
+		}
+	}
+	if stayed != nil && !named {
+		return &CopyError{Reason: fmt.Sprintf(
+			"the store seems to be a copy: it has a new address, and --join does not name its cluster, in which %s still runs at %s; if %s has moved, add this address to --join",
+			stayed.Identity.Node, stayed.Addr, c.Identity.Node)}
+	}
+	return nil
+}
+
+// refusal returns an error if one of the nodes refuses c.
+func (c *Card) refusal(answers []Answer) error {
+	for _, a := range answers {
+		if c.relationTo(a.Card) == refusing {
+			return c.staleError(a)
+		}
+	}
+	return nil
+}
+
+// storeStart stores the start of this process, and the addresses of the nodes that it has found.
+func (r *Roster) storeStart(ctx context.Context, self Self, found []Answer) error {
+	if err := r.lock(ctx); err != nil {
+		return err
+	}
+	defer r.unlock()
+	err := r.update(func(s *state) {
+		start := Start{Number: 1, Token: r.token}
+		if n := len(s.Starts); n > 0 {
+			start.Number = s.Starts[n-1].Number + 1
+		}
+		s.Starts = append(s.Starts[max(0, len(s.Starts)+1-startsMax):], start)
+		for _, a := range found {
+			if a.Phase == Started {
+				s.entry(a.Identity.Node, a.Identity.Store).Addr = a.Record.Addr
+			}
+		}
+	}, func() {
+		if !self.Fork {
+			r.phase = Started
+		}
+	})
+	if err == nil {
+		r.issueTicket(self.Record, r.token) // a node also calls itself
+	}
+	return err
+}
+
+// Run greets the nodes that this process does not hear, and stores the marks of the others. It ignores a node if gone returns true.
+// Run returns nil when ctx ends, or a *CopyError if a node refuses this one.
+func (r *Roster) Run(ctx context.Context, gone func(keys.NodeID) bool) error {
+	defer r.saveMarks(context.WithoutCancel(ctx), 0)
+	warned := map[string]bool{}
+	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
+		r.saveMarks(ctx, unsavedMarksMax)
+		own := r.Card()
+		answers := r.greet(ctx, r.missing(gone), meetTimeout, own)
+		if err := own.refusal(answers); err != nil {
+			return err
+		}
+		for _, a := range answers {
+			if rel := own.relationTo(a.Card); (rel == foreign || rel == diverged) && slices.Contains(r.cfg.Join, a.Addr) && !warned[a.Addr] {
+				warned[a.Addr] = true
+				r.cfg.Log.Warn("this node will not start again until --join is corrected, or the other node is stopped", "error", own.foreignError(a))
+			}
+		}
+		var next <-chan time.Time
+		if len(own.Members) > 0 || len(r.cfg.Join) > 0 {
+			next = tick.After(pause)
+		}
+		select {
+		case <-next:
+		case <-r.wake:
+			pause = pauseMin / 2
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// missing returns the addresses at which this process may find the nodes that it does not hear.
+func (r *Roster) missing(gone func(keys.NodeID) bool) []string {
+	r.mu.Lock()
+	var silent []Member
+	heard, alone := []string{r.record.Addr}, len(r.state.Members) == 0
+	for _, m := range r.state.Members {
+		if c := r.contacts[m.Node]; c != nil && time.Since(c.heard) < silentAfter {
+			heard = append(heard, m.Addr)
+		} else {
+			silent = append(silent, m)
+		}
+	}
+	r.mu.Unlock()
+	silent = slices.DeleteFunc(silent, func(m Member) bool { return gone(m.Node) })
+	if len(silent) == 0 && !alone {
+		return nil
+	}
+	addrs := slices.Clone(r.cfg.Join)
+	for _, m := range silent {
+		addrs = append(addrs, m.Addr)
+	}
+	return slices.DeleteFunc(addrs, func(addr string) bool { return slices.Contains(heard, addr) })
+}
+
+// saveMarks writes the file if a mark has passed the stored one by more than slack, or if its node has fallen silent. A failure
+// only weakens later checks, and the next call tries again.
+func (r *Roster) saveMarks(ctx context.Context, slack uint64) {
+	r.mu.Lock()
+	due := slices.ContainsFunc(r.state.Members, func(m Member) bool {
+		c := r.contacts[m.Node]
+		return c != nil && c.mark > m.Start.Mark && (c.mark > m.Start.Mark+slack || time.Since(c.heard) >= silentAfter)
+	})
+	r.mu.Unlock()
+	if due && r.lock(ctx) == nil {
+		defer r.unlock()
+		_ = r.update(func(*state) {}, func() {})
+	}
+}
+
+// Strangers returns the addresses of --join and of silent nodes at which another cluster answers. It also returns those at which a
+// copy of this cluster answers, including former addresses. gone is as for Run.
+func (r *Roster) Strangers(ctx context.Context, gone func(keys.NodeID) bool) (clusters, copies []string) {
+	trusted := slices.Concat(r.cfg.Join, r.missing(gone))
+	r.mu.Lock()
+	addrs := slices.Concat(trusted, r.state.formerAddrs())
+	r.mu.Unlock()
+	answers := r.Ask(ctx, addrs)
+	own := r.Card()
+	for _, a := range answers {
+		switch rel := own.relationTo(a.Card); {
+		case a.Phase != Started:
+		case rel == foreign && slices.Contains(trusted, a.Addr):
+			clusters = append(clusters, a.Addr)
+		case rel == twin, rel == diverged, rel == refused, rel == refusing:
+			copies = append(copies, a.Addr)
+		}
+	}
+	return clusters, copies
+}

@@ -1,0 +1,291 @@
+// Package roster decides which process is a node, and knows its address. It keeps copies of stores, stores that have gone back in
+// time, and other clusters away from a cluster.
+//
+// Each start of a node has a number and a random token, which the other nodes store. Two processes talk to each other only after a
+// greeting in which each has shown that its store continues what the other one knows. DESIGN.md has the argument and its limits.
+package roster
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"log/slog"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/server/peer"
+)
+
+// Config configures a Roster. All fields are required.
+type Config struct {
+	// FS and Dir are the folder of the store.
+	FS  vfs.FS
+	Dir string
+	// Join has the addresses of --join.
+	Join []string
+	// Send delivers a call to an address, whatever cluster the node there belongs to.
+	Send peer.Transport[string]
+	// Met is called before this process uses the ticket of another one.
+	Met func(liveness.Record)
+	Log *slog.Logger
+}
+
+// Roster has the starts and the addresses of the nodes. It is safe for concurrent use.
+type Roster struct {
+	cfg   Config
+	token string
+	// wake tells Run that there are new addresses.
+	wake chan struct{}
+	// tickets is replaced as a whole, because each message reads it.
+	tickets atomic.Pointer[tickets]
+	// writing has an element while a goroutine changes the state. It is not a mutex, because the change waits for the disk.
+	writing chan struct{}
+
+	mu       sync.Mutex
+	identity storage.Identity
+	record   liveness.Record
+	phase    Phase
+	empty    bool
+	moved    bool
+	state    state
+	// contacts has the processes that this one has met.
+	contacts map[keys.NodeID]*contact
+}
+
+// contact is a process that this one has met.
+type contact struct {
+	record liveness.Record
+	// mark is the highest mark of its heartbeats. heard is the time of the last one, or zero.
+	mark  uint64
+	heard time.Time
+}
+
+type tickets struct {
+	nodes  map[keys.NodeID]route
+	stores map[keys.StoreID]route
+}
+
+// route leads to a process that this one has met.
+type route struct{ addr, ticket string }
+
+// New returns a Roster that has met nobody. It can answer calls before Begin.
+func New(cfg Config) *Roster {
+	r := &Roster{cfg: cfg, token: rand.Text(), wake: make(chan struct{}, 1), writing: make(chan struct{}, 1), contacts: map[keys.NodeID]*contact{}}
+	r.tickets.Store(&tickets{nodes: map[keys.NodeID]route{}, stores: map[keys.StoreID]route{}})
+	return r
+}
+
+// NodeTicket returns the ticket that this process shares with that of a node. It is empty if they have not met.
+func (r *Roster) NodeTicket(n keys.NodeID) string { return r.tickets.Load().nodes[n].ticket }
+
+// StoreTicket is like NodeTicket for the node of a store.
+func (r *Roster) StoreTicket(s keys.StoreID) string { return r.tickets.Load().stores[s].ticket }
+
+// NodeAddr returns the address of a node that this process has met.
+func (r *Roster) NodeAddr(n keys.NodeID) (string, bool) {
+	to, ok := r.tickets.Load().nodes[n]
+	return to.addr, ok
+}
+
+// StoreAddr is like NodeAddr for the node of a store.
+func (r *Roster) StoreAddr(s keys.StoreID) (string, bool) {
+	to, ok := r.tickets.Load().stores[s]
+	return to.addr, ok
+}
+
+// issueTicket replaces the ticket for a node. The caller holds writing.
+func (r *Roster) issueTicket(rec liveness.Record, token string) {
+	old := r.tickets.Load()
+	next := &tickets{maps.Clone(old.nodes), maps.Clone(old.stores)}
+	to := route{rec.Addr, min(r.token, token) + max(r.token, token)}
+	next.nodes[rec.Node], next.stores[rec.Store] = to, to
+	r.tickets.Store(next)
+}
+
+// SetEmpty says that the store has no identity yet.
+func (r *Roster) SetEmpty() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.empty = true
+}
+
+// Heard notes a heartbeat of a node, with its mark.
+func (r *Roster) Heard(n keys.NodeID, mark uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c := r.contacts[n]; c != nil {
+		c.mark, c.heard = max(c.mark, mark), time.Now()
+	}
+}
+
+// Records returns the records of the processes that this one has met.
+func (r *Roster) Records() (records []liveness.Record) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, n := range slices.Sorted(maps.Keys(r.contacts)) {
+		records = append(records, r.contacts[n].record)
+	}
+	return records
+}
+
+// Member returns what this node knows about a node, which may be itself. The result is zero for an unknown node.
+func (r *Roster) Member(n keys.NodeID) Member {
+	c := r.Card()
+	if n == c.Identity.Node && len(c.Starts) > 0 {
+		return Member{Node: n, Store: c.Identity.Store, Addr: c.Record.Addr, Start: c.Starts[len(c.Starts)-1]}
+	}
+	return c.member(n)
+}
+
+// Unfound reports whether this node has moved, and does not know where another node is.
+func (r *Roster) Unfound(n keys.NodeID) bool {
+	m := r.Member(n)
+	return m.Addr == "" && m.Former != ""
+}
+
+// runningFor is how long a process counts as running after a heartbeat. It covers two lost heartbeats. A start after a crash waits
+// about as long for its clock anyway.
+const runningFor = 600 * time.Millisecond
+
+// Card describes this process.
+func (r *Roster) Card() *Card {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.stateLocked()
+	c := &Card{Identity: r.identity, Record: r.record, Token: r.token, Phase: r.phase, Empty: r.empty, Moved: r.moved, Starts: s.Starts, Members: s.Members}
+	if n := len(c.Starts); n > 0 && c.Starts[n-1].Token == r.token {
+		c.Starts[n-1].Mark = math.MaxUint64
+	}
+	for i, m := range c.Members {
+		met := r.contacts[m.Node]
+		c.Members[i].Running = met != nil && time.Since(met.heard) < runningFor
+	}
+	return c
+}
+
+// stateLocked returns a copy of the state, with the latest marks.
+func (r *Roster) stateLocked() state {
+	s := r.state
+	s.Starts, s.Members = slices.Clone(s.Starts), slices.Clone(s.Members)
+	for i, m := range s.Members {
+		if c := r.contacts[m.Node]; c != nil {
+			s.Members[i].Start.Mark = max(m.Start.Mark, c.mark)
+		}
+	}
+	return s
+}
+
+// lock acquires writing. The caller must call unlock, unless there is an error.
+func (r *Roster) lock(ctx context.Context) error {
+	select {
+	case r.writing <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (r *Roster) unlock() { <-r.writing }
+
+// update changes the state durably. change and applied run with the mutex, before and after the write. The caller holds writing.
+func (r *Roster) update(change func(*state), applied func()) error {
+	r.mu.Lock()
+	s := r.stateLocked()
+	change(&s)
+	r.mu.Unlock()
+	if err := s.write(r.cfg.FS, r.cfg.Dir); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.state = s
+	applied()
+	return nil
+}
+
+// entry returns the member for a node, which it adds if necessary. The result is valid until the next call.
+func (s *state) entry(node keys.NodeID, store keys.StoreID) *Member {
+	i, found := slices.BinarySearchFunc(s.Members, node, func(m Member, n keys.NodeID) int { return cmp.Compare(m.Node, n) })
+	if !found {
+		s.Members = slices.Insert(s.Members, i, Member{Node: node, Store: store})
+	}
+	return &s.Members[i]
+}
+
+// Handle answers Call. It meets the caller if it may.
+func (r *Roster) Handle(ctx context.Context, caller *Card) (*Card, error) {
+	if caller != nil {
+		if err := r.meet(ctx, caller); err != nil {
+			return nil, err
+		}
+	}
+	return r.Card(), nil
+}
+
+// mayMeet reports whether this process may meet another one, and has not done so.
+func (r *Roster) mayMeet(other *Card) bool {
+	own := r.Card()
+	if own.Phase != Started || other.Phase != Started || len(other.Starts) == 0 || own.relationTo(other) != fellow {
+		return false
+	}
+	met := r.NodeTicket(other.Identity.Node) != "" && own.member(other.Identity.Node).Start.Token == other.Token
+	return !met && !own.hearsAnother(other) && !other.hearsAnother(own)
+}
+
+// meet stores the start of another process and issues its ticket, if this process may meet it.
+func (r *Roster) meet(ctx context.Context, other *Card) error {
+	if !r.mayMeet(other) {
+		return nil
+	}
+	if err := r.lock(ctx); err != nil {
+		return err
+	}
+	defer r.unlock()
+	if !r.mayMeet(other) { // another process of the node may have come first
+		return nil
+	}
+	id, start := other.Identity, other.Starts[len(other.Starts)-1]
+	err := r.update(func(s *state) {
+		m := s.entry(id.Node, id.Store)
+		if m.Addr = other.Record.Addr; m.Start.Token != start.Token {
+			m.Start = Start{Number: start.Number, Token: start.Token}
+		}
+		r.learnLocked(s, other.Members)
+	}, func() { r.contacts[id.Node] = &contact{record: other.Record} })
+	if err != nil {
+		return err
+	}
+	r.cfg.Met(other.Record)
+	r.issueTicket(other.Record, other.Token)
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+	return nil
+}
+
+// learnLocked adds what a fellow knows about the nodes that this process has not met.
+func (r *Roster) learnLocked(s *state, theirs []Member) {
+	for _, t := range theirs {
+		if t.Node == r.identity.Node || r.contacts[t.Node] != nil {
+			continue
+		}
+		m := s.entry(t.Node, t.Store)
+		switch {
+		case t.Start.Number > m.Start.Number:
+			m.Start, m.Addr = t.Start, cmp.Or(t.Addr, m.Addr)
+		case t.Start.Token == m.Start.Token:
+			m.Start.Mark = max(m.Start.Mark, t.Start.Mark)
+		}
+		m.Addr = cmp.Or(m.Addr, t.Addr)
+	}
+}
