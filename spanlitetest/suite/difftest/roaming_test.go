@@ -58,7 +58,10 @@ func roamFile(t *testing.T, c *cluster.Cluster, path string) {
 	first := newDatabase(t, func(database string) *pgconn.Config {
 		return testcluster.ConnConfig(c, 1, cmp.Or(database, "defaultdb"))
 	}, recordedDatabase)
+	want, err := os.ReadFile(recordingOf(path))
+	require.NoError(t, err)
 	r := &roamer{client: first, conns: []*pgconn.PgConn{first.conn}}
+	r.stays = strings.Contains(string(want), "<unnamed portal") // each session counts its own
 	for node := 2; node <= c.Nodes(); node++ {
 		cfg := testcluster.ConnConfig(c, node, recordedDatabase)
 		cfg.OnNotice = first.cfg.OnNotice
@@ -76,8 +79,6 @@ func roamFile(t *testing.T, c *cluster.Cluster, path string) {
 	t.Cleanup(func() { first.conn = r.conns[0] })
 	first.before = r.moveOn
 	got := strings.Split(transcript(statements, func(s statement) answer { return r.run(t.Context(), s.sql, simple) }), "\n\n")
-	want, err := os.ReadFile(recordingOf(path))
-	require.NoError(t, err)
 	for i, block := range strings.Split(string(want), "\n\n") {
 		if !slices.ContainsFunc(statements, func(s statement) bool { return s.template == i+1 && s.local }) {
 			assert.Equal(t, block, got[i])
@@ -105,7 +106,7 @@ var (
 	// transactionState matches those of them that last only for a transaction.
 	transactionState = regexp.MustCompile(`(?i)^\s*set (local|transaction|constraints)\b`)
 	// ownState matches statements that may leave other state in a session.
-	ownState = regexp.MustCompile(`(?i)\b(temp|temporary|pg_temp|with hold|listen|set_config|set_limit|setseed|pg_advisory\w+|cache \d+|load)\b|[;'$]\s*(begin\s+)?(set|prepare) `)
+	ownState = regexp.MustCompile(`(?i)\b(temp|temporary|pg_temp|with hold|listen|set_config|set_limit|setseed|pg_\w*advisory\w+|cache \d+|load)\b|[;'$]\s*(begin\s+)?(set|prepare) `)
 	// readsState matches statements that depend on everything that their session or node has done.
 	readsState = regexp.MustCompile(`(?i)\b(currval|lastval|pg_prepared_statements|pg_stat_\w+)\b`)
 )
