@@ -186,7 +186,7 @@ func TestBackupsAndGarbageCollection(t *testing.T) {
 	c.must(ctx, "UPDATE t SET v = 3")
 	at := moment(t, n)
 	c.must(ctx, "UPDATE t SET v = 4")
-	c.must(ctx, "SELECT pg_sleep(0.4)") // the versions expire
+	time.Sleep(2 * cfg.GCTTL) // the versions expire; the snapshot of a pg_sleep would protect them
 	collectGarbage(t, n)
 	require.ErrorContains(t, c.exec(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", single)), "make a full backup")
 	c.must(ctx, "RESUME JOB "+job)
