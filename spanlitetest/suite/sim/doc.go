@@ -9,7 +9,7 @@
 //	                           replica moves, decommissions, drains, upgrades,
 //	                           placement policies, hot spots that split ranges
 //
-//	             ──> clients   of seven workloads, at one isolation level
+//	             ──> clients   of eight workloads, at one isolation level
 //	                           lists      dependency cycles (G0 to G2)
 //	                           registers  linearizability of single rows
 //	                           bank       a sum that must not change, and an index
@@ -17,6 +17,7 @@
 //	                           marks      sequential and monotonic reads on any nodes
 //	                           stale      follower reads: consistent, recent, repeatable
 //	                           triangles  dependency cycles with commits in the past
+//	                           late       commits in the past spare the snapshots of follower reads
 //
 //	                           or of three others (Config.Scans, 4 of 13 seeds)
 //	                           scans      locking reads of all strengths agree with plain reads

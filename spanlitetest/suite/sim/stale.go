@@ -26,8 +26,7 @@ const (
 )
 
 // stale is a workload for follower reads. A transaction inserts two entries whose amounts cancel each other. Some wait so long
-// before they commit that a follower has asked to close their timestamp. Most of these then try to commit in the past.
-// Readers use max_staleness or AS OF SYSTEM TIME. A read must
+// before they commit that a follower has asked to close their timestamp. Readers use max_staleness or AS OF SYSTEM TIME. A read must
 //
 //   - see both entries of a transaction or none,
 //   - see all commits that were acknowledged at least staleBound before it began, and
@@ -51,7 +50,7 @@ func (*stale) tables() (string, int) { return "stale", staleSlots * staleSlotIDs
 
 func (w *stale) setup(s *testcluster.Session) error {
 	w.acked = make(map[string][]time.Time)
-	_, err := s.Exec(context.Background(), "CREATE TABLE stale (id int PRIMARY KEY, client int NOT NULL, amount int NOT NULL); CREATE TABLE stale_reads (n int PRIMARY KEY)")
+	_, err := s.Exec(context.Background(), "CREATE TABLE stale (id int PRIMARY KEY, client int NOT NULL, amount int NOT NULL)")
 	return err
 }
 
@@ -74,17 +73,9 @@ func (w *stale) write(cl *client) {
 	n := w.next
 	w.mu.Unlock()
 	first, second := cl.rng.IntN(staleSlots)*staleSlotIDs+n, cl.rng.IntN(staleSlots)*staleSlotIDs+n+1
-	level, slow := cl.r.cfg.Level, cl.rng.IntN(8) == 0
-	inPast := slow && cl.rng.IntN(4) > 0
-	if inPast {
-		level = history.Serializable
-	}
-	o := cl.transact(level, func() error {
+	o := cl.transact(cl.r.cfg.Level, func() error {
 		_, err := cl.s.Exec(cl.ctx, fmt.Sprintf("INSERT INTO stale VALUES (%[1]d, %[3]d, %[4]d), (%[2]d, %[3]d, -%[4]d)", first, second, cl.id, n))
-		if err == nil && inPast {
-			err = overtake(cl, n)
-		}
-		if slow {
+		if cl.rng.IntN(8) == 0 {
 			pause(cl.ctx, staleBound+time.Second)
 		}
 		return err
@@ -94,21 +85,6 @@ func (w *stale) write(cl *client) {
 		defer w.mu.Unlock()
 		w.acked[strconv.Itoa(cl.id)] = append(w.acked[strconv.Itoa(cl.id)], time.Now())
 	}
-}
-
-// overtake lets the client's transaction read a key, which another session then writes. A SERIALIZABLE transaction can afterwards
-// commit only below that write. Otherwise, it would commit at the present time, which is above all closed timestamps.
-func overtake(cl *client, key int) error {
-	if _, err := cl.s.Exec(cl.ctx, fmt.Sprint("SELECT FROM stale_reads WHERE n = ", key)); err != nil {
-		return err
-	}
-	other, err := testcluster.Connect(cl.ctx, cl.r.c, 1+cl.rng.IntN(cl.r.cfg.Nodes))
-	if err != nil {
-		return err
-	}
-	defer other.Close(cl.ctx)
-	_, err = other.Exec(cl.ctx, fmt.Sprintf("INSERT INTO stale_reads VALUES (%d)", key))
-	return err
 }
 
 // staleBegins are the ways to begin a read. The empty one leaves a single statement.

@@ -134,7 +134,8 @@ func TestFindingsOfForgottenWork(t *testing.T) {
 		time.Sleep(doctor.WaitMax - time.Second)
 		require.Empty(t, problems(t, c, 1))
 		time.Sleep(doctor.PreparedAgeMax)
-		require.Equal(t, []string{"idle-transaction/1", "prepared-transaction/0", "gc-held/0"}, problems(t, c, 1))
+		// The idle transaction and the slot both keep old versions.
+		require.Equal(t, []string{"idle-transaction/1", "prepared-transaction/0", "gc-held/0", "gc-held/0"}, problems(t, c, 1))
 		rows := exec(t, s, "SELECT remedy FROM spanlite_findings WHERE severity = 'warning'")
 		var pid int
 		_, err := fmt.Sscanf(rows[0][0], `spanlite sql -e "SELECT pg_terminate_backend(%d)"`, &pid)
