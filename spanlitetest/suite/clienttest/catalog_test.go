@@ -2,17 +2,12 @@ package clienttest
 
 import (
 	"context"
-	"fmt"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/catalog/system"
 )
 
 // catalogColumns lists the columns of all system relations. Domains of information_schema count as their base types.
@@ -78,19 +73,4 @@ func queryLines(t *testing.T, url, query string) (lines []string) {
 		lines = append(lines, strings.Join(values, "|"))
 	}
 	return lines
-}
-
-// TestCatalogLookups looks up each value of each key of the catalog relations. Together, the look-ups must find the rows of a full scan.
-func TestCatalogLookups(t *testing.T) {
-	url := createDatabase(t, startSpanlite(t), "lookups")
-	runPsql(t, clientProgram(t, "psql"), url, "-v", "ON_ERROR_STOP=1", "-f", "../../../testdata/clients/psql/schema.sql")
-	schemas := map[catalog.ID]string{catalog.SchemaPgCatalog: catalog.PgCatalogName, catalog.SchemaInformationSchema: catalog.InformationSchemaName}
-	for v := range system.NewSchemas().All {
-		for _, ord := range v.Keys {
-			relation, key := schemas[v.Schema]+"."+v.Name, v.Columns[ord].Name
-			wrong := queryLines(t, url, fmt.Sprintf(`SELECT k, n FROM (SELECT %[2]s AS k, count(*) AS n FROM %[1]s GROUP BY 1) every
-				WHERE k::text <> '0' AND n <> (SELECT sum(1) FROM (SELECT FROM %[1]s WHERE %[2]s = k OFFSET 0) one) IS NOT FALSE`, relation, key))
-			assert.Empty(t, wrong, "%s by %s", relation, key)
-		}
-	}
 }

@@ -427,11 +427,16 @@ func (g *planGenerator) statement() planStatement {
 	if g.chance(8) {
 		s := &planScope{work: 1}
 		t := g.table(s)
-		return planStatement{sql: fmt.Sprintf("select t.id, t.a from %s t%s for %s", t.name, g.where(s, depth), g.pick("update", "share"))}
+		return planStatement{sql: fmt.Sprintf("select t.id, t.a from %s t%s for %s of t", t.name, g.joined(s, ", ", depth), g.pick("update", "share"))}
 	}
 	query, _ := g.selection(&planScope{work: 1}, kinds, depth, shown)
-	if g.chance(50) {
+	switch n := g.r.IntN(20); {
+	case n < 9:
 		return planStatement{sql: query}
+	case n < 10:
+		return planStatement{sql: query + g.orderBy(1) + " fetch first 3 rows with ties"}
+	case n < 11:
+		return planStatement{sql: "select distinct on (c1) * from (" + query + ") q" + g.orderBy(len(kinds)), ordered: true}
 	}
 	return planStatement{sql: query + g.orderBy(len(kinds)) + g.pick("", g.limit(), g.limit()), ordered: true}
 }
@@ -444,6 +449,18 @@ func (g *planGenerator) table(s *planScope) planRelation {
 			return t
 		}
 	}
+}
+
+// joined returns a WHERE clause for the table in s. Sometimes the keyword and a further FROM item precede it.
+func (g *planGenerator) joined(s *planScope, keyword string, depth int) string {
+	if g.chance(60) {
+		return g.where(s, depth)
+	}
+	other := &planScope{work: s.work}
+	from := g.from(other, 1, depth)
+	link := g.column(vInt, s) + " = " + g.column(vInt, other)
+	s.merge(other)
+	return keyword + from + g.where(s, depth, link)
 }
 
 // change returns a statement that writes. Its effect does not depend on the order of the rows, or on which of several joined rows it uses.
@@ -460,16 +477,6 @@ func (g *planGenerator) change(depth int) planStatement {
 		return g.pick(options...)
 	}
 	returning := func() string { return g.pick("", " returning t.id, "+g.value(vInt, &own, depth)) }
-	joined := func(keyword string) string {
-		if g.chance(60) {
-			return g.where(s, depth)
-		}
-		other := &planScope{work: s.work}
-		from := g.from(other, 1, depth)
-		link := g.column(vInt, s) + " = " + g.column(vInt, other)
-		s.merge(other)
-		return keyword + from + g.where(s, depth, link)
-	}
 	// source has each number at most once.
 	source := func() string {
 		query, work := g.selection(&planScope{work: s.work}, []valueKind{vInt}, depth, shown)
@@ -477,8 +484,10 @@ func (g *planGenerator) change(depth int) planStatement {
 		return "(select distinct c1 from (" + query + ") q where c1 is not null) q"
 	}
 	sql := g.oneOf(
-		func() string { return "update " + t.name + " t set " + set(&own) + joined(" from ") + returning() },
-		func() string { return "delete from " + t.name + " t" + joined(" using ") + returning() },
+		func() string {
+			return "update " + t.name + " t set " + set(&own) + g.joined(s, " from ", depth) + returning()
+		},
+		func() string { return "delete from " + t.name + " t" + g.joined(s, " using ", depth) + returning() },
 		func() string {
 			from := source()
 			s.columns[vInt] = append(slices.Clip(s.columns[vInt]), "q.c1")
@@ -495,5 +504,8 @@ func (g *planGenerator) change(depth int) planStatement {
 			return insert + " on conflict (" + t.key + ") do update set d = " + g.value(vDate, &own, depth) + g.where(&own, depth) + returning()
 		},
 	)
+	if strings.Contains(sql, " returning ") && g.chance(25) { // the main query must not see the change
+		sql = fmt.Sprintf("with changed (id, x) as (%s) select changed.x, t.a, t.b from changed left join %s t using (id)", sql, t.name)
+	}
 	return planStatement{sql: sql, target: t.name}
 }

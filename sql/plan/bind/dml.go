@@ -585,7 +585,7 @@ func (b *binder) update(s *ast.Update) (*boundQuery, error) {
 	if err := b.checkOption(w, &up.TargetWrite); err != nil {
 		return nil, err
 	}
-	b.guardWrites(&up.TargetWrite, &up.Source, nil)
+	b.guardWrites(&up.TargetWrite, nil)
 	now, err := w.item(b, s.Table, up.New, r)
 	if err != nil {
 		return nil, err
@@ -651,7 +651,7 @@ func (b *binder) delete(s *ast.Delete) (*boundQuery, error) {
 	if err := b.descend(&del.TargetWrite); err != nil {
 		return nil, err
 	}
-	b.guardWrites(&del.TargetWrite, &del.Source, nil)
+	b.guardWrites(&del.TargetWrite, nil)
 	cols, err := b.returning(&del.TargetWrite, w, s, b.level.items)
 	if err != nil {
 		return nil, err

@@ -62,7 +62,7 @@ func (b *binder) insert(s *ast.Insert) (*boundQuery, error) {
 		}
 		access.Updates(t, ins.Conflict.Set)
 	}
-	b.guardWrites(&ins.TargetWrite, nil, ins.Conflict)
+	b.guardWrites(&ins.TargetWrite, ins.Conflict)
 	it, err := w.item(b, s.Table, ins.New, r)
 	if err != nil {
 		return nil, err

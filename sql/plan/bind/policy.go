@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -37,8 +36,6 @@ type guard struct {
 	conflict *plan.Conflict
 	// merge receives the conditions for MERGE. Each action is checked against the policies of its command.
 	merge *plan.Merge
-	// source is the input of an UPDATE or DELETE.
-	source *plan.Node
 	// within is the guard whose policies read this table in a subquery, or nil.
 	within *guard
 }
@@ -75,11 +72,11 @@ func (b *binder) read(r *plan.Relation, command byte) (plan.Node, error) {
 	return g.filter, nil
 }
 
-// guardWrites makes enforce add the policy checks for written rows to w and conflict. source is nil for INSERT.
-func (b *binder) guardWrites(w *plan.TargetWrite, source *plan.Node, conflict *plan.Conflict) {
+// guardWrites makes enforce add the policy checks for written rows to w and conflict.
+func (b *binder) guardWrites(w *plan.TargetWrite, conflict *plan.Conflict) {
 	for _, g := range b.guards {
 		if g.rel == w.Rel {
-			g.write, g.source, g.conflict = w, source, conflict
+			g.write, g.conflict = w, conflict
 		}
 	}
 }
@@ -122,12 +119,6 @@ func (b *binder) enforceOne(g *guard) error {
 		}
 		for _, c := range checks {
 			g.filter.Conds = append(g.filter.Conds, expr.Conjuncts(c.Expr)...)
-		}
-		if g.source != nil && slices.ContainsFunc(g.filter.Conds, plan.HasSubquery) {
-			// If a row changes between reading and locking, UPDATE and DELETE evaluate only the conditions on the target's own
-			// columns again. LockRows evaluates all conditions again.
-			*g.source = &plan.LockRows{Input: *g.source, Targets: []plan.LockTarget{{Rel: g.rel, RowLock: plan.RowLock{Strength: kv.LockNoKeyUpdate}}}}
-			b.locks = true
 		}
 	}
 	if m := g.merge; m != nil {

@@ -40,11 +40,8 @@ func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys
 		s.lower(o, n, lay)
 		node.Sources = append(node.Sources, s.PLockSource)
 	}
-	ids := make([]plan.ColID, len(in.cols()))
-	for i, c := range in.cols() {
-		ids[i] = c.ID
-	}
-	node.Recheck = o.arrange(o.plan(o.passOn(r.query, r.kept), &request{cols: plan.SetOf(ids)}), ids).node
+	// The input may have further columns, which nobody reads. The recheck returns NULL for those that it lacks.
+	node.Recheck = o.partitionRow(o.plan(o.passOn(r.query, r.kept), &request{cols: sub.cols}), o.passAll(in.cols()), false).node
 	if scans := scansOf(in.node); single && scans != nil {
 		node.AsRead = !slices.ContainsFunc(scans, func(s *plan.PTableScan) bool { return !whole(s) })
 		if n.Targets[0].Wait == kv.WaitSkipLocked {

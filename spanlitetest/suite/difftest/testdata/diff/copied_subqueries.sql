@@ -101,3 +101,16 @@ select count(*) from (select from counted where exists (select from acl) for upd
 -- @differs each reference would call the function again, so the query is refused
 select (with w as (select random() + owner as r) select a.r = b.r from w a, w b) from acl;
 select (with w as (select owner as r) select a.r = b.r from w a, w b) from acl;
+
+-- Locks above locks, and above a policy with a subquery.
+select id from (select c.id from counted c, (select owner from acl union all select 3) u where c.id = u.owner for update of c) q for share;
+create role copied_writer;
+grant all on doc, acl to copied_writer;
+set role copied_writer;
+begin;
+update doc set x = 0 from (select owner from acl union all select 4) u where id = u.owner returning id;
+delete from doc using (select owner from acl union all select 6) u where id = u.owner returning id;
+rollback;
+reset role;
+drop owned by copied_writer;
+drop role copied_writer;
