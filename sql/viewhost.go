@@ -91,7 +91,7 @@ func (h *viewHost) Activity(emit func(system.Activity) error) error {
 			DatabaseID: uint32(a.DatabaseID), UserID: uint32(a.UserID), Replication: a.Replication,
 		}
 		if h.state.MayWatch(coll, a.UserID) {
-			out.QueryID, out.Sender = a.QueryID, shownSender(a.Stream)
+			out.QueryID, out.Sender, out.Encrypted = a.QueryID, shownSender(a.Stream), a.Encrypted
 			out.WaitType, out.WaitEvent = waitEvent(a, waits)
 			out.BackendStart, out.QueryStart, out.StateChanged, out.TxnStart = a.BackendStart, a.QueryStart, a.StateChange, a.TransactionStart
 			if a.Replication && a.State == "active" && a.Txn == "" { // a stream is one long command, but no transaction

@@ -52,6 +52,7 @@ type Activity struct {
 	User, Database   string
 	ApplicationName  string
 	RemoteAddr       string
+	Encrypted        bool `json:",omitempty"`
 	BackendStart     time.Time
 	QueryStart       time.Time
 	StateChange      time.Time
@@ -163,7 +164,7 @@ func (r *Recorder) Activity() Activity {
 	defer a.mu.Unlock()
 	return Activity{
 		Txn: id, XID: xid, TableLocks: locks, Snapshots: a.snapshots, AsOf: hlc.Timestamp(s.OldestRead.Load()),
-		PID: s.Args.PID, User: s.Args.User, Database: s.Args.Database, RemoteAddr: s.Args.RemoteAddr,
+		PID: s.Args.PID, User: s.Args.User, Database: s.Args.Database, RemoteAddr: s.Args.RemoteAddr, Encrypted: s.Args.Encrypted,
 		BackendStart: a.started, QueryStart: a.queryStart, StateChange: a.changed,
 		State: a.state, Query: hideSecrets(a.query), SessionID: s.ID,
 		ApplicationName: a.application, QueryID: a.queryID.Load(), TransactionStart: a.txnStarted,

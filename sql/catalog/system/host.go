@@ -142,6 +142,7 @@ type Activity struct {
 	// WaitType and WaitEvent describe what the session waits for. They are empty if it does not wait.
 	WaitType, WaitEvent string
 	QueryID             int64 // as in pg_stat_statements; 0 if unknown
+	Encrypted           bool  // whether the connection uses TLS
 	// Replication is set for a replication connection. Sender describes it, unless the reader may not see the details.
 	Replication bool
 	Sender      *Sender
@@ -228,6 +229,17 @@ func pgStatActivity(r *reader) {
 			r.set("backend_type", text("walsender"))
 		}
 		r.emit()
+	})
+}
+
+// pgStatSSL says which connections use TLS. The details of their handshakes are unknown.
+func pgStatSSL(r *reader) {
+	eachOfHost(r, Host.Activity, func(a Activity) {
+		if a.ClientPort != 0 { // else the reader may not watch the session
+			r.set("pid", number(a.PID))
+			r.set("ssl", boolean(a.Encrypted))
+			r.emit()
+		}
 	})
 }
 

@@ -150,6 +150,7 @@ func sources() map[string]source {
 
 		"pg_settings":             {rows: pgSettings},
 		"pg_stat_activity":        {rows: pgStatActivity},
+		"pg_stat_ssl":             {rows: pgStatSSL},
 		"pg_prepared_statements":  {rows: pgPreparedStatements},
 		"pg_prepared_xacts":       {rows: pgPreparedXacts},
 		"pg_largeobject_metadata": {rows: pgLargeobjectMetadata},

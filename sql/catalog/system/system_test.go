@@ -111,7 +111,7 @@ func TestEveryRelationScans(t *testing.T) {
 		return true
 	})
 	require.Greater(t, n, 190)
-	require.ElementsMatch(t, []string{"pg_statistic", "pg_statistic_ext_data", "pg_stats_ext", "pg_stats_ext_exprs", "pg_stat_ssl", "pg_wait_events",
+	require.ElementsMatch(t, []string{"pg_statistic", "pg_statistic_ext_data", "pg_stats_ext", "pg_stats_ext_exprs", "pg_wait_events",
 		"pg_stat_xact_all_tables", "pg_stat_xact_user_tables", "sql_features", "sql_implementation_info", "sql_parts", "sql_sizing"}, refused)
 }
 

@@ -80,6 +80,7 @@ set role usage_reader;
 select pg_temp.rows('{owned}');
 reset role;
 select character_set_name::text, character_repertoire::text, form_of_use::text from information_schema.character_sets;
+select ssl from pg_stat_ssl where pid = pg_backend_pid();
 -- @differs the relation describes PostgreSQL, so it is refused
 select count(*) > 0 from information_schema.sql_features;
 reassign owned by usage_reader to current_user;
