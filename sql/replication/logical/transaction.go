@@ -58,8 +58,8 @@ const (
 type output struct {
 	// large is set during storedRows.
 	large bool
-	s *Stream
-	h Handler
+	s     *Stream
+	h     Handler
 	// ts and epoch are those of the present transaction. begun says that Handler.Begin has been called for it.
 	ts    hlc.Timestamp
 	epoch *epoch
