@@ -42,10 +42,12 @@ const (
 	StaleRows Mutation = "stale-rows"
 	// PassCommits lets scans ignore the latches of one-phase commits below their snapshots.
 	PassCommits Mutation = "pass-commits"
+	// TrustStores accepts a store that lacks a start of its node, or a part of one.
+	TrustStores Mutation = "trust-stores"
 )
 
 // Mutations has all mutations.
 var Mutations = []Mutation{
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
-	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, PassCommits,
+	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, PassCommits, TrustStores,
 }

@@ -57,7 +57,7 @@ func checkStrangers(e *exam) {
 				hint("Stop the copies, or make them a cluster of their own with this command. The two sets of nodes do not exchange data.")
 		default:
 			e.report(Critical, "other-cluster", s.Node, "%s expects a node of its cluster at %s, but that node belongs to another cluster and serves other data.", s.Node, s.Addr).
-				remedy("spanlite node status --host=%s", s.Addr).
+				remedy("spanlite node status").
 				hint("Take that address out of the load balancer. If the node has made a cluster by mistake, start it with an empty --store and --join. Otherwise, correct --join of %s.", s.Node)
 		}
 		reported[s.Addr] = true
@@ -81,7 +81,7 @@ func checkDownNodes(e *exam) {
 			e.report(Warning, "store-lost", n.ID, "%s has lost its store: the new node %s runs at its address.", n.ID, next.ID).
 				remedy("spanlite node status").hint("Run 'spanlite node decommission %s', which copies its replicas to other nodes. Stop no node until it has ended.", n.ID)
 			continue
-		case !n.Down || n.State == Decommissioning || n.DiskFailed:
+		case !n.Down || n.State == Decommissioning || n.DiskFailed || n.Unfound && len(e.lostVoters()) > 0:
 			continue
 		case n.State == Draining:
 			f = e.report(Warning, "node-down", n.ID, "%s was drained, and has been down for %s.", n.ID, period(n.Silent))

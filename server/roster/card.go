@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/storage"
@@ -69,7 +70,7 @@ func (c *Card) member(node keys.NodeID) Member {
 
 // continues reports whether the store of c has everything that the process of a known start had stored.
 func (c *Card) continues(known Start) bool {
-	if known.Number == 0 || len(c.Starts) > 0 && known.Number < c.Starts[0].Number {
+	if invariant.Mutated(invariant.TrustStores) || known.Number == 0 || len(c.Starts) > 0 && known.Number < c.Starts[0].Number {
 		return true
 	}
 	return slices.ContainsFunc(c.Starts, func(s Start) bool { return s.Token == known.Token && s.Mark >= known.Mark })

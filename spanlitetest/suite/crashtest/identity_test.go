@@ -160,13 +160,10 @@ func requireShortGap(t *testing.T, l *load) {
 }
 
 // TestRestartWhenAllowed restarts each node as soon as 'node may-stop' agrees. The first node misses many writes, and the second
-// loses its disk.
+// loses its disk. -soak.size is the size of these writes in MB.
 func TestRestartWhenAllowed(t *testing.T) {
 	soak.Rounds(t, 1, func(t *testing.T, seed uint64) {
-		megabytes := 10
-		if soak.Long() {
-			megabytes = []int{1000, 100, 300}[seed%3]
-		}
+		megabytes := soak.Size(10)
 		c := newCluster(t, 3, "--time-until-store-dead=6s")
 		schema(t, c)
 		require.NoError(t, c.nodes[0].exec("CREATE TABLE bulk (id int PRIMARY KEY, v bytea); CREATE EXTENSION pgcrypto"))

@@ -65,6 +65,7 @@
 //	ignore-term                                        lost write
 //	forget-closed, ignore-closed                       a stale read that cannot be repeated
 //	forget-replicas                                    lost redundancy
+//	trust-stores                                       an earlier disk that is not refused
 //
 // A workload finds only the faults of the statements that it sends, and a mutation only tests a protection that exists. So the
 // workload lists uses every form of read and write, and package interleave enumerates their combinations without faults.

@@ -43,6 +43,7 @@ var mutants = map[invariant.Mutation]struct {
 	invariant.StaleRows:          {history.Serializable, []Fault{Split}},
 	invariant.PassCommits:        {history.Serializable, []Fault{SlowLink}},
 	invariant.ForgetReplicas:     {history.Serializable, []Fault{Decommission}},
+	invariant.TrustStores:        {history.Serializable, []Fault{RollBack}},
 }
 
 // mutationSeeds is the number of runs in which a mutation must be detected.

@@ -364,7 +364,7 @@ func TestMayStop(t *testing.T) {
 	})
 }
 
-// TestCheckFollowsMerges merges ranges in the middle of a comparison of all replicas.
+// TestCheckFollowsMerges merges and splits ranges in the middle of a comparison of all replicas.
 func TestCheckFollowsMerges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := withRow(t, cluster.Options{})
@@ -388,6 +388,13 @@ func TestCheckFollowsMerges(t *testing.T) {
 				if checked = append(checked, r); len(checked) == 2 { // the rest was not compared yet
 					_, err := a.Merge(t.Context(), 2)
 					require.NoError(t, err)
+				}
+			}))
+			require.Len(t, checked, 3)
+			checked = nil
+			require.NoError(t, a.CheckRanges(t.Context(), func(r server.RangeCheck) {
+				if checked = append(checked, r); len(checked) == 1 {
+					splitBefore(t, c, "t")
 				}
 			}))
 			require.Len(t, checked, 3)

@@ -19,6 +19,8 @@ const seededDir = suite + "sim"
 // do not delay the end.
 var checkers = []checker{
 	{"kills", suite + "crashtest", "TestRandomKills", 4},
+	{"copies", suite + "crashtest", "TestCopies", 2},
+	{"restarts", suite + "crashtest", "TestRestartWhenAllowed", 2},
 	{"subscriber", suite + "crashtest", "TestPostgresFollowsRandomChanges", 2},
 	{"slots", suite + "crashtest", "TestSameChanges", 2},
 
@@ -26,6 +28,7 @@ var checkers = []checker{
 	{"sim", seededDir, "TestRandom", 20},
 	{"sim-scans", seededDir, "TestScans", 2},
 	{"sim-disks", seededDir, "TestStalledDisks", 2},
+	{"sim-identity", seededDir, "TestIdentity", 3},
 	{"interleavings", suite + "sim/interleave", "TestPrograms", 10},
 
 	{"table-locks", suite + "difftest", "TestTableLocks", 1},
