@@ -174,6 +174,7 @@ func TestChangedReadInAnotherRange(t *testing.T) {
 func TestDeferrableWaitsForWriters(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		eachPlacement(t, 0, func(where string, writer, reader, other *Session) {
+			exec(t, writer, "INSERT INTO x VALUES (0)") // the writer cannot commit below the reservation of its row IDs
 			exec(t, other, "DELETE FROM x")
 			exec(t, writer, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM y")
 			exec(t, other, "INSERT INTO y VALUES (1)")
