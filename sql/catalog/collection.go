@@ -61,6 +61,12 @@ type changeIndex struct {
 	byType map[reflect.Type]map[ID]bool
 }
 
+func newChangeIndex() changeIndex {
+	return changeIndex{
+		changed: map[ID]*change{}, names: map[nameKey]nameTarget{}, parts: map[ID]ID{}, referrers: map[ID][]ID{}, byType: map[reflect.Type]map[ID]bool{},
+	}
+}
+
 // WithPath returns a copy of c with another search path, for resolving names. The copy is valid until the transaction changes the
 // catalog. Call Use and UseAs only on c itself.
 func (c *Collection) WithPath(path SearchPath) *Collection {
@@ -144,7 +150,7 @@ func (c *Collection) Reset(txn Txn) {
 	if c.epochs != nil {
 		c.epoch = c.epochs.Epoch()
 	}
-	c.forgetChanges()
+	c.changeIndex, c.reshaped, c.growth = changeIndex{}, nil, 0
 	c.shared, c.ids = nil, idBlock{}
 }
 

@@ -295,7 +295,9 @@ func (c *Collection) Remove(ctx context.Context, d Descriptor) error {
 }
 
 func (c *Collection) setChange(id ID, ch *change) {
-	c.setChangeMaps()
+	if c.changed == nil {
+		c.changeIndex = newChangeIndex()
+	}
 	c.changed[id], ch.after = ch, c.txn.ReadTimestamp().Prev()
 	if ch.desc != nil {
 		ch.names, ch.parts = namesOf(ch.desc)
@@ -319,7 +321,9 @@ func (c *Collection) setChange(id ID, ch *change) {
 
 // putNames replaces the names and parts of an old version by those of a new one. Either version may be nil.
 func (c *Collection) putNames(ctx context.Context, old, now Descriptor) error {
-	c.setChangeMaps()
+	if c.changed == nil {
+		c.changeIndex = newChangeIndex()
+	}
 	var oldNames, newNames []nameItem
 	if old != nil {
 		var parts []ID
@@ -364,20 +368,6 @@ func (c *Collection) putNames(ctx context.Context, old, now Descriptor) error {
 	return nil
 }
 
-func (c *Collection) setChangeMaps() {
-	if c.changed == nil {
-		c.changed = map[ID]*change{}
-		c.names = map[nameKey]nameTarget{}
-		c.parts = map[ID]ID{}
-		c.referrers = map[ID][]ID{}
-		c.byType = map[reflect.Type]map[ID]bool{}
-	}
-}
-
-func (c *Collection) forgetChanges() {
-	c.changeIndex, c.reshaped, c.growth = changeIndex{}, nil, 0
-}
-
 // RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again. If none of them differs,
 // it keeps the present ones, because plans are valid only for these. A function may catch an error while its caller is planned.
 // If a read fails, the Collection is unchanged, so the caller can try again.
@@ -397,7 +387,7 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 		return nil
 	}
 	changed := c.changed
-	c.forgetChanges()
+	c.changeIndex, c.reshaped, c.growth = changeIndex{}, nil, 0
 	for id, ch := range changed {
 		value, ok := stored[id]
 		if _, unreadable := ch.orig.(*Unreadable); ok && unreadable {
