@@ -3,6 +3,8 @@ package exec_test
 import (
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -18,6 +20,11 @@ func fill(t *testing.T, session *exec.Pool) int64 {
 			return m.Used()
 		}
 	}
+}
+
+func TestMemoryAlwaysHasALimit(t *testing.T) {
+	require.Panics(t, func() { exec.NewPool(0) })
+	require.Panics(t, func() { exec.NewMonitor(nil, 0) })
 }
 
 // TestMemoryShares lets sessions take and keep all the memory they can get. A session of another role must still get a large

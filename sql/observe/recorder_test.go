@@ -5,6 +5,7 @@ package observe_test
 import (
 	"bytes"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -58,6 +59,13 @@ func TestActivityFollowsTheTransactionBlock(t *testing.T) {
 		require.Equal(t, want, f.Activity().State)
 		require.Equal(t, "alter role ann password '********' ...", f.Activity().Query)
 	}
+}
+
+func TestActivityCutsTheQueryBetweenCharacters(t *testing.T) {
+	f := newFixture(t)
+	const prefix = "select '" // the limit of 1024 bytes is then inside a character
+	f.BeginActivity(prefix + strings.Repeat("€", 1000) + "'")
+	require.Equal(t, prefix+strings.Repeat("€", 338), f.Activity().Query)
 }
 
 func TestCommitterNamesTheStatementBeforeCommit(t *testing.T) {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/sql/heaplimit"
 )
 
 // smallMemory is a Memory that refuses values of more than this number of bytes.
@@ -69,6 +71,35 @@ func TestLongTextInterrupted(t *testing.T) {
 		}
 		_, err = AppendLongText(nil, typ, d, s)
 		require.ErrorIs(t, err, stop)
+	}
+}
+
+// TestTextIsNeverCut checks that the conversions without an error give the whole text or none. Only a message may have a part.
+func TestTextIsNeverCut(t *testing.T) {
+	s := DefaultSettings()
+	s.Meter = &Meter{Memory: smallMemory(1 << 20)}
+	d, typ := nested(60, false)
+	require.PanicsWithValue(t, heaplimit.Refusal{}, func() { TextOf(typ, d, s) })
+	require.Regexp(t, `^.{0,10}\.\.\.$`, ShownText(typ, d, s, 10))
+
+	d, typ = nested(18, false)
+	want := TextOf(typ, d, DefaultSettings())
+	s.Meter = &Meter{Interrupted: func() error { return errors.New("stop") }}
+	_, err := AppendLongText(nil, typ, d, s)
+	require.Error(t, err)
+	require.True(t, TextOf(typ, d, s) == want, "a cancellation has cut the text")
+}
+
+func TestShownTextKeepsCharacters(t *testing.T) {
+	for n, want := range []string{"...", "a...", "a...", "a...", "a€...", "a€b"} {
+		require.Equal(t, want, ShownText(Text, NewString("a€b"), DefaultSettings(), n))
+	}
+}
+
+func TestNilMeterHasLimits(t *testing.T) {
+	for _, m := range []*Meter{nil, {}} {
+		require.NoError(t, m.Room(LargeBytes))
+		require.Error(t, m.Room(unaccountedBytesMax+1))
 	}
 }
 
