@@ -80,9 +80,9 @@ func (f *forker) tryPlan(ctx context.Context) (plan *recovery.Plan, waitsFor str
 		case a.Phase == roster.Started:
 			return nil, "", fmt.Errorf("--join must name only the copies, but the node at %s runs in cluster %s", a.Addr, a.Cluster())
 		case id.Cluster != f.own.Identity.Cluster:
-			return nil, "", fmt.Errorf("this store is a copy from cluster %s, but that at %s from %s", f.own.Cluster(), a.Addr, a.Cluster())
+			return nil, "", fmt.Errorf("this store is a copy from cluster %s, but the store at %s is from %s", f.own.Cluster(), a.Addr, a.Cluster())
 		case id.Node == f.own.Identity.Node:
-			return nil, "", fmt.Errorf("this store and that at %s are both copies of %s", a.Addr, id.Node)
+			return nil, "", fmt.Errorf("this store and the store at %s are both copies of %s", a.Addr, id.Node)
 		case id.Node < f.own.Identity.Node:
 			waitsFor = a.Addr
 		case !slices.ContainsFunc(copies, func(c roster.Answer) bool { return c.Identity.Node == id.Node }):

@@ -46,13 +46,13 @@ func (n *Node) resume(ctx context.Context) error {
 	n.identity = id
 	otherName := n.cfg.ClusterName != "" && n.cfg.ClusterName != id.ClusterName()
 	if otherName && !n.cfg.Fork {
-		return fmt.Errorf("--cluster-name=%s: --store=%s belongs to cluster %q; if it is a copy that shall become a new cluster, add --fork",
+		return fmt.Errorf("--cluster-name=%s: --store=%s belongs to cluster %q; if it is a copy that should become a new cluster, add --fork",
 			n.cfg.ClusterName, n.folder.dir, id.ClusterName())
 	}
 	return n.beginStart(ctx, otherName)
 }
 
-// beginStart calls roster.Roster.Begin.
+// beginStart lets the other nodes check this store, and records the start. The node must have its identity.
 func (n *Node) beginStart(ctx context.Context, fork bool) error {
 	mark, err := clock.ReadMark(n.folder.fs, n.folder.dir)
 	if err != nil {

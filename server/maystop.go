@@ -83,7 +83,7 @@ func (a *admin) surveyReplicas(ctx context.Context) (*catchup.Survey, error) {
 	})
 }
 
-// replicasBehind returns catchup.Survey.Behind.
+// replicasBehind counts the replicas of each node that are still catching up.
 func (a *admin) replicasBehind(ctx context.Context) (map[keys.NodeID]int, error) {
 	s, err := a.surveyReplicas(ctx)
 	if err != nil {
@@ -98,17 +98,15 @@ func (a *admin) predecessors() []keys.NodeID {
 	return a.peers.Others(func(s liveness.Status) bool { return s.Addr == addr && s.Node < a.identity.Node && !s.Supports })
 }
 
-// serveMayStop answers 200 if this node may be stopped. With ?next=1, it answers 200 if the stop of another node need not wait for
-// this one. The path is open to all, so concurrent requests share a survey.
+// serveMayStop answers 200 if this node may be stopped. With ?next=1, it answers 200 if this node has caught up after its start.
 func (n *Node) serveMayStop(w http.ResponseWriter, r *http.Request) {
-	// The first survey may have begun before the request.
-	err, began := n.notReady(), time.Now()
-	for try := 0; try < 2 && n.ready.Load(); try++ {
-		s, at := n.lastSurvey.get(r.Context(), n, time.Since(began), n.admin.surveyReplicas)
-		if err = errors.New("the replicas cannot be surveyed, so most nodes may be down; run 'spanlite doctor'"); !at.Before(began) {
-			err = n.admin.judge(s, r.URL.Query().Has("next"))
-			break
-		}
+	s, err := sharedSurvey(r.Context(), n)
+	switch {
+	case err != nil:
+	case r.URL.Query().Has("next"):
+		err = s.CheckReturned(n.identity.Node, n.admin.predecessors())
+	default:
+		err = s.CheckStop(n.identity.Node)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -117,10 +115,16 @@ func (n *Node) serveMayStop(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintln(w, "ok")
 }
 
-// judge returns the answer of serveMayStop.
-func (a *admin) judge(s *catchup.Survey, next bool) error {
-	if next {
-		return s.CheckReturned(a.identity.Node, a.predecessors())
+// sharedSurvey returns a survey that has begun after the call. Concurrent callers share one, because /may-stop is open to all.
+func sharedSurvey(ctx context.Context, n *Node) (*catchup.Survey, error) {
+	if !n.ready.Load() {
+		return nil, n.notReady()
 	}
-	return s.CheckStop(a.identity.Node)
+	began := time.Now()
+	for range 2 { // the first survey may have been running already
+		if s, at := n.lastSurvey.get(ctx, n, time.Since(began), n.admin.surveyReplicas); !at.Before(began) {
+			return s, nil
+		}
+	}
+	return nil, errors.New("the replicas cannot be surveyed, so most nodes may be down; run 'spanlite doctor'")
 }

@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
+	"net/url"
 	"os"
 	"os/exec"
 	"os/signal"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -194,27 +193,19 @@ func (p testProcess) hasTerminal() bool {
 // otherServer has the prefixes of the variables that would lead a client to another server, or make it refuse this one.
 var otherServer = []string{"PGHOSTADDR=", "PGSERVICE", "PGPASS", "PGSSL", "PGGSS", "PGREQUIRE", "PGCHANNELBINDING=", "PGTARGETSESSIONATTRS=", "SPANLITE_CONTROL_URL=", "SPANLITE_NODES_URL="}
 
-// testURL matches the URL of a test server.
-var testURL = regexp.MustCompile(`^postgresql://(\w+)@([^/]+)/(\w+)\?.*?(?:connect_timeout=(\d+))?$`)
-
 // clientEnvironment returns an environment in which clients connect to a server. Of two values for a variable, the later one counts.
 func clientEnvironment(inherited []string, urls testURLs) ([]string, error) {
-	m := testURL.FindStringSubmatch(urls.database)
-	if m == nil {
-		return nil, fmt.Errorf("unexpected URL %q", urls.database)
-	}
-	user, addr, database, timeout := m[1], m[2], m[3], m[4]
-	host, port, err := net.SplitHostPort(addr)
+	u, err := url.Parse(urls.database)
 	if err != nil {
 		return nil, err
 	}
 	env := slices.DeleteFunc(slices.Clone(inherited), func(variable string) bool {
 		return slices.ContainsFunc(otherServer, func(prefix string) bool { return strings.HasPrefix(variable, prefix) })
 	})
-	env = append(env, "DATABASE_URL="+urls.database, "SPANLITE_URL="+urls.database, "PGHOST="+host,
-		"PGPORT="+port, "PGUSER="+user, "PGDATABASE="+database, "PGSSLMODE=disable")
+	env = append(env, "DATABASE_URL="+urls.database, "SPANLITE_URL="+urls.database, "PGHOST="+u.Hostname(),
+		"PGPORT="+u.Port(), "PGUSER="+u.User.Username(), "PGDATABASE="+strings.TrimPrefix(u.Path, "/"), "PGSSLMODE=disable")
 	if urls.control != "" {
-		env = append(env, "SPANLITE_CONTROL_URL="+urls.control, "SPANLITE_NODES_URL="+urls.nodes, "PGCONNECT_TIMEOUT="+timeout)
+		env = append(env, "SPANLITE_CONTROL_URL="+urls.control, "SPANLITE_NODES_URL="+urls.nodes, "PGCONNECT_TIMEOUT="+u.Query().Get("connect_timeout"))
 	}
 	return env, nil
 }

@@ -11,7 +11,7 @@
 //
 //	rows in range 1 --Refresh--> Registry <--Observe-- heartbeats' payloads
 //	                               |  \
-//	                   addresses, view  saved copy in the node's engine
+//	                              view  saved copy in the node's engine
 //
 // # Starting without range 1
 //

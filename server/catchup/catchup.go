@@ -74,7 +74,7 @@ func (s *Survey) current(id keys.RangeID, node keys.NodeID) bool {
 	return ok && applied >= s.targets[id]
 }
 
-// Behind counts the voting replicas that are not current, for each node that has answered and has any.
+// Behind counts the voting replicas of each node that are not current. It omits the nodes that have none, or have not answered.
 func (s *Survey) Behind() map[keys.NodeID]int {
 	behind := map[keys.NodeID]int{}
 	for _, d := range s.ranges {
@@ -140,8 +140,9 @@ func (s *Survey) describe(nodes map[keys.NodeID]bool) string {
 	return strings.Join(reasons, ", and ")
 }
 
-// CheckReturned returns an error if the stop of another node may still have to wait for a node. predecessors are the nodes whose
-// place it has taken with an empty store. Other nodes do not matter, so that one failed node does not hold back all that restart.
+// CheckReturned returns an error unless a node that has restarted is complete again, so that a rolling restart can continue.
+// predecessors are the nodes whose place it has taken with an empty store. It ignores all other nodes. Otherwise, one failed node
+// would keep each restarted one out of service.
 func (s *Survey) CheckReturned(node keys.NodeID, predecessors []keys.NodeID) error {
 	if !s.reports[node].Serving {
 		return fmt.Errorf("%s is starting, drained or impaired", node)

@@ -27,8 +27,8 @@ func Oldest(sessions []observe.Activity, after time.Time) (oldest *observe.Activ
 // Protector keeps the versions that the open transactions of one node can read.
 //
 // Let T be the shortest time for which a range keeps old versions by itself. Most transactions end long before T, and cost
-// nothing. The Protector looks at the sessions every T/8, and writes a protection for the oldest snapshot once its transaction is
-// older than T/4. A stale snapshot is at most T/2 older than its transaction, so the protection exists in time. It expires if the
+// nothing. The Protector looks at the sessions every T/8, and writes a protection for the oldest snapshot once this is older than
+// T/4. With max_staleness, a transaction reads at most T/2 further back, so the protection exists in time. It expires if the
 // node dies.
 type Protector struct {
 	Node   keys.NodeID

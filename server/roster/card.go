@@ -15,7 +15,7 @@ type Start struct {
 	// Number counts the starts of the node, from 1. Token is random, so it tells the starts of two copies apart.
 	Number uint64 `json:"number"`
 	Token  string `json:"token"`
-	// Mark says how far the process has come: the last mark that it has stored, or that another node has heard.
+	// Mark is the last mark that the process has stored, or that another node has heard.
 	Mark uint64 `json:"mark"`
 }
 
@@ -86,7 +86,7 @@ func (c *Card) Cluster() string {
 	return fmt.Sprintf("%q (%s)", c.Identity.ClusterName(), c.Identity.Cluster)
 }
 
-// relation is what another process is to this one.
+// relation classifies another process from the view of this one.
 type relation int
 
 const (
@@ -94,7 +94,7 @@ const (
 	unrelated relation = iota
 	// foreign belongs to another cluster.
 	foreign
-	// diverged belongs to a set of copies that has gone its own way: each process refuses the other.
+	// diverged belongs to a set of copies with a separate history: each process refuses the other.
 	diverged
 	// twin is another process of the same node.
 	twin
@@ -106,7 +106,7 @@ const (
 	fellow
 )
 
-// relationTo returns what other is to c.
+// relationTo classifies other from the view of c.
 func (c *Card) relationTo(other *Card) relation {
 	switch {
 	case other.Phase == "" || other.Phase == Forking || other.Token == c.Token:
@@ -146,7 +146,7 @@ type CopyError struct {
 
 func (e *CopyError) Error() string { return e.Reason }
 
-// staleError returns the error for a process that the node of a refuses.
+// staleError returns the error for a refusal of c by the node that has given an answer.
 func (c *Card) staleError(a Answer) error {
 	known, node := a.member(c.Identity.Node).Start, c.Identity.Node
 	lacks := fmt.Sprintf("start %d of %s, which this store has not made", known.Number, node)
@@ -169,7 +169,7 @@ func (e *ForeignError) Error() string {
 func (c *Card) foreignError(a Answer) error {
 	e := &ForeignError{Own: c.Cluster(), Other: a.Cluster(), Addr: a.Addr}
 	if a.Identity.Cluster == c.Identity.Cluster {
-		e.Other = "a set of copies of it that has gone its own way"
+		e.Other = "a copy of this cluster that has run separately"
 	}
 	return e
 }

@@ -79,7 +79,7 @@ type Self struct {
 	Fork bool
 }
 
-// Begin checks that this process may be its node, stores the start, and meets the nodes that answer. If the process may not, Begin
+// Begin checks that this process may run as its node, stores the start, and meets the nodes that answer. If the check fails, Begin
 // changes nothing, and returns a *CopyError or a *ForeignError.
 func (r *Roster) Begin(ctx context.Context, self Self) error {
 	s, err := r.load(self)
@@ -95,7 +95,7 @@ func (r *Roster) Begin(ctx context.Context, self Self) error {
 	if err := r.storeStart(ctx, self, found); err != nil {
 		return err
 	}
-	// A node names others. Meet those too, so that the first requests find their tickets.
+	// The answers name further nodes. Meet those too, so that the first requests find their tickets.
 	var addrs, greeted []string
 	for _, a := range found {
 		addrs = append(addrs, a.Addr)
@@ -198,7 +198,7 @@ func (c *Card) verdict(answers []Answer, join []string) error {
 	if err := c.refusal(answers); err != nil {
 		return err
 	}
-	// named means that --join names the cluster in which the store was. stayed is a node of this cluster that it does not name.
+	// named means that --join names the cluster from which the store comes. stayed is a node of this cluster that --join omits.
 	named := slices.ContainsFunc(c.Members, func(m Member) bool { return slices.Contains(join, m.Former) })
 	var stayed *Answer
 	for _, a := range answers {

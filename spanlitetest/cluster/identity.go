@@ -14,7 +14,7 @@ import (
 	"github.com/spanlite/spanlite/server"
 )
 
-// This file has what operators do with disks and addresses.
+// This file lets tests copy disks, change addresses and interrupt starts.
 
 // listenAddrLocked returns the address of a node for other nodes.
 func (c *Cluster) listenAddrLocked(node int) string {

@@ -105,7 +105,7 @@ type Scroll struct {
 // NewScroll returns a Scroll of the remaining rows of an execution. It takes ownership of c. If c is nil, the Scroll is empty.
 func NewScroll(c *Cursor) *Scroll {
 	if c == nil {
-		return &Scroll{rows: &rowStore{mem: NewMonitor(NewPool(1), 0)}, done: true}
+		return &Scroll{rows: &rowStore{mem: NewMonitor(NewPool(1), 0)}, done: true} // it never has rows
 	}
 	return &Scroll{cursor: c, rows: newPagedStore(&c.run, c.types())}
 }

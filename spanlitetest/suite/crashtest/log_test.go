@@ -35,7 +35,7 @@ func (p *process) awaitLines(from int64, patterns ...string) {
 	})
 }
 
-// TestSteadyLogIsQuiet puts a steady load on three nodes. -soak.size says for how long.
+// TestSteadyLogIsQuiet puts a steady load on three nodes. -soak.size is its duration in seconds.
 func TestSteadyLogIsQuiet(t *testing.T) {
 	duration := time.Duration(soak.Size(6)) * time.Second
 	c := newCluster(t, 3)

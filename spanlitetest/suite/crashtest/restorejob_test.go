@@ -13,7 +13,7 @@ import (
 )
 
 // TestKillDuringRestore drops a table and brings it back through another node. It then kills the node that restores the table from
-// a backup. Another node must finish the job. -soak.size sets the size of the table.
+// a backup. Another node must finish the job. -soak.size is the number of rows.
 func TestKillDuringRestore(t *testing.T) {
 	rows := soak.Size(40_000)
 	c := newCluster(t, 3)

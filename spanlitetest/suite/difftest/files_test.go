@@ -37,8 +37,8 @@ func (v variant) String() string {
 // comparedRecordings is true once TestFiles has compared both servers with the recordings.
 var comparedRecordings bool
 
-// TestFiles runs the files in parallel. PostgreSQL runs each file once. Its answers must be those of the recording, and those of three
-// nodes, which run the file in one variant each.
+// TestFiles runs the files in parallel. PostgreSQL runs each file once. Its answers must be those of the recording, and those of
+// Spanlite in each variant. Each variant has a single node of its own.
 //
 // Roles outlive their databases. So each file gets new nodes, and a PostgreSQL that runs no other file at the time.
 func TestFiles(t *testing.T) {

@@ -7,7 +7,8 @@
 //	                           power cuts, clock jumps within the bound and far beyond it,
 //	                           stalled disks, slow links, lease moves, splits, merges,
 //	                           replica moves, decommissions, drains, upgrades,
-//	                           placement policies, hot spots that split ranges
+//	                           placement policies, hot spots that split ranges;
+//	                           in TestIdentity: copied and earlier disks, new addresses
 //
 //	             ──> clients   of eight workloads, at one isolation level
 //	                           lists      dependency cycles (G0 to G2)
@@ -44,8 +45,8 @@
 //
 // A run of TestLong is one cluster hour. It has two bursts of 20 s, each followed by a quiet period. In a quiet period, each
 // client has a transaction about once a minute, and a node may be away for minutes. Old versions expire, and dead stores are
-// replaced. A quiet
-// hour of three nodes needs about 11 s of CPU time. In the same time, the short runs of TestRandom cause many more faults.
+// replaced. A quiet hour of three nodes needs about 11 s of CPU time. In the same time, the short runs of TestRandom cause many more
+// faults.
 //
 // # Can it fail?
 //

@@ -189,8 +189,8 @@ func (a *Alteration) dropPrimaryKey(what, on string, cascade bool) error {
 	return nil
 }
 
-// dropKeyUsers drops the foreign keys that reference a key of t, and the other objects that depend on it. These group by the primary key
-// and use other columns, or they name the key in ON CONFLICT. See dropReferences for what and on.
+// dropKeyUsers drops the foreign keys that reference an index of t, and the other objects that depend on it. These group by the primary key
+// and use other columns, or they name the index in ON CONFLICT or in a regclass. See dropReferences for what and on.
 func dropKeyUsers(x *change.Txn, t *catalog.Table, key *catalog.Index, what, on string, cascade bool) error {
 	if err := dropReferences(x, t, key.OID, what, on, cascade); err != nil {
 		return err
@@ -200,14 +200,13 @@ func dropKeyUsers(x *change.Txn, t *catalog.Table, key *catalog.Index, what, on 
 		p.On = what
 		users = append(users, p)
 	}
-	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, key.ConstraintOID) {
-		if key.ConstraintOID == 0 {
-			break
-		}
-		if change.DependsOn(d, key.ConstraintOID) {
-			add(change.Part{Obj: d, ID: d.Head().ID})
-		} else if rel, ok := d.(catalog.Relation); ok && catalog.Written(d) != nil && d.Head().ID != t.ID {
-			change.WrittenParts(rel, key.ConstraintOID, add)
+	if key.ConstraintOID != 0 {
+		for d := range catalog.Referring[catalog.Descriptor](x.Catalog, key.ConstraintOID) {
+			if change.DependsOn(d, key.ConstraintOID) {
+				add(change.Part{Obj: d, ID: d.Head().ID})
+			} else if rel, ok := d.(catalog.Relation); ok && catalog.Written(d) != nil && d.Head().ID != t.ID {
+				change.WrittenParts(rel, key.ConstraintOID, add)
+			}
 		}
 	}
 	drop := x.NewDropper()
