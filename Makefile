@@ -25,7 +25,7 @@ TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off
 # activates one, so sim, mutations and soak share one build.
 SEEDED = -overlay bin/overlay/overlay.json -tags seeded,mutation
 
-.PHONY: build help run version release test test-long lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak sim mutations bench clients console generate clean
+.PHONY: build help run version release test test-long test-processes test-others lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak sim mutations bench clients console generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -47,7 +47,14 @@ test:             ## the tests of each package, and the SQL logic tests; lists t
 	$(TEST) -short -p 4 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
 
 test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
-	$(TEST) -p 4 -timeout 50m $(LONG_SUITES:%=./spanlitetest/suite/%/...)
+	@$(MAKE) --no-print-directory -j 2 test-processes test-others
+
+# The tests with real processes run one after the other and mostly wait, so they run beside all others.
+test-processes:
+	$(TEST) -timeout 40m ./spanlitetest/suite/crashtest
+
+test-others:
+	$(TEST) -p 3 -timeout 40m $(patsubst %,./spanlitetest/suite/%/...,$(filter-out crashtest,$(LONG_SUITES)))
 	$(TEST) -p 4 -timeout 20m -run '$(SHORTENED_TESTS)' $(SHORTENED)
 	$(TEST) -race -tags invariants -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
 

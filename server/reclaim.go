@@ -58,7 +58,7 @@ func (a *admin) handleReclaim(ctx context.Context, keep time.Duration) (r Reclai
 	if protected != 0 && protected <= upTo {
 		upTo = protected.Prev()
 		if r.HeldBy == "" {
-			r.HeldBy = "a backup, a change feed, a replication slot, or a long transaction that has just ended"
+			r.HeldBy = "a schedule of backups (until its next backup), a change feed, a replication slot, or a long transaction"
 		}
 	}
 	r.UpTo = upTo.Time()
