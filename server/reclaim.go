@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -13,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/retention"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/settings"
 )
@@ -27,6 +29,8 @@ type Reclaimed struct {
 	UpTo time.Time `json:"up_to"`
 	// HeldBy names the reader that still needs the versions after UpTo. It is empty if the request has determined UpTo.
 	HeldBy string `json:"held_by,omitempty"`
+	// InUse says that the rows of some dropped tables or indexes are not yet deleted, because a transaction or a node may use them.
+	InUse bool `json:"in_use,omitempty"`
 }
 
 // Reclaim removes the old versions of rows that are older than keep, without waiting for the GC TTL. It spares the versions that open
@@ -43,6 +47,9 @@ func (a *admin) handleReclaim(ctx context.Context, keep time.Duration) (r Reclai
 		return r, errors.New("the time to keep must not be negative")
 	}
 	a.node.auditAction("range reclaim", keep)
+	if r.InUse, err = a.awaitDeletions(ctx); err != nil {
+		return r, err
+	}
 	// The first offset includes the last commits of a node whose clock is ahead. After the second, no node takes a snapshot below upTo.
 	upTo := a.clock.Now().Add(a.cfg.MaxOffset - keep)
 	if err := kv.Sleep(ctx, 2*a.cfg.MaxOffset+reclaimPause); err != nil {
@@ -79,6 +86,26 @@ func (a *admin) handleReclaim(ctx context.Context, keep time.Duration) (r Reclai
 		return r, fmt.Errorf("%d of %d ranges have failed, so repeat the command; the first is %w", len(errs), len(ranges), errs[0])
 	}
 	return r, nil
+}
+
+// awaitDeletions waits until the rows of the objects that have been dropped are deleted. Jobs do this shortly after the commit, and
+// only then are the rows old versions. It reports whether some jobs have not ended in time.
+func (a *admin) awaitDeletions(ctx context.Context) (left bool, err error) {
+	const patience, pause = 10 * time.Second, 100 * time.Millisecond
+	start := a.clock.Now().Add(a.cfg.MaxOffset)
+	for range patience / pause {
+		jobs, err := a.schema.Queue.SchemaChanges(ctx)
+		if err != nil {
+			return false, err
+		}
+		if !slices.ContainsFunc(jobs, func(j *job.Job) bool { return j.Kind == job.Clear && j.Created <= start }) {
+			return false, nil
+		}
+		if err := kv.Sleep(ctx, pause); err != nil {
+			return false, err
+		}
+	}
+	return true, nil
 }
 
 // oldestSnapshot returns the session of the cluster with the oldest protected snapshot, or nil. It skips nodes that do not answer.

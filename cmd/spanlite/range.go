@@ -169,6 +169,9 @@ still need are kept.`,
 				if r.HeldBy != "" {
 					warn(fmt.Sprintf("the versions since %s are kept for %s", upTo, r.HeldBy))
 				}
+				if r.InUse {
+					warn("some dropped tables or indexes are still in use; repeat the command when older transactions have ended")
+				}
 				if r.Ranges == 0 {
 					fmt.Printf("no range has 1 MB of old versions from before %s\n", upTo)
 					return nil

@@ -107,6 +107,13 @@ func TestReclaim(t *testing.T) {
 		eventually(t, func() bool {
 			return len(exec(t, s, "SELECT 1 FROM spanlite_events WHERE kind = 'disk' AND message LIKE 'old versions are removed%'")) > 0
 		})
+
+		// The rows of a dropped table are deleted after its statement has returned.
+		for range 3 {
+			exec(t, s, "INSERT INTO truncated SELECT repeat(md5(i::text), 32768) FROM generate_series(1, 2) i")
+			exec(t, s, "TRUNCATE truncated")
+			require.EqualValues(t, 2, reclaim(0).Bytes>>20)
+		}
 	})
 }
 
