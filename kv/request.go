@@ -59,6 +59,9 @@ const (
 	// direction of Delta, so that most increments need no replicated write. If the lease moves, the counter continues from the
 	// stored number and skips those in between. An OpIncrement with neither Delta nor Ahead stores the exact counter.
 	//
+	// With RefreshFrom, a new stored number gets the earliest timestamp from then on that is above its last version and above all
+	// reads of Key. Otherwise it gets the present time.
+	//
 	// With Expected, it does nothing unless the counter has this value. That needs clusterversion.ReturnedNumbers.
 	OpIncrement
 	// OpCompareAndPut writes Value at Key if the current value is equal to Expected. A nil Expected means that the key must not

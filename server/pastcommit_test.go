@@ -17,13 +17,13 @@ func TestCommitIsNotBelowItsPremises(t *testing.T) {
 		{"", "", "INSERT INTO t VALUES (1)", ""},
 		{"", "CREATE TEMP TABLE mine ()", "INSERT INTO t VALUES (1)", ""},
 		{"SELECT nextval('s')", "", "INSERT INTO t VALUES (nextval('s'))", ""}, // the counter has reserved the number
-		{"", "", "INSERT INTO t VALUES (nextval('s'))", "40001"},
 		{"ALTER SEQUENCE s CACHE 10", "SELECT nextval('s')", "INSERT INTO t VALUES (nextval('s'))", "40001"},
 		{"", "SELECT nextval('s')", "INSERT INTO t VALUES (nextval('s'))", "40001"},
 		{"", "", "INSERT INTO t VALUES (7); SELECT setval('s', 7)", "40001"},
-		{"", "", "INSERT INTO note VALUES ('one')", "40001"},
 		{"", "INSERT INTO note VALUES ('one')", "INSERT INTO note VALUES ('two')", "40001"},
-		{"", "", "SELECT lo_create(0) FROM generate_series(1, 40)", "40001"},
+		{"", "SELECT lo_create(0) FROM generate_series(1, 40)", "SELECT lo_create(0)", "40001"},
+		{"CREATE TEMP TABLE gone (id serial)", "DISCARD TEMP", "INSERT INTO t VALUES (1)", ""},
+		{"", "", "CREATE TEMP TABLE own (id serial) ON COMMIT DROP; INSERT INTO own DEFAULT VALUES; INSERT INTO t VALUES (1)", ""},
 		{"CREATE UNIQUE INDEX i ON t (u)", "DROP INDEX i", "INSERT INTO t VALUES (1, 5), (2, 5)", "40001"},
 		{"", "ALTER TABLE t ADD w int", "INSERT INTO t (id, w) VALUES (1, 1)", "40001"},
 		{"ALTER TABLE t ADD CONSTRAINT k CHECK (u > 0)", "ALTER TABLE t DROP CONSTRAINT k", "INSERT INTO t VALUES (1, 0)", "40001"},
@@ -54,4 +54,21 @@ func TestCommitIsNotBelowItsPremises(t *testing.T) {
 		b.must(ctx, "COMMIT PREPARED 'p'")
 		require.Equal(t, "[0]", b.line(fmt.Sprintf("SELECT count(*) FROM public.p%d AS OF SYSTEM TIME '%s'", i, at.Time().Format("2006-01-02 15:04:05.999999Z07"))), level)
 	}
+}
+
+// TestNumbersAreBackdated lets a SERIALIZABLE transaction reserve numbers after a change of its reads. It commits before that change,
+// and a copy of that moment repeats none of its numbers.
+func TestNumbersAreBackdated(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	a, b := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	b.must(ctx, "CREATE TABLE o AS SELECT 1 AS v; CREATE TABLE t (id serial UNIQUE)")
+	const insert = "INSERT INTO t SELECT FROM generate_series(1, 100); SELECT lo_create(0) FROM generate_series(1, 40)"
+	a.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM o")
+	b.must(ctx, "UPDATE o SET v = 2")
+	at := moment(t, n).Time().Format("2006-01-02 15:04:05.999999Z07")
+	a.must(ctx, insert+"; COMMIT")
+	b.must(ctx, "CREATE DATABASE past TEMPLATE defaultdb AS OF SYSTEM TIME '"+at+"'")
+	past := connectToDatabase(t, ctx, n, "past")
+	past.must(ctx, insert)
+	require.Equal(t, "[200 80]", past.line("SELECT count(*), (SELECT count(*) FROM pg_largeobject_metadata) FROM t"))
 }

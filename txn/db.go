@@ -126,15 +126,23 @@ func (db *DB) Send(ctx context.Context, b *kv.Batch) error {
 	return db.cfg.Sender.Send(ctx, b)
 }
 
+// backdateMax bounds how much earlier than its use a number can count as used. A copy of such a moment skips the number.
+const backdateMax = 10 * time.Second
+
 // Increment adds delta to the counter at key, outside of transactions, and returns the sum. If an answer is lost, it adds delta
 // again. So numbers can be skipped, but are never returned twice.
 //
 // If reserve is not zero, one replicated write reserves this many further numbers. They can be skipped when the lease moves.
 //
 // The stored counter covers the sum from the timestamp since on. A transaction that stores the number passes since to CommitNotBefore.
-func (db *DB) Increment(ctx context.Context, key []byte, delta, reserve int64) (sum int64, since hlc.Timestamp, err error) {
+// With backdate, since is up to backdateMax in the past, so that the transaction can still commit there.
+func (db *DB) Increment(ctx context.Context, key []byte, delta, reserve int64, backdate bool) (sum int64, since hlc.Timestamp, err error) {
+	var from hlc.Timestamp
+	if backdate {
+		from = db.cfg.Clock.Peek().Add(-backdateMax)
+	}
 	for attempt := 0; ; attempt++ {
-		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpIncrement, Key: key, Delta: delta, Ahead: reserve}}}
+		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpIncrement, Key: key, Delta: delta, Ahead: reserve, RefreshFrom: from}}}
 		err := db.Send(ctx, &b)
 		if err == nil {
 			db.cfg.Clock.Update(b.Ops[0].TS)

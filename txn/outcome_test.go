@@ -137,7 +137,7 @@ func TestIncrementLostAnswer(t *testing.T) {
 		})
 		seen := map[int64]bool{}
 		for range 3 {
-			n, _, err := c.db.Increment(context.Background(), key("seq"), 1, 0)
+			n, _, err := c.db.Increment(context.Background(), key("seq"), 1, 0, false)
 			require.NoError(t, err)
 			require.False(t, seen[n])
 			seen[n] = true
@@ -157,7 +157,7 @@ func TestIncrementInterrupted(t *testing.T) {
 		cancel()
 		return loseSilent
 	})
-	_, _, err := c.db.Increment(ctx, key("seq"), 1, 0)
+	_, _, err := c.db.Increment(ctx, key("seq"), 1, 0, false)
 	require.Equal(t, context.Canceled, err)
 }
 

@@ -1023,10 +1023,19 @@ func TestAllocations(t *testing.T) {
 func TestIncrement(t *testing.T) {
 	c := newCluster(t, txn.Config{})
 	for i := range int64(3) {
-		n, _, err := c.db.Increment(context.Background(), key("seq"), 5, 0)
+		n, _, err := c.db.Increment(context.Background(), key("seq"), 5, 0, false)
 		require.NoError(t, err)
 		require.Equal(t, 5*(i+1), n)
 	}
+
+	// A backdated number is stored in the past, but above each read of the counter.
+	reader := c.db.Begin(serializable)
+	defer reader.Close()
+	_, _, err := reader.Get(t.Context(), key("seq"), txn.Locking{})
+	require.NoError(t, err)
+	_, since, err := c.db.Increment(t.Context(), key("seq"), 5, 0, true)
+	require.NoError(t, err)
+	require.Equal(t, reader.ReadTimestamp().Next(), since)
 }
 
 func benchCluster(b *testing.B) *cluster {

@@ -351,7 +351,7 @@ func (ls *Locks) noteGrant(ctx context.Context, t *txn.Txn, key lockID, mode int
 	if !counted {
 		return 0, true, nil
 	}
-	token, _, err = ls.state.Node.DB.Increment(ctx, counter, 1, 0)
+	token, _, err = ls.state.Node.DB.Increment(ctx, counter, 1, 0, false)
 	return token, err == nil, err
 }
 
@@ -383,7 +383,7 @@ func (ls *Locks) token(ctx context.Context, key lockID) (int64, error) {
 	}
 	if held.token == 0 {
 		var err error
-		if held.token, _, err = ls.state.Node.DB.Increment(ctx, key.counterKey(ls.state.Database), 1, 0); err != nil {
+		if held.token, _, err = ls.state.Node.DB.Increment(ctx, key.counterKey(ls.state.Database), 1, 0, false); err != nil {
 			return 0, err
 		}
 	}

@@ -64,7 +64,7 @@ func (c *Collection) NewID(ctx context.Context) (ID, error) {
 func (c *Collection) AllocateIDs(ctx context.Context, n int) (ID, error) {
 	count := int64(n)
 	for skip, passed := int64(0), int64(0); passed < IDCount; skip, passed = min(2*skip+1, skipMax), passed+skip+count {
-		end, since, err := c.db.Increment(ctx, nextIDKey, skip+count, idsAhead)
+		end, since, err := c.db.Increment(ctx, nextIDKey, skip+count, idsAhead, MayCommitInPast(c))
 		if err != nil {
 			return 0, err
 		}

@@ -298,6 +298,13 @@ func (c *Collection) CommitNotBefore(ts hlc.Timestamp) {
 	}
 }
 
+// MayCommitInPast reports whether the transaction is SERIALIZABLE. It then fails unless it can commit below the changes of its reads,
+// so its numbers should be backdated (DB.Increment).
+func MayCommitInPast(c *Collection) bool {
+	t, ok := c.txn.(interface{ Isolation() kv.Isolation })
+	return ok && t.Isolation() == kv.Serializable
+}
+
 // CommitAfterDefinitions keeps the commit of the transaction above all definitions that it can have used. It is called after the
 // last statement.
 //

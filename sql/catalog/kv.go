@@ -42,8 +42,9 @@ type DB interface {
 	// Run executes fn in a new transaction and commits it. After a conflict it runs fn again.
 	Run(ctx context.Context, fn func(context.Context, Txn) error) error
 	// Increment adds to a counter outside of transactions and returns the sum. If ahead is not 0, one write reserves this many
-	// numbers. The counter may skip reserved numbers if a node dies. The stored counter covers the sum from since on.
-	Increment(ctx context.Context, key []byte, by, ahead int64) (sum int64, since hlc.Timestamp, err error)
+	// numbers. The counter may skip reserved numbers if a node dies. The stored counter covers the sum from since on. With
+	// backdate, since is as early as the readers of the counter permit.
+	Increment(ctx context.Context, key []byte, by, ahead int64, backdate bool) (sum int64, since hlc.Timestamp, err error)
 	// Send executes a batch outside of transactions. It is used for bulk writes to spans that nobody else can access, and to
 	// delete the data of dropped objects.
 	Send(ctx context.Context, b *kv.Batch) error

@@ -32,7 +32,7 @@ func (s *memStore) Run(ctx context.Context, fn func(context.Context, Txn) error)
 	return nil
 }
 
-func (s *memStore) Increment(_ context.Context, key []byte, by, _ int64) (int64, hlc.Timestamp, error) {
+func (s *memStore) Increment(_ context.Context, key []byte, by, _ int64, _ bool) (int64, hlc.Timestamp, error) {
 	s.counters[string(key)] += by
 	return s.counters[string(key)], 0, nil
 }

@@ -57,7 +57,7 @@ func (e *SnapshotEdit) revise(d Descriptor, growth int) {
 	if endsAllPlans {
 		r.number++
 	}
-	if !known || r.validFrom != 0 && !e.s.isTemporary(d) {
+	if !known || r.validFrom != 0 && !e.s.isTemporary(d) && !e.base.isTemporary(d) { // the edit may have removed the schema
 		r.validFrom, e.s.undatedRevisions = 0, append(e.s.undatedRevisions, database)
 	}
 	e.s.revisions.ReplaceOrInsert(r)

@@ -144,6 +144,8 @@ func (s *Snapshot) name(k nameKey) (nameTarget, bool) {
 // SnapshotEdit creates a new Snapshot from an existing one and a set of changes.
 type SnapshotEdit struct {
 	s *Snapshot
+	// base is the Snapshot before the changes.
+	base *Snapshot
 	// put are the new descriptors.
 	put map[ID]bool
 }
@@ -167,7 +169,8 @@ func (s *Snapshot) Edit() *SnapshotEdit {
 			bytes:      s.bytes,
 			changedBy:  s.changedBy,
 		},
-		put: map[ID]bool{},
+		base: s,
+		put:  map[ID]bool{},
 	}
 }
 

@@ -52,6 +52,8 @@ type Job struct {
 	Crashes uint8
 	// LockTimeout limits each wait of a schema change for other transactions, while its statement runs it. It is not stored.
 	LockTimeout time.Duration
+	// idSince is the time from which the counter covers the ID of a new job. It is not stored.
+	idSince hlc.Timestamp
 
 	// The remaining fields belong to the jobs of a Runner.
 

@@ -32,7 +32,7 @@ func historyKey(id uint64) keys.Key {
 
 // Put writes the row of a job in a transaction. This does not commit before the counter has covered the ID of the job.
 func Put(ctx context.Context, txn catalog.Txn, j *Job) error {
-	txn.CommitNotBefore(j.Created)
+	txn.CommitNotBefore(j.idSince)
 	return txn.Put(ctx, j.Key(), j.Encode())
 }
 
@@ -66,11 +66,11 @@ func NewQueue(db catalog.DB, node keys.NodeID, start Start) *Queue {
 
 // New returns a job that this process works on until Release. Its row does not exist yet.
 func (q *Queue) New(ctx context.Context, kind Kind, spans ...keys.Span) (*Job, error) {
-	id, _, err := q.db.Increment(ctx, counter, 1, 0)
+	id, since, err := q.db.Increment(ctx, counter, 1, 0, true)
 	if err != nil {
 		return nil, err
 	}
-	j := &Job{ID: uint64(id), Kind: kind, Node: q.node, Process: q.process, Created: q.db.Now(), Spans: spans}
+	j := &Job{ID: uint64(id), Kind: kind, Node: q.node, Process: q.process, Created: q.db.Now(), Spans: spans, idSince: since}
 	q.activate(j.ID)
 	return j, nil
 }

@@ -50,8 +50,8 @@ func (d catalogDB) Run(ctx context.Context, fn func(context.Context, catalog.Txn
 }
 
 // Increment implements catalog.DB.
-func (d catalogDB) Increment(ctx context.Context, key []byte, by, ahead int64) (int64, hlc.Timestamp, error) {
-	return d.db.Increment(ctx, key, by, ahead)
+func (d catalogDB) Increment(ctx context.Context, key []byte, by, ahead int64, backdate bool) (int64, hlc.Timestamp, error) {
+	return d.db.Increment(ctx, key, by, ahead, backdate)
 }
 
 // Send implements catalog.DB.

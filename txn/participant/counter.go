@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"sync"
@@ -95,7 +96,7 @@ func (e *evaluation) increment(o *kv.Op) error {
 	if (next < sum) != (o.Delta < 0) {
 		next = sum // reserve no numbers ahead, because next has overflowed
 	}
-	if err := e.writeVersion(o, strconv.AppendInt(nil, next, 10), false, n); err != nil {
+	if err := e.writeVersion(o, strconv.AppendInt(nil, next, 10), false, n, cmp.Or(o.RefreshFrom, e.req.Now)); err != nil {
 		return err
 	}
 	e.p.counters.set(o.Key, exactValue{last: sum, versionTS: o.TS})

@@ -698,11 +698,12 @@ func (e *evaluation) writeWithoutTxn(o *kv.Op, value []byte, deleted bool) error
 	if err != nil {
 		return err
 	}
-	return e.writeVersion(o, value, deleted, n)
+	return e.writeVersion(o, value, deleted, n, e.req.Now)
 }
 
-func (e *evaluation) writeVersion(o *kv.Op, value []byte, deleted bool, n mvcc.Newest) error {
-	ts := max(above(e.req.Cache, o.Key, e.req.Now, kv.TxnID{}), n.TS.Next())
+// writeVersion writes a version outside of transactions, at the first timestamp from from on that no read has seen.
+func (e *evaluation) writeVersion(o *kv.Op, value []byte, deleted bool, n mvcc.Newest, from hlc.Timestamp) error {
+	ts := max(above(e.req.Cache, o.Key, from, kv.TxnID{}), n.TS.Next())
 	if err := e.covered(ts); err != nil {
 		return err
 	}
@@ -760,7 +761,7 @@ func (e *evaluation) compareAndPut(o *kv.Op) error {
 		e.req.Cache.AddPoint(o.Key, e.req.Now, kv.TxnID{})
 		return f
 	}
-	return e.writeVersion(o, o.Value, o.Value == nil, n)
+	return e.writeVersion(o, o.Value, o.Value == nil, n, e.req.Now)
 }
 
 var errNoTxn = errors.New("participant: the operation is not part of a transaction")

@@ -156,9 +156,9 @@ func TestIDsWrapAround(t *testing.T) {
 		}
 		// moveTo makes id the next ID, in the next lap.
 		moveTo := func(id int) {
-			now, _, err := db.Increment(t.Context(), catalog.IDCounterKey(), 0, 0)
+			now, _, err := db.Increment(t.Context(), catalog.IDCounterKey(), 0, 0, false)
 			require.NoError(t, err)
-			_, _, err = db.Increment(t.Context(), catalog.IDCounterKey(), catalog.IDCount-now%catalog.IDCount+int64(id)-int64(catalog.FirstUserID), 0)
+			_, _, err = db.Increment(t.Context(), catalog.IDCounterKey(), catalog.IDCount-now%catalog.IDCount+int64(id)-int64(catalog.FirstUserID), 0, false)
 			require.NoError(t, err)
 		}
 		exec(t, s, "CREATE TABLE a (); CREATE TABLE b ()")

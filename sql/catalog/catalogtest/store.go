@@ -90,7 +90,7 @@ func (s *Store) Run(ctx context.Context, fn func(context.Context, catalog.Txn) e
 }
 
 // Increment implements catalog.DB.
-func (s *Store) Increment(ctx context.Context, key []byte, by, _ int64) (int64, hlc.Timestamp, error) {
+func (s *Store) Increment(ctx context.Context, key []byte, by, _ int64, _ bool) (int64, hlc.Timestamp, error) {
 	b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpIncrement, Key: key, Delta: by}}}
 	err := s.Send(ctx, &b)
 	return b.Ops[0].Result, 0, err

@@ -312,7 +312,7 @@ func (s *Source) Publish(ctx context.Context, changes []catalog.Change) error {
 
 // Announce informs the other nodes that the catalog has changed. This node must already know the changes.
 func (s *Source) Announce(ctx context.Context) error {
-	n, _, err := s.cfg.DB.Increment(ctx, counterKey, 1, 0)
+	n, _, err := s.cfg.DB.Increment(ctx, counterKey, 1, 0, false)
 	if err != nil {
 		return err
 	}

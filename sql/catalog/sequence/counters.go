@@ -176,7 +176,7 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 	for i := range out {
 		if b.left == 0 || b.step != seq.Increment { // with another step, the numbers would leave the allocation
 			start := time.Now()
-			if b.next, b.left, b.since, err = c.take(ctx, seq, max(size, int64(len(out)-i)), recent); err != nil {
+			if b.next, b.left, b.since, err = c.take(ctx, seq, max(size, int64(len(out)-i)), recent, catalog.MayCommitInPast(coll)); err != nil {
 				return err
 			}
 			b.step = seq.Increment
@@ -186,8 +186,16 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 		b.next += b.step
 		b.left--
 	}
-	coll.CommitNotBefore(b.since)
+	commitAfter(coll, &seq.Header, b.since)
 	return nil
+}
+
+// commitAfter keeps the transaction from committing before since, from which on the counter of an object covers its numbers. A
+// temporary object needs no such rule, because no copy has its rows.
+func commitAfter(coll *catalog.Collection, object *catalog.Header, since hlc.Timestamp) {
+	if !coll.IsTemporary(object.Schema) {
+		coll.CommitNotBefore(since)
+	}
 }
 
 // When the leaseholder of a counter dies, the counter may skip numbers, as PostgreSQL's sequences do when the server dies. It
@@ -200,14 +208,14 @@ const (
 
 // take allocates up to n numbers from the counter. It returns the first one, their count and block.since.
 // recent is the result of demand.add.
-func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent int64) (first, count int64, since hlc.Timestamp, err error) {
+func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent int64, backdate bool) (first, count int64, since hlc.Timestamp, err error) {
 	key, step := Key(seq.ID, seq.Incarnation), uint64(max(seq.Increment, -seq.Increment))
 	size := int64((uint64(seq.Max) - uint64(seq.Min)) / step / 2) // half of the sequence's numbers
 	wanted := max(1, min(n, size))
 	ahead := min(max(numbersAhead, wanted, recent), size/lossPart) * int64(step)
 	for n = wanted; ; {
 		var last int64
-		last, since, err = c.db.Increment(ctx, key, n*seq.Increment, ahead)
+		last, since, err = c.db.Increment(ctx, key, n*seq.Increment, ahead, backdate)
 		if full, ok := errors.AsType[*kv.ConditionFailedError](err); ok {
 			if last, err = strconv.ParseInt(string(full.Actual), 10, 64); err != nil {
 				return 0, 0, 0, sqlstate.New(sqlstate.DataCorrupted, "counter of sequence %q is damaged", seq.Name)
@@ -241,7 +249,7 @@ func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent in
 			return 0, 0, 0, sqlstate.New(sqlstate.SequenceGeneratorLimit, "nextval: reached minimum value of sequence %q (%d)", seq.Name, seq.Min)
 		}
 		// The stored counter may be ahead of the last allocated number. An increment by 0 makes it exact.
-		if last, _, err = c.db.Increment(ctx, key, 0, 0); err != nil {
+		if last, _, err = c.db.Increment(ctx, key, 0, 0, false); err != nil {
 			return 0, 0, 0, err
 		}
 		if last >= seq.Min && last <= seq.Max && steps(seq, last) > 0 {
@@ -319,7 +327,7 @@ func (c *Counters) Set(ctx context.Context, coll *catalog.Collection, seq *catal
 	if err := c.db.Send(ctx, &b); err != nil {
 		return err
 	}
-	coll.CommitNotBefore(b.Ops[0].TS)
+	commitAfter(coll, &seq.Header, b.Ops[0].TS)
 	c.sequences.drop(cacheKey{seq.ID, seq.Incarnation})
 	return nil
 }
@@ -404,13 +412,15 @@ func (c *Counters) RowID(ctx context.Context, coll *catalog.Collection, t *catal
 	defer b.release()
 	if b.left == 0 {
 		n := max(minRowIDs, min(maxRowIDs, 2*b.size))
-		end, since, err := c.db.Increment(ctx, catalog.SystemKey(catalog.SysRowIDs, uint64(t.ID)), n, rowIDBlocksAhead*n)
+		end, since, err := c.db.Increment(ctx, catalog.SystemKey(catalog.SysRowIDs, uint64(t.ID)), n, rowIDBlocksAhead*n, catalog.MayCommitInPast(coll))
 		if err != nil {
 			return 0, err
 		}
 		b.next, b.left, b.size, b.since = end-n+1, n, n, since
 	}
-	coll.CommitNotBefore(b.since)
+	if t.Persistence != 't' { // see commitAfter
+		coll.CommitNotBefore(b.since)
+	}
 	v := b.next
 	b.next++
 	b.left--

@@ -212,7 +212,7 @@ func (a *Analyst) exchange(ctx context.Context) error {
 		return nil
 	}
 	if a.unannounced.Swap(false) {
-		if _, _, err := a.cfg.Node.DB.Increment(ctx, statisticsCounter, 1, 0); err != nil {
+		if _, _, err := a.cfg.Node.DB.Increment(ctx, statisticsCounter, 1, 0, false); err != nil {
 			a.unannounced.Store(true)
 			return err
 		}
