@@ -354,3 +354,13 @@ func TestSchemaLock(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"[4]"}, rows)
 }
+
+// TestDiscardOfUncommittedTables checks that DISCARD TEMP does not leave a table of its own transaction without a schema.
+func TestDiscardOfUncommittedTables(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, "CREATE TEMP TABLE committed ()")
+	require.Equal(t, "25001", code(c.exec(ctx, "CREATE TEMP TABLE uncommitted (); DISCARD TEMP")))
+	c.must(ctx, "TABLE committed")
+	c.must(ctx, "DISCARD TEMP")
+}

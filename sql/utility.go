@@ -280,6 +280,10 @@ func (s *Session) discard(what string) error {
 		s.executor.ForgetSequences()
 	}
 	if what == "ALL" || what == "TEMP" {
+		// Another transaction drops the objects, so it would miss those that this one has created.
+		if coll := s.state.Catalog(); coll.HasChanges() && coll.UsesTemporary() {
+			return sqlstate.New(sqlstate.ActiveSQLTransaction, "DISCARD TEMP cannot run inside a transaction block")
+		}
 		return s.ddl.dropTemporary()
 	}
 	return nil
