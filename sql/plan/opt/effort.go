@@ -26,11 +26,12 @@ func (s *shared) step(n int) {
 	}
 }
 
-// countNode is like step, for the planning of one logical node. It also panics if the plan does not fit in memory.
-func (s *shared) countNode() {
+// countNodes is like step, for the plans of n logical nodes. It also panics if the plan does not fit in memory.
+func (s *shared) countNodes(n int) {
 	s.step(1000)
-	s.effort.nodes++
-	if ec := s.cfg.Eval; s.effort.nodes%nodesExpensive == 0 && ec != nil && ec.Settings != nil {
+	before := s.effort.nodes
+	s.effort.nodes += n
+	if ec := s.cfg.Eval; s.effort.nodes/nodesExpensive > before/nodesExpensive && ec != nil && ec.Settings != nil {
 		if err := ec.Room(nodeBytes * int64(s.effort.nodes)); err != nil {
 			panic(err)
 		}

@@ -34,7 +34,7 @@ func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 	if !correlated && (c.Refs != 1 || c.Materialize == 1 || anyVolatile(c.Plan) || !nz.applies(rule.InlineWith)) {
 		return nil
 	}
-	nz.countNode() // each reference to a correlated query becomes a copy
+	nz.countNodes(1) // each reference to a correlated query becomes a copy
 	p := &plan.Project{Input: c.Plan}
 	for i, id := range n.Cols {
 		p.Items = append(p.Items, plan.Item{ID: id, Expr: nz.md.Ref(c.Cols[i])})

@@ -116,14 +116,24 @@ type subqueryOrigin struct {
 	query *plan.Subplan
 }
 
+// sharedSubquery is the plan of an uncorrelated subquery, and its share of effort.nodes.
+type sharedSubquery struct {
+	query *expr.Subquery
+	nodes int
+}
+
 // lowerCopy is lowerSubquery for one of the copies with an origin.
 func (o *optimizer) lowerCopy(s *expr.Subquery, origin subqueryOrigin, lay layout) expr.Expr {
 	sp := s.Plan.(*plan.Subplan)
 	rows := o.evaluations
 	defer o.evaluating(0)()
-	planned := o.uncorrelated[origin]
-	if planned == nil || planned.Kind != s.Kind {
-		root := sp.Root
+	known := o.uncorrelated[origin]
+	planned := known.query
+	if planned != nil && planned.Kind == s.Kind {
+		// Each walk over the whole plan visits the shared part once for each copy. So it counts like a copy, which bounds these walks.
+		o.countNodes(known.nodes)
+	} else {
+		root, before := sp.Root, o.effort.nodes
 		if !sp.Normal {
 			root = o.rules.normalize(root, nil)
 		}
@@ -134,9 +144,9 @@ func (o *optimizer) lowerCopy(s *expr.Subquery, origin subqueryOrigin, lay layou
 		}
 		if !planned.Correlated {
 			if o.uncorrelated == nil {
-				o.uncorrelated = make(map[subqueryOrigin]*expr.Subquery)
+				o.uncorrelated = make(map[subqueryOrigin]sharedSubquery)
 			}
-			o.uncorrelated[origin] = planned
+			o.uncorrelated[origin] = sharedSubquery{planned, o.effort.nodes - before}
 		}
 	}
 	out := *planned

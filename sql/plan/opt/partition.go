@@ -52,7 +52,7 @@ func (o *optimizer) planPartitions(n *plan.Scan, conds []expr.Expr, req *request
 	var parts []*phys
 	ordered := 0
 	for _, i := range read {
-		o.countNode()
+		o.countNodes(1)
 		p := o.planScan(&plan.Scan{Rel: rel.Partition(i)}, conds, req)
 		if p.order.satisfies(req.order) {
 			ordered++

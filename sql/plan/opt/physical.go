@@ -94,7 +94,7 @@ func (o *optimizer) baseOf(cols []plan.PhysCol, rows, startup, total float64) pl
 
 // plan plans a normalised logical node.
 func (o *optimizer) plan(n plan.Node, req *request) *phys {
-	o.countNode()
+	o.countNodes(1)
 	switch n := n.(type) {
 	case *plan.Scan:
 		return o.planScan(n, nil, req)
