@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/expr"
 	sqlast "github.com/spanlite/spanlite/sql/syntax/ast"
@@ -237,7 +238,9 @@ func TestOtherDatabases(t *testing.T) {
 			continue
 		}
 		a := here.run(t.Context(), "select x::text from "+c[0]+" x where x::text like '%hidden%'", simple)
-		require.NoError(t, a.err, c[0])
+		if testcluster.SQLState(a.err) != "0A000" { // some relations cannot be read at all
+			require.NoError(t, a.err, c[0])
+		}
 		require.Empty(t, a.rows, c[0])
 	}
 	_, err = far.conn.Exec(t.Context(), "create table target (a int)").ReadAll()

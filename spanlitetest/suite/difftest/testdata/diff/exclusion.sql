@@ -10,7 +10,6 @@ insert into booking (room, during) values (1, '[2020-01-01 11:59,)');
 insert into booking (room, during) values (1, '(,2020-01-01 10:01)');
 insert into booking (room, during) values (1, '(,)');
 insert into booking (room, during) values (1, '[2020-01-01 09:00,2020-01-01 10:00)'), (1, '[2020-01-01 12:00,2020-01-01 13:00)'), (null, '(,)'), (null, '(,)'), (1, null), (1, 'empty'), (1, 'empty');
--- @differs rows are looked at when all have been written, in their order
 insert into booking (room, during) values (3, '[2020-01-01,2020-01-02)'), (3, '[2020-01-01 05:00,2020-01-01 06:00)');
 insert into booking (room, during) values (1, '[2020-01-01 10:30,2020-01-01 10:40)') on conflict do nothing;
 insert into booking (room, during) values (4, '[2020-01-01,2020-01-03)'), (4, '[2020-01-02,2020-01-04)'), (4, '[2020-01-05,2020-01-06)') on conflict do nothing returning room, during;
@@ -33,7 +32,6 @@ create table shift (who text, a int, b int, gone boolean default false, exclude 
 insert into shift values ('ann', 1, 5), ('bob', 3, 6), ('ann', 5, 9);
 insert into shift values ('ann', 4, 6);
 insert into shift values ('ann', 4, 6, true);
--- @differs rows are looked at when all have been written, in their order
 update shift set gone = false;
 update shift set gone = true where a = 1;
 insert into shift values ('ann', 1, 2);
