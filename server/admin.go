@@ -307,7 +307,7 @@ func (a *admin) askAtKey(ctx context.Context, req *store.AdminRequest) (reply *s
 	}
 }
 
-// covers reports whether the range that has answered a comparison still had the key of the request.
+// covers reports whether the range that has answered a VerbCheck still had the key of the request. It is true for all other verbs.
 func covers(reply *store.AdminReply, req *store.AdminRequest) bool {
 	return req.Verb != store.VerbCheck || reply.Ranges[0].Desc.Contains(req.Key)
 }

@@ -107,11 +107,11 @@ type Config struct {
 	Simulation
 }
 
-// Startup says what a node does with the store that it finds.
+// Startup has the options that determine how a node treats its store at the start.
 type Startup struct {
-	// ClusterName is the name of a new cluster. Otherwise, the node refuses a cluster with another name. It may be empty.
+	// ClusterName names a new cluster. The node refuses an existing cluster with another name. If it is empty, any name is accepted.
 	ClusterName string
-	// Fork makes a store of a cluster with another name a node of the new cluster ClusterName, together with the copies at Join.
+	// Fork turns this store and the copies at Join into the new cluster ClusterName. It has no effect if the store's cluster has this name.
 	Fork bool
 	// PauseJobs makes the node pause the jobs that it would continue. It also stops the collection of statistics and the maintenance
 	// of vector indexes.

@@ -39,7 +39,7 @@
 //
 //	three accept loops    for nodes, SQL clients and HTTP
 //	Registry.Run          refreshes the records of the nodes
-//	Roster.Run            greets the nodes that this one does not hear
+//	Roster.Run            greets silent nodes, and ends this node if one refuses it
 //	Keeper.KeepBound      raises the stored bound of the clock
 //	Keeper.Watch          compares the clock with those of other nodes
 //	watchForRecovery      ends the node if the others were recovered without it
@@ -67,8 +67,8 @@
 // or the password of its role.
 //
 // The console has log-ins like those of SQL clients (package console). /health, /may-stop and /metrics are open to all (http.go).
-// Without certificates, the console accepts only requests to an address or to one of the node's own names. So no foreign web page can read
-// it through a visitor's browser.
+// Without certificates, the console accepts only requests to an address or to one of the node's own names. So no foreign web page
+// can read it through a visitor's browser.
 //
 // The audit log (audit.go) records log-ins and changes.
 package server

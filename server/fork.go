@@ -61,7 +61,8 @@ type forker struct {
 	survey func(context.Context, none) (survey, error)
 }
 
-// tryPlan returns the plan, or else the address for which this copy waits.
+// tryPlan returns the plan, or else the address for which this copy waits. The copy with the lowest node id makes the plan. The
+// others fetch it after that copy has restarted.
 func (f *forker) tryPlan(ctx context.Context) (plan *recovery.Plan, waitsFor string, err error) {
 	answers := f.roster.Ask(ctx, f.join)
 	for _, addr := range f.join {

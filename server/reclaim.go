@@ -88,8 +88,8 @@ func (a *admin) handleReclaim(ctx context.Context, keep time.Duration) (r Reclai
 	return r, nil
 }
 
-// awaitDeletions waits until the rows of the objects that have been dropped are deleted. Jobs do this shortly after the commit, and
-// only then are the rows old versions. It reports whether some jobs have not ended in time.
+// awaitDeletions waits for the jobs that delete the rows of dropped objects. These rows become old versions only by this deletion.
+// It reports whether some jobs have not ended in time.
 func (a *admin) awaitDeletions(ctx context.Context) (left bool, err error) {
 	const patience, pause = 10 * time.Second, 100 * time.Millisecond
 	start := a.clock.Now().Add(a.cfg.MaxOffset)

@@ -126,7 +126,7 @@ func (db *DB) Send(ctx context.Context, b *kv.Batch) error {
 	return db.cfg.Sender.Send(ctx, b)
 }
 
-// backdateMax bounds how much earlier than its use a number can count as used. A copy of such a moment skips the number.
+// backdateMax limits how far in the past Increment writes a counter. A backup or branch of a moment in between skips the new numbers.
 const backdateMax = 10 * time.Second
 
 // Increment adds delta to the counter at key, outside of transactions, and returns the sum. If an answer is lost, it adds delta

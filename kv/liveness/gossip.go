@@ -26,7 +26,7 @@ type Load struct {
 type Gossip struct {
 	Record Record
 	Load   Load
-	// Mark says how far the process has come (package server/roster).
+	// Mark is a counter that the running node raises durably. It reveals a store that has gone back in time (package server/roster).
 	Mark uint64
 	// FirstRange is the encoded descriptor of range 1, if the store knows it.
 	FirstRange []byte

@@ -215,8 +215,8 @@ func (r *Registry) Kick() {
 	}
 }
 
-// merge adds records to the view. If they are all rows of range 1, before is the view at the start of their read. Its other nodes
-// are removed. A node that was added during the read stays, because it may have joined after it.
+// merge adds records to the view. before is nil unless records has all rows of range 1. It is then the view at the start of their
+// read, and merge removes its nodes that have no row. A node that was added during the read stays, because it may have joined since.
 func (r *Registry) merge(records []*Record, before *view) {
 	r.updating.Lock()
 	defer r.updating.Unlock()

@@ -32,7 +32,7 @@ type conn struct {
 	openErr error
 }
 
-// usable reports whether c exists, leads to a process and is not broken.
+// usable reports whether c exists, leads to the process with this address and ticket, and is not broken.
 func (c *conn) usable(addr, ticket string) bool {
 	return c != nil && c.addr == addr && c.ticket == ticket && !c.broken.Load()
 }

@@ -29,7 +29,7 @@ type state struct {
 	// Addr is the address of the last start. Former is the address before the last move.
 	Addr   string `json:"addr"`
 	Former string `json:"former,omitempty"`
-	// The mark of the last start is not here, but in the file of the clock.
+	// Starts has the starts of this node, oldest first. The mark of the last one is not here, but in clock.ClockFile.
 	Starts  []Start  `json:"starts"`
 	Members []Member `json:"members"`
 }

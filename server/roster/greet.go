@@ -44,7 +44,8 @@ func (r *Roster) Ask(ctx context.Context, addrs []string) []Answer {
 	return r.greet(ctx, addrs, askTimeout, nil)
 }
 
-// greet sends a card to all addresses at once, and meets the processes that have accepted it. The answers are ordered by address.
+// greet sends own to all addresses at once, and meets the processes that have accepted it. If own is nil, greet only asks for their
+// cards. The answers are ordered by address.
 func (r *Roster) greet(ctx context.Context, addrs []string, timeout time.Duration, own *Card) []Answer {
 	addrs = slices.Compact(slices.Sorted(slices.Values(addrs)))
 	answers := make([]Answer, len(addrs))
@@ -71,7 +72,7 @@ func (r *Roster) greet(ctx context.Context, addrs []string, timeout time.Duratio
 // Self describes the process that begins.
 type Self struct {
 	Identity storage.Identity
-	// Record has no address if the process does not listen. It then greets nobody.
+	// Record has no address if the process does not listen. Begin then greets no node.
 	Record liveness.Record
 	// Mark is the last mark that the store has. The node must not raise it before Begin has succeeded.
 	Mark uint64
@@ -80,7 +81,8 @@ type Self struct {
 }
 
 // Begin checks that this process may run as its node, stores the start, and meets the nodes that answer. If the check fails, Begin
-// changes nothing, and returns a *CopyError or a *ForeignError.
+// changes nothing, and returns a *CopyError or a *ForeignError. A node can also refuse the process after the check. Begin then
+// returns a *CopyError, and the start stays stored.
 func (r *Roster) Begin(ctx context.Context, self Self) error {
 	s, err := r.load(self)
 	if err != nil {

@@ -34,7 +34,7 @@ type Config struct {
 	Join []string
 	// Send delivers a call to an address, whatever cluster the node there belongs to.
 	Send peer.Transport[string]
-	// Met is called before this process uses the ticket of another one.
+	// Met is called with the record of each process that this one meets, before their ticket is issued.
 	Met func(liveness.Record)
 	Log *slog.Logger
 }
@@ -273,7 +273,7 @@ func (r *Roster) meet(ctx context.Context, other *Card) error {
 	return nil
 }
 
-// learnLocked adds what a fellow knows about the nodes that this process has not met.
+// learnLocked copies the starts and addresses from the members of a fellow. It skips the nodes that this process has met.
 func (r *Roster) learnLocked(s *state, theirs []Member) {
 	for _, t := range theirs {
 		if t.Node == r.identity.Node || r.contacts[t.Node] != nil {

@@ -298,8 +298,8 @@ func (c *Collection) CommitNotBefore(ts hlc.Timestamp) {
 	}
 }
 
-// MayCommitInPast reports whether the transaction is SERIALIZABLE. It then fails unless it can commit below the changes of its reads,
-// so its numbers should be backdated (DB.Increment).
+// MayCommitInPast reports whether the transaction is SERIALIZABLE. If others change the rows that it has read, it must commit below
+// these changes or fail. So its numbers should be backdated (DB.Increment).
 func MayCommitInPast(c *Collection) bool {
 	t, ok := c.txn.(interface{ Isolation() kv.Isolation })
 	return ok && t.Isolation() == kv.Serializable

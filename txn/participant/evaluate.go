@@ -701,7 +701,7 @@ func (e *evaluation) writeWithoutTxn(o *kv.Op, value []byte, deleted bool) error
 	return e.writeVersion(o, value, deleted, n, e.req.Now)
 }
 
-// writeVersion writes a version outside of transactions, at the first timestamp from from on that no read has seen.
+// writeVersion writes a version outside of transactions. Its timestamp is at least from, and above n and all reads of the key.
 func (e *evaluation) writeVersion(o *kv.Op, value []byte, deleted bool, n mvcc.Newest, from hlc.Timestamp) error {
 	ts := max(above(e.req.Cache, o.Key, from, kv.TxnID{}), n.TS.Next())
 	if err := e.covered(ts); err != nil {

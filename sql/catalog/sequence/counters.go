@@ -190,8 +190,8 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 	return nil
 }
 
-// commitAfter keeps the transaction from committing before since, from which on the counter of an object covers its numbers. A
-// temporary object needs no such rule, because no copy has its rows.
+// commitAfter keeps the transaction from committing before since. From this time on, the object's counter covers the numbers that the
+// transaction uses. A temporary object is exempt, because no backup or branch has its rows.
 func commitAfter(coll *catalog.Collection, object *catalog.Header, since hlc.Timestamp) {
 	if !coll.IsTemporary(object.Schema) {
 		coll.CommitNotBefore(since)

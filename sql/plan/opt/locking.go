@@ -40,7 +40,7 @@ func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys
 		s.lower(o, n, lay)
 		node.Sources = append(node.Sources, s.PLockSource)
 	}
-	// The input may have further columns, which nobody reads. The recheck returns NULL for those that it lacks.
+	// The input may have further columns, which no operator reads. The recheck returns NULL for those that it lacks.
 	node.Recheck = o.partitionRow(o.plan(o.passOn(r.query, r.kept), &request{cols: sub.cols}), o.passAll(in.cols()), false).node
 	if scans := scansOf(in.node); single && scans != nil {
 		node.AsRead = !slices.ContainsFunc(scans, func(s *plan.PTableScan) bool { return !whole(s) })
