@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/spanlite/spanlite/raftgroup/transport"
 )
@@ -52,6 +53,10 @@ func (g *Group) receive(in *inbound) {
 		if g.lostEntries(&m) {
 			return
 		}
+	case raftpb.MsgAppResp:
+		if m.Reject && g.acknowledged(&m) {
+			return
+		}
 	case raftpb.MsgTimeoutNow:
 		if g.fortified() && m.From != uint64(g.fortify.mine.Leader) {
 			return
@@ -95,6 +100,18 @@ func (g *Group) lostEntries(heartbeat *raftpb.Message) bool {
 	g.h.onFatal(err)
 	g.fail(err)
 	return true
+}
+
+// acknowledged reports whether a follower rejects an entry that it has acknowledged to this leader. The message is then late, or the
+// follower's disk has lost synced writes. Raft would send the same entry again at once, and both would loop at the speed of the
+// network. The next heartbeat repeats the attempt instead.
+func (g *Group) acknowledged(rejection *raftpb.Message) (found bool) {
+	if g.state == raft.StateLeader && rejection.Term == g.term {
+		g.rn.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
+			found = found || id == rejection.From && rejection.Index <= pr.Match
+		})
+	}
+	return found
 }
 
 func (g *Group) send(m *raftpb.Message) {
