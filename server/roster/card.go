@@ -28,6 +28,8 @@ type Member struct {
 	Former string `json:"former,omitempty"`
 	// Start is the latest known start, or zero.
 	Start Start `json:"start"`
+	// Earlier is the start that Start has replaced on the report of another node, or zero. That node may have known less.
+	Earlier Start `json:"earlier,omitzero"`
 	// Running means that a heartbeat of this start has just arrived. Only cards have it.
 	Running bool `json:"running,omitempty"`
 }
@@ -76,6 +78,14 @@ func (c *Card) continues(known Start) bool {
 	return slices.ContainsFunc(c.Starts, func(s Start) bool { return s.Token == known.Token && s.Mark >= known.Mark })
 }
 
+// lacks returns a start of its node that m knows and that the store of c does not continue. found is false if it continues all.
+func (c *Card) lacks(m Member) (known Start, found bool) {
+	if !c.continues(m.Start) {
+		return m.Start, true
+	}
+	return m.Earlier, !c.continues(m.Earlier)
+}
+
 // Had reports whether the store has had a start with one of the tokens.
 func (c *Card) Had(tokens []string) bool {
 	return slices.ContainsFunc(c.Starts, func(s Start) bool { return slices.Contains(tokens, s.Token) })
@@ -118,13 +128,14 @@ func (c *Card) relationTo(other *Card) relation {
 	case other.Identity.Node == c.Identity.Node:
 		return twin
 	}
-	accepts, accepted := other.continues(c.member(other.Identity.Node).Start), c.continues(other.member(c.Identity.Node).Start)
+	_, refuses := other.lacks(c.member(other.Identity.Node))
+	_, isRefused := c.lacks(other.member(c.Identity.Node))
 	switch {
-	case accepts && accepted:
+	case !refuses && !isRefused:
 		return fellow
-	case accepts:
+	case !refuses:
 		return refusing
-	case accepted:
+	case !isRefused:
 		return refused
 	}
 	return diverged
@@ -148,7 +159,8 @@ func (e *CopyError) Error() string { return e.Reason }
 
 // staleError returns the error for a refusal of c by the node that has given an answer.
 func (c *Card) staleError(a Answer) error {
-	known, node := a.member(c.Identity.Node).Start, c.Identity.Node
+	node := c.Identity.Node
+	known, _ := c.lacks(a.member(node))
 	lacks := fmt.Sprintf("start %d of %s, which this store has not made", known.Number, node)
 	if c.Had([]string{known.Token}) {
 		lacks = fmt.Sprintf("that start %d of %s has run for longer than this store remembers", known.Number, node)

@@ -256,7 +256,7 @@ func (r *Roster) meet(ctx context.Context, other *Card) error {
 	id, start := other.Identity, other.Starts[len(other.Starts)-1]
 	err := r.update(func(s *state) {
 		m := s.entry(id.Node, id.Store)
-		if m.Addr = other.Record.Addr; m.Start.Token != start.Token {
+		if m.Addr, m.Earlier = other.Record.Addr, (Start{}); m.Start.Token != start.Token {
 			m.Start = Start{Number: start.Number, Token: start.Token}
 		}
 		r.learnLocked(s, other.Members)
@@ -282,6 +282,7 @@ func (r *Roster) learnLocked(s *state, theirs []Member) {
 		m := s.entry(t.Node, t.Store)
 		switch {
 		case t.Start.Number > m.Start.Number:
+			m.Earlier = cmp.Or(m.Earlier, m.Start)
 			m.Start, m.Addr = t.Start, cmp.Or(t.Addr, m.Addr)
 		case t.Start.Token == m.Start.Token:
 			m.Start.Mark = max(m.Start.Mark, t.Start.Mark)
