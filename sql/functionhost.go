@@ -127,7 +127,7 @@ func systemView(name string) setBody {
 	return func(s *Session, ec *expr.EvalContext, _ []types.Datum) (rows []types.Row, err error) {
 		coll := s.state.Catalog()
 		v, _ := coll.Source().Virtual().Relation(catalog.SchemaPgCatalog, name)
-		err = v.Scan(ec.Ctx, &catalog.VirtualEnv{Catalog: coll, Host: s.views}, catalog.Lookup{}, func(row types.Row) error {
+		err = v.Scan(ec.Ctx, &catalog.VirtualEnv{Catalog: coll, Settings: ec.Settings, Host: s.views}, catalog.Lookup{}, func(row types.Row) error {
 			rows = append(rows, slices.Clone(row))
 			return nil
 		})

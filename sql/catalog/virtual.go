@@ -53,6 +53,8 @@ type Lookup struct {
 // VirtualEnv is the environment in which a virtual relation is read.
 type VirtualEnv struct {
 	Catalog *Collection
+	// Settings determine the text of values that a relation shows, such as those in pg_stats.
+	Settings *types.Settings
 	// Host provides information that the catalog does not have, such as settings, the state of the cluster and running sessions.
 	// Package system defines its interfaces.
 	Host any

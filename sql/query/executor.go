@@ -131,7 +131,7 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 // newContext returns the context for one execution in the open transaction.
 func (ex *Executor) newContext(t exec.Txn, ec *expr.EvalContext, mem *exec.Monitor) exec.Context {
 	st := exec.Statement{
-		Txn: t, Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Host: ex.views},
+		Txn: t, Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Settings: ec.Settings, Host: ex.views},
 		Role: ex.state.UserID, Restricted: ex.state.Limits&session.Restricted != 0, Stable: ex.state.Stable, Replica: ex.state.Vars.Planner.Replica,
 		CatchesErrors: ex.state.Txn.CatchesErrors(), WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
 	}

@@ -2,6 +2,7 @@ package settings
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -19,12 +20,14 @@ type valueError struct{ value, detail, hint string }
 
 func (e *valueError) Error() string { return "invalid value " + e.value }
 
-// parseASCII replaces characters that are not printable ASCII, as PostgreSQL does in application names.
+// parseASCII cuts an application name to the length of names, and escapes the bytes that are not printable ASCII, as PostgreSQL does.
 func parseASCII(s string) (string, error) {
-	b := []byte(s[:min(len(s), 63)])
-	for i, c := range b {
+	var b []byte
+	for _, c := range []byte(strings.ToValidUTF8(s[:min(len(s), 63)], "")) {
 		if c < 32 || c > 126 {
-			b[i] = '?'
+			b = fmt.Appendf(b, `\x%02x`, c)
+		} else {
+			b = append(b, c)
 		}
 	}
 	return string(b), nil

@@ -51,10 +51,14 @@ func tidKind(d Datum) int {
 	return tidOfRow
 }
 
-func errNoPages(d Datum) error {
+// NoPagesError returns the error for a statement that depends on the pages of a table.
+func NoPagesError() *sqlstate.Error {
 	return sqlstate.Unsupported("selecting rows by the page of their ctid").
-		WithDetail("Tables have no pages, so no row has a ctid near %s.", appendTid(nil, d)).
 		WithHint("Use the primary key, or values of ctid that a query has returned.")
+}
+
+func errNoPages(d Datum) error {
+	return NoPagesError().WithDetail("Tables have no pages, so no row has a ctid near %s.", appendTid(nil, d))
 }
 
 // OrderTids is Compare for the operators < and >. It refuses to compare the ctid of a row with a position within the pages of a table.

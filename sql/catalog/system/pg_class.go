@@ -263,7 +263,7 @@ func attributeRow(r *reader, relation catalog.ID, h *catalog.Header, c *catalog.
 	r.set("atthasdef", boolean(c.Default != nil && c.Identity == 0 || c.Generated != nil))
 	if d, err := rowenc.DecodeMissing(t, c.Missing); err == nil && !d.IsNull() {
 		r.set("atthasmissing", boolean(true))
-		value := types.NewArrayDatum(types.NewArray(types.Text, []types.Datum{text(types.TextOf(t, d, types.DefaultSettings()))}))
+		value := types.NewArrayDatum(types.NewArray(types.Text, []types.Datum{text(types.TextOf(t, d, r.env.Settings))}))
 		r.set("attmissingval", text(types.TextOf(types.ArrayOf(types.Text), value, types.DefaultSettings())))
 	}
 	if c.Identity != 0 {

@@ -70,7 +70,7 @@ func columnStatistics(r *reader, schema catalog.ID, relation string, c *catalog.
 		}
 		texts := make([]types.Datum, len(values)) // because the values themselves may be arrays
 		for i, v := range values {
-			texts[i] = text(types.TextOf(c.Type, v, types.DefaultSettings()))
+			texts[i] = text(types.TextOf(c.Type, v, r.env.Settings))
 		}
 		return text(types.TextOf(types.ArrayOf(types.Text), arrayOf(types.Text, texts), types.DefaultSettings()))
 	}

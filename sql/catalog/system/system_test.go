@@ -59,7 +59,7 @@ func scan(t testing.TB, c *catalog.Collection, schema catalog.ID, name string, l
 	v, ok := c.Source().Virtual().Relation(schema, name)
 	require.True(t, ok, name)
 	var out []string
-	err := v.Scan(context.Background(), &catalog.VirtualEnv{Catalog: c}, look, func(row types.Row) error {
+	err := v.Scan(context.Background(), &catalog.VirtualEnv{Catalog: c, Settings: types.DefaultSettings()}, look, func(row types.Row) error {
 		line := ""
 		for i, col := range columns {
 			if i > 0 {
@@ -89,7 +89,7 @@ func TestEveryRelationScans(t *testing.T) {
 	var refused []string
 	c.Source().Virtual().All(func(v *catalog.Virtual) bool {
 		rows := 0
-		err := v.Scan(context.Background(), &catalog.VirtualEnv{Catalog: c}, catalog.Lookup{}, func(row types.Row) error {
+		err := v.Scan(context.Background(), &catalog.VirtualEnv{Catalog: c, Settings: types.DefaultSettings()}, catalog.Lookup{}, func(row types.Row) error {
 			rows++
 			for i := range v.Columns {
 				col := &v.Columns[i]

@@ -111,3 +111,19 @@ func compareFn(op expr.CompareOp, fam types.Family) func(*ctx, datum, datum) (da
 	}
 	return func(_ *ctx, a, b datum) (datum, error) { return types.NewBool(op.Holds(types.Compare(a, b))), nil }
 }
+
+// rowTidFunctions returns the checks of the values that a statement compares with ctid. They return their argument.
+func rowTidFunctions() []*expr.Function {
+	tids := types.ArrayOf(types.Tid)
+	return []*expr.Function{
+		fn1("spanlite_row_tid", types.Tid, types.Tid, func(_ *ctx, a datum) (datum, error) { return a, types.CheckRowTid(a) }),
+		fn1("spanlite_row_tid", tids, tids, func(_ *ctx, a datum) (_ datum, err error) {
+			for _, tid := range a.Array().Elems {
+				if err == nil && !tid.IsNull() {
+					err = types.CheckRowTid(tid)
+				}
+			}
+			return a, err
+		}),
+	}
+}

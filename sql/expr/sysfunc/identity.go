@@ -126,7 +126,7 @@ func (c *call) systemRow(from *catalog.Virtual, key string, value types.Datum, i
 		look = catalog.Lookup{Active: true, Column: i, Values: []types.Datum{value}}
 	}
 	row := systemRow{from: from}
-	err := from.Scan(c.ec.Ctx, &catalog.VirtualEnv{Catalog: c.coll}, look, func(values types.Row) error {
+	err := from.Scan(c.ec.Ctx, &catalog.VirtualEnv{Catalog: c.coll, Settings: c.ec.Settings}, look, func(values types.Row) error {
 		if err := c.ec.Canceled(); err != nil {
 			return err
 		}

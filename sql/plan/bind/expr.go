@@ -30,6 +30,9 @@ func (b *binder) expr(e ast.Expr) (expr.Expr, error) {
 	if x != nil {
 		err = types.CheckNestedFields(x.Type().NestedFields())
 	}
+	if err == nil {
+		err = b.refusePages(x)
+	}
 	if err == nil && b.pc.Notes != nil {
 		b.noteExpr(e, x)
 	}
