@@ -110,7 +110,7 @@ func NewHost(cfg Config) (*Host, error) {
 			Persist:   func(state []byte) error { return log.Sync(log.SetBlob(livenessBlob, state)) },
 			Withdrawn: h.supportWithdrawn,
 			Lost:      h.supportLost, Gained: h.supportGained,
-			Impaired: h.impaired, DiskDelay: h.disk.reported,
+			Impaired: h.Impaired, DiskDelay: h.disk.reported,
 			Payload: cfg.LivenessPayload, OnPayload: cfg.OnLivenessPayload,
 			Fatal: h.onFatal,
 		}, log.Blobs()[livenessBlob])
@@ -121,9 +121,9 @@ func NewHost(cfg Config) (*Host, error) {
 	return h, nil
 }
 
-// impaired reports whether leaders on this store cannot work, because the log or the state engine does not answer, or because the
+// Impaired reports whether leaders on this store cannot work, because the log or the state engine does not answer, or because the
 // clock has jumped and no other store has confirmed the time yet.
-func (h *Host) impaired() bool {
+func (h *Host) Impaired() bool {
 	stalled := h.log.Syncing()
 	if h.cfg.StateStalled != nil {
 		stalled = max(stalled, h.cfg.StateStalled())

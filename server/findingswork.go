@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -106,13 +107,16 @@ func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {
 	return err
 }
 
+// copySlot matches the slots that PostgreSQL and Spanlite create for the first copy of a table.
+var copySlot = regexp.MustCompile(`^(pg|spanlite)_\d+_sync_`)
+
 func (r workReader) readSlots(ctx context.Context, w *doctor.Work) error {
 	slots, err := r.sql.Slots(ctx)
 	for _, s := range slots {
 		w.Slots = append(w.Slots, doctor.Slot{
 			Name: s.Name, Lost: s.Lost, Protected: s.Needed.Snapshot().Time(),
 			// A slot for the first copy of a table is not read until the copy has ended.
-			Subscribed: s.Plugin == "pgoutput" && !s.Temporary && !strings.Contains(s.Name, "_sync_"),
+			Subscribed: s.Plugin == "pgoutput" && !s.Temporary && !copySlot.MatchString(s.Name),
 		})
 	}
 	return err

@@ -55,7 +55,7 @@ func (a *admin) checkStop(ctx context.Context, node keys.NodeID) error {
 
 // handleApplied answers catchup.Call.
 func (a *admin) handleApplied(context.Context, none) (catchup.Report, error) {
-	return catchup.Report{Serving: a.ready.Load() && !a.draining.Load(), Applied: a.store.Applied()}, nil
+	return catchup.Report{Serving: a.ready.Load() && !a.draining.Load() && !a.store.Host().Liveness().Impaired(), Applied: a.store.Applied()}, nil
 }
 
 // surveyReplicas finds out which replicas of the cluster are current.
@@ -75,10 +75,7 @@ func (a *admin) surveyReplicas(ctx context.Context) (*catchup.Survey, error) {
 			nodes = slices.Delete(nodes, i, i+1)
 			reports[a.identity.Node], _ = a.handleApplied(ctx, none{})
 		}
-		peer.Ask(ctx, a.peers, nodes, peer.Timeout, catchup.Call, none{}, func(n keys.NodeID, r catchup.Report) {
-			r.Serving = r.Serving && !a.impaired(n)
-			reports[n] = r
-		})
+		peer.Ask(ctx, a.peers, nodes, peer.Timeout, catchup.Call, none{}, func(n keys.NodeID, r catchup.Report) { reports[n] = r })
 		return reports
 	})
 }

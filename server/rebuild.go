@@ -147,7 +147,7 @@ func readJoinFile(fs vfs.FS, dir string) []string {
 func (n *Node) withRemedy(err error) error {
 	if e, ok := errors.AsType[*roster.CopyError](err); ok {
 		err = fmt.Errorf("--store=%s: %w\nTo make copies a cluster of their own, start each of them with\n"+
-			"  spanlite start --fork --cluster-name=NAME --join=ADDRESSES_OF_ALL_COPIES [other options]", n.folder.dir, err)
+			"  spanlite start --fork --cluster-name=NEW_NAME --join=ADDRESSES_OF_ALL_COPIES [other options]", n.folder.dir, err)
 		if e.Witness != "" {
 			err = fmt.Errorf("%w\nIf the node has no newer store, get its data from the other nodes with\n  %s", err, n.rebuildCommand(e.Witness))
 		}

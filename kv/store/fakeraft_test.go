@@ -136,6 +136,7 @@ func (h *fakeHost) TruncateLog(bool) error { return nil }
 func (h *fakeHost) CommitLogs([]keys.RangeID) error { return errors.ErrUnsupported }
 
 func (h *fakeHost) StoreSilent(keys.StoreID) bool             { return false }
+func (h *fakeHost) Impaired() bool                            { return false }
 func (h *fakeHost) StoreImpaired(keys.StoreID) bool           { return false }
 func (h *fakeHost) StoreSlow(keys.StoreID) bool               { return false }
 func (h *fakeHost) SupportBy(keys.StoreID) *raftgroup.Support { return nil }

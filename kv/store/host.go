@@ -28,6 +28,7 @@ type Liveness interface {
 	StoreAlive(id keys.StoreID) bool
 	StoreSilent(id keys.StoreID) bool
 	StoreImpaired(id keys.StoreID) bool
+	Impaired() bool
 	StoreSlow(id keys.StoreID) bool
 	SupportBy(id keys.StoreID) *raftgroup.Support
 	Withdrew(id keys.StoreID, epoch uint64) bool

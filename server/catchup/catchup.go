@@ -32,7 +32,7 @@ const (
 
 // Report is the answer of a node about itself.
 type Report struct {
-	// Serving is false while the node starts or drains, and while its heartbeats say that it is impaired.
+	// Serving is false while the node starts or drains, and while it is impaired.
 	Serving bool `json:"serving"`
 	// Applied has the applied index of each replica that works.
 	Applied map[keys.RangeID]uint64 `json:"applied"`
@@ -63,6 +63,7 @@ func Take(
 		if err := kv.Sleep(ctx, retryPause); err != nil {
 			return nil, err
 		}
+		maps.DeleteFunc(s.reports, func(n keys.NodeID, _ Report) bool { return behind[n] > 0 }) // they may not answer again
 		maps.Copy(s.reports, ask(ctx, slices.Sorted(maps.Keys(behind))))
 	}
 	return s, ctx.Err()
@@ -130,7 +131,7 @@ func (s *Survey) describe(nodes map[keys.NodeID]bool) string {
 	for _, n := range slices.Sorted(maps.Keys(nodes)) {
 		switch report, answered := s.reports[n]; {
 		case !answered:
-			reasons = append(reasons, fmt.Sprintf("%s does not answer; start it, or wait until its replicas are replaced", n))
+			reasons = append(reasons, fmt.Sprintf("%s does not answer; start it, or decommission it if its store is lost", n))
 		case !report.Serving:
 			reasons = append(reasons, fmt.Sprintf("%s is starting, drained or impaired", n))
 		default:

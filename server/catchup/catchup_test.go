@@ -15,6 +15,8 @@ import (
 type progress struct {
 	at, step uint64
 	draining bool
+	// dies means that the node answers only the first question.
+	dies bool
 }
 
 func survey(t *testing.T, voters []keys.NodeID, nodes map[keys.NodeID]progress) *Survey {
@@ -30,7 +32,9 @@ func survey(t *testing.T, voters []keys.NodeID, nodes map[keys.NodeID]progress) 
 			if p.at > 0 {
 				r.Applied = map[keys.RangeID]uint64{1: p.at + round*p.step}
 			}
-			reports[n] = r
+			if !p.dies || round == 0 {
+				reports[n] = r
+			}
 		}
 		round++
 		return reports
@@ -52,6 +56,7 @@ func TestCheckStop(t *testing.T) {
 		{"busy", three, nodes{1: {at: 9000, step: 5000}, 2: {at: 4000, step: 5000}, 3: {at: 100, step: 5000}}, ""},
 		{"one entry behind", three, nodes{1: ok, 2: ok, 3: {at: 99}}, "n3 is still catching up"},
 		{"slow", three, nodes{1: ok, 2: ok, 3: {at: 10, step: 10}}, "n3 is still catching up"},
+		{"dies while behind", three, nodes{1: ok, 2: ok, 3: {at: 10, dies: true}}, "n3 does not answer"},
 		{"itself behind", three, nodes{1: {at: 10}, 2: ok, 3: ok}, ""},
 		{"no replica yet", three, nodes{1: ok, 2: ok, 3: {}}, "n3 is still catching up"},
 		{"lost disk", three, nodes{1: ok, 2: ok, 4: {}}, "n3 does not answer"},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -85,8 +86,10 @@ func (k *Keeper) passClockBound(ctx context.Context, bound hlc.Timestamp) error 
 // readClockFile returns the contents of ClockFile, or zeros if there is none.
 func readClockFile(fs vfs.FS, dir string) (bound hlc.Timestamp, mark uint64, err error) {
 	f, err := fs.Open(fs.PathJoin(dir, ClockFile))
-	if err != nil {
+	if errors.Is(err, os.ErrNotExist) {
 		return 0, 0, nil // a new store
+	} else if err != nil {
+		return 0, 0, err
 	}
 	defer f.Close()
 	b, err := io.ReadAll(f)

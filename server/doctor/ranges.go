@@ -56,6 +56,8 @@ func checkReplication(e *exam) {
 	have := counted(c.Ranges, "range", "has", "have")
 	switch down := e.nodes(func(n Node) bool { return n.unheard() || n.hangs() }); {
 	case c.Ranges == 0 || len(e.lostVoters()) > 0 || e.unreplicated():
+	case len(down) > 0 && !slices.ContainsFunc(down, func(n Node) bool { _, replaced := e.successor(n); return !replaced }):
+		// The finding store-lost has the remedy.
 	case len(down) > 0:
 		e.report(Warning, check, 0, "%s too few replicas, so another failure can stop statements.", have).
 			remedy("spanlite node status").hint("Bring %s back, or add a node. If there is a spare node, the cluster copies the ranges by itself.", names(down))

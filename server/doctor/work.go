@@ -60,7 +60,8 @@ func checkSchedules(e *exam) {
 		switch {
 		case s.Paused:
 			e.report(Warning, "backup-stale", 0, "The backup schedule of job %d is paused, and %s.", s.Job, restorable).
-				statement("RESUME JOB %d", s.Job).hint("A paused schedule also keeps old versions of rows, which fill the disks.")
+				statement("RESUME JOB %d", s.Job).
+				hint("A paused schedule also keeps old versions of rows, which fill the disks. After --fork, drop it instead, and use a new location.")
 		case s.Failing:
 			e.report(Warning, "backup-failing", 0, "The backup schedule of job %d fails, and %s.", s.Job, restorable).
 				remedy("spanlite backup schedule list").hint("The command shows the error. The schedule retries by itself.")
