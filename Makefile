@@ -20,7 +20,8 @@ SHORTENED_TESTS = ^($(shell awk -f .ci/shortened.awk $(SHORTENED:%=%*_test.go) |
 # Debugging information would slow down the compiler and the linker. Profiles and stack traces do not need it.
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 # Like go test, and ends with each skipped test and its reason. It leaves vet to make lint, because vet would check all dependencies again.
-TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off
+# go tool would ignore the flags above, and compile the standard library again.
+TEST = $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off
 # The flags for tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay). Mutations are off until a test
 # activates one, so sim, mutations and soak share one build.
 SEEDED = -overlay bin/overlay/overlay.json -tags seeded,mutation

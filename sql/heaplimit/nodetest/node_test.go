@@ -1,4 +1,6 @@
-package heaplimit_test
+// Package nodetest has the tests of heaplimit with a node. They have their own folder, because go test would otherwise compile
+// all packages of a node again, with the internal tests of heaplimit.
+package nodetest
 
 import (
 	"math"
