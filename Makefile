@@ -13,6 +13,8 @@ SIM_TEST ?= TestRandom
 LINES =
 # The suites that take minutes each, or need other programs than Go.
 LONG_SUITES = clienttest crashtest difftest sim testcluster
+# The packages that make test begins with, so that they do not run alone at its end.
+SLOW = ./txn ./server
 # The other packages in which -short leaves something out, and the tests that it shortens.
 SHORTENED = $(filter-out $(LONG_SUITES:%=./spanlitetest/suite/%/),$(sort $(dir $(shell grep -rl --include='*_test.go' 'testing.Short()' .))))
 SHORTENED_TESTS = ^($(shell awk -f .ci/shortened.awk $(SHORTENED:%=%*_test.go) | sort -u | paste -sd '|' -))$$
@@ -21,7 +23,8 @@ SHORTENED_TESTS = ^($(shell awk -f .ci/shortened.awk $(SHORTENED:%=%*_test.go) |
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath -gcflags=all=-dwarf=false
 # Like go test, and ends with each skipped test and its reason. It leaves vet to make lint, because vet would check all dependencies again.
 # go tool would ignore the flags above, and compile the standard library again.
-TEST = $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off
+# The compiler and the linker are faster with fewer garbage collections. The tests keep the default.
+TEST = GOGC=400 $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off -exec 'env -u GOGC'
 # The flags for tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay). Mutations are off until a test
 # activates one, so sim, mutations and soak share one build.
 SEEDED = -overlay bin/overlay/overlay.json -tags seeded,mutation
@@ -45,7 +48,7 @@ release: build    ## archives, packages, the Helm chart, SBOMs and checksums, in
 	cp bin/release-files/*.tgz bin/release/
 
 test:             ## the tests of each package, and the SQL logic tests; lists those that it leaves to test-long
-	$(TEST) -short -p 4 -parallel 4 -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
+	$(TEST) -short -p 4 -parallel 4 -timeout 20m $(if $(filter ./...,$(PKGS)),$(SLOW)) $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
 
 test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
 	@$(MAKE) --no-print-directory -j 2 test-processes test-others
