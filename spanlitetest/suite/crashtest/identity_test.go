@@ -85,7 +85,7 @@ func TestCopies(t *testing.T) {
 		const digest = "SELECT count(*), coalesce(sum(id % 1000003), 0)::int8 FROM rows"
 		var rows, sum int64
 		if stopped {
-			l.stop()
+			l.drain()
 		}
 		require.NoError(t, c.nodes[0].query(digest, &rows, &sum))
 		c.eventually(time.Minute, "current replicas", func() error {

@@ -35,6 +35,8 @@ type load struct {
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 	workers []*worker
+	// draining keeps the clients from beginning further statements.
+	draining atomic.Bool
 	// every is the mean time between two statements or transactions of one client. If it is 0, clients do not pause.
 	every time.Duration
 	// ackedAt is the time of the last acknowledged insert of all workers. gap is the longest time without one since the last call
@@ -120,6 +122,16 @@ func (l *load) stop() {
 	l.wg.Wait()
 }
 
+// drain is like stop, but lets the clients finish their statements. So no commit is in progress afterwards.
+func (l *load) drain() {
+	l.draining.Store(true)
+	l.wg.Wait()
+	l.draining.Store(false)
+	l.cancel()
+}
+
+func (l *load) running(ctx context.Context) bool { return ctx.Err() == nil && !l.draining.Load() }
+
 // connect connects to the first node that answers, beginning with node i.
 func (l *load) connect(ctx context.Context, i int) (*pgx.Conn, error) {
 	var err error
@@ -152,13 +164,13 @@ func (l *load) pace(ctx context.Context, began time.Time) {
 }
 
 func (l *load) insert(ctx context.Context, w *worker) {
-	for ctx.Err() == nil {
+	for l.running(ctx) {
 		conn, err := l.connect(ctx, w.id)
 		if err != nil {
 			pause(ctx)
 			continue
 		}
-		for ctx.Err() == nil && !conn.IsClosed() {
+		for l.running(ctx) && !conn.IsClosed() {
 			seq := len(w.fates)
 			began := time.Now()
 			qctx, cancel := context.WithTimeout(ctx, 15*time.Second)
@@ -300,13 +312,13 @@ func (l *load) awaitAll(limit time.Duration) (first, last time.Duration) {
 
 // bank moves money until ctx ends.
 func (l *load) bank(ctx context.Context, i int) {
-	for ctx.Err() == nil {
+	for l.running(ctx) {
 		conn, err := l.connect(ctx, i)
 		if err != nil {
 			pause(ctx)
 			continue
 		}
-		for ctx.Err() == nil && !conn.IsClosed() {
+		for l.running(ctx) && !conn.IsClosed() {
 			began := time.Now()
 			qctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 			err := pgx.BeginFunc(qctx, conn, func(tx pgx.Tx) error {
