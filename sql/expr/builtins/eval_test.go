@@ -4,8 +4,12 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
@@ -569,3 +573,63 @@ func BenchmarkNumericArith(b *testing.B) { benchmarkExpr(b, "n * 2 + n") }
 func BenchmarkTextEqual(b *testing.B)    { benchmarkExpr(b, "t = 'abc'") }
 func BenchmarkConjunction(b *testing.B)  { benchmarkExpr(b, "i < 50 and b > 500 and t = 'abc'") }
 func BenchmarkLike(b *testing.B)         { benchmarkExpr(b, "t like '%b%'") }
+
+// TestAggregatesCopyValues overwrites the arguments of each aggregate after each row, as a scan does with its pages.
+func TestAggregatesCopyValues(t *testing.T) {
+	samples := map[*types.T]string{
+		types.Text: "k%d", types.Bytea: "k%d", types.JSON: `"k%d"`, types.JSONB: `["k%d"]`, types.TextArray: "{k%d}", types.Bit: "1%d",
+		types.Int4: "%d", types.NumericT: "1234567890123456789012.%d",
+	}
+	var overwrite func(d types.Datum)
+	overwrite = func(d types.Datum) {
+		switch d.Family() {
+		case types.FamString, types.FamJSONB:
+			clear(d.Bytes())
+		case types.FamArray:
+			overwrite(d.Array().Elems[0])
+		}
+	}
+	settings := testSettings()
+	ec := testContext(settings)
+	aggregate := func(c *expr.Call, after func(types.Datum)) string {
+		state := c.Fn.Agg(c)
+		state.Grow(1)
+		for row := range 2 {
+			var args types.Row
+			for _, a := range c.Args {
+				d, err := types.ParseText(a.Type(), fmt.Sprintf(samples[a.Type()], row), settings)
+				require.NoError(t, err)
+				args = append(args, d.Clone())
+			}
+			if err := state.Add(ec, 0, args); err != nil {
+				return err.Error()
+			}
+			for _, d := range args {
+				after(d)
+			}
+		}
+		d, err := state.Result(ec, 0)
+		require.NoError(t, err)
+		return show(c.T, d)
+	}
+	texts, calls := map[string]bool{}, 0
+	builtins.Registry().EachFunction(func(f *expr.Function) {
+		if f.Agg != nil && !f.Hypothetical { // the binder adds arguments to these
+			texts[f.Name+"(a)"], texts[f.Name+"(a, b)"] = true, true
+		}
+	})
+	for call := range texts {
+		for a := range samples {
+			for b := range samples {
+				e, err := parseExpr(call, settings, map[string]*expr.ColumnRef{"a": {T: a, Name: "a"}, "b": {Ordinal: 1, T: b, Name: "b"}})
+				c, ok := e.(*expr.Call)
+				if err != nil || !ok || c.Fn.Agg == nil || slices.ContainsFunc(c.Args, func(e expr.Expr) bool { return samples[e.Type()] == "" }) {
+					continue
+				}
+				calls++
+				assert.Equal(t, aggregate(c, func(types.Datum) {}), aggregate(c, overwrite), "%s of %s and %s", call, a, b)
+			}
+		}
+	}
+	require.Greater(t, calls, 500)
+}

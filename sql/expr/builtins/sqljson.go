@@ -82,6 +82,9 @@ func (o *objectBuilder) addMember(ec *ctx, kt *types.T, k datum, vt *types.T, v 
 	if err != nil {
 		return err
 	}
+	if o.unique || o.binary {
+		key = longbytes.CloneString(key) // an aggregate keeps it, and it may be a part of the input
+	}
 	if o.unique {
 		if err := o.claim(key); err != nil || skip {
 			return err
