@@ -368,11 +368,11 @@ func (c *Collection) putNames(ctx context.Context, old, now Descriptor) error {
 	return nil
 }
 
-// RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again. If none of them differs,
-// it keeps the present ones, because plans are valid only for these. A function may catch an error while its caller is planned.
+// RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again. It keeps those that do not
+// differ, because plans are valid only for these. A function may catch an error while its caller is planned.
 // If a read fails, the Collection is unchanged, so the caller can try again.
 func (c *Collection) RolledBackTo(ctx context.Context) error {
-	stored, same := map[ID][]byte{}, true
+	stored, kept := map[ID][]byte{}, map[ID]bool{}
 	for id, ch := range c.changed {
 		value, ok, err := c.txn.Get(ctx, DescriptorKey(id), kv.LockNone)
 		if err != nil {
@@ -381,9 +381,11 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 		if ok {
 			stored[id] = bytes.Clone(value)
 		}
-		same = same && ok == (ch.desc != nil) && (!ok || bytes.Equal(value, EncodeDescriptor(ch.desc)))
+		if ok == (ch.desc != nil) && (!ok || bytes.Equal(value, EncodeDescriptor(ch.desc))) {
+			kept[id] = true
+		}
 	}
-	if same {
+	if len(kept) == len(c.changed) {
 		return nil
 	}
 	changed := c.changed
@@ -394,7 +396,9 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 			continue // its only possible change, DROP, was rolled back
 		}
 		var d Descriptor
-		if ok {
+		if kept[id] {
+			d = ch.desc
+		} else if ok {
 			var err error
 			if d, err = DecodeDescriptor(value); err != nil {
 				return err

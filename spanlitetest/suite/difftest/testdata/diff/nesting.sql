@@ -111,3 +111,12 @@ create table box (a int);
 insert into box values (1);
 alter table box add made stamp, add n five, add m five default 6;
 select a, made is not null, n, m from box;
+
+-- A function undoes a schema change while its caller is planned. The caller's new table stays usable.
+create function undoes() returns void language plpgsql as $$ begin create table undone (a int); raise 'no'; exception when others then null; end $$;
+create function folded() returns int immutable language plpgsql as $$ begin perform undoes(); return 1; end $$;
+create table filled_once as select folded();
+begin;
+create table filled_later (a int);
+insert into filled_later select folded();
+commit;
