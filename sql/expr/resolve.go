@@ -546,7 +546,7 @@ func resolveGenerics(params, args []*types.T) (generics, error) {
 		return g, sqlstate.New(sqlstate.DatatypeMismatch, "could not determine polymorphic type")
 	}
 	if g.elem != nil && g.array == nil {
-		g.array = types.ArrayOf(g.elem)
+		g.array = arrayOfElements(g.elem)
 	}
 	if unknownRange != nil && g.compatRanges == nil {
 		return g, unknownRange
@@ -568,9 +568,17 @@ func resolveGenerics(params, args []*types.T) (generics, error) {
 			return g, sqlstate.New(sqlstate.DatatypeMismatch, "type matched to anycompatiblenonarray is an array type: %s", t.Plain())
 		}
 		g.compatible = t.WithTypmod(-1)
-		g.compatArray = types.ArrayOf(g.compatible)
+		g.compatArray = arrayOfElements(g.compatible)
 	}
 	return g, nil
+}
+
+// arrayOfElements is like types.ArrayOf, but returns nil for an array type, whose values cannot be elements.
+func arrayOfElements(t *types.T) *types.T {
+	if array := types.ArrayOf(t); array != t {
+		return array
+	}
+	return nil
 }
 
 // sameRanges sets *ranges to the range type of an argument whose parameter is a range or multirange. It returns an error if an

@@ -16,7 +16,7 @@ const textSearchParser = 3722
 func checkParser(d datum) error {
 	if d.Family() == types.FamInt {
 		if d.OID() != textSearchParser {
-			return errf(sqlstate.InternalError, "cache lookup failed for text search parser %d", d.OID())
+			return errf(sqlstate.UndefinedObject, "text search parser with OID %d does not exist", d.OID())
 		}
 		return nil
 	}

@@ -550,9 +550,8 @@ func (b *binder) descends(child, t *types.T) bool {
 	if child.Kind != 'c' || t.Kind != 'c' || child.OID == t.OID {
 		return false
 	}
-	rel, err := b.cat.ResolveRelation(b.ctx, catalog.Name{Schema: child.Schema, Name: child.Name})
-	table, ok := rel.(*catalog.Table)
-	if err != nil || !ok {
+	table, ok := b.cat.Owner(catalog.ID(child.OID)).(*catalog.Table)
+	if !ok {
 		return false
 	}
 	up, ok := b.cat.Owner(catalog.ID(t.OID)).(*catalog.Table)

@@ -91,6 +91,8 @@ func checkResultColumns(x *change.Txn, cols []catalog.Column) error {
 		if slices.ContainsFunc(cols[i+1:], func(o catalog.Column) bool { return o.Name == c.Name }) {
 			return sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", c.Name)
 		}
+	}
+	for _, c := range cols {
 		t := c.Type
 		if t.IsArray() && t.Elem.OID != types.OIDRecord {
 			t = t.Elem

@@ -57,7 +57,7 @@ func (l *Lexicon) Config(ctx context.Context, id types.OID) (*language.Config, e
 	}
 	d, ok := coll.TextSearch(catalog.ID(id)).(*catalog.TextSearchConfig)
 	if !ok {
-		return nil, sqlstate.New(sqlstate.InternalError, "cache lookup failed for text search configuration %d", id)
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "text search configuration with OID %d does not exist", id)
 	}
 	loaded := map[catalog.ID]*language.Dictionary{}
 	config, sources := &language.Config{}, []catalog.Descriptor{d}

@@ -54,7 +54,7 @@ func NewLibrary(db catalog.DB, folder string) *Library {
 func (l *Library) dictionary(ctx context.Context, coll *catalog.Collection, id catalog.ID) (*language.Dictionary, []catalog.Descriptor, error) {
 	d, ok := coll.TextSearch(id).(*catalog.TextSearchDict)
 	if !ok {
-		return nil, nil, sqlstate.New(sqlstate.InternalError, "cache lookup failed for text search dictionary %d", id)
+		return nil, nil, sqlstate.New(sqlstate.UndefinedObject, "text search dictionary with OID %d does not exist", id)
 	}
 	base, sources, err := l.base(ctx, coll, d)
 	if err != nil {
@@ -84,7 +84,7 @@ func (l *Library) base(ctx context.Context, coll *catalog.Collection, d *catalog
 func build(ctx context.Context, d *catalog.TextSearchDict, base *language.Dictionary, read func(string) (string, error)) (*language.Dictionary, error) {
 	template := catalog.TextSearchTemplate(d.Template)
 	if template == nil {
-		return nil, sqlstate.New(sqlstate.InternalError, "cache lookup failed for text search template %d", d.Template)
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "text search template with OID %d does not exist", d.Template)
 	}
 	meter := &types.Meter{Interrupted: func() error { return context.Cause(ctx) }}
 	in := &language.Input{Read: read, Base: base, Step: meter.Step}

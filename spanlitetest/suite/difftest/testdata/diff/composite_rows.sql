@@ -104,3 +104,5 @@ create table club (city text) inherits (hobby);
 insert into club values ('go', 'cy', 'Rome');
 select c::hobby, (c::hobby).person, (null::club)::hobby from club c;
 select h::club from hobby h;
+create view club_hobbies as select c::hobby as whole, (c::hobby).person, (null::club)::hobby as nothing from club c;
+select * from club_hobbies;

@@ -32,3 +32,12 @@ create table cur(c refcursor, x xid);
 select * from cur order by c;
 select distinct c from cur;
 select count(*) from cur group by c;
+
+-- An array is no element of an array.
+create function wrapped(anyelement) returns anyarray language plpgsql as 'begin return array[$1]; end';
+create function wrapped_compatible(anycompatible) returns anycompatiblearray language plpgsql as 'begin return array[$1]; end';
+-- @each call = array_fill(array[1], array[1]) | wrapped(array[1]) | wrapped_compatible(array[1]) | array_append(null, array[1]) | wrapped(1)
+select {call};
+
+-- Duplicate names are reported before pseudo-types.
+create view twice_named as select row(1, 2) as r, 1 as a, 2 as a;
