@@ -3,7 +3,6 @@ package difftest
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -82,14 +81,14 @@ func runOnShared(t *testing.T) {
 	}
 }
 
-// TestVariedFiles runs a random file in each round. Each query runs in all ways. Scans have small pages, and other goroutines
+// TestVariedFiles runs one file in each round, so consecutive seeds cover all. Each query runs in all ways. Scans have small pages, and other goroutines
 // process them. PostgreSQL's plans do not change, because it has no workers.
 func TestVariedFiles(t *testing.T) {
 	needOracle(t)
 	oracles, paths := newOraclePool(t), filesIn(t, "diff")
 	soak.Rounds(t, 0, func(t *testing.T, seed uint64) {
-		rng := rand.New(rand.NewPCG(seed, 0))
-		path, v := paths[rng.IntN(len(paths))], variants[rng.IntN(len(variants))]
+		n := uint64(len(paths))
+		path, v := paths[seed%n], variants[seed/n%uint64(len(variants))]
 		t.Log(path, v)
 		p := newIsolatedPair(t, emptyPostgres(t, oracles.take(t)), v)
 		p.allWays = true

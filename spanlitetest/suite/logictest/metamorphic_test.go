@@ -44,6 +44,8 @@ func TestMetamorphic(t *testing.T) {
 		soak.Count(t, metamorphicFiles, "files")
 		rng := rand.New(rand.NewPCG(seed, 0x6d657461))
 		c := cluster.Start(t, cluster.Options{Seed: seed})
+		admin := connect(t.Context(), t, func(string) *pgconn.Config { return testcluster.ConnConfig(c, 1, "defaultdb") })
+		require.NoError(t, exec(t.Context(), admin, "ALTER SYSTEM SET max_prepared_transactions = 10"))
 		defer testcluster.Disturb(c, seed)()
 		for _, i := range rng.Perm(len(paths))[:metamorphicFiles] {
 			path := paths[i]

@@ -88,6 +88,7 @@ alter extension hstore update;
 reset role;
 grant execute on function similarity to extension_objects_user;
 select proacl::text from pg_proc where proname = 'similarity';
+-- @direct PostgreSQL refuses a view with a constant of type regrole
 select classid::regclass::text, objid::regprocedure::text from pg_shdepend where refobjid = 'extension_objects_user'::regrole;
 drop role extension_objects_user;
 revoke all on all functions in schema public from public;

@@ -139,6 +139,7 @@ select a.privilege_type from pg_class, aclexplode(relacl) a where oid = 'kept'::
 select privilege_type from information_schema.table_privileges where grantee = 'mb_bob';
 select r, has_table_privilege(r, 'kept', 'maintain') from unnest('{mb_ann,mb_bob,mb_cyd}'::name[]) r order by 1;
 select has_table_privilege('kept', 'rule');
+-- @direct PostgreSQL refuses a view with a constant of type regrole
 select makeaclitem('mb_ann'::regrole, 'mb_bob'::regrole, 'maintain, select', true)::text, acldefault('r', 'mb_ann'::regrole)::text;
 -- @each work = analyze kept | vacuum kept | analyze pieces | reindex table kept | reindex index kept_pkey | reindex table pieces | reindex schema public | cluster kept using kept_pkey | refresh materialized view summary | do 'begin lock kept; end' | alter table kept add m int
 set session authorization mb_ann;
@@ -177,6 +178,7 @@ grant select on parameter work_mem to mb_ann;
 grant set on kept to mb_ann;
 grant set on parameter unheard_of to mb_ann;
 revoke set on parameter unheard_of from mb_ann;
+-- @direct PostgreSQL refuses a view with a constant of type regrole
 select parname, privilege_type, is_grantable from pg_parameter_acl, aclexplode(paracl) where grantee = 'mb_ann'::regrole order by 1;
 -- @each right = set | alter system | set with grant option | usage
 select p, has_parameter_privilege('mb_ann', p, '{right}') from unnest('{Work_Mem,session_replication_role,mb.custom,unheard_of}'::text[]) p order by 1;

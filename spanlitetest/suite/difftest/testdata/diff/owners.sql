@@ -58,6 +58,7 @@ revoke usage on type ow_types.d, ow_types.e, ow_types.c from public;
 grant usage, create on schema ow_types to ow_c;
 grant select on ow_types.t to ow_c;
 set session authorization ow_c;
+-- @direct a view would lack two privileges, which are checked in another order
 select 1::ow_types.d;
 create table ow_types.x as select 1::ow_types.d as a;
 create table ow_types.x as select e from ow_types.t;

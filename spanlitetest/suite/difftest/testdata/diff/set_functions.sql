@@ -28,6 +28,7 @@ select generate_series(1, b), count(*) from s group by generate_series(1, b) ord
 select distinct on (generate_series(1, b)) generate_series(1, b), a from s order by generate_series(1, b), a;
 create sequence q;
 create function next(n int) returns setof bigint language sql volatile as 'select nextval(''q'') from generate_series(1, n)';
+-- @direct the plan decides how often a subquery without outer references runs
 select next(1), next(1);
 select a, sum(generate_series(1, 2)) over () from s;
 select a, sum(sum(a) over ()) over () from s;
