@@ -25,22 +25,21 @@ type way struct {
 	parameters bool
 }
 
-// ways are chosen so that each uses the plan, the parser or the storage of expressions in another manner. Their objects
-// have a schema, because the search path may begin with a system schema.
+// ways are chosen so that each uses the plan, the parser or the storage of expressions in another manner.
 var ways = []way{
 	{name: "PREPARE", steps: []string{"PREPARE way AS %s", "EXECUTE way", "EXECUTE way", "DEALLOCATE way"}},
 	{name: "cursor", steps: []string{"BEGIN", "DECLARE way SCROLL CURSOR FOR %s", "FETCH ALL FROM way", "MOVE ABSOLUTE 0 IN way", "FETCH ALL FROM way", "COMMIT"}},
-	{name: "view", steps: []string{"CREATE VIEW public.way AS %s", "TABLE public.way", "DROP VIEW public.way"}},
-	{name: "table", steps: []string{"CREATE TABLE public.way AS %s", "TABLE public.way", "DROP TABLE public.way"}},
+	{name: "view", steps: []string{"CREATE VIEW way AS %s", "TABLE way", "DROP VIEW way"}},
+	{name: "table", steps: []string{"CREATE TABLE way AS %s", "TABLE way", "DROP TABLE way"}},
 	{name: "subquery", steps: []string{"SELECT * FROM (%s\n) AS way"}},
 	{name: "CTE", steps: []string{"WITH way AS MATERIALIZED (%s\n) SELECT way.*, way IS NULL FROM way"}},
 	{name: "LATERAL", steps: []string{"/* any order */ SELECT n, way.* FROM generate_series(1, 2) AS n, LATERAL (%s\n) AS way"}},
 	{name: "SQL function", steps: []string{
-		"CREATE FUNCTION public.way() RETURNS SETOF text LANGUAGE sql AS $way$ SELECT way::text FROM (%s\n) AS way $way$",
-		"SELECT public.way()", "DROP FUNCTION public.way"}},
+		"CREATE FUNCTION way() RETURNS SETOF text LANGUAGE sql AS $way$ SELECT way::text FROM (%s\n) AS way $way$",
+		"SELECT way()", "DROP FUNCTION way"}},
 	{name: "PL/pgSQL", steps: []string{
-		"CREATE FUNCTION public.way() RETURNS SETOF text LANGUAGE plpgsql AS $way$ DECLARE way record; BEGIN FOR way IN %s\n LOOP RETURN NEXT way::text; END LOOP; END $way$",
-		"SELECT * FROM public.way()", "DROP FUNCTION public.way"}},
+		"CREATE FUNCTION way() RETURNS SETOF text LANGUAGE plpgsql AS $way$ DECLARE way record; BEGIN FOR way IN %s\n LOOP RETURN NEXT way::text; END LOOP; END $way$",
+		"SELECT * FROM way()", "DROP FUNCTION way"}},
 	{name: "lower isolation levels", steps: []string{
 		"BEGIN ISOLATION LEVEL READ UNCOMMITTED", "%s", "COMMIT",
 		"BEGIN ISOLATION LEVEL READ COMMITTED", "%s", "COMMIT",

@@ -71,6 +71,7 @@ select * from called order by id;
 select pg_get_viewdef('called'), pg_get_viewdef('waiting');
 drop operator = (ticket, ticket);
 set search_path = pg_catalog;
+-- @direct the other ways would create their objects in a system schema, which Spanlite refuses
 select * from public.called order by id;
 reset search_path;
 

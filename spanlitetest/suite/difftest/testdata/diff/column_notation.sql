@@ -32,6 +32,7 @@ select pg_get_viewdef('notated');
 create index upper_names on items (((name).upper));
 select pg_get_indexdef('upper_names'::regclass);
 set search_path = pg_catalog;
+-- @direct the other ways would create their objects in a system schema, which Spanlite refuses
 select * from public.notated order by twice;
 reset search_path;
 drop function twice;

@@ -21,4 +21,5 @@ create domain time_stamp as text;
 set search_path = public, information_schema;
 select 'abc'::time_stamp::text, 'YES'::yes_or_no::text;
 set search_path = information_schema, public;
+-- @direct the other ways would create their objects in a system schema, which Spanlite refuses
 select pg_input_is_valid('abc', 'time_stamp');
