@@ -41,7 +41,7 @@ func TestCallsOfStatements(t *testing.T) {
 	}
 }
 
-// countCalls returns the mean number of calls of all nodes for each of callCases, beyond those of an idle cluster.
+// countCalls returns the mean number of calls of all nodes for each of callCases, beyond those of a statement without work.
 func countCalls(t *testing.T, nodes int) (means []float64) {
 	const runs = 10
 	Simulate(t, func(t *testing.T) {
@@ -60,15 +60,14 @@ func countCalls(t *testing.T, nodes int) (means []float64) {
 				}
 			}
 			count(-1)
-			end := time.After(15 * time.Second)
+			end := time.After(30 * time.Second)
 			f()
 			<-end
 			count(1)
 			return calls
 		}
-		during(func() {})
-		idle := during(func() {})
-		for _, k := range callCases {
+		time.Sleep(2 * time.Minute) // the background work grows until then
+		measure := func(text string) float64 {
 			run := func() {
 				var holder sync.WaitGroup
 				exec(t, other, "BEGIN; UPDATE t SET v = 0 WHERE id = 2")
@@ -77,17 +76,22 @@ func countCalls(t *testing.T, nodes int) (means []float64) {
 					_, err := other.Exec(t.Context(), "COMMIT")
 					assert.NoError(t, err)
 				})
-				exec(t, s, k.text)
+				exec(t, s, text)
 				holder.Wait()
 			}
 			keepReplica(t, c, table, 1)
 			moveLease(t, c, table, 1) // a lock wait needs no calls if the lease has moved to the holder's node
 			run()
-			means = append(means, (during(func() {
+			return during(func() {
 				for range runs {
 					run()
 				}
-			})-idle)/runs)
+			})
+		}
+		measure("SELECT 1") // the first period follows the moves of the range
+		idle := measure("SELECT 1")
+		for _, k := range callCases {
+			means = append(means, (measure(k.text)-idle)/runs)
 		}
 	})
 	return means

@@ -62,6 +62,11 @@ func TestLossOfRegion(t *testing.T) {
 			require.Equal(t, "eu eu eu: eu", regionsOf(t, s, "people_eu"))
 		}
 		inPlace()
+		// The range for new tables has no policy. The balancer spreads it by itself, but later.
+		within(t, 3*time.Minute, func() bool {
+			return len(exec(t, s, `SELECT FROM spanlite_ranges JOIN spanlite_nodes ON node = ANY (replicas) WHERE table_name IS DISTINCT FROM 'people_eu'
+				GROUP BY range_id HAVING count(DISTINCT substr(locality, 8, 2)) < 3`)) == 0
+		})
 
 		for node := 1; node <= 3; node++ {
 			c.PowerOff(node)
