@@ -23,7 +23,7 @@ func (e *valueError) Error() string { return "invalid value " + e.value }
 // parseASCII cuts an application name to the length of names, and escapes the bytes that are not printable ASCII, as PostgreSQL does.
 func parseASCII(s string) (string, error) {
 	var b []byte
-	for _, c := range []byte(strings.ToValidUTF8(s[:min(len(s), 63)], "")) {
+	for _, c := range []byte(types.TruncateName(s)) {
 		if c < 32 || c > 126 {
 			b = fmt.Appendf(b, `\x%02x`, c)
 		} else {
