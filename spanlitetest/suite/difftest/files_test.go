@@ -81,8 +81,8 @@ func runOnShared(t *testing.T) {
 	}
 }
 
-// TestVariedFiles runs one file in each round, so consecutive seeds cover all. Each query runs in all ways. Scans have small pages, and other goroutines
-// process them. PostgreSQL's plans do not change, because it has no workers.
+// TestVariedFiles runs one file in each round, so consecutive seeds cover all. Each query runs in all ways. Scans have small pages,
+// and other goroutines process them. PostgreSQL's plans do not change, because it has no workers.
 func TestVariedFiles(t *testing.T) {
 	needOracle(t)
 	oracles, paths := newOraclePool(t), filesIn(t, "diff")
