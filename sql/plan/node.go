@@ -44,6 +44,8 @@ type Column struct {
 	// NotNull says that the node that produces the column never returns NULL. An outer join above that node may still produce
 	// NULLs.
 	NotNull bool
+	// IsCtid marks the system column ctid, and the columns of subqueries and views that return it.
+	IsCtid bool
 	// View and ViewNum identify a view column. They are used to describe results.
 	View    catalog.ID
 	ViewNum catalog.AttNum
@@ -52,7 +54,7 @@ type Column struct {
 // ShownAs describes a column of a subquery or WITH query that returns c. It keeps the table column of c, because clients receive
 // it in the description of the result.
 func (c Column) ShownAs(name string) Column {
-	out := Column{Name: name, T: c.T, View: c.View, ViewNum: c.ViewNum}
+	out := Column{Name: name, T: c.T, IsCtid: c.IsCtid, View: c.View, ViewNum: c.ViewNum}
 	switch {
 	case c.Rel == nil:
 	case c.Ord >= 0:

@@ -43,7 +43,7 @@ var Registry = sync.OnceValue(func() *expr.Registry {
 		arithmeticFunctions(), mathFunctions(), stringFunctions(), collationFunctions(), likeFunctions(), regexpFunctions(),
 		datetimeFunctions(), formattingFunctions(), arrayFunctions(), jsonFunctions(), jsonAggregates(), jsonPathFunctions(), enumFunctions(),
 		bitFunctions(), encodingFunctions(), sendFunctions(), networkFunctions(), macaddrFunctions(), moneyFunctions(),
-		lsnFunctions(), shapeFunctions(), languageFunctions(), documentFunctions(), headlineFunctions(), textSearchFunctions(),
+		lsnFunctions(), rowTidFunctions(), shapeFunctions(), languageFunctions(), documentFunctions(), headlineFunctions(), textSearchFunctions(),
 		triggerFunctions(), settingFunctions(), sequenceFunctions(), systemFunctions(), snapshotFunctions(),
 		hashFunctions(), setFunctions(), rangeFunctions(), aggregateFunctions(), aggregateSteps(), windowFunctions(),
 		randomFunctions(), uuidFunctions(), arrayOrderFunctions(), zonedFunctions(), unicodeFunctions(), typeIOFunctions(), pickingAggregates(),

@@ -2,6 +2,7 @@ package builtins_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -632,4 +633,16 @@ func TestAggregatesCopyValues(t *testing.T) {
 		}
 	}
 	require.Greater(t, calls, 500)
+}
+
+// TestLikeIsInterrupted interrupts a match that backtracks much.
+func TestLikeIsInterrupted(t *testing.T) {
+	stop := errors.New("stop")
+	settings := testSettings()
+	e, err := parseExpr("s LIKE '%"+strings.Repeat("a_", 500)+"b'", settings, map[string]*expr.ColumnRef{"s": {T: types.Text, Name: "s"}})
+	require.NoError(t, err)
+	ec := testContext(settings)
+	ec.Meter = &types.Meter{Interrupted: func() error { return stop }}
+	_, err = e.Eval(ec, types.Row{types.NewString(strings.Repeat("a", 3000))})
+	require.ErrorIs(t, err, stop)
 }

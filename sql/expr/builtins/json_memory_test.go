@@ -96,15 +96,3 @@ func TestLongJSONInterrupted(t *testing.T) {
 		}
 	})
 }
-
-// TestLikeIsInterrupted interrupts a match that backtracks much.
-func TestLikeIsInterrupted(t *testing.T) {
-	stop := errors.New("stop")
-	settings := testSettings()
-	e, err := parseExpr("s LIKE '%"+strings.Repeat("a_", 500)+"b'", settings, map[string]*expr.ColumnRef{"s": {T: types.Text, Name: "s"}})
-	require.NoError(t, err)
-	ec := testContext(settings)
-	ec.Meter = &types.Meter{Interrupted: func() error { return stop }}
-	_, err = e.Eval(ec, types.Row{types.NewString(strings.Repeat("a", 3000))})
-	require.ErrorIs(t, err, stop)
-}

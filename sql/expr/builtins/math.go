@@ -321,7 +321,6 @@ func mathFunctions() []*expr.Function {
 		}),
 	}
 	f = append(f, sampleFunctions()...)
-	f = append(f, rowTidFunctions()...)
 	for _, t := range args(int4, int8) {
 		f = append(f,
 			fn2("gcd", t, t, t, func(_ *ctx, a, b datum) (datum, error) {

@@ -1,56 +1,91 @@
 package bind
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// refusePages keeps a new node from silently selecting no rows by the page of their ctid. It adds a check to the values that the
-// node tests for equality with ctid, so that all plans refuse them. types.OrderTids covers the other comparisons.
-func (b *binder) refusePages(x expr.Expr) (err error) {
+// refusePages keeps x, which was bound from e, from silently selecting no rows or all rows by the page of their ctid. It adds a check
+// to the values that x tests for equality with ctid, so that all plans refuse them. types.OrderTids covers the other comparisons.
+func (b *binder) refusePages(e ast.Expr, x expr.Expr) error {
+	switch e.(type) {
+	case *ast.And, *ast.Or, *ast.Not: // the operands were checked when they were bound
+		return nil
+	}
+	return b.checkTids(x)
+}
+
+// checkTids adds the check to x and to the comparisons into which a list, a row or CASE was expanded.
+func (b *binder) checkTids(x expr.Expr) error {
+	var parts []expr.Expr
+	var operands []*expr.Expr
 	switch e := x.(type) {
 	case *expr.Call:
-		if e.Op != nil && e.Op.Compare == expr.CmpEQ {
-			return b.checkTids(&e.Args[0], &e.Args[1])
+		if isTidEquality(e.Op) {
+			operands = []*expr.Expr{&e.Args[0], &e.Args[1]}
 		}
 	case *expr.ScalarArray:
-		if e.Op.Compare == expr.CmpEQ {
-			return b.checkTids(&e.Left, &e.Right)
+		if isTidEquality(e.Op) {
+			operands = []*expr.Expr{&e.Left, &e.Right}
+		}
+	case *expr.IsDistinct:
+		parts = []expr.Expr{e.Eq}
+	case *expr.Subquery:
+		parts = []expr.Expr{e.Test}
+	case *expr.BoolOp:
+		parts = e.Args
+	case *expr.Case:
+		for i := 0; e.Operand != nil && i < len(e.Whens); i++ {
+			parts = append(parts, e.Whens[i].Cond)
 		}
 	case *expr.InList:
-		for i := 0; err == nil && i < len(e.List) && b.isCtid(e.Arg); i++ {
-			err = types.CheckRowTid(e.List[i])
-		}
-	case *expr.Subquery:
-		fields := []expr.Expr{e.Test}
-		if row, ok := e.Test.(*expr.BoolOp); ok {
-			fields = row.Args
-		}
-		for i := 0; err == nil && i < len(fields); i++ {
-			err = b.refusePages(fields[i])
+		for i := 0; i < len(e.List) && b.isCtid(e.Arg); i++ {
+			if err := types.CheckRowTid(e.List[i]); err != nil {
+				return err
+			}
 		}
 	case *expr.Cast: // (ctid::text::point)[0] is the usual way to get the page
 		if text, ok := e.Arg.(*expr.Cast); ok && e.T.OID == types.Point.OID && b.isCtid(text.Arg) {
 			return types.NoPagesError()
 		}
 	}
-	return err
+	for _, part := range parts {
+		if err := b.checkTids(part); err != nil {
+			return err
+		}
+	}
+	// A ctid may have passed through a UNION or a function, so any tid can be one if the statement reads ctid at all.
+	if operands == nil || !slices.ContainsFunc(b.md.Columns, func(c plan.Column) bool { return c.IsCtid }) {
+		return nil
+	}
+	for _, operand := range operands {
+		if !b.isCtid(*operand) {
+			checked, err := b.pc.Registry.Call(b.s, "spanlite_row_tid", []expr.Expr{*operand}, expr.CallOptions{})
+			if err != nil {
+				return err
+			}
+			*operand = checked
+		}
+	}
+	return nil
 }
 
-// checkTids adds the check to one of two operands if only the other one is ctid.
-func (b *binder) checkTids(l, r *expr.Expr) (err error) {
-	if b.isCtid(*r) {
-		l, r = r, l
-	}
-	if b.isCtid(*l) && !b.isCtid(*r) {
-		*r, err = b.pc.Registry.Call(b.s, "spanlite_row_tid", []expr.Expr{*r}, expr.CallOptions{})
-	}
-	return err
+func isTidEquality(op *expr.Operator) bool {
+	return op != nil && (op.Compare == expr.CmpEQ || op.Compare == expr.CmpNE) && op.Left.OID == types.OIDTid
 }
 
+// isCtid reports whether x is known to be the ctid of a row, or an array of them.
 func (b *binder) isCtid(x expr.Expr) bool {
-	ref, ok := x.(*expr.ColumnRef)
-	return ok && ref.T.OID == types.OIDTid && ref.Ordinal < len(b.md.Columns) && b.md.Columns[ref.Ordinal].Rel != nil &&
-		b.md.Columns[ref.Ordinal].Ord == plan.CtidOrd
+	switch e := x.(type) {
+	case *expr.ColumnRef:
+		return e.T.OID == types.OIDTid && e.Ordinal < len(b.md.Columns) && b.md.Columns[e.Ordinal].IsCtid
+	case *expr.Subquery:
+		cols := e.Plan.(*plan.Subplan).Cols
+		return e.T.OID != types.OIDBool && b.md.Columns[cols[0]].IsCtid
+	}
+	return false
 }

@@ -31,7 +31,7 @@ func (b *binder) expr(e ast.Expr) (expr.Expr, error) {
 		err = types.CheckNestedFields(x.Type().NestedFields())
 	}
 	if err == nil {
-		err = b.refusePages(x)
+		err = b.refusePages(e, x)
 	}
 	if err == nil && b.pc.Notes != nil {
 		b.noteExpr(e, x)

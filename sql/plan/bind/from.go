@@ -219,7 +219,7 @@ func (b *binder) hidden(r *plan.Relation, ord int) plan.ColID {
 		if ord != plan.RowKeyOrd {
 			name = catalog.SystemColumns[-ord-1].Name
 		}
-		r.SetHidden(ord, b.newColumn(plan.Column{Name: name, T: plan.HiddenType(ord), Rel: r, Ord: ord, NotNull: true}))
+		r.SetHidden(ord, b.newColumn(plan.Column{Name: name, T: plan.HiddenType(ord), Rel: r, Ord: ord, NotNull: true, IsCtid: ord == plan.CtidOrd}))
 	}
 	return r.Hidden(ord)
 }

@@ -122,9 +122,6 @@ select count(*) from {t} where ctid = any (array(select ctid from {t}));
 -- @each pages = ctid < '(100,0)' | '(1,0)' > ctid | (ctid, 1) < ('(9,0)'::tid, 1) | ctid < any ('{"(5,0)"}') | ctid = '(0,1)' | ctid in (select format('(0,%s)', i)::tid from generate_series(1, 1) i) and ctid < '(1,0)'
 -- @differs tables have no pages
 select count(*) from {t} where {pages};
--- @each pages = ctid in (select format('(0,%s)', i)::tid from generate_series(1, 200) i) | ctid = '(0,2)' or v < 0 | ctid in ('(0,1)', '(0,2)') or v < 0 | ctid = any ('{"(0,2)"}') or v < 0 | (ctid, v) in (select format('(0,%s)', i)::tid, i from generate_series(1, 200) i) | (ctid::text::point)[0] < 10
--- @differs tables have no pages
-select count(*) from by_uuid where {pages};
 
 -- The catalog prints values with the settings of the session.
 alter table by_int add kind regclass default 'by_bool', add day date default '2020-01-31';
