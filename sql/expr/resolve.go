@@ -709,6 +709,9 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 	if len(f.RetFields) > 0 && f.Ret.OID == types.OIDRecord {
 		fields := make([]types.Field, len(f.RetFields))
 		for i, fd := range f.RetFields {
+			if err := g.missing(fd.Type); err != nil {
+				return nil, err
+			}
 			fields[i] = types.Field{Name: fd.Name, Type: g.actual(fd.Type)}
 		}
 		call.T = types.NewRecord(fields)

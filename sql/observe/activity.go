@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // endExports is called at the end of a transaction.
@@ -167,7 +168,7 @@ func (r *Recorder) Activity() Activity {
 		PID: s.Args.PID, User: s.Args.User, Database: s.Args.Database, RemoteAddr: s.Args.RemoteAddr, Encrypted: s.Args.Encrypted,
 		BackendStart: a.started, QueryStart: a.queryStart, StateChange: a.changed,
 		State: a.state, Query: hideSecrets(a.query), SessionID: s.ID,
-		ApplicationName: a.application, QueryID: a.queryID.Load(), TransactionStart: a.txnStarted,
+		ApplicationName: types.TruncateName(a.application), QueryID: a.queryID.Load(), TransactionStart: a.txnStarted,
 		DatabaseID: s.Database, UserID: s.LoginUserID, Replication: s.Args.Replication,
 	}
 }

@@ -67,6 +67,19 @@ func (x *Txn) IfExists(given bool, missing *sqlstate.Error) error {
 	return nil
 }
 
+// NothingToDrop is IfExists for a relation or an index that DROP has not found. As in PostgreSQL, the message names the schema if
+// that is missing, and otherwise only the object.
+func (x *Txn) NothingToDrop(ifExists bool, code sqlstate.Code, what string, name catalog.Name) error {
+	if name.Schema != "" {
+		if sc, err := x.Catalog.LookupSchema(x.Ctx, name.Schema); err != nil {
+			return err
+		} else if sc == nil {
+			code, what, name.Name = sqlstate.InvalidSchemaName, "schema", name.Schema
+		}
+	}
+	return x.IfExists(ifExists, sqlstate.New(code, "%s %q does not exist", what, name.Name))
+}
+
 // IfNotExists is like IfExists for an object that already exists. The notice has the code of the error.
 func (x *Txn) IfNotExists(given bool, duplicate *sqlstate.Error) error {
 	if !given {

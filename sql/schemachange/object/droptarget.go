@@ -132,7 +132,7 @@ func droppedRelation(x *change.Txn, stmt *ast.Drop, name catalog.Name) (catalog.
 		} else if t != nil {
 			return nil, table.WrongKind(name.Name, what, "type")
 		}
-		return nil, missing(x, stmt.IfExists, catalog.Name{Name: name.Name}, sqlstate.UndefinedTable, what) // PostgreSQL omits the schema
+		return nil, x.NothingToDrop(stmt.IfExists, sqlstate.UndefinedTable, what, name)
 	}
 	if got := catalog.KindName(rel); got != what {
 		return nil, table.WrongKind(name.Name, what, got)

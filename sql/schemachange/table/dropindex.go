@@ -25,11 +25,11 @@ func DropIndexes(x *change.Txn, stmt *ast.Drop) error {
 				return err
 			case rel != nil:
 				return WrongKind(name.Name, "index", rel.DescKind().String())
-			case stmt.IfExists:
-				x.Notice(sqlstate.SuccessfulCompletion, "index %q does not exist, skipping", name.String())
-				continue
 			}
-			return sqlstate.New(sqlstate.UndefinedObject, "index %q does not exist", name.String())
+			if err := x.NothingToDrop(stmt.IfExists, sqlstate.UndefinedObject, "index", name); err != nil {
+				return err
+			}
+			continue
 		}
 		oid := ix.OID
 		if x.RequireDropper(old) != nil {

@@ -76,3 +76,8 @@ drop index concurrently conc_a;
 rollback;
 drop index concurrently conc_a;
 drop index concurrently if exists conc_a;
+
+-- The error names a missing schema, and otherwise only the relation.
+-- @each kind = table | view | sequence | index
+-- @each object = nowhere.nothing | public.nothing | if exists nowhere.nothing | if exists public.nothing
+drop {kind} {object};

@@ -38,6 +38,9 @@ create function wrapped(anyelement) returns anyarray language plpgsql as 'begin 
 create function wrapped_compatible(anycompatible) returns anycompatiblearray language plpgsql as 'begin return array[$1]; end';
 -- @each call = array_fill(array[1], array[1]) | wrapped(array[1]) | wrapped_compatible(array[1]) | array_append(null, array[1]) | wrapped(1)
 select {call};
+create function both_ways(anyelement, out a anyelement, out b anyarray) language sql as 'select $1, array[$1]';
+select both_ways(array[1]);
+select * from both_ways(array[1]);
 
 -- Duplicate names are reported before pseudo-types.
 create view twice_named as select row(1, 2) as r, 1 as a, 2 as a;
