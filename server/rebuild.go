@@ -149,7 +149,8 @@ func (n *Node) withRemedy(err error) error {
 		err = fmt.Errorf("--store=%s: %w\nTo make copies a cluster of their own, start each of them with\n"+
 			"  spanlite start --fork --cluster-name=NEW_NAME --join=ADDRESSES_OF_ALL_COPIES [other options]", n.folder.dir, err)
 		if e.Witness != "" {
-			err = fmt.Errorf("%w\nIf the node has no newer store, get its data from the other nodes with\n  %s", err, n.rebuildCommand(e.Witness))
+			err = fmt.Errorf("%w\nIf other nodes have accepted this store since it was put back, their replicas may differ: stop all nodes, and restore a backup or fork all stores."+
+				"\nOtherwise, if the node has no newer store, get its data from the other nodes with\n  %s", err, n.rebuildCommand(e.Witness))
 		}
 		return err
 	}

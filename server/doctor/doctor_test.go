@@ -70,8 +70,13 @@ func TestExamine(t *testing.T) {
 		{"dead node", 3, func(f *Facts) { f.kill(3); f.n(1).Vitals.UnderReplicated.Ranges = 1 },
 			`warning node-down 3: n3 has been down for 12 seconds.
 			warning ranges-under-replicated 0: 1 range has too few replicas, so another failure can stop statements.`},
-		{"lost store", 4, func(f *Facts) { f.kill(3); f.n(4).Addr = f.n(3).Addr },
+		{"lost store", 4, func(f *Facts) { f.kill(3); f.n(4).Addr, f.n(1).Vitals.UnderReplicated.Ranges = f.n(3).Addr, 1 },
 			"warning store-lost 3: n3 has lost its store: the new node n4 runs at its address."},
+		{"lost store that is not replaced", 4, func(f *Facts) {
+			f.kill(3)
+			f.n(3).State, f.n(4).Addr, f.n(1).Vitals.UnderReplicated = Decommissioning, f.n(3).Addr, Condition{1, time.Hour}
+		}, `warning ranges-under-replicated 0: 1 range has had too few replicas for 60 minutes.
+			notice decommission 3: n3 is being decommissioned.`},
 		{"node that is behind", 3, func(f *Facts) { f.n(3).Behind = 2 },
 			"warning replicas-behind 3: n3 is still catching up in 2 ranges, so the stop of another node can pause writes."},
 		{"other cluster", 3, func(f *Facts) { f.Strangers = []Stranger{{1, "a:1", false}, {2, "a:1", false}} },

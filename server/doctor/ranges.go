@@ -54,13 +54,15 @@ func checkReplication(e *exam) {
 	const check = "ranges-under-replicated"
 	c := e.total(func(v *Vitals) Condition { return v.UnderReplicated })
 	have := counted(c.Ranges, "range", "has", "have")
-	switch down := e.nodes(func(n Node) bool { return n.unheard() || n.hangs() }); {
+	down := e.nodes(func(n Node) bool { return n.unheard() || n.hangs() })
+	mayReturn := slices.ContainsFunc(down, func(n Node) bool { _, replaced := e.successor(n); return !replaced })
+	switch {
 	case c.Ranges == 0 || len(e.lostVoters()) > 0 || e.unreplicated():
-	case len(down) > 0 && !slices.ContainsFunc(down, func(n Node) bool { _, replaced := e.successor(n); return !replaced }):
-		// The finding store-lost has the remedy.
-	case len(down) > 0:
+	case mayReturn:
 		e.report(Warning, check, 0, "%s too few replicas, so another failure can stop statements.", have).
 			remedy("spanlite node status").hint("Bring %s back, or add a node. If there is a spare node, the cluster copies the ranges by itself.", names(down))
+	case slices.ContainsFunc(down, func(n Node) bool { return n.State != Decommissioning }):
+		// The finding store-lost has the remedy.
 	case c.For >= repairTime:
 		e.report(Warning, check, 0, "%s had too few replicas for %s.", have, period(c.For)).
 			remedy("spanlite range list").hint("If the number does not fall, add a node, or free space on the disks.")

@@ -28,7 +28,8 @@ type Member struct {
 	Former string `json:"former,omitempty"`
 	// Start is the latest known start, or zero.
 	Start Start `json:"start"`
-	// Earlier is the start that Start has replaced on the report of another node, or zero. That node may have known less.
+	// Earlier is the start that this node knew before other nodes reported later ones, or zero. A store must continue both, because
+	// those nodes may have known less. A meeting with the node clears it.
 	Earlier Start `json:"earlier,omitzero"`
 	// Running means that a heartbeat of this start has just arrived. Only cards have it.
 	Running bool `json:"running,omitempty"`
@@ -78,7 +79,7 @@ func (c *Card) continues(known Start) bool {
 	return slices.ContainsFunc(c.Starts, func(s Start) bool { return s.Token == known.Token && s.Mark >= known.Mark })
 }
 
-// lacks returns a start of its node that m knows and that the store of c does not continue. found is false if it continues all.
+// lacks returns m.Start or m.Earlier if the store of c does not continue it.
 func (c *Card) lacks(m Member) (known Start, found bool) {
 	if !c.continues(m.Start) {
 		return m.Start, true

@@ -256,7 +256,8 @@ func (r *Roster) meet(ctx context.Context, other *Card) error {
 	id, start := other.Identity, other.Starts[len(other.Starts)-1]
 	err := r.update(func(s *state) {
 		m := s.entry(id.Node, id.Store)
-		if m.Addr, m.Earlier = other.Record.Addr, (Start{}); m.Start.Token != start.Token {
+		m.Addr, m.Earlier = other.Record.Addr, Start{} // mayMeet has checked Earlier
+		if m.Start.Token != start.Token {
 			m.Start = Start{Number: start.Number, Token: start.Token}
 		}
 		r.learnLocked(s, other.Members)
