@@ -54,7 +54,7 @@ func (g *Group) receive(in *inbound) {
 			return
 		}
 	case raftpb.MsgAppResp:
-		if m.Reject && g.acknowledged(&m) {
+		if m.Reject && g.rejectsAcknowledged(&m) {
 			return
 		}
 	case raftpb.MsgTimeoutNow:
@@ -102,10 +102,10 @@ func (g *Group) lostEntries(heartbeat *raftpb.Message) bool {
 	return true
 }
 
-// acknowledged reports whether a follower rejects an entry that it has acknowledged to this leader. The message is then late, or the
+// rejectsAcknowledged reports whether a follower rejects an entry that it has acknowledged to this leader. The message is then late, or the
 // follower's disk has lost synced writes. Raft would send the same entry again at once, and both would loop at the speed of the
 // network. The next heartbeat repeats the attempt instead.
-func (g *Group) acknowledged(rejection *raftpb.Message) (found bool) {
+func (g *Group) rejectsAcknowledged(rejection *raftpb.Message) (found bool) {
 	if g.state == raft.StateLeader && rejection.Term == g.term {
 		g.rn.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
 			found = found || id == rejection.From && rejection.Index <= pr.Match

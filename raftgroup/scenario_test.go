@@ -2,6 +2,7 @@ package raftgroup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,6 +42,7 @@ import (
 //	hold s | sync s                the log of s is not synced until "sync"
 //	cut a b | isolate s | heal     a cut works in one direction
 //	crash s [torn] | restart s     torn leaves half a frame at the end of the log
+//	lie s                          the next crash of s loses all writes from now on, also synced ones
 //	leave name                     the proposer of a command stops waiting
 //	truncate s                     flushes the state of s and truncates its log
 //	quiet | loud                   hides messages, or shows them again
@@ -95,6 +97,7 @@ type scriptStore struct {
 	s       *scenario
 	id      StoreID
 	fs      *vfs.MemFS
+	durable *vfs.MemFS // what a crash leaves after "lie"
 	clock   *hlc.Clock
 	m       *listMachine
 	host    *Host // nil while the store is down
@@ -201,6 +204,9 @@ func (s *scenario) run(f []string) {
 		clear(s.cut)
 	case "crash":
 		s.crash(s.store(arg(1)), arg(2) == "torn")
+	case "lie":
+		st := s.store(arg(1))
+		st.durable = st.fs.CrashClone(vfs.CrashCloneCfg{})
 	case "restart":
 		st := s.store(arg(1))
 		s.start(st)
@@ -338,7 +344,8 @@ func (s *scenario) open(st *scriptStore, members []Member) {
 }
 
 func (s *scenario) crash(st *scriptStore, torn bool) {
-	crashed := st.fs.CrashClone(vfs.CrashCloneCfg{})
+	crashed := cmp.Or(st.durable, st.fs.CrashClone(vfs.CrashCloneCfg{}))
+	st.durable = nil
 	for _, o := range s.stores {
 		s.cut[[2]StoreID{st.id, o.id}] = true
 	}

@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -32,6 +34,15 @@ func TestRestartKeepsTime(t *testing.T) {
 		require.Zero(t, took)
 		require.Greater(t, clock.Peek().Micros(), hlc.WallSource())
 	})
+}
+
+// TestUnreadableClockFile checks that only a missing file means a new store.
+func TestUnreadableClockFile(t *testing.T) {
+	bound, _, err := readClockFile(vfs.NewMem(), "")
+	require.NoError(t, err)
+	require.Zero(t, bound)
+	_, _, err = readClockFile(errorfs.Wrap(vfs.NewMem(), errorfs.ErrInjected), "")
+	require.ErrorIs(t, err, errorfs.ErrInjected)
 }
 
 // TestStrayClock checks that a node stops serving if its clock differs from most others, but not if only one other clock differs.

@@ -229,6 +229,9 @@ func TestOtherDatabases(t *testing.T) {
 	require.Greater(t, len(catalogs.rows), 100)
 	// These views describe the whole cluster to operators. Ordinary roles must not read them at all.
 	forOperators := []string{"spanlite_events", "spanlite_indexes", "spanlite_range_history", "spanlite_ranges", "spanlite_recent_statements", "spanlite_statements", "spanlite_tables"}
+	// Nobody can read these.
+	refused := []string{"pg_statistic", "pg_statistic_ext_data", "pg_stats_ext", "pg_stats_ext_exprs", "pg_wait_events",
+		"pg_stat_xact_all_tables", "pg_stat_xact_user_tables", "sql_features", "sql_implementation_info", "sql_parts", "sql_sizing"}
 	require.NoError(t, here.run(t.Context(), "create role elsewhere_outsider", simple).err)
 	defer here.run(t.Context(), "drop role elsewhere_outsider", simple)
 	for _, c := range catalogs.rows {
@@ -238,9 +241,11 @@ func TestOtherDatabases(t *testing.T) {
 			continue
 		}
 		a := here.run(t.Context(), "select x::text from "+c[0]+" x where x::text like '%hidden%'", simple)
-		if testcluster.SQLState(a.err) != "0A000" { // some relations cannot be read at all
-			require.NoError(t, a.err, c[0])
+		if slices.Contains(refused, strings.TrimPrefix(c[0], "information_schema.")) {
+			require.Equal(t, "0A000", testcluster.SQLState(a.err), c[0])
+			continue
 		}
+		require.NoError(t, a.err, c[0])
 		require.Empty(t, a.rows, c[0])
 	}
 	_, err = far.conn.Exec(t.Context(), "create table target (a int)").ReadAll()

@@ -20,6 +20,7 @@ var callCases = []struct {
 	name, text string
 	grows      bool
 }{
+	{"SELECT without a table", "SELECT 1", false},
 	{"SELECT by key", "SELECT * FROM t WHERE id = 1", false},
 	{"UPDATE by key", "UPDATE t SET v = v + 1 WHERE id = 1", false},
 	{"NOTIFY", "NOTIFY c", false},
@@ -41,7 +42,7 @@ func TestCallsOfStatements(t *testing.T) {
 	}
 }
 
-// countCalls returns the mean number of calls of all nodes for each of callCases, beyond those of a statement without work.
+// countCalls returns the mean number of calls of all nodes for each of callCases, beyond those of the same period without it.
 func countCalls(t *testing.T, nodes int) (means []float64) {
 	const runs = 10
 	Simulate(t, func(t *testing.T) {
@@ -76,7 +77,9 @@ func countCalls(t *testing.T, nodes int) (means []float64) {
 					_, err := other.Exec(t.Context(), "COMMIT")
 					assert.NoError(t, err)
 				})
-				exec(t, s, text)
+				if text != "" {
+					exec(t, s, text)
+				}
 				holder.Wait()
 			}
 			keepReplica(t, c, table, 1)
@@ -88,8 +91,8 @@ func countCalls(t *testing.T, nodes int) (means []float64) {
 				}
 			})
 		}
-		measure("SELECT 1") // the first period follows the moves of the range
-		idle := measure("SELECT 1")
+		measure("") // the first period follows the moves of the range
+		idle := measure("")
 		for _, k := range callCases {
 			means = append(means, (measure(k.text)-idle)/runs)
 		}

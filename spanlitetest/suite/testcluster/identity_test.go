@@ -353,6 +353,11 @@ func TestMayStop(t *testing.T) {
 		c.Heal()
 		eventually(t, func() bool { return mayStop(t, c, 2).Obstacle == "" })
 
+		c.Stall(3)
+		eventually(t, func() bool { return strings.Contains(mayStop(t, c, 2).Obstacle, "n3 is starting, drained or impaired") })
+		c.Unstall(3)
+		eventually(t, func() bool { return mayStop(t, c, 2).Obstacle == "" })
+
 		c.Kill(3)
 		c.Wipe(3)
 		restartAll(t, c, 3)
