@@ -187,6 +187,21 @@ func TestPushedDown(t *testing.T) {
 	require.Greater(t, s.pushed, 100)
 }
 
+// TestUnreadColumnsSpill checks that operators can write the rows of a leaseholder to files, although these lack the columns that only
+// the conditions use.
+func TestUnreadColumnsSpill(t *testing.T) {
+	db := newTestDB()
+	db.must(t, "create table t (id int primary key, a int[], r int4range, d numeric, h interval)")
+	db.must(t, "insert into t select i, array[i], int4range(0, i), i, i * interval '1 s' from generate_series(1, 3000) i")
+	db.scans, db.work = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default()), 4<<10
+	db.scattered = &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: db.scans.Codec()}
+	for _, cond := range []string{"a[1] > 0", "r @> 0", "d > 0", "h > '0 s'"} {
+		rows := "(select id % 3000 as k from t where " + cond + ")"
+		require.Equal(t, "3000\n", db.exec("select count(*) from "+rows+" x full join "+rows+" y using (k)"), cond)
+		require.Equal(t, "2999\n", db.exec("select count(*) from t x join t y on x.id = y.id + 1 where x."+cond+" and y."+cond), cond)
+	}
+}
+
 // TestJoinKeys checks that a hash join sends its keys with the scan on its left.
 func TestJoinKeys(t *testing.T) {
 	db := newTestDB()

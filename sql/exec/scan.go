@@ -461,8 +461,7 @@ func (s *scanOp) readResult(value []byte) (*types.Batch, error) {
 	b.N, b.Sel = int(n), nil
 	for i, v := range b.Cols {
 		if s.actual.Unread != nil && s.actual.Unread[i] {
-			v.Reset()
-			v.Resize(b.N)
+			fillNull(v, v.T, b.N) // stores and temporary files copy all columns
 			continue
 		}
 		var err error
