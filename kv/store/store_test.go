@@ -4,6 +4,7 @@ package store
 // the real replicas, transaction protocol and sender.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -69,6 +70,17 @@ type cluster struct {
 
 func newCluster(t *testing.T, n int, mutate ...func(*Config)) *cluster {
 	return newClusterOver(t, nil, n, mutate...)
+}
+
+// newNodeWithoutHistory returns a cluster of one node whose versions expire at once. They do so only after the start, because a
+// collection could overtake its reads.
+func newNodeWithoutHistory(t *testing.T) *cluster {
+	var ttl atomic.Int64
+	ttl.Store(int64(time.Hour))
+	defer ttl.Store(0)
+	return newCluster(t, 1, func(cfg *Config) {
+		cfg.GCTTL = func(*kv.RangeDescriptor) time.Duration { return time.Duration(ttl.Load()) }
+	})
 }
 
 // newRealCluster returns a cluster that uses raftgroup and its in-memory network.
@@ -881,9 +893,7 @@ func TestBalance(t *testing.T) {
 }
 
 func TestGarbageCollection(t *testing.T) {
-	c := newCluster(t, 1, func(cfg *Config) {
-		cfg.GCTTL = func(*kv.RangeDescriptor) time.Duration { return 0 }
-	})
+	c := newNodeWithoutHistory(t)
 	n := c.nodes[0]
 	for i := range 500 {
 		require.NoError(t, n.put(i%10, fmt.Sprint(i)))
@@ -911,7 +921,12 @@ func TestGarbageCollection(t *testing.T) {
 func TestEmptiedRangeIsMerged(t *testing.T) {
 	var ttl atomic.Int64
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.GCTTL = func(*kv.RangeDescriptor) time.Duration { return time.Duration(ttl.Load()) }
+		cfg.GCTTL = func(d *kv.RangeDescriptor) time.Duration {
+			if bytes.Compare(d.Start, tkey(20)) < 0 {
+				return time.Hour // otherwise a collection could overtake a read of the system's data
+			}
+			return time.Duration(ttl.Load())
+		}
 		cfg.ScanInterval = 100 * time.Millisecond
 	})
 	for i := range 60 {

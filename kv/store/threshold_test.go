@@ -2,7 +2,6 @@ package store
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,9 +10,7 @@ import (
 
 // TestMergeKeepsGCThreshold reads at a timestamp whose versions the right range has removed before a merge.
 func TestMergeKeepsGCThreshold(t *testing.T) {
-	c := newCluster(t, 1, func(cfg *Config) {
-		cfg.GCTTL = func(*kv.RangeDescriptor) time.Duration { return 0 }
-	})
+	c := newNodeWithoutHistory(t)
 	n := c.nodes[0]
 	_, right := c.split(tkey(5))
 	require.NoError(t, n.put(7, "old"))
