@@ -47,6 +47,12 @@ func TestKeysAreAccounted(t *testing.T) {
 func TestTextsAreBounded(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "500MiB")
 	url := newCluster(t, 1).nodes[0].libpqURL()
+	long := "'" + strings.Repeat("x", 4<<20) + "'"
+	require.Contains(t, answer(url, "SELECT ("+long+" || g) IN ("+strings.Repeat("g || 'a', ", 1000)+"g) FROM (SELECT random()::text g) s"), "54001")
+	branches := strings.Repeat("SELECT g::text a FROM generate_series(1, 2) g UNION ALL ", 50) + "SELECT ''"
+	require.Less(t, len(answer(url, "EXPLAIN SELECT 1 FROM ("+branches+") s WHERE a > "+long)), 50<<20)
+
+	// This statement comes last, because it fills the heap. The node then refuses large statements until the next garbage collection.
 	nested := `ROW('"')`
 	require.Empty(t, answer(url, "CREATE TYPE r0 AS (a text)"))
 	for i := range 33 {
@@ -55,9 +61,4 @@ func TestTextsAreBounded(t *testing.T) {
 	}
 	require.Empty(t, answer(url, "CREATE TABLE t (a int); ALTER TABLE t ADD b r33 DEFAULT "+nested+"::r33"))
 	require.Regexp(t, "^t\n$|53200", answer(url, "SELECT length(attmissingval::text) < 1e8 FROM pg_attribute WHERE attrelid = 't'::regclass AND attname = 'b'"))
-
-	long := "'" + strings.Repeat("x", 4<<20) + "'"
-	require.Contains(t, answer(url, "SELECT ("+long+" || g) IN ("+strings.Repeat("g || 'a', ", 1000)+"g) FROM (SELECT random()::text g) s"), "54001")
-	branches := strings.Repeat("SELECT g::text a FROM generate_series(1, 2) g UNION ALL ", 50) + "SELECT ''"
-	require.Less(t, len(answer(url, "EXPLAIN SELECT 1 FROM ("+branches+") s WHERE a > "+long)), 50<<20)
 }
