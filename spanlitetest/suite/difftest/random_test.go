@@ -59,6 +59,8 @@ func testGarbage(t *testing.T, seed uint64) {
 	for _, sql := range randomSchema {
 		require.NoError(t, p.spanlite.run(ctx, sql, simple).err, sql)
 	}
+	// A garbled condition can make a recursive query endless.
+	require.NoError(t, p.spanlite.run(ctx, "set statement_timeout = '10s'", simple).err)
 	g := newGenerator(seed)
 	soak.Count(t, roundQueries, "statements")
 	for range roundQueries {

@@ -114,3 +114,14 @@ rollback;
 reset role;
 drop owned by copied_writer;
 drop role copied_writer;
+
+-- A comparison of rows that has become a join is planned again for a parameterized join.
+create table few (id int primary key, a int, b int);
+create table vacant (id int primary key, a int, b int);
+create index on vacant (b);
+insert into few select i, i % 5, i % 7 from generate_series(1, 20) i;
+analyze few, vacant;
+select count(*) from (select 10 as c from few limit 2) l
+  right join (select y.b as c1, x.b as c2 from vacant x right join vacant y on x.b = y.a) r
+    on l.c = r.c2 and (coalesce(r.c2, 17), r.c2) in (select a + id, b from vacant)
+  join vacant z on l.c = z.b;
