@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // inlineWith returns the query for a reference to a WITH query, or nil if the WITH query has to run separately.
@@ -38,6 +39,11 @@ func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 	p := &plan.Project{Input: c.Plan}
 	for i, id := range n.Cols {
 		p.Items = append(p.Items, plan.Item{ID: id, Expr: nz.md.Ref(c.Cols[i])})
+	}
+	if c.Refs > 1 {
+		// All copies have the same inner columns. OFFSET 0 keeps the rules from substituting them into the expressions above, where
+		// the columns of another copy would hide them.
+		return &plan.Limit{Input: p, Offset: expr.NewConst(types.Int8, types.NewInt(0))}
 	}
 	return p
 }

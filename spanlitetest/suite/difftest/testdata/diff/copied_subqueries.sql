@@ -125,3 +125,7 @@ select count(*) from (select 10 as c from few limit 2) l
   right join (select y.b as c1, x.b as c2 from vacant x right join vacant y on x.b = y.a) r
     on l.c = r.c2 and (coalesce(r.c2, 17), r.c2) in (select a + id, b from vacant)
   join vacant z on l.c = z.b;
+
+-- Each reference to a correlated WITH query has its own columns.
+-- @each query = from w x where not exists (select from w y where y.a = x.b) | from w x where exists (select from w y where y.a = x.b) or x.id = 0 | from w x join w y on x.a = y.b | from w x where x.a > (select min(y.b) from w y where y.id < x.id)
+select id, (with w as (select * from few where id > o.id) select count(*) {query}) from few o order by id;
