@@ -34,13 +34,14 @@ func newBool(s *types.Settings, op BoolOpKind, clause string, args []Expr) (Expr
 	return &BoolOp{Op: op, Args: flat}, nil
 }
 
-// Conjuncts returns the operands of an AND, or e alone if it is another expression. For nil it returns nil.
+// Conjuncts returns the operands of an AND, or e alone if it is another expression. For nil it returns nil. The caller may
+// change the slice.
 func Conjuncts(e Expr) []Expr {
 	if e == nil {
 		return nil
 	}
 	if b, ok := e.(*BoolOp); ok && b.Op == And {
-		return b.Args
+		return slices.Clone(b.Args)
 	}
 	return []Expr{e}
 }

@@ -57,7 +57,6 @@ func (nz *normalizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 		if !ok {
 			return nil
 		}
-		// on may be a part of s. The join needs its own list, because unnestSubquery changes it and s may be planned again.
 		return &plan.Join{Kind: kind, Left: in, Right: right, On: slices.Concat(on, pulled)}
 	}
 	kind := plan.SemiJoin
