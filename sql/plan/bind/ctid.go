@@ -25,7 +25,7 @@ func (b *binder) checkTids(x expr.Expr) error {
 	var operands []*expr.Expr
 	switch e := x.(type) {
 	case *expr.Call:
-		if isTidEquality(e.Op) {
+		if isTidEquality(e.Op) || isTidTest(e) {
 			operands = []*expr.Expr{&e.Args[0], &e.Args[1]}
 		}
 	case *expr.ScalarArray:
@@ -58,20 +58,27 @@ func (b *binder) checkTids(x expr.Expr) error {
 			return err
 		}
 	}
-	// A ctid may have passed through a UNION or a function, so any tid can be one if the statement reads ctid at all.
-	if operands == nil || !slices.ContainsFunc(b.md.Columns, func(c plan.Column) bool { return c.IsCtid }) {
-		return nil
-	}
 	for _, operand := range operands {
-		if !b.isCtid(*operand) {
-			checked, err := b.pc.Registry.Call(b.s, "spanlite_row_tid", []expr.Expr{*operand}, expr.CallOptions{})
-			if err != nil {
-				return err
-			}
-			*operand = checked
+		if err := b.requireRowTid(operand); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// requireRowTid adds the check to a tid or an array of them, unless it cannot meet a ctid or is one itself.
+func (b *binder) requireRowTid(x *expr.Expr) (err error) {
+	// A ctid may have passed through a UNION or a function, so any tid can be one if the statement reads ctid at all.
+	if !b.isCtid(*x) && slices.ContainsFunc(b.md.Columns, func(c plan.Column) bool { return c.IsCtid }) {
+		*x, err = b.pc.Registry.Call(b.s, "spanlite_row_tid", []expr.Expr{*x}, expr.CallOptions{})
+	}
+	return err
+}
+
+// isTidTest reports whether c is a built-in test of two tids that is called by the name of its function, such as tideq.
+func isTidTest(c *expr.Call) bool {
+	return c.Op == nil && c.Fn.Routine == nil && len(c.Args) == 2 && c.Type().OID == types.OIDBool &&
+		c.Args[0].Type().OID == types.OIDTid && c.Args[1].Type().OID == types.OIDTid
 }
 
 func isTidEquality(op *expr.Operator) bool {

@@ -59,10 +59,10 @@ func (b *binder) combine(s *ast.SetOp, l, r *boundQuery) (*boundQuery, error) {
 		bq.cols = append(bq.cols, outCol{name: l.cols[i].name, id: id})
 	}
 	var err error
-	if out.Left, out.LeftCols, err = b.convert(name, l, ts, s.Left.Position()); err != nil {
+	if out.Left, out.LeftCols, err = b.convert(s.Kind, l, ts, s.Left.Position()); err != nil {
 		return nil, err
 	}
-	if out.Right, out.RightCols, err = b.convert(name, r, ts, s.Right.Position()); err != nil {
+	if out.Right, out.RightCols, err = b.convert(s.Kind, r, ts, s.Right.Position()); err != nil {
 		return nil, err
 	}
 	return bq, nil
@@ -82,7 +82,7 @@ func columnPos(q ast.QueryBody, i int) ast.Pos {
 }
 
 // convert adds a projection that converts the columns of a query to the given types.
-func (b *binder) convert(context string, q *boundQuery, ts []*types.T, pos ast.Pos) (plan.Node, []plan.ColID, error) {
+func (b *binder) convert(kind ast.SetOpKind, q *boundQuery, ts []*types.T, pos ast.Pos) (plan.Node, []plan.ColID, error) {
 	p := &plan.Project{Input: q.node}
 	var ids []plan.ColID
 	for i, c := range q.cols {
@@ -97,7 +97,12 @@ func (b *binder) convert(context string, q *boundQuery, ts []*types.T, pos ast.P
 			return nil, nil, at(err, pos)
 		}
 		if !ok {
-			return nil, nil, errorf(sqlstate.CannotCoerce, pos, "%s could not convert type %s to %s", context, ref.T, ts[i])
+			return nil, nil, errorf(sqlstate.CannotCoerce, pos, "%s could not convert type %s to %s", setOpNames[kind], ref.T, ts[i])
+		}
+		if kind != ast.Union && ts[i].OID == types.OIDTid {
+			if err := b.requireRowTid(&x); err != nil {
+				return nil, nil, err
+			}
 		}
 		id := b.newColumn(plan.Column{Name: c.name, T: ts[i]})
 		p.Items = append(p.Items, plan.Item{ID: id, Expr: x})
