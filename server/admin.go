@@ -22,6 +22,8 @@ import (
 type admin struct {
 	*cluster
 	node adminNode
+	// drainRequests counts the running calls of handleDrain for this node.
+	drainRequests atomic.Int32
 	// ready and draining are the state of the node. connections returns the number of its clients.
 	ready, draining *atomic.Bool
 	connections     func() int
@@ -66,6 +68,9 @@ func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (NodeState, er
 	if !a.ready.Load() {
 		return NodeState{}, peer.ErrStarting
 	}
+	// The node counts itself out before it asks. Otherwise, two nodes that drain at once could each rely on the other.
+	a.drainRequests.Add(1)
+	defer a.drainRequests.Add(-1)
 	if len(a.registry.Nodes()) > 1 && !a.draining.Load() {
 		if err := a.checkStop(ctx, a.identity.Node); err != nil {
 			return NodeState{}, fmt.Errorf("%s cannot be drained: %w", a.identity.Node, err)

@@ -381,3 +381,12 @@ func (c *cluster) heldLocks(spans []keys.Span) []txn.HeldLock {
 	}
 	return c.db.LocksIn(spans)
 }
+
+// rangeDescriptors reads the whole range directory.
+func rangeDescriptors(ctx context.Context, s *store.Store) (list []*kv.RangeDescriptor, err error) {
+	err = s.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+		list = append(list, d)
+		return true
+	})
+	return list, err
+}

@@ -101,10 +101,7 @@ func (n *Node) knownRanges(ctx context.Context) (list []*kv.RangeDescriptor, loc
 	}
 	ctx, cancel := context.WithTimeout(ctx, censusTimeout)
 	defer cancel()
-	err = n.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
-		list = append(list, d)
-		return true
-	})
+	list, err = rangeDescriptors(ctx, n.store)
 	return list, false, err
 }
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/catchup"
@@ -55,18 +54,16 @@ func (a *admin) checkStop(ctx context.Context, node keys.NodeID) error {
 
 // handleApplied answers catchup.Call.
 func (a *admin) handleApplied(context.Context, none) (catchup.Report, error) {
-	return catchup.Report{Serving: a.ready.Load() && !a.draining.Load() && !a.store.Host().Liveness().Impaired(), Applied: a.store.Applied()}, nil
+	drains := a.drainRequests.Load() > 0 || a.draining.Load() // in this order, because a request sets draining before it ends
+	return catchup.Report{Serving: a.ready.Load() && !drains && !a.store.Host().Liveness().Impaired(), Applied: a.store.Applied()}, nil
 }
 
 // surveyReplicas finds out which replicas of the cluster are current.
 func (a *admin) surveyReplicas(ctx context.Context) (*catchup.Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
 	defer cancel()
-	var ranges []*kv.RangeDescriptor
-	if err := a.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
-		ranges = append(ranges, d)
-		return true
-	}); err != nil {
+	ranges, err := rangeDescriptors(ctx, a.store)
+	if err != nil {
 		return nil, fmt.Errorf("the list of ranges cannot be read, so most nodes may be down: %w", err)
 	}
 	return catchup.Take(ctx, ranges, append(a.peers.Live(), a.identity.Node), func(ctx context.Context, nodes []keys.NodeID) map[keys.NodeID]catchup.Report {

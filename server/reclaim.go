@@ -69,8 +69,8 @@ func (a *admin) handleReclaim(ctx context.Context, keep time.Duration) (r Reclai
 		}
 	}
 	r.UpTo = upTo.Time()
-	var ranges []*kv.RangeDescriptor
-	if err := a.store.Directory(ctx, func(d *kv.RangeDescriptor) bool { ranges = append(ranges, d); return true }); err != nil {
+	ranges, err := rangeDescriptors(ctx, a.store)
+	if err != nil {
 		return r, err
 	}
 	var errs []error // one range without a quorum must not keep the others from freeing their space

@@ -2,6 +2,7 @@ package testcluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -366,6 +367,18 @@ func TestMayStop(t *testing.T) {
 		within(t, 3*time.Minute, func() bool { return mayStop(t, c, 2).Obstacle == "" })
 		c.Kill(2)
 		exec(t, s, "INSERT INTO t VALUES (2)")
+	})
+}
+
+// TestSimultaneousDrains shows that two of three nodes cannot both be drained.
+func TestSimultaneousDrains(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := withRow(t, cluster.Options{})
+		eventually(t, func() bool { return mayStop(t, c, 2).Obstacle == "" && mayStop(t, c, 3).Obstacle == "" })
+		results := make(chan error)
+		go func() { results <- drain(t, c, 2) }()
+		go func() { results <- drain(t, c, 3) }()
+		require.ErrorContains(t, errors.Join(<-results, <-results), "cannot be drained")
 	})
 }
 
