@@ -104,7 +104,7 @@ func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
 		return err
 	}
 	ps.state.Txn.KV.SettleNext() // the client gets the first rows early, so later reads must not restart the statement
-	run, mem, err := ps.executor.Open(c, slices.Clone(p.params), p.text, nil, false)
+	run, mem, err := ps.executor.Open(c, slices.Clone(p.params), p.text, query.OpenOptions{})
 	if err != nil {
 		return err
 	}
@@ -413,14 +413,16 @@ func (c *cursor) mayGo(to int64) error {
 }
 
 // settle reads the remaining rows of all portals except the running one. Their queries must not see later writes of the
-// transaction. As in PostgreSQL, this also applies to a query that is bound and has not started. Errors are as in settleOne.
+// transaction. As in PostgreSQL, this also applies to a query that is bound and has not started. It gets a baseline instead, because it
+// must not lock rows or call functions before its Execute. Errors are as in settleOne.
 func (ps *portals) settle(running *portal) (err error) {
 	ps.each(func(p *portal) {
 		if p == running || err != nil {
 			return
 		}
-		if p.isUnstartedQuery() && ps.state.Txn.Block != session.BlockFailed && ps.enter(p, false) == nil && ps.open(p, nil, false) == nil {
-			ps.state.Txn.PortalHasRows = true
+		// If enter fails, it will fail again at the portal's Execute.
+		if t := &ps.state.Txn; p.needsBaseline() && t.Block != session.BlockFailed && ps.enter(p, false) == nil {
+			p.baseline, t.HasBoundQuery = t.KV.Baseline(), true
 		}
 		err = ps.settleOne(p.settle)
 	})
@@ -446,10 +448,14 @@ func (ps *portals) settleOne(settle func() error) error {
 	return nil
 }
 
-// isUnstartedQuery reports whether the portal has a query that only reads tables, and whose first Execute has not come yet.
-func (p *portal) isUnstartedQuery() bool {
-	return p.compiled != nil && p.run == nil && p.cursor == nil && !p.done && !p.failed && session.OnlyReadsTables(p.compiled.Plan) &&
-		query.AsOfQuery(p.stmt.AST) == nil
+// needsBaseline reports whether the portal has a query that can read the transaction's writes, has not started, and has no baseline.
+// As in PostgreSQL, a statement that writes sees all that precedes its Execute.
+func (p *portal) needsBaseline() bool {
+	c := p.compiled
+	if c == nil || p.baseline != nil || p.run != nil || p.cursor != nil || p.done || p.failed {
+		return false
+	}
+	return (len(c.Plan.Tables) > 0 || c.Plan.AsksSession) && !c.Call && !c.Plan.Writes() && query.AsOfQuery(p.stmt.AST) == nil
 }
 
 // settleCursors reads the remaining rows of cursors, but not those of other portals. It is called before a statement that runs

@@ -106,9 +106,9 @@ func (s *Session) retryPolicy(p *portal, rowsMax int64, x execution) retryPolicy
 }
 
 // isPoint reports whether a portal can be executed as a point statement. With a row limit of 1, the portal would be suspended,
-// which requires a cursor.
+// which requires a cursor. So does a baseline.
 func (s *Session) isPoint(p *portal, rowsMax int64) bool {
-	return rowsMax != 1 && s.executor.IsPoint(p.compiled)
+	return rowsMax != 1 && p.baseline == nil && s.executor.IsPoint(p.compiled)
 }
 
 // runPoint executes a point statement completely.
@@ -217,6 +217,7 @@ func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 	}
 	r.cursor.Recycle()
 	r.mem.Close()
+	p.closeBaseline()
 	p.run = nil
 	p.done, p.tag = true, tag
 	return s.finishStatement(tag, x)

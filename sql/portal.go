@@ -21,6 +21,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // portals are the portals and cursors of a session.
@@ -52,6 +53,8 @@ type portal struct {
 	// columns are the result columns, or nil if there is no result.
 	columns []session.Column
 
+	// baseline is set if another statement has run between Bind and the first Execute. It hides that statement's writes and later ones.
+	baseline txn.Baseline
 	// run is the execution, or nil before the first Execute.
 	run *running
 	// executing is set while an Execute message runs the portal.
@@ -315,6 +318,7 @@ func (ps *portals) close(p *portal) {
 		p.heldBytes = 0
 	}
 	p.release()
+	p.closeBaseline()
 	p.failed = false
 	if p.name != "" {
 		delete(ps.named, p.name)
@@ -332,9 +336,18 @@ func (p *portal) release() {
 	p.run, p.cursor, p.held = nil, nil, nil
 }
 
+// closeBaseline is not a part of release, because a statement that starts over keeps its baseline.
+func (p *portal) closeBaseline() {
+	if p.baseline != nil {
+		p.baseline.Close()
+		p.baseline = nil
+	}
+}
+
 // fail ends the execution of a portal. The portal keeps its name until it is closed.
 func (p *portal) fail() {
 	p.release()
+	p.closeBaseline()
 	p.failed = p.open
 }
 
@@ -498,14 +511,16 @@ func (ps *portals) tablesInUse() map[catalog.ID]string {
 			used[id] = t.Name
 		}
 	}
-	for _, p := range ps.named {
+	ps.each(func(p *portal) {
 		switch {
 		case p.cursor != nil && p.cursor.run != nil && !p.cursor.kept:
 			add(p.cursor.run.Plan())
 		case p.run != nil:
 			add(p.run.cursor.Plan())
+		case p.baseline != nil:
+			add(p.compiled.Plan)
 		}
-	}
+	})
 	return used
 }
 
@@ -549,7 +564,7 @@ func (ps *portals) enter(p *portal, late bool) error {
 
 // open opens the cursor of a portal. The caller must have called enter. shown and last are as in exec.Context.
 func (ps *portals) open(p *portal, shown exec.Sink, last bool) error {
-	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, shown, last)
+	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, query.OpenOptions{Shown: shown, Last: last, Baseline: p.baseline})
 	if err == nil {
 		p.run = &running{cursor: cursor, mem: mem}
 	}

@@ -12,6 +12,9 @@ type Baseline interface {
 	// Enter hides the later writes from the reads of the transaction, until leave is called. Meanwhile, the transaction behaves as
 	// after a rollback to the baseline that has kept all locks. It may take locks, but must not write.
 	Enter() (leave func())
+	// Changed reports whether the transaction has written a key since the baseline, with the limits of Txn.WroteSince. The caller must
+	// not have entered the baseline.
+	Changed(key []byte) bool
 	// Close releases the writes that only the baseline needs.
 	Close()
 }
@@ -38,6 +41,8 @@ func (b *baseline) Close() {
 	b.t.baselines = slices.DeleteFunc(b.t.baselines, func(other *baseline) bool { return other == b })
 	b.t.Release(b.at)
 }
+
+func (b *baseline) Changed(key []byte) bool { return b.t.WroteSince(key, b.at.seq) }
 
 func (b *baseline) Enter() (leave func()) {
 	if b.buf == nil {

@@ -277,12 +277,8 @@ func (a *aggOp) setVecs(vecs []*types.Vec, no int, b *types.Batch) []*types.Vec 
 	if a.nullKeys == nil {
 		a.nullKeys = make([]*types.Vec, len(a.n.Keys))
 		for i, k := range a.n.Keys {
-			v := types.NewVec(k.Type())
-			v.Resize(types.BatchSize)
-			for j := range types.BatchSize {
-				v.SetNull(j)
-			}
-			a.nullKeys[i] = v
+			a.nullKeys[i] = new(types.Vec)
+			fillNull(a.nullKeys[i], k.Type(), types.BatchSize)
 		}
 		a.setID = types.NewVec(types.Int8)
 		a.setID.Resize(types.BatchSize)

@@ -44,6 +44,12 @@ func (r *run) setBaseline() (end func()) {
 	}
 }
 
+// changedSinceBind reports whether the transaction has changed a row since the query was bound. As in PostgreSQL, a query that locks
+// rows skips such a row, because it can neither see the new version nor lock the old one.
+func (r *run) changedSinceBind(key []byte) bool {
+	return r.c.Baseline != nil && r.c.Baseline.Changed(key)
+}
+
 // ShowWrites lets the following executions see all writes, until restore is called. A volatile function calls it, because the stable
 // functions that it calls must see its writes.
 func (e *Env) ShowWrites() (restore func()) {

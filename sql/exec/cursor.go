@@ -46,6 +46,7 @@ type run struct {
 	// writes collects the effects of the statement's DML nodes.
 	writes writeSet
 	// baseline hides the writes of the statement from its reads, or is nil. The query of a stable function has its caller's.
+	// Other queries have Context.Baseline.
 	baseline txn.Baseline
 	// cache has the reads of rehearsals. It is nil before the first one.
 	cache *readCache
@@ -198,6 +199,7 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 	active := c.run.c.Active
 	*active = append(*active, c.run.plan)
 	outer := c.run.c.baseline
+	c.run.baseline = c.run.c.Baseline
 	if c.run.c.Stable {
 		c.run.baseline = outer
 	}

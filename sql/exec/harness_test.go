@@ -248,7 +248,8 @@ func (b memBaseline) Enter() (leave func()) {
 	return func() { b.present.keys, b.present.values = keys, values }
 }
 
-func (memBaseline) Close() {}
+func (memBaseline) Changed([]byte) bool { return false }
+func (memBaseline) Close()              {}
 
 func (m *memTxn) clone() *memTxn {
 	return &memTxn{keys: slices.Clone(m.keys), values: slices.Clone(m.values)}

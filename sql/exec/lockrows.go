@@ -181,7 +181,7 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	var modified bool
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool {
 		key := v.Bytes[h.at]
-		if l.r.c.Txn.WroteSince(key, l.lastWrite) && !l.r.writes.hasRow(key) {
+		if l.r.c.Txn.WroteSince(key, l.lastWrite) && !l.r.writes.hasRow(key) || l.r.changedSinceBind(key) {
 			modified = l.n.ForChange
 			return true
 		}

@@ -409,6 +409,7 @@ func (s *scanOp) fill() (result []byte) {
 			if value[0] != resultGroups { // nextPage has merged the groups
 				return value
 			}
+		case s.planned.Lock != nil && s.r.changedSinceBind(key):
 		case !s.counts.skips():
 			s.dec.add(key, value, ts)
 			if s.dec.wantsExcerpts {

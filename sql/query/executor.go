@@ -48,11 +48,18 @@ func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Si
 	return exec.Run(ex.state.Ctx, c.Plan, ex.observed(ex.Context(params, mem), c, text), sink)
 }
 
-// Open is like Run, but returns a cursor. The caller must close it, and then its memory. shown and last are as in exec.Context.
-func (ex *Executor) Open(c *Plan, params []types.Datum, text string, shown exec.Sink, last bool) (*exec.Cursor, *exec.Monitor, error) {
+// OpenOptions has the fields of exec.Context that a portal sets.
+type OpenOptions struct {
+	Shown    exec.Sink
+	Last     bool
+	Baseline txn.Baseline
+}
+
+// Open is like Run, but returns a cursor. The caller must close it, and then its memory.
+func (ex *Executor) Open(c *Plan, params []types.Datum, text string, opt OpenOptions) (*exec.Cursor, *exec.Monitor, error) {
 	mem := ex.state.Memory.NewMonitor()
 	x := ex.observed(ex.Context(params, mem), c, text)
-	x.Shown, x.Last = shown, last
+	x.Shown, x.Last, x.Baseline = opt.Shown, opt.Last, opt.Baseline
 	cursor, err := exec.Open(ex.state.Ctx, c.Plan, x)
 	if err != nil {
 		mem.Close()

@@ -22,6 +22,8 @@ import (
 
 const protocolSchema = `
 	create table t(id int primary key, n int, ref int references t deferrable initially deferred);
+	create function total() returns bigint stable language plpgsql as $$ begin return (select sum(id + n) from t); end $$;
+	create function newest_total() returns bigint language plpgsql as $$ begin return total(); end $$;
 	create procedure commits(k int) language plpgsql as $$ begin insert into t values (k, 0) on conflict do nothing; commit; end $$`
 
 // protocolReset restores the rows between two sequences.
@@ -77,6 +79,51 @@ func TestCursorStartsPipeline(t *testing.T) {
 	}
 	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("held")), newPeer(t, p.spanlite, shared.spanlite("held"))
 	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
+}
+
+// TestStatementsBetweenBindAndExecute shows that a bound query does not see the later writes of its transaction, and takes no locks
+// before its Execute.
+func TestStatementsBetweenBindAndExecute(t *testing.T) {
+	p := newPair(t, "bound")
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("bound")), newPeer(t, p.spanlite, shared.spanlite("bound"))
+	queries := []string{
+		"select id, n from t order by id",
+		"select id, n from t order by id for update",
+		"select id, n from t where n < 5 order by id for key share",
+		"select id, n from t order by id offset 2 for update",
+		"select n from t where id = 2",
+		"select n from t where id = 2 for update",
+		"select n from t where id = 7 for update",
+		"select total()",
+		"select id, total(), newest_total(), random() < 2 from t order by id",
+		fmt.Sprintf("select id, pg_advisory_xact_lock(%d) from t order by id", takenKey),
+		"with w as (update t set n = n + 1 returning id, n) select * from w order by id",
+	}
+	between := []string{
+		"insert into t values (7, 7)",
+		"update t set n = n + 1 where id in (2, 3)",
+		"delete from t where id = 2",
+		"savepoint s; update t set n = 9; rollback to s",
+	}
+	readers := []message{&pgproto3.Execute{Portal: "p"}, &pgproto3.Execute{Portal: "p", MaxRows: 1}, &pgproto3.Query{String: "fetch all from p"}}
+	for _, query := range queries {
+		for _, change := range between {
+			for _, read := range readers {
+				steps := []protocolStep{
+					send(&pgproto3.Query{String: "begin; update t set n = 3 where id = 3"}),
+					send(&pgproto3.Parse{Query: query}, &pgproto3.Bind{DestinationPortal: "p"}, &pgproto3.Sync{}),
+					send(&pgproto3.Query{String: change}),
+					{action: awaitAndLook},
+					send(read),
+				}
+				for _, setUp := range []string{"set spanlite.fast_paths = on", "set spanlite.fast_paths = off"} {
+					if d := firstDifference(postgres.play(setUp, steps), spanlite.play(setUp, steps)); d != "" {
+						t.Errorf("%s:\n%s\n%s", setUp, describeSteps(steps), d)
+					}
+				}
+			}
+		}
+	}
 }
 
 // reduce removes all steps that the difference d does not need.
