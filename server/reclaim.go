@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,9 +65,8 @@ func (a *admin) handleReclaim(ctx context.Context, keep time.Duration) (r Reclai
 	}
 	if protected != 0 && protected <= upTo {
 		upTo = protected.Prev()
-		if r.HeldBy == "" {
-			r.HeldBy = "a schedule of backups (until its next backup), a change feed, a replication slot, or a long transaction"
-		}
+		// A protection does not name its owner, which may be the transaction above.
+		r.HeldBy = "a schedule of backups (until its next backup), a change feed, a replication slot, or " + cmp.Or(r.HeldBy, "a long transaction")
 	}
 	r.UpTo = upTo.Time()
 	ranges, err := rangeDescriptors(ctx, a.store)

@@ -180,6 +180,6 @@ func checkSpace(e *exam) {
 			f = e.report(Warning, "disk-full", n.ID, "The disk of %s is nearly full: %s of %s are free.", n.ID, size(free), size(n.CapacityBytes))
 		}
 		f.statement("SELECT database, name, pg_size_pretty(bytes) FROM spanlite_tables ORDER BY bytes DESC LIMIT 10").
-			hint("Enlarge the disk %s, add a node, or delete data and run \"spanlite range reclaim\". The command lists the largest tables.", n.place())
+			hint("Enlarge the disk %s, add a node, or delete data and run \"spanlite range reclaim --keep=0s\". The command lists the largest tables.", n.place())
 	}
 }
