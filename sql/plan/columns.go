@@ -113,6 +113,10 @@ func FreeColumns(n Node) ColSet {
 	return free
 }
 
+// Correlated reports whether the query uses columns of an enclosing query. This stays true if constants have replaced them, because
+// another copy with the same ID may have other constants.
+func (c *CTE) Correlated() bool { return c.substituted || !c.Modifies && len(c.freeColumns()) > 0 }
+
 // freeColumns returns the free columns of a WITH query. It remembers them, because each WITH query may refer to the one
 // before it several times.
 func (c *CTE) freeColumns() ColSet {
@@ -375,21 +379,41 @@ func WithInputs(n Node, in []Node) Node {
 
 // Substitute replaces column references by the results of fn, also in subqueries. If fn returns nil, the reference stays.
 func Substitute(e expr.Expr, fn func(ColID) expr.Expr) expr.Expr {
+	return (&substitution{value: fn}).expr(e)
+}
+
+// SubstituteNode applies Substitute to all expressions of a tree, and of the WITH queries that it reads.
+func SubstituteNode(n Node, fn func(ColID) expr.Expr) Node {
+	return (&substitution{value: fn}).node(n)
+}
+
+type substitution struct {
+	value func(ColID) expr.Expr
+	// copies has the WITH queries that were changed. Each is copied once, because each may refer to the one before it several times.
+	copies map[*CTE]*CTE
+}
+
+func (s *substitution) replacesAny(cols ColSet) bool {
+	for id := range cols {
+		if s.value(id) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *substitution) expr(e expr.Expr) expr.Expr {
 	return expr.Transform(e, func(e expr.Expr) expr.Expr {
 		switch e := e.(type) {
 		case *expr.ColumnRef:
-			if r := fn(ColID(e.Ordinal)); r != nil {
+			if r := s.value(ColID(e.Ordinal)); r != nil {
 				return r
 			}
 		case *expr.Subquery:
 			sp := e.Plan.(*Subplan)
-			used := false
-			for id := range FreeColumns(sp.Root) {
-				used = used || fn(id) != nil
-			}
-			testUsed := false
+			used, testUsed := s.replacesAny(FreeColumns(sp.Root)), false
 			if e.Test != nil {
-				FreeOf(e.Test, func(id ColID) { testUsed = testUsed || fn(id) != nil })
+				FreeOf(e.Test, func(id ColID) { testUsed = testUsed || s.value(id) != nil })
 			}
 			if !used && !testUsed {
 				return e
@@ -397,11 +421,11 @@ func Substitute(e expr.Expr, fn func(ColID) expr.Expr) expr.Expr {
 			c := *e
 			nsp := *sp
 			if used {
-				nsp.Root = SubstituteNode(sp.Root, fn)
+				nsp.Root = s.node(sp.Root)
 			}
 			c.Plan = &nsp
 			if testUsed {
-				c.Test = Substitute(e.Test, fn)
+				c.Test = s.expr(e.Test)
 			}
 			return &c
 		}
@@ -409,21 +433,29 @@ func Substitute(e expr.Expr, fn func(ColID) expr.Expr) expr.Expr {
 	})
 }
 
-// SubstituteNode applies Substitute to all expressions of a tree.
-func SubstituteNode(n Node, fn func(ColID) expr.Expr) Node {
-	n = MapInputs(n, func(in Node) Node { return SubstituteNode(in, fn) })
-	if s, ok := n.(*CTEScan); ok && s.CTE.Rec != nil {
-		for id := range FreeColumns(n) {
-			if fn(id) == nil {
-				continue
-			}
-			scan, cte := *s, *s.CTE
-			cte.Plan, cte.Rec = SubstituteNode(cte.Plan, fn), SubstituteNode(cte.Rec, fn)
-			scan.CTE = &cte
-			return &scan
-		}
+func (s *substitution) node(n Node) Node {
+	if scan, ok := n.(*CTEScan); ok && s.replacesAny(FreeColumns(n)) {
+		changed := *scan
+		changed.CTE = s.cte(scan.CTE)
+		return &changed
 	}
-	return MapExprs(n, func(e expr.Expr) expr.Expr { return Substitute(e, fn) })
+	return MapExprs(MapInputs(n, s.node), s.expr)
+}
+
+func (s *substitution) cte(original *CTE) *CTE {
+	if c := s.copies[original]; c != nil {
+		return c
+	}
+	c := *original
+	c.Plan, c.free, c.substituted = s.node(c.Plan), nil, true
+	if c.Rec != nil {
+		c.Rec = s.node(c.Rec)
+	}
+	if s.copies == nil {
+		s.copies = map[*CTE]*CTE{}
+	}
+	s.copies[original] = &c
+	return &c
 }
 
 // ExprKey returns a string that identifies an expression by structure, types and values. Two expressions have the same key if,

@@ -409,12 +409,16 @@ type CTE struct {
 	UnionAll bool
 	// Refs is the number of references.
 	Refs int
+	// Repeated says that a reference can run several times for one run of the query with the WITH clause.
+	Repeated bool
 	// Materialize is 1 for MATERIALIZED and 2 for NOT MATERIALIZED. If it is 0, the optimizer decides.
 	Materialize uint8
 	// Modifies says that the query is INSERT, UPDATE or DELETE. It then runs to completion even if not all of its rows are read.
 	Modifies bool
 	// free is the result of freeColumns, or nil.
 	free ColSet
+	// substituted marks a copy in which Substitute has replaced columns.
+	substituted bool
 }
 
 // CTEScan reads a WITH query. Cols[i] is the i-th column of the query.

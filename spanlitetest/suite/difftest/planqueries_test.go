@@ -400,15 +400,24 @@ func (g *planGenerator) selection(outer *planScope, kinds []valueKind, depth int
 
 // with returns a WITH clause for a query within outer, and a scope in which its query is a relation.
 func (g *planGenerator) with(outer *planScope, depth int) (*planScope, string) {
-	s, alias, name := outer.inner(), g.name("x"), g.name("w")
-	r := g.relation(s)
-	s.add(alias, r.rows)
-	var conditions []string
-	if g.chance(50) {
-		conditions = append(conditions, g.column(vInt, s)+" "+g.operator()+" "+g.outerColumn(vInt, s))
+	name, r := g.name("w"), g.relation(outer)
+	// term returns a query on a relation like r. The suffix changes its first column, which is id.
+	term := func(from, alias, suffix string, conditions ...string) string {
+		s := outer.inner()
+		s.add(alias, r.rows)
+		if g.chance(50) {
+			conditions = append(conditions, g.column(vInt, s)+" "+g.operator()+" "+g.outerColumn(vInt, s))
+		}
+		columns := strings.Replace(allColumns(alias+"."), ",", suffix+",", 1)
+		return fmt.Sprintf("select %s from %s %s%s", columns, from, alias, g.where(s, max(depth-1, 0), conditions...))
 	}
-	clause := fmt.Sprintf("with %s as %s(select %s from %s %s%s) ", name, g.pick("", "", "materialized ", "not materialized "), allColumns(alias+"."), r.name, alias,
-		g.where(s, max(depth-1, 0), conditions...))
+	recursive, query := "", term(r.name, g.name("x"), "")
+	if g.chance(30) { // each row has at most one successor, which has none
+		alias := g.name("x")
+		recursive, query = "recursive ", query+" union all "+term(name, alias, " + 100000", alias+".id < 50000")
+		r.rows *= 2
+	}
+	clause := fmt.Sprintf("with %s%s as %s(%s) ", recursive, name, g.pick("", "", "materialized ", "not materialized "), query)
 	next := *outer
 	next.with = append(slices.Clip(outer.with), planRelation{name: name, rows: r.rows})
 	return &next, clause

@@ -315,6 +315,8 @@ type binder struct {
 	ctes      *cteScope
 	relations []catalog.Relation
 	uses      []catalog.ID
+	// loops grows within subqueries, LATERAL items and recursive terms, which can run repeatedly.
+	loops int
 	// callsMayWrite is Logical.CallsMayWrite.
 	callsMayWrite bool
 	// kinds has the calls whose arguments have chosen an aggregate or a window function among overloads of several kinds.

@@ -34,6 +34,8 @@ func (b *binder) checkTids(x expr.Expr) error {
 		}
 	case *expr.IsDistinct:
 		parts = []expr.Expr{e.Eq}
+	case *expr.NullIf:
+		parts = []expr.Expr{e.Eq}
 	case *expr.Subquery:
 		parts = []expr.Expr{e.Test}
 	case *expr.BoolOp:
@@ -43,7 +45,7 @@ func (b *binder) checkTids(x expr.Expr) error {
 			parts = append(parts, e.Whens[i].Cond)
 		}
 	case *expr.InList:
-		for i := 0; i < len(e.List) && b.isCtid(e.Arg); i++ {
+		for i := 0; i < len(e.List) && e.Arg.Type().OID == types.OIDTid && b.readsCtid(); i++ {
 			if err := types.CheckRowTid(e.List[i]); err != nil {
 				return err
 			}
@@ -68,11 +70,15 @@ func (b *binder) checkTids(x expr.Expr) error {
 
 // requireRowTid adds the check to a tid or an array of them, unless it cannot meet a ctid or is one itself.
 func (b *binder) requireRowTid(x *expr.Expr) (err error) {
-	// A ctid may have passed through a UNION or a function, so any tid can be one if the statement reads ctid at all.
-	if !b.isCtid(*x) && slices.ContainsFunc(b.md.Columns, func(c plan.Column) bool { return c.IsCtid }) {
+	if !b.isCtid(*x) && b.readsCtid() {
 		*x, err = b.pc.Registry.Call(b.s, "spanlite_row_tid", []expr.Expr{*x}, expr.CallOptions{})
 	}
 	return err
+}
+
+// readsCtid reports whether the statement has used ctid so far. Any tid can then be one, after a UNION or a function.
+func (b *binder) readsCtid() bool {
+	return slices.ContainsFunc(b.md.Columns, func(c plan.Column) bool { return c.IsCtid })
 }
 
 // isTidTest reports whether c is a built-in test of two tids that is called by the name of its function, such as tideq.

@@ -361,6 +361,7 @@ func (b *binder) withLateral(lateral bool, preceding []*nsItem, fn func() error)
 	if !lateral {
 		preceding, lv.barred, lv.lateral = nil, slices.Concat(lv.barred, preceding), preceding
 	}
+	defer b.enterLoop(preceding)()
 	lv.items = preceding
 	err := fn()
 	lv.items, lv.barred, lv.lateral = oldItems, oldBarred, oldLateral
@@ -695,6 +696,9 @@ func (b *binder) joinUsing(j *plan.Join, registry *expr.Registry, using []ast.Na
 			return nil, err
 		}
 		if eq, err = expr.ToBool(b.s, eq, "JOIN/USING"); err != nil {
+			return nil, err
+		}
+		if err := b.checkTids(eq); err != nil {
 			return nil, err
 		}
 		j.On = append(j.On, eq)

@@ -10,6 +10,9 @@ import (
 
 // subplan binds a subquery in an expression. It may refer to columns of the enclosing queries.
 func (b *binder) subplan(q *ast.Select) (*plan.Subplan, *boundQuery, error) {
+	if b.level != nil {
+		defer b.enterLoop(b.level.items)()
+	}
 	bq, err := b.query(q, queryOptions{})
 	if err != nil {
 		return nil, nil, err

@@ -25,6 +25,14 @@ type cteScope struct {
 	added int
 	// noReturn says that this is a data-modifying query without RETURNING.
 	noReturn bool
+	// loops is binder.loops at the WITH clause.
+	loops int
+}
+
+// enterLoop notes that the following query runs for each row of some FROM items, until leave is called.
+func (b *binder) enterLoop(over []*nsItem) (leave func()) {
+	b.loops += len(over)
+	return func() { b.loops -= len(over) }
 }
 
 func (b *binder) findCTE(name string) *cteScope {
@@ -86,7 +94,7 @@ func (b *binder) addCTE(cte *plan.CTE) {
 
 func (b *binder) plainCTE(c *ast.CTE) error {
 	cte := &plan.CTE{Name: c.Name, Materialize: uint8(c.Materialize)}
-	sc := &cteScope{parent: b.ctes, name: c.Name, cte: cte}
+	sc := &cteScope{parent: b.ctes, loops: b.loops, name: c.Name, cte: cte}
 	var cols []outCol
 	switch s := c.Statement.(type) {
 	case *ast.Select:
@@ -154,6 +162,7 @@ func (b *binder) cteRef(sc *cteScope, te *ast.TableRef) (plan.Node, []*nsItem, e
 		return &plan.WorkTable{CTE: sc.cte, Cols: ids, Alias: it.name}, []*nsItem{it}, nil
 	}
 	sc.cte.Refs++
+	sc.cte.Repeated = sc.cte.Repeated || b.loops > sc.loops
 	return &plan.CTEScan{CTE: sc.cte, Cols: ids, Alias: it.name}, []*nsItem{it}, nil
 }
 
@@ -178,7 +187,7 @@ func (b *binder) recursiveCTE(c *ast.CTE) (err error) {
 	if err != nil {
 		return err
 	}
-	sc := &cteScope{parent: b.ctes, name: c.Name, cte: cte, working: true}
+	sc := &cteScope{parent: b.ctes, loops: b.loops, name: c.Name, cte: cte, working: true}
 	sc.nameColumns(c, base.cols)
 	// The columns of a recursive query get new ColIDs.
 	own := &plan.Project{Input: base.node}
@@ -203,7 +212,9 @@ func (b *binder) recursiveCTE(c *ast.CTE) (err error) {
 	cte.Plan = own
 	b.ctes = sc
 	term, direct := way.continued(op.Right)
+	b.loops++
 	rec, err := b.operand(term)
+	b.loops--
 	if err != nil {
 		return err
 	}
@@ -267,7 +278,7 @@ func (b *binder) recursiveCTE(c *ast.CTE) (err error) {
 		}
 	}
 	cte.Rec, cte.UnionAll = p, op.All
-	done := &cteScope{parent: b.ctes, name: c.Name, cte: cte, names: sc.names, level: level, added: sc.added}
+	done := &cteScope{parent: b.ctes, loops: b.loops, name: c.Name, cte: cte, names: sc.names, level: level, added: sc.added}
 	b.addCTE(cte)
 	b.ctes = done
 	return nil

@@ -17,17 +17,11 @@ func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 		return nil
 	}
 	// A correlated query cannot run separately. Each reference runs a copy, so all copies must give the same rows.
-	correlated := len(plan.FreeColumns(c.Plan)) > 0
-	if correlated && c.Refs > 1 {
-		eachNode(c.Plan, func(n plan.Node) {
-			plan.EachExpr(n, func(e expr.Expr) {
-				if volatile(e) {
-					panic(sqlstate.Unsupported("a second reference to WITH query %q", c.Name).
-						WithDetail("The query calls a volatile function, and uses a column of an enclosing query.").
-						WithHint("Call the function outside of the WITH query, or declare it STABLE."))
-				}
-			})
-		})
+	correlated := c.Correlated()
+	if correlated && (c.Refs > 1 || c.Repeated) && copiesMayDiffer(c) {
+		panic(sqlstate.Unsupported("reading WITH query %q more than once", c.Name).
+			WithDetail("The query calls a volatile function, and uses a column of an enclosing query.").
+			WithHint("Call the function outside of the WITH query, or declare it STABLE."))
 	}
 	if c.Rec != nil {
 		return nil
@@ -46,6 +40,33 @@ func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 		return &plan.Limit{Input: p, Offset: expr.NewConst(types.Int8, types.NewInt(0))}
 	}
 	return p
+}
+
+// copiesMayDiffer reports whether a correlated WITH query calls a volatile function, itself or in the correlated WITH queries that
+// are copied with it.
+func copiesMayDiffer(c *plan.CTE) (found bool) {
+	seen := map[*plan.CTE]bool{}
+	var visit func(plan.Node)
+	visit = func(n plan.Node) {
+		if scan, ok := n.(*plan.CTEScan); ok && !seen[scan.CTE] && scan.CTE.Correlated() {
+			seen[scan.CTE] = true
+			eachNode(scan.CTE.Plan, visit)
+			if scan.CTE.Rec != nil {
+				eachNode(scan.CTE.Rec, visit)
+			}
+		}
+		plan.EachExpr(n, func(e expr.Expr) {
+			found = found || volatile(e)
+			expr.Walk(e, func(e expr.Expr) bool {
+				if s, ok := e.(*expr.Subquery); ok {
+					eachNode(s.Plan.(*plan.Subplan).Root, visit)
+				}
+				return !found
+			})
+		})
+	}
+	visit(&plan.CTEScan{CTE: c})
+	return found
 }
 
 func anyVolatile(n plan.Node) bool {

@@ -800,7 +800,7 @@ func (o *optimizer) planCTE(c *plan.CTE) *plan.PCTE {
 	}
 	// A recursive query can refer to outer rows. Other correlated WITH queries have been inlined.
 	outer := o.outer
-	if c.Rec != nil && len(plan.FreeColumns(c.Plan))+len(plan.FreeColumns(c.Rec)) > 0 {
+	if c.Rec != nil && c.Correlated() {
 		p.Correlated = true
 		defer delete(o.ctes, c.ID) // another reference needs its own plan, because its outer rows may differ
 	} else {

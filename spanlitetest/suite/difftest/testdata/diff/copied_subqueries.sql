@@ -129,3 +129,32 @@ select count(*) from (select 10 as c from few limit 2) l
 -- Each reference to a correlated WITH query has its own columns.
 -- @each query = from w x where not exists (select from w y where y.a = x.b) | from w x where exists (select from w y where y.a = x.b) or x.id = 0 | from w x join w y on x.a = y.b | from w x where x.a > (select min(y.b) from w y where y.id < x.id)
 select id, (with w as (select * from few where id > o.id) select count(*) {query}) from few o order by id;
+
+-- The volatile function may be in another WITH query, or in the recursive term.
+-- @differs each reference would call the function again, so the query is refused
+select (with a as (select random() + o.id r), b as (select * from a) select x.r = y.r from b x, b y) from few o;
+-- @differs each reference would call the function again, so the query is refused
+select (with a as (select random() + o.id r), b as (select (select r from a)) select x.r = y.r from b x, b y) from few o;
+-- @differs each reference would call the function again, so the query is refused
+select (with recursive w (n, r) as (select 1, 0::float8 union all select 2, random() + o.id from w where n = 1) select count(*) from w x join w y using (r)) from few o;
+
+-- Rules substitute other columns or constants into a correlated recursive query.
+-- @each source = select 2 as x union all select 4 | select a + 1 as x from few | select a as x from few union all select b from few | select 3 as x
+select x from ({source}) s where (with recursive r (n) as (select 1 union all select n + 1 from r where n < x) select count(*) from r) > 2 order by 1;
+select x, n from ({source}) s, lateral (with recursive r (n) as (select x union all select n + 1 from r where n < 4) table r) l order by 1, 2;
+select x from ({source}) s where (with recursive m as (select x as y), r (n) as (select 1 union all select n + 1 from r, m where n < y) select count(*) from r) > 2 order by 1;
+select x, n from ({source}) s, lateral (with recursive m as (select x as y), r (n) as (table m union all select n + 1 from r where n < 4) table r) l order by 1, 2;
+select x, (with m as (select x as y) select a.y + b.y from m a, m b) from ({source}) s order by 1;
+select x, (with recursive r (n) as (select 1 union all select n + 1 from r where n < x) select count(*) from r a, r b) from ({source}) s order by 1;
+select x, (with recursive r (n) as (select 1 union all (with m as (select x as y) select n + 1 from r, m where n < y)) select count(*) from r) from ({source}) s order by 1;
+
+-- One reference to a volatile, correlated WITH query.
+select (with recursive c as (select id, random() r) select count(distinct r) from generate_series(1, 3) g, c) from few;
+select (with recursive c as (select id, random() r) select count(distinct r) from c right join generate_series(1, 3) g on r < g) from few;
+select (with recursive c as (select id, random() r) select (select r < 2 from c)) from few;
+-- @differs each run of the reference would call the function again, so the query is refused
+select (with recursive c as (select id, random() r) select count(distinct (select r + 0 * g from c)) from generate_series(1, 3) g) from few;
+-- @differs each run of the reference would call the function again, so the query is refused
+select (with recursive c as (select id, random() r) select count(distinct r) from generate_series(1, 3) g, lateral (select r from c limit g) l) from few;
+-- @differs each run of the reference would call the function again, so the query is refused
+select (with recursive c as (select id, random() r), w (n, x) as (select 1, 2::float8 union all select n + 1, r from w, c where n < 4) select count(distinct x) from w) from few;
