@@ -413,23 +413,28 @@ func (c *cursor) mayGo(to int64) error {
 }
 
 // settle reads the remaining rows of all portals except the running one. Their queries must not see later writes of the
-// transaction. As in PostgreSQL, this also applies to a query that is bound and has not started. It gets a baseline instead, because it
-// must not lock rows or call functions before its Execute. Errors are as in settleOne.
+// transaction. Errors are as in settleOne.
 func (ps *portals) settle(running *portal) (err error) {
 	ps.each(func(p *portal) {
-		if p == running || err != nil {
-			return
+		if p != running && err == nil {
+			err = ps.settleOne(p.settle)
 		}
-		// If enter fails, it will fail again at the portal's Execute.
-		if t := &ps.state.Txn; p.needsBaseline() && t.Block != session.BlockFailed && ps.enter(p, false) == nil {
-			p.baseline, t.HasBoundQuery = t.KV.Baseline(), true
-		}
-		err = ps.settleOne(p.settle)
 	})
 	if err != nil {
 		return err
 	}
-	return ps.settleCursors()
+	if err := ps.settleCursors(); err != nil {
+		return err
+	}
+	// A bound query without effects reads its rows now, so that it does not see later commits either. It comes last, because it moves
+	// the snapshot. If it cannot start now, it starts at its Execute.
+	ps.each(func(p *portal) {
+		if p != running && p.awaitsExecute() && session.OnlyReadsTables(p.compiled.Plan) && ps.state.Txn.Block != session.BlockFailed &&
+			ps.enter(p, false) == nil && ps.open(p, nil, false) == nil {
+			_ = p.settle() // its Execute returns the error
+		}
+	})
+	return nil
 }
 
 // settleOne calls a function that reads the remaining rows of a query. If the query fails, its next fetch returns the error. But
@@ -446,6 +451,30 @@ func (ps *portals) settleOne(settle func() error) error {
 		return err
 	}
 	return nil
+}
+
+// takeBaselines hides the writes of the running portal, and all later ones, from the queries that are bound but have not started.
+// Not all of these can be settled, because they must not lock rows or call functions before their Execute.
+func (ps *portals) takeBaselines(running *portal) {
+	t := &ps.state.Txn
+	if t.Block == session.BlockNone || t.Block == session.BlockFailed {
+		return // no portal outlives a write of the statement
+	}
+	ps.each(func(p *portal) {
+		if p != running && p.needsBaseline() {
+			ps.state.EnsureTxn()
+			p.baseline, t.TookBaseline, t.Queried = t.KV.Baseline(), true, true
+		}
+	})
+}
+
+// awaitsExecute reports whether the portal has a baseline and has not started.
+func (p *portal) awaitsExecute() bool { return p.baseline != nil && p.run == nil && p.cursor == nil }
+
+// hidesWritesFromFunctions reports whether a query with a baseline calls stable functions, which may read any table through it.
+func (ps *portals) hidesWritesFromFunctions() (found bool) {
+	ps.each(func(p *portal) { found = found || p.awaitsExecute() && p.compiled.Plan.CallsStable })
+	return found
 }
 
 // needsBaseline reports whether the portal has a query that can read the transaction's writes, has not started, and has no baseline.

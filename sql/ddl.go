@@ -145,7 +145,8 @@ func inUse(verb, table string) error {
 // checkIdle returns an error if a schema change affects a table that is in use or has pending deferred checks. For DROP, it does
 // not check whether tables are in use. The caller calls checkDropped after the change instead.
 func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
-	if !d.state.Txn.Deferred.Pending() && len(used) == 0 {
+	allUsed := d.portals.hidesWritesFromFunctions() // they would not see the entries of a new index
+	if !d.state.Txn.Deferred.Pending() && len(used) == 0 && !allUsed {
 		return nil
 	}
 	var names []ast.ObjectName
@@ -177,7 +178,7 @@ func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
 			names = append(names, t.Name)
 		}
 	case *ast.Drop:
-		used = nil
+		used, allUsed = nil, false
 		if st.On.Name == "" {
 			names = st.Names
 		}
@@ -186,6 +187,9 @@ func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
 		rel, err := d.state.Txn.Catalog.LookupRelation(d.state.Ctx, bind.ObjectName(n))
 		if err != nil || rel == nil {
 			continue
+		}
+		if allUsed {
+			return inUse(verb, rel.Head().Name)
 		}
 		ids := []catalog.ID{rel.Head().ID}
 		if t, ok := rel.(*catalog.Table); ok && parts {

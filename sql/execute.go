@@ -48,6 +48,7 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	if err := s.state.CheckDatabase(); err != nil {
 		return err
 	}
+	s.portals.takeBaselines(p)
 	if p.run != nil { // the portal is suspended
 		if err := s.state.Client.BeginRows(p.columns, p.formats); err != nil {
 			return err
@@ -288,6 +289,7 @@ func (s *Session) executeCursor(p *portal, rowsMax int64) error {
 	if rowsMax == 0 {
 		rowsMax = ast.FetchAll
 	}
+	s.portals.takeBaselines(p)
 	defer p.cursor.enter()()
 	sent := int64(0)
 	err := p.cursor.forward(rowsMax, func(r types.Row) error {

@@ -517,7 +517,7 @@ func (ps *portals) tablesInUse() map[catalog.ID]string {
 			add(p.cursor.run.Plan())
 		case p.run != nil:
 			add(p.run.cursor.Plan())
-		case p.baseline != nil:
+		case p.awaitsExecute():
 			add(p.compiled.Plan)
 		}
 	})
@@ -548,6 +548,7 @@ func (ps *portals) enter(p *portal, late bool) error {
 			return err
 		}
 	}
+	bound := p.compiled
 	_, err := ps.executor.EnterLate(p.stmt.AST, late, func(again bool) (*query.Plan, error) {
 		if again {
 			err := ps.recompile(p)
@@ -559,12 +560,26 @@ func (ps *portals) enter(p *portal, late bool) error {
 		}
 		return c, err
 	})
+	if err == nil && p.baseline != nil && !hasTablesOf(bound.Plan, p.compiled.Plan) {
+		p.compiled = bound
+		// A bulk load of the other table would bypass the baseline.
+		return sqlstate.New(sqlstate.ObjectInUse, "the tables of portal \"%s\" have changed since it was bound", p.name)
+	}
 	return err
+}
+
+// hasTablesOf reports whether p uses all tables of other.
+func hasTablesOf(p, other *plan.Physical) bool {
+	ids := map[catalog.ID]bool{}
+	for _, t := range p.Tables {
+		ids[t.ID] = true
+	}
+	return !slices.ContainsFunc(other.Tables, func(t *catalog.Table) bool { return !ids[t.ID] })
 }
 
 // open opens the cursor of a portal. The caller must have called enter. shown and last are as in exec.Context.
 func (ps *portals) open(p *portal, shown exec.Sink, last bool) error {
-	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, query.OpenOptions{Shown: shown, Last: last, Baseline: p.baseline})
+	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, query.OpenOptions{Shown: shown, Last: last, AtBind: p.baseline})
 	if err == nil {
 		p.run = &running{cursor: cursor, mem: mem}
 	}

@@ -227,3 +227,9 @@ func (c routineCursor) Columns() []types.Field { return fieldsOf(c.p.columns) }
 func (c routineCursor) Move(st *ast.Fetch, emit func(types.Row) error) error {
 	return c.p.cursor.move(st, emit)
 }
+
+func (c routineCursor) Outlive() {
+	if c.Open() && c.portals.executor.HidesWrites() { // the baseline ends with the calling statement
+		_ = c.p.cursor.settle() // the next FETCH returns the error
+	}
+}

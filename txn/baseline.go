@@ -12,9 +12,11 @@ type Baseline interface {
 	// Enter hides the later writes from the reads of the transaction, until leave is called. Meanwhile, the transaction behaves as
 	// after a rollback to the baseline that has kept all locks. It may take locks, but must not write.
 	Enter() (leave func())
-	// Changed reports whether the transaction has written a key since the baseline, with the limits of Txn.WroteSince. The caller must
+	// Changed reports whether the transaction has written a key since the baseline, but it misses spilled writes. The caller must
 	// not have entered the baseline.
 	Changed(key []byte) bool
+	// Spilled reports whether writes have left the buffer since the baseline.
+	Spilled() bool
 	// Close releases the writes that only the baseline needs.
 	Close()
 }
@@ -24,7 +26,8 @@ type baseline struct {
 	t  *Txn
 	at Savepoint
 	// buf has the buffered writes of the baseline. A spill sets it to nil, because it frees their memory.
-	buf *writeBuffer
+	buf     *writeBuffer
+	spilled bool
 }
 
 // Baseline returns the present state, without a copy of the writes. The caller must close it before a rollback to an earlier savepoint.
@@ -43,6 +46,8 @@ func (b *baseline) Close() {
 }
 
 func (b *baseline) Changed(key []byte) bool { return b.t.WroteSince(key, b.at.seq) }
+
+func (b *baseline) Spilled() bool { return b.spilled }
 
 func (b *baseline) Enter() (leave func()) {
 	if b.buf == nil {

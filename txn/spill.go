@@ -66,7 +66,7 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	}
 	t.db.metrics.Spills.Add(1)
 	for _, b := range t.baselines {
-		b.buf = nil
+		b.buf, b.spilled = nil, true
 	}
 	t.forgetWritten() // while the buffer still has the writes
 	t.scratch.spillOps = slices.Grow(t.scratch.spillOps[:0], n)[:n]

@@ -47,7 +47,12 @@ func (r *run) setBaseline() (end func()) {
 // changedSinceBind reports whether the transaction has changed a row since the query was bound. As in PostgreSQL, a query that locks
 // rows skips such a row, because it can neither see the new version nor lock the old one.
 func (r *run) changedSinceBind(key []byte) bool {
-	return r.c.Baseline != nil && r.c.Baseline.Changed(key)
+	return r.c.AtBind != nil && r.c.AtBind.Changed(key)
+}
+
+// mayHideWrite reports whether the transaction may have a newer write of a key than the one that the statement reads.
+func (r *run) mayHideWrite(key []byte) bool {
+	return r.baseline != nil && (r.baseline != r.c.AtBind || r.baseline.Spilled() || r.baseline.Changed(key))
 }
 
 // ShowWrites lets the following executions see all writes, until restore is called. A volatile function calls it, because the stable
@@ -57,6 +62,9 @@ func (e *Env) ShowWrites() (restore func()) {
 	e.baseline = nil
 	return func() { e.baseline = outer }
 }
+
+// HidesWrites reports whether the running statement hides writes from its stable functions.
+func (e *Env) HidesWrites() bool { return e.baseline != nil }
 
 func (t baselineTxn) Get(ctx context.Context, key []byte, lock txn.Locking) ([]byte, bool, error) {
 	defer t.baseline.Enter()()

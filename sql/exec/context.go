@@ -86,8 +86,8 @@ type Context struct {
 	Shown Sink
 	// Last says that the caller commits the transaction next. The commit may then check the new keys of the statement.
 	Last bool
-	// Baseline hides the writes that the transaction has made since a query was bound. The plan must not write.
-	Baseline txn.Baseline
+	// AtBind hides the writes that the transaction has made since a query was bound. The plan must not write.
+	AtBind txn.Baseline
 	// Analyze enables statistics for each plan node (EXPLAIN ANALYZE).
 	Analyze bool
 	// Observer is told about the execution of its plan.

@@ -46,7 +46,7 @@ type run struct {
 	// writes collects the effects of the statement's DML nodes.
 	writes writeSet
 	// baseline hides the writes of the statement from its reads, or is nil. The query of a stable function has its caller's.
-	// Other queries have Context.Baseline.
+	// Other queries have Context.AtBind.
 	baseline txn.Baseline
 	// cache has the reads of rehearsals. It is nil before the first one.
 	cache *readCache
@@ -111,6 +111,10 @@ type operator interface {
 func Open(ctx context.Context, p *plan.Physical, c *Context) (*Cursor, error) {
 	if p.Failure != nil {
 		return &Cursor{}, p.Failure
+	}
+	if c.AtBind != nil && c.AtBind.Spilled() && !p.ReadOnly { // changedSinceBind would miss rows
+		return &Cursor{}, sqlstate.Unsupported("a large write between Bind and Execute of a query that locks rows").
+			WithHint("Bind the query after the write.")
 	}
 	cur := spareCursor(&run{c: c, plan: p})
 	if cur == nil {
@@ -199,7 +203,7 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 	active := c.run.c.Active
 	*active = append(*active, c.run.plan)
 	outer := c.run.c.baseline
-	c.run.baseline = c.run.c.Baseline
+	c.run.baseline = c.run.c.AtBind
 	if c.run.c.Stable {
 		c.run.baseline = outer
 	}

@@ -249,6 +249,7 @@ func (b memBaseline) Enter() (leave func()) {
 }
 
 func (memBaseline) Changed([]byte) bool { return false }
+func (memBaseline) Spilled() bool       { return false }
 func (memBaseline) Close()              {}
 
 func (m *memTxn) clone() *memTxn {

@@ -35,8 +35,8 @@ func (r *run) xmin(c *tableCodec, key, value []byte, ts hlc.Timestamp) (uint32, 
 		return rowenc.VersionXID(ts), nil
 	}
 	xid := r.txn().XID()
-	if r.baseline != nil {
-		return xid, nil // the statement may have replaced this value, so it must not be written again
+	if r.mayHideWrite(key) {
+		return xid, nil // to write this value again would undo the newer one
 	}
 	return xid, r.txn().Amend(r.ctx, key, rowenc.AppendStamp(value[:len(value):len(value)], xid))
 }

@@ -50,16 +50,16 @@ func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Si
 
 // OpenOptions has the fields of exec.Context that a portal sets.
 type OpenOptions struct {
-	Shown    exec.Sink
-	Last     bool
-	Baseline txn.Baseline
+	Shown  exec.Sink
+	Last   bool
+	AtBind txn.Baseline
 }
 
 // Open is like Run, but returns a cursor. The caller must close it, and then its memory.
 func (ex *Executor) Open(c *Plan, params []types.Datum, text string, opt OpenOptions) (*exec.Cursor, *exec.Monitor, error) {
 	mem := ex.state.Memory.NewMonitor()
 	x := ex.observed(ex.Context(params, mem), c, text)
-	x.Shown, x.Last, x.Baseline = opt.Shown, opt.Last, opt.Baseline
+	x.Shown, x.Last, x.AtBind = opt.Shown, opt.Last, opt.AtBind
 	cursor, err := exec.Open(ex.state.Ctx, c.Plan, x)
 	if err != nil {
 		mem.Close()
@@ -78,6 +78,9 @@ func (ex *Executor) observed(x *exec.Context, c *Plan, text string) *exec.Contex
 
 // ShowWrites calls exec.Env.ShowWrites.
 func (ex *Executor) ShowWrites() (restore func()) { return ex.env.ShowWrites() }
+
+// HidesWrites calls exec.Env.HidesWrites.
+func (ex *Executor) HidesWrites() bool { return ex.env.HidesWrites() }
 
 // ReleaseNumbers gives back the numbers that triggers have reserved, so that a schema change sees the exact counters of sequences.
 func (ex *Executor) ReleaseNumbers() { ex.sequences.release() }

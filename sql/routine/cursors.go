@@ -60,6 +60,7 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 		Name: name, Text: st.Text, Plan: p, Rows: rows.cursor, Mem: rows.mem,
 		Locks: locks, NoScroll: scroll != nil && !*scroll || scroll == nil && locks, Loop: loop,
 	})
+	x.cursors = append(slices.DeleteFunc(x.cursors, func(c Cursor) bool { return !c.Open() }), c)
 	if !v.value.IsNull() {
 		return c, nil
 	}

@@ -142,6 +142,8 @@ type Cursor interface {
 	// Move executes FETCH or MOVE, and calls emit for each row. A row may contain additional values after its columns.
 	Move(st *ast.Fetch, emit func(types.Row) error) error
 	Open() bool
+	// Outlive is called when the routine that has opened the cursor returns. It does nothing if the cursor is closed.
+	Outlive()
 	// Close fails if the caller is a function of the cursor's own query.
 	Close() error
 }

@@ -61,6 +61,8 @@ type interpreter struct {
 	// simple is the context for expressions that read no table. values are the variables of the current statement.
 	simple *expr.EvalContext
 	values []types.Datum
+	// cursors are those that the routine has opened. Some may be closed.
+	cursors []Cursor
 	// steps counts statements and iterations of loops.
 	steps uint
 	// mem accounts for large values of variables. It is nil until a variable has such a value.
@@ -228,6 +230,9 @@ func (x *interpreter) run() (types.Datum, error) {
 	end, err := x.block(x.Block)
 	if err != nil {
 		return types.Null, x.withContext(err)
+	}
+	for _, c := range x.cursors {
+		c.Outlive()
 	}
 	switch {
 	case x.rows != nil:

@@ -30,7 +30,7 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 	if age <= 0 {
 		t.StepStatement()
 	} else {
-		if s.Txn.Block != BlockNone || !onlyReadsTables(p) { // the snapshot may serve other tables than those of p
+		if s.Txn.Block != BlockNone || !OnlyReadsTables(p) { // the snapshot may serve other tables than those of p
 			validFrom = s.TablesValidFrom()
 		}
 		t.StepStale(max(clock.Now().Add(-age), s.lastWrite, validFrom))
@@ -64,7 +64,7 @@ func (s *State) NoteWrite() { s.lastWrite = s.Node.DB.Now() }
 // stalenessOf returns how stale the snapshot of a statement may be.
 func (s *State) stalenessOf(p *plan.Physical, tables time.Duration) time.Duration {
 	switch {
-	case s.Txn.Block == BlockNone && onlyReadsTables(p):
+	case s.Txn.Block == BlockNone && OnlyReadsTables(p):
 		return max(s.permittedStaleness(), tables)
 	case s.Vars.Staleness.Wanted > 0 && s.staysReadOnly():
 		return s.permittedStaleness()
@@ -88,8 +88,8 @@ func (s *State) staysReadOnly() bool {
 	return s.ReadOnly() && (len(s.Txn.Savepoints) == 0 || s.Txn.Savepoints[0].ReadOnly)
 }
 
-// onlyReadsTables reports whether a statement reads the tables of its plan, and neither reads nor changes anything else.
-func onlyReadsTables(p *plan.Physical) bool {
+// OnlyReadsTables reports whether a statement reads the tables of its plan, and neither reads nor changes anything else.
+func OnlyReadsTables(p *plan.Physical) bool {
 	return p.Kind == plan.KindSelect && len(p.Tables) > 0 && !MayWrite(p) && !p.AsksSession
 }
 

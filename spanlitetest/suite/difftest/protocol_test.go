@@ -24,6 +24,7 @@ const protocolSchema = `
 	create table t(id int primary key, n int, ref int references t deferrable initially deferred);
 	create function total() returns bigint stable language plpgsql as $$ begin return (select sum(id + n) from t); end $$;
 	create function newest_total() returns bigint language plpgsql as $$ begin return total(); end $$;
+	create function adds() returns int language sql as $$ insert into t values (7, 7) returning id $$;
 	create procedure commits(k int) language plpgsql as $$ begin insert into t values (k, 0) on conflict do nothing; commit; end $$`
 
 // protocolReset restores the rows between two sequences.
@@ -81,8 +82,8 @@ func TestCursorStartsPipeline(t *testing.T) {
 	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
 }
 
-// TestStatementsBetweenBindAndExecute shows that a bound query does not see the later writes of its transaction, and takes no locks
-// before its Execute.
+// TestStatementsBetweenBindAndExecute shows that a bound query does not see the later writes of its transaction, and takes no row or
+// advisory locks before its Execute.
 func TestStatementsBetweenBindAndExecute(t *testing.T) {
 	p := newPair(t, "bound")
 	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("bound")), newPeer(t, p.spanlite, shared.spanlite("bound"))
@@ -104,18 +105,17 @@ func TestStatementsBetweenBindAndExecute(t *testing.T) {
 		"update t set n = n + 1 where id in (2, 3)",
 		"delete from t where id = 2",
 		"savepoint s; update t set n = 9; rollback to s",
+		"fetch from adding",
 	}
 	readers := []message{&pgproto3.Execute{Portal: "p"}, &pgproto3.Execute{Portal: "p", MaxRows: 1}, &pgproto3.Query{String: "fetch all from p"}}
 	for _, query := range queries {
 		for _, change := range between {
 			for _, read := range readers {
-				steps := []protocolStep{
-					send(&pgproto3.Query{String: "begin; update t set n = 3 where id = 3"}),
-					send(&pgproto3.Parse{Query: query}, &pgproto3.Bind{DestinationPortal: "p"}, &pgproto3.Sync{}),
-					send(&pgproto3.Query{String: change}),
-					{action: awaitAndLook},
-					send(read),
+				steps := []protocolStep{send(&pgproto3.Query{String: "begin; update t set n = 3 where id = 3"})}
+				if strings.HasPrefix(change, "fetch") {
+					steps = append(steps, send(&pgproto3.Query{String: "declare adding cursor for select adds()"}))
 				}
+				steps = append(steps, bindPortal(query), send(&pgproto3.Query{String: change}), protocolStep{action: awaitAndLook}, send(read))
 				for _, setUp := range []string{"set spanlite.fast_paths = on", "set spanlite.fast_paths = off"} {
 					if d := firstDifference(postgres.play(setUp, steps), spanlite.play(setUp, steps)); d != "" {
 						t.Errorf("%s:\n%s\n%s", setUp, describeSteps(steps), d)
@@ -124,6 +124,52 @@ func TestStatementsBetweenBindAndExecute(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestCommitBetweenBindAndExecute shows that a bound query keeps its snapshot while the transaction runs other statements.
+func TestCommitBetweenBindAndExecute(t *testing.T) {
+	p := newPair(t, "bound_commit")
+	steps := []protocolStep{
+		send(&pgproto3.Query{String: "begin"}), bindPortal("select id, n from t order by id"), send(&pgproto3.Query{String: "select 1"}),
+		{action: interfere}, send(&pgproto3.Execute{Portal: "p"}),
+	}
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("bound_commit")), newPeer(t, p.spanlite, shared.spanlite("bound_commit"))
+	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
+}
+
+// bindPortal binds a query to the portal p.
+func bindPortal(query string) protocolStep {
+	return send(&pgproto3.Parse{Query: query}, &pgproto3.Bind{DestinationPortal: "p"}, &pgproto3.Sync{})
+}
+
+// TestLimitsOfBoundQueries shows that a bound query is right or refused after large writes and schema changes, and that its xmin lasts.
+func TestLimitsOfBoundQueries(t *testing.T) {
+	spanlite := newPeer(t, newPair(t, "bound_limits").spanlite, shared.spanlite("bound_limits"))
+	play := func(query, between, after string) []string {
+		return spanlite.play("", []protocolStep{
+			send(&pgproto3.Query{String: "begin; update t set n = 3 where id = 3"}), bindPortal(query), send(&pgproto3.Query{String: between}),
+			send(&pgproto3.Execute{Portal: "p"}, &pgproto3.Sync{}), send(&pgproto3.Query{String: after}),
+		})
+	}
+	const large = "update t set n = 9; insert into t select generate_series(10, 60000)"
+	require.Contains(t, play("select count(*), sum(n) from t", large, "rollback"), `row ["4" "3"]`)
+	require.Contains(t, play("select id from t for update", large, "rollback"), "ERROR 0A000")
+	require.Contains(t, play("select id from t", "truncate t", "rollback"), "ERROR 55006")
+	require.Contains(t, play("select total()", "create index on t (n)", "rollback"), "ERROR 55006")
+	require.NotContains(t, play("select total()", "select 1; fetch all from p; truncate t", "rollback"), "ERROR 55006")
+	const replace = "alter table t rename to old; create table t as select generate_series(1, 2000) as id"
+	require.Contains(t, play("select count(*) from t", replace, "rollback"), `row ["4"]`)
+	require.Contains(t, play("select id from t for update", replace, "rollback"), "complete SELECT 4")
+	require.Contains(t, spanlite.play("", []protocolStep{ // the transaction has not used t, so the query is planned again
+		send(&pgproto3.Query{String: "begin"}), bindPortal("select id from t for update"), send(&pgproto3.Query{String: replace}),
+		send(&pgproto3.Execute{Portal: "p"}, &pgproto3.Sync{}), send(&pgproto3.Query{String: "rollback"}),
+	}), "ERROR 55006")
+
+	const xmin = "select xmin from t where id = 3"
+	rows := slices.DeleteFunc(play(xmin, "savepoint s", "commit; "+xmin), func(line string) bool { return !strings.HasPrefix(line, "row ") })
+	require.Len(t, rows, 2)
+	require.Equal(t, rows[0], rows[1])
+	require.Contains(t, play(xmin, "update t set n = 8", "commit; select n from t where id = 3"), `row ["8"]`)
 }
 
 // reduce removes all steps that the difference d does not need.
