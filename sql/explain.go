@@ -139,6 +139,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	s.state.SetPath(s.state.Txn.Catalog)
 	begin := time.Now()
 	compile := func(again bool) (*query.Plan, error) {
+		defer s.planner.SkipInPath(filled)()
 		c, err := s.planner.BindWith(st.Statement, args, cursor)
 		if err != nil {
 			return nil, err
@@ -219,7 +220,19 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, text string, args *routin
 	}
 	s.state.EnsureTxn()
 	s.state.SetPath(s.state.Txn.Catalog)
-	find := func() (catalog.ID, error) { return s.state.Catalog().LookupOID(s.state.Ctx, bind.ObjectName(c.Name)) }
+	name := c.Name
+	switch {
+	case name.Schema != "":
+	case c.Persistence == ast.Temporary || s.state.Catalog().Path.CreatesTemporary():
+		name.Schema = "pg_temp"
+	default:
+		schema, err := s.state.Catalog().CreationSchema(s.state.Ctx)
+		if err != nil {
+			return nil, 0, err
+		}
+		name.Schema = schema.Name
+	}
+	find := func() (catalog.ID, error) { return s.state.Catalog().LookupOID(s.state.Ctx, bind.ObjectName(name)) }
 	if id, err := find(); err != nil {
 		return nil, 0, err
 	} else if id != 0 || x.analyze {
@@ -242,7 +255,7 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, text string, args *routin
 	id, err := find()
 	source := *q // only the outermost statement may have a WITH clause that modifies data
 	source.With = nil
-	return &ast.Insert{With: q.With, Table: &ast.TableRef{Name: c.Name}, Source: &source}, id, err
+	return &ast.Insert{With: q.With, Table: &ast.TableRef{Name: name}, Source: &source}, id, err
 }
 
 // explainAnalyze executes the plan and returns what this has cost in the cluster.

@@ -45,7 +45,12 @@ type SearchPath struct {
 	Role ID
 	// TempSchema is the session's schema of temporary tables, or 0. It is searched first unless it is listed.
 	TempSchema ID
+	// Skipped is a relation that unqualified names do not find, or 0.
+	Skipped ID
 }
+
+// CreatesTemporary reports whether new objects with unqualified names are temporary, even if TempSchema does not exist yet.
+func (p SearchPath) CreatesTemporary() bool { return len(p.Schemas) > 0 && p.Schemas[0] == tempAlias }
 
 // lookup finds a name in the transaction's changes, in the snapshot or, if it is in neither, in the key space. If the object is
 // unreadable, the cause of the error is an *Unreadable.
@@ -245,7 +250,7 @@ func (c *Collection) lookupName(ctx context.Context, name Name) (nameTarget, *Vi
 	}
 	for _, sc := range path {
 		t, v, err := c.lookupIn(ctx, sc, name.Name)
-		if err != nil || t.id != 0 || v != nil {
+		if err != nil || t.id != 0 && t.id != c.Path.Skipped || v != nil {
 			return t, v, err
 		}
 	}

@@ -65,6 +65,7 @@ func (ex *Executor) Fill(
 		if t.Materialized() {
 			return ex.planner.bindRefresh(st)
 		}
+		defer ex.planner.SkipInPath(t.ID)()
 		return ex.planner.BindWith(st, args, false)
 	})
 	if err != nil {

@@ -183,6 +183,15 @@ func (pl *Planner) BindWith(st ast.Statement, args routine.Arguments, cursor boo
 	return c, err
 }
 
+// SkipInPath hides a table from unqualified names until restore is called. CREATE TABLE AS plans its query in this way, because the
+// new table must not hide a source with the same name.
+func (pl *Planner) SkipInPath(table catalog.ID) (restore func()) {
+	path := &pl.state.Catalog().Path
+	outer := path.Skipped
+	path.Skipped = table
+	return func() { path.Skipped = outer }
+}
+
 // bindRefresh returns a new plan for a statement that fills a materialized view. The statement names only this view, and runs as its
 // owner. The owner needs no privilege on the view's schema.
 func (pl *Planner) bindRefresh(st ast.Statement) (*Plan, error) {

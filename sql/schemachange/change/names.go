@@ -117,7 +117,7 @@ func (x *Txn) TargetSchema(n ast.ObjectName) (*catalog.Schema, error) {
 	if err := x.CheckDatabase(n); err != nil {
 		return nil, err
 	}
-	if n.Schema == "pg_temp" {
+	if n.Schema == "pg_temp" || n.Schema == "" && x.Catalog.Path.CreatesTemporary() {
 		return x.tempSchema(n)
 	}
 	var sc *catalog.Schema
