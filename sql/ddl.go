@@ -357,9 +357,7 @@ func (d *ddl) RunAlone() bool { return d.state.Txn.RunAlone() }
 // Fill is for change.Session.
 func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st ast.Statement, result *types.Row) error {
 	fill := func() error {
-		outer := d.state.Filling
-		d.state.Filling = t.ID
-		defer func() { d.state.Filling = outer }()
+		defer d.beginFill(t.ID)()
 		n, err := d.executor.Fill(ctx, d.session(), t, st, d.arguments, result)
 		d.filled = &n
 		return err
@@ -368,6 +366,16 @@ func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st ast.Statement, resu
 		return d.Maintain(t.OwnerID(), func() error { return d.With(change.MaintenanceSettings, fill) })
 	}
 	return fill()
+}
+
+// beginFill sets State.Filling until end is called.
+func (d *ddl) beginFill(table catalog.ID) (end func()) {
+	outer := d.state.Filling
+	d.state.Filling = table
+	return func() {
+		d.state.Filling = outer
+		d.routines.Forget() // their plans may have skipped the table in the search path
+	}
 }
 
 // Fire is for change.Session.

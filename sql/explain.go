@@ -97,9 +97,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 		if of.Statement, filled, err = s.explainedQuery(c, p.stmt.Text, &args, x); of.Statement == nil || err != nil {
 			return nil, err
 		}
-		outer := s.state.Filling
-		s.state.Filling = filled
-		defer func() { s.state.Filling = outer }()
+		defer s.ddl.beginFill(filled)()
 		st = &of
 	}
 	d, cursor := st.Statement.(*ast.DeclareCursor)

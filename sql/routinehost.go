@@ -56,7 +56,16 @@ func (h routineSession) Enter(f *catalog.Function, e *exec.TriggerEvent, body fu
 	in.MayEndTransaction = in.MayEndTransaction && f.Procedure && plpgsql && !f.SecurityDefiner && len(f.Settings) == 0
 	in.Stable = f.Volatility != 'v'
 	if !in.Stable {
+		if s.Stable && h.s.executor.HidesWrites() { // the cursors of the calling function must not see the writes
+			if err := h.s.portals.settleCursors(); err != nil {
+				return err
+			}
+		}
 		defer h.s.executor.ShowWrites()()
+	}
+	// PostgreSQL inlines such a function into the query of CREATE TABLE AS, so its names do not find the new table either.
+	if s.Filling != 0 && f.ReturnsSet && in.Stable && !plpgsql && len(f.Settings) == 0 {
+		defer h.s.planner.SkipInPath(s.Filling)()
 	}
 	in.OwnSnapshots, in.OuterSnapshots = in.OwnSnapshots && plpgsql && !in.Stable, false
 	return s.Within(in, f.Settings, body)

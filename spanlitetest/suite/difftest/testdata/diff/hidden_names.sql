@@ -115,3 +115,17 @@ rollback;
 create function first_row() returns int stable language plpgsql as $$
   declare c refcursor; n int; begin open c for with recursive r (i) as (select 1 union all select i + 1 from r) table r; fetch c into n; close c; return n; end $$;
 update t set v = first_row() returning v;
+
+-- It keeps its view while a volatile function runs.
+create function total() returns bigint language plpgsql as 'begin return (select sum(v) from t); end';
+create function total_by_cursor() returns bigint stable language plpgsql as $$
+  declare c refcursor; n bigint; begin open c for select sum(v) from t; n = total(); fetch c into n; close c; return n; end $$;
+update t set v = 50 returning total_by_cursor();
+
+-- The source of a new table can be in a function. Afterwards, the function finds the new table.
+create function ids() returns table (id int) stable language sql as 'select id from t';
+begin;
+create temp table t as select * from ids();
+delete from t where id = 1;
+select * from ids() order by 1;
+rollback;
