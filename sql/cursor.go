@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/session"
@@ -473,7 +474,7 @@ func (p *portal) awaitsExecute() bool { return p.baseline != nil && p.run == nil
 
 // hidesWritesFromFunctions reports whether a query with a baseline calls stable functions, which may read any table through it.
 func (ps *portals) hidesWritesFromFunctions() (found bool) {
-	ps.each(func(p *portal) { found = found || p.awaitsExecute() && p.compiled.Plan.CallsStable })
+	ps.each(func(p *portal) { found = found || p.awaitsExecute() && p.compiled.Plan.Traits.Any(expr.ReadsSnapshot) })
 	return found
 }
 
@@ -484,7 +485,7 @@ func (p *portal) needsBaseline() bool {
 	if c == nil || p.baseline != nil || p.run != nil || p.cursor != nil || p.done || p.failed {
 		return false
 	}
-	return (len(c.Plan.Tables) > 0 || c.Plan.AsksSession) && !c.Call && !c.Plan.Writes() && query.AsOfQuery(p.stmt.AST) == nil
+	return (len(c.Plan.Tables) > 0 || c.Plan.Traits.Any(expr.AsksSession)) && !c.Call && !c.Plan.Writes() && query.AsOfQuery(p.stmt.AST) == nil
 }
 
 // settleCursors reads the remaining rows of cursors, but not those of other portals. It is called before a statement that runs

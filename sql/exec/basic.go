@@ -133,9 +133,8 @@ type projectOp struct {
 	exprs []expr.Expr
 	out   types.Batch
 	own   []*types.Vec
-	// effects is the number of calls with side effects in the expressions (see run.effects). If there are several, the
-	// expressions are evaluated row by row, because a row may depend on the effects of earlier rows.
-	effects int
+	// effects says that the expressions have side effects. rowByRow says that several calls have them.
+	effects, rowByRow bool
 	// rowsMax is the number of rows that the reader still needs. It is set only if there are effects. 0 means no limit.
 	rowsMax int64
 	row     types.Row
@@ -162,8 +161,10 @@ func newProject(r *run, in operator, exprs []expr.Expr) *projectOp {
 	p := &projectOp{r: r, in: in, exprs: exprs, rehearsal: newRehearsal(r, exprs...)}
 	p.out.Cols = make([]*types.Vec, len(exprs))
 	p.own = make([]*types.Vec, len(exprs))
+	if t := expr.TraitsOf(exprs...); t.Any(r.plan.Effects()) {
+		p.effects, p.rowByRow = true, t.Any(expr.OrdersEffects)
+	}
 	for i, e := range exprs {
-		p.effects += r.effects(e)
 		if _, ok := e.(*expr.ColumnRef); !ok {
 			p.own[i] = &types.Vec{}
 			p.grows = p.grows || mayGrow(e)
@@ -272,7 +273,7 @@ func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
 			p.out.Cols[i] = p.own[i]
 		}
 	}
-	if p.effects > 1 {
+	if p.rowByRow {
 		_, err := p.eachRow(b)
 		return &p.out, err
 	}

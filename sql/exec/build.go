@@ -100,7 +100,7 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 		return newSort(r, in[0], n), nil
 	case *plan.PLimit:
 		l := &limitOp{r: r, in: in[0], count: n.Count, offset: n.Offset, ties: n.TieKeys, keepsSkipped: n.KeepsSkipped}
-		if p, ok := in[0].(*projectOp); ok && p.effects > 0 && n.TieKeys == nil {
+		if p, ok := in[0].(*projectOp); ok && p.effects && n.TieKeys == nil {
 			l.project = p
 		}
 		if c, ok := n.Count.(*expr.Const); ok && n.Offset == nil && !c.Value.IsNull() && c.Value.Int() == 1 {

@@ -8,35 +8,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// effects returns the number of function calls in e with side effects: functions that take a sequence number or a lock, write,
-// wait, or read the effects of other calls. An expression with such calls is evaluated only for rows that are returned. If there
-// are several such calls, their order is kept as well.
-func (r *run) effects(e expr.Expr) (n int) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		if f := expr.FunctionOf(e); f != nil && f.Volatility == expr.Volatile && !f.NoSideEffects && !r.readsFixedValue(f) {
-			n++
-		}
-		if q, ok := e.(*expr.Subquery); ok {
-			n += r.effects(q.Test) + r.planEffects(q.Plan.(*plan.Subplan).Phys)
-		}
-		return true
-	})
-	return n
-}
-
-// readsFixedValue reports whether a function reads a sequence value of the session that cannot change during the statement.
-func (r *run) readsFixedValue(f *expr.Function) bool {
-	return f.ReadsSequence && !r.plan.TakesNumbers && !r.plan.CallsMayWrite
-}
-
-func (r *run) planEffects(p plan.PhysNode) (n int) {
-	plan.EachPhysExpr(p, func(e expr.Expr) { n += r.effects(e) })
-	for _, k := range p.Kids() {
-		n += r.planEffects(k)
-	}
-	return n
-}
-
 // eachRowOp filters rows by conditions with side effects. It tests a row only when its reader asks for one. For example, WHERE
 // pg_try_advisory_lock(id) LIMIT 1 takes only one lock.
 type eachRowOp struct {
@@ -88,7 +59,7 @@ func (r *run) newFilter(n *plan.PFilter, in operator) operator {
 	if n.Once {
 		return &onceOp{r: r, in: in, conds: n.Conds}
 	}
-	if slices.ContainsFunc(n.Conds, func(e expr.Expr) bool { return r.effects(e) > 0 }) {
+	if slices.ContainsFunc(n.Conds, r.plan.Effects().In) {
 		return &eachRowOp{r: r, in: in, conds: n.Conds, stats: r.stat(n)}
 	}
 	return &filterOp{r: r, in: in, n: n, stats: r.stat(n), rescans: rescans{mayFail: true}, rehearsals: conditionRehearsals(r, n.Conds)}
@@ -97,11 +68,11 @@ func (r *run) newFilter(n *plan.PFilter, in operator) operator {
 // buildScan creates the operators of a scan. Conditions with side effects are tested above the scan, after all others.
 func (r *run) buildScan(n *plan.PTableScan) operator {
 	var late []expr.Expr
-	if n.Lock == nil && slices.ContainsFunc(n.Filter, func(e expr.Expr) bool { return r.effects(e) > 0 }) {
+	if n.Lock == nil && slices.ContainsFunc(n.Filter, r.plan.Effects().In) {
 		early := *n
 		early.Filter, early.Unread = nil, nil
 		for _, e := range n.Filter {
-			if r.effects(e) > 0 {
+			if expr.Has(e, r.plan.Effects()) {
 				late = append(late, e)
 			} else {
 				early.Filter = append(early.Filter, e)
@@ -128,11 +99,11 @@ func lastEffects(op operator, n plan.PhysNode) (last *projectOp, in operator, fr
 	in, from = op, n
 	for {
 		p, ok := op.(*projectOp)
-		if !ok || slices.ContainsFunc(p.exprs, readsTables) {
+		if !ok || slices.ContainsFunc(p.exprs, expr.ReadsTables.In) {
 			return last, in, from
 		}
 		op, n = p.in, n.(*plan.PProject).Input
-		if p.effects > 0 {
+		if p.effects {
 			last, in, from = p, op, n
 		}
 	}

@@ -2,10 +2,10 @@ package exec
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -22,17 +22,7 @@ func isDataError(err error) bool { return strings.HasPrefix(string(sqlstate.Code
 
 // mayEvaluateAgain reports whether a second evaluation of expressions would repeat their error, and have no other effect.
 func mayEvaluateAgain(cause error, exprs ...expr.Expr) bool {
-	may := isDataError(cause)
-	for _, e := range exprs {
-		expr.Walk(e, func(e expr.Expr) bool {
-			f := expr.FunctionOf(e)
-			if plan.Is[*expr.Subquery](e) || f != nil && (f.Routine != nil || f.Volatility == expr.Volatile && !f.NoSideEffects) {
-				may = false
-			}
-			return may
-		})
-	}
-	return may
+	return isDataError(cause) && !slices.ContainsFunc(exprs, (expr.RunsSubquery|expr.CallsUserCode|expr.HasEffects|expr.ReadsSequence).In)
 }
 
 // filterBeforeError is called after a condition has failed for b. It selects the rows before the first failing one that satisfy the
@@ -59,7 +49,7 @@ func filterBeforeError(ec *expr.EvalContext, cond expr.Expr, b *types.Batch, cau
 
 // rowsBeforeError is called after the expressions have failed for b. It returns the rows before the first failing one, if it can.
 func (p *projectOp) rowsBeforeError(b *types.Batch, cause error) (*types.Batch, error) {
-	if p.effects > 0 || b.Len() < 2 || !mayEvaluateAgain(cause, p.exprs...) {
+	if p.effects || b.Len() < 2 || !mayEvaluateAgain(cause, p.exprs...) {
 		return nil, cause
 	}
 	n, err := p.eachRow(b)

@@ -29,18 +29,10 @@ func newReturning(r *run, exprs []expr.Expr, ts []*types.T) *returning {
 	if exprs == nil {
 		return nil
 	}
-	if slices.ContainsFunc(exprs, readsTables) {
+	if slices.ContainsFunc(exprs, expr.ReadsTables.In) {
 		r.writes.hide = true // RETURNING must not see the writes of the statement
 	}
 	return &returning{r: r, store: newPagedStore(r, ts)}
-}
-
-// readsTables reports whether an expression reads tables as of the statement's snapshot.
-func readsTables(e expr.Expr) bool {
-	return plan.Contains(e, func(e expr.Expr) bool {
-		f := expr.FunctionOf(e)
-		return plan.Is[*expr.Subquery](e) || f != nil && f.ReadsSnapshot()
-	})
 }
 
 // add evaluates exprs, the RETURNING list for the row's table. Their input is the table row followed by the rest of the input
@@ -136,11 +128,8 @@ func (o *insertOp) triggeredEarly() bool {
 
 // mayBatch reports whether a statement with ON CONFLICT or triggers may prepare several rows before it writes the first.
 func (o *insertOp) mayBatch() bool {
-	ok := (o.n.Conflict != nil || o.triggered() && o.n.ViewChecks == nil) && o.r.c.Batches && !o.r.plan.CallsVolatile
-	if ok {
-		plan.EachPhysExpr(o.n, func(e expr.Expr) { ok = ok && o.r.effects(e) == 0 })
-	}
-	return ok
+	ok := (o.n.Conflict != nil || o.triggered() && o.n.ViewChecks == nil) && o.r.c.Batches && !o.r.plan.Traits.Any(expr.MayWrite)
+	return ok && !plan.OwnPhysTraits(o.n).Any(o.r.plan.Effects())
 }
 
 func (o *insertOp) execute() error {

@@ -95,19 +95,10 @@ func newLookupJoin(r *run, n *plan.PLookupJoin, left operator) *lookupJoinOp {
 // be tested before it is stored. Their column numbers are those of the right row.
 func splitOn(conds []expr.Expr, left int) (on, rightOnly []expr.Expr) {
 	for _, e := range conds {
-		alone := true
-		expr.Walk(e, func(e expr.Expr) bool {
-			switch e := e.(type) {
-			case *expr.ColumnRef:
-				alone = alone && e.Ordinal >= left
-			case *expr.Subquery:
-				alone = false
-			}
-			f := expr.FunctionOf(e)
-			alone = alone && (f == nil || f.Volatility != expr.Volatile)
-			return alone
-		})
-		if !alone {
+		if expr.Has(e, expr.Immovable) || plan.Contains(e, func(e expr.Expr) bool {
+			c, ok := e.(*expr.ColumnRef)
+			return ok && c.Ordinal < left
+		}) {
 			on = append(on, e)
 			continue
 		}

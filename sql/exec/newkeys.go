@@ -36,11 +36,8 @@ const intentCheckRows = 16384
 // mayClaim reports whether an INSERT may use checkByClaim. The statement then goes on after a duplicate before it fails. So computing a
 // row must have no effects that survive the failure. COPY cannot claim keys, because its error names the line of the duplicate.
 func (r *run) mayClaim(n *plan.PInsert) bool {
-	ok := r.c.LateChecks && r.c.Load == nil && n.Conflict == nil && n.ViewChecks == nil && !r.writes.hide && !r.plan.CallsVolatile
-	if ok {
-		plan.EachPhysExpr(n, func(e expr.Expr) { ok = ok && r.effects(e) == 0 })
-	}
-	return ok
+	ok := r.c.LateChecks && r.c.Load == nil && n.Conflict == nil && n.ViewChecks == nil && !r.writes.hide && !r.plan.Traits.Any(expr.MayWrite)
+	return ok && !plan.OwnPhysTraits(n).Any(r.plan.Effects())
 }
 
 // maybeCheckByIntent is called before each chunk. The plan must have no other writes, because they could depend on a row that turns out
@@ -134,7 +131,7 @@ func mayLeaveClaims(r *run) bool {
 			return false
 		}
 		from := n.From[n.Table.MustOrdinal(c.Num)]
-		return from >= 0 && isVolatile(values.Rows[0][from])
+		return from >= 0 && expr.Has(values.Rows[0][from], expr.Immovable)
 	}
 	for x := range n.Table.AllIndexes {
 		if x.Unique && !(x == &n.Table.Primary && n.Table.HasRowID()) && !slices.ContainsFunc(x.Columns, generated) {

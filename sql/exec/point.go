@@ -170,7 +170,7 @@ func (pt *Point) setLocked(in plan.PhysNode) bool {
 // must not be volatile.
 func (pt *Point) setLockedScan(in plan.PhysNode, l *plan.PLockRows) bool {
 	s, ok := in.(*plan.PTableScan)
-	if !ok || len(l.Targets) > 1 || l.Targets[0].Strength == kv.LockKeyShare || slices.ContainsFunc(s.Filter, isVolatile) || !pt.setScan(s) {
+	if !ok || len(l.Targets) > 1 || l.Targets[0].Strength == kv.LockKeyShare || slices.ContainsFunc(s.Filter, expr.Immovable.In) || !pt.setScan(s) {
 		return false
 	}
 	pt.lock = lockingRead(&l.Targets[0].RowLock)
@@ -181,7 +181,7 @@ func (pt *Point) setTable(w *plan.TableWrite) bool {
 	if len(w.Table.Triggers) > 0 || w.Table.Partitioned() {
 		return false
 	}
-	if slices.ContainsFunc(w.Returning, readsTables) {
+	if slices.ContainsFunc(w.Returning, expr.ReadsTables.In) {
 		return false // subqueries in RETURNING must not see the write
 	}
 	if w.Versions.Used() {
@@ -215,7 +215,7 @@ func (pt *Point) setInsert(n *plan.PInsert) bool {
 	for ord, c := range n.From {
 		if c >= 0 {
 			pt.values[ord] = v.Rows[0][c]
-			if expr.VolatilityOf(pt.values[ord]) == expr.Volatile {
+			if expr.Has(pt.values[ord], expr.Immovable) {
 				pt.order = append(pt.order, ord)
 			} else {
 				pt.order = slices.Insert(pt.order, early, ord)
@@ -230,7 +230,7 @@ func (pt *Point) setInsert(n *plan.PInsert) bool {
 // over only with a savepoint. The checks of foreign keys do not count, because they read the newest rows.
 func (pt *Point) ReadsAfterWrite() bool {
 	w := pt.write
-	return pt.plan.CallsMayWrite || w != nil && (pt.plan.CallsStable || pt.delete != nil && len(w.Table.Inbound)+len(w.Above) > 0 ||
+	return pt.plan.CallsMayWrite || w != nil && (pt.plan.Traits.Any(expr.ReadsSnapshot) || pt.delete != nil && len(w.Table.Inbound)+len(w.Above) > 0 ||
 		len(w.Exclusions) > 0)
 }
 
@@ -445,8 +445,6 @@ func (pt *Point) input(st *PointState) (bool, error) {
 	}
 	return allTrue(st.run.ec, pt.scan.Filter, st.in)
 }
-
-func isVolatile(e expr.Expr) bool { return expr.VolatilityOf(e) == expr.Volatile }
 
 // lockRow locks and decodes the row to change. It returns false if there is none, or if it does not satisfy the conditions. As in
 // PostgreSQL, such a row is neither locked nor waited for.

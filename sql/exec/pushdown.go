@@ -98,7 +98,7 @@ func (r *run) bindOne(e expr.Expr) expr.Expr {
 	case *expr.Const, *expr.ColumnRef, *expr.CaseOperand:
 		return e
 	}
-	if fixed(e) {
+	if !expr.Has(e, expr.PerRow|expr.ReadsCaseOperand) {
 		if d, err := e.Eval(r.ec, nil); err == nil {
 			return expr.NewConst(e.Type(), d)
 		}
@@ -109,11 +109,6 @@ func (r *run) bindOne(e expr.Expr) expr.Expr {
 		return e
 	}
 	return e.WithChildren(r.bind(kids))
-}
-
-// fixed reports whether an expression depends neither on the row nor on the operand of an enclosing CASE.
-func fixed(e expr.Expr) bool {
-	return expr.IsRowIndependent(e) && !plan.Contains(e, plan.Is[*expr.CaseOperand])
 }
 
 // mergeable reports whether the partial states of all aggregates of a node can be merged.

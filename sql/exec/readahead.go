@@ -3,6 +3,7 @@ package exec
 import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
 )
@@ -38,7 +39,7 @@ func (r *run) awaitPage() {
 // onlyReads reports whether the statement neither writes nor uses the session.
 func (r *run) onlyReads() bool {
 	p := r.plan
-	return p.Kind == plan.KindSelect && p.ReadOnly && !p.CallsMayWrite && !p.AsksSession
+	return p.Kind == plan.KindSelect && p.ReadOnly && !p.CallsMayWrite && !p.Traits.Any(expr.AsksSession)
 }
 
 // resume returns the key at which a scan in key order continues after the page.

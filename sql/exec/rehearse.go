@@ -105,7 +105,7 @@ func (h *rehearsal) permits(n plan.PhysNode) bool {
 	case *plan.PLookupJoin:
 		h.addTable(n.Table)
 	case *plan.PAggregate:
-		ok = !slices.ContainsFunc(n.Aggs, func(a plan.AggCall) bool { return !builtIn(a.Call.Fn) })
+		ok = !slices.ContainsFunc(n.Aggs, func(a plan.AggCall) bool { return a.Call.OwnTraits().Any(forbidsRehearsal) })
 	case *plan.PSort:
 		ok = !n.Nearest
 	case *plan.PValues, *plan.PFilter, *plan.PProject, *plan.PLimit, *plan.PDistinct, *plan.PMemoize, *plan.PAppend,
@@ -117,22 +117,13 @@ func (h *rehearsal) permits(n plan.PhysNode) bool {
 	return ok && !slices.ContainsFunc(n.Kids(), func(k plan.PhysNode) bool { return !h.permits(k) })
 }
 
+const forbidsRehearsal = expr.CallsUserCode | expr.ChecksDomain | expr.CallsVolatile
+
 func (h *rehearsal) permitsExpr(e expr.Expr) bool {
 	return !plan.Contains(e, func(e expr.Expr) bool {
-		switch e := e.(type) {
-		case *expr.Subquery:
-			return !h.permits(e.Plan.(*plan.Subplan).Phys)
-		case *expr.Cast:
-			return e.T.IsDomain() || e.T.Elem != nil && e.T.Elem.IsDomain()
-		}
-		f := expr.FunctionOf(e)
-		return f != nil && !builtIn(f)
+		q, ok := e.(*expr.Subquery)
+		return e.OwnTraits().Any(forbidsRehearsal) || ok && !h.permits(q.Plan.(*plan.Subplan).Phys)
 	})
-}
-
-// builtIn reports whether a function has no effects, and runs neither queries nor user-defined code.
-func builtIn(f *expr.Function) bool {
-	return f.Routine == nil && !f.RunsQueries && f.Volatility != expr.Volatile
 }
 
 func (h *rehearsal) addTable(t *catalog.Table) {

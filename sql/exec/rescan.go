@@ -77,8 +77,9 @@ func (s *rescans) store(r *run, n plan.PhysNode) error {
 	input, conds := unfiltered(n)
 	x := &storedInput{r: r, conds: conds}
 	x.findKeys()
-	if len(x.keys) == 0 || r.plan.CallsMayWrite || !plan.Repeatable(input) || readsOuterRows(input) ||
-		r.plan.AsksSession && callsStable(input) {
+	// The result of a stable function can change if the statement calls set_config.
+	forbidden := expr.Unrepeatable | expr.ReadsOuterRow | expr.RerunsSubquery | expr.CallsStable.If(r.plan.Traits.Any(expr.AsksSession))
+	if len(x.keys) == 0 || r.plan.CallsMayWrite || plan.PhysTraits(input).Any(forbidden) {
 		return nil
 	}
 	ts := n.Phys().Types()
@@ -154,60 +155,16 @@ func (x *storedInput) findKeys() {
 			continue
 		}
 		for i, key := range c.Args {
-			if other := c.Args[1-i]; dependence(key) == onRow && dependence(other) == onOuterRows {
+			if other := c.Args[1-i]; expr.TraitsOf(key)&keyTraits == expr.ReadsRow && expr.TraitsOf(other)&keyTraits == expr.ReadsOuterRow {
 				x.keys, x.outer = append(x.keys, key), append(x.outer, other)
 			}
 		}
 	}
 }
 
-// The results of dependence.
-const (
-	onRow = 1 << iota
-	onOuterRows
-	// onMore marks an expression that must not be evaluated in advance. For example, a user-defined function could reveal a row that
-	// an earlier condition hides.
-	onMore
-)
-
-// dependence returns what the value of an expression depends on, besides parameters.
-func dependence(e expr.Expr) (on int) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		switch e := e.(type) {
-		case *expr.ColumnRef:
-			on |= onRow
-		case *expr.OuterRef:
-			on |= onOuterRows
-		case *expr.Subquery:
-			on |= onMore
-		case *expr.Cast:
-			if e.T.IsDomain() {
-				on |= onMore
-			}
-		}
-		if f := expr.FunctionOf(e); f != nil && (f.Routine != nil || f.Volatility != expr.Immutable) {
-			on |= onMore
-		}
-		return true
-	})
-	return on
-}
-
-// readsOuterRows reports whether a plan may depend on the rows of an enclosing query.
-func readsOuterRows(n plan.PhysNode) bool {
-	return plan.TreeContains(n, func(e expr.Expr) bool {
-		q, isQuery := e.(*expr.Subquery)
-		return plan.Is[*expr.OuterRef](e) || isQuery && q.Correlated
-	})
-}
-
-// callsStable reports whether a plan calls a stable function. Its result can change if the statement calls set_config.
-func callsStable(n plan.PhysNode) bool {
-	return plan.TreeContains(n, func(e expr.Expr) bool {
-		f := expr.FunctionOf(e)
-		return f != nil && f.Volatility == expr.Stable
-	})
-}
+// keyTraits decide whether an expression can be a key. It must read only one side, and permit an evaluation in advance. For example, a
+// user-defined function could reveal a row that an earlier condition hides.
+const keyTraits = expr.ReadsRow | expr.ReadsOuterRow | expr.Mutable | expr.CallsUserCode | expr.ChecksDomain
 
 // open begins a run for the current outer rows. It returns false if their keys cannot be computed. The conditions then report the
 // error, if a row gets that far.

@@ -80,7 +80,7 @@ func comparedValues(sq *expr.Subquery) (leftKeys, rightKeys []expr.Expr) {
 	}
 	for _, t := range tests {
 		c, ok := t.(*expr.Call)
-		if !ok || c.Op == nil || c.Op.Compare != op || c.Args[0].Type().Family != c.Args[1].Type().Family || expr.VolatilityOf(c) == expr.Volatile {
+		if !ok || c.Op == nil || c.Op.Compare != op || c.Args[0].Type().Family != c.Args[1].Type().Family || expr.Has(c, expr.Immovable) {
 			return nil, nil
 		}
 		for _, arg := range c.Args {

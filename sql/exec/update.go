@@ -322,12 +322,12 @@ func (o *updateOp) execute() error {
 
 // readsAfterWrites reports whether new values or the checks of views may read the table that the statement writes.
 func (r *run) readsAfterWrites(set []plan.Computed, views []plan.Check) bool {
-	return r.mayReread() && (slices.ContainsFunc(set, func(s plan.Computed) bool { return s.Shared != nil || readsTables(s.Expr) }) ||
-		slices.ContainsFunc(views, func(k plan.Check) bool { return readsTables(k.Expr) }))
+	return r.mayReread() && (slices.ContainsFunc(set, func(s plan.Computed) bool { return s.Shared != nil || expr.Has(s.Expr, expr.ReadsTables) }) ||
+		slices.ContainsFunc(views, func(k plan.Check) bool { return expr.Has(k.Expr, expr.ReadsTables) }))
 }
 
 // mayReread reports whether stable functions or subqueries may read what the statement writes.
-func (r *run) mayReread() bool { return r.plan.CallsStable || r.plan.RereadsWritten }
+func (r *run) mayReread() bool { return r.plan.Traits.Any(expr.ReadsSnapshot) || r.plan.RereadsWritten }
 
 // place returns the partition to which an updated row belongs, and the row with the columns of that partition. The row is nil if
 // a trigger prevents the move.

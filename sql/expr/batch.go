@@ -257,7 +257,7 @@ func (e *Call) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error
 	for i, a := range e.Args {
 		v, own, err := evalArg(ec, a, in)
 		if err != nil {
-			if in.Len() > 1 && sqlstate.CodeOf(err) == sqlstate.OutOfMemory && repeatable(e) {
+			if in.Len() > 1 && sqlstate.CodeOf(err) == sqlstate.OutOfMemory && !Has(e, Immovable) {
 				// Memory may suffice for the arguments of one row but not for those of a batch.
 				return eachRow(ec, e, in, out)
 			}
@@ -294,18 +294,6 @@ func (e *Call) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error
 		return err
 	}
 	return ec.Meter.KeepVec(out, in.N)
-}
-
-// repeatable reports whether e may be evaluated twice.
-func repeatable(e Expr) bool {
-	ok := true
-	Walk(e, func(e Expr) bool {
-		_, isQuery := e.(*Subquery)
-		f := FunctionOf(e)
-		ok = ok && !isQuery && (f == nil || f.Volatility != Volatile)
-		return ok
-	})
-	return ok
 }
 
 func (e *Call) each1(ec *EvalContext, a *types.Vec, in *types.Batch, out *types.Vec) error {

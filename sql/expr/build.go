@@ -231,18 +231,9 @@ func (r *Registry) Compare(s *types.Settings, op string, left, right Expr) (Expr
 	return out, nil
 }
 
-// mustNotRepeat reports whether an operand of a comparison may have another value each time, and compareOnce supports the comparison.
-func mustNotRepeat(c *Call) (volatile bool) {
-	if c.Op == nil || c.Op.Compare == CmpNone || c.Args[0].Type().Family != c.Args[1].Type().Family {
-		return false
-	}
-	Walk(c, func(e Expr) bool {
-		q, isQuery := e.(*Subquery)
-		f := FunctionOf(e)
-		volatile = volatile || isQuery && q.Correlated || f != nil && f.Volatility == Volatile
-		return !volatile
-	})
-	return volatile
+// mustNotRepeat reports whether an operand of a comparison may vary or runs a query, and compareOnce supports the comparison.
+func mustNotRepeat(c *Call) bool {
+	return c.Op != nil && c.Op.Compare != CmpNone && c.Args[0].Type().Family == c.Args[1].Type().Family && Has(c, Varies|RerunsSubquery)
 }
 
 // compareOnce returns "a < b OR (a = b AND tied)" in a form that evaluates a and b once. less is a < b or a > b.
@@ -389,7 +380,7 @@ func (r *Registry) inList(s *types.Settings, arg Expr, t *types.T, list []Expr, 
 		if err != nil {
 			return nil, err
 		}
-		if !ok || !IsConstant(c) {
+		if !ok || Has(c, PerExecution) {
 			return nil, nil
 		}
 		d, err := c.Eval(ec, nil)

@@ -75,7 +75,7 @@ func Coerce(s *types.Settings, e Expr, to *types.T, context types.CastContext) (
 
 // coerceToDomain converts e to the base type of the domain and adds a check of the result. NULL is checked as well.
 func coerceToDomain(s *types.Settings, e Expr, to *types.T, context types.CastContext) (Expr, bool, error) {
-	if p, ok := e.(*Param); ok && p.Type().OID == types.OIDUnknown {
+	if p, ok := e.(*Param); ok && !p.Literal && p.Type().OID == types.OIDUnknown {
 		p.Types.set(p.N, to)
 		return p, true, nil // the value is checked when the parameter is bound
 	}
@@ -102,36 +102,19 @@ func coerceUnknown(s *types.Settings, e Expr, to *types.T, context types.CastCon
 		if e.Value.IsNull() {
 			return &Const{T: to}, true, nil
 		}
-		inputT := to.WithTypmod(-1)
-		if to.OID == types.OIDInterval {
-			inputT = to // in interval '5' hour, the type modifier gives the number its unit
+		d, readClock, err := types.ParseLiteral(inputType(to), string(e.Value.Bytes()), s)
+		if sqlstate.CodeOf(err) == sqlstate.NoActiveSQLTransaction {
+			break // the check of a domain in the value calls a function, which must wait for the execution
 		}
-		mutable := isMutableInput(to, e.Value.Str())
-		var d types.Datum
-		if !mutable || e.Converted != nil {
-			var err error
-			d, err = types.ParseText(inputT, string(e.Value.Bytes()), s)
-			if sqlstate.CodeOf(err) == sqlstate.NoActiveSQLTransaction {
-				break // the check of a domain in the value calls a function, which must wait for the execution
-			}
-			if err != nil {
-				return nil, false, literalError(err, e)
-			}
+		if err != nil {
+			return nil, false, literalError(err, e)
 		}
 		if e.Converted != nil {
-			*e.Converted = Const{T: inputT, Value: d}
-		}
-		if mutable {
-			// The meaning of inputs such as 'now' depends on the time of execution. Only report malformed input here.
-			if to.Category == types.CatDateTime {
-				if _, err := types.ParseText(to, string(e.Value.Bytes()), s); err != nil {
-					return nil, false, literalError(err, e)
-				}
-			}
-			break
+			*e.Converted = Const{T: inputType(to), Value: d}
+		} else if readClock {
+			break // each execution reads the text again; other settings are in the key of a cached plan
 		}
 		if to.Typmod != -1 {
-			var err error
 			d, err = s.CoerceTypmod(d, to, context == types.CastExplicit)
 			if code := sqlstate.CodeOf(err); err != nil && (code == sqlstate.OutOfMemory || code == sqlstate.QueryCanceled) {
 				return nil, false, err
@@ -141,6 +124,9 @@ func coerceUnknown(s *types.Settings, e Expr, to *types.T, context types.CastCon
 		}
 		return &Const{T: to, Value: d}, true, nil
 	case *Param:
+		if e.Literal {
+			return coerceLiteralParam(s, e, to, context)
+		}
 		e.Types.set(e.N, to)
 		if to.Typmod == -1 {
 			return e, true, nil
@@ -170,20 +156,26 @@ func literalError(err error, c *Const) error {
 	return &at
 }
 
-// isMutableInput reports whether the meaning of the literal depends on when it is read.
-func isMutableInput(t *types.T, text string) bool {
-	switch t.OID {
-	case types.OIDDate, types.OIDTime, types.OIDTimeTZ, types.OIDTimestamp, types.OIDTimestampTZ:
-		text = strings.ToLower(text)
-		for _, w := range []string{"now", "today", "tomorrow", "yesterday"} {
-			if strings.Contains(text, w) {
-				return true
-			}
-		}
-		// The meaning of a timestamp without a zone depends on the session's time zone. This is no problem, because a plan
-		// belongs to one session or has the settings in its cache key.
+// inputType returns the type whose input function reads a literal for the type t.
+func inputType(t *types.T) *types.T {
+	if t.OID == types.OIDInterval {
+		return t // in interval '5' hour, the type modifier gives the number its unit
 	}
-	return false
+	return t.WithTypmod(-1)
+}
+
+// coerceLiteralParam records the type with which the session must read the literal behind p. A literal can be read as several types, as
+// in '1' IN (number, name), but a parameter has one value. Such a statement must keep its literals.
+func coerceLiteralParam(s *types.Settings, p *Param, to *types.T, context types.CastContext) (Expr, bool, error) {
+	input := to // the input function applies the modifier as an assignment does
+	if context == types.CastExplicit || to.Elem != nil {
+		input = inputType(to)
+	}
+	if before := p.Types.Types[p.N-1]; before != nil && !before.Identical(input) {
+		return nil, false, sqlstate.New(sqlstate.DatatypeMismatch, "inconsistent types deduced for parameter $%d", p.N)
+	}
+	p.Types.Types[p.N-1] = input
+	return Coerce(s, &Param{N: p.N, Types: p.Types}, to, context)
 }
 
 func coerceRow(s *types.Settings, row *RowExpr, to *types.T, context types.CastContext) (Expr, error) {

@@ -17,6 +17,18 @@
 // A tree is immutable after binding. Sessions share prepared plans, so a node holds no state of an execution. Scratch memory,
 // parameters, outer rows and subquery results are in the EvalContext, which belongs to one goroutine.
 //
+// # Traits
+//
+// One analysis says what may be done with an expression. Each node reports its own Traits, and TraitsOf combines those of a tree and
+// of its subqueries. A rule of the optimizer or a shortcut of the executor names the traits that forbid it:
+//
+//	if expr.Has(cond, expr.Varies|expr.MayFail) { ... }
+//
+// # Adding a kind of expression
+//
+// Write a type with the methods of Expr, as Deferred does in deferred.go. There is no list of kinds. The remaining type switches find
+// optimizations, and their default is safe: an unknown node is not sent to other nodes, uses no index, and is not leakproof.
+//
 // # Batches
 //
 // A Function may have a Batch kernel, which processes whole vectors. Other functions are called for each row. Values of

@@ -1,6 +1,8 @@
 package expr
 
 import (
+	"strings"
+
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -17,6 +19,12 @@ type Expr interface {
 	Children() []Expr
 	// WithChildren returns a copy of the node with other subexpressions, which are in the order of Children.
 	WithChildren(children []Expr) Expr
+	// OwnTraits returns the traits of the node without those of its children. TraitsOf and Has look at the whole tree.
+	OwnTraits() Traits
+	// WriteOwnKey writes the kind of the node, and all that distinguishes it from another one with the same children. See Key.
+	WriteOwnKey(b *strings.Builder)
+	// Format returns the text for EXPLAIN.
+	Format(p Printer) string
 }
 
 // Const is a literal.
@@ -27,7 +35,8 @@ type Const struct {
 	// and errors of the input function refer to it.
 	Pos int
 	// If Converted is not nil and Coerce converts this literal from the unknown type, Coerce also stores the new constant in
-	// *Converted. The type modifier has not been applied to this constant.
+	// *Converted. The type modifier has not been applied to this constant. A definition keeps it, even if it is a time
+	// such as 'now'.
 	Converted *Const
 	// madeBy is the operation that Fold has replaced by this value, if the value is large.
 	madeBy Expr
@@ -63,7 +72,12 @@ type ParamTypes struct {
 type Param struct {
 	N     int // from 1
 	Types *ParamTypes
+	// Literal says that the parameter stands for a quoted literal. As with the literal, each use needs its own conversion.
+	Literal bool
 }
+
+// QuotedLiteral is the declared type of a parameter that stands for a quoted literal.
+var QuotedLiteral = func() *types.T { t := *types.Unknown; return &t }()
 
 // Call is a call of a function or operator with a resolved implementation.
 type Call struct {
@@ -243,10 +257,16 @@ const (
 	SubRow                        // the only row, as a record
 )
 
+// Plan is the query of a Subquery. Package plan implements it.
+type Plan interface {
+	// Traits returns the traits of all that the query evaluates.
+	Traits() Traits
+}
+
 // Subquery is a query inside an expression. The planner sets Plan, and the executor runs it through EvalContext.Subqueries.
 type Subquery struct {
 	Kind SubqueryKind
-	Plan any
+	Plan Plan
 	T    *types.T
 	// Left has the values that SubAny and SubAll compare. Test is evaluated on a row that consists of these values and the
 	// columns of the subquery.

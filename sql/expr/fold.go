@@ -94,22 +94,18 @@ func literalBytes(e Expr) (n int64) {
 // foldable reports whether e is an immutable operation on constants, so that it can be evaluated once.
 func foldable(e Expr) bool {
 	switch e := e.(type) {
-	case *Const, *BoolOp, *ColumnRef, *OuterRef, *Param, *CaseOperand, *Subquery, *RowExpr, *Deferred:
+	case *Const, *BoolOp, *RowExpr, *Deferred: // their users look at their form
 		return false
 	case *Call:
-		if e.large || e.Fn.Kind != ScalarFunction || e.Fn.Volatility != Immutable {
-			return false
-		}
-	case *ScalarArray, *IsDistinct, *NullIf:
-		if FunctionOf(e).Volatility != Immutable {
+		if e.large {
 			return false
 		}
 	case *Cast:
-		if e.large || castIsStable(e.Arg.Type(), e.T) && e.fn != nil {
+		if e.large {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(e.Children(), func(c Expr) bool {
+	return !e.OwnTraits().Any(PerExecution|ReadsCaseOperand|NotScalar) && !slices.ContainsFunc(e.Children(), func(c Expr) bool {
 		_, ok := c.(*Const)
 		return !ok
 	})
@@ -138,7 +134,7 @@ func foldCase(ec *EvalContext, e *Case) Expr {
 	kept, otherwise, decided := make([]When, 0, len(e.Whens)), e.Else, false
 	for _, w := range e.Whens {
 		chosen, constant := w.Cond.(*Const)
-		if !constant && e.Operand != nil && IsConstant(w.Cond) {
+		if !constant && e.Operand != nil && !Has(w.Cond, PerExecution) {
 			test := &Case{Operand: e.Operand, Whens: []When{{Cond: w.Cond, Result: &Const{T: types.Bool, Value: types.NewBool(true)}}}, T: types.Bool}
 			if d, err := test.Eval(ec, nil); err == nil {
 				chosen, constant = &Const{T: types.Bool, Value: d}, true

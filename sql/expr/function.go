@@ -60,6 +60,8 @@ type Function struct {
 	Volatility Volatility
 	// NoSideEffects marks a volatile function that changes nothing, such as random.
 	NoSideEffects bool
+	// Calls says how the functions of a user-defined aggregate use tables and sequences.
+	Calls Traits
 	// Cost is the time of a call in units of a simple operator, as in pg_proc.procost. It is 0 if the planner may ignore it.
 	Cost float64
 	Properties
@@ -81,11 +83,6 @@ type Function struct {
 	MovingAgg func(c *Call) AggState
 	// Window returns the evaluator of a window function.
 	Window func(c *Call) WindowEval
-}
-
-// ReadsSnapshot reports whether the function runs queries that must not see the writes of the calling statement.
-func (f *Function) ReadsSnapshot() bool {
-	return f.Volatility == Stable && (f.Routine != nil || f.RunsQueries)
 }
 
 // BatchFn computes out[i] for each selected row i. The selected rows are sel, or 0..n-1 if sel is nil. out has the result type

@@ -17,7 +17,7 @@ func (e *OuterRef) Type() *types.T { return e.T }
 
 // Type returns the type of the parameter if it is already known, and types.Unknown otherwise.
 func (e *Param) Type() *types.T {
-	if i := e.N - 1; i < len(e.Types.Types) && e.Types.Types[i] != nil {
+	if i := e.N - 1; !e.Literal && i < len(e.Types.Types) && e.Types.Types[i] != nil {
 		return e.Types.Types[i]
 	}
 	return types.Unknown
@@ -325,26 +325,6 @@ func Transform(e Expr, fn func(Expr) Expr) Expr {
 	return fn(e)
 }
 
-// VolatilityOf returns the highest volatility of the functions in e.
-func VolatilityOf(e Expr) Volatility {
-	v := Immutable
-	Walk(e, func(e Expr) bool {
-		if f := FunctionOf(e); f != nil {
-			v = max(v, f.Volatility)
-		}
-		switch e := e.(type) {
-		case *Cast:
-			if e.fn != nil && castIsStable(e.Arg.Type(), e.T) {
-				v = max(v, Stable)
-			}
-		case *Subquery:
-			v = Volatile
-		}
-		return true
-	})
-	return v
-}
-
 // FunctionOf returns the function that e itself calls, or nil.
 func FunctionOf(e Expr) *Function {
 	switch e := e.(type) {
@@ -358,56 +338,4 @@ func FunctionOf(e Expr) *Function {
 		return e.Eq.Fn
 	}
 	return nil
-}
-
-// castIsStable reports whether a cast depends on session settings. This is so for casts between text and types for times or
-// object names, and for casts between types with and without a time zone.
-func castIsStable(from, to *types.T) bool {
-	switch {
-	case from.Elem != nil && to.Elem != nil:
-		return castIsStable(from.Elem, to.Elem)
-	case from.Elem != nil || to.Elem != nil || from.IsReg() || to.IsReg() || from.OID == types.OIDRecord || to.OID == types.OIDRecord:
-		return true
-	case !isTime(from) && !isTime(to) || from.OID == to.OID:
-		return false
-	case !isTime(from) || !isTime(to):
-		return true
-	}
-	return from.OID == types.OIDTimestampTZ || to.OID == types.OIDTimestampTZ || from.OID == types.OIDTime && to.OID == types.OIDTimeTZ
-}
-
-func isTime(t *types.T) bool {
-	switch t.OID {
-	case types.OIDDate, types.OIDTime, types.OIDTimeTZ, types.OIDTimestamp, types.OIDTimestampTZ, types.OIDInterval:
-		return true
-	}
-	return false
-}
-
-// IsConstant reports whether e has the same value for every row and execution. Such an expression has no columns, parameters, or
-// stable or volatile functions.
-func IsConstant(e Expr) bool {
-	constant := true
-	Walk(e, func(e Expr) bool {
-		switch e.(type) {
-		case *ColumnRef, *OuterRef, *Param, *Subquery:
-			constant = false
-		}
-		return constant
-	})
-	return constant && VolatilityOf(e) == Immutable
-}
-
-// IsRowIndependent reports whether e has one value during an execution of a statement. It may contain parameters, outer
-// references and stable functions.
-func IsRowIndependent(e Expr) bool {
-	fixed := true
-	Walk(e, func(e Expr) bool {
-		switch e.(type) {
-		case *ColumnRef, *Subquery:
-			fixed = false
-		}
-		return fixed
-	})
-	return fixed && VolatilityOf(e) != Volatile
 }

@@ -24,6 +24,8 @@ type Properties struct {
 	// NumbersRows says that the window function returns the position of a row in its partition, from 1.
 	NumbersRows bool
 
+	// NeverFails says that the function has a result for all arguments, unless it is too large. Comparisons do not need it.
+	NeverFails bool
 	// Appends says that the function returns its first argument, an array, with the second one at its end.
 	Appends bool
 	// Ranks says that the function ranks a tsvector by the tsquery that follows it. It reads only the lexemes of this query, unless a

@@ -87,39 +87,3 @@ func (q *JSONQuery) Args() []Expr {
 	}
 	return args
 }
-
-// Deferred is an argument that the called function evaluates only if it needs the value. The call itself passes NULL.
-type Deferred struct{ Arg Expr }
-
-// Defer returns e as a Deferred. It returns e itself if it is a literal, or needs a row, which the function does not have.
-func Defer(e Expr) Expr {
-	_, eager := e.(*Const)
-	Walk(e, func(e Expr) bool {
-		switch e.(type) {
-		case *ColumnRef, *Subquery:
-			eager = true
-		}
-		return !eager
-	})
-	if eager {
-		return e
-	}
-	return &Deferred{e}
-}
-
-// Type returns the type of the argument.
-func (e *Deferred) Type() *types.T { return e.Arg.Type() }
-
-// Eval returns NULL.
-func (e *Deferred) Eval(*EvalContext, types.Row) (types.Datum, error) { return types.Null, nil }
-
-// EvalBatch implements Expr.
-func (e *Deferred) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	return (&Const{T: e.Type()}).EvalBatch(ec, in, out)
-}
-
-// Children returns the argument.
-func (e *Deferred) Children() []Expr { return []Expr{e.Arg} }
-
-// WithChildren implements Expr.
-func (e *Deferred) WithChildren(c []Expr) Expr { return Defer(c[0]) }

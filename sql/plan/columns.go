@@ -1,16 +1,12 @@
 package plan
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 
-	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // ColSet is a set of columns.
@@ -447,7 +443,7 @@ func (s *substitution) cte(original *CTE) *CTE {
 		return c
 	}
 	c := *original
-	c.Plan, c.free, c.substituted = s.node(c.Plan), nil, true
+	c.Plan, c.free, c.traits, c.substituted = s.node(c.Plan), nil, nil, true
 	if c.Rec != nil {
 		c.Rec = s.node(c.Rec)
 	}
@@ -458,136 +454,18 @@ func (s *substitution) cte(original *CTE) *CTE {
 	return &c
 }
 
-// ExprKey returns a string that identifies an expression by structure, types and values. Two expressions have the same key if,
-// and only if, they are the same. Constants have a length in the key, so that their text cannot look like another part of it.
-func ExprKey(e expr.Expr) string {
-	var b strings.Builder
-	writeKey(&b, e)
-	return b.String()
-}
-
-// constKeyBytesMax is the length above which a key has the hash of a constant instead of its text.
-const constKeyBytesMax = 256
-
-// unprintable counts the constants whose text was too long for the memory.
-var unprintable atomic.Uint64
-
-// writeConstKey writes the type and the value of a constant.
-func writeConstKey(b *strings.Builder, t *types.T, d types.Datum) {
-	if d.IsNull() {
-		fmt.Fprintf(b, "#%d.%d-", t.OID, t.Typmod)
-		return
-	}
-	text, err := types.AppendLongText(nil, t, d, keySettings)
-	switch {
-	case err != nil: // the text is incomplete, so the key must equal no other
-		fmt.Fprintf(b, "#%d.%d!%d", t.OID, t.Typmod, unprintable.Add(1))
-	case len(text) > constKeyBytesMax: // an expression can use one constant many times
-		fmt.Fprintf(b, "#%d.%d=%x", t.OID, t.Typmod, sha256.Sum256(text))
-	default:
-		fmt.Fprintf(b, "#%d.%d:%d:%s", t.OID, t.Typmod, len(text), text)
-	}
-}
-
-// writeFunctionKey writes the function of a call.
-func writeFunctionKey(b *strings.Builder, c *expr.Call) {
-	if c.Fn.Routine != nil || catalog.IsExtensionObject(catalog.ID(c.Fn.OID)) { // each call of such a function may have its own expr.Function
-		fmt.Fprintf(b, "%s%d.%d", c.Fn.Name, c.Fn.OID, c.Collation)
-	} else {
-		fmt.Fprintf(b, "%s%p", c.Fn.Name, c.Fn)
-	}
-}
-
-func writeKey(b *strings.Builder, e expr.Expr) {
-	if cast, ok := e.(*expr.Cast); ok && cast.Column != nil {
-		e = cast.Column
-	}
-	switch e := e.(type) {
-	case *expr.Const:
-		writeConstKey(b, e.T, e.Value)
-		return
-	case *expr.ColumnRef:
-		fmt.Fprintf(b, "@%d", e.Ordinal)
-		return
-	case *expr.OuterRef:
-		fmt.Fprintf(b, "^%d.%d", e.Level, e.Ordinal)
-		return
-	case *expr.Param:
-		fmt.Fprintf(b, "$%d", e.N)
-		return
-	case *expr.Call:
-		writeFunctionKey(b, e)
-	case *expr.Cast:
-		fmt.Fprintf(b, "::%d.%d", e.T.OID, e.T.Typmod)
-		if e.Collation != 0 {
-			fmt.Fprintf(b, "C%d", e.Collation)
-		}
-	case *expr.BoolOp:
-		fmt.Fprintf(b, "B%d", e.Op)
-	case *expr.IsNull:
-		fmt.Fprintf(b, "N%v", e.Not)
-	case *expr.IsTruth:
-		fmt.Fprintf(b, "T%d%v", e.Want, e.Not)
-	case *expr.IsDistinct:
-		fmt.Fprintf(b, "D%v", e.Not)
-		writeFunctionKey(b, e.Eq)
-	case *expr.NullIf:
-		b.WriteString("U")
-		writeFunctionKey(b, e.Eq)
-		if e.Test != nil {
-			writeKey(b, e.Test)
-		}
-	case *expr.InList:
-		fmt.Fprintf(b, "I%v%v", e.Not, e.HasNull)
-		for _, d := range e.List {
-			writeConstKey(b, e.ElemT, d)
-		}
-	case *expr.ScalarArray:
-		if catalog.ID(e.Op.OID) >= catalog.FirstUserID { // each use of a user-defined operator has its own expr.Operator
-			fmt.Fprintf(b, "A%d%v%d", e.Op.OID, e.All, e.Collation)
-		} else {
-			fmt.Fprintf(b, "A%p%v", e.Op, e.All)
-		}
-	case *expr.ArrayExpr:
-		fmt.Fprintf(b, "R%d", e.T.OID)
-	case *expr.MinMax:
-		fmt.Fprintf(b, "M%v", e.Greatest)
-	case *expr.FieldSelect:
-		fmt.Fprintf(b, "F%d", e.Index)
-	case *expr.Subscript:
-		b.WriteByte('S')
-		for _, ix := range e.Index {
-			fmt.Fprintf(b, "%v%v%v", ix.Slice, ix.Lower != nil, ix.Upper != nil)
-		}
-	case *expr.Case:
-		fmt.Fprintf(b, "C%v%v", e.Operand != nil, e.Else != nil)
-	case *expr.Subquery:
-		fmt.Fprintf(b, "Q%d.%p", e.ID, e.Plan)
-	default:
-		fmt.Fprintf(b, "%T", e)
-	}
-	b.WriteByte('(')
-	for i, c := range e.Children() {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		writeKey(b, c)
-	}
-	b.WriteByte(')')
-}
-
-// AggKey is like ExprKey, but for aggregate calls.
+// AggKey is like expr.Key, but for aggregate calls.
 func AggKey(ac *AggCall) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v%v", ac.Distinct, ac.Star)
-	writeKey(&b, ac.Call)
+	b.WriteString(expr.Key(ac.Call))
 	for _, o := range ac.OrderBy {
 		fmt.Fprintf(&b, "O%v%v", o.Desc, o.NullsFirst)
-		writeKey(&b, o.Expr)
+		b.WriteString(expr.Key(o.Expr))
 	}
 	if ac.Filter != nil {
 		b.WriteByte('F')
-		writeKey(&b, ac.Filter)
+		b.WriteString(expr.Key(ac.Filter))
 	}
 	return b.String()
 }
@@ -621,6 +499,3 @@ func MapSort(keys []SortExpr, fn func(expr.Expr) expr.Expr) []SortExpr {
 	}
 	return out
 }
-
-// keySettings are the settings with which ExprKey prints constants.
-var keySettings = types.DefaultSettings()

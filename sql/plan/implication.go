@@ -24,7 +24,7 @@ func implies(cond, pred expr.Expr, budget *int) bool {
 		return false
 	}
 	cond, pred = plainCondition(cond), plainCondition(pred)
-	if ExprKey(cond) == ExprKey(pred) {
+	if expr.Key(cond) == expr.Key(pred) {
 		return true
 	}
 	from := func(c expr.Expr) bool { return implies(c, pred, budget) }
@@ -39,7 +39,7 @@ func implies(cond, pred expr.Expr, budget *int) bool {
 	}
 	switch p := pred.(type) {
 	case *expr.IsNull:
-		return p.Not && p.Arg.Type().Family != types.FamRecord && needsValue(cond, ExprKey(p.Arg))
+		return p.Not && p.Arg.Type().Family != types.FamRecord && needsValue(cond, expr.Key(p.Arg))
 	case *expr.InList:
 		return !p.Not && impliesList(cond, p)
 	}
@@ -82,7 +82,7 @@ func plainCondition(e expr.Expr) expr.Expr {
 	return e
 }
 
-// needsValue reports whether e is NULL whenever the expression with the given ExprKey is NULL.
+// needsValue reports whether e is NULL whenever the expression with the given expr.Key is NULL.
 func needsValue(e expr.Expr, key string) bool {
 	switch x := e.(type) {
 	case *expr.Call:
@@ -96,7 +96,7 @@ func needsValue(e expr.Expr, key string) bool {
 	case *expr.InList:
 		return needsValue(x.Arg, key)
 	}
-	return ExprKey(e) == key
+	return expr.Key(e) == key
 }
 
 // impliesList reports whether cond implies an IN list.
@@ -105,11 +105,11 @@ func impliesList(cond expr.Expr, pred *expr.InList) bool {
 		return slices.ContainsFunc(pred.List, func(e types.Datum) bool { return e.Family() == d.Family() && types.Equal(d, e) })
 	}
 	if in, ok := cond.(*expr.InList); ok {
-		return !in.Not && ExprKey(in.Arg) == ExprKey(pred.Arg) && len(in.List)*len(pred.List) <= implicationSteps &&
+		return !in.Not && expr.Key(in.Arg) == expr.Key(pred.Arg) && len(in.List)*len(pred.List) <= implicationSteps &&
 			!slices.ContainsFunc(in.List, func(d types.Datum) bool { return !listed(d) })
 	}
 	c, ok := comparisonOf(cond)
-	return ok && c.op == expr.CmpEQ && c.key == ExprKey(pred.Arg) && listed(c.value)
+	return ok && c.op == expr.CmpEQ && c.key == expr.Key(pred.Arg) && listed(c.value)
 }
 
 // impliesComparison reports whether pred is a comparison with a constant that cond implies.
@@ -119,7 +119,7 @@ func impliesComparison(cond, pred expr.Expr) bool {
 		return false
 	}
 	if in, ok := cond.(*expr.InList); ok && !in.Not {
-		return ExprKey(in.Arg) == p.key && in.ElemT.Family == p.t.Family && !slices.ContainsFunc(in.List, func(d types.Datum) bool {
+		return expr.Key(in.Arg) == p.key && in.ElemT.Family == p.t.Family && !slices.ContainsFunc(in.List, func(d types.Datum) bool {
 			return !p.op.Holds(types.Compare(d, p.value))
 		})
 	}
@@ -145,7 +145,7 @@ func impliesComparison(cond, pred expr.Expr) bool {
 
 // comparison is a comparison of an expression with a constant.
 type comparison struct {
-	key   string // ExprKey of the expression
+	key   string // expr.Key of the expression
 	op    expr.CompareOp
 	value types.Datum
 	t     *types.T
@@ -164,5 +164,5 @@ func comparisonOf(e expr.Expr) (out comparison, ok bool) {
 	if !ok || c.Value.IsNull() {
 		return out, false
 	}
-	return comparison{ExprKey(left), op, c.Value, c.T}, true
+	return comparison{expr.Key(left), op, c.Value, c.T}, true
 }

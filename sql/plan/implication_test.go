@@ -47,7 +47,7 @@ func TestImplies(t *testing.T) {
 		for _, a := range values {
 			for _, b := range values {
 				row := types.Row{a, b}
-				require.True(t, !holds(cond, row) || holds(pred, row), "%s does not imply %s for %v", ExprKey(cond), ExprKey(pred), row)
+				require.True(t, !holds(cond, row) || holds(pred, row), "%s does not imply %s for %v", expr.Key(cond), expr.Key(pred), row)
 			}
 		}
 	}

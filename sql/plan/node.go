@@ -417,6 +417,8 @@ type CTE struct {
 	Modifies bool
 	// free is the result of freeColumns, or nil.
 	free ColSet
+	// traits is the result of Traits, or nil.
+	traits *expr.Traits
 	// substituted marks a copy in which Substitute has replaced columns.
 	substituted bool
 }

@@ -38,18 +38,13 @@ type Physical struct {
 	EarlyUses []catalog.UseMode
 	ReadOnly  bool
 	AsOf      expr.Expr
-	// CallsVolatile is Logical.CallsMayWrite. CallsMayWrite is also set for triggers. Operators then read a table completely before
+	// Traits are those of all expressions of the statement.
+	Traits expr.Traits
+	// CallsMayWrite says that the statement has the trait MayWrite, or may fire triggers. Operators then read a table completely before
 	// they return its first row.
-	CallsVolatile, CallsMayWrite bool
-	// CallsStable says that the statement calls stable functions that run queries. They must not see the writes of the statement.
-	CallsStable bool
+	CallsMayWrite bool
 	// RereadsWritten says that a subquery reads a table that the statement changes or locks.
 	RereadsWritten bool
-	// TakesNumbers says that the statement itself calls nextval or setval.
-	TakesNumbers bool
-	// AsksSession says that an expression may use the transaction through the session. Examples are user-defined functions, some
-	// system functions and conversions of catalog names.
-	AsksSession bool
 	// ReadsDefinitions says that the statement reads a relation with catalog.Virtual.Definitions.
 	ReadsDefinitions bool
 	// Failure is the error of a constant expression such as 1/0. The execution always returns it, even if there are no rows.
@@ -139,7 +134,7 @@ func (p *Physical) Add(step *Physical, tagged bool) {
 	if step.Returns() {
 		p.Result = step.Result
 	}
-	p.CallsVolatile, p.CallsMayWrite = p.CallsVolatile || step.CallsVolatile, p.CallsMayWrite || step.CallsMayWrite
+	p.Traits, p.CallsMayWrite = p.Traits|step.Traits, p.CallsMayWrite || step.CallsMayWrite
 	for _, r := range step.Relations {
 		if !slices.Contains(p.Relations, r) {
 			p.Relations = append(p.Relations, r)

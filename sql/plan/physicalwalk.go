@@ -1,9 +1,6 @@
 package plan
 
-import (
-	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/expr"
-)
+import "github.com/spanlite/spanlite/sql/expr"
 
 // This file has the functions that traverse a physical plan.
 
@@ -230,34 +227,4 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 		write(&n.TableWrite)
 		set(n.Set)
 	}
-}
-
-// Repeatable reports whether a plan always returns the same result for the same outer values.
-func Repeatable(n PhysNode) bool {
-	ok := true
-	switch n := n.(type) {
-	case *PLockRows, *PWorkTable:
-		return false
-	case *PTableScan:
-		ok = n.Lock == nil
-	case *PVirtualScan:
-		_, sequence := n.Rel.(*catalog.Sequence)
-		ok = !sequence
-	case *PCTEScan:
-		ok = !n.CTE.Correlated && n.CTE.WorkTables == nil
-	}
-	EachPhysExpr(n, func(e expr.Expr) { ok = ok && !Contains(e, varies) })
-	for _, k := range n.Kids() {
-		ok = ok && Repeatable(k)
-	}
-	return ok
-}
-
-// varies reports whether e itself is a volatile call, or a subquery that is not repeatable.
-func varies(e expr.Expr) bool {
-	if q, ok := e.(*expr.Subquery); ok {
-		return Contains(q.Test, varies) || !Repeatable(q.Plan.(*Subplan).Phys)
-	}
-	f := expr.FunctionOf(e)
-	return f != nil && f.Volatility == expr.Volatile
 }

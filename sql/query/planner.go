@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -434,7 +435,9 @@ func (pl *Planner) keyOf(text string, declared []*types.T) planKey {
 	if len(declared) > 0 {
 		var b strings.Builder
 		for _, t := range declared {
-			if t != nil {
+			if t == expr.QuotedLiteral {
+				b.WriteByte('\'')
+			} else if t != nil {
 				b.WriteString(t.String())
 			}
 			b.WriteByte(',')
@@ -529,7 +532,7 @@ func (pl *Planner) Shared(text string) *Plan {
 	}
 	shared := &sharedStatement{Stmt: statements[0]}
 	for i := range n.Literals {
-		var t *types.T
+		t := expr.QuotedLiteral
 		switch n.Literals[i].Kind {
 		case parser.LiteralInt4:
 			t = types.Int4

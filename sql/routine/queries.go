@@ -155,7 +155,7 @@ func (x *interpreter) evaluate(q *plpgsql.SQL) (types.Datum, *types.T, error) {
 		}
 		x.host.UpdateNested(x.simple)
 		x.simple.Params = params
-		if !p.Physical().AsksSession {
+		if !p.Physical().Traits.Any(expr.AsksSession) {
 			d, err := e.Eval(x.simple, nil)
 			return d.Clone(), t, err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -90,7 +91,7 @@ func (s *State) staysReadOnly() bool {
 
 // OnlyReadsTables reports whether a statement reads the tables of its plan, and neither reads nor changes anything else.
 func OnlyReadsTables(p *plan.Physical) bool {
-	return p.Kind == plan.KindSelect && len(p.Tables) > 0 && !MayWrite(p) && !p.AsksSession
+	return p.Kind == plan.KindSelect && len(p.Tables) > 0 && !MayWrite(p) && !p.Traits.Any(expr.AsksSession)
 }
 
 // MayWrite reports whether a statement can change data, directly or in a function.

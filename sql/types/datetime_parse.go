@@ -532,21 +532,22 @@ func (p *dtParser) word(text string, next []dtToken) (dtMask, dtError) {
 // relative interprets words that stand for dates or times, such as now, today and allballs.
 func (p *dtParser) relative(w dtWord) (dtMask, dtError) {
 	c, s := &p.f.clock, p.settings
-	local := ToLocal(s.Now, s.Location)
-	day, us := SplitTimestamp(local)
-	switch w.kind {
-	case wordMidnight:
+	if w.kind == wordMidnight {
 		c.Hour, c.Minute, c.Second = 0, 0, 0
 		p.setOffset(0)
 		return maskTime | maskZone, dtOK
-	case wordNow:
+	}
+	now := s.readClock()
+	local := ToLocal(now, s.Location)
+	day, us := SplitTimestamp(local)
+	if w.kind == wordNow {
 		c.Year, c.Month, c.Day = CivilFromDays(day)
 		c.setTime(us)
 		if p.timeOnly {
 			return maskTime, dtOK
 		}
 		p.julian = true
-		p.setOffset(int((local - s.Now) / MicrosPerSecond))
+		p.setOffset(int((local - now) / MicrosPerSecond))
 		return maskDate | maskTime | maskZone, dtOK
 	}
 	if p.timeOnly {
@@ -746,9 +747,11 @@ func parseTimeTZ(text string, s *Settings) (TimeTZ, error) {
 		if loc == nil {
 			loc = s.Location
 		}
-		at := s.Now
+		var at int64
 		if f.hasDate {
 			at = FromLocal(f.clock.Timestamp(), loc)
+		} else if _, end := (time.Time{}).In(loc).ZoneBounds(); !end.IsZero() { // the zone has several offsets
+			at = s.readClock()
 		}
 		secs, _ = ZoneOffset(at, loc)
 	}

@@ -56,6 +56,8 @@ type Settings struct {
 	// Now is the start of the transaction in microseconds since 2000-01-01 UTC. The inputs 'now', 'today', 'tomorrow' and
 	// 'yesterday' refer to it.
 	Now int64
+	// clock is set during ParseLiteral.
+	clock struct{ watched, read bool }
 	// Names resolves and prints the reg* types. If it is nil, only numbers and the names of built-in types are known.
 	Names Names
 	// Domains checks values against the constraints of domains. If it is nil, all values pass.
@@ -118,4 +120,26 @@ type Names interface {
 // DefaultSettings returns PostgreSQL's defaults with TimeZone UTC.
 func DefaultSettings() *Settings {
 	return &Settings{Location: time.UTC, ExtraFloatDigits: 1}
+}
+
+// readClock returns Now to an input function.
+func (s *Settings) readClock() int64 {
+	if s.clock.watched {
+		s.clock.read = true
+	}
+	return s.Now
+}
+
+// ParseLiteral is like ParseText. It also reports whether the input has read the clock, as for 'today' or '[now,)'. Such a value is
+// valid only in this transaction. The caller must be the only user of s.
+func ParseLiteral(t *T, text string, s *Settings) (d Datum, readClock bool, err error) {
+	if t.Category == CatString || s == nil {
+		d, err = ParseText(t, text, s)
+		return d, false, err
+	}
+	outer := s.clock // the check of a domain may bind other literals
+	defer func() { s.clock = outer }()
+	s.clock.watched, s.clock.read = true, false
+	d, err = ParseText(t, text, s)
+	return d, s.clock.read, err
 }

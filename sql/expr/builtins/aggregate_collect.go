@@ -378,9 +378,9 @@ func collectingAggregates() []*expr.Function {
 	}
 	float8Array, intervalArray := types.Float8Array, types.ArrayOf(interval)
 	f := []*expr.Function{
-		agg("string_agg", text, args(text, text), func(*expr.Call) expr.AggState { return newStates[stringAgg]() }),
-		agg("string_agg", bytea, args(bytea, bytea), func(*expr.Call) expr.AggState { return newStates[stringAgg]() }),
-		agg("array_agg", anyarray, args(types.AnyNonArray), array),
+		neverFails(agg("string_agg", text, args(text, text), func(*expr.Call) expr.AggState { return newStates[stringAgg]() })),
+		neverFails(agg("string_agg", bytea, args(bytea, bytea), func(*expr.Call) expr.AggState { return newStates[stringAgg]() })),
+		neverFails(agg("array_agg", anyarray, args(types.AnyNonArray), array)),
 		agg("array_agg", anyarray, args(anyarray), array),
 		orderedSet(agg("mode", anyelement, args(anyelement), func(*expr.Call) expr.AggState { return newStates[modeAgg]() })),
 		orderedSet(agg("percentile_cont", float8, args(float8, float8), pct(true))),

@@ -16,7 +16,7 @@ func agg(name string, ret *types.T, as []*types.T, f func(*expr.Call) expr.AggSt
 
 // counting marks an aggregate that counts rows.
 func counting(f *expr.Function) *expr.Function {
-	f.NoRows, f.Counts = expr.ZeroForNoRows, true
+	f.NoRows, f.Counts, f.NeverFails = expr.ZeroForNoRows, true, true
 	return f
 }
 
@@ -24,18 +24,18 @@ func aggregateFunctions() []*expr.Function {
 	f := []*expr.Function{
 		counting(agg("count", int8, nil, func(*expr.Call) expr.AggState { return &countState{star: true} })),
 		counting(agg("count", int8, args(any_), func(*expr.Call) expr.AggState { return &countState{} })),
-		agg("sum", int8, args(int2), func(*expr.Call) expr.AggState { return &intSumState{} }),
-		agg("sum", int8, args(int4), func(*expr.Call) expr.AggState { return &intSumState{} }),
-		agg("sum", numeric, args(int8), func(*expr.Call) expr.AggState { return &wideSumState{} }),
-		agg("sum", numeric, args(numeric), func(*expr.Call) expr.AggState { return &numericSumState{} }),
+		neverFails(agg("sum", int8, args(int2), func(*expr.Call) expr.AggState { return &intSumState{} })),
+		neverFails(agg("sum", int8, args(int4), func(*expr.Call) expr.AggState { return &intSumState{} })),
+		neverFails(agg("sum", numeric, args(int8), func(*expr.Call) expr.AggState { return &wideSumState{} })),
+		neverFails(agg("sum", numeric, args(numeric), func(*expr.Call) expr.AggState { return &numericSumState{} })),
 		agg("sum", float4, args(float4), func(*expr.Call) expr.AggState { return &floatSumState{single: true} }),
 		agg("sum", float8, args(float8), func(*expr.Call) expr.AggState { return &floatSumState{} }),
 		agg("sum", interval, args(interval), func(*expr.Call) expr.AggState { return newStates[intervalSum]() }),
 		agg("sum", types.Money, args(types.Money), func(*expr.Call) expr.AggState { return newStates[moneySum]() }),
-		agg("avg", numeric, args(int2), func(*expr.Call) expr.AggState { return &wideSumState{avg: true} }),
-		agg("avg", numeric, args(int4), func(*expr.Call) expr.AggState { return &wideSumState{avg: true} }),
-		agg("avg", numeric, args(int8), func(*expr.Call) expr.AggState { return &wideSumState{avg: true} }),
-		agg("avg", numeric, args(numeric), func(*expr.Call) expr.AggState { return &numericSumState{avg: true} }),
+		neverFails(agg("avg", numeric, args(int2), func(*expr.Call) expr.AggState { return &wideSumState{avg: true} })),
+		neverFails(agg("avg", numeric, args(int4), func(*expr.Call) expr.AggState { return &wideSumState{avg: true} })),
+		neverFails(agg("avg", numeric, args(int8), func(*expr.Call) expr.AggState { return &wideSumState{avg: true} })),
+		neverFails(agg("avg", numeric, args(numeric), func(*expr.Call) expr.AggState { return &numericSumState{avg: true} })),
 		agg("avg", float8, args(float4), func(*expr.Call) expr.AggState { return &floatSumState{avg: true} }),
 		agg("avg", float8, args(float8), func(*expr.Call) expr.AggState { return &floatSumState{avg: true} }),
 		agg("avg", interval, args(interval), func(*expr.Call) expr.AggState { return newStates[intervalAvg]() }),
@@ -441,6 +441,7 @@ func MinMax(t *types.T) []*expr.Function {
 	least := agg("min", t, args(t), func(c *expr.Call) expr.AggState { return newExtreme(c, false) })
 	greatest := agg("max", t, args(t), func(c *expr.Call) expr.AggState { return newExtreme(c, true) })
 	least.Extreme, greatest.Extreme = expr.Min, expr.Max
+	least.NeverFails, greatest.NeverFails = true, true
 	return []*expr.Function{least, greatest}
 }
 
@@ -561,4 +562,9 @@ func (s *intExtremeState) MergePartial(_ *ctx, g int, src []byte) ([]byte, error
 		s.add(g, x)
 	}
 	return in.end()
+}
+
+func neverFails(f *expr.Function) *expr.Function {
+	f.NeverFails = true
+	return f
 }

@@ -193,9 +193,9 @@ func arithmeticOperators() []*expr.Operator {
 			op1("+", l, l, identity),
 			op1("@", l, l, func(_ *ctx, a datum) (datum, error) { return types.NewFloat(math.Abs(a.Float())), nil }))
 	}
-	add(numericOperator("+", types.Numeric.Add),
-		numericOperator("-", types.Numeric.Sub),
-		numericOperator("*", types.Numeric.Mul),
+	add(exact(numericOperator("+", types.Numeric.Add)),
+		exact(numericOperator("-", types.Numeric.Sub)),
+		exact(numericOperator("*", types.Numeric.Mul)),
 		op2("/", numeric, numeric, numeric, numericFn(types.Numeric.Div)),
 		op2("%", numeric, numeric, numeric, numericFn(types.Numeric.Mod)),
 		op2("^", numeric, numeric, numeric, numericFnM(types.Numeric.Power)),
@@ -264,4 +264,10 @@ func arithmeticFunctions() []*expr.Function {
 		fn2("mod", numeric, numeric, numeric, numericFn(types.Numeric.Mod)),
 		fn2("div", numeric, numeric, numeric, numericFn(types.Numeric.QuoTrunc)),
 	)
+}
+
+// exact marks an operator whose result has as many digits as it needs.
+func exact(o *expr.Operator) *expr.Operator {
+	o.Fn.NeverFails = true
+	return o
 }

@@ -59,7 +59,7 @@ func evalText(text string, s *types.Settings) (typ, out string) {
 		return "BROKEN", "EvalBatch: " + err.Error()
 	}
 	for _, i := range batch.Sel {
-		if expr.VolatilityOf(e) != expr.Volatile && types.CompareNulls(v.Get(int(i)), d) != 0 {
+		if !expr.Has(e, expr.Immovable) && types.CompareNulls(v.Get(int(i)), d) != 0 {
 			return "BROKEN", "EvalBatch differs from Eval"
 		}
 	}

@@ -45,7 +45,7 @@ func (b *binder) userAggregate(e *ast.FuncCall, c *expr.Call) error {
 	if err != nil {
 		return err
 	}
-	c.Fn, fn.Agg = &fn, plain.States
+	c.Fn, fn.Agg, fn.Calls = &fn, plain.States, expr.TraitsOf(plain.Step, plain.Final)&(expr.MayWrite|expr.ReadsSnapshot|expr.SetsSequence)
 	if e.Over != nil && a.Moving != nil && a.Moving.FinalModify == 'r' {
 		moving, err := b.aggregateState(f, a.Moving, a.Inverse, c)
 		if err != nil {
@@ -65,7 +65,7 @@ func useMovingState(item *plan.WindowItem) {
 	}
 	repeatable := true
 	item.Call.EachExpr(func(arg expr.Expr) {
-		repeatable = repeatable && expr.VolatilityOf(arg) != expr.Volatile // a subquery counts as volatile
+		repeatable = repeatable && !expr.Has(arg, expr.Immovable)
 	})
 	if repeatable {
 		c.Fn.Agg = c.Fn.MovingAgg // userAggregate has copied Fn

@@ -261,9 +261,9 @@ func (b *binder) setCall(c *expr.Call, pos ast.Pos) (expr.Expr, error) {
 	if at == len(lv.sets) {
 		lv.sets = append(lv.sets, nil)
 	}
-	if expr.VolatilityOf(c) != expr.Volatile {
-		key := plan.ExprKey(c)
-		if i := slices.IndexFunc(lv.sets[at], func(f plan.FuncItem) bool { return plan.ExprKey(f.Call) == key }); i >= 0 {
+	if !expr.Has(c, expr.Immovable) {
+		key := expr.Key(c)
+		if i := slices.IndexFunc(lv.sets[at], func(f plan.FuncItem) bool { return expr.Key(f.Call) == key }); i >= 0 {
 			return b.ref(lv.sets[at][i].Cols[0], pos), nil
 		}
 	}
@@ -330,7 +330,7 @@ func (b *binder) aggregate(e *ast.FuncCall) (expr.Expr, error) {
 	if target.aggKeys == nil {
 		target.aggKeys = make(map[string]plan.ColID)
 	}
-	if expr.VolatilityOf(&expr.ArrayExpr{Elems: ac.Call.Args}) != expr.Volatile {
+	if !slices.ContainsFunc(ac.Call.Args, expr.Immovable.In) {
 		target.aggKeys[key] = id
 	}
 	target.aggs = append(target.aggs, plan.AggItem{ID: id, Call: ac})
@@ -463,7 +463,7 @@ func (b *binder) aggCall(e *ast.FuncCall) (*plan.AggCall, error) {
 				if cast, ok := a.(*expr.Cast); ok && cast.Implicit {
 					a = cast.Arg // without the conversion to the type of the parameter
 				}
-				return plan.ExprKey(a) == plan.ExprKey(o.Expr)
+				return expr.Key(a) == expr.Key(o.Expr)
 			})
 			if at < 0 {
 				return nil, errorf(sqlstate.InvalidColumnReference, location(e.OrderBy[i].Expr), "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list")

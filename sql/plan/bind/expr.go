@@ -55,7 +55,7 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 		return b.number(e)
 	case *ast.String:
 		c := &expr.Const{T: types.Unknown, Value: types.NewString(e.Value), Pos: int(e.Pos) + 1}
-		if b.pc.Notes != nil {
+		if b.pc.Notes != nil || b.pc.QualifyTypes {
 			c.Converted = &expr.Const{T: types.Unknown}
 		}
 		return c, nil
@@ -278,7 +278,8 @@ func (b *binder) param(e *ast.Param) (expr.Expr, error) {
 	if e.Number <= len(b.pc.ParamValues) {
 		return &expr.Const{T: b.params.Types[e.Number-1], Value: b.pc.ParamValues[e.Number-1]}, nil
 	}
-	return &expr.Param{N: e.Number, Types: b.params}, nil
+	literal := e.Number <= len(b.pc.ParamTypes) && b.pc.ParamTypes[e.Number-1] == expr.QuotedLiteral
+	return &expr.Param{N: e.Number, Types: b.params, Literal: literal}, nil
 }
 
 func (b *binder) boolArgs(op expr.BoolOpKind, name string, args []ast.Expr) (expr.Expr, error) {

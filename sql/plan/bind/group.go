@@ -16,7 +16,7 @@ import (
 type grouping struct {
 	b     *binder
 	keys  []plan.Item
-	byKey map[string]int // position in keys by ExprKey
+	byKey map[string]int // position in keys by expr.Key
 	sets  [][]int        // nil means one set with all keys
 	agg   *plan.Aggregate
 	// plain are the keys that are plain columns.
@@ -260,7 +260,7 @@ func (lv *level) inputsOf(x expr.Expr) plan.ColSet {
 }
 
 // sameSubqueries returns the first target that is written like e, if e has a subquery. Otherwise it returns -1. x is the bound form
-// of e. ExprKey does not find such targets, because each subquery has its own plan.
+// of e. expr.Key does not find such targets, because each subquery has its own plan.
 func sameSubqueries(e ast.Expr, x expr.Expr, targets []target) int {
 	if !plan.HasSubquery(x) {
 		return -1
@@ -270,7 +270,7 @@ func sameSubqueries(e ast.Expr, x expr.Expr, targets []target) int {
 }
 
 func (g *grouping) key(x expr.Expr) int {
-	k := plan.ExprKey(x)
+	k := expr.Key(x)
 	if i, ok := g.byKey[k]; ok {
 		return i
 	}
@@ -385,7 +385,7 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 // rewrite replaces grouping keys in e by references to the aggregate's columns. It fails if e uses an ungrouped column.
 func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 	b := g.b
-	if i, ok := g.byKey[plan.ExprKey(e)]; ok {
+	if i, ok := g.byKey[expr.Key(e)]; ok {
 		return b.md.Ref(g.keys[i].ID), nil
 	}
 	if id := virtualColumn(e); id != plan.NoCol && b.owner[id] == b.level && g.primaryKey(id) == nil {
@@ -529,7 +529,7 @@ func (g *grouping) groupingValue(u groupingUse) (expr.Expr, error) {
 	}
 	var out expr.Expr = int4(0)
 	for k, a := range u.args {
-		i, ok := g.byKey[plan.ExprKey(a)]
+		i, ok := g.byKey[expr.Key(a)]
 		if !ok {
 			return nil, errorf(sqlstate.GroupingError, location(u.exprs[k]), "arguments to GROUPING must be grouping expressions of the associated query level")
 		}

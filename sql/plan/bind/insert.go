@@ -614,8 +614,8 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 		if err != nil {
 			return nil, err
 		}
-		exprs[plan.ExprKey(x)] = true
-		if err := key(e, conflictKey{expr: plan.ExprKey(x)}); err != nil {
+		exprs[expr.Key(x)] = true
+		if err := key(e, conflictKey{expr: expr.Key(x)}); err != nil {
 			return nil, err
 		}
 	}
@@ -640,7 +640,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 		}
 		for j, ic := range x.Columns {
 			if ic.Num == 0 {
-				if !exprs[plan.ExprKey(ins.IndexExprs[i][j])] {
+				if !exprs[expr.Key(ins.IndexExprs[i][j])] {
 					return
 				}
 			} else if !cols[ic.Num] {
@@ -652,7 +652,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 			for j := range x.Columns {
 				ic := &x.Columns[j]
 				found = found || ic.Num == k.num && b.hasOptions(t, ic, k) &&
-					(k.num != 0 || plan.ExprKey(ins.IndexExprs[i][j]) == k.expr)
+					(k.num != 0 || expr.Key(ins.IndexExprs[i][j]) == k.expr)
 			}
 			if !found {
 				return

@@ -37,7 +37,7 @@ func lockableBody(q *ast.Select, opt queryOptions) error {
 // merges reports whether PostgreSQL merges a subquery in FROM into the enclosing query.
 func merges(q *ast.Select, p *plan.Project) bool {
 	return q.With == nil && len(q.OrderBy) == 0 && q.Limit == nil && q.Offset == nil &&
-		!slices.ContainsFunc(p.Items, func(it plan.Item) bool { return expr.VolatilityOf(it.Expr) == expr.Volatile })
+		!slices.ContainsFunc(p.Items, func(it plan.Item) bool { return expr.Has(it.Expr, expr.Immovable) })
 }
 
 // itemLocks returns the locking clauses of the current query that apply to a FROM item.

@@ -60,11 +60,11 @@ func (b *binder) applyWindows(node plan.Node) plan.Node {
 	for _, u := range b.level.windows {
 		key := ""
 		for _, p := range u.spec.partition {
-			key += plan.ExprKey(p) + ","
+			key += expr.Key(p) + ","
 		}
 		key += "|"
 		for _, o := range u.spec.order {
-			key += plan.ExprKey(o.Expr) + strconv.FormatBool(o.Desc) + strconv.FormatBool(o.NullsFirst) + ","
+			key += expr.Key(o.Expr) + strconv.FormatBool(o.Desc) + strconv.FormatBool(o.NullsFirst) + ","
 		}
 		w := byKey[key]
 		if w == nil {
@@ -126,8 +126,8 @@ func (b *binder) project(q *ast.Select, core *ast.SelectCore, node plan.Node, ta
 	bq := &boundQuery{}
 	have := make(map[string]plan.ColID)
 	add := func(x expr.Expr, name string) plan.ColID {
-		key := plan.ExprKey(x)
-		volatile := expr.VolatilityOf(x) == expr.Volatile
+		key := expr.Key(x)
+		volatile := expr.Has(x, expr.Immovable)
 		if id, ok := have[key]; ok && !volatile {
 			return id
 		}

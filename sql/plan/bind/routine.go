@@ -520,7 +520,7 @@ func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
 		body = expr.ToKnown(b.s, body)
 	}
 	body, ok, err = expr.Coerce(b.s, body, c.T, types.CastAssignment)
-	if !ok || err != nil || expr.VolatilityOf(body) > c.Fn.Volatility {
+	if !ok || err != nil || expr.Has(body, beyond[c.Fn.Volatility]) {
 		return nil
 	}
 	uses := make([]int, len(c.Args))
@@ -553,7 +553,7 @@ func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
 		})
 		switch {
 		case uses[i] == 1:
-		case f.Strict && uses[i] == 0, expr.VolatilityOf(a) == expr.Volatile, uses[i] > 1 && size > inlineArgMax:
+		case f.Strict && uses[i] == 0, expr.Has(a, expr.Immovable), uses[i] > 1 && size > inlineArgMax:
 			ok = false
 		}
 	}
@@ -640,3 +640,6 @@ func RoutineCasts(cat CastLookup, f *catalog.Function, result *types.T, cols []p
 	}
 	return casts, false, nil
 }
+
+// beyond has the traits that a function of each volatility promises not to have. A body that breaks the promise is not inlined.
+var beyond = [...]expr.Traits{expr.Immutable: expr.Mutable, expr.Stable: expr.Immovable, expr.Volatile: expr.RunsSubquery}

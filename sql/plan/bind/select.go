@@ -599,7 +599,7 @@ func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, erro
 					if targets[i].name != e.Parts[0] {
 						continue
 					}
-					if it.target >= 0 && plan.ExprKey(targets[it.target].x) != plan.ExprKey(targets[i].x) {
+					if it.target >= 0 && expr.Key(targets[it.target].x) != expr.Key(targets[i].x) {
 						return nil, errorf(sqlstate.AmbiguousColumn, e.Pos, "ORDER BY %q is ambiguous", e.Parts[0])
 					}
 					if it.target < 0 {
@@ -613,8 +613,8 @@ func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, erro
 				return nil, err
 			}
 			it.x = expr.ToKnown(b.s, it.x)
-			key := plan.ExprKey(it.x)
-			it.target = slices.IndexFunc(targets, func(t target) bool { return plan.ExprKey(t.x) == key })
+			key := expr.Key(it.x)
+			it.target = slices.IndexFunc(targets, func(t target) bool { return expr.Key(t.x) == key })
 			if it.target < 0 {
 				it.target = sameSubqueries(o.Expr, it.x, targets)
 				if it.target >= 0 {

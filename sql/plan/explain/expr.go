@@ -99,122 +99,31 @@ func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 	if e.omits() {
 		return "..."
 	}
-	switch x := x.(type) {
-	case *expr.Const:
-		return e.constant(x)
-	case *expr.ColumnRef:
-		if x.Ordinal < len(cols) {
-			return e.column(cols[x.Ordinal])
-		}
-		return x.Name
-	case *expr.OuterRef:
-		if i := len(e.outer) - x.Level; i >= 0 && x.Ordinal < len(e.outer[i]) {
-			return e.column(e.outer[i][x.Ordinal])
-		}
-		return x.Name
-	case *expr.Param:
-		return "$" + strconv.Itoa(x.N)
-	case *expr.Call:
-		if x.Op != nil {
-			if len(x.Args) == 1 {
-				return "(" + x.Op.Name + " " + e.text(x.Args[0], cols) + ")"
-			}
-			return "(" + e.text(x.Args[0], cols) + " " + x.Op.Name + " " + e.text(x.Args[1], cols) + ")"
-		}
-		return quote.Ident(x.Fn.Name) + "(" + e.list(x.Args, cols) + ")"
-	case *expr.BoolOp:
-		if x.Op == expr.Not {
-			return "(NOT " + e.text(x.Args[0], cols) + ")"
-		}
-		word := " AND "
-		if x.Op == expr.Or {
-			word = " OR "
-		}
-		return "(" + strings.Join(e.texts(x.Args, cols), word) + ")"
-	case *expr.Cast:
-		if x.Implicit && x.Arg.Type().Family == x.T.Family {
-			if _, ok := x.Arg.(*expr.ColumnRef); !ok {
-				return e.text(x.Arg, cols)
-			}
-		}
-		return "(" + e.text(x.Arg, cols) + ")::" + x.T.String()
-	case *expr.IsNull:
-		return "(" + e.text(x.Arg, cols) + is(x.Not) + "NULL)"
-	case *expr.IsTruth:
-		return "(" + e.text(x.Arg, cols) + is(x.Not) + [...]string{"TRUE", "FALSE", "UNKNOWN"}[x.Want] + ")"
-	case *expr.IsDistinct:
-		return "(" + e.text(x.Eq.Args[0], cols) + is(x.Not) + "DISTINCT FROM " + e.text(x.Eq.Args[1], cols) + ")"
-	case *expr.InList:
-		vs := make([]expr.Expr, len(x.List))
-		for i, d := range x.List {
-			vs[i] = expr.NewConst(x.ElemT, d)
-		}
-		if x.HasNull {
-			vs = append(vs, expr.NewConst(x.ElemT, types.Null))
-		}
-		op := " = ANY ("
-		if x.Not {
-			op = " <> ALL ("
-		}
-		return "(" + e.text(x.Arg, cols) + op + e.array(vs) + "))"
-	case *expr.ScalarArray:
-		q := " ANY ("
-		if x.All {
-			q = " ALL ("
-		}
-		return "(" + e.text(x.Left, cols) + " " + x.Op.Name + q + e.text(x.Right, cols) + "))"
-	case *expr.ArrayExpr:
-		return "ARRAY[" + e.list(x.Elems, cols) + "]"
-	case *expr.RowExpr:
-		return "ROW(" + e.list(x.Fields, cols) + ")"
-	case *expr.Coalesce:
-		return "COALESCE(" + e.list(x.Args, cols) + ")"
-	case *expr.MinMax:
-		return map[bool]string{true: "GREATEST(", false: "LEAST("}[x.Greatest] + e.list(x.Args, cols) + ")"
-	case *expr.NullIf:
-		return "NULLIF(" + e.list(x.Eq.Args, cols) + ")"
-	case *expr.Case:
-		var b strings.Builder
-		b.WriteString("CASE")
-		if x.Operand != nil {
-			b.WriteString(" " + e.text(x.Operand, cols))
-		}
-		for _, w := range x.Whens {
-			cond := w.Cond
-			if c, ok := cond.(*expr.Call); ok && x.Operand != nil {
-				cond = c.Args[1]
-			}
-			b.WriteString(" WHEN " + e.text(cond, cols) + " THEN " + e.text(w.Result, cols))
-		}
-		if x.Else != nil {
-			b.WriteString(" ELSE " + e.text(x.Else, cols))
-		}
-		return b.String() + " END"
-	case *expr.Deferred:
-		return e.text(x.Arg, cols)
-	case *expr.FieldSelect:
-		return "(" + e.text(x.Arg, cols) + ")." + quote.Ident(x.Name)
-	case *expr.Subscript:
-		return e.text(x.Arg, cols) + "[...]"
-	case *expr.Subquery:
-		n := strconv.Itoa(e.number(x))
-		switch {
-		case x.Kind == expr.SubExists:
-			return "EXISTS(SubPlan " + n + ")"
-		case x.Kind != expr.SubAny && x.Kind != expr.SubAll && !x.Correlated:
-			return "(InitPlan " + n + ")"
-		}
-		return "(SubPlan " + n + ")"
-	}
-	return "?"
+	return x.Format(rowPrinter{e, cols})
 }
 
-// is returns the words before the right side of a test such as IS NOT NULL.
-func is(not bool) string {
-	if not {
-		return " IS NOT "
+// rowPrinter implements expr.Printer for the expressions over a row.
+type rowPrinter struct {
+	e    *explainer
+	cols []plan.PhysCol
+}
+
+func (p rowPrinter) Expr(x expr.Expr) string         { return p.e.text(x, p.cols) }
+func (p rowPrinter) Const(c *expr.Const) string      { return p.e.constant(c) }
+func (p rowPrinter) Array(values []expr.Expr) string { return p.e.array(values) }
+func (p rowPrinter) Number(q *expr.Subquery) int     { return p.e.number(q) }
+
+func (p rowPrinter) Column(level, ordinal int) string {
+	cols := p.cols
+	if level > len(p.e.outer) {
+		return ""
+	} else if level > 0 {
+		cols = p.e.outer[len(p.e.outer)-level]
 	}
-	return " IS "
+	if ordinal >= len(cols) {
+		return ""
+	}
+	return p.e.column(cols[ordinal])
 }
 
 // textOf returns the text of a constant, and counts a long one as several parts. A plan can have one constant in each of its branches.

@@ -56,7 +56,7 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 		if indexed == nil || !plan.Mentions(e, own) {
 			return 0, false
 		}
-		x, ok := indexed[plan.ExprKey(e)]
+		x, ok := indexed[expr.Key(e)]
 		return x.ord, ok
 	}
 	fixed := func(e expr.Expr) bool { return isFixed(e, own) }
@@ -186,7 +186,7 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 
 // isFixed reports whether an expression has the same value for all rows of a scan that returns the given columns.
 func isFixed(e expr.Expr, scanned plan.ColSet) bool {
-	return !plan.Mentions(e, scanned) && !volatile(e) && !hasSubqueryCorrelated(e)
+	return !plan.Mentions(e, scanned) && !expr.Has(e, expr.Varies) && !hasSubqueryCorrelated(e)
 }
 
 // hasSubqueryCorrelated reports whether e contains a subquery that cannot be part of index bounds. The executor evaluates bounds

@@ -4,7 +4,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // A Filter with a Barrier implements a row-level security policy or a view with security_barrier. The user must not learn
@@ -57,32 +56,23 @@ func leakproof(e expr.Expr) bool {
 		if f, ok := e.Fn.Routine.(*catalog.Function); ok && f.Leakproof && f.Volatility != 'v' {
 			break // a superuser has declared it LEAKPROOF
 		}
-		if e.Op == nil || e.Op.Compare == expr.CmpNone || !plain(e.Args[0].Type()) || !plain(e.Args[1].Type()) {
+		if e.Op == nil || e.Op.Compare == expr.CmpNone || !expr.AlwaysComparable(e.Args[0].Type()) || !expr.AlwaysComparable(e.Args[1].Type()) {
 			return false
 		}
 	case *expr.IsDistinct:
-		if e.Eq.Op == nil || e.Eq.Op.Compare == expr.CmpNone || !plain(e.Eq.Args[0].Type()) || !plain(e.Eq.Args[1].Type()) {
+		if e.Eq.Op == nil || e.Eq.Op.Compare == expr.CmpNone || !expr.AlwaysComparable(e.Eq.Args[0].Type()) || !expr.AlwaysComparable(e.Eq.Args[1].Type()) {
 			return false
 		}
 	case *expr.InList:
-		if !plain(e.Arg.Type()) {
+		if !expr.AlwaysComparable(e.Arg.Type()) {
 			return false
 		}
 	case *expr.ScalarArray:
-		if e.Op.Compare == expr.CmpNone || !plain(e.Left.Type()) || !expr.IsRowIndependent(e.Right) {
+		if e.Op.Compare == expr.CmpNone || !expr.AlwaysComparable(e.Left.Type()) || !expr.IsRowIndependent(e.Right) {
 			return false
 		}
 	default:
 		return false
 	}
 	return every(e.Children(), leakproof)
-}
-
-// plain reports whether comparisons of a type's values never fail.
-func plain(t *types.T) bool {
-	switch t.Family {
-	case types.FamBool, types.FamInt, types.FamFloat, types.FamNumeric, types.FamString, types.FamBpchar, types.FamCitext, types.FamInet, types.FamTimeTZ, types.FamInterval:
-		return !t.IsDomain()
-	}
-	return false
 }

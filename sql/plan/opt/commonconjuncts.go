@@ -2,7 +2,6 @@ package opt
 
 import (
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 )
 
@@ -19,7 +18,7 @@ func (nz *normalizer) commonConjuncts(e expr.Expr) []expr.Expr {
 		arms[i] = expr.Conjuncts(a)
 		seen := map[string]bool{}
 		for _, c := range arms[i] {
-			if k := plan.ExprKey(c); !seen[k] {
+			if k := expr.Key(c); !seen[k] {
 				seen[k] = true
 				counts[k]++
 			}
@@ -28,7 +27,7 @@ func (nz *normalizer) commonConjuncts(e expr.Expr) []expr.Expr {
 	var common []expr.Expr
 	shared := map[string]bool{}
 	for _, c := range arms[0] {
-		if k := plan.ExprKey(c); counts[k] == len(arms) && !shared[k] {
+		if k := expr.Key(c); counts[k] == len(arms) && !shared[k] {
 			shared[k] = true
 			common = append(common, c)
 		}
@@ -38,7 +37,7 @@ func (nz *normalizer) commonConjuncts(e expr.Expr) []expr.Expr {
 	}
 	rest := make([]expr.Expr, 0, len(arms))
 	for _, arm := range arms {
-		_, left := partition(arm, func(c expr.Expr) bool { return shared[plan.ExprKey(c)] })
+		_, left := partition(arm, func(c expr.Expr) bool { return shared[expr.Key(c)] })
 		if len(left) == 0 {
 			return common // a OR (a AND b) is a
 		}

@@ -14,9 +14,7 @@ func (nz *normalizer) pullCorrelated(n plan.Node, outer plan.ColSet) (_ plan.Nod
 		return n, nil, true
 	}
 	// A volatile function must be called again for each outer row.
-	repeatable := true
-	plan.EachExpr(n, func(e expr.Expr) { repeatable = repeatable && !volatile(e) })
-	if !repeatable {
+	if plan.OwnTraits(n).Any(expr.Varies) {
 		return nil, nil, false
 	}
 	correlated := func(e expr.Expr) bool { return plan.Mentions(e, outer) }

@@ -25,7 +25,7 @@ func (o *optimizer) disjunctiveScans(n *plan.Scan, conds []expr.Expr, req *reque
 	}
 	for i, c := range conds {
 		sides := disjuncts(c)
-		if len(sides) < 2 || len(sides) > disjunctsMax || volatile(c) || total < float64(len(sides))*costSeek {
+		if len(sides) < 2 || len(sides) > disjunctsMax || expr.Has(c, expr.Varies) || total < float64(len(sides))*costSeek {
 			continue
 		}
 		if p := o.scanEach(n, slices.Delete(slices.Clone(conds), i, i+1), sides, req, total); p != nil {
@@ -110,7 +110,7 @@ func (im *indexMatcher) listedValues(rel *plan.Relation, or *expr.BoolOp, cond i
 		for k := range lists {
 			l := &lists[k]
 			for _, v := range bestEqual(own, l.ord).values {
-				if key := (listed{l.ord, plan.ExprKey(v)}); !seen[key] {
+				if key := (listed{l.ord, expr.Key(v)}); !seen[key] {
 					seen[key] = true
 					l.values = append(l.values, v)
 				}

@@ -14,21 +14,12 @@ func (est *estimator) estimated(e expr.Expr) (types.Datum, bool) {
 	if c, ok := e.(*expr.Const); ok {
 		return c.Value, true
 	}
-	known := true
-	expr.Walk(e, func(e expr.Expr) bool {
-		switch e := e.(type) {
-		case *expr.Param:
-			known, est.guessed = false, true
-		case *expr.ColumnRef, *expr.OuterRef, *expr.Subquery, *expr.CaseOperand:
-			known = false
-		default:
-			if f := expr.FunctionOf(e); f != nil && (f.Volatility == expr.Volatile || f.Routine != nil || f.AsksSession || f.Kind != expr.ScalarFunction) {
-				known = false
-			}
-		}
-		return known
-	})
-	if !known || !est.applies(rule.EstimatedValues) {
+	if expr.Has(e, expr.PerRow|expr.ReadsOuterRow|expr.ReadsCaseOperand) {
+		return types.Null, false
+	}
+	traits := expr.TraitsOf(e)
+	est.guessed = est.guessed || traits.Any(expr.ReadsParams)
+	if traits.Any(expr.ReadsParams|expr.CallsSession|expr.NotScalar) || !est.applies(rule.EstimatedValues) {
 		return types.Null, false
 	}
 	d, err := e.Eval(est.cfg.Eval, nil)

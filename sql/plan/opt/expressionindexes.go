@@ -17,7 +17,7 @@ type indexedExpr struct {
 	stats *stats.Column
 }
 
-// indexedExprs returns the expressions in the B-tree indexes of a relation by their keys (plan.ExprKey). They are numbered after the
+// indexedExprs returns the expressions in the B-tree indexes of a relation by their keys (expr.Key). They are numbered after the
 // relation's columns. It returns nil if there are none.
 func (est *estimator) indexedExprs(rel *plan.Relation) map[string]indexedExpr {
 	if rel.IndexExprs == nil || !est.applies(rule.ExpressionIndexes) {
@@ -32,7 +32,7 @@ func (est *estimator) indexedExprs(rel *plan.Relation) map[string]indexedExpr {
 			if e == nil || !x.StoredAsBTree() {
 				continue
 			}
-			key := plan.ExprKey(stripRelabel(e))
+			key := expr.Key(stripRelabel(e))
 			if _, ok := m[key]; !ok {
 				if m == nil {
 					m = make(map[string]indexedExpr)
@@ -101,7 +101,7 @@ func (im *indexMatcher) equalsKey(rel *plan.Relation, eq, key *sarg) bool {
 			c := &x.Columns[i]
 			if ord, ok := im.exprOrd(rel, x, i); ok && ord == key.ord && c.Collated() && rel.Table.MustOrdinal(c.Num) == eq.ord {
 				text := boundOf(c, key.value)
-				return text != nil && plan.ExprKey(text) == plan.ExprKey(eq.value)
+				return text != nil && expr.Key(text) == expr.Key(eq.value)
 			}
 		}
 	}
@@ -114,7 +114,7 @@ func (im *indexMatcher) exprOrd(rel *plan.Relation, x *catalog.Index, i int) (in
 	if exprs == nil || exprs[i] == nil {
 		return 0, false
 	}
-	e, ok := im.est.indexedExprs(rel)[plan.ExprKey(stripRelabel(exprs[i]))]
+	e, ok := im.est.indexedExprs(rel)[expr.Key(stripRelabel(exprs[i]))]
 	return e.ord, ok
 }
 
@@ -124,7 +124,7 @@ func (im *indexMatcher) isKey(rel *plan.Relation, ord int, id plan.ColID) bool {
 		return rel.Cols[ord] == id
 	}
 	e := im.computed[id]
-	return e != nil && im.est.indexedExprs(rel)[plan.ExprKey(stripRelabel(e))].ord == ord
+	return e != nil && im.est.indexedExprs(rel)[expr.Key(stripRelabel(e))].ord == ord
 }
 
 // ordersBy reports whether n reads a table with an index that can be ordered by the expression e. The result of e is the column id
@@ -134,7 +134,7 @@ func (im *indexMatcher) ordersBy(n plan.Node, id plan.ColID, e expr.Expr) bool {
 	if s == nil || s.Rel.Table == nil || s.Rel.Divided() {
 		return false
 	}
-	if _, ok := im.est.indexedExprs(s.Rel)[plan.ExprKey(stripRelabel(e))]; !ok {
+	if _, ok := im.est.indexedExprs(s.Rel)[expr.Key(stripRelabel(e))]; !ok {
 		return false
 	}
 	if im.computed == nil {

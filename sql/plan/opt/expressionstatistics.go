@@ -26,7 +26,7 @@ func (est *estimator) keyStats(rel *plan.Relation, key *catalog.IndexColumn) *st
 	return est.table(rel.Table.ID).Expression(rel.Table, key)
 }
 
-// analyzedExprs returns the indexed expressions with statistics by their keys (plan.ExprKey). Partitions share the ColIDs of their
+// analyzedExprs returns the indexed expressions with statistics by their keys (expr.Key). Partitions share the ColIDs of their
 // table, so their expressions have the same key.
 func (est *estimator) analyzedExprs() map[string]*analyzedExpr {
 	if est.analyzed != nil {
@@ -44,7 +44,7 @@ func (est *estimator) analyzedExprs() map[string]*analyzedExpr {
 				if st == nil || e == nil || expr.IsRowIndependent(e) {
 					continue
 				}
-				key := plan.ExprKey(stripRelabel(e))
+				key := expr.Key(stripRelabel(e))
 				if seen[key] {
 					continue
 				}
@@ -72,7 +72,7 @@ func (est *estimator) operand(e expr.Expr) (*expr.ColumnRef, bool) {
 	if len(est.analyzedExprs()) == 0 || est.readsGuarded(e) {
 		return nil, false
 	}
-	a := est.analyzed[plan.ExprKey(stripRelabel(e))]
+	a := est.analyzed[expr.Key(stripRelabel(e))]
 	if a == nil {
 		return nil, false
 	}

@@ -128,18 +128,19 @@ func (nz *normalizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64
 			empty[a.ID] = expr.NewConst(a.Call.Call.T, d)
 		}
 	}
-	if !nz.allAtOnce(agg.Input, left, rows) {
+	// The join also computes groups that no outer row asks for.
+	if !nz.allAtOnce(agg.Input, left, rows) || plan.TraitsOf(agg).Any(expr.MayFail|expr.Unrepeatable) {
 		return nil, nil
 	}
 	bad := false
-	plan.EachExpr(agg, func(e expr.Expr) { bad = bad || plan.Mentions(e, left) || volatile(e) })
+	plan.EachExpr(agg, func(e expr.Expr) { bad = bad || plan.Mentions(e, left) })
 	var value expr.Expr
 	for _, it := range p.Items {
 		if it.ID == sp.Cols[0] {
 			value = it.Expr
 		}
 	}
-	if bad || value == nil || volatile(value) || plan.HasSubquery(value) {
+	if bad || value == nil || expr.Has(value, expr.Immovable) {
 		return nil, nil
 	}
 	right, pulled, ok := nz.pullCorrelated(agg.Input, left)

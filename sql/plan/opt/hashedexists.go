@@ -31,7 +31,7 @@ func (o *optimizer) evaluating(rows float64) (restore func()) {
 // executor finds its rows by their hashes. root is the normalized query of s, and each is its plan for one outer row. hashedExists
 // returns nil if the query has another form, or if running it for each of the rows is cheaper.
 func (o *optimizer) hashedExists(s *expr.Subquery, root plan.Node, each *phys, rows float64, lay layout) expr.Expr {
-	if s.Kind != expr.SubExists || rows < decorrelateRows || !o.applies(rule.HashedExists) || !plan.Repeatable(each.node) {
+	if s.Kind != expr.SubExists || rows < decorrelateRows || !o.applies(rule.HashedExists) || plan.PhysTraits(each.node).Any(expr.Unrepeatable) {
 		return nil
 	}
 	outer := plan.FreeColumns(root)

@@ -56,7 +56,7 @@ func (o *optimizer) searchWithExcerpts(s *plan.Scan, x *catalog.Index, conds []e
 		if !ok {
 			others = append(others, i)
 		} else if r.answers(c) {
-			k.Map(func(query expr.Expr) expr.Expr { r.queries[plan.ExprKey(query)] = true; return query })
+			k.Map(func(query expr.Expr) expr.Expr { r.queries[expr.Key(query)] = true; return query })
 		}
 	}
 	if len(r.queries) == 0 {
@@ -89,7 +89,7 @@ func (o *optimizer) searchWithExcerpts(s *plan.Scan, x *catalog.Index, conds []e
 type ranker struct {
 	o *optimizer
 	*keyMatcher
-	// queries has the keys (plan.ExprKey) of the queries that the index answers. Excerpts have only their lexemes.
+	// queries has the keys (expr.Key) of the queries that the index answers. Excerpts have only their lexemes.
 	queries map[string]bool
 	// excerpt is the column with the excerpts. It is NoCol until a rank uses it.
 	excerpt plan.ColID
@@ -102,7 +102,7 @@ func (r *ranker) fromExcerpt(e expr.Expr) expr.Expr {
 		return e
 	}
 	at := slices.Index(c.Fn.Args, types.TSVector)
-	if !r.is(stripRelabel(c.Args[at]), 0) || !r.queries[plan.ExprKey(c.Args[at+1])] {
+	if !r.is(stripRelabel(c.Args[at]), 0) || !r.queries[expr.Key(c.Args[at+1])] {
 		return e
 	}
 	if len(c.Args) > at+2 {

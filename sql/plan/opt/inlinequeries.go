@@ -67,21 +67,15 @@ func fixedQuery(n plan.Node) *plan.FuncItem {
 		return nil
 	}
 	f := &s.Funcs[0]
-	if f.Call.Type().OID != types.OIDTSQuery || !expr.IsRowIndependent(f.Call) {
+	if f.Call.Type().OID != types.OIDTSQuery || expr.Has(f.Call, expr.PerRow|expr.CallsUserCode|expr.NotScalar) {
 		return nil
 	}
 	nodes := 0
 	expr.Walk(f.Call, func(e expr.Expr) bool {
 		nodes++
-		if nodes > inlinedNodesMax {
-			ok = false
-		}
-		if fn := expr.FunctionOf(e); fn != nil && (fn.Routine != nil || fn.Kind != expr.ScalarFunction) {
-			ok = false
-		}
-		return ok
+		return nodes <= inlinedNodesMax
 	})
-	if !ok {
+	if nodes > inlinedNodesMax {
 		return nil
 	}
 	return f

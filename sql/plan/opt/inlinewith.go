@@ -1,8 +1,6 @@
 package opt
 
 import (
-	"slices"
-
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
@@ -18,7 +16,7 @@ func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 	}
 	// A correlated query cannot run separately. Each reference runs a copy, so all copies must give the same rows.
 	correlated := c.Correlated()
-	if correlated && (c.Refs > 1 || c.Repeated) && copiesMayDiffer(c) {
+	if correlated && (c.Refs > 1 || c.Repeated) && c.Traits().Any(expr.CallsVolatile) {
 		panic(sqlstate.Unsupported("reading WITH query %q more than once", c.Name).
 			WithDetail("The query calls a volatile function, and uses a column of an enclosing query.").
 			WithHint("Call the function outside of the WITH query, or declare it STABLE."))
@@ -26,7 +24,7 @@ func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 	if c.Rec != nil {
 		return nil
 	}
-	if !correlated && (c.Refs != 1 || c.Materialize == 1 || anyVolatile(c.Plan) || !nz.applies(rule.InlineWith)) {
+	if !correlated && (c.Refs != 1 || c.Materialize == 1 || c.Traits().Any(expr.Unrepeatable) || !nz.applies(rule.InlineWith)) {
 		return nil
 	}
 	nz.countNodes(1) // each reference to a correlated query becomes a copy
@@ -40,37 +38,4 @@ func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 		return &plan.Limit{Input: p, Offset: expr.NewConst(types.Int8, types.NewInt(0))}
 	}
 	return p
-}
-
-// copiesMayDiffer reports whether a correlated WITH query calls a volatile function, itself or in the correlated WITH queries that
-// are copied with it.
-func copiesMayDiffer(c *plan.CTE) (found bool) {
-	seen := map[*plan.CTE]bool{}
-	var visit func(plan.Node)
-	visit = func(n plan.Node) {
-		if scan, ok := n.(*plan.CTEScan); ok && !seen[scan.CTE] && scan.CTE.Correlated() {
-			seen[scan.CTE] = true
-			eachNode(scan.CTE.Plan, visit)
-			if scan.CTE.Rec != nil {
-				eachNode(scan.CTE.Rec, visit)
-			}
-		}
-		plan.EachExpr(n, func(e expr.Expr) {
-			found = found || volatile(e)
-			expr.Walk(e, func(e expr.Expr) bool {
-				if s, ok := e.(*expr.Subquery); ok {
-					eachNode(s.Plan.(*plan.Subplan).Root, visit)
-				}
-				return !found
-			})
-		})
-	}
-	visit(&plan.CTEScan{CTE: c})
-	return found
-}
-
-func anyVolatile(n plan.Node) bool {
-	_, found := n.(*plan.LockRows)
-	plan.EachExpr(n, func(e expr.Expr) { found = found || plan.Contains(e, callsVolatile) })
-	return found || slices.ContainsFunc(n.Inputs(), anyVolatile)
 }

@@ -142,5 +142,5 @@ func (m *keyMatcher) is(e expr.Expr, i int) bool {
 		return ok && plan.ColID(ref.Ordinal) == m.rel.Cols[m.rel.Table.MustOrdinal(c.Num)]
 	}
 	exprs := m.rel.IndexExprs[m.x.ID]
-	return exprs != nil && exprs[i] != nil && plan.ExprKey(stripRelabel(exprs[i])) == plan.ExprKey(e)
+	return exprs != nil && exprs[i] != nil && expr.Key(stripRelabel(exprs[i])) == expr.Key(e)
 }

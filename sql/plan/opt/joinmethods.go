@@ -52,7 +52,7 @@ func (j *joining) equiKeys(l, r *phys) {
 	}
 	for _, e := range j.on {
 		c, ok := plan.Equality(e)
-		if ok && c.Args[0].Type().Family == c.Args[1].Type().Family && !volatile(c) && !plan.HasSubquery(c) {
+		if ok && c.Args[0].Type().Family == c.Args[1].Type().Family && !expr.Has(c, expr.Immovable) {
 			a, b := side(c.Args[0]), side(c.Args[1])
 			switch {
 			case a == 1 && b == 2:

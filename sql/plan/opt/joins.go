@@ -75,7 +75,7 @@ func flatten(n plan.Node, leaves []*leaf, conds []expr.Expr) ([]*leaf, []expr.Ex
 			return leaves, append(conds, x.On...)
 		}
 	case *plan.Filter:
-		if j, ok := x.Input.(*plan.Join); ok && j.Kind == plan.InnerJoin && !x.Barrier && every(x.Conds, movable) {
+		if j, ok := x.Input.(*plan.Join); ok && j.Kind == plan.InnerJoin && !x.Barrier && every(x.Conds, expr.Immovable.NotIn) {
 			leaves, conds = flatten(j, leaves, conds)
 			return leaves, append(conds, x.Conds...)
 		}

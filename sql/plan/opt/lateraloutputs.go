@@ -14,7 +14,7 @@ import (
 // above the join. lateralOutputs returns j if this is not possible, or if the join would have no condition.
 func (nz *normalizer) lateralOutputs(j *plan.Join, left plan.ColSet) plan.Node {
 	p, ok := j.Right.(*plan.Project)
-	if !ok || !nz.applies(rule.LateralOutputs) || !every(p.Items, func(it plan.Item) bool { return movable(it.Expr) && !left.Has(it.ID) }) {
+	if !ok || !nz.applies(rule.LateralOutputs) || !every(p.Items, func(it plan.Item) bool { return !expr.Has(it.Expr, expr.Immovable) && !left.Has(it.ID) }) {
 		return j
 	}
 	right, pulled, ok := nz.pullCorrelated(p.Input, left)

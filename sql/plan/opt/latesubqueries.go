@@ -9,7 +9,7 @@ import (
 // lateSubqueries moves the correlated subqueries of a select list above a small LIMIT, and returns the normalized result. Otherwise they
 // would run for all rows before a sort, or become a join with all groups (groupSubquery). It returns nil if there are none.
 func (nz *normalizer) lateSubqueries(n *plan.Limit) plan.Node {
-	if n.Count == nil || n.KeepsSkipped || n.TieKeys != nil || plan.Contains(n.Offset, callsVolatile) || !nz.applies(rule.LateSubqueries) {
+	if n.Count == nil || n.KeepsSkipped || n.TieKeys != nil || expr.Has(n.Offset, expr.Unrepeatable) || !nz.applies(rule.LateSubqueries) {
 		return nil
 	}
 	input := n.Input
@@ -18,7 +18,7 @@ func (nz *normalizer) lateSubqueries(n *plan.Limit) plan.Node {
 		input, keys = s.Input, s.Keys
 	}
 	p, ok := input.(*plan.Project)
-	if !ok || !every(p.Items, func(it plan.Item) bool { return !plan.Contains(it.Expr, callsVolatile) }) {
+	if !ok || !every(p.Items, func(it plan.Item) bool { return !expr.Has(it.Expr, expr.Unrepeatable) }) {
 		return nil
 	}
 	below, above := nz.splitProjection(p, keys, hasSubqueryCorrelated)
@@ -41,13 +41,4 @@ func (nz *normalizer) lateSubqueries(n *plan.Limit) plan.Node {
 	// A subquery also runs for the rows that OFFSET skips, because it may fail.
 	limit.KeepsSkipped = true
 	return &plan.Limit{Input: late, Offset: limit.Offset}
-}
-
-// callsVolatile reports whether e itself is the call of a volatile function, or a subquery with such a call or with row locks.
-func callsVolatile(e expr.Expr) bool {
-	if s, ok := e.(*expr.Subquery); ok {
-		return anyVolatile(s.Plan.(*plan.Subplan).Root) || plan.Contains(s.Test, callsVolatile)
-	}
-	f := expr.FunctionOf(e)
-	return f != nil && f.Volatility == expr.Volatile
 }

@@ -205,7 +205,7 @@ func (o *optimizer) planSubquery(s *expr.Subquery, root plan.Node, lay layout) (
 // the columns of the subquery.
 func (o *optimizer) extractOperands(e expr.Expr, right plan.ColSet, define func(plan.ColID, expr.Expr)) expr.Expr {
 	switch {
-	case movable(e):
+	case !expr.Has(e, expr.Immovable):
 		return e
 	case !plan.Mentions(e, right):
 		id := o.md.NewColumn(plan.Column{Name: "?column?", T: e.Type()})

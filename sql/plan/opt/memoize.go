@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 )
 
@@ -14,7 +15,7 @@ const memoWorthMisses = 0.9
 // the number of outer rows, or 0 if unknown. single says that at most one row of the result is read.
 func (o *optimizer) memoize(p *phys, n plan.Node, calls float64, single bool) *phys {
 	free := slices.Sorted(maps.Keys(plan.FreeColumns(n)))
-	if len(free) == 0 || o.cfg.Disable.Memoize || !plan.Repeatable(p.node) {
+	if len(free) == 0 || o.cfg.Disable.Memoize || plan.PhysTraits(p.node).Any(expr.Unrepeatable) {
 		return p
 	}
 	misses := min(o.distort(o.misses(free, calls), 2), 1)

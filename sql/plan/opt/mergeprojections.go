@@ -27,7 +27,7 @@ func (nz *normalizer) mergeProjections(p *plan.Project) plan.Node {
 			case *expr.ColumnRef, *expr.Const, *expr.Param:
 				continue
 			}
-			if volatile(it.Expr) || uses[it.ID] > 1 || plan.HasSubquery(it.Expr) {
+			if uses[it.ID] > 1 || expr.Has(it.Expr, expr.Immovable) {
 				return p
 			}
 		}

@@ -15,7 +15,7 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 		return nil
 	}
 	scan, conds := scanOf(n.Input)
-	if scan == nil || scan.Rel.Table == nil || !every(conds, movable) {
+	if scan == nil || scan.Rel.Table == nil || !every(conds, expr.Immovable.NotIn) {
 		return nil
 	}
 	items := make([]plan.Item, 0, len(n.Aggs))

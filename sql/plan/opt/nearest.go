@@ -36,7 +36,7 @@ func (o *optimizer) planNearest(input plan.Node, req *request, exact *phys, coun
 		return exact
 	}
 	near := findNearest(input, o.md.Ref(req.order[0].ID), nil)
-	if near == nil || !near.isIndexed(near.scan.Rel) || anyVolatile(input) {
+	if near == nil || !near.isIndexed(near.scan.Rel) || plan.TraitsOf(input).Any(expr.Unrepeatable) {
 		return exact
 	}
 	scanned := o.est.tableRows(near.scan.Rel) * o.est.conjunction(near.conds)

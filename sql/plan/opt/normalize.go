@@ -68,7 +68,7 @@ func (nz *normalizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
 		}
 	case *plan.LockRows:
 		// Test conditions before locking, to avoid locking rows that are dropped later.
-		below, above := partition(conds, movable)
+		below, above := partition(conds, expr.Immovable.NotIn)
 		c := *n
 		c.Input = nz.normalize(n.Input, below)
 		return filter(&c, above)
@@ -169,33 +169,9 @@ func every[E any](list []E, pred func(E) bool) bool {
 	return !slices.ContainsFunc(list, func(e E) bool { return !pred(e) })
 }
 
-// volatile reports whether each evaluation of e calls a volatile function. An uncorrelated subquery runs only once.
-func volatile(e expr.Expr) bool {
-	return plan.Contains(e, func(e expr.Expr) bool {
-		if s, ok := e.(*expr.Subquery); ok {
-			return volatile(s.Test) || s.Correlated && callsVolatile(s)
-		}
-		f := expr.FunctionOf(e)
-		return f != nil && f.Volatility == expr.Volatile
-	})
-}
-
-// movable reports whether e may be evaluated at another place of the plan, or more than once.
-func movable(e expr.Expr) bool { return !volatile(e) && !plan.HasSubquery(e) }
-
-// seesImage reports whether e compares stored bytes. Below a node that groups equal values, it would remove a part of a group.
-func seesImage(e expr.Expr) (found bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		f := expr.FunctionOf(e)
-		found = found || f != nil && f.SeesImage
-		return !found
-	})
-	return found
-}
-
 // within reports whether e may be moved below n, which groups rows by cols. e must have one result for each group.
 func within(e expr.Expr, cols plan.ColSet, n plan.Node) bool {
-	if volatile(e) || seesImage(e) {
+	if expr.Has(e, expr.Varies|expr.SeesImage) {
 		return false
 	}
 	produced := plan.ColumnsOf(n)
@@ -239,14 +215,16 @@ func (nz *normalizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 	kind := n.Kind
 	out := &plan.Join{Kind: kind, NullAware: n.NullAware}
 	var above, toLeft, toRight []expr.Expr
-	only := func(e expr.Expr, other plan.ColSet) bool { return !volatile(e) && !plan.Mentions(e, other) }
+	only := func(e expr.Expr, other plan.ColSet) bool {
+		return !expr.Has(e, expr.Varies) && !plan.Mentions(e, other)
+	}
 	switch kind {
 	case plan.InnerJoin:
 		all := append(on, conds...)
 		all = append(all, nz.transitiveConditions(all)...)
 		for _, e := range all {
 			switch {
-			case volatile(e):
+			case expr.Has(e, expr.Varies):
 				above = append(above, e)
 			case !plan.Mentions(e, right):
 				toLeft = append(toLeft, e)

@@ -19,7 +19,7 @@ func (s *shared) oneTimeFor(conds []expr.Expr, cols plan.ColSet) (once, rest []e
 	if !s.applies(rule.OneTimeFilters) {
 		return nil, conds
 	}
-	return partition(conds, func(e expr.Expr) bool { return !plan.Mentions(e, cols) && !volatile(e) })
+	return partition(conds, func(e expr.Expr) bool { return !plan.Mentions(e, cols) && !expr.Has(e, expr.Varies) })
 }
 
 // onlyIf returns a plan that reads in only if the conditions are true. They must not use its columns.

@@ -13,7 +13,6 @@ import (
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/plan/verify"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // Config holds the inputs of Optimize other than the statement.
@@ -101,8 +100,8 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 	}()
 	o := newOptimizer(cfg, l)
 	p = &plan.Physical{Kind: l.Kind, Result: l.Result, Params: l.Params, Relations: l.Relations, ReadOnly: l.ReadOnly, AsOf: l.AsOf,
-		Spare:         new(plan.SpareOperators),
-		CallsVolatile: l.CallsMayWrite, CallsMayWrite: l.CallsMayWrite, CurrentRows: l.CurrentRows, Reversible: l.Reversible}
+		Spare:  new(plan.SpareOperators),
+		Traits: expr.MayWrite.If(l.CallsMayWrite), CallsMayWrite: l.CallsMayWrite, CurrentRows: l.CurrentRows, Reversible: l.Reversible}
 	for _, r := range l.Relations {
 		if t, ok := r.(*catalog.Table); ok {
 			p.Tables = append(p.Tables, t)
@@ -132,7 +131,7 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 	}
 	p.CTEs, p.SkipsLocked = o.cteList, o.skipsLocked
 	o.number(p)
-	if !p.CallsMayWrite && !p.CallsStable {
+	if !p.CallsMayWrite && !p.Traits.Any(expr.ReadsSnapshot) {
 		o.writeInPlace(p.Root)
 	}
 	p.Uses = make([]catalog.UseMode, len(p.Tables))
@@ -225,16 +224,9 @@ func (o *optimizer) noteUses(p *plan.Physical, n plan.PhysNode) {
 	}
 }
 
-// number assigns the IDs of nodes, and counts the reads of each table.
+// number assigns the IDs of nodes, counts the reads of each table, and sets the traits of the plan.
 func (o *optimizer) number(p *plan.Physical) {
 	o.reads = make(map[catalog.ID]int)
-	calls := func(f *expr.Function, args []expr.Expr) {
-		// A stable function, such as to_json, may apply the user-defined casts of its arguments.
-		p.AsksSession = p.AsksSession || f.Volatility == expr.Stable && slices.ContainsFunc(args, func(a expr.Expr) bool { return catalog.ID(a.Type().OID) >= catalog.FirstUserID })
-		p.TakesNumbers = p.TakesNumbers || f.SetsSequence
-		p.CallsStable = p.CallsStable || f.ReadsSnapshot()
-		p.AsksSession = p.AsksSession || f.Routine != nil || f.AsksSession || f.Volatility == expr.Volatile
-	}
 	depth := 0 // of subqueries
 	read := func(id catalog.ID) {
 		o.reads[id]++
@@ -257,20 +249,11 @@ func (o *optimizer) number(p *plan.Physical) {
 		case *plan.PLookupJoin:
 			read(n.Table.ID)
 		case *plan.PVirtualScan:
-			p.AsksSession = true
 			if v, ok := n.Rel.(*catalog.Virtual); ok && v.Definitions {
 				p.ReadsDefinitions = true
 			}
 		case *plan.PLockRows:
 			visit(n.Recheck)
-		case *plan.PAggregate:
-			for _, a := range n.Aggs {
-				calls(a.Call.Fn, a.Call.Args)
-			}
-		case *plan.PWindow:
-			for _, f := range n.Funcs {
-				calls(f.Call.Call.Fn, f.Call.Call.Args)
-			}
 		}
 		for _, k := range n.Kids() {
 			visit(k)
@@ -278,38 +261,30 @@ func (o *optimizer) number(p *plan.Physical) {
 		plan.EachPhysExpr(n, func(e expr.Expr) { expr.Walk(e, visitExpr) })
 	}
 	visitExpr = func(e expr.Expr) bool {
-		p.AsksSession = p.AsksSession || asksSession(e.Type())
 		if q, ok := e.(*expr.Subquery); ok {
 			expr.Walk(q.Test, visitExpr)
 			depth++
 			visit(q.Plan.(*plan.Subplan).Phys)
 			depth--
 		}
-		if f := expr.FunctionOf(e); f != nil {
-			calls(f, e.Children())
-		}
 		return true
 	}
-	visit(p.Root)
+	query := func(root plan.PhysNode) {
+		visit(root)
+		p.Traits |= plan.PhysTraits(root)
+	}
+	query(p.Root)
 	depth++ // a subquery may be the first to read a WITH query
 	for _, c := range p.CTEs {
-		visit(c.Plan)
+		query(c.Plan)
 		if c.Rec != nil {
-			visit(c.Rec)
+			query(c.Rec)
 		}
 	}
 	for _, n := range partitioned {
 		o.noteUses(p, n)
 	}
 	p.Nodes = o.nodes
-}
-
-// asksSession reports whether the text form of a type's values depends on the catalog.
-func asksSession(t *types.T) bool {
-	if t.Elem != nil {
-		t = t.Elem
-	}
-	return t.IsReg() || t.IsDomain() || t.Family == types.FamRecord
 }
 
 // shared has what all parts of the optimizer share while it plans one statement.

@@ -25,7 +25,7 @@ const (
 // the join does not allow this.
 func (o *optimizer) parameterizedJoin(j *joining, l *phys, rl *leaf, right float64) *phys {
 	if rl.scan != nil || j.kind == plan.FullJoin || j.nullAware || len(j.on) == 0 || right < parameterizedCost || !o.applies(rule.ParameterizedJoins) ||
-		l.rows() > parameterizedRows || o.cfg.Disable.NestLoop || anyVolatile(rl.node) || slices.ContainsFunc(j.on, plan.HasSubquery) {
+		l.rows() > parameterizedRows || o.cfg.Disable.NestLoop || plan.TraitsOf(rl.node).Any(expr.Unrepeatable) || slices.ContainsFunc(j.on, plan.HasSubquery) {
 		return nil
 	}
 	inner := j.kind == plan.InnerJoin // the search for a join order asks for many such plans

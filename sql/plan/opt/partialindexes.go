@@ -36,7 +36,7 @@ func (im *indexMatcher) notePredicate(rel *plan.Relation, p *path, conds []expr.
 	}
 	p.sel *= im.predicateSel(rel, p, conds)
 	for i, c := range conds {
-		if !p.used[i] && movable(c) && plan.Implies(rel.IndexPredicates[p.index.ID], c) {
+		if !p.used[i] && !expr.Has(c, expr.Immovable) && plan.Implies(rel.IndexPredicates[p.index.ID], c) {
 			p.used[i] = true
 		}
 	}

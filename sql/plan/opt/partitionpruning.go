@@ -32,17 +32,17 @@ func (o *optimizer) partitionConds(rel *plan.Relation, conds []expr.Expr) []plan
 			}
 			continue
 		}
-		key, own := plan.ExprKey(k), plan.SetOf(rel.Cols)
+		key, own := expr.Key(k), plan.SetOf(rel.Cols)
 		for _, c := range conds {
 			call, ok := c.(*expr.Call)
 			if !ok || call.Op == nil || call.Op.Compare == expr.CmpNone || call.Op.Compare == expr.CmpNE {
 				continue
 			}
 			op, of, value := call.Op.Compare, call.Args[0], call.Args[1]
-			if plan.ExprKey(of) != key {
+			if expr.Key(of) != key {
 				op, of, value = op.Commuted(), value, of
 			}
-			if plan.ExprKey(of) == key && isFixed(value, own) && sameFamily(value, k.Type()) {
+			if expr.Key(of) == key && isFixed(value, own) && sameFamily(value, k.Type()) {
 				out = append(out, plan.PruneCond{Key: i, Op: op, Values: []expr.Expr{value}})
 			}
 		}

@@ -378,7 +378,7 @@ func (o *optimizer) planProject(n *plan.Project, req *request) *phys {
 	var items []plan.Item
 	sub := &request{cols: plan.ColSet{}, limit: req.limit, skip: req.skip}
 	for _, it := range n.Items {
-		if req.cols.Has(it.ID) || volatile(it.Expr) {
+		if req.cols.Has(it.ID) || expr.Has(it.Expr, expr.Varies) {
 			items = append(items, it)
 			sub.cols.AddUsed(it.Expr)
 		}
@@ -491,7 +491,7 @@ func takenTogether(rows [][]expr.Expr) int {
 		return col
 	}
 	for i := range rows[0] {
-		if !slices.ContainsFunc(rows, func(r []expr.Expr) bool { return expr.VolatilityOf(r[i]) == expr.Volatile }) {
+		if !slices.ContainsFunc(rows, func(r []expr.Expr) bool { return expr.Has(r[i], expr.Immovable) }) {
 			continue
 		}
 		if col >= 0 || slices.ContainsFunc(rows, func(r []expr.Expr) bool { return r[i] != rows[0][i] }) {
@@ -594,7 +594,7 @@ func (o *optimizer) afterSort(n plan.Node, keys []plan.SortKey) (below *plan.Pro
 	if !ok {
 		return nil, nil
 	}
-	return o.splitProjection(p, keys, volatile)
+	return o.splitProjection(p, keys, expr.Varies.In)
 }
 
 // splitProjection divides a projection into two. above computes the items for which isLate is true, unless they are sort keys. It is

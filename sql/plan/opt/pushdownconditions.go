@@ -42,9 +42,9 @@ func (nz *normalizer) normalizeProject(n *plan.Project, conds []expr.Expr) plan.
 	subst := func(id plan.ColID) expr.Expr { return items[id] }
 	// Do not push down conditions on volatile or expensive items, which would then be computed twice.
 	below, above := partition(conds, func(e expr.Expr) bool {
-		ok := !volatile(e) && staysSmall(e, items)
+		ok := !expr.Has(e, expr.Varies) && staysSmall(e, items)
 		plan.FreeOf(e, func(id plan.ColID) {
-			if x := items[id]; x != nil && (volatile(x) || plan.HasSubquery(x)) {
+			if x := items[id]; x != nil && expr.Has(x, expr.Immovable) {
 				ok = false
 			}
 		})
@@ -63,17 +63,17 @@ func (nz *normalizer) normalizeAggregate(n *plan.Aggregate, conds []expr.Expr) p
 	keys := make(map[plan.ColID]expr.Expr)
 	if n.Sets == nil {
 		for _, k := range n.Keys {
-			if !volatile(k.Expr) && !plan.HasSubquery(k.Expr) {
+			if !expr.Has(k.Expr, expr.Immovable) {
 				keys[k.ID] = k.Expr
 			}
 		}
 	}
 	own := plan.ColumnsOf(n)
 	below, above := partition(conds, func(e expr.Expr) bool {
-		if len(keys) == 0 || volatile(e) || !cheap(e) { // testing e for each group is cheaper, as there are fewer groups than rows
+		if len(keys) == 0 || expr.Has(e, expr.Varies) || !cheap(e) { // testing e for each group is cheaper, as there are fewer groups than rows
 			return false
 		}
-		ok := staysSmall(e, keys) && !seesImage(e)
+		ok := staysSmall(e, keys) && !expr.Has(e, expr.SeesImage)
 		plan.FreeOf(e, func(id plan.ColID) {
 			if own.Has(id) && keys[id] == nil {
 				ok = false
@@ -103,7 +103,7 @@ func (nz *normalizer) normalizeSetOp(n *plan.SetOp, conds []expr.Expr) plan.Node
 		}
 	}
 	groups := n.Kind != plan.Union || !n.All
-	below, above := partition(conds, func(e expr.Expr) bool { return movable(e) && (!groups || !seesImage(e)) })
+	below, above := partition(conds, (expr.Immovable | expr.SeesImage.If(groups)).NotIn)
 	var l, r []expr.Expr
 	for _, e := range below {
 		l = append(l, plan.Substitute(e, side(n.LeftCols)))

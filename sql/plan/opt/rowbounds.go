@@ -48,7 +48,7 @@ candidates:
 		if bound, ok = comparison(c); !ok {
 			continue
 		}
-		value, ranges := plan.ExprKey(bound.value), false
+		value, ranges := expr.Key(bound.value), false
 		tied = nil
 		for _, side := range sides {
 			var s sarg
@@ -57,7 +57,7 @@ candidates:
 				if ok && s.op == expr.CmpEQ && im.equalsKey(rel, &s, &bound) {
 					return true
 				}
-				return ok && s.ord == bound.ord && (s.op == beyond || s.op == from || s.op == expr.CmpEQ) && plan.ExprKey(s.value) == value
+				return ok && s.ord == bound.ord && (s.op == beyond || s.op == from || s.op == expr.CmpEQ) && expr.Key(s.value) == value
 			})
 			if at < 0 {
 				continue candidates
@@ -82,7 +82,7 @@ candidates:
 // extendEnd makes a row of the end of a range on column col of an index. It does so if s compares rows from the same value, and
 // as far as the index has the same columns in one direction.
 func (im *indexMatcher) extendEnd(end *plan.RangeEnd, rel *plan.Relation, x *catalog.Index, col int, s *sarg) {
-	if len(s.more) == 0 || !end.Inclusive || end.More != nil || plan.ExprKey(end.Expr) != plan.ExprKey(boundOf(&x.Columns[col], s.value)) {
+	if len(s.more) == 0 || !end.Inclusive || end.More != nil || expr.Key(end.Expr) != expr.Key(boundOf(&x.Columns[col], s.value)) {
 		return
 	}
 	for i, next := range s.more {

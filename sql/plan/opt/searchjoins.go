@@ -35,7 +35,7 @@ func (o *optimizer) searchJoin(j *joining, l *phys, rl *leaf) *phys {
 // cannot be tested in the scan.
 func (o *optimizer) scanForEach(j *joining, l *phys, rl *leaf, scan *plan.Scan) *phys {
 	conds := slices.Concat(j.on, rl.conds)
-	if o.cfg.Disable.NestLoop || slices.ContainsFunc(conds, volatile) || slices.ContainsFunc(j.on, func(e expr.Expr) bool { return plan.HasSubquery(e) || rl.barrier && !leakproof(e) }) {
+	if o.cfg.Disable.NestLoop || slices.ContainsFunc(conds, expr.Varies.In) || slices.ContainsFunc(j.on, func(e expr.Expr) bool { return plan.HasSubquery(e) || rl.barrier && !leakproof(e) }) {
 		return nil
 	}
 	var right plan.Node = &plan.Filter{Input: scan, Conds: conds}

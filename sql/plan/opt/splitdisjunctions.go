@@ -15,7 +15,7 @@ func (est *estimator) splitDisjunctions(leaves []*leaf, conds []expr.Expr) []exp
 	out := conds
 	for _, c := range conds {
 		or, ok := c.(*expr.BoolOp)
-		if !ok || or.Op != expr.Or || plan.HasSubquery(or) || volatile(or) {
+		if !ok || or.Op != expr.Or || expr.Has(or, expr.Immovable) {
 			continue
 		}
 		found := 1.0

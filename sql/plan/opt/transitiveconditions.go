@@ -13,7 +13,7 @@ func (nz *normalizer) transitiveConditions(conds []expr.Expr) []expr.Expr {
 	}
 	have := map[string]bool{}
 	for _, e := range conds {
-		have[plan.ExprKey(e)] = true
+		have[expr.Key(e)] = true
 	}
 	var out []expr.Expr
 	for changed := true; changed; {
@@ -34,7 +34,7 @@ func (nz *normalizer) transitiveConditions(conds []expr.Expr) []expr.Expr {
 					to = a
 				}
 				d := nz.withColumn(k, id, to)
-				if key := plan.ExprKey(d); !have[key] {
+				if key := expr.Key(d); !have[key] {
 					have[key] = true
 					out = append(out, d)
 					changed = true

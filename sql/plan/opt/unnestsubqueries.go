@@ -29,7 +29,7 @@ func (nz *normalizer) unnestSubquery(in plan.Node, cond expr.Expr) plan.Node {
 		}
 		items := make(map[plan.ColID]expr.Expr, len(p.Items))
 		for _, it := range p.Items {
-			if volatile(it.Expr) || plan.HasSubquery(it.Expr) {
+			if expr.Has(it.Expr, expr.Immovable) {
 				return j
 			}
 			items[it.ID] = it.Expr
@@ -48,7 +48,7 @@ func (nz *normalizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 		negate, cond = true, b.Args[0]
 	}
 	s, ok := cond.(*expr.Subquery)
-	if !ok || plan.Contains(s.Test, callsVolatile) { // a join would evaluate the operands for each pair of rows
+	if !ok || expr.Has(s.Test, expr.Unrepeatable) { // a join would evaluate the operands for each pair of rows
 		return nil
 	}
 	sp := s.Plan.(*plan.Subplan)

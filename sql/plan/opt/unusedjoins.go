@@ -19,7 +19,7 @@ func (o *optimizer) isUnused(n *plan.Join, need plan.ColSet) bool {
 		return false
 	}
 	conds := slices.Concat(n.On, right.conds)
-	if slices.ContainsFunc(conds, func(e expr.Expr) bool { return plan.Contains(e, callsVolatile) }) {
+	if slices.ContainsFunc(conds, expr.Unrepeatable.In) {
 		return false
 	}
 	rel := right.scan.Rel

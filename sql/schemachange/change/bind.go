@@ -217,13 +217,8 @@ func ColumnIn(e ast.Expr) (found *ast.ColumnRef) {
 
 // CallsRoutines reports whether an expression calls user-defined functions that are not inlined. It also returns true for casts
 // to domains, because their checks may call functions.
-func CallsRoutines(e expr.Expr) (found bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		f := expr.FunctionOf(e)
-		found = found || f != nil && f.Routine != nil || e.Type() != nil && e.Type().IsDomain() && e.Type().HasConstraints()
-		return !found
-	})
-	return found
+func CallsRoutines(e expr.Expr) bool {
+	return expr.Has(e, expr.CallsUserCode|expr.ChecksDomain)
 }
 
 // BindStored binds expressions from descriptors over a row of the table.

@@ -129,7 +129,7 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 		if err != nil {
 			return nil, err
 		}
-		if expr.VolatilityOf(p) != expr.Immutable {
+		if expr.Has(p, expr.Mutable) {
 			return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in index predicate must be marked IMMUTABLE")
 		}
 		stored, uses, err := x.Analyze(t, stmt.Where, types.Bool)
@@ -169,7 +169,7 @@ func Expression(x *change.Txn, t *catalog.Table, c *catalog.IndexColumn, e ast.E
 	if err != nil {
 		return err
 	}
-	if expr.VolatilityOf(bound[0]) != expr.Immutable {
+	if expr.Has(bound[0], expr.Mutable) {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in index expression must be marked IMMUTABLE")
 	}
 	known := expr.ToKnown(x.Session.EvalContext().Settings, bound[0])

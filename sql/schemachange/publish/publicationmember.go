@@ -254,7 +254,7 @@ func forbiddenInFilter(x *change.Txn, cond expr.Expr, uses []catalog.ID) (what s
 		}
 		return what == ""
 	})
-	if what == "" && expr.VolatilityOf(cond) != expr.Immutable {
+	if what == "" && expr.Has(cond, expr.Mutable) {
 		return functions
 	}
 	return what

@@ -111,7 +111,7 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 		if err != nil {
 			return err
 		}
-		if expr.VolatilityOf(e) == expr.Volatile || col.Type.HasConstraints() {
+		if expr.Has(e, expr.Immovable) || col.Type.HasConstraints() {
 			a.rewrite, a.reason = true, a.reason|catalog.RewriteDefault
 			a.compute[num] = e
 			break

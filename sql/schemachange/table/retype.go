@@ -116,6 +116,6 @@ func (a *Alteration) mayFollow(r *backfill.Rewrite) (bool, error) {
 		}
 		exprs = append(exprs, bound...)
 	}
-	unsafe := func(e expr.Expr) bool { return change.CallsRoutines(e) || expr.VolatilityOf(e) == expr.Volatile }
+	unsafe := func(e expr.Expr) bool { return change.CallsRoutines(e) || expr.Has(e, expr.Immovable) }
 	return !slices.ContainsFunc(exprs, unsafe) && len(a.convertedKeys()) == 0, nil
 }

@@ -30,7 +30,7 @@ func SetGenerated(x *change.Txn, t *catalog.Table, col *catalog.Column, e ast.Ex
 	if err != nil {
 		return err
 	}
-	if expr.VolatilityOf(bound) != expr.Immutable {
+	if expr.Has(bound, expr.Mutable) {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "generation expression is not immutable")
 	}
 	conv, err := expr.NewAssignment(x.Session.EvalContext().Settings, bound, col.Type, col.Name)

@@ -76,7 +76,7 @@ func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, gener
 			switch {
 			case len(change.ColumnsOf(t, e)) == 0:
 				return sqlstate.New(sqlstate.InvalidObjectDefinition, "cannot use constant expression as partition key")
-			case expr.VolatilityOf(e) != expr.Immutable:
+			case expr.Has(e, expr.Mutable):
 				return sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in partition key expression must be marked IMMUTABLE")
 			}
 			for _, n := range k.Expr.Columns {

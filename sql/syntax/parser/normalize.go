@@ -32,7 +32,8 @@ type Literal struct {
 //	UPDATE t SET a = a + 5 WHERE id = -7 AND s = 'it''s'
 //	UPDATE t SET a = a + $1 WHERE id = $2 AND s = $3      5, -7, it's
 //
-// A literal is only replaced where a parameter of the same type has the same meaning. This is the case for operands in WHERE, ON,
+// The Normalizer only finds the candidates. The binder decides how each is converted, or refuses the statement (expr.QuotedLiteral).
+// The candidates are the operands in WHERE, ON,
 // SET, LIMIT and OFFSET, and in the rows of INSERT ... VALUES. Other literals stay in the text and thus in the key:
 //
 //   - in select lists and ORDER BY, where 1 is a position
