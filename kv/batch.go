@@ -39,7 +39,7 @@ type Header struct {
 	ReadTS hlc.Timestamp
 
 	// PinnedFor, if not zero, says that a Pin keeps the versions that the batch reads, for a reader at this timestamp. The GC threshold
-	// then applies to PinnedFor instead of ReadTS. It needs clusterversion.Branches.
+	// then applies to PinnedFor instead of ReadTS.
 	PinnedFor hlc.Timestamp
 
 	// Now is the sender's clock. Each receiver moves its own clock to at least this timestamp. In the reply, Now is the

@@ -56,7 +56,7 @@ const (
 // These bits say which fields of an Op are present. The first bits are flags without further data.
 const (
 	opReverse = 1 << iota
-	opCommit  // stands for Op.NoWrite in a read and for Op.Blind in a write, where release 0.4.0 ignores the bit
+	opCommit  // stands for Op.NoWrite in a read and for Op.Blind in a write
 	opKey
 	opEndKey
 	opValue

@@ -42,8 +42,7 @@ const (
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.
 	//
 	// With IfAbsent, it writes no intent if the key has a value. The results are then Exists and TS, the timestamp of this value. TS is
-	// zero if the transaction itself has written the value. A one-phase commit fails with a ConditionFailedError instead. Release
-	// 0.4.0 refuses a one-phase commit with IfAbsent.
+	// zero if the transaction itself has written the value. A one-phase commit fails with a ConditionFailedError instead.
 	OpPut
 	// OpDelete is like OpPut, but writes a tombstone.
 	OpDelete
@@ -62,7 +61,7 @@ const (
 	// With RefreshFrom, a new stored number gets the earliest timestamp from then on that is above its last version and above all
 	// reads of Key. Otherwise it gets the present time.
 	//
-	// With Expected, it does nothing unless the counter has this value. That needs clusterversion.ReturnedNumbers.
+	// With Expected, it does nothing unless the counter has this value.
 	OpIncrement
 	// OpCompareAndPut writes Value at Key if the current value is equal to Expected. A nil Expected means that the key must not
 	// exist, and a nil Value deletes the key. If the current value differs, OpCompareAndPut returns a ConditionFailedError with
@@ -139,15 +138,15 @@ const (
 	OpClose
 	// OpWatch waits until a transaction has committed above RefreshFrom, in the keys from Key to EndKey (exclusive). They must be in
 	// one range, and the operation must be alone in its batch. Results: TS, a timestamp up to which the history is worth reading.
-	// This is only a hint: the wait can end without a commit, and can miss one. It needs clusterversion.Journal.
+	// This is only a hint: the wait can end without a commit, and can miss one.
 	OpWatch
 	// OpNoteRead enters the keys from Key to EndKey (exclusive), or Key alone, in the timestamp cache, like a read that finds nothing. With
 	// Commit, it also makes sure that no transaction with an intent there can still commit at or below the batch's ReadTS, as ScanHistory
-	// does. It needs clusterversion.Branches.
+	// does.
 	OpNoteRead
 	// OpFill is like OpPutRows, but writes versions at TS, and only for keys that have none. Other requests may use the keys, so the
 	// versions must not change what these see (package kv/branch). RefreshFrom is a time at which the keys had no deletions. If garbage
-	// collection has passed it, the error is a BeforeGCError. It needs clusterversion.Branches.
+	// collection has passed it, the error is a BeforeGCError.
 	OpFill
 
 	opKindEnd

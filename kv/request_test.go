@@ -55,7 +55,7 @@ func TestCheckScan(t *testing.T) {
 	}
 }
 
-// TestNumbersOnTheWire has the numbers that release 0.4.0 uses.
+// TestNumbersOnTheWire fixes the numbers that nodes exchange.
 func TestNumbersOnTheWire(t *testing.T) {
 	for i, name := range []string{
 		"Get", "Scan", "Put", "Delete", "DeleteRange", "Increment", "CompareAndPut", "Refresh", "VerifyLock", "EndTxn", "HeartbeatTxn", "PushTxn",

@@ -74,7 +74,7 @@ func (m *countMachine) AppliedIndex() (Index, Term) {
 func (m *countMachine) LeaseChanged(Lease) {}
 
 func benchPropose(b *testing.B, replicas, groups, proposers int) {
-	net := transport.NewNetwork(1)
+	net := transport.NewNetwork()
 	disk := os.Getenv("SPANLITE_BENCH_DISK") != ""
 	var members []Member
 	for i := range replicas {

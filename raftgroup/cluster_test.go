@@ -39,7 +39,7 @@ type testCluster struct {
 }
 
 func newTestCluster(t *testing.T, n, members int) *testCluster {
-	c := &testCluster{t: t, net: transport.NewNetwork(1)}
+	c := &testCluster{t: t, net: transport.NewNetwork()}
 	var ms []Member
 	for i := range members {
 		ms = append(ms, Member{Replica: ReplicaID(i + 1), Store: StoreID(i + 1)})

@@ -54,7 +54,7 @@
 //	history.Record        samples the metrics
 //	sampleVitals          measures how long ranges and nodes have been in a bad state, for findings
 //
-// Node.spawn also runs tasks that can end before the node stops. Examples are the conversion of the catalog after an upgrade,
+// Node.spawn also runs tasks that can end before the node stops. Examples are the finalisation of an upgrade,
 // searches for deadlocks and lost locks, the watch over another node's schema lock, the exchange of the keys for secrets, and reads
 // for findings, metrics and reports.
 //

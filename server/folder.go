@@ -121,7 +121,7 @@ func (f *folder) keepBallast(ctx context.Context) {
 	}
 }
 
-// makePrivate removes the permissions of other users from the files of the store and from its folder. Stores of earlier releases
+// makePrivate removes the permissions of other users from the files of the store and from its folder. A copied store can
 // have such permissions. It changes no other files in the folder. The folder itself may belong to another user, as a mounted
 // volume does. This is not an error, because the files in it are private in any case.
 func (f *folder) makePrivate() error {

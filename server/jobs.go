@@ -22,7 +22,7 @@ func (n *Node) jobWorkers() map[job.Kind]job.Worker {
 }
 
 func (n *Node) changefeeds() *changefeed.Feeds {
-	return &changefeed.Feeds{DB: session.CatalogDB(n.db), Catalog: n.catalog, Version: n.version, Buckets: n.cfg.Buckets, Secrets: n.secrets.Load()}
+	return &changefeed.Feeds{DB: session.CatalogDB(n.db), Catalog: n.catalog, Buckets: n.cfg.Buckets, Secrets: n.secrets.Load()}
 }
 
 func (n *Node) newJobRunner() *job.Runner {

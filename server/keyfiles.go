@@ -17,7 +17,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/storage"
@@ -49,11 +48,8 @@ func openSecrets(n *Node) error {
 	}
 	incomplete := make(chan struct{}, 1)
 	ring := secret.New(secret.Config{
-		Version: n.version, Load: files.load, Save: files.save,
+		Load: files.load, Save: files.save,
 		Exchange: func(ctx context.Context, own []secret.Key) (all []secret.Key) {
-			if !n.version.Active(clusterversion.SealedSecrets) {
-				return nil // there are no keys yet
-			}
 			// A node that has just started has not heard from the others yet.
 			nodes := n.peers.Others(func(s liveness.Status) bool { return !s.Down && s.State != liveness.Decommissioned })
 			missing := len(nodes)

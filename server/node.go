@@ -450,7 +450,7 @@ func (n *Node) openStore(context.Context) error {
 		Node: n.identity.Node, Prober: &n.prober, MaxLocks: int(memoryShare(8, 64<<20) / locktable.LockBytes),
 		TableLocks: catalog.DescriptorSpan(), Time: n.cfg.Time,
 	})
-	n.prober = locks.Prober{Requests: new(locks.Requests), Version: n.version, Peers: &n.peers, Graph: n.graph, Spawn: n.spawn}
+	n.prober = locks.Prober{Requests: new(locks.Requests), Peers: &n.peers, Graph: n.graph, Spawn: n.spawn}
 	n.tableWaits.graph = n.graph
 	n.lockFinder = locks.Finder{Peers: &n.peers, Local: n.cluster.heldLocks, Spawn: n.spawn}
 	inMemory := n.cfg.StoreDir == "" || n.cfg.FS != nil
@@ -661,7 +661,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	dictionaries := lexicon.NewLibrary(catalogDB, n.cfg.DictionaryDir)
 	n.schema = schemachange.New(change.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: query.CatalogParser(), CheckProcedure: query.CheckProcedure,
-		Postgres: query.PostgresNames{}, Present: n.db.Present, Peers: schemaLocks, Placer: &n.cluster, Logger: n.log, Version: n.version,
+		Postgres: query.PostgresNames{}, Present: n.db.Present, Peers: schemaLocks, Placer: &n.cluster, Logger: n.log,
 		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Extensions: control.Folder(n.cfg.ExtensionDir), Memory: n.schemaAccount,
 		Clock: n.clock, VectorBytes: n.cfg.SQLMemoryBytes / 2, JobMemory: n.jobMemory,
 		Start: job.Start{Culprit: job.Culprit(n.cfg.LastCrash), PauseAll: n.cfg.PauseJobs},
@@ -683,7 +683,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		GCTTL: n.cfg.GCTTL, Cluster: &n.cluster, Logger: n.log, StatementLog: n.loggers.Verbatim(), Audit: n.audit, Backups: &n.backups,
 		Waits: &n.tableWaits, Changefeeds: n.changefeeds(), Tracer: n.tracer, Dictionaries: dictionaries,
 		BeforeCommit: n.cfg.BeforeCommit, ClockSkew: n.cfg.ClockSkew,
-		ClusterVersion: n.version, AwaitWriters: schemaLocks.AwaitWriters, AwaitSerializable: schemaLocks.AwaitSerializable,
+		AwaitWriters: schemaLocks.AwaitWriters, AwaitSerializable: schemaLocks.AwaitSerializable,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
 	n.tableWaits.sessions = n.sql

@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -339,23 +338,18 @@ func TestRevokedReplication(t *testing.T) {
 }
 
 // TestRewriteWithoutTruncation checks that a consumer never gets the old rows of a table as inserts, unless it has removed them.
-// Only slots without the journal send such rows.
+// Only the transaction that creates a missing publication has such rows, because it is not read from the journal.
 func TestRewriteWithoutTruncation(t *testing.T) {
 	t.Parallel()
-	ctx, cfg := t.Context(), inMemory()
-	cfg.MaxVersion = clusterversion.Version(clusterversion.Journal - 1)
-	c := connectTo(t, ctx, startNode(t, cfg))
-	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v; CREATE PUBLICATION p FOR TABLE t; CREATE PUBLICATION q FOR TABLE t WITH (publish = 'insert')")
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
 	c.must(ctx, "SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
-	c.must(ctx, "SELECT pg_create_logical_replication_slot('json', 'wal2json')")
-	c.must(ctx, "ALTER TABLE t ALTER v TYPE bigint; INSERT INTO t VALUES (2)")
+	c.must(ctx, `CREATE PUBLICATION p FOR TABLE t; CREATE PUBLICATION q FOR TABLE t WITH (publish = 'insert');
+		ALTER TABLE t ALTER v TYPE bigint; INSERT INTO t VALUES (2)`)
 	const peek = "SELECT pg_logical_slot_peek_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', '%s')"
 	c.must(ctx, fmt.Sprintf(peek, "p"))
 	require.Equal(t, "0A000", code(c.exec(ctx, fmt.Sprintf(peek, "q"))))
-	const peekJSON = "SELECT pg_logical_slot_peek_changes('json', NULL, NULL, 'format-version', %s)"
-	c.must(ctx, fmt.Sprintf(peekJSON, "'2'"))
-	require.Equal(t, "0A000", code(c.exec(ctx, fmt.Sprintf(peekJSON, "'1'"))))
-	require.Equal(t, "0A000", code(c.exec(ctx, fmt.Sprintf(peekJSON, "'2', 'actions', 'insert,delete'"))))
 }
 
 // TestSlotProtection checks that a slot keeps versions from garbage collection, but not for ever.

@@ -17,7 +17,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/server/objectstore"
 )
 
@@ -148,25 +147,6 @@ func TestKeyForSecretsIsBesideCertificates(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, files, want)
 	}
-}
-
-// TestLoginsWaitForUpgrade checks that nothing is stored that a node of the previous release would misread.
-func TestLoginsWaitForUpgrade(t *testing.T) {
-	ctx, cfg := t.Context(), inMemory()
-	cfg.MaxVersion = clusterversion.Previous
-	n := startNode(t, cfg)
-	c := connectTo(t, ctx, n)
-	c.must(ctx, "CREATE TABLE t (a int); CREATE ROLE ops; GRANT pg_create_changefeed TO ops; SET spanlite.changefeed_sinks = 'http://x'")
-	for _, text := range []string{
-		"ALTER SYSTEM SET hba_rules = 'host all all all ldap ldapserver=x ldapprefix=x'", "ALTER SYSTEM SET ident_maps = 'a b c'",
-		"ALTER SYSTEM SET ssl_min_protocol_version = 'TLSv1.3'", "SET ROLE ops; CREATE CHANGEFEED FOR TABLE t INTO 'http://x'",
-	} {
-		require.Equal(t, "55000", code(c.exec(ctx, text)), text)
-	}
-	c.must(ctx, "CREATE SUBSCRIPTION sub CONNECTION 'password=clear' PUBLICATION p WITH (connect = false)")
-	jobs, err := n.jobs.Unfinished(ctx)
-	require.NoError(t, err)
-	require.Contains(t, string(jobs[0].Payload), "password=clear")
 }
 
 func TestDelegatedBackupsAndFeeds(t *testing.T) {

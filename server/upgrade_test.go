@@ -4,6 +4,8 @@ import (
 	"archive/tar"
 	"compress/gzip"
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"flag"
 	"fmt"
@@ -20,12 +22,16 @@ import (
 	"github.com/cockroachdb/datadriven"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/storage"
 )
 
 // The folder testdata/upgrade has for each earlier release
 //
-//	0.4.0.tar.gz   a store that this release has filled with the objects in objects.sql
-//	0.4.0.test     statements, and the answers of this release
+//	1.0.0.tar.gz   a store that this release has filled with the objects in objects.sql
+//	1.0.0.test     statements, and the answers of this release
 //
 // make fixture adds them for the present release. changes.test has statements for the stores of all releases.
 const upgradeFolder = "testdata/upgrade"
@@ -48,6 +54,35 @@ func TestUpgrade(t *testing.T) {
 			answerStatements(t, name+".test", n.URL())
 			answerStatements(t, upgradeFolder+"/changes.test", n.URL())
 		})
+	}
+}
+
+// TestRefusedStore checks that a node changes no file of a store whose format it cannot read.
+func TestRefusedStore(t *testing.T) {
+	for format, want := range map[clusterversion.Version]string{clusterversion.Previous - 1: "run pg_dumpall", clusterversion.Latest + 1: "reads up to"} {
+		cfg := inMemory()
+		cfg.StoreDir = t.TempDir()
+		require.NoError(t, startNode(t, cfg).Stop())
+		engine, err := storage.Open(storage.Options{FS: diskFS, Dir: filepath.Join(cfg.StoreDir, "state")})
+		require.NoError(t, err)
+		b := engine.NewBatch()
+		b.Put(keys.StoreLocal("format"), binary.BigEndian.AppendUint32(nil, uint32(format)))
+		require.NoError(t, b.Commit())
+		b.Close()
+		require.NoError(t, engine.Flush())
+		require.NoError(t, engine.Close())
+
+		checksum := func() [sha256.Size]byte {
+			archive := filepath.Join(t.TempDir(), "store.tar.gz")
+			packStore(t, cfg.StoreDir, archive)
+			content, err := os.ReadFile(archive)
+			require.NoError(t, err)
+			return sha256.Sum256(content)
+		}
+		before := checksum()
+		_, err = Start(t.Context(), cfg)
+		require.ErrorContains(t, err, want)
+		require.Equal(t, before, checksum())
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 
 func (srv *Server) newJournals() *replication.Journals {
 	return replication.NewJournals(replication.JournalsConfig{
-		Slots: srv.slots, Catalog: srv.cfg.Catalog, Version: srv.cfg.ClusterVersion, Logger: srv.cfg.Logger,
+		Slots: srv.slots, Catalog: srv.cfg.Catalog, Logger: srv.cfg.Logger,
 		AwaitWriters: srv.cfg.AwaitWriters,
 		Transact: func(ctx context.Context, fn func(context.Context, *catalog.Collection) error) error {
 			return srv.cfg.Schema.Transact(ctx, nil, func(x *change.Txn) error { return fn(x.Ctx, x.Catalog) })

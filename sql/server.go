@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -50,8 +49,6 @@ type Config struct {
 	Node keys.NodeID
 	// Version is added to PostgreSQL's version in the result of version().
 	Version string
-	// ClusterVersion says which formats the node may use.
-	ClusterVersion *clusterversion.Gate
 	// AwaitWriters waits until Server.UnjournaledWriters is empty on all nodes, with their newest catalogs.
 	AwaitWriters func(ctx context.Context, database catalog.ID) error
 	// AwaitSerializable waits until Server.SerializableWriters is empty on all nodes, for the start of the transaction that waits.
@@ -132,12 +129,7 @@ func NewServer(cfg Config) *Server {
 	srv.node = &session.Node{
 		ID: cfg.Node, DB: cfg.DB, Catalog: cfg.Catalog, Waits: cfg.Waits, Memory: cfg.Memory, Temp: cfg.Temp, GCTTL: cfg.GCTTL, Logger: cfg.Logger,
 		Time: cfg.DB.Clock().Time(), ClockSkew: cfg.ClockSkew,
-		AwaitSerializable: func(ctx context.Context, database catalog.ID) error {
-			if !cfg.ClusterVersion.Active(clusterversion.Journal) {
-				return nil // other nodes may not know the call
-			}
-			return cfg.AwaitSerializable(ctx, database)
-		},
+		AwaitSerializable: cfg.AwaitSerializable,
 	}
 	statistics := stats.NewCache()
 	srv.observer = observe.NewNode(observe.Config{

@@ -46,8 +46,6 @@ func (w *walSender) emitMessage(_ *expr.EvalContext, args []types.Datum) (types.
 	s, prefix, content := w.state, args[1].Bytes(), args[2].Bytes()
 	var err error
 	switch {
-	case !w.journals.Available():
-		err = sqlstate.New(sqlstate.ObjectNotInPrereqState, "pg_logical_emit_message is not available until the upgrade is finalised")
 	case s.ReadsPast():
 		err = session.ReadOnlyError("pg_logical_emit_message()")
 	case args[0].Bool():

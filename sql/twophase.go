@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -85,11 +84,8 @@ func (b *block) prepareAs(gid string) error {
 	err := b.endLeased(t, func() error {
 		return t.Prepare(b.state.Ctx, b.state.Txn.Catalog.LockedShared(), func(ctx context.Context, id kv.TxnID, anchor keys.Key) error {
 			row = &catalog.Prepared{
-				GID: gid, ID: id, Owner: b.state.UserID, Database: b.state.Database, At: time.Now(), Anchor: anchor,
+				GID: gid, ID: id, Owner: b.state.UserID, Database: b.state.Database, At: time.Now(), Anchor: anchor, Number: uint64(number),
 				Changes: b.state.Txn.Catalog.HasChanges(), Tables: b.state.Txn.Catalog.PreparedTables(), Marks: b.advisory.PreparedMarks(id),
-			}
-			if b.srv.cfg.ClusterVersion.Active(clusterversion.OrderedNumbers) {
-				row.Number = uint64(number)
 			}
 			return b.srv.reserveGID(ctx, row)
 		})

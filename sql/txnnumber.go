@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -57,9 +56,6 @@ func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (t
 // currentSnapshot implements pg_current_snapshot. It fixes the snapshot of the statement, and asks all nodes which transactions
 // were running then.
 func (s *Session) currentSnapshot(ec *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-	if !s.srv.cfg.ClusterVersion.Active(clusterversion.OrderedNumbers) {
-		return types.Null, sqlstate.Unsupported("pg_current_snapshot before the upgrade is finalised")
-	}
 	t := s.state.EnsureTxn()
 	if err := t.PinSnapshot(ec.Ctx); err != nil {
 		return types.Null, err
@@ -107,7 +103,7 @@ func (srv *Server) runningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Numbe
 		if err != nil {
 			return nil, err
 		}
-		if !left && p.Number != 0 && txn.Number(p.Number) < txn.FirstNumber(ts) {
+		if !left && txn.Number(p.Number) < txn.FirstNumber(ts) {
 			running = append(running, txn.Number(p.Number))
 		}
 	}

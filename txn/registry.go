@@ -2,7 +2,6 @@ package txn
 
 import (
 	"sync"
-	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -51,9 +50,6 @@ type Info struct {
 	StartTS   hlc.Timestamp
 	Isolation kv.Isolation
 }
-
-// Age returns how long ago the transaction began.
-func (i Info) Age(now hlc.Timestamp) time.Duration { return now.Sub(i.StartTS) }
 
 func (r *registry) init() {
 	for i := range r.shards {

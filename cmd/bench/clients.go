@@ -19,7 +19,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/pflag"
 
-	"github.com/spanlite/spanlite/cmd/spanlite/workload"
+	"github.com/spanlite/spanlite/cmd/bench/workload"
 )
 
 // script is a transaction for pgbench: the name of a built-in one, or the text of a statement.

@@ -15,6 +15,7 @@
 //	migrations.go    the line of schema changes
 //	textsearch.go    the lines of full-text search
 //	vectors.go       the lines of vector search
+//	workload.go      "bench workload", which puts one load on servers that already run
 package main
 
 import (
@@ -104,6 +105,9 @@ func parseFlags(args []string) (*config, error) {
 
 // run measures the selected lines. If a suite fails, it continues with the next one and returns the error at the end.
 func run(ctx context.Context, args []string, out io.Writer) error {
+	if len(args) > 0 && args[0] == "workload" {
+		return runWorkload(ctx, args[1:], out)
+	}
 	c, err := parseFlags(args)
 	if err != nil {
 		return err

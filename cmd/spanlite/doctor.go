@@ -13,16 +13,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/server/backup"
-	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/doctor"
 	"github.com/spanlite/spanlite/sql"
 )
 
 func newDoctor() *cobra.Command {
 	var a admin
-	var l locationFlags
-	var location string
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Find what is wrong with a cluster, and print the commands that fix it",
@@ -30,18 +26,13 @@ func newDoctor() *cobra.Command {
 finding with a command that fixes it, the worst first. The check takes at most two seconds,
 changes nothing, and needs no quorum. It reads no data of users: 'spanlite debug check' does.
 
-Of large backups, it reads only as much as the time permits. With --backup, it reads all files
-of one location instead, and needs no cluster.
+Of large backups, it reads only as much as the time permits. 'spanlite backup verify' reads
+all files of one location.
 
 The exit code is 1 if a finding is critical or a warning, or if the node does not answer.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.format != "table" && a.format != "json" {
 				return usageError{fmt.Errorf("unknown --format %q: want table or json", a.format)}
-			}
-			if location != "" {
-				return examineLocation(&l, location, a.format)
-			} else if l.keyFile != "" {
-				return usageError{errors.New("--key-file needs --backup")}
 			}
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
 				d, err := c.Diagnose(ctx)
@@ -61,31 +52,7 @@ The exit code is 1 if a finding is critical or a warning, or if the node does no
 	}
 	a.addFlags(cmd)
 	addFormat(cmd, &a.format)
-	cmd.Flags().StringVar(&location, "backup", "", "check this location of backups instead of the cluster")
-	l.addFlags(cmd)
 	return cmd
-}
-
-// examineLocation prints the problems of a location of backups as findings.
-func examineLocation(l *locationFlags, location, format string) error {
-	var problems []error
-	err := l.read(location, func(ctx context.Context, loc *backup.Location) (err error) {
-		problems, _, err = problemsOf(ctx, loc)
-		return err
-	})
-	if errors.Is(err, backup.ErrMismatch) || errors.Is(err, backup.ErrNoBackup) || backupjob.IsA[*backup.DamageError](err) {
-		problems = append(problems, err)
-	} else if err != nil {
-		return err
-	}
-	findings := []doctor.Finding{}
-	for _, problem := range problems {
-		findings = append(findings, doctor.Finding{
-			Severity: doctor.Warning, Check: "backup-damaged", Message: fmt.Sprintf("A restore can fail: %v.", problem),
-			Remedy: "spanlite backup LOCATION", Hint: "Put the files back, or make a full backup with this command.",
-		})
-	}
-	return printFindings(os.Stdout, findings, format)
 }
 
 // printFindings writes the findings. It returns an error if some need attention.

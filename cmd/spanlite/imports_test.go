@@ -215,12 +215,11 @@ var mayImport = []struct{ pkg, may string }{
 	{"spanlitetest/cluster/network", "kv"},
 	{"spanlitetest/cluster", "kv pgwire/client server spanlitetest/cluster/network sql/expr sql/sqlstate sql/types"},
 	{"spanlitetest/cluster/payment", ""},
-	{"cmd/spanlite/workload", ""}, // uses the database only as a client
 	{"cmd/spanlite/config", ""},
 	{"cmd/spanlite/migrate", ""}, // uses both databases only as a client
 	{"cmd/spanlite/shell", "sql/sqlstate sql/syntax/parser"},
 	{"cmd/spanlite/demo", "cmd/spanlite/shell server"},
-	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell cmd/spanlite/workload server/backupjob server/upgrade sql/heaplimit sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls, and the state of the heap
+	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell server/backupjob server/upgrade sql/heaplimit sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls, and the state of the heap
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
@@ -233,7 +232,7 @@ var doors = []struct {
 }{
 	{"github.com/pingcap/tidb", []string{"sql/syntax/parser"}},
 	{"github.com/jackc/pgproto3", []string{"pgwire"}},
-	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/demo", "cmd/spanlite/migrate", "cmd/spanlite/shell", "cmd/spanlite/workload", "pgwire/client", "server/console", "spanlitetest", "spanlitetest/cluster", "sql/catalog/system/gen", "sql/replication/subscription"}}, // clients
+	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/demo", "cmd/spanlite/migrate", "cmd/spanlite/shell", "pgwire/client", "server/console", "spanlitetest", "spanlitetest/cluster", "sql/catalog/system/gen", "sql/replication/subscription"}}, // clients
 	{"go.etcd.io/raft", []string{"raftgroup", "raftgroup/logstore"}},
 	{"google.golang.org/grpc", []string{"raftgroup/transport", "kv/rpc", "server"}},
 	{"github.com/ProtonMail/go-crypto", []string{"sql/extension/pgcrypto"}},

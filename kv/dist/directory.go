@@ -199,21 +199,6 @@ func (s *Sender) Range(ctx context.Context, key keys.Key) (*kv.RangeDescriptor, 
 	return e.desc, lease, nil
 }
 
-// Ranges calls fn for the ranges that overlap span, in order, until fn returns false. During a split or merge, a key may be in
-// two ranges or in none. So use it only for planning and display.
-func (s *Sender) Ranges(ctx context.Context, span keys.Span, fn func(*kv.RangeDescriptor) bool) error {
-	for key := span.Start; ; {
-		e, err := s.lookup(ctx, key, false)
-		if err != nil {
-			return err
-		}
-		if !fn(e.desc) || span.End == nil || bytes.Compare(e.desc.End, span.End) >= 0 || bytes.Compare(e.desc.End, keys.KeyMax) >= 0 {
-			return nil
-		}
-		key = e.desc.End
-	}
-}
-
 // Learn adds a descriptor to the cache, for example after a split.
 func (s *Sender) Learn(d *kv.RangeDescriptor) { s.cache.insert(d) }
 

@@ -15,7 +15,7 @@ import (
 //
 // Invariant: Intents is exact, because readers skip the look-up of intents if it is zero. The other fields steer splits and
 // garbage collection. They may be slightly wrong until ComputeStats corrects them: after a split, a range tombstone or a wrong
-// kv.Op.Blind, and for versions that release 0.4.0 has counted.
+// kv.Op.Blind.
 type Stats struct {
 	// Keys counts the keys with at least one version. A key that is written after a tombstone counts again. So a writer that knows a key
 	// to be absent need not look for its old versions.

@@ -62,7 +62,8 @@ func Open(o Options) (*Engine, error) {
 		return nil, err
 	}
 	o = o.withDefaults()
-	if err := checkFolder(&o); err != nil {
+	exists, err := checkFolder(&o)
+	if err != nil {
 		return nil, err
 	}
 	e := &Engine{dir: o.Dir, bulkBytes: o.BulkBytes, abandoned: make(chan struct{})}
@@ -70,13 +71,19 @@ func Open(o Options) (*Engine, error) {
 	if !o.NoRowCache {
 		e.rows, e.recent = newRowCache(e.cache, o.CacheBytes), &recentVersions{seed: maphash.MakeSeed()}
 	}
+	if exists {
+		if err := e.checkFormat(&o); err != nil {
+			e.release()
+			return nil, err
+		}
+	}
 	db, err := pebble.Open(o.Dir, e.opts)
 	if err != nil {
 		e.release()
 		return nil, openError(&o, err)
 	}
 	e.db = db
-	if err := e.checkFormat(o.MaxVersion); err != nil {
+	if err := e.loadVersions(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
 	if err := e.noteRangeKeys(); err != nil {
@@ -85,36 +92,36 @@ func Open(o Options) (*Engine, error) {
 	return e, nil
 }
 
-// checkFolder returns an error if the folder has files of other programs.
-func checkFolder(o *Options) error {
+// checkFolder reports whether the folder has a database. It returns an error if the folder has files of other programs.
+func checkFolder(o *Options) (exists bool, err error) {
 	names, err := o.FS.List(o.Dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && len(names) == 0:
 		if o.MustExist {
-			return fmt.Errorf("storage: no store in %s: %w", o.Dir, fs.ErrNotExist)
+			return false, fmt.Errorf("storage: no store in %s: %w", o.Dir, fs.ErrNotExist)
 		}
-		return nil
+		return false, nil
 	case err != nil:
-		return fmt.Errorf("storage: list %s: %w", o.Dir, err)
+		return false, fmt.Errorf("storage: list %s: %w", o.Dir, err)
 	}
 	desc, err := pebble.Peek(o.Dir, o.FS)
 	if err != nil {
-		return openError(o, err)
+		return false, openError(o, err)
 	}
 	if desc.Exists {
-		return nil
+		return true, nil
 	}
 	// After a crash during creation, the folder has some files of the engine, but no current manifest.
 	for _, name := range names {
 		if name != "LOCK" && !strings.HasPrefix(name, "MANIFEST-") && !strings.HasPrefix(name, "OPTIONS-") &&
 			!strings.HasPrefix(name, "marker.") && !strings.HasPrefix(name, "temporary.") {
-			return &ForeignFolderError{Dir: o.Dir, Reason: fmt.Sprintf("it has a file %q and no manifest", name)}
+			return false, &ForeignFolderError{Dir: o.Dir, Reason: fmt.Sprintf("it has a file %q and no manifest", name)}
 		}
 	}
 	if o.MustExist {
-		return fmt.Errorf("storage: no store in %s: %w", o.Dir, fs.ErrNotExist)
+		return false, fmt.Errorf("storage: no store in %s: %w", o.Dir, fs.ErrNotExist)
 	}
-	return nil
+	return false, nil
 }
 
 // openError converts an error of pebble.Open to one of this package.

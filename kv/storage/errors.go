@@ -36,15 +36,15 @@ func (e *NewerFormatError) Error() string {
 // Unwrap returns the cause, if any.
 func (e *NewerFormatError) Unwrap() error { return e.Cause }
 
-// OlderFormatError means that the folder has a format before clusterversion.Previous.
+// OlderFormatError means that the folder has a format before clusterversion.Previous. Nothing was changed.
 type OlderFormatError struct {
 	Dir   string
 	Found clusterversion.Version
 }
 
 func (e *OlderFormatError) Error() string {
-	return fmt.Sprintf("storage: %s has format version %d, which is too old: the program of commit %s still upgrades it",
-		e.Dir, e.Found, clusterversion.LastUpgrader)
+	return fmt.Sprintf("storage: %s has format version %d, which is too old for this release, and was left unchanged; "+
+		"to move the data, start the program that has written it, run pg_dumpall, and load the dump into a new store", e.Dir, e.Found)
 }
 
 // LockedError means that the folder is open in another process, or in another engine of this process.

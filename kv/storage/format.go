@@ -2,7 +2,10 @@ package storage
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -55,8 +58,8 @@ func (e *Engine) raise(key keys.Key, copied *clusterversion.Gate, v clusterversi
 }
 
 // readVersion returns the version in a record, or 0 if the record is missing.
-func (e *Engine) readVersion(key keys.Key) (clusterversion.Version, error) {
-	value, ok, err := e.Get(nil, key)
+func (e *Engine) readVersion(db *pebble.DB, key keys.Key) (clusterversion.Version, error) {
+	value, ok, err := get(db, nil, key)
 	switch {
 	case err != nil || !ok:
 		return 0, err
@@ -66,18 +69,30 @@ func (e *Engine) readVersion(key keys.Key) (clusterversion.Version, error) {
 	return clusterversion.Version(binary.BigEndian.Uint32(value)), nil
 }
 
-// checkFormat reads the version records and refuses a format that is too old, or above supported. A new engine gets the
-// format clusterversion.Previous before any other data is written.
-func (e *Engine) checkFormat(supported clusterversion.Version) error {
-	format, err := e.readVersion(formatKey)
+// checkFormat refuses a format that is too old, or too new. It opens the database read-only, because Pebble otherwise writes a
+// new manifest and starts compactions.
+func (e *Engine) checkFormat(o *Options) error {
+	opts := e.opts.Clone()
+	opts.ReadOnly = true
+	db, err := pebble.Open(e.dir, opts)
+	if err != nil {
+		return openError(o, err)
+	}
+	format, err := e.readVersion(db, formatKey)
+	switch {
+	case format > o.MaxVersion:
+		err = &NewerFormatError{Dir: e.dir, Found: uint32(format), Known: uint32(o.MaxVersion)}
+	case format != 0 && format < clusterversion.Previous:
+		err = &OlderFormatError{Dir: e.dir, Found: format}
+	}
+	return errors.Join(err, db.Close())
+}
+
+// loadVersions reads the version records. A new engine gets the format clusterversion.Previous before any other data is written.
+func (e *Engine) loadVersions() error {
+	format, err := e.readVersion(e.db, formatKey)
 	if err != nil {
 		return err
-	}
-	if format > supported {
-		return &NewerFormatError{Dir: e.dir, Found: uint32(format), Known: uint32(supported)}
-	}
-	if format != 0 && format < clusterversion.Previous {
-		return &OlderFormatError{Dir: e.dir, Found: format}
 	}
 	if format == 0 {
 		if empty, err := e.empty(); err != nil {
@@ -86,7 +101,7 @@ func (e *Engine) checkFormat(supported clusterversion.Version) error {
 			return &ForeignFolderError{Dir: e.dir, Reason: "it has data but no format record"}
 		}
 	}
-	active, err := e.readVersion(clusterVersionKey)
+	active, err := e.readVersion(e.db, clusterVersionKey)
 	if err != nil {
 		return err
 	}

@@ -85,7 +85,7 @@ func newNodeWithoutHistory(t *testing.T) *cluster {
 
 // newRealCluster returns a cluster that uses raftgroup and its in-memory network.
 func newRealCluster(t *testing.T, n int, mutate ...func(*Config)) *cluster {
-	return newClusterOver(t, transport.NewNetwork(1), n, mutate...)
+	return newClusterOver(t, transport.NewNetwork(), n, mutate...)
 }
 
 func newClusterOver(t *testing.T, net *transport.Network, n int, mutate ...func(*Config)) *cluster {

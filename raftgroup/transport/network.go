@@ -3,39 +3,26 @@ package transport
 import (
 	"context"
 	"io"
-	"math/rand/v2"
 	"sync"
-	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // Network is an in-memory replacement for the gRPC transport, for tests, simulation and demo clusters. It connects any number of
-// stores in one process. It can simulate partitions, and delays that a seed determines. Safe for concurrent use.
+// stores in one process. It can simulate partitions. Safe for concurrent use.
 type Network struct {
-	mu     sync.Mutex
-	nodes  map[keys.StoreID]*Local
-	cut    map[[2]keys.StoreID]bool
-	rng    *rand.Rand
-	delay  time.Duration
-	jitter time.Duration
+	mu    sync.Mutex
+	nodes map[keys.StoreID]*Local
+	cut   map[[2]keys.StoreID]bool
 }
 
 // NewNetwork returns a network without faults.
-func NewNetwork(seed uint64) *Network {
+func NewNetwork() *Network {
 	return &Network{
 		nodes: map[keys.StoreID]*Local{},
 		cut:   map[[2]keys.StoreID]bool{},
-		rng:   rand.New(rand.NewPCG(seed, seed)),
 	}
-}
-
-// Cut drops all messages from one store to another, in this direction only.
-func (n *Network) Cut(from, to keys.StoreID) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.cut[[2]keys.StoreID{from, to}] = true
 }
 
 // Isolate cuts the connections between a store and all others, in both directions.
@@ -56,13 +43,6 @@ func (n *Network) Heal() {
 	clear(n.cut)
 }
 
-// SetDelay delays each frame by d plus a random part of jitter.
-func (n *Network) SetDelay(d, jitter time.Duration) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.delay, n.jitter = d, jitter
-}
-
 // Join returns the transport of a store. After Close, a store can join again.
 func (n *Network) Join(id keys.StoreID, clock *hlc.Clock) *Local {
 	l := &Local{net: n, id: id, clock: clock, closing: make(chan struct{}), queues: map[queueKey]*queue{}}
@@ -72,19 +52,15 @@ func (n *Network) Join(id keys.StoreID, clock *hlc.Clock) *Local {
 	return l
 }
 
-// route decides whether a message is delivered, and with which delay.
-func (n *Network) route(from, to keys.StoreID) (dst *Local, delay time.Duration, ok bool) {
+// route decides whether a message is delivered.
+func (n *Network) route(from, to keys.StoreID) (dst *Local, ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	dst = n.nodes[to]
 	if dst == nil || n.cut[[2]keys.StoreID{from, to}] {
-		return nil, 0, false
+		return nil, false
 	}
-	delay = n.delay
-	if n.jitter > 0 {
-		delay += time.Duration(n.rng.Int64N(int64(n.jitter)))
-	}
-	return dst, delay, true
+	return dst, true
 }
 
 // Local is the transport of one store in a Network.
@@ -174,20 +150,11 @@ func (l *Local) pump(q *queue, to keys.StoreID, class Class) {
 		if len(frame) == 0 {
 			continue
 		}
-		dst, delay, ok := l.net.route(l.id, to)
+		dst, ok := l.net.route(l.id, to)
 		if !ok {
 			continue
 		}
 		stampFrame(frame, l.clock.Now())
-		if delay > 0 {
-			t := time.NewTimer(delay)
-			select {
-			case <-t.C:
-			case <-l.closing:
-				t.Stop()
-				return
-			}
-		}
 		dst.deliver(frame)
 	}
 }
@@ -221,7 +188,7 @@ func (l *Local) enter() bool {
 
 // OpenStream implements Transport.
 func (l *Local) OpenStream(ctx context.Context, to keys.StoreID) (Stream, error) {
-	dst, _, ok := l.net.route(l.id, to)
+	dst, ok := l.net.route(l.id, to)
 	if !ok || !dst.enter() {
 		return nil, ErrUnreachable
 	}
@@ -275,7 +242,7 @@ type pipe struct {
 
 // Send implements Stream.
 func (p *pipe) Send(chunk []byte) error {
-	if _, _, ok := p.net.route(p.from, p.to); !ok {
+	if _, ok := p.net.route(p.from, p.to); !ok {
 		return ErrUnreachable
 	}
 	select {

@@ -331,12 +331,12 @@ func TestFinalLayerIsNotContinued(t *testing.T) {
 	}
 }
 
-// TestOlderFormat checks that a backup from before 0.4.0 is not taken for an empty location.
+// TestOlderFormat checks that the refusal of an older backup says what to do.
 func TestOlderFormat(t *testing.T) {
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "MANIFEST.json"), []byte("{}"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, labelName), []byte(`{"format": 4}`), 0o600))
 	_, err := Open(t.Context(), dir, nil, nil)
-	require.ErrorContains(t, err, clusterversion.LastUpgrader)
+	require.ErrorContains(t, err, "pg_dumpall")
 }
 
 // TestMissingLayers removes each subset of the layers of a chain. A restore must have the latest rows, or name the first gap.

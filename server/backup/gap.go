@@ -49,7 +49,7 @@ func (ls Layers) gaps(written hlc.Timestamp) (gaps []GapError) {
 	return gaps
 }
 
-// latest returns the end of the layer that LATEST names. It is zero if there is no such object, which release 0.4 does not write.
+// latest returns the end of the layer that LATEST names. It is zero if there is no such object.
 func (l *Location) latest(ctx context.Context) (hlc.Timestamp, error) {
 	m, err := l.readManifest(ctx, latestName)
 	if errors.Is(err, fs.ErrNotExist) {

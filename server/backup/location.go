@@ -100,9 +100,6 @@ func (l *Location) mismatch(format string, args ...any) error {
 
 // noLabel returns the error for a location without a label.
 func (l *Location) noLabel(ctx context.Context) error {
-	if _, err := l.store.Get(ctx, "MANIFEST.json"); err == nil {
-		return l.mismatch("its format is too old; restore it with the program of commit %s", clusterversion.LastUpgrader)
-	}
 	if layers, _ := l.Layers(ctx); len(layers) > 0 {
 		return &DamageError{labelName, fmt.Errorf("it is missing from %s", l)}
 	}
@@ -121,7 +118,9 @@ func (l *Location) readLabel(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case l.label.Format < 1 || l.label.Format > clusterversion.Latest:
+	case l.label.Format < labelFormat:
+		return l.mismatch("its format %d is too old; restore it with the program that has written it, and move the data with pg_dumpall", l.label.Format)
+	case l.label.Format > clusterversion.Latest:
 		return l.mismatch("it has format %d, and this release reads up to %d", l.label.Format, clusterversion.Latest)
 	case len(l.key) == 0 && len(l.label.KeyCheck) > 0:
 		return l.mismatch("it is encrypted, and no key file was given (--key-file, or key_file in SQL)")
@@ -136,7 +135,7 @@ func (l *Location) readLabel(ctx context.Context) error {
 
 // labelFormat is the cluster version in which the layout of a location last changed. The previous release must be able to use a
 // location that was created before the upgrade was finalised.
-const labelFormat clusterversion.Version = 4
+const labelFormat clusterversion.Version = 6
 
 func (l *Location) writeLabel(ctx context.Context, cluster string) (err error) {
 	if err := l.checkEmpty(ctx); err != nil {

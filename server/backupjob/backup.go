@@ -80,11 +80,6 @@ type worker struct {
 func (w worker) Run(ctx context.Context, run *job.Run) error   { return w.run(ctx, run) }
 func (w worker) Clean(ctx context.Context, run *job.Run) error { return w.clean(ctx, run) }
 
-// active reports whether the cluster version has a feature.
-func (b *Service) active(f clusterversion.Feature) bool {
-	return b.Format() >= clusterversion.Version(f)
-}
-
 // Sees reports whether this node can open a location.
 func (b *Service) Sees(ctx context.Context, p Place) (bool, error) {
 	loc, err := b.open(ctx, p)

@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/events"
@@ -148,9 +147,6 @@ func (b *Service) CreateSchedule(ctx context.Context, req utility.BackupSchedule
 	if s.Rehearse != "" {
 		if _, err := parseCron(s.Rehearse); err != nil {
 			return err
-		}
-		if !b.active(clusterversion.Rehearsals) {
-			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "the option rehearse is not available until the upgrade is finalised")
 		}
 	}
 	// A lock on a key without a row orders the statements that create schedules.
@@ -474,9 +470,6 @@ func (s *scheduleRun) beginAgain(ctx context.Context, reason error) (SchedulePro
 // adopt continues a schedule after a recovery has given the cluster a new id. The backups may have transactions that the cluster has
 // lost, so no layer may continue them. The progress is saved first, because only the label shows that this has yet to be done.
 func (s *scheduleRun) adopt(ctx context.Context) (ScheduleProgress, error) {
-	if !s.b.active(clusterversion.AdoptedLocations) {
-		return ScheduleProgress{}, sqlstate.New(sqlstate.ObjectNotInPrereqState, "after a recovery, a schedule cannot continue until the upgrade is finalised")
-	}
 	p, err := s.beginAgain(ctx, errors.New("the cluster has been recovered from a lost quorum"))
 	if err != nil {
 		return p, err

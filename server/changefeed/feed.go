@@ -71,7 +71,7 @@ func (f *Feeds) Run(ctx context.Context, run *job.Run) error {
 
 func (f *Feeds) stream(fd *feed, after hlc.Timestamp) *logical.Stream {
 	cfg := logical.Config{
-		DB: f.DB, Catalog: f.Catalog, Version: f.Version, Database: fd.task.Database, After: after,
+		DB: f.DB, Catalog: f.Catalog, Database: fd.task.Database, After: after,
 		Tables: fd.watches, EndsWindow: fd.endsWindow, WholeUpdates: true,
 	}
 	if !isWebhook(fd.task.Sink) {

@@ -18,7 +18,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/changefeed/feedtest"
 	"github.com/spanlite/spanlite/server/objectstore"
@@ -340,20 +339,6 @@ func TestPace(t *testing.T) {
 		n.requireSame(replay(t, eager), "t")
 		require.LessOrEqual(t, count(plain, "*.ndjson"), 2+seconds)
 		require.LessOrEqual(t, count(eager, "*.ndjson"), 1+4*seconds)
-	})
-}
-
-// TestBeforeUpgrade runs a feed while the leaseholders may not be asked to wait for commits.
-func TestBeforeUpgrade(t *testing.T) {
-	dir := t.TempDir()
-	testcluster.Simulate(t, func(t *testing.T) {
-		n := startAlone(t, "CREATE TABLE t (k int PRIMARY KEY)", func(cfg *server.Config) {
-			cfg.MaxVersion = clusterversion.Version(clusterversion.Journal - 1)
-		})
-		n.catchUp(n.exec("CREATE CHANGEFEED FOR t INTO '%s'", dir)[0])
-		n.exec("INSERT INTO t VALUES (1)")
-		time.Sleep(2 * time.Second) // virtual time
-		n.requireSame(replay(t, dir), "t")
 	})
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -22,7 +21,6 @@ import (
 type Feeds struct {
 	DB      catalog.DB
 	Catalog catalog.Source
-	Version *clusterversion.Gate
 	// Buckets opens sinks in S3. It may be nil.
 	Buckets objectstore.Buckets
 	Secrets *secret.Keyring
@@ -126,9 +124,6 @@ func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, role catalog
 		}
 	}
 	if !coll.Rights().IsSuperuser(role) {
-		if !f.Version.Active(clusterversion.FeedsOfRoles) {
-			return job.Spec{}, sqlstate.New(sqlstate.ObjectNotInPrereqState, "only superusers can create change feeds until the upgrade is finalised")
-		}
 		t.Role = role
 	}
 	if err := t.checkRights(coll); err != nil {

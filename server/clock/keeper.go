@@ -20,7 +20,7 @@ import (
 // Call asks a node for the latest timestamp that it has issued or accepted.
 const Call = "node.clock"
 
-// Request is the argument of Call. The previous release ignores it.
+// Request is the argument of Call.
 type Request struct {
 	// Clock is the time of the caller. The node moves its clock there, unless it is too far ahead.
 	Clock hlc.Timestamp `json:",omitzero"`

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/txn/locktable"
@@ -28,7 +27,6 @@ type probeMessage struct {
 type Prober struct {
 	// Requests must count the batches and the calls for table locks that this node sends.
 	Requests *Requests
-	Version  *clusterversion.Gate
 	Peers    *peer.Set
 	// Graph has the waits on this node.
 	Graph *locktable.Graph
@@ -40,7 +38,7 @@ type Prober struct {
 func (p *Prober) Probe(ctx context.Context, target *kv.TxnMeta, probe *locktable.Probe) error {
 	m := probeMessage{Target: target.ID, Probe: probe}
 	switch gateway := target.GatewayNode; {
-	case gateway == 0 || !p.Version.Active(clusterversion.RoutedProbes):
+	case gateway == 0:
 		p.send(ctx, p.Peers.Live(), m)
 	case gateway == p.Peers.Self:
 		p.forward(ctx, m)

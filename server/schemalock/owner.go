@@ -87,7 +87,7 @@ func (m *Manager) hasLease(ctx context.Context, node keys.NodeID) (bool, error) 
 	return slices.ContainsFunc(holders, func(h lease.Holder) bool { return h.Node == node }), err
 }
 
-// drainRequest is the request of callDrained. Nodes before clusterversion.LockLevels wait for all users of the earlier versions.
+// drainRequest is the request of callDrained.
 // It is also the request of callWriters, whose Table is the database.
 type drainRequest struct {
 	catalog.Users

@@ -25,9 +25,7 @@ type lockID struct {
 	// Txn is the id of the transaction that holds the lock, and Began its start timestamp.
 	Txn   kv.TxnID      `json:"txn"`
 	Began hlc.Timestamp `json:"began"`
-	// The lock blocks uses in the mode From or a stronger one. Lock is false if it blocks all uses. Only nodes before
-	// clusterversion.LockLevels read Lock.
-	Lock bool            `json:"lock,omitempty"`
+	// The lock blocks uses in the mode From or a stronger one.
 	From catalog.UseMode `json:"from,omitempty"`
 }
 
@@ -53,7 +51,7 @@ func (l *table) take(req *change.SchemaLockRequest, owner keys.NodeID, now int64
 		l.own, l.since = make(map[lockID]struct{}), now
 	}
 	l.seq++
-	id := lockID{Table: req.Table, Owner: owner, Since: l.since, Seq: l.seq, Lock: req.From != catalog.UseDefinition, From: req.From}
+	id := lockID{Table: req.Table, Owner: owner, Since: l.since, Seq: l.seq, From: req.From}
 	id.Txn, id.Began = req.Holder.ID, req.Holder.StartTS
 	l.own[id] = struct{}{}
 	return id

@@ -12,7 +12,7 @@ import (
 )
 
 // AwaitWriters waits until Config.Writers is empty on every node that may use the catalog, after the node has updated its snapshot. It
-// waits in the name of catalog.WaiterOf(ctx). The cluster version must have clusterversion.Journal.
+// waits in the name of catalog.WaiterOf(ctx).
 func (m *Manager) AwaitWriters(ctx context.Context, database catalog.ID) error {
 	return m.awaitWriters(ctx, m.drainRequest(catalog.Users{Table: database}, catalog.WaiterOf(ctx)))
 }

@@ -18,7 +18,6 @@ const Call = "sql.notify"
 
 // Request is a wake-up message, or the revocation of a reply.
 type Request struct {
-	// From is 0 if the sender is of an earlier release, which calls all nodes.
 	From keys.NodeID `json:"from,omitempty"`
 	// Listens means that the sender has listeners again.
 	Listens bool `json:"listens,omitempty"`
@@ -108,7 +107,7 @@ func (m *Messenger) Handle(req Request, wake func() bool) Reply {
 		m.revocations[req.From]++
 		return Reply{}
 	}
-	if wake() || req.From == 0 {
+	if wake() {
 		return Reply{}
 	}
 	m.skippers[req.From] = true

@@ -11,7 +11,7 @@ import (
 )
 
 // IDs come from one counter of the cluster. The counter only grows, but its IDs wrap around after IDCount numbers, as
-// PostgreSQL's OIDs do. Once it has reached firstDerivedID, an ID is skipped in these cases:
+// PostgreSQL's OIDs do. After the first lap, an ID is skipped in these cases:
 //
 //   - The catalog uses it: as the OID of an object or a part, as the number of an index's data, or as the lineage of a table.
 //   - The key space has a trace of it: any version, tombstone or intent of its descriptor or of a table's data.
@@ -74,7 +74,7 @@ func (c *Collection) AllocateIDs(ctx context.Context, n int) (ID, error) {
 			continue
 		}
 		first := FirstUserID + ID(offset)
-		if end <= int64(firstDerivedID-FirstUserID) {
+		if end <= IDCount {
 			return first, nil
 		}
 		if c.inUse(first, first+ID(n)) {

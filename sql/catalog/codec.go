@@ -52,9 +52,6 @@ func DecodeDescriptor(b []byte) (Descriptor, error) {
 	if err := codec.Decode(b[2:], reflect.ValueOf(d).Elem(), nil); err != nil {
 		return nil, err
 	}
-	identifyCollations(d)
-	identifyNotNulls(d)
-	upgradePrivileges(d)
 	if t, ok := d.(*Table); ok {
 		if err := t.check(); err != nil {
 			return nil, err

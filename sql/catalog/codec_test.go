@@ -76,9 +76,6 @@ func randomDescriptor(rng *rand.Rand) Descriptor {
 	if t, ok := d.(*Table); ok {
 		repair(t)
 	}
-	identifyCollations(d)
-	identifyNotNulls(d)
-	upgradePrivileges(d)
 	return d
 }
 
@@ -98,19 +95,6 @@ func TestDescriptorRoundTrip(t *testing.T) {
 		fillRandom(rng, reflect.ValueOf(c).Elem()) // overwrites everything that c refers to
 		require.Equal(t, enc, EncodeDescriptor(d), "seed %d: the copy shares memory", seed)
 	}
-}
-
-// TestCollationNames checks that names of collations, which the first releases stored, are replaced by IDs.
-func TestCollationNames(t *testing.T) {
-	old := &Table{Columns: []Column{{Num: 1, Type: types.Text, CollationName: "POSIX"}, {Num: 2, Type: types.Text}},
-		Primary: Index{ID: 1, Columns: []IndexColumn{{Num: 1, Type: types.Text, CollationName: "C"}}}}
-	d, err := DecodeDescriptor(EncodeDescriptor(old))
-	require.NoError(t, err)
-	now := d.(*Table)
-	require.Equal(t, CollationIDPosix, now.Columns[0].Collation)
-	require.Empty(t, now.Columns[0].CollationName)
-	require.Zero(t, now.Columns[1].Collation)
-	require.Equal(t, CollationIDC, now.Primary.Columns[0].Collation)
 }
 
 // TestDescriptorUnknownField checks that fields of later releases are skipped.

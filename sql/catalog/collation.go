@@ -46,8 +46,6 @@ const (
 	CollationIDPosix   = ID(951)
 	CollationIDUnicode = ID(963)
 	collationUCSBasic  = ID(962)
-	// earlierUCSBasic is the OID of ucs_basic in the descriptors of earlier releases.
-	earlierUCSBasic = ID(12340)
 	// firstICUCollation is the first of the OIDs that initdb has given to the locales in collations.txt.
 	firstICUCollation = ID(12342)
 )
@@ -267,47 +265,4 @@ func (t *Type) Collations() (ids []ID) {
 		ids = append(ids, t.Range.Collation)
 	}
 	return ids
-}
-
-// identifyCollations converts the collations in descriptors of earlier releases: names become IDs, and ucs_basic gets its present OID.
-func identifyCollations(d Descriptor) {
-	replace := func(name *string, id *ID) {
-		if c := builtinCollationsOnce().byName[*name]; *name != "" && c != nil {
-			*id, *name = c.ID, ""
-		} else if *id == earlierUCSBasic {
-			*id = collationUCSBasic
-		}
-	}
-	columns := func(cols []Column) {
-		for i := range cols {
-			replace(&cols[i].CollationName, &cols[i].Collation)
-		}
-	}
-	keys := func(cols []IndexColumn) {
-		for i := range cols {
-			replace(&cols[i].CollationName, &cols[i].Collation)
-		}
-	}
-	switch d := d.(type) {
-	case *Table:
-		columns(d.Columns)
-		for x := range d.AllIndexes {
-			keys(x.Columns)
-		}
-		if d.Partitioning != nil {
-			keys(d.Partitioning.Keys)
-		}
-	case *View:
-		columns(d.Columns)
-	case *Type:
-		if d.Composite != nil {
-			columns(d.Composite.Columns)
-		}
-		if d.Range != nil {
-			replace(new(string), &d.Range.Collation)
-		}
-		if d.Domain != nil {
-			replace(&d.Domain.CollationName, &d.Domain.Collation)
-		}
-	}
 }

@@ -163,8 +163,6 @@ type Header struct {
 	// OwnedBy is the table or column with which this object is dropped. It is set for the sequences of serial and identity
 	// columns.
 	OwnedBy ColumnRef `d:"9"`
-	// KnowsMaintain means that the access control lists for relations say who has PrivMaintain (see upgradeGrants).
-	KnowsMaintain bool `d:"10"`
 	// size is the result of weigh, or 0 if the descriptor has not been stored.
 	size int
 	// indexed is the result of indexKeys for a descriptor in a Snapshot.
@@ -310,8 +308,7 @@ type Membership struct {
 	Role    ID   `d:"1"`
 	Admin   bool `d:"2"`
 	Grantor ID   `d:"3"`
-	// OID is 0 in the rows of earlier releases (see upgradeMemberships).
-	OID ID `d:"4"`
+	OID     ID   `d:"4"`
 	// Inherit gives the member the rights of the role. Set permits SET ROLE.
 	Inherit bool `d:"5"`
 	Set     bool `d:"6"`
@@ -345,9 +342,8 @@ type Domain struct {
 	Default *Expr    `d:"3"`
 	// Checks are ordered by name. They refer to the value as VALUE.
 	Checks []Check `d:"4"`
-	// CollationName is as in Column. Collation is the collation of the domain, or 0 for that of the base type.
-	CollationName string `d:"5"`
-	Collation     ID     `d:"8"`
+	// Collation is the collation of the domain, or 0 for that of the base type.
+	Collation ID `d:"8"`
 	// Required is the constraint that NotNull stands for.
 	Required NotNullConstraint `d:"70"`
 }
@@ -456,7 +452,6 @@ type Sequence struct {
 	// Incarnation is part of the counter's key. ALTER SEQUENCE RESTART and TRUNCATE RESTART IDENTITY increment it. The restart is
 	// therefore transactional.
 	Incarnation uint32 `d:"10"`
-	TypeOID     ID     `d:"11"`
 	Unlogged    bool   `d:"12"` // has no effect
 
 	// lockable stands for the sequence in uses and table locks (see Lockable). It is set only in a Snapshot. The table

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 )
@@ -106,7 +105,6 @@ type AvailableExtension struct {
 	Name, Release, Comment string
 	Earlier                string
 	Untrusted, Private     bool
-	Since                  clusterversion.Feature
 	Requires               []string
 	Views                  []string
 	Templates              []*language.Template

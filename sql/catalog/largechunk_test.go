@@ -9,7 +9,7 @@ import (
 
 // FuzzChunk decodes arbitrary chunks. If a chunk is valid, it must still be valid after a write, and contain the new data.
 func FuzzChunk(f *testing.F) {
-	o := &LargeObject{Chunked: true}
+	o := &LargeObject{}
 	f.Add(o.WriteChunk(nil, 5000, []byte("far away")), uint32(2040), []byte("across two pages"))
 	f.Add(o.TruncateChunk(nil, 4096), uint32(LargeObjectChunk-1), []byte("z"))
 	f.Add([]byte{chunkFormat, 9}, uint32(0), []byte("x"))

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -17,8 +16,6 @@ import (
 // (largechunk.go).
 type LargeObject struct {
 	Header `d:"1"`
-	// Chunked is false only in objects from before release 0.4.0, which are refused.
-	Chunked bool `d:"2"`
 }
 
 // DescKind returns KindLargeObject.
@@ -97,10 +94,6 @@ func decodeLargeObject(value []byte) (*LargeObject, error) {
 	if !ok {
 		return nil, errDescriptor
 	}
-	if !o.Chunked {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "large object %d has a format from before release 0.4.0", o.ID).
-			WithHint("Copy it with the program of commit %s.", clusterversion.LastUpgrader)
-	}
 	return o, nil
 }
 
@@ -126,7 +119,7 @@ func (lo LargeObjects) Create(ctx context.Context, id, owner ID) (*LargeObject, 
 		if err := lo.checkSnapshot(ctx, chosen, nil); err != nil {
 			return nil, err
 		}
-		o := &LargeObject{Header{ID: chosen, Name: strconv.FormatUint(uint64(chosen), 10), Database: lo.database, Owner: owner}, true}
+		o := &LargeObject{Header{ID: chosen, Name: strconv.FormatUint(uint64(chosen), 10), Database: lo.database, Owner: owner}}
 		o.Grants = lo.catalog.initialGrants(o)
 		return o, lo.Put(ctx, o)
 	}

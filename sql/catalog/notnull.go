@@ -1,15 +1,9 @@
 package catalog
 
-import (
-	"slices"
-	"strconv"
-)
-
 // NotNullConstraint is the NOT NULL constraint of a column of a table, or of a domain. The zero value means that there is none.
 //
 // The field NotNull of the column says that no row has NULL, so queries need only that field. A constraint without it is NOT VALID.
-// A child has the constraints of its parents on the columns with the same names, but their names may differ. Earlier releases
-// allowed a child to lack such a constraint.
+// A child has the constraints of its parents on the columns with the same names, but their names may differ.
 type NotNullConstraint struct {
 	OID       ID     `d:"1"`
 	Name      string `d:"2"`
@@ -43,44 +37,4 @@ func NotNullParents(c *Collection, t *Table, column string) (from []*Column) {
 		}
 	}
 	return from
-}
-
-// Earlier releases stored NOT NULL without a name and an OID. Such a constraint gets an OID that follows from its column, from a range
-// that the counter of IDs reaches only after a billion objects. These OIDs are distinct among 670,000 consecutive IDs of tables, and
-// almost always beyond that. Only the system catalogs find a constraint by its OID alone.
-const (
-	firstDerivedID = 1 << 30
-	derivedIDs     = 1 << 30
-	// derivedStride exceeds the number of columns of a table.
-	derivedStride = 1601
-)
-
-// identifyNotNulls gives PostgreSQL's default name and an OID to the NOT NULL constraints of an earlier release. The next change of
-// the descriptor stores them.
-func identifyNotNulls(d Descriptor) {
-	identify := func(k *NotNullConstraint, num AttNum, column string, taken func(name string) bool) {
-		h := d.Head()
-		k.Name = MakeName(h.Name, column, "not_null")
-		for n := 1; taken(k.Name); n++ {
-			k.Name = MakeName(h.Name, column, "not_null"+strconv.Itoa(n))
-		}
-		k.OID = firstDerivedID + ID((uint64(h.ID)*derivedStride+uint64(num))%derivedIDs)
-	}
-	switch d := d.(type) {
-	case *Table:
-		for _, c := range d.Live {
-			if c.NotNull && c.Required.OID == 0 {
-				identify(&c.Required, c.Num, c.Name, func(name string) bool {
-					return d.NotNullByName(name) != nil || d.CheckByName(name) != nil || d.ForeignKeyByName(name) != nil || d.IndexByName(name) != nil
-				})
-				c.Required.NotLocal = c.NotLocal || d.Parent != 0
-			}
-		}
-	case *Type:
-		if m := d.Domain; m != nil && m.NotNull && m.Required.OID == 0 {
-			identify(&m.Required, 0, "", func(name string) bool {
-				return slices.ContainsFunc(m.Checks, func(k Check) bool { return k.Name == name })
-			})
-		}
-	}
 }

@@ -33,7 +33,7 @@ type Partition struct {
 	Modulus   int32 `d:"6"`
 	Remainder int32 `d:"7"`
 	// Detaching means that DETACH PARTITION CONCURRENTLY has begun. Queries on the parent ignore the partition, but schema changes
-	// still apply to it. Nodes of release 0.4.0 skip the field, so they use the partition until it is detached.
+	// still apply to it.
 	Detaching bool `d:"8"`
 }
 

@@ -43,7 +43,7 @@ type Prepared struct {
 	Tables  []PreparedTable
 	// Marks are the keys that represent the transaction's advisory locks.
 	Marks []keys.Key
-	// Number is the transaction's txn.Number. It is 0 in rows from before clusterversion.OrderedNumbers.
+	// Number is the transaction's txn.Number.
 	Number uint64
 }
 

@@ -111,11 +111,9 @@ type Column struct {
 	Sequence ID `d:"10"`
 	// Missing is the value of this column in rows that were written before ADD COLUMN ... DEFAULT. It is encoded by
 	// rowenc.EncodeMissing. nil means NULL.
-	Missing []byte `d:"11"`
-	// CollationName is the name of a built-in collation. The first releases stored it instead of Collation.
-	CollationName string  `d:"12"`
-	Comment       string  `d:"13"`
-	Options       []Param `d:"14"`
+	Missing []byte  `d:"11"`
+	Comment string  `d:"13"`
+	Options []Param `d:"14"`
 	// StatTarget is attstattarget + 1, or 0 if it is not set.
 	StatTarget int32 `d:"15"`
 	// Storage is attstorage if ALTER TABLE has set it, or 0 for the type's default.
@@ -373,7 +371,7 @@ func (x *Index) Uses(num AttNum) bool {
 // Inverted reports whether the index has an entry for each key in a row's value instead of one entry for each row (package
 // inverted).
 func (x *Index) Inverted() bool {
-	// Earlier releases have stored GiST indexes of documents and trigrams as inverted indexes, without setting InvertedGiST.
+	// GiST indexes of documents and trigrams are always inverted.
 	return x.Method == MethodGIN || x.InvertedGiST || x.Method == MethodGiST && !slices.ContainsFunc(x.Columns, func(c IndexColumn) bool {
 		return c.Type.Basic().OID != types.OIDTSVector && c.OpClass != "gist_trgm_ops"
 	})
@@ -416,9 +414,7 @@ type IndexColumn struct {
 	Type       *types.T `d:"3"`
 	Desc       bool     `d:"4"`
 	NullsFirst bool     `d:"5"`
-	// CollationName is as in Column.
-	CollationName string `d:"6"`
-	OpClass       string `d:"7"`
+	OpClass    string   `d:"7"`
 	// UserClass is the user-defined operator class of a partition key, or 0. Support is its function that compares or hashes values.
 	UserClass ID `d:"30"`
 	Support   ID `d:"31"`
@@ -432,8 +428,7 @@ type IndexColumn struct {
 	Exclude string `d:"9"`
 	// StatTarget is as in Column.
 	StatTarget int32 `d:"13"`
-	// Order is set if the key does not compare texts by their bytes. Earlier releases did not set it for indexes. The primary
-	// index always compares bytes.
+	// Order is set if the key does not compare texts by their bytes. The primary index always compares bytes.
 	Order TextOrder `d:"20"`
 	// Tree says that the column's ranges are stored in an interval tree (see Index.Trees), and not in their own order.
 	Tree bool `d:"65"`

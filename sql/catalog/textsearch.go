@@ -25,9 +25,6 @@ type TokenMapping struct {
 	Dictionaries []ID  `d:"2"`
 }
 
-// DictionaryEdition is the version of the data that are built into templates, such as the rules of unaccent.
-const DictionaryEdition = 1
-
 // TextSearchDict is a dictionary of full-text search.
 type TextSearchDict struct {
 	Header `d:"1"`
@@ -42,8 +39,6 @@ type TextSearchDict struct {
 	Base ID `d:"56"`
 	// TemplateExtension is the extension that has the template of a user's dictionary, or 0.
 	TemplateExtension ID `d:"57"`
-	// Edition is written as DictionaryEdition, because earlier builds of release 0.4.0 read it.
-	Edition uint8 `d:"58"`
 }
 
 // BaseOption is the option of a thesaurus that names another dictionary.

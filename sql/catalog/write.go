@@ -199,7 +199,6 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 	if !sameRowType(old, d) {
 		c.reshaped = append(c.reshaped, h.ID)
 	}
-	eachRelationACL(d, func(*[]Grant, ID) { h.KnowsMaintain = true })
 	row := EncodeDescriptor(d)
 	if len(row) > descriptorBytesMax {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "definition of %q is too large", h.Name).

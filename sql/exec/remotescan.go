@@ -23,8 +23,6 @@ import (
 //	version u8 | settings | table descriptor | index id | columns: (ordinal, wanted)* | conditions
 //	| flag: aggregates | [keys | aggregates: (call, flag, [condition])*] | [limit | sort keys: (column, descending, nulls first)*]
 //
-// Release 0.4.0 refuses a program with a limit.
-//
 // The response consists of rows of a kv.Rows without a key. Each has up to a batch of results (resultRows, resultGroups, resultDropped):
 //
 //	1 | rows removed uvarint | rows uvarint | the wanted columns, see appendVec

@@ -27,7 +27,6 @@ package extension
 import (
 	"sync"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
@@ -46,8 +45,6 @@ type Extension struct {
 	Earlier string
 	// Untrusted means that only superusers can create the extension. Otherwise, the privilege CREATE on the database suffices.
 	Untrusted bool
-	// Since is the cluster version from which the extension can be created, or 0.
-	Since clusterversion.Feature
 	// Private means that PUBLIC may not call the functions.
 	Private bool
 	// Requires are the extensions that a database must have first.
@@ -93,7 +90,7 @@ type TreeClass struct {
 func Register(extensions ...*Extension) {
 	for _, e := range extensions {
 		catalog.RegisterExtension(catalog.AvailableExtension{Name: e.Name, Release: e.Version, Earlier: e.Earlier, Comment: e.Comment,
-			Untrusted: e.Untrusted, Private: e.Private, Since: e.Since, Requires: e.Requires, Views: e.Views, Templates: e.Templates, Dictionaries: e.Dictionaries,
+			Untrusted: e.Untrusted, Private: e.Private, Requires: e.Requires, Views: e.Views, Templates: e.Templates, Dictionaries: e.Dictionaries,
 			Objects: sync.OnceValue(e.objects)})
 		types.Register(e.Name, e.Types, e.Casts)
 		inverted.Register(e.Name, e.Classes)

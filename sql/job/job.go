@@ -21,8 +21,7 @@ import (
 //	format u8, kind u8, then uvarints: node, process, created, table, object, flags, valid from, rows,
 //	then byte strings (a uvarint length and the bytes): next, and after a uvarint number of them the spans, two each
 //
-// The lowest 32 bits of flags are the Flags. The next byte is the status of a schema change, and the one after it is Crashes. Release
-// 0.4.0 keeps these two bytes but ignores them.
+// The lowest 32 bits of flags are the Flags. The next byte is the status of a schema change, and the one after it is Crashes.
 //
 // Jobs of a Runner have format 2, which continues with
 //

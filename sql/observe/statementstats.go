@@ -49,7 +49,7 @@ type StatementStats struct {
 	// Plan is the EXPLAIN text without constants of the execution at time Planned. It is empty if there is no plan.
 	Plan    string    `json:"plan,omitempty"`
 	Planned time.Time `json:"planned,omitzero"`
-	// Recent has the work in each of Windows. It is set only together with the plans, and not by nodes of release 0.4.
+	// Recent has the work in each of Windows. It is set only together with the plans.
 	Recent []Work `json:"recent,omitempty"`
 }
 

@@ -3,7 +3,6 @@ package query
 import (
 	"context"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/sequence"
@@ -37,7 +36,7 @@ func (q *sequences) release() { q.schema.Release(q.state.Ctx, &q.reservation) }
 
 // reserving returns the Reservation for a sequence, or nil if its counter is on this node, where a number needs no round trip.
 func (q *sequences) reserving(seq types.OID) *sequence.Reservation {
-	if !q.reservation.Active() || !q.schema.Config.Version.Active(clusterversion.ReturnedNumbers) {
+	if !q.reservation.Active() {
 		return nil
 	}
 	if key := sequence.Key(catalog.ID(seq), 0); q.reservation.Empty() && q.state.Txn.KV.Local(key, keys.Next(key)) && !q.state.Vars.ForceParallel {

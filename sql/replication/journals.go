@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/replication/slot"
@@ -15,7 +14,6 @@ import (
 type JournalsConfig struct {
 	Slots   *slot.Store
 	Catalog catalog.Source
-	Version *clusterversion.Gate
 	Logger  *slog.Logger
 	// Transact calls fn in a transaction, and publishes its changes of the catalog.
 	Transact func(ctx context.Context, fn func(context.Context, *catalog.Collection) error) error
@@ -35,9 +33,6 @@ type Journals struct {
 func NewJournals(cfg JournalsConfig) *Journals {
 	return &Journals{cfg: cfg, dropped: make(chan struct{}, 1)}
 }
-
-// Available reports whether the cluster version permits journals.
-func (j *Journals) Available() bool { return j.cfg.Version.Active(clusterversion.Journal) }
 
 // follow turns on the journal for a slot. When it returns, each transaction that can still commit records the changes that the
 // slot needs. The slot must have been stored.
@@ -109,7 +104,7 @@ func (j *Journals) Run(ctx context.Context) {
 		case <-j.dropped:
 		}
 		followed := j.followedDatabases()
-		if !j.Available() || empty && followed == nil {
+		if empty && followed == nil {
 			continue
 		}
 		// The next round repeats what fails.

@@ -154,7 +154,6 @@ func (w *sender) follow(ctx context.Context) error {
 		if err := w.lease.Check(ctx); err != nil {
 			return err
 		}
-		w.session.upgrade(ctx, w.cursor)
 		resolved, err := w.stream.Next(ctx, &w.decoder, idleInterval)
 		if err != nil {
 			return w.explain(ctx, err)

@@ -96,10 +96,8 @@ func (s *Session) Create(ctx context.Context, c *CreateSlot) (slot.LSN, error) {
 
 // start gives a new slot its position.
 func (s *Session) start(ctx context.Context, l *slot.Lease) (slot.LSN, error) {
-	if s.cfg.Journals.Available() {
-		if err := s.useJournal(ctx, l, s.cfg.Host.LockTimeout()); err != nil {
-			return 0, err
-		}
+	if err := s.useJournal(ctx, l, s.cfg.Host.LockTimeout()); err != nil {
+		return 0, err
 	}
 	now, err := s.cfg.Host.Present()
 	if err != nil {
@@ -134,20 +132,6 @@ func (s *Session) useJournal(ctx context.Context, l *slot.Lease, timeout time.Du
 	return l.UseJournal(ctx, now)
 }
 
-// A slot from before the upgrade waits at most upgradeWait for other transactions. If they remain, it tries again after
-// upgradePause.
-const upgradeWait, upgradePause = time.Second, 10 * time.Second
-
-// upgrade tries to move a slot that reads versions to the journal. If this fails, the slot continues as before.
-func (s *Session) upgrade(ctx context.Context, c *cursor) {
-	if c.lease.Slot().Journal == 0 && s.cfg.Journals.Available() && time.Since(c.triedUpgrade) > upgradePause {
-		if s.useJournal(ctx, c.lease, upgradeWait) == nil {
-			c.stream.UseJournal(c.lease.Slot().Journal)
-		}
-		c.triedUpgrade = time.Now()
-	}
-}
-
 // closeHistory ensures that no further transaction that a slot would send commits before a position. It reads the history at one
 // timestamp, which pushes the writers to later timestamps.
 func (s *Session) closeHistory(ctx context.Context, l *slot.Lease, at slot.LSN) error {
@@ -163,7 +147,7 @@ const windowBytes = 8 << 20
 // streamConfig returns the configuration of a slot's stream, without its tables.
 func (s *Session) streamConfig(l *slot.Lease, from slot.LSN) logical.Config {
 	return logical.Config{
-		DB: s.cfg.Slots.DB, Catalog: s.cfg.Catalog, Version: s.cfg.Journals.cfg.Version,
+		DB: s.cfg.Slots.DB, Catalog: s.cfg.Catalog,
 		Database: s.cfg.Database, After: from.Snapshot(), Journal: l.Slot().Journal, WindowBytes: windowBytes,
 	}
 }
@@ -255,7 +239,6 @@ func (s *Session) Read(ctx context.Context, r *Read, sink func(*Message) error) 
 			return err
 		}
 		defer c.decoder.close()
-		s.upgrade(ctx, c)
 		count := int64(0)
 		c.decoder.sink = func(m *Message) error {
 			if m.Data != nil {
@@ -290,8 +273,6 @@ type cursor struct {
 	lease   *slot.Lease
 	stream  *logical.Stream
 	decoder decoder
-	// triedUpgrade is the time of the last attempt of Session.upgrade.
-	triedUpgrade time.Time
 }
 
 // newCursor returns a cursor at the position of the slot, or at from if this is later. The caller sets the sink of its decoder,

@@ -53,15 +53,9 @@ func (*wal2json) writeMessage(w *jsonWriter, m logical.Message) {
 }
 
 // sends reports whether the consumer gets a change. Updates and deletes need a replica identity.
-func (p *wal2json) sends(d *decoder, r logical.Row) (bool, error) {
+func (p *wal2json) sends(r logical.Row) bool {
 	identified := r.Table.ReplicaIdentity == catalog.IdentityFull || r.Table.IdentityKey() != nil
-	if p.actions&actionOf(r.Old, r.New) == 0 || r.Old != nil && !identified {
-		return false, nil
-	}
-	if r.Rewritten && (p.version == 1 || p.actions&catalog.ActionTruncate == 0) {
-		return false, d.errRewritten(r.Table)
-	}
-	return true, nil
+	return p.actions&actionOf(r.Old, r.New) != 0 && (r.Old == nil || identified)
 }
 
 // jsonColumn is a column with its value in one row.
@@ -236,8 +230,8 @@ func (p *wal2jsonV1) appendMessage(dst []byte, d *decoder, m logical.Message, _ 
 var actionNames = [...]string{catalog.ActionInsert: "insert", catalog.ActionUpdate: "update", catalog.ActionDelete: "delete", catalog.ActionTruncate: "truncate"}
 
 func (p *wal2jsonV1) row(d *decoder, r logical.Row) error {
-	if ok, err := p.sends(d, r); !ok {
-		return err
+	if !p.sends(r) {
+		return nil
 	}
 	t, w := r.Table, &jsonWriter{buf: d.buf, pretty: p.pretty, depth: 2}
 	w.indent()
@@ -369,8 +363,8 @@ func (p *wal2jsonV2) truncate(d *decoder, tr logical.Truncation) error {
 }
 
 func (p *wal2jsonV2) row(d *decoder, r logical.Row) error {
-	if ok, err := p.sends(d, r); !ok {
-		return err
+	if !p.sends(r) {
+		return nil
 	}
 	t, w := r.Table, p.open(d.buf, actionLetters[actionOf(r.Old, r.New)], d.ts, d.position())
 	p.writeTable(w, d.coll, t)

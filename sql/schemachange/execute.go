@@ -55,9 +55,6 @@ func (e *Executor) Execute(ctx context.Context, s *change.Session, stmt ast.Stat
 	if err := x.CheckChanges(changes); err != nil {
 		return err
 	}
-	if err := datatype.CheckVersion(x, changes); err != nil {
-		return err
-	}
 	if err := x.VerifyDependencies(start, changes); err != nil {
 		return err
 	}

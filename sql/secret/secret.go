@@ -24,7 +24,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -59,7 +58,6 @@ func (k Key) cipher() cipher.AEAD {
 
 // Config connects a Keyring with its node.
 type Config struct {
-	Version *clusterversion.Gate
 	// Load reads the keys of this node, and Save adds one durably.
 	Load func() ([]Key, error)
 	Save func(Key) error
@@ -81,11 +79,8 @@ func New(cfg Config) *Keyring { return &Keyring{cfg: cfg} }
 // IsSealed reports whether a text is a result of Seal.
 func IsSealed(text string) bool { return strings.HasPrefix(text, prefix) }
 
-// Seal encrypts a text. Until an upgrade is finalised, it returns the text itself, because other nodes could not open it.
+// Seal encrypts a text.
 func (r *Keyring) Seal(ctx context.Context, p Purpose, text string) (string, error) {
-	if !r.cfg.Version.Active(clusterversion.SealedSecrets) {
-		return text, nil
-	}
 	// Each call shares the keys, because a node may have missed them, and may have to continue the job.
 	keys, err := r.Share(ctx)
 	if err == nil && len(keys) == 0 {

@@ -5,17 +5,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/spanlite/spanlite/kv/clusterversion"
 )
 
 // ringWith returns a keyring in memory whose only peer is *other, if that is not nil.
-func ringWith(version *clusterversion.Gate, other **Keyring) *Keyring {
+func ringWith(other **Keyring) *Keyring {
 	var stored []Key
 	return New(Config{
-		Version: version,
-		Load:    func() ([]Key, error) { return stored, nil },
-		Save:    func(k Key) error { stored = append(stored, k); return nil },
+		Load: func() ([]Key, error) { return stored, nil },
+		Save: func(k Key) error { stored = append(stored, k); return nil },
 		Exchange: func(_ context.Context, own []Key) (theirs []Key) {
 			if *other != nil {
 				theirs, _ = (*other).Merge(own)
@@ -28,26 +25,23 @@ func ringWith(version *clusterversion.Gate, other **Keyring) *Keyring {
 func TestKeyring(t *testing.T) {
 	ctx := t.Context()
 	var none, a *Keyring
-	a = ringWith(nil, &none)
-	sealed, err := ringWith(nil, &a).Seal(ctx, Login, "hush")
+	a = ringWith(&none)
+	sealed, err := ringWith(&a).Seal(ctx, Login, "hush")
 	require.NoError(t, err)
-	for _, r := range []*Keyring{a, ringWith(nil, &a)} { // a was given the key, and the other asks for it
+	for _, r := range []*Keyring{a, ringWith(&a)} { // a was given the key, and the other asks for it
 		text, err := r.Open(ctx, Login, sealed)
 		require.NoError(t, err)
 		require.Equal(t, "hush", text)
 	}
 	_, err = a.Open(ctx, Changefeed, sealed)
 	require.ErrorContains(t, err, "not for a changefeed")
-	_, err = ringWith(nil, &none).Open(ctx, Login, sealed)
+	_, err = ringWith(&none).Open(ctx, Login, sealed)
 	require.ErrorContains(t, err, "no live node has the key")
-	text, err := ringWith(clusterversion.NewGate(clusterversion.Previous), &none).Seal(ctx, Login, "hush")
-	require.NoError(t, err)
-	require.Equal(t, "hush", text)
 }
 
 func FuzzOpen(f *testing.F) {
 	var none *Keyring
-	r := ringWith(nil, &none)
+	r := ringWith(&none)
 	_, err := r.Merge([]Key{{}})
 	require.NoError(f, err)
 	sealed, err := r.Seal(f.Context(), Login, "hush")

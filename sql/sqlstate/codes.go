@@ -6,7 +6,6 @@ const (
 	Warning              Code = "01000"
 	PrivilegeNotRevoked  Code = "01006"
 	PrivilegeNotGranted  Code = "01007"
-	NoData               Code = "02000"
 
 	ConnectionFailure         Code = "08006"
 	ProtocolViolation         Code = "08P01"

@@ -31,18 +31,6 @@ func (b *Bitmap) Or(c *Bitmap) {
 	}
 }
 
-// Count returns the number of set bits among the first n.
-func (b *Bitmap) Count(n int) int {
-	count, words := 0, n>>6
-	for _, w := range b[:words] {
-		count += bits.OnesCount64(w)
-	}
-	if r := uint(n) & 63; r != 0 {
-		count += bits.OnesCount64(b[words] & (1<<r - 1))
-	}
-	return count
-}
-
 // Vec is a column of values of one type. The Family of T determines which one of its slices is in use:
 //
 //	FamBool, FamInt   Ints (booleans as 0 and 1)

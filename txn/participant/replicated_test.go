@@ -50,7 +50,7 @@ type replicated struct {
 }
 
 func newReplicated(t testing.TB, n int) *replicated {
-	c := &replicated{t: t, net: transport.NewNetwork(1)}
+	c := &replicated{t: t, net: transport.NewNetwork()}
 	c.sums.byNode = map[keys.StoreID][32]byte{}
 	d := &kv.RangeDescriptor{RangeID: 2, Start: keys.TableMin, End: keys.KeyMax, Generation: 1, NextReplicaID: keys.ReplicaID(n + 1)}
 	for i := range n {

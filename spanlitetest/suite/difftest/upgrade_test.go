@@ -56,48 +56,6 @@ func TestEarlierRelease(t *testing.T) {
 	}
 }
 
-// endBefore has, for some files, the first statement that succeeds in 0.4.0 with another effect than in PostgreSQL. The servers would
-// have different objects after it, so the first part ends there.
-var endBefore = map[string]string{
-	// As in PostgreSQL 15, this changes the existing memberships.
-	"memberships": "alter role mb_ann noinherit",
-	// PostgreSQL refuses these.
-	"notnull":      "create table bad (a int constraint x not null, b int constraint x not null)",
-	"partidentity": "alter table whole attach partition own for values in (3)",
-}
-
-// keptAsStored has the statements whose answers differ because an object stays as 0.4.0 has stored it. Each entry has the beginning
-// of a statement, and a part of its difference. docs/upgrade.md must describe each case.
-var keptAsStored = map[string][]struct{ start, difference string }{
-	// Extensions keep the numbers of their versions.
-	"exclusion":         {{"select extname, extversion from pg_extension", "got btree_gist|1.7"}},
-	"extension_objects": {{"alter extension citext update", `1.6\" of extension`}},
-	// Range types have no subtype_diff.
-	"dumped_properties": {
-		{"select rngtypid::regtype::text, rngsubdiff", "got floats|-"},
-		{"drop function distance", "got success"},
-		{"drop function distance cascade", "got 42883"},
-		{"select to_regtype('span')", "got f"},
-	},
-	// Partitions do not share the identity columns of their parents. So one row is missing, and later numbers are lower.
-	"partidentity": {
-		{"insert into one (k)", "got 23502"},
-		{"insert into one (k) values (1) returning", "got 1|50|12"},
-		{"select * from whole order by k", "want SELECT 2, got SELECT 1"},
-		{"table ids", "want leaf|id|d|f"},
-	},
-}
-
-// isKeptAsStored reports whether keptAsStored explains a difference.
-func isKeptAsStored(file, sql, difference string) bool {
-	for _, k := range keptAsStored[file] {
-		if strings.HasPrefix(sql, k.start) && strings.Contains(difference, k.difference) {
-			return true
-		}
-	}
-	return false
-}
-
 // upgradeFile is a file whose first part runs before an upgrade, and whose rest runs after it.
 type upgradeFile struct {
 	path, name string
@@ -130,7 +88,7 @@ func (f *upgradeFile) begin(t *testing.T, config func(string) *pgconn.Config) {
 	least := len(statements)/4 + int(h.Sum32())%(len(statements)/2+1)
 	for i, s := range statements {
 		idle := postgres.conn.TxStatus() == 'I'
-		if idle && (i >= least || s.sql == endBefore[f.name]) {
+		if idle && i >= least {
 			f.rest = statements[i:]
 			return
 		}
@@ -172,8 +130,6 @@ func (f *upgradeFile) finish(t *testing.T, upgraded *pgconn.Config) {
 		switch {
 		case compare(s.sql, fresh[i], got) == "":
 			t.Logf("%s:%d: also differs without an upgrade: %s\n   %s", f.path, s.line, s.sql, d)
-		case isKeptAsStored(f.name, s.sql, d):
-			t.Logf("%s:%d: kept as stored: %s\n   %s", f.path, s.line, s.sql, d)
 		default:
 			t.Errorf("%s:%d: %s\n   %s", f.path, s.line, s.sql, d)
 		}

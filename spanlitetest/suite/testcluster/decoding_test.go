@@ -75,10 +75,14 @@ func (r *recorder) Commit(hlc.Timestamp) error {
 }
 
 func newStream(n *server.Node, after hlc.Timestamp, windowBytes int) *logical.Stream {
+	return logical.NewStream(streamConfig(n, after, windowBytes))
+}
+
+func streamConfig(n *server.Node, after hlc.Timestamp, windowBytes int) logical.Config {
 	cfg := logical.Config{Database: catalog.DatabaseDefault, After: after, WindowBytes: windowBytes}
 	cfg.DB, cfg.Catalog = n.Catalog()
 	cfg.Tables = func(_ *catalog.Collection, t *catalog.Table) bool { return t.Name != "other" }
-	return logical.NewStream(cfg)
+	return cfg
 }
 
 func readUpTo(t *testing.T, s *logical.Stream, ts hlc.Timestamp, h logical.Handler) {

@@ -1,10 +1,8 @@
 package testcluster
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -13,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/changes"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
@@ -26,9 +23,9 @@ import (
 
 // newJournalStream is like newStream for the journal. The database must have a slot.
 func newJournalStream(n *server.Node, after hlc.Timestamp, windowBytes int) *logical.Stream {
-	s := newStream(n, after, windowBytes)
-	s.UseJournal(after)
-	return s
+	cfg := streamConfig(n, after, windowBytes)
+	cfg.Journal = after
+	return logical.NewStream(cfg)
 }
 
 // consume returns the changes in the slot s.
@@ -256,54 +253,5 @@ func TestCommitWakesStream(t *testing.T) {
 			require.Less(t, arrived.Sub(sent), 90*time.Millisecond)
 			require.Less(t, windows, 12)
 		}
-	})
-}
-
-// TestSlotSurvivesUpgrade consumes a slot of the previous release while all nodes insert, and the upgrade is finalised.
-func TestSlotSurvivesUpgrade(t *testing.T) {
-	Simulate(t, func(t *testing.T) {
-		version := clusterversion.Version(clusterversion.Journal - 1)
-		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.MaxVersion = version }})
-		replicated(t, c, 1)
-		s := connect(t, c, 1)
-		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
-		exec(t, s, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
-		version = clusterversion.Latest
-		for node := 1; node <= 3; node++ {
-			require.NoError(t, c.Stop(node))
-			require.NoError(t, c.Restart(t.Context(), node))
-		}
-		s, early := connect(t, c, 1), connect(t, c, 2)
-		const outbox = "INSERT INTO t VALUES (-2); DELETE FROM t WHERE k = -2"
-		exec(t, s, outbox)
-		require.Empty(t, consume(t, s))
-		_, err := s.Exec(t.Context(), "SELECT pg_logical_emit_message(true, 'a', 'b')")
-		require.ErrorContains(t, err, "55000")
-		exec(t, early, "BEGIN; INSERT INTO t VALUES (-1)")
-
-		ctx, stop := context.WithCancel(t.Context())
-		var wg sync.WaitGroup
-		for node := 1; node <= 3; node++ {
-			w := connect(t, c, node)
-			wg.Go(func() {
-				for k := node; ctx.Err() == nil; k += 3 {
-					exec(t, w, fmt.Sprintf("INSERT INTO t VALUES (%d)", k))
-					time.Sleep(20 * time.Millisecond)
-				}
-			})
-		}
-		require.NoError(t, c.Node(1).FinalizeUpgrade(t.Context()))
-		got := consume(t, s) // it cannot use the journal yet
-		exec(t, early, "COMMIT")
-		for range 3 {
-			time.Sleep(200 * time.Millisecond)
-			got = append(got, consume(t, s)...)
-		}
-		stop()
-		wg.Wait()
-		got = append(got, consume(t, s)...)
-		require.ElementsMatch(t, slices.Concat(exec(t, s, "SELECT 't: INSERT: k[integer]:' || k FROM t")...), got)
-		exec(t, s, outbox)
-		require.Len(t, consume(t, s), 2)
 	})
 }

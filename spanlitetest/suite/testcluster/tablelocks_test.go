@@ -12,8 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
-	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
@@ -229,21 +227,6 @@ func TestPreparedLightChange(t *testing.T) {
 		exec(t, b, "COMMIT PREPARED 'x'")
 		require.Equal(t, "23505", outcome())
 		exec(t, a, "ROLLBACK")
-	})
-}
-
-// TestLockLevelsNeedClusterVersion checks that a change excludes readers while nodes of the previous release may run.
-func TestLockLevelsNeedClusterVersion(t *testing.T) {
-	Simulate(t, func(t *testing.T) {
-		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) {
-			cfg.MaxVersion = clusterversion.Version(clusterversion.LockLevels) - 1
-		}})
-		ddl, a := connect(t, c, 1), connect(t, c, 2)
-		exec(t, ddl, "CREATE TABLE t (v int)")
-		exec(t, a, "BEGIN; TABLE t")
-		outcome := blocked(t, ddl, "BEGIN; CREATE INDEX ON t (v)")
-		exec(t, a, "COMMIT")
-		require.Equal(t, "CREATE INDEX", outcome())
 	})
 }
 

@@ -169,9 +169,6 @@ func (s *Scheme) edges(values []catalog.BoundValue) ([]edge, error) {
 	return out, nil
 }
 
-// Default returns the position of the default partition, or -1.
-func (s *Scheme) Default() int { return s.def }
-
 // compare compares a bound with key, which may have fewer values.
 func (s *Scheme) compare(bound []edge, key []types.Datum) int {
 	for i, d := range key {

@@ -80,8 +80,7 @@ func (c *Codec) ExclusionSpans(x *catalog.Index, values []types.Datum) ([]Exclus
 	return []ExclusionSpan{{Start: first, End: start, Last: true}, {Start: start, End: end}, {Start: end, End: last, First: true}}, nil
 }
 
-// neighboursByLower returns the spans for an index without trees, as earlier releases have built it. A range that begins after r
-// cannot overlap it.
+// neighboursByLower returns the spans for an index without trees. A range that begins after r cannot overlap it.
 func neighboursByLower(prefix []byte, subtype *types.T, r *types.Range) (_ []ExclusionSpan, err error) {
 	prefix = append(prefix, markValue)
 	first := append(slices.Clone(prefix), rangeBelow)

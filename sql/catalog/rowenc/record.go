@@ -42,12 +42,6 @@ func hasNames(t *types.T) bool {
 	return t.Family == types.FamRecord || t.IsEnum()
 }
 
-// isBinaryArray reports whether an array is in PostgreSQL's binary format, as earlier releases stored it. It begins with
-// the number of dimensions as a big-endian int32.
-func isBinaryArray(b []byte, t *types.T) bool {
-	return len(b) >= 12 && b[0] == 0 && t.Elem.Family != types.FamRecord
-}
-
 func appendRecord(dst []byte, t *types.T, r *types.Record) []byte {
 	t = t.Basic()
 	var buf []byte
@@ -178,7 +172,7 @@ func getArray(b []byte, t *types.T) (types.Datum, error) {
 	return types.NewArrayDatum(a), nil
 }
 
-// ownRanges is the first byte of the format above. Earlier releases stored PostgreSQL's binary format, which has other first bytes.
+// ownRanges is the first byte of the format above. PostgreSQL's binary format has other first bytes.
 const ownRanges = 0xff
 
 // The flags of a range.

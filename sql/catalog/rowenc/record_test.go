@@ -94,8 +94,7 @@ func TestRecordKeys(t *testing.T) {
 	}
 }
 
-// TestEnumArray checks that an array of enums remains readable after a label is renamed, and that the format of earlier releases
-// can be read.
+// TestEnumArray checks that an array of enums remains readable after a label is renamed.
 func TestEnumArray(t *testing.T) {
 	mood := func(first string) *types.T {
 		return types.ArrayOf(types.NewEnum(100010, 100011, "public", "mood", []types.EnumLabel{{Name: first, Order: 1}, {Name: "ok", Order: 2}}))
@@ -107,9 +106,6 @@ func TestEnumArray(t *testing.T) {
 		got, err := getAny(appendAny(nil, was, d), now)
 		require.NoError(t, err)
 		require.Equal(t, strings.ReplaceAll(text, "sad", "blue"), string(types.AppendText(nil, now, got, types.DefaultSettings())))
-		got, err = getAny(types.AppendBinary(nil, was, d), was)
-		require.NoError(t, err)
-		require.Equal(t, text, string(types.AppendText(nil, was, got, types.DefaultSettings())))
 	}
 }
 

@@ -180,7 +180,7 @@ func getVariable(b []byte, t *types.T) (types.Datum, error) {
 	case types.FamRecord:
 		return getRecord(b, t)
 	case types.FamArray:
-		if hasNames(t) && !isBinaryArray(b, t) {
+		if hasNames(t) {
 			return getArray(b, t)
 		}
 	case types.FamRange, types.FamMultirange:

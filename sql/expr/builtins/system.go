@@ -15,12 +15,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types/charset"
 )
 
-// ServerVersion is the version of PostgreSQL that Spanlite reports. Clients choose their queries by it. ServerVersionNum is the
-// same version as a number.
-const (
-	ServerVersion    = "18.6"
-	ServerVersionNum = 180006
-)
+// ServerVersion is the version of PostgreSQL that Spanlite reports. Clients choose their queries by it.
+const ServerVersion = "18.6"
 
 // VersionText is the result of version(). Clients search it for "PostgreSQL (\d+)\.(\d+)".
 const VersionText = "PostgreSQL " + ServerVersion + " (Spanlite) on x86_64-pc-linux-gnu, compiled by go, 64-bit"

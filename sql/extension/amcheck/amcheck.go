@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension"
@@ -23,7 +22,6 @@ type Session interface {
 // Extension describes amcheck.
 var Extension = &extension.Extension{
 	Name: "amcheck", Version: "1.5", Comment: "functions for verifying relation integrity", Untrusted: true, Private: true,
-	Since:     clusterversion.MoreExtensions,
 	Functions: functions,
 }
 

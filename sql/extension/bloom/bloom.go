@@ -2,7 +2,6 @@
 package bloom
 
 import (
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/types"
@@ -11,7 +10,6 @@ import (
 // Extension describes bloom.
 var Extension = &extension.Extension{
 	Name: catalog.MethodBloom, Version: "1.0", Comment: "bloom access method - signature file based index", Untrusted: true,
-	Since: clusterversion.MoreExtensions,
 	TreeClasses: []extension.TreeClass{
 		{Method: catalog.MethodBloom, Name: "int4_ops", Type: types.Int4},
 		{Method: catalog.MethodBloom, Name: "text_ops", Type: types.Text},

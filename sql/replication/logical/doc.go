@@ -21,7 +21,7 @@
 // Slots read the journal (journal.go, package journal). It has each change, in order, with the catalog of its moment.
 //
 // Other streams read the versions of the rows. Change feeds do this, because they can begin in the past, and cost writers nothing.
-// So do slots for the time before clusterversion.Journal. So does pgoutput while one of its publications is missing. Only slots
+// So does pgoutput while one of its publications is missing. Only slots
 // need order.go and Row.Rewritten. The rest of this comment is about streams that read versions.
 //
 // # Rows

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/changes"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -30,7 +29,6 @@ const (
 type Config struct {
 	DB      catalog.DB
 	Catalog catalog.Source
-	Version *clusterversion.Gate
 	// Database has the tables of the stream.
 	Database catalog.ID
 	// After is the start. The stream has the transactions with later timestamps.
@@ -139,9 +137,6 @@ func (s *Stream) Catalog() *catalog.Collection {
 	return s.epoch.coll
 }
 
-// UseJournal sets Config.Journal. ts must not be before Resolved.
-func (s *Stream) UseJournal(ts hlc.Timestamp) { s.cfg.Journal = ts }
-
 // readsJournal reports whether the next window comes from the journal.
 func (s *Stream) readsJournal() bool {
 	return s.cfg.Journal != 0 && s.resolved >= s.cfg.Journal && s.epoch.journaled
@@ -169,10 +164,6 @@ func (s *Stream) awaitCommit(ctx context.Context, deadline time.Time) (hlc.Times
 		if err := kv.Sleep(ctx, wait); err != nil {
 			return 0, err
 		}
-	}
-	if !s.cfg.Version.Active(clusterversion.Journal) { // the leaseholders may not know kv.OpWatch
-		s.rested = time.Now().Add(pauseMax)
-		return s.cfg.DB.Now(), nil
 	}
 	spans := []keys.Span{journal.Span(s.cfg.Database)}
 	if !s.readsJournal() {

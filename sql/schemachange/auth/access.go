@@ -3,7 +3,6 @@ package auth
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/secret"
@@ -26,9 +25,6 @@ func settleAccess(x *change.Txn, c *catalog.Cluster, name string) error {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "could not set SSL protocol version range").
 				WithDetail("\"%s\" cannot be higher than \"%s\".", settings.MinTLS, settings.MaxTLS)
 		}
-		fallthrough
-	case hba.MapsSetting:
-		return change.RequireFeature(x, clusterversion.MoreLogins, "the setting "+name)
 	}
 	return nil
 }
@@ -36,9 +32,6 @@ func settleAccess(x *change.Txn, c *catalog.Cluster, name string) error {
 func sealRules(x *change.Txn, text *string) error {
 	rules, err := hba.Parse(*text)
 	if err != nil || !slices.ContainsFunc(rules, func(r hba.Rule) bool { return r.Options != nil }) {
-		return err
-	}
-	if err := change.RequireFeature(x, clusterversion.MoreLogins, "an access rule with options"); err != nil {
 		return err
 	}
 	ring := x.Session.Jobs().Secrets()

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -231,10 +230,6 @@ func newGrantChange(x *change.Txn, stmt *ast.Grant, kind catalog.Kind, what stri
 			bits = catalog.ColumnRights
 		case bits == 0:
 			return nil, sqlstate.New(sqlstate.SyntaxError, "unrecognized privilege type \"%s\"", p.Name)
-		case bits == catalog.PrivMaintain:
-			if err := change.RequireFeature(x, clusterversion.MorePrivileges, "the privilege MAINTAIN"); err != nil {
-				return nil, err
-			}
 		}
 		invalid := func(what string) error {
 			name := p.Name
@@ -529,11 +524,6 @@ func AlterDefaultPrivileges(x *change.Txn, stmt *ast.AlterDefaultPrivileges) err
 	}
 	if (kind == catalog.KindSchema || kind == catalog.KindLargeObject) && len(stmt.Schemas) > 0 {
 		return sqlstate.New(sqlstate.InvalidGrantOperation, "cannot use IN SCHEMA clause when using GRANT/REVOKE ON %sS", stmt.Grant.On.Kind)
-	}
-	if kind == catalog.KindLargeObject {
-		if err := change.RequireFeature(x, clusterversion.MorePrivileges, "ALTER DEFAULT PRIVILEGES ON LARGE OBJECTS"); err != nil {
-			return err
-		}
 	}
 	places := []catalog.ID{x.Catalog.Path.Database}
 	if len(stmt.Schemas) > 0 {

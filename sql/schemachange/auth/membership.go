@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -47,16 +46,6 @@ func lockMembers(x *change.Txn, group catalog.ID) error {
 	return x.Node.Config.Source.Refresh(x.Ctx)
 }
 
-// putRole writes a role.
-func putRole(x *change.Txn, r *catalog.Role) error {
-	if !r.HasPlainMemberships() {
-		if err := change.RequireFeature(x, clusterversion.MembershipOptions, "a membership with its own options"); err != nil {
-			return err
-		}
-	}
-	return x.Catalog.Put(x.Ctx, r)
-}
-
 // editMember changes the memberships of a role.
 func editMember(x *change.Txn, member catalog.ID, edit func(*catalog.Role) error) error {
 	if member < catalog.FirstUserID && x.Catalog.Original(member) == nil {
@@ -69,7 +58,7 @@ func editMember(x *change.Txn, member catalog.ID, edit func(*catalog.Role) error
 	if err := edit(d.(*catalog.Role)); err != nil {
 		return err
 	}
-	return putRole(x, d.(*catalog.Role))
+	return x.Catalog.Put(x.Ctx, d)
 }
 
 // replaceGrants stores the difference between two versions of a list. The second one has no new grants.

@@ -1,7 +1,6 @@
 package auth
 
 import (
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -10,9 +9,6 @@ import (
 
 // grantOnParameters executes GRANT and REVOKE ON PARAMETER.
 func grantOnParameters(x *change.Txn, stmt *ast.Grant) error {
-	if err := change.RequireFeature(x, clusterversion.MorePrivileges, stmt.Tag()+" ON PARAMETER"); err != nil {
-		return err
-	}
 	edit, err := newGrantChange(x, stmt, catalog.KindParameter, "parameter")
 	if err != nil {
 		return err

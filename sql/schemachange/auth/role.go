@@ -192,7 +192,7 @@ func roleOptions(x *change.Txn, r *catalog.Role, opts []ast.Option) error {
 			return change.UnsupportedAt(o.Pos, "role option %q", o.Name)
 		}
 	}
-	return putRole(x, r)
+	return x.Catalog.Put(x.Ctx, r)
 }
 
 // connectionLimit returns the value of CONNECTION LIMIT. -1 means no limit.

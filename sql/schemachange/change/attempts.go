@@ -3,7 +3,6 @@ package change
 import (
 	"time"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -14,10 +13,8 @@ const firstAttempt = time.Second
 // otherwise need the lock. It runs when the present users have ended, and again whenever the wait for the lock is long.
 func (x *Txn) SchemaLockAfter(id catalog.ID, prepare func() error) error {
 	for wait := firstAttempt; ; wait *= 2 {
-		if x.Node.Config.Version.Active(clusterversion.LockLevels) {
-			if err := x.AwaitUsers(id); err != nil {
-				return err
-			}
+		if err := x.AwaitUsers(id); err != nil {
+			return err
 		}
 		if err := prepare(); err != nil {
 			return err

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -42,8 +41,6 @@ type Config struct {
 	Extensions control.Folder
 	// Peers are the other nodes of the cluster, or nil for a single node.
 	Peers Peers
-	// Version is the cluster version. nil stands for the latest one.
-	Version *clusterversion.Gate
 	// Present returns a timestamp that is not below any commit of the cluster. It is nil if DB cannot read branches. Copies of
 	// databases then have their own rows.
 	Present func(context.Context) (hlc.Timestamp, error)

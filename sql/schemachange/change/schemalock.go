@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
@@ -110,18 +109,13 @@ func (x *Txn) SchemaLock(id catalog.ID, referenced ...catalog.ID) error {
 
 // lockRequest returns the request for a schema lock, and whether its level excludes users.
 func (x *Txn) lockRequest(id catalog.ID, level Level) (r lockRequest, excludes bool) {
-	hasLevels := x.Node.Config.Version.Active(clusterversion.LockLevels)
-	if hasLevels {
-		r.Pause = firstPause
-	} else {
-		level = AccessExclusiveLock
-	}
+	r.Pause = firstPause
 	m := &levels[level]
 	r.Table, r.From, r.mode, r.prepared = id, m.from, m.name, m.from
 	if m.from == catalog.UseRead {
 		r.prepared = catalog.UseDefinition // a prepared transaction may have created a view of the table
 		// The writers of a partition rely on the definitions of its ancestors.
-		if t := x.Catalog.Table(id); !hasLevels || t != nil && t.Partitioned() {
+		if t := x.Catalog.Table(id); t != nil && t.Partitioned() {
 			r.From = catalog.UseDefinition
 		}
 	}

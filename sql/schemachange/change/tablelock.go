@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -127,7 +126,7 @@ func (e *Node) queue(ctx context.Context, coll *catalog.Collection, txn locker, 
 	holds := slices.ContainsFunc(locks.RelationLocks(), func(k catalog.TableLockInfo) bool { return k.Table == id && k.Granted })
 	for yields := 0; ; yields++ {
 		seq, w := txn.Meta().Seq, locks.Waiter(ctx)
-		r.Yields = !holds && yields < yieldsMax && e.Config.Version.Active(clusterversion.LockLevels)
+		r.Yields = !holds && yields < yieldsMax
 		w.Yields = r.Yields
 		err := e.lockDescriptor(ctx, id, txn, m.descriptor, noWait)
 		if err == nil && e.committed(id) == nil {

@@ -2,7 +2,6 @@ package clone
 
 import (
 	"github.com/spanlite/spanlite/kv/branch"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
@@ -11,7 +10,7 @@ import (
 // share makes a new database a branch of its template at a timestamp (package kv/branch). The copy then skips the shared tables.
 func (c *objectCopy) share(from, to *catalog.Database, at hlc.Timestamp) error {
 	x, cfg := c.x, &c.x.Node.Config
-	if cfg.Present == nil || !cfg.Version.Active(clusterversion.Branches) {
+	if cfg.Present == nil {
 		return nil
 	}
 	def := branch.Define(from.Branch, at)

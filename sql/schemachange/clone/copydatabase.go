@@ -107,7 +107,7 @@ func (m *foreignCopy) copyPastDatabase(template Template, to *catalog.Database, 
 	if template.whole {
 		own, _ := catalog.Renumber(from, m.ids, m.newValue)
 		db := own.(*catalog.Database)
-		to.Owner, to.Grants, to.Comment, to.KnowsMaintain = db.Owner, db.Grants, db.Comment, db.KnowsMaintain
+		to.Owner, to.Grants, to.Comment = db.Owner, db.Grants, db.Comment
 		to.Settings, to.ConnLimit, to.NoConnections = db.Settings, db.ConnLimit, db.NoConnections
 	}
 	// If the template was a branch and has been dropped, the node no longer knows it.
@@ -125,12 +125,6 @@ func (m *foreignCopy) copyPastDatabase(template Template, to *catalog.Database, 
 func (c *objectCopy) defineDatabase(from, to *catalog.Database, locale LocaleFunc) (err error) {
 	x := c.x
 	tabledef.CopyPlacement(from, to)
-	if from.ID == catalog.DatabaseTemplate0 && from.PublicSchema == catalog.ClusterSettings {
-		// Earlier releases gave this schema the ID of the cluster's settings, so the first ALTER SYSTEM replaced it.
-		public := catalog.NewPublicSchema()
-		public.ID, public.Database = from.PublicSchema, from.ID
-		c.objects = []catalog.Descriptor{public}
-	}
 	if to.Locale, err = locale(from.Locale); err != nil {
 		return err
 	}

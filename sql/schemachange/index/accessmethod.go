@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/catalog/system"
@@ -175,7 +174,7 @@ func SetFormat(x *change.Txn, t *catalog.Table, ix *catalog.Index) {
 
 // SetOrders makes a new secondary B-tree index order its text columns by their collations.
 func SetOrders(x *change.Txn, t *catalog.Table, ix *catalog.Index) {
-	if ix.Method != "" || ix.Excludes() || !x.Node.Config.Version.Active(clusterversion.CollatedIndexes) {
+	if ix.Method != "" || ix.Excludes() {
 		return
 	}
 	ix.Columns = slices.Clone(ix.Columns)

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -81,7 +80,7 @@ func Weights(x *change.Txn, t *catalog.Table, ix *catalog.Index, k *catalog.Inde
 		return nil // the index has the bytes, so it serves only comparisons in other collations
 	case k.Num == 0:
 		return sqlstate.Unsupported("a constraint on an expression with nondeterministic collation %q", l.Name)
-	case vt.IsArray() && (ix.Method != "" || !x.Node.Config.Version.Active(clusterversion.CollatedIndexes)):
+	case vt.IsArray() && ix.Method != "":
 		return sqlstate.Unsupported("this constraint on an array with nondeterministic collation %q", l.Name)
 	}
 	stored, _, err := x.Analyze(t, &ast.FuncCall{Name: ast.ObjectName{Pos: ast.NoPos, Schema: "pg_catalog", Name: "spanlite_collation_weights"},

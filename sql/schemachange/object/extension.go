@@ -3,7 +3,6 @@ package object
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/schemachange/auth"
@@ -117,9 +116,6 @@ func (in installer) create(name string, wanted *string) (*catalog.Extension, err
 	if !files.HasScripts() {
 		return e, createBundled(x, e, sc)
 	}
-	if err := change.RequireFeature(x, clusterversion.ScriptExtensions, "an extension with scripts"); err != nil {
-		return nil, err
-	}
 	e.Script = &catalog.ExtensionScript{Relocatable: p.Relocatable, Requires: p.Requires, NoRelocate: p.NoRelocate}
 	if err := x.PutNew(e); err != nil {
 		return nil, err
@@ -152,9 +148,6 @@ func createBundled(x *change.Txn, e *catalog.Extension, sc *catalog.Schema) erro
 		return function.ErrOperatorExists(o)
 	}
 	available := catalog.FindAvailableExtension(e.Name)
-	if err := change.RequireFeature(x, available.Since, "extension "+e.Name); err != nil {
-		return err
-	}
 	if available.Private {
 		for _, f := range catalog.ObjectsOf[*catalog.Function](e, "") {
 			f = catalog.Clone(f)

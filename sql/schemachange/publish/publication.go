@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -74,9 +73,6 @@ func setPublicationOptions(x *change.Txn, p *catalog.Publication, options []ast.
 			if p.Generated = strings.EqualFold(value, "stored"); !p.Generated && !strings.EqualFold(value, "none") {
 				return sqlstate.New(sqlstate.SyntaxError, "invalid value for publication parameter %q: %q", o.Name, value).
 					WithDetail(`Valid values are "none" and "stored".`)
-			}
-			if err := change.RequireFeature(x, clusterversion.PublishedGenerated, o.Name); err != nil {
-				return err
 			}
 		default:
 			return sqlstate.New(sqlstate.SyntaxError, "unrecognized publication parameter: %q", o.Name)

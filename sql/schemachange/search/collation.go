@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -23,11 +22,6 @@ func CreateCollation(x *change.Txn, stmt *ast.CreateCollation) error {
 	c, err := collationOptions(x, stmt)
 	if err != nil {
 		return err
-	}
-	if c.Provider != catalog.CollationICU && c.Locale != "" {
-		if err := change.RequireFeature(x, clusterversion.Locales, "this collation"); err != nil {
-			return err
-		}
 	}
 	taken, err := x.Catalog.LockName(x.Ctx, schema.ID, catalog.ClassCollation, stmt.Name.Name)
 	if err != nil {

@@ -79,7 +79,6 @@ func installDictionary(x *change.Txn, d *catalog.TextSearchDict) error {
 			return sqlstate.New(sqlstate.UndefinedObject, "an object that the dictionary needs was concurrently dropped")
 		}
 	}
-	d.Edition = catalog.DictionaryEdition
 	if err := x.Node.Config.Dictionaries.Install(x.Ctx, x.Catalog, d); err != nil || len(d.Files) == 0 {
 		return err
 	}
@@ -115,7 +114,7 @@ func CreateExtensionDictionary(x *change.Txn, e *catalog.Extension, schema *cata
 		return err
 	}
 	d := &catalog.TextSearchDict{Header: x.Header(0, from.Name, schema), Template: catalog.ID(from.Template.OID),
-		Options: slices.Clone(from.Options), Extension: e.ID, Edition: catalog.DictionaryEdition}
+		Options: slices.Clone(from.Options), Extension: e.ID}
 	d.Owner = catalog.RoleRoot
 	return x.PutNew(d)
 }

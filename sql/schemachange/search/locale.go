@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -74,7 +73,7 @@ func DatabaseLocale(x *change.Txn, options []ast.Option, template catalog.Databa
 	if l == (catalog.DatabaseLocale{Provider: catalog.CollationLibc, Collate: "C", Ctype: "C"}) {
 		return catalog.DatabaseLocale{}, nil
 	}
-	return l, change.RequireFeature(x, clusterversion.Locales, "a database with a locale")
+	return l, nil
 }
 
 // providerLocale returns the locale of ICU or of the builtin provider for a new database. It returns "" for the C library.

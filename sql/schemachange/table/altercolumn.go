@@ -3,7 +3,6 @@ package table
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -53,10 +52,7 @@ func checkAddColumn(a *Alteration, act *ast.AlterAction, p position) error {
 		return invalidDefinition("column must be added to child tables too")
 	}
 	identity := slices.ContainsFunc(act.Column.Constraints, func(c *ast.ColumnConstraint) bool { return c.Kind == ast.ConstraintIdentity })
-	if identity && a.T.Partitioned() && len(a.T.Partitioning.Partitions) > 0 {
-		return change.RequireFeature(a.Txn, clusterversion.ConstraintForms, "a new identity column of a table with partitions")
-	}
-	if identity && newInDescendants {
+	if identity && newInDescendants && !a.T.Partitioned() {
 		return invalidDefinition("cannot recursively add identity column to table that has child tables")
 	}
 	return nil

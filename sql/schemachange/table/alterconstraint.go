@@ -3,7 +3,6 @@ package table
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -295,9 +294,6 @@ func (a *Alteration) alterConstraint(act *ast.AlterAction) error {
 // setEnforced changes whether writers obey a foreign key. The writers of the referenced table must learn of this, too.
 func (a *Alteration) setEnforced(fk *catalog.ForeignKey, enforced bool) error {
 	x := a.Txn
-	if err := change.RequireFeature(x, clusterversion.ConstraintForms, "NOT ENFORCED"); err != nil {
-		return err
-	}
 	fk.NotEnforced, fk.NotValid = !enforced, !enforced
 	if enforced {
 		a.verified = append(a.verified, fk.OID)

@@ -1,19 +1,18 @@
 package table
 
 import (
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // The identity column of a partitioned table is one in its partitions too, with the same sequence (catalog.Column.SharesIdentity).
-// The partitions of earlier releases have no identity, or one of their own. Tables that inherit get none.
+// Tables that inherit get none.
 
 // shareIdentity gives a column of a partition the identity that the column has in parent, or removes the one that it had from there.
 // parent is nil if the table is no longer a partition. It reports whether the column shares an identity now, or did before.
 func shareIdentity(x *change.Txn, parent *catalog.Table, c *catalog.Column) bool {
-	if parent != nil && (c.Identity == 0 || c.SharesIdentity) && x.Node.Config.Version.Active(clusterversion.ConstraintForms) {
+	if parent != nil && (c.Identity == 0 || c.SharesIdentity) {
 		if from, _, ok := parent.ColumnByName(c.Name); ok && from.Identity != 0 {
 			c.Identity, c.Sequence, c.Default, c.DefaultOID, c.SharesIdentity = from.Identity, from.Sequence, new(*from.Default), 0, true
 			return true

@@ -3,9 +3,7 @@ package table
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -266,7 +264,7 @@ func (a *Alteration) setInherit(c *catalog.Column, inherit bool) error {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot alter inherited constraint %q on relation %q", name, a.T.Name)
 	}
 	c.Required.NoInherit = !inherit
-	return change.RequireFeature(a.Txn, clusterversion.ConstraintForms, "a change of the inheritance of NOT NULL")
+	return nil
 }
 
 // recurseSetInherit gives the children the constraint of the column c, or makes it their own. ONLY has no effect.

@@ -3,7 +3,6 @@ package tabledef
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -122,9 +121,6 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 // AddCheck adds a CHECK constraint and returns its name.
 func AddCheck(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (string, error) {
 	name, e := k.Name, k.Expr
-	if err := mayBeEnforced(x, k); err != nil {
-		return "", err
-	}
 	if k.NoInherit && t.Partitioned() {
 		return "", sqlstate.New(sqlstate.InvalidTableDefinition, "cannot add NO INHERIT constraint to partitioned table %q", t.Name)
 	}
@@ -160,14 +156,6 @@ func AddCheck(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (string, 
 	return name, err
 }
 
-// mayBeEnforced returns an error for NOT ENFORCED if some nodes would enforce the constraint.
-func mayBeEnforced(x *change.Txn, k *ast.TableConstraint) error {
-	if k.NotEnforced {
-		return change.RequireFeature(x, clusterversion.ConstraintForms, "NOT ENFORCED")
-	}
-	return nil
-}
-
 // usedBy returns a test for the names that a new index of t must avoid. The catalog may not have them yet.
 func usedBy(t *catalog.Table) func(string) bool {
 	return func(name string) bool {
@@ -201,9 +189,6 @@ var fkActions = map[ast.RefAction]catalog.FKAction{ast.NoAction: catalog.FKNoAct
 // itself.
 func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*catalog.ForeignKey, error) {
 	r := k.References
-	if err := mayBeEnforced(x, k); err != nil {
-		return nil, err
-	}
 	nums, err := columnsByName(t, k.Columns, "foreign key")
 	if err != nil {
 		return nil, err
@@ -425,7 +410,7 @@ func errKeyColumns(code sqlstate.Code, name string, from, to *catalog.Column, wh
 		WithDetail("Key columns %q of the referencing table and %q of the referenced table %s", from.Name, to.Name, why)
 }
 
-// newKeyColumns is KeyTypes with the further rules for a new foreign key. Those of earlier releases may mix collations.
+// newKeyColumns is KeyTypes with the further rules for a new foreign key.
 func newKeyColumns(x *change.Txn, fk *catalog.ForeignKey, from, to *catalog.Column) error {
 	if err := KeyTypes(fk.Name, from, to); err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -18,11 +17,6 @@ import (
 
 // AddExclusion adds an EXCLUDE constraint to t. Its index is appended to t.Indexes.
 func AddExclusion(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
-	if t.Partitioning != nil {
-		if err := change.RequireFeature(x, clusterversion.ConstraintForms, "an exclusion constraint on a partitioned table"); err != nil {
-			return err
-		}
-	}
 	stmt := &ast.CreateIndex{Pos: k.Pos, Name: k.Name, Method: k.Exclude.Method, Elems: k.Exclude.Elems, Where: k.Exclude.Where, With: k.With, Space: k.Space}
 	for _, n := range k.Include {
 		stmt.Include = append(stmt.Include, &ast.IndexElem{Pos: n.Pos, Column: n.Text})
@@ -97,9 +91,6 @@ func addPeriodKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint, nums 
 	}
 	if k.NullsNotDistinct {
 		return sqlstate.Unsupported("NULLS NOT DISTINCT with WITHOUT OVERLAPS")
-	}
-	if err := change.RequireFeature(x, clusterversion.ConstraintForms, "WITHOUT OVERLAPS"); err != nil {
-		return err
 	}
 	def := *k
 	def.Name, def.Exclude = name, &ast.Exclusion{Method: catalog.MethodGiST}

@@ -3,7 +3,6 @@ package tabledef
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -15,9 +14,6 @@ import (
 // SetGenerated gives a generated column its expression. col.Virtual must be set already.
 func SetGenerated(x *change.Txn, t *catalog.Table, col *catalog.Column, e ast.Expr) error {
 	if col.Virtual {
-		if err := change.RequireFeature(x, clusterversion.VirtualColumns, "a virtual generated column"); err != nil {
-			return err
-		}
 		if err := CheckVirtualType(col); err != nil {
 			return err
 		}

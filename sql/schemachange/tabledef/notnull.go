@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -70,11 +69,6 @@ func NotNullColumn(t *catalog.Table, k *ast.TableConstraint) (*catalog.Column, e
 // AddNotNull gives a column of t a NOT NULL constraint. It chooses the OID, and the name if k has none. If the constraint is valid, the
 // caller must verify the rows.
 func AddNotNull(x *change.Txn, t *catalog.Table, c *catalog.Column, k catalog.NotNullConstraint, valid bool) (err error) {
-	if k.NoInherit || !valid {
-		if err := change.RequireFeature(x, clusterversion.ConstraintForms, "NOT NULL with NOT VALID or NO INHERIT"); err != nil {
-			return err
-		}
-	}
 	if k.Name == "" {
 		k.Name = x.ChooseConstraintName(t, c.Name, "not_null")
 	} else if change.ConstraintNamed(t, k.Name) {

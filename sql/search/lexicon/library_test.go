@@ -43,7 +43,7 @@ func TestInstall(t *testing.T) {
 	folder := t.TempDir()
 	l := NewLibrary(catalogtest.New(1), folder)
 	install := func(name string) (*catalog.TextSearchDict, error) {
-		d := &catalog.TextSearchDict{Template: catalog.ID(language.Synonym.OID), Edition: catalog.DictionaryEdition,
+		d := &catalog.TextSearchDict{Template: catalog.ID(language.Synonym.OID),
 			Options: []catalog.Param{{Name: "synonyms", Value: name}}}
 		return d, l.Install(t.Context(), nil, d)
 	}

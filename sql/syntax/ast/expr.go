@@ -127,10 +127,8 @@ type In struct {
 	Query *Select `d:"3"`
 	Not   bool    `d:"4"`
 	// OpPos is the position of [NOT] IN. It is only set for a query.
-	OpPos Pos
-	// Obsolete keeps the field number 5 readable, under which earlier releases stored OpPos. Its value is not used.
-	Obsolete int32 `d:"5"`
-	Implied  `d:"6"`
+	OpPos   Pos
+	Implied `d:"6"`
 }
 
 // LikeKind is the kind of a pattern.

@@ -85,9 +85,6 @@ func (re *Regexp) Match(text string, i Interrupt) (bool, error) {
 	return end >= 0, m.err
 }
 
-// Groups returns the number of capturing groups.
-func (re *Regexp) Groups() int { return re.groups }
-
 // Find returns the first match that begins at start or later, or nil. The result has the byte offsets of the start and end of the
 // match and of each group. They are -1 for a group that the match does not use. Constraints can see the text before start.
 func (re *Regexp) Find(text string, start int, i Interrupt) ([]int, error) {
