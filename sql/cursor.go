@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // cursor is a portal created by DECLARE. It reads rows on demand and keeps them, so that clients can scroll back. The remaining
@@ -104,7 +105,7 @@ func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
 	if err != nil {
 		return err
 	}
-	ps.state.Txn.KV.SettleNext() // the client gets the first rows early, so later reads must not restart the statement
+	_ = ps.state.Txn.KV.Settle(ps.state.Ctx, txn.ForLaterOutput) // the client gets the first rows early, so later reads must not restart the statement
 	run, mem, err := ps.executor.Open(c, slices.Clone(p.params), p.text, query.OpenOptions{})
 	if err != nil {
 		return err
@@ -136,8 +137,8 @@ func (ps *portals) becomeCursor(p *portal) error {
 		}
 	}
 	r := p.run
-	if r.batch != nil && !r.settled {
-		if err := r.cursor.Settle(r.batch.From(r.pos)); err != nil {
+	if r.batch != nil && !r.materialized {
+		if err := r.cursor.Materialize(r.batch.From(r.pos)); err != nil {
 			return err
 		}
 	}
@@ -193,7 +194,7 @@ func (c *cursor) checkNotMoved(key keys.Key) error {
 	if c.locks {
 		return nil
 	}
-	err := t.CheckMoved(c.state.Ctx, []keys.Span{{Start: key}}, c.snapshot)
+	err := t.CheckMoved(c.state.Ctx, txn.Snapshot{}, []keys.Span{{Start: key}}, c.snapshot)
 	if retry, ok := errors.AsType[*kv.RetryError](err); ok && retry.Reason == kv.RetryRowMoved {
 		// A new snapshot for the statement would not help, so the client must repeat the transaction.
 		return sqlstate.New(sqlstate.SerializationFailure, message).WithHint("Declare the cursor with FOR UPDATE.")
@@ -269,10 +270,10 @@ func (c *cursor) enter() (leave func()) {
 	}
 }
 
-// settle reads the remaining rows, so that later statements of the transaction cannot change them. A query that locks rows still
+// materialize reads the remaining rows, so that later statements of the transaction cannot change them. A query that locks rows still
 // locks each when it is fetched.
-func (c *cursor) settle() error {
-	if c.active || c.kept || c.rows.Settled() {
+func (c *cursor) materialize() error {
+	if c.active || c.kept || c.rows.Materialized() {
 		return nil
 	}
 	return c.readAhead(c.rows.Hold)
@@ -281,7 +282,7 @@ func (c *cursor) settle() error {
 // keep reads and locks the remaining rows, so that the cursor can outlive its transaction.
 func (c *cursor) keep() error {
 	if !c.active {
-		if err := c.readAhead(c.rows.Settle); err != nil {
+		if err := c.readAhead(c.rows.Materialize); err != nil {
 			return err
 		}
 	}
@@ -311,7 +312,7 @@ func (c *cursor) move(st *ast.Fetch, emit func(types.Row) error) error {
 		if count >= 0 {
 			return c.jump(count-c.skipped, emit)
 		}
-		if err := c.rows.Settle(); err != nil {
+		if err := c.rows.Materialize(); err != nil {
 			return err
 		}
 		return c.jump(max(0, int64(c.rows.Len())+1+count), emit)
@@ -413,18 +414,18 @@ func (c *cursor) mayGo(to int64) error {
 	return nil
 }
 
-// settle reads the remaining rows of all portals except the running one. Their queries must not see later writes of the
-// transaction. Errors are as in settleOne.
-func (ps *portals) settle(running *portal) (err error) {
+// materialize reads the remaining rows of all portals except the running one. Their queries must not see later writes of the
+// transaction. Errors are as in materializeOne.
+func (ps *portals) materialize(running *portal) (err error) {
 	ps.each(func(p *portal) {
 		if p != running && err == nil {
-			err = ps.settleOne(p.settle)
+			err = ps.materializeOne(p.materialize)
 		}
 	})
 	if err != nil {
 		return err
 	}
-	if err := ps.settleCursors(); err != nil {
+	if err := ps.materializeCursors(); err != nil {
 		return err
 	}
 	// A bound query without effects reads its rows now, so that it does not see later commits either. It comes last, because it moves
@@ -432,77 +433,77 @@ func (ps *portals) settle(running *portal) (err error) {
 	ps.each(func(p *portal) {
 		if p != running && p.awaitsExecute() && session.OnlyReadsTables(p.compiled.Plan) && ps.state.Txn.Block != session.BlockFailed &&
 			ps.enter(p, false) == nil && ps.open(p, nil, false) == nil {
-			_ = p.settle() // its Execute returns the error
+			_ = p.materialize() // its Execute returns the error
 		}
 	})
 	return nil
 }
 
-// settleOne calls a function that reads the remaining rows of a query. If the query fails, its next fetch returns the error. But
-// that fetch may never come. So if the query has written meanwhile, settleOne returns the error, and the present statement must
+// materializeOne calls a function that reads the remaining rows of a query. If the query fails, its next fetch returns the error. But
+// that fetch may never come. So if the query has written meanwhile, materializeOne returns the error, and the present statement must
 // fail. Otherwise the transaction could commit the writes of a function that has failed.
-func (ps *portals) settleOne(settle func() error) error {
+func (ps *portals) materializeOne(materialize func() error) error {
 	t := ps.state.Txn.KV
 	if t == nil {
-		_ = settle()
+		_ = materialize()
 		return nil
 	}
 	before := t.Meta().Seq
-	if err := settle(); t.Meta().Seq != before {
+	if err := materialize(); t.Meta().Seq != before {
 		return err
 	}
 	return nil
 }
 
-// takeBaselines hides the writes of the running portal, and all later ones, from the queries that are bound but have not started.
-// Not all of these can be settled, because they must not lock rows or call functions before their Execute.
-func (ps *portals) takeBaselines(running *portal) {
+// takeMarks hides the writes of the running portal, and all later ones, from the queries that are bound but have not started.
+// Not all of these can be materialized, because they must not lock rows or call functions before their Execute.
+func (ps *portals) takeMarks(running *portal) {
 	t := &ps.state.Txn
 	if t.Block == session.BlockNone || t.Block == session.BlockFailed {
 		return // no portal outlives a write of the statement
 	}
 	ps.each(func(p *portal) {
-		if p != running && p.needsBaseline() {
+		if p != running && p.needsMark() {
 			ps.state.EnsureTxn()
-			p.baseline, t.TookBaseline, t.Queried = t.KV.Baseline(), true, true
+			p.mark, t.TookMark, t.Queried = t.KV.Mark(), true, true
 		}
 	})
 }
 
-// awaitsExecute reports whether the portal has a baseline and has not started.
-func (p *portal) awaitsExecute() bool { return p.baseline != nil && p.run == nil && p.cursor == nil }
+// awaitsExecute reports whether the portal has a mark and has not started.
+func (p *portal) awaitsExecute() bool { return p.mark != nil && p.run == nil && p.cursor == nil }
 
-// hidesWritesFromFunctions reports whether a query with a baseline calls stable functions, which may read any table through it.
+// hidesWritesFromFunctions reports whether a query with a mark calls stable functions, which may read any table through it.
 func (ps *portals) hidesWritesFromFunctions() (found bool) {
 	ps.each(func(p *portal) { found = found || p.awaitsExecute() && p.compiled.Plan.Traits.Any(expr.ReadsSnapshot) })
 	return found
 }
 
-// needsBaseline reports whether the portal has a query that can read the transaction's writes, has not started, and has no baseline.
+// needsMark reports whether the portal has a query that can read the transaction's writes, has not started, and has no mark.
 // As in PostgreSQL, a statement that writes sees all that precedes its Execute.
-func (p *portal) needsBaseline() bool {
+func (p *portal) needsMark() bool {
 	c := p.compiled
-	if c == nil || p.baseline != nil || p.run != nil || p.cursor != nil || p.done || p.failed {
+	if c == nil || p.mark != nil || p.run != nil || p.cursor != nil || p.done || p.failed {
 		return false
 	}
 	return (len(c.Plan.Tables) > 0 || c.Plan.Traits.Any(expr.AsksSession)) && !c.Call && !c.Plan.Writes() && query.AsOfQuery(p.stmt.AST) == nil
 }
 
-// settleCursors reads the remaining rows of cursors, but not those of other portals. It is called before a statement that runs
+// materializeCursors reads the remaining rows of cursors, but not those of other portals. It is called before a statement that runs
 // inside another one.
-func (ps *portals) settleCursors() (err error) {
+func (ps *portals) materializeCursors() (err error) {
 	for _, p := range ps.named {
 		if p.cursor != nil {
-			err = cmp.Or(err, ps.settleOne(p.cursor.settle))
+			err = cmp.Or(err, ps.materializeOne(p.cursor.materialize))
 		}
 	}
 	return err
 }
 
-func (p *portal) settle() (err error) {
-	if r := p.run; r != nil && !r.settled {
-		r.settled = true
-		err = r.cursor.Settle(r.batch.From(r.pos))
+func (p *portal) materialize() (err error) {
+	if r := p.run; r != nil && !r.materialized {
+		r.materialized = true
+		err = r.cursor.Materialize(r.batch.From(r.pos))
 		r.batch, r.pos = nil, 0
 	}
 	return err
@@ -513,7 +514,7 @@ func (ps *portals) holdCursors() (err error) {
 	defer guard.Values(&err)
 	for _, p := range ps.named {
 		if p.cursor != nil && p.cursor.held && !p.cursor.kept {
-			if err := p.cursor.settle(); err != nil {
+			if err := p.cursor.materialize(); err != nil {
 				return err
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // executePortal runs a portal for at most rowsMax rows and sends the result to the client. 0 means no limit.
@@ -48,7 +49,7 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	if err := s.state.CheckDatabase(); err != nil {
 		return err
 	}
-	s.portals.takeBaselines(p)
+	s.portals.takeMarks(p)
 	if p.run != nil { // the portal is suspended
 		if err := s.state.Client.BeginRows(p.columns, p.formats); err != nil {
 			return err
@@ -58,9 +59,9 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	if p.held != nil {
 		return s.sendHeld(p, rowsMax, x)
 	}
-	// The end of a transaction closes the other portals. A commit settles the cursors WITH HOLD itself.
+	// The end of a transaction closes the other portals. A commit materializes the cursors WITH HOLD itself.
 	if (len(s.portals.named) > 0 || p != &s.portals.unnamed) && !is(p.stmt.AST, leavesRows|endsTxn) {
-		if err := s.portals.settle(p); err != nil {
+		if err := s.portals.materialize(p); err != nil {
 			return err
 		}
 	}
@@ -107,9 +108,9 @@ func (s *Session) retryPolicy(p *portal, rowsMax int64, x execution) retryPolicy
 }
 
 // isPoint reports whether a portal can be executed as a point statement. With a row limit of 1, the portal would be suspended,
-// which requires a cursor. So does a baseline.
+// which requires a cursor. So does a mark.
 func (s *Session) isPoint(p *portal, rowsMax int64) bool {
-	return rowsMax != 1 && p.baseline == nil && s.executor.IsPoint(p.compiled)
+	return rowsMax != 1 && p.mark == nil && s.executor.IsPoint(p.compiled)
 }
 
 // runPoint executes a point statement completely.
@@ -218,7 +219,7 @@ func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 	}
 	r.cursor.Recycle()
 	r.mem.Close()
-	p.closeBaseline()
+	p.closeMark()
 	p.run = nil
 	p.done, p.tag = true, tag
 	return s.finishStatement(tag, x)
@@ -243,7 +244,7 @@ func (s *Session) BeforeOutput() error {
 	if s.readsNoTables() {
 		return nil
 	}
-	return s.state.Txn.KV.Settle(s.state.Ctx)
+	return s.state.Txn.KV.Settle(s.state.Ctx, txn.ForOutput)
 }
 
 // OutputIsCostly reports whether BeforeOutput would have to ask other nodes.
@@ -289,7 +290,7 @@ func (s *Session) executeCursor(p *portal, rowsMax int64) error {
 	if rowsMax == 0 {
 		rowsMax = ast.FetchAll
 	}
-	s.portals.takeBaselines(p)
+	s.portals.takeMarks(p)
 	defer p.cursor.enter()()
 	sent := int64(0)
 	err := p.cursor.forward(rowsMax, func(r types.Row) error {

@@ -53,8 +53,8 @@ type portal struct {
 	// columns are the result columns, or nil if there is no result.
 	columns []session.Column
 
-	// baseline is set if another statement has run between Bind and the first Execute. It hides that statement's writes and later ones.
-	baseline txn.Baseline
+	// mark is set if another statement has run between Bind and the first Execute. It hides that statement's writes and later ones.
+	mark txn.Mark
 	// run is the execution, or nil before the first Execute.
 	run *running
 	// executing is set while an Execute message runs the portal.
@@ -318,7 +318,7 @@ func (ps *portals) close(p *portal) {
 		p.heldBytes = 0
 	}
 	p.release()
-	p.closeBaseline()
+	p.closeMark()
 	p.failed = false
 	if p.name != "" {
 		delete(ps.named, p.name)
@@ -336,18 +336,18 @@ func (p *portal) release() {
 	p.run, p.cursor, p.held = nil, nil, nil
 }
 
-// closeBaseline is not a part of release, because a statement that starts over keeps its baseline.
-func (p *portal) closeBaseline() {
-	if p.baseline != nil {
-		p.baseline.Close()
-		p.baseline = nil
+// closeMark is not a part of release, because a statement that starts over keeps its mark.
+func (p *portal) closeMark() {
+	if p.mark != nil {
+		p.mark.Close()
+		p.mark = nil
 	}
 }
 
 // fail ends the execution of a portal. The portal keeps its name until it is closed.
 func (p *portal) fail() {
 	p.release()
-	p.closeBaseline()
+	p.closeMark()
 	p.failed = p.open
 }
 
@@ -532,8 +532,8 @@ type running struct {
 	batch *types.Batch
 	pos   int
 	rows  int64
-	// settled means that all rows have been read. See portals.settle.
-	settled bool
+	// materialized means that all rows have been read. See portals.materialize.
+	materialized bool
 }
 
 func (r *running) close() {
@@ -560,9 +560,9 @@ func (ps *portals) enter(p *portal, late bool) error {
 		}
 		return c, err
 	})
-	if err == nil && p.baseline != nil && !hasTablesOf(bound.Plan, p.compiled.Plan) {
+	if err == nil && p.mark != nil && !hasTablesOf(bound.Plan, p.compiled.Plan) {
 		p.compiled = bound
-		// A bulk load of the other table would bypass the baseline.
+		// A bulk load of the other table would bypass the mark.
 		return sqlstate.New(sqlstate.ObjectInUse, "the tables of portal \"%s\" have changed since it was bound", p.name)
 	}
 	return err
@@ -579,7 +579,7 @@ func hasTablesOf(p, other *plan.Physical) bool {
 
 // open opens the cursor of a portal. The caller must have called enter. shown and last are as in exec.Context.
 func (ps *portals) open(p *portal, shown exec.Sink, last bool) error {
-	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, query.OpenOptions{Shown: shown, Last: last, AtBind: p.baseline})
+	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, query.OpenOptions{Shown: shown, Last: last, AtBind: p.mark})
 	if err == nil {
 		p.run = &running{cursor: cursor, mem: mem}
 	}

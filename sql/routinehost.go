@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // This file implements the parts of routine.Host, except for query.RoutinePlanner.
@@ -57,7 +58,7 @@ func (h routineSession) Enter(f *catalog.Function, e *exec.TriggerEvent, body fu
 	in.Stable = f.Volatility != 'v'
 	if !in.Stable {
 		if s.Stable && h.s.executor.HidesWrites() { // the cursors of the calling function must not see the writes
-			if err := h.s.portals.settleCursors(); err != nil {
+			if err := h.s.portals.materializeCursors(); err != nil {
 				return err
 			}
 		}
@@ -127,13 +128,15 @@ type routineTransaction struct {
 }
 
 func (h routineTransaction) NoteQuery()                           { h.state.Txn.Queried = true }
-func (h routineTransaction) SettleNext()                          { h.state.Txn.KV.SettleNext() }
+func (h routineTransaction) SettleNext()                          { _ = h.state.Txn.KV.Settle(h.state.Ctx, txn.ForLaterOutput) }
 func (h routineTransaction) KeepSnapshot(reads bool) (end func()) { return h.state.KeepSnapshot(reads) }
 
 func (h routineTransaction) Begin() (routine.Subtransaction, error) {
 	// The block must not catch the duplicate key of an earlier statement.
-	if err := h.state.Txn.KV.VerifyClaims(h.state.Ctx); err != nil {
-		return nil, err
+	if t := h.state.Txn.KV; t.HasClaims() {
+		if err := t.VerifyClaims(h.state.Ctx); err != nil {
+			return nil, err
+		}
 	}
 	t := h.beginSubtransaction()
 	h.state.Txn.Savepoints[t.depth].CatchesErrors = true
@@ -148,7 +151,7 @@ func (h routineTransaction) EnterBlock() (leave func()) {
 }
 
 func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
-	if err := h.portals.settleCursors(); err != nil {
+	if err := h.portals.materializeCursors(); err != nil {
 		return err
 	}
 	if !h.state.OwnSnapshots {
@@ -206,7 +209,7 @@ func (h routineTransaction) End(commit, chain bool) error {
 type routineCursors struct{ *portals }
 
 func (h routineCursors) CursorExists(name string) bool { return h.named[name] != nil }
-func (h routineCursors) SettleCursors() error          { return h.settleCursors() }
+func (h routineCursors) MaterializeCursors() error     { return h.materializeCursors() }
 
 func (h routineCursors) OpenCursor(n *routine.NewCursor) routine.Cursor {
 	c, cur := n.Plan.(*query.Plan), h.newCursor(n.Rows, n.Mem)
@@ -238,7 +241,7 @@ func (c routineCursor) Move(st *ast.Fetch, emit func(types.Row) error) error {
 }
 
 func (c routineCursor) Outlive() {
-	if c.Open() && c.portals.executor.HidesWrites() { // the baseline ends with the calling statement
-		_ = c.p.cursor.settle() // the next FETCH returns the error
+	if c.Open() && c.portals.executor.HidesWrites() { // the mark ends with the calling statement
+		_ = c.p.cursor.materialize() // the next FETCH returns the error
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // This file shares snapshots between sessions, as parallel dumps need it: pg_export_snapshot returns the identifier of a snapshot,
@@ -32,7 +33,7 @@ func (s *Session) exportSnapshot(*expr.EvalContext, []types.Datum) (types.Datum,
 		t.StepStatement()
 		t.FixSnapshot()
 	}
-	if err := t.Settle(s.state.Ctx); err != nil { // a settled snapshot does not move
+	if err := t.Settle(s.state.Ctx, txn.ForOutput); err != nil { // a settled snapshot does not move
 		return types.Null, err
 	}
 	s.recorder.Export(t.ReadTimestamp())

@@ -57,7 +57,7 @@ func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (t
 // were running then.
 func (s *Session) currentSnapshot(ec *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 	t := s.state.EnsureTxn()
-	if err := t.PinSnapshot(ec.Ctx); err != nil {
+	if err := t.Settle(ec.Ctx, txn.ForTimestamp); err != nil {
 		return types.Null, err
 	}
 	// The commits that are under way change the answer of the nodes, but all calls for one snapshot must agree.

@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/schemachange/maintain"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // Verdict is the result of Server.Verify.
@@ -100,7 +101,7 @@ func (s *Session) VerifyRelation(id catalog.ID, accept func(catalog.Relation, *c
 	if err := accept(rel, ix); err != nil || t == nil {
 		return nil, err
 	}
-	if err := kvTxn.Settle(ctx); err != nil { // a settled snapshot does not move
+	if err := kvTxn.Settle(ctx, txn.ForOutput); err != nil { // a settled snapshot does not move
 		return nil, err
 	}
 	defer s.state.Eval.Suspend()() // the checks evaluate expressions

@@ -46,7 +46,7 @@ func (w *walSender) Present() (hlc.Timestamp, error) {
 	t := w.state.Node.DB.Begin(txn.Options{Isolation: kv.ReadCommitted, ReadOnly: true, Name: "replication"})
 	defer t.Close()
 	defer t.Rollback(w.state.Ctx)
-	if err := t.Settle(w.state.Ctx); err != nil {
+	if err := t.Settle(w.state.Ctx, txn.ForOutput); err != nil {
 		return 0, err
 	}
 	return t.ReadTimestamp(), w.state.WaitUntil(t.ReadTimestamp())

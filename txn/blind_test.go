@@ -34,9 +34,9 @@ func TestBlindWrites(t *testing.T) {
 					require.NoError(t, x.Put(ctx, key(k), []byte("v")))
 					present[k] = false
 				case present[k]:
-					require.NoError(t, x.Remove(ctx, key(k)))
+					require.NoError(t, x.Write(ctx, txn.Write{Key: key(k), Delete: true, Blind: true}))
 				default:
-					require.NoError(t, x.Add(ctx, key(k), []byte("v")))
+					require.NoError(t, x.Write(ctx, txn.Write{Key: key(k), Value: []byte("v"), Blind: true}))
 				}
 				present[k] = !present[k]
 			}

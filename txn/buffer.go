@@ -36,7 +36,7 @@ type bufferedWrite struct {
 	ifAbsent bool
 	// blind is kv.Op.Blind.
 	blind bool
-	// amendment marks a write of Txn.Amend. amendedSeq is then the result of changeSeq for the write that it has replaced.
+	// amendment is Write.Amend. amendedSeq is then the result of changeSeq for the write that it has replaced.
 	amendment  bool
 	amendedSeq uint32
 }
@@ -199,23 +199,19 @@ func (b *writeBuffer) trimUndo(released, last uint32) {
 	b.undo = b.undo[:from+len(kept)]
 }
 
-// any reports whether the buffer has a key in [start, end).
-func (b *writeBuffer) any(start, end []byte) bool {
-	found := false
-	b.ascend(start, end, func(bufferedWrite) bool {
-		found = true
+// first returns the first write in [start, end), if there is one.
+func (b *writeBuffer) first(start, end []byte) (first bufferedWrite, found bool) {
+	b.ascend(start, end, func(w bufferedWrite) bool {
+		first, found = w, true
 		return false
 	})
-	return found
+	return first, found
 }
 
-// anyOf reports whether the buffer may have one of the keys. The answer is exact if the keys are in order and the buffer has
-// nothing between the first and the last.
-func (b *writeBuffer) anyOf(ks [][]byte) bool {
-	if b.len() == 0 || len(ks) == 0 {
-		return false
-	}
-	return !slices.IsSortedFunc(ks, bytes.Compare) || b.any(ks[0], keys.Next(ks[len(ks)-1]))
+// any reports whether the buffer has a key in [start, end).
+func (b *writeBuffer) any(start, end []byte) bool {
+	_, found := b.first(start, end)
+	return found
 }
 
 // ascend calls f for the writes in [start, end) in key order until it returns false.
@@ -304,7 +300,7 @@ func (b *writeBuffer) fill(ops []kv.Op) {
 }
 
 // mergeSpan merges the stored rows with the buffered writes in [from, to) and appends them to dst. If maxRows is not 0, it appends
-// at most this many buffered rows. It returns a resume key as in Txn.Scan if it has stopped early.
+// at most this many buffered rows. It returns a resume key as in Page if it has stopped early.
 func (b *writeBuffer) mergeSpan(dst, stored *kv.Rows, from, to []byte, reverse bool, maxRows int64) (resume []byte) {
 	pos, own := 0, int64(0)
 	key, value, ts, next, ok := stored.Next(pos)
@@ -370,4 +366,20 @@ func (b *writeBuffer) mergeKeys(dst, stored *kv.Rows, ks [][]byte, maxBytes int6
 		}
 	}
 	return len(ks)
+}
+
+// upTo returns the writes that a rollback to the savepoint seq would leave in the buffer. They share the memory of b.
+func (b *writeBuffer) upTo(seq uint32) *writeBuffer {
+	past := &writeBuffer{}
+	for w := range b.all {
+		if w.seq <= seq {
+			past.adopt(w, nil)
+		}
+	}
+	for _, u := range slices.Backward(b.undo[b.undoAfter(seq):]) {
+		if u.exists && u.write.seq <= seq {
+			past.adopt(u.write, nil)
+		}
+	}
+	return past
 }

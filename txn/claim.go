@@ -9,18 +9,19 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 )
 
-// A new key needs a locking read, which shows that the key is absent and keeps it so. A claim postpones this read, so that it can share
-// the round trip of a later request:
+// A claim is a write whose key must not exist. The plain way to verify this is a locking read, which shows that the key is absent and
+// keeps it so. The transaction postpones the read, and uses the first of these that occurs:
 //
-//   - TryGetMany adds the reads to its batch.
+//   - A read with KeyOptions.Try adds the locking reads to its batch.
 //   - A one-phase commit checks the keys under the latches of its writes. It needs no locks for them.
+//   - Before any other request, and if one of the above fails, readClaims sends the locking reads.
 //
-// Neither waits, and both fail without effect if a key exists or is locked. Then, and before any other request, VerifyClaims sends the
-// locking reads. So the transaction neither reads nor waits with an unverified claim, and only VerifyClaims reports a duplicate.
+// The first two do not wait, and fail without effect. So the transaction neither reads nor waits with an unverified claim. The lock of a
+// claim has the sequence number of its write, so a rollback to a savepoint releases both or neither.
 //
-// The lock of a claim has the sequence number of its write, so a rollback to a savepoint releases both or neither.
+// A bulk claim needs neither a read nor a lock: the leaseholder checks the key when it writes the intent (bulk.go).
 
-// Claimant is the caller of Claim.
+// Claimant is the writer of a claim.
 type Claimant interface {
 	// Duplicate returns the error for a key that exists. value is the transaction's value, or nil if it has deleted the key since.
 	// Duplicate may read the transaction.
@@ -36,39 +37,38 @@ type claim struct {
 	failure error
 }
 
-// claimsMax is the number of claims at which Claim verifies them.
+// claimsMax is the number of claims at which Write verifies them.
 const claimsMax = 4096
 
-// Claim is like Put, for a key that must not exist. If it does, the error of by is the result of this call, of a later request, or of
-// Commit. The caller must then roll back to a savepoint before the call.
-func (t *Txn) Claim(ctx context.Context, key, value []byte, by Claimant) error {
-	own, buffered := t.buf.get(key)
+// checkClaim compares a new claim with the buffer. unverified is false if the transaction itself has deleted the key.
+func (t *Txn) checkClaim(ctx context.Context, w *Write) (unverified bool, err error) {
+	own, buffered := t.buf.get(w.Key)
 	if own.value != nil || len(t.claims) == claimsMax {
-		if err := t.VerifyClaims(ctx); err != nil {
-			return err
-		}
+		err = t.readClaims(ctx)
 	}
-	if own.value != nil {
-		return by.Duplicate(ctx, key, value)
+	if own.value != nil && err == nil {
+		err = w.Claimant.Duplicate(ctx, bytes.Clone(w.Key), bytes.Clone(w.Value))
 	}
-	if buffered {
-		return t.Put(ctx, key, value) // the transaction has deleted the key
-	}
-	if value == nil {
-		value = []byte{}
-	}
-	if err := t.buffer(bufferedWrite{key: key, value: value}); err != nil {
-		return err
-	}
-	t.claims = append(t.claims, claim{key: t.mem.copy(key), seq: t.meta.Seq, by: by})
-	return t.spillIfFull(ctx)
+	return !buffered, err
 }
 
-// HasClaims reports whether a key passed to Claim has not been verified yet. It is false for a nil Txn.
+// HasClaims reports whether the next request must verify claims first. Bulk claims do not count. It is false for a nil Txn.
 func (t *Txn) HasClaims() bool { return t != nil && len(t.claims) > 0 }
 
-// VerifyClaims locks the keys passed to Claim. It returns the error of the earliest one that exists.
+// VerifyClaims verifies all claims now. It returns the error of the earliest one whose key exists.
 func (t *Txn) VerifyClaims(ctx context.Context) error {
+	if t.bulk.first == 0 {
+		return t.readClaims(ctx)
+	}
+	if err := t.spill(ctx); err != nil {
+		return err
+	}
+	t.bulk, t.reads.inserted = bulkClaims{}, t.meta.Seq
+	return nil
+}
+
+// readClaims verifies the claims by locking reads, except the bulk claims.
+func (t *Txn) readClaims(ctx context.Context) error {
 	if len(t.claims) == 0 {
 		return nil
 	}
@@ -77,7 +77,7 @@ func (t *Txn) VerifyClaims(ctx context.Context) error {
 	}
 	b := t.extraBatch(0)
 	b.Ops = t.appendClaimReads(make([]kv.Op, 0, len(t.claims)))
-	if err := t.sendNow(ctx, b); err != nil {
+	if err := t.reading(Snapshot{}).sendNow(ctx, b); err != nil {
 		return err
 	}
 	return t.noteClaimReads(ctx, b.Ops)
@@ -95,11 +95,13 @@ func (t *Txn) appendClaimReads(ops []kv.Op) []kv.Op {
 
 // noteClaimReads takes the results of the reads of all claims.
 func (t *Txn) noteClaimReads(ctx context.Context, ops []kv.Op) error {
-	claims, aside := t.claims, t.aside
-	t.claims, t.aside = nil, false // Duplicate may send requests
-	defer func() { t.aside = aside }()
+	if len(ops) == 0 {
+		return nil
+	}
+	claims := t.claims
+	t.claims = nil // Duplicate may send requests
 	failed := claim{seq: claims[0].seq}
-	if failed.failure = t.noteLockedGets(ctx, ops, ForUpdate); failed.failure == nil {
+	if failed.failure = t.reading(Snapshot{}).noteKeys(ctx, ops, kv.WaitBlock); failed.failure == nil {
 		at := slices.IndexFunc(ops, func(o kv.Op) bool { return o.Found })
 		if at < 0 {
 			clear(claims)

@@ -28,7 +28,7 @@ func (claimant) Duplicate(_ context.Context, _, value []byte) error { return dup
 // claim claims each key, with its name as the value.
 func claim(t *testing.T, x *txn.Txn, ks string) {
 	for k := range strings.FieldsSeq(ks) {
-		require.NoError(t, x.Claim(t.Context(), key(k), []byte(k), claimant{}))
+		require.NoError(t, x.Write(t.Context(), txn.Write{Key: key(k), Value: []byte(k), Claimant: claimant{}}))
 	}
 }
 
@@ -41,7 +41,7 @@ var afterClaims = map[string]func(context.Context, *txn.Txn) error{
 		return err
 	},
 	"batch": func(ctx context.Context, x *txn.Txn) error {
-		ok, err := x.TryGetMany(ctx, readsOf(txn.ForUpdate, "q"))
+		ok, err := tryKeys(ctx, x, readsOf(txn.ForUpdate, "q"))
 		if !ok && err == nil {
 			_, _, err = x.Get(ctx, key("q"), txn.ForUpdate)
 		}
@@ -110,7 +110,7 @@ func TestClaimsAndSavepoints(t *testing.T) {
 	require.Equal(t, "a", lockedOf(t, c, "a b d e"))
 	claim(t, x, "d")
 	require.NoError(t, x.RollbackTo(ctx, s))
-	require.Equal(t, duplicate("again"), x.Claim(ctx, key("a"), []byte("again"), claimant{}))
+	require.Equal(t, duplicate("again"), x.Write(ctx, txn.Write{Key: key("a"), Value: []byte("again"), Claimant: claimant{}}))
 	require.NoError(t, x.Commit(ctx))
 	require.Equal(t, "a=a d=old ", c.now("a", "z"))
 }

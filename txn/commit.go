@@ -36,10 +36,7 @@ func (t *Txn) Commit(ctx context.Context) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
-	if err := t.VerifyInserts(ctx); err != nil {
-		return err
-	}
-	if t.mayCarryClaims() && t.spilled.empty() {
+	if t.mayCarryClaims() && t.bulk.first == 0 && t.spilled.empty() {
 		if err := t.committer.run(ctx); err != errUnverifiedClaims {
 			return err
 		}

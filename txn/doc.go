@@ -17,10 +17,18 @@
 //	                  later timestamp than the record, which becomes COMMITTED in
 //	                  the background
 //
-// If the buffer gets too large, its writes become intents before the commit (spill.go). A large INSERT spills
-// in the background, and the leaseholders check its keys (insert.go). A small one leaves this check to its next
-// request (claim.go). Update changes a large value in the buffer, so that many small changes cost one write
-// (update.go). A View reads the transaction as it was earlier (view.go).
+// If the buffer gets too large, its writes become intents before the commit (spill.go). Update changes a large value in the
+// buffer, so that many small changes cost one write (update.go).
+//
+// # Reads and writes
+//
+//	ReadKeys    single keys, in one round (readkeys.go)
+//	ReadSpans   a page of each of several spans, in one round (readspans.go)
+//	Write       one key, possibly on the condition that it is absent (write.go, claim.go)
+//
+// Each read takes a Snapshot: its timestamp, the last visible write, and whether it is recorded (snapshot.go). Both reads have the same
+// steps: look at the buffer, send one batch, note the locks, catch up with newer versions, and record the read. A View pairs a
+// reader with a snapshot, and has shorthands for the usual arguments. DESIGN.md argues why this is correct.
 //
 // # Timestamps
 //
@@ -30,9 +38,23 @@
 // changed, the error is a *kv.RetryError. READ COMMITTED takes a new timestamp per statement (StepStatement).
 // REPEATABLE READ keeps its timestamp after the first read or query (FixSnapshot), unless a read was uncertain.
 //
+// The transaction's own snapshot has a state with two parts (settle.go). The first says whether it may still move freely:
+//
+//	provisional ── StepStatement ──> taken ── a read, FixSnapshot, ForTimestamp ──> fixed
+//	                                   ^── Restart; StepStatement at READ COMMITTED ──┘
+//
+// The second says whether a read may be uncertain. Settle changes it, as far as its Purpose needs:
+//
+//	open ── ForLaterOutput; an uncertain read has failed ──> due
+//	  │                                                       │ the first read
+//	  └── ForOutput, ForTimestamp ──> settled <───────────────┘
+//	                                     └── ForStatements ──> held
+//
+// A new snapshot is open again, unless settling is due.
+//
 // A commit takes the present time if it can, so that no earlier snapshot sees it (realtime.go).
 //
-// A lock stands in for a read only while it is held. unrecorded.go keeps such reads valid afterwards. moved.go finds
+// A lock stands in for a read only while it is held. lagging.go keeps such reads valid afterwards. moved.go finds
 // the rows that have moved to another key while a statement at READ COMMITTED has waited for them.
 //
 // # Failure

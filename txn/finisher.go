@@ -541,7 +541,7 @@ const unlockNow = 10_000
 
 // release releases locks and removes intents, after a rollback or a commit without writes. The transaction's status is final.
 func (t *Txn) release(ctx context.Context) {
-	t.abandonInserts()
+	t.abandonBulk()
 	t.stopHeartbeat()
 	interrupted := ctx.Err() != nil
 	if t.spilled.empty() && !(interrupted && len(t.locks.keys) > unlockNow) {
@@ -561,7 +561,7 @@ func (t *Txn) release(ctx context.Context) {
 
 // releaseAsync leaves the work of release to the finisher.
 func (t *Txn) releaseAsync() {
-	t.abandonInserts()
+	t.abandonBulk()
 	t.stopHeartbeat()
 	c := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnAborted, undone: t.status == statusAborted}
 	if t.status == statusAborted && !t.spilled.empty() {

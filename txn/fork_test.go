@@ -21,15 +21,15 @@ func TestFork(t *testing.T) {
 		c.put("a", "1", "n", "1", "z", "1")
 		x := db.Begin(txn.Options{Isolation: level})
 		t.Cleanup(x.Close)
-		require.Nil(t, x.Fork(key("n"), key("o")), "the first read may still move the snapshot")
+		require.Nil(t, x.Fork(txn.Snapshot{}, key("n"), key("o")), "the first read may still move the snapshot")
 		_, err := read(ctx, x, "a")
 		require.NoError(t, err)
 		return x
 	}
-	forkRead := func(x *txn.Txn, k string) (fork txn.Reader, got string, err error) {
-		fork = x.Fork(key(k), keys.Next(key(k)))
+	forkRead := func(x *txn.Txn, k string) (fork txn.Fork, got string, err error) {
+		fork = x.Fork(txn.Snapshot{}, key(k), keys.Next(key(k)))
 		var rows kv.Rows
-		_, err = fork.ScanKeys(ctx, [][]byte{key(k)}, nil, txn.DefaultPageBytes, &rows)
+		_, err = txn.View{From: fork}.ScanKeys(ctx, [][]byte{key(k)}, nil, txn.DefaultPageBytes, &rows)
 		_, value, _, _, _ := rows.Next(0)
 		return fork, string(value), err
 	}
@@ -40,7 +40,7 @@ func TestFork(t *testing.T) {
 		fork, got, err := forkRead(x, "n")
 		require.NoError(t, err)
 		require.Equal(t, "1", got)
-		require.True(t, x.Join(fork))
+		require.True(t, fork.Join())
 		require.NoError(t, write(ctx, x, "b", "1"))
 		c.now("b", "c") // moves the commit above the write of n
 		require.True(t, txn.Retryable(x.Commit(ctx)))
@@ -50,8 +50,8 @@ func TestFork(t *testing.T) {
 		fork, _, err := forkRead(x, "n")
 		require.NoError(t, err)
 		require.NoError(t, write(ctx, x, "n", "2"))
-		require.False(t, x.Join(fork))
-		require.Nil(t, x.Fork(key("n"), key("o")))
+		require.False(t, fork.Join())
+		require.Nil(t, x.Fork(txn.Snapshot{}, key("n"), key("o")))
 	})
 	t.Run("uncertainty", func(t *testing.T) {
 		db := txn.NewDB(txn.Config{Sender: &uncertain{Sender: c.dist, key: "z", clock: c.clock}, Clock: c.clock, Node: 1, HeartbeatInterval: time.Second})
@@ -60,7 +60,7 @@ func TestFork(t *testing.T) {
 		before := x.ReadTimestamp()
 		fork, _, err := forkRead(x, "z")
 		require.Error(t, err)
-		x.Discard(fork)
+		fork.Discard()
 		require.Equal(t, before, x.ReadTimestamp())
 	})
 	t.Run("moved snapshot", func(t *testing.T) {
@@ -69,7 +69,7 @@ func TestFork(t *testing.T) {
 		require.NoError(t, err)
 		c.put("n", "2")
 		require.NoError(t, x.Advance(ctx))
-		require.False(t, x.Join(fork))
+		require.False(t, fork.Join())
 	})
 }
 
@@ -91,13 +91,13 @@ func TestManyLookups(t *testing.T) {
 			reader := c.db.Begin(serializable)
 			switch method {
 			case "ScanMany":
-				_, _, err := reader.ScanMany(ctx, spans, txn.ManyOptions{}, &kv.Rows{}, make([]int, n))
+				_, _, err := reader.At(txn.Snapshot{}).ScanMany(ctx, spans, txn.ScanOptions{}, &kv.Rows{}, make([]int, n))
 				require.NoError(t, err)
 			case "ScanKeys":
-				_, err := reader.ScanKeys(ctx, ks, nil, txn.DefaultPageBytes, &kv.Rows{})
+				_, err := reader.At(txn.Snapshot{}).ScanKeys(ctx, ks, nil, txn.DefaultPageBytes, &kv.Rows{})
 				require.NoError(t, err)
 			case "GetMany":
-				require.NoError(t, reader.GetMany(ctx, ks, txn.Locking{}, func(int, []byte, hlc.Timestamp) error { return nil }))
+				require.NoError(t, reader.At(txn.Snapshot{}).GetMany(ctx, ks, txn.Locking{}, func(int, []byte, hlc.Timestamp) error { return nil }))
 			}
 			require.NoError(t, writer.Put(ctx, ks[i], []byte("v")))
 			require.NoError(t, writer.Commit(ctx))
@@ -124,7 +124,7 @@ func TestScanManyOne(t *testing.T) {
 		}
 		counts := make([]int, len(spans))
 		for at := 0; at < len(spans); {
-			done, resume, err := x.ScanMany(ctx, spans[at:], txn.ManyOptions{MaxBytes: maxBytes, One: true}, &kv.Rows{}, counts[at:])
+			done, resume, err := x.At(txn.Snapshot{}).ScanMany(ctx, spans[at:], txn.ScanOptions{MaxBytes: maxBytes, MaxRows: 1}, &kv.Rows{}, counts[at:])
 			require.NoError(t, err)
 			if at += done; resume != nil {
 				spans[at].Start = keys.Clone(resume)

@@ -81,7 +81,7 @@ func TestGetManyOfWideRows(t *testing.T) {
 			require.NoError(t, write(ctx, x, "k25", "own"))
 			require.NoError(t, x.Delete(ctx, key("k26")))
 			var got [][]byte
-			require.NoError(t, x.GetMany(ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+			require.NoError(t, x.At(txn.Snapshot{}).GetMany(ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
 				require.Len(t, got, i)
 				require.Equal(t, value == nil || string(value) == "own", ts == 0, "%q", ks[i])
 				got = append(got, value)
@@ -107,7 +107,7 @@ func TestGetManyInOneRound(t *testing.T) {
 	x, meter := meteredTxn(c, committed)
 	defer x.Close()
 	ks := [][]byte{key("k03"), key("k04"), key("k10"), key("k24")}
-	require.NoError(t, x.GetMany(t.Context(), ks, txn.Locking{}, func(int, []byte, hlc.Timestamp) error { return nil }))
+	require.NoError(t, x.At(txn.Snapshot{}).GetMany(t.Context(), ks, txn.Locking{}, func(int, []byte, hlc.Timestamp) error { return nil }))
 	require.Equal(t, 1, meter.rounds)
 }
 
@@ -120,7 +120,7 @@ func TestGetManyLocksFirst(t *testing.T) {
 	defer x.Close()
 	defer other.Close()
 	stop := errors.New("stop")
-	require.Equal(t, stop, x.GetMany(ctx, ks, txn.Locking{Strength: kv.LockUpdate, Present: true}, func(int, []byte, hlc.Timestamp) error { return stop }))
+	require.Equal(t, stop, x.At(txn.Snapshot{}).GetMany(ctx, ks, txn.Locking{Strength: kv.LockUpdate, Present: true}, func(int, []byte, hlc.Timestamp) error { return stop }))
 	for _, k := range ks {
 		err := other.LockKey(ctx, k, txn.Locking{Strength: kv.LockUpdate, Wait: kv.WaitError})
 		require.Equal(t, strings.HasSuffix(string(k), "absent"), err == nil, "%q: %v", k, err)
@@ -141,7 +141,7 @@ func TestGetManyWithChangeBetweenRounds(t *testing.T) {
 			ks := putWide(c)
 			x := c.db.Begin(opts)
 			var seen string
-			err := x.GetMany(ctx, ks[:len(ks)-1], lock, func(i int, value []byte, _ hlc.Timestamp) error {
+			err := x.At(txn.Snapshot{}).GetMany(ctx, ks[:len(ks)-1], lock, func(i int, value []byte, _ hlc.Timestamp) error {
 				if i == 0 {
 					c.newLease("k39")
 					c.put("k39", "new")
@@ -207,7 +207,7 @@ func TestGetManyForKeyShareIsAtomic(t *testing.T) {
 		}
 		x := db.Begin(txn.Options{Isolation: level})
 		var got []string
-		require.NoError(t, x.GetMany(ctx, ks, txn.Locking{Strength: kv.LockKeyShare}, func(_ int, value []byte, _ hlc.Timestamp) error {
+		require.NoError(t, x.At(txn.Snapshot{}).GetMany(ctx, ks, txn.Locking{Strength: kv.LockKeyShare}, func(_ int, value []byte, _ hlc.Timestamp) error {
 			got = append(got, string(value))
 			return nil
 		}))

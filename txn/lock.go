@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"bytes"
 	"context"
 	"slices"
 
@@ -9,13 +10,16 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// prepareLock makes op a locking read.
+// prepareLock adds a lock to the read op.
 func (t *Txn) prepareLock(op *kv.Op, lock Locking) error {
+	if lock.Strength == kv.LockNone {
+		return nil
+	}
 	if t.opts.ReadOnly {
 		return ErrReadOnly
 	}
 	t.requestLocks()
-	op.Seq, op.NoWrite = nextSeq(&t.meta), lock.NoWrite
+	op.Lock, op.Seq, op.NoWrite = lock.Strength, nextSeq(&t.meta), lock.NoWrite
 	return nil
 }
 
@@ -38,7 +42,7 @@ func (t *Txn) LockKey(ctx context.Context, key []byte, lock Locking) error {
 	b.Wait = lock.Wait
 	op := &b.Ops[0]
 	op.Kind, op.Key, op.Lock, op.Seq = kv.OpGet, key, lock.Strength, nextSeq(&t.meta)
-	if err := t.send(ctx, b); err != nil {
+	if err := t.reading(Snapshot{}).send(ctx, b); err != nil {
 		return err
 	}
 	t.noteLock(key, op.TS, op)
@@ -56,30 +60,6 @@ func (t *Txn) noteLock(key []byte, versionTS hlc.Timestamp, op *kv.Op) {
 
 const lockSearchMax = 16
 
-// scanLocked remembers the locks that a locking scan has taken on the rows from the given offset on. It also moves the snapshot
-// to the newest version that the scan has read in the span. That version may belong to a deleted row.
-func (t *Txn) scanLocked(ctx context.Context, op *kv.Op, wait kv.WaitPolicy, offset int) error {
-	newest, sent, first := op.TS, t.meta.ReadTS, len(t.locks.keys)
-	for {
-		key, _, ts, next, ok := op.Rows.Next(offset)
-		if !ok {
-			break
-		}
-		t.noteLock(key, ts, op)
-		newest = max(newest, ts)
-		offset = next
-	}
-	// No lock protects the gaps between the rows. They count as read, unless the scan skips locked rows.
-	protected := wait == kv.WaitSkipLocked && preventsWrites(op.Lock)
-	if err := t.catchUp(ctx, newest, op.Key, protected); err != nil || !protected {
-		return err
-	}
-	for _, l := range t.locks.keys[first:] {
-		t.noteLockedVersion(l.Key, sent, l.ReadTS)
-	}
-	return nil
-}
-
 // preventsWrites reports whether a lock keeps other transactions from all changes of its key.
 func preventsWrites(s kv.LockStrength) bool { return s > kv.LockKeyShare }
 
@@ -91,12 +71,13 @@ func preventsWrites(s kv.LockStrength) bool { return s > kv.LockKeyShare }
 // protected means that locks keep the result of the current read from changing, so it is valid at any later snapshot. This lasts only
 // as long as the locks, so the caller must call noteLockedVersion. Otherwise the leaseholder guarantees the read only up to ts, and the
 // snapshot moves no further.
-func (t *Txn) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, protected bool) error {
-	if ts <= t.meta.ReadTS {
+func (r *reading) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, protected bool) error {
+	t := r.t
+	if ts <= r.timestamp() {
 		return nil
 	}
 	t.db.cfg.Clock.Update(ts)
-	if t.meta.Isolation == kv.ReadCommitted {
+	if r.isolation() == kv.ReadCommitted {
 		t.meta.WriteTS = max(t.meta.WriteTS, ts)
 		return nil
 	}
@@ -148,5 +129,65 @@ func (t *Txn) UnlockSince(ctx context.Context, seq uint32) error {
 		b.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: undone[i].Key, UnlockFrom: seq + 1}
 	}
 	t.locks.change(func(l []kv.LockedKey) []kv.LockedKey { return l[:n] })
+	return t.db.cfg.Sender.Send(ctx, b)
+}
+
+// unlockKeys releases the locks on keys that were taken after seq. The keys are in the order in which they were locked.
+func (t *Txn) unlockKeys(ctx context.Context, ks [][]byte, seq uint32) error {
+	if len(ks) == 0 || t.meta.Seq == seq {
+		return nil
+	}
+	left := ks
+	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
+		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool {
+			if l.Seq <= seq || len(left) == 0 || !bytes.Equal(l.Key, left[0]) {
+				return false
+			}
+			left = left[1:]
+			return true
+		})
+	})
+	b := t.extraBatch(len(ks))
+	for i, key := range ks {
+		b.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: key, UnlockFrom: seq + 1}
+	}
+	return t.db.cfg.Sender.Send(ctx, b)
+}
+
+// UnlockReads releases the locks that ReadKeys has taken for reads. The transaction must not have written these keys since. A key
+// keeps its lock if an earlier or a later request has asked for it, too.
+func (t *Txn) UnlockReads(ctx context.Context, reads []Read) error {
+	seqs, first := make(map[string]uint32, len(reads)), t.meta.Seq
+	for i := range reads {
+		if r := &reads[i]; r.Locked && r.seq != 0 {
+			seqs[string(r.Key)], first = r.seq, min(first, r.seq)
+		}
+	}
+	for i := len(t.locks.keys) - 1; i >= 0 && t.locks.keys[i].Seq > first; i-- {
+		if l := &t.locks.keys[i]; l.Seq > seqs[string(l.Key)] {
+			delete(seqs, string(l.Key))
+		}
+	}
+	if len(seqs) == 0 {
+		return nil
+	}
+	if err := t.keepReadsSince(ctx, first-1); err != nil {
+		return err
+	}
+	b := t.extraBatch(0)
+	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
+		from := len(locks)
+		for from > 0 && locks[from-1].Seq >= first {
+			from--
+		}
+		kept := slices.DeleteFunc(locks[from:], func(l kv.LockedKey) bool {
+			if l.Seq != seqs[string(l.Key)] {
+				return false
+			}
+			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpUnlock, Key: l.Key, UnlockFrom: l.Seq})
+			return true
+		})
+		return locks[:from+len(kept)]
+	})
 	return t.db.cfg.Sender.Send(ctx, b)
 }

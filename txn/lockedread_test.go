@@ -146,7 +146,7 @@ var lockedReads = map[string]func(context.Context, *txn.Txn) error{
 		return err
 	},
 	"get many": func(ctx context.Context, x *txn.Txn) error {
-		return x.GetMany(ctx, [][]byte{key("b"), key("c")}, txn.ForUpdate, func(int, []byte, hlc.Timestamp) error { return nil })
+		return x.At(txn.Snapshot{}).GetMany(ctx, [][]byte{key("b"), key("c")}, txn.ForUpdate, func(int, []byte, hlc.Timestamp) error { return nil })
 	},
 	"skip locked": func(ctx context.Context, x *txn.Txn) error {
 		_, err := all(ctx, x, "b", "d", txn.ScanOptions{Lock: txn.Locking{Strength: kv.LockUpdate, Wait: kv.WaitSkipLocked}})
@@ -203,7 +203,7 @@ func TestWrittenRowNeedsNoRefresh(t *testing.T) {
 // then writes a key whose last reader forces it to commit after this change.
 func TestUndoneReadsStayValid(t *testing.T) {
 	insert := func(ctx context.Context, x *txn.Txn) error {
-		return errors.Join(x.Insert(ctx, key("b"), []byte("x")), x.VerifyInserts(ctx))
+		return errors.Join(x.Write(ctx, bulkClaim(key("b"), []byte("x"))), x.VerifyClaims(ctx))
 	}
 	for name, test := range map[string]func(context.Context, *cluster, *txn.Txn, txn.Savepoint){
 		"blind write after a locked read": func(ctx context.Context, c *cluster, x *txn.Txn, s txn.Savepoint) {
@@ -214,7 +214,7 @@ func TestUndoneReadsStayValid(t *testing.T) {
 		},
 		"insert of an existing key": func(ctx context.Context, c *cluster, x *txn.Txn, s txn.Savepoint) {
 			c.put("b", "exists")
-			var exists *txn.ExistsError
+			var exists *existsError
 			require.ErrorAs(t, insert(ctx, x), &exists)
 			require.NoError(t, x.RollbackTo(ctx, s))
 			c.put("b", "")

@@ -25,11 +25,15 @@ import (
 // CheckMoved returns an error if a row in one of the spans has moved after the timestamp since. The result stays true only if
 // the caller has locked the rows. A *kv.RetryError with kv.RetryRowMoved means that the statement finds the row with a new snapshot.
 // A *kv.LeftPartitionError means that the row is in another partition.
-func (t *Txn) CheckMoved(ctx context.Context, spans []keys.Span, since hlc.Timestamp) error {
-	if len(spans) == 0 || t.meta.Isolation != kv.ReadCommitted {
+func (t *Txn) CheckMoved(ctx context.Context, at Snapshot, spans []keys.Span, since hlc.Timestamp) error {
+	return t.reading(at).checkMoved(ctx, spans, since)
+}
+
+func (r *reading) checkMoved(ctx context.Context, spans []keys.Span, since hlc.Timestamp) error {
+	if len(spans) == 0 || r.isolation() != kv.ReadCommitted {
 		return nil
 	}
-	meta := t.meta
+	t, meta := r.t, r.meta()
 	meta.WriteTS = max(meta.WriteTS, t.db.cfg.Clock.Now())
 	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node}, Ops: make([]kv.Op, 0, 2*len(spans))}
 	for _, how := range [...]keys.Move{keys.ToOtherPartition, keys.ToOtherKey} {
@@ -59,12 +63,8 @@ func (t *Txn) HasMoved(key keys.Key, seq uint32) bool {
 	return t.WroteSince(keys.Moved(key, keys.ToOtherKey), seq) || t.WroteSince(keys.Moved(key, keys.ToOtherPartition), seq)
 }
 
-// follows reports whether a locking read must look for rows that have moved. A read with SKIP LOCKED may skip them.
-func follows(m *kv.TxnMeta, lock Locking) bool {
-	return presentOnly(m, lock) && lock.Wait != kv.WaitSkipLocked
-}
-
-// vanished reports whether a locking OpGet has found a deletion of another transaction that the snapshot does not have.
-func vanished(m *kv.TxnMeta, op *kv.Op) bool {
-	return !op.Found && op.TS > m.ReadTS && op.Result != kv.OwnWrite
+// vanished reports whether the row of a locking OpGet may have moved: another transaction has deleted it after the snapshot. A read
+// with SKIP LOCKED may skip such a row.
+func (r *reading) vanished(lock Locking, op *kv.Op) bool {
+	return !op.Found && op.TS > r.timestamp() && op.Result != kv.OwnWrite && r.presentOnly(lock) && lock.Wait != kv.WaitSkipLocked
 }

@@ -2,233 +2,180 @@ package txn
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/keys"
 )
+
+// Reader has the two ways to read a transaction. Txn implements and documents them. View has shorthands for the usual cases.
+type Reader interface {
+	ReadKeys(ctx context.Context, at Snapshot, reads []Read, opt KeyOptions) error
+	ReadSpans(ctx context.Context, at Snapshot, pages []Page, opt SpanOptions) (n int, err error)
+}
 
 // Locking says how a read locks the rows that it returns. The zero value takes no locks.
 type Locking struct {
 	Strength kv.LockStrength
 	Wait     kv.WaitPolicy
-	// Present means that Get and GetMany do not lock absent keys, and do not wait if another transaction has locked them. It has
+	// Present means that ReadKeys does not lock absent keys, and does not wait if another transaction has locked them. It has
 	// an effect only at READ COMMITTED. It is for rows of tables: the read fails if a row has moved since the snapshot (CheckMoved).
 	Present bool
 	// NoWrite means that the caller does not lock the rows in order to write them (kv.Op.NoWrite).
 	NoWrite bool
-	// IfAbsent means that Get does not lock a key that exists. It still waits for a transaction that writes the key, and returns the
-	// newest value. It excludes Present and WaitSkipLocked.
+	// IfAbsent means that ReadKeys does not lock a key that exists. It still waits for a transaction that writes the key, and returns the
+	// newest value. It excludes Present and WaitSkipLocked, and needs a single key or KeyOptions.Try.
 	IfAbsent bool
 }
 
 // ForUpdate locks rows like a DELETE or an UPDATE of key columns, and waits for other locks.
 var ForUpdate = Locking{Strength: kv.LockUpdate}
 
-// Get reads key. With a lock, it first takes the lock, even if the key does not exist. Then it returns the newest value and moves
-// the snapshot forward to it, if the isolation level permits this. The value is valid until the next call of a method of t. With
-// WaitSkipLocked, a key that another transaction has locked counts as missing.
-func (t *Txn) Get(ctx context.Context, key []byte, lock Locking) (value []byte, ok bool, err error) {
-	if !presentOnly(&t.meta, lock) {
-		return t.get(ctx, key, lock)
-	}
-	// present.go explains these steps.
-	seq := t.meta.Seq
-	value, ok, err = t.get(ctx, key, lock.attempt())
-	if taken(err) {
-		var present []int
-		if present, err = t.present(ctx, [][]byte{key}); len(present) == 0 || err != nil {
-			return nil, false, err
-		}
-		value, ok, err = t.get(ctx, key, lock)
-	}
-	if err == nil && !ok {
-		err = t.unlockKeys(ctx, [][]byte{key}, seq)
-	}
-	return value, ok, err
+// reading is one read of a transaction at a snapshot. The transaction must not write while it is in use.
+type reading struct {
+	t  *Txn
+	at Snapshot
+	// buf has the buffered writes that the read sees. hidden has the sequence numbers of the intents that it does not see, or is nil if
+	// only a rollback hides intents.
+	buf    *writeBuffer
+	hidden []kv.SeqRange
 }
 
-func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, ok bool, err error) {
-	if t.status != statusOpen {
-		return nil, false, ErrFinished
+func (t *Txn) reading(at Snapshot) *reading {
+	r := &reading{t: t, at: at, buf: &t.buf}
+	if at.Writes != nil {
+		r.hideWrites()
 	}
-	own, buffered := t.buf.get(key)
-	if buffered && needsNoRequest(own, lock, &t.locks) {
-		return own.value, own.value != nil, nil
-	}
-	b := t.newBatch(1)
-	b.Wait = lock.Wait
-	op := &b.Ops[0]
-	op.Kind, op.Key, op.Lock = kv.OpGet, key, lock.Strength
-	op.Value = t.scratch.value[:0]
-	if lock.Strength != kv.LockNone {
-		op.IfAbsent = lock.IfAbsent && !buffered
-		if err := t.prepareLock(op, lock); err != nil {
-			return nil, false, err
-		}
-	}
-	if err := t.send(ctx, b); err != nil {
-		return nil, false, err
-	}
-	if op.Value != nil {
-		t.scratch.value = op.Value
-	}
-	if lock.Strength != kv.LockNone && skipped(op, lock) {
-		return nil, false, nil
-	}
-	if err := t.noteGet(ctx, op, lock, buffered); err != nil {
-		return nil, false, err
-	}
-	if buffered {
-		return own.value, own.value != nil, nil
-	}
-	return op.Value, op.Found, nil
+	return r
 }
 
-// needsNoRequest reports whether the buffered write own answers a read of its key. A read with Present relies on no lock if the
-// transaction has deleted the key: the result is the same with any lock, and the deletion locks the key at the commit.
-func needsNoRequest(own bufferedWrite, lock Locking, held *lockSet) bool {
-	return lock.Strength == kv.LockNone || lock.IfAbsent && own.value != nil || lock.Present && own.value == nil ||
-		held.has(own.key, lock.Strength)
+func (r *reading) hideWrites() {
+	t, m := r.t, r.at.Writes.(*mark)
+	if m.t != t {
+		return
+	}
+	if m.buf == nil {
+		m.buf = t.buf.upTo(m.at.seq)
+	}
+	r.buf = m.buf
+	if !t.spilled.empty() {
+		r.hidden = ignoredAfter(&t.meta, m.at.seq)
+	}
 }
 
-// leftUnlocked reports whether an OpGet with IfAbsent has found its key, and has taken no lock.
-func leftUnlocked(op *kv.Op) bool { return op.IfAbsent && op.Found && op.Until == 0 }
+func (r *reading) timestamp() hlc.Timestamp { return r.at.Timestamp(&r.t.meta) }
+func (r *reading) isolation() kv.Isolation  { return r.at.Isolation(&r.t.meta) }
 
-// noteGet notes the lock and the read of an OpGet that has succeeded. buffered says that the transaction has written the key.
-func (t *Txn) noteGet(ctx context.Context, op *kv.Op, lock Locking, buffered bool) error {
-	key := op.Key
-	if leftUnlocked(op) {
-		// The leaseholder has recorded the read at the snapshot, or at the version if that is later. The snapshot moves no
-		// further, so the read is as good as a plain one.
-		if err := t.catchUp(ctx, op.TS, key, false); err != nil {
+// meta returns the transaction as the leaseholders must see it for this read.
+func (r *reading) meta() kv.TxnMeta {
+	m := r.t.meta
+	if own := r.at.own; own != nil {
+		m.ReadTS, m.UncertaintyLimit, m.Isolation = own.ts, own.limit, kv.ReadCommitted
+	}
+	if r.hidden != nil {
+		m.IgnoredSeqs = r.hidden
+	}
+	return m
+}
+
+// send verifies the claims, and executes a batch of reads. If a read is uncertain, it moves the snapshot forward and tries again.
+func (r *reading) send(ctx context.Context, b *kv.Batch) error {
+	if err := r.t.readClaims(ctx); err != nil {
+		return err
+	}
+	return r.sendNow(ctx, b)
+}
+
+// sendNow is like send, but leaves the claims to the caller.
+func (r *reading) sendNow(ctx context.Context, b *kv.Batch) error {
+	t := r.t
+	if err := t.bulk.awaitSpill(ctx); err != nil {
+		return err
+	}
+	if t.snapshot.certainty == due && r.at.own == nil && t.reads.empty() {
+		if err := t.Settle(ctx, ForOutput); err != nil {
 			return err
 		}
-		t.snapshot.used = true
-		if t.meta.Isolation != kv.ReadCommitted { // READ COMMITTED uses the newest version, whatever its snapshot is
-			t.noteRead(key, nil)
-		}
-		return nil
 	}
-	if lock.Strength != kv.LockNone {
-		t.noteLock(key, op.TS, op)
-		sent := t.meta.ReadTS
-		if err := t.catchUp(ctx, op.TS, key, preventsWrites(lock.Strength)); err != nil {
+	if t.parent != nil {
+		b.Wait = kv.WaitError
+		return r.attempt(ctx, b)
+	}
+	// Only scans have Rows. If an attempt fails, its rows must be removed. The first scan may append to existing rows, so
+	// remember their number. The Rows of further scans are empty before the attempt.
+	rows := b.Ops[0].Rows
+	var base kv.Rows
+	if rows != nil {
+		base = *rows
+	}
+	for range uncertainRetriesMax {
+		err := r.attempt(ctx, b)
+		u, ok := errors.AsType[*kv.UncertaintyError](err)
+		if !ok {
+			return t.failed(err)
+		}
+		if ts := max(u.ValueTS, r.timestamp().Next()); r.at.own != nil {
+			t.db.cfg.Clock.Update(ts)
+			r.move(max(ts, t.db.cfg.Clock.Now()))
+		} else if err := t.moveUp(ctx, ts, kv.RetryUncertain, kv.Conflict{Key: u.Key}); err != nil {
 			return err
 		}
-		t.noteLockedVersion(key, sent, op.TS)
-		if follows(&t.meta, lock) && vanished(&t.meta, op) && !buffered {
-			if err := t.CheckMoved(ctx, []keys.Span{{Start: key}}, sent); err != nil {
-				return err
+		if rows != nil {
+			rows.Buf, rows.Count = rows.Buf[:len(base.Buf)], base.Count
+			for i := range b.Ops[1:] {
+				b.Ops[1+i].Rows.Reset()
 			}
 		}
 	}
-	t.notePoint(key, lock.Strength)
-	return nil
+	return &kv.RetryError{Reason: kv.RetryUncertain, RetryTS: t.db.cfg.Clock.Now()}
 }
 
-// ScanOptions configures a Scan.
-type ScanOptions struct {
-	Reverse bool
-	// MaxRows and MaxBytes limit how much a page reads. If both are 0, DefaultPageBytes applies. If the transaction has written
-	// keys in the span, or if the scan locks, a page can have more or fewer rows, or none, and still have a resume key.
-	// MaxRows applies separately to the stored rows and to the buffered ones.
-	MaxRows  int64
-	MaxBytes int64
-	Lock     Locking
-	// Since skips rows that were committed at or before this timestamp.
-	Since hlc.Timestamp
-	// Changes also returns the keys that were deleted after Since; see kv.ScanChanges. SharedSnapshot must have accepted the span.
-	Changes bool
-	// Filter runs at the leaseholder. It is not used in a locking scan, or where the transaction's own writes must be merged
-	// with the rows. So the caller must also accept rows to which Filter was not applied.
-	Filter kv.RowFilter
-}
+// uncertainRetriesMax limits how often one request moves the snapshot. Each move goes past one value in the uncertainty interval.
+// The interval is finite, but can contain many values.
+const uncertainRetriesMax = 100
 
-// DefaultPageBytes is the default size of a page of a scan.
-const DefaultPageBytes = 4 << 20
-
-// lockedPageBytes is the default size of a page of a locking scan. It is smaller so that cancellation is prompt: each row takes
-// several times as long, and a cancelled statement waits for its page.
-const lockedPageBytes = 512 << 10
-
-// Scan appends one page of [start, end) to dst. The page includes the transaction's own writes, whose timestamp is zero. resume
-// is nil at the end of the span. Otherwise, it is the start of the next page, or the end of the next page of a reverse scan.
-func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst *kv.Rows) (resume []byte, err error) {
-	if t.status != statusOpen {
-		return nil, ErrFinished
+// attempt sends a batch once, at the present timestamp of the snapshot.
+func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
+	t, m, plain := r.t, &r.t.meta, kv.PlainReads(b.Ops)
+	if r.at.own != nil || r.hidden != nil {
+		m = &t.scratch.meta
+		*m = r.meta()
 	}
-	overlay := t.buf.any(start, end)
-	out := dst
-	if overlay {
-		t.scratch.rows.Reset()
-		out = &t.scratch.rows
-	}
-	b := t.newBatch(1)
-	b.Wait = opt.Lock.Wait
-	op := &b.Ops[0]
-	op.Kind, op.Key, op.EndKey, op.Reverse = kv.OpScan, start, end, opt.Reverse
-	op.MaxRows, op.MaxBytes = opt.MaxRows, opt.MaxBytes
-	if op.MaxRows == 0 && op.MaxBytes == 0 {
-		op.MaxBytes = DefaultPageBytes
-	}
-	if opt.Lock.Strength != kv.LockNone && op.MaxBytes > 0 {
-		op.MaxBytes = min(op.MaxBytes, lockedPageBytes)
-	}
-	op.Rows, op.Lock, op.RefreshFrom = out, opt.Lock.Strength, opt.Since
-	if opt.Changes {
-		op.Mode = kv.ScanChanges
-	}
-	if !overlay && op.Lock == kv.LockNone {
-		op.Filter = opt.Filter
-	}
-	if opt.Lock.Strength != kv.LockNone {
-		if err := t.prepareLock(op, opt.Lock); err != nil {
-			return nil, err
-		}
-	}
-	at := len(out.Buf)
-	if err := t.send(ctx, b); err != nil {
-		return nil, err
-	}
-	resume = op.Resume
-	if opt.Lock.Strength != kv.LockNone {
-		if err := t.scanLocked(ctx, op, opt.Lock.Wait, at); err != nil {
-			return nil, err
-		}
-	}
-	// Only the span of this page was read.
-	from, to := start, end
-	if resume != nil {
-		if opt.Reverse {
-			from = resume
-		} else {
-			to = resume
-		}
-	}
-	if follows(&t.meta, opt.Lock) && op.TS > t.meta.ReadTS {
-		if err := t.CheckMoved(ctx, []keys.Span{{Start: from, End: to}}, t.meta.ReadTS); err != nil {
-			return nil, err
-		}
-	}
-	if opt.Lock.Wait == kv.WaitSkipLocked && opt.Lock.Strength != kv.LockNone {
-		for {
-			key, _, _, next, ok := out.Next(at)
-			if !ok {
-				break
-			}
-			t.noteRead(key, nil)
-			at = next
-		}
+	b.Txn, b.Observed = m, 0
+	if own := r.at.own; own != nil {
+		b.Observations, b.Fresh = &own.observed, plain && !own.used
 	} else {
-		t.noteRead(from, to)
+		b.AnyReplica = plain && t.anyReplica() && m.UncertaintyLimit <= m.ReadTS
+		b.Fresh = plain && t.snapshot.binding != fixed && !t.snapshot.stale && t.opts.AsOf.IsZero()
 	}
-	if overlay {
-		if early := t.buf.mergeSpan(dst, &t.scratch.rows, from, to, opt.Reverse, opt.MaxRows); early != nil {
-			resume = early
-		}
+	err := t.db.cfg.Sender.Send(ctx, b)
+	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)
+	if err == nil && b.Fresh && b.Observed > m.ReadTS {
+		r.move(min(b.Observed, m.UncertaintyLimit))
 	}
-	return resume, nil
+	return err
+}
+
+// anyReplica reports whether followers may serve the reads at the transaction's snapshot.
+func (t *Txn) anyReplica() bool { return (t.snapshot.stale || t.opts.AnyReplica) && t.spilled.empty() }
+
+// move moves a snapshot forward that has no recorded reads.
+func (r *reading) move(ts hlc.Timestamp) {
+	if own := r.at.own; own != nil {
+		own.ts, own.limit, r.t.meta.WriteTS = ts, max(own.limit, ts), max(r.t.meta.WriteTS, ts)
+	} else {
+		moveReadTS(&r.t.meta, ts)
+	}
+}
+
+// use notes that the caller gets a result from the snapshot. It reports whether the read belongs in the read set.
+func (r *reading) use() (record bool) {
+	if own := r.at.own; own != nil {
+		own.used = true
+		return false
+	}
+	r.t.snapshot.binding = fixed
+	return !r.at.Unrecorded && r.t.opts.AsOf.IsZero()
 }
 
 // SharedSnapshot returns the timestamp of t's reads, and whether other transactions may reuse its reads of [start, end). ok is
@@ -239,9 +186,4 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 // needs the changes since ts.Prev().
 func (t *Txn) SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool) {
 	return t.meta.ReadTS, t.spilled.empty() && !t.buf.any(start, end)
-}
-
-// skipped reports whether a locking read has skipped the row because another transaction has locked it (SKIP LOCKED).
-func skipped(op *kv.Op, lock Locking) bool {
-	return lock.Wait == kv.WaitSkipLocked && !op.Found && op.TS == hlc.Max
 }

@@ -21,9 +21,9 @@ type readSet struct {
 	// transactions that insert thousands of scattered rows do not have to verify joined spans, which could conflict with other
 	// inserts.
 	locked []lockedRead
-	// unrecorded has the reads that no leaseholder has recorded at the snapshot; see unrecorded.go.
-	unrecorded []unrecordedRead
-	// inserted is the sequence number of the last Insert that has been verified.
+	// lagging has the reads that no leaseholder has recorded at the snapshot; see lagging.go.
+	lagging []laggingRead
+	// inserted is the sequence number of the last bulk claim that has been verified.
 	inserted uint32
 	// coarse is set once spans have been joined because there were too many.
 	coarse bool
@@ -42,8 +42,8 @@ const lockedReadsMax = 8192
 func (r *readSet) reset() {
 	clear(r.spans)
 	clear(r.locked)
-	clear(r.unrecorded)
-	*r = readSet{spans: r.spans[:0], locked: r.locked[:0], unrecorded: r.unrecorded[:0]}
+	clear(r.lagging)
+	*r = readSet{spans: r.spans[:0], locked: r.locked[:0], lagging: r.lagging[:0]}
 }
 
 func (r *readSet) empty() bool { return len(r.spans)+len(r.locked) == 0 }
@@ -71,9 +71,9 @@ func (r *readSet) add(mem *arena, start, end []byte, spansMax int) {
 }
 
 // noteRead adds a span to the reads that must stay valid. It copies the keys.
-func (t *Txn) noteRead(start, end []byte) {
-	t.snapshot.used = true
-	if t.aside || !t.opts.AsOf.IsZero() {
+func (r *reading) noteRead(start, end []byte) {
+	t := r.t
+	if !r.use() {
 		return
 	}
 	mem := &t.mem
@@ -86,7 +86,7 @@ func (t *Txn) noteRead(start, end []byte) {
 // sortedReads adds the reads of one request to the read set. If the set is already coarse, it first merges runs of ascending
 // reads into one span each. Otherwise, a look-up join would overflow the set again and again, and each overflow sorts it.
 type sortedReads struct {
-	t    *Txn
+	by   reading
 	many bool
 	// The current run has n reads, from first to last.
 	first, last keys.Span
@@ -100,11 +100,13 @@ const (
 )
 
 // sortedReads begins to note n reads. The caller must call flush afterwards.
-func (t *Txn) sortedReads(n int) sortedReads { return sortedReads{t: t, many: n >= joinedReadsMin} }
+func (r *reading) sortedReads(n int) sortedReads {
+	return sortedReads{by: *r, many: n >= joinedReadsMin}
+}
 
 // add extends the current run by s if it can, and begins a new run otherwise. A span without End is a single key.
 func (r *sortedReads) add(s keys.Span) {
-	if r.many && r.t.reads.coarse && r.n > 0 && r.n < joinedRun && sameTable(r.last.Start, s.Start) &&
+	if r.many && r.by.t.reads.coarse && r.n > 0 && r.n < joinedRun && sameTable(r.last.Start, s.Start) &&
 		bytes.Compare(r.last.Start, s.Start) < 0 && bytes.Compare(r.last.End, s.Start) <= 0 {
 		r.last = s
 		r.n++
@@ -118,42 +120,42 @@ func (r *sortedReads) add(s keys.Span) {
 func (r *sortedReads) flush() {
 	switch {
 	case r.n == 1:
-		r.t.noteRead(r.first.Start, r.first.End)
+		r.by.noteRead(r.first.Start, r.first.End)
 	case r.n > 1:
-		r.t.noteRead(r.first.Start, endOf(r.last))
+		r.by.noteRead(r.first.Start, endOf(r.last))
 	}
 	r.n = 0
 }
 
 // notePoint is like noteRead, but for a single key. s is the strength of the lock under which the key was read.
-func (t *Txn) notePoint(key []byte, s kv.LockStrength) {
+func (r *reading) notePoint(key []byte, s kv.LockStrength) {
+	t := r.t
 	// At REPEATABLE READ, the snapshot can still move after a rollback to a savepoint has released the lock.
 	if s < kv.LockNoKeyUpdate || t.meta.Isolation == kv.RepeatableRead && len(t.savepoints) > 0 {
-		t.noteRead(key, nil)
+		r.noteRead(key, nil)
 		return
 	}
-	t.snapshot.used = true
-	if t.meta.Isolation != kv.Serializable || t.aside || !t.opts.AsOf.IsZero() {
+	if !r.use() || t.meta.Isolation != kv.Serializable {
 		return // the lock prevents changes, and only a SERIALIZABLE commit verifies reads
 	}
-	r := &t.reads
+	set := &t.reads
 	// Often, a statement has just read the key without a lock. Remove that read.
-	for i := len(r.spans) - 1; i >= 0 && i >= len(r.spans)-lockSearchMax; i-- {
-		if r.spans[i].End == nil && bytes.Equal(r.spans[i].Start, key) {
-			r.spans = slices.Delete(r.spans, i, i+1)
+	for i := len(set.spans) - 1; i >= 0 && i >= len(set.spans)-lockSearchMax; i-- {
+		if set.spans[i].End == nil && bytes.Equal(set.spans[i].Start, key) {
+			set.spans = slices.Delete(set.spans, i, i+1)
 			break
 		}
 	}
-	r.locked = append(r.locked, lockedRead{t.mem.copy(key), t.meta.Seq})
-	if len(r.locked) <= lockedReadsMax {
+	set.locked = append(set.locked, lockedRead{t.mem.copy(key), t.meta.Seq})
+	if len(set.locked) <= lockedReadsMax {
 		return
 	}
 	t.forgetWritten()
-	if len(r.locked) > lockedReadsMax/2 {
-		for _, l := range r.locked {
-			r.add(&t.mem, l.key, nil, t.db.cfg.ReadSpansMax)
+	if len(set.locked) > lockedReadsMax/2 {
+		for _, l := range set.locked {
+			set.add(&t.mem, l.key, nil, t.db.cfg.ReadSpansMax)
 		}
-		r.locked = r.locked[:0]
+		set.locked = set.locked[:0]
 	}
 }
 
@@ -169,7 +171,7 @@ func (t *Txn) forgetWritten() {
 	}
 	r := &t.reads
 	r.locked = slices.DeleteFunc(r.locked, func(l lockedRead) bool { return written(l.key) })
-	r.unrecorded = slices.DeleteFunc(r.unrecorded, func(u unrecordedRead) bool { return u.locked && written(u.span.Start) })
+	r.lagging = slices.DeleteFunc(r.lagging, func(u laggingRead) bool { return u.locked && written(u.span.Start) })
 }
 
 // readSpans returns the reads that must be valid at the commit. The result is valid until the next read.
@@ -185,13 +187,8 @@ func (t *Txn) readSpans() []keys.Span {
 	return all
 }
 
-// ReadAside(true) excludes the following reads from verification: they need not be valid at the commit. ReadAside(false) ends
-// this. The caller may only rely on rows that it reads again with a lock. It must also check whether the locking read has moved
-// the snapshot.
-func (t *Txn) ReadAside(on bool) { t.aside = on }
-
 // WroteSince reports whether the transaction has written key after the write or lock with number seq. It only finds writes that
-// are still in the buffer, and ignores Amend.
+// are still in the buffer, and ignores Write.Amend.
 func (t *Txn) WroteSince(key []byte, seq uint32) bool {
 	w, ok := t.buf.get(key)
 	return ok && w.changeSeq() > seq

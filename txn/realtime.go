@@ -15,7 +15,7 @@ import (
 // The timestamp cache only protects keys that the snapshot has already read. For all other keys, a later commit needs a later
 // timestamp. Two rules provide it:
 //
-//   - A transaction that keeps its snapshot first moves the clocks of all nodes to it (HoldSnapshot).
+//   - A transaction that keeps its snapshot first moves the clocks of all nodes to it (ForStatements).
 //   - A commit takes the present time of its node (approachPresent).
 //
 // A SERIALIZABLE transaction cannot commit above a change of its reads (I12). It takes the timestamp just below the first such change
@@ -27,34 +27,6 @@ import (
 // transactions that have changed its reads. If these have committed as late as possible, W fails only if one of them has
 // committed before a reader of W. That is the "dangerous structure" at which PostgreSQL fails, too (Ports and Grittner,
 // "Serializable Snapshot Isolation in PostgreSQL", VLDB 2012, section 3.3).
-
-// HoldSnapshot prepares the present snapshot for use by several statements. Afterwards it contains all earlier commits, and no later
-// one. For this, the snapshot may move forward as in Settle. HoldSnapshot does nothing at READ COMMITTED, for a snapshot in the past,
-// and if it has been called before.
-//
-// REPEATABLE READ needs two rounds of messages to all nodes: one reads their clocks, and one announces the result. SERIALIZABLE needs
-// neither for its own guarantee. It makes only the first round, and gives up if a node is slow.
-func (t *Txn) HoldSnapshot(ctx context.Context) error {
-	if t.snapshot.held || t.snapshot.stale || t.status != statusOpen || t.meta.Isolation == kv.ReadCommitted || !t.opts.AsOf.IsZero() {
-		return nil
-	}
-	db := t.db
-	if t.meta.Isolation == kv.RepeatableRead {
-		if err := t.Settle(ctx); err != nil {
-			return err
-		}
-		db.NoteSnapshot(t.meta.ReadTS)
-		db.askClocksBriefly(ctx, t.meta.ReadTS) // the clock of a node that does not answer catches up within the maximum offset
-	} else if t.meta.ReadTS >= hlc.Timestamp(db.askClocksAfter.Load()) {
-		if latest, ok := db.askClocksBriefly(ctx, 0); ok {
-			if err := t.settleAt(ctx, latest); err != nil {
-				return err
-			}
-		}
-	}
-	t.snapshot.held = true
-	return nil
-}
 
 // askClocksPause is the time for which SERIALIZABLE does not ask for the clocks after a node has not answered.
 const askClocksPause = time.Second

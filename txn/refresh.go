@@ -30,11 +30,13 @@ func (t *Txn) moveTo(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReaso
 	}
 	if t.meta.Isolation != kv.Serializable {
 		var err error
-		if t.snapshot.used && reason == kv.RetryUncertain {
+		if t.snapshot.binding == fixed && reason == kv.RetryUncertain {
 			err = t.refresh(ctx, ts)
 		}
-		if _, changed := errors.AsType[*kv.RetryError](err); changed || t.snapshot.used && reason != kv.RetryUncertain {
-			t.snapshot.settleNext = reason == kv.RetryUncertain // so that the next attempt has no uncertain reads
+		if _, changed := errors.AsType[*kv.RetryError](err); changed || t.snapshot.binding == fixed && reason != kv.RetryUncertain {
+			if changed {
+				t.snapshot.certainty = due // so that the next attempt has no uncertain reads
+			}
 			return &kv.RetryError{Reason: reason, RetryTS: ts, Conflict: conflict}
 		}
 		if err == nil {
@@ -56,12 +58,12 @@ func (t *Txn) refresh(ctx context.Context, to hlc.Timestamp) error {
 	return t.refreshSpans(ctx, t.readSpans(), nil, to, kv.WaitBlock)
 }
 
-// refreshSpans verifies that spans have not changed in (ReadTS, to], and that the unrecorded reads are valid up to to. It checks
+// refreshSpans verifies that spans have not changed in (ReadTS, to], and that the lagging reads are valid up to to. It checks
 // checkOnly like spans, but leaves them out of the timestamp cache, so they may still change in this interval. With kv.WaitError,
 // an undecided write counts as a change. Otherwise its transaction is first asked to commit later.
 func (t *Txn) refreshSpans(ctx context.Context, spans, checkOnly []keys.Span, to hlc.Timestamp, wait kv.WaitPolicy) error {
-	unrecorded := t.reads.unrecorded
-	n := len(spans) + len(checkOnly) + len(unrecorded)
+	lagging := t.reads.lagging
+	n := len(spans) + len(checkOnly) + len(lagging)
 	if n == 0 {
 		return nil
 	}
@@ -72,7 +74,7 @@ func (t *Txn) refreshSpans(ctx context.Context, spans, checkOnly []keys.Span, to
 	for _, s := range checkOnly {
 		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: t.meta.ReadTS, Hints: kv.Hints{NoWrite: true}})
 	}
-	for _, u := range unrecorded {
+	for _, u := range lagging {
 		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: u.span.Start, EndKey: u.span.End, RefreshFrom: u.upTo})
 	}
 	t.db.metrics.Refreshes.Add(1)
@@ -82,8 +84,8 @@ func (t *Txn) refreshSpans(ctx context.Context, spans, checkOnly []keys.Span, to
 	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node, Wait: wait}, Ops: ops}
 	err := t.db.cfg.Sender.Send(ctx, &b)
 	if err == nil {
-		clear(unrecorded)
-		t.reads.unrecorded = unrecorded[:0]
+		clear(lagging)
+		t.reads.lagging = lagging[:0]
 		return nil
 	}
 	if f, ok := errors.AsType[*kv.RefreshFailedError](err); ok {

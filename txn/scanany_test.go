@@ -47,7 +47,7 @@ func TestScanAny(t *testing.T) {
 		for len(spans) > 0 {
 			var rows kv.Rows
 			var err error
-			spans, err = tx.ScanAny(ctx, spans, nil, test.maxBytes, &rows)
+			spans, err = tx.At(txn.Snapshot{}).ScanAny(ctx, spans, nil, test.maxBytes, &rows)
 			require.NoError(t, err)
 			for pos := 0; ; {
 				k, v, _, next, ok := rows.Next(pos)

@@ -49,7 +49,7 @@ func TestScanKeys(t *testing.T) {
 			}
 			var rows kv.Rows
 			for len(ks) > 0 {
-				done, err := x.ScanKeys(ctx, ks, nil, maxBytes, &rows)
+				done, err := x.At(txn.Snapshot{}).ScanKeys(ctx, ks, nil, maxBytes, &rows)
 				require.NoError(t, err)
 				require.Positive(t, done)
 				ks = ks[done:]
@@ -69,7 +69,7 @@ func TestScanKeysProtectsItsKeys(t *testing.T) {
 		c := newCluster(t, txn.Config{}, "k")
 		c.put("a", "1", "b", "1")
 		writer, reader := c.db.Begin(serializable), c.db.Begin(serializable)
-		_, err := reader.ScanKeys(ctx, [][]byte{key("a"), key("c"), key("x")}, nil, txn.DefaultPageBytes, &kv.Rows{})
+		_, err := reader.At(txn.Snapshot{}).ScanKeys(ctx, [][]byte{key("a"), key("c"), key("x")}, nil, txn.DefaultPageBytes, &kv.Rows{})
 		require.NoError(t, err)
 		require.NoError(t, write(ctx, writer, written, "2"))
 		require.NoError(t, writer.Commit(ctx))
@@ -96,7 +96,7 @@ func TestScanKeysInManyRanges(t *testing.T) {
 	defer x.Close()
 	for len(ks) > 0 {
 		var page kv.Rows
-		done, err := x.ScanKeys(t.Context(), ks, nil, 2*rowBytes, &page)
+		done, err := x.At(txn.Snapshot{}).ScanKeys(t.Context(), ks, nil, 2*rowBytes, &page)
 		require.NoError(t, err)
 		require.Positive(t, done)
 		require.Equal(t, done, page.Count)

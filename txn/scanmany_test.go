@@ -33,7 +33,7 @@ func TestScanMany(t *testing.T) {
 		counts := make([]int, len(spans))
 		left, rounds := append([]keys.Span(nil), spans...), 0
 		for len(left) > 0 {
-			done, resume, err := tx.ScanMany(ctx, left, txn.ManyOptions{MaxBytes: maxBytes}, &rows, counts[len(spans)-len(left):])
+			done, resume, err := tx.At(txn.Snapshot{}).ScanMany(ctx, left, txn.ScanOptions{MaxBytes: maxBytes}, &rows, counts[len(spans)-len(left):])
 			require.NoError(t, err)
 			if left = left[done:]; resume != nil {
 				left[0].Start = resume

@@ -75,12 +75,10 @@ func TestNewest(t *testing.T) {
 		require.NoError(t, err)
 		return string(value)
 	}
-	newest := func(lock txn.Locking) (value string) {
-		require.NoError(t, x.Newest(func() error {
-			value = get(lock)
-			return nil
-		}))
-		return value
+	newest := func(lock txn.Locking) string {
+		value, _, err := x.At(x.Newest()).Get(ctx, key("a"), lock)
+		require.NoError(t, err)
+		return string(value)
 	}
 	require.Equal(t, "1", newest(txn.Locking{}))
 	require.False(t, x.KeepsSnapshot())
@@ -110,7 +108,7 @@ func TestSettleWithoutClocks(t *testing.T) {
 	_, _, err := x.Get(t.Context(), key("a"), txn.Locking{})
 	require.NoError(t, err)
 	limit := x.ReadTimestamp().Add(c.clock.MaxOffset())
-	require.NoError(t, x.Settle(t.Context()))
+	require.NoError(t, x.Settle(t.Context(), txn.ForOutput))
 	require.GreaterOrEqual(t, x.ReadTimestamp(), limit)
 }
 

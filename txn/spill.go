@@ -21,22 +21,22 @@ func (t *Txn) spill(ctx context.Context) error {
 	if len(ops) == 0 || err != nil {
 		return err
 	}
-	writeTS, err := t.db.layIntents(ctx, spillMeta(&t.meta, t.savepoints, &t.inserts), t.lockTimeout, ops)
+	writeTS, err := t.db.layIntents(ctx, spillMeta(&t.meta, t.savepoints, &t.bulk), t.lockTimeout, ops)
 	if err := t.applySpillResults(ctx, ops, writeTS, err); err != nil {
 		return err
 	}
 	// A rollback to a savepoint now undoes intents by their sequence numbers. If the savepoint is older than the spill, the
 	// rollback must also restore earlier writes of the same keys. So forgetWrites keeps these in the undo list.
 	t.buf.forgetWrites()
-	t.inserts.ownsBuffer = t.inserts.first != 0
+	t.bulk.ownsBuffer = t.bulk.first != 0
 	return nil
 }
 
 // spillMeta returns the metadata for the requests of a spill. When a leaseholder adds a write to an intent, it keeps the earlier
 // writes unless they are ignored. So spillMeta marks the writes after the last savepoint as ignored. Otherwise an intent would
 // grow with each spill of its key.
-func spillMeta(m *kv.TxnMeta, open savepointList, inserts *unverifiedInserts) kv.TxnMeta {
-	if inserts.first != 0 {
+func spillMeta(m *kv.TxnMeta, open savepointList, bulk *bulkClaims) kv.TxnMeta {
+	if bulk.first != 0 {
 		return *m // the check of an insert must see the earlier writes
 	}
 	meta := *m
@@ -57,7 +57,7 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	if err := t.collectSpill(ctx); err != nil {
 		return nil, err
 	}
-	if err := t.VerifyClaims(ctx); err != nil {
+	if err := t.readClaims(ctx); err != nil {
 		return nil, err
 	}
 	n := t.buf.len()
@@ -65,8 +65,8 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 		return nil, nil
 	}
 	t.db.metrics.Spills.Add(1)
-	for _, b := range t.baselines {
-		b.buf, b.spilled = nil, true
+	for _, m := range t.marks {
+		m.buf, m.spilled = nil, true
 	}
 	t.forgetWritten() // while the buffer still has the writes
 	t.scratch.spillOps = slices.Grow(t.scratch.spillOps[:0], n)[:n]

@@ -72,20 +72,18 @@ type Txn struct {
 	reserved int64
 	locks    lockSet
 	reads    readSet
-	// aside is set by ReadAside.
-	aside bool
-	// forked is true if this is a fork of a transaction.
-	forked bool
+	// parent is set if this is a fork of a transaction.
+	parent *Txn
 	// spilled has the keys of intents that were written before the commit.
 	spilled intentSet
-	inserts unverifiedInserts
+	bulk    bulkClaims
 	// claims are in the order of their writes.
 	claims      []claim
 	entry       registryEntry
 	heartbeat   *heartbeat
 	savepoints  savepointList
-	baselines   []*baseline
-	writes      int // number of calls of Put, Delete and Update
+	marks       []*mark
+	writes      int // number of writes, without amendments
 	lockTimeout int64
 	trace       *kv.Trace
 	deadline    hlc.Timestamp // last permitted commit timestamp; zero means none
@@ -98,7 +96,7 @@ type Txn struct {
 	// stepMem has the keys of reads that only matter for one snapshot, at levels below SERIALIZABLE.
 	stepMem arena
 
-	snapshot snapshot
+	snapshot snapshotState
 
 	scratch scratch
 }
@@ -107,27 +105,10 @@ type Txn struct {
 type scratch struct {
 	// batch is reused by every request of the transaction.
 	batch    kv.Batch
-	spillOps []kv.Op   // reused by spill
-	rows     kv.Rows   // reused by scans that must be merged with the buffer
-	parts    []kv.Rows // reused by ScanMany
-	value    []byte    // value of the last Get
-}
-
-// snapshot is the state of reading at ReadTS.
-type snapshot struct {
-	observed kv.Observations
-	// observing is used instead of the field observed while Newest runs. Otherwise it is nil.
-	observing *kv.Observations
-	// used is true if the transaction has read or locked something at ReadTS, so that ReadTS cannot move freely.
-	used bool
-	// taken is true if a statement has taken a snapshot, even if it has read nothing.
-	taken bool
-	// held is true if HoldSnapshot has been called for this snapshot.
-	held bool
-	// stale is true if StepStale has taken the snapshot.
-	stale bool
-	// settleNext makes the next read call Settle first.
-	settleNext bool
+	spillOps []kv.Op    // reused by spill
+	parts    []kv.Rows  // stored rows of each page of ReadSpans
+	value    []byte     // value for KeyOptions.Borrow
+	meta     kv.TxnMeta // the transaction for a read at another snapshot
 }
 
 // Begin starts a transaction. It sends nothing.
@@ -165,14 +146,7 @@ func (t *Txn) setReadTS(ts hlc.Timestamp) {
 	t.meta.ReadTS = ts
 	t.meta.WriteTS = max(t.meta.WriteTS, ts)
 	t.meta.UncertaintyLimit = ts.Add(t.db.cfg.Clock.MaxOffset())
-	t.snapshot.observations().Reset(ts)
-}
-
-func (s *snapshot) observations() *kv.Observations {
-	if s.observing != nil {
-		return s.observing
-	}
-	return &s.observed
+	t.snapshot.observed.Reset(ts)
 }
 
 // moveReadTS moves the snapshot forward. The end of the uncertainty interval stays the same, because a value above it was
@@ -212,18 +186,16 @@ func (t *Txn) reset() {
 	t.spilled.reset()
 	t.mem.reset()
 	t.stepMem.reset()
-	t.snapshot.used, t.snapshot.settleNext, t.locks.requested, t.aside, t.snapshot.stale = false, false, false, false, false
-	t.entry = registryEntry{}
-	t.savepoints, t.writes, t.snapshot.taken, t.snapshot.held = t.savepoints[:0], 0, false, false
+	t.snapshot.binding, t.snapshot.certainty, t.snapshot.stale = provisional, open, false
+	t.entry, t.locks.requested = registryEntry{}, false
+	clear(t.marks)
+	t.savepoints, t.marks, t.writes = t.savepoints[:0], t.marks[:0], 0
 	t.trace, t.deadline, t.locks.validUntil, t.locks.verifiedAt = nil, 0, 0, 0
 	t.committer.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
 	t.committer.end = kv.EndTxn{}
 	t.floor.Store(0)
 	t.scratch.batch, t.scratch.spillOps = kv.Batch{Ops: t.scratch.batch.Ops[:0]}, nil
-	if cap(t.scratch.rows.Buf) > 1<<20 {
-		t.scratch.rows = kv.Rows{}
-	}
-	if cap(t.scratch.parts) > partsKept {
+	if parts := t.scratch.parts; len(parts) > partsKept || len(parts) > 0 && cap(parts[0].Buf) > 1<<20 {
 		t.scratch.parts = nil
 	}
 	if cap(t.scratch.value) > 64<<10 {
@@ -246,7 +218,7 @@ func (t *Txn) CommitTimestamp() hlc.Timestamp { return t.commitTS }
 
 // Used reports whether the transaction has read, locked or written anything.
 func (t *Txn) Used() bool {
-	return t.snapshot.used || t.locks.requested || t.buf.len() > 0 || !t.spilled.empty()
+	return t.snapshot.binding == fixed || t.locks.requested || t.buf.len() > 0 || !t.spilled.empty()
 }
 
 // HasWrites reports whether the transaction has written anything.
@@ -314,38 +286,6 @@ func (t *Txn) CommitNotBefore(ts hlc.Timestamp) {
 	}
 }
 
-// StepStatement starts a new statement. At READ COMMITTED, it takes a new snapshot. At other levels, it does so only if nothing
-// was read yet, because the snapshot is taken by the first statement and not by BEGIN. It reports whether it has taken one.
-func (t *Txn) StepStatement() bool {
-	if t.status != statusOpen || !t.opts.AsOf.IsZero() || t.meta.Isolation != kv.ReadCommitted && t.snapshot.used {
-		return false
-	}
-	t.setReadTS(t.db.cfg.Clock.Now())
-	t.snapshot.taken, t.snapshot.used, t.snapshot.held, t.snapshot.stale = true, false, false, false
-	if t.meta.Isolation != kv.Serializable {
-		t.reads.reset()
-		t.stepMem.reset()
-	}
-	return true
-}
-
-// StepStale is like StepStatement, but a new snapshot is at ts, which is in the past. Its reads are never uncertain, and the nearest
-// replica may serve them. A transaction with writes or locks takes a snapshot of the present instead.
-func (t *Txn) StepStale(ts hlc.Timestamp) {
-	if t.StepStatement() && !t.Used() {
-		t.meta.ReadTS, t.meta.UncertaintyLimit, t.snapshot.stale = ts, ts, true
-	}
-}
-
-// FixSnapshot keeps later statements from taking a new snapshot if a statement has taken one, even if it has read nothing. It
-// does nothing at READ COMMITTED. Before the call, the first statement may still move the snapshot instead of failing. Callers
-// use FixSnapshot when that statement ends, or starts another one.
-func (t *Txn) FixSnapshot() {
-	if t.snapshot.taken && t.meta.Isolation != kv.ReadCommitted {
-		t.snapshot.used = true
-	}
-}
-
 // Savepoint is a position in a transaction's writes and locks.
 type Savepoint struct{ seq uint32 }
 
@@ -387,8 +327,8 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 		return ErrFinished
 	}
 	t.FixSnapshot() // a statement that has failed keeps its snapshot
-	if s.seq < t.inserts.first {
-		t.abandonInserts()
+	if s.seq < t.bulk.first {
+		t.abandonBulk()
 	}
 	t.buf.rollback(s.seq)
 	t.claims = claimsUpTo(t.claims, s.seq)
@@ -406,108 +346,6 @@ func nextSeq(m *kv.TxnMeta) uint32 {
 	m.Seq++
 	return m.Seq
 }
-
-// Put adds a write to the buffer. It copies key and value. It sends a request only if the buffer is too large.
-func (t *Txn) Put(ctx context.Context, key, value []byte) error {
-	if value == nil {
-		value = []byte{}
-	}
-	return t.write(ctx, bufferedWrite{key: key, value: value})
-}
-
-// Amend is like Put for a write that only adds metadata to earlier writes of the transaction. It does not count for Writes and
-// WroteSince.
-func (t *Txn) Amend(ctx context.Context, key, value []byte) error {
-	old, _ := t.buf.get(key)
-	return t.write(ctx, bufferedWrite{key: key, value: value, amendment: true, amendedSeq: old.changeSeq()})
-}
-
-// Delete adds a deletion to the buffer.
-func (t *Txn) Delete(ctx context.Context, key []byte) error {
-	return t.write(ctx, bufferedWrite{key: key})
-}
-
-// Add is like Put, for a key that the caller knows to be absent, such as the index entry of a new row. The commit may then write the
-// key without a read. Nothing verifies the absence, and only statistics depend on it.
-func (t *Txn) Add(ctx context.Context, key, value []byte) error {
-	if value == nil {
-		value = []byte{}
-	}
-	return t.write(ctx, bufferedWrite{key: key, value: value, blind: true})
-}
-
-// Remove is the counterpart of Add. It is like Delete, for a key that the caller knows to exist.
-func (t *Txn) Remove(ctx context.Context, key []byte) error {
-	return t.write(ctx, bufferedWrite{key: key, blind: true})
-}
-
-// admit checks that the transaction may add a write of size bytes to the buffer, and reserves the memory.
-func (t *Txn) admit(size int64) error {
-	switch {
-	case t.status != statusOpen:
-		return ErrFinished
-	case t.opts.ReadOnly:
-		return ErrReadOnly
-	case size > rowBytesMax:
-		return &kv.TooLargeError{What: "row", Size: size, Limit: rowBytesMax}
-	}
-	if t.opts.Reserve != nil {
-		need := t.buf.size + t.buf.undoSize + t.inserts.spillingBytes + size - t.reserved
-		if need > reserveBytes {
-			if err := t.opts.Reserve(need); err != nil {
-				return err
-			}
-			t.reserved += need
-		}
-	}
-	return nil
-}
-
-func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
-	if err := t.buffer(w); err != nil {
-		return err
-	}
-	return t.spillIfFull(ctx)
-}
-
-// buffer gives w the next sequence number, and adds a copy to the buffer.
-func (t *Txn) buffer(w bufferedWrite) error {
-	t.db.registry.add(t)
-	if err := t.admit(int64(len(w.key) + len(w.value))); err != nil {
-		return err
-	}
-	if !w.amendment {
-		t.writes++
-	}
-	w.seq = nextSeq(&t.meta)
-	t.buf.put(w, t.savepoints)
-	return nil
-}
-
-func (t *Txn) spillIfFull(ctx context.Context) error {
-	limit := bufferWritesMax
-	if !t.spilled.empty() || t.inserts.first != 0 {
-		limit = bufferWritesSpilled
-	}
-	switch {
-	case t.buf.size <= t.db.cfg.BufferBytesMax && t.buf.len() < limit:
-		return nil
-	case t.inserts.ownsBuffer:
-		return t.spillInBackground(ctx)
-	}
-	return t.spill(ctx)
-}
-
-// bufferWritesMax is the number of writes at which the buffer spills, however small they are. Until then, each updated row
-// also takes a lock in the memory of its leaseholder.
-const bufferWritesMax = 50_000
-
-// bufferWritesSpilled is the same limit for a transaction that needs intents anyway. A large buffer has no further benefit then,
-// and a small one stays in the processor's cache.
-const bufferWritesSpilled = spillersMax * intentBatchOps
-
-// rowBytesMax is the maximum size of a key-value pair, because it must fit into a log entry.
-const rowBytesMax = 16 << 20
 
 // newBatch returns the Txn's batch with n operations, all zero.
 func (t *Txn) newBatch(n int) *kv.Batch {
@@ -528,67 +366,8 @@ func (t *Txn) extraBatch(n int) *kv.Batch {
 }
 
 func (t *Txn) header() kv.Header {
-	return kv.Header{Txn: &t.meta, GatewayNode: t.db.cfg.Node, LockTimeoutMicros: t.lockTimeout, Trace: t.trace, Observations: t.snapshot.observations()}
+	return kv.Header{Txn: &t.meta, GatewayNode: t.db.cfg.Node, LockTimeoutMicros: t.lockTimeout, Trace: t.trace, Observations: &t.snapshot.observed}
 }
-
-// send executes a batch of the transaction. If a read is uncertain, it moves the snapshot forward and tries again.
-func (t *Txn) send(ctx context.Context, b *kv.Batch) error {
-	if err := t.VerifyClaims(ctx); err != nil {
-		return err
-	}
-	return t.sendNow(ctx, b)
-}
-
-// sendNow is like send, but leaves the claims to the caller.
-func (t *Txn) sendNow(ctx context.Context, b *kv.Batch) error {
-	if err := t.inserts.awaitSpill(ctx); err != nil {
-		return err
-	}
-	if t.snapshot.settleNext && t.snapshot.observing == nil && t.reads.empty() {
-		if err := t.Settle(ctx); err != nil {
-			return err
-		}
-	}
-	// Only scans have Rows. If an attempt fails, its rows must be removed. The first scan may append to existing rows, so
-	// remember their number. The Rows of further scans are empty before the attempt.
-	rows := b.Ops[0].Rows
-	var base kv.Rows
-	if rows != nil {
-		base = *rows
-	}
-	b.AnyReplica = (t.snapshot.stale || t.opts.AnyReplica) && t.meta.UncertaintyLimit <= t.meta.ReadTS && t.spilled.empty() && kv.PlainReads(b.Ops)
-	b.Fresh = !t.snapshot.used && !t.snapshot.stale && t.opts.AsOf.IsZero() && kv.PlainReads(b.Ops)
-	if t.forked {
-		b.Wait = kv.WaitError
-		return t.db.cfg.Sender.Send(ctx, b)
-	}
-	for range uncertainRetriesMax {
-		b.Observed = 0
-		err := t.db.cfg.Sender.Send(ctx, b)
-		u, uncertain := errors.AsType[*kv.UncertaintyError](err)
-		if !uncertain {
-			if err == nil && b.Fresh && b.Observed > t.meta.ReadTS {
-				moveReadTS(&t.meta, min(b.Observed, t.meta.UncertaintyLimit))
-			}
-			return t.failed(err)
-		}
-		// b may be t.scratch.batch, which is needed again. So the refresh in moveUp uses a separate batch.
-		if err := t.moveUp(ctx, max(u.ValueTS, t.meta.ReadTS.Next()), kv.RetryUncertain, kv.Conflict{Key: u.Key}); err != nil {
-			return err
-		}
-		if rows != nil {
-			rows.Buf, rows.Count = rows.Buf[:len(base.Buf)], base.Count
-			for i := range b.Ops[1:] {
-				b.Ops[1+i].Rows.Reset()
-			}
-		}
-	}
-	return &kv.RetryError{Reason: kv.RetryUncertain, RetryTS: t.db.cfg.Clock.Now()}
-}
-
-// uncertainRetriesMax limits how often one request moves the snapshot. Each move goes past one value in the uncertainty interval.
-// The interval is finite, but can contain many values.
-const uncertainRetriesMax = 100
 
 // failed returns err. If err means that another transaction has aborted this one, failed also ends the work for this transaction.
 func (t *Txn) failed(err error) error {
@@ -627,7 +406,7 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 	_, deadlock := errors.AsType[*kv.DeadlockError](cause)
 	if t.status == statusOpen && !deadlock {
 		// The transaction keeps its id. Its locks stay, and intents of the earlier epoch are void.
-		t.abandonInserts()
+		t.abandonBulk()
 		t.buf.reset()
 		t.claims = claimsUpTo(t.claims, 0)
 		t.reads.reset()
@@ -635,8 +414,9 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 			// Reads under these locks no longer count (I13).
 			t.locks.keys[i].ReadTS = hlc.Max
 		}
-		t.snapshot.used, t.snapshot.held, t.deadline, t.committer.staging = false, false, 0, notStaged
-		t.savepoints = t.savepoints[:0]
+		t.snapshot.renew(min(t.snapshot.binding, taken))
+		t.deadline, t.committer.staging = 0, notStaged
+		t.savepoints, t.marks = t.savepoints[:0], nil
 		t.meta.Epoch++
 		t.meta.IgnoredSeqs = t.meta.IgnoredSeqs[:0]
 		if t.spilled.empty() {

@@ -917,7 +917,7 @@ func TestGetMany(t *testing.T) {
 	require.NoError(t, write(ctx, tx, "a", "own"))
 	get := func(lock txn.Locking) (out string) {
 		ks := [][]byte{key("x"), key("a"), key("b"), key("nope")}
-		require.NoError(t, tx.GetMany(ctx, ks, lock, func(i int, v []byte, _ hlc.Timestamp) error {
+		require.NoError(t, tx.At(txn.Snapshot{}).GetMany(ctx, ks, lock, func(i int, v []byte, _ hlc.Timestamp) error {
 			out += fmt.Sprintf("%s=%s,%v ", ks[i][1:], v, v != nil)
 			return nil
 		}))
@@ -1152,7 +1152,7 @@ func TestScatteredInserts(t *testing.T) {
 			for i := range ks {
 				ks[i] = key(fmt.Sprintf("k%06d", ((from+i)*7919%rows)*2+n))
 			}
-			require.NoError(t, tx.GetMany(ctx, ks, txn.ForUpdate, func(_ int, value []byte, _ hlc.Timestamp) error {
+			require.NoError(t, tx.At(txn.Snapshot{}).GetMany(ctx, ks, txn.ForUpdate, func(_ int, value []byte, _ hlc.Timestamp) error {
 				require.Nil(t, value)
 				return nil
 			}))
@@ -1301,7 +1301,7 @@ func TestLockBetweenOwnIntents(t *testing.T) {
 	}
 	snapshot := tx.ReadTimestamp()
 	c.put(string(tableKey("m")[1:]), "other")
-	require.NoError(t, tx.GetMany(ctx, [][]byte{tableKey("a"), tableKey("m")}, txn.ForUpdate, func(_ int, value []byte, ts hlc.Timestamp) error {
+	require.NoError(t, tx.At(txn.Snapshot{}).GetMany(ctx, [][]byte{tableKey("a"), tableKey("m")}, txn.ForUpdate, func(_ int, value []byte, ts hlc.Timestamp) error {
 		if string(value) == "own" {
 			require.Zero(t, ts)
 		} else {

@@ -1,57 +1,179 @@
 package txn
 
 import (
+	"bytes"
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// View reads what a transaction saw at an earlier moment. It sees neither the later writes of the transaction, nor the later
-// snapshots of READ COMMITTED. A rollback to an earlier savepoint makes it invalid, and so does Restart.
+// View is a Reader at a snapshot. Its methods are shorthands: they only build the arguments of ReadKeys and ReadSpans, and know nothing
+// about transactions.
 type View struct {
-	t *Txn
-	// at keeps the writes that the view sees, even if the transaction replaces them.
-	at     Savepoint
-	readTS hlc.Timestamp
+	From Reader
+	At   Snapshot
 }
 
-// View returns a view of the present state. At READ COMMITTED, its reads are never uncertain. So the caller must call Settle
-// first, unless the statement has already read the same keys.
-func (t *Txn) View() *View { return &View{t, t.Savepoint(), t.meta.ReadTS} }
+// At returns the view of t at a snapshot.
+func (t *Txn) At(s Snapshot) View { return View{t, s} }
 
-// Close releases the writes that only the view needs. The end of the transaction does this, too.
-func (v *View) Close() { v.t.Release(v.at) }
-
-// Scan is like Txn.Scan. opt must not ask for locks.
-func (v *View) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst *kv.Rows) (resume []byte, err error) {
-	t := v.t
-	if t.meta.Isolation == kv.ReadCommitted {
-		readTS, limit, aside, used := t.meta.ReadTS, t.meta.UncertaintyLimit, t.aside, t.snapshot.used
-		t.meta.ReadTS, t.meta.UncertaintyLimit, t.aside, t.snapshot.used = v.readTS, v.readTS, true, true
-		defer func() { t.meta.ReadTS, t.meta.UncertaintyLimit, t.aside, t.snapshot.used = readTS, limit, aside, used }()
-	}
-	if t.meta.Seq != v.at.seq {
-		past := t.buf.asOf(v.at.seq, keys.Span{Start: start, End: end})
-		defer t.hideWritesAfter(v.at.seq, &past)()
-	}
-	return t.Scan(ctx, start, end, opt, dst)
+// Get is View.Get at the transaction's own snapshot.
+func (t *Txn) Get(ctx context.Context, key []byte, lock Locking) (value []byte, ok bool, err error) {
+	return View{From: t}.Get(ctx, key, lock)
 }
 
-// asOf returns the writes in a span that a rollback to the savepoint seq would leave in the buffer. They share the memory of b.
-func (b *writeBuffer) asOf(seq uint32, s keys.Span) (past writeBuffer) {
-	b.ascend(s.Start, s.End, func(w bufferedWrite) bool {
-		if w.seq <= seq {
-			past.adopt(w, nil)
+// Scan is View.Scan at the transaction's own snapshot.
+func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst *kv.Rows) (resume []byte, err error) {
+	return View{From: t}.Scan(ctx, start, end, opt, dst)
+}
+
+// lists reuses the arguments of a Reader, which cannot be on the stack.
+type lists[T any] struct{ pool sync.Pool }
+
+var (
+	readLists lists[Read]
+	pageLists lists[Page]
+)
+
+// get returns a list of n zero elements.
+func (l *lists[T]) get(n int) *[]T {
+	list, ok := l.pool.Get().(*[]T)
+	if !ok {
+		list = new([]T)
+	}
+	*list = slices.Grow((*list)[:0], n)[:n]
+	return list
+}
+
+func (l *lists[T]) put(list *[]T) {
+	clear(*list)
+	l.pool.Put(list)
+}
+
+// Get reads one key. The value is valid until the next call of the transaction.
+func (v View) Get(ctx context.Context, key []byte, lock Locking) (value []byte, ok bool, err error) {
+	list := readLists.get(1)
+	defer readLists.put(list)
+	k := &(*list)[0]
+	k.Key, k.Lock = key, lock
+	if err := v.From.ReadKeys(ctx, v.At, *list, KeyOptions{Borrow: true}); err != nil {
+		return nil, false, err
+	}
+	return k.Value, k.Found, nil
+}
+
+// GetMany reads keys, and then calls f with Read.Value and Read.TS of each, until f returns an error. f may use the transaction.
+//
+// GetMany holds at most two pages of values, because it fetches withheld values only when f needs them. It then repeats their locks. So it
+// treats a row that has changed since the first round like any other change. LockKeyShare and lost locks permit such changes.
+func (v View) GetMany(ctx context.Context, ks [][]byte, lock Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
+	list := readLists.get(len(ks))
+	defer readLists.put(list)
+	reads := *list
+	for i, key := range ks {
+		reads[i].Key, reads[i].Lock = key, lock
+	}
+	read := func(reads []Read) error { return v.From.ReadKeys(ctx, v.At, reads, KeyOptions{}) }
+	err := read(reads)
+	for i := 0; i < len(reads) && err == nil; i++ {
+		k := &reads[i]
+		if k.Withheld != 0 {
+			if err := repeatSome(reads[i:], withheldPage(reads[i:]), read); err != nil {
+				return err
+			}
 		}
-		return true
+		err = f(i, k.Value, k.TS)
+		k.Value = nil // free the memory
+	}
+	return err
+}
+
+// withheldPage returns the positions of the first withheld values that fill a page.
+func withheldPage(reads []Read) (positions []int) {
+	for i, size := 0, int64(0); i < len(reads) && size < DefaultPageBytes; i++ {
+		if n := reads[i].Withheld; n != 0 {
+			positions, size = append(positions, i), size+n
+		}
+	}
+	return positions
+}
+
+// readPage reads a single page.
+func (v View) readPage(ctx context.Context, p *Page) error {
+	list := pageLists.get(1)
+	defer pageLists.put(list)
+	(*list)[0] = *p
+	_, err := v.From.ReadSpans(ctx, v.At, *list, SpanOptions{})
+	p.Resume = (*list)[0].Resume
+	return err
+}
+
+// Scan appends one page of [start, end) to dst, and returns Page.Resume. opt must not have AnyOrder.
+func (v View) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst *kv.Rows) (resume []byte, err error) {
+	p := Page{Span: keys.Span{Start: start, End: end}, ScanOptions: opt, Rows: dst}
+	err = v.readPage(ctx, &p)
+	return p.Resume, err
+}
+
+// ScanKeys appends one page with Page.Keys to dst. ks must not be empty. done is the number of keys that it has read, at least one.
+func (v View) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) (done int, err error) {
+	p := Page{Span: keys.Span{Start: ks[0], End: keys.Next(ks[len(ks)-1])}, Keys: ks, Rows: dst}
+	p.Filter, p.MaxBytes = filter, maxBytes
+	if err := v.readPage(ctx, &p); err != nil {
+		return 0, err
+	}
+	return len(p.coveredKeys()), nil
+}
+
+// ScanMany appends the rows of one span after the other to dst, until it has about opt.MaxBytes. It adds the number of rows of spans[i]
+// to counts[i]. done is the number of spans that are Done, and resume is where to continue in the next one, if it was begun.
+func (v View) ScanMany(ctx context.Context, spans []keys.Span, opt ScanOptions, dst *kv.Rows, counts []int) (done int, resume []byte, err error) {
+	all := SpanOptions{MaxBytes: opt.MaxBytes, InOrder: true}
+	opt.MaxBytes = 0
+	err = v.readEach(ctx, spans, opt, all, dst, func(p *Page) {
+		if counts[done] += p.Count; p.Done() {
+			done++
+		} else {
+			resume = bytes.Clone(p.Resume)
+		}
 	})
-	for _, u := range slices.Backward(b.undo[b.undoAfter(seq):]) {
-		if u.exists && u.write.seq <= seq && s.Contains(u.write.key) {
-			past.adopt(u.write, nil)
+	return done, resume, err
+}
+
+// scanAnySpans is the maximum number of spans in one round of ScanAny.
+const scanAnySpans = 16
+
+// ScanAny appends pages with AnyOrder of the first few spans to dst. It returns the spans that remain to be read, and may reuse the
+// memory of spans for them.
+func (v View) ScanAny(ctx context.Context, spans []keys.Span, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) (rest []keys.Span, err error) {
+	n, opt := min(len(spans), scanAnySpans), ScanOptions{AnyOrder: true, Filter: filter, MaxBytes: maxBytes}
+	err = v.readEach(ctx, spans[:n], opt, SpanOptions{}, dst, func(p *Page) {
+		if rest = append(rest, p.Rest...); p.Resume != nil {
+			rest = append(rest, keys.Span{Start: p.Resume, End: p.End})
 		}
+	})
+	if rest = cloneSpans(rest); err != nil || len(rest) > n {
+		return append(rest, spans[n:]...), err
 	}
-	return past
+	copy(spans[n-len(rest):], rest) // the other spans stay in place, because there can be a hundred thousand of them
+	return spans[n-len(rest):], nil
+}
+
+// readEach reads a page of each span, and calls f for those that have results.
+func (v View) readEach(ctx context.Context, spans []keys.Span, each ScanOptions, all SpanOptions, dst *kv.Rows, f func(*Page)) error {
+	list := pageLists.get(len(spans))
+	defer pageLists.put(list)
+	for i, s := range spans {
+		p := &(*list)[i]
+		p.Span, p.ScanOptions, p.Rows = s, each, dst
+	}
+	n, err := v.From.ReadSpans(ctx, v.At, *list, all)
+	for i := range n {
+		f(&(*list)[i])
+	}
+	return err
 }

@@ -27,7 +27,6 @@ const (
 var exempt = map[string]string{
 	"sql/syntax/parser.parser": "one method for each rule of the grammar",
 	"sql/plan/bind.binder":     "one method for each kind of syntax node, which all share the scopes of the statement",
-	"sql/exec.Txn":             "the executor's whole view of a transaction; optional parts would again be found by type assertions",
 }
 
 // TestTypesStaySmall checks the limits. It also refuses "type x Struct", because x looks like a boundary but has all fields of Struct.

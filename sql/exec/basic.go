@@ -456,7 +456,7 @@ func rowsAsScanned(op operator) *scanOp {
 		}
 		return rowsAsScanned(op.in)
 	case *scanOp:
-		if len(op.actual.Filter) == 0 && op.actual.Lock == nil && !op.aside && !op.searches() {
+		if len(op.actual.Filter) == 0 && op.actual.Lock == nil && !op.unrecorded && !op.searches() {
 			return op
 		}
 	}

@@ -5,10 +5,7 @@ import (
 	"reflect"
 	"sync/atomic"
 
-	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -19,58 +16,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
-
-// Txn lists the methods of a transaction that the executor needs. *txn.Txn implements and documents them.
-type Txn interface {
-	txn.Reader
-	Get(ctx context.Context, key []byte, lock txn.Locking) (value []byte, ok bool, err error)
-	GetMany(ctx context.Context, keys [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error
-	// TryGetMany locks keys in advance, without waiting. UnlockReads releases those that were not needed (prefetch.go).
-	TryGetMany(ctx context.Context, reads []txn.Read) (ok bool, err error)
-	UnlockReads(ctx context.Context, reads []txn.Read) error
-	ScanEach(ctx context.Context, pages []txn.FirstPage) error
-	ScanAny(ctx context.Context, spans []keys.Span, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) ([]keys.Span, error)
-	LockKey(ctx context.Context, key []byte, lock txn.Locking) error
-	// UnlockSince releases the locks since Meta().Seq was seq.
-	UnlockSince(ctx context.Context, seq uint32) error
-	// CheckMoved fails if a row in one of the spans has moved to another key after the timestamp since (moved.go).
-	CheckMoved(ctx context.Context, spans []keys.Span, since hlc.Timestamp) error
-	// Newest calls f. Reads within f return the newest committed versions instead of those of the snapshot.
-	Newest(f func() error) error
-	// ReadAside starts or ends a phase in which reads are not recorded as reads of the transaction.
-	ReadAside(on bool)
-
-	Put(ctx context.Context, key, value []byte) error
-	Amend(ctx context.Context, key, value []byte) error
-	Delete(ctx context.Context, key []byte) error
-	// Add and Remove write a key that is known to be absent or present.
-	Add(ctx context.Context, key, value []byte) error
-	Remove(ctx context.Context, key []byte) error
-	// Writes counts the writes. WroteSince reports whether the transaction has written a key after the write with the number seq.
-	Writes() int
-	WroteSince(key []byte, seq uint32) bool
-	Baseline() txn.Baseline
-
-	// These methods check unique keys late (newkeys.go).
-	Claim(ctx context.Context, key, value []byte, by txn.Claimant) error
-	VerifyClaims(ctx context.Context) error
-	Insert(ctx context.Context, key, value []byte) error
-	VerifyInserts(ctx context.Context) error
-
-	// These methods let other goroutines read the snapshot (crew.go).
-	Local(start, end []byte) bool
-	Fork(start, end []byte) txn.Reader
-	Join(fork txn.Reader) bool
-	Discard(fork txn.Reader)
-
-	// SharedSnapshot returns the timestamp at which other transactions may reuse the reads of a span (entrycache.go).
-	SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool)
-	Isolation() kv.Isolation
-	ReadTimestamp() hlc.Timestamp
-	Meta() *kv.TxnMeta
-	Handle() txn.Handle
-	XID() uint32
-}
 
 // Context holds what an execution depends on besides the plan. Env.NewContext is its only constructor, so every way to run a plan
 // has the same checks and limits.
@@ -87,7 +32,7 @@ type Context struct {
 	// Last says that the caller commits the transaction next. The commit may then check the new keys of the statement.
 	Last bool
 	// AtBind hides the writes that the transaction has made since a query was bound. The plan must not write.
-	AtBind txn.Baseline
+	AtBind txn.Mark
 	// Analyze enables statistics for each plan node (EXPLAIN ANALYZE).
 	Analyze bool
 	// Observer is told about the execution of its plan.
@@ -121,8 +66,10 @@ type Env struct {
 	Postings *postings.Cache
 
 	checked bool
-	// baseline is run.baseline of the innermost execution.
-	baseline txn.Baseline
+	// mark is run.mark of the innermost execution.
+	mark txn.Mark
+	// nested is the snapshot of new executions in the same transaction, unless this has taken a later one (nestAtNewest).
+	nested txn.View
 	// firing is set while a statement fires its AFTER triggers.
 	firing bool
 }
@@ -194,7 +141,7 @@ type FastPaths struct {
 	CachePostings bool
 	// LateChecks lets an INSERT or a large COPY check its unique keys after it has written them.
 	LateChecks bool
-	// BlindWrites lets a commit write index entries without reading their keys (txn.Txn.Add).
+	// BlindWrites lets a commit write index entries without reading their keys (txn.Write.Blind).
 	BlindWrites bool
 	// Reuse lets an execution take the operators of an earlier one (reuse.go).
 	Reuse bool
@@ -213,7 +160,10 @@ func (e *Env) NewContext(st Statement) Context {
 	if !e.checked {
 		e.check()
 	}
-	invariant.Check(st.Txn != nil && st.Eval != nil && st.Mem != nil, "an execution lacks its transaction, evaluation context or memory account")
+	invariant.Check(st.Txn.From != nil && st.Eval != nil && st.Mem != nil, "an execution lacks its transaction, evaluation context or memory account")
+	if t := &st.Txn; e.nested.From == t.From && e.nested.At.Timestamp(t.Meta()) > t.ReadTimestamp() {
+		t.View = e.nested
+	}
 	return Context{env: e, Statement: st}
 }
 

@@ -40,8 +40,8 @@ type crew struct {
 
 // task is work that any goroutine may do. That goroutine owns everything that work uses, until done is closed.
 type task struct {
-	work func(ctx context.Context, t txn.Reader) error
-	fork txn.Reader
+	work func(ctx context.Context, t txn.View) error
+	fork txn.Fork
 	// bytes is the memory that is accounted for the results.
 	bytes  int64
 	ctx    context.Context
@@ -86,7 +86,7 @@ func (r *run) yieldWith(ec *expr.EvalContext) {
 
 // startTask queues work that reads keys in [start, end), with results of about the given size. It returns nil if that is not
 // possible now.
-func (r *run) startTask(start, end []byte, bytes int64, work func(ctx context.Context, t txn.Reader) error) *task {
+func (r *run) startTask(start, end []byte, bytes int64, work func(ctx context.Context, t txn.View) error) *task {
 	if r.crew == nil {
 		r.crew = &crew{}
 	}
@@ -94,7 +94,8 @@ func (r *run) startTask(start, end []byte, bytes int64, work func(ctx context.Co
 	if r.c.Mem.room() < tasksRoom*(c.bytes+bytes) || r.c.Mem.Grow(bytes) != nil {
 		return nil
 	}
-	j := &task{work: work, bytes: bytes, fork: r.txn().Fork(start, end), done: make(chan struct{})}
+	t := r.txn()
+	j := &task{work: work, bytes: bytes, fork: t.Fork(t.At, start, end), done: make(chan struct{})}
 	if j.fork == nil {
 		r.c.Mem.Shrink(bytes)
 		return nil
@@ -164,7 +165,7 @@ func (c *crew) removeLocked(i int) *task {
 // run does the work of the task. It records an error for finishTask.
 func (j *task) run() {
 	defer close(j.done)
-	j.err = helping(func() error { return j.work(j.ctx, j.fork) })
+	j.err = helping(func() error { return j.work(j.ctx, txn.View{From: j.fork}) })
 }
 
 // helping calls work, and returns an abort or a panic as an error. Each goroutine that helps a statement does its work within it.
@@ -206,7 +207,8 @@ func (r *run) finishTask(j *task) bool {
 	}
 	fork := j.fork
 	r.releaseTask(j)
-	return r.txn().Join(fork)
+	r.awaitPage()
+	return fork.Join()
 }
 
 // dropTask stops a task whose results are not needed. It does nothing if the task is nil, or has been finished or dropped.
@@ -218,7 +220,7 @@ func (r *run) dropTask(j *task) {
 	if r.crew.claim(j, false) == nil {
 		<-j.done
 	}
-	r.c.Txn.Discard(j.fork)
+	j.fork.Discard()
 	r.releaseTask(j)
 }
 

@@ -45,9 +45,11 @@ type run struct {
 	affected int64
 	// writes collects the effects of the statement's DML nodes.
 	writes writeSet
-	// baseline hides the writes of the statement from its reads, or is nil. The query of a stable function has its caller's.
+	// mark hides the writes of the statement from its reads, or is nil. The query of a stable function has its caller's.
 	// Other queries have Context.AtBind.
-	baseline txn.Baseline
+	mark txn.Mark
+	// unrecorded is set while a scan below SKIP LOCKED reads a page (readsUnrecorded).
+	unrecorded bool
 	// cache has the reads of rehearsals. It is nil before the first one.
 	cache *readCache
 	// schemes caches the partitioning schemes of the partitioned tables that the statement writes.
@@ -67,19 +69,19 @@ type run struct {
 
 // Cursor is an execution in progress.
 type Cursor struct {
-	rows *storeReader // rows that have been read in advance by readAll or Settle
+	rows *storeReader // rows that have been read in advance by readAll or Materialize
 	// params and subqueries belong to this execution. They are put into the session's EvalContext during each call of Next,
 	// because other executions use that context in between.
 	params     []types.Datum
 	subqueries expr.SubqueryRunner
-	// settled is set if rows holds all remaining rows. held is set if the remaining rows have been read but are still to be
+	// materialized is set if rows holds all remaining rows. held is set if the remaining rows have been read but are still to be
 	// locked.
-	settled, held bool
-	run           run
-	root          operator
-	opened        bool
-	done          bool
-	err           error
+	materialized, held bool
+	run                run
+	root               operator
+	opened             bool
+	done               bool
+	err                error
 	// returned is the step of the plan whose rows are the result of the statement. first is the batch that has already been read
 	// from it.
 	returned *Cursor
@@ -202,14 +204,14 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 	ec.Params, ec.Subqueries = c.params, c.subqueries
 	active := c.run.c.Active
 	*active = append(*active, c.run.plan)
-	outer := c.run.c.baseline
-	c.run.baseline = c.run.c.AtBind
+	outer := c.run.c.mark
+	c.run.mark = c.run.c.AtBind
 	if c.run.c.Stable {
-		c.run.baseline = outer
+		c.run.mark = outer
 	}
-	c.run.c.baseline = c.run.baseline
+	c.run.c.mark = c.run.mark
 	defer func() {
-		c.run.c.baseline, c.run.baseline = outer, nil
+		c.run.c.mark, c.run.mark = outer, nil
 		*active = (*active)[:len(*active)-1]
 		c.run.batches++
 		c.run.awaitPage()
@@ -310,7 +312,7 @@ func (c *Cursor) begin() error {
 func (c *Cursor) write() error {
 	r := &c.run
 	if r.writes.hide {
-		defer r.setBaseline()()
+		defer r.hideWrites()()
 	}
 	if err := r.modifyingCTEs(true); err != nil {
 		return err
@@ -384,7 +386,7 @@ func (r *run) close() {
 	r.ec.ForgetArrays()
 	r.closeSubqueries()
 	if r.cache != nil {
-		r.cache.release()
+		r.cache.release(r.c.Mem)
 	}
 	for _, s := range r.ctes {
 		s.close()

@@ -74,10 +74,10 @@ func (l *entryList) findCached() {
 }
 
 // firstPage describes the first read of the list. For a cached list, this is a read of its changes.
-func (l *entryList) firstPage() txn.FirstPage {
-	p := txn.FirstPage{Span: l.Span, MaxBytes: l.bytes, Rows: l.firstBuffer()}
+func (l *entryList) firstPage() txn.Page {
+	p := txn.Page{Span: l.Span, ScanOptions: txn.ScanOptions{MaxBytes: l.bytes}, Rows: l.firstBuffer()}
 	if c := l.copy; c != nil {
-		p.ChangesSince = c.At.Prev() // see postings.List.At
+		p.Changes, p.Since = true, c.At.Prev() // see postings.List.At
 		if !c.Complete {
 			p.End = slices.Concat(l.Start, c.End)
 		}
@@ -86,7 +86,7 @@ func (l *entryList) firstPage() txn.FirstPage {
 }
 
 // begin takes the result of the first read, and moves to the first entry. ts is the result of sharedSnapshot after this read.
-func (l *entryList) begin(first *txn.FirstPage, ts hlc.Timestamp) error {
+func (l *entryList) begin(first *txn.Page, ts hlc.Timestamp) error {
 	if l.copy != nil {
 		if err := l.catchUp(first, ts); err != nil {
 			return err
@@ -104,8 +104,8 @@ func (l *entryList) begin(first *txn.FirstPage, ts hlc.Timestamp) error {
 
 // catchUp applies changes to a cached list, and lets the cursor read it. first has the first changes, which were read at ts. If the
 // list has grown too large for the statement's memory, the cursor reads the store instead.
-func (l *entryList) catchUp(first *txn.FirstPage, ts hlc.Timestamp) (err error) {
-	c, page, resume, since := l.copy, *first.Rows, first.Resume, first.ChangesSince
+func (l *entryList) catchUp(first *txn.Page, ts hlc.Timestamp) (err error) {
+	c, page, resume, since := l.copy, *first.Rows, first.Resume, first.Since
 	if resume != nil {
 		opt := txn.ScanOptions{Since: since, Changes: true, MaxBytes: changesBytesMax}
 		if resume, err = l.r.txn().Scan(l.r.ctx, resume, first.End, opt, &page); err != nil {

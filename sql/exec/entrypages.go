@@ -66,12 +66,12 @@ type entryPage struct {
 }
 
 // reader returns the function that reads the next page.
-func (p *entryPages) reader(into *entryPage) func(context.Context, txn.Reader) error {
+func (p *entryPages) reader(into *entryPage) func(context.Context, txn.View) error {
 	start, end, opt := p.next, p.End, txn.ScanOptions{MaxBytes: p.bytes}
 	if p.packer != nil {
 		opt.Filter, opt.MaxBytes = p.packer.Clone(), max(p.bytes/4, 1) // about as many entries as without it
 	}
-	return func(ctx context.Context, t txn.Reader) error {
+	return func(ctx context.Context, t txn.View) error {
 		into.rows.Reset()
 		resume, err := t.Scan(ctx, start, end, opt, into.rows)
 		into.resume = bytes.Clone(resume)
@@ -90,7 +90,7 @@ func (p *entryPages) read(r *run) error {
 	recycle(p.buffer)
 	p.buffer = page.rows
 	if page.task == nil || !r.finishTask(page.task) {
-		if err := p.reader(page)(r.ctx, r.txn()); err != nil {
+		if err := p.reader(page)(r.ctx, r.txn().View); err != nil {
 			return err
 		}
 	}

@@ -163,7 +163,7 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) (types.
 	}
 	for _, span := range spans {
 		var other types.Row
-		err := w.r.eachInSpan(span, txn.ForUpdate, func(key, value []byte) (more bool, err error) {
+		err := w.r.eachInSpan(w.r.withWrites().View, span, txn.ForUpdate, func(key, value []byte) (more bool, err error) {
 			other, err = test(key, value)
 			return other == nil, err
 		})
@@ -175,7 +175,7 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) (types.
 }
 
 // eachInSpan calls fn for each entry in a span until fn returns false.
-func (r *run) eachInSpan(span rowenc.ExclusionSpan, lock txn.Locking, fn func(key, value []byte) (bool, error)) error {
+func (r *run) eachInSpan(t txn.View, span rowenc.ExclusionSpan, lock txn.Locking, fn func(key, value []byte) (bool, error)) error {
 	opt := txn.ScanOptions{Lock: lock, Reverse: span.Last}
 	one := span.First || span.Last
 	if one {
@@ -185,7 +185,7 @@ func (r *run) eachInSpan(span rowenc.ExclusionSpan, lock txn.Locking, fn func(ke
 	start, end := span.Start, span.End
 	for {
 		page.Reset()
-		resume, err := r.withWrites().Scan(r.ctx, start, end, opt, &page)
+		resume, err := t.Scan(r.ctx, start, end, opt, &page)
 		if err != nil {
 			return err
 		}

@@ -737,11 +737,9 @@ func (q *fkQueue) tryEachReference(parent, child *catalog.Table, fk *catalog.For
 	for start, end := prefix, []byte(keys.PrefixEnd(prefix)); start != nil; start, ahead = bytes.Clone(page.resume), false {
 		if !ahead {
 			entries.Reset()
-			err = q.r.txn().Newest(func() (err error) {
-				page.resume, err = q.r.txn().Scan(q.r.ctx, start, end, scan, &entries)
-				page.readAt = q.r.txn().ReadTimestamp()
-				return err
-			})
+			t := q.r.txn().atNewest()
+			page.resume, err = t.Scan(q.r.ctx, start, end, scan, &entries)
+			page.readAt = t.ReadTimestamp()
 			if err == nil {
 				page.rowKeys, err = rowKeysOf(child, x, &entries, refers)
 			}

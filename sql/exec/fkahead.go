@@ -115,20 +115,18 @@ func (q *fkQueue) searchAhead(child *catalog.Table, fk *catalog.ForeignKey, x *c
 		}
 	}
 	slices.SortFunc(pages, func(a, b *referencePage) int { return bytes.Compare(a.span.Start, b.span.Start) })
-	scans, rows := make([]txn.FirstPage, len(pages)), make([]kv.Rows, len(pages))
+	scans, rows := make([]txn.Page, len(pages)), make([]kv.Rows, len(pages))
 	for i, p := range pages {
-		scans[i] = txn.FirstPage{Span: p.span, MaxBytes: size, Wide: x == &child.Primary, Rows: &rows[i]}
+		scans[i] = txn.Page{Span: p.span, ScanOptions: txn.ScanOptions{MaxBytes: size}, Rows: &rows[i]}
 	}
-	t := q.r.txn()
-	return t.Newest(func() error {
-		err := t.ScanEach(q.r.ctx, scans)
-		for i := 0; i < len(pages) && err == nil; i++ {
-			p := pages[i]
-			p.resume, p.readAt = scans[i].Resume, t.ReadTimestamp()
-			p.rowKeys, err = rowKeysOf(child, x, &rows[i], nil)
-		}
-		return err
-	})
+	t := q.r.txn().atNewest()
+	err := readFirstPages(q.r.ctx, t.View, scans, x == &child.Primary)
+	for i := 0; i < len(pages) && err == nil; i++ {
+		p := pages[i]
+		p.resume, p.readAt = scans[i].Resume, t.ReadTimestamp()
+		p.rowKeys, err = rowKeysOf(child, x, &rows[i], nil)
+	}
+	return err
 }
 
 // rowKeysOf returns the keys of the rows to which entries of the index x belong. keep may be nil, or selects rows of the primary index.

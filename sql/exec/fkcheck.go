@@ -73,16 +73,13 @@ func (q *fkQueue) verify(checks []fkCheck) error {
 	return cmp.Or(inHalves(probes, q.tryProbes), later)
 }
 
-// errContended means that a batch of several probes must be divided.
-var errContended = errors.New("exec: a referenced row is contended")
-
 // tryProbes completes the checks of all probes, or of none.
 func (q *fkQueue) tryProbes(probes []fkProbe) (done int, err error) {
 	seq, search := q.r.txn().Meta().Seq, q.search
 	if slices.ContainsFunc(probes, func(p fkProbe) bool { return p.check.fk.Period }) {
 		search = q.searchPeriod
 	}
-	if err := search(probes); err == errContended {
+	if err := search(probes); err == txn.ErrContended {
 		return 0, q.r.txn().UnlockSince(q.r.ctx, seq)
 	} else if err != nil {
 		return 0, err
@@ -224,10 +221,10 @@ func (q *fkQueue) search(probes []fkProbe) error {
 			p.next = p.key
 		}
 	}
-	err := q.readNext(probes, txn.Locking{}, (*fkQueue).readInSnapshot)
+	err := q.readNext(t.View, probes, txn.Locking{}, (*fkQueue).readInSnapshot)
 	for _, entryLock := range [...]txn.Locking{{}, keyShare} {
 		if err == nil && slices.ContainsFunc(probes, func(p fkProbe) bool { return p.searching }) {
-			err = t.Newest(func() error { return q.searchNewest(probes, entryLock) })
+			err = q.searchNewest(t.atNewest().View, probes, entryLock)
 		}
 	}
 	return err
@@ -239,13 +236,13 @@ var keyShare = txn.Locking{Strength: kv.LockKeyShare, NoWrite: true, Present: tr
 func (p *fkProbe) byPrimaryKey() bool { return p.x == &p.part.Primary }
 
 // searchNewest is one attempt of search.
-func (q *fkQueue) searchNewest(probes []fkProbe, entryLock txn.Locking) error {
+func (q *fkQueue) searchNewest(t txn.View, probes []fkProbe, entryLock txn.Locking) error {
 	for i := range probes {
 		if p := &probes[i]; p.searching && !p.byPrimaryKey() {
 			p.next = p.key
 		}
 	}
-	if err := q.readNext(probes, entryLock, (*fkQueue).readEntry); err != nil {
+	if err := q.readNext(t, probes, entryLock, (*fkQueue).readEntry); err != nil {
 		return err
 	}
 	for i := range probes {
@@ -253,7 +250,7 @@ func (q *fkQueue) searchNewest(probes []fkProbe, entryLock txn.Locking) error {
 			p.next = p.key
 		}
 	}
-	return q.readNext(probes, keyShare, (*fkQueue).readRow)
+	return q.readNext(t, probes, keyShare, (*fkQueue).readRow)
 }
 
 // probeReader takes the result of a probe's read of key.
@@ -297,8 +294,8 @@ func (q *fkQueue) readRow(p *fkProbe, key, value []byte, ok bool) error {
 }
 
 // readNext reads the next key of each probe that has one, and calls f with the result. f may set another key. Only a single probe waits
-// for a lock; several return errContended. A row that has moved to another key of its table counts as missing.
-func (q *fkQueue) readNext(probes []fkProbe, lock txn.Locking, f probeReader) error {
+// for a lock; several return txn.ErrContended. A row that has moved to another key of its table counts as missing.
+func (q *fkQueue) readNext(t txn.View, probes []fkProbe, lock txn.Locking, f probeReader) error {
 	var first *fkProbe
 	n := 0
 	for i := len(probes) - 1; i >= 0; i-- {
@@ -309,10 +306,9 @@ func (q *fkQueue) readNext(probes []fkProbe, lock txn.Locking, f probeReader) er
 	if n == 0 {
 		return nil
 	}
-	t := q.r.txn()
 	// A batch that locks can also verify the claims of the statement.
 	if len(probes) == 1 && (!q.r.writes.claimed || lock.Strength == kv.LockNone) {
-		return q.readAlone(first, lock, f)
+		return q.readAlone(t, first, lock, f)
 	}
 	at := -1
 	deliver := func(value []byte, ok bool) error {
@@ -338,13 +334,10 @@ func (q *fkQueue) readNext(probes []fkProbe, lock txn.Locking, f probeReader) er
 			reads = append(reads, txn.Read{Key: p.next, Lock: lock, NoValue: p.byPrimaryKey()})
 		}
 	}
-	switch ok, err := t.TryGetMany(q.r.ctx, reads); {
-	case err != nil:
+	if err := t.From.ReadKeys(q.r.ctx, t.At, reads, txn.KeyOptions{Try: true}); err == txn.ErrContended && len(probes) == 1 {
+		return q.readAlone(t, first, lock, f)
+	} else if err != nil {
 		return err
-	case !ok && len(probes) == 1:
-		return q.readAlone(first, lock, f)
-	case !ok:
-		return errContended
 	}
 	for i := range reads {
 		if err := deliver(reads[i].Value, reads[i].Found); err != nil {
@@ -355,9 +348,9 @@ func (q *fkQueue) readNext(probes []fkProbe, lock txn.Locking, f probeReader) er
 }
 
 // readAlone is readNext for a probe that may wait.
-func (q *fkQueue) readAlone(p *fkProbe, lock txn.Locking, f probeReader) error {
+func (q *fkQueue) readAlone(t txn.View, p *fkProbe, lock txn.Locking, f probeReader) error {
 	key := p.next
-	value, ok, err := q.r.txn().Get(q.r.ctx, key, lock)
+	value, ok, err := t.Get(q.r.ctx, key, lock)
 	if err != nil && !rowHasMoved(err) {
 		return err
 	}

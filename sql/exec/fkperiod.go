@@ -16,17 +16,17 @@ import (
 // one of them waits for the check's transaction, and then finds its row. That transaction in turn computes the part of the old period
 // that no row covers any more, locks the rows that cover the rest, and looks for references to the lost part.
 
-// searchPeriod is search for a probe with a period. It returns errContended for several probes, because it may wait.
+// searchPeriod is search for a probe with a period. It returns txn.ErrContended for several probes, because it may wait.
 func (q *fkQueue) searchPeriod(probes []fkProbe) error {
 	if len(probes) > 1 {
-		return errContended
+		return txn.ErrContended
 	}
 	p := &probes[0]
 	if p.key == nil || len(p.ranges()) == 0 {
 		return nil
 	}
 	if p.inSnapshot {
-		gaps, _, err := q.gaps(p, txn.Locking{})
+		gaps, _, err := q.gaps(q.r.withWrites().View, p, txn.Locking{})
 		if err != nil {
 			return err
 		}
@@ -59,17 +59,14 @@ func (q *fkQueue) lostPeriod(a fkAction, fk *catalog.ForeignKey, values []types.
 func (q *fkQueue) lockPeriod(p *fkProbe) (gaps []types.Range, err error) {
 	// A transaction that has changed one of the rows may have covered its period with other rows.
 	for changed := true; changed && err == nil; changed = changed && len(gaps) > 0 {
-		err = q.r.txn().Newest(func() (err error) {
-			gaps, changed, err = q.gaps(p, keyShare)
-			return err
-		})
+		gaps, changed, err = q.gaps(q.r.withWrites().atNewest().View, p, keyShare)
 	}
 	return gaps, err
 }
 
 // gaps returns the parts of a probe's period that no row covers. It takes a lock on the overlapping rows, and reports whether one of
 // them has changed before it was locked.
-func (q *fkQueue) gaps(p *fkProbe, lock txn.Locking) (gaps []types.Range, changed bool, _ error) {
+func (q *fkQueue) gaps(t txn.View, p *fkProbe, lock txn.Locking) (gaps []types.Range, changed bool, _ error) {
 	codec := codecOf(p.part)
 	spans, err := codec.ExclusionSpans(p.x, p.period)
 	if err != nil {
@@ -81,17 +78,17 @@ func (q *fkQueue) gaps(p *fkProbe, lock txn.Locking) (gaps []types.Range, change
 		if err != nil {
 			return err
 		}
-		ranges, err := q.overlapping(p, rowKey, txn.Locking{})
+		ranges, err := q.overlapping(t, p, rowKey, txn.Locking{})
 		if ranges != nil && lock.Strength != kv.LockNone {
 			was := types.NewMultirangeOf(ranges)
-			ranges, err = q.overlapping(p, rowKey, lock)
+			ranges, err = q.overlapping(t, p, rowKey, lock)
 			changed = changed || !types.Equal(was, types.NewMultirangeOf(ranges))
 		}
 		covered = append(covered, ranges...)
 		return err
 	}
 	for _, span := range spans {
-		if err := q.r.eachInSpan(span, txn.Locking{}, func(key, value []byte) (bool, error) { return true, cover(key, value) }); err != nil {
+		if err := q.r.eachInSpan(t, span, txn.Locking{}, func(key, value []byte) (bool, error) { return true, cover(key, value) }); err != nil {
 			return nil, false, err
 		}
 	}
@@ -99,8 +96,8 @@ func (q *fkQueue) gaps(p *fkProbe, lock txn.Locking) (gaps []types.Range, change
 }
 
 // overlapping returns the period of a row if the row has the values of a probe and overlaps its period. Otherwise it returns nil.
-func (q *fkQueue) overlapping(p *fkProbe, rowKey []byte, lock txn.Locking) ([]types.Range, error) {
-	value, ok, err := q.r.withWrites().Get(q.r.ctx, rowKey, lock)
+func (q *fkQueue) overlapping(t txn.View, p *fkProbe, rowKey []byte, lock txn.Locking) ([]types.Range, error) {
+	value, ok, err := t.Get(q.r.ctx, rowKey, lock)
 	if rowHasMoved(err) {
 		return nil, nil
 	}

@@ -58,5 +58,5 @@ func (q *fkQueue) changeByStatement(a fkAction, child *plan.TableWrite, fk *cata
 		stmt.Set = append(stmt.Set, set)
 	}
 	// The statement must see the locked rows, which may be newer than the snapshot.
-	return q.r.txn().Newest(func() error { return q.r.c.Host.RunAction(q.r.ec, stmt) })
+	return q.r.nestAtNewest(func() error { return q.r.c.Host.RunAction(q.r.ec, stmt) })
 }

@@ -44,58 +44,65 @@ func (m *memTxn) find(key []byte) (int, bool) {
 	return i, i < len(m.keys) && bytes.Equal(m.keys[i], key)
 }
 
-func (m *memTxn) Get(_ context.Context, key []byte, _ txn.Locking) ([]byte, bool, error) {
-	m.reads++
-	i, ok := m.find(key)
-	if !ok {
-		return nil, false, nil
-	}
-	return m.values[i], true, nil
+// txn returns m as the executor's transaction.
+func (m *memTxn) txn() exec.Txn {
+	return exec.Txn{View: txn.View{From: m}, Snapshots: m, Writer: m, Locker: m}
 }
 
-func (m *memTxn) GetMany(ctx context.Context, keys [][]byte, l txn.Locking, f func(int, []byte, hlc.Timestamp) error) error {
-	for i, k := range keys {
-		v, _, err := m.Get(ctx, k, l)
-		if err == nil {
-			err = f(i, v, 1)
-		}
-		if err != nil {
-			return err
+// at returns the rows that a snapshot sees.
+func (m *memTxn) at(s txn.Snapshot) *memTxn {
+	if s.Writes != nil {
+		return s.Writes.(memMark).past
+	}
+	return m
+}
+
+func (m *memTxn) ReadKeys(_ context.Context, at txn.Snapshot, reads []txn.Read, _ txn.KeyOptions) error {
+	m.reads += len(reads)
+	m = m.at(at)
+	for i := range reads {
+		r := &reads[i]
+		pos, found := m.find(r.Key)
+		if r.Found, r.Value, r.TS, r.Locked = found, nil, 1, !found || !r.Lock.IfAbsent; found {
+			r.Value = m.values[pos]
 		}
 	}
 	return nil
 }
 
-func (m *memTxn) TryGetMany(ctx context.Context, reads []txn.Read) (_ bool, err error) {
-	for i := 0; i < len(reads) && err == nil; i++ {
-		r := &reads[i]
-		r.Value, r.Found, err = m.Get(ctx, r.Key, r.Lock)
-		r.Locked = !r.Found || !r.Lock.IfAbsent
+// ReadSpans returns plain rows, as a leaseholder may.
+func (m *memTxn) ReadSpans(ctx context.Context, at txn.Snapshot, pages []txn.Page, opt txn.SpanOptions) (n int, err error) {
+	m = m.at(at)
+	for more := true; more && n < len(pages) && err == nil; n++ {
+		p := &pages[n]
+		before, each := p.Rows.Count, p.ScanOptions
+		if each.MaxBytes = cmp.Or(p.MaxBytes, opt.MaxBytes); each.MaxRows > 0 {
+			each.MaxRows += int64(before)
+		}
+		if p.Keys != nil {
+			p.Resume = m.scanKeys(p)
+		} else {
+			p.Resume, err = m.Scan(ctx, p.Start, p.End, each, p.Rows)
+		}
+		p.Count = p.Rows.Count - before
+		more = !opt.InOrder || p.Done()
 	}
-	return true, err
+	return n, err
 }
 
-func (m *memTxn) UnlockReads(context.Context, []txn.Read) error { return nil }
-
-func (m *memTxn) ScanKeys(_ context.Context, ks [][]byte, _ kv.RowFilter, maxBytes int64, dst *kv.Rows) (done int, err error) {
+func (m *memTxn) scanKeys(p *txn.Page) (resume []byte) {
 	m.reads++
-	for start := len(dst.Buf); done < len(ks) && int64(len(dst.Buf)-start) < maxBytes; done++ {
-		if i, ok := m.find(ks[done]); ok {
-			dst.Append(ks[done], m.values[i], 1)
+	start := len(p.Rows.Buf)
+	for _, key := range p.Keys {
+		if int64(len(p.Rows.Buf)-start) >= p.MaxBytes {
+			return key
+		}
+		if i, ok := m.find(key); ok {
+			p.Rows.Append(key, m.values[i], 1)
 		}
 	}
-	return done, nil
+	return nil
 }
-
-func (m *memTxn) Amend(ctx context.Context, key, value []byte) error { return m.Put(ctx, key, value) }
-
-func (m *memTxn) XID() uint32 { return 3 }
-
-func (m *memTxn) Newest(f func() error) error { return f() }
-
-func (m *memTxn) CheckMoved(context.Context, []keys.Span, hlc.Timestamp) error { return nil }
-
-func (m *memTxn) UnlockSince(context.Context, uint32) error { return nil }
 
 func (m *memTxn) Scan(_ context.Context, start, end []byte, opt txn.ScanOptions, dst *kv.Rows) ([]byte, error) {
 	m.reads++
@@ -122,77 +129,37 @@ func (m *memTxn) Scan(_ context.Context, start, end []byte, opt txn.ScanOptions,
 	return nil, nil
 }
 
-func (m *memTxn) ScanMany(ctx context.Context, spans []keys.Span, opt txn.ManyOptions, dst *kv.Rows, counts []int) (int, []byte, error) {
-	for i, s := range spans {
-		before, each := dst.Count, txn.ScanOptions{MaxBytes: opt.MaxBytes}
-		if opt.One {
-			each.MaxRows = int64(before + 1)
-		}
-		resume, err := m.Scan(ctx, s.Start, s.End, each, dst)
-		counts[i] += dst.Count - before
-		if resume != nil && !(opt.One && dst.Count > before) || err != nil {
-			return i, resume, err
-		}
+// Write fails if the executor is wrong about the key of a blind write.
+func (m *memTxn) Write(ctx context.Context, w txn.Write) error {
+	switch _, exists := m.find(w.Key); {
+	case w.Blind && exists != w.Delete:
+		return fmt.Errorf("blind write of key %x, which exists: %t", w.Key, exists)
+	case w.Claimant != nil && exists:
+		return w.Claimant.Duplicate(ctx, w.Key, w.Value)
+	case w.Delete:
+		return m.Delete(ctx, w.Key)
 	}
-	return len(spans), nil, nil
+	return m.Put(ctx, w.Key, w.Value)
 }
 
-func (m *memTxn) ScanEach(ctx context.Context, pages []txn.FirstPage) (err error) {
-	for i := 0; i < len(pages) && err == nil; i++ {
-		p := &pages[i]
-		p.Resume, err = m.Scan(ctx, p.Start, p.End, txn.ScanOptions{MaxBytes: p.MaxBytes, MaxRows: p.MaxRows, Reverse: p.Reverse}, p.Rows)
-	}
-	return err
-}
+var memMeta = kv.TxnMeta{Isolation: kv.ReadCommitted, ReadTS: 1}
 
-// ScanAny returns plain rows, as a leaseholder may.
-func (m *memTxn) ScanAny(ctx context.Context, spans []keys.Span, _ kv.RowFilter, maxBytes int64, dst *kv.Rows) ([]keys.Span, error) {
-	resume, err := m.Scan(ctx, spans[0].Start, spans[0].End, txn.ScanOptions{MaxBytes: maxBytes}, dst)
-	if resume == nil {
-		return spans[1:], err
-	}
-	return append([]keys.Span{{Start: resume, End: spans[0].End}}, spans[1:]...), err
-}
-
-func (m *memTxn) Insert(ctx context.Context, key, value []byte) error { return m.Put(ctx, key, value) }
-
-// Add and Remove fail if the executor is wrong about the key.
-func (m *memTxn) Add(ctx context.Context, key, value []byte) error {
-	if _, exists := m.find(key); exists {
-		return fmt.Errorf("added key %x exists", key)
-	}
-	return m.Put(ctx, key, value)
-}
-
-func (m *memTxn) Remove(ctx context.Context, key []byte) error {
-	if _, exists := m.find(key); !exists {
-		return fmt.Errorf("removed key %x does not exist", key)
-	}
-	return m.Delete(ctx, key)
-}
-
-func (m *memTxn) Claim(ctx context.Context, key, value []byte, by txn.Claimant) error {
-	if _, exists := m.find(key); exists {
-		return by.Duplicate(ctx, key, value)
-	}
-	return m.Put(ctx, key, value)
+func (*memTxn) CheckMoved(context.Context, txn.Snapshot, []keys.Span, hlc.Timestamp) error {
+	return nil
 }
 
 func (*memTxn) VerifyClaims(context.Context) error                 { return nil }
 func (*memTxn) LockKey(context.Context, []byte, txn.Locking) error { return nil }
-func (*memTxn) ReadAside(bool)                                     {}
+func (*memTxn) UnlockSince(context.Context, uint32) error          { return nil }
+func (*memTxn) UnlockReads(context.Context, []txn.Read) error      { return nil }
 func (*memTxn) Writes() int                                        { return 0 }
 func (*memTxn) WroteSince([]byte, uint32) bool                     { return false }
-func (*memTxn) VerifyInserts(context.Context) error                { return nil }
+func (*memTxn) XID() uint32                                        { return 3 }
 func (*memTxn) Local(_, _ []byte) bool                             { return false }
-func (*memTxn) Fork(_, _ []byte) txn.Reader                        { return nil }
-func (*memTxn) Join(txn.Reader) bool                               { return false }
-func (*memTxn) Discard(txn.Reader)                                 {}
+func (*memTxn) Fork(_ txn.Snapshot, _, _ []byte) txn.Fork          { return nil }
 func (*memTxn) SharedSnapshot(_, _ []byte) (hlc.Timestamp, bool)   { return 0, false }
-func (*memTxn) Isolation() kv.Isolation                            { return kv.ReadCommitted }
-func (*memTxn) ReadTimestamp() hlc.Timestamp                       { return 1 }
-func (*memTxn) Meta() *kv.TxnMeta                                  { return &kv.TxnMeta{} }
-func (*memTxn) Handle() txn.Handle                                 { return txn.Handle{} }
+func (*memTxn) Meta() *kv.TxnMeta                                  { return &memMeta }
+func (*memTxn) Newest() txn.Snapshot                               { return txn.Snapshot{} }
 
 // forkingTxn lets tasks read a memTxn. If flaky is set, some forks are refused, and the results of others are void.
 type forkingTxn struct {
@@ -203,21 +170,26 @@ type forkingTxn struct {
 
 func (f *forkingTxn) Local(_, _ []byte) bool { return true }
 
-func (f *forkingTxn) Fork(_, _ []byte) txn.Reader {
+func (f *forkingTxn) Fork(at txn.Snapshot, _, _ []byte) txn.Fork {
 	if f.forks++; f.flaky && f.forks%11 == 0 {
 		f.ended++
 		return nil
 	}
-	return &memTxn{keys: f.keys, values: f.values}
+	return memFork{&memTxn{keys: f.at(at).keys, values: f.at(at).values}, f}
 }
 
-func (f *forkingTxn) Join(txn.Reader) bool {
-	f.joins++
-	f.ended++
-	return !f.flaky || f.joins%7 != 0
+type memFork struct {
+	txn.Reader
+	of *forkingTxn
 }
 
-func (f *forkingTxn) Discard(txn.Reader) { f.ended++ }
+func (f memFork) Join() bool {
+	f.of.joins++
+	f.of.ended++
+	return !f.of.flaky || f.of.joins%7 != 0
+}
+
+func (f memFork) Discard() { f.of.ended++ }
 
 func (m *memTxn) Put(_ context.Context, key, value []byte) error {
 	i, ok := m.find(key)
@@ -238,19 +210,13 @@ func (m *memTxn) Delete(_ context.Context, key []byte) error {
 	return nil
 }
 
-func (m *memTxn) Baseline() txn.Baseline { return memBaseline{m, m.clone()} }
+func (m *memTxn) Mark() txn.Mark { return memMark{m.clone()} }
 
-type memBaseline struct{ present, past *memTxn }
+type memMark struct{ past *memTxn }
 
-func (b memBaseline) Enter() (leave func()) {
-	keys, values := b.present.keys, b.present.values
-	b.present.keys, b.present.values = b.past.keys, b.past.values
-	return func() { b.present.keys, b.present.values = keys, values }
-}
-
-func (memBaseline) Changed([]byte) bool { return false }
-func (memBaseline) Spilled() bool       { return false }
-func (memBaseline) Close()              {}
+func (memMark) Changed([]byte) bool { return false }
+func (memMark) Spilled() bool       { return false }
+func (memMark) Close()              {}
 
 func (m *memTxn) clone() *memTxn {
 	return &memTxn{keys: slices.Clone(m.keys), values: slices.Clone(m.values)}
@@ -581,14 +547,14 @@ func (db *testDB) run(sql string, params []types.Datum) (_ string, err error) {
 }
 
 func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
-	var t exec.Txn = db.kv
+	t := db.kv.txn()
 	page := int64(0)
 	if db.scattered != nil {
 		db.scattered.memTxn = db.kv
-		t, page = db.scattered, 100
+		t.From, t.Snapshots, page = db.scattered, db.scattered, 100
 	} else if db.workers > 0 {
 		db.forking.memTxn = db.kv
-		t, page = &db.forking, 100
+		t.Snapshots, page = &db.forking, 100
 	}
 	env := &exec.Env{
 		Host: testHost{db: db}, Triggers: testHost{}, Active: new([]*plan.Physical), Deferred: &db.deferred, Changes: new(stats.Changes),

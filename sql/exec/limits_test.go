@@ -179,7 +179,7 @@ func TestSharedPlan(t *testing.T) {
 				ec.Params = []types.Datum{types.NewInt(5)}
 				sink := &rowsText{cols: p.Result, s: ec.Settings}
 				c := db.context(ec)
-				c.Txn = db.kv.clone()
+				c.Txn = db.kv.clone().txn()
 				for range 5 {
 					var err error
 					if pt != nil {

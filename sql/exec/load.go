@@ -12,17 +12,17 @@ type Load struct {
 	checks fkQueue
 	// inserted is the number of rows of the earlier executions.
 	inserted int64
-	// lastInsert is the last execution that has checked keys late, or nil.
-	lastInsert *insertOp
+	// checksLate is set once an execution has made bulk claims.
+	checksLate bool
 }
 
 // ChecksLate reports whether a unique violation may concern a row of an earlier execution.
-func (l *Load) ChecksLate() bool { return l.lastInsert != nil }
+func (l *Load) ChecksLate() bool { return l.checksLate }
 
 // Finish completes the checks of all executions, and runs their AFTER triggers.
 func (l *Load) Finish(ctx context.Context, c *Context) error {
-	if l.lastInsert != nil {
-		if err := l.lastInsert.verifyKeys(); err != nil {
+	if l.checksLate {
+		if err := c.Txn.VerifyClaims(ctx); err != nil {
 			return err
 		}
 	}

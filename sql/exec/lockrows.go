@@ -48,9 +48,9 @@ type heldRow struct {
 	changed, gone bool
 }
 
-// readsAside reports whether scans below SKIP LOCKED must not be recorded as reads of the transaction. Otherwise the workers of a
+// readsUnrecorded reports whether scans below SKIP LOCKED must not be recorded as reads of the transaction. Otherwise the workers of a
 // job queue would conflict at SERIALIZABLE, because each reads the jobs that others have taken.
-func (r *run) readsAside() bool {
+func (r *run) readsUnrecorded() bool {
 	return r.plan.SkipsLocked && r.c.Txn.Isolation() == kv.Serializable
 }
 
@@ -101,7 +101,7 @@ func lockAsRead(n plan.PhysNode, lock *plan.RowLock) plan.PhysNode {
 		return &c
 	case *plan.PTableScan:
 		c := *n
-		c.Lock, c.Aside = lock, false
+		c.Lock, c.Unrecorded = lock, false
 		return &c
 	}
 	panic(internalError("rows of %T cannot be locked as they are read", n))
@@ -132,8 +132,8 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 				return nil, err
 			}
 			l.b, l.rows = b, append(l.rows[:0], expr.Selected(b.Sel, b.N)...)
-			// Reads aside are not verified when the snapshot moves. The scan may have read these rows or their index entries before.
-			if !l.r.readsAside() {
+			// Unrecorded reads are not verified when the snapshot moves. The scan may have read these rows or their index entries before.
+			if !l.r.readsUnrecorded() {
 				l.snapshot = l.r.c.Txn.ReadTimestamp()
 			}
 		}
@@ -234,13 +234,11 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, err error) {
 	t := l.r.txn()
 	var newer []int
-	err = t.Newest(func() error {
-		return t.GetMany(l.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
-			if value == nil || ts > l.snapshot {
-				newer = append(newer, i)
-			}
-			return nil
-		})
+	err = t.atNewest().GetMany(l.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+		if value == nil || ts > l.snapshot {
+			newer = append(newer, i)
+		}
+		return nil
 	})
 	if err != nil {
 		return nil, err
@@ -248,7 +246,7 @@ func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, er
 	for _, i := range newer {
 		table := l.tableWith(ks[i])
 		var old, row types.Row
-		read := func(lock txn.Locking) (types.Row, error) {
+		read := func(t Txn, lock txn.Locking) (types.Row, error) {
 			value, ok, err := t.Get(l.r.ctx, ks[i], lock)
 			if !ok || err != nil {
 				return nil, err
@@ -256,10 +254,10 @@ func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, er
 			row := make(types.Row, len(table.Columns))
 			return row, codecOf(table).DecodeRow(row, ks[i], longbytes.Clone(value))
 		}
-		if err := t.Newest(func() (err error) { row, err = read(lock); return err }); err != nil {
+		if row, err = read(t.atNewest(), lock); err != nil {
 			return nil, err
 		}
-		if old, err = read(txn.Locking{}); err != nil {
+		if old, err = read(t, txn.Locking{}); err != nil {
 			return nil, err
 		}
 		if old == nil || row == nil || changesKeys(table, old, row) {

@@ -287,10 +287,13 @@ func (l *lookupJoinOp) fetchRanges(ks [][]byte) error {
 	}
 	// A semi or anti join without conditions only needs to know whether there is a row. So one entry for each key is enough, unless
 	// the row must be looked up. It may then turn out to be gone.
-	one := l.onlyLeft() && len(l.n.On) == 0 && l.n.Covering
-	read := func(ctx context.Context, t txn.Reader, p *lookupPart) (err error) {
+	var rowsEach int64
+	if l.onlyLeft() && len(l.n.On) == 0 && l.n.Covering {
+		rowsEach = 1
+	}
+	read := func(ctx context.Context, t txn.View, p *lookupPart) (err error) {
 		p.counts = make([]int, p.to-p.from)
-		p.done, p.resume, err = t.ScanMany(ctx, l.spans[p.from:p.to], txn.ManyOptions{MaxBytes: partBytes, One: one}, p.rows, p.counts)
+		p.done, p.resume, err = t.ScanMany(ctx, l.spans[p.from:p.to], txn.ScanOptions{MaxBytes: partBytes, MaxRows: rowsEach}, p.rows, p.counts)
 		return err
 	}
 	return l.r.inParts(ks, read, func(p *lookupPart) error {
@@ -315,7 +318,7 @@ func (l *lookupJoinOp) fetchRanges(ks [][]byte) error {
 			l.entries = sized(l.entries, p.to-from)
 			clear(l.entries)
 			p = &lookupPart{to: p.to, rows: &l.rows, counts: l.entries}
-			opt := txn.ManyOptions{MaxBytes: pageBytesMax, One: one}
+			opt := txn.ScanOptions{MaxBytes: pageBytesMax, MaxRows: rowsEach}
 			if p.done, p.resume, err = l.r.txn().ScanMany(l.r.ctx, l.spans[from:p.to], opt, p.rows, p.counts); err != nil {
 				return err
 			}

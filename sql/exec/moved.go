@@ -44,7 +44,8 @@ func (l changedKeys) check(r *run, snapshot hlc.Timestamp) error {
 	if len(l) == 0 {
 		return nil
 	}
-	return r.txn().CheckMoved(r.ctx, l, snapshot)
+	t := r.txn()
+	return t.CheckMoved(r.ctx, t.At, l, snapshot)
 }
 
 // rowHasMoved reports whether a locking read has failed because its row has another primary key by now.

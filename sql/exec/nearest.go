@@ -125,7 +125,7 @@ func (r *run) readSpans(ctx context.Context, spans []keys.Span, fn func(key, val
 	spans, counts := slices.Clone(spans), make([]int, len(spans))
 	for len(spans) > 0 {
 		page.Reset()
-		done, resume, err := r.txn().ScanMany(ctx, spans, txn.ManyOptions{MaxBytes: pageBytesMax}, page, counts[:len(spans)])
+		done, resume, err := r.txn().ScanMany(ctx, spans, txn.ScanOptions{MaxBytes: pageBytesMax}, page, counts[:len(spans)])
 		if err != nil {
 			return err
 		}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -24,9 +23,9 @@ type keyCheck uint8
 const (
 	// checkFirst reads and locks the keys before it writes them. It is necessary if code with effects runs between the rows.
 	checkFirst keyCheck = iota
-	// checkByClaim writes the keys with txn.Txn.Claim. Their reads share the round trip of the foreign keys, or of the commit.
+	// checkByClaim writes the keys as claims (txn.Write). Their reads share the round trip of the foreign keys, or of the commit.
 	checkByClaim
-	// checkByIntent writes the keys with txn.Txn.Insert, which needs no reads. For many rows, the reads are half of the cost.
+	// checkByIntent writes the keys as bulk claims, which need no reads. For many rows, the reads are half of the cost.
 	checkByIntent
 )
 
@@ -50,7 +49,7 @@ func (o *insertOp) maybeCheckByIntent() {
 	if r.c.LateChecks && rows >= intentCheckRows && o.n.Conflict == nil && !r.writes.hide && !r.plan.CallsMayWrite && !o.triggered() {
 		r.writes.keyCheck = checkByIntent
 		if r.c.Load != nil {
-			r.c.Load.lastInsert = o
+			r.c.Load.checksLate = true
 		}
 	}
 }
@@ -62,16 +61,14 @@ func (o *insertOp) finishKeys(err error) error {
 	s.keyCheck = checkFirst // for the actions of foreign keys
 	switch {
 	case err != nil:
-		return s.firstError(o.explain(err))
+		return s.firstError(err)
 	case o.r.c.Load != nil:
 		o.r.c.Load.inserted += o.affected
 	case check == checkByIntent:
-		return o.verifyKeys()
+		return o.r.withWrites().VerifyClaims(o.r.ctx)
 	}
 	return nil
 }
-
-func (o *insertOp) verifyKeys() error { return o.explain(o.r.txn().VerifyInserts(o.r.ctx)) }
 
 // verifyClaims checks the keys that the statement has claimed.
 func (s *writeSet) verifyClaims() error {
@@ -92,12 +89,6 @@ func (s *writeSet) firstError(err error) error {
 
 // checkReferences runs the actions and checks of foreign keys.
 func (s *writeSet) checkReferences() error {
-	// The checks read the newest versions. At REPEATABLE READ, the keys must be compared with the snapshot.
-	if len(s.fk.checks) > 0 && s.r.c.Txn.Isolation() == kv.RepeatableRead {
-		if err := s.verifyClaims(); err != nil {
-			return err
-		}
-	}
 	return s.firstError(s.fk.run())
 }
 
@@ -142,17 +133,14 @@ func mayLeaveClaims(r *run) bool {
 	return r.c.ForceParallel || !r.c.Txn.Local(table, keys.PrefixEnd(table))
 }
 
-// explain converts a *txn.ExistsError to a unique violation. It returns other errors unchanged.
-func (o *insertOp) explain(err error) error {
-	e, ok := errors.AsType[*txn.ExistsError](err)
-	if !ok {
-		return err
+// Duplicate implements txn.Claimant for bulk claims, which may be in any partition.
+func (s *writeSet) Duplicate(ctx context.Context, entry, value []byte) error {
+	for _, w := range s.writers {
+		if w.t.ID == tableOf(entry) {
+			return w.Duplicate(ctx, entry, value)
+		}
 	}
-	w := o.w
-	if o.parts != nil {
-		w = o.parts[tableOf(e.Key)].w
-	}
-	return w.Duplicate(o.r.ctx, e.Key, e.Value)
+	return internalError("key %x exists, but is in no table of the statement", entry)
 }
 
 // Duplicate implements txn.Claimant. It returns the unique violation for an entry of a row that the statement has written.

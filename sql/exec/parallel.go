@@ -74,10 +74,10 @@ type piece struct {
 	ok      bool
 }
 
-// open makes p read from in. aside means that reads are not recorded, so the scan must be serial.
-func (p *parallelScan) open(in *spanSource, aside bool) {
+// open makes p read from in. unrecorded means that reads are not recorded, so the scan must be serial.
+func (p *parallelScan) open(in *spanSource, unrecorded bool) {
 	n := in.n
-	*p = parallelScan{r: in.r, in: in, push: in.push, batches: in.r.batches, serial: aside || n.Reverse || n.Limit > 0 || n.Lock != nil}
+	*p = parallelScan{r: in.r, in: in, push: in.push, batches: in.r.batches, serial: unrecorded || n.Reverse || n.Limit > 0 || n.Lock != nil}
 }
 
 func (p *parallelScan) next() (scanPage, error) {
@@ -212,7 +212,7 @@ func (p *parallelScan) firstKey(span keys.Span) ([]byte, error) {
 func (p *parallelScan) startPiece(span keys.Span) bool {
 	x := &piece{span: span, scan: p.pieceScan()}
 	limit := p.r.fullPageBytes()
-	x.task = p.r.startTask(span.Start, span.End, limit, func(ctx context.Context, t txn.Reader) error {
+	x.task = p.r.startTask(span.Start, span.End, limit, func(ctx context.Context, t txn.View) error {
 		x.page = emptyPage()
 		resume, err := t.Scan(ctx, span.Start, span.End, txn.ScanOptions{MaxBytes: limit}, x.page)
 		x.resume = bytes.Clone(resume)

@@ -31,7 +31,7 @@ type lookupPart struct {
 }
 
 // partReader reads a part in a task, on any goroutine. It may stop early.
-type partReader func(ctx context.Context, t txn.Reader, p *lookupPart) error
+type partReader func(ctx context.Context, t txn.View, p *lookupPart) error
 
 // partsOf returns the number of tasks for the look-ups of ks. It is 1 if tasks are not worthwhile.
 func (r *run) partsOf(ks [][]byte) int {
@@ -56,7 +56,7 @@ func ascends(ks [][]byte) bool {
 }
 
 // startKeysTask is like startTask for the look-ups of ascending keys. Each key also stands for all keys that begin with it.
-func (r *run) startKeysTask(ks [][]byte, work func(ctx context.Context, t txn.Reader) error) *task {
+func (r *run) startKeysTask(ks [][]byte, work func(ctx context.Context, t txn.View) error) *task {
 	return r.startTask(ks[0], keys.PrefixEnd(ks[len(ks)-1]), partBytes, work)
 }
 
@@ -72,7 +72,7 @@ func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) err
 	for i := range parts {
 		p := &parts[i]
 		p.from, p.to = i*len(ks)/n, (i+1)*len(ks)/n
-		p.task = r.startKeysTask(ks[p.from:p.to], func(ctx context.Context, t txn.Reader) error {
+		p.task = r.startKeysTask(ks[p.from:p.to], func(ctx context.Context, t txn.View) error {
 			p.rows = partPages.Get().(*kv.Rows)
 			return read(ctx, t, p)
 		})
@@ -112,7 +112,7 @@ func (r *run) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []byte,
 	if lock.Strength != kv.LockNone || len(ks) == 0 || len(ks) < scanKeysMin && !r.c.ForceParallel || !ascends(ks) {
 		return r.txn().GetMany(r.ctx, ks, lock, f)
 	}
-	read := func(ctx context.Context, t txn.Reader, p *lookupPart) (err error) {
+	read := func(ctx context.Context, t txn.View, p *lookupPart) (err error) {
 		p.done, err = t.ScanKeys(ctx, ks[p.from:p.to], nil, partBytes, p.rows)
 		return err
 	}

@@ -1,8 +1,6 @@
 package exec
 
 import (
-	"bytes"
-
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -15,17 +13,13 @@ import (
 
 // prefetch holds the results of locking reads that a statement has made in advance. The zero value is empty.
 type prefetch struct {
-	reads []txn.Read
+	earlyReads
 	// uses has an element for each read that has been fetched.
 	uses []readUse
-	// byKey has the latest read of each key. It is nil if there are at most prefetchSearchMax reads.
-	byKey map[string]int
 	// lastUsed lists the reads that the current row has used first.
 	lastUsed []int
 	// others is the number of writes by functions and triggers at the first fetch. A further one may have changed any key.
 	others int
-	// heldBytes is the memory that is accounted for the results.
-	heldBytes int64
 	// stopped means that the rest of the batch must do without a prefetch.
 	stopped bool
 }
@@ -37,15 +31,6 @@ const (
 	keyUnused readUse = iota
 	keyUsed
 	keyWritten
-)
-
-const (
-	// prefetchSearchMax is the number of reads up to which a search is faster than a map.
-	prefetchSearchMax = 8
-	// prefetchBytesMax is the size of the results at which a prefetch takes no more.
-	prefetchBytesMax = 16 << 20
-	// prefetchReadBytes is the estimated memory of a read without its key and value.
-	prefetchReadBytes = 128
 )
 
 // inHalves calls try until it has processed all items. try returns how many of its first items it has processed, and must process a
@@ -67,21 +52,6 @@ func inHalves[T any](items []T, try func([]T) (done int, err error)) error {
 
 func (p *prefetch) active() bool { return len(p.uses) > 0 }
 
-// find returns the position of the latest read of key, or -1.
-func (p *prefetch) find(key []byte) int {
-	if p.byKey != nil {
-		if i, ok := p.byKey[string(key)]; ok {
-			return i
-		}
-		return -1
-	}
-	i := len(p.reads) - 1
-	for i >= 0 && !bytes.Equal(p.reads[i].Key, key) {
-		i--
-	}
-	return i
-}
-
 // answers reports whether read i has been fetched and is as good as a new read with lock.
 func (p *prefetch) answers(i int, lock txn.Locking) bool {
 	if i < 0 || i >= len(p.uses) {
@@ -96,16 +66,7 @@ func (p *prefetch) want(r txn.Read) {
 	if i := p.find(r.Key); i >= len(p.uses) || p.answers(i, r.Lock) {
 		return
 	}
-	p.reads = append(p.reads, r)
-	switch n := len(p.reads); {
-	case p.byKey != nil:
-		p.byKey[string(r.Key)] = n - 1
-	case n > prefetchSearchMax:
-		p.byKey = make(map[string]int, cap(p.reads))
-		for i := range p.reads {
-			p.byKey[string(p.reads[i].Key)] = i
-		}
-	}
+	p.add(r)
 }
 
 // wrote is called for each key that the statement itself writes.
@@ -136,25 +97,25 @@ func (s *writeSet) fetch() (ok bool, err error) {
 		p.others = s.wrote() - s.ownWrites
 	}
 	wanted := p.reads[len(p.uses):]
-	if s.prefetchValid() && p.heldBytes < prefetchBytesMax {
-		ok, err = s.r.withWrites().TryGetMany(s.r.ctx, wanted)
+	if !s.prefetchValid() || p.heldBytes >= earlyBytesMax {
+		return false, s.stopPrefetch()
 	}
-	if err != nil {
+	t := s.r.withWrites()
+	if err := t.From.ReadKeys(s.r.ctx, t.At, wanted, txn.KeyOptions{Try: true}); err == txn.ErrContended {
+		return false, s.stopPrefetch()
+	} else if err != nil {
 		p.reads, p.byKey = p.reads[:len(p.uses)], nil
 		return false, err
 	}
-	if ok {
-		p.uses = append(p.uses, make([]readUse, len(wanted))...)
-		var size int64
-		for i := range wanted {
-			size += prefetchReadBytes + int64(len(wanted[i].Key)+len(wanted[i].Value))
-		}
-		if s.r.c.Mem.Grow(size) == nil { // a lack of memory only ends the prefetch
-			p.heldBytes += size
-			return true, nil
-		}
+	p.uses = append(p.uses, make([]readUse, len(wanted))...)
+	size := 0
+	for i := range wanted {
+		size += len(wanted[i].Key) + len(wanted[i].Value)
 	}
-	return false, s.stopPrefetch()
+	if !p.charge(s.r.c.Mem, len(wanted), size) {
+		return false, s.stopPrefetch()
+	}
+	return true, nil
 }
 
 // prefetched reports whether the prefetch answers a read of each key.
@@ -194,14 +155,9 @@ func (s *writeSet) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []
 		return s.r.withWrites().GetMany(s.r.ctx, ks, lock, f)
 	}
 	for i, key := range ks {
-		value, ok, ts, err := s.usePrefetched(key)
+		value, _, ts, err := s.usePrefetched(key)
 		if err != nil {
 			return err
-		}
-		if !ok {
-			value = nil
-		} else if value == nil {
-			value = []byte{}
 		}
 		if err := f(i, value, ts); err != nil {
 			return err
@@ -229,10 +185,7 @@ func (s *writeSet) endPrefetch(err error) error {
 	if len(unused) > 0 && err == nil {
 		err = s.r.withWrites().UnlockReads(s.r.ctx, unused)
 	}
-	if p.heldBytes > 0 {
-		s.r.c.Mem.Shrink(p.heldBytes)
-	}
-	clear(p.reads)
-	*p = prefetch{reads: p.reads[:0], uses: p.uses[:0], lastUsed: p.lastUsed[:0]}
+	p.release(s.r.c.Mem)
+	*p = prefetch{earlyReads: p.earlyReads, uses: p.uses[:0], lastUsed: p.lastUsed[:0]}
 	return err
 }

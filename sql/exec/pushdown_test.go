@@ -28,6 +28,26 @@ type scatteredTxn struct {
 
 func (s *scatteredTxn) Local(_, _ []byte) bool { return s.r.IntN(4) == 0 }
 
+func (s *scatteredTxn) ReadSpans(ctx context.Context, at txn.Snapshot, pages []txn.Page, opt txn.SpanOptions) (n int, err error) {
+	if opt.InOrder || len(pages) == 0 || pages[0].Keys != nil {
+		return s.memTxn.ReadSpans(ctx, at, pages, opt)
+	}
+	if at.Writes != nil {
+		defer func(present *memTxn) { s.memTxn = present }(s.memTxn)
+		s.memTxn = s.at(at)
+	}
+	for ; n < len(pages) && err == nil; n++ {
+		p := &pages[n]
+		if p.AnyOrder {
+			p.Rest, err = s.ScanAny(ctx, []keys.Span{p.Span}, p.Filter, p.MaxBytes, p.Rows)
+		} else {
+			p.Resume, err = s.Scan(ctx, p.Start, p.End, p.ScanOptions, p.Rows)
+		}
+		p.Count = p.Rows.Count
+	}
+	return n, err
+}
+
 func (s *scatteredTxn) ScanAny(ctx context.Context, spans []keys.Span, filter kv.RowFilter, _ int64, dst *kv.Rows) (rest []keys.Span, err error) {
 	if filter == nil { // the scan has abandoned its program
 		resume, err := s.memTxn.Scan(ctx, spans[0].Start, spans[0].End, txn.ScanOptions{MaxRows: 40}, dst)

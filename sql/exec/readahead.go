@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // pageAhead is a page of a long scan that another goroutine reads while the operators process the page before it. Both take about
@@ -53,7 +54,7 @@ func (a *pageAhead) resume() []byte {
 // pageRead is the request for a page. read returns the spans that remain after it.
 type pageRead struct {
 	grouped bool
-	read    func(t Txn, page *kv.Rows) ([]keys.Span, error)
+	read    func(t txn.View, page *kv.Rows) ([]keys.Span, error)
 }
 
 // readAhead reads the pages of a spanSource in the background, one at a time.
@@ -76,7 +77,7 @@ func (h *readAhead) reserve(r *run) bool {
 
 // start begins to read a page.
 func (h *readAhead) start(r *run, request pageRead) {
-	t, page := r.txn(), h.spare.empty()
+	t, page := r.txn().View, h.spare.empty()
 	a := &pageAhead{done: make(chan struct{}), grouped: request.grouped}
 	h.pending, r.reading = a, a
 	go func() {

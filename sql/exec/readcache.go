@@ -2,6 +2,7 @@ package exec
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -13,276 +14,178 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// readCache is a transaction that answers plain reads from the results that rehearsals have fetched (rehearse.go). It passes all
-// other requests on. It never applies the filter of a scan, which callers must accept anyway.
+// readCache is a txn.Reader that answers plain reads from the results that rehearsals have fetched (rehearse.go). It passes all
+// other reads on. It never applies the filter of a scan, which callers must accept anyway.
 type readCache struct {
-	Txn
-	r     *run
-	rows  map[string]cachedRow
-	pages map[pageKey]cachedPage
-	// heldBytes is the memory that is accounted for the results. bytesMax limits it.
-	heldBytes, bytesMax int64
+	earlyReads
+	r        *run
+	bytesMax int64
+	// missing is set during a rehearsal. The cache then passes nothing on: a read that it lacks finds nothing, and a scan ends with its
+	// first page.
+	missing *missingReads
 }
 
-// cachedRow is the version of a key. value is nil if the key does not exist.
-type cachedRow struct {
-	value []byte
-	ts    hlc.Timestamp
+// missingReads collects the reads that a readCache lacks.
+type missingReads struct {
+	keys  map[string]bool
+	pages map[pageKey]txn.ScanOptions
 }
-
-// pageKey identifies the first page of a scan.
-type pageKey struct {
-	start, end string
-	reverse    bool
-}
-
-type cachedPage struct {
-	rows   kv.Rows
-	resume []byte
-}
-
-const (
-	// readCacheBytesMax limits the size of a readCache, besides work_mem.
-	readCacheBytesMax = 16 << 20
-	// cacheEntryBytes is the estimated memory of an entry without its keys and values.
-	cacheEntryBytes = 128
-)
 
 func newReadCache(r *run) *readCache {
 	const room = 8 // leave most of the free memory to the operators that need it
-	return &readCache{
-		r: r, rows: make(map[string]cachedRow), pages: make(map[pageKey]cachedPage),
-		bytesMax: min(readCacheBytesMax, r.workMemBytes(), r.c.Mem.room()/room),
-	}
+	c := &readCache{r: r, bytesMax: min(earlyBytesMax, r.workMemBytes(), r.c.Mem.room()/room)}
+	c.pages = make(map[pageKey]earlyPage)
+	return c
 }
 
 // makeRoom empties the cache if it is half full.
 func (c *readCache) makeRoom() {
 	if c.heldBytes > c.bytesMax/2 {
-		c.release()
+		c.release(c.r.c.Mem)
 	}
-}
-
-func (c *readCache) release() {
-	clear(c.rows)
-	clear(c.pages)
-	c.r.c.Mem.Shrink(c.heldBytes)
-	c.heldBytes = 0
 }
 
 // admit accounts for an entry. It returns false if the cache is full.
 func (c *readCache) admit(size int) bool {
-	n := cacheEntryBytes + int64(size)
-	if c.heldBytes+n > c.bytesMax || c.r.c.Mem.Grow(n) != nil {
-		return false
-	}
-	c.heldBytes += n
-	return true
+	return c.heldBytes+earlyEntryBytes+int64(size) <= c.bytesMax && c.charge(c.r.c.Mem, 1, size)
 }
 
-// has reports whether the cache answers a read of the keys.
-func (c *readCache) has(lock txn.Locking, ks ...[]byte) bool {
-	for _, key := range ks {
-		if _, ok := c.rows[string(key)]; !ok {
-			return false
+// collects reports whether a rehearsal runs, and the cache could take the result of a further read.
+func (c *readCache) collects() bool {
+	m := c.missing
+	return m != nil && c.heldBytes+int64(len(m.keys)+len(m.pages))*2*earlyEntryBytes <= c.bytesMax
+}
+
+// key returns the result for a key, or false if the read must be passed on.
+func (c *readCache) key(key []byte) (txn.Read, bool) {
+	if i := c.find(key); i >= 0 {
+		return c.reads[i], true
+	}
+	if c.collects() {
+		c.missing.keys[string(key)] = true
+	}
+	return txn.Read{Key: key}, c.missing != nil
+}
+
+// ReadKeys implements txn.Reader.
+func (c *readCache) ReadKeys(ctx context.Context, at txn.Snapshot, reads []txn.Read, opt txn.KeyOptions) error {
+	for i := range reads {
+		k, ok := c.key(reads[i].Key)
+		if !ok || reads[i].Lock.Strength != kv.LockNone && c.missing == nil {
+			return c.r.c.Txn.From.ReadKeys(ctx, at, reads, opt)
 		}
-	}
-	return lock.Strength == kv.LockNone
-}
-
-func (c *readCache) Get(ctx context.Context, key []byte, lock txn.Locking) ([]byte, bool, error) {
-	if !c.has(lock, key) {
-		return c.Txn.Get(ctx, key, lock)
-	}
-	value := c.rows[string(key)].value
-	return value, value != nil, nil
-}
-
-func (c *readCache) GetMany(ctx context.Context, ks [][]byte, lock txn.Locking, f func(int, []byte, hlc.Timestamp) error) error {
-	if !c.has(lock, ks...) {
-		return c.Txn.GetMany(ctx, ks, lock, f)
-	}
-	return c.eachRow(ks, f)
-}
-
-// eachRow is GetMany on the cached rows alone.
-func (c *readCache) eachRow(ks [][]byte, f func(int, []byte, hlc.Timestamp) error) error {
-	for i, key := range ks {
-		row := c.rows[string(key)]
-		if err := f(i, row.value, row.ts); err != nil {
-			return err
-		}
+		reads[i] = k
 	}
 	return nil
 }
 
-func (c *readCache) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) (int, error) {
-	if !c.has(txn.Locking{}, ks...) {
-		return c.Txn.ScanKeys(ctx, ks, filter, maxBytes, dst)
-	}
-	return c.appendRows(ks, maxBytes, dst), nil
-}
-
-// appendRows is ScanKeys on the cached rows alone.
-func (c *readCache) appendRows(ks [][]byte, maxBytes int64, dst *kv.Rows) (done int) {
-	for start := len(dst.Buf); done < len(ks) && int64(len(dst.Buf)-start) < maxBytes; done++ {
-		if row := c.rows[string(ks[done])]; row.value != nil {
-			dst.Append(ks[done], row.value, row.ts)
+// ReadSpans implements txn.Reader.
+func (c *readCache) ReadSpans(ctx context.Context, at txn.Snapshot, pages []txn.Page, opt txn.SpanOptions) (int, error) {
+	var size int64
+	for i := range pages {
+		p := &pages[i]
+		before := *p.Rows
+		if !c.fill(p, cmp.Or(p.MaxBytes, opt.MaxBytes)) {
+			if *p.Rows = before; opt.InOrder && i > 0 {
+				return i, nil
+			}
+			n, err := c.r.c.Txn.From.ReadSpans(ctx, at, pages[i:], opt)
+			return i + n, err
+		}
+		p.Count, size = p.Rows.Count-before.Count, size+int64(len(p.Rows.Buf)-len(before.Buf))
+		if opt.InOrder && (!p.Done() || size >= opt.MaxBytes) {
+			return i + 1, nil
 		}
 	}
-	return done
+	return len(pages), nil
 }
 
-// appendPage appends the first page of a scan to dst. It returns false if the cache does not have it.
-func (c *readCache) appendPage(start, end []byte, reverse bool, dst *kv.Rows) (resume []byte, ok bool) {
-	p, ok := c.pages[pageKey{string(start), string(end), reverse}]
-	dst.Buf, dst.Count = append(dst.Buf, p.rows.Buf...), dst.Count+p.rows.Count
-	return p.resume, ok
-}
-
-func (c *readCache) Scan(ctx context.Context, start, end []byte, opt txn.ScanOptions, dst *kv.Rows) ([]byte, error) {
-	if opt.Lock.Strength == kv.LockNone && opt.Since == 0 && !opt.Changes {
-		if resume, ok := c.appendPage(start, end, opt.Reverse, dst); ok {
-			return resume, nil
+// fill appends the rows of a page, and sets its Resume. It returns false if the read must be passed on.
+func (c *readCache) fill(p *txn.Page, maxBytes int64) bool {
+	if p.Resume = nil; p.Keys != nil {
+		start := len(p.Rows.Buf)
+		for _, key := range p.Keys {
+			if int64(len(p.Rows.Buf)-start) >= maxBytes {
+				p.Resume = key
+				break
+			}
+			if k, ok := c.key(key); !ok {
+				return false
+			} else if k.Found {
+				p.Rows.Append(key, k.Value, k.TS)
+			}
 		}
+		return true
 	}
-	return c.Txn.Scan(ctx, start, end, opt, dst)
-}
-
-func (c *readCache) ScanMany(ctx context.Context, spans []keys.Span, opt txn.ManyOptions, dst *kv.Rows, counts []int) (done int, resume []byte, err error) {
-	for start := len(dst.Buf); done < len(spans) && (done == 0 || int64(len(dst.Buf)-start) < opt.MaxBytes); done++ {
-		before := dst.Count
-		resume, ok := c.appendPage(spans[done].Start, spans[done].End, false, dst)
-		if !ok && done == 0 {
-			return c.Txn.ScanMany(ctx, spans, opt, dst, counts)
+	early, ok := c.pages[keyOfPage(p)]
+	if c.missing == nil {
+		if !ok || p.Lock.Strength != kv.LockNone || p.Since != 0 || p.Changes {
+			return false
 		}
-		counts[done] += dst.Count - before
-		if !ok || resume != nil && !(opt.One && dst.Count > before) {
-			return done, resume, nil
-		}
+		p.Resume = early.resume
+	} else if !ok && c.collects() {
+		c.missing.pages[keyOfPage(p)] = txn.ScanOptions{Reverse: p.Reverse, MaxRows: p.MaxRows, MaxBytes: max(maxBytes, 1)}
 	}
-	return done, nil, nil
-}
-
-// missingReads is the transaction of a rehearsal. It answers only from the cache, and collects the reads that this lacks. A scan ends
-// with its first page.
-type missingReads struct {
-	*readCache
-	tables []tableSpans
-	keys   map[string]bool
-	// scans has the limits of each page.
-	scans map[pageKey]txn.ScanOptions
-}
-
-func (m *missingReads) wantKeys(ks ...[]byte) {
-	for _, key := range ks {
-		if m.has(txn.Locking{}, key) || m.full() {
-			continue
-		}
-		if m.keys == nil {
-			m.keys = make(map[string]bool)
-		}
-		m.keys[string(key)] = true
-	}
-}
-
-// full reports whether the cache could not take further results.
-func (m *missingReads) full() bool {
-	return m.heldBytes+int64(len(m.keys)+len(m.scans))*2*cacheEntryBytes > m.bytesMax
-}
-
-func (m *missingReads) Get(_ context.Context, key []byte, _ txn.Locking) ([]byte, bool, error) {
-	m.wantKeys(key)
-	value := m.rows[string(key)].value
-	return value, value != nil, nil
-}
-
-func (m *missingReads) GetMany(_ context.Context, ks [][]byte, _ txn.Locking, f func(int, []byte, hlc.Timestamp) error) error {
-	m.wantKeys(ks...)
-	return m.eachRow(ks, f)
-}
-
-func (m *missingReads) ScanKeys(_ context.Context, ks [][]byte, _ kv.RowFilter, maxBytes int64, dst *kv.Rows) (int, error) {
-	m.wantKeys(ks...)
-	return m.appendRows(ks, maxBytes, dst), nil
-}
-
-func (m *missingReads) Scan(_ context.Context, start, end []byte, opt txn.ScanOptions, dst *kv.Rows) ([]byte, error) {
-	if _, ok := m.appendPage(start, end, opt.Reverse, dst); !ok && !m.full() {
-		if m.scans == nil {
-			m.scans = make(map[pageKey]txn.ScanOptions)
-		}
-		m.scans[pageKey{string(start), string(end), opt.Reverse}] = opt
-	}
-	return nil, nil
-}
-
-func (m *missingReads) ScanMany(ctx context.Context, spans []keys.Span, many txn.ManyOptions, dst *kv.Rows, counts []int) (int, []byte, error) {
-	opt := txn.ScanOptions{MaxBytes: many.MaxBytes}
-	if many.One {
-		opt.MaxRows = 1
-	}
-	for i, s := range spans {
-		before := dst.Count
-		_, _ = m.Scan(ctx, s.Start, s.End, opt, dst)
-		counts[i] += dst.Count - before
-	}
-	return len(spans), nil, nil
+	p.Rows.Buf, p.Rows.Count = append(p.Rows.Buf, early.rows.Buf...), p.Rows.Count+early.rows.Count
+	return true
 }
 
 var errCacheFull = errors.New("exec: the cache of reads is full")
 
-// fetch adds the missing reads to the cache. more is false if there were none, or if the cache is full.
-func (m *missingReads) fetch() (more bool, err error) {
-	if err = m.fetchPages(); err == nil {
-		err = m.fetchRows()
+// collect calls rehearse, and then fetches the reads of tables that it has missed. more is false if there were none, or if the cache is full.
+func (c *readCache) collect(tables []tableSpans, rehearse func() error) (more bool, err error) {
+	from := txn.View{From: c.r.c.Txn.From, At: c.r.txn().At}
+	m := &missingReads{map[string]bool{}, map[pageKey]txn.ScanOptions{}}
+	c.missing = m
+	defer func() { c.missing = nil }()
+	if err = rehearse(); err == nil {
+		err = c.fetchPages(from, tables)
+	}
+	if err == nil {
+		err = c.fetchKeys(from)
 	}
 	if err == errCacheFull {
 		return false, nil
 	}
-	return len(m.keys)+len(m.scans) > 0, err
+	return len(m.keys)+len(m.pages) > 0, err
 }
 
-func (m *missingReads) fetchRows() error {
-	ks := make([][]byte, 0, len(m.keys))
-	for _, key := range slices.Sorted(maps.Keys(m.keys)) {
+func (c *readCache) fetchKeys(from txn.View) error {
+	ks := make([][]byte, 0, len(c.missing.keys))
+	for _, key := range slices.Sorted(maps.Keys(c.missing.keys)) {
 		ks = append(ks, []byte(key))
 	}
-	return m.Txn.GetMany(m.r.ctx, ks, txn.Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
-		if !m.admit(len(ks[i]) + len(value)) {
+	return from.GetMany(c.r.ctx, ks, txn.Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
+		if !c.admit(2*len(ks[i]) + len(value)) {
 			return errCacheFull
 		}
-		m.rows[string(ks[i])] = cachedRow{bytes.Clone(value), ts}
+		c.add(txn.Read{Key: ks[i], Found: value != nil, Value: bytes.Clone(value), TS: ts})
 		return nil
 	})
 }
 
 // fetchPages reads the missing pages. They share half of the free memory.
-func (m *missingReads) fetchPages() error {
-	if len(m.scans) == 0 {
-		return nil
-	}
-	share := max((m.bytesMax-m.heldBytes)/2/int64(len(m.scans)), 1)
-	pages, rows := make([]txn.FirstPage, 0, len(m.scans)), make([]kv.Rows, len(m.scans))
-	for k, opt := range m.scans {
+func (c *readCache) fetchPages(from txn.View, tables []tableSpans) error {
+	n, wide := len(c.missing.pages), false
+	pages, rows := make([]txn.Page, 0, n), make([]kv.Rows, n)
+	for k, opt := range c.missing.pages {
 		span := keys.Span{Start: keys.Key(k.start), End: keys.Key(k.end)}
-		pages = append(pages, txn.FirstPage{
-			Span: span, Wide: slices.ContainsFunc(m.tables, func(t tableSpans) bool { return t.rows.Contains(span.Start) }),
-			Reverse: k.reverse, MaxRows: opt.MaxRows, MaxBytes: min(max(opt.MaxBytes, 1), share), Rows: &rows[len(pages)],
-		})
+		opt.MaxBytes = min(opt.MaxBytes, max((c.bytesMax-c.heldBytes)/2/int64(n), 1))
+		wide = wide || slices.ContainsFunc(tables, func(t tableSpans) bool { return t.rows.Contains(span.Start) })
+		pages = append(pages, txn.Page{Span: span, ScanOptions: opt, Rows: &rows[len(pages)]})
 	}
-	slices.SortFunc(pages, func(a, b txn.FirstPage) int { return bytes.Compare(a.Start, b.Start) })
-	if err := m.Txn.ScanEach(m.r.ctx, pages); err != nil {
+	slices.SortFunc(pages, func(a, b txn.Page) int { return bytes.Compare(a.Start, b.Start) })
+	if err := readFirstPages(c.r.ctx, from, pages, wide); err != nil {
 		return err
 	}
 	for _, p := range pages {
-		if p.Rows.Count == 0 && p.Resume != nil {
+		if p.Count == 0 && p.Resume != nil {
 			continue // the page may not have been begun, and would send its scan back to itself
 		}
-		if !m.admit(len(p.Start) + len(p.End) + cap(p.Rows.Buf)) {
+		if !c.admit(len(p.Start) + len(p.End) + cap(p.Rows.Buf)) {
 			return errCacheFull
 		}
-		m.pages[pageKey{string(p.Start), string(p.End), p.Reverse}] = cachedPage{*p.Rows, p.Resume}
+		c.pages[keyOfPage(&p)] = earlyPage{*p.Rows, p.Resume}
 	}
 	return nil
 }

@@ -142,11 +142,7 @@ func (h *rehearsal) prepare(b *types.Batch) error {
 	}
 	r.cache.makeRoom()
 	for range rehearsalsMax {
-		missing := &missingReads{readCache: r.txn().(*readCache), tables: h.tables}
-		if err := h.run(b, missing); err != nil {
-			return err
-		}
-		if more, err := missing.fetch(); !more || err != nil {
+		if more, err := r.cache.collect(h.tables, func() error { return h.run(b) }); !more || err != nil {
 			return err
 		}
 	}
@@ -164,12 +160,12 @@ func (h *rehearsal) worthwhile() bool {
 }
 
 // run runs the queries once for each row of b. It fails only if the statement is cancelled.
-func (h *rehearsal) run(b *types.Batch, t *missingReads) error {
+func (h *rehearsal) run(b *types.Batch) error {
 	r, ec := h.r, h.r.ec
 	shared := *r.c.env
 	shared.Changes = new(stats.Changes)
 	c := Context{env: &shared, Statement: r.c.Statement}
-	c.Txn, c.FastPaths = t, FastPaths{}
+	c.Txn.From, c.FastPaths = r.cache, FastPaths{}
 	dry := &run{ctx: r.ctx, c: &c, ec: ec, plan: r.plan, subs: make([]*subState, len(r.subs))}
 	var lateral subState
 	defer func(runner expr.SubqueryRunner) {

@@ -21,7 +21,7 @@ const (
 // afterwards.
 func (c *Cursor) Recycle() {
 	r := &c.run
-	small := c.err == nil && c.root != nil && r.mayReuse() && r.crew == nil && !c.settled && !c.held &&
+	small := c.err == nil && c.root != nil && r.mayReuse() && r.crew == nil && !c.materialized && !c.held &&
 		r.c.Mem.Peak() <= reuseBytesMax && r.ec.Meter.LargeValues() == c.largeValues
 	c.Close()
 	// The pool is not worth its memory for a plan that runs only once.

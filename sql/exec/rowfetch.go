@@ -162,7 +162,7 @@ func (f *rowFetcher) startPart(p *fetchPart) {
 		p.page = emptyPage()
 	}
 	p.page.Reset()
-	p.task = f.r.startKeysTask(p.keys, func(ctx context.Context, t txn.Reader) (err error) {
+	p.task = f.r.startKeysTask(p.keys, func(ctx context.Context, t txn.View) (err error) {
 		p.done, err = t.ScanKeys(ctx, p.keys, filter, partBytes, p.page)
 		return err
 	})

@@ -107,8 +107,8 @@ type scanOp struct {
 	lock   txn.Locking
 	// onlyFirst is set if a LIMIT 1 stands above the scan (demand.onlyFirst). Filters and joins in between may still need many rows.
 	onlyFirst bool
-	// aside is set if reads are not recorded until the rows are locked (see readsAside).
-	aside bool
+	// unrecorded is set if reads are not recorded until the rows are locked (see readsUnrecorded).
+	unrecorded bool
 
 	// source is the outermost of the sources below. It is nil before Open, and while rescans returns the rows.
 	source pageSource
@@ -194,13 +194,13 @@ func newScan(r *run, n *plan.PTableScan) *scanOp {
 // Open starts a run of the scan. A join or a subquery may call it again for each outer row, without Close.
 func (s *scanOp) Open() error {
 	s.stop()
-	if !s.planned.Aside {
+	if !s.planned.Unrecorded {
 		if err := s.rescans.open(s.r, s.planned); s.rescans.active || err != nil {
 			return err
 		}
 	}
 	s.counts.opened = true
-	s.aside = s.planned.Aside && s.r.readsAside()
+	s.unrecorded = s.planned.Unrecorded && s.r.readsUnrecorded()
 	s.actual = s.planned
 	switch {
 	case s.actual.Index.Inverted():
@@ -233,7 +233,7 @@ func (s *scanOp) openSearch() error {
 	default:
 		s.readTable()
 		s.push.open(s.r, s.actual, !s.dec.wantsExcerpts && pushable(s.actual, false))
-		s.fetcher = rowFetcher{r: s.r, in: &s.found, push: &s.push, lock: s.lock, serial: s.aside, size: partKeys}
+		s.fetcher = rowFetcher{r: s.r, in: &s.found, push: &s.push, lock: s.lock, serial: s.unrecorded, size: partKeys}
 		s.source = &s.fetcher
 	}
 	return nil
@@ -279,7 +279,7 @@ func (s *scanOp) openSpans() error {
 		s.points.open(s.r, spans, s.lock)
 		s.source = &s.points
 	} else {
-		s.parallel.open(&s.spans, s.aside)
+		s.parallel.open(&s.spans, s.unrecorded)
 		s.source = &s.parallel
 	}
 	if !s.actual.Covering {
@@ -422,9 +422,9 @@ func (s *scanOp) fill() (result []byte) {
 
 // nextPage sets s.page to the next page of the source, or to nil at the end.
 func (s *scanOp) nextPage() error {
-	if s.aside {
-		s.r.c.Txn.ReadAside(true)
-		defer s.r.c.Txn.ReadAside(false)
+	if s.unrecorded {
+		s.r.unrecorded = true
+		defer func() { s.r.unrecorded = false }()
 	}
 	s.page, s.pos = nil, 0
 	page, err := s.source.next()

@@ -170,7 +170,7 @@ func (s *spanSource) readCurrent() (scanPage, error) {
 	}
 	if resume != nil && opt.MaxBytes == s.r.fullPageBytes() && s.maxRows == 0 {
 		ctx, rest, opt := s.r.ctx, s.current, opt
-		s.following.read = func(t Txn, page *kv.Rows) ([]keys.Span, error) {
+		s.following.read = func(t txn.View, page *kv.Rows) ([]keys.Span, error) {
 			resume, err := t.Scan(ctx, rest.start, rest.end, opt, page)
 			return []keys.Span{{Start: bytes.Clone(resume)}}, err
 		}
@@ -209,7 +209,7 @@ func (s *spanSource) readTogether() (scanPage, error) {
 	if s.n.Limit > 0 && s.begun == 0 {
 		s.bytes = min(s.bytes, s.n.Limit*entryBytes) // each surplus entry would cost a look-up
 	}
-	done, resume, err := s.r.txn().ScanMany(s.r.ctx, left, txn.ManyOptions{MaxBytes: s.bytes}, page, make([]int, len(left)))
+	done, resume, err := s.r.txn().ScanMany(s.r.ctx, left, txn.ScanOptions{MaxBytes: s.bytes}, page, make([]int, len(left)))
 	s.begun += done
 	if resume != nil {
 		s.spans[s.begun] = span{start: resume, end: left[done].End}
@@ -250,7 +250,7 @@ func (s *spanSource) readAny() (scanPage, error) {
 	s.parts = rest
 	if len(rest) > 0 {
 		ctx, parts := s.r.ctx, slices.Clone(rest)
-		s.following = pageRead{grouped, func(t Txn, page *kv.Rows) ([]keys.Span, error) { return t.ScanAny(ctx, parts, filter, size, page) }}
+		s.following = pageRead{grouped, func(t txn.View, page *kv.Rows) ([]keys.Span, error) { return t.ScanAny(ctx, parts, filter, size, page) }}
 	}
 	return scanPage{Rows: s.page.rows, groups: grouped}, nil
 }

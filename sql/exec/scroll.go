@@ -2,21 +2,21 @@ package exec
 
 import "github.com/spanlite/spanlite/sql/types"
 
-// Settle reads all remaining rows now, and later calls of Next return them. So the result no longer changes if the transaction
+// Materialize reads all remaining rows now, and later calls of Next return them. So the result no longer changes if the transaction
 // takes a new snapshot, writes or ends.
 //
-// kept is the part of the last batch that the caller has not used yet, or nil. Next returns it again. If Settle fails, later
+// kept is the part of the last batch that the caller has not used yet, or nil. Next returns it again. If Materialize fails, later
 // calls of Next return the same error.
-func (c *Cursor) Settle(kept *types.Batch) error {
+func (c *Cursor) Materialize(kept *types.Batch) error {
 	if l := c.lockRows(); l != nil && c.err == nil && (!c.done || kept != nil) {
 		return c.hold(l, kept)
 	}
 	return c.Detach(kept)
 }
 
-// Detach is like Settle, but it also locks the remaining rows at once. The Cursor can then outlive its transaction.
+// Detach is like Materialize, but it also locks the remaining rows at once. The Cursor can then outlive its transaction.
 func (c *Cursor) Detach(kept *types.Batch) error {
-	if c.settled || c.err != nil || c.done && kept == nil {
+	if c.materialized || c.err != nil || c.done && kept == nil {
 		return c.err
 	}
 	rest := newPagedStore(&c.run, c.types())
@@ -37,11 +37,11 @@ func (c *Cursor) Detach(kept *types.Batch) error {
 		return err
 	}
 	c.release()
-	c.root, c.rows, c.settled, c.held, c.done = nil, &storeReader{s: rest}, true, false, false
+	c.root, c.rows, c.materialized, c.held, c.done = nil, &storeReader{s: rest}, true, false, false
 	return nil
 }
 
-// Locking reports whether Next may still lock rows after Settle.
+// Locking reports whether Next may still lock rows after Materialize.
 func (c *Cursor) Locking() bool { return c.held && !c.done }
 
 // lockRows returns the operator that locks the rows of the result as they are fetched, or nil if there is none.
@@ -69,7 +69,7 @@ func (c *Cursor) lockRows() *lockRowsOp {
 	}
 }
 
-// hold implements Settle for a query that locks its rows as they are fetched. The rows are read now, but are still locked one by
+// hold implements Materialize for a query that locks its rows as they are fetched. The rows are read now, but are still locked one by
 // one later.
 func (c *Cursor) hold(l *lockRowsOp, kept *types.Batch) error {
 	if kept != nil && (c.rows == nil || kept != &c.rows.b) {
@@ -125,8 +125,8 @@ func (s *Scroll) Row(i int) (row types.Row, ok bool, err error) {
 	return b.ReadRow(nil, k), true, nil
 }
 
-// Settle reads all rows. The Scroll can then outlive its transaction, and Len is the total number of rows.
-func (s *Scroll) Settle() error {
+// Materialize reads all rows. The Scroll can then outlive its transaction, and Len is the total number of rows.
+func (s *Scroll) Materialize() error {
 	for !s.done {
 		if err := s.read(); err != nil {
 			return err
@@ -135,8 +135,8 @@ func (s *Scroll) Settle() error {
 	return nil
 }
 
-// Settled reports whether Hold has nothing left to read.
-func (s *Scroll) Settled() bool { return s.done || s.cursor.held }
+// Materialized reports whether Hold has nothing left to read.
+func (s *Scroll) Materialized() bool { return s.done || s.cursor.held }
 
 // Hold makes the remaining rows independent of later statements of the transaction by reading them. If the query locks rows, each
 // row is still locked only when it is fetched.
@@ -146,7 +146,7 @@ func (s *Scroll) Hold() error {
 			return s.cursor.hold(l, nil)
 		}
 	}
-	return s.Settle()
+	return s.Materialize()
 }
 
 // Len returns the number of rows read so far.

@@ -255,11 +255,11 @@ const listsPerRequest = 64
 // readFirstPages reads the first pages of lists in one round. For a cached list, it reads the changes instead. It returns the number of
 // lists that have begun, also after an error.
 func (f *finder) readFirstPages(lists []*entryList) (int, error) {
-	pages := make([]txn.FirstPage, len(lists))
+	pages := make([]txn.Page, len(lists))
 	for i, l := range lists {
 		pages[i] = l.firstPage()
 	}
-	if err := f.r.txn().ScanEach(f.r.ctx, pages); err != nil {
+	if err := readFirstPages(f.r.ctx, f.r.txn().View, pages, false); err != nil {
 		return 0, err
 	}
 	readAt := make([]hlc.Timestamp, len(lists))

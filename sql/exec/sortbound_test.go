@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -55,20 +54,12 @@ type failingTxn struct {
 
 func (f *failingTxn) Local(_, _ []byte) bool { return false }
 
-func (f *failingTxn) Scan(ctx context.Context, start, end []byte, opt txn.ScanOptions, dst *kv.Rows) ([]byte, error) {
-	if opt.Filter != nil {
+func (f *failingTxn) ReadSpans(ctx context.Context, at txn.Snapshot, pages []txn.Page, opt txn.SpanOptions) (int, error) {
+	if pages[0].Filter != nil {
 		f.failures++
-		return nil, &kv.RemoteError{}
+		return 0, &kv.RemoteError{}
 	}
-	return f.scatteredTxn.Scan(ctx, start, end, opt, dst)
-}
-
-func (f *failingTxn) ScanAny(ctx context.Context, spans []keys.Span, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) ([]keys.Span, error) {
-	if filter != nil {
-		f.failures++
-		return nil, &kv.RemoteError{}
-	}
-	return f.scatteredTxn.ScanAny(ctx, spans, nil, maxBytes, dst)
+	return f.scatteredTxn.ReadSpans(ctx, at, pages, opt)
 }
 
 // TestSortBoundAfterFailedProgram checks that new bounds do not make a scan try its program again.
@@ -83,7 +74,7 @@ func TestSortBoundAfterFailedProgram(t *testing.T) {
 	p, err := db.plan(t.Context(), ec, s.AST)
 	require.NoError(t, err)
 	c, failing := db.context(ec), &failingTxn{scatteredTxn: db.scattered}
-	c.Txn = failing
+	c.Txn.From, c.Txn.Snapshots = failing, failing
 	sink := &rowsText{cols: p.Result, s: ec.Settings}
 	_, err = exec.Run(t.Context(), p, c, sink)
 	require.NoError(t, err)

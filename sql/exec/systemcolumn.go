@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // hidden returns a hidden column, other than xmin, of the row with the given key. xmax, cmin and cmax are always zero: a readable
@@ -38,7 +39,7 @@ func (r *run) xmin(c *tableCodec, key, value []byte, ts hlc.Timestamp) (uint32, 
 	if r.mayHideWrite(key) {
 		return xid, nil // to write this value again would undo the newer one
 	}
-	return xid, r.txn().Amend(r.ctx, key, rowenc.AppendStamp(value[:len(value):len(value)], xid))
+	return xid, r.txn().Write(r.ctx, txn.Write{Key: key, Value: rowenc.AppendStamp(value[:len(value):len(value)], xid), Amend: true})
 }
 
 // appendSystem appends the system columns of a written row that RETURNING uses.

@@ -52,7 +52,7 @@ type vectorTxn struct {
 
 func (t vectorTxn) Put(key, value []byte) error { return t.w.put(key, value) }
 func (t vectorTxn) Delete(key []byte) error     { return t.r.writes.delete(key) }
-func (t vectorTxn) Began() hlc.Timestamp        { return t.r.txn().Handle().StartTS }
+func (t vectorTxn) Began() hlc.Timestamp        { return t.r.txn().Meta().StartTS }
 func (t vectorTxn) Share(key []byte) error {
 	return t.r.txn().LockKey(t.r.ctx, key, txn.Locking{Strength: kv.LockKeyShare})
 }

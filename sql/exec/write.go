@@ -30,7 +30,7 @@ type dmlOperator interface {
 type writeSet struct {
 	r *run
 	// hide means that the statement reads after it has begun to write, as it does with WITH queries that write. It must not see its
-	// own writes, so it reads through a baseline (baseline.go). written then has the keys that it has written.
+	// own writes, so it reads at a statement snapshot (txn.go). written then has the keys that it has written.
 	hide    bool
 	written map[string]bool
 	fk      fkQueue
@@ -88,7 +88,7 @@ func (s *writeSet) delete(key []byte) error {
 	if err := s.note(key); err != nil {
 		return err
 	}
-	return s.r.withWrites().Delete(s.r.ctx, key)
+	return s.r.withWrites().Write(s.r.ctx, txn.Write{Key: key, Delete: true})
 }
 
 // note records that the statement itself writes a key.
@@ -97,7 +97,7 @@ func (s *writeSet) note(key []byte) error {
 	if s.prefetch.active() {
 		s.prefetch.wrote(key)
 	}
-	if s.r.baseline == nil {
+	if s.r.mark == nil {
 		return nil
 	}
 	if s.written == nil {
@@ -159,7 +159,7 @@ func (w *writer) put(key, value []byte) error {
 	if err := cmp.Or(w.account(key, value), w.r.writes.note(key)); err != nil {
 		return err
 	}
-	return w.r.withWrites().Put(w.r.ctx, key, value)
+	return w.r.withWrites().Write(w.r.ctx, txn.Write{Key: key, Value: value})
 }
 
 // add is like put, for a key that is absent.
@@ -170,7 +170,7 @@ func (w *writer) add(key, value []byte) error {
 	if err := cmp.Or(w.account(key, value), w.r.writes.note(key)); err != nil {
 		return err
 	}
-	return w.r.withWrites().Add(w.r.ctx, key, value)
+	return w.r.withWrites().Write(w.r.ctx, txn.Write{Key: key, Value: value, Blind: true})
 }
 
 // putEntry writes an index entry. replaces says that the row had an entry with the same key.
@@ -196,9 +196,9 @@ func (w *writer) removeEntry(key []byte) error {
 		return err
 	}
 	if !w.writesBlindly() {
-		return w.r.withWrites().Delete(w.r.ctx, key)
+		return w.r.withWrites().Write(w.r.ctx, txn.Write{Key: key, Delete: true})
 	}
-	return w.r.withWrites().Remove(w.r.ctx, key)
+	return w.r.withWrites().Write(w.r.ctx, txn.Write{Key: key, Delete: true, Blind: true})
 }
 
 // writesBlindly reports whether the writer tells the transaction which entries exist. It does not know this for an incomplete index.
@@ -215,10 +215,10 @@ func (w *writer) insertKey(key, value []byte, unique bool) error {
 	}
 	s.ownWrites++
 	if s.keyCheck == checkByIntent {
-		return w.r.withWrites().Insert(w.r.ctx, key, value)
+		return w.r.withWrites().Write(w.r.ctx, txn.Write{Key: key, Value: value, Claimant: s, Bulk: true})
 	}
 	s.claimed = true
-	return w.r.withWrites().Claim(w.r.ctx, key, value, w)
+	return w.r.withWrites().Write(w.r.ctx, txn.Write{Key: key, Value: value, Claimant: w})
 }
 
 // account applies temp_file_limit to a write.

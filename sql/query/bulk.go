@@ -48,13 +48,14 @@ const bulkRowsMin = 1000
 // bulkRowBytesMax is the maximum size of a row for the loader. The transaction writes larger rows, and refuses those above its limit.
 const bulkRowBytesMax = 1 << 20
 
-// Add implements exec.Txn.
-func (b *BulkTxn) Add(ctx context.Context, key, value []byte) error {
-	b.rows++
-	if b.rows <= bulkRowsMin || len(value) > bulkRowBytesMax {
-		return b.Txn.Add(ctx, key, value)
+// Write implements exec.Writer. Only the blind writes of new rows go to the loader.
+func (b *BulkTxn) Write(ctx context.Context, w txn.Write) error {
+	if w.Blind && !w.Delete {
+		if b.rows++; b.rows > bulkRowsMin && len(w.Value) <= bulkRowBytesMax {
+			return b.Loader.Put(w.Key, w.Value)
+		}
 	}
-	return b.Loader.Put(key, value)
+	return b.Txn.Write(ctx, w)
 }
 
 // Fill implements change.Client.Fill, and returns the number of rows.
@@ -89,7 +90,7 @@ func (ex *Executor) Fill(
 		return n, err
 	}
 	defer bulk.Loader.Close()
-	x.Txn = bulk
+	x.Txn.Writer = bulk
 	n, err := exec.Run(ctx, c.Plan, x, nil)
 	if err != nil {
 		return 0, err

@@ -52,7 +52,7 @@ func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Si
 type OpenOptions struct {
 	Shown  exec.Sink
 	Last   bool
-	AtBind txn.Baseline
+	AtBind txn.Mark
 }
 
 // Open is like Run, but returns a cursor. The caller must close it, and then its memory.
@@ -139,9 +139,9 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 }
 
 // newContext returns the context for one execution in the open transaction.
-func (ex *Executor) newContext(t exec.Txn, ec *expr.EvalContext, mem *exec.Monitor) exec.Context {
+func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *exec.Monitor) exec.Context {
 	st := exec.Statement{
-		Txn: t, Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Settings: ec.Settings, Host: ex.views},
+		Txn: exec.TxnOf(t), Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Settings: ec.Settings, Host: ex.views},
 		Role: ex.state.UserID, Restricted: ex.state.Limits&session.Restricted != 0, Stable: ex.state.Stable, Replica: ex.state.Vars.Planner.Replica,
 		CatchesErrors: ex.state.Txn.CatchesErrors(), WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
 	}

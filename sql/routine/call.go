@@ -43,7 +43,7 @@ func (x *interpreter) call(q *plpgsql.SQL) error {
 	if err != nil {
 		return err
 	}
-	if err := x.host.SettleCursors(); err != nil {
+	if err := x.host.MaterializeCursors(); err != nil {
 		return err
 	}
 	result, err := call.Call.Eval(x.ec.Nested(slices.Clone(params)), nil)

@@ -120,8 +120,8 @@ type Cursors interface {
 	OpenCursor(c *NewCursor) Cursor
 	// Cursor returns the cursor with the name.
 	Cursor(name string) (Cursor, error)
-	// SettleCursors reads the remaining rows of all cursors, so that the next statement cannot change them.
-	SettleCursors() error
+	// MaterializeCursors reads the remaining rows of all cursors, so that the next statement cannot change them.
+	MaterializeCursors() error
 }
 
 // NewCursor describes a cursor to open.

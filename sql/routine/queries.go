@@ -424,13 +424,13 @@ func (r *source) nextShown() *types.Batch {
 	return b
 }
 
-// settle reads all rows, so that the statements of a loop cannot change them.
-func (r *source) settle() error {
+// materialize reads all rows, so that the statements of a loop cannot change them.
+func (r *source) materialize() error {
 	if r.cursor == nil {
 		return nil
 	}
 	defer r.host.KeepSnapshot(r.reads)()
-	return r.cursor.Settle(nil)
+	return r.cursor.Materialize(nil)
 }
 
 // detach locks the rows that a loop has not reached yet, so that it can continue after the end of the transaction.

@@ -226,7 +226,7 @@ func (x *interpreter) forRange(st *plpgsql.ForRange) (flow, error) {
 
 func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 	// Read all rows first, because the body may change the tables of the query.
-	rows, err := x.open(&st.Query, (*source).settle)
+	rows, err := x.open(&st.Query, (*source).materialize)
 	if err != nil {
 		return flow{}, err
 	}
@@ -399,7 +399,7 @@ func (x *interpreter) checkRow(d types.Datum) error {
 
 // returnQuery executes RETURN QUERY.
 func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
-	rows, err := x.open(q, (*source).settle)
+	rows, err := x.open(q, (*source).materialize)
 	if err != nil {
 		return err
 	}

@@ -66,16 +66,12 @@ type CatalogTxn struct{ *txn.Txn }
 
 // Get implements catalog.Txn.
 func (t CatalogTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error) {
-	err = t.Newest(func() error {
-		value, ok, err = t.AtSnapshot().Get(ctx, key, lock)
-		return err
-	})
-	return value, ok, err
+	return snapshotTxn{t, t.Newest()}.Get(ctx, key, lock)
 }
 
 // GetMany implements catalog.Txn.
 func (t CatalogTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
-	return t.Newest(func() error { return t.AtSnapshot().GetMany(ctx, keys, fn) })
+	return snapshotTxn{t, t.Newest()}.GetMany(ctx, keys, fn)
 }
 
 // LockKey locks a key without reading it.
@@ -85,11 +81,7 @@ func (t CatalogTxn) LockKey(ctx context.Context, key []byte, lock kv.LockStrengt
 
 // ScanPage implements catalog.Txn.
 func (t CatalogTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) (resume []byte, err error) {
-	err = t.Newest(func() error {
-		resume, err = t.AtSnapshot().ScanPage(ctx, start, end, maxRows, dst)
-		return err
-	})
-	return resume, err
+	return snapshotTxn{t, t.Newest()}.ScanPage(ctx, start, end, maxRows, dst)
 }
 
 // ScanChanges implements catalog.ChangeScanner. The transaction must not have written in the span.
@@ -123,22 +115,25 @@ func (t CatalogTxn) mayReplace(ctx context.Context, key []byte) error {
 }
 
 // AtSnapshot implements catalog.Txn.
-func (t CatalogTxn) AtSnapshot() catalog.Txn { return snapshotTxn{t} }
+func (t CatalogTxn) AtSnapshot() catalog.Txn { return snapshotTxn{CatalogTxn: t} }
 
-// snapshotTxn is a CatalogTxn that reads at the transaction's snapshot.
-type snapshotTxn struct{ CatalogTxn }
+// snapshotTxn is a CatalogTxn that reads at one snapshot.
+type snapshotTxn struct {
+	CatalogTxn
+	at txn.Snapshot
+}
 
 // Get implements catalog.Txn.
 func (t snapshotTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error) {
-	return t.Txn.Get(ctx, key, txn.Locking{Strength: lock})
+	return t.At(t.at).Get(ctx, key, txn.Locking{Strength: lock})
 }
 
 // GetMany implements catalog.Txn.
 func (t snapshotTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
-	return t.Txn.GetMany(ctx, keys, txn.Locking{}, func(i int, value []byte, _ hlc.Timestamp) error { return fn(i, value) })
+	return t.At(t.at).GetMany(ctx, keys, txn.Locking{}, func(i int, value []byte, _ hlc.Timestamp) error { return fn(i, value) })
 }
 
 // ScanPage implements catalog.Txn.
 func (t snapshotTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) (resume []byte, err error) {
-	return t.Txn.Scan(ctx, start, end, txn.ScanOptions{MaxRows: maxRows}, dst)
+	return t.At(t.at).Scan(ctx, start, end, txn.ScanOptions{MaxRows: maxRows}, dst)
 }

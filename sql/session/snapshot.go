@@ -39,10 +39,10 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 	if s.Txn.Isolation == kv.Serializable && s.Txn.InBlock() && !s.staysReadOnly() {
 		s.MayPrecede.Store(true)
 	}
-	// HoldSnapshot sends messages to all nodes. At SERIALIZABLE, a pipeline without BEGIN saves them, because it usually has one
+	// ForStatements sends messages to all nodes. At SERIALIZABLE, a pipeline without BEGIN saves them, because it usually has one
 	// statement.
 	if s.Txn.InBlock() || s.Txn.Block != BlockNone && s.Txn.Isolation == kv.RepeatableRead {
-		if err := t.HoldSnapshot(s.Ctx); err != nil {
+		if err := t.Settle(s.Ctx, txn.ForStatements); err != nil {
 			return err
 		}
 	}

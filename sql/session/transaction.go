@@ -71,8 +71,8 @@ type Txn struct {
 	// Statements is the number of finished statements. After the first one, the client has received results, so the server cannot
 	// restart the transaction without telling the client.
 	Statements int
-	// TookBaseline means that a portal has taken a txn.Baseline, which a restart would invalidate.
-	TookBaseline bool
+	// TookMark means that a portal has taken a txn.Mark, which a restart would invalidate.
+	TookMark bool
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
 	Numbers TxnNumbers
@@ -173,7 +173,7 @@ func (s *State) openTxn() {
 		Reserve:    s.reserveWrites,
 	})
 	if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {
-		s.Txn.KV.SettleNext() // the snapshot cannot move once the client has received results
+		_ = s.Txn.KV.Settle(s.Ctx, txn.ForLaterOutput) // the snapshot cannot move once the client has received results
 	}
 	if len(s.siblings) > 0 {
 		s.Txn.KV.SetSiblings(s.siblings)
@@ -256,7 +256,7 @@ func (s *State) CheckWritablePlan(p *plan.Physical, st ast.Statement) error {
 // IsFirst reports whether no statement has run in the transaction yet. The first statement can be repeated together with the
 // transaction.
 func (s *State) IsFirst() bool {
-	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0 && !s.Txn.TookBaseline
+	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0 && !s.Txn.TookMark
 }
 
 // TransactionID returns the ID of the session's transaction, or zero if there is none.
@@ -296,7 +296,7 @@ func (s *State) SetSiblings(ids []kv.TxnID) {
 func (s *State) ResetTxn() {
 	t := &s.Txn
 	t.KV, t.Catalog, t.AsOf, t.AnyReplica = nil, nil, 0, false
-	t.Block, t.EndsWithStatement, t.TookBaseline, t.Started = BlockNone, false, false, time.Time{}
+	t.Block, t.EndsWithStatement, t.TookMark, t.Started = BlockNone, false, false, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
 	t.Numbers = TxnNumbers{}

@@ -469,7 +469,7 @@ func (c *copyInserter) execute(params []types.Datum) (int64, error) {
 	x := c.u.Executor.Context(params, mem)
 	x.Load = c.load
 	if c.bulk != nil {
-		x.Txn = c.bulk
+		x.Txn.Writer = c.bulk
 	}
 	return exec.Run(c.u.State.Ctx, plan.Plan, x, nil)
 }

@@ -29,8 +29,8 @@ type Object struct {
 	desc  *catalog.LargeObject
 	txn   *txn.Txn
 	cache *Cache
-	// view is set by Freeze. size is then the size of the object in this view.
-	view *txn.View
+	// at is set by Freeze. size is then the size of the object in this snapshot.
+	at   txn.Snapshot
 	size int64
 }
 
@@ -52,19 +52,19 @@ func (o *Object) Freeze(ctx context.Context) error {
 		return err
 	}
 	if size >= catalog.LargeObjectChunk { // Size has not read all chunks
-		if err := o.txn.Settle(ctx); err != nil {
+		if err := o.txn.Settle(ctx, txn.ForOutput); err != nil {
 			return err
 		}
 	}
-	o.view, o.size = o.txn.View(), size
+	o.at, o.size = o.txn.Frozen(), size
 	return nil
 }
 
 // Close releases the resources of the object. The end of the transaction does this, too.
 func (o *Object) Close() {
 	o.cache.forget(func(w *window) bool { return w.reader == o })
-	if o.view != nil {
-		o.view.Close()
+	if o.at.Writes != nil {
+		o.at.Writes.Close()
 	}
 }
 
@@ -72,17 +72,13 @@ func (o *Object) Close() {
 func (o *Object) scan(ctx context.Context, start, end []byte, opt txn.ScanOptions) (rows *kv.Rows, resume []byte, err error) {
 	rows = &o.cache.rows
 	rows.Reset()
-	if o.view != nil {
-		resume, err = o.view.Scan(ctx, start, end, opt, rows)
-	} else {
-		resume, err = o.txn.Scan(ctx, start, end, opt, rows)
-	}
+	resume, err = o.txn.At(o.at).Scan(ctx, start, end, opt, rows)
 	return rows, resume, err
 }
 
 // Size returns the number of bytes up to the end of the last page.
 func (o *Object) Size(ctx context.Context) (size int64, err error) {
-	if o.view != nil {
+	if o.at.Writes != nil {
 		return o.size, nil
 	}
 	span := o.desc.DataSpan()
@@ -128,7 +124,7 @@ func (o *Object) Read(ctx context.Context, b []byte, offset int64) (n int, err e
 func (o *Object) load(ctx context.Context, w *window, offset, until int64) error {
 	w.start, w.data = offset-offset%windowBytes, w.data[:0]
 	w.next = -1 // nothing continues a read that has failed
-	if o.view != nil && offset >= o.size {
+	if o.at.Writes != nil && offset >= o.size {
 		return nil
 	}
 	addPage := func(page int64, data []byte) error {

@@ -46,7 +46,7 @@ func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys
 		node.AsRead = !slices.ContainsFunc(scans, func(s *plan.PTableScan) bool { return !whole(s) })
 		if n.Targets[0].Wait == kv.WaitSkipLocked {
 			for _, s := range scans {
-				s.Aside, o.skipsLocked = true, true
+				s.Unrecorded, o.skipsLocked = true, true
 			}
 		}
 	}

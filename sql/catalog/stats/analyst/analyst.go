@@ -295,7 +295,7 @@ func (a *Analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 	env.Active, env.Deferred, env.Changes = new([]*plan.Physical), new(exec.Deferred), new(stats.Changes)
 	env.Journal = new(journal.Writer)
 	c := env.NewContext(exec.Statement{
-		Txn: tx, Eval: expr.NewEvalContext(ctx, settings), Mem: mem, FastPaths: exec.FastPaths{ReadAhead: true, PushDown: true},
+		Txn: exec.TxnOf(tx), Eval: expr.NewEvalContext(ctx, settings), Mem: mem, FastPaths: exec.FastPaths{ReadAhead: true, PushDown: true},
 	})
 	began := time.Now()
 	pace := func() error {

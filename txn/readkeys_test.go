@@ -1,6 +1,7 @@
 package txn_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -32,8 +33,8 @@ func lockedOf(t *testing.T, c *cluster, ks string) string {
 	return strings.Join(locked, " ")
 }
 
-// TestTryGetManyLocks checks that each key gets the lock that Get would take.
-func TestTryGetManyLocks(t *testing.T) {
+// TestTryKeysLocks checks that each key gets the lock that Get would take.
+func TestTryKeysLocks(t *testing.T) {
 	for _, k := range []struct {
 		lock   txn.Locking
 		locked string
@@ -46,7 +47,7 @@ func TestTryGetManyLocks(t *testing.T) {
 		c.put("a", "1", "x", "2")
 		x := c.db.Begin(committed)
 		reads := readsOf(k.lock, "a b x y")
-		ok, err := x.TryGetMany(t.Context(), reads)
+		ok, err := tryKeys(t.Context(), x, reads)
 		require.NoError(t, err)
 		require.True(t, ok)
 		require.Equal(t, k.locked, lockedOf(t, c, "a b x y"))
@@ -59,8 +60,8 @@ func TestTryGetManyLocks(t *testing.T) {
 	}
 }
 
-// TestTryGetManyGivesUp checks that a batch keeps no new lock if it meets a lock, a newer version or wide rows.
-func TestTryGetManyGivesUp(t *testing.T) {
+// TestTryKeysGivesUp checks that a batch keeps no new lock if it meets a lock, a newer version or wide rows.
+func TestTryKeysGivesUp(t *testing.T) {
 	ctx := t.Context()
 	for name, obstacle := range map[string]func(c *cluster, other *txn.Txn){
 		"lock": func(_ *cluster, other *txn.Txn) {
@@ -78,7 +79,7 @@ func TestTryGetManyGivesUp(t *testing.T) {
 		_, _, err := x.Get(ctx, key("a"), txn.ForUpdate)
 		require.NoError(t, err)
 		obstacle(c, other)
-		ok, err := x.TryGetMany(ctx, readsOf(txn.ForUpdate, "a b c d"))
+		ok, err := tryKeys(ctx, x, readsOf(txn.ForUpdate, "a b c d"))
 		require.NoError(t, err, name)
 		require.False(t, ok, name)
 		require.Equal(t, "a", lockedOf(t, c, "a b d"), name)
@@ -96,7 +97,7 @@ func TestUnlockReads(t *testing.T) {
 	_, _, err := x.Get(ctx, key("a"), txn.ForUpdate)
 	require.NoError(t, err)
 	reads := readsOf(txn.ForUpdate, "a b c d e")
-	ok, err := x.TryGetMany(ctx, reads)
+	ok, err := tryKeys(ctx, x, reads)
 	require.NoError(t, err)
 	require.True(t, ok)
 	_, _, err = x.Get(ctx, key("c"), txn.ForUpdate)
@@ -108,4 +109,12 @@ func TestUnlockReads(t *testing.T) {
 	c.put("b", "new")
 	c.now("f", "g") // moves the commit to a later timestamp
 	require.Error(t, x.Commit(ctx))
+}
+
+// tryKeys reads with KeyOptions.Try. ok is false if the read has given up.
+func tryKeys(ctx context.Context, x *txn.Txn, reads []txn.Read) (ok bool, err error) {
+	if err = x.ReadKeys(ctx, txn.Snapshot{}, reads, txn.KeyOptions{Try: true}); err == txn.ErrContended {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -18,26 +18,26 @@ import (
 //
 // A locking read can move the snapshot after the leaseholder has recorded it (catchUp). Then only the lock keeps writers out of the
 // interval between the record and ReadTS. A writer that waits for the lock may have a timestamp in this interval. So such a read is
-// unrecorded until one of these happens:
+// lagging until one of these happens:
 //
 //   - The transaction commits a write of the key. All later writers get timestamps above this version.
-//   - A refresh verifies the read, starting at the timestamp of its record. Each refresh includes all unrecorded reads.
+//   - A refresh verifies the read, starting at the timestamp of its record. Each refresh includes all lagging reads.
 //
 // recordReads forces the refresh before a commit, before PREPARE TRANSACTION, and before a savepoint releases locks. The refresh
 // does not trust the lock. If the lock was lost and the key has changed, it fails.
 //
 // Most locked rows are written. They need no further request, so contended updates are as fast as without this protection.
 
-// unrecordedRead is a read that is known to be valid only up to a timestamp below the snapshot.
-type unrecordedRead struct {
+// laggingRead is a read that is known to be valid only up to a timestamp below the snapshot.
+type laggingRead struct {
 	span keys.Span
 	upTo hlc.Timestamp
 	// locked means that span is a single key, which the transaction has locked against all writes since the read.
 	locked bool
 }
 
-// noteUnrecorded remembers a read, unless it is guaranteed up to the snapshot. It copies the keys.
-func (t *Txn) noteUnrecorded(u unrecordedRead) {
+// noteLagging remembers a read, unless it is guaranteed up to the snapshot. It copies the keys.
+func (t *Txn) noteLagging(u laggingRead) {
 	if u.upTo >= t.meta.ReadTS || t.meta.Isolation == kv.ReadCommitted || invariant.Mutated(invariant.TrustLocks) {
 		return
 	}
@@ -45,18 +45,20 @@ func (t *Txn) noteUnrecorded(u unrecordedRead) {
 	if u.span.End != nil {
 		u.span.End = t.mem.copy(u.span.End)
 	}
-	t.reads.unrecorded = append(t.reads.unrecorded, u)
+	t.reads.lagging = append(t.reads.lagging, u)
 }
 
 // noteLockedVersion is called after catchUp for each key that a locking read has returned. The leaseholder has recorded the read at
 // the snapshot with which it was sent, or at the version if that is later.
-func (t *Txn) noteLockedVersion(key []byte, sent, version hlc.Timestamp) {
-	t.noteUnrecorded(unrecordedRead{span: keys.Span{Start: key}, upTo: max(sent, version), locked: true})
+func (r *reading) noteLockedVersion(key []byte, sent, version hlc.Timestamp) {
+	if r.at.own == nil {
+		r.t.noteLagging(laggingRead{span: keys.Span{Start: key}, upTo: max(sent, version), locked: true})
+	}
 }
 
-// recordReads makes the leaseholders record all unrecorded reads. It sends nothing if there are none.
+// recordReads makes the leaseholders record all lagging reads. It sends nothing if there are none.
 func (t *Txn) recordReads(ctx context.Context) error {
-	if len(t.reads.unrecorded) == 0 {
+	if len(t.reads.lagging) == 0 {
 		return nil
 	}
 	return t.refreshSpans(ctx, nil, nil, t.meta.ReadTS, kv.WaitBlock)
@@ -83,11 +85,11 @@ func (t *Txn) keepReadsSince(ctx context.Context, seq uint32) error {
 		return l.seq > seq
 	})
 	if r.inserted > seq && t.meta.Isolation == kv.Serializable {
-		// Insert has found its keys absent, and only their intents say which keys these are. The intents have kept other writers
+		// Bulk claims have found their keys absent, and only their intents say which keys these are. The intents have kept other writers
 		// away so far. So the refresh only has to record the read, for which the shortest interval is enough.
 		for _, s := range t.spilled.spans {
 			r.add(&t.mem, s.Start, s.End, t.db.cfg.ReadSpansMax)
-			t.noteUnrecorded(unrecordedRead{span: s, upTo: t.meta.ReadTS.Prev()})
+			t.noteLagging(laggingRead{span: s, upTo: t.meta.ReadTS.Prev()})
 		}
 		r.inserted = seq
 	}

@@ -1,6 +1,7 @@
 package txn_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -56,16 +57,16 @@ func TestInsert(t *testing.T) {
 						continue
 					}
 					duplicate, loaded[k] = duplicate || loaded[k] != "", fmt.Sprint(step)
-					if err = tx.Insert(ctx, key(k), []byte(loaded[k])); err == nil && !duplicate && rng.IntN(5) == 0 {
+					if err = tx.Write(ctx, bulkClaim(key(k), []byte(loaded[k]))); err == nil && !duplicate && rng.IntN(5) == 0 {
 						got, err := all(ctx, tx, "a", "z", txn.ScanOptions{})
 						require.NoError(t, err)
 						require.Equal(t, len(loaded), strings.Count(got, "="))
 					}
 				}
 				if err == nil {
-					err = tx.VerifyInserts(ctx)
+					err = tx.VerifyClaims(ctx)
 				}
-				_, exists := errors.AsType[*txn.ExistsError](err)
+				_, exists := errors.AsType[*existsError](err)
 				require.Equal(t, duplicate, exists, "seed %d: %v", seed, err)
 				if duplicate || rng.IntN(4) == 0 {
 					require.NoError(t, tx.RollbackTo(ctx, savepoint))
@@ -90,10 +91,10 @@ func TestInsertMeetsOthers(t *testing.T) {
 		other, tx := c.db.Begin(committed), c.db.Begin(committed)
 		require.NoError(t, write(ctx, other, "k", "other"))
 		inserted := make(chan error)
-		go func() { inserted <- tx.Insert(ctx, key("k"), []byte("own")) }()
+		go func() { inserted <- tx.Write(ctx, bulkClaim(key("k"), []byte("own"))) }()
 		if commits {
 			require.NoError(t, other.Commit(ctx))
-			require.Equal(t, &txn.ExistsError{Key: key("k"), Value: []byte("own")}, <-inserted)
+			require.Equal(t, &existsError{Key: key("k"), Value: []byte("own")}, <-inserted)
 			require.Error(t, tx.Commit(ctx))
 			tx.Rollback(ctx)
 			require.Equal(t, "k=other ", c.now("a", "z"))
@@ -106,4 +107,17 @@ func TestInsertMeetsOthers(t *testing.T) {
 		other.Close()
 		tx.Close()
 	}
+}
+
+// existsError is the claimant of bulkClaim, and also its error.
+type existsError struct{ Key, Value []byte }
+
+func (e *existsError) Error() string { return fmt.Sprintf("key %q exists", e.Key) }
+
+func (*existsError) Duplicate(_ context.Context, key, value []byte) error {
+	return &existsError{key, value}
+}
+
+func bulkClaim(key, value []byte) txn.Write {
+	return txn.Write{Key: key, Value: value, Claimant: &existsError{}, Bulk: true}
 }

@@ -1,0 +1,368 @@
+package txn
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Read is the read of one key.
+type Read struct {
+	Key  []byte
+	Lock Locking
+	// NoValue says that the caller does not use Value.
+	NoValue bool
+
+	// ReadKeys sets the following fields. TS is zero if the transaction itself has written or deleted the key. Locked says that
+	// the transaction has the lock. With WaitSkipLocked, a key that another transaction has locked counts as missing.
+	Found, Locked bool
+	Value         []byte
+	TS            hlc.Timestamp
+	// Withheld is the size of a value that did not fit into the answer, or 0. The caller gets it by passing the Read again.
+	Withheld int64
+
+	// sent says that the read has an operation in the batch, and seq is the sequence number of its lock. buffered says that the
+	// transaction's own write is the result.
+	seq            uint32
+	sent, buffered bool
+}
+
+// KeyOptions configures ReadKeys.
+type KeyOptions struct {
+	// Try takes all locks at once or none, and never waits. Each read must have a lock, and the locks may differ.
+	Try bool
+	// Borrow says that the caller uses the first value only until its next call of the transaction. This saves an allocation.
+	Borrow bool
+}
+
+// ErrContended means that a read with KeyOptions.Try has given up, and has taken no locks. Another transaction has locked a key or
+// changed it too recently, or the values do not fit into a page. The caller must try fewer keys, or read without Try.
+var ErrContended = errors.New("txn: the keys cannot be locked at once")
+
+// shareBytesMin is the least share of a key in the answer, so that a long list of narrow rows needs only one round. It is of the same
+// order as the memory that the request needs for each key anyway.
+const shareBytesMin = 1 << 10
+
+// ReadKeys reads keys in one round. Without opt.Try, all reads must have the same lock. A locking read first takes the lock, even if
+// the key does not exist. Then it returns the newest value, and moves the snapshot forward to it if the isolation level permits this.
+//
+// All keys are locked and count as read, so isolation does not depend on the size of the values. But each key brings only its share of
+// DefaultPageBytes to its range, which withholds the values that do not fit. The first value is never withheld.
+func (t *Txn) ReadKeys(ctx context.Context, at Snapshot, reads []Read, opt KeyOptions) (err error) {
+	if t.status != statusOpen {
+		return ErrFinished
+	}
+	if len(reads) == 0 {
+		return nil
+	}
+	r, before, lock := t.reading(at), t.meta.Seq, reads[0].Lock
+	wait, present := lock.Wait, r.presentOnly(lock)
+	if opt.Try || present && wait == kv.WaitBlock {
+		wait = kv.WaitError
+	}
+	if err = r.keys(ctx, reads, opt, wait); present && !opt.Try && isLocked(err) {
+		err = r.awaitPresent(ctx, reads, before)
+	}
+	if err != nil {
+		return err
+	}
+	var absent [][]byte
+	for i := range reads {
+		if k := &reads[i]; k.sent && k.Locked && !k.Found && r.presentOnly(k.Lock) {
+			absent, k.Locked = append(absent, k.Key), false
+		}
+	}
+	return t.unlockKeys(ctx, absent, before)
+}
+
+// keys is one round of ReadKeys.
+func (r *reading) keys(ctx context.Context, reads []Read, opt KeyOptions, wait kv.WaitPolicy) error {
+	b, err := r.requestKeys(reads, opt)
+	if err != nil || len(b.Ops) == 0 {
+		return err
+	}
+	if b.Wait = wait; opt.Try {
+		err = r.try(ctx, b, reads)
+	} else {
+		err = r.send(ctx, b)
+	}
+	if err == nil {
+		err = r.noteKeys(ctx, b.Ops, wait)
+	}
+	if err != nil {
+		return err
+	}
+	if value := b.Ops[0].Value; opt.Borrow && value != nil {
+		r.t.scratch.value = value
+	}
+	var gone []keys.Span
+	for k, op := range answers(reads, b.Ops) {
+		k.Locked = k.Lock.Strength != kv.LockNone && !skipped(op, wait) && !leftUnlocked(op)
+		if !k.buffered || skipped(op, wait) {
+			k.take(op)
+			if r.vanished(k.Lock, op) {
+				gone = append(gone, keys.Span{Start: k.Key})
+			}
+		}
+		op.Value = nil // free the memory
+	}
+	return r.checkMoved(ctx, gone, r.timestamp())
+}
+
+// requestKeys answers reads from the buffer, and returns a batch for those that need a request.
+func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
+	t, written := r.t, r.mayHaveWritten(reads)
+	b, n := t.newBatch(len(reads)), 0
+	share := max(DefaultPageBytes/int64(len(reads)), shareBytesMin)
+	for i := range reads {
+		k := &reads[i]
+		size := cmp.Or(k.Withheld, share)
+		*k = Read{Key: k.Key, Lock: k.Lock, NoValue: k.NoValue}
+		var own bufferedWrite
+		if written {
+			own, k.buffered = r.buf.get(k.Key)
+		}
+		if k.Found, k.Value = own.value != nil, own.value; opt.Try {
+			k.Value = bytes.Clone(own.value) // the caller writes while it keeps the results
+		}
+		if k.buffered && needsNoRequest(own, k.Lock, &t.locks) {
+			k.Locked = k.Lock.Strength != kv.LockNone && t.locks.has(k.Key, k.Lock.Strength)
+			continue
+		}
+		op := &b.Ops[n]
+		op.Kind, op.Key, op.IfAbsent = kv.OpGet, k.Key, k.Lock.IfAbsent && !k.buffered && (opt.Try || len(reads) == 1)
+		switch {
+		case k.NoValue || k.buffered:
+			op.MaxBytes = 1
+		case n > 0 || opt.Try:
+			op.MaxBytes = size
+		case opt.Borrow:
+			op.Value = t.scratch.value[:0]
+		}
+		if err := t.prepareLock(op, k.Lock); err != nil {
+			return nil, err
+		}
+		k.sent, k.seq, n = true, op.Seq, n+1
+	}
+	b.Ops = b.Ops[:n]
+	return b, nil
+}
+
+// mayHaveWritten reports whether the buffer may have one of the keys. For a long list in key order, one search often shows that it has none.
+func (r *reading) mayHaveWritten(reads []Read) bool {
+	const long = 8
+	if r.buf.len() == 0 || len(reads) < long {
+		return r.buf.len() > 0
+	}
+	sorted := slices.IsSortedFunc(reads, func(a, b Read) int { return bytes.Compare(a.Key, b.Key) })
+	return !sorted || r.buf.any(reads[0].Key, keys.Next(reads[len(reads)-1].Key))
+}
+
+// answers returns each read that was sent, with its operation.
+func answers(reads []Read, ops []kv.Op) iter.Seq2[*Read, *kv.Op] {
+	return func(yield func(*Read, *kv.Op) bool) {
+		for i, n := 0, 0; i < len(reads); i++ {
+			if reads[i].sent {
+				if n++; !yield(&reads[i], &ops[n-1]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// take sets the results of k to those of op. Value is nil only if the key does not exist.
+func (k *Read) take(op *kv.Op) {
+	k.Found, k.Value, k.Withheld = op.Found, op.Value, int64(op.Withheld)
+	if !op.Found {
+		k.Value = nil
+	} else if op.Value == nil {
+		k.Value = []byte{}
+	}
+	if op.Result != kv.OwnWrite {
+		k.TS = op.TS
+	}
+}
+
+// needsNoRequest reports whether the buffered write own answers a read of its key. A read with Present relies on no lock if the
+// transaction has deleted the key: the result is the same with any lock, and the deletion locks the key at the commit.
+func needsNoRequest(own bufferedWrite, lock Locking, held *lockSet) bool {
+	return lock.Strength == kv.LockNone || lock.IfAbsent && own.value != nil || lock.Present && own.value == nil ||
+		held.has(own.key, lock.Strength)
+}
+
+// leftUnlocked reports whether an OpGet with IfAbsent has found its key, and has taken no lock.
+func leftUnlocked(op *kv.Op) bool { return op.IfAbsent && op.Found && op.Until == 0 }
+
+// skipped reports whether a locking read has skipped the row because another transaction has locked it (SKIP LOCKED).
+func skipped(op *kv.Op, wait kv.WaitPolicy) bool {
+	return wait == kv.WaitSkipLocked && !op.Found && op.TS == hlc.Max
+}
+
+// isLocked reports whether err means that another transaction has locked a key.
+func isLocked(err error) bool {
+	_, ok := errors.AsType[*kv.LockNotAvailableError](err)
+	return ok
+}
+
+// noteKeys notes the locks and reads of OpGets that have succeeded, and moves the snapshot to the locked versions.
+func (r *reading) noteKeys(ctx context.Context, ops []kv.Op, wait kv.WaitPolicy) error {
+	if ops[0].Lock == kv.LockNone {
+		reads := r.sortedReads(len(ops))
+		for i := range ops {
+			reads.add(keys.Span{Start: ops[i].Key})
+		}
+		reads.flush()
+		return nil
+	}
+	var newest hlc.Timestamp
+	var newestKey []byte
+	sent, protected := r.timestamp(), true
+	for i := range ops {
+		op := &ops[i]
+		if skipped(op, wait) {
+			continue
+		}
+		if !leftUnlocked(op) {
+			r.t.noteLock(op.Key, op.TS, op)
+		}
+		protected = protected && preventsWrites(op.Lock) && !leftUnlocked(op)
+		if op.TS > newest {
+			newest, newestKey = op.TS, op.Key
+		}
+	}
+	if err := r.catchUp(ctx, newest, newestKey, protected); err != nil {
+		return err
+	}
+	if !protected && r.timestamp() != sent && len(ops) > 1 {
+		return r.readAgain(ctx, ops, wait)
+	}
+	for i := range ops {
+		switch op := &ops[i]; {
+		case skipped(op, wait):
+		case !leftUnlocked(op):
+			r.noteLockedVersion(op.Key, sent, op.TS)
+			r.notePoint(op.Key, op.Lock)
+		case r.isolation() == kv.ReadCommitted: // it uses the newest version, whatever its snapshot is
+			r.use()
+		default: // the snapshot has moved no further than the version, so the read is as good as a plain one
+			r.noteRead(op.Key, nil)
+		}
+	}
+	return nil
+}
+
+// readAgain replaces the results of locking reads by the versions in the present snapshot, and notes the reads. LockKeyShare permits
+// changes, and the ranges have answered at different times. So the results may have only a part of another transaction's writes.
+func (r *reading) readAgain(ctx context.Context, ops []kv.Op, wait kv.WaitPolicy) error {
+	b := r.t.extraBatch(0)
+	var locked []*kv.Op
+	for i := range ops {
+		if op := &ops[i]; !skipped(op, wait) {
+			op.Value = nil // free the memory
+			locked, b.Ops = append(locked, op), append(b.Ops, kv.Op{Kind: kv.OpGet, Key: op.Key, MaxBytes: op.MaxBytes})
+		}
+	}
+	if err := r.send(ctx, b); err != nil {
+		return err
+	}
+	for i, op := range locked {
+		*op = b.Ops[i]
+	}
+	return r.noteKeys(ctx, b.Ops, kv.WaitBlock)
+}
+
+// presentOnly reports whether a read locks only the keys that exist. At levels above READ COMMITTED, absent keys stay locked, so
+// that they stay absent.
+//
+// A read locks its key before it knows whether the key exists, because a separate check would cost another round trip. But a statement
+// that finds no row must not wait for a transaction that inserts one, and must not make it wait. Otherwise they could deadlock
+// although they do not in PostgreSQL. So such a read does not wait at first, and releases the locks on absent keys afterwards.
+func (r *reading) presentOnly(lock Locking) bool {
+	return lock.Present && lock.Strength != kv.LockNone && r.isolation() == kv.ReadCommitted
+}
+
+// awaitPresent repeats reads with presentOnly that have met a lock. It waits only for the keys that exist in the snapshot. before is the
+// sequence number before the first attempt.
+func (r *reading) awaitPresent(ctx context.Context, reads []Read, before uint32) error {
+	probes, ks := make([]Read, len(reads)), make([][]byte, len(reads))
+	for i, k := range reads {
+		probes[i], ks[i] = Read{Key: k.Key, NoValue: true}, k.Key
+	}
+	if len(reads) > 1 { // the attempt may have locked the other keys
+		if err := r.t.unlockKeys(ctx, ks, before); err != nil {
+			return err
+		}
+	}
+	probing := *r
+	probing.at.Unrecorded = true
+	if err := probing.keys(ctx, probes, KeyOptions{}, kv.WaitBlock); err != nil {
+		return err
+	}
+	var found []int
+	for i := range probes {
+		if probes[i].Found {
+			found = append(found, i)
+		} else {
+			r.noteRead(ks[i], nil) // the statement relies on the absence
+		}
+	}
+	return repeatSome(reads, found, func(some []Read) error { return r.keys(ctx, some, KeyOptions{}, some[0].Lock.Wait) })
+}
+
+// repeatSome passes the reads at some positions to read, and stores their results in reads.
+func repeatSome(reads []Read, positions []int, read func([]Read) error) error {
+	if len(positions) == 0 {
+		return nil
+	}
+	some := make([]Read, len(positions))
+	for i, at := range positions {
+		some[i] = reads[at]
+	}
+	err := read(some)
+	for i, at := range positions {
+		reads[at] = some[i]
+	}
+	return err
+}
+
+// try sends the batch of KeyOptions.Try. If possible, the same round verifies the claims.
+//
+// A statement locks its rows one after the other, and its waits can only form the deadlocks that this order permits. A batch has no
+// order, because its ranges work at the same time. So try never waits. It also gives up at each result that would move the snapshot or
+// fail the statement. So a batch that succeeds is like a read of each key that has met no other transaction. A batch that gives up
+// shows no result, so nothing relies on its reads.
+func (r *reading) try(ctx context.Context, b *kv.Batch, reads []Read) error {
+	t, n := r.t, len(b.Ops)
+	if t.mayCarryClaims() && r.hidden == nil && r.isolation() == t.meta.Isolation {
+		b.Ops = t.appendClaimReads(b.Ops)
+	} else if err := t.readClaims(ctx); err != nil {
+		return err
+	}
+	err := r.sendNow(ctx, b)
+	if err != nil && !isLocked(err) {
+		return err
+	}
+	ok := err == nil && claimsHold(b.Ops[n:], r.timestamp())
+	for k, op := range answers(reads, b.Ops) {
+		tooLarge := op.Withheld != 0 && !k.NoValue && !k.buffered
+		tooNew := op.TS > r.timestamp() && r.isolation() != kv.ReadCommitted
+		ok = ok && !tooLarge && !tooNew && !r.vanished(k.Lock, op)
+	}
+	if claimed := b.Ops[n:]; ok {
+		b.Ops = b.Ops[:n]
+		return t.noteClaimReads(ctx, claimed)
+	}
+	unlock := t.extraBatch(len(b.Ops))
+	for i := range b.Ops {
+		unlock.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: b.Ops[i].Key, UnlockFrom: min(b.Ops[i].Seq, b.Ops[0].Seq)}
+	}
+	return cmp.Or(t.db.cfg.Sender.Send(ctx, unlock), ErrContended)
+}

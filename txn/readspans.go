@@ -1,0 +1,319 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// ScanOptions configures the read of a span.
+type ScanOptions struct {
+	Reverse bool
+	// AnyOrder lets several ranges return a page each, at the same time. It excludes Reverse, MaxRows and Lock.
+	AnyOrder bool
+	// MaxRows and MaxBytes limit how much a page reads. Without any limit, DefaultPageBytes applies. If the transaction has written
+	// keys in the span, or if the scan locks, a page can have more or fewer rows, or none, and still have a resume key.
+	// MaxRows applies separately to the stored rows and to the buffered ones.
+	MaxRows  int64
+	MaxBytes int64
+	Lock     Locking
+	// Since skips rows that were committed at or before this timestamp.
+	Since hlc.Timestamp
+	// Changes also returns the keys that were deleted after Since; see kv.ScanChanges. SharedSnapshot must have accepted the span.
+	Changes bool
+	// Filter runs at the leaseholder. It is not used in a locking scan, or where the transaction's own writes must be merged
+	// with the rows. So the caller must also accept rows to which Filter was not applied.
+	Filter kv.RowFilter
+}
+
+// DefaultPageBytes is the default size of a page of a scan.
+const DefaultPageBytes = 4 << 20
+
+// lockedPageBytes is the default size of a page of a locking scan. It is smaller so that cancellation is prompt: each row takes
+// several times as long, and a cancelled statement waits for its page.
+const lockedPageBytes = 512 << 10
+
+// Page is the read of the first page of a span.
+type Page struct {
+	keys.Span
+	ScanOptions
+	// Keys, if set, are the only keys of the span to read. They must ascend strictly, and MaxBytes must be positive. This has the same
+	// isolation as ReadKeys without locks, but smaller requests and results.
+	Keys [][]byte
+	// Rows receives the rows, including the transaction's own writes, whose timestamp is zero. The pages of a call either all have the
+	// same Rows, or all have different ones.
+	Rows *kv.Rows
+
+	// ReadSpans sets the following fields. Count is the number of rows that it has appended.
+	Count int
+	// Resume is nil at the end of the span. Otherwise, it is the start of the next page, or its end in a reverse scan. With AnyOrder,
+	// Rest has further unread parts before Resume. Both are valid until the transaction writes or has read again.
+	Resume []byte
+	Rest   []keys.Span
+
+	own ownWrites
+}
+
+// Done reports whether the page has all rows of its span, or MaxRows of them.
+func (p *Page) Done() bool { return p.Resume == nil || p.MaxRows > 0 && int64(p.Count) >= p.MaxRows }
+
+// ownWrites says how a page gets the buffered writes in its span.
+type ownWrites uint8
+
+const (
+	noWrites ownWrites = iota
+	// mergeWrites merges them with the stored rows, so the leaseholder cannot apply the filter.
+	mergeWrites
+	// onlyWrites returns them without a request, and leaves the spans between them to later pages. These can use the filter.
+	onlyWrites
+)
+
+// onlyWritesMax is the maximum number of writes for onlyWrites.
+const onlyWritesMax = 32
+
+// SpanOptions configures ReadSpans.
+type SpanOptions struct {
+	// MaxBytes, if not 0, limits the stored rows of all pages together. The ranges are then asked one after the other, so the pages
+	// should be in key order. Later pages may stay empty, with Resume at their beginning.
+	MaxBytes int64
+	// InOrder ends the call at the first page that is not Done, or earlier.
+	InOrder bool
+}
+
+// A Txn reuses one buffer of at most partKept bytes for each page. A closed Txn keeps at most partsKept buffers.
+const (
+	partKept  = 4 << 10
+	partsKept = 256
+)
+
+// ReadSpans reads pages in one round, all at the same timestamp. A page with a lock must be the only one. n is the number of pages that
+// have results. It is less than len(pages) only with opt.InOrder, and is then at least 1.
+func (t *Txn) ReadSpans(ctx context.Context, at Snapshot, pages []Page, opt SpanOptions) (n int, err error) {
+	if t.status != statusOpen {
+		return 0, ErrFinished
+	}
+	if len(pages) == 0 {
+		return 0, nil
+	}
+	r := t.reading(at)
+	pages = r.findWrites(pages, opt)
+	before := *pages[0].Rows
+	b, err := r.requestPages(pages, opt)
+	if err == nil && len(b.Ops) > 0 {
+		err = r.send(ctx, b)
+	}
+	if err != nil {
+		return 0, err
+	}
+	reads := r.sortedReads(max(len(pages), len(pages[0].Keys)))
+	for ops, more := b.Ops, true; n < len(pages) && more; n++ {
+		p := &pages[n]
+		if p.own == onlyWrites {
+			r.takeWrites(p)
+			continue
+		}
+		op, had := &ops[0], kv.Rows{}
+		if ops = ops[1:]; n == 0 && op.Rows == p.Rows {
+			had = before
+		}
+		p.Count, p.Resume, p.Rest = op.Rows.Count-had.Count, op.Resume, op.Rest
+		if op.Lock != kv.LockNone {
+			invariant.Check(len(pages) == 1, "a locking page can move the snapshot past the other pages")
+			if err := r.noteLockedPage(ctx, p, op, len(had.Buf)); err != nil {
+				return 0, err
+			}
+		} else {
+			reads.addPage(p)
+		}
+		if op.Rows != p.Rows {
+			r.takeRows(p, op.Rows)
+		}
+		full := opt.MaxBytes > 0 && p.own == mergeWrites && int64(len(p.Rows.Buf)-len(before.Buf)) >= opt.MaxBytes
+		more = !opt.InOrder || p.Done() && !full
+	}
+	reads.flush()
+	for i := 1; i < len(pages); i++ {
+		if part := &t.scratch.parts[i]; cap(part.Buf) > partKept {
+			part.Buf = nil
+		}
+	}
+	return n, nil
+}
+
+// findWrites sets the field own of the pages. It returns those that are worth reading in this round.
+func (r *reading) findWrites(pages []Page, opt SpanOptions) []Page {
+	for i := range pages {
+		p := &pages[i]
+		first, written := r.buf.first(p.Start, p.End)
+		if p.own = noWrites; !written {
+			continue
+		}
+		if p.own = mergeWrites; p.AnyOrder {
+			n := 0
+			r.buf.ascend(p.Start, p.End, func(bufferedWrite) bool { n++; return n <= onlyWritesMax })
+			if n <= onlyWritesMax {
+				p.own = onlyWrites
+			}
+		}
+		if opt.InOrder && p.MaxRows > 0 && first.value == nil {
+			return pages[:i+1] // the deletion probably leaves the page short of MaxRows
+		}
+	}
+	return pages
+}
+
+// requestPages returns a batch with an operation for each page that needs one.
+func (r *reading) requestPages(pages []Page, opt SpanOptions) (*kv.Batch, error) {
+	t := r.t
+	b, n := t.newBatch(len(pages)), 0
+	b.Wait, b.MaxBytes = pages[0].Lock.Wait, opt.MaxBytes
+	if len(t.scratch.parts) < len(pages) {
+		t.scratch.parts = make([]kv.Rows, len(pages))
+	}
+	for i := range pages {
+		p := &pages[i]
+		if p.own == onlyWrites {
+			continue
+		}
+		op := &b.Ops[n]
+		n++
+		op.Kind, op.Key, op.EndKey, op.Reverse, op.Rows = kv.OpScan, p.Start, p.End, p.Reverse, p.Rows
+		op.MaxRows, op.MaxBytes, op.RefreshFrom, op.KeyList = p.MaxRows, p.MaxBytes, p.Since, p.Keys
+		if p.MaxRows == 0 && p.MaxBytes == 0 && opt.MaxBytes == 0 {
+			op.MaxBytes = DefaultPageBytes
+		}
+		if p.Keys != nil {
+			op.Mode = kv.ScanKeys
+		} else if p.Changes {
+			op.Mode = kv.ScanChanges
+		}
+		if p.Lock.Strength != kv.LockNone {
+			op.MaxBytes = min(op.MaxBytes, lockedPageBytes)
+		} else if p.own == noWrites {
+			op.Filter, op.AnyOrder = p.Filter, p.AnyOrder
+		}
+		if p.own == mergeWrites || i > 0 && (p.Rows == pages[0].Rows || p.Rows.Count > 0) {
+			op.Rows = &t.scratch.parts[i]
+			op.Rows.Reset()
+		}
+		if err := t.prepareLock(op, p.Lock); err != nil {
+			return nil, err
+		}
+	}
+	b.Ops = b.Ops[:n]
+	return b, nil
+}
+
+// covered returns the part of the span up to Resume.
+func (p *Page) covered() keys.Span {
+	switch {
+	case p.Resume == nil:
+		return p.Span
+	case p.Reverse:
+		return keys.Span{Start: p.Resume, End: p.End}
+	}
+	return keys.Span{Start: p.Start, End: p.Resume}
+}
+
+// coveredKeys returns the Keys before Resume.
+func (p *Page) coveredKeys() [][]byte {
+	if p.Resume == nil {
+		return p.Keys
+	}
+	n, _ := slices.BinarySearchFunc(p.Keys, p.Resume, bytes.Compare)
+	return p.Keys[:n]
+}
+
+// addPage adds exactly the keys that a page has read.
+func (r *sortedReads) addPage(p *Page) {
+	if p.Keys != nil {
+		for _, key := range p.coveredKeys() {
+			r.add(keys.Span{Start: key})
+		}
+		return
+	}
+	left := p.covered()
+	for _, unread := range p.Rest {
+		if bytes.Compare(left.Start, unread.Start) < 0 {
+			r.add(keys.Span{Start: left.Start, End: unread.Start})
+		}
+		left.Start = unread.End
+	}
+	if bytes.Compare(left.Start, left.End) < 0 {
+		r.add(left)
+	}
+}
+
+// noteLockedPage notes the locks and reads of a page, whose stored rows begin at offset. It moves the snapshot to the newest version
+// that the scan has met. That version may belong to a deleted row.
+func (r *reading) noteLockedPage(ctx context.Context, p *Page, op *kv.Op, offset int) error {
+	t, skips := r.t, p.Lock.Wait == kv.WaitSkipLocked
+	newest, sent, first := op.TS, r.timestamp(), len(t.locks.keys)
+	for key, _, ts, next, ok := op.Rows.Next(offset); ok; key, _, ts, next, ok = op.Rows.Next(next) {
+		t.noteLock(key, ts, op)
+		newest = max(newest, ts)
+	}
+	// No lock protects the gaps between the rows. They count as read, unless the scan skips locked rows.
+	protected := skips && preventsWrites(op.Lock)
+	if err := r.catchUp(ctx, newest, op.Key, protected); err != nil {
+		return err
+	}
+	if skips {
+		for _, l := range t.locks.keys[first:] {
+			if protected {
+				r.noteLockedVersion(l.Key, sent, l.ReadTS)
+			}
+			r.noteRead(l.Key, nil)
+		}
+		return nil
+	}
+	read := p.covered()
+	if r.presentOnly(p.Lock) && op.TS > sent {
+		if err := r.checkMoved(ctx, []keys.Span{read}, sent); err != nil {
+			return err
+		}
+	}
+	r.noteRead(read.Start, read.End)
+	return nil
+}
+
+// takeRows appends the stored rows to the page, merged with the buffered writes.
+func (r *reading) takeRows(p *Page, stored *kv.Rows) {
+	before := p.Rows.Count
+	switch read := p.covered(); {
+	case p.own == noWrites:
+		p.Rows.Buf, p.Rows.Count = append(p.Rows.Buf, stored.Buf...), before+stored.Count
+	case p.Keys != nil:
+		if n := r.buf.mergeKeys(p.Rows, stored, p.coveredKeys(), p.MaxBytes); n < len(p.Keys) {
+			p.Resume = p.Keys[n]
+		}
+	default:
+		if early := r.buf.mergeSpan(p.Rows, stored, read.Start, read.End, p.Reverse, p.MaxRows); early != nil {
+			p.Resume = early
+		}
+	}
+	p.Count = p.Rows.Count - before
+}
+
+// takeWrites sets the results of a page with onlyWrites.
+func (r *reading) takeWrites(p *Page) {
+	p.Count, p.Resume, p.Rest = 0, p.Start, nil
+	r.buf.ascend(p.Start, p.End, func(w bufferedWrite) bool {
+		if bytes.Compare(p.Resume, w.key) < 0 {
+			p.Rest = append(p.Rest, keys.Span{Start: p.Resume, End: w.key})
+		}
+		if p.Resume = keys.Next(w.key); w.value != nil {
+			p.Rows.Append(w.key, w.value, 0)
+			p.Count++
+		}
+		return true
+	})
+	if bytes.Compare(p.Resume, p.End) >= 0 {
+		p.Resume = nil
+	}
+}

@@ -1,0 +1,121 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/spanlite/spanlite/kv"
+)
+
+// Write is the change of one key.
+type Write struct {
+	Key, Value []byte
+	// Delete deletes the key. Value is then ignored.
+	Delete bool
+	// Blind says that the caller knows the key to be absent, or to exist if it is deleted. The commit may then write the key without
+	// a read. Nothing verifies this, and only statistics depend on it.
+	Blind bool
+	// Amend marks a write that only adds metadata to earlier writes of the transaction. It does not count for Writes and WroteSince.
+	Amend bool
+	// Claimant, if set, makes the write a claim: the key must not exist (claim.go). If it does, the error of Claimant is the result of
+	// this call, of a later one, or of Commit. The caller must then roll back to a savepoint before its first unverified claim.
+	Claimant Claimant
+	// Bulk marks one of very many claims, on which no read depends until the next call of VerifyClaims. The Claimant of the latest
+	// one answers for all of them.
+	Bulk bool
+}
+
+// Write adds a write to the buffer, and copies its key and value. It sends a request only if the buffer is too large, or to verify claims.
+func (t *Txn) Write(ctx context.Context, w Write) (err error) {
+	b := bufferedWrite{key: w.Key, value: w.Value, blind: w.Blind, amendment: w.Amend}
+	if w.Delete {
+		b.value = nil
+	} else if b.value == nil {
+		b.value = []byte{}
+	}
+	unverified := false
+	if w.Claimant != nil {
+		if unverified, err = t.checkClaim(ctx, &w); err != nil {
+			return err
+		}
+	}
+	t.db.registry.add(t)
+	if err := t.admit(int64(len(b.key) + len(b.value))); err != nil {
+		return err
+	}
+	if b.seq = nextSeq(&t.meta); w.Amend {
+		old, _ := t.buf.get(w.Key)
+		b.amendedSeq = old.changeSeq()
+	} else {
+		t.writes++
+	}
+	if w.Bulk {
+		b.ifAbsent, t.bulk.first, t.bulk.by = unverified, cmp.Or(t.bulk.first, b.seq), w.Claimant
+	} else if unverified {
+		t.claims = append(t.claims, claim{key: t.mem.copy(w.Key), seq: b.seq, by: w.Claimant})
+	}
+	t.buf.put(b, t.savepoints)
+	return t.spillIfFull(ctx)
+}
+
+// Put is Write without options.
+func (t *Txn) Put(ctx context.Context, key, value []byte) error {
+	return t.Write(ctx, Write{Key: key, Value: value})
+}
+
+// Amend is Write for an amendment.
+func (t *Txn) Amend(ctx context.Context, key, value []byte) error {
+	return t.Write(ctx, Write{Key: key, Value: value, Amend: true})
+}
+
+// Delete is Write for a deletion.
+func (t *Txn) Delete(ctx context.Context, key []byte) error {
+	return t.Write(ctx, Write{Key: key, Delete: true})
+}
+
+// admit checks that the transaction may add a write of size bytes to the buffer, and reserves the memory.
+func (t *Txn) admit(size int64) error {
+	switch {
+	case t.status != statusOpen:
+		return ErrFinished
+	case t.opts.ReadOnly:
+		return ErrReadOnly
+	case size > rowBytesMax:
+		return &kv.TooLargeError{What: "row", Size: size, Limit: rowBytesMax}
+	}
+	if t.opts.Reserve != nil {
+		need := t.buf.size + t.buf.undoSize + t.bulk.spillingBytes + size - t.reserved
+		if need > reserveBytes {
+			if err := t.opts.Reserve(need); err != nil {
+				return err
+			}
+			t.reserved += need
+		}
+	}
+	return nil
+}
+
+func (t *Txn) spillIfFull(ctx context.Context) error {
+	limit := bufferWritesMax
+	if !t.spilled.empty() || t.bulk.first != 0 {
+		limit = bufferWritesSpilled
+	}
+	switch {
+	case t.buf.size <= t.db.cfg.BufferBytesMax && t.buf.len() < limit:
+		return nil
+	case t.bulk.ownsBuffer:
+		return t.spillInBackground(ctx)
+	}
+	return t.spill(ctx)
+}
+
+// bufferWritesMax is the number of writes at which the buffer spills, however small they are. Until then, each updated row
+// also takes a lock in the memory of its leaseholder.
+const bufferWritesMax = 50_000
+
+// bufferWritesSpilled is the same limit for a transaction that needs intents anyway. A large buffer has no further benefit then,
+// and a small one stays in the processor's cache.
+const bufferWritesSpilled = spillersMax * intentBatchOps
+
+// rowBytesMax is the maximum size of a key-value pair, because it must fit into a log entry.
+const rowBytesMax = 16 << 20
