@@ -12,7 +12,6 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/session"
 )
 
@@ -146,7 +145,7 @@ func TestUndropCountsCatalog(t *testing.T) {
 	c := connectTo(t, ctx, n)
 	c.must(ctx, "create table t (); comment on table t is '"+strings.Repeat("x", 700<<10)+"'")
 	c.must(ctx, "drop table t")
-	others := exec.NewMonitor(n.memory, 0)
+	others := n.memory.NewAccount()
 	require.NoError(t, others.Grow(12<<20))
 	require.Equal(t, "53200", code(c.exec(ctx, "undrop table t")))
 	others.Close()

@@ -8,8 +8,8 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/changefeed"
-	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 )
@@ -51,7 +51,7 @@ func (n *Node) schemaAccount() change.Account {
 	if n.cfg.beforeAccount != nil {
 		n.cfg.beforeAccount()
 	}
-	return exec.NewMonitor(n.memory, 0)
+	return n.memory.NewAccount()
 }
 
 // LabelCrashes prepares the process, so that the report of a crash names the job that has caused it. See Config.LastCrash.
@@ -59,14 +59,14 @@ func LabelCrashes() { job.LabelCrashes() }
 
 // jobShare implements schemachange.Share.
 type jobShare struct {
-	*exec.Pool
-	*exec.Monitor
+	*memory.Pool
+	*memory.Account
 }
 
 // jobMemory returns a share of the memory for queries. The job counts as the only session of a role.
 func (n *Node) jobMemory() change.Share {
 	pool := n.memory.RoleShare().SessionShare()
-	return jobShare{pool, exec.NewMonitor(pool, 0)}
+	return jobShare{pool, pool.NewAccount()}
 }
 
 // allJobs returns the schema changes, followed by the other jobs.

@@ -54,6 +54,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/replication/journal"
@@ -156,7 +157,7 @@ type storageKV struct {
 // sqlLayer has the SQL layers, from the bottom up.
 type sqlLayer struct {
 	// memory limits the memory of queries, including work for other nodes.
-	memory *exec.Pool
+	memory *memory.Pool
 	// tempBytes is the limit of the temporary files. It is 0 until SQL starts.
 	tempBytes   atomic.Int64
 	scans       *exec.RemoteScans
@@ -380,7 +381,7 @@ func (n *Node) serveRPC(context.Context) error {
 		opts = append(opts, grpc.Creds(n.answererCredentials()))
 		clientCreds = newCallerCredentials(n.certs.nodeClient)
 	}
-	n.memory = exec.NewPool(n.cfg.SQLMemoryBytes)
+	n.memory = memory.NewPool(n.cfg.SQLMemoryBytes)
 	n.scans = exec.NewRemoteScans(n.cfg.registry(), n.memory, n.log)
 	n.stranger = anonymousDialer(n.cfg.Network, clientCreds)
 	n.roster = roster.New(roster.Config{FS: n.folder.fs, Dir: n.folder.dir, Join: n.joinAddrs(), Send: n.stranger.CallAddr, Met: n.cluster.met, Log: n.log})

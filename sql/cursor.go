@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -27,7 +28,7 @@ import (
 type cursor struct {
 	state *session.State
 	rows  *exec.Scroll
-	mem   *exec.Monitor
+	mem   *memory.Account
 	// held is set by WITH HOLD. kept means that the cursor's transaction has committed.
 	held, kept bool
 	// pos is the number of the current row. It is 0 before the first row, and the number of rows plus one after the last.
@@ -61,7 +62,7 @@ type cursor struct {
 }
 
 // newCursor returns a cursor for the remaining rows of run, which may be nil.
-func (ps *portals) newCursor(run *exec.Cursor, mem *exec.Monitor) *cursor {
+func (ps *portals) newCursor(run *exec.Cursor, mem *memory.Account) *cursor {
 	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: ps.state.Node.Time.Now(), opener: ps.state.Frame, state: ps.state}
 	if t := ps.state.Txn.KV; t != nil {
 		c.snapshot, c.lastWrite = t.ReadTimestamp(), t.Meta().Seq
@@ -124,7 +125,7 @@ func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
 // messages have stopped.
 func (ps *portals) becomeCursor(p *portal) error {
 	if p.done {
-		p.cursor = ps.newCursor(nil, ps.state.Memory.NewMonitor())
+		p.cursor = ps.newCursor(nil, ps.state.Memory.NewAccount())
 		p.cursor.noScroll, p.cursor.skipped = true, p.tag.Count
 		return nil
 	}

@@ -259,7 +259,7 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, text string, args *routin
 // explainAnalyze executes the plan and returns what this has cost in the cluster.
 func (s *Session) explainAnalyze(pl *plan.Physical, params []types.Datum, x *explainOptions) (kv.TraceCounts, error) {
 	trace := &kv.Trace{}
-	mem := s.state.Memory.NewMonitor()
+	mem := s.state.Memory.NewAccount()
 	defer mem.Close()
 	c := s.executor.Context(params, mem)
 	c.Analyze = true

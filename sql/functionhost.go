@@ -100,7 +100,7 @@ var sessionSetFunctions = map[string]setBody{
 		return s.listeningChannels(), nil
 	},
 	"ts_stat(text) (text, text) volatile returns setof (word text, ndoc int4, nentry int4)": func(s *Session, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
-		mem := s.state.Memory.NewMonitor()
+		mem := s.state.Memory.NewAccount()
 		defer mem.Close()
 		return sysfunc.TextSearchStatistics(ec, mem.Grow, args)
 	},

@@ -17,7 +17,7 @@ type heldRows struct {
 // holdRows runs the statement of a portal, and keeps its rows in the portal.
 func (s *Session) holdRows(p *portal) (session.Tag, error) {
 	h := &heldRows{Results: s.state.Client.Results, grow: func(bytes int64) error {
-		err := s.state.Memory.Retain(bytes)
+		err := s.state.Memory.Retained.Grow(bytes)
 		if err == nil {
 			p.heldBytes += bytes
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -179,7 +180,7 @@ func (s *Session) bindParameters(p *portal, formats []int16, params [][]byte) er
 	} else if size < types.LargeBytes {
 		size = 0
 	}
-	if err := s.state.Memory.Retain(size); err != nil {
+	if err := s.state.Memory.Retained.Grow(size); err != nil {
 		return err
 	}
 	if p.compiled != nil && slices.ContainsFunc(p.compiled.Params, mayCheck) {
@@ -189,7 +190,7 @@ func (s *Session) bindParameters(p *portal, formats []int16, params [][]byte) er
 	for i, raw := range params {
 		d, err := s.parameter(p, i, raw, formats)
 		if err != nil {
-			_ = s.state.Memory.Retain(-size)
+			s.state.Memory.Retained.Shrink(size)
 			return err
 		}
 		p.params = append(p.params, d)
@@ -314,7 +315,7 @@ func (ps *portals) close(p *portal) {
 	}
 	p.open = false
 	if p.heldBytes > 0 {
-		_ = ps.state.Memory.Retain(-p.heldBytes)
+		ps.state.Memory.Retained.Shrink(p.heldBytes)
 		p.heldBytes = 0
 	}
 	p.release()
@@ -527,7 +528,7 @@ func (ps *portals) tablesInUse() map[catalog.ID]string {
 // running is the execution of a plan. It can be suspended between two Execute messages.
 type running struct {
 	cursor *exec.Cursor
-	mem    *exec.Monitor
+	mem    *memory.Account
 	// batch is the last batch that was read. pos is the position of its first row that has not been sent yet.
 	batch *types.Batch
 	pos   int

@@ -203,7 +203,7 @@ func (all *preparedStatements) keep(ps *preparedStatement) error {
 	if _, exists := all.named[ps.name]; exists {
 		return sqlstate.New(sqlstate.DuplicatePreparedStatement, "prepared statement \"%s\" already exists", ps.name)
 	}
-	if err := all.state.Memory.Retain(session.PreparedSize(ps.text)); err != nil {
+	if err := all.state.Memory.Retained.Grow(session.PreparedSize(ps.text)); err != nil {
 		return err
 	}
 	all.named[ps.name] = ps
@@ -213,7 +213,7 @@ func (all *preparedStatements) keep(ps *preparedStatement) error {
 // drop removes the statement with a name, if there is one.
 func (all *preparedStatements) drop(name string) {
 	if ps := all.named[name]; ps != nil {
-		_ = all.state.Memory.Retain(-session.PreparedSize(ps.text))
+		all.state.Memory.Retained.Shrink(session.PreparedSize(ps.text))
 		delete(all.named, name)
 	}
 }

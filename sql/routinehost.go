@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/session"
@@ -23,7 +24,7 @@ import (
 type routineSession struct{ s *Session }
 
 func (h routineSession) EvalContext() *expr.EvalContext { return h.s.state.Eval }
-func (h routineSession) Memory() *exec.Pool             { return h.s.state.Memory.Pool }
+func (h routineSession) Memory() *memory.Pool           { return h.s.state.Memory.Pool }
 func (h routineSession) Notice(e *sqlstate.Error)       { h.s.state.Notice(e) }
 
 func (h routineSession) Enter(f *catalog.Function, e *exec.TriggerEvent, body func() error) error {

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/heaplimit"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/observe/audit"
@@ -37,7 +38,7 @@ type Config struct {
 	Catalog  *lease.Source
 	Registry *expr.Registry
 	// Memory is the node's memory for queries. Sessions take their shares from it.
-	Memory *exec.Pool
+	Memory *memory.Pool
 	// PostingBytes is the part of Memory that the cache of posting lists may use.
 	PostingBytes int64
 	// Dictionaries has the dictionaries of full-text search.
@@ -138,7 +139,7 @@ func NewServer(cfg Config) *Server {
 	metrics := &srv.observer.Metrics
 	env := exec.Env{
 		Remote: cfg.Scans, PushdownFallbacks: &metrics.PushdownFallbacks, Vectors: cfg.Schema.Vectors(),
-		Postings: postings.NewCache(cfg.PostingBytes, exec.NewMonitor(cfg.Memory, 0)),
+		Postings: postings.NewCache(cfg.PostingBytes, cfg.Memory.NewAccount()),
 	}
 	collector := analyst.New(analyst.Config{Node: srv.node, Stats: statistics, Schema: cfg.Schema.Node, Env: env, Paused: cfg.PauseStatistics})
 	srv.queries = &query.Node{Registry: cfg.Registry, Stats: statistics, Analyst: collector, Schema: cfg.Schema.Node, Metrics: metrics, Env: env}

@@ -406,14 +406,14 @@ func (s *Session) beginStatement() { s.recorder.BeginObserved(s.state.BeginState
 // endActivity records the end of a message, and releases its memory.
 func (s *Session) endActivity() {
 	if len(s.portals.named) == 0 && s.portals.unnamed.run == nil {
-		s.state.Memory.Pool.Forget()
+		s.state.Memory.Forget()
 	}
-	_ = s.state.Memory.ReserveSyntax(0) // it cannot fail
+	s.state.Memory.Syntax.Close()
 	s.recorder.EndActivity()
 }
 
-// ReserveMessage accounts for a message of n bytes before it is read. Call it with 0 to release the memory.
-func (s *Session) ReserveMessage(n int) error { return s.state.Memory.ReserveMessage(n) }
+// ReserveMessage accounts for a message of n bytes and its copy, before it is read. Call it with 0 to release the memory.
+func (s *Session) ReserveMessage(n int) error { return s.state.Memory.Message.Reset(2 * int64(n)) }
 
 // runSimple runs one statement of a simple query, after beginStatement. alone means that the message has no other statement, and
 // last that no statement follows.

@@ -142,7 +142,7 @@ func (w *walSender) slotChanges(consume, binary bool, args []types.Datum) (rows 
 		return nil, err
 	}
 	r.Binary, r.Consume = binary, consume
-	mem := w.state.Memory.NewMonitor()
+	mem := w.state.Memory.NewAccount()
 	defer mem.Close()
 	err = w.slots.Read(w.state.Ctx, r, func(m *replication.Message) error {
 		if err := mem.Grow(changeRowBytes + int64(len(m.Data))); err != nil {

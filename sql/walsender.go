@@ -57,7 +57,7 @@ func (w *walSender) BindFilter(coll *catalog.Collection, t *catalog.Table, store
 }
 
 func (w *walSender) Reserve(bytes int64) (release func(), err error) {
-	mem := w.state.Memory.NewMonitor()
+	mem := w.state.Memory.NewAccount()
 	if err := mem.Grow(bytes); err != nil {
 		mem.Close()
 		return nil, err

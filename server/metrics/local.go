@@ -13,7 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/raftgroup/transport"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -33,7 +33,7 @@ type Local struct {
 	Version   *clusterversion.Gate
 	SQL       *observe.Metrics
 	// Memory is the memory for queries, and MemoryBytes its size.
-	Memory      *exec.Pool
+	Memory      *memory.Pool
 	MemoryBytes int64
 	// TableWaits has the durations of waits for locks on tables.
 	TableWaits *histogram.Durations

@@ -158,12 +158,12 @@ func keyOf(args []types.Datum) lockID {
 func (ls *Locks) lock(ctx context.Context, key lockID, mode int, forTxn, try bool) (bool, error) {
 	held := ls.held[mode][key]
 	if held == nil {
-		if err := ls.state.Memory.Retain(lockBytes); err != nil {
+		if err := ls.state.Memory.Retained.Grow(lockBytes); err != nil {
 			return false, err
 		}
 		var err error
 		if held, err = ls.grant(ctx, key, mode, try); held == nil {
-			_ = ls.state.Memory.Retain(-lockBytes)
+			ls.state.Memory.Retained.Shrink(lockBytes)
 			return false, err
 		}
 		ls.mu.Lock()
@@ -480,7 +480,7 @@ func (ls *Locks) drop(key lockID, mode int, held *heldLock) {
 	ls.mu.Lock()
 	delete(ls.held[mode], key)
 	ls.mu.Unlock()
-	_ = ls.state.Memory.Retain(-lockBytes)
+	ls.state.Memory.Retained.Shrink(lockBytes)
 	// If the session still has the lock in the other mode, the key stays locked with its present strength.
 	if ls.held[1-mode][key] == nil {
 		held.holder.locks--

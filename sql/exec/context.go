@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/search/postings"
@@ -111,7 +112,7 @@ type Statement struct {
 	// Eval carries parameters, settings and the callbacks of functions. The executor sets its Subqueries field.
 	Eval *expr.EvalContext
 	// Mem accounts for memory.
-	Mem *Monitor
+	Mem *memory.Account
 	// Virtual is the environment of virtual tables. A plan that reads none does not need it.
 	Virtual catalog.VirtualEnv
 	// Role is the current role.

@@ -91,7 +91,7 @@ func (r *run) startTask(start, end []byte, bytes int64, work func(ctx context.Co
 		r.crew = &crew{}
 	}
 	c := r.crew
-	if r.c.Mem.room() < tasksRoom*(c.bytes+bytes) || r.c.Mem.Grow(bytes) != nil {
+	if r.c.Mem.Available() < tasksRoom*(c.bytes+bytes) || r.c.Mem.Grow(bytes) != nil {
 		return nil
 	}
 	t := r.txn()

@@ -39,7 +39,7 @@
 //
 // # Memory
 //
-// Memory that grows with the data is accounted for in the query's Monitor. Operators that exceed work_mem use temporary files:
+// Memory that grows with the data is accounted for in the query's memory.Account. Operators that exceed work_mem use temporary files:
 //
 //   - Sorts write sorted runs.
 //   - Hash joins, hashed aggregation, DISTINCT and set operations partition their input into files by hash (spill*.go).

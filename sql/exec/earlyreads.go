@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -71,7 +72,7 @@ func (e *earlyReads) add(r txn.Read) {
 }
 
 // charge accounts for entries with keys and values of a total size. It returns false if memory is short, which is no error.
-func (e *earlyReads) charge(mem *Monitor, entries, size int) bool {
+func (e *earlyReads) charge(mem *memory.Account, entries, size int) bool {
 	n := int64(entries*earlyEntryBytes + size)
 	if mem.Grow(n) != nil {
 		return false
@@ -81,7 +82,7 @@ func (e *earlyReads) charge(mem *Monitor, entries, size int) bool {
 }
 
 // release removes all results.
-func (e *earlyReads) release(mem *Monitor) {
+func (e *earlyReads) release(mem *memory.Account) {
 	mem.Shrink(e.heldBytes)
 	clear(e.reads)
 	clear(e.pages)

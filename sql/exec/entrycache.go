@@ -47,7 +47,7 @@ func (l *entryList) sharedSnapshot() hlc.Timestamp {
 // reserve accounts for n more bytes of the copy. It returns false if memory is scarce.
 func (l *entryList) reserve(n int64) bool {
 	r := l.r
-	if r.c.Mem.room() < copiesRoom*(r.listCopyBytes+n) || r.c.Mem.Grow(n) != nil {
+	if r.c.Mem.Available() < copiesRoom*(r.listCopyBytes+n) || r.c.Mem.Grow(n) != nil {
 		return false
 	}
 	l.reserved += n

@@ -15,10 +15,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/extension/bundled"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -234,7 +234,7 @@ func (f subject) measure(settings *types.Settings, args []expr.Expr) measurement
 		defer runtime.UnlockOSThread()
 		ctx := newCancelling()
 		ec := expr.NewEvalContext(ctx, &own)
-		own.Meter = &types.Meter{Interrupted: ec.Canceled, Memory: exec.NewPool(functionPoolBytes).RoleShare().SessionShare()}
+		own.Meter = &types.Meter{Interrupted: ec.Canceled, Memory: memory.NewPool(functionPoolBytes).RoleShare().SessionShare()}
 		err := f.call(ec, args)
 		_ = ctx.Err()
 		returned <- measurement{err: err, gap: ctx.gap}

@@ -18,6 +18,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/opt"
@@ -231,7 +232,7 @@ type testDB struct {
 	rowIDs int64
 	kv     *memTxn
 	stats  map[catalog.ID]*stats.Table
-	mem    *exec.Monitor
+	mem    *memory.Account
 	work   int64
 	temp   *exec.TempSpace
 	// scattered and scans, if set, distribute scans over ranges. See TestPushedDown.
@@ -563,7 +564,7 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 		Vectors: new(vectorindex.Store), Postings: new(postings.Cache),
 	}
 	return new(env.NewContext(exec.Statement{
-		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, exec.NewMonitor(exec.NewPool(1<<32), 0)), WorkMem: db.work, ScanPageBytes: page,
+		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, memory.NewPool(1<<32).NewAccount()), WorkMem: db.work, ScanPageBytes: page,
 		FastPaths: exec.FastPaths{PushDown: db.scans != nil, ReadAhead: true, Batches: true, BlindWrites: true, Workers: db.workers, ForceParallel: true},
 	}))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -37,7 +38,7 @@ func TestSpillResults(t *testing.T) {
 	db := newTestDB()
 	db.must(t, "create table s (id int primary key, k int, t text)")
 	db.must(t, "insert into s select g, g % 3000, case when g % 17 > 0 then repeat('x', 50) || g % 4000 end from generate_series(1, 12000) g")
-	pool := exec.NewPool(1 << 30)
+	pool := memory.NewPool(1 << 30)
 	for _, q := range []string{
 		"select count(*), sum(length(t)) from (select t, k from s union select t, k + 1 from s) u",
 		"select count(*), sum(id) from (select distinct on (id, t) id, t from s) u",
@@ -53,7 +54,7 @@ func TestSpillResults(t *testing.T) {
 	} {
 		db.work, db.mem = 0, nil
 		want := db.must(t, q)
-		db.work, db.mem = 32<<10, exec.NewMonitor(pool, 1200<<10)
+		db.work, db.mem = 32<<10, pool.NewAccount().WithLimit(1200<<10)
 		if got := db.must(t, q); got != want {
 			t.Errorf("%s: with files %s, without %s", q, got, want)
 		}
@@ -82,7 +83,7 @@ func TestSpillWithoutRoom(t *testing.T) {
 	} {
 		db.mem = nil
 		want := db.must(t, q)
-		db.mem = exec.NewMonitor(exec.NewPool(12<<20).RoleShare().SessionShare(), 0)
+		db.mem = memory.NewPool(12 << 20).RoleShare().SessionShare().NewAccount()
 		if got := db.must(t, q); got != want {
 			t.Errorf("%s: with little memory %s, else %s", q, got, want)
 		}
@@ -95,7 +96,7 @@ func TestMemoryLimit(t *testing.T) {
 	db := newTestDB()
 	db.must(t, "create table m (id int primary key, t text)")
 	db.must(t, "insert into m select g, repeat('x', 100) from generate_series(1, 5000) g")
-	pool := exec.NewPool(1 << 30)
+	pool := memory.NewPool(1 << 30)
 	for _, q := range []string{
 		"select t || id, count(*) from m group by 1",
 		"select distinct t || id from m",
@@ -104,7 +105,7 @@ func TestMemoryLimit(t *testing.T) {
 		"with w as materialized (select * from m) select count(*) from w",
 		"select id, row_number() over (order by t) from m",
 	} {
-		db.mem = exec.NewMonitor(pool, 128<<10)
+		db.mem = pool.NewAccount().WithLimit(128 << 10)
 		_, err := db.run(q, nil)
 		if sqlstate.CodeOf(err) != sqlstate.OutOfMemory {
 			t.Errorf("%s: %v, want 53200", q, err)
@@ -123,7 +124,7 @@ func TestWriteInPlace(t *testing.T) {
 	db.must(t, "create table w (id int primary key, n int, t text)")
 	db.must(t, "insert into w select g, 1, repeat('x', 100) from generate_series(1, 5000) g")
 	limited := func(q string) error {
-		db.mem = exec.NewMonitor(exec.NewPool(1<<30), 256<<10)
+		db.mem = memory.NewPool(1 << 30).NewAccount().WithLimit(256 << 10)
 		defer func() { db.mem = nil }()
 		_, err := db.run(q, nil)
 		return err

@@ -1,11 +1,15 @@
 package exec
 
-import "context"
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/memory"
+)
 
 // Load combines several executions of an INSERT into one statement. COPY uses it.
 type Load struct {
 	// Mem accounts for the rows that the queued checks and triggers need.
-	Mem           *Monitor
+	Mem           *memory.Account
 	rows          map[tableEvent]*ChangedRows
 	events, ended []TriggerEvent
 	// checks are the checks of constraints that later rows may still satisfy.

@@ -3,7 +3,7 @@ package exec_test
 import (
 	"testing"
 
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan/opt"
 )
 
@@ -16,7 +16,7 @@ func TestMemoize(t *testing.T) {
 	db.must(t, "create index on i (k)")
 	db.must(t, "insert into o select x, nullif(x * 7 % 40, 3), case when x % 2 = 0 then 1.5 else 1.50 end, repeat('k', x % 5) from generate_series(1, 1500) x")
 	db.must(t, "insert into i select x, x % 50, 'a text that takes some room ' || x from generate_series(1, 5000) x")
-	pool := exec.NewPool(1 << 30)
+	pool := memory.NewPool(1 << 30)
 	for _, q := range []string{
 		"select o.id, (select count(*) from i where i.k = o.k) from o",
 		"select o.id, (select string_agg(i.s, ',' order by i.id) from i where i.k = o.k and i.id < 300) from o",
@@ -31,7 +31,7 @@ func TestMemoize(t *testing.T) {
 		db.work, db.mem = 0, nil
 		want := db.safeSorted(q, opt.Methods{Memoize: true})
 		for _, work := range []int64{0, 64 << 10, 1 << 10} {
-			db.work, db.mem = work, exec.NewMonitor(pool, 8<<20)
+			db.work, db.mem = work, pool.NewAccount().WithLimit(8<<20)
 			if got := db.safeSorted(q, opt.Methods{}); got != want {
 				t.Errorf("%s: with work_mem %d: %.300s\nwithout a cache: %.300s", q, work, got, want)
 			}

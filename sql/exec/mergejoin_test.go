@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/explain"
 	"github.com/spanlite/spanlite/sql/plan/opt"
@@ -37,7 +38,7 @@ func TestMergeJoin(t *testing.T) {
 		db.must(t, fmt.Sprintf("insert into %s values %s", name, strings.Join(rows, ",")))
 	}
 	merge, hash := opt.Methods{HashJoin: true, NestLoop: true}, opt.Methods{MergeJoin: true, NestLoop: true}
-	pool := exec.NewPool(1 << 30)
+	pool := memory.NewPool(1 << 30)
 	for _, on := range []string{
 		"l.id = r.id", "l.k = r.id", "l.k = r.k and l.id > r.id + 2000", "l.k = r.k and l.s = r.s and l.id % 50 = r.id % 50", "l.s = r.s and l.k = r.id",
 		"l.f = r.f", "l.n = r.n and l.id < 900", "l.b = r.k and r.k <> 77", "l.k + 1 = r.b and l.s < r.s", "l.s || l.k = r.s || r.id", "l.k = r.k and l.k = r.b",
@@ -59,7 +60,7 @@ func TestMergeJoin(t *testing.T) {
 			if got := db.safeSorted(q, merge); got != want {
 				t.Errorf("%s: merge join %shash join %s", q, got, want)
 			}
-			db.work, db.mem = 32<<10, exec.NewMonitor(pool, 2<<20)
+			db.work, db.mem = 32<<10, pool.NewAccount().WithLimit(2<<20)
 			if got := db.safeSorted(q, merge); got != want {
 				t.Errorf("%s: merge join with files %shash join %s", q, got, want)
 			}

@@ -98,7 +98,7 @@ func (o *nearestOp) search(n *plan.PTableScan) (*vectorindex.Result, error) {
 		value, _ := r.ec.Session.Setting(name)
 		return value
 	})
-	mem := NewMonitor(r.c.Mem.pool, 0)
+	mem := r.c.Mem.Pool().NewAccount()
 	defer mem.Close()
 	q := vectorindex.Query{Rows: o.sort.limit * o.oversampling, Width: effort.Width, Meter: r.ec.Settings.Meter, Memory: mem}
 	if !effort.Iterative {

@@ -247,7 +247,7 @@ func (p *parallelScan) pieceScan() *remoteScan {
 	if n := len(p.free); n > 0 {
 		scan, p.free = p.free[n-1], p.free[:n-1]
 	} else {
-		scans := RemoteScans{registry: p.r.c.Remote.registry, memory: p.r.c.Mem.pool}
+		scans := RemoteScans{registry: p.r.c.Remote.registry, memory: p.r.c.Mem.Pool()}
 		scan, _ = scans.decode(p.program.program)
 		if scan == nil {
 			p.program = nil

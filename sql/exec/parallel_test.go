@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -26,7 +27,7 @@ func TestParallelScans(t *testing.T) {
 	db.must(t, "create table u (s text, k int8, a int, primary key (s, k))")
 	db.must(t, "insert into u select repeat('x', i / 1500 * 70) || i / 400, case when i % 400 < 50 then i::int8 * i * i + 5000 else i end, i from generate_series(1, 4000) i")
 	db.must(t, "create index on u (a)")
-	pool := exec.NewPool(1 << 30)
+	pool := memory.NewPool(1 << 30)
 	for _, c := range []struct {
 		query string
 		// spills is set if the order of the rows depends on work_mem.
@@ -54,11 +55,11 @@ func TestParallelScans(t *testing.T) {
 	} {
 		db.scans, db.workers, db.work, db.mem = nil, 0, 0, nil
 		want := db.exec(c.query)
-		db.scans = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
+		db.scans = exec.NewRemoteScans(builtins.Registry(), memory.NewPool(1<<32), slog.Default())
 		for _, db.workers = range []int{1, 4} {
 			db.forking.flaky = db.workers == 1
 			for _, db.work = range []int64{0, 4 << 10} {
-				db.mem = exec.NewMonitor(pool, 0)
+				db.mem = pool.NewAccount()
 				if got := db.exec(c.query); c.spills && db.work > 0 {
 					require.ElementsMatch(t, strings.Split(want, "\n"), strings.Split(got, "\n"), c.query)
 				} else {
@@ -75,14 +76,14 @@ func TestParallelScans(t *testing.T) {
 	require.NotZero(t, db.forking.joins)
 
 	// Without memory for tasks, the scan processes its pages itself.
-	db.work, db.mem = 0, exec.NewMonitor(pool, 1000)
+	db.work, db.mem = 0, pool.NewAccount().WithLimit(1000)
 	require.Equal(t, "3636\n", db.exec("select count(*) from t where a >= 0"))
 }
 
 // TestParallelScanEnds checks that a cancelled statement stops its goroutines. Each row takes them long.
 func TestParallelScanEnds(t *testing.T) {
 	db := newOrders(t, 1000)
-	db.scans, db.workers = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default()), 3
+	db.scans, db.workers = exec.NewRemoteScans(builtins.Registry(), memory.NewPool(1<<32), slog.Default()), 3
 	p, _, ec := db.prepare(t, "select count(*) from orders where md5(repeat(note, 100000)) = note")
 	requireStops(t, db, p, ec, "remoteScan).process")
 }

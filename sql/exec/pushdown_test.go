@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -134,8 +135,8 @@ func FuzzDecodeFilter(f *testing.F) {
 	}
 	_, err := db.run("insert into t select i, i % 7, 'n' || i from generate_series(1, 100) i", nil)
 	require.NoError(f, err)
-	codec := exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default()).Codec()
-	db.scans = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
+	codec := exec.NewRemoteScans(builtins.Registry(), memory.NewPool(1<<32), slog.Default()).Codec()
+	db.scans = exec.NewRemoteScans(builtins.Registry(), memory.NewPool(1<<32), slog.Default())
 	db.scattered = &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: codec, seen: func(program []byte) { f.Add(program) }}
 	for _, q := range []string{
 		"select a, count(*), min(b) filter (where id > 3) from t where b like 'n%' or case a when 1 then true end group by a",
@@ -165,7 +166,7 @@ func TestPushedDown(t *testing.T) {
 		out, err := db.run(s, nil)
 		require.NoError(t, err, out)
 	}
-	scans := exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
+	scans := exec.NewRemoteScans(builtins.Registry(), memory.NewPool(1<<32), slog.Default())
 	s := &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: scans.Codec()}
 	for _, q := range []string{
 		"select count(*) from t",
@@ -213,7 +214,7 @@ func TestUnreadColumnsSpill(t *testing.T) {
 	db := newTestDB()
 	db.must(t, "create table t (id int primary key, a int[], r int4range, d numeric, h interval)")
 	db.must(t, "insert into t select i, array[i], int4range(0, i), i, i * interval '1 s' from generate_series(1, 3000) i")
-	db.scans, db.work = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default()), 4<<10
+	db.scans, db.work = exec.NewRemoteScans(builtins.Registry(), memory.NewPool(1<<32), slog.Default()), 4<<10
 	db.scattered = &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: db.scans.Codec()}
 	for _, cond := range []string{"a[1] > 0", "r @> 0", "d > 0", "h > '0 s'"} {
 		rows := "(select id % 3000 as k from t where " + cond + ")"
@@ -227,7 +228,7 @@ func TestJoinKeys(t *testing.T) {
 	db := newTestDB()
 	db.must(t, "create table t (id int primary key, s text)")
 	db.must(t, "insert into t select i, 'name ' || i % 100 from generate_series(1, 3000) i")
-	db.scans = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
+	db.scans = exec.NewRemoteScans(builtins.Registry(), memory.NewPool(1<<32), slog.Default())
 	sent := false
 	db.scattered = &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: db.scans.Codec(), seen: func(program []byte) {
 		sent = sent || bytes.Contains(program, []byte("name 42"))
@@ -239,9 +240,9 @@ func TestJoinKeys(t *testing.T) {
 // TestFailedFilterFreesMemory checks that a leaseholder returns the memory of its groups if a row causes an error.
 func TestFailedFilterFreesMemory(t *testing.T) {
 	db := newOrders(t, 1000)
-	pool := exec.NewPool(1 << 30)
+	pool := memory.NewPool(1 << 30)
 	var program []byte
-	db.scans = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
+	db.scans = exec.NewRemoteScans(builtins.Registry(), memory.NewPool(1<<32), slog.Default())
 	db.scattered = &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: db.scans.Codec(), seen: func(p []byte) { program = p }}
 	require.Contains(t, db.exec("select note, sum(1 / (id - 200)) from orders group by note"), "22012")
 	filter, err := exec.NewRemoteScans(builtins.Registry(), pool, slog.Default()).Codec().DecodeFilter(program)

@@ -69,7 +69,7 @@ type readAhead struct {
 // reserve accounts for the two pages until close. It returns false if memory is short.
 func (h *readAhead) reserve(r *run) bool {
 	const room = 4 // leave most of the free memory to the operators that need it
-	if bytes := 2 * r.fullPageBytes(); h.reserved == 0 && r.c.Mem.room() >= room*bytes && r.c.Mem.Grow(bytes) == nil {
+	if bytes := 2 * r.fullPageBytes(); h.reserved == 0 && r.c.Mem.Available() >= room*bytes && r.c.Mem.Grow(bytes) == nil {
 		h.reserved = bytes
 	}
 	return h.reserved > 0

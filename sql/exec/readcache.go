@@ -33,7 +33,7 @@ type missingReads struct {
 
 func newReadCache(r *run) *readCache {
 	const room = 8 // leave most of the free memory to the operators that need it
-	c := &readCache{r: r, bytesMax: min(earlyBytesMax, r.workMemBytes(), r.c.Mem.room()/room)}
+	c := &readCache{r: r, bytesMax: min(earlyBytesMax, r.workMemBytes(), r.c.Mem.Available()/room)}
 	c.pages = make(map[pageKey]earlyPage)
 	return c
 }

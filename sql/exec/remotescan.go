@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -51,12 +52,12 @@ const groupingTrial = 8 * types.BatchSize
 // RemoteScans runs the programs of scans at the leaseholder.
 type RemoteScans struct {
 	registry *expr.Registry
-	memory   *Pool
+	memory   *memory.Pool
 	log      *slog.Logger
 }
 
 // NewRemoteScans returns a RemoteScans that accounts for its memory in the given pool.
-func NewRemoteScans(r *expr.Registry, memory *Pool, log *slog.Logger) *RemoteScans {
+func NewRemoteScans(r *expr.Registry, memory *memory.Pool, log *slog.Logger) *RemoteScans {
 	return &RemoteScans{registry: r, memory: memory, log: log}
 }
 
@@ -119,7 +120,7 @@ type remoteScan struct {
 	// buffers is nil between pages.
 	buffers *scanBuffers
 	// share is the memory pool for values created by functions.
-	share *Pool
+	share *memory.Pool
 	// fill is the number of rows that are processed together. It starts small, because the reader may need only a few rows.
 	fill int
 	// sent is the number of rows and groups in the results for this page.
@@ -210,12 +211,9 @@ func (s *RemoteScans) load(program []byte) (*remoteScan, error) {
 		}
 	}
 	r.share = s.memory.SessionShare()
-	ec.Settings.Meter = &types.Meter{Interrupted: ec.Canceled}
-	if r.share != nil {
-		ec.Settings.Meter.Memory = r.share
-	}
+	ec.Settings.Meter = &types.Meter{Interrupted: ec.Canceled, Memory: r.share}
 	// A program only decodes and aggregates rows. It has no transaction and no session, so any use of them would panic.
-	r.run = run{ctx: ec.Ctx, c: &Context{Statement: Statement{Eval: ec, Mem: NewMonitor(s.memory, 0)}}, ec: ec}
+	r.run = run{ctx: ec.Ctx, c: &Context{Statement: Statement{Eval: ec, Mem: s.memory.NewAccount()}}, ec: ec}
 	r.dec = newDecoder(t, x, ords, ts, filter)
 	if agg != nil {
 		r.agg = newAgg(&r.run, nil, agg)

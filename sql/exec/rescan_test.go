@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/memory"
 )
 
 // TestRescans checks that correlated queries read the inner table only a few times. Without the memory for a hash table, they must
@@ -16,7 +16,7 @@ func TestRescans(t *testing.T) {
 	db.must(t, "create table b (id int primary key, k int, s text)")
 	db.must(t, "insert into a select i, nullif(i, 7) from generate_series(1, 200) i")
 	db.must(t, "insert into b select i, nullif(i % 150 * 2, 4), 's' || i from generate_series(1, 2000) i")
-	pool := exec.NewPool(1 << 30)
+	pool := memory.NewPool(1 << 30)
 	for _, q := range []string{
 		"select id from a where id % 10 = 0 or exists (select from b where b.k = a.k + 2)",
 		"select id, (select s from b where b.k = a.k and b.id % 300 > a.id limit 1 offset 1) from a",
@@ -26,7 +26,7 @@ func TestRescans(t *testing.T) {
 		var answers []string
 		var reads []int
 		for _, work := range []int64{0, 1 << 10} {
-			db.work, db.mem, db.kv.reads = work, exec.NewMonitor(pool, 0), 0
+			db.work, db.mem, db.kv.reads = work, pool.NewAccount(), 0
 			answers, reads = append(answers, db.exec(q)), append(reads, db.kv.reads)
 			require.Zero(t, db.mem.Used(), q)
 		}

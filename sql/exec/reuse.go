@@ -58,7 +58,7 @@ func spareCursor(r *run) (c *Cursor) {
 // renew returns closed operators to their state after build, except that they keep their buffers. It returns false if one of them is
 // not of a kind that is listed here.
 //
-// Open resets whatever depends on outer rows. So renew only removes what lasts for a statement: stores, which belong to its Monitor,
+// Open resets whatever depends on outer rows. So renew only removes what lasts for a statement: stores, which belong to its memory.Account,
 // and what the operators have learnt or were told about the number of rows.
 func renew(op operator) bool {
 	switch op := op.(type) {

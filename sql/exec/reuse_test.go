@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -12,7 +13,7 @@ import (
 // memory stays low, but the released chunks must not add up.
 func TestChunkCacheIsBounded(t *testing.T) {
 	const valueBytes = reuseBytesMax / 4
-	r := &run{c: &Context{Statement: Statement{Mem: NewMonitor(NewPool(1<<32), 0)}}}
+	r := &run{c: &Context{Statement: Statement{Mem: memory.NewPool(1 << 32).NewAccount()}}}
 	ts := []*types.T{types.Bytea}
 	row := newBatch(ts)
 	row.Cols[0].AppendCopy(types.NewBytes(make([]byte, valueBytes)))

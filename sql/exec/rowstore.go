@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -16,7 +17,7 @@ type rowStore struct {
 	ts     []*types.T
 	chunks []*types.Batch // nil for a chunk on disk
 	n      int
-	mem    *Monitor
+	mem    *memory.Account
 	cache  *chunkCache // may be nil
 	held   int64
 	spare  []*types.Batch // empty chunks for reuse, see recycle
@@ -121,12 +122,12 @@ func (s *rowStore) addVecs(cols []*types.Vec, b *types.Batch) error {
 		if !narrow {
 			count, wideBytes = nextRows(cols, b, k)
 		}
-		if wideBytes >= batchBytes && s.mem.pool != nil { // all columns may refer to one large value
+		if wideBytes >= batchBytes { // all columns may refer to one large value
 			row := make(types.Row, len(cols))
 			for c, v := range cols {
 				row[c] = v.Get(b.RowAt(k))
 			}
-			if err := (&types.Meter{Memory: s.mem.pool}).RoomForParts(row); err != nil {
+			if err := (&types.Meter{Memory: s.mem.Pool()}).RoomForParts(row); err != nil {
 				return err
 			}
 		}

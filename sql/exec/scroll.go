@@ -1,6 +1,9 @@
 package exec
 
-import "github.com/spanlite/spanlite/sql/types"
+import (
+	"github.com/spanlite/spanlite/sql/memory"
+	"github.com/spanlite/spanlite/sql/types"
+)
 
 // Materialize reads all remaining rows now, and later calls of Next return them. So the result no longer changes if the transaction
 // takes a new snapshot, writes or ends.
@@ -105,7 +108,7 @@ type Scroll struct {
 // NewScroll returns a Scroll of the remaining rows of an execution. It takes ownership of c. If c is nil, the Scroll is empty.
 func NewScroll(c *Cursor) *Scroll {
 	if c == nil {
-		return &Scroll{rows: &rowStore{mem: NewMonitor(NewPool(1), 0)}, done: true} // it never has rows
+		return &Scroll{rows: &rowStore{mem: memory.NewPool(1).NewAccount()}, done: true} // it never has rows
 	}
 	return &Scroll{cursor: c, rows: newPagedStore(&c.run, c.types())}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -21,7 +22,7 @@ func TestSortBound(t *testing.T) {
 	db.must(t, "create table t (id int primary key, a int, f float8)")
 	db.must(t, `insert into t select i, nullif(i * 7919 % 10007, 17), case when i % 9000 = 0 then 'NaN' else sin(i) end
 		from generate_series(1, 20000) i`)
-	scans := exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default())
+	scans := exec.NewRemoteScans(builtins.Registry(), memory.NewPool(1<<32), slog.Default())
 	for _, c := range []struct {
 		query   string
 		bounded bool
@@ -67,7 +68,7 @@ func TestSortBoundAfterFailedProgram(t *testing.T) {
 	db := newTestDB()
 	db.must(t, "create table t (id int primary key, a int)")
 	db.must(t, "insert into t select i, i from generate_series(1, 20000) i")
-	db.scans, db.scattered = exec.NewRemoteScans(builtins.Registry(), exec.NewPool(1<<32), slog.Default()), &scatteredTxn{}
+	db.scans, db.scattered = exec.NewRemoteScans(builtins.Registry(), memory.NewPool(1<<32), slog.Default()), &scatteredTxn{}
 	s, err := parser.ParseOne("select * from t order by -a limit 3")
 	require.NoError(t, err)
 	ec := db.eval(t.Context())

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -239,5 +240,5 @@ func (r *run) workMemBytes() int64 {
 	if r.c.WorkMem > 0 {
 		limit = r.c.WorkMem
 	}
-	return min(limit, max(r.c.Mem.room()/2, smallShareBytes/2))
+	return min(limit, max(r.c.Mem.Available()/2, memory.SmallShareBytes/2))
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -14,7 +15,7 @@ import (
 // process. It is safe for concurrent use.
 type TempSpace struct {
 	dir          string
-	bytes, files quota
+	bytes, files *memory.Quota
 	// own is the temp_file_limit of a session's share in bytes, or nil.
 	own atomic.Pointer[int64]
 }
@@ -22,7 +23,7 @@ type TempSpace struct {
 // NewTempSpace returns a space of at most bytesMax bytes and filesMax files, where 0 means unlimited. The folder dir must exist.
 // If dir is empty, the system's folder for temporary files is used.
 func NewTempSpace(dir string, bytesMax int64, filesMax int) *TempSpace {
-	return &TempSpace{dir: dir, bytes: quota{limit: bytesMax}, files: quota{limit: int64(filesMax)}}
+	return &TempSpace{dir: dir, bytes: memory.NewQuota(bytesMax), files: memory.NewQuota(int64(filesMax))}
 }
 
 // SessionShare returns the share of one session. A session cannot use up the whole space.
@@ -30,7 +31,7 @@ func (t *TempSpace) SessionShare() *TempSpace {
 	if t == nil {
 		return nil
 	}
-	return &TempSpace{dir: t.dir, bytes: quota{parent: &t.bytes, part: sessionPart}, files: quota{parent: &t.files, part: sessionPart}}
+	return &TempSpace{dir: t.dir, bytes: t.bytes.SessionShare(), files: t.files.SessionShare()}
 }
 
 // SetLimit applies the setting temp_file_limit to the share of a session. A negative number removes the limit.
@@ -48,7 +49,7 @@ func (t *TempSpace) Used() int64 {
 	if t == nil {
 		return 0
 	}
-	return t.bytes.used.Load()
+	return t.bytes.Used()
 }
 
 // create creates a file without a name, so that it disappears with its descriptor, even if the process dies. A nil TempSpace has
@@ -57,7 +58,7 @@ func (t *TempSpace) create() (*os.File, error) {
 	dir := ""
 	if t != nil {
 		dir = t.dir
-		if _, ok := t.files.take(1); !ok {
+		if _, ok := t.files.Take(1); !ok {
 			return nil, sqlstate.New(sqlstate.InsufficientResources, "too many temporary files").
 				WithHint("The limit applies to all statements of the node together. Raise work_mem, or the number of files that the process may open.")
 		}
@@ -65,7 +66,7 @@ func (t *TempSpace) create() (*os.File, error) {
 	f, err := os.CreateTemp(dir, "spanlite-spill-*")
 	if err != nil {
 		if t != nil {
-			t.files.give(1)
+			t.files.Give(1)
 		}
 		return nil, tempFileError("create", err)
 	}
@@ -80,8 +81,8 @@ func (t *TempSpace) create() (*os.File, error) {
 func (t *TempSpace) close(f *os.File, bytes int64) {
 	f.Close()
 	if t != nil {
-		t.files.give(1)
-		t.bytes.give(bytes)
+		t.files.Give(1)
+		t.bytes.Give(bytes)
 	}
 }
 
@@ -90,21 +91,21 @@ func (t *TempSpace) grow(n int64) error {
 	if t == nil {
 		return nil
 	}
-	if limit := t.own.Load(); limit != nil && *limit >= 0 && t.bytes.used.Load()+n > *limit {
+	if limit := t.own.Load(); limit != nil && *limit >= 0 && t.bytes.Used()+n > *limit {
 		return sqlstate.New(sqlstate.ConfigurationLimitExceeded, "temporary file size exceeds temp_file_limit (%dkB)", *limit>>10)
 	}
-	if _, ok := t.bytes.take(n); ok {
+	if _, ok := t.bytes.Take(n); ok {
 		return nil
 	}
 	return sqlstate.New(sqlstate.ConfigurationLimitExceeded,
-		"temporary files would exceed the node's limit (%dkB)", t.bytes.node().limit>>10).
+		"temporary files would exceed the node's limit (%dkB)", t.bytes.Limit()>>10).
 		WithHint("The limit applies to all statements of the node together. See --max-temp-storage.")
 }
 
 // shrink releases n bytes.
 func (t *TempSpace) shrink(n int64) {
 	if t != nil {
-		t.bytes.give(n)
+		t.bytes.Give(n)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -165,7 +166,7 @@ func (c *Context) wants(e *TriggerEvent) (bool, error) {
 }
 
 // triggerMemory returns the account for the rows that triggers need. They may outlive an execution of a Load.
-func (c *Context) triggerMemory() *Monitor {
+func (c *Context) triggerMemory() *memory.Account {
 	if c.Load != nil {
 		return c.Load.Mem
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan/opt"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -67,7 +68,7 @@ func checkWide(t *testing.T, db *testDB, queries ...wideQuery) {
 		db.work, db.mem, db.temp = 1<<30, nil, nil
 		want, wantData, err := run()
 		require.NoError(t, err, q.sql)
-		db.work, db.mem, db.temp = 4<<20, exec.NewMonitor(exec.NewPool(1<<32), 16<<20), exec.NewTempSpace(t.TempDir(), 0, 0)
+		db.work, db.mem, db.temp = 4<<20, memory.NewPool(1<<32).NewAccount().WithLimit(16<<20), exec.NewTempSpace(t.TempDir(), 0, 0)
 		got, gotData, err := run()
 		if !assert.NoError(t, err, q.sql) {
 			continue

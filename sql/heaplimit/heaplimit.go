@@ -1,6 +1,6 @@
 // Package heaplimit keeps statements from filling the heap of the process.
 //
-// Sessions account for most of their memory (exec.Pool), but not for every allocation. So the process also reports the real size of its
+// Sessions account for most of their memory (memory.Pool), but not for every allocation. So the process also reports the real size of its
 // heap to [Observe]. The response grows with that size:
 //
 //	above 7/8 of the limit     caches are emptied, and one request fails for every 4 MiB of requests

@@ -72,7 +72,7 @@ func (ex *Executor) Fill(
 	if err != nil {
 		return 0, err
 	}
-	mem := ex.state.Memory.NewMonitor()
+	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	x := ex.observed(ex.Context(args.Values, mem), c, ex.recorder.MessageText())
 	// At SERIALIZABLE, a bulk load would fail whenever others write the tables that the query reads.

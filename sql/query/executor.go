@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -43,7 +44,7 @@ const RetriesMax = 50
 // Run executes a plan to its end, and returns the number of its rows. text is the statement, for auto_explain. sink may be nil. The
 // caller must have called Enter.
 func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
-	mem := ex.state.Memory.NewMonitor()
+	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	return exec.Run(ex.state.Ctx, c.Plan, ex.observed(ex.Context(params, mem), c, text), sink)
 }
@@ -56,8 +57,8 @@ type OpenOptions struct {
 }
 
 // Open is like Run, but returns a cursor. The caller must close it, and then its memory.
-func (ex *Executor) Open(c *Plan, params []types.Datum, text string, opt OpenOptions) (*exec.Cursor, *exec.Monitor, error) {
-	mem := ex.state.Memory.NewMonitor()
+func (ex *Executor) Open(c *Plan, params []types.Datum, text string, opt OpenOptions) (*exec.Cursor, *memory.Account, error) {
+	mem := ex.state.Memory.NewAccount()
 	x := ex.observed(ex.Context(params, mem), c, text)
 	x.Shown, x.Last, x.AtBind = opt.Shown, opt.Last, opt.AtBind
 	cursor, err := exec.Open(ex.state.Ctx, c.Plan, x)
@@ -139,7 +140,7 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 }
 
 // newContext returns the context for one execution in the open transaction.
-func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *exec.Monitor) exec.Context {
+func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *memory.Account) exec.Context {
 	st := exec.Statement{
 		Txn: exec.TxnOf(t), Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Settings: ec.Settings, Host: ex.views},
 		Role: ex.state.UserID, Restricted: ex.state.Limits&session.Restricted != 0, Stable: ex.state.Stable, Replica: ex.state.Vars.Planner.Replica,
@@ -156,12 +157,12 @@ func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *exec.Monit
 
 // Context returns the context for a statement of the client. Each statement needs a new one, because suspended portals keep
 // theirs.
-func (ex *Executor) Context(params []types.Datum, mem *exec.Monitor) *exec.Context {
+func (ex *Executor) Context(params []types.Datum, mem *memory.Account) *exec.Context {
 	return new(ex.newContext(ex.state.Txn.KV, ex.state.EvalContext(params), mem))
 }
 
 // nestedContext is like Context, but for a statement that runs during the evaluation of ec. It has its own parameters.
-func (ex *Executor) nestedContext(ec *expr.EvalContext, params []types.Datum, mem *exec.Monitor) *exec.Context {
+func (ex *Executor) nestedContext(ec *expr.EvalContext, params []types.Datum, mem *memory.Account) *exec.Context {
 	ec = ec.Nested(params)
 	ex.state.UpdateNested(ec)
 	return new(ex.newContext(ex.state.Txn.KV, ec, mem))
@@ -264,7 +265,7 @@ func (h execHost) RunAction(ec *expr.EvalContext, a *exec.Action) error {
 	if err != nil {
 		return err
 	}
-	mem := h.state.Memory.NewMonitor()
+	mem := h.state.Memory.NewAccount()
 	defer mem.Close()
 	_, err = exec.Run(ec.Ctx, c.Plan, h.nestedContext(ec, args.Values, mem), nil)
 	return err
@@ -308,7 +309,7 @@ func (ex *Executor) evalAlone(e ast.Expr) (types.Datum, *types.T, error) {
 	if len(c.Plan.Tables) > 0 || len(c.Columns) != 1 {
 		return types.Null, nil, sqlstate.New(sqlstate.FeatureNotSupported, "AS OF SYSTEM TIME must be a simple expression").At(e.Position().Offset())
 	}
-	mem := ex.state.Memory.NewMonitor()
+	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	t := ex.state.Node.DB.Begin(txn.Options{}) // the session's transaction cannot begin before its timestamp is known
 	defer t.Close()
@@ -337,7 +338,7 @@ func (ex *Executor) EvalArguments(args []ast.Expr, ts []*types.T) ([]types.Datum
 	if err != nil {
 		return nil, err
 	}
-	mem := ex.state.Memory.NewMonitor()
+	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	sink := &oneRow{}
 	if _, err := exec.Run(ex.state.Ctx, c.Plan, ex.Context(nil, mem), sink); err != nil {
@@ -369,7 +370,7 @@ func (o *oneRow) Rows(b *types.Batch) error {
 
 // CheckDeferred runs deferred checks of constraints. check selects them: it is exec.Deferred.Check or CheckImmediate.
 func (ex *Executor) CheckDeferred(check func(*exec.Deferred, context.Context, *exec.Context) error) error {
-	mem := ex.state.Memory.NewMonitor()
+	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	ex.state.Txn.KV.StepStatement()
 	outer := ex.state.OuterSnapshots

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/session"
@@ -308,7 +309,7 @@ func (c *pastColumn) convert(d types.Datum, s *types.Settings) (types.Datum, err
 // pastRows implements catalog.Stream for a query in the past.
 type pastRows struct {
 	past    *pastTxn
-	mem     *exec.Monitor
+	mem     *memory.Account
 	cursor  *exec.Cursor
 	columns []pastColumn
 	// converted has a vector for each column. out is the last batch.
@@ -322,7 +323,7 @@ func (pa *Past) openPastRows(ts hlc.Timestamp, p *plan.Physical, params []types.
 	if err != nil {
 		return nil, err
 	}
-	r := &pastRows{past: past, mem: pa.state.Memory.NewMonitor(), columns: columns, converted: make([]types.Vec, len(columns))}
+	r := &pastRows{past: past, mem: pa.state.Memory.NewAccount(), columns: columns, converted: make([]types.Vec, len(columns))}
 	for i, c := range columns {
 		r.converted[i].Init(c.is)
 	}

@@ -76,7 +76,7 @@ func (pl *Planner) Conform(text string) (string, error) {
 
 // Parse parses a text and stops if the statement is cancelled or times out.
 func (pl *Planner) Parse(text string) ([]parser.Statement, error) {
-	if err := pl.state.Memory.ReserveSyntax(parser.LongTreeBytes(text)); err != nil {
+	if err := pl.state.Memory.Syntax.Reset(parser.LongTreeBytes(text)); err != nil {
 		return nil, err
 	}
 	var statements []parser.Statement

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -14,7 +15,7 @@ import (
 // context and one memory account.
 type pointPath struct {
 	ctx    exec.Context
-	mem    *exec.Monitor
+	mem    *memory.Account
 	states map[*Plan]*exec.PointState
 }
 
@@ -47,7 +48,7 @@ func (c *Plan) EndsWithWrite() bool { return !c.point.ReadsAfterWrite() }
 func (ex *Executor) RunPoint(c *Plan, params []types.Datum, text string, sink exec.Sink, last bool) (int64, error) {
 	pp := &ex.point
 	if pp.mem == nil {
-		pp.mem = ex.state.Memory.NewMonitor()
+		pp.mem = ex.state.Memory.NewAccount()
 	}
 	pp.ctx = ex.newContext(ex.state.Txn.KV, ex.state.EvalContext(params), pp.mem)
 	pp.ctx.Last = last

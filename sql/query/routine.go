@@ -4,6 +4,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/routine"
@@ -63,7 +64,7 @@ func (h RoutinePlanner) CheckWritable(p *plan.Physical, st ast.Statement) error 
 }
 
 // ExecContext implements routine.Planner.
-func (h RoutinePlanner) ExecContext(ec *expr.EvalContext, p routine.Plan, params []types.Datum, mem *exec.Monitor) *exec.Context {
+func (h RoutinePlanner) ExecContext(ec *expr.EvalContext, p routine.Plan, params []types.Datum, mem *memory.Account) *exec.Context {
 	return h.observed(h.nestedContext(ec, params, mem), p.(*Plan), "")
 }
 

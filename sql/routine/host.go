@@ -4,6 +4,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -25,7 +26,7 @@ type Session interface {
 	// EvalContext returns the evaluation context of the session's statement.
 	EvalContext() *expr.EvalContext
 	// Memory returns the session's share of the node's memory.
-	Memory() *exec.Pool
+	Memory() *memory.Pool
 	// Notice sends a message to the client.
 	Notice(*sqlstate.Error)
 
@@ -75,7 +76,7 @@ type Planner interface {
 	// CheckWritable returns an error if a statement writes and the transaction is read-only.
 	CheckWritable(p *plan.Physical, st ast.Statement) error
 	// ExecContext returns the context for a plan that runs while an expression is evaluated with ec.
-	ExecContext(ec *expr.EvalContext, p Plan, params []types.Datum, mem *exec.Monitor) *exec.Context
+	ExecContext(ec *expr.EvalContext, p Plan, params []types.Datum, mem *memory.Account) *exec.Context
 	// UpdateNested copies the current role and search path, and the start of the transaction, to a nested evaluation context.
 	UpdateNested(ec *expr.EvalContext)
 }
@@ -129,7 +130,7 @@ type NewCursor struct {
 	Name, Text string
 	Plan       Plan
 	Rows       *exec.Cursor
-	Mem        *exec.Monitor
+	Mem        *memory.Account
 	// Locks means that the query locks rows. NoScroll means that the cursor can only move forward. Loop means that a loop reads
 	// the cursor, so it stays open when the transaction ends.
 	Locks, NoScroll, Loop bool

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
@@ -66,7 +66,7 @@ type interpreter struct {
 	// steps counts statements and iterations of loops.
 	steps uint
 	// mem accounts for large values of variables. It is nil until a variable has such a value.
-	mem *exec.Monitor
+	mem *memory.Account
 	// line and doing are the line and the kind of the current statement, for the context of errors.
 	line  int
 	doing string

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -208,7 +209,7 @@ func simpleExpression(p *plan.Physical) expr.Expr {
 type source struct {
 	host    *Host
 	cursor  *exec.Cursor
-	mem     *exec.Monitor
+	mem     *memory.Account
 	columns []types.Field
 	batch   *types.Batch
 	at      int
@@ -338,7 +339,7 @@ func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read
 	var rows *source
 	err := x.host.Statement(p, func() error {
 		rows = &source{
-			host: x.host, columns: fieldsOf(physical), mem: exec.NewMonitor(x.host.Memory(), 0),
+			host: x.host, columns: fieldsOf(physical), mem: x.host.Memory().NewAccount(),
 			reads: physical.ReadsTables(), writes: physical.Writes(), kind: physical.Kind,
 		}
 		var err error

@@ -135,7 +135,7 @@ func (r *Runner) CallRoutineSet(ec *expr.EvalContext, c *expr.Call, args []types
 		return r.callLinked(ec, c, f, args)
 	}
 	set := &expr.RowSet{Values: true}
-	mem := exec.NewMonitor(r.host.Memory(), 0)
+	mem := r.host.Memory().NewAccount()
 	defer mem.Close()
 	add := func(d types.Datum) error {
 		const rowBytes = 48

@@ -144,7 +144,7 @@ func inputsOf(f *catalog.Function, args []types.Datum) []types.Datum {
 
 // runStatement runs one statement of a body. row may be nil.
 func (r *Runner) runStatement(ec *expr.EvalContext, b *sqlBody, p Plan, args []types.Datum, first bool, row func(types.Row) error) error {
-	mem := exec.NewMonitor(r.host.Memory(), 0)
+	mem := r.host.Memory().NewAccount()
 	defer mem.Close()
 	ctx := r.host.ExecContext(ec, p, args, mem)
 	cursor, err := exec.Open(ec.Ctx, p.Physical(), ctx)

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -196,7 +195,7 @@ func (x *interpreter) store(v *variable, d types.Datum) error {
 	}
 	if size != v.size {
 		if x.mem == nil {
-			x.mem = exec.NewMonitor(x.host.Memory(), 0)
+			x.mem = x.host.Memory().NewAccount()
 		}
 		if err := x.mem.Grow(size - v.size); err != nil {
 			return err

@@ -132,7 +132,7 @@ func (s *State) PastCatalog(t *txn.Txn) (*catalog.Collection, error) {
 		s.OldestRead.Store(uint64(t.ReadTimestamp()))
 	}
 	// Each such transaction has its own copy of its database's catalog. Its size is likely to be that of the present one.
-	mem, expected := s.Memory.NewMonitor(), s.Node.Catalog.Snapshot().DatabaseMemoryBytes(s.Database)
+	mem, expected := s.Memory.NewAccount(), s.Node.Catalog.Snapshot().DatabaseMemoryBytes(s.Database)
 	if err := mem.Grow(expected); err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -32,7 +33,7 @@ type Node struct {
 	// AwaitSerializable waits for the transactions with State.MayPrecede that have begun before that of ctx, on all nodes.
 	AwaitSerializable func(ctx context.Context, database catalog.ID) error
 	// Memory is the node's memory for queries, and Temp its disk space for what does not fit. Sessions take their shares from them.
-	Memory *exec.Pool
+	Memory *memory.Pool
 	Temp   *exec.TempSpace
 	// GCTTL is how long old versions are kept. 0 means that it is unknown.
 	GCTTL  time.Duration
@@ -42,7 +43,6 @@ type Node struct {
 	// ClockSkew is added to the time that SQL functions show. It is nil outside of tests.
 	ClockSkew func() time.Duration
 
-	roleShares roleShares
 	// reloads counts the calls of Reload.
 	reloads atomic.Uint64
 	// refusal is the error for all statements and commits. It is normally nil.
@@ -153,8 +153,8 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
 	}
 	s.Temp.Space = node.Temp.SessionShare()
-	s.Memory.open(node.roleShares.join(s.LoginUserID, node.Memory))
-	s.Vars.Grow, s.reserveWrites = s.Memory.Retain, s.HoldInTxn
+	s.Memory.open(node.Memory, s.LoginUserID)
+	s.Vars.Grow, s.reserveWrites = s.Memory.Retained.Grow, s.HoldInTxn
 	s.Vars.Conversion.Meter = &types.Meter{Interrupted: s.Eval.Canceled, Temporary: s.growTemporary, Memory: s.Memory.Pool}
 	return s, nil
 }
@@ -163,7 +163,6 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 func (s *State) Close() {
 	s.Vars.Grow = nil
 	s.Memory.close()
-	s.Node.roleShares.leave(s.LoginUserID)
 }
 
 // Catalog returns the catalog as the session currently sees it.

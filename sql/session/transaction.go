@@ -203,7 +203,7 @@ func (s *State) HoldInTxn(n int64) error {
 	if n == 0 {
 		return nil
 	}
-	if err := s.Memory.Retain(n); err != nil {
+	if err := s.Memory.Retained.Grow(n); err != nil {
 		return err
 	}
 	s.Txn.HeldBytes += n

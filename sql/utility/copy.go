@@ -250,7 +250,7 @@ func (c *copyInserter) prepare() error {
 		return err
 	}
 	c.bulk = c.u.Executor.BulkFor(c.table, c.u.DDL)
-	c.load = &exec.Load{Mem: c.u.State.Memory.NewMonitor()}
+	c.load = &exec.Load{Mem: c.u.State.Memory.NewAccount()}
 	return nil
 }
 
@@ -464,7 +464,7 @@ func (c *copyInserter) execute(params []types.Datum) (int64, error) {
 	if c.rows == copyRowsMax {
 		plan = c.batchPlan
 	}
-	mem := c.u.State.Memory.NewMonitor()
+	mem := c.u.State.Memory.NewAccount()
 	defer mem.Close()
 	x := c.u.Executor.Context(params, mem)
 	x.Load = c.load

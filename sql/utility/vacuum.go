@@ -214,7 +214,7 @@ func (u *Runner) maySweep(t *catalog.Table) bool {
 
 // analyze collects the statistics of a table.
 func (u *Runner) analyze(t *catalog.Table) error {
-	mem := u.State.Memory.NewMonitor()
+	mem := u.State.Memory.NewAccount()
 	defer mem.Close()
 	mark := u.Stats.Mark(t.ID).Including(&u.State.Txn.Changes, t.ID)
 	how := u.Analyst.Sampling(u.State.Ctx, u.State.Catalog(), t, u.State.Memory.Pool)

@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/schemachange"
@@ -212,7 +213,7 @@ func (n *Node) Table(name string) *catalog.Table {
 // Login returns the state of a session that sees the committed catalog of n. It has no client, and cannot begin a transaction.
 func (n *Node) Login(user string) (*session.State, *session.Variables) {
 	node := &session.Node{
-		ID: 1, Catalog: n.Source, Memory: exec.NewPool(1 << 30), Temp: exec.NewTempSpace(n.t.TempDir(), 1<<20, 10), Logger: slog.New(slog.DiscardHandler),
+		ID: 1, Catalog: n.Source, Memory: memory.NewPool(1 << 30), Temp: exec.NewTempSpace(n.t.TempDir(), 1<<20, 10), Logger: slog.New(slog.DiscardHandler),
 	}
 	s, err := session.New(n.t.Context(), node, session.Args{User: user, Database: "defaultdb"}, session.Client{})
 	require.NoError(n.t, err)

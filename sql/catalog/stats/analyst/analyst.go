@@ -18,6 +18,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -286,7 +287,7 @@ func sameIndexedExpressions(a, b *catalog.Table) bool {
 func (a *Analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) (*stats.Table, error) {
 	tx := a.cfg.Node.DB.Begin(txn.Options{Isolation: kv.RepeatableRead, AsOf: at, Name: "statistics"})
 	defer tx.Close()
-	mem := exec.NewMonitor(a.cfg.Node.Memory, 0)
+	mem := a.cfg.Node.Memory.NewAccount()
 	defer mem.Close()
 	settings := types.DefaultSettings()
 	settings.Now = types.TimestampFromTime(time.Now())
@@ -317,7 +318,7 @@ func (a *Analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 
 // Sampling returns the options for collecting the statistics of t, without Target and Now. The values of indexed expressions count
 // against memory, which may be nil.
-func (a *Analyst) Sampling(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory *exec.Pool) exec.Sampling {
+func (a *Analyst) Sampling(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory *memory.Pool) exec.Sampling {
 	how := exec.Sampling{Seed: rand.Uint64()}
 	if known := a.Table(ctx, t.ID); known != nil {
 		how.ExpectedRows = known.Rows

@@ -1,17 +1,17 @@
-package exec_test
+package memory_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // fill takes all the memory that a session can get, in steps of 1 MB.
-func fill(t *testing.T, session *exec.Pool) int64 {
-	m := exec.NewMonitor(session, 0)
+func fill(t *testing.T, session *memory.Pool) int64 {
+	m := session.NewAccount()
 	for {
 		if err := m.Grow(1 << 20); err != nil {
 			if sqlstate.CodeOf(err) != sqlstate.OutOfMemory {
@@ -23,15 +23,15 @@ func fill(t *testing.T, session *exec.Pool) int64 {
 }
 
 func TestMemoryAlwaysHasALimit(t *testing.T) {
-	require.Panics(t, func() { exec.NewPool(0) })
-	require.Panics(t, func() { exec.NewMonitor(nil, 0) })
+	require.Panics(t, func() { memory.NewPool(0) })
+	require.Panics(t, func() { (*memory.Pool)(nil).NewAccount() })
 }
 
 // TestMemoryShares lets sessions take and keep all the memory they can get. A session of another role must still get a large
 // part, and small statements must succeed for every role.
 func TestMemoryShares(t *testing.T) {
 	const limit = 256 << 20
-	node := exec.NewPool(limit)
+	node := memory.NewPool(limit)
 	greedy, other := node.RoleShare(), node.RoleShare()
 	if got := fill(t, greedy.SessionShare()); got > limit/2 {
 		t.Errorf("one session got %d of %d bytes", got, limit)
@@ -43,8 +43,8 @@ func TestMemoryShares(t *testing.T) {
 		t.Errorf("a session of another role got only %d bytes", got)
 	}
 	for i := range 50 {
-		for _, role := range []*exec.Pool{greedy, other} {
-			m := exec.NewMonitor(role.SessionShare(), 0)
+		for _, role := range []*memory.Pool{greedy, other} {
+			m := role.SessionShare().NewAccount()
 			if err := m.Grow(100 << 10); err != nil {
 				t.Fatalf("small statement %d: %v", i, err)
 			}
@@ -55,7 +55,7 @@ func TestMemoryShares(t *testing.T) {
 
 // TestValuesAreCounted creates large values in a session. They must count as long as they are referenced.
 func TestValuesAreCounted(t *testing.T) {
-	session := exec.NewPool(64 << 20).RoleShare().SessionShare()
+	session := memory.NewPool(64 << 20).RoleShare().SessionShare()
 	for range 200 { // garbage
 		b := make([]byte, 1<<20)
 		if err := session.Made(&b[0], 1<<20); err != nil {
@@ -81,9 +81,9 @@ func TestValuesAreCounted(t *testing.T) {
 // TestRoomIsTaken lets many sessions make large values at the same time. Together they must stay within the limit of the node.
 func TestRoomIsTaken(t *testing.T) {
 	const limit, each = 256 << 20, 20 << 20
-	node := exec.NewPool(limit)
+	node := memory.NewPool(limit)
 	role := node.RoleShare()
-	var sessions []*exec.Pool
+	var sessions []*memory.Pool
 	for range 50 {
 		s := role.SessionShare()
 		if s.Room(each) == nil {
@@ -93,7 +93,7 @@ func TestRoomIsTaken(t *testing.T) {
 	if len(sessions) == 0 || len(sessions)*each > limit {
 		t.Errorf("%d sessions got %d of %d bytes each", len(sessions), each, limit)
 	}
-	m := exec.NewMonitor(sessions[0], 0)
+	m := sessions[0].NewAccount()
 	if err := m.Grow(each); err != nil {
 		t.Errorf("room for a value that was not made is lost: %v", err)
 	}
@@ -103,5 +103,39 @@ func TestRoomIsTaken(t *testing.T) {
 	}
 	if node.Used() != 0 {
 		t.Errorf("%d bytes are still counted", node.Used())
+	}
+}
+
+// TestTree shows what each step takes from a node of 64 MiB. Two sessions belong to one role, and a third one to another.
+func TestTree(t *testing.T) {
+	const kB, mB = 1 << 10, 1 << 20
+	node := memory.NewPool(64 * mB)
+	open := func(role uint32) *memory.Account {
+		session, leave := node.Join(role)
+		t.Cleanup(leave)
+		return session.NewAccount()
+	}
+	first, second, other := open(1), open(1), open(2)
+	idle, limited := open(3).WithFree(64*kB), open(3).WithLimit(kB)
+	for _, step := range []struct {
+		what    string
+		do      func(int64) error
+		bytes   int64
+		refused bool
+		used    int64
+	}{
+		{"free bytes need no pool", idle.Grow, 64 * kB, false, 0},
+		{"an own limit applies first", limited.Grow, 2 * kB, true, 0},
+		{"the first block is small", first.Grow, 1, false, 16 * kB},
+		{"a session gets half of the 56 MiB outside of the reserve", first.Reset, 28 * mB, false, 28 * mB},
+		{"and no more", first.Grow, 1, true, 28 * mB},
+		{"the next one gets half of the rest", second.Grow, 14 * mB, false, 42 * mB},
+		{"their role has reached three quarters", open(1).Grow, 2 * mB, true, 42 * mB},
+		{"another role still has room", other.Grow, 7 * mB, false, 49 * mB},
+		{"an account keeps 4 MiB to spare", first.Grow, -28 * mB, false, 25 * mB},
+		{"until it is reset", first.Reset, 0, false, 21 * mB},
+	} {
+		require.Equal(t, step.refused, step.do(step.bytes) != nil, step.what)
+		require.Equal(t, step.used, node.Used(), step.what)
 	}
 }

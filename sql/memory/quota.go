@@ -1,18 +1,18 @@
-package exec
+package memory
 
 import (
 	"math"
 	"sync/atomic"
 )
 
-// quota is a limited amount that several users share, such as bytes of memory. The node has a quota, and roles and sessions have
+// Quota is a limited amount that several users share, such as bytes of memory. The node has a quota, and roles and sessions have
 // shares of it. It is safe for concurrent use.
 //
 // A share may take a fixed fraction of what the other shares on the node leave free. So neither one session nor all sessions of
 // one role can exhaust the quota.
-type quota struct {
+type Quota struct {
 	used   atomic.Int64
-	parent *quota // nil for the node's quota
+	parent *Quota // nil for the node's quota
 	// part is the fraction that a share may take of the units that are free or already belong to the share.
 	part float64
 
@@ -24,15 +24,27 @@ type quota struct {
 // reservePart defines the reserve for small shares.
 const reservePart = 8
 
-func (q *quota) node() *quota {
+// NewQuota returns the quota of a node. A limit of 0 means none.
+func NewQuota(limit int64) *Quota { return &Quota{limit: limit} }
+
+// SessionShare returns the share of a session in q.
+func (q *Quota) SessionShare() *Quota { return &Quota{parent: q, part: sessionPart} }
+
+// Used returns the units that q and its shares have taken.
+func (q *Quota) Used() int64 { return q.used.Load() }
+
+// Limit returns the limit of the node.
+func (q *Quota) Limit() int64 { return q.node().limit }
+
+func (q *Quota) node() *Quota {
 	for q.parent != nil {
 		q = q.parent
 	}
 	return q
 }
 
-// take takes n units. If a limit prevents that, it returns the limit and false.
-func (q *quota) take(n int64) (limit int64, ok bool) {
+// Take takes n units. If a limit prevents that, it returns the limit and false.
+func (q *Quota) Take(n int64) (limit int64, ok bool) {
 	small, smallMax := false, q.node().smallMax
 	for s := q; s.parent != nil; s = s.parent {
 		small = small || s.used.Load()+n <= smallMax
@@ -44,15 +56,15 @@ func (q *quota) take(n int64) (limit int64, ok bool) {
 		s.used.Add(n)
 	}
 	if node := q.node(); node.limit > 0 && node.used.Load() > node.limit { // another user was faster
-		q.give(n)
+		q.Give(n)
 		return node.limit, false
 	}
 	return 0, true
 }
 
 // room returns how many units q can take, and the limit that applies. If small is set, only the node's limit applies. Concurrent
-// calls of take may together exceed the limit of a share, but never the node's limit.
-func (q *quota) room(small bool) (room, limit int64) {
+// calls of Take may together exceed the limit of a share, but never the node's limit.
+func (q *Quota) room(small bool) (room, limit int64) {
 	node := q.node()
 	if node.limit == 0 {
 		return math.MaxInt64, 0
@@ -72,8 +84,8 @@ func (q *quota) room(small bool) (room, limit int64) {
 	return room, limit
 }
 
-// give returns n.
-func (q *quota) give(n int64) {
+// Give returns n.
+func (q *Quota) Give(n int64) {
 	for ; q != nil; q = q.parent {
 		q.used.Add(-n)
 	}

@@ -1,4 +1,4 @@
-package exec
+package memory
 
 import (
 	"runtime"
@@ -64,7 +64,7 @@ func (p *Pool) Room(n int64) error {
 // giveRoom releases the bytes that Room has reserved. It reports whether there were any.
 func (p *Pool) giveRoom() bool {
 	n := p.values.room.Swap(0)
-	p.quota.give(n)
+	p.quota.Give(n)
 	return n > 0
 }
 
@@ -82,7 +82,7 @@ func (p *Pool) sweepLocked() {
 	clear(v.held[len(kept):])
 	v.held = kept
 	v.bytes -= freed
-	p.quota.give(freed)
+	p.quota.Give(freed)
 }
 
 // collections lets sessions that need a garbage collection at the same time share one.
@@ -141,7 +141,7 @@ func (p *Pool) Forget() {
 	if len(v.held) == 0 {
 		return
 	}
-	p.quota.give(v.bytes)
+	p.quota.Give(v.bytes)
 	clear(v.held)
 	v.held, v.bytes, v.made, v.look = v.held[:0], 0, 0, 0
 	if cap(v.held) > valuesLook {
