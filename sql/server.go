@@ -153,7 +153,7 @@ func NewServer(cfg Config) *Server {
 		return settings.Age(settings.MaxSlotAge, srv.node.SystemSetting(settings.MaxSlotAge))
 	}}
 	srv.journals = srv.newJournals()
-	srv.leaveHeap = heaplimit.Register(heaplimit.Holder{DropCaches: srv.dropCaches, EndSessions: srv.endSessions})
+	srv.leaveHeap = heaplimit.Register(heaplimit.Holder{DropCaches: srv.dropCaches, CancelLargest: srv.cancelLargest, EndSessions: srv.endSessions})
 	return srv
 }
 

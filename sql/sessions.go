@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/heaplimit"
 	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -101,6 +102,19 @@ func (srv *Server) endSessions() {
 	srv.eachSession(func(s *Session) { s.state.Terminate(errHeapOverflow) })
 	srv.cfg.Logger.Error("the heap has exceeded its limit, so the node has ended all its sessions; if this recurs, add memory or lower --max-sql-memory",
 		"event", "node", "subject", srv.cfg.Node.String())
+}
+
+// cancelLargest implements heaplimit.Holder.CancelLargest.
+func (srv *Server) cancelLargest() {
+	var largest *session.State
+	srv.eachSession(func(s *Session) {
+		if s.state.Ctx.Running() && (largest == nil || s.state.Memory.Used() > largest.Memory.Used()) {
+			largest = s.state
+		}
+	})
+	if largest != nil {
+		largest.Ctx.Cancel(heaplimit.Err())
+	}
 }
 
 var errHeapOverflow = &sqlstate.Error{

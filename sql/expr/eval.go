@@ -603,7 +603,10 @@ func (e *Subquery) evalScalar(ec *EvalContext, row types.Row) (types.Datum, erro
 			out = r[0].Clone()
 			return true, nil
 		}
-		rec := &types.Record{Fields: make([]types.Datum, len(r))}
+		rec := &types.Record{Fields: slices.Clone(r)}
+		if err := ec.roomForParts(r); err != nil {
+			return false, err
+		}
 		for i, d := range r {
 			rec.Fields[i] = d.Clone()
 			if i < len(e.T.Fields) {

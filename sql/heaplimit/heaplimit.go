@@ -3,13 +3,13 @@
 // Sessions account for most of their memory (memory.Pool), but not for every allocation. So the process also reports the real size of its
 // heap to [Observe]. The response grows with that size:
 //
-//	above 7/8 of the limit     caches are emptied, and one request fails for every 4 MiB of requests
-//	above the limit            one request fails for every 16 KiB
+//	above 7/8 of the limit     caches are emptied, and requests of 4 MiB or more fail
+//	each further 1/32          the statement with the largest account is cancelled
+//	above the limit            all requests fail
 //	above 17/16 of the limit   all sessions end, and only superusers can log in until the heap is below the limit
 //
-// The Go runtime cannot tell which session holds the memory. But a statement that fills the heap makes most of the requests, so it is the
-// most likely one to fail. The last step handles the memory for which nothing calls [Request]. It replaces the kernel's OOM killer, which
-// would also stop the replicas of the node.
+// The Go runtime cannot tell which session holds the memory. But the memory without an account usually consists of copies of values that
+// have one. The last step handles the other cases. It replaces the kernel's OOM killer, which would also stop the replicas of the node.
 //
 // The state is global, because all nodes of a process share one heap. All functions are safe for concurrent use.
 package heaplimit
@@ -27,9 +27,8 @@ import (
 var heap regulator
 
 type regulator struct {
-	// ration is the number of requested bytes for which one request fails. It is 0 while the heap has room.
-	ration    atomic.Int64
-	requested atomic.Int64
+	// refused is the size from which requests fail. It is 0 while the heap has room.
+	refused atomic.Int64
 	// limit is the last one that was observed, or 0.
 	limit atomic.Uint64
 	// overflowed is the result of Overflowed.
@@ -50,11 +49,11 @@ func (r *regulator) observe(live, limit uint64) {
 	r.limit.Store(limit)
 	switch {
 	case live > limit:
-		r.ration.Store(16 << 10)
+		r.refused.Store(1)
 	case live > limit/8*7:
-		r.ration.Store(4 << 20)
+		r.refused.Store(4 << 20)
 	default:
-		r.ration.Store(0)
+		r.refused.Store(0)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -66,9 +65,10 @@ func (r *regulator) observe(live, limit uint64) {
 	}
 	r.overflowed.Store(live > limit+limit/16 || live > limit && r.overflowed.Load())
 	// Filling the caches again takes memory, too. So they are dropped again only after the heap has grown.
-	near := r.ration.Load() != 0
+	near := r.refused.Load() != 0
 	r.dropped = min(r.dropped, live)
 	drops := near && live > r.dropped+limit/32
+	cancels := drops && (r.dropped != 0 || live > limit) // the first drop may be enough
 	if drops {
 		r.dropped = live
 	} else if !near {
@@ -80,6 +80,8 @@ func (r *regulator) observe(live, limit uint64) {
 		}
 		if overflows {
 			h.EndSessions()
+		} else if cancels {
+			h.CancelLargest()
 		}
 	}
 }
@@ -88,8 +90,10 @@ func (r *regulator) observe(live, limit uint64) {
 // call Observe or Register, or wait for a session.
 type Holder struct {
 	// DropCaches drops what the node can compute or read again.
-	DropCaches  func()
-	EndSessions func()
+	DropCaches func()
+	// CancelLargest cancels the running statement whose session has the most memory.
+	CancelLargest func()
+	EndSessions   func()
 }
 
 // Register makes Observe use a holder, until remove is called.
@@ -116,9 +120,9 @@ func Overflowed() bool { return heap.overflowed.Load() }
 func Limit() uint64 { return cmp.Or(heap.limit.Load(), math.MaxInt64) }
 
 // Near reports whether the heap is near its limit, so that requests may fail. It costs one atomic load.
-func Near() bool { return heap.ration.Load() != 0 }
+func Near() bool { return heap.refused.Load() != 0 }
 
-// Request returns Err if the caller must not allocate n bytes. The chance of this grows with n.
+// Request returns Err if the caller must not allocate n bytes. It is for large allocations (types.LargeBytes).
 func Request(n int64) error {
 	if heap.refuses(n) {
 		return Err()
@@ -126,20 +130,12 @@ func Request(n int64) error {
 	return nil
 }
 
-// MustRequest is Request for a copy that has no way to return an error. It panics with Refusal, so the caller must not have changed
-// anything yet. Package guard turns the panic into an error of the statement.
-func MustRequest(n int64) {
-	if heap.refuses(n) {
-		panic(Refusal{})
-	}
-}
-
 func (r *regulator) refuses(n int64) bool {
-	ration := r.ration.Load()
-	return ration != 0 && r.requested.Add(n)%ration < n
+	from := r.refused.Load()
+	return from != 0 && n >= from
 }
 
-// Refusal is the value with which MustRequest panics.
+// Refusal is the value with which types.AppendText panics if memory is short. Package guard turns it into an error of the statement.
 type Refusal struct{}
 
 // Err returns a new error with the SQLSTATE 53200.

@@ -289,7 +289,10 @@ func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, p
 	}
 	params, ts = make([]types.Datum, len(q.Using)), make([]*types.T, len(q.Using))
 	for i, u := range q.Using {
-		if params[i], ts[i], err = x.evaluate(u); err != nil {
+		if params[i], ts[i], err = x.evaluate(u); err == nil {
+			err = x.ec.Meter.KeepRow(params[i : i+1])
+		}
+		if err != nil {
 			return nil, nil, nil, nil, err
 		}
 		ts[i] = ts[i].WithCollation(0) // USING passes only the value

@@ -108,6 +108,13 @@ func (c *Context) stopTimeoutLocked() {
 	}
 }
 
+// Running reports whether a statement has begun and not finished.
+func (c *Context) Running() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.running
+}
+
 // Cancel cancels the running statement, if there is one.
 func (c *Context) Cancel(cause error) {
 	c.mu.Lock()

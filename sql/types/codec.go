@@ -12,7 +12,7 @@ import (
 
 // AppendText appends the text form of d, a value of type t that is not NULL, as PostgreSQL's output function prints it. Scalars
 // do not allocate beyond growing dst. The text is always complete: AppendText ignores cancellation, and panics with heaplimit.Refusal
-// if memory is short, as a copy of a value does. Use AppendLongText for values from users, and ShownText for messages.
+// if memory is short. Use AppendLongText for values from users, and ShownText for messages.
 func AppendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	out, err := AppendLongText(dst, t, d, s)
 	if err != nil && s.MeterOrNil() != nil && s.Meter.Interrupted != nil {

@@ -7,7 +7,6 @@ import (
 	"github.com/cockroachdb/apd/v3"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
-	"github.com/spanlite/spanlite/sql/heaplimit"
 )
 
 // Datum is one SQL value or NULL. The zero Datum is NULL. The Family of the value's type determines what the Datum holds (see the
@@ -238,11 +237,9 @@ func (f Family) byteHeld() bool { return byteFamilies.has(f) }
 func (d Datum) Clone() Datum {
 	switch {
 	case d.fam.byteHeld():
-		heaplimit.MustRequest(d.n)
 		return NewBytesOf(d.fam, longbytes.Clone(d.Bytes()))
 	case d.fam == FamArray:
 		a := d.Array()
-		heaplimit.MustRequest(int64(len(a.Elems)) * datumSize)
 		c := *a
 		c.Elems = make([]Datum, len(a.Elems))
 		for i, e := range a.Elems {
@@ -251,7 +248,6 @@ func (d Datum) Clone() Datum {
 		return NewArrayDatum(&c)
 	case d.fam == FamRecord:
 		r := d.Record()
-		heaplimit.MustRequest(int64(len(r.Fields)) * datumSize)
 		c := *r
 		c.Fields = make([]Datum, len(r.Fields))
 		for i, f := range r.Fields {

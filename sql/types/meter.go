@@ -21,7 +21,7 @@ type Meter struct {
 	steps int
 	// large counts the calls of Memory.Made.
 	large int
-	// rowBytes is the size of the rows and values that KeepRow and KeepGrown have not accounted for yet.
+	// rowBytes is the size of the rows and values that keepPart has not accounted for yet.
 	rowBytes int64
 	// failed is the error that has stopped the current conversion to text. See AppendLongText.
 	failed error
@@ -132,7 +132,7 @@ func (d Datum) Large() (p *byte, n int64) {
 
 // NeedsKeep is a cheap check that returns false only if Meter.Keep would do nothing.
 func (d Datum) NeedsKeep() bool {
-	return d.p != nil && (d.n >= LargeBytes || d.fam == FamArray || heaplimit.Near())
+	return d.p != nil && (d.n >= LargeBytes || d.fam == FamArray)
 }
 
 // largeBatchBytes is the minimum total size at which the small values of a vector are accounted for.
@@ -172,11 +172,6 @@ func (m *Meter) Keep(d Datum, args ...Datum) error {
 	}
 	if d.fam == FamArray {
 		if err := m.RoomForParts(d.Array().Elems); err != nil {
-			return err
-		}
-	}
-	if heaplimit.Near() {
-		if err := heaplimit.Request(d.Size()); err != nil {
 			return err
 		}
 	}
@@ -231,7 +226,7 @@ func (m *Meter) CloneParts(parts []Datum) error {
 const grownBytes = 128
 
 // KeepGrown accounts for a new value until it is garbage collected, if it is much larger than its input, which had from bytes. It is
-// for the parts of a result, of which there can be any number. It adds up small values, as KeepRow does.
+// for the parts of a result, of which there can be any number.
 func (m *Meter) KeepGrown(d Datum, from int64) error {
 	n := d.Size()
 	if n < from+grownBytes || m == nil {
@@ -240,10 +235,15 @@ func (m *Meter) KeepGrown(d Datum, from int64) error {
 	if err := m.Step(int(n)); err != nil || m.Memory == nil {
 		return err
 	}
+	return m.keepPart((*byte)(d.p), n)
+}
+
+// keepPart adds up small values, and charges them to the one with which they reach LargeBytes.
+func (m *Meter) keepPart(p *byte, n int64) error {
 	if m.rowBytes += n; m.rowBytes < LargeBytes {
 		return nil
 	}
-	if err := m.made((*byte)(d.p), m.rowBytes); err != nil {
+	if err := m.made(p, m.rowBytes); err != nil {
 		m.rowBytes = LargeBytes // the next value fails too, in case the caller ignores this error
 		return err
 	}
@@ -251,22 +251,16 @@ func (m *Meter) KeepGrown(d Datum, from int64) error {
 	return nil
 }
 
-// KeepRow accounts for a row that a function collects, until the row is garbage collected. It adds up small rows, and charges them to
-// the row with which they reach LargeBytes.
+// KeepRow accounts for a row that a function collects, until the row is garbage collected.
 func (m *Meter) KeepRow(row Row) error {
 	if m == nil || m.Memory == nil || len(row) == 0 {
 		return nil
 	}
-	m.rowBytes += 2 * int64(unsafe.Sizeof(row)) // in a growing slice of rows
+	n := 2 * int64(unsafe.Sizeof(row)) // in a growing slice of rows
 	for _, d := range row {
-		m.rowBytes += d.Size()
+		n += d.Size()
 	}
-	n := m.rowBytes
-	if n < LargeBytes {
-		return nil
-	}
-	m.rowBytes = 0
-	return m.made((*byte)(unsafe.Pointer(&row[0])), n)
+	return m.keepPart((*byte)(unsafe.Pointer(&row[0])), n)
 }
 
 // KeepSlice accounts for a slice and for extra bytes that its elements hold, until it is garbage collected. It ignores small ones.

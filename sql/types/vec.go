@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
-	"github.com/spanlite/spanlite/sql/heaplimit"
 )
 
 // BatchSize is the maximum number of rows in a Batch. 1,024 rows of eight columns fit the second-level cache, and the cost of a
@@ -190,7 +189,6 @@ func (v *Vec) copyBytes(b []byte) []byte {
 	}
 	if cap(v.arena)-len(v.arena) < len(b) {
 		size := max(2*cap(v.arena), 256, len(b))
-		heaplimit.MustRequest(int64(size))
 		v.arena = make([]byte, 0, size)
 	}
 	at := len(v.arena)

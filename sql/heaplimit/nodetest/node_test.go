@@ -3,8 +3,10 @@
 package nodetest
 
 import (
+	"fmt"
 	"math"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -29,14 +31,39 @@ func TestNode(t *testing.T) {
 	for _, statement := range []string{
 		"SELECT down(500)",
 		"SELECT length(repeat('a', n)) FROM generate_series(5000000, 5000001) n",
-		"SELECT count(repeat('a', n)) FROM generate_series(10000, 11000) n",
-		"DO $$ DECLARE x numeric = repeat('9', 100000); BEGIN FOR i IN 1..200 LOOP PERFORM -x; END LOOP; END $$",
 	} {
 		heaplimit.Observe(1500<<20, 1600<<20)
 		require.ErrorContains(t, exec(statement), "53200", statement)
 		heaplimit.Observe(100<<20, 1600<<20)
 		require.NoError(t, exec(statement), statement)
 	}
+
+	// Statements that make only small values end when the heap grows further. One with a smaller account continues.
+	const sleep = "pg_sleep(600)"
+	start := func(statement string) chan error {
+		done := make(chan error, 1)
+		go func() {
+			_, err := db.ExecContext(t.Context(), statement)
+			done <- err
+		}()
+		return done
+	}
+	small := start("SELECT " + sleep)
+	for i, work := range []string{"PERFORM count(repeat('a', n)) FROM generate_series(10000, 11000) n", "PERFORM -x"} {
+		large := start(fmt.Sprintf(`DO $$ DECLARE x numeric = repeat('9', 100000); held text = repeat('a', 3000000);
+			BEGIN PERFORM pg_advisory_xact_lock(%d); LOOP %s; END LOOP; END $$`, i, work))
+		require.Eventually(t, func() (ready bool) {
+			err := conn.QueryRowContext(t.Context(), `SELECT EXISTS (SELECT FROM pg_locks WHERE locktype = 'advisory' AND objid::int = $1)
+				AND EXISTS (SELECT FROM pg_stat_activity WHERE query = $2)`, i, "SELECT "+sleep).Scan(&ready)
+			return ready && err == nil
+		}, time.Minute, time.Millisecond)
+		heaplimit.Observe(1450<<20, 1600<<20)
+		heaplimit.Observe(1550<<20, 1600<<20)
+		require.ErrorContains(t, <-large, "53200", work)
+		heaplimit.Observe(100<<20, 1600<<20)
+	}
+	require.NoError(t, exec("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query = 'SELECT "+sleep+"'"))
+	require.ErrorContains(t, <-small, "57014")
 
 	// A refusal must not leave a part of a catalog in memory.
 	heaplimit.Observe(1650<<20, 1600<<20)
