@@ -8,6 +8,7 @@ import (
 	"github.com/google/btree"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/longbytes"
 )
@@ -288,14 +289,18 @@ func (a *arena) reset() { a.chunk = a.first[:0] }
 
 // fill stores the buffered writes in ops, in key order. The elements of ops must be zero.
 func (b *writeBuffer) fill(ops []kv.Op) {
-	i := 0
+	i, size := 0, int64(0)
 	for w := range b.all {
+		size += entryOverhead + int64(len(w.key)+len(w.value))
 		op := &ops[i]
 		op.Kind, op.Key, op.Value, op.Seq, op.IfAbsent, op.Blind = kv.OpPut, w.key, w.value, w.seq, w.ifAbsent, w.blind
 		if w.value == nil {
 			op.Kind = kv.OpDelete
 		}
 		i++
+	}
+	if size != b.size {
+		invariant.Failf("the buffer counts %d bytes, but its writes have %d", b.size, size)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -180,6 +181,7 @@ func (m *committer) commitFailed(err error) error {
 // sends another one.
 func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 	t := m.txn
+	m.checkReady(true)
 	n := t.buf.len()
 	b := t.newBatch(n + 1)
 	t.buf.fill(b.Ops)
@@ -241,6 +243,20 @@ func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) erro
 	return &kv.RetryError{Reason: kv.RetryLockLost, RetryTS: t.db.cfg.Clock.Now()}
 }
 
+// checkReady asserts what each protocol relies on, before it sends a commit that cannot be taken back.
+func (m *committer) checkReady(onePhase bool) {
+	switch t := m.txn; {
+	case t.meta.WriteTS < t.meta.ReadTS:
+		invariant.Failf("%s commits at %s, below its snapshot at %s", t.meta.ID, t.meta.WriteTS, t.meta.ReadTS)
+	case t.meta.Isolation == kv.Serializable && len(t.reads.lagging) > 0:
+		invariant.Failf("%s commits with %d lagging reads (I12)", t.meta.ID, len(t.reads.lagging))
+	case t.bulk.first != 0 || t.HasClaims() && !(onePhase && t.mayCarryClaims()):
+		invariant.Failf("%s commits with unverified claims", t.meta.ID)
+	case onePhase && !t.spilled.empty():
+		invariant.Failf("%s commits in one phase, but has intents", t.meta.ID)
+	}
+}
+
 // endTxn makes op the OpEndTxn of this transaction. If the transaction has no anchor yet, the first key in ops becomes its
 // anchor.
 func (m *committer) endTxn(op *kv.Op, ops []kv.Op) {
@@ -273,6 +289,7 @@ func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) erro
 	if err := m.verifyLocks(ctx, nil, late); err != nil {
 		return err
 	}
+	m.checkReady(false)
 	n := t.buf.len()
 	b := t.newBatch(n + 1)
 	t.buf.fill(b.Ops)

@@ -35,6 +35,9 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 	if t.status != statusOpen {
 		return ErrFinished
 	}
+	if err := t.VerifyClaims(ctx); err != nil {
+		return err
+	}
 	t.committer.reachFloor()
 	if err := t.committer.verifyLocks(ctx, nil, 0); err != nil {
 		return t.failed(err)
@@ -52,6 +55,7 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 		return err
 	}
 	for attempt := 0; attempt < commitMovesMax; attempt++ {
+		t.committer.checkReady(false)
 		b := t.newBatch(1)
 		t.committer.end = kv.EndTxn{
 			Commit: true, Prepare: true, Intents: t.spilled.spans, ReadsComplete: true,

@@ -14,7 +14,7 @@ import (
 func (t *Txn) moveUp(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReason, conflict kv.Conflict) error {
 	clock := t.db.cfg.Clock
 	clock.Update(ts)
-	return t.moveTo(ctx, max(ts, clock.Now()), reason, conflict)
+	return t.moveTo(ctx, max(ts, clock.Now(), t.meta.ReadTS), reason, conflict)
 }
 
 // moveTo moves the snapshot to ts. If the transaction has read nothing, this is always possible. Otherwise, no span that

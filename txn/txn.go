@@ -11,6 +11,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 )
 
 // Options has the settings with which a transaction begins.
@@ -152,6 +153,9 @@ func (t *Txn) setReadTS(ts hlc.Timestamp) {
 // moveReadTS moves the snapshot forward. The end of the uncertainty interval stays the same, because a value above it was
 // certainly written after the snapshot was first taken.
 func moveReadTS(m *kv.TxnMeta, ts hlc.Timestamp) {
+	if ts < m.ReadTS {
+		invariant.Failf("the snapshot of %s moves back from %s to %s", m.ID, m.ReadTS, ts)
+	}
 	m.ReadTS = ts
 	m.WriteTS = max(m.WriteTS, ts)
 	m.UncertaintyLimit = max(m.UncertaintyLimit, ts)

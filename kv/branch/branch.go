@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -63,6 +64,7 @@ func (d *Definition) Lineage(id IndexID) []IndexID {
 
 // Inherit adds an index that copies the first index of a lineage. The lineage must have at most DepthMax elements.
 func (d *Definition) Inherit(id IndexID, from []IndexID) {
+	invariant.Check(len(from) <= len(d.Times), "index %x has %d origins, but the branch has %d timestamps", id, len(from), len(d.Times))
 	i := sort.Search(len(d.Indexes), func(i int) bool { return d.Indexes[i].IDs[0] > id })
 	d.Indexes = slices.Insert(d.Indexes, i, Lineage{append([]IndexID{id}, from...)})
 }
@@ -145,6 +147,11 @@ func (x *index) clip(s keys.Span) keys.Span {
 		return keys.Span{Start: s.Start, End: keys.Next(s.Start)}
 	}
 	return keys.Span{Start: greater(s.Start, x.Start), End: lesser(s.End, x.End)}
+}
+
+// encloses reports whether a span, which may be a point, is within the index.
+func (x *index) encloses(s keys.Span) bool {
+	return !less(s.Start, x.Start) && !less(x.End, greater(s.Start, s.End))
 }
 
 func less(a, b keys.Key) bool { return bytes.Compare(a, b) < 0 }

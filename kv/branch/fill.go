@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -69,6 +70,9 @@ type filler struct {
 	// chunks are those whose rows have all been collected, and whose markers have not been sent.
 	chunks []chunk
 	copied map[*index]*spanCache
+	// collected and marked are the sizes of the keys and values in all writes, and in all chunks with markers.
+	// Invariant: marked <= collected, because a marker hides the rows of the origin.
+	collected, marked int
 }
 
 type chunk struct {
@@ -183,6 +187,9 @@ func (f *filler) write(rows *kv.Rows, last keys.Key) {
 	if first, _, _, _, ok := rows.Next(0); ok {
 		f.writes, f.bytes = append(f.writes, f.fillOp(first, last, rows.Buf)), f.bytes+len(rows.Buf)
 	}
+	for key, value := range rows.Pairs {
+		f.collected += len(key) + len(value)
+	}
 	*rows = kv.Rows{}
 }
 
@@ -194,11 +201,14 @@ func (f *filler) fillOp(first, last keys.Key, rows []byte) kv.Op {
 func (f *filler) flush(ctx context.Context) error {
 	markers := make([]kv.Op, len(f.chunks))
 	for i, c := range f.chunks {
+		invariant.Check(less(c.Start, c.End) && c.x.encloses(c.Span), "a chunk is empty or leaves its index")
+		f.marked += c.bytes
 		var row kv.Rows
 		key := c.x.markerKey(c.End)
 		row.Append(key, append(binary.BigEndian.AppendUint64(nil, uint64(c.bytes)), c.Start[keys.IndexPrefixLen:]...), 0)
 		markers[i] = f.fillOp(key, key, row.Buf)
 	}
+	invariant.Check(f.marked <= f.collected, "markers for %d bytes precede their rows, of which %d bytes are written", f.marked, f.collected)
 	for _, ops := range [][]kv.Op{f.writes, markers} {
 		if len(ops) == 0 {
 			continue

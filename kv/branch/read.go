@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -285,6 +286,8 @@ func (r *request) readOrigin(ctx context.Context, x *index, b *kv.Batch, marks [
 	from.MaxRows, from.MaxBytes = b.MaxRows, b.MaxBytes
 	for i := range from.Ops {
 		o := &from.Ops[i]
+		invariant.Check(o.Kind.Effect() == kv.ReadsRows && o.Lock == kv.LockNone, "a branch locks or writes its origin")
+		invariant.Check(x.encloses(o.Span()), "a read of the origin leaves its index")
 		if o.KeyList != nil {
 			listed := o.KeysInSpan()
 			o.KeyList = make([]keys.Key, len(listed))

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -234,6 +235,11 @@ func (c *Cache) replaceLocked(span keys.Span, added []*page) {
 	for ; to < len(pages) && span.Contains(pages[to].span.Start); to++ {
 		c.retireLocked(pages[to].page)
 	}
+	free := d[i].span
+	if from > 0 {
+		free.Start = pages[from-1].span.End
+	}
+	invariant.Check(within(span, free), "a page overlaps its neighbour or its shelf, so a write would reach only one of them")
 	next := append(make([]listed, 0, len(pages)+len(added)), pages[:from]...)
 	for _, p := range added {
 		next = append(next, listed{head(p.span.Start, d[i].shared), p})
@@ -262,8 +268,10 @@ func (c *Cache) removeLocked(key keys.Key, selects func(*page) bool) (end keys.K
 }
 
 func (c *Cache) retireLocked(p *page) {
-	p.retired.Store(true)
-	c.mu.metrics.Bytes -= p.bytes
+	invariant.Check(!p.retired.Swap(true), "a retired page is still in the directory")
+	if c.mu.metrics.Bytes -= p.bytes; c.mu.metrics.Bytes < 0 {
+		invariant.Failf("the row cache counts %d bytes", c.mu.metrics.Bytes)
+	}
 }
 
 // trimLocked evicts pages until the cache is within its budget, and reports its size.

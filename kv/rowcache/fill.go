@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -70,6 +71,10 @@ func (c *Cache) BeginFill(span keys.Span, reverse bool, limit keys.Span) *Fill {
 	return f
 }
 
+func within(s, outer keys.Span) bool {
+	return bytes.Compare(outer.Start, s.Start) <= 0 && bytes.Compare(s.End, outer.End) <= 0
+}
+
 func minKey(a, b keys.Key) keys.Key { return slices.MinFunc([]keys.Key{a, b}, bytes.Compare) }
 func maxKey(a, b keys.Key) keys.Key { return slices.MaxFunc([]keys.Key{a, b}, bytes.Compare) }
 
@@ -109,6 +114,7 @@ func (f *Fill) Finish(span keys.Span) {
 	c := f.c
 	var pages []*page
 	if bytes.Compare(span.Start, span.End) < 0 {
+		invariant.Check(within(span, f.Gap), "a fill exceeds its gap, so it may have missed writes")
 		pages = paginate(span, f.entries)
 	}
 	c.mu.Lock()

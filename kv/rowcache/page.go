@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -141,6 +142,9 @@ func recordsLen(entries []Entry) (n int) {
 }
 
 func (p *page) appendRecord(e Entry) slot {
+	if len(p.records) > offsetMask {
+		invariant.Failf("the offset %d of a record does not fit into its slot", len(p.records))
+	}
 	s := slot(head(e.Key, p.shared))&^offsetMask | slot(len(p.records))
 	p.records = appendRecord(p.records, e)
 	return s
@@ -220,6 +224,7 @@ func (w *write) applyTo(entries []Entry) []Entry {
 
 // paginate returns pages of about equal sizes that cover a span with these sorted entries.
 func paginate(span keys.Span, entries []Entry) (pages []*page) {
+	checkEntries(span, entries)
 	for {
 		size := recordsLen(entries)
 		parts := max(ceilDiv(len(entries), pageEntriesNew), ceilDiv(size, pageBytesNew), 1)
@@ -232,6 +237,18 @@ func paginate(span keys.Span, entries []Entry) (pages []*page) {
 		}
 		pages = append(pages, newPage(keys.Span{Start: span.Start, End: entries[n].Key}, entries[:n], 0))
 		span.Start, entries = entries[n].Key, entries[n:]
+	}
+}
+
+// checkEntries asserts that the keys ascend within the span. Otherwise a search would take a key that exists for absent.
+func checkEntries(span keys.Span, entries []Entry) {
+	for i := 1; i < len(entries); i++ {
+		if bytes.Compare(entries[i-1].Key, entries[i].Key) >= 0 {
+			invariant.Failf("entry %d of %d for the row cache is out of order", i, len(entries))
+		}
+	}
+	if n := len(entries); n > 0 && !(span.Contains(entries[0].Key) && span.Contains(entries[n-1].Key)) {
+		invariant.Failf("one of %d entries for the row cache is outside of their span", n)
 	}
 }
 
