@@ -471,16 +471,16 @@ func (ps *portals) takeMarks(running *portal) {
 	})
 }
 
-// awaitsExecute reports whether the portal has a mark and has not started.
+// awaitsExecute reports whether the portal has a write mark and has not started.
 func (p *portal) awaitsExecute() bool { return p.mark != nil && p.run == nil && p.cursor == nil }
 
-// hidesWritesFromFunctions reports whether a query with a mark calls stable functions, which may read any table through it.
+// hidesWritesFromFunctions reports whether a query with a write mark calls stable functions, which may read any table through it.
 func (ps *portals) hidesWritesFromFunctions() (found bool) {
 	ps.each(func(p *portal) { found = found || p.awaitsExecute() && p.compiled.Plan.Traits.Any(expr.ReadsSnapshot) })
 	return found
 }
 
-// needsMark reports whether the portal has a query that can read the transaction's writes, has not started, and has no mark.
+// needsMark reports whether the portal has a query that can read the transaction's writes, has not started, and has no write mark.
 // As in PostgreSQL, a statement that writes sees all that precedes its Execute.
 func (p *portal) needsMark() bool {
 	c := p.compiled

@@ -108,7 +108,7 @@ func (s *Session) retryPolicy(p *portal, rowsMax int64, x execution) retryPolicy
 }
 
 // isPoint reports whether a portal can be executed as a point statement. With a row limit of 1, the portal would be suspended,
-// which requires a cursor. So does a mark.
+// which requires a cursor. So does a write mark.
 func (s *Session) isPoint(p *portal, rowsMax int64) bool {
 	return rowsMax != 1 && p.mark == nil && s.executor.IsPoint(p.compiled)
 }

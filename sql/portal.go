@@ -337,7 +337,7 @@ func (p *portal) release() {
 	p.run, p.cursor, p.held = nil, nil, nil
 }
 
-// closeMark is not a part of release, because a statement that starts over keeps its mark.
+// closeMark is not a part of release, because a statement that starts over keeps its write mark.
 func (p *portal) closeMark() {
 	if p.mark != nil {
 		p.mark.Close()
@@ -563,7 +563,7 @@ func (ps *portals) enter(p *portal, late bool) error {
 	})
 	if err == nil && p.mark != nil && !hasTablesOf(bound.Plan, p.compiled.Plan) {
 		p.compiled = bound
-		// A bulk load of the other table would bypass the mark.
+		// A bulk load of the other table would bypass the write mark.
 		return sqlstate.New(sqlstate.ObjectInUse, "the tables of portal \"%s\" have changed since it was bound", p.name)
 	}
 	return err

@@ -242,7 +242,7 @@ func (c routineCursor) Move(st *ast.Fetch, emit func(types.Row) error) error {
 }
 
 func (c routineCursor) Outlive() {
-	if c.Open() && c.portals.executor.HidesWrites() { // the mark ends with the calling statement
+	if c.Open() && c.portals.executor.HidesWrites() { // the write mark ends with the calling statement
 		_ = c.p.cursor.materialize() // the next FETCH returns the error
 	}
 }

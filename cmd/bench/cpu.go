@@ -70,9 +70,9 @@ func readStat(pid int) (parent int, exited time.Duration, ok bool) {
 	return parent, time.Duration(user+kernel) * 10 * time.Millisecond, true
 }
 
-// settle waits until the background work of the system has ended, so that it does not slow down the next turn. It gives up after
+// awaitIdle waits until the background work of the system has ended, so that it does not slow down the next turn. It gives up after
 // five seconds.
-func (s *system) settle(ctx context.Context) {
+func (s *system) awaitIdle(ctx context.Context) {
 	const interval = 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

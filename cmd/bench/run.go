@@ -196,7 +196,7 @@ func (c *config) setUp(ctx context.Context, s suite, sys *system, ours bool) (er
 	if !sys.isPostgres {
 		pause(ctx, c.rest) // Spanlite has no CHECKPOINT, and flushes range deletions after ten seconds
 	}
-	sys.settle(ctx)
+	sys.awaitIdle(ctx)
 	return nil
 }
 
@@ -221,7 +221,7 @@ func (c *config) runTrial(ctx context.Context, t trial, systems [2]*system) (sam
 					samples[i][name] = append(samples[i][name], s)
 				}
 			}
-			sys.settle(ctx)
+			sys.awaitIdle(ctx)
 		}
 	}
 	return samples, nil

@@ -165,7 +165,7 @@ func (c *config) searchSuite(prefix string, nodes int, table searchTable, querie
 		err := t.measureOnce(ctx, build, func() error { return t.exec(ctx, table.createIndex()) })
 		if err == nil && !t.isPostgres {
 			pause(ctx, c.rest)
-			t.settle(ctx)
+			t.awaitIdle(ctx)
 		}
 		return err
 	}

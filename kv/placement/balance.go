@@ -33,7 +33,7 @@ func (p *plan) balanceReplicas() {
 	gain := 0.0
 	for _, rd := range p.voters() {
 		from, to := p.stores[rd.Store], p.candidate(rd.Store)
-		if from == nil || to == nil || to.Settling || p.checkRemoval(rd.Store, to.Store) != nil {
+		if from == nil || to == nil || to.CoolingDown || p.checkRemoval(rd.Store, to.Store) != nil {
 			continue
 		}
 		// Any difference in distance matters more than the number of ranges.
@@ -52,7 +52,7 @@ func (p *plan) balanceReplicas() {
 			}
 			// A move disturbs the clients of a range with load, so it needs a larger difference. It leaves the lease alone, and does
 			// not follow a move by load at once.
-			if loaded && (diff < 4 || rd.Store == p.r.Leaseholder || p.r.LeaseAge < p.c.SettleTime) {
+			if loaded && (diff < 4 || rd.Store == p.r.Leaseholder || p.r.LeaseAge < p.c.Cooldown) {
 				continue
 			}
 			better, limit.Ranges, surplus = float64(diff), to.Load.Ranges+diff/2, diff/2
@@ -69,7 +69,7 @@ func (p *plan) balanceReplicas() {
 		p.add(best)
 		return
 	}
-	if p.r.LeaseAge < p.c.SettleTime || p.r.User == p.stores[best.From].Node { // the lease would return to a sole user
+	if p.r.LeaseAge < p.c.Cooldown || p.r.User == p.stores[best.From].Node { // the lease would return to a sole user
 		return
 	}
 	if to := p.leaseTarget(); to != nil && !p.takesLease(to) {
@@ -85,7 +85,7 @@ func (p *plan) balanceReplicas() {
 // that does not last.
 func (p *plan) voterStarts() bool {
 	for _, rd := range p.voters() {
-		if s := p.stores[rd.Store]; s != nil && s.Settling && !s.Slow {
+		if s := p.stores[rd.Store]; s != nil && s.CoolingDown && !s.Slow {
 			return true
 		}
 	}
@@ -96,11 +96,11 @@ func (p *plan) voterStarts() bool {
 // voter. The leaseholder's store must also be above the mean. Only the range's own stores count for the mean, because no other
 // store can get the lease.
 //
-// A transfer causes a short pause for clients, and the figures are some seconds old. So a lease stays for at least SettleTime, and
+// A transfer causes a short pause for clients, and the figures are some seconds old. So a lease stays for at least Cooldown, and
 // no lease moves while one of the stores has just started.
 func (p *plan) balanceLeases() {
 	from := p.stores[p.r.Leaseholder]
-	if from == nil || p.r.Load >= p.c.IdleLoad() || p.r.LeaseAge < p.c.SettleTime || p.voterStarts() {
+	if from == nil || p.r.Load >= p.c.IdleLoad() || p.r.LeaseAge < p.c.Cooldown || p.voterStarts() {
 		return
 	}
 	var leases, n float64

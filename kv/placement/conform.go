@@ -154,7 +154,7 @@ func (p *plan) conformLease() {
 		return
 	}
 	from, to := p.stores[p.r.Leaseholder], p.leaseTarget()
-	if from == nil || to == nil || to.Settling || p.leaseRank(to) >= p.leaseRank(from) {
+	if from == nil || to == nil || to.CoolingDown || p.leaseRank(to) >= p.leaseRank(from) {
 		return
 	}
 	if !p.isUnwanted(to) {

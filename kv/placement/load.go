@@ -52,15 +52,15 @@ func (c Config) ActiveLoad() float64 { return c.MinLoad / 10 }
 func (c Config) IdleLoad() float64 { return c.MinLoad / 40 }
 
 // steadyTime is how long a load must last before it causes a move or a split.
-func (c Config) steadyTime() time.Duration { return c.SettleTime / 8 }
+func (c Config) steadyTime() time.Duration { return c.Cooldown / 8 }
 
 // firstHold is the minimum time for which a lease stays with a sole user before it follows another one.
-func (c Config) firstHold() time.Duration { return c.SettleTime / 15 }
+func (c Config) firstHold() time.Duration { return c.Cooldown / 15 }
 
 // followUser plans a transfer of the lease to the sole user of the range. No other client suffers from this move. So it waits for
 // a shorter time than other moves, and its target may be a store that has just started.
 //
-// If gateways take turns as the sole user, each move doubles Move.Hold, up to SettleTime.
+// If gateways take turns as the sole user, each move doubles Move.Hold, up to Cooldown.
 func (p *plan) followUser() {
 	from := p.stores[p.r.Leaseholder]
 	if from == nil || p.r.User == 0 || p.r.User == from.Node || p.held() {
@@ -72,8 +72,8 @@ func (p *plan) followUser() {
 			continue
 		}
 		hold := p.c.firstHold()
-		if p.r.LeaseAge < 2*p.c.SettleTime {
-			hold = min(max(hold, 2*p.r.Hold), p.c.SettleTime)
+		if p.r.LeaseAge < 2*p.c.Cooldown {
+			hold = min(max(hold, 2*p.r.Hold), p.c.Cooldown)
 		}
 		p.add(Move{Kind: TransferLease, From: from.Store, To: to.Store.Store, ToNode: to.Node, Limit: Limit{Load: limit}, ToUser: true, Hold: hold,
 			Reason: fmt.Sprintf("%s is the only user", to.Node)})
@@ -92,11 +92,11 @@ func (p *plan) neutralLoad(from *Store) float64 {
 // moveByLoad plans a move of the lease to a store with less load, or to one that is nearer to the clients.
 func (p *plan) moveByLoad() {
 	from := p.stores[p.r.Leaseholder]
-	if from == nil || p.r.Load < p.c.IdleLoad() || p.r.Steady < p.c.steadyTime() || p.r.LeaseAge < p.c.SettleTime/3 ||
+	if from == nil || p.r.Load < p.c.IdleLoad() || p.r.Steady < p.c.steadyTime() || p.r.LeaseAge < p.c.Cooldown/3 ||
 		p.voterStarts() {
 		return
 	}
-	targets := slices.DeleteFunc(p.leaseTargets(from), func(t target) bool { return t.Settling })
+	targets := slices.DeleteFunc(p.leaseTargets(from), func(t target) bool { return t.CoolingDown })
 	if !p.followClients(from, targets) {
 		p.shedLoad(from, targets)
 	}
@@ -225,7 +225,7 @@ func (p *plan) describeGap(from, to *Store) string {
 // followClients plans a transfer of the lease to the locality or the node from which most of the load comes. It reports whether it
 // has planned one.
 func (p *plan) followClients(from *Store, targets []target) bool {
-	if p.r.Load < p.c.ActiveLoad() || p.r.Samples < samplesMin || p.r.LeaseAge < p.c.SettleTime || p.held() || p.r.User == from.Node {
+	if p.r.Load < p.c.ActiveLoad() || p.r.Samples < samplesMin || p.r.LeaseAge < p.c.Cooldown || p.held() || p.r.User == from.Node {
 		return false
 	}
 	neutral := p.neutralLoad(from)
@@ -253,7 +253,7 @@ func (p *plan) followClients(from *Store, targets []target) bool {
 // moveTo plans a move of the lease, provided that the load of the target is at most limit.
 func (p *plan) moveTo(from *Store, to target, limit float64, reason string) {
 	m := Move{Kind: TransferLease, From: from.Store, To: to.Store.Store, ToNode: to.Node, Limit: Limit{Load: limit},
-		Hold: p.c.SettleTime, Reason: reason}
+		Hold: p.c.Cooldown, Reason: reason}
 	if to.replaces != 0 {
 		m.Kind, m.From, m.Costly = ReplaceAndTransfer, to.replaces, true
 	}

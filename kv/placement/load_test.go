@@ -127,7 +127,7 @@ func (m *loadModel) figures(noise float64) []Store {
 		list[r.Leaseholder-1].Load.CPU += r.Load
 	}
 	for i := range list {
-		list[i].Settling = m.now-m.started[list[i].Store] < 30
+		list[i].CoolingDown = m.now-m.started[list[i].Store] < 30
 		list[i].Load.CPU *= 1 + noise*(2*m.rnd.Float64()-1)
 	}
 	return list

@@ -40,7 +40,7 @@
 // no move makes the opposite move worthwhile (TestConvergence).
 //
 // Each node decides alone about its leases, with figures that are some seconds old. The caller limits the rate of moves. There is
-// no move for balance to or from a store that has just started, or of a lease that has just moved (Config.SettleTime). Moves to a
+// no move for balance to or from a store that has just started, or of a lease that has just moved (Config.Cooldown). Moves to a
 // sole user are the exception: they wait for a shorter time, which grows if they repeat (Move.Hold).
 //
 // Several nodes may choose the same target at the same time. So a move that evens out load or numbers has a Limit, and a target
@@ -99,9 +99,9 @@ type Config struct {
 	FullFraction float64
 	// MaxL0Sublevels is the read amplification at which a store receives no more replicas. Default 12.
 	MaxL0Sublevels int32
-	// SettleTime is how long a store must be up before it receives replicas or leases for balance. It is also the minimum time
+	// Cooldown is how long a store must be up before it receives replicas or leases for balance. It is also the minimum time
 	// between two moves of a lease for balance. A store with too much load waits only a third of it. Default 30 s.
-	SettleTime time.Duration
+	Cooldown time.Duration
 	// NoBalance disables moves for balance, splits by load and merges of idle ranges.
 	NoBalance bool
 }
@@ -119,7 +119,7 @@ func (c Config) WithDefaults() Config {
 	c.IdleTime = cmp.Or(c.IdleTime, 5*time.Minute)
 	c.FullFraction = cmp.Or(c.FullFraction, 0.92)
 	c.MaxL0Sublevels = cmp.Or(c.MaxL0Sublevels, 12)
-	c.SettleTime = cmp.Or(c.SettleTime, 30*time.Second)
+	c.Cooldown = cmp.Or(c.Cooldown, 30*time.Second)
 	return c
 }
 
@@ -133,8 +133,8 @@ type Store struct {
 	// a store that sent one a second ago may already be dead, and a lease transfer to it would make the range unavailable. Dead
 	// is true if the store has been silent for longer than TimeUntilDead. Both can be false.
 	Alive, Dead bool
-	// Settling is true if the store gets no leases or replicas for balance. It has been up for less than SettleTime, or it is Slow.
-	Settling bool
+	// CoolingDown is true if the store gets no leases or replicas for balance. It has been up for less than Cooldown, or it is Slow.
+	CoolingDown bool
 	// Slow is true if the store's disk is much slower than that of another store. The store would pass leases on at once.
 	Slow bool
 	Load liveness.Load
@@ -147,7 +147,7 @@ func StoresOf(nodes []liveness.Status, c Config) []Store {
 	for i, n := range nodes {
 		stores[i] = Store{
 			Store: n.Store, Node: n.Node, Locality: n.Locality, State: n.State, Load: n.Load,
-			Alive: n.Supports, Dead: !n.Alive && n.Silent >= c.TimeUntilDead, Settling: n.Up < c.SettleTime,
+			Alive: n.Supports, Dead: !n.Alive && n.Silent >= c.TimeUntilDead, CoolingDown: n.Up < c.Cooldown,
 		}
 	}
 	return stores
@@ -837,8 +837,8 @@ func (p *plan) leaseTarget() *Store {
 // leadsBetter reports whether leaseTarget prefers a to b.
 func (p *plan) leadsBetter(a, b *Store) bool {
 	switch {
-	case a.Settling != b.Settling:
-		return b.Settling
+	case a.CoolingDown != b.CoolingDown:
+		return b.CoolingDown
 	case p.leaseRank(a) != p.leaseRank(b):
 		return p.leaseRank(a) < p.leaseRank(b)
 	}

@@ -27,7 +27,7 @@ func store(id keys.StoreID, mutate ...func(*Store)) Store {
 func dead(s *Store)   { s.Alive, s.Dead = false, true }
 func silent(s *Store) { s.Alive = false }
 
-func settling(s *Store) { s.Settling = true }
+func cooling(s *Store) { s.CoolingDown = true }
 
 func state(st liveness.State) func(*Store) {
 	return func(s *Store) { s.State = st }
@@ -115,7 +115,7 @@ func TestPlan(t *testing.T) {
 		{"the silent one is surplus", []Store{store(1), store(2, silent), store(3), store(4)}, rng(1, 2, 3, 4), "[remove s2: 4 voters, 3 wanted]"},
 		{"the one that lags is surplus", []Store{store(1), store(2), store(3), store(4)}, surplusLagging, "[remove s2: 4 voters, 3 wanted]"},
 		{"no balance while one is silent", []Store{store(1, ranges(9)), store(2, ranges(10)), store(3, ranges(9), silent), store(4)}, rng(1, 2, 3), "[]"},
-		{"nothing for a store that has just started", []Store{store(1, leases(10), ranges(9)), store(2, ranges(9), settling), store(3, ranges(9), settling), store(4, settling)},
+		{"nothing for a store that has just started", []Store{store(1, leases(10), ranges(9)), store(2, ranges(9), cooling), store(3, ranges(9), cooling), store(4, cooling)},
 			rng(1, 2, 3), "[]"},
 		{"a lease that has just come stays", []Store{store(1, leases(10)), store(2), store(3)}, fresh, "[]"},
 		{"a burst", []Store{store(1, leases(10), cpu(1000)), store(2), store(3)}, burst, "[]"},
@@ -232,7 +232,7 @@ func TestConvergence(t *testing.T) {
 		}
 		all = append(all, r)
 	}
-	settle := func(what string) {
+	converge := func(what string) {
 		for round := range 1000 {
 			moved := false
 			for _, i := range rnd.Perm(len(all)) {
@@ -264,10 +264,10 @@ func TestConvergence(t *testing.T) {
 		}
 	}
 	stores = append(stores, store(2), store(3))
-	settle("three stores")
+	converge("three stores")
 	check("three stores", 1, 2, 3)
 	stores = append(stores, store(4), store(5))
-	settle("five stores")
+	converge("five stores")
 	check("five stores", 1, 2, 3, 4, 5)
 	stores[1].Alive, stores[1].Dead = false, true
 	for i := range all { // the leases of the dead store move automatically
@@ -275,10 +275,10 @@ func TestConvergence(t *testing.T) {
 			all[i].Leaseholder = p1(all[i].Desc, 2)
 		}
 	}
-	settle("one dead")
+	converge("one dead")
 	check("one dead", 1, 3, 4, 5)
 	stores[0].State = liveness.Decommissioning
-	settle("one decommissioned")
+	converge("one decommissioned")
 	count(stores, all)
 	require.Zero(t, stores[0].Load.Ranges)
 	require.Zero(t, stores[1].Load.Ranges)

@@ -21,7 +21,7 @@ import (
 //	silent|dead|leaving|gone n...  changes the state of stores
 //	locate                       starts stores; each line of the input has a locality and its stores
 //	policy                       sets the policy of the user's range; see scenarioPolicy
-//	settle                       carries out the first move of each plan until nothing is planned
+//	converge                       carries out the first move of each plan until nothing is planned
 //
 // Each command prints the moves of both ranges. Then it prints their voters, how many they should have, and how many further
 // failures each survives.
@@ -77,7 +77,7 @@ func TestScenarios(t *testing.T) {
 				lead(r.r, stores)
 				for range 20 {
 					moves := Plan(Config{}, stores, *r.r)
-					if d.Cmd != "settle" || len(moves) == 0 {
+					if d.Cmd != "converge" || len(moves) == 0 {
 						break
 					}
 					fmt.Fprintf(&out, "%s: %s\n", r.name, moves[0])

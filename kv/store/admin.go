@@ -52,8 +52,8 @@ const (
 	VerbOffer Verb = "offer"
 	// VerbWaitApplied waits until the replica of Range has durably applied Index.
 	VerbWaitApplied Verb = "wait-applied"
-	// VerbSettleMerge asks the leaseholder of Range whether it has merged the range that begins at Key.
-	VerbSettleMerge Verb = "settle-merge"
+	// VerbDecideMerge asks the leaseholder of Range whether it has merged the range that begins at Key.
+	VerbDecideMerge Verb = "decide-merge"
 	// VerbChecksum returns this store's result of the consistency check of Range with the number ID.
 	VerbChecksum Verb = "checksum"
 )
@@ -200,9 +200,9 @@ func (s *Store) Admin(ctx context.Context, req *AdminRequest) (*AdminReply, erro
 		return reply, nil
 	case VerbWaitApplied:
 		return reply, s.waitAppliedHere(ctx, req.Range, raftgroup.Index(req.Index))
-	case VerbSettleMerge:
+	case VerbDecideMerge:
 		var err error
-		reply.Merged, err = s.settleMerge(ctx, req.Range, req.Key)
+		reply.Merged, err = s.decideMerge(ctx, req.Range, req.Key)
 		return reply, err
 	case VerbChecksum:
 		sum, err := s.checksumHere(ctx, req.Range, req.ID)

@@ -77,7 +77,7 @@ func (s *Store) lookAgain(h *handle, r placement.Range) time.Duration {
 	if s.cfg.Placement.NoBalance {
 		return 0
 	}
-	if wait := s.cfg.Placement.SettleTime - r.LeaseAge; wait > 0 {
+	if wait := s.cfg.Placement.Cooldown - r.LeaseAge; wait > 0 {
 		return wait
 	}
 	return 0
@@ -93,11 +93,11 @@ func (s *Store) stores() []placement.Store {
 		}
 		if list[i].Store != s.id.Store {
 			if s.host.Liveness().StoreSlow(list[i].Store) {
-				list[i].Settling, list[i].Slow = true, true
+				list[i].CoolingDown, list[i].Slow = true, true
 			}
 			continue
 		}
-		list[i].Alive, list[i].Dead, list[i].Settling = true, false, false
+		list[i].Alive, list[i].Dead, list[i].CoolingDown = true, false, false
 		list[i].Load.Ranges, list[i].Load.Leases = int32(s.metrics.Ranges.Load()), int32(s.metrics.Leases.Load())
 		if s.draining.Load() && list[i].State == liveness.Live {
 			list[i].State = liveness.Draining
@@ -332,7 +332,7 @@ func (s *Store) awaitSimple(ctx context.Context, h *handle) error {
 	})
 }
 
-// AdminTransferLease transfers the lease of a range from this store to another. For SettleTime afterwards, the lease does not
+// AdminTransferLease transfers the lease of a range from this store to another. For Cooldown afterwards, the lease does not
 // follow a sole user.
 func (s *Store) AdminTransferLease(ctx context.Context, id keys.RangeID, to keys.StoreID) error {
 	h, err := s.leader(id)
@@ -342,9 +342,9 @@ func (s *Store) AdminTransferLease(ctx context.Context, id keys.RangeID, to keys
 	return s.transferAndHold(ctx, h, to, "an operator has asked for it")
 }
 
-// transferAndHold transfers a lease, which then does not follow a sole user for SettleTime. to may be this store.
+// transferAndHold transfers a lease, which then does not follow a sole user for Cooldown. to may be this store.
 func (s *Store) transferAndHold(ctx context.Context, h *handle, to keys.StoreID, reason string) error {
-	hold := s.cfg.Placement.SettleTime
+	hold := s.cfg.Placement.Cooldown
 	if to == s.id.Store {
 		h.hold.Store(int64(h.leaseAge() + hold))
 	} else if rd, ok := h.r.Desc().Replica(to); ok && s.host.Liveness().StoreAlive(to) && !s.cfg.Placement.NoBalance {

@@ -16,11 +16,11 @@ import (
 // TestIdleRangesAreMerged checks that the boundaries that stores have made disappear, and that those of operators stay.
 func TestIdleRangesAreMerged(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Placement.NoBalance, cfg.Placement.SettleTime, cfg.Placement.IdleTime = false, time.Hour, 100*time.Millisecond
+		cfg.Placement.NoBalance, cfg.Placement.Cooldown, cfg.Placement.IdleTime = false, time.Hour, 100*time.Millisecond
 		cfg.Placement.MinLoad = 1e6 // all ranges are idle
 		cfg.ScanInterval = 100 * time.Millisecond
 	})
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	c.split(tkey(20))
 	_, pinned := c.split(tkey(40))
 	// The range at 40 is a store's at first. An operator then splits at the same key, before the range has been idle for long.
@@ -47,7 +47,7 @@ func TestIdleRangesAreMerged(t *testing.T) {
 		for _, d := range c.directory()[1:] {
 			starts = append(starts, d.Start)
 		}
-		return len(starts) == 3 && c.settled(3)
+		return len(starts) == 3 && c.converged(3)
 	})
 	require.Equal(t, []keys.Key{keys.SystemEnd, tkey(20), tkey(40)}, starts)
 }

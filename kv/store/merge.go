@@ -236,7 +236,7 @@ func (s *Store) processMerge(ctx context.Context, id keys.RangeID, h *handle) (t
 		return retryAfter, nil
 	}
 	if h.r.Frozen() {
-		return s.settleFrozen(ctx, id, h)
+		return s.decideFrozen(ctx, id, h)
 	}
 	if st := h.r.Stats(); !st.Empty() {
 		h.emptied.Store(false)
@@ -313,9 +313,9 @@ func (s *Store) leftOf(ctx context.Context, d *kv.RangeDescriptor) (left *kv.Ran
 	return left, err
 }
 
-// settleFrozen unfreezes a range whose merge was interrupted, unless the merge can still happen. It asks the leaseholder of the
+// decideFrozen unfreezes a range whose merge was interrupted, unless the merge can still happen. It asks the leaseholder of the
 // left neighbour about this.
-func (s *Store) settleFrozen(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
+func (s *Store) decideFrozen(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
 	d := h.r.Desc()
 	left, err := s.leftOf(ctx, d)
 	if err != nil {
@@ -324,7 +324,7 @@ func (s *Store) settleFrozen(ctx context.Context, id keys.RangeID, h *handle) (t
 	if left == nil {
 		return time.Second, nil // the range was probably merged, and this replica will learn it from the log
 	}
-	reply, err := s.askLeader(ctx, left, &AdminRequest{Verb: VerbSettleMerge, Range: left.RangeID, Key: d.Start})
+	reply, err := s.askLeader(ctx, left, &AdminRequest{Verb: VerbDecideMerge, Range: left.RangeID, Key: d.Start})
 	if err != nil {
 		return 0, err
 	}
@@ -334,10 +334,10 @@ func (s *Store) settleFrozen(ctx context.Context, id keys.RangeID, h *handle) (t
 	return 0, s.thaw(id, h)
 }
 
-// settleMerge runs at the leaseholder of the left range. It reports whether this range contains key by now. If not, no merge that
+// decideMerge runs at the leaseholder of the left range. It reports whether this range contains key by now. If not, no merge that
 // was proposed earlier can happen any more. Merges of earlier terms are applied or lost, because a lease begins with an applied
 // entry of its own term. And beginMerge has checked that the current term has no running merge and none with an unknown outcome.
-func (s *Store) settleMerge(ctx context.Context, id keys.RangeID, key keys.Key) (merged bool, err error) {
+func (s *Store) decideMerge(ctx context.Context, id keys.RangeID, key keys.Key) (merged bool, err error) {
 	h, err := s.leader(id)
 	if err != nil {
 		return false, err

@@ -19,7 +19,7 @@ import (
 func TestSnapshotsAfterMissedSplits(t *testing.T) {
 	c := newRealCluster(t, 3, func(cfg *Config) { cfg.Raft.SnapshotReceives = 1 })
 	require.NoError(t, c.nodes[0].put(0, "first"))
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	behind := c.nodes[2]
 	behind.stop()
 	for i := 10; i < 100; i += 10 {
@@ -28,7 +28,7 @@ func TestSnapshotsAfterMissedSplits(t *testing.T) {
 	}
 	c.truncateLogs(behind)
 	behind.restart()
-	c.eventually("the store has caught up", func() bool { return c.settled(3) })
+	c.eventually("the store has caught up", func() bool { return c.converged(3) })
 	require.Zero(t, behind.store.Metrics().FailedReplicas.Load())
 }
 
@@ -74,9 +74,9 @@ func missMergeAndSplit(t *testing.T, splitAt int, bySnapshot bool) {
 	for i := 0; i < 70; i += 20 {
 		require.NoError(t, c.nodes[0].put(i, "old"))
 	}
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	left, right := c.split(tkey(30))
-	c.eventually("split everywhere", func() bool { return c.settled(3) })
+	c.eventually("split everywhere", func() bool { return c.converged(3) })
 	leader, merge := c.freeze(left, right)
 	behind := c.nodes[(slices.Index(c.nodes, leader)+2)%3]
 	behind.stop()
@@ -100,12 +100,12 @@ func missMergeAndSplit(t *testing.T, splitAt int, bySnapshot bool) {
 	behind.stop()
 
 	behind.restart()
-	c.eventually("the store has caught up", func() bool { return c.settled(3) })
+	c.eventually("the store has caught up", func() bool { return c.converged(3) })
 	require.Zero(t, behind.store.Metrics().FailedReplicas.Load())
 	behind.crash(rand.New(rand.NewPCG(1, 2)))
 	behind.restart()
 	require.Nil(t, behind.store.Replica(right.RangeID))
-	c.eventually("the store has restarted", func() bool { return c.settled(3) })
+	c.eventually("the store has restarted", func() bool { return c.converged(3) })
 	for _, d := range c.directory() {
 		n, _ := c.leaderOf(d.Start)
 		bad, _, err := n.store.AdminCheck(ctx, d.RangeID)

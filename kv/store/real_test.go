@@ -42,10 +42,10 @@ func TestRealUpReplicationSplitFailover(t *testing.T) {
 	for i := range 60 {
 		require.NoError(t, c.nodes[i%3].put(i, fmt.Sprint(i)))
 	}
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	c.split(tkey(20))
 	c.split(tkey(40))
-	c.eventually("split everywhere", func() bool { return c.settled(3) })
+	c.eventually("split everywhere", func() bool { return c.converged(3) })
 
 	lead, _ := c.leaderOf(tkey(30))
 	lead.stop()
@@ -54,7 +54,7 @@ func TestRealUpReplicationSplitFailover(t *testing.T) {
 	require.NoError(t, other.put(30, "after the failure"))
 	t.Logf("first write after the death of a leaseholder: %s", time.Since(began))
 	c.add()
-	c.eventually("the dead one is replaced", func() bool { return c.settled(3) })
+	c.eventually("the dead one is replaced", func() bool { return c.converged(3) })
 	lead.restart()
 	for i := range 60 {
 		if i == 30 {
@@ -71,12 +71,12 @@ func TestRealMerge(t *testing.T) {
 	for i := range 60 {
 		require.NoError(t, c.nodes[0].put(i, fmt.Sprint(i)))
 	}
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	left, right := c.split(tkey(30))
-	c.eventually("split everywhere", func() bool { return c.settled(3) })
+	c.eventually("split everywhere", func() bool { return c.converged(3) })
 	merged := c.merge(left.Start)
 	require.Equal(t, right.End, merged.End)
-	c.eventually("merged everywhere", func() bool { return c.settled(3) })
+	c.eventually("merged everywhere", func() bool { return c.converged(3) })
 	for i := range 60 {
 		v, err := c.nodes[1].get(i)
 		require.NoError(t, err)
@@ -89,7 +89,7 @@ func TestRealDrain(t *testing.T) {
 	for i := range 4 {
 		c.split(tkey(i * 10))
 	}
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	lead, _ := c.leaderOf(tkey(5))
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -103,7 +103,7 @@ func TestRealCrashes(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 99))
 			c := newRealCluster(t, 3, func(cfg *Config) { cfg.RangeMaxBytes = 4 << 10 })
-			c.eventually("three replicas", func() bool { return c.settled(3) })
+			c.eventually("three replicas", func() bool { return c.converged(3) })
 			acked := make(map[int]string)
 			for step := range 200 {
 				k := rnd.IntN(200)
@@ -122,7 +122,7 @@ func TestRealCrashes(t *testing.T) {
 					n.restart()
 				}
 			}
-			c.eventually("settled", func() bool { return c.settled(3) })
+			c.eventually("converged", func() bool { return c.converged(3) })
 			for k, want := range acked {
 				got, err := c.nodes[rnd.IntN(3)].get(k)
 				require.NoError(t, err)
@@ -143,12 +143,12 @@ func TestRealCrashes(t *testing.T) {
 func TestRealSplitsAreReplayed(t *testing.T) {
 	c := newRealCluster(t, 3)
 	require.NoError(t, c.nodes[0].put(0, "first"))
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	for i := 10; i < 50; i += 10 {
 		c.split(tkey(i))
 		require.NoError(t, c.nodes[0].put(i, fmt.Sprint(i)))
 	}
-	c.eventually("split everywhere", func() bool { return c.settled(3) })
+	c.eventually("split everywhere", func() bool { return c.converged(3) })
 	want := len(c.directory())
 	for _, n := range c.nodes {
 		n.crash(rand.New(rand.NewPCG(1, 2)))

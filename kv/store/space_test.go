@@ -55,7 +55,7 @@ func TestNearlyFullDiskOfAFollower(t *testing.T) {
 			return 1 << 41, 1 << 40
 		}
 	})
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	last := c.nodes[2]
 	full.Store(1)
 	c.eventually("n3 knows of a nearly full disk", func() bool { return last.store.scarce.Load() != nil })

@@ -504,11 +504,11 @@ func (s *Store) pulse(ctx context.Context) {
 	}
 }
 
-// becameEligible reports whether the settling time of a store has ended, so that the store can receive leases and replicas for balance.
+// becameEligible reports whether the cooldown of a store has ended, so that the store can receive leases and replicas for balance.
 // Both lists must have the same stores.
 func becameEligible(before, now []placement.Store) bool {
 	for i := range now {
-		if before[i].Settling && !now[i].Settling {
+		if before[i].CoolingDown && !now[i].CoolingDown {
 			return true
 		}
 	}

@@ -59,7 +59,7 @@ type cluster struct {
 	t     *testing.T
 	net   *fakeNet
 	nodes []*node
-	why   string // the condition that was not met in the last call of settled
+	why   string // the condition that was not met in the last call of converged
 	// real is set if the stores use raftgroup instead of the simulated Raft.
 	real   *transport.Network
 	mutate func(*Config)
@@ -201,7 +201,7 @@ func (n *node) open() {
 		BalanceInterval: time.Millisecond,
 		PulseInterval:   20 * time.Millisecond,
 		ScanInterval:    time.Hour,
-		Placement:       placement.Config{SystemReplicas: 3, NoBalance: true, SettleTime: 100 * time.Millisecond},
+		Placement:       placement.Config{SystemReplicas: 3, NoBalance: true, Cooldown: 100 * time.Millisecond},
 		Events: Events{
 			QueueFailed: func(q string, r keys.RangeID, _ int, err error) { n.c.event("%s %s %s: %v", id, q, r, err) },
 			Moved:       func(r keys.RangeID, m placement.Move) { n.c.event("%s %s %s", id, r, m) },
@@ -375,16 +375,16 @@ func covered(list []*kv.RangeDescriptor) error {
 	return nil
 }
 
-// settled reports whether each range has n voters, the directory agrees with the leaseholders, and all replicas have applied the
+// converged reports whether each range has n voters, the directory agrees with the leaseholders, and all replicas have applied the
 // same entries.
-func (c *cluster) settled(n int) bool {
-	why := c.unsettled(n)
+func (c *cluster) converged(n int) bool {
+	why := c.unconverged(n)
 	c.why = why
 	return why == ""
 }
 
-// unsettled returns the first condition of settled that is not met, or an empty string.
-func (c *cluster) unsettled(n int) string {
+// unconverged returns the first condition of converged that is not met, or an empty string.
+func (c *cluster) unconverged(n int) string {
 	list := c.directory()
 	if err := covered(list); err != nil {
 		return err.Error()
@@ -577,7 +577,7 @@ func TestUpReplicationAndReplacement(t *testing.T) {
 		require.NoError(t, c.nodes[i%3].put(i, fmt.Sprint(i)))
 	}
 	c.split(tkey(20))
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 
 	// Add a fourth node. Then one of the first three dies permanently.
 	c.add()
@@ -590,7 +590,7 @@ func TestUpReplicationAndReplacement(t *testing.T) {
 	}
 	victim.stop()
 	c.net.elect()
-	c.eventually("the dead one is replaced", func() bool { return c.settled(3) })
+	c.eventually("the dead one is replaced", func() bool { return c.converged(3) })
 	for _, d := range c.directory() {
 		_, ok := d.Replica(victim.id.Store)
 		require.False(t, ok, d)
@@ -619,7 +619,7 @@ func TestUpReplicationAndReplacement(t *testing.T) {
 func TestReplicaOnADyingStoreIsGivenUp(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) { cfg.Placement.TimeUntilDead = 300 * time.Millisecond })
 	require.NoError(t, c.nodes[0].put(1, "1"))
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	spare := c.add()
 	lead, d := c.leaderOf(tkey(1))
 	var from keys.StoreID
@@ -634,12 +634,12 @@ func TestReplicaOnADyingStoreIsGivenUp(t *testing.T) {
 	defer cancel()
 	err := lead.store.AdminMove(ctx, d.RangeID, from, spare.id.Store)
 	require.ErrorContains(t, err, "does not answer")
-	c.eventually("the learner is removed", func() bool { return c.settled(3) })
+	c.eventually("the learner is removed", func() bool { return c.converged(3) })
 }
 
 func TestSplitUnderWritesOnThreeStores(t *testing.T) {
 	c := newCluster(t, 3)
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
 	counts := make([]int, 3)
@@ -659,7 +659,7 @@ func TestSplitUnderWritesOnThreeStores(t *testing.T) {
 	}
 	cancel()
 	wg.Wait()
-	c.eventually("quiet", func() bool { return c.settled(3) })
+	c.eventually("quiet", func() bool { return c.converged(3) })
 	require.Len(t, c.directory(), 2+8)
 	for w := range 3 {
 		last := counts[w]
@@ -696,9 +696,9 @@ func TestMerge(t *testing.T) {
 	for i := range 60 {
 		require.NoError(t, c.nodes[0].put(i, fmt.Sprint(i)))
 	}
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	left, right := c.split(tkey(30))
-	c.eventually("split everywhere", func() bool { return c.settled(3) })
+	c.eventually("split everywhere", func() bool { return c.converged(3) })
 	// Another node is the leaseholder of the right range. The merge moves the lease first.
 	rn, _ := c.leaderOf(right.Start)
 	for _, o := range c.nodes {
@@ -712,7 +712,7 @@ func TestMerge(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, right.End, merged.End)
 	require.Greater(t, merged.Generation, right.Generation)
-	c.eventually("merged everywhere", func() bool { return c.settled(3) })
+	c.eventually("merged everywhere", func() bool { return c.converged(3) })
 	require.Len(t, c.directory(), 2)
 	for i := range 60 {
 		v, err := c.nodes[1].get(i)
@@ -731,10 +731,10 @@ func TestMerge(t *testing.T) {
 	}
 	f.crash(rand.New(rand.NewPCG(5, 5)))
 	f.restart()
-	c.eventually("caught up", func() bool { return c.settled(3) })
+	c.eventually("caught up", func() bool { return c.converged(3) })
 }
 
-func TestInterruptedMergeIsSettled(t *testing.T) {
+func TestInterruptedMergeIsDecided(t *testing.T) {
 	c := newCluster(t, 1)
 	n := c.nodes[0]
 	_, right := c.split(tkey(30))
@@ -775,9 +775,9 @@ func (c *cluster) freeze(left, right *kv.RangeDescriptor) (n *node, merge func()
 func TestMergeAfterChangeOfLeader(t *testing.T) {
 	c := newCluster(t, 3)
 	require.NoError(t, c.nodes[0].put(40, "x"))
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	left, right := c.split(tkey(30))
-	c.eventually("split everywhere", func() bool { return c.settled(3) })
+	c.eventually("split everywhere", func() bool { return c.converged(3) })
 	n, merge := c.freeze(left, right)
 	rh := n.store.table.get(right.RangeID)
 	for _, o := range c.nodes {
@@ -797,7 +797,7 @@ func TestMergeAfterChangeOfLeader(t *testing.T) {
 	}
 	require.NoError(t, merge())
 	n.store.queues.directory.addUrgent(left.RangeID)
-	c.eventually("merged everywhere", func() bool { return c.settled(3) })
+	c.eventually("merged everywhere", func() bool { return c.converged(3) })
 	v, err := c.nodes[1].get(40)
 	require.NoError(t, err)
 	require.Equal(t, "x", v)
@@ -826,9 +826,9 @@ func TestMergeIsReplayed(t *testing.T) {
 // because the right range may have changed in between.
 func TestMergeOfAnEarlierTerm(t *testing.T) {
 	c := newCluster(t, 3)
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	left, right := c.split(tkey(30))
-	c.eventually("split everywhere", func() bool { return c.settled(3) })
+	c.eventually("split everywhere", func() bool { return c.converged(3) })
 	n, merge := c.freeze(left, right)
 	for _, o := range c.nodes {
 		if o != n {
@@ -848,7 +848,7 @@ func TestDrainAndDecommission(t *testing.T) {
 	for i := range 5 {
 		c.split(tkey(i * 10))
 	}
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	lead, _ := c.leaderOf(tkey(5))
@@ -862,7 +862,7 @@ func TestDrainAndDecommission(t *testing.T) {
 	}
 	c.eventually("empty", func() bool {
 		left, err := lead.store.ReplicasOn(ctx, lead.id.Node)
-		return err == nil && left == 0 && c.settled(3)
+		return err == nil && left == 0 && c.converged(3)
 	})
 }
 
@@ -883,12 +883,12 @@ func TestBalance(t *testing.T) {
 		return slices.Max(all) - slices.Min(all)
 	}
 	leases := func(m *Metrics) int64 { return m.Leases.Load() }
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	c.eventually("leases are spread", func() bool { return spread(leases) <= 2 })
 	c.add()
 	c.add()
 	c.eventually("replicas are spread", func() bool {
-		return c.settled(3) && spread(func(m *Metrics) int64 { return m.Ranges.Load() }) <= 2 && spread(leases) <= 2
+		return c.converged(3) && spread(func(m *Metrics) int64 { return m.Ranges.Load() }) <= 2 && spread(leases) <= 2
 	})
 }
 
@@ -932,7 +932,7 @@ func TestEmptiedRangeIsMerged(t *testing.T) {
 	for i := range 60 {
 		require.NoError(t, c.nodes[0].put(i, fmt.Sprint(i)))
 	}
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	drop := func(from, to int) {
 		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpDeleteRange, Key: tkey(from), EndKey: tkey(to)}}}
 		require.NoError(t, c.nodes[0].sender.Send(context.Background(), &b))
@@ -971,7 +971,7 @@ func TestEmptiedRangeIsMerged(t *testing.T) {
 func TestConsistencyCheckFindsABadReplica(t *testing.T) {
 	c := newCluster(t, 3)
 	require.NoError(t, c.nodes[0].put(1, "good"))
-	c.eventually("three replicas", func() bool { return c.settled(3) })
+	c.eventually("three replicas", func() bool { return c.converged(3) })
 	lead, d := c.leaderOf(tkey(1))
 	var bad *node
 	for _, n := range c.nodes {
@@ -1002,7 +1002,7 @@ func TestCrashes(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 77))
 			c := newCluster(t, 3, func(cfg *Config) { cfg.RangeMaxBytes = 16 << 10 })
-			c.eventually("three replicas", func() bool { return c.settled(3) })
+			c.eventually("three replicas", func() bool { return c.converged(3) })
 			acked := make(map[int]string)
 			for step := range 120 {
 				k := rnd.IntN(200)
@@ -1023,7 +1023,7 @@ func TestCrashes(t *testing.T) {
 					c.net.elect()
 				}
 			}
-			c.eventually("settled", func() bool { return c.settled(3) })
+			c.eventually("converged", func() bool { return c.converged(3) })
 			for k, want := range acked {
 				got, err := c.nodes[rnd.IntN(3)].get(k)
 				require.NoError(t, err)

@@ -18,7 +18,7 @@
 // facts by name. The table mark has one row, which is in the stream: when a new value arrives, all earlier commits have arrived.
 //
 // Each step looks at the servers and does what is missing, so the command may be killed at any moment. The fact "leader" on the source
-// decides a switch. migration.settle makes both sides agree with this fact. So it completes a switch that was decided, and undoes any
+// decides a switch. migration.reconcile makes both sides agree with this fact. So it completes a switch that was decided, and undoes any
 // other one.
 //
 // Invariant: at most one subscription is enabled. Otherwise, a change would return to the side that has made it.

@@ -213,7 +213,7 @@ func inTurn(ctx context.Context, steps ...step) error {
 
 // follow brings the follower up to date, and compares the sides.
 func (m *migration) follow(ctx context.Context) error {
-	if err := inTurn(ctx, m.settle, m.findTables, m.recheckStrangers, m.armCarried); err != nil {
+	if err := inTurn(ctx, m.reconcile, m.findTables, m.recheckStrangers, m.armCarried); err != nil {
 		return err
 	}
 	for _, s := range []*side{m.follower, m.leader} {

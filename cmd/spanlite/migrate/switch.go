@@ -12,8 +12,8 @@ import (
 	"github.com/spanlite/spanlite/sql/quote"
 )
 
-// settleTimeout limits the steps that let the application write again. They also run after an interrupt.
-const settleTimeout = 30 * time.Second
+// reconcileTimeout limits the steps that let the application write again. They also run after an interrupt.
+const reconcileTimeout = 30 * time.Second
 
 // switchOver makes the follower the leader.
 func (m *migration) switchOver(ctx context.Context) error {
@@ -25,7 +25,7 @@ func (m *migration) switchOver(ctx context.Context) error {
 		paused = time.Now()
 		err = m.pause(ctx)
 	}
-	urgent, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleTimeout)
+	urgent, cancel := context.WithTimeout(context.WithoutCancel(ctx), reconcileTimeout)
 	defer cancel()
 	if err == nil {
 		if err = m.source.exec(urgent, remember(factLeader, to.name)); err == nil {
@@ -41,7 +41,7 @@ func (m *migration) switchOver(ctx context.Context) error {
 		m.out.line("Writes were paused for %.2f s. %s accepts them now.", time.Since(paused).Seconds(), m.leader.name)
 	}
 	if m.leader == from {
-		return errors.Join(fmt.Errorf("no switch, and the application stays on %s: %w", from.name, err), m.settle(urgent))
+		return errors.Join(fmt.Errorf("no switch, and the application stays on %s: %w", from.name, err), m.reconcile(urgent))
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ func (m *migration) awaitLeader(ctx context.Context) error {
 
 // completeSwitch starts the stream in the new direction, and shows that it works.
 func (m *migration) completeSwitch(ctx context.Context) error {
-	if err := m.settle(ctx); err != nil {
+	if err := m.reconcile(ctx); err != nil {
 		return err
 	}
 	// setval also discards the values that a sequence has in reserve. It would skip them after a crash, and seem to have been changed.
@@ -216,8 +216,8 @@ func (m *migration) handOver(ctx context.Context) error {
 	return m.follower.exec(ctx, "SELECT pg_replication_slot_advance('"+m.id+"', pg_current_wal_lsn())")
 }
 
-// settle makes the fences and the streams agree with the leader.
-func (m *migration) settle(ctx context.Context) error {
+// reconcile makes the fences and the streams agree with the leader.
+func (m *migration) reconcile(ctx context.Context) error {
 	if err := m.leader.setFence(ctx, open); err != nil {
 		return err
 	}

@@ -112,8 +112,8 @@ func retry(ctx context.Context, f func() error) error {
 // follows writes, such as new statistics. The measurement lasts two minutes, because the Go runtime collects garbage once in this
 // time.
 func idleShare(t *testing.T, when string, nodes []*process) float64 {
-	const settle, window = 2 * time.Minute, 2 * time.Minute
-	time.Sleep(settle)
+	const warmUp, window = 2 * time.Minute, 2 * time.Minute
+	time.Sleep(warmUp)
 	used := make([]time.Duration, len(nodes))
 	for i, p := range nodes {
 		used[i] = -p.cpu()

@@ -238,7 +238,7 @@ func (r *runner) run(d *directive, path string) {
 		if d.async {
 			c.pending = make(chan answer, 1)
 			go func() { c.pending <- r.execute(c, d.sql) }()
-			r.settle(c)
+			r.awaitBlocked(c)
 			return
 		}
 		r.check(d, r.execute(c, d.sql), where)
@@ -278,13 +278,13 @@ func (r *runner) run(d *directive, path string) {
 	}
 }
 
-// settleTime is how long an async statement may take to reach the lock for which it should wait. The runner cannot see whether
+// blockTime is how long an async statement may take to reach the lock for which it should wait. The runner cannot see whether
 // the statement waits, so this is an estimate. If it is too short, the test fails.
-const settleTime = 150 * time.Millisecond
+const blockTime = 150 * time.Millisecond
 
-// settle waits until an async statement has ended or should be waiting.
-func (r *runner) settle(c *client) {
-	timer := time.NewTimer(settleTime)
+// awaitBlocked waits until an async statement has ended or should be waiting.
+func (r *runner) awaitBlocked(c *client) {
+	timer := time.NewTimer(blockTime)
 	defer timer.Stop()
 	select {
 	case a := <-c.pending:

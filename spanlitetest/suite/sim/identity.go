@@ -48,7 +48,7 @@ func (n *nemesis) disturbIdentity(ctx context.Context, f Fault, node int, hold t
 		}
 	case CrashStart:
 		moments := []time.Duration{upTo(n.rng, 10*time.Millisecond), upTo(n.rng, 1500*time.Millisecond), upTo(n.rng, 1500*time.Millisecond)}
-		if !n.settled(node) {
+		if !n.staysUp(node) {
 			return
 		}
 		n.log("crash %s, and again after %v of its starts", cluster.HostName(node), moments)
@@ -71,8 +71,8 @@ func (n *nemesis) someNodes() []int {
 	return nodes
 }
 
-// settled reports whether a node runs, and no restart of it is planned.
-func (n *nemesis) settled(node int) bool {
+// staysUp reports whether a node runs, and no restart of it is planned.
+func (n *nemesis) staysUp(node int) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return !n.pending[node] && n.r.c.Node(node) != nil
@@ -115,12 +115,12 @@ const rollBackBy = 2 * time.Second
 
 func (n *nemesis) rollBack(ctx context.Context, node int) {
 	c := n.r.c
-	if !n.settled(node) {
+	if !n.staysUp(node) {
 		return
 	}
 	earlier := c.SaveDisk(node)
 	pause(ctx, rollBackBy)
-	if ctx.Err() != nil || !n.settled(node) || !n.heard(ctx, node) {
+	if ctx.Err() != nil || !n.staysUp(node) || !n.heard(ctx, node) {
 		return
 	}
 	n.log("roll back the disk of %s", cluster.HostName(node))

@@ -441,8 +441,8 @@ func (n *nemesis) replaceDecommissioned() {
 	}
 }
 
-// settle finishes or cancels all decommissions.
-func (n *nemesis) settle(t *testing.T) {
+// endDecommissions finishes or cancels all decommissions.
+func (n *nemesis) endDecommissions(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), setupTimeout)
 	defer cancel()
 	n.replaceDecommissioned()
@@ -515,5 +515,5 @@ func (n *nemesis) calm(t *testing.T) {
 		}
 		cancel()
 	}
-	n.settle(t)
+	n.endDecommissions(t)
 }

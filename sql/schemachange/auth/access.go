@@ -11,8 +11,8 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// settleAccess checks the settings about log-ins after ALTER SYSTEM has changed the one with a name. It seals the secrets in new rules.
-func settleAccess(x *change.Txn, c *catalog.Cluster, name string) error {
+// checkAndSealAccess checks the settings about log-ins after ALTER SYSTEM has changed the one with a name. It seals the secrets in new rules.
+func checkAndSealAccess(x *change.Txn, c *catalog.Cluster, name string) error {
 	i := slices.IndexFunc(c.System, func(p catalog.Param) bool { return p.Name == name })
 	if i < 0 {
 		return nil

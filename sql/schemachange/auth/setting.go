@@ -35,7 +35,7 @@ func AlterSetting(x *change.Txn, stmt *ast.AlterSetting) error {
 			if err := changeWithPlacement(x, stmt, c, &c.System); err != nil {
 				return err
 			}
-			return settleAccess(x, c, name)
+			return checkAndSealAccess(x, c, name)
 		})
 	case stmt.Role != nil:
 		return alterRoleSetting(x, stmt, database)
