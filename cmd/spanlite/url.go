@@ -49,11 +49,6 @@ func (t sqlTarget) resolve(f *pflag.FlagSet, given string) (string, error) {
 	return given, nil
 }
 
-// defaultURL returns the URL of the server to which the shell connects without flags.
-func defaultURL() (string, error) {
-	return sqlTarget{host: os.Getenv(config.Variable("host")), certsDir: os.Getenv(config.Variable("certs-dir"))}.url()
-}
-
 func (t sqlTarget) url() (string, error) {
 	if u := os.Getenv("SPANLITE_URL"); u != "" && !t.hostGiven {
 		if t.flagGiven {

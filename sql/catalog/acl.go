@@ -73,23 +73,6 @@ func BuiltinGrants(k Kind, owner ID) []Grant {
 	return append(list, Grant{Grantee: owner, Grantor: owner, Privileges: AllPrivileges(k)})
 }
 
-// ACL returns an object's access control list. If the object itself has none, this is the built-in list plus the grants on
-// columns.
-func ACL(d Descriptor) []Grant {
-	h := d.Head()
-	if v, ok := d.(*Virtual); ok {
-		list := BuiltinGrants(KindTable, h.OwnerID())
-		if v.Readers == 0 {
-			list = append(list, Grant{Grantor: h.OwnerID(), Privileges: PrivSelect})
-		}
-		return list
-	}
-	if h.HasOwnGrants() {
-		return h.Grants
-	}
-	return append(BuiltinGrants(d.DescKind(), h.OwnerID()), h.Grants...)
-}
-
 // ACLArray returns the entries of a list that apply to a column, or to the object itself if column is 0, as an array of aclitem. It
 // returns NULL if there are none.
 func ACLArray(grants []Grant, column AttNum, roleName func(ID) string) types.Datum {

@@ -28,6 +28,8 @@ type Virtual struct {
 	// Scan calls emit for every row that matches look. It may call it for other rows, too. Scan may reuse the row after emit has
 	// returned. If emit returns an error, Scan returns it.
 	Scan func(ctx context.Context, env *VirtualEnv, look Lookup, emit func(types.Row) error) error
+	// Query replaces Scan in a relation that is defined in SQL. The binder expands it like a view (AsView).
+	Query func() string
 	// Stream replaces Scan in a relation that belongs to one plan and can have any number of rows. params are those of the statement.
 	Stream func(params []types.Datum) (Stream, error)
 }
@@ -68,6 +70,14 @@ func (v *Virtual) RelKind() byte { return v.Kind }
 
 // Cols returns the columns.
 func (v *Virtual) Cols() []Column { return v.Columns }
+
+// AsView returns a relation with a Query as a view. The query has only the reader's privileges, and no object of a user can hide its names.
+func (v *Virtual) AsView() *View {
+	return &View{
+		Header: v.Header, Columns: v.Columns, Query: v.Query(), SearchPath: []string{PgCatalogName, InformationSchemaName, "pg_temp"},
+		Options: []Param{{Name: "security_invoker", Value: "true"}},
+	}
+}
 
 // VirtualSchemas provides the virtual relations. Package system implements it.
 type VirtualSchemas interface {

@@ -2,6 +2,7 @@ package difftest
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -48,4 +49,24 @@ func TestCatalogLookups(t *testing.T) {
 		}
 		soak.Count(t, lookups, "look-ups")
 	})
+}
+
+// TestInformationSchema reads each view of information_schema.sql. Its columns must have the declared types.
+func TestInformationSchema(t *testing.T) {
+	srv, config, err := startSpanlite(t.Context(), shared.panics)
+	require.NoError(t, err)
+	defer srv.Close()
+	c := connect(t, config(""))
+	for v := range system.NewSchemas().All {
+		if v.Query == nil {
+			continue
+		}
+		reader := c.conn.ExecParams(t.Context(), "table information_schema."+v.Name, nil, nil, nil, nil)
+		fields := slices.Clone(reader.FieldDescriptions())
+		if assert.NoError(t, reader.Read().Err, v.Name) && assert.Len(t, fields, len(v.Columns), v.Name) {
+			for i, column := range v.Columns {
+				assert.EqualValues(t, column.Type.OID, fields[i].DataTypeOID, "%s.%s", v.Name, column.Name)
+			}
+		}
+	}
 }

@@ -57,15 +57,6 @@ func (r *reader) wantsExtensionComposites(idColumn, nameColumn string) bool {
 	return true
 }
 
-func isUserDefinedTypes(r *reader) {
-	compositeTypes(r, func(t *catalog.Type) {
-		r.setName("user_defined_type", t.Schema, t.Name)
-		r.set("user_defined_type_category", text("STRUCTURED"))
-		r.set("is_instantiable", yesNo(true))
-		r.emit()
-	})
-}
-
 func isAttributes(r *reader) {
 	compositeTypes(r, func(t *catalog.Type) {
 		for i := range t.Composite.Columns {
@@ -73,14 +64,19 @@ func isAttributes(r *reader) {
 			if c.Dropped {
 				continue
 			}
-			r.setName("udt", t.Schema, t.Name)
-			r.set("attribute_name", text(c.Name))
-			r.set("ordinal_position", number(int64(c.Num)))
-			r.set("is_nullable", yesNo(true))
-			setType(r, c.Type, "attribute_udt")
-			r.set("dtd_identifier", text(strconv.Itoa(int(c.Num))))
-			r.set("is_derived_reference_attribute", yesNo(false))
-			r.emit()
+			var like columnsRow
+			like.setType(r, c.Type)
+			like.setCollation(r, c.ValueType())
+			attributesRow{
+				udtCatalog: catalogName(r), udtSchema: text(r.cat.SchemaName(t.Schema)), udtName: text(t.Name),
+				attributeName: text(c.Name), ordinalPosition: number(int64(c.Num)), isNullable: yesNo(true), dataType: like.dataType,
+				attributeUdtCatalog: like.udtCatalog, attributeUdtSchema: like.udtSchema, attributeUdtName: like.udtName,
+				characterMaximumLength: like.characterMaximumLength, characterOctetLength: like.characterOctetLength,
+				numericPrecision: like.numericPrecision, numericPrecisionRadix: like.numericPrecisionRadix,
+				numericScale: like.numericScale, datetimePrecision: like.datetimePrecision, collationCatalog: like.collationCatalog,
+				collationSchema: like.collationSchema, collationName: like.collationName, dtdIdentifier: text(strconv.Itoa(int(c.Num))),
+				isDerivedReferenceAttribute: yesNo(false),
+			}.emit(r)
 		}
 	})
 }

@@ -7,17 +7,20 @@
 //	                gen reads them from a running server
 //	static.gz       rows that describe the system itself, such as built-in types and
 //	                operators; also written by gen, and read by static.go
-//	schemas.go      the list of relations; reading one without a source of rows
-//	                is an error, so that no relation is empty by omission
+//	rows_gen.go     a struct for the rows of each computed relation, so that a wrong
+//	                column does not compile; name a new one, and run gen
+//	schemas.go      the source of each relation, or the reason why it has no rows
 //	relation.go     the computation of a relation's rows, and look-up by key
 //	pg_*.go         rows computed from descriptors, with one file for each subject
-//	info*.go        information_schema
+//	views.go        information_schema as views over pg_catalog (information_schema.sql)
+//	infoschema.go   its relations about tables, columns and keys, which must be fast
 //
 // # Look-up
 //
 // If a query compares a key column, such as oid, relname or attrelid, with constants, Scan gets this condition as a
 // catalog.Lookup. The relations about tables then visit only the matching descriptors, so the cost of \d does not depend on the
-// number of tables. Scan may return additional rows, because the caller filters them.
+// number of tables. Scan may return additional rows, because the caller filters them. TestCatalogLookups of package difftest
+// compares each look-up with the scan.
 //
 // # Errors
 //

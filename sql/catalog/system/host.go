@@ -122,12 +122,10 @@ type PreparedTransaction struct {
 
 func pgPreparedXacts(r *reader) {
 	eachOfHost(r, Host.Prepared, func(p PreparedTransaction) {
-		r.set("transaction", number(int64(p.XID)))
-		r.set("gid", text(p.GID))
-		r.set("prepared", timestamp(p.Prepared))
-		r.set("owner", text(p.Owner))
-		r.set("database", text(p.Database))
-		r.emit()
+		pgPreparedXactsRow{
+			transaction: number(int64(p.XID)), gid: text(p.GID), prepared: timestamp(p.Prepared), owner: text(p.Owner),
+			database: text(p.Database),
+		}.emit(r)
 	})
 }
 
@@ -188,47 +186,36 @@ func timestamp(t time.Time) types.Datum {
 
 func pgSettings(r *reader) {
 	eachOfHost(r, Host.Settings, func(s Setting) {
-		r.set("name", text(s.Name))
-		r.set("setting", text(s.Value))
-		r.set("unit", textOrNull(s.Unit))
-		r.set("category", text(s.Category))
-		r.set("short_desc", text(s.Desc))
-		r.set("extra_desc", textOrNull(s.Note))
-		r.set("context", text(s.Context))
-		r.set("vartype", text(s.Kind))
-		r.set("source", text(s.Source))
-		r.set("min_val", textOrNull(s.Min))
-		r.set("max_val", textOrNull(s.Max))
-		if s.EnumValues != nil {
-			r.set("enumvals", texts(types.Text, s.EnumValues))
+		row := pgSettingsRow{
+			name: text(s.Name), setting: text(s.Value), unit: textOrNull(s.Unit), category: text(s.Category), shortDesc: text(s.Desc),
+			extraDesc: textOrNull(s.Note), context: text(s.Context), vartype: text(s.Kind), source: text(s.Source),
+			minVal: textOrNull(s.Min), maxVal: textOrNull(s.Max), bootVal: text(s.Boot), resetVal: text(s.Reset),
+			pendingRestart: boolean(false),
 		}
-		r.set("boot_val", text(s.Boot))
-		r.set("reset_val", text(s.Reset))
-		r.set("pending_restart", boolean(false))
-		r.emit()
+		if s.EnumValues != nil {
+			row.enumvals = texts(types.Text, s.EnumValues)
+		}
+		row.emit(r)
 	})
 }
 
 func pgStatActivity(r *reader) {
 	eachOfHost(r, Host.Activity, func(a Activity) {
-		r.set("datid", types.NewOID(types.OID(a.DatabaseID)))
-		r.set("datname", text(a.Database))
-		r.setClient(&a)
-		r.set("xact_start", timestamp(a.TxnStart))
-		r.set("query_start", timestamp(a.QueryStart))
-		r.set("state_change", timestamp(a.StateChanged))
-		r.set("state", textOrNull(a.State))
-		r.set("wait_event_type", textOrNull(a.WaitType))
-		r.set("wait_event", textOrNull(a.WaitEvent))
+		row := pgStatActivityRow{
+			datid: types.NewOID(types.OID(a.DatabaseID)), datname: text(a.Database), pid: number(a.PID),
+			usesysid: types.NewOID(types.OID(a.UserID)), usename: text(a.User), applicationName: text(a.Application),
+			clientAddr: inetOrNull(a.ClientAddr), clientPort: number(a.ClientPort), backendStart: timestamp(a.BackendStart),
+			xactStart: timestamp(a.TxnStart), queryStart: timestamp(a.QueryStart), stateChange: timestamp(a.StateChanged),
+			state: textOrNull(a.State), waitEventType: textOrNull(a.WaitType), waitEvent: textOrNull(a.WaitEvent), query: text(a.Query),
+			backendType: text("client backend"),
+		}
 		if a.QueryID != 0 {
-			r.set("query_id", number(a.QueryID))
+			row.queryId = number(a.QueryID)
 		}
-		r.set("query", text(a.Query))
-		r.set("backend_type", text("client backend"))
 		if a.Replication {
-			r.set("backend_type", text("walsender"))
+			row.backendType = text("walsender")
 		}
-		r.emit()
+		row.emit(r)
 	})
 }
 
@@ -236,33 +223,14 @@ func pgStatActivity(r *reader) {
 func pgStatSSL(r *reader) {
 	eachOfHost(r, Host.Activity, func(a Activity) {
 		if a.ClientPort != 0 { // else the reader may not watch the session
-			r.set("pid", number(a.PID))
-			r.set("ssl", boolean(a.Encrypted))
-			r.emit()
+			pgStatSslRow{pid: number(a.PID), ssl: boolean(a.Encrypted)}.emit(r)
 		}
 	})
 }
 
-// setClient sets the columns that pg_stat_activity and pg_stat_replication have in common.
-func (r *reader) setClient(a *Activity) {
-	r.set("pid", number(a.PID))
-	r.set("usesysid", types.NewOID(types.OID(a.UserID)))
-	r.set("usename", text(a.User))
-	r.set("application_name", text(a.Application))
-	if a.ClientAddr != "" {
-		if d, err := types.ParseText(types.Inet, a.ClientAddr, types.DefaultSettings()); err == nil {
-			r.set("client_addr", d)
-		}
-	}
-	r.set("client_port", number(a.ClientPort))
-	r.set("backend_start", timestamp(a.BackendStart))
-}
-
 func pgPreparedStatements(r *reader) {
 	eachOfHost(r, Host.PreparedStatements, func(p PreparedStatement) {
-		r.set("name", text(p.Name))
-		r.set("statement", text(p.Statement))
-		r.set("prepare_time", timestamp(p.PreparedAt))
+		row := pgPreparedStatementsRow{name: text(p.Name), statement: text(p.Statement), prepareTime: timestamp(p.PreparedAt)}
 		regtypes := func(oids []types.OID) types.Datum {
 			elems := make([]types.Datum, len(oids))
 			for i, t := range oids {
@@ -270,25 +238,29 @@ func pgPreparedStatements(r *reader) {
 			}
 			return arrayOf(types.Regtype, elems)
 		}
-		r.set("parameter_types", regtypes(p.ParamTypes))
+		row.parameterTypes = regtypes(p.ParamTypes)
 		if p.ResultTypes != nil {
-			r.set("result_types", regtypes(p.ResultTypes))
+			row.resultTypes = regtypes(p.ResultTypes)
 		}
-		r.set("from_sql", boolean(p.FromSQL))
-		r.set("generic_plans", number(p.Executions-p.CustomPlans))
-		r.set("custom_plans", number(p.CustomPlans))
-		r.emit()
+		row.fromSql = boolean(p.FromSQL)
+		row.genericPlans = number(p.Executions - p.CustomPlans)
+		row.customPlans = number(p.CustomPlans)
+		row.emit(r)
 	})
 }
 
 func pgCursors(r *reader) {
 	eachOfHost(r, Host.Cursors, func(c Cursor) {
-		r.set("name", text(c.Name))
-		r.set("statement", text(c.Statement))
-		r.set("is_holdable", boolean(c.Holdable))
-		r.set("is_binary", boolean(c.Binary))
-		r.set("is_scrollable", boolean(c.Scrollable))
-		r.set("creation_time", timestamp(c.Created))
-		r.emit()
+		pgCursorsRow{
+			name: text(c.Name), statement: text(c.Statement), isHoldable: boolean(c.Holdable), isBinary: boolean(c.Binary),
+			isScrollable: boolean(c.Scrollable), creationTime: timestamp(c.Created),
+		}.emit(r)
 	})
+}
+
+func inetOrNull(addr string) types.Datum {
+	if d, err := types.ParseText(types.Inet, addr, types.DefaultSettings()); err == nil {
+		return d
+	}
+	return types.Null
 }

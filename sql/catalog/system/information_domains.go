@@ -9,19 +9,19 @@ import (
 func informationDomainTypes(r *reader) {
 	h := &catalog.Header{Schema: catalog.SchemaInformationSchema, Owner: catalog.RoleRoot}
 	for _, t := range types.InformationDomains {
-		typeRow(r, catalog.ID(t.OID), h, t.Name, 'd', t.Category, t.Len)
-		r.set("typarray", types.NewOID(t.ArrayOID))
-		r.set("typinput", oid(2597))
-		r.set("typreceive", oid(2598))
-		r.set("typbyval", boolean(t.Family == types.FamInt))
-		r.set("typstorage", char(catalog.TypeStorage(t)))
-		r.set("typbasetype", types.NewOID(t.Domain.Base.OID))
-		r.set("typtypmod", number(int64(t.Domain.Base.Typmod)))
-		r.set("typcollation", types.NewOID(t.CollationOf()))
-		r.set("typdefault", textOrNull(t.Domain.Default))
-		r.emit()
-		arrayTypeRow(r, catalog.ID(t.ArrayOID), h, t.Name, catalog.ID(t.OID))
-		r.set("typcollation", types.NewOID(t.CollationOf()))
-		r.emit()
+		row := typeRow(r, catalog.ID(t.OID), h, t.Name, 'd', t.Category, t.Len)
+		row.typarray = types.NewOID(t.ArrayOID)
+		row.typinput = oid(2597)
+		row.typreceive = oid(2598)
+		row.typbyval = boolean(t.Family == types.FamInt)
+		row.typstorage = char(catalog.TypeStorage(t))
+		row.typbasetype = types.NewOID(t.Domain.Base.OID)
+		row.typtypmod = number(int64(t.Domain.Base.Typmod))
+		row.typcollation = types.NewOID(t.CollationOf())
+		row.typdefault = textOrNull(t.Domain.Default)
+		row.emit(r)
+		row = arrayTypeRow(r, catalog.ID(t.ArrayOID), h, t.Name, catalog.ID(t.OID))
+		row.typcollation = types.NewOID(t.CollationOf())
+		row.emit(r)
 	}
 }

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file contains the relations of information_schema. Names, column order and omissions are those of PostgreSQL.
+// This file contains the relations of information_schema that are not views in information_schema.sql. ORMs read those about tables,
+// columns and keys once for each table, so they must be cheap to plan and to look up. domains and attributes share the code of columns.
 
 func yesNo(b bool) types.Datum {
 	if b {
@@ -27,30 +27,6 @@ func catalogName(r *reader) types.Datum {
 	return types.Null
 }
 
-// setName sets the three columns that identify an object, such as table_catalog, table_schema and table_name for the prefix table.
-func (r *reader) setName(prefix string, schema catalog.ID, name string) {
-	r.set(prefix+"_catalog", catalogName(r))
-	r.set(prefix+"_schema", text(r.cat.SchemaName(schema)))
-	r.set(prefix+"_name", text(name))
-}
-
-func isCatalogName(r *reader) {
-	r.set("catalog_name", catalogName(r))
-	r.emit()
-}
-
-func isSchemata(r *reader) {
-	for _, sc := range r.schemas() {
-		if !r.maySee(sc) {
-			continue
-		}
-		r.set("catalog_name", catalogName(r))
-		r.set("schema_name", text(sc.Name))
-		r.set("schema_owner", text(roleName(r, sc.OwnerID())))
-		r.emit()
-	}
-}
-
 // visibleRelations calls f for the tables and views that the reader may see.
 func visibleRelations(r *reader, f func(catalog.Relation, *catalog.Header)) {
 	r.relations("", "table_name", func(rel catalog.Relation) {
@@ -64,63 +40,25 @@ func visibleRelations(r *reader, f func(catalog.Relation, *catalog.Header)) {
 func isTables(r *reader) {
 	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
 		_, base := rel.(*catalog.Table)
-		r.setName("table", h.Schema, h.Name)
+		row := tablesRow{
+			tableCatalog: catalogName(r), tableSchema: text(r.cat.SchemaName(h.Schema)), tableName: text(h.Name),
+			isInsertableInto: yesNo(base || r.supports(rel, catalog.TriggerInsert)), isTyped: yesNo(false),
+		}
 		kind := "BASE TABLE"
 		if rel.RelKind() == 'v' {
 			kind = "VIEW"
 		} else if t, ok := rel.(*catalog.Table); ok && t.Persistence == 't' {
 			kind = "LOCAL TEMPORARY"
 		}
-		r.set("table_type", text(kind))
-		r.set("is_insertable_into", yesNo(base || r.supports(rel, catalog.TriggerInsert)))
-		r.set("is_typed", yesNo(false))
+		row.tableType = text(kind)
 		if t, ok := rel.(*catalog.Table); ok && t.OfType != 0 {
 			of := r.cat.ByID(t.OfType).Head()
-			r.set("is_typed", yesNo(true))
-			r.setName("user_defined_type", of.Schema, of.Name)
+			row.isTyped = yesNo(true)
+			row.userDefinedTypeCatalog = catalogName(r)
+			row.userDefinedTypeSchema = text(r.cat.SchemaName(of.Schema))
+			row.userDefinedTypeName = text(of.Name)
 		}
-		r.emit()
-	})
-}
-
-// isColumnColumnUsage lists the columns that generated columns use.
-func isColumnColumnUsage(r *reader) {
-	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
-		t, ok := rel.(*catalog.Table)
-		if !ok || !r.hasRightsOf(h.OwnerID()) {
-			return
-		}
-		for _, c := range t.Live {
-			if c.Generated == nil {
-				continue
-			}
-			for _, num := range c.Generated.Columns {
-				r.setName("table", h.Schema, h.Name)
-				r.set("column_name", text(t.Column(num).Name))
-				r.set("dependent_column", text(c.Name))
-				r.emit()
-			}
-		}
-	})
-}
-
-// isColumnDomainUsage lists the columns whose types are domains of the reader.
-func isColumnDomainUsage(r *reader) {
-	r.relations("", "table_name", func(rel catalog.Relation) {
-		if k := rel.RelKind(); k != 'r' && k != 'p' && k != 'v' {
-			return
-		}
-		for _, c := range rel.Cols() {
-			if c.Dropped {
-				continue
-			}
-			if t, ok := r.cat.ByID(catalog.ID(c.Type.OID)).(*catalog.Type); ok && t.Domain != nil && r.hasRightsOf(t.OwnerID()) {
-				r.setName("domain", t.Schema, t.Name)
-				r.setName("table", rel.Head().Schema, rel.Head().Name)
-				r.set("column_name", text(c.Name))
-				r.emit()
-			}
-		}
+		row.emit(r)
 	})
 }
 
@@ -128,52 +66,6 @@ func isColumnDomainUsage(r *reader) {
 // these columns count.
 func (r *reader) supports(rel catalog.Relation, events catalog.TriggerType, cols ...catalog.AttNum) bool {
 	return r.definer().UpdatableEvents(r.ctx, r.cat, rel, false, cols)&events == events
-}
-
-func isViews(r *reader) {
-	r.relations("", "table_name", func(rel catalog.Relation) {
-		v, ok := rel.(*catalog.View)
-		if !ok || !r.maySee(v) {
-			return
-		}
-		r.setName("table", v.Schema, v.Name)
-		if r.hasRightsOf(v.OwnerID()) {
-			r.set("view_definition", text(r.definer().ViewQuery(r.ctx, r.cat, v, false)))
-		}
-		r.set("check_option", text(cmp.Or(strings.ToUpper(v.Option("check_option")), "NONE")))
-		t := v.AsTable()
-		r.set("is_updatable", yesNo(r.supports(v, catalog.TriggerUpdate|catalog.TriggerDelete)))
-		r.set("is_insertable_into", yesNo(r.supports(v, catalog.TriggerInsert)))
-		var triggers catalog.TriggerType
-		for i := range t.Triggers {
-			if t.Triggers[i].Type&catalog.TriggerInstead != 0 {
-				triggers |= t.Triggers[i].Type
-			}
-		}
-		r.set("is_trigger_updatable", yesNo(triggers&catalog.TriggerUpdate != 0))
-		r.set("is_trigger_deletable", yesNo(triggers&catalog.TriggerDelete != 0))
-		r.set("is_trigger_insertable_into", yesNo(triggers&catalog.TriggerInsert != 0))
-		r.emit()
-	})
-}
-
-func isSequences(r *reader) {
-	each(r, func(s *catalog.Sequence) {
-		if s.Identity || !r.maySee(s) {
-			return
-		}
-		r.setName("sequence", s.Schema, s.Name)
-		r.set("data_type", text(types.FormatType(s.Type, -1, false)))
-		r.set("numeric_precision", number(map[types.OID]int64{types.OIDInt2: 16, types.OIDInt4: 32, types.OIDInt8: 64}[s.Type.OID]))
-		r.set("numeric_precision_radix", number(2))
-		r.set("numeric_scale", number(0))
-		r.set("start_value", text(strconv.FormatInt(s.Start, 10)))
-		r.set("minimum_value", text(strconv.FormatInt(s.Min, 10)))
-		r.set("maximum_value", text(strconv.FormatInt(s.Max, 10)))
-		r.set("increment", text(strconv.FormatInt(s.Increment, 10)))
-		r.set("cycle_option", yesNo(s.Cycle))
-		r.emit()
-	})
 }
 
 func isColumns(r *reader) {
@@ -185,106 +77,104 @@ func isColumns(r *reader) {
 			if c.Dropped || c.Hidden || !r.maySeeColumn(rel, c.Num) {
 				continue
 			}
+			row := columnsRow{
+				tableCatalog: catalogName(r), tableSchema: text(r.cat.SchemaName(h.Schema)), tableName: text(h.Name),
+				columnName: text(c.Name), ordinalPosition: number(int64(c.Num)), isNullable: yesNo(!c.RejectsNull()),
+			}
+			if c.Default != nil && c.Identity == 0 {
+				row.columnDefault = text(r.definer().Expr(r.ctx, r.cat, table, c.Default.SQL, c.Type, false))
+			}
 			t := c.Type
 			if t.IsDomain() {
-				r.set("domain_catalog", catalogName(r))
-				r.set("domain_schema", text(t.Schema))
-				r.set("domain_name", text(t.Name))
+				row.domainCatalog, row.domainSchema, row.domainName = catalogName(r), text(t.Schema), text(t.Name)
 				t = t.Domain.Base
 			}
-			r.setName("table", h.Schema, h.Name)
-			r.set("column_name", text(c.Name))
-			r.set("ordinal_position", number(int64(c.Num)))
-			if c.Default != nil && c.Identity == 0 {
-				r.set("column_default", text(r.definer().Expr(r.ctx, r.cat, table, c.Default.SQL, c.Type, false)))
-			}
-			r.set("is_nullable", yesNo(!c.RejectsNull()))
-			setType(r, t, "udt")
-			setCollationOf(r, c.ValueType())
-			r.set("dtd_identifier", text(strconv.Itoa(int(c.Num))))
-			r.set("is_self_referencing", yesNo(false))
-			r.set("is_identity", yesNo(c.Identity != 0))
+			row.setType(r, t)
+			row.setCollation(r, c.ValueType())
+			row.dtdIdentifier = text(strconv.Itoa(int(c.Num)))
+			row.isSelfReferencing = yesNo(false)
+			row.isIdentity = yesNo(c.Identity != 0)
 			switch c.Identity {
 			case 'a':
-				r.set("identity_generation", text("ALWAYS"))
+				row.identityGeneration = text("ALWAYS")
 			case 'd':
-				r.set("identity_generation", text("BY DEFAULT"))
+				row.identityGeneration = text("BY DEFAULT")
 			}
 			if s, ok := r.cat.ByID(c.Sequence).(*catalog.Sequence); ok && c.Identity != 0 {
-				r.set("identity_start", text(strconv.FormatInt(s.Start, 10)))
-				r.set("identity_increment", text(strconv.FormatInt(s.Increment, 10)))
-				r.set("identity_maximum", text(strconv.FormatInt(s.Max, 10)))
-				r.set("identity_minimum", text(strconv.FormatInt(s.Min, 10)))
+				row.identityStart = text(strconv.FormatInt(s.Start, 10))
+				row.identityIncrement = text(strconv.FormatInt(s.Increment, 10))
+				row.identityMaximum = text(strconv.FormatInt(s.Max, 10))
+				row.identityMinimum = text(strconv.FormatInt(s.Min, 10))
 			}
-			r.set("identity_cycle", yesNo(false))
-			r.set("is_generated", text("NEVER"))
+			row.identityCycle = yesNo(false)
+			row.isGenerated = text("NEVER")
 			if c.Generated != nil {
-				r.set("is_generated", text("ALWAYS"))
-				r.set("generation_expression", text(r.definer().Expr(r.ctx, r.cat, table, c.Generated.SQL, c.Type, false)))
+				row.isGenerated = text("ALWAYS")
+				row.generationExpression = text(r.definer().Expr(r.ctx, r.cat, table, c.Generated.SQL, c.Type, false))
 			}
-			r.set("is_updatable", yesNo(base || r.supports(rel, catalog.TriggerUpdate|catalog.TriggerDelete, c.Num)))
-			r.emit()
+			row.isUpdatable = yesNo(base || r.supports(rel, catalog.TriggerUpdate|catalog.TriggerDelete, c.Num))
+			row.emit(r)
 		}
 	})
 }
 
-// setTypeName is like setName for a type. It reports whether the type is built in.
-func (r *reader) setTypeName(prefix string, t *types.T) (builtin bool) {
+// setCollation sets the columns that identify the collation of a type. They are NULL for the default collation.
+func (row *columnsRow) setCollation(r *reader, t *types.T) {
+	if id := t.CollationOf(); id != types.CollationDefault {
+		if c := r.cat.CollationByID(catalog.ID(id)); c != nil {
+			row.collationCatalog, row.collationSchema, row.collationName = catalogName(r), text(r.cat.SchemaName(c.Schema)), text(c.Name)
+		}
+	}
+}
+
+// setType sets the columns that describe a type.
+func (row *columnsRow) setType(r *reader, t *types.T) {
 	schema := t.Schema
 	if ext := types.OfExtension(t); ext != "" {
 		if e, err := r.cat.LookupExtension(r.ctx, ext); e != nil && err == nil {
 			schema = r.cat.SchemaName(e.Schema)
 		}
 	}
-	r.set(prefix+"_catalog", catalogName(r))
-	r.set(prefix+"_schema", text(cmp.Or(schema, catalog.PgCatalogName)))
-	r.set(prefix+"_name", text(t.Name))
-	return schema == ""
-}
-
-// setType sets the columns that describe a type. prefix determines the columns for its name: udt stands for udt_catalog,
-// udt_schema and udt_name.
-func setType(r *reader, t *types.T, prefix string) {
+	row.udtCatalog, row.udtSchema, row.udtName = catalogName(r), text(cmp.Or(schema, catalog.PgCatalogName)), text(t.Name)
 	dataType := types.FormatType(t, -1, false)
-	builtin := r.setTypeName(prefix, t)
 	switch {
 	case t.Family == types.FamArray && t.OID != types.OIDInt2Vector && t.OID != types.OIDOidVector:
 		dataType = "ARRAY"
-	case !builtin:
+	case schema != "":
 		dataType = "USER-DEFINED"
 	}
-	r.set("data_type", text(dataType))
+	row.dataType = text(dataType)
 	switch t.OID {
 	case types.OIDInt2, types.OIDInt4, types.OIDInt8:
-		r.set("numeric_precision", number(int64(t.Len)*8))
-		r.set("numeric_precision_radix", number(2))
-		r.set("numeric_scale", number(0))
+		row.numericPrecision = number(int64(t.Len) * 8)
+		row.numericPrecisionRadix = number(2)
+		row.numericScale = number(0)
 	case types.OIDFloat4, types.OIDFloat8:
-		r.set("numeric_precision", number(map[types.OID]int64{types.OIDFloat4: 24, types.OIDFloat8: 53}[t.OID]))
-		r.set("numeric_precision_radix", number(2))
+		row.numericPrecision = number(map[types.OID]int64{types.OIDFloat4: 24, types.OIDFloat8: 53}[t.OID])
+		row.numericPrecisionRadix = number(2)
 	case types.OIDNumeric:
-		r.set("numeric_precision_radix", number(10))
+		row.numericPrecisionRadix = number(10)
 		if t.Typmod >= 4 {
-			r.set("numeric_precision", number(int64((t.Typmod-4)>>16)))
-			r.set("numeric_scale", number(int64((t.Typmod-4)&0x7ff)))
+			row.numericPrecision = number(int64((t.Typmod - 4) >> 16))
+			row.numericScale = number(int64((t.Typmod - 4) & 0x7ff))
 		}
 	case types.OIDVarchar, types.OIDBpchar:
 		if t.Typmod >= 4 {
-			r.set("character_maximum_length", number(int64(t.Typmod-4)))
-			r.set("character_octet_length", number(4*int64(t.Typmod-4)))
+			row.characterMaximumLength = number(int64(t.Typmod - 4))
+			row.characterOctetLength = number(4 * int64(t.Typmod-4))
 		} else {
-			r.set("character_octet_length", number(1<<30))
+			row.characterOctetLength = number(1 << 30)
 		}
 	case types.OIDText:
-		r.set("character_octet_length", number(1<<30))
+		row.characterOctetLength = number(1 << 30)
 	case types.OIDDate:
-		r.set("datetime_precision", number(0))
+		row.datetimePrecision = number(0)
 	case types.OIDTime, types.OIDTimeTZ, types.OIDTimestamp, types.OIDTimestampTZ, types.OIDInterval:
 		precision := int64(6)
 		if t.Typmod >= 0 && t.Typmod&0xffff <= 6 {
 			precision = int64(t.Typmod & 0xffff)
 		}
-		r.set("datetime_precision", number(precision))
+		row.datetimePrecision = number(precision)
 	}
 }
 
@@ -318,29 +208,24 @@ func (r *reader) mayChange(t *catalog.Table) bool {
 
 func isDomains(r *reader) {
 	domains(r, func(t *catalog.Type) {
-		r.setName("domain", t.Schema, t.Name)
-		setType(r, t.Domain.Base, "udt")
-		setCollationOf(r, t.SQLType())
+		var like columnsRow
+		like.setType(r, t.Domain.Base)
+		like.setCollation(r, t.SQLType())
+		row := domainsRow{
+			domainCatalog: catalogName(r), domainSchema: text(r.cat.SchemaName(t.Schema)), domainName: text(t.Name),
+			dataType: like.dataType, udtCatalog: like.udtCatalog, udtSchema: like.udtSchema, udtName: like.udtName,
+			characterMaximumLength: like.characterMaximumLength, characterOctetLength: like.characterOctetLength,
+			numericPrecision: like.numericPrecision, numericPrecisionRadix: like.numericPrecisionRadix, numericScale: like.numericScale,
+			datetimePrecision: like.datetimePrecision, collationCatalog: like.collationCatalog, collationSchema: like.collationSchema,
+			collationName: like.collationName, dtdIdentifier: text("1"),
+		}
 		if t.Domain.Base.IsArray() { // PostgreSQL names the element type only in this view
-			r.set("data_type", text(types.FormatType(t.Domain.Base, -1, false)))
+			row.dataType = text(types.FormatType(t.Domain.Base, -1, false))
 		}
 		if d := t.Domain.Default; d != nil {
-			r.set("domain_default", text(r.definer().Expr(r.ctx, r.cat, nil, d.SQL, t.Domain.Base, false)))
+			row.domainDefault = text(r.definer().Expr(r.ctx, r.cat, nil, d.SQL, t.Domain.Base, false))
 		}
-		r.set("dtd_identifier", text("1"))
-		r.emit()
-	})
-}
-
-func isDomainConstraints(r *reader) {
-	domains(r, func(t *catalog.Type) {
-		constraintsOfDomain(t, func(k constraint) {
-			r.setName("constraint", t.Schema, k.name)
-			r.setName("domain", t.Schema, t.Name)
-			r.set("is_deferrable", yesNo(false))
-			r.set("initially_deferred", yesNo(false))
-			r.emit()
-		})
+		row.emit(r)
 	})
 }
 
@@ -363,46 +248,24 @@ var constraintTypes = map[byte]string{'p': "PRIMARY KEY", 'u': "UNIQUE", 'c': "C
 
 func isTableConstraints(r *reader) {
 	eachConstraint(r, func(k constraint) {
-		r.setName("constraint", k.table.Schema, k.name)
-		r.setName("table", k.table.Schema, k.table.Name)
-		r.set("constraint_type", text(constraintTypes[k.kind]))
+		row := tableConstraintsRow{
+			constraintCatalog: catalogName(r), constraintSchema: text(r.cat.SchemaName(k.table.Schema)), constraintName: text(k.name),
+			tableCatalog: catalogName(r), tableSchema: text(r.cat.SchemaName(k.table.Schema)), tableName: text(k.table.Name),
+			constraintType: text(constraintTypes[k.kind]), enforced: yesNo(k.enforced()),
+		}
 		deferrable, deferred := false, false
 		if k.index != nil {
 			deferrable, deferred = k.index.Deferrable, k.index.Deferred
 		} else if k.fk != nil {
 			deferrable, deferred = k.fk.Deferrable, k.fk.Deferred
 		}
-		r.set("is_deferrable", yesNo(deferrable))
-		r.set("initially_deferred", yesNo(deferred))
-		r.set("enforced", yesNo(k.enforced()))
+		row.isDeferrable = yesNo(deferrable)
+		row.initiallyDeferred = yesNo(deferred)
 		if k.kind == 'u' {
-			r.set("nulls_distinct", yesNo(!k.index.NullsNotDistinct))
+			row.nullsDistinct = yesNo(!k.index.NullsNotDistinct)
 		}
-		r.emit()
+		row.emit(r)
 	})
-}
-
-func isCheckConstraints(r *reader) {
-	// row is the table over which the constraints of owner are defined.
-	emit := func(owner *catalog.Header, row *catalog.Table) func(constraint) {
-		visible := r.hasRightsOf(owner.OwnerID())
-		return func(k constraint) {
-			switch {
-			case !visible || k.check == nil && k.kind != 'n':
-				return
-			case k.check != nil:
-				r.set("check_clause", text(r.definer().Expr(r.ctx, r.cat, row, k.check.Expr.SQL, types.Bool, false)))
-			case k.column != nil:
-				r.set("check_clause", text(k.column.Name+" IS NOT NULL"))
-			default:
-				r.set("check_clause", text("VALUE IS NOT NULL"))
-			}
-			r.setName("constraint", owner.Schema, k.name)
-			r.emit()
-		}
-	}
-	r.tables("", "table_name", func(t *catalog.Table) { constraintsOf(t, emit(&t.Header, t)) })
-	domains(r, func(t *catalog.Type) { constraintsOfDomain(t, emit(&t.Header, t.ValueRow())) })
 }
 
 func isKeyColumnUsage(r *reader) {
@@ -416,14 +279,15 @@ func isKeyColumnUsage(r *reader) {
 			if c == nil {
 				continue
 			}
-			r.setName("constraint", k.table.Schema, k.name)
-			r.setName("table", k.table.Schema, k.table.Name)
-			r.set("column_name", text(c.Name))
-			r.set("ordinal_position", number(int64(i+1)))
-			if k.fk != nil {
-				r.set("position_in_unique_constraint", number(int64(positionInKey(r, k.fk, i))))
+			row := keyColumnUsageRow{
+				constraintCatalog: catalogName(r), constraintSchema: text(r.cat.SchemaName(k.table.Schema)), constraintName: text(k.name),
+				tableCatalog: catalogName(r), tableSchema: text(r.cat.SchemaName(k.table.Schema)), tableName: text(k.table.Name),
+				columnName: text(c.Name), ordinalPosition: number(int64(i + 1)),
 			}
-			r.emit()
+			if k.fk != nil {
+				row.positionInUniqueConstraint = number(int64(positionInKey(r, k.fk, i)))
+			}
+			row.emit(r)
 		}
 	})
 }
@@ -472,10 +336,11 @@ func isConstraintColumnUsage(r *reader) {
 			if c == nil {
 				continue
 			}
-			r.setName("constraint", k.table.Schema, k.name)
-			r.setName("table", t.Schema, t.Name)
-			r.set("column_name", text(c.Name))
-			r.emit()
+			constraintColumnUsageRow{
+				constraintCatalog: catalogName(r), constraintSchema: text(r.cat.SchemaName(k.table.Schema)), constraintName: text(k.name),
+				tableCatalog: catalogName(r), tableSchema: text(r.cat.SchemaName(t.Schema)), tableName: text(t.Name),
+				columnName: text(c.Name),
+			}.emit(r)
 		}
 	}
 	eachOf(r, slices.Values(order), func(t *catalog.Table) { standardConstraints(t, emit) })
@@ -486,20 +351,20 @@ func isReferentialConstraints(r *reader) {
 		if k.fk == nil {
 			return
 		}
-		r.setName("constraint", k.table.Schema, k.name)
+		row := referentialConstraintsRow{
+			constraintCatalog: catalogName(r), constraintSchema: text(r.cat.SchemaName(k.table.Schema)), constraintName: text(k.name),
+			matchOption: text("NONE"), updateRule: text(fkActions[k.fk.OnUpdate]), deleteRule: text(fkActions[k.fk.OnDelete]),
+		}
 		if ref := r.cat.Table(k.fk.RefTable); ref != nil {
-			r.set("unique_constraint_catalog", catalogName(r))
+			row.uniqueConstraintCatalog = catalogName(r)
 			if x := ref.IndexByOID(k.fk.RefIndex); x != nil && x.Constraint != 0 {
-				r.set("unique_constraint_schema", text(r.cat.SchemaName(ref.Schema)))
-				r.set("unique_constraint_name", text(x.Name))
+				row.uniqueConstraintSchema = text(r.cat.SchemaName(ref.Schema))
+				row.uniqueConstraintName = text(x.Name)
 			}
 		}
-		r.set("match_option", text("NONE"))
 		if k.fk.MatchFull {
-			r.set("match_option", text("FULL"))
+			row.matchOption = text("FULL")
 		}
-		r.set("update_rule", text(fkActions[k.fk.OnUpdate]))
-		r.set("delete_rule", text(fkActions[k.fk.OnDelete]))
-		r.emit()
+		row.emit(r)
 	})
 }

@@ -46,30 +46,28 @@ func pgLocks(r *reader) {
 		return
 	}
 	r.fail(l.Locks(r.ctx, callback(r, func(k Lock) {
-		r.set("locktype", text("tuple"))
+		row := pgLocksRow{
+			locktype: text("tuple"), virtualtransaction: text(k.Txn), mode: text(k.Mode), granted: boolean(k.Granted),
+			fastpath: boolean(false), waitstart: timestamp(k.Since),
+		}
 		if k.Whole {
-			r.set("locktype", text("relation"))
+			row.locktype = text("relation")
 		}
 		if a := k.Advisory; a != nil {
-			r.set("locktype", text("advisory"))
-			r.set("database", oid(a.Database))
-			r.set("classid", oid(catalog.ID(a.ClassID)))
-			r.set("objid", oid(catalog.ID(a.ObjID)))
-			r.set("objsubid", number(int64(a.ObjSubID)))
+			row.locktype = text("advisory")
+			row.database = oid(a.Database)
+			row.classid = oid(catalog.ID(a.ClassID))
+			row.objid = oid(catalog.ID(a.ObjID))
+			row.objsubid = number(int64(a.ObjSubID))
 		} else if k.XID != 0 {
-			r.set("locktype", text("transactionid"))
-			r.set("transactionid", number(int64(k.XID)))
+			row.locktype = text("transactionid")
+			row.transactionid = number(int64(k.XID))
 		} else {
-			r.set("relation", oid(k.Relation))
+			row.relation = oid(k.Relation)
 		}
-		r.set("virtualtransaction", text(k.Txn))
 		if k.PID != 0 {
-			r.set("pid", number(k.PID))
+			row.pid = number(k.PID)
 		}
-		r.set("mode", text(k.Mode))
-		r.set("granted", boolean(k.Granted))
-		r.set("fastpath", boolean(false))
-		r.set("waitstart", timestamp(k.Since))
-		r.emit()
+		row.emit(r)
 	})))
 }

@@ -132,21 +132,9 @@ func extensionMethods(r *reader) {
 			if MethodExtension(method) != e.Name {
 				continue
 			}
-			r.set("oid", oid(methodID(method)))
-			r.set("amname", text(method))
-			r.set("amtype", char('i'))
-			r.emit()
+			pgAmRow{oid: oid(methodID(method)), amname: text(method), amtype: char('i')}.emit(r)
 		}
 	})
-}
-
-// groupRow sets the columns that pg_opclass and pg_opfamily have in common. Their names begin with prefix.
-func groupRow(r *reader, prefix string, g *catalog.OperatorGroup) {
-	r.set("oid", oid(g.ID))
-	r.set(prefix+"method", oid(methodID(g.Method)))
-	r.set(prefix+"name", text(g.Name))
-	r.set(prefix+"namespace", oid(g.Schema))
-	r.set(prefix+"owner", oid(g.OwnerID()))
 }
 
 func userOpClasses(r *reader) {
@@ -154,12 +142,11 @@ func userOpClasses(r *reader) {
 		if g.Family == 0 {
 			return
 		}
-		groupRow(r, "opc", g)
-		r.set("opcfamily", oid(g.Family))
-		r.set("opcintype", oid(g.Type))
-		r.set("opcdefault", boolean(g.Default))
-		r.set("opckeytype", oid(g.Storage))
-		r.emit()
+		pgOpclassRow{
+			oid: oid(g.ID), opcmethod: oid(methodID(g.Method)), opcname: text(g.Name), opcnamespace: oid(g.Schema),
+			opcowner: oid(g.OwnerID()), opcfamily: oid(g.Family), opcintype: oid(g.Type), opcdefault: boolean(g.Default),
+			opckeytype: oid(g.Storage),
+		}.emit(r)
 	})
 }
 
@@ -168,41 +155,39 @@ func userOpFamilies(r *reader) {
 		if g.Family != 0 {
 			return
 		}
-		groupRow(r, "opf", g)
-		r.emit()
+		pgOpfamilyRow{
+			oid: oid(g.ID), opfmethod: oid(methodID(g.Method)), opfname: text(g.Name), opfnamespace: oid(g.Schema),
+			opfowner: oid(g.OwnerID()),
+		}.emit(r)
 	})
-}
-
-// userMembers returns the rowsFunc for the user-defined rows of pg_amop or pg_amproc. The names of the columns begin with prefix.
-func userMembers(prefix string) rowsFunc {
-	return func(r *reader) {
-		eachMember(r, func(g *catalog.OperatorGroup, m *catalog.Member) {
-			if m.Function != (prefix == "amproc") {
-				return
-			}
-			r.set("oid", oid(m.OID))
-			r.set(prefix+"family", oid(cmp.Or(g.Family, g.ID)))
-			r.set(prefix+"lefttype", oid(m.Left))
-			r.set(prefix+"righttype", oid(m.Right))
-			if m.Function {
-				r.set("amprocnum", number(int64(m.Number)))
-				r.set("amproc", oid(m.Object))
-				r.emit()
-				return
-			}
-			r.set("amopstrategy", number(int64(m.Number)))
-			r.set("amoppurpose", char('s'))
-			r.set("amopopr", oid(m.Object))
-			r.set("amopmethod", oid(methodID(g.Method)))
-			r.emit()
-		})
-	}
 }
 
 func eachMember(r *reader, fn func(*catalog.OperatorGroup, *catalog.Member)) {
 	each(r, func(g *catalog.OperatorGroup) {
 		for i := range g.Members {
 			fn(g, &g.Members[i])
+		}
+	})
+}
+
+func userAmops(r *reader) {
+	eachMember(r, func(g *catalog.OperatorGroup, m *catalog.Member) {
+		if !m.Function {
+			pgAmopRow{
+				oid: oid(m.OID), amopfamily: oid(cmp.Or(g.Family, g.ID)), amoplefttype: oid(m.Left), amoprighttype: oid(m.Right),
+				amopstrategy: number(int64(m.Number)), amoppurpose: char('s'), amopopr: oid(m.Object), amopmethod: oid(methodID(g.Method)),
+			}.emit(r)
+		}
+	})
+}
+
+func userAmprocs(r *reader) {
+	eachMember(r, func(g *catalog.OperatorGroup, m *catalog.Member) {
+		if m.Function {
+			pgAmprocRow{
+				oid: oid(m.OID), amprocfamily: oid(cmp.Or(g.Family, g.ID)), amproclefttype: oid(m.Left), amprocrighttype: oid(m.Right),
+				amprocnum: number(int64(m.Number)), amproc: oid(m.Object),
+			}.emit(r)
 		}
 	})
 }

@@ -165,14 +165,12 @@ func pgInherits(r *reader) {
 		if parent == 0 {
 			return
 		}
-		r.set("inhrelid", oid(id))
-		r.set("inhparent", oid(parent))
-		r.set("inhseqno", number(int64(seq)))
+		row := pgInheritsRow{inhrelid: oid(id), inhparent: oid(parent), inhseqno: number(int64(seq))}
 		if up := r.cat.Table(parent); up != nil {
 			p := up.PartitionOf(id)
-			r.set("inhdetachpending", boolean(p != nil && p.Detaching))
+			row.inhdetachpending = boolean(p != nil && p.Detaching)
 		}
-		r.emit()
+		row.emit(r)
 	}
 	r.narrowToUsers("inhparent")
 	r.tables("inhrelid", "", func(t *catalog.Table) {
@@ -207,17 +205,14 @@ func pgPartitionedTable(r *reader) {
 				exprs = append(exprs, k.Expr.SQL)
 			}
 		}
-		r.set("partrelid", oid(t.ID))
-		r.set("partstrat", char(p.Strategy))
-		r.set("partnatts", number(int64(len(p.Keys))))
-		r.set("partdefid", oid(t.DefaultPartition()))
-		r.set("partattrs", vectorOf(types.Int2, nums))
-		r.set("partclass", vectorOf(types.Oid, classes))
-		r.set("partcollation", vectorOf(types.Oid, collations))
-		if exprs != nil {
-			r.set("partexprs", text(strings.Join(exprs, ", ")))
+		row := pgPartitionedTableRow{
+			partrelid: oid(t.ID), partstrat: char(p.Strategy), partnatts: number(int64(len(p.Keys))), partdefid: oid(t.DefaultPartition()),
+			partattrs: vectorOf(types.Int2, nums), partclass: vectorOf(types.Oid, classes), partcollation: vectorOf(types.Oid, collations),
 		}
-		r.emit()
+		if exprs != nil {
+			row.partexprs = text(strings.Join(exprs, ", "))
+		}
+		row.emit(r)
 	})
 }
 

@@ -15,33 +15,24 @@ func userAggregates(r *reader) {
 		if a == nil {
 			return
 		}
-		r.set("aggfnoid", oid(f.ID))
-		r.set("aggkind", char(cmp.Or(a.Kind, 'n')))
-		r.set("aggnumdirectargs", number(int64(a.Direct)))
-		r.set("aggcombinefn", oid(a.Combine))
-		r.set("aggserialfn", oid(a.Serial))
-		r.set("aggdeserialfn", oid(a.Deserial))
-		r.set("aggminvtransfn", oid(a.Inverse))
-		r.set("aggsortop", oid(a.SortOperator))
-		state := func(prefix string, s *catalog.AggregateState) {
-			r.set("agg"+prefix+"transfn", oid(s.Step))
-			r.set("agg"+prefix+"finalfn", oid(s.Final))
-			r.set("agg"+prefix+"finalextra", boolean(s.FinalExtra))
-			r.set("agg"+prefix+"finalmodify", char(s.FinalModify))
-			r.set("agg"+prefix+"transspace", number(int64(s.Space)))
-			r.set("agg"+prefix+"transtype", oid(catalog.ID(s.Type.OID)))
-			if s.HasInitial {
-				r.set("agg"+prefix+"initval", text(s.Initial))
-			}
-		}
-		state("", &a.AggregateState)
-		if a.Moving != nil {
-			state("m", a.Moving)
-		} else {
-			state("m", &catalog.AggregateState{Type: &types.T{}, FinalModify: 'r'})
-		}
-		r.emit()
+		s, m := &a.AggregateState, cmp.Or(a.Moving, &catalog.AggregateState{Type: &types.T{}, FinalModify: 'r'})
+		pgAggregateRow{
+			aggfnoid: oid(f.ID), aggkind: char(cmp.Or(a.Kind, 'n')), aggnumdirectargs: number(int64(a.Direct)),
+			aggcombinefn: oid(a.Combine), aggserialfn: oid(a.Serial), aggdeserialfn: oid(a.Deserial), aggminvtransfn: oid(a.Inverse),
+			aggsortop: oid(a.SortOperator), aggtransfn: oid(s.Step), aggfinalfn: oid(s.Final), aggfinalextra: boolean(s.FinalExtra),
+			aggfinalmodify: char(s.FinalModify), aggtransspace: number(int64(s.Space)), aggtranstype: oid(catalog.ID(s.Type.OID)),
+			agginitval: initialValue(s), aggmtransfn: oid(m.Step), aggmfinalfn: oid(m.Final), aggmfinalextra: boolean(m.FinalExtra),
+			aggmfinalmodify: char(m.FinalModify), aggmtransspace: number(int64(m.Space)), aggmtranstype: oid(catalog.ID(m.Type.OID)),
+			aggminitval: initialValue(m),
+		}.emit(r)
 	})
+}
+
+func initialValue(s *catalog.AggregateState) types.Datum {
+	if !s.HasInitial {
+		return types.Null
+	}
+	return text(s.Initial)
 }
 
 // AggregateWith returns the built-in aggregate that has the given functions and argument types. The result has its functions, its kind

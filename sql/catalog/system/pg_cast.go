@@ -7,12 +7,9 @@ import (
 // userCasts emits the user-defined casts.
 func userCasts(r *reader) {
 	eachWithExtensions(r, func(k *catalog.Cast) {
-		r.set("oid", oid(k.ID))
-		r.set("castsource", oid(k.Source))
-		r.set("casttarget", oid(k.Target))
-		r.set("castfunc", oid(k.Function))
-		r.set("castcontext", char(k.Context))
-		r.set("castmethod", char(k.Method))
-		r.emit()
+		pgCastRow{
+			oid: oid(k.ID), castsource: oid(k.Source), casttarget: oid(k.Target), castfunc: oid(k.Function), castcontext: char(k.Context),
+			castmethod: char(k.Method),
+		}.emit(r)
 	})
 }

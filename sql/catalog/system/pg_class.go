@@ -67,8 +67,7 @@ func pgClass(r *reader) {
 	r.classes("oid", "relname", func(rel catalog.Relation) {
 		h := rel.Head()
 		if wanted(h.ID, h.Name) {
-			classRow(r, rel)
-			r.emit()
+			classRow(r, rel).emit(r)
 		}
 		t, ok := rel.(*catalog.Table)
 		if !ok {
@@ -78,103 +77,99 @@ func pgClass(r *reader) {
 			if x.Hidden || !wanted(x.OID, x.Name) {
 				continue
 			}
-			indexClassRow(r, t, x)
-			r.emit()
+			indexClassRow(r, t, x).emit(r)
 		}
 	})
 }
 
-// classRow sets the columns of a relation's pg_class row.
-func classRow(r *reader, rel catalog.Relation) {
+// classRow returns a relation's pg_class row.
+func classRow(r *reader, rel catalog.Relation) pgClassRow {
 	h := rel.Head()
-	r.set("oid", oid(h.ID))
-	r.set("relname", text(h.Name))
-	r.set("relnamespace", oid(h.Schema))
-	r.set("relowner", oid(h.OwnerID()))
-	r.set("relkind", char(rel.RelKind()))
-	r.set("relpersistence", char('p'))
-	if r.cat.IsTemporary(h.Schema) {
-		r.set("relpersistence", char('t'))
+	row := pgClassRow{
+		oid: oid(h.ID), relname: text(h.Name), relnamespace: oid(h.Schema), relowner: oid(h.OwnerID()), relkind: char(rel.RelKind()),
+		relpersistence: char('p'), relreplident: char('n'), reltuples: float(-1),
 	}
-	r.set("relreplident", char('n'))
-	r.set("reltuples", float(-1))
+	if r.cat.IsTemporary(h.Schema) {
+		row.relpersistence = char('t')
+	}
 	populated := true
 	if t, ok := rel.(*catalog.Table); ok {
 		if t.Materialized() {
 			populated = t.Populated
 		}
-		setSize(r, t)
+		row.setSize(r, t)
 	}
-	r.set("relispopulated", boolean(populated))
+	row.relispopulated = boolean(populated)
 	n := 0
 	for i := range rel.Cols() {
 		if !rel.Cols()[i].Hidden {
 			n++
 		}
 	}
-	r.set("relnatts", number(int64(n)))
+	row.relnatts = number(int64(n))
 	switch d := rel.(type) {
 	case *catalog.Table:
-		r.set("relam", oid(amHeap))
-		r.set("reltype", oid(d.TypeOID))
-		r.set("relfilenode", oid(h.ID))
+		row.relam = oid(amHeap)
+		row.reltype = oid(d.TypeOID)
+		row.relfilenode = oid(h.ID)
 		if p := d.Primary; p.ID != uint32(p.OID) { // the rows were rewritten
-			r.set("relfilenode", oid(catalog.ID(p.ID)))
+			row.relfilenode = oid(catalog.ID(p.ID))
 		}
-		r.set("relreplident", char(cmp.Or(d.ReplicaIdentity, 'd')))
-		r.set("reloftype", oid(d.OfType))
+		row.relreplident = char(cmp.Or(d.ReplicaIdentity, 'd'))
+		row.reloftype = oid(d.OfType)
 		if d.Persistence != 0 {
-			r.set("relpersistence", char(d.Persistence))
+			row.relpersistence = char(d.Persistence)
 		}
 		if d.Partitioned() {
-			r.set("relam", oid(0))
-			r.set("relfilenode", oid(0))
-			r.set("relhassubclass", boolean(len(d.Partitioning.Partitions) > 0))
+			row.relam = oid(0)
+			row.relfilenode = oid(0)
+			row.relhassubclass = boolean(len(d.Partitioning.Partitions) > 0)
 		}
 		if bound, ok := PartitionBound(r.cat, d, types.DefaultSettings()); ok {
-			r.set("relispartition", boolean(true))
-			r.set("relpartbound", text(bound))
+			row.relispartition = boolean(true)
+			row.relpartbound = text(bound)
 		}
 		if len(d.InheritedBy) > 0 {
-			r.set("relhassubclass", boolean(true))
+			row.relhassubclass = boolean(true)
 		}
 		hasIndex := !d.Primary.Hidden || len(d.Indexes) > 0
-		r.set("relhasindex", boolean(hasIndex))
-		r.set("relchecks", number(int64(len(d.Checks))))
-		r.set("relhastriggers", boolean(hasTriggers(r.cat, d)))
-		r.set("relhasrules", boolean(d.Materialized() || len(d.Rules) > 0))
-		r.set("relrowsecurity", boolean(d.RowSecurity))
-		r.set("relforcerowsecurity", boolean(d.ForceRowSecurity))
+		row.relhasindex = boolean(hasIndex)
+		row.relchecks = number(int64(len(d.Checks)))
+		row.relhastriggers = boolean(hasTriggers(r.cat, d))
+		row.relhasrules = boolean(d.Materialized() || len(d.Rules) > 0)
+		row.relrowsecurity = boolean(d.RowSecurity)
+		row.relforcerowsecurity = boolean(d.ForceRowSecurity)
 		// PostgreSQL shows the options with the prefix "toast." for the TOAST table.
-		r.set("reloptions", optionsOf(slices.DeleteFunc(slices.Clone(d.Options), func(o catalog.Param) bool {
+		row.reloptions = optionsOf(slices.DeleteFunc(slices.Clone(d.Options), func(o catalog.Param) bool {
 			return strings.HasPrefix(o.Name, "toast.")
-		})))
+		}))
 	case *catalog.View:
-		r.set("reltype", oid(d.TypeOID))
-		r.set("relhasrules", boolean(true))
-		r.set("relhastriggers", boolean(len(d.Triggers) > 0))
-		r.set("reloptions", optionsOf(d.Options))
+		row.reltype = oid(d.TypeOID)
+		row.relhasrules = boolean(true)
+		row.relhastriggers = boolean(len(d.Triggers) > 0)
+		row.reloptions = optionsOf(d.Options)
 	case *catalog.Class:
-		r.set("reltype", oid(d.Type))
+		row.reltype = oid(d.Type)
 	case *catalog.Virtual:
 		rowType, _ := rowTypeOf(d)
-		r.set("reltype", oid(rowType))
+		row.reltype = oid(rowType)
 	case *catalog.Sequence:
-		r.set("relfilenode", oid(h.ID))
+		row.relfilenode = oid(h.ID)
 		if d.Unlogged {
-			r.set("relpersistence", char('u'))
+			row.relpersistence = char('u')
 		}
 	}
 	if r.needs("relacl") {
-		r.set("relacl", aclOf(r, h))
+		row.relacl = aclOf(r, h)
 	}
+	return row
 }
 
 // blockBytes is PostgreSQL's block_size. Clients estimate row counts as reltuples / relpages * size / block_size.
 const blockBytes = 8192
 
 // setSize sets the numbers of rows and pages that a table had when its statistics were collected.
-func setSize(r *reader, t *catalog.Table) {
+func (row *pgClassRow) setSize(r *reader, t *catalog.Table) {
 	h := r.host()
 	if h == nil {
 		return
@@ -186,13 +181,13 @@ func setSize(r *reader, t *catalog.Table) {
 				rows = max(rows, 0) + st.Rows
 			}
 		}
-		r.set("reltuples", float(rows))
-		r.set("relpages", number(map[bool]int64{true: -1}[rows >= 0]))
+		row.reltuples = float(rows)
+		row.relpages = number(map[bool]int64{true: -1}[rows >= 0])
 		return
 	}
 	if st := h.Statistics().TableStatistics(r.ctx, t.ID); st != nil {
-		r.set("reltuples", float(st.Rows))
-		r.set("relpages", number(int64(math.Ceil(st.Bytes()/blockBytes))))
+		row.reltuples = float(st.Rows)
+		row.relpages = number(int64(math.Ceil(st.Bytes() / blockBytes)))
 	}
 }
 
@@ -204,81 +199,73 @@ var methodIDs = map[string]catalog.ID{
 // methodID returns the OID of an access method.
 func methodID(method string) catalog.ID { return cmp.Or(methodIDs[method], amBtree) }
 
-// indexClassRow sets the columns of an index's pg_class row.
-func indexClassRow(r *reader, t *catalog.Table, x *catalog.Index) {
-	r.set("oid", oid(x.OID))
-	r.set("relname", text(x.Name))
-	r.set("relnamespace", oid(t.Schema))
-	r.set("relowner", oid(t.OwnerID()))
-	r.set("relkind", char('i'))
-	r.set("relam", oid(methodID(x.Method)))
-	r.set("relfilenode", oid(x.OID))
+// indexClassRow returns an index's pg_class row.
+func indexClassRow(r *reader, t *catalog.Table, x *catalog.Index) pgClassRow {
+	row := pgClassRow{
+		oid: oid(x.OID), relname: text(x.Name), relnamespace: oid(t.Schema), relowner: oid(t.OwnerID()), relkind: char('i'),
+		relam: oid(methodID(x.Method)), relfilenode: oid(x.OID), relispartition: boolean(x.Parent != 0),
+		relpersistence: char(cmp.Or(t.Persistence, 'p')), relreplident: char('n'), relispopulated: boolean(true),
+		relnatts: number(int64(len(x.Columns) + len(x.Include))), reloptions: optionsOf(x.Options),
+	}
 	if x.OID != t.Primary.OID {
-		r.set("relfilenode", oid(catalog.ID(x.ID)))
+		row.relfilenode = oid(catalog.ID(x.ID))
 	}
-	r.set("relispartition", boolean(x.Parent != 0))
 	if t.Partitioned() {
-		r.set("relkind", char('I'))
-		r.set("relfilenode", oid(0))
-		r.set("relhassubclass", boolean(len(partsOf(r.cat, x.OID)) > 0))
+		row.relkind = char('I')
+		row.relfilenode = oid(0)
+		row.relhassubclass = boolean(len(partsOf(r.cat, x.OID)) > 0)
 	}
-	r.set("relpersistence", char(cmp.Or(t.Persistence, 'p')))
-	r.set("relreplident", char('n'))
-	r.set("relispopulated", boolean(true))
-	r.set("relnatts", number(int64(len(x.Columns)+len(x.Include))))
-	r.set("reloptions", optionsOf(x.Options))
+	return row
 }
 
-// attributeRow sets the columns of a pg_attribute row. h is the relation's header, or nil if the relation has no privileges.
-func attributeRow(r *reader, relation catalog.ID, h *catalog.Header, c *catalog.Column) {
+// attributeRow returns a pg_attribute row. h is the relation's header, or nil if the relation has no privileges.
+func attributeRow(r *reader, relation catalog.ID, h *catalog.Header, c *catalog.Column) pgAttributeRow {
 	t := c.Type
-	r.set("attrelid", oid(relation))
-	r.set("attname", text(c.Name))
-	r.set("attnum", number(int64(c.Num)))
+	row := pgAttributeRow{
+		attrelid: oid(relation), attname: text(c.Name), attnum: number(int64(c.Num)), atttypmod: number(-1), attislocal: boolean(true),
+		attstorage: char('p'), attalign: char('i'),
+	}
 	if c.StatTarget != 0 {
-		r.set("attstattarget", number(int64(c.StatTarget)-1))
+		row.attstattarget = number(int64(c.StatTarget) - 1)
 	}
-	r.set("atttypmod", number(-1))
-	r.set("attislocal", boolean(true))
-	r.set("attstorage", char('p'))
-	r.set("attalign", char('i'))
 	if c.Dropped {
-		r.set("attname", text("........pg.dropped."+strconv.Itoa(int(c.Num))+"........"))
-		r.set("attisdropped", boolean(true))
-		return
+		row.attname = text("........pg.dropped." + strconv.Itoa(int(c.Num)) + "........")
+		row.attisdropped = boolean(true)
+		return row
 	}
-	r.set("atttypid", types.NewOID(t.OID))
-	r.set("attlen", number(int64(t.Len)))
-	r.set("atttypmod", number(int64(t.Typmod)))
+	row.atttypid = types.NewOID(t.OID)
+	row.attlen = number(int64(t.Len))
+	row.atttypmod = number(int64(t.Typmod))
 	if t.Elem != nil && t.Family == types.FamArray && t.OID != types.OIDInt2Vector && t.OID != types.OIDOidVector {
-		r.set("attndims", number(1))
+		row.attndims = number(1)
 	}
-	r.set("attbyval", boolean(t.Len > 0 && t.Len <= 8))
-	r.set("attalign", char(typeAlign(t)))
-	r.set("attstorage", char(c.StorageMode()))
+	row.attbyval = boolean(t.Len > 0 && t.Len <= 8)
+	row.attalign = char(typeAlign(t))
+	row.attstorage = char(c.StorageMode())
 	if c.Compression != 0 {
-		r.set("attcompression", char(c.Compression))
+		row.attcompression = char(c.Compression)
 	}
-	r.set("attnotnull", boolean(c.RejectsNull()))
-	r.set("atthasdef", boolean(c.Default != nil && c.Identity == 0 || c.Generated != nil))
+	row.attnotnull = boolean(c.RejectsNull())
+	row.atthasdef = boolean(c.Default != nil && c.Identity == 0 || c.Generated != nil)
 	if d, err := rowenc.DecodeMissing(t, c.Missing); err == nil && !d.IsNull() {
-		r.set("atthasmissing", boolean(true))
+		row.atthasmissing = boolean(true)
 		value := types.NewArrayDatum(types.NewArray(types.Text, []types.Datum{text(types.TextOf(t, d, r.env.Settings))}))
-		r.set("attmissingval", text(types.TextOf(types.ArrayOf(types.Text), value, types.DefaultSettings())))
+		row.attmissingval = text(types.TextOf(types.ArrayOf(types.Text), value, types.DefaultSettings()))
 	}
 	if c.Identity != 0 {
-		r.set("attidentity", char(c.Identity))
+		row.attidentity = char(c.Identity)
 	}
 	if c.Virtual {
-		r.set("attgenerated", char('v'))
+		row.attgenerated = char('v')
 	} else if c.Generated != nil {
-		r.set("attgenerated", char('s'))
+		row.attgenerated = char('s')
 	}
-	r.set("attcollation", types.NewOID(c.ValueType().CollationOf()))
-	r.set("attoptions", optionsOf(c.Options))
+	row.attcollation = types.NewOID(c.ValueType().CollationOf())
+	row.attoptions = optionsOf(c.Options)
 	if h != nil {
-		r.set("attacl", aclText(r, h.Grants, c.Num))
+		row.attacl = aclText(r, h.Grants, c.Num)
 	}
+	return row
 }
 
 // typeAlign returns pg_type.typalign.
@@ -308,8 +295,7 @@ func pgAttribute(r *reader) {
 		if !byID || slices.Contains(ids, h.ID) {
 			if _, ok := rel.(*catalog.Table); ok {
 				for i := range catalog.SystemColumns {
-					attributeRow(r, h.ID, h, &catalog.SystemColumns[len(catalog.SystemColumns)-1-i])
-					r.emit()
+					attributeRow(r, h.ID, h, &catalog.SystemColumns[len(catalog.SystemColumns)-1-i]).emit(r)
 				}
 			}
 			cols := rel.Cols()
@@ -317,14 +303,14 @@ func pgAttribute(r *reader) {
 				if cols[i].Hidden {
 					continue
 				}
-				attributeRow(r, h.ID, h, &cols[i])
+				row := attributeRow(r, h.ID, h, &cols[i])
 				if t, ok := rel.(*catalog.Table); ok && !cols[i].Dropped {
 					if n := r.cat.ColumnParents(t, cols[i].Name); n > 0 {
-						r.set("attislocal", boolean(t.Parent == 0 && !cols[i].NotLocal))
-						r.set("attinhcount", number(int64(n)))
+						row.attislocal = boolean(t.Parent == 0 && !cols[i].NotLocal)
+						row.attinhcount = number(int64(n))
 					}
 				}
-				r.emit()
+				row.emit(r)
 			}
 		}
 		t, ok := rel.(*catalog.Table)
@@ -337,8 +323,7 @@ func pgAttribute(r *reader) {
 			}
 			cols := indexColumns(r.definer(), t, x)
 			for i := range cols {
-				attributeRow(r, x.OID, nil, &cols[i])
-				r.emit()
+				attributeRow(r, x.OID, nil, &cols[i]).emit(r)
 			}
 		}
 	})
@@ -394,11 +379,7 @@ func pgAttrdef(r *reader) {
 			if e == nil || c.Dropped || c.Hidden || c.Identity != 0 {
 				continue
 			}
-			r.set("oid", oid(c.DefaultOID))
-			r.set("adrelid", oid(t.ID))
-			r.set("adnum", number(int64(c.Num)))
-			r.set("adbin", text(e.SQL))
-			r.emit()
+			pgAttrdefRow{oid: oid(c.DefaultOID), adrelid: oid(t.ID), adnum: number(int64(c.Num)), adbin: text(e.SQL)}.emit(r)
 		}
 	})
 }
@@ -421,20 +402,17 @@ func pgTables(r *reader) {
 			return
 		}
 		h := rel.Head()
-		r.set("schemaname", text(r.cat.SchemaName(h.Schema)))
-		r.set("tablename", text(h.Name))
-		r.set("tableowner", text(roleName(r, h.OwnerID())))
-		r.set("rowsecurity", boolean(false))
-		r.set("hasrules", boolean(false))
-		r.set("hastriggers", boolean(false))
-		r.set("hasindexes", boolean(true))
-		if t, ok := rel.(*catalog.Table); ok {
-			r.set("hastriggers", boolean(hasTriggers(r.cat, t)))
-			r.set("hasrules", boolean(len(t.Rules) > 0))
-			r.set("rowsecurity", boolean(t.RowSecurity))
-			r.set("hasindexes", boolean(!t.Primary.Hidden || len(t.Indexes) > 0))
+		row := pgTablesRow{
+			schemaname: text(r.cat.SchemaName(h.Schema)), tablename: text(h.Name), tableowner: text(roleName(r, h.OwnerID())),
+			rowsecurity: boolean(false), hasrules: boolean(false), hastriggers: boolean(false), hasindexes: boolean(true),
 		}
-		r.emit()
+		if t, ok := rel.(*catalog.Table); ok {
+			row.hastriggers = boolean(hasTriggers(r.cat, t))
+			row.hasrules = boolean(len(t.Rules) > 0)
+			row.rowsecurity = boolean(t.RowSecurity)
+			row.hasindexes = boolean(!t.Primary.Hidden || len(t.Indexes) > 0)
+		}
+		row.emit(r)
 	})
 }
 
@@ -444,13 +422,11 @@ func pgViews(r *reader) {
 			return
 		}
 		h := rel.Head()
-		r.set("schemaname", text(r.cat.SchemaName(h.Schema)))
-		r.set("viewname", text(h.Name))
-		r.set("viewowner", text(roleName(r, h.OwnerID())))
+		row := pgViewsRow{schemaname: text(r.cat.SchemaName(h.Schema)), viewname: text(h.Name), viewowner: text(roleName(r, h.OwnerID()))}
 		if v, ok := rel.(*catalog.View); ok {
-			r.set("definition", text(r.definer().ViewQuery(r.ctx, r.cat, v, false)))
+			row.definition = text(r.definer().ViewQuery(r.ctx, r.cat, v, false))
 		}
-		r.emit()
+		row.emit(r)
 	})
 }
 
@@ -460,13 +436,11 @@ func pgMatviews(r *reader) {
 		if !ok || !t.Materialized() {
 			return
 		}
-		r.set("schemaname", text(r.cat.SchemaName(t.Schema)))
-		r.set("matviewname", text(t.Name))
-		r.set("matviewowner", text(roleName(r, t.OwnerID())))
-		r.set("hasindexes", boolean(len(t.Indexes) > 0))
-		r.set("ispopulated", boolean(t.Populated))
-		r.set("definition", text(r.definer().ViewQuery(r.ctx, r.cat, t.AsView(), false)))
-		r.emit()
+		pgMatviewsRow{
+			schemaname: text(r.cat.SchemaName(t.Schema)), matviewname: text(t.Name), matviewowner: text(roleName(r, t.OwnerID())),
+			hasindexes: boolean(len(t.Indexes) > 0), ispopulated: boolean(t.Populated),
+			definition: text(r.definer().ViewQuery(r.ctx, r.cat, t.AsView(), false)),
+		}.emit(r)
 	})
 }
 
@@ -476,15 +450,10 @@ func pgSequence(r *reader) {
 		if !ok {
 			return
 		}
-		r.set("seqrelid", oid(s.ID))
-		r.set("seqtypid", types.NewOID(s.Type.OID))
-		r.set("seqstart", number(s.Start))
-		r.set("seqincrement", number(s.Increment))
-		r.set("seqmax", number(s.Max))
-		r.set("seqmin", number(s.Min))
-		r.set("seqcache", number(s.Cache))
-		r.set("seqcycle", boolean(s.Cycle))
-		r.emit()
+		pgSequenceRow{
+			seqrelid: oid(s.ID), seqtypid: types.NewOID(s.Type.OID), seqstart: number(s.Start), seqincrement: number(s.Increment),
+			seqmax: number(s.Max), seqmin: number(s.Min), seqcache: number(s.Cache), seqcycle: boolean(s.Cycle),
+		}.emit(r)
 	})
 }
 
@@ -509,17 +478,11 @@ func pgSequences(r *reader) {
 		}
 	}
 	each(r, func(s *catalog.Sequence) {
-		r.set("last_value", last[s.ID])
-		r.set("schemaname", text(r.cat.SchemaName(s.Schema)))
-		r.set("sequencename", text(s.Name))
-		r.set("sequenceowner", text(roleName(r, s.OwnerID())))
-		r.set("data_type", oid(catalog.ID(s.Type.OID)))
-		r.set("start_value", number(s.Start))
-		r.set("min_value", number(s.Min))
-		r.set("max_value", number(s.Max))
-		r.set("increment_by", number(s.Increment))
-		r.set("cycle", types.NewBool(s.Cycle))
-		r.set("cache_size", number(s.Cache))
-		r.emit()
+		pgSequencesRow{
+			lastValue: last[s.ID], schemaname: text(r.cat.SchemaName(s.Schema)), sequencename: text(s.Name),
+			sequenceowner: text(roleName(r, s.OwnerID())), dataType: oid(catalog.ID(s.Type.OID)), startValue: number(s.Start),
+			minValue: number(s.Min), maxValue: number(s.Max), incrementBy: number(s.Increment), cycle: types.NewBool(s.Cycle),
+			cacheSize: number(s.Cache),
+		}.emit(r)
 	})
 }

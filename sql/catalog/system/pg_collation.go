@@ -7,7 +7,6 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/quote"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // encodingUTF8 is the number of the encoding UTF8 in PostgreSQL.
@@ -21,23 +20,18 @@ func eachCollation(r *reader, f func(*catalog.Collation)) {
 
 func pgCollation(r *reader) {
 	eachCollation(r, func(c *catalog.Collation) {
-		r.set("oid", oid(c.ID))
-		r.set("collname", text(c.Name))
-		r.set("collnamespace", oid(c.Schema))
-		r.set("collowner", oid(c.OwnerID()))
-		r.set("collprovider", char(c.Provider))
-		r.set("collisdeterministic", boolean(!c.Nondeterministic))
-		r.set("collencoding", number(-1))
+		row := pgCollationRow{
+			oid: oid(c.ID), collname: text(c.Name), collnamespace: oid(c.Schema), collowner: oid(c.OwnerID()),
+			collprovider: char(c.Provider), collisdeterministic: boolean(!c.Nondeterministic), collencoding: number(-1),
+			collcollate: textOrNull(c.Collate), collctype: textOrNull(c.Ctype), collversion: textOrNull(c.Release),
+		}
 		if c.UTF8 {
-			r.set("collencoding", number(encodingUTF8))
+			row.collencoding = number(encodingUTF8)
 		}
-		r.set("collcollate", textOrNull(c.Collate))
-		r.set("collctype", textOrNull(c.Ctype))
 		if c.Provider != catalog.CollationLibc {
-			r.set("colllocale", textOrNull(c.Locale))
+			row.colllocale = textOrNull(c.Locale)
 		}
-		r.set("collversion", textOrNull(c.Release))
-		r.emit()
+		row.emit(r)
 	})
 }
 
@@ -52,29 +46,4 @@ func CollationName(ctx context.Context, c *catalog.Collection, id catalog.ID) st
 	default:
 		return c.QualifiedName(ctx, &d.Header)
 	}
-}
-
-// setCollationOf sets the columns that identify the collation of a column or domain. The columns are NULL for the default collation.
-func setCollationOf(r *reader, t *types.T) {
-	if id := t.CollationOf(); id != types.CollationDefault {
-		if c := r.cat.CollationByID(catalog.ID(id)); c != nil {
-			r.setName("collation", c.Schema, c.Name)
-		}
-	}
-}
-
-func isCollations(r *reader) {
-	eachCollation(r, func(c *catalog.Collation) {
-		r.setName("collation", c.Schema, c.Name)
-		r.set("pad_attribute", text("NO PAD"))
-		r.emit()
-	})
-}
-
-func isCollationCharacterSets(r *reader) {
-	eachCollation(r, func(c *catalog.Collation) {
-		r.setName("collation", c.Schema, c.Name)
-		r.set("character_set_name", text("UTF8"))
-		r.emit()
-	})
 }

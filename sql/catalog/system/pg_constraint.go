@@ -179,8 +179,7 @@ func pgConstraint(r *reader) {
 			if byID && !slices.Contains(ids, k.oid) {
 				return
 			}
-			constraintRow(r, &k)
-			r.emit()
+			constraintRow(r, &k).emit(r)
 		})
 	})
 }
@@ -194,21 +193,15 @@ func domainConstraints(r *reader, t *catalog.Type, ids []catalog.ID, byID bool) 
 		if byID && !slices.Contains(ids, k.oid) {
 			return
 		}
-		r.set("oid", oid(k.oid))
-		r.set("conname", text(k.name))
-		r.set("connamespace", oid(t.Schema))
-		r.set("contype", char(k.kind))
-		r.set("contypid", oid(t.ID))
-		r.set("conenforced", boolean(true))
-		r.set("convalidated", boolean(k.check == nil || !k.check.NotValid))
-		r.set("conislocal", boolean(true))
-		for _, c := range []string{"confupdtype", "confdeltype", "confmatchtype"} {
-			r.set(c, char(' '))
+		row := pgConstraintRow{
+			oid: oid(k.oid), conname: text(k.name), connamespace: oid(t.Schema), contype: char(k.kind), contypid: oid(t.ID),
+			conenforced: boolean(true), convalidated: boolean(k.check == nil || !k.check.NotValid), conislocal: boolean(true),
+			confupdtype: char(' '), confdeltype: char(' '), confmatchtype: char(' '),
 		}
 		if k.check != nil {
-			r.set("conbin", text(k.check.Expr.SQL))
+			row.conbin = text(k.check.Expr.SQL)
 		}
-		r.emit()
+		row.emit(r)
 	})
 }
 
@@ -225,75 +218,67 @@ func inboundConstraints(r *reader, refs []catalog.ID) {
 				continue
 			}
 			if fk := from.ForeignKeyByOID(in.Constraint); fk != nil {
-				constraintRow(r, &constraint{oid: fk.OID, name: fk.Name, kind: 'f', table: from, fk: fk})
-				r.emit()
+				constraintRow(r, &constraint{oid: fk.OID, name: fk.Name, kind: 'f', table: from, fk: fk}).emit(r)
 			}
 		}
 	}
 }
 
-func constraintRow(r *reader, k *constraint) {
-	r.set("oid", oid(k.oid))
-	r.set("conname", text(k.name))
-	r.set("connamespace", oid(k.table.Schema))
-	r.set("contype", char(k.kind))
-	r.set("conrelid", oid(k.table.ID))
-	r.set("conenforced", boolean(k.enforced()))
-	r.set("conperiod", boolean(k.index != nil && k.index.Period || k.fk != nil && k.fk.Period))
-	r.set("convalidated", boolean(true))
-	r.set("conislocal", boolean(true))
-	r.set("connoinherit", boolean(true))
-	r.set("confupdtype", char(' '))
-	r.set("confdeltype", char(' '))
-	r.set("confmatchtype", char(' '))
+func constraintRow(r *reader, k *constraint) pgConstraintRow {
+	row := pgConstraintRow{
+		oid: oid(k.oid), conname: text(k.name), connamespace: oid(k.table.Schema), contype: char(k.kind), conrelid: oid(k.table.ID),
+		conenforced: boolean(k.enforced()), conperiod: boolean(k.index != nil && k.index.Period || k.fk != nil && k.fk.Period),
+		convalidated: boolean(true), conislocal: boolean(true), connoinherit: boolean(true), confupdtype: char(' '),
+		confdeltype: char(' '), confmatchtype: char(' '),
+	}
 	if cols := k.columns(); cols != nil {
-		r.set("conkey", int2s(cols))
+		row.conkey = int2s(cols)
 	}
 	if parent, count := k.inherited(r.cat); count > 0 {
-		r.set("conparentid", oid(parent))
-		r.set("conislocal", boolean(k.check != nil && k.table.Parent == 0 && !k.check.NotLocal || k.column != nil && !k.column.Required.NotLocal))
-		r.set("coninhcount", number(int64(count)))
-		r.set("connoinherit", boolean(false))
+		row.conparentid = oid(parent)
+		row.conislocal = boolean(k.check != nil && k.table.Parent == 0 && !k.check.NotLocal || k.column != nil && !k.column.Required.NotLocal)
+		row.coninhcount = number(int64(count))
+		row.connoinherit = boolean(false)
 	} else if k.fk != nil && k.table.Partitioned() {
-		r.set("connoinherit", boolean(false))
+		row.connoinherit = boolean(false)
 	}
 	switch {
 	case k.trigger != nil:
-		r.set("condeferrable", boolean(k.trigger.Deferrable))
-		r.set("condeferred", boolean(k.trigger.Deferred))
+		row.condeferrable = boolean(k.trigger.Deferrable)
+		row.condeferred = boolean(k.trigger.Deferred)
 	case k.index != nil:
-		r.set("conindid", oid(k.index.OID))
-		r.set("condeferrable", boolean(k.index.Deferrable))
-		r.set("condeferred", boolean(k.index.Deferred))
+		row.conindid = oid(k.index.OID)
+		row.condeferrable = boolean(k.index.Deferrable)
+		row.condeferred = boolean(k.index.Deferred)
 		if k.index.Excludes() {
 			var excludes []types.Datum
 			for i, c := range k.index.Columns {
 				excludes = append(excludes, oid(comparison(c.Exclude, indexColumn(k.table, k.index, i+1).Type)))
 			}
-			r.set("conexclop", arrayOf(types.Oid, excludes))
+			row.conexclop = arrayOf(types.Oid, excludes)
 		}
 	case k.column != nil:
-		r.set("connoinherit", boolean(k.column.Required.NoInherit))
-		r.set("convalidated", boolean(k.column.NotNull))
+		row.connoinherit = boolean(k.column.Required.NoInherit)
+		row.convalidated = boolean(k.column.NotNull)
 	case k.check != nil:
-		r.set("connoinherit", boolean(k.check.NoInherit))
-		r.set("convalidated", boolean(!k.check.NotValid))
-		r.set("conbin", text(k.check.Expr.SQL))
+		row.connoinherit = boolean(k.check.NoInherit)
+		row.convalidated = boolean(!k.check.NotValid)
+		row.conbin = text(k.check.Expr.SQL)
 	default:
 		fk := k.fk
-		r.set("convalidated", boolean(!fk.NotValid))
-		r.set("condeferrable", boolean(fk.Deferrable))
-		r.set("condeferred", boolean(fk.Deferred))
-		r.set("conindid", oid(fk.RefIndex))
-		r.set("confrelid", oid(fk.RefTable))
-		r.set("confkey", int2s(fk.RefColumns))
-		r.set("confupdtype", char(byte(fk.OnUpdate)))
-		r.set("confdeltype", char(byte(fk.OnDelete)))
+		row.convalidated = boolean(!fk.NotValid)
+		row.condeferrable = boolean(fk.Deferrable)
+		row.condeferred = boolean(fk.Deferred)
+		row.conindid = oid(fk.RefIndex)
+		row.confrelid = oid(fk.RefTable)
+		row.confkey = int2s(fk.RefColumns)
+		row.confupdtype = char(byte(fk.OnUpdate))
+		row.confdeltype = char(byte(fk.OnDelete))
 		match := byte('s')
 		if fk.MatchFull {
 			match = 'f'
 		}
-		r.set("confmatchtype", char(match))
+		row.confmatchtype = char(match)
 		equal := make([]types.Datum, len(fk.Columns))
 		for i, num := range fk.Columns {
 			if c := k.table.Column(num); c != nil && i == fk.Equalities() {
@@ -302,10 +287,11 @@ func constraintRow(r *reader, k *constraint) {
 				equal[i] = oid(comparison("=", c.Type))
 			}
 		}
-		for _, name := range []string{"conpfeqop", "conppeqop", "conffeqop"} {
-			r.set(name, arrayOf(types.Oid, equal))
-		}
+		row.conpfeqop = arrayOf(types.Oid, equal)
+		row.conppeqop = arrayOf(types.Oid, equal)
+		row.conffeqop = arrayOf(types.Oid, equal)
 	}
+	return row
 }
 
 // comparison returns the OID of the operator with which an index compares two values of a type.

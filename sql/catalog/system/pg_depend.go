@@ -28,8 +28,10 @@ func pgDepend(r *reader) {
 		for _, t := range types.DefinedBy(e.Name) { // so that dumps omit the type
 			w.emit(classPgType, catalog.ID(t.OID), classPgExtension, e.ID, 0, dependExtension)
 		}
-		for _, d := range catalog.ObjectsOf[catalog.Descriptor](e, "") {
-			w.emit(classOf(d), d.Head().ID, classPgExtension, e.ID, 0, dependExtension)
+		if ids, ok := r.wantsIDs("objid"); !ok || slices.ContainsFunc(ids, catalog.IsExtensionObject) {
+			for _, d := range catalog.ObjectsOf[catalog.Descriptor](e, "") {
+				w.emit(classOf(d), d.Head().ID, classPgExtension, e.ID, 0, dependExtension)
+			}
 		}
 		w.extensionMembers(e)
 		r.extensions(func(other *catalog.Extension) {
@@ -86,19 +88,16 @@ type dependWriter struct{ r *reader }
 
 // emit makes obj depend on ref, or on its column refSub. class and refClass are their system catalogs.
 func (w *dependWriter) emit(class, obj, refClass, ref catalog.ID, refSub catalog.AttNum, kind byte) {
-	w.r.set("classid", oid(class))
-	w.r.set("objid", oid(obj))
-	w.r.set("refclassid", oid(refClass))
-	w.r.set("refobjid", oid(ref))
-	w.r.set("refobjsubid", number(int64(refSub)))
-	w.r.set("deptype", char(kind))
-	w.r.emit()
+	pgDependRow{
+		classid: oid(class), objid: oid(obj), refclassid: oid(refClass), refobjid: oid(ref), refobjsubid: number(int64(refSub)), deptype: char(kind),
+	}.emit(w.r)
 }
 
 // emitColumn makes a column of a relation depend on ref.
 func (w *dependWriter) emitColumn(relation catalog.ID, num catalog.AttNum, refClass, ref catalog.ID, kind byte) {
-	w.r.set("objsubid", number(int64(num)))
-	w.emit(classPgClass, relation, refClass, ref, 0, kind)
+	pgDependRow{
+		classid: oid(classPgClass), objid: oid(relation), objsubid: number(int64(num)), refclassid: oid(refClass), refobjid: oid(ref), deptype: char(kind),
+	}.emit(w.r)
 }
 
 // usesID makes obj depend on a whole object.
@@ -302,6 +301,9 @@ func (w *dependWriter) defaults(t *catalog.Table) {
 		w.emit(classPgAttrdef, c.DefaultOID, classPgClass, t.ID, c.Num, dependAuto)
 		for _, dep := range e.DependsOn {
 			w.usesID(classPgAttrdef, c.DefaultOID, dep.ID)
+		}
+		for _, num := range e.Columns {
+			w.emit(classPgAttrdef, c.DefaultOID, classPgClass, t.ID, num, dependNormal)
 		}
 	}
 }

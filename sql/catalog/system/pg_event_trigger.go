@@ -7,15 +7,13 @@ import (
 
 func pgEventTrigger(r *reader) {
 	each(r, func(g *catalog.EventTrigger) {
-		r.set("oid", oid(g.ID))
-		r.set("evtname", text(g.Name))
-		r.set("evtevent", text(g.Event))
-		r.set("evtowner", oid(g.OwnerID()))
-		r.set("evtfoid", oid(g.Function))
-		r.set("evtenabled", char(g.Firing.Code()))
-		if g.Tags != nil {
-			r.set("evttags", types.NewTextArray(g.Tags))
+		row := pgEventTriggerRow{
+			oid: oid(g.ID), evtname: text(g.Name), evtevent: text(g.Event), evtowner: oid(g.OwnerID()), evtfoid: oid(g.Function),
+			evtenabled: char(g.Firing.Code()),
 		}
-		r.emit()
+		if g.Tags != nil {
+			row.evttags = types.NewTextArray(g.Tags)
+		}
+		row.emit(r)
 	})
 }

@@ -16,22 +16,20 @@ func (r *reader) extensions(fn func(*catalog.Extension)) {
 
 func pgExtension(r *reader) {
 	r.extensions(func(e *catalog.Extension) {
-		r.set("oid", oid(e.ID))
-		r.set("extname", text(e.Name))
-		r.set("extowner", oid(e.OwnerID()))
-		r.set("extnamespace", oid(e.Schema))
-		r.set("extversion", text(e.Release))
-		r.set("extrelocatable", boolean(e.Relocatable()))
+		row := pgExtensionRow{
+			oid: oid(e.ID), extname: text(e.Name), extowner: oid(e.OwnerID()), extnamespace: oid(e.Schema), extversion: text(e.Release),
+			extrelocatable: boolean(e.Relocatable()),
+		}
 		if e.Script != nil && len(e.Script.Dumped) > 0 {
 			var tables []types.Datum
 			var conditions []string
 			for _, t := range e.Script.Dumped {
 				tables, conditions = append(tables, oid(t.ID)), append(conditions, t.Condition)
 			}
-			r.set("extconfig", types.NewArrayDatum(types.NewArray(types.Oid, tables)))
-			r.set("extcondition", texts(types.Text, conditions))
+			row.extconfig = types.NewArrayDatum(types.NewArray(types.Oid, tables))
+			row.extcondition = texts(types.Text, conditions)
 		}
-		r.emit()
+		row.emit(r)
 	})
 }
 
@@ -70,12 +68,10 @@ func (w *dependWriter) extensionMembers(e *catalog.Extension) {
 // initialPrivileges emits the rows of pg_init_privs for the members of an extension. Dumps contain only the later changes.
 func initialPrivileges(r *reader, e *catalog.Extension) {
 	emit := func(d catalog.Descriptor, grants []catalog.Grant, column catalog.AttNum) {
-		r.set("objoid", oid(d.Head().ID))
-		r.set("classoid", oid(classOf(d)))
-		r.set("objsubid", number(int64(column)))
-		r.set("privtype", char('e'))
-		r.set("initprivs", aclText(r, grants, column))
-		r.emit()
+		pgInitPrivsRow{
+			objoid: oid(d.Head().ID), classoid: oid(classOf(d)), objsubid: number(int64(column)), privtype: char('e'),
+			initprivs: aclText(r, grants, column),
+		}.emit(r)
 	}
 	if a := catalog.FindAvailableExtension(e.Name); a != nil && a.Private {
 		for _, f := range catalog.ObjectsOf[*catalog.Function](e, "") {
@@ -113,11 +109,10 @@ func availableExtensions(r *reader, fn func(a *control.Extension, installed stri
 
 func pgAvailableExtensions(r *reader) {
 	availableExtensions(r, func(a *control.Extension, installed string) {
-		r.set("name", text(a.Name))
-		r.set("default_version", textOrNull(a.DefaultVersion))
-		r.set("installed_version", textOrNull(installed))
-		r.set("comment", textOrNull(a.Comment))
-		r.emit()
+		pgAvailableExtensionsRow{
+			name: text(a.Name), defaultVersion: textOrNull(a.DefaultVersion), installedVersion: textOrNull(installed),
+			comment: textOrNull(a.Comment),
+		}.emit(r)
 	})
 }
 
@@ -132,18 +127,15 @@ func pgAvailableExtensionVersions(r *reader) {
 			r.fail(err)
 			first, err := a.At(path[0]) // updates change neither the schema nor the comment
 			r.fail(err)
-			r.set("name", text(a.Name))
-			r.set("version", text(version))
-			r.set("installed", boolean(version == installed))
-			r.set("superuser", boolean(p.Superuser))
-			r.set("trusted", boolean(p.Trusted))
-			r.set("relocatable", boolean(p.Relocatable))
-			r.set("schema", textOrNull(first.Schema))
-			r.set("comment", textOrNull(first.Comment))
-			if p.Requires != nil {
-				r.set("requires", texts(types.Name, p.Requires))
+			row := pgAvailableExtensionVersionsRow{
+				name: text(a.Name), version: text(version), installed: boolean(version == installed), superuser: boolean(p.Superuser),
+				trusted: boolean(p.Trusted), relocatable: boolean(p.Relocatable), schema: textOrNull(first.Schema),
+				comment: textOrNull(first.Comment),
 			}
-			r.emit()
+			if p.Requires != nil {
+				row.requires = texts(types.Name, p.Requires)
+			}
+			row.emit(r)
 		}
 	})
 }

@@ -23,13 +23,12 @@ func pgIndex(r *reader) {
 			if x.Hidden || byIndex && !slices.Contains(xids, x.OID) {
 				continue
 			}
-			indexRow(r, t, x)
-			r.emit()
+			indexRow(r, t, x).emit(r)
 		}
 	})
 }
 
-func indexRow(r *reader, t *catalog.Table, x *catalog.Index) {
+func indexRow(r *reader, t *catalog.Table, x *catalog.Index) pgIndexRow {
 	x = x.AsDeclared()
 	n := len(x.Columns) + len(x.Include)
 	key := make([]types.Datum, 0, n)
@@ -56,28 +55,20 @@ func indexRow(r *reader, t *catalog.Table, x *catalog.Index) {
 	for _, num := range x.Include {
 		key = append(key, number(int64(num)))
 	}
-	r.set("indexrelid", oid(x.OID))
-	r.set("indrelid", oid(t.ID))
-	r.set("indnatts", number(int64(n)))
-	r.set("indnkeyatts", number(int64(len(x.Columns))))
-	r.set("indisunique", boolean(x.IsKey() || x.Deferrable && !x.Excludes()))
-	r.set("indisexclusion", boolean(x.Excludes()))
-	r.set("indnullsnotdistinct", boolean(x.NullsNotDistinct))
-	r.set("indisprimary", boolean(x.Constraint == 'p'))
-	r.set("indimmediate", boolean(!x.Deferrable))
-	r.set("indisvalid", boolean(catalog.IndexValid(r.cat.Table, t, x)))
-	r.set("indisclustered", boolean(x.Clustered))
-	r.set("indisreplident", boolean(x.ReplicaIdentity))
-	r.set("indisready", boolean(x.State.WritesInserts()))
-	r.set("indislive", boolean(x.State != catalog.IndexDropping))
-	r.set("indkey", vectorOf(types.Int2, key))
-	r.set("indcollation", vectorOf(types.Oid, collations))
-	r.set("indclass", vectorOf(types.Oid, classes))
-	r.set("indoption", vectorOf(types.Int2, options))
-	if exprs != nil {
-		r.set("indexprs", text(strings.Join(exprs, ", ")))
+	row := pgIndexRow{
+		indexrelid: oid(x.OID), indrelid: oid(t.ID), indnatts: number(int64(n)), indnkeyatts: number(int64(len(x.Columns))),
+		indisunique: boolean(x.IsKey() || x.Deferrable && !x.Excludes()), indisexclusion: boolean(x.Excludes()),
+		indnullsnotdistinct: boolean(x.NullsNotDistinct), indisprimary: boolean(x.Constraint == 'p'), indimmediate: boolean(!x.Deferrable),
+		indisvalid: boolean(catalog.IndexValid(r.cat.Table, t, x)), indisclustered: boolean(x.Clustered),
+		indisreplident: boolean(x.ReplicaIdentity), indisready: boolean(x.State.WritesInserts()),
+		indislive: boolean(x.State != catalog.IndexDropping), indkey: vectorOf(types.Int2, key),
+		indcollation: vectorOf(types.Oid, collations), indclass: vectorOf(types.Oid, classes), indoption: vectorOf(types.Int2, options),
+		indpred: storedExpr(x.Predicate),
 	}
-	r.set("indpred", storedExpr(x.Predicate))
+	if exprs != nil {
+		row.indexprs = text(strings.Join(exprs, ", "))
+	}
+	return row
 }
 
 func pgIndexes(r *reader) {
@@ -86,11 +77,10 @@ func pgIndexes(r *reader) {
 			if x.Hidden {
 				continue
 			}
-			r.set("schemaname", text(r.cat.SchemaName(t.Schema)))
-			r.set("tablename", text(t.Name))
-			r.set("indexname", text(x.Name))
-			r.set("indexdef", text(IndexDef(r.ctx, r.cat, r.definer(), t, x, false)))
-			r.emit()
+			pgIndexesRow{
+				schemaname: text(r.cat.SchemaName(t.Schema)), tablename: text(t.Name), indexname: text(x.Name),
+				indexdef: text(IndexDef(r.ctx, r.cat, r.definer(), t, x, false)),
+			}.emit(r)
 		}
 	})
 }

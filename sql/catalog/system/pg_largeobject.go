@@ -10,20 +10,14 @@ import (
 
 func pgLargeobjectMetadata(r *reader) {
 	r.largeObjects(func(o *catalog.LargeObject) {
-		r.set("oid", oid(o.ID))
-		r.set("lomowner", oid(o.OwnerID()))
-		r.set("lomacl", aclOf(r, &o.Header))
-		r.emit()
+		pgLargeobjectMetadataRow{oid: oid(o.ID), lomowner: oid(o.OwnerID()), lomacl: aclOf(r, &o.Header)}.emit(r)
 	})
 }
 
 func pgLargeobject(r *reader) {
 	pages := func(o *catalog.LargeObject) {
 		r.fail(r.cat.LargeObjects().Pages(r.ctx, o, func(page int64, data []byte) error {
-			r.set("loid", oid(o.ID))
-			r.set("pageno", number(page))
-			r.set("data", types.NewBytes(slices.Clone(data)))
-			r.emit()
+			pgLargeobjectRow{loid: oid(o.ID), pageno: number(page), data: types.NewBytes(slices.Clone(data))}.emit(r)
 			return r.err
 		}))
 	}

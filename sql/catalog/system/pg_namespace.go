@@ -11,22 +11,20 @@ import (
 // This file contains the relations about schemas, databases and roles, and all comments.
 
 func pgNamespace(r *reader) {
-	row := func(sc *catalog.Schema) {
-		r.set("oid", oid(sc.ID))
-		r.set("nspname", text(sc.Name))
-		r.set("nspowner", oid(sc.OwnerID()))
+	emit := func(sc *catalog.Schema) {
+		row := pgNamespaceRow{oid: oid(sc.ID), nspname: text(sc.Name), nspowner: oid(sc.OwnerID())}
 		if r.needs("nspacl") {
-			r.set("nspacl", aclOf(r, &sc.Header))
+			row.nspacl = aclOf(r, &sc.Header)
 		}
-		r.emit()
+		row.emit(r)
 	}
 	ids, byID := r.wantsIDs("oid")
 	if !byID {
-		eachOf(r, slices.Values(r.schemas()), row)
+		eachOf(r, slices.Values(r.schemas()), emit)
 	}
 	for _, id := range ids {
 		if sc, ok := r.cat.ByID(id).(*catalog.Schema); ok && r.here(sc) {
-			row(sc)
+			emit(sc)
 		}
 	}
 }
@@ -39,33 +37,25 @@ func pgInitPrivs(r *reader) {
 			continue
 		}
 		owner := roleName(r, sc.OwnerID())
-		r.set("objoid", oid(sc.ID))
-		r.set("classoid", oid(classPgNamespace))
-		r.set("objsubid", number(0))
-		r.set("privtype", char('i'))
-		r.set("initprivs", texts(types.Aclitem, []string{owner + "=UC/" + owner, "=U/" + owner}))
-		r.emit()
+		pgInitPrivsRow{
+			objoid: oid(sc.ID), classoid: oid(classPgNamespace), objsubid: number(0), privtype: char('i'),
+			initprivs: texts(types.Aclitem, []string{owner + "=UC/" + owner, "=U/" + owner}),
+		}.emit(r)
 	}
 }
 
 func pgDatabase(r *reader) {
 	each(r, func(d *catalog.Database) {
-		r.set("oid", oid(d.ID))
-		r.set("datname", text(d.Name))
-		r.set("datdba", oid(d.OwnerID()))
-		r.set("encoding", number(6)) // UTF8
-		r.set("datlocprovider", char(cmp.Or(d.Locale.Provider, catalog.CollationLibc)))
-		if d.Locale.Provider != catalog.CollationLibc {
-			r.set("datlocale", textOrNull(d.Locale.Locale))
+		row := pgDatabaseRow{
+			oid: oid(d.ID), datname: text(d.Name), datdba: oid(d.OwnerID()), encoding: number(encodingUTF8),
+			datlocprovider: char(cmp.Or(d.Locale.Provider, catalog.CollationLibc)), datistemplate: boolean(d.Template),
+			datallowconn: boolean(!d.NoConnections), datconnlimit: number(int64(d.ConnLimit)), dattablespace: oid(1663),
+			datcollate: text(cmp.Or(d.Locale.Collate, "C")), datctype: text(cmp.Or(d.Locale.Ctype, "C")), datacl: aclOf(r, &d.Header),
 		}
-		r.set("datistemplate", boolean(d.Template))
-		r.set("datallowconn", boolean(!d.NoConnections))
-		r.set("datconnlimit", number(int64(d.ConnLimit)))
-		r.set("dattablespace", oid(1663))
-		r.set("datcollate", text(cmp.Or(d.Locale.Collate, "C")))
-		r.set("datctype", text(cmp.Or(d.Locale.Ctype, "C")))
-		r.set("datacl", aclOf(r, &d.Header))
-		r.emit()
+		if d.Locale.Provider != catalog.CollationLibc {
+			row.datlocale = textOrNull(d.Locale.Locale)
+		}
+		row.emit(r)
 	})
 }
 
@@ -94,36 +84,25 @@ func roleName(r *reader, id catalog.ID) string {
 	return catalog.RootUser
 }
 
-func roleRow(r *reader, d *catalog.Role) {
-	r.set("oid", oid(d.ID))
-	r.set("rolname", text(d.Name))
-	r.set("rolsuper", boolean(d.Superuser))
-	r.set("rolinherit", boolean(d.Inherit))
-	r.set("rolcreaterole", boolean(d.CreateRole))
-	r.set("rolcreatedb", boolean(d.CreateDB))
-	r.set("rolcanlogin", boolean(d.Login))
-	r.set("rolreplication", boolean(d.Replication))
-	r.set("rolbypassrls", boolean(d.BypassRLS))
-	r.set("rolconnlimit", number(int64(d.ConnLimit)))
-	if until, ok := d.Expiry(); ok {
-		r.set("rolvaliduntil", number(until))
-	}
-}
-
 func pgRoles(r *reader) {
 	eachRole(r, func(d *catalog.Role) {
-		roleRow(r, d)
-		r.set("rolpassword", text("********"))
-		r.set("rolconfig", optionsOf(d.Settings))
-		r.emit()
+		pgRolesRow{
+			oid: oid(d.ID), rolname: text(d.Name), rolsuper: boolean(d.Superuser), rolinherit: boolean(d.Inherit),
+			rolcreaterole: boolean(d.CreateRole), rolcreatedb: boolean(d.CreateDB), rolcanlogin: boolean(d.Login),
+			rolreplication: boolean(d.Replication), rolbypassrls: boolean(d.BypassRLS), rolconnlimit: number(int64(d.ConnLimit)),
+			rolvaliduntil: validUntil(d), rolpassword: text("********"), rolconfig: optionsOf(d.Settings),
+		}.emit(r)
 	})
 }
 
 func pgAuthid(r *reader) {
 	eachRole(r, func(d *catalog.Role) {
-		roleRow(r, d)
-		r.set("rolpassword", textOrNull(d.Password))
-		r.emit()
+		pgAuthidRow{
+			oid: oid(d.ID), rolname: text(d.Name), rolsuper: boolean(d.Superuser), rolinherit: boolean(d.Inherit),
+			rolcreaterole: boolean(d.CreateRole), rolcreatedb: boolean(d.CreateDB), rolcanlogin: boolean(d.Login),
+			rolreplication: boolean(d.Replication), rolbypassrls: boolean(d.BypassRLS), rolconnlimit: number(int64(d.ConnLimit)),
+			rolvaliduntil: validUntil(d), rolpassword: textOrNull(d.Password),
+		}.emit(r)
 	})
 }
 
@@ -141,32 +120,21 @@ func loginRoles(r *reader, password func(*catalog.Role) types.Datum) {
 		if !d.Login {
 			return
 		}
-		r.set("usename", text(d.Name))
-		r.set("usesysid", oid(d.ID))
-		r.set("usecreatedb", boolean(d.CreateDB))
-		r.set("usesuper", boolean(d.Superuser))
-		r.set("userepl", boolean(d.Replication))
-		r.set("usebypassrls", boolean(d.BypassRLS))
-		r.set("passwd", password(d))
-		if until, ok := d.Expiry(); ok {
-			r.set("valuntil", number(until))
-		}
-		r.set("useconfig", optionsOf(d.Settings))
-		r.emit()
+		pgUserRow{
+			usename: text(d.Name), usesysid: oid(d.ID), usecreatedb: boolean(d.CreateDB), usesuper: boolean(d.Superuser),
+			userepl: boolean(d.Replication), usebypassrls: boolean(d.BypassRLS), passwd: password(d), valuntil: validUntil(d),
+			useconfig: optionsOf(d.Settings),
+		}.emit(r)
 	})
 }
 
 func pgAuthMembers(r *reader) {
 	eachRole(r, func(d *catalog.Role) {
 		for _, m := range d.MemberOf {
-			r.set("oid", oid(m.OID))
-			r.set("roleid", oid(m.Role))
-			r.set("member", oid(d.ID))
-			r.set("grantor", oid(m.Grantor))
-			r.set("admin_option", boolean(m.Admin))
-			r.set("inherit_option", boolean(m.Inherit))
-			r.set("set_option", boolean(m.Set))
-			r.emit()
+			pgAuthMembersRow{
+				oid: oid(m.OID), roleid: oid(m.Role), member: oid(d.ID), grantor: oid(m.Grantor), adminOption: boolean(m.Admin),
+				inheritOption: boolean(m.Inherit), setOption: boolean(m.Set),
+			}.emit(r)
 		}
 	})
 }
@@ -211,11 +179,7 @@ func (r *reader) comment(obj, class catalog.ID, sub catalog.AttNum, comment stri
 	if comment == "" {
 		return
 	}
-	r.set("objoid", oid(obj))
-	r.set("classoid", oid(class))
-	r.set("objsubid", number(int64(sub)))
-	r.set("description", text(comment))
-	r.emit()
+	pgDescriptionRow{objoid: oid(obj), classoid: oid(class), objsubid: number(int64(sub)), description: text(comment)}.emit(r)
 }
 
 // comments emits the comments on an object and its parts.
@@ -243,9 +207,13 @@ func pgShdescription(r *reader) {
 		if kind != catalog.KindDatabase && kind != catalog.KindRole || h.Comment == "" {
 			return
 		}
-		r.set("objoid", oid(h.ID))
-		r.set("classoid", oid(classOf(d)))
-		r.set("description", text(h.Comment))
-		r.emit()
+		pgShdescriptionRow{objoid: oid(h.ID), classoid: oid(classOf(d)), description: text(h.Comment)}.emit(r)
 	})
+}
+
+func validUntil(d *catalog.Role) types.Datum {
+	if until, ok := d.Expiry(); ok {
+		return number(until)
+	}
+	return types.Null
 }

@@ -43,24 +43,15 @@ func FunctionWith(name string, args []types.OID) (id, result types.OID) {
 // userOperators emits the user-defined operators.
 func userOperators(r *reader) {
 	eachWithExtensions(r, func(o *catalog.Operator) {
-		r.set("oid", oid(o.ID))
-		r.set("oprname", text(o.Name))
-		r.set("oprnamespace", oid(o.Schema))
-		r.set("oprowner", oid(o.OwnerID()))
-		r.set("oprkind", char('b'))
-		if o.Left == 0 {
-			r.set("oprkind", char('l'))
+		row := pgOperatorRow{
+			oid: oid(o.ID), oprname: text(o.Name), oprnamespace: oid(o.Schema), oprowner: oid(o.OwnerID()), oprkind: char('b'),
+			oprcanmerge: boolean(o.Merges), oprcanhash: boolean(o.Hashes), oprleft: oid(o.Left), oprright: oid(o.Right),
+			oprresult: oid(o.Result), oprcom: oid(o.Commutator), oprnegate: oid(o.Negator), oprcode: oid(o.Function),
+			oprrest: oid(o.Restrict), oprjoin: oid(o.Join),
 		}
-		r.set("oprcanmerge", boolean(o.Merges))
-		r.set("oprcanhash", boolean(o.Hashes))
-		r.set("oprleft", oid(o.Left))
-		r.set("oprright", oid(o.Right))
-		r.set("oprresult", oid(o.Result))
-		r.set("oprcom", oid(o.Commutator))
-		r.set("oprnegate", oid(o.Negator))
-		r.set("oprcode", oid(o.Function))
-		r.set("oprrest", oid(o.Restrict))
-		r.set("oprjoin", oid(o.Join))
-		r.emit()
+		if o.Left == 0 {
+			row.oprkind = char('l')
+		}
+		row.emit(r)
 	})
 }

@@ -18,15 +18,11 @@ func pgPolicy(r *reader) {
 			for _, id := range p.Roles {
 				roles = append(roles, oid(id))
 			}
-			r.set("oid", oid(p.OID))
-			r.set("polname", text(p.Name))
-			r.set("polrelid", oid(t.ID))
-			r.set("polcmd", char(p.Command))
-			r.set("polpermissive", boolean(!p.Restrictive))
-			r.set("polroles", arrayOf(types.Oid, roles))
-			r.set("polqual", storedExpr(p.Using))
-			r.set("polwithcheck", storedExpr(p.Check))
-			r.emit()
+			pgPolicyRow{
+				oid: oid(p.OID), polname: text(p.Name), polrelid: oid(t.ID), polcmd: char(p.Command),
+				polpermissive: boolean(!p.Restrictive), polroles: arrayOf(types.Oid, roles), polqual: storedExpr(p.Using),
+				polwithcheck: storedExpr(p.Check),
+			}.emit(r)
 		}
 	})
 }
@@ -45,22 +41,20 @@ func pgPolicies(r *reader) {
 				names = append(names, roleName(r, id))
 			}
 			slices.Sort(names)
-			r.set("schemaname", text(r.cat.SchemaName(t.Schema)))
-			r.set("tablename", text(t.Name))
-			r.set("policyname", text(p.Name))
-			r.set("permissive", text("PERMISSIVE"))
-			if p.Restrictive {
-				r.set("permissive", text("RESTRICTIVE"))
+			row := pgPoliciesRow{
+				schemaname: text(r.cat.SchemaName(t.Schema)), tablename: text(t.Name), policyname: text(p.Name),
+				permissive: text("PERMISSIVE"), roles: texts(types.Name, names), cmd: text(policyCommands[p.Command]),
 			}
-			r.set("roles", texts(types.Name, names))
-			r.set("cmd", text(policyCommands[p.Command]))
+			if p.Restrictive {
+				row.permissive = text("RESTRICTIVE")
+			}
 			if p.Using != nil {
-				r.set("qual", text(r.definer().Expr(r.ctx, r.cat, t, p.Using.SQL, nil, false)))
+				row.qual = text(r.definer().Expr(r.ctx, r.cat, t, p.Using.SQL, nil, false))
 			}
 			if p.Check != nil {
-				r.set("with_check", text(r.definer().Expr(r.ctx, r.cat, t, p.Check.SQL, nil, false)))
+				row.withCheck = text(r.definer().Expr(r.ctx, r.cat, t, p.Check.SQL, nil, false))
 			}
-			r.emit()
+			row.emit(r)
 		}
 	})
 }

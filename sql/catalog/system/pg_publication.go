@@ -11,19 +11,16 @@ const classPgPublication catalog.ID = 6104
 
 func pgPublication(r *reader) {
 	each(r, func(p *catalog.Publication) {
-		r.set("oid", oid(p.ID))
-		r.set("pubname", text(p.Name))
-		r.set("pubowner", oid(p.OwnerID()))
-		r.set("puballtables", boolean(p.AllTables))
-		r.set("pubinsert", boolean(p.Actions&catalog.ActionInsert != 0))
-		r.set("pubupdate", boolean(p.Actions&catalog.ActionUpdate != 0))
-		r.set("pubdelete", boolean(p.Actions&catalog.ActionDelete != 0))
-		r.set("pubtruncate", boolean(p.Actions&catalog.ActionTruncate != 0))
-		if r.set("pubgencols", char('n')); p.Generated {
-			r.set("pubgencols", char('s'))
+		row := pgPublicationRow{
+			oid: oid(p.ID), pubname: text(p.Name), pubowner: oid(p.OwnerID()), puballtables: boolean(p.AllTables),
+			pubinsert: boolean(p.Actions&catalog.ActionInsert != 0), pubupdate: boolean(p.Actions&catalog.ActionUpdate != 0),
+			pubdelete: boolean(p.Actions&catalog.ActionDelete != 0), pubtruncate: boolean(p.Actions&catalog.ActionTruncate != 0),
+			pubgencols: char('n'), pubviaroot: boolean(p.ViaRoot),
 		}
-		r.set("pubviaroot", boolean(p.ViaRoot))
-		r.emit()
+		if p.Generated {
+			row.pubgencols = char('s')
+		}
+		row.emit(r)
 	})
 }
 
@@ -32,12 +29,10 @@ func pgPublicationRel(r *reader) {
 		if m.OfSchema {
 			return
 		}
-		r.set("oid", oid(m.ID))
-		r.set("prpubid", oid(m.Publication))
-		r.set("prrelid", oid(m.Object))
-		r.set("prqual", storedExpr(m.Filter))
-		r.set("prattrs", columnVector(m.Columns))
-		r.emit()
+		pgPublicationRelRow{
+			oid: oid(m.ID), prpubid: oid(m.Publication), prrelid: oid(m.Object), prqual: storedExpr(m.Filter),
+			prattrs: columnVector(m.Columns),
+		}.emit(r)
 	})
 }
 
@@ -46,10 +41,7 @@ func pgPublicationNamespace(r *reader) {
 		if !m.OfSchema {
 			return
 		}
-		r.set("oid", oid(m.ID))
-		r.set("pnpubid", oid(m.Publication))
-		r.set("pnnspid", oid(m.Object))
-		r.emit()
+		pgPublicationNamespaceRow{oid: oid(m.ID), pnpubid: oid(m.Publication), pnnspid: oid(m.Object)}.emit(r)
 	})
 }
 
@@ -62,16 +54,14 @@ func pgPublicationTables(r *reader) {
 					names = append(names, c.Name)
 				}
 			}
-			r.set("pubname", text(p.Name))
-			r.set("schemaname", text(r.cat.SchemaName(how.As.Schema)))
-			r.set("tablename", text(how.As.Name))
+			row := pgPublicationTablesRow{pubname: text(p.Name), schemaname: text(r.cat.SchemaName(how.As.Schema)), tablename: text(how.As.Name)}
 			if names != nil {
-				r.set("attnames", texts(types.Name, names))
+				row.attnames = texts(types.Name, names)
 			}
 			if how.Filter != nil {
-				r.set("rowfilter", text(r.definer().Expr(r.ctx, r.cat, how.As, how.Filter.SQL, nil, false)))
+				row.rowfilter = text(r.definer().Expr(r.ctx, r.cat, how.As, how.Filter.SQL, nil, false))
 			}
-			r.emit()
+			row.emit(r)
 		}
 	})
 }

@@ -33,23 +33,18 @@ func lsnOrNull(position uint64) types.Datum {
 
 func pgReplicationSlots(r *reader) {
 	eachOfHost(r, Host.ReplicationSlots, func(s ReplicationSlot) {
-		r.set("slot_name", text(s.Name))
-		r.set("plugin", text(s.Plugin))
-		r.set("slot_type", text("logical"))
-		r.set("datoid", oid(s.Database))
+		row := pgReplicationSlotsRow{
+			slotName: text(s.Name), plugin: text(s.Plugin), slotType: text("logical"), datoid: oid(s.Database),
+			temporary: boolean(s.Temporary), active: boolean(s.PID != 0), restartLsn: lsnOrNull(s.Restart),
+			confirmedFlushLsn: lsnOrNull(s.Confirmed), walStatus: text(s.Status), twoPhase: types.False,
+		}
 		if db := r.cat.ByID(s.Database); db != nil {
-			r.set("database", text(db.Head().Name))
+			row.database = text(db.Head().Name)
 		}
-		r.set("temporary", boolean(s.Temporary))
-		r.set("active", boolean(s.PID != 0))
 		if s.PID != 0 {
-			r.set("active_pid", number(int64(s.PID)))
+			row.activePid = number(int64(s.PID))
 		}
-		r.set("restart_lsn", lsnOrNull(s.Restart))
-		r.set("confirmed_flush_lsn", lsnOrNull(s.Confirmed))
-		r.set("wal_status", text(s.Status))
-		r.set("two_phase", types.False)
-		r.emit()
+		row.emit(r)
 	})
 }
 
@@ -58,24 +53,28 @@ func pgStatReplication(r *reader) {
 		if !a.Replication {
 			return
 		}
-		r.setClient(&a)
-		if s := a.Sender; s != nil {
-			r.set("state", text(s.State))
-			r.set("sent_lsn", lsnOrNull(s.Sent))
-			r.setReport("write", s.Written, s.WriteLag)
-			r.setReport("flush", s.Flushed, s.FlushLag)
-			r.setReport("replay", s.Applied, s.ApplyLag)
-			r.set("sync_priority", number(0))
-			r.set("sync_state", text("async"))
-			r.set("reply_time", timestamp(s.Replied))
+		row := pgStatReplicationRow{
+			pid: number(a.PID), usesysid: types.NewOID(types.OID(a.UserID)), usename: text(a.User), applicationName: text(a.Application),
+			clientAddr: inetOrNull(a.ClientAddr), clientPort: number(a.ClientPort), backendStart: timestamp(a.BackendStart),
 		}
-		r.emit()
+		if s := a.Sender; s != nil {
+			row.state = text(s.State)
+			row.sentLsn = lsnOrNull(s.Sent)
+			row.writeLsn, row.writeLag = reported(s.Written, s.WriteLag)
+			row.flushLsn, row.flushLag = reported(s.Flushed, s.FlushLag)
+			row.replayLsn, row.replayLag = reported(s.Applied, s.ApplyLag)
+			row.syncPriority = number(0)
+			row.syncState = text("async")
+			row.replyTime = timestamp(s.Replied)
+		}
+		row.emit(r)
 	})
 }
 
-func (r *reader) setReport(stage string, position uint64, lag time.Duration) {
-	if position != 0 {
-		r.set(stage+"_lsn", lsnOrNull(position))
-		r.set(stage+"_lag", types.NewInterval(types.Interval{Micros: lag.Microseconds()}))
+// reported returns a position that a consumer has reported, and its lag. Both are NULL before the first report.
+func reported(position uint64, lag time.Duration) (_, _ types.Datum) {
+	if position == 0 {
+		return types.Null, types.Null
 	}
+	return lsnOrNull(position), types.NewInterval(types.Interval{Micros: lag.Microseconds()})
 }

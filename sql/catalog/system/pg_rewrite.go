@@ -29,15 +29,10 @@ func viewOf(d catalog.Descriptor) *catalog.View {
 func pgRewrite(r *reader) {
 	r.relations("ev_class", "", func(rel catalog.Relation) {
 		if v := viewOf(rel); v != nil {
-			r.set("oid", oid(v.ID))
-			r.set("rulename", text("_RETURN"))
-			r.set("ev_class", oid(v.ID))
-			r.set("ev_type", char('1'))
-			r.set("ev_enabled", char('O'))
-			r.set("is_instead", boolean(true))
-			r.set("ev_qual", text("<>"))
-			r.set("ev_action", text("<>"))
-			r.emit()
+			pgRewriteRow{
+				oid: oid(v.ID), rulename: text("_RETURN"), evClass: oid(v.ID), evType: char('1'), evEnabled: char('O'),
+				isInstead: boolean(true), evQual: text("<>"), evAction: text("<>"),
+			}.emit(r)
 		}
 		if t := catalog.Written(rel); t != nil {
 			userRules(r, t)
@@ -49,21 +44,17 @@ func pgRewrite(r *reader) {
 func userRules(r *reader, t *catalog.Table) {
 	for i := range t.Rules {
 		u := &t.Rules[i]
-		r.set("oid", oid(u.OID))
-		r.set("rulename", text(u.Name))
-		r.set("ev_class", oid(t.ID))
-		r.set("ev_type", char(ruleEvent(u.Event)))
-		r.set("ev_enabled", char(u.Firing.Code()))
-		r.set("is_instead", boolean(u.Instead))
-		r.set("ev_qual", text("<>"))
+		row := pgRewriteRow{
+			oid: oid(u.OID), rulename: text(u.Name), evClass: oid(t.ID), evType: char(ruleEvent(u.Event)),
+			evEnabled: char(u.Firing.Code()), isInstead: boolean(u.Instead), evQual: text("<>"), evAction: text("<>"),
+		}
 		if u.When != nil {
-			r.set("ev_qual", text(u.When.SQL))
+			row.evQual = text(u.When.SQL)
 		}
-		r.set("ev_action", text("<>"))
 		if len(u.Actions) > 0 {
-			r.set("ev_action", text(strings.Join(u.Actions, "; ")))
+			row.evAction = text(strings.Join(u.Actions, "; "))
 		}
-		r.emit()
+		row.emit(r)
 	}
 }
 
@@ -75,11 +66,10 @@ func pgRules(r *reader) {
 			if !ok {
 				continue
 			}
-			r.set("schemaname", text(r.cat.SchemaName(t.Schema)))
-			r.set("tablename", text(t.Name))
-			r.set("rulename", text(t.Rules[i].Name))
-			r.set("definition", text(def))
-			r.emit()
+			pgRulesRow{
+				schemaname: text(r.cat.SchemaName(t.Schema)), tablename: text(t.Name), rulename: text(t.Rules[i].Name),
+				definition: text(def),
+			}.emit(r)
 		}
 	})
 }

@@ -48,14 +48,10 @@ func pgShdepend(r *reader) {
 		if role < catalog.FirstUserID {
 			return
 		}
-		r.set("dbid", oid(database))
-		r.set("classid", oid(class))
-		r.set("objid", oid(obj))
-		r.set("objsubid", number(int64(column)))
-		r.set("refclassid", oid(classPgAuthid))
-		r.set("refobjid", oid(role))
-		r.set("deptype", char(kind))
-		r.emit()
+		pgShdependRow{
+			dbid: oid(database), classid: oid(class), objid: oid(obj), objsubid: number(int64(column)), refclassid: oid(classPgAuthid),
+			refobjid: oid(role), deptype: char(kind),
+		}.emit(r)
 	}
 	owned := func(database, class, obj, owner catalog.ID, grants []catalog.Grant) {
 		emit(database, class, obj, 0, owner, 'o')

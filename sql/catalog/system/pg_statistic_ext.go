@@ -13,13 +13,12 @@ func pgStatisticExt(r *reader) {
 	r.tables("stxrelid", "", func(t *catalog.Table) {
 		for i := range t.Statistics {
 			s := &t.Statistics[i]
-			r.set("oid", oid(s.OID))
-			r.set("stxrelid", oid(t.ID))
-			r.set("stxname", text(s.Name))
-			r.set("stxnamespace", oid(s.Schema))
-			r.set("stxowner", oid(t.OwnerID()))
+			row := pgStatisticExtRow{
+				oid: oid(s.OID), stxrelid: oid(t.ID), stxname: text(s.Name), stxnamespace: oid(s.Schema), stxowner: oid(t.OwnerID()),
+				stxkeys: int2Vector(s.Columns),
+			}
 			if s.Target != 0 {
-				r.set("stxstattarget", number(int64(s.Target-1)))
+				row.stxstattarget = number(int64(s.Target - 1))
 			}
 			var kinds []types.Datum
 			for _, k := range []byte(s.Kinds) {
@@ -31,11 +30,10 @@ func pgStatisticExt(r *reader) {
 				for _, e := range s.Exprs {
 					trees = append(trees, e.SQL)
 				}
-				r.set("stxexprs", text(strings.Join(trees, ", ")))
+				row.stxexprs = text(strings.Join(trees, ", "))
 			}
-			r.set("stxkeys", int2Vector(s.Columns))
-			r.set("stxkind", arrayOf(types.Char, kinds))
-			r.emit()
+			row.stxkind = arrayOf(types.Char, kinds)
+			row.emit(r)
 		}
 	})
 }

@@ -50,19 +50,17 @@ func expressionStatistics(r *reader, t *catalog.Table, known *stats.Table) {
 
 // columnStatistics emits the row of a column of a table or index.
 func columnStatistics(r *reader, schema catalog.ID, relation string, c *catalog.Column, s *stats.Column, rows float64) {
-	r.set("schemaname", text(r.cat.SchemaName(schema)))
-	r.set("tablename", text(relation))
-	r.set("attname", text(c.Name))
-	r.set("inherited", boolean(false))
-	r.set("null_frac", float(float64(float32(s.NullFrac))))
-	r.set("avg_width", number(int64(s.AvgWidth+0.5)))
+	row := pgStatsRow{
+		schemaname: text(r.cat.SchemaName(schema)), tablename: text(relation), attname: text(c.Name), inherited: boolean(false),
+		nullFrac: float(float64(float32(s.NullFrac))), avgWidth: number(int64(s.AvgWidth + 0.5)),
+	}
 	distinct := s.Distinct
 	if distinct > rows/10 { // store it as a fraction, because it grows with the table
 		distinct = -distinct / max(rows, 1)
 	}
-	r.set("n_distinct", float(float64(float32(distinct))))
+	row.nDistinct = float(float64(float32(distinct)))
 	if s.Distinct > 0 {
-		r.set("correlation", float(float64(float32(s.Correlation))))
+		row.correlation = float(float64(float32(s.Correlation)))
 	}
 	array := func(values []types.Datum) types.Datum {
 		if len(values) == 0 {
@@ -78,10 +76,10 @@ func columnStatistics(r *reader, schema catalog.ID, relation string, c *catalog.
 	for _, v := range s.Common {
 		common, freqs = append(common, v.Value), append(freqs, float(float64(float32(v.Freq))))
 	}
-	r.set("most_common_vals", array(common))
+	row.mostCommonVals = array(common)
 	if freqs != nil {
-		r.set("most_common_freqs", arrayOf(types.Float4, freqs))
+		row.mostCommonFreqs = arrayOf(types.Float4, freqs)
 	}
-	r.set("histogram_bounds", array(s.Histogram))
-	r.emit()
+	row.histogramBounds = array(s.Histogram)
+	row.emit(r)
 }

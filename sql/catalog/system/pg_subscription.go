@@ -36,8 +36,8 @@ type SubscribedTable struct {
 	Since uint64
 }
 
-// emitSubscriptions emits a row for each subscription of the cluster. set sets its columns.
-func emitSubscriptions(r *reader, set func(*catalog.Subscription, *Subscription)) {
+// eachSubscription calls f for the subscriptions of all databases.
+func eachSubscription(r *reader, f func(*catalog.Subscription, *Subscription)) {
 	read := func(context.Context, *catalog.Collection, *catalog.Subscription) (*Subscription, error) {
 		return new(Subscription), nil // pg_identify_object has no host, and needs only the name
 	}
@@ -54,55 +54,47 @@ func emitSubscriptions(r *reader, set func(*catalog.Subscription, *Subscription)
 			return
 		}
 		if s != nil {
-			r.set("subname", text(sub.Name))
-			set(sub, s)
-			r.emit()
+			f(sub, s)
 		}
 	}
 }
 
 func pgSubscription(r *reader) {
-	emitSubscriptions(r, func(sub *catalog.Subscription, s *Subscription) {
-		r.set("oid", oid(sub.ID))
-		r.set("subdbid", oid(sub.Database))
-		r.set("subskiplsn", number(int64(s.Skip)))
-		r.set("subowner", oid(sub.OwnerID()))
-		r.set("subenabled", boolean(s.Enabled))
-		r.set("subbinary", boolean(s.Binary))
-		r.set("substream", char(cmp.Or(s.Streaming, 'f')))
-		r.set("subpasswordrequired", types.True)
-		r.set("suborigin", text("any"))
-		r.set("subtwophasestate", char('d'))
-		r.set("subdisableonerr", boolean(s.DisableOnError))
-		r.set("subconninfo", text(s.Connection))
-		r.set("subslotname", textOrNull(s.Slot))
-		r.set("subsynccommit", text(s.SynchronousCommit))
-		r.set("subpublications", texts(types.Text, s.Publications))
+	eachSubscription(r, func(sub *catalog.Subscription, s *Subscription) {
+		pgSubscriptionRow{
+			subname: text(sub.Name), oid: oid(sub.ID), subdbid: oid(sub.Database), subskiplsn: number(int64(s.Skip)),
+			subowner: oid(sub.OwnerID()), subenabled: boolean(s.Enabled), subbinary: boolean(s.Binary),
+			substream: char(cmp.Or(s.Streaming, 'f')), subpasswordrequired: types.True, suborigin: text("any"),
+			subtwophasestate: char('d'), subdisableonerr: boolean(s.DisableOnError), subconninfo: text(s.Connection),
+			subslotname: textOrNull(s.Slot), subsynccommit: text(s.SynchronousCommit), subpublications: texts(types.Text, s.Publications),
+		}.emit(r)
 	})
 }
 
 func pgStatSubscription(r *reader) {
-	emitSubscriptions(r, func(sub *catalog.Subscription, s *Subscription) {
-		r.set("subid", oid(sub.ID))
+	eachSubscription(r, func(sub *catalog.Subscription, s *Subscription) {
+		row := pgStatSubscriptionRow{subname: text(sub.Name), subid: oid(sub.ID)}
 		if !s.Enabled || s.PID == 0 {
+			row.emit(r)
 			return
 		}
-		r.set("pid", number(int64(s.PID)))
+		row.pid = number(int64(s.PID))
 		if s.Applied != 0 {
-			r.set("received_lsn", number(int64(s.Applied)))
-			r.set("latest_end_lsn", number(int64(s.Applied)))
+			row.receivedLsn = number(int64(s.Applied))
+			row.latestEndLsn = number(int64(s.Applied))
 		}
-		r.set("last_msg_send_time", timestamp(s.Sent))
-		r.set("last_msg_receipt_time", timestamp(s.Received))
-		r.set("latest_end_time", timestamp(s.Sent))
+		row.lastMsgSendTime = timestamp(s.Sent)
+		row.lastMsgReceiptTime = timestamp(s.Received)
+		row.latestEndTime = timestamp(s.Sent)
+		row.emit(r)
 	})
 }
 
 func pgStatSubscriptionStats(r *reader) {
-	emitSubscriptions(r, func(sub *catalog.Subscription, s *Subscription) {
-		r.set("subid", oid(sub.ID))
-		r.set("apply_error_count", number(s.ApplyErrors))
-		r.set("sync_error_count", number(s.CopyErrors))
+	eachSubscription(r, func(sub *catalog.Subscription, s *Subscription) {
+		pgStatSubscriptionStatsRow{
+			subname: text(sub.Name), subid: oid(sub.ID), applyErrorCount: number(s.ApplyErrors), syncErrorCount: number(s.CopyErrors),
+		}.emit(r)
 	})
 }
 
@@ -121,16 +113,14 @@ func pgSubscriptionRel(r *reader) {
 			if r.cat.Table(t.ID) == nil {
 				continue
 			}
-			r.set("srsubid", oid(sub.ID))
-			r.set("srrelid", oid(t.ID))
-			r.set("srsubstate", char('i'))
+			row := pgSubscriptionRelRow{srsubid: oid(sub.ID), srrelid: oid(t.ID), srsubstate: char('i')}
 			if t.Ready {
-				r.set("srsubstate", char('r'))
+				row.srsubstate = char('r')
 			}
 			if t.Since != 0 {
-				r.set("srsublsn", number(int64(t.Since)))
+				row.srsublsn = number(int64(t.Since))
 			}
-			r.emit()
+			row.emit(r)
 		}
 	})
 }

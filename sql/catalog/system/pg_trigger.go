@@ -14,30 +14,24 @@ func pgTrigger(r *reader) {
 	r.written("tgrelid", "", func(t *catalog.Table) {
 		for i := range t.Triggers {
 			g := &t.Triggers[i]
-			r.set("oid", oid(g.OID))
-			r.set("tgrelid", oid(t.ID))
-			r.set("tgname", text(g.Name))
-			r.set("tgparentid", oid(g.Parent))
-			r.set("tgfoid", oid(g.Function))
-			r.set("tgtype", number(int64(g.Type)))
-			r.set("tgenabled", char(g.Firing.Code()))
-			r.set("tgnargs", number(int64(len(g.Args))))
+			row := pgTriggerRow{
+				oid: oid(g.OID), tgrelid: oid(t.ID), tgname: text(g.Name), tgparentid: oid(g.Parent), tgfoid: oid(g.Function),
+				tgtype: number(int64(g.Type)), tgenabled: char(g.Firing.Code()), tgnargs: number(int64(len(g.Args))),
+				tgattr: int2Vector(g.Columns), tgqual: storedExpr(g.When), tgoldtable: textOrNull(g.OldTable),
+				tgnewtable: textOrNull(g.NewTable),
+			}
 			var args []byte
 			for _, a := range g.Args {
 				args = append(append(args, a...), 0)
 			}
-			r.set("tgargs", types.NewBytes(args))
-			r.set("tgattr", int2Vector(g.Columns))
-			r.set("tgqual", storedExpr(g.When))
+			row.tgargs = types.NewBytes(args)
 			if k := g.Constraint; k != nil {
-				r.set("tgconstraint", oid(k.OID))
-				r.set("tgconstrrelid", oid(k.From))
-				r.set("tgdeferrable", boolean(k.Deferrable))
-				r.set("tginitdeferred", boolean(k.Deferred))
+				row.tgconstraint = oid(k.OID)
+				row.tgconstrrelid = oid(k.From)
+				row.tgdeferrable = boolean(k.Deferrable)
+				row.tginitdeferred = boolean(k.Deferred)
 			}
-			r.set("tgoldtable", textOrNull(g.OldTable))
-			r.set("tgnewtable", textOrNull(g.NewTable))
-			r.emit()
+			row.emit(r)
 		}
 	})
 }
@@ -129,23 +123,17 @@ func isTriggers(r *reader) {
 				when, each := g.Type.Timing()
 				order[[2]string{when, each}]++
 				schema := text(r.cat.SchemaName(t.Schema))
-				r.set("trigger_catalog", catalogName(r))
-				r.set("trigger_schema", schema)
-				r.set("trigger_name", text(g.Name))
-				r.set("event_manipulation", text(e.Name))
-				r.set("event_object_catalog", catalogName(r))
-				r.set("event_object_schema", schema)
-				r.set("event_object_table", text(t.Name))
-				r.set("action_order", number(order[[2]string{when, each}]))
-				if g.When != nil {
-					r.set("action_condition", text(r.definer().TriggerCondition(r.ctx, r.cat, t, g, false)))
+				row := triggersRow{
+					triggerCatalog: catalogName(r), triggerSchema: schema, triggerName: text(g.Name), eventManipulation: text(e.Name),
+					eventObjectCatalog: catalogName(r), eventObjectSchema: schema, eventObjectTable: text(t.Name),
+					actionOrder: number(order[[2]string{when, each}]), actionStatement: text(triggerCall(r.ctx, r.cat, g)),
+					actionOrientation: text(each), actionTiming: text(when), actionReferenceOldTable: textOrNull(g.OldTable),
+					actionReferenceNewTable: textOrNull(g.NewTable),
 				}
-				r.set("action_statement", text(triggerCall(r.ctx, r.cat, g)))
-				r.set("action_orientation", text(each))
-				r.set("action_timing", text(when))
-				r.set("action_reference_old_table", textOrNull(g.OldTable))
-				r.set("action_reference_new_table", textOrNull(g.NewTable))
-				r.emit()
+				if g.When != nil {
+					row.actionCondition = text(r.definer().TriggerCondition(r.ctx, r.cat, t, g, false))
+				}
+				row.emit(r)
 			}
 		}
 	})

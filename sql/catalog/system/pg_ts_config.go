@@ -14,12 +14,10 @@ func eachTextSearch[T catalog.Descriptor](r *reader, f func(T)) {
 
 func pgTSConfig(r *reader) {
 	eachTextSearch(r, func(c *catalog.TextSearchConfig) {
-		r.set("oid", oid(c.ID))
-		r.set("cfgname", text(c.Name))
-		r.set("cfgnamespace", oid(c.Schema))
-		r.set("cfgowner", oid(c.OwnerID()))
-		r.set("cfgparser", oid(catalog.TextSearchParserDefault))
-		r.emit()
+		pgTsConfigRow{
+			oid: oid(c.ID), cfgname: text(c.Name), cfgnamespace: oid(c.Schema), cfgowner: oid(c.OwnerID()),
+			cfgparser: oid(catalog.TextSearchParserDefault),
+		}.emit(r)
 	})
 }
 
@@ -27,11 +25,7 @@ func pgTSConfigMap(r *reader) {
 	eachTextSearch(r, func(c *catalog.TextSearchConfig) {
 		for _, m := range c.Mappings {
 			for i, dict := range m.Dictionaries {
-				r.set("mapcfg", oid(c.ID))
-				r.set("maptokentype", number(int64(m.Type)))
-				r.set("mapseqno", number(int64(i+1)))
-				r.set("mapdict", oid(dict))
-				r.emit()
+				pgTsConfigMapRow{mapcfg: oid(c.ID), maptokentype: number(int64(m.Type)), mapseqno: number(int64(i + 1)), mapdict: oid(dict)}.emit(r)
 			}
 		}
 	})
@@ -39,15 +33,14 @@ func pgTSConfigMap(r *reader) {
 
 func pgTSDict(r *reader) {
 	eachTextSearch(r, func(d *catalog.TextSearchDict) {
-		r.set("oid", oid(d.ID))
-		r.set("dictname", text(d.Name))
-		r.set("dictnamespace", oid(d.Schema))
-		r.set("dictowner", oid(d.OwnerID()))
-		r.set("dicttemplate", oid(d.Template))
-		if len(d.Options) > 0 {
-			r.set("dictinitoption", text(r.cat.OptionText(d)))
+		row := pgTsDictRow{
+			oid: oid(d.ID), dictname: text(d.Name), dictnamespace: oid(d.Schema), dictowner: oid(d.OwnerID()),
+			dicttemplate: oid(d.Template),
 		}
-		r.emit()
+		if len(d.Options) > 0 {
+			row.dictinitoption = text(r.cat.OptionText(d))
+		}
+		row.emit(r)
 	})
 }
 
@@ -55,12 +48,9 @@ func pgTSDict(r *reader) {
 func extensionTemplates(r *reader) {
 	r.extensions(func(e *catalog.Extension) {
 		for _, t := range e.Templates() {
-			r.set("oid", oid(catalog.ID(t.OID)))
-			r.set("tmplname", text(t.Name))
-			r.set("tmplnamespace", oid(e.Schema))
-			r.set("tmplinit", oid(0))
-			r.set("tmpllexize", oid(0))
-			r.emit()
+			pgTsTemplateRow{
+				oid: oid(catalog.ID(t.OID)), tmplname: text(t.Name), tmplnamespace: oid(e.Schema), tmplinit: oid(0), tmpllexize: oid(0),
+			}.emit(r)
 		}
 	})
 }

@@ -61,18 +61,18 @@ func extensionTypes(r *reader) {
 				rowTypes(r, func(catalog.ID, string) bool { return true }, &c.Header, c.ID, c.ArrayOID, c.Composite.RelOID)
 				continue
 			}
-			typeRow(r, catalog.ID(t.OID), &e.Header, t.Name, 'b', t.Category, t.Len)
-			r.set("typarray", oid(catalog.ID(t.ArrayOID)))
-			r.set("typcollation", types.NewOID(t.CollationOf()))
-			r.set("typalign", char('i'))
+			row := typeRow(r, catalog.ID(t.OID), &e.Header, t.Name, 'b', t.Category, t.Len)
+			row.typarray = oid(catalog.ID(t.ArrayOID))
+			row.typcollation = types.NewOID(t.CollationOf())
+			row.typalign = char('i')
 			if t.IsDomain() {
-				r.set("typtype", char('d'))
-				r.set("typbasetype", oid(catalog.ID(t.Domain.Base.OID)))
+				row.typtype = char('d')
+				row.typbasetype = oid(catalog.ID(t.Domain.Base.OID))
 			}
-			r.emit()
-			arrayTypeRow(r, catalog.ID(t.ArrayOID), &e.Header, t.Name, catalog.ID(t.OID))
-			r.set("typcollation", types.NewOID(t.CollationOf()))
-			r.emit()
+			row.emit(r)
+			row = arrayTypeRow(r, catalog.ID(t.ArrayOID), &e.Header, t.Name, catalog.ID(t.OID))
+			row.typcollation = types.NewOID(t.CollationOf())
+			row.emit(r)
 		}
 	})
 }
@@ -97,18 +97,17 @@ func userTypes(r *reader, wanted func(catalog.ID, string) bool, ids []catalog.ID
 				return
 			}
 			if wanted(d.ID, d.Name) && d.Domain != nil {
-				domainRow(r, d)
-				r.emit()
+				domainRow(r, d).emit(r)
 			} else if wanted(d.ID, d.Name) {
-				typeRow(r, d.ID, h, d.Name, 'e', types.CatEnum, 4)
-				r.set("typarray", oid(d.ArrayOID))
-				setTypeFunctions(r, 3504, 3505, 3532, 3533)
-				r.emit()
+				row := typeRow(r, d.ID, h, d.Name, 'e', types.CatEnum, 4)
+				row.typarray = oid(d.ArrayOID)
+				row.setFunctions(3504, 3505, 3532, 3533)
+				row.emit(r)
 			}
 			if wanted(d.ArrayOID, r.arrayName(h, d.Name)) {
-				arrayTypeRow(r, d.ArrayOID, h, d.Name, d.ID)
-				r.set("typcollation", types.NewOID(d.SQLType().CollationOf()))
-				r.emit()
+				row := arrayTypeRow(r, d.ArrayOID, h, d.Name, d.ID)
+				row.typcollation = types.NewOID(d.SQLType().CollationOf())
+				row.emit(r)
 			}
 		case *catalog.Table:
 			rowTypes(r, wanted, h, d.TypeOID, d.TypeArray, d.ID)
@@ -133,26 +132,25 @@ func baseTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type)
 	b := t.Base
 	if wanted(t.ID, t.Name) {
 		if b.Like == nil {
-			typeRow(r, t.ID, &t.Header, t.Name, 'p', types.CatPseudo, 4)
-			r.set("typisdefined", boolean(false))
-			r.set("typinput", oid(2398))
-			r.set("typoutput", oid(2399))
-			r.emit()
+			row := typeRow(r, t.ID, &t.Header, t.Name, 'p', types.CatPseudo, 4)
+			row.typisdefined = boolean(false)
+			row.typinput = oid(2398)
+			row.typoutput = oid(2399)
+			row.emit(r)
 			return
 		}
-		typeRow(r, t.ID, &t.Header, t.Name, 'b', types.CatUser, int16(b.Length))
-		r.set("typarray", oid(t.ArrayOID))
-		r.set("typbyval", boolean(b.ByValue))
-		r.set("typalign", char(b.Align))
-		r.set("typstorage", char(b.Storage))
-		setTypeFunctions(r, b.Input, b.Output, b.Receive, b.Send)
-		r.emit()
+		row := typeRow(r, t.ID, &t.Header, t.Name, 'b', types.CatUser, int16(b.Length))
+		row.typarray = oid(t.ArrayOID)
+		row.typbyval = boolean(b.ByValue)
+		row.typalign = char(b.Align)
+		row.typstorage = char(b.Storage)
+		row.setFunctions(b.Input, b.Output, b.Receive, b.Send)
+		row.emit(r)
 	}
 	if b.Like == nil || !wanted(t.ArrayOID, r.arrayName(&t.Header, t.Name)) {
 		return
 	}
-	arrayTypeRow(r, t.ArrayOID, &t.Header, t.Name, t.ID)
-	r.emit()
+	arrayTypeRow(r, t.ArrayOID, &t.Header, t.Name, t.ID).emit(r)
 }
 
 // rangeTypes emits a range type, its multirange type and their arrays.
@@ -163,18 +161,17 @@ func rangeTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type
 		kind      byte
 	}{{t.ID, t.ArrayOID, t.Name, 'r'}, {t.Range.MultirangeOID, t.Range.MultirangeArray, t.Range.Multirange, 'm'}} {
 		if wanted(one.id, one.name) {
-			typeRow(r, one.id, &t.Header, one.name, one.kind, types.CatRange, -1)
-			r.set("typarray", oid(one.array))
+			row := typeRow(r, one.id, &t.Header, one.name, one.kind, types.CatRange, -1)
+			row.typarray = oid(one.array)
 			if one.kind == 'm' {
-				setTypeFunctions(r, 4231, 4232, 4233, 4234)
+				row.setFunctions(4231, 4232, 4233, 4234)
 			} else {
-				setTypeFunctions(r, 3834, 3835, 3836, 3837)
+				row.setFunctions(3834, 3835, 3836, 3837)
 			}
-			r.emit()
+			row.emit(r)
 		}
 		if wanted(one.array, r.arrayName(&t.Header, one.name)) {
-			arrayTypeRow(r, one.array, &t.Header, one.name, one.id)
-			r.emit()
+			arrayTypeRow(r, one.array, &t.Header, one.name, one.id).emit(r)
 		}
 	}
 }
@@ -185,78 +182,69 @@ func userRanges(r *reader) {
 		if t.Range == nil {
 			return
 		}
-		r.set("rngtypid", oid(t.ID))
-		r.set("rngsubtype", oid(catalog.ID(t.Range.Subtype.OID)))
-		r.set("rngmultitypid", oid(t.Range.MultirangeOID))
-		r.set("rngcollation", types.NewOID(t.Range.Subtype.WithCollation(types.OID(t.Range.Collation)).CollationOf()))
-		r.set("rngsubdiff", oid(t.Range.Diff))
-		r.set("rngsubopc", oid(opClassOf(&catalog.Index{}, "", t.Range.Subtype)))
-		r.emit()
+		pgRangeRow{
+			rngtypid: oid(t.ID), rngsubtype: oid(catalog.ID(t.Range.Subtype.OID)), rngmultitypid: oid(t.Range.MultirangeOID),
+			rngcollation: types.NewOID(t.Range.Subtype.WithCollation(types.OID(t.Range.Collation)).CollationOf()),
+			rngsubdiff:   oid(t.Range.Diff), rngsubopc: oid(opClassOf(&catalog.Index{}, "", t.Range.Subtype)),
+		}.emit(r)
 	})
 }
 
 // rowTypes emits the row type of a relation and its array.
 func rowTypes(r *reader, wanted func(catalog.ID, string) bool, h *catalog.Header, rowType, array, relation catalog.ID) {
 	if rowType != 0 && wanted(rowType, h.Name) {
-		typeRow(r, rowType, h, h.Name, 'c', types.CatComposite, -1)
-		r.set("typrelid", oid(relation))
-		r.set("typarray", oid(array))
-		setTypeFunctions(r, 2290, 2291, 2402, 2403)
-		r.emit()
+		row := typeRow(r, rowType, h, h.Name, 'c', types.CatComposite, -1)
+		row.typrelid = oid(relation)
+		row.typarray = oid(array)
+		row.setFunctions(2290, 2291, 2402, 2403)
+		row.emit(r)
 	}
 	if array != 0 && r.wantsArray(wanted, array, h) {
-		arrayTypeRow(r, array, h, h.Name, rowType)
-		r.emit()
+		arrayTypeRow(r, array, h, h.Name, rowType).emit(r)
 	}
 }
 
-func typeRow(r *reader, id catalog.ID, h *catalog.Header, name string, kind, category byte, length int16) {
-	r.set("oid", oid(id))
-	r.set("typname", text(name))
-	r.set("typnamespace", oid(h.Schema))
-	r.set("typowner", oid(h.OwnerID()))
+func typeRow(r *reader, id catalog.ID, h *catalog.Header, name string, kind, category byte, length int16) pgTypeRow {
+	row := pgTypeRow{
+		oid: oid(id), typname: text(name), typnamespace: oid(h.Schema), typowner: oid(h.OwnerID()), typlen: number(int64(length)),
+		typbyval: boolean(length > 0), typtype: char(kind), typcategory: char(category), typisdefined: boolean(true), typdelim: char(','),
+		typtypmod: number(-1), typalign: char('i'), typstorage: char('p'),
+	}
 	if id == h.ID { // otherwise h belongs to a table or an extension
-		r.set("typacl", aclOf(r, h))
+		row.typacl = aclOf(r, h)
 	}
-	r.set("typlen", number(int64(length)))
-	r.set("typbyval", boolean(length > 0))
-	r.set("typtype", char(kind))
-	r.set("typcategory", char(category))
-	r.set("typisdefined", boolean(true))
-	r.set("typdelim", char(','))
-	r.set("typtypmod", number(-1))
-	r.set("typalign", char('i'))
-	r.set("typstorage", char('p'))
 	if length < 0 {
-		r.set("typalign", char('d'))
-		r.set("typstorage", char('x'))
+		row.typalign = char('d')
+		row.typstorage = char('x')
 	}
+	return row
 }
 
-// setTypeFunctions sets the functions that convert the values of a type from and to text and binary.
-func setTypeFunctions(r *reader, input, output, receive, send catalog.ID) {
-	r.set("typinput", oid(input))
-	r.set("typoutput", oid(output))
-	r.set("typreceive", oid(receive))
-	r.set("typsend", oid(send))
+// setFunctions sets the functions that convert the values of a type from and to text and binary.
+func (row *pgTypeRow) setFunctions(input, output, receive, send catalog.ID) {
+	row.typinput = oid(input)
+	row.typoutput = oid(output)
+	row.typreceive = oid(receive)
+	row.typsend = oid(send)
 }
 
-// domainRow sets the columns of a domain.
-func domainRow(r *reader, t *catalog.Type) {
+// domainRow returns the row of a domain.
+func domainRow(r *reader, t *catalog.Type) pgTypeRow {
 	typ, d := t.SQLType(), t.Domain
-	typeRow(r, t.ID, &t.Header, t.Name, 'd', typ.Category, typ.Len)
-	r.set("typarray", oid(t.ArrayOID))
-	r.set("typinput", oid(2597))
-	r.set("typreceive", oid(2598))
-	r.set("typnotnull", boolean(d.NotNull))
-	r.set("typstorage", char(catalog.TypeStorage(typ)))
-	r.set("typbasetype", oid(catalog.ID(d.Base.OID)))
-	r.set("typtypmod", number(int64(d.Base.Typmod)))
-	r.set("typcollation", types.NewOID(typ.CollationOf()))
+	row := typeRow(r, t.ID, &t.Header, t.Name, 'd', typ.Category, typ.Len)
+	row.typarray = oid(t.ArrayOID)
+	row.typinput = oid(2597)
+	row.typreceive = oid(2598)
+	row.typnotnull = boolean(d.NotNull)
+	row.typstorage = char(catalog.TypeStorage(typ))
+	row.typbasetype = oid(catalog.ID(d.Base.OID))
+	row.typtypmod = number(int64(d.Base.Typmod))
+	row.typcollation = types.NewOID(typ.CollationOf())
 	if d.Default != nil {
-		r.set("typdefault", text(r.definer().Expr(r.ctx, r.cat, nil, d.Default.SQL, d.Base, false)))
-		r.set("typdefaultbin", text(d.Default.SQL))
+		row.typdefault = text(r.definer().Expr(r.ctx, r.cat, nil, d.Default.SQL, d.Base, false))
+		row.typdefaultbin = text(d.Default.SQL)
 	}
+	return row
 }
 
 // arrayName returns the name of the array of the type elem, which belongs to h.
@@ -264,12 +252,13 @@ func (r *reader) arrayName(h *catalog.Header, elem string) string {
 	return catalog.ArrayTypeName(r.cat, h.Schema, elem)
 }
 
-func arrayTypeRow(r *reader, id catalog.ID, h *catalog.Header, elem string, elemID catalog.ID) {
-	typeRow(r, id, h, r.arrayName(h, elem), 'b', types.CatArray, -1)
-	r.set("typelem", oid(elemID))
-	r.set("typsubscript", oid(6179))
-	setTypeFunctions(r, 750, 751, 2400, 2401)
-	r.set("typalign", char('i'))
+func arrayTypeRow(r *reader, id catalog.ID, h *catalog.Header, elem string, elemID catalog.ID) pgTypeRow {
+	row := typeRow(r, id, h, r.arrayName(h, elem), 'b', types.CatArray, -1)
+	row.typelem = oid(elemID)
+	row.typsubscript = oid(6179)
+	row.setFunctions(750, 751, 2400, 2401)
+	row.typalign = char('i')
+	return row
 }
 
 func pgEnum(r *reader) {
@@ -279,11 +268,10 @@ func pgEnum(r *reader) {
 			return
 		}
 		for _, l := range t.Labels {
-			r.set("oid", oid(l.OID))
-			r.set("enumtypid", oid(t.ID))
-			r.set("enumsortorder", float(float64(l.Order)/(1<<catalog.EnumLabelGap)))
-			r.set("enumlabel", text(l.Name))
-			r.emit()
+			pgEnumRow{
+				oid: oid(l.OID), enumtypid: oid(t.ID), enumsortorder: float(float64(l.Order) / (1 << catalog.EnumLabelGap)),
+				enumlabel: text(l.Name),
+			}.emit(r)
 		}
 	})
 }

@@ -34,181 +34,12 @@ func (r *reader) maySeeColumn(rel catalog.Relation, num catalog.AttNum) bool {
 	return have&catalog.ColumnRights|column != 0
 }
 
-// eachGrant calls f for those privileges in a list that the reader may see. It first sets the columns grantor, grantee,
-// privilege_type and is_grantable.
-func eachGrant(r *reader, owner catalog.ID, list []catalog.Grant, enabled bool, f func(privilege uint32)) {
-	for _, g := range list {
-		mine := r.hasRightsOf(g.Grantor) || g.Grantee != 0 && r.hasRightsOf(g.Grantee)
-		if !mine && (enabled || g.Grantee != 0) {
-			continue
-		}
-		for i, name := range types.ACLPrivileges {
-			bit := uint32(1) << i
-			if g.Privileges&bit == 0 || bit == catalog.PrivMaintain { // the standard lacks MAINTAIN
-				continue
-			}
-			grantee := "PUBLIC"
-			if g.Grantee != 0 {
-				grantee = roleName(r, g.Grantee)
-			}
-			r.set("grantor", text(roleName(r, g.Grantor)))
-			r.set("grantee", text(grantee))
-			r.set("privilege_type", text(name))
-			r.set("is_grantable", yesNo(g.GrantOption&bit != 0 || g.Grantee != 0 && r.cat.Rights().HasRightsOf(g.Grantee, owner)))
-			f(bit)
-		}
-	}
-}
-
-func isTablePrivileges(r *reader) { tablePrivileges(r, false) }
-func isRoleTableGrants(r *reader) { tablePrivileges(r, true) }
-
-func tablePrivileges(r *reader, enabled bool) {
-	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
-		eachGrant(r, h.OwnerID(), objectGrants(rel, 0), enabled, func(privilege uint32) {
-			r.setName("table", h.Schema, h.Name)
-			r.set("with_hierarchy", yesNo(privilege == catalog.PrivSelect))
-			r.emit()
-		})
-	})
-}
-
-// objectGrants returns the entries of an object's list that apply to a column, or to the object itself if column is 0.
-func objectGrants(d catalog.Descriptor, column catalog.AttNum) []catalog.Grant {
-	var list []catalog.Grant
-	for _, g := range catalog.ACL(d) {
-		if g.Column == column {
-			list = append(list, g)
-		}
-	}
-	return list
-}
-
-func isColumnPrivileges(r *reader) { columnPrivileges(r, false) }
-func isRoleColumnGrants(r *reader) { columnPrivileges(r, true) }
-
-func columnPrivileges(r *reader, enabled bool) {
-	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
-		whole := objectGrants(rel, 0)
-		for _, c := range rel.Cols() {
-			if c.Dropped || c.Hidden {
-				continue
-			}
-			list := mergeGrants(whole, objectGrants(rel, c.Num))
-			eachGrant(r, h.OwnerID(), list, enabled, func(uint32) {
-				r.setName("table", h.Schema, h.Name)
-				r.set("column_name", text(c.Name))
-				r.emit()
-			})
-		}
-	})
-}
-
-// mergeGrants returns the grants that apply to a column: those on its table, and those on the column itself.
-func mergeGrants(table, column []catalog.Grant) []catalog.Grant {
-	var out []catalog.Grant
-	for _, g := range append(append(out, table...), column...) {
-		g.Column, g.Privileges, g.GrantOption = 0, g.Privileges&catalog.ColumnRights, g.GrantOption&catalog.ColumnRights
-		out = catalog.MergeGrant(out, g)
-	}
-	return out
-}
-
-func isUsagePrivileges(r *reader) { usagePrivileges(r, false) }
-func isRoleUsageGrants(r *reader) { usagePrivileges(r, true) }
-
-func usagePrivileges(r *reader, enabled bool) {
-	each(r, func(s *catalog.Sequence) {
-		eachGrant(r, s.OwnerID(), objectGrants(s, 0), enabled, func(privilege uint32) {
-			if privilege != catalog.PrivUsage {
-				return
-			}
-			r.setName("object", s.Schema, s.Name)
-			r.set("object_type", text("SEQUENCE"))
-			r.emit()
-		})
-	})
-}
-
-func isRoutinePrivileges(r *reader) { routinePrivileges(r, false) }
-func isRoleRoutineGrants(r *reader) { routinePrivileges(r, true) }
-
-func routinePrivileges(r *reader, enabled bool) {
-	eachWithExtensions(r, func(f *catalog.Function) {
-		eachGrant(r, f.OwnerID(), objectGrants(f, 0), enabled, func(uint32) {
-			r.setName("specific", f.Schema, specificName(&f.Header))
-			r.setName("routine", f.Schema, f.Name)
-			r.emit()
-		})
-	})
-}
-
-func isUDTPrivileges(r *reader) { udtPrivileges(r, false) }
-func isRoleUDTGrants(r *reader) { udtPrivileges(r, true) }
-
-// udtPrivileges lists the privileges on composite types, and on the row types of relations.
-func udtPrivileges(r *reader, enabled bool) {
-	emit := func(t *catalog.Type) {
-		eachGrant(r, t.OwnerID(), objectGrants(t, 0), enabled, func(uint32) {
-			r.setName("udt", t.Schema, t.Name)
-			r.set("privilege_type", text("TYPE USAGE"))
-			r.emit()
-		})
-	}
-	each(r, func(t *catalog.Type) {
-		if t.Composite != nil {
-			emit(t)
-		}
-	})
-	r.relations("", "", func(rel catalog.Relation) {
-		if h := rel.Head(); rel.RelKind() != 'S' {
-			emit(&catalog.Type{Header: catalog.Header{Schema: h.Schema, Name: h.Name, Owner: h.OwnerID()}})
-		}
-	})
-}
-
-func isApplicableRoles(r *reader)    { applicableRoles(r, false) }
-func isAdministrableRoles(r *reader) { applicableRoles(r, true) }
-
-func applicableRoles(r *reader, adminOnly bool) {
-	emit := func(member, group catalog.ID, admin bool) {
-		if adminOnly && !admin || !r.hasRightsOf(member) {
-			return
-		}
-		r.set("grantee", text(roleName(r, member)))
-		r.set("role_name", text(roleName(r, group)))
-		r.set("is_grantable", yesNo(admin))
-		r.emit()
-	}
-	if db := r.cat.CurrentDatabase(); db != nil {
-		emit(db.OwnerID(), catalog.RoleDatabaseOwner, false)
-	}
-	eachRole(r, func(d *catalog.Role) {
-		for _, m := range d.MemberOf {
-			emit(d.ID, m.Role, m.Admin)
-		}
-	})
-}
-
-func isEnabledRoles(r *reader) {
-	eachRole(r, func(d *catalog.Role) {
-		if !r.hasRightsOf(d.ID) {
-			return
-		}
-		r.set("role_name", text(d.Name))
-		r.emit()
-	})
-}
-
 func pgDBRoleSetting(r *reader) {
 	emit := func(database, role catalog.ID, list []catalog.Param) {
 		if len(list) == 0 {
 			return
 		}
-		r.set("setdatabase", oid(database))
-		r.set("setrole", oid(role))
-		r.set("setconfig", optionsOf(list))
-		r.emit()
+		pgDbRoleSettingRow{setdatabase: oid(database), setrole: oid(role), setconfig: optionsOf(list)}.emit(r)
 	}
 	if c, ok := r.cat.ByID(catalog.ClusterSettings).(*catalog.Cluster); ok {
 		emit(0, 0, c.Settings)
@@ -225,12 +56,10 @@ func pgDBRoleSetting(r *reader) {
 func pgDefaultACL(r *reader) {
 	emit := func(schema catalog.ID, list []catalog.DefaultGrants) {
 		for _, g := range list {
-			r.set("oid", oid(g.OID))
-			r.set("defaclrole", oid(g.Role))
-			r.set("defaclnamespace", oid(schema))
-			r.set("defaclobjtype", char(g.Kind))
-			r.set("defaclacl", aclText(r, g.Grants, 0))
-			r.emit()
+			pgDefaultAclRow{
+				oid: oid(g.OID), defaclrole: oid(g.Role), defaclnamespace: oid(schema), defaclobjtype: char(g.Kind),
+				defaclacl: aclText(r, g.Grants, 0),
+			}.emit(r)
 		}
 	}
 	if db := r.cat.CurrentDatabase(); db != nil {
@@ -241,10 +70,7 @@ func pgDefaultACL(r *reader) {
 
 func pgParameterACL(r *reader) {
 	each(r, func(p *catalog.ParameterGrants) {
-		r.set("oid", oid(p.ID))
-		r.set("parname", text(p.Name))
-		r.set("paracl", aclOf(r, &p.Header))
-		r.emit()
+		pgParameterAclRow{oid: oid(p.ID), parname: text(p.Name), paracl: aclOf(r, &p.Header)}.emit(r)
 	})
 }
 
@@ -264,22 +90,18 @@ func pgHBAFileRules(r *reader) {
 	for i := range rules {
 		rule := &rules[i]
 		address, mask := rule.Network()
-		r.set("rule_number", number(int64(i+1)))
-		r.set("line_number", number(int64(rule.Line)))
-		r.set("type", text(rule.Type))
-		r.set("database", names(rule.Databases))
-		r.set("user_name", names(rule.Users))
-		r.set("address", textOrNull(address))
-		r.set("netmask", textOrNull(mask))
-		r.set("auth_method", text(string(rule.Method)))
+		row := pgHbaFileRulesRow{
+			ruleNumber: number(int64(i + 1)), lineNumber: number(int64(rule.Line)), type_: text(rule.Type), database: names(rule.Databases),
+			userName: names(rule.Users), address: textOrNull(address), netmask: textOrNull(mask), authMethod: text(string(rule.Method)),
+		}
 		var options []string
 		for _, o := range rule.Options {
 			options = append(options, o.Name+"="+o.Value) // secrets are sealed
 		}
 		if options != nil {
-			r.set("options", texts(types.Text, options))
+			row.options = texts(types.Text, options)
 		}
-		r.emit()
+		row.emit(r)
 	}
 }
 
@@ -290,11 +112,9 @@ func pgIdentFileMappings(r *reader) {
 		return
 	}
 	for i, m := range maps {
-		r.set("map_number", number(int64(i+1)))
-		r.set("line_number", number(int64(m.Line)))
-		r.set("map_name", text(m.Map))
-		r.set("sys_name", text(m.Name.Text))
-		r.set("pg_username", text(m.Role.Text))
-		r.emit()
+		pgIdentFileMappingsRow{
+			mapNumber: number(int64(i + 1)), lineNumber: number(int64(m.Line)), mapName: text(m.Map), sysName: text(m.Name.Text),
+			pgUsername: text(m.Role.Text),
+		}.emit(r)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"iter"
 	"slices"
-	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -28,23 +28,43 @@ func (d *definition) schemaID() catalog.ID {
 	return catalog.SchemaPgCatalog
 }
 
+// declaredColumn is a column as PostgreSQL declares it.
+type declaredColumn struct {
+	name    string
+	typ     types.OID
+	notNull bool
+}
+
+func (d *definition) declaredColumns() (all []declaredColumn) {
+	for item := range strings.SplitSeq(d.columns, ",") {
+		parts := strings.Fields(item)
+		all = append(all, declaredColumn{parts[0], oidOf(parts[1]), len(parts) > 2})
+	}
+	return all
+}
+
 // relation is a virtual relation together with the function that computes its rows.
 type relation struct {
 	virtual catalog.Virtual
 	ord     map[string]int
-	// zero contains the initial value of each column: NULL or, for NOT NULL columns, the empty value of the type.
+	// zero contains the value of each column that a row leaves out: NULL or, for NOT NULL columns, the empty value of the type.
 	zero types.Row
 }
 
-// rowsFunc computes the rows of a relation. For each row it calls r.set for the columns and then r.emit.
+// rowsFunc computes the rows of a relation. For each row it fills the struct of the relation and emits it.
 type rowsFunc func(r *reader)
 
 // source contains the function that computes a relation's rows, and the columns by which they can be looked up.
 type source struct {
 	rows rowsFunc
 	keys []string
-	// empty replaces rows if the relation never has any.
-	empty bool
+	// counters makes the numbers 0 that rows leaves out. They count things that Spanlite does not have.
+	counters bool
+	// view replaces rows if the relation is defined in SQL.
+	view *sqlView
+	// empty and reason are set for the relations in withoutRows.
+	empty  bool
+	reason string
 }
 
 // secretRelations contain passwords, samples of users' data, authentication rules or the state of the server. Only superusers may
@@ -79,13 +99,8 @@ func newRelation(d *definition, src source) *relation {
 	if slices.Contains(serverStatistics, d.name) {
 		v.Readers = catalog.RoleReadAllStats
 	}
-	for i, item := range strings.Split(d.columns, ",") {
-		parts := strings.Fields(item)
-		oid, err := strconv.ParseUint(parts[1], 10, 32)
-		if err != nil {
-			panic("system: bad definition of " + d.name + ": " + item)
-		}
-		col := catalog.Column{Num: catalog.AttNum(i + 1), Name: parts[0], Type: columnType(types.OID(oid)), NotNull: len(parts) > 2}
+	for i, c := range d.declaredColumns() {
+		col := catalog.Column{Num: catalog.AttNum(i + 1), Name: c.name, Type: columnType(c.typ), NotNull: c.notNull}
 		if t := col.Type; (d.kind == 'r' || v.Schema == catalog.SchemaInformationSchema) && (t.CollationOf() != 0 || t.OID == types.OIDPgNodeTree) {
 			col.Collation = catalog.CollationIDC
 		}
@@ -95,6 +110,9 @@ func newRelation(d *definition, src source) *relation {
 		v.Columns = append(v.Columns, col)
 		rel.ord[col.Name] = i
 		rel.zero = append(rel.zero, zeroOf(col))
+		if src.counters {
+			rel.zero[i] = zeroCounter(col)
+		}
 	}
 	v.RowsPerObject = rowsPerObject[d.name]
 	v.Definitions = src.rows != nil && !strings.HasPrefix(d.name, "pg_stat_") && !slices.Contains(serverState, d.name)
@@ -102,15 +120,17 @@ func newRelation(d *definition, src source) *relation {
 	for _, k := range src.keys {
 		v.Keys = append(v.Keys, rel.ord[k])
 	}
+	if src.view != nil {
+		v.Query = sync.OnceValue(func() string { return src.view.complete(d) })
+	}
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, look catalog.Lookup, emit func(types.Row) error) error {
 		switch {
 		case src.empty:
 			return nil
 		case src.rows == nil:
-			return sqlstate.Unsupported("reading %s.%s", d.schema, d.name)
+			return sqlstate.Unsupported("reading %s.%s", d.schema, d.name).WithDetail("%s", src.reason)
 		}
 		r := &reader{ctx: ctx, env: env, cat: env.Catalog, look: look, out: emit, rel: rel, row: make(types.Row, len(rel.zero))}
-		copy(r.row, rel.zero)
 		src.rows(r)
 		return r.err
 	}
@@ -174,21 +194,18 @@ type reader struct {
 	err error
 }
 
-// set sets a column of the current row.
-func (r *reader) set(column string, d types.Datum) {
-	i, ok := r.rel.ord[column]
-	if !ok {
-		panic("system: " + r.rel.virtual.Name + " has no column " + column)
+// emit outputs a row. Its NULLs and missing values become those of relation.zero. The structs in rows_gen.go call it.
+func (r *reader) emit(values ...types.Datum) {
+	for i := range r.row {
+		if i < len(values) && !values[i].IsNull() {
+			r.row[i] = values[i]
+		} else {
+			r.row[i] = r.rel.zero[i]
+		}
 	}
-	r.row[i] = d
-}
-
-// emit outputs the current row and starts the next one.
-func (r *reader) emit() {
 	if r.err == nil {
 		r.err = r.out(r.row)
 	}
-	copy(r.row, r.rel.zero)
 }
 
 // fail ends the scan with err, unless err is nil. It reports whether the scan has failed.

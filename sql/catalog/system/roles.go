@@ -23,10 +23,7 @@ func pgGroup(r *reader) {
 	})
 	eachRole(r, func(d *catalog.Role) {
 		if !d.Login {
-			r.set("groname", text(d.Name))
-			r.set("grosysid", oid(d.ID))
-			r.set("grolist", types.NewArrayDatum(types.NewArray(types.Oid, members[d.ID])))
-			r.emit()
+			pgGroupRow{groname: text(d.Name), grosysid: oid(d.ID), grolist: types.NewArrayDatum(types.NewArray(types.Oid, members[d.ID]))}.emit(r)
 		}
 	})
 }

@@ -26,11 +26,11 @@ func NewSchemas(extra ...*catalog.Virtual) *Schemas {
 	srcs := sources()
 	for i := range allRelations {
 		d := &allRelations[i]
-		key := d.name
-		if d.schema == catalog.InformationSchemaName {
-			key = d.schema + "." + d.name
+		src, ok := srcs[d.name]
+		if !ok {
+			panic("system: " + d.name + " needs a source of rows, or a reason in withoutRows")
 		}
-		s.add(&newRelation(d, srcs[key]).virtual)
+		s.add(&newRelation(d, src).virtual)
 	}
 	for _, v := range extra {
 		s.add(v)
@@ -66,24 +66,33 @@ func (s *Schemas) All(yield func(*catalog.Virtual) bool) {
 	}
 }
 
-// alwaysEmpty are the relations about things that Spanlite does not have: foreign data, transforms, security labels, replication origins,
-// files of settings, shared memory, a WAL receiver, and counters for functions and system tables. Commands report no progress.
-const alwaysEmpty = `pg_foreign_data_wrapper pg_foreign_server pg_foreign_table pg_user_mapping pg_user_mappings pg_transform
-	pg_seclabel pg_seclabels pg_shseclabel pg_replication_origin pg_replication_origin_status pg_config pg_file_settings
-	pg_aios pg_backend_memory_contexts pg_shmem_allocations pg_shmem_allocations_numa pg_stat_slru pg_stat_io pg_stat_gssapi
-	pg_stat_wal_receiver pg_stat_recovery_prefetch pg_stat_database_conflicts pg_stat_replication_slots
-	pg_stat_user_functions pg_stat_xact_user_functions
-	pg_stat_sys_indexes pg_stat_sys_tables pg_stat_xact_sys_tables pg_statio_sys_indexes pg_statio_sys_sequences pg_statio_sys_tables
-	pg_stat_progress_analyze pg_stat_progress_basebackup pg_stat_progress_cluster pg_stat_progress_copy pg_stat_progress_create_index
-	pg_stat_progress_vacuum
-	information_schema._pg_foreign_data_wrappers information_schema._pg_foreign_servers information_schema._pg_foreign_table_columns
-	information_schema._pg_foreign_tables information_schema._pg_user_mappings information_schema.column_options
-	information_schema.foreign_data_wrapper_options information_schema.foreign_data_wrappers information_schema.foreign_server_options
-	information_schema.foreign_servers information_schema.foreign_table_options information_schema.foreign_tables
-	information_schema.transforms information_schema.user_mapping_options information_schema.user_mappings`
+// withoutRows lists the relations for which nothing computes rows, each with the reason. A relation is empty if Spanlite does not have the
+// things that it shows. If they exist, an empty result would be wrong, so reading the relation is refused.
+var withoutRows = []struct {
+	refused       bool
+	reason, names string
+}{
+	{reason: "There is no foreign data.", names: `pg_foreign_data_wrapper pg_foreign_server pg_foreign_table pg_user_mapping pg_user_mappings
+		_pg_foreign_data_wrappers _pg_foreign_servers _pg_foreign_table_columns _pg_foreign_tables _pg_user_mappings column_options
+		foreign_data_wrapper_options foreign_data_wrappers foreign_server_options foreign_servers foreign_table_options foreign_tables
+		user_mapping_options user_mappings`},
+	{reason: "There are no transforms and no security labels.", names: "pg_transform transforms pg_seclabel pg_seclabels pg_shseclabel"},
+	{reason: "There are no replication origins.", names: "pg_replication_origin pg_replication_origin_status"},
+	{reason: "There are no files of settings, and no options of PostgreSQL's build.", names: "pg_config pg_file_settings"},
+	{reason: "A node lacks PostgreSQL's processes and shared memory.", names: `pg_aios pg_backend_memory_contexts pg_shmem_allocations
+		pg_shmem_allocations_numa pg_stat_slru pg_stat_io`},
+	{reason: "There are no log-ins with GSSAPI.", names: "pg_stat_gssapi"},
+	{reason: "There are no physical standbys.", names: "pg_stat_wal_receiver pg_stat_recovery_prefetch pg_stat_database_conflicts"},
+	{reason: "Slots, functions and system tables have no counters.", names: `pg_stat_replication_slots pg_stat_user_functions pg_stat_xact_user_functions
+		pg_stat_sys_indexes pg_stat_sys_tables pg_stat_xact_sys_tables pg_statio_sys_indexes pg_statio_sys_sequences pg_statio_sys_tables`},
+	{reason: "Commands report no progress.", names: `pg_stat_progress_analyze pg_stat_progress_basebackup pg_stat_progress_cluster
+		pg_stat_progress_copy pg_stat_progress_create_index pg_stat_progress_vacuum`},
+	{refused: true, reason: "The statistics have another form than in PostgreSQL.", names: "pg_statistic pg_statistic_ext_data pg_stats_ext pg_stats_ext_exprs"},
+	{refused: true, reason: "The counters of an open transaction cannot be read.", names: "pg_stat_xact_all_tables pg_stat_xact_user_tables"},
+	{refused: true, reason: "The relation describes PostgreSQL.", names: "pg_wait_events sql_features sql_implementation_info sql_parts sql_sizing"},
+}
 
-// sources returns the source of each relation that can be read. The keys are the names of relations in pg_catalog, and the qualified
-// names of those in information_schema.
+// sources returns the source of each relation by its name. No name occurs in both schemas.
 func sources() map[string]source {
 	m := map[string]source{
 		"pg_class":     {rows: pgClass, keys: []string{"oid", "relname"}},
@@ -160,13 +169,13 @@ func sources() map[string]source {
 		"pg_timezone_names":       {rows: pgTimezoneNames},
 		"pg_timezone_abbrevs":     {rows: pgTimezoneAbbrevs},
 
-		"pg_stat_statements":              {rows: pgStatStatements},
+		"pg_stat_statements":              {rows: pgStatStatements, counters: true},
 		"pg_stat_statements_info":         {rows: pgStatStatementsInfo},
-		"pg_stat_bgwriter":                {rows: noActivity},
-		"pg_stat_checkpointer":            {rows: noActivity},
-		"pg_stat_archiver":                {rows: noActivity},
-		"pg_stat_wal":                     {rows: noActivity},
-		"pg_stat_database":                {rows: pgStatDatabase},
+		"pg_stat_bgwriter":                {rows: noActivity, counters: true},
+		"pg_stat_checkpointer":            {rows: noActivity, counters: true},
+		"pg_stat_archiver":                {rows: noActivity, counters: true},
+		"pg_stat_wal":                     {rows: noActivity, counters: true},
+		"pg_stat_database":                {rows: pgStatDatabase, counters: true},
 		"pg_extension":                    {rows: pgExtension},
 		"pg_collation":                    {rows: pgCollation},
 		"pg_ts_config":                    {rows: pgTSConfig},
@@ -179,68 +188,32 @@ func sources() map[string]source {
 		"pg_available_extensions":         {rows: pgAvailableExtensions},
 		"pg_available_extension_versions": {rows: pgAvailableExtensionVersions},
 
-		"information_schema.schemata":                          {rows: isSchemata},
-		"information_schema.collations":                        {rows: isCollations},
-		"information_schema.column_column_usage":               {rows: isColumnColumnUsage, keys: []string{"table_name"}},
-		"information_schema.tables":                            {rows: isTables, keys: []string{"table_name"}},
-		"information_schema.columns":                           {rows: isColumns, keys: []string{"table_name"}},
-		"information_schema.table_constraints":                 {rows: isTableConstraints, keys: []string{"table_name"}},
-		"information_schema.routine_routine_usage":             {rows: isRoutineUsage("routine")},
-		"information_schema.routine_sequence_usage":            {rows: isRoutineUsage("sequence")},
-		"information_schema.routine_table_usage":               {rows: isRoutineUsage("table")},
-		"information_schema.routine_column_usage":              {rows: isRoutineUsage("column")},
-		"information_schema.key_column_usage":                  {rows: isKeyColumnUsage, keys: []string{"table_name", "constraint_name"}},
-		"information_schema.column_domain_usage":               {rows: isColumnDomainUsage, keys: []string{"table_name"}},
-		"information_schema.constraint_column_usage":           {rows: isConstraintColumnUsage, keys: []string{"table_name"}},
-		"information_schema.referential_constraints":           {rows: isReferentialConstraints},
-		"information_schema.triggers":                          {rows: isTriggers, keys: []string{"event_object_table"}},
-		"information_schema.check_constraints":                 {rows: isCheckConstraints},
-		"information_schema.attributes":                        {rows: isAttributes},
-		"information_schema.user_defined_types":                {rows: isUserDefinedTypes},
-		"information_schema.domains":                           {rows: isDomains},
-		"information_schema.domain_constraints":                {rows: isDomainConstraints},
-		"information_schema.views":                             {rows: isViews, keys: []string{"table_name"}},
-		"information_schema.sequences":                         {rows: isSequences},
-		"information_schema.information_schema_catalog_name":   {rows: isCatalogName},
-		"information_schema.table_privileges":                  {rows: isTablePrivileges},
-		"information_schema.role_table_grants":                 {rows: isRoleTableGrants},
-		"information_schema.column_privileges":                 {rows: isColumnPrivileges},
-		"information_schema.role_column_grants":                {rows: isRoleColumnGrants},
-		"information_schema.usage_privileges":                  {rows: isUsagePrivileges},
-		"information_schema.role_usage_grants":                 {rows: isRoleUsageGrants},
-		"information_schema.applicable_roles":                  {rows: isApplicableRoles},
-		"information_schema.administrable_role_authorizations": {rows: isAdministrableRoles},
-		"information_schema.enabled_roles":                     {rows: isEnabledRoles},
-		"information_schema.routines":                          {rows: isRoutines},
-		"information_schema.parameters":                        {rows: isParameters},
-		"information_schema.view_table_usage":                  {rows: isViewTableUsage},
-		"information_schema.view_column_usage":                 {rows: isViewColumnUsage},
-		"information_schema.view_routine_usage":                {rows: isViewRoutineUsage},
-		"information_schema.check_constraint_routine_usage":    {rows: isCheckConstraintRoutineUsage},
-		"information_schema.constraint_table_usage":            {rows: isConstraintTableUsage},
-		"information_schema.triggered_update_columns":          {rows: isTriggeredUpdateColumns, keys: []string{"event_object_table"}},
-		"information_schema.column_udt_usage":                  {rows: isColumnUDTUsage, keys: []string{"table_name"}},
-		"information_schema.domain_udt_usage":                  {rows: isDomainUDTUsage},
-		"information_schema.data_type_privileges":              {rows: isDataTypePrivileges},
-		"information_schema.element_types":                     {rows: isElementTypes},
-		"information_schema.character_sets":                    {rows: isCharacterSets},
-		"information_schema.routine_privileges":                {rows: isRoutinePrivileges},
-		"information_schema.role_routine_grants":               {rows: isRoleRoutineGrants},
-		"information_schema.udt_privileges":                    {rows: isUDTPrivileges},
-		"information_schema.role_udt_grants":                   {rows: isRoleUDTGrants},
+		"tables":                  {rows: isTables, keys: []string{"table_name"}},
+		"columns":                 {rows: isColumns, keys: []string{"table_name"}},
+		"table_constraints":       {rows: isTableConstraints, keys: []string{"table_name"}},
+		"key_column_usage":        {rows: isKeyColumnUsage, keys: []string{"table_name", "constraint_name"}},
+		"constraint_column_usage": {rows: isConstraintColumnUsage, keys: []string{"table_name"}},
+		"referential_constraints": {rows: isReferentialConstraints},
+		"triggers":                {rows: isTriggers, keys: []string{"event_object_table"}},
+		"attributes":              {rows: isAttributes},
+		"domains":                 {rows: isDomains},
 	}
-	for name := range strings.FieldsSeq(alwaysEmpty) {
-		m[name] = source{empty: true}
+	for _, v := range sqlViews() {
+		m[v.name] = source{view: &v}
+	}
+	for _, w := range withoutRows {
+		for name := range strings.FieldsSeq(w.names) {
+			m[name] = source{empty: !w.refused, reason: w.reason}
+		}
 	}
 	byTable := []string{"relid", "relname"}
 	for _, which := range []string{"all", "user"} {
-		m["pg_stat_"+which+"_tables"] = source{rows: pgStatTables, keys: byTable}
-		m["pg_stat_"+which+"_indexes"] = source{rows: pgStatIndexes, keys: byTable}
-		m["pg_statio_"+which+"_tables"] = source{rows: pgStatioTables, keys: byTable}
-		m["pg_statio_"+which+"_indexes"] = source{rows: pgStatIndexes, keys: byTable}
-		m["pg_statio_"+which+"_sequences"] = source{rows: pgStatioSequences, keys: byTable}
+		m["pg_stat_"+which+"_tables"] = source{rows: pgStatTables, counters: true, keys: byTable}
+		m["pg_stat_"+which+"_indexes"] = source{rows: pgStatIndexes, counters: true, keys: byTable}
+		m["pg_statio_"+which+"_tables"] = source{rows: pgStatioTables, counters: true, keys: byTable}
+		m["pg_statio_"+which+"_indexes"] = source{rows: pgStatioIndexes, counters: true, keys: byTable}
+		m["pg_statio_"+which+"_sequences"] = source{rows: pgStatioSequences, counters: true, keys: byTable}
 	}
-	m["information_schema.collation_character_set_applicability"] = source{rows: isCollationCharacterSets}
 	for _, name := range []string{"pg_conversion", "pg_tablespace", "pg_ts_parser"} {
 		m[name] = source{rows: fromStatic(nil)}
 	}
@@ -248,8 +221,8 @@ func sources() map[string]source {
 	m["pg_am"] = source{rows: afterStatic(extensionMethods)}
 	m["pg_opclass"] = source{rows: afterStatic(userOpClasses)}
 	m["pg_opfamily"] = source{rows: afterStatic(userOpFamilies)}
-	m["pg_amop"] = source{rows: afterStatic(userMembers("amop"))}
-	m["pg_amproc"] = source{rows: afterStatic(userMembers("amproc"))}
+	m["pg_amop"] = source{rows: afterStatic(userAmops)}
+	m["pg_amproc"] = source{rows: afterStatic(userAmprocs)}
 	m["pg_range"] = source{rows: afterStatic(userRanges)}
 	return m
 }

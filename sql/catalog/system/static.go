@@ -126,8 +126,7 @@ func fromStatic(keep func(r *reader, row types.Row) bool) rowsFunc {
 			if keep != nil && !keep(r, row) {
 				continue
 			}
-			copy(r.row, row)
-			r.emit()
+			r.emit(row...)
 		}
 	}
 }

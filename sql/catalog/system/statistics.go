@@ -2,6 +2,7 @@ package system
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
@@ -31,47 +32,22 @@ type Statement struct {
 	Total, Min, Max, Mean, Deviation float64
 }
 
-// setZero sets the remaining numeric columns to 0. They count things that Spanlite does not have.
-func (r *reader) setZero() {
-	for i := range r.rel.virtual.Columns {
-		c := &r.rel.virtual.Columns[i]
-		if !r.row[i].IsNull() {
-			continue
-		}
-		switch c.Type.OID {
-		case types.OIDInt8:
-			r.row[i] = number(0)
-		case types.OIDFloat8:
-			r.row[i] = float(0)
-		}
-	}
-}
-
 func pgStatStatements(r *reader) {
 	h := r.host()
 	if h == nil {
 		return
 	}
 	r.fail(h.Statistics().StatementStatistics(callback(r, func(s Statement) {
-		r.setZero()
-		r.set("userid", oid(s.User))
-		r.set("dbid", oid(s.Database))
-		r.set("toplevel", boolean(true))
-		r.set("queryid", types.Null)
-		r.set("query", text("<insufficient privilege>"))
-		if s.Known {
-			r.set("queryid", number(s.ID))
-			r.set("query", text(s.Text))
+		row := pgStatStatementsRow{
+			userid: oid(s.User), dbid: oid(s.Database), toplevel: boolean(true), query: text("<insufficient privilege>"),
+			calls: number(s.Calls), totalExecTime: float(s.Total), minExecTime: float(s.Min), maxExecTime: float(s.Max),
+			meanExecTime: float(s.Mean), stddevExecTime: float(s.Deviation), rows: number(s.Rows),
 		}
-		r.set("calls", number(s.Calls))
-		r.set("total_exec_time", float(s.Total))
-		r.set("min_exec_time", float(s.Min))
-		r.set("max_exec_time", float(s.Max))
-		r.set("mean_exec_time", float(s.Mean))
-		r.set("stddev_exec_time", float(s.Deviation))
-		r.set("rows", number(s.Rows))
-		r.set("wal_bytes", types.NewNumeric(types.Numeric{}))
-		r.emit()
+		if s.Known {
+			row.queryid = number(s.ID)
+			row.query = text(s.Text)
+		}
+		row.emit(r)
 	})))
 }
 
@@ -81,9 +57,7 @@ func pgStatStatementsInfo(r *reader) {
 		return
 	}
 	count, since := h.Statistics().StatementEvictions()
-	r.set("dealloc", number(count))
-	r.set("stats_reset", timestamp(since))
-	r.emit()
+	pgStatStatementsInfoRow{dealloc: number(count), statsReset: timestamp(since)}.emit(r)
 }
 
 // eachUsed calls f for each table of the database. It passes the table's usage counts, and those of all indexes.
@@ -99,13 +73,6 @@ func eachUsed(r *reader, f func(*catalog.Table, stats.TableUsage, stats.IndexesU
 	})
 }
 
-// setTable sets the columns that identify a table.
-func (r *reader) setTable(t *catalog.Table) {
-	r.set("relid", oid(t.ID))
-	r.set("schemaname", text(r.cat.SchemaName(t.Schema)))
-	r.set("relname", text(t.Name))
-}
-
 func micros(us int64) types.Datum {
 	if us == 0 {
 		return types.Null
@@ -115,29 +82,22 @@ func micros(us int64) types.Datum {
 
 func pgStatTables(r *reader) {
 	eachUsed(r, func(t *catalog.Table, u stats.TableUsage, indexes stats.IndexesUsage) {
-		r.setZero()
-		r.setTable(t)
+		row := pgStatAllTablesRow{
+			relid: oid(t.ID), schemaname: text(r.cat.SchemaName(t.Schema)), relname: text(t.Name), nTupIns: number(u.Inserted),
+			nTupUpd: number(u.Updated), nTupDel: number(u.Deleted), nLiveTup: number(u.LiveRows()), nModSinceAnalyze: number(u.Changed),
+			lastAnalyze: micros(u.Analyzed), lastAutoanalyze: micros(u.AutoAnalyzed), analyzeCount: number(u.Analyses),
+			autoanalyzeCount: number(u.AutoAnalyses),
+		}
 		reads := indexes.Reads(t)
-		r.set("seq_scan", number(reads.Full))
-		r.set("seq_tup_read", number(reads.FullRows))
-		r.set("idx_scan", types.Null)
-		r.set("idx_tup_fetch", types.Null)
+		row.seqScan = number(reads.Full)
+		row.seqTupRead = number(reads.FullRows)
 		for x := range t.AllIndexes {
 			if !x.Hidden {
-				r.set("idx_scan", number(reads.Scans))
-				r.set("idx_tup_fetch", number(reads.Rows))
+				row.idxScan = number(reads.Scans)
+				row.idxTupFetch = number(reads.Rows)
 			}
 		}
-		r.set("n_tup_ins", number(u.Inserted))
-		r.set("n_tup_upd", number(u.Updated))
-		r.set("n_tup_del", number(u.Deleted))
-		r.set("n_live_tup", number(u.LiveRows()))
-		r.set("n_mod_since_analyze", number(u.Changed))
-		r.set("last_analyze", micros(u.Analyzed))
-		r.set("last_autoanalyze", micros(u.AutoAnalyzed))
-		r.set("analyze_count", number(u.Analyses))
-		r.set("autoanalyze_count", number(u.AutoAnalyses))
-		r.emit()
+		row.emit(r)
 	})
 }
 
@@ -148,28 +108,17 @@ func pgStatIndexes(r *reader) {
 				continue
 			}
 			used := indexes.Of(t, x)
-			r.setZero()
-			r.setTable(t)
-			r.set("indexrelid", oid(x.OID))
-			r.set("indexrelname", text(x.Name))
-			if _, ok := r.rel.ord["idx_scan"]; ok {
-				r.set("idx_scan", number(used.Scans))
-				r.set("idx_tup_read", number(used.Rows))
-				r.set("idx_tup_fetch", number(used.Rows))
-			}
-			r.emit()
+			pgStatAllIndexesRow{
+				relid: oid(t.ID), schemaname: text(r.cat.SchemaName(t.Schema)), relname: text(t.Name), indexrelid: oid(x.OID),
+				indexrelname: text(x.Name), idxScan: number(used.Scans), idxTupRead: number(used.Rows), idxTupFetch: number(used.Rows),
+			}.emit(r)
 		}
 	})
 }
 
 func pgStatioTables(r *reader) {
 	r.tables("relid", "relname", func(t *catalog.Table) {
-		r.setZero()
-		r.setTable(t)
-		for _, c := range []string{"toast_blks_read", "toast_blks_hit", "tidx_blks_read", "tidx_blks_hit"} {
-			r.set(c, types.Null)
-		}
-		r.emit()
+		pgStatioAllTablesRow{relid: oid(t.ID), schemaname: text(r.cat.SchemaName(t.Schema)), relname: text(t.Name)}.emit(r)
 	})
 }
 
@@ -178,11 +127,9 @@ func pgStatioSequences(r *reader) {
 		if rel.RelKind() != 'S' {
 			return
 		}
-		r.setZero()
-		r.set("relid", oid(rel.Head().ID))
-		r.set("schemaname", text(r.cat.SchemaName(rel.Head().Schema)))
-		r.set("relname", text(rel.Head().Name))
-		r.emit()
+		pgStatioAllSequencesRow{
+			relid: oid(rel.Head().ID), schemaname: text(r.cat.SchemaName(rel.Head().Schema)), relname: text(rel.Head().Name),
+		}.emit(r)
 	})
 }
 
@@ -200,39 +147,46 @@ func pgStatDatabase(r *reader) {
 	const msPerMicro = 1e-3
 	each(r, func(d *catalog.Database) {
 		used := u.Databases[d.ID]
-		r.setZero()
-		r.set("datid", oid(d.ID))
-		r.set("datname", text(d.Name))
-		r.set("numbackends", number(backends[d.ID]))
-		r.set("xact_commit", number(used.Commits))
-		r.set("xact_rollback", number(used.Rollbacks))
-		r.set("tup_returned", number(used.Returned))
-		r.set("tup_fetched", number(used.Fetched))
-		r.set("tup_inserted", number(used.Inserted))
-		r.set("tup_updated", number(used.Updated))
-		r.set("tup_deleted", number(used.Deleted))
-		r.set("deadlocks", number(used.Deadlocks))
-		r.set("checksum_failures", types.Null)
-		r.set("session_time", float(float64(used.SessionTime)*msPerMicro))
-		r.set("active_time", float(float64(used.ActiveTime)*msPerMicro))
-		r.set("idle_in_transaction_time", float(float64(used.IdleInTxnTime)*msPerMicro))
-		r.set("sessions", number(used.Sessions))
-		r.emit()
+		pgStatDatabaseRow{
+			datid: oid(d.ID), datname: text(d.Name), numbackends: number(backends[d.ID]), xactCommit: number(used.Commits),
+			xactRollback: number(used.Rollbacks), tupReturned: number(used.Returned), tupFetched: number(used.Fetched),
+			tupInserted: number(used.Inserted), tupUpdated: number(used.Updated), tupDeleted: number(used.Deleted),
+			deadlocks: number(used.Deadlocks), sessionTime: float(float64(used.SessionTime) * msPerMicro),
+			activeTime: float(float64(used.ActiveTime) * msPerMicro), idleInTransactionTime: float(float64(used.IdleInTxnTime) * msPerMicro),
+			sessions: number(used.Sessions),
+		}.emit(r)
 	})
 }
 
 // noActivity emits the only row of a view about a background process of PostgreSQL. Its counters are 0, because a node has no
 // such process. Monitoring tools expect the row.
-func noActivity(r *reader) {
-	for i, c := range r.rel.virtual.Columns {
-		switch c.Type.OID {
-		case types.OIDInt8:
-			r.row[i] = types.NewInt(0)
-		case types.OIDFloat8:
-			r.row[i] = types.NewFloat(0)
-		case types.OIDNumeric:
-			r.row[i] = types.NewNumeric(types.NumericFromInt(0))
+func noActivity(r *reader) { r.emit() }
+
+func pgStatioIndexes(r *reader) {
+	r.tables("relid", "relname", func(t *catalog.Table) {
+		for x := range t.AllIndexes {
+			if !x.Hidden {
+				pgStatioAllIndexesRow{
+					relid: oid(t.ID), schemaname: text(r.cat.SchemaName(t.Schema)), relname: text(t.Name), indexrelid: oid(x.OID), indexrelname: text(x.Name),
+				}.emit(r)
+			}
 		}
+	})
+}
+
+// nullableCounters are NULL, and not 0, if they do not apply.
+var nullableCounters = strings.Fields("queryid idx_scan idx_tup_fetch toast_blks_read toast_blks_hit tidx_blks_read tidx_blks_hit checksum_failures")
+
+// zeroCounter is like zeroOf, for a relation with source.counters.
+func zeroCounter(c catalog.Column) types.Datum {
+	switch t := c.Type.OID; {
+	case slices.Contains(nullableCounters, c.Name):
+	case t == types.OIDInt8:
+		return number(0)
+	case t == types.OIDFloat8:
+		return float(0)
+	case t == types.OIDNumeric:
+		return types.NewNumeric(types.NumericFromInt(0))
 	}
-	r.emit()
+	return types.Null
 }

@@ -88,9 +88,11 @@ func TestEveryRelationScans(t *testing.T) {
 	n := 0
 	var refused []string
 	c.Source().Virtual().All(func(v *catalog.Virtual) bool {
-		rows := 0
+		if v.Query != nil { // TestInformationSchema of package difftest reads the views
+			n++
+			return true
+		}
 		err := v.Scan(context.Background(), &catalog.VirtualEnv{Catalog: c, Settings: types.DefaultSettings()}, catalog.Lookup{}, func(row types.Row) error {
-			rows++
 			for i := range v.Columns {
 				col := &v.Columns[i]
 				if col.NotNull && row[i].IsNull() {

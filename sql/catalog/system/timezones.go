@@ -21,24 +21,20 @@ func pgTimezoneNames(r *reader) {
 		}
 		at := now.In(loc)
 		abbrev, east := at.Zone()
-		r.set("name", text(name))
-		r.set("abbrev", text(abbrev))
-		r.emitZone(east, at.IsDST())
+		pgTimezoneNamesRow{
+			name: text(name), abbrev: text(abbrev),
+			utcOffset: types.NewInterval(types.Interval{Micros: int64(east) * types.MicrosPerSecond}), isDst: boolean(at.IsDST()),
+		}.emit(r)
 	}
 }
 
 func pgTimezoneAbbrevs(r *reader) {
 	abbrevs := types.ZoneAbbrevs()
 	for _, name := range slices.Sorted(maps.Keys(abbrevs)) {
-		r.set("abbrev", text(strings.ToUpper(name)))
-		r.emitZone(abbrevs[name].East, abbrevs[name].Summer)
+		pgTimezoneAbbrevsRow{
+			abbrev:    text(strings.ToUpper(name)),
+			utcOffset: types.NewInterval(types.Interval{Micros: int64(abbrevs[name].East) * types.MicrosPerSecond}),
+			isDst:     boolean(abbrevs[name].Summer),
+		}.emit(r)
 	}
-}
-
-// emitZone sets the remaining columns of a row and emits it. It serves pg_timezone_names and pg_timezone_abbrevs. east is the
-// offset from UTC in seconds.
-func (r *reader) emitZone(east int, summer bool) {
-	r.set("utc_offset", types.NewInterval(types.Interval{Micros: int64(east) * types.MicrosPerSecond}))
-	r.set("is_dst", boolean(summer))
-	r.emit()
 }

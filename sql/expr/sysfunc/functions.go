@@ -138,7 +138,7 @@ var functions = map[string]body{
 	"pg_get_function_identity_arguments(oid) returns text": functionArguments(true),
 	"pg_get_functiondef(oid) returns text":                 printsSQL((*call).functionDefinition),
 	"pg_get_function_sqlbody(oid) returns text":            printsSQL((*call).functionBody),
-	"pg_get_function_arg_default(oid, int4) returns text":  func(*call) (types.Datum, error) { return null, nil },
+	"pg_get_function_arg_default(oid, int4) returns text":  printsSQL((*call).argumentDefault),
 
 	"pg_indexam_has_property(oid, text) returns bool": func(c *call) (types.Datum, error) {
 		return system.MethodProperty(c.id(0), c.args[1].Str()), nil

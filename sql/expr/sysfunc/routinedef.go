@@ -167,3 +167,14 @@ func (d Definitions) body(ctx context.Context, coll *catalog.Collection, u *cata
 	}
 	return "BEGIN ATOMIC\n" + b.String() + "END"
 }
+
+// argumentDefault implements pg_get_function_arg_default. The result is NULL for built-in functions.
+func (c *call) argumentDefault() (types.Datum, error) {
+	u, err := c.userFunction()
+	n := int(c.args[1].Int())
+	if err != nil || u == nil || n < 1 || n > len(u.Params) || u.Params[n-1].Default == nil {
+		return null, err
+	}
+	p := u.Params[n-1]
+	return textDatum(c.definitions().Expr(c.ec.Ctx, c.coll, nil, p.Default.SQL, p.Type, false)), nil
+}

@@ -116,6 +116,13 @@ func (b *binder) tableRef(te *ast.TableRef) (plan.Node, []*nsItem, error) {
 	if v, ok := rel.(*catalog.View); ok {
 		return b.viewRef(v, te, access)
 	}
+	if v, ok := rel.(*catalog.Virtual); ok && v.Query != nil {
+		node, items, err := b.viewRef(v.AsView(), te, access)
+		if err == nil {
+			items[0].source = v // for the type of the whole row
+		}
+		return node, items, err
+	}
 	if t, ok := rel.(*catalog.Table); ok && t.Materialized() {
 		if t.ID == b.pc.Refresh && !te.Only {
 			return b.viewRef(t.AsView(), te, access)

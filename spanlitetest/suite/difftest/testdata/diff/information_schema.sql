@@ -67,19 +67,34 @@ revoke execute on function moods from public;
 revoke usage on type pair from public;
 alter table child owner to usage_reader;
 
+create function counter(step int default 2) returns bigint return (select count(code) + nextval('parent_id_seq') from parent where positive(step));
+grant select on joined to public;
+-- The objects of a user hide no name in the views.
+create temp table pg_proc ();
+create function pg_has_role(oid, text) returns bool return false;
+set search_path = app, public, pg_catalog;
+
 -- Specific names end with an OID.
 create function pg_temp.rows(relation text) returns setof text language plpgsql as $$
+declare
+  schema_column text := column_name from information_schema.columns where table_name = relation::name and column_name like '%schema%'
+    order by column_name = 'udt_schema' and relation like '%usage', ordinal_position limit 1;
 begin
   return query execute format($q$select regexp_replace(replace(r::text, current_database(), 'db'), '_[0-9]{5,}', '', 'g')
-    from information_schema.%I r where r::text like '%%,app,%%'$q$, relation);
+    from information_schema.%I r where %I = 'app'$q$, relation, schema_column);
 end $$;
--- @each relation = view_table_usage | view_column_usage | view_routine_usage | check_constraint_routine_usage | constraint_table_usage | triggered_update_columns | column_udt_usage | domain_udt_usage | data_type_privileges | element_types | routine_privileges | role_routine_grants | udt_privileges | role_udt_grants
+-- @each relation = view_table_usage | view_column_usage | view_routine_usage | check_constraint_routine_usage | constraint_table_usage | triggered_update_columns | column_udt_usage | domain_udt_usage | data_type_privileges | element_types | routine_privileges | role_routine_grants | udt_privileges | role_udt_grants | views | sequences | user_defined_types | attributes | routines | parameters | check_constraints | domain_constraints | collations | collation_character_set_applicability | routine_routine_usage | routine_sequence_usage | routine_table_usage | routine_column_usage | column_column_usage | column_domain_usage | table_privileges | role_table_grants | column_privileges | role_column_grants | usage_privileges | role_usage_grants | schemata
 select pg_temp.rows('{relation}');
 set role usage_reader;
--- @each owned = view_table_usage | view_column_usage | view_routine_usage | constraint_table_usage | triggered_update_columns | column_udt_usage | routine_privileges | role_routine_grants | udt_privileges
+-- @each owned = view_table_usage | view_column_usage | view_routine_usage | constraint_table_usage | triggered_update_columns | column_udt_usage | routine_privileges | role_routine_grants | udt_privileges | views | sequences | user_defined_types | attributes | routines | parameters | check_constraints | domain_constraints | collations | collation_character_set_applicability | routine_routine_usage | routine_sequence_usage | routine_table_usage | routine_column_usage | column_column_usage | column_domain_usage | table_privileges | role_table_grants | column_privileges | role_column_grants | usage_privileges | role_usage_grants | schemata
 select pg_temp.rows('{owned}');
 reset role;
 select character_set_name::text, character_repertoire::text, form_of_use::text from information_schema.character_sets;
+set search_path = app, public;
+drop table pg_proc;
+create view stored as select sequence_name::text, s from information_schema.sequences s;
+select sequence_name, (s).increment::text from stored;
+select count(*) from information_schema.routines where routine_schema = 'pg_catalog' and routine_name = 'lower';
 select ssl from pg_stat_ssl where pid = pg_backend_pid();
 -- @differs the relation describes PostgreSQL, so it is refused
 select count(*) > 0 from information_schema.sql_features;
