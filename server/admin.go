@@ -15,26 +15,24 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/server/peer"
 )
 
 // admin executes the commands of administrators about nodes and ranges.
 type admin struct {
 	*cluster
-	node adminNode
+	wire *pgwire.Server
 	// drainRequests counts the running calls of handleDrain for this node.
 	drainRequests atomic.Int32
-	// ready and draining are the state of the node. connections returns the number of its clients.
-	ready, draining *atomic.Bool
-	connections     func() int
+	// drained is closed when the drain is complete.
+	drained chan struct{}
 }
 
-// adminNode is the node on which an admin runs.
-type adminNode interface {
-	// Drain takes the node out of service.
-	Drain(context.Context) error
-	advertised() string
-	auditAction(action string, subject any)
+func newAdmin(c *cluster, wire *pgwire.Server) *admin {
+	a := &admin{cluster: c, wire: wire, drained: make(chan struct{})}
+	a.registerCalls()
+	return a
 }
 
 // nodeRequest has the id of the node that a call is about. 0 means the node that receives the call.
@@ -65,13 +63,13 @@ func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (NodeState, er
 		}
 		return peer.Call[NodeState](ctx, a.dialer.Call, req.Node, callNodeDrain, req)
 	}
-	if !a.ready.Load() {
+	if !a.proc.ready.Load() {
 		return NodeState{}, peer.ErrStarting
 	}
 	// The node counts itself out before it asks. Otherwise, two nodes that drain at once could each rely on the other.
 	a.drainRequests.Add(1)
 	defer a.drainRequests.Add(-1)
-	if len(a.registry.Nodes()) > 1 && !a.draining.Load() {
+	if len(a.registry.Nodes()) > 1 && !a.proc.draining.Load() {
 		if err := a.checkStop(ctx, a.identity.Node); err != nil {
 			return NodeState{}, fmt.Errorf("%s cannot be drained: %w", a.identity.Node, err)
 		}
@@ -79,16 +77,16 @@ func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (NodeState, er
 	if err := a.registry.SetState(ctx, a.dist, a.identity.Node, liveness.Draining); err != nil {
 		return NodeState{}, err
 	}
-	if !a.draining.Load() {
-		a.node.auditAction("node drain", a.identity.Node)
+	if !a.proc.draining.Load() {
+		a.proc.auditAction("node drain", a.identity.Node)
 	}
 	_ = a.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	waitCtx, cancel := context.WithTimeout(ctx, drainCallTimeout)
 	defer cancel()
-	unfinished := a.node.Drain(waitCtx)
+	unfinished := a.awaitDrain(waitCtx)
 	reply, err := a.nodeState(ctx, a.identity.Node)
 	if unfinished != nil {
-		reply.Waiting = fmt.Sprintf("%d sessions and %d leases are left", a.connections(), reply.Leases)
+		reply.Waiting = fmt.Sprintf("%d sessions and %d leases are left", a.wire.Connections(), reply.Leases)
 	}
 	return reply, err
 }
@@ -141,7 +139,7 @@ func (a *admin) handleDecommission(ctx context.Context, req decommissionRequest)
 		if obstacle != nil {
 			return reply, fmt.Errorf("%s cannot be decommissioned: %w", id, obstacle)
 		}
-		a.node.auditAction("node decommission", id)
+		a.proc.auditAction("node decommission", id)
 	}
 	return a.continueDecommission(ctx, rec)
 }
@@ -217,7 +215,7 @@ func (a *admin) handleRecommission(ctx context.Context, req nodeRequest) (NodeSt
 	if err := a.setState(ctx, id, liveness.Live); err != nil {
 		return NodeState{}, err
 	}
-	a.node.auditAction("node recommission", id)
+	a.proc.auditAction("node recommission", id)
 	_ = a.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	return a.nodeState(ctx, id)
 }

@@ -54,10 +54,10 @@ func NewAdminClientOn(network Network, addr string) *AdminClient {
 // caller must close it.
 func (n *Node) Admin() *AdminClient {
 	var creds credentials.TransportCredentials
-	if n.certs != nil {
-		creds = newCallerCredentials(n.certs.nodeClient)
+	if n.proc.certs != nil {
+		creds = newCallerCredentials(n.proc.certs.nodeClient)
 	}
-	return &AdminClient{addr: n.ListenAddr(), secure: n.certs != nil, dialer: anonymousDialer(n.cfg.Network, creds)}
+	return &AdminClient{addr: n.ListenAddr(), secure: n.proc.certs != nil, dialer: anonymousDialer(n.proc.cfg.Network, creds)}
 }
 
 // anonymousDialer returns a dialer that belongs to no cluster. It can only call addresses.

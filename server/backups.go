@@ -12,45 +12,45 @@ import (
 	"github.com/spanlite/spanlite/sql/utility"
 )
 
-func (n *Node) registerBackupCalls() {
-	b := &n.backups
-	handle(n, backupjob.CallExport, serving(n, b.ExportForPeer))
-	handle(n, backupjob.CallSees, serving(n, b.Sees))
-	handle(n, callBackupStart, serving(n, func(ctx context.Context, req utility.BackupRequest) (uint64, error) {
+func (g *gateway) registerBackupCalls() {
+	b := &g.backups
+	handle(g.cluster.net.service, backupjob.CallExport, serving(b.ExportForPeer))
+	handle(g.cluster.net.service, backupjob.CallSees, serving(b.Sees))
+	handle(g.cluster.net.service, callBackupStart, serving(func(ctx context.Context, req utility.BackupRequest) (uint64, error) {
 		req.Creator = catalog.RoleRoot
 		id, err := b.Start(ctx, req)
 		if err == nil {
-			n.auditAction("backup", id)
+			g.proc.auditAction("backup", id)
 		}
 		return id, err
 	}))
-	handle(n, callBackupStatus, serving(n, b.Status))
-	handle(n, callScheduleCreate, serving(n, func(ctx context.Context, s utility.BackupSchedule) (none, error) {
+	handle(g.cluster.net.service, callBackupStatus, serving(b.Status))
+	handle(g.cluster.net.service, callScheduleCreate, serving(func(ctx context.Context, s utility.BackupSchedule) (none, error) {
 		s.Creator = catalog.RoleRoot
 		err := b.CreateSchedule(ctx, s)
 		if err == nil {
-			n.auditAction("backup schedule create", s.Name)
+			g.proc.auditAction("backup schedule create", s.Name)
 		}
 		return none{}, err
 	}))
-	handle(n, callScheduleDrop, serving(n, func(ctx context.Context, name string) (none, error) {
+	handle(g.cluster.net.service, callScheduleDrop, serving(func(ctx context.Context, name string) (none, error) {
 		err := b.DropSchedule(ctx, name, func(catalog.ID) bool { return true }) // the caller is an administrator
 		if err == nil {
-			n.auditAction("backup schedule drop", name)
+			g.proc.auditAction("backup schedule drop", name)
 		}
 		return none{}, err
 	}))
-	handle(n, callScheduleList, serving(n, noRequest(b.Schedules)))
+	handle(g.cluster.net.service, callScheduleList, serving(noRequest(b.Schedules)))
 }
 
 // protected returns the oldest timestamp that a backup or another reader of the history needs. If it cannot read the protections,
 // it protects all versions.
-func (n *Node) protected(*kv.RangeDescriptor) hlc.Timestamp {
-	ctx, cancel := context.WithTimeout(n.ctx, 5*time.Second)
+func (c *cluster) protected(*kv.RangeDescriptor) hlc.Timestamp {
+	ctx, cancel := context.WithTimeout(c.proc.ctx, 5*time.Second)
 	defer cancel()
-	least, err := liveness.Protected(ctx, n.dist, n.clock.Time().Now())
+	least, err := liveness.Protected(ctx, c.dist, c.clock.Time().Now())
 	if err != nil {
-		n.log.Warn("garbage collection waits, because it cannot read which versions backups and streams still need", "error", err)
+		c.proc.log.Warn("garbage collection waits, because it cannot read which versions backups and streams still need", "error", err)
 		return 1
 	}
 	return least

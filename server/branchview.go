@@ -8,16 +8,16 @@ import (
 )
 
 // branchesView returns spanlite_branches. It lists the reader's databases that share rows with their templates.
-func (c *cluster) branchesView() *catalog.Virtual {
+func (g *gateway) branchesView() *catalog.Virtual {
 	v := view(branchesViewID, "spanlite_branches",
 		column("database", types.Text), column("as_of", types.TimestampTZ), column("depth", types.Int4), column("copied_bytes", types.Int8))
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		for d := range c.catalog.Snapshot().All {
+		for d := range g.catalog.Snapshot().All {
 			db, ok := d.(*catalog.Database)
 			if !ok || db.Branch == nil || !env.Catalog.Rights().Owns(env.Catalog.Path.Role, &db.Header) {
 				continue
 			}
-			copied, err := db.Branch.CopiedBytes(ctx, c.db, c.db.Now())
+			copied, err := db.Branch.CopiedBytes(ctx, g.db, g.db.Now())
 			if err == nil {
 				err = emit(types.Row{
 					types.NewString(db.Name), timeDatum(db.Branch.Times[0].Time()), types.NewInt(int64(len(db.Branch.Times))), types.NewInt(copied),

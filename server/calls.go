@@ -2,12 +2,15 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/catchup"
 	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/locks"
@@ -18,7 +21,6 @@ import (
 	"github.com/spanlite/spanlite/server/wakeup"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/observe"
-	"github.com/spanlite/spanlite/sql/secret"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -77,27 +79,14 @@ var (
 // none is an empty request or reply.
 type none = peer.None
 
-// handle registers the handler of a call.
-func handle[Req, Reply any](n *Node, name string, f func(context.Context, Req) (Reply, error)) {
-	n.service.Handle(name, func(ctx context.Context, payload []byte) ([]byte, error) { return peer.Answer(ctx, payload, f) })
+// handle registers the handler of a call. Each part registers its calls when it is complete. Until then, they fail with peer.ErrStarting.
+func handle[Req, Reply any](s *rpc.Service, name string, f func(context.Context, Req) (Reply, error)) {
+	s.Handle(name, func(ctx context.Context, payload []byte) ([]byte, error) { return peer.Answer(ctx, payload, f) })
 }
 
-// running wraps a handler that needs the store.
-func running[Req, Reply any](n *Node, f func(context.Context, Req) (Reply, error)) func(context.Context, Req) (Reply, error) {
+// serving wraps a handler of the SQL layer. It turns an error of this layer into its text.
+func serving[Req, Reply any](f func(context.Context, Req) (Reply, error)) func(context.Context, Req) (Reply, error) {
 	return func(ctx context.Context, req Req) (reply Reply, err error) {
-		if n.stage.Load() < stageStore {
-			return reply, peer.ErrStarting
-		}
-		return f(ctx, req)
-	}
-}
-
-// serving wraps a handler that needs the SQL layer. It turns an error of this layer into its text.
-func serving[Req, Reply any](n *Node, f func(context.Context, Req) (Reply, error)) func(context.Context, Req) (Reply, error) {
-	return func(ctx context.Context, req Req) (reply Reply, err error) {
-		if n.stage.Load() < stageSQL {
-			return reply, peer.ErrStarting
-		}
 		reply, err = f(ctx, req)
 		if e, ok := errors.AsType[*sqlstate.Error](err); ok {
 			err = errors.New(e.Message)
@@ -111,125 +100,130 @@ func noRequest[Reply any](f func(context.Context) (Reply, error)) func(context.C
 	return func(ctx context.Context, _ none) (Reply, error) { return f(ctx) }
 }
 
-// registerCalls registers the handlers for all calls.
-func (n *Node) registerCalls() {
-	handle(n, callInit, n.handleInit)
-	handle(n, callTxnAlive, serving(n, func(_ context.Context, id kv.TxnID) (bool, error) {
-		_, ok := n.db.Lookup(id)
-		return ok, nil
-	}))
-	handle(n, locks.CallHeld, func(_ context.Context, spans []keys.Span) ([]txn.HeldLock, error) {
-		return n.cluster.heldLocks(spans), nil
-	})
-	handle(n, callSecretKeys, func(_ context.Context, theirs []secret.Key) ([]secret.Key, error) {
-		return mergeKeys(n.secrets.Load(), theirs)
-	})
-	n.registerConflictCalls()
-	n.registerUpgradeCalls()
-	n.registerRecoveryCalls()
-	n.registerBackupCalls()
-	n.registerDoctorCalls()
-	handle(n, callSessions, func(context.Context, none) (all []observe.Activity, err error) {
-		if n.stage.Load() >= stageSQL {
-			all = n.sql.Activities()
-		}
-		return all, nil
-	})
-	handle(n, callStats, func(_ context.Context, req observe.StatisticsRequest) (out observe.Statistics, err error) {
-		if n.stage.Load() >= stageSQL {
-			out = n.sql.Observer().Statistics(req)
-		}
-		return out, nil
-	})
-	handle(n, callSignal, serving(n, func(_ context.Context, req sql.SignalRequest) (sql.SignalResult, error) {
-		return n.sql.Signal(req), nil
-	}))
-	handle(n, wakeup.Call, func(_ context.Context, req wakeup.Request) (reply wakeup.Reply, _ error) {
-		if n.stage.Load() >= stageSQL {
-			reply = n.cluster.wakeups.Handle(req, n.sql.WakeListeners)
-		}
-		return reply, nil
-	})
-	handle(n, locks.CallProbe, running(n, n.prober.HandleProbe))
-	handle(n, locks.CallVictim, running(n, n.prober.HandleVictim))
-	for _, name := range schemalock.Calls() {
-		n.service.Handle(name, func(ctx context.Context, payload []byte) ([]byte, error) {
-			return n.schemaLocks.Load().Handle(ctx, name, payload)
-		})
+// errStarting implements rpc.ServiceConfig.Starting.
+func (u *upper) errStarting() error {
+	if u.gateway.Load() == nil {
+		return peer.ErrStarting
 	}
-	handle(n, roster.Call, n.roster.Handle)
-	handle(n, callNodeStatus, running(n, noRequest(n.cluster.Nodes)))
-	handle(n, callJoinToken, func(context.Context, none) (string, error) {
-		token := n.JoinToken()
-		if token == "" {
+	return nil
+}
+
+// nothing answers a call about sessions while there are none.
+func nothing[Reply any](context.Context, json.RawMessage) (empty Reply, _ error) { return empty, nil }
+
+func (nw *network) registerCalls() {
+	handle(nw.service, callInit, nw.handleInit)
+	handle(nw.service, roster.Call, nw.roster.Handle)
+	handle(nw.service, callJoinToken, func(context.Context, none) (string, error) {
+		if nw.joinTokens == nil {
 			return "", errors.New("the node does not have the authority's key (ca.key in --certs-dir)")
 		}
-		return token, nil
+		return nw.joinTokens.new(), nil
 	})
-	handle(n, clock.Call, running(n, func(_ context.Context, req clock.Request) (hlc.Timestamp, error) {
-		if req.Clock <= hlc.FromMicros(n.clock.Physical()).Add(n.clock.MaxOffset()) {
-			n.clock.Update(req.Clock)
+	handle(nw.service, locks.CallHeld, func(_ context.Context, spans []keys.Span) ([]txn.HeldLock, error) {
+		return nw.proc.upper.heldLocks(spans), nil
+	})
+	// The gateway replaces these.
+	handle(nw.service, callSessions, nothing[[]observe.Activity])
+	handle(nw.service, callStats, nothing[observe.Statistics])
+	handle(nw.service, wakeup.Call, nothing[wakeup.Reply])
+	nw.handleSchemaLocks(nil)
+}
+
+func (nw *network) handleSchemaLocks(m *schemalock.Manager) {
+	for _, name := range schemalock.Calls() {
+		nw.service.Handle(name, func(ctx context.Context, payload []byte) ([]byte, error) { return m.Handle(ctx, name, payload) })
+	}
+}
+
+func (c *cluster) registerCalls() {
+	handle(c.net.service, locks.CallProbe, c.prober.HandleProbe)
+	handle(c.net.service, locks.CallVictim, c.prober.HandleVictim)
+	handle(c.net.service, callNodeStatus, noRequest(c.Nodes))
+	handle(c.net.service, callRangeList, noRequest(c.listRanges))
+	handle(c.net.service, callWithdrawal, c.witnesses.handleWithdrawal)
+	handle(c.net.service, clock.Call, func(_ context.Context, req clock.Request) (hlc.Timestamp, error) {
+		if req.Clock <= hlc.FromMicros(c.clock.Physical()).Add(c.clock.MaxOffset()) {
+			c.clock.Update(req.Clock)
 		}
-		now := n.clock.Peek()
-		if n.stage.Load() >= stageSQL {
-			n.db.NoteSnapshot(min(req.Snapshot, now))
+		now := c.clock.Peek()
+		if g := c.proc.upper.gateway.Load(); g != nil {
+			g.db.NoteSnapshot(min(req.Snapshot, now))
 		}
 		return now, nil
+	})
+	handle(c.net.service, upgrade.Call, c.upgrader.HandleVersion)
+	handle(c.net.service, callUpgradeStatus, func(ctx context.Context, _ none) ([]upgrade.NodeVersion, error) { return c.upgrader.Versions(ctx, 0) })
+	handle(c.net.service, callUpgradeFinalize, func(ctx context.Context, _ none) (none, error) { return none{}, c.upgrader.Finalize(ctx) })
+	handle(c.net.service, callWaits, func(context.Context, none) ([]observe.WaitInfo, error) { return c.waits(), nil })
+	c.registerRecoveryCalls()
+}
+
+func (a *admin) registerCalls() {
+	handle(a.net.service, catchup.Call, a.handleApplied)
+	handle(a.net.service, callNodeMayStop, a.handleMayStop)
+	handle(a.net.service, callNodeDrain, a.handleDrain)
+	handle(a.net.service, callNodeDecommission, a.handleDecommission)
+	handle(a.net.service, callNodeRebuild, a.handleRebuild)
+	handle(a.net.service, callNodeRecommission, a.handleRecommission)
+	handle(a.net.service, callNodesChanged, a.handleNodesChanged)
+	handle(a.net.service, callRangeAdmin, a.handleRange)
+}
+
+func (g *gateway) registerCalls(d *diagnosis) {
+	handle(g.cluster.net.service, callSessions, func(context.Context, none) ([]observe.Activity, error) { return g.sql.Activities(), nil })
+	handle(g.cluster.net.service, callStats, func(_ context.Context, req observe.StatisticsRequest) (observe.Statistics, error) {
+		return g.sql.Observer().Statistics(req), nil
+	})
+	handle(g.cluster.net.service, wakeup.Call, func(_ context.Context, req wakeup.Request) (wakeup.Reply, error) {
+		return g.wakeups.Handle(req, g.sql.WakeListeners), nil
+	})
+	handle(g.cluster.net.service, callTxnAlive, serving(func(_ context.Context, id kv.TxnID) (bool, error) {
+		_, ok := g.db.Lookup(id)
+		return ok, nil
 	}))
-	handle(n, callWithdrawal, running(n, n.witnesses.handleWithdrawal))
-	handle(n, catchup.Call, running(n, n.admin.handleApplied))
-	handle(n, callNodeMayStop, running(n, n.admin.handleMayStop))
-	handle(n, callNodeDrain, running(n, n.admin.handleDrain))
-	handle(n, callNodeDecommission, running(n, n.admin.handleDecommission))
-	handle(n, callNodeRebuild, running(n, n.admin.handleRebuild))
-	handle(n, callNodeRecommission, running(n, n.admin.handleRecommission))
-	handle(n, callNodesChanged, running(n, n.admin.handleNodesChanged))
-	handle(n, callNodeReport, running(n, n.handleReport))
-	handle(n, callClusterReport, running(n, n.handleClusterReport))
-	handle(n, callRangeList, running(n, noRequest(n.listRanges)))
-	handle(n, callRangeReclaim, serving(n, n.admin.handleReclaim))
-	handle(n, callRangeAdmin, running(n, n.admin.handleRange))
-	handle(n, callVerify, serving(n, func(ctx context.Context, _ none) (sql.Verdict, error) { return n.sql.Verify(ctx) }))
-	handle(n, callUnreadable, running(n, func(context.Context, none) ([]string, error) {
+	handle(g.cluster.net.service, callSignal, serving(func(_ context.Context, req sql.SignalRequest) (sql.SignalResult, error) {
+		return g.sql.Signal(req), nil
+	}))
+	handle(g.cluster.net.service, callRangeReclaim, serving(g.handleReclaim))
+	handle(g.cluster.net.service, callVerify, serving(func(ctx context.Context, _ none) (sql.Verdict, error) { return g.sql.Verify(ctx) }))
+	handle(g.cluster.net.service, callUnreadable, func(context.Context, none) ([]string, error) {
 		var objects []string
-		for _, u := range n.catalog.Snapshot().Unreadable() {
+		for _, u := range g.catalog.Snapshot().Unreadable() {
 			objects = append(objects, u.Error())
 		}
 		return objects, nil
-	}))
+	})
+	handle(g.cluster.net.service, callDamage, serving(func(ctx context.Context, _ none) ([]backupjob.Damage, error) { return d.ownDamage(ctx, g), nil }))
+	g.registerConflictCalls()
+	g.registerBackupCalls()
 }
 
 // handleInit makes this node the first one of a new cluster. It refuses this if the node, or one at its join addresses, already
 // belongs to a cluster.
-func (n *Node) handleInit(ctx context.Context, _ none) (string, error) {
+func (nw *network) handleInit(ctx context.Context, _ none) (string, error) {
 	select {
-	case <-n.identified:
+	case <-nw.identified:
 		return "", ErrInitialised
 	default:
 	}
 	first := false
-	n.initOnce.Do(func() { first = true; close(n.initialise) })
+	nw.initOnce.Do(func() { first = true; close(nw.initialise) })
 	select {
-	case <-n.identified:
+	case <-nw.identified:
 	case <-ctx.Done():
 		return "", ctx.Err()
-	case <-n.ctx.Done():
+	case <-nw.proc.ctx.Done():
 		return "", errors.New("node is stopping")
 	}
-	if !first || n.identity.Node != 1 {
+	if !first || nw.identity.Node != 1 {
 		return "", ErrInitialised
 	}
 	// The caller's next step is usually to connect.
-	for n.stage.Load() < stageSQL && n.ctx.Err() == nil {
+	for nw.proc.upper.gateway.Load() == nil && nw.proc.ctx.Err() == nil {
 		if err := kv.Sleep(ctx, 10*time.Millisecond); err != nil {
 			return "", err
 		}
 	}
-	return n.ClusterID(), nil
-}
-
-func (n *Node) registerUpgradeCalls() {
-	handle(n, upgrade.Call, running(n, n.upgrader.HandleVersion))
-	handle(n, callUpgradeStatus, running(n, func(ctx context.Context, _ none) ([]upgrade.NodeVersion, error) { return n.upgrader.Versions(ctx, 0) }))
-	handle(n, callUpgradeFinalize, running(n, func(ctx context.Context, _ none) (none, error) { return none{}, n.upgrader.Finalize(ctx) }))
+	return nw.identity.Cluster.String(), nil
 }

@@ -6,91 +6,97 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/server/clock"
-	"github.com/spanlite/spanlite/server/login"
 )
 
 // This file opens the sockets for clients. They accept connections from the beginning, even if the node still waits for its
 // cluster. Until the database is ready, SQL clients, health checks and the console learn what the node is waiting for.
 
 // waitFor sets what the start is waiting for. The text is a sentence for clients.
-func (n *Node) waitFor(what string) { n.waitsFor.Store(&what) }
+func (p *process) waitFor(what string) { p.waitsFor.Store(&what) }
 
 // starting returns what the start is waiting for, or "" if it waits for nothing outside this node.
-func (n *Node) starting() string {
-	if what := n.waitsFor.Load(); what != nil {
+func (p *process) starting() string {
+	if what := p.waitsFor.Load(); what != nil {
 		return *what
 	}
 	return ""
 }
 
+// clients has the servers for SQL clients and for HTTP.
+type clients struct {
+	proc *process
+	wire *pgwire.Server
+	// http is nil without --http-addr.
+	http *http.Server
+	// node is nil until clients can log in.
+	node atomic.Pointer[Node]
+}
+
 // greetClients starts the servers for clients. They refuse all log-ins at first.
-func (n *Node) greetClients(context.Context) error {
+func greetClients(p *process) *clients {
+	cl := &clients{proc: p}
 	var sqlTLS func() *tls.Config
 	var httpTLS *tls.Config
-	if n.certs != nil {
-		sqlTLS = func() *tls.Config { return clientTLS(&n.security) }
-		httpTLS = forEachClient(func() *tls.Config { return clientTLS(&n.security, "h2", "http/1.1") })
+	if p.certs != nil {
+		sqlTLS = func() *tls.Config { return cl.clientTLS() }
+		httpTLS = forEachClient(func() *tls.Config { return cl.clientTLS("h2", "http/1.1") })
 	}
-	n.wire = pgwire.NewServer(pgwire.Config{TLS: sqlTLS, Starting: n.starting, Logger: n.log})
-	if n.sqlListen != nil {
-		n.wg.Go(func() {
-			if err := n.wire.Serve(n.sqlListen); err != nil && n.ctx.Err() == nil {
-				n.fatal(fmt.Errorf("serve SQL clients: %w", err))
+	cl.wire = pgwire.NewServer(pgwire.Config{TLS: sqlTLS, Starting: p.starting, Logger: p.log})
+	if p.sockets.sqlListen != nil {
+		p.wg.Go(func() {
+			if err := cl.wire.Serve(p.sockets.sqlListen); err != nil && p.ctx.Err() == nil {
+				p.fatal(fmt.Errorf("serve SQL clients: %w", err))
 			}
 		})
 	}
-	if n.httpListen != nil {
-		n.http = &http.Server{Handler: n.httpHandler(), ReadTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, TLSConfig: httpTLS}
-		n.http.ErrorLog = n.httpLog()
-		n.wg.Go(func() {
-			if err := n.serveHTTP(httpTLS); err != nil && !errors.Is(err, http.ErrServerClosed) {
-				n.fatal(fmt.Errorf("serve HTTP: %w", err))
+	if p.sockets.httpListen != nil {
+		cl.http = &http.Server{Handler: cl.httpHandler(), ReadTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, TLSConfig: httpTLS}
+		cl.http.ErrorLog = cl.httpLog()
+		p.wg.Go(func() {
+			if err := cl.serveHTTP(httpTLS); err != nil && !errors.Is(err, http.ErrServerClosed) {
+				p.fatal(fmt.Errorf("serve HTTP: %w", err))
 			}
 		})
 	}
-	return nil
+	return cl
 }
 
 // clientTLS returns the configuration for the next client. The settings apply from the moment at which clients can log in.
-func clientTLS(s *security, protocols ...string) *tls.Config {
-	cfg := s.certs.server(tls.VerifyClientCertIfGiven, protocols...)
-	if auth := s.auth.Load(); auth != nil {
-		cfg.MinVersion, cfg.MaxVersion = auth.TLSVersions()
+func (cl *clients) clientTLS(protocols ...string) *tls.Config {
+	cfg := cl.proc.certs.server(tls.VerifyClientCertIfGiven, protocols...)
+	if node := cl.node.Load(); node != nil {
+		cfg.MinVersion, cfg.MaxVersion = node.gateway.auth.TLSVersions()
 	}
 	return cfg
 }
 
-func (n *Node) serveHTTP(tlsConfig *tls.Config) error {
+func (cl *clients) serveHTTP(tlsConfig *tls.Config) error {
 	if tlsConfig != nil {
-		return n.http.ServeTLS(n.httpListen, "", "")
+		return cl.http.ServeTLS(cl.proc.sockets.httpListen, "", "")
 	}
-	return n.http.Serve(n.httpListen)
+	return cl.http.Serve(cl.proc.sockets.httpListen)
 }
 
 // admitClients permits log-ins.
-func (n *Node) admitClients(context.Context) error {
-	auth := &login.Authenticator{
-		Time: n.cfg.Time, Catalog: n.catalog, Secrets: n.secrets.Load(), Log: n.log, Insecure: n.certs == nil, LDAP: n.cfg.LDAP, OpenID: n.cfg.OpenID,
+func (n *Node) admitClients() {
+	if n.proc.certs != nil {
+		n.proc.wg.Go(func() { n.proc.certs.warn(n.proc.ctx) })
 	}
-	if n.certs != nil {
-		n.wg.Go(func() { n.certs.warn(n.ctx) })
-	}
-	n.spawn(func(ctx context.Context) {
-		n.clockKeeper.Watch(ctx, clock.Service{Others: n.peers.OtherAddrs, Refuse: n.sql.Refuse, Drain: n.store.Drain, Undrain: func() {
-			if !n.draining.Load() {
-				n.store.Undrain()
+	n.proc.spawn(func(ctx context.Context) {
+		n.net.clockKeeper.Watch(ctx, clock.Service{Others: n.cluster.peers.OtherAddrs, Refuse: n.gateway.sql.Refuse, Drain: n.cluster.store.Drain, Undrain: func() {
+			if !n.proc.draining.Load() {
+				n.cluster.store.Undrain()
 			}
 		}})
 	})
-	n.spawn(n.sampleVitals)
-	n.spawn(func(ctx context.Context) { n.cluster.protectSnapshots(ctx, n.log) })
-	n.auth.Store(auth)
-	pages := newMux(n.readyPages())
-	n.pages.Store(&pages)
-	n.wire.Open(pgwire.Backend{NewSession: n.sql.NewSession, Auth: auth, Node: uint32(n.identity.Node), Audit: n.audit})
-	return nil
+	n.proc.spawn(n.diagnosis.sampleVitals)
+	n.proc.spawn(func(ctx context.Context) { n.gateway.protectSnapshots(ctx, n.proc.log) })
+	n.pages = newMux(n.readyPages())
+	n.clients.node.Store(n)
+	n.clients.wire.Open(pgwire.Backend{NewSession: n.gateway.sql.NewSession, Auth: n.gateway.auth, Node: uint32(n.net.identity.Node), Audit: n.gateway.audit})
 }

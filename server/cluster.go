@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -13,50 +12,19 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
-	"github.com/spanlite/spanlite/kv/rpc"
-	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/clock"
-	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/peer"
-	"github.com/spanlite/spanlite/server/roster"
-	"github.com/spanlite/spanlite/server/wakeup"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
-	"github.com/spanlite/spanlite/sql/session"
-	"github.com/spanlite/spanlite/txn"
 	"github.com/spanlite/spanlite/txn/participant"
 )
 
 // infoTimeout limits the time in which a node must describe its ranges.
 const infoTimeout = 2 * time.Second
 
-// cluster describes the cluster to the SQL layer, the console and administrators.
-type cluster struct {
-	// stage is that of the node. It says which of the other fields are set.
-	stage *atomic.Int32
-
-	// These are set from stageStore on.
-	identity storage.Identity
-	cfg      *Config
-	clock    *hlc.Clock
-	journal  *events.Journal
-	peers    *peer.Set
-	dialer   *rpc.Dialer
-	roster   *roster.Roster
-	wakeups  *wakeup.Messenger
-
-	// These are the layers of the node. Those up to dist are open from stageStore on, and the others from stageSQL on.
-	*storageKV
-	*sqlLayer
-
-	policies policyCache
-	// clocks is set from stageSQL on.
-	clocks *clock.Rounds
-}
-
-var _ sql.Cluster = (*cluster)(nil)
+var _ sql.Cluster = (*gateway)(nil)
 
 // Nodes returns all nodes, ordered by ID, as this node sees them.
 func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
@@ -67,7 +35,7 @@ func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
 			State: s.State.String(), Version: s.Version, Started: time.UnixMicro(s.StartedMicros).UTC(),
 			Live: s.Alive, Silent: s.Silent, Capacity: s.Load.CapacityBytes, Available: s.Load.AvailableBytes,
 			Used: s.Load.UsedBytes, Ranges: s.Load.Ranges, Leases: s.Load.Leases, QPS: s.Load.QPS, Load: s.Load.CPU,
-			Start: c.roster.Member(s.Node).Start.Number,
+			Start: c.net.roster.Member(s.Node).Start.Number,
 		}
 		if s.Node == c.identity.Node {
 			m := c.store.Metrics()
@@ -146,33 +114,33 @@ func (c *cluster) leaderFigures(ctx context.Context) map[keys.RangeID]store.Rang
 }
 
 // WakeListeners implements sql.Cluster.
-func (c *cluster) WakeListeners(ctx context.Context) { c.wakeups.WakeOthers(ctx) }
+func (g *gateway) WakeListeners(ctx context.Context) { g.wakeups.WakeOthers(ctx) }
 
 // SubscribeListeners implements sql.Cluster.
-func (c *cluster) SubscribeListeners(ctx context.Context) bool { return c.wakeups.Subscribe(ctx) }
+func (g *gateway) SubscribeListeners(ctx context.Context) bool { return g.wakeups.Subscribe(ctx) }
 
 // Sessions implements sql.Cluster.
-func (c *cluster) Sessions(ctx context.Context) (all []observe.Activity) {
-	askOthers(ctx, c, callSessions, none{}, func(reply []observe.Activity) { all = append(all, reply...) })
+func (g *gateway) Sessions(ctx context.Context) (all []observe.Activity) {
+	askOthers(ctx, g.cluster, callSessions, none{}, func(reply []observe.Activity) { all = append(all, reply...) })
 	return all
 }
 
 // AllSessions implements sql.Cluster.
-func (c *cluster) AllSessions(ctx context.Context) (all []observe.Activity, err error) {
-	nodes, err := c.catalogUsers(ctx)
-	peer.Ask(ctx, c.peers, nodes, peer.Timeout, callSessions, none{}, func(_ keys.NodeID, reply []observe.Activity) { all = append(all, reply...) })
+func (g *gateway) AllSessions(ctx context.Context) (all []observe.Activity, err error) {
+	nodes, err := g.catalogUsers(ctx)
+	peer.Ask(ctx, g.cluster.peers, nodes, peer.Timeout, callSessions, none{}, func(_ keys.NodeID, reply []observe.Activity) { all = append(all, reply...) })
 	return all, err
 }
 
 // Statistics implements sql.Cluster.
-func (c *cluster) Statistics(ctx context.Context, req observe.StatisticsRequest) (all []observe.Statistics) {
-	askOthers(ctx, c, callStats, req, func(reply observe.Statistics) { all = append(all, reply) })
+func (g *gateway) Statistics(ctx context.Context, req observe.StatisticsRequest) (all []observe.Statistics) {
+	askOthers(ctx, g.cluster, callStats, req, func(reply observe.Statistics) { all = append(all, reply) })
 	return all
 }
 
 // Signal implements sql.Cluster.
-func (c *cluster) Signal(ctx context.Context, req sql.SignalRequest) (result sql.SignalResult) {
-	askOthers(ctx, c, callSignal, req, func(reply sql.SignalResult) { result = max(result, reply) })
+func (g *gateway) Signal(ctx context.Context, req sql.SignalRequest) (result sql.SignalResult) {
+	askOthers(ctx, g.cluster, callSignal, req, func(reply sql.SignalResult) { result = max(result, reply) })
 	return result
 }
 
@@ -187,21 +155,9 @@ func fromAll[T any](ctx context.Context, c *cluster, out []T, name string, req a
 	return out
 }
 
-// Clock returns the node's clock.
-func (n *Node) Clock() *hlc.Clock { return n.clock }
-
-// Catalog returns the node's access to the store, and its catalog. It is for tests.
-func (n *Node) Catalog() (catalog.DB, catalog.Source) { return session.CatalogDB(n.db), n.catalog }
-
-// Store returns the node's store. It is for tests.
-func (n *Node) Store() *store.Store { return n.store }
-
-// CallsSent returns the number of calls to other nodes, without batches and messages of Raft. It is for tests.
-func (n *Node) CallsSent() uint64 { return n.dialer.Metrics().Calls.Load() }
-
-// catalogUsers returns the other nodes that may use the catalog. The node must serve SQL.
-func (c *cluster) catalogUsers(ctx context.Context) ([]keys.NodeID, error) {
-	return c.schemaLocks.Load().CatalogUsers(ctx, c.catalog)
+// catalogUsers returns the other nodes that may use the catalog.
+func (g *gateway) catalogUsers(ctx context.Context) ([]keys.NodeID, error) {
+	return g.schemaLocks.CatalogUsers(ctx, g.catalog)
 }
 
 // NodeInfo is a row of spanlite_nodes.
@@ -265,69 +221,39 @@ func (r *RangeInfo) Table() uint32 {
 }
 
 // latestClock implements txn.Config.LatestClock.
-func (c *cluster) latestClock(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
-	if len(c.registry.Nodes()) <= 1 {
+func (g *gateway) latestClock(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
+	if len(g.cluster.registry.Nodes()) <= 1 {
 		return 0, nil
 	}
-	return c.clocks.Latest(ctx, held)
+	return g.clocks.Latest(ctx, held)
 }
 
 // askClocks implements clock.Rounds.Ask. It ignores a silent node only if the node has no catalog lease, without which it
 // cannot commit. Silence alone proves nothing: this node may be cut off, or may have just started.
 //
 // The registry has each node that can commit. A node calls all holders of catalog leases before it uses its own
-// (schemalock.Manager.Acquired), and two nodes enter each other's registries before their first call (cluster.met).
-func (c *cluster) askClocks(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
-	others := c.peers.Live()
-	if len(others) < len(c.registry.Nodes())-1 {
+// (schemalock.Manager.Acquired), and two nodes enter each other's registries before their first call (upper.met).
+func (g *gateway) askClocks(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
+	others := g.cluster.peers.Live()
+	if len(others) < len(g.cluster.registry.Nodes())-1 {
 		var err error
-		if others, err = c.catalogUsers(ctx); err != nil {
+		if others, err = g.catalogUsers(ctx); err != nil {
 			return 0, err
 		}
 	}
-	req := clock.Request{Clock: c.db.Clock().Peek(), Snapshot: held}
+	req := clock.Request{Clock: g.db.Clock().Peek(), Snapshot: held}
 	readings := make([]hlc.Timestamp, len(others))
-	g, ctx := errgroup.WithContext(ctx)
+	group, ctx := errgroup.WithContext(ctx)
 	for i, to := range others {
-		g.Go(func() (err error) {
-			readings[i], err = peer.Call[hlc.Timestamp](ctx, c.dialer.Call, to, clock.Call, req)
+		group.Go(func() (err error) {
+			readings[i], err = peer.Call[hlc.Timestamp](ctx, g.cluster.dialer.Call, to, clock.Call, req)
 			return err
 		})
 	}
-	if err := g.Wait(); err != nil || len(others) == 0 {
+	if err := group.Wait(); err != nil || len(others) == 0 {
 		return 0, err
 	}
 	return slices.Max(readings), nil
-}
-
-// met implements roster.Config.Met.
-func (c *cluster) met(rec liveness.Record) {
-	if c.stage.Load() >= stageStore {
-		c.registry.Seed([]liveness.Record{rec})
-	}
-}
-
-// silent reports whether a node was heard earlier and is silent now.
-func (c *cluster) silent(node keys.NodeID) bool {
-	if c.stage.Load() < stageStore {
-		return false
-	}
-	rec, ok := c.registry.Node(node)
-	return ok && c.store.Host().Liveness().StoreSilent(rec.Store)
-}
-
-// impaired reports whether a node has said that leaders on it cannot work.
-func (c *cluster) impaired(node keys.NodeID) bool {
-	rec, ok := c.registry.Node(node)
-	return ok && c.store.Host().Liveness().StoreImpaired(rec.Store)
-}
-
-// otherNodes returns the nodes that can forward messages to a node that this node cannot reach.
-func (c *cluster) otherNodes() []keys.NodeID {
-	if c.stage.Load() < stageStore {
-		return nil
-	}
-	return c.registry.Nodes()
 }
 
 // advisoryPatience is how long a gateway must be silent before the advisory locks of its sessions are released. It is longer than
@@ -347,10 +273,11 @@ func (c *cluster) coordinatorState(t *kv.TxnMeta, lock keys.Key) participant.Coo
 		return participant.CoordinatorEnded
 	}
 	if t.GatewayNode == c.identity.Node {
-		if c.stage.Load() < stageSQL {
+		g := c.proc.upper.gateway.Load()
+		if g == nil {
 			return participant.CoordinatorUnknown
 		}
-		_, ok := c.db.Lookup(t.ID)
+		_, ok := g.db.Lookup(t.ID)
 		return answer(ok)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), gatewayTimeout)
@@ -368,18 +295,10 @@ func (c *cluster) coordinatorState(t *kv.TxnMeta, lock keys.Key) participant.Coo
 		return participant.CoordinatorUnknown // the gateway may have just joined
 	}
 	// If the gateway is silent, the call was sent through other nodes (kv/rpc), and they could not reach the gateway either.
-	if c.silent(t.GatewayNode) && !catalog.IsAdvisoryKey(lock) || c.registry.SilentFor(t.GatewayNode) > advisoryPatience {
+	if c.proc.upper.silent(t.GatewayNode) && !catalog.IsAdvisoryKey(lock) || c.registry.SilentFor(t.GatewayNode) > advisoryPatience {
 		return participant.CoordinatorSilent
 	}
 	return participant.CoordinatorUnknown
-}
-
-// heldLocks returns the locks of this gateway's transactions.
-func (c *cluster) heldLocks(spans []keys.Span) []txn.HeldLock {
-	if c.stage.Load() < stageSQL {
-		return nil
-	}
-	return c.db.LocksIn(spans)
 }
 
 // rangeDescriptors reads the whole range directory.

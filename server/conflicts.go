@@ -24,42 +24,41 @@ const (
 	callWaits       = "lock.waits"    // -> []sql.WaitInfo of the node
 )
 
-func (n *Node) registerConflictCalls() {
-	handle(n, callTxnDescribe, serving(n, func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) { return n.sql.DescribeTxn(id), nil }))
-	handle(n, callTxnOutcome, n.cluster.localOutcome)
-	handle(n, callNumberedTxn, serving(n, func(_ context.Context, number txn.Number) (*txn.Handle, error) { return n.db.Numbered(number), nil }))
-	handle(n, callRunningAt, serving(n, func(_ context.Context, ts hlc.Timestamp) ([]txn.Number, error) { return n.db.RunningAt(ts) }))
-	handle(n, callCommitter, serving(n, func(_ context.Context, ts hlc.Timestamp) ([]observe.TxnInfo, error) {
-		if info := n.sql.Observer().Committer(ts); info != nil {
+func (g *gateway) registerConflictCalls() {
+	handle(g.cluster.net.service, callTxnDescribe, serving(func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) { return g.sql.DescribeTxn(id), nil }))
+	handle(g.cluster.net.service, callTxnOutcome, g.localOutcome)
+	handle(g.cluster.net.service, callNumberedTxn, serving(func(_ context.Context, number txn.Number) (*txn.Handle, error) { return g.db.Numbered(number), nil }))
+	handle(g.cluster.net.service, callRunningAt, serving(func(_ context.Context, ts hlc.Timestamp) ([]txn.Number, error) { return g.db.RunningAt(ts) }))
+	handle(g.cluster.net.service, callCommitter, serving(func(_ context.Context, ts hlc.Timestamp) ([]observe.TxnInfo, error) {
+		if info := g.sql.Observer().Committer(ts); info != nil {
 			return []observe.TxnInfo{*info}, nil
 		}
 		return nil, nil
 	}))
-	handle(n, callConflicts, serving(n, func(context.Context, none) ([]observe.ConflictInfo, error) {
-		return n.sql.Observer().Conflicts(), nil
+	handle(g.cluster.net.service, callConflicts, serving(func(context.Context, none) ([]observe.ConflictInfo, error) {
+		return g.sql.Observer().Conflicts(), nil
 	}))
-	handle(n, callWaits, running(n, func(context.Context, none) ([]observe.WaitInfo, error) { return n.cluster.waits(), nil }))
 }
 
 // DescribeTxn implements sql.Cluster.
-func (c *cluster) DescribeTxn(ctx context.Context, node keys.NodeID, id kv.TxnID) (*observe.TxnInfo, error) {
-	return peer.Call[*observe.TxnInfo](ctx, c.dialer.Call, node, callTxnDescribe, id)
+func (g *gateway) DescribeTxn(ctx context.Context, node keys.NodeID, id kv.TxnID) (*observe.TxnInfo, error) {
+	return peer.Call[*observe.TxnInfo](ctx, g.cluster.dialer.Call, node, callTxnDescribe, id)
 }
 
 // txnInfo describes a transaction of any gateway. The result is empty if the gateway does not know it or does not answer.
-func (c *cluster) txnInfo(ctx context.Context, gateway keys.NodeID, id kv.TxnID) observe.TxnInfo {
+func (g *gateway) txnInfo(ctx context.Context, gateway keys.NodeID, id kv.TxnID) observe.TxnInfo {
 	var info *observe.TxnInfo
-	if gateway == c.identity.Node {
-		info = c.sql.DescribeTxn(id)
-	} else if remote, err := c.DescribeTxn(ctx, gateway, id); err == nil {
+	if gateway == g.cluster.identity.Node {
+		info = g.sql.DescribeTxn(id)
+	} else if remote, err := g.DescribeTxn(ctx, gateway, id); err == nil {
 		info = remote
 	}
 	return *cmp.Or(info, new(observe.TxnInfo))
 }
 
 // Committer implements sql.Cluster.
-func (c *cluster) Committer(ctx context.Context, ts hlc.Timestamp) (*observe.TxnInfo, error) {
-	list := fromAll(ctx, c, []observe.TxnInfo(nil), callCommitter, ts)
+func (g *gateway) Committer(ctx context.Context, ts hlc.Timestamp) (*observe.TxnInfo, error) {
+	list := fromAll(ctx, g.cluster, []observe.TxnInfo(nil), callCommitter, ts)
 	if len(list) != 1 {
 		return nil, nil // no node remembers it, or several transactions have committed at ts
 	}
@@ -67,8 +66,8 @@ func (c *cluster) Committer(ctx context.Context, ts hlc.Timestamp) (*observe.Txn
 }
 
 // Conflicts returns the last conflicts of all nodes that answer, oldest first.
-func (c *cluster) Conflicts(ctx context.Context) ([]observe.ConflictInfo, error) {
-	list := fromAll(ctx, c, c.sql.Observer().Conflicts(), callConflicts, none{})
+func (g *gateway) Conflicts(ctx context.Context) ([]observe.ConflictInfo, error) {
+	list := fromAll(ctx, g.cluster, g.sql.Observer().Conflicts(), callConflicts, none{})
 	slices.SortStableFunc(list, func(a, b observe.ConflictInfo) int { return a.At.Compare(b.At) })
 	return list, nil
 }
@@ -89,13 +88,13 @@ func (c *cluster) waits() []observe.WaitInfo {
 }
 
 // Waits implements sql.Cluster. It asks the gateways of the transactions for their sessions.
-func (c *cluster) Waits(ctx context.Context) ([]observe.WaitInfo, error) {
-	list := fromAll(ctx, c, c.waits(), callWaits, none{})
+func (g *gateway) Waits(ctx context.Context) ([]observe.WaitInfo, error) {
+	list := fromAll(ctx, g.cluster, g.cluster.waits(), callWaits, none{})
 	pids := map[kv.TxnID]uint32{}
 	resolve := func(t *observe.TxnRef) {
 		pid, known := pids[t.ID]
 		if !known {
-			pid = c.txnInfo(ctx, t.Gateway, t.ID).PID
+			pid = g.txnInfo(ctx, t.Gateway, t.ID).PID
 			pids[t.ID] = pid
 		}
 		t.PID = pid
@@ -110,7 +109,7 @@ func (c *cluster) Waits(ctx context.Context) ([]observe.WaitInfo, error) {
 }
 
 // conflictsView returns spanlite_conflicts.
-func (c *cluster) conflictsView() *catalog.Virtual {
+func (g *gateway) conflictsView() *catalog.Virtual {
 	v := view(conflictsViewID, "spanlite_conflicts",
 		column("at", types.TimestampTZ), column("node", types.Int8), column("sqlstate", types.Text), column("reason", types.Text),
 		column("table_name", types.Text), column("index_name", types.Text), column("key", types.Text),
@@ -118,7 +117,7 @@ func (c *cluster) conflictsView() *catalog.Virtual {
 		column("other_node", types.Int8), column("other_pid", types.Int8), column("other_application_name", types.Text),
 		column("other_query", types.Text), column("other_age_ms", types.Int8))
 	v.Readers = catalog.RoleRoot // it shows any key that users contend for
-	return listView(v, c.Conflicts, func(k *observe.ConflictInfo) types.Row {
+	return listView(v, g.Conflicts, func(k *observe.ConflictInfo) types.Row {
 		row := types.Row{
 			timeDatum(k.At), types.NewInt(int64(k.Node)), types.NewString(string(k.Code)),
 			types.NewString(k.Reason), textOrNull(k.Table), textOrNull(k.Index), textOrNull(k.Key),

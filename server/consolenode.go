@@ -20,14 +20,14 @@ type consoleNode struct{ n *Node }
 
 // Dial implements backend.Node.
 func (c consoleNode) Dial(peer pgwire.Peer) (*pgwire.Pipe, error) {
-	if c.n.draining.Load() {
+	if c.n.proc.draining.Load() {
 		return nil, errDraining
 	}
-	return c.n.wire.Dial(peer), nil
+	return c.n.clients.wire.Dial(peer), nil
 }
 
 // Logins implements backend.Node.
-func (c consoleNode) Logins() *login.Authenticator { return c.n.auth.Load() }
+func (c consoleNode) Logins() *login.Authenticator { return c.n.gateway.auth }
 
 // RoleWithoutPassword implements backend.Node.
 func (c consoleNode) RoleWithoutPassword(peer pgwire.Peer) string {
@@ -41,7 +41,7 @@ func (c consoleNode) RoleWithoutPassword(peer pgwire.Peer) string {
 
 // Rights implements backend.Node.
 func (c consoleNode) Rights(ctx context.Context, name string) func() backend.Rights {
-	roles := func() *catalog.Collection { return catalog.NewCollection(c.n.catalog, nil, nil) }
+	roles := func() *catalog.Collection { return catalog.NewCollection(c.n.gateway.catalog, nil, nil) }
 	role, err := roles().Role(ctx, name)
 	return func() backend.Rights {
 		if err != nil {
@@ -52,7 +52,7 @@ func (c consoleNode) Rights(ctx context.Context, name string) func() backend.Rig
 		switch {
 		case present == nil || !present.Login || present.Password != role.Password:
 			return backend.None
-		case present.Password != "" && login.Expired(present, c.n.clock.Time().Now()):
+		case present.Password != "" && login.Expired(present, c.n.disk.clock.Time().Now()):
 			return backend.None
 		case now.Rights().IsSuperuser(role.ID):
 			return backend.Act
@@ -71,7 +71,7 @@ func (c consoleNode) Status(ctx context.Context) (any, error) {
 	}
 	nodes = slices.DeleteFunc(nodes, func(n NodeInfo) bool { return n.State == liveness.Decommissioned.String() })
 	return map[string]any{
-		"node": c.n.identity.Node, "cluster": c.n.ClusterID(), "version": release, "nodes": nodes, "findings": c.n.findings(ctx),
+		"node": c.n.net.identity.Node, "cluster": c.n.ClusterID(), "version": release, "nodes": nodes, "findings": c.n.diagnosis.findings(ctx),
 	}, nil
 }
 
@@ -87,7 +87,7 @@ func (c consoleNode) Decommission(ctx context.Context, node uint32) error {
 	if _, err := n.admin.handleDecommission(ctx, decommissionRequest{nodeRequest: nodeRequest{id}}); err != nil {
 		return err
 	}
-	n.spawn(func(ctx context.Context) { n.admin.finishDecommission(ctx, id) })
+	n.proc.spawn(func(ctx context.Context) { n.admin.finishDecommission(ctx, id) })
 	return nil
 }
 
@@ -99,6 +99,6 @@ func (c consoleNode) Recommission(ctx context.Context, node uint32) error {
 
 // Audit implements backend.Node.
 func (c consoleNode) Audit(role string, peer pgwire.Peer, action string, node uint32) {
-	c.n.audit.Record(role, "console action", slog.String("user", role), slog.String("client", peer.Addr.String()),
+	c.n.gateway.audit.Record(role, "console action", slog.String("user", role), slog.String("client", peer.Addr.String()),
 		slog.String("action", action), slog.String("subject", keys.NodeID(node).String()))
 }

@@ -1,36 +1,22 @@
 // Package server implements a node. It starts the layers from bottom to top, and stops them from top to bottom.
 //
-// # The pieces of a node, in the order in which Start creates them
+// # The parts of a node, in the order in which Start opens them
 //
-//	listeners        sockets first, so that an occupied port is a clear error
-//	pgwire.Server    connections, and http.Server: /health, /metrics, the console. Until
-//	                 the start is complete, they only say what the node waits for (clients.go)
-//	storage.Engine   the state engine; its folder lock keeps other processes out
-//	grpc.Server      raftgroup/transport and kv/rpc; runs before the node has an
-//	                 identity, so that it can be initialised
-//	roster.Roster    refuses a copied store, and finds the other nodes (package roster)
-//	hlc.Clock        compared with other nodes' clocks, and started above every
-//	                 timestamp used before a restart (package clock)
-//	identity         from the engine, from a new cluster, or by joining one (join.go)
-//	store.Store      replicas over raftgroup.Host; NewParticipant connects kv/replica
-//	                 with txn/participant
-//	dist.Sender      routes batches
-//	txn.DB           transactions
-//	lease.Source     the catalog
-//	sql.Server       sessions
+//	process    the configuration, the log, certificates and goroutines. It opens the sockets
+//	           first, so that an occupied port is a clear error (process.go)
+//	clients    pgwire.Server and http.Server. Until the start is complete, they only say what
+//	           the node waits for (clients.go, http.go)
+//	disk       storage.Engine, whose lock keeps other processes out, and the clock (disk.go)
+//	network    gRPC for Raft and calls. The roster refuses a copied store, the clock is compared
+//	           with those of other nodes, and a new node gets its identity (network.go, join.go)
+//	cluster    store.Store with the replicas, dist.Sender, and the registry of nodes (store.go)
+//	admin      drains, decommissions and operations on ranges (admin.go)
+//	diagnosis  findings and reports, which need no quorum (findings.go, report.go)
+//	gateway    txn.DB, the catalog, jobs and sql.Server (gateway.go)
 //
-// # Parts
-//
-// A Node gives each part what it needs in a struct. No part in another package knows the Node.
-//
-//	peer.Set            the other nodes, and calls to them
-//	clock.Keeper        the bound of the clock, and comparisons with other clocks
-//	locks.Prober        deadlocks between nodes; locks.Finder searches for lost locks
-//	schemalock.Manager  locks on tables, on all nodes
-//	upgrade.Upgrader    the finalisation of upgrades
-//	backupjob.Service   backups, schedules and restores
-//	cluster             facts about the cluster for SQL and the console
-//	admin               drains, decommissions and operations on ranges
+// The constructor of a part takes the earlier parts that it needs. Some layers also call upwards: a replica asks whether a
+// transaction is still running, for example. Such calls go through the type upper, whose pointers are nil until their parts are
+// complete. Each part registers the calls that it answers (calls.go). No part in another package knows the Node.
 //
 // # Goroutines
 //
@@ -54,7 +40,7 @@
 //	history.Record        samples the metrics
 //	sampleVitals          measures how long ranges and nodes have been in a bad state, for findings
 //
-// Node.spawn also runs tasks that can end before the node stops. Examples are the finalisation of an upgrade,
+// process.spawn also runs tasks that can end before the node stops. Examples are the finalisation of an upgrade,
 // searches for deadlocks and lost locks, the watch over another node's schema lock, the exchange of the keys for secrets, and reads
 // for findings, metrics and reports.
 //

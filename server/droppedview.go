@@ -9,12 +9,12 @@ import (
 )
 
 // droppedTablesView returns spanlite_dropped_tables. It lists the tables that the reader can bring back with UNDROP TABLE.
-func (c *cluster) droppedTablesView() *catalog.Virtual {
+func (g *gateway) droppedTablesView() *catalog.Virtual {
 	v := view(droppedTablesViewID, "spanlite_dropped_tables",
 		column("schema_name", types.Text), column("table_name", types.Text), column("owner", types.Text),
 		column("dropped", types.TimestampTZ), column("expires", types.TimestampTZ))
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		tables, err := clone.DroppedTables(ctx, c.schema.Node, env.Catalog)
+		tables, err := clone.DroppedTables(ctx, g.schema.Node, env.Catalog)
 		if err != nil {
 			return err
 		}

@@ -97,7 +97,7 @@ var endPoints = map[string]audience{
 	"call node.may-stop":        administrators,
 	"call doctor.strangers":     administrators,
 	"call node.changed":         administrators,
-	"call node.clock":           administrators,
+	"call node.disk.clock":      administrators,
 	"call node.decommission":    administrators,
 	"call node.drain":           administrators,
 	"call node.rebuild":         administrators,
@@ -183,15 +183,15 @@ func TestEndPoints(t *testing.T) {
 	defer s.Close(t.Context())
 	require.NoError(t, s.Exec(t.Context(), "CREATE USER eve; CREATE USER mona IN ROLE pg_monitor").Close())
 
-	pages := n.startPages()
+	pages := n.clients.startPages()
 	maps.Copy(pages, n.readyPages())
 	found := slices.Collect(maps.Keys(pages))
-	for service, info := range n.grpc.GetServiceInfo() {
+	for service, info := range n.net.grpc.GetServiceInfo() {
 		for _, m := range info.Methods {
 			found = append(found, "/"+service+"/"+m.Name)
 		}
 	}
-	for _, name := range n.service.Calls() {
+	for _, name := range n.net.service.Calls() {
 		found = append(found, "call "+name)
 	}
 	slices.Sort(found)
@@ -218,7 +218,9 @@ func TestEndPoints(t *testing.T) {
 func inProcess(t *testing.T, n *Node) *pgconn.Config {
 	cfg, err := pgconn.ParseConfig("host=127.0.0.1 user=root dbname=defaultdb sslmode=disable")
 	require.NoError(t, err)
-	cfg.DialFunc = func(context.Context, string, string) (net.Conn, error) { return n.wire.Dial(pgwire.Peer{}), nil }
+	cfg.DialFunc = func(context.Context, string, string) (net.Conn, error) {
+		return n.clients.wire.Dial(pgwire.Peer{}), nil
+	}
 	return cfg
 }
 
@@ -250,7 +252,7 @@ func tryCalls(t *testing.T, n *Node, c caller) {
 		Resolve:  func(keys.NodeID) (string, bool) { return "", false },
 	})
 	defer d.Close()
-	for _, name := range n.service.Calls() {
+	for _, name := range n.net.service.Calls() {
 		_, err := d.CallAddr(t.Context(), n.ListenAddr(), name, nil)
 		require.ErrorContains(t, err, "code = Unavailable", name) // the connection is refused
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc/grpclog"
@@ -19,6 +20,7 @@ import (
 	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/server/clusterwatch"
 	"github.com/spanlite/spanlite/server/events"
+	"github.com/spanlite/spanlite/server/report"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/types"
@@ -33,16 +35,35 @@ const (
 	censusTimeout = 3 * time.Second
 )
 
-// openLog creates the log. Its lines name the node by its address until the node knows its id.
-func (n *Node) openLog() {
-	n.journal = events.NewJournal()
-	n.loggers = events.NewLog(n.tail.Handler(n.cfg.Logger.Handler()), n.journal, n.cfg.ListenAddr)
-	n.log = n.loggers.Logger()
-	n.tally = clusterwatch.NewTally(n.log)
-	if n.cfg.CaptureLogs {
-		slog.SetDefault(n.log)
+// logs has the destinations of a node's log.
+type logs struct {
+	// loggers provides process.log, and its variants that record no events.
+	loggers *events.Log
+	// journal stores the events. tally summarises the splits and moves of ranges.
+	journal *events.Journal
+	tally   *clusterwatch.Tally
+	// tail has the last lines, for reports.
+	tail report.Tail
+	// named is the id of the node, or 0 while it is unknown.
+	named atomic.Uint32
+}
+
+// openLogs creates the log. Its lines name the node by its address until the node knows its id.
+func openLogs(cfg *Config) *logs {
+	l := &logs{journal: events.NewJournal()}
+	l.loggers = events.NewLog(l.tail.Handler(cfg.Logger.Handler()), l.journal, cfg.ListenAddr)
+	l.tally = clusterwatch.NewTally(l.loggers.Logger())
+	if cfg.CaptureLogs {
+		slog.SetDefault(l.loggers.Logger())
 		captureGRPCLog()
 	}
+	return l
+}
+
+// close logs the last summaries.
+func (l *logs) close() {
+	l.tally.Close()
+	l.loggers.Close()
 }
 
 // captureGRPCLog passes the errors of gRPC to the default logger. Its warnings are failed connections, which the watcher reports.
@@ -54,91 +75,91 @@ var captureGRPCLog = sync.OnceFunc(func() {
 })
 
 // httpLog returns the logger for net/http. Anybody can cause its messages, so they must not look like faults of the node.
-func (n *Node) httpLog() *log.Logger {
+func (cl *clients) httpLog() *log.Logger {
 	return log.New(events.Lines(func(text string) {
 		if strings.Contains(text, "panic serving") {
-			n.log.Error("a bug has caused a panic in an HTTP request, which has failed; please report this", "error", text)
+			cl.proc.log.Error("a bug has caused a panic in an HTTP request, which has failed; please report this", "error", text)
 			return
 		}
-		n.log.Info("a connection of an HTTP client has failed", "error", text)
+		cl.proc.log.Info("a connection of an HTTP client has failed", "error", text)
 	}), "", 0)
 }
 
 // nameInLog makes the log and the events name the node by its id.
-func (n *Node) nameInLog(id keys.NodeID) {
-	n.loggers.SetName(id.String())
-	n.journal.SetNode(id)
+func (l *logs) nameInLog(id keys.NodeID) {
+	l.loggers.SetName(id.String())
+	l.journal.SetNode(id)
+	l.named.Store(uint32(id))
 }
 
 // startWatcher starts to watch the cluster and the disk. It does not wait for a quorum, so that the log says which nodes are missing.
-func (n *Node) startWatcher(context.Context) error {
+func (a *admin) startWatcher() {
 	w := clusterwatch.New(clusterwatch.Config{
-		Self: n.identity.Node, Log: n.loggers, Nodes: n.registry.Snapshot, Ranges: n.knownRanges, Policies: n.cluster.Policies,
-		Placement: placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
-		Ready:     n.ready.Load, Impaired: n.store.Host().Liveness().StoreImpaired, DiskFailed: n.farewells.has,
-		Behind: n.admin.replicasBehind, Unfound: n.roster.Unfound,
+		Self: a.identity.Node, Log: a.proc.logs.loggers, Nodes: a.registry.Snapshot, Ranges: a.knownRanges, Policies: a.Policies,
+		Placement: placement.Config{TimeUntilDead: a.proc.cfg.TimeUntilStoreDead},
+		Ready:     a.proc.ready.Load, Impaired: a.store.Host().Liveness().StoreImpaired, DiskFailed: a.farewells.has,
+		Behind: a.replicasBehind, Unfound: a.net.roster.Unfound,
 	})
-	n.watcher.Store(w)
-	n.spawn(w.Run)
-	if n.folder.onDisk() || n.cfg.FS != nil {
-		n.spawn(n.watchDiskWait)
+	a.watcher.Store(w)
+	a.proc.spawn(w.Run)
+	if a.proc.folder.onDisk() || a.proc.cfg.FS != nil {
+		a.proc.spawn(a.watchDiskWait)
 	}
-	return nil
 }
 
 // commonLog returns the logger for an event that all nodes observe.
-func (n *Node) commonLog() *slog.Logger {
-	if w := n.watcher.Load(); w != nil {
+func (c *cluster) commonLog() *slog.Logger {
+	if w := c.watcher.Load(); w != nil {
 		return w.Logger(0)
 	}
-	return n.loggers.Witness()
+	return c.proc.logs.loggers.Witness()
 }
 
 // knownRanges implements clusterwatch.Config.Ranges.
-func (n *Node) knownRanges(ctx context.Context) (list []*kv.RangeDescriptor, local bool, err error) {
-	if n.CutOff() {
-		return n.store.Descriptors(), true, nil
+func (c *cluster) knownRanges(ctx context.Context) (list []*kv.RangeDescriptor, local bool, err error) {
+	if c.cutOff() {
+		return c.store.Descriptors(), true, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, censusTimeout)
 	defer cancel()
-	list, err = rangeDescriptors(ctx, n.store)
+	list, err = rangeDescriptors(ctx, c.store)
 	return list, false, err
 }
 
 // startJournal records the start of the node, and begins to write events.
-func (n *Node) startJournal(context.Context) error {
-	n.log.Info(fmt.Sprintf("%s has started and serves clients", n.identity.Node), events.About(events.Node, nil), "release", release)
-	n.spawn(func(ctx context.Context) { n.journal.Run(ctx, session.CatalogDB(n.db), n.storesEvents) })
-	return nil
+func (g *gateway) startJournal() {
+	g.proc.log.Info(fmt.Sprintf("%s has started and serves clients", g.cluster.identity.Node), events.About(events.Node, nil), "release", release)
+	g.proc.spawn(func(ctx context.Context) {
+		g.proc.logs.journal.Run(ctx, session.CatalogDB(g.db), g.cluster.storesEvents)
+	})
 }
 
 // storesEvents reports whether the node writes its events. A single node in memory does not, because its store ends with it.
-func (n *Node) storesEvents() bool {
-	return n.folder.onDisk() || !n.alone()
+func (c *cluster) storesEvents() bool {
+	return c.proc.folder.onDisk() || !c.alone()
 }
 
 // closeLog logs the summaries and the stop. After an orderly drain, it also writes the last events.
 func (n *Node) closeLog(wasReady bool) {
-	n.tally.Close()
-	n.loggers.Close()
+	n.proc.logs.close()
 	if !wasReady {
 		return
 	}
-	n.log.Info(fmt.Sprintf("%s stops", n.identity.Node), events.About(events.Node, nil))
-	if n.storesEvents() && (n.draining.Load() || n.alone()) && !n.CutOff() {
-		ctx, cancel := context.WithTimeout(n.ctx, lastEventsTimeout)
+	n.proc.log.Info(fmt.Sprintf("%s stops", n.net.identity.Node), events.About(events.Node, nil))
+	if n.cluster.storesEvents() && (n.proc.draining.Load() || n.cluster.alone()) && !n.CutOff() {
+		ctx, cancel := context.WithTimeout(n.proc.ctx, lastEventsTimeout)
 		defer cancel()
-		_, _ = n.journal.Flush(ctx, session.CatalogDB(n.db)) // ignore the error: the log has the events
+		_, _ = n.proc.logs.journal.Flush(ctx, session.CatalogDB(n.gateway.db)) // ignore the error: the log has the events
 	}
 }
 
 var storeName = regexp.MustCompile(`\bs\d+\b`)
 
 // withNodeNames replaces the names of stores in a text of the lower layers by those of their nodes, which operators know.
-func (n *Node) withNodeNames(text any) string {
+func (c *cluster) withNodeNames(text any) string {
 	return storeName.ReplaceAllStringFunc(fmt.Sprint(text), func(name string) string {
 		id, _ := strconv.ParseUint(name[1:], 10, 32)
-		if node, ok := n.registry.StoreNode(keys.StoreID(id)); ok {
+		if node, ok := c.registry.StoreNode(keys.StoreID(id)); ok {
 			return node.String()
 		}
 		return name
@@ -146,17 +167,17 @@ func (n *Node) withNodeNames(text any) string {
 }
 
 // events returns the events of all nodes.
-func (c *cluster) events(ctx context.Context) ([]events.Event, error) {
-	return c.journal.Read(ctx, session.CatalogDB(c.db))
+func (g *gateway) events(ctx context.Context) ([]events.Event, error) {
+	return g.proc.logs.journal.Read(ctx, session.CatalogDB(g.db))
 }
 
 // eventsView returns spanlite_events.
-func (c *cluster) eventsView() *catalog.Virtual {
+func (g *gateway) eventsView() *catalog.Virtual {
 	v := view(eventsViewID, "spanlite_events",
 		column("time", types.TimestampTZ), column("node", types.Int8), column("severity", types.Text), column("kind", types.Text),
 		column("subject", types.Text), column("message", types.Text))
 	v.Readers = catalog.RoleReadAllStats
-	return listView(v, c.events, func(e *events.Event) types.Row {
+	return listView(v, g.events, func(e *events.Event) types.Row {
 		return types.Row{
 			timeDatum(e.Time), types.NewInt(int64(e.Node)), types.NewString(e.Severity),
 			types.NewString(string(e.Kind)), types.NewString(e.Subject), types.NewString(e.Message),

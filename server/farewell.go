@@ -24,18 +24,19 @@ type farewells struct {
 }
 
 // sayFarewell tells the other nodes if a fatal error is one of the disk.
-func (n *Node) sayFarewell(err error) {
-	if n.stage.Load() < stageStore || !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) {
+func (p *process) sayFarewell(err error) {
+	c := p.upper.cluster.Load()
+	if c == nil || !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(n.ctx, farewellTimeout)
+	ctx, cancel := context.WithTimeout(p.ctx, farewellTimeout)
 	defer cancel()
-	askOthers(ctx, &n.cluster, callFarewell, n.identity.Node, func(none) {})
+	askOthers(ctx, c, callFarewell, c.identity.Node, func(none) {})
 }
 
-func (n *Node) handleFarewell(_ context.Context, id keys.NodeID) (none, error) {
-	if rec, ok := n.registry.Node(id); ok {
-		n.farewells.started.Store(id, rec.StartedMicros)
+func (c *cluster) handleFarewell(_ context.Context, id keys.NodeID) (none, error) {
+	if rec, ok := c.registry.Node(id); ok {
+		c.farewells.started.Store(id, rec.StartedMicros)
 	}
 	return none{}, nil
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/doctor"
 	"github.com/spanlite/spanlite/server/peer"
-	"github.com/spanlite/spanlite/server/report"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -50,12 +49,11 @@ const (
 	vitalsInterval = time.Minute
 )
 
-// diagnosis has what a node remembers for findings and reports.
+// diagnosis collects the facts for findings and reports, and remembers the expensive ones.
 type diagnosis struct {
-	diskWatch doctor.DiskWatch
-	farewells farewells
-	// tail has the last lines of the log, for reports.
-	tail report.Tail
+	proc    *process
+	cluster *cluster
+	admin   *admin
 
 	lastFacts    recent[doctor.Facts]
 	lastVitals   recent[doctor.Vitals]
@@ -68,6 +66,13 @@ type diagnosis struct {
 	underReplicated, misplaced onset
 	// lingering has the time since which doctor.Node.Lingers is true.
 	lingering sync.Map // keys.NodeID -> time.Time
+}
+
+func newDiagnosis(a *admin) *diagnosis {
+	d := &diagnosis{proc: a.proc, cluster: a.cluster, admin: a}
+	d.cpuWatch.Observe(a.proc.began, 0, 0)
+	d.registerCalls()
+	return d
 }
 
 // onset is the time since which there have been ranges in a bad state, or zero.
@@ -97,32 +102,33 @@ func (c *AdminClient) Diagnose(ctx context.Context) (Diagnosis, error) {
 	return adminCall[Diagnosis](ctx, c, callFindings, none{})
 }
 
-func (n *Node) registerDoctorCalls() {
-	handle(n, callVitals, running(n, func(ctx context.Context, _ none) (*doctor.Vitals, error) { return n.vitals(ctx), nil }))
-	handle(n, callFarewell, running(n, n.handleFarewell))
-	handle(n, callFindings, running(n, func(ctx context.Context, _ none) (Diagnosis, error) {
+func (d *diagnosis) registerCalls() {
+	handle(d.cluster.net.service, callNodeReport, d.handleReport)
+	handle(d.cluster.net.service, callClusterReport, d.handleClusterReport)
+	handle(d.cluster.net.service, callVitals, func(ctx context.Context, _ none) (*doctor.Vitals, error) { return d.vitals(ctx), nil })
+	handle(d.cluster.net.service, callFarewell, d.cluster.handleFarewell)
+	handle(d.cluster.net.service, callFindings, func(ctx context.Context, _ none) (Diagnosis, error) {
 		var damage []doctor.Damage
 		var wg sync.WaitGroup
-		wg.Go(func() { damage = askDamage(ctx, n) })
+		wg.Go(func() { damage = d.askDamage(ctx) })
 		var own, others []doctor.Stranger
-		wg.Go(func() { own = n.cluster.strangers(ctx) })
+		wg.Go(func() { own = d.cluster.strangers(ctx) })
 		wg.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, factsTimeout)
 			defer cancel()
-			others = fromAll[doctor.Stranger](ctx, &n.cluster, nil, callStrangers, none{})
+			others = fromAll[doctor.Stranger](ctx, d.cluster, nil, callStrangers, none{})
 		})
-		facts := n.facts(ctx, 0)
+		facts := d.facts(ctx, 0)
 		wg.Wait()
 		facts.Damage, facts.Strangers = damage, append(own, others...)
-		return Diagnosis{Findings: doctor.Examine(facts), SQLAddr: n.SQLAddr()}, nil
-	}))
-	handle(n, callStrangers, running(n, func(ctx context.Context, _ none) ([]doctor.Stranger, error) { return n.cluster.strangers(ctx), nil }))
-	handle(n, callDamage, serving(n, func(ctx context.Context, _ none) ([]backupjob.Damage, error) { return ownDamage(ctx, n), nil }))
+		return Diagnosis{Findings: doctor.Examine(facts), SQLAddr: d.proc.sockets.sqlAddr()}, nil
+	})
+	handle(d.cluster.net.service, callStrangers, func(ctx context.Context, _ none) ([]doctor.Stranger, error) { return d.cluster.strangers(ctx), nil })
 }
 
 // strangers looks for other clusters at the addresses that this node knows. Only the command does this, as with askDamage.
 func (c *cluster) strangers(ctx context.Context) (list []doctor.Stranger) {
-	clusters, copies := c.roster.Strangers(ctx, c.peers.IsDecommissioned)
+	clusters, copies := c.net.roster.Strangers(ctx, c.peers.IsDecommissioned)
 	for _, addr := range slices.Concat(clusters, copies) {
 		list = append(list, doctor.Stranger{Node: c.identity.Node, Addr: addr, Copy: slices.Contains(copies, addr)})
 	}
@@ -130,16 +136,16 @@ func (c *cluster) strangers(ctx context.Context) (list []doctor.Stranger) {
 }
 
 // askDamage lets all nodes inspect the backups that they have written. Only the command does this, because the console asks too often.
-func askDamage(ctx context.Context, n *Node) (list []doctor.Damage) {
-	if !n.ready.Load() || n.CutOff() {
+func (d *diagnosis) askDamage(ctx context.Context) (list []doctor.Damage) {
+	if !d.proc.ready.Load() || d.cluster.cutOff() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
 	defer cancel()
 	var own []backupjob.Damage
 	var wg sync.WaitGroup
-	wg.Go(func() { own = ownDamage(ctx, n) })
-	others := fromAll[backupjob.Damage](ctx, &n.cluster, nil, callDamage, none{})
+	wg.Go(func() { own = d.ownDamage(ctx, d.proc.upper.gateway.Load()) })
+	others := fromAll[backupjob.Damage](ctx, d.cluster, nil, callDamage, none{})
 	wg.Wait()
 	for _, d := range slices.Concat(own, others) {
 		list = append(list, damageFact(d))
@@ -148,9 +154,9 @@ func askDamage(ctx context.Context, n *Node) (list []doctor.Damage) {
 }
 
 // ownDamage inspects the backups that this node has written. It returns when ctx ends, even if a file system hangs.
-func ownDamage(ctx context.Context, n *Node) []backupjob.Damage {
+func (d *diagnosis) ownDamage(ctx context.Context, g *gateway) []backupjob.Damage {
 	began := time.Now()
-	if found, at := n.lastDamage.get(ctx, n, 0, n.backups.Inspect); began.Sub(at) < factsTimeout {
+	if found, at := d.lastDamage.get(ctx, d.proc, 0, g.backups.Inspect); began.Sub(at) < factsTimeout {
 		return found
 	}
 	return nil
@@ -158,18 +164,18 @@ func ownDamage(ctx context.Context, n *Node) []backupjob.Damage {
 
 // findings returns the problems of the cluster, the worst first. It is cheap enough for many callers that ask every second, and
 // returns within two seconds even without a quorum.
-func (n *Node) findings(ctx context.Context) []doctor.Finding {
-	facts, _ := n.lastFacts.get(ctx, n, factsAge, func(ctx context.Context) (doctor.Facts, error) { return n.facts(ctx, workAge), nil })
+func (d *diagnosis) findings(ctx context.Context) []doctor.Finding {
+	facts, _ := d.lastFacts.get(ctx, d.proc, factsAge, func(ctx context.Context) (doctor.Facts, error) { return d.facts(ctx, workAge), nil })
 	return doctor.Examine(facts)
 }
 
 // facts collects the facts in parallel. Those that need a quorum may be maxAge old.
-func (n *Node) facts(parent context.Context, maxAge time.Duration) doctor.Facts {
+func (d *diagnosis) facts(parent context.Context, maxAge time.Duration) doctor.Facts {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(parent, factsTimeout)
 	defer cancel()
-	f := doctor.Facts{Nodes: n.nodeFacts(), MaxOffset: n.cfg.MaxOffset, GCTTL: n.cfg.GCTTL, Unfinalized: n.version.Version() < n.cfg.MaxVersion}
-	if d := n.store.FirstRange(); d != nil {
+	f := doctor.Facts{Nodes: d.nodeFacts(), MaxOffset: d.proc.cfg.MaxOffset, GCTTL: d.proc.cfg.GCTTL, Unfinalized: d.cluster.disk.engine.ClusterVersion().Version() < d.proc.cfg.MaxVersion}
+	if d := d.cluster.store.FirstRange(); d != nil {
 		for _, r := range d.Replicas {
 			if r.Role != kv.Learner {
 				f.Voters = append(f.Voters, r.Node)
@@ -179,27 +185,28 @@ func (n *Node) facts(parent context.Context, maxAge time.Duration) doctor.Facts 
 	var wg sync.WaitGroup
 	for i := range f.Nodes {
 		if node := &f.Nodes[i]; !node.Down {
-			wg.Go(func() { n.askVitals(ctx, node) })
+			wg.Go(func() { d.askVitals(ctx, node) })
 		}
 	}
-	if n.stage.Load() >= stageSQL {
-		f.UnreadableObjects = len(n.catalog.Snapshot().Unreadable())
+	g := d.proc.upper.gateway.Load()
+	if g != nil {
+		f.UnreadableObjects = len(g.catalog.Snapshot().Unreadable())
 	}
 	var behind map[keys.NodeID]int
-	if n.ready.Load() && !n.CutOff() {
+	if g != nil && d.proc.ready.Load() && !d.cluster.cutOff() {
 		wg.Go(func() {
-			if s, at := n.lastSurvey.get(ctx, n, maxAge, n.admin.surveyReplicas); time.Since(at) < maxAge+factsTimeout {
+			if s, at := d.lastSurvey.get(ctx, d.proc, maxAge, d.admin.surveyReplicas); time.Since(at) < maxAge+factsTimeout {
 				behind = s.Behind()
 			}
 		})
 		wg.Go(func() {
-			if work, at := n.lastWork.get(ctx, n, maxAge, workReader{&n.cluster, &n.backups}.readWork); time.Since(at) < staleAge {
+			if work, at := d.lastWork.get(ctx, d.proc, maxAge, g.readWork); time.Since(at) < staleAge {
 				f.Work = work
 			}
 		})
 		if slices.ContainsFunc(f.Nodes, func(node doctor.Node) bool { return node.Down }) {
 			wg.Go(func() {
-				if ranges, at := n.lastStranded.get(ctx, n, maxAge, n.countStranded); time.Since(at) < staleAge {
+				if ranges, at := d.lastStranded.get(ctx, d.proc, maxAge, d.cluster.countStranded); time.Since(at) < staleAge {
 					f.Stranded = ranges
 				}
 			})
@@ -207,7 +214,7 @@ func (n *Node) facts(parent context.Context, maxAge time.Duration) doctor.Facts 
 	}
 	wg.Wait()
 	if time.Since(began) >= vitalsTimeout {
-		f.Nodes = n.updateNodeFacts(parent, f.Nodes)
+		f.Nodes = d.updateNodeFacts(parent, f.Nodes)
 	}
 	for i, node := range f.Nodes {
 		f.Nodes[i].Behind = behind[node.ID]
@@ -218,10 +225,10 @@ func (n *Node) facts(parent context.Context, maxAge time.Duration) doctor.Facts 
 
 // updateNodeFacts returns newer facts about the nodes. The collection is slow just after a failure, so the facts from its beginning
 // do not show this failure yet. Only nodes that may be waiting for their disks are asked again.
-func (n *Node) updateNodeFacts(ctx context.Context, old []doctor.Node) []doctor.Node {
+func (d *diagnosis) updateNodeFacts(ctx context.Context, old []doctor.Node) []doctor.Node {
 	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
 	defer cancel()
-	nodes := n.nodeFacts()
+	nodes := d.nodeFacts()
 	var wg sync.WaitGroup
 	for i := range nodes {
 		node := &nodes[i]
@@ -232,7 +239,7 @@ func (n *Node) updateNodeFacts(ctx context.Context, old []doctor.Node) []doctor.
 		node.Vitals = old[at].Vitals
 		if node.Vitals != nil && (node.Impaired || node.Vitals.Disk.Waiting > 0) {
 			wg.Go(func() {
-				n.askVitals(ctx, node)
+				d.askVitals(ctx, node)
 				node.Vitals = cmp.Or(node.Vitals, old[at].Vitals)
 			})
 		}
@@ -242,62 +249,62 @@ func (n *Node) updateNodeFacts(ctx context.Context, old []doctor.Node) []doctor.
 }
 
 // nodeFacts returns what this node knows about all nodes without asking them.
-func (n *Node) nodeFacts() (nodes []doctor.Node) {
-	clocks := map[keys.NodeID]*doctor.Clock{n.identity.Node: {}}
-	for _, o := range n.dialer.Offsets() {
-		if age := time.Duration(n.clock.Wall()-o.AtMicros) * time.Microsecond; age.Abs() <= clock.ClockReadingAge {
+func (d *diagnosis) nodeFacts() (nodes []doctor.Node) {
+	clocks := map[keys.NodeID]*doctor.Clock{d.cluster.identity.Node: {}}
+	for _, o := range d.cluster.dialer.Offsets() {
+		if age := time.Duration(d.cluster.clock.Wall()-o.AtMicros) * time.Microsecond; age.Abs() <= clock.ClockReadingAge {
 			clocks[o.Node] = &doctor.Clock{Ahead: o.Offset, Error: o.RoundTrip / 2}
 		}
 	}
-	for _, s := range n.registry.Snapshot() {
+	for _, s := range d.cluster.registry.Snapshot() {
 		if s.State == liveness.Decommissioned {
 			continue
 		}
 		nodes = append(nodes, doctor.Node{
 			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent, Up: s.Up,
-			Impaired: n.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
-			Unfound:       n.roster.Unfound(s.Node),
-			DiskFailed:    n.farewells.has(s.Node, s.StartedMicros),
-			Stuck:         s.State == liveness.Decommissioning && n.cluster.checkDecommission(s.Store) != nil,
+			Impaired: d.cluster.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
+			Unfound:       d.cluster.net.roster.Unfound(s.Node),
+			DiskFailed:    d.cluster.farewells.has(s.Node, s.StartedMicros),
+			Stuck:         s.State == liveness.Decommissioning && d.cluster.checkDecommission(s.Store) != nil,
 			CapacityBytes: s.Load.CapacityBytes, AvailableBytes: s.Load.AvailableBytes, ReserveBytes: store.SpaceReserve(s.Load.CapacityBytes),
 		})
 	}
 	for i, node := range nodes {
 		if node.Lingers() {
-			since, _ := n.lingering.LoadOrStore(node.ID, time.Now())
+			since, _ := d.lingering.LoadOrStore(node.ID, time.Now())
 			nodes[i].Lingering = time.Since(since.(time.Time))
 		} else {
-			n.lingering.Delete(node.ID)
+			d.lingering.Delete(node.ID)
 		}
 	}
 	return nodes
 }
 
-func (n *Node) askVitals(ctx context.Context, node *doctor.Node) {
-	if node.ID == n.identity.Node {
-		node.Vitals = n.vitals(ctx)
+func (d *diagnosis) askVitals(ctx context.Context, node *doctor.Node) {
+	if node.ID == d.cluster.identity.Node {
+		node.Vitals = d.vitals(ctx)
 		return
 	}
-	node.Vitals, _ = callSick[*doctor.Vitals](ctx, n, node.ID, callVitals, none{}) // nil shows the failure
+	node.Vitals, _ = callSick[*doctor.Vitals](ctx, d.cluster, node.ID, callVitals, none{}) // nil shows the failure
 }
 
 // callSick is like call, but also reaches a node whose disk hangs. The dialer refuses such a node as silent, although it can answer
 // calls that need no disk. The call may run twice.
-func callSick[Reply any](ctx context.Context, n *Node, to keys.NodeID, name string, req any) (Reply, error) {
-	reply, err := peer.Call[Reply](ctx, n.dialer.Call, to, name, req)
-	if backupjob.IsA[*rpc.CallError](err) && !n.peers.IsDown(to) {
-		return peer.Call[Reply](ctx, n.dialer.CallSilent, to, name, req)
+func callSick[Reply any](ctx context.Context, c *cluster, to keys.NodeID, name string, req any) (Reply, error) {
+	reply, err := peer.Call[Reply](ctx, c.dialer.Call, to, name, req)
+	if backupjob.IsA[*rpc.CallError](err) && !c.peers.IsDown(to) {
+		return peer.Call[Reply](ctx, c.dialer.CallSilent, to, name, req)
 	}
 	return reply, err
 }
 
 // countStranded counts the ranges that have replicas only on nodes that are down.
-func (n *Node) countStranded(ctx context.Context) (ranges int, err error) {
+func (c *cluster) countStranded(ctx context.Context) (ranges int, err error) {
 	down := map[keys.NodeID]bool{}
-	for _, s := range n.registry.Snapshot() {
+	for _, s := range c.registry.Snapshot() {
 		down[s.Node] = s.Down
 	}
-	err = n.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+	err = c.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
 		if !slices.ContainsFunc(d.Replicas, func(r kv.ReplicaDescriptor) bool { return !down[r.Node] }) {
 			ranges++
 		}
@@ -307,49 +314,44 @@ func (n *Node) countStranded(ctx context.Context) (ranges int, err error) {
 }
 
 // vitals describes this node. It answers even if the disk does not.
-func (n *Node) vitals(ctx context.Context) *doctor.Vitals {
+func (d *diagnosis) vitals(ctx context.Context) *doctor.Vitals {
 	ctx, cancel := context.WithTimeout(ctx, vitalsTimeout)
 	defer cancel()
-	v, _ := n.lastVitals.get(ctx, n, 0, n.readVitals)
-	v.Starting = !n.ready.Load()
-	v.Disk = n.diskWatch.Disk(time.Now())
-	v.Disk.Waiting = n.diskWait()
+	v, _ := d.lastVitals.get(ctx, d.proc, 0, d.readVitals)
+	v.Starting = !d.proc.ready.Load()
+	v.Disk = d.cluster.disk.diskWatch.Disk(time.Now())
+	v.Disk.Waiting = d.cluster.disk.diskWait()
 	return &v
 }
 
-// diskWait returns how long the oldest unfinished write has waited. It does not wait for the disk.
-func (n *Node) diskWait() time.Duration {
-	return max(n.diskWatch.Disk(time.Now()).Waiting, n.engine.Stalled())
-}
-
-func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
-	health, m := n.store.Health(), n.store.Metrics()
-	ran, waited := cpuTimes(&n.cfg.Process)
+func (d *diagnosis) readVitals(context.Context) (doctor.Vitals, error) {
+	health, m := d.cluster.store.Health(), d.cluster.store.Metrics()
+	ran, waited := cpuTimes(&d.proc.cfg.Process)
 	v := doctor.Vitals{
-		CPU: n.cpuWatch.Observe(time.Now(), ran, waited), Unreplicated: health.Unreplicated,
-		Unavailable: health.Unavailable, UnderReplicated: n.underReplicated.observe(health.UnderReplicated), Misplaced: n.misplaced.observe(health.Misplaced),
+		CPU: d.cpuWatch.Observe(time.Now(), ran, waited), Unreplicated: health.Unreplicated,
+		Unavailable: health.Unavailable, UnderReplicated: d.underReplicated.observe(health.UnderReplicated), Misplaced: d.misplaced.observe(health.Misplaced),
 		FailedReplicas: int(m.FailedReplicas.Load()), DifferingReplicas: int(m.ReplicasDiffer.Load()),
-		Connections: n.wire.Connections(), MaxConnections: n.cfg.MaxConnections,
+		Connections: d.admin.wire.Connections(), MaxConnections: d.proc.cfg.MaxConnections,
 		SharedFlags: map[string]string{
-			"max-offset": n.cfg.MaxOffset.String(), "gc-ttl": n.cfg.GCTTL.String(), "time-until-store-dead": n.cfg.TimeUntilStoreDead.String(),
-			"range-max-bytes": strconv.FormatInt(n.cfg.RangeMaxBytes, 10),
+			"max-offset": d.proc.cfg.MaxOffset.String(), "gc-ttl": d.proc.cfg.GCTTL.String(), "time-until-store-dead": d.proc.cfg.TimeUntilStoreDead.String(),
+			"range-max-bytes": strconv.FormatInt(d.proc.cfg.RangeMaxBytes, 10),
 		},
 	}
-	if n.folder.dir != "" || n.cfg.FS != nil { // a node in memory does not promise its history
-		v.HistoryFrom = timeOrZero(n.store.HistoryFrom())
+	if d.proc.folder.dir != "" || d.proc.cfg.FS != nil { // a node in memory does not promise its history
+		v.HistoryFrom = timeOrZero(d.cluster.store.HistoryFrom())
 	}
-	if err := n.auditLog().Err(); err != nil {
+	if err := d.proc.auditLog().Err(); err != nil {
 		v.AuditError = err.Error()
 	}
-	if n.certs == nil {
-		for _, l := range []net.Listener{n.listen, n.sqlListen, n.httpListen} {
+	if d.proc.certs == nil {
+		for _, l := range []net.Listener{d.proc.sockets.listen, d.proc.sockets.sqlListen, d.proc.sockets.httpListen} {
 			if l != nil {
 				v.Unprotected = append(v.Unprotected, l.Addr().String())
 			}
 		}
 		return v, nil
 	}
-	for _, cert := range n.certs.get().expiring(time.Now()) {
+	for _, cert := range d.proc.certs.get().expiring(time.Now()) {
 		if cert.IsCA {
 			v.AuthorityExpiry = cert.NotAfter
 		} else {
@@ -360,20 +362,20 @@ func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
 }
 
 // sampleVitals reads the facts from time to time, so that they can say how long ranges and nodes have been in a bad state.
-func (n *Node) sampleVitals(ctx context.Context) {
+func (d *diagnosis) sampleVitals(ctx context.Context) {
 	for kv.Sleep(ctx, tick.Until(vitalsInterval)) == nil {
-		n.lastVitals.get(ctx, n, vitalsInterval/2, n.readVitals)
-		n.nodeFacts()
+		d.lastVitals.get(ctx, d.proc, vitalsInterval/2, d.readVitals)
+		d.nodeFacts()
 	}
 }
 
 // findingsView returns spanlite_findings.
-func (n *Node) findingsView() *catalog.Virtual {
+func (d *diagnosis) findingsView() *catalog.Virtual {
 	v := view(findingsViewID, "spanlite_findings",
 		column("severity", types.Text), column("check_name", types.Text), column("node", types.Int8), column("message", types.Text),
 		column("remedy", types.Text), column("hint", types.Text))
 	v.Readers = catalog.RoleReadAllStats
-	list := func(ctx context.Context) ([]doctor.Finding, error) { return n.findings(ctx), ctx.Err() }
+	list := func(ctx context.Context) ([]doctor.Finding, error) { return d.findings(ctx), ctx.Err() }
 	return listView(v, list, func(f *doctor.Finding) types.Row {
 		return types.Row{
 			types.NewString(string(f.Severity)), types.NewString(f.Check), intOrNull(int64(f.Node)), types.NewString(f.Message),

@@ -25,17 +25,11 @@ const (
 	preparedMax = 100
 )
 
-// workReader reads the state of jobs, slots and transactions for findings.
-type workReader struct {
-	*cluster
-	backups *backupjob.Service
-}
-
 // readWork reads the facts for package doctor that need a quorum.
-func (r workReader) readWork(ctx context.Context) (*doctor.Work, error) {
+func (g *gateway) readWork(ctx context.Context) (*doctor.Work, error) {
 	w := new(doctor.Work)
 	group, ctx := errgroup.WithContext(ctx)
-	for _, read := range []func(context.Context, *doctor.Work) error{r.readSchedules, r.readJobs, r.readSlots, r.readPrepared, r.readBlockers, r.readReader} {
+	for _, read := range []func(context.Context, *doctor.Work) error{g.readSchedules, g.readJobs, g.readSlots, g.readPrepared, g.readBlockers, g.readReader} {
 		group.Go(func() error { return read(ctx, w) }) // each sets other fields
 	}
 	return w, group.Wait()
@@ -48,8 +42,8 @@ func timeOrZero(ts hlc.Timestamp) time.Time {
 	return ts.Time()
 }
 
-func (r workReader) readSchedules(ctx context.Context, w *doctor.Work) error {
-	schedules, err := r.backups.Schedules(ctx)
+func (g *gateway) readSchedules(ctx context.Context, w *doctor.Work) error {
+	schedules, err := g.backups.Schedules(ctx)
 	for _, s := range schedules {
 		fact := doctor.Schedule{
 			Job: s.Job, Paused: s.Status == job.Paused.String(), Failing: s.Error != "", Archive: s.Archive,
@@ -71,12 +65,12 @@ func damageFact(d backupjob.Damage) doctor.Damage {
 	}
 }
 
-func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {
-	jobs, err := r.jobs.List(ctx)
+func (g *gateway) readJobs(ctx context.Context, w *doctor.Work) error {
+	jobs, err := g.jobs.List(ctx)
 	if err != nil {
 		return err
 	}
-	changes, err := r.schema.Jobs(ctx)
+	changes, err := g.schema.Jobs(ctx)
 	var backedUp hlc.Timestamp
 	for _, j := range append(jobs, changes...) {
 		if j.Kind == job.Schedule {
@@ -110,8 +104,8 @@ func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {
 // copySlot matches the slots that PostgreSQL and Spanlite create for the first copy of a table.
 var copySlot = regexp.MustCompile(`^(pg|spanlite)_\d+_sync_`)
 
-func (r workReader) readSlots(ctx context.Context, w *doctor.Work) error {
-	slots, err := r.sql.Slots(ctx)
+func (g *gateway) readSlots(ctx context.Context, w *doctor.Work) error {
+	slots, err := g.sql.Slots(ctx)
 	for _, s := range slots {
 		w.Slots = append(w.Slots, doctor.Slot{
 			Name: s.Name, Lost: s.Lost, Protected: s.Needed.Snapshot().Time(),
@@ -122,8 +116,8 @@ func (r workReader) readSlots(ctx context.Context, w *doctor.Work) error {
 	return err
 }
 
-func (r workReader) readPrepared(ctx context.Context, w *doctor.Work) error {
-	db := session.CatalogDB(r.db)
+func (g *gateway) readPrepared(ctx context.Context, w *doctor.Work) error {
+	db := session.CatalogDB(g.db)
 	rows, err := catalog.PreparedTransactions(ctx, db)
 	if err != nil {
 		return err
@@ -143,13 +137,13 @@ func (r workReader) readPrepared(ctx context.Context, w *doctor.Work) error {
 	return nil
 }
 
-func (r workReader) readBlockers(ctx context.Context, w *doctor.Work) error {
+func (g *gateway) readBlockers(ctx context.Context, w *doctor.Work) error {
 	type holder struct {
 		id kv.TxnID
 		doctor.Blocker
 	}
 	holders := map[kv.TxnID]*holder{}
-	for _, wait := range fromAll(ctx, r.cluster, r.waits(), callWaits, none{}) {
+	for _, wait := range fromAll(ctx, g.cluster, g.cluster.waits(), callWaits, none{}) {
 		for _, b := range wait.Blockers {
 			if b.Waiting {
 				continue
@@ -170,7 +164,7 @@ func (r workReader) readBlockers(ctx context.Context, w *doctor.Work) error {
 		if time.Since(h.Since) < doctor.WaitMax {
 			break
 		}
-		info := r.txnInfo(ctx, h.Node, h.id)
+		info := g.txnInfo(ctx, h.Node, h.id)
 		h.PID = info.PID
 		if strings.HasPrefix(info.State, "idle in transaction") {
 			w.Blockers = append(w.Blockers, h.Blocker)
@@ -179,9 +173,9 @@ func (r workReader) readBlockers(ctx context.Context, w *doctor.Work) error {
 	return nil
 }
 
-func (r workReader) readReader(ctx context.Context, w *doctor.Work) error {
-	if a := r.oldestSnapshot(ctx); a != nil {
-		w.Reader = doctor.Reader{PID: a.PID, Since: a.ReadsFrom(), AgeMax: r.snapshotAgeMax()}
+func (g *gateway) readReader(ctx context.Context, w *doctor.Work) error {
+	if a := g.oldestSnapshot(ctx); a != nil {
+		w.Reader = doctor.Reader{PID: a.PID, Since: a.ReadsFrom(), AgeMax: g.snapshotAgeMax()}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,17 @@ type folder struct {
 	fs  vfs.FS
 	dir string
 	log *slog.Logger
+}
+
+// folderOf returns the folder that a configuration names. Without one, the store is in memory.
+func folderOf(cfg *Config, log *slog.Logger) folder {
+	f := folder{fs: cfg.FS, dir: cmp.Or(cfg.StoreDir, "store"), log: log}
+	if f.fs == nil && cfg.StoreDir == "" {
+		f.fs = vfs.NewMem()
+	} else if f.fs == nil {
+		f.fs = diskFS
+	}
+	return f
 }
 
 // makeDir creates a folder. It makes the folder and its parents durable, so that they exist after a crash.

@@ -20,29 +20,29 @@ import (
 
 // fork does nothing unless the node is in the phase roster.Forking. It then waits for the other copies, stages the plan, and
 // returns ErrRestart.
-func (n *Node) fork(ctx context.Context) error {
-	own := n.roster.Card()
+func (c *cluster) fork(ctx context.Context) error {
+	own := c.net.roster.Card()
 	if own.Phase != roster.Forking {
 		return nil
 	}
-	f := forker{own: own, name: n.cfg.ClusterName, join: n.joinAddrs(), roster: n.roster, send: n.stranger.CallAddr, survey: n.handleSurvey}
+	f := forker{own: own, name: c.proc.cfg.ClusterName, join: c.proc.sockets.joinAddrs(), roster: c.net.roster, send: c.net.stranger.CallAddr, survey: c.handleSurvey}
 	for told := ""; ; {
 		plan, waitsFor, err := f.tryPlan(ctx)
 		if err != nil {
 			return fmt.Errorf("--fork: %w", err)
 		}
 		if plan != nil {
-			if err := n.store.StageRecovery(plan); err != nil {
+			if err := c.store.StageRecovery(plan); err != nil {
 				return err
 			}
-			n.log.Info("this copy restarts as a node of a new cluster, in which schedules, change feeds and subscriptions are paused",
+			c.proc.log.Info("this copy restarts as a node of a new cluster, in which schedules, change feeds and subscriptions are paused",
 				"name", f.name, "cluster", plan.To, "not_copied", plan.Lost)
 			return ErrRestart
 		}
 		if waitsFor != told {
 			told = waitsFor
-			n.waitFor("The node waits for the copy at " + waitsFor + ", to make a new cluster with it.")
-			n.log.Info("this copy waits for another one; start each address of --join with --fork", "address", waitsFor)
+			c.proc.waitFor("The node waits for the copy at " + waitsFor + ", to make a new cluster with it.")
+			c.proc.log.Info("this copy waits for another one; start each address of --join with --fork", "address", waitsFor)
 		}
 		if err := kv.Sleep(ctx, joinInterval); err != nil {
 			return err

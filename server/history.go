@@ -15,22 +15,21 @@ import (
 // This file connects package history with the node and with SQL.
 
 // recordHistory starts to record the node's history, if it keeps one.
-func (n *Node) recordHistory(context.Context) error {
-	if n.cfg.KeepHistory {
-		n.spawn(func(ctx context.Context) {
+func (g *gateway) recordHistory() {
+	if g.proc.cfg.KeepHistory {
+		g.proc.spawn(func(ctx context.Context) {
 			history.Record(ctx, history.Config{
-				Node: n.identity.Node, DB: n.db, Metrics: n.metrics, BusyRanges: n.store.BusyRanges, Maintains: n.firstLiveNode,
-				Logger: n.log,
+				Node: g.cluster.identity.Node, DB: g.db, Metrics: g.metrics, BusyRanges: g.cluster.store.BusyRanges, Maintains: g.cluster.firstLiveNode,
+				Logger: g.proc.log,
 			})
 		})
 	}
-	return nil
 }
 
 // firstLiveNode reports whether this node hears no member of the cluster with a lower id.
-func (n *Node) firstLiveNode() bool {
-	for _, s := range n.registry.Snapshot() {
-		if s.Alive && s.State != liveness.Decommissioned && s.Node < n.identity.Node {
+func (c *cluster) firstLiveNode() bool {
+	for _, s := range c.registry.Snapshot() {
+		if s.Alive && s.State != liveness.Decommissioned && s.Node < c.identity.Node {
 			return false
 		}
 	}
@@ -38,14 +37,14 @@ func (n *Node) firstLiveNode() bool {
 }
 
 // nodeHistoryView returns spanlite_node_history.
-func (c *cluster) nodeHistoryView() *catalog.Virtual {
+func (g *gateway) nodeHistoryView() *catalog.Virtual {
 	v := view(nodeHistoryViewID, "spanlite_node_history",
 		column("time", types.TimestampTZ), column("node", types.Int8), column("seconds", types.Float8), column("sampled_seconds", types.Float8),
 		column("statements", types.Int8), column("errors", types.Int8), column("retries", types.Int8),
 		column("p50", types.Float8), column("p99", types.Float8), column("connections", types.Int8),
 		column("cpu_seconds", types.Float8), column("cpus", types.Int8), column("memory_bytes", types.Int8),
 		column("disk_used_bytes", types.Int8), column("disk_capacity_bytes", types.Int8), column("sync_p99", types.Float8))
-	return c.withNodeRows(v, func(step time.Duration, rows []history.Row[history.NodeSample], emit func(types.Row) error) error {
+	return g.withNodeRows(v, func(step time.Duration, rows []history.Row[history.NodeSample], emit func(types.Row) error) error {
 		return emitEach(emit, rows, func(r *history.Row[history.NodeSample]) types.Row {
 			s := &r.Sample
 			return types.Row{
@@ -61,11 +60,11 @@ func (c *cluster) nodeHistoryView() *catalog.Virtual {
 }
 
 // historyView returns spanlite_history.
-func (c *cluster) historyView() *catalog.Virtual {
+func (g *gateway) historyView() *catalog.Virtual {
 	v := view(historyViewID, "spanlite_history",
 		column("time", types.TimestampTZ), column("seconds", types.Float8), column("statements", types.Float8), column("errors", types.Float8),
 		column("retries", types.Float8), column("p50", types.Float8), column("p99", types.Float8))
-	return c.withNodeRows(v, func(step time.Duration, rows []history.Row[history.NodeSample], emit func(types.Row) error) error {
+	return g.withNodeRows(v, func(step time.Duration, rows []history.Row[history.NodeSample], emit func(types.Row) error) error {
 		return emitEach(emit, history.Totals(rows), func(t *history.Total) types.Row {
 			rate := func(count int64) types.Datum { return types.NewFloat(float64(count) / t.Covered.Seconds()) }
 			return types.Row{
@@ -78,7 +77,7 @@ func (c *cluster) historyView() *catalog.Virtual {
 
 // withNodeRows completes a view of the history of nodes. show converts the rows for one length of intervals. If a query has a
 // condition on the column seconds, the view reads only the rows that it needs.
-func (c *cluster) withNodeRows(
+func (g *gateway) withNodeRows(
 	v *catalog.Virtual, show func(step time.Duration, rows []history.Row[history.NodeSample], emit func(types.Row) error) error,
 ) *catalog.Virtual {
 	v.Readers = catalog.RoleReadAllStats
@@ -89,7 +88,7 @@ func (c *cluster) withNodeRows(
 			if look.Active && !slices.ContainsFunc(look.Values, mayEqual) {
 				continue
 			}
-			rows, err := history.Nodes(ctx, c.db, step)
+			rows, err := history.Nodes(ctx, g.db, step)
 			if err != nil {
 				return err
 			}
@@ -110,17 +109,17 @@ func quantileOrNull(h history.Histogram, q float64) types.Datum {
 }
 
 // rangeHistoryView returns spanlite_range_history.
-func (c *cluster) rangeHistoryView() *catalog.Virtual {
+func (g *gateway) rangeHistoryView() *catalog.Virtual {
 	v := view(rangeHistoryViewID, "spanlite_range_history",
 		column("time", types.TimestampTZ), column("seconds", types.Float8), column("start_key", types.Bytea), column("end_key", types.Bytea),
 		column("start_value", types.Text), column("load", types.Float8), column("qps", types.Float8), column("first_table", types.Text))
 	v.Readers = catalog.RoleReadAllStats
 	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		list, err := history.Ranges(ctx, c.db)
+		list, err := history.Ranges(ctx, g.db)
 		if err != nil {
 			return err
 		}
-		namer, names := keyname.New(c.catalog.Snapshot()), map[string]string{}
+		namer, names := keyname.New(g.catalog.Snapshot()), map[string]string{}
 		for _, i := range list {
 			for _, r := range i.Ranges {
 				name, ok := names[string(r.Span.Start)]

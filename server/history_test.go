@@ -29,21 +29,21 @@ func TestHistoryIsInvisible(t *testing.T) {
 	require.NoError(t, err)
 	defer loc.Close()
 	requireNoExport := func(after hlc.Timestamp) {
-		layer := backup.Layer{Kind: backup.Incremental, After: after, UpTo: n.clock.Now()}
-		files, err := n.backups.Export(ctx, loc.NewWriter(layer), after, layer.UpTo, []keys.Span{span}, nil)
+		layer := backup.Layer{Kind: backup.Incremental, After: after, UpTo: n.disk.clock.Now()}
+		files, err := n.gateway.backups.Export(ctx, loc.NewWriter(layer), after, layer.UpTo, []keys.Span{span}, nil)
 		require.NoError(t, err)
 		require.Empty(t, files)
 	}
-	before := n.clock.Now()
-	require.NoError(t, n.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: catalog.SystemKey(catalog.SysHistory, 1), Value: []byte{1}}}}))
+	before := n.disk.clock.Now()
+	require.NoError(t, n.gateway.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: catalog.SystemKey(catalog.SysHistory, 1), Value: []byte{1}}}}))
 	requireNoExport(0)
 	requireNoExport(before)
-	require.NoError(t, n.db.Clear(ctx, span.Start, span.End))
+	require.NoError(t, n.gateway.db.Clear(ctx, span.Start, span.End))
 	requireNoExport(before)
 
 	// Read the history and the next range equally often, until the latter is busy.
 	qps := func(key keys.Key) float64 {
-		for _, l := range n.store.BusyRanges() {
+		for _, l := range n.cluster.store.BusyRanges() {
 			if l.Span.Contains(key) {
 				return l.QPS
 			}
@@ -52,8 +52,8 @@ func TestHistoryIsInvisible(t *testing.T) {
 	}
 	require.Eventually(t, func() bool {
 		for range 20 {
-			_ = n.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpGet, Key: span.Start}}})
-			_ = n.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpGet, Key: span.End}}})
+			_ = n.gateway.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpGet, Key: span.Start}}})
+			_ = n.gateway.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpGet, Key: span.End}}})
 		}
 		return qps(span.End) > 50
 	}, time.Minute, 10*time.Millisecond)

@@ -21,7 +21,9 @@ import (
 const healthTimeout = time.Second
 
 // httpHandler serves the start pages until the node is ready, and then the console.
-func (n *Node) httpHandler() http.Handler { return n.ownPages(secureHeaders(newMux(n.startPages()))) }
+func (cl *clients) httpHandler() http.Handler {
+	return cl.ownPages(secureHeaders(newMux(cl.startPages())))
+}
 
 func newMux(pages map[string]http.Handler) http.Handler {
 	mux := http.NewServeMux()
@@ -32,34 +34,34 @@ func newMux(pages map[string]http.Handler) http.Handler {
 }
 
 // startPages returns the pages that are served even before the node is ready, indexed by the pattern of http.ServeMux.
-func (n *Node) startPages() map[string]http.Handler {
+func (cl *clients) startPages() map[string]http.Handler {
 	return map[string]http.Handler{
-		"GET /health":       http.HandlerFunc(n.serveHealth),
-		"GET /may-stop":     http.HandlerFunc(n.serveMayStop),
-		"GET /debug/pprof/": n.forAdministrators(debugHandler()),
+		"GET /health":       http.HandlerFunc(cl.serveHealth),
+		"GET /may-stop":     http.HandlerFunc(cl.serveMayStop),
+		"GET /debug/pprof/": cl.forAdministrators(debugHandler()),
 		"/": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if pages := n.pages.Load(); pages != nil {
-				(*pages).ServeHTTP(w, r)
+			if node := cl.node.Load(); node != nil {
+				node.pages.ServeHTTP(w, r)
 				return
 			}
-			http.Error(w, n.notReady().Error(), http.StatusServiceUnavailable)
+			http.Error(w, cl.proc.notReady().Error(), http.StatusServiceUnavailable)
 		}),
 	}
 }
 
 // readyPages returns /metrics and the pages of the console, like startPages.
 func (n *Node) readyPages() map[string]http.Handler {
-	pages := map[string]http.Handler{"GET /metrics": n.metricsHandler()}
-	if n.cfg.Console != nil {
-		maps.Copy(pages, n.cfg.Console(consoleNode{n}))
+	pages := map[string]http.Handler{"GET /metrics": n.gateway.metricsHandler()}
+	if n.proc.cfg.Console != nil {
+		maps.Copy(pages, n.proc.cfg.Console(consoleNode{n}))
 	}
 	return pages
 }
 
 // forAdministrators refuses all clients except administrators.
-func (n *Node) forAdministrators(h http.Handler) http.Handler {
+func (cl *clients) forAdministrators(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !n.isAdministrator(r) {
+		if !cl.isAdministrator(r) {
 			http.Error(w, "this page needs the client certificate of root", http.StatusForbidden)
 			return
 		}
@@ -69,12 +71,13 @@ func (n *Node) forAdministrators(h http.Handler) http.Handler {
 
 // isAdministrator reports whether a request has the certificate of root or of a node. If the node has no certificates, it reports
 // whether the client could log in as root without a password.
-func (n *Node) isAdministrator(r *http.Request) bool {
+func (cl *clients) isAdministrator(r *http.Request) bool {
 	peer := backend.PeerOf(r)
-	if n.cfg.CertsDir != "" {
+	if cl.proc.cfg.CertsDir != "" {
 		return peer.Certificate == sql.RootUser || peer.Certificate == NodeCertName
 	}
-	return n.auth.Load() == nil || (consoleNode{n}).RoleWithoutPassword(peer) != "" // a starting node has no sessions yet
+	node := cl.node.Load()
+	return node == nil || (consoleNode{node}).RoleWithoutPassword(peer) != "" // a starting node has no sessions yet
 }
 
 // isOpen reports whether a path is open to all. Monitoring uses these paths.
@@ -83,10 +86,10 @@ func isOpen(path string) bool { return path == "/health" || path == "/may-stop" 
 // ownPages protects the console from foreign web pages that a visitor's browser has open. It refuses requests from other sites.
 // If no certificate protects the console, it also refuses requests to a host name that is not known to be this node's. This
 // prevents DNS rebinding.
-func (n *Node) ownPages(h http.Handler) http.Handler {
+func (cl *clients) ownPages(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		foreign := r.Header.Get("Sec-Fetch-Site") == "cross-site" && r.Header.Get("Sec-Fetch-Mode") != "navigate"
-		if !isOpen(r.URL.Path) && (foreign || n.cfg.CertsDir == "" && !n.isOwnName(r.Host)) {
+		if !isOpen(r.URL.Path) && (foreign || cl.proc.cfg.CertsDir == "" && !cl.isOwnName(r.Host)) {
 			http.Error(w, "the console does not answer other sites; use the node's address", http.StatusForbidden)
 			return
 		}
@@ -95,7 +98,7 @@ func (n *Node) ownPages(h http.Handler) http.Handler {
 }
 
 // isOwnName reports whether a Host header is an IP address or a name of this node.
-func (n *Node) isOwnName(hostport string) bool {
+func (cl *clients) isOwnName(hostport string) bool {
 	name := func(s string) string {
 		if host, _, err := net.SplitHostPort(s); err == nil {
 			s = host
@@ -107,7 +110,7 @@ func (n *Node) isOwnName(hostport string) bool {
 		return true
 	}
 	machine, _ := os.Hostname()
-	return host == name(n.cfg.HTTPAddr) || host == name(n.cfg.AdvertiseAddr) || host == strings.ToLower(machine)
+	return host == name(cl.proc.cfg.HTTPAddr) || host == name(cl.proc.cfg.AdvertiseAddr) || host == strings.ToLower(machine)
 }
 
 // secureHeaders sets headers that prevent foreign pages from embedding the console or running scripts in it.
@@ -121,9 +124,13 @@ func secureHeaders(h http.Handler) http.Handler {
 
 // serveHealth answers 200 if the node is ready, can write its audit log, has a valid certificate, can read range 1 and has a
 // catalog lease. With ?live=1, it answers 200 as soon as the process runs.
-func (n *Node) serveHealth(w http.ResponseWriter, r *http.Request) {
+func (cl *clients) serveHealth(w http.ResponseWriter, r *http.Request) {
 	if !r.URL.Query().Has("live") {
-		if err := n.health(r.Context()); err != nil {
+		err := cl.proc.notReady()
+		if g := cl.proc.upper.gateway.Load(); g != nil {
+			err = g.health(r.Context())
+		}
+		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
@@ -132,35 +139,35 @@ func (n *Node) serveHealth(w http.ResponseWriter, r *http.Request) {
 }
 
 // notReady returns the error for clients that connect before the node is ready.
-func (n *Node) notReady() error {
-	if what := n.starting(); what != "" {
+func (p *process) notReady() error {
+	if what := p.starting(); what != "" {
 		return fmt.Errorf("node is starting. %s", what)
 	}
 	return errors.New("node is starting")
 }
 
 // health returns nil if the node can serve clients, and otherwise the reason why not.
-func (n *Node) health(ctx context.Context) error {
+func (g *gateway) health(ctx context.Context) error {
 	switch {
-	case !n.ready.Load():
-		return n.notReady()
-	case n.draining.Load():
+	case !g.proc.ready.Load():
+		return g.proc.notReady()
+	case g.proc.draining.Load():
 		return errDraining
 	}
-	if err := n.audit.Err(); err != nil {
+	if err := g.audit.Err(); err != nil {
 		return err
 	}
-	if n.certs != nil {
-		if err := n.certs.checkExpiry(); err != nil {
+	if g.proc.certs != nil {
+		if err := g.proc.certs.checkExpiry(); err != nil {
 			return err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	switch _, err := liveness.Settings(ctx, n.dist); {
+	switch _, err := liveness.Settings(ctx, g.cluster.dist); {
 	case err == nil:
-		return n.catalog.Check() // without a catalog lease, no statement can commit
-	case n.CutOff():
+		return g.catalog.Check() // without a catalog lease, no statement can commit
+	case g.cluster.cutOff():
 		return errors.New("no quorum: this node does not reach a majority of the nodes; 'spanlite doctor' names the missing ones")
 	case ctx.Err() != nil:
 		return errors.New("the cluster does not answer in time: nodes have just failed or are overloaded; run 'spanlite doctor'")

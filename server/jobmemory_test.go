@@ -48,7 +48,7 @@ func TestJobsCountMemory(t *testing.T) {
 				c.must(ctx, `set enable_seqscan = off;
 					do $$ begin assert (select count(*) from t where string_to_array(v, ' ') @> '{100}') = 100; end $$`)
 			}
-			require.Less(t, n.memory.Used(), int64(2<<20), "the job has released its memory")
+			require.Less(t, n.proc.memory.Used(), int64(2<<20), "the job has released its memory")
 		})
 	}
 }

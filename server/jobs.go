@@ -15,20 +15,20 @@ import (
 )
 
 // jobWorkers returns the workers for all kinds of jobs, except for schema changes.
-func (n *Node) jobWorkers() map[job.Kind]job.Worker {
-	workers := n.backups.Workers()
-	workers[job.Changefeed], workers[job.Subscription] = n.changefeeds(), n.sql.SubscriptionWorker()
+func (g *gateway) jobWorkers() map[job.Kind]job.Worker {
+	workers := g.backups.Workers()
+	workers[job.Changefeed], workers[job.Subscription] = g.changefeeds(), g.sql.SubscriptionWorker()
 	return workers
 }
 
-func (n *Node) changefeeds() *changefeed.Feeds {
-	return &changefeed.Feeds{DB: session.CatalogDB(n.db), Catalog: n.catalog, Buckets: n.cfg.Buckets, Secrets: n.secrets.Load()}
+func (g *gateway) changefeeds() *changefeed.Feeds {
+	return &changefeed.Feeds{DB: session.CatalogDB(g.db), Catalog: g.catalog, Buckets: g.proc.cfg.Buckets, Secrets: g.secrets}
 }
 
-func (n *Node) newJobRunner() *job.Runner {
+func (g *gateway) newJobRunner() *job.Runner {
 	return job.NewRunner(job.Config{
-		Queue: n.schema.Queue, Cluster: n.ClusterID(), Live: n.seemsLive, Protection: liveness.LastingProtection,
-		Secrets: n.secrets.Load(), Logger: n.log, Recovered: n.identity.Cluster.SameFamily,
+		Queue: g.schema.Queue, Cluster: g.cluster.identity.Cluster.String(), Live: g.cluster.seemsLive, Protection: liveness.LastingProtection,
+		Secrets: g.secrets, Logger: g.proc.log, Recovered: g.cluster.identity.Cluster.SameFamily,
 	})
 }
 
@@ -36,8 +36,8 @@ func (n *Node) newJobRunner() *job.Runner {
 const jobSilenceMax = 1500 * time.Millisecond
 
 // seemsLive reports whether another node seems to be alive.
-func (n *Node) seemsLive(node keys.NodeID) bool {
-	all := n.registry.Snapshot()
+func (c *cluster) seemsLive(node keys.NodeID) bool {
+	all := c.registry.Snapshot()
 	i := slices.IndexFunc(all, func(s liveness.Status) bool { return s.Node == node })
 	if i < 0 {
 		// The node has joined a moment ago, or it has been removed. Nodes are numbered in the order in which they join.
@@ -47,11 +47,11 @@ func (n *Node) seemsLive(node keys.NodeID) bool {
 }
 
 // schemaAccount opens an account in the memory for queries.
-func (n *Node) schemaAccount() change.Account {
-	if n.cfg.beforeAccount != nil {
-		n.cfg.beforeAccount()
+func (p *process) schemaAccount() change.Account {
+	if p.cfg.beforeAccount != nil {
+		p.cfg.beforeAccount()
 	}
-	return n.memory.NewAccount()
+	return p.memory.NewAccount()
 }
 
 // LabelCrashes prepares the process, so that the report of a crash names the job that has caused it. See Config.LastCrash.
@@ -64,17 +64,17 @@ type jobShare struct {
 }
 
 // jobMemory returns a share of the memory for queries. The job counts as the only session of a role.
-func (n *Node) jobMemory() change.Share {
-	pool := n.memory.RoleShare().SessionShare()
+func (p *process) jobMemory() change.Share {
+	pool := p.memory.RoleShare().SessionShare()
 	return jobShare{pool, pool.NewAccount()}
 }
 
 // allJobs returns the schema changes, followed by the other jobs.
-func (c *cluster) allJobs(ctx context.Context) ([]*job.Job, error) {
-	changes, err := c.schema.Jobs(ctx)
+func (g *gateway) allJobs(ctx context.Context) ([]*job.Job, error) {
+	changes, err := g.schema.Jobs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	others, err := c.jobs.List(ctx)
+	others, err := g.jobs.List(ctx)
 	return append(changes, others...), err
 }

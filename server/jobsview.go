@@ -10,14 +10,14 @@ import (
 
 // jobsView returns spanlite_jobs. It lists the jobs of all nodes, and those that have ended recently. Descriptions and errors can
 // name files and hosts, so only the roles that control a job see them.
-func (c *cluster) jobsView() *catalog.Virtual {
+func (g *gateway) jobsView() *catalog.Virtual {
 	v := view(jobsViewID, "spanlite_jobs",
 		column("job", types.Int8), column("kind", types.Text), column("node", types.Int8), column("created", types.TimestampTZ),
 		column("table_name", types.Text), column("object", types.Text), column("step", types.Text), column("rows_done", types.Int8),
 		column("status", types.Text), column("description", types.Text), column("creator", types.Text), column("fraction_done", types.Float8),
 		column("high_water", types.TimestampTZ), column("finished", types.TimestampTZ), column("error", types.Text))
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		jobs, err := c.allJobs(ctx)
+		jobs, err := g.allJobs(ctx)
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"slices"
 	"time"
 
@@ -31,79 +30,78 @@ const (
 
 // resume takes the identity from the engine, if it has one, and begins the start of this node. It comes before openClock, which
 // raises the mark of the store.
-func (n *Node) resume(ctx context.Context) error {
-	id, ok, err := n.engine.Identity()
+func (nw *network) resume(ctx context.Context) error {
+	id, ok, err := nw.disk.engine.Identity()
 	if err != nil {
-		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
+		return fmt.Errorf("--store=%s: %w", nw.proc.folder.dir, err)
 	}
 	if !ok {
-		if n.cfg.Fork && len(n.cfg.Join) == 0 {
-			return fmt.Errorf("--fork: --store=%s is empty, and not a copy", n.folder.dir)
+		if nw.proc.cfg.Fork && len(nw.proc.cfg.Join) == 0 {
+			return fmt.Errorf("--fork: --store=%s is empty, and not a copy", nw.proc.folder.dir)
 		}
-		n.roster.SetEmpty()
+		nw.roster.SetEmpty()
 		return nil
 	}
-	n.identity = id
-	otherName := n.cfg.ClusterName != "" && n.cfg.ClusterName != id.ClusterName()
-	if otherName && !n.cfg.Fork {
+	nw.identity = id
+	otherName := nw.proc.cfg.ClusterName != "" && nw.proc.cfg.ClusterName != id.ClusterName()
+	if otherName && !nw.proc.cfg.Fork {
 		return fmt.Errorf("--cluster-name=%s: --store=%s belongs to cluster %q; if it is a copy that should become a new cluster, add --fork",
-			n.cfg.ClusterName, n.folder.dir, id.ClusterName())
+			nw.proc.cfg.ClusterName, nw.proc.folder.dir, id.ClusterName())
 	}
-	return n.beginStart(ctx, otherName)
+	return nw.beginStart(ctx, otherName)
 }
 
 // beginStart lets the other nodes check this store, and records the start. The node must have its identity.
-func (n *Node) beginStart(ctx context.Context, fork bool) error {
-	mark, err := clock.ReadMark(n.folder.fs, n.folder.dir)
+func (nw *network) beginStart(ctx context.Context, fork bool) error {
+	mark, err := clock.ReadMark(nw.proc.folder.fs, nw.proc.folder.dir)
 	if err != nil {
-		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
+		return fmt.Errorf("--store=%s: %w", nw.proc.folder.dir, err)
 	}
-	rec := n.record()
+	rec := nw.record()
 	rec.StartedMicros = 0 // the clock is not checked yet, and heartbeats bring the time
-	return n.roster.Begin(ctx, roster.Self{Identity: n.identity, Record: rec, Mark: mark, Fork: fork})
+	return nw.roster.Begin(ctx, roster.Self{Identity: nw.identity, Record: rec, Mark: mark, Fork: fork})
 }
 
 // identify gives an identity to a node with an empty store. The node becomes the first one of a new cluster, if it has no join
 // addresses or init was called. Otherwise, it joins the cluster of the join addresses.
-func (n *Node) identify(ctx context.Context) error {
-	defer close(n.identified)
-	if n.identity.Node != 0 {
+func (nw *network) identify(ctx context.Context) error {
+	defer close(nw.identified)
+	if nw.identity.Node != 0 {
 		return nil
 	}
 	j := joiner{
-		cfg: &n.cfg, addrs: n.joinAddrs(), engine: n.engine, clock: n.clock, dialer: n.dialer, roster: n.roster, record: n.record,
-		initialise: n.initialise, log: n.loggers.Verbatim(),
+		cfg: &nw.proc.cfg, addrs: nw.proc.sockets.joinAddrs(), engine: nw.disk.engine, clock: nw.disk.clock, dialer: nw.dialer, roster: nw.roster, record: nw.record,
+		initialise: nw.initialise, log: nw.proc.logs.loggers.Verbatim(),
 	}
-	if len(n.cfg.Join) > 0 {
-		n.waitFor("The node waits for a cluster to join, or for \"spanlite init\" to make one.")
+	if len(nw.proc.cfg.Join) > 0 {
+		nw.proc.waitFor("The node waits for a cluster to join, or for \"spanlite init\" to make one.")
 	}
 	a, err := j.run(ctx)
 	if err != nil {
 		return err
 	}
 	id := a.Identity
-	n.identity, n.admitted = id, a.Nodes
-	n.nameInLog(id.Node)
+	nw.identity, nw.admitted = id, a.Nodes
+	nw.proc.logs.nameInLog(id.Node)
 	if a.through == "" {
-		n.log.Info(fmt.Sprintf("%s has created a new cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster, "name", id.ClusterName())
+		nw.proc.log.Info(fmt.Sprintf("%s has created a new cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster, "name", id.ClusterName())
 	} else {
-		n.log.Info(fmt.Sprintf("%s has joined the cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster, "through", a.through)
+		nw.proc.log.Info(fmt.Sprintf("%s has joined the cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster, "through", a.through)
 	}
-	return n.beginStart(ctx, false)
+	return nw.beginStart(ctx, false)
 }
 
 // watchMembership ends this node when the others refuse it, or have been recovered without it.
-func (n *Node) watchMembership(context.Context) error {
-	if n.listen == nil {
-		return nil
+func (c *cluster) watchMembership() {
+	if c.proc.sockets.listen == nil {
+		return
 	}
-	n.spawn(n.watchForRecovery)
-	n.spawn(func(ctx context.Context) {
-		if err := n.roster.Run(ctx, n.peers.IsDecommissioned); err != nil {
-			n.fatal(err)
+	c.proc.spawn(c.watchForRecovery)
+	c.proc.spawn(func(ctx context.Context) {
+		if err := c.net.roster.Run(ctx, c.peers.IsDecommissioned); err != nil {
+			c.proc.fatal(err)
 		}
 	})
-	return nil
 }
 
 // joiner stores an identity in an empty engine.
@@ -239,45 +237,24 @@ func describeJoinError(addr string, err error) string {
 	return addr + ": " + err.Error()
 }
 
-// joinAddrs returns the join addresses without this node's own.
-func (n *Node) joinAddrs() []string { return slices.DeleteFunc(slices.Clone(n.cfg.Join), n.isSelf) }
-
-// isSelf reports whether a join address is this node's own. If it does not recognise the address, the node calls itself and
-// refuses the call, which is harmless.
-func (n *Node) isSelf(addr string) bool {
-	own := []string{n.cfg.ListenAddr, n.cfg.AdvertiseAddr}
-	if n.listen != nil {
-		own = append(own, n.listen.Addr().String())
-	}
-	if slices.Contains(own, addr) {
-		return true
-	}
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil || n.listen == nil {
-		return false
-	}
-	listen, ok := n.listen.Addr().(*net.TCPAddr)
-	return ok && listen.IP.IsLoopback() && isLoopback(host) && port == fmt.Sprint(listen.Port)
-}
-
 // clusterAddrs returns the addresses of the other nodes from the stored records, because the registry is not open yet.
-func (n *Node) clusterAddrs() ([]string, error) {
-	id, ok, err := n.engine.Identity()
+func (nw *network) clusterAddrs() ([]string, error) {
+	id, ok, err := nw.disk.engine.Identity()
 	if err != nil {
 		return nil, err
 	}
-	saved, err := liveness.Saved(n.engine)
+	saved, err := liveness.Saved(nw.disk.engine)
 	if err != nil {
 		return nil, err
 	}
 	var addrs []string
 	for _, r := range saved {
 		if r.Node != id.Node && r.Addr != "" && r.State != liveness.Decommissioned {
-			addrs = append(addrs, cmp.Or(n.roster.Member(r.Node).Addr, r.Addr))
+			addrs = append(addrs, cmp.Or(nw.roster.Member(r.Node).Addr, r.Addr))
 		}
 	}
 	if !ok {
-		addrs = append(addrs, n.joinAddrs()...)
+		addrs = append(addrs, nw.proc.sockets.joinAddrs()...)
 	}
 	return addrs, nil
 }

@@ -159,28 +159,28 @@ type joinCredentials struct {
 
 // answererCredentials returns the credentials for connections from other nodes. If this node has the authority's key, they also
 // accept new nodes with a join token.
-func (n *Node) answererCredentials() credentials.TransportCredentials {
-	caKeyFile := filepath.Join(n.cfg.CertsDir, "ca.key")
+func (nw *network) answererCredentials() credentials.TransportCredentials {
+	caKeyFile := filepath.Join(nw.proc.cfg.CertsDir, "ca.key")
 	if _, err := os.Stat(caKeyFile); err != nil {
-		return credentials.NewTLS(forEachClient(n.certs.nodeServer))
+		return credentials.NewTLS(forEachClient(nw.proc.certs.nodeServer))
 	}
-	tokens := &joinTokens{certs: n.certs, caKeyFile: caKeyFile, now: time.Now, unused: map[[sha256.Size]byte]time.Time{}}
-	n.joinTokens = tokens
+	tokens := &joinTokens{certs: nw.proc.certs, caKeyFile: caKeyFile, now: time.Now, unused: map[[sha256.Size]byte]time.Time{}}
+	nw.joinTokens = tokens
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if len(hello.SupportedProtos) != 1 || hello.SupportedProtos[0] != joinProtocol {
-			return n.certs.nodeServer(), nil
+			return nw.proc.certs.nodeServer(), nil
 		}
-		set := n.certs.get()
+		set := nw.proc.certs.get()
 		chain := set.pair
 		chain.Certificate = [][]byte{set.pair.Certificate[0], set.issuer().Raw}
 		return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{joinProtocol}, Certificates: []tls.Certificate{chain}}, nil
 	}}
 	return &joinCredentials{TransportCredentials: credentials.NewTLS(cfg), tokens: tokens, log: func(client net.Addr, err error) {
 		if err != nil {
-			n.log.Warn("a client has asked for the certificate of a node and was refused; a new node needs a valid join token", "client", client, "error", err)
+			nw.proc.log.Warn("a client has asked for the certificate of a node and was refused; a new node needs a valid join token", "client", client, "error", err)
 			return
 		}
-		n.log.Info("a new node has got its certificate with a join token", aboutCertificate, "client", client)
+		nw.proc.log.Info("a new node has got its certificate with a join token", aboutCertificate, "client", client)
 	}}
 }
 
@@ -221,10 +221,10 @@ func (c *joinCredentials) Clone() credentials.TransportCredentials {
 
 // JoinToken returns a new join token, or "" if the node does not have the authority's key.
 func (n *Node) JoinToken() string {
-	if n.joinTokens == nil {
+	if n.net.joinTokens == nil {
 		return ""
 	}
-	return n.joinTokens.new()
+	return n.net.joinTokens.new()
 }
 
 // FetchCertificate gets a certificate for a new node with the given names and addresses, and writes ca.crt, node.crt and

@@ -41,22 +41,22 @@ const keyExchangeTimeout = 3 * time.Second
 
 // openSecrets creates the keyring, and fetches the keys that the other nodes have. The node repeats each exchange until all nodes
 // have answered, because the only one with a key could be lost before another needs it.
-func openSecrets(n *Node) error {
-	files := keyFiles{folders: []keyFolder{{n.folder.fs, n.folder.dir}}, log: n.log}
-	if n.cfg.CertsDir != "" {
-		files.folders = slices.Insert(files.folders, 0, keyFolder{diskFS, n.cfg.CertsDir})
+func (c *cluster) openSecrets() (*secret.Keyring, error) {
+	files := keyFiles{folders: []keyFolder{{c.proc.folder.fs, c.proc.folder.dir}}, log: c.proc.log}
+	if c.proc.cfg.CertsDir != "" {
+		files.folders = slices.Insert(files.folders, 0, keyFolder{diskFS, c.proc.cfg.CertsDir})
 	}
 	incomplete := make(chan struct{}, 1)
 	ring := secret.New(secret.Config{
 		Load: files.load, Save: files.save,
 		Exchange: func(ctx context.Context, own []secret.Key) (all []secret.Key) {
 			// A node that has just started has not heard from the others yet.
-			nodes := n.peers.Others(func(s liveness.Status) bool { return !s.Down && s.State != liveness.Decommissioned })
+			nodes := c.peers.Others(func(s liveness.Status) bool { return !s.Down && s.State != liveness.Decommissioned })
 			missing := len(nodes)
 			if len(own) > 0 { // a node that is down may come back without a restart
-				missing = len(n.peers.Others(func(s liveness.Status) bool { return s.State != liveness.Decommissioned }))
+				missing = len(c.peers.Others(func(s liveness.Status) bool { return s.State != liveness.Decommissioned }))
 			}
-			peer.Ask(ctx, &n.peers, nodes, keyExchangeTimeout, callSecretKeys, own, func(_ keys.NodeID, theirs []secret.Key) {
+			peer.Ask(ctx, c.peers, nodes, keyExchangeTimeout, callSecretKeys, own, func(_ keys.NodeID, theirs []secret.Key) {
 				all = append(all, theirs...)
 				missing--
 			})
@@ -70,13 +70,13 @@ func openSecrets(n *Node) error {
 		},
 	})
 	if _, err := ring.Merge(nil); err != nil {
-		return err
+		return nil, err
 	}
-	n.secrets.Store(ring)
-	n.spawn(func(ctx context.Context) {
+	handle(c.net.service, callSecretKeys, func(_ context.Context, theirs []secret.Key) ([]secret.Key, error) { return ring.Merge(theirs) })
+	c.proc.spawn(func(ctx context.Context) {
 		for {
 			if _, err := ring.Share(ctx); err != nil {
-				n.log.Warn("this node lacks the key for secrets, so it cannot run jobs with credentials; check its folders", "error", err)
+				c.proc.log.Warn("this node lacks the key for secrets, so it cannot run jobs with credentials; check its folders", "error", err)
 			}
 			select {
 			case <-incomplete:
@@ -87,15 +87,7 @@ func openSecrets(n *Node) error {
 			}
 		}
 	})
-	return nil
-}
-
-// mergeKeys answers callSecretKeys. ring is nil while the node starts.
-func mergeKeys(ring *secret.Keyring, theirs []secret.Key) ([]secret.Key, error) {
-	if ring == nil {
-		return nil, peer.ErrStarting
-	}
-	return ring.Merge(theirs)
+	return ring, nil
 }
 
 func (k keyFiles) load() (all []secret.Key, err error) {

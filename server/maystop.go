@@ -54,8 +54,8 @@ func (a *admin) checkStop(ctx context.Context, node keys.NodeID) error {
 
 // handleApplied answers catchup.Call.
 func (a *admin) handleApplied(context.Context, none) (catchup.Report, error) {
-	drains := a.drainRequests.Load() > 0 || a.draining.Load() // in this order, because a request sets draining before it ends
-	return catchup.Report{Serving: a.ready.Load() && !drains && !a.store.Host().Liveness().Impaired(), Applied: a.store.Applied()}, nil
+	drains := a.drainRequests.Load() > 0 || a.proc.draining.Load() // in this order, because a request sets draining before it ends
+	return catchup.Report{Serving: a.proc.ready.Load() && !drains && !a.store.Host().Liveness().Impaired(), Applied: a.store.Applied()}, nil
 }
 
 // surveyReplicas finds out which replicas of the cluster are current.
@@ -88,19 +88,24 @@ func (a *admin) replicasBehind(ctx context.Context) (map[keys.NodeID]int, error)
 
 // predecessors returns the earlier nodes at the address of this one. They have lost their stores.
 func (a *admin) predecessors() []keys.NodeID {
-	addr := a.node.advertised()
+	addr := a.proc.sockets.advertised()
 	return a.peers.Others(func(s liveness.Status) bool { return s.Addr == addr && s.Node < a.identity.Node && !s.Supports })
 }
 
 // serveMayStop answers 200 if this node may be stopped. With ?next=1, it answers 200 if this node has caught up after its start.
-func (n *Node) serveMayStop(w http.ResponseWriter, r *http.Request) {
-	s, err := sharedSurvey(r.Context(), n)
+func (cl *clients) serveMayStop(w http.ResponseWriter, r *http.Request) {
+	if !cl.proc.ready.Load() {
+		http.Error(w, cl.proc.notReady().Error(), http.StatusServiceUnavailable)
+		return
+	}
+	node := cl.node.Load()
+	s, err := node.diagnosis.sharedSurvey(r.Context())
 	switch {
 	case err != nil:
 	case r.URL.Query().Has("next"):
-		err = s.CheckReturned(n.identity.Node, n.admin.predecessors())
+		err = s.CheckReturned(node.cluster.identity.Node, node.admin.predecessors())
 	default:
-		err = s.CheckStop(n.identity.Node)
+		err = s.CheckStop(node.cluster.identity.Node)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -110,13 +115,10 @@ func (n *Node) serveMayStop(w http.ResponseWriter, r *http.Request) {
 }
 
 // sharedSurvey returns a survey that has begun after the call. Concurrent callers share one, because /may-stop is open to all.
-func sharedSurvey(ctx context.Context, n *Node) (*catchup.Survey, error) {
-	if !n.ready.Load() {
-		return nil, n.notReady()
-	}
+func (d *diagnosis) sharedSurvey(ctx context.Context) (*catchup.Survey, error) {
 	began := time.Now()
 	for range 2 { // the first survey may have been running already
-		if s, at := n.lastSurvey.get(ctx, n, time.Since(began), n.admin.surveyReplicas); !at.Before(began) {
+		if s, at := d.lastSurvey.get(ctx, d.proc, time.Since(began), d.admin.surveyReplicas); !at.Before(began) {
 			return s, nil
 		}
 	}

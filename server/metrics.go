@@ -10,62 +10,62 @@ import (
 
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/metrics"
 	"github.com/spanlite/spanlite/server/tracing"
 	"github.com/spanlite/spanlite/sql/job"
 )
 
-// telemetry has the metrics and the traces of a node.
-type telemetry struct {
-	// metrics are cheap to gather and never wait for other nodes. probed has the others. Both are set from stageSQL on.
-	metrics, probed *prometheus.Registry
+// traces exports the traces of a node.
+type traces struct {
 	// tracer is nil without Config.OTLPEndpoint.
-	tracer       tracing.Tracer
-	traceMetrics tracing.Metrics
+	tracer  tracing.Tracer
+	metrics tracing.Metrics
 }
 
 // openMetrics connects the metrics with the layers of the node.
-func (n *Node) openMetrics() {
-	n.metrics = metrics.NewLocal(metrics.Local{
-		Node: n.identity.Node.String(), Cluster: n.ClusterID(), Release: release, Commit: buildCommit(),
+func (g *gateway) openMetrics(t *traces, wire *pgwire.Server) {
+	g.metrics = metrics.NewLocal(metrics.Local{
+		Node: g.cluster.identity.Node.String(), Cluster: g.cluster.identity.Cluster.String(), Release: release, Commit: buildCommit(),
 		Structs: map[string]any{
-			"raft": n.raftMetrics, "store": n.store.Metrics(), "rpc": n.dialer.Metrics(), "dist": n.dist.Metrics(), "txn": n.db.Metrics(),
-			"trace": &n.traceMetrics,
+			"raft": g.cluster.raftMetrics, "store": g.cluster.store.Metrics(), "rpc": g.cluster.dialer.Metrics(), "dist": g.cluster.dist.Metrics(), "txn": g.db.Metrics(),
+			"trace": &t.metrics,
 		},
-		Engine: n.engine, Transport: n.transport, Dialer: n.dialer, Nodes: n.registry, Version: n.version, SQL: &n.sql.Observer().Metrics,
-		TableWaits: &n.tableWaits.times,
-		Memory:     n.memory, MemoryBytes: n.cfg.SQLMemoryBytes, MaxConnections: n.cfg.MaxConnections, MaxOffset: n.cfg.MaxOffset,
-		Connections: n.wire.Connections, Disk: n.storeDiskSpace, DiskWait: n.diskWait, Certificates: n.certificateExpiries,
+		Engine: g.cluster.disk.engine, Transport: g.cluster.net.transport, Dialer: g.cluster.dialer, Nodes: g.cluster.registry, Version: g.cluster.disk.engine.ClusterVersion(), SQL: &g.sql.Observer().Metrics,
+		TableWaits: &g.tableWaits.times,
+		Memory:     g.proc.memory, MemoryBytes: g.proc.cfg.SQLMemoryBytes, MaxConnections: g.proc.cfg.MaxConnections, MaxOffset: g.proc.cfg.MaxOffset,
+		Connections: wire.Connections, Disk: g.proc.storeDiskSpace, DiskWait: g.cluster.disk.diskWait, Certificates: g.proc.certificateExpiries,
 		CPUWait: func() time.Duration {
-			_, waited := cpuTimes(&n.cfg.Process)
+			_, waited := cpuTimes(&g.proc.cfg.Process)
 			return waited
 		},
 	})
-	n.probed = metrics.NewProbed(metrics.Probed{
-		Spawn: n.spawn, Health: n.health, Schedule: scheduleState,
-		Clock: n.clock, Store: n.store, Nodes: n.registry, Jobs: n.jobs, Slots: n.sql.Slots,
+	g.probed = metrics.NewProbed(metrics.Probed{
+		Spawn: g.proc.spawn, Health: g.health, Schedule: scheduleState,
+		Clock: g.cluster.clock, Store: g.cluster.store, Nodes: g.cluster.registry, Jobs: g.jobs, Slots: g.sql.Slots,
 	})
 }
 
 // metricsHandler serves all metrics in the format of Prometheus.
-func (n *Node) metricsHandler() http.Handler {
-	return promhttp.HandlerFor(prometheus.Gatherers{n.metrics, n.probed}, promhttp.HandlerOpts{})
+func (g *gateway) metricsHandler() http.Handler {
+	return promhttp.HandlerFor(prometheus.Gatherers{g.metrics, g.probed}, promhttp.HandlerOpts{})
 }
 
 // storeDiskSpace is like diskSpace, but returns zeros if the store is not on a disk.
-func (n *Node) storeDiskSpace() (capacity, available int64) {
-	if !n.folder.onDisk() {
+func (p *process) storeDiskSpace() (capacity, available int64) {
+	if !p.folder.onDisk() {
 		return 0, 0
 	}
-	return diskSpace(n.folder.dir)
+	return diskSpace(p.folder.dir)
 }
 
-func (n *Node) certificateExpiries() map[string]time.Time {
-	if n.certs == nil {
+func (p *process) certificateExpiries() map[string]time.Time {
+	if p.certs == nil {
 		return nil
 	}
-	s := n.certs.get()
+	s := p.certs.get()
 	return map[string]time.Time{"node": s.pair.Leaf.NotAfter, "authority": s.issuer().NotAfter}
 }
 
@@ -86,15 +86,16 @@ func scheduleState(j *job.Job) (state metrics.Schedule, err error) {
 	return state, err
 }
 
-// openTracer starts the export of traces, if the node has an endpoint for them.
-func (n *Node) openTracer(ctx context.Context) (err error) {
-	if n.cfg.OTLPEndpoint != "" {
-		n.tracer, err = n.cfg.Tracer(ctx, tracing.Config{
-			Endpoint: n.cfg.OTLPEndpoint, Node: n.identity.Node, Cluster: n.ClusterID(), Release: release,
-			Metrics: &n.traceMetrics, Logger: n.log,
+// openTraces starts the export of traces, if the node has an endpoint for them.
+func openTraces(ctx context.Context, p *process, id storage.Identity) (t *traces, err error) {
+	t = new(traces)
+	if p.cfg.OTLPEndpoint != "" {
+		t.tracer, err = p.cfg.Tracer(ctx, tracing.Config{
+			Endpoint: p.cfg.OTLPEndpoint, Node: id.Node, Cluster: id.Cluster.String(), Release: release,
+			Metrics: &t.metrics, Logger: p.log,
 		})
 	}
-	return err
+	return t, err
 }
 
 // traced returns the store and the transport to other nodes. They record their requests if t is not nil.

@@ -23,24 +23,21 @@ const callTxnOutcome = "txn.outcome"
 // can answer.
 const outcomeRangesMax = 2000
 
-func (c *cluster) localOutcome(_ context.Context, id kv.TxnID) (out sql.TxnOutcome, err error) {
-	if c.stage.Load() < stageSQL {
-		return out, peer.ErrStarting
-	}
-	out.Outcome, out.TS = c.db.LocalOutcome(id)
+func (g *gateway) localOutcome(_ context.Context, id kv.TxnID) (out sql.TxnOutcome, err error) {
+	out.Outcome, out.TS = g.db.LocalOutcome(id)
 	return out, nil
 }
 
 // TxnOutcome implements sql.Cluster. It first asks the gateway, which remembers its transactions for some time. If the gateway
 // does not know the transaction, its coordinator has ended, and the ranges decide. If the gateway does not answer, the
 // coordinator may still be alive. Then the ranges are only asked whether the transaction has committed.
-func (c *cluster) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome, error) {
+func (g *gateway) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome, error) {
 	var out sql.TxnOutcome
 	var err error
-	if h.Gateway == c.identity.Node {
-		out, err = c.localOutcome(ctx, h.ID)
+	if h.Gateway == g.cluster.identity.Node {
+		out, err = g.localOutcome(ctx, h.ID)
 	} else {
-		out, err = peer.CallWithin[sql.TxnOutcome](ctx, gatewayTimeout, c.dialer.Call, h.Gateway, callTxnOutcome, h.ID)
+		out, err = peer.CallWithin[sql.TxnOutcome](ctx, gatewayTimeout, g.cluster.dialer.Call, h.Gateway, callTxnOutcome, h.ID)
 	}
 	if err == nil && out.Outcome != txn.Forgotten {
 		return out, nil
@@ -49,7 +46,7 @@ func (c *cluster) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome,
 		return out, ctx.Err()
 	}
 	var ranges []keys.Key
-	walk := c.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+	walk := g.cluster.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
 		start := d.Start
 		if len(start) == 0 || string(start) < string(keys.SystemMin) {
 			start = keys.SystemMin
@@ -63,7 +60,7 @@ func (c *cluster) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome,
 	if len(ranges) > outcomeRangesMax {
 		return out, nil
 	}
-	out.Outcome, out.TS, err = c.db.RangesOutcome(ctx, h, ranges, err == nil)
+	out.Outcome, out.TS, err = g.db.RangesOutcome(ctx, h, ranges, err == nil)
 	return out, err
 }
 
@@ -71,8 +68,8 @@ func (c *cluster) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome,
 const callNumberedTxn = "txn.numbered"
 
 // NumberedTxn implements sql.Cluster.
-func (c *cluster) NumberedTxn(ctx context.Context, number txn.Number) (found *txn.Handle) {
-	askOthers(ctx, c, callNumberedTxn, number, func(h *txn.Handle) { found = cmp.Or(found, h) })
+func (g *gateway) NumberedTxn(ctx context.Context, number txn.Number) (found *txn.Handle) {
+	askOthers(ctx, g.cluster, callNumberedTxn, number, func(h *txn.Handle) { found = cmp.Or(found, h) })
 	return found
 }
 
@@ -81,26 +78,26 @@ const callRunningAt = "txn.running"
 
 // RunningAt implements sql.Cluster. The catalog leases say which nodes could commit after ts. Heartbeats do not,
 // because those of a new node arrive late.
-func (c *cluster) RunningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Number, error) {
-	own, err := c.db.RunningAt(ts)
-	if err != nil || c.catalog.Alone() {
+func (g *gateway) RunningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Number, error) {
+	own, err := g.db.RunningAt(ts)
+	if err != nil || g.catalog.Alone() {
 		return own, err
 	}
-	others, err := c.catalog.OthersLeasedAfter(ctx, ts)
+	others, err := g.catalog.OthersLeasedAfter(ctx, ts)
 	if err != nil {
 		return nil, err
 	}
-	others = c.peers.AddLive(others)
+	others = g.cluster.peers.AddLive(others)
 	lists := make([][]txn.Number, len(others))
-	g, ctx := errgroup.WithContext(ctx)
+	group, ctx := errgroup.WithContext(ctx)
 	for i, to := range others {
-		g.Go(func() (err error) {
-			if lists[i], err = peer.CallWithin[[]txn.Number](ctx, peer.Timeout, c.dialer.Call, to, callRunningAt, ts); err != nil {
+		group.Go(func() (err error) {
+			if lists[i], err = peer.CallWithin[[]txn.Number](ctx, peer.Timeout, g.cluster.dialer.Call, to, callRunningAt, ts); err != nil {
 				return fmt.Errorf("node %d: %w", to, err)
 			}
 			return nil
 		})
 	}
-	err = g.Wait()
+	err = group.Wait()
 	return append(own, slices.Concat(lists...)...), err
 }

@@ -32,17 +32,18 @@ type policyCache struct {
 // Policies returns the placement policies. It returns nil while the node starts or has no catalog lease, because they may have
 // changed without its knowledge.
 func (c *cluster) Policies() *placement.Policies {
-	if c.stage.Load() < stageSQL || c.catalog.Check() != nil {
+	g := c.proc.upper.gateway.Load()
+	if g == nil || g.catalog.Check() != nil {
 		return nil
 	}
 	cache := &c.policies
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
-	if g := c.catalog.Generation(); g != cache.generation {
-		if m := policiesOf(c.catalog.Snapshot()); cache.policies == nil || !m.Equal(cache.policies) {
+	if generation := g.catalog.Generation(); generation != cache.generation {
+		if m := policiesOf(g.catalog.Snapshot()); cache.policies == nil || !m.Equal(cache.policies) {
 			cache.policies = m
 		}
-		cache.generation = g
+		cache.generation = generation
 	}
 	return cache.policies
 }
@@ -116,7 +117,7 @@ func (c *cluster) checkDecommission(id keys.StoreID) error {
 		return err
 	}
 	var names []string
-	s := c.catalog.Snapshot()
+	s := c.proc.upper.gateway.Load().catalog.Snapshot() // there are policies, so there is a gateway
 	for d := range s.All {
 		if len(names) == namesMax || !tabledef.SetsReplicas(d) {
 			continue
@@ -135,7 +136,7 @@ func (c *cluster) checkDecommission(id keys.StoreID) error {
 
 // placementInput returns the configuration of placement and the stores, as this node sees them.
 func (c *cluster) placementInput() (placement.Config, []placement.Store) {
-	cfg := placement.Config{TimeUntilDead: c.cfg.TimeUntilStoreDead}
+	cfg := placement.Config{TimeUntilDead: c.proc.cfg.TimeUntilStoreDead}
 	return cfg, placement.StoresOf(c.registry.Snapshot(), cfg)
 }
 
@@ -163,14 +164,14 @@ func (c *cluster) CheckPlacement(ctx context.Context, p, cluster change.Placemen
 
 // placementView returns spanlite_placement. It has the effective policy of each table of the database, and says whether its ranges
 // conform. The row without a table is about the ranges with system data.
-func (c *cluster) placementView() *catalog.Virtual {
+func (g *gateway) placementView() *catalog.Virtual {
 	v := view(placementViewID, "spanlite_placement",
 		column("table_id", types.Oid), column("table_name", types.Text), column("replicas", types.Int8), column("constraints", types.Text),
 		column("lease_preferences", types.Text), column("survive", types.Text), column("ranges", types.Int8),
 		column("conforms", types.Bool), column("violation", types.Text))
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
 		ps := validPlacements(env.Catalog.ByID)
-		r, err := c.newConformance(ctx, storedPolicy(ps.OfID(catalog.ClusterSettings)))
+		r, err := g.cluster.newConformance(ctx, storedPolicy(ps.OfID(catalog.ClusterSettings)))
 		if err != nil {
 			return err
 		}

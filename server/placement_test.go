@@ -35,7 +35,7 @@ func TestRestoredPolicies(t *testing.T) {
 	require.Equal(t, []string{"[region=eu region=eu f]"}, rows)
 	require.Eventually(t, func() bool {
 		page := httptest.NewRecorder()
-		n.metricsHandler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
+		n.gateway.metricsHandler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
 		return strings.Contains(page.Body.String(), "\nspanlite_store_ranges_misplaced 1\n")
 	}, time.Minute, 50*time.Millisecond)
 }

@@ -27,21 +27,21 @@ type ListedRange struct {
 }
 
 // listRanges returns all ranges in key order.
-func (n *Node) listRanges(ctx context.Context) ([]ListedRange, error) {
-	ranges, err := n.cluster.Ranges(ctx)
-	if err != nil && n.CutOff() {
+func (c *cluster) listRanges(ctx context.Context) ([]ListedRange, error) {
+	ranges, err := c.Ranges(ctx)
+	if err != nil && c.cutOff() {
 		err = fmt.Errorf("most nodes with the list of ranges do not answer: start them, or see 'spanlite debug recover' if they are lost: %w", err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	tables := n.cluster.namedTables()
+	tables := c.namedTables()
 	list := make([]ListedRange, len(ranges))
 	for i, r := range ranges {
 		list[i] = ListedRange{RangeInfo: r, From: KeyString(r.Start), To: KeyString(r.End), Tables: tablesBetween(tables, r.Start, r.End)}
 	}
-	if n.stage.Load() >= stageSQL {
-		namer := keyname.New(n.catalog.Snapshot())
+	if g := c.proc.upper.gateway.Load(); g != nil {
+		namer := keyname.New(g.catalog.Snapshot())
 		for i, r := range ranges {
 			list[i].FromValue, list[i].ToValue = namer.Name(r.Start), namer.Name(r.End)
 		}
@@ -56,10 +56,11 @@ type namedTable struct {
 
 // namedTables returns the tables of all databases, ordered by id. It returns nil until the node has read the catalog.
 func (c *cluster) namedTables() (tables []namedTable) {
-	if c.stage.Load() < stageSQL {
+	g := c.proc.upper.gateway.Load()
+	if g == nil {
 		return nil
 	}
-	for d := range c.catalog.Snapshot().All {
+	for d := range g.catalog.Snapshot().All {
 		if t, ok := d.(*catalog.Table); ok {
 			tables = append(tables, namedTable{uint32(t.ID), t.Name})
 		}

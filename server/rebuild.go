@@ -55,7 +55,7 @@ func (a *admin) handleRebuild(ctx context.Context, req nodeRequest) (reply rebui
 			reply.Join = append(reply.Join, s.Addr)
 		}
 	}
-	reply.Join = append(reply.Join, a.node.advertised())
+	reply.Join = append(reply.Join, a.proc.sockets.advertised())
 	var lost *kv.RangeDescriptor
 	if err := a.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
 		if !d.HasQuorum(live) {
@@ -72,7 +72,7 @@ func (a *admin) handleRebuild(ctx context.Context, req nodeRequest) (reply rebui
 		if err := a.registry.SetState(ctx, a.dist, req.Node, liveness.Decommissioned); err != nil {
 			return reply, err
 		}
-		a.node.auditAction("node rebuild", req.Node)
+		a.proc.auditAction("node rebuild", req.Node)
 	}
 	a.store.ClusterChanged()
 	return reply, nil
@@ -144,13 +144,13 @@ func readJoinFile(fs vfs.FS, dir string) []string {
 }
 
 // withRemedy adds the commands that help to an error about a damaged, copied or foreign store. It returns other errors unchanged.
-func (n *Node) withRemedy(err error) error {
+func (p *process) withRemedy(err error) error {
 	if e, ok := errors.AsType[*roster.CopyError](err); ok {
 		err = fmt.Errorf("--store=%s: %w\nTo make copies a cluster of their own, start each of them with\n"+
-			"  spanlite start --fork --cluster-name=NEW_NAME --join=ADDRESSES_OF_ALL_COPIES [other options]", n.folder.dir, err)
+			"  spanlite start --fork --cluster-name=NEW_NAME --join=ADDRESSES_OF_ALL_COPIES [other options]", p.folder.dir, err)
 		if e.Witness != "" {
 			err = fmt.Errorf("%w\nIf other nodes have accepted this store since it was put back, their replicas may differ: stop all nodes, and restore a backup or fork all stores."+
-				"\nOtherwise, if the node has no newer store, get its data from the other nodes with\n  %s", err, n.rebuildCommand(e.Witness))
+				"\nOtherwise, if the node has no newer store, get its data from the other nodes with\n  %s", err, p.rebuildCommand(e.Witness))
 		}
 		return err
 	}
@@ -159,29 +159,26 @@ func (n *Node) withRemedy(err error) error {
 	}
 	_, state := errors.AsType[*storage.CorruptionError](err)
 	_, log := errors.AsType[*raftgroup.CorruptionError](err)
-	if !state && !log || !n.folder.onDisk() {
+	if !state && !log || !p.folder.onDisk() {
 		return err
 	}
-	hosts := n.joinAddrs()
-	if n.registry != nil {
-		hosts = append(n.peers.OtherAddrs(), hosts...)
+	hosts := p.sockets.joinAddrs()
+	if peers := p.upper.peers.Load(); peers != nil {
+		hosts = append(peers.OtherAddrs(), hosts...)
 	}
 	host := cmp.Or(hosts...)
 	if host == "" {
 		return fmt.Errorf("%w\nNo other node has this data: restore a backup ('spanlite restore')", err)
 	}
-	return fmt.Errorf("%w\nThe other nodes have this data, too. To get it from them, run\n  %s\nand start the node again", err, n.rebuildCommand(host))
+	return fmt.Errorf("%w\nThe other nodes have this data, too. To get it from them, run\n  %s\nand start the node again", err, p.rebuildCommand(host))
 }
 
 // rebuildCommand returns the command that replaces this node's store. host is the address of another node, to which the command
 // connects.
-func (n *Node) rebuildCommand(host string) string {
-	node, id := "NODE", n.identity
-	if id.Node == 0 && n.engine != nil {
-		id, _, _ = n.engine.Identity()
+func (p *process) rebuildCommand(host string) string {
+	node := "NODE"
+	if id := p.logs.named.Load(); id != 0 {
+		node = keys.NodeID(id).String()
 	}
-	if id.Node != 0 {
-		node = id.Node.String()
-	}
-	return fmt.Sprintf("spanlite node rebuild %s --store=%s --host=%s", node, n.folder.dir, host)
+	return fmt.Sprintf("spanlite node rebuild %s --store=%s --host=%s", node, p.folder.dir, host)
 }

@@ -22,12 +22,12 @@ type recent[T any] struct {
 
 // get returns the value and the time of its read. If the value is older than maxAge, get first waits for a new one. It returns the
 // old value if the read fails or ctx ends.
-func (r *recent[T]) get(ctx context.Context, n *Node, maxAge time.Duration, read func(context.Context) (T, error)) (T, time.Time) {
-	if reading := r.refresh(n, maxAge, read); reading != nil {
+func (r *recent[T]) get(ctx context.Context, p *process, maxAge time.Duration, read func(context.Context) (T, error)) (T, time.Time) {
+	if reading := r.refresh(p, maxAge, read); reading != nil {
 		select {
 		case <-reading:
 		case <-ctx.Done():
-		case <-n.ctx.Done():
+		case <-p.ctx.Done():
 		}
 	}
 	r.mu.Lock()
@@ -35,7 +35,7 @@ func (r *recent[T]) get(ctx context.Context, n *Node, maxAge time.Duration, read
 	return r.value, r.at
 }
 
-func (r *recent[T]) refresh(n *Node, maxAge time.Duration, read func(context.Context) (T, error)) <-chan struct{} {
+func (r *recent[T]) refresh(p *process, maxAge time.Duration, read func(context.Context) (T, error)) <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	began := time.Now()
@@ -44,7 +44,7 @@ func (r *recent[T]) refresh(n *Node, maxAge time.Duration, read func(context.Con
 	}
 	if r.reading == nil {
 		r.reading = make(chan struct{})
-		n.spawn(func(ctx context.Context) {
+		p.spawn(func(ctx context.Context) {
 			ctx, cancel := context.WithTimeout(ctx, recentTimeout)
 			defer cancel()
 			value, err := read(ctx)

@@ -43,23 +43,23 @@ func (c *AdminClient) Reclaim(ctx context.Context, keep time.Duration) (Reclaime
 // reclaimPause lets the short transactions end that have begun before a reclaim.
 const reclaimPause = time.Second
 
-func (a *admin) handleReclaim(ctx context.Context, keep time.Duration) (r Reclaimed, err error) {
+func (g *gateway) handleReclaim(ctx context.Context, keep time.Duration) (r Reclaimed, err error) {
 	if keep < 0 {
 		return r, errors.New("the time to keep must not be negative")
 	}
-	a.node.auditAction("range reclaim", keep)
-	if r.InUse, err = a.awaitDeletions(ctx); err != nil {
+	g.proc.auditAction("range reclaim", keep)
+	if r.InUse, err = g.awaitDeletions(ctx); err != nil {
 		return r, err
 	}
 	// The first offset includes the last commits of a node whose clock is ahead. After the second, no node takes a snapshot below upTo.
-	upTo := a.clock.Now().Add(a.cfg.MaxOffset - keep)
-	if err := kv.Sleep(ctx, 2*a.cfg.MaxOffset+reclaimPause); err != nil {
+	upTo := g.cluster.clock.Now().Add(g.proc.cfg.MaxOffset - keep)
+	if err := kv.Sleep(ctx, 2*g.proc.cfg.MaxOffset+reclaimPause); err != nil {
 		return r, err
 	}
-	if s := a.oldestSnapshot(ctx); s != nil && s.ReadsFrom().Before(upTo.Time()) {
+	if s := g.oldestSnapshot(ctx); s != nil && s.ReadsFrom().Before(upTo.Time()) {
 		upTo, r.HeldBy = hlc.FromMicros(s.ReadsFrom().UnixMicro()).Prev(), fmt.Sprintf("the transaction of the session with the PID %d", s.PID)
 	}
-	protected, err := liveness.Protected(ctx, a.dist, a.clock.Time().Now())
+	protected, err := liveness.Protected(ctx, g.cluster.dist, g.cluster.clock.Time().Now())
 	if err != nil {
 		return r, err
 	}
@@ -69,13 +69,13 @@ func (a *admin) handleReclaim(ctx context.Context, keep time.Duration) (r Reclai
 		r.HeldBy = "a schedule of backups (until its next backup), a change feed, a replication slot, or " + cmp.Or(r.HeldBy, "a long transaction")
 	}
 	r.UpTo = upTo.Time()
-	ranges, err := rangeDescriptors(ctx, a.store)
+	ranges, err := rangeDescriptors(ctx, g.cluster.store)
 	if err != nil {
 		return r, err
 	}
 	var errs []error // one range without a quorum must not keep the others from freeing their space
 	for _, d := range ranges {
-		reply, err := store.AskLeader(ctx, d, &store.AdminRequest{Verb: store.VerbReclaim, Range: d.RangeID, Threshold: upTo}, a.adminAt)
+		reply, err := store.AskLeader(ctx, d, &store.AdminRequest{Verb: store.VerbReclaim, Range: d.RangeID, Threshold: upTo}, g.cluster.adminAt)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", d.RangeID, err))
 		} else if reply.Versions > 0 {
@@ -90,11 +90,11 @@ func (a *admin) handleReclaim(ctx context.Context, keep time.Duration) (r Reclai
 
 // awaitDeletions waits for the jobs that delete the rows of dropped objects. These rows become old versions only by this deletion.
 // It reports whether some jobs have not ended in time.
-func (a *admin) awaitDeletions(ctx context.Context) (left bool, err error) {
+func (g *gateway) awaitDeletions(ctx context.Context) (left bool, err error) {
 	const patience, pause = 10 * time.Second, 100 * time.Millisecond
-	start := a.clock.Now().Add(a.cfg.MaxOffset)
+	start := g.cluster.clock.Now().Add(g.proc.cfg.MaxOffset)
 	for range patience / pause {
-		jobs, err := a.schema.Queue.SchemaChanges(ctx)
+		jobs, err := g.schema.Queue.SchemaChanges(ctx)
 		if err != nil {
 			return false, err
 		}
@@ -109,20 +109,20 @@ func (a *admin) awaitDeletions(ctx context.Context) (left bool, err error) {
 }
 
 // oldestSnapshot returns the session of the cluster with the oldest protected snapshot, or nil. It skips nodes that do not answer.
-func (c *cluster) oldestSnapshot(ctx context.Context) *observe.Activity {
-	return retention.Oldest(fromAll(ctx, c, c.sql.Activities(), callSessions, none{}), c.clock.Time().Now().Add(-c.snapshotAgeMax()))
+func (g *gateway) oldestSnapshot(ctx context.Context) *observe.Activity {
+	return retention.Oldest(fromAll(ctx, g.cluster, g.sql.Activities(), callSessions, none{}), g.cluster.clock.Time().Now().Add(-g.snapshotAgeMax()))
 }
 
 // snapshotAgeMax returns the setting spanlite.max_snapshot_age.
-func (c *cluster) snapshotAgeMax() time.Duration {
-	stored := catalog.SystemSetting(c.catalog.Snapshot().ByID(catalog.ClusterSettings), settings.MaxSnapshotAge)
+func (g *gateway) snapshotAgeMax() time.Duration {
+	stored := catalog.SystemSetting(g.catalog.Snapshot().ByID(catalog.ClusterSettings), settings.MaxSnapshotAge)
 	return settings.Age(settings.MaxSnapshotAge, stored)
 }
 
 // protectSnapshots keeps the versions that the transactions of this node can read, until ctx ends.
-func (c *cluster) protectSnapshots(ctx context.Context, log *slog.Logger) {
+func (g *gateway) protectSnapshots(ctx context.Context, log *slog.Logger) {
 	p := retention.Protector{
-		Node: c.identity.Node, Sender: c.dist, TTL: c.cfg.GCTTL, Sessions: c.sql.Activities, AgeMax: c.snapshotAgeMax, Now: c.cfg.Time.Now,
+		Node: g.cluster.identity.Node, Sender: g.cluster.dist, TTL: g.proc.cfg.GCTTL, Sessions: g.sql.Activities, AgeMax: g.snapshotAgeMax, Now: g.proc.cfg.Time.Now,
 	}
 	p.Run(ctx, func(err error) {
 		log.Info("the old versions that open transactions need cannot be protected now; the node tries again", "error", err)

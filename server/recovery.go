@@ -43,43 +43,43 @@ type survey struct {
 	Tables []namedTable `json:"tables"`
 }
 
-func (n *Node) registerRecoveryCalls() {
-	handle(n, callRecoverySurvey, running(n, n.handleSurvey))
-	handle(n, callRecoveryLast, running(n, func(context.Context, none) (store.Recovery, error) { return n.store.LastRecovery() }))
-	handle(n, callRecoveryStart, running(n, n.handleRecoveryStart))
+func (c *cluster) registerRecoveryCalls() {
+	handle(c.net.service, callRecoverySurvey, c.handleSurvey)
+	handle(c.net.service, callRecoveryLast, func(context.Context, none) (store.Recovery, error) { return c.store.LastRecovery() })
+	handle(c.net.service, callRecoveryStart, c.handleRecoveryStart)
 }
 
 // handleRecoveryStart stores a plan and restarts the node at once. If the node continued in the old cluster, a later restart would
 // carry out an outdated plan.
-func (n *Node) handleRecoveryStart(_ context.Context, plan recovery.Plan) (none, error) {
-	if err := n.store.StageRecovery(&plan); err != nil {
+func (c *cluster) handleRecoveryStart(_ context.Context, plan recovery.Plan) (none, error) {
+	if err := c.store.StageRecovery(&plan); err != nil {
 		return none{}, err
 	}
-	if n.identity.Cluster != plan.To {
-		n.log.Warn("this node restarts to recover from a lost quorum, as an operator has requested; the latest writes may be lost",
-			"lost", n.withNodeNames(plan.Lost), "new_ranges", len(plan.Ranges))
-		n.end(ErrRestart)
+	if c.identity.Cluster != plan.To {
+		c.proc.log.Warn("this node restarts to recover from a lost quorum, as an operator has requested; the latest writes may be lost",
+			"lost", c.withNodeNames(plan.Lost), "new_ranges", len(plan.Ranges))
+		c.proc.end(ErrRestart)
 	}
 	return none{}, nil
 }
 
-func (n *Node) handleSurvey(context.Context, none) (sv survey, err error) {
-	sv.Nodes, sv.Tables = n.registry.Records(), n.cluster.namedTables()
-	sv.Survivor, err = n.store.Survey()
+func (c *cluster) handleSurvey(context.Context, none) (sv survey, err error) {
+	sv.Nodes, sv.Tables = c.registry.Records(), c.namedTables()
+	sv.Survivor, err = c.store.Survey()
 	return sv, err
 }
 
 // watchForRecovery ends this node if the others were recovered without it. Otherwise, lost nodes that come back together would have
 // a quorum of the old ranges, and serve obsolete data.
-func (n *Node) watchForRecovery(ctx context.Context) {
+func (c *cluster) watchForRecovery(ctx context.Context) {
 	for {
-		for _, s := range n.registry.Snapshot() {
+		for _, s := range c.registry.Snapshot() {
 			if s.Alive || s.State == liveness.Decommissioned {
 				continue
 			}
-			last, err := peer.CallWithin[store.Recovery](ctx, peer.Timeout, n.stranger.CallAddr, s.Addr, callRecoveryLast, none{})
-			if err == nil && last.Plan.Fork == nil && slices.Contains(last.Plan.From, n.identity.Cluster) && slices.Contains(last.Plan.Lost, n.identity.Node) {
-				n.end(errLost)
+			last, err := peer.CallWithin[store.Recovery](ctx, peer.Timeout, c.net.stranger.CallAddr, s.Addr, callRecoveryLast, none{})
+			if err == nil && last.Plan.Fork == nil && slices.Contains(last.Plan.From, c.identity.Cluster) && slices.Contains(last.Plan.Lost, c.identity.Node) {
+				c.proc.end(errLost)
 				return
 			}
 		}

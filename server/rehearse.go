@@ -69,10 +69,10 @@ func rehearse(ctx context.Context, dir string, from *backup.Snapshot) (rows int6
 		return rows, fmt.Errorf("start the restored node: %w", err)
 	}
 	defer func() { err = errors.Join(err, n.Stop()) }()
-	if unreadable := n.catalog.Snapshot().Unreadable(); len(unreadable) > 0 {
+	if unreadable := n.gateway.catalog.Snapshot().Unreadable(); len(unreadable) > 0 {
 		return rows, fmt.Errorf("the definitions of %d restored objects cannot be read; 'spanlite debug check' shows whether the cluster has this problem too", len(unreadable))
 	}
-	verdict, err := n.sql.Verify(ctx)
+	verdict, err := n.gateway.sql.Verify(ctx)
 	if err != nil {
 		return rows, fmt.Errorf("verify the restored tables: %w", err)
 	}

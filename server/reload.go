@@ -9,18 +9,18 @@ import (
 // and reopens the audit log. If one of these files cannot be used, Reload returns an error, and the previous one stays in use.
 func (n *Node) Reload(cfg Config) error {
 	cfg = cfg.withDefaults()
-	next := n.cfg
+	next := n.proc.cfg
 	next.DrainWait, next.DrainTimeout, next.Flags = cfg.DrainWait, cfg.DrainTimeout, cfg.Flags
-	n.reloaded.Store(&next)
+	n.proc.reloaded.Store(&next)
 
 	var errs []error
-	if n.certs != nil {
-		if err := n.certs.refresh(); err != nil {
+	if n.proc.certs != nil {
+		if err := n.proc.certs.refresh(); err != nil {
 			errs = append(errs, fmt.Errorf("--certs-dir: %w", err))
 		}
 	}
-	if n.auditFile != nil {
-		if err := n.reopenAudit(); err != nil {
+	if n.trail.file != nil {
+		if err := n.trail.reopen(); err != nil {
 			errs = append(errs, fmt.Errorf("--audit-log: %w", err))
 		}
 	}
@@ -28,9 +28,9 @@ func (n *Node) Reload(cfg Config) error {
 }
 
 // currentConfig returns the configuration with the changes of Reload. The caller must not modify it.
-func (n *Node) currentConfig() *Config {
-	if cfg := n.reloaded.Load(); cfg != nil {
+func (p *process) currentConfig() *Config {
+	if cfg := p.reloaded.Load(); cfg != nil {
 		return cfg
 	}
-	return &n.cfg
+	return &p.cfg
 }

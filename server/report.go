@@ -56,13 +56,17 @@ func (c *AdminClient) ClusterReport(ctx context.Context) ([]report.File, error) 
 }
 
 // effectiveFlags returns the flags of the process, with the values that the node has chosen for those that were left to it.
-func (n *Node) effectiveFlags() map[string]string {
-	cfg := n.currentConfig()
+func (p *process) effectiveFlags() map[string]string {
+	cfg := p.currentConfig()
+	var tempBytes int64
+	if g := p.upper.gateway.Load(); g != nil {
+		tempBytes = g.tempBytes
+	}
 	flags := maps.Clone(cfg.Flags)
 	for name, value := range map[string]any{
-		"cache": cfg.CacheBytes, "max-sql-memory": cfg.SQLMemoryBytes, "max-temp-storage": n.tempBytes.Load(),
+		"cache": cfg.CacheBytes, "max-sql-memory": cfg.SQLMemoryBytes, "max-temp-storage": tempBytes,
 		"max-connections": cfg.MaxConnections, "range-max-bytes": cfg.RangeMaxBytes, "gc-ttl": cfg.GCTTL, "max-offset": cfg.MaxOffset,
-		"time-until-store-dead": cfg.TimeUntilStoreDead, "drain-timeout": cfg.DrainTimeout, "advertise-addr": n.advertised(),
+		"time-until-store-dead": cfg.TimeUntilStoreDead, "drain-timeout": cfg.DrainTimeout, "advertise-addr": p.sockets.advertised(),
 	} {
 		if _, ok := flags[name]; ok {
 			flags[name] = fmt.Sprint(value)
@@ -72,69 +76,69 @@ func (n *Node) effectiveFlags() map[string]string {
 }
 
 // handleReport returns the files of a node. They need no quorum.
-func (n *Node) handleReport(ctx context.Context, req reportRequest) ([]report.File, error) {
-	if req.Node != 0 && req.Node != n.identity.Node {
-		return callSick[[]report.File](ctx, n, req.Node, callNodeReport, req)
+func (d *diagnosis) handleReport(ctx context.Context, req reportRequest) ([]report.File, error) {
+	if req.Node != 0 && req.Node != d.cluster.identity.Node {
+		return callSick[[]report.File](ctx, d.cluster, req.Node, callNodeReport, req)
 	}
 	parts := []report.Part{
 		{Name: "version.txt", Read: func(context.Context) (any, error) { return []byte(Version() + "\n"), nil }},
-		{Name: "flags.json", Read: func(context.Context) (any, error) { return n.effectiveFlags(), nil }},
-		{Name: "log.txt", Read: func(context.Context) (any, error) { return n.tail.Bytes(), nil }},
-		{Name: "vitals.json", Read: func(ctx context.Context) (any, error) { return n.vitals(ctx), nil }},
-		{Name: "metrics.txt", Read: n.withSQL(n.reportMetrics)},
-		{Name: "replicas.json", Read: n.reportReplicas},
-		{Name: "statements.json", Read: n.withSQL(n.reportStatements)},
+		{Name: "flags.json", Read: func(context.Context) (any, error) { return d.proc.effectiveFlags(), nil }},
+		{Name: "log.txt", Read: func(context.Context) (any, error) { return d.proc.logs.tail.Bytes(), nil }},
+		{Name: "vitals.json", Read: func(ctx context.Context) (any, error) { return d.vitals(ctx), nil }},
+		{Name: "metrics.txt", Read: d.withSQL((*gateway).reportMetrics)},
+		{Name: "replicas.json", Read: d.cluster.reportReplicas},
+		{Name: "statements.json", Read: d.withSQL((*gateway).reportStatements)},
 	}
-	if n.cfg.LogFile != "" {
-		parts = append(parts, report.Part{Name: "logfile.txt", Read: func(context.Context) (any, error) { return report.ReadLog(n.cfg.LogFile) }})
+	if d.proc.cfg.LogFile != "" {
+		parts = append(parts, report.Part{Name: "logfile.txt", Read: func(context.Context) (any, error) { return report.ReadLog(d.proc.cfg.LogFile) }})
 	}
 	cpu := min(max(req.CPU, 0), CPUProfileMax)
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout+cpu)
 	defer cancel()
-	return report.Collect(ctx, n.spawn, append(parts, report.Profiles(cpu)...)), nil
+	return report.Collect(ctx, d.proc.spawn, append(parts, report.Profiles(cpu)...)), nil
 }
 
-func (n *Node) handleClusterReport(ctx context.Context, _ none) ([]report.File, error) {
+func (d *diagnosis) handleClusterReport(ctx context.Context, _ none) ([]report.File, error) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	return report.Collect(ctx, n.spawn, []report.Part{
-		{Name: "findings.json", Read: func(ctx context.Context) (any, error) { return doctor.Examine(n.facts(ctx, 0)), nil }},
-		{Name: "settings.json", Read: n.withSQL(n.reportSettings)},
-		{Name: "jobs.json", Read: n.withQuorum(n.reportJobs)},
-		{Name: "events.json", Read: n.withQuorum(n.reportEvents)},
+	return report.Collect(ctx, d.proc.spawn, []report.Part{
+		{Name: "findings.json", Read: func(ctx context.Context) (any, error) { return doctor.Examine(d.facts(ctx, 0)), nil }},
+		{Name: "settings.json", Read: d.withSQL((*gateway).reportSettings)},
+		{Name: "jobs.json", Read: d.withQuorum((*gateway).reportJobs)},
+		{Name: "events.json", Read: d.withQuorum((*gateway).reportEvents)},
 	}), nil
 }
 
 type reportReader = func(context.Context) (any, error)
 
 // withSQL wraps a reader that needs the SQL layer.
-func (n *Node) withSQL(read reportReader) reportReader {
+func (d *diagnosis) withSQL(read func(*gateway, context.Context) (any, error)) reportReader {
 	return func(ctx context.Context) (any, error) {
-		if n.stage.Load() < stageSQL {
-			return nil, errNoSQL
+		if g := d.proc.upper.gateway.Load(); g != nil {
+			return read(g, ctx)
 		}
-		return read(ctx)
+		return nil, errNoSQL
 	}
 }
 
 // withQuorum wraps a reader that would wait for a quorum.
-func (n *Node) withQuorum(read reportReader) reportReader {
+func (d *diagnosis) withQuorum(read func(*gateway, context.Context) (any, error)) reportReader {
 	return func(ctx context.Context) (any, error) {
-		if n.CutOff() {
+		if d.cluster.cutOff() {
 			return nil, errNoQuorum
 		}
-		return n.withSQL(read)(ctx)
+		return d.withSQL(read)(ctx)
 	}
 }
 
-func (n *Node) reportMetrics(ctx context.Context) (any, error) {
+func (g *gateway) reportMetrics(ctx context.Context) (any, error) {
 	page := httptest.NewRecorder()
-	n.metricsHandler().ServeHTTP(page, httptest.NewRequestWithContext(ctx, "GET", "/metrics", nil))
+	g.metricsHandler().ServeHTTP(page, httptest.NewRequestWithContext(ctx, "GET", "/metrics", nil))
 	return page.Body.Bytes(), nil
 }
 
-func (n *Node) reportReplicas(context.Context) (any, error) {
-	infos := n.store.Infos()
+func (c *cluster) reportReplicas(context.Context) (any, error) {
+	infos := c.store.Infos()
 	for i := range infos {
 		r := &infos[i]
 		r.Desc.Start, r.Desc.End = withoutRow(r.Desc.Start), withoutRow(r.Desc.End)
@@ -153,11 +157,11 @@ func withoutRow(k keys.Key) keys.Key {
 }
 
 // objectNamed returns the name of a role or a database, or "" if it is gone.
-func (n *Node) objectNamed(id catalog.ID) string {
-	return catalog.NameOf(n.catalog.Snapshot().ByID(id))
+func (g *gateway) objectNamed(id catalog.ID) string {
+	return catalog.NameOf(g.catalog.Snapshot().ByID(id))
 }
 
-func (n *Node) reportStatements(context.Context) (any, error) {
+func (g *gateway) reportStatements(context.Context) (any, error) {
 	type statement struct {
 		QueryID  int64   `json:"queryid"`
 		Role     string  `json:"role"`
@@ -170,11 +174,11 @@ func (n *Node) reportStatements(context.Context) (any, error) {
 		Max      float64 `json:"max_ms"`
 	}
 	list := []statement{}
-	for _, s := range n.sql.Observer().Statistics(observe.StatisticsRequest{Statements: true}).Statements {
+	for _, s := range g.sql.Observer().Statistics(observe.StatisticsRequest{Statements: true}).Statements {
 		// pg_stat_statements keeps all comments, and the constants of statements without a plan.
 		text := parser.WithoutConstants(s.Text, math.MaxInt)
 		list = append(list, statement{
-			s.ID, n.objectNamed(s.User), n.objectNamed(s.Database), text, s.Calls, s.Rows, s.Retries, s.Total, s.Max,
+			s.ID, g.objectNamed(s.User), g.objectNamed(s.Database), text, s.Calls, s.Rows, s.Retries, s.Total, s.Max,
 		})
 	}
 	slices.SortFunc(list, func(a, b statement) int { return cmp.Compare(b.Total, a.Total) })
@@ -182,7 +186,7 @@ func (n *Node) reportStatements(context.Context) (any, error) {
 }
 
 // reportSettings returns the settings that the catalog has for the cluster, for databases and for roles.
-func (n *Node) reportSettings(context.Context) (any, error) {
+func (g *gateway) reportSettings(context.Context) (any, error) {
 	type setting struct {
 		Role     string `json:"role,omitempty"`
 		Database string `json:"database,omitempty"`
@@ -199,7 +203,7 @@ func (n *Node) reportSettings(context.Context) (any, error) {
 			list = append(list, setting{role, database, p.Name, p.Value})
 		}
 	}
-	for d := range n.catalog.Snapshot().All {
+	for d := range g.catalog.Snapshot().All {
 		switch d := d.(type) {
 		case *catalog.Cluster:
 			add("", "", d.System)
@@ -209,15 +213,15 @@ func (n *Node) reportSettings(context.Context) (any, error) {
 		case *catalog.Role:
 			add(d.Name, "", d.Settings)
 			for _, s := range d.DatabaseSettings {
-				add(d.Name, n.objectNamed(s.Database), s.Settings)
+				add(d.Name, g.objectNamed(s.Database), s.Settings)
 			}
 		}
 	}
 	return list, nil
 }
 
-func (n *Node) reportJobs(ctx context.Context) (any, error) {
-	jobs, err := n.cluster.allJobs(ctx)
+func (g *gateway) reportJobs(ctx context.Context) (any, error) {
+	jobs, err := g.allJobs(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -249,8 +253,8 @@ func (n *Node) reportJobs(ctx context.Context) (any, error) {
 	return list, nil
 }
 
-func (n *Node) reportEvents(ctx context.Context) (any, error) {
-	list, err := n.cluster.events(ctx)
+func (g *gateway) reportEvents(ctx context.Context) (any, error) {
+	list, err := g.events(ctx)
 	for i := range list {
 		e := &list[i]
 		message, details, found := strings.Cut(e.Message, " (")

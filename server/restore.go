@@ -39,9 +39,14 @@ func Restore(ctx context.Context, cfg Config, from *backup.Snapshot, progress fu
 	if err := cfg.Validate(); err != nil {
 		return 0, err
 	}
-	n := newNode(cfg)
+	cfg.CertsDir, cfg.MaxConnections = "", 0 // nobody connects
+	p, err := newProcess(cfg, func(error) {})
+	if err != nil {
+		return 0, err
+	}
+	n := &Node{proc: p}
 	if err = n.openForRestore(ctx); err == nil {
-		rows, err = n.load(ctx, from, progress)
+		rows, err = n.cluster.load(ctx, from, progress)
 	}
 	if err != nil {
 		select {
@@ -57,40 +62,45 @@ func Restore(ctx context.Context, cfg Config, from *backup.Snapshot, progress fu
 	if err := os.Remove(filepath.Join(cfg.StoreDir, restoringFile)); err != nil {
 		return 0, err
 	}
-	return rows, storage.SyncDir(n.folder.fs, cfg.StoreDir)
+	return rows, storage.SyncDir(n.proc.folder.fs, cfg.StoreDir)
 }
 
 // openForRestore creates a cluster without the SQL layer, in a store that is marked as incomplete.
-func (n *Node) openForRestore(ctx context.Context) error {
-	if err := n.openEngine(ctx); err != nil {
+func (n *Node) openForRestore(ctx context.Context) (err error) {
+	if n.disk, err = openDisk(n.proc); err != nil {
 		return err
 	}
-	if _, used, err := n.engine.Identity(); err != nil || used {
-		return errors.Join(err, fmt.Errorf("--store=%s: there is a store already", n.folder.dir))
+	if _, used, err := n.disk.engine.Identity(); err != nil || used {
+		return errors.Join(err, fmt.Errorf("--store=%s: there is a store already", n.proc.folder.dir))
 	}
-	if err := os.WriteFile(filepath.Join(n.folder.dir, restoringFile), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(n.proc.folder.dir, restoringFile), nil, 0o600); err != nil {
 		return err
 	}
-	if err := storage.SyncDir(n.folder.fs, n.folder.dir); err != nil {
+	if err := storage.SyncDir(n.proc.folder.fs, n.proc.folder.dir); err != nil {
 		return err
 	}
-	for _, step := range []func(context.Context) error{n.serveRPC, n.identify, n.openStore, n.joinCluster} {
-		if err := step(ctx); err != nil {
-			return err
-		}
+	n.net = openNetwork(n.proc, n.disk)
+	if err := n.net.identify(ctx); err != nil {
+		return err
 	}
-	return nil
+	if n.cluster, err = openCluster(n.net, nil); err != nil {
+		return err
+	}
+	if err := n.cluster.start(); err != nil {
+		return err
+	}
+	return n.cluster.joinCluster(ctx)
 }
 
 // load writes all rows of a snapshot.
-func (n *Node) load(ctx context.Context, from *backup.Snapshot, progress func(rows int64)) (count int64, err error) {
+func (c *cluster) load(ctx context.Context, from *backup.Snapshot, progress func(rows int64)) (count int64, err error) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(restoreBatchesMax)
 	var rows kv.Rows
 	var first, last keys.Key
 	send := func() {
 		op := kv.Op{Kind: kv.OpPutRows, Key: first, EndKey: keys.Next(last), Value: rows.Buf}
-		group.Go(func() error { return n.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{op}}) })
+		group.Go(func() error { return c.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{op}}) })
 		rows = kv.Rows{}
 		if progress != nil {
 			progress(count)
@@ -99,7 +109,7 @@ func (n *Node) load(ctx context.Context, from *backup.Snapshot, progress func(ro
 	err = from.Scan(ctx, backupjob.BackupSpan, func(key keys.Key, value []byte) error {
 		count++
 		if bytes.Compare(key, keys.TableMin) < 0 { // the new cluster may have such a row already
-			return n.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: keys.Clone(key), Value: append([]byte{}, value...)}}})
+			return c.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: keys.Clone(key), Value: append([]byte{}, value...)}}})
 		}
 		if rows.Count == 0 {
 			first = keys.Clone(key)

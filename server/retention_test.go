@@ -32,7 +32,7 @@ func TestHistoryInMemoryIsLimited(t *testing.T) {
 		writer, reader := connect(), connect()
 		storedMB := func() (bytes int64) {
 			time.Sleep(20 * time.Second)
-			for _, r := range n.store.Infos() {
+			for _, r := range n.cluster.store.Infos() {
 				bytes += r.Bytes
 			}
 			return bytes >> 20
@@ -47,6 +47,6 @@ func TestHistoryInMemoryIsLimited(t *testing.T) {
 		require.Equal(t, "old", reader("SELECT v FROM kept"))
 		reader("COMMIT")
 		require.Zero(t, storedMB())
-		require.Less(t, n.engine.Metrics().DiskBytes, uint64(1<<20))
+		require.Less(t, n.disk.engine.Metrics().DiskBytes, uint64(1<<20))
 	})
 }

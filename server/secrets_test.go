@@ -140,7 +140,7 @@ func TestKeyForSecretsIsBesideCertificates(t *testing.T) {
 	authority.install(time.Hour)
 	cfg := inMemory()
 	cfg.CertsDir, cfg.StoreDir = authority.dir, t.TempDir()
-	_, err := startNode(t, cfg).secrets.Load().Seal(t.Context(), "test", "x")
+	_, err := startNode(t, cfg).gateway.secrets.Seal(t.Context(), "test", "x")
 	require.NoError(t, err)
 	for dir, want := range map[string]int{cfg.CertsDir: 1, cfg.StoreDir: 0} {
 		files, err := filepath.Glob(filepath.Join(dir, "secrets*"))

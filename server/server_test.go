@@ -32,9 +32,9 @@ func startNode(t testing.TB, cfg Config) *Node {
 // TestHealthNeedsCatalogLease checks that a node is not healthy while it refuses all commits.
 func TestHealthNeedsCatalogLease(t *testing.T) {
 	n := startNode(t, inMemory())
-	require.NoError(t, n.health(t.Context()))
-	n.catalog.Close()
-	require.ErrorContains(t, n.health(t.Context()), "catalog lease")
+	require.NoError(t, n.gateway.health(t.Context()))
+	n.gateway.catalog.Close()
+	require.ErrorContains(t, n.gateway.health(t.Context()), "catalog lease")
 }
 
 func TestHTTP(t *testing.T) {
@@ -42,12 +42,12 @@ func TestHTTP(t *testing.T) {
 	cfg.Console = console.Routes
 	n := startNode(t, cfg)
 	c := connectTo(t, t.Context(), n)
-	before := n.sql.Observer().Metrics.Commits.Load()
+	before := n.gateway.sql.Observer().Metrics.Commits.Load()
 	require.NoError(t, c.exec(t.Context(), "SELECT 1"))
 	require.NoError(t, c.exec(t.Context(), "BEGIN; ROLLBACK"))
-	require.Greater(t, n.sql.Observer().Metrics.Commits.Load(), before)
-	require.NotZero(t, n.sql.Observer().Metrics.Rollbacks.Load())
-	h := n.httpHandler()
+	require.Greater(t, n.gateway.sql.Observer().Metrics.Commits.Load(), before)
+	require.NotZero(t, n.gateway.sql.Observer().Metrics.Rollbacks.Load())
+	h := n.clients.httpHandler()
 	get := func(path string) (int, string) {
 		w := httptest.NewRecorder()
 		r := httptest.NewRequest(http.MethodGet, path, nil)
@@ -198,5 +198,5 @@ func TestReachable(t *testing.T) {
 	n := startNode(t, Config{ListenAddr: "localhost:0", SQLAddr: "none", CacheBytes: 8 << 20, SQLMemoryBytes: 32 << 20})
 	require.Regexp(t, `^localhost:\d+$`, n.ListenAddr())
 	require.Empty(t, n.SQLAddr())
-	require.Equal(t, n.ListenAddr(), n.record().Addr)
+	require.Equal(t, n.ListenAddr(), n.net.record().Addr)
 }

@@ -41,7 +41,7 @@ func (c *discardClient) SyncFollows() bool   { return true }
 func preparedSession(t testing.TB) (*sql.Session, *discardClient) {
 	n := startNode(t, inMemory())
 	c := new(discardClient)
-	s, err := n.sql.NewSession(t.Context(), session.Args{User: sql.RootUser, Database: sql.DefaultDatabase}, c.client())
+	s, err := n.gateway.sql.NewSession(t.Context(), session.Args{User: sql.RootUser, Database: sql.DefaultDatabase}, c.client())
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	require.NoError(t, s.Query("CREATE TABLE accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84))"))
@@ -189,7 +189,7 @@ func TestVariableMemory(t *testing.T) {
 		require.Equal(t, "53200", e.Code)
 	}
 	c.must(ctx, "DO $$ BEGIN FOR i IN 1 .. 100 LOOP DECLARE a text := repeat('x', 1000000); BEGIN NULL; END; END LOOP; END $$")
-	require.Zero(t, n.memory.Used())
+	require.Zero(t, n.proc.memory.Used())
 }
 
 // TestCopyIsOneStatement copies more rows than are inserted at a time. Triggers must still see a single statement.

@@ -9,10 +9,10 @@ import (
 )
 
 // statementsView returns spanlite_statements. It has the main columns of pg_stat_statements, the retries and a sample plan.
-func (c *cluster) statementsView() *catalog.Virtual {
+func (g *gateway) statementsView() *catalog.Virtual {
 	v := statementColumns(statementsViewID, "spanlite_statements")
 	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		return emitEach(emit, c.sql.Statements(ctx, true), func(s *observe.StatementStats) types.Row {
+		return emitEach(emit, g.sql.Statements(ctx, true), func(s *observe.StatementStats) types.Row {
 			return statementRow(s, observe.Work{Calls: s.Calls, Rows: s.Rows, Retries: s.Retries, Total: s.Total, Max: s.Max})
 		})
 	}
@@ -20,10 +20,10 @@ func (c *cluster) statementsView() *catalog.Virtual {
 }
 
 // recentStatementsView returns spanlite_recent_statements. It has a row for each of observe.Windows in which a statement has run.
-func recentStatementsView(c *cluster) *catalog.Virtual {
+func (g *gateway) recentStatementsView() *catalog.Virtual {
 	v := statementColumns(recentStatementsViewID, "spanlite_recent_statements", column("seconds", types.Float8))
 	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		for _, s := range c.sql.Statements(ctx, true) {
+		for _, s := range g.sql.Statements(ctx, true) {
 			for i, w := range s.Recent[:min(len(s.Recent), len(observe.Windows))] {
 				if w.Calls == 0 {
 					continue

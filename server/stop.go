@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/storage"
-	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/events"
 )
 
@@ -36,52 +33,54 @@ var errCutOff = errors.New("most other nodes are gone")
 //  3. The node transfers its leases.
 //
 // The drain ends early if most other nodes cannot be reached.
-func (n *Node) Drain(ctx context.Context) error {
-	if !n.draining.Swap(true) {
-		n.spawn(n.drain)
+func (n *Node) Drain(ctx context.Context) error { return n.admin.awaitDrain(ctx) }
+
+func (a *admin) awaitDrain(ctx context.Context) error {
+	if !a.proc.draining.Swap(true) {
+		a.proc.spawn(a.drain)
 	}
 	select {
-	case <-n.drained:
+	case <-a.drained:
 		return nil
-	case <-n.ctx.Done():
-		return n.ctx.Err()
+	case <-a.proc.ctx.Done():
+		return a.proc.ctx.Err()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-func (n *Node) drain(ctx context.Context) {
-	defer close(n.drained)
+func (a *admin) drain(ctx context.Context) {
+	defer close(a.drained)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	n.spawn(func(context.Context) { n.watchPeers(ctx, cancel) })
-	cfg := n.currentConfig()
-	n.log.Info(fmt.Sprintf("%s is draining: its clients and leases move to other nodes", n.identity.Node), events.About(events.Node, nil),
-		"wait", cfg.DrainWait, "connections", n.wire.Connections())
+	a.proc.spawn(func(context.Context) { a.watchPeers(ctx, cancel) })
+	cfg := a.proc.currentConfig()
+	a.proc.log.Info(fmt.Sprintf("%s is draining: its clients and leases move to other nodes", a.identity.Node), events.About(events.Node, nil),
+		"wait", cfg.DrainWait, "connections", a.wire.Connections())
 	_ = kv.Sleep(ctx, cfg.DrainWait)
 
 	clientsCtx, done := context.WithTimeout(ctx, cfg.DrainTimeout)
 	defer done()
-	if err := n.wire.Drain(clientsCtx); err != nil {
-		n.log.Warn("the drain has ended sessions with open transactions, which are rolled back; --drain-timeout gives them more time",
-			"connections", n.wire.Connections(), "cause", context.Cause(clientsCtx))
+	if err := a.wire.Drain(clientsCtx); err != nil {
+		a.proc.log.Warn("the drain has ended sessions with open transactions, which are rolled back; --drain-timeout gives them more time",
+			"connections", a.wire.Connections(), "cause", context.Cause(clientsCtx))
 	}
-	if n.alone() {
+	if a.alone() {
 		return
 	}
 	leasesCtx, done := context.WithTimeout(ctx, leasesPatience)
 	defer done()
-	if err := n.store.Drain(leasesCtx); err != nil {
-		n.log.Warn("the drain has not transferred all leases, so their ranges pause until other nodes take them",
-			"error", n.withNodeNames(err), "cause", context.Cause(leasesCtx))
+	if err := a.store.Drain(leasesCtx); err != nil {
+		a.proc.log.Warn("the drain has not transferred all leases, so their ranges pause until other nodes take them",
+			"error", a.withNodeNames(err), "cause", context.Cause(leasesCtx))
 	}
 }
 
 // watchPeers ends a drain when the node has had no quorum for cutOffPatience.
-func (n *Node) watchPeers(ctx context.Context, cancel context.CancelCauseFunc) {
+func (c *cluster) watchPeers(ctx context.Context, cancel context.CancelCauseFunc) {
 	since := time.Now()
 	for ctx.Err() == nil {
-		if !n.CutOff() {
+		if !c.cutOff() {
 			since = time.Now()
 		} else if time.Since(since) >= cutOffPatience {
 			cancel(errCutOff)
@@ -92,14 +91,13 @@ func (n *Node) watchPeers(ctx context.Context, cancel context.CancelCauseFunc) {
 }
 
 // alone reports whether this is the only node of its cluster.
-func (n *Node) alone() bool { return n.registry == nil || len(n.registry.Nodes()) <= 1 }
+func (c *cluster) alone() bool { return len(c.registry.Nodes()) <= 1 }
 
 // CutOff reports whether most replicas of range 1 cannot be reached. Nothing can be committed then.
-func (n *Node) CutOff() bool {
-	if n.stage.Load() < stageStore {
-		return false
-	}
-	d := n.store.FirstRange()
+func (n *Node) CutOff() bool { return n.cluster != nil && n.cluster.cutOff() }
+
+func (c *cluster) cutOff() bool {
+	d := c.store.FirstRange()
 	if d == nil {
 		return false
 	}
@@ -109,7 +107,7 @@ func (n *Node) CutOff() bool {
 			continue
 		}
 		voters++
-		if n.store.Host().Liveness().StoreAlive(r.Store) {
+		if c.store.Host().Liveness().StoreAlive(r.Store) {
 			alive++
 		}
 	}
@@ -123,7 +121,7 @@ func (n *Node) Stop() error {
 }
 
 func (n *Node) stop() error {
-	n.closeLog(n.ready.Swap(false))
+	n.closeLog(n.proc.ready.Swap(false))
 	var errs []error
 	add := func(err error) { errs = append(errs, err) }
 	patience := stopPatience
@@ -132,86 +130,58 @@ func (n *Node) stop() error {
 	}
 	late := time.AfterFunc(patience, n.forceStop)
 	defer late.Stop()
-	if n.http != nil {
-		add(n.http.Close())
-	}
-	if n.wire != nil {
-		add(n.wire.Close())
-	}
-	if n.jobs != nil {
-		n.jobs.Close()
-	}
-	if n.sql != nil {
-		n.sql.Close()
-	}
-	if n.schema != nil {
-		n.schema.Close()
-	}
-	if n.catalog != nil {
-		n.catalog.Close()
-	}
-	if n.db != nil {
-		n.db.Close()
-	}
-	n.spawning.Lock()
-	n.cancel()
-	n.spawning.Unlock()
-	if n.dialer != nil {
-		add(n.dialer.Close())
-		add(n.stranger.Close())
-	}
-	if n.store != nil {
-		add(n.store.Close())
-	}
-	if n.transport != nil {
-		add(n.transport.Close())
-	}
-	if n.grpc != nil {
-		n.grpc.Stop()
-	}
-	n.wg.Wait()
-	if n.tracer != nil {
-		n.tracer.Close()
-	}
-	if n.engine != nil {
-		if n.registry != nil && n.alone() {
-			// The clock bound also protects promises to other nodes that last until a timestamp, such as support. There are none,
-			// because this is the only node. Lower the clock bound, so that the next start need not wait until it has passed.
-			add(clock.WriteBound(n.folder.fs, n.folder.dir, n.clock.Peek()))
+	if cl := n.clients; cl != nil {
+		if cl.http != nil {
+			add(cl.http.Close())
 		}
-		if err := n.engine.Flush(); !errors.Is(err, storage.ErrAbandoned) { // after ErrAbandoned, the next start reads the log instead
-			add(err)
+		add(cl.wire.Close())
+	}
+	if n.gateway != nil {
+		n.gateway.close()
+	}
+	n.proc.spawning.Lock()
+	n.proc.cancel()
+	n.proc.spawning.Unlock()
+	if nw := n.net; nw != nil {
+		add(nw.dialer.Close())
+		add(nw.stranger.Close())
+		if n.cluster != nil {
+			add(n.cluster.store.Close())
 		}
-		add(n.engine.Close())
+		add(nw.transport.Close())
+		nw.grpc.Stop()
 	}
-	if n.auditFile != nil {
-		add(n.closeAudit())
+	n.proc.wg.Wait()
+	if n.traces != nil && n.traces.tracer != nil {
+		n.traces.tracer.Close()
 	}
-	for _, l := range []net.Listener{n.listen, n.sqlListen, n.httpListen} {
-		if l != nil {
-			l.Close()
-		}
+	if n.disk != nil {
+		add(n.disk.close())
 	}
+	if n.trail.file != nil {
+		add(n.trail.close())
+	}
+	n.proc.sockets.close()
 	return errors.Join(errs...)
 }
 
 // forceStop stops the layers below SQL although an upper layer still waits for them.
 func (n *Node) forceStop() {
-	if n.engine != nil {
-		n.engine.Abandon() // a flush could wait for a full disk
+	if n.disk != nil {
+		n.disk.engine.Abandon() // a flush could wait for a full disk
 	}
 	connections := 0
-	if n.wire != nil {
-		connections = n.wire.Connections()
+	if n.clients != nil {
+		connections = n.clients.wire.Connections()
 	}
-	n.log.Warn("the stop takes too long, so requests to other nodes and ranges are cancelled; committed data are safe", "connections", connections)
-	if n.dist != nil {
-		n.dist.Close()
+	n.proc.log.Warn("the stop takes too long, so requests to other nodes and ranges are cancelled; committed data are safe", "connections", connections)
+	if n.cluster != nil {
+		n.cluster.dist.Close()
 	}
-	if n.dialer != nil {
-		_ = n.dialer.Close()
+	if n.net != nil {
+		_ = n.net.dialer.Close()
 	}
-	if n.store != nil {
-		_ = n.store.Close()
+	if n.cluster != nil {
+		_ = n.cluster.store.Close()
 	}
 }

@@ -26,42 +26,42 @@ import (
 var aboutDisk = events.About(events.Disk, nil)
 
 // engineEvents returns the callbacks of the state engine.
-func (n *Node) engineEvents() storage.Events {
+func (d *disk) engineEvents() storage.Events {
 	return storage.Events{
-		Fatal:      n.fatal,
-		Corruption: func(e *storage.CorruptionError) { n.fatal(e) },
+		Fatal:      d.proc.fatal,
+		Corruption: func(e *storage.CorruptionError) { d.proc.fatal(e) },
 		DiskFull: func() {
-			n.log.Error("the disk is full, so this node cannot write; delete other files or enlarge the disk", aboutDisk, "folder", n.folder.dir)
+			d.proc.log.Error("the disk is full, so this node cannot write; delete other files or enlarge the disk", aboutDisk, "folder", d.proc.folder.dir)
 		},
 		BackgroundError: func(err error) {
-			n.diskWatch.Fail(time.Now())
-			n.log.Error("the state engine cannot write its files, and writes will stop if this lasts; check the disk", aboutDisk, "error", err)
+			d.diskWatch.Fail(time.Now())
+			d.proc.log.Error("the state engine cannot write its files, and writes will stop if this lasts; check the disk", aboutDisk, "error", err)
 		},
 		WriteStall: func(begin bool, reason string) {
 			if begin {
-				n.log.Warn("writes are delayed, because they arrive faster than the disk stores them", aboutDisk, "reason", reason)
+				d.proc.log.Warn("writes are delayed, because they arrive faster than the disk stores them", aboutDisk, "reason", reason)
 			}
 		},
 	}
 }
 
 // raftEvents returns the callbacks of the Raft groups.
-func (n *Node) raftEvents() raftgroup.EventListener {
+func (c *cluster) raftEvents() raftgroup.EventListener {
 	return raftgroup.EventListener{
-		Fatal: n.fatal,
+		Fatal: c.proc.fatal,
 		SlowSync: func(d time.Duration) {
-			n.log.Warn("the disk is slow, which delays commits; check the disk and other programs that use it", aboutDisk, "sync_took", d)
+			c.proc.log.Warn("the disk is slow, which delays commits; check the disk and other programs that use it", aboutDisk, "sync_took", d)
 		},
 		SupportWithdrawn: func(s keys.StoreID, _ uint64) {
 			cause := " has missed its heartbeats"
-			if n.stage.Load() >= stageStore && n.store.Host().Liveness().StoreImpaired(s) {
+			if c.proc.upper.cluster.Load() != nil && c.store.Host().Liveness().StoreImpaired(s) {
 				cause = " reports a hanging disk or a jump of its clock"
 			}
-			n.log.Info(n.withNodeNames(s) + cause + ", so other nodes take over its leases")
-			n.dialer.Suspect()
+			c.proc.log.Info(c.withNodeNames(s) + cause + ", so other nodes take over its leases")
+			c.dialer.Suspect()
 		},
 		SnapshotReceived: func(e raftgroup.SnapshotEvent) {
-			n.log.Debug("Raft snapshot received", "range", e.Group, "from", n.withNodeNames(e.Peer.Store), "bytes", e.Bytes, "took", e.Took, "error", e.Err)
+			c.proc.log.Debug("Raft snapshot received", "range", e.Group, "from", c.withNodeNames(e.Peer.Store), "bytes", e.Bytes, "took", e.Took, "error", e.Err)
 		},
 	}
 }
@@ -71,8 +71,8 @@ func (n *Node) raftEvents() raftgroup.EventListener {
 const lastingFailures = 9
 
 // storeEvents returns the callbacks of the store.
-func (n *Node) storeEvents() store.Events {
-	log := n.log
+func (c *cluster) storeEvents() store.Events {
+	log := c.proc.log
 	return store.Events{
 		LeaseAcquired: func(r keys.RangeID, l raftgroup.Lease) { log.Debug("lease acquired", "range", r, "term", l.Term) },
 		LeaseLost:     func(r keys.RangeID, l raftgroup.Lease) { log.Debug("lease lost", "range", r, "term", l.Term) },
@@ -90,15 +90,15 @@ func (n *Node) storeEvents() store.Events {
 			log.Debug("old versions collected", "range", r, "versions", versions, "bytes", bytes)
 		},
 		ConsistencyChecked: func(r keys.RangeID) { log.Debug("replicas compared", "range", r) },
-		Moved:              n.logMove,
-		BoundsChanged:      n.logBounds,
+		Moved:              c.logMove,
+		BoundsChanged:      c.logBounds,
 		ReplicaFailed: func(r keys.RangeID, _ keys.ReplicaID, err error) {
 			log.Error("a replica has failed and is stopped, so its range depends on the other replicas; restart this node, and rebuild it if the error returns",
-				events.About(events.Redundancy, r), "error", n.withNodeNames(err))
+				events.About(events.Redundancy, r), "error", c.withNodeNames(err))
 		},
 		ReplicasDiffer: func(r keys.RangeID, bad []keys.StoreID) {
 			log.Error("the replicas of a range differ, so a disk is damaged or there is a bug; check the disks of these nodes, and report this",
-				events.About(events.Redundancy, r), "nodes", n.withNodeNames(bad))
+				events.About(events.Redundancy, r), "nodes", c.withNodeNames(bad))
 		},
 		HistoryShortened: func(r keys.RangeID, upTo hlc.Timestamp) {
 			log.Warn("old versions are removed before --gc-ttl has passed, because disks are full or an operator has asked for it; AS OF SYSTEM TIME and UNDROP no longer reach them",
@@ -106,38 +106,38 @@ func (n *Node) storeEvents() store.Events {
 		},
 		DiskNearlyFull: func(available int64) {
 			log.Error("the disk is nearly full, so ranges that need this node for a quorum accept no new rows; delete files or rows, or enlarge the disk",
-				aboutDisk, "folder", n.folder.dir, "available_mb", available>>20)
+				aboutDisk, "folder", c.proc.folder.dir, "available_mb", available>>20)
 		},
 		QueueFailed: func(queue string, r keys.RangeID, failures int, err error) {
 			level := slog.LevelDebug
 			if failures >= lastingFailures {
 				level = slog.LevelWarn
 			}
-			log.Log(n.ctx, level, "background work on a range fails and is retried", "work", queue, "range", r, "failures", failures, "error", n.withNodeNames(err))
+			log.Log(c.proc.ctx, level, "background work on a range fails and is retried", "work", queue, "range", r, "failures", failures, "error", c.withNodeNames(err))
 		},
 	}
 }
 
-func (n *Node) logMove(r keys.RangeID, m placement.Move) {
-	move := n.withNodeNames(m)
-	n.log.Debug("replica moved", "range", r, "move", move)
+func (c *cluster) logMove(r keys.RangeID, m placement.Move) {
+	move := c.withNodeNames(m)
+	c.proc.log.Debug("replica moved", "range", r, "move", move)
 	switch text := fmt.Sprintf("%s: %s", r, move); m.Kind {
 	case placement.Add, placement.Promote:
-		n.tally.Add(clusterwatch.ReplicaAdded, text)
+		c.proc.logs.tally.Add(clusterwatch.ReplicaAdded, text)
 	case placement.Replace, placement.ReplaceAndTransfer:
-		n.tally.Add(clusterwatch.ReplicaMoved, text)
+		c.proc.logs.tally.Add(clusterwatch.ReplicaMoved, text)
 	case placement.Remove:
-		n.tally.Add(clusterwatch.ReplicaRemoved, text)
+		c.proc.logs.tally.Add(clusterwatch.ReplicaRemoved, text)
 	}
 }
 
-func (n *Node) logBounds(r keys.RangeID, reason string) {
-	n.log.Debug("range bounds changed", "range", r, "reason", reason)
+func (c *cluster) logBounds(r keys.RangeID, reason string) {
+	c.proc.log.Debug("range bounds changed", "range", r, "reason", reason)
 	change := clusterwatch.Split
 	if strings.HasPrefix(reason, "merge") {
 		change = clusterwatch.Merge
 	}
-	n.tally.Add(change, fmt.Sprintf("%s: %s", r, n.withNodeNames(reason)))
+	c.proc.logs.tally.Add(change, fmt.Sprintf("%s: %s", r, c.withNodeNames(reason)))
 }
 
 const (
@@ -150,14 +150,14 @@ const (
 const diskWaitInterval = time.Second
 
 // watchDiskWait logs when the disk begins to hang, and when it works again. The layers below report a slow write only when it ends.
-func (n *Node) watchDiskWait(ctx context.Context) {
+func (c *cluster) watchDiskWait(ctx context.Context) {
 	// since is the start of the write that hangs. It is logged at the second look, because a pause of the process can mislead one.
 	var since time.Time
 	for logged := false; kv.Sleep(ctx, tick.Until(diskWaitInterval)) == nil; {
-		switch waited := n.diskWait(); {
+		switch waited := c.disk.diskWait(); {
 		case waited < doctor.HangTime:
 			if logged {
-				n.log.Info(fmt.Sprintf("the disk works again, after %s", time.Since(since).Round(time.Second)), aboutDisk, "folder", n.folder.dir)
+				c.proc.log.Info(fmt.Sprintf("the disk works again, after %s", time.Since(since).Round(time.Second)), aboutDisk, "folder", c.proc.folder.dir)
 			}
 			since, logged = time.Time{}, false
 		case since.IsZero():
@@ -165,11 +165,11 @@ func (n *Node) watchDiskWait(ctx context.Context) {
 		case !logged:
 			logged = true
 			level := slog.LevelWarn
-			if n.alone() {
+			if c.alone() {
 				level = slog.LevelError
 			}
-			n.log.Log(ctx, level, fmt.Sprintf("the disk hangs: it has not finished a write since %s, so statements on this node may wait; check the disk",
-				since.Format("15:04:05 MST")), aboutDisk, "folder", n.folder.dir)
+			c.proc.log.Log(ctx, level, fmt.Sprintf("the disk hangs: it has not finished a write since %s, so statements on this node may wait; check the disk",
+				since.Format("15:04:05 MST")), aboutDisk, "folder", c.proc.folder.dir)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func TestKeysAsValues(t *testing.T) {
 	require.NoError(t, connectToDatabase(t, ctx, n, "shop").exec(ctx,
 		"create table accounts (id int, region text, price numeric, primary key (id, region)); create index by_price on accounts (price desc)"))
 	var table *catalog.Table
-	for d := range n.catalog.Snapshot().All {
+	for d := range n.gateway.catalog.Snapshot().All {
 		if d.Head().Name == "accounts" {
 			table = d.(*catalog.Table)
 		}

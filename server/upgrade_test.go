@@ -50,7 +50,7 @@ func TestUpgrade(t *testing.T) {
 			cfg.StoreDir = t.TempDir()
 			unpackStore(t, archive, cfg.StoreDir)
 			n := startNode(t, cfg)
-			require.NoError(t, n.upgrader.Finalize(t.Context()))
+			require.NoError(t, n.cluster.upgrader.Finalize(t.Context()))
 			answerStatements(t, name+".test", n.URL())
 			answerStatements(t, upgradeFolder+"/changes.test", n.URL())
 		})

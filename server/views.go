@@ -38,24 +38,23 @@ const (
 
 // clusterViews returns spanlite_nodes, spanlite_ranges and similar views. They are in pg_catalog, and therefore on every search
 // path.
-func (n *Node) clusterViews() []*catalog.Virtual {
-	c := &n.cluster
+func (g *gateway) clusterViews(d *diagnosis) []*catalog.Virtual {
 	return []*catalog.Virtual{
-		c.nodesView(), n.cluster.rangesView(), c.jobsView(), c.droppedTablesView(), c.branchesView(), c.eventsView(), c.conflictsView(), c.statementsView(),
-		featuresView(), c.placementView(), schedulesView(&n.backups), n.findingsView(), tablesView(), indexesView(),
-		c.historyView(), c.nodeHistoryView(), c.rangeHistoryView(), recentStatementsView(c),
+		g.nodesView(), g.rangesView(), g.jobsView(), g.droppedTablesView(), g.branchesView(), g.eventsView(), g.conflictsView(), g.statementsView(),
+		featuresView(), g.placementView(), schedulesView(&g.backups), d.findingsView(), tablesView(), indexesView(),
+		g.historyView(), g.nodeHistoryView(), g.rangeHistoryView(), g.recentStatementsView(),
 	}
 }
 
 // nodesView returns spanlite_nodes.
-func (c *cluster) nodesView() *catalog.Virtual {
+func (g *gateway) nodesView() *catalog.Virtual {
 	v := view(nodesViewID, "spanlite_nodes",
 		column("node", types.Int8), column("addr", types.Text), column("sql_addr", types.Text), column("http_addr", types.Text),
 		column("locality", types.Text), column("state", types.Text), column("live", types.Bool), column("version", types.Text),
 		column("started", types.TimestampTZ), column("silent_ms", types.Int8), column("ranges", types.Int8), column("leases", types.Int8),
 		column("used_bytes", types.Int8), column("available_bytes", types.Int8), column("capacity_bytes", types.Int8), column("qps", types.Float8),
 		column("load", types.Float8))
-	return listView(v, c.Nodes, func(n *NodeInfo) types.Row {
+	return listView(v, g.cluster.Nodes, func(n *NodeInfo) types.Row {
 		return types.Row{
 			types.NewInt(int64(n.Node)), types.NewString(n.Addr), types.NewString(n.SQLAddr), types.NewString(n.HTTPAddr),
 			types.NewString(n.Locality), types.NewString(n.State), types.NewBool(n.Live), types.NewString(n.Version),
@@ -67,7 +66,7 @@ func (c *cluster) nodesView() *catalog.Virtual {
 }
 
 // rangesView returns spanlite_ranges.
-func (c *cluster) rangesView() *catalog.Virtual {
+func (g *gateway) rangesView() *catalog.Virtual {
 	v := view(rangesViewID, "spanlite_ranges",
 		column("range_id", types.Int8), column("start_key", types.Text), column("end_key", types.Text), column("table_name", types.Text),
 		column("leaseholder", types.Int8), column("replicas", types.ArrayOf(types.Int8)), column("learners", types.ArrayOf(types.Int8)),
@@ -77,12 +76,12 @@ func (c *cluster) rangesView() *catalog.Virtual {
 		column("tables", types.ArrayOf(types.Text)))
 	v.Readers = catalog.RoleReadAllStats // it shows only the few keys at which ranges begin
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		list, err := c.Ranges(ctx)
+		list, err := g.cluster.Ranges(ctx)
 		if err != nil {
 			return err
 		}
-		snapshot := c.catalog.Snapshot()
-		tableOf, namer, tables := onlyTable(snapshot), keyname.New(snapshot), c.namedTables()
+		snapshot := g.catalog.Snapshot()
+		tableOf, namer, tables := onlyTable(snapshot), keyname.New(snapshot), g.cluster.namedTables()
 		return emitEach(emit, list, func(r *RangeInfo) types.Row {
 			return types.Row{
 				types.NewInt(int64(r.Range)), types.NewString(KeyString(r.Start)), types.NewString(KeyString(r.End)),

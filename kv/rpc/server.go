@@ -40,6 +40,8 @@ type ServiceConfig struct {
 	// MaxClockJump limits how far another node may move this node's clock past its own physical time. A frame beyond this limit
 	// ends the stream. Default 10 s.
 	MaxClockJump time.Duration
+	// Starting returns the error for calls without a handler while more handlers will be registered, and nil afterwards. It may be nil.
+	Starting func() error
 }
 
 // Service handles requests of other nodes. It can be registered before its store exists. Until SetStore is called, batches and
@@ -93,7 +95,7 @@ func (s *Service) backend() Backend {
 	return nil
 }
 
-// Handle registers a handler for a call. The name must not be one of this package's calls.
+// Handle registers a handler for a call, in place of an earlier one. The name must not be one of this package's calls.
 func (s *Service) Handle(name string, h Handler) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -241,13 +243,16 @@ func (s *Service) call(ctx context.Context, in *message) (*message, error) {
 	if err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
+	if s.cfg.Starting != nil { // ask first, because the handler may be registered meanwhile
+		err = s.cfg.Starting()
+	}
 	s.mu.RLock()
 	h := s.handlers[name]
 	s.mu.RUnlock()
 	var out []byte
 	if h != nil {
 		out, err = h(ctx, payload)
-	} else {
+	} else if err == nil {
 		err = fmt.Errorf("rpc: unknown call %q", name)
 	}
 	return &message{encodeResult(s.cfg.Codec, out, err)}, nil

@@ -69,13 +69,12 @@ func (u *Upgrader) Finalize(ctx context.Context) error {
 }
 
 // Resume continues an interrupted finalisation, or reminds the operator of one that has not begun.
-func (u *Upgrader) Resume(context.Context) error {
+func (u *Upgrader) Resume() {
 	if u.Engine.Format() < u.Supported {
 		u.Log.Info("new features are off until 'spanlite upgrade finalize'; until then, nodes can go back to the earlier release",
 			"cluster_version", u.Engine.ClusterVersion().Version(), "supported", u.Supported)
 	}
 	u.resumeFinalization()
-	return nil
 }
 
 // Versions calls HandleVersion on all nodes that are not decommissioned.

@@ -93,7 +93,7 @@ func TestObstacles(t *testing.T) {
 func TestResume(t *testing.T) {
 	c := newCluster(t, next, next)
 	require.NoError(t, c.nodes[0].Engine.RaiseFormat(next))
-	require.NoError(t, c.nodes[0].Resume(t.Context()))
+	c.nodes[0].Resume()
 	require.ElementsMatch(t, []keys.NodeID{1, 2}, []keys.NodeID{<-c.finalized, <-c.finalized})
 	c.requireVersion(t, next)
 }

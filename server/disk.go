@@ -1,0 +1,90 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/server/clock"
+	"github.com/spanlite/spanlite/server/doctor"
+)
+
+// disk has the state engine of a node, and the clock whose timestamps it stores.
+type disk struct {
+	proc      *process
+	engine    *storage.Engine
+	clock     *hlc.Clock
+	diskWatch doctor.DiskWatch
+}
+
+// openDisk opens the folder and the engine, and creates the clock.
+func openDisk(p *process) (*disk, error) {
+	d := &disk{proc: p}
+	opts := storage.Options{
+		CacheBytes: p.cfg.CacheBytes, NoRowCache: p.cfg.NoRowCache, MaxOpenFiles: p.sockets.descriptors.tables, MaxVersion: p.cfg.MaxVersion, Log: p.log,
+	}
+	if p.cfg.FS == nil && p.cfg.StoreDir == "" {
+		opts.CacheBytes, opts.MemTableBytes = min(p.cfg.CacheBytes, 16<<20), 16<<20
+	}
+	if p.cfg.FS != nil {
+		opts.MemTableBytes = 16 << 20
+		opts.BulkBytes = 4 << 10 // tests have little data
+	}
+	if err := makeDir(p.folder.fs, p.folder.dir); err != nil {
+		return nil, fmt.Errorf("--store=%s: %w", p.folder.dir, err)
+	}
+	if len(p.cfg.Join) == 0 {
+		p.cfg.Join = readJoinFile(p.folder.fs, p.folder.dir)
+	}
+	if err := p.folder.makeRoom(); err != nil {
+		return nil, err
+	}
+	if p.folder.onDisk() {
+		if err := p.folder.makePrivate(); err != nil {
+			return nil, fmt.Errorf("--store=%s: %w", p.folder.dir, err)
+		}
+	}
+	if _, err := p.folder.fs.Stat(p.folder.fs.PathJoin(p.folder.dir, restoringFile)); err == nil {
+		return nil, fmt.Errorf("--store=%s: %w", p.folder.dir, errRestoring)
+	}
+	opts.FS, opts.Dir = p.folder.fs, p.folder.fs.PathJoin(p.folder.dir, "state")
+	opts.Events = d.engineEvents()
+	engine, err := storage.Open(opts)
+	if err != nil {
+		return nil, fmt.Errorf("--store=%s: %w", p.folder.dir, err)
+	}
+	d.engine = engine
+	if id, ok, _ := engine.Identity(); ok { // identify reports an error
+		p.logs.nameInLog(id.Node)
+	}
+	d.clock = hlc.NewClock(p.cfg.clockSource(), 0)
+	d.clock.KeepSteady()
+	d.clock.SetTime(p.cfg.Time)
+	if p.folder.onDisk() {
+		p.spawn(p.folder.keepBallast)
+		p.spawn(p.folder.watchFreeSpace)
+	}
+	return d, nil
+}
+
+// close flushes and closes the engine.
+func (d *disk) close() error {
+	var bound error
+	if peers := d.proc.upper.peers.Load(); peers != nil && len(peers.Registry.Nodes()) <= 1 {
+		// The clock bound also protects promises to other nodes that last until a timestamp, such as support. There are none,
+		// because this is the only node. Lower the clock bound, so that the next start need not wait until it has passed.
+		bound = clock.WriteBound(d.proc.folder.fs, d.proc.folder.dir, d.clock.Peek())
+	}
+	flush := d.engine.Flush()
+	if errors.Is(flush, storage.ErrAbandoned) { // the next start reads the log instead
+		flush = nil
+	}
+	return errors.Join(bound, flush, d.engine.Close())
+}
+
+// diskWait returns how long the oldest unfinished write has waited. It does not wait for the disk.
+func (d *disk) diskWait() time.Duration {
+	return max(d.diskWatch.Disk(time.Now()).Waiting, d.engine.Stalled())
+}

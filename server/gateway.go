@@ -1,0 +1,185 @@
+package server
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/branch"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/server/backupjob"
+	"github.com/spanlite/spanlite/server/clock"
+	"github.com/spanlite/spanlite/server/login"
+	"github.com/spanlite/spanlite/server/schemalock"
+	"github.com/spanlite/spanlite/server/wakeup"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
+	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/extension/control"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/observe/audit"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/search/lexicon"
+	"github.com/spanlite/spanlite/sql/secret"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// gateway runs the transactions and the SQL of a node's clients and jobs. It implements sql.Cluster.
+type gateway struct {
+	proc    *process
+	cluster *cluster
+
+	// audit is nil if there is no audit log.
+	audit   *audit.Log
+	secrets *secret.Keyring
+	// tempBytes is the limit of the temporary files.
+	tempBytes   int64
+	clocks      *clock.Rounds
+	db          *txn.DB
+	tableWaits  tableWaits
+	schemaLocks *schemalock.Manager
+	catalog     *lease.Source
+	schema      *schemachange.Executor
+	jobs        *job.Runner
+	backups     backupjob.Service
+	wakeups     *wakeup.Messenger
+	sql         *sql.Server
+	auth        *login.Authenticator
+	// metrics are cheap to gather and never wait for other nodes. probed has the others.
+	metrics, probed *prometheus.Registry
+}
+
+// openGateway opens the transaction layer and the SQL layer. This needs a quorum.
+func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, auditLog *audit.Log) (_ *gateway, err error) {
+	p := c.proc
+	g := &gateway{proc: p, cluster: c, audit: auditLog, wakeups: wakeup.New(c.peers), tableWaits: tableWaits{graph: c.graph}}
+	if g.secrets, err = c.openSecrets(); err != nil {
+		return nil, err
+	}
+	temp, err := g.tempSpace()
+	if err != nil {
+		return nil, err
+	}
+	rehearse, err := rehearser(&p.folder)
+	if err != nil {
+		return nil, err
+	}
+	if err := g.openCatalog(ctx, d); err != nil {
+		return nil, err
+	}
+	catalogDB := session.CatalogDB(g.db)
+	registry := p.cfg.registry()
+	dictionaries := lexicon.NewLibrary(catalogDB, p.cfg.DictionaryDir)
+	g.schema = schemachange.New(change.Config{
+		DB: catalogDB, Source: g.catalog, Registry: registry, Parser: query.CatalogParser(), CheckProcedure: query.CheckProcedure,
+		Postgres: query.PostgresNames{}, Present: g.db.Present, Peers: g.schemaLocks, Placer: c, Logger: p.log,
+		GCTTL: p.cfg.GCTTL, Dictionaries: dictionaries, Extensions: control.Folder(p.cfg.ExtensionDir), Memory: p.schemaAccount,
+		Clock: c.clock, VectorBytes: p.cfg.SQLMemoryBytes / 2, JobMemory: p.jobMemory,
+		Start: job.Start{Culprit: job.Culprit(p.cfg.LastCrash), PauseAll: p.cfg.PauseJobs},
+	})
+	g.jobs = g.newJobRunner()
+	g.backups = backupjob.Service{
+		Cluster: c.identity.Cluster.String(), Release: release, Format: c.disk.engine.Format, Clock: c.clock, Sender: c.dist, DB: catalogDB, Peers: c.peers,
+		Ranges: c.backupRanges, Jobs: g.jobs, Schema: g.schema.Node, Rehearse: rehearse, Buckets: p.cfg.Buckets, Log: p.log,
+		Recovered: c.identity.Cluster.SameFamily,
+	}
+	g.sql = sql.NewServer(sql.Config{
+		DB: g.db, Catalog: g.catalog, Registry: registry, Schema: g.schema, Jobs: g.jobs, Node: c.identity.Node,
+		Memory: p.memory, PostingBytes: p.cfg.SQLMemoryBytes / 16, Scans: c.net.scans, PauseStatistics: p.cfg.PauseJobs,
+		Version: release, Temp: temp, MaxConnections: p.cfg.MaxConnections, Settings: p.cfg.settings(),
+		GCTTL: p.cfg.GCTTL, Cluster: g, Logger: p.log, StatementLog: p.logs.loggers.Verbatim(), Audit: g.audit, Backups: &g.backups,
+		Waits: &g.tableWaits, Changefeeds: g.changefeeds(), Tracer: t.tracer, Dictionaries: dictionaries,
+		BeforeCommit: p.cfg.BeforeCommit, ClockSkew: p.cfg.ClockSkew,
+		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
+		ClusterID: binary.BigEndian.Uint64(c.identity.Cluster[:]) >> 1, // some clients read it as a signed number
+	})
+	g.tableWaits.sessions = g.sql
+	g.openMetrics(t, d.admin.wire)
+	g.auth = &login.Authenticator{
+		Time: p.cfg.Time, Catalog: g.catalog, Secrets: g.secrets, Log: p.log, Insecure: p.certs == nil, LDAP: p.cfg.LDAP, OpenID: p.cfg.OpenID,
+	}
+	g.schemaLocks.Serve()
+	p.spawn(g.sql.KeepJournals)
+	g.registerCalls(d)
+	p.upper.gateway.Store(g)
+	g.jobs.Serve(g.jobWorkers())
+	if p.cfg.Time != nil {
+		g.followSkips()
+	}
+	return g, nil
+}
+
+// openCatalog opens the transaction layer, and gets the lease on the catalog.
+func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
+	p, c := g.proc, g.cluster
+	g.clocks = &clock.Rounds{Ask: g.askClocks, Go: p.spawn, Timeout: p.cfg.MaxOffset}
+	// The catalog is loaded before any table of a user is read.
+	rows := &branch.Sender{Next: c.dist, Clock: c.clock, Find: func(table uint32) *branch.Branch { return g.catalog.Snapshot().BranchOf(table) }}
+	g.db = txn.NewDB(txn.Config{Sender: rows, Clock: c.clock, LatestClock: g.latestClock, Node: c.identity.Node, Logger: p.log})
+	catalogDB := session.CatalogDB(g.db)
+	schemaLocks := schemalock.New(p.ctx, schemalock.Config{
+		Node: c.identity.Node, Clock: c.clock, DB: catalogDB, Logger: p.log, Spawn: p.spawn,
+		Writers: func(database catalog.ID, generation uint64) []kv.TxnMeta {
+			return g.sql.UnjournaledWriters(database, generation)
+		},
+		Serializable: func(database catalog.ID, before hlc.Timestamp) []kv.TxnMeta {
+			return g.sql.SerializableWriters(database, before)
+		},
+		Call: c.prober.Requests.Calls(c.dialer.Call), AddLive: c.peers.AddLive, Silent: p.upper.silent, Waits: &g.tableWaits,
+	})
+	g.schemaLocks = schemaLocks
+	c.net.handleSchemaLocks(schemaLocks)
+	g.catalog, err = lease.Open(ctx, lease.Config{
+		DB: catalogDB, Node: c.identity.Node, Virtual: system.NewSchemas(g.clusterViews(d)...), Logger: p.log,
+		Alone:    c.alone,
+		Acquired: schemaLocks.Acquired, Witnesses: &c.witnesses,
+	})
+	if err != nil {
+		c.dist.Close() // the transactions may be waiting for a quorum
+		g.db.Close()
+		return err
+	}
+	schemaLocks.SetCatalog(g.catalog)
+	return nil
+}
+
+func (g *gateway) close() {
+	g.jobs.Close()
+	g.sql.Close()
+	g.schema.Close()
+	g.catalog.Close()
+	g.db.Close()
+}
+
+// maxTempBytes limits the default value of Config.TempBytes.
+const maxTempBytes = 32 << 30
+
+// tempSpace returns the space for temporary files of queries.
+func (g *gateway) tempSpace() (*exec.TempSpace, error) {
+	dir := os.TempDir()
+	if g.proc.folder.onDisk() {
+		dir = filepath.Join(g.proc.folder.dir, "temp")
+		if err := g.proc.folder.fs.MkdirAll(dir, privateFolder); err != nil {
+			return nil, fmt.Errorf("--store=%s: %w", g.proc.folder.dir, err)
+		}
+	}
+	limit := g.proc.cfg.TempBytes
+	if limit == 0 {
+		limit = maxTempBytes
+		if _, available := diskSpace(dir); available > 0 {
+			limit = min(limit, available/4)
+		}
+	}
+	g.tempBytes = limit
+	return exec.NewTempSpace(dir, limit, g.proc.sockets.descriptors.spill), nil
+}

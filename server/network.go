@@ -1,0 +1,127 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"sync"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/raftgroup/transport"
+	"github.com/spanlite/spanlite/server/clock"
+	"github.com/spanlite/spanlite/server/roster"
+	"github.com/spanlite/spanlite/sql/exec"
+)
+
+// network connects a node with the others. It runs before the node has an identity, so that the node can be initialised or can join.
+type network struct {
+	proc *process
+	disk *disk
+
+	grpc      *grpc.Server
+	service   *rpc.Service
+	transport *transport.GRPC
+	dialer    *rpc.Dialer
+	// stranger names no cluster in its calls, so the nodes of all clusters answer it.
+	stranger *rpc.Dialer
+	roster   *roster.Roster
+	scans    *exec.RemoteScans
+	// joinTokens is nil if the node does not have the key of the authority.
+	joinTokens *joinTokens
+
+	// initialise is closed by 'spanlite init'. identified is closed when introduce has set the fields below.
+	initialise, identified chan struct{}
+	initOnce               sync.Once
+
+	identity storage.Identity
+	// admitted has the nodes of the cluster at the time when this node joined it.
+	admitted    []liveness.Record
+	clockKeeper clock.Keeper
+}
+
+// openNetwork starts the server for other nodes.
+func openNetwork(p *process, d *disk) *network {
+	nw := &network{proc: p, disk: d, initialise: make(chan struct{}), identified: make(chan struct{})}
+	var clientCreds credentials.TransportCredentials
+	opts := rpc.ServerOptions()
+	if p.certs != nil {
+		opts = append(opts, grpc.Creds(nw.answererCredentials()))
+		clientCreds = newCallerCredentials(p.certs.nodeClient)
+	}
+	nw.scans = exec.NewRemoteScans(p.cfg.registry(), p.memory, p.log)
+	nw.stranger = anonymousDialer(p.cfg.Network, clientCreds)
+	nw.roster = roster.New(roster.Config{FS: p.folder.fs, Dir: p.folder.dir, Join: p.sockets.joinAddrs(), Send: nw.stranger.CallAddr, Met: p.upper.met, Log: p.log})
+	nw.service = rpc.NewService(rpc.ServiceConfig{Clock: d.clock, Ticket: nw.roster.NodeTicket, Codec: nw.scans.Codec(), Starting: p.upper.errStarting})
+	nw.registerCalls()
+	nw.transport = transport.NewGRPC(transport.GRPCConfig{
+		Clock: d.clock, Credentials: clientCreds, Dial: p.cfg.Network.Dial,
+		Resolve: nw.roster.StoreAddr, Ticket: nw.roster.StoreTicket,
+	})
+	nw.dialer = rpc.NewDialer(rpc.Config{
+		Clock: d.clock, Credentials: clientCreds, Dial: dialSocket(p.cfg.Network), Codec: nw.scans.Codec(),
+		Identity: func() storage.Identity { return nw.identity }, Silent: p.upper.silent, Impaired: p.upper.impaired, Nodes: p.upper.otherNodes,
+		Resolve: nw.roster.NodeAddr, Ticket: nw.roster.NodeTicket,
+	})
+	nw.service.Handle(rpc.CallRelay, nw.dialer.Relay)
+	nw.grpc = grpc.NewServer(opts...)
+	nw.service.Register(nw.grpc)
+	nw.transport.Register(nw.grpc)
+	if p.sockets.listen != nil {
+		p.wg.Go(func() {
+			if err := nw.grpc.Serve(p.sockets.listen); err != nil && p.ctx.Err() == nil {
+				p.fatal(fmt.Errorf("serve nodes: %w", err))
+			}
+		})
+	}
+	return nw
+}
+
+// introduce lets the other nodes check the store and the clock of this one. A new node gets its identity.
+func (nw *network) introduce(ctx context.Context) error {
+	for _, step := range []func(context.Context) error{nw.resume, nw.openClock, nw.identify} {
+		if err := cmp.Or(step(ctx), ctx.Err()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openClock starts the clock above all timestamps that the node has used before.
+func (nw *network) openClock(ctx context.Context) error {
+	known, err := nw.clusterAddrs()
+	if err != nil {
+		return fmt.Errorf("--store=%s: %w", nw.proc.folder.dir, err)
+	}
+	nw.clockKeeper = clock.Keeper{
+		Clock: nw.disk.clock, MaxOffset: nw.proc.cfg.MaxOffset, FS: nw.proc.folder.fs, Dir: nw.proc.folder.dir, DiskWatch: &nw.disk.diskWatch, Engine: nw.disk.engine, Dialer: nw.dialer,
+		Log: nw.proc.log, Known: known, Joins: len(nw.proc.cfg.Join) > 0, WaitFor: nw.proc.waitFor, RebuildCommand: nw.proc.rebuildCommand,
+	}
+	if err := nw.clockKeeper.Open(ctx); err != nil {
+		return err
+	}
+	nw.proc.wg.Go(func() {
+		if err := nw.clockKeeper.KeepBound(nw.proc.ctx); err != nil {
+			nw.proc.fatal(err)
+		}
+	})
+	return nil
+}
+
+// record returns the record with which this node describes itself to others.
+func (nw *network) record() liveness.Record {
+	locality, _ := liveness.ParseLocality(nw.proc.cfg.Locality) // Config.Validate has checked it
+	r := liveness.Record{
+		Node: nw.identity.Node, Store: nw.identity.Store, Locality: locality, State: liveness.Live,
+		Version: release, StartedMicros: nw.disk.clock.Physical(),
+	}
+	if nw.proc.sockets.listen != nil {
+		r.Addr = nw.proc.sockets.advertised()
+	}
+	r.SQLAddr, r.HTTPAddr = nw.proc.sockets.sqlAddr(), nw.proc.sockets.announced(nw.proc.sockets.httpListen, nw.proc.cfg.HTTPAddr)
+	return r
+}
