@@ -78,7 +78,7 @@ func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (NodeState, er
 		return NodeState{}, err
 	}
 	if !a.proc.draining.Load() {
-		a.proc.auditAction("node drain", a.identity.Node)
+		auditAction(a.proc.auditLog(), "node drain", a.identity.Node)
 	}
 	_ = a.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	waitCtx, cancel := context.WithTimeout(ctx, drainCallTimeout)
@@ -139,7 +139,7 @@ func (a *admin) handleDecommission(ctx context.Context, req decommissionRequest)
 		if obstacle != nil {
 			return reply, fmt.Errorf("%s cannot be decommissioned: %w", id, obstacle)
 		}
-		a.proc.auditAction("node decommission", id)
+		auditAction(a.proc.auditLog(), "node decommission", id)
 	}
 	return a.continueDecommission(ctx, rec)
 }
@@ -215,7 +215,7 @@ func (a *admin) handleRecommission(ctx context.Context, req nodeRequest) (NodeSt
 	if err := a.setState(ctx, id, liveness.Live); err != nil {
 		return NodeState{}, err
 	}
-	a.proc.auditAction("node recommission", id)
+	auditAction(a.proc.auditLog(), "node recommission", id)
 	_ = a.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	return a.nodeState(ctx, id)
 }

@@ -48,8 +48,8 @@ func (t auditTrail) close() error {
 }
 
 // auditAction logs a command of the CLI or the console that has changed the cluster. subject names what it has changed.
-func (p *process) auditAction(action string, subject any) {
-	p.auditLog().Record("", "admin action", slog.String("action", action), slog.String("subject", fmt.Sprint(subject)))
+func auditAction(log *audit.Log, action string, subject any) {
+	log.Record("", "admin action", slog.String("action", action), slog.String("subject", fmt.Sprint(subject)))
 }
 
 // auditLog returns the audit log, or nil if there is none or the node has not opened it yet.

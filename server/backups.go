@@ -13,34 +13,35 @@ import (
 )
 
 func (g *gateway) registerBackupCalls() {
+	calls := g.cluster.net.service
 	b := &g.backups
-	handle(g.cluster.net.service, backupjob.CallExport, serving(b.ExportForPeer))
-	handle(g.cluster.net.service, backupjob.CallSees, serving(b.Sees))
-	handle(g.cluster.net.service, callBackupStart, serving(func(ctx context.Context, req utility.BackupRequest) (uint64, error) {
+	handle(calls, backupjob.CallExport, serving(b.ExportForPeer))
+	handle(calls, backupjob.CallSees, serving(b.Sees))
+	handle(calls, callBackupStart, serving(func(ctx context.Context, req utility.BackupRequest) (uint64, error) {
 		req.Creator = catalog.RoleRoot
 		id, err := b.Start(ctx, req)
 		if err == nil {
-			g.proc.auditAction("backup", id)
+			auditAction(g.audit, "backup", id)
 		}
 		return id, err
 	}))
-	handle(g.cluster.net.service, callBackupStatus, serving(b.Status))
-	handle(g.cluster.net.service, callScheduleCreate, serving(func(ctx context.Context, s utility.BackupSchedule) (none, error) {
+	handle(calls, callBackupStatus, serving(b.Status))
+	handle(calls, callScheduleCreate, serving(func(ctx context.Context, s utility.BackupSchedule) (none, error) {
 		s.Creator = catalog.RoleRoot
 		err := b.CreateSchedule(ctx, s)
 		if err == nil {
-			g.proc.auditAction("backup schedule create", s.Name)
+			auditAction(g.audit, "backup schedule create", s.Name)
 		}
 		return none{}, err
 	}))
-	handle(g.cluster.net.service, callScheduleDrop, serving(func(ctx context.Context, name string) (none, error) {
+	handle(calls, callScheduleDrop, serving(func(ctx context.Context, name string) (none, error) {
 		err := b.DropSchedule(ctx, name, func(catalog.ID) bool { return true }) // the caller is an administrator
 		if err == nil {
-			g.proc.auditAction("backup schedule drop", name)
+			auditAction(g.audit, "backup schedule drop", name)
 		}
 		return none{}, err
 	}))
-	handle(g.cluster.net.service, callScheduleList, serving(noRequest(b.Schedules)))
+	handle(calls, callScheduleList, serving(noRequest(b.Schedules)))
 }
 
 // protected returns the oldest timestamp that a backup or another reader of the history needs. If it cannot read the protections,

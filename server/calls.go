@@ -20,6 +20,7 @@ import (
 	"github.com/spanlite/spanlite/server/upgrade"
 	"github.com/spanlite/spanlite/server/wakeup"
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/host"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/txn"
@@ -37,7 +38,7 @@ const (
 
 	callSessions = "sql.sessions" // -> []sql.Activity
 	callStats    = "sql.stats"    // sql.StatisticsRequest -> sql.Statistics
-	callSignal   = "sql.signal"   // sql.SignalRequest -> sql.SignalResult
+	callSignal   = "sql.signal"   // host.SignalRequest -> host.SignalResult
 
 	callJoinToken  = "join.token"  // -> string
 	callSecretKeys = "secret.keys" // []secret.Key -> []secret.Key
@@ -137,12 +138,13 @@ func (nw *network) handleSchemaLocks(m *schemalock.Manager) {
 }
 
 func (c *cluster) registerCalls() {
-	handle(c.net.service, locks.CallProbe, c.prober.HandleProbe)
-	handle(c.net.service, locks.CallVictim, c.prober.HandleVictim)
-	handle(c.net.service, callNodeStatus, noRequest(c.Nodes))
-	handle(c.net.service, callRangeList, noRequest(c.listRanges))
-	handle(c.net.service, callWithdrawal, c.witnesses.handleWithdrawal)
-	handle(c.net.service, clock.Call, func(_ context.Context, req clock.Request) (hlc.Timestamp, error) {
+	calls := c.net.service
+	handle(calls, locks.CallProbe, c.prober.HandleProbe)
+	handle(calls, locks.CallVictim, c.prober.HandleVictim)
+	handle(calls, callNodeStatus, noRequest(c.Nodes))
+	handle(calls, callRangeList, noRequest(c.listRanges))
+	handle(calls, callWithdrawal, c.witnesses.handleWithdrawal)
+	handle(calls, clock.Call, func(_ context.Context, req clock.Request) (hlc.Timestamp, error) {
 		if req.Clock <= hlc.FromMicros(c.clock.Physical()).Add(c.clock.MaxOffset()) {
 			c.clock.Update(req.Clock)
 		}
@@ -152,49 +154,51 @@ func (c *cluster) registerCalls() {
 		}
 		return now, nil
 	})
-	handle(c.net.service, upgrade.Call, c.upgrader.HandleVersion)
-	handle(c.net.service, callUpgradeStatus, func(ctx context.Context, _ none) ([]upgrade.NodeVersion, error) { return c.upgrader.Versions(ctx, 0) })
-	handle(c.net.service, callUpgradeFinalize, func(ctx context.Context, _ none) (none, error) { return none{}, c.upgrader.Finalize(ctx) })
-	handle(c.net.service, callWaits, func(context.Context, none) ([]observe.WaitInfo, error) { return c.waits(), nil })
+	handle(calls, upgrade.Call, c.upgrader.HandleVersion)
+	handle(calls, callUpgradeStatus, func(ctx context.Context, _ none) ([]upgrade.NodeVersion, error) { return c.upgrader.Versions(ctx, 0) })
+	handle(calls, callUpgradeFinalize, func(ctx context.Context, _ none) (none, error) { return none{}, c.upgrader.Finalize(ctx) })
+	handle(calls, callWaits, func(context.Context, none) ([]observe.WaitInfo, error) { return c.waits(), nil })
 	c.registerRecoveryCalls()
 }
 
 func (a *admin) registerCalls() {
-	handle(a.net.service, catchup.Call, a.handleApplied)
-	handle(a.net.service, callNodeMayStop, a.handleMayStop)
-	handle(a.net.service, callNodeDrain, a.handleDrain)
-	handle(a.net.service, callNodeDecommission, a.handleDecommission)
-	handle(a.net.service, callNodeRebuild, a.handleRebuild)
-	handle(a.net.service, callNodeRecommission, a.handleRecommission)
-	handle(a.net.service, callNodesChanged, a.handleNodesChanged)
-	handle(a.net.service, callRangeAdmin, a.handleRange)
+	calls := a.net.service
+	handle(calls, catchup.Call, a.handleApplied)
+	handle(calls, callNodeMayStop, a.handleMayStop)
+	handle(calls, callNodeDrain, a.handleDrain)
+	handle(calls, callNodeDecommission, a.handleDecommission)
+	handle(calls, callNodeRebuild, a.handleRebuild)
+	handle(calls, callNodeRecommission, a.handleRecommission)
+	handle(calls, callNodesChanged, a.handleNodesChanged)
+	handle(calls, callRangeAdmin, a.handleRange)
 }
 
 func (g *gateway) registerCalls(d *diagnosis) {
-	handle(g.cluster.net.service, callSessions, func(context.Context, none) ([]observe.Activity, error) { return g.sql.Activities(), nil })
-	handle(g.cluster.net.service, callStats, func(_ context.Context, req observe.StatisticsRequest) (observe.Statistics, error) {
+	calls := g.cluster.net.service
+	handle(calls, callSessions, func(context.Context, none) ([]observe.Activity, error) { return g.sql.Activities(), nil })
+	handle(calls, callStats, func(_ context.Context, req observe.StatisticsRequest) (observe.Statistics, error) {
 		return g.sql.Observer().Statistics(req), nil
 	})
-	handle(g.cluster.net.service, wakeup.Call, func(_ context.Context, req wakeup.Request) (wakeup.Reply, error) {
+	handle(calls, wakeup.Call, func(_ context.Context, req wakeup.Request) (wakeup.Reply, error) {
 		return g.wakeups.Handle(req, g.sql.WakeListeners), nil
 	})
-	handle(g.cluster.net.service, callTxnAlive, serving(func(_ context.Context, id kv.TxnID) (bool, error) {
+	handle(calls, callTxnAlive, serving(func(_ context.Context, id kv.TxnID) (bool, error) {
 		_, ok := g.db.Lookup(id)
 		return ok, nil
 	}))
-	handle(g.cluster.net.service, callSignal, serving(func(_ context.Context, req sql.SignalRequest) (sql.SignalResult, error) {
+	handle(calls, callSignal, serving(func(_ context.Context, req host.SignalRequest) (host.SignalResult, error) {
 		return g.sql.Signal(req), nil
 	}))
-	handle(g.cluster.net.service, callRangeReclaim, serving(g.handleReclaim))
-	handle(g.cluster.net.service, callVerify, serving(func(ctx context.Context, _ none) (sql.Verdict, error) { return g.sql.Verify(ctx) }))
-	handle(g.cluster.net.service, callUnreadable, func(context.Context, none) ([]string, error) {
+	handle(calls, callRangeReclaim, serving(g.handleReclaim))
+	handle(calls, callVerify, serving(func(ctx context.Context, _ none) (sql.Verdict, error) { return g.sql.Verify(ctx) }))
+	handle(calls, callUnreadable, func(context.Context, none) ([]string, error) {
 		var objects []string
 		for _, u := range g.catalog.Snapshot().Unreadable() {
 			objects = append(objects, u.Error())
 		}
 		return objects, nil
 	})
-	handle(g.cluster.net.service, callDamage, serving(func(ctx context.Context, _ none) ([]backupjob.Damage, error) { return d.ownDamage(ctx, g), nil }))
+	handle(calls, callDamage, serving(func(ctx context.Context, _ none) ([]backupjob.Damage, error) { return d.ownDamage(ctx, g), nil }))
 	g.registerConflictCalls()
 	g.registerBackupCalls()
 }

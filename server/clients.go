@@ -84,18 +84,19 @@ func (cl *clients) serveHTTP(tlsConfig *tls.Config) error {
 
 // admitClients permits log-ins.
 func (n *Node) admitClients() {
-	if n.proc.certs != nil {
-		n.proc.wg.Go(func() { n.proc.certs.warn(n.proc.ctx) })
+	p := n.proc
+	if p.certs != nil {
+		p.wg.Go(func() { p.certs.warn(p.ctx) })
 	}
-	n.proc.spawn(func(ctx context.Context) {
+	p.spawn(func(ctx context.Context) {
 		n.net.clockKeeper.Watch(ctx, clock.Service{Others: n.cluster.peers.OtherAddrs, Refuse: n.gateway.sql.Refuse, Drain: n.cluster.store.Drain, Undrain: func() {
-			if !n.proc.draining.Load() {
+			if !p.draining.Load() {
 				n.cluster.store.Undrain()
 			}
 		}})
 	})
-	n.proc.spawn(n.diagnosis.sampleVitals)
-	n.proc.spawn(func(ctx context.Context) { n.gateway.protectSnapshots(ctx, n.proc.log) })
+	p.spawn(n.diagnosis.sampleVitals)
+	p.spawn(func(ctx context.Context) { n.gateway.protectSnapshots(ctx, p.log) })
 	n.pages = newMux(n.readyPages())
 	n.clients.node.Store(n)
 	n.clients.wire.Open(pgwire.Backend{NewSession: n.gateway.sql.NewSession, Auth: n.gateway.auth, Node: uint32(n.net.identity.Node), Audit: n.gateway.audit})

@@ -15,8 +15,8 @@ import (
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/peer"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/host"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/txn/participant"
 )
@@ -24,7 +24,7 @@ import (
 // infoTimeout limits the time in which a node must describe its ranges.
 const infoTimeout = 2 * time.Second
 
-var _ sql.Cluster = (*gateway)(nil)
+var _ host.Cluster = (*gateway)(nil)
 
 // Nodes returns all nodes, ordered by ID, as this node sees them.
 func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
@@ -113,34 +113,34 @@ func (c *cluster) leaderFigures(ctx context.Context) map[keys.RangeID]store.Rang
 	return figures
 }
 
-// WakeListeners implements sql.Cluster.
+// WakeListeners implements host.Cluster.
 func (g *gateway) WakeListeners(ctx context.Context) { g.wakeups.WakeOthers(ctx) }
 
-// SubscribeListeners implements sql.Cluster.
+// SubscribeListeners implements host.Cluster.
 func (g *gateway) SubscribeListeners(ctx context.Context) bool { return g.wakeups.Subscribe(ctx) }
 
-// Sessions implements sql.Cluster.
+// Sessions implements host.Cluster.
 func (g *gateway) Sessions(ctx context.Context) (all []observe.Activity) {
 	askOthers(ctx, g.cluster, callSessions, none{}, func(reply []observe.Activity) { all = append(all, reply...) })
 	return all
 }
 
-// AllSessions implements sql.Cluster.
+// AllSessions implements host.Cluster.
 func (g *gateway) AllSessions(ctx context.Context) (all []observe.Activity, err error) {
 	nodes, err := g.catalogUsers(ctx)
 	peer.Ask(ctx, g.cluster.peers, nodes, peer.Timeout, callSessions, none{}, func(_ keys.NodeID, reply []observe.Activity) { all = append(all, reply...) })
 	return all, err
 }
 
-// Statistics implements sql.Cluster.
+// Statistics implements host.Cluster.
 func (g *gateway) Statistics(ctx context.Context, req observe.StatisticsRequest) (all []observe.Statistics) {
 	askOthers(ctx, g.cluster, callStats, req, func(reply observe.Statistics) { all = append(all, reply) })
 	return all
 }
 
-// Signal implements sql.Cluster.
-func (g *gateway) Signal(ctx context.Context, req sql.SignalRequest) (result sql.SignalResult) {
-	askOthers(ctx, g.cluster, callSignal, req, func(reply sql.SignalResult) { result = max(result, reply) })
+// Signal implements host.Cluster.
+func (g *gateway) Signal(ctx context.Context, req host.SignalRequest) (result host.SignalResult) {
+	askOthers(ctx, g.cluster, callSignal, req, func(reply host.SignalResult) { result = max(result, reply) })
 	return result
 }
 

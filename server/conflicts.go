@@ -25,22 +25,23 @@ const (
 )
 
 func (g *gateway) registerConflictCalls() {
-	handle(g.cluster.net.service, callTxnDescribe, serving(func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) { return g.sql.DescribeTxn(id), nil }))
-	handle(g.cluster.net.service, callTxnOutcome, g.localOutcome)
-	handle(g.cluster.net.service, callNumberedTxn, serving(func(_ context.Context, number txn.Number) (*txn.Handle, error) { return g.db.Numbered(number), nil }))
-	handle(g.cluster.net.service, callRunningAt, serving(func(_ context.Context, ts hlc.Timestamp) ([]txn.Number, error) { return g.db.RunningAt(ts) }))
-	handle(g.cluster.net.service, callCommitter, serving(func(_ context.Context, ts hlc.Timestamp) ([]observe.TxnInfo, error) {
+	calls := g.cluster.net.service
+	handle(calls, callTxnDescribe, serving(func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) { return g.sql.DescribeTxn(id), nil }))
+	handle(calls, callTxnOutcome, g.localOutcome)
+	handle(calls, callNumberedTxn, serving(func(_ context.Context, number txn.Number) (*txn.Handle, error) { return g.db.Numbered(number), nil }))
+	handle(calls, callRunningAt, serving(func(_ context.Context, ts hlc.Timestamp) ([]txn.Number, error) { return g.db.RunningAt(ts) }))
+	handle(calls, callCommitter, serving(func(_ context.Context, ts hlc.Timestamp) ([]observe.TxnInfo, error) {
 		if info := g.sql.Observer().Committer(ts); info != nil {
 			return []observe.TxnInfo{*info}, nil
 		}
 		return nil, nil
 	}))
-	handle(g.cluster.net.service, callConflicts, serving(func(context.Context, none) ([]observe.ConflictInfo, error) {
+	handle(calls, callConflicts, serving(func(context.Context, none) ([]observe.ConflictInfo, error) {
 		return g.sql.Observer().Conflicts(), nil
 	}))
 }
 
-// DescribeTxn implements sql.Cluster.
+// DescribeTxn implements host.Cluster.
 func (g *gateway) DescribeTxn(ctx context.Context, node keys.NodeID, id kv.TxnID) (*observe.TxnInfo, error) {
 	return peer.Call[*observe.TxnInfo](ctx, g.cluster.dialer.Call, node, callTxnDescribe, id)
 }
@@ -56,7 +57,7 @@ func (g *gateway) txnInfo(ctx context.Context, gateway keys.NodeID, id kv.TxnID)
 	return *cmp.Or(info, new(observe.TxnInfo))
 }
 
-// Committer implements sql.Cluster.
+// Committer implements host.Cluster.
 func (g *gateway) Committer(ctx context.Context, ts hlc.Timestamp) (*observe.TxnInfo, error) {
 	list := fromAll(ctx, g.cluster, []observe.TxnInfo(nil), callCommitter, ts)
 	if len(list) != 1 {
@@ -87,7 +88,7 @@ func (c *cluster) waits() []observe.WaitInfo {
 	return out
 }
 
-// Waits implements sql.Cluster. It asks the gateways of the transactions for their sessions.
+// Waits implements host.Cluster. It asks the gateways of the transactions for their sessions.
 func (g *gateway) Waits(ctx context.Context) ([]observe.WaitInfo, error) {
 	list := fromAll(ctx, g.cluster, g.cluster.waits(), callWaits, none{})
 	pids := map[kv.TxnID]uint32{}

@@ -97,7 +97,7 @@ var endPoints = map[string]audience{
 	"call node.may-stop":        administrators,
 	"call doctor.strangers":     administrators,
 	"call node.changed":         administrators,
-	"call node.disk.clock":      administrators,
+	"call node.clock":           administrators,
 	"call node.decommission":    administrators,
 	"call node.drain":           administrators,
 	"call node.rebuild":         administrators,

@@ -94,16 +94,17 @@ func (l *logs) nameInLog(id keys.NodeID) {
 
 // startWatcher starts to watch the cluster and the disk. It does not wait for a quorum, so that the log says which nodes are missing.
 func (a *admin) startWatcher() {
+	p := a.proc
 	w := clusterwatch.New(clusterwatch.Config{
-		Self: a.identity.Node, Log: a.proc.logs.loggers, Nodes: a.registry.Snapshot, Ranges: a.knownRanges, Policies: a.Policies,
-		Placement: placement.Config{TimeUntilDead: a.proc.cfg.TimeUntilStoreDead},
-		Ready:     a.proc.ready.Load, Impaired: a.store.Host().Liveness().StoreImpaired, DiskFailed: a.farewells.has,
+		Self: a.identity.Node, Log: p.logs.loggers, Nodes: a.registry.Snapshot, Ranges: a.knownRanges, Policies: a.Policies,
+		Placement: placement.Config{TimeUntilDead: p.cfg.TimeUntilStoreDead},
+		Ready:     p.ready.Load, Impaired: a.store.Host().Liveness().StoreImpaired, DiskFailed: a.farewells.has,
 		Behind: a.replicasBehind, Unfound: a.net.roster.Unfound,
 	})
 	a.watcher.Store(w)
-	a.proc.spawn(w.Run)
-	if a.proc.folder.onDisk() || a.proc.cfg.FS != nil {
-		a.proc.spawn(a.watchDiskWait)
+	p.spawn(w.Run)
+	if p.folder.onDisk() || p.cfg.FS != nil {
+		p.spawn(a.watchDiskWait)
 	}
 }
 
@@ -141,15 +142,16 @@ func (c *cluster) storesEvents() bool {
 
 // closeLog logs the summaries and the stop. After an orderly drain, it also writes the last events.
 func (n *Node) closeLog(wasReady bool) {
-	n.proc.logs.close()
+	p := n.proc
+	p.logs.close()
 	if !wasReady {
 		return
 	}
-	n.proc.log.Info(fmt.Sprintf("%s stops", n.net.identity.Node), events.About(events.Node, nil))
-	if n.cluster.storesEvents() && (n.proc.draining.Load() || n.cluster.alone()) && !n.CutOff() {
-		ctx, cancel := context.WithTimeout(n.proc.ctx, lastEventsTimeout)
+	p.log.Info(fmt.Sprintf("%s stops", n.net.identity.Node), events.About(events.Node, nil))
+	if n.cluster.storesEvents() && (p.draining.Load() || n.cluster.alone()) && !n.CutOff() {
+		ctx, cancel := context.WithTimeout(p.ctx, lastEventsTimeout)
 		defer cancel()
-		_, _ = n.proc.logs.journal.Flush(ctx, session.CatalogDB(n.gateway.db)) // ignore the error: the log has the events
+		_, _ = p.logs.journal.Flush(ctx, session.CatalogDB(n.gateway.db)) // ignore the error: the log has the events
 	}
 }
 

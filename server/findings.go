@@ -103,11 +103,12 @@ func (c *AdminClient) Diagnose(ctx context.Context) (Diagnosis, error) {
 }
 
 func (d *diagnosis) registerCalls() {
-	handle(d.cluster.net.service, callNodeReport, d.handleReport)
-	handle(d.cluster.net.service, callClusterReport, d.handleClusterReport)
-	handle(d.cluster.net.service, callVitals, func(ctx context.Context, _ none) (*doctor.Vitals, error) { return d.vitals(ctx), nil })
-	handle(d.cluster.net.service, callFarewell, d.cluster.handleFarewell)
-	handle(d.cluster.net.service, callFindings, func(ctx context.Context, _ none) (Diagnosis, error) {
+	calls := d.cluster.net.service
+	handle(calls, callNodeReport, d.handleReport)
+	handle(calls, callClusterReport, d.handleClusterReport)
+	handle(calls, callVitals, func(ctx context.Context, _ none) (*doctor.Vitals, error) { return d.vitals(ctx), nil })
+	handle(calls, callFarewell, d.cluster.handleFarewell)
+	handle(calls, callFindings, func(ctx context.Context, _ none) (Diagnosis, error) {
 		var damage []doctor.Damage
 		var wg sync.WaitGroup
 		wg.Go(func() { damage = d.askDamage(ctx) })
@@ -123,7 +124,7 @@ func (d *diagnosis) registerCalls() {
 		facts.Damage, facts.Strangers = damage, append(own, others...)
 		return Diagnosis{Findings: doctor.Examine(facts), SQLAddr: d.proc.sockets.sqlAddr()}, nil
 	})
-	handle(d.cluster.net.service, callStrangers, func(ctx context.Context, _ none) ([]doctor.Stranger, error) { return d.cluster.strangers(ctx), nil })
+	handle(calls, callStrangers, func(ctx context.Context, _ none) ([]doctor.Stranger, error) { return d.cluster.strangers(ctx), nil })
 }
 
 // strangers looks for other clusters at the addresses that this node knows. Only the command does this, as with askDamage.
@@ -171,10 +172,11 @@ func (d *diagnosis) findings(ctx context.Context) []doctor.Finding {
 
 // facts collects the facts in parallel. Those that need a quorum may be maxAge old.
 func (d *diagnosis) facts(parent context.Context, maxAge time.Duration) doctor.Facts {
+	p := d.proc
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(parent, factsTimeout)
 	defer cancel()
-	f := doctor.Facts{Nodes: d.nodeFacts(), MaxOffset: d.proc.cfg.MaxOffset, GCTTL: d.proc.cfg.GCTTL, Unfinalized: d.cluster.disk.engine.ClusterVersion().Version() < d.proc.cfg.MaxVersion}
+	f := doctor.Facts{Nodes: d.nodeFacts(), MaxOffset: p.cfg.MaxOffset, GCTTL: p.cfg.GCTTL, Unfinalized: d.cluster.disk.engine.ClusterVersion().Version() < p.cfg.MaxVersion}
 	if d := d.cluster.store.FirstRange(); d != nil {
 		for _, r := range d.Replicas {
 			if r.Role != kv.Learner {
@@ -188,12 +190,12 @@ func (d *diagnosis) facts(parent context.Context, maxAge time.Duration) doctor.F
 			wg.Go(func() { d.askVitals(ctx, node) })
 		}
 	}
-	g := d.proc.upper.gateway.Load()
+	g := p.upper.gateway.Load()
 	if g != nil {
 		f.UnreadableObjects = len(g.catalog.Snapshot().Unreadable())
 	}
 	var behind map[keys.NodeID]int
-	if g != nil && d.proc.ready.Load() && !d.cluster.cutOff() {
+	if g != nil && p.ready.Load() && !d.cluster.cutOff() {
 		wg.Go(func() {
 			if s, at := d.lastSurvey.get(ctx, d.proc, maxAge, d.admin.surveyReplicas); time.Since(at) < maxAge+factsTimeout {
 				behind = s.Behind()
@@ -250,22 +252,23 @@ func (d *diagnosis) updateNodeFacts(ctx context.Context, old []doctor.Node) []do
 
 // nodeFacts returns what this node knows about all nodes without asking them.
 func (d *diagnosis) nodeFacts() (nodes []doctor.Node) {
-	clocks := map[keys.NodeID]*doctor.Clock{d.cluster.identity.Node: {}}
-	for _, o := range d.cluster.dialer.Offsets() {
-		if age := time.Duration(d.cluster.clock.Wall()-o.AtMicros) * time.Microsecond; age.Abs() <= clock.ClockReadingAge {
+	c := d.cluster
+	clocks := map[keys.NodeID]*doctor.Clock{c.identity.Node: {}}
+	for _, o := range c.dialer.Offsets() {
+		if age := time.Duration(c.clock.Wall()-o.AtMicros) * time.Microsecond; age.Abs() <= clock.ClockReadingAge {
 			clocks[o.Node] = &doctor.Clock{Ahead: o.Offset, Error: o.RoundTrip / 2}
 		}
 	}
-	for _, s := range d.cluster.registry.Snapshot() {
+	for _, s := range c.registry.Snapshot() {
 		if s.State == liveness.Decommissioned {
 			continue
 		}
 		nodes = append(nodes, doctor.Node{
 			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent, Up: s.Up,
-			Impaired: d.cluster.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
-			Unfound:       d.cluster.net.roster.Unfound(s.Node),
-			DiskFailed:    d.cluster.farewells.has(s.Node, s.StartedMicros),
-			Stuck:         s.State == liveness.Decommissioning && d.cluster.checkDecommission(s.Store) != nil,
+			Impaired: c.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
+			Unfound:       c.net.roster.Unfound(s.Node),
+			DiskFailed:    c.farewells.has(s.Node, s.StartedMicros),
+			Stuck:         s.State == liveness.Decommissioning && c.checkDecommission(s.Store) != nil,
 			CapacityBytes: s.Load.CapacityBytes, AvailableBytes: s.Load.AvailableBytes, ReserveBytes: store.SpaceReserve(s.Load.CapacityBytes),
 		})
 	}
@@ -325,33 +328,34 @@ func (d *diagnosis) vitals(ctx context.Context) *doctor.Vitals {
 }
 
 func (d *diagnosis) readVitals(context.Context) (doctor.Vitals, error) {
+	cfg, p := &d.proc.cfg, d.proc
 	health, m := d.cluster.store.Health(), d.cluster.store.Metrics()
-	ran, waited := cpuTimes(&d.proc.cfg.Process)
+	ran, waited := cpuTimes(&cfg.Process)
 	v := doctor.Vitals{
 		CPU: d.cpuWatch.Observe(time.Now(), ran, waited), Unreplicated: health.Unreplicated,
 		Unavailable: health.Unavailable, UnderReplicated: d.underReplicated.observe(health.UnderReplicated), Misplaced: d.misplaced.observe(health.Misplaced),
 		FailedReplicas: int(m.FailedReplicas.Load()), DifferingReplicas: int(m.ReplicasDiffer.Load()),
-		Connections: d.admin.wire.Connections(), MaxConnections: d.proc.cfg.MaxConnections,
+		Connections: d.admin.wire.Connections(), MaxConnections: cfg.MaxConnections,
 		SharedFlags: map[string]string{
-			"max-offset": d.proc.cfg.MaxOffset.String(), "gc-ttl": d.proc.cfg.GCTTL.String(), "time-until-store-dead": d.proc.cfg.TimeUntilStoreDead.String(),
-			"range-max-bytes": strconv.FormatInt(d.proc.cfg.RangeMaxBytes, 10),
+			"max-offset": cfg.MaxOffset.String(), "gc-ttl": cfg.GCTTL.String(), "time-until-store-dead": cfg.TimeUntilStoreDead.String(),
+			"range-max-bytes": strconv.FormatInt(cfg.RangeMaxBytes, 10),
 		},
 	}
-	if d.proc.folder.dir != "" || d.proc.cfg.FS != nil { // a node in memory does not promise its history
+	if p.folder.dir != "" || cfg.FS != nil { // a node in memory does not promise its history
 		v.HistoryFrom = timeOrZero(d.cluster.store.HistoryFrom())
 	}
-	if err := d.proc.auditLog().Err(); err != nil {
+	if err := p.auditLog().Err(); err != nil {
 		v.AuditError = err.Error()
 	}
-	if d.proc.certs == nil {
-		for _, l := range []net.Listener{d.proc.sockets.listen, d.proc.sockets.sqlListen, d.proc.sockets.httpListen} {
+	if p.certs == nil {
+		for _, l := range []net.Listener{p.sockets.listen, p.sockets.sqlListen, p.sockets.httpListen} {
 			if l != nil {
 				v.Unprotected = append(v.Unprotected, l.Addr().String())
 			}
 		}
 		return v, nil
 	}
-	for _, cert := range d.proc.certs.get().expiring(time.Now()) {
+	for _, cert := range p.certs.get().expiring(time.Now()) {
 		if cert.IsCA {
 			v.AuthorityExpiry = cert.NotAfter
 		} else {

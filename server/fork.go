@@ -21,11 +21,12 @@ import (
 // fork does nothing unless the node is in the phase roster.Forking. It then waits for the other copies, stages the plan, and
 // returns ErrRestart.
 func (c *cluster) fork(ctx context.Context) error {
+	p := c.proc
 	own := c.net.roster.Card()
 	if own.Phase != roster.Forking {
 		return nil
 	}
-	f := forker{own: own, name: c.proc.cfg.ClusterName, join: c.proc.sockets.joinAddrs(), roster: c.net.roster, send: c.net.stranger.CallAddr, survey: c.handleSurvey}
+	f := forker{own: own, name: p.cfg.ClusterName, join: p.sockets.joinAddrs(), roster: c.net.roster, send: c.net.stranger.CallAddr, survey: c.handleSurvey}
 	for told := ""; ; {
 		plan, waitsFor, err := f.tryPlan(ctx)
 		if err != nil {
@@ -35,14 +36,14 @@ func (c *cluster) fork(ctx context.Context) error {
 			if err := c.store.StageRecovery(plan); err != nil {
 				return err
 			}
-			c.proc.log.Info("this copy restarts as a node of a new cluster, in which schedules, change feeds and subscriptions are paused",
+			p.log.Info("this copy restarts as a node of a new cluster, in which schedules, change feeds and subscriptions are paused",
 				"name", f.name, "cluster", plan.To, "not_copied", plan.Lost)
 			return ErrRestart
 		}
 		if waitsFor != told {
 			told = waitsFor
-			c.proc.waitFor("The node waits for the copy at " + waitsFor + ", to make a new cluster with it.")
-			c.proc.log.Info("this copy waits for another one; start each address of --join with --fork", "address", waitsFor)
+			p.waitFor("The node waits for the copy at " + waitsFor + ", to make a new cluster with it.")
+			p.log.Info("this copy waits for another one; start each address of --join with --fork", "address", waitsFor)
 		}
 		if err := kv.Sleep(ctx, joinInterval); err != nil {
 			return err

@@ -34,7 +34,7 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// gateway runs the transactions and the SQL of a node's clients and jobs. It implements sql.Cluster.
+// gateway runs the transactions and the SQL of a node's clients and jobs. It implements host.Cluster.
 type gateway struct {
 	proc    *process
 	cluster *cluster
@@ -145,7 +145,9 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 		Acquired: schemaLocks.Acquired, Witnesses: &c.witnesses,
 	})
 	if err != nil {
-		c.dist.Close() // the transactions may be waiting for a quorum
+		// The node ends. Its transactions may be waiting for a quorum.
+		p.cancel()
+		c.dist.Close()
 		g.db.Close()
 		return err
 	}
@@ -166,11 +168,12 @@ const maxTempBytes = 32 << 30
 
 // tempSpace returns the space for temporary files of queries.
 func (g *gateway) tempSpace() (*exec.TempSpace, error) {
+	f := &g.proc.folder
 	dir := os.TempDir()
-	if g.proc.folder.onDisk() {
-		dir = filepath.Join(g.proc.folder.dir, "temp")
-		if err := g.proc.folder.fs.MkdirAll(dir, privateFolder); err != nil {
-			return nil, fmt.Errorf("--store=%s: %w", g.proc.folder.dir, err)
+	if f.onDisk() {
+		dir = filepath.Join(f.dir, "temp")
+		if err := f.fs.MkdirAll(dir, privateFolder); err != nil {
+			return nil, fmt.Errorf("--store=%s: %w", f.dir, err)
 		}
 	}
 	limit := g.proc.cfg.TempBytes

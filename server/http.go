@@ -148,17 +148,18 @@ func (p *process) notReady() error {
 
 // health returns nil if the node can serve clients, and otherwise the reason why not.
 func (g *gateway) health(ctx context.Context) error {
+	p := g.proc
 	switch {
-	case !g.proc.ready.Load():
-		return g.proc.notReady()
-	case g.proc.draining.Load():
+	case !p.ready.Load():
+		return p.notReady()
+	case p.draining.Load():
 		return errDraining
 	}
 	if err := g.audit.Err(); err != nil {
 		return err
 	}
-	if g.proc.certs != nil {
-		if err := g.proc.certs.checkExpiry(); err != nil {
+	if p.certs != nil {
+		if err := p.certs.checkExpiry(); err != nil {
 			return err
 		}
 	}

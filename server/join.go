@@ -31,22 +31,23 @@ const (
 // resume takes the identity from the engine, if it has one, and begins the start of this node. It comes before openClock, which
 // raises the mark of the store.
 func (nw *network) resume(ctx context.Context) error {
+	cfg := &nw.proc.cfg
 	id, ok, err := nw.disk.engine.Identity()
 	if err != nil {
 		return fmt.Errorf("--store=%s: %w", nw.proc.folder.dir, err)
 	}
 	if !ok {
-		if nw.proc.cfg.Fork && len(nw.proc.cfg.Join) == 0 {
+		if cfg.Fork && len(cfg.Join) == 0 {
 			return fmt.Errorf("--fork: --store=%s is empty, and not a copy", nw.proc.folder.dir)
 		}
 		nw.roster.SetEmpty()
 		return nil
 	}
 	nw.identity = id
-	otherName := nw.proc.cfg.ClusterName != "" && nw.proc.cfg.ClusterName != id.ClusterName()
-	if otherName && !nw.proc.cfg.Fork {
+	otherName := cfg.ClusterName != "" && cfg.ClusterName != id.ClusterName()
+	if otherName && !cfg.Fork {
 		return fmt.Errorf("--cluster-name=%s: --store=%s belongs to cluster %q; if it is a copy that should become a new cluster, add --fork",
-			nw.proc.cfg.ClusterName, nw.proc.folder.dir, id.ClusterName())
+			cfg.ClusterName, nw.proc.folder.dir, id.ClusterName())
 	}
 	return nw.beginStart(ctx, otherName)
 }
@@ -65,16 +66,17 @@ func (nw *network) beginStart(ctx context.Context, fork bool) error {
 // identify gives an identity to a node with an empty store. The node becomes the first one of a new cluster, if it has no join
 // addresses or init was called. Otherwise, it joins the cluster of the join addresses.
 func (nw *network) identify(ctx context.Context) error {
+	p := nw.proc
 	defer close(nw.identified)
 	if nw.identity.Node != 0 {
 		return nil
 	}
 	j := joiner{
-		cfg: &nw.proc.cfg, addrs: nw.proc.sockets.joinAddrs(), engine: nw.disk.engine, clock: nw.disk.clock, dialer: nw.dialer, roster: nw.roster, record: nw.record,
-		initialise: nw.initialise, log: nw.proc.logs.loggers.Verbatim(),
+		cfg: &p.cfg, addrs: p.sockets.joinAddrs(), engine: nw.disk.engine, clock: nw.disk.clock, dialer: nw.dialer, roster: nw.roster, record: nw.record,
+		initialise: nw.initialise, log: p.logs.loggers.Verbatim(),
 	}
-	if len(nw.proc.cfg.Join) > 0 {
-		nw.proc.waitFor("The node waits for a cluster to join, or for \"spanlite init\" to make one.")
+	if len(p.cfg.Join) > 0 {
+		p.waitFor("The node waits for a cluster to join, or for \"spanlite init\" to make one.")
 	}
 	a, err := j.run(ctx)
 	if err != nil {
@@ -82,11 +84,11 @@ func (nw *network) identify(ctx context.Context) error {
 	}
 	id := a.Identity
 	nw.identity, nw.admitted = id, a.Nodes
-	nw.proc.logs.nameInLog(id.Node)
+	p.logs.nameInLog(id.Node)
 	if a.through == "" {
-		nw.proc.log.Info(fmt.Sprintf("%s has created a new cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster, "name", id.ClusterName())
+		p.log.Info(fmt.Sprintf("%s has created a new cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster, "name", id.ClusterName())
 	} else {
-		nw.proc.log.Info(fmt.Sprintf("%s has joined the cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster, "through", a.through)
+		p.log.Info(fmt.Sprintf("%s has joined the cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster, "through", a.through)
 	}
 	return nw.beginStart(ctx, false)
 }

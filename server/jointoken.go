@@ -160,27 +160,28 @@ type joinCredentials struct {
 // answererCredentials returns the credentials for connections from other nodes. If this node has the authority's key, they also
 // accept new nodes with a join token.
 func (nw *network) answererCredentials() credentials.TransportCredentials {
-	caKeyFile := filepath.Join(nw.proc.cfg.CertsDir, "ca.key")
+	p := nw.proc
+	caKeyFile := filepath.Join(p.cfg.CertsDir, "ca.key")
 	if _, err := os.Stat(caKeyFile); err != nil {
-		return credentials.NewTLS(forEachClient(nw.proc.certs.nodeServer))
+		return credentials.NewTLS(forEachClient(p.certs.nodeServer))
 	}
-	tokens := &joinTokens{certs: nw.proc.certs, caKeyFile: caKeyFile, now: time.Now, unused: map[[sha256.Size]byte]time.Time{}}
+	tokens := &joinTokens{certs: p.certs, caKeyFile: caKeyFile, now: time.Now, unused: map[[sha256.Size]byte]time.Time{}}
 	nw.joinTokens = tokens
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if len(hello.SupportedProtos) != 1 || hello.SupportedProtos[0] != joinProtocol {
-			return nw.proc.certs.nodeServer(), nil
+			return p.certs.nodeServer(), nil
 		}
-		set := nw.proc.certs.get()
+		set := p.certs.get()
 		chain := set.pair
 		chain.Certificate = [][]byte{set.pair.Certificate[0], set.issuer().Raw}
 		return &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{joinProtocol}, Certificates: []tls.Certificate{chain}}, nil
 	}}
 	return &joinCredentials{TransportCredentials: credentials.NewTLS(cfg), tokens: tokens, log: func(client net.Addr, err error) {
 		if err != nil {
-			nw.proc.log.Warn("a client has asked for the certificate of a node and was refused; a new node needs a valid join token", "client", client, "error", err)
+			p.log.Warn("a client has asked for the certificate of a node and was refused; a new node needs a valid join token", "client", client, "error", err)
 			return
 		}
-		nw.proc.log.Info("a new node has got its certificate with a join token", aboutCertificate, "client", client)
+		p.log.Info("a new node has got its certificate with a join token", aboutCertificate, "client", client)
 	}}
 }
 

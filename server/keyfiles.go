@@ -42,9 +42,10 @@ const keyExchangeTimeout = 3 * time.Second
 // openSecrets creates the keyring, and fetches the keys that the other nodes have. The node repeats each exchange until all nodes
 // have answered, because the only one with a key could be lost before another needs it.
 func (c *cluster) openSecrets() (*secret.Keyring, error) {
-	files := keyFiles{folders: []keyFolder{{c.proc.folder.fs, c.proc.folder.dir}}, log: c.proc.log}
-	if c.proc.cfg.CertsDir != "" {
-		files.folders = slices.Insert(files.folders, 0, keyFolder{diskFS, c.proc.cfg.CertsDir})
+	p := c.proc
+	files := keyFiles{folders: []keyFolder{{p.folder.fs, p.folder.dir}}, log: p.log}
+	if p.cfg.CertsDir != "" {
+		files.folders = slices.Insert(files.folders, 0, keyFolder{diskFS, p.cfg.CertsDir})
 	}
 	incomplete := make(chan struct{}, 1)
 	ring := secret.New(secret.Config{
@@ -73,10 +74,10 @@ func (c *cluster) openSecrets() (*secret.Keyring, error) {
 		return nil, err
 	}
 	handle(c.net.service, callSecretKeys, func(_ context.Context, theirs []secret.Key) ([]secret.Key, error) { return ring.Merge(theirs) })
-	c.proc.spawn(func(ctx context.Context) {
+	p.spawn(func(ctx context.Context) {
 		for {
 			if _, err := ring.Share(ctx); err != nil {
-				c.proc.log.Warn("this node lacks the key for secrets, so it cannot run jobs with credentials; check its folders", "error", err)
+				p.log.Warn("this node lacks the key for secrets, so it cannot run jobs with credentials; check its folders", "error", err)
 			}
 			select {
 			case <-incomplete:

@@ -27,24 +27,25 @@ type traces struct {
 
 // openMetrics connects the metrics with the layers of the node.
 func (g *gateway) openMetrics(t *traces, wire *pgwire.Server) {
+	cfg, c := &g.proc.cfg, g.cluster
 	g.metrics = metrics.NewLocal(metrics.Local{
-		Node: g.cluster.identity.Node.String(), Cluster: g.cluster.identity.Cluster.String(), Release: release, Commit: buildCommit(),
+		Node: c.identity.Node.String(), Cluster: c.identity.Cluster.String(), Release: release, Commit: buildCommit(),
 		Structs: map[string]any{
-			"raft": g.cluster.raftMetrics, "store": g.cluster.store.Metrics(), "rpc": g.cluster.dialer.Metrics(), "dist": g.cluster.dist.Metrics(), "txn": g.db.Metrics(),
+			"raft": c.raftMetrics, "store": c.store.Metrics(), "rpc": c.dialer.Metrics(), "dist": c.dist.Metrics(), "txn": g.db.Metrics(),
 			"trace": &t.metrics,
 		},
-		Engine: g.cluster.disk.engine, Transport: g.cluster.net.transport, Dialer: g.cluster.dialer, Nodes: g.cluster.registry, Version: g.cluster.disk.engine.ClusterVersion(), SQL: &g.sql.Observer().Metrics,
+		Engine: c.disk.engine, Transport: c.net.transport, Dialer: c.dialer, Nodes: c.registry, Version: c.disk.engine.ClusterVersion(), SQL: &g.sql.Observer().Metrics,
 		TableWaits: &g.tableWaits.times,
-		Memory:     g.proc.memory, MemoryBytes: g.proc.cfg.SQLMemoryBytes, MaxConnections: g.proc.cfg.MaxConnections, MaxOffset: g.proc.cfg.MaxOffset,
-		Connections: wire.Connections, Disk: g.proc.storeDiskSpace, DiskWait: g.cluster.disk.diskWait, Certificates: g.proc.certificateExpiries,
+		Memory:     g.proc.memory, MemoryBytes: cfg.SQLMemoryBytes, MaxConnections: cfg.MaxConnections, MaxOffset: cfg.MaxOffset,
+		Connections: wire.Connections, Disk: g.proc.storeDiskSpace, DiskWait: c.disk.diskWait, Certificates: g.proc.certificateExpiries,
 		CPUWait: func() time.Duration {
-			_, waited := cpuTimes(&g.proc.cfg.Process)
+			_, waited := cpuTimes(&cfg.Process)
 			return waited
 		},
 	})
 	g.probed = metrics.NewProbed(metrics.Probed{
 		Spawn: g.proc.spawn, Health: g.health, Schedule: scheduleState,
-		Clock: g.cluster.clock, Store: g.cluster.store, Nodes: g.cluster.registry, Jobs: g.jobs, Slots: g.sql.Slots,
+		Clock: c.clock, Store: c.store, Nodes: c.registry, Jobs: g.jobs, Slots: g.sql.Slots,
 	})
 }
 

@@ -93,20 +93,21 @@ func (nw *network) introduce(ctx context.Context) error {
 
 // openClock starts the clock above all timestamps that the node has used before.
 func (nw *network) openClock(ctx context.Context) error {
+	p := nw.proc
 	known, err := nw.clusterAddrs()
 	if err != nil {
-		return fmt.Errorf("--store=%s: %w", nw.proc.folder.dir, err)
+		return fmt.Errorf("--store=%s: %w", p.folder.dir, err)
 	}
 	nw.clockKeeper = clock.Keeper{
-		Clock: nw.disk.clock, MaxOffset: nw.proc.cfg.MaxOffset, FS: nw.proc.folder.fs, Dir: nw.proc.folder.dir, DiskWatch: &nw.disk.diskWatch, Engine: nw.disk.engine, Dialer: nw.dialer,
-		Log: nw.proc.log, Known: known, Joins: len(nw.proc.cfg.Join) > 0, WaitFor: nw.proc.waitFor, RebuildCommand: nw.proc.rebuildCommand,
+		Clock: nw.disk.clock, MaxOffset: p.cfg.MaxOffset, FS: p.folder.fs, Dir: p.folder.dir, DiskWatch: &nw.disk.diskWatch, Engine: nw.disk.engine, Dialer: nw.dialer,
+		Log: p.log, Known: known, Joins: len(p.cfg.Join) > 0, WaitFor: p.waitFor, RebuildCommand: p.rebuildCommand,
 	}
 	if err := nw.clockKeeper.Open(ctx); err != nil {
 		return err
 	}
-	nw.proc.wg.Go(func() {
-		if err := nw.clockKeeper.KeepBound(nw.proc.ctx); err != nil {
-			nw.proc.fatal(err)
+	p.wg.Go(func() {
+		if err := nw.clockKeeper.KeepBound(p.ctx); err != nil {
+			p.fatal(err)
 		}
 	})
 	return nil
@@ -114,14 +115,15 @@ func (nw *network) openClock(ctx context.Context) error {
 
 // record returns the record with which this node describes itself to others.
 func (nw *network) record() liveness.Record {
-	locality, _ := liveness.ParseLocality(nw.proc.cfg.Locality) // Config.Validate has checked it
+	p := nw.proc
+	locality, _ := liveness.ParseLocality(p.cfg.Locality) // Config.Validate has checked it
 	r := liveness.Record{
 		Node: nw.identity.Node, Store: nw.identity.Store, Locality: locality, State: liveness.Live,
 		Version: release, StartedMicros: nw.disk.clock.Physical(),
 	}
-	if nw.proc.sockets.listen != nil {
-		r.Addr = nw.proc.sockets.advertised()
+	if p.sockets.listen != nil {
+		r.Addr = p.sockets.advertised()
 	}
-	r.SQLAddr, r.HTTPAddr = nw.proc.sockets.sqlAddr(), nw.proc.sockets.announced(nw.proc.sockets.httpListen, nw.proc.cfg.HTTPAddr)
+	r.SQLAddr, r.HTTPAddr = p.sockets.sqlAddr(), p.sockets.announced(p.sockets.httpListen, p.cfg.HTTPAddr)
 	return r
 }

@@ -147,14 +147,15 @@ func (n *Node) URL() string {
 
 // ConsoleURL returns the address of the console, or "" if there is none.
 func (n *Node) ConsoleURL() string {
-	if n.proc.sockets.httpListen == nil || n.proc.cfg.Console == nil {
+	p := n.proc
+	if p.sockets.httpListen == nil || p.cfg.Console == nil {
 		return ""
 	}
 	scheme := "http"
-	if n.proc.cfg.CertsDir != "" {
+	if p.cfg.CertsDir != "" {
 		scheme = "https"
 	}
-	return scheme + "://" + n.proc.sockets.announced(n.proc.sockets.httpListen, n.proc.cfg.HTTPAddr) + "/"
+	return scheme + "://" + p.sockets.announced(p.sockets.httpListen, p.cfg.HTTPAddr) + "/"
 }
 
 // ClusterVersion returns the cluster version that the node uses.

@@ -12,32 +12,32 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/peer"
-	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/host"
 	"github.com/spanlite/spanlite/txn"
 )
 
-// callTxnOutcome asks a gateway for the outcome of one of its transactions: kv.TxnID -> sql.TxnOutcome.
+// callTxnOutcome asks a gateway for the outcome of one of its transactions: kv.TxnID -> host.TxnOutcome.
 const callTxnOutcome = "txn.outcome"
 
 // outcomeRangesMax is the maximum number of ranges that are asked about one transaction. In a larger cluster, only the gateway
 // can answer.
 const outcomeRangesMax = 2000
 
-func (g *gateway) localOutcome(_ context.Context, id kv.TxnID) (out sql.TxnOutcome, err error) {
+func (g *gateway) localOutcome(_ context.Context, id kv.TxnID) (out host.TxnOutcome, err error) {
 	out.Outcome, out.TS = g.db.LocalOutcome(id)
 	return out, nil
 }
 
-// TxnOutcome implements sql.Cluster. It first asks the gateway, which remembers its transactions for some time. If the gateway
+// TxnOutcome implements host.Cluster. It first asks the gateway, which remembers its transactions for some time. If the gateway
 // does not know the transaction, its coordinator has ended, and the ranges decide. If the gateway does not answer, the
 // coordinator may still be alive. Then the ranges are only asked whether the transaction has committed.
-func (g *gateway) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome, error) {
-	var out sql.TxnOutcome
+func (g *gateway) TxnOutcome(ctx context.Context, h txn.Handle) (host.TxnOutcome, error) {
+	var out host.TxnOutcome
 	var err error
 	if h.Gateway == g.cluster.identity.Node {
 		out, err = g.localOutcome(ctx, h.ID)
 	} else {
-		out, err = peer.CallWithin[sql.TxnOutcome](ctx, gatewayTimeout, g.cluster.dialer.Call, h.Gateway, callTxnOutcome, h.ID)
+		out, err = peer.CallWithin[host.TxnOutcome](ctx, gatewayTimeout, g.cluster.dialer.Call, h.Gateway, callTxnOutcome, h.ID)
 	}
 	if err == nil && out.Outcome != txn.Forgotten {
 		return out, nil
@@ -67,7 +67,7 @@ func (g *gateway) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome,
 // callNumberedTxn asks a gateway for its transaction with a number: txn.Number -> *txn.Handle.
 const callNumberedTxn = "txn.numbered"
 
-// NumberedTxn implements sql.Cluster.
+// NumberedTxn implements host.Cluster.
 func (g *gateway) NumberedTxn(ctx context.Context, number txn.Number) (found *txn.Handle) {
 	askOthers(ctx, g.cluster, callNumberedTxn, number, func(h *txn.Handle) { found = cmp.Or(found, h) })
 	return found
@@ -76,7 +76,7 @@ func (g *gateway) NumberedTxn(ctx context.Context, number txn.Number) (found *tx
 // callRunningAt asks a gateway for its running transactions: hlc.Timestamp -> []txn.Number.
 const callRunningAt = "txn.running"
 
-// RunningAt implements sql.Cluster. The catalog leases say which nodes could commit after ts. Heartbeats do not,
+// RunningAt implements host.Cluster. The catalog leases say which nodes could commit after ts. Heartbeats do not,
 // because those of a new node arrive late.
 func (g *gateway) RunningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Number, error) {
 	own, err := g.db.RunningAt(ts)

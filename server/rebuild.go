@@ -72,7 +72,7 @@ func (a *admin) handleRebuild(ctx context.Context, req nodeRequest) (reply rebui
 		if err := a.registry.SetState(ctx, a.dist, req.Node, liveness.Decommissioned); err != nil {
 			return reply, err
 		}
-		a.proc.auditAction("node rebuild", req.Node)
+		auditAction(a.proc.auditLog(), "node rebuild", req.Node)
 	}
 	a.store.ClusterChanged()
 	return reply, nil

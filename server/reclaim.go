@@ -44,22 +44,23 @@ func (c *AdminClient) Reclaim(ctx context.Context, keep time.Duration) (Reclaime
 const reclaimPause = time.Second
 
 func (g *gateway) handleReclaim(ctx context.Context, keep time.Duration) (r Reclaimed, err error) {
+	c := g.cluster
 	if keep < 0 {
 		return r, errors.New("the time to keep must not be negative")
 	}
-	g.proc.auditAction("range reclaim", keep)
+	auditAction(g.audit, "range reclaim", keep)
 	if r.InUse, err = g.awaitDeletions(ctx); err != nil {
 		return r, err
 	}
 	// The first offset includes the last commits of a node whose clock is ahead. After the second, no node takes a snapshot below upTo.
-	upTo := g.cluster.clock.Now().Add(g.proc.cfg.MaxOffset - keep)
+	upTo := c.clock.Now().Add(g.proc.cfg.MaxOffset - keep)
 	if err := kv.Sleep(ctx, 2*g.proc.cfg.MaxOffset+reclaimPause); err != nil {
 		return r, err
 	}
 	if s := g.oldestSnapshot(ctx); s != nil && s.ReadsFrom().Before(upTo.Time()) {
 		upTo, r.HeldBy = hlc.FromMicros(s.ReadsFrom().UnixMicro()).Prev(), fmt.Sprintf("the transaction of the session with the PID %d", s.PID)
 	}
-	protected, err := liveness.Protected(ctx, g.cluster.dist, g.cluster.clock.Time().Now())
+	protected, err := liveness.Protected(ctx, c.dist, c.clock.Time().Now())
 	if err != nil {
 		return r, err
 	}
@@ -69,13 +70,13 @@ func (g *gateway) handleReclaim(ctx context.Context, keep time.Duration) (r Recl
 		r.HeldBy = "a schedule of backups (until its next backup), a change feed, a replication slot, or " + cmp.Or(r.HeldBy, "a long transaction")
 	}
 	r.UpTo = upTo.Time()
-	ranges, err := rangeDescriptors(ctx, g.cluster.store)
+	ranges, err := rangeDescriptors(ctx, c.store)
 	if err != nil {
 		return r, err
 	}
 	var errs []error // one range without a quorum must not keep the others from freeing their space
 	for _, d := range ranges {
-		reply, err := store.AskLeader(ctx, d, &store.AdminRequest{Verb: store.VerbReclaim, Range: d.RangeID, Threshold: upTo}, g.cluster.adminAt)
+		reply, err := store.AskLeader(ctx, d, &store.AdminRequest{Verb: store.VerbReclaim, Range: d.RangeID, Threshold: upTo}, c.adminAt)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", d.RangeID, err))
 		} else if reply.Versions > 0 {

@@ -77,25 +77,26 @@ func (p *process) effectiveFlags() map[string]string {
 
 // handleReport returns the files of a node. They need no quorum.
 func (d *diagnosis) handleReport(ctx context.Context, req reportRequest) ([]report.File, error) {
+	p := d.proc
 	if req.Node != 0 && req.Node != d.cluster.identity.Node {
 		return callSick[[]report.File](ctx, d.cluster, req.Node, callNodeReport, req)
 	}
 	parts := []report.Part{
 		{Name: "version.txt", Read: func(context.Context) (any, error) { return []byte(Version() + "\n"), nil }},
-		{Name: "flags.json", Read: func(context.Context) (any, error) { return d.proc.effectiveFlags(), nil }},
-		{Name: "log.txt", Read: func(context.Context) (any, error) { return d.proc.logs.tail.Bytes(), nil }},
+		{Name: "flags.json", Read: func(context.Context) (any, error) { return p.effectiveFlags(), nil }},
+		{Name: "log.txt", Read: func(context.Context) (any, error) { return p.logs.tail.Bytes(), nil }},
 		{Name: "vitals.json", Read: func(ctx context.Context) (any, error) { return d.vitals(ctx), nil }},
 		{Name: "metrics.txt", Read: d.withSQL((*gateway).reportMetrics)},
 		{Name: "replicas.json", Read: d.cluster.reportReplicas},
 		{Name: "statements.json", Read: d.withSQL((*gateway).reportStatements)},
 	}
-	if d.proc.cfg.LogFile != "" {
-		parts = append(parts, report.Part{Name: "logfile.txt", Read: func(context.Context) (any, error) { return report.ReadLog(d.proc.cfg.LogFile) }})
+	if p.cfg.LogFile != "" {
+		parts = append(parts, report.Part{Name: "logfile.txt", Read: func(context.Context) (any, error) { return report.ReadLog(p.cfg.LogFile) }})
 	}
 	cpu := min(max(req.CPU, 0), CPUProfileMax)
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout+cpu)
 	defer cancel()
-	return report.Collect(ctx, d.proc.spawn, append(parts, report.Profiles(cpu)...)), nil
+	return report.Collect(ctx, p.spawn, append(parts, report.Profiles(cpu)...)), nil
 }
 
 func (d *diagnosis) handleClusterReport(ctx context.Context, _ none) ([]report.File, error) {

@@ -67,16 +67,17 @@ func Restore(ctx context.Context, cfg Config, from *backup.Snapshot, progress fu
 
 // openForRestore creates a cluster without the SQL layer, in a store that is marked as incomplete.
 func (n *Node) openForRestore(ctx context.Context) (err error) {
+	f := &n.proc.folder
 	if n.disk, err = openDisk(n.proc); err != nil {
 		return err
 	}
 	if _, used, err := n.disk.engine.Identity(); err != nil || used {
-		return errors.Join(err, fmt.Errorf("--store=%s: there is a store already", n.proc.folder.dir))
+		return errors.Join(err, fmt.Errorf("--store=%s: there is a store already", f.dir))
 	}
-	if err := os.WriteFile(filepath.Join(n.proc.folder.dir, restoringFile), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(f.dir, restoringFile), nil, 0o600); err != nil {
 		return err
 	}
-	if err := storage.SyncDir(n.proc.folder.fs, n.proc.folder.dir); err != nil {
+	if err := storage.SyncDir(f.fs, f.dir); err != nil {
 		return err
 	}
 	n.net = openNetwork(n.proc, n.disk)

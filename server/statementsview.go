@@ -12,7 +12,7 @@ import (
 func (g *gateway) statementsView() *catalog.Virtual {
 	v := statementColumns(statementsViewID, "spanlite_statements")
 	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		return emitEach(emit, g.sql.Statements(ctx, true), func(s *observe.StatementStats) types.Row {
+		return emitEach(emit, g.sql.Host().Statements(ctx, true), func(s *observe.StatementStats) types.Row {
 			return statementRow(s, observe.Work{Calls: s.Calls, Rows: s.Rows, Retries: s.Retries, Total: s.Total, Max: s.Max})
 		})
 	}
@@ -23,7 +23,7 @@ func (g *gateway) statementsView() *catalog.Virtual {
 func (g *gateway) recentStatementsView() *catalog.Virtual {
 	v := statementColumns(recentStatementsViewID, "spanlite_recent_statements", column("seconds", types.Float8))
 	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		for _, s := range g.sql.Statements(ctx, true) {
+		for _, s := range g.sql.Host().Statements(ctx, true) {
 			for i, w := range s.Recent[:min(len(s.Recent), len(observe.Windows))] {
 				if w.Calls == 0 {
 					continue

@@ -50,19 +50,20 @@ func (a *admin) awaitDrain(ctx context.Context) error {
 }
 
 func (a *admin) drain(ctx context.Context) {
+	p := a.proc
 	defer close(a.drained)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	a.proc.spawn(func(context.Context) { a.watchPeers(ctx, cancel) })
-	cfg := a.proc.currentConfig()
-	a.proc.log.Info(fmt.Sprintf("%s is draining: its clients and leases move to other nodes", a.identity.Node), events.About(events.Node, nil),
+	p.spawn(func(context.Context) { a.watchPeers(ctx, cancel) })
+	cfg := p.currentConfig()
+	p.log.Info(fmt.Sprintf("%s is draining: its clients and leases move to other nodes", a.identity.Node), events.About(events.Node, nil),
 		"wait", cfg.DrainWait, "connections", a.wire.Connections())
 	_ = kv.Sleep(ctx, cfg.DrainWait)
 
 	clientsCtx, done := context.WithTimeout(ctx, cfg.DrainTimeout)
 	defer done()
 	if err := a.wire.Drain(clientsCtx); err != nil {
-		a.proc.log.Warn("the drain has ended sessions with open transactions, which are rolled back; --drain-timeout gives them more time",
+		p.log.Warn("the drain has ended sessions with open transactions, which are rolled back; --drain-timeout gives them more time",
 			"connections", a.wire.Connections(), "cause", context.Cause(clientsCtx))
 	}
 	if a.alone() {
@@ -71,7 +72,7 @@ func (a *admin) drain(ctx context.Context) {
 	leasesCtx, done := context.WithTimeout(ctx, leasesPatience)
 	defer done()
 	if err := a.store.Drain(leasesCtx); err != nil {
-		a.proc.log.Warn("the drain has not transferred all leases, so their ranges pause until other nodes take them",
+		p.log.Warn("the drain has not transferred all leases, so their ranges pause until other nodes take them",
 			"error", a.withNodeNames(err), "cause", context.Cause(leasesCtx))
 	}
 }
@@ -121,7 +122,8 @@ func (n *Node) Stop() error {
 }
 
 func (n *Node) stop() error {
-	n.closeLog(n.proc.ready.Swap(false))
+	p := n.proc
+	n.closeLog(p.ready.Swap(false))
 	var errs []error
 	add := func(err error) { errs = append(errs, err) }
 	patience := stopPatience
@@ -139,9 +141,9 @@ func (n *Node) stop() error {
 	if n.gateway != nil {
 		n.gateway.close()
 	}
-	n.proc.spawning.Lock()
-	n.proc.cancel()
-	n.proc.spawning.Unlock()
+	p.spawning.Lock()
+	p.cancel()
+	p.spawning.Unlock()
 	if nw := n.net; nw != nil {
 		add(nw.dialer.Close())
 		add(nw.stranger.Close())
@@ -151,7 +153,7 @@ func (n *Node) stop() error {
 		add(nw.transport.Close())
 		nw.grpc.Stop()
 	}
-	n.proc.wg.Wait()
+	p.wg.Wait()
 	if n.traces != nil && n.traces.tracer != nil {
 		n.traces.tracer.Close()
 	}
@@ -161,7 +163,7 @@ func (n *Node) stop() error {
 	if n.trail.file != nil {
 		add(n.trail.close())
 	}
-	n.proc.sockets.close()
+	p.sockets.close()
 	return errors.Join(errs...)
 }
 

@@ -142,8 +142,9 @@ func (c *cluster) start() error {
 }
 
 func (c *cluster) raftConfig(inMemory bool) raftgroup.Config {
+	f := &c.proc.folder
 	raft := raftgroup.Config{
-		FS: c.proc.folder.fs, Dir: c.proc.folder.fs.PathJoin(c.proc.folder.dir, "log"), SnapshotDir: c.proc.folder.fs.PathJoin(c.proc.folder.dir, "snapshots"), Metrics: c.raftMetrics,
+		FS: f.fs, Dir: f.fs.PathJoin(f.dir, "log"), SnapshotDir: f.fs.PathJoin(f.dir, "snapshots"), Metrics: c.raftMetrics,
 		Timing: raftgroup.Timing{SupportDuration: supportDuration(c.proc.cfg.MaxOffset), SupportInterval: supportInterval},
 		Events: c.raftEvents(),
 	}
@@ -152,7 +153,7 @@ func (c *cluster) raftConfig(inMemory bool) raftgroup.Config {
 		if c.proc.cfg.FS == nil {
 			raft.MaxLogBytes = 12 << 20 // each truncation flushes the engine, and every few flushes rewrite a small store
 		}
-	} else if capacity, _ := diskSpace(c.proc.folder.dir); capacity > 0 && capacity < 4<<30 {
+	} else if capacity, _ := diskSpace(f.dir); capacity > 0 && capacity < 4<<30 {
 		raft.SegmentSize = max(1<<20, capacity/64) // use a small log on a small disk
 	}
 	raft.SegmentSize = cmp.Or(c.proc.cfg.LogSegmentBytes, raft.SegmentSize)

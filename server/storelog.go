@@ -27,19 +27,20 @@ var aboutDisk = events.About(events.Disk, nil)
 
 // engineEvents returns the callbacks of the state engine.
 func (d *disk) engineEvents() storage.Events {
+	p := d.proc
 	return storage.Events{
-		Fatal:      d.proc.fatal,
-		Corruption: func(e *storage.CorruptionError) { d.proc.fatal(e) },
+		Fatal:      p.fatal,
+		Corruption: func(e *storage.CorruptionError) { p.fatal(e) },
 		DiskFull: func() {
-			d.proc.log.Error("the disk is full, so this node cannot write; delete other files or enlarge the disk", aboutDisk, "folder", d.proc.folder.dir)
+			p.log.Error("the disk is full, so this node cannot write; delete other files or enlarge the disk", aboutDisk, "folder", p.folder.dir)
 		},
 		BackgroundError: func(err error) {
 			d.diskWatch.Fail(time.Now())
-			d.proc.log.Error("the state engine cannot write its files, and writes will stop if this lasts; check the disk", aboutDisk, "error", err)
+			p.log.Error("the state engine cannot write its files, and writes will stop if this lasts; check the disk", aboutDisk, "error", err)
 		},
 		WriteStall: func(begin bool, reason string) {
 			if begin {
-				d.proc.log.Warn("writes are delayed, because they arrive faster than the disk stores them", aboutDisk, "reason", reason)
+				p.log.Warn("writes are delayed, because they arrive faster than the disk stores them", aboutDisk, "reason", reason)
 			}
 		},
 	}
@@ -47,21 +48,22 @@ func (d *disk) engineEvents() storage.Events {
 
 // raftEvents returns the callbacks of the Raft groups.
 func (c *cluster) raftEvents() raftgroup.EventListener {
+	p := c.proc
 	return raftgroup.EventListener{
-		Fatal: c.proc.fatal,
+		Fatal: p.fatal,
 		SlowSync: func(d time.Duration) {
-			c.proc.log.Warn("the disk is slow, which delays commits; check the disk and other programs that use it", aboutDisk, "sync_took", d)
+			p.log.Warn("the disk is slow, which delays commits; check the disk and other programs that use it", aboutDisk, "sync_took", d)
 		},
 		SupportWithdrawn: func(s keys.StoreID, _ uint64) {
 			cause := " has missed its heartbeats"
-			if c.proc.upper.cluster.Load() != nil && c.store.Host().Liveness().StoreImpaired(s) {
+			if p.upper.cluster.Load() != nil && c.store.Host().Liveness().StoreImpaired(s) {
 				cause = " reports a hanging disk or a jump of its clock"
 			}
-			c.proc.log.Info(c.withNodeNames(s) + cause + ", so other nodes take over its leases")
+			p.log.Info(c.withNodeNames(s) + cause + ", so other nodes take over its leases")
 			c.dialer.Suspect()
 		},
 		SnapshotReceived: func(e raftgroup.SnapshotEvent) {
-			c.proc.log.Debug("Raft snapshot received", "range", e.Group, "from", c.withNodeNames(e.Peer.Store), "bytes", e.Bytes, "took", e.Took, "error", e.Err)
+			p.log.Debug("Raft snapshot received", "range", e.Group, "from", c.withNodeNames(e.Peer.Store), "bytes", e.Bytes, "took", e.Took, "error", e.Err)
 		},
 	}
 }

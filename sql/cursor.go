@@ -11,6 +11,8 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
@@ -542,5 +544,58 @@ func (ps *portals) drop(p *portal) error {
 		return sqlstate.New(sqlstate.InvalidCursorState, "cannot drop active portal \"%s\"", p.name)
 	}
 	ps.close(p)
+	return nil
+}
+
+// cursorFunctions implement WHERE CURRENT OF.
+var cursorFunctions = map[string]func(*portals, *expr.EvalContext, []types.Datum) (types.Datum, error){
+	"spanlite_current_of(text, oid) returns tid": func(pt *portals, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+		key, t, err := pt.currentRow(args)
+		if t == nil || err != nil {
+			return types.Null, err
+		}
+		return rowenc.Of(t).Tid(key), nil
+	},
+	"spanlite_current_partition(text, oid) returns oid": func(pt *portals, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+		_, t, err := pt.currentRow(args)
+		if t == nil || err != nil {
+			return types.Null, err
+		}
+		return types.NewOID(types.OID(t.ID)), nil
+	},
+}
+
+// Cursors implements host.Portals.
+func (ps *portals) Cursors(emit func(system.Cursor) error) error {
+	for _, p := range ps.named {
+		if p.cursor == nil {
+			continue
+		}
+		if err := emit(system.Cursor{Name: p.name, Statement: p.text, Holdable: p.cursor.held, Binary: p.cursor.binary, Scrollable: !p.cursor.noScroll, Created: p.cursor.declared}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// PreparedStatements implements host.Portals.
+func (ps *portals) PreparedStatements(emit func(system.PreparedStatement) error) error {
+	for _, ps := range ps.prepared.named {
+		out := system.PreparedStatement{Name: ps.name, Statement: ps.text, FromSQL: ps.fromSQL, PreparedAt: ps.at, Executions: ps.executions, CustomPlans: ps.custom}
+		if ps.fromSQL {
+			out.Statement = ps.source
+		}
+		if ps.compiled != nil {
+			for _, t := range ps.compiled.Params {
+				out.ParamTypes = append(out.ParamTypes, types.OID(t.OID))
+			}
+			for _, c := range ps.compiled.Columns {
+				out.ResultTypes = append(out.ResultTypes, c.Type.OID)
+			}
+		}
+		if err := emit(out); err != nil {
+			return err
+		}
+	}
 	return nil
 }

@@ -20,7 +20,8 @@
 //	advisory.Locks      advisory locks
 //	largeobject.Files   open large objects
 //	notify.Session      LISTEN and NOTIFY
-//	walSender           replication connections and slots     walsender.go
+//	walsender.Sender    replication connections and slots
+//	host.Session        system views and functions
 //	preparedStatements  prepared statements                   prepared.go
 //	portals             portals and cursors                   portal.go, cursor.go
 //	block               commits, rollbacks and savepoints     transaction.go, twophase.go
@@ -28,7 +29,8 @@
 //	ddl                 schema changes                        ddl.go
 //	utility.Runner      COPY, VACUUM, BACKUP and others
 //
-// Packages that call back into a session declare what they need as an interface. The files whose names end in "host" implement these.
+// Packages that call back into a session declare what they need as an interface. Package host implements most of these.
+// routinehost.go and subscriptionhost.go have those that execute statements.
 //
 // # Life of a statement
 //

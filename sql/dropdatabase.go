@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/host"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -36,7 +37,7 @@ func (d *ddl) Vacate(ctx context.Context, db *catalog.Header, force bool) error 
 		if err := d.state.CheckDatabase(); err != nil {
 			return err
 		}
-		prepared, err := d.srv.preparedTransactions(ctx)
+		prepared, err := d.srv.host.PreparedTransactions(ctx)
 		if err != nil {
 			return err
 		}
@@ -93,12 +94,12 @@ func usedBy(e *sqlstate.Error, sessions, prepared int) error {
 // terminateAll ends sessions on any node. It ends none unless the user may end all of them.
 func (d *ddl) terminateAll(sessions []observe.Activity) error {
 	for i := range sessions {
-		if err := maySignal(d.state.Catalog(), d.state.UserID, sessions[i].UserID).refusal(true); err != nil {
+		if err := host.MaySignal(d.state.Catalog(), d.state.UserID, sessions[i].UserID).Refusal(true); err != nil {
 			return err
 		}
 	}
 	for i := range sessions {
-		d.srv.sendSignal(d.state, sessions[i].PID, true)
+		d.srv.host.SendSignal(d.state, sessions[i].PID, true)
 	}
 	return nil
 }

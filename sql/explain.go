@@ -86,7 +86,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	x.Names, x.IndexColumn = s.state.Vars.Conversion.Names, s.views.indexColumn
+	x.Names, x.IndexColumn = s.state.Vars.Conversion.Names, s.host.IndexColumn
 	if _, ok := st.Statement.(*ast.RefreshMaterializedView); ok {
 		return []types.Row{{types.NewString("Utility statements have no plan structure")}}, nil
 	}

@@ -1,10 +1,6 @@
 package sql
 
-import (
-	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/session"
-	"github.com/spanlite/spanlite/sql/types"
-)
+import "github.com/spanlite/spanlite/sql/session"
 
 // DeliverNotifications sends pending notifications to the client, unless a transaction is open.
 func (s *Session) DeliverNotifications() {
@@ -17,30 +13,8 @@ func (s *Session) DeliverNotifications() {
 // It reports whether the node has listeners.
 func (srv *Server) WakeListeners() bool { return srv.notify.Wake() }
 
-func (s *Session) sendNotification(channel, payload string) error {
-	if s.state.Txn.AsOf != 0 {
-		return session.ReadOnlyError("NOTIFY")
-	}
-	if err := s.state.HoldInTxn(session.NotificationBytes + int64(len(payload))); err != nil {
-		return err
-	}
-	return s.notifications.Notify(channel, payload)
-}
-
-func (s *Session) pgNotify(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-	text := func(i int) string {
-		if args[i].IsNull() {
-			return ""
-		}
-		return string(args[i].Bytes())
-	}
-	return types.NewString(""), s.sendNotification(text(0), text(1))
-}
-
-// listeningChannels implements pg_listening_channels().
-func (s *Session) listeningChannels() (rows []types.Row) {
-	for _, c := range s.notifications.Channels() {
-		rows = append(rows, types.Row{types.NewString(c)})
-	}
-	return rows
+// NotificationUsage implements host.Local.
+func (srv *Server) NotificationUsage() (usage float64) {
+	srv.eachSession(func(s *Session) { usage = max(usage, s.notifications.Usage()) })
+	return usage
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/heaplimit"
+	"github.com/spanlite/spanlite/sql/host"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/notify"
@@ -69,7 +70,7 @@ type Config struct {
 	// Settings contains the values of parameters that the configuration of the node determines, such as port.
 	Settings map[string]string
 	// Cluster asks the other nodes.
-	Cluster Cluster
+	Cluster host.Cluster
 	Logger  *slog.Logger
 	// StatementLog receives the lines that settings such as log_statement ask for.
 	StatementLog *slog.Logger
@@ -95,8 +96,7 @@ type CommitHook func(client string) (after func(), err error)
 
 // Server is the SQL layer of one node. It creates sessions and contains their shared state. It is safe for concurrent use.
 type Server struct {
-	cfg     Config
-	started time.Time
+	cfg Config
 	// These are the node's halves of the parts of a session.
 	node      *session.Node
 	observer  *observe.Node
@@ -105,6 +105,7 @@ type Server struct {
 	notify    *notify.Hub
 	slots     *slot.Store
 	journals  *replication.Journals
+	host      *host.Node
 
 	yielders expr.Yielders
 	// leaveHeap undoes heaplimit.Register.
@@ -123,9 +124,12 @@ func (srv *Server) Refuse(e *sqlstate.Error) { srv.node.Refuse(e) }
 // Observer returns the metrics and the records of this node's sessions.
 func (srv *Server) Observer() *observe.Node { return srv.observer }
 
+// Host returns what answers questions about the sessions of all nodes.
+func (srv *Server) Host() *host.Node { return srv.host }
+
 // NewServer returns the SQL layer of a node. The caller must call Close.
 func NewServer(cfg Config) *Server {
-	srv := &Server{cfg: cfg, started: time.Now(), yielders: expr.NewYielders()}
+	srv := &Server{cfg: cfg, yielders: expr.NewYielders()}
 	srv.mu.sessions = map[uint64]*Session{}
 	srv.node = &session.Node{
 		ID: cfg.Node, DB: cfg.DB, Catalog: cfg.Catalog, Waits: cfg.Waits, Memory: cfg.Memory, Temp: cfg.Temp, GCTTL: cfg.GCTTL, Logger: cfg.Logger,
@@ -153,6 +157,10 @@ func NewServer(cfg Config) *Server {
 		return settings.Age(settings.MaxSlotAge, srv.node.SystemSetting(settings.MaxSlotAge))
 	}}
 	srv.journals = srv.newJournals()
+	srv.host = &host.Node{
+		Local: srv, Cluster: cfg.Cluster, Shared: srv.node, Observer: srv.observer, Queries: srv.queries, Slots: srv.slots, Jobs: cfg.Jobs,
+		Settings: cfg.Settings, Started: time.Now(),
+	}
 	srv.leaveHeap = heaplimit.Register(heaplimit.Holder{DropCaches: srv.dropCaches, CancelLargest: srv.cancelLargest, EndSessions: srv.endSessions})
 	return srv
 }

@@ -14,10 +14,12 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
+	"github.com/spanlite/spanlite/sql/host"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/replication/walsender"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/schemachange/clone"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
@@ -62,7 +64,7 @@ type Session struct {
 	advisory      *advisory.Locks
 	files         *largeobject.Files
 	notifications *notify.Session
-	sender        *walSender
+	sender        *walsender.Sender
 	prepared      *preparedStatements
 	portals       *portals
 	block         *block
@@ -70,9 +72,8 @@ type Session struct {
 	ddl           *ddl
 	utilities     *utility.Runner
 
-	// catalog and views are the hosts of system functions and system views. routineHost is that of routines.
-	catalog     *catalogHost
-	views       *viewHost
+	// host answers system functions and system views. routineHost is the host of routines.
+	host        *host.Session
 	routineHost routine.Host
 }
 
@@ -96,10 +97,10 @@ func (srv *Server) NewSession(ctx context.Context, args session.Args, client ses
 // constructor may call a host.
 func (srv *Server) assemble(state *session.State) *Session {
 	cfg := &srv.cfg
-	s := &Session{srv: srv, state: state, catalog: new(catalogHost), views: new(viewHost)}
-	names := sysfunc.NamesOf(s.catalog)
+	s := &Session{srv: srv, state: state, host: new(host.Session)}
+	names := sysfunc.NamesOf(&s.host.Catalog)
 
-	s.recorder = srv.observer.NewRecorder(state, s.views.indexColumn)
+	s.recorder = srv.observer.NewRecorder(state, s.host.IndexColumn)
 	s.variables = session.NewVariables(state, s.recorder.AuditRole)
 	s.access = access.New(state, access.Config{
 		LastVersion: func(ctx context.Context, d catalog.Descriptor, at hlc.Timestamp) (catalog.Descriptor, error) {
@@ -113,12 +114,12 @@ func (srv *Server) assemble(state *session.State) *Session {
 		triggers = applyTriggers{s.routines, state}
 	}
 	s.planner, s.executor, s.past = srv.queries.NewSession(query.Config{
-		State: state, Access: s.access, Recorder: s.recorder, Views: s.views, Triggers: triggers, TypeName: names.TypeName, NewScope: s.newScope,
+		State: state, Access: s.access, Recorder: s.recorder, Views: s.host, Triggers: triggers, TypeName: names.TypeName, NewScope: s.newScope,
 	})
 	s.advisory = advisory.New(state)
 	s.files = largeobject.NewFiles(state, s.access)
 	s.notifications = srv.notify.NewSession(state, state.Database, state.Args.PID)
-	s.sender = newWalSender(state, s.planner, srv.slots, srv.journals)
+	s.sender = walsender.New(state, s.planner, srv.slots, srv.journals)
 	s.prepared = &preparedStatements{state: state, recorder: s.recorder, planner: s.planner, executor: s.executor, named: map[string]*preparedStatement{}}
 	s.portals = &portals{state: state, planner: s.planner, executor: s.executor, past: s.past, prepared: s.prepared, named: map[string]*portal{}}
 	s.block = &block{
@@ -134,8 +135,10 @@ func (srv *Server) assemble(state *session.State) *Session {
 		Config: srv.utilities, State: state, Recorder: s.recorder, Planner: s.planner, Executor: s.executor, Past: s.past, DDL: s.ddl.session(),
 	}
 
-	*s.catalog = catalogHost{queries: srv.queries, state: state, access: s.access, planner: s.planner}
-	*s.views = viewHost{srv: srv, state: state, catalog: s.catalog, variables: s.variables, access: s.access, prepared: s.prepared, portals: s.portals}
+	*s.host = host.Session{
+		Node: srv.host, State: state, Variables: s.variables, Access: s.access, Recorder: s.recorder, Notifications: s.notifications, Portals: s.portals,
+		Catalog: host.Catalog{Queries: srv.queries, State: state, Access: s.access, Planner: s.planner},
+	}
 	s.routineHost = routine.Host{
 		Session: routineSession{s}, Planner: query.RoutinePlanner{Executor: s.executor},
 		Transaction: routineTransaction{s.block, s.retrier}, Cursors: routineCursors{s.portals},
@@ -148,7 +151,7 @@ func (srv *Server) assemble(state *session.State) *Session {
 
 // start gives the session its settings, and adds it to those of the node.
 func (s *Session) start() error {
-	if err := s.sender.checkReplicationLogin(); err != nil {
+	if err := s.sender.CheckLogin(); err != nil {
 		return err
 	}
 	s.state.Vars.AssignInternal("max_connections", strconv.Itoa(s.srv.cfg.MaxConnections))
@@ -203,7 +206,7 @@ func (s *Session) Close() {
 	if err := s.ddl.dropTemporary(); err != nil {
 		s.state.Node.Logger.Info("the temporary tables of a closed session cannot be dropped now; a job drops them later", "error", err)
 	}
-	s.sender.slots.Close(s.state.Ctx)
+	s.sender.Close()
 	s.notifications.UnlistenAll()
 	s.advisory.UnlockAll()
 	s.state.Ctx.Finish()

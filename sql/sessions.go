@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/heaplimit"
+	"github.com/spanlite/spanlite/sql/host"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -80,11 +81,6 @@ func (srv *Server) Activities() []observe.Activity {
 	all := []observe.Activity{}
 	srv.eachSession(func(s *Session) { all = append(all, s.activity()) })
 	return all
-}
-
-// clusterActivities is like Activities, but adds the sessions of the other nodes that answer.
-func (srv *Server) clusterActivities(ctx context.Context) []observe.Activity {
-	return append(srv.Activities(), srv.cfg.Cluster.Sessions(ctx)...)
 }
 
 // eachSession calls f for every open session.
@@ -194,13 +190,13 @@ func (srv *Server) admit(s *Session) error {
 // activity describes what the session is doing. It is safe for concurrent use.
 func (s *Session) activity() observe.Activity {
 	a := s.recorder.Activity()
-	a.AdvisoryLocks, a.Stream = s.advisory.List(), s.sender.slots.Status()
+	a.AdvisoryLocks, a.Stream = s.advisory.List(), s.sender.Status()
 	return a
 }
 
 // transactions implements observe.Cluster.
 type transactions struct {
-	Cluster
+	host.Cluster
 	srv *Server
 }
 
@@ -212,4 +208,31 @@ func (t transactions) Describe(ctx context.Context, gateway keys.NodeID, id kv.T
 	defer cancel()
 	info, _ := t.DescribeTxn(ctx, gateway, id) // callers do without it
 	return info
+}
+
+// Signal cancels the statement of a session on this node, or ends the session. It first checks the privileges of the user.
+func (srv *Server) Signal(req host.SignalRequest) host.SignalResult {
+	if req.Reload {
+		srv.node.Reload()
+		return host.SignalSent
+	}
+	var target *Session
+	srv.eachSession(func(s *Session) {
+		if s.state.Args.PID == req.PID {
+			target = s
+		}
+	})
+	if target == nil {
+		return host.SignalNoSession
+	}
+	coll := catalog.NewCollection(srv.cfg.Catalog, srv.node.CatalogDB(), nil)
+	if result := host.MaySignal(coll, req.User, target.state.LoginUserID); result != host.SignalSent {
+		return result
+	}
+	if req.Terminate {
+		target.Terminate()
+	} else {
+		target.Cancel()
+	}
+	return host.SignalSent
 }

@@ -3,6 +3,7 @@ package sql
 import (
 	"context"
 	"errors"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -558,7 +559,7 @@ func (b *block) importSnapshot(st *ast.SetTransaction) error {
 
 // isExported reports whether an open transaction in the session's database has exported a snapshot.
 func (b *block) isExported(ts hlc.Timestamp) bool {
-	return slices.ContainsFunc(b.srv.clusterActivities(b.state.Ctx), func(a observe.Activity) bool {
+	return slices.ContainsFunc(b.srv.host.AllActivities(b.state.Ctx), func(a observe.Activity) bool {
 		return a.DatabaseID == b.state.Database && slices.Contains(a.Snapshots, ts)
 	})
 }
@@ -570,3 +571,6 @@ func (b *block) setModes(m *ast.TransactionModes) error {
 	}
 	return b.past.SetTransaction(m.AsOf)
 }
+
+// snapshotID matches the result of session.SnapshotName.
+var snapshotID = regexp.MustCompile(`^([0-9A-F]{8})-([0-9A-F]{8})-1$`)

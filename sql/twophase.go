@@ -195,7 +195,7 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "%s cannot run inside a transaction block", what)
 	}
 	unknown := sqlstate.New(sqlstate.UndefinedObject, "prepared transaction with identifier \"%s\" does not exist", gid)
-	row, err := b.srv.prepared(b.state.Ctx, gid)
+	row, err := b.srv.host.PreparedNamed(b.state.Ctx, gid)
 	if err != nil {
 		return err
 	}
@@ -231,20 +231,6 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 	return b.srv.forgetGID(b.state.Ctx, row)
 }
 
-// prepared returns the catalog row of the prepared transaction with an identifier, or nil if there is none.
-func (srv *Server) prepared(ctx context.Context, gid string) (p *catalog.Prepared, err error) {
-	err = srv.cfg.DB.Run(ctx, txn.Options{Isolation: kv.Serializable, Name: "prepared transactions"}, func(ctx context.Context, t *txn.Txn) error {
-		value, ok, err := t.Get(ctx, catalog.PreparedKey(gid), txn.Locking{})
-		p = nil
-		if err != nil || !ok {
-			return err
-		}
-		p, err = catalog.DecodePrepared(gid, value)
-		return err
-	})
-	return p, err
-}
-
 // forgetGID deletes the catalog row p, because its transaction was decided or could not be prepared.
 func (srv *Server) forgetGID(ctx context.Context, p *catalog.Prepared) error {
 	return srv.cfg.DB.Run(ctx, txn.Options{Isolation: kv.Serializable, Name: "finish prepared"}, func(ctx context.Context, t *txn.Txn) error {
@@ -269,23 +255,4 @@ func removeMarks(ctx context.Context, t *txn.Txn, p *catalog.Prepared) error {
 		}
 	}
 	return nil
-}
-
-// preparedTransactions returns the transactions of all databases that are prepared and not decided yet.
-func (srv *Server) preparedTransactions(ctx context.Context) ([]*catalog.Prepared, error) {
-	rows, err := catalog.PreparedTransactions(ctx, srv.node.CatalogDB())
-	if err != nil {
-		return nil, err
-	}
-	undecided := rows[:0]
-	for _, row := range rows {
-		rec, err := row.Record(ctx, srv.node.CatalogDB())
-		if err != nil {
-			return nil, err
-		}
-		if rec != nil && rec.Status == kv.TxnPrepared {
-			undecided = append(undecided, row)
-		}
-	}
-	return undecided, nil
 }

@@ -151,7 +151,7 @@ func init() {
 		s.notifications.Unlisten(st.Channel)
 		return nil
 	})
-	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.Notify) error { return s.sendNotification(st.Channel, st.Payload) })
+	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.Notify) error { return s.host.Notify(st.Channel, st.Payload) })
 
 	define(inRoutines, func(s *Session, _ *portal, st *ast.Vacuum) error { return s.utilities.Vacuum(st) })
 	define(noSnapshot, func(s *Session, _ *portal, _ *ast.Checkpoint) error { return s.utilities.Checkpoint() })

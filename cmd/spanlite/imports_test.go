@@ -175,6 +175,8 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/observe", "kv sql/advisory sql/catalog sql/catalog/rowenc sql/catalog/stats sql/exec sql/guard sql/observe/audit sql/plan sql/plan/explain sql/replication sql/session sql/settings sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types txn sql/settings/hba"},
 	{"sql/query", "sql/memory kv sql/catalog sql/catalog/rowenc sql/catalog/sequence sql/catalog/stats sql/catalog/stats/analyst sql/catalog/system sql/exec sql/expr sql/guard sql/observe sql/plan sql/plan/bind sql/plan/opt sql/plan/opt/rule sql/routine sql/schemachange/change sql/session sql/session/access sql/settings sql/sqlstate sql/stackdepth sql/syntax/ast sql/syntax/parser sql/syntax/plpgsql sql/types txn"},
 	{"sql/utility", "sql/catalog sql/catalog/stats sql/catalog/stats/analyst sql/exec sql/job sql/observe sql/plan/bind sql/query sql/schemachange/change sql/schemachange/clone sql/session sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types sql/utility/copyfmt sql/types/charset sql/settings"},
+	{"sql/replication/walsender", "kv sql/catalog sql/expr sql/plan/bind sql/query sql/replication sql/replication/journal sql/replication/slot sql/session sql/sqlstate sql/types txn"},
+	{"sql/host", "kv sql/advisory sql/catalog sql/catalog/sequence sql/catalog/stats sql/catalog/system sql/expr sql/expr/sysfunc sql/extension/control sql/job sql/notify sql/observe sql/plan/bind sql/query sql/replication sql/replication/slot sql/replication/subscription sql/secret sql/session sql/session/access sql/settings sql/sqlstate sql/types sql/utility txn"},
 	{"sql", "kv sql/... sql/guard txn"},
 
 	{"pgwire/client", ""},

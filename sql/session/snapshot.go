@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"time"
 
@@ -221,4 +222,9 @@ func (s *State) MayReadPast() bool {
 func errReadPast() error {
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to read the past").
 		WithHint("Only superusers and roles with the privileges of pg_read_past may read the past.")
+}
+
+// SnapshotName returns the identifier under which clients know the snapshot at a timestamp.
+func SnapshotName(ts hlc.Timestamp) string {
+	return fmt.Sprintf("%08X-%08X-1", uint64(ts)>>32, uint32(ts))
 }

@@ -1,4 +1,4 @@
-package sql
+package host
 
 import (
 	"context"
@@ -15,11 +15,11 @@ import (
 
 // This file provides pg_locks, pg_blocking_pids and pg_isolation_test_session_is_blocked.
 
-var _ system.LockLister = (*viewHost)(nil)
+var _ system.LockLister = (*Session)(nil)
 
 // Locks implements system.LockLister.
-func (h *viewHost) Locks(ctx context.Context, emit func(system.Lock) error) error {
-	list, err := h.srv.cfg.Cluster.Waits(ctx)
+func (s *Session) Locks(ctx context.Context, emit func(system.Lock) error) error {
+	list, err := s.Node.Cluster.Waits(ctx)
 	if err != nil {
 		return err
 	}
@@ -28,11 +28,11 @@ func (h *viewHost) Locks(ctx context.Context, emit func(system.Lock) error) erro
 		id  kv.TxnID
 	}
 	seen := map[holder]bool{}
-	listed, err := h.sessionLocks(ctx, emit)
+	listed, err := s.sessionLocks(ctx, emit)
 	if err != nil {
 		return err
 	}
-	if err := h.preparedLocks(ctx, emit); err != nil {
+	if err := s.preparedLocks(ctx, emit); err != nil {
 		return err
 	}
 	for i := range list {
@@ -81,9 +81,9 @@ type tableLockOf struct {
 
 // sessionLocks emits the advisory locks and table locks of all sessions, including table locks for which sessions wait. It
 // returns the set of these table locks.
-func (h *viewHost) sessionLocks(ctx context.Context, emit func(system.Lock) error) (map[tableLockOf]bool, error) {
+func (s *Session) sessionLocks(ctx context.Context, emit func(system.Lock) error) (map[tableLockOf]bool, error) {
 	listed := map[tableLockOf]bool{}
-	all := h.srv.clusterActivities(ctx)
+	all := s.Node.AllActivities(ctx)
 	for i := range all {
 		if a := &all[i]; a.XID != 0 {
 			if err := emit(system.Lock{XID: a.XID, Txn: a.Txn, PID: int64(a.PID), Mode: "ExclusiveLock", Granted: true}); err != nil {
@@ -108,8 +108,8 @@ func (h *viewHost) sessionLocks(ctx context.Context, emit func(system.Lock) erro
 }
 
 // preparedLocks emits the table locks and advisory locks of prepared transactions, which have no session.
-func (h *viewHost) preparedLocks(ctx context.Context, emit func(system.Lock) error) error {
-	list, err := h.srv.preparedTransactions(ctx)
+func (s *Session) preparedLocks(ctx context.Context, emit func(system.Lock) error) error {
+	list, err := s.Node.PreparedTransactions(ctx)
 	if err != nil {
 		return err
 	}
@@ -133,8 +133,8 @@ func (h *viewHost) preparedLocks(ctx context.Context, emit func(system.Lock) err
 
 // blockingPIDs returns the process IDs of the sessions that block session pid: those that hold the lock for which it waits, and
 // those that are earlier in the lock's queue.
-func (srv *Server) blockingPIDs(ctx context.Context, pid uint32) (types.Datum, error) {
-	list, err := srv.cfg.Cluster.Waits(ctx)
+func (node *Node) blockingPIDs(ctx context.Context, pid uint32) (types.Datum, error) {
+	list, err := node.Cluster.Waits(ctx)
 	if err != nil {
 		return types.Null, err
 	}
@@ -147,7 +147,7 @@ func (srv *Server) blockingPIDs(ctx context.Context, pid uint32) (types.Datum, e
 		for _, b := range list[i].Blockers {
 			if b.PID == 0 {
 				// As in PostgreSQL, 0 stands for prepared transactions. Background work has no session either, but is left out.
-				if prepared, err := srv.isPrepared(ctx, b.ID); err != nil {
+				if prepared, err := node.isPrepared(ctx, b.ID); err != nil {
 					return types.Null, err
 				} else if !prepared {
 					continue
@@ -161,8 +161,8 @@ func (srv *Server) blockingPIDs(ctx context.Context, pid uint32) (types.Datum, e
 	return types.NewArrayDatum(types.NewArray(types.Int4, elems)), nil
 }
 
-func (srv *Server) isPrepared(ctx context.Context, id kv.TxnID) (bool, error) {
-	list, err := srv.preparedTransactions(ctx)
+func (node *Node) isPrepared(ctx context.Context, id kv.TxnID) (bool, error) {
+	list, err := node.PreparedTransactions(ctx)
 	for _, p := range list {
 		if p.ID == id {
 			return true, nil
@@ -172,11 +172,11 @@ func (srv *Server) isPrepared(ctx context.Context, id kv.TxnID) (bool, error) {
 }
 
 // isBlockedBy reports whether one of the sessions in others blocks session pid. PostgreSQL's program isolationtester asks this.
-func (srv *Server) isBlockedBy(ctx context.Context, pid uint32, others *types.Array) (types.Datum, error) {
+func (node *Node) isBlockedBy(ctx context.Context, pid uint32, others *types.Array) (types.Datum, error) {
 	if slices.ContainsFunc(others.Elems, types.Datum.IsNull) {
 		return types.Null, sqlstate.New(sqlstate.NullValueNotAllowed, "array must not contain nulls")
 	}
-	blockers, err := srv.blockingPIDs(ctx, pid)
+	blockers, err := node.blockingPIDs(ctx, pid)
 	if err != nil {
 		return types.Null, err
 	}

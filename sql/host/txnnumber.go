@@ -1,4 +1,4 @@
-package sql
+package host
 
 import (
 	"context"
@@ -16,15 +16,15 @@ import (
 
 // currentTransaction implements pg_current_xact_id.
 func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	number := s.state.EnsureTxn().Announce()
-	s.state.Txn.Numbers.Asked = true
+	number := s.State.EnsureTxn().Announce()
+	s.State.Txn.Numbers.Asked = true
 	return types.NewInt(int64(number)), nil
 }
 
 // assignedTransaction implements pg_current_xact_id_if_assigned. It returns NULL unless the transaction has written something or
 // has asked for its number.
 func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	if !s.state.EnsureTxn().HasWrites() && !s.state.Txn.Numbers.Asked {
+	if !s.State.EnsureTxn().HasWrites() && !s.State.Txn.Numbers.Asked {
 		return types.Null, nil
 	}
 	return s.currentTransaction(nil, nil)
@@ -32,7 +32,7 @@ func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.D
 
 // transactionStatus implements pg_xact_status. It returns NULL if the transaction is forgotten.
 func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-	number, db := txn.Number(args[0].Int()), s.state.Node.DB
+	number, db := txn.Number(args[0].Int()), s.State.Node.DB
 	switch {
 	case number == 1, number == 2: // PostgreSQL reserves these numbers for rows that all transactions see
 		return types.NewString(txn.Committed.String()), nil
@@ -41,12 +41,12 @@ func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (t
 	}
 	h := db.Numbered(number)
 	if h == nil {
-		h = s.srv.cfg.Cluster.NumberedTxn(ec.Ctx, number)
+		h = s.Node.Cluster.NumberedTxn(ec.Ctx, number)
 	}
 	if h == nil {
 		return types.Null, nil
 	}
-	out, err := s.srv.cfg.Cluster.TxnOutcome(ec.Ctx, *h)
+	out, err := s.Node.Cluster.TxnOutcome(ec.Ctx, *h)
 	if err != nil || out.Outcome == txn.Forgotten {
 		return types.Null, err
 	}
@@ -56,22 +56,22 @@ func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (t
 // currentSnapshot implements pg_current_snapshot. It fixes the snapshot of the statement, and asks all nodes which transactions
 // were running then.
 func (s *Session) currentSnapshot(ec *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-	t := s.state.EnsureTxn()
+	t := s.State.EnsureTxn()
 	if err := t.Settle(ec.Ctx, txn.ForTimestamp); err != nil {
 		return types.Null, err
 	}
 	// The commits that are under way change the answer of the nodes, but all calls for one snapshot must agree.
-	cached, ts := &s.state.Txn.Numbers, t.ReadTimestamp()
+	cached, ts := &s.State.Txn.Numbers, t.ReadTimestamp()
 	if cached.SnapshotTS == ts {
 		return cached.Snapshot, nil
 	}
-	running, err := s.srv.runningAt(ec.Ctx, ts)
+	running, err := s.Node.runningAt(ec.Ctx, ts)
 	if err != nil {
 		return types.Null, err
 	}
 	bound := uint64(txn.FirstNumber(ts))
 	snapshot := types.Snapshot{Xmin: bound, Xmax: bound}
-	own, _ := s.state.Node.DB.Lookup(t.ID())
+	own, _ := s.State.Node.DB.Lookup(t.ID())
 	for _, n := range running {
 		snapshot.Xmin = min(snapshot.Xmin, uint64(n))
 		if n != own.Number { // PostgreSQL counts the own number for Xmin, but does not list it
@@ -83,8 +83,8 @@ func (s *Session) currentSnapshot(ec *expr.EvalContext, _ []types.Datum) (types.
 }
 
 // runningAt returns the numbers of the transactions of all nodes that were running or prepared at ts, in order.
-func (srv *Server) runningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Number, error) {
-	running, err := srv.cfg.Cluster.RunningAt(ctx, ts)
+func (node *Node) runningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Number, error) {
+	running, err := node.Cluster.RunningAt(ctx, ts)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
@@ -93,13 +93,13 @@ func (srv *Server) runningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Numbe
 			WithHint("The transaction might succeed if retried.")
 	}
 	// A transaction that was prepared after ts is known to its gateway. All others had their row at ts.
-	db := srv.node.CatalogDB()
+	db := node.Shared.CatalogDB()
 	then, err := catalog.PreparedTransactionsAt(ctx, db, ts)
 	if err != nil {
 		return nil, err
 	}
 	for _, p := range then {
-		left, err := srv.leftByCrash(ctx, p)
+		left, err := node.leftByCrash(ctx, p)
 		if err != nil {
 			return nil, err
 		}
@@ -113,11 +113,11 @@ func (srv *Server) runningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Numbe
 
 // leftByCrash reports whether the row p still exists although its transaction has ended long ago. Such a row must not hold back the
 // snapshots for ever.
-func (srv *Server) leftByCrash(ctx context.Context, p *catalog.Prepared) (bool, error) {
-	rec, err := p.Record(ctx, srv.node.CatalogDB())
+func (node *Node) leftByCrash(ctx context.Context, p *catalog.Prepared) (bool, error) {
+	rec, err := p.Record(ctx, node.Shared.CatalogDB())
 	if err != nil || rec != nil {
 		return false, err
 	}
-	now, err := srv.prepared(ctx, p.GID)
+	now, err := node.PreparedNamed(ctx, p.GID)
 	return now != nil && now.ID == p.ID && !p.Stands(nil), err
 }

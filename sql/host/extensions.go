@@ -1,4 +1,4 @@
-package sql
+package host
 
 import (
 	"slices"
@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// without removes a column from the result of a function.
+// withoutColumn removes a column from the result of a function.
 func withoutColumn(column int, body setBody) setBody {
 	return func(s *Session, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
 		rows, err := body(s, ec, args)
@@ -23,7 +23,7 @@ func withoutColumn(column int, body setBody) setBody {
 
 // updatePaths implements pg_extension_update_paths.
 func updatePaths(s *Session, ec *expr.EvalContext, args []types.Datum) (rows []types.Row, err error) {
-	e, err := catalog.FindExtension(s.views.Extensions(), args[0].Str())
+	e, err := catalog.FindExtension(s.Extensions(), args[0].Str())
 	if err != nil {
 		return nil, err
 	}
@@ -50,16 +50,16 @@ func updatePaths(s *Session, ec *expr.EvalContext, args []types.Datum) (rows []t
 
 // dumpExtensionTable implements pg_extension_config_dump.
 func dumpExtensionTable(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-	if s.state.Installing == 0 {
+	if s.State.Installing == 0 {
 		return types.Null, sqlstate.New(sqlstate.FeatureNotSupported,
 			"pg_extension_config_dump() can only be called from an SQL script executed by CREATE EXTENSION")
 	}
-	coll, table := s.state.Catalog(), catalog.DumpedTable{ID: catalog.ID(args[0].OID()), Condition: strings.Clone(args[1].Str())}
+	coll, table := s.State.Catalog(), catalog.DumpedTable{ID: catalog.ID(args[0].OID()), Condition: strings.Clone(args[1].Str())}
 	rel, ok := coll.ByID(table.ID).(catalog.Relation)
 	if !ok {
 		return types.Null, sqlstate.New(sqlstate.UndefinedTable, "OID %d does not refer to a table", table.ID)
 	}
-	d, err := coll.Mutable(ec.Ctx, s.state.Installing)
+	d, err := coll.Mutable(ec.Ctx, s.State.Installing)
 	if err != nil {
 		return types.Null, err
 	}

@@ -1,7 +1,11 @@
-package sql
+// Package walsender is the part of a session that serves logical replication. The name is that of PostgreSQL's process for it.
+//
+// A consumer reaches a slot in two ways: with the commands of a replication connection (Sender.Run), or with SQL functions such as
+// pg_logical_slot_get_changes (Functions, SetFunctions). For both, a Sender checks the role and the state of the transaction, calls
+// package replication, and turns the result into rows. Package replication knows no sessions; a Sender is its replication.Host.
+package walsender
 
 import (
-	"context"
 	"math"
 	"strconv"
 	"time"
@@ -20,29 +24,32 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// walSender connects a session with package replication. It executes the commands of replication connections, and the functions for
+// Sender connects a session with package replication. It executes the commands of replication connections, and the functions for
 // slots.
-type walSender struct {
-	state    *session.State
-	planner  *query.Planner
-	store    *slot.Store
-	slots    *replication.Session
-	journals *replication.Journals
+type Sender struct {
+	state   *session.State
+	planner *query.Planner
+	store   *slot.Store
+	slots   *replication.Session
 }
 
-func newWalSender(s *session.State, planner *query.Planner, store *slot.Store, journals *replication.Journals) *walSender {
-	w := &walSender{state: s, planner: planner, store: store, journals: journals}
+// New returns the Sender of a session.
+func New(s *session.State, planner *query.Planner, store *slot.Store, journals *replication.Journals) *Sender {
+	w := &Sender{state: s, planner: planner, store: store}
 	w.slots = replication.NewSession(replication.Config{
 		Host: w, Slots: store, Journals: journals, Catalog: s.Node.Catalog, Database: s.Database, PID: s.Args.PID,
 	})
 	return w
 }
 
-func (w *walSender) EvalContext() *expr.EvalContext { return w.state.Eval }
+// EvalContext implements replication.Host.
+func (w *Sender) EvalContext() *expr.EvalContext { return w.state.Eval }
 
-func (w *walSender) LockTimeout() time.Duration { return w.state.Vars.Timeouts.Lock }
+// LockTimeout implements replication.Host.
+func (w *Sender) LockTimeout() time.Duration { return w.state.Vars.Timeouts.Lock }
 
-func (w *walSender) Present() (hlc.Timestamp, error) {
+// Present implements replication.Host.
+func (w *Sender) Present() (hlc.Timestamp, error) {
 	t := w.state.Node.DB.Begin(txn.Options{Isolation: kv.ReadCommitted, ReadOnly: true, Name: "replication"})
 	defer t.Close()
 	defer t.Rollback(w.state.Ctx)
@@ -52,11 +59,13 @@ func (w *walSender) Present() (hlc.Timestamp, error) {
 	return t.ReadTimestamp(), w.state.WaitUntil(t.ReadTimestamp())
 }
 
-func (w *walSender) BindFilter(coll *catalog.Collection, t *catalog.Table, stored string) (expr.Expr, error) {
+// BindFilter implements replication.Host.
+func (w *Sender) BindFilter(coll *catalog.Collection, t *catalog.Table, stored string) (expr.Expr, error) {
 	return bind.BindRowCondition(w.state.Ctx, w.planner.Context(coll, nil), t, stored)
 }
 
-func (w *walSender) Reserve(bytes int64) (release func(), err error) {
+// Reserve implements replication.Host.
+func (w *Sender) Reserve(bytes int64) (release func(), err error) {
 	mem := w.state.Memory.NewAccount()
 	if err := mem.Grow(bytes); err != nil {
 		mem.Close()
@@ -66,7 +75,7 @@ func (w *walSender) Reserve(bytes int64) (release func(), err error) {
 }
 
 // requireReplication returns an error if a role may not use slots. A slot shows the rows of all tables, whatever their privileges.
-func (w *walSender) requireReplication(id catalog.ID, action, detail string) error {
+func (w *Sender) requireReplication(id catalog.ID, action, detail string) error {
 	if w.state.Catalog().Rights().MayReplicate(id) {
 		return nil
 	}
@@ -74,43 +83,20 @@ func (w *walSender) requireReplication(id catalog.ID, action, detail string) err
 		WithDetail("Only roles with the REPLICATION attribute may %s.", detail)
 }
 
-// checkReplicationLogin returns an error if the role of a replication connection lacks the privilege for it.
-func (w *walSender) checkReplicationLogin() error {
+// CheckLogin returns an error if the role of a replication connection lacks the privilege for it.
+func (w *Sender) CheckLogin() error {
 	if !w.state.Args.Replication {
 		return nil
 	}
 	return w.requireReplication(w.state.LoginUserID, "start WAL sender", "start a WAL sender process")
 }
 
-// replicationCommand executes a command of a replication connection. done is false if the text is SQL. statement_timeout does not
-// apply, as in PostgreSQL.
-func (s *Session) replicationCommand(text string) (done bool, err error) {
-	c, err := replication.Parse(text)
-	if c == nil && err == nil {
-		return false, nil
-	}
-	s.state.BeginUntimed()
-	defer s.state.Ctx.Finish()
-	if err == nil {
-		err = s.sender.runReplicationCommand(c)
-	}
-	if err == nil && s.state.Txn.Block == session.BlockNone && s.state.Txn.KV != nil {
-		err = s.block.commit()
-	}
-	if err != nil {
-		return true, s.failed(err, "")
-	}
-	return true, s.state.Client.Complete(session.Tag{Name: c.Tag()})
-}
-
-func (w *walSender) runReplicationCommand(c replication.Command) error {
-	if err := checkTxnState(w.state, nil); err != nil {
-		return err
-	}
+// Run executes a command of a replication connection.
+func (w *Sender) Run(c replication.Command) error {
 	if err := w.state.Node.Refused(); err != nil {
 		return err
 	}
-	if err := w.checkReplicationLogin(); err != nil { // the role may have lost the attribute
+	if err := w.CheckLogin(); err != nil { // the role may have lost the attribute
 		return err
 	}
 	switch c := c.(type) {
@@ -124,7 +110,7 @@ func (w *walSender) runReplicationCommand(c replication.Command) error {
 	return w.identifySystem()
 }
 
-func (w *walSender) identifySystem() error {
+func (w *Sender) identifySystem() error {
 	now, err := w.Present()
 	if err != nil {
 		return err
@@ -147,7 +133,7 @@ func textColumns(names ...string) []session.Column {
 
 // createSlot executes CREATE_REPLICATION_SLOT. The slot keeps the versions of its snapshot, so an exported one stays valid until
 // the slot moves.
-func (w *walSender) createSlot(c *replication.CreateSlot) error {
+func (w *Sender) createSlot(c *replication.CreateSlot) error {
 	if why := w.forbidsSnapshot(c.Snapshot); why != "" {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "CREATE_REPLICATION_SLOT ... (SNAPSHOT '%s') %s", c.Snapshot, why)
 	}
@@ -158,7 +144,7 @@ func (w *walSender) createSlot(c *replication.CreateSlot) error {
 	snapshot := types.Null
 	switch c.Snapshot {
 	case replication.SnapshotExport:
-		snapshot = types.NewString(snapshotName(at.Snapshot()))
+		snapshot = types.NewString(session.SnapshotName(at.Snapshot()))
 	case replication.SnapshotUse:
 		if err := w.state.OpenPast(at.Snapshot(), false); err != nil {
 			return err
@@ -170,7 +156,7 @@ func (w *walSender) createSlot(c *replication.CreateSlot) error {
 }
 
 // forbidsSnapshot returns the rule that the state of the transaction violates for a snapshot action, or "".
-func (w *walSender) forbidsSnapshot(action replication.SnapshotAction) string {
+func (w *Sender) forbidsSnapshot(action replication.SnapshotAction) string {
 	switch {
 	case action == replication.SnapshotExport && w.state.Txn.Block != session.BlockNone:
 		return "must not be called inside a transaction"
@@ -187,7 +173,7 @@ func (w *walSender) forbidsSnapshot(action replication.SnapshotAction) string {
 	return ""
 }
 
-func (w *walSender) newSlot(c *replication.CreateSlot) (slot.LSN, error) {
+func (w *Sender) newSlot(c *replication.CreateSlot) (slot.LSN, error) {
 	// A replication command also needs a transaction, in whose name it waits.
 	if w.state.EnsureTxn().HasWrites() || w.state.Journal.SkippedBefore(math.MaxUint64) { // it would wait for itself
 		return 0, sqlstate.New(sqlstate.ActiveSQLTransaction, "cannot create logical replication slot in transaction that has performed writes")
@@ -196,7 +182,7 @@ func (w *walSender) newSlot(c *replication.CreateSlot) (slot.LSN, error) {
 }
 
 // startReplication executes START_REPLICATION. The protocol wants one CommandComplete for the stream, and another for the command.
-func (w *walSender) startReplication(c *replication.Start) error {
+func (w *Sender) startReplication(c *replication.Start) error {
 	if w.state.Txn.Block != session.BlockNone {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "START_REPLICATION cannot run inside a transaction block")
 	}
@@ -217,5 +203,8 @@ func (w *walSender) startReplication(c *replication.Start) error {
 	return w.state.Client.Complete(session.Tag{Name: "COPY", HasCount: true})
 }
 
-// Slots returns the replication slots of the cluster.
-func (srv *Server) Slots(ctx context.Context) ([]*slot.Slot, error) { return srv.slots.List(ctx) }
+// Status returns the state of the stream, or nil. It is safe for concurrent use.
+func (w *Sender) Status() *replication.Status { return w.slots.Status() }
+
+// Close removes the temporary slots.
+func (w *Sender) Close() { w.slots.Close(w.state.Ctx) }

@@ -1,4 +1,4 @@
-package sql
+package host
 
 import (
 	"context"
@@ -18,53 +18,40 @@ import (
 	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/replication/subscription"
 	"github.com/spanlite/spanlite/sql/secret"
-	"github.com/spanlite/spanlite/sql/session"
-	"github.com/spanlite/spanlite/sql/session/access"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/sql/utility"
 )
 
-// viewHost implements system.Host for the session that reads a system view.
-type viewHost struct {
-	srv       *Server
-	state     *session.State
-	catalog   *catalogHost
-	variables *session.Variables
-	access    *access.Checker
-	prepared  *preparedStatements
-	portals   *portals
-}
-
-var _ system.Host = (*viewHost)(nil)
+var _ system.Host = (*Session)(nil)
 
 // Extensions implements system.Host.
-func (h *viewHost) Extensions() control.Folder { return h.srv.cfg.Schema.Config.Extensions }
+func (s *Session) Extensions() control.Folder { return s.Node.Queries.Schema.Config.Extensions }
 
 // Definer implements system.Host.
-func (h *viewHost) Definer() system.Definer { return sysfunc.DefinitionsOf(h.catalog) }
+func (s *Session) Definer() system.Definer { return sysfunc.DefinitionsOf(&s.Catalog) }
 
 // Settings implements system.Host.
-func (h *viewHost) Settings(emit func(system.Setting) error) error {
-	private := h.variables.ReadsAllSettings()
+func (s *Session) Settings(emit func(system.Setting) error) error {
+	private := s.Variables.ReadsAllSettings()
 	for i := range settings.All() {
 		v := &settings.All()[i]
-		if !h.state.Vars.Lists(v) || v.Private && !private {
+		if !s.State.Vars.Lists(v) || v.Private && !private {
 			continue
 		}
 		out := system.Setting{
-			Name: v.Name, Value: h.state.Vars.Raw(v), Unit: v.Unit, Category: v.Category, Desc: v.Desc, Note: v.Note(),
+			Name: v.Name, Value: s.State.Vars.Raw(v), Unit: v.Unit, Category: v.Category, Desc: v.Desc, Note: v.Note(),
 			Context: string(v.Context), Kind: string(v.Kind), Boot: v.Boot, EnumValues: v.Values,
 		}
-		out.Source, out.Reset = h.state.Vars.Origin(v)
+		out.Source, out.Reset = s.State.Vars.Origin(v)
 		if v.Cluster {
-			stored := h.variables.ClusterSetting(v)
+			stored := s.Variables.ClusterSetting(v)
 			out.Value, _ = v.Stored(stored)
 			if out.Reset = out.Value; stored != "" {
 				out.Source = "configuration file" // as for ALTER SYSTEM in PostgreSQL
 			}
 		}
-		if _, ofNode := h.srv.cfg.Settings[v.Name]; ofNode || v.Name == "max_connections" {
+		if _, ofNode := s.Node.Settings[v.Name]; ofNode || v.Name == "max_connections" {
 			out.Source, out.Reset, out.Note = "override", out.Value, ""
 		}
 		out.Min, out.Max = v.Limits()
@@ -77,20 +64,20 @@ func (h *viewHost) Settings(emit func(system.Setting) error) error {
 
 // Activity implements system.Host. It returns the sessions of all nodes that answer. Details of a session are visible only to
 // roles that may cancel it.
-func (h *viewHost) Activity(emit func(system.Activity) error) error {
-	all := h.srv.clusterActivities(h.state.Ctx)
-	waits, err := h.srv.cfg.Cluster.Waits(h.state.Ctx)
+func (s *Session) Activity(emit func(system.Activity) error) error {
+	all := s.Node.AllActivities(s.State.Ctx)
+	waits, err := s.Node.Cluster.Waits(s.State.Ctx)
 	if err != nil {
 		return err
 	}
-	coll := h.state.Catalog()
+	coll := s.State.Catalog()
 	for i := range all {
 		a := &all[i]
 		out := system.Activity{
 			PID: int64(a.PID), Database: a.Database, User: a.User, Application: a.ApplicationName,
 			DatabaseID: uint32(a.DatabaseID), UserID: uint32(a.UserID), Replication: a.Replication,
 		}
-		if h.state.MayWatch(coll, a.UserID) {
+		if s.State.MayWatch(coll, a.UserID) {
 			out.QueryID, out.Sender, out.Encrypted = a.QueryID, shownSender(a.Stream), a.Encrypted
 			out.WaitType, out.WaitEvent = waitEvent(a, waits)
 			out.BackendStart, out.QueryStart, out.StateChanged, out.TxnStart = a.BackendStart, a.QueryStart, a.StateChange, a.TransactionStart
@@ -136,65 +123,30 @@ func waitEvent(a *observe.Activity, waits []observe.WaitInfo) (kind, event strin
 	return "", ""
 }
 
-// PreparedStatements implements system.Host.
-func (h *viewHost) PreparedStatements(emit func(system.PreparedStatement) error) error {
-	for _, ps := range h.prepared.named {
-		out := system.PreparedStatement{Name: ps.name, Statement: ps.text, FromSQL: ps.fromSQL, PreparedAt: ps.at, Executions: ps.executions, CustomPlans: ps.custom}
-		if ps.fromSQL {
-			out.Statement = ps.source
-		}
-		if ps.compiled != nil {
-			for _, t := range ps.compiled.Params {
-				out.ParamTypes = append(out.ParamTypes, types.OID(t.OID))
-			}
-			for _, c := range ps.compiled.Columns {
-				out.ResultTypes = append(out.ResultTypes, c.Type.OID)
-			}
-		}
-		if err := emit(out); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Cursors implements system.Host.
-func (h *viewHost) Cursors(emit func(system.Cursor) error) error {
-	for _, p := range h.portals.named {
-		if p.cursor == nil {
-			continue
-		}
-		if err := emit(system.Cursor{Name: p.name, Statement: p.text, Holdable: p.cursor.held, Binary: p.cursor.binary, Scrollable: !p.cursor.noScroll, Created: p.cursor.declared}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // MayRead implements system.Host.
-func (h *viewHost) MayRead(t *catalog.Table, num catalog.AttNum) bool {
-	return h.access.MaySelect(t, num) && !h.access.HidesRows(t)
+func (s *Session) MayRead(t *catalog.Table, num catalog.AttNum) bool {
+	return s.Access.MaySelect(t, num) && !s.Access.HidesRows(t)
 }
 
 // ReplicationSlots implements system.Host.
-func (h *viewHost) ReplicationSlots(emit func(system.ReplicationSlot) error) error {
-	all, err := h.srv.slots.List(h.state.Ctx)
+func (s *Session) ReplicationSlots(emit func(system.ReplicationSlot) error) error {
+	all, err := s.Node.Slots.List(s.State.Ctx)
 	if err != nil {
 		return err
 	}
-	now := h.state.Node.DB.Now()
-	for _, s := range all {
+	now := s.State.Node.DB.Now()
+	for _, slot := range all {
 		out := system.ReplicationSlot{
-			Name: s.Name, Plugin: s.Plugin, Database: s.Database, Temporary: s.Temporary, Status: "reserved",
-			Restart: uint64(s.Confirmed.Snapshot()), Confirmed: uint64(s.Confirmed),
+			Name: slot.Name, Plugin: slot.Plugin, Database: slot.Database, Temporary: slot.Temporary, Status: "reserved",
+			Restart: uint64(slot.Confirmed.Snapshot()), Confirmed: uint64(slot.Confirmed),
 		}
-		if s.Active(now) {
-			out.PID = s.Holder.PID
+		if slot.Active(now) {
+			out.PID = slot.Holder.PID
 		}
-		switch ttl := h.state.Node.GCTTL; {
-		case s.Lost:
+		switch ttl := s.State.Node.GCTTL; {
+		case slot.Lost:
 			out.Status, out.Restart = "lost", 0
-		case ttl != 0 && now.Sub(s.Needed.Snapshot()) > ttl:
+		case ttl != 0 && now.Sub(slot.Needed.Snapshot()) > ttl:
 			out.Status = "extended"
 		}
 		if err := emit(out); err != nil {
@@ -220,17 +172,17 @@ func shownSender(st *replication.Status) *system.Sender {
 }
 
 // SequenceRows implements system.Host for pg_sequences.
-func (h *viewHost) SequenceRows(ctx context.Context, seqs []*catalog.Sequence) ([]types.Row, error) {
-	return h.srv.cfg.Schema.SequenceRows(ctx, seqs)
+func (s *Session) SequenceRows(ctx context.Context, seqs []*catalog.Sequence) ([]types.Row, error) {
+	return s.Node.Queries.Schema.SequenceRows(ctx, seqs)
 }
 
 // Prepared implements system.Host for pg_prepared_xacts.
-func (h *viewHost) Prepared(emit func(system.PreparedTransaction) error) error {
-	list, err := h.srv.preparedTransactions(h.state.Ctx)
+func (s *Session) Prepared(emit func(system.PreparedTransaction) error) error {
+	list, err := s.Node.PreparedTransactions(s.State.Ctx)
 	if err != nil {
 		return err
 	}
-	coll := h.state.Catalog()
+	coll := s.State.Catalog()
 	for _, row := range list {
 		if err := emit(system.PreparedTransaction{
 			XID: uint32(row.Number), GID: row.GID, Prepared: row.At, Owner: catalog.NameOf(coll.ByID(row.Owner)), Database: catalog.NameOf(coll.ByID(row.Database)),
@@ -242,8 +194,8 @@ func (h *viewHost) Prepared(emit func(system.PreparedTransaction) error) error {
 }
 
 // Subscription implements system.SubscriptionHost.
-func (h *viewHost) Subscription(ctx context.Context, coll *catalog.Collection, sub *catalog.Subscription) (*system.Subscription, error) {
-	j, err := h.srv.cfg.Jobs.Read(ctx, coll.Txn(), sub.Job)
+func (s *Session) Subscription(ctx context.Context, coll *catalog.Collection, sub *catalog.Subscription) (*system.Subscription, error) {
+	j, err := s.Node.Jobs.Read(ctx, coll.Txn(), sub.Job)
 	if err != nil || j.Status.Ended() { // it has just been dropped
 		return nil, err
 	}
@@ -252,7 +204,7 @@ func (h *viewHost) Subscription(ctx context.Context, coll *catalog.Collection, s
 		return nil, err
 	}
 	// Without its key, the connection string stays sealed. The view must work, so that the subscription can be repaired.
-	if connection, err := h.srv.cfg.Jobs.Secrets().Open(ctx, secret.Subscription, r.Connection); err == nil {
+	if connection, err := s.Node.Jobs.Secrets().Open(ctx, secret.Subscription, r.Connection); err == nil {
 		r.Connection = connection
 	}
 	return &system.Subscription{
@@ -264,22 +216,22 @@ func (h *viewHost) Subscription(ctx context.Context, coll *catalog.Collection, s
 }
 
 // SubscribedTables implements system.SubscriptionHost.
-func (h *viewHost) SubscribedTables(ctx context.Context, coll *catalog.Collection, sub *catalog.Subscription) ([]system.SubscribedTable, error) {
+func (s *Session) SubscribedTables(ctx context.Context, coll *catalog.Collection, sub *catalog.Subscription) ([]system.SubscribedTable, error) {
 	states, err := subscription.Tables(ctx, coll.Txn(), sub.Job)
 	var tables []system.SubscribedTable
-	for id, s := range states {
-		tables = append(tables, system.SubscribedTable{ID: id, Ready: s.Ready, Since: uint64(s.Since)})
+	for id, slot := range states {
+		tables = append(tables, system.SubscribedTable{ID: id, Ready: slot.Ready, Since: uint64(slot.Since)})
 	}
 	return tables, err
 }
 
 // StatementStatistics implements system.Statistics.
-func (h *viewHost) StatementStatistics(emit func(system.Statement) error) error {
-	all, coll := h.srv.Statements(h.state.Ctx, false), h.state.Catalog()
+func (s *Session) StatementStatistics(emit func(system.Statement) error) error {
+	all, coll := s.Node.Statements(s.State.Ctx, false), s.State.Catalog()
 	for i := range all {
 		st := &all[i]
 		out := system.Statement{
-			User: st.User, Database: st.Database, ID: st.ID, Text: st.Text, Known: h.state.MayWatch(coll, st.User), Calls: st.Calls, Rows: st.Rows,
+			User: st.User, Database: st.Database, ID: st.ID, Text: st.Text, Known: s.State.MayWatch(coll, st.User), Calls: st.Calls, Rows: st.Rows,
 			Total: st.Total, Min: st.Min, Max: st.Max, Mean: st.Mean(), Deviation: st.Deviation(),
 		}
 		if err := emit(out); err != nil {
@@ -290,8 +242,8 @@ func (h *viewHost) StatementStatistics(emit func(system.Statement) error) error 
 }
 
 // StatementEvictions implements system.Statistics.
-func (h *viewHost) StatementEvictions() (count int64, since time.Time) {
-	for _, node := range h.srv.statistics(h.state.Ctx, observe.StatisticsRequest{}) {
+func (s *Session) StatementEvictions() (count int64, since time.Time) {
+	for _, node := range s.Node.statistics(s.State.Ctx, observe.StatisticsRequest{}) {
 		count += node.Evictions
 		if node.Since.After(since) {
 			since = node.Since
@@ -301,19 +253,19 @@ func (h *viewHost) StatementEvictions() (count int64, since time.Time) {
 }
 
 // TableStatistics implements system.Statistics.
-func (h *viewHost) TableStatistics(ctx context.Context, id catalog.ID) *stats.Table {
-	return h.srv.queries.Analyst.Table(ctx, id)
+func (s *Session) TableStatistics(ctx context.Context, id catalog.ID) *stats.Table {
+	return s.Node.Queries.Analyst.Table(ctx, id)
 }
 
 // LoadStatistics implements system.Statistics.
-func (h *viewHost) LoadStatistics(ctx context.Context) error {
-	return h.srv.queries.Analyst.LoadAll(ctx)
+func (s *Session) LoadStatistics(ctx context.Context) error {
+	return s.Node.Queries.Analyst.LoadAll(ctx)
 }
 
 // Usage implements system.Statistics.
-func (h *viewHost) Usage() *stats.Usage {
+func (s *Session) Usage() *stats.Usage {
 	var sum *stats.Usage
-	for _, node := range h.srv.statistics(h.state.Ctx, observe.StatisticsRequest{Usage: true}) {
+	for _, node := range s.Node.statistics(s.State.Ctx, observe.StatisticsRequest{Usage: true}) {
 		switch {
 		case node.Usage == nil:
 		case sum == nil:
@@ -326,14 +278,14 @@ func (h *viewHost) Usage() *stats.Usage {
 }
 
 // Controls reports whether the current role may see the details of a job.
-func (h *viewHost) Controls(j *job.Job) bool {
-	return utility.Controls(h.state.Catalog().Rights(), h.state.UserID, j)
+func (s *Session) Controls(j *job.Job) bool {
+	return utility.Controls(s.State.Catalog().Rights(), s.State.UserID, j)
 }
 
 // Statistics implements system.Host.
-func (h *viewHost) Statistics() system.Statistics { return h }
+func (s *Session) Statistics() system.Statistics { return s }
 
-// indexColumn returns the definition of column n of an index.
-func (h *viewHost) indexColumn(t *catalog.Table, x *catalog.Index, n int) string {
-	return system.IndexColumnDef(h.state.Ctx, h.state.Catalog(), h.Definer(), t, x, n, true)
+// IndexColumn returns the definition of column n of an index.
+func (s *Session) IndexColumn(t *catalog.Table, x *catalog.Index, n int) string {
+	return system.IndexColumnDef(s.State.Ctx, s.State.Catalog(), s.Definer(), t, x, n, true)
 }

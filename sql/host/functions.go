@@ -1,98 +1,22 @@
-package sql
+package host
 
 import (
-	"context"
 	"slices"
-	"sync"
 
-	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/catalog/largeobject"
-	"github.com/spanlite/spanlite/sql/catalog/rowenc"
-	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
-	"github.com/spanlite/spanlite/sql/extension/bundled"
 	"github.com/spanlite/spanlite/sql/observe"
-	"github.com/spanlite/spanlite/sql/plan/bind"
-	"github.com/spanlite/spanlite/sql/query"
-	"github.com/spanlite/spanlite/sql/session"
-	"github.com/spanlite/spanlite/sql/session/access"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// catalogHost implements sysfunc.Host.
-type catalogHost struct {
-	queries *query.Node
-	state   *session.State
-	access  *access.Checker
-	planner *query.Planner
-}
-
-var _ sysfunc.Host = (*catalogHost)(nil)
-
-func (h *catalogHost) Context() context.Context     { return h.state.Ctx }
-func (h *catalogHost) Catalog() *catalog.Collection { return h.state.Catalog() }
-func (h *catalogHost) Registry() *expr.Registry     { return h.queries.Registry }
-func (h *catalogHost) Settings() *types.Settings    { return &h.state.Vars.Conversion }
-func (h *catalogHost) Role() catalog.ID             { return h.state.UserID }
-
-// PastRights implements sysfunc.Host.
-func (h *catalogHost) PastRights() *catalog.Collection { return h.access.PastRights(h.state.UserID) }
-func (h *catalogHost) Event() *catalog.Event           { return h.state.Event }
-func (h *catalogHost) HidesRows(t *catalog.Table) bool { return h.access.HidesRows(t) }
-
-// PlanContext implements sysfunc.Host. Any role may have written the definitions, so the context can run no user-defined code.
-func (h *catalogHost) PlanContext(coll *catalog.Collection) *bind.Context {
-	pc := h.planner.Context(coll, nil)
-	settings := *pc.Eval.Settings
-	pc.Eval = pc.Eval.Nested(nil) // a copy, because a running statement may use the session's context
-	pc.Eval.Settings, pc.Eval.Routines, settings.Domains = &settings, nil, nil
-	return pc
-}
-
-func (h *catalogHost) TableStats(ctx context.Context, table catalog.ID) *stats.Table {
-	return h.queries.Analyst.Table(ctx, table)
-}
-
-// Registry returns all functions and operators: the built-in ones, those of the extensions, and the system functions. It is built
-// once and immutable.
-var Registry = sync.OnceValue(func() *expr.Registry {
-	functions := slices.Concat(
-		sysfunc.Functions(func(s *Session) sysfunc.Host { return s.catalog }),
-		functionsOf(largeobject.Functions, func(s *Session) *largeobject.Files { return s.files }),
-		functionsOf(advisory.Functions, func(s *Session) *advisory.Locks { return s.advisory }),
-		functionsOf(slotFunctions, func(s *Session) *walSender { return s.sender }),
-		functionsOf(sequenceFunctions, func(s *Session) *viewHost { return s.views }),
-		functionsOf(sessionFunctions, func(s *Session) *Session { return s }),
-	)
-	for signature, body := range sessionSetFunctions {
-		functions = append(functions, expr.SystemSetFunc(signature, body)...)
-	}
-	builtins.SetOIDs(functions)
-	return bundled.Registry().Extend(functions, nil)
-})
-
-// functionsOf defines the functions that a part of the session implements.
-func functionsOf[P any](bodies map[string]func(P, *expr.EvalContext, []types.Datum) (types.Datum, error), part func(*Session) P) []*expr.Function {
-	var functions []*expr.Function
-	for signature, body := range bodies {
-		call := func(s *Session, ec *expr.EvalContext, _ *expr.Call, args []types.Datum) (types.Datum, error) {
-			return body(part(s), ec, args)
-		}
-		functions = append(functions, expr.SystemFunc(signature, call)...)
-	}
-	return functions
-}
-
 // setBody implements a function that returns a set.
 type setBody = func(*Session, *expr.EvalContext, []types.Datum) ([]types.Row, error)
 
-// sessionSetFunctions is like sessionFunctions for the functions that return a set.
-var sessionSetFunctions = map[string]setBody{
+// SetFunctions is like Functions for the functions that return a set.
+var SetFunctions = map[string]setBody{
 	"spanlite_txn_outcome(text) volatile returns setof (outcome text, committed_at timestamptz)": func(s *Session, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
 		return s.txnOutcome(ec.Ctx, args[0])
 	},
@@ -100,7 +24,7 @@ var sessionSetFunctions = map[string]setBody{
 		return s.listeningChannels(), nil
 	},
 	"ts_stat(text) (text, text) volatile returns setof (word text, ndoc int4, nentry int4)": func(s *Session, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
-		mem := s.state.Memory.NewAccount()
+		mem := s.State.Memory.NewAccount()
 		defer mem.Close()
 		return sysfunc.TextSearchStatistics(ec, mem.Grow, args)
 	},
@@ -115,19 +39,14 @@ var sessionSetFunctions = map[string]setBody{
 	"pg_show_all_settings() returns setof (name text, setting text, unit text, category text, short_desc text, " +
 		"extra_desc text, context text, vartype text, source text, min_val text, max_val text, enumvals _text, " +
 		"boot_val text, reset_val text, sourcefile text, sourceline int4, pending_restart bool)": systemView("pg_settings"),
-
-	"pg_logical_slot_get_changes" + changesAsText:          changesOfSlot(consumes, asText),
-	"pg_logical_slot_peek_changes" + changesAsText:         changesOfSlot(peeks, asText),
-	"pg_logical_slot_get_binary_changes" + changesAsBytes:  changesOfSlot(consumes, asBytes),
-	"pg_logical_slot_peek_binary_changes" + changesAsBytes: changesOfSlot(peeks, asBytes),
 }
 
 // systemView implements the function on which PostgreSQL defines a system view. It returns the rows of the view.
 func systemView(name string) setBody {
 	return func(s *Session, ec *expr.EvalContext, _ []types.Datum) (rows []types.Row, err error) {
-		coll := s.state.Catalog()
+		coll := s.State.Catalog()
 		v, _ := coll.Source().Virtual().Relation(catalog.SchemaPgCatalog, name)
-		err = v.Scan(ec.Ctx, &catalog.VirtualEnv{Catalog: coll, Settings: ec.Settings, Host: s.views}, catalog.Lookup{}, func(row types.Row) error {
+		err = v.Scan(ec.Ctx, &catalog.VirtualEnv{Catalog: coll, Settings: ec.Settings, Host: s}, catalog.Lookup{}, func(row types.Row) error {
 			rows = append(rows, slices.Clone(row))
 			return nil
 		})
@@ -135,19 +54,17 @@ func systemView(name string) setBody {
 	}
 }
 
-// sessionFunctions has the functions that use the session's state or ask other nodes, by their signatures (see expr.SystemFunc).
-var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error){
+// Functions has the functions that use the session's state or ask other nodes, by their signatures (see expr.SystemFunc).
+var Functions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error){
 	"pg_notify(text, text) volatile nullable returns void": (*Session).pgNotify,
 	"pg_notification_queue_usage() volatile returns float8": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		usage := 0.0
-		s.srv.eachSession(func(o *Session) { usage = max(usage, o.notifications.Usage()) })
-		return types.NewFloat(usage), nil
+		return types.NewFloat(s.Node.Local.NotificationUsage()), nil
 	},
 	"system_user() returns text": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		if s.state.Args.SystemUser == "" {
+		if s.State.Args.SystemUser == "" {
 			return types.Null, nil
 		}
-		return types.NewString(s.state.Args.SystemUser), nil
+		return types.NewString(s.State.Args.SystemUser), nil
 	},
 	"pg_cancel_backend(int4) volatile returns bool": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return s.signal(uint32(args[0].Int()), false)
@@ -156,10 +73,10 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 		return s.signal(uint32(args[0].Int()), true)
 	},
 	"pg_blocking_pids(int4) volatile returns _int4": func(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		return s.srv.blockingPIDs(ec.Ctx, uint32(args[0].Int()))
+		return s.Node.blockingPIDs(ec.Ctx, uint32(args[0].Int()))
 	},
 	"pg_isolation_test_session_is_blocked(int4, _int4) volatile returns bool": func(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		return s.srv.isBlockedBy(ec.Ctx, uint32(args[0].Int()), args[1].Array())
+		return s.Node.isBlockedBy(ec.Ctx, uint32(args[0].Int()), args[1].Array())
 	},
 	"pg_stat_statements_reset() (oid) (oid, oid) (oid, oid, int8) volatile returns void": (*Session).resetStatements,
 	"pg_extension_config_dump(regclass, text) volatile returns void":                     dumpExtensionTable,
@@ -192,41 +109,29 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 	"pg_last_wal_replay_lsn() volatile returns pg_lsn":             notInRecovery,
 	"pg_last_xact_replay_timestamp() volatile returns timestamptz": notInRecovery,
 
-	"spanlite_current_of(text, oid) returns tid": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		key, t, err := s.portals.currentRow(args)
-		if t == nil || err != nil {
-			return types.Null, err
-		}
-		return rowenc.Of(t).Tid(key), nil
-	},
-	"spanlite_current_partition(text, oid) returns oid": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		_, t, err := s.portals.currentRow(args)
-		if t == nil || err != nil {
-			return types.Null, err
-		}
-		return types.NewOID(types.OID(t.ID)), nil
-	},
+	"pg_get_sequence_data(sequence_oid regclass) volatile returns (last_value int8, is_called bool)": (*Session).sequenceData,
+	"pg_sequence_last_value(regclass) volatile returns int8":                                         (*Session).sequenceLastValue,
 
 	"pg_my_temp_schema() returns oid": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		return types.NewOID(types.OID(s.state.Catalog().Path.TempSchema)), nil
+		return types.NewOID(types.OID(s.State.Catalog().Path.TempSchema)), nil
 	},
 	"pg_is_other_temp_schema(oid) returns bool": func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
 		return types.False, nil
 	},
 	"pg_trigger_depth() returns int4": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		return types.NewInt(int64(len(s.state.Firing))), nil
+		return types.NewInt(int64(len(s.State.Firing))), nil
 	},
 	"pg_conf_load_time() returns timestamptz":        (*Session).startTime,
 	"pg_postmaster_start_time() returns timestamptz": (*Session).startTime,
 }
 
 func (s *Session) startTime(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	return types.NewInt(types.TimestampFromTime(s.srv.started)), nil
+	return types.NewInt(types.TimestampFromTime(s.Node.Started)), nil
 }
 
 // resetStatements implements pg_stat_statements_reset([role, database, statement]).
 func (s *Session) resetStatements(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-	if !s.state.IsSuperuser() {
+	if !s.State.IsSuperuser() {
 		return types.Null, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for function pg_stat_statements_reset")
 	}
 	var which observe.StatementKey
@@ -240,21 +145,26 @@ func (s *Session) resetStatements(_ *expr.EvalContext, args []types.Datum) (type
 			which.ID = d.Int()
 		}
 	}
-	s.srv.statistics(s.state.Ctx, observe.StatisticsRequest{Forget: &which})
+	s.Node.statistics(s.State.Ctx, observe.StatisticsRequest{Forget: &which})
 	return types.NewString(""), nil
 }
 
 // requestReload implements pg_reload_conf. The sessions of all nodes that answer then adopt the values of ALTER SYSTEM.
 func (s *Session) requestReload(ec *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 	switch {
-	case !s.state.IsSuperuser():
+	case !s.State.IsSuperuser():
 		return types.Null, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for function pg_reload_conf")
-	case s.state.Catalog().HasChanges():
+	case s.State.Catalog().HasChanges():
 		return types.Null, sqlstate.New(sqlstate.ActiveSQLTransaction, "pg_reload_conf cannot run in a transaction that has changed the catalog").
 			WithHint("Commit ALTER SYSTEM first.")
 	}
 	req := SignalRequest{Reload: true}
-	s.srv.Signal(req)
-	s.srv.cfg.Cluster.Signal(ec.Ctx, req)
+	s.Node.Local.Signal(req)
+	s.Node.Cluster.Signal(ec.Ctx, req)
 	return types.True, nil
+}
+
+// notInRecovery implements the functions that describe a standby server.
+func notInRecovery(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
+	return types.Null, nil
 }

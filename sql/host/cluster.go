@@ -1,4 +1,4 @@
-package sql
+package host
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -39,8 +40,8 @@ type Cluster interface {
 }
 
 // statistics returns the statistics of all nodes, with this node first.
-func (srv *Server) statistics(ctx context.Context, req observe.StatisticsRequest) []observe.Statistics {
-	return append([]observe.Statistics{srv.observer.Statistics(req)}, srv.cfg.Cluster.Statistics(ctx, req)...)
+func (node *Node) statistics(ctx context.Context, req observe.StatisticsRequest) []observe.Statistics {
+	return append([]observe.Statistics{node.Observer.Statistics(req)}, node.Cluster.Statistics(ctx, req)...)
 }
 
 // TxnOutcome is the known outcome of a transaction.
@@ -50,10 +51,10 @@ type TxnOutcome struct {
 }
 
 // Statements returns the statistics of the statements of all nodes that answer, with or without the plans.
-func (srv *Server) Statements(ctx context.Context, plans bool) []observe.StatementStats {
+func (node *Node) Statements(ctx context.Context, plans bool) []observe.StatementStats {
 	at := map[observe.StatementKey]int{}
 	var all []observe.StatementStats
-	for _, node := range srv.statistics(ctx, observe.StatisticsRequest{Statements: true, Plans: plans}) {
+	for _, node := range node.statistics(ctx, observe.StatisticsRequest{Statements: true, Plans: plans}) {
 		for i := range node.Statements {
 			o := &node.Statements[i]
 			if k, ok := at[o.StatementKey]; ok {
@@ -65,4 +66,42 @@ func (srv *Server) Statements(ctx context.Context, plans bool) []observe.Stateme
 		}
 	}
 	return all
+}
+
+// AllActivities returns the sessions of all nodes that answer.
+func (node *Node) AllActivities(ctx context.Context) []observe.Activity {
+	return append(node.Local.Activities(), node.Cluster.Sessions(ctx)...)
+}
+
+// PreparedNamed returns the catalog row of the prepared transaction with an identifier, or nil if there is none.
+func (node *Node) PreparedNamed(ctx context.Context, gid string) (p *catalog.Prepared, err error) {
+	err = node.Shared.DB.Run(ctx, txn.Options{Isolation: kv.Serializable, Name: "prepared transactions"}, func(ctx context.Context, t *txn.Txn) error {
+		value, ok, err := t.Get(ctx, catalog.PreparedKey(gid), txn.Locking{})
+		p = nil
+		if err != nil || !ok {
+			return err
+		}
+		p, err = catalog.DecodePrepared(gid, value)
+		return err
+	})
+	return p, err
+}
+
+// PreparedTransactions returns the transactions of all databases that are prepared and not decided yet.
+func (node *Node) PreparedTransactions(ctx context.Context) ([]*catalog.Prepared, error) {
+	rows, err := catalog.PreparedTransactions(ctx, node.Shared.CatalogDB())
+	if err != nil {
+		return nil, err
+	}
+	undecided := rows[:0]
+	for _, row := range rows {
+		rec, err := row.Record(ctx, node.Shared.CatalogDB())
+		if err != nil {
+			return nil, err
+		}
+		if rec != nil && rec.Status == kv.TxnPrepared {
+			undecided = append(undecided, row)
+		}
+	}
+	return undecided, nil
 }

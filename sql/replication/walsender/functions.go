@@ -1,4 +1,4 @@
-package sql
+package walsender
 
 import (
 	"context"
@@ -16,33 +16,43 @@ import (
 
 // This file has the SQL functions for positions and replication slots. A rollback undoes only transactional messages.
 
-// slotFunctions has the functions that return one value, by their signatures (see expr.SystemFunc).
-var slotFunctions = map[string]func(*walSender, *expr.EvalContext, []types.Datum) (types.Datum, error){
-	"pg_drop_replication_slot(name) volatile returns void": (*walSender).dropSlot,
+// Functions has the functions that return one value, by their signatures (see expr.SystemFunc).
+var Functions = map[string]func(*Sender, *expr.EvalContext, []types.Datum) (types.Datum, error){
+	"pg_drop_replication_slot(name) volatile returns void": (*Sender).dropSlot,
 
-	"pg_replication_slot_advance(slot_name name, upto_lsn pg_lsn) volatile returns (slot_name name, end_lsn pg_lsn)": (*walSender).advanceSlot,
+	"pg_replication_slot_advance(slot_name name, upto_lsn pg_lsn) volatile returns (slot_name name, end_lsn pg_lsn)": (*Sender).advanceSlot,
 
-	"pg_logical_emit_message(transactional bool, prefix text, message text, flush bool = false) volatile returns pg_lsn":  (*walSender).emitMessage,
-	"pg_logical_emit_message(transactional bool, prefix text, message bytea, flush bool = false) volatile returns pg_lsn": (*walSender).emitMessage,
+	"pg_logical_emit_message(transactional bool, prefix text, message text, flush bool = false) volatile returns pg_lsn":  (*Sender).emitMessage,
+	"pg_logical_emit_message(transactional bool, prefix text, message bytea, flush bool = false) volatile returns pg_lsn": (*Sender).emitMessage,
 
-	"pg_current_wal_lsn() volatile returns pg_lsn":        (*walSender).currentLSN,
-	"pg_current_wal_insert_lsn() volatile returns pg_lsn": (*walSender).currentLSN,
-	"pg_current_wal_flush_lsn() volatile returns pg_lsn":  (*walSender).currentLSN,
+	"pg_current_wal_lsn() volatile returns pg_lsn":        (*Sender).currentLSN,
+	"pg_current_wal_insert_lsn() volatile returns pg_lsn": (*Sender).currentLSN,
+	"pg_current_wal_flush_lsn() volatile returns pg_lsn":  (*Sender).currentLSN,
 
 	"pg_create_logical_replication_slot(slot_name name, plugin name, temporary bool = false, twophase bool = false, " +
-		"failover bool = false) volatile returns (slot_name name, lsn pg_lsn)": (*walSender).createLogicalSlot,
+		"failover bool = false) volatile returns (slot_name name, lsn pg_lsn)": (*Sender).createLogicalSlot,
+}
+
+type setBody = func(*Sender, *expr.EvalContext, []types.Datum) ([]types.Row, error)
+
+// SetFunctions has the functions that return a set.
+var SetFunctions = map[string]setBody{
+	"pg_logical_slot_get_changes" + changesAsText:          changesOfSlot(consumes, asText),
+	"pg_logical_slot_peek_changes" + changesAsText:         changesOfSlot(peeks, asText),
+	"pg_logical_slot_get_binary_changes" + changesAsBytes:  changesOfSlot(consumes, asBytes),
+	"pg_logical_slot_peek_binary_changes" + changesAsBytes: changesOfSlot(peeks, asBytes),
 }
 
 func lsnDatum(l slot.LSN) types.Datum { return types.NewInt(int64(l)) }
 
 // currentLSN implements pg_current_wal_lsn. All commits that have ended lie before the result.
-func (w *walSender) currentLSN(*expr.EvalContext, []types.Datum) (types.Datum, error) {
+func (w *Sender) currentLSN(*expr.EvalContext, []types.Datum) (types.Datum, error) {
 	now, err := w.Present()
 	return lsnDatum(slot.After(now)), err
 }
 
 // emitMessage implements pg_logical_emit_message. Any role may call it, as in PostgreSQL.
-func (w *walSender) emitMessage(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+func (w *Sender) emitMessage(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 	s, prefix, content := w.state, args[1].Bytes(), args[2].Bytes()
 	var err error
 	switch {
@@ -60,19 +70,14 @@ func (w *walSender) emitMessage(_ *expr.EvalContext, args []types.Datum) (types.
 	return lsnDatum(slot.After(w.store.DB.Now())), err
 }
 
-// notInRecovery implements the functions that describe a standby server.
-func notInRecovery(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
-	return types.Null, nil
-}
-
 // changeSlot checks the privilege for a change of a slot. Afterwards the server must not repeat the statement.
-func (w *walSender) changeSlot() error {
+func (w *Sender) changeSlot() error {
 	w.state.Effects.Irrevocably()
 	return w.requireReplication(w.state.UserID, "use replication slots", "use replication slots")
 }
 
 // createLogicalSlot implements pg_create_logical_replication_slot. All slots survive the loss of a node, so failover changes nothing.
-func (w *walSender) createLogicalSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+func (w *Sender) createLogicalSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 	if err := w.changeSlot(); err != nil {
 		return types.Null, err
 	}
@@ -90,7 +95,7 @@ func slotRecord(name, column string, at slot.LSN) types.Datum {
 }
 
 // dropSlot implements pg_drop_replication_slot.
-func (w *walSender) dropSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+func (w *Sender) dropSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 	if err := w.changeSlot(); err != nil {
 		return types.Null, err
 	}
@@ -98,7 +103,7 @@ func (w *walSender) dropSlot(_ *expr.EvalContext, args []types.Datum) (types.Dat
 }
 
 // advanceSlot implements pg_replication_slot_advance.
-func (w *walSender) advanceSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+func (w *Sender) advanceSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 	if err := w.changeSlot(); err != nil {
 		return types.Null, err
 	}
@@ -127,13 +132,13 @@ const (
 
 // changesOfSlot implements one of these functions.
 func changesOfSlot(consume, binary bool) setBody {
-	return func(s *Session, _ *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
-		return s.sender.slotChanges(consume, binary, args)
+	return func(w *Sender, _ *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
+		return w.slotChanges(consume, binary, args)
 	}
 }
 
 // slotChanges returns the changes in a slot. The result must fit in memory.
-func (w *walSender) slotChanges(consume, binary bool, args []types.Datum) (rows []types.Row, err error) {
+func (w *Sender) slotChanges(consume, binary bool, args []types.Datum) (rows []types.Row, err error) {
 	if err := w.changeSlot(); err != nil {
 		return nil, err
 	}

@@ -6,10 +6,12 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/replication"
+	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
-// This file connects the node and its transactions with the journal of changes (package journal).
+// This file connects the node and its transactions with the journal of changes (package journal), and sessions with package walsender.
 
 func (srv *Server) newJournals() *replication.Journals {
 	return replication.NewJournals(replication.JournalsConfig{
@@ -40,3 +42,30 @@ func (b *block) finishJournal() error {
 	}
 	return j.Flush(b.state.Ctx)
 }
+
+// replicationCommand executes a command of a replication connection. done is false if the text is SQL. statement_timeout does not
+// apply, as in PostgreSQL.
+func (s *Session) replicationCommand(text string) (done bool, err error) {
+	c, err := replication.Parse(text)
+	if c == nil && err == nil {
+		return false, nil
+	}
+	s.state.BeginUntimed()
+	defer s.state.Ctx.Finish()
+	if err == nil {
+		err = checkTxnState(s.state, nil)
+	}
+	if err == nil {
+		err = s.sender.Run(c)
+	}
+	if err == nil && s.state.Txn.Block == session.BlockNone && s.state.Txn.KV != nil {
+		err = s.block.commit()
+	}
+	if err != nil {
+		return true, s.failed(err, "")
+	}
+	return true, s.state.Client.Complete(session.Tag{Name: c.Tag()})
+}
+
+// Slots returns the replication slots of the cluster.
+func (srv *Server) Slots(ctx context.Context) ([]*slot.Slot, error) { return srv.slots.List(ctx) }

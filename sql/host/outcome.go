@@ -1,4 +1,4 @@
-package sql
+package host
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 
 // transactionName returns the ID of the current transaction in the form that clients see.
 func (s *Session) transactionName() types.Datum {
-	t := s.state.EnsureTxn()
+	t := s.State.EnsureTxn()
 	t.Announce()
 	return types.NewString(t.Handle().String())
 }
@@ -28,7 +28,7 @@ func (s *Session) txnOutcome(ctx context.Context, name types.Datum) ([]types.Row
 		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "%v", err).
 			WithHint("spanlite_txn_id() returns the id of the present transaction.")
 	}
-	out, err := s.srv.cfg.Cluster.TxnOutcome(ctx, h)
+	out, err := s.Node.Cluster.TxnOutcome(ctx, h)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package sql
+package host
 
 import (
 	"errors"
@@ -15,24 +15,24 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// TestClockFunctions returns the functions of a node whose clock a test moves (tick.Clock).
-func TestClockFunctions() []*expr.Function {
-	return expr.SystemFunc("spanlite.advance_clock(interval) volatile returns timestamptz", advanceClock)
+// ClockFunctions exist only on a node whose clock a test moves.
+var ClockFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error){
+	"spanlite.advance_clock(interval) volatile returns timestamptz": advanceClock,
 }
 
 // advanceClock moves the clock of all nodes, and returns the new time. Months and days are those of the session's time zone.
-func advanceClock(s *Session, ec *expr.EvalContext, _ *expr.Call, args []types.Datum) (types.Datum, error) {
+func advanceClock(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 	switch {
-	case !s.state.IsSuperuser():
+	case !s.State.IsSuperuser():
 		return types.Null, sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to advance the clock")
-	case s.state.Txn.Block != session.BlockNone:
+	case s.State.Txn.Block != session.BlockNone:
 		return types.Null, sqlstate.New(sqlstate.ActiveSQLTransaction, "spanlite.advance_clock cannot run inside a transaction block").
 			WithDetail("now() does not change during a transaction.").WithHint("Commit first, or use a connection with autocommit.")
 	}
 	if err := awaitOtherTests(s); err != nil {
 		return types.Null, err
 	}
-	clock := s.Time()
+	clock := s.State.Node.Time
 	from := types.TimestampFromTime(clock.Now())
 	to, err := types.AddIntervalTZ(from, args[0].Interval(), ec.Settings)
 	if err != nil {
@@ -41,13 +41,13 @@ func advanceClock(s *Session, ec *expr.EvalContext, _ *expr.Call, args []types.D
 	// The limits keep the duration from overflowing. Advance refuses both.
 	const century = 100 * 366 * 24 * 3600 * types.MicrosPerSecond
 	micros := min(max(to, from-1), from+century) - from
-	s.state.Ctx.StopTimeout() // this statement is not slow
-	s.state.Effects.Irrevocably()
+	s.State.Ctx.StopTimeout() // this statement is not slow
+	s.State.Effects.Irrevocably()
 	err = clock.Advance(ec.Ctx, time.Duration(micros)*time.Microsecond)
 	if err == nil {
 		// The skip has ended the catalog lease. Advance gives up on the new one after a second, which a fail-over can exceed.
-		_, err = s.srv.cfg.Catalog.Await(ec.Ctx)
-		catalog.AdoptLease(s.state.Catalog())
+		_, err = s.Node.Shared.Catalog.Await(ec.Ctx)
+		catalog.AdoptLease(s.State.Catalog())
 	}
 	if errors.Is(err, tick.ErrBackwards) || errors.Is(err, tick.ErrTooFar) {
 		err = sqlstate.New(sqlstate.InvalidParameterValue, "%v", err)
@@ -63,12 +63,12 @@ const otherTestsWait = 250 * time.Millisecond
 func awaitOtherTests(s *Session) error {
 	deadline := time.Now().Add(otherTestsWait)
 	for pause := time.Millisecond; ; pause *= 2 {
-		remote, err := s.srv.cfg.Cluster.AllSessions(s.state.Ctx)
+		remote, err := s.Node.Cluster.AllSessions(s.State.Ctx)
 		if err != nil {
 			return err
 		}
-		others := slices.DeleteFunc(append(s.srv.Activities(), remote...), func(a observe.Activity) bool {
-			return a.PID == 0 || a.DatabaseID == s.state.Database || a.State == "idle" && (a.Database == DefaultDatabase || a.Database == "postgres")
+		others := slices.DeleteFunc(append(s.Node.Local.Activities(), remote...), func(a observe.Activity) bool {
+			return a.PID == 0 || a.DatabaseID == s.State.Database || a.State == "idle" && (a.DatabaseID == catalog.DatabaseDefault || a.Database == "postgres")
 		})
 		switch {
 		case len(others) == 0:
@@ -78,7 +78,7 @@ func awaitOtherTests(s *Session) error {
 				WithDetail("All databases of a server have the same clock.").
 				WithHint("Close the other connections, or give tests that run in parallel a server each.")
 		}
-		if err := kv.Sleep(s.state.Ctx, pause); err != nil {
+		if err := kv.Sleep(s.State.Ctx, pause); err != nil {
 			return err
 		}
 	}

@@ -1,12 +1,9 @@
-package sql
+package host
 
 import (
-	"fmt"
-	"regexp"
-
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
@@ -17,15 +14,13 @@ import (
 // nodes. Anybody can therefore make up an identifier. So an ordinary role can import only a snapshot whose exporting transaction is
 // still open, as in PostgreSQL. Roles that may read the past or replicate can use it as long as the versions of that time are kept.
 
-var snapshotID = regexp.MustCompile(`^([0-9A-F]{8})-([0-9A-F]{8})-1$`)
-
 // exportSnapshot implements pg_export_snapshot.
 func (s *Session) exportSnapshot(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	if len(s.state.Txn.Savepoints) > 0 {
+	if len(s.State.Txn.Savepoints) > 0 {
 		return types.Null, sqlstate.New(sqlstate.ActiveSQLTransaction, "cannot export a snapshot from a subtransaction")
 	}
-	t := s.state.EnsureTxn()
-	if s.state.Txn.Isolation == kv.Serializable && s.state.Txn.AsOf == 0 && !(s.state.Txn.ReadOnly && s.state.Txn.Deferrable) {
+	t := s.State.EnsureTxn()
+	if s.State.Txn.Isolation == kv.Serializable && s.State.Txn.AsOf == 0 && !(s.State.Txn.ReadOnly && s.State.Txn.Deferrable) {
 		return types.Null, sqlstate.Unsupported("pg_export_snapshot at SERIALIZABLE").
 			WithHint("Use REPEATABLE READ, or SERIALIZABLE READ ONLY DEFERRABLE.")
 	}
@@ -33,13 +28,9 @@ func (s *Session) exportSnapshot(*expr.EvalContext, []types.Datum) (types.Datum,
 		t.StepStatement()
 		t.FixSnapshot()
 	}
-	if err := t.Settle(s.state.Ctx, txn.ForOutput); err != nil { // a settled snapshot does not move
+	if err := t.Settle(s.State.Ctx, txn.ForOutput); err != nil { // a settled snapshot does not move
 		return types.Null, err
 	}
-	s.recorder.Export(t.ReadTimestamp())
-	return types.NewString(snapshotName(t.ReadTimestamp())), nil
-}
-
-func snapshotName(ts hlc.Timestamp) string {
-	return fmt.Sprintf("%08X-%08X-1", uint64(ts)>>32, uint32(ts))
+	s.Recorder.Export(t.ReadTimestamp())
+	return types.NewString(session.SnapshotName(t.ReadTimestamp())), nil
 }

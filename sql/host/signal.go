@@ -1,4 +1,4 @@
-package sql
+package host
 
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -28,35 +28,8 @@ const (
 	SignalNeedsMember
 )
 
-// Signal cancels the statement of a session on this node, or ends the session. It first checks the privileges of the user.
-func (srv *Server) Signal(req SignalRequest) SignalResult {
-	if req.Reload {
-		srv.node.Reload()
-		return SignalSent
-	}
-	var target *Session
-	srv.eachSession(func(s *Session) {
-		if s.state.Args.PID == req.PID {
-			target = s
-		}
-	})
-	if target == nil {
-		return SignalNoSession
-	}
-	coll := catalog.NewCollection(srv.cfg.Catalog, srv.node.CatalogDB(), nil)
-	if result := maySignal(coll, req.User, target.state.LoginUserID); result != SignalSent {
-		return result
-	}
-	if req.Terminate {
-		target.Terminate()
-	} else {
-		target.Cancel()
-	}
-	return SignalSent
-}
-
-// maySignal returns SignalSent if user may signal the sessions of the role target, and otherwise the reason why not.
-func maySignal(coll *catalog.Collection, user, target catalog.ID) SignalResult {
+// MaySignal returns SignalSent if user may signal the sessions of the role target, and otherwise the reason why not.
+func MaySignal(coll *catalog.Collection, user, target catalog.ID) SignalResult {
 	switch {
 	case coll.Rights().IsSuperuser(user):
 	case coll.Rights().IsSuperuser(target):
@@ -69,24 +42,24 @@ func maySignal(coll *catalog.Collection, user, target catalog.ID) SignalResult {
 
 // signal implements pg_cancel_backend and pg_terminate_backend.
 func (s *Session) signal(pid uint32, terminate bool) (types.Datum, error) {
-	result := s.srv.sendSignal(s.state, pid, terminate)
+	result := s.Node.SendSignal(s.State, pid, terminate)
 	if result == SignalNoSession {
-		s.state.Warning(sqlstate.Warning, "PID %d is not a PostgreSQL backend process", int32(pid))
+		s.State.Warning(sqlstate.Warning, "PID %d is not a PostgreSQL backend process", int32(pid))
 	}
-	return types.NewBool(result == SignalSent), result.refusal(terminate)
+	return types.NewBool(result == SignalSent), result.Refusal(terminate)
 }
 
-// sendSignal cancels the statement of the session with a process ID, or ends that session. It can be on any node.
-func (srv *Server) sendSignal(from *session.State, pid uint32, terminate bool) SignalResult {
+// SendSignal cancels the statement of the session with a process ID, or ends that session. It can be on any node.
+func (node *Node) SendSignal(from *session.State, pid uint32, terminate bool) SignalResult {
 	req := SignalRequest{PID: pid, Terminate: terminate, User: from.UserID}
-	if result := srv.Signal(req); result != SignalNoSession {
+	if result := node.Local.Signal(req); result != SignalNoSession {
 		return result
 	}
-	return srv.cfg.Cluster.Signal(from.Ctx, req)
+	return node.Cluster.Signal(from.Ctx, req)
 }
 
-// refusal returns the error for a lack of privileges, or nil.
-func (r SignalResult) refusal(terminate bool) error {
+// Refusal returns the error for a lack of privileges, or nil.
+func (r SignalResult) Refusal(terminate bool) error {
 	verb, what, several, done := "cancel", "query", "queries", "canceled"
 	if terminate {
 		verb, what, several, done = "terminate", "process", "processes", "terminated"
