@@ -378,10 +378,10 @@ func collectingAggregates() []*expr.Function {
 	}
 	float8Array, intervalArray := types.Float8Array, types.ArrayOf(interval)
 	f := []*expr.Function{
-		neverFails(agg("string_agg", text, args(text, text), func(*expr.Call) expr.AggState { return newStates[stringAgg]() })),
-		neverFails(agg("string_agg", bytea, args(bytea, bytea), func(*expr.Call) expr.AggState { return newStates[stringAgg]() })),
-		neverFails(agg("array_agg", anyarray, args(types.AnyNonArray), array)),
-		agg("array_agg", anyarray, args(anyarray), array),
+		neverFails(ordered(agg("string_agg", text, args(text, text), func(*expr.Call) expr.AggState { return newStates[stringAgg]() }))),
+		neverFails(ordered(agg("string_agg", bytea, args(bytea, bytea), func(*expr.Call) expr.AggState { return newStates[stringAgg]() }))),
+		neverFails(ordered(agg("array_agg", anyarray, args(types.AnyNonArray), array))),
+		ordered(agg("array_agg", anyarray, args(anyarray), array)),
 		orderedSet(agg("mode", anyelement, args(anyelement), func(*expr.Call) expr.AggState { return newStates[modeAgg]() })),
 		orderedSet(agg("percentile_cont", float8, args(float8, float8), pct(true))),
 		orderedSet(agg("percentile_cont", interval, args(float8, interval), pct(true))),
@@ -400,5 +400,11 @@ func collectingAggregates() []*expr.Function {
 		h.Hypothetical, h.NoRows = true, 0 // the row has a rank in an empty group too
 		f = append(f, orderedSet(variadic(h)))
 	}
+	return f
+}
+
+// ordered marks an aggregate whose result shows the order of its input.
+func ordered(f *expr.Function) *expr.Function {
+	f.OrderMatters = true
 	return f
 }

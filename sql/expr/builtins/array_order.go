@@ -29,9 +29,9 @@ func arrayOrderFunctions() []*expr.Function {
 	}
 	for n := range 3 {
 		params := args(anyarray, boolean, boolean)[: n+1 : n+1]
-		plain := fnN("array_sort", anyarray, params, func(ec *ctx, a []datum) (datum, error) {
+		plain := collated(expr.SortsElements, "spanlite_array_sort", fnN("array_sort", anyarray, params, func(ec *ctx, a []datum) (datum, error) {
 			return arraySort(ec, a[0].Array(), a[0].Array().Elems, a[1:])
-		})
+		}))
 		if n > 0 {
 			named(plain, []string{"array", "descending", "nulls_first"}[:n+1]...)
 		}

@@ -283,12 +283,12 @@ func arrayFunctions() []*expr.Function {
 			return str(b.String()), nil
 		}),
 		fn1("cardinality", int4, anyarray, func(_ *ctx, a datum) (datum, error) { return types.NewInt(int64(len(a.Array().Elems))), nil }),
-		nullable(fnC("array_append", anycompatiblearr, args(anycompatiblearr, anycompatible), appendFn)),
+		nullable(with(expr.Properties{Appends: true}, fnC("array_append", anycompatiblearr, args(anycompatiblearr, anycompatible), appendFn))),
 		nullable(fnC("array_prepend", anycompatiblearr, args(anycompatible, anycompatiblearr), prependFn)),
 		nullable(fn2("array_cat", anycompatiblearr, anycompatiblearr, anycompatiblearr, arrayCat)),
-		nullable(fnN("array_position", int4, args(anycompatiblearr, anycompatible), arrayPosition)),
-		nullable(fnN("array_position", int4, args(anycompatiblearr, anycompatible, int4), arrayPosition)),
-		nullable(fn2("array_positions", types.Int4Array, anycompatiblearr, anycompatible, func(_ *ctx, a, b datum) (datum, error) {
+		nullable(collated(expr.MatchesElements, "", fnN("array_position", int4, args(anycompatiblearr, anycompatible), arrayPosition))),
+		nullable(collated(expr.MatchesElements, "", fnN("array_position", int4, args(anycompatiblearr, anycompatible, int4), arrayPosition))),
+		nullable(collated(expr.MatchesElements, "", fn2("array_positions", types.Int4Array, anycompatiblearr, anycompatible, func(_ *ctx, a, b datum) (datum, error) {
 			if a.IsNull() {
 				return null, nil
 			}
@@ -303,13 +303,13 @@ func arrayFunctions() []*expr.Function {
 				}
 			}
 			return newArray(types.NewArray(int4, out)), nil
-		})),
-		nullable(fn2("array_remove", anycompatiblearr, anycompatiblearr, anycompatible, func(_ *ctx, a, b datum) (datum, error) {
+		}))),
+		nullable(collated(expr.EditsElements, "spanlite_array_remove", fn2("array_remove", anycompatiblearr, anycompatiblearr, anycompatible, func(_ *ctx, a, b datum) (datum, error) {
 			return removeElements(a, equalTo(b))
-		})),
-		nullable(fnN("array_replace", anycompatiblearr, args(anycompatiblearr, anycompatible, anycompatible), func(_ *ctx, a []datum) (datum, error) {
+		}))),
+		nullable(collated(expr.EditsElements, "spanlite_array_replace", fnN("array_replace", anycompatiblearr, args(anycompatiblearr, anycompatible, anycompatible), func(_ *ctx, a []datum) (datum, error) {
 			return replaceElements(a[0], equalTo(a[1]), a[2]), nil
-		})),
+		}))),
 		stable(fnN("array_to_string", text, args(anyarray, text), toString)),
 		stable(nullable(fnN("array_to_string", text, args(anyarray, text, text), toString))),
 		nullable(fnC("array_fill", anyarray, args(anyelement, types.Int4Array), arrayFill)),
@@ -332,6 +332,7 @@ func arrayFunctions() []*expr.Function {
 }
 
 func arrayOperators() []*expr.Operator {
+	matches := expr.Properties{UsesCollation: expr.MatchesElements}
 	nullableOp := func(o *expr.Operator) *expr.Operator {
 		o.Fn.NotStrict = true
 		return o
@@ -344,15 +345,15 @@ func arrayOperators() []*expr.Operator {
 		nullableOp(op2C("||", anycompatible, anycompatiblearr, anycompatiblearr, func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 			return arrayAppend(ec, c, a[1], a[0], true)
 		})),
-		commutes("<@", op2("@>", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
+		commutes("<@", opWith(matches, op2("@>", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
 			return arrayContains(ec, a.Array(), b.Array())
-		})),
-		commutes("@>", op2("<@", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
+		}))),
+		commutes("@>", opWith(matches, op2("<@", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
 			return arrayContains(ec, b.Array(), a.Array())
-		})),
-		commutes("&&", op2("&&", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
+		}))),
+		commutes("&&", opWith(matches, op2("&&", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
 			return arrayOverlaps(ec, a.Array(), b.Array())
-		})),
+		}))),
 	}
 }
 

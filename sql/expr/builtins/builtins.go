@@ -10,8 +10,7 @@
 // A definition has the name, the argument types, the result type and the implementation. By default, a function is immutable and
 // strict, which means that it returns NULL if an argument is NULL.
 //
-// Other packages know a function only by its expr.Properties. A definition sets its own, and properties.go has those that several
-// definitions share.
+// Other packages know a function only by its expr.Properties, which its definition sets.
 //
 // Functions that need the catalog, other sessions or the cluster are not here. The packages that have this state define them with
 // expr.SystemFunc, and sql.Registry adds them.
@@ -53,7 +52,6 @@ var Registry = sync.OnceValue(func() *expr.Registry {
 		regexpOperators(), arrayOperators(), jsonOperators(), jsonPathOperators(), bitOperators(), networkOperators(),
 		macaddrOperators(), moneyOperators(), lsnOperators(), shapeOperators(), textSearchOperators(), rangeOperators(),
 	)
-	shareProperties(functions, operators)
 	SetOIDs(functions)
 	named := map[types.OID]bool{}
 	for _, f := range functions {
@@ -131,6 +129,29 @@ var (
 func stable(f *expr.Function) *expr.Function {
 	f.Volatility = expr.Stable
 	return f
+}
+
+// bySettings marks a function as stable because it depends on the settings of the session, and on nothing else.
+func bySettings(f *expr.Function) *expr.Function {
+	f.SettingsOnly = true
+	return stable(f)
+}
+
+// collated says how a function depends on the collation of its arguments. inLocale is Properties.InLocale.
+func collated(use expr.CollationUse, inLocale string, f *expr.Function) *expr.Function {
+	f.UsesCollation, f.InLocale = use, inLocale
+	return f
+}
+
+// with sets the properties of a function that has none yet. opWith does the same for an operator.
+func with(p expr.Properties, f *expr.Function) *expr.Function {
+	f.Properties = p
+	return f
+}
+
+func opWith(p expr.Properties, o *expr.Operator) *expr.Operator {
+	o.Fn.Properties = p
+	return o
 }
 
 func volatile(f *expr.Function) *expr.Function {

@@ -22,15 +22,14 @@ const casingPart = 64 << 10
 // case by the rules of a language.
 func collationFunctions() []*expr.Function {
 	f := looseSearchFunctions()
-	for name, appendKey := range map[string]func(dst []byte, locale, text string) []byte{
-		"spanlite_collation_key":     collate.AppendKey,
-		"spanlite_collation_weights": collate.AppendWeights,
-	} {
-		key := collationKey(appendKey)
-		f = append(f, fn2(name, text, text, text, key), fn2(name, textArray, textArray, text, func(ec *ctx, a, locale datum) (datum, error) {
+	addKey := func(name string, use expr.CollationUse, key func(*ctx, datum, datum) (datum, error)) {
+		ofArray := func(ec *ctx, a, locale datum) (datum, error) {
 			return mapTexts(ec, textArray, a, func(d datum) (datum, error) { return key(ec, d, locale) })
-		}))
+		}
+		f = append(f, collated(use, "", fn2(name, text, text, text, key)), collated(use, "", fn2(name, textArray, textArray, text, ofArray)))
 	}
+	addKey("spanlite_collation_key", expr.MakesKey, collationKey(collate.AppendKey))
+	addKey("spanlite_collation_weights", expr.IgnoresCollation, collationKey(collate.AppendWeights))
 	for name, casing := range map[string]func(language.Tag, ...cases.Option) cases.Caser{
 		"spanlite_lower": cases.Lower, "spanlite_upper": cases.Upper, "spanlite_initcap": cases.Title,
 		"spanlite_casefold": func(language.Tag, ...cases.Option) cases.Caser { return cases.Fold() },

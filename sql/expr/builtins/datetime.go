@@ -176,7 +176,7 @@ func datetimeOperators() []*expr.Operator {
 	}
 	ivFloat := func(_ *ctx, a, b datum) (datum, error) { return newIV(a.Interval().Mul(b.Float())) }
 	stableOp := func(o *expr.Operator) *expr.Operator {
-		o.Fn.Volatility = expr.Stable
+		bySettings(o.Fn)
 		return o
 	}
 	return []*expr.Operator{
@@ -409,7 +409,7 @@ func atTimeZone(zone *types.T, locate func(*ctx, datum) (*time.Location, error))
 		return types.NewTimeTZ(types.TimeTZ{Micros: us, Zone: int32(-off)}), nil
 	})
 	if zone == text {
-		stable(ofTime) // the offset of a named zone depends on the date
+		bySettings(ofTime) // the offset of a named zone depends on the date
 	}
 	return []*expr.Function{
 		define(timestamptz, timestamp, func(_ *ctx, loc *time.Location, d datum) (datum, error) {
@@ -448,8 +448,8 @@ func datetimeFunctions() []*expr.Function {
 		x := fn2("extract", numeric, text, e.t, e.f)
 		p := fn2("date_part", float8, text, e.t, partOf(e.f))
 		if e.stable {
-			stable(x)
-			stable(p)
+			bySettings(x)
+			bySettings(p)
 		}
 		f = append(f, x, p)
 	}
@@ -503,7 +503,7 @@ func datetimeFunctions() []*expr.Function {
 		fn2("date_trunc", timestamp, text, timestamp, func(_ *ctx, a, b datum) (datum, error) {
 			return truncTimestamp(a.Str(), b.Int(), nil, false)
 		}),
-		stable(fn2("date_trunc", timestamptz, text, timestamptz, func(ec *ctx, a, b datum) (datum, error) {
+		bySettings(fn2("date_trunc", timestamptz, text, timestamptz, func(ec *ctx, a, b datum) (datum, error) {
 			return truncTimestamp(a.Str(), b.Int(), ec.Location, true)
 		})),
 		fnN("date_trunc", timestamptz, args(text, timestamptz, text), func(_ *ctx, a []datum) (datum, error) {
@@ -522,14 +522,14 @@ func datetimeFunctions() []*expr.Function {
 		}),
 		fn2("age", interval, timestamp, timestamp, ageTS),
 		// Spanlite does not freeze rows, so the age of a transaction has no meaning and is 0.
-		stable(fn1("age", int4, types.Xid, func(*ctx, datum) (datum, error) { return types.NewInt(0), nil })),
+		bySettings(fn1("age", int4, types.Xid, func(*ctx, datum) (datum, error) { return types.NewInt(0), nil })),
 		fn2("age", interval, timestamptz, timestamptz, func(ec *ctx, a, b datum) (datum, error) {
 			return newIV(age(types.ToLocal(a.Int(), ec.Location), types.ToLocal(b.Int(), ec.Location)))
 		}),
-		stable(fn1("age", interval, timestamp, func(ec *ctx, a datum) (datum, error) {
+		bySettings(fn1("age", interval, timestamp, func(ec *ctx, a datum) (datum, error) {
 			return newIV(age(midnight(ec), a.Int()))
 		})),
-		stable(fn1("age", interval, timestamptz, func(ec *ctx, a datum) (datum, error) {
+		bySettings(fn1("age", interval, timestamptz, func(ec *ctx, a datum) (datum, error) {
 			return newIV(age(midnight(ec), types.ToLocal(a.Int(), ec.Location)))
 		})),
 		nowFn("now"), nowFn("transaction_timestamp"), nowFn("current_timestamp"),

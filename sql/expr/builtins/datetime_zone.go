@@ -11,7 +11,7 @@ import (
 func zonedFunctions() []*expr.Function {
 	var f []*expr.Function
 	for _, at := range atTimeZone(text, func(ec *ctx, _ datum) (*time.Location, error) { return ec.Location, nil }) {
-		f = append(f, stable(fn1(at.Name, at.Ret, at.Args[1], func(ec *ctx, a datum) (datum, error) { return at.Fn2(ec, null, a) })))
+		f = append(f, bySettings(fn1(at.Name, at.Ret, at.Args[1], func(ec *ctx, a datum) (datum, error) { return at.Fn2(ec, null, a) })))
 	}
 	for name, subtract := range map[string]bool{"date_add": false, "date_subtract": true} {
 		add := func(ec *ctx, a []datum) (_ datum, err error) {
@@ -27,7 +27,7 @@ func zonedFunctions() []*expr.Function {
 			}
 			return newTS(types.AddIntervalTZ(a[0].Int(), v, &settings))
 		}
-		f = append(f, stable(fnN(name, timestamptz, args(timestamptz, interval), add)), fnN(name, timestamptz, args(timestamptz, interval, text), add))
+		f = append(f, bySettings(fnN(name, timestamptz, args(timestamptz, interval), add)), fnN(name, timestamptz, args(timestamptz, interval, text), add))
 	}
 	return f
 }

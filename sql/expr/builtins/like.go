@@ -189,7 +189,8 @@ func likeFunctions() []*expr.Function {
 	}
 	var f []*expr.Function
 	for _, t := range args(text, name) {
-		f = append(f, fn2("like", boolean, t, text, likeFn(false, false)), fn2("notlike", boolean, t, text, likeFn(false, true)))
+		f = append(f, collated(expr.MatchesLike, "spanlite_like", fn2("like", boolean, t, text, likeFn(false, false))),
+			collated(expr.MatchesLike, "spanlite_not_like", fn2("notlike", boolean, t, text, likeFn(false, true))))
 	}
 	return append(f,
 		fn2("like", boolean, bytea, bytea, likeFn(false, false)), fn2("notlike", boolean, bytea, bytea, likeFn(false, true)),
@@ -199,19 +200,20 @@ func likeFunctions() []*expr.Function {
 
 func likeOperators() []*expr.Operator {
 	var ops []*expr.Operator
-	add := func(name string, l, r *types.T, fold, not bool) {
+	add := func(name string, l, r *types.T, fold, not bool) *expr.Function {
 		o := op2(name, l, r, boolean, likeFn(fold, not))
 		if l.Family != types.FamBpchar {
 			o.Fn.Batch = likeKernel(fold, not)
 		}
 		o.Negator = negatedLike[name]
 		ops = append(ops, o)
+		return o.Fn
 	}
 	for _, t := range args(text, bpchar, name) {
-		add("~~", t, text, false, false)
-		add("!~~", t, text, false, true)
-		add("~~*", t, text, true, false)
-		add("!~~*", t, text, true, true)
+		collated(expr.MatchesLike, "spanlite_like", add("~~", t, text, false, false))
+		collated(expr.MatchesLike, "spanlite_not_like", add("!~~", t, text, false, true))
+		collated(expr.MatchesILike, "", add("~~*", t, text, true, false))
+		collated(expr.MatchesNotILike, "", add("!~~*", t, text, true, true))
 	}
 	add("~~", bytea, bytea, false, false)
 	add("!~~", bytea, bytea, false, true)

@@ -304,7 +304,7 @@ func mathFunctions() []*expr.Function {
 			return widthBucketFloat(a[0].Float(), a[1].Float(), a[2].Float(), a[3].Int())
 		}),
 		fnN("width_bucket", int4, args(numeric, numeric, numeric, int4), widthBucketNumeric),
-		fn2("width_bucket", int4, anycompatible, anycompatiblearr, func(_ *ctx, a, b datum) (datum, error) {
+		collated(expr.OrdersElements, "", fn2("width_bucket", int4, anycompatible, anycompatiblearr, func(_ *ctx, a, b datum) (datum, error) {
 			if len(b.Array().Dims) > 1 {
 				return null, errf(sqlstate.ArraySubscriptError, "thresholds must be one-dimensional array")
 			}
@@ -318,7 +318,7 @@ func mathFunctions() []*expr.Function {
 				}
 			}
 			return types.NewInt(n), nil
-		}),
+		})),
 	}
 	f = append(f, sampleFunctions()...)
 	for _, t := range args(int4, int8) {

@@ -62,7 +62,7 @@ func regexpOperators() []*expr.Operator {
 		for opName, m := range map[string]struct{ fold, not bool }{"~": {false, false}, "!~": {false, true}, "~*": {true, false}, "!~*": {true, true}} {
 			o := op2(opName, t, text, boolean, matchFn(m.fold, m.not))
 			o.Fn.Batch = matchKernel(m.fold, m.not)
-			o.Negator = negator[opName]
+			o.Negator, o.Fn.UsesCollation = negator[opName], expr.MatchesRegexp
 			ops = append(ops, o)
 		}
 	}
@@ -367,6 +367,7 @@ func regexpFunctions() []*expr.Function {
 	}
 	for _, fn := range f {
 		if names, ok := regexpParams[fn.Name]; ok {
+			fn.UsesCollation = expr.SearchesRegexp
 			fn.ArgNames = strings.Fields("string pattern " + names)[:len(fn.Args)]
 			if last := len(fn.Args) - 1; fn.ArgNames[last] == "start" && fn.Args[last] == text { // regexp_replace without a start
 				fn.ArgNames[last] = "flags"

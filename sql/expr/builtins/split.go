@@ -59,10 +59,10 @@ func splitFunctions() []*expr.Function {
 		return newSliceIter(parts), err
 	}
 	return []*expr.Function{
-		nullable(fnN("string_to_array", textArray, args(text, text), toArray)),
-		nullable(fnN("string_to_array", textArray, args(text, text, text), toArray)),
-		nullable(setFn("string_to_table", text, args(text, text), toTable)),
-		nullable(setFn("string_to_table", text, args(text, text, text), toTable)),
+		nullable(collated(expr.SearchesText, "spanlite_string_to_array", fnN("string_to_array", textArray, args(text, text), toArray))),
+		nullable(collated(expr.SearchesText, "spanlite_string_to_array", fnN("string_to_array", textArray, args(text, text, text), toArray))),
+		nullable(collated(expr.SearchesText, "", setFn("string_to_table", text, args(text, text), toTable))),
+		nullable(collated(expr.SearchesText, "", setFn("string_to_table", text, args(text, text, text), toTable))),
 	}
 }
 

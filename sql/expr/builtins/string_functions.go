@@ -69,12 +69,15 @@ func stringFunctions() []*expr.Function {
 		fn1("character_length", int4, text, length), fn1("character_length", int4, bpchar, bpLength),
 		fn1("octet_length", int4, text, octets), fn1("octet_length", int4, bpchar, octets), fn1("octet_length", int4, bytea, octets),
 		fn1("bit_length", int4, text, bits), fn1("bit_length", int4, bytea, bits),
-		textMap("lower", strings.ToLower), textMap("upper", strings.ToUpper), fn1("initcap", text, text, initcap), fn1("reverse", text, text, reverse),
+		collated(expr.ConvertsCase, "spanlite_lower", textMap("lower", strings.ToLower)),
+		collated(expr.ConvertsCase, "spanlite_upper", textMap("upper", strings.ToUpper)),
+		collated(expr.ConvertsCase, "spanlite_initcap", fn1("initcap", text, text, initcap)), fn1("reverse", text, text, reverse),
 		fn2("substring", text, text, int4, substr2), fn2("substr", text, text, int4, substr2),
 		fnN("substring", text, args(text, int4, int4), substr3), fnN("substr", text, args(text, int4, int4), substr3),
 		fn2("substring", bytea, bytea, int4, bsubstr2), fn2("substr", bytea, bytea, int4, bsubstr2),
 		fnN("substring", bytea, args(bytea, int4, int4), bsubstr3), fnN("substr", bytea, args(bytea, int4, int4), bsubstr3),
-		fn2("strpos", int4, text, text, position), fn2("position", int4, text, text, position),
+		collated(expr.SearchesText, "spanlite_strpos", fn2("strpos", int4, text, text, position)),
+		collated(expr.SearchesText, "spanlite_strpos", fn2("position", int4, text, text, position)),
 		fn2("position", int4, bytea, bytea, func(_ *ctx, a, b datum) (datum, error) {
 			return types.NewInt(int64(bytes.Index(a.Bytes(), b.Bytes()) + 1)), nil
 		}),
@@ -107,7 +110,7 @@ func stringFunctions() []*expr.Function {
 			out, err := appendRepeated(ec, nil, a.Str(), int(n))
 			return types.NewBytes(out), err
 		}),
-		fnN("replace", text, args(text, text, text), func(ec *ctx, a []datum) (datum, error) {
+		collated(expr.SearchesText, "spanlite_replace", fnN("replace", text, args(text, text, text), func(ec *ctx, a []datum) (datum, error) {
 			if a[1].Str() == "" {
 				return a[0], nil
 			}
@@ -127,14 +130,14 @@ func stringFunctions() []*expr.Function {
 					return null, err
 				}
 			}
-		}),
+		})),
 		fnN("translate", text, args(text, text, text), func(ec *ctx, a []datum) (datum, error) {
 			return translate(ec, a[0].Str(), a[1].Str(), a[2].Str())
 		}),
-		fnN("split_part", text, args(text, text, int4), func(ec *ctx, a []datum) (datum, error) {
+		collated(expr.SearchesText, "spanlite_split_part", fnN("split_part", text, args(text, text, int4), func(ec *ctx, a []datum) (datum, error) {
 			s, err := splitPart(ec, a[0].Str(), a[1].Str(), a[2].Int())
 			return str(s), err
-		}),
+		})),
 		fnN("overlay", text, args(text, text, int4, int4), func(_ *ctx, a []datum) (datum, error) {
 			return overlay(a[0].Str(), a[1].Str(), a[2].Int(), a[3].Int())
 		}),
@@ -142,9 +145,9 @@ func stringFunctions() []*expr.Function {
 			return overlay(a[0].Str(), a[1].Str(), a[2].Int(), int64(charLen(a[1].Str())))
 		}),
 		fnN("overlay", bytea, args(bytea, bytea, int4, int4), overlayBytes), fnN("overlay", bytea, args(bytea, bytea, int4), overlayBytes),
-		fn2("starts_with", boolean, text, text, func(_ *ctx, a, b datum) (datum, error) {
+		with(testsPrefix, fn2("starts_with", boolean, text, text, func(_ *ctx, a, b datum) (datum, error) {
 			return types.NewBool(strings.HasPrefix(a.Str(), b.Str())), nil
-		}),
+		})),
 		fn1("ascii", int4, text, func(_ *ctx, a datum) (datum, error) {
 			r, n := utf8.DecodeRuneInString(a.Str())
 			if n == 0 {
@@ -177,8 +180,8 @@ func stringFunctions() []*expr.Function {
 			return quotedDatum(ec, a.Str())
 		})),
 		stable(nullable(fnC("quote_nullable", text, args(anyelement), quoteAny))),
-		stable(nullable(variadic(fnC("concat", text, args(any_), concatAll)))),
-		stable(nullable(variadic(fnC("concat_ws", text, args(text, any_), concatWS)))),
+		bySettings(nullable(variadic(fnC("concat", text, args(any_), concatAll)))),
+		bySettings(nullable(variadic(fnC("concat_ws", text, args(text, any_), concatWS)))),
 		stable(nullable(variadic(fnC("format", text, args(text, any_), formatString)))),
 		stable(nullable(fnC("format", text, args(text), formatString))),
 		nullable(variadic(fnC("num_nulls", int4, args(any_), countNulls(true)))),
@@ -299,3 +302,5 @@ func reverseBytes(ec *ctx, a datum) (datum, error) {
 	}
 	return types.NewBytes(out), nil
 }
+
+var testsPrefix = expr.Properties{TestsPrefix: true, UsesCollation: expr.SearchesText}

@@ -859,8 +859,8 @@ func stringOperators() []*expr.Operator {
 			}
 			return concatBytes(ec, str(s), a[1])
 		}),
-		op2("^@", text, text, boolean, func(_ *ctx, a, b datum) (datum, error) {
+		opWith(testsPrefix, op2("^@", text, text, boolean, func(_ *ctx, a, b datum) (datum, error) {
 			return types.NewBool(strings.HasPrefix(a.Str(), b.Str())), nil
-		}),
+		})),
 	}
 }

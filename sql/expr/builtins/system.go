@@ -124,12 +124,12 @@ func sequenceFunctions() []*expr.Function {
 	}
 	nextval := nextNumber(expr.Sequences.Nextval)
 	nextval.Identity = nextNumber(expr.Sequences.NextIdentity)
-	currval := volatile(fn1("currval", int8, regclass, func(ec *ctx, a datum) (datum, error) {
+	currval := volatile(with(expr.Properties{ReadsSequence: true}, fn1("currval", int8, regclass, func(ec *ctx, a datum) (datum, error) {
 		if err := needSequences(ec); err != nil {
 			return null, err
 		}
 		return intOf(ec.Sequences.Currval(ec.Ctx, a.OID()))
-	}))
+	})))
 	// If the sequence is the same for all rows, one call suffices, because nextval does not run between the rows of a batch.
 	currval.Batch = func(ec *ctx, args []*types.Vec, sel []uint16, n int, out *types.Vec) error {
 		var last datum
@@ -151,14 +151,14 @@ func sequenceFunctions() []*expr.Function {
 	return []*expr.Function{
 		nextval,
 		currval,
-		volatile(fn0("lastval", int8, func(ec *ctx) (datum, error) {
+		volatile(with(expr.Properties{ReadsSequence: true}, fn0("lastval", int8, func(ec *ctx) (datum, error) {
 			if err := needSequences(ec); err != nil {
 				return null, err
 			}
 			return intOf(ec.Sequences.Lastval(ec.Ctx))
-		})),
-		volatile(fnN("setval", int8, args(regclass, int8), set)),
-		volatile(fnN("setval", int8, args(regclass, int8, boolean), set)),
+		}))),
+		volatile(with(expr.Properties{SetsSequence: true}, fnN("setval", int8, args(regclass, int8), set))),
+		volatile(with(expr.Properties{SetsSequence: true}, fnN("setval", int8, args(regclass, int8, boolean), set))),
 	}
 }
 
@@ -329,7 +329,7 @@ func systemFunctions() []*expr.Function {
 		stable(fnC("pg_column_size", int4, args(any_), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 			return types.NewInt(int64(len(types.AppendBinary(nil, c.Args[0].Type(), a[0])))), nil
 		})),
-		stable(nullable(fnC("pg_collation_for", text, args(any_), func(_ *ctx, c *expr.Call, _ []datum) (datum, error) {
+		stable(nullable(collated(expr.NamesCollation, "", fnC("pg_collation_for", text, args(any_), func(_ *ctx, c *expr.Call, _ []datum) (datum, error) {
 			// If the statement uses a collation other than the default, the binder replaces this call by its result.
 			switch t := c.Args[0].Type(); {
 			case t.OID == types.OIDUnknown:
@@ -341,7 +341,7 @@ func systemFunctions() []*expr.Function {
 			default:
 				return null, sqlstate.New(sqlstate.DatatypeMismatch, "collations are not supported by type %s", t.Plain())
 			}
-		}))),
+		})))),
 		stable(fn1("pg_encoding_to_char", name, int4, func(_ *ctx, a datum) (datum, error) {
 			if e := charset.ByNumber(a.Int()); e != nil {
 				return str(e.Name), nil

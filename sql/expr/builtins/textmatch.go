@@ -117,7 +117,7 @@ func rankFunctions(name string, rank rankFunc) []*expr.Function {
 	for _, as := range [][]*types.T{
 		args(weights, tsvector, tsquery, int4), args(weights, tsvector, tsquery), args(tsvector, tsquery, int4), args(tsvector, tsquery),
 	} {
-		out = append(out, withMatcher(name, float4, as, func(ec *ctx, c *matcherCache, a []datum) (datum, error) {
+		out = append(out, with(expr.Properties{Ranks: true}, withMatcher(name, float4, as, func(ec *ctx, c *matcherCache, a []datum) (datum, error) {
 			f, n := textsearch.DefaultImportance, textsearch.Normalization(0)
 			if as[0] == weights {
 				var err error
@@ -135,7 +135,7 @@ func rankFunctions(name string, rank rankFunc) []*expr.Function {
 			}
 			r, err := rank(m, a[0].Str(), f, n)
 			return float4Datum(r), err
-		}))
+		})))
 	}
 	return out
 }
