@@ -157,8 +157,8 @@ store, the certificates or any port.`,
 			o.warnOfVariables(slog.Default())
 			t := &table{columns: []string{"flag", "value", "from"}}
 			for _, name := range config.Names(o.flags) {
-				if origin := config.Origin(o.flags.Lookup(name)); origin != "" {
-					t.rows = append(t.rows, []string{name, o.cfg.Flags[name], origin})
+				if source := config.Source(o.flags.Lookup(name)); source != "" {
+					t.rows = append(t.rows, []string{name, o.cfg.Flags[name], source})
 				}
 			}
 			return t.print(os.Stdout, format)

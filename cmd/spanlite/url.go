@@ -38,7 +38,7 @@ func (t *sqlTarget) addFlags(f *pflag.FlagSet) {
 
 // resolve returns the URL that a command uses. given is the URL in its command line, or empty.
 func (t sqlTarget) resolve(f *pflag.FlagSet, given string) (string, error) {
-	isGiven := func(name string) bool { return config.Origin(f.Lookup(name)) == config.CommandLine }
+	isGiven := func(name string) bool { return config.Source(f.Lookup(name)) == config.CommandLine }
 	t.hostGiven, t.flagGiven = isGiven("host"), isGiven("host") || isGiven("certs-dir") || t.user != "" || t.database != ""
 	switch {
 	case given == "":

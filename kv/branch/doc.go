@@ -3,17 +3,17 @@
 // A Branch maps its indexes to those of the origin, and has the timestamp B of the copy. It behaves as if all rows that the origin
 // had at B had been written to the branch at B. But nothing is written until it is needed. Sender hides this from the layers above.
 //
-// # Chunks
+// # Extents
 //
-// The keys of an index are divided into chunks of about chunkBytes. The bounds depend only on the rows of the origin at B, which
-// never change. So all nodes find the same chunks without agreement. A chunk is in one of two states:
+// The keys of an index are divided into extents of about extentBytes. The bounds depend only on the rows of the origin at B, which
+// never change. So all nodes find the same extents without agreement. An extent is in one of two states:
 //
 //	inherited   nobody has written it; reads go to the origin, at B
 //	filled      the branch has its rows; the origin does not matter any more
 //
-// Before a request writes or locks a key, its gateway fills the chunk. It copies the rows as versions at B (kv.OpFill), and then
-// writes the chunk's marker, also at B. A fill leaves out keys that have versions, so it can be repeated, and several nodes can
-// do it at once. A chunk without a marker counts as inherited, even if some of its rows have arrived. Markers are never removed,
+// Before a request writes or locks a key, its gateway fills the extent. It copies the rows as versions at B (kv.OpFill), and then
+// writes the extent's marker, also at B. A fill leaves out keys that have versions, so it can be repeated, and several nodes can
+// do it at once. An extent without a marker counts as inherited, even if some of its rows have arrived. Markers are never removed,
 // so nodes cache them.
 //
 // # Why reads are right
@@ -22,8 +22,8 @@
 //
 //  1. kv.OpNoteRead enters the branch's keys in the timestamp cache. It waits for writes in progress, and later ones get a
 //     timestamp above T.
-//  2. The gateway reads the markers. Each write before step 1 has come after the marker of its chunk.
-//  3. So a chunk without a marker has no write at or below T, and the origin has its rows. Other chunks are read as usual.
+//  2. The gateway reads the markers. Each write before step 1 has come after the marker of its extent.
+//  3. So an extent without a marker has no write at or below T, and the origin has its rows. Other extents are read as usual.
 //
 // A transaction records and verifies only the keys of the branch. A fill does not disturb this, because B is below every snapshot.
 // The same holds for readers of changes.
@@ -35,5 +35,5 @@
 // The origin may be a branch itself. It may also be changed or dropped. A kv.Pin makes garbage collection keep the versions that are
 // visible at B, and no others. Reads of these versions set kv.Header.PinnedFor.
 //
-// The bounds of chunks follow Muthitacharoen et al., "A Low-bandwidth Network File System", 2001.
+// The bounds of extents follow Muthitacharoen et al., "A Low-bandwidth Network File System", 2001.
 package branch

@@ -13,23 +13,23 @@ import (
 )
 
 const (
-	// chunkBytes is the average size of a chunk. A random row is in a chunk of twice this size, on average. The value is
+	// extentBytes is the average size of an extent. A random row is in an extent of twice this size, on average. The value is
 	// part of the stored format.
-	chunkBytes = 8 << 10
+	extentBytes = 8 << 10
 	// fillBytes is the size of rows at which a filler writes them.
 	fillBytes = 1 << 20
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// beginsChunk reports whether an inherited row is the first of its chunk. The probability is proportional to the row's size.
-func beginsChunk(key, value []byte) bool {
+// beginsExtent reports whether an inherited row is the first of its extent. The probability is proportional to the row's size.
+func beginsExtent(key, value []byte) bool {
 	// A checksum is linear, so the multiplication must spread similar keys.
 	hash := crc32.Checksum(key[keys.IndexPrefixLen:], castagnoli) * 0x9e3779b1
-	return uint64(hash)*chunkBytes>>32 < uint64(len(key)+len(value))
+	return uint64(hash)*extentBytes>>32 < uint64(len(key)+len(value))
 }
 
-// fill fills all chunks that have keys of the spans, which may be points.
+// fill fills all extents that have keys of the spans, which may be points.
 func (r *request) fill(ctx context.Context, spans []keys.Span) error {
 	if len(spans) == 0 {
 		return nil
@@ -61,21 +61,21 @@ func (r *request) fill(ctx context.Context, spans []keys.Span) error {
 	return f.flush(ctx)
 }
 
-// filler copies chunks. It collects their rows and markers, so that one batch writes many.
+// filler copies extents. It collects their rows and markers, so that one batch writes many.
 type filler struct {
 	*request
 	// writes are the rows that have not been sent, and bytes is their size.
 	writes []kv.Op
 	bytes  int
-	// chunks are those whose rows have all been collected, and whose markers have not been sent.
-	chunks []chunk
-	copied map[*index]*spanCache
-	// collected and marked are the sizes of the keys and values in all writes, and in all chunks with markers.
+	// extents are those whose rows have all been collected, and whose markers have not been sent.
+	extents []extent
+	copied  map[*index]*spanCache
+	// collected and marked are the sizes of the keys and values in all writes, and in all extents with markers.
 	// Invariant: marked <= collected, because a marker hides the rows of the origin.
 	collected, marked int
 }
 
-type chunk struct {
+type extent struct {
 	x *index
 	keys.Span
 	bytes int
@@ -95,8 +95,8 @@ func (f *filler) has(x *index, s keys.Span) bool {
 	return ok && !less(known.End, s.End)
 }
 
-// copy collects the chunks of an inherited span, from its beginning or, if reverse is set, from its end. It ends with the chunk in
-// which it has read limit bytes. It returns the keys of these chunks.
+// copy collects the extents of an inherited span, from its beginning or, if reverse is set, from its end. It ends with the extent in
+// which it has read limit bytes. It returns the keys of these extents.
 func (f *filler) copy(ctx context.Context, x *index, s keys.Span, reverse bool, limit int) (copied keys.Span, err error) {
 	// Find the bound at or before the first key to copy.
 	before, size := keys.Span{Start: x.Start, End: keys.Next(s.Start)}, 0
@@ -106,7 +106,7 @@ func (f *filler) copy(ctx context.Context, x *index, s keys.Span, reverse bool, 
 	copied.Start = x.Start
 	err = f.scanOrigin(ctx, x, before, true, func(key, value []byte) (bool, error) {
 		size += len(key) + len(value)
-		if beginsChunk(key, value) && (size >= limit || !less(s.Start, key)) {
+		if beginsExtent(key, value) && (size >= limit || !less(s.Start, key)) {
 			copied.Start = keys.Clone(key)
 			return false, nil
 		}
@@ -120,13 +120,13 @@ func (f *filler) copy(ctx context.Context, x *index, s keys.Span, reverse bool, 
 	}
 	start, rows := copied.Start, kv.Rows{}
 	var last keys.Key
-	inChunk := 0 // bytes since start
+	inExtent := 0 // bytes since start
 	copied.End = x.End
 	err = f.scanOrigin(ctx, x, keys.Span{Start: start, End: x.End}, false, func(key, value []byte) (more bool, err error) {
-		if less(start, key) && beginsChunk(key, value) {
+		if less(start, key) && beginsExtent(key, value) {
 			end := keys.Clone(key)
 			f.write(&rows, last)
-			f.chunks, start, inChunk = append(f.chunks, chunk{x, keys.Span{Start: start, End: end}, inChunk}), end, 0
+			f.extents, start, inExtent = append(f.extents, extent{x, keys.Span{Start: start, End: end}, inExtent}), end, 0
 			if size >= limit || !less(key, s.End) {
 				copied.End = end
 				return false, nil
@@ -137,7 +137,7 @@ func (f *filler) copy(ctx context.Context, x *index, s keys.Span, reverse bool, 
 			err = f.flush(ctx)
 		}
 		rows.Append(key, value, 0)
-		inChunk += len(key) + len(value)
+		inExtent += len(key) + len(value)
 		if last = append(last[:0], key...); !less(key, s.Start) {
 			size += len(key) + len(value)
 		}
@@ -148,7 +148,7 @@ func (f *filler) copy(ctx context.Context, x *index, s keys.Span, reverse bool, 
 	}
 	if less(start, copied.End) {
 		f.write(&rows, last)
-		f.chunks = append(f.chunks, chunk{x, keys.Span{Start: start, End: x.End}, inChunk})
+		f.extents = append(f.extents, extent{x, keys.Span{Start: start, End: x.End}, inExtent})
 	}
 	if f.copied[x] == nil {
 		f.copied[x] = new(spanCache)
@@ -160,7 +160,7 @@ func (f *filler) copy(ctx context.Context, x *index, s keys.Span, reverse bool, 
 // scanOrigin calls fn for the inherited rows of a span, with the keys of the branch, as long as it returns true.
 func (f *filler) scanOrigin(ctx context.Context, x *index, s keys.Span, reverse bool, fn func(key, value []byte) (bool, error)) error {
 	var rows kv.Rows
-	for page := int64(chunkBytes); ; page = min(2*page, fillBytes) {
+	for page := int64(extentBytes); ; page = min(2*page, fillBytes) {
 		rows.Reset()
 		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpScan, Key: s.Start, EndKey: s.End, Reverse: reverse, MaxBytes: page, Rows: &rows}}}
 		if err := f.readOrigin(ctx, x, &b, []rowsMark{{rows: &rows}}); err != nil {
@@ -197,11 +197,11 @@ func (f *filler) fillOp(first, last keys.Key, rows []byte) kv.Op {
 	return kv.Op{Kind: kv.OpFill, Key: first, EndKey: keys.Next(last), Value: rows, TS: f.l.ts, RefreshFrom: f.began}
 }
 
-// flush writes the collected rows, and afterwards the markers of the complete chunks.
+// flush writes the collected rows, and afterwards the markers of the complete extents.
 func (f *filler) flush(ctx context.Context) error {
-	markers := make([]kv.Op, len(f.chunks))
-	for i, c := range f.chunks {
-		invariant.Check(less(c.Start, c.End) && c.x.encloses(c.Span), "a chunk is empty or leaves its index")
+	markers := make([]kv.Op, len(f.extents))
+	for i, c := range f.extents {
+		invariant.Check(less(c.Start, c.End) && c.x.encloses(c.Span), "an extent is empty or leaves its index")
 		f.marked += c.bytes
 		var row kv.Rows
 		key := c.x.markerKey(c.End)
@@ -217,10 +217,10 @@ func (f *filler) flush(ctx context.Context) error {
 			return unambiguous(err)
 		}
 	}
-	for _, c := range f.chunks {
+	for _, c := range f.extents {
 		c.x.filled.add(c.Span)
 	}
-	f.writes, f.bytes, f.chunks = nil, 0, nil
+	f.writes, f.bytes, f.extents = nil, 0, nil
 	return nil
 }
 

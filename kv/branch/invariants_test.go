@@ -22,7 +22,7 @@ func TestPlantedFaults(t *testing.T) {
 	}
 	mark := func(s keys.Span, bytes int) func() {
 		f := r.newFiller()
-		f.chunks = []chunk{{x, s, bytes}}
+		f.extents = []extent{{x, s, bytes}}
 		return func() { _ = f.flush(t.Context()) }
 	}
 	for _, c := range []struct {
@@ -33,7 +33,7 @@ func TestPlantedFaults(t *testing.T) {
 		{"locks or writes", read(kv.Op{Kind: kv.OpPut, Key: x.Start})},
 		{"leaves its index", read(kv.Op{Kind: kv.OpGet, Key: other.Start})},
 		{"leaves its index", read(kv.Op{Kind: kv.OpScan, Key: x.Start, EndKey: other.End})},
-		{"a chunk is empty", mark(keys.Span{Start: x.Start, End: x.Start}, 0)},
+		{"an extent is empty", mark(keys.Span{Start: x.Start, End: x.Start}, 0)},
 		{"precede their rows", mark(x.Span, 100)},
 		{"has 2 origins", func() { d.Inherit(NewIndexID(31, 1), []IndexID{1, 2}) }},
 	} {

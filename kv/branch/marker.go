@@ -13,22 +13,22 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// A marker says that a chunk is filled. Its key has the end of the chunk, so the first marker after a key is the only one that can
+// A marker says that an extent is filled. Its key has the end of the extent, so the first marker after a key is the only one that can
 // cover it. Both bounds lack the prefix of the index:
 //
 //	+-------------------+-------+---------+-----+      +----------+-------+
-//	| keys.ChunkMarkers | index | last u8 | end |  ->  | size u64 | start |
+//	| keys.ExtentMarkers | index | last u8 | end |  ->  | size u64 | start |
 //	+-------------------+-------+---------+-----+      +----------+-------+
 //
-// last is 1 for the chunk that ends with the index. Then end is empty. size is that of the chunk's keys and values in bytes.
+// last is 1 for the extent that ends with the index. Then end is empty. size is that of the extent's keys and values in bytes.
 
 // markerHeadLen is the length of a marker's key before end.
 const markerHeadLen = keys.IndexPrefixLen + 1 + 4 + 1
 
-// markerKey returns the key of the marker for a chunk with the given end.
+// markerKey returns the key of the marker for an extent with the given end.
 func (x *index) markerKey(end keys.Key) keys.Key {
 	table, id, _ := keys.DecodeTable(x.Start)
-	key := append(keys.ChunkMarkers(make(keys.Key, 0, markerHeadLen+len(end)), table), id...)
+	key := append(keys.ExtentMarkers(make(keys.Key, 0, markerHeadLen+len(end)), table), id...)
 	if !less(end, x.End) {
 		return append(key, 1)
 	}
@@ -37,16 +37,16 @@ func (x *index) markerKey(end keys.Key) keys.Key {
 
 var errMarker = errors.New("branch: malformed marker")
 
-// chunkOf decodes a marker.
-func (x *index) chunkOf(key, value []byte) (keys.Span, error) {
+// extentOf decodes a marker.
+func (x *index) extentOf(key, value []byte) (keys.Span, error) {
 	if len(key) < markerHeadLen || len(value) < 8 {
 		return keys.Span{}, errMarker
 	}
-	chunk := keys.Span{Start: slices.Concat(x.Start, value[8:]), End: x.End}
+	extent := keys.Span{Start: slices.Concat(x.Start, value[8:]), End: x.End}
 	if key[markerHeadLen-1] == 0 {
-		chunk.End = slices.Concat(x.Start, key[markerHeadLen:])
+		extent.End = slices.Concat(x.Start, key[markerHeadLen:])
 	}
-	return chunk, nil
+	return extent, nil
 }
 
 // CopiedBytes returns the size of the rows that a branch has copied from its origin. now is the present time.
@@ -57,7 +57,7 @@ func (d *Definition) CopiedBytes(ctx context.Context, s kv.Sender, now hlc.Times
 		if i > 0 && d.Indexes[i-1].IDs[0].Table() == table {
 			continue
 		}
-		prefix := keys.ChunkMarkers(nil, table)
+		prefix := keys.ExtentMarkers(nil, table)
 		for start := prefix; start != nil; rows.Reset() {
 			op := kv.Op{Kind: kv.OpScan, Key: start, EndKey: keys.PrefixEnd(prefix), MaxBytes: fillBytes, Rows: &rows}
 			b := kv.Batch{Header: kv.Header{ReadTS: now}, Ops: []kv.Op{op}}
@@ -102,7 +102,7 @@ func (p *probe) setFilled(s keys.Span) {
 	p.part, p.filled = keys.Span{Start: greater(s.Start, p.span.Start), End: lesser(s.End, p.span.End)}, true
 }
 
-// appendScans appends the scans of markers that the probe needs. The first one finds the only chunk that can have the first key.
+// appendScans appends the scans of markers that the probe needs. The first one finds the only extent that can have the first key.
 func (p *probe) appendScans(ops []kv.Op) []kv.Op {
 	x := p.x
 	next := kv.Op{Kind: kv.OpScan, EndKey: keys.Next(x.markerKey(x.End)), MaxRows: 1, Rows: new(kv.Rows)}
@@ -143,15 +143,15 @@ func (p *probe) takeScans(ops []kv.Op) ([]kv.Op, error) {
 	return ops[2:], err
 }
 
-// learn adds markers to the cache, and returns the chunk of the first one, if there is one.
+// learn adds markers to the cache, and returns the extent of the first one, if there is one.
 func (p *probe) learn(markers *kv.Rows) (first keys.Span, _ error) {
 	for key, value := range markers.Pairs {
-		chunk, err := p.x.chunkOf(key, value)
+		extent, err := p.x.extentOf(key, value)
 		if err != nil {
 			return first, err
 		}
-		if p.x.filled.add(chunk); first.Start == nil {
-			first = chunk
+		if p.x.filled.add(extent); first.Start == nil {
+			first = extent
 		}
 	}
 	return first, nil

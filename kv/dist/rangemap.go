@@ -32,42 +32,42 @@ func (e *entry) setLease(s keys.StoreID) {
 	}
 }
 
-// chunkMax is the maximum number of entries in a chunk, which an update copies.
-const chunkMax = 128
+// leafMax is the maximum number of entries in a leaf, which an update copies.
+const leafMax = 128
 
-// chunk is an immutable list of entries in key order.
-type chunk []*entry
+// leaf is an immutable list of entries in key order.
+type leaf []*entry
 
 // rangeMap maps keys to entries, which do not overlap. A look-up takes no lock and allocates nothing. An update copies one or two
-// chunks and the list of chunks. A copy-on-write B-tree would have the same properties, but its look-ups use callbacks, which
+// leaves and the list of leaves. A copy-on-write B-tree would have the same properties, but its look-ups use callbacks, which
 // allocate.
 type rangeMap struct {
 	mu     sync.Mutex // serialises writers
-	chunks atomic.Pointer[[]chunk]
+	leaves atomic.Pointer[[]leaf]
 }
 
 // get returns the entry whose range contains key, or nil.
 func (m *rangeMap) get(key keys.Key) *entry {
-	p := m.chunks.Load()
+	p := m.leaves.Load()
 	if p == nil {
 		return nil
 	}
-	chunks := *p
-	// Find the first chunk whose last end is above key, and in it the first entry whose end is above key.
-	lo, hi := 0, len(chunks)
+	leaves := *p
+	// Find the first leaf whose last end is above key, and in it the first entry whose end is above key.
+	lo, hi := 0, len(leaves)
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
-		c := chunks[mid]
+		c := leaves[mid]
 		if bytes.Compare(c[len(c)-1].desc.End, key) > 0 {
 			hi = mid
 		} else {
 			lo = mid + 1
 		}
 	}
-	if lo == len(chunks) {
+	if lo == len(leaves) {
 		return nil
 	}
-	c := chunks[lo]
+	c := leaves[lo]
 	lo, hi = 0, len(c)
 	for lo < hi {
 		mid := int(uint(lo+hi) >> 1)
@@ -85,7 +85,7 @@ func (m *rangeMap) get(key keys.Key) *entry {
 
 // getBefore returns the entry that has the keys just below key, or nil.
 func (m *rangeMap) getBefore(key keys.Key) *entry {
-	p := m.chunks.Load()
+	p := m.leaves.Load()
 	if p == nil {
 		return nil
 	}
@@ -110,8 +110,8 @@ func (m *rangeMap) insert(desc *kv.RangeDescriptor) bool {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var old []chunk
-	if p := m.chunks.Load(); p != nil {
+	var old []leaf
+	if p := m.leaves.Load(); p != nil {
 		old = *p
 	}
 	from, to := overlapping(old, desc.Start, desc.End)
@@ -144,41 +144,41 @@ func (m *rangeMap) insert(desc *kv.RangeDescriptor) bool {
 	return true
 }
 
-// publish replaces old[from:to] by entries, split into chunks.
-func (m *rangeMap) publish(old []chunk, from, to int, entries []*entry) {
-	next := make([]chunk, 0, len(old)-(to-from)+1+len(entries)/chunkMax)
+// publish replaces old[from:to] by entries, split into leaves.
+func (m *rangeMap) publish(old []leaf, from, to int, entries []*entry) {
+	next := make([]leaf, 0, len(old)-(to-from)+1+len(entries)/leafMax)
 	next = append(next, old[:from]...)
-	for len(entries) > chunkMax {
-		// Fill chunks only half, so that the next insertion does not split them again.
-		next = append(next, slices.Clip(entries[:chunkMax/2]))
-		entries = entries[chunkMax/2:]
+	for len(entries) > leafMax {
+		// Fill leaves only half, so that the next insertion does not split them again.
+		next = append(next, slices.Clip(entries[:leafMax/2]))
+		entries = entries[leafMax/2:]
 	}
 	if len(entries) > 0 {
 		next = append(next, entries)
 	}
 	next = append(next, old[to:]...)
-	m.chunks.Store(&next)
+	m.leaves.Store(&next)
 }
 
-// overlapping returns the chunks that an update of [start, end) affects. These are the chunks with entries in that span, or the
-// chunk where a new entry belongs.
-func overlapping(chunks []chunk, start, end keys.Key) (from, to int) {
-	from = sort.Search(len(chunks), func(i int) bool {
-		return bytes.Compare(chunks[i][len(chunks[i])-1].desc.End, start) > 0
+// overlapping returns the leaves that an update of [start, end) affects. These are the leaves with entries in that span, or the
+// leaf where a new entry belongs.
+func overlapping(leaves []leaf, start, end keys.Key) (from, to int) {
+	from = sort.Search(len(leaves), func(i int) bool {
+		return bytes.Compare(leaves[i][len(leaves[i])-1].desc.End, start) > 0
 	})
 	to = from
-	for to < len(chunks) && bytes.Compare(chunks[to][0].desc.Start, end) < 0 {
+	for to < len(leaves) && bytes.Compare(leaves[to][0].desc.Start, end) < 0 {
 		to++
 	}
 	if from == to && from > 0 {
-		from-- // in a gap or after the last entry: extend the chunk to the left
+		from-- // in a gap or after the last entry: extend the leaf to the left
 	}
 	return from, to
 }
 
 // entries returns the entries in key order.
 func (m *rangeMap) entries() []*entry {
-	p := m.chunks.Load()
+	p := m.leaves.Load()
 	if p == nil {
 		return nil
 	}
@@ -189,5 +189,5 @@ func (m *rangeMap) entries() []*entry {
 func (m *rangeMap) clear() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.chunks.Store(nil)
+	m.leaves.Store(nil)
 }

@@ -17,7 +17,7 @@
 //	0x06 name                     system rows: node records,         } "global" keys,
 //	                              id allocators, settings, ...       } versioned by MVCC
 //	0x10 tableID(4) indexID(4) .. table data                         }
-//	0x10 tableID(4) 0(4) u8 ..    marks of moved rows and of chunks  }
+//	0x10 tableID(4) 0(4) u8 ..    marks of moved rows and of extents  }
 //	0xff                          KeyMax, past every global key
 //
 // Global keys start at KeyMin (0x05). Range 1 always spans [KeyMin, SystemEnd). The range directory and the system rows never
@@ -169,18 +169,18 @@ func DecodeMoved(k Key) (row Key, how Move) {
 	return append(TablePrefix(nil, table), rest[5:]...), Move(rest[4])
 }
 
-// chunkMarker follows the prefix of a table's index 0 in the keys of ChunkMarkers. It is no Move.
-const chunkMarker = 0x80
+// extentMarker follows the prefix of a table's index 0 in the keys of ExtentMarkers. It is no Move.
+const extentMarker = 0x80
 
-// ChunkMarkers appends the prefix of the keys that say which rows a table has copied from its origin (package kv/branch).
-func ChunkMarkers(dst []byte, table uint32) Key {
-	return append(IndexPrefix(dst, table, 0), chunkMarker)
+// ExtentMarkers appends the prefix of the keys that say which rows a table has copied from its origin (package kv/branch).
+func ExtentMarkers(dst []byte, table uint32) Key {
+	return append(IndexPrefix(dst, table, 0), extentMarker)
 }
 
-// IsChunkMarker reports whether k has a prefix from ChunkMarkers.
-func IsChunkMarker(k Key) bool {
+// IsExtentMarker reports whether k has a prefix from ExtentMarkers.
+func IsExtentMarker(k Key) bool {
 	table, rest, _ := DecodeTable(k)
-	return table >= FirstUserTable && len(rest) > 4 && binary.BigEndian.Uint32(rest) == 0 && rest[4] == chunkMarker
+	return table >= FirstUserTable && len(rest) > 4 && binary.BigEndian.Uint32(rest) == 0 && rest[4] == extentMarker
 }
 
 // DecodeTable returns the table id of a key, and the rest after it. ok is false if it is not a key of a table.

@@ -105,7 +105,7 @@ type storedBranch struct {
 }
 
 // exportBranch writes the rows of a branch, so that a backup has it like any other database. The files of the other tasks have only
-// the chunks that are filled. Both contain these rows, with the same values.
+// the extents that are filled. Both contain these rows, with the same values.
 func (b *Service) exportBranch(ctx context.Context, w *backup.Writer, next kv.Sender, br storedBranch, upTo hlc.Timestamp) error {
 	if err := w.Rewind(ctx); err != nil {
 		return err
@@ -209,7 +209,7 @@ func belongsInBackup(key keys.Key, value []byte) bool {
 	switch {
 	case !ok:
 		return !liveness.IsOwnRow(key) && !branch.IsPinRow(key)
-	case keys.IsChunkMarker(key):
+	case keys.IsExtentMarker(key):
 		return false
 	case table == catalog.SysJobs:
 		j, err := job.Decode(key, value)

@@ -37,9 +37,9 @@ type Collection struct {
 	changeSets []*ChangeSet
 	// growth is the number of bytes by which the changes make the catalog larger.
 	growth int
-	// reads is nil unless RecordReads is in effect. A result of WithPath uses the field of its origin instead (readsOf).
-	reads  *Reads
-	origin *Collection
+	// reads is nil unless RecordReads is in effect. A result of WithPath uses the field of its root instead (readsOf).
+	reads *Reads
+	root  *Collection
 	// shared are descriptors that must not be dropped until the transaction ends.
 	shared []ID
 	// reshaped are objects whose row types have changed since the last call of HoldersOfChanged.
@@ -72,14 +72,14 @@ func newChangeIndex() changeIndex {
 func (c *Collection) WithPath(path SearchPath) *Collection {
 	return &Collection{
 		src: c.src, db: c.db, txn: c.txn, Path: path, historical: c.historical, partial: c.partial,
-		changeIndex: c.changeIndex, origin: originOf(c), epochs: c.epochs, epoch: c.epoch,
+		changeIndex: c.changeIndex, root: rootOf(c), epochs: c.epochs, epoch: c.epoch,
 	}
 }
 
 // Unrecorded is like WithPath with the path of c, but the copy does not take part in RecordReads. So another goroutine may use it.
 func Unrecorded(c *Collection) *Collection {
 	d := c.WithPath(c.Path)
-	d.origin = nil
+	d.root = nil
 	return d
 }
 

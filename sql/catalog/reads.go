@@ -29,17 +29,17 @@ func RecordReads(c *Collection) (r *Reads, stop func()) {
 		database: c.Path.Database, revisions: c.snapshot().revisionsOf(c.Path.Database),
 		descriptors: map[ID]Descriptor{}, names: map[nameKey]nameTarget{}, owners: map[ID]Descriptor{},
 	}
-	origin := originOf(c)
-	outer := origin.reads
-	origin.reads = r
-	return r, func() { origin.reads = outer }
+	root := rootOf(c)
+	outer := root.reads
+	root.reads = r
+	return r, func() { root.reads = outer }
 }
 
-// originOf returns the collection of which c is a copy by WithPath, or c itself.
-func originOf(c *Collection) *Collection { return cmp.Or(c.origin, c) }
+// rootOf returns the collection of which c is a copy by WithPath, or c itself.
+func rootOf(c *Collection) *Collection { return cmp.Or(c.root, c) }
 
 // readsOf returns the recording that is in effect for c, or nil.
-func readsOf(c *Collection) *Reads { return originOf(c).reads }
+func readsOf(c *Collection) *Reads { return rootOf(c).reads }
 
 // RecordTypes records the definitions of types that were looked up before RecordReads. A type may be nil.
 func RecordTypes(c *Collection, ts []*types.T) {

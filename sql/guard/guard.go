@@ -49,7 +49,7 @@ func Values(err *error) {
 	}
 }
 
-// errorOf must be called while the goroutine panics, because the stack still has the origin of the panic then.
+// errorOf must be called while the goroutine panics, because the stack still has the source of the panic then.
 func errorOf(p any) error {
 	err := sqlstate.New(sqlstate.InternalError, "internal error: %v", p)
 	if _, ok := p.(heaplimit.Refusal); ok {

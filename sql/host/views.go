@@ -43,7 +43,7 @@ func (s *Session) Settings(emit func(system.Setting) error) error {
 			Name: v.Name, Value: s.State.Vars.Raw(v), Unit: v.Unit, Category: v.Category, Desc: v.Desc, Note: v.Note(),
 			Context: string(v.Context), Kind: string(v.Kind), Boot: v.Boot, EnumValues: v.Values,
 		}
-		out.Source, out.Reset = s.State.Vars.Origin(v)
+		out.Source, out.Reset = s.State.Vars.Source(v)
 		if v.Cluster {
 			stored := s.Variables.ClusterSetting(v)
 			out.Value, _ = v.Stored(stored)

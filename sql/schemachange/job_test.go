@@ -57,13 +57,13 @@ func TestResume(t *testing.T) {
 			}
 			n.insert("t", rows...)
 
-			// The process stops in the third of four chunks. The duplicate values are in the last one.
-			chunks := 0
+			// The process stops in the third of four portions. The duplicate values are in the last one.
+			portions := 0
 			n.DB.OnCommit(func(writes int) error {
 				if writes < 512 {
 					return nil
 				}
-				if chunks++; chunks < 3 {
+				if portions++; portions < 3 {
 					return nil
 				}
 				n.Executor.Close()

@@ -99,7 +99,7 @@ func (vs *Variables) reset(name string, local bool) error {
 		return vs.assumeSessionUser(vs.state.loginRole(), local)
 	case "role":
 		v, _ := settings.Lookup("role")
-		_, initial := vars.Origin(v)
+		_, initial := vars.Source(v)
 		return vs.assumeRole(settings.ParseRole(initial), local)
 	}
 	return vars.Reset(name, local)

@@ -231,8 +231,8 @@ func (s *Set) AssignStartup(name, value, source string) error {
 	return nil
 }
 
-// Origin returns the source of a variable's value, as in pg_settings, and the value that RESET would restore.
-func (s *Set) Origin(v *Variable) (source, reset string) {
+// Source returns the source of a variable's value, as in pg_settings, and the value that RESET would restore.
+func (s *Set) Source(v *Variable) (source, reset string) {
 	key := strings.ToLower(v.Name)
 	source, reset = "default", v.Boot
 	if first, ok := s.session[key]; ok {
@@ -279,7 +279,7 @@ func (s *Set) Reset(name string, local bool) error {
 	if err := v.Writable(); err != nil {
 		return err
 	}
-	_, value := s.Origin(v)
+	_, value := s.Source(v)
 	s.store(key, v, value, local, true)
 	if !local {
 		delete(s.assigned, key)

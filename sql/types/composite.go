@@ -84,7 +84,7 @@ func (t *T) SameShape(u *T) bool {
 }
 
 // Shapeless returns t without the fields of an anonymous record, or of the anonymous records in an array. It returns other types
-// unchanged. All anonymous records have the same OID, so a value that can have several origins must not keep the fields of one.
+// unchanged. All anonymous records have the same OID, so a value that can have several sources must not keep the fields of one.
 func (t *T) Shapeless() *T {
 	switch t.OID {
 	case OIDRecord:

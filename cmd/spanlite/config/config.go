@@ -31,8 +31,8 @@ const FileFlag = "config"
 
 const (
 	prefix = "SPANLITE_"
-	// originKey is the annotation of a flag that names the variable or the line from which it has its value.
-	originKey = "origin"
+	// sourceKey is the annotation of a flag that names the variable or the line from which it has its value.
+	sourceKey = "source"
 )
 
 // Variable returns the name of the environment variable for a flag.
@@ -75,20 +75,20 @@ func FromFile(flags *pflag.FlagSet, path string) error {
 	}
 	seen := map[string]bool{}
 	for ; len(pairs) > 0; pairs = pairs[2:] {
-		name, origin := pairs[0].Value, fmt.Sprintf("%s:%d", path, pairs[0].Line)
+		name, source := pairs[0].Value, fmt.Sprintf("%s:%d", path, pairs[0].Line)
 		value, ok := flagText(pairs[1])
 		switch {
 		case name == FileFlag || name == "help":
-			return fmt.Errorf("%s: a file cannot have the key %q", origin, name)
+			return fmt.Errorf("%s: a file cannot have the key %q", source, name)
 		case flags.Lookup(name) == nil:
-			return fmt.Errorf("%s: unknown key %q; %s", origin, name, suggestKey(flags, name))
+			return fmt.Errorf("%s: unknown key %q; %s", source, name, suggestKey(flags, name))
 		case seen[name]:
-			return fmt.Errorf("%s: %s is set twice", origin, name)
+			return fmt.Errorf("%s: %s is set twice", source, name)
 		case !ok:
-			return fmt.Errorf(`%s: %s needs a value or a list of values; "" is the empty value`, origin, name)
+			return fmt.Errorf(`%s: %s needs a value or a list of values; "" is the empty value`, source, name)
 		}
 		seen[name] = true
-		if err := set(flags, name, value, origin); err != nil {
+		if err := set(flags, name, value, source); err != nil {
 			return err
 		}
 	}
@@ -129,23 +129,23 @@ func flagText(n *yaml.Node) (text string, ok bool) {
 }
 
 // set sets a flag, unless it has a value from a source with a higher priority.
-func set(flags *pflag.FlagSet, name, value, origin string) error {
+func set(flags *pflag.FlagSet, name, value, source string) error {
 	if flags.Changed(name) {
 		return nil
 	}
 	if err := flags.Set(name, value); err != nil {
-		return fmt.Errorf("%s: invalid value %q for %s: %w", origin, redact(name, value), name, errors.Unwrap(err))
+		return fmt.Errorf("%s: invalid value %q for %s: %w", source, redact(name, value), name, errors.Unwrap(err))
 	}
-	return flags.SetAnnotation(name, originKey, []string{origin})
+	return flags.SetAnnotation(name, sourceKey, []string{source})
 }
 
-// CommandLine is the origin of a flag that the command line has set.
+// CommandLine is the source of a flag that the command line has set.
 const CommandLine = "command line"
 
-// Origin says where a flag has its value from: a variable, a line of the file, or the command line. It returns "" for a default.
-func Origin(f *pflag.Flag) string {
-	if origin := f.Annotations[originKey]; origin != nil {
-		return origin[0]
+// Source says where a flag has its value from: a variable, a line of the file, or the command line. It returns "" for a default.
+func Source(f *pflag.Flag) string {
+	if source := f.Annotations[sourceKey]; source != nil {
+		return source[0]
 	}
 	if f.Changed {
 		return CommandLine

@@ -39,7 +39,7 @@ func TestPriority(t *testing.T) {
 		"join":     {"a:1,b:2", "f:3"},
 		"locality": {"default", ""},
 	} {
-		require.Equal(t, want, [2]string{Values(f)[name], Origin(f.Lookup(name))})
+		require.Equal(t, want, [2]string{Values(f)[name], Source(f.Lookup(name))})
 	}
 	require.Equal(t, []string{"join", "sql-addr", "store"}, Changes(newFlags(), f))
 }

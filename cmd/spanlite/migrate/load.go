@@ -214,7 +214,7 @@ func (m *migration) serverSettings(ctx context.Context, overridden map[string]st
 	if err != nil {
 		return nil, err
 	}
-	wanted, origins, err := m.source.defaults(ctx)
+	wanted, sources, err := m.source.defaults(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -222,7 +222,7 @@ func (m *migration) serverSettings(ctx context.Context, overridden map[string]st
 	var settings []definition
 	for _, name := range names {
 		value := wanted[name]
-		ofServer := slices.Contains([]string{"configuration file", "command line", "environment variable", "global"}, origins[name])
+		ofServer := slices.Contains([]string{"configuration file", "command line", "environment variable", "global"}, sources[name])
 		if !ofServer || strings.HasPrefix(name, "lc_") && plainLocale.MatchString(value) {
 			continue
 		}
@@ -237,14 +237,14 @@ func (m *migration) serverSettings(ctx context.Context, overridden map[string]st
 
 // defaults returns the values that a new session has, and where they come from. The owner of the database chooses the search_path of
 // such a session, so the queries must have no function, operator, cast or unqualified table.
-func (s *side) defaults(ctx context.Context) (values, origins map[string]string, err error) {
+func (s *side) defaults(ctx context.Context) (values, sources map[string]string, err error) {
 	plain := &session{name: s.name, config: s.plain.Copy(), keepsSettings: true}
 	defer plain.close()
 	plain.config.RuntimeParams["role"], plain.config.RuntimeParams["client_encoding"] = "none", "UTF8"
 	if values, err = plain.pairs(ctx, "SHOW ALL"); err == nil {
-		origins, err = plain.pairs(ctx, "SELECT name, source FROM pg_catalog.pg_settings")
+		sources, err = plain.pairs(ctx, "SELECT name, source FROM pg_catalog.pg_settings")
 	}
-	return values, origins, err
+	return values, sources, err
 }
 
 // settingValue returns the value of a setting for SET. The elements of search_path are single values.

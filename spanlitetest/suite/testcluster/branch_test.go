@@ -58,7 +58,7 @@ func collectGarbage(t *testing.T, c *cluster.Cluster) (size int64) {
 	return size
 }
 
-// branchSchema has tables of several chunks, with each kind of index.
+// branchSchema has tables of several extents, with each kind of index.
 var branchSchema = []string{`
 	CREATE EXTENSION vector;
 	CREATE TABLE item (id int PRIMARY KEY, kind int, name text UNIQUE, tags int[], pad text);

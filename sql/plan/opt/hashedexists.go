@@ -63,7 +63,7 @@ func (o *optimizer) hashedExists(s *expr.Subquery, root plan.Node, each *phys, r
 		Plan: &plan.Subplan{Root: &plan.Distinct{Input: filter(query, innerKeys), On: ids}, Cols: ids, Normal: true}}
 	var lowered expr.Expr
 	all := o.secondAttempt(func() *phys {
-		lowered = o.lowerCopy(in, subqueryOrigin{s.ID, s.Plan.(*plan.Subplan)}, lay)
+		lowered = o.lowerCopy(in, subqueryKey{s.ID, s.Plan.(*plan.Subplan)}, lay)
 		return &phys{node: lowered.(*expr.Subquery).Plan.(*plan.Subplan).Phys}
 	})
 	loops := rows * (costRun + each.costOfFirst(max(missingShare*each.rows(), 1)))

@@ -45,7 +45,7 @@ func (o *optimizer) sortGroups(in *phys, keys []plan.SortKey, peers float64, cou
 func (est *estimator) peers(n plan.Node, keys []plan.SortKey, rows float64) float64 {
 	all, groups := rows, 1.0
 	for _, k := range keys {
-		id := origin(n, k.ID)
+		id := inputColumn(n, k.ID)
 		_, table := est.column(id)
 		all = max(all, table)
 		groups *= est.distinct(id, all)
@@ -53,15 +53,15 @@ func (est *estimator) peers(n plan.Node, keys []plan.SortKey, rows float64) floa
 	return min(max(all/groups, 1), rows)
 }
 
-// origin returns the column that the projections on top of n copy to the column id.
-func origin(n plan.Node, id plan.ColID) plan.ColID {
+// inputColumn returns the column that the projections on top of n copy to the column id.
+func inputColumn(n plan.Node, id plan.ColID) plan.ColID {
 	p, ok := n.(*plan.Project)
 	if !ok {
 		return id
 	}
 	for _, it := range p.Items {
 		if ref, ok := it.Expr.(*expr.ColumnRef); ok && it.ID == id {
-			return origin(p.Input, plan.ColID(ref.Ordinal))
+			return inputColumn(p.Input, plan.ColID(ref.Ordinal))
 		}
 	}
 	return id

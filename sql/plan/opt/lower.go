@@ -101,15 +101,15 @@ func (o *optimizer) lowerAll(es []expr.Expr, lay layout) []expr.Expr {
 // positions in its outer rows, so each copy gets its own. An uncorrelated query must run only once, because it may be volatile. So its
 // copies share the first plan.
 func (o *optimizer) lowerSubquery(s *expr.Subquery, lay layout) expr.Expr {
-	origin := subqueryOrigin{id: s.ID}
+	identity := subqueryKey{id: s.ID}
 	if s.Correlated {
-		origin.query = s.Plan.(*plan.Subplan)
+		identity.query = s.Plan.(*plan.Subplan)
 	}
-	return o.lowerCopy(s, origin, lay)
+	return o.lowerCopy(s, identity, lay)
 }
 
-// subqueryOrigin identifies the copies of a subquery that return the same rows, provided that they are uncorrelated.
-type subqueryOrigin struct {
+// subqueryKey identifies the copies of a subquery that return the same rows, provided that they are uncorrelated.
+type subqueryKey struct {
 	// id is the ID in the logical plan.
 	id int
 	// query is set if the binder has found outer references. Rules may have replaced them by other constants in each copy.
@@ -122,12 +122,12 @@ type sharedSubquery struct {
 	nodes int
 }
 
-// lowerCopy is lowerSubquery for one of the copies with an origin.
-func (o *optimizer) lowerCopy(s *expr.Subquery, origin subqueryOrigin, lay layout) expr.Expr {
+// lowerCopy is lowerSubquery for one of the copies with an identity.
+func (o *optimizer) lowerCopy(s *expr.Subquery, identity subqueryKey, lay layout) expr.Expr {
 	sp := s.Plan.(*plan.Subplan)
 	rows := o.evaluations
 	defer o.evaluating(0)()
-	known := o.uncorrelated[origin]
+	known := o.uncorrelated[identity]
 	planned := known.query
 	if planned != nil && planned.Kind == s.Kind {
 		// Each walk over the whole plan visits the shared part once for each copy. So it counts like a copy, which bounds these walks.
@@ -144,9 +144,9 @@ func (o *optimizer) lowerCopy(s *expr.Subquery, origin subqueryOrigin, lay layou
 		}
 		if !planned.Correlated {
 			if o.uncorrelated == nil {
-				o.uncorrelated = make(map[subqueryOrigin]sharedSubquery)
+				o.uncorrelated = make(map[subqueryKey]sharedSubquery)
 			}
-			o.uncorrelated[origin] = sharedSubquery{planned, o.effort.nodes - before}
+			o.uncorrelated[identity] = sharedSubquery{planned, o.effort.nodes - before}
 		}
 	}
 	out := *planned

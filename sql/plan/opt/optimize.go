@@ -68,7 +68,7 @@ type optimizer struct {
 	// outer are the layouts of the outer rows of a subquery or lateral item, the nearest last.
 	outer []layout
 	// uncorrelated has the subqueries that are planned only once (see lowerSubquery).
-	uncorrelated map[subqueryOrigin]sharedSubquery
+	uncorrelated map[subqueryKey]sharedSubquery
 	// nodes and subqueries count the IDs of the physical plan.
 	nodes, subqueries int
 	// evaluations is the number of rows for which the expressions that are being lowered will be evaluated, or 0 if unknown.

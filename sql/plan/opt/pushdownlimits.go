@@ -19,7 +19,7 @@ func (o *optimizer) groupedLimit(input plan.Node, keys []plan.Item, limit float6
 	keys = slices.Clone(keys)
 	for i, k := range keys {
 		if ref, ok := k.Expr.(*expr.ColumnRef); ok {
-			keys[i].Expr = o.md.Ref(origin(input, plan.ColID(ref.Ordinal)))
+			keys[i].Expr = o.md.Ref(inputColumn(input, plan.ColID(ref.Ordinal)))
 		}
 	}
 	rows := o.est.estimateRows(input)

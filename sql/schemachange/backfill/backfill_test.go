@@ -41,7 +41,7 @@ type host struct {
 	// direct selects writes outside of the transaction. guarded contains the spans that were passed to Guard.
 	direct  bool
 	guarded []keys.Span
-	// beforeCommit is called before a chunk of an online backfill commits. If it returns an error, the transaction runs again.
+	// beforeCommit is called before a portion of an online backfill commits. If it returns an error, the transaction runs again.
 	beforeCommit func() error
 	// files are the results of TempFile. Each holds at most tempBytes.
 	files     []*memoryFile
@@ -232,10 +232,10 @@ func TestForeignKey(t *testing.T) {
 	require.NoError(t, ValidateForeignKey(t.Context(), h, h.t, fk))
 }
 
-// TestOnline fills an index in several chunks. Conflicts make the chunks smaller, and a new version of the table continues at the
+// TestOnline fills an index in several portions. Conflicts make the portions smaller, and a new version of the table continues at the
 // same row unless the index has a new ID.
 func TestOnline(t *testing.T) {
-	const n = 3 * chunkRows
+	const n = 3 * portionRows
 	for _, renumber := range []bool{false, true} {
 		t.Run(fmt.Sprintf("renumber=%v", renumber), func(t *testing.T) {
 			h := newHost(t, manyRows(n)...)

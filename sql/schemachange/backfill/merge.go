@@ -41,7 +41,7 @@ type run struct {
 // add writes the pairs of b as a run. After an error, the earlier runs can still be merged, but no run may be added.
 func (f *runFile) add(b *sortBuffer) error {
 	r, largest := &run{offset: f.size}, 0
-	for block := range b.chunks(blockBytes) {
+	for block := range b.portions(blockBytes) {
 		if _, err := f.file.Write(block); err != nil {
 			return err
 		}
@@ -52,8 +52,8 @@ func (f *runFile) add(b *sortBuffer) error {
 	return nil
 }
 
-// merge passes the pairs of all runs to send in key order, in chunks of about writeBytes. It consumes the runs.
-func (f *runFile) merge(send func(chunk []byte) error) error {
+// merge passes the pairs of all runs to send in key order, in portions of about writeBytes. It consumes the runs.
+func (f *runFile) merge(send func(portion []byte) error) error {
 	h := runHeap(f.runs)
 	for _, r := range h {
 		if _, err := r.next(f.file); err != nil {
@@ -61,13 +61,13 @@ func (f *runFile) merge(send func(chunk []byte) error) error {
 		}
 	}
 	heap.Init(&h)
-	var chunk []byte
+	var portion []byte
 	for len(h) > 0 {
-		if chunk == nil {
-			chunk = make([]byte, 0, writeBytes+writeBytes/8)
+		if portion == nil {
+			portion = make([]byte, 0, writeBytes+writeBytes/8)
 		}
 		r := h[0]
-		chunk = append(chunk, r.block.Buf[r.pos:r.end]...)
+		portion = append(portion, r.block.Buf[r.pos:r.end]...)
 		if more, err := r.next(f.file); err != nil {
 			return err
 		} else if more {
@@ -75,11 +75,11 @@ func (f *runFile) merge(send func(chunk []byte) error) error {
 		} else {
 			heap.Pop(&h)
 		}
-		if len(chunk) >= writeBytes || len(h) == 0 {
-			if err := send(chunk); err != nil {
+		if len(portion) >= writeBytes || len(h) == 0 {
+			if err := send(portion); err != nil {
 				return err
 			}
-			chunk = nil
+			portion = nil
 		}
 	}
 	return nil

@@ -38,7 +38,7 @@ func (f *memoryFile) Close() error {
 	return nil
 }
 
-// TestMergeOrder checks that the chunks of a merge ascend. The store of the other tests also accepts keys that are out of order.
+// TestMergeOrder checks that the portions of a merge ascend. The store of the other tests also accepts keys that are out of order.
 func TestMergeOrder(t *testing.T) {
 	const runs, pairsEach = 4, 250
 	f := runFile{file: &memoryFile{room: 2 * writeBytes}}
@@ -51,8 +51,8 @@ func TestMergeOrder(t *testing.T) {
 		require.NoError(t, f.add(&b))
 	}
 	i := 0
-	require.NoError(t, f.merge(func(chunk []byte) error {
-		rows := kv.Rows{Buf: chunk}
+	require.NoError(t, f.merge(func(portion []byte) error {
+		rows := kv.Rows{Buf: portion}
 		for key, _, _, next, ok := rows.Next(0); ok; key, _, _, next, ok = rows.Next(next) {
 			require.Equal(t, []byte{byte(i >> 8), byte(i)}, []byte(key))
 			i++

@@ -15,12 +15,12 @@ import (
 )
 
 const (
-	// chunkRows is the maximum number of rows in one transaction of a backfill. After a conflict with a writer, the chunks are
+	// portionRows is the maximum number of rows in one transaction of a backfill. After a conflict with a writer, the portions are
 	// smaller.
-	chunkRows = 4096
-	// chunkBytes is the size of the buffered entries at which a chunk ends early. A row can have many entries in an inverted index.
-	chunkBytes = 2 << 20
-	// lockRows is the chunk size below which a backfill locks the rows, because it has had repeated conflicts with writers.
+	portionRows = 4096
+	// portionBytes is the size of the buffered entries at which a portion ends early. A row can have many entries in an inverted index.
+	portionBytes = 2 << 20
+	// lockRows is the portion size below which a backfill locks the rows, because it has had repeated conflicts with writers.
 	lockRows = 16
 	// saveInterval is the interval at which the state of a backfill is saved.
 	saveInterval = time.Second
@@ -48,7 +48,7 @@ type OnlineHost interface {
 // Online inserts the entries of existing rows into a write-only index, while others read and write the table. It continues at
 // j.Next, and updates j.Next and j.Rows.
 //
-// It inserts the entries in chunks. The transaction of a chunk reads the rows and writes their entries.
+// It inserts the entries in portions. The transaction of a portion reads the rows and writes their entries.
 // sql/schemachange/table/indexjob.go explains why the index is then complete.
 func Online(ctx context.Context, h OnlineHost, j *job.Job) error {
 	b := &online{h: h, job: j}
@@ -68,7 +68,7 @@ type online struct {
 	row     types.Row
 	encoder *indexEncoder
 
-	// next is the start of the next chunk, or nil at the end.
+	// next is the start of the next portion, or nil at the end.
 	next  keys.Key
 	limit int
 	saved time.Time
@@ -106,7 +106,7 @@ func (b *online) version(ctx context.Context) error {
 }
 
 func (b *online) run(ctx context.Context) error {
-	b.limit, b.saved = chunkRows, time.Now()
+	b.limit, b.saved = portionRows, time.Now()
 	for {
 		if err := b.version(ctx); err != nil || b.next == nil {
 			return err
@@ -118,7 +118,7 @@ func (b *online) run(ctx context.Context) error {
 			if attempts++; attempts > 1 {
 				b.limit = max(b.limit/4, 1)
 			}
-			resume, rows, err = b.chunk(ctx, txn)
+			resume, rows, err = b.portion(ctx, txn)
 			return err
 		})
 		if err != nil {
@@ -130,7 +130,7 @@ func (b *online) run(ctx context.Context) error {
 		b.next = resume
 		b.job.Rows += uint64(rows)
 		if attempts == 1 {
-			b.limit = min(2*b.limit, chunkRows)
+			b.limit = min(2*b.limit, portionRows)
 		}
 		if b.next != nil && time.Since(b.saved) >= saveInterval {
 			b.job.Next, b.saved = b.next, time.Now()
@@ -141,8 +141,8 @@ func (b *online) run(ctx context.Context) error {
 	}
 }
 
-// chunk inserts the entries of the next rows. It returns the number of rows and the start of the next chunk, or nil at the end.
-func (b *online) chunk(ctx context.Context, txn catalog.Txn) (resume keys.Key, n int, err error) {
+// portion inserts the entries of the next rows. It returns the number of rows and the start of the next portion, or nil at the end.
+func (b *online) portion(ctx context.Context, txn catalog.Txn) (resume keys.Key, n int, err error) {
 	span := b.t.IndexSpan(&b.t.Primary)
 	var rows kv.Rows
 	if resume, err = txn.ScanPage(ctx, b.next, span.End, int64(b.limit), &rows); err != nil {
@@ -156,8 +156,8 @@ func (b *online) chunk(ctx context.Context, txn catalog.Txn) (resume keys.Key, n
 		if !ok {
 			return resume, n, nil
 		}
-		if buffered >= chunkBytes {
-			b.limit = min(b.limit, max(n, lockRows+1)) // so that the next chunk reads few rows in vain
+		if buffered >= portionBytes {
+			b.limit = min(b.limit, max(n, lockRows+1)) // so that the next portion reads few rows in vain
 			return bytes.Clone(key), n, nil
 		}
 		pos = next

@@ -46,9 +46,9 @@ func (b *sortBuffer) keyAt(pos int) []byte {
 	return key
 }
 
-// chunks returns the pairs in key order, in the format of kv.Rows. Each chunk has new memory and about size bytes. If the keys
-// ascend already, the only chunk is the buffer itself.
-func (b *sortBuffer) chunks(size int) iter.Seq[[]byte] {
+// portions returns the pairs in key order, in the format of kv.Rows. Each portion has new memory and about size bytes. If the keys
+// ascend already, the only portion is the buffer itself.
+func (b *sortBuffer) portions(size int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		if !b.unsorted {
 			yield(b.rows.Buf)

@@ -26,8 +26,8 @@ func TestSortBuffer(t *testing.T) {
 			b.add([]byte(key), value)
 			want = append(want, key)
 		}
-		for chunk := range b.chunks(writeBytes) {
-			op := putRows(chunk)
+		for portion := range b.portions(writeBytes) {
+			op := putRows(portion)
 			rows := kv.Rows{Buf: op.Value}
 			for key, _, _, next, ok := rows.Next(0); ok; key, _, _, next, ok = rows.Next(next) {
 				require.True(t, op.Span().Contains(key))

@@ -120,13 +120,13 @@ func (w *Writer) merge(ctx context.Context, b *sortBuffer) error {
 		return nil
 	}
 	defer b.dropSpilled()
-	return b.spilled.merge(func(chunk []byte) error { return w.send(ctx, chunk) })
+	return b.spilled.merge(func(portion []byte) error { return w.send(ctx, portion) })
 }
 
 // flush starts to write the pairs in the memory of b, and empties it.
 func (w *Writer) flush(ctx context.Context, b *sortBuffer) error {
-	for chunk := range b.chunks(writeBytes) {
-		if err := w.send(ctx, chunk); err != nil {
+	for portion := range b.portions(writeBytes) {
+		if err := w.send(ctx, portion); err != nil {
 			return err
 		}
 	}
@@ -151,14 +151,14 @@ func (w *Writer) guard(ctx context.Context) error {
 }
 
 // send starts to write pairs that are in key order.
-func (w *Writer) send(ctx context.Context, chunk []byte) error {
+func (w *Writer) send(ctx context.Context, portion []byte) error {
 	if err := w.guard(ctx); err != nil {
 		return err
 	}
 	if w.ctx.Err() != nil {
 		return cmp.Or(w.group.Wait(), context.Cause(w.ctx))
 	}
-	batch := &kv.Batch{Ops: []kv.Op{putRows(chunk)}}
+	batch := &kv.Batch{Ops: []kv.Op{putRows(portion)}}
 	w.group.Go(func() error { return w.db.retryIfAmbiguous(w.db.Send(w.ctx, batch)) })
 	return nil
 }

@@ -21,7 +21,7 @@ type Alteration struct {
 	// old is the table before the statement, and T is the new version.
 	old, T *catalog.Table
 	schema *catalog.Schema
-	origin origin
+	cause  cause
 	// only means that the statement names the table with ONLY.
 	only bool
 	// replacesTriggers lets the parts of the parent's triggers replace triggers of the same name.
@@ -55,13 +55,13 @@ type Alteration struct {
 	dropped []droppedSequence
 }
 
-// origin says why a table is altered.
-type origin uint8
+// cause says why a table is altered.
+type cause uint8
 
 const (
-	fromStatement origin = iota // the statement names it
-	FromParent                  // it is a partition or inherits, or DROP CASCADE removes its column
-	fromType                    // it is a typed table
+	fromStatement cause = iota // the statement names it
+	FromParent                 // it is a partition or inherits, or DROP CASCADE removes its column
+	fromType                   // it is a typed table
 )
 
 // Alter runs ALTER TABLE, and its forms for views, sequences and indexes.
@@ -136,7 +136,7 @@ func relationToAlter(x *change.Txn, stmt *ast.AlterTable) (catalog.Relation, err
 }
 
 // ApplyActions executes the actions of ALTER TABLE in x. It takes the locks that they need.
-func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origin) error {
+func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause) error {
 	x = x.AtLevel(lockLevel(stmt.Actions...))
 	if referenced := referencedTables(x, stmt, id); len(referenced) > 0 {
 		if err := x.SchemaLock(id, referenced...); err != nil {
@@ -147,7 +147,7 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origi
 	if err != nil {
 		return err
 	}
-	a.origin = from
+	a.cause = from
 	actions := slices.Clone(stmt.Actions)
 	slices.SortStableFunc(actions, func(a, b *ast.AlterAction) int { return cmp.Compare(pass(a), pass(b)) })
 	// drops is the number of actions that drop something, or -1 if there are no others.

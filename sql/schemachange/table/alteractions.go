@@ -269,7 +269,7 @@ func appliesTo(act *ast.AlterAction, rel catalog.Relation) error {
 
 // run checks an action and performs it on the table. only says that the statement has ONLY.
 func (a *Alteration) run(act *ast.AlterAction, only bool) error {
-	action, t, direct := &alterActions[act.Kind], a.T, a.origin != FromParent
+	action, t, direct := &alterActions[act.Kind], a.T, a.cause != FromParent
 	a.only = direct && only
 	if action.check != nil {
 		p := position{
@@ -280,7 +280,7 @@ func (a *Alteration) run(act *ast.AlterAction, only bool) error {
 			return err
 		}
 	}
-	if action.notOnTyped != "" && t.OfType != 0 && a.origin == fromStatement {
+	if action.notOnTyped != "" && t.OfType != 0 && a.cause == fromStatement {
 		return atColumn(act, sqlstate.New(sqlstate.WrongObjectType, "cannot %s typed table", action.notOnTyped))
 	}
 	if action.apply == nil {

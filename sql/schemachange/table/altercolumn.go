@@ -69,17 +69,17 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 		return err
 	}
 	col, num := t.Column(nc.Num), nc.Num
-	col.NotLocal = a.origin == FromParent && t.Parent == 0
+	col.NotLocal = a.cause == FromParent && t.Parent == 0
 	if k := nc.NotNull; k != nil {
 		if _, err := tabledef.NotNullColumn(t, k); err != nil {
 			return err
 		}
-		own := catalog.NotNullConstraint{Name: k.Name, NoInherit: k.NoInherit, NotLocal: a.origin == FromParent}
+		own := catalog.NotNullConstraint{Name: k.Name, NoInherit: k.NoInherit, NotLocal: a.cause == FromParent}
 		if err := tabledef.AddNotNull(x, t, col, own, true); err != nil {
 			return err
 		}
 	}
-	if a.origin == FromParent && t.Parent != 0 {
+	if a.cause == FromParent && t.Parent != 0 {
 		shareIdentity(x, x.Catalog.Table(t.Parent), col)
 	}
 	evaluates := col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != ""

@@ -272,7 +272,7 @@ func (a *Alteration) alterConstraint(act *ast.AlterAction) error {
 		return a.setInherit(column, k.Inherit)
 	case fk == nil:
 		return nil
-	case fk.Parent != 0 && a.origin != FromParent:
+	case fk.Parent != 0 && a.cause != FromParent:
 		from, whole := t, fk
 		for whole.Parent != 0 {
 			from = a.Txn.Catalog.Table(from.Parent)

@@ -68,7 +68,7 @@ func checkIdentity(phrase string) func(*Alteration, *ast.AlterAction, position) 
 // onIdentity is like onColumn for an action on an identity column. A partition follows its parent instead.
 func onIdentity(apply func(*Alteration, *catalog.Column, *ast.AlterAction) error) applyFunc {
 	return onColumn(func(a *Alteration, c *catalog.Column, act *ast.AlterAction) error {
-		if a.origin != FromParent {
+		if a.cause != FromParent {
 			return apply(a, c, act)
 		}
 		if act.Kind == ast.AlterColumnAddIdentity && c.Default != nil {

@@ -16,7 +16,7 @@ import (
 //
 //	delete-only  deleting a row deletes its entry; no entries are inserted
 //	write-only   every write of a row maintains its entry; the backfill inserts
-//	             the entries of existing rows in chunks
+//	             the entries of existing rows in portions
 //	validating   like write-only; the index is complete
 //	public       queries may use the index
 //
@@ -25,16 +25,16 @@ import (
 // CONCURRENTLY does in PostgreSQL.
 //
 // Why no entry is missing: let r be a row that exists when the build ends. If a transaction wrote r while it knew the index as
-// write-only, it also wrote the entry e(r). All other transactions had ended before the backfill began. A chunk has then read r
+// write-only, it also wrote the entry e(r). All other transactions had ended before the backfill began. A portion has then read r
 // and written e(r) in one serializable transaction. Afterwards only a write of r changes or deletes e(r).
 //
 // This needs care in a unique index. A deleted row d whose entry does not exist yet may have the same key as r. Deleting d must
 // not delete e(r). While the index is not public, writers therefore check which row an entry belongs to (package exec,
-// writer.ownsEntry). If a chunk finds the entry of another row at its key, this is a duplicate and the build fails.
+// writer.ownsEntry). If a portion finds the entry of another row at its key, this is a duplicate and the build fails.
 //
 // Why no entry is left over: an entry is written in the transaction that reads or writes its row. A transaction that deletes the
 // row in the meantime knows the index at least as delete-only, so it deletes the entry. It writes this deletion even if the entry
-// does not exist yet. A chunk can then write the entry only at a later timestamp, at which its read of the row is no longer
+// does not exist yet. A portion can then write the entry only at a later timestamp, at which its read of the row is no longer
 // valid.
 //
 // A transaction whose snapshot is older than the entries must not read the index. The queries of those that have read the table

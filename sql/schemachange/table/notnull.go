@@ -55,7 +55,7 @@ func (a *Alteration) inheritedNotNull(c *catalog.Column) (k catalog.NotNullConst
 // setNotNull executes SET NOT NULL.
 func (a *Alteration) setNotNull(c *catalog.Column, _ *ast.AlterAction) error {
 	k, valid := catalog.NotNullConstraint{NoInherit: a.leavesChildren()}, true
-	if a.origin == FromParent {
+	if a.cause == FromParent {
 		k, valid = a.inheritedNotNull(c)
 	}
 	switch {
@@ -68,7 +68,7 @@ func (a *Alteration) setNotNull(c *catalog.Column, _ *ast.AlterAction) error {
 	case !c.NotNull && c.PassesNotNull() && a.leavesChildren():
 		return errValidateChildren()
 	}
-	c.Required.NotLocal = c.Required.NotLocal && a.origin == FromParent
+	c.Required.NotLocal = c.Required.NotLocal && a.cause == FromParent
 	if valid {
 		a.validateNotNull(c)
 	}
@@ -85,7 +85,7 @@ func (a *Alteration) addNotNull(def *ast.TableConstraint) error {
 			return err
 		}
 		k, valid := catalog.NotNullConstraint{Name: def.Name, NoInherit: def.NoInherit}, !def.NotValid
-		if a.origin == FromParent {
+		if a.cause == FromParent {
 			k, valid = a.inheritedNotNull(c)
 		}
 		if err := a.mergeNotNull(c, k, valid); err != nil {
@@ -212,7 +212,7 @@ func (a *Alteration) dropNotNull(c *catalog.Column, _ *ast.AlterAction) error {
 		return nil
 	case c.Identity != 0:
 		return a.errIdentity(c)
-	case a.origin != FromParent && a.T.Parent != 0 && len(catalog.NotNullParents(a.Txn.Catalog, a.T, c.Name)) > 0:
+	case a.cause != FromParent && a.T.Parent != 0 && len(catalog.NotNullParents(a.Txn.Catalog, a.T, c.Name)) > 0:
 		return invalidDefinition("column %q is marked NOT NULL in parent table", c.Name)
 	}
 	return a.removeNotNull(c)
@@ -220,7 +220,7 @@ func (a *Alteration) dropNotNull(c *catalog.Column, _ *ast.AlterAction) error {
 
 // removeNotNull drops the NOT NULL constraint of a column.
 func (a *Alteration) removeNotNull(c *catalog.Column) error {
-	if a.origin != FromParent && len(catalog.NotNullParents(a.Txn.Catalog, a.T, c.Name)) > 0 {
+	if a.cause != FromParent && len(catalog.NotNullParents(a.Txn.Catalog, a.T, c.Name)) > 0 {
 		return errDropInherited(a.T, c.Required.Name)
 	}
 	has := func(ix *catalog.Index) bool {
