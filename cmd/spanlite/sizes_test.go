@@ -1,13 +1,18 @@
 package main
 
 import (
+	"cmp"
+	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"maps"
+	"os"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -16,34 +21,57 @@ import (
 
 // This file limits the size of types. A type that outgrows a limit is several types.
 
-// The limits. The methods of embedded types count too. An embedded struct is one field.
+// The limits. Another spelling does not lower a number:
+//
+//   - The fields and methods of embedded types count.
+//   - A function counts as a method if its first parameter, after a context, has a type of the function's own package.
+//   - A struct that has only interfaces counts as one interface with all their methods.
 const (
 	methodsMax          = 150
 	fieldsMax           = 30
 	interfaceMethodsMax = 12
 )
 
-// exempt has the types that may exceed the limits, with the reason.
-var exempt = map[string]string{
-	"sql/syntax/parser.parser": "one method for each rule of the grammar",
-	"sql/plan/bind.binder":     "one method for each kind of syntax node, which all share the scopes of the statement",
-}
+// recordedSizes lists the numbers that exceed their limits. They may only fall. -record-sizes writes the file anew.
+const recordedSizes = "testdata/sizes.txt"
+
+var recordSizes = flag.Bool("record-sizes", false, "write the present sizes of large types to "+recordedSizes)
 
 // TestTypesStaySmall checks the limits. It also refuses "type x Struct", because x looks like a boundary but has all fields of Struct.
 func TestTypesStaySmall(t *testing.T) {
 	d := declarations{types: map[string]ast.Expr{}, methods: map[string]int{}, imports: map[string]map[string]string{}}
 	eachSource(t, func(name, text string) {
-		if !slices.ContainsFunc(testTrees, func(tree string) bool { return strings.HasPrefix(name, tree+"/") }) {
+		generated := strings.HasPrefix(text, "// Code generated")
+		if !generated && !slices.ContainsFunc(testTrees, func(tree string) bool { return strings.HasPrefix(name, tree+"/") }) {
 			file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
 			require.NoError(t, err)
 			d.add(path.Dir(name), file)
 		}
 	})
 	found := d.violations()
-	for _, what := range slices.Sorted(maps.Keys(found)) {
-		t.Errorf("too many %s: %d", what, found[what])
+	if *recordSizes {
+		var text []byte
+		for _, what := range slices.Sorted(maps.Keys(found)) {
+			text = fmt.Appendf(text, "%s: %d\n", what, found[what])
+		}
+		require.NoError(t, os.WriteFile(recordedSizes, text, 0o644))
 	}
-	require.LessOrEqual(t, len(exempt), 3)
+	text, err := os.ReadFile(recordedSizes)
+	require.NoError(t, err)
+	recorded := map[string]int{}
+	for line := range strings.Lines(string(text)) {
+		what, number, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		recorded[what], err = strconv.Atoi(number)
+		require.NoError(t, err)
+		if found[what] < recorded[what] {
+			t.Errorf("there are fewer %s now; keep the gain with -record-sizes", what)
+		}
+	}
+	for _, what := range slices.Sorted(maps.Keys(found)) {
+		if found[what] > recorded[what] {
+			t.Errorf("too many %s: %d; divide the type", what, found[what])
+		}
+	}
 }
 
 // TestLargeTypesAreFound shows that the check finds each kind of violation.
@@ -55,14 +83,17 @@ func TestLargeTypesAreFound(t *testing.T) {
 		return text
 	}
 	text := "package p; type wide struct {" + list("f%d int;", fieldsMax+1) + "}; type host wide;" + list("func (*host) m%d() {};", methodsMax+1) +
-		"type small interface {" + list("m%d();", interfaceMethodsMax) + "}; type large interface { small; more() }; type outer struct { *host }"
+		"type small interface {" + list("m%d();", interfaceMethodsMax) + "}; type large interface { small; more() }; type outer struct { *host };" +
+		"type grouped struct { wide; one int }; type bundle struct { a, b small; c large }; type plain struct{};" +
+		list("func f%d(*plain) {};", methodsMax) + "func g(ctx context.Context, p plain) {}; func h(n int, p plain) {}"
 	file, err := parser.ParseFile(token.NewFileSet(), "p.go", text, 0)
 	require.NoError(t, err)
 	d := declarations{types: map[string]ast.Expr{}, methods: map[string]int{}, imports: map[string]map[string]string{}}
 	d.add("p", file)
 	require.Equal(t, map[string]int{
 		"fields of p.wide": fieldsMax + 1, "casts of p.wide": 1, "methods of p.host": methodsMax + 1, "methods of p.large": interfaceMethodsMax + 1,
-		"methods of p.outer": methodsMax + 1,
+		"methods of p.outer": methodsMax + 1, "fields of p.grouped": fieldsMax + 2, "methods of p.bundle": 2*interfaceMethodsMax + 1,
+		"methods of p.plain": methodsMax + 1,
 	}, d.violations())
 }
 
@@ -83,9 +114,7 @@ func (d declarations) add(folder string, file *ast.File) {
 	for _, declaration := range file.Decls {
 		switch decl := declaration.(type) {
 		case *ast.FuncDecl:
-			if decl.Recv != nil {
-				d.methods[folder+"."+receiver(decl.Recv.List[0].Type)]++
-			}
+			d.methods[folder+"."+subject(decl)]++
 		case *ast.GenDecl:
 			for _, spec := range decl.Specs {
 				if s, ok := spec.(*ast.TypeSpec); ok && !s.Assign.IsValid() {
@@ -97,11 +126,25 @@ func (d declarations) add(folder string, file *ast.File) {
 	}
 }
 
+// subject returns the name of the type of which a function is a method, or stands in for one.
+func subject(f *ast.FuncDecl) string {
+	for _, p := range cmp.Or(f.Recv, f.Type.Params).List {
+		if types.ExprString(p.Type) != "context.Context" {
+			return receiver(p.Type)
+		}
+	}
+	return ""
+}
+
 // resolve returns the full name of the type to which the declaration of a type refers, or "".
 func (d declarations) resolve(in string, e ast.Expr) string {
 	switch e := e.(type) {
 	case *ast.Ident:
 		return strings.TrimSuffix(in, path.Ext(in)) + "." + e.Name
+	case *ast.StarExpr:
+		return d.resolve(in, e.X)
+	case *ast.IndexExpr:
+		return d.resolve(in, e.X)
 	case *ast.SelectorExpr:
 		return d.imports[in][e.X.(*ast.Ident).Name] + "." + e.Sel.Name
 	}
@@ -128,13 +171,40 @@ func (d declarations) methodSet(name string) int {
 		n = d.interfaceMethods(name)
 	case *ast.StructType:
 		for _, f := range e.Fields.List {
-			embedded := f.Type
-			if pointer, ok := embedded.(*ast.StarExpr); ok {
-				embedded = pointer.X
-			}
 			if len(f.Names) == 0 {
-				n += d.methodSet(d.resolve(name, embedded))
+				n += d.methodSet(d.resolve(name, f.Type))
 			}
+		}
+	}
+	return n
+}
+
+// fields counts the fields of a struct, with those of embedded structs. Any other type counts as one field.
+func (d declarations) fields(name string) (n int) {
+	s, ok := d.types[name].(*ast.StructType)
+	if !ok {
+		return 1
+	}
+	for _, f := range s.Fields.List {
+		n += len(f.Names)
+		if len(f.Names) == 0 {
+			n += d.fields(d.resolve(name, f.Type))
+		}
+	}
+	return n
+}
+
+// bundledMethods counts the methods of a struct's fields, if all are interfaces. Several fields of one type count once.
+func (d declarations) bundledMethods(name string, s *ast.StructType) (n int) {
+	seen := map[string]bool{}
+	for _, f := range s.Fields.List {
+		part := d.resolve(name, f.Type)
+		if _, ok := d.types[part].(*ast.InterfaceType); !ok {
+			return 0
+		}
+		if !seen[part] {
+			seen[part] = true
+			n += d.interfaceMethods(part)
 		}
 	}
 	return n
@@ -145,14 +215,15 @@ func (d declarations) violations() map[string]int {
 	found := map[string]int{}
 	for name, e := range d.types {
 		check := func(what string, n, limit int) {
-			if n > limit && exempt[name] == "" {
+			if n > limit {
 				found[what+" of "+name] = n
 			}
 		}
 		check("methods", d.methodSet(name), methodsMax)
 		switch e := e.(type) {
 		case *ast.StructType:
-			check("fields", e.Fields.NumFields(), fieldsMax)
+			check("fields", d.fields(name), fieldsMax)
+			check("methods", d.bundledMethods(name, e), interfaceMethodsMax)
 		case *ast.InterfaceType:
 			check("methods", d.interfaceMethods(name), interfaceMethodsMax)
 		default:
