@@ -107,7 +107,8 @@ func eachRow(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
 	prepare(out, e.Type(), in)
 	base := len(ec.stack)
 	defer func() { ec.stack = ec.stack[:base] }()
-	used := columnsOf(e)
+	var room [usualColumns]int
+	used, all := appendColumns(room[:0], false, e)
 	var operand *types.Vec
 	if testsOperand(e) {
 		operand = ec.operandVecs[len(ec.operandVecs)-1]
@@ -118,12 +119,12 @@ func eachRow(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
 	row := types.Row(ec.stack[base:len(ec.stack):len(ec.stack)])
 	for k, n := 0, in.Len(); k < n; k++ {
 		i := in.RowAt(k)
-		if used.all {
+		if all {
 			for c, v := range in.Cols {
 				row[c] = v.Get(i)
 			}
 		} else {
-			for _, c := range used.ordinals[:used.n] {
+			for _, c := range used {
 				row[c] = in.Cols[c].Get(i)
 			}
 		}
@@ -146,48 +147,33 @@ func eachRow(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
 	return ec.Meter.KeepVec(out, in.N)
 }
 
-// columnSet is the set of columns that an expression reads. It is a fixed array to save an allocation.
-type columnSet struct {
-	ordinals [8]int
-	n        int
-	all      bool
-}
+// usualColumns is the number of columns of an expression for which eachRow needs no allocation.
+const usualColumns = 32
 
-func columnsOf(e Expr) columnSet {
-	var s columnSet
-	s.add(e)
-	return s
-}
-
-func (s *columnSet) add(e Expr) {
+// appendColumns appends the columns that e reads, or sets all. The other columns of a batch may have no values, as in the condition
+// of a join.
+func appendColumns(used []int, all bool, e Expr) ([]int, bool) {
+	var args []Expr
 	switch e := e.(type) {
 	case *ColumnRef:
-		if slices.Contains(s.ordinals[:s.n], e.Ordinal) {
-			return
+		if !slices.Contains(used[:min(len(used), usualColumns)], e.Ordinal) { // a duplicate is harmless
+			used = append(used, e.Ordinal)
 		}
-		if s.n == len(s.ordinals) {
-			s.all = true
-			return
-		}
-		s.ordinals[s.n] = e.Ordinal
-		s.n++
 	case *Subquery:
-		s.all = true
+		all = true
 	case *Call:
-		for _, c := range e.Args {
-			s.add(c)
-		}
+		args = e.Args
 	case *BoolOp:
-		for _, c := range e.Args {
-			s.add(c)
-		}
+		args = e.Args
 	case *Cast:
-		s.add(e.Arg)
+		return appendColumns(used, all, e.Arg)
 	default:
-		for _, c := range e.Children() {
-			s.add(c)
-		}
+		args = e.Children()
 	}
+	for _, arg := range args {
+		used, all = appendColumns(used, all, arg)
+	}
+	return used, all
 }
 
 // EvalBatch implements Expr.
