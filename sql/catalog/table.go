@@ -195,7 +195,7 @@ func (c *IndexColumn) ValueType(t *Table) *types.T {
 // Expr is a stored expression with its dependencies.
 type Expr struct {
 	// SQL is an encoded syntax tree (ast.Encode). Expressions over a row of a table contain no names (see bind.Analyze). Queries,
-	// rules and policies contain only the names of relations and columns (see bind.Resolve). The first release stored SQL text
+	// rules and policies contain only the names of relations and columns (see storedtree.Codec.Resolve). The first release stored SQL text
 	// instead. Each other field with a tree must be listed in renumbering.trees.
 	SQL       string       `d:"1"`
 	Columns   []AttNum     `d:"2"` // in the same table

@@ -84,7 +84,7 @@ func (a *aggOp) begin() {
 	for _, g := range a.aggs {
 		g.state = g.n.Call.Fn.Agg(g.n.Call)
 		if g.n.Distinct {
-			ts := appendTypes([]*types.T{types.Int8}, g.n.Call.Args)
+			ts := appendTypes([]*types.T{types.Int8}, g.n.DistinctKeys())
 			g.seen = newKeyTable(a.r.newStore(ts))
 		}
 		if len(g.n.OrderBy) > 0 {
@@ -505,6 +505,11 @@ func (a *aggOp) distinct(g *aggregator, in *types.Batch, groups []uint32) ([]uin
 	gv := a.groupColumn(in, groups)
 	defer a.r.ec.ReturnVec(gv)
 	vecs := append([]*types.Vec{gv}, g.args...)
+	owned, err := evalAll(a.r.ec, g.n.Keys, in, vecs[1:])
+	if err != nil {
+		return nil, err
+	}
+	defer returnAll(a.r.ec, vecs[1:], owned)
 	g.hashes = hashVecs(vecs, in, g.hashes)
 	return g.seen.addNew(g.hashes, vecs, in)
 }

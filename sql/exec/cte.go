@@ -118,7 +118,9 @@ func (s *cteState) start() error {
 	s.store = newPagedStore(s.r, s.n.Types)
 	if s.n.Rec != nil {
 		s.next = newPagedStore(s.r, s.n.Types)
-		if !s.n.UnionAll {
+		if len(s.n.Keys) > 0 {
+			s.seen = newKeyTable(newPagedStore(s.r, appendTypes(nil, s.n.Keys)))
+		} else if !s.n.UnionAll {
 			s.seen = newKeyTable(newPagedStore(s.r, s.n.Types))
 		}
 	}
@@ -139,8 +141,17 @@ func (s *cteState) start() error {
 // UNION has seen all of the rows before.
 func (s *cteState) keep(b *types.Batch) (bool, error) {
 	if s.seen != nil {
-		s.hashes = hashVecs(b.Cols, b, s.hashes)
-		sel, err := s.seen.addNew(s.hashes, b.Cols, b)
+		keys := b.Cols
+		if len(s.n.Keys) > 0 {
+			keys = make([]*types.Vec, len(s.n.Keys))
+			owned, err := evalAll(s.r.ec, s.n.Keys, b, keys)
+			if err != nil {
+				return false, err
+			}
+			defer returnAll(s.r.ec, keys, owned)
+		}
+		s.hashes = hashVecs(keys, b, s.hashes)
+		sel, err := s.seen.addNew(s.hashes, keys, b)
 		if len(sel) == 0 || err != nil {
 			return false, err
 		}

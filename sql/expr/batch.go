@@ -89,28 +89,15 @@ func evalOnce(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
 	return err
 }
 
-// testsOperand reports whether e is the condition of a simple CASE, or the part of it that contains the operand.
-func testsOperand(e Expr) bool {
-	switch e := e.(type) {
-	case *CaseOperand:
-		return true
-	case *Cast:
-		return testsOperand(e.Arg)
-	case *Call:
-		return len(e.Args) > 0 && testsOperand(e.Args[0])
-	}
-	return false
-}
-
-// eachRow evaluates e row by row.
-func eachRow(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
+// EachRow evaluates e row by row. It is the EvalBatch of a node that has no faster one.
+func EachRow(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
 	prepare(out, e.Type(), in)
 	base := len(ec.stack)
 	defer func() { ec.stack = ec.stack[:base] }()
 	var room [usualColumns]int
-	used, all := appendColumns(room[:0], false, e)
+	used, more := appendColumns(room[:0], 0, e)
 	var operand *types.Vec
-	if testsOperand(e) {
+	if more.Any(ReadsCaseOperand) {
 		operand = ec.operandVecs[len(ec.operandVecs)-1]
 	}
 	for range in.Cols {
@@ -119,7 +106,7 @@ func eachRow(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
 	row := types.Row(ec.stack[base:len(ec.stack):len(ec.stack)])
 	for k, n := 0, in.Len(); k < n; k++ {
 		i := in.RowAt(k)
-		if all {
+		if more.Any(RunsSubquery) {
 			for c, v := range in.Cols {
 				row[c] = v.Get(i)
 			}
@@ -147,12 +134,12 @@ func eachRow(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
 	return ec.Meter.KeepVec(out, in.N)
 }
 
-// usualColumns is the number of columns of an expression for which eachRow needs no allocation.
+// usualColumns is the number of columns of an expression for which EachRow needs no allocation.
 const usualColumns = 32
 
-// appendColumns appends the columns that e reads, or sets all. The other columns of a batch may have no values, as in the condition
-// of a join.
-func appendColumns(used []int, all bool, e Expr) ([]int, bool) {
+// appendColumns appends the columns that e reads. The other columns of a batch may have no values, as in the condition of a join. more
+// gets RunsSubquery if e may read any column, and ReadsCaseOperand if it reads the operand of an enclosing CASE.
+func appendColumns(used []int, more Traits, e Expr) ([]int, Traits) {
 	var args []Expr
 	switch e := e.(type) {
 	case *ColumnRef:
@@ -160,20 +147,28 @@ func appendColumns(used []int, all bool, e Expr) ([]int, bool) {
 			used = append(used, e.Ordinal)
 		}
 	case *Subquery:
-		all = true
+		more |= RunsSubquery
+	case *CaseOperand:
+		more |= ReadsCaseOperand
+	case *Case:
+		for i, c := range e.Children() {
+			var found Traits
+			used, found = appendColumns(used, 0, c)
+			more |= found &^ ReadsCaseOperand.If(i > 0 && e.Operand != nil) // the branches read the operand of e
+		}
 	case *Call:
 		args = e.Args
 	case *BoolOp:
 		args = e.Args
 	case *Cast:
-		return appendColumns(used, all, e.Arg)
+		return appendColumns(used, more, e.Arg)
 	default:
 		args = e.Children()
 	}
 	for _, arg := range args {
-		used, all = appendColumns(used, all, arg)
+		used, more = appendColumns(used, more, arg)
 	}
-	return used, all
+	return used, more
 }
 
 // EvalBatch implements Expr.
@@ -224,7 +219,7 @@ func (e *Call) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error
 		return evalOnce(ec, e, in, out)
 	}
 	if len(e.Args) > maxKernelArgs || len(e.Args) == 0 || fn.Batch == nil && fn.Fn1 == nil && fn.Fn2 == nil {
-		return eachRow(ec, e, in, out)
+		return EachRow(ec, e, in, out)
 	}
 	// Keep the vectors on the context's stack. A local array would escape to the heap, because the kernel is called through a
 	// pointer.
@@ -245,7 +240,7 @@ func (e *Call) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error
 		if err != nil {
 			if in.Len() > 1 && sqlstate.CodeOf(err) == sqlstate.OutOfMemory && !Has(e, Immovable) {
 				// Memory may suffice for the arguments of one row but not for those of a batch.
-				return eachRow(ec, e, in, out)
+				return EachRow(ec, e, in, out)
 			}
 			return err
 		}
@@ -527,7 +522,7 @@ func (e *Coalesce) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) e
 // EvalBatch implements Expr.
 func (e *IsNull) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
 	if e.Arg.Type().Family == types.FamRecord {
-		return eachRow(ec, e, in, out)
+		return EachRow(ec, e, in, out)
 	}
 	v, owned, err := evalArg(ec, e.Arg, in)
 	if err != nil {
@@ -624,42 +619,42 @@ func (e *ScalarArray) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec
 
 // EvalBatch implements Expr.
 func (e *MinMax) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	return eachRow(ec, e, in, out)
+	return EachRow(ec, e, in, out)
 }
 
 // EvalBatch implements Expr.
 func (e *NullIf) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	return eachRow(ec, e, in, out)
+	return EachRow(ec, e, in, out)
 }
 
 // EvalBatch implements Expr.
 func (e *IsDistinct) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	return eachRow(ec, e, in, out)
+	return EachRow(ec, e, in, out)
 }
 
 // EvalBatch implements Expr.
 func (e *ArrayExpr) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	return eachRow(ec, e, in, out)
+	return EachRow(ec, e, in, out)
 }
 
 // EvalBatch implements Expr.
 func (e *RowExpr) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	return eachRow(ec, e, in, out)
+	return EachRow(ec, e, in, out)
 }
 
 // EvalBatch implements Expr.
 func (e *Subscript) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	return eachRow(ec, e, in, out)
+	return EachRow(ec, e, in, out)
 }
 
 // EvalBatch implements Expr.
 func (e *FieldSelect) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	return eachRow(ec, e, in, out)
+	return EachRow(ec, e, in, out)
 }
 
 // EvalBatch implements Expr.
 func (e *Subquery) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	return eachRow(ec, e, in, out)
+	return EachRow(ec, e, in, out)
 }
 
 // Filter reduces the batch's selection to the rows for which the predicate is true. It applies the conjuncts in order, each to

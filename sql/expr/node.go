@@ -339,3 +339,12 @@ func FunctionOf(e Expr) *Function {
 	}
 	return nil
 }
+
+// ParamsOf returns $1, $2 and so on with the given types.
+func ParamsOf(of []*types.T) []Expr {
+	ts, params := &ParamTypes{Types: of}, make([]Expr, len(of))
+	for i := range of {
+		params[i] = &Param{N: i + 1, Types: ts}
+	}
+	return params
+}

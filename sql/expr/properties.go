@@ -106,6 +106,7 @@ const (
 	EditsElements   // removes or replaces the elements that equal an argument
 	OrdersElements  // compares a value with the elements of an array
 	MakesKey        // returns the key of a text for a locale, which depends on the version of the collation
+	MakesIndexKey   // stands for the key of a record in a stored index; the binder replaces the call
 	SortsElements   // sorts the elements of an array
 	OrdersRecords   // an aggregate that compares records by the collations of their fields
 )

@@ -55,6 +55,8 @@ const (
 
 	// MayFail says that some inputs cause an error. Limits on the size of values do not count.
 	MayFail
+	// UsesCollation says that the result may depend on the collation of the operands.
+	UsesCollation
 	// SeesImage is as in Properties.
 	SeesImage
 
@@ -166,7 +168,7 @@ func (f *Function) Traits() Traits {
 
 // callTraits returns the traits of a call of fn. op is its operator, or nil.
 func callTraits(fn *Function, op *Operator, args ...Expr) Traits {
-	t := fn.Traits()
+	t := fn.Traits() | UsesCollation
 	if op != nil && op.Compare != CmpNone && fn.Routine == nil && AlwaysComparable(args[0].Type()) {
 		t &^= MayFail
 	}
@@ -271,7 +273,7 @@ func (e *Case) OwnTraits() Traits { return 0 }
 func (e *Coalesce) OwnTraits() Traits { return 0 }
 
 // OwnTraits implements Expr.
-func (e *MinMax) OwnTraits() Traits { return MayFail.If(!AlwaysComparable(e.T)) }
+func (e *MinMax) OwnTraits() Traits { return UsesCollation | MayFail.If(!AlwaysComparable(e.T)) }
 
 // OwnTraits implements Expr.
 func (e *NullIf) OwnTraits() Traits { return e.Eq.OwnTraits() }
@@ -286,7 +288,7 @@ func (e *IsTruth) OwnTraits() Traits { return 0 }
 func (e *IsDistinct) OwnTraits() Traits { return e.Eq.OwnTraits() }
 
 // OwnTraits implements Expr.
-func (e *InList) OwnTraits() Traits { return 0 }
+func (e *InList) OwnTraits() Traits { return UsesCollation }
 
 // OwnTraits implements Expr.
 func (e *ScalarArray) OwnTraits() Traits { return callTraits(e.Op.Fn, e.Op, e.Left, e.Right) }

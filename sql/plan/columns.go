@@ -233,25 +233,25 @@ func mapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
 		return &c
 	case *Insert:
 		c := *n
-		c.TargetWrite = n.TargetWrite.mapExprs(fn)
+		c.TargetWrite = n.TargetWrite.MapExprs(fn)
 		if n.Conflict != nil {
 			c.Conflict = n.Conflict.mapExprs(fn)
 		}
 		return &c
 	case *Update:
 		c := *n
-		c.TargetWrite = n.TargetWrite.mapExprs(fn)
+		c.TargetWrite = n.TargetWrite.MapExprs(fn)
 		c.Set = mapSet(n.Set, fn)
 		return &c
 	case *Delete:
 		c := *n
-		c.TargetWrite = n.TargetWrite.mapExprs(fn)
+		c.TargetWrite = n.TargetWrite.MapExprs(fn)
 		return &c
 	case *Merge:
 		return n.mapExprs(fn)
 	case *InsteadOf:
 		c := *n
-		c.TargetWrite = n.TargetWrite.mapExprs(fn)
+		c.TargetWrite = n.TargetWrite.MapExprs(fn)
 		c.Set = mapSet(n.Set, fn)
 		return &c
 	}
@@ -470,10 +470,21 @@ func AggKey(ac *AggCall) string {
 	return b.String()
 }
 
+// DistinctKeys returns the values that DISTINCT compares, or nil for a call without DISTINCT.
+func (ac *AggCall) DistinctKeys() []expr.Expr {
+	if ac.Distinct && ac.Keys == nil {
+		return ac.Call.Args
+	}
+	return ac.Keys
+}
+
 // EachExpr calls fn for the expressions of the call.
 func (ac *AggCall) EachExpr(fn func(expr.Expr)) {
 	for _, a := range ac.Call.Args {
 		fn(a)
+	}
+	for _, k := range ac.Keys {
+		fn(k)
 	}
 	for _, o := range ac.OrderBy {
 		fn(o.Expr)
@@ -487,7 +498,7 @@ func (ac *AggCall) EachExpr(fn func(expr.Expr)) {
 func (ac *AggCall) MapExprs(fn func(expr.Expr) expr.Expr) *AggCall {
 	n := *ac
 	n.Call = ac.Call.WithChildren(MapAll(ac.Call.Args, fn)).(*expr.Call)
-	n.OrderBy, n.Filter = MapSort(ac.OrderBy, fn), mapOptional(ac.Filter, fn)
+	n.Keys, n.OrderBy, n.Filter = MapAll(ac.Keys, fn), MapSort(ac.OrderBy, fn), mapOptional(ac.Filter, fn)
 	return &n
 }
 
@@ -496,6 +507,19 @@ func MapSort(keys []SortExpr, fn func(expr.Expr) expr.Expr) []SortExpr {
 	out := slices.Clone(keys)
 	for i, k := range keys {
 		out[i].Expr = fn(k.Expr)
+	}
+	return out
+}
+
+// Unique returns the columns without repetitions.
+func Unique(ids []ColID) []ColID {
+	seen := ColSet{}
+	out := ids[:0:0]
+	for _, id := range ids {
+		if !seen.Has(id) {
+			seen.Add(id)
+			out = append(out, id)
+		}
 	}
 	return out
 }

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 )
@@ -95,7 +97,21 @@ type Delete struct {
 	Source Node
 }
 
-func (w *TargetWrite) mapExprs(fn func(expr.Expr) expr.Expr) TargetWrite {
+// Written returns w. It identifies the nodes that change a table.
+func (w *TargetWrite) Written() *TargetWrite { return w }
+
+// MapKeysAndDefaults replaces the partition keys and the Defaults by the results of fn.
+func (w *TargetWrite) MapKeysAndDefaults(fn func(expr.Expr) expr.Expr) {
+	w.Defaults, w.Levels, w.Above = mapSet(w.Defaults, fn), slices.Clone(w.Levels), slices.Clone(w.Above)
+	for _, levels := range [][]PartitionLevel{w.Levels, w.Above} {
+		for i := range levels {
+			levels[i].Keys = MapAll(levels[i].Keys, fn)
+		}
+	}
+}
+
+// MapExprs returns a copy in which the results of fn replace the expressions over the new row.
+func (w *TargetWrite) MapExprs(fn func(expr.Expr) expr.Expr) TargetWrite {
 	c := *w
 	c.Generated = mapSet(w.Generated, fn)
 	c.Checks, c.RowChecks, c.ViewChecks = mapChecks(w.Checks, fn), mapChecks(w.RowChecks, fn), mapChecks(w.ViewChecks, fn)

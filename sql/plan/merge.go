@@ -52,7 +52,7 @@ func (n *Merge) Inputs() []Node { return []Node{n.Source} }
 
 func (n *Merge) mapExprs(fn func(expr.Expr) expr.Expr) *Merge {
 	c := *n
-	c.TargetWrite = n.TargetWrite.mapExprs(fn)
+	c.TargetWrite = n.TargetWrite.MapExprs(fn)
 	c.On, c.Visible = MapAll(n.On, fn), MapAll(n.Visible, fn)
 	c.UpdateUsing, c.DeleteUsing, c.UpdateChecks = mapChecks(n.UpdateUsing, fn), mapChecks(n.DeleteUsing, fn), mapChecks(n.UpdateChecks, fn)
 	c.Actions = slices.Clone(n.Actions)

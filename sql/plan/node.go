@@ -299,6 +299,8 @@ type AggItem struct {
 type AggCall struct {
 	Call     *expr.Call
 	Distinct bool
+	// Keys are the values that DISTINCT compares. Nil means the arguments.
+	Keys []expr.Expr
 	// Direct is the number of arguments before those in WITHIN GROUP.
 	Direct  int
 	OrderBy []SortExpr
@@ -407,6 +409,8 @@ type CTE struct {
 	Rec      Node
 	RecCols  []ColID
 	UnionAll bool
+	// Keys are the values over Cols by which UNION finds repeated rows. Nil means the columns.
+	Keys []expr.Expr
 	// Refs is the number of references.
 	Refs int
 	// Repeated says that a reference can run several times for one run of the query with the WITH clause.

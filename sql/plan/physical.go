@@ -596,6 +596,7 @@ type PCTE struct {
 	Plan     PhysNode
 	Rec      PhysNode // the recursive term, or nil
 	UnionAll bool
+	Keys     []expr.Expr // see CTE
 	Modifies bool
 	// Read says that the statement refers to the query.
 	Read bool

@@ -4,7 +4,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -38,15 +38,15 @@ func (PostgresNames) FunctionOf(source string, args int) types.OID {
 func (PostgresNames) HasObject(catalog, name string) bool { return system.HasObject(catalog, name) }
 
 // CatalogParser returns the parser for SQL texts in the catalog.
-func CatalogParser() bind.Parser { return catalogParser{} }
+func CatalogParser() storedtree.Parser { return catalogParser{} }
 
 // catalogParser parses SQL texts in the catalog.
 type catalogParser struct{}
 
-// ParseExpr implements bind.Parser.
+// ParseExpr implements storedtree.Parser.
 func (catalogParser) ParseExpr(text string) (ast.Expr, error) { return parser.ParseExpr(text) }
 
-// ParseBody implements bind.Parser.
+// ParseBody implements storedtree.Parser.
 func (p catalogParser) ParseBody(text string, s *types.Settings) ([]ast.Statement, error) {
 	text, err := routine.Source(text, s)
 	if err != nil {
@@ -55,7 +55,7 @@ func (p catalogParser) ParseBody(text string, s *types.Settings) ([]ast.Statemen
 	return p.ParseStatements(text)
 }
 
-// ParseStatements implements bind.Parser.
+// ParseStatements implements storedtree.Parser.
 func (catalogParser) ParseStatements(text string) ([]ast.Statement, error) {
 	statements, err := parser.Parse(text)
 	if err != nil {

@@ -103,7 +103,7 @@ func (c domains) conditions(t *types.T) ([]expr.Expr, error) {
 			bound[i] = builtinCheck(t.Domain.Base, k)
 			continue
 		}
-		e, err := bind.Tree(c.state.Ctx, pc, catalog.ValueRow(t.Domain.Base), k.SQL)
+		e, err := pc.Trees().Tree(c.state.Ctx, catalog.ValueRow(t.Domain.Base), k.SQL)
 		if err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/session"
@@ -197,7 +198,7 @@ func (h execHost) PlanActions(t *catalog.Table) (*plan.TableWrite, error) {
 		t = now
 	}
 	pc := h.planner.ContextExempting(coll, nil, t.ID)
-	pc.NoRules, pc.Auth.MayExecute = true, h.planner.Context(coll, nil).Auth.MayExecute
+	pc.Purpose, pc.Auth.MayExecute = bind.Load, h.planner.Context(coll, nil).Auth.MayExecute
 	name := ast.ObjectName{Pos: ast.NoPos, Schema: coll.SchemaName(t.Schema), Name: t.Name}
 	c, err := h.planner.Optimize(coll, pc, &ast.Delete{Pos: ast.NoPos, Table: &ast.TableRef{Pos: ast.NoPos, Name: name, Only: true}})
 	if err != nil {

@@ -21,7 +21,7 @@ func (pl *Planner) CompileReplicated(st ast.Statement, declared []*types.T, targ
 	pl.state.Vars.Planner.NoIndexScan, pl.state.Vars.Planner.NoNestLoop = false, false
 	coll := pl.state.Catalog()
 	pc := pl.ContextExempting(coll, declared, target)
-	pc.NoRules, pc.SetsIdentity = true, true
+	pc.Purpose = bind.Replicate
 	c, err := pl.Optimize(coll, pc, st)
 	if err == nil {
 		c.Plan.NoStatementTriggers = true

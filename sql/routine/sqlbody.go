@@ -232,7 +232,7 @@ func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T
 	pc := r.host.PlanContext()
 	b := &sqlBody{args: argTypes, result: c.T}
 	var err error
-	if b.asts, err = bind.Body(r.host.EvalContext().Ctx, pc, f); err != nil {
+	if b.asts, err = pc.Trees().Body(r.host.EvalContext().Ctx, f); err != nil {
 		return nil, err
 	}
 	pc = bind.RoutineContext(pc, f, argTypes)

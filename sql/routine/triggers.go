@@ -237,7 +237,7 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 	c.rows = types.ArrayOf(c.row)
 	source := f.Body
 	if g.When != nil {
-		q, err := bind.Query(r.host.EvalContext().Ctx, r.host.PlanContext(), g.When.SQL)
+		q, err := r.host.PlanContext().Trees().Query(r.host.EvalContext().Ctx, g.When.SQL)
 		if err != nil {
 			return nil, err
 		}

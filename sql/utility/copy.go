@@ -290,7 +290,7 @@ func (c *copyInserter) width() int { return len(c.columns) + len(c.marked) }
 func (c *copyInserter) compile(n int, declared []*types.T) (*query.Plan, error) {
 	coll := c.u.State.Catalog()
 	pc := c.u.Planner.ContextExempting(coll, declared, c.exempt)
-	pc.NoRules, pc.Where = true, c.condition
+	pc.Purpose, pc.Where = bind.Load, c.condition
 	return c.u.Planner.Optimize(coll, pc, c.insert(n))
 }
 

@@ -21,10 +21,10 @@ const casingPart = 64 << 10
 // binder can order texts by any collation. For arrays, they convert the elements. Other functions convert texts to upper and lower
 // case by the rules of a language.
 func collationFunctions() []*expr.Function {
-	f := looseSearchFunctions()
+	f := nondeterministicSearchFunctions()
 	addKey := func(name string, use expr.CollationUse, key func(*ctx, datum, datum) (datum, error)) {
 		ofArray := func(ec *ctx, a, locale datum) (datum, error) {
-			return mapTexts(ec, textArray, a, func(d datum) (datum, error) { return key(ec, d, locale) })
+			return mapTexts(ec, a, func(d datum) (datum, error) { return key(ec, d, locale) })
 		}
 		f = append(f, collated(use, "", fn2(name, text, text, text, key)), collated(use, "", fn2(name, textArray, textArray, text, ofArray)))
 	}
@@ -54,24 +54,26 @@ func collationFunctions() []*expr.Function {
 			return types.NewBytes(append(out, convert.Bytes(rest)...)), nil
 		}))
 	}
+	recordKeys := fn1("spanlite_collation_keys", anyelement, anyelement, func(*ctx, datum) (datum, error) {
+		return null, sqlstate.Unsupported("this call of spanlite_collation_keys")
+	})
+	recordKeys.UsesCollation = expr.MakesIndexKey
 	return append(f,
 		nullable(fnN("spanlite_array_remove", anycompatiblearr, args(anycompatiblearr, anycompatible, text), func(ec *ctx, a []datum) (datum, error) {
-			m := looseMatcher{ec: ec, value: a[1], locale: a[2].Str()}
+			m := nondeterministicMatcher{ec: ec, value: a[1], locale: a[2].Str()}
 			d, err := removeElements(a[0], m.matches)
 			return d, cmp.Or(m.err, err)
 		})),
 		nullable(fnN("spanlite_array_replace", anycompatiblearr, args(anycompatiblearr, anycompatible, anycompatible, text), func(ec *ctx, a []datum) (datum, error) {
-			m := looseMatcher{ec: ec, value: a[1], locale: a[3].Str()}
+			m := nondeterministicMatcher{ec: ec, value: a[1], locale: a[3].Str()}
 			d := replaceElements(a[0], m.matches, a[2])
 			return d, m.err
 		})),
 		agg("spanlite_first", anyelement, args(anyelement), newFirst),
-		fnC("spanlite_collation_keys", anyelement, args(anyelement, text), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-			return mapTexts(ec, c.Args[0].Type(), a[0], func(d datum) (datum, error) { return collationKey(collate.AppendKey)(ec, d, a[1]) })
-		}),
+		recordKeys,
 		fn1("spanlite_collated_text", text, text, func(_ *ctx, key datum) (datum, error) { return collatedText(key) }),
 		fn1("spanlite_collated_text", textArray, textArray, func(ec *ctx, keys datum) (datum, error) {
-			return mapTexts(ec, textArray, keys, collatedText)
+			return mapTexts(ec, keys, collatedText)
 		}))
 }
 
@@ -92,45 +94,20 @@ func collatedText(key datum) (datum, error) {
 	return types.NewBytes(s), nil
 }
 
-// mapTexts applies f to the texts with the default collation in d, also in its elements and fields, and to a
-// jsonb value that is a string. t is the type of d.
-func mapTexts(ec *ctx, t *types.T, d datum, f func(datum) (datum, error)) (_ datum, err error) {
-	if err := ec.Canceled(); err != nil || d.IsNull() {
-		return d, err
+// mapTexts applies f to the elements of an array that are not NULL.
+func mapTexts(ec *ctx, texts datum, f func(datum) (datum, error)) (_ datum, err error) {
+	out := *texts.Array()
+	out.Elems = slices.Clone(out.Elems)
+	for i := 0; i < len(out.Elems) && err == nil; i++ {
+		if err = ec.Canceled(); err == nil && !out.Elems[i].IsNull() {
+			out.Elems[i], err = f(out.Elems[i])
+		}
 	}
-	switch family := d.Family(); {
-	case family == types.FamArray:
-		out := *d.Array()
-		out.Elems = slices.Clone(out.Elems)
-		for i := 0; i < len(out.Elems) && err == nil; i++ {
-			out.Elems[i], err = mapTexts(ec, out.Elem, out.Elems[i], f)
-		}
-		return types.NewArrayDatum(&out), err
-	case family == types.FamRecord:
-		out := *d.Record()
-		out.Fields = slices.Clone(out.Fields)
-		for i := 0; i < len(out.Fields) && err == nil; i++ {
-			out.Fields[i], err = mapTexts(ec, out.FieldType(t.Basic(), i), out.Fields[i], f)
-		}
-		return types.NewRecordDatum(&out), err
-	case t.Basic().OID == types.OIDJSONB && d.JSON().Kind() == types.JSONString:
-		key, err := f(types.NewBytes(d.JSON().Text()))
-		if err != nil {
-			return null, err
-		}
-		return types.NewJSONB(types.JSONFromString(key.Str()))
-	case t.Basic().CollationOf() != types.CollationDefault && t.OID != types.OIDUnknown:
-		return d, nil
-	case family == types.FamBpchar:
-		return f(str(strings.TrimRight(d.Str(), " ")))
-	case family == types.FamCitext:
-		return f(str(strings.ToLower(d.Str())))
-	}
-	return f(d)
+	return types.NewArrayDatum(&out), err
 }
 
-// looseMatcher finds the texts that a nondeterministic collation does not distinguish from a value.
-type looseMatcher struct {
+// nondeterministicMatcher finds the texts that a nondeterministic collation does not distinguish from a value.
+type nondeterministicMatcher struct {
 	ec     *ctx
 	value  datum
 	locale string
@@ -140,7 +117,7 @@ type looseMatcher struct {
 	err error
 }
 
-func (m *looseMatcher) matches(d datum) bool {
+func (m *nondeterministicMatcher) matches(d datum) bool {
 	if d.IsNull() || m.value.IsNull() || d.Family() != types.FamString && d.Family() != types.FamBpchar {
 		return types.CompareNulls(d, m.value) == 0
 	}
@@ -150,7 +127,7 @@ func (m *looseMatcher) matches(d datum) bool {
 	return bytes.Equal(m.weights(d), m.want) && m.err == nil
 }
 
-func (m *looseMatcher) weights(d datum) []byte {
+func (m *nondeterministicMatcher) weights(d datum) []byte {
 	const weightSteps = 16 // the cost of a call for a short text
 	s := d.Str()
 	if d.Family() == types.FamBpchar {

@@ -59,7 +59,7 @@ func (d Definitions) ViewQuery(ctx context.Context, coll *catalog.Collection, v 
 
 // TriggerCondition implements system.Definer.
 func (d Definitions) TriggerCondition(ctx context.Context, coll *catalog.Collection, t *catalog.Table, g *catalog.Trigger, pretty bool) string {
-	q, err := bind.Query(ctx, d.host.PlanContext(coll), g.When.SQL)
+	q, err := d.host.PlanContext(coll).Trees().Query(ctx, g.When.SQL)
 	if err == nil {
 		var text string
 		if text, err = d.printer(coll, pretty).TriggerCondition(ctx, t, q); err == nil {
@@ -101,11 +101,11 @@ func (d Definitions) UpdatableEvents(ctx context.Context, coll *catalog.Collecti
 
 // ColumnName implements system.Definer.
 func (d Definitions) ColumnName(t *catalog.Table, text string) string {
-	e, err := bind.Tree(d.host.Context(), d.host.PlanContext(d.host.Catalog()), t, text)
+	e, err := d.host.PlanContext(d.host.Catalog()).Trees().Tree(d.host.Context(), t, text)
 	if err != nil {
 		return "expr"
 	}
-	if name := bind.OutputName(e); name != "?column?" {
+	if name := ast.OutputName(e); name != "?column?" {
 		return name
 	}
 	return "expr"

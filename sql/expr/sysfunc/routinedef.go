@@ -8,7 +8,6 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
-	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -146,7 +145,7 @@ func (c *call) createFunction(u *catalog.Function, args, result string) string {
 // package deparse cannot print are returned as stored.
 func (d Definitions) body(ctx context.Context, coll *catalog.Collection, u *catalog.Function) string {
 	p := d.printer(coll, false)
-	statements, err := bind.Statements(ctx, p.Plan, u.Body)
+	statements, err := p.Plan.Trees().Statements(ctx, u.Body)
 	if err != nil {
 		return u.Body
 	}

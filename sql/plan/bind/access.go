@@ -64,7 +64,7 @@ func (b *binder) checkAccesses() error {
 		}
 	}
 	// A view with such a locking clause can be defined, but not read.
-	if !b.pc.Auth.Skips(Privileges) && b.pc.Notes == nil && b.unlockableRel != nil {
+	if !b.pc.Auth.Skips(Privileges) && !b.storing() && b.unlockableRel != nil {
 		return b.unlockableRel
 	}
 	return nil

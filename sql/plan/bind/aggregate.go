@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -36,7 +37,7 @@ func (b *binder) userAggregate(e *ast.FuncCall, c *expr.Call) error {
 	case a.Builtin != 0:
 		c.Fn = b.pc.Registry.FunctionByOID(types.OID(a.Builtin))
 		if c.Fn == nil {
-			return errNoObject(ast.OID(a.Builtin))
+			return storedtree.ErrNoObject(ast.OID(a.Builtin))
 		}
 		return nil
 	}
@@ -86,7 +87,7 @@ func (b *binder) aggregateState(f *catalog.Function, s *catalog.AggregateState, 
 		return nil, err
 	}
 	of := &expr.UserAggregate{Initial: expr.NewConst(state, types.Null)}
-	params := paramsOf(append([]*types.T{state}, args...))
+	params := expr.ParamsOf(append([]*types.T{state}, args...))
 	if of.Step, of.Strict, err = b.callByID(f, s.Step, params); err != nil {
 		return nil, err
 	}
@@ -112,19 +113,10 @@ func (b *binder) aggregateState(f *catalog.Function, s *catalog.AggregateState, 
 	return of, err
 }
 
-// paramsOf returns $1, $2 and so on with the given types.
-func paramsOf(of []*types.T) []expr.Expr {
-	ts, params := &expr.ParamTypes{Types: of}, make([]expr.Expr, len(of))
-	for i := range of {
-		params[i] = &expr.Param{N: i + 1, Types: ts}
-	}
-	return params
-}
-
 // BindCall returns a call of the function of an operator class, with parameters of the given types. As in PostgreSQL, it needs no
 // privilege.
 func BindCall(ctx context.Context, pc *Context, id catalog.ID, args []*types.T) (expr.Expr, error) {
-	call, _, err := newBinder(ctx, pc).callByID(nil, id, paramsOf(args))
+	call, _, err := newBinder(ctx, pc).callByID(nil, id, expr.ParamsOf(args))
 	return call, err
 }
 

@@ -8,6 +8,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/collation"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -75,14 +77,6 @@ type Callables interface {
 	CastLookup
 }
 
-// Parser parses SQL text from the catalog.
-type Parser interface {
-	ParseExpr(sql string) (ast.Expr, error)
-	ParseStatements(sql string) ([]ast.Statement, error)
-	// ParseBody is like ParseStatements for the source of a function, which follows standard_conforming_strings.
-	ParseBody(sql string, s *types.Settings) ([]ast.Statement, error)
-}
-
 // Authorizer decides what a statement may use.
 type Authorizer struct {
 	// Skip has the checks that the statement does not need. The functions of all other checks must be set.
@@ -114,11 +108,44 @@ const (
 // Skips reports whether the check c is skipped.
 func (a *Authorizer) Skips(c Checks) bool { return a.Skip&c != 0 }
 
+// Purpose says what the caller will do with a bound statement.
+type Purpose uint8
+
+// The purposes.
+const (
+	// Execute is for a plan that may be cached and run many times.
+	Execute Purpose = iota
+	// Load is like Execute, but ignores the rules of the written tables. COPY and the actions of foreign keys use it.
+	Load
+	// Replicate is like Load, but may also update columns that are GENERATED ALWAYS AS IDENTITY.
+	Replicate
+	// Define is for the expressions of a schema change, which evaluates them itself. A literal such as 'now' is a constant.
+	Define
+	// Check only looks for errors. The indexes for ON CONFLICT need not exist yet.
+	Check
+	// Store is like Check for a tree that will be stored or printed. The binder takes Notes, and adds the OIDs of objects to the tree. It
+	// expands no rules, functions or virtual columns, because these may change. See Context.ForStoring.
+	Store
+)
+
+func (p Purpose) appliesRules() bool { return p != Load && p != Replicate && p != Store }
+func (p Purpose) runs() bool         { return p != Check && p != Store }
+
+// ForStoring returns a copy of the context with the purpose Store and empty Notes. The privilege to call a function is checked when the
+// tree is used.
+func (pc *Context) ForStoring() *Context {
+	in := *pc
+	in.Purpose, in.Notes = Store, storedtree.NewNotes()
+	in.Auth.Skip |= MayExecute
+	return &in
+}
+
 // Context holds the inputs of Statement other than the statement.
 type Context struct {
+	Purpose  Purpose
 	Catalog  Catalog
 	Registry *expr.Registry
-	Parser   Parser
+	Parser   storedtree.Parser
 	// Eval holds the session's settings and evaluates constant expressions. Its Params are not used.
 	Eval *expr.EvalContext
 	// ParamTypes are the types that the client declared for $1, $2, .... If an element is nil, the type is inferred.
@@ -158,23 +185,14 @@ type Context struct {
 	Policy bool
 	// Procedure is the called procedure if the statement is a CALL, and otherwise nil. Its arguments can contain other calls.
 	Procedure *ast.FuncCall
-	// QualifyTypes adds schemas and OIDs to the names of user-defined types and functions in the syntax tree. The text of the
-	// tree will be stored and must not depend on the search path.
-	QualifyTypes bool
 	// ImplicitCasts permits user-defined casts that are not written. The statement must not be a stored tree.
 	ImplicitCasts bool
-	// Notes, if set, receives what each node of the syntax tree was bound to.
-	Notes *Notes
-	// Unplanned says that the statement is only checked. Like a statement with Notes, it does not need the keys of ON CONFLICT yet.
-	Unplanned bool
-	// NoRules ignores the rules of the tables that the statement writes. Where, if set, is a condition on the inserted rows, over
-	// their columns. COPY uses both.
-	NoRules bool
-	Where   ast.Expr
+	// Notes receives what each node of the syntax tree was bound to. It is set if and only if Purpose is Store.
+	Notes *storedtree.Notes
+	// Where, if set, is a condition on the rows that COPY inserts, over their columns.
+	Where ast.Expr
 	// NoInlining keeps the calls of SQL functions that could be replaced by their bodies.
 	NoInlining bool
-	// SetsIdentity lets UPDATE set columns that are GENERATED ALWAYS AS IDENTITY. Subscriptions use it.
-	SetsIdentity bool
 	// scope is set for a statement that was produced by rules (see BindStep).
 	scope *ruleScope
 }
@@ -199,7 +217,7 @@ func Statement(ctx context.Context, pc *Context, stmt ast.Statement) (*plan.Logi
 		err = b.bindTopSelect(s, out)
 	case *ast.Insert:
 		out.Kind, out.ReadOnly = plan.KindInsert, false
-		if s.Source != nil && s.Source.AsOf != nil && s.With == nil && pc.Past != nil && pc.Notes == nil {
+		if s.Source != nil && s.Source.AsOf != nil && s.With == nil && pc.Past != nil && !b.storing() {
 			b.past = s.Source
 		}
 		err = b.bindTopDML(out, s, s.Returning != nil)
@@ -247,8 +265,10 @@ func (b *binder) complete(out *plan.Logical) (err error) {
 			return err
 		}
 	}
-	if err := b.deriveCollations(out); err != nil {
-		return err
+	if b.hasCollations() {
+		if err := collation.Apply(b.collations(), out); err != nil {
+			return err
+		}
 	}
 	out.Relations, out.Uses, out.CallsMayWrite = distinct(b.relations), b.uses, b.callsMayWrite
 	return nil
@@ -298,13 +318,10 @@ type binder struct {
 	written *nsItem
 	// later are the names of the WITH query that is being bound and of those after it.
 	later []string
-	// refPos has the text position of each column reference, for errors that are found later.
-	refPos map[*expr.ColumnRef]ast.Pos
-	// collated says that the statement uses collations other than the default. collatePos has the positions of COLLATE clauses.
-	collated   bool
-	collatePos map[*expr.Cast]ast.Pos
-	// setOpPos has the position of a set operation's column in its second query.
-	setOpPos map[plan.ColID]ast.Pos
+	// positions are for errors that are found later.
+	positions collation.Positions
+	// collated says that the statement has a COLLATE clause, or a type with a collation.
+	collated bool
 	// If an outer join may have no row for a FROM item, wholeRow returns a CASE expression. optionalRows maps it to the record in
 	// its ELSE branch.
 	optionalRows map[expr.Expr]*expr.RowExpr
@@ -346,8 +363,6 @@ type binder struct {
 	computed map[plan.ColID]func() (expr.Expr, error)
 	// shown maps an expression that computed has returned to its view column.
 	shown map[expr.Expr]shownAs
-	// defining says that the statement is part of a definition, and is not executed.
-	defining bool
 	// trusted says that the expression being bound is part of the schema.
 	trusted bool
 	// guards are the uses of tables with policies. guarding is the guard whose policies are being bound.
@@ -401,14 +416,14 @@ func (b *binder) permitted(v *catalog.View) error {
 
 func newBinder(ctx context.Context, pc *Context) *binder {
 	b := &binder{ctx: ctx, pc: pc, cat: pc.Catalog, s: pc.Eval.Settings, md: &plan.Metadata{Partitions: pc.Partitions},
-		params: &expr.ParamTypes{}, refPos: make(map[*expr.ColumnRef]ast.Pos), expansions: new(int)}
+		params: &expr.ParamTypes{}, positions: collation.Positions{Refs: make(map[*expr.ColumnRef]ast.Pos)}, expansions: new(int)}
 	for _, t := range pc.ParamTypes {
 		if t != nil && t.OID == types.OIDUnknown {
 			t = nil
 		}
 		b.params.Types = append(b.params.Types, t)
 	}
-	b.declared, b.defining = len(pc.ParamTypes), pc.Notes != nil
+	b.declared = len(pc.ParamTypes)
 	if pc.ImplicitCasts && pc.Catalog.HasCasts() {
 		s := *b.s
 		s.Casts = implicitCasts{b}
@@ -419,6 +434,8 @@ func newBinder(ctx context.Context, pc *Context) *binder {
 	}
 	return b
 }
+
+func (b *binder) storing() bool { return b.pc.Purpose == Store }
 
 // finishParams returns the types of the parameters. If a parameter was declared without a type and is not used, its type is text.
 func (b *binder) finishParams() ([]*types.T, error) {
@@ -435,7 +452,7 @@ func (b *binder) finishParams() ([]*types.T, error) {
 
 // newColumn adds a column that belongs to the current level.
 func (b *binder) newColumn(c plan.Column) plan.ColID {
-	b.collated = b.collated || c.T.Collation != 0
+	b.collated = b.collated || collation.In(c.T) || c.Rel != nil && c.Rel.Table != nil && c.Ord >= 0 && c.Rel.Table.Columns[c.Ord].Collation != 0
 	id := b.md.NewColumn(c)
 	b.owner = append(b.owner, b.level)
 	return id
@@ -445,14 +462,14 @@ func (b *binder) ref(id plan.ColID, pos ast.Pos) *expr.ColumnRef {
 	b.selects(id)
 	r := b.md.Ref(id)
 	if pos != ast.NoPos {
-		b.refPos[r] = pos
+		b.positions.Refs[r] = pos
 	}
 	return r
 }
 
 // lastUse returns the position of the last reference to a column, if this is after pos. Otherwise it returns pos.
 func (b *binder) lastUse(id plan.ColID, pos ast.Pos) ast.Pos {
-	for ref, p := range b.refPos {
+	for ref, p := range b.positions.Refs {
 		if plan.ColID(ref.Ordinal) == id {
 			pos = max(pos, p)
 		}

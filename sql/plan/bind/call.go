@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -113,7 +114,7 @@ func (b *binder) apply(e *ast.FuncCall, args []expr.Expr, opt expr.CallOptions) 
 		// In PostgreSQL's functional notation, f(row) is the column row.f.
 		if field, err := b.fieldSelect(args[0], e.Name.Name, e.Pos); err == nil {
 			if len(e.Args) == 1 {
-				b.noteMeaning(e, &ast.Field{Pos: e.Pos, X: e.Args[0], Name: e.Name.Name, Attribute: attributeOf(args[0].Type(), e.Name.Name)})
+				b.noteMeaning(e, &ast.Field{Pos: e.Pos, X: e.Args[0], Name: e.Name.Name, Attribute: storedtree.AttributeOf(args[0].Type(), e.Name.Name)})
 			}
 			return field, nil
 		}
@@ -235,20 +236,8 @@ func isParam(e ast.Expr) bool {
 // setCall adds a set-returning call to the select list.
 func (b *binder) setCall(c *expr.Call, pos ast.Pos) (expr.Expr, error) {
 	lv := b.level
-	switch {
-	case lv.clause.name == inFrom.name:
-		return nil, errorf(sqlstate.FeatureNotSupported, pos, "set-returning functions must appear at top level of FROM")
-	case lv.clause.noSet:
-		return nil, errorf(sqlstate.FeatureNotSupported, pos, "set-returning functions are not allowed in %s", lv.clause.name)
-	case lv.noSets != "":
-		return nil, errorf(sqlstate.FeatureNotSupported, pos, "set-returning functions are not allowed in %s", lv.noSets).
-			WithHint("You might be able to move the set-returning function into a LATERAL FROM item.")
-	case lv.inAgg:
-		return nil, errorf(sqlstate.FeatureNotSupported, pos, "aggregate function calls cannot contain set-returning function calls").
-			WithHint("You might be able to move the set-returning function into a LATERAL FROM item.")
-	case lv.inWindow:
-		return nil, errorf(sqlstate.FeatureNotSupported, pos, "window function calls cannot contain set-returning function calls").
-			WithHint("You might be able to move the set-returning function into a LATERAL FROM item.")
+	if err := lv.clause.admitSet(pos); err != nil {
+		return nil, err
 	}
 	at := 0
 	plan.FreeOf(c, func(arg plan.ColID) {
@@ -294,28 +283,20 @@ func (lv *level) projectSets(node plan.Node, used plan.ColSet) plan.Node {
 // aggregate binds a plain aggregate call.
 func (b *binder) aggregate(e *ast.FuncCall) (expr.Expr, error) {
 	lv := b.level
-	switch {
-	case lv.inAgg && lv.clause.name == inFilter.name:
-		return nil, errorf(sqlstate.GroupingError, e.Pos, "aggregate functions are not allowed in FILTER")
-	case lv.inAgg:
-		return nil, errorf(sqlstate.GroupingError, e.Pos, "aggregate function calls cannot be nested")
+	if lv.clause.inside&aggregateCalls != 0 {
+		return nil, lv.clause.admitAggregate(e.Pos)
 	}
-	lv.inAgg = true
-	ac, err := b.aggCall(e)
-	lv.inAgg = false
+	ac, err := b.aggCallAs(aggregateCalls, e)
 	if err != nil {
 		return nil, err
 	}
 	// The aggregate belongs to the innermost level whose columns it uses.
 	target := b.levelOf(ac.EachExpr)
-	if target.inAgg {
-		return nil, errorf(sqlstate.GroupingError, e.Pos, "aggregate function calls cannot be nested")
-	}
 	if pos, ok := target.aggregateIn(ac); ok {
 		return nil, errorf(sqlstate.GroupingError, pos, "aggregate function calls cannot be nested")
 	}
-	if target.clause.noAgg {
-		return nil, errorf(sqlstate.GroupingError, e.Pos, "aggregate functions are not allowed in %s", target.clause.name)
+	if err := target.clause.admitAggregate(e.Pos); err != nil {
+		return nil, err
 	}
 	target.hasAggs = true
 	if target.aggPos == ast.NoPos {
@@ -573,7 +554,7 @@ func (b *binder) sortExprs(list []*ast.SortBy) (order []plan.SortExpr, err error
 // patternOrder returns x with the collation C if a key uses an operator of text_pattern_ops, which compares bytes. It returns nil if
 // x needs no change.
 func patternOrder(b *binder, o *ast.SortBy, x expr.Expr) expr.Expr {
-	if o.Direction != ast.SortUsing || !strings.HasPrefix(o.Using.Name, "~") || !b.collated && !hasLocale(b.cat) {
+	if o.Direction != ast.SortUsing || !strings.HasPrefix(o.Using.Name, "~") || !b.hasCollations() {
 		return nil
 	}
 	return expr.NewCollate(x, types.CollationC)
@@ -611,14 +592,8 @@ type windowSpec struct {
 
 func (b *binder) windowCall(e *ast.FuncCall) (expr.Expr, error) {
 	lv := b.level
-	if lv.clause.noWin {
-		return nil, errorf(sqlstate.WindowingError, e.Pos, "window functions are not allowed in %s", lv.clause.name)
-	}
-	if lv.inWindow {
-		return nil, errorf(sqlstate.WindowingError, e.Pos, "window function calls cannot be nested")
-	}
-	if lv.inAgg {
-		return nil, errorf(sqlstate.GroupingError, e.Pos, "aggregate function calls cannot contain window function calls")
+	if err := lv.clause.admitWindow(e.Pos); err != nil {
+		return nil, err
 	}
 	if e.Distinct {
 		return nil, errorf(sqlstate.FeatureNotSupported, e.Pos, "DISTINCT is not implemented for window functions")
@@ -626,9 +601,7 @@ func (b *binder) windowCall(e *ast.FuncCall) (expr.Expr, error) {
 	if len(e.OrderBy) > 0 && !e.WithinGroup {
 		return nil, errorf(sqlstate.FeatureNotSupported, e.Pos, "aggregate ORDER BY is not implemented for window functions")
 	}
-	lv.inWindow = true
-	ac, err := b.aggCall(e)
-	lv.inWindow = false
+	ac, err := b.aggCallAs(windowCalls, e)
 	if err != nil {
 		return nil, err
 	}
@@ -719,7 +692,7 @@ func (b *binder) frame(spec *windowSpec, item *plan.WindowItem) error {
 		if bound.Kind != ast.OffsetPreceding && bound.Kind != ast.OffsetFollowing {
 			continue
 		}
-		x, err := b.exprIn(clause{name: "window " + frameModes[f.Mode], noAgg: true, noWin: true, noSet: true}, bound.Offset)
+		x, err := b.exprIn(clause{name: "window " + frameModes[f.Mode]}, bound.Offset)
 		if err != nil {
 			return err
 		}
@@ -787,7 +760,7 @@ func (b *binder) groupingCall(e *ast.Grouping) (expr.Expr, error) {
 			fn(a)
 		}
 	})
-	if lv.clause.noAgg {
+	if lv.clause.permits&aggregateCalls == 0 {
 		return nil, errorf(sqlstate.GroupingError, e.Pos, "grouping operations are not allowed in %s", lv.clause.name)
 	}
 	lv.hasAggs = true

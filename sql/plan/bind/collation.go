@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan/collation"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -14,8 +15,7 @@ import (
 type CollationLookup interface {
 	// LookupCollation returns the collation with the name. It returns nil if the collation does not exist.
 	LookupCollation(ctx context.Context, name catalog.Name) (*catalog.Collation, error)
-	// CollationByID returns the collation with the ID. It returns nil if the collation does not exist.
-	CollationByID(id catalog.ID) *catalog.Collation
+	collation.Catalog
 }
 
 // Collation returns the collation of a COLLATE clause for a column or value of type t. It returns 0 if n is zero, or if t has the
@@ -63,14 +63,30 @@ func (b *binder) collate(e *ast.Collate, x expr.Expr) (expr.Expr, error) {
 		return nil, at(err, e.Pos)
 	}
 	b.use(c.ID)
-	if b.pc.QualifyTypes && c.ID >= catalog.FirstUserID {
+	if b.storing() && c.ID >= catalog.FirstUserID {
 		e.OID, e.Collation.Schema = ast.OID(c.ID), b.cat.SchemaName(c.Schema)
 	}
 	b.collated = true
 	out := expr.NewCollate(x, types.OID(c.ID))
-	if b.collatePos == nil {
-		b.collatePos = map[*expr.Cast]ast.Pos{}
+	if b.positions.Clauses == nil {
+		b.positions.Clauses = map[*expr.Cast]ast.Pos{}
 	}
-	b.collatePos[out] = e.Pos
+	b.positions.Clauses[out] = e.Pos
 	return out, nil
+}
+
+// hasCollations reports whether the statement may have to compare texts by anything but their bytes.
+func (b *binder) hasCollations() bool { return b.collated || collation.HasLocale(b.cat.Callables) }
+
+func (b *binder) collations() collation.Config {
+	return collation.Config{Catalog: b.cat.Callables, Registry: b.pc.Registry, Eval: b.pc.Eval, Settings: b.s, Meta: b.md, Positions: b.positions}
+}
+
+// withIndexKey replaces the call that stands for the key of a record. The index cannot store the rules, because the type may get more
+// fields.
+func (b *binder) withIndexKey(x expr.Expr, err error) (expr.Expr, error) {
+	if c, ok := x.(*expr.Call); ok && err == nil && !b.storing() && c.Fn.UsesCollation == expr.MakesIndexKey && c.T.CollationOf() == 0 {
+		return collation.IndexKey(b.cat.Callables, c.Args[0]), nil
+	}
+	return x, err
 }

@@ -47,14 +47,14 @@ func (b *binder) dml(stmt ast.Statement) (*boundQuery, error) {
 	if isChange {
 		if rel, err := b.cat.ResolveRelation(b.ctx, ObjectName(c.table.Name)); err == nil {
 			// A stored command can have any view as its target, because the view may get rules or triggers later.
-			if b.pc.Notes == nil {
+			if !b.storing() {
 				rel = b.changed(rel, c.event)
 			}
 			if rules := b.pendingRules(rel, c.event); len(rules) > 0 {
 				b.addRelation(rel)
 				return b.replaceByRule(stmt, rules)
 			}
-			if v, ok := rel.(*catalog.View); ok && (hasInstead(v, c.event) || b.pc.Notes != nil) {
+			if v, ok := rel.(*catalog.View); ok && (hasInstead(v, c.event) || b.storing()) {
 				return b.insteadOf(stmt, v)
 			}
 		}
@@ -82,7 +82,7 @@ func (b *binder) target(te *ast.TableRef, privileges uint32) (*writeTarget, erro
 		return nil, at(err, te.Pos)
 	}
 	b.addRelation(rel)
-	if b.pc.Notes != nil {
+	if b.storing() {
 		b.pc.Notes.Relations[te] = rel
 	}
 	switch rel := rel.(type) {
@@ -131,7 +131,7 @@ func (b *binder) rowItem(t *catalog.Table, name string, cols []plan.ColID, r *pl
 // FROM item for a row of table. The statement does not depend on the functions and types in the expression, because the object with
 // the expression does.
 func (b *binder) stored(stored string, c clause, table *catalog.Table, items ...*nsItem) (expr.Expr, error) {
-	e, err := Tree(b.ctx, b.pc, table, stored)
+	e, err := b.pc.Trees().Tree(b.ctx, table, stored)
 	if err != nil {
 		return nil, err
 	}
@@ -438,8 +438,7 @@ func (b *binder) relate(id catalog.ID, related map[catalog.ID]*plan.TargetWrite,
 
 // assignments binds SET. old are the columns of the old row.
 func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assignment) ([]plan.Computed, error) {
-	defer func(outer clause) { b.level.clause = outer }(b.level.clause)
-	b.level.clause = inUpdate
+	defer b.level.leave(b.enter(inUpdate))
 	t := w.names
 	var out []plan.Computed
 	parts := map[int]bool{} // columns with an assignment to a part, such as a[1]
@@ -464,7 +463,7 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 		case !isDefault && c.Generated != nil:
 			return errorf(sqlstate.GeneratedAlways, ast.NoPos, "column %q can only be updated to DEFAULT", c.Name).
 				WithDetail("Column %q is a generated column.", c.Name)
-		case !isDefault && c.Identity == 'a' && !b.pc.SetsIdentity:
+		case !isDefault && c.Identity == 'a' && b.pc.Purpose != Replicate:
 			return errorf(sqlstate.GeneratedAlways, ast.NoPos, "column %q can only be updated to DEFAULT", c.Name).
 				WithDetail("Column %q is an identity column defined as GENERATED ALWAYS.", c.Name)
 		case c.Generated != nil:

@@ -5,5 +5,12 @@
 // the caller to check privileges (access.go).
 //
 // There is a file for each clause or kind of statement, such as from.go, group.go and insert.go. Rewrite applies rules to a
-// statement before it is bound (rules.go). Resolve and Tree convert the trees that the catalog stores (resolve.go, stored.go).
+// statement before it is bound (rules.go).
+//
+// Two values say how to bind. The caller's Purpose holds for the whole statement. A clause (clause.go) says which calls a part of it
+// permits.
+//
+// Work that needs no names is in other packages. Package collation rewrites the bound plan, and package storedtree converts the trees of
+// the catalog. Writes through views, rules and policies stay here: they bind expressions in the scopes of the statement, so a package for
+// them would need the whole binder.
 package bind

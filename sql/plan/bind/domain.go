@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/collation"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -34,11 +35,7 @@ func BindDomainCheck(ctx context.Context, pc *Context, base *types.T, e ast.Expr
 	if err != nil {
 		return nil, err
 	}
-	if b.collated || hasLocale(b.cat) || base.CollationOf() > types.CollationDefault {
-		c := b.newCollations()
-		cond, err = c.top(cond), c.err
-	}
-	return cond, err
+	return collation.ApplyToExpr(b.collations(), cond)
 }
 
 // postponeDomains is for binding the views, functions and expressions in the catalog. Until restore is called, a literal that needs

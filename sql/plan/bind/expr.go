@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/collation"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/stackdepth"
@@ -31,9 +32,10 @@ func (b *binder) expr(e ast.Expr) (expr.Expr, error) {
 		err = types.CheckNestedFields(x.Type().NestedFields())
 	}
 	if err == nil {
+		b.collated = b.collated || collation.In(x.Type())
 		err = b.refusePages(e, x)
 	}
-	if err == nil && b.pc.Notes != nil {
+	if err == nil && b.storing() {
 		b.noteExpr(e, x)
 	}
 	return x, err
@@ -55,12 +57,12 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 		return b.number(e)
 	case *ast.String:
 		c := &expr.Const{T: types.Unknown, Value: types.NewString(e.Value), Pos: int(e.Pos) + 1}
-		if b.pc.Notes != nil || b.pc.QualifyTypes {
+		if b.storing() || b.pc.Purpose == Define {
 			c.Converted = &expr.Const{T: types.Unknown}
 		}
 		return c, nil
 	case *ast.Const:
-		return b.storedConst(e)
+		return b.pc.Trees().Const(e)
 	case *ast.BitString:
 		v, err := types.BitsOfDigits(e.Digits, e.Hex)
 		return expr.NewConst(types.Bit, v), at(err, e.Pos)
@@ -204,7 +206,7 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 	case *ast.SessionValue:
 		return b.sessionValue(e)
 	case *ast.FuncCall:
-		return b.call(e)
+		return b.withIndexKey(b.call(e))
 	case *ast.MergeAction:
 		return b.mergeAction(e)
 	case *ast.CurrentOf:
@@ -271,9 +273,6 @@ func (b *binder) param(e *ast.Param) (expr.Expr, error) {
 	}
 	for len(b.params.Types) < e.Number {
 		b.params.Types = append(b.params.Types, nil)
-	}
-	if t := b.params.Types[e.Number-1]; t != nil && t.Collation != 0 {
-		b.collated = true
 	}
 	if e.Number <= len(b.pc.ParamValues) {
 		return &expr.Const{T: b.params.Types[e.Number-1], Value: b.pc.ParamValues[e.Number-1]}, nil
@@ -415,14 +414,6 @@ func (b *binder) match(e *ast.Match) (expr.Expr, error) {
 	return b.op(b.implied(&e.Implied), op, x, p, e.Pos)
 }
 
-// withoutSets forbids set-returning functions until the returned function is called.
-func (b *binder) withoutSets(what string) func() {
-	lv := b.level
-	old := lv.noSets
-	lv.noSets = what
-	return func() { lv.noSets = old }
-}
-
 func (b *binder) case_(e *ast.Case) (expr.Expr, error) {
 	var operand, els expr.Expr
 	var err error
@@ -508,10 +499,7 @@ func (b *binder) cast(e *ast.Cast) (expr.Expr, error) {
 	if err != nil {
 		return nil, at(err, e.Type.Pos)
 	}
-	b.useType(t)
-	if b.pc.QualifyTypes {
-		resolveType(e.Type, t)
-	}
+	b.useTypeName(e.Type, t)
 	if arr, ok := e.X.(*ast.Array); ok && t.IsArray() {
 		if (t.OID == types.OIDOidVector || t.OID == types.OIDInt2Vector) && (len(arr.Elems) == 0 || ast.Is[*ast.Array](arr.Elems[0])) {
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "array is not a valid %s", t.Name)

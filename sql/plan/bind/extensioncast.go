@@ -20,11 +20,8 @@ func (b *binder) functionStyleCast(e *ast.FuncCall, args []expr.Expr, opt expr.C
 	if t == nil || err != nil || t.Definition == nil {
 		return nil, err
 	}
-	b.useType(t)
 	cast := &ast.Cast{Pos: e.Pos, X: e.Args[0], Type: &ast.TypeName{Pos: e.Pos, Name: e.Name}}
-	if b.pc.QualifyTypes {
-		resolveType(cast.Type, t)
-	}
+	b.useTypeName(cast.Type, t)
 	b.noteMeaning(e, cast)
 	x, err := expr.NewCast(b.s, args[0], t)
 	return x, at(err, e.Args[0].Position())

@@ -95,7 +95,7 @@ func (b *binder) useOperator(op *ast.Operator, chosen *expr.Operator, c operator
 		id = c.extensions[i].extension.ID
 	}
 	b.use(id)
-	if b.pc.QualifyTypes {
+	if b.storing() {
 		op.OID = ast.OID(id)
 	}
 }

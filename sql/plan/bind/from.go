@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/stackdepth"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -107,7 +108,7 @@ func (b *binder) tableRef(te *ast.TableRef) (plan.Node, []*nsItem, error) {
 	}
 	b.addRelation(rel)
 	access := b.access(rel, catalog.PrivSelect)
-	if b.pc.Notes != nil {
+	if b.storing() {
 		b.pc.Notes.Relations[te] = rel
 	}
 	if _, ok := rel.(*catalog.Table); te.Sample != nil && !ok {
@@ -127,7 +128,7 @@ func (b *binder) tableRef(te *ast.TableRef) (plan.Node, []*nsItem, error) {
 		if t.ID == b.pc.Refresh && !te.Only {
 			return b.viewRef(t.AsView(), te, access)
 		}
-		if !t.Populated && b.pc.Notes == nil { // a query that is only stored may read it
+		if !t.Populated && !b.storing() { // a query that is only stored may read it
 			return nil, nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "materialized view %q has not been populated", t.Name).
 				WithHint("Use the REFRESH MATERIALIZED VIEW command.")
 		}
@@ -161,7 +162,6 @@ func (b *binder) newRelation(rel catalog.Relation, te *ast.TableRef) (*plan.Rela
 			continue
 		}
 		r.Cols[i] = b.newColumn(plan.Column{Name: c.Name, T: c.Type, Rel: r, Ord: i, NotNull: c.NotNull && !c.Virtual || c.Hidden})
-		b.collated = b.collated || r.Table != nil && (c.Collation != 0 || c.Type.IsDomain() && c.Type.CollationOf() > types.CollationDefault)
 		if !c.Hidden {
 			it.cols = append(it.cols, nsCol{name: c.Name, id: r.Cols[i], num: int16(c.Num)})
 		}
@@ -267,7 +267,7 @@ func (b *binder) within(v *catalog.View, fn func() error) error {
 
 // viewRef binds the view's query as a subquery.
 func (b *binder) viewRef(v *catalog.View, te *ast.TableRef, access *plan.Access) (plan.Node, []*nsItem, error) {
-	if b.defining && slices.Contains(b.expanding, v.ID) {
+	if b.storing() && slices.Contains(b.expanding, v.ID) {
 		return b.viewColumnsOnly(v, te) // a definition may refer to a view that reads itself
 	}
 	done, err := b.expandView(v, te.Pos)
@@ -275,7 +275,7 @@ func (b *binder) viewRef(v *catalog.View, te *ast.TableRef, access *plan.Access)
 		return nil, nil, err
 	}
 	defer done()
-	q, err := Query(b.ctx, b.pc, v.Query)
+	q, err := b.pc.Trees().Query(b.ctx, v.Query)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -460,7 +460,7 @@ func (b *binder) funcItem(fs *plan.FuncScan, it *nsItem, e ast.Expr, defs []ast.
 		return sqlstate.New(sqlstate.InvalidColumnReference, "JSON_TABLE function has %d columns available but %d columns specified", n, len(te.Alias.Columns))
 	}
 	item := plan.FuncItem{Call: x}
-	name := OutputName(e)
+	name := ast.OutputName(e)
 	add := func(name string, t *types.T) {
 		id := b.newColumn(plan.Column{Name: name, T: t})
 		item.Cols = append(item.Cols, id)
@@ -481,10 +481,7 @@ func (b *binder) funcItem(fs *plan.FuncScan, it *nsItem, e ast.Expr, defs []ast.
 			if err != nil {
 				return err
 			}
-			b.useType(ct)
-			if b.pc.QualifyTypes {
-				resolveType(d.Type, ct)
-			}
+			b.useTypeName(d.Type, ct)
 			fields[i] = types.Field{Name: d.Name, Type: ct}
 			add(d.Name, ct)
 		}
@@ -502,7 +499,7 @@ func (b *binder) funcItem(fs *plan.FuncScan, it *nsItem, e ast.Expr, defs []ast.
 	case t.Family == types.FamRecord && len(t.Fields) > 0:
 		for _, f := range t.Fields {
 			add(f.Name, f.Type)
-			if a := attributeOf(t, f.Name); a != nil {
+			if a := storedtree.AttributeOf(t, f.Name); a != nil {
 				c := &it.cols[len(it.cols)-1]
 				c.rowType, c.num = types.OID(a.Type), a.Num
 			}
@@ -576,8 +573,8 @@ func (b *binder) join(te *ast.Join, preceding []*nsItem) (plan.Node, []*nsItem, 
 				}
 			}
 		}
-		if b.pc.Notes != nil {
-			b.pc.Notes.merged[te] = using
+		if b.storing() {
+			b.pc.Notes.Merged[te] = using
 		}
 	}
 	markOptional := func() {

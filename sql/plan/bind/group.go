@@ -389,7 +389,7 @@ func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 		return b.md.Ref(g.keys[i].ID), nil
 	}
 	if id := virtualColumn(e); id != plan.NoCol && b.owner[id] == b.level && g.primaryKey(id) == nil {
-		return nil, g.errUngrouped(id, b.refPos[e.(*expr.Cast).Column], false)
+		return nil, g.errUngrouped(id, b.positions.Refs[e.(*expr.Cast).Column], false)
 	}
 	switch e := e.(type) {
 	case *expr.ColumnRef:
@@ -402,7 +402,7 @@ func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 		if b.owner[id] != b.level || g.made.Has(id) || g.dependent(id) {
 			return e, nil
 		}
-		return nil, g.errUngrouped(id, b.refPos[e], false)
+		return nil, g.errUngrouped(id, b.positions.Refs[e], false)
 	case *expr.Subquery:
 		return g.rewriteSubquery(e)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -203,8 +204,8 @@ func (b *binder) partOf(c *catalog.Column, col *ast.InsertColumn, container, val
 		}
 		steps = append(steps, expr.AssignStep{Index: index})
 	}
-	if b.pc.QualifyTypes {
-		identifyParts(col, c.Type)
+	if b.storing() {
+		storedtree.IdentifyParts(col, c.Type)
 	}
 	x, err := expr.NewPartAssign(b.s, container, value, steps, c.Name)
 	if sqlstate.CodeOf(err) == sqlstate.FeatureNotSupported {
@@ -256,8 +257,8 @@ func (b *binder) insertSource(ins *plan.Insert, w *writeTarget, s *ast.Insert, t
 			return err
 		}
 		given = targets[:len(source.cols)]
-		if b.pc.Notes != nil {
-			b.pc.Notes.widths[s.Table] = len(given)
+		if b.storing() {
+			b.pc.Notes.Widths[s.Table] = len(given)
 		}
 	}
 	ins.Rel.Access.Inserts(t, given)
@@ -322,7 +323,7 @@ func (b *binder) insertSource(ins *plan.Insert, w *writeTarget, s *ast.Insert, t
 		if err != nil {
 			return at(err, columnPosition(s.Source, i))
 		}
-		b.pc.Notes.castInSelectList(src, s.Source, i)
+		b.pc.Notes.CastInSelectList(src, s.Source, i)
 		if c.Identity != 0 && s.Overriding == ast.OverridingUser {
 			if x, err = b.defaultExpr(c); err != nil {
 				return err
@@ -471,7 +472,7 @@ func (b *binder) onConflict(ins *plan.Insert, w *writeTarget, s *ast.Insert) err
 					return errorf(sqlstate.WrongObjectType, ast.NoPos, "ON CONFLICT DO UPDATE not supported with exclusion constraints")
 				}
 				c.Arbiters = append(c.Arbiters, x)
-				if b.pc.QualifyTypes {
+				if b.storing() {
 					oc.Index = ast.OID(x.OID)
 					b.use(x.ConstraintOID)
 				}
@@ -523,7 +524,7 @@ func (b *binder) onConflict(ins *plan.Insert, w *writeTarget, s *ast.Insert) err
 			return sqlstate.Unsupported("xmin and ctid in ON CONFLICT DO UPDATE")
 		}
 	}
-	if len(oc.Elems) > 0 && len(c.Arbiters) == 0 && !b.pc.Unplanned && b.pc.Notes == nil {
+	if len(oc.Elems) > 0 && len(c.Arbiters) == 0 && b.pc.Purpose.runs() {
 		err := errorf(sqlstate.InvalidColumnReference, ast.NoPos, "there is no unique or exclusion constraint matching the ON CONFLICT specification")
 		if !b.md.NeedsParams {
 			return err
@@ -549,7 +550,7 @@ func (b *binder) conflictOptions(e *ast.IndexElem, k *conflictKey) error {
 		if err != nil {
 			return err
 		}
-		if b.pc.QualifyTypes && c.ID >= catalog.FirstUserID {
+		if b.storing() && c.ID >= catalog.FirstUserID {
 			e.Collation.Schema = b.cat.SchemaName(c.Schema) // a stored statement must not depend on the search path
 		}
 		k.collation = types.OID(c.ID)

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // A stored query refers to its FROM items and their columns by labels: the names that they had when the query was stored
@@ -27,7 +25,7 @@ func ItemName(te ast.TableExpr) string {
 		if f := te.Funcs[0]; f.Source != nil {
 			return cmp.Or(te.Alias.Name, f.Source.Label.Name)
 		}
-		return cmp.Or(te.Alias.Name, OutputName(te.Funcs[0].Func))
+		return cmp.Or(te.Alias.Name, ast.OutputName(te.Funcs[0].Func))
 	}
 	return ""
 }
@@ -72,26 +70,6 @@ func labelled(cols []nsCol, source *ast.Source) []nsCol {
 	return out
 }
 
-// sourceOf returns the identity and the labels of a relation.
-func (pc *Context) sourceOf(rel catalog.Relation) *ast.Source {
-	h := rel.Head()
-	s := &ast.Source{Label: ast.ObjectName{Schema: pc.Catalog.SchemaName(h.Schema), Name: h.Name}}
-	_, system := rel.(*catalog.Virtual)
-	if !system {
-		s.OID = ast.OID(h.ID)
-	}
-	for _, c := range rel.Cols() {
-		switch {
-		case c.Dropped || c.Hidden:
-		case system:
-			s.Columns = append(s.Columns, ast.Label{Name: c.Name})
-		default:
-			s.Columns = append(s.Columns, ast.Label{Num: int16(c.Num), Name: c.Name})
-		}
-	}
-	return s
-}
-
 // withoutStars replaces the stars in the select list of a stored query whose only FROM item is te.
 func withoutStars(list []*ast.Target, te *ast.TableRef) []*ast.Target {
 	if te.Source == nil {
@@ -111,38 +89,4 @@ func withoutStars(list []*ast.Target, te *ast.TableRef) []*ast.Target {
 		}
 	}
 	return out
-}
-
-// attributeOf identifies a field of a composite type. It returns nil for an anonymous record, for a built-in type, and if there is
-// no such field.
-func attributeOf(t *types.T, name string) *ast.Attribute {
-	t = t.Basic()
-	if t.Kind != 'c' || catalog.ID(t.OID) < catalog.FirstUserID {
-		return nil
-	}
-	for _, f := range t.Fields {
-		if f.Name == name {
-			return &ast.Attribute{Type: ast.OID(t.OID), Num: f.Num}
-		}
-	}
-	return nil
-}
-
-// identifyParts identifies the fields in an assignment to a part of a column, such as c[1].f. t is the type of the column.
-func identifyParts(col *ast.InsertColumn, t *types.T) {
-	for i := range col.Indirection {
-		part := &col.Indirection[i]
-		if part.Field == "" {
-			continue
-		}
-		t = t.Basic()
-		if t.IsArray() {
-			t = t.Elem.Basic()
-		}
-		at := slices.IndexFunc(t.Fields, func(f types.Field) bool { return f.Name == part.Field })
-		if at < 0 {
-			return
-		}
-		part.Attribute, t = attributeOf(t, part.Field), t.Fields[at].Type
-	}
 }

@@ -202,7 +202,7 @@ func (b *binder) mergeTarget(te *ast.TableRef) (*writeTarget, error) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot execute MERGE on relation %q", rel.Head().Name).
 			WithDetail("This operation is not supported for %ss.", catalog.KindName(rel))
 	}
-	if b.pc.Notes == nil { // the relation of a stored statement may get other rules and triggers later
+	if !b.storing() { // the relation of a stored statement may get other rules and triggers later
 		if rel, err = b.mergedInto(rel); err != nil {
 			return nil, err
 		}
@@ -272,7 +272,7 @@ func (m *mergeState) notUpdatable(v *catalog.View, why string) *sqlstate.Error {
 // mergeAction binds MERGE_ACTION(), which may also be in a subquery of RETURNING.
 func (b *binder) mergeAction(e *ast.MergeAction) (expr.Expr, error) {
 	for lv := b.level; lv != nil; lv = lv.parent {
-		if lv.merge == nil || lv.clause != inReturning {
+		if lv.merge == nil || lv.clause.name != inReturning.name {
 			continue
 		}
 		m := lv.merge.node
@@ -293,7 +293,7 @@ func (b *binder) mergeCondition(e ast.Expr) (x expr.Expr, err error) {
 	expr.Walk(x, func(e expr.Expr) bool {
 		if ref, ok := e.(*expr.ColumnRef); ok && err == nil {
 			if c := &b.md.Columns[ref.Ordinal]; c.Rel != nil && c.Ord < 0 && c.Ord != plan.TableOIDOrd {
-				err = errorf(sqlstate.InvalidColumnReference, b.refPos[ref], "cannot use system column %q in MERGE WHEN condition", c.Name)
+				err = errorf(sqlstate.InvalidColumnReference, b.positions.Refs[ref], "cannot use system column %q in MERGE WHEN condition", c.Name)
 			}
 		}
 		return true

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -136,7 +137,7 @@ func (b *binder) impliedOperator(in *ast.Implied, name string, left, right *type
 	if op.OID != 0 && !slices.Contains(in.Operators, op.OID) {
 		in.Operators = append(in.Operators, op.OID)
 	}
-	if b.pc.Notes != nil {
+	if b.storing() {
 		b.pc.Notes.Operators[ast.OID(o.OID)] = o
 	}
 	return o, b.mayApply(o)
@@ -201,7 +202,7 @@ func (b *binder) addStored(found *operatorCandidates, op *ast.Operator, left, ri
 		return nil
 	}
 	if _, ok := b.cat.ByID(id).(*catalog.Extension); !ok {
-		return errNoObject(op.OID)
+		return storedtree.ErrNoObject(op.OID)
 	}
 	more, err := b.extensionOperators(op, left, right)
 	found.extensions = append(found.extensions, more...)
@@ -301,7 +302,7 @@ func (b *binder) operatorOf(o *catalog.Operator) (*expr.Operator, error) {
 		copied.Extension, u.Fn = "", &copied
 	}
 	if err == nil && (u.Fn == nil || u.Right == nil || o.Left != 0 && u.Left == nil) {
-		err = errNoObject(ast.OID(o.Function))
+		err = storedtree.ErrNoObject(ast.OID(o.Function))
 	}
 	return u, err
 }

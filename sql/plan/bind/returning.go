@@ -118,34 +118,10 @@ func (b *binder) rowVersions(c *change, items []*nsItem) ([]*ast.RowVersion, err
 		}
 	})
 	all = slices.DeleteFunc(all, func(v *ast.RowVersion) bool { return v.Name == "" || !used[v.Name] })
-	if b.pc.Notes != nil {
-		b.pc.Notes.versions[c.returning[0]] = all
+	if b.storing() {
+		b.pc.Notes.Versions[c.returning[0]] = all
 	}
 	return all, nil
-}
-
-// listVersions adds the default names of the rows old and new that a statement uses to its tree.
-func (r resolver) listVersions(node any) {
-	list, versions := ast.ReturningOf(node)
-	if len(*list) == 0 {
-		return
-	}
-	for _, v := range r.versions[(*list)[0]] {
-		if !slices.ContainsFunc(*versions, func(o *ast.RowVersion) bool { return o.New == v.New }) {
-			*versions = append(*versions, v)
-		}
-	}
-}
-
-// hideVersions hides the rows old and new from a stored statement that does not list them. In a tree of an earlier release, these
-// names refer to parameters.
-func hideVersions(node any) {
-	list, versions := ast.ReturningOf(node)
-	for _, isNew := range []bool{false, true} {
-		if len(*list) > 0 && !slices.ContainsFunc(*versions, func(v *ast.RowVersion) bool { return v.New == isNew }) {
-			*versions = append(*versions, &ast.RowVersion{New: isNew})
-		}
-	}
 }
 
 // rowVersion returns the row old or new of w, which it adds if necessary.

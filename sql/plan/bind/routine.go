@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -135,8 +136,8 @@ func (b *binder) fieldsOfVariable(s *ast.Star) []*ast.ColumnRef {
 	for _, f := range b.params.Types[n-1].Fields {
 		out = append(out, &ast.ColumnRef{Pos: s.Pos, Parts: append(slices.Clone(s.Parts), f.Name)})
 	}
-	if b.pc.Notes != nil {
-		b.pc.Notes.fields[s] = b.params.Types[n-1]
+	if b.storing() {
+		b.pc.Notes.Fields[s] = b.params.Types[n-1]
 	}
 	return out
 }
@@ -401,7 +402,7 @@ func (b *binder) mayExecute(f *catalog.Function) error {
 
 // resolveCall adds the OID and the schema of the called object to the syntax tree.
 func (b *binder) resolveCall(e *ast.FuncCall, id catalog.ID, schema string) {
-	if !b.pc.QualifyTypes {
+	if !b.storing() {
 		return
 	}
 	e.OID = ast.OID(id)
@@ -450,12 +451,19 @@ func (b *binder) use(id catalog.ID) {
 	}
 }
 
-// useType records that the statement depends on a type, if that is user-defined. The type may be a domain with a collation.
+// useTypeName is like useType for a type that the statement names.
+func (b *binder) useTypeName(n *ast.TypeName, t *types.T) {
+	b.useType(t)
+	if b.storing() {
+		storedtree.IdentifyType(n, t)
+	}
+}
+
+// useType records that the statement depends on a type, if that is user-defined.
 func (b *binder) useType(t *types.T) {
 	for t.IsArray() && !t.IsDomain() {
 		t = t.Elem
 	}
-	b.collated = b.collated || t.IsDomain() && t.CollationOf() > types.CollationDefault
 	id := catalog.ID(t.OID)
 	if id >= catalog.FirstUserID {
 		if owner := b.cat.Owner(id); owner != nil { // the relation of a row type, or the range type of a multirange
@@ -471,7 +479,7 @@ const inlineArgMax = 8
 // inline returns the body of a function as an expression if the body is a simple SELECT expression, else nil. It follows
 // PostgreSQL's inline_function: inlining must not change how often an argument is evaluated, or the volatility of the expression.
 func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
-	if f.Language != catalog.LanguageSQL || f.ReturnsSet || f.Procedure || len(f.Outputs()) > 0 || f.SecurityDefiner || len(f.Settings) > 0 || b.pc.Notes != nil ||
+	if f.Language != catalog.LanguageSQL || f.ReturnsSet || f.Procedure || len(f.Outputs()) > 0 || f.SecurityDefiner || len(f.Settings) > 0 || b.storing() ||
 		f.Result.Family == types.FamRecord || f.Result.OID == types.OIDVoid || slices.Contains(b.expanding, f.ID) || *b.expansions >= maxInlinings {
 		return nil
 	}
@@ -484,7 +492,7 @@ func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
 	if f.Standard != 0 && b.mayCollate(c.Args) {
 		return nil // the collation of the arguments does not apply in such a body
 	}
-	st, err := Body(b.ctx, b.pc, f)
+	st, err := b.pc.Trees().Body(b.ctx, f)
 	if err != nil || len(st) != 1 {
 		return nil
 	}
@@ -577,7 +585,7 @@ func (b *binder) mayCollate(args []expr.Expr) bool {
 // RoutineContext returns the context for binding the statements in f's body. args are the types of the arguments.
 func RoutineContext(pc *Context, f *catalog.Function, args []*types.T) *Context {
 	in := *pc
-	in.ParamTypes, in.ParamValues, in.Notes, in.Refresh, in.Procedure, in.QualifyTypes = args, nil, nil, 0, nil, false
+	in.ParamTypes, in.ParamValues, in.Notes, in.Refresh, in.Procedure, in.Purpose = args, nil, nil, 0, nil, Execute
 	in.Routine, in.ImplicitCasts = ScopeOf(f), f.Standard == 0
 	if f.Standard != 0 && pc.ViewCatalog != nil {
 		in.Catalog = pc.ViewCatalog(f.SearchPath)

@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/collation"
 )
 
 // BindRowCondition binds a stored condition over a row of a table. The result expects the columns by their ordinals.
@@ -23,10 +24,8 @@ func bindOverRow(ctx context.Context, pc *Context, t *catalog.Table, stored stri
 	if x, err = convert(b, x); err != nil {
 		return nil, err
 	}
-	c := b.newCollations()
-	x = c.top(x)
-	if c.err != nil {
-		return nil, c.err
+	if x, err = collation.ApplyToExpr(b.collations(), x); err != nil {
+		return nil, err
 	}
 	return expr.Transform(x, func(e expr.Expr) expr.Expr {
 		if ref, ok := e.(*expr.ColumnRef); ok {

@@ -109,7 +109,7 @@ func (pc *Context) changed(ctx context.Context, scope *ruleScope, c *change) (ca
 // false if no rules apply.
 func Rewrite(ctx context.Context, pc *Context, stmt ast.Statement) (steps []*Step, params []*types.T, ruled bool, err error) {
 	c, ok := changeOf(stmt)
-	if !ok || pc.Notes != nil || pc.NoRules {
+	if !ok || !pc.Purpose.appliesRules() {
 		return nil, nil, false, nil
 	}
 	rel, err := pc.changed(ctx, nil, &c)
@@ -244,7 +244,7 @@ func (w *rewriter) rewrite(s *Step) ([]*Step, error) {
 			unless = append(unless, rows)
 		}
 		for _, text := range r.Actions {
-			commands, err := Statements(w.ctx, w.pc, text)
+			commands, err := w.pc.Trees().Statements(w.ctx, text)
 			if err != nil {
 				return nil, err
 			}
@@ -604,7 +604,7 @@ func (b *binder) ruleRows(r *ruleRows) (plan.Node, []*nsItem, error) {
 
 // ruleCondition binds the condition of a rule over the old and new rows.
 func (b *binder) ruleCondition(r *ruleRows, items []*nsItem) (x expr.Expr, err error) {
-	e, err := Tree(b.ctx, b.pc, nil, r.rule.When.SQL)
+	e, err := b.pc.Trees().Tree(b.ctx, nil, r.rule.When.SQL)
 	if err != nil {
 		return nil, err
 	}
@@ -741,7 +741,7 @@ func (b *binder) ruleReturns(r *returningRule, list []*ast.Target) ([]plan.ColID
 // pendingRules returns the rules for an event that have not been applied to the statement being bound.
 func (b *binder) pendingRules(rel catalog.Relation, event catalog.TriggerType) []*catalog.Rule {
 	t := catalog.Written(rel)
-	if t == nil || b.pc.NoRules || b.pc.Notes != nil || b.scope != nil && slices.Contains(b.scope.applied, ruledEvent{t.ID, event}) {
+	if t == nil || !b.pc.Purpose.appliesRules() || b.scope != nil && slices.Contains(b.scope.applied, ruledEvent{t.ID, event}) {
 		return nil
 	}
 	return b.pc.rulesFor(t, event)

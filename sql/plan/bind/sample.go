@@ -1,8 +1,6 @@
 package bind
 
 import (
-	"context"
-
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -79,16 +77,4 @@ func randomRows(b *binder, rows plan.Node, r *plan.Relation, count expr.Expr) (p
 		b.md.PassOn(p, id)
 	}
 	return &plan.Limit{Input: &plan.Sort{Input: p, Keys: []plan.SortKey{{ID: order}}}, Count: count}, nil
-}
-
-// nameSampleMethod inserts the present schema of a method that belongs to an extension. s may be nil.
-func (pc *Context) nameSampleMethod(ctx context.Context, s *ast.TableSample) error {
-	if s == nil || s.Method.Name != "system_rows" {
-		return nil
-	}
-	e, err := pc.Catalog.LookupExtension(ctx, "tsm_system_rows")
-	if e != nil {
-		s.Method.Schema = pc.Catalog.SchemaName(e.Schema)
-	}
-	return err
 }

@@ -32,13 +32,8 @@ type level struct {
 	// lateSets says that the set-returning functions run after ORDER BY.
 	lateSets bool
 	named    map[string]*ast.Window
-	// noSets is "CASE" or "COALESCE" while an argument of this expression is being bound, and otherwise empty. Such an argument
-	// must not call set-returning functions.
-	noSets string
-	// inAgg and inWindow say that an argument of an aggregate or window call is being bound.
-	inAgg, inWindow bool
-	hasAggs         bool
-	grouping        []groupingUse
+	hasAggs  bool
+	grouping []groupingUse
 	// barred are the items that the current clause cannot refer to. lateral are those of them that LATERAL would make visible. Both
 	// are for error messages.
 	barred, lateral []*nsItem
@@ -65,72 +60,11 @@ type windowUse struct {
 	item plan.WindowItem
 }
 
-// clause is a part of a statement. It says which functions may not occur there. The name is for error messages.
-type clause struct {
-	name                string
-	noAgg, noWin, noSet bool
-}
-
-var (
-	// inOther is the clause of a new level. Only the clauses that say so permit aggregates and window functions.
-	inOther     = clause{name: "this part of a statement", noAgg: true, noWin: true, noSet: true}
-	inTargets   = clause{name: "SELECT"}
-	inWhere     = clause{name: "WHERE", noAgg: true, noWin: true, noSet: true}
-	inHaving    = clause{name: "HAVING", noWin: true, noSet: true}
-	inGroupBy   = clause{name: "GROUP BY", noAgg: true, noWin: true}
-	inOrderBy   = clause{name: "ORDER BY"}
-	inJoinOn    = clause{name: "JOIN conditions", noAgg: true, noWin: true, noSet: true}
-	inFrom      = clause{name: "functions in FROM", noAgg: true, noWin: true}
-	inSubquery  = clause{name: "FROM clause of their own query level", noAgg: true}
-	inValues    = clause{name: "VALUES", noAgg: true, noWin: true, noSet: true}
-	inLimit     = clause{name: "LIMIT", noAgg: true, noWin: true, noSet: true}
-	inOffset    = clause{name: "OFFSET", noAgg: true, noWin: true, noSet: true}
-	inUpdate    = clause{name: "UPDATE", noAgg: true, noWin: true, noSet: true}
-	inReturning = clause{name: "RETURNING", noAgg: true, noWin: true, noSet: true}
-	inMergeWhen = clause{name: "MERGE WHEN conditions", noAgg: true, noWin: true, noSet: true}
-	inFilter    = clause{name: "FILTER", noAgg: true, noWin: true, noSet: true}
-	inWindowDef = clause{name: "window definitions", noWin: true}
-	inSample    = clause{name: "functions in FROM", noAgg: true, noWin: true, noSet: true}
-	inIndexKey  = clause{name: "index expressions", noAgg: true, noWin: true, noSet: true}
-	inCheck     = clause{name: "check constraints", noAgg: true, noWin: true, noSet: true}
-	inDefault   = clause{name: "DEFAULT expressions", noAgg: true, noWin: true, noSet: true}
-	inPolicy    = clause{name: "policy expressions", noAgg: true, noWin: true, noSet: true}
-	inCopyWhere = clause{name: "COPY FROM WHERE conditions", noAgg: true, noWin: true, noSet: true}
-	inIndexPred = clause{name: "index predicates", noAgg: true, noWin: true, noSet: true}
-)
-
-// exprIn binds an expression in a clause.
-func (b *binder) exprIn(c clause, e ast.Expr) (x expr.Expr, err error) {
-	err = b.in(c, func() error {
-		x, err = b.expr(e)
-		return err
-	})
-	return x, err
-}
-
-// conditionIn binds a condition in a clause. name is the clause in the error for a type other than boolean.
-func (b *binder) conditionIn(c clause, e ast.Expr, name string) (x expr.Expr, err error) {
-	err = b.in(c, func() error {
-		x, err = b.boolExpr(e, name)
-		return err
-	})
-	return x, err
-}
-
 // see makes names refer to other FROM items, until restore is called.
 func (lv *level) see(items ...*nsItem) (restore func()) {
 	old := lv.items
 	lv.items = items
 	return func() { lv.items = old }
-}
-
-// in calls fn with c as the current clause.
-func (b *binder) in(c clause, fn func() error) error {
-	old := b.level.clause
-	b.level.clause = c
-	err := fn()
-	b.level.clause = old
-	return err
 }
 
 // push starts a new query level. The returned function ends it.

@@ -209,7 +209,7 @@ func armWith(body ast.QueryBody, name string) int {
 		case *ast.SelectCore:
 			n++
 			for _, t := range q.Targets {
-				if found == 0 && (t.As == name || t.As == "" && OutputName(t.Expr) == name) {
+				if found == 0 && (t.As == name || t.As == "" && ast.OutputName(t.Expr) == name) {
 					found = n
 				}
 			}
@@ -232,23 +232,11 @@ func (b *binder) orderExprOver(bq *boundQuery, e ast.Expr) (plan.ColID, error) {
 	if err != nil {
 		return plan.NoCol, err
 	}
-	p := &plan.Project{Input: bq.node, Items: b.md.PassAll(unique(bq.node.Columns(nil)))}
+	p := &plan.Project{Input: bq.node, Items: b.md.PassAll(plan.Unique(bq.node.Columns(nil)))}
 	id := b.newColumn(plan.Column{Name: "?column?", T: x.Type()})
 	p.Items = append(p.Items, plan.Item{ID: id, Expr: x})
 	bq.node = p
 	return id, nil
-}
-
-func unique(ids []plan.ColID) []plan.ColID {
-	seen := plan.ColSet{}
-	out := ids[:0:0]
-	for _, id := range ids {
-		if !seen.Has(id) {
-			seen.Add(id)
-			out = append(out, id)
-		}
-	}
-	return out
 }
 
 // checkOrderable returns an error if values of a type cannot be sorted.
@@ -413,7 +401,7 @@ func (b *binder) targets(list []*ast.Target) ([]target, error) {
 					if err != nil {
 						return nil, err
 					}
-					out = append(out, target{name: OutputName(f), x: x, pos: e.Pos})
+					out = append(out, target{name: ast.OutputName(f), x: x, pos: e.Pos})
 				}
 				continue
 			}
@@ -452,7 +440,7 @@ func (b *binder) targets(list []*ast.Target) ([]target, error) {
 		}
 		name := t.As
 		if name == "" {
-			name = OutputName(t.Expr)
+			name = ast.OutputName(t.Expr)
 		}
 		out = append(out, target{name: name, x: x, pos: t.Expr.Position(), source: t.Expr})
 	}

@@ -51,10 +51,10 @@ func (b *binder) combine(s *ast.SetOp, l, r *boundQuery) (*boundQuery, error) {
 		}
 		ts[i] = t
 		id := b.newColumn(plan.Column{Name: l.cols[i].name, T: t})
-		if b.setOpPos == nil {
-			b.setOpPos = map[plan.ColID]ast.Pos{}
+		if b.positions.SetOps == nil {
+			b.positions.SetOps = map[plan.ColID]ast.Pos{}
 		}
-		b.setOpPos[id] = columnPos(s.Right, i)
+		b.positions.SetOps[id] = columnPos(s.Right, i)
 		out.Cols = append(out.Cols, id)
 		bq.cols = append(bq.cols, outCol{name: l.cols[i].name, id: id})
 	}

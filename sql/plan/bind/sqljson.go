@@ -109,10 +109,7 @@ func (b *binder) jsonReturning(j *ast.JSONClauses, anyFormat bool) (*types.T, er
 	if err != nil {
 		return nil, at(err, j.Returning.Pos)
 	}
-	b.useType(t)
-	if b.pc.QualifyTypes {
-		resolveType(j.Returning, t)
-	}
+	b.useTypeName(j.Returning, t)
 	switch f := j.Format; {
 	case j.Returning.SetOf:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "returning SETOF types is not supported in SQL/JSON functions")

@@ -67,7 +67,7 @@ func (b *binder) viewTarget(v *catalog.View, te *ast.TableRef, privileges uint32
 		return nil, err
 	}
 	defer done()
-	q, err := Query(b.ctx, b.pc, v.Query)
+	q, err := b.pc.Trees().Query(b.ctx, v.Query)
 	if err != nil {
 		return nil, err
 	}
@@ -216,7 +216,7 @@ func (b *binder) belowView(v *catalog.View, fn func(core *ast.SelectCore, below 
 		return
 	}
 	defer done()
-	q, err := Query(b.ctx, b.pc, v.Query)
+	q, err := b.pc.Trees().Query(b.ctx, v.Query)
 	if err != nil {
 		return
 	}
@@ -492,7 +492,7 @@ func (b *binder) value(id plan.ColID, pos ast.Pos) (expr.Expr, error) {
 		b.selects(id)
 		x, err := compute()
 		if virtualColumn(x) == id {
-			b.refPos[x.(*expr.Cast).Column] = pos
+			b.positions.Refs[x.(*expr.Cast).Column] = pos
 		}
 		if err == nil {
 			b.shown[x] = shownAs{b.md.Columns[id].View, b.md.Columns[id].ViewNum}

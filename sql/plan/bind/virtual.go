@@ -16,7 +16,7 @@ import (
 
 // expandVirtual makes the virtual columns of an item for a row of t computed. A statement that is only stored keeps its references.
 func (b *binder) expandVirtual(it *nsItem, t *catalog.Table) *nsItem {
-	if t == nil || b.pc.Notes != nil || !t.HasVirtual() {
+	if t == nil || b.storing() || !t.HasVirtual() {
 		return it
 	}
 	row := &nsItem{name: t.Name, rel: it.rel, relVisible: true, colsVisible: true, cols: slices.Clone(it.cols)}

@@ -8,8 +8,8 @@
 //
 // # How it works
 //
-// The catalog stores expressions and queries as syntax trees, which get their present names from bind.Tree and bind.Query. To
-// print one, the package binds the tree. The binder records in bind.Notes what each node of the syntax tree means. The printer
+// The catalog stores expressions and queries as syntax trees, which get their present names from storedtree.Codec.Tree and storedtree.Codec.Query. To
+// print one, the package binds the tree. The binder records in storedtree.Notes what each node of the syntax tree means. The printer
 // walks the syntax tree and gets types, columns and calls from the notes. It cannot use the logical plan, which no longer has the
 // form of the query.
 //
@@ -30,6 +30,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -69,7 +70,7 @@ func (e *unknownError) Error() string { return "deparse: " + e.what }
 // printer is the state of printing one expression or query.
 type printer struct {
 	*Printer
-	notes *bind.Notes
+	notes *storedtree.Notes
 	buf   []byte
 	// indent is the indentation of the current clause in columns.
 	indent int
@@ -90,12 +91,12 @@ type printer struct {
 	// ctes has the names of the WITH queries that have been printed. Relations with these names need their schema.
 	ctes []string
 	// columns has the printed names of the columns of FROM items.
-	columns map[ast.TableExpr]*bind.ItemNames
+	columns map[ast.TableExpr]*itemNames
 	err     error
 }
 
 func (p *Printer) start(pc *bind.Context) *printer {
-	pc.Notes, pc.QualifyTypes = bind.NewNotes(), true // Names omits schemas that the search path makes unnecessary
+	*pc = *pc.ForStoring() // Names omits schemas that the search path makes unnecessary
 	pc.Auth.Skip |= bind.Privileges
 	pc.ParamTypes = nil
 	return &printer{Printer: p, notes: pc.Notes}
@@ -120,7 +121,7 @@ func (c rowCatalog) ResolveRelation(ctx context.Context, name catalog.Name) (cat
 // Expr prints a stored expression over a row of t, which may be nil. If to is set, the expression is converted to that type by
 // assignment, like a default.
 func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *types.T) (string, error) {
-	tree, err := bind.Decode(ctx, p.Plan, t, text)
+	tree, err := p.Plan.Trees().Decode(ctx, t, text)
 	if err != nil {
 		return "", err
 	}
@@ -152,7 +153,7 @@ func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *t
 	return string(out.buf), out.err
 }
 
-// policy prints the condition of a policy (see bind.RowsWhere).
+// policy prints the condition of a policy (see storedtree.Codec.RowsWhere).
 func (p *Printer) policy(ctx context.Context, tree ast.Node) (string, error) {
 	q, _ := tree.(*ast.Select)
 	if q == nil {
@@ -178,7 +179,7 @@ func (p *Printer) policy(ctx context.Context, tree ast.Node) (string, error) {
 
 // View prints the query of a view and a semicolon.
 func (p *Printer) View(ctx context.Context, v *catalog.View) (string, error) {
-	q, err := bind.Query(ctx, p.Plan, v.Query)
+	q, err := p.Plan.Trees().Query(ctx, v.Query)
 	if err != nil {
 		return "", err
 	}
@@ -205,7 +206,7 @@ func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, q *ast
 	pc := *p.Plan
 	pc.Routine, pc.ParamTypes = bind.TriggerScope(row)
 	pc.Auth.Skip |= bind.Privileges
-	pc.Notes = bind.NewNotes()
+	pc = *pc.ForStoring()
 	out := &printer{Printer: p, notes: pc.Notes, qualify: true}
 	if _, err := bind.Statement(ctx, &pc, q); err != nil {
 		return "", err
@@ -218,7 +219,7 @@ func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, q *ast
 func (p *Printer) Body(ctx context.Context, f *catalog.Function, st ast.Statement) (string, error) {
 	pc := *bind.RoutineContext(p.Plan, f, f.InputTypes())
 	pc.Auth.Skip |= bind.Privileges
-	pc.Notes = bind.NewNotes()
+	pc = *pc.ForStoring()
 	out := &printer{Printer: p, notes: pc.Notes, function: f, qualify: true, indent: 1}
 	if _, err := bind.Statement(ctx, &pc, st); err != nil {
 		return "", err

@@ -207,7 +207,7 @@ func (p *printer) insertColumns(s *ast.Insert, rel catalog.Relation) {
 		return
 	}
 	if len(s.Columns) == 0 && rel != nil { // earlier releases did not store the list
-		names := bind.VisibleNames(rel)
+		names := visibleNames(rel)
 		for _, name := range names[:min(len(names), len(p.bodyTypes(s.Source.Body)))] {
 			s.Columns = append(s.Columns, &ast.InsertColumn{Name: name})
 		}

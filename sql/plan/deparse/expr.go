@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -382,7 +383,7 @@ func (p *printer) wholeRow(e ast.Expr) {
 	}
 }
 
-func (p *printer) noted(c bind.NotedColumn) {
+func (p *printer) noted(c storedtree.NotedColumn) {
 	if p.value {
 		p.w("VALUE")
 		return

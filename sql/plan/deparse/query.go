@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -369,7 +370,7 @@ func (p *printer) grouping(e ast.Expr, c *ast.SelectCore) {
 // target is a select list item: an expression, or one column of an expanded star.
 type target struct {
 	e     ast.Expr
-	noted *bind.NotedColumn
+	noted *storedtree.NotedColumn
 	name  string // name of the column
 }
 
@@ -386,7 +387,7 @@ func (p *printer) expand(c *ast.SelectCore) []target {
 		default:
 			name := t.As
 			if name == "" {
-				name = bind.OutputName(e)
+				name = ast.OutputName(e)
 			}
 			out = append(out, target{e: e, name: name})
 		}
@@ -439,7 +440,7 @@ func (p *printer) targets(c *ast.SelectCore, form queryForm) {
 }
 
 // columnOf returns the column of a select list item, or nil if the item is another expression.
-func (p *printer) columnOf(t target) *bind.NotedColumn {
+func (p *printer) columnOf(t target) *storedtree.NotedColumn {
 	if t.noted != nil {
 		return t.noted
 	}
@@ -479,7 +480,7 @@ func (p *printer) asExpr(t target) ast.Expr {
 		return t.e
 	}
 	ref := &ast.ColumnRef{Parts: []string{t.noted.Item, t.noted.Name}}
-	p.notes.Columns[ref], p.notes.Exprs[ref] = []bind.NotedColumn{*t.noted}, &expr.ColumnRef{T: t.noted.T}
+	p.notes.Columns[ref], p.notes.Exprs[ref] = []storedtree.NotedColumn{*t.noted}, &expr.ColumnRef{T: t.noted.T}
 	return ref
 }
 

@@ -34,7 +34,7 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 		return nil
 	}
 	if r.When != nil {
-		e, err := bind.Tree(ctx, &pc, nil, r.When.SQL)
+		e, err := pc.Trees().Tree(ctx, nil, r.When.SQL)
 		if err != nil {
 			return "", err
 		}
@@ -50,7 +50,7 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 	out.wIf(len(r.Actions) == 0, "NOTHING")
 	out.wIf(len(r.Actions) > 1, "(")
 	for _, text := range r.Actions {
-		st, err := bind.Statements(ctx, &pc, text)
+		st, err := pc.Trees().Statements(ctx, text)
 		if err != nil {
 			return "", err
 		}

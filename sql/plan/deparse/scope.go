@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
@@ -36,9 +37,9 @@ func namedItems(items []ast.TableExpr) (named []ast.TableExpr) {
 // pushScope enters a query with the given FROM items.
 func (p *printer) pushScope(from []ast.TableExpr) {
 	if p.columns == nil {
-		p.columns = map[ast.TableExpr]*bind.ItemNames{}
+		p.columns = map[ast.TableExpr]*itemNames{}
 	}
-	maps.Copy(p.columns, bind.ColumnNames(from, p.notes))
+	maps.Copy(p.columns, chooseColumnNames(from, p.notes))
 	p.scopes = append(p.scopes, nil)
 	scope := &p.scopes[len(p.scopes)-1]
 	for _, te := range namedItems(from) {
@@ -69,12 +70,12 @@ func (p *printer) findItem(matches func(scopeItem) bool) *scopeItem {
 
 // printedName returns the printed name of a FROM item.
 func (p *printer) printedName(te ast.TableExpr) string {
-	return p.qualifier(bind.NotedColumn{From: te, Item: bind.ItemName(te)})
+	return p.qualifier(storedtree.NotedColumn{From: te, Item: bind.ItemName(te)})
 }
 
 // qualifier returns the printed name of the FROM item to which a column or a whole row belongs. It is empty for a column that a
 // join has merged.
-func (p *printer) qualifier(c bind.NotedColumn) string {
+func (p *printer) qualifier(c storedtree.NotedColumn) string {
 	if c.From == nil || c.Item != "" && c.Item != bind.ItemName(c.From) { // old, new, excluded, or USING (...) AS name
 		if ast.IsHidden(c.Item) {
 			return ""
@@ -88,7 +89,7 @@ func (p *printer) qualifier(c bind.NotedColumn) string {
 }
 
 // columnName returns the printed name of a column.
-func (p *printer) columnName(c bind.NotedColumn) string {
+func (p *printer) columnName(c storedtree.NotedColumn) string {
 	if n := p.columns[c.From]; c.From != nil && n != nil && c.Place < len(n.Columns) {
 		return n.Columns[c.Place]
 	}

@@ -811,6 +811,7 @@ func (o *optimizer) planCTE(c *plan.CTE) *plan.PCTE {
 	o.cteRows[c.ID] = min(ph.rows(), rowsMax)
 	if c.Rec != nil {
 		o.cteRows[c.ID] *= 10
+		p.Keys = o.lowerAll(c.Keys, ph.layout())
 		p.Rec = o.arrangeCTE(c.Rec, c.RecCols).node
 	}
 	p.WorkTables = workTables(p)

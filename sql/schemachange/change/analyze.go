@@ -20,7 +20,6 @@ func (x *Txn) Analyze(t *catalog.Table, e ast.Expr, to *types.T) (stored string,
 		t = ColumnsOnly(t)
 		pc = x.PlanContext(t)
 	}
-	pc.Auth.Skip |= bind.MayExecute
 	pc.ImplicitCasts = true
 	if stored, uses, err = bind.Analyze(x.Ctx, pc, t, e, to); err != nil {
 		return "", nil, err
@@ -43,7 +42,7 @@ func requireTypes(x *Txn, deps []catalog.Dependency) error {
 
 // StoredTree returns the tree of a stored expression. t is the table whose columns the expression can use, or nil.
 func (x *Txn) StoredTree(t *catalog.Table, e *catalog.Expr) (ast.Expr, error) {
-	return bind.Tree(x.Ctx, x.Session.PlanContext(), t, e.SQL)
+	return x.Session.PlanContext().Trees().Tree(x.Ctx, t, e.SQL)
 }
 
 // StoredText returns a stored expression as SQL, for messages.
@@ -105,4 +104,17 @@ func (x *Txn) NamedIn(deps []catalog.Dependency, stored string) []catalog.Depend
 		}
 	})
 	return deps
+}
+
+// CollationIn returns the first collation of a type, or of its fields, whose rules match. It returns nil if there is none.
+func (x *Txn) CollationIn(t *types.T, match func(catalog.TextOrder) bool) *catalog.Collation {
+	if c := x.Catalog.CollationByID(catalog.ID(t.CollationOf())); match(c.Order()) {
+		return c
+	}
+	for _, f := range cmp.Or(t.Basic().Elem, t).Basic().Fields {
+		if c := x.CollationIn(f.Type, match); c != nil {
+			return c
+		}
+	}
+	return nil
 }

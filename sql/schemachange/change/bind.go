@@ -56,7 +56,7 @@ func (x *Txn) PlanContext(t *catalog.Table) *bind.Context {
 	pc.Catalog.Relations = scratchCatalog{pc.Catalog.Relations, t}
 	pc.Auth.Skip |= bind.Privileges
 	pc.ParamTypes = nil
-	pc.QualifyTypes = true
+	pc.Purpose = bind.Define
 	return &pc
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
@@ -30,7 +31,7 @@ type Config struct {
 	Source   *lease.Source
 	Registry *expr.Registry
 	// Parser parses the texts in descriptors, for work without a session.
-	Parser bind.Parser
+	Parser storedtree.Parser
 	// CheckProcedure returns the syntax errors in the body of a PL/pgSQL function. It also applies the additional checks that the
 	// session of ec has turned on.
 	CheckProcedure func(f *catalog.Function, ec *expr.EvalContext, warn func(*sqlstate.Error)) error

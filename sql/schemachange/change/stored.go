@@ -11,7 +11,7 @@ import (
 )
 
 // Views, rules, policies, trigger conditions and functions with a body in standard SQL are stored as syntax trees that identify all
-// objects by number (see bind.Resolve). So no rename, and no new or dropped column, has to change them.
+// objects by number (see storedtree.Codec.Resolve). So no rename, and no new or dropped column, has to change them.
 
 // BindKept binds a statement to be stored, and returns its stored form and dependencies.
 func (x *Txn) BindKept(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
@@ -22,12 +22,10 @@ func (x *Txn) BindKept(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, s
 // BindParts binds statements that share the nodes of tree, and returns the stored form of tree. It modifies tree. l is the plan of
 // the last statement. It must not be executed, because the privilege to call functions is only checked when tree is used.
 func (x *Txn) BindParts(pc *bind.Context, tree ast.Node, parts ...ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
-	in := *pc
-	in.Auth.Skip |= bind.MayExecute
-	in.QualifyTypes, in.Notes = true, bind.NewNotes()
+	in := pc.ForStoring()
 	for _, st := range parts {
 		var more []catalog.Dependency
-		if l, more, err = x.bindUses(&in, st); err != nil {
+		if l, more, err = x.bindUses(in, st); err != nil {
 			return nil, "", nil, err
 		}
 		deps = WithDependencies(deps, more)
@@ -39,7 +37,7 @@ func (x *Txn) BindParts(pc *bind.Context, tree ast.Node, parts ...ast.Statement)
 		ast.Pos
 		Tree ast.Node
 	}{Tree: tree} // so that Resolve can replace a whole expression
-	if err := bind.Resolve(&in, root); err != nil {
+	if err := in.Trees().Resolve(in.Notes, root); err != nil {
 		return nil, "", nil, err
 	}
 	ast.EachNode(root, func(n any) {

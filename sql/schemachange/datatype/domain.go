@@ -148,7 +148,7 @@ func addDomainCheck(x *change.Txn, t *catalog.Type, name string, e ast.Expr, not
 	}
 	pc := *x.Session.PlanContext()
 	pc.Auth.Skip |= bind.Privileges | bind.MayExecute
-	pc.ParamTypes, pc.QualifyTypes = nil, true
+	pc.ParamTypes, pc.Purpose = nil, bind.Check
 	if _, err := bind.BindDomainCheck(x.Ctx, &pc, d.Base, e); err != nil {
 		return nil, err
 	}

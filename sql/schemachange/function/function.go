@@ -415,7 +415,7 @@ func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) 
 		defer func() { f.SearchPath = nil }() // the stored body has no names to resolve
 	}
 	in := bind.RoutineContext(&pc, f, args)
-	in.QualifyTypes, in.ImplicitCasts, in.Unplanned = f.Standard != 0, true, true
+	in.Purpose, in.ImplicitCasts = bind.Check, true
 	var texts []string
 	var last *plan.Logical
 	for _, st := range body {

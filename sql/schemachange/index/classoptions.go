@@ -59,36 +59,39 @@ func ExtensionPrefix(x *change.Txn, c *catalog.IndexColumn) string {
 	return ""
 }
 
-// Nondeterministic reports whether texts of type t can be equal if their bytes are different.
-func Nondeterministic(x *change.Txn, t *types.T) bool {
-	c := x.Catalog.CollationByID(catalog.ID(t.CollationOf()))
-	return c != nil && c.Nondeterministic
+// Nondeterministic returns the collation by which values of type t can be equal if their bytes are different, or nil.
+func Nondeterministic(x *change.Txn, t *types.T) *catalog.Collation {
+	return x.CollationIn(t, func(o catalog.TextOrder) bool { return o.Nondeterministic })
 }
 
 // Weights makes an index compare the weights of a column's texts if their collation is nondeterministic.
 func Weights(x *change.Txn, t *catalog.Table, ix *catalog.Index, k *catalog.IndexColumn) error {
 	vt := k.ValueType(t)
-	if !Nondeterministic(x, vt) {
+	l, record := Nondeterministic(x, vt), vt.CollationOf() == 0
+	if l == nil {
 		return nil
 	}
-	l := x.Catalog.CollationByID(catalog.ID(vt.CollationOf()))
 	if strings.HasSuffix(k.OpClass, "_pattern_ops") {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "nondeterministic collations are not supported for operator class %q", k.OpClass)
 	}
 	switch {
-	case (k.Num == 0 || vt.IsArray()) && !ix.Unique && ix.Constraint == 0:
+	case (k.Num == 0 || vt.IsArray() || record) && !ix.Unique && ix.Constraint == 0:
 		return nil // the index has the bytes, so it serves only comparisons in other collations
 	case k.Num == 0:
 		return sqlstate.Unsupported("a constraint on an expression with nondeterministic collation %q", l.Name)
-	case vt.IsArray() && ix.Method != "":
-		return sqlstate.Unsupported("this constraint on an array with nondeterministic collation %q", l.Name)
+	case (vt.IsArray() || record) && ix.Method != "":
+		return sqlstate.Unsupported("this constraint on an array or a record with nondeterministic collation %q", l.Name)
 	}
-	stored, _, err := x.Analyze(t, &ast.FuncCall{Name: ast.ObjectName{Pos: ast.NoPos, Schema: "pg_catalog", Name: "spanlite_collation_weights"},
-		Args: []ast.Expr{&ast.ColumnRef{Pos: ast.NoPos, Parts: []string{t.Column(k.Num).Name}}, &ast.String{Pos: ast.NoPos, Value: l.Locale}}}, nil)
-	k.Expr, k.Type, k.Order = &catalog.Expr{SQL: stored, Columns: []catalog.AttNum{k.Num}}, types.Text, l.Order()
-	if vt.IsArray() {
-		k.Type = types.TextArray
+	key := &ast.FuncCall{Name: ast.ObjectName{Pos: ast.NoPos, Schema: "pg_catalog", Name: "spanlite_collation_keys"},
+		Args: []ast.Expr{&ast.ColumnRef{Pos: ast.NoPos, Parts: []string{t.Column(k.Num).Name}}}}
+	if !record {
+		key.Name.Name, key.Args = "spanlite_collation_weights", append(key.Args, &ast.String{Pos: ast.NoPos, Value: l.Locale})
+		if k.Type, k.Order = types.Text, l.Order(); vt.IsArray() {
+			k.Type = types.TextArray
+		}
 	}
+	stored, _, err := x.Analyze(t, key, nil)
+	k.Expr = &catalog.Expr{SQL: stored, Columns: []catalog.AttNum{k.Num}}
 	return err
 }
 

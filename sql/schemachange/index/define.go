@@ -26,7 +26,7 @@ func DistinctLabel(label []string, word string) []string {
 
 // LabelOf returns the part of an index's generated name that stands for an expression.
 func LabelOf(e ast.Expr) string {
-	if name := bind.OutputName(e); name != "?column?" {
+	if name := ast.OutputName(e); name != "?column?" {
 		return name
 	}
 	return "expr"

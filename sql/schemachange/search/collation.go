@@ -141,7 +141,7 @@ func collationOptions(x *change.Txn, stmt *ast.CreateCollation) (*catalog.Collat
 // OrderedByBytes returns an error if the collation of type t does not order by bytes. what is the object that needs such an
 // order.
 func OrderedByBytes(x *change.Txn, what string, t *types.T) error {
-	if c := x.Catalog.CollationByID(catalog.ID(t.CollationOf())); c != nil && !c.ByBytes() {
+	if c := x.CollationIn(t, func(o catalog.TextOrder) bool { return o.ICU }); c != nil {
 		return sqlstate.Unsupported("%s with collation %q", what, c.Name)
 	}
 	return nil

@@ -391,7 +391,7 @@ func retypeKey(x *change.Txn, t *catalog.Table, ix *catalog.Index, k *catalog.In
 	if k.Type = typ; weighted {
 		k.Expr, k.Order = nil, catalog.TextOrder{}
 	}
-	if !weighted && !index.Nondeterministic(x, k.ValueType(t)) {
+	if !weighted && index.Nondeterministic(x, k.ValueType(t)) == nil {
 		return nil
 	}
 	referenced := slices.ContainsFunc(x.Referencing(t), func(in catalog.InboundKey) bool {

@@ -343,6 +343,8 @@ func referencedKey(x *change.Txn, ref *catalog.Table, fk *catalog.ForeignKey, r 
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, unsupported, "ON UPDATE")
 	case fk.Period && fk.OnDelete != catalog.FKNoAction:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, unsupported, "ON DELETE")
+	case slices.ContainsFunc(target.Columns, func(k catalog.IndexColumn) bool { return k.Expr != nil && k.Type.CollationOf() == 0 }):
+		return nil, sqlstate.Unsupported("a foreign key on a record with a nondeterministic collation")
 	case fk.Period && target.Weighted():
 		return nil, sqlstate.Unsupported("a foreign key with PERIOD on a column with a nondeterministic collation")
 	case len(fk.Columns) != len(fk.RefColumns):

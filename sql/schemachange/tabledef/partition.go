@@ -118,6 +118,12 @@ func partitionOrder(x *change.Txn, t *catalog.Table, strategy byte, k *catalog.I
 			return catalog.TextOrder{}, sqlstate.Unsupported("a range partition key of type %s in a database with a locale", key.Plain())
 		}
 	}
+	matters := func(o catalog.TextOrder) bool {
+		return o.Nondeterministic || o.ICU && strategy == catalog.PartitionByRange
+	}
+	if c := x.CollationIn(k.ValueType(t), matters); c != nil && id == 0 {
+		return catalog.TextOrder{}, sqlstate.Unsupported("a partition key that is a record with collation %q", c.Name)
+	}
 	if id != 0 && k.Expr != nil && el.Collation.IsZero() {
 		l, err := bind.Statement(x.Ctx, x.PlanContext(change.ColumnsOnly(t)), change.SelectOver(t, el.Expr))
 		if err != nil {

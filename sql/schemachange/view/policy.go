@@ -125,8 +125,8 @@ func policyCondition(x *change.Txn, t *catalog.Table, e ast.Expr) (*catalog.Expr
 	pc := *x.Session.PlanContext()
 	pc.Auth.Skip |= bind.Privileges // defining a condition requires no privileges on the objects in it
 	pc.ParamTypes = nil
-	pc.Policy, pc.QualifyTypes = true, true
-	l, text, deps, err := x.BindKept(&pc, bind.RowsWhere(&pc, t, e))
+	pc.Policy = true
+	l, text, deps, err := x.BindKept(&pc, pc.Trees().RowsWhere(t, e))
 	if err != nil {
 		return nil, err
 	}

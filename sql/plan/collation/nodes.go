@@ -1,6 +1,7 @@
-package bind
+package collation
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -15,7 +16,17 @@ func (c *collations) node(n plan.Node) plan.Node {
 	if n == nil {
 		return nil
 	}
-	n = plan.MapInputs(n, c.node)
+	var decoders []plan.Item
+	n = c.rewrite(plan.MapInputs(n, c.node), &decoders)
+	c.check(n)
+	if len(decoders) == 0 {
+		return n
+	}
+	return &plan.Project{Input: n, Items: append(decoders, c.Meta.PassAll(plan.Unique(n.Columns(nil)))...)}
+}
+
+// rewrite applies the collations to one node. If the node returns keys, it adds the items that convert them to values to decoders.
+func (c *collations) rewrite(n plan.Node, decoders *[]plan.Item) plan.Node {
 	switch n := n.(type) {
 	case *plan.Sort:
 		return c.sort(n)
@@ -24,25 +35,49 @@ func (c *collations) node(n plan.Node) plan.Node {
 		out.Count, out.Offset, out.TieKeys = c.top(n.Count), c.top(n.Offset), c.sortKeys(n.TieKeys)
 		return &out
 	case *plan.Aggregate:
-		return c.aggregate(n)
+		return c.aggregate(n, decoders)
 	case *plan.Window:
 		out := *n
 		out.Partition = plan.MapAll(n.Partition, c.group)
 		out.OrderBy = c.sortExprs(n.OrderBy)
 		out.Funcs = make([]plan.WindowItem, len(n.Funcs))
-		var decoders []plan.Item
 		for i, f := range n.Funcs {
-			f.Call, f.ID = c.aggCall(f.Call, f.ID, &decoders)
+			f.Call, f.ID = c.aggCall(f.Call, f.ID, decoders)
 			f.Offset = [2]expr.Expr{c.expr(f.Offset[0]), c.expr(f.Offset[1])}
 			out.Funcs[i] = f
 		}
-		return c.decode(&out, decoders)
+		return &out
 	case *plan.SetOp:
 		return c.setOp(n)
 	case *plan.Distinct:
 		return c.distinct(n)
 	}
-	return plan.MapExprs(n, c.top)
+	n = plan.MapExprs(n, c.top)
+	if w, ok := n.(writer); ok {
+		c.write(w.Written())
+	}
+	return n
+}
+
+// writer is a node that changes a table.
+type writer interface{ Written() *plan.TargetWrite }
+
+// write applies the collations to the parts of a write that plan.MapExprs leaves out. Among them are the partitions, and the tables
+// that the actions of foreign keys change.
+func (c *collations) write(w *plan.TargetWrite) {
+	apply := func(e expr.Expr) expr.Expr {
+		c.findIn(e)
+		return c.top(e)
+	}
+	w.MapKeysAndDefaults(apply)
+	for todo := slices.AppendSeq(slices.Clone(w.Parts), maps.Values(w.Related)); len(todo) > 0; todo = todo[1:] {
+		if other := todo[0]; !c.writes[other] {
+			c.writes[other] = true
+			*other = other.MapExprs(apply)
+			other.MapKeysAndDefaults(apply)
+			todo = append(todo, other.Parts...)
+		}
+	}
 }
 
 // sortKeys replaces columns by their keys.
@@ -61,18 +96,14 @@ func (c *collations) sort(n *plan.Sort) plan.Node {
 		s := c.column(k.ID)
 		if s.strength == conflictingCollations {
 			c.mismatch(s)
-		} else if c.b.md.Columns[k.ID].T.CollationOf() != 0 {
+		} else if c.Meta.Columns[k.ID].T.CollationOf() != 0 {
 			c.determined(s, "string comparison")
 		}
 	}
 	if c.err != nil {
 		return n
 	}
-	ids := make([]plan.ColID, len(n.Keys))
-	for i, k := range n.Keys {
-		ids[i] = k.ID
-	}
-	in, keys := c.project(n.Input, ids, func(collation) bool { return true })
+	in, keys := c.project(n.Input, columnsOf(n.Keys), ordering)
 	if keys == nil {
 		return n
 	}
@@ -81,13 +112,13 @@ func (c *collations) sort(n *plan.Sort) plan.Node {
 
 // project adds the keys of columns to a node. It does this for the columns whose collation needs them. It returns the IDs of the
 // keys, or nil if there are none.
-func (c *collations) project(in plan.Node, ids []plan.ColID, needs func(collation) bool) (plan.Node, map[plan.ColID]plan.ColID) {
+func (c *collations) project(in plan.Node, ids []plan.ColID, use comparison) (plan.Node, map[plan.ColID]plan.ColID) {
 	var keys map[plan.ColID]plan.ColID
 	p := &plan.Project{Input: in}
 	below := plan.ColumnsOf(in)
 	for _, id := range ids {
-		s, t := c.column(id), c.b.md.Columns[id].T
-		if c.err != nil || !needs(s) && !c.hasLooseField(t) || !c.ordered(s, t) {
+		s, t := c.column(id), c.Meta.Columns[id].T
+		if !c.needsKey(s, t, use) {
 			continue
 		}
 		if keys == nil {
@@ -95,8 +126,8 @@ func (c *collations) project(in plan.Node, ids []plan.ColID, needs func(collatio
 		}
 		have, ok := c.keys[id]
 		if !ok || !below.Has(have) {
-			x := c.key(c.b.md.Ref(id), s, c.loose(s))
-			have = c.b.newColumn(plan.Column{Name: "?column?", T: x.Type()})
+			x := c.key(c.Meta.Ref(id), s, ordering) // DISTINCT and ORDER BY share the column
+			have = c.keyColumn(x.Type())
 			c.keys[id] = have
 			below.Add(have)
 			p.Items = append(p.Items, plan.Item{ID: have, Expr: x})
@@ -106,12 +137,19 @@ func (c *collations) project(in plan.Node, ids []plan.ColID, needs func(collatio
 	if len(p.Items) == 0 {
 		return in, keys
 	}
-	p.Items = append(p.Items, c.b.md.PassAll(unique(in.Columns(nil)))...)
+	p.Items = append(p.Items, c.Meta.PassAll(plan.Unique(in.Columns(nil)))...)
 	return p, keys
 }
 
+// keyColumn returns a new column for keys.
+func (c *collations) keyColumn(t *types.T) plan.ColID {
+	id := c.Meta.NewColumn(plan.Column{Name: "?column?", T: t})
+	c.keyColumns.Add(id)
+	return id
+}
+
 func (c *collations) distinct(n *plan.Distinct) plan.Node {
-	in, keys := c.project(n.Input, n.On, c.loose)
+	in, keys := c.project(n.Input, n.On, equality)
 	if keys == nil {
 		return n
 	}
@@ -128,17 +166,11 @@ func (c *collations) distinct(n *plan.Distinct) plan.Node {
 // setOp replaces a set operation that cannot compare texts by their bytes. UNION becomes DISTINCT, and INTERSECT and EXCEPT become
 // joins. The result has the texts of the left side.
 func (c *collations) setOp(n *plan.SetOp) plan.Node {
-	var loose []plan.ColID
 	for _, id := range n.Cols {
-		if s := c.column(id); c.loose(s) { // column reports conflicts
-			loose = append(loose, id)
-		}
+		c.column(id) // reports conflicts
 	}
 	switch {
-	case c.err != nil || loose == nil || n.Kind == plan.Union && n.All:
-		return n
-	case n.All:
-		c.unsupported(c.column(loose[0]))
+	case n.All || !c.anyNeedsKey(n.Cols):
 		return n
 	case n.Kind == plan.Union:
 		all := *n
@@ -150,28 +182,18 @@ func (c *collations) setOp(n *plan.SetOp) plan.Node {
 		join.Kind = plan.AntiJoin
 	}
 	for i, id := range n.Cols {
-		var l, r expr.Expr = c.b.md.Ref(n.LeftCols[i]), c.b.md.Ref(n.RightCols[i])
-		if s := c.column(id); c.loose(s) {
-			l, r = c.key(l, s, true), c.key(r, s, true)
-		}
-		join.On = append(join.On, c.built(c.b.pc.Registry.NewIsDistinct(c.b.s, l, r, true)))
+		l, r := c.keyFor(c.Meta.Ref(n.LeftCols[i]), c.column(id), equality), c.keyFor(c.Meta.Ref(n.RightCols[i]), c.column(id), equality)
+		join.On = append(join.On, c.built(c.Registry.NewIsDistinct(c.Settings, l, r, true)))
 	}
 	p := &plan.Project{Input: join}
 	for i, id := range n.Cols {
-		p.Items = append(p.Items, plan.Item{ID: id, Expr: c.b.md.Ref(n.LeftCols[i])})
+		p.Items = append(p.Items, plan.Item{ID: id, Expr: c.Meta.Ref(n.LeftCols[i])})
 	}
 	return c.distinct(&plan.Distinct{Input: p, On: n.Cols})
 }
 
 // group returns the expression by which the rows of a group are equal.
-func (c *collations) group(e expr.Expr) expr.Expr {
-	s := c.of(e)
-	e = c.expr(e)
-	if c.err == nil && e.Type().CollationOf() != 0 && c.loose(s) {
-		return c.key(e, s, true)
-	}
-	return e
-}
+func (c *collations) group(e expr.Expr) expr.Expr { return c.compared(e, equality) }
 
 func (c *collations) sortExprs(keys []plan.SortExpr) []plan.SortExpr {
 	out := make([]plan.SortExpr, len(keys))
@@ -180,11 +202,7 @@ func (c *collations) sortExprs(keys []plan.SortExpr) []plan.SortExpr {
 		if s.strength == conflictingCollations {
 			c.mismatch(s)
 		}
-		if t := k.Expr.Type(); c.ordered(s, t) {
-			k.Expr = c.key(c.expr(k.Expr), s, c.loose(s))
-		} else {
-			k.Expr = c.expr(k.Expr)
-		}
+		k.Expr = c.compared(k.Expr, ordering)
 		out[i] = k
 	}
 	return out
@@ -199,20 +217,25 @@ func (c *collations) aggCall(a *plan.AggCall, id plan.ColID, decoders *[]plan.It
 	args := make([]expr.Expr, len(a.Call.Args))
 	keyed := false
 	for i, x := range a.Call.Args {
-		switch s, ok := c.comparedBy(a, i); {
-		case ok:
-			args[i], keyed = c.reversibleKey(c.expr(x), s), true
-		case a.Distinct:
-			args[i] = c.group(x)
-			if !a.Call.Fn.Counts && x.Type().CollationOf() != 0 && c.loose(c.of(x)) {
-				c.unsupported(c.of(x))
-			}
-		default:
-			args[i] = c.expr(x)
+		args[i] = c.expr(x)
+		if a.Distinct {
+			out.Keys = append(out.Keys, c.keyFor(args[i], c.of(x), equality))
+		}
+		if s, ok := c.comparedBy(a, i); ok {
+			args[i], keyed = c.reversibleKey(args[i], s), true
 		}
 	}
+	switch {
+	case !a.Distinct:
+	case a.Call.Fn.IsMinMax(): // repeated values make no difference
+		out.Distinct, out.Keys = false, nil
+	case a.Call.Fn.Counts || slices.Equal(out.Keys, args):
+		args, out.Keys = out.Keys, nil
+	case slices.ContainsFunc(args, expr.Varies.In): // the key would be that of another value
+		c.unsupported(c.inputs(a.Call))
+	}
 	if a.Distinct && len(a.OrderBy) == 0 && a.Call.Fn.OrderMatters {
-		if x := a.Call.Args[0]; c.ordered(c.of(x), x.Type()) { // PostgreSQL finds distinct values by sorting them
+		if x := a.Call.Args[0]; c.needsKey(c.of(x), x.Type(), ordering) { // PostgreSQL finds distinct values by sorting them
 			out.OrderBy = c.sortExprs([]plan.SortExpr{{Expr: x}})
 		}
 	}
@@ -233,8 +256,8 @@ func (c *collations) aggCall(a *plan.AggCall, id plan.ColID, decoders *[]plan.It
 	default:
 		out.Call.T = types.Text
 	}
-	key := c.b.newColumn(plan.Column{Name: "?column?", T: out.Call.T})
-	*decoders = append(*decoders, plan.Item{ID: id, Expr: c.decoded(c.b.md.Ref(key), a.Call.T)})
+	key := c.keyColumn(out.Call.T)
+	*decoders = append(*decoders, plan.Item{ID: id, Expr: c.decoded(c.Meta.Ref(key), a.Call.T)})
 	return &out, key
 }
 
@@ -243,7 +266,7 @@ func (c *collations) comparedBy(a *plan.AggCall, i int) (s collation, ok bool) {
 	f, args := a.Call.Fn, a.Call.Args
 	switch sorted := i - a.Direct; {
 	case f.UsesCollation == expr.OrdersRecords, f.IsMinMax() && recordIn(args[i].Type()) != nil:
-		c.refuseCollatedFields(recordIn(args[i].Type()))
+		c.requireBytes(c.of(args[i]), args[i].Type(), ordering)
 		return s, false
 	case f.IsMinMax() && args[i].Type().CollationOf() != 0:
 		s = c.of(args[i])
@@ -257,58 +280,33 @@ func (c *collations) comparedBy(a *plan.AggCall, i int) (s collation, ok bool) {
 	default:
 		return s, false
 	}
-	ok = c.ordered(s, args[i].Type())
-	if ok && f.OrderedSet && (f.Routine != nil || c.loose(s)) {
+	ok = c.needsKey(s, args[i].Type(), ordering)
+	if ok && f.OrderedSet && (f.Routine != nil || c.nondeterministic(s)) {
 		c.unsupported(s)
 	}
 	return s, ok
 }
 
-// decode adds the items that convert keys to values above a node.
-func (c *collations) decode(n plan.Node, decoders []plan.Item) plan.Node {
-	if len(decoders) == 0 {
-		return n
-	}
-	return &plan.Project{Input: n, Items: append(decoders, c.b.md.PassAll(unique(n.Columns(nil)))...)}
-}
-
-func (c *collations) aggregate(n *plan.Aggregate) plan.Node {
+// aggregate groups by keys where values with different bytes can be equal. The column then has the first value of its group. Grouping
+// sets would have to replace this value by NULL, so they get no keys.
+func (c *collations) aggregate(n *plan.Aggregate, decoders *[]plan.Item) plan.Node {
 	out := *n
-	out.Keys = make([]plan.Item, len(n.Keys))
+	out.Keys, out.Aggs = slices.Clone(n.Keys), slices.Clone(n.Aggs)
 	for i, k := range n.Keys {
-		if s := c.of(k.Expr); s.strength == conflictingCollations {
+		s, value := c.of(k.Expr), c.expr(k.Expr)
+		if s.strength == conflictingCollations {
 			c.mismatch(s)
 		}
-		out.Keys[i] = plan.Item{ID: k.ID, Expr: c.expr(k.Expr)}
+		out.Keys[i].Expr = value
+		if key := c.keyFor(value, s, equality); key != value && n.Sets == nil {
+			if first, ok := c.function("spanlite_first", value).(*expr.Call); ok {
+				out.Keys[i] = plan.Item{ID: c.keyColumn(key.Type()), Expr: key}
+				out.Aggs = append(out.Aggs, plan.AggItem{ID: k.ID, Call: &plan.AggCall{Call: first}})
+			}
+		}
 	}
-	out.Aggs = make([]plan.AggItem, len(n.Aggs), len(n.Aggs)+len(n.Keys))
-	var decoders []plan.Item
 	for i, a := range n.Aggs {
-		a.Call, a.ID = c.aggCall(a.Call, a.ID, &decoders)
-		out.Aggs[i] = a
+		out.Aggs[i].Call, out.Aggs[i].ID = c.aggCall(a.Call, a.ID, decoders)
 	}
-	c.looseKeys(&out)
-	return c.decode(&out, decoders)
-}
-
-// looseKeys groups by weights where the collation does not distinguish texts with different bytes. The result of such a key is the
-// first text of the group.
-func (c *collations) looseKeys(n *plan.Aggregate) {
-	for i, k := range n.Keys {
-		s, t := c.column(k.ID), k.Expr.Type()
-		if c.err != nil || t.CollationOf() == 0 || !c.loose(s) {
-			continue
-		}
-		if n.Sets != nil || t.IsArray() {
-			c.unsupported(s)
-			return
-		}
-		first, ok := c.function("spanlite_first", k.Expr).(*expr.Call)
-		if !ok {
-			return
-		}
-		key := c.key(k.Expr, s, true)
-		n.Keys[i] = plan.Item{ID: c.b.newColumn(plan.Column{Name: "?column?", T: key.Type()}), Expr: key}
-		n.Aggs = append(n.Aggs, plan.AggItem{ID: k.ID, Call: &plan.AggCall{Call: first}})
-	}
+	return &out
 }

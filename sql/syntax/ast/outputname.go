@@ -1,87 +1,88 @@
-package bind
+package ast
 
 import (
 	"cmp"
-
-	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // OutputName returns the name that PostgreSQL gives to a select list item without AS (FigureColname in parse_target.c).
-func OutputName(e ast.Expr) string {
+func OutputName(e Expr) string {
 	name, _ := figureName(e)
-	return cmp.Or(name, "?column?")
+	return cmp.Or(name, NoOutputName)
 }
 
+// NoOutputName is the OutputName of an expression that suggests no name.
+const NoOutputName = "?column?"
+
 // figureName returns a name and its priority: 2 for a column or function, 1 for a type, 0 for no name.
-func figureName(e ast.Expr) (string, int) {
+func figureName(e Expr) (string, int) {
 	switch e := e.(type) {
-	case *ast.ColumnRef:
+	case *ColumnRef:
 		return e.Parts[len(e.Parts)-1], 2
-	case *ast.Field:
+	case *Field:
 		return e.Name, 2
-	case *ast.Subscript:
+	case *Subscript:
 		return figureName(e.X)
-	case *ast.FuncCall:
-		if e.IsJSON(ast.JSONIs) {
+	case *FuncCall:
+		if e.IsJSON(JSONIs) {
 			break
 		}
 		return e.Name.Name, 2
-	case *ast.NullIf:
+	case *NullIf:
 		return "nullif", 2
-	case *ast.Cast:
+	case *Cast:
 		if name, s := figureName(e.X); s > 1 {
 			return name, s
 		}
 		if e.Type != nil {
 			return e.Type.Name.Name, 1
 		}
-	case *ast.Collate:
+	case *Collate:
 		return figureName(e.X)
-	case *ast.Grouping:
+	case *Grouping:
 		return "grouping", 2
-	case *ast.MergeAction:
+	case *MergeAction:
 		return "merge_action", 2
-	case *ast.Exists:
+	case *Exists:
 		return "exists", 2
-	case *ast.ArrayQuery, *ast.Array:
+	case *ArrayQuery, *Array:
 		return "array", 2
-	case *ast.Subquery:
-		if core, ok := e.Query.Body.(*ast.SelectCore); ok && len(core.Targets) > 0 {
+	case *Subquery:
+		if core, ok := e.Query.Body.(*SelectCore); ok && len(core.Targets) > 0 {
 			t := core.Targets[0]
 			if t.As != "" {
 				return t.As, 2
 			}
-			if _, star := t.Expr.(*ast.Star); star {
+			if _, star := t.Expr.(*Star); star {
 				return "", 0
 			}
 			return figureName(t.Expr)
 		}
-		if _, ok := e.Query.Body.(*ast.Values); ok {
+		if _, ok := e.Query.Body.(*Values); ok {
 			return "column1", 2
 		}
-	case *ast.Case:
+	case *Case:
 		if e.Else != nil {
 			if name, s := figureName(e.Else); s > 1 {
 				return name, s
 			}
 		}
 		return "case", 1
-	case *ast.Star:
+	case *Star:
 		if len(e.Parts) > 0 {
 			return e.Parts[len(e.Parts)-1], 2
 		}
-	case *ast.Row:
+	case *Row:
 		if e.Explicit || len(e.Elems) != 1 {
 			return "row", 2
 		}
-	case *ast.Coalesce:
+	case *Coalesce:
 		return "coalesce", 2
-	case *ast.MinMax:
+	case *MinMax:
 		if e.Least {
 			return "least", 2
 		}
 		return "greatest", 2
-	case *ast.SessionValue:
+	case *SessionValue:
 		return e.Kind.String(), 2
 	}
 	return "", 0

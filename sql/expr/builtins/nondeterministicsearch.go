@@ -15,17 +15,17 @@ import (
 // This file searches texts in a nondeterministic collation. Texts that are equal there can have different lengths. So a search
 // compares whole substrings, and never single characters.
 
-// looseSearchFunctions returns the replacements of LIKE and of the functions that search for a substring
+// nondeterministicSearchFunctions returns the replacements of LIKE and of the functions that search for a substring
 // (expr.Properties.InLocale). Their last argument is the locale.
-func looseSearchFunctions() []*expr.Function {
+func nondeterministicSearchFunctions() []*expr.Function {
 	toArray := func(ec *ctx, a []datum) (datum, error) {
 		if a[0].IsNull() {
 			return null, nil
 		}
 		a, locale := a[:len(a)-1], a[len(a)-1].Str()
-		parts, err := looseSplit(ec, a[0], a[1], locale)
+		parts, err := nondeterministicSplit(ec, a[0], a[1], locale)
 		if len(a) > 2 {
-			m := looseMatcher{ec: ec, value: a[2], locale: locale}
+			m := nondeterministicMatcher{ec: ec, value: a[2], locale: locale}
 			for i := 0; i < len(parts) && err == nil; i++ {
 				if m.matches(parts[i]) {
 					parts[i] = null
@@ -36,16 +36,16 @@ func looseSearchFunctions() []*expr.Function {
 		return types.NewArrayDatum(types.NewArray(text, parts)), err
 	}
 	f := []*expr.Function{
-		fnN("spanlite_strpos", int4, args(text, text, text), looseStrpos),
-		fnN("spanlite_replace", text, args(text, text, text, text), looseReplace),
-		fnN("spanlite_split_part", text, args(text, text, int4, text), looseSplitPart),
+		fnN("spanlite_strpos", int4, args(text, text, text), nondeterministicStrpos),
+		fnN("spanlite_replace", text, args(text, text, text, text), nondeterministicReplace),
+		fnN("spanlite_split_part", text, args(text, text, int4, text), nondeterministicSplitPart),
 		nullable(fnN("spanlite_string_to_array", textArray, args(text, text, text), toArray)),
 		nullable(fnN("spanlite_string_to_array", textArray, args(text, text, text, text), toArray)),
 	}
 	for name, want := range map[string]bool{"spanlite_like": true, "spanlite_not_like": false} {
 		for _, t := range args(text, bpchar) {
 			f = append(f, fnN(name, boolean, args(t, text, text), func(ec *ctx, a []datum) (datum, error) {
-				ok, err := looseLike(ec, a[0].Str(), a[1].Str(), a[2].Str())
+				ok, err := nondeterministicLike(ec, a[0].Str(), a[1].Str(), a[2].Str())
 				return types.NewBool(ok == want), err
 			}))
 		}
@@ -54,7 +54,7 @@ func looseSearchFunctions() []*expr.Function {
 }
 
 // prefixes returns the lengths of the prefixes of s that match, in ascending order. It omits the empty prefix.
-func (m *looseMatcher) prefixes(s string) iter.Seq[int] {
+func (m *nondeterministicMatcher) prefixes(s string) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		if m.want == nil {
 			m.want = m.weights(m.value)
@@ -73,7 +73,7 @@ func (m *looseMatcher) prefixes(s string) iter.Seq[int] {
 }
 
 // cut is like strings.Cut. It removes the longest of the matches that begin first.
-func (m *looseMatcher) cut(s string) (before, after string, found bool) {
+func (m *nondeterministicMatcher) cut(s string) (before, after string, found bool) {
 	for start := range s {
 		end := start
 		for n := range m.prefixes(s[start:]) {
@@ -89,26 +89,26 @@ func (m *looseMatcher) cut(s string) (before, after string, found bool) {
 	return s, "", false
 }
 
-// looseSplit splits a text as string_to_array does.
-func looseSplit(ec *ctx, s, sep datum, locale string) ([]datum, error) {
-	m := looseMatcher{ec: ec, value: sep, locale: locale}
+// nondeterministicSplit splits a text as string_to_array does.
+func nondeterministicSplit(ec *ctx, s, sep datum, locale string) ([]datum, error) {
+	m := nondeterministicMatcher{ec: ec, value: sep, locale: locale}
 	parts, err := splitText(ec, []datum{s, sep}, func(s, _ string) (string, string, bool) { return m.cut(s) })
 	return parts, cmp.Or(m.err, err)
 }
 
-func looseStrpos(ec *ctx, a []datum) (datum, error) {
+func nondeterministicStrpos(ec *ctx, a []datum) (datum, error) {
 	if a[1].Str() == "" {
 		return types.NewInt(1), nil
 	}
-	m := looseMatcher{ec: ec, value: a[1], locale: a[2].Str()}
+	m := nondeterministicMatcher{ec: ec, value: a[1], locale: a[2].Str()}
 	if before, _, found := m.cut(a[0].Str()); found {
 		return types.NewInt(int64(charLen(before)) + 1), nil
 	}
 	return types.NewInt(0), m.err
 }
 
-func looseReplace(ec *ctx, a []datum) (datum, error) {
-	parts, err := looseSplit(ec, a[0], a[1], a[3].Str())
+func nondeterministicReplace(ec *ctx, a []datum) (datum, error) {
+	parts, err := nondeterministicSplit(ec, a[0], a[1], a[3].Str())
 	var out []byte
 	for i := 0; i < len(parts) && err == nil; i++ {
 		if i > 0 {
@@ -120,12 +120,12 @@ func looseReplace(ec *ctx, a []datum) (datum, error) {
 	return types.NewBytes(out), err
 }
 
-func looseSplitPart(ec *ctx, a []datum) (datum, error) {
+func nondeterministicSplitPart(ec *ctx, a []datum) (datum, error) {
 	n := a[2].Int()
 	if n == 0 {
 		return null, errZeroField
 	}
-	parts, err := looseSplit(ec, a[0], a[1], a[3].Str())
+	parts, err := nondeterministicSplit(ec, a[0], a[1], a[3].Str())
 	if n < 0 {
 		n += int64(len(parts)) + 1
 	}
@@ -135,8 +135,8 @@ func looseSplitPart(ec *ctx, a []datum) (datum, error) {
 	return parts[n-1], err
 }
 
-// looseLike reports whether s matches a pattern of LIKE. Each run of characters between wildcards is compared as one text.
-func looseLike(ec *ctx, s, pattern, locale string) (bool, error) {
+// nondeterministicLike reports whether s matches a pattern of LIKE. Each run of characters between wildcards is compared as one text.
+func nondeterministicLike(ec *ctx, s, pattern, locale string) (bool, error) {
 	// ends has the offsets in s at which the pattern so far can end, in ascending order.
 	ends := []int{0}
 	for pattern != "" && len(ends) > 0 {
@@ -165,7 +165,7 @@ func looseLike(ec *ctx, s, pattern, locale string) (bool, error) {
 			if err != nil {
 				return false, err
 			}
-			m := looseMatcher{ec: ec, value: str(literal), locale: locale}
+			m := nondeterministicMatcher{ec: ec, value: str(literal), locale: locale}
 			for _, at := range ends {
 				if at < len(s) && m.matches(str("")) { // the collation ignores all characters of the literal
 					next = append(next, at)

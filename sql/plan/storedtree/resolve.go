@@ -1,4 +1,4 @@
-package bind
+package storedtree
 
 import (
 	"slices"
@@ -6,14 +6,15 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // Resolve turns a syntax tree into the form that ast.Encode stores. It identifies all objects, and replaces literals by constants.
-// The tree must have been bound with pc, which needs Notes and QualifyTypes. It cannot be bound again afterwards.
-func Resolve(pc *Context, tree ast.Node) error {
-	r := resolver{pc, pc.Notes}
+// The notes are those of binding the tree. The tree cannot be bound again afterwards.
+func (codec Codec) Resolve(notes *Notes, tree ast.Node) error {
+	r := resolver{codec, notes}
 	ast.EachNode(tree, r.nameOutput)
 	ast.EachNode(tree, r.listVersions)
 	if err := writeCasts(r.Notes, tree); err != nil {
@@ -32,15 +33,15 @@ func Resolve(pc *Context, tree ast.Node) error {
 
 // resolver has the steps of Resolve. Most of them are called for each node.
 type resolver struct {
-	pc *Context
+	codec Codec
 	*Notes
 }
 
 // nameOutput gives a result column an alias. Its name may come from a function, type or field, and must survive a rename of these.
 func (r resolver) nameOutput(node any) {
 	if t, ok := node.(*ast.Target); ok && t.As == "" {
-		if _, star := t.Expr.(*ast.Star); !star {
-			t.As, _ = figureName(t.Expr)
+		if _, star := t.Expr.(*ast.Star); !star && ast.OutputName(t.Expr) != ast.NoOutputName {
+			t.As = ast.OutputName(t.Expr)
 		}
 	}
 }
@@ -56,7 +57,7 @@ func (r resolver) replaceByMeaning(e ast.Expr) ast.Expr {
 
 // meaning returns f(x) for (x).f if f is a function, row.f for f(row) if f is a field, and a cast for f(x) if f is an extension's type.
 func (r resolver) meaning(e ast.Expr) ast.Expr {
-	switch meant := r.meanings[e].(type) {
+	switch meant := r.Meanings[e].(type) {
 	case *ast.FuncCall:
 		if f, ok := e.(*ast.Field); ok {
 			meant.Args[0] = f.X // it may have been replaced, too
@@ -88,7 +89,7 @@ func (r resolver) expandShorthands(node any) {
 		}
 	case *ast.Join:
 		if n.Natural {
-			n.Natural, n.Using = false, r.merged[n]
+			n.Natural, n.Using = false, r.Merged[n]
 			if len(n.Using) == 0 && n.Kind == ast.InnerJoin {
 				n.Kind = ast.CrossJoin
 			}
@@ -103,7 +104,7 @@ func (r resolver) expandTargets(list []*ast.Target) (out []*ast.Target) {
 			out = append(out, t)
 		}
 		for _, f := range fields {
-			out = append(out, &ast.Target{Pos: t.Pos, Expr: f, As: OutputName(f)})
+			out = append(out, &ast.Target{Pos: t.Pos, Expr: f, As: ast.OutputName(f)})
 		}
 	}
 	return out
@@ -131,7 +132,7 @@ func (r resolver) columnsOf(star *ast.Star) (refs []ast.Expr) {
 			return nil
 		}
 		ref := &ast.ColumnRef{Pos: star.Pos, Parts: append(slices.Clone(star.Parts), c.Name)}
-		r.Columns[ref], r.Exprs[ref] = []NotedColumn{c}, &expr.ColumnRef{Ordinal: int(c.id), T: c.T}
+		r.Columns[ref], r.Exprs[ref] = []NotedColumn{c}, &expr.ColumnRef{Ordinal: int(c.ID), T: c.T}
 		refs, seen[c.Name] = append(refs, ref), true
 	}
 	return refs
@@ -143,19 +144,19 @@ func (r resolver) fieldsOf(e ast.Expr) (fields []ast.Expr) {
 	case *ast.FieldStar:
 		if x := r.Exprs[e.X]; x != nil {
 			for _, f := range x.Type().Fields {
-				fields = append(fields, &ast.Field{Pos: e.Pos, X: e.X, Name: f.Name, Attribute: attributeOf(x.Type(), f.Name)})
+				fields = append(fields, &ast.Field{Pos: e.Pos, X: e.X, Name: f.Name, Attribute: AttributeOf(x.Type(), f.Name)})
 			}
 		}
 	case *ast.Star:
-		if t := r.fields[e]; t != nil {
+		if t := r.Fields[e]; t != nil {
 			for _, f := range t.Fields {
 				parts := append(parameter(e.Parts), f.Name)
-				fields = append(fields, &ast.ColumnRef{Pos: e.Pos, Parts: parts, Attribute: attributeOf(t, f.Name)})
+				fields = append(fields, &ast.ColumnRef{Pos: e.Pos, Parts: parts, Attribute: AttributeOf(t, f.Name)})
 			}
 		}
 		for _, c := range r.Columns[e] {
 			if c.ofRuleRow() {
-				fields = append(fields, &ast.ColumnRef{Pos: e.Pos, Parts: []string{c.Item, c.Name}, Attribute: c.attribute})
+				fields = append(fields, &ast.ColumnRef{Pos: e.Pos, Parts: []string{c.Item, c.Name}, Attribute: c.Attribute})
 			}
 		}
 	}
@@ -163,7 +164,7 @@ func (r resolver) fieldsOf(e ast.Expr) (fields []ast.Expr) {
 }
 
 // ofRuleRow reports whether the column belongs to the row old or new of a rule.
-func (c NotedColumn) ofRuleRow() bool { return c.From == nil && c.attribute != nil }
+func (c NotedColumn) ofRuleRow() bool { return c.From == nil && c.Attribute != nil }
 
 // parameter returns the stored form of the name of a parameter, which the name of the function may qualify.
 func parameter(parts []string) []string {
@@ -178,7 +179,7 @@ func (r resolver) identify(node any) {
 	switch n := node.(type) {
 	case *ast.TableRef:
 		if rel := r.Relations[n]; rel != nil {
-			n.Source = r.pc.sourceOf(rel)
+			n.Source = r.codec.sourceOf(rel)
 		}
 	case *ast.FuncTable:
 		for i := range n.Funcs {
@@ -192,12 +193,12 @@ func (r resolver) identify(node any) {
 			}
 		}
 	case *ast.FuncCall:
-		if n.OID == 0 && len(r.pc.Registry.Functions(n.Name.Name)) > 0 {
+		if n.OID == 0 && len(r.codec.Registry.Functions(n.Name.Name)) > 0 {
 			n.Name.Schema = catalog.PgCatalogName
 		}
 	case *ast.Field:
 		if x := r.Exprs[n.X]; x != nil && n.Attribute == nil {
-			n.Attribute = attributeOf(x.Type(), n.Name)
+			n.Attribute = AttributeOf(x.Type(), n.Name)
 		}
 	case *ast.Star:
 		if _, ok := r.Exprs[n].(*expr.Param); ok {
@@ -209,11 +210,8 @@ func (r resolver) identify(node any) {
 }
 
 func (r resolver) identifyResult(f *ast.FuncTableItem) {
-	f.Source = &ast.Source{Label: ast.ObjectName{Name: OutputName(f.Func)}}
-	for _, c := range r.results[f] {
-		f.Source.OID = ast.OID(c.rowType)
-		f.Source.Columns = append(f.Source.Columns, ast.Label{Num: c.num, Name: c.name})
-	}
+	f.Source = &ast.Source{Label: ast.ObjectName{Name: ast.OutputName(f.Func)}}
+	f.Source.OID, f.Source.Columns = r.Results[f].OID, r.Results[f].Columns
 }
 
 func (r resolver) identifyColumn(ref *ast.ColumnRef) {
@@ -223,12 +221,12 @@ func (r resolver) identifyColumn(ref *ast.ColumnRef) {
 		ref.Parts = parameter(ref.Parts)
 	case *expr.FieldSelect:
 		if _, ok := x.Arg.(*expr.Param); ok && last > 0 {
-			ref.Attribute = attributeOf(x.Arg.Type(), ref.Parts[last])
+			ref.Attribute = AttributeOf(x.Arg.Type(), ref.Parts[last])
 			ref.Parts = append(parameter(ref.Parts[:last]), ref.Parts[last])
 		}
 	case *expr.ColumnRef:
 		if cols := r.Columns[ref]; len(cols) == 1 && cols[0].ofRuleRow() {
-			ref.Attribute = cols[0].attribute
+			ref.Attribute = cols[0].Attribute
 			if cols[0].Item != "" {
 				ref.Parts = []string{cols[0].Item, cols[0].Name}
 			}
@@ -242,7 +240,7 @@ func (r resolver) listColumns(node any) {
 		if len(ins.Columns) > 0 || ins.Source == nil || target.Source == nil {
 			return
 		}
-		n := r.widths[target]
+		n := r.Widths[target]
 		if v := ins.Values(); v != nil {
 			n = len(v.Rows[0])
 		}
@@ -275,8 +273,8 @@ func (r resolver) markUsed(tree ast.Node) {
 			}
 		case ast.Expr:
 			for _, c := range r.Columns[n] {
-				if c.attribute != nil {
-					used[*c.attribute] = true
+				if c.Attribute != nil {
+					used[*c.Attribute] = true
 				}
 			}
 		}
@@ -347,4 +345,130 @@ func constOf(c *expr.Const) *ast.Const {
 		k.Value = rowenc.EncodeMissing(t, c.Value)
 	}
 	return k
+}
+
+// ResolveOverRow is like Resolve for an expression over the row of a table. md has the columns of the bound expression.
+func (codec Codec) ResolveOverRow(notes *Notes, md *plan.Metadata, e ast.Expr) (ast.Expr, error) {
+	root, whole := &ast.Target{Expr: e}, notes.Exprs[e]
+	if err := codec.Resolve(notes, root); err != nil {
+		return nil, err
+	}
+	if c, ok := whole.(*expr.Const); ok && c.Converted != nil && !isUserCast(root.Expr) {
+		// Text constants are usually stored as string literals without a type. But if the whole expression is a text constant,
+		// store its type too, because the type of the column can change.
+		if k := constOf(c.Converted); k != nil {
+			root.Expr = k
+		}
+	}
+	ast.ReplaceExprs(root, func(e ast.Expr) ast.Expr {
+		switch e := e.(type) {
+		case *ast.ColumnRef, *ast.Star:
+		case *ast.Field:
+			if c, ok := e.X.(*ast.RowColumn); ok && c.Num == 0 && e.Attribute != nil { // (t).c is the column c
+				return &ast.RowColumn{Num: e.Attribute.Num}
+			}
+			return e
+		default:
+			return e
+		}
+		if _, row := notes.Rows[e]; row {
+			return &ast.RowColumn{}
+		}
+		if x, ok := notes.Exprs[e].(*expr.ColumnRef); ok {
+			if c := md.Columns[x.Ordinal]; c.Rel != nil && c.Ord >= 0 {
+				return &ast.RowColumn{Num: int16(c.Rel.Table.Columns[c.Ord].Num)}
+			} else if c.Rel != nil && c.Ord == plan.TableOIDOrd {
+				return &ast.ColumnRef{Parts: []string{c.Name}} // without the name of the table
+			}
+		}
+		return e
+	})
+	return root.Expr, nil
+}
+
+// isUserCast reports whether e applies a user-defined cast.
+func isUserCast(e ast.Expr) bool {
+	c, ok := e.(*ast.Cast)
+	return ok && c.Method != 0
+}
+
+// listVersions adds the default names of the rows old and new that a statement uses to its tree.
+func (r resolver) listVersions(node any) {
+	list, versions := ast.ReturningOf(node)
+	if len(*list) == 0 {
+		return
+	}
+	for _, v := range r.Versions[(*list)[0]] {
+		if !slices.ContainsFunc(*versions, func(o *ast.RowVersion) bool { return o.New == v.New }) {
+			*versions = append(*versions, v)
+		}
+	}
+}
+
+// sourceOf returns the identity and the labels of a relation.
+func (codec Codec) sourceOf(rel catalog.Relation) *ast.Source {
+	h := rel.Head()
+	s := &ast.Source{Label: ast.ObjectName{Schema: codec.Catalog.SchemaName(h.Schema), Name: h.Name}}
+	_, system := rel.(*catalog.Virtual)
+	if !system {
+		s.OID = ast.OID(h.ID)
+	}
+	for _, c := range rel.Cols() {
+		switch {
+		case c.Dropped || c.Hidden:
+		case system:
+			s.Columns = append(s.Columns, ast.Label{Name: c.Name})
+		default:
+			s.Columns = append(s.Columns, ast.Label{Num: int16(c.Num), Name: c.Name})
+		}
+	}
+	return s
+}
+
+// AttributeOf identifies a field of a composite type. It returns nil for an anonymous record, for a built-in type, and if there is
+// no such field.
+func AttributeOf(t *types.T, name string) *ast.Attribute {
+	t = t.Basic()
+	if t.Kind != 'c' || catalog.ID(t.OID) < catalog.FirstUserID {
+		return nil
+	}
+	for _, f := range t.Fields {
+		if f.Name == name {
+			return &ast.Attribute{Type: ast.OID(t.OID), Num: f.Num}
+		}
+	}
+	return nil
+}
+
+// IdentifyParts identifies the fields in an assignment to a part of a column, such as c[1].f. t is the type of the column.
+func IdentifyParts(col *ast.InsertColumn, t *types.T) {
+	for i := range col.Indirection {
+		part := &col.Indirection[i]
+		if part.Field == "" {
+			continue
+		}
+		t = t.Basic()
+		if t.IsArray() {
+			t = t.Elem.Basic()
+		}
+		at := slices.IndexFunc(t.Fields, func(f types.Field) bool { return f.Name == part.Field })
+		if at < 0 {
+			return
+		}
+		part.Attribute, t = AttributeOf(t, part.Field), t.Fields[at].Type
+	}
+}
+
+// IdentifyType adds the OID and the schema to the name of a user-defined type.
+func IdentifyType(n *ast.TypeName, t *types.T) {
+	if len(n.ArrayBounds) > 0 {
+		t = t.Elem
+	}
+	if types.ByOID(t.OID) != nil && types.OfExtension(t) == "" && t.Schema == "" {
+		return
+	}
+	n.OID = ast.OID(t.OID)
+	if n.Name.Schema == "" && t.Schema != "" {
+		n.Name.Schema = t.Schema
+	}
 }

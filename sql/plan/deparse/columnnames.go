@@ -1,4 +1,4 @@
-package bind
+package deparse
 
 import (
 	"slices"
@@ -6,16 +6,17 @@ import (
 	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // The text of a stored query has the present names of columns. They must be unique, even if columns were added or
-// renamed since. PostgreSQL then renames columns in the aliases of FROM items, as in t(a, b_1). ColumnNames chooses the same names
+// renamed since. PostgreSQL then renames columns in the aliases of FROM items, as in t(a, b_1). chooseColumnNames chooses the same names
 // as the functions set_using_names and set_relation_column_names in PostgreSQL's ruleutils.c.
 
-// ItemNames has the names of a FROM item's columns in the text of a query.
-type ItemNames struct {
+// itemNames has the names of a FROM item's columns in the text of a query.
+type itemNames struct {
 	Columns []string
 	// Using has the names in the USING clause of a join. They are also the first names in Columns.
 	Using []string
@@ -27,7 +28,7 @@ type ItemNames struct {
 }
 
 // set sets the name of a column, if the item has it.
-func (n *ItemNames) set(i int, name string) {
+func (n *itemNames) set(i int, name string) {
 	if n != nil && i < len(n.Columns) {
 		n.Columns[i] = name
 	}
@@ -35,17 +36,17 @@ func (n *ItemNames) set(i int, name string) {
 
 // columnNamer chooses names for one query.
 type columnNamer struct {
-	notes *Notes
-	items map[ast.TableExpr]*ItemNames
+	notes *storedtree.Notes
+	items map[ast.TableExpr]*itemNames
 	// using has the names in all USING clauses if they must be unique in the query. This is the case if a join computes a merged
 	// column, because the text cannot qualify its name.
 	using  []string
 	unique bool
 }
 
-// ColumnNames returns the names of the columns of all FROM items of a query.
-func ColumnNames(from []ast.TableExpr, notes *Notes) map[ast.TableExpr]*ItemNames {
-	n := columnNamer{notes: notes, items: map[ast.TableExpr]*ItemNames{}}
+// chooseColumnNames returns the names of the columns of all FROM items of a query.
+func chooseColumnNames(from []ast.TableExpr, notes *storedtree.Notes) map[ast.TableExpr]*itemNames {
+	n := columnNamer{notes: notes, items: map[ast.TableExpr]*itemNames{}}
 	for _, te := range from {
 		n.start(te)
 	}
@@ -63,7 +64,7 @@ func (n *columnNamer) start(te ast.TableExpr) {
 	if noted == nil {
 		return
 	}
-	n.items[te] = &ItemNames{Columns: make([]string, len(noted.Columns))}
+	n.items[te] = &itemNames{Columns: make([]string, len(noted.Columns))}
 	if j, ok := te.(*ast.Join); ok {
 		n.unique = n.unique || noted.Computes && j.Alias.Name == ""
 		n.start(j.Left)
@@ -190,7 +191,7 @@ func (n *columnNamer) name(te ast.TableExpr) {
 		own.Listed = !slices.Equal(own.Columns[from:], inner[from:])
 	case *ast.TableRef:
 		if rel := n.notes.Relations[te]; rel != nil {
-			own.Listed = !slices.Equal(own.Columns, VisibleNames(rel))
+			own.Listed = !slices.Equal(own.Columns, visibleNames(rel))
 		} else {
 			own.Listed = len(te.Alias.Columns) > 0 || !slices.Equal(own.Columns, now)
 		}
@@ -200,7 +201,7 @@ func (n *columnNamer) name(te ast.TableExpr) {
 }
 
 // uniqueName adds a number to a name if the item or a join around it has the name already.
-func (n *columnNamer) uniqueName(name string, of *ItemNames) string {
+func (n *columnNamer) uniqueName(name string, of *itemNames) string {
 	taken := func(s string) bool {
 		return slices.Contains(of.Columns, s) || slices.Contains(n.using, s) || slices.Contains(of.outer, s)
 	}
@@ -215,8 +216,8 @@ func (n *columnNamer) uniqueName(name string, of *ItemNames) string {
 	return unique
 }
 
-// VisibleNames returns the names of a relation's columns.
-func VisibleNames(rel catalog.Relation) []string {
+// visibleNames returns the names of a relation's columns.
+func visibleNames(rel catalog.Relation) []string {
 	var names []string
 	for _, c := range rel.Cols() {
 		if !c.Hidden && !c.Dropped {
