@@ -91,11 +91,9 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 			if err != nil {
 				return tag, err
 			}
-			if d.recorder.Audits() {
-				text += "; " + ast.Format(q) // the statement only names its query
-			}
+			text += "; " + q.Text // the statement only names its query
 			filled := *c
-			filled.Query, st, args = q, &filled, own
+			filled.Query, st, args = q.AST, &filled, own
 			if c.NoData {
 				tag = session.Tag{Name: "SELECT", HasCount: true}
 			}

@@ -211,10 +211,11 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 func (s *Session) explainedQuery(c *ast.CreateTableAs, text string, args *routine.Arguments, x *explainOptions) (ast.Statement, catalog.ID, error) {
 	own := *c
 	if ex, ok := c.Query.(*ast.Execute); ok {
-		var err error
-		if own.Query, *args, err = s.prepared.executedQuery(ex); err != nil {
+		q, arguments, err := s.prepared.executedQuery(ex)
+		if err != nil {
 			return nil, 0, err
 		}
+		own.Query, *args = q.AST, arguments
 	}
 	s.state.EnsureTxn()
 	s.state.SetPath(s.state.Txn.Catalog)

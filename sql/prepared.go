@@ -450,7 +450,7 @@ func (all *preparedStatements) arguments(ps *preparedStatement, st *ast.Execute)
 }
 
 // executedQuery returns the query that EXECUTE would run, and its arguments. CREATE TABLE AS uses it like any other query.
-func (all *preparedStatements) executedQuery(st *ast.Execute) (*ast.Select, routine.Arguments, error) {
+func (all *preparedStatements) executedQuery(st *ast.Execute) (*parser.Statement, routine.Arguments, error) {
 	ps, err := all.executed(st)
 	if err != nil {
 		return nil, routine.Arguments{}, err
@@ -463,7 +463,7 @@ func (all *preparedStatements) executedQuery(st *ast.Execute) (*ast.Select, rout
 		return nil, routine.Arguments{}, sqlstate.New(sqlstate.WrongObjectType, "prepared statement is not a SELECT")
 	}
 	values, err := all.arguments(ps, st)
-	return q, routine.Arguments{Values: values, Types: ps.compiled.Params}, err
+	return ps.stmt, routine.Arguments{Values: values, Types: ps.compiled.Params}, err
 }
 
 // typeByOID returns the type with an OID, or nil if the session sees none.

@@ -143,7 +143,7 @@ func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, role catalog
 		return job.Spec{}, err
 	}
 	payload, err := json.Marshal(t)
-	return job.Spec{Kind: job.Changefeed, Description: ast.Format(f.Redact(st)), Payload: payload, State: job.State{Protected: t.Start}}, err
+	return job.Spec{Kind: job.Changefeed, Description: f.Redact(st).SQL(), Payload: payload, State: job.State{Protected: t.Start}}, err
 }
 
 // checkSink returns an error if the sink is malformed or evidently wrong.

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec"
@@ -363,7 +364,7 @@ func (db *testDB) createTable(s *ast.CreateTable) error {
 					}
 				}
 			}
-			t.Checks = append(t.Checks, catalog.Check{Name: name, Expr: catalog.Expr{SQL: ast.Format(e)}})
+			t.Checks = append(t.Checks, catalog.Check{Name: name, Expr: catalog.Expr{SQL: asttest.Format(e)}})
 		case ast.ConstraintForeignKey:
 			later = append(later, func() error { return foreign(cols, name, ref, d) })
 		}
@@ -390,9 +391,9 @@ func (db *testDB) createTable(s *ast.CreateTable) error {
 				case ast.ConstraintNotNull:
 					c.NotNull = true
 				case ast.ConstraintDefault:
-					c.Default = &catalog.Expr{SQL: ast.Format(k.Expr)}
+					c.Default = &catalog.Expr{SQL: asttest.Format(k.Expr)}
 				case ast.ConstraintGenerated:
-					c.Generated = &catalog.Expr{SQL: ast.Format(k.Expr)}
+					c.Generated = &catalog.Expr{SQL: asttest.Format(k.Expr)}
 				default:
 					constraint(k.Kind, k.Name, []string{c.Name}, k.Expr, k.References, k.Deferral)
 				}
@@ -436,7 +437,7 @@ func (db *testDB) createIndex(s *ast.CreateIndex) error {
 		x.Include = append(x.Include, c.Num)
 	}
 	if s.Where != nil {
-		x.Predicate = &catalog.Expr{SQL: ast.Format(s.Where)}
+		x.Predicate = &catalog.Expr{SQL: asttest.Format(s.Where)}
 	}
 	t.Indexes = append(t.Indexes, x)
 	return nil

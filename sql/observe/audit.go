@@ -45,9 +45,6 @@ func (r *Recorder) auditAttrs(more ...slog.Attr) []slog.Attr {
 	}, more...)
 }
 
-// Audits reports whether the node has an audit log.
-func (r *Recorder) Audits() bool { return r.node.cfg.Audit != nil }
-
 // Audit logs a statement that takes effect when the transaction commits.
 func (r *Recorder) Audit(st *parser.Statement) {
 	log := r.node.cfg.Audit
@@ -144,13 +141,13 @@ func (r *Recorder) AuditRole(event string, role settings.Role) {
 // the rest of the statement.
 func auditText(st ast.Statement, text string) string {
 	secretAfter := "" // the keyword before a string that is hidden completely
-	switch st.(type) {
+	switch st := st.(type) {
 	case *ast.CreateRole, *ast.AlterRole:
 		secretAfter = "password"
 	case *ast.CreateSubscription, *ast.AlterSubscription:
 		secretAfter = "connection"
 	case *ast.CreateChangefeed:
-		text = ast.Format(st) // the caller has redacted the tree
+		text = st.SQL() // the caller has redacted the tree
 	}
 	_, isSetting := st.(*ast.AlterSetting)
 	_, isCode := st.(*ast.CreateFunction) // all roles can read the body of a function

@@ -11,7 +11,6 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/explain"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // This file logs the plans of slow statements, like PostgreSQL's library auto_explain.
@@ -32,15 +31,14 @@ func (r *Recorder) Explains() bool {
 	return a.On() && !r.handling.unsampled && (a.Nested || len(r.state.Active) == 0)
 }
 
-// Observe makes the execution of p with the context x log its plan if it is slow. It returns x. text is the statement, or source
-// if it belongs to a routine.
-func (r *Recorder) Observe(x *exec.Context, p *plan.Physical, source ast.Statement, text string) *exec.Context {
+// Observe makes the execution of p with the context x log its plan if it is slow. It returns x. text is the statement.
+func (r *Recorder) Observe(x *exec.Context, p *plan.Physical, text string) *exec.Context {
 	if r.Explains() {
 		x.Analyze = r.state.Vars.AutoExplain.Analyze
 		// A cursor may end during a later message.
 		secret := r.handling.secret || text != r.handling.text && HasSecrets(r.handling.text)
 		x.Observer = &exec.Observer{Plan: p, Done: func(took time.Duration, stats []exec.NodeStats) {
-			r.LogPlan(p, source, text, secret, took, stats)
+			r.LogPlan(p, text, secret, took, stats)
 		}}
 	}
 	return x
@@ -48,13 +46,10 @@ func (r *Recorder) Observe(x *exec.Context, p *plan.Physical, source ast.Stateme
 
 // LogPlan logs the plan of a finished execution, if it was slow. secret hides its constants even if text has no secrets. stats may
 // be nil.
-func (r *Recorder) LogPlan(p *plan.Physical, source ast.Statement, text string, secret bool, took time.Duration, stats []exec.NodeStats) {
+func (r *Recorder) LogPlan(p *plan.Physical, text string, secret bool, took time.Duration, stats []exec.NodeStats) {
 	a := &r.state.Vars.AutoExplain
 	if !a.On() || took < a.MinDuration {
 		return
-	}
-	if source != nil {
-		text = r.printSafely(func() string { return ast.Format(source) })
 	}
 	var facts []explain.Fact
 	if changed := r.state.Vars.Explained(); a.Settings && len(changed) > 0 {

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -75,7 +76,7 @@ func (ex *Executor) observed(x *exec.Context, c *Plan, text string) *exec.Contex
 	if c.Call {
 		return x
 	}
-	return ex.recorder.Observe(x, c.Plan, c.source, text)
+	return ex.recorder.Observe(x, c.Plan, cmp.Or(c.source, text))
 }
 
 // ShowWrites calls exec.Env.ShowWrites.

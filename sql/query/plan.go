@@ -11,7 +11,6 @@ import (
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/session"
-	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -23,8 +22,8 @@ type Plan struct {
 	point *exec.Point
 	// Shared is the statement with parameters instead of literals, if the plan is shared (Planner.Shared).
 	Shared *sharedStatement
-	// source is the statement if it belongs to a routine. auto_explain prints it.
-	source ast.Statement
+	// source is the text of the statement if it belongs to a routine. auto_explain prints it.
+	source string
 	// reads has what the plan has read from the catalog. generation and statistics are the latest generations of the catalog and of
 	// the planner's statistics for which the plan is known to be valid. epoch is their sum when the plan was made.
 	reads                  *catalog.Reads

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/spanlite/spanlite/sql/exec"
@@ -61,7 +62,7 @@ func (ex *Executor) RunPoint(c *Plan, params []types.Datum, text string, sink ex
 	if err != nil {
 		delete(pp.states, c) // the state may be inconsistent
 	} else if !start.IsZero() {
-		ex.recorder.LogPlan(c.Plan, c.source, text, false, time.Since(start), nil)
+		ex.recorder.LogPlan(c.Plan, cmp.Or(c.source, text), false, time.Since(start), nil)
 	}
 	return n, err
 }

@@ -27,12 +27,14 @@ func (h RoutinePlanner) FunctionOf(g *catalog.Trigger) *catalog.Function {
 func (h RoutinePlanner) PlanContext() *bind.Context { return h.planner.Context(h.state.Catalog(), nil) }
 
 // Plan implements routine.Planner.
-func (h RoutinePlanner) Plan(pc *bind.Context, st ast.Statement) (routine.Plan, error) {
+func (h RoutinePlanner) Plan(pc *bind.Context, st ast.Statement, text string) (routine.Plan, error) {
 	c, err := h.planner.Optimize(h.state.Catalog(), pc, st)
 	if err != nil {
 		return nil, err
 	}
-	c.source = st
+	if !ast.IsTree(text) {
+		c.source = text
+	}
 	return c, nil
 }
 

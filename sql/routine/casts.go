@@ -21,7 +21,7 @@ func (r *Runner) castPlan(from, to *types.T) (Plan, error) {
 	pc := r.host.PlanContext()
 	pc.ParamTypes = []*types.T{from}
 	cast := &ast.Target{Pos: ast.NoPos, Expr: bind.CastTo(&ast.Param{Pos: ast.NoPos, Number: 1}, to)}
-	p, err := r.host.Plan(pc, &ast.Select{Pos: ast.NoPos, Body: &ast.SelectCore{Pos: ast.NoPos, Targets: []*ast.Target{cast}}})
+	p, err := r.host.Plan(pc, &ast.Select{Pos: ast.NoPos, Body: &ast.SelectCore{Pos: ast.NoPos, Targets: []*ast.Target{cast}}}, "")
 	if err != nil {
 		return nil, err
 	}

@@ -63,7 +63,8 @@ type Planner interface {
 
 	// PlanContext returns a new context for Plan. The caller adds the parameters.
 	PlanContext() *bind.Context
-	Plan(pc *bind.Context, st ast.Statement) (Plan, error)
+	// Plan plans a statement. text is its source or that of the whole body, for the log.
+	Plan(pc *bind.Context, st ast.Statement, text string) (Plan, error)
 	Fresh(p Plan) bool
 	// Choose returns p, or the result of custom. p is valid for all values of the variables, and custom makes a plan for the given
 	// ones.

@@ -79,7 +79,7 @@ type fakePlan struct{ physical *plan.Physical }
 
 func (p fakePlan) Physical() *plan.Physical { return p.physical }
 
-func (h *fakeHost) Plan(pc *bind.Context, st ast.Statement) (Plan, error) {
+func (h *fakeHost) Plan(pc *bind.Context, st ast.Statement, _ string) (Plan, error) {
 	h.note("plan")
 	logical, err := bind.Statement(h.ec.Ctx, pc, st)
 	if err != nil {

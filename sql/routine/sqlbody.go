@@ -247,7 +247,7 @@ func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T
 			continue
 		}
 		pc.ParamTypes = argTypes[:len(argTypes):len(argTypes)]
-		p, err := r.host.Plan(pc, st)
+		p, err := r.host.Plan(pc, st, f.Body)
 		if err != nil {
 			return nil, err
 		}

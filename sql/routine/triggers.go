@@ -241,7 +241,12 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 		if err != nil {
 			return nil, err
 		}
-		source += ast.Format(q)
+		ast.EachNode(q, func(n any) {
+			switch n.(type) {
+			case *ast.ColumnRef, *ast.Field:
+				source += " " + ast.OutputName(n.(ast.Expr))
+			}
+		})
 		c.when = &plpgsql.SQL{Statement: parser.Statement{AST: q, Text: g.When.SQL}, Slot: code.Slots}
 		code.Slots++
 		c.virtual = map[int]expr.Expr{}

@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/plan/deparse"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
@@ -147,7 +148,7 @@ func (n *Node) Vacate(context.Context, *catalog.Header, bool) error { return nil
 
 // Text returns a stored expression as SQL.
 func (n *Node) Text(t *catalog.Table, e *catalog.Expr) string {
-	text, err := bind.StoredText(context.Background(), n.PlanContext(), t, e.SQL)
+	text, err := deparse.Message(context.Background(), n.PlanContext(), t, e.SQL)
 	require.NoError(n.t, err)
 	return text
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
-	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -32,66 +31,30 @@ func (d Definitions) printer(coll *catalog.Collection, pretty bool) *deparse.Pri
 
 // Expr implements system.Definer.
 func (d Definitions) Expr(ctx context.Context, coll *catalog.Collection, t *catalog.Table, text string, to *types.T, pretty bool) string {
-	out, err := d.printer(coll, pretty).Expr(ctx, t, text, to)
-	if err != nil {
-		if text, err = bind.StoredText(ctx, d.host.PlanContext(coll), t, text); err != nil {
-			return ""
-		}
-		return system.ShowExpr(ctx, coll, text)
-	}
-	return out
+	return readable(d.printer(coll, pretty).Expr(ctx, t, text, to))
 }
 
-// stored returns a stored statement as SQL, for constructs that package deparse cannot print.
-func (d Definitions) stored(ctx context.Context, coll *catalog.Collection, text string) string {
-	text, _ = bind.StoredText(ctx, d.host.PlanContext(coll), nil, text)
+// readable returns the text of a definition, or nothing if its tree is damaged. The catalogs stay readable for the repair.
+func readable(text string, err error) string {
+	if err != nil {
+		return ""
+	}
 	return text
 }
 
 // ViewQuery implements system.Definer.
 func (d Definitions) ViewQuery(ctx context.Context, coll *catalog.Collection, v *catalog.View, pretty bool) string {
-	out, err := d.printer(coll, pretty).View(ctx, v)
-	if err != nil {
-		return " " + d.stored(ctx, coll, v.Query) + ";"
-	}
-	return out
+	return readable(d.printer(coll, pretty).View(ctx, v))
 }
 
 // TriggerCondition implements system.Definer.
 func (d Definitions) TriggerCondition(ctx context.Context, coll *catalog.Collection, t *catalog.Table, g *catalog.Trigger, pretty bool) string {
-	q, err := d.host.PlanContext(coll).Trees().Query(ctx, g.When.SQL)
-	if err == nil {
-		var text string
-		if text, err = d.printer(coll, pretty).TriggerCondition(ctx, t, q); err == nil {
-			return text
-		}
-	}
-	return strings.TrimPrefix(d.stored(ctx, coll, g.When.SQL), "SELECT ")
+	return readable(d.printer(coll, pretty).TriggerCondition(ctx, t, g))
 }
 
 // Rule implements system.Definer.
 func (d Definitions) Rule(ctx context.Context, coll *catalog.Collection, rel catalog.Relation, name string, r *catalog.Rule, pretty bool) string {
-	text, err := d.printer(coll, pretty).Rule(ctx, rel, name, r)
-	if err == nil {
-		return text
-	}
-	// The rule is returned as it was written, which is sufficient for dumps.
-	st := &ast.CreateRule{Name: r.Name, Instead: r.Instead}
-	for _, e := range catalog.TriggerEvents {
-		if e.Type == r.Event {
-			st.Event = strings.ToLower(e.Name)
-		}
-	}
-	st.Table = ast.ObjectName{Schema: coll.SchemaName(rel.Head().Schema), Name: rel.Head().Name}
-	if r.When != nil {
-		st.When, _ = parser.ParseExpr(d.stored(ctx, coll, r.When.SQL))
-	}
-	for _, a := range r.Actions {
-		if one, err := parser.ParseOne(d.stored(ctx, coll, a)); err == nil {
-			st.Actions = append(st.Actions, one.AST)
-		}
-	}
-	return ast.Format(st) + ";"
+	return readable(d.printer(coll, pretty).Rule(ctx, rel, name, r))
 }
 
 // UpdatableEvents implements system.Definer.

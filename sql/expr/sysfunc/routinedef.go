@@ -3,7 +3,6 @@ package sysfunc
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -11,7 +10,6 @@ import (
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -141,8 +139,7 @@ func (c *call) createFunction(u *catalog.Function, args, result string) string {
 	return b.String() + tag + "$" + u.Body + tag + "$\n"
 }
 
-// body returns the body of a function that was declared with BEGIN ATOMIC or RETURN. Statements that
-// package deparse cannot print are returned as stored.
+// body returns the body of a function that was declared with BEGIN ATOMIC or RETURN.
 func (d Definitions) body(ctx context.Context, coll *catalog.Collection, u *catalog.Function) string {
 	p := d.printer(coll, false)
 	statements, err := p.Plan.Trees().Statements(ctx, u.Body)
@@ -150,15 +147,8 @@ func (d Definitions) body(ctx context.Context, coll *catalog.Collection, u *cata
 		return u.Body
 	}
 	var b strings.Builder
-	stored := slices.Collect(ast.Trees(u.Body))
-	for i, st := range statements {
-		text, err := p.Body(ctx, u, st)
-		if err != nil {
-			text = " " + ast.Format(st)
-			if ast.IsTree(u.Body) {
-				text = " " + d.stored(ctx, coll, stored[i])
-			}
-		}
+	for _, st := range statements {
+		text := readable(p.Body(ctx, u, st))
 		if u.Standard == 'r' {
 			return text
 		}

@@ -2,13 +2,11 @@ package bind
 
 import (
 	"context"
-	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/storedtree"
-	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -68,62 +66,4 @@ func (b *binder) resolvedFunctions(e *ast.FuncCall) ([]*expr.Function, error) {
 		return nil, err
 	}
 	return b.pc.Registry.Extensions[name].Functions(e.Name.Name), nil
-}
-
-// StoredText returns a stored expression or statement as SQL with the present names, for messages.
-func StoredText(ctx context.Context, pc *Context, table *catalog.Table, stored string) (string, error) {
-	if !ast.IsTree(stored) {
-		return stored, nil
-	}
-	var texts []string
-	for tree := range ast.Trees(stored) {
-		n, err := pc.Trees().Decode(ctx, table, tree)
-		if err != nil {
-			return "", err
-		}
-		text, err := pc.format(ctx, n)
-		if err != nil {
-			return "", err
-		}
-		texts = append(texts, text)
-	}
-	return strings.Join(texts, ";\n"), nil
-}
-
-// format is like ast.Format for a tree that contains constants.
-func (pc *Context) format(ctx context.Context, tree ast.Node) (string, error) {
-	b := newBinder(ctx, pc)
-	var err error
-	ast.EachNode(tree, func(n any) {
-		switch n := n.(type) {
-		case *ast.FuncCall:
-			if n.Name.Schema == catalog.PgCatalogName {
-				n.Name.Schema = ""
-			}
-		case *ast.Binary:
-			n.Op.Schema = strings.TrimPrefix(n.Op.Schema, catalog.PgCatalogName)
-		case *ast.ColumnRef:
-			if n.Parts[0] == ast.OwnFunction {
-				n.Parts = n.Parts[1:]
-			}
-		case *ast.TableRef:
-			if name := n.ItemName(); name != n.Name.Name {
-				n.Alias.Name = name
-			}
-		case *ast.Const:
-			var c *expr.Const
-			if err == nil {
-				c, err = b.pc.Trees().Const(n)
-			}
-			if err == nil && c.Value.IsNull() {
-				n.SQL = "NULL::" + types.FormatType(c.T, c.T.Typmod, true)
-			} else if err == nil {
-				n.SQL = quote.Literal(string(types.AppendText(nil, c.T, c.Value, b.s))) + "::" + types.FormatType(c.T, c.T.Typmod, true)
-			}
-		}
-	})
-	if err != nil {
-		return "", err
-	}
-	return ast.Format(tree), nil
 }

@@ -29,10 +29,6 @@ func (p *printer) call(e *ast.FuncCall) {
 	if e.Form != ast.FormPlain && p.specialCall(e, arg) {
 		return
 	}
-	if x, ok := p.notes.Exprs[e].(*expr.ColumnRef); ok && c == nil && x != nil && len(e.Args) == 1 && !e.Star {
-		p.fail("functional notation")
-		return
-	}
 	p.w(p.Names.FunctionName(e, c), "(")
 	switch {
 	case e.Star:
@@ -246,7 +242,7 @@ func (p *printer) order(desc bool, nulls ast.NullsOrder) {
 
 // groupKey prints an item of GROUP BY, ORDER BY, DISTINCT ON or PARTITION BY.
 func (p *printer) groupKey(e ast.Expr, core *ast.SelectCore) {
-	if core != nil {
+	if core != nil && !p.unbound {
 		e = p.selectItem(e, core)
 	}
 	if p.err != nil {

@@ -17,7 +17,8 @@
 // Parentheses surround every operation, or with Pretty only those that need them. Package spanlitetest/suite/clienttest compares the output
 // with PostgreSQL's.
 //
-// If the package cannot print a construct, it returns an error. Callers then use the stored text.
+// A definition may no longer bind, for example because its table has changed. The printer then has no notes, and prints the tree as it was
+// written (unbound.go). It returns an error only for a damaged tree.
 package deparse
 
 import (
@@ -60,6 +61,8 @@ type Printer struct {
 	Names Names
 	// Pretty omits unnecessary parentheses.
 	Pretty bool
+	// neverBinds is for tests.
+	neverBinds bool
 }
 
 // unknownError reports a construct that the package cannot print.
@@ -71,7 +74,9 @@ func (e *unknownError) Error() string { return "deparse: " + e.what }
 type printer struct {
 	*Printer
 	notes *storedtree.Notes
-	buf   []byte
+	// unbound means that notes is empty.
+	unbound bool
+	buf     []byte
 	// indent is the indentation of the current clause in columns.
 	indent int
 	// flat means that the text has no line breaks and no indentation.
@@ -93,13 +98,6 @@ type printer struct {
 	// columns has the printed names of the columns of FROM items.
 	columns map[ast.TableExpr]*itemNames
 	err     error
-}
-
-func (p *Printer) start(pc *bind.Context) *printer {
-	*pc = *pc.ForStoring() // Names omits schemas that the search path makes unnecessary
-	pc.Auth.Skip |= bind.Privileges
-	pc.ParamTypes = nil
-	return &printer{Printer: p, notes: pc.Notes}
 }
 
 // scratchName is the name of the table over which an expression is bound. No other table can have it.
@@ -130,7 +128,7 @@ func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *t
 		return p.policy(ctx, tree)
 	}
 	pc := *p.Plan
-	out := p.start(&pc)
+	out := &printer{Printer: p}
 	core := &ast.SelectCore{Targets: []*ast.Target{{Pos: ast.NoPos, Expr: e}}}
 	if t != nil {
 		out.value = t.Name == catalog.ValueRowName
@@ -143,9 +141,7 @@ func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *t
 		pc.Catalog.Relations = rowCatalog{pc.Catalog.Relations, row}
 		core.From = []ast.TableExpr{&ast.TableRef{Name: ast.ObjectName{Name: scratchName, Pos: ast.NoPos}, Alias: ast.Alias{Name: t.Name}}}
 	}
-	if _, err := bind.Statement(ctx, &pc, &ast.Select{Body: core}); err != nil {
-		return "", err
-	}
+	out.bind(ctx, &pc, &ast.Select{Body: core})
 	if to != nil && to.Typmod != -1 {
 		to = to.WithTypmod(-1)
 	}
@@ -168,10 +164,8 @@ func (p *Printer) policy(ctx context.Context, tree ast.Node) (string, error) {
 	if pc.ViewCatalog != nil {
 		pc.Catalog = pc.ViewCatalog(nil)
 	}
-	out := p.start(&pc)
-	if _, err := bind.Statement(ctx, &pc, q); err != nil {
-		return "", err
-	}
+	out := &printer{Printer: p}
+	out.bind(ctx, &pc, q)
 	out.pushScope(core.From)
 	out.expr(operand{e: core.Where, to: types.Bool}, nil)
 	return string(out.buf), out.err
@@ -187,10 +181,8 @@ func (p *Printer) View(ctx context.Context, v *catalog.View) (string, error) {
 	if pc.ViewCatalog != nil {
 		pc.Catalog = pc.ViewCatalog(v.SearchPath)
 	}
-	out := p.start(&pc)
-	if _, err := bind.Statement(ctx, &pc, q); err != nil {
-		return "", err
-	}
+	out := &printer{Printer: p}
+	out.bind(ctx, &pc, q)
 	names := make([]string, len(v.Columns))
 	for i, c := range v.Columns {
 		names[i] = c.Name
@@ -201,16 +193,16 @@ func (p *Printer) View(ctx context.Context, v *catalog.View) (string, error) {
 }
 
 // TriggerCondition prints the WHEN condition of a trigger. It is stored as a query over old and new.
-func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, q *ast.Select) (string, error) {
+func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, g *catalog.Trigger) (string, error) {
+	q, err := p.Plan.Trees().Query(ctx, g.When.SQL)
+	if err != nil {
+		return "", err
+	}
 	row := catalog.RowType(t)
 	pc := *p.Plan
 	pc.Routine, pc.ParamTypes = bind.TriggerScope(row)
-	pc.Auth.Skip |= bind.Privileges
-	pc = *pc.ForStoring()
-	out := &printer{Printer: p, notes: pc.Notes, qualify: true}
-	if _, err := bind.Statement(ctx, &pc, q); err != nil {
-		return "", err
-	}
+	out := &printer{Printer: p, qualify: true}
+	out.bind(ctx, &pc, q)
 	out.expr(operand{e: q.Body.(*ast.SelectCore).Targets[0].Expr, to: types.Bool}, nil)
 	return string(out.buf), out.err
 }
@@ -218,12 +210,8 @@ func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, q *ast
 // Body prints a statement in the body of an SQL-standard function, without a semicolon.
 func (p *Printer) Body(ctx context.Context, f *catalog.Function, st ast.Statement) (string, error) {
 	pc := *bind.RoutineContext(p.Plan, f, f.InputTypes())
-	pc.Auth.Skip |= bind.Privileges
-	pc = *pc.ForStoring()
-	out := &printer{Printer: p, notes: pc.Notes, function: f, qualify: true, indent: 1}
-	if _, err := bind.Statement(ctx, &pc, st); err != nil {
-		return "", err
-	}
+	out := &printer{Printer: p, function: f, qualify: true, indent: 1}
+	out.bind(ctx, &pc, st)
 	q, isQuery := st.(*ast.Select)
 	switch {
 	case !isQuery:

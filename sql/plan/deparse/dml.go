@@ -55,13 +55,8 @@ func (p *printer) beginChange(verb string, with *ast.With, target *ast.TableRef,
 	}
 	p.indent += stepStd
 	p.w(" ", verb)
-	rel := p.notes.Relations[target]
-	if rel == nil {
-		p.fail("target %s", target.Name.Name)
-		return p.popScope
-	}
 	p.wIf(target.Only, "ONLY ")
-	p.w(p.Names.RelationName(rel))
+	p.w(p.relationName(target))
 	if name := p.printedName(target); target.Alias.Name != "" || name != target.Name.Name {
 		p.wIf(verb == "INSERT INTO ", " AS")
 		p.w(" ", quote.Ident(name))

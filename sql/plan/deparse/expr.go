@@ -39,7 +39,8 @@ func (p *printer) expr(o operand, outer *place) {
 		if t == nil || t.OID == types.OIDUnknown {
 			t = types.Text
 		}
-		p.w("NULL::", p.typeName(t.Basic()))
+		p.w("NULL")
+		p.label(t.Basic())
 	case *ast.String:
 		p.constant(e.Value, o.to)
 	case *ast.Const:
@@ -129,6 +130,9 @@ func (p *printer) expr(o operand, outer *place) {
 		bare := ast.Is[*ast.Field](e.X) || ast.Is[*ast.Subscript](e.X)
 		p.enclosed(!bare, operand{e: e.X, implicit: true}, &place{form: formField})
 		p.w(".", quote.Ident(e.Name))
+	case *ast.FieldStar:
+		p.enclosed(true, operand{e: e.X}, nil)
+		p.w(".*")
 	case *ast.Subquery:
 		p.subquery("", e.Query)
 	case *ast.Exists:
@@ -154,6 +158,9 @@ func (p *printer) expr(o operand, outer *place) {
 	}
 }
 
+// label prints the type that the binder has inferred for the preceding value.
+func (p *printer) label(t *types.T) { p.wIf(!p.unbound, "::"+p.typeName(t)) }
+
 // cast prints the conversion of arg to t.
 func (p *printer) cast(arg operand, t *types.T, relabel bool) {
 	in := inCast
@@ -170,10 +177,6 @@ func (p *printer) explicitCast(e *ast.Cast) {
 	t := p.typeOf(e)
 	switch x := e.X.(type) {
 	case *ast.String:
-		if p.notes.Exprs[e] == nil {
-			p.fail("cast")
-			return
-		}
 		if t.Typmod == -1 {
 			p.constantOf(x.Value, t, true)
 			return
@@ -189,7 +192,7 @@ func (p *printer) explicitCast(e *ast.Cast) {
 		p.w("NULL::", p.typeName(t))
 		return
 	case *ast.Array:
-		if t.IsArray() {
+		if t.IsArray() && !p.unbound {
 			p.array(x, t)
 			return
 		}
@@ -203,13 +206,18 @@ func (p *printer) explicitCast(e *ast.Cast) {
 	p.cast(operand{e: e.X}, t, relabels(p.typeOf(e.X), t))
 }
 
+func (p *printer) valueOf(e *ast.Const) *expr.Const {
+	c, err := p.Plan.Trees().Const(e)
+	if err != nil {
+		p.fail("constant")
+		return expr.NewNull()
+	}
+	return c
+}
+
 // typed prints a constant that has a type. If label is set, a cast follows unless the constant already shows its type.
 func (p *printer) typed(e *ast.Const, label bool) {
-	c, ok := p.notes.Exprs[e].(*expr.Const)
-	if !ok {
-		p.fail("constant")
-		return
-	}
+	c := p.valueOf(e)
 	if c.Value.IsNull() {
 		p.w("NULL")
 		if label {
@@ -226,7 +234,7 @@ func (p *printer) typed(e *ast.Const, label bool) {
 
 // constant prints a string literal as a constant of type t.
 func (p *printer) constant(text string, t *types.T) {
-	if t != nil && t.OID == types.OIDAny {
+	if p.unbound || t != nil && t.OID == types.OIDAny {
 		p.literal(text) // the context accepts an untyped literal
 		return
 	}
@@ -277,7 +285,10 @@ func (p *printer) constantOf(text string, t *types.T, label bool) {
 func (p *printer) number(e *ast.Number, label bool) {
 	t := p.typeOf(e)
 	if t.OID == types.OIDUnknown {
+		negative := strings.HasPrefix(e.Text, "-") // a cast has precedence over the sign
+		p.wIf(negative, "(")
 		p.w(e.Text)
+		p.wIf(negative, ")")
 		return
 	}
 	before := len(p.buf)
@@ -326,7 +337,7 @@ func (p *printer) row(e ast.Expr) {
 	}
 	row, ok := p.notes.Rows[e]
 	if !ok {
-		p.fail("a name that is no column")
+		p.writtenName(e)
 		return
 	}
 	if x := p.notes.Exprs[e]; x != nil && x.Type().Family != types.FamRecord { // a function in FROM with a single column
@@ -428,6 +439,9 @@ func (p *printer) operatorName(op ast.Operator, l, r *types.T) string {
 			return p.Names.OperatorName(op.Name, x.Name, l, r)
 		}
 		return p.Names.UserOperatorName(catalog.ID(op.OID))
+	}
+	if p.unbound {
+		return op.Name
 	}
 	extension := ""
 	if o, err := p.Plan.Registry.FindOperator(op.Name, l, r); err == nil {
@@ -609,6 +623,14 @@ func (p *printer) in(e *ast.In) {
 		})
 		return
 	}
+	if p.unbound {
+		p.w("(")
+		p.inner(operand{e: e.X}, inAny)
+		p.wIf(e.Not, " NOT")
+		p.variadic(" IN ", e.List, types.Unknown)
+		p.w(")")
+		return
+	}
 	op, quantifier, word := "=", "ANY", " OR "
 	if e.Not {
 		op, quantifier, word = "<>", "ALL", " AND "
@@ -759,7 +781,8 @@ func (p *printer) caseExpr(e *ast.Case) {
 	if e.Else != nil {
 		p.expr(operand{e.Else, t, true}, inCall)
 	} else {
-		p.w("NULL::", p.typeName(t))
+		p.w("NULL")
+		p.label(t)
 	}
 	p.space("", " ")
 	p.line("END", -stepVar, 0, 0)
@@ -795,7 +818,7 @@ func (p *printer) array(e *ast.Array, t *types.T) {
 	})
 	p.w("]")
 	if len(e.Elems) == 0 {
-		p.w("::", p.typeName(t))
+		p.label(t)
 	}
 }
 

@@ -63,6 +63,12 @@ func (p *printer) typeOf(e ast.Expr) *types.T {
 	if x := p.notes.Exprs[e]; x != nil {
 		return x.Type()
 	}
+	switch e := e.(type) {
+	case *ast.Cast:
+		return p.namedType(e.Type)
+	case *ast.Const:
+		return p.valueOf(e).T
+	}
 	return types.Unknown
 }
 
@@ -93,7 +99,7 @@ func (p *printer) unwrap(e ast.Expr) ast.Expr {
 
 // converted returns the target type of the conversion that is printed around o, or nil if none is printed.
 func (p *printer) converted(o operand) *types.T {
-	if o.to == nil || isLiteral(o.e) || o.to.OID == types.OIDUnknown || o.to.IsPolymorphic() || o.to.OID == types.OIDAny || !o.implicit {
+	if p.unbound || o.to == nil || isLiteral(o.e) || o.to.OID == types.OIDUnknown || o.to.IsPolymorphic() || o.to.OID == types.OIDAny || !o.implicit {
 		return nil
 	}
 	from := p.typeOf(o.e)

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -39,10 +38,6 @@ func (p *printer) query(q *ast.Select, form queryForm) {
 	}
 	indent, qualify, shadowed := p.indent, p.qualify, p.shadowed
 	defer func() { p.indent, p.qualify, p.shadowed = indent, qualify, shadowed }()
-	if q.Into != nil || q.AsOf != nil {
-		p.fail("INTO or AS OF")
-		return
-	}
 	core, _ := q.Body.(*ast.SelectCore)
 	var from []ast.TableExpr
 	if core != nil {
@@ -86,6 +81,7 @@ func (p *printer) query(q *ast.Select, form queryForm) {
 			p.w(" OF ", quote.Ident(it.printed), [...]string{ast.LockSkipLocked: " SKIP LOCKED", ast.LockNoWait: " NOWAIT"}[l.Wait])
 		}
 	}
+	p.asWritten(func() { p.clause(" AS OF SYSTEM TIME ", 0, q.AsOf, nil) })
 }
 
 func (p *printer) with(w *ast.With) {
@@ -102,11 +98,7 @@ func (p *printer) with(w *ast.With) {
 		p.w(word)
 		word = ", "
 		p.ident(c.Name)
-		if len(c.Columns) > 0 {
-			p.w("(")
-			p.list(len(c.Columns), func(i int) { p.ident(c.Columns[i].Text) })
-			p.w(")")
-		}
+		p.nameList(c.Columns)
 		p.w(" AS ", [...]string{ast.MaterializeAlways: "MATERIALIZED ", ast.MaterializeNever: "NOT MATERIALIZED "}[c.Materialize], "(")
 		p.line("", 0, 0, 0)
 		if q, ok := c.Statement.(*ast.Select); ok {
@@ -380,6 +372,9 @@ func (p *printer) expand(c *ast.SelectCore) []target {
 	for _, t := range c.Targets {
 		switch e := t.Expr.(type) {
 		case *ast.Star:
+			if p.unbound {
+				out = append(out, target{e: e})
+			}
 			cols := p.notes.Columns[e]
 			for i := range cols {
 				out = append(out, target{noted: &cols[i], name: cols[i].Name})
@@ -397,6 +392,9 @@ func (p *printer) expand(c *ast.SelectCore) []target {
 
 func (p *printer) targets(c *ast.SelectCore, form queryForm) {
 	list := p.expand(c)
+	if p.unbound {
+		form.names = nil // ORDER BY may use the written names
+	}
 	if form.names != nil && len(list) > len(form.names) {
 		list = list[:len(form.names)] // skip columns that were added after the view was created
 	}
@@ -426,7 +424,7 @@ func (p *printer) targets(c *ast.SelectCore, form queryForm) {
 			if i < len(form.names) {
 				name = form.names[i]
 			}
-			if own == "" || own != name {
+			if (own == "" || own != name) && !ast.Is[*ast.Star](t.e) && !ast.Is[*ast.FieldStar](t.e) {
 				p.w(" AS ", quote.Ident(name))
 			}
 		})
@@ -516,8 +514,9 @@ func (p *printer) positions(keys []*ast.SortBy, b ast.QueryBody) {
 				}
 			}
 		}
-		if position == "" {
-			p.fail("ORDER BY of a set operation")
+		if position == "" || p.unbound {
+			p.asWritten(func() { p.sortKeys(keys[i:i+1], nil) })
+			return
 		}
 		p.w(position)
 		p.order(k.Direction == ast.SortDesc, k.Nulls)
@@ -545,21 +544,16 @@ func (p *printer) item(te ast.TableExpr) {
 	}
 	switch t := te.(type) {
 	case *ast.TableRef:
-		rel := p.notes.Relations[t]
-		if rel == nil {
-			p.ident(t.Name.Name)
-		} else {
-			p.wIf(t.Only, "ONLY ")
-			name := p.Names.RelationName(rel)
-			if name == quote.Ident(t.Name.Name) && slices.Contains(p.ctes, t.Name.Name) {
-				p.w(quote.Ident(t.Name.Schema), ".")
-			}
-			p.w(name)
+		p.wIf(t.Only, "ONLY ")
+		name := p.relationName(t)
+		if p.notes.Relations[t] != nil && name == quote.Ident(t.Name.Name) && slices.Contains(p.ctes, t.Name.Name) {
+			p.w(quote.Ident(t.Name.Schema), ".")
 		}
+		p.w(name)
 		if printed := p.printedName(t); t.Alias.Name != "" || printed != t.Name.Name || p.columns[t] != nil && p.columns[t].Listed {
 			p.w(" ", quote.Ident(printed))
 		}
-		p.aliasColumns(t)
+		p.aliasColumns(t, t.Alias)
 		if t.Sample != nil {
 			p.sample(t.Sample)
 		}
@@ -568,7 +562,7 @@ func (p *printer) item(te ast.TableExpr) {
 		p.w("(")
 		p.query(t.Query, queryForm{visible: true})
 		p.w(") ", quote.Ident(p.printedName(t)))
-		p.aliasColumns(t)
+		p.aliasColumns(t, t.Alias)
 	case *ast.FuncTable:
 		p.funcTable(t)
 	case *ast.Join:
@@ -576,6 +570,14 @@ func (p *printer) item(te ast.TableExpr) {
 	default:
 		p.fail("FROM item %T", te)
 	}
+}
+
+// relationName returns the printed name of a relation or a WITH query.
+func (p *printer) relationName(t *ast.TableRef) string {
+	if rel := p.notes.Relations[t]; rel != nil {
+		return p.Names.RelationName(rel)
+	}
+	return t.Name.SQL()
 }
 
 func (p *printer) sample(t *ast.TableSample) {
@@ -590,10 +592,21 @@ func (p *printer) sample(t *ast.TableSample) {
 }
 
 // aliasColumns prints the column names of an alias, if they are necessary.
-func (p *printer) aliasColumns(te ast.TableExpr) {
-	if n := p.columns[te]; n != nil && n.Listed {
+func (p *printer) aliasColumns(te ast.TableExpr, written ast.Alias) {
+	if n := p.columns[te]; n == nil {
+		p.nameList(written.Columns)
+	} else if n.Listed {
 		p.w("(")
 		p.list(len(n.Columns), func(i int) { p.ident(n.Columns[i]) })
+		p.w(")")
+	}
+}
+
+// nameList prints names in parentheses, if there are any.
+func (p *printer) nameList(names []ast.Name) {
+	if len(names) > 0 {
+		p.w("(")
+		p.list(len(names), func(i int) { p.ident(names[i].Text) })
 		p.w(")")
 	}
 }
@@ -651,6 +664,10 @@ func (p *printer) funcTable(t *ast.FuncTable) {
 		p.columnDefs(funcs[0].ColumnDefs)
 		return
 	}
+	if p.unbound {
+		p.nameList(t.Alias.Columns)
+		return
+	}
 	p.w("(")
 	cols := p.columns[t].Columns
 	for labels := p.notes.Items[t].Labels; len(cols) > 1 && labels[len(cols)-1] == ""; {
@@ -689,13 +706,8 @@ func separateFunctions(t *ast.FuncTable) []ast.FuncTableItem {
 func (p *printer) columnDefs(defs []ast.ColumnType) {
 	p.w("(")
 	p.list(len(defs), func(i int) {
-		t, err := bind.ResolveType(p.Plan.Eval.Ctx, p.Plan.Catalog, defs[i].Type)
-		if err != nil {
-			p.fail("type of column %s", defs[i].Name)
-			return
-		}
 		p.ident(defs[i].Name)
-		p.w(" ", p.typeName(t))
+		p.w(" ", p.typeName(p.namedType(defs[i].Type)))
 		if c := defs[i].Collation; !c.IsZero() {
 			p.w(" COLLATE ", quote.Ident(c.Name))
 		}
@@ -720,9 +732,12 @@ func (p *printer) join(j *ast.Join) {
 	p.wIf(nested, ")")
 	switch {
 	case len(j.Using) > 0:
-		p.w(" USING (")
-		p.list(len(j.Using), func(i int) { p.ident(p.columns[j].Using[i]) })
-		p.w(")")
+		using := slices.Clone(j.Using)
+		for i := 0; i < len(using) && !p.unbound; i++ {
+			using[i].Text = p.columns[j].Using[i]
+		}
+		p.w(" USING ")
+		p.nameList(using)
 		if j.UsingAlias != "" && !ast.IsHidden(j.UsingAlias) {
 			p.w(" AS ", quote.Ident(j.UsingAlias))
 		}
@@ -737,6 +752,6 @@ func (p *printer) join(j *ast.Join) {
 	p.wIf(!p.Pretty || alias, ")")
 	if alias {
 		p.w(" ", quote.Ident(p.printedName(j)))
-		p.aliasColumns(j)
+		p.aliasColumns(j, j.Alias)
 	}
 }

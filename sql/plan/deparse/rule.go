@@ -16,7 +16,7 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 	if pc.ViewCatalog != nil {
 		pc.Catalog = pc.ViewCatalog(nil)
 	}
-	out := p.start(&pc)
+	out := &printer{Printer: p}
 	out.qualify, out.scopes = true, [][]scopeItem{{{printed: "old"}, {printed: "new"}}}
 	event := ""
 	for _, e := range catalog.TriggerEvents {
@@ -25,22 +25,13 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 		}
 	}
 	out.w("CREATE RULE ", quote.Ident(r.Name), " AS\n    ON ", event, " TO ", name)
-	analyze := func(st ast.Statement) error {
-		for _, s := range bind.WithRuleRows(&pc, st, rel, r.Event, false) {
-			if _, err := bind.Statement(ctx, &pc, s); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+	analyze := func(st ast.Statement) { out.bind(ctx, &pc, bind.WithRuleRows(&pc, st, rel, r.Event, false)...) }
 	if r.When != nil {
 		e, err := pc.Trees().Tree(ctx, nil, r.When.SQL)
 		if err != nil {
 			return "", err
 		}
-		if err := analyze(&ast.Select{Body: &ast.SelectCore{Targets: []*ast.Target{{Pos: ast.NoPos, Expr: e}}}}); err != nil {
-			return "", err
-		}
+		analyze(&ast.Select{Body: &ast.SelectCore{Targets: []*ast.Target{{Pos: ast.NoPos, Expr: e}}}})
 		out.indent = stepStd
 		out.w("\n   WHERE ")
 		out.expr(operand{e: e, to: types.Bool}, nil)
@@ -54,9 +45,7 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 		if err != nil {
 			return "", err
 		}
-		if err := analyze(st[0]); err != nil {
-			return "", err
-		}
+		analyze(st[0])
 		out.indent = 0
 		out.change(st[0])
 		out.wIf(len(r.Actions) > 1, ";\n")

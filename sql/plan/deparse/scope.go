@@ -45,11 +45,11 @@ func (p *printer) pushScope(from []ast.TableExpr) {
 	for _, te := range namedItems(from) {
 		it := scopeItem{te: te, name: bind.ItemName(te)}
 		present := cmp.Or(it.name, bind.UnnamedSubquery)
-		if t, ok := te.(*ast.TableRef); ok && t.Alias.Name == "" {
+		if t, ok := te.(*ast.TableRef); ok && t.Alias.Name == "" && !p.unbound {
 			present = t.Name.Name
 		}
 		it.printed = present
-		for i := 1; p.findItem(func(o scopeItem) bool { return o.printed == it.printed }) != nil; i++ {
+		for i := 1; (!p.unbound || it.name == "") && p.findItem(func(o scopeItem) bool { return o.printed == it.printed }) != nil; i++ {
 			it.printed = present + "_" + strconv.Itoa(i)
 		}
 		*scope = append(*scope, it)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -21,6 +20,10 @@ func looksLikeCall(e ast.Expr) bool {
 // sqlJSON prints a construct of SQL/JSON other than JSON_TABLE.
 func (p *printer) sqlJSON(e *ast.FuncCall) {
 	j, t := e.JSON, p.typeOf(e)
+	if p.unbound && j.Returning != nil {
+		t = p.namedType(j.Returning)
+	}
+	typed := t.OID != types.OIDUnknown
 	switch j.Op {
 	case ast.JSONIs:
 		p.test(p.jsonText(e.Args[0]), "JSON"+j.Options(), false)
@@ -33,7 +36,7 @@ func (p *printer) sqlJSON(e *ast.FuncCall) {
 		p.jsonDocumentAndPath(e)
 		p.wIf(len(j.Passing) > 0, " PASSING ")
 		p.list(len(j.Passing), func(i int) { p.jsonVariable(e, i) })
-		p.wIf(j.Op != ast.JSONExists, " RETURNING "+p.typeName(t))
+		p.wIf(typed && j.Op != ast.JSONExists, " RETURNING "+p.typeName(t))
 		p.jsonQueryClauses(j, j.Op, t)
 		p.w(")")
 		return
@@ -52,7 +55,7 @@ func (p *printer) sqlJSON(e *ast.FuncCall) {
 		p.sortKeys(e.OrderBy, nil)
 	}
 	p.wIf(len(e.Args) > 0, j.Options())
-	if !e.IsJSON(ast.JSONParse, ast.JSONScalar) {
+	if typed && !e.IsJSON(ast.JSONParse, ast.JSONScalar) {
 		p.w(" RETURNING ", p.typeName(t))
 		p.wIf(t.OID == types.OIDJSONB, j.Format.String())
 	}
@@ -139,16 +142,11 @@ func (p *printer) jsonDefault(e ast.Expr, t *types.T) {
 // jsonTable prints a FROM item whose function is JSON_TABLE.
 func (p *printer) jsonTable(item *ast.FuncTable, e *ast.FuncCall) {
 	j := e.JSON
-	call, ok := p.notes.Exprs[e].(*expr.Call)
-	if !ok {
-		p.fail("JSON_TABLE")
-		return
-	}
 	p.w("JSON_TABLE(")
 	p.indent += stepVar
 	p.line("", 0, 0, 0)
 	p.jsonDocumentAndPath(e)
-	columns := jsonColumnPrinter{p: p, fields: call.T.Fields}
+	columns := jsonColumnPrinter{p: p}
 	columns.pathName(j)
 	if len(j.Passing) > 0 {
 		p.w(" ")
@@ -164,7 +162,9 @@ func (p *printer) jsonTable(item *ast.FuncTable, e *ast.FuncCall) {
 	p.line(")", -stepVar, 0, 0)
 	if printed := p.printedName(item); item.Alias.Name != "" || printed != bind.ItemName(item) {
 		p.w(" ", quote.Ident(printed))
-		if names := p.columns[item].Columns; !slices.EqualFunc(names, call.T.Fields, func(n string, f types.Field) bool { return n == f.Name }) {
+		if p.unbound {
+			p.nameList(item.Alias.Columns)
+		} else if names := p.columns[item].Columns; !slices.EqualFunc(names, p.typeOf(e).Fields, func(n string, f types.Field) bool { return n == f.Name }) {
 			p.w("(")
 			p.list(len(names), func(i int) { p.ident(names[i]) })
 			p.w(")")
@@ -174,9 +174,8 @@ func (p *printer) jsonTable(item *ast.FuncTable, e *ast.FuncCall) {
 
 // jsonColumnPrinter prints the columns of JSON_TABLE. Nested paths follow the other columns, as in the result.
 type jsonColumnPrinter struct {
-	p      *printer
-	fields []types.Field // the columns that have not been printed yet
-	paths  int           // the number of names that were generated for paths
+	p     *printer
+	paths int // the number of names that were generated for paths
 }
 
 func (c *jsonColumnPrinter) pathName(j *ast.JSONClauses) {
@@ -216,8 +215,10 @@ func (c *jsonColumnPrinter) list(j *ast.JSONClauses) {
 }
 
 func (c *jsonColumnPrinter) column(col *ast.JSONColumn) {
-	p, t := c.p, c.fields[0].Type
-	c.fields = c.fields[1:]
+	p, t := c.p, types.Int4
+	if col.Clauses.Returning != nil {
+		t = p.namedType(col.Clauses.Returning)
+	}
 	p.ident(col.Name)
 	op := bind.JSONColumnOp(col.Clauses, t)
 	if op == ast.JSONOrdinality {

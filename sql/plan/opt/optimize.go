@@ -258,6 +258,12 @@ func (o *optimizer) number(p *plan.Physical) {
 		for _, k := range n.Kids() {
 			visit(k)
 		}
+		if depth == 0 { // the traits include those of subqueries
+			own := plan.OwnPhysTraits(n)
+			if p.Traits |= own; !own.Any(expr.RunsSubquery) {
+				return
+			}
+		}
 		plan.EachPhysExpr(n, func(e expr.Expr) { expr.Walk(e, visitExpr) })
 	}
 	visitExpr = func(e expr.Expr) bool {
@@ -269,16 +275,14 @@ func (o *optimizer) number(p *plan.Physical) {
 		}
 		return true
 	}
-	query := func(root plan.PhysNode) {
-		visit(root)
-		p.Traits |= plan.PhysTraits(root)
-	}
-	query(p.Root)
+	visit(p.Root)
 	depth++ // a subquery may be the first to read a WITH query
 	for _, c := range p.CTEs {
-		query(c.Plan)
+		visit(c.Plan)
+		p.Traits |= plan.PhysTraits(c.Plan)
 		if c.Rec != nil {
-			query(c.Rec)
+			visit(c.Rec)
+			p.Traits |= plan.PhysTraits(c.Rec)
 		}
 	}
 	for _, n := range partitioned {

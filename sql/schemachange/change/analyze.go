@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/plan/deparse"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -47,7 +48,7 @@ func (x *Txn) StoredTree(t *catalog.Table, e *catalog.Expr) (ast.Expr, error) {
 
 // StoredText returns a stored expression as SQL, for messages.
 func (x *Txn) StoredText(t *catalog.Table, e *catalog.Expr) string {
-	text, err := bind.StoredText(x.Ctx, x.Session.PlanContext(), t, e.SQL)
+	text, err := deparse.Message(x.Ctx, x.Session.PlanContext(), t, e.SQL)
 	if err != nil {
 		return "?"
 	}

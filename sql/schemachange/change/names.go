@@ -266,12 +266,8 @@ func OptionText(v ast.Expr) string {
 		return "true"
 	case *ast.String:
 		return v.Value
-	case *ast.Number:
-		return v.Text
-	case *ast.Bool:
-		return strconv.FormatBool(v.Value)
 	}
-	return ast.Format(v)
+	return ast.ValueSQL(v)
 }
 
 // NewID returns a new OID.

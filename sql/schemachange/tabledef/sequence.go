@@ -33,7 +33,7 @@ func sequenceOptions(x *change.Txn, seq *catalog.Sequence, opts []ast.Option, cr
 				return v, nil
 			}
 		}
-		return 0, sqlstate.New(sqlstate.NumericOutOfRange, "value %q is out of range for type bigint", ast.Format(o.Value)).At(int(o.Pos))
+		return 0, sqlstate.New(sqlstate.NumericOutOfRange, "value %q is out of range for type bigint", ast.ValueSQL(o.Value)).At(int(o.Pos))
 	}
 	oldLo, oldHi := typeBounds(seq.Type)
 	atMin, atMax := seq.Min == oldLo, seq.Max == oldHi

@@ -14,8 +14,8 @@
 //	TypeName       the name of a type, which has not been resolved
 //
 // Names have their final form: unquoted identifiers are in lower case, and quoted identifiers have no quotes. Numbers are kept as
-// text, so that they stay exact until the binder has chosen a type. The tree has no parentheses. Format adds those that are
-// necessary. Chains of AND and OR are flat.
+// text, so that they stay exact until the binder has chosen a type. The tree has no parentheses.
+// Chains of AND and OR are flat.
 //
 // Every node embeds Pos, the byte offset of its first character in the parsed text. For an operator expression, it is the offset
 // of the operator. A node that was not created by the parser has NoPos.
@@ -23,5 +23,5 @@
 // A tree is immutable once the parser has returned it, because sessions share it through cached plans. Nodes contain no types,
 // resolved objects or values. These belong to the trees of the binder.
 //
-// Format returns the SQL text of an expression or a query. There is no printer for DDL: logs show its source text.
+// This package does not print statements. Logs show their source text, and sql/plan/deparse prints the trees of the catalog.
 package ast

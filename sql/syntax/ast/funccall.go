@@ -1,6 +1,8 @@
 package ast
 
-// CallForm records the special syntax of a function call. Only Format needs it, because Name and Args represent the equivalent
+import "github.com/spanlite/spanlite/sql/quote"
+
+// CallForm records the special syntax of a function call. Only printers need it, because Name and Args represent the equivalent
 // ordinary call.
 type CallForm uint8
 
@@ -148,4 +150,12 @@ type SortBy struct {
 	Direction SortDirection `d:"2"`
 	Using     Operator      `d:"3"` // with SortUsing
 	Nulls     NullsOrder    `d:"4"`
+}
+
+// ExtractField returns the first argument of EXTRACT as SQL. The grammar accepts any string there.
+func ExtractField(field string) string {
+	if quote.IsPlain(field) {
+		return field
+	}
+	return quote.Literal(field)
 }

@@ -21,8 +21,6 @@ type Const struct {
 	Value []byte `d:"3"`
 	// Object replaces Value if Type is regclass or another alias of oid.
 	Object OID `d:"4"`
-	// SQL is the constant as text, for Format. It is not stored.
-	SQL string
 }
 
 // Attribute identifies a field of a composite type, which can be the row type of a relation.

@@ -1,7 +1,5 @@
 package ast
 
-import "strings"
-
 // CreateRule is CREATE RULE. Event is "select", "insert", "update" or "delete". Actions is empty for DO NOTHING.
 type CreateRule struct {
 	Pos
@@ -31,22 +29,3 @@ func NewRuleRows(rows any) *RuleRows { return &RuleRows{Pos: NoPos, rows: rows} 
 func (r *RuleRows) Rows() any { return r.rows }
 
 func (*RuleRows) tableExprNode() {}
-
-func (f *formatter) rule(s *CreateRule) {
-	f.w("CREATE ")
-	f.wIf(s.OrReplace, "OR REPLACE ")
-	f.w("RULE ")
-	f.ident(s.Name)
-	f.w(" AS ON ", strings.ToUpper(s.Event), " TO ")
-	f.name(s.Table)
-	f.clause(" WHERE ", s.When)
-	f.w(" DO ")
-	f.wIf(s.Instead, "INSTEAD ")
-	f.wIf(len(s.Actions) == 0, "NOTHING")
-	f.wIf(len(s.Actions) > 1, "(")
-	for i, a := range s.Actions {
-		f.wIf(i > 0, "; ")
-		f.w(Format(a))
-	}
-	f.wIf(len(s.Actions) > 1, ")")
-}

@@ -3,7 +3,7 @@ package parser
 import (
 	"testing"
 
-	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
 )
 
 var benchStatements = []struct{ name, sql string }{
@@ -84,6 +84,6 @@ func BenchmarkFormat(b *testing.B) {
 		b.Fatal(err)
 	}
 	for range b.N {
-		ast.Format(stmts[0].AST)
+		asttest.Format(stmts[0].AST)
 	}
 }

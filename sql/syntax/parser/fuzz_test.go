@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // seeds adds the statements of the test data to the seed corpus.
@@ -108,7 +108,7 @@ func FuzzExpr(f *testing.F) {
 			}
 			return
 		}
-		text := ast.Format(e)
+		text := asttest.Format(e)
 		again, err := ParseExpr(text)
 		if err != nil {
 			t.Fatalf("%q: formatted as %q: %v", sql, text, err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -36,7 +37,7 @@ func TestLongLists(t *testing.T) {
 	require.Len(t, list, 3*n+1)
 	for i := range 3 {
 		first, last := list[1+i], list[3*n-2+i]
-		require.Equal(t, ast.Format(first), ast.Format(last))
+		require.Equal(t, asttest.Format(first), asttest.Format(last))
 		require.Equal(t, ast.Pos((n-1)*len(", a + 1, 'x', f(b, 2)")), last.Position()-first.Position())
 	}
 	_, err = ParseOne("select 1 where 1 in (0" + strings.Repeat(", a + 1", 2*n) + ", 1 +)")

@@ -2,7 +2,7 @@ package parser
 
 // The tests in this file are data-driven. The files in testdata contain statements and the expected results. The commands are:
 //
-//	parse      the trees of statements, formatted by ast.Format, or the error with its
+//	parse      the trees of statements, formatted by asttest.Format, or the error with its
 //	           position; the formatted text must parse to an equal tree. Statements
 //	           that Format does not print show their fields
 //	shape      the tree of an expression with the names of all nodes, to show precedence
@@ -22,6 +22,7 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 
+	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -50,7 +51,7 @@ func TestDataDriven(t *testing.T) {
 					if err != nil {
 						return errorText(d.Input, err)
 					}
-					return ast.Format(typ) + "\n"
+					return asttest.Format(typ) + "\n"
 				case "normalize":
 					return runNormalize(t, d.Input)
 				}
@@ -140,7 +141,7 @@ func checkNormalized(t *testing.T, sql string, n *Normalizer) {
 		return
 	}
 	restoreLiterals(reflect.ValueOf(got[0].AST), n.Literals)
-	if a, b := ast.Format(want[0].AST), ast.Format(got[0].AST); a != b {
+	if a, b := asttest.Format(want[0].AST), asttest.Format(got[0].AST); a != b {
 		t.Errorf("normalized text means something else\n  from: %s\n  want: %s\n   got: %s", sql, a, b)
 	}
 }
@@ -318,7 +319,7 @@ func TestConcurrentUse(t *testing.T) {
 				Parse("select (")
 				Parse("insert into other values (1, 2, 3)")
 				want := fmt.Sprintf("SELECT a%d, 'x%d' FROM t%d WHERE b = %d", g, i, g, i)
-				if got := ast.Format(stmts[0].AST); got != want {
+				if got := asttest.Format(stmts[0].AST); got != want {
 					t.Errorf("%s became %s", sql, got)
 				}
 			}

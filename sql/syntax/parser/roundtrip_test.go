@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
@@ -45,7 +46,7 @@ func clearPositions(v reflect.Value) {
 }
 
 // checkRoundTrip formats a tree, parses the text and compares the trees. It returns the text, or the fields of a statement that
-// ast.Format does not print.
+// asttest.Format does not print.
 func checkRoundTrip(t *testing.T, sql string, tree ast.Statement) string {
 	t.Helper()
 	switch tree.(type) {
@@ -53,13 +54,13 @@ func checkRoundTrip(t *testing.T, sql string, tree ast.Statement) string {
 	default:
 		return fields(reflect.ValueOf(tree))
 	}
-	text := ast.Format(tree)
+	text := asttest.Format(tree)
 	again, err := Parse(text)
 	if err != nil || len(again) != 1 {
 		t.Errorf("formatted text does not parse: %v\n  from: %s\n  text: %s", err, sql, text)
 		return text
 	}
-	second := ast.Format(again[0].AST)
+	second := asttest.Format(again[0].AST)
 	if second != text {
 		t.Errorf("formatting is not stable\n   from: %s\n  first: %s\n second: %s", sql, text, second)
 		return text
@@ -93,7 +94,7 @@ func fields(v reflect.Value) string {
 	}
 	switch n := v.Interface().(type) {
 	case ast.Expr, *ast.TypeName, *ast.Select, *ast.Insert, *ast.Update, *ast.Delete, *ast.Merge:
-		return "<" + ast.Format(n.(ast.Node)) + ">"
+		return "<" + asttest.Format(n.(ast.Node)) + ">"
 	case ast.Name:
 		return n.Text
 	case ast.ObjectName:

@@ -200,7 +200,7 @@ func (p *parser) sequenceOption() (o ast.Option, ok bool) {
 	}
 	switch {
 	case p.accept(kwAs):
-		return option("as", &ast.String{Pos: p.pos(), Value: ast.Format(p.simpleTypeName())})
+		return option("as", &ast.String{Pos: p.pos(), Value: p.simpleTypeName().SQL(ast.ValueSQL)})
 	case p.accept(kwIncrement):
 		p.accept(kwBy)
 		return option("increment", p.number())

@@ -128,7 +128,7 @@ func (p *parser) defArg() ast.Expr {
 			return p.asString()
 		}
 		typ := p.typeName()
-		text := ast.Format(typ)
+		text := typ.SQL(ast.ValueSQL)
 		if len(typ.Mods) == 0 && typ.ArrayBounds == nil && typ.Name.Schema == "" {
 			text = typ.Name.Name
 		}

@@ -1,14 +1,16 @@
-package ast
+package asttest
 
 import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
-func (f *formatter) query(q *Select) {
+func (f *formatter) query(q *ast.Select) {
 	f.with(q.With)
-	if core, ok := q.Body.(*SelectCore); ok {
+	if core, ok := q.Body.(*ast.SelectCore); ok {
 		f.core(core, q.Into)
 	} else {
 		f.body(q.Body)
@@ -16,7 +18,7 @@ func (f *formatter) query(q *Select) {
 	f.tails(q)
 }
 
-func (f *formatter) tails(q *Select) {
+func (f *formatter) tails(q *ast.Select) {
 	if q.OrderBy != nil {
 		f.w(" ORDER BY ")
 		f.sorts(q.OrderBy)
@@ -41,7 +43,7 @@ func (f *formatter) tails(q *Select) {
 	f.clause(" AS OF SYSTEM TIME ", q.AsOf)
 }
 
-func (f *formatter) with(w *With) {
+func (f *formatter) with(w *ast.With) {
 	if w == nil {
 		return
 	}
@@ -60,7 +62,7 @@ func (f *formatter) with(w *With) {
 }
 
 // traversal writes the SEARCH and CYCLE clauses of a WITH query.
-func (f *formatter) traversal(c *CTE) {
+func (f *formatter) traversal(c *ast.CTE) {
 	if s := c.Search; s != nil {
 		f.w(" SEARCH ")
 		f.wIf(s.Breadth, "BREADTH")
@@ -85,31 +87,31 @@ func (f *formatter) traversal(c *CTE) {
 }
 
 // body writes the body of a query. A nested Select gets parentheses.
-func (f *formatter) body(b QueryBody) {
+func (f *formatter) body(b ast.QueryBody) {
 	switch b := b.(type) {
-	case *SelectCore:
+	case *ast.SelectCore:
 		f.core(b, nil)
-	case *Values:
+	case *ast.Values:
 		f.w("VALUES ")
 		f.list(len(b.Rows), func(i int) {
 			f.call("", b.Rows[i])
 		})
-	case *SetOp:
+	case *ast.SetOp:
 		f.setOperand(b, b.Left, false)
 		f.w([...]string{" UNION ", " INTERSECT ", " EXCEPT "}[b.Kind])
 		f.wIf(b.All, "ALL ")
 		f.setOperand(b, b.Right, true)
-	case *Select:
+	case *ast.Select:
 		f.subquery("", b)
 	default:
 		panic(fmt.Sprintf("ast: Format of %T", b))
 	}
 }
 
-func (f *formatter) setOperand(op *SetOp, b QueryBody, right bool) {
-	inner, ok := b.(*SetOp)
-	if ok && (right || op.Kind == Intersect && inner.Kind != Intersect) &&
-		!(right && op.Kind != Intersect && inner.Kind == Intersect) {
+func (f *formatter) setOperand(op *ast.SetOp, b ast.QueryBody, right bool) {
+	inner, ok := b.(*ast.SetOp)
+	if ok && (right || op.Kind == ast.Intersect && inner.Kind != ast.Intersect) &&
+		!(right && op.Kind != ast.Intersect && inner.Kind == ast.Intersect) {
 		f.w("(")
 		f.body(b)
 		f.w(")")
@@ -118,7 +120,7 @@ func (f *formatter) setOperand(op *SetOp, b QueryBody, right bool) {
 	f.body(b)
 }
 
-func (f *formatter) core(s *SelectCore, into *Into) {
+func (f *formatter) core(s *ast.SelectCore, into *ast.Into) {
 	f.w("SELECT")
 	f.wIf(s.Distinct, " DISTINCT")
 	if s.DistinctOn != nil {
@@ -151,11 +153,11 @@ func (f *formatter) core(s *SelectCore, into *Into) {
 	}
 }
 
-func (f *formatter) targets(list []*Target) {
+func (f *formatter) targets(list []*ast.Target) {
 	f.list(len(list), func(i int) { f.target(list[i]) })
 }
 
-func (f *formatter) target(t *Target) {
+func (f *formatter) target(t *ast.Target) {
 	f.expr(t.Expr, lvAny)
 	if t.As != "" {
 		f.w(" AS ")
@@ -163,11 +165,11 @@ func (f *formatter) target(t *Target) {
 	}
 }
 
-func (f *formatter) tables(list []TableExpr) {
+func (f *formatter) tables(list []ast.TableExpr) {
 	f.list(len(list), func(i int) { f.table(list[i]) })
 }
 
-func (f *formatter) alias(a Alias) {
+func (f *formatter) alias(a ast.Alias) {
 	if a.Name == "" {
 		return
 	}
@@ -176,7 +178,7 @@ func (f *formatter) alias(a Alias) {
 	f.nameList(a.Columns)
 }
 
-func (f *formatter) columnTypes(cols []ColumnType) {
+func (f *formatter) columnTypes(cols []ast.ColumnType) {
 	f.w("(")
 	f.list(len(cols), func(i int) {
 		f.ident(cols[i].Name)
@@ -187,9 +189,9 @@ func (f *formatter) columnTypes(cols []ColumnType) {
 	f.w(")")
 }
 
-func (f *formatter) table(t TableExpr) {
+func (f *formatter) table(t ast.TableExpr) {
 	switch t := t.(type) {
-	case *TableRef:
+	case *ast.TableRef:
 		f.relation(t)
 		if s := t.Sample; s != nil {
 			f.w(" TABLESAMPLE ")
@@ -201,15 +203,15 @@ func (f *formatter) table(t TableExpr) {
 				f.w(")")
 			}
 		}
-	case *SubqueryTable:
+	case *ast.SubqueryTable:
 		f.wIf(t.Lateral, "LATERAL ")
 		f.subquery("", t.Query)
 		f.alias(t.Alias)
-	case *FuncTable:
+	case *ast.FuncTable:
 		f.wIf(t.Lateral, "LATERAL ")
 		f.wIf(t.RowsFrom, "ROWS FROM (")
 		f.list(len(t.Funcs), func(i int) {
-			if c, ok := t.Funcs[i].Func.(*Cast); ok { // x::type is not valid as a function in FROM
+			if c, ok := t.Funcs[i].Func.(*ast.Cast); ok { // x::type is not valid as a function in FROM
 				f.w("CAST(")
 				f.expr(c.X, lvAny)
 				f.w(" AS ")
@@ -231,12 +233,12 @@ func (f *formatter) table(t TableExpr) {
 			f.w(" ")
 			f.columnTypes(t.ColumnDefs)
 		}
-	case *Join:
+	case *ast.Join:
 		f.wIf(t.Alias.Name != "", "(")
 		f.table(t.Left)
 		f.wIf(t.Natural, " NATURAL")
 		f.w([...]string{" JOIN ", " LEFT JOIN ", " RIGHT JOIN ", " FULL JOIN ", " CROSS JOIN "}[t.Kind])
-		if r, ok := t.Right.(*Join); ok && r.Alias.Name == "" {
+		if r, ok := t.Right.(*ast.Join); ok && r.Alias.Name == "" {
 			f.w("(")
 			f.table(r)
 			f.w(")")
@@ -247,38 +249,38 @@ func (f *formatter) table(t TableExpr) {
 		case t.Using != nil:
 			f.w(" USING")
 			f.nameList(t.Using)
-			if t.UsingAlias != "" && !IsHidden(t.UsingAlias) {
+			if t.UsingAlias != "" && !ast.IsHidden(t.UsingAlias) {
 				f.w(" AS ")
 				f.ident(t.UsingAlias)
 			}
 		case t.On != nil:
 			f.clause(" ON ", t.On)
-		case !t.Natural && t.Kind != InnerJoin && t.Kind != CrossJoin:
+		case !t.Natural && t.Kind != ast.InnerJoin && t.Kind != ast.CrossJoin:
 			f.w(" ON TRUE")
 		}
 		if t.Alias.Name != "" {
 			f.w(")")
 			f.alias(t.Alias)
 		}
-	case *RuleRows:
+	case *ast.RuleRows:
 		f.w("old, new")
 	default:
 		panic(fmt.Sprintf("ast: Format of %T", t))
 	}
 }
 
-func (f *formatter) relation(t *TableRef) {
+func (f *formatter) relation(t *ast.TableRef) {
 	f.wIf(t.Only, "ONLY ")
 	f.name(t.Name)
 	f.alias(t.Alias)
 }
 
-func (f *formatter) returning(list []*Target, versions []*RowVersion) {
+func (f *formatter) returning(list []*ast.Target, versions []*ast.RowVersion) {
 	if list == nil {
 		return
 	}
 	f.w(" RETURNING ")
-	versions = slices.DeleteFunc(slices.Clone(versions), func(v *RowVersion) bool { return v.Name == "" })
+	versions = slices.DeleteFunc(slices.Clone(versions), func(v *ast.RowVersion) bool { return v.Name == "" })
 	if len(versions) > 0 {
 		f.w("WITH (")
 		f.list(len(versions), func(i int) {
@@ -290,7 +292,7 @@ func (f *formatter) returning(list []*Target, versions []*RowVersion) {
 	f.targets(list)
 }
 
-func (f *formatter) insert(s *Insert) {
+func (f *formatter) insert(s *ast.Insert) {
 	f.with(s.With)
 	f.w("INSERT INTO ")
 	f.relation(s.Table)
@@ -319,7 +321,7 @@ func (f *formatter) insert(s *Insert) {
 }
 
 // insertRows writes the part of an INSERT after the table. In MERGE, this is the complete action.
-func (f *formatter) insertRows(s *Insert) {
+func (f *formatter) insertRows(s *ast.Insert) {
 	if s.Columns != nil {
 		f.w(" (")
 		f.columns(s.Columns)
@@ -334,7 +336,7 @@ func (f *formatter) insertRows(s *Insert) {
 	}
 }
 
-func (f *formatter) merge(s *Merge) {
+func (f *formatter) merge(s *ast.Merge) {
 	f.with(s.With)
 	f.w("MERGE INTO ")
 	f.relation(s.Table)
@@ -351,20 +353,20 @@ func (f *formatter) merge(s *Merge) {
 		switch a := w.Action.(type) {
 		case nil:
 			f.w("DO NOTHING")
-		case *Insert:
+		case *ast.Insert:
 			f.w("INSERT")
 			f.insertRows(a)
-		case *Update:
+		case *ast.Update:
 			f.w("UPDATE SET ")
 			f.assignments(a.Set)
-		case *Delete:
+		case *ast.Delete:
 			f.w("DELETE")
 		}
 	}
 	f.returning(s.Returning, s.Versions)
 }
 
-func (f *formatter) columns(cols []*InsertColumn) {
+func (f *formatter) columns(cols []*ast.InsertColumn) {
 	f.list(len(cols), func(i int) {
 		f.ident(cols[i].Name)
 		for _, ind := range cols[i].Indirection {
@@ -378,7 +380,7 @@ func (f *formatter) columns(cols []*InsertColumn) {
 	})
 }
 
-func (f *formatter) assignments(set []*Assignment) {
+func (f *formatter) assignments(set []*ast.Assignment) {
 	f.list(len(set), func(i int) {
 		f.wIf(set[i].Multi, "(")
 		f.columns(set[i].Columns)
@@ -388,7 +390,7 @@ func (f *formatter) assignments(set []*Assignment) {
 	})
 }
 
-func (f *formatter) update(s *Update) {
+func (f *formatter) update(s *ast.Update) {
 	f.with(s.With)
 	f.w("UPDATE ")
 	f.relation(s.Table)
@@ -402,7 +404,7 @@ func (f *formatter) update(s *Update) {
 	f.returning(s.Returning, s.Versions)
 }
 
-func (f *formatter) delete(s *Delete) {
+func (f *formatter) delete(s *ast.Delete) {
 	f.with(s.With)
 	f.w("DELETE FROM ")
 	f.relation(s.Table)
@@ -414,7 +416,7 @@ func (f *formatter) delete(s *Delete) {
 	f.returning(s.Returning, s.Versions)
 }
 
-func (f *formatter) indexElem(e *IndexElem) {
+func (f *formatter) indexElem(e *ast.IndexElem) {
 	if e.Expr != nil {
 		f.parenthesized(e.Expr)
 	} else {
@@ -425,14 +427,13 @@ func (f *formatter) indexElem(e *IndexElem) {
 		f.w(" ")
 		f.name(e.OpClass)
 		if e.OpOptions != nil {
-			f.w(" ")
-			f.relOptions(e.OpOptions)
+			f.w(" ", ast.OptionsSQL(e.OpOptions))
 		}
 	}
-	f.order(e.Direction, Operator{}, e.Nulls)
+	f.order(e.Direction, ast.Operator{}, e.Nulls)
 }
 
-func (f *formatter) collation(n ObjectName) {
+func (f *formatter) collation(n ast.ObjectName) {
 	if !n.IsZero() {
 		f.w(" COLLATE ")
 		f.name(n)

@@ -1,11 +1,11 @@
-package ast
+package asttest
 
 import (
 	"fmt"
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // The precedence of PostgreSQL's operators, the lowest first. An operand gets parentheses if its precedence is lower than its
@@ -29,7 +29,7 @@ const (
 	lvPrimary
 )
 
-func opLevel(op Operator) int {
+func opLevel(op ast.Operator) int {
 	if op.Schema != "" {
 		return lvOp
 	}
@@ -46,60 +46,60 @@ func opLevel(op Operator) int {
 	return lvOp
 }
 
-func exprLevel(e Expr) int {
+func exprLevel(e ast.Expr) int {
 	switch e := e.(type) {
-	case *Or:
+	case *ast.Or:
 		return lvOr
-	case *And:
+	case *ast.And:
 		return lvAnd
-	case *Not:
+	case *ast.Not:
 		return lvNot
-	case *IsNull, *IsBool, *IsDistinct:
+	case *ast.IsNull, *ast.IsBool, *ast.IsDistinct:
 		return lvIs
-	case *Binary:
+	case *ast.Binary:
 		return opLevel(e.Op)
-	case *Quantified:
+	case *ast.Quantified:
 		return min(opLevel(e.Op), lvIn)
-	case *Between, *In, *Match:
+	case *ast.Between, *ast.In, *ast.Match:
 		return lvIn
-	case *Unary:
+	case *ast.Unary:
 		if e.Op.Schema == "" && (e.Op.Name == "-" || e.Op.Name == "+") {
 			return lvSign
 		}
 		return lvOp
-	case *Number:
+	case *ast.Number:
 		if strings.HasPrefix(e.Text, "-") {
 			return lvSign
 		}
-	case *Collate:
+	case *ast.Collate:
 		return lvCollate
-	case *Cast:
+	case *ast.Cast:
 		if e.Literal {
 			return lvPrimary
 		}
 		return lvPostfix
-	case *Subscript, *Field, *FieldStar:
+	case *ast.Subscript, *ast.Field, *ast.FieldStar:
 		return lvPostfix
-	case *FuncCall:
-		if e.IsJSON(JSONIs) {
+	case *ast.FuncCall:
+		if e.IsJSON(ast.JSONIs) {
 			return lvIs
 		}
 		switch e.Form {
-		case FormAtTimeZone:
+		case ast.FormAtTimeZone:
 			return lvAt
-		case FormOverlaps:
+		case ast.FormOverlaps:
 			return lvOp
-		case FormIsNormalized:
+		case ast.FormIsNormalized:
 			return lvIs
 		}
-	case *GroupingSet, *NamedArg:
+	case *ast.GroupingSet, *ast.NamedArg:
 		return lvAny
 	}
 	return lvPrimary
 }
 
 // expr writes e, with parentheses if its precedence is lower than level.
-func (f *formatter) expr(e Expr, level int) {
+func (f *formatter) expr(e ast.Expr, level int) {
 	if exprLevel(e) < level {
 		f.parenthesized(e)
 		return
@@ -107,40 +107,38 @@ func (f *formatter) expr(e Expr, level int) {
 	f.bareExpr(e)
 }
 
-func (f *formatter) bareExpr(e Expr) {
+func (f *formatter) bareExpr(e ast.Expr) {
 	switch e := e.(type) {
-	case *Null:
+	case *ast.Null:
 		f.w("NULL")
-	case *Bool:
+	case *ast.Bool:
 		f.w(strconv.FormatBool(e.Value))
-	case *Number:
+	case *ast.Number:
 		f.w(e.Text)
-	case *String:
+	case *ast.String:
 		f.str(e.Value)
-	case *Const:
-		f.w(e.SQL)
-	case *BitString:
+	case *ast.BitString:
 		if e.Hex {
 			f.w("X")
 		} else {
 			f.w("B")
 		}
 		f.str(e.Digits)
-	case *Param:
+	case *ast.Param:
 		f.w("$", strconv.Itoa(e.Number))
-	case *Default:
+	case *ast.Default:
 		f.w("DEFAULT")
-	case *ColumnRef:
+	case *ast.ColumnRef:
 		f.parts(e.Parts)
-	case *Star:
+	case *ast.Star:
 		f.parts(e.Parts)
 		f.wIf(len(e.Parts) > 0, ".")
 		f.w("*")
-	case *Unary:
+	case *ast.Unary:
 		f.operator(e.Op)
 		if lv := exprLevel(e); lv == lvSign {
 			// Write a blank after the sign, because two minus signs would begin a comment. A positive number needs none.
-			if n, ok := e.X.(*Number); !ok || strings.HasPrefix(n.Text, "-") {
+			if n, ok := e.X.(*ast.Number); !ok || strings.HasPrefix(n.Text, "-") {
 				f.w(" ")
 			}
 			f.expr(e.X, lvSign)
@@ -148,7 +146,7 @@ func (f *formatter) bareExpr(e Expr) {
 			f.w(" ")
 			f.expr(e.X, lvAdd)
 		}
-	case *Binary:
+	case *ast.Binary:
 		lv := opLevel(e.Op)
 		left := lv
 		if lv == lvCompare {
@@ -159,24 +157,24 @@ func (f *formatter) bareExpr(e Expr) {
 		f.operator(e.Op)
 		f.w(" ")
 		f.expr(e.R, lv+1)
-	case *And:
+	case *ast.And:
 		f.chain(e.Args, " AND ", lvAnd)
-	case *Or:
+	case *ast.Or:
 		f.chain(e.Args, " OR ", lvOr)
-	case *Not:
+	case *ast.Not:
 		f.w("NOT ")
 		f.expr(e.X, lvNot)
-	case *IsNull:
+	case *ast.IsNull:
 		f.expr(e.X, lvCompare)
 		f.is(e.Not, "NULL")
-	case *IsBool:
+	case *ast.IsBool:
 		f.expr(e.X, lvCompare)
 		f.is(e.Not, [...]string{"TRUE", "FALSE", "UNKNOWN"}[e.Value])
-	case *IsDistinct:
+	case *ast.IsDistinct:
 		f.expr(e.L, lvCompare)
 		f.is(e.Not, "DISTINCT FROM ")
 		f.expr(e.R, lvCompare)
-	case *Between:
+	case *ast.Between:
 		f.expr(e.X, lvOp)
 		f.wIf(e.Not, " NOT")
 		f.w(" BETWEEN ")
@@ -184,7 +182,7 @@ func (f *formatter) bareExpr(e Expr) {
 		f.expr(e.Low, lvOp)
 		f.w(" AND ")
 		f.expr(e.High, lvOp)
-	case *In:
+	case *ast.In:
 		f.expr(e.X, lvOp)
 		f.wIf(e.Not, " NOT")
 		f.w(" IN (")
@@ -194,7 +192,7 @@ func (f *formatter) bareExpr(e Expr) {
 			f.exprs(e.List)
 		}
 		f.w(")")
-	case *Match:
+	case *ast.Match:
 		f.expr(e.X, lvOp)
 		f.wIf(e.Not, " NOT")
 		f.w([...]string{" LIKE ", " ILIKE ", " SIMILAR TO "}[e.Kind])
@@ -203,7 +201,7 @@ func (f *formatter) bareExpr(e Expr) {
 			f.w(" ESCAPE ")
 			f.expr(e.Escape, lvOp)
 		}
-	case *Quantified:
+	case *ast.Quantified:
 		f.expr(e.X, lvOp+1)
 		f.w(" ")
 		f.quantifiedOperator(e.Op)
@@ -218,7 +216,7 @@ func (f *formatter) bareExpr(e Expr) {
 			f.expr(e.Array, lvAny)
 		}
 		f.w(")")
-	case *Case:
+	case *ast.Case:
 		f.w("CASE")
 		f.clause(" ", e.Operand)
 		for _, w := range e.Whens {
@@ -227,27 +225,27 @@ func (f *formatter) bareExpr(e Expr) {
 		}
 		f.clause(" ELSE ", e.Else)
 		f.w(" END")
-	case *Coalesce:
+	case *ast.Coalesce:
 		f.call("COALESCE", e.Args)
-	case *NullIf:
-		f.call("NULLIF", []Expr{e.L, e.R})
-	case *MinMax:
+	case *ast.NullIf:
+		f.call("NULLIF", []ast.Expr{e.L, e.R})
+	case *ast.MinMax:
 		if e.Least {
 			f.call("LEAST", e.Args)
 		} else {
 			f.call("GREATEST", e.Args)
 		}
-	case *Grouping:
+	case *ast.Grouping:
 		f.call("GROUPING", e.Args)
-	case *Cast:
+	case *ast.Cast:
 		f.cast(e)
-	case *Collate:
+	case *ast.Collate:
 		f.expr(e.X, lvCollate)
 		f.w(" COLLATE ")
 		f.name(e.Collation)
-	case *Subscript:
+	case *ast.Subscript:
 		switch e.X.(type) {
-		case *ColumnRef, *Param, *Field:
+		case *ast.ColumnRef, *ast.Param, *ast.Field:
 			f.bareExpr(e.X)
 		default:
 			f.parenthesized(e.X)
@@ -255,43 +253,43 @@ func (f *formatter) bareExpr(e Expr) {
 		for _, ix := range e.Indexes {
 			f.index(ix)
 		}
-	case *Field:
+	case *ast.Field:
 		f.parenthesized(e.X)
 		f.w(".")
 		f.ident(e.Name)
-	case *FieldStar:
+	case *ast.FieldStar:
 		f.parenthesized(e.X)
 		f.w(".*")
-	case *Subquery:
+	case *ast.Subquery:
 		f.subquery("", e.Query)
-	case *Exists:
+	case *ast.Exists:
 		f.subquery("EXISTS ", e.Query)
-	case *Array:
+	case *ast.Array:
 		f.w("ARRAY[")
 		f.exprs(e.Elems)
 		f.w("]")
-	case *ArrayQuery:
+	case *ast.ArrayQuery:
 		f.subquery("ARRAY", e.Query)
-	case *Row:
+	case *ast.Row:
 		f.wIf(e.Explicit || len(e.Elems) < 2, "ROW")
 		f.call("", e.Elems)
-	case *SessionValue:
+	case *ast.SessionValue:
 		f.w(strings.ToUpper(e.Kind.String()))
 		if e.Precision >= 0 {
 			f.w("(", strconv.Itoa(e.Precision), ")")
 		}
-	case *MergeAction:
+	case *ast.MergeAction:
 		f.w("MERGE_ACTION()")
-	case *CurrentOf:
+	case *ast.CurrentOf:
 		f.w("CURRENT OF ")
 		f.ident(e.Cursor)
-	case *NamedArg:
+	case *ast.NamedArg:
 		f.ident(e.Name)
 		f.w(" => ")
 		f.expr(e.Value, lvAny)
-	case *FuncCall:
+	case *ast.FuncCall:
 		f.funcCall(e)
-	case *GroupingSet:
+	case *ast.GroupingSet:
 		f.call([...]string{"", "ROLLUP ", "CUBE ", "GROUPING SETS "}[e.Kind], e.Items)
 	default:
 		panic(fmt.Sprintf("ast: Format of %T", e))
@@ -304,7 +302,7 @@ func (f *formatter) is(not bool, what string) {
 	f.w(what)
 }
 
-func (f *formatter) chain(args []Expr, op string, level int) {
+func (f *formatter) chain(args []ast.Expr, op string, level int) {
 	for i, a := range args {
 		if i > 0 {
 			f.w(op)
@@ -322,7 +320,7 @@ func (f *formatter) parts(parts []string) {
 	}
 }
 
-func (f *formatter) operator(op Operator) {
+func (f *formatter) operator(op ast.Operator) {
 	if op.Schema != "" {
 		f.w("OPERATOR(")
 		f.ident(op.Schema)
@@ -333,7 +331,7 @@ func (f *formatter) operator(op Operator) {
 }
 
 // quantifiedOperator writes the operator before ANY or ALL. LIKE is an ordinary operator there.
-func (f *formatter) quantifiedOperator(op Operator) {
+func (f *formatter) quantifiedOperator(op ast.Operator) {
 	word, ok := map[string]string{"~~": "LIKE", "!~~": "NOT LIKE", "~~*": "ILIKE", "!~~*": "NOT ILIKE"}[op.Name]
 	if !ok || op.Schema != "" {
 		f.operator(op)
@@ -342,7 +340,7 @@ func (f *formatter) quantifiedOperator(op Operator) {
 	f.w(word)
 }
 
-func (f *formatter) index(ix Index) {
+func (f *formatter) index(ix ast.Index) {
 	f.w("[")
 	f.clause("", ix.Lower)
 	f.wIf(ix.Slice, " : ")
@@ -350,35 +348,35 @@ func (f *formatter) index(ix Index) {
 	f.w("]")
 }
 
-func (f *formatter) call(name string, args []Expr) {
+func (f *formatter) call(name string, args []ast.Expr) {
 	f.w(name, "(")
 	f.exprs(args)
 	f.w(")")
 }
 
 // subquery writes a prefix and a query in parentheses.
-func (f *formatter) subquery(prefix string, q *Select) {
+func (f *formatter) subquery(prefix string, q *ast.Select) {
 	f.w(prefix, "(")
 	f.query(q)
 	f.w(")")
 }
 
 // parenthesized writes an expression in parentheses.
-func (f *formatter) parenthesized(e Expr) {
+func (f *formatter) parenthesized(e ast.Expr) {
 	f.w("(")
 	f.bareExpr(e)
 	f.w(")")
 }
 
 // clause writes words and the expression after them. It writes nothing if e is nil.
-func (f *formatter) clause(words string, e Expr) {
+func (f *formatter) clause(words string, e ast.Expr) {
 	if e != nil {
 		f.w(words)
 		f.bareExpr(e)
 	}
 }
 
-func (f *formatter) cast(e *Cast) {
+func (f *formatter) cast(e *ast.Cast) {
 	if !e.Literal {
 		f.expr(e.X, lvPostfix)
 		f.w("::")
@@ -395,59 +393,17 @@ func (f *formatter) cast(e *Cast) {
 	f.expr(e.X, lvPrimary)
 	if fields != "" {
 		f.w(" ", fields)
-		f.mods(mods)
-	}
-}
-
-func (f *formatter) mods(mods []Expr) {
-	if len(mods) > 0 {
-		f.call("", mods)
-	}
-}
-
-// standardNames maps the catalog names of types to the names in the SQL standard.
-var standardNames = map[string]string{
-	"int2": "smallint", "int4": "integer", "int8": "bigint", "float4": "real", "float8": "double precision",
-	"bool": "boolean", "numeric": "numeric", "bpchar": "character", "varchar": "character varying",
-	"bit": "bit", "varbit": "bit varying", "interval": "interval",
-	"time": "time without time zone", "timetz": "time with time zone",
-	"timestamp": "timestamp without time zone", "timestamptz": "timestamp with time zone",
-}
-
-func (f *formatter) typeName(t *TypeName) {
-	f.wIf(t.SetOf, "SETOF ")
-	name, ok := standardNames[t.Name.Name]
-	switch {
-	case !ok || t.Name.Schema != "pg_catalog" || t.Name.Catalog != "",
-		t.Name.Name == "bpchar" && len(t.Mods) == 0, t.Name.Name == "bit" && len(t.Mods) == 0:
-		f.name(t.Name)
-		f.wIf(t.PctType, "%TYPE")
-		f.mods(t.Mods)
-	case t.Name.Name == "interval":
-		f.w(name)
-		if t.Fields != "" {
-			f.w(" ", t.Fields)
-		}
-		f.mods(t.Mods)
-	default:
-		// The precision of a time type follows the first word of its name.
-		first, rest, _ := strings.Cut(name, " with")
-		f.w(first)
-		f.mods(t.Mods)
-		if rest != "" {
-			f.w(" with", rest)
-		}
-	}
-	for _, n := range t.ArrayBounds {
-		if n < 0 {
-			f.w("[]")
-		} else {
-			f.w("[", strconv.Itoa(int(n)), "]")
+		if len(mods) > 0 {
+			f.call("", mods)
 		}
 	}
 }
 
-func (f *formatter) funcCall(c *FuncCall) {
+func (f *formatter) typeName(t *ast.TypeName) {
+	f.w(t.SQL(func(e ast.Expr) string { return Format(e) }))
+}
+
+func (f *formatter) funcCall(c *ast.FuncCall) {
 	if c.JSON != nil {
 		f.sqlJSON(c)
 		return
@@ -462,32 +418,32 @@ func (f *formatter) funcCall(c *FuncCall) {
 		f.expr(a[i], level)
 	}
 	switch c.Form {
-	case FormExtract:
-		field, ok := a[0].(*String)
+	case ast.FormExtract:
+		field, ok := a[0].(*ast.String)
 		if !ok {
 			f.plainCall(c)
 			return
 		}
-		f.w("EXTRACT(", ExtractField(field.Value))
+		f.w("EXTRACT(", ast.ExtractField(field.Value))
 		arg(" FROM ", 1, lvAny)
 		f.w(")")
-	case FormSubstring:
+	case ast.FormSubstring:
 		arg("SUBSTRING(", 0, lvAny)
 		arg(" FROM ", 1, lvAny)
 		if len(a) > 2 {
 			arg(" FOR ", 2, lvAny)
 		}
 		f.w(")")
-	case FormSimilarSub:
+	case ast.FormSimilarSub:
 		arg("SUBSTRING(", 0, lvAny)
 		arg(" SIMILAR ", 1, lvAny)
 		arg(" ESCAPE ", 2, lvAny)
 		f.w(")")
-	case FormPosition:
+	case ast.FormPosition:
 		arg("POSITION(", 1, lvCollate+1)
 		arg(" IN ", 0, lvCollate+1)
 		f.w(")")
-	case FormOverlay:
+	case ast.FormOverlay:
 		arg("OVERLAY(", 0, lvAny)
 		arg(" PLACING ", 1, lvAny)
 		arg(" FROM ", 2, lvAny)
@@ -495,7 +451,7 @@ func (f *formatter) funcCall(c *FuncCall) {
 			arg(" FOR ", 3, lvAny)
 		}
 		f.w(")")
-	case FormTrim:
+	case ast.FormTrim:
 		f.w("TRIM(", map[string]string{"ltrim": "LEADING", "rtrim": "TRAILING"}[c.Name.Name])
 		f.wIf(c.Name.Name == "btrim", "BOTH")
 		if len(a) > 1 {
@@ -506,33 +462,33 @@ func (f *formatter) funcCall(c *FuncCall) {
 			arg(", ", i, lvAny)
 		}
 		f.w(")")
-	case FormNormalize:
+	case ast.FormNormalize:
 		arg("NORMALIZE(", 0, lvAny)
 		if len(a) > 1 {
-			f.w(", ", a[1].(*String).Value)
+			f.w(", ", a[1].(*ast.String).Value)
 		}
 		f.w(")")
-	case FormCollationFor:
+	case ast.FormCollationFor:
 		arg("COLLATION FOR (", 0, lvAny)
 		f.w(")")
-	case FormAtTimeZone:
+	case ast.FormAtTimeZone:
 		arg("", len(a)-1, lvAt)
 		if len(a) == 1 {
 			f.w(" AT LOCAL")
 		} else {
 			arg(" AT TIME ZONE ", 0, lvCollate)
 		}
-	case FormOverlaps:
+	case ast.FormOverlaps:
 		arg("(", 0, lvAny)
 		arg(", ", 1, lvAny)
 		arg(") OVERLAPS (", 2, lvAny)
 		arg(", ", 3, lvAny)
 		f.w(")")
-	case FormIsNormalized:
+	case ast.FormIsNormalized:
 		arg("", 0, lvCompare)
 		f.w(" IS")
 		if len(a) > 1 {
-			f.w(" ", a[1].(*String).Value)
+			f.w(" ", a[1].(*ast.String).Value)
 		}
 		f.w(" NORMALIZED")
 	default:
@@ -540,7 +496,7 @@ func (f *formatter) funcCall(c *FuncCall) {
 	}
 }
 
-func (f *formatter) plainCall(c *FuncCall) {
+func (f *formatter) plainCall(c *ast.FuncCall) {
 	f.name(c.Name)
 	f.w("(")
 	f.wIf(c.Distinct, "DISTINCT ")
@@ -558,7 +514,7 @@ func (f *formatter) plainCall(c *FuncCall) {
 	f.filterAndOver(c)
 }
 
-func (f *formatter) filterAndOver(c *FuncCall) {
+func (f *formatter) filterAndOver(c *ast.FuncCall) {
 	if c.Filter != nil {
 		f.w(" FILTER (WHERE ")
 		f.expr(c.Filter, lvAny)
@@ -574,26 +530,26 @@ func (f *formatter) filterAndOver(c *FuncCall) {
 	}
 }
 
-func (f *formatter) sorts(list []*SortBy) {
+func (f *formatter) sorts(list []*ast.SortBy) {
 	f.list(len(list), func(i int) { f.sortBy(list[i]) })
 }
 
-func (f *formatter) sortBy(s *SortBy) {
+func (f *formatter) sortBy(s *ast.SortBy) {
 	f.expr(s.Expr, lvAny)
 	f.order(s.Direction, s.Using, s.Nulls)
 }
 
 // order writes the direction of a sort key or an index column, and the position of NULLs.
-func (f *formatter) order(d SortDirection, using Operator, nulls NullsOrder) {
+func (f *formatter) order(d ast.SortDirection, using ast.Operator, nulls ast.NullsOrder) {
 	f.w([...]string{"", " ASC", " DESC", " USING "}[d])
-	if d == SortUsing {
+	if d == ast.SortUsing {
 		f.operator(using)
 	}
 	f.w([...]string{"", " NULLS FIRST", " NULLS LAST"}[nulls])
 }
 
 // window writes a definition in parentheses.
-func (f *formatter) window(w *Window) {
+func (f *formatter) window(w *ast.Window) {
 	f.w("(")
 	sep := ""
 	if w.Ref != "" {
@@ -625,18 +581,10 @@ func (f *formatter) window(w *Window) {
 	f.w(")")
 }
 
-func (f *formatter) bound(b FrameBound) {
+func (f *formatter) bound(b ast.FrameBound) {
 	if b.Offset != nil {
 		f.expr(b.Offset, lvIn)
 		f.w(" ")
 	}
 	f.w([...]string{"UNBOUNDED PRECEDING", "PRECEDING", "CURRENT ROW", "FOLLOWING", "UNBOUNDED FOLLOWING"}[b.Kind])
-}
-
-// ExtractField returns the first argument of EXTRACT as SQL. The grammar accepts any string there.
-func ExtractField(field string) string {
-	if quote.IsPlain(field) {
-		return field
-	}
-	return quote.Literal(field)
 }

@@ -1,24 +1,26 @@
-package ast
+// Package asttest prints syntax trees as SQL. The tests of the parser show trees in this form, and parse the text again.
+package asttest
 
 import (
 	"fmt"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // Format returns the SQL text of a node. Parsing the text gives an equal tree, apart from positions. Statements have no
 // semicolon.
 //
-// Format prints the trees that the server stores or builds: expressions, types, statements with a plan, rules and change feeds. It
+// Format prints expressions, types, statements with a plan, rules and change feeds. It
 // panics for other statements. Their text is in parser.Statement.
-func Format(n Node) string {
+func Format(n ast.Node) string {
 	var f formatter
 	switch n := n.(type) {
 	case nil:
-	case Expr:
+	case ast.Expr:
 		f.expr(n, lvAny)
-	case *TypeName:
+	case *ast.TypeName:
 		f.typeName(n)
 	default:
 		f.statement(n)
@@ -26,31 +28,31 @@ func Format(n Node) string {
 	return f.b.String()
 }
 
-func (f *formatter) statement(n Node) {
+func (f *formatter) statement(n ast.Node) {
 	switch s := n.(type) {
-	case *Select:
+	case *ast.Select:
 		f.query(s)
-	case *Insert:
+	case *ast.Insert:
 		f.insert(s)
-	case *Update:
+	case *ast.Update:
 		f.update(s)
-	case *Delete:
+	case *ast.Delete:
 		f.delete(s)
-	case *Merge:
+	case *ast.Merge:
 		f.merge(s)
-	case *Call:
+	case *ast.Call:
 		f.clause("CALL ", s.Func)
-	case *Notify: // as the action of a rule
+	case *ast.Notify: // as the action of a rule
 		f.w("NOTIFY ")
 		f.ident(s.Channel)
 		if s.Payload != "" {
 			f.w(", ")
 			f.str(s.Payload)
 		}
-	case *CreateRule:
+	case *ast.CreateRule:
 		f.rule(s)
-	case *CreateChangefeed:
-		f.createChangefeed(s)
+	case *ast.CreateChangefeed:
+		f.w(s.SQL())
 	default:
 		panic(fmt.Sprintf("ast: Format of %T", n))
 	}
@@ -77,17 +79,7 @@ func (f *formatter) ident(s string) { f.w(quote.Ident(s)) }
 
 func (f *formatter) str(s string) { f.w(quote.Literal(s)) }
 
-func (f *formatter) name(n ObjectName) {
-	if n.Catalog != "" {
-		f.ident(n.Catalog)
-		f.w(".")
-	}
-	if n.Schema != "" {
-		f.ident(n.Schema)
-		f.w(".")
-	}
-	f.ident(n.Name)
-}
+func (f *formatter) name(n ast.ObjectName) { f.w(n.SQL()) }
 
 // list writes n items with commas between them.
 func (f *formatter) list(n int, item func(i int)) {
@@ -99,12 +91,12 @@ func (f *formatter) list(n int, item func(i int)) {
 	}
 }
 
-func (f *formatter) names(ns []Name) {
+func (f *formatter) names(ns []ast.Name) {
 	f.list(len(ns), func(i int) { f.ident(ns[i].Text) })
 }
 
 // nameList writes names in parentheses. It writes nothing if there are none.
-func (f *formatter) nameList(ns []Name) {
+func (f *formatter) nameList(ns []ast.Name) {
 	if ns == nil {
 		return
 	}
@@ -113,6 +105,25 @@ func (f *formatter) nameList(ns []Name) {
 	f.w(")")
 }
 
-func (f *formatter) exprs(es []Expr) {
+func (f *formatter) exprs(es []ast.Expr) {
 	f.list(len(es), func(i int) { f.expr(es[i], lvAny) })
+}
+
+func (f *formatter) rule(s *ast.CreateRule) {
+	f.w("CREATE ")
+	f.wIf(s.OrReplace, "OR REPLACE ")
+	f.w("RULE ")
+	f.ident(s.Name)
+	f.w(" AS ON ", strings.ToUpper(s.Event), " TO ")
+	f.name(s.Table)
+	f.clause(" WHERE ", s.When)
+	f.w(" DO ")
+	f.wIf(s.Instead, "INSTEAD ")
+	f.wIf(len(s.Actions) == 0, "NOTHING")
+	f.wIf(len(s.Actions) > 1, "(")
+	for i, a := range s.Actions {
+		f.wIf(i > 0, "; ")
+		f.w(Format(a))
+	}
+	f.wIf(len(s.Actions) > 1, ")")
 }
