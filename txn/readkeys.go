@@ -124,7 +124,7 @@ func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 	for i := range reads {
 		k := &reads[i]
 		size := cmp.Or(k.Withheld, share)
-		*k = Read{Key: k.Key, Lock: k.Lock, NoValue: k.NoValue}
+		k.Locked, k.TS, k.Withheld, k.seq, k.sent, k.buffered = false, 0, 0, 0, false, false
 		var own bufferedWrite
 		if written {
 			own, k.buffered = r.buf.get(k.Key)

@@ -86,7 +86,7 @@ func (r *reading) noteRead(start, end []byte) {
 // sortedReads adds the reads of one request to the read set. If the set is already coarse, it first merges runs of ascending
 // reads into one span each. Otherwise, a look-up join would overflow the set again and again, and each overflow sorts it.
 type sortedReads struct {
-	by   reading
+	by   *reading
 	many bool
 	// The current run has n reads, from first to last.
 	first, last keys.Span
@@ -101,12 +101,16 @@ const (
 
 // sortedReads begins to note n reads. The caller must call flush afterwards.
 func (r *reading) sortedReads(n int) sortedReads {
-	return sortedReads{by: *r, many: n >= joinedReadsMin}
+	return sortedReads{by: r, many: n >= joinedReadsMin}
 }
 
 // add extends the current run by s if it can, and begins a new run otherwise. A span without End is a single key.
 func (r *sortedReads) add(s keys.Span) {
-	if r.many && r.by.t.reads.coarse && r.n > 0 && r.n < joinedRun && sameTable(r.last.Start, s.Start) &&
+	if !r.many {
+		r.by.noteRead(s.Start, s.End)
+		return
+	}
+	if r.by.t.reads.coarse && r.n > 0 && r.n < joinedRun && sameTable(r.last.Start, s.Start) &&
 		bytes.Compare(r.last.Start, s.Start) < 0 && bytes.Compare(r.last.End, s.Start) <= 0 {
 		r.last = s
 		r.n++
