@@ -13,7 +13,7 @@
 //	relation.go     the computation of a relation's rows, and look-up by key
 //	pg_*.go         rows computed from descriptors, with one file for each subject
 //	views.go        information_schema as views over pg_catalog (information_schema.sql)
-//	infoschema.go   its relations about tables, columns and keys, which must be fast
+//	infoschema.go   its relations about tables, columns and constraints, which must be fast
 //
 // # Look-up
 //

@@ -115,12 +115,6 @@ FROM _place p JOIN pg_type a ON a.oid = type AND typlen = -1 JOIN _type e ON e.i
 
 -- Constraints and triggers
 
-CREATE VIEW check_constraints (constraint_schema, constraint_name, check_clause) AS
-SELECT schema, name, CASE contype WHEN 'c' THEN pg_get_expr(conbin, conrelid) ELSE coalesce(attname, 'VALUE') || ' IS NOT NULL' END
-FROM _constraint LEFT JOIN pg_class c ON c.oid = conrelid LEFT JOIN pg_type t ON t.oid = contypid
-  LEFT JOIN pg_attribute ON attrelid = conrelid AND attnum = conkey[1]
-WHERE contype IN ('c', 'n') AND pg_has_role(coalesce(relowner, typowner), 'usage');
-
 CREATE VIEW domain_constraints (constraint_schema, constraint_name, domain_schema, domain_name, is_deferrable, initially_deferred) AS
 SELECT k.schema, k.name, t.schema, t.name, condeferrable, condeferred FROM _constraint k JOIN _type t ON t.id = contypid
 WHERE mine OR has_type_privilege(t.id, 'usage');

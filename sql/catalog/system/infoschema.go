@@ -10,7 +10,7 @@ import (
 )
 
 // This file contains the relations of information_schema that are not views in information_schema.sql. ORMs read those about tables,
-// columns and keys once for each table, so they must be cheap to plan and to look up. domains and attributes share the code of columns.
+// columns and constraints once for each table, so they must be cheap to plan and to look up. domains and attributes share the code of columns.
 
 func yesNo(b bool) types.Datum {
 	if b {
@@ -266,6 +266,29 @@ func isTableConstraints(r *reader) {
 		}
 		row.emit(r)
 	})
+}
+
+func isCheckConstraints(r *reader) {
+	// over is the table over which the constraints of owner are defined.
+	emit := func(owner *catalog.Header, over *catalog.Table) func(constraint) {
+		visible := r.hasRightsOf(owner.OwnerID())
+		return func(k constraint) {
+			clause := "VALUE IS NOT NULL"
+			switch {
+			case !visible || k.check == nil && k.kind != 'n':
+				return
+			case k.check != nil:
+				clause = r.definer().Expr(r.ctx, r.cat, over, k.check.Expr.SQL, types.Bool, false)
+			case k.column != nil:
+				clause = k.column.Name + " IS NOT NULL"
+			}
+			checkConstraintsRow{
+				constraintCatalog: catalogName(r), constraintSchema: text(r.cat.SchemaName(owner.Schema)), constraintName: text(k.name), checkClause: text(clause),
+			}.emit(r)
+		}
+	}
+	each(r, func(t *catalog.Table) { constraintsOf(t, emit(&t.Header, t)) })
+	domains(r, func(t *catalog.Type) { constraintsOfDomain(t, emit(&t.Header, t.ValueRow())) })
 }
 
 func isKeyColumnUsage(r *reader) {

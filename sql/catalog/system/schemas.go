@@ -195,6 +195,7 @@ func sources() map[string]source {
 		"constraint_column_usage": {rows: isConstraintColumnUsage, keys: []string{"table_name"}},
 		"referential_constraints": {rows: isReferentialConstraints},
 		"triggers":                {rows: isTriggers, keys: []string{"event_object_table"}},
+		"check_constraints":       {rows: isCheckConstraints},
 		"attributes":              {rows: isAttributes},
 		"domains":                 {rows: isDomains},
 	}

@@ -74,13 +74,13 @@ create temp table pg_proc ();
 create function pg_has_role(oid, text) returns bool return false;
 set search_path = app, public, pg_catalog;
 
--- Specific names end with an OID.
+-- Specific names end with an OID, and the name of the temporary schema with a number.
 create function pg_temp.rows(relation text) returns setof text language plpgsql as $$
 declare
   schema_column text := column_name from information_schema.columns where table_name = relation::name and column_name like '%schema%'
     order by column_name = 'udt_schema' and relation like '%usage', ordinal_position limit 1;
 begin
-  return query execute format($q$select regexp_replace(replace(r::text, current_database(), 'db'), '_[0-9]{5,}', '', 'g')
+  return query execute format($q$select regexp_replace(replace(r::text, current_database(), 'db'), '_[0-9]{5,}|(?<=pg_temp)_[0-9]+', '', 'g')
     from information_schema.%I r where %I = 'app'$q$, relation, schema_column);
 end $$;
 -- @each relation = view_table_usage | view_column_usage | view_routine_usage | check_constraint_routine_usage | constraint_table_usage | triggered_update_columns | column_udt_usage | domain_udt_usage | data_type_privileges | element_types | routine_privileges | role_routine_grants | udt_privileges | role_udt_grants | views | sequences | user_defined_types | attributes | routines | parameters | check_constraints | domain_constraints | collations | collation_character_set_applicability | routine_routine_usage | routine_sequence_usage | routine_table_usage | routine_column_usage | column_column_usage | column_domain_usage | table_privileges | role_table_grants | column_privileges | role_column_grants | usage_privileges | role_usage_grants | schemata
