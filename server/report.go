@@ -21,7 +21,7 @@ import (
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/settings"
-	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // This file chooses the contents of 'spanlite debug zip'. Package report has the rules for them.
@@ -177,7 +177,7 @@ func (g *gateway) reportStatements(context.Context) (any, error) {
 	list := []statement{}
 	for _, s := range g.sql.Observer().Statistics(observe.StatisticsRequest{Statements: true}).Statements {
 		// pg_stat_statements keeps all comments, and the constants of statements without a plan.
-		text := parser.WithoutConstants(s.Text, math.MaxInt)
+		text := token.WithoutConstants(s.Text, math.MaxInt)
 		list = append(list, statement{
 			s.ID, g.objectNamed(s.User), g.objectNamed(s.Database), text, s.Calls, s.Rows, s.Retries, s.Total, s.Max,
 		})

@@ -90,7 +90,9 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/guard", "sql/heaplimit sql/sqlstate sql/types"},
 	{"sql/catalog/fields", ""},
 	{"sql/syntax/ast", "sql/catalog/fields"},
-	{"sql/syntax/parser", "sql/syntax/ast sql/sqlstate"},
+	{"sql/syntax/token", "sql/sqlstate sql/syntax/ast"},
+	{"sql/syntax/grammar", "sql/sqlstate sql/syntax/ast sql/syntax/token"},
+	{"sql/syntax/parser", "sql/syntax/ast sql/sqlstate sql/syntax/token sql/syntax/grammar"},
 	{"sql/syntax/plpgsql", "sql/syntax/ast sql/syntax/parser sql/sqlstate"},
 	{"sql/utility/copyfmt", "sql/sqlstate sql/types/charset"},
 	{"sql/settings/hba", "sql/sqlstate"},
@@ -170,12 +172,12 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/session/access", "kv sql/catalog sql/catalog/sequence sql/plan sql/plan/bind sql/session sql/sqlstate sql/types txn"},
 	{"sql/catalog/largeobject", "kv sql/catalog txn sql/expr sql/session sql/session/access sql/sqlstate sql/types"},
 	{"sql/plan/explain", "sql/catalog sql/exec sql/expr sql/plan sql/types"},
-	{"sql/routine", "sql/memory sql/syntax/ast sql/catalog sql/exec sql/expr sql/syntax/parser sql/plan sql/plan/bind sql/syntax/plpgsql sql/sqlstate sql/types txn"},
-	{"sql/expr/sysfunc", "kv sql/syntax/ast sql/catalog sql/catalog/system sql/plan/deparse sql/expr sql/syntax/parser sql/plan/bind sql/settings sql/sqlstate sql/catalog/stats sql/types sql/search/textsearch"},
+	{"sql/routine", "sql/memory sql/syntax/ast sql/catalog sql/exec sql/expr sql/syntax/parser sql/plan sql/plan/bind sql/syntax/plpgsql sql/sqlstate sql/types txn sql/syntax/token"},
+	{"sql/expr/sysfunc", "kv sql/syntax/ast sql/catalog sql/catalog/system sql/plan/deparse sql/expr sql/syntax/parser sql/plan/bind sql/settings sql/sqlstate sql/catalog/stats sql/types sql/search/textsearch sql/syntax/token"},
 	{"sql/catalog/stats/analyst", "sql/memory kv sql/catalog sql/catalog/stats sql/exec sql/expr sql/guard sql/plan sql/schemachange/change sql/session sql/sqlstate sql/types txn sql/replication/journal"},
 	{"sql/advisory", "kv sql/catalog sql/catalog/system sql/expr sql/session sql/sqlstate sql/types txn"},
-	{"sql/observe", "kv sql/advisory sql/catalog sql/catalog/rowenc sql/catalog/stats sql/exec sql/guard sql/observe/audit sql/plan sql/plan/explain sql/replication sql/session sql/settings sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types txn sql/settings/hba"},
-	{"sql/query", "sql/memory kv sql/catalog sql/catalog/rowenc sql/catalog/sequence sql/catalog/stats sql/catalog/stats/analyst sql/catalog/system sql/exec sql/expr sql/guard sql/observe sql/plan sql/plan/bind sql/plan/opt sql/plan/opt/rule sql/routine sql/schemachange/change sql/session sql/session/access sql/settings sql/sqlstate sql/stackdepth sql/syntax/ast sql/syntax/parser sql/syntax/plpgsql sql/types txn sql/plan/storedtree"},
+	{"sql/observe", "kv sql/advisory sql/catalog sql/catalog/rowenc sql/catalog/stats sql/exec sql/guard sql/observe/audit sql/plan sql/plan/explain sql/replication sql/session sql/settings sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types txn sql/settings/hba sql/syntax/token"},
+	{"sql/query", "sql/memory kv sql/catalog sql/catalog/rowenc sql/catalog/sequence sql/catalog/stats sql/catalog/stats/analyst sql/catalog/system sql/exec sql/expr sql/guard sql/observe sql/plan sql/plan/bind sql/plan/opt sql/plan/opt/rule sql/routine sql/schemachange/change sql/session sql/session/access sql/settings sql/sqlstate sql/stackdepth sql/syntax/ast sql/syntax/parser sql/syntax/plpgsql sql/types txn sql/plan/storedtree sql/syntax/token"},
 	{"sql/utility", "sql/catalog sql/catalog/stats sql/catalog/stats/analyst sql/exec sql/job sql/observe sql/plan/bind sql/query sql/schemachange/change sql/schemachange/clone sql/session sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types sql/utility/copyfmt sql/types/charset sql/settings"},
 	{"sql/replication/walsender", "kv sql/catalog sql/expr sql/plan/bind sql/query sql/replication sql/replication/journal sql/replication/slot sql/session sql/sqlstate sql/types txn"},
 	{"sql/host", "kv sql/advisory sql/catalog sql/catalog/sequence sql/catalog/stats sql/catalog/system sql/expr sql/expr/sysfunc sql/extension/control sql/job sql/notify sql/observe sql/plan/bind sql/query sql/replication sql/replication/slot sql/replication/subscription sql/secret sql/session sql/session/access sql/settings sql/sqlstate sql/types sql/utility txn"},
@@ -222,7 +224,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"spanlitetest/cluster/payment", ""},
 	{"cmd/spanlite/config", ""},
 	{"cmd/spanlite/migrate", ""}, // uses both databases only as a client
-	{"cmd/spanlite/shell", "sql/sqlstate sql/syntax/parser"},
+	{"cmd/spanlite/shell", "sql/sqlstate sql/syntax/parser sql/syntax/token"},
 	{"cmd/spanlite/demo", "cmd/spanlite/shell server"},
 	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell server/backupjob server/upgrade sql/heaplimit sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls, and the state of the heap
 }
@@ -235,7 +237,7 @@ var doors = []struct {
 	foreign string
 	allowed []string
 }{
-	{"github.com/pingcap/tidb", []string{"sql/syntax/parser"}},
+	{"github.com/pingcap/tidb", []string{"sql/syntax/grammar"}},
 	{"github.com/jackc/pgproto3", []string{"pgwire"}},
 	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/demo", "cmd/spanlite/migrate", "cmd/spanlite/shell", "pgwire/client", "server/console", "spanlitetest", "spanlitetest/cluster", "sql/catalog/system/gen", "sql/replication/subscription"}}, // clients
 	{"go.etcd.io/raft", []string{"raftgroup", "raftgroup/logstore"}},

@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // The audit log (package audit) contains every statement that has changed the schema, roles, privileges or settings of the cluster.
@@ -114,7 +115,7 @@ func (r *Recorder) AuditRefusal(err error, text string) {
 	if log := r.node.cfg.Audit; log != nil && ok && e.Code == sqlstate.InsufficientPrivilege {
 		const textBytesMax = 1000
 		log.Limited("role "+r.state.Args.User, slog.LevelWarn, "statement refused", r.auditAttrs(slog.String("code", string(e.Code)),
-			slog.String("error", e.Message), slog.String("statement", parser.WithoutConstants(cmp.Or(text, r.activity.query), textBytesMax)))...)
+			slog.String("error", e.Message), slog.String("statement", token.WithoutConstants(cmp.Or(text, r.activity.query), textBytesMax)))...)
 	}
 }
 
@@ -151,7 +152,7 @@ func auditText(st ast.Statement, text string) string {
 	}
 	_, isSetting := st.(*ast.AlterSetting)
 	_, isCode := st.(*ast.CreateFunction) // all roles can read the body of a function
-	return parser.Canonical(text, st.Tag(), func(previous, value string, isName bool) string {
+	return token.Canonical(text, st.Tag(), func(previous, value string, isName bool) string {
 		// The value of an option or a setting may be written like a name.
 		isValue := !isName || previous == "=" || isSetting && (previous == "to" || previous == ",")
 		switch {

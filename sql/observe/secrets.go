@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 const hiddenPassword = "********"
@@ -54,7 +54,7 @@ func HasSecrets(text string) bool {
 
 // hideStrings removes all strings and comments from a text. Unlike hideSecrets, it keeps the rest. So something that looks like a
 // password hides the values of a statement from the log, but not its structure.
-func hideStrings(query string) string { return parser.WithoutStrings(query, "'"+hiddenPassword+"'") }
+func hideStrings(query string) string { return token.WithoutStrings(query, "'"+hiddenPassword+"'") }
 
 // secretStart matches everything from the first place at which a secret may begin in a text with a syntax error.
 var secretStart = regexp.MustCompile(`(?is)(password|ldapbindpasswd|console_client_secret)\b.*|(?:['"$:=]|/\*|--).*`)

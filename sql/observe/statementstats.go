@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // This file collects the data for pg_stat_statements and spanlite_statements: the number and duration of executions of each
@@ -303,7 +304,7 @@ func (r *Recorder) BeginUtility(st *parser.Statement) *Counter {
 func (r *Recorder) BeginPlan(text string, cached *atomic.Pointer[Counter]) *Counter {
 	c := cached.Load()
 	if c == nil || c.removed.Load() {
-		c = r.counterOf(parser.Fingerprint(text))
+		c = r.counterOf(token.Fingerprint(text))
 		cached.Store(c)
 	}
 	return r.begin(c)
@@ -338,7 +339,7 @@ func utilityText(st *parser.Statement) string {
 			text = text[:tree.Set.Pos-tree.Pos] + withoutValue(tree.Set)
 		}
 	}
-	return parser.WithoutConstants(text, statementTextMax)
+	return token.WithoutConstants(text, statementTextMax)
 }
 
 // withoutValue returns a SET without its value, which can also be a bare word.

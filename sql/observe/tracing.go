@@ -7,7 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
-	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // This file adds the work of a session to the distributed traces of its client. Each traced message has a span, with children for
@@ -60,7 +60,7 @@ func (r *Recorder) TraceMessage(operation, text string) bool {
 		return false
 	}
 	t := &r.tracing
-	if parent, ok := kv.ParseTraceParent(parser.CommentTag(text, "traceparent")); ok {
+	if parent, ok := kv.ParseTraceParent(token.CommentTag(text, "traceparent")); ok {
 		t.parent = parent
 	} else if r.state.Vars.TraceParent != (kv.TraceParent{}) || r.state.Txn.Block == session.BlockNone {
 		t.parent = r.state.Vars.TraceParent
@@ -72,7 +72,7 @@ func (r *Recorder) TraceMessage(operation, text string) bool {
 	if t.span == nil {
 		return false
 	}
-	text = strings.ToValidUTF8(parser.WithoutConstants(text, tracedTextMax), "?") // OTLP refuses a batch with invalid UTF-8
+	text = strings.ToValidUTF8(token.WithoutConstants(text, tracedTextMax), "?") // OTLP refuses a batch with invalid UTF-8
 	t.statement = TracedStatement{Operation: operation, Text: text, Database: r.state.Args.Database, PID: r.state.Args.PID}
 	r.state.Ctx.SetSpan(t.span)
 	return true

@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // planKey is a key of the plan cache.
@@ -149,7 +150,7 @@ const syntaxCacheBytes = 16 << 20
 // size returns the estimated memory of the key's entry.
 func (k syntaxKey) size() int64 {
 	const entryBytes = 1 << 10
-	return entryBytes + int64(len(k.text)) + parser.TreeBytes(k.text)
+	return entryBytes + int64(len(k.text)) + token.TreeBytes(k.text)
 }
 
 // parse is like parseQuery, but may return a shared result.

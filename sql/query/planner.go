@@ -28,6 +28,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -39,7 +40,7 @@ type Planner struct {
 	recorder *observe.Recorder
 	past     *Past
 	// normalizer has the key and the literals of the last call of Shared.
-	normalizer parser.Normalizer
+	normalizer token.Normalizer
 	// pathKeyText is the result of PathKey for the inputs pathKeyOf and conversionKeyOf.
 	pathKeyOf       []string
 	conversionKeyOf conversionKey
@@ -55,7 +56,7 @@ func (pl *Planner) Conform(text string) (string, error) {
 	if strings.Contains(text, `\'`) {
 		// In some encodings, a client that escapes each byte can turn the backslash into a part of a character.
 		if v, _ := s.Vars.Get("backslash_quote"); v == "off" || v == "safe_encoding" && s.Vars.Conversion.ClientEncoding.HidesASCII() {
-			if err := parser.RefuseEscapedQuotes(text, s.Vars.Conversion.BackslashEscapes); err != nil {
+			if err := token.RefuseEscapedQuotes(text, s.Vars.Conversion.BackslashEscapes); err != nil {
 				return "", err
 			}
 		}
@@ -64,10 +65,10 @@ func (pl *Planner) Conform(text string) (string, error) {
 		return text, nil
 	}
 	if on, _ := s.Vars.Get("escape_string_warning"); on == "off" {
-		return parser.Conform(text, nil)
+		return token.Conform(text, nil)
 	}
 	counted, position := 0, 1
-	return parser.Conform(text, func(e *sqlstate.Error) {
+	return token.Conform(text, func(e *sqlstate.Error) {
 		position += utf8.RuneCountInString(text[counted : e.ByteOffset-1])
 		counted, e.Position = e.ByteOffset-1, position
 		s.Tell(e)
@@ -76,7 +77,7 @@ func (pl *Planner) Conform(text string) (string, error) {
 
 // Parse parses a text and stops if the statement is cancelled or times out.
 func (pl *Planner) Parse(text string) ([]parser.Statement, error) {
-	if err := pl.state.Memory.Syntax.Reset(parser.LongTreeBytes(text)); err != nil {
+	if err := pl.state.Memory.Syntax.Reset(token.LongTreeBytes(text)); err != nil {
 		return nil, err
 	}
 	var statements []parser.Statement
@@ -88,7 +89,7 @@ func (pl *Planner) Parse(text string) ([]parser.Statement, error) {
 	}
 	for i := range statements {
 		for _, name := range statements[i].Truncated {
-			pl.state.Notice(sqlstate.New(sqlstate.NameTooLong, "identifier \"%s\" will be truncated to \"%s\"", name, parser.CutName(name)))
+			pl.state.Notice(sqlstate.New(sqlstate.NameTooLong, "identifier \"%s\" will be truncated to \"%s\"", name, token.CutName(name)))
 		}
 	}
 	return statements, err
@@ -497,7 +498,7 @@ func (pl *Planner) pathKey() string {
 }
 
 // Literals returns the literals of the text for which Shared has last returned a plan. They are the parameters of this plan.
-func (pl *Planner) Literals() []parser.Literal { return pl.normalizer.Literals }
+func (pl *Planner) Literals() []token.Literal { return pl.normalizer.Literals }
 
 // Shared returns the plan of a simple query in which parameters replace the literals. Queries that differ only in their literals can
 // share it. The result is nil unless the query is a point statement, because the best plan of others may depend on the literals. It
@@ -534,11 +535,11 @@ func (pl *Planner) Shared(text string) *Plan {
 	for i := range n.Literals {
 		t := expr.QuotedLiteral
 		switch n.Literals[i].Kind {
-		case parser.LiteralInt4:
+		case token.LiteralInt4:
 			t = types.Int4
-		case parser.LiteralInt8:
+		case token.LiteralInt8:
 			t = types.Int8
-		case parser.LiteralNumeric:
+		case token.LiteralNumeric:
 			t = types.NumericT
 		}
 		shared.Declared = append(shared.Declared, t)

@@ -5,12 +5,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // TestSharedPlanAdmission checks the two facts that keep the planner from planning each new search twice.
 func TestSharedPlanAdmission(t *testing.T) {
-	var n parser.Normalizer
+	var n token.Normalizer
 	var recent recentKeys
 	for _, word := range []string{"cat", "dog"} {
 		require.True(t, n.Normalize("SELECT id FROM doc WHERE words @@ to_tsquery('"+word+"') LIMIT 10"))

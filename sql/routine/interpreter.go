@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -195,11 +196,11 @@ func Parse(f *catalog.Function, s *types.Settings) (*plpgsql.Routine, error) {
 // returns an error if there is no memory for the syntax trees.
 func Source(text string, s *types.Settings) (_ string, err error) {
 	if s.BackslashEscapes {
-		if text, err = parser.Conform(text, nil); err != nil {
+		if text, err = token.Conform(text, nil); err != nil {
 			return "", err
 		}
 	}
-	return text, s.Meter.Room(parser.LongTreeBytes(text))
+	return text, s.Meter.Room(token.LongTreeBytes(text))
 }
 
 // parseSQL parses the statements in the source of a routine, or in a text that it executes.
@@ -213,7 +214,7 @@ func (r *Runner) parseSQL(text string) ([]parser.Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	return statements, types.KeepSlice(ec.Meter, statements, parser.TreeBytes(text)) // nested calls each keep their trees
+	return statements, types.KeepSlice(ec.Meter, statements, token.TreeBytes(text)) // nested calls each keep their trees
 }
 
 // run executes the program.

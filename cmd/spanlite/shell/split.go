@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // split divides a text at the semicolons that end statements. complete is false if the last statement lacks its end.
@@ -45,7 +46,7 @@ func split(text string) (statements []string, complete bool) {
 
 // cutCommand divides a text at the first backslash outside of strings, quoted names and comments. command is empty if there is none.
 func cutCommand(text string) (before, command string) {
-	if at := parser.Backslash(text); at >= 0 {
+	if at := token.Backslash(text); at >= 0 {
 		return text[:at], text[at:]
 	}
 	return text, ""

@@ -9,7 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -75,7 +75,7 @@ func printsSQL(print body) body {
 		if err != nil || d.IsNull() || !c.ec.Settings.BackslashEscapes {
 			return d, err
 		}
-		return textDatum(parser.DoubleBackslashes(d.Str())), nil
+		return textDatum(token.DoubleBackslashes(d.Str())), nil
 	}
 }
 

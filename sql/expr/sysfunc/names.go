@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -21,7 +22,7 @@ type Names struct{ host Host }
 
 // LookupReg implements types.Names.
 func (n Names) LookupReg(t *types.T, text string) (types.OID, error) {
-	if len(text) > parser.NameTextBytesMax {
+	if len(text) > token.NameTextBytesMax {
 		return 0, sqlstate.New(sqlstate.ProgramLimitExceeded, "the name for type %s is too long", t)
 	}
 	if t.OID == types.OIDRegproc || t.OID == types.OIDRegprocedure {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 var benchStatements = []struct{ name, sql string }{
@@ -29,48 +30,11 @@ func BenchmarkParse(b *testing.B) {
 	}
 }
 
-// BenchmarkParseStages measures the stages of parsing a point select.
-func BenchmarkParseStages(b *testing.B) {
-	sql := benchStatements[0].sql
-	p := newParser()
-	b.Run("scan", func(b *testing.B) {
-		for range b.N {
-			p.begin(sql)
-			p.scanStatement()
-		}
-	})
-	b.Run("rewrite", func(b *testing.B) {
-		for range b.N {
-			p.i = 0
-			p.carriers = p.carriers[:0]
-			outer := p.pushFragment()
-			p.rwQuery()
-			p.popFragment(outer)
-		}
-	})
-	b.Run("grammar", func(b *testing.B) {
-		p.i = 0
-		p.pushFragment()
-		p.rwQuery()
-		b.ReportAllocs()
-		for range b.N {
-			p.run()
-		}
-	})
-	b.Run("build", func(b *testing.B) {
-		tree := p.run()
-		b.ReportAllocs()
-		for range b.N {
-			p.buildQuery(tree, 0)
-		}
-	})
-}
-
 func BenchmarkNormalize(b *testing.B) {
 	for _, s := range benchStatements {
 		b.Run(s.name, func(b *testing.B) {
 			b.ReportAllocs()
-			var n Normalizer
+			var n token.Normalizer
 			for range b.N {
 				n.Normalize(s.sql)
 			}

@@ -1,6 +1,9 @@
 package parser
 
-import "github.com/spanlite/spanlite/sql/syntax/ast"
+import (
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/grammar"
+)
 
 // asSchemaChange returns the schema change that an update of a system catalog stands for. It returns other statements unchanged.
 // bind.asIndexPause handles the only other update of a system catalog that Spanlite accepts.
@@ -16,7 +19,7 @@ func asSchemaChange(st ast.Statement) ast.Statement {
 	if value, ok := u.Set[0].Value.(*ast.Bool); !ok || value.Value || column.Name != "convalidated" || column.Indirection != nil {
 		return st
 	}
-	all := &ast.FuncCall{Pos: ast.NoPos, Name: systemFunc(ast.NoPos, "array_agg"),
+	all := &ast.FuncCall{Pos: ast.NoPos, Name: grammar.SystemFunc(ast.NoPos, "array_agg"),
 		Args: []ast.Expr{&ast.ColumnRef{Pos: ast.NoPos, Parts: []string{"oid"}}}, Over: &ast.Window{Pos: ast.NoPos}}
 	query := &ast.SelectCore{Targets: []*ast.Target{{Pos: ast.NoPos, Expr: all}}, From: []ast.TableExpr{u.Table}, Where: u.Where}
 	return &ast.InvalidateConstraints{Pos: u.Pos, Table: u.Table.Name, Query: &ast.Select{Body: query}}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // corpusEntry matches the line before each statement in testdata/clients/corpus. The README there describes it.
@@ -35,7 +36,7 @@ func clientStatements(tb testing.TB, visit func(path, sql string)) {
 
 // TestClients parses the statements of real clients. Package spanlitetest/suite/clienttest tests which features are unsupported.
 func TestClients(t *testing.T) {
-	var n Normalizer
+	var n token.Normalizer
 	parsed := 0
 	clientStatements(t, func(path, sql string) {
 		stmts, err := Parse(sql)

@@ -1,52 +1,15 @@
 // Package parser parses PostgreSQL's SQL. The result is a tree of package ast.
 //
-// The TiDB parser provides the grammar for queries. It supports MySQL's dialect, and it does not see the user's text. Instead,
-// this package writes fragments with the same meaning in MySQL's dialect:
+// Three packages share the work, and one token.Cursor:
 //
-//	text
-//	  │  scan       PostgreSQL's lexical rules          scan.go, keyword.go
-//	  ▼
-//	tokens, brackets matched                            parse.go
-//	  │  descend    utility statements, the clauses of  statement.go, stmt_*.go,
-//	  ▼             INSERT, UPDATE, DELETE, types       dml.go, typename.go
-//	queries and expressions
-//	  │  rewrite    syntax that the grammar lacks       rewrite_*.go, carrier.go
-//	  ▼             becomes a carrier
-//	fragment
-//	  │  grammar    the TiDB parser                     grammar.go
-//	  ▼
-//	TiDB's tree, the carriers and the tokens
-//	  │  build      our tree, with positions            build_*.go
-//	  ▼
-//	ast.Statement
-//
-// # Fragments
-//
-// A fragment contains no text of the user. It refers to names, numbers, strings and parameters by token number: `\x01<number>` in
-// backquotes. A carrier represents syntax that the grammar lacks. The fragment refers to it by `\x02<number>`, where the number
-// is an index into parser.carriers. This package chooses all keywords, operators and brackets in a fragment. So the keywords of
-// the two dialects cannot clash, numbers and strings stay exact, and syntax that only MySQL has is an error. The grammar
-// determines the precedence of operators, the nesting of joins and set operations, and the extent of subqueries. For example
-//
-//	SELECT a->>'b' FROM t LEFT JOIN u USING (id) WHERE x::int = ANY($1) LIMIT 5
-//
-// becomes, with references abbreviated,
-//
-//	SELECT a << 'b' FROM t LEFT JOIN u ON ㊀ WHERE ㊁(x) = ㊂($1) ORDER BY ㊃(5)
-//
-// The operators of both dialects have nearly the same precedence. PostgreSQL has one precedence for all "other" operators (||,
-// ->, ~, @>, OPERATOR(...)). The fragment has << for each of them, and build_expr.go finds the original operator at the token
-// before the right operand. Comparisons are not associative in PostgreSQL, so this package rejects a < b < c itself. Where the
-// dialects differ, it adds brackets or uses a carrier. This concerns the right operand of LIKE, NOT after an operator, prefix
-// operators, IS, casts and the other postfix operators.
-//
-// The expressions and joins of UPDATE, DELETE and ON CONFLICT DO UPDATE form one SELECT (see dml.go). VALUES lists that only
-// contain constants and parameters do not use the grammar.
+//	token    PostgreSQL's lexical rules, and all that needs only tokens
+//	grammar  queries, DML, expressions, types and names, with the grammar of the TiDB parser
+//	parser   the entry points, and all other statements by recursive descent (statement.go, stmt_*.go)
 //
 // # Invariants
 //
-//   - TiDB's tree does not leave the package.
-//   - Nesting is limited to depthMax before any function recurses over it, because Go cannot recover from a stack
+//   - TiDB's tree does not leave package grammar.
+//   - Nesting is limited to DepthMax before any function recurses over it, because Go cannot recover from a stack
 //     overflow. Chains of AND and OR are flat in our tree and have their own limit.
 //   - Parse returns an error for invalid text and never panics. Inside the package, a syntax error is a panic, from
 //     which Parse recovers. It reports any other panic as XX000.

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // seeds adds the statements of the test data to the seed corpus.
@@ -64,33 +65,33 @@ func FuzzParse(f *testing.F) {
 func FuzzScan(f *testing.F) {
 	seeds(f)
 	f.Fuzz(func(t *testing.T, sql string) {
-		s := scanner{src: sql}
+		s := token.Scanner{Src: sql}
 		end := int32(0)
 		for {
-			tok := s.next()
-			if tok.pos < end || tok.end < tok.pos || int(tok.end) > len(sql) {
-				t.Fatalf("%q: token %d at %d..%d behind %d", sql, tok.kind, tok.pos, tok.end, end)
+			tok := s.Next()
+			if tok.Pos < end || tok.End < tok.Pos || int(tok.End) > len(sql) {
+				t.Fatalf("%q: token %d at %d..%d behind %d", sql, tok.Kind, tok.Pos, tok.End, end)
 			}
-			if tok.kind == tError {
-				if s.err == nil {
+			if tok.Kind == token.Error {
+				if s.Err == nil {
 					t.Fatalf("%q: error token without an error", sql)
 				}
 				return
 			}
-			if tok.kind == tEOF {
+			if tok.Kind == token.EOF {
 				return
 			}
-			if tok.pos == tok.end {
-				t.Fatalf("%q: empty token %d at %d", sql, tok.kind, tok.pos)
+			if tok.Pos == tok.End {
+				t.Fatalf("%q: empty token %d at %d", sql, tok.Kind, tok.Pos)
 			}
-			end = tok.end
-			if (tok.kind == tIdent || tok.kind == tQuoted) && (tok.text == "" || len(tok.text) > nameLenMax) {
-				t.Fatalf("%q: name %q", sql, tok.text)
+			end = tok.End
+			if (tok.Kind == token.Ident || tok.Kind == token.Quoted) && (tok.Text == "" || len(tok.Text) > token.NameLenMax) {
+				t.Fatalf("%q: name %q", sql, tok.Text)
 			}
-			if tok.kind == tIdent || tok.kind == tQuoted {
-				again := scanner{src: quote.Ident(tok.text)}
-				if q := again.next(); q.text != tok.text {
-					t.Fatalf("%q: name %q reads back as %q", sql, tok.text, q.text)
+			if tok.Kind == token.Ident || tok.Kind == token.Quoted {
+				again := token.Scanner{Src: quote.Ident(tok.Text)}
+				if q := again.Next(); q.Text != tok.Text {
+					t.Fatalf("%q: name %q reads back as %q", sql, tok.Text, q.Text)
 				}
 			}
 		}
@@ -123,7 +124,7 @@ func FuzzExpr(f *testing.F) {
 func FuzzNormalize(f *testing.F) {
 	seeds(f)
 	f.Fuzz(func(t *testing.T, sql string) {
-		var n Normalizer
+		var n token.Normalizer
 		if n.Normalize(sql) {
 			checkNormalized(t, sql, &n)
 		}

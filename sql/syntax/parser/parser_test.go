@@ -25,6 +25,7 @@ import (
 	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 func TestDataDriven(t *testing.T) {
@@ -44,8 +45,6 @@ func TestDataDriven(t *testing.T) {
 						return errorText(d.Input, err)
 					}
 					return shape(reflect.ValueOf(e)) + "\n"
-				case "fragment":
-					return runFragment(d.Input)
 				case "type":
 					typ, err := ParseType(d.Input)
 					if err != nil {
@@ -97,18 +96,9 @@ func errorText(sql string, err error) string {
 	return fmt.Sprintf("%s at %s: %s%s\n", e.Code, at, e.Message, hint)
 }
 
-func runFragment(input string) string {
-	p := newParser()
-	p.begin(input)
-	p.scanStatement()
-	p.pushFragment()
-	p.rwQuery()
-	return strings.NewReplacer("`\x01", "·", "`\x02", "?", "`", "").Replace(string(p.frag.text)) + "\n"
-}
-
 func runNormalize(t *testing.T, input string) string {
 	var out strings.Builder
-	var n Normalizer
+	var n token.Normalizer
 	for _, sql := range strings.Split(input, "\n") {
 		if !n.Normalize(sql) {
 			out.WriteString("refused\n")
@@ -125,7 +115,7 @@ func runNormalize(t *testing.T, input string) string {
 }
 
 // checkNormalized replaces the parameters by the literals again, and checks that the tree is that of the original statement.
-func checkNormalized(t *testing.T, sql string, n *Normalizer) {
+func checkNormalized(t *testing.T, sql string, n *token.Normalizer) {
 	t.Helper()
 	want, err := Parse(sql)
 	if err != nil {
@@ -146,7 +136,7 @@ func checkNormalized(t *testing.T, sql string, n *Normalizer) {
 	}
 }
 
-func restoreLiterals(v reflect.Value, lits []Literal) {
+func restoreLiterals(v reflect.Value, lits []token.Literal) {
 	switch v.Kind() {
 	case reflect.Interface:
 		if v.IsNil() {
@@ -154,7 +144,7 @@ func restoreLiterals(v reflect.Value, lits []Literal) {
 		}
 		if p, ok := v.Interface().(*ast.Param); ok {
 			l := lits[p.Number-1]
-			if l.Kind == LiteralString {
+			if l.Kind == token.LiteralString {
 				v.Set(reflect.ValueOf(&ast.String{Value: l.Text}))
 			} else {
 				v.Set(reflect.ValueOf(&ast.Number{Text: l.Text}))

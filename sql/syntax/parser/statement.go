@@ -2,107 +2,108 @@ package parser
 
 import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
-// statement parses one statement. The grammar parses queries and DML. Recursive descent parses the other statements.
-func (p *parser) statement() ast.Statement {
-	depth := p.depth
-	p.deeper()
+// Statement parses one statement. The grammar parses queries and DML. Recursive descent parses the other statements.
+func (p *parser) Statement() ast.Statement {
+	depth := p.Depth
+	p.Deeper()
 	s := p.anyStatement()
-	p.depth = depth
+	p.Depth = depth
 	return s
 }
 
 func (p *parser) anyStatement() ast.Statement {
-	pos := p.pos()
-	t := p.peek()
-	if t.kind == '(' {
-		return p.query()
+	pos := p.Pos()
+	t := p.Peek()
+	if t.Kind == '(' {
+		return p.g.Query()
 	}
 	if s := p.backupStatement(); s != nil {
 		return s
 	}
-	switch t.kw {
-	case kwSelect, kwValues, kwTable:
-		return p.query()
-	case kwWith:
-		if !p.isDML(p.i) {
-			return p.query()
+	switch t.Keyword {
+	case token.SELECT, token.VALUES, token.TABLE:
+		return p.g.Query()
+	case token.WITH:
+		if !p.g.IsDML(p.Index) {
+			return p.g.Query()
 		}
-		return p.dml(pos, p.with())
-	case kwInsert, kwUpdate, kwDelete, kwMerge:
+		return p.dml(pos, p.g.With())
+	case token.INSERT, token.UPDATE, token.DELETE, token.MERGE:
 		return p.dml(pos, nil)
-	case kwBegin, kwStart, kwCommit, kwEnd, kwRollback, kwAbort, kwSavepoint, kwRelease:
+	case token.BEGIN, token.START, token.COMMIT, token.END, token.ROLLBACK, token.ABORT, token.SAVEPOINT, token.RELEASE:
 		return p.transaction()
-	case kwSet:
+	case token.SET:
 		return p.set()
-	case kwReset:
+	case token.RESET:
 		return p.reset()
-	case kwShow:
+	case token.SHOW:
 		return p.show()
-	case kwDiscard:
+	case token.DISCARD:
 		return p.discard()
-	case kwPrepare:
+	case token.PREPARE:
 		return p.prepare()
-	case kwExecute:
+	case token.EXECUTE:
 		return p.execute()
-	case kwDeallocate:
+	case token.DEALLOCATE:
 		return p.deallocate()
-	case kwDeclare:
+	case token.DECLARE:
 		return p.declareCursor()
-	case kwFetch, kwMove:
+	case token.FETCH, token.MOVE:
 		return p.fetch()
-	case kwClose:
+	case token.CLOSE:
 		return p.closeCursor()
-	case kwListen, kwUnlisten, kwNotify:
+	case token.LISTEN, token.UNLISTEN, token.NOTIFY:
 		return p.notification()
-	case kwCopy:
+	case token.COPY:
 		return p.copyStatement()
-	case kwExplain:
+	case token.EXPLAIN:
 		return p.explain()
-	case kwVacuum, kwAnalyze, kwAnalyse:
+	case token.VACUUM, token.ANALYZE, token.ANALYSE:
 		return p.vacuum()
-	case kwCheckpoint:
-		p.i++
+	case token.CHECKPOINT:
+		p.Index++
 		return &ast.Checkpoint{Pos: pos}
-	case kwReindex:
+	case token.REINDEX:
 		return p.reindex()
-	case kwCluster:
+	case token.CLUSTER:
 		return p.cluster()
-	case kwLock:
+	case token.LOCK:
 		return p.lock()
-	case kwLoad:
-		p.i++
-		return &ast.Load{Pos: pos, File: p.stringConst()}
-	case kwCreate:
+	case token.LOAD:
+		p.Index++
+		return &ast.Load{Pos: pos, File: p.g.StringConst()}
+	case token.CREATE:
 		return p.create()
-	case kwAlter:
+	case token.ALTER:
 		return p.alter()
-	case kwDrop:
+	case token.DROP:
 		return p.drop()
-	case kwTruncate:
+	case token.TRUNCATE:
 		return p.truncate()
-	case kwComment:
+	case token.COMMENT:
 		return p.comment()
-	case kwGrant, kwRevoke:
+	case token.GRANT, token.REVOKE:
 		return p.grantOrRevoke()
-	case kwReassign:
+	case token.REASSIGN:
 		return p.reassign()
-	case kwRefresh:
+	case token.REFRESH:
 		return p.refresh()
-	case kwDo:
+	case token.DO:
 		return p.do()
-	case kwCall:
-		p.i++
-		call, ok := p.funcExpr().(*ast.FuncCall)
+	case token.CALL:
+		p.Index++
+		call, ok := p.g.FuncExpr().(*ast.FuncCall)
 		if !ok {
-			p.fail()
+			p.Fail()
 		}
 		return &ast.Call{Pos: pos, Func: call}
-	case kwSecurity:
-		p.unsupported(pos, "SECURITY LABEL")
-	case kwImport:
-		p.unsupported(pos, "IMPORT FOREIGN SCHEMA")
+	case token.SECURITY:
+		p.Unsupported(pos, "SECURITY LABEL")
+	case token.IMPORT:
+		p.Unsupported(pos, "IMPORT FOREIGN SCHEMA")
 	}
 	if s := p.restoration(); s != nil {
 		return s
@@ -110,21 +111,21 @@ func (p *parser) anyStatement() ast.Statement {
 	if s := p.controlJob(); s != nil {
 		return s
 	}
-	p.fail()
+	p.Fail()
 	return nil
 }
 
 func (p *parser) dml(pos ast.Pos, with *ast.With) ast.Statement {
-	switch p.peek().kw {
-	case kwInsert:
-		return p.insertStmt(pos, with)
-	case kwUpdate:
-		return p.update(pos, with)
-	case kwDelete:
-		return p.deleteStmt(pos, with)
-	case kwMerge:
-		return p.merge(pos, with)
+	switch p.Peek().Keyword {
+	case token.INSERT:
+		return p.g.InsertStmt(pos, with)
+	case token.UPDATE:
+		return p.g.Update(pos, with)
+	case token.DELETE:
+		return p.g.DeleteStmt(pos, with)
+	case token.MERGE:
+		return p.g.Merge(pos, with)
 	}
-	p.fail()
+	p.Fail()
 	return nil
 }

@@ -2,12 +2,13 @@ package parser
 
 import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 func (p *parser) createAggregate(pos ast.Pos, replace bool) ast.Statement {
-	p.expect(kwAggregate)
-	s := &ast.CreateAggregate{Pos: pos, OrReplace: replace, Name: p.functionName()}
-	if t := p.peekAt(2); !p.isPunct('(') || t.kind != tOp || t.text != "=" {
+	p.Expect(token.AGGREGATE)
+	s := &ast.CreateAggregate{Pos: pos, OrReplace: replace, Name: p.g.FunctionName()}
+	if t := p.PeekAt(2); !p.IsPunct('(') || t.Kind != token.Op || t.Text != "=" {
 		s.Args = p.aggregateArgs()
 	}
 	s.Options = p.definition()
@@ -15,7 +16,9 @@ func (p *parser) createAggregate(pos ast.Pos, replace bool) ast.Statement {
 }
 
 // definition parses the options of an aggregate or base type.
-func (p *parser) definition() []ast.DefinitionItem { return parenList(p, p.definitionItem) }
+func (p *parser) definition() []ast.DefinitionItem {
+	return token.ParenList(p.Cursor, p.definitionItem)
+}
 
 // routineArgs parses the arguments that distinguish overloads of an existing function. They are required for an aggregate.
 func (p *parser) routineArgs(kind ast.ObjectKind) ast.FuncArgs {
@@ -28,31 +31,31 @@ func (p *parser) routineArgs(kind ast.ObjectKind) ast.FuncArgs {
 // aggregateArgs parses the arguments of an aggregate: (*), or types with an optional ORDER BY.
 func (p *parser) aggregateArgs() ast.FuncArgs {
 	args := ast.FuncArgs{Given: true}
-	p.expectPunct('(')
-	if p.acceptOp("*") {
-		p.expectPunct(')')
+	p.ExpectPunct('(')
+	if p.AcceptOp("*") {
+		p.ExpectPunct(')')
 		return args
 	}
 	list := func(sorted bool) {
-		for more := true; more; more = p.acceptPunct(',') {
+		for more := true; more; more = p.AcceptPunct(',') {
 			a := p.funcArg(false)
 			a.Sorted = sorted
 			args.Args = append(args.Args, a)
 		}
 	}
-	if !p.is(kwOrder) {
+	if !p.Is(token.ORDER) {
 		list(false)
 	}
-	if p.accept2(kwOrder, kwBy) {
+	if p.Accept2(token.ORDER, token.BY) {
 		list(true)
 	}
-	p.expectPunct(')')
+	p.ExpectPunct(')')
 	return args
 }
 
 func (p *parser) definitionItem() ast.DefinitionItem {
-	o := ast.DefinitionItem{Pos: p.pos(), Name: p.label().Text}
-	if !p.acceptOp("=") {
+	o := ast.DefinitionItem{Pos: p.Pos(), Name: p.g.Label().Text}
+	if !p.AcceptOp("=") {
 		return o
 	}
 	switch o.Name {
@@ -60,19 +63,19 @@ func (p *parser) definitionItem() ast.DefinitionItem {
 		"input", "output", "receive", "send":
 		o.Func = p.definedFunction()
 	case "stype", "stype1", "mstype", "basetype", "like":
-		if p.peek().kind == tString {
-			o.Value = &ast.String{Pos: p.pos(), Value: p.stringConst()}
+		if p.Peek().Kind == token.String {
+			o.Value = &ast.String{Pos: p.Pos(), Value: p.g.StringConst()}
 		} else {
-			o.Type = p.typeName()
+			o.Type = p.g.TypeName()
 		}
 	case "alignment":
-		if p.peek().kind == tString {
+		if p.Peek().Kind == token.String {
 			o.Value = p.defArg()
 		} else {
-			o.Value = &ast.String{Pos: p.pos(), Value: p.label().Text}
+			o.Value = &ast.String{Pos: p.Pos(), Value: p.g.Label().Text}
 		}
 	case "sortop":
-		o.Value = &ast.String{Pos: p.pos(), Value: p.operator().Name}
+		o.Value = &ast.String{Pos: p.Pos(), Value: p.g.Operator().Name}
 	default:
 		o.Value = p.defArg()
 	}
@@ -81,11 +84,11 @@ func (p *parser) definitionItem() ast.DefinitionItem {
 
 // definedFunction parses the value of an option that names a function.
 func (p *parser) definedFunction() ast.ObjectName {
-	if p.peek().kind == tString {
-		return ast.ObjectName{Pos: p.pos(), Name: p.stringConst()}
+	if p.Peek().Kind == token.String {
+		return ast.ObjectName{Pos: p.Pos(), Name: p.g.StringConst()}
 	}
-	name := p.functionName()
-	if p.isPunct('(') { // as in PostgreSQL, argument types have no meaning here
+	name := p.g.FunctionName()
+	if p.IsPunct('(') { // as in PostgreSQL, argument types have no meaning here
 		p.memberTypes()
 	}
 	return name

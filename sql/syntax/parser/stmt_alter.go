@@ -1,21 +1,24 @@
 package parser
 
-import "github.com/spanlite/spanlite/sql/syntax/ast"
+import (
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
+)
 
 func (p *parser) alter() ast.Statement {
-	pos := p.pos()
-	p.expect(kwAlter)
-	switch t := p.peek(); t.kw {
-	case kwDefault:
+	pos := p.Pos()
+	p.Expect(token.ALTER)
+	switch t := p.Peek(); t.Keyword {
+	case token.DEFAULT:
 		return p.alterDefaultPrivileges(pos)
-	case kwSystem:
-		p.i++
+	case token.SYSTEM:
+		p.Index++
 		s := &ast.AlterSetting{Pos: pos, System: true}
 		p.settingClause(s)
 		return s
-	case kwUser:
-		if p.peekAt(1).kw == kwMapping {
-			p.unsupported(pos, "ALTER USER MAPPING")
+	case token.USER:
+		if p.PeekAt(1).Keyword == token.MAPPING {
+			p.Unsupported(pos, "ALTER USER MAPPING")
 		}
 	}
 	kind := p.objectKind()
@@ -43,46 +46,46 @@ func (p *parser) alter() ast.Statement {
 	case ast.ObjectEventTrigger:
 		return p.alterEventTrigger(pos)
 	case ast.ObjectTrigger, ast.ObjectRule:
-		name := p.colID().Text
-		p.expect(kwOn)
-		table := p.objectName()
-		p.expect(kwRename, kwTo)
-		return &ast.Rename{Pos: pos, Kind: kind, Object: table, Old: name, New: p.colID().Text}
+		name := p.g.ColID().Text
+		p.Expect(token.ON)
+		table := p.g.ObjectName()
+		p.Expect(token.RENAME, token.TO)
+		return &ast.Rename{Pos: pos, Kind: kind, Object: table, Old: name, New: p.g.ColID().Text}
 	case ast.ObjectLargeObject:
-		object := ast.ObjectName{Pos: p.pos(), Name: p.number().Text}
-		p.expect(kwOwner, kwTo)
+		object := ast.ObjectName{Pos: p.Pos(), Name: p.g.Number().Text}
+		p.Expect(token.OWNER, token.TO)
 		return &ast.AlterOwner{Pos: pos, Kind: kind, Object: object, Owner: p.roleSpec()}
 	case ast.ObjectSchema, ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate,
 		ast.ObjectCollation, ast.ObjectStatistics, ast.ObjectExtension,
 		ast.ObjectTextSearchConfig, ast.ObjectTextSearchDict:
 	default:
-		p.unsupported(pos, "ALTER %s", kind)
+		p.Unsupported(pos, "ALTER %s", kind)
 	}
 	var name ast.ObjectName
 	var args ast.FuncArgs
-	ifExists := kind == ast.ObjectStatistics && p.accept2(kwIf, kwExists)
+	ifExists := kind == ast.ObjectStatistics && p.Accept2(token.IF, token.EXISTS)
 	if isRoutine(kind) {
-		name = p.functionName()
+		name = p.g.FunctionName()
 		args = p.routineArgs(kind)
 	} else {
-		name = p.objectName()
+		name = p.g.ObjectName()
 	}
-	if ifExists || kind == ast.ObjectStatistics && p.is(kwSet) && !p.isMoveOrOwn() {
+	if ifExists || kind == ast.ObjectStatistics && p.Is(token.SET) && !p.isMoveOrOwn() {
 		return p.alterStatistics(pos, name, ifExists)
 	}
-	if p.accept2(kwRename, kwTo) {
-		return &ast.Rename{Pos: pos, Kind: kind, Object: name, Args: args.Args, HasArgs: args.Given, New: p.colID().Text}
+	if p.Accept2(token.RENAME, token.TO) {
+		return &ast.Rename{Pos: pos, Kind: kind, Object: name, Args: args.Args, HasArgs: args.Given, New: p.g.ColID().Text}
 	}
 	if p.isMoveOrOwn() {
 		return p.moveOrOwn(pos, kind, name, args)
 	}
-	if kind == ast.ObjectCollation && p.accept2(kwRefresh, kwVersion) {
+	if kind == ast.ObjectCollation && p.Accept2(token.REFRESH, token.VERSION) {
 		return &ast.AlterCollation{Pos: pos, Name: name}
 	}
-	if kind == ast.ObjectExtension && name.Schema == "" && p.accept(kwUpdate) {
+	if kind == ast.ObjectExtension && name.Schema == "" && p.Accept(token.UPDATE) {
 		return p.updateExtension(pos, name.Name)
 	}
-	if kind == ast.ObjectExtension && name.Schema == "" && (p.is(kwAdd) || p.is(kwDrop)) {
+	if kind == ast.ObjectExtension && name.Schema == "" && (p.Is(token.ADD) || p.Is(token.DROP)) {
 		return p.extensionMember(pos, name.Name)
 	}
 	if s := p.alterTextSearch(pos, kind, name); s != nil {
@@ -90,26 +93,26 @@ func (p *parser) alter() ast.Statement {
 	}
 	if isRoutine(kind) && kind != ast.ObjectAggregate {
 		var f ast.CreateFunction
-		for !p.is(kwAs) && !p.is(kwLanguage) && p.functionOption(&f) {
+		for !p.Is(token.AS) && !p.Is(token.LANGUAGE) && p.functionOption(&f) {
 		}
 		if len(f.Options)+len(f.Settings) > 0 {
-			p.accept(kwRestrict)
+			p.Accept(token.RESTRICT)
 			return &ast.AlterFunction{Pos: pos, Kind: kind, Name: name, Args: args, Options: f.Options, Settings: f.Settings}
 		}
 	}
-	if isName(p.peek(), columnName, typeFuncName) || p.peek().kind == tIdent {
-		p.unsupported(pos, "this form of ALTER %s", kind)
+	if token.IsName(p.Peek(), token.ColumnName, token.TypeFuncName) || p.Peek().Kind == token.Ident {
+		p.Unsupported(pos, "this form of ALTER %s", kind)
 	}
-	p.fail()
+	p.Fail()
 	return nil
 }
 
 // alterStatistics parses the text after ALTER STATISTICS name.
 func (p *parser) alterStatistics(pos ast.Pos, name ast.ObjectName, ifExists bool) ast.Statement {
-	p.expect(kwSet, kwStatistics)
+	p.Expect(token.SET, token.STATISTICS)
 	s := &ast.AlterStatistics{Pos: pos, Name: name, IfExists: ifExists, Target: &ast.Number{Text: "-1"}}
-	if !p.accept(kwDefault) {
-		s.Target = p.number()
+	if !p.Accept(token.DEFAULT) {
+		s.Target = p.g.Number()
 	}
 	return s
 }
@@ -118,22 +121,22 @@ func (p *parser) alterStatistics(pos ast.Pos, name ast.ObjectName, ifExists bool
 func (p *parser) updateExtension(pos ast.Pos, name string) ast.Statement {
 	s := &ast.UpdateExtension{Pos: pos, Name: name}
 	switch {
-	case !p.accept(kwTo):
-	case p.peek().kind == tString:
-		s.Version = new(p.stringConst())
+	case !p.Accept(token.TO):
+	case p.Peek().Kind == token.String:
+		s.Version = new(p.g.StringConst())
 	default:
-		s.Version = new(p.colID().Text)
+		s.Version = new(p.g.ColID().Text)
 	}
 	return s
 }
 
 // extensionMember parses ADD or DROP and the object after ALTER EXTENSION name.
 func (p *parser) extensionMember(pos ast.Pos, name string) ast.Statement {
-	s := &ast.AlterExtensionMember{Pos: pos, Name: name, Add: p.accept(kwAdd)}
+	s := &ast.AlterExtensionMember{Pos: pos, Name: name, Add: p.Accept(token.ADD)}
 	if !s.Add {
-		p.expect(kwDrop)
+		p.Expect(token.DROP)
 	}
-	s.Object = &ast.Drop{Pos: p.pos(), Kind: p.objectKind()}
+	s.Object = &ast.Drop{Pos: p.Pos(), Kind: p.objectKind()}
 	p.droppedName(s.Object)
 	if isOperatorGroup(s.Object.Kind) {
 		s.Object.Using = p.usingMethod()
@@ -145,196 +148,198 @@ func (p *parser) extensionMember(pos ast.Pos, name string) ast.Statement {
 func (p *parser) renameOrOwn(pos ast.Pos, kind ast.ObjectKind, name ast.Name) ast.Statement {
 	object := ast.ObjectName{Pos: name.Pos, Name: name.Text}
 	switch {
-	case p.accept2(kwRename, kwTo):
-		return &ast.Rename{Pos: pos, Kind: kind, Object: object, New: p.colID().Text}
-	case p.accept2(kwOwner, kwTo):
+	case p.Accept2(token.RENAME, token.TO):
+		return &ast.Rename{Pos: pos, Kind: kind, Object: object, New: p.g.ColID().Text}
+	case p.Accept2(token.OWNER, token.TO):
 		return &ast.AlterOwner{Pos: pos, Kind: kind, Object: object, Owner: p.roleSpec()}
 	}
 	return nil
 }
 
-func (p *parser) isMoveOrOwn() bool { return p.is2(kwSet, kwSchema) || p.is2(kwOwner, kwTo) }
+func (p *parser) isMoveOrOwn() bool {
+	return p.Is2(token.SET, token.SCHEMA) || p.Is2(token.OWNER, token.TO)
+}
 
 // moveOrOwn parses SET SCHEMA or OWNER TO.
 func (p *parser) moveOrOwn(pos ast.Pos, kind ast.ObjectKind, name ast.ObjectName, args ast.FuncArgs) ast.Statement {
-	if p.accept2(kwSet, kwSchema) {
-		return &ast.AlterSchema{Pos: pos, Kind: kind, Object: name, Args: args.Args, HasArgs: args.Given, Schema: p.colID().Text}
+	if p.Accept2(token.SET, token.SCHEMA) {
+		return &ast.AlterSchema{Pos: pos, Kind: kind, Object: name, Args: args.Args, HasArgs: args.Given, Schema: p.g.ColID().Text}
 	}
-	p.expect(kwOwner, kwTo)
+	p.Expect(token.OWNER, token.TO)
 	return &ast.AlterOwner{Pos: pos, Kind: kind, Object: name, Args: args.Args, HasArgs: args.Given, Owner: p.roleSpec()}
 }
 
 // alterRelation parses ALTER TABLE and similar statements after the kind of object.
 func (p *parser) alterRelation(pos ast.Pos, kind ast.ObjectKind) ast.Statement {
-	if p.is2(kwAll, kwIn) {
-		p.unsupported(pos, "ALTER %s ALL IN TABLESPACE", kind)
+	if p.Is2(token.ALL, token.IN) {
+		p.Unsupported(pos, "ALTER %s ALL IN TABLESPACE", kind)
 	}
 	ifExists := p.ifExists()
-	ref := p.relation()
+	ref := p.g.Relation()
 	switch {
-	case p.accept2(kwRename, kwTo):
-		return &ast.Rename{Pos: pos, Kind: kind, Object: ref.Name, Only: ref.Only, IfExists: ifExists, New: p.colID().Text}
-	case p.accept(kwRename):
+	case p.Accept2(token.RENAME, token.TO):
+		return &ast.Rename{Pos: pos, Kind: kind, Object: ref.Name, Only: ref.Only, IfExists: ifExists, New: p.g.ColID().Text}
+	case p.Accept(token.RENAME):
 		if kind == ast.ObjectIndex || kind == ast.ObjectSequence {
-			p.fail()
+			p.Fail()
 		}
 		r := &ast.Rename{Pos: pos, Kind: ast.ObjectColumn, Of: kind, Object: ref.Name, Only: ref.Only, IfExists: ifExists}
-		if p.accept(kwConstraint) {
+		if p.Accept(token.CONSTRAINT) {
 			r.Kind = ast.ObjectConstraint
 		} else {
-			p.accept(kwColumn)
+			p.Accept(token.COLUMN)
 		}
-		r.Old = p.colID().Text
-		p.expect(kwTo)
-		r.New = p.colID().Text
+		r.Old = p.g.ColID().Text
+		p.Expect(token.TO)
+		r.New = p.g.ColID().Text
 		return r
-	case p.accept2(kwSet, kwSchema):
-		return &ast.AlterSchema{Pos: pos, Kind: kind, Object: ref.Name, IfExists: ifExists, Schema: p.colID().Text}
-	case p.is(kwDepends) || p.is2(kwNo, kwDepends):
-		p.unsupported(pos, "ALTER %s DEPENDS ON EXTENSION", kind)
+	case p.Accept2(token.SET, token.SCHEMA):
+		return &ast.AlterSchema{Pos: pos, Kind: kind, Object: ref.Name, IfExists: ifExists, Schema: p.g.ColID().Text}
+	case p.Is(token.DEPENDS) || p.Is2(token.NO, token.DEPENDS):
+		p.Unsupported(pos, "ALTER %s DEPENDS ON EXTENSION", kind)
 	}
 	if kind == ast.ObjectSequence {
-		switch p.peek().kw {
-		case kwOwner, kwSet:
+		switch p.Peek().Keyword {
+		case token.OWNER, token.SET:
 		default:
 			s := &ast.AlterSequence{Pos: pos, Name: ref.Name, IfExists: ifExists, Options: p.sequenceOptions()}
 			if s.Options == nil {
-				p.fail()
+				p.Fail()
 			}
 			return s
 		}
 	}
 	s := &ast.AlterTable{Pos: pos, Kind: kind, Name: ref.Name, Only: ref.Only, IfExists: ifExists}
 	for {
-		alone := p.is(kwAttach) || p.is(kwDetach) // they cannot be combined with other actions
+		alone := p.Is(token.ATTACH) || p.Is(token.DETACH) // they cannot be combined with other actions
 		if alone && len(s.Actions) > 0 {
-			p.fail()
+			p.Fail()
 		}
-		if p.is(kwOptions) {
-			p.unsupported(p.pos(), "ALTER TABLE ... OPTIONS")
+		if p.Is(token.OPTIONS) {
+			p.Unsupported(p.Pos(), "ALTER TABLE ... OPTIONS")
 		}
 		s.Actions = append(s.Actions, p.alterAction(ast.AlterTableForms))
-		if alone || !p.acceptPunct(',') {
+		if alone || !p.AcceptPunct(',') {
 			return s
 		}
 	}
 }
 
 func (p *parser) alterRole(pos ast.Pos) ast.Statement {
-	group := p.toks[p.i-1].kw == kwGroup
-	if p.accept(kwAll) {
+	group := p.Tokens[p.Index-1].Keyword == token.GROUP
+	if p.Accept(token.ALL) {
 		s := &ast.AlterSetting{Pos: pos, AllRoles: true}
-		if p.accept2(kwIn, kwDatabase) {
-			s.Database = p.colID().Text
+		if p.Accept2(token.IN, token.DATABASE) {
+			s.Database = p.g.ColID().Text
 		}
 		p.settingClause(s)
 		return s
 	}
 	role := p.roleSpec()
 	switch {
-	case p.accept2(kwRename, kwTo):
+	case p.Accept2(token.RENAME, token.TO):
 		return &ast.Rename{Pos: pos, Kind: ast.ObjectRole, Object: ast.ObjectName{Pos: role.Pos, Name: p.roleName(role)}, New: p.roleName(p.roleSpec())}
 	case group:
 		s := &ast.AlterRole{Pos: pos, Name: role}
 		switch {
-		case p.accept2(kwAdd, kwUser):
+		case p.Accept2(token.ADD, token.USER):
 			s.Add = p.roleList()
 		default:
-			p.expect(kwDrop, kwUser)
+			p.Expect(token.DROP, token.USER)
 			s.Drop = p.roleList()
 		}
 		return s
-	case p.is(kwSet) || p.is(kwReset) || p.is(kwIn):
+	case p.Is(token.SET) || p.Is(token.RESET) || p.Is(token.IN):
 		s := &ast.AlterSetting{Pos: pos, Role: &role}
-		if p.accept(kwIn) {
-			p.expect(kwDatabase)
-			s.Database = p.colID().Text
+		if p.Accept(token.IN) {
+			p.Expect(token.DATABASE)
+			s.Database = p.g.ColID().Text
 		}
 		p.settingClause(s)
 		return s
 	}
-	p.accept(kwWith)
+	p.Accept(token.WITH)
 	return &ast.AlterRole{Pos: pos, Name: role, Options: p.roleOptions(false)}
 }
 
 // settingClause parses SET variable or RESET variable.
 func (p *parser) settingClause(s *ast.AlterSetting) {
-	pos := p.pos()
-	if p.accept(kwSet) {
+	pos := p.Pos()
+	if p.Accept(token.SET) {
 		s.Set = p.setVariable()
 		s.Set.Pos = pos
 		return
 	}
-	p.expect(kwReset)
+	p.Expect(token.RESET)
 	s.Reset = &ast.Reset{Pos: pos, Name: p.resetTarget()}
 }
 
 func (p *parser) alterDatabase(pos ast.Pos) ast.Statement {
-	name := p.colID()
+	name := p.g.ColID()
 	if s := p.renameOrOwn(pos, ast.ObjectDatabase, name); s != nil {
 		return s
 	}
 	switch {
-	case p.accept2(kwRefresh, kwCollation):
-		p.expect(kwVersion)
+	case p.Accept2(token.REFRESH, token.COLLATION):
+		p.Expect(token.VERSION)
 		return &ast.AlterDatabase{Pos: pos, Name: name.Text, RefreshCollation: true}
-	case p.is2(kwSet, kwTablespace):
-		p.unsupported(pos, "ALTER DATABASE ... SET TABLESPACE")
-	case p.is(kwSet) || p.is(kwReset):
+	case p.Is2(token.SET, token.TABLESPACE):
+		p.Unsupported(pos, "ALTER DATABASE ... SET TABLESPACE")
+	case p.Is(token.SET) || p.Is(token.RESET):
 		s := &ast.AlterSetting{Pos: pos, Database: name.Text}
 		p.settingClause(s)
 		return s
 	}
-	p.accept(kwWith)
+	p.Accept(token.WITH)
 	s := &ast.AlterDatabase{Pos: pos, Name: name.Text, Options: p.databaseOptions()}
 	if s.Options == nil {
-		p.fail()
+		p.Fail()
 	}
 	return s
 }
 
 func (p *parser) alterType(pos ast.Pos) ast.Statement {
-	name := p.objectName()
+	name := p.g.ObjectName()
 	switch {
-	case p.accept2(kwAdd, kwValue):
-		s := &ast.AlterEnum{Pos: pos, Name: name, IfNotExists: p.ifNotExists(), New: p.stringConst()}
-		if p.accept(kwBefore) {
-			s.Before, s.Neighbour = true, p.stringConst()
-		} else if p.accept(kwAfter) {
-			s.Neighbour = p.stringConst()
+	case p.Accept2(token.ADD, token.VALUE):
+		s := &ast.AlterEnum{Pos: pos, Name: name, IfNotExists: p.ifNotExists(), New: p.g.StringConst()}
+		if p.Accept(token.BEFORE) {
+			s.Before, s.Neighbour = true, p.g.StringConst()
+		} else if p.Accept(token.AFTER) {
+			s.Neighbour = p.g.StringConst()
 		}
 		return s
-	case p.accept2(kwRename, kwValue):
-		s := &ast.AlterEnum{Pos: pos, Name: name, Old: p.stringConst()}
-		p.expect(kwTo)
-		s.New = p.stringConst()
+	case p.Accept2(token.RENAME, token.VALUE):
+		s := &ast.AlterEnum{Pos: pos, Name: name, Old: p.g.StringConst()}
+		p.Expect(token.TO)
+		s.New = p.g.StringConst()
 		return s
-	case p.accept2(kwRename, kwTo):
-		return &ast.Rename{Pos: pos, Kind: ast.ObjectType, Object: name, New: p.colID().Text}
-	case p.accept2(kwRename, kwAttribute):
-		s := &ast.Rename{Pos: pos, Kind: ast.ObjectColumn, Of: ast.ObjectType, Object: name, Old: p.colID().Text}
-		p.expect(kwTo)
-		s.New = p.colID().Text
+	case p.Accept2(token.RENAME, token.TO):
+		return &ast.Rename{Pos: pos, Kind: ast.ObjectType, Object: name, New: p.g.ColID().Text}
+	case p.Accept2(token.RENAME, token.ATTRIBUTE):
+		s := &ast.Rename{Pos: pos, Kind: ast.ObjectColumn, Of: ast.ObjectType, Object: name, Old: p.g.ColID().Text}
+		p.Expect(token.TO)
+		s.New = p.g.ColID().Text
 		s.Cascade = p.dropBehavior()
 		return s
 	case p.isMoveOrOwn():
 		return p.moveOrOwn(pos, ast.ObjectType, name, ast.FuncArgs{})
-	case p.is(kwSet):
-		p.unsupported(pos, "ALTER TYPE of a base type")
+	case p.Is(token.SET):
+		p.Unsupported(pos, "ALTER TYPE of a base type")
 	}
-	actions := commaList(p, func() *ast.AlterAction { return p.alterAction(ast.AlterTypeForms) })
+	actions := token.CommaList(p.Cursor, func() *ast.AlterAction { return p.alterAction(ast.AlterTypeForms) })
 	return &ast.AlterComposite{Pos: pos, Name: name, Actions: actions}
 }
 
 func (p *parser) alterDomain(pos ast.Pos) ast.Statement {
-	name := p.objectName()
+	name := p.g.ObjectName()
 	switch {
-	case p.accept2(kwRename, kwTo):
-		return &ast.Rename{Pos: pos, Kind: ast.ObjectDomain, Object: name, New: p.colID().Text}
-	case p.accept2(kwRename, kwConstraint):
-		r := &ast.Rename{Pos: pos, Kind: ast.ObjectDomainConstraint, Of: ast.ObjectDomain, Object: name, Old: p.colID().Text}
-		p.expect(kwTo)
-		r.New = p.colID().Text
+	case p.Accept2(token.RENAME, token.TO):
+		return &ast.Rename{Pos: pos, Kind: ast.ObjectDomain, Object: name, New: p.g.ColID().Text}
+	case p.Accept2(token.RENAME, token.CONSTRAINT):
+		r := &ast.Rename{Pos: pos, Kind: ast.ObjectDomainConstraint, Of: ast.ObjectDomain, Object: name, Old: p.g.ColID().Text}
+		p.Expect(token.TO)
+		r.New = p.g.ColID().Text
 		return r
 	case p.isMoveOrOwn():
 		return p.moveOrOwn(pos, ast.ObjectDomain, name, ast.FuncArgs{})

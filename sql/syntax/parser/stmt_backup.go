@@ -1,61 +1,58 @@
 package parser
 
-import "github.com/spanlite/spanlite/sql/syntax/ast"
+import (
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
+)
 
 // backupStatement parses a statement about backups, or returns nil. PostgreSQL has none of their words as keywords.
 func (p *parser) backupStatement() ast.Statement {
-	pos := p.pos()
+	pos := p.Pos()
 	switch {
-	case p.isWordAt(0, "backup"):
-		p.i++
-		p.expect(kwInto)
-		s := &ast.Backup{Pos: pos, Incremental: p.isWordAt(0, "latest")}
+	case p.IsWordAt(0, "backup"):
+		p.Index++
+		p.Expect(token.INTO)
+		s := &ast.Backup{Pos: pos, Incremental: p.IsWordAt(0, "latest")}
 		if s.Incremental {
-			p.i++
-			p.expect(kwIn)
+			p.Index++
+			p.Expect(token.IN)
 		}
-		s.URL, s.Options = p.stringConst(), p.withOptions()
+		s.URL, s.Options = p.g.StringConst(), p.withOptions()
 		return s
-	case p.is(kwShow) && p.isWordAt(1, "backups") && p.peekAt(2).kw == kwIn:
-		p.i += 3
-		return &ast.ShowBackups{Pos: pos, URL: p.stringConst(), Options: p.withOptions()}
-	case p.is(kwCreate) && p.isWordAt(1, "schedule"):
-		p.i += 2
+	case p.Is(token.SHOW) && p.IsWordAt(1, "backups") && p.PeekAt(2).Keyword == token.IN:
+		p.Index += 3
+		return &ast.ShowBackups{Pos: pos, URL: p.g.StringConst(), Options: p.withOptions()}
+	case p.Is(token.CREATE) && p.IsWordAt(1, "schedule"):
+		p.Index += 2
 		return p.createSchedule(pos)
-	case p.is(kwDrop) && p.isWordAt(1, "schedule"):
-		p.i += 2
-		return &ast.DropSchedule{Pos: pos, IfExists: p.ifExists(), Name: p.colID().Text}
+	case p.Is(token.DROP) && p.IsWordAt(1, "schedule"):
+		p.Index += 2
+		return &ast.DropSchedule{Pos: pos, IfExists: p.ifExists(), Name: p.g.ColID().Text}
 	}
 	return nil
 }
 
 func (p *parser) createSchedule(pos ast.Pos) ast.Statement {
-	s := &ast.CreateSchedule{Pos: pos, IfNotExists: p.ifNotExists(), Name: p.colID().Text}
+	s := &ast.CreateSchedule{Pos: pos, IfNotExists: p.ifNotExists(), Name: p.g.ColID().Text}
 	word := func(text string) {
-		if !p.isWordAt(0, text) {
-			p.fail()
+		if !p.IsWordAt(0, text) {
+			p.Fail()
 		}
-		p.i++
+		p.Index++
 	}
-	p.expect(kwFor)
+	p.Expect(token.FOR)
 	word("backup")
-	p.expect(kwInto)
-	s.URL = p.stringConst()
+	p.Expect(token.INTO)
+	s.URL = p.g.StringConst()
 	word("recurring")
-	s.Recurring = p.stringConst()
-	if p.accept(kwFull) {
+	s.Recurring = p.g.StringConst()
+	if p.Accept(token.FULL) {
 		word("backup")
-		s.Full = p.stringConst()
+		s.Full = p.g.StringConst()
 		if s.Full == "" {
-			p.failAt(p.i - 1)
+			p.FailAt(p.Index - 1)
 		}
 	}
 	s.Options = p.withOptions()
 	return s
-}
-
-// isWordAt reports whether the token n places ahead is a word without quotes.
-func (p *parser) isWordAt(n int, word string) bool {
-	t := p.peekAt(n)
-	return t.kind == tIdent && t.text == word
 }

@@ -3,56 +3,57 @@ package parser
 import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 func (p *parser) copyStatement() ast.Statement {
-	s := &ast.Copy{Pos: p.pos()}
-	p.expect(kwCopy)
-	binary := p.pos()
-	if p.is(kwBinary) && p.peekAt(1).kw != kwFrom && p.peekAt(1).kw != kwTo && p.peekAt(1).kind != '(' && p.peekAt(1).kind != '.' {
-		p.i++
+	s := &ast.Copy{Pos: p.Pos()}
+	p.Expect(token.COPY)
+	binary := p.Pos()
+	if p.Is(token.BINARY) && p.PeekAt(1).Keyword != token.FROM && p.PeekAt(1).Keyword != token.TO && p.PeekAt(1).Kind != '(' && p.PeekAt(1).Kind != '.' {
+		p.Index++
 		s.Options = append(s.Options, textOption(binary, "format", "binary"))
 	}
-	if p.acceptPunct('(') {
-		s.Query = p.statement()
+	if p.AcceptPunct('(') {
+		s.Query = p.Statement()
 		switch s.Query.(type) {
 		case *ast.Select, *ast.Insert, *ast.Update, *ast.Delete, *ast.Merge:
 		default:
-			p.fail()
+			p.Fail()
 		}
-		p.expectPunct(')')
-		p.expect(kwTo)
+		p.ExpectPunct(')')
+		p.Expect(token.TO)
 	} else {
-		s.Table = &ast.TableRef{Pos: p.pos(), Name: p.objectName()}
-		s.Columns = p.optionalNameList()
-		s.From = p.either(kwFrom, kwTo)
+		s.Table = &ast.TableRef{Pos: p.Pos(), Name: p.g.ObjectName()}
+		s.Columns = p.g.OptionalNameList()
+		s.From = p.Either(token.FROM, token.TO)
 	}
-	s.Program = p.accept(kwProgram)
+	s.Program = p.Accept(token.PROGRAM)
 	switch {
-	case p.peek().kind == tString:
-		s.OnServer, s.File = true, p.stringConst()
+	case p.Peek().Kind == token.String:
+		s.OnServer, s.File = true, p.g.StringConst()
 	case s.Program:
-		p.fail()
-	case !p.accept(kwStdin):
-		p.expect(kwStdout)
+		p.Fail()
+	case !p.Accept(token.STDIN):
+		p.Expect(token.STDOUT)
 	}
-	if pos := p.pos(); p.is(kwDelimiters) || p.is(kwUsing) {
-		p.accept(kwUsing)
-		p.expect(kwDelimiters)
-		s.Options = append(s.Options, textOption(pos, "delimiter", p.stringConst()))
+	if pos := p.Pos(); p.Is(token.DELIMITERS) || p.Is(token.USING) {
+		p.Accept(token.USING)
+		p.Expect(token.DELIMITERS)
+		s.Options = append(s.Options, textOption(pos, "delimiter", p.g.StringConst()))
 	}
-	p.accept(kwWith) // WITH alone is allowed
-	if p.isPunct('(') {
-		s.Options = append(s.Options, p.optionList(p.label, p.copyOptionValue)...)
+	p.Accept(token.WITH) // WITH alone is allowed
+	if p.IsPunct('(') {
+		s.Options = append(s.Options, p.optionList(p.g.Label, p.copyOptionValue)...)
 	} else {
 		p.oldCopyOptions(s)
 	}
-	if p.is(kwWhere) {
+	if p.Is(token.WHERE) {
 		if !s.From {
-			p.errorAt(p.pos(), sqlstate.SyntaxError, "WHERE clause not allowed with COPY TO")
+			p.ErrorAt(p.Pos(), sqlstate.SyntaxError, "WHERE clause not allowed with COPY TO")
 		}
-		p.i++
-		s.Where = p.expr()
+		p.Index++
+		s.Where = p.g.Expr()
 	}
 	return s
 }
@@ -65,39 +66,39 @@ func textOption(pos ast.Pos, name, value string) ast.Option {
 func (p *parser) oldCopyOptions(s *ast.Copy) {
 	add := func(o ast.Option) { s.Options = append(s.Options, o) }
 	for {
-		pos := p.pos()
+		pos := p.Pos()
 		switch {
-		case p.accept(kwBinary):
+		case p.Accept(token.BINARY):
 			add(textOption(pos, "format", "binary"))
-		case p.accept(kwFreeze):
+		case p.Accept(token.FREEZE):
 			add(textOption(pos, "freeze", "true"))
-		case p.accept(kwCsv):
+		case p.Accept(token.CSV):
 			add(textOption(pos, "format", "csv"))
-		case p.accept(kwHeader):
+		case p.Accept(token.HEADER):
 			add(textOption(pos, "header", "true"))
-		case p.accept(kwDelimiter), p.accept(kwNull), p.accept(kwQuote), p.accept(kwEscape):
-			name := keywords[p.toks[p.i-1].kw].word
-			p.accept(kwAs)
-			add(textOption(pos, name, p.stringConst()))
-		case p.accept(kwEncoding):
-			add(textOption(pos, "encoding", p.stringConst()))
-		case p.accept(kwForce):
+		case p.Accept(token.DELIMITER), p.Accept(token.NULL), p.Accept(token.QUOTE), p.Accept(token.ESCAPE):
+			name := token.Keywords[p.Tokens[p.Index-1].Keyword].Word
+			p.Accept(token.AS)
+			add(textOption(pos, name, p.g.StringConst()))
+		case p.Accept(token.ENCODING):
+			add(textOption(pos, "encoding", p.g.StringConst()))
+		case p.Accept(token.FORCE):
 			name := "force_quote"
-			if p.accept(kwNot) {
-				p.expect(kwNull)
+			if p.Accept(token.NOT) {
+				p.Expect(token.NULL)
 				name = "force_not_null"
-			} else if p.accept(kwNull) {
+			} else if p.Accept(token.NULL) {
 				name = "force_null"
 			} else {
-				p.expect(kwQuote)
+				p.Expect(token.QUOTE)
 			}
 			o := ast.Option{Pos: pos, Name: name}
-			if p.isOp("*") {
-				p.i++
+			if p.IsOp("*") {
+				p.Index++
 				o.Value = &ast.Star{Pos: pos}
 			} else {
 				row := &ast.Row{Pos: pos}
-				for _, n := range p.names() {
+				for _, n := range p.g.Names() {
 					row.Elems = append(row.Elems, &ast.String{Pos: n.Pos, Value: n.Text})
 				}
 				o.Value = row
@@ -110,14 +111,14 @@ func (p *parser) oldCopyOptions(s *ast.Copy) {
 }
 
 func (p *parser) copyOptionValue() ast.Expr {
-	pos := p.pos()
+	pos := p.Pos()
 	switch {
-	case p.acceptOp("*"):
+	case p.AcceptOp("*"):
 		return &ast.Star{Pos: pos}
-	case p.accept(kwDefault):
+	case p.Accept(token.DEFAULT):
 		return &ast.String{Pos: pos, Value: "default"}
-	case p.isPunct('('):
-		return &ast.Row{Pos: pos, Elems: parenList(p, p.settingValue)}
+	case p.IsPunct('('):
+		return &ast.Row{Pos: pos, Elems: token.ParenList(p.Cursor, p.settingValue)}
 	}
 	return p.settingValue()
 }
@@ -125,18 +126,18 @@ func (p *parser) copyOptionValue() ast.Expr {
 // utilityOptions parses the options of EXPLAIN, VACUUM and similar statements.
 func (p *parser) utilityOptions() []ast.Option {
 	return p.optionList(func() ast.Name {
-		if p.is(kwAnalyze) || p.is(kwAnalyse) {
-			return p.label()
+		if p.Is(token.ANALYZE) || p.Is(token.ANALYSE) {
+			return p.g.Label()
 		}
-		return p.nonReserved()
+		return p.g.NonReserved()
 	}, p.settingValue)
 }
 
 // optionList parses (name [value], ...).
 func (p *parser) optionList(name func() ast.Name, value func() ast.Expr) []ast.Option {
-	return parenList(p, func() ast.Option {
-		o := ast.Option{Pos: p.pos(), Name: foldASCII(name().Text)}
-		if !p.isPunct(',') && !p.isPunct(')') {
+	return token.ParenList(p.Cursor, func() ast.Option {
+		o := ast.Option{Pos: p.Pos(), Name: token.FoldASCII(name().Text)}
+		if !p.IsPunct(',') && !p.IsPunct(')') {
 			o.Value = value()
 		}
 		return o

@@ -5,121 +5,122 @@ import (
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 func (p *parser) create() ast.Statement {
-	pos := p.pos()
-	p.expect(kwCreate)
-	replace := p.accept2(kwOr, kwReplace)
-	switch t := p.peek(); t.kw {
-	case kwView, kwRecursive:
+	pos := p.Pos()
+	p.Expect(token.CREATE)
+	replace := p.Accept2(token.OR, token.REPLACE)
+	switch t := p.Peek(); t.Keyword {
+	case token.VIEW, token.RECURSIVE:
 		return p.createView(pos, replace, ast.Permanent)
-	case kwFunction, kwProcedure:
+	case token.FUNCTION, token.PROCEDURE:
 		return p.createFunction(pos, replace)
-	case kwTrigger:
+	case token.TRIGGER:
 		return p.createTrigger(pos, replace, false)
-	case kwAggregate:
+	case token.AGGREGATE:
 		return p.createAggregate(pos, replace)
-	case kwRule:
+	case token.RULE:
 		return p.createRule(pos, replace)
-	case kwConstraint:
-		if p.peekAt(1).kw != kwTrigger {
-			p.fail()
+	case token.CONSTRAINT:
+		if p.PeekAt(1).Keyword != token.TRIGGER {
+			p.Fail()
 		}
-		p.i++
+		p.Index++
 		return p.createTrigger(pos, replace, true)
-	case kwLanguage, kwTrusted, kwProcedural:
+	case token.LANGUAGE, token.TRUSTED, token.PROCEDURAL:
 		return p.createLanguage(pos, replace)
-	case kwTransform:
-		p.unsupported(pos, "CREATE %s", upper(t.text))
+	case token.TRANSFORM:
+		p.Unsupported(pos, "CREATE %s", strings.ToUpper(t.Text))
 	}
 	persistence := p.persistence()
-	t := p.peek()
+	t := p.Peek()
 	if replace {
-		if t.kw != kwView && t.kw != kwRecursive {
-			p.fail()
+		if t.Keyword != token.VIEW && t.Keyword != token.RECURSIVE {
+			p.Fail()
 		}
 		return p.createView(pos, true, persistence)
 	}
-	switch t.kw {
-	case kwTable:
+	switch t.Keyword {
+	case token.TABLE:
 		return p.createTable(pos, persistence)
-	case kwSequence:
+	case token.SEQUENCE:
 		return p.createSequence(pos, persistence)
-	case kwView, kwRecursive:
+	case token.VIEW, token.RECURSIVE:
 		return p.createView(pos, false, persistence)
-	case kwMaterialized:
+	case token.MATERIALIZED:
 		return p.createMaterializedView(pos, persistence)
 	}
 	if persistence != ast.Permanent {
-		p.fail()
+		p.Fail()
 	}
-	if t.kind == tIdent && t.text == "changefeed" { // not a keyword in PostgreSQL
-		p.i++
+	if t.Kind == token.Ident && t.Text == "changefeed" { // not a keyword in PostgreSQL
+		p.Index++
 		return p.createChangefeed(pos)
 	}
-	switch t.kw {
-	case kwUnique, kwIndex:
+	switch t.Keyword {
+	case token.UNIQUE, token.INDEX:
 		return p.createIndex(pos)
-	case kwDatabase:
+	case token.DATABASE:
 		return p.createDatabase(pos)
-	case kwSchema:
+	case token.SCHEMA:
 		return p.createSchema(pos)
-	case kwType:
+	case token.TYPE:
 		return p.createType(pos)
-	case kwDomain:
+	case token.DOMAIN:
 		return p.createDomain(pos)
-	case kwRole, kwUser, kwGroup:
-		if t.kw == kwUser && p.peekAt(1).kw == kwMapping {
-			p.unsupported(pos, "CREATE USER MAPPING")
+	case token.ROLE, token.USER, token.GROUP:
+		if t.Keyword == token.USER && p.PeekAt(1).Keyword == token.MAPPING {
+			p.Unsupported(pos, "CREATE USER MAPPING")
 		}
 		return p.createRole(pos)
-	case kwExtension:
+	case token.EXTENSION:
 		return p.createExtension(pos)
-	case kwCollation:
+	case token.COLLATION:
 		return p.createCollation(pos)
-	case kwStatistics:
+	case token.STATISTICS:
 		return p.createStatistics(pos)
-	case kwPolicy:
+	case token.POLICY:
 		return p.createPolicy(pos)
-	case kwPublication:
+	case token.PUBLICATION:
 		return p.createPublication(pos)
-	case kwText:
+	case token.TEXT:
 		return p.createTextSearch(pos)
-	case kwOperator:
-		if n := p.peekAt(1).kw; n == kwClass || n == kwFamily {
+	case token.OPERATOR:
+		if n := p.PeekAt(1).Keyword; n == token.CLASS || n == token.FAMILY {
 			return p.createOperatorGroup(pos)
 		}
 		return p.createOperator(pos)
-	case kwSubscription:
+	case token.SUBSCRIPTION:
 		return p.createSubscription(pos)
-	case kwCast:
+	case token.CAST:
 		return p.createCast(pos)
-	case kwEvent:
+	case token.EVENT:
 		return p.createEventTrigger(pos)
-	case kwAccess, kwConversion, kwDefault, kwForeign,
-		kwServer, kwTablespace:
-		what := upper(t.text)
-		switch t.kw {
-		case kwAccess, kwForeign: // first of two keywords
-			what += " " + upper(p.peekAt(1).text)
+	case token.ACCESS, token.CONVERSION, token.DEFAULT, token.FOREIGN,
+		token.SERVER, token.TABLESPACE:
+		what := strings.ToUpper(t.Text)
+		switch t.Keyword {
+		case token.ACCESS, token.FOREIGN: // first of two keywords
+			what += " " + strings.ToUpper(p.PeekAt(1).Text)
 		}
-		p.unsupported(pos, "CREATE %s", what)
+		p.Unsupported(pos, "CREATE %s", what)
 	}
-	p.fail()
+	p.Fail()
 	return nil
 }
 
 // persistence parses TEMP, TEMPORARY and UNLOGGED.
 func (p *parser) persistence() ast.Persistence {
 	switch {
-	case p.accept(kwTemporary), p.accept(kwTemp):
+	case p.Accept(token.TEMPORARY), p.Accept(token.TEMP):
 		return ast.Temporary
-	case p.accept(kwUnlogged):
+	case p.Accept(token.UNLOGGED):
 		return ast.Unlogged
-	case p.is(kwLocal) || p.is(kwGlobal):
-		p.i++
-		p.either(kwTemporary, kwTemp)
+	case p.Is(token.LOCAL) || p.Is(token.GLOBAL):
+		p.Index++
+		p.Either(token.TEMPORARY, token.TEMP)
 		return ast.Temporary
 	}
 	return ast.Permanent
@@ -131,51 +132,51 @@ func (p *parser) createView(pos ast.Pos, replace bool, persistence ast.Persisten
 		persistence = p.persistence()
 	}
 	s.Persistence = persistence
-	s.Recursive = p.accept(kwRecursive)
-	p.expect(kwView)
-	s.Name = p.objectName()
-	if p.isPunct('(') {
-		s.Columns = p.nameList()
+	s.Recursive = p.Accept(token.RECURSIVE)
+	p.Expect(token.VIEW)
+	s.Name = p.g.ObjectName()
+	if p.IsPunct('(') {
+		s.Columns = p.g.NameList()
 	} else if s.Recursive {
-		p.fail()
+		p.Fail()
 	}
 	s.With = p.withOptions()
-	p.expect(kwAs)
-	from := p.peek().pos
-	s.Query = p.query()
-	s.Text = p.src[from:p.toks[p.i-1].end]
-	if p.accept(kwWith) {
+	p.Expect(token.AS)
+	from := p.Peek().Pos
+	s.Query = p.g.Query()
+	s.Text = p.Src[from:p.Tokens[p.Index-1].End]
+	if p.Accept(token.WITH) {
 		s.Check = "cascaded"
-		if p.accept(kwLocal) {
+		if p.Accept(token.LOCAL) {
 			s.Check = "local"
 		} else {
-			p.accept(kwCascaded)
+			p.Accept(token.CASCADED)
 		}
-		p.expect(kwCheck, kwOption)
+		p.Expect(token.CHECK, token.OPTION)
 	}
 	return s
 }
 
 func (p *parser) createMaterializedView(pos ast.Pos, persistence ast.Persistence) ast.Statement {
 	s := &ast.CreateTableAs{Pos: pos, Materialized: true, Persistence: persistence}
-	p.expect(kwMaterialized, kwView)
+	p.Expect(token.MATERIALIZED, token.VIEW)
 	s.IfNotExists = p.ifNotExists()
-	s.Name = p.objectName()
-	s.Columns = p.optionalNameList()
-	s.Using = p.nameAfter(kwUsing)
+	s.Name = p.g.ObjectName()
+	s.Columns = p.g.OptionalNameList()
+	s.Using = p.g.NameAfter(token.USING)
 	s.With = p.withOptions()
-	s.Space = p.nameAfter(kwTablespace)
-	p.expect(kwAs)
-	s.Query = p.query()
+	s.Space = p.g.NameAfter(token.TABLESPACE)
+	p.Expect(token.AS)
+	s.Query = p.g.Query()
 	s.NoData = p.noData()
 	return s
 }
 
 func (p *parser) createSequence(pos ast.Pos, persistence ast.Persistence) ast.Statement {
 	s := &ast.CreateSequence{Pos: pos, Persistence: persistence}
-	p.expect(kwSequence)
+	p.Expect(token.SEQUENCE)
 	s.IfNotExists = p.ifNotExists()
-	s.Name = p.objectName()
+	s.Name = p.g.ObjectName()
 	s.Options = p.sequenceOptions()
 	return s
 }
@@ -194,53 +195,53 @@ func (p *parser) sequenceOptions() []ast.Option {
 
 // sequenceOption parses a sequence option, if the next token begins one.
 func (p *parser) sequenceOption() (o ast.Option, ok bool) {
-	pos := p.pos()
+	pos := p.Pos()
 	option := func(name string, v ast.Expr) (ast.Option, bool) {
 		return ast.Option{Pos: pos, Name: name, Value: v}, true
 	}
 	switch {
-	case p.accept(kwAs):
-		return option("as", &ast.String{Pos: p.pos(), Value: p.simpleTypeName().SQL(ast.ValueSQL)})
-	case p.accept(kwIncrement):
-		p.accept(kwBy)
-		return option("increment", p.number())
-	case p.accept(kwMinvalue):
-		return option("minvalue", p.number())
-	case p.accept(kwMaxvalue):
-		return option("maxvalue", p.number())
-	case p.accept2(kwNo, kwMinvalue):
+	case p.Accept(token.AS):
+		return option("as", &ast.String{Pos: p.Pos(), Value: p.g.SimpleTypeName().SQL(ast.ValueSQL)})
+	case p.Accept(token.INCREMENT):
+		p.Accept(token.BY)
+		return option("increment", p.g.Number())
+	case p.Accept(token.MINVALUE):
+		return option("minvalue", p.g.Number())
+	case p.Accept(token.MAXVALUE):
+		return option("maxvalue", p.g.Number())
+	case p.Accept2(token.NO, token.MINVALUE):
 		return option("minvalue", nil)
-	case p.accept2(kwNo, kwMaxvalue):
+	case p.Accept2(token.NO, token.MAXVALUE):
 		return option("maxvalue", nil)
-	case p.accept(kwStart):
-		p.accept(kwWith)
-		return option("start", p.number())
-	case p.accept(kwRestart):
-		if k := p.peekAt(0).kind; p.accept(kwWith) || k == tInteger || k == tOp {
-			return option("restart", p.number())
+	case p.Accept(token.START):
+		p.Accept(token.WITH)
+		return option("start", p.g.Number())
+	case p.Accept(token.RESTART):
+		if k := p.PeekAt(0).Kind; p.Accept(token.WITH) || k == token.Integer || k == token.Op {
+			return option("restart", p.g.Number())
 		}
 		return option("restart", nil)
-	case p.accept(kwCache):
-		return option("cache", p.number())
-	case p.accept(kwCycle):
+	case p.Accept(token.CACHE):
+		return option("cache", p.g.Number())
+	case p.Accept(token.CYCLE):
 		return option("cycle", &ast.Bool{Pos: pos, Value: true})
-	case p.accept2(kwNo, kwCycle):
+	case p.Accept2(token.NO, token.CYCLE):
 		return option("cycle", &ast.Bool{Pos: pos})
-	case p.accept2(kwOwned, kwBy):
-		row := &ast.Row{Pos: p.pos()}
-		if p.accept(kwNone) {
+	case p.Accept2(token.OWNED, token.BY):
+		row := &ast.Row{Pos: p.Pos()}
+		if p.Accept(token.NONE) {
 			row.Elems = append(row.Elems, &ast.String{Pos: row.Pos, Value: "none"})
 			return option("owned_by", row)
 		}
 		for {
-			n := p.label()
+			n := p.g.Label()
 			row.Elems = append(row.Elems, &ast.String{Pos: n.Pos, Value: n.Text})
-			if !p.acceptPunct('.') {
+			if !p.AcceptPunct('.') {
 				return option("owned_by", row)
 			}
 		}
-	case p.accept2(kwSequence, kwName):
-		n := p.objectName()
+	case p.Accept2(token.SEQUENCE, token.NAME):
+		n := p.g.ObjectName()
 		row := &ast.Row{Pos: n.Pos}
 		if n.Schema != "" {
 			row.Elems = append(row.Elems, &ast.String{Pos: n.Pos, Value: n.Schema})
@@ -253,13 +254,13 @@ func (p *parser) sequenceOption() (o ast.Option, ok bool) {
 
 func (p *parser) createDatabase(pos ast.Pos) ast.Statement {
 	s := &ast.CreateDatabase{Pos: pos}
-	p.expect(kwDatabase)
+	p.Expect(token.DATABASE)
 	s.IfNotExists = p.ifNotExists()
-	s.Name = p.colID().Text
-	p.accept(kwWith)
+	s.Name = p.g.ColID().Text
+	p.Accept(token.WITH)
 	s.Options = p.databaseOptions()
-	if p.isAsOf() {
-		s.AsOf = p.asOf()
+	if p.g.IsAsOf() {
+		s.AsOf = p.g.AsOf()
 	}
 	return s
 }
@@ -268,19 +269,19 @@ func (p *parser) createDatabase(pos ast.Pos) ast.Statement {
 func (p *parser) databaseOptions() []ast.Option {
 	var opts []ast.Option
 	for {
-		o := ast.Option{Pos: p.pos()}
+		o := ast.Option{Pos: p.Pos()}
 		switch {
-		case p.accept2(kwConnection, kwLimit):
+		case p.Accept2(token.CONNECTION, token.LIMIT):
 			o.Name = "connection_limit"
-		case p.peek().kind == tIdent && (p.peek().kw == noKeyword || p.is(kwEncoding) || p.is(kwLocation) ||
-			p.is(kwOwner) || p.is(kwTablespace) || p.is(kwTemplate)):
-			o.Name = p.peek().text
-			p.i++
+		case p.Peek().Kind == token.Ident && (p.Peek().Keyword == token.NoKeyword || p.Is(token.ENCODING) || p.Is(token.LOCATION) ||
+			p.Is(token.OWNER) || p.Is(token.TABLESPACE) || p.Is(token.TEMPLATE)):
+			o.Name = p.Peek().Text
+			p.Index++
 		default:
 			return opts
 		}
-		p.acceptOp("=")
-		if !p.accept(kwDefault) {
+		p.AcceptOp("=")
+		if !p.Accept(token.DEFAULT) {
 			o.Value = p.settingValue()
 		}
 		opts = append(opts, o)
@@ -289,91 +290,91 @@ func (p *parser) databaseOptions() []ast.Option {
 
 func (p *parser) createSchema(pos ast.Pos) ast.Statement {
 	s := &ast.CreateSchema{Pos: pos}
-	p.expect(kwSchema)
+	p.Expect(token.SCHEMA)
 	s.IfNotExists = p.ifNotExists()
-	if !p.is(kwAuthorization) {
-		s.Name = p.colID().Text
+	if !p.Is(token.AUTHORIZATION) {
+		s.Name = p.g.ColID().Text
 	}
-	if p.accept(kwAuthorization) {
+	if p.Accept(token.AUTHORIZATION) {
 		s.Authorization = p.roleSpec()
 	} else if s.Name == "" {
-		p.fail()
+		p.Fail()
 	}
-	for !p.atEnd() {
-		switch p.peek().kw {
-		case kwCreate:
-		case kwGrant:
+	for !p.AtEnd() {
+		switch p.Peek().Keyword {
+		case token.CREATE:
+		case token.GRANT:
 			s.Elements = append(s.Elements, p.grantOrRevoke())
 			continue
 		default:
-			p.fail()
+			p.Fail()
 		}
-		at := p.pos()
+		at := p.Pos()
 		e := p.create()
 		switch e.(type) {
 		case *ast.CreateTable, *ast.CreateIndex, *ast.CreateSequence, *ast.CreateView, *ast.CreateTrigger:
 		default:
-			p.errorAt(at, sqlstate.SyntaxError, "syntax error at or near \"CREATE\"")
+			p.ErrorAt(at, sqlstate.SyntaxError, "syntax error at or near \"CREATE\"")
 		}
 		s.Elements = append(s.Elements, e)
 	}
 	if s.IfNotExists && s.Elements != nil {
-		p.errorAt(pos, sqlstate.FeatureNotSupported, "CREATE SCHEMA IF NOT EXISTS cannot include schema elements")
+		p.ErrorAt(pos, sqlstate.FeatureNotSupported, "CREATE SCHEMA IF NOT EXISTS cannot include schema elements")
 	}
 	return s
 }
 
 func (p *parser) createType(pos ast.Pos) ast.Statement {
-	p.expect(kwType)
-	name := p.objectName()
-	if !p.accept(kwAs) {
+	p.Expect(token.TYPE)
+	name := p.g.ObjectName()
+	if !p.Accept(token.AS) {
 		s := &ast.CreateBaseType{Pos: pos, Name: name}
-		if p.isPunct('(') {
+		if p.IsPunct('(') {
 			s.Options = p.definition()
 		}
 		return s
 	}
 	switch {
-	case p.accept(kwEnum):
+	case p.Accept(token.ENUM):
 		s := &ast.CreateEnum{Pos: pos, Name: name}
-		if !p.acceptEmptyList() {
-			s.Labels = parenList(p, func() *ast.String { return &ast.String{Pos: p.pos(), Value: p.stringConst()} })
+		if !p.AcceptEmptyList() {
+			s.Labels = token.ParenList(p.Cursor, func() *ast.String { return &ast.String{Pos: p.Pos(), Value: p.g.StringConst()} })
 		}
 		return s
-	case p.accept(kwRange):
+	case p.Accept(token.RANGE):
 		return p.createRange(pos, name)
 	}
 	s := &ast.CreateComposite{Pos: pos, Name: name}
-	if !p.acceptEmptyList() {
-		s.Columns = p.columnTypes()
+	if !p.AcceptEmptyList() {
+		s.Columns = p.g.ColumnTypes()
 	}
 	return s
 }
 
 func (p *parser) createDomain(pos ast.Pos) ast.Statement {
 	s := &ast.CreateDomain{Pos: pos}
-	p.expect(kwDomain)
-	s.Name = p.objectName()
-	p.accept(kwAs)
-	s.Type = p.typeName()
+	p.Expect(token.DOMAIN)
+	s.Name = p.g.ObjectName()
+	p.Accept(token.AS)
+	s.Type = p.g.TypeName()
 	s.Constraints = p.columnConstraints(&s.Collation, true)
 	return s
 }
 
 func (p *parser) createExtension(pos ast.Pos) ast.Statement {
 	s := &ast.CreateExtension{Pos: pos}
-	p.expect(kwExtension)
+	p.Expect(token.EXTENSION)
 	s.IfNotExists = p.ifNotExists()
-	s.Name = p.colID().Text
-	p.accept(kwWith)
+	s.Name = p.g.ColID().Text
+	p.Accept(token.WITH)
 	for {
-		at := p.pos()
+		at := p.Pos()
 		switch {
-		case p.accept(kwSchema):
-			s.Options = append(s.Options, textOption(at, "schema", p.colID().Text))
-		case p.accept(kwVersion):
+		case p.Accept(token.SCHEMA):
+			s.Options = append(s.Options, textOption(at, "schema", p.g.ColID().Text))
+		case p.Accept(token.VERSION):
 			s.Options = append(s.Options, ast.Option{Pos: at, Name: "version", Value: p.settingValue()})
-		case p.accept(kwCascade):
+		case p.Accept(token.CASCADE):
 			s.Options = append(s.Options, ast.Option{Pos: at, Name: "cascade"})
 		default:
 			return s
@@ -383,23 +384,23 @@ func (p *parser) createExtension(pos ast.Pos) ast.Statement {
 
 // createLanguage parses CREATE LANGUAGE name, which PostgreSQL treats as CREATE EXTENSION.
 func (p *parser) createLanguage(pos ast.Pos, replace bool) ast.Statement {
-	p.accept(kwTrusted)
-	p.accept(kwProcedural)
-	p.expect(kwLanguage)
-	s := &ast.CreateExtension{Pos: pos, IfNotExists: replace, Name: p.colID().Text}
-	if p.is(kwHandler) {
-		p.unsupported(pos, "CREATE LANGUAGE with a handler")
+	p.Accept(token.TRUSTED)
+	p.Accept(token.PROCEDURAL)
+	p.Expect(token.LANGUAGE)
+	s := &ast.CreateExtension{Pos: pos, IfNotExists: replace, Name: p.g.ColID().Text}
+	if p.Is(token.HANDLER) {
+		p.Unsupported(pos, "CREATE LANGUAGE with a handler")
 	}
 	return s
 }
 
 func (p *parser) createCollation(pos ast.Pos) ast.Statement {
 	s := &ast.CreateCollation{Pos: pos}
-	p.expect(kwCollation)
+	p.Expect(token.COLLATION)
 	s.IfNotExists = p.ifNotExists()
-	s.Name = p.objectName()
-	if p.accept(kwFrom) {
-		s.From = p.objectName()
+	s.Name = p.g.ObjectName()
+	if p.Accept(token.FROM) {
+		s.From = p.g.ObjectName()
 	} else {
 		s.Options = p.relOptions()
 	}
@@ -408,18 +409,18 @@ func (p *parser) createCollation(pos ast.Pos) ast.Statement {
 
 func (p *parser) createStatistics(pos ast.Pos) ast.Statement {
 	s := &ast.CreateStatistics{Pos: pos}
-	p.expect(kwStatistics)
+	p.Expect(token.STATISTICS)
 	s.IfNotExists = p.ifNotExists()
-	if s.IfNotExists || !p.is(kwOn) && !p.isPunct('(') {
-		s.Name = p.objectName()
+	if s.IfNotExists || !p.Is(token.ON) && !p.IsPunct('(') {
+		s.Name = p.g.ObjectName()
 	}
-	s.Kinds = p.optionalNameList()
-	p.expect(kwOn)
-	s.Exprs = commaList(p, p.indexedValue)
-	p.expect(kwFrom)
-	for more := true; more; more = p.acceptPunct(',') {
-		ref := p.relation()
-		p.alias(&ref.Alias)
+	s.Kinds = p.g.OptionalNameList()
+	p.Expect(token.ON)
+	s.Exprs = token.CommaList(p.Cursor, p.indexedValue)
+	p.Expect(token.FROM)
+	for more := true; more; more = p.AcceptPunct(',') {
+		ref := p.g.Relation()
+		p.g.Alias(&ref.Alias)
 		s.From = append(s.From, ref)
 	}
 	return s
@@ -427,25 +428,25 @@ func (p *parser) createStatistics(pos ast.Pos) ast.Statement {
 
 func (p *parser) createFunction(pos ast.Pos, replace bool) ast.Statement {
 	s := &ast.CreateFunction{Pos: pos, OrReplace: replace}
-	s.Procedure = p.either(kwProcedure, kwFunction)
-	s.Name = p.functionName()
+	s.Procedure = p.Either(token.PROCEDURE, token.FUNCTION)
+	s.Name = p.g.FunctionName()
 	s.Args = p.funcArgs(true)
-	if !s.Procedure && p.accept(kwReturns) {
-		if p.accept(kwTable) {
-			columns := parenList(p, func() ast.FuncArg {
-				return ast.FuncArg{Pos: p.pos(), Mode: ast.ArgTable, Name: p.paramName(), Type: p.typeName()}
+	if !s.Procedure && p.Accept(token.RETURNS) {
+		if p.Accept(token.TABLE) {
+			columns := token.ParenList(p.Cursor, func() ast.FuncArg {
+				return ast.FuncArg{Pos: p.Pos(), Mode: ast.ArgTable, Name: p.paramName(), Type: p.g.TypeName()}
 			})
 			s.Args = append(s.Args, columns...)
 		} else {
-			s.Returns = p.typeName()
+			s.Returns = p.g.TypeName()
 		}
 	}
 	for p.functionOption(s) {
 	}
 	switch {
-	case p.accept(kwReturn):
-		s.Return = p.expr()
-	case p.accept2(kwBegin, kwAtomic):
+	case p.Accept(token.RETURN):
+		s.Return = p.g.Expr()
+	case p.Accept2(token.BEGIN, token.ATOMIC):
 		s.Atomic = p.atomicBody()
 	}
 	for p.functionOption(s) {
@@ -457,37 +458,37 @@ func (p *parser) createFunction(pos ast.Pos, replace bool) ast.Statement {
 func (p *parser) atomicBody() []ast.Statement {
 	body := []ast.Statement{}
 	for depth := 0; ; {
-		start := p.i
-		for ; depth > 0 || !p.is(kwEnd) && !p.isPunct(';'); p.i++ {
+		start := p.Index
+		for ; depth > 0 || !p.Is(token.END) && !p.IsPunct(';'); p.Index++ {
 			switch {
-			case p.atEnd():
-				p.fail()
-			case p.is(kwCase):
+			case p.AtEnd():
+				p.Fail()
+			case p.Is(token.CASE):
 				depth++
-			case p.is(kwEnd):
+			case p.Is(token.END):
 				depth--
 			}
 		}
-		if p.i > start {
-			if p.toks[start].kw == kwReturn {
+		if p.Index > start {
+			if p.Tokens[start].Keyword == token.RETURN {
 				var e ast.Expr
-				p.again(p.toks[start].end, func(q *parser) { e = q.expr() })
-				body = append(body, &ast.Select{Pos: ast.Pos(p.toks[start].pos), Body: &ast.SelectCore{Targets: []*ast.Target{{Pos: e.Position(), Expr: e}}}})
+				p.again(p.Tokens[start].End, func(q *parser) { e = q.g.Expr() })
+				body = append(body, &ast.Select{Pos: ast.Pos(p.Tokens[start].Pos), Body: &ast.SelectCore{Targets: []*ast.Target{{Pos: e.Position(), Expr: e}}}})
 			} else {
 				body = append(body, p.apart(start))
 			}
 		}
-		if p.accept(kwEnd) {
+		if p.Accept(token.END) {
 			return body
 		}
-		p.i++ // the semicolon
+		p.Index++ // the semicolon
 	}
 }
 
 // apart parses the tokens from start up to the current one as a separate statement. The current token is a semicolon or a
 // bracket.
 func (p *parser) apart(start int) (st ast.Statement) {
-	p.again(p.toks[start].pos, func(q *parser) { st = asSchemaChange(q.statement()) })
+	p.again(p.Tokens[start].Pos, func(q *parser) { st = asSchemaChange(q.Statement()) })
 	return st
 }
 
@@ -497,71 +498,71 @@ const nestingMax = 3
 // again passes the text from an offset up to the current token to another parser. parse must read all of it.
 func (p *parser) again(from int32, parse func(q *parser)) {
 	if p.nesting == nestingMax {
-		p.bail(sqlstate.New(sqlstate.StatementTooComplex, "statements are nested too deeply").At(int(from)))
+		p.Bail(sqlstate.New(sqlstate.StatementTooComplex, "statements are nested too deeply").At(int(from)))
 	}
 	err := func() (err error) {
 		q := parsers.Get().(*parser)
 		defer q.finish(&err)
-		q.begin(p.src[:p.toks[p.i-1].end])
-		q.scan.pos, q.nesting, q.interrupted = int(from), p.nesting+1, p.interrupted
-		q.scanStatement()
+		q.Begin(p.Src[:p.Tokens[p.Index-1].End])
+		q.Scan.Pos, q.nesting, q.Interrupted = int(from), p.nesting+1, p.Interrupted
+		q.g.NextStatement()
 		parse(q)
-		q.expectEnd()
+		q.ExpectEnd()
 		return nil
 	}()
 	if err != nil {
-		p.bail(sqlstate.From(err))
+		p.Bail(sqlstate.From(err))
 	}
-	p.step(1)
+	p.Step(1)
 }
 
 // paramName parses the name of a parameter (type_function_name).
-func (p *parser) paramName() string { return p.name(typeFuncName).Text }
+func (p *parser) paramName() string { return p.g.Name(token.TypeFuncName).Text }
 
 // functionOption parses one clause of CREATE FUNCTION. It returns false if there is none.
 func (p *parser) functionOption(s *ast.CreateFunction) bool {
-	pos := p.pos()
+	pos := p.Pos()
 	add := func(name, v string) bool {
 		s.Options = append(s.Options, textOption(pos, name, v))
 		return true
 	}
 	switch {
-	case p.accept(kwLanguage):
-		return add("language", p.wordOrString())
-	case p.accept(kwAs):
+	case p.Accept(token.LANGUAGE):
+		return add("language", p.g.WordOrString())
+	case p.Accept(token.AS):
 		s.Body, s.BodyPos = p.codeConst()
-		if p.acceptPunct(',') {
-			return add("link_symbol", p.stringConst())
+		if p.AcceptPunct(',') {
+			return add("link_symbol", p.g.StringConst())
 		}
 		return true
-	case p.is(kwImmutable), p.is(kwStable), p.is(kwVolatile):
-		return add("volatility", p.label().Text)
-	case p.accept(kwStrict):
+	case p.Is(token.IMMUTABLE), p.Is(token.STABLE), p.Is(token.VOLATILE):
+		return add("volatility", p.g.Label().Text)
+	case p.Accept(token.STRICT):
 		return add("strict", "true")
-	case p.accept2(kwReturns, kwNull):
-		p.expect(kwOn, kwNull, kwInput)
+	case p.Accept2(token.RETURNS, token.NULL):
+		p.Expect(token.ON, token.NULL, token.INPUT)
 		return add("strict", "true")
-	case p.accept(kwCalled):
-		p.expect(kwOn, kwNull, kwInput)
+	case p.Accept(token.CALLED):
+		p.Expect(token.ON, token.NULL, token.INPUT)
 		return add("strict", "false")
-	case p.is(kwExternal) || p.is(kwSecurity):
-		p.accept(kwExternal)
-		p.expect(kwSecurity)
-		return add("security", p.oneOf(kwDefiner, kwInvoker))
-	case p.accept(kwLeakproof):
+	case p.Is(token.EXTERNAL) || p.Is(token.SECURITY):
+		p.Accept(token.EXTERNAL)
+		p.Expect(token.SECURITY)
+		return add("security", p.OneOf(token.DEFINER, token.INVOKER))
+	case p.Accept(token.LEAKPROOF):
 		return add("leakproof", "true")
-	case p.accept2(kwNot, kwLeakproof):
+	case p.Accept2(token.NOT, token.LEAKPROOF):
 		return add("leakproof", "false")
-	case p.accept(kwWindow):
+	case p.Accept(token.WINDOW):
 		return add("window", "true")
-	case p.accept(kwParallel):
-		return add("parallel", p.colID().Text)
-	case p.is(kwCost), p.is(kwRows):
-		s.Options = append(s.Options, ast.Option{Pos: pos, Name: p.label().Text, Value: p.number()})
+	case p.Accept(token.PARALLEL):
+		return add("parallel", p.g.ColID().Text)
+	case p.Is(token.COST), p.Is(token.ROWS):
+		s.Options = append(s.Options, ast.Option{Pos: pos, Name: p.g.Label().Text, Value: p.g.Number()})
 		return true
-	case p.accept(kwSupport):
-		return add("support", p.objectName().Name)
-	case p.is(kwSet), p.is(kwReset):
+	case p.Accept(token.SUPPORT):
+		return add("support", p.g.ObjectName().Name)
+	case p.Is(token.SET), p.Is(token.RESET):
 		set := &ast.AlterSetting{Pos: pos}
 		p.settingClause(set)
 		s.Settings = append(s.Settings, set)
@@ -572,26 +573,26 @@ func (p *parser) functionOption(s *ast.CreateFunction) bool {
 
 // funcArgs parses a parameter list in parentheses.
 func (p *parser) funcArgs(defaults bool) []ast.FuncArg {
-	if p.acceptEmptyList() {
+	if p.AcceptEmptyList() {
 		return nil
 	}
-	return parenList(p, func() ast.FuncArg { return p.funcArg(defaults) })
+	return token.ParenList(p.Cursor, func() ast.FuncArg { return p.funcArg(defaults) })
 }
 
 func (p *parser) funcArg(defaults bool) ast.FuncArg {
-	a := ast.FuncArg{Pos: p.pos()}
+	a := ast.FuncArg{Pos: p.Pos()}
 	mode := func() bool {
 		switch {
-		case p.accept(kwIn):
+		case p.Accept(token.IN):
 			a.Mode = ast.ArgIn
-			if p.accept(kwOut) {
+			if p.Accept(token.OUT) {
 				a.Mode = ast.ArgInOut
 			}
-		case p.accept(kwOut):
+		case p.Accept(token.OUT):
 			a.Mode = ast.ArgOut
-		case p.accept(kwInout):
+		case p.Accept(token.INOUT):
 			a.Mode = ast.ArgInOut
-		case p.accept(kwVariadic):
+		case p.Accept(token.VARIADIC):
 			a.Mode = ast.ArgVariadic
 		default:
 			return false
@@ -603,39 +604,39 @@ func (p *parser) funcArg(defaults bool) ast.FuncArg {
 		a.Name = p.paramName()
 		a.HasMode = a.HasMode || mode()
 	}
-	a.Type = p.typeName()
-	if defaults && (p.accept(kwDefault) || p.acceptOp("=")) {
-		a.Default = p.expr()
+	a.Type = p.g.TypeName()
+	if defaults && (p.Accept(token.DEFAULT) || p.AcceptOp("=")) {
+		a.Default = p.g.Expr()
 	}
 	return a
 }
 
 // isParamName reports whether the next name is that of a parameter rather than its type. This is the case if a type follows.
 func (p *parser) isParamName() bool {
-	t := p.peek()
-	if !isName(t, typeFuncName) {
+	t := p.Peek()
+	if !token.IsName(t, token.TypeFuncName) {
 		return false
 	}
-	next := p.peekAt(1)
-	if t.kw == kwDouble && next.kw == kwPrecision {
+	next := p.PeekAt(1)
+	if t.Keyword == token.DOUBLE && next.Keyword == token.PRECISION {
 		return false
 	}
-	switch next.kw {
-	case kwDefault, kwVarying, kwWith, kwWithout, kwArray, kwOrder:
+	switch next.Keyword {
+	case token.DEFAULT, token.VARYING, token.WITH, token.WITHOUT, token.ARRAY, token.ORDER:
 		return false
-	case kwIn, kwOut, kwInout, kwVariadic, kwSetof:
+	case token.IN, token.OUT, token.INOUT, token.VARIADIC, token.SETOF:
 		return true
 	}
-	return next.kind == tQuoted || next.kind == tIdent
+	return next.Kind == token.Quoted || next.Kind == token.Ident
 }
 
 // codeConst parses a string that contains code. It also returns the position of the code in the text, or NoPos if the string has
 // escapes.
 func (p *parser) codeConst() (string, ast.Pos) {
-	t := p.peek()
-	text := p.stringConst()
-	if i := strings.Index(p.src[t.pos:t.end], text); i >= 0 {
-		return text, ast.Pos(int(t.pos) + i)
+	t := p.Peek()
+	text := p.g.StringConst()
+	if i := strings.Index(p.Src[t.Pos:t.End], text); i >= 0 {
+		return text, ast.Pos(int(t.Pos) + i)
 	}
 	return text, ast.NoPos
 }
@@ -643,28 +644,28 @@ func (p *parser) codeConst() (string, ast.Pos) {
 // createRange parses the text after CREATE TYPE name AS RANGE.
 func (p *parser) createRange(pos ast.Pos, name ast.ObjectName) ast.Statement {
 	s := &ast.CreateRange{Pos: pos, Name: name}
-	p.expectPunct('(')
-	for more := true; more; more = p.acceptPunct(',') {
-		o := ast.Option{Pos: p.pos(), Name: p.label().Text}
-		p.expectOp("=")
+	p.ExpectPunct('(')
+	for more := true; more; more = p.AcceptPunct(',') {
+		o := ast.Option{Pos: p.Pos(), Name: p.g.Label().Text}
+		p.ExpectOp("=")
 		switch o.Name {
 		case "subtype":
-			s.Subtype = p.typeName()
+			s.Subtype = p.g.TypeName()
 		case "subtype_diff":
 			s.Diff = p.definedFunction()
 		case "multirange_type_name":
-			s.Multirange = p.objectName()
+			s.Multirange = p.g.ObjectName()
 		case "collation":
-			if p.peek().kind == tString {
-				s.Collation = ast.ObjectName{Pos: p.pos(), Name: p.stringConst()}
+			if p.Peek().Kind == token.String {
+				s.Collation = ast.ObjectName{Pos: p.Pos(), Name: p.g.StringConst()}
 			} else {
-				s.Collation = p.objectName()
+				s.Collation = p.g.ObjectName()
 			}
 		default:
 			o.Value = p.defArg()
 			s.Options = append(s.Options, o)
 		}
 	}
-	p.expectPunct(')')
+	p.ExpectPunct(')')
 	return s
 }

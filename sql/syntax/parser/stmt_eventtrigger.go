@@ -1,41 +1,44 @@
 package parser
 
-import "github.com/spanlite/spanlite/sql/syntax/ast"
+import (
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
+)
 
 func (p *parser) createEventTrigger(pos ast.Pos) ast.Statement {
-	p.expect(kwEvent, kwTrigger)
-	s := &ast.CreateEventTrigger{Pos: pos, Name: p.colID().Text}
-	p.expect(kwOn)
-	s.Event = p.label().Text
-	if p.accept(kwWhen) {
-		for more := true; more; more = p.accept(kwAnd) {
-			c := ast.EventFilter{Variable: p.colID().Text}
-			p.expect(kwIn)
-			c.Values = parenList(p, p.stringConst)
+	p.Expect(token.EVENT, token.TRIGGER)
+	s := &ast.CreateEventTrigger{Pos: pos, Name: p.g.ColID().Text}
+	p.Expect(token.ON)
+	s.Event = p.g.Label().Text
+	if p.Accept(token.WHEN) {
+		for more := true; more; more = p.Accept(token.AND) {
+			c := ast.EventFilter{Variable: p.g.ColID().Text}
+			p.Expect(token.IN)
+			c.Values = token.ParenList(p.Cursor, p.g.StringConst)
 			s.When = append(s.When, c)
 		}
 	}
-	p.expect(kwExecute)
-	p.either(kwProcedure, kwFunction)
-	s.Function = p.functionName()
-	p.expectPunct('(')
-	p.expectPunct(')')
+	p.Expect(token.EXECUTE)
+	p.Either(token.PROCEDURE, token.FUNCTION)
+	s.Function = p.g.FunctionName()
+	p.ExpectPunct('(')
+	p.ExpectPunct(')')
 	return s
 }
 
 // alterEventTrigger parses ALTER EVENT TRIGGER after the keywords.
 func (p *parser) alterEventTrigger(pos ast.Pos) ast.Statement {
-	name := p.colID()
+	name := p.g.ColID()
 	if s := p.renameOrOwn(pos, ast.ObjectEventTrigger, name); s != nil {
 		return s
 	}
 	s := &ast.AlterEventTrigger{Pos: pos, Name: name.Text, Firing: "disable"}
-	if !p.accept(kwDisable) {
-		p.expect(kwEnable)
+	if !p.Accept(token.DISABLE) {
+		p.Expect(token.ENABLE)
 		s.Firing = "enable"
-		if p.is(kwAlways) || p.is(kwReplica) {
-			s.Firing += " " + p.peek().text
-			p.i++
+		if p.Is(token.ALWAYS) || p.Is(token.REPLICA) {
+			s.Firing += " " + p.Peek().Text
+			p.Index++
 		}
 	}
 	return s

@@ -1,18 +1,23 @@
 package parser
 
-import "github.com/spanlite/spanlite/sql/syntax/ast"
+import (
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
+)
 
 // controlJob parses PAUSE JOB, RESUME JOB or CANCEL JOB, or returns nil. PostgreSQL has none of these words as keywords.
 func (p *parser) controlJob() ast.Statement {
-	verb, noun := p.peek(), p.peekAt(1)
-	if verb.kind != tIdent || noun.kind != tIdent || noun.text != "job" {
+	verb, noun := p.Peek(), p.PeekAt(1)
+	if verb.Kind != token.Ident || noun.Kind != token.Ident || noun.Text != "job" {
 		return nil
 	}
-	switch verb.text {
+	switch verb.Text {
 	case "pause", "resume", "cancel":
-		s := &ast.ControlJob{Pos: p.pos(), Action: upper(verb.text)}
-		p.i += 2
-		s.Job = p.signedInt()
+		s := &ast.ControlJob{Pos: p.Pos(), Action: strings.ToUpper(verb.Text)}
+		p.Index += 2
+		s.Job = p.g.SignedInt()
 		return s
 	}
 	return nil

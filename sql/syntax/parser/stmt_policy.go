@@ -3,25 +3,26 @@ package parser
 import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 func (p *parser) createPolicy(pos ast.Pos) ast.Statement {
-	p.expect(kwPolicy)
-	s := &ast.CreatePolicy{Pos: pos, Name: p.colID().Text, Command: "all"}
-	p.expect(kwOn)
-	s.Table = p.objectName()
-	if p.accept(kwAs) {
-		switch t := p.colID(); t.Text {
+	p.Expect(token.POLICY)
+	s := &ast.CreatePolicy{Pos: pos, Name: p.g.ColID().Text, Command: "all"}
+	p.Expect(token.ON)
+	s.Table = p.g.ObjectName()
+	if p.Accept(token.AS) {
+		switch t := p.g.ColID(); t.Text {
 		case "permissive":
 		case "restrictive":
 			s.Restrictive = true
 		default:
-			p.bail(sqlstate.New(sqlstate.SyntaxError, "unrecognized row security option \"%s\"", t.Text).
+			p.Bail(sqlstate.New(sqlstate.SyntaxError, "unrecognized row security option \"%s\"", t.Text).
 				WithHint("Only PERMISSIVE or RESTRICTIVE policies are supported currently.").At(int(t.Pos)))
 		}
 	}
-	if p.accept(kwFor) {
-		s.Command = p.oneOf(kwAll, kwSelect, kwInsert, kwUpdate, kwDelete)
+	if p.Accept(token.FOR) {
+		s.Command = p.OneOf(token.ALL, token.SELECT, token.INSERT, token.UPDATE, token.DELETE)
 	}
 	p.policyBody(s)
 	return s
@@ -30,12 +31,12 @@ func (p *parser) createPolicy(pos ast.Pos) ast.Statement {
 // alterPolicy parses ALTER POLICY after its keywords.
 func (p *parser) alterPolicy(pos ast.Pos) ast.Statement {
 	ifExists := p.ifExists()
-	name := p.colID().Text
-	p.expect(kwOn)
-	table := p.objectName()
-	if ifExists || p.is(kwRename) {
-		p.expect(kwRename, kwTo)
-		return &ast.Rename{Pos: pos, Kind: ast.ObjectPolicy, Object: table, IfExists: ifExists, Old: name, New: p.colID().Text}
+	name := p.g.ColID().Text
+	p.Expect(token.ON)
+	table := p.g.ObjectName()
+	if ifExists || p.Is(token.RENAME) {
+		p.Expect(token.RENAME, token.TO)
+		return &ast.Rename{Pos: pos, Kind: ast.ObjectPolicy, Object: table, IfExists: ifExists, Old: name, New: p.g.ColID().Text}
 	}
 	s := &ast.CreatePolicy{Pos: pos, Alter: true, Name: name, Table: table}
 	p.policyBody(s)
@@ -44,14 +45,14 @@ func (p *parser) alterPolicy(pos ast.Pos) ast.Statement {
 
 // policyBody parses the optional clauses TO, USING and WITH CHECK.
 func (p *parser) policyBody(s *ast.CreatePolicy) {
-	if p.accept(kwTo) {
+	if p.Accept(token.TO) {
 		s.Roles = p.roleList()
 	}
-	if p.accept(kwUsing) {
-		s.Using = p.exprInParens()
+	if p.Accept(token.USING) {
+		s.Using = p.g.ExprInParens()
 	}
-	if p.accept(kwWith) {
-		p.expect(kwCheck)
-		s.Check = p.exprInParens()
+	if p.Accept(token.WITH) {
+		p.Expect(token.CHECK)
+		s.Check = p.g.ExprInParens()
 	}
 }

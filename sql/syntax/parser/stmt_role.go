@@ -2,25 +2,27 @@ package parser
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // roleSpec parses a role by name or keyword.
 func (p *parser) roleSpec() ast.RoleSpec {
-	r := ast.RoleSpec{Pos: p.pos()}
-	switch t := p.peek(); {
-	case t.kw == kwCurrentUser, t.kw == kwCurrentRole, t.kw == kwSessionUser:
-		r.Keyword = t.text
-		p.i++
-	case (t.kind == tIdent || t.kind == tQuoted) && t.text == "public":
+	r := ast.RoleSpec{Pos: p.Pos()}
+	switch t := p.Peek(); {
+	case t.Keyword == token.CURRENT_USER, t.Keyword == token.CURRENT_ROLE, t.Keyword == token.SESSION_USER:
+		r.Keyword = t.Text
+		p.Index++
+	case (t.Kind == token.Ident || t.Kind == token.Quoted) && t.Text == "public":
 		r.Keyword = "public"
-		p.i++
-	case t.kw == kwNone || t.kind == tQuoted && t.text == "none":
-		p.errorAt(r.Pos, sqlstate.ReservedName, "role name \"%s\" is reserved", "none")
+		p.Index++
+	case t.Keyword == token.NONE || t.Kind == token.Quoted && t.Text == "none":
+		p.ErrorAt(r.Pos, sqlstate.ReservedName, "role name \"%s\" is reserved", "none")
 	default:
-		r.Name = p.nonReserved().Text
+		r.Name = p.g.NonReserved().Text
 	}
 	return r
 }
@@ -30,24 +32,24 @@ func (p *parser) roleName(r ast.RoleSpec) string {
 	switch r.Keyword {
 	case "":
 	case "public":
-		p.errorAt(r.Pos, sqlstate.ReservedName, "role name \"%s\" is reserved", r.Keyword)
+		p.ErrorAt(r.Pos, sqlstate.ReservedName, "role name \"%s\" is reserved", r.Keyword)
 	default:
-		p.errorAt(r.Pos, sqlstate.ReservedName, "%s cannot be used as a role name here", upper(r.Keyword))
+		p.ErrorAt(r.Pos, sqlstate.ReservedName, "%s cannot be used as a role name here", strings.ToUpper(r.Keyword))
 	}
 	return r.Name
 }
 
 func (p *parser) roleList() []ast.RoleSpec {
-	return commaList(p, p.roleSpec)
+	return token.CommaList(p.Cursor, p.roleSpec)
 }
 
 func (p *parser) createRole(pos ast.Pos) ast.Statement {
-	s := &ast.CreateRole{Pos: pos, Keyword: upper(p.peek().text)}
-	p.i++
+	s := &ast.CreateRole{Pos: pos, Keyword: strings.ToUpper(p.Peek().Text)}
+	p.Index++
 	s.IfNotExists = p.ifNotExists()
 	s.Name = p.roleSpec()
 	p.roleName(s.Name)
-	p.accept(kwWith)
+	p.Accept(token.WITH)
 	s.Options = p.roleOptions(true)
 	return s
 }
@@ -55,58 +57,58 @@ func (p *parser) createRole(pos ast.Pos) ast.Statement {
 func (p *parser) roleOptions(create bool) []ast.Option {
 	var opts []ast.Option
 	for {
-		o := ast.Option{Pos: p.pos()}
-		t := p.peek()
+		o := ast.Option{Pos: p.Pos()}
+		t := p.Peek()
 		flag := func(name string, v bool) {
-			p.i++
+			p.Index++
 			o.Name, o.Value = name, &ast.Bool{Pos: o.Pos, Value: v}
 		}
 		roles := func(name string) {
-			row := &ast.Row{Pos: p.pos()}
+			row := &ast.Row{Pos: p.Pos()}
 			for _, r := range p.roleList() {
 				row.Elems = append(row.Elems, r.Expr())
 			}
 			o.Name, o.Value = name, row
 		}
 		switch {
-		case t.kind == tIdent && t.kw == noKeyword:
-			switch t.text {
+		case t.Kind == token.Ident && t.Keyword == token.NoKeyword:
+			switch t.Text {
 			case "superuser", "createdb", "createrole", "login", "replication", "bypassrls":
-				flag(t.text, true)
+				flag(t.Text, true)
 			case "nosuperuser", "nocreatedb", "nocreaterole", "nologin", "noreplication", "nobypassrls":
-				flag(t.text[2:], false)
+				flag(t.Text[2:], false)
 			case "noinherit":
 				flag("inherit", false)
 			default:
-				p.errorAt(o.Pos, sqlstate.SyntaxError, "unrecognized role option \"%s\"", t.text)
+				p.ErrorAt(o.Pos, sqlstate.SyntaxError, "unrecognized role option \"%s\"", t.Text)
 			}
-		case t.kw == kwInherit:
+		case t.Keyword == token.INHERIT:
 			flag("inherit", true)
-		case t.kw == kwEncrypted || t.kw == kwPassword:
-			p.accept(kwEncrypted)
-			p.expect(kwPassword)
+		case t.Keyword == token.ENCRYPTED || t.Keyword == token.PASSWORD:
+			p.Accept(token.ENCRYPTED)
+			p.Expect(token.PASSWORD)
 			o.Name = "password"
-			if n := p.pos(); p.accept(kwNull) {
+			if n := p.Pos(); p.Accept(token.NULL) {
 				o.Value = &ast.Null{Pos: n}
 			} else {
-				o.Value = &ast.String{Pos: n, Value: p.stringConst()}
+				o.Value = &ast.String{Pos: n, Value: p.g.StringConst()}
 			}
-		case p.accept2(kwConnection, kwLimit):
-			o.Name, o.Value = "connection_limit", p.number()
-		case p.accept2(kwValid, kwUntil):
-			o.Name, o.Value = "valid_until", &ast.String{Pos: p.pos(), Value: p.stringConst()}
-		case create && t.kw == kwSysid:
-			p.i++
-			o.Name, o.Value = "sysid", p.number()
-		case create && t.kw == kwAdmin:
-			p.i++
+		case p.Accept2(token.CONNECTION, token.LIMIT):
+			o.Name, o.Value = "connection_limit", p.g.Number()
+		case p.Accept2(token.VALID, token.UNTIL):
+			o.Name, o.Value = "valid_until", &ast.String{Pos: p.Pos(), Value: p.g.StringConst()}
+		case create && t.Keyword == token.SYSID:
+			p.Index++
+			o.Name, o.Value = "sysid", p.g.Number()
+		case create && t.Keyword == token.ADMIN:
+			p.Index++
 			roles("admin")
-		case t.kw == kwRole && create, t.kw == kwUser:
-			p.i++
+		case t.Keyword == token.ROLE && create, t.Keyword == token.USER:
+			p.Index++
 			roles("role")
-		case create && t.kw == kwIn:
-			p.i++
-			p.either(kwRole, kwGroup)
+		case create && t.Keyword == token.IN:
+			p.Index++
+			p.Either(token.ROLE, token.GROUP)
 			roles("in_role")
 		default:
 			return opts
@@ -116,27 +118,27 @@ func (p *parser) roleOptions(create bool) []ast.Option {
 }
 
 func (p *parser) reassign() ast.Statement {
-	s := &ast.ReassignOwned{Pos: p.pos()}
-	p.expect(kwReassign, kwOwned, kwBy)
+	s := &ast.ReassignOwned{Pos: p.Pos()}
+	p.Expect(token.REASSIGN, token.OWNED, token.BY)
 	s.From = p.roleList()
-	p.expect(kwTo)
+	p.Expect(token.TO)
 	s.To = p.roleSpec()
 	return s
 }
 
 func (p *parser) grantOrRevoke() ast.Statement {
-	pos := p.pos()
-	revoke := p.either(kwRevoke, kwGrant)
-	if revoke && !p.is(kwGrant) && p.peekAt(1).kw == kwOption {
-		option := ast.Option{Pos: p.pos(), Name: p.colID().Text, Value: &ast.Bool{Pos: pos}}
-		p.expect(kwOption, kwFor)
+	pos := p.Pos()
+	revoke := p.Either(token.REVOKE, token.GRANT)
+	if revoke && !p.Is(token.GRANT) && p.PeekAt(1).Keyword == token.OPTION {
+		option := ast.Option{Pos: p.Pos(), Name: p.g.ColID().Text, Value: &ast.Bool{Pos: pos}}
+		p.Expect(token.OPTION, token.FOR)
 		return p.grantRole(p.privileges(pos, revoke), option)
 	}
 	s := p.privileges(pos, revoke)
-	if !p.is(kwOn) {
+	if !p.Is(token.ON) {
 		return p.grantRole(s)
 	}
-	p.i++
+	p.Index++
 	s.On = p.grantTarget()
 	p.grantees(s)
 	return s
@@ -145,83 +147,83 @@ func (p *parser) grantOrRevoke() ast.Statement {
 // privileges parses [GRANT OPTION FOR] and the list of privileges.
 func (p *parser) privileges(pos ast.Pos, revoke bool) *ast.Grant {
 	s := &ast.Grant{Pos: pos, Revoke: revoke}
-	if revoke && p.accept2(kwGrant, kwOption) {
-		p.expect(kwFor)
+	if revoke && p.Accept2(token.GRANT, token.OPTION) {
+		p.Expect(token.FOR)
 		s.GrantOption = true
 	}
-	if p.accept(kwAll) {
-		p.accept(kwPrivileges)
-		if p.isPunct('(') {
-			s.Privileges = []ast.Privilege{{Pos: pos, Columns: p.nameList()}}
+	if p.Accept(token.ALL) {
+		p.Accept(token.PRIVILEGES)
+		if p.IsPunct('(') {
+			s.Privileges = []ast.Privilege{{Pos: pos, Columns: p.g.NameList()}}
 		}
 		return s
 	}
-	for more := true; more; more = p.acceptPunct(',') {
-		t := p.peek()
-		pr := ast.Privilege{Pos: ast.Pos(t.pos), Name: t.text}
-		switch t.kw {
-		case kwSelect, kwReferences, kwCreate:
-			p.i++
-		case kwAlter:
-			p.i++
-			p.expect(kwSystem)
+	for more := true; more; more = p.AcceptPunct(',') {
+		t := p.Peek()
+		pr := ast.Privilege{Pos: ast.Pos(t.Pos), Name: t.Text}
+		switch t.Keyword {
+		case token.SELECT, token.REFERENCES, token.CREATE:
+			p.Index++
+		case token.ALTER:
+			p.Index++
+			p.Expect(token.SYSTEM)
 			pr.Name = "alter system"
 		default:
-			p.colID()
+			p.g.ColID()
 		}
-		pr.Columns = p.optionalNameList()
+		pr.Columns = p.g.OptionalNameList()
 		s.Privileges = append(s.Privileges, pr)
 	}
 	return s
 }
 
 // grantedKinds has the keywords other than TABLE that alone name a kind of object in GRANT.
-var grantedKinds = []keyword{kwSequence, kwFunction, kwProcedure, kwRoutine, kwDatabase, kwDomain, kwLanguage, kwSchema, kwTablespace, kwType}
+var grantedKinds = []token.Keyword{token.SEQUENCE, token.FUNCTION, token.PROCEDURE, token.ROUTINE, token.DATABASE, token.DOMAIN, token.LANGUAGE, token.SCHEMA, token.TABLESPACE, token.TYPE}
 
 func (p *parser) grantTarget() ast.GrantTarget {
 	var g ast.GrantTarget
-	if p.accept(kwAll) {
+	if p.Accept(token.ALL) {
 		g.AllInSchema = true
 		switch {
-		case p.accept(kwTables):
-		case p.accept(kwSequences):
+		case p.Accept(token.TABLES):
+		case p.Accept(token.SEQUENCES):
 			g.Kind = ast.ObjectSequence
-		case p.accept(kwFunctions):
+		case p.Accept(token.FUNCTIONS):
 			g.Kind = ast.ObjectFunction
-		case p.accept(kwProcedures):
+		case p.Accept(token.PROCEDURES):
 			g.Kind = ast.ObjectProcedure
 		default:
-			p.expect(kwRoutines)
+			p.Expect(token.ROUTINES)
 			g.Kind = ast.ObjectRoutine
 		}
-		p.expect(kwIn, kwSchema)
-		g.Names = commaList(p, p.plainName)
+		p.Expect(token.IN, token.SCHEMA)
+		g.Names = token.CommaList(p.Cursor, p.g.PlainName)
 		return g
 	}
-	switch k := p.peek().kw; {
-	case p.accept(kwTable):
+	switch k := p.Peek().Keyword; {
+	case p.Accept(token.TABLE):
 	case slices.Contains(grantedKinds, k):
 		g.Kind = p.objectKind()
-	case p.accept2(kwLarge, kwObject):
+	case p.Accept2(token.LARGE, token.OBJECT):
 		g.Kind = ast.ObjectLargeObject
-		for more := true; more; more = p.acceptPunct(',') {
-			g.Names = append(g.Names, ast.ObjectName{Pos: p.pos(), Name: p.number().Text})
+		for more := true; more; more = p.AcceptPunct(',') {
+			g.Names = append(g.Names, ast.ObjectName{Pos: p.Pos(), Name: p.g.Number().Text})
 		}
 		return g
-	case k == kwParameter && p.peekAt(1).kw != kwTo && p.peekAt(1).kw != kwFrom && (p.peekAt(1).kind == tIdent || p.peekAt(1).kind == tQuoted):
-		p.i++ // otherwise, a table has the name "parameter"
+	case k == token.PARAMETER && p.PeekAt(1).Keyword != token.TO && p.PeekAt(1).Keyword != token.FROM && (p.PeekAt(1).Kind == token.Ident || p.PeekAt(1).Kind == token.Quoted):
+		p.Index++ // otherwise, a table has the name "parameter"
 		g.Kind = ast.ObjectParameter
-		g.Names = commaList(p, func() ast.ObjectName { return ast.ObjectName{Pos: p.pos(), Name: p.variableName()} })
+		g.Names = token.CommaList(p.Cursor, func() ast.ObjectName { return ast.ObjectName{Pos: p.Pos(), Name: p.variableName()} })
 		return g
-	case p.accept(kwForeign):
-		p.unsupported(p.tokPos(p.i-1), "GRANT ON FOREIGN DATA WRAPPER or SERVER")
+	case p.Accept(token.FOREIGN):
+		p.Unsupported(p.TokPos(p.Index-1), "GRANT ON FOREIGN DATA WRAPPER or SERVER")
 	}
-	for more := true; more; more = p.acceptPunct(',') {
+	for more := true; more; more = p.AcceptPunct(',') {
 		if isRoutine(g.Kind) {
-			g.Names = append(g.Names, p.functionName())
+			g.Names = append(g.Names, p.g.FunctionName())
 			g.Args = append(g.Args, p.optFuncArgs())
 		} else {
-			g.Names = append(g.Names, p.objectName())
+			g.Names = append(g.Names, p.g.ObjectName())
 		}
 	}
 	return g
@@ -237,12 +239,12 @@ func isRoutine(k ast.ObjectKind) bool {
 
 // optFuncArgs parses an optional argument list in parentheses.
 func (p *parser) optFuncArgs() ast.FuncArgs {
-	if !p.isPunct('(') {
+	if !p.IsPunct('(') {
 		return ast.FuncArgs{}
 	}
-	if n := p.peekAt(1); n.kind == tOp && n.text == "*" { // (*) is the argument list of an aggregate
-		p.i += 2
-		p.expectPunct(')')
+	if n := p.PeekAt(1); n.Kind == token.Op && n.Text == "*" { // (*) is the argument list of an aggregate
+		p.Index += 2
+		p.ExpectPunct(')')
 		return ast.FuncArgs{Given: true}
 	}
 	return ast.FuncArgs{Given: true, Args: p.funcArgs(false)}
@@ -251,14 +253,14 @@ func (p *parser) optFuncArgs() ast.FuncArgs {
 // grantees parses TO or FROM and the clauses after it.
 func (p *parser) grantees(s *ast.Grant) {
 	if s.Revoke {
-		p.expect(kwFrom)
+		p.Expect(token.FROM)
 	} else {
-		p.expect(kwTo)
+		p.Expect(token.TO)
 	}
-	p.accept(kwGroup)
+	p.Accept(token.GROUP)
 	s.Roles = p.roleList()
-	if !s.Revoke && p.accept2(kwWith, kwGrant) {
-		p.expect(kwOption)
+	if !s.Revoke && p.Accept2(token.WITH, token.GRANT) {
+		p.Expect(token.OPTION)
 		s.GrantOption = true
 	}
 	s.GrantedBy = p.grantedBy()
@@ -268,7 +270,7 @@ func (p *parser) grantees(s *ast.Grant) {
 }
 
 func (p *parser) grantedBy() *ast.RoleSpec {
-	if !p.accept2(kwGranted, kwBy) {
+	if !p.Accept2(token.GRANTED, token.BY) {
 		return nil
 	}
 	return new(p.roleSpec())
@@ -278,22 +280,22 @@ func (p *parser) grantedBy() *ast.RoleSpec {
 func (p *parser) grantRole(g *ast.Grant, revoked ...ast.Option) ast.Statement {
 	s := &ast.GrantRole{Pos: g.Pos, Revoke: g.Revoke, Options: revoked}
 	if g.Privileges == nil || g.GrantOption {
-		p.fail()
+		p.Fail()
 	}
 	for _, pr := range g.Privileges {
 		if pr.Columns != nil {
-			p.fail()
+			p.Fail()
 		}
 		s.Granted = append(s.Granted, ast.Name{Pos: pr.Pos, Text: pr.Name})
 	}
 	if s.Revoke {
-		p.expect(kwFrom)
+		p.Expect(token.FROM)
 	} else {
-		p.expect(kwTo)
+		p.Expect(token.TO)
 	}
 	s.Roles = p.roleList()
-	if !s.Revoke && p.accept(kwWith) {
-		s.Options = commaList(p, p.membershipOption)
+	if !s.Revoke && p.Accept(token.WITH) {
+		s.Options = token.CommaList(p.Cursor, p.membershipOption)
 	}
 	s.GrantedBy = p.grantedBy()
 	if s.Revoke {
@@ -304,39 +306,39 @@ func (p *parser) grantRole(g *ast.Grant, revoked ...ast.Option) ast.Statement {
 
 // membershipOption parses an option such as INHERIT FALSE. The word OPTION means TRUE.
 func (p *parser) membershipOption() ast.Option {
-	o := ast.Option{Pos: p.pos(), Name: p.label().Text}
-	o.Value = &ast.Bool{Pos: p.pos(), Value: p.accept(kwOption) || p.either(kwTrue, kwFalse)}
+	o := ast.Option{Pos: p.Pos(), Name: p.g.Label().Text}
+	o.Value = &ast.Bool{Pos: p.Pos(), Value: p.Accept(token.OPTION) || p.Either(token.TRUE, token.FALSE)}
 	return o
 }
 
 // alterDefaultPrivileges parses the statement after the keyword ALTER.
 func (p *parser) alterDefaultPrivileges(pos ast.Pos) ast.Statement {
 	s := &ast.AlterDefaultPrivileges{Pos: pos}
-	p.expect(kwDefault, kwPrivileges)
+	p.Expect(token.DEFAULT, token.PRIVILEGES)
 	for {
 		switch {
-		case p.accept2(kwIn, kwSchema):
-			s.Schemas = append(s.Schemas, p.names()...)
-		case p.accept2(kwFor, kwRole), p.accept2(kwFor, kwUser):
+		case p.Accept2(token.IN, token.SCHEMA):
+			s.Schemas = append(s.Schemas, p.g.Names()...)
+		case p.Accept2(token.FOR, token.ROLE), p.Accept2(token.FOR, token.USER):
 			s.ForRoles = append(s.ForRoles, p.roleList()...)
 		default:
-			at := p.pos()
-			revoke := p.either(kwRevoke, kwGrant)
+			at := p.Pos()
+			revoke := p.Either(token.REVOKE, token.GRANT)
 			s.Grant = p.privileges(at, revoke)
-			p.expect(kwOn)
+			p.Expect(token.ON)
 			switch {
-			case p.accept(kwTables):
-			case p.accept(kwSequences):
+			case p.Accept(token.TABLES):
+			case p.Accept(token.SEQUENCES):
 				s.Grant.On.Kind = ast.ObjectSequence
-			case p.accept(kwFunctions), p.accept(kwRoutines):
+			case p.Accept(token.FUNCTIONS), p.Accept(token.ROUTINES):
 				s.Grant.On.Kind = ast.ObjectFunction
-			case p.accept(kwTypes):
+			case p.Accept(token.TYPES):
 				s.Grant.On.Kind = ast.ObjectType
-			case p.accept(kwLarge):
-				p.expectWord("objects")
+			case p.Accept(token.LARGE):
+				p.ExpectWord("objects")
 				s.Grant.On.Kind = ast.ObjectLargeObject
 			default:
-				p.expect(kwSchemas)
+				p.Expect(token.SCHEMAS)
 				s.Grant.On.Kind = ast.ObjectSchema
 			}
 			p.grantees(s.Grant)

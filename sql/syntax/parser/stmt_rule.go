@@ -1,79 +1,65 @@
 package parser
 
-import "github.com/spanlite/spanlite/sql/syntax/ast"
+import (
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
+)
 
 func (p *parser) createRule(pos ast.Pos, replace bool) ast.Statement {
-	p.expect(kwRule)
-	s := &ast.CreateRule{Pos: pos, OrReplace: replace, Name: p.colID().Text}
-	p.expect(kwAs, kwOn)
-	s.Event = p.oneOf(kwSelect, kwInsert, kwUpdate, kwDelete)
-	p.expect(kwTo)
-	s.Table = p.objectName()
-	if p.accept(kwWhere) {
-		s.When = p.expr()
+	p.Expect(token.RULE)
+	s := &ast.CreateRule{Pos: pos, OrReplace: replace, Name: p.g.ColID().Text}
+	p.Expect(token.AS, token.ON)
+	s.Event = p.OneOf(token.SELECT, token.INSERT, token.UPDATE, token.DELETE)
+	p.Expect(token.TO)
+	s.Table = p.g.ObjectName()
+	if p.Accept(token.WHERE) {
+		s.When = p.g.Expr()
 	}
-	p.expect(kwDo)
-	s.Instead = p.accept(kwInstead)
+	p.Expect(token.DO)
+	s.Instead = p.Accept(token.INSTEAD)
 	if !s.Instead {
-		p.accept(kwAlso)
+		p.Accept(token.ALSO)
 	}
-	if p.accept(kwNothing) {
+	if p.Accept(token.NOTHING) {
 		return s
 	}
-	if !p.acceptPunct('(') {
+	if !p.AcceptPunct('(') {
 		p.beginsAction()
-		s.Actions = []ast.Statement{p.statement()}
+		s.Actions = []ast.Statement{p.Statement()}
 		return s
 	}
 	for {
-		start, depth := p.i, 0
-		for ; depth > 0 || !p.isPunct(';') && !p.isPunct(')'); p.i++ {
+		start, depth := p.Index, 0
+		for ; depth > 0 || !p.IsPunct(';') && !p.IsPunct(')'); p.Index++ {
 			switch {
-			case p.atEnd():
-				p.fail()
-			case p.isPunct('('):
+			case p.AtEnd():
+				p.Fail()
+			case p.IsPunct('('):
 				depth++
-			case p.isPunct(')'):
+			case p.IsPunct(')'):
 				depth--
 			}
 		}
-		if end := p.i; end > start {
-			p.i = start
+		if end := p.Index; end > start {
+			p.Index = start
 			p.beginsAction()
-			p.i = end
+			p.Index = end
 			s.Actions = append(s.Actions, p.apart(start))
 		}
-		if !p.isPunct(';') {
+		if !p.IsPunct(';') {
 			break
 		}
-		p.i++
+		p.Index++
 	}
-	p.expectPunct(')')
+	p.ExpectPunct(')')
 	return s
 }
 
 // beginsAction checks that the next token begins a command that is allowed in a rule.
 func (p *parser) beginsAction() {
-	switch p.peek().kw {
-	case kwSelect, kwInsert, kwUpdate, kwDelete, kwNotify, kwWith, kwValues:
+	switch p.Peek().Keyword {
+	case token.SELECT, token.INSERT, token.UPDATE, token.DELETE, token.NOTIFY, token.WITH, token.VALUES:
 		return
 	}
-	p.fail()
-}
-
-// inRule reports whether the tokens end inside the parentheses of CREATE RULE ... DO (command; command).
-func (p *parser) inRule() bool {
-	if p.toks[0].kw != kwCreate || len(p.toks) < 5 || p.toks[1].kw != kwRule && p.toks[3].kw != kwRule {
-		return false
-	}
-	depth := 0
-	for i := range p.toks {
-		switch p.toks[i].kind {
-		case '(':
-			depth++
-		case ')':
-			depth--
-		}
-	}
-	return depth > 0
+	p.Fail()
 }

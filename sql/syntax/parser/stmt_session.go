@@ -5,28 +5,29 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 func (p *parser) set() ast.Statement {
-	pos := p.pos()
-	p.expect(kwSet)
+	pos := p.Pos()
+	p.Expect(token.SET)
 	switch {
-	case p.accept(kwConstraints):
+	case p.Accept(token.CONSTRAINTS):
 		s := &ast.SetConstraints{Pos: pos}
-		if !p.accept(kwAll) {
-			s.Names = p.objectNames()
+		if !p.Accept(token.ALL) {
+			s.Names = p.g.ObjectNames()
 		}
-		s.Deferred = p.either(kwDeferred, kwImmediate)
+		s.Deferred = p.Either(token.DEFERRED, token.IMMEDIATE)
 		return s
-	case p.accept2(kwSession, kwCharacteristics):
-		p.expect(kwAs, kwTransaction)
+	case p.Accept2(token.SESSION, token.CHARACTERISTICS):
+		p.Expect(token.AS, token.TRANSACTION)
 		return &ast.SetTransaction{Pos: pos, Session: true, Modes: p.transactionModes(false)}
 	}
-	local := !p.isAssigned() && p.accept(kwLocal)
-	if !local && !p.isAssigned() && p.peekAt(1).kw != kwAuthorization {
-		p.accept(kwSession)
+	local := !p.isAssigned() && p.Accept(token.LOCAL)
+	if !local && !p.isAssigned() && p.PeekAt(1).Keyword != token.AUTHORIZATION {
+		p.Accept(token.SESSION)
 	}
-	if p.is(kwTransaction) {
+	if p.Is(token.TRANSACTION) {
 		return p.setTransaction(pos)
 	}
 	s := p.setVariable()
@@ -37,130 +38,130 @@ func (p *parser) set() ast.Statement {
 // isAssigned reports whether the next word is the name of a variable rather than a keyword of SET. It is a name if =, TO or
 // another part of the name follows.
 func (p *parser) isAssigned() bool {
-	t := p.peekAt(1)
-	return t.kind == tOp || t.kind == '.' || t.kw == kwTo
+	t := p.PeekAt(1)
+	return t.Kind == token.Op || t.Kind == '.' || t.Keyword == token.TO
 }
 
 func (p *parser) setTransaction(pos ast.Pos) ast.Statement {
-	p.expect(kwTransaction)
-	if p.accept(kwSnapshot) {
-		return &ast.SetTransaction{Pos: pos, Snapshot: p.stringConst()}
+	p.Expect(token.TRANSACTION)
+	if p.Accept(token.SNAPSHOT) {
+		return &ast.SetTransaction{Pos: pos, Snapshot: p.g.StringConst()}
 	}
 	return &ast.SetTransaction{Pos: pos, Modes: p.transactionModes(false)}
 }
 
 // setVariable parses the text after SET [SESSION | LOCAL], also in ALTER ROLE and CREATE FUNCTION.
 func (p *parser) setVariable() *ast.Set {
-	pos := p.pos()
+	pos := p.Pos()
 	s := &ast.Set{Pos: pos}
 	text := func(v string) []ast.Expr { return []ast.Expr{&ast.String{Pos: pos, Value: v}} }
 	switch {
-	case p.accept2(kwTime, kwZone):
+	case p.Accept2(token.TIME, token.ZONE):
 		s.Name = "timezone"
 		p.zoneValue(s)
 		return s
-	case !p.isAssigned() && p.accept(kwNames):
+	case !p.isAssigned() && p.Accept(token.NAMES):
 		s.Name = "client_encoding"
 		switch {
-		case p.accept(kwDefault), p.atEnd():
+		case p.Accept(token.DEFAULT), p.AtEnd():
 			s.Default = true
 		default:
-			s.Values = text(p.stringConst())
+			s.Values = text(p.g.StringConst())
 		}
 		return s
-	case !p.isAssigned() && p.accept(kwRole):
+	case !p.isAssigned() && p.Accept(token.ROLE):
 		s.Name = "role"
-		if p.accept(kwNone) {
+		if p.Accept(token.NONE) {
 			s.Values = text("none")
 		} else {
-			s.Values = text(p.wordOrString())
+			s.Values = text(p.g.WordOrString())
 		}
 		return s
-	case p.accept2(kwSession, kwAuthorization):
+	case p.Accept2(token.SESSION, token.AUTHORIZATION):
 		s.Name = "session_authorization"
-		if p.accept(kwDefault) {
+		if p.Accept(token.DEFAULT) {
 			s.Default = true
 		} else {
-			s.Values = text(p.wordOrString())
+			s.Values = text(p.g.WordOrString())
 		}
 		return s
-	case p.is(kwSchema) && p.peekAt(1).kind == tString:
-		p.i++
+	case p.Is(token.SCHEMA) && p.PeekAt(1).Kind == token.String:
+		p.Index++
 		s.Name = "search_path"
-		s.Values = text(p.stringConst())
+		s.Values = text(p.g.StringConst())
 		return s
-	case p.is(kwCatalog) && p.peekAt(1).kind == tString:
-		p.unsupported(pos, "SET CATALOG")
-	case p.accept2(kwXml, kwOption):
+	case p.Is(token.CATALOG) && p.PeekAt(1).Kind == token.String:
+		p.Unsupported(pos, "SET CATALOG")
+	case p.Accept2(token.XML, token.OPTION):
 		s.Name = "xmloption"
-		s.Values = text(p.oneOf(kwDocument, kwContent))
+		s.Values = text(p.OneOf(token.DOCUMENT, token.CONTENT))
 		return s
 	}
 	s.Name = p.variableName()
-	if p.accept2(kwFrom, kwCurrent) {
+	if p.Accept2(token.FROM, token.CURRENT) {
 		s.FromCurrent = true
 		return s
 	}
-	if !p.acceptOp("=") {
-		p.expect(kwTo)
+	if !p.AcceptOp("=") {
+		p.Expect(token.TO)
 	}
-	if p.accept(kwDefault) {
+	if p.Accept(token.DEFAULT) {
 		s.Default = true
 		return s
 	}
-	if s.Name == "timezone" && p.is(kwInterval) {
+	if s.Name == "timezone" && p.Is(token.INTERVAL) {
 		p.zoneValue(s)
 		return s
 	}
-	s.Values = commaList(p, p.settingValue)
+	s.Values = token.CommaList(p.Cursor, p.settingValue)
 	return s
 }
 
 // settingValue parses a value of SET: a string, a word or a number.
 func (p *parser) settingValue() ast.Expr {
-	t := p.peek()
+	t := p.Peek()
 	switch {
-	case t.kind == tInteger, t.kind == tFloat, t.kind == tOp:
-		return p.number()
-	case t.kind == tString, t.kw == kwTrue, t.kw == kwFalse, t.kw == kwOn:
-		return p.asString()
+	case t.Kind == token.Integer, t.Kind == token.Float, t.Kind == token.Op:
+		return p.g.Number()
+	case t.Kind == token.String, t.Keyword == token.TRUE, t.Keyword == token.FALSE, t.Keyword == token.ON:
+		return p.g.AsString()
 	}
-	n := p.nonReserved()
+	n := p.g.NonReserved()
 	return &ast.String{Pos: n.Pos, Value: n.Text}
 }
 
 func (p *parser) zoneValue(s *ast.Set) {
-	t := p.peek()
+	t := p.Peek()
 	switch {
-	case p.accept(kwDefault), p.accept(kwLocal):
+	case p.Accept(token.DEFAULT), p.Accept(token.LOCAL):
 		s.Default = true
-	case t.kw == kwInterval:
-		s.Values = []ast.Expr{p.expr()}
+	case t.Keyword == token.INTERVAL:
+		s.Values = []ast.Expr{p.g.Expr()}
 		if c, ok := s.Values[0].(*ast.Cast); !ok || !c.Literal {
-			p.failAt(p.i - 1)
+			p.FailAt(p.Index - 1)
 		}
-	case t.kind == tString || t.kind == tInteger || t.kind == tFloat || t.kind == tOp:
+	case t.Kind == token.String || t.Kind == token.Integer || t.Kind == token.Float || t.Kind == token.Op:
 		s.Values = []ast.Expr{p.settingValue()}
 	default:
-		if t.kind != tIdent && t.kind != tQuoted || t.kw != noKeyword {
-			p.fail()
+		if t.Kind != token.Ident && t.Kind != token.Quoted || t.Keyword != token.NoKeyword {
+			p.Fail()
 		}
-		s.Values = []ast.Expr{p.asString()}
+		s.Values = []ast.Expr{p.g.AsString()}
 	}
 }
 
 // variableName parses name or name.name.
 func (p *parser) variableName() string {
-	name := p.colID().Text
-	for p.acceptPunct('.') {
-		name += "." + p.colID().Text
+	name := p.g.ColID().Text
+	for p.AcceptPunct('.') {
+		name += "." + p.g.ColID().Text
 	}
 	return strings.ToLower(name)
 }
 
 func (p *parser) reset() ast.Statement {
-	s := &ast.Reset{Pos: p.pos()}
-	p.expect(kwReset)
+	s := &ast.Reset{Pos: p.Pos()}
+	p.Expect(token.RESET)
 	s.Name = p.resetTarget()
 	return s
 }
@@ -168,99 +169,96 @@ func (p *parser) reset() ast.Statement {
 // resetTarget parses the variable after RESET or SHOW. It returns "" for ALL.
 func (p *parser) resetTarget() string {
 	switch {
-	case p.accept(kwAll):
+	case p.Accept(token.ALL):
 		return ""
-	case p.accept2(kwTime, kwZone):
+	case p.Accept2(token.TIME, token.ZONE):
 		return "timezone"
-	case p.accept2(kwTransaction, kwIsolation):
-		p.expect(kwLevel)
+	case p.Accept2(token.TRANSACTION, token.ISOLATION):
+		p.Expect(token.LEVEL)
 		return "transaction_isolation"
-	case p.accept2(kwSession, kwAuthorization):
+	case p.Accept2(token.SESSION, token.AUTHORIZATION):
 		return "session_authorization"
 	}
 	return p.variableName()
 }
 
 func (p *parser) show() ast.Statement {
-	s := &ast.Show{Pos: p.pos(), Name: "all"}
-	p.expect(kwShow)
-	if !p.accept(kwAll) {
+	s := &ast.Show{Pos: p.Pos(), Name: "all"}
+	p.Expect(token.SHOW)
+	if !p.Accept(token.ALL) {
 		s.Name = p.resetTarget()
 	}
 	return s
 }
 
 func (p *parser) discard() ast.Statement {
-	s := &ast.Discard{Pos: p.pos()}
-	p.expect(kwDiscard)
+	s := &ast.Discard{Pos: p.Pos()}
+	p.Expect(token.DISCARD)
 	s.What = "TEMP"
-	if !p.accept(kwTemporary) {
-		s.What = upper(p.oneOf(kwAll, kwPlans, kwSequences, kwTemp))
+	if !p.Accept(token.TEMPORARY) {
+		s.What = strings.ToUpper(p.OneOf(token.ALL, token.PLANS, token.SEQUENCES, token.TEMP))
 	}
 	return s
 }
 
 func (p *parser) prepare() ast.Statement {
-	pos := p.pos()
-	p.expect(kwPrepare)
-	if p.is(kwTransaction) && p.peekAt(1).kind == tString {
-		p.i++
-		return &ast.PrepareTransaction{Pos: pos, ID: p.stringConst()}
+	pos := p.Pos()
+	p.Expect(token.PREPARE)
+	if p.Is(token.TRANSACTION) && p.PeekAt(1).Kind == token.String {
+		p.Index++
+		return &ast.PrepareTransaction{Pos: pos, ID: p.g.StringConst()}
 	}
-	s := &ast.Prepare{Pos: pos, Name: p.colID().Text}
-	if p.isPunct('(') {
-		s.Types = parenList(p, p.typeName)
+	s := &ast.Prepare{Pos: pos, Name: p.g.ColID().Text}
+	if p.IsPunct('(') {
+		s.Types = token.ParenList(p.Cursor, p.g.TypeName)
 	}
-	p.expect(kwAs)
-	if !p.isPunct('(') && !slices.Contains([]keyword{kwSelect, kwValues, kwTable, kwWith, kwInsert, kwUpdate, kwDelete, kwMerge}, p.peek().kw) {
-		p.fail()
+	p.Expect(token.AS)
+	if !p.IsPunct('(') && !slices.Contains([]token.Keyword{token.SELECT, token.VALUES, token.TABLE, token.WITH, token.INSERT, token.UPDATE, token.DELETE, token.MERGE}, p.Peek().Keyword) {
+		p.Fail()
 	}
-	from := p.peek().pos
-	s.Query = p.statement()
-	s.Text = p.src[from:p.toks[p.i-1].end]
+	from := p.Peek().Pos
+	s.Query = p.Statement()
+	s.Text = p.Src[from:p.Tokens[p.Index-1].End]
 	return s
 }
 
 func (p *parser) execute() *ast.Execute {
-	s := &ast.Execute{Pos: p.pos()}
-	p.expect(kwExecute)
-	s.Name = p.colID().Text
-	if p.isPunct('(') {
-		s.Args = parenList(p, p.expr)
+	s := &ast.Execute{Pos: p.Pos()}
+	p.Expect(token.EXECUTE)
+	s.Name = p.g.ColID().Text
+	if p.IsPunct('(') {
+		s.Args = token.ParenList(p.Cursor, p.g.Expr)
 	}
 	return s
 }
 
 func (p *parser) deallocate() ast.Statement {
-	s := &ast.Deallocate{Pos: p.pos()}
-	p.expect(kwDeallocate)
-	if p.is(kwPrepare) && !p.peekAt(1).ends() {
-		p.i++
+	s := &ast.Deallocate{Pos: p.Pos()}
+	p.Expect(token.DEALLOCATE)
+	if p.Is(token.PREPARE) && !p.PeekAt(1).Ends() {
+		p.Index++
 	}
-	if !p.accept(kwAll) {
-		s.Name = p.colID().Text
+	if !p.Accept(token.ALL) {
+		s.Name = p.g.ColID().Text
 	}
 	return s
 }
 
-// ends reports whether t ends the statement.
-func (t *token) ends() bool { return t.kind == tEOF || t.kind == ';' }
-
 func (p *parser) notification() ast.Statement {
-	pos := p.pos()
+	pos := p.Pos()
 	switch {
-	case p.accept(kwListen):
-		return &ast.Listen{Pos: pos, Channel: p.colID().Text}
-	case p.accept(kwUnlisten):
-		if p.acceptOp("*") {
+	case p.Accept(token.LISTEN):
+		return &ast.Listen{Pos: pos, Channel: p.g.ColID().Text}
+	case p.Accept(token.UNLISTEN):
+		if p.AcceptOp("*") {
 			return &ast.Unlisten{Pos: pos}
 		}
-		return &ast.Unlisten{Pos: pos, Channel: p.colID().Text}
+		return &ast.Unlisten{Pos: pos, Channel: p.g.ColID().Text}
 	}
-	p.expect(kwNotify)
-	s := &ast.Notify{Pos: pos, Channel: p.colID().Text}
-	if p.acceptPunct(',') {
-		s.Payload = p.stringConst()
+	p.Expect(token.NOTIFY)
+	s := &ast.Notify{Pos: pos, Channel: p.g.ColID().Text}
+	if p.AcceptPunct(',') {
+		s.Payload = p.g.StringConst()
 	}
 	return s
 }

@@ -5,83 +5,84 @@ import (
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 func (p *parser) createTable(pos ast.Pos, persistence ast.Persistence) ast.Statement {
-	p.expect(kwTable)
+	p.Expect(token.TABLE)
 	ifNot := p.ifNotExists()
-	name := p.objectName()
+	name := p.g.ObjectName()
 	if p.isTableAs() {
 		return p.createTableAs(pos, name, persistence, ifNot)
 	}
 	s := &ast.CreateTable{Pos: pos, Name: name, IfNotExists: ifNot, Persistence: persistence}
 	switch {
-	case p.accept(kwOf):
-		s.OfType = &ast.TypeName{Pos: p.pos()}
-		s.OfType.Name = p.objectName()
-		if p.isPunct('(') {
+	case p.Accept(token.OF):
+		s.OfType = &ast.TypeName{Pos: p.Pos()}
+		s.OfType.Name = p.g.ObjectName()
+		if p.IsPunct('(') {
 			s.Elements = p.tableElements(false)
 		}
-	case p.accept2(kwPartition, kwOf):
-		s.PartOf = &ast.PartitionBound{Pos: p.pos(), Parent: p.objectName()}
-		if p.isPunct('(') {
+	case p.Accept2(token.PARTITION, token.OF):
+		s.PartOf = &ast.PartitionBound{Pos: p.Pos(), Parent: p.g.ObjectName()}
+		if p.IsPunct('(') {
 			s.Elements = p.tableElements(false)
 		}
 		p.partitionBound(s.PartOf)
 	default:
 		s.Elements = p.tableElements(true)
 	}
-	if p.accept(kwInherits) {
-		s.Inherits = parenList(p, p.objectName)
+	if p.Accept(token.INHERITS) {
+		s.Inherits = token.ParenList(p.Cursor, p.g.ObjectName)
 	}
-	if p.accept2(kwPartition, kwBy) {
-		s.Partition = &ast.PartitionSpec{Pos: p.pos(), Strategy: p.colID().Text}
-		s.Partition.Keys = parenList(p, p.indexElem)
+	if p.Accept2(token.PARTITION, token.BY) {
+		s.Partition = &ast.PartitionSpec{Pos: p.Pos(), Strategy: p.g.ColID().Text}
+		s.Partition.Keys = token.ParenList(p.Cursor, p.IndexElem)
 	}
-	s.Using = p.nameAfter(kwUsing)
+	s.Using = p.g.NameAfter(token.USING)
 	s.With, s.OnCommit, s.Space = p.tableTail()
 	return s
 }
 
 // tableTail parses WITH (...), ON COMMIT and TABLESPACE.
 func (p *parser) tableTail() (with []ast.Option, onCommit ast.OnCommit, space string) {
-	if p.is(kwWith) && p.peekAt(1).kind == '(' {
-		p.i++
+	if p.Is(token.WITH) && p.PeekAt(1).Kind == '(' {
+		p.Index++
 		with = p.relOptions()
 	} else {
-		p.accept2(kwWithout, kwOids)
+		p.Accept2(token.WITHOUT, token.OIDS)
 	}
-	if p.accept2(kwOn, kwCommit) {
+	if p.Accept2(token.ON, token.COMMIT) {
 		switch {
-		case p.accept(kwDrop):
+		case p.Accept(token.DROP):
 			onCommit = ast.OnCommitDrop
-		case p.accept2(kwDelete, kwRows):
+		case p.Accept2(token.DELETE, token.ROWS):
 			onCommit = ast.OnCommitDeleteRows
 		default:
-			p.expect(kwPreserve, kwRows)
+			p.Expect(token.PRESERVE, token.ROWS)
 			onCommit = ast.OnCommitPreserveRows
 		}
 	}
-	return with, onCommit, p.nameAfter(kwTablespace)
+	return with, onCommit, p.g.NameAfter(token.TABLESPACE)
 }
 
 // isTableAs reports whether [(names)] ... AS follows CREATE TABLE name.
 func (p *parser) isTableAs() bool {
-	i := p.i
-	if p.toks[i].kind == '(' {
-		if p.toks[i+1].kind == ')' {
+	i := p.Index
+	if p.Tokens[i].Kind == '(' {
+		if p.Tokens[i+1].Kind == ')' {
 			return false
 		}
 		// Only CREATE TABLE AS has a list of names without types.
-		for j := i + 1; j < int(p.toks[i].match); j += 2 {
-			if k := p.toks[j+1].kind; k != ',' && k != ')' {
+		for j := i + 1; j < int(p.Tokens[i].Match); j += 2 {
+			if k := p.Tokens[j+1].Kind; k != ',' && k != ')' {
 				return false
 			}
 		}
 		return true
 	}
-	switch p.toks[i].kw {
-	case kwAs, kwUsing, kwWith, kwWithout, kwOn, kwTablespace:
+	switch p.Tokens[i].Keyword {
+	case token.AS, token.USING, token.WITH, token.WITHOUT, token.ON, token.TABLESPACE:
 		return true
 	}
 	return false
@@ -89,14 +90,14 @@ func (p *parser) isTableAs() bool {
 
 func (p *parser) createTableAs(pos ast.Pos, name ast.ObjectName, persistence ast.Persistence, ifNot bool) ast.Statement {
 	s := &ast.CreateTableAs{Pos: pos, Name: name, Persistence: persistence, IfNotExists: ifNot}
-	s.Columns = p.optionalNameList()
-	s.Using = p.nameAfter(kwUsing)
+	s.Columns = p.g.OptionalNameList()
+	s.Using = p.g.NameAfter(token.USING)
 	s.With, s.OnCommit, s.Space = p.tableTail()
-	p.expect(kwAs)
-	if p.is(kwExecute) {
+	p.Expect(token.AS)
+	if p.Is(token.EXECUTE) {
 		s.Query = p.execute()
 	} else {
-		s.Query = p.query()
+		s.Query = p.g.Query()
 	}
 	s.NoData = p.noData()
 	return s
@@ -104,18 +105,18 @@ func (p *parser) createTableAs(pos ast.Pos, name ast.ObjectName, persistence ast
 
 // tableElements parses the list in CREATE TABLE. If typed is set, the columns have types, and the list may be empty.
 func (p *parser) tableElements(typed bool) []ast.TableElement {
-	if typed && p.acceptEmptyList() {
+	if typed && p.AcceptEmptyList() {
 		return nil
 	}
-	return parenList(p, func() ast.TableElement {
-		switch p.peek().kw {
-		case kwConstraint, kwCheck, kwNot, kwUnique, kwPrimary, kwForeign:
+	return token.ParenList(p.Cursor, func() ast.TableElement {
+		switch p.Peek().Keyword {
+		case token.CONSTRAINT, token.CHECK, token.NOT, token.UNIQUE, token.PRIMARY, token.FOREIGN:
 			return p.tableConstraint()
-		case kwExclude: // also the name of a column
-			if next := p.peekAt(1); next.kind == '(' || next.kw == kwUsing {
+		case token.EXCLUDE: // also the name of a column
+			if next := p.PeekAt(1); next.Kind == '(' || next.Keyword == token.USING {
 				return p.tableConstraint()
 			}
-		case kwLike:
+		case token.LIKE:
 			return p.likeClause()
 		}
 		return p.columnDef(typed)
@@ -124,22 +125,22 @@ func (p *parser) tableElements(typed bool) []ast.TableElement {
 
 // columnDef parses a column. The column of a typed table has no type.
 func (p *parser) columnDef(typed bool) *ast.ColumnDef {
-	c := &ast.ColumnDef{Pos: p.pos(), Name: p.colID().Text}
+	c := &ast.ColumnDef{Pos: p.Pos(), Name: p.g.ColID().Text}
 	if typed {
-		c.Type = p.typeName()
+		c.Type = p.g.TypeName()
 	} else {
-		p.accept2(kwWith, kwOptions)
+		p.Accept2(token.WITH, token.OPTIONS)
 	}
-	if typed && p.accept(kwStorage) {
-		if c.Storage = "default"; !p.accept(kwDefault) {
-			c.Storage = p.colID().Text
+	if typed && p.Accept(token.STORAGE) {
+		if c.Storage = "default"; !p.Accept(token.DEFAULT) {
+			c.Storage = p.g.ColID().Text
 		}
 	}
-	if p.accept(kwCompression) {
-		if p.accept(kwDefault) {
+	if p.Accept(token.COMPRESSION) {
+		if p.Accept(token.DEFAULT) {
 			c.Compression = "default"
 		} else {
-			c.Compression = p.colID().Text
+			c.Compression = p.g.ColID().Text
 		}
 	}
 	c.Constraints = p.columnConstraints(&c.Collation, false)
@@ -151,35 +152,35 @@ func (p *parser) columnConstraints(collation *ast.ObjectName, domain bool) []*as
 	var list []*ast.ColumnConstraint
 	last, enforcement := &ast.ColumnConstraint{}, false
 	for {
-		if p.is(kwCollate) {
-			pos := p.pos()
-			p.i++
+		if p.Is(token.COLLATE) {
+			pos := p.Pos()
+			p.Index++
 			if !collation.IsZero() {
-				p.errorAt(pos, sqlstate.SyntaxError, "multiple COLLATE clauses not allowed")
+				p.ErrorAt(pos, sqlstate.SyntaxError, "multiple COLLATE clauses not allowed")
 			}
-			*collation = p.objectName()
+			*collation = p.g.ObjectName()
 			collation.Pos = pos // PostgreSQL reports errors about the collation here
 			continue
 		}
-		c := &ast.ColumnConstraint{Pos: p.pos()}
-		c.Name = p.nameAfter(kwConstraint)
+		c := &ast.ColumnConstraint{Pos: p.Pos()}
+		c.Name = p.g.NameAfter(token.CONSTRAINT)
 		if p.columnConstraint(c) {
 			list, last, enforcement = append(list, c), c, false
 			continue
 		}
 		if c.Name != "" {
-			p.fail()
+			p.Fail()
 		}
 		// ENFORCED, DEFERRABLE and INITIALLY refer to the constraint before them.
-		pos := p.pos()
-		if not := p.accept2(kwNot, kwEnforced); not || p.accept(kwEnforced) {
+		pos := p.Pos()
+		if not := p.Accept2(token.NOT, token.ENFORCED); not || p.Accept(token.ENFORCED) {
 			switch {
 			case domain:
-				p.errorAt(pos, sqlstate.InvalidObjectDefinition, "specifying constraint enforceability not supported for domains")
+				p.ErrorAt(pos, sqlstate.InvalidObjectDefinition, "specifying constraint enforceability not supported for domains")
 			case last.Kind != ast.ConstraintCheck && last.Kind != ast.ConstraintForeignKey:
-				p.errorAt(pos, sqlstate.SyntaxError, "misplaced %s clause", map[bool]string{false: "ENFORCED", true: "NOT ENFORCED"}[not])
+				p.ErrorAt(pos, sqlstate.SyntaxError, "misplaced %s clause", map[bool]string{false: "ENFORCED", true: "NOT ENFORCED"}[not])
 			case enforcement:
-				p.errorAt(pos, sqlstate.SyntaxError, "multiple ENFORCED/NOT ENFORCED clauses not allowed")
+				p.ErrorAt(pos, sqlstate.SyntaxError, "multiple ENFORCED/NOT ENFORCED clauses not allowed")
 			}
 			last.NotEnforced, enforcement = not, true
 			continue
@@ -188,51 +189,51 @@ func (p *parser) columnConstraints(collation *ast.ObjectName, domain bool) []*as
 		case !p.deferral(&last.Deferral):
 			return list
 		case domain:
-			p.errorAt(pos, sqlstate.FeatureNotSupported, "specifying constraint deferrability not supported for domains")
+			p.ErrorAt(pos, sqlstate.FeatureNotSupported, "specifying constraint deferrability not supported for domains")
 		case last.Kind != ast.ConstraintUnique && last.Kind != ast.ConstraintPrimaryKey && last.Kind != ast.ConstraintForeignKey:
-			p.errorAt(pos, sqlstate.SyntaxError, "misplaced DEFERRABLE clause")
+			p.ErrorAt(pos, sqlstate.SyntaxError, "misplaced DEFERRABLE clause")
 		}
 	}
 }
 
 func (p *parser) columnConstraint(c *ast.ColumnConstraint) bool {
 	switch {
-	case p.accept2(kwNot, kwNull):
+	case p.Accept2(token.NOT, token.NULL):
 		c.Kind = ast.ConstraintNotNull
-		c.NoInherit = p.accept2(kwNo, kwInherit)
-	case p.accept(kwNull):
+		c.NoInherit = p.Accept2(token.NO, token.INHERIT)
+	case p.Accept(token.NULL):
 		c.Kind = ast.ConstraintNull
-	case p.accept(kwDefault):
+	case p.Accept(token.DEFAULT):
 		c.Kind = ast.ConstraintDefault
-		c.Expr = p.bExpr()
-	case p.accept(kwCheck):
+		c.Expr = p.g.BExpr()
+	case p.Accept(token.CHECK):
 		c.Kind = ast.ConstraintCheck
-		c.Expr = p.exprInParens()
-		c.NoInherit = p.accept2(kwNo, kwInherit)
-	case p.accept(kwUnique):
+		c.Expr = p.g.ExprInParens()
+		c.NoInherit = p.Accept2(token.NO, token.INHERIT)
+	case p.Accept(token.UNIQUE):
 		c.Kind = ast.ConstraintUnique
 		c.NullsNotDistinct = p.nullsNotDistinct()
 		c.With, c.Space = p.indexParameters()
-	case p.accept2(kwPrimary, kwKey):
+	case p.Accept2(token.PRIMARY, token.KEY):
 		c.Kind = ast.ConstraintPrimaryKey
 		c.With, c.Space = p.indexParameters()
-	case p.is(kwReferences):
+	case p.Is(token.REFERENCES):
 		c.Kind = ast.ConstraintForeignKey
 		c.References = p.references(false)
-	case p.accept(kwGenerated):
-		c.Always = p.accept(kwAlways)
+	case p.Accept(token.GENERATED):
+		c.Always = p.Accept(token.ALWAYS)
 		if !c.Always {
-			p.expect(kwBy, kwDefault)
+			p.Expect(token.BY, token.DEFAULT)
 		}
-		p.expect(kwAs)
-		if p.accept(kwIdentity) {
+		p.Expect(token.AS)
+		if p.Accept(token.IDENTITY) {
 			c.Kind = ast.ConstraintIdentity
-			if p.acceptPunct('(') {
+			if p.AcceptPunct('(') {
 				c.Sequence = p.sequenceOptions()
-				p.expectPunct(')')
+				p.ExpectPunct(')')
 				for _, o := range c.Sequence {
 					if o.Name == "as" { // the type is that of the column
-						p.errorAt(o.Pos, sqlstate.SyntaxError, "conflicting or redundant options")
+						p.ErrorAt(o.Pos, sqlstate.SyntaxError, "conflicting or redundant options")
 					}
 				}
 			}
@@ -240,10 +241,10 @@ func (p *parser) columnConstraint(c *ast.ColumnConstraint) bool {
 		}
 		c.Kind = ast.ConstraintGenerated
 		if !c.Always {
-			p.errorAt(c.Pos, sqlstate.SyntaxError, "for a generated column, GENERATED ALWAYS must be specified")
+			p.ErrorAt(c.Pos, sqlstate.SyntaxError, "for a generated column, GENERATED ALWAYS must be specified")
 		}
-		c.Expr = p.exprInParens()
-		c.Virtual = p.acceptWord("virtual") || !p.accept(kwStored)
+		c.Expr = p.g.ExprInParens()
+		c.Virtual = p.AcceptWord("virtual") || !p.Accept(token.STORED)
 	default:
 		return false
 	}
@@ -252,13 +253,13 @@ func (p *parser) columnConstraint(c *ast.ColumnConstraint) bool {
 
 // indexParameters parses WITH (...) and USING INDEX TABLESPACE.
 func (p *parser) indexParameters() (with []ast.Option, space string) {
-	if p.is(kwWith) && p.peekAt(1).kind == '(' {
-		p.i++
+	if p.Is(token.WITH) && p.PeekAt(1).Kind == '(' {
+		p.Index++
 		with = p.relOptions()
 	}
-	if p.is2(kwUsing, kwIndex) && p.peekAt(2).kw == kwTablespace {
-		p.i += 3
-		space = p.colID().Text
+	if p.Is2(token.USING, token.INDEX) && p.PeekAt(2).Keyword == token.TABLESPACE {
+		p.Index += 3
+		space = p.g.ColID().Text
 	}
 	return with, space
 }
@@ -266,13 +267,13 @@ func (p *parser) indexParameters() (with []ast.Option, space string) {
 // periodList parses the columns of a foreign key, and reports whether the last one has PERIOD.
 func (p *parser) periodList() (names []ast.Name, period bool) {
 	first := true
-	names = parenList(p, func() ast.Name {
-		if next := p.peekAt(1).kind; !first && next != ',' && next != ')' {
-			period = p.accept(kwPeriod)
+	names = token.ParenList(p.Cursor, func() ast.Name {
+		if next := p.PeekAt(1).Kind; !first && next != ',' && next != ')' {
+			period = p.Accept(token.PERIOD)
 		}
-		name := p.colID()
-		if first = false; period && !p.isPunct(')') {
-			p.fail()
+		name := p.g.ColID()
+		if first = false; period && !p.IsPunct(')') {
+			p.Fail()
 		}
 		return name
 	})
@@ -281,43 +282,43 @@ func (p *parser) periodList() (names []ast.Name, period bool) {
 
 // references parses REFERENCES. Only the constraint of a table may have PERIOD.
 func (p *parser) references(ofTable bool) *ast.References {
-	r := &ast.References{Pos: p.pos()}
-	p.expect(kwReferences)
-	r.Table = p.objectName()
-	if ofTable && p.isPunct('(') {
+	r := &ast.References{Pos: p.Pos()}
+	p.Expect(token.REFERENCES)
+	r.Table = p.g.ObjectName()
+	if ofTable && p.IsPunct('(') {
 		r.Columns, r.Period = p.periodList()
 	} else {
-		r.Columns = p.optionalNameList()
+		r.Columns = p.g.OptionalNameList()
 	}
-	if p.accept(kwMatch) {
+	if p.Accept(token.MATCH) {
 		switch {
-		case p.accept(kwFull):
+		case p.Accept(token.FULL):
 			r.Match = ast.MatchFull
-		case p.accept(kwSimple):
-		case p.is(kwPartial):
-			p.unsupported(p.pos(), "MATCH PARTIAL")
+		case p.Accept(token.SIMPLE):
+		case p.Is(token.PARTIAL):
+			p.Unsupported(p.Pos(), "MATCH PARTIAL")
 		default:
-			p.fail()
+			p.Fail()
 		}
 	}
-	for p.is(kwOn) {
-		on := p.pos()
-		switch p.peekAt(1).kw {
-		case kwDelete:
-			p.i += 2
+	for p.Is(token.ON) {
+		on := p.Pos()
+		switch p.PeekAt(1).Keyword {
+		case token.DELETE:
+			p.Index += 2
 			r.OnDelete = p.refAction()
-			if (r.OnDelete == ast.SetNull || r.OnDelete == ast.SetDefault) && p.isPunct('(') {
-				r.OnDeleteColumns = p.nameList()
+			if (r.OnDelete == ast.SetNull || r.OnDelete == ast.SetDefault) && p.IsPunct('(') {
+				r.OnDeleteColumns = p.g.NameList()
 			}
-		case kwUpdate:
-			p.i += 2
+		case token.UPDATE:
+			p.Index += 2
 			r.OnUpdate = p.refAction()
-			if what := map[ast.RefAction]string{ast.SetNull: "SET NULL", ast.SetDefault: "SET DEFAULT"}[r.OnUpdate]; what != "" && p.isPunct('(') {
-				p.errorAt(on, sqlstate.FeatureNotSupported, "a column list with %s is only supported for ON DELETE actions", what)
+			if what := map[ast.RefAction]string{ast.SetNull: "SET NULL", ast.SetDefault: "SET DEFAULT"}[r.OnUpdate]; what != "" && p.IsPunct('(') {
+				p.ErrorAt(on, sqlstate.FeatureNotSupported, "a column list with %s is only supported for ON DELETE actions", what)
 			}
 		default:
-			p.i++
-			p.fail()
+			p.Index++
+			p.Fail()
 		}
 	}
 	return r
@@ -325,16 +326,16 @@ func (p *parser) references(ofTable bool) *ast.References {
 
 func (p *parser) refAction() ast.RefAction {
 	switch {
-	case p.accept2(kwNo, kwAction):
+	case p.Accept2(token.NO, token.ACTION):
 		return ast.NoAction
-	case p.accept(kwRestrict):
+	case p.Accept(token.RESTRICT):
 		return ast.Restrict
-	case p.accept(kwCascade):
+	case p.Accept(token.CASCADE):
 		return ast.Cascade
-	case p.accept2(kwSet, kwNull):
+	case p.Accept2(token.SET, token.NULL):
 		return ast.SetNull
 	}
-	p.expect(kwSet, kwDefault)
+	p.Expect(token.SET, token.DEFAULT)
 	return ast.SetDefault
 }
 
@@ -342,15 +343,15 @@ func (p *parser) refAction() ast.RefAction {
 func (p *parser) deferral(d *ast.Deferral) bool {
 	found := false
 	for {
-		pos := p.pos()
+		pos := p.Pos()
 		switch {
-		case p.accept(kwDeferrable):
+		case p.Accept(token.DEFERRABLE):
 			d.Deferrable = true
-		case p.accept2(kwNot, kwDeferrable):
+		case p.Accept2(token.NOT, token.DEFERRABLE):
 			d.NotDeferrable = true
-		case p.accept2(kwInitially, kwDeferred):
+		case p.Accept2(token.INITIALLY, token.DEFERRED):
 			d.Deferred = true
-		case p.accept2(kwInitially, kwImmediate):
+		case p.Accept2(token.INITIALLY, token.IMMEDIATE):
 			d.Immediate = true
 		default:
 			if d.Deferred && !d.NotDeferrable {
@@ -359,71 +360,71 @@ func (p *parser) deferral(d *ast.Deferral) bool {
 			return found
 		}
 		if d.Deferrable && d.NotDeferrable || d.Deferred && d.Immediate || d.Deferred && d.NotDeferrable {
-			p.errorAt(pos, sqlstate.SyntaxError, "conflicting constraint properties")
+			p.ErrorAt(pos, sqlstate.SyntaxError, "conflicting constraint properties")
 		}
 		found = true
 	}
 }
 
 func (p *parser) tableConstraint() *ast.TableConstraint {
-	c := &ast.TableConstraint{Pos: p.pos()}
-	c.Name = p.nameAfter(kwConstraint)
+	c := &ast.TableConstraint{Pos: p.Pos()}
+	c.Name = p.g.NameAfter(token.CONSTRAINT)
 	what, allowed := "PRIMARY KEY", mayDefer
 	switch {
-	case p.accept(kwCheck):
+	case p.Accept(token.CHECK):
 		c.Kind, what, allowed = ast.ConstraintCheck, "CHECK", mayEnforce|mayBeNotValid|mayNotInherit
-		c.Expr = p.exprInParens()
-	case p.accept(kwNot):
-		p.expect(kwNull)
+		c.Expr = p.g.ExprInParens()
+	case p.Accept(token.NOT):
+		p.Expect(token.NULL)
 		c.Kind, what, allowed = ast.ConstraintNotNull, "NOT NULL", mayBeNotValid|mayNotInherit
-		c.Columns = []ast.Name{p.colID()}
-	case p.is(kwUnique) || p.is(kwPrimary):
+		c.Columns = []ast.Name{p.g.ColID()}
+	case p.Is(token.UNIQUE) || p.Is(token.PRIMARY):
 		c.Kind = ast.ConstraintPrimaryKey
-		if p.accept(kwUnique) {
+		if p.Accept(token.UNIQUE) {
 			c.Kind, what = ast.ConstraintUnique, "UNIQUE"
 			c.NullsNotDistinct = p.nullsNotDistinct()
 		} else {
-			p.expect(kwPrimary, kwKey)
+			p.Expect(token.PRIMARY, token.KEY)
 		}
-		if p.accept2(kwUsing, kwIndex) {
-			c.UsingIndex = p.colID().Text
+		if p.Accept2(token.USING, token.INDEX) {
+			c.UsingIndex = p.g.ColID().Text
 			break
 		}
-		c.Columns = parenList(p, func() ast.Name {
-			name := p.colID()
-			if c.Period = p.accept2(kwWithout, kwOverlaps); c.Period && !p.isPunct(')') {
-				p.fail()
+		c.Columns = token.ParenList(p.Cursor, func() ast.Name {
+			name := p.g.ColID()
+			if c.Period = p.Accept2(token.WITHOUT, token.OVERLAPS); c.Period && !p.IsPunct(')') {
+				p.Fail()
 			}
 			return name
 		})
-		if p.accept(kwInclude) {
-			c.Include = p.nameList()
+		if p.Accept(token.INCLUDE) {
+			c.Include = p.g.NameList()
 		}
 		c.With, c.Space = p.indexParameters()
-	case p.accept(kwForeign):
-		p.expect(kwKey)
+	case p.Accept(token.FOREIGN):
+		p.Expect(token.KEY)
 		c.Kind, what, allowed = ast.ConstraintForeignKey, "FOREIGN KEY", mayDefer|mayEnforce|mayBeNotValid
 		c.Columns, c.Period = p.periodList()
 		c.References = p.references(true)
-	case p.accept(kwExclude):
+	case p.Accept(token.EXCLUDE):
 		c.Kind, what = ast.ConstraintExclude, "EXCLUDE"
-		c.Exclude = &ast.Exclusion{Method: cmp.Or(p.nameAfter(kwUsing), "btree")}
-		p.expectPunct('(')
-		for more := true; more; more = p.acceptPunct(',') {
-			c.Exclude.Elems = append(c.Exclude.Elems, p.indexElem())
-			p.expect(kwWith)
-			c.Exclude.Operators = append(c.Exclude.Operators, p.operator())
+		c.Exclude = &ast.Exclusion{Method: cmp.Or(p.g.NameAfter(token.USING), "btree")}
+		p.ExpectPunct('(')
+		for more := true; more; more = p.AcceptPunct(',') {
+			c.Exclude.Elems = append(c.Exclude.Elems, p.IndexElem())
+			p.Expect(token.WITH)
+			c.Exclude.Operators = append(c.Exclude.Operators, p.g.Operator())
 		}
-		p.expectPunct(')')
-		if p.accept(kwInclude) {
-			c.Include = p.nameList()
+		p.ExpectPunct(')')
+		if p.Accept(token.INCLUDE) {
+			c.Include = p.g.NameList()
 		}
 		c.With, c.Space = p.indexParameters()
-		if p.accept(kwWhere) {
-			c.Exclude.Where = p.exprInParens()
+		if p.Accept(token.WHERE) {
+			c.Exclude.Where = p.g.ExprInParens()
 		}
 	default:
-		p.fail()
+		p.Fail()
 	}
 	p.constraintProperties(c, what, allowed)
 	return c
@@ -441,28 +442,28 @@ const (
 
 // constraintProperties parses the clauses at the end of a constraint. what is the kind of the constraint, for messages.
 func (p *parser) constraintProperties(c *ast.TableConstraint, what string, allowed properties) {
-	start := p.pos()
+	start := p.Pos()
 	for more := true; more; {
-		pos := p.pos()
+		pos := p.Pos()
 		switch {
-		case p.accept2(kwNot, kwValid):
+		case p.Accept2(token.NOT, token.VALID):
 			c.NotValid = true
-		case p.accept2(kwNo, kwInherit):
+		case p.Accept2(token.NO, token.INHERIT):
 			c.NoInherit = true
-		case p.accept2(kwNot, kwEnforced):
+		case p.Accept2(token.NOT, token.ENFORCED):
 			c.NotEnforced = true
-		case p.accept(kwEnforced):
+		case p.Accept(token.ENFORCED):
 			c.Enforced = true
 		default:
 			more = p.deferral(&c.Deferral)
 		}
 		if c.Enforced && c.NotEnforced {
-			p.errorAt(pos, sqlstate.SyntaxError, "conflicting constraint properties")
+			p.ErrorAt(pos, sqlstate.SyntaxError, "conflicting constraint properties")
 		}
 	}
 	check := func(given bool, needs properties, clause string) {
 		if given && allowed&needs == 0 {
-			p.errorAt(start, sqlstate.FeatureNotSupported, "%s constraints cannot be marked %s", what, clause)
+			p.ErrorAt(start, sqlstate.FeatureNotSupported, "%s constraints cannot be marked %s", what, clause)
 		}
 	}
 	check(c.Deferral.Deferrable, mayDefer, "DEFERRABLE")
@@ -473,52 +474,52 @@ func (p *parser) constraintProperties(c *ast.TableConstraint, what string, allow
 }
 
 func (p *parser) likeClause() *ast.LikeClause {
-	l := &ast.LikeClause{Pos: p.pos()}
-	p.expect(kwLike)
-	l.Table = p.objectName()
+	l := &ast.LikeClause{Pos: p.Pos()}
+	p.Expect(token.LIKE)
+	l.Table = p.g.ObjectName()
 	for {
 		word := "including "
 		switch {
-		case p.accept(kwIncluding):
-		case p.accept(kwExcluding):
+		case p.Accept(token.INCLUDING):
+		case p.Accept(token.EXCLUDING):
 			word = "excluding "
 		default:
 			return l
 		}
-		word += p.oneOf(kwComments, kwCompression, kwConstraints, kwDefaults, kwGenerated, kwIdentity, kwIndexes, kwStatistics, kwStorage, kwAll)
+		word += p.OneOf(token.COMMENTS, token.COMPRESSION, token.CONSTRAINTS, token.DEFAULTS, token.GENERATED, token.IDENTITY, token.INDEXES, token.STATISTICS, token.STORAGE, token.ALL)
 		l.Options = append(l.Options, word)
 	}
 }
 
 // partitionBound parses FOR VALUES ... or DEFAULT.
 func (p *parser) partitionBound(b *ast.PartitionBound) {
-	b.Pos = p.pos()
-	if p.accept(kwDefault) {
+	b.Pos = p.Pos()
+	if p.Accept(token.DEFAULT) {
 		b.Default = true
 		return
 	}
-	p.expect(kwFor, kwValues)
-	b.Pos = p.pos()
+	p.Expect(token.FOR, token.VALUES)
+	b.Pos = p.Pos()
 	switch {
-	case p.accept(kwIn):
-		b.In = parenList(p, p.expr)
-	case p.accept(kwFrom):
-		b.From = parenList(p, p.expr)
-		p.expect(kwTo)
-		b.To = parenList(p, p.expr)
+	case p.Accept(token.IN):
+		b.In = token.ParenList(p.Cursor, p.g.Expr)
+	case p.Accept(token.FROM):
+		b.From = token.ParenList(p.Cursor, p.g.Expr)
+		p.Expect(token.TO)
+		b.To = token.ParenList(p.Cursor, p.g.Expr)
 	default:
-		p.expect(kwWith)
-		p.expectPunct('(')
-		for more := true; more; more = p.acceptPunct(',') {
-			switch w := p.colID().Text; w {
+		p.Expect(token.WITH)
+		p.ExpectPunct('(')
+		for more := true; more; more = p.AcceptPunct(',') {
+			switch w := p.g.ColID().Text; w {
 			case "modulus":
-				b.Modulus = p.intConst()
+				b.Modulus = p.g.IntConst()
 			case "remainder":
-				b.Remain = p.intConst()
+				b.Remain = p.g.IntConst()
 			default:
-				p.failAt(p.i - 1)
+				p.FailAt(p.Index - 1)
 			}
 		}
-		p.expectPunct(')')
+		p.ExpectPunct(')')
 	}
 }

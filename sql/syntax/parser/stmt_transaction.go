@@ -1,64 +1,67 @@
 package parser
 
-import "github.com/spanlite/spanlite/sql/syntax/ast"
+import (
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
+)
 
 func (p *parser) transaction() ast.Statement {
-	pos := p.pos()
-	switch t := p.peek(); t.kw {
-	case kwBegin:
-		p.i++
+	pos := p.Pos()
+	switch t := p.Peek(); t.Keyword {
+	case token.BEGIN:
+		p.Index++
 		p.transactionWord()
 		return &ast.Begin{Pos: pos, Modes: p.transactionModes(true)}
-	case kwStart:
-		p.i++
-		p.expect(kwTransaction)
+	case token.START:
+		p.Index++
+		p.Expect(token.TRANSACTION)
 		return &ast.Begin{Pos: pos, Start: true, Modes: p.transactionModes(true)}
-	case kwCommit, kwEnd:
-		p.i++
-		if t.kw == kwCommit && p.accept(kwPrepared) {
-			return &ast.CommitPrepared{Pos: pos, ID: p.stringConst()}
+	case token.COMMIT, token.END:
+		p.Index++
+		if t.Keyword == token.COMMIT && p.Accept(token.PREPARED) {
+			return &ast.CommitPrepared{Pos: pos, ID: p.g.StringConst()}
 		}
 		p.transactionWord()
 		return &ast.Commit{Pos: pos, Chain: p.chain()}
-	case kwRollback, kwAbort:
-		p.i++
-		if t.kw == kwRollback && p.accept(kwPrepared) {
-			return &ast.RollbackPrepared{Pos: pos, ID: p.stringConst()}
+	case token.ROLLBACK, token.ABORT:
+		p.Index++
+		if t.Keyword == token.ROLLBACK && p.Accept(token.PREPARED) {
+			return &ast.RollbackPrepared{Pos: pos, ID: p.g.StringConst()}
 		}
 		p.transactionWord()
-		if t.kw == kwRollback && p.accept(kwTo) {
+		if t.Keyword == token.ROLLBACK && p.Accept(token.TO) {
 			p.savepointWord()
-			return &ast.RollbackTo{Pos: pos, Name: p.colID().Text}
+			return &ast.RollbackTo{Pos: pos, Name: p.g.ColID().Text}
 		}
 		return &ast.Rollback{Pos: pos, Chain: p.chain()}
-	case kwSavepoint:
-		p.i++
-		return &ast.Savepoint{Pos: pos, Name: p.colID().Text}
+	case token.SAVEPOINT:
+		p.Index++
+		return &ast.Savepoint{Pos: pos, Name: p.g.ColID().Text}
 	}
-	p.expect(kwRelease)
+	p.Expect(token.RELEASE)
 	p.savepointWord()
-	return &ast.ReleaseSavepoint{Pos: pos, Name: p.colID().Text}
+	return &ast.ReleaseSavepoint{Pos: pos, Name: p.g.ColID().Text}
 }
 
 func (p *parser) transactionWord() {
-	if !p.accept(kwWork) {
-		p.accept(kwTransaction)
+	if !p.Accept(token.WORK) {
+		p.Accept(token.TRANSACTION)
 	}
 }
 
 // savepointWord consumes SAVEPOINT, unless it is the name of the savepoint.
 func (p *parser) savepointWord() {
-	if !p.peekAt(1).ends() {
-		p.accept(kwSavepoint)
+	if !p.PeekAt(1).Ends() {
+		p.Accept(token.SAVEPOINT)
 	}
 }
 
 func (p *parser) chain() bool {
-	if !p.accept(kwAnd) {
+	if !p.Accept(token.AND) {
 		return false
 	}
-	no := p.accept(kwNo)
-	p.expect(kwChain)
+	no := p.Accept(token.NO)
+	p.Expect(token.CHAIN)
 	return !no
 }
 
@@ -66,37 +69,37 @@ func (p *parser) chain() bool {
 func (p *parser) transactionModes(optional bool) ast.TransactionModes {
 	var m ast.TransactionModes
 	for n := 0; ; n++ {
-		comma := n > 0 && p.acceptPunct(',')
+		comma := n > 0 && p.AcceptPunct(',')
 		switch {
-		case p.accept(kwIsolation):
-			p.expect(kwLevel)
+		case p.Accept(token.ISOLATION):
+			p.Expect(token.LEVEL)
 			switch {
-			case p.accept(kwRead):
+			case p.Accept(token.READ):
 				m.Isolation = ast.ReadCommitted
-				if p.accept(kwUncommitted) {
+				if p.Accept(token.UNCOMMITTED) {
 					m.Isolation = ast.ReadUncommitted
 				} else {
-					p.expect(kwCommitted)
+					p.Expect(token.COMMITTED)
 				}
-			case p.accept(kwRepeatable):
-				p.expect(kwRead)
+			case p.Accept(token.REPEATABLE):
+				p.Expect(token.READ)
 				m.Isolation = ast.RepeatableRead
 			default:
-				p.expect(kwSerializable)
+				p.Expect(token.SERIALIZABLE)
 				m.Isolation = ast.Serializable
 			}
-		case p.accept(kwRead):
-			m.ReadOnly = new(p.either(kwOnly, kwWrite))
-		case p.accept(kwDeferrable):
+		case p.Accept(token.READ):
+			m.ReadOnly = new(p.Either(token.ONLY, token.WRITE))
+		case p.Accept(token.DEFERRABLE):
 			m.Deferrable = new(true)
-		case p.accept(kwNot):
-			p.expect(kwDeferrable)
+		case p.Accept(token.NOT):
+			p.Expect(token.DEFERRABLE)
 			m.Deferrable = new(false)
-		case p.isAsOf():
-			m.AsOf = p.asOf()
+		case p.g.IsAsOf():
+			m.AsOf = p.g.AsOf()
 		default:
 			if comma || n == 0 && !optional {
-				p.fail()
+				p.Fail()
 			}
 			return m
 		}
@@ -104,33 +107,33 @@ func (p *parser) transactionModes(optional bool) ast.TransactionModes {
 }
 
 func (p *parser) lock() ast.Statement {
-	s := &ast.Lock{Pos: p.pos(), Mode: "ACCESS EXCLUSIVE"}
-	p.expect(kwLock)
-	p.accept(kwTable)
-	s.Tables = commaList(p, p.relation)
-	if p.accept(kwIn) {
+	s := &ast.Lock{Pos: p.Pos(), Mode: "ACCESS EXCLUSIVE"}
+	p.Expect(token.LOCK)
+	p.Accept(token.TABLE)
+	s.Tables = token.CommaList(p.Cursor, p.g.Relation)
+	if p.Accept(token.IN) {
 		switch {
-		case p.accept2(kwAccess, kwShare):
+		case p.Accept2(token.ACCESS, token.SHARE):
 			s.Mode = "ACCESS SHARE"
-		case p.accept2(kwRow, kwShare):
+		case p.Accept2(token.ROW, token.SHARE):
 			s.Mode = "ROW SHARE"
-		case p.accept2(kwRow, kwExclusive):
+		case p.Accept2(token.ROW, token.EXCLUSIVE):
 			s.Mode = "ROW EXCLUSIVE"
-		case p.accept2(kwShare, kwUpdate):
-			p.expect(kwExclusive)
+		case p.Accept2(token.SHARE, token.UPDATE):
+			p.Expect(token.EXCLUSIVE)
 			s.Mode = "SHARE UPDATE EXCLUSIVE"
-		case p.accept2(kwShare, kwRow):
-			p.expect(kwExclusive)
+		case p.Accept2(token.SHARE, token.ROW):
+			p.Expect(token.EXCLUSIVE)
 			s.Mode = "SHARE ROW EXCLUSIVE"
-		case p.accept(kwShare):
+		case p.Accept(token.SHARE):
 			s.Mode = "SHARE"
-		case p.accept(kwExclusive):
+		case p.Accept(token.EXCLUSIVE):
 			s.Mode = "EXCLUSIVE"
 		default:
-			p.expect(kwAccess, kwExclusive)
+			p.Expect(token.ACCESS, token.EXCLUSIVE)
 		}
-		p.expect(kwMode)
+		p.Expect(token.MODE)
 	}
-	s.NoWait = p.accept(kwNowait)
+	s.NoWait = p.Accept(token.NOWAIT)
 	return s
 }

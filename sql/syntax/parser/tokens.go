@@ -1,6 +1,10 @@
 package parser
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/syntax/token"
+)
 
 // Token is a token of a language that embeds SQL and has the same lexical rules, such as PL/pgSQL.
 type Token struct {
@@ -25,69 +29,26 @@ const (
 
 // Tokens splits a text into tokens. The last one is TokenEnd.
 func Tokens(text string) ([]Token, error) {
-	s := scanner{src: text}
+	s := token.Scanner{Src: text}
 	var out []Token
 	for {
-		t := s.next()
-		k := Token{Kind: TokenOther, Text: t.text, Pos: int(t.pos), End: int(t.end)}
-		switch t.kind {
-		case tError:
-			return nil, s.err
-		case tEOF:
+		t := s.Next()
+		k := Token{Kind: TokenOther, Text: t.Text, Pos: int(t.Pos), End: int(t.End)}
+		switch t.Kind {
+		case token.Error:
+			return nil, s.Err
+		case token.EOF:
 			k.Kind = TokenEnd
 			return append(out, k), nil
-		case tIdent:
-			k.Kind, k.Text = TokenWord, strings.ToLower(text[t.pos:t.end])
-		case tQuoted:
+		case token.Ident:
+			k.Kind, k.Text = TokenWord, strings.ToLower(text[t.Pos:t.End])
+		case token.Quoted:
 			k.Kind = TokenName
-		case tString:
+		case token.String:
 			k.Kind = TokenString
 		default:
-			k.Text = text[t.pos:t.end]
+			k.Text = text[t.Pos:t.End]
 		}
 		out = append(out, k)
 	}
-}
-
-// Backslash returns the offset of the first backslash that is a token of a text, or -1. What follows it need not be SQL.
-func Backslash(text string) int {
-	if !strings.Contains(text, `\`) {
-		return -1
-	}
-	for s := (scanner{src: text}); ; {
-		switch t := s.next(); {
-		case t.kind == tError || t.kind == tEOF:
-			return -1
-		case text[t.pos] == '\\':
-			return int(t.pos)
-		}
-	}
-}
-
-const (
-	// tokenBytes is the estimated memory of a token in a syntax tree, including the memory that the parser needs.
-	tokenBytes = 100
-	// longTextMin is the minimum length in bytes of a text whose syntax trees are accounted for.
-	longTextMin = 64 << 10
-)
-
-// NameTextBytesMax limits a text that names a type or another object. No memory is reserved for its parts.
-const NameTextBytesMax = 64 << 10
-
-// TreeBytes returns the estimated memory of the syntax trees of a text. It uses the scanner, because a text could hide its tokens
-// from any simpler way to count them. A string is one token, so the body of a routine needs its own estimate when it is parsed.
-func TreeBytes(text string) (n int64) {
-	for s := (scanner{src: text}); ; n += tokenBytes {
-		if t := s.next(); t.kind == tError || t.kind == tEOF {
-			return n
-		}
-	}
-}
-
-// LongTreeBytes is like TreeBytes, but returns 0 for a text that is too short to be accounted for.
-func LongTreeBytes(text string) int64 {
-	if len(text) < longTextMin {
-		return 0
-	}
-	return TreeBytes(text)
 }

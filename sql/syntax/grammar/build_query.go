@@ -1,4 +1,4 @@
-package parser
+package grammar
 
 import (
 	"slices"
@@ -7,11 +7,12 @@ import (
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // buildQuery builds a query. at is the source token where it begins, if known.
-func (p *parser) buildQuery(n gast.Node, at int) *ast.Select {
-	q := &ast.Select{Pos: p.tokPos(at)}
+func (p *Parser) buildQuery(n gast.Node, at int) *ast.Select {
+	q := &ast.Select{Pos: p.TokPos(at)}
 	switch n := n.(type) {
 	case *gast.SelectStmt:
 		q.With = p.buildWith(n.With)
@@ -23,7 +24,7 @@ func (p *parser) buildQuery(n gast.Node, at int) *ast.Select {
 		q.Body = p.buildSetOps(n.SelectList.Selects)
 		hoistInto(q)
 	default:
-		p.fail()
+		p.Fail()
 	}
 	// Parentheses around a query without further clauses have no effect.
 	if inner, ok := q.Body.(*ast.Select); ok && q.OrderBy == nil && q.Limit == nil && q.Offset == nil &&
@@ -34,28 +35,28 @@ func (p *parser) buildQuery(n gast.Node, at int) *ast.Select {
 		return inner
 	}
 	if _, ok := q.Body.(*ast.SetOp); ok && q.Locking != nil {
-		p.errorAt(ast.NoPos, sqlstate.FeatureNotSupported, "%s is not allowed with UNION/INTERSECT/EXCEPT", q.Locking[0].Strength)
+		p.ErrorAt(ast.NoPos, sqlstate.FeatureNotSupported, "%s is not allowed with UNION/INTERSECT/EXCEPT", q.Locking[0].Strength)
 	}
 	return q
 }
 
-func (p *parser) buildSubquery(n gast.ExprNode) *ast.Select {
+func (p *Parser) buildSubquery(n gast.ExprNode) *ast.Select {
 	sub, ok := n.(*gast.SubqueryExpr)
 	if !ok {
-		p.fail()
+		p.Fail()
 	}
 	return p.buildQuery(sub.Query, p.queryToken(p.frag.tokenAt(sub.OriginTextPosition())))
 }
 
 // queryToken returns the first token of a query in parentheses. open is the token of the opening parenthesis.
-func (p *parser) queryToken(open int) int {
-	for p.toks[open].kind == '(' {
+func (p *Parser) queryToken(open int) int {
+	for p.Tokens[open].Kind == '(' {
 		open++
 	}
 	return open
 }
 
-func (p *parser) buildSetOps(list []gast.Node) ast.QueryBody {
+func (p *Parser) buildSetOps(list []gast.Node) ast.QueryBody {
 	// The grammar returns the queries and operators as a flat list. INTERSECT binds more tightly than the other operators. All
 	// are left-associative.
 	body := p.buildMember(list[0])
@@ -67,7 +68,7 @@ func (p *parser) buildSetOps(list []gast.Node) ast.QueryBody {
 	for _, n := range list[1:] {
 		op := memberOp(n)
 		if op == nil {
-			p.fail()
+			p.Fail()
 		}
 		right := p.buildMember(n)
 		if *op == gast.Intersect || *op == gast.IntersectAll {
@@ -134,7 +135,7 @@ func setOp(op gast.SetOprType, l, r ast.QueryBody) ast.QueryBody {
 }
 
 // buildMember builds one operand of a set operation.
-func (p *parser) buildMember(n gast.Node) ast.QueryBody {
+func (p *Parser) buildMember(n gast.Node) ast.QueryBody {
 	switch n := n.(type) {
 	case *gast.SelectStmt:
 		return p.simplify(p.buildQuery(n, p.selectToken(n)))
@@ -151,12 +152,12 @@ func (p *parser) buildMember(n gast.Node) ast.QueryBody {
 		q.Pos = q.Body.Position()
 		return p.simplify(q)
 	}
-	p.fail()
+	p.Fail()
 	return nil
 }
 
 // simplify returns the body of a Select that has no other clauses.
-func (p *parser) simplify(q *ast.Select) ast.QueryBody {
+func (p *Parser) simplify(q *ast.Select) ast.QueryBody {
 	if q.With == nil && q.OrderBy == nil && q.Limit == nil && q.Offset == nil && q.Locking == nil &&
 		q.Into == nil && q.AsOf == nil {
 		return q.Body
@@ -165,24 +166,24 @@ func (p *parser) simplify(q *ast.Select) ast.QueryBody {
 }
 
 // selectToken returns the source token of SELECT or VALUES.
-func (p *parser) selectToken(n *gast.SelectStmt) int {
+func (p *Parser) selectToken(n *gast.SelectStmt) int {
 	if n.Kind == gast.SelectStmtKindValues {
 		i := p.frag.tokenAt(n.Lists[0].Values[0].OriginTextPosition())
-		for i > 0 && p.toks[i].kw != kwValues {
+		for i > 0 && p.Tokens[i].Keyword != token.VALUES {
 			i--
 		}
 		return i
 	}
 	i := p.frag.tokenBefore(n.Fields.Fields[0].Offset)
-	if i > 0 && p.toks[i].kw == kwDistinct {
+	if i > 0 && p.Tokens[i].Keyword == token.DISTINCT {
 		i--
 	}
 	return i
 }
 
 // buildSelect builds the body of a SELECT or VALUES. It stores the clauses that belong to the enclosing query in q.
-func (p *parser) buildSelect(n *gast.SelectStmt, q *ast.Select) ast.QueryBody {
-	pos := p.tokPos(p.selectToken(n))
+func (p *Parser) buildSelect(n *gast.SelectStmt, q *ast.Select) ast.QueryBody {
+	pos := p.TokPos(p.selectToken(n))
 	if n.Kind == gast.SelectStmtKindValues {
 		v := &ast.Values{Pos: pos, Rows: make([][]ast.Expr, len(n.Lists))}
 		for i, row := range n.Lists {
@@ -226,7 +227,7 @@ func (p *parser) buildSelect(n *gast.SelectStmt, q *ast.Select) ast.QueryBody {
 	return s
 }
 
-func (p *parser) buildTargets(fields []*gast.SelectField) []*ast.Target {
+func (p *Parser) buildTargets(fields []*gast.SelectField) []*ast.Target {
 	if len(fields) == 0 {
 		return nil
 	}
@@ -236,17 +237,17 @@ func (p *parser) buildTargets(fields []*gast.SelectField) []*ast.Target {
 		t := &all[i]
 		targets[i] = t
 		t.Expr = p.operand(f.Expr)
-		t.Pos = p.tokPos(p.frag.tokenAt(f.Expr.OriginTextPosition()))
+		t.Pos = p.TokPos(p.frag.tokenAt(f.Expr.OriginTextPosition()))
 		if f.AsName.O != "" {
 			_, n, _ := decodeRef(f.AsName.O)
-			t.As = p.toks[n].text
+			t.As = p.Tokens[n].Text
 		}
 	}
 	return targets
 }
 
 // buildTails sets ORDER BY and the clauses in its carrier, such as LIMIT.
-func (p *parser) buildTails(q *ast.Select, by *gast.OrderByClause) {
+func (p *Parser) buildTails(q *ast.Select, by *gast.OrderByClause) {
 	if by == nil {
 		return
 	}
@@ -268,7 +269,7 @@ func (p *parser) buildTails(q *ast.Select, by *gast.OrderByClause) {
 	}
 }
 
-func (p *parser) buildSort(n gast.ExprNode, desc bool) *ast.SortBy {
+func (p *Parser) buildSort(n gast.ExprNode, desc bool) *ast.SortBy {
 	if c, args := p.carrierArgs(n, cSort); c != nil {
 		by := c.node.(ast.SortBy)
 		by.Expr = p.operand(args[0])
@@ -282,7 +283,7 @@ func (p *parser) buildSort(n gast.ExprNode, desc bool) *ast.SortBy {
 	return by
 }
 
-func (p *parser) buildWith(n *gast.WithClause) *ast.With {
+func (p *Parser) buildWith(n *gast.WithClause) *ast.With {
 	if n == nil {
 		return nil
 	}
@@ -298,14 +299,14 @@ func (p *parser) buildWith(n *gast.WithClause) *ast.With {
 		if i == 0 {
 			w.Pos = cte.Pos
 			for t := int(carrier.tok); t >= 0; t-- {
-				if p.toks[t].kw == kwWith {
-					w.Pos = p.tokPos(t)
+				if p.Tokens[t].Keyword == token.WITH {
+					w.Pos = p.TokPos(t)
 					break
 				}
 			}
 		}
 		if seen[cte.Name] {
-			p.errorAt(cte.Pos, sqlstate.DuplicateAlias, "WITH query name \"%s\" specified more than once", cte.Name)
+			p.ErrorAt(cte.Pos, sqlstate.DuplicateAlias, "WITH query name \"%s\" specified more than once", cte.Name)
 		}
 		seen[cte.Name] = true
 		w.CTEs = append(w.CTEs, cte)
@@ -313,7 +314,7 @@ func (p *parser) buildWith(n *gast.WithClause) *ast.With {
 	return w
 }
 
-func (p *parser) buildWindow(n *gast.WindowSpec) *ast.Window {
+func (p *Parser) buildWindow(n *gast.WindowSpec) *ast.Window {
 	w := &ast.Window{Pos: ast.NoPos}
 	if name := n.Name.O; name != "" {
 		if n.OnlyAlias {
@@ -352,27 +353,27 @@ func (p *parser) buildWindow(n *gast.WindowSpec) *ast.Window {
 }
 
 // windowPos returns the position of the window in a call at pos: the token after OVER.
-func (p *parser) windowPos(pos ast.Pos) ast.Pos {
-	i, _ := slices.BinarySearchFunc(p.toks, pos, func(t token, pos ast.Pos) int { return int(t.pos) - int(pos) })
-	for depth := 0; i < len(p.toks)-1; i++ {
-		switch t := &p.toks[i]; {
-		case t.kind == '(':
+func (p *Parser) windowPos(pos ast.Pos) ast.Pos {
+	i, _ := slices.BinarySearchFunc(p.Tokens, pos, func(t token.Token, pos ast.Pos) int { return int(t.Pos) - int(pos) })
+	for depth := 0; i < len(p.Tokens)-1; i++ {
+		switch t := &p.Tokens[i]; {
+		case t.Kind == '(':
 			depth++
-		case t.kind == ')':
+		case t.Kind == ')':
 			depth--
-		case depth == 0 && t.kw == kwOver:
-			return p.tokPos(i + 1)
+		case depth == 0 && t.Keyword == token.OVER:
+			return p.TokPos(i + 1)
 		}
 	}
 	return pos
 }
 
-func (p *parser) windowName(ref string) string {
+func (p *Parser) windowName(ref string) string {
 	_, n, _ := decodeRef(ref)
 	return p.carriers[n].text
 }
 
-func (p *parser) buildFrom(j *gast.Join) []ast.TableExpr {
+func (p *Parser) buildFrom(j *gast.Join) []ast.TableExpr {
 	// The grammar returns a list with commas as a left-deep tree of joins without conditions.
 	count := 1
 	for n := j; ; count++ {
@@ -405,7 +406,7 @@ func commaLeft(n *gast.Join) (*gast.Join, bool) {
 }
 
 // buildTable builds an item of FROM. It returns nil for the placeholder in a query without FROM.
-func (p *parser) buildTable(n gast.ResultSetNode) ast.TableExpr {
+func (p *Parser) buildTable(n gast.ResultSetNode) ast.TableExpr {
 	switch n := n.(type) {
 	case *gast.TableSource:
 		if name, ok := n.Source.(*gast.TableName); ok {
@@ -446,18 +447,18 @@ func (p *parser) buildTable(n gast.ResultSetNode) ast.TableExpr {
 		}
 		return join
 	}
-	p.fail()
+	p.Fail()
 	return nil
 }
 
 // buildDerived builds a subquery or function in FROM, or a join with an alias.
-func (p *parser) buildDerived(n *gast.TableSource) ast.TableExpr {
+func (p *Parser) buildDerived(n *gast.TableSource) ast.TableExpr {
 	_, i, _ := decodeRef(n.AsName.O)
 	c := p.carriers[i]
 	switch t := c.node.(type) {
 	case *ast.SubqueryTable:
 		at := int(c.tok)
-		if p.toks[at].kw == kwLateral {
+		if p.Tokens[at].Keyword == token.LATERAL {
 			at++
 		}
 		t.Query = p.buildQuery(n.Source, p.queryToken(at))
@@ -472,11 +473,11 @@ func (p *parser) buildDerived(n *gast.TableSource) ast.TableExpr {
 		sel := n.Source.(*gast.SelectStmt)
 		join, ok := p.buildTable(sel.From.TableRefs).(*ast.Join)
 		if !ok {
-			p.failAt(int(c.tok))
+			p.FailAt(int(c.tok))
 		}
 		join.Alias = t.Alias
 		return join
 	}
-	p.fail()
+	p.Fail()
 	return nil
 }

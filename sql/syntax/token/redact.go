@@ -1,4 +1,4 @@
-package parser
+package token
 
 import (
 	"math"
@@ -28,24 +28,24 @@ func WithoutConstants(sql string, bytesMax int) string {
 func Canonical(sql, tag string, replace func(previous, content string, isName bool) string) string {
 	tagWords := strings.Fields(strings.ToLower(tag))
 	var out strings.Builder
-	var prev token
-	s := scanner{src: sql}
-	for t := s.next(); t.kind != tEOF && t.kind != tError; prev, t = t, s.next() {
-		if prev.end > 0 && t.pos > prev.end {
+	var prev Token
+	s := Scanner{Src: sql}
+	for t := s.Next(); t.Kind != EOF && t.Kind != Error; prev, t = t, s.Next() {
+		if prev.End > 0 && t.Pos > prev.End {
 			out.WriteByte(' ')
 		}
-		previous := strings.ToLower(sql[prev.pos:prev.end])
+		previous := strings.ToLower(sql[prev.Pos:prev.End])
 		switch {
-		case t.kind == tString, t.kind == tNational:
-			out.WriteString(quote.Literal(replace(previous, t.text, false)))
-		case t.kind == tQuoted:
-			out.WriteString(quote.Ident(replace(previous, t.text, true)))
-		case t.kind != tIdent:
-			out.WriteString(sql[t.pos:t.end])
-		case !isName(&t, columnName) || slices.Contains(tagWords, t.text):
-			out.WriteString(upper(t.text))
+		case t.Kind == String, t.Kind == National:
+			out.WriteString(quote.Literal(replace(previous, t.Text, false)))
+		case t.Kind == Quoted:
+			out.WriteString(quote.Ident(replace(previous, t.Text, true)))
+		case t.Kind != Ident:
+			out.WriteString(sql[t.Pos:t.End])
+		case !IsName(&t, ColumnName) || slices.Contains(tagWords, t.Text):
+			out.WriteString(strings.ToUpper(t.Text))
 		default:
-			out.WriteString(t.text)
+			out.WriteString(t.Text)
 		}
 	}
 	return out.String()
@@ -59,28 +59,28 @@ type redaction struct {
 
 func (r redaction) apply(sql string) string {
 	var out strings.Builder
-	var prev token
+	var prev Token
 	inDo := false // the statement begins with DO
-	s := scanner{src: sql}
-	for t := s.next(); t.kind != tEOF; t = s.next() {
-		if t.kind == tError {
+	s := Scanner{Src: sql}
+	for t := s.Next(); t.Kind != EOF; t = s.Next() {
+		if t.Kind == Error {
 			return out.String() + " ..."
 		}
-		text := sql[t.pos:t.end]
-		isString := t.kind == tString || t.kind == tNational || t.kind == tHex || t.kind == tQuoted && strings.ContainsAny(text, ":=")
-		if prev.end == 0 || prev.kind == ';' {
-			inDo = t.kind == tIdent && t.text == "do"
+		text := sql[t.Pos:t.End]
+		isString := t.Kind == String || t.Kind == National || t.Kind == Hex || t.Kind == Quoted && strings.ContainsAny(text, ":=")
+		if prev.End == 0 || prev.Kind == ';' {
+			inDo = t.Kind == Ident && t.Text == "do"
 		}
 		switch {
-		case r.entersBodies && t.kind == tString && (inDo || prev.kw == kwAs):
-			text = "$$ " + redaction{mask: r.mask, bytesMax: r.bytesMax}.apply(t.text) + " $$"
-		case isString || r.numbers && (t.kind == tInteger || t.kind == tFloat || t.kind == tBits):
+		case r.entersBodies && t.Kind == String && (inDo || prev.Keyword == AS):
+			text = "$$ " + redaction{mask: r.mask, bytesMax: r.bytesMax}.apply(t.Text) + " $$"
+		case isString || r.numbers && (t.Kind == Integer || t.Kind == Float || t.Kind == Bits):
 			text = r.mask
 		}
 		if out.Len()+len(text) > r.bytesMax {
 			return out.String() + " ..."
 		}
-		if prev.end > 0 && t.pos > prev.end {
+		if prev.End > 0 && t.Pos > prev.End {
 			out.WriteByte(' ')
 		}
 		out.WriteString(text)

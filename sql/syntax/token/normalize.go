@@ -1,4 +1,4 @@
-package parser
+package token
 
 import (
 	"strconv"
@@ -71,28 +71,28 @@ func (n *Normalizer) Text() []byte { return n.Key[:n.textLen] }
 func (n *Normalizer) Normalize(sql string) bool {
 	n.Key, n.Literals, n.outside = n.Key[:0], n.Literals[:0], n.outside[:0]
 	n.KeepsStrings = false
-	s := scanner{src: sql}
-	t := s.next()
-	switch t.kw {
-	case kwSelect, kwUpdate, kwDelete, kwInsert:
+	s := Scanner{Src: sql}
+	t := s.Next()
+	switch t.Keyword {
+	case SELECT, UPDATE, DELETE, INSERT:
 	default:
 		return false
 	}
-	insert := t.kw == kwInsert
-	copied := int(t.pos) // offset up to which sql has been processed
+	insert := t.Keyword == INSERT
+	copied := int(t.Pos) // offset up to which sql has been processed
 	var now liftState
-	var prev, prev2 token
+	var prev, prev2 Token
 	arbiter := false // between ON CONFLICT and DO
 	for {
-		next := s.next()
-		switch t.kind {
-		case tError, tParam:
+		next := s.Next()
+		switch t.Kind {
+		case Error, Param:
 			return false
-		case tEOF, ';':
-			if t.kind == ';' && next.kind != tEOF || len(n.Literals) == 0 || len(s.cut) > 0 {
+		case EOF, ';':
+			if t.Kind == ';' && next.Kind != EOF || len(n.Literals) == 0 || len(s.Cut) > 0 {
 				return false
 			}
-			n.copy(sql, &copied, int(prev.end), int(prev.end))
+			n.copy(sql, &copied, int(prev.End), int(prev.End))
 			n.textLen = len(n.Key)
 			n.Key = append(n.Key, 0)
 			for i := range n.Literals {
@@ -101,31 +101,31 @@ func (n *Normalizer) Normalize(sql string) bool {
 			return true
 		case '(':
 			n.outside = append(n.outside, now)
-			if prev.kind == tQuoted || prev.kind == tIdent && !opensList(prev.kw) {
+			if prev.Kind == Quoted || prev.Kind == Ident && !opensList(prev.Keyword) {
 				now.call = true
 			}
 		case ')':
-			if len(n.outside) == 0 || next.kind == tString { // numeric(3,1) '1.5'
+			if len(n.outside) == 0 || next.Kind == String { // numeric(3,1) '1.5'
 				return false
 			}
 			now = n.outside[len(n.outside)-1]
 			n.outside = n.outside[:len(n.outside)-1]
-		case tInteger, tFloat, tString:
+		case Integer, Float, String:
 			if !now.lift || now.call || !liftable(&t, &prev, &prev2, &next) {
-				n.KeepsStrings = n.KeepsStrings || t.kind == tString
+				n.KeepsStrings = n.KeepsStrings || t.Kind == String
 				break
 			}
 			if len(n.Literals) == literalsMax {
 				return false
 			}
-			lit := Literal{Kind: LiteralString, Text: t.text, Pos: int(t.pos), End: int(t.end)}
-			if t.kind != tString {
-				if prev.kind == tOp && prev.text == "-" && isSign(&prev2) {
-					if next.kind == tCast {
+			lit := Literal{Kind: LiteralString, Text: t.Text, Pos: int(t.Pos), End: int(t.End)}
+			if t.Kind != String {
+				if prev.Kind == Op && prev.Text == "-" && isSign(&prev2) {
+					if next.Kind == Cast {
 						break // -5::text is -(5::text)
 					}
-					lit.Text, lit.Pos = "-"+t.text, int(prev.pos)
-					if (prev2.kind == '(' || prev2.text == "-") && numberKind(lit.Text) != numberKind(t.text) {
+					lit.Text, lit.Pos = "-"+t.Text, int(prev.Pos)
+					if (prev2.Kind == '(' || prev2.Text == "-") && numberKind(lit.Text) != numberKind(t.Text) {
 						return false // a second minus, as in -(-2147483648), would change the type
 					}
 				}
@@ -138,30 +138,30 @@ func (n *Normalizer) Normalize(sql string) bool {
 			}
 			n.Key = append(n.Key, '$')
 			n.Key = strconv.AppendInt(n.Key, int64(len(n.Literals)), 10)
-			if next.pos == t.end { // 'x'and becomes $1 and
+			if next.Pos == t.End { // 'x'and becomes $1 and
 				n.Key = append(n.Key, ' ')
 			}
-		case tIdent:
-			switch t.kw {
-			case kwWhere, kwSet, kwOn, kwLimit, kwOffset:
+		case Ident:
+			switch t.Keyword {
+			case WHERE, SET, ON, LIMIT, OFFSET:
 				now.lift = !arbiter
-			case kwConflict:
+			case CONFLICT:
 				now.lift, arbiter = false, true
-			case kwDo:
+			case DO:
 				arbiter = false
-			case kwValues:
+			case VALUES:
 				now.lift = insert && len(n.outside) == 0
-			case kwSelect, kwReturning, kwFetch, kwWindow, kwHaving, kwOrder, kwPartition:
+			case SELECT, RETURNING, FETCH, WINDOW, HAVING, ORDER, PARTITION:
 				now.lift = false
-			case kwFrom:
-				if prev.kw != kwDistinct {
+			case FROM:
+				if prev.Keyword != DISTINCT {
 					now.lift = false
 				}
-			case kwDistinct:
-				if prev.kw != kwIs && prev.kw != kwNot {
+			case DISTINCT:
+				if prev.Keyword != IS && prev.Keyword != NOT {
 					return false
 				}
-			case kwGroup:
+			case GROUP:
 				return false
 			}
 		}
@@ -183,49 +183,49 @@ func (n *Normalizer) copy(sql string, copied *int, pos, end int) {
 		n.Key = append(n.Key, text...)
 		return
 	}
-	s := scanner{src: text}
+	s := Scanner{Src: text}
 	for last := 0; ; {
-		t := s.next()
-		if t.kind == tEOF || t.kind == tError {
+		t := s.Next()
+		if t.Kind == EOF || t.Kind == Error {
 			return
 		}
-		if int(t.pos) > last {
+		if int(t.Pos) > last {
 			n.Key = append(n.Key, ' ')
 		}
-		n.Key = append(n.Key, text[t.pos:t.end]...)
-		last = int(t.end)
+		n.Key = append(n.Key, text[t.Pos:t.End]...)
+		last = int(t.End)
 	}
 }
 
 // liftable reports whether a parameter can replace the literal t, judging by the neighboring tokens. A string next to an operator
 // other than a comparison must stay, because it has no type and the operator may resolve it differently.
-func liftable(t, prev, prev2, next *token) bool {
-	if next.kind == tString {
+func liftable(t, prev, prev2, next *Token) bool {
+	if next.Kind == String {
 		return false // a syntax error; parsing the original text gives its position
 	}
-	if t.kind == tString && next.kind == tOp && !isComparison(next.text) {
+	if t.Kind == String && next.Kind == Op && !isComparison(next.Text) {
 		return false
 	}
-	switch prev.kind {
+	switch prev.Kind {
 	case '(', ',':
 		return true
-	case tOp:
-		if isComparison(prev.text) {
+	case Op:
+		if isComparison(prev.Text) {
 			return true
 		}
-		switch prev.text {
+		switch prev.Text {
 		case "+", "-", "*", "/", "%":
-			return t.kind != tString
+			return t.Kind != String
 		}
 		return false
 	}
-	switch prev.kw {
-	case kwLimit, kwOffset:
-		return t.kind == tInteger
-	case kwFrom:
-		return prev2.kw == kwDistinct
+	switch prev.Keyword {
+	case LIMIT, OFFSET:
+		return t.Kind == Integer
+	case FROM:
+		return prev2.Keyword == DISTINCT
 	}
-	return beginsOperand(prev.kw)
+	return beginsOperand(prev.Keyword)
 }
 
 func isComparison(op string) bool {
@@ -237,29 +237,29 @@ func isComparison(op string) bool {
 }
 
 // beginsOperand reports whether an operand follows the keyword k.
-func beginsOperand(k keyword) bool {
+func beginsOperand(k Keyword) bool {
 	switch k {
-	case kwAnd, kwOr, kwNot, kwWhere, kwBetween, kwSymmetric, kwThen, kwElse, kwWhen, kwCase, kwOn:
+	case AND, OR, NOT, WHERE, BETWEEN, SYMMETRIC, THEN, ELSE, WHEN, CASE, ON:
 		return true
 	}
 	return false
 }
 
 // isSign reports whether a minus after t is a sign rather than an operator.
-func isSign(t *token) bool {
-	switch t.kind {
-	case '(', ',', tOp:
+func isSign(t *Token) bool {
+	switch t.Kind {
+	case '(', ',', Op:
 		return true
 	}
-	return beginsOperand(t.kw) || t.kw == kwLimit || t.kw == kwOffset || t.kw == kwFrom
+	return beginsOperand(t.Keyword) || t.Keyword == LIMIT || t.Keyword == OFFSET || t.Keyword == FROM
 }
 
 // opensList reports whether a parenthesis after the keyword k begins something other than the arguments of a call.
-func opensList(k keyword) bool {
+func opensList(k Keyword) bool {
 	switch k {
-	case kwIn, kwValues, kwAnd, kwOr, kwNot, kwWhere, kwOn, kwSet, kwAny, kwAll, kwSome, kwExists, kwBetween,
-		kwThen, kwElse, kwWhen, kwCase, kwSelect, kwFrom, kwJoin, kwUnion, kwExcept, kwIntersect, kwRow,
-		kwLimit, kwOffset, kwSymmetric, kwLateral:
+	case IN, VALUES, AND, OR, NOT, WHERE, ON, SET, ANY, ALL, SOME, EXISTS, BETWEEN,
+		THEN, ELSE, WHEN, CASE, SELECT, FROM, JOIN, UNION, EXCEPT, INTERSECT, ROW,
+		LIMIT, OFFSET, SYMMETRIC, LATERAL:
 		return true
 	}
 	return false

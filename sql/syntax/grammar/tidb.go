@@ -1,4 +1,4 @@
-package parser
+package grammar
 
 import (
 	"errors"
@@ -35,11 +35,11 @@ func newGrammar() grammar {
 var errorColumn = regexp.MustCompile(`^line \d+ column (\d+) near "`)
 
 // run parses the current fragment. An error has the position of the source token that the grammar did not expect.
-func (p *parser) run() gast.StmtNode {
-	p.step(len(p.frag.starts))
+func (p *Parser) run() gast.StmtNode {
+	p.Step(len(p.frag.starts))
 	stmts, _, err := p.grammar.p.ParseSQL(string(p.frag.text))
 	if err != nil {
-		tok := p.i
+		tok := p.Index
 		if m := errorColumn.FindStringSubmatch(err.Error()); m != nil {
 			// The column in the message is the end of the unexpected piece.
 			if col, err := strconv.Atoi(m[1]); err == nil && col < len(p.frag.text)-1 {
@@ -48,10 +48,10 @@ func (p *parser) run() gast.StmtNode {
 				}
 			}
 		}
-		p.failAt(tok)
+		p.FailAt(tok)
 	}
 	if len(stmts) != 1 {
-		p.fail()
+		p.Fail()
 	}
 	return stmts[0]
 }

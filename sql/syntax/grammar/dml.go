@@ -1,4 +1,4 @@
-package parser
+package grammar
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	gast "github.com/pingcap/tidb/pkg/parser/ast"
 
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // This file parses the clauses of INSERT, UPDATE and DELETE by recursive descent. The grammar parses their expressions and joins
@@ -14,12 +15,12 @@ import (
 //	UPDATE t SET a = x, (b, c) = (y, z) FROM f WHERE w RETURNING r
 //	SELECT x, (y, z), r FROM f WHERE w
 
-// with parses an optional WITH clause.
-func (p *parser) with() *ast.With {
-	if !p.is(kwWith) {
+// With parses an optional WITH clause.
+func (p *Parser) With() *ast.With {
+	if !p.Is(token.WITH) {
 		return nil
 	}
-	at := p.i
+	at := p.Index
 	outer := p.pushFragment()
 	p.rwWith()
 	p.emit("SELECT", at)
@@ -30,29 +31,30 @@ func (p *parser) with() *ast.With {
 }
 
 // target parses the table of a DML statement and its alias.
-func (p *parser) target(asOnly bool) *ast.TableRef {
-	ref := p.relation()
-	pos := p.pos()
-	if p.accept(kwAs) || !asOnly && p.isAlias() && !p.is(kwSet) {
-		ref.Alias = ast.Alias{Pos: pos, Name: p.colID().Text}
+func (p *Parser) target(asOnly bool) *ast.TableRef {
+	ref := p.Relation()
+	pos := p.Pos()
+	if p.Accept(token.AS) || !asOnly && p.isAlias() && !p.Is(token.SET) {
+		ref.Alias = ast.Alias{Pos: pos, Name: p.ColID().Text}
 	}
 	return ref
 }
 
-func (p *parser) insertStmt(pos ast.Pos, with *ast.With) *ast.Insert {
-	p.expect(kwInsert, kwInto)
+// InsertStmt parses INSERT.
+func (p *Parser) InsertStmt(pos ast.Pos, with *ast.With) *ast.Insert {
+	p.Expect(token.INSERT, token.INTO)
 	s := &ast.Insert{Pos: pos, With: with, Table: p.target(true)}
 	p.insertColumns(s)
 	if !p.defaultValues(s) {
 		s.Source = p.simpleValues()
 		if s.Source == nil {
-			s.Source = p.query()
+			s.Source = p.Query()
 		}
 	}
-	if p.accept2(kwOn, kwConflict) {
+	if p.Accept2(token.ON, token.CONFLICT) {
 		s.OnConflict = p.onConflict()
 	}
-	if p.accept(kwReturning) {
+	if p.Accept(token.RETURNING) {
 		s.Versions = p.rowVersions()
 		s.Returning = p.targetFragment()
 	}
@@ -60,60 +62,60 @@ func (p *parser) insertStmt(pos ast.Pos, with *ast.With) *ast.Insert {
 }
 
 // defaultValues parses DEFAULT VALUES, if it is next. It must not follow a column list or OVERRIDING.
-func (p *parser) defaultValues(s *ast.Insert) bool {
-	if p.is2(kwDefault, kwValues) && (s.Columns != nil || s.Overriding != ast.OverridingNone) {
-		p.fail()
+func (p *Parser) defaultValues(s *ast.Insert) bool {
+	if p.Is2(token.DEFAULT, token.VALUES) && (s.Columns != nil || s.Overriding != ast.OverridingNone) {
+		p.Fail()
 	}
-	return p.accept2(kwDefault, kwValues)
+	return p.Accept2(token.DEFAULT, token.VALUES)
 }
 
 // insertColumns parses the column list and OVERRIDING.
-func (p *parser) insertColumns(s *ast.Insert) {
-	if p.isPunct('(') && !p.isQuery(p.i) {
-		s.Columns = parenList(p, p.insertColumn)
+func (p *Parser) insertColumns(s *ast.Insert) {
+	if p.IsPunct('(') && !p.IsQuery(p.Index) {
+		s.Columns = token.ParenList(p.Cursor, p.insertColumn)
 	}
-	if p.accept(kwOverriding) {
-		if p.accept(kwUser) {
+	if p.Accept(token.OVERRIDING) {
+		if p.Accept(token.USER) {
 			s.Overriding = ast.OverridingUser
 		} else {
-			p.expect(kwSystem)
+			p.Expect(token.SYSTEM)
 			s.Overriding = ast.OverridingSystem
 		}
-		p.expect(kwValue)
+		p.Expect(token.VALUE)
 	}
 }
 
 // simpleValues parses a VALUES list that consists of constants, parameters and DEFAULT. It does not use the grammar, because a
 // bulk INSERT would spend most of its time there. It returns nil and consumes nothing if the list contains other expressions.
-func (p *parser) simpleValues() *ast.Select {
-	at := p.i
-	if !p.accept(kwValues) {
+func (p *Parser) simpleValues() *ast.Select {
+	at := p.Index
+	if !p.Accept(token.VALUES) {
 		return nil
 	}
 	rows := p.simpleRows()
-	if t := p.peek(); rows != nil && (t.ends() || t.kind == ')' || t.kw == kwOn || t.kw == kwReturning) {
-		return &ast.Select{Pos: p.tokPos(at), Body: &ast.Values{Pos: p.tokPos(at), Rows: rows}}
+	if t := p.Peek(); rows != nil && (t.Ends() || t.Kind == ')' || t.Keyword == token.ON || t.Keyword == token.RETURNING) {
+		return &ast.Select{Pos: p.TokPos(at), Body: &ast.Values{Pos: p.TokPos(at), Rows: rows}}
 	}
-	p.i = at
+	p.Index = at
 	return nil
 }
 
 // simpleRows parses the rows for simpleValues. It returns nil at the first token that does not fit.
-func (p *parser) simpleRows() (rows [][]ast.Expr) {
+func (p *Parser) simpleRows() (rows [][]ast.Expr) {
 	var cells []ast.Expr // the values of all rows share one array
-	for more := true; more; more = p.acceptPunct(',') {
-		if !p.acceptPunct('(') {
+	for more := true; more; more = p.AcceptPunct(',') {
+		if !p.AcceptPunct('(') {
 			return nil
 		}
 		from := len(cells)
-		for more := true; more; more = p.acceptPunct(',') {
+		for more := true; more; more = p.AcceptPunct(',') {
 			e := p.simpleCell()
 			if e == nil {
 				return nil
 			}
 			cells = append(cells, e)
 		}
-		if !p.acceptPunct(')') {
+		if !p.AcceptPunct(')') {
 			return nil
 		}
 		rows = append(rows, slices.Clip(cells[from:]))
@@ -122,11 +124,11 @@ func (p *parser) simpleRows() (rows [][]ast.Expr) {
 }
 
 // simpleCell parses one value for simpleValues. It returns nil for other expressions.
-func (p *parser) simpleCell() ast.Expr {
-	if t := p.peek(); t.kind == tOp && t.text == "-" {
-		if k := p.peekAt(1).kind; k == tInteger || k == tFloat {
-			if k := p.peekAt(2).kind; k == ',' || k == ')' {
-				return p.number()
+func (p *Parser) simpleCell() ast.Expr {
+	if t := p.Peek(); t.Kind == token.Op && t.Text == "-" {
+		if k := p.PeekAt(1).Kind; k == token.Integer || k == token.Float {
+			if k := p.PeekAt(2).Kind; k == ',' || k == ')' {
+				return p.Number()
 			}
 		}
 		return nil
@@ -135,25 +137,25 @@ func (p *parser) simpleCell() ast.Expr {
 }
 
 // insertColumn parses a column name and the .field and [index] after it.
-func (p *parser) insertColumn() *ast.InsertColumn {
-	n := p.colID()
+func (p *Parser) insertColumn() *ast.InsertColumn {
+	n := p.ColID()
 	c := &ast.InsertColumn{Pos: n.Pos, Name: n.Text}
 	for {
 		switch {
-		case p.acceptPunct('.'):
-			c.Indirection = append(c.Indirection, ast.Indirection{Field: p.label().Text})
-		case p.acceptPunct('['):
+		case p.AcceptPunct('.'):
+			c.Indirection = append(c.Indirection, ast.Indirection{Field: p.Label().Text})
+		case p.AcceptPunct('['):
 			var ix ast.Index
-			if !p.isPunct(':') {
-				ix.Upper = p.expr()
+			if !p.IsPunct(':') {
+				ix.Upper = p.Expr()
 			}
-			if p.acceptPunct(':') {
+			if p.AcceptPunct(':') {
 				ix.Slice, ix.Lower, ix.Upper = true, ix.Upper, nil
-				if !p.isPunct(']') {
-					ix.Upper = p.expr()
+				if !p.IsPunct(']') {
+					ix.Upper = p.Expr()
 				}
 			}
-			p.expectPunct(']')
+			p.ExpectPunct(']')
 			c.Indirection = append(c.Indirection, ast.Indirection{Index: ix})
 		default:
 			return c
@@ -162,51 +164,51 @@ func (p *parser) insertColumn() *ast.InsertColumn {
 }
 
 // rowVersions parses the optional WITH (OLD AS name, NEW AS name) after RETURNING.
-func (p *parser) rowVersions() []*ast.RowVersion {
-	if !p.accept(kwWith) {
+func (p *Parser) rowVersions() []*ast.RowVersion {
+	if !p.Accept(token.WITH) {
 		return nil
 	}
-	return parenList(p, func() *ast.RowVersion {
-		v := &ast.RowVersion{Pos: p.pos()}
-		v.New = p.either(kwNew, kwOld)
-		p.expect(kwAs)
-		v.Name = p.colID().Text
+	return token.ParenList(p.Cursor, func() *ast.RowVersion {
+		v := &ast.RowVersion{Pos: p.Pos()}
+		v.New = p.Either(token.NEW, token.OLD)
+		p.Expect(token.AS)
+		v.Name = p.ColID().Text
 		return v
 	})
 }
 
 // targetFragment parses a RETURNING list in its own fragment.
-func (p *parser) targetFragment() []*ast.Target {
+func (p *Parser) targetFragment() []*ast.Target {
 	outer := p.beginSelect()
 	if !p.rwTargets() {
-		p.fail()
+		p.Fail()
 	}
 	targets := p.buildTargets(p.runSelect().Fields.Fields)
 	p.popFragment(outer)
 	return targets
 }
 
-func (p *parser) onConflict() *ast.OnConflict {
-	c := &ast.OnConflict{Pos: p.tokPos(p.i - 2)}
+func (p *Parser) onConflict() *ast.OnConflict {
+	c := &ast.OnConflict{Pos: p.TokPos(p.Index - 2)}
 	switch {
-	case p.isPunct('('):
-		c.Elems = parenList(p, p.indexElem)
-		if p.accept(kwWhere) {
-			c.Where = p.expr()
+	case p.IsPunct('('):
+		c.Elems = token.ParenList(p.Cursor, p.outer.IndexElem)
+		if p.Accept(token.WHERE) {
+			c.Where = p.Expr()
 		}
-	case p.accept2(kwOn, kwConstraint):
-		c.Constraint = p.colID().Text
+	case p.Accept2(token.ON, token.CONSTRAINT):
+		c.Constraint = p.ColID().Text
 	}
-	p.expect(kwDo)
-	if p.accept(kwNothing) {
+	p.Expect(token.DO)
+	if p.Accept(token.NOTHING) {
 		return c
 	}
-	p.expect(kwUpdate)
-	p.expect(kwSet)
+	p.Expect(token.UPDATE)
+	p.Expect(token.SET)
 	c.DoUpdate = true
 	outer := p.beginSelect()
 	c.Set = p.rwAssignments()
-	if at := p.i; p.accept(kwWhere) {
+	if at := p.Index; p.Accept(token.WHERE) {
 		p.rwCondition(at, false)
 	}
 	c.UpdateWhere = p.operand(p.finishDML(c.Set).Where)
@@ -215,15 +217,15 @@ func (p *parser) onConflict() *ast.OnConflict {
 }
 
 // rwAssignments parses a SET list and writes the values to the fragment.
-func (p *parser) rwAssignments() (set []*ast.Assignment) {
+func (p *Parser) rwAssignments() (set []*ast.Assignment) {
 	for more := true; more; more = p.rwComma() {
-		a := &ast.Assignment{Pos: p.pos()}
-		if p.isPunct('(') {
-			a.Multi, a.Columns = true, parenList(p, p.insertColumn)
+		a := &ast.Assignment{Pos: p.Pos()}
+		if p.IsPunct('(') {
+			a.Multi, a.Columns = true, token.ParenList(p.Cursor, p.insertColumn)
 		} else {
 			a.Columns = []*ast.InsertColumn{p.insertColumn()}
 		}
-		p.expectOp("=")
+		p.ExpectOp("=")
 		p.rwExpr()
 		set = append(set, a)
 	}
@@ -231,7 +233,7 @@ func (p *parser) rwAssignments() (set []*ast.Assignment) {
 }
 
 // finishDML parses the fragment and builds the values of set, which are the first items of its select list.
-func (p *parser) finishDML(set []*ast.Assignment) *gast.SelectStmt {
+func (p *Parser) finishDML(set []*ast.Assignment) *gast.SelectStmt {
 	sel := p.runSelect()
 	for i, a := range set {
 		a.Value = p.operand(sel.Fields.Fields[i].Expr)
@@ -239,29 +241,31 @@ func (p *parser) finishDML(set []*ast.Assignment) *gast.SelectStmt {
 	return sel
 }
 
-func (p *parser) update(pos ast.Pos, with *ast.With) *ast.Update {
-	p.expect(kwUpdate)
+// Update parses UPDATE.
+func (p *Parser) Update(pos ast.Pos, with *ast.With) *ast.Update {
+	p.Expect(token.UPDATE)
 	s := &ast.Update{Pos: pos, With: with, Table: p.target(false)}
-	p.expect(kwSet)
+	p.Expect(token.SET)
 	outer := p.beginSelect()
 	s.Set = p.rwAssignments()
-	s.From, s.Where, s.Returning = p.dmlClauses(kwFrom, s.Set, &s.Versions)
+	s.From, s.Where, s.Returning = p.dmlClauses(token.FROM, s.Set, &s.Versions)
 	p.popFragment(outer)
 	return s
 }
 
-func (p *parser) deleteStmt(pos ast.Pos, with *ast.With) *ast.Delete {
-	p.expect(kwDelete, kwFrom)
+// DeleteStmt parses DELETE.
+func (p *Parser) DeleteStmt(pos ast.Pos, with *ast.With) *ast.Delete {
+	p.Expect(token.DELETE, token.FROM)
 	s := &ast.Delete{Pos: pos, With: with, Table: p.target(false)}
 	outer := p.beginSelect()
-	s.Using, s.Where, s.Returning = p.dmlClauses(kwUsing, nil, &s.Versions)
+	s.Using, s.Where, s.Returning = p.dmlClauses(token.USING, nil, &s.Versions)
 	p.popFragment(outer)
 	return s
 }
 
 // dmlClauses parses the tables after the keyword from, WHERE and RETURNING of an UPDATE or DELETE. The fragment has the values of
 // set so far. versions receives the aliases of RETURNING.
-func (p *parser) dmlClauses(from keyword, set []*ast.Assignment, versions *[]*ast.RowVersion) (tables []ast.TableExpr, where ast.Expr, returning []*ast.Target) {
+func (p *Parser) dmlClauses(from token.Keyword, set []*ast.Assignment, versions *[]*ast.RowVersion) (tables []ast.TableExpr, where ast.Expr, returning []*ast.Target) {
 	end, returns := p.rwReturning(len(set) > 0, versions)
 	if len(set) == 0 && !returns {
 		p.emitToken(0) // the grammar needs a select list
@@ -270,9 +274,9 @@ func (p *parser) dmlClauses(from keyword, set []*ast.Assignment, versions *[]*as
 	if joins {
 		p.rwFrom()
 	}
-	if at := p.i; p.accept(kwWhere) {
-		if pos := p.pos(); p.accept2(kwCurrent, kwOf) {
-			where = &ast.CurrentOf{Pos: pos, Cursor: p.colID().Text}
+	if at := p.Index; p.Accept(token.WHERE) {
+		if pos := p.Pos(); p.Accept2(token.CURRENT, token.OF) {
+			where = &ast.CurrentOf{Pos: pos, Cursor: p.ColID().Text}
 		} else {
 			p.rwCondition(at, joins)
 		}
@@ -286,36 +290,36 @@ func (p *parser) dmlClauses(from keyword, set []*ast.Assignment, versions *[]*as
 	}
 	if returns {
 		returning = p.buildTargets(sel.Fields.Fields[len(set):])
-		p.expect(kwReturning)
-		p.i = end
+		p.Expect(token.RETURNING)
+		p.Index = end
 	}
 	return tables, where, returning
 }
 
 // rwReturning searches for RETURNING and writes its list to the fragment, because a SELECT has its list before FROM. It consumes
 // nothing. end is the token after the list.
-func (p *parser) rwReturning(comma bool, versions *[]*ast.RowVersion) (end int, found bool) {
-	at := p.i
-	for i := at; i < len(p.toks); i++ {
-		t := &p.toks[i]
-		if t.match > int32(i) {
-			i = int(t.match)
+func (p *Parser) rwReturning(comma bool, versions *[]*ast.RowVersion) (end int, found bool) {
+	at := p.Index
+	for i := at; i < len(p.Tokens); i++ {
+		t := &p.Tokens[i]
+		if t.Match > int32(i) {
+			i = int(t.Match)
 			continue
 		}
-		if t.kind == ')' {
+		if t.Kind == ')' {
 			break
 		}
-		if t.kw == kwReturning && p.toks[i-1].kind != '.' && p.toks[i-1].kw != kwAs {
-			p.i = i + 1
+		if t.Keyword == token.RETURNING && p.Tokens[i-1].Kind != '.' && p.Tokens[i-1].Keyword != token.AS {
+			p.Index = i + 1
 			*versions = p.rowVersions()
 			if comma {
 				p.emit(",", i)
 			}
 			if !p.rwTargets() {
-				p.fail()
+				p.Fail()
 			}
-			end = p.i
-			p.i = at
+			end = p.Index
+			p.Index = at
 			return end, true
 		}
 	}
@@ -323,7 +327,7 @@ func (p *parser) rwReturning(comma bool, versions *[]*ast.RowVersion) (end int, 
 }
 
 // rwCondition writes the condition after the WHERE at token at. It adds a FROM unless the fragment has one.
-func (p *parser) rwCondition(at int, hasFrom bool) {
+func (p *Parser) rwCondition(at int, hasFrom bool) {
 	if !hasFrom {
 		p.emit("FROM", at)
 		p.emitCarrier(carrier{kind: cTable, tok: int32(at)})

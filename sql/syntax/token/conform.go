@@ -1,4 +1,4 @@
-package parser
+package token
 
 import (
 	"strings"
@@ -17,19 +17,19 @@ func Conform(text string, warn func(*sqlstate.Error)) (string, error) {
 	}
 	var b strings.Builder
 	copied := 0
-	for s := (scanner{src: text, backslashes: true}); ; {
-		t := s.next()
-		at, source := int(t.pos), text[t.pos:t.end]
+	for s := (Scanner{Src: text, backslashes: true}); ; {
+		t := s.Next()
+		at, source := int(t.Pos), text[t.Pos:t.End]
 		switch {
-		case t.kind == tError:
-			return "", s.err
-		case t.kind == tEOF:
+		case t.Kind == Error:
+			return "", s.Err
+		case t.Kind == EOF:
 			return b.String() + text[copied:], nil
-		case t.kind != tNational && (t.kind != tString || source[0] != '\''), !strings.Contains(source, `\`):
+		case t.Kind != National && (t.Kind != String || source[0] != '\''), !strings.Contains(source, `\`):
 			continue
 		}
 		b.WriteString(text[copied:at])
-		if t.kind == tNational {
+		if t.Kind == National {
 			b.WriteString(" nchar ")
 			at++
 		} else if at > 0 && (isIdentPart(text[at-1]) || text[at-1] == '.') {
@@ -45,15 +45,15 @@ func Conform(text string, warn func(*sqlstate.Error)) (string, error) {
 
 // RefuseEscapedQuotes returns an error if a string in the text writes a quote as \'. backslashes means that plain strings have escapes.
 func RefuseEscapedQuotes(text string, backslashes bool) error {
-	for s := (scanner{src: text, backslashes: backslashes}); ; {
-		t := s.next()
-		if t.kind == tError || t.kind == tEOF {
+	for s := (Scanner{Src: text, backslashes: backslashes}); ; {
+		t := s.Next()
+		if t.Kind == Error || t.Kind == EOF {
 			return nil // the parser reports errors
 		}
-		source := text[t.pos:t.end]
-		escapes := t.kind == tString && (source[0]|' ' == 'e' || backslashes && source[0] == '\'') || t.kind == tNational && backslashes
+		source := text[t.Pos:t.End]
+		escapes := t.Kind == String && (source[0]|' ' == 'e' || backslashes && source[0] == '\'') || t.Kind == National && backslashes
 		if escapes && strings.Contains(strings.ReplaceAll(source, `\\`, ""), `\'`) {
-			return sqlstate.New(sqlstate.NonstandardEscape, `unsafe use of \' in a string literal`).At(int(t.pos)).
+			return sqlstate.New(sqlstate.NonstandardEscape, `unsafe use of \' in a string literal`).At(int(t.Pos)).
 				WithHint(`Use '' to write quotes in strings. \' is insecure in client-only encodings.`)
 		}
 	}
@@ -82,15 +82,30 @@ func escapeWarning(escaped byte) *sqlstate.Error {
 func DoubleBackslashes(sql string) string {
 	var b strings.Builder
 	copied := 0
-	for s := (scanner{src: sql}); ; {
-		t := s.next()
-		if t.kind == tEOF || t.kind == tError {
+	for s := (Scanner{Src: sql}); ; {
+		t := s.Next()
+		if t.Kind == EOF || t.Kind == Error {
 			return b.String() + sql[copied:]
 		}
-		if t.kind == tString && sql[t.pos] == '\'' {
-			b.WriteString(sql[copied:t.pos])
-			b.WriteString(strings.ReplaceAll(sql[t.pos:t.end], `\`, `\\`))
-			copied = int(t.end)
+		if t.Kind == String && sql[t.Pos] == '\'' {
+			b.WriteString(sql[copied:t.Pos])
+			b.WriteString(strings.ReplaceAll(sql[t.Pos:t.End], `\`, `\\`))
+			copied = int(t.End)
+		}
+	}
+}
+
+// Backslash returns the offset of the first backslash that is a token of a text, or -1. What follows it need not be SQL.
+func Backslash(text string) int {
+	if !strings.Contains(text, `\`) {
+		return -1
+	}
+	for s := (Scanner{Src: text}); ; {
+		switch t := s.Next(); {
+		case t.Kind == Error || t.Kind == EOF:
+			return -1
+		case text[t.Pos] == '\\':
+			return int(t.Pos)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package parser
+package token
 
 import (
 	"hash/fnv"
@@ -11,30 +11,30 @@ import (
 // the case of keywords. Constants in types, such as numeric(10,2), and positions in ORDER BY and GROUP BY are not replaced.
 func Fingerprint(sql string) (id int64, text string) {
 	params := 0
-	for s := (scanner{src: sql}); ; {
-		t := s.next()
-		if t.kind == tEOF || t.kind == tError {
+	for s := (Scanner{Src: sql}); ; {
+		t := s.Next()
+		if t.Kind == EOF || t.Kind == Error {
 			break
 		}
-		if t.kind == tParam {
-			n, _ := strconv.Atoi(strings.TrimPrefix(sql[t.pos:t.end], "$")) // the parser has checked the number
+		if t.Kind == Param {
+			n, _ := strconv.Atoi(strings.TrimPrefix(sql[t.Pos:t.End], "$")) // the parser has checked the number
 			params = max(params, n)
 		}
 	}
 	h := fnv.New64a()
 	var out strings.Builder
 	copied := 0
-	var prev, prev2 token
+	var prev, prev2 Token
 	typeDepth, depth := 0, 0 // typeDepth is the depth of the parenthesis with a type's modifiers
 	var positions []int      // depths at which ORDER BY or GROUP BY lists are open
-	s := scanner{src: sql}
-	for t := s.next(); t.kind != tEOF && t.kind != tError; {
-		next := s.next()
-		constant, start := false, t.pos
-		switch t.kind {
+	s := Scanner{Src: sql}
+	for t := s.Next(); t.Kind != EOF && t.Kind != Error; {
+		next := s.Next()
+		constant, start := false, t.Pos
+		switch t.Kind {
 		case '(':
 			depth++
-			if prev.kind == tIdent && prev.kw != kwMaterialized && (prev2.kind == tCast || prev2.kw == kwAs || prev.kw == kwVarying) && typeDepth == 0 {
+			if prev.Kind == Ident && prev.Keyword != MATERIALIZED && (prev2.Kind == Cast || prev2.Keyword == AS || prev.Keyword == VARYING) && typeDepth == 0 {
 				typeDepth = depth
 			}
 		case ')':
@@ -45,22 +45,22 @@ func Fingerprint(sql string) (id int64, text string) {
 			for n := len(positions); n > 0 && positions[n-1] > depth; n-- {
 				positions = positions[:n-1]
 			}
-		case tInteger, tFloat, tString, tNational, tBits, tHex:
-			constant = typeDepth == 0 || t.kind != tInteger
-			if n := len(positions); n > 0 && positions[n-1] == depth && t.kind == tInteger &&
-				(prev.kw == kwBy || prev.kind == ',') && endsPosition(&next) {
+		case Integer, Float, String, National, Bits, Hex:
+			constant = typeDepth == 0 || t.Kind != Integer
+			if n := len(positions); n > 0 && positions[n-1] == depth && t.Kind == Integer &&
+				(prev.Keyword == BY || prev.Kind == ',') && endsPosition(&next) {
 				constant = false
 			}
-			if constant && t.kind != tString && prev.kind == tOp && prev.text == "-" && isSign(&prev2) {
-				start = prev.pos
+			if constant && t.Kind != String && prev.Kind == Op && prev.Text == "-" && isSign(&prev2) {
+				start = prev.Pos
 			}
-		case tIdent:
-			switch t.kw {
-			case kwNull, kwTrue, kwFalse:
-				constant = prev.kw != kwIs && prev.kw != kwNot
-			case kwBy:
+		case Ident:
+			switch t.Keyword {
+			case NULL, TRUE, FALSE:
+				constant = prev.Keyword != IS && prev.Keyword != NOT
+			case BY:
 				positions = append(positions, depth)
-			case kwLimit, kwOffset, kwFetch, kwHaving, kwWindow, kwFor, kwUnion, kwIntersect, kwExcept:
+			case LIMIT, OFFSET, FETCH, HAVING, WINDOW, FOR, UNION, INTERSECT, EXCEPT:
 				if n := len(positions); n > 0 && positions[n-1] == depth {
 					positions = positions[:n-1]
 				}
@@ -72,16 +72,16 @@ func Fingerprint(sql string) (id int64, text string) {
 			out.WriteString(sql[copied:start])
 			out.WriteByte('$')
 			out.WriteString(strconv.Itoa(params))
-			copied = int(t.end)
-			if start == t.pos { // otherwise the sign before the number has already added this to the hash
+			copied = int(t.End)
+			if start == t.Pos { // otherwise the sign before the number has already added this to the hash
 				h.Write([]byte{'$', 0})
 			}
-		case t.kind == tOp && t.text == "-" && isSign(&prev) && (next.kind == tInteger || next.kind == tFloat):
+		case t.Kind == Op && t.Text == "-" && isSign(&prev) && (next.Kind == Integer || next.Kind == Float):
 			h.Write([]byte{'$', 0})
-		case t.kind == ';':
+		case t.Kind == ';':
 		default:
-			h.Write([]byte{byte(t.kind)})
-			h.Write([]byte(t.text))
+			h.Write([]byte{byte(t.Kind)})
+			h.Write([]byte(t.Text))
 			h.Write([]byte{0})
 		}
 		prev2, prev, t = prev, t, next
@@ -91,6 +91,6 @@ func Fingerprint(sql string) (id int64, text string) {
 }
 
 // endsPosition reports whether an item of ORDER BY or GROUP BY ends before t.
-func endsPosition(t *token) bool {
-	return t.ends() || t.kind == ',' || t.kind == ')' || t.kind == tIdent
+func endsPosition(t *Token) bool {
+	return t.Ends() || t.Kind == ',' || t.Kind == ')' || t.Kind == Ident
 }

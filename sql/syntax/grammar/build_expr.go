@@ -1,4 +1,4 @@
-package parser
+package grammar
 
 import (
 	"slices"
@@ -10,12 +10,13 @@ import (
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // This file converts the grammar's expressions to package ast. It recurses to the depth of the tree, which rwLevel limits. Chains
 // of AND and OR are not limited by rwLevel, so a loop converts them.
 
-func (p *parser) buildExpr(n gast.ExprNode) ast.Expr {
+func (p *Parser) buildExpr(n gast.ExprNode) ast.Expr {
 	switch n := n.(type) {
 	case *gast.ParenthesesExpr:
 		return p.buildExpr(n.Expr)
@@ -25,12 +26,12 @@ func (p *parser) buildExpr(n gast.ExprNode) ast.Expr {
 		return p.buildBinary(n)
 	case *gast.UnaryOperationExpr:
 		at := p.frag.tokenAt(n.OriginTextPosition())
-		pos := p.tokPos(at)
+		pos := p.TokPos(at)
 		if n.Op == opcode.Not {
 			return &ast.Not{Pos: pos, X: p.operand(n.V)}
 		}
 		x := p.operand(n.V)
-		name := p.toks[at].text
+		name := p.Tokens[at].Text
 		// As in PostgreSQL, a minus before a number is part of the number, even if the number is in brackets.
 		if num, ok := x.(*ast.Number); ok && name == "-" {
 			if digits, negative := strings.CutPrefix(num.Text, "-"); negative {
@@ -56,13 +57,13 @@ func (p *parser) buildExpr(n gast.ExprNode) ast.Expr {
 		in.Pos = in.X.Position()
 		if n.Sel != nil {
 			k := p.frag.tokenBefore(n.Sel.OriginTextPosition())
-			for k > 0 && p.toks[k].kw != kwIn {
+			for k > 0 && p.Tokens[k].Keyword != token.IN {
 				k--
 			}
 			if in.Not {
 				k--
 			}
-			in.OpPos = p.tokPos(k)
+			in.OpPos = p.TokPos(k)
 			in.Query = p.buildSubquery(n.Sel)
 			return in
 		}
@@ -78,12 +79,12 @@ func (p *parser) buildExpr(n gast.ExprNode) ast.Expr {
 		b.Pos = b.X.Position()
 		// The fragment has a bracket around the lower bound. The source token of this bracket is BETWEEN.
 		at := p.frag.tokenAt(n.Left.OriginTextPosition())
-		b.Symmetric = p.toks[at].kw == kwBetween && p.toks[at+1].kw == kwSymmetric
+		b.Symmetric = p.Tokens[at].Keyword == token.BETWEEN && p.Tokens[at+1].Keyword == token.SYMMETRIC
 		return b
 	case *gast.PatternLikeOrIlikeExpr:
 		return p.buildMatch(n)
 	case *gast.CaseExpr:
-		c := &ast.Case{Pos: p.tokPos(p.frag.tokenAt(n.OriginTextPosition()))}
+		c := &ast.Case{Pos: p.TokPos(p.frag.tokenAt(n.OriginTextPosition()))}
 		c.Operand = p.operand(n.Value)
 		c.Whens = make([]ast.When, len(n.WhenClauses))
 		for i, w := range n.WhenClauses {
@@ -93,21 +94,21 @@ func (p *parser) buildExpr(n gast.ExprNode) ast.Expr {
 		c.Else = p.operand(n.ElseClause)
 		return c
 	case *gast.SubqueryExpr:
-		return &ast.Subquery{Pos: p.tokPos(p.frag.tokenAt(n.OriginTextPosition())), Query: p.buildSubquery(n)}
+		return &ast.Subquery{Pos: p.TokPos(p.frag.tokenAt(n.OriginTextPosition())), Query: p.buildSubquery(n)}
 	case *gast.ExistsSubqueryExpr:
 		sub := n.Sel.(*gast.SubqueryExpr)
 		at := p.frag.tokenAt(n.OriginTextPosition())
-		e := &ast.Exists{Pos: p.tokPos(at), Query: p.buildSubquery(sub)}
+		e := &ast.Exists{Pos: p.TokPos(at), Query: p.buildSubquery(sub)}
 		if n.Not {
 			// The grammar combines NOT and EXISTS into one node. The token before the query is EXISTS, or a bracket.
-			if k := p.frag.tokenBefore(sub.OriginTextPosition()); p.toks[k].kw == kwExists {
-				e.Pos = p.tokPos(k)
+			if k := p.frag.tokenBefore(sub.OriginTextPosition()); p.Tokens[k].Keyword == token.EXISTS {
+				e.Pos = p.TokPos(k)
 			}
-			return &ast.Not{Pos: p.tokPos(at), X: e}
+			return &ast.Not{Pos: p.TokPos(at), X: e}
 		}
 		return e
 	case *gast.RowExpr:
-		return &ast.Row{Pos: p.tokPos(p.frag.tokenAt(n.OriginTextPosition())), Elems: p.buildExprs(n.Values)}
+		return &ast.Row{Pos: p.TokPos(p.frag.tokenAt(n.OriginTextPosition())), Elems: p.buildExprs(n.Values)}
 	case *gast.WindowFuncExpr:
 		call, ok := p.buildExpr(n.Args[0]).(*ast.FuncCall)
 		if !ok {
@@ -118,22 +119,22 @@ func (p *parser) buildExpr(n gast.ExprNode) ast.Expr {
 		return call
 	}
 	// No fragment should lead to this kind of node.
-	p.fail()
+	p.Fail()
 	return nil
 }
 
 // operand builds an operand. The result for nil is nil. Carriers that are only valid in certain places are an error here.
-func (p *parser) operand(n gast.ExprNode) ast.Expr {
+func (p *Parser) operand(n gast.ExprNode) ast.Expr {
 	if n == nil {
 		return nil
 	}
 	if c := p.carrierOf(n); c != nil && (c.kind == cQuantified || c.kind == cTail) {
-		p.failAt(int(c.tok))
+		p.FailAt(int(c.tok))
 	}
 	return p.buildExpr(n)
 }
 
-func (p *parser) buildExprs(list []gast.ExprNode) []ast.Expr {
+func (p *Parser) buildExprs(list []gast.ExprNode) []ast.Expr {
 	if len(list) == 0 {
 		return nil
 	}
@@ -145,7 +146,7 @@ func (p *parser) buildExprs(list []gast.ExprNode) []ast.Expr {
 }
 
 // carrierOf returns the carrier that n refers to, as a name or as a call, or nil.
-func (p *parser) carrierOf(n gast.ExprNode) *carrier {
+func (p *Parser) carrierOf(n gast.ExprNode) *carrier {
 	name := ""
 	switch n := n.(type) {
 	case *gast.ColumnNameExpr:
@@ -162,7 +163,7 @@ func (p *parser) carrierOf(n gast.ExprNode) *carrier {
 }
 
 // carrierArgs returns the carrier that n refers to and its operands. It returns nil if the carrier has another kind.
-func (p *parser) carrierArgs(n gast.ExprNode, kind carrierKind) (*carrier, []gast.ExprNode) {
+func (p *Parser) carrierArgs(n gast.ExprNode, kind carrierKind) (*carrier, []gast.ExprNode) {
 	c := p.carrierOf(n)
 	if c == nil || c.kind != kind {
 		return nil, nil
@@ -173,10 +174,10 @@ func (p *parser) carrierArgs(n gast.ExprNode, kind carrierKind) (*carrier, []gas
 	return c, nil
 }
 
-func (p *parser) buildRef(name string) ast.Expr {
+func (p *Parser) buildRef(name string) ast.Expr {
 	kind, i, ok := decodeRef(name)
 	if !ok {
-		p.fail()
+		p.Fail()
 	}
 	if kind == tokenRef {
 		return p.leaf(i)
@@ -185,36 +186,36 @@ func (p *parser) buildRef(name string) ast.Expr {
 }
 
 // leaf builds the expression that consists of token i alone.
-func (p *parser) leaf(i int) ast.Expr {
-	t := &p.toks[i]
-	pos := ast.Pos(t.pos)
-	switch t.kind {
-	case tInteger, tFloat:
-		return &ast.Number{Pos: pos, Text: t.text}
-	case tString:
-		return &ast.String{Pos: pos, Value: t.text}
-	case tBits:
-		return &ast.BitString{Pos: pos, Digits: t.text}
-	case tHex:
-		return &ast.BitString{Pos: pos, Digits: t.text, Hex: true}
-	case tParam:
-		n, _ := strconv.Atoi(t.text)
+func (p *Parser) leaf(i int) ast.Expr {
+	t := &p.Tokens[i]
+	pos := ast.Pos(t.Pos)
+	switch t.Kind {
+	case token.Integer, token.Float:
+		return &ast.Number{Pos: pos, Text: t.Text}
+	case token.String:
+		return &ast.String{Pos: pos, Value: t.Text}
+	case token.Bits:
+		return &ast.BitString{Pos: pos, Digits: t.Text}
+	case token.Hex:
+		return &ast.BitString{Pos: pos, Digits: t.Text, Hex: true}
+	case token.Param:
+		n, _ := strconv.Atoi(t.Text)
 		return &ast.Param{Pos: pos, Number: n}
 	}
-	dotted := p.toks[i+1].kind == '.'
-	if !dotted || t.class() == reserved {
-		switch t.kw {
-		case kwNull:
+	dotted := p.Tokens[i+1].Kind == '.'
+	if !dotted || t.Class() == token.Reserved {
+		switch t.Keyword {
+		case token.NULL:
 			return &ast.Null{Pos: pos}
-		case kwTrue, kwFalse:
-			return &ast.Bool{Pos: pos, Value: t.kw == kwTrue}
-		case kwDefault:
+		case token.TRUE, token.FALSE:
+			return &ast.Bool{Pos: pos, Value: t.Keyword == token.TRUE}
+		case token.DEFAULT:
 			return &ast.Default{Pos: pos}
 		}
-		if v, ok := sessionValue(t.kw); ok {
+		if v, ok := sessionValue(t.Keyword); ok {
 			s := &ast.SessionValue{Pos: pos, Kind: v, Precision: -1}
-			if p.toks[i+1].kind == '(' && v >= ast.CurrentTime && v <= ast.LocalTimestamp {
-				s.Precision, _ = strconv.Atoi(p.toks[i+2].text)
+			if p.Tokens[i+1].Kind == '(' && v >= ast.CurrentTime && v <= ast.LocalTimestamp {
+				s.Precision, _ = strconv.Atoi(p.Tokens[i+2].Text)
 			}
 			return s
 		}
@@ -225,47 +226,47 @@ func (p *parser) leaf(i int) ast.Expr {
 			ast.ColumnRef
 			part [1]string
 		}{}
-		ref.Pos, ref.part[0] = pos, t.text
+		ref.Pos, ref.part[0] = pos, t.Text
 		ref.Parts = ref.part[:]
 		return &ref.ColumnRef
 	}
-	parts := []string{t.text}
+	parts := []string{t.Text}
 	at := i
-	for p.toks[i+1].kind == '.' {
+	for p.Tokens[i+1].Kind == '.' {
 		i += 2
 		if len(parts) == 4 {
-			p.tooManyDots(at)
+			p.TooManyDots(at)
 		}
-		if p.toks[i].kind == tOp {
+		if p.Tokens[i].Kind == token.Op {
 			return &ast.Star{Pos: pos, Parts: parts}
 		}
-		parts = append(parts, p.toks[i].text)
+		parts = append(parts, p.Tokens[i].Text)
 	}
 	return &ast.ColumnRef{Pos: pos, Parts: parts}
 }
 
 // sessionValues has the keyword of each function that is called without parentheses.
-var sessionValues = []keyword{
-	ast.CurrentDate: kwCurrentDate, ast.CurrentTime: kwCurrentTime, ast.CurrentTimestamp: kwCurrentTimestamp,
-	ast.LocalTime: kwLocaltime, ast.LocalTimestamp: kwLocaltimestamp, ast.CurrentRole: kwCurrentRole,
-	ast.CurrentUser: kwCurrentUser, ast.SessionUser: kwSessionUser, ast.User: kwUser,
-	ast.CurrentCatalog: kwCurrentCatalog, ast.CurrentSchema: kwCurrentSchema, ast.SystemUser: kwSystemUser,
+var sessionValues = []token.Keyword{
+	ast.CurrentDate: token.CURRENT_DATE, ast.CurrentTime: token.CURRENT_TIME, ast.CurrentTimestamp: token.CURRENT_TIMESTAMP,
+	ast.LocalTime: token.LOCALTIME, ast.LocalTimestamp: token.LOCALTIMESTAMP, ast.CurrentRole: token.CURRENT_ROLE,
+	ast.CurrentUser: token.CURRENT_USER, ast.SessionUser: token.SESSION_USER, ast.User: token.USER,
+	ast.CurrentCatalog: token.CURRENT_CATALOG, ast.CurrentSchema: token.CURRENT_SCHEMA, ast.SystemUser: token.SYSTEM_USER,
 }
 
-func sessionValue(k keyword) (ast.SessionValueKind, bool) {
-	if k == noKeyword {
+func sessionValue(k token.Keyword) (ast.SessionValueKind, bool) {
+	if k == token.NoKeyword {
 		return 0, false
 	}
 	i := slices.Index(sessionValues, k)
 	return ast.SessionValueKind(i), i >= 0
 }
 
-func (p *parser) buildBinary(n *gast.BinaryOperationExpr) ast.Expr {
+func (p *Parser) buildBinary(n *gast.BinaryOperationExpr) ast.Expr {
 	if n.Op == opcode.LogicAnd || n.Op == opcode.LogicOr {
 		return p.buildLogical(n)
 	}
 	at := p.frag.tokenBefore(n.R.OriginTextPosition())
-	pos := p.tokPos(at)
+	pos := p.TokPos(at)
 	l := p.operand(n.L)
 	if n.Op == opcode.NullEQ {
 		return p.buildIs(n, l)
@@ -276,26 +277,26 @@ func (p *parser) buildBinary(n *gast.BinaryOperationExpr) ast.Expr {
 		return q
 	}
 	r := p.operand(n.R)
-	if p.toks[at].kw == kwOverlaps {
+	if p.Tokens[at].Keyword == token.OVERLAPS {
 		lr, ok1 := l.(*ast.Row)
 		rr, ok2 := r.(*ast.Row)
 		if !ok1 || !ok2 {
-			p.failAt(at)
+			p.FailAt(at)
 		}
 		if len(lr.Elems) != 2 {
-			p.errorAt(lr.Pos, sqlstate.SyntaxError, "wrong number of parameters on left side of OVERLAPS expression")
+			p.ErrorAt(lr.Pos, sqlstate.SyntaxError, "wrong number of parameters on left side of OVERLAPS expression")
 		}
 		if len(rr.Elems) != 2 {
-			p.errorAt(rr.Pos, sqlstate.SyntaxError, "wrong number of parameters on right side of OVERLAPS expression")
+			p.ErrorAt(rr.Pos, sqlstate.SyntaxError, "wrong number of parameters on right side of OVERLAPS expression")
 		}
-		return &ast.FuncCall{Pos: pos, Name: systemFunc(pos, "overlaps"), Form: ast.FormOverlaps,
+		return &ast.FuncCall{Pos: pos, Name: SystemFunc(pos, "overlaps"), Form: ast.FormOverlaps,
 			Args: []ast.Expr{lr.Elems[0], lr.Elems[1], rr.Elems[0], rr.Elems[1]}}
 	}
 	return &ast.Binary{Pos: pos, Op: p.operatorAt(at), L: l, R: r}
 }
 
 // buildLogical builds AND and OR. Like PostgreSQL's grammar, it flattens a AND b AND c.
-func (p *parser) buildLogical(n *gast.BinaryOperationExpr) ast.Expr {
+func (p *Parser) buildLogical(n *gast.BinaryOperationExpr) ast.Expr {
 	count := 1
 	var left gast.ExprNode = n
 	for {
@@ -323,7 +324,7 @@ func (p *parser) buildLogical(n *gast.BinaryOperationExpr) ast.Expr {
 		i--
 	}
 	args[0] = p.operand(left)
-	pos := p.tokPos(p.frag.tokenBefore(n.R.OriginTextPosition()))
+	pos := p.TokPos(p.frag.tokenBefore(n.R.OriginTextPosition()))
 	if n.Op == opcode.LogicAnd {
 		return &ast.And{Pos: pos, Args: args}
 	}
@@ -331,12 +332,12 @@ func (p *parser) buildLogical(n *gast.BinaryOperationExpr) ast.Expr {
 }
 
 // buildIs builds the IS tests. Their form in the fragment is x <=> carrier.
-func (p *parser) buildIs(n *gast.BinaryOperationExpr, x ast.Expr) ast.Expr {
+func (p *Parser) buildIs(n *gast.BinaryOperationExpr, x ast.Expr) ast.Expr {
 	c := p.carrierOf(n.R)
 	if c == nil {
-		p.fail()
+		p.Fail()
 	}
-	pos := p.tokPos(int(c.tok))
+	pos := p.TokPos(int(c.tok))
 	switch c.kind {
 	case cTruth:
 		return &ast.IsBool{Pos: pos, X: x, Value: ast.TruthValue(c.n), Not: c.flag}
@@ -350,51 +351,51 @@ func (p *parser) buildIs(n *gast.BinaryOperationExpr, x ast.Expr) ast.Expr {
 		}
 		return call
 	case cNormalized:
-		call := &ast.FuncCall{Pos: pos, Name: systemFunc(pos, "is_normalized"), Form: ast.FormIsNormalized, Args: []ast.Expr{x}}
+		call := &ast.FuncCall{Pos: pos, Name: SystemFunc(pos, "is_normalized"), Form: ast.FormIsNormalized, Args: []ast.Expr{x}}
 		if c.text != "" {
-			call.Args = append(call.Args, &ast.String{Pos: pos, Value: upper(c.text)})
+			call.Args = append(call.Args, &ast.String{Pos: pos, Value: strings.ToUpper(c.text)})
 		}
 		if c.flag {
 			return &ast.Not{Pos: pos, X: call}
 		}
 		return call
 	}
-	p.fail()
+	p.Fail()
 	return nil
 }
 
-func (p *parser) quantify(q *ast.Quantified, c *carrier, args []gast.ExprNode) {
-	q.All = p.toks[c.tok].kw == kwAll
+func (p *Parser) quantify(q *ast.Quantified, c *carrier, args []gast.ExprNode) {
+	q.All = p.Tokens[c.tok].Keyword == token.ALL
 	if len(args) != 1 {
-		p.failAt(int(c.tok))
+		p.FailAt(int(c.tok))
 	}
 	switch x := p.operand(args[0]).(type) {
 	case *ast.Subquery:
 		q.Query = x.Query
 	case *ast.Row:
-		p.failAt(int(c.tok))
+		p.FailAt(int(c.tok))
 	default:
 		q.Array = x
 	}
 }
 
-func (p *parser) buildMatch(n *gast.PatternLikeOrIlikeExpr) ast.Expr {
+func (p *Parser) buildMatch(n *gast.PatternLikeOrIlikeExpr) ast.Expr {
 	c, args := p.carrierArgs(n.Pattern, cPattern)
 	if c == nil {
-		p.fail()
+		p.Fail()
 	}
 	kind := ast.Like
-	switch p.toks[c.tok].kw {
-	case kwIlike:
+	switch p.Tokens[c.tok].Keyword {
+	case token.ILIKE:
 		kind = ast.ILike
-	case kwSimilar:
+	case token.SIMILAR:
 		kind = ast.SimilarTo
 	}
-	pos := p.tokPos(int(c.tok))
+	pos := p.TokPos(int(c.tok))
 	x := p.operand(n.Expr)
 	if q, qargs := p.carrierArgs(args[0], cQuantified); q != nil {
 		if kind == ast.SimilarTo || len(args) > 1 {
-			p.failAt(int(q.tok))
+			p.FailAt(int(q.tok))
 		}
 		op := "~~"
 		if kind == ast.ILike {
@@ -414,14 +415,15 @@ func (p *parser) buildMatch(n *gast.PatternLikeOrIlikeExpr) ast.Expr {
 	return m
 }
 
-func systemFunc(pos ast.Pos, name string) ast.ObjectName {
+// SystemFunc returns the name of a function of pg_catalog.
+func SystemFunc(pos ast.Pos, name string) ast.ObjectName {
 	return ast.ObjectName{Pos: pos, Schema: "pg_catalog", Name: name}
 }
 
 // buildCarrier builds the expression for carrier i and its operands.
-func (p *parser) buildCarrier(i int, args []gast.ExprNode) ast.Expr {
+func (p *Parser) buildCarrier(i int, args []gast.ExprNode) ast.Expr {
 	c := p.carriers[i]
-	pos := p.tokPos(int(c.tok))
+	pos := p.TokPos(int(c.tok))
 	switch c.kind {
 	case cLeaf:
 		return c.node.(ast.Expr)
@@ -446,16 +448,16 @@ func (p *parser) buildCarrier(i int, args []gast.ExprNode) ast.Expr {
 		}
 		return s
 	case cField:
-		return &ast.Field{Pos: pos, X: p.operand(args[0]), Name: p.toks[c.tok].text}
+		return &ast.Field{Pos: pos, X: p.operand(args[0]), Name: p.Tokens[c.tok].Text}
 	case cFieldStar:
 		return &ast.FieldStar{Pos: pos, X: p.operand(args[0])}
 	case cCollate:
 		return &ast.Collate{Pos: pos, X: p.operand(args[0]), Collation: c.node.(ast.ObjectName)}
 	case cAtZone:
 		if len(args) == 1 {
-			return &ast.FuncCall{Pos: pos, Name: systemFunc(pos, "timezone"), Form: ast.FormAtTimeZone, Args: []ast.Expr{p.operand(args[0])}}
+			return &ast.FuncCall{Pos: pos, Name: SystemFunc(pos, "timezone"), Form: ast.FormAtTimeZone, Args: []ast.Expr{p.operand(args[0])}}
 		}
-		return &ast.FuncCall{Pos: pos, Name: systemFunc(pos, "timezone"), Form: ast.FormAtTimeZone,
+		return &ast.FuncCall{Pos: pos, Name: SystemFunc(pos, "timezone"), Form: ast.FormAtTimeZone,
 			Args: []ast.Expr{p.operand(args[1]), p.operand(args[0])}}
 	case cNamedArg:
 		return &ast.NamedArg{Pos: pos, Name: c.text, Value: p.operand(args[0])}
@@ -470,11 +472,11 @@ func (p *parser) buildCarrier(i int, args []gast.ExprNode) ast.Expr {
 	case cGroup:
 		return &ast.GroupingSet{Pos: pos, Kind: ast.GroupingKind(c.n), Items: p.buildExprs(args)}
 	}
-	p.failAt(int(c.tok))
+	p.FailAt(int(c.tok))
 	return nil
 }
 
-func (p *parser) buildIndex(n gast.ExprNode) ast.Index {
+func (p *Parser) buildIndex(n gast.ExprNode) ast.Index {
 	c, args := p.carrierArgs(n, cSlice)
 	if c == nil {
 		return ast.Index{Upper: p.operand(n)}
@@ -491,8 +493,8 @@ func (p *parser) buildIndex(n gast.ExprNode) ast.Index {
 	return ix
 }
 
-func (p *parser) buildSpecial(pos ast.Pos, s *special, args []gast.ExprNode) ast.Expr {
-	call := &ast.FuncCall{Pos: pos, Name: systemFunc(pos, s.name), Form: s.form}
+func (p *Parser) buildSpecial(pos ast.Pos, s *special, args []gast.ExprNode) ast.Expr {
+	call := &ast.FuncCall{Pos: pos, Name: SystemFunc(pos, s.name), Form: s.form}
 	built := p.buildExprs(args)
 	switch {
 	case s.order == nil:
@@ -512,30 +514,30 @@ func (p *parser) buildSpecial(pos ast.Pos, s *special, args []gast.ExprNode) ast
 }
 
 // buildCall builds a function call. at is the first token of the function's name.
-func (p *parser) buildCall(at int, args []gast.ExprNode) ast.Expr {
-	t := &p.toks[at]
-	pos := ast.Pos(t.pos)
+func (p *Parser) buildCall(at int, args []gast.ExprNode) ast.Expr {
+	t := &p.Tokens[at]
+	pos := ast.Pos(t.Pos)
 	open := at + 1
-	for p.toks[open].kind == '.' {
+	for p.Tokens[open].Kind == '.' {
 		open += 2
 	}
 	if open == at+1 {
-		switch t.kw {
-		case kwCoalesce:
+		switch t.Keyword {
+		case token.COALESCE:
 			return &ast.Coalesce{Pos: pos, Args: p.plainArgs(at, args, 1, -1)}
-		case kwGreatest, kwLeast:
-			return &ast.MinMax{Pos: pos, Least: t.kw == kwLeast, Args: p.plainArgs(at, args, 1, -1)}
-		case kwNullif:
+		case token.GREATEST, token.LEAST:
+			return &ast.MinMax{Pos: pos, Least: t.Keyword == token.LEAST, Args: p.plainArgs(at, args, 1, -1)}
+		case token.NULLIF:
 			a := p.plainArgs(at, args, 2, 2)
 			return &ast.NullIf{Pos: pos, L: a[0], R: a[1]}
-		case kwGrouping:
+		case token.GROUPING:
 			return &ast.Grouping{Pos: pos, Args: p.plainArgs(at, args, 1, -1)}
 		}
 	}
 	call := &ast.FuncCall{Pos: pos, Name: p.nameFrom(at)}
-	first := &p.toks[open+1]
-	call.Star = first.kind == tOp && first.text == "*"
-	call.Distinct = first.kw == kwDistinct
+	first := &p.Tokens[open+1]
+	call.Star = first.Kind == token.Op && first.Text == "*"
+	call.Distinct = first.Keyword == token.DISTINCT
 	n := len(args)
 	for n > 0 {
 		c := p.carrierOf(args[n-1])
@@ -548,7 +550,7 @@ func (p *parser) buildCall(at int, args []gast.ExprNode) ast.Expr {
 			call.Filter = p.operand(inner[0])
 		} else {
 			if call.OrderBy != nil {
-				p.errorAt(pos, sqlstate.SyntaxError, "cannot use multiple ORDER BY clauses with WITHIN GROUP")
+				p.ErrorAt(pos, sqlstate.SyntaxError, "cannot use multiple ORDER BY clauses with WITHIN GROUP")
 			}
 			call.WithinGroup = call.WithinGroup || within
 			for _, item := range inner {
@@ -570,43 +572,43 @@ func (p *parser) buildCall(at int, args []gast.ExprNode) ast.Expr {
 	if call.WithinGroup {
 		switch {
 		case call.Distinct:
-			p.errorAt(pos, sqlstate.SyntaxError, "cannot use DISTINCT with WITHIN GROUP")
+			p.ErrorAt(pos, sqlstate.SyntaxError, "cannot use DISTINCT with WITHIN GROUP")
 		case call.Variadic:
-			p.errorAt(pos, sqlstate.SyntaxError, "cannot use VARIADIC with WITHIN GROUP")
+			p.ErrorAt(pos, sqlstate.SyntaxError, "cannot use VARIADIC with WITHIN GROUP")
 		}
 	}
 	return call
 }
 
 // nameFrom returns the function name that begins at the given token.
-func (p *parser) nameFrom(at int) ast.ObjectName {
-	name := ast.ObjectName{Pos: p.tokPos(at), Name: p.toks[at].text}
-	for n, i := 1, at+1; p.toks[i].kind == '.'; n, i = n+1, i+2 {
+func (p *Parser) nameFrom(at int) ast.ObjectName {
+	name := ast.ObjectName{Pos: p.TokPos(at), Name: p.Tokens[at].Text}
+	for n, i := 1, at+1; p.Tokens[i].Kind == '.'; n, i = n+1, i+2 {
 		if n == 3 {
-			p.tooManyDots(at)
+			p.TooManyDots(at)
 		}
-		name.Catalog, name.Schema, name.Name = name.Schema, name.Name, p.toks[i+1].text
+		name.Catalog, name.Schema, name.Name = name.Schema, name.Name, p.Tokens[i+1].Text
 	}
 	return name
 }
 
 // plainArgs builds the arguments of a call that accepts only expressions. It fails if there are fewer than low or more than high.
 // A negative high means any number.
-func (p *parser) plainArgs(at int, args []gast.ExprNode, low, high int) []ast.Expr {
+func (p *Parser) plainArgs(at int, args []gast.ExprNode, low, high int) []ast.Expr {
 	open := at + 1
-	if first := &p.toks[open+1]; first.kw == kwDistinct || first.kw == kwAll || first.kind == tOp && first.text == "*" {
-		p.failAt(open + 1)
+	if first := &p.Tokens[open+1]; first.Keyword == token.DISTINCT || first.Keyword == token.ALL || first.Kind == token.Op && first.Text == "*" {
+		p.FailAt(open + 1)
 	}
 	for _, a := range args {
 		if c := p.carrierOf(a); c != nil {
 			switch c.kind {
 			case cAggOrder, cFilter, cVariadic, cNamedArg:
-				p.failAt(int(c.tok))
+				p.FailAt(int(c.tok))
 			}
 		}
 	}
 	if len(args) < low || high >= 0 && len(args) > high {
-		p.failAt(int(p.toks[open].match))
+		p.FailAt(int(p.Tokens[open].Match))
 	}
 	return p.buildExprs(args)
 }

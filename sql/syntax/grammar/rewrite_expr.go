@@ -1,8 +1,9 @@
-package parser
+package grammar
 
 import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // level is the precedence of an operator in PostgreSQL, the lowest first.
@@ -35,13 +36,13 @@ const (
 )
 
 // rwExpr writes the longest expression at the cursor.
-func (p *parser) rwExpr() { p.rwLevel(lvOr, modeA) }
+func (p *Parser) rwExpr() { p.rwLevel(lvOr, modeA) }
 
 // infix returns the level of the infix or postfix operator at the cursor.
-func (p *parser) infix(mode exprMode) level {
-	t := p.peek()
-	if t.kind == tOp {
-		switch t.text {
+func (p *Parser) infix(mode exprMode) level {
+	t := p.Peek()
+	if t.Kind == token.Op {
+		switch t.Text {
 		case "=", "<", ">", "<=", ">=", "<>":
 			return lvCompare
 		case "+", "-":
@@ -53,20 +54,20 @@ func (p *parser) infix(mode exprMode) level {
 		}
 		return lvOp
 	}
-	switch t.kw {
-	case noKeyword:
+	switch t.Keyword {
+	case token.NoKeyword:
 		return lvNone
-	case kwOperator:
-		if p.peekAt(1).kind == '(' {
+	case token.OPERATOR:
+		if p.PeekAt(1).Kind == '(' {
 			return lvOp
 		}
-	case kwIs:
+	case token.IS:
 		if mode == modeB {
 			n := 1
-			if p.peekAt(1).kw == kwNot {
+			if p.PeekAt(1).Keyword == token.NOT {
 				n = 2
 			}
-			if k := p.peekAt(n).kw; k != kwDistinct && k != kwDocument {
+			if k := p.PeekAt(n).Keyword; k != token.DISTINCT && k != token.DOCUMENT {
 				return lvNone
 			}
 		}
@@ -75,34 +76,34 @@ func (p *parser) infix(mode exprMode) level {
 	if mode == modeB {
 		return lvNone
 	}
-	switch t.kw {
-	case kwAnd:
+	switch t.Keyword {
+	case token.AND:
 		return lvAnd
-	case kwOr:
+	case token.OR:
 		return lvOr
-	case kwIsnull, kwNotnull:
+	case token.ISNULL, token.NOTNULL:
 		return lvIs
-	case kwIn, kwBetween, kwLike, kwIlike:
+	case token.IN, token.BETWEEN, token.LIKE, token.ILIKE:
 		return lvIn
-	case kwSimilar:
-		if p.peekAt(1).kw == kwTo {
+	case token.SIMILAR:
+		if p.PeekAt(1).Keyword == token.TO {
 			return lvIn
 		}
-	case kwNot:
-		switch p.peekAt(1).kw {
-		case kwIn, kwBetween, kwLike, kwIlike, kwSimilar:
+	case token.NOT:
+		switch p.PeekAt(1).Keyword {
+		case token.IN, token.BETWEEN, token.LIKE, token.ILIKE, token.SIMILAR:
 			return lvIn
 		}
-	case kwOverlaps:
+	case token.OVERLAPS:
 		return lvOp
 	}
 	return lvNone
 }
 
 // rwLevel writes an expression up to the first operator whose precedence is below lowest.
-func (p *parser) rwLevel(lowest level, mode exprMode) {
-	depth := p.depth
-	p.deeper()
+func (p *Parser) rwLevel(lowest level, mode exprMode) {
+	depth := p.Depth
+	p.Deeper()
 	// isLeft is the start of the left operand for IS and comparisons. inLeft is that for IN, LIKE, BETWEEN and operators before
 	// ANY.
 	isLeft := p.rwOperand(lowest-1, mode)
@@ -114,15 +115,15 @@ func (p *parser) rwLevel(lowest level, mode exprMode) {
 		if lv == lvNone || lv < lowest {
 			break
 		}
-		t := p.peek()
+		t := p.Peek()
 		switch lv {
 		case lvOr, lvAnd:
 			p.logicals++
 			if p.logicals > logicalMax {
-				p.bail(sqlstate.New(sqlstate.StatementTooComplex, "more than %d ANDs and ORs in one statement", logicalMax).At(int(t.pos)))
+				p.Bail(sqlstate.New(sqlstate.StatementTooComplex, "more than %d ANDs and ORs in one statement", logicalMax).At(int(t.Pos)))
 			}
-			if !p.rwKeyword(kwAnd, "AND") {
-				p.rwKeyword(kwOr, "OR")
+			if !p.rwKeyword(token.AND, "AND") {
+				p.rwKeyword(token.OR, "OR")
 			}
 			isLeft = p.rwOperand(lv, mode)
 			inLeft = isLeft
@@ -130,7 +131,7 @@ func (p *parser) rwLevel(lowest level, mode exprMode) {
 			continue
 		case lvIs:
 			if distinct {
-				p.fail() // a IS DISTINCT FROM b IS NULL
+				p.Fail() // a IS DISTINCT FROM b IS NULL
 			}
 			distinct = !p.rwIs(mode)
 			if !distinct {
@@ -140,7 +141,7 @@ func (p *parser) rwLevel(lowest level, mode exprMode) {
 			compared, matched = false, false
 		case lvIn:
 			if matched {
-				p.fail() // a LIKE b LIKE c
+				p.Fail() // a LIKE b LIKE c
 			}
 			matched = !p.rwPredicate()
 			if !matched {
@@ -148,11 +149,11 @@ func (p *parser) rwLevel(lowest level, mode exprMode) {
 			}
 		case lvCompare:
 			if compared {
-				p.fail() // a < b < c
+				p.Fail() // a < b < c
 			}
 			compared, matched = true, false
-			p.emit(t.text, p.i)
-			p.i++
+			p.emit(t.Text, p.Index)
+			p.Index++
 			quantified := p.isQuantifier()
 			inLeft = p.rwOperand(lv, mode)
 			if quantified {
@@ -160,7 +161,7 @@ func (p *parser) rwLevel(lowest level, mode exprMode) {
 				inLeft, compared = isLeft, false
 			}
 		case lvOp:
-			p.emit("<<", p.i)
+			p.emit("<<", p.Index)
 			p.skipOperator()
 			quantified := p.isQuantifier()
 			p.rwOperand(lv, mode)
@@ -168,30 +169,30 @@ func (p *parser) rwLevel(lowest level, mode exprMode) {
 				p.closeTest(inLeft, mode)
 			}
 		default:
-			p.emit(t.text, p.i)
-			p.i++
+			p.emit(t.Text, p.Index)
+			p.Index++
 			p.rwOperand(lv, mode)
 		}
-		p.deeper()
+		p.Deeper()
 	}
-	p.depth = depth
+	p.Depth = depth
 }
 
 // isQuantifier reports whether ANY (, SOME ( or ALL ( is next.
-func (p *parser) isQuantifier() bool {
-	k := p.peek().kw
-	return (k == kwAny || k == kwSome || k == kwAll) && p.peekAt(1).kind == '('
+func (p *Parser) isQuantifier() bool {
+	k := p.Peek().Keyword
+	return (k == token.ANY || k == token.SOME || k == token.ALL) && p.PeekAt(1).Kind == '('
 }
 
 // closeTest puts brackets around the test that was written since m if a tighter operator follows. For example, x IS NULL::text
 // means (x IS NULL)::text.
-func (p *parser) closeTest(m mark, mode exprMode) {
-	t := p.peek()
-	if p.infix(mode) < lvIn && t.kind != tCast && t.kw != kwCollate && !(t.kw == kwAt && p.peekAt(1).kw == kwTime) {
+func (p *Parser) closeTest(m mark, mode exprMode) {
+	t := p.Peek()
+	if p.infix(mode) < lvIn && t.Kind != token.Cast && t.Keyword != token.COLLATE && !(t.Keyword == token.AT && p.PeekAt(1).Keyword == token.TIME) {
 		return
 	}
-	p.insert(m, []byte("( "), p.i)
-	p.emit(")", p.i)
+	p.insert(m, []byte("( "), p.Index)
+	p.emit(")", p.Index)
 	p.rwTightPostfix(m, false)
 	if mode == modeA {
 		p.rwLoosePostfix(m)
@@ -199,65 +200,65 @@ func (p *parser) closeTest(m mark, mode exprMode) {
 }
 
 // skipOperator skips an operator symbol, OPERATOR(schema.op) or OVERLAPS.
-func (p *parser) skipOperator() {
-	if !p.is(kwOperator) {
-		p.i++
+func (p *Parser) skipOperator() {
+	if !p.Is(token.OPERATOR) {
+		p.Index++
 		return
 	}
-	p.i++
-	p.expectPunct('(')
-	for p.peek().kind == tIdent || p.peek().kind == tQuoted {
-		p.colID()
-		p.expectPunct('.')
+	p.Index++
+	p.ExpectPunct('(')
+	for p.Peek().Kind == token.Ident || p.Peek().Kind == token.Quoted {
+		p.ColID()
+		p.ExpectPunct('.')
 	}
-	if p.peek().kind != tOp {
-		p.fail()
+	if p.Peek().Kind != token.Op {
+		p.Fail()
 	}
-	p.i++
-	p.expectPunct(')')
+	p.Index++
+	p.ExpectPunct(')')
 }
 
 // rwIs writes the tests that begin with IS. It returns false for IS DISTINCT FROM, because another operand follows.
-func (p *parser) rwIs(mode exprMode) bool {
-	at := p.i
-	if p.rwKeyword(kwIsnull, "IS NULL") || p.rwKeyword(kwNotnull, "IS NOT NULL") {
+func (p *Parser) rwIs(mode exprMode) bool {
+	at := p.Index
+	if p.rwKeyword(token.ISNULL, "IS NULL") || p.rwKeyword(token.NOTNULL, "IS NOT NULL") {
 		return true
 	}
-	p.expect(kwIs)
-	not := p.accept(kwNot)
+	p.Expect(token.IS)
+	not := p.Accept(token.NOT)
 	c := carrier{kind: cTruth, flag: not, tok: int32(at)}
-	switch t := p.peek(); {
-	case p.accept(kwNull):
+	switch t := p.Peek(); {
+	case p.Accept(token.NULL):
 		if not {
 			p.emit("IS NOT NULL", at)
 		} else {
 			p.emit("IS NULL", at)
 		}
 		return true
-	case p.accept(kwTrue):
+	case p.Accept(token.TRUE):
 		c.n = uint8(ast.True)
-	case p.accept(kwFalse):
+	case p.Accept(token.FALSE):
 		c.n = uint8(ast.False)
-	case p.accept(kwUnknown):
+	case p.Accept(token.UNKNOWN):
 		c.n = uint8(ast.Unknown)
-	case p.accept(kwDistinct):
-		p.expect(kwFrom)
+	case p.Accept(token.DISTINCT):
+		p.Expect(token.FROM)
 		p.emit("<=>", at)
 		p.emitCall(carrier{kind: cDistinct, flag: not, tok: int32(at)})
 		p.rwLevel(lvCompare, mode)
 		p.emit(")", at)
 		return false
-	case p.accept(kwNormalized):
+	case p.Accept(token.NORMALIZED):
 		c.kind = cNormalized
-	case (t.kw == kwNfc || t.kw == kwNfd || t.kw == kwNfkc || t.kw == kwNfkd) && p.peekAt(1).kw == kwNormalized:
-		p.i += 2
-		c.kind, c.text = cNormalized, t.text
-	case p.acceptWord("json"):
+	case (t.Keyword == token.NFC || t.Keyword == token.NFD || t.Keyword == token.NFKC || t.Keyword == token.NFKD) && p.PeekAt(1).Keyword == token.NORMALIZED:
+		p.Index += 2
+		c.kind, c.text = cNormalized, t.Text
+	case p.AcceptWord("json"):
 		c.kind, c.node = cJSON, p.jsonPredicate()
-	case t.kw == kwDocument:
-		p.unsupported(ast.Pos(t.pos), "IS DOCUMENT")
+	case t.Keyword == token.DOCUMENT:
+		p.Unsupported(ast.Pos(t.Pos), "IS DOCUMENT")
 	default:
-		p.fail()
+		p.Fail()
 	}
 	p.emit("<=>", at)
 	p.emitCarrier(c)
@@ -266,50 +267,50 @@ func (p *parser) rwIs(mode exprMode) bool {
 
 // rwPredicate writes [NOT] IN, BETWEEN, LIKE, ILIKE and SIMILAR TO. It returns true for IN, whose list in parentheses ends the
 // predicate.
-func (p *parser) rwPredicate() bool {
-	p.rwKeyword(kwNot, "NOT")
-	switch op := p.i; {
-	case p.accept(kwIn):
+func (p *Parser) rwPredicate() bool {
+	p.rwKeyword(token.NOT, "NOT")
+	switch op := p.Index; {
+	case p.Accept(token.IN):
 		p.emit("IN", op)
 		p.rwParen()
 		return true
-	case p.accept(kwBetween):
+	case p.Accept(token.BETWEEN):
 		p.emit("BETWEEN", op)
-		if !p.accept(kwSymmetric) {
-			p.accept(kwAsymmetric)
+		if !p.Accept(token.SYMMETRIC) {
+			p.Accept(token.ASYMMETRIC)
 		}
 		p.emit("(", op)
 		p.rwLevel(lvCompare, modeB)
-		p.emit(")", p.i)
-		p.emit("AND", p.i)
-		p.expect(kwAnd)
-		p.emit("(", p.i)
+		p.emit(")", p.Index)
+		p.emit("AND", p.Index)
+		p.Expect(token.AND)
+		p.emit("(", p.Index)
 		p.rwLevel(lvOp, modeA)
-		p.emit(")", p.i)
+		p.emit(")", p.Index)
 	default:
-		p.i++
-		if p.toks[op].kw == kwSimilar {
-			p.expect(kwTo)
+		p.Index++
+		if p.Tokens[op].Keyword == token.SIMILAR {
+			p.Expect(token.TO)
 		}
 		p.emit("LIKE", op)
 		c := carrier{kind: cPattern, tok: int32(op)}
 		p.emitCall(c)
 		p.rwLevel(lvOp, modeA)
-		if p.accept(kwEscape) {
-			p.emit(",", p.i)
+		if p.Accept(token.ESCAPE) {
+			p.emit(",", p.Index)
 			p.rwLevel(lvOp, modeA)
 		}
-		p.emit(")", p.i)
+		p.emit(")", p.Index)
 	}
 	return false
 }
 
 // rwExprList writes expressions separated by commas and returns their number.
-func (p *parser) rwExprList() int {
+func (p *Parser) rwExprList() int {
 	for n := 1; ; n++ {
 		if len(p.frag.starts) > fragmentPiecesMax {
-			at := p.i
-			p.emitCarrier(carrier{kind: cLeaf, tok: int32(at), node: p.expr()})
+			at := p.Index
+			p.emitCarrier(carrier{kind: cLeaf, tok: int32(at), node: p.Expr()})
 		} else {
 			p.rwExpr()
 		}
@@ -321,12 +322,12 @@ func (p *parser) rwExprList() int {
 
 // rwOperand writes an operand with its prefix and postfix operators. prev is the precedence of the operator before it. It returns
 // the start of the operand, after any NOT.
-func (p *parser) rwOperand(prev level, mode exprMode) mark {
+func (p *Parser) rwOperand(prev level, mode exprMode) mark {
 	m := p.mark()
-	if p.is(kwNot) && mode == modeA {
-		at := p.i
-		p.i++
-		p.deeper()
+	if p.Is(token.NOT) && mode == modeA {
+		at := p.Index
+		p.Index++
+		p.Deeper()
 		if prev <= lvNot {
 			p.emit("NOT", at)
 			return p.rwOperand(lvNot, mode)
@@ -335,7 +336,7 @@ func (p *parser) rwOperand(prev level, mode exprMode) mark {
 		p.emit("(", at)
 		p.emit("NOT", at)
 		p.rwLevel(lvIs, mode)
-		p.emit(")", p.i)
+		p.emit(")", p.Index)
 		return m
 	}
 	if p.isQuantifier() {
@@ -350,29 +351,29 @@ func (p *parser) rwOperand(prev level, mode exprMode) mark {
 }
 
 // rwLoosePostfix writes COLLATE, AT LOCAL and AT TIME ZONE after the operand that begins at m.
-func (p *parser) rwLoosePostfix(m mark) {
+func (p *Parser) rwLoosePostfix(m mark) {
 	for {
-		at := p.i
+		at := p.Index
 		switch {
-		case p.accept(kwCollate):
-			name := p.objectName()
+		case p.Accept(token.COLLATE):
+			name := p.ObjectName()
 			p.insertCall(m, carrier{kind: cCollate, tok: int32(at), node: name})
 			p.emit(")", at)
 			p.rwTightPostfix(m, false)
-		case p.accept2(kwAt, kwLocal):
+		case p.Accept2(token.AT, token.LOCAL):
 			p.insertCall(m, carrier{kind: cAtZone, tok: int32(at)})
 			p.emit(")", at)
 			p.rwTightPostfix(m, false)
-		case p.is2(kwAt, kwTime) && p.peekAt(2).kw == kwZone:
-			p.i += 3
+		case p.Is2(token.AT, token.TIME) && p.PeekAt(2).Keyword == token.ZONE:
+			p.Index += 3
 			p.insertCall(m, carrier{kind: cAtZone, tok: int32(at)})
 			p.emit(",", at)
 			zone := p.mark()
 			p.rwSigned()
-			for p.is(kwCollate) {
-				c := p.i
-				p.i++
-				name := p.objectName()
+			for p.Is(token.COLLATE) {
+				c := p.Index
+				p.Index++
+				name := p.ObjectName()
 				p.insertCall(zone, carrier{kind: cCollate, tok: int32(c), node: name})
 				p.emit(")", c)
 			}
@@ -380,31 +381,31 @@ func (p *parser) rwLoosePostfix(m mark) {
 		default:
 			return
 		}
-		p.deeper()
+		p.Deeper()
 	}
 }
 
 // rwSigned writes an operand and its prefix operators, including signs.
-func (p *parser) rwSigned() {
-	t := p.peek()
-	if t.kind == tOp {
-		at := p.i
-		switch t.text {
+func (p *Parser) rwSigned() {
+	t := p.Peek()
+	if t.Kind == token.Op {
+		at := p.Index
+		switch t.Text {
 		case "+", "-":
-			depth := p.depth
-			p.deeper()
-			p.emit(t.text, at)
-			p.i++
+			depth := p.Depth
+			p.Deeper()
+			p.emit(t.Text, at)
+			p.Index++
 			p.rwSigned()
-			p.depth = depth
+			p.Depth = depth
 			return
 		case "=", "<", ">", "<=", ">=", "<>", "*", "/", "%", "^":
-			p.fail()
+			p.Fail()
 		}
 		p.rwPrefix()
 		return
 	}
-	if t.kw == kwOperator && p.peekAt(1).kind == '(' {
+	if t.Keyword == token.OPERATOR && p.PeekAt(1).Kind == '(' {
 		p.rwPrefix()
 		return
 	}
@@ -413,70 +414,70 @@ func (p *parser) rwSigned() {
 }
 
 // rwPrefix writes a prefix operator other than a sign. It has the precedence of an infix operator, so @ a + b means @ (a + b).
-func (p *parser) rwPrefix() {
-	at := p.i
+func (p *Parser) rwPrefix() {
+	at := p.Index
 	p.skipOperator()
 	p.emitCall(carrier{kind: cPrefix, tok: int32(at)})
 	p.rwLevel(lvAdd, modeA)
-	p.emit(")", p.i)
+	p.emit(")", p.Index)
 }
 
 // rwTightPostfix writes ::type after an operand. If indirection is set, it also writes [subscript] and .field.
-func (p *parser) rwTightPostfix(m mark, indirection bool) {
+func (p *Parser) rwTightPostfix(m mark, indirection bool) {
 	for {
-		at := p.i
-		if k := p.peek().kind; !indirection && k != tCast {
+		at := p.Index
+		if k := p.Peek().Kind; !indirection && k != token.Cast {
 			return
 		}
-		switch p.peek().kind {
-		case tCast:
-			p.i++
+		switch p.Peek().Kind {
+		case token.Cast:
+			p.Index++
 			indirection = false
-			typ := p.typeName()
+			typ := p.TypeName()
 			p.insertCall(m, carrier{kind: cCast, tok: int32(at), node: typ})
 			p.emit(")", at)
 		case '[':
 			p.insertCall(m, carrier{kind: cSubscript, tok: int32(at)})
-			for p.isPunct('[') {
-				p.emit(",", p.i)
+			for p.IsPunct('[') {
+				p.emit(",", p.Index)
 				p.rwSubscript()
 			}
 			p.emit(")", at)
 		case '.':
-			switch n := p.peekAt(1); {
-			case n.kind == tIdent || n.kind == tQuoted:
+			switch n := p.PeekAt(1); {
+			case n.Kind == token.Ident || n.Kind == token.Quoted:
 				p.insertCall(m, carrier{kind: cField, tok: int32(at + 1)})
 				p.emit(")", at)
-			case n.kind == tOp && n.text == "*":
+			case n.Kind == token.Op && n.Text == "*":
 				p.insertCall(m, carrier{kind: cFieldStar, tok: int32(at)})
 				p.emit(")", at)
 				indirection = false
 			default:
-				p.i++
-				p.fail()
+				p.Index++
+				p.Fail()
 			}
-			p.i += 2
+			p.Index += 2
 		default:
 			return
 		}
-		p.deeper()
+		p.Deeper()
 	}
 }
 
 // rwSubscript writes [i] or [lower:upper].
-func (p *parser) rwSubscript() {
-	at := p.i
-	p.i++
+func (p *Parser) rwSubscript() {
+	at := p.Index
+	p.Index++
 	c := carrier{kind: cSlice, tok: int32(at)}
 	m := p.mark()
-	if !p.isPunct(':') {
+	if !p.IsPunct(':') {
 		p.rwExpr()
 		c.n |= 1
 	}
-	if p.acceptPunct(':') {
-		if !p.isPunct(']') {
+	if p.AcceptPunct(':') {
+		if !p.IsPunct(']') {
 			if c.n&1 != 0 {
-				p.emit(",", p.i)
+				p.emit(",", p.Index)
 			}
 			p.rwExpr()
 			c.n |= 2
@@ -484,29 +485,29 @@ func (p *parser) rwSubscript() {
 		p.insertCall(m, c)
 		p.emit(")", at)
 	}
-	p.expectPunct(']')
+	p.ExpectPunct(']')
 }
 
-// operator parses an operator: a symbol or OPERATOR(schema.op).
-func (p *parser) operator() ast.Operator {
-	at := p.i
-	if p.peek().kind != tOp && !(p.is(kwOperator) && p.peekAt(1).kind == '(') {
-		p.fail()
+// Operator parses an operator: a symbol or OPERATOR(schema.op).
+func (p *Parser) Operator() ast.Operator {
+	at := p.Index
+	if p.Peek().Kind != token.Op && !(p.Is(token.OPERATOR) && p.PeekAt(1).Kind == '(') {
+		p.Fail()
 	}
 	p.skipOperator()
 	return p.operatorAt(at)
 }
 
 // operatorAt returns the operator that begins at token i.
-func (p *parser) operatorAt(i int) ast.Operator {
-	t := &p.toks[i]
-	if t.kw != kwOperator {
-		return ast.Operator{Name: t.text}
+func (p *Parser) operatorAt(i int) ast.Operator {
+	t := &p.Tokens[i]
+	if t.Keyword != token.OPERATOR {
+		return ast.Operator{Name: t.Text}
 	}
 	var op ast.Operator
-	for i += 2; p.toks[i].kind != tOp; i += 2 {
-		op.Schema = p.toks[i].text
+	for i += 2; p.Tokens[i].Kind != token.Op; i += 2 {
+		op.Schema = p.Tokens[i].Text
 	}
-	op.Name = p.toks[i].text
+	op.Name = p.Tokens[i].Text
 	return op
 }

@@ -1,11 +1,11 @@
-package parser
+package grammar
 
 import (
 	"slices"
 	"sort"
 	"strconv"
 
-	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // A fragment is a text for the grammar's parser. It also maps positions in this text back to source tokens.
@@ -21,7 +21,7 @@ import (
 // operators and brackets that this package has chosen. So a fragment cannot contain syntax that only MySQL has.
 type fragment struct {
 	text []byte
-	// starts has the offset in text of each piece, in ascending order. toks has the source token of each piece.
+	// starts has the offset in text of each piece, in ascending order. Tokens has the source token of each piece.
 	starts []int32
 	toks   []int32
 }
@@ -89,13 +89,13 @@ type carrier struct {
 }
 
 // newCarrier adds c to the table and returns its number.
-func (p *parser) newCarrier(c carrier) int {
+func (p *Parser) newCarrier(c carrier) int {
 	p.carriers = append(p.carriers, c)
 	return len(p.carriers) - 1
 }
 
 // pushFragment starts a new fragment and returns the previous one.
-func (p *parser) pushFragment() *fragment {
+func (p *Parser) pushFragment() *fragment {
 	outer := p.frag
 	if n := len(p.spare); n > 0 {
 		p.frag = p.spare[n-1]
@@ -110,7 +110,7 @@ func (p *parser) pushFragment() *fragment {
 }
 
 // popFragment ends the current fragment and continues with outer.
-func (p *parser) popFragment(outer *fragment) {
+func (p *Parser) popFragment(outer *fragment) {
 	if cap(p.frag.text) <= 1<<16 {
 		p.spare = append(p.spare, p.frag)
 	}
@@ -118,39 +118,39 @@ func (p *parser) popFragment(outer *fragment) {
 }
 
 // rwComma consumes and writes a comma if it is next.
-func (p *parser) rwComma() bool {
-	if !p.isPunct(',') {
+func (p *Parser) rwComma() bool {
+	if !p.IsPunct(',') {
 		return false
 	}
-	p.emit(",", p.i)
-	p.i++
+	p.emit(",", p.Index)
+	p.Index++
 	return true
 }
 
 // rwKeyword consumes the keyword k if it is next, and writes text for it.
-func (p *parser) rwKeyword(k keyword, text string) bool {
-	if !p.is(k) {
+func (p *Parser) rwKeyword(k token.Keyword, text string) bool {
+	if !p.Is(k) {
 		return false
 	}
-	p.emit(text, p.i)
-	p.i++
+	p.emit(text, p.Index)
+	p.Index++
 	return true
 }
 
 // rwOpen consumes and writes an opening parenthesis, which must be next.
-func (p *parser) rwOpen() {
-	p.emit("(", p.i)
-	p.expectPunct('(')
+func (p *Parser) rwOpen() {
+	p.emit("(", p.Index)
+	p.ExpectPunct('(')
 }
 
 // rwClose consumes and writes a closing parenthesis, which must be next.
-func (p *parser) rwClose() {
-	p.emit(")", p.i)
-	p.expectPunct(')')
+func (p *Parser) rwClose() {
+	p.emit(")", p.Index)
+	p.ExpectPunct(')')
 }
 
 // emit writes a piece of text that represents token tok.
-func (p *parser) emit(text string, tok int) {
+func (p *Parser) emit(text string, tok int) {
 	f := p.frag
 	f.starts = append(f.starts, int32(len(f.text)))
 	f.toks = append(f.toks, int32(tok))
@@ -159,7 +159,7 @@ func (p *parser) emit(text string, tok int) {
 }
 
 // emitRef writes a reference to a token or carrier.
-func (p *parser) emitRef(kind byte, n, tok int) {
+func (p *Parser) emitRef(kind byte, n, tok int) {
 	f := p.frag
 	f.starts = append(f.starts, int32(len(f.text)))
 	f.toks = append(f.toks, int32(tok))
@@ -174,15 +174,15 @@ func appendRef(b []byte, kind byte, n int) []byte {
 }
 
 // emitToken writes a reference to the token tok.
-func (p *parser) emitToken(tok int) { p.emitRef(tokenRef, tok, tok) }
+func (p *Parser) emitToken(tok int) { p.emitRef(tokenRef, tok, tok) }
 
 // emitCarrier adds a carrier and writes the reference to it.
-func (p *parser) emitCarrier(c carrier) {
+func (p *Parser) emitCarrier(c carrier) {
 	p.emitRef(carrierRef, p.newCarrier(c), int(c.tok))
 }
 
 // emitCall adds a carrier and writes the start of a call to it. The caller writes the closing parenthesis.
-func (p *parser) emitCall(c carrier) {
+func (p *Parser) emitCall(c carrier) {
 	p.emitCarrier(c)
 	p.emit("(", int(c.tok))
 }
@@ -190,17 +190,17 @@ func (p *parser) emitCall(c carrier) {
 // mark is a position in the fragment at which text can be inserted later.
 type mark struct{ text, piece int }
 
-func (p *parser) mark() mark { return mark{len(p.frag.text), len(p.frag.starts)} }
+func (p *Parser) mark() mark { return mark{len(p.frag.text), len(p.frag.starts)} }
 
 // insertCall inserts the start of a call to a carrier at m. It is used for postfix operators, whose operand has already been
 // written.
-func (p *parser) insertCall(m mark, c carrier) {
+func (p *Parser) insertCall(m mark, c carrier) {
 	var buf [24]byte
 	head := appendRef(buf[:0], carrierRef, p.newCarrier(c))
 	p.insert(m, append(head, '('), int(c.tok))
 }
 
-func (p *parser) insert(m mark, head []byte, tok int) {
+func (p *Parser) insert(m mark, head []byte, tok int) {
 	f := p.frag
 	f.text = slices.Insert(f.text, m.text, head...)
 	f.starts = slices.Insert(f.starts, m.piece, int32(m.text))
@@ -238,13 +238,10 @@ func decodeRef(s string) (kind byte, n int, ok bool) {
 		return 0, 0, false
 	}
 	for i := 1; i < len(s); i++ {
-		if !isDigit(s[i]) {
+		if !token.IsDigit(s[i]) {
 			return 0, 0, false
 		}
 		n = n*10 + int(s[i]-'0')
 	}
 	return s[0], n, true
 }
-
-// tokPos returns the position of token i.
-func (p *parser) tokPos(i int) ast.Pos { return ast.Pos(p.toks[i].pos) }

@@ -1,7 +1,10 @@
-package parser
+package grammar
 
 import (
+	"strings"
+
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/token"
 )
 
 // special is a function call with special syntax, such as EXTRACT or SUBSTRING.
@@ -14,87 +17,87 @@ type special struct {
 }
 
 // rwSpecialCall writes a function call whose arguments may be separated by keywords.
-func (p *parser) rwSpecialCall() {
-	at := p.i
-	kw := p.peek().kw
-	if kw == kwTreat {
-		p.unsupported(p.pos(), "TREAT")
+func (p *Parser) rwSpecialCall() {
+	at := p.Index
+	kw := p.Peek().Keyword
+	if kw == token.TREAT {
+		p.Unsupported(p.Pos(), "TREAT")
 	}
-	p.i += 2
+	p.Index += 2
 	s := &special{}
 	m := p.mark()
 	p.emitCall(carrier{kind: cSpecial, tok: int32(at), node: s})
 	switch kw {
-	case kwCollation:
+	case token.COLLATION:
 		s.form, s.name = ast.FormCollationFor, "pg_collation_for"
-		p.expectPunct('(')
+		p.ExpectPunct('(')
 		p.rwExpr()
-	case kwExtract:
+	case token.EXTRACT:
 		s.form, s.name, s.order = ast.FormExtract, "extract", []int{-1, 0}
-		if t := p.peek(); t.kind != tString && t.kind != tQuoted && t.kind != tIdent {
-			p.fail()
+		if t := p.Peek(); t.Kind != token.String && t.Kind != token.Quoted && t.Kind != token.Ident {
+			p.Fail()
 		}
-		s.extra = p.asString()
-		p.expect(kwFrom)
+		s.extra = p.AsString()
+		p.Expect(token.FROM)
 		p.rwExpr()
-	case kwPosition:
+	case token.POSITION:
 		s.form, s.name, s.order = ast.FormPosition, "position", []int{1, 0}
 		p.rwLevel(lvCompare, modeB)
-		p.emit(",", p.i)
-		p.expect(kwIn)
+		p.emit(",", p.Index)
+		p.Expect(token.IN)
 		p.rwLevel(lvCompare, modeB)
-	case kwSubstring:
+	case token.SUBSTRING:
 		s.form, s.name = ast.FormSubstring, "substring"
-		if !p.isPunct(')') {
+		if !p.IsPunct(')') {
 			p.rwExpr()
 		}
-		switch pos := p.pos(); {
-		case p.rwArgAfter(kwFrom):
-			p.rwArgAfter(kwFor)
-		case p.rwArgAfter(kwFor):
-			if p.rwArgAfter(kwFrom) {
+		switch pos := p.Pos(); {
+		case p.rwArgAfter(token.FROM):
+			p.rwArgAfter(token.FOR)
+		case p.rwArgAfter(token.FOR):
+			if p.rwArgAfter(token.FROM) {
 				s.order = []int{0, 2, 1}
 			} else {
 				s.order = []int{0, -1, 1}
 				s.extra = &ast.Number{Pos: pos, Text: "1"}
 			}
-		case p.rwArgAfter(kwSimilar):
+		case p.rwArgAfter(token.SIMILAR):
 			s.form = ast.FormSimilarSub
-			if !p.rwArgAfter(kwEscape) {
-				p.fail()
+			if !p.rwArgAfter(token.ESCAPE) {
+				p.Fail()
 			}
 		default:
 			p.ordinary(at, m)
 			return
 		}
-	case kwOverlay:
+	case token.OVERLAY:
 		s.form, s.name = ast.FormOverlay, "overlay"
-		if !p.isPunct(')') {
+		if !p.IsPunct(')') {
 			p.rwExpr()
 		}
-		if !p.rwArgAfter(kwPlacing) {
+		if !p.rwArgAfter(token.PLACING) {
 			p.ordinary(at, m)
 			return
 		}
-		if !p.rwArgAfter(kwFrom) {
-			p.fail()
+		if !p.rwArgAfter(token.FROM) {
+			p.Fail()
 		}
-		p.rwArgAfter(kwFor)
-	case kwTrim:
+		p.rwArgAfter(token.FOR)
+	case token.TRIM:
 		s.form, s.name = ast.FormTrim, "btrim"
 		switch {
-		case p.accept(kwBoth):
-		case p.accept(kwLeading):
+		case p.Accept(token.BOTH):
+		case p.Accept(token.LEADING):
 			s.name = "ltrim"
-		case p.accept(kwTrailing):
+		case p.Accept(token.TRAILING):
 			s.name = "rtrim"
 		}
-		if p.accept(kwFrom) {
+		if p.Accept(token.FROM) {
 			p.rwExprList()
 			break
 		}
 		p.rwExpr()
-		if p.rwKeyword(kwFrom, ",") {
+		if p.rwKeyword(token.FROM, ",") {
 			p.rwExprList()
 			s.order = []int{1, 0} // the characters to trim are the last argument
 			break
@@ -102,11 +105,11 @@ func (p *parser) rwSpecialCall() {
 		for p.rwComma() {
 			p.rwExpr()
 		}
-	case kwNormalize:
+	case token.NORMALIZE:
 		s.form, s.name = ast.FormNormalize, "normalize"
 		p.rwExpr()
-		if p.acceptPunct(',') {
-			s.extra = &ast.String{Pos: p.pos(), Value: upper(p.oneOf(kwNfc, kwNfd, kwNfkc, kwNfkd))}
+		if p.AcceptPunct(',') {
+			s.extra = &ast.String{Pos: p.Pos(), Value: strings.ToUpper(p.OneOf(token.NFC, token.NFD, token.NFKC, token.NFKD))}
 			s.order = []int{0, -1}
 		}
 	}
@@ -114,7 +117,7 @@ func (p *parser) rwSpecialCall() {
 }
 
 // rwArgAfter writes the expression after the keyword k as a further argument. It returns false if k is not next.
-func (p *parser) rwArgAfter(k keyword) bool {
+func (p *Parser) rwArgAfter(k token.Keyword) bool {
 	if !p.rwKeyword(k, ",") {
 		return false
 	}
@@ -124,10 +127,10 @@ func (p *parser) rwArgAfter(k keyword) bool {
 
 // ordinary discards what rwSpecialCall has written since m, and writes an ordinary call instead. at is the first token of the
 // call.
-func (p *parser) ordinary(at int, m mark) {
+func (p *Parser) ordinary(at int, m mark) {
 	p.frag.text = p.frag.text[:m.text]
 	p.frag.starts = p.frag.starts[:m.piece]
 	p.frag.toks = p.frag.toks[:m.piece]
-	p.i = at + 1
+	p.Index = at + 1
 	p.rwCall(at)
 }
