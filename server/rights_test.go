@@ -207,7 +207,7 @@ func TestAuditLog(t *testing.T) {
 		"statement:CREATE FUNCTION f() returns void language sql AS 'drop table a; drop table b'", "statement:CREATE TABLE a ()",
 		"statement:DROP TABLE a", "statement:DROP TABLE b", "rollback:[12 13 14 15]",
 		`statement:ALTER ROLE eve set app.url TO "s3://key:********"`, "commit:[16]",
-		"statement:CREATE TABLE e AS execute p; select N's3://key:********' a", "commit:[17]",
+		"statement:CREATE TABLE e AS execute p; SELECT 's3://key:********' a", "commit:[17]",
 		"set role:eve", "statement refused:drop table b", "statement refused:do ?", "login refused:", "admin action:n1",
 	}, got)
 }

@@ -114,7 +114,7 @@ func (b *binder) apply(e *ast.FuncCall, args []expr.Expr, opt expr.CallOptions) 
 		// In PostgreSQL's functional notation, f(row) is the column row.f.
 		if field, err := b.fieldSelect(args[0], e.Name.Name, e.Pos); err == nil {
 			if len(e.Args) == 1 {
-				b.noteMeaning(e, &ast.Field{Pos: e.Pos, X: e.Args[0], Name: e.Name.Name, Attribute: storedtree.AttributeOf(args[0].Type(), e.Name.Name)})
+				b.pc.Notes.NoteMeaning(e, &ast.Field{Pos: e.Pos, X: e.Args[0], Name: e.Name.Name, Attribute: storedtree.AttributeOf(args[0].Type(), e.Name.Name)})
 			}
 			return field, nil
 		}
@@ -130,7 +130,7 @@ func (b *binder) apply(e *ast.FuncCall, args []expr.Expr, opt expr.CallOptions) 
 			return nil, err
 		}
 		if c.Fn.Kind == expr.SetFunction {
-			b.noteCall(e, c)
+			b.pc.Notes.NoteCall(e, c)
 			return b.setCall(c, e.Pos)
 		}
 	}
@@ -141,7 +141,7 @@ func (b *binder) apply(e *ast.FuncCall, args []expr.Expr, opt expr.CallOptions) 
 func (b *binder) fieldFunction(value expr.Expr, f *ast.Field) (expr.Expr, error) {
 	pos := f.X.Position()
 	e := &ast.FuncCall{Pos: pos, Name: ast.ObjectName{Pos: pos, Name: f.Name}, Args: []ast.Expr{f.X}}
-	b.noteMeaning(f, e)
+	b.pc.Notes.NoteMeaning(f, e)
 	fns, only, err := b.userFunctions(e)
 	if kind, _ := b.kindOf(e); err != nil || readsRows(kind) {
 		return nil, err
@@ -413,7 +413,7 @@ func (b *binder) aggCall(e *ast.FuncCall) (*plan.AggCall, error) {
 	case f != nil && f.Window && f.Language != catalog.LanguageInternal:
 		return nil, at(sqlstate.Unsupported("a window function in language %s", f.Language), e.Pos)
 	}
-	b.noteCall(e, c)
+	b.pc.Notes.NoteCall(e, c)
 	if opt.ArgNames != nil && c.Fn.Kind == expr.AggregateFunction {
 		return nil, errorf(sqlstate.FeatureNotSupported, e.Pos, "aggregates cannot use named arguments")
 	}

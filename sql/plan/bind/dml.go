@@ -82,9 +82,7 @@ func (b *binder) target(te *ast.TableRef, privileges uint32) (*writeTarget, erro
 		return nil, at(err, te.Pos)
 	}
 	b.addRelation(rel)
-	if b.storing() {
-		b.pc.Notes.Relations[te] = rel
-	}
+	b.pc.Notes.NoteRelation(te, rel)
 	switch rel := rel.(type) {
 	case *catalog.Table:
 		if rel.Materialized() && rel.ID != b.pc.Refresh {

@@ -22,7 +22,7 @@ func (b *binder) functionStyleCast(e *ast.FuncCall, args []expr.Expr, opt expr.C
 	}
 	cast := &ast.Cast{Pos: e.Pos, X: e.Args[0], Type: &ast.TypeName{Pos: e.Pos, Name: e.Name}}
 	b.useTypeName(cast.Type, t)
-	b.noteMeaning(e, cast)
+	b.pc.Notes.NoteMeaning(e, cast)
 	x, err := expr.NewCast(b.s, args[0], t)
 	return x, at(err, e.Args[0].Position())
 }

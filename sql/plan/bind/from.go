@@ -108,9 +108,7 @@ func (b *binder) tableRef(te *ast.TableRef) (plan.Node, []*nsItem, error) {
 	}
 	b.addRelation(rel)
 	access := b.access(rel, catalog.PrivSelect)
-	if b.storing() {
-		b.pc.Notes.Relations[te] = rel
-	}
+	b.pc.Notes.NoteRelation(te, rel)
 	if _, ok := rel.(*catalog.Table); te.Sample != nil && !ok {
 		return nil, nil, errNoSample(te.Pos)
 	}
@@ -443,7 +441,7 @@ func (b *binder) funcItem(fs *plan.FuncScan, it *nsItem, e ast.Expr, defs []ast.
 			if c, ok := x.(*expr.Call); ok && readsRows(c.Fn.Kind) {
 				x, err = b.expr(e) // reports that FROM does not allow it
 			} else if ok && err == nil {
-				b.noteCall(fc, c)
+				b.pc.Notes.NoteCall(fc, c)
 				x, err = b.userCall(fc, c)
 			}
 		}

@@ -30,7 +30,7 @@ func (b *binder) noteStar(s *ast.Star, cols []nsCol) {
 	}
 	if len(s.Parts) > 0 { // ROW(t.*) is printed like a whole row
 		if it, err := b.starItem(s); err == nil {
-			b.noteRow(s, it)
+			b.pc.Notes.NoteRow(s, it.name, it.te)
 		}
 	}
 	var out []storedtree.NotedColumn
@@ -65,13 +65,6 @@ func (b *binder) noteItem(te ast.TableExpr, it *nsItem) {
 	b.pc.Notes.Items[te] = n
 }
 
-// noteRow records the FROM item of a reference to a whole row.
-func (b *binder) noteRow(e ast.Expr, it *nsItem) {
-	if b.storing() {
-		b.pc.Notes.Rows[e] = storedtree.NotedColumn{Item: it.name, From: it.te}
-	}
-}
-
 // noteResult records the columns of a function in FROM.
 func (b *binder) noteResult(f *ast.FuncTableItem, cols []nsCol) {
 	if b.storing() {
@@ -80,20 +73,6 @@ func (b *binder) noteResult(f *ast.FuncTableItem, cols []nsCol) {
 			s.OID, s.Columns = ast.OID(c.rowType), append(s.Columns, ast.Label{Num: c.num, Name: c.name})
 		}
 		b.pc.Notes.Results[f] = s
-	}
-}
-
-// noteMeaning records that an expression is another notation for meant.
-func (b *binder) noteMeaning(e, meant ast.Expr) {
-	if b.storing() {
-		b.pc.Notes.Meanings[e] = meant
-	}
-}
-
-// noteCall records the call of an aggregate, window or set-returning function.
-func (b *binder) noteCall(e *ast.FuncCall, c *expr.Call) {
-	if b.storing() {
-		b.pc.Notes.Calls[e] = c
 	}
 }
 

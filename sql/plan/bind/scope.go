@@ -245,7 +245,7 @@ func (b *binder) attribute(e *ast.ColumnRef, name string) (expr.Expr, error) {
 	if !slices.ContainsFunc(b.functions(call), func(f *expr.Function) bool { return len(f.Args) == 1 && mayBeRow(f.Args[0]) }) {
 		return nil, nil
 	}
-	b.noteMeaning(e, call)
+	b.pc.Notes.NoteMeaning(e, call)
 	x, err := b.call(call)
 	if code := sqlstate.CodeOf(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
 		return nil, nil
@@ -336,7 +336,7 @@ func (b *binder) isIn(it *nsItem, schema string) bool {
 // wholeRow binds the name of a FROM item that is used as a value. The result is a record of the item's columns.
 func (b *binder) wholeRow(it *nsItem, name ast.Expr) (expr.Expr, error) {
 	pos := name.Position()
-	b.noteRow(name, it)
+	b.pc.Notes.NoteRow(name, it.name, it.te)
 	if it.scalar && len(it.cols) >= 1 {
 		return b.ref(it.cols[0].id, pos), nil
 	}

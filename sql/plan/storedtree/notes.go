@@ -29,8 +29,8 @@ type Notes struct {
 	casts map[expr.Expr]*ast.Cast
 	// Merged has the join columns of each NATURAL JOIN.
 	Merged map[*ast.Join][]ast.Name
-	// Meanings has the call that (x).f stands for, and the field or cast that f(x) stands for.
-	Meanings map[ast.Expr]ast.Expr
+	// meanings has the call that (x).f stands for, and the field or cast that f(x) stands for.
+	meanings map[ast.Expr]ast.Expr
 	// Fields has the type of the parameter whose fields a star stands for.
 	Fields map[*ast.Star]*types.T
 	// Results has the columns of each function in FROM.
@@ -70,9 +70,39 @@ func NewNotes() *Notes {
 	return &Notes{
 		Exprs: map[ast.Expr]expr.Expr{}, Calls: map[*ast.FuncCall]*expr.Call{},
 		Columns: map[ast.Expr][]NotedColumn{}, Relations: map[*ast.TableRef]catalog.Relation{},
-		Rows: map[ast.Expr]NotedColumn{}, Meanings: map[ast.Expr]ast.Expr{}, Fields: map[*ast.Star]*types.T{},
+		Rows: map[ast.Expr]NotedColumn{}, meanings: map[ast.Expr]ast.Expr{}, Fields: map[*ast.Star]*types.T{},
 		Results: map[*ast.FuncTableItem]ast.Source{}, Widths: map[*ast.TableRef]int{},
 		Merged: map[*ast.Join][]ast.Name{}, Items: map[ast.TableExpr]*NotedItem{}, casts: map[expr.Expr]*ast.Cast{},
 		Operators: map[ast.OID]*expr.Operator{}, Versions: map[*ast.Target][]*ast.RowVersion{},
+	}
+}
+
+// The following methods do nothing if n is nil.
+
+// NoteRelation records the relation of a FROM item or a target.
+func (n *Notes) NoteRelation(te *ast.TableRef, rel catalog.Relation) {
+	if n != nil {
+		n.Relations[te] = rel
+	}
+}
+
+// NoteRow records the FROM item of a reference to a whole row.
+func (n *Notes) NoteRow(e ast.Expr, item string, from ast.TableExpr) {
+	if n != nil {
+		n.Rows[e] = NotedColumn{Item: item, From: from}
+	}
+}
+
+// NoteMeaning records that an expression is another notation for meant.
+func (n *Notes) NoteMeaning(e, meant ast.Expr) {
+	if n != nil {
+		n.meanings[e] = meant
+	}
+}
+
+// NoteCall records the call of an aggregate, window or set-returning function.
+func (n *Notes) NoteCall(e *ast.FuncCall, c *expr.Call) {
+	if n != nil {
+		n.Calls[e] = c
 	}
 }

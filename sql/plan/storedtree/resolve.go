@@ -57,7 +57,7 @@ func (r resolver) replaceByMeaning(e ast.Expr) ast.Expr {
 
 // meaning returns f(x) for (x).f if f is a function, row.f for f(row) if f is a field, and a cast for f(x) if f is an extension's type.
 func (r resolver) meaning(e ast.Expr) ast.Expr {
-	switch meant := r.Meanings[e].(type) {
+	switch meant := r.meanings[e].(type) {
 	case *ast.FuncCall:
 		if f, ok := e.(*ast.Field); ok {
 			meant.Args[0] = f.X // it may have been replaced, too

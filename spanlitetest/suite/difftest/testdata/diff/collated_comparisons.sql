@@ -21,7 +21,7 @@ insert into boss values (row('b', 1)), (row('B', 1));
 -- Named records
 create table guest (id int primary key, p person);
 insert into guest values (1, row('a', 1)), (2, row('A', 1)), (3, row('B', 1)), (4, null), (5, row(null, 1));
-alter table guest add unique (p) deferrable;
+do $$ begin alter table guest add unique (p) deferrable; exception when unique_violation then raise $m$duplicated$m$; end $$;
 select id from guest order by p, id;
 select id from guest where (p).name = 'b';
 select count(*) from (select distinct p from guest) s;
