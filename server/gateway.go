@@ -21,7 +21,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/catalog/system"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/extension/control"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe/audit"
@@ -167,7 +167,7 @@ func (g *gateway) close() {
 const maxTempBytes = 32 << 30
 
 // tempSpace returns the space for temporary files of queries.
-func (g *gateway) tempSpace() (*exec.TempSpace, error) {
+func (g *gateway) tempSpace() (*run.TempSpace, error) {
 	f := &g.proc.folder
 	dir := os.TempDir()
 	if f.onDisk() {
@@ -184,5 +184,5 @@ func (g *gateway) tempSpace() (*exec.TempSpace, error) {
 		}
 	}
 	g.tempBytes = limit
-	return exec.NewTempSpace(dir, limit, g.proc.sockets.descriptors.spill), nil
+	return run.NewTempSpace(dir, limit, g.proc.sockets.descriptors.spill), nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/roster"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/scan"
 )
 
 // network connects a node with the others. It runs before the node has an identity, so that the node can be initialised or can join.
@@ -30,7 +31,7 @@ type network struct {
 	// stranger names no cluster in its calls, so the nodes of all clusters answer it.
 	stranger *rpc.Dialer
 	roster   *roster.Roster
-	scans    *exec.RemoteScans
+	scans    *scan.RemoteScans
 	// joinTokens is nil if the node does not have the key of the authority.
 	joinTokens *joinTokens
 

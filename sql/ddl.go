@@ -7,7 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -386,7 +386,7 @@ func (d *ddl) Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerTy
 
 func (d *ddl) fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error {
 	d.state.EvalContext(nil)
-	e := &exec.TriggerEvent{Table: t, Trigger: g, Event: event}
+	e := &write.TriggerEvent{Table: t, Trigger: g, Event: event}
 	triggers := d.routines
 	if g.When != nil {
 		if wants, err := triggers.Wants(e); err != nil || !wants {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/query"
@@ -87,7 +88,7 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 			err = s.startPortal(p, rowsMax, x, repeats && !changed)
 		}
 		if err != nil {
-			changed = changed || errors.Is(err, exec.ErrPartitionChanged)
+			changed = changed || errors.Is(err, write.ErrPartitionChanged)
 			p.release()
 			p.done = false
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/query"
@@ -23,7 +23,7 @@ import (
 //
 //   - A statement starts over with a later snapshot, at READ COMMITTED. This is necessary if it has read a value that may have been
 //     written before it began, or has waited for a row whose primary key has changed (txn.NeedsNewSnapshot). It also
-//     starts over if a partition has changed before it gets its first row (exec.ErrPartitionChanged).
+//     starts over if a partition has changed before it gets its first row (write.ErrPartitionChanged).
 //   - The first statement of a transaction is repeated in a restarted transaction.
 //   - A whole transaction is repeated if all its statements are in one message, or in one pipeline (pipeline.go).
 //
@@ -128,7 +128,7 @@ func (r *retrier) rewind(b *beginning) bool {
 // mayStartOver reports whether a later snapshot helps against err, and the effects of the statement can be undone.
 func (r *retrier) mayStartOver(b *beginning, err error) bool {
 	s, t := r.state, r.state.Txn.KV
-	helps := txn.NeedsNewSnapshot(err) || errors.Is(err, exec.ErrPartitionChanged)
+	helps := txn.NeedsNewSnapshot(err) || errors.Is(err, write.ErrPartitionChanged)
 	return helps && s.Ctx.Cause() == nil && s.EndedInside == b.ended && s.Txn.AsOf == 0 &&
 		t != nil && t.Open() && t.Isolation() == kv.ReadCommitted && (b.undoes || t.Writes() == b.writes) && !r.files.MovedSince(b.files)
 }

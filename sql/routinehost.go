@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/query"
@@ -27,7 +27,7 @@ func (h routineSession) EvalContext() *expr.EvalContext { return h.s.state.Eval 
 func (h routineSession) Memory() *memory.Pool           { return h.s.state.Memory.Pool }
 func (h routineSession) Notice(e *sqlstate.Error)       { h.s.state.Notice(e) }
 
-func (h routineSession) Enter(f *catalog.Function, e *exec.TriggerEvent, body func() error) error {
+func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body func() error) error {
 	s := h.s.state
 	if s.Txn.KV == nil {
 		// The planner evaluates constant expressions outside of a transaction. It ignores this error, and the function runs when

@@ -12,6 +12,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/catalog/stats/analyst"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/scan"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/heaplimit"
 	"github.com/spanlite/spanlite/sql/host"
@@ -60,9 +62,9 @@ type Config struct {
 	// ClusterID distinguishes the cluster from all others, including those that were restored from its backups.
 	ClusterID uint64
 	// Scans runs scans on the leaseholders. This node also uses it for queries that read several ranges.
-	Scans *exec.RemoteScans
+	Scans *scan.RemoteScans
 	// Temp is the disk space for sorts and hash tables that do not fit in memory.
-	Temp *exec.TempSpace
+	Temp *run.TempSpace
 	// MaxConnections is the maximum number of sessions of this node. 0 means no limit.
 	MaxConnections int
 	// GCTTL is how long old versions are kept. 0 means that it is unknown.
@@ -141,10 +143,10 @@ func NewServer(cfg Config) *Server {
 		Cluster: transactions{cfg.Cluster, srv}, Stats: statistics, StatementLog: cfg.StatementLog, Audit: cfg.Audit, Tracer: cfg.Tracer,
 	})
 	metrics := &srv.observer.Metrics
-	env := exec.Env{
-		Remote: cfg.Scans, PushdownFallbacks: &metrics.PushdownFallbacks, Vectors: cfg.Schema.Vectors(),
+	env := exec.Env{Remote: cfg.Scans, Env: run.Env{
+		PushdownFallbacks: &metrics.PushdownFallbacks, Vectors: cfg.Schema.Vectors(),
 		Postings: postings.NewCache(cfg.PostingBytes, cfg.Memory.NewAccount()),
-	}
+	}}
 	collector := analyst.New(analyst.Config{Node: srv.node, Stats: statistics, Schema: cfg.Schema.Node, Env: env, Paused: cfg.PauseStatistics})
 	srv.queries = &query.Node{Registry: cfg.Registry, Stats: statistics, Analyst: collector, Schema: cfg.Schema.Node, Metrics: metrics, Env: env}
 	srv.utilities = utility.Config{

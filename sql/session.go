@@ -12,7 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
 	"github.com/spanlite/spanlite/sql/host"
 	"github.com/spanlite/spanlite/sql/notify"
@@ -109,7 +109,7 @@ func (srv *Server) assemble(state *session.State) *Session {
 		BindContext: func(coll *catalog.Collection) *bind.Context { return s.planner.Context(coll, nil) },
 	})
 	s.routines = routine.NewRunner(&s.routineHost)
-	var triggers exec.Triggers = s.routines
+	var triggers write.Triggers = s.routines
 	if state.Args.Subscriber {
 		triggers = applyTriggers{s.routines, state}
 	}

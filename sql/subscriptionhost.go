@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/replication/subscription"
@@ -112,7 +112,7 @@ func (a *applySession) FireDeferred(tables []*catalog.Table) error {
 	}
 	s.beginStatement()
 	defer s.state.Ctx.Finish()
-	return s.executor.CheckDeferred((*exec.Deferred).Check)
+	return s.executor.CheckDeferred((*write.Deferred).Check)
 }
 
 // applyRole returns the role as which a subscription writes a table. The statement evaluates expressions of the table and of all its
@@ -174,16 +174,16 @@ func (a *applySession) Prepare(t *catalog.Table, text string, params []*types.T)
 	}, nil
 }
 
-// applyTriggers implements exec.Triggers for an applySession. Each trigger runs in a security-restricted operation, also at the
+// applyTriggers implements write.Triggers for an applySession. Each trigger runs in a security-restricted operation, also at the
 // commit.
 type applyTriggers struct {
-	next  exec.Triggers
+	next  write.Triggers
 	state *session.State
 }
 
 // role returns the role of a trigger. For a change of the subscription, it is the owner of the table for which the trigger was
 // created. For a statement of a function, it is the role of this statement.
-func (a applyTriggers) role(e *exec.TriggerEvent) catalog.ID {
+func (a applyTriggers) role(e *write.TriggerEvent) catalog.ID {
 	if e.Role != 0 || !a.state.Applying {
 		return cmp.Or(e.Role, a.state.UserID)
 	}
@@ -202,11 +202,11 @@ func (a applyTriggers) role(e *exec.TriggerEvent) catalog.ID {
 	return t.OwnerID()
 }
 
-func (a applyTriggers) PinRole(e *exec.TriggerEvent) { e.Role = a.role(e) }
+func (a applyTriggers) PinRole(e *write.TriggerEvent) { e.Role = a.role(e) }
 
 // run runs fn as the role of a trigger. Code of another role may have changed the settings, such as the search path, and could
 // thereby choose the functions that the trigger calls. So a change of the role resets them until fn returns.
-func (a applyTriggers) run(e *exec.TriggerEvent, fn func() error) error {
+func (a applyTriggers) run(e *write.TriggerEvent, fn func() error) error {
 	s, role := a.state, a.role(e)
 	if role == s.UserID {
 		return s.Maintain(role, fn)
@@ -218,7 +218,7 @@ func (a applyTriggers) run(e *exec.TriggerEvent, fn func() error) error {
 	})
 }
 
-func (a applyTriggers) Wants(e *exec.TriggerEvent) (wants bool, err error) {
+func (a applyTriggers) Wants(e *write.TriggerEvent) (wants bool, err error) {
 	err = a.run(e, func() error {
 		wants, err = a.next.Wants(e)
 		return err
@@ -230,7 +230,7 @@ func (a applyTriggers) ReadsXmin(t *catalog.Table, g *catalog.Trigger) bool {
 	return a.next.ReadsXmin(t, g)
 }
 
-func (a applyTriggers) Fire(e *exec.TriggerEvent) (row types.Row, err error) {
+func (a applyTriggers) Fire(e *write.TriggerEvent) (row types.Row, err error) {
 	err = a.run(e, func() error {
 		row, err = a.next.Fire(e)
 		return err

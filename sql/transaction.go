@@ -12,7 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -452,7 +452,7 @@ func (b *block) prepareCommit() (err error) {
 		return err
 	}
 	if b.state.Txn.Deferred.Pending() {
-		if err := b.executor.CheckDeferred((*exec.Deferred).Check); err != nil {
+		if err := b.executor.CheckDeferred((*write.Deferred).Check); err != nil {
 			return err
 		}
 	}

@@ -97,7 +97,7 @@ func TestLargeTypesAreFound(t *testing.T) {
 	}, d.violations())
 }
 
-// declarations has the types of the product by their full names, such as sql/exec.Txn.
+// declarations has the types of the product by their full names, such as sql/run.Txn.
 type declarations struct {
 	types   map[string]ast.Expr
 	methods map[string]int

@@ -78,7 +78,7 @@ func TestPanicsAreGuarded(t *testing.T) {
 			files = append(files, path)
 		}
 	})
-	require.ElementsMatch(t, []string{"sql/guard/guard.go", "sql/exec/paging.go", "sql/types/geometry/shape.go", "sql/types/jsonpath/parse.go",
+	require.ElementsMatch(t, []string{"sql/guard/guard.go", "sql/exec/run/paging.go", "sql/types/geometry/shape.go", "sql/types/jsonpath/parse.go",
 		"sql/plan/opt/optimize.go", "sql/syntax/parser/parse.go", "sql/syntax/plpgsql/parse.go", "sql/types/regex/regex.go"}, files)
 }
 

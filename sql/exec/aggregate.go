@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -12,14 +13,13 @@ import (
 // aggOp groups and aggregates rows. Plain and hashed aggregation read the whole input first. Sorted aggregation returns a group
 // when the next one begins.
 type aggOp struct {
-	r    *run
-	in   operator
-	n    *plan.PAggregate
-	aggs []*aggregator
-
+	run.NoHints
+	r        *run.State
+	in       run.Operator
+	n        *plan.PAggregate
+	aggs     []*aggregator
 	keyTs    []*types.T
-	outKeys  int // number of keys that are part of the output
-	table    *hashTable
+	outKeys  int        // number of keys that are part of the output
 	setID    *types.Vec // mask of the keys that are not in the grouping set, for GROUPING
 	setNo    *types.Vec // number of the grouping set, used as a key because a set may occur twice
 	nullKeys []*types.Vec
@@ -27,20 +27,24 @@ type aggOp struct {
 	groups   []uint32     // group numbers by position in the batch
 	hashes   []uint64
 	out      *types.Batch
-	n1       int // number of groups
-	next     int
-	done     bool
 	sel      []uint16
-
 	// Hashed aggregation beyond work_mem (spill_aggregate.go).
 	spill   *aggSpill
 	waiting []waitingPart
-
-	// State of sorted aggregation.
-	cur     int // number of the current group, -1 if none
 	pending []uint32
-	curKey  *rowStore
-	eof     bool
+	aggRun
+}
+
+// aggRun is the state of one run.
+type aggRun struct {
+	table *run.HashTable
+	n1    int // number of groups
+	next  int
+	done  bool
+	// State of sorted aggregation.
+	cur    int // number of the current group, -1 if none
+	curKey *run.RowStore
+	eof    bool
 }
 
 // aggregator is one aggregate function with its states.
@@ -49,15 +53,15 @@ type aggregator struct {
 	state expr.AggState
 	args  []*types.Vec
 	// seen holds the distinct arguments of each group, for DISTINCT.
-	seen   *hashTable
+	seen   *run.HashTable
 	hashes []uint64
 	// rows buffers the input of an aggregate with ORDER BY. Its columns are the group, the sort keys and the arguments.
-	rows *rowStore
+	rows *run.RowStore
 	size int64
 }
 
-func newAgg(r *run, in operator, n *plan.PAggregate) *aggOp {
-	a := &aggOp{r: r, in: in, n: n, out: newBatch(n.Types()), keyTs: appendTypes(nil, n.Keys)}
+func newAgg(r *run.State, in run.Operator, n *plan.PAggregate) *aggOp {
+	a := &aggOp{r: r, in: in, n: n, out: run.NewBatch(n.Types()), keyTs: run.AppendTypes(nil, n.Keys)}
 	if n.GroupingID {
 		a.keyTs = append(a.keyTs, types.Int8)
 	}
@@ -72,48 +76,59 @@ func newAgg(r *run, in operator, n *plan.PAggregate) *aggOp {
 }
 
 func (a *aggOp) Open() error {
-	a.reset()
+	a.Reset()
 	a.closeParts()
 	a.begin()
+	if a.n.Strategy != plan.AggSorted {
+		a.in.Want(run.AllRows)
+	}
 	return a.in.Open()
 }
 
 // begin creates empty states.
 func (a *aggOp) begin() {
-	a.n1, a.next, a.done, a.cur, a.eof = 0, 0, false, -1, false
+	a.aggRun = aggRun{cur: -1}
 	for _, g := range a.aggs {
 		g.state = g.n.Call.Fn.Agg(g.n.Call)
 		if g.n.Distinct {
-			ts := appendTypes([]*types.T{types.Int8}, g.n.DistinctKeys())
-			g.seen = newKeyTable(a.r.newStore(ts))
+			ts := run.AppendTypes([]*types.T{types.Int8}, g.n.DistinctKeys())
+			g.seen = run.NewKeyTable(a.r.NewStore(ts))
 		}
 		if len(g.n.OrderBy) > 0 {
 			ts := []*types.T{types.Int8}
 			for _, o := range g.n.OrderBy {
 				ts = append(ts, o.Expr.Type())
 			}
-			g.rows = a.r.newStore(appendTypes(ts, g.n.Call.Args))
+			g.rows = a.r.NewStore(run.AppendTypes(ts, g.n.Call.Args))
 		}
 	}
 }
 
-func (a *aggOp) reset() {
-	a.table.release()
-	a.curKey.reset()
-	a.table, a.curKey = nil, nil
+func (a *aggOp) Reset() {
+	a.table.Release()
+	a.curKey.Reset()
+	a.table, a.curKey, a.n1 = nil, nil, 0
 	for _, g := range a.aggs {
-		g.seen.release()
-		g.rows.reset()
-		a.r.c.Mem.Shrink(g.size)
+		g.seen.Release()
+		g.rows.Reset()
+		a.r.Mem.Shrink(g.size)
 		g.seen, g.rows, g.state, g.size = nil, nil, nil, 0
 	}
 }
 
 func (a *aggOp) Close() {
-	a.reset()
+	a.Reset()
 	a.closeParts()
 	a.in.Close()
 }
+
+func (a *aggOp) Want(d run.Demand) {
+	if a.n.Strategy == plan.AggSorted {
+		a.in.Want(run.Demand{All: d.All})
+	}
+}
+
+func (a *aggOp) Node() *plan.PAggregate { return a.n }
 
 func (a *aggOp) Next() (*types.Batch, error) {
 	for {
@@ -121,7 +136,7 @@ func (a *aggOp) Next() (*types.Batch, error) {
 		if b == nil || err != nil {
 			return nil, err
 		}
-		if err := filterBatch(a.r.ec, a.n.Having, b); err != nil {
+		if err := run.FilterBatch(a.r.Eval, a.n.Having, b); err != nil {
 			return nil, err
 		}
 		if b.Len() > 0 {
@@ -152,7 +167,7 @@ func (a *aggOp) emit() (*types.Batch, error) {
 		dst := a.out.Cols[a.keyColumn(c)]
 		dst.Resize(n)
 		for i := range n {
-			chunk, k := a.table.store.at(a.next + i)
+			chunk, k := a.table.Store.At(a.next + i)
 			dst.CopyFrom(i, chunk.Cols[c], k)
 		}
 	}
@@ -178,7 +193,7 @@ func (a *aggOp) results(from, n int) error {
 		dst := a.out.Cols[len(a.n.Keys)+x]
 		dst.Resize(n)
 		for i := range n {
-			d, err := g.state.Result(a.r.ec, from+i)
+			d, err := g.state.Result(a.r.Eval, from+i)
 			if err != nil {
 				return err
 			}
@@ -189,7 +204,7 @@ func (a *aggOp) results(from, n int) error {
 }
 
 // consume aggregates the whole input.
-func (a *aggOp) consume(in operator) error {
+func (a *aggOp) consume(in run.Operator) error {
 	if err := a.prepare(); err != nil {
 		return err
 	}
@@ -201,13 +216,11 @@ func (a *aggOp) consume(in operator) error {
 		if b == nil {
 			break
 		}
-		if err := a.take(b); err != nil {
+		if err := a.Take(b); err != nil {
 			return err
 		}
-		if a.table != nil {
-			a.checkMemory()
-		}
-		if err := a.r.canceled(); err != nil {
+		a.CheckMemory()
+		if err := a.r.Canceled(); err != nil {
 			return err
 		}
 	}
@@ -228,22 +241,22 @@ func (a *aggOp) prepare() error {
 		}
 		return nil
 	}
-	a.table = newKeyTable(a.r.newStore(a.keyTs))
+	a.table = run.NewKeyTable(a.r.NewStore(a.keyTs))
 	if a.spill == nil {
 		return a.emptySets()
 	}
 	return nil
 }
 
-// take adds a batch to its groups.
-func (a *aggOp) take(b *types.Batch) error {
+// Take adds a batch to its groups.
+func (a *aggOp) Take(b *types.Batch) error {
 	if a.table == nil {
 		return a.accumulate(b, nil)
 	}
 	if a.vecs == nil {
 		a.vecs = make([]*types.Vec, len(a.n.Keys))
 	}
-	owned, err := evalAll(a.r.ec, a.n.Keys, b, a.vecs)
+	owned, err := run.EvalAll(a.r.Eval, a.n.Keys, b, a.vecs)
 	if err != nil {
 		return err
 	}
@@ -252,7 +265,7 @@ func (a *aggOp) take(b *types.Batch) error {
 	} else {
 		err = a.groupSets(a.vecs, b)
 	}
-	returnAll(a.r.ec, a.vecs, owned)
+	run.ReturnAll(a.r.Eval, a.vecs, owned)
 	return err
 }
 
@@ -278,7 +291,7 @@ func (a *aggOp) setVecs(vecs []*types.Vec, no int, b *types.Batch) []*types.Vec 
 		a.nullKeys = make([]*types.Vec, len(a.n.Keys))
 		for i, k := range a.n.Keys {
 			a.nullKeys[i] = new(types.Vec)
-			fillNull(a.nullKeys[i], k.Type(), types.BatchSize)
+			run.FillNull(a.nullKeys[i], k.Type(), types.BatchSize)
 		}
 		a.setID = types.NewVec(types.Int8)
 		a.setID.Resize(types.BatchSize)
@@ -336,14 +349,14 @@ func (a *aggOp) groupAndAccumulate(vecs []*types.Vec, b *types.Batch, set int) e
 
 // group finds or creates the group of each row.
 func (a *aggOp) group(vecs []*types.Vec, b *types.Batch) error {
-	a.hashes, a.groups = hashVecs(vecs, b, a.hashes), sized(a.groups, b.N)
+	a.hashes, a.groups = run.HashVecs(vecs, b, a.hashes), run.Sized(a.groups, b.N)
 	t := a.table
 	if len(vecs) == 1 && vecs[0].T.Family == types.FamInt && !vecs[0].HasNulls {
 		return a.groupInts(vecs, b)
 	}
 	for k, n := 0, b.Len(); k < n; k++ {
 		i := b.RowAt(k)
-		g := t.find(a.hashes[i], vecs, i)
+		g := t.Find(a.hashes[i], vecs, i)
 		if g < 0 {
 			var err error
 			if g, err = a.newGroup(vecs, b, i); err != nil {
@@ -364,11 +377,11 @@ rows:
 	for k, n := 0, b.Len(); k < n; k++ {
 		i := b.RowAt(k)
 		h, x := a.hashes[i], keys[i]
-		for r := t.first(h); r != noRow; r = t.next[r-1] {
-			if t.hashes[r-1] != h {
+		for r := t.First(h); r != run.NoRow; r = t.Next[r-1] {
+			if t.Hashes[r-1] != h {
 				continue
 			}
-			v := t.store.chunks[(r-1)>>10].Cols[0]
+			v := t.Store.Chunks[(r-1)>>10].Cols[0]
 			j := int(r-1) & (types.BatchSize - 1)
 			if v.Ints[j] == x && !(v.HasNulls && v.Nulls.Get(j)) {
 				a.groups[i] = r - 1
@@ -387,7 +400,7 @@ rows:
 
 func (a *aggOp) newGroup(vecs []*types.Vec, b *types.Batch, i int) (int, error) {
 	a.n1++
-	return a.n1 - 1, a.table.add(a.hashes[i], vecs, b.N, i)
+	return a.n1 - 1, a.table.Add(a.hashes[i], vecs, b.N, i)
 }
 
 func (a *aggOp) grow() {
@@ -413,28 +426,28 @@ func (a *aggOp) accumulate(b *types.Batch, groups []uint32) error {
 func (a *aggOp) account(g *aggregator) error {
 	size := g.state.Size()
 	if size > g.size {
-		if err := a.r.c.Mem.Grow(size - g.size); err != nil {
+		if err := a.r.Mem.Grow(size - g.size); err != nil {
 			return err
 		}
 	} else {
-		a.r.c.Mem.Shrink(g.size - size)
+		a.r.Mem.Shrink(g.size - size)
 	}
 	g.size = size
 	return nil
 }
 
-// merge adds groups that a leaseholder has computed (resultGroups). It returns the number of rows that they aggregate.
-func (a *aggOp) merge(src []byte) (rows int64, err error) {
+// Merge adds groups that a leaseholder has computed (resultGroups). It returns the number of rows that they aggregate.
+func (a *aggOp) Merge(src []byte) (rows int64, err error) {
 	grouped, k := binary.Uvarint(src)
 	n, m := binary.Uvarint(src[max(k, 0):])
 	if k <= 0 || m <= 0 || n > types.BatchSize {
-		return 0, errResult
+		return 0, run.ErrMalformed
 	}
 	src = src[k+m:]
 	if a.table != nil {
 		b := types.NewBatch(a.keyTs)
 		for _, v := range b.Cols {
-			if src, err = readVec(src, v, int(n), a.r.ec.Settings); err != nil {
+			if src, err = run.ReadVec(src, v, int(n), a.r.Eval.Settings); err != nil {
 				return 0, err
 			}
 		}
@@ -449,7 +462,7 @@ func (a *aggOp) merge(src []byte) (rows int64, err error) {
 			to = int(a.groups[i])
 		}
 		for _, g := range a.aggs {
-			if src, err = g.state.MergePartial(a.r.ec, to, src); err != nil {
+			if src, err = g.state.MergePartial(a.r.Eval, to, src); err != nil {
 				return 0, err
 			}
 		}
@@ -463,7 +476,7 @@ func (a *aggOp) merge(src []byte) (rows int64, err error) {
 }
 
 func (a *aggOp) feed(g *aggregator, b *types.Batch, groups []uint32) error {
-	ec := a.r.ec
+	ec := a.r.Eval
 	in := b
 	if g.n.Filter != nil {
 		f := types.Batch{Cols: b.Cols, N: b.N, Sel: b.Sel}
@@ -482,11 +495,11 @@ func (a *aggOp) feed(g *aggregator, b *types.Batch, groups []uint32) error {
 	if len(g.args) != len(g.n.Call.Args) {
 		g.args = make([]*types.Vec, len(g.n.Call.Args))
 	}
-	owned, err := evalAll(ec, g.n.Call.Args, in, g.args)
+	owned, err := run.EvalAll(ec, g.n.Call.Args, in, g.args)
 	if err != nil {
 		return err
 	}
-	defer returnAll(ec, g.args, owned)
+	defer run.ReturnAll(ec, g.args, owned)
 	if g.n.Distinct {
 		sel, err := a.distinct(g, in, groups)
 		if len(sel) == 0 || err != nil {
@@ -503,20 +516,20 @@ func (a *aggOp) feed(g *aggregator, b *types.Batch, groups []uint32) error {
 // distinct returns the positions of the rows whose arguments are new to their group.
 func (a *aggOp) distinct(g *aggregator, in *types.Batch, groups []uint32) ([]uint16, error) {
 	gv := a.groupColumn(in, groups)
-	defer a.r.ec.ReturnVec(gv)
+	defer a.r.Eval.ReturnVec(gv)
 	vecs := append([]*types.Vec{gv}, g.args...)
-	owned, err := evalAll(a.r.ec, g.n.Keys, in, vecs[1:])
+	owned, err := run.EvalAll(a.r.Eval, g.n.Keys, in, vecs[1:])
 	if err != nil {
 		return nil, err
 	}
-	defer returnAll(a.r.ec, vecs[1:], owned)
-	g.hashes = hashVecs(vecs, in, g.hashes)
-	return g.seen.addNew(g.hashes, vecs, in)
+	defer run.ReturnAll(a.r.Eval, vecs[1:], owned)
+	g.hashes = run.HashVecs(vecs, in, g.hashes)
+	return g.seen.AddNew(g.hashes, vecs, in)
 }
 
 // groupColumn returns the group of each row in a borrowed vector. If groups is nil, all rows belong to group 0.
 func (a *aggOp) groupColumn(in *types.Batch, groups []uint32) *types.Vec {
-	gv := a.r.ec.BorrowVec(types.Int8)
+	gv := a.r.Eval.BorrowVec(types.Int8)
 	gv.Resize(in.N)
 	for _, i := range expr.Selected(in.Sel, in.N) {
 		gv.Ints[i] = 0
@@ -529,21 +542,21 @@ func (a *aggOp) groupColumn(in *types.Batch, groups []uint32) *types.Vec {
 
 // buffer stores the rows of an aggregate with ORDER BY.
 func (a *aggOp) buffer(g *aggregator, in *types.Batch, groups []uint32) error {
-	ec := a.r.ec
+	ec := a.r.Eval
 	keys := make([]*types.Vec, len(g.n.OrderBy))
 	exprs := make([]expr.Expr, len(g.n.OrderBy))
 	for i, o := range g.n.OrderBy {
 		exprs[i] = o.Expr
 	}
-	owned, err := evalAll(ec, exprs, in, keys)
+	owned, err := run.EvalAll(ec, exprs, in, keys)
 	if err != nil {
 		return err
 	}
-	defer returnAll(ec, keys, owned)
+	defer run.ReturnAll(ec, keys, owned)
 	gv := a.groupColumn(in, groups)
 	defer ec.ReturnVec(gv)
 	vecs := append([]*types.Vec{gv}, keys...)
-	return g.rows.addVecs(append(vecs, g.args...), in)
+	return g.rows.AddVecs(append(vecs, g.args...), in)
 }
 
 // noGroup stands for the current group if there is none.
@@ -551,7 +564,7 @@ const noGroup = -1
 
 // finishOrdered sorts the buffered rows and aggregates them. It keeps the rows of the current group, because more may follow.
 func (a *aggOp) finishOrdered(g *aggregator, current int) error {
-	if g.rows == nil || g.rows.len() == 0 {
+	if g.rows == nil || g.rows.Len() == 0 {
 		return nil
 	}
 	idx, rest := splitGroup(g.rows, current)
@@ -560,9 +573,9 @@ func (a *aggOp) finishOrdered(g *aggregator, current int) error {
 		keys = append(keys, plan.POrder{Ord: i + 1, Desc: o.Desc, NullsFirst: o.NullsFirst})
 	}
 	slices.SortFunc(idx, func(x, y uint32) int {
-		cx, i := g.rows.at(int(x))
-		cy, j := g.rows.at(int(y))
-		if c := compareRows(cx.Cols, i, cy.Cols, j, keys); c != 0 {
+		cx, i := g.rows.At(int(x))
+		cy, j := g.rows.At(int(y))
+		if c := run.CompareRows(cx.Cols, i, cy.Cols, j, keys); c != 0 {
 			return c
 		}
 		return int(x) - int(y)
@@ -571,9 +584,9 @@ func (a *aggOp) finishOrdered(g *aggregator, current int) error {
 	args := make([]types.Datum, len(g.n.Call.Args))
 	for _, i := range idx {
 		for k := range args {
-			args[k] = g.rows.get(int(i), first+k)
+			args[k] = g.rows.Get(int(i), first+k)
 		}
-		if err := g.state.Add(a.r.ec, int(g.rows.get(int(i), 0).Int()), args); err != nil {
+		if err := g.state.Add(a.r.Eval, int(g.rows.Get(int(i), 0).Int()), args); err != nil {
 			return err
 		}
 	}
@@ -584,10 +597,10 @@ func (a *aggOp) finishOrdered(g *aggregator, current int) error {
 
 // splitGroup divides the row numbers of s. members has those of the rows in the given group, and others has the rest. The first
 // column of s is the group.
-func splitGroup(s *rowStore, group int) (others, members []uint32) {
-	others = make([]uint32, 0, s.len())
-	for i := range s.len() {
-		if c, k := s.at(i); c.Cols[0].Ints[k] == int64(group) {
+func splitGroup(s *run.RowStore, group int) (others, members []uint32) {
+	others = make([]uint32, 0, s.Len())
+	for i := range s.Len() {
+		if c, k := s.At(i); c.Cols[0].Ints[k] == int64(group) {
 			members = append(members, uint32(i))
 		} else {
 			others = append(others, uint32(i))
@@ -597,21 +610,21 @@ func splitGroup(s *rowStore, group int) (others, members []uint32) {
 }
 
 // onlyRows moves the given rows of s to a new store and empties s.
-func onlyRows(s *rowStore, rows []uint32) (*rowStore, error) {
+func onlyRows(s *run.RowStore, rows []uint32) (*run.RowStore, error) {
 	if len(rows) == 0 {
-		s.reset()
+		s.Reset()
 		return s, nil
 	}
-	kept, tmp, cols := &rowStore{ts: s.ts, mem: s.mem}, newBatch(s.ts), ordinals(len(s.ts))
+	kept, tmp, cols := &run.RowStore{Types: s.Types, Mem: s.Mem}, run.NewBatch(s.Types), run.Ordinals(len(s.Types))
 	for part := range slices.Chunk(rows, types.BatchSize) {
-		s.gather(tmp.Cols, cols, part)
+		s.Gather(tmp.Cols, cols, part)
 		tmp.N = len(part)
-		if err := kept.add(tmp); err != nil {
-			kept.reset()
+		if err := kept.Add(tmp); err != nil {
+			kept.Reset()
 			return s, err
 		}
 	}
-	s.reset()
+	s.Reset()
 	return kept, nil
 }
 
@@ -619,39 +632,15 @@ func onlyRows(s *rowStore, rows []uint32) (*rowStore, error) {
 // reused.
 func (g *aggregator) forget(current int) error {
 	old := g.seen
-	_, rest := splitGroup(old.store, current)
-	store, err := onlyRows(old.store, rest)
-	g.seen = newHashTable(store, old.keys)
+	_, rest := splitGroup(old.Store, current)
+	store, err := onlyRows(old.Store, rest)
+	g.seen = run.NewHashTable(store, old.Keys)
 	for _, i := range rest {
 		if err == nil {
-			err = g.seen.link(old.hashes[i])
+			err = g.seen.Link(old.Hashes[i])
 		}
 	}
 	return err
-}
-
-// evalAll evaluates expressions over a batch. Bit i of owned is set if the caller must release vector i.
-func evalAll(ec *expr.EvalContext, es []expr.Expr, b *types.Batch, out []*types.Vec) (owned uint64, err error) {
-	for i, e := range es {
-		v, own, err := expr.EvalVec(ec, e, b)
-		if err != nil {
-			returnAll(ec, out[:i], owned)
-			return 0, err
-		}
-		out[i] = v
-		if own {
-			owned |= 1 << (i & 63)
-		}
-	}
-	return owned, nil
-}
-
-func returnAll(ec *expr.EvalContext, vecs []*types.Vec, owned uint64) {
-	for i, v := range vecs {
-		if i < 64 && owned&(1<<i) != 0 {
-			ec.ReturnVec(v)
-		}
-	}
 }
 
 // sortedGroups is the maximum number of groups that sorted aggregation holds: those that end in one batch, and the current one.
@@ -663,7 +652,7 @@ func (a *aggOp) emitSorted() (*types.Batch, error) {
 		return nil, nil
 	}
 	if a.curKey == nil {
-		a.curKey = a.r.newStore(a.keyTs)
+		a.curKey = a.r.NewStore(a.keyTs)
 		for _, g := range a.aggs {
 			g.state.Grow(sortedGroups)
 		}
@@ -685,14 +674,14 @@ func (a *aggOp) emitSorted() (*types.Batch, error) {
 			a.pending = append(a.pending, uint32(a.cur))
 			return a.emitPending()
 		}
-		owned, err := evalAll(a.r.ec, a.n.Keys, b, vecs)
+		owned, err := run.EvalAll(a.r.Eval, a.n.Keys, b, vecs)
 		if err != nil {
 			return nil, err
 		}
 		// Number the groups of the batch.
 		last := -1 // position in this batch of the last row of the current group
 		free, initial := uint32(0), a.cur
-		a.groups = sized(a.groups, b.N)
+		a.groups = run.Sized(a.groups, b.N)
 		for k, n := 0, b.Len(); k < n; k++ {
 			i := b.RowAt(k)
 			if a.cur >= 0 && a.sameKey(vecs, i, last) {
@@ -719,22 +708,22 @@ func (a *aggOp) emitSorted() (*types.Batch, error) {
 			last = i
 		}
 		if err := a.accumulate(b, a.groups); err != nil {
-			returnAll(a.r.ec, vecs, owned)
+			run.ReturnAll(a.r.Eval, vecs, owned)
 			return nil, err
 		}
 		if last >= 0 {
-			a.curKey.reset()
+			a.curKey.Reset()
 			one := types.Batch{N: b.N, Sel: []uint16{uint16(last)}}
-			err = a.curKey.addVecs(vecs, &one)
+			err = a.curKey.AddVecs(vecs, &one)
 		}
-		returnAll(a.r.ec, vecs, owned)
+		run.ReturnAll(a.r.Eval, vecs, owned)
 		if err != nil {
 			return nil, err
 		}
 		if len(a.pending) > 0 {
 			return a.emitPending()
 		}
-		if err := a.r.canceled(); err != nil {
+		if err := a.r.Canceled(); err != nil {
 			return nil, err
 		}
 	}
@@ -742,7 +731,7 @@ func (a *aggOp) emitSorted() (*types.Batch, error) {
 
 // emitKey appends the key of the current group, as saved at the end of the last batch.
 func (a *aggOp) emitKey() {
-	c, k := a.curKey.at(0)
+	c, k := a.curKey.At(0)
 	for i := range a.n.Keys {
 		a.out.Cols[i].AppendCopy(c.Cols[i].Get(k))
 	}
@@ -750,10 +739,10 @@ func (a *aggOp) emitKey() {
 
 func (a *aggOp) sameKey(vecs []*types.Vec, i, last int) bool {
 	if last >= 0 {
-		return rowsEqual(vecs, i, vecs, last)
+		return run.RowsEqual(vecs, i, vecs, last)
 	}
-	c, k := a.curKey.at(0)
-	return rowsEqual(vecs, i, c.Cols, k)
+	c, k := a.curKey.At(0)
+	return run.RowsEqual(vecs, i, c.Cols, k)
 }
 
 func (a *aggOp) emitPending() (*types.Batch, error) {
@@ -772,7 +761,7 @@ func (a *aggOp) emitPending() (*types.Batch, error) {
 		}
 		dst := a.out.Cols[len(a.n.Keys)+x]
 		for _, p := range a.pending {
-			d, err := g.state.Result(a.r.ec, int(p))
+			d, err := g.state.Result(a.r.Eval, int(p))
 			if err != nil {
 				return nil, err
 			}
@@ -782,4 +771,28 @@ func (a *aggOp) emitPending() (*types.Batch, error) {
 	}
 	a.out.N, a.out.Sel = len(a.pending), nil
 	return a.out, nil
+}
+
+// Restart implements scan.Grouper.
+func (a *aggOp) Restart() error {
+	a.Reset()
+	a.begin()
+	return a.prepare()
+}
+
+func (a *aggOp) GroupCount() int { return a.n1 }
+
+func (a *aggOp) AppendGroups(buf []byte, from, n int) []byte {
+	if a.table != nil {
+		chunk, _ := a.table.Store.At(from)
+		for _, v := range chunk.Cols {
+			buf = run.AppendVec(buf, v, chunk)
+		}
+	}
+	for g := from; g < from+n; g++ {
+		for _, x := range a.aggs {
+			buf, _ = x.state.AppendPartial(buf, g)
+		}
+	}
+	return buf
 }

@@ -76,7 +76,7 @@ func keepAtRandom(c *Context, scan *plan.PTableScan, share float64, seed uint64)
 		&expr.ColumnRef{Ordinal: len(scan.Ords), T: types.Tid},
 		expr.NewConst(types.Float4, types.NewFloat(float64(float32(100*share)))), expr.NewConst(types.Float8, types.NewFloat(float64(seed%(1<<32)))),
 	}
-	sampled, err := c.Remote.registry.Call(c.Eval.Settings, "spanlite_sampled", args, expr.CallOptions{})
+	sampled, err := c.remote.Registry.Call(c.Eval.Settings, "spanlite_sampled", args, expr.CallOptions{})
 	scan.Ords, scan.Cols = append(scan.Ords, plan.CtidOrd), append(scan.Cols, plan.PhysCol{ID: plan.NoCol, T: types.Tid})
 	scan.Filter, scan.Unread = []expr.Expr{sampled}, append(make([]bool, len(scan.Ords)-1), true)
 	return err

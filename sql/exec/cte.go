@@ -3,6 +3,8 @@ package exec
 import (
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -10,25 +12,25 @@ import (
 // cteState is the state of a WITH query in an execution. The query runs only as far as its readers need. Its rows are stored for
 // all of them.
 type cteState struct {
-	r     *run
+	r     *execution
 	n     *plan.PCTE
-	store *rowStore
+	store *run.RowStore
 	// op is the operator that is being read: the query itself or, if it is recursive, its non-recursive term and then its
 	// recursive term.
-	op      operator
+	op      run.Operator
 	started bool
 	done    bool
 	all     bool // a reader takes all rows
 	// For a recursive query, work holds the rows from the previous round, and next those from the current round. seen holds the
 	// distinct rows of UNION.
-	work, next *rowStore
-	seen       *hashTable
-	rec        operator
+	work, next *run.RowStore
+	seen       *run.HashTable
+	rec        run.Operator
 	hashes     []uint64
 }
 
 // cte returns the state of a WITH query.
-func (r *run) cte(n *plan.PCTE) *cteState {
+func (r *execution) cte(n *plan.PCTE) *cteState {
 	s := r.ctes[n]
 	if s == nil {
 		if r.ctes == nil {
@@ -42,10 +44,10 @@ func (r *run) cte(n *plan.PCTE) *cteState {
 
 // modifyingCTEs runs the WITH queries that write, either those that have a reader or the others. The order matters if two of them
 // change the same row, because the first change wins. As in PostgreSQL, those without a reader run after the main query, last to first.
-func (r *run) modifyingCTEs(read bool) error {
-	for i, n := range r.plan.CTEs {
+func (r *execution) modifyingCTEs(read bool) error {
+	for i, n := range r.Plan.CTEs {
 		if !read {
-			n = r.plan.CTEs[len(r.plan.CTEs)-1-i]
+			n = r.Plan.CTEs[len(r.Plan.CTEs)-1-i]
 		}
 		if n.Modifies && n.Read == read {
 			if err := r.cte(n).fill(); err != nil {
@@ -75,7 +77,7 @@ func (s *cteState) advance() (bool, error) {
 	}
 	if !s.n.Correlated {
 		// This WITH query uses no outer rows. ec.Outer has the outer rows of the reader that called advance, so hide them.
-		ec := s.r.ec
+		ec := s.r.Eval
 		outer := ec.Outer
 		ec.Outer = nil
 		defer func() { ec.Outer = outer }()
@@ -86,10 +88,10 @@ func (s *cteState) advance() (bool, error) {
 		}
 	}
 	if s.all {
-		readsAll(s.op)
+		s.op.Want(run.AllRows)
 	}
 	for {
-		if err := s.r.canceled(); err != nil {
+		if err := s.r.Canceled(); err != nil {
 			return false, err
 		}
 		b, err := s.op.Next()
@@ -115,13 +117,13 @@ func (s *cteState) advance() (bool, error) {
 
 func (s *cteState) start() error {
 	s.started = true
-	s.store = newPagedStore(s.r, s.n.Types)
+	s.store = run.NewPagedStore(&s.r.State, s.n.Types)
 	if s.n.Rec != nil {
-		s.next = newPagedStore(s.r, s.n.Types)
+		s.next = run.NewPagedStore(&s.r.State, s.n.Types)
 		if len(s.n.Keys) > 0 {
-			s.seen = newKeyTable(newPagedStore(s.r, appendTypes(nil, s.n.Keys)))
+			s.seen = run.NewKeyTable(run.NewPagedStore(&s.r.State, run.AppendTypes(nil, s.n.Keys)))
 		} else if !s.n.UnionAll {
-			s.seen = newKeyTable(newPagedStore(s.r, s.n.Types))
+			s.seen = run.NewKeyTable(run.NewPagedStore(&s.r.State, s.n.Types))
 		}
 	}
 	var err error
@@ -131,8 +133,8 @@ func (s *cteState) start() error {
 	if err := s.op.Open(); err != nil {
 		return err
 	}
-	if d, ok := s.op.(dmlOperator); ok {
-		return d.execute()
+	if d, ok := s.op.(write.Operator); ok {
+		return d.Execute()
 	}
 	return nil
 }
@@ -144,31 +146,31 @@ func (s *cteState) keep(b *types.Batch) (bool, error) {
 		keys := b.Cols
 		if len(s.n.Keys) > 0 {
 			keys = make([]*types.Vec, len(s.n.Keys))
-			owned, err := evalAll(s.r.ec, s.n.Keys, b, keys)
+			owned, err := run.EvalAll(s.r.Eval, s.n.Keys, b, keys)
 			if err != nil {
 				return false, err
 			}
-			defer returnAll(s.r.ec, keys, owned)
+			defer run.ReturnAll(s.r.Eval, keys, owned)
 		}
-		s.hashes = hashVecs(keys, b, s.hashes)
-		sel, err := s.seen.addNew(s.hashes, keys, b)
+		s.hashes = run.HashVecs(keys, b, s.hashes)
+		sel, err := s.seen.AddNew(s.hashes, keys, b)
 		if len(sel) == 0 || err != nil {
 			return false, err
 		}
 		b = &types.Batch{Cols: b.Cols, N: b.N, Sel: sel}
 	}
-	if err := s.store.add(b); err != nil {
+	if err := s.store.Add(b); err != nil {
 		return false, err
 	}
 	if s.next != nil {
-		return true, s.next.add(b)
+		return true, s.next.Add(b)
 	}
 	return true, nil
 }
 
 // nextRound starts the recursive term over the rows of the previous round. It returns false if there were none.
 func (s *cteState) nextRound() (bool, error) {
-	if s.next == nil || s.next.len() == 0 {
+	if s.next == nil || s.next.Len() == 0 {
 		return false, nil
 	}
 	if s.rec == nil {
@@ -180,8 +182,8 @@ func (s *cteState) nextRound() (bool, error) {
 		s.op.Close()
 		s.op = rec
 	}
-	s.work.reset()
-	s.work, s.next = s.next, newPagedStore(s.r, s.n.Types)
+	s.work.Reset()
+	s.work, s.next = s.next, run.NewPagedStore(&s.r.State, s.n.Types)
 	for _, inner := range s.r.ctes {
 		if slices.Contains(inner.n.WorkTables, s.n) {
 			inner.restart()
@@ -200,14 +202,15 @@ func (s *cteState) close() {
 	if s.op != nil {
 		s.op.Close()
 	}
-	s.store.reset()
-	s.work.reset()
-	s.next.reset()
-	s.seen.release()
+	s.store.Reset()
+	s.work.Reset()
+	s.next.Reset()
+	s.seen.Release()
 }
 
 // cteScanOp reads the rows of a WITH query.
 type cteScanOp struct {
+	run.NoHints
 	s    *cteState
 	next int // number of the next row
 	b    types.Batch
@@ -223,29 +226,32 @@ func (c *cteScanOp) Open() error {
 
 func (c *cteScanOp) Close() {}
 
+func (c *cteScanOp) Want(d run.Demand) { c.s.all = c.s.all || d.All }
+
 func (c *cteScanOp) Next() (*types.Batch, error) {
-	for c.s.store == nil || c.next >= c.s.store.len() {
+	for c.s.store == nil || c.next >= c.s.store.Len() {
 		more, err := c.s.advance()
 		if !more || err != nil {
 			return nil, err
 		}
 	}
 	// The last chunk of the store may still grow, so only the rows that exist now are returned.
-	chunk, first := c.s.store.at(c.next)
+	chunk, first := c.s.store.At(c.next)
 	c.b.Cols, c.b.N, c.b.Sel = chunk.Cols, chunk.N, nil
-	sliceBatch(&c.b, first, chunk.N)
+	run.SliceBatch(&c.b, first, chunk.N)
 	c.next += chunk.N - first
 	return &c.b, nil
 }
 
 // workTableOp reads the rows from the previous round of a recursive query.
 type workTableOp struct {
+	run.Eager
 	s      *cteState
-	reader storeReader
+	reader run.StoreReader
 }
 
 func (w *workTableOp) Open() error {
-	w.reader = storeReader{s: w.s.work}
+	w.reader = run.StoreReader{Store: w.s.work}
 	return nil
 }
 

@@ -4,22 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/catalog/partitioning"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/txn"
 )
-
-// asOwner calls fn as the owner of a table.
-func (r *run) asOwner(t *catalog.Table, fn func() error) error {
-	defer func(outer catalog.ID) { r.owner = outer }(r.owner)
-	r.owner = t.OwnerID()
-	return r.c.Host.AsOwner(r.ec, t.OwnerID(), fn)
-}
 
 // Sink receives the rows of a statement.
 type Sink interface {
@@ -27,49 +19,9 @@ type Sink interface {
 	Rows(b *types.Batch) error
 }
 
-// run is the state of one execution.
-type run struct {
-	ctx  context.Context
-	c    *Context
-	ec   *expr.EvalContext
-	plan *plan.Physical
-	ctes map[*plan.PCTE]*cteState
-	subs []*subState
-	// stats holds the statistics of each node if Analyze is set.
-	stats []NodeStats
-	// owner is the role of the running action of a foreign key, or 0.
-	owner catalog.ID
-	// late means that the execution runs deferred checks, which cannot be deferred again.
-	late bool
-	// affected is the number of rows that the statement itself changed.
-	affected int64
-	// writes collects the effects of the statement's DML nodes.
-	writes writeSet
-	// mark hides the writes of the statement from its reads, or is nil. The query of a stable function has its caller's.
-	// Other queries have Context.AtBind.
-	mark txn.Mark
-	// unrecorded is set while a scan below SKIP LOCKED reads a page (readsUnrecorded).
-	unrecorded bool
-	// cache has the reads of rehearsals. It is nil before the first one.
-	cache *readCache
-	// schemes caches the partitioning schemes of the partitioned tables that the statement writes.
-	schemes map[*catalog.Table]*partitioning.Scheme
-	// reading is the page that another goroutine is reading, or nil. batches is the number of batches that the cursor has
-	// returned.
-	reading *pageAhead
-	batches int
-	// nearest is the innermost sort by distance that is reading its input, or nil.
-	nearest *nearestOp
-	// crew is nil before the first task.
-	crew *crew
-	// listCopyBytes is the memory that is accounted for the copies of all posting lists (entrycache.go).
-	listCopyBytes int64
-	chunks        chunkCache
-}
-
 // Cursor is an execution in progress.
 type Cursor struct {
-	rows *storeReader // rows that have been read in advance by readAll or Materialize
+	rows *run.StoreReader // rows that have been read in advance by readAll or Materialize
 	// params and subqueries belong to this execution. They are put into the session's EvalContext during each call of Next,
 	// because other executions use that context in between.
 	params     []types.Datum
@@ -77,8 +29,8 @@ type Cursor struct {
 	// materialized is set if rows holds all remaining rows. held is set if the remaining rows have been read but are still to be
 	// locked.
 	materialized, held bool
-	run                run
-	root               operator
+	r                  execution
+	root               run.Operator
 	opened             bool
 	done               bool
 	err                error
@@ -97,16 +49,7 @@ type Cursor struct {
 type Observer struct {
 	Plan *plan.Physical
 	// Done is called when an execution without errors is closed. stats is nil unless Context.Analyze is set.
-	Done func(took time.Duration, stats []NodeStats)
-}
-
-// operator is a plan node in execution. Open may be called several times, to run the node again for other outer rows. Close is
-// called once, at the end.
-type operator interface {
-	Open() error
-	// Next returns the next batch, which is never empty. It returns nil at the end.
-	Next() (*types.Batch, error)
-	Close()
+	Done func(took time.Duration, stats []run.NodeStats)
 }
 
 // Open prepares an execution. It reads nothing: reading starts with the first call of Next.
@@ -114,17 +57,16 @@ func Open(ctx context.Context, p *plan.Physical, c *Context) (*Cursor, error) {
 	if p.Failure != nil {
 		return &Cursor{}, p.Failure
 	}
-	if c.AtBind != nil && c.AtBind.Spilled() && !p.ReadOnly { // changedSinceBind would miss rows
+	if c.AtBind != nil && c.AtBind.Spilled() && !p.ReadOnly { // ChangedSinceBind would miss rows
 		return &Cursor{}, sqlstate.Unsupported("a large write between Bind and Execute of a query that locks rows").
 			WithHint("Bind the query after the write.")
 	}
-	cur := spareCursor(&run{c: c, plan: p})
+	cur := spareCursor(c, p)
 	if cur == nil {
 		cur = &Cursor{}
 	}
 	cur.largeValues = c.Eval.Meter.LargeValues()
-	cur.run.ctx, cur.run.c, cur.run.ec, cur.run.plan = ctx, c, c.Eval, p
-	cur.run.ec.Ctx = ctx
+	cur.r.start(ctx, c, p)
 	if o := c.Observer; o != nil && o.Plan == p {
 		cur.observer = o
 	}
@@ -137,36 +79,34 @@ func Open(ctx context.Context, p *plan.Physical, c *Context) (*Cursor, error) {
 }
 
 // Eval returns the context in which the plan's expressions are evaluated.
-func (c *Cursor) Eval() *expr.EvalContext { return c.run.ec }
+func (c *Cursor) Eval() *expr.EvalContext { return c.r.Eval }
 
 // Plan returns the executed plan.
-func (c *Cursor) Plan() *plan.Physical { return c.run.plan }
+func (c *Cursor) Plan() *plan.Physical { return c.r.Plan }
 
 // Activate adds the plan to Context.Active until the caller calls the returned function. Next does this by itself for the
 // duration of each call.
 func (c *Cursor) Activate() (end func()) {
-	active := c.run.c.Active
-	*active = append(*active, c.run.plan)
+	active := c.r.Active
+	*active = append(*active, c.r.Plan)
 	return func() { *active = (*active)[:len(*active)-1] }
 }
 
 // prepare builds the operators, unless the cursor is recycled.
 func (c *Cursor) prepare() (err error) {
-	r := &c.run
-	p := r.plan
+	r := &c.r
+	p := r.Plan
 	if p.Subqueries > 0 {
-		r.subs = sized(r.subs, p.Subqueries)
-		r.ec.Subqueries = r
+		r.subs = run.Sized(r.subs, p.Subqueries)
+		r.Eval.Subqueries = r
 	}
 	if len(p.CTEs) > 0 {
 		r.ctes = make(map[*plan.PCTE]*cteState, len(p.CTEs))
-		r.ec.Subqueries = r
+		r.Eval.Subqueries = r
 	}
-	if r.c.Analyze {
-		r.stats = make([]NodeStats, p.Nodes)
+	if r.Analyze {
+		r.Stats = make([]run.NodeStats, p.Nodes)
 	}
-	r.writes, r.affected = writeSet{}, 0
-	r.writes.init(r)
 	if c.root == nil {
 		c.root, err = r.build(p.Root)
 	}
@@ -179,9 +119,9 @@ func (c *Cursor) Wants(n int64) {
 	switch {
 	case c.root == nil:
 	case n > 0:
-		demand{rows: n}.tell(c.root)
+		c.root.Want(run.Demand{Rows: n})
 	default:
-		readsAll(c.root)
+		c.root.Want(run.AllRows)
 	}
 }
 
@@ -199,29 +139,19 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 		start := time.Now()
 		defer func() { c.took += time.Since(start) }()
 	}
-	ec := c.run.ec
+	ec := c.r.Eval
 	params, subqueries := ec.Params, ec.Subqueries
 	ec.Params, ec.Subqueries = c.params, c.subqueries
-	active := c.run.c.Active
-	*active = append(*active, c.run.plan)
-	outer := c.run.c.mark
-	c.run.mark = c.run.c.AtBind
-	if c.run.c.Stable {
-		c.run.mark = outer
-	}
-	c.run.c.mark = c.run.mark
+	outer := c.r.Enter()
 	defer func() {
-		c.run.c.mark, c.run.mark = outer, nil
-		*active = (*active)[:len(*active)-1]
-		c.run.batches++
-		c.run.awaitPage()
+		c.r.Leave(outer)
 		ec.Params, ec.Subqueries = params, subqueries
 		if err != nil {
 			c.err = err
 		}
 	}()
 	defer guard.Values(&err)
-	defer recoverAbort(&err)
+	defer run.RecoverAbort(&err)
 	return fn()
 }
 
@@ -229,14 +159,14 @@ func (c *Cursor) next() (*types.Batch, error) {
 	if !c.opened {
 		c.opened = true
 		start := c.begin
-		if c.run.plan.Ruled {
+		if c.r.Plan.Ruled {
 			start = c.steps
 		}
 		if err := start(); err != nil {
 			return nil, err
 		}
 	}
-	if c.run.plan.Ruled {
+	if c.r.Plan.Ruled {
 		if b := c.first; b != nil {
 			c.first = nil
 			return b, nil
@@ -255,10 +185,10 @@ func (c *Cursor) next() (*types.Batch, error) {
 			c.done = b == nil
 			return b, nil
 		}
-		c.rows.s.reset()
+		c.rows.Store.Reset()
 		c.rows = nil
 	}
-	if err := c.run.ec.Canceled(); err != nil {
+	if err := c.r.Eval.Canceled(); err != nil {
 		return nil, err
 	}
 	b, err := c.root.Next()
@@ -270,23 +200,23 @@ func (c *Cursor) next() (*types.Batch, error) {
 
 // steps runs the statements into which rewrite rules have turned the original statement.
 func (c *Cursor) steps() error {
-	c.run.c.Last = false // each step verifies its own keys
-	for _, step := range c.run.plan.Steps {
-		cur, err := Open(c.run.ctx, step.Physical, c.run.c)
+	c.r.c.Last = false // each step verifies its own keys
+	for _, step := range c.r.Plan.Steps {
+		cur, err := Open(c.r.Ctx, step.Physical, c.r.c)
 		if err != nil {
 			return err
 		}
 		cur.Wants(0)
 		b, err := cur.Next()
 		for ; b != nil && err == nil && !step.Returns(); b, err = cur.Next() {
-			if sink := c.run.c.Shown; sink != nil && step.Physical == c.run.plan.Shown {
+			if sink := c.r.c.Shown; sink != nil && step.Physical == c.r.Plan.Shown {
 				if err = sink.Rows(b); err != nil {
 					break
 				}
 			}
 		}
 		if step.Tagged {
-			c.run.affected += cur.Affected()
+			c.r.affected += cur.Affected()
 		}
 		if !step.Returns() || err != nil {
 			cur.Close()
@@ -305,14 +235,14 @@ func (c *Cursor) begin() error {
 	if err := c.write(); err != nil {
 		return err
 	}
-	return c.run.writes.finish()
+	return c.r.writes.Finish()
 }
 
 // write opens the operators and runs those that write.
 func (c *Cursor) write() error {
-	r := &c.run
-	if r.writes.hide {
-		defer r.hideWrites()()
+	r := &c.r
+	if r.writes.Hide {
+		defer r.writes.HideFromQueries()()
 	}
 	if err := r.modifyingCTEs(true); err != nil {
 		return err
@@ -320,14 +250,14 @@ func (c *Cursor) write() error {
 	if err := c.root.Open(); err != nil {
 		return err
 	}
-	if r.plan.Kind != plan.KindSelect {
+	if r.Plan.Kind != plan.KindSelect {
 		// A statement that writes does so completely, no matter how many of its rows are read.
-		d := c.root.(dmlOperator)
-		if err := d.execute(); err != nil {
+		d := c.root.(write.Operator)
+		if err := d.Execute(); err != nil {
 			return err
 		}
-		r.affected = d.count()
-	} else if r.writes.hide {
+		r.affected = d.Count()
+	} else if r.writes.Hide {
 		if err := c.readAll(); err != nil {
 			return err
 		}
@@ -337,16 +267,16 @@ func (c *Cursor) write() error {
 
 // readAll reads all rows of a SELECT while the writes of its WITH queries are hidden.
 func (c *Cursor) readAll() error {
-	store := newPagedStore(&c.run, c.run.plan.Root.Phys().Types())
-	c.rows = &storeReader{s: store}
-	return store.addAll(c.root)
+	store := run.NewPagedStore(&c.r.State, c.r.Plan.Root.Phys().Types())
+	c.rows = &run.StoreReader{Store: store}
+	return store.AddAll(c.root)
 }
 
 // Affected returns the number of rows changed by INSERT, UPDATE or DELETE. It is valid after the first call of Next.
-func (c *Cursor) Affected() int64 { return c.run.affected }
+func (c *Cursor) Affected() int64 { return c.r.affected }
 
 // Stats returns the statistics of the nodes, indexed by PhysBase.ID, if Analyze was set.
-func (c *Cursor) Stats() []NodeStats { return c.run.stats }
+func (c *Cursor) Stats() []run.NodeStats { return c.r.Stats }
 
 // Close ends the execution and frees its memory.
 func (c *Cursor) Close() {
@@ -356,11 +286,11 @@ func (c *Cursor) Close() {
 	if c.root != nil {
 		c.release()
 	} else if c.rows != nil {
-		c.rows.s.reset()
+		c.rows.Store.Reset()
 	}
 	if o := c.observer; o != nil && c.opened && c.err == nil {
 		c.observer = nil
-		o.Done(c.took, c.run.stats)
+		o.Done(c.took, c.r.Stats)
 	}
 }
 
@@ -368,13 +298,13 @@ func (c *Cursor) Close() {
 func (c *Cursor) release() {
 	c.root.Close()
 	if c.rows != nil {
-		c.rows.s.reset()
+		c.rows.Store.Reset()
 		c.rows = nil
 	}
-	c.run.close()
+	c.r.close()
 }
 
-func (r *run) closeSubqueries() {
+func (r *execution) closeSubqueries() {
 	for _, s := range r.subs {
 		if s != nil {
 			s.close()
@@ -382,18 +312,13 @@ func (r *run) closeSubqueries() {
 	}
 }
 
-func (r *run) close() {
-	r.ec.ForgetArrays()
+func (r *execution) close() {
+	r.Eval.ForgetArrays()
 	r.closeSubqueries()
-	if r.cache != nil {
-		r.cache.release(r.c.Mem)
-	}
 	for _, s := range r.ctes {
 		s.close()
 	}
-	if r.crew != nil {
-		r.crew.helpers.Wait()
-	}
+	r.Release()
 }
 
 // Run executes a plan and passes its rows to sink, which may be nil. It returns the number of rows that were returned, or changed
@@ -429,11 +354,4 @@ func (c *Cursor) drain(sink Sink) (rows int64, err error) {
 			}
 		}
 	}
-}
-
-// canceled returns an error (57014) if the statement has been cancelled.
-func (r *run) canceled() error { return r.ec.Canceled() }
-
-func internalError(format string, args ...any) error {
-	return sqlstate.New(sqlstate.InternalError, format, args...)
 }

@@ -3,6 +3,8 @@ package exec
 import (
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/scan"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -11,10 +13,11 @@ import (
 // eachRowOp filters rows by conditions with side effects. It tests a row only when its reader asks for one. For example, WHERE
 // pg_try_advisory_lock(id) LIMIT 1 takes only one lock.
 type eachRowOp struct {
-	r     *run
-	in    operator
+	run.NoHints
+	r     *execution
+	in    run.Operator
 	conds []expr.Expr
-	stats *NodeStats
+	stats *run.NodeStats
 	b     *types.Batch // current input batch, of which k rows have been tested
 	k     int
 	out   types.Batch
@@ -26,6 +29,8 @@ func (o *eachRowOp) Open() error {
 }
 
 func (o *eachRowOp) Close() { o.in.Close() }
+
+func (o *eachRowOp) Want(d run.Demand) { o.in.Want(d.Uncounted()) }
 
 func (o *eachRowOp) Next() (*types.Batch, error) {
 	for {
@@ -40,7 +45,7 @@ func (o *eachRowOp) Next() (*types.Batch, error) {
 		o.out.Cols, o.out.N = o.b.Cols, o.b.N
 		o.out.Sel = append(o.out.SelBuffer(), uint16(o.b.RowAt(o.k)))
 		o.k++
-		if err := filterBatch(o.r.ec, o.conds, &o.out); err != nil {
+		if err := run.FilterBatch(o.r.Eval, o.conds, &o.out); err != nil {
 			return nil, err
 		}
 		if o.out.Len() > 0 {
@@ -49,30 +54,30 @@ func (o *eachRowOp) Next() (*types.Batch, error) {
 		if o.stats != nil {
 			o.stats.Removed++
 		}
-		if err := o.r.canceled(); err != nil {
+		if err := o.r.Canceled(); err != nil {
 			return nil, err
 		}
 	}
 }
 
-func (r *run) newFilter(n *plan.PFilter, in operator) operator {
+func (r *execution) newFilter(n *plan.PFilter, in run.Operator) run.Operator {
 	if n.Once {
 		return &onceOp{r: r, in: in, conds: n.Conds}
 	}
-	if slices.ContainsFunc(n.Conds, r.plan.Effects().In) {
-		return &eachRowOp{r: r, in: in, conds: n.Conds, stats: r.stat(n)}
+	if slices.ContainsFunc(n.Conds, r.Plan.Effects().In) {
+		return &eachRowOp{r: r, in: in, conds: n.Conds, stats: r.Stat(n)}
 	}
-	return &filterOp{r: r, in: in, n: n, stats: r.stat(n), rescans: rescans{mayFail: true}, rehearsals: conditionRehearsals(r, n.Conds)}
+	return &filterOp{r: r, in: in, n: n, stats: r.Stat(n), rescans: scan.Rescans{MayFail: true}, prefetchers: r.Prefetchers(n.Conds)}
 }
 
 // buildScan creates the operators of a scan. Conditions with side effects are tested above the scan, after all others.
-func (r *run) buildScan(n *plan.PTableScan) operator {
+func (r *execution) buildScan(n *plan.PTableScan) run.Operator {
 	var late []expr.Expr
-	if n.Lock == nil && slices.ContainsFunc(n.Filter, r.plan.Effects().In) {
+	if n.Lock == nil && slices.ContainsFunc(n.Filter, r.Plan.Effects().In) {
 		early := *n
 		early.Filter, early.Unread = nil, nil
 		for _, e := range n.Filter {
-			if expr.Has(e, r.plan.Effects()) {
+			if expr.Has(e, r.Plan.Effects()) {
 				late = append(late, e)
 			} else {
 				early.Filter = append(early.Filter, e)
@@ -80,38 +85,12 @@ func (r *run) buildScan(n *plan.PTableScan) operator {
 		}
 		n = &early
 	}
-	s := newScan(r, n)
-	var op operator = s
-	if r.plan.CallsMayWrite {
-		op = &readFirst{operator: s, run: r, ts: n.Types()}
+	op := scan.New(&r.scans, n)
+	if r.Plan.CallsMayWrite {
+		op = &readFirst{Operator: op, run: &r.State, ts: n.Types()}
 	}
 	if late != nil {
-		s.counts.stats = r.stat(n)
-		op = &eachRowOp{r: r, in: op, conds: late, stats: s.counts.stats}
+		op = &eachRowOp{r: r, in: op, conds: late, stats: r.Stat(n)}
 	}
 	return op
 }
-
-// lastEffects looks at the projections on top of a plan. It returns the lowest one with side effects, and the operator and plan
-// below it. The caller can read that part in advance, and must evaluate the projections row by row. If no projection has side
-// effects, last is nil and the whole plan can be read in advance.
-func lastEffects(op operator, n plan.PhysNode) (last *projectOp, in operator, from plan.PhysNode) {
-	in, from = op, n
-	for {
-		p, ok := op.(*projectOp)
-		if !ok || slices.ContainsFunc(p.exprs, expr.ReadsTables.In) {
-			return last, in, from
-		}
-		op, n = p.in, n.(*plan.PProject).Input
-		if p.effects {
-			last, in, from = p, op, n
-		}
-	}
-}
-
-// storedOp returns the rows of a store.
-type storedOp struct{ storeReader }
-
-func (o *storedOp) Open() error                 { return nil }
-func (o *storedOp) Next() (*types.Batch, error) { return o.storeReader.Next(), nil }
-func (o *storedOp) Close()                      {}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sort"
@@ -17,6 +18,9 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/scan"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/memory"
@@ -47,8 +51,8 @@ func (m *memTxn) find(key []byte) (int, bool) {
 }
 
 // txn returns m as the executor's transaction.
-func (m *memTxn) txn() exec.Txn {
-	return exec.Txn{View: txn.View{From: m}, Snapshots: m, Writer: m, Locker: m}
+func (m *memTxn) txn() run.Txn {
+	return run.Txn{View: txn.View{From: m}, Snapshots: m, Writer: m, Locker: m}
 }
 
 // at returns the rows that a snapshot sees.
@@ -235,14 +239,14 @@ type testDB struct {
 	stats  map[catalog.ID]*stats.Table
 	mem    *memory.Account
 	work   int64
-	temp   *exec.TempSpace
+	temp   *run.TempSpace
 	// scattered and scans, if set, distribute scans over ranges. See TestPushedDown.
 	scattered *scatteredTxn
-	scans     *exec.RemoteScans
+	scans     *scan.RemoteScans
 	// workers, if set, forces parallel scans with small pages.
 	workers  int
 	forking  forkingTxn
-	deferred exec.Deferred
+	deferred write.Deferred
 }
 
 func newTestDB() *testDB {
@@ -559,21 +563,23 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 		t.Snapshots, page = &db.forking, 100
 	}
 	env := &exec.Env{
-		Host: testHost{db: db}, Triggers: testHost{}, Active: new([]*plan.Physical), Deferred: &db.deferred, Changes: new(stats.Changes),
-		Journal: new(journal.Writer),
-		Temp:    cmp.Or(db.temp, exec.NewTempSpace("", 0, 0)), Remote: cmp.Or(db.scans, new(exec.RemoteScans)), PushdownFallbacks: new(atomic.Int64),
-		Vectors: new(vectorindex.Store), Postings: new(postings.Cache),
+		Session: write.Session{Host: testHost{db: db}, Triggers: testHost{}, Deferred: &db.deferred, Journal: new(journal.Writer)},
+		Env: run.Env{
+			Active: new([]*plan.Physical), Changes: new(stats.Changes), Temp: cmp.Or(db.temp, run.NewTempSpace("", 0, 0)),
+			PushdownFallbacks: new(atomic.Int64), Vectors: new(vectorindex.Store), Postings: new(postings.Cache), Sequences: testHost{},
+		},
+		Remote: cmp.Or(db.scans, new(scan.RemoteScans)),
 	}
-	return new(env.NewContext(exec.Statement{
+	return new(env.NewContext(run.Statement{
 		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, memory.NewPool(1<<32).NewAccount()), WorkMem: db.work, ScanPageBytes: page,
-		FastPaths: exec.FastPaths{PushDown: db.scans != nil, ReadAhead: true, Batches: true, BlindWrites: true, Workers: db.workers, ForceParallel: true},
+		FastPaths: run.FastPaths{PushDown: db.scans != nil, ReadAhead: true, Batches: true, BlindWrites: true, Workers: db.workers, ForceParallel: true},
 	}))
 }
 
-// testHost implements exec.Host for a database without roles. The embedded interfaces stand for what the tests do not use.
+// testHost implements write.Host for a database without roles. The embedded interfaces stand for what the tests do not use.
 type testHost struct {
-	exec.Host
-	exec.Triggers
+	write.Host
+	write.Triggers
 	db *testDB
 }
 
@@ -643,3 +649,7 @@ func (*testDB) ByID(catalog.ID) catalog.Descriptor { return nil }
 func (*testDB) Owner(catalog.ID) catalog.Descriptor { return nil }
 
 func (db *testDB) Schema(context.Context, string) (*catalog.Schema, error) { return nil, nil }
+
+func (testHost) SequenceRow(context.Context, *catalog.Sequence) (types.Row, error) {
+	return nil, errors.ErrUnsupported
+}

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -21,12 +22,11 @@ const (
 
 // offerKeys passes the keys of the hash table to the scan on the left, if that is possible and worthwhile.
 func (h *hashJoinOp) offerKeys() {
-	s, ok := h.leftOp.(*scanOp)
-	if !ok || h.spilled != nil || h.kind != plan.InnerJoin && h.kind != plan.SemiJoin || h.n.NullAware || h.right.len() > joinKeysMax {
+	if h.spilled != nil || h.kind != plan.InnerJoin && h.kind != plan.SemiJoin || h.n.NullAware || h.right.Len() > joinKeysMax {
 		return
 	}
-	left := s.planned.Rows
-	if !h.r.c.ForceParallel && (float64(rowsPerJoinKey*h.right.len()) > left || 2*h.n.Rows > left) {
+	left := h.n.Left.Phys().Rows
+	if !h.r.ForceParallel && (float64(rowsPerJoinKey*h.right.Len()) > left || 2*h.n.Rows > left) {
 		return
 	}
 	for _, k := range h.n.LeftKeys {
@@ -34,9 +34,25 @@ func (h *hashJoinOp) offerKeys() {
 			return // evaluating the key could fail, and discarding the row would hide this error
 		}
 	}
-	if h.listedKey() >= 0 && !s.searches() && !s.rescans.active && s.planned.Limit == 0 && !s.planned.Index.Vector() && pushable(s.actual, true) {
-		s.push.join, s.push.enabled = h, true
+	if h.listedKey() >= 0 {
+		h.leftOp.Accept(run.Hint{Keys: h.keyCondition})
 	}
+}
+
+// keyCondition returns "key IN (...)", or nil if the list is too large.
+func (h *hashJoinOp) keyCondition() expr.Expr {
+	k := h.listedKey()
+	in := &expr.InList{Arg: h.n.LeftKeys[k], ElemT: h.n.RightKeys[k].Type().WithTypmod(-1)} // only for the encoder
+	size := int64(0)
+	for i := range h.right.Len() {
+		d := h.right.Get(i, h.table.Keys[k])
+		size += d.Size()
+		if size > joinKeysBytesMax {
+			return nil
+		}
+		in.List = append(in.List, d)
+	}
+	return in
 }
 
 // listedKey returns the position of the first key whose values can be sent as a list, or -1.

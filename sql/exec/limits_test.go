@@ -9,6 +9,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -240,7 +241,7 @@ func TestDeferred(t *testing.T) {
 	}
 	check := func() error {
 		c := db.context(db.eval(context.Background()))
-		return d.Check(context.Background(), c)
+		return d.Check(c.Writes(context.Background()))
 	}
 	if err := run("insert into child values (1, 7)"); err != nil || !d.Pending() {
 		t.Fatalf("insert before the parent: %v, pending %v", err, d.Pending())
@@ -295,7 +296,7 @@ func TestTempSpace(t *testing.T) {
 		"select t, count(*) from s group by t",
 		"select count(*) from s a join s b on a.t = b.t",
 	} {
-		db.temp = exec.NewTempSpace("", 256<<10, 0)
+		db.temp = run.NewTempSpace("", 256<<10, 0)
 		_, err := db.run(q, nil)
 		if sqlstate.CodeOf(err) != sqlstate.ConfigurationLimitExceeded {
 			t.Errorf("%s: %v, want 53400", q, err)
@@ -303,7 +304,7 @@ func TestTempSpace(t *testing.T) {
 		if used := db.temp.Used(); used != 0 {
 			t.Errorf("%s: %d bytes are still counted", q, used)
 		}
-		db.temp = exec.NewTempSpace("", 64<<20, 0)
+		db.temp = run.NewTempSpace("", 64<<20, 0)
 		db.must(t, q)
 		if used := db.temp.Used(); used != 0 {
 			t.Errorf("%s: %d bytes are still counted after success", q, used)

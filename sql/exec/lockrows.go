@@ -8,6 +8,8 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -21,12 +23,12 @@ import (
 // (PLockRows.Recheck), as in PostgreSQL. The row is dropped if it no longer satisfies the conditions. At the other levels the
 // transaction layer refuses the lock (40001). A row that has moved to another key is not dropped (moved.go).
 type lockRowsOp struct {
-	r  *run
-	n  *plan.PLockRows
-	in operator
-	// wanted is the number of further rows that the reader will certainly take. all is set if it takes all rows.
-	wanted int64
-	all    bool
+	run.NoHints
+	r *execution
+	n *plan.PLockRows
+	// planned is the input. in replaces it if the input locks its rows, or has been read.
+	planned, in run.Operator
+	wanted      run.Demand
 	// locks is set if the input locks the rows as it reads them.
 	locks bool
 	b     *types.Batch // the current input batch
@@ -37,9 +39,9 @@ type lockRowsOp struct {
 	// was opened.
 	snapshot  hlc.Timestamp
 	lastWrite uint32
-	stored    *rowStore // the remaining input, if hold has read it
-	recheck   operator
-	decoders  map[*plan.PLockTable]*decoder
+	stored    *run.RowStore // the remaining input, if hold has read it
+	recheck   run.Operator
+	decoders  map[*plan.PLockTable]*run.Decoder
 }
 
 // heldRow is a locked row of the input batch. changed is set if the row has a newer version, and gone if it was deleted or skipped.
@@ -48,19 +50,13 @@ type heldRow struct {
 	changed, gone bool
 }
 
-// readsUnrecorded reports whether scans below SKIP LOCKED must not be recorded as reads of the transaction. Otherwise the workers of a
-// job queue would conflict at SERIALIZABLE, because each reads the jobs that others have taken.
-func (r *run) readsUnrecorded() bool {
-	return r.plan.SkipsLocked && r.c.Txn.Isolation() == kv.Serializable
-}
-
-func newLockRows(r *run, in operator, n *plan.PLockRows) *lockRowsOp {
-	return &lockRowsOp{r: r, in: in, n: n, wanted: 1}
+func newLockRows(r *execution, in run.Operator, n *plan.PLockRows) *lockRowsOp {
+	return &lockRowsOp{r: r, planned: in, in: in, n: n}
 }
 
 func (l *lockRowsOp) Open() error {
 	l.b, l.rows, l.held = nil, nil, nil
-	if l.n.AsRead && l.all && !l.locks {
+	if l.n.AsRead && l.wanted.All && !l.locks {
 		in, err := l.r.build(lockAsRead(l.n.Input, &l.n.Targets[0].RowLock))
 		if err != nil {
 			return err
@@ -68,13 +64,8 @@ func (l *lockRowsOp) Open() error {
 		l.in.Close()
 		l.in, l.locks = in, true
 	}
-	l.snapshot, l.lastWrite = l.r.c.Txn.ReadTimestamp(), l.r.c.Txn.Meta().Seq
+	l.snapshot, l.lastWrite = l.r.Txn.ReadTimestamp(), l.r.Txn.Meta().Seq
 	return l.in.Open()
-}
-
-// lockingRead returns the lock of a read that finds and locks rows in one request. It does not lock absent keys.
-func lockingRead(l *plan.RowLock) txn.Locking {
-	return txn.Locking{Strength: l.Strength, Wait: l.Wait, NoWrite: l.NoWrite, Present: true}
 }
 
 // lockAsRead copies a plan whose scans return every row that they read. In the copy the scans lock the rows.
@@ -104,15 +95,34 @@ func lockAsRead(n plan.PhysNode, lock *plan.RowLock) plan.PhysNode {
 		c.Lock, c.Unrecorded = lock, false
 		return &c
 	}
-	panic(internalError("rows of %T cannot be locked as they are read", n))
+	panic(run.InternalError("rows of %T cannot be locked as they are read", n))
 }
 
 func (l *lockRowsOp) Close() {
 	l.in.Close()
-	l.stored.reset()
+	l.stored.Reset()
 	if l.recheck != nil {
 		l.recheck.Close()
 	}
+	*l = *newLockRows(l.r, l.planned, l.n)
+}
+
+func (l *lockRowsOp) Want(d run.Demand) { l.wanted.Update(d) }
+
+// lazyLocker returns the operator that locks the rows of op as they are fetched, or nil. Only operators that evaluate nothing for a row
+// may stand above it.
+func lazyLocker(op run.Operator) *lockRowsOp {
+	if op, ok := op.(interface{ lazyLocker() *lockRowsOp }); ok {
+		return op.lazyLocker()
+	}
+	return nil
+}
+
+func (l *lockRowsOp) lazyLocker() *lockRowsOp {
+	if l.locks {
+		return nil
+	}
+	return l
 }
 
 func (l *lockRowsOp) Next() (*types.Batch, error) {
@@ -133,14 +143,11 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 			}
 			l.b, l.rows = b, append(l.rows[:0], expr.Selected(b.Sel, b.N)...)
 			// Unrecorded reads are not verified when the snapshot moves. The scan may have read these rows or their index entries before.
-			if !l.r.readsUnrecorded() {
-				l.snapshot = l.r.c.Txn.ReadTimestamp()
+			if !l.r.ReadsUnrecorded() {
+				l.snapshot = l.r.Txn.ReadTimestamp()
 			}
 		}
-		n := min(len(l.rows), lockChunk)
-		if !l.all {
-			n = int(min(int64(n), max(l.wanted, 1)))
-		}
+		n := int(min(int64(len(l.rows)), run.LockChunk, l.wanted.Certain()))
 		l.held = l.held[:0]
 		for _, at := range l.rows[:n] {
 			l.held = append(l.held, heldRow{at: at})
@@ -151,7 +158,7 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 				return nil, err
 			}
 		}
-		if err := l.r.canceled(); err != nil {
+		if err := l.r.Canceled(); err != nil {
 			return nil, err
 		}
 	}
@@ -181,25 +188,25 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	var modified bool
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool {
 		key := v.Bytes[h.at]
-		if l.r.c.Txn.WroteSince(key, l.lastWrite) && !l.r.writes.hasRow(key) || l.r.changedSinceBind(key) {
+		if l.r.Txn.WroteSince(key, l.lastWrite) && !l.r.writes.HasRow(key) || l.r.ChangedSinceBind(key) {
 			modified = l.n.ForChange
 			return true
 		}
 		ks = append(ks, bytes.Clone(key))
 		return false
 	})
-	if modified && l.r.writes.othersWrote() {
-		if l.r.plan.Kind == plan.KindDelete {
-			return errAlreadyModified("deleted")
+	if modified && l.r.writes.ForeignWrites() > 0 {
+		if l.r.Plan.Kind == plan.KindDelete {
+			return write.ErrAlreadyModified("deleted")
 		}
-		return errAlreadyModified("updated")
+		return write.ErrAlreadyModified("updated")
 	}
 	if len(ks) == 0 {
 		return nil
 	}
 	lock := txn.Locking{Strength: t.Strength, Wait: t.Wait, NoWrite: t.NoWrite}
 	var open []int // positions in l.held of the rows that remain to be locked
-	if t.Strength == kv.LockKeyShare && l.r.c.Txn.Isolation() != kv.Serializable {
+	if t.Strength == kv.LockKeyShare && l.r.Txn.Isolation() != kv.Serializable {
 		var err error
 		if open, err = l.shareKeys(ks, lock); err != nil {
 			return err
@@ -209,15 +216,15 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 		}
 		ks = ks[:len(open)]
 	}
-	var newer changedKeys
-	err := l.r.txn().GetMany(l.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+	var newer write.ChangedKeys
+	err := l.r.AtSnapshot().GetMany(l.r.Ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
 		h := &l.held[i]
 		if open != nil {
 			h = &l.held[open[i]]
 		}
 		h.gone, h.changed = value == nil, h.changed || ts > l.snapshot
 		if t.Wait != kv.WaitSkipLocked && ts > l.snapshot {
-			newer.add(ks[i])
+			newer.Add(ks[i])
 		}
 		return nil
 	})
@@ -225,16 +232,16 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 		return err
 	}
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool { return h.gone })
-	return newer.check(l.r, l.snapshot)
+	return newer.Check(&l.r.writes, l.snapshot)
 }
 
 // shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, a newer version with the same keys does not count as a change: the query
 // returns the version of its snapshot, and REPEATABLE READ does not fail. shareKeys returns the positions in ks of the rows that
 // are missing or have other keys.
 func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, err error) {
-	t := l.r.txn()
+	t := l.r.AtSnapshot()
 	var newer []int
-	err = t.atNewest().GetMany(l.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+	err = t.AtNewest().GetMany(l.r.Ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
 		if value == nil || ts > l.snapshot {
 			newer = append(newer, i)
 		}
@@ -246,21 +253,21 @@ func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, er
 	for _, i := range newer {
 		table := l.tableWith(ks[i])
 		var old, row types.Row
-		read := func(t Txn, lock txn.Locking) (types.Row, error) {
-			value, ok, err := t.Get(l.r.ctx, ks[i], lock)
+		read := func(t run.Txn, lock txn.Locking) (types.Row, error) {
+			value, ok, err := t.Get(l.r.Ctx, ks[i], lock)
 			if !ok || err != nil {
 				return nil, err
 			}
 			row := make(types.Row, len(table.Columns))
-			return row, codecOf(table).DecodeRow(row, ks[i], longbytes.Clone(value))
+			return row, run.CodecOf(table).DecodeRow(row, ks[i], longbytes.Clone(value))
 		}
-		if row, err = read(t.atNewest(), lock); err != nil {
+		if row, err = read(t.AtNewest(), lock); err != nil {
 			return nil, err
 		}
 		if old, err = read(t, txn.Locking{}); err != nil {
 			return nil, err
 		}
-		if old == nil || row == nil || changesKeys(table, old, row) {
+		if old == nil || row == nil || write.ChangesKeys(table, old, row) {
 			changed = append(changed, i)
 		}
 	}
@@ -271,12 +278,12 @@ func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, er
 func (l *lockRowsOp) tableWith(key []byte) *catalog.Table {
 	for _, s := range l.n.Sources {
 		for _, t := range s.Tables {
-			if t.Table.ID == tableOf(key) {
+			if t.Table.ID == run.TableOf(key) {
 				return t.Table
 			}
 		}
 	}
-	panic(internalError("no description of table %d, whose row is locked", tableOf(key)))
+	panic(run.InternalError("no description of table %d, whose row is locked", run.TableOf(key)))
 }
 
 // recheckRow evaluates the query for the newest version of row i of the input batch. It returns nil if that version does not
@@ -285,14 +292,14 @@ func (l *lockRowsOp) recheckRow(i int) (*types.Batch, error) {
 	for k := range l.n.Sources {
 		s := &l.n.Sources[k]
 		state := l.r.cte(s.Row)
-		state.work.reset()
-		state.work = l.r.newStore(s.Row.Types)
+		state.work.Reset()
+		state.work = l.r.NewStore(s.Row.Types)
 		row, err := l.source(s, i)
 		if err != nil {
 			return nil, err
 		}
 		if row != nil {
-			if err := state.work.add(row); err != nil {
+			if err := state.work.Add(row); err != nil {
 				return nil, err
 			}
 		}
@@ -323,25 +330,25 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 	}
 	t := &l.n.Targets[s.Target]
 	key := bytes.Clone(l.b.Cols[t.KeyOrd].Bytes[i])
-	at := slices.IndexFunc(s.Tables, func(t plan.PLockTable) bool { return t.Table.ID == tableOf(key) })
+	at := slices.IndexFunc(s.Tables, func(t plan.PLockTable) bool { return t.Table.ID == run.TableOf(key) })
 	d := l.decoders[&s.Tables[at]]
 	if d == nil {
 		from := &s.Tables[at]
-		d = newDecoder(from.Table, &from.Table.Primary, from.Ords, s.Row.Types, nil)
-		d.xmin = l.r.xmin
+		d = run.NewDecoder(from.Table, &from.Table.Primary, from.Ords, s.Row.Types, nil)
+		d.Xmin = l.r.Xmin
 		if l.decoders == nil {
-			l.decoders = make(map[*plan.PLockTable]*decoder)
+			l.decoders = make(map[*plan.PLockTable]*run.Decoder)
 		}
 		l.decoders[from] = d
 	}
 	// The row is already locked, so this reads its newest version.
 	var b *types.Batch
 	lock := txn.Locking{Strength: t.Strength, NoWrite: t.NoWrite}
-	err := l.r.txn().GetMany(l.r.ctx, [][]byte{key}, lock, func(_ int, value []byte, ts hlc.Timestamp) (err error) {
+	err := l.r.AtSnapshot().GetMany(l.r.Ctx, [][]byte{key}, lock, func(_ int, value []byte, ts hlc.Timestamp) (err error) {
 		if value != nil {
-			d.begin()
-			d.add(key, longbytes.Clone(value), ts)
-			b, err = d.decode(l.r.ec)
+			d.Begin()
+			d.Add(key, longbytes.Clone(value), ts)
+			b, err = d.Decode(l.r.Eval)
 		}
 		return err
 	})
@@ -350,7 +357,7 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 
 // hold reads the input to its end. Rows can then be locked later, whatever the transaction does in between.
 func (l *lockRowsOp) hold() error {
-	store := newPagedStore(l.r, l.n.Input.Phys().Types())
+	store := run.NewPagedStore(&l.r.State, l.n.Input.Phys().Types())
 	l.stored = store
 	if len(l.rows)+len(l.held) > 0 {
 		left := types.Batch{Cols: l.b.Cols, N: l.b.N}
@@ -358,14 +365,14 @@ func (l *lockRowsOp) hold() error {
 			left.Sel = append(left.Sel, h.at)
 		}
 		left.Sel = append(left.Sel, l.rows...)
-		if err := store.add(&left); err != nil {
+		if err := store.Add(&left); err != nil {
 			return err
 		}
 	}
-	if err := store.addAll(l.in); err != nil {
+	if err := store.AddAll(l.in); err != nil {
 		return err
 	}
 	l.in.Close()
-	l.in, l.b, l.rows, l.held = &storedOp{storeReader{s: store}}, nil, nil, nil
+	l.in, l.b, l.rows, l.held = &run.StoredRows{StoreReader: run.StoreReader{Store: store}}, nil, nil, nil
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -19,11 +20,11 @@ import (
 type lookupJoinOp struct {
 	joinState
 	n      *plan.PLookupJoin
-	leftOp operator
+	leftOp run.Operator
 	// all is set if the reader takes all rows. gathered may then merge small left batches into full ones (nextLeft).
 	all          bool
-	gathered     fullBatches
-	dec          *decoder
+	gathered     run.FullBatches
+	dec          *run.Decoder
 	point        bool // a key has at most one row, so use GetMany instead of scans
 	keys         []*types.Vec
 	mem          []byte
@@ -40,7 +41,7 @@ type lookupJoinOp struct {
 	entries []int
 	spans   []keys.Span
 	full    kv.Rows // a page of table rows
-	pager   keyPager
+	pager   run.KeyPager
 	// stored holds the position in the store of each decoded row, counted from 1. It is 0 if a join condition excludes the row.
 	stored []uint32
 	next   uint32
@@ -68,7 +69,7 @@ type wantedKey struct {
 	row uint16
 }
 
-func newLookupJoin(r *run, n *plan.PLookupJoin, left operator) *lookupJoinOp {
+func newLookupJoin(r *run.State, n *plan.PLookupJoin, left run.Operator) *lookupJoinOp {
 	l := &lookupJoinOp{n: n, leftOp: left}
 	rts := make([]*types.T, len(n.RightCols))
 	for i, c := range n.RightCols {
@@ -81,10 +82,10 @@ func newLookupJoin(r *run, n *plan.PLookupJoin, left operator) *lookupJoinOp {
 	if !n.Covering {
 		x = &n.Table.Primary
 	}
-	l.dec = newDecoder(n.Table, x, n.Ords, rts, own)
-	l.dec.inPlace = true
+	l.dec = run.NewDecoder(n.Table, x, n.Ords, rts, own)
+	l.dec.InPlace = true
 	if slices.Contains(n.Ords, plan.XminOrd) {
-		l.dec.xmin = r.xmin
+		l.dec.Xmin = r.Xmin
 	}
 	l.keys = make([]*types.Vec, len(n.Keys))
 	l.point = n.Ctid || n.Index == &n.Table.Primary && len(n.Keys) == len(n.Index.Columns)
@@ -114,15 +115,21 @@ func splitOn(conds []expr.Expr, left int) (on, rightOnly []expr.Expr) {
 
 func (l *lookupJoinOp) Open() error {
 	l.restart()
-	l.gathered.reset()
+	l.gathered.Reset()
 	return l.leftOp.Open()
 }
 
 func (l *lookupJoinOp) Close() {
 	l.unreserve()
-	l.gathered.reset()
-	l.right.reset()
+	l.gathered.Reset()
+	l.right.Reset()
+	l.right, l.all, l.gathered, l.pager = nil, false, run.FullBatches{}, run.KeyPager{}
 	l.leftOp.Close()
+}
+
+func (l *lookupJoinOp) Want(d run.Demand) {
+	l.all = l.all || d.All
+	l.leftOp.Want(d.Uncounted())
 }
 
 func (l *lookupJoinOp) Next() (*types.Batch, error) {
@@ -142,7 +149,7 @@ func (l *lookupJoinOp) Next() (*types.Batch, error) {
 		if out != nil || err != nil {
 			return out, err
 		}
-		if err := l.r.canceled(); err != nil {
+		if err := l.r.Canceled(); err != nil {
 			return nil, err
 		}
 	}
@@ -150,13 +157,13 @@ func (l *lookupJoinOp) Next() (*types.Batch, error) {
 
 // nextLeft returns the next left batch. It gathers small batches if the statement only reads, and needs all of many left rows.
 func (l *lookupJoinOp) nextLeft() (*types.Batch, error) {
-	if !l.all || !l.r.onlyReads() || l.n.Left.Phys().Rows < gatherRowsMin && !l.r.c.ForceParallel {
+	if !l.all || !l.r.OnlyReads() || l.n.Left.Phys().Rows < gatherRowsMin && !l.r.ForceParallel {
 		return l.leftOp.Next()
 	}
-	if l.gathered.store == nil {
-		l.gathered.store = l.r.newStore(l.ts[:l.nLeft])
+	if l.gathered.Store == nil {
+		l.gathered.Store = l.r.NewStore(l.ts[:l.nLeft])
 	}
-	return l.gathered.next(l.leftOp)
+	return l.gathered.Next(l.leftOp)
 }
 
 // Left rows are gathered only if at least gatherRowsMin are expected. So short statements do not pay for the copy.
@@ -165,34 +172,34 @@ const gatherRowsMin = 32
 // lookup reads the right rows for a left batch.
 func (l *lookupJoinOp) lookup(b *types.Batch) error {
 	if l.right == nil {
-		l.right = newUnorderedStore(l.r, l.ts[l.nLeft:])
+		l.right = run.NewUnorderedStore(l.r, l.ts[l.nLeft:])
 	} else {
-		l.right.recycle()
+		l.right.Recycle()
 	}
-	owned, err := evalAll(l.r.ec, l.n.Keys, b, l.keys)
+	owned, err := run.EvalAll(l.r.Eval, l.n.Keys, b, l.keys)
 	if err != nil {
 		return err
 	}
-	defer returnAll(l.r.ec, l.keys, owned)
+	defer run.ReturnAll(l.r.Eval, l.keys, owned)
 	distinct, err := l.distinct(b)
 	if err != nil {
 		return err
 	}
-	l.found, l.rowsOf = sized(l.found, len(distinct)), l.rowsOf[:0]
+	l.found, l.rowsOf = run.Sized(l.found, len(distinct)), l.rowsOf[:0]
 	clear(l.found)
 	if l.point {
 		err = l.fetchPoints(distinct)
 	} else {
 		err = l.fetchRanges(distinct)
 	}
-	l.r.c.Changes.Scan(stats.Index{Table: l.n.Table.ID, Index: l.n.Index.ID}, false, int64(len(distinct)), int64(l.right.len()))
+	l.r.Changes.Scan(stats.Index{Table: l.n.Table.ID, Index: l.n.Index.ID}, false, int64(len(distinct)), int64(l.right.Len()))
 	return err
 }
 
 // distinct returns the sorted distinct keys of a left batch, and records the key of each row in groups.
 func (l *lookupJoinOp) distinct(b *types.Batch) ([][]byte, error) {
-	codec := codecOf(l.n.Table)
-	l.mem, l.wanted, l.groups = l.mem[:0], l.wanted[:0], sized(l.groups, b.N)
+	codec := run.CodecOf(l.n.Table)
+	l.mem, l.wanted, l.groups = l.mem[:0], l.wanted[:0], run.Sized(l.groups, b.N)
 	var copied int64
 rows:
 	for k, n := 0, b.Len(); k < n; k++ {
@@ -211,16 +218,16 @@ rows:
 		} else {
 			for c, v := range l.keys {
 				ic := &l.n.Index.Columns[c]
-				if outOfRange(ic.Type, l.n.Table, ic.Num, v.Get(i)) != 0 {
+				if run.OutOfRange(ic.Type, l.n.Table, ic.Num, v.Get(i)) != 0 {
 					continue rows
 				}
 			}
 			l.mem = keys.IndexPrefix(l.mem, uint32(l.n.Table.ID), l.n.Index.ID)
 			for c, v := range l.keys {
-				l.mem = codec.appendKey(l.mem, l.n.Index, c, v.Get(i))
+				l.mem = codec.AppendKey(l.mem, l.n.Index, c, v.Get(i))
 			}
 		}
-		if err := l.r.roomForCopy(&copied, 2*int64(len(l.mem))-copied); err != nil { // also for the ends of ranges
+		if err := l.r.RoomForCopy(&copied, 2*int64(len(l.mem))-copied); err != nil { // also for the ends of ranges
 			return nil, err
 		}
 		l.wanted = append(l.wanted, wantedKey{end: len(l.mem), row: uint16(i)})
@@ -255,7 +262,7 @@ func (l *lookupJoinOp) fetchPoints(ks [][]byte) error {
 // store, counted from 1.
 func (l *lookupJoinOp) fetchRows(ks [][]byte, found func(i int, stored uint32)) error {
 	for from := 0; from < len(ks); {
-		done, err := l.pager.read(l.r, (*run).getRows, ks[from:], txn.Locking{}, &l.full)
+		done, err := l.pager.Read(l.r, (*run.State).GetRows, ks[from:], txn.Locking{}, &l.full)
 		if err != nil {
 			return err
 		}
@@ -291,35 +298,35 @@ func (l *lookupJoinOp) fetchRanges(ks [][]byte) error {
 	if l.onlyLeft() && len(l.n.On) == 0 && l.n.Covering {
 		rowsEach = 1
 	}
-	read := func(ctx context.Context, t txn.View, p *lookupPart) (err error) {
-		p.counts = make([]int, p.to-p.from)
-		p.done, p.resume, err = t.ScanMany(ctx, l.spans[p.from:p.to], txn.ScanOptions{MaxBytes: partBytes, MaxRows: rowsEach}, p.rows, p.counts)
+	read := func(ctx context.Context, t txn.View, p *run.LookupPart) (err error) {
+		p.Counts = make([]int, p.To-p.From)
+		p.Done, p.Resume, err = t.ScanMany(ctx, l.spans[p.From:p.To], txn.ScanOptions{MaxBytes: run.PartBytes, MaxRows: rowsEach}, p.Rows, p.Counts)
 		return err
 	}
-	return l.r.inParts(ks, read, func(p *lookupPart) error {
-		for from := p.from; ; {
-			if p.resume != nil {
-				l.spans[from+p.done].Start = p.resume
+	return l.r.InParts(ks, read, func(p *run.LookupPart) error {
+		for from := p.From; ; {
+			if p.Resume != nil {
+				l.spans[from+p.Done].Start = p.Resume
 			}
-			if p.rows != nil {
-				if err := l.storeEntries(p.rows, from, p.counts); err != nil {
+			if p.Rows != nil {
+				if err := l.storeEntries(p.Rows, from, p.Counts); err != nil {
 					return err
 				}
 			}
-			from += p.done
-			if from == p.to {
+			from += p.Done
+			if from == p.To {
 				return nil
 			}
-			err := l.r.canceled()
+			err := l.r.Canceled()
 			if err != nil {
 				return err
 			}
 			l.rows.Reset()
-			l.entries = sized(l.entries, p.to-from)
+			l.entries = run.Sized(l.entries, p.To-from)
 			clear(l.entries)
-			p = &lookupPart{to: p.to, rows: &l.rows, counts: l.entries}
-			opt := txn.ScanOptions{MaxBytes: pageBytesMax, MaxRows: rowsEach}
-			if p.done, p.resume, err = l.r.txn().ScanMany(l.r.ctx, l.spans[from:p.to], opt, p.rows, p.counts); err != nil {
+			p = &run.LookupPart{To: p.To, Rows: &l.rows, Counts: l.entries}
+			opt := txn.ScanOptions{MaxBytes: run.PageBytesMax, MaxRows: rowsEach}
+			if p.Done, p.Resume, err = l.r.AtSnapshot().ScanMany(l.r.Ctx, l.spans[from:p.To], opt, p.Rows, p.Counts); err != nil {
 				return err
 			}
 		}
@@ -337,7 +344,7 @@ func (l *lookupJoinOp) storeEntries(entries *kv.Rows, firstKey int, counts []int
 		}
 		at = l.stored
 	} else {
-		at = sized(l.fetch.at, entries.Count)
+		at = run.Sized(l.fetch.at, entries.Count)
 		clear(at)
 		l.fetch.at = at
 		if err := l.fetchEntries(entries, at); err != nil {
@@ -363,7 +370,7 @@ func (l *lookupJoinOp) storeEntries(entries *kv.Rows, firstKey int, counts []int
 // fetchEntries stores the table rows of the index entries, in the order of the primary key. It sets at[i] to the stored row of
 // entry i.
 func (l *lookupJoinOp) fetchEntries(rows *kv.Rows, at []uint32) error {
-	codec := codecOf(l.n.Table)
+	codec := run.CodecOf(l.n.Table)
 	entries := l.fetch.entries[:0]
 	mem := slices.Grow(l.fetch.mem[:0], len(rows.Buf)) // the keys of the rows are shorter than their entries
 	for pos := 0; ; {
@@ -382,7 +389,7 @@ func (l *lookupJoinOp) fetchEntries(rows *kv.Rows, at []uint32) error {
 	l.fetch.entries, l.fetch.mem = entries, mem
 	slices.SortFunc(entries, func(a, b entryRow) int { return bytes.Compare(a.key, b.key) })
 	for part := range slices.Chunk(entries, types.BatchSize) {
-		ks := sized(l.fetch.keys, len(part))
+		ks := run.Sized(l.fetch.keys, len(part))
 		l.fetch.keys = ks
 		for i := range part {
 			ks[i] = part[i].key
@@ -397,28 +404,28 @@ func (l *lookupJoinOp) fetchEntries(rows *kv.Rows, at []uint32) error {
 // keep decodes packed rows into the store, and records the position of each in stored.
 func (l *lookupJoinOp) keep(rows *kv.Rows) error {
 	for pos := 0; ; {
-		l.dec.begin()
-		for !l.dec.full() {
+		l.dec.Begin()
+		for !l.dec.Full() {
 			key, value, ts, next, ok := rows.Next(pos)
 			if !ok {
 				break
 			}
 			pos = next
-			l.dec.add(key, value, ts)
+			l.dec.Add(key, value, ts)
 		}
-		if l.dec.len() == 0 {
+		if l.dec.Len() == 0 {
 			return nil
 		}
-		b, err := l.dec.decode(l.r.ec)
+		b, err := l.dec.Decode(l.r.Eval)
 		if err != nil {
 			return err
 		}
-		next := uint32(l.right.len()) + 1
-		if err := l.right.add(b); err != nil {
+		next := uint32(l.right.Len()) + 1
+		if err := l.right.Add(b); err != nil {
 			return err
 		}
 		at := len(l.stored)
-		l.stored = append(l.stored, make([]uint32, l.dec.len())...)
+		l.stored = append(l.stored, make([]uint32, l.dec.Len())...)
 		for k, n := 0, b.Len(); k < n; k++ {
 			l.stored[at+b.RowAt(k)] = next
 			next++
@@ -448,7 +455,7 @@ func (l *lookupJoinOp) step() (*types.Batch, error) {
 			}
 			l.lIdx, l.rIdx = append(l.lIdx, uint16(i)), append(l.rIdx, l.rowsOf[l.next])
 			l.next++
-			if l.right.fillsBatch(l.rIdx) {
+			if l.right.FillsBatch(l.rIdx) {
 				out, err := l.flush(l.k)
 				if out != nil || err != nil {
 					return out, err

@@ -1,8 +1,7 @@
 package exec
 
 import (
-	"encoding/binary"
-
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -13,18 +12,19 @@ import (
 // values that recur. This rarely costs much, because similar outer rows are usually close together. A cache with very few hits is
 // switched off.
 type memoizeOp struct {
-	r       *run
-	in      operator
+	run.Eager
+	r       *run.State
+	in      run.Operator
 	n       *plan.PMemoize
 	results map[string]memoized
-	store   *rowStore
+	store   *run.RowStore
 	key     []byte
 	// state says how the current result is obtained. A cached result consists of the rows first..end-1 of the store. A new result
 	// is read from the input and added to the store, where its first row has the number first.
 	state      memoState
 	first, end int
 	b          types.Batch
-	stats      *MemoStats
+	stats      *run.MemoStats
 	useless    bool
 }
 
@@ -39,12 +39,6 @@ const (
 	memoPasses // passes rows on without caching them
 )
 
-// MemoStats holds the statistics of a cache.
-type MemoStats struct {
-	Hits, Misses, Evictions, Overflows int64
-	PeakBytes                          int64
-}
-
 // After memoTrial misses, a cache stays on only if it has at least one hit for every memoWorth misses.
 const (
 	memoTrial = 1000
@@ -53,9 +47,9 @@ const (
 	memoEntryBytes = 64
 )
 
-func newMemoize(r *run, in operator, n *plan.PMemoize) *memoizeOp {
-	m := &memoizeOp{r: r, in: in, n: n, results: make(map[string]memoized), stats: &MemoStats{}}
-	if st := r.stat(n); st != nil {
+func newMemoize(r *run.State, in run.Operator, n *plan.PMemoize) *memoizeOp {
+	m := &memoizeOp{r: r, in: in, n: n, results: make(map[string]memoized), stats: &run.MemoStats{}}
+	if st := r.Stat(n); st != nil {
 		st.Memo = m.stats
 	}
 	return m
@@ -63,7 +57,7 @@ func newMemoize(r *run, in operator, n *plan.PMemoize) *memoizeOp {
 
 func (m *memoizeOp) Open() error {
 	if m.store == nil {
-		m.store = m.r.newStore(m.n.Types())
+		m.store = m.r.NewStore(m.n.Types())
 	}
 	if m.useless {
 		m.state = memoPasses
@@ -71,11 +65,11 @@ func (m *memoizeOp) Open() error {
 	}
 	m.key = m.key[:0]
 	for _, k := range m.n.Keys {
-		d, err := k.Eval(m.r.ec, nil)
+		d, err := k.Eval(m.r.Eval, nil)
 		if err != nil {
 			return err
 		}
-		m.key = appendMemoKey(m.key, k.Type(), d)
+		m.key = run.AppendMemoKey(m.key, k.Type(), d)
 	}
 	if res, ok := m.results[string(m.key)]; ok {
 		m.stats.Hits++
@@ -87,29 +81,11 @@ func (m *memoizeOp) Open() error {
 		m.forget()
 		m.useless = true
 	}
-	m.state, m.first = memoRecords, m.store.len()
+	m.state, m.first = memoRecords, m.store.Len()
 	if m.useless {
 		m.state = memoPasses
 	}
 	return m.in.Open()
-}
-
-// appendMemoKey appends a value to a cache key. Two values have the same bytes only if no function can tell them apart. For
-// example, 1.0 equals 1.00 but is printed differently.
-func appendMemoKey(dst []byte, t *types.T, d types.Datum) []byte {
-	if d.IsNull() {
-		return append(dst, 0)
-	}
-	dst = append(dst, 1)
-	switch t.Family {
-	case types.FamInt, types.FamBool:
-		return binary.LittleEndian.AppendUint64(dst, uint64(d.Int()))
-	}
-	at := len(dst)
-	dst = append(dst, 0, 0, 0, 0)
-	dst = types.AppendBinary(dst, t, d)
-	binary.LittleEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
-	return dst
 }
 
 func (m *memoizeOp) Next() (*types.Batch, error) {
@@ -129,7 +105,7 @@ func (m *memoizeOp) Next() (*types.Batch, error) {
 		rows = &types.Batch{Cols: b.Cols, N: b.N, Sel: []uint16{uint16(b.RowAt(0))}}
 	}
 	// A lack of memory only ends the caching, not the query.
-	if m.store.add(rows) != nil || m.store.held > m.r.workMemBytes() {
+	if m.store.Add(rows) != nil || m.store.Held > m.r.WorkMemBytes() {
 		m.forget()
 		m.stats.Overflows++
 		m.state = memoPasses
@@ -144,18 +120,18 @@ func (m *memoizeOp) Next() (*types.Batch, error) {
 // keep adds the recorded result to the cache.
 func (m *memoizeOp) keep() {
 	m.state = memoPasses
-	m.results[string(m.key)] = memoized{m.first, m.store.len() - m.first}
-	if m.store.grow(int64(len(m.key))+memoEntryBytes) != nil || m.store.held > m.r.workMemBytes() {
+	m.results[string(m.key)] = memoized{m.first, m.store.Len() - m.first}
+	if m.store.Grow(int64(len(m.key))+memoEntryBytes) != nil || m.store.Held > m.r.WorkMemBytes() {
 		m.forget()
 	}
-	m.stats.PeakBytes = max(m.stats.PeakBytes, m.store.held)
+	m.stats.PeakBytes = max(m.stats.PeakBytes, m.store.Held)
 }
 
 // forget empties the cache.
 func (m *memoizeOp) forget() {
 	m.stats.Evictions += int64(len(m.results))
 	clear(m.results)
-	m.store.reset()
+	m.store.Reset()
 }
 
 // replay returns the next rows of a cached result.
@@ -163,7 +139,7 @@ func (m *memoizeOp) replay() *types.Batch {
 	if m.first == m.end {
 		return nil
 	}
-	chunk, i := m.store.at(m.first)
+	chunk, i := m.store.At(m.first)
 	n := min(m.end-m.first, chunk.N-i)
 	m.first += n
 	m.b.Cols, m.b.N = chunk.Cols, chunk.N
@@ -176,6 +152,10 @@ func (m *memoizeOp) replay() *types.Batch {
 
 func (m *memoizeOp) Close() {
 	clear(m.results)
-	m.store.reset()
+	m.store.Reset()
+	m.store, m.useless = nil, false
+	if !m.r.Analyze {
+		*m.stats = run.MemoStats{}
+	}
 	m.in.Close()
 }

@@ -3,6 +3,7 @@ package exec
 import (
 	"cmp"
 
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -23,24 +24,30 @@ type mergeJoinOp struct {
 	// exact is set if two keys are equal whenever their heads are equal (see mergeSide.heads). The keys then need not be
 	// compared.
 	exact bool
+	// batch has a single chunk, the current batch of the right side. joinState.right points to either batch or copied.
+	batch      *run.RowStore
+	copiedKeys []*types.Vec
+	// For full joins, usedOfBatch marks the rows of the right batch that have a partner.
+	usedOfBatch []bool
+	sel         []uint16
+	mergeJoinRun
+}
+
+// mergeJoinRun is the state of one run.
+type mergeJoinRun struct {
 	// leftEnd is set if no more left rows are needed.
 	leftEnd bool
 	// The current group consists of rows lo to hi-1 of the current right batch or, if the group has been copied, of the store
 	// copied. If lo equals hi, there is no group. pos is the position of the next row to pair with the current left row.
 	lo, hi, pos int
 	// key is the key of the group.
-	key mergeKey
-	// batch has a single chunk, the current batch of the right side. joinState.right points to either batch or copied.
-	batch, copied *rowStore
-	copiedKeys    []*types.Vec
-	// For full joins, usedOfBatch marks the rows of the right batch that have a partner.
-	usedOfBatch []bool
-	sel         []uint16
+	key    mergeKey
+	copied *run.RowStore
 }
 
 // mergeSide is an input with its current batch.
 type mergeSide struct {
-	op    operator
+	op    run.Operator
 	exprs []expr.Expr
 	b     *types.Batch
 	k, n  int // next selected row, and number of selected rows
@@ -60,9 +67,9 @@ type mergeKey struct {
 	head uint64
 }
 
-func newMergeJoin(r *run, n *plan.PMergeJoin, left, right operator) *mergeJoinOp {
+func newMergeJoin(r *run.State, n *plan.PMergeJoin, left, right run.Operator) *mergeJoinOp {
 	ts := n.Right.Phys().Types()
-	m := &mergeJoinOp{n: n, batch: &rowStore{ts: ts, chunks: make([]*types.Batch, 1)}}
+	m := &mergeJoinOp{n: n, batch: &run.RowStore{Types: ts, Chunks: make([]*types.Batch, 1)}}
 	m.joinState.joinOutput = newJoinOutput(r, n, n.Kind, n.Left.Phys().Types(), ts, n.On, n.Out)
 	m.lhs = mergeSide{op: left, exprs: n.LeftKeys, keys: make([]*types.Vec, len(n.LeftKeys))}
 	m.rhs = mergeSide{op: right, exprs: n.RightKeys, keys: make([]*types.Vec, len(n.RightKeys))}
@@ -83,8 +90,7 @@ func newMergeJoin(r *run, n *plan.PMergeJoin, left, right operator) *mergeJoinOp
 
 func (m *mergeJoinOp) Open() error {
 	m.reset()
-	m.lhs.end, m.rhs.end, m.leftEnd = false, false, false
-	m.restart()
+	m.lhs.end, m.rhs.end = false, false
 	if err := m.lhs.op.Open(); err != nil {
 		return err
 	}
@@ -94,9 +100,9 @@ func (m *mergeJoinOp) Open() error {
 func (m *mergeJoinOp) reset() {
 	m.lhs.release(m.r)
 	m.rhs.release(m.r)
-	m.left, m.right, m.used = nil, m.batch, m.usedOfBatch
-	m.lo, m.hi, m.pos, m.tail = 0, 0, 0, 0
-	m.copied.reset()
+	m.copied.Reset()
+	m.restart()
+	m.mergeJoinRun, m.right, m.used = mergeJoinRun{}, m.batch, m.usedOfBatch
 }
 
 func (m *mergeJoinOp) Close() {
@@ -106,16 +112,19 @@ func (m *mergeJoinOp) Close() {
 	m.rhs.op.Close()
 }
 
-func (s *mergeSide) release(r *run) {
+// Want passes nothing on, because either side may end the join.
+func (*mergeJoinOp) Want(run.Demand) {}
+
+func (s *mergeSide) release(r *run.State) {
 	if s.b != nil {
-		returnAll(r.ec, s.keys, s.owned)
+		run.ReturnAll(r.Eval, s.keys, s.owned)
 	}
 	s.b, s.k, s.n, s.owned = nil, 0, 0, 0
 }
 
 // next reads the next batch that has rows. It removes rows with a NULL in their keys, unless keep is set because the join returns
 // rows without a partner.
-func (s *mergeSide) next(r *run, desc, keep bool) error {
+func (s *mergeSide) next(r *run.State, desc, keep bool) error {
 	s.release(r)
 	for !s.end {
 		b, err := s.op.Next()
@@ -126,7 +135,7 @@ func (s *mergeSide) next(r *run, desc, keep bool) error {
 			s.end = true
 			return nil
 		}
-		if s.owned, err = evalAll(r.ec, s.exprs, b, s.keys); err != nil {
+		if s.owned, err = run.EvalAll(r.Eval, s.exprs, b, s.keys); err != nil {
 			return err
 		}
 		s.b, s.nulls = b, false
@@ -135,16 +144,16 @@ func (s *mergeSide) next(r *run, desc, keep bool) error {
 				s.nulls = s.nulls || v.HasNulls
 			}
 		} else {
-			dropNullKeys(b, s.keys)
+			run.DropNullKeys(b, s.keys)
 		}
 		s.n = b.Len()
 		if s.n > 0 {
-			s.heads = sized(s.heads, b.N)
+			s.heads = run.Sized(s.heads, b.N)
 			headsOf(s.keys[0], b, desc, s.heads)
 			return nil
 		}
 		s.release(r)
-		if err := r.canceled(); err != nil {
+		if err := r.Canceled(); err != nil {
 			return err
 		}
 	}
@@ -192,7 +201,7 @@ func (m *mergeJoinOp) compare(i int, k *mergeKey) int {
 
 func compareKeys(a []*types.Vec, i int, b []*types.Vec, j int, desc []bool) int {
 	for x, v := range a {
-		if c := vecCompare(v, i, b[x], j); c != 0 {
+		if c := run.VecCompare(v, i, b[x], j); c != 0 {
 			if desc[x] {
 				return -c
 			}
@@ -231,7 +240,7 @@ func (m *mergeJoinOp) Next() (*types.Batch, error) {
 		if out != nil || err != nil {
 			return out, err
 		}
-		if err := m.r.canceled(); err != nil {
+		if err := m.r.Canceled(); err != nil {
 			return nil, err
 		}
 	}
@@ -329,7 +338,7 @@ func (m *mergeJoinOp) readRight() error {
 	m.tail = 0
 	clear(m.usedOfBatch)
 	err := m.rhs.next(m.r, m.n.Desc[0], m.kind == plan.FullJoin)
-	m.batch.chunks[0] = m.rhs.b
+	m.batch.Chunks[0] = m.rhs.b
 	return err
 }
 
@@ -344,7 +353,7 @@ func (m *mergeJoinOp) flushRight(n int) (*types.Batch, error) {
 	if m.kind != plan.FullJoin {
 		return nil, nil
 	}
-	for ; m.tail < n && !m.right.fillsBatch(m.rIdx); m.tail++ {
+	for ; m.tail < n && !m.right.FillsBatch(m.rIdx); m.tail++ {
 		if i := m.rightAt(m.tail); !m.used[i] {
 			m.rIdx = append(m.rIdx, i)
 		}
@@ -395,7 +404,7 @@ func (m *mergeJoinOp) enterGroup() (*types.Batch, error) {
 // copyGroup copies the group to m.copied. The group starts at the current right row and may span several batches.
 func (m *mergeJoinOp) copyGroup() error {
 	if m.copied == nil {
-		m.copied = newPagedStore(m.r, m.batch.ts)
+		m.copied = run.NewPagedStore(m.r, m.batch.Types)
 	}
 	for x, v := range m.copiedKeys {
 		v.Reset()
@@ -410,7 +419,7 @@ func (m *mergeJoinOp) copyGroup() error {
 			rows.Sel = append(rows.Sel, uint16(s.b.RowAt(s.k)))
 		}
 		m.sel = rows.Sel
-		if err := m.copied.add(&rows); err != nil {
+		if err := m.copied.Add(&rows); err != nil {
 			return err
 		}
 		if end < s.n {
@@ -419,12 +428,12 @@ func (m *mergeJoinOp) copyGroup() error {
 		if err := m.readRight(); err != nil {
 			return err
 		}
-		if err := m.r.canceled(); err != nil {
+		if err := m.r.Canceled(); err != nil {
 			return err
 		}
 	}
 	m.right, m.tail = m.copied, 0
-	m.lo, m.hi, m.pos = 0, m.copied.len(), 0
+	m.lo, m.hi, m.pos = 0, m.copied.Len(), 0
 	if m.kind == plan.FullJoin {
 		m.used = make([]bool, m.hi)
 	}
@@ -441,7 +450,7 @@ func (m *mergeJoinOp) leaveGroup() (*types.Batch, error) {
 	if out, err := m.flushRight(m.hi); out != nil || err != nil {
 		return out, err
 	}
-	m.copied.recycle()
+	m.copied.Recycle()
 	// copyGroup has already read the batch in which the group ended. The first rows of this batch belong to the group, so
 	// continue after them.
 	m.right, m.used, m.tail = m.batch, m.usedOfBatch, m.rhs.k
@@ -455,7 +464,7 @@ func (m *mergeJoinOp) pair(i int) (*types.Batch, error) {
 	for m.pos < m.hi {
 		m.lIdx, m.rIdx = append(m.lIdx, uint16(i)), append(m.rIdx, m.rightAt(m.pos))
 		m.pos++
-		if !m.right.fillsBatch(m.rIdx) {
+		if !m.right.FillsBatch(m.rIdx) {
 			continue
 		}
 		out, err := m.flush(m.k)

@@ -1,13 +1,14 @@
 package exec
 
 import (
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // merger merges sorted inputs with a binary heap. Of two equal rows, it returns that of the earlier input first.
 type merger struct {
-	r     *run
+	r     *run.State
 	keys  []plan.POrder
 	heads []*mergeHead
 	out   *types.Batch
@@ -17,7 +18,7 @@ type merger struct {
 
 // mergeHead is an input of a merger: an operator, or else a run of a sort. Its current row is selected row k of b.
 type mergeHead struct {
-	in  operator
+	in  run.Operator
 	run *spillRun
 	b   *types.Batch
 	k   int
@@ -43,7 +44,7 @@ func (m *merger) start() {
 // advance moves to the next row of an input. It returns false at the end.
 func (m *merger) advance(h *mergeHead) (bool, error) {
 	if h.run != nil {
-		return h.run.read(h.b, m.r.ec.Settings)
+		return h.run.read(h.b, m.r.Eval.Settings)
 	}
 	h.k++
 	for h.b == nil || h.k >= h.b.Len() {
@@ -57,7 +58,7 @@ func (m *merger) advance(h *mergeHead) (bool, error) {
 }
 
 func (m *merger) less(a, b *mergeHead) bool {
-	c := compareRows(a.b.Cols, a.b.RowAt(a.k), b.b.Cols, b.b.RowAt(b.k), m.keys)
+	c := run.CompareRows(a.b.Cols, a.b.RowAt(a.k), b.b.Cols, b.b.RowAt(b.k), m.keys)
 	return c < 0 || c == 0 && a.seq < b.seq
 }
 
@@ -80,7 +81,7 @@ func (m *merger) down(i int) {
 // next returns the next rows, or nil at the end.
 func (m *merger) next() (*types.Batch, error) {
 	m.out.Reset()
-	for size := int64(0); hasRoom(m.out, size) && len(m.heads) > 0; size += rowBytes(m.out.Cols, m.out.N-1) {
+	for size := int64(0); run.HasRoom(m.out, size) && len(m.heads) > 0; size += run.RowBytes(m.out.Cols, m.out.N-1) {
 		h := m.heads[0]
 		i := h.b.RowAt(h.k)
 		for c, v := range m.out.Cols {

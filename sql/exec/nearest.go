@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/types"
@@ -18,7 +19,8 @@ import (
 // remove some of them, and others may have changed. So a round succeeds only if N sorted rows are within the radius. Otherwise the
 // next round has more candidates. The last possible round reads whole tables, so an iterative search never returns too few rows.
 type nearestOp struct {
-	r *run
+	run.Eager
+	r *execution
 	n *plan.PSort
 	// Each round has new operators, because some keep their input from run to run.
 	sort *sortOp
@@ -56,8 +58,7 @@ func (o *nearestOp) round() (within int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	readsAll(in)
-	o.sort, o.radius, o.found = newSort(o.r, in, o.n), math.Inf(1), map[*plan.Near]*vectorindex.Result{}
+	o.sort, o.radius, o.found = newSort(&o.r.State, in, o.n), math.Inf(1), map[*plan.Near]*vectorindex.Result{}
 	if err := o.sort.Open(); err != nil {
 		return 0, err
 	}
@@ -83,7 +84,7 @@ func (o *nearestOp) Next() (*types.Batch, error) { return o.sort.Next() }
 func (o *nearestOp) Close() {
 	if o.sort != nil {
 		o.sort.Close()
-		o.sort = nil
+		o.sort, o.found = nil, nil
 	}
 }
 
@@ -95,22 +96,22 @@ func (o *nearestOp) search(n *plan.PTableScan) (*vectorindex.Result, error) {
 	}
 	ix := vectorindex.Of(n.Table, n.Index)
 	effort := ix.Class.Effort(func(name string) string {
-		value, _ := r.ec.Session.Setting(name)
+		value, _ := r.Eval.Session.Setting(name)
 		return value
 	})
-	mem := r.c.Mem.Pool().NewAccount()
+	mem := r.Mem.Pool().NewAccount()
 	defer mem.Close()
-	q := vectorindex.Query{Rows: o.sort.limit * o.oversampling, Width: effort.Width, Meter: r.ec.Settings.Meter, Memory: mem}
+	q := vectorindex.Query{Rows: o.sort.limit * o.oversampling, Width: effort.Width, Meter: r.Eval.Settings.Meter, Memory: mem}
 	if !effort.Iterative {
 		q.Rows = max(o.sort.limit, effort.Width)
 	} else if q.Rows > effort.RowsMax {
 		return nil, nil
 	}
 	var err error
-	if q.Value, err = near.Distance.Args[near.Query].Eval(r.ec, nil); err != nil {
+	if q.Value, err = near.Distance.Args[near.Query].Eval(r.Eval, nil); err != nil {
 		return nil, err
 	}
-	found, err := r.c.Vectors.Search(r.ctx, r.readSpans, ix, q)
+	found, err := r.Vectors.Search(r.Ctx, r.readSpans, ix, q)
 	o.found[near] = found
 	if found != nil && effort.Iterative {
 		o.radius = min(o.radius, found.Radius)
@@ -119,13 +120,13 @@ func (o *nearestOp) search(n *plan.PTableScan) (*vectorindex.Result, error) {
 }
 
 // readSpans implements vectorindex.Reader.
-func (r *run) readSpans(ctx context.Context, spans []keys.Span, fn func(key, value []byte) error) error {
-	page := emptyPage()
-	defer pages.Put(page)
+func (r *execution) readSpans(ctx context.Context, spans []keys.Span, fn func(key, value []byte) error) error {
+	page := run.EmptyPage()
+	defer run.PagePool.Put(page)
 	spans, counts := slices.Clone(spans), make([]int, len(spans))
 	for len(spans) > 0 {
 		page.Reset()
-		done, resume, err := r.txn().ScanMany(ctx, spans, txn.ScanOptions{MaxBytes: pageBytesMax}, page, counts[:len(spans)])
+		done, resume, err := r.AtSnapshot().ScanMany(ctx, spans, txn.ScanOptions{MaxBytes: run.PageBytesMax}, page, counts[:len(spans)])
 		if err != nil {
 			return err
 		}
@@ -138,7 +139,7 @@ func (r *run) readSpans(ctx context.Context, spans []keys.Span, fn func(key, val
 				return err
 			}
 		}
-		if err := r.canceled(); err != nil {
+		if err := r.Canceled(); err != nil {
 			return err
 		}
 	}

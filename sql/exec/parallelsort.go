@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 )
 
@@ -27,28 +28,28 @@ type parallelSort struct {
 // sort sorts the entries of the operator. All goroutines have ended when it returns or panics.
 func (p *parallelSort) sort() {
 	defer p.wg.Wait()
-	quicksort(p.op.order, p.op.comparison(p.op.r.ec), p.offer)
+	quicksort(p.op.order, p.op.comparison(p.op.r.Eval), p.offer)
 	p.wg.Wait()
 	if err := p.failed.Load(); err != nil {
-		panic(abort{*err})
+		run.Abort(*err)
 	}
 }
 
 // offer starts a goroutine for a part, or returns false.
 func (p *parallelSort) offer(part []sortEntry, depth int) bool {
 	r := p.op.r
-	if int(p.running.Load()) >= r.c.Workers {
+	if int(p.running.Load()) >= r.Workers {
 		return false
 	}
-	if !r.c.ForceParallel && (len(part) < sortPartMin || len(part) > sortPartMax || idleProcessors() <= 0) {
+	if !r.ForceParallel && (len(part) < sortPartMin || len(part) > sortPartMax || run.IdleProcessors() <= 0) {
 		return false
 	}
-	ec := &expr.EvalContext{Ctx: r.ctx}
-	r.yieldWith(ec)
+	ec := &expr.EvalContext{Ctx: r.Ctx}
+	r.YieldWith(ec)
 	p.running.Add(1)
 	p.wg.Go(func() {
 		defer p.running.Add(-1)
-		err := helping(func() error {
+		err := run.Guarded(func() error {
 			quicksortPart(part, p.op.comparison(ec), depth, nil)
 			return nil
 		})

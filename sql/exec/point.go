@@ -11,6 +11,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -45,13 +47,10 @@ type Point struct {
 	decPos  []int // for each column of the scan, its position in the decoder, or -1 for a hidden column
 	project []expr.Expr
 
-	write  *plan.TableWrite
-	insert *plan.PInsert
-	// order has the ordinals of the inserted values. Volatile ones come last, so that an invalid value uses up no sequence numbers.
-	order  []int
-	values []expr.Expr // by table ordinal; nil for NULL
-	update *plan.PUpdate
-	delete *plan.PDelete
+	write *plan.TableWrite
+	// set computes the new row. The volatile values of an INSERT come last, so that an invalid value uses up no sequence numbers.
+	set   []plan.Computed
+	event catalog.TriggerType
 	// all decodes every live column of the table.
 	all    *rowenc.Decoder
 	allOrd []int
@@ -59,18 +58,15 @@ type Point struct {
 
 // PointState holds the reusable memory for executions of one Point in one session. The zero value is ready to use.
 type PointState struct {
-	run    run
-	w      *writer
+	r      execution
+	write  *write.SingleRow
 	key    []byte
 	keys   [1][]byte
 	vals   [1][]byte
 	batch  *types.Batch
 	out    *types.Batch
-	row    types.Row
 	old    types.Row
 	in     types.Row
-	full   types.Row
-	ret    *types.Batch
 	memory []byte
 	xmin   uint32
 }
@@ -102,10 +98,10 @@ func (pt *Point) setRoot(root plan.PhysNode) bool {
 	case *plan.PInsert:
 		return pt.setInsert(n)
 	case *plan.PUpdate:
-		pt.update = n
+		pt.event, pt.set = catalog.TriggerUpdate, n.Set
 		return n.Parts == nil && !n.KeyChanged && pt.setLocked(n.Input) && pt.setTable(&n.TableWrite)
 	case *plan.PDelete:
-		pt.delete = n
+		pt.event = catalog.TriggerDelete
 		return n.Parts == nil && pt.setLocked(n.Input) && pt.setTable(&n.TableWrite)
 	}
 	return false
@@ -123,7 +119,7 @@ func (pt *Point) setScan(s *plan.PTableScan) bool {
 	pt.codec = rowenc.Of(s.Table)
 	pt.prefix = keys.IndexPrefix(nil, uint32(s.Table.ID), s.Index.ID)
 	if s.Lock != nil {
-		pt.lock = lockingRead(s.Lock)
+		pt.lock = run.LockingRead(s.Lock)
 	}
 	var ords []int
 	for _, o := range s.Ords {
@@ -173,7 +169,7 @@ func (pt *Point) setLockedScan(in plan.PhysNode, l *plan.PLockRows) bool {
 	if !ok || len(l.Targets) > 1 || l.Targets[0].Strength == kv.LockKeyShare || slices.ContainsFunc(s.Filter, expr.Immovable.In) || !pt.setScan(s) {
 		return false
 	}
-	pt.lock = lockingRead(&l.Targets[0].RowLock)
+	pt.lock = run.LockingRead(&l.Targets[0].RowLock)
 	return true
 }
 
@@ -183,12 +179,6 @@ func (pt *Point) setTable(w *plan.TableWrite) bool {
 	}
 	if slices.ContainsFunc(w.Returning, expr.ReadsTables.In) {
 		return false // subqueries in RETURNING must not see the write
-	}
-	if w.Versions.Used() {
-		return false
-	}
-	if pt.insert == nil && w.Faults != (catalog.IdentityFaults{}) {
-		return false // the operators report the error
 	}
 	pt.write, pt.table = w, w.Table
 	pt.codec = rowenc.Of(w.Table)
@@ -206,21 +196,20 @@ func (pt *Point) setInsert(n *plan.PInsert) bool {
 	if !ok || len(v.Rows) != 1 || n.Conflict != nil {
 		return false
 	}
-	pt.insert = n
+	pt.event = catalog.TriggerInsert
 	if !pt.setTable(&n.TableWrite) {
 		return false
 	}
-	pt.values = make([]expr.Expr, len(n.From))
 	early := 0
 	for ord, c := range n.From {
-		if c >= 0 {
-			pt.values[ord] = v.Rows[0][c]
-			if expr.Has(pt.values[ord], expr.Immovable) {
-				pt.order = append(pt.order, ord)
-			} else {
-				pt.order = slices.Insert(pt.order, early, ord)
-				early++
-			}
+		if c < 0 {
+			continue
+		}
+		if value := (plan.Computed{Ord: ord, Expr: v.Rows[0][c]}); expr.Has(value.Expr, expr.Immovable) {
+			pt.set = append(pt.set, value)
+		} else {
+			pt.set = slices.Insert(pt.set, early, value)
+			early++
 		}
 	}
 	return true
@@ -230,30 +219,20 @@ func (pt *Point) setInsert(n *plan.PInsert) bool {
 // over only with a savepoint. The checks of foreign keys do not count, because they read the newest rows.
 func (pt *Point) ReadsAfterWrite() bool {
 	w := pt.write
-	return pt.plan.CallsMayWrite || w != nil && (pt.plan.Traits.Any(expr.ReadsSnapshot) || pt.delete != nil && len(w.Table.Inbound)+len(w.Above) > 0 ||
+	return pt.plan.CallsMayWrite || w != nil && (pt.plan.Traits.Any(expr.ReadsSnapshot) || pt.event == catalog.TriggerDelete && len(w.Table.Inbound)+len(w.Above) > 0 ||
 		len(w.Exclusions) > 0)
 }
 
 // Run executes the statement and returns the number of rows returned or changed. It passes the rows to sink, which may be nil if
 // the statement returns none.
 func (pt *Point) Run(ctx context.Context, st *PointState, c *Context, sink Sink) (_ int64, err error) {
-	r := &st.run
-	r.ctx, r.c, r.ec, r.plan = ctx, c, c.Eval, pt.plan
-	r.ec.Ctx = ctx
+	r := &st.r
+	r.start(ctx, c, pt.plan)
 	*c.Active = append(*c.Active, pt.plan)
 	defer func() { *c.Active = (*c.Active)[:len(*c.Active)-1] }()
-	defer recoverAbort(&err)
+	defer run.RecoverAbort(&err)
 	if pt.write != nil {
-		r.writes.init(r)
-		st.w = r.writer(pt.write)
-	}
-	switch {
-	case pt.insert != nil:
-		return pt.runInsert(st, sink)
-	case pt.update != nil:
-		return pt.runUpdate(st, sink)
-	case pt.delete != nil:
-		return pt.runDelete(st, sink)
+		return pt.runWrite(st, sink)
 	}
 	return pt.runSelect(st, sink)
 }
@@ -263,11 +242,11 @@ func (pt *Point) makeKey(st *PointState) (ok bool, err error) {
 	st.key = append(st.key[:0], pt.prefix...)
 	x := &pt.table.Primary
 	for i, e := range pt.key {
-		d, err := e.Eval(st.run.ec, nil)
+		d, err := e.Eval(st.r.Eval, nil)
 		if err != nil {
 			return false, err
 		}
-		if d.IsNull() || outOfRange(x.Columns[i].Type, pt.table, x.Columns[i].Num, d) != 0 {
+		if d.IsNull() || run.OutOfRange(x.Columns[i].Type, pt.table, x.Columns[i].Num, d) != 0 {
 			return false, nil
 		}
 		if st.key, err = pt.codec.AppendKeyColumn(st.key, x, i, d); err != nil {
@@ -288,14 +267,14 @@ func (pt *Point) read(st *PointState, lock txn.Locking) ([]byte, error) {
 		value, err = pt.readVersion(st, lock)
 		ok = value != nil
 	} else {
-		value, ok, err = st.run.txn().Get(st.run.ctx, st.key, lock)
+		value, ok, err = st.r.AtSnapshot().Get(st.r.Ctx, st.key, lock)
 	}
 	read := stats.Index{Table: pt.table.ID, Index: pt.table.Primary.ID}
 	if !ok || err != nil {
-		st.run.c.Changes.Scan(read, false, 1, 0)
+		st.r.Changes.Scan(read, false, 1, 0)
 		return nil, err
 	}
-	st.run.c.Changes.Scan(read, false, 1, 1)
+	st.r.Changes.Scan(read, false, 1, 1)
 	return value, nil
 }
 
@@ -304,7 +283,7 @@ func (pt *Point) readVersion(st *PointState, lock txn.Locking) ([]byte, error) {
 	var version hlc.Timestamp
 	found := false
 	st.keys[0] = st.key
-	err := st.run.txn().GetMany(st.run.ctx, st.keys[:], lock, func(_ int, value []byte, ts hlc.Timestamp) error {
+	err := st.r.AtSnapshot().GetMany(st.r.Ctx, st.keys[:], lock, func(_ int, value []byte, ts hlc.Timestamp) error {
 		found, version = value != nil, ts
 		st.memory = longbytes.Append(st.memory[:0], value)
 		return nil
@@ -312,7 +291,7 @@ func (pt *Point) readVersion(st *PointState, lock txn.Locking) ([]byte, error) {
 	if err != nil || !found {
 		return nil, err
 	}
-	st.xmin, err = st.run.xmin(&tableCodec{pt.codec}, st.key, st.memory, version)
+	st.xmin, err = st.r.Xmin(&run.TableCodec{pt.codec}, st.key, st.memory, version)
 	return st.memory, err
 }
 
@@ -321,7 +300,7 @@ func (pt *Point) hidden(st *PointState, ord int) types.Datum {
 	if ord == plan.XminOrd {
 		return types.NewInt(int64(st.xmin))
 	}
-	return (&tableCodec{pt.codec}).hidden(ord, st.key)
+	return (&run.TableCodec{pt.codec}).Hidden(ord, st.key)
 }
 
 func (pt *Point) runSelect(st *PointState, sink Sink) (int64, error) {
@@ -345,7 +324,7 @@ func (pt *Point) runSelect(st *PointState, sink Sink) (int64, error) {
 			out.Cols[i] = b.Cols[ref.Ordinal]
 			continue
 		}
-		if err := e.EvalBatch(st.run.ec, b, out.Cols[i]); err != nil {
+		if err := e.EvalBatch(st.r.Eval, b, out.Cols[i]); err != nil {
 			return 0, err
 		}
 	}
@@ -359,9 +338,9 @@ func (pt *Point) readRow(st *PointState, lock txn.Locking) (bool, error) {
 		return false, err
 	}
 	if st.batch == nil {
-		st.batch = newBatch(pt.scan.Types())
+		st.batch = run.NewBatch(pt.scan.Types())
 		if pt.project != nil {
-			st.out = newBatch(pt.plan.Root.Phys().Types())
+			st.out = run.NewBatch(pt.plan.Root.Phys().Types())
 		}
 	}
 	b := st.batch
@@ -379,50 +358,16 @@ func (pt *Point) readRow(st *PointState, lock txn.Locking) (bool, error) {
 			return false, err
 		}
 	}
-	if err := filterBatch(st.run.ec, pt.scan.Filter, b); err != nil {
+	if err := run.FilterBatch(st.r.Eval, pt.scan.Filter, b); err != nil {
 		return false, err
 	}
 	return b.Len() > 0, nil
 }
 
-// finish ends a statement that has changed its row. It evaluates RETURNING, runs the checks and actions of foreign keys, and only
-// then passes the result to sink. full is the table row followed by the input row.
-func (pt *Point) finish(st *PointState, full types.Row, sink Sink) error {
-	exprs := pt.write.Returning
-	if exprs == nil || sink == nil {
-		return st.run.writes.finish()
-	}
-	if st.ret == nil {
-		st.ret = newBatch(pt.plan.Root.Phys().Types())
-	}
-	st.ret.Reset()
-	st.ret.N = 1
-	for i, e := range exprs {
-		d, err := e.Eval(st.run.ec, full)
-		if err != nil {
-			return st.run.writes.firstError(err)
-		}
-		st.ret.Cols[i].Append(d)
-	}
-	if err := st.run.writes.finish(); err != nil {
-		return err
-	}
-	return sink.Rows(st.ret)
-}
-
-func sizedRow(row types.Row, n int) types.Row {
-	if cap(row) < n {
-		return make(types.Row, n)
-	}
-	row = row[:n]
-	clear(row)
-	return row
-}
-
 // decodeAll decodes the row into st.old. It copies the value first, because value is valid only until the next request.
 func (pt *Point) decodeAll(st *PointState, value []byte) error {
 	st.memory = longbytes.Append(st.memory[:0], value)
-	st.old = sizedRow(st.old, len(pt.table.Columns))
+	st.old = run.SizedRow(st.old, len(pt.table.Columns))
 	for i, ord := range pt.allOrd {
 		d, err := pt.all.Datum(i, st.key, st.memory)
 		if err != nil {
@@ -435,7 +380,7 @@ func (pt *Point) decodeAll(st *PointState, value []byte) error {
 
 // input creates the row that a scan would have returned, and tests the conditions on it.
 func (pt *Point) input(st *PointState) (bool, error) {
-	st.in = sizedRow(st.in, len(pt.scan.Ords))
+	st.in = run.SizedRow(st.in, len(pt.scan.Ords))
 	for i, o := range pt.scan.Ords {
 		if o < 0 {
 			st.in[i] = pt.hidden(st, o)
@@ -443,7 +388,7 @@ func (pt *Point) input(st *PointState) (bool, error) {
 			st.in[i] = st.old[o]
 		}
 	}
-	return allTrue(st.run.ec, pt.scan.Filter, st.in)
+	return run.AllTrue(st.r.Eval, pt.scan.Filter, st.in)
 }
 
 // lockRow locks and decodes the row to change. It returns false if there is none, or if it does not satisfy the conditions. As in
@@ -469,84 +414,22 @@ func (pt *Point) readOld(st *PointState, lock txn.Locking) (bool, error) {
 	return pt.input(st)
 }
 
-func (pt *Point) runUpdate(st *PointState, sink Sink) (int64, error) {
-	if ok, err := pt.lockRow(st); !ok || err != nil {
+// runWrite changes the row.
+func (pt *Point) runWrite(st *PointState, sink Sink) (int64, error) {
+	if st.write == nil {
+		st.write = write.NewSingleRow(&st.r.writes, pt.write, pt.event, pt.set)
+	}
+	if err := st.write.Start(); err != nil {
 		return 0, err
 	}
-	st.row = sizedRow(st.row, len(st.old))
-	copy(st.row, st.old)
-	if err := assign(st.run.ec, st.row, pt.update.Set, st.in); err != nil {
-		return 0, err
-	}
-	if err := st.w.complete(st.row, pt.update.RowChecks); err != nil {
-		return 0, err
-	}
-	if err := st.w.checkViews(pt.update.ViewChecks, st.row); err != nil {
-		return 0, err
-	}
-	if err := st.w.unchanged(nil, st.old, st.key); err != nil {
-		return 0, err
-	}
-	if err := st.w.update(st.old, st.row, st.key); err != nil {
-		return 0, err
-	}
-	if pt.update.Returning != nil {
-		st.full = append(append(st.full[:0], st.row...), st.in...)
-		var err error
-		if st.full, err = st.w.appendSystem(st.full, pt.update.System, st.row, 0); err != nil {
+	if pt.event != catalog.TriggerInsert {
+		if ok, err := pt.lockRow(st); !ok || err != nil {
 			return 0, err
 		}
 	}
-	return 1, pt.finish(st, st.full, sink)
-}
-
-func (pt *Point) runDelete(st *PointState, sink Sink) (int64, error) {
-	if ok, err := pt.lockRow(st); !ok || err != nil {
-		return 0, err
+	returned, err := st.write.Change(st.old, st.key, st.in)
+	if returned == nil || sink == nil || err != nil {
+		return 1, err
 	}
-	if _, err := st.w.discard(nil, st.old, st.key); err != nil {
-		return 0, err
-	}
-	if pt.delete.Returning != nil {
-		st.full = append(append(st.full[:0], st.old...), st.in...)
-	}
-	return 1, pt.finish(st, st.full, sink)
-}
-
-func (pt *Point) runInsert(st *PointState, sink Sink) (int64, error) {
-	r := &st.run
-	st.row = sizedRow(st.row, len(pt.table.Columns))
-	for _, ord := range pt.order {
-		d, err := pt.values[ord].Eval(r.ec, nil)
-		if err != nil {
-			return 0, err
-		}
-		st.row[ord] = d
-	}
-	if err := st.w.assignRowID(st.row); err != nil {
-		return 0, err
-	}
-	if err := st.w.complete(st.row, pt.insert.RowChecks); err != nil {
-		return 0, err
-	}
-	if r.mayClaim(pt.insert) {
-		r.writes.keyCheck = checkByClaim
-	} else if err := st.w.checkNewKeys(st.row, nil); err != nil {
-		return 0, err
-	}
-	if err := st.w.checkViews(pt.insert.ViewChecks, st.row); err != nil {
-		return 0, err
-	}
-	if err := st.w.insert(st.row); err != nil {
-		return 0, r.writes.firstError(err)
-	}
-	full := st.row
-	if pt.insert.System != nil {
-		var err error
-		if full, err = st.w.appendSystem(append(st.full[:0], st.row...), pt.insert.System, st.row, 0); err != nil {
-			return 0, err
-		}
-		st.full = full
-	}
-	return 1, pt.finish(st, full, sink)
+	return 1, sink.Rows(returned)
 }

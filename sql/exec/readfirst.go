@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -8,10 +9,10 @@ import (
 // because a statement must not see writes made while it runs. It then returns the rows one at a time, so that functions are not
 // called for rows that a LIMIT cuts off.
 type readFirst struct {
-	operator
-	run  *run
+	run.Operator
+	run  *run.State
 	ts   []*types.T
-	rows *storeReader
+	rows *run.StoreReader
 	// cur is the current batch, and pos is the position of its next row.
 	cur *types.Batch
 	pos int
@@ -22,12 +23,12 @@ type readFirst struct {
 // Open reads the rows.
 func (o *readFirst) Open() error {
 	o.forget()
-	if err := o.operator.Open(); err != nil {
+	if err := o.Operator.Open(); err != nil {
 		return err
 	}
-	store := newPagedStore(o.run, o.ts)
-	o.rows = &storeReader{s: store}
-	return store.addAll(o.operator)
+	store := run.NewPagedStore(o.run, o.ts)
+	o.rows = &run.StoreReader{Store: store}
+	return store.AddAll(o.Operator)
 }
 
 // Next implements operator.
@@ -47,13 +48,16 @@ func (o *readFirst) Next() (*types.Batch, error) {
 // Close implements operator.
 func (o *readFirst) Close() {
 	o.forget()
-	o.operator.Close()
+	o.Operator.Close()
 }
 
 func (o *readFirst) forget() {
 	o.cur = nil
 	if o.rows != nil {
-		o.rows.s.reset()
+		o.rows.Store.Reset()
 		o.rows = nil
 	}
 }
+
+// Accept refuses, because Open has read the rows.
+func (*readFirst) Accept(run.Hint) bool { return false }

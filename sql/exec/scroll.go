@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -11,7 +12,7 @@ import (
 // kept is the part of the last batch that the caller has not used yet, or nil. Next returns it again. If Materialize fails, later
 // calls of Next return the same error.
 func (c *Cursor) Materialize(kept *types.Batch) error {
-	if l := c.lockRows(); l != nil && c.err == nil && (!c.done || kept != nil) {
+	if l := lazyLocker(c.root); l != nil && c.err == nil && (!c.done || kept != nil) {
 		return c.hold(l, kept)
 	}
 	return c.Detach(kept)
@@ -22,65 +23,40 @@ func (c *Cursor) Detach(kept *types.Batch) error {
 	if c.materialized || c.err != nil || c.done && kept == nil {
 		return c.err
 	}
-	rest := newPagedStore(&c.run, c.types())
+	rest := run.NewPagedStore(&c.r.State, c.types())
 	var err error
 	if kept != nil {
-		err = rest.add(kept)
+		err = rest.Add(kept)
 	}
 	for err == nil {
 		var b *types.Batch
 		if b, err = c.Next(); b == nil {
 			break
 		}
-		err = rest.add(b)
+		err = rest.Add(b)
 	}
 	if err != nil {
-		rest.reset()
+		rest.Reset()
 		c.err = err
 		return err
 	}
 	c.release()
-	c.root, c.rows, c.materialized, c.held, c.done = nil, &storeReader{s: rest}, true, false, false
+	c.root, c.rows, c.materialized, c.held, c.done = nil, &run.StoreReader{Store: rest}, true, false, false
 	return nil
 }
 
 // Locking reports whether Next may still lock rows after Materialize.
 func (c *Cursor) Locking() bool { return c.held && !c.done }
 
-// lockRows returns the operator that locks the rows of the result as they are fetched, or nil if there is none.
-func (c *Cursor) lockRows() *lockRowsOp {
-	op := c.root
-	for {
-		switch o := op.(type) {
-		case *timedOp:
-			op = o.op
-		case *limitOp:
-			op = o.in
-		case *projectOp:
-			if o.computes() {
-				return nil
-			}
-			op = o.in
-		case *lockRowsOp:
-			if o.locks {
-				return nil
-			}
-			return o
-		default:
-			return nil
-		}
-	}
-}
-
 // hold implements Materialize for a query that locks its rows as they are fetched. The rows are read now, but are still locked one by
 // one later.
 func (c *Cursor) hold(l *lockRowsOp, kept *types.Batch) error {
-	if kept != nil && (c.rows == nil || kept != &c.rows.b) {
-		rest := newPagedStore(&c.run, c.types())
-		if err := rest.add(kept); err != nil {
+	if kept != nil && (c.rows == nil || kept != &c.rows.Batch) {
+		rest := run.NewPagedStore(&c.r.State, c.types())
+		if err := rest.Add(kept); err != nil {
 			return err
 		}
-		c.rows = &storeReader{s: rest}
+		c.rows = &run.StoreReader{Store: rest}
 	}
 	if c.held {
 		return nil
@@ -101,30 +77,31 @@ func (c *Cursor) hold(l *lockRowsOp, kept *types.Batch) error {
 // Scroll gives access to the rows of a query by position. It reads only as many rows as needed.
 type Scroll struct {
 	cursor *Cursor
-	rows   *rowStore
+	rows   *run.RowStore
 	done   bool
 }
 
 // NewScroll returns a Scroll of the remaining rows of an execution. It takes ownership of c. If c is nil, the Scroll is empty.
 func NewScroll(c *Cursor) *Scroll {
 	if c == nil {
-		return &Scroll{rows: &rowStore{mem: memory.NewPool(1).NewAccount()}, done: true} // it never has rows
+		return &Scroll{rows: &run.RowStore{Mem: memory.NewPool(1).NewAccount()}, done: true} // it never has rows
 	}
-	return &Scroll{cursor: c, rows: newPagedStore(&c.run, c.types())}
+	return &Scroll{cursor: c, rows: run.NewPagedStore(&c.r.State, c.types())}
 }
 
 // Row returns row i, counted from 0. ok is false if there are not that many rows.
 func (s *Scroll) Row(i int) (row types.Row, ok bool, err error) {
-	for !s.done && s.rows.len() <= i {
+	for !s.done && s.rows.Len() <= i {
+		s.cursor.Wants(int64(i-s.rows.Len()) + 1)
 		if err := s.read(); err != nil {
 			return nil, false, err
 		}
 	}
-	if i >= s.rows.len() {
+	if i >= s.rows.Len() {
 		return nil, false, nil
 	}
-	defer recoverAbort(&err)
-	b, k := s.rows.at(i)
+	defer run.RecoverAbort(&err)
+	b, k := s.rows.At(i)
 	return b.ReadRow(nil, k), true, nil
 }
 
@@ -145,7 +122,7 @@ func (s *Scroll) Materialized() bool { return s.done || s.cursor.held }
 // row is still locked only when it is fetched.
 func (s *Scroll) Hold() error {
 	if !s.done && s.cursor.err == nil {
-		if l := s.cursor.lockRows(); l != nil {
+		if l := lazyLocker(s.cursor.root); l != nil {
 			return s.cursor.hold(l, nil)
 		}
 	}
@@ -153,7 +130,7 @@ func (s *Scroll) Hold() error {
 }
 
 // Len returns the number of rows read so far.
-func (s *Scroll) Len() int { return s.rows.len() }
+func (s *Scroll) Len() int { return s.rows.Len() }
 
 func (s *Scroll) read() error {
 	b, err := s.cursor.Next()
@@ -165,7 +142,7 @@ func (s *Scroll) read() error {
 		s.cursor.Close()
 		return nil
 	}
-	return s.rows.add(b)
+	return s.rows.Add(b)
 }
 
 // Close releases memory and files.
@@ -174,7 +151,7 @@ func (s *Scroll) Close() {
 		s.done = true
 		s.cursor.Close()
 	}
-	s.rows.reset()
+	s.rows.Reset()
 }
 
 // types returns the types of the result's columns.
@@ -182,5 +159,5 @@ func (c *Cursor) types() []*types.T {
 	if c.returned != nil {
 		return c.returned.types()
 	}
-	return c.run.plan.Root.Phys().Types()
+	return c.r.Plan.Root.Phys().Types()
 }

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -171,7 +172,8 @@ func (f *setFunc) spread(dst, row types.Row) types.Row {
 
 // funcScanOp returns the rows of functions in FROM. Several functions (ROWS FROM) are combined row by row.
 type funcScanOp struct {
-	r     *run
+	run.Eager
+	r     *run.State
 	n     *plan.PFuncScan
 	funcs []setFunc
 	count int64
@@ -180,8 +182,8 @@ type funcScanOp struct {
 	done  bool
 }
 
-func newFuncScan(r *run, n *plan.PFuncScan) *funcScanOp {
-	f := &funcScanOp{r: r, n: n, out: newBatch(n.Types()), funcs: make([]setFunc, len(n.Funcs))}
+func newFuncScan(r *run.State, n *plan.PFuncScan) *funcScanOp {
+	f := &funcScanOp{r: r, n: n, out: run.NewBatch(n.Types()), funcs: make([]setFunc, len(n.Funcs))}
 	columns := n.Types()
 	for i := range n.Funcs {
 		f.funcs[i].n, f.funcs[i].columns = &n.Funcs[i], columns[:n.Funcs[i].Width]
@@ -192,10 +194,17 @@ func newFuncScan(r *run, n *plan.PFuncScan) *funcScanOp {
 
 func (f *funcScanOp) Open() error {
 	f.count, f.done = 0, false
-	return startAll(f.r.ec, f.funcs, nil)
+	return startAll(f.r.Eval, f.funcs, nil)
 }
 
-func (f *funcScanOp) Close() {}
+func (f *funcScanOp) Close() { closeAll(f.funcs) }
+
+// closeAll drops the results of functions.
+func closeAll(funcs []setFunc) {
+	for i, f := range funcs {
+		funcs[i] = setFunc{n: f.n, columns: f.columns}
+	}
+}
 
 func (f *funcScanOp) Next() (*types.Batch, error) {
 	if f.done {
@@ -221,13 +230,14 @@ func (f *funcScanOp) Next() (*types.Batch, error) {
 	if f.out.N == 0 {
 		return nil, nil
 	}
-	return f.out, f.r.canceled()
+	return f.out, f.r.Canceled()
 }
 
 // projectSetOp evaluates set-returning functions in a select list. It repeats each input row until the longest set has ended.
 type projectSetOp struct {
-	r       *run
-	in      operator
+	run.NoHints
+	r       *run.State
+	in      run.Operator
 	funcs   []setFunc
 	out     *types.Batch
 	b       *types.Batch
@@ -236,8 +246,8 @@ type projectSetOp struct {
 	started bool
 }
 
-func newProjectSet(r *run, in operator, n *plan.PProjectSet) *projectSetOp {
-	p := &projectSetOp{r: r, in: in, out: newBatch(n.Types()), funcs: make([]setFunc, len(n.Funcs))}
+func newProjectSet(r *run.State, in run.Operator, n *plan.PProjectSet) *projectSetOp {
+	p := &projectSetOp{r: r, in: in, out: run.NewBatch(n.Types()), funcs: make([]setFunc, len(n.Funcs))}
 	for i := range n.Funcs {
 		p.funcs[i].n = &n.Funcs[i]
 	}
@@ -249,7 +259,12 @@ func (p *projectSetOp) Open() error {
 	return p.in.Open()
 }
 
-func (p *projectSetOp) Close() { p.in.Close() }
+func (p *projectSetOp) Close() {
+	closeAll(p.funcs)
+	p.in.Close()
+}
+
+func (p *projectSetOp) Want(d run.Demand) { p.in.Want(d.Uncounted()) }
 
 func (p *projectSetOp) Next() (*types.Batch, error) {
 	p.out.Reset()
@@ -274,7 +289,7 @@ func (p *projectSetOp) Next() (*types.Batch, error) {
 		width := len(p.b.Cols)
 		if !p.started {
 			p.row = p.b.ReadRow(p.row[:0], p.b.RowAt(p.k))
-			if err := startAll(p.r.ec, p.funcs, p.row); err != nil {
+			if err := startAll(p.r.Eval, p.funcs, p.row); err != nil {
 				return nil, err
 			}
 			p.started = true
@@ -294,5 +309,5 @@ func (p *projectSetOp) Next() (*types.Batch, error) {
 	if p.out.N == 0 {
 		return nil, nil
 	}
-	return p.out, p.r.canceled()
+	return p.out, p.r.Canceled()
 }

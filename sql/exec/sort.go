@@ -3,11 +3,11 @@ package exec
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"math"
 	"slices"
 	"sort"
 
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -19,19 +19,25 @@ import (
 // If the input is ordered by the first keys (plan.PSort.Prefix), the sort reads and returns it in parts. A part ends where these keys
 // change.
 type sortOp struct {
-	r      *run
-	in     operator
-	n      *plan.PSort
-	store  *rowStore
+	run.NoHints
+	r    *run.State
+	in   run.Operator
+	n    *plan.PSort
+	out  *types.Batch
+	cols []int
+	idx  []uint32
+	sortRun
+}
+
+// sortRun is the state of one run.
+type sortRun struct {
+	store  *run.RowStore
 	order  []sortEntry
 	next   int
-	out    *types.Batch
-	cols   []int
 	limit  int // number of rows needed, -1 for all
 	sorted bool
 	runs   []*spillRun
 	merge  *merger
-	idx    []uint32
 	// more is set if another part follows. rest has its first rows, which are the end of the last input batch.
 	more bool
 	rest types.Batch
@@ -45,24 +51,24 @@ type sortEntry struct {
 	tail uint32
 }
 
-// workMem is the default limit for the memory of an operator.
-const workMem = 64 << 20
-
-func newSort(r *run, in operator, n *plan.PSort) *sortOp {
-	return &sortOp{r: r, in: in, n: n, out: newBatch(n.Types()), cols: ordinals(len(n.Cols))}
+func newSort(r *run.State, in run.Operator, n *plan.PSort) *sortOp {
+	return &sortOp{r: r, in: in, n: n, out: run.NewBatch(n.Types()), cols: run.Ordinals(len(n.Cols))}
 }
 
 func (s *sortOp) Open() error {
 	s.reset()
-	s.sorted, s.more, s.next, s.limit = false, false, 0, -1
+	s.sortRun = sortRun{limit: -1}
+	if s.n.Prefix == 0 {
+		s.in.Want(run.AllRows)
+	}
 	if s.n.LimitCount != nil {
-		count, err := s.n.LimitCount.Eval(s.r.ec, nil)
+		count, err := s.n.LimitCount.Eval(s.r.Eval, nil)
 		if err != nil {
 			return err
 		}
 		var offset types.Datum
 		if s.n.LimitOffset != nil {
-			if offset, err = s.n.LimitOffset.Eval(s.r.ec, nil); err != nil {
+			if offset, err = s.n.LimitOffset.Eval(s.r.Eval, nil); err != nil {
 				return err
 			}
 		}
@@ -79,7 +85,9 @@ func (s *sortOp) Open() error {
 	if err := s.in.Open(); err != nil {
 		return err
 	}
-	s.offerTopN()
+	if s.limit > 0 && s.n.Prefix == 0 && !s.n.Nearest {
+		s.in.Accept(run.Hint{Top: run.TopN{s.limit, s.n.Keys}})
+	}
 	return nil
 }
 
@@ -87,7 +95,7 @@ func (s *sortOp) Open() error {
 const topNMax = 1 << 16
 
 func (s *sortOp) reset() {
-	s.store.reset()
+	s.store.Reset()
 	s.order = nil
 	for _, r := range s.runs {
 		r.close()
@@ -97,8 +105,11 @@ func (s *sortOp) reset() {
 
 func (s *sortOp) Close() {
 	s.reset()
+	s.sortRun = sortRun{}
 	s.in.Close()
 }
+
+func (s *sortOp) Want(d run.Demand) { s.in.Want(run.Demand{All: d.All}) }
 
 // sortOnce reads and sorts the input, unless it has done so since Open.
 func (s *sortOp) sortOnce() error {
@@ -109,7 +120,7 @@ func (s *sortOp) sortOnce() error {
 	if err := s.fill(); err != nil {
 		return err
 	}
-	if st := s.r.stat(s.n); st != nil {
+	if st := s.r.Stat(s.n); st != nil {
 		s.measure(st)
 	}
 	return nil
@@ -156,25 +167,25 @@ func (s *sortOp) gather(b *types.Batch, entries []sortEntry) {
 		s.idx = append(s.idx, e.row)
 	}
 	b.N, b.Sel = len(entries), nil
-	s.store.gather(b.Cols, s.cols, s.idx)
+	s.store.Gather(b.Cols, s.cols, s.idx)
 }
 
 // measure records how the rows were sorted, in PostgreSQL's terms.
-func (s *sortOp) measure(st *NodeStats) {
-	st.SortMethod, st.SortBytes, st.SortDisk = "quicksort", s.store.held, false
+func (s *sortOp) measure(st *run.NodeStats) {
+	st.SortMethod, st.SortBytes, st.SortDisk = "quicksort", s.store.Held, false
 	if s.limit >= 0 {
 		st.SortMethod = "top-N heapsort"
 	}
 	if len(s.runs) > 0 {
 		st.SortMethod, st.SortBytes, st.SortDisk = "external merge", 0, true
 		for _, r := range s.runs {
-			st.SortBytes += r.f.bytes
+			st.SortBytes += r.f.Bytes
 		}
 	}
 }
 
 func (s *sortOp) fill() error {
-	s.store = s.r.newStore(s.n.Types())
+	s.store = s.r.NewStore(s.n.Types())
 	if s.limit == 0 {
 		return nil
 	}
@@ -194,8 +205,8 @@ func (s *sortOp) fill() error {
 				continue
 			}
 		}
-		base := s.store.len()
-		if err := s.store.add(b); err != nil {
+		base := s.store.Len()
+		if err := s.store.Add(b); err != nil {
 			return err
 		}
 		s.entries(base)
@@ -206,15 +217,15 @@ func (s *sortOp) fill() error {
 				return err
 			}
 			worst, haveWorst = s.order[s.limit-1].head, true
-			s.offerBound(s.store.get(s.limit-1, s.n.Keys[0].Ord))
+			s.in.Accept(run.Hint{Bound: &run.SortBound{Order: s.n.Keys[0], Worst: s.store.Get(s.limit-1, s.n.Keys[0].Ord)}})
 		}
-		if s.limit < 0 && s.store.held > s.r.workMemBytes() {
+		if s.limit < 0 && s.store.Held > s.r.WorkMemBytes() {
 			s.sortEntries()
 			if err := s.spill(); err != nil {
 				return err
 			}
 		}
-		if err := s.r.canceled(); err != nil {
+		if err := s.r.Canceled(); err != nil {
 			return err
 		}
 	}
@@ -244,12 +255,12 @@ func (s *sortOp) read() (*types.Batch, error) {
 		return b, nil
 	}
 	last := b.RowAt(n - 1)
-	cut := sort.Search(n, func(k int) bool { return compareRows(b.Cols, b.RowAt(k), b.Cols, last, prefix) == 0 })
+	cut := sort.Search(n, func(k int) bool { return run.CompareRows(b.Cols, b.RowAt(k), b.Cols, last, prefix) == 0 })
 	if cut == 0 {
-		if s.store.len() == 0 { // the part is new, or has just been spilled
+		if s.store.Len() == 0 { // the part is new, or has just been spilled
 			return b, nil
 		}
-		if c, at := s.store.at(0); compareRows(c.Cols, at, b.Cols, last, prefix) == 0 {
+		if c, at := s.store.At(0); run.CompareRows(c.Cols, at, b.Cols, last, prefix) == 0 {
 			return b, nil
 		}
 	}
@@ -261,7 +272,7 @@ func (s *sortOp) read() (*types.Batch, error) {
 	if cut == 0 {
 		return nil, nil
 	}
-	sliceBatch(b, 0, cut)
+	run.SliceBatch(b, 0, cut)
 	return b, nil
 }
 
@@ -273,12 +284,12 @@ func (s *sortOp) mergeRuns() error {
 		}
 		s.order = nil
 	}
-	s.merge = &merger{r: s.r, keys: s.n.Keys, out: newBatch(s.store.ts)}
-	for _, run := range s.runs {
-		if err := run.rewind(); err != nil {
+	s.merge = &merger{r: s.r, keys: s.n.Keys, out: run.NewBatch(s.store.Types)}
+	for _, file := range s.runs {
+		if err := file.rewind(); err != nil {
 			return err
 		}
-		if err := s.merge.add(&mergeHead{run: run, b: newBatch(s.store.ts)}); err != nil {
+		if err := s.merge.add(&mergeHead{run: file, b: run.NewBatch(s.store.Types)}); err != nil {
 			return err
 		}
 	}
@@ -289,7 +300,7 @@ func (s *sortOp) mergeRuns() error {
 // needsCompaction reports whether a sort with a limit should drop the rows beyond it.
 func (s *sortOp) needsCompaction() bool {
 	n := len(s.order)
-	return n >= 4*s.limit+8*types.BatchSize || n >= 2*s.limit && s.store.held > s.r.workMemBytes()
+	return n >= 4*s.limit+8*types.BatchSize || n >= 2*s.limit && s.store.Held > s.r.WorkMemBytes()
 }
 
 // dropWorse deselects the rows of b that sort after the worst row that is still needed.
@@ -309,9 +320,9 @@ func (s *sortOp) dropWorse(b *types.Batch, worst uint64) {
 // entries adds entries for the stored rows to s.order, beginning with row number base.
 func (s *sortOp) entries(base int) {
 	k := s.n.Keys[0]
-	s.order = slices.Grow(s.order, s.store.len()-base)
-	for i := base; i < s.store.len(); i++ {
-		c, at := s.store.at(i)
+	s.order = slices.Grow(s.order, s.store.Len()-base)
+	for i := base; i < s.store.Len(); i++ {
+		c, at := s.store.At(i)
 		e := sortEntry{head: headOf(c.Cols[k.Ord], at, k), row: uint32(i)}
 		if headIsAll(c.Cols[k.Ord], at) {
 			e.tail = tailOf(c, at, s.n.Keys[1:])
@@ -373,9 +384,9 @@ func headOf(v *types.Vec, i int, k plan.POrder) uint64 {
 		f, _ := v.Datums[i].Numeric().Float64() // rounding keeps the order
 		h = floatHead(f)
 	case types.FamString:
-		h = bytesHead(v.Bytes[i])
+		h = run.BytesHead(v.Bytes[i])
 	case types.FamBpchar:
-		h = bytesHead(bytes.TrimRight(v.Bytes[i], " "))
+		h = run.BytesHead(bytes.TrimRight(v.Bytes[i], " "))
 	default:
 		h = 1 << 63
 	}
@@ -398,25 +409,16 @@ func floatHead(f float64) uint64 {
 	}
 }
 
-func bytesHead(b []byte) uint64 {
-	if len(b) >= 8 {
-		return binary.BigEndian.Uint64(b)
-	}
-	var buf [8]byte
-	copy(buf[:], b)
-	return binary.BigEndian.Uint64(buf[:])
-}
-
 func (s *sortOp) sortEntries() {
 	switch {
 	case s.limit >= 0:
 		// Keep the order of equal rows, so that queries with different limits and offsets return each row once.
-		compare := s.comparison(s.r.ec)
+		compare := s.comparison(s.r.Eval)
 		slices.SortFunc(s.order, func(a, b sortEntry) int { return cmp.Or(compare(a, b), int(a.row)-int(b.row)) })
-	case len(s.order) > 2*sortPartMin || s.r.c.ForceParallel:
+	case len(s.order) > 2*sortPartMin || s.r.ForceParallel:
 		(&parallelSort{op: s}).sort()
 	default:
-		quicksort(s.order, s.comparison(s.r.ec), nil)
+		quicksort(s.order, s.comparison(s.r.Eval), nil)
 	}
 }
 
@@ -427,7 +429,7 @@ func (s *sortOp) comparison(ec *expr.EvalContext) func(a, b sortEntry) int {
 		compared++
 		if compared&(1<<16-1) == 0 {
 			if err := ec.Canceled(); err != nil {
-				panic(abort{err})
+				run.Abort(err)
 			}
 		}
 		if a.head != b.head {
@@ -439,49 +441,23 @@ func (s *sortOp) comparison(ec *expr.EvalContext) func(a, b sortEntry) int {
 		if a.tail != 0 && b.tail != 0 && (a.tail != b.tail || len(s.n.Keys) == 1) {
 			return cmp.Compare(a.tail, b.tail)
 		}
-		ca, ia := s.store.at(int(a.row))
-		cb, ib := s.store.at(int(b.row))
-		return compareRows(ca.Cols, ia, cb.Cols, ib, s.n.Keys)
+		ca, ia := s.store.At(int(a.row))
+		cb, ib := s.store.At(int(b.row))
+		return run.CompareRows(ca.Cols, ia, cb.Cols, ib, s.n.Keys)
 	}
-}
-
-// compareRows compares two rows by the given sort keys.
-func compareRows(a []*types.Vec, i int, b []*types.Vec, j int, keys []plan.POrder) int {
-	for _, k := range keys {
-		va, vb := a[k.Ord], b[k.Ord]
-		an, bn := va.IsNull(i), vb.IsNull(j)
-		if an || bn {
-			if an == bn {
-				continue
-			}
-			if an == k.NullsFirst {
-				return -1
-			}
-			return 1
-		}
-		c := vecCompare(va, i, vb, j)
-		if c == 0 {
-			continue
-		}
-		if k.Desc {
-			return -c
-		}
-		return c
-	}
-	return 0
 }
 
 // compact reduces the store to the rows that s.order lists.
 func (s *sortOp) compact() error {
-	kept := s.r.newStore(s.store.ts)
-	tmp := newBatch(s.store.ts)
+	kept := s.r.NewStore(s.store.Types)
+	tmp := run.NewBatch(s.store.Types)
 	for part := range slices.Chunk(s.order, types.BatchSize) {
 		s.gather(tmp, part)
-		if err := kept.add(tmp); err != nil {
+		if err := kept.Add(tmp); err != nil {
 			return err
 		}
 	}
-	s.store.reset()
+	s.store.Reset()
 	s.store = kept
 	for i := range s.order {
 		s.order[i].row = uint32(i)

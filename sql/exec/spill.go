@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
-	"github.com/spanlite/spanlite/sql/memory"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -24,7 +24,7 @@ import (
 // The format has no version, because a file lives only for one statement in one process. A run is written completely before it is
 // read.
 type spillRun struct {
-	f    *TempFile
+	f    *run.TempFile
 	rows int
 	w    *bufio.Writer
 	rd   *bufio.Reader
@@ -39,8 +39,8 @@ const (
 )
 
 // newSpillRun creates an empty file. Use a small buffer if there are many files.
-func (r *run) newSpillRun(bufferBytes int) (*spillRun, error) {
-	f, err := r.c.Temp.NewFile()
+func newSpillRun(r *run.State, bufferBytes int) (*spillRun, error) {
+	f, err := r.Temp.NewFile()
 	if err != nil {
 		return nil, err
 	}
@@ -60,22 +60,22 @@ func (r *spillRun) write(cols []*types.Vec, i int) error {
 
 // spill moves the rows of s to a new run, in sorted order.
 func (s *sortOp) spill() error {
-	run, err := s.r.newSpillRun(256 << 10)
+	run, err := newSpillRun(s.r, 256<<10)
 	if err != nil {
 		return err
 	}
 	s.runs = append(s.runs, run)
 	for k, e := range s.order {
-		c, i := s.store.at(int(e.row))
+		c, i := s.store.At(int(e.row))
 		err := run.write(c.Cols, i)
 		if err == nil && k%types.BatchSize == 0 {
-			err = s.r.canceled()
+			err = s.r.Canceled()
 		}
 		if err != nil {
 			return err
 		}
 	}
-	s.store.reset()
+	s.store.Reset()
 	s.order = s.order[:0]
 	return nil
 }
@@ -106,7 +106,7 @@ func (r *spillRun) rewind() error {
 		return err
 	}
 	r.w, r.buf = nil, nil
-	r.rd = bufio.NewReaderSize(io.NewSectionReader(r.f, 0, r.f.bytes), 64<<10)
+	r.rd = bufio.NewReaderSize(io.NewSectionReader(r.f, 0, r.f.Bytes), 64<<10)
 	return nil
 }
 
@@ -125,7 +125,7 @@ func (r *spillRun) append(b *types.Batch, s *types.Settings) (ok bool, err error
 	for _, v := range b.Cols {
 		tag, err := r.rd.ReadByte()
 		if err != nil {
-			return false, tempFileError("read", err)
+			return false, run.TempFileError("read", err)
 		}
 		switch tag {
 		case spillNull:
@@ -133,7 +133,7 @@ func (r *spillRun) append(b *types.Batch, s *types.Settings) (ok bool, err error
 		case spillWord:
 			var w [8]byte
 			if _, err := io.ReadFull(r.rd, w[:]); err != nil {
-				return false, tempFileError("read", err)
+				return false, run.TempFileError("read", err)
 			}
 			x := binary.LittleEndian.Uint64(w[:])
 			if v.T.Family == types.FamFloat {
@@ -144,11 +144,11 @@ func (r *spillRun) append(b *types.Batch, s *types.Settings) (ok bool, err error
 		default:
 			n, err := binary.ReadUvarint(r.rd)
 			if err != nil {
-				return false, tempFileError("read", err)
+				return false, run.TempFileError("read", err)
 			}
 			body := make([]byte, n)
 			if _, err := io.ReadFull(r.rd, body); err != nil {
-				return false, tempFileError("read", err)
+				return false, run.TempFileError("read", err)
 			}
 			if tag == spillBytes {
 				v.AppendBytes(body)
@@ -167,7 +167,8 @@ func (r *spillRun) append(b *types.Batch, s *types.Settings) (ok bool, err error
 
 // spillReader is an operator that reads a run.
 type spillReader struct {
-	r   *run
+	run.Eager
+	r   *run.State
 	run *spillRun
 	b   *types.Batch
 }
@@ -178,8 +179,8 @@ func (s *spillReader) Close() { s.run.close() }
 
 func (s *spillReader) Next() (*types.Batch, error) {
 	s.b.Reset()
-	for size := int64(0); hasRoom(s.b, size); size += rowBytes(s.b.Cols, s.b.N-1) {
-		ok, err := s.run.append(s.b, s.r.ec.Settings)
+	for size := int64(0); run.HasRoom(s.b, size); size += run.RowBytes(s.b.Cols, s.b.N-1) {
+		ok, err := s.run.append(s.b, s.r.Eval.Settings)
 		if err != nil {
 			return nil, err
 		}
@@ -211,10 +212,10 @@ const partBufferBytes = 16 << 10
 // parts holds the files of a level. They are created when first needed.
 type parts [spillParts]*spillRun
 
-func (p *parts) write(r *run, h uint64, level int, cols []*types.Vec, i int) error {
+func (p *parts) write(r *run.State, h uint64, level int, cols []*types.Vec, i int) error {
 	k := spillPart(h, level)
 	if p[k] == nil {
-		run, err := r.newSpillRun(partBufferBytes)
+		run, err := newSpillRun(r, partBufferBytes)
 		if err != nil {
 			return err
 		}
@@ -231,14 +232,4 @@ func (p *parts) close() {
 		}
 	}
 	*p = parts{}
-}
-
-// workMemBytes returns how much memory an operator may use before it spills. This is work_mem, or less if the session's share of
-// the memory is too small.
-func (r *run) workMemBytes() int64 {
-	limit := int64(workMem)
-	if r.c.WorkMem > 0 {
-		limit = r.c.WorkMem
-	}
-	return min(limit, max(r.c.Mem.Available()/2, memory.SmallShareBytes/2))
 }

@@ -1,6 +1,9 @@
 package exec
 
-import "github.com/spanlite/spanlite/sql/types"
+import (
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/types"
+)
 
 // aggSpill holds the files of a hashed aggregation that exceeds work_mem. From then on, rows of groups that are in memory are
 // still aggregated, and all other rows are written to files. When the groups in memory have been returned, the files are
@@ -21,35 +24,38 @@ type waitingPart struct {
 	set   int
 }
 
-// spills reports whether new groups go to disk.
-func (a *aggOp) spills() bool { return a.spill != nil && a.spill.on }
+// Spills reports whether new groups go to disk.
+func (a *aggOp) Spills() bool { return a.spill != nil && a.spill.on }
 
-// checkMemory starts to spill if the groups exceed work_mem.
-func (a *aggOp) checkMemory() {
+// CheckMemory starts to spill if the groups exceed work_mem.
+func (a *aggOp) CheckMemory() {
+	if a.table == nil {
+		return
+	}
 	if a.spill == nil {
 		a.spill = &aggSpill{set: -1}
 	}
 	if a.spill.on || a.spill.level >= maxSpillLevel {
 		return
 	}
-	if a.held() > a.r.workMemBytes() {
+	if a.Held() > a.r.WorkMemBytes() {
 		a.spill.on = true
 		a.spill.files = make([]parts, max(1, len(a.n.Sets)))
 	}
 }
 
-// held returns the memory of the keys and states.
-func (a *aggOp) held() (size int64) {
+// Held returns the memory of the keys and states.
+func (a *aggOp) Held() (size int64) {
 	if a.table != nil {
-		size = a.table.store.held
+		size = a.table.Store.Held
 	}
 	for _, g := range a.aggs {
 		size += g.size
 		if g.seen != nil {
-			size += g.seen.store.held
+			size += g.seen.Store.Held
 		}
 		if g.rows != nil {
-			size += g.rows.held
+			size += g.rows.Held
 		}
 	}
 	return size
@@ -58,14 +64,14 @@ func (a *aggOp) held() (size int64) {
 // spillNew writes the rows whose groups are not in memory to files. It returns the other rows.
 func (a *aggOp) spillNew(vecs []*types.Vec, b *types.Batch, set int) (*types.Batch, error) {
 	s := a.spill
-	a.hashes = hashVecs(vecs, b, a.hashes)
+	a.hashes = run.HashVecs(vecs, b, a.hashes)
 	if s.sel == nil {
 		s.sel = make([]uint16, 0, types.BatchSize) // a nil selection would select all rows
 	}
 	s.sel = s.sel[:0]
 	for k, n := 0, b.Len(); k < n; k++ {
 		i := b.RowAt(k)
-		if a.table.find(a.hashes[i], vecs, i) >= 0 {
+		if a.table.Find(a.hashes[i], vecs, i) >= 0 {
 			s.sel = append(s.sel, uint16(i))
 			continue
 		}
@@ -93,11 +99,11 @@ func (a *aggOp) nextPart() (bool, error) {
 	}
 	part := a.waiting[len(a.waiting)-1]
 	a.waiting = a.waiting[:len(a.waiting)-1]
-	a.reset()
+	a.Reset()
 	a.begin()
 	a.done = true
 	a.spill = &aggSpill{level: part.level, set: part.set}
-	in := &spillReader{r: a.r, run: part.run, b: newBatch(a.n.Input.Phys().Types())}
+	in := &spillReader{r: a.r, run: part.run, b: run.NewBatch(a.n.Input.Phys().Types())}
 	defer in.Close()
 	if err := in.Open(); err != nil {
 		return false, err

@@ -3,6 +3,7 @@ package exec
 import (
 	"math"
 
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -30,13 +31,13 @@ type spilledJoin struct {
 func (h *hashJoinOp) spill(width int) error {
 	h.measure()
 	h.spilled = &spilledJoin{h: h}
-	for i, hash := range h.table.hashes {
-		c, k := h.right.at(i)
+	for i, hash := range h.table.Hashes {
+		c, k := h.right.At(i)
 		if err := h.spilled.right.write(h.r, hash, h.level, c.Cols[:width], k); err != nil {
 			return err
 		}
 	}
-	h.right.reset()
+	h.right.Reset()
 	h.table = nil
 	return nil
 }
@@ -57,19 +58,19 @@ func (s *spilledJoin) join() error {
 	if err := s.divideLeft(); err != nil {
 		return err
 	}
-	outTypes := append([]*types.T{types.Int8}, typesOf(s.h.batch.Cols)...)
+	outTypes := append([]*types.T{types.Int8}, run.TypesOf(s.h.batch.Cols)...)
 	for p := range spillParts {
 		if err := s.joinPart(p, outTypes); err != nil {
 			return err
 		}
 	}
-	s.batch = newBatch(outTypes[1:])
-	for _, run := range s.out {
-		if err := run.rewind(); err != nil {
+	s.batch = run.NewBatch(outTypes[1:])
+	for _, file := range s.out {
+		if err := file.rewind(); err != nil {
 			return err
 		}
-		head := newBatch(outTypes)
-		if _, err := run.read(head, s.h.r.ec.Settings); err != nil {
+		head := run.NewBatch(outTypes)
+		if _, err := file.read(head, s.h.r.Eval.Settings); err != nil {
 			return err
 		}
 		s.heads = append(s.heads, head)
@@ -106,7 +107,7 @@ func (s *spilledJoin) divideLeft() error {
 		if err != nil {
 			return err
 		}
-		if err := h.r.canceled(); err != nil {
+		if err := h.r.Canceled(); err != nil {
 			return err
 		}
 	}
@@ -117,7 +118,7 @@ func (s *spilledJoin) joinPart(p int, outTypes []*types.T) error {
 	h := s.h
 	for _, side := range []*parts{&s.left, &s.right} {
 		if side[p] == nil {
-			run, err := h.r.newSpillRun(0)
+			run, err := newSpillRun(h.r, 0)
 			if err != nil {
 				return err
 			}
@@ -127,15 +128,15 @@ func (s *spilledJoin) joinPart(p int, outTypes []*types.T) error {
 	if s.left[p].rows == 0 && (s.right[p].rows == 0 || h.kind != plan.FullJoin) {
 		return nil
 	}
-	left := &numberedReader{s: s, spillReader: spillReader{r: h.r, run: s.left[p], b: newBatch(append([]*types.T{types.Int8}, h.n.Left.Phys().Types()...))}}
-	right := &spillReader{r: h.r, run: s.right[p], b: newBatch(h.n.Right.Phys().Types())}
+	left := &numberedReader{s: s, spillReader: spillReader{r: h.r, run: s.left[p], b: run.NewBatch(append([]*types.T{types.Int8}, h.n.Left.Phys().Types()...))}}
+	right := &spillReader{r: h.r, run: s.right[p], b: run.NewBatch(h.n.Right.Phys().Types())}
 	sub := newHashJoin(h.r, h.n, left, right)
 	sub.level = h.level + 1
 	defer sub.Close()
 	if err := sub.Open(); err != nil {
 		return err
 	}
-	out, err := h.r.newSpillRun(partBufferBytes)
+	out, err := newSpillRun(h.r, partBufferBytes)
 	if err != nil {
 		return err
 	}
@@ -162,7 +163,7 @@ func (s *spilledJoin) joinPart(p int, outTypes []*types.T) error {
 				return err
 			}
 		}
-		if err := h.r.canceled(); err != nil {
+		if err := h.r.Canceled(); err != nil {
 			return err
 		}
 	}
@@ -195,7 +196,7 @@ func (s *spilledJoin) Next() (*types.Batch, error) {
 	}
 	s.batch.Reset()
 	s.lastSeq = s.lastSeq[:0]
-	for size := int64(0); hasRoom(s.batch, size); size += rowBytes(s.batch.Cols, s.batch.N-1) {
+	for size := int64(0); run.HasRoom(s.batch, size); size += run.RowBytes(s.batch.Cols, s.batch.N-1) {
 		best := -1
 		for i, head := range s.heads {
 			if head.N > 0 && (best < 0 || head.Cols[0].Ints[0] < s.heads[best].Cols[0].Ints[0]) {
@@ -211,7 +212,7 @@ func (s *spilledJoin) Next() (*types.Batch, error) {
 			v.AppendCopy(head.Cols[c+1].Get(0))
 		}
 		s.batch.N++
-		if _, err := s.out[best].read(head, s.h.r.ec.Settings); err != nil {
+		if _, err := s.out[best].read(head, s.h.r.Eval.Settings); err != nil {
 			return nil, err
 		}
 	}

@@ -2,13 +2,15 @@ package exec
 
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // streamScanOp reads a virtual relation that has a Stream. It keeps no rows. The plan must have no conditions for the relation.
 type streamScanOp struct {
-	r      *run
+	run.Eager
+	r      *run.State
 	n      *plan.PVirtualScan
 	stream catalog.Stream
 	out    types.Batch
@@ -18,9 +20,9 @@ type streamScanOp struct {
 func (o *streamScanOp) Open() (err error) {
 	o.Close()
 	if len(o.n.Filter) > 0 {
-		return internalError("conditions on the stream %s", o.n.Rel.Head().Name)
+		return run.InternalError("conditions on the stream %s", o.n.Rel.Head().Name)
 	}
-	o.stream, err = o.n.Rel.(*catalog.Virtual).Stream(o.r.ec.Params)
+	o.stream, err = o.n.Rel.(*catalog.Virtual).Stream(o.r.Eval.Params)
 	return err
 }
 

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -9,10 +10,10 @@ import (
 // subState is the state of a subquery of an expression.
 type subState struct {
 	// op runs a correlated query. opened is set if it must be closed.
-	op     operator
+	op     run.Operator
 	opened bool
 	// store holds the rows of a subquery that does not depend on outer rows.
-	store *rowStore
+	store *run.RowStore
 	// index finds the rows of store for an IN or a similar comparison. It is nil until a comparison has keys.
 	index *subIndex
 	// The copies of an uncorrelated subquery share the state, but each has its own test. left are the keys on the left side of test.
@@ -29,12 +30,12 @@ func (s *subState) close() {
 		s.op.Close()
 		s.opened = false
 	}
-	s.store.reset()
+	s.store.Reset()
 	s.array = types.Null
 }
 
 // RunSubquery implements expr.SubqueryRunner. It runs an uncorrelated query only once and stores the result.
-func (r *run) RunSubquery(ec *expr.EvalContext, sq *expr.Subquery, outer types.Row, row func(types.Row) (bool, error)) error {
+func (r *execution) RunSubquery(ec *expr.EvalContext, sq *expr.Subquery, outer types.Row, row func(types.Row) (bool, error)) error {
 	s := r.subState(sq)
 	if sq.Correlated {
 		return r.runCorrelated(ec, s, sq.Plan.(*plan.Subplan).Phys, outer, row)
@@ -43,8 +44,8 @@ func (r *run) RunSubquery(ec *expr.EvalContext, sq *expr.Subquery, outer types.R
 		return err
 	}
 	var buf types.Row
-	for i := range s.store.len() {
-		buf = s.store.row(buf[:0], i)
+	for i := range s.store.Len() {
+		buf = s.store.Row(buf[:0], i)
 		more, err := row(buf)
 		if err != nil || !more {
 			return err
@@ -54,9 +55,9 @@ func (r *run) RunSubquery(ec *expr.EvalContext, sq *expr.Subquery, outer types.R
 }
 
 // ArrayOf implements expr.SubqueryRunner.
-func (r *run) ArrayOf(sq *expr.Subquery) *types.Datum { return &r.subState(sq).array }
+func (r *execution) ArrayOf(sq *expr.Subquery) *types.Datum { return &r.subState(sq).array }
 
-func (r *run) subState(sq *expr.Subquery) *subState {
+func (r *execution) subState(sq *expr.Subquery) *subState {
 	s := r.subs[sq.ID]
 	if s == nil {
 		s = &subState{}
@@ -66,10 +67,10 @@ func (r *run) subState(sq *expr.Subquery) *subState {
 }
 
 // fillSubquery runs an uncorrelated query, unless it has already run.
-func (r *run) fillSubquery(ec *expr.EvalContext, sq *expr.Subquery, s *subState, outer types.Row) error {
+func (r *execution) fillSubquery(ec *expr.EvalContext, sq *expr.Subquery, s *subState, outer types.Row) error {
 	if s.store == nil {
 		n := sq.Plan.(*plan.Subplan).Phys
-		store := newPagedStore(r, n.Phys().Types())
+		store := run.NewPagedStore(&r.State, n.Phys().Types())
 		limit := -1
 		switch sq.Kind {
 		case expr.SubExists:
@@ -79,9 +80,9 @@ func (r *run) fillSubquery(ec *expr.EvalContext, sq *expr.Subquery, s *subState,
 		}
 		saved := ec.Outer
 		ec.Outer = append(ec.Outer[:len(ec.Outer):len(ec.Outer)], outer)
-		err := r.eachBatch(n, func(b *types.Batch) (bool, error) {
-			err := store.add(b)
-			return limit < 0 || store.len() < limit, err
+		err := r.EachBatch(n, func(b *types.Batch) (bool, error) {
+			err := store.Add(b)
+			return limit < 0 || store.Len() < limit, err
 		})
 		ec.Outer = saved
 		if err != nil {
@@ -92,8 +93,8 @@ func (r *run) fillSubquery(ec *expr.EvalContext, sq *expr.Subquery, s *subState,
 	return nil
 }
 
-// eachBatch runs a plan and calls fn for each batch until fn returns false.
-func (r *run) eachBatch(n plan.PhysNode, fn func(*types.Batch) (bool, error)) error {
+// EachBatch runs a plan and calls fn for each batch until fn returns false.
+func (r *execution) EachBatch(n plan.PhysNode, fn func(*types.Batch) (bool, error)) error {
 	op, err := r.build(n)
 	if err != nil {
 		return err
@@ -111,7 +112,7 @@ func (r *run) eachBatch(n plan.PhysNode, fn func(*types.Batch) (bool, error)) er
 		if err != nil || !more {
 			return err
 		}
-		if err := r.canceled(); err != nil {
+		if err := r.Canceled(); err != nil {
 			return err
 		}
 	}
@@ -119,7 +120,7 @@ func (r *run) eachBatch(n plan.PhysNode, fn func(*types.Batch) (bool, error)) er
 
 // runCorrelated runs a query for one outer row. It reuses the operators for the next outer row. If the query is already running,
 // because the expression is recursive, it builds new ones.
-func (r *run) runCorrelated(ec *expr.EvalContext, s *subState, n plan.PhysNode, outer types.Row, row func(types.Row) (bool, error)) error {
+func (r *execution) runCorrelated(ec *expr.EvalContext, s *subState, n plan.PhysNode, outer types.Row, row func(types.Row) (bool, error)) error {
 	op := s.op
 	if s.busy || op == nil {
 		var err error
@@ -156,7 +157,7 @@ func (r *run) runCorrelated(ec *expr.EvalContext, s *subState, n plan.PhysNode, 
 				return err
 			}
 		}
-		if err := r.canceled(); err != nil {
+		if err := r.Canceled(); err != nil {
 			return err
 		}
 	}

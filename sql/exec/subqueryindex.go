@@ -3,6 +3,7 @@ package exec
 import (
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -10,12 +11,12 @@ import (
 // subIndex finds the rows of an uncorrelated subquery that can decide x IN (query) or x NOT IN (query). These are the rows equal
 // to x and those with NULLs. All other rows do not affect the result.
 type subIndex struct {
-	table *hashTable
+	table *run.HashTable
 	nulls []int // the rows with a NULL among their keys
 }
 
 // CompareSubquery implements expr.SubqueryRunner.
-func (r *run) CompareSubquery(ec *expr.EvalContext, sq *expr.Subquery, outer, left types.Row, row func(types.Row) (bool, error)) error {
+func (r *execution) CompareSubquery(ec *expr.EvalContext, sq *expr.Subquery, outer, left types.Row, row func(types.Row) (bool, error)) error {
 	if sq.Correlated {
 		return r.RunSubquery(ec, sq, outer, row)
 	}
@@ -40,27 +41,27 @@ func (r *run) CompareSubquery(ec *expr.EvalContext, sq *expr.Subquery, outer, le
 }
 
 // newSubIndex hashes the rows of a subquery by keys, which are the right side of its test.
-func (r *run) newSubIndex(ec *expr.EvalContext, sq *expr.Subquery, keys []expr.Expr, store *rowStore) (*subIndex, error) {
-	x := &subIndex{table: newHashTable(store, nil)}
+func (r *execution) newSubIndex(ec *expr.EvalContext, sq *expr.Subquery, keys []expr.Expr, store *run.RowStore) (*subIndex, error) {
+	x := &subIndex{table: run.NewHashTable(store, nil)}
 	row := make(types.Row, len(sq.Left))
-	for i := range store.len() {
+	for i := range store.Len() {
 		if i%types.BatchSize == 0 {
-			if err := r.canceled(); err != nil {
+			if err := r.Canceled(); err != nil {
 				return nil, err
 			}
 		}
-		row = store.row(row[:len(sq.Left)], i)
-		h, null, err := hashKeys(ec, keys, row)
+		row = store.Row(row[:len(sq.Left)], i)
+		h, null, err := run.HashKeys(ec, keys, row)
 		if err != nil {
 			return nil, err
 		}
 		if null {
-			if err := store.grow(8); err != nil {
+			if err := store.Grow(8); err != nil {
 				return nil, err
 			}
 			x.nulls = append(x.nulls, i)
 		}
-		if err := x.table.link(h); err != nil {
+		if err := x.table.Link(h); err != nil {
 			return nil, err
 		}
 	}
@@ -107,38 +108,25 @@ func comparedValues(sq *expr.Subquery) (leftKeys, rightKeys []expr.Expr) {
 	return leftKeys, rightKeys
 }
 
-// hashKeys returns the hash of the values of keys, and whether one of them is NULL.
-func hashKeys(ec *expr.EvalContext, keys []expr.Expr, row types.Row) (h uint64, null bool, err error) {
-	for _, k := range keys {
-		d, err := k.Eval(ec, row)
-		if err != nil {
-			return 0, false, err
-		}
-		null = null || d.IsNull()
-		h = types.Hash(h, d)
-	}
-	return h, null, nil
-}
-
 // lookup calls fn for the rows that can decide the comparison with the keys of left, until fn returns false. The rows that are
 // equal come first.
 func (x *subIndex) lookup(ec *expr.EvalContext, keys []expr.Expr, left types.Row, fn func(types.Row) (bool, error)) error {
-	h, null, err := hashKeys(ec, keys, left)
+	h, null, err := run.HashKeys(ec, keys, left)
 	if err != nil {
 		return err
 	}
-	store := x.table.store
+	store := x.table.Store
 	var row types.Row
 	if !null {
-		for r := x.table.first(h); r != noRow; r = x.table.next[r-1] {
+		for r := x.table.First(h); r != run.NoRow; r = x.table.Next[r-1] {
 			i := int(r - 1)
-			if x.table.hashes[i] != h {
+			if x.table.Hashes[i] != h {
 				continue
 			}
 			if _, isNull := slices.BinarySearch(x.nulls, i); isNull {
 				continue
 			}
-			row = store.row(row[:0], i)
+			row = store.Row(row[:0], i)
 			if more, err := fn(row); err != nil || !more {
 				return err
 			}
@@ -146,7 +134,7 @@ func (x *subIndex) lookup(ec *expr.EvalContext, keys []expr.Expr, left types.Row
 	}
 	n := len(x.nulls)
 	if null {
-		n = store.len()
+		n = store.Len()
 	}
 	if len(keys) == 1 {
 		n = min(n, 1) // each of these rows makes the result NULL
@@ -156,7 +144,7 @@ func (x *subIndex) lookup(ec *expr.EvalContext, keys []expr.Expr, left types.Row
 		if !null {
 			i = x.nulls[k]
 		}
-		row = store.row(row[:0], i)
+		row = store.Row(row[:0], i)
 		if more, err := fn(row); err != nil || !more {
 			return err
 		}

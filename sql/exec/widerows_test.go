@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan/opt"
 	"github.com/spanlite/spanlite/sql/types"
@@ -59,17 +60,17 @@ func checkWide(t *testing.T, db *testDB, queries ...wideQuery) {
 	before := db.kv
 	for _, q := range queries {
 		p := db.planWithout(t, q.sql, q.without)
-		run := func() (*digests, *memTxn, error) {
+		execute := func() (*digests, *memTxn, error) {
 			db.kv = before.clone()
 			out := &digests{}
 			_, err := exec.Run(t.Context(), p, db.context(db.eval(t.Context())), out)
 			return out, db.kv, err
 		}
 		db.work, db.mem, db.temp = 1<<30, nil, nil
-		want, wantData, err := run()
+		want, wantData, err := execute()
 		require.NoError(t, err, q.sql)
-		db.work, db.mem, db.temp = 4<<20, memory.NewPool(1<<32).NewAccount().WithLimit(16<<20), exec.NewTempSpace(t.TempDir(), 0, 0)
-		got, gotData, err := run()
+		db.work, db.mem, db.temp = 4<<20, memory.NewPool(1<<32).NewAccount().WithLimit(16<<20), run.NewTempSpace(t.TempDir(), 0, 0)
+		got, gotData, err := execute()
 		if !assert.NoError(t, err, q.sql) {
 			continue
 		}

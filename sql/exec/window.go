@@ -4,6 +4,7 @@ import (
 	"math"
 	"sort"
 
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -14,27 +15,31 @@ import (
 // windowOp computes window functions. Its input is sorted by partition and order. It holds one partition at a time, and
 // reads it only as far as the functions need it.
 type windowOp struct {
-	r     *run
-	in    operator
-	n     *plan.PWindow
-	funcs []*windowFunc
-	part  *rowStore
-	b     *types.Batch // the current input batch
-	k     int
-	eof   bool
-	next  int // next row of the partition to return
-	out   *types.Batch
-	idx   []uint32
-	cols  []int
-	inTs  []*types.T
+	run.NoHints
+	r      *run.State
+	in     run.Operator
+	n      *plan.PWindow
+	funcs  []*windowFunc
+	out    *types.Batch
+	idx    []uint32
+	cols   []int
+	inTs   []*types.T
+	added  types.Batch
+	groups []int // first row of each peer group, for GROUPS frames
+	windowRun
+}
 
+// windowRun is the state of one run.
+type windowRun struct {
+	part *run.RowStore
+	b    *types.Batch // the current input batch
+	k    int
+	eof  bool
+	next int // next row of the partition to return
 	// complete is set once part has all rows of the partition. added has the rows that read has added last.
 	complete bool
-	added    types.Batch
-
 	// The rows peerStart to peerEnd-1 are the peers of the current row. peerEnd is outdated unless it is greater than row.
 	row, peerStart, peerEnd int
-	groups                  []int // first row of each peer group, for GROUPS frames
 }
 
 // windowFunc is one function with its frame in the current partition.
@@ -43,7 +48,7 @@ type windowFunc struct {
 	n      *plan.PWindowFunc
 	eval   expr.WindowEval
 	state  expr.AggState
-	args   *rowStore // evaluated arguments for all rows of the partition
+	args   *run.RowStore // evaluated arguments for all rows of the partition
 	argT   []*types.T
 	row    int
 	offset [2]types.Datum
@@ -58,25 +63,25 @@ type windowFunc struct {
 	inRange          *rangeFrame
 }
 
-func newWindow(r *run, in operator, n *plan.PWindow) *windowOp {
-	w := &windowOp{r: r, in: in, n: n, out: newBatch(n.Types()), inTs: n.Input.Phys().Types()}
-	w.cols = ordinals(len(w.inTs))
+func newWindow(r *run.State, in run.Operator, n *plan.PWindow) *windowOp {
+	w := &windowOp{r: r, in: in, n: n, out: run.NewBatch(n.Types()), inTs: n.Input.Phys().Types()}
+	w.cols = run.Ordinals(len(w.inTs))
 	for i := range n.Funcs {
 		f := &n.Funcs[i]
-		w.funcs = append(w.funcs, &windowFunc{w: w, n: f, argT: appendTypes(nil, f.Call.Call.Args)})
+		w.funcs = append(w.funcs, &windowFunc{w: w, n: f, argT: run.AppendTypes(nil, f.Call.Call.Args)})
 	}
 	return w
 }
 
 func (w *windowOp) Open() error {
 	w.reset()
-	w.part, w.b, w.eof, w.next = nil, nil, false, 0
+	w.windowRun = windowRun{}
 	for _, f := range w.funcs {
 		for i, e := range f.n.Offset {
 			if e == nil {
 				continue
 			}
-			d, err := e.Eval(w.r.ec, nil)
+			d, err := e.Eval(w.r.Eval, nil)
 			if err != nil {
 				return err
 			}
@@ -100,19 +105,25 @@ func (w *windowOp) Open() error {
 }
 
 func (w *windowOp) reset() {
-	w.part.reset()
+	w.part.Reset()
 	for _, f := range w.funcs {
-		f.args.reset()
+		f.args.Reset()
 	}
 }
 
 func (w *windowOp) Close() {
 	w.reset()
+	w.windowRun = windowRun{}
+	for _, f := range w.funcs {
+		*f = windowFunc{w: w, n: f.n, argT: f.argT}
+	}
 	w.in.Close()
 }
 
+func (w *windowOp) Want(d run.Demand) { w.in.Want(run.Demand{All: d.All}) }
+
 func (w *windowOp) Next() (_ *types.Batch, err error) {
-	defer recoverAbort(&err) // see rowsUpTo
+	defer run.RecoverAbort(&err) // see rowsUpTo
 	for w.part == nil || !w.has(w.next) {
 		ok, err := w.partition()
 		if !ok || err != nil {
@@ -120,12 +131,12 @@ func (w *windowOp) Next() (_ *types.Batch, err error) {
 		}
 	}
 	w.idx = w.idx[:0]
-	for i := w.next; i < w.part.len() && !w.part.fillsBatch(w.idx); i++ {
+	for i := w.next; i < w.part.Len() && !w.part.FillsBatch(w.idx); i++ {
 		w.idx = append(w.idx, uint32(i))
 	}
 	n := len(w.idx)
 	w.out.Reset()
-	w.part.gather(w.out.Cols[:len(w.cols)], w.cols, w.idx)
+	w.part.Gather(w.out.Cols[:len(w.cols)], w.cols, w.idx)
 	var copied int64
 	for i := range n {
 		w.moveTo(w.next + i)
@@ -134,13 +145,13 @@ func (w *windowOp) Next() (_ *types.Batch, err error) {
 			if err != nil {
 				return nil, err
 			}
-			if err := w.r.roomForCopy(&copied, d.Size()); err != nil {
+			if err := w.r.RoomForCopy(&copied, d.Size()); err != nil {
 				return nil, err
 			}
 			w.out.Cols[len(w.cols)+x].AppendCopy(d)
 		}
 		if i&255 == 255 {
-			if err := w.r.canceled(); err != nil {
+			if err := w.r.Canceled(); err != nil {
 				return nil, err
 			}
 		}
@@ -153,17 +164,17 @@ func (w *windowOp) Next() (_ *types.Batch, err error) {
 // partition begins the next partition. It returns false at the end of the input.
 func (w *windowOp) partition() (bool, error) {
 	w.reset()
-	w.part, w.next, w.complete = newPagedStore(w.r, w.inTs), 0, false
+	w.part, w.next, w.complete = run.NewPagedStore(w.r, w.inTs), 0, false
 	w.peerStart, w.peerEnd, w.groups = 0, 0, nil
 	for _, f := range w.funcs {
 		f.begin()
 	}
-	for w.part.len() == 0 && !w.complete {
+	for w.part.Len() == 0 && !w.complete {
 		if err := w.read(); err != nil {
 			return false, err
 		}
 	}
-	return w.part.len() > 0, nil
+	return w.part.Len() > 0, nil
 }
 
 // read adds the rows of one input batch to the current partition, as far as they belong to it.
@@ -185,8 +196,8 @@ func (w *windowOp) read() error {
 	}
 	if w.k > from {
 		w.added.Cols, w.added.N, w.added.Sel = w.b.Cols, w.b.N, w.b.Sel
-		sliceBatch(&w.added, from, w.k)
-		if err := w.part.add(&w.added); err != nil {
+		run.SliceBatch(&w.added, from, w.k)
+		if err := w.part.Add(&w.added); err != nil {
 			return err
 		}
 		for _, f := range w.funcs {
@@ -199,18 +210,18 @@ func (w *windowOp) read() error {
 	if !w.complete {
 		w.b = nil
 	}
-	return w.r.canceled()
+	return w.r.Canceled()
 }
 
 // rowsUpTo reads until the partition has n rows or is complete. It returns the lesser of n and its number of rows. It aborts if the
 // input fails.
 func (w *windowOp) rowsUpTo(n int) int {
-	for w.part.len() < n && !w.complete {
+	for w.part.Len() < n && !w.complete {
 		if err := w.read(); err != nil {
-			panic(abort{err})
+			run.Abort(err)
 		}
 	}
-	return min(n, w.part.len())
+	return min(n, w.part.Len())
 }
 
 // has reports whether the partition has the row i.
@@ -224,12 +235,12 @@ func (w *windowOp) size() int { return w.rowsUpTo(math.MaxInt) }
 func (w *windowOp) samePartition(start int) bool {
 	i := w.b.RowAt(w.k)
 	cols, j := w.b.Cols, w.b.RowAt(start)
-	if w.part.len() > 0 {
-		c, k := w.part.at(0)
+	if w.part.Len() > 0 {
+		c, k := w.part.At(0)
 		cols, j = c.Cols, k
 	}
 	for _, p := range w.n.Partition {
-		if !vecEqual(w.b.Cols[p], i, cols[p], j) {
+		if !run.VecEqual(w.b.Cols[p], i, cols[p], j) {
 			return false
 		}
 	}
@@ -237,9 +248,9 @@ func (w *windowOp) samePartition(start int) bool {
 }
 
 func (w *windowOp) samePeer(i, j int) bool {
-	a, x := w.part.at(i)
-	b, y := w.part.at(j)
-	return arePeers(a.Cols, x, b.Cols, y, w.n.OrderBy)
+	a, x := w.part.At(i)
+	b, y := w.part.At(j)
+	return run.ArePeers(a.Cols, x, b.Cols, y, w.n.OrderBy)
 }
 
 // moveTo makes i the current row. It must be called for the rows in order.
@@ -269,7 +280,7 @@ func (w *windowOp) groupStarts() []int {
 				w.groups = append(w.groups, i)
 			}
 		}
-		w.groups = append(w.groups, w.part.len())
+		w.groups = append(w.groups, w.part.Len())
 	}
 	return w.groups
 }
@@ -277,7 +288,7 @@ func (w *windowOp) groupStarts() []int {
 // begin starts a partition.
 func (f *windowFunc) begin() {
 	call := f.n.Call.Call
-	f.args = newPagedStore(f.w.r, f.argT)
+	f.args = run.NewPagedStore(f.w.r, f.argT)
 	f.filter = f.filter[:0]
 	f.aggStart, f.aggEnd = 0, 0
 	if call.Fn.Kind == expr.WindowFunction {
@@ -291,15 +302,15 @@ func (f *windowFunc) begin() {
 
 // add evaluates the arguments for further rows of the partition.
 func (f *windowFunc) add(b *types.Batch) error {
-	ec := f.w.r.ec
+	ec := f.w.r.Eval
 	if args := f.n.Call.Call.Args; len(args) > 0 {
 		vecs := make([]*types.Vec, len(args))
-		owned, err := evalAll(ec, args, b, vecs)
+		owned, err := run.EvalAll(ec, args, b, vecs)
 		if err != nil {
 			return err
 		}
-		err = f.args.addVecs(vecs, b)
-		returnAll(ec, vecs, owned)
+		err = f.args.AddVecs(vecs, b)
+		run.ReturnAll(ec, vecs, owned)
 		if err != nil {
 			return err
 		}
@@ -325,7 +336,7 @@ func (f *windowFunc) add(b *types.Batch) error {
 func (f *windowFunc) value(row int) (types.Datum, error) {
 	f.row, f.framed = row, false
 	if f.eval != nil {
-		return f.eval.Eval(f.w.r.ec, f)
+		return f.eval.Eval(f.w.r.Eval, f)
 	}
 	if err := f.setFrame(); err != nil {
 		return types.Null, err
@@ -340,7 +351,7 @@ func (f *windowFunc) needFrame() {
 	}
 	f.framed = true
 	if err := f.setFrame(); err != nil {
-		panic(abort{err})
+		run.Abort(err)
 	}
 }
 
@@ -360,9 +371,9 @@ func (f *windowFunc) aggregate() (types.Datum, error) {
 			continue
 		}
 		for a := range args {
-			args[a] = f.args.get(i, a)
+			args[a] = f.args.Get(i, a)
 		}
-		if err := f.state.Add(f.w.r.ec, 0, args); err != nil {
+		if err := f.state.Add(f.w.r.Eval, 0, args); err != nil {
 			return types.Null, err
 		}
 	}
@@ -370,7 +381,7 @@ func (f *windowFunc) aggregate() (types.Datum, error) {
 	if f.exclStart < f.exclEnd {
 		f.aggStart = -1 // the state lacks the excluded rows, so compute the next row from the start
 	}
-	return f.state.Result(f.w.r.ec, 0)
+	return f.state.Result(f.w.r.Eval, 0)
 }
 
 // retreat removes the rows before the frame from a moving state, as far as it can. args is room for the arguments of a row.
@@ -384,9 +395,9 @@ func (f *windowFunc) retreat(args []types.Datum) error {
 			continue
 		}
 		for a := range args {
-			args[a] = f.args.get(f.aggStart, a)
+			args[a] = f.args.Get(f.aggStart, a)
 		}
-		if ok, err := state.Remove(f.w.r.ec, 0, args); !ok {
+		if ok, err := state.Remove(f.w.r.Eval, 0, args); !ok {
 			return err
 		}
 	}
@@ -483,7 +494,7 @@ func (f *windowFunc) Row() int { return f.row }
 
 // Arg implements expr.WindowFrame.
 func (f *windowFunc) Arg(_ *expr.EvalContext, arg, row int) (types.Datum, error) {
-	return f.args.get(row, arg), nil
+	return f.args.Get(row, arg), nil
 }
 
 // Peers implements expr.WindowFrame.
@@ -533,7 +544,7 @@ type rangeFrame struct {
 
 func newRangeFrame(w *windowOp, f *windowFunc) (*rangeFrame, error) {
 	if len(w.n.OrderBy) != 1 {
-		return nil, internalError("RANGE frame without a single sort key")
+		return nil, run.InternalError("RANGE frame without a single sort key")
 	}
 	rf := &rangeFrame{key: w.n.OrderBy[0]}
 	kt := w.inTs[rf.key.Ord]
@@ -556,7 +567,7 @@ func newRangeFrame(w *windowOp, f *windowFunc) (*rangeFrame, error) {
 func (rf *rangeFrame) bound(f *windowFunc, which int, preceding, start bool) (int, error) {
 	w := f.w
 	n := w.size()
-	cur := w.part.get(f.row, rf.key.Ord)
+	cur := w.part.Get(f.row, rf.key.Ord)
 	if cur.IsNull() {
 		// The frame of a NULL consists of all NULLs, which are its peers.
 		if start {
@@ -578,19 +589,19 @@ func (rf *rangeFrame) bound(f *windowFunc, which int, preceding, start bool) (in
 	}
 	// The rows without NULL are contiguous and sorted. Find the first one with key >= limit (start) or key > limit (end).
 	lo, hi := 0, n
-	for lo < hi && w.part.get(lo, rf.key.Ord).IsNull() {
+	for lo < hi && w.part.Get(lo, rf.key.Ord).IsNull() {
 		lo++
 	}
-	for hi > lo && w.part.get(hi-1, rf.key.Ord).IsNull() {
+	for hi > lo && w.part.Get(hi-1, rf.key.Ord).IsNull() {
 		hi--
 	}
 	everything = everything || isNaN(limit) && !isNaN(cur) // infinity minus infinity: the frame has no bound on this side, but excludes NaN
 	return lo + sort.Search(hi-lo, func(i int) bool {
 		c := -beyond
 		if c == 0 {
-			key := w.part.get(lo+i, rf.key.Ord)
+			key := w.part.Get(lo+i, rf.key.Ord)
 			if rf.compared != nil && err == nil {
-				key, err = rf.compared.Eval(w.r.ec, types.Row{key})
+				key, err = rf.compared.Eval(w.r.Eval, types.Row{key})
 			}
 			if err != nil {
 				return true
@@ -617,7 +628,7 @@ func (rf *rangeFrame) cancelsInfinity(f *windowFunc, cur types.Datum, which int,
 	if !isInfiniteInterval(f.offset[which]) || cur.Family() == types.FamTimeTZ {
 		return false, nil
 	}
-	key, err := rf.compared.Eval(f.w.r.ec, types.Row{cur})
+	key, err := rf.compared.Eval(f.w.r.Eval, types.Row{cur})
 	if err != nil {
 		return false, err
 	}
@@ -670,7 +681,7 @@ func (rf *rangeFrame) limit(f *windowFunc, cur types.Datum, which int, minus boo
 		return types.Null, 1, nil
 	}
 	if rf.plus[which] != nil {
-		limit, err = rf.plus[which].Eval(f.w.r.ec, types.Row{cur, off})
+		limit, err = rf.plus[which].Eval(f.w.r.Eval, types.Row{cur, off})
 		return limit, 0, err
 	}
 	if cur.Family() == types.FamFloat {

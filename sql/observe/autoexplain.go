@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/explain"
@@ -37,7 +38,7 @@ func (r *Recorder) Observe(x *exec.Context, p *plan.Physical, text string) *exec
 		x.Analyze = r.state.Vars.AutoExplain.Analyze
 		// A cursor may end during a later message.
 		secret := r.handling.secret || text != r.handling.text && HasSecrets(r.handling.text)
-		x.Observer = &exec.Observer{Plan: p, Done: func(took time.Duration, stats []exec.NodeStats) {
+		x.Observer = &exec.Observer{Plan: p, Done: func(took time.Duration, stats []run.NodeStats) {
 			r.LogPlan(p, text, secret, took, stats)
 		}}
 	}
@@ -46,7 +47,7 @@ func (r *Recorder) Observe(x *exec.Context, p *plan.Physical, text string) *exec
 
 // LogPlan logs the plan of a finished execution, if it was slow. secret hides its constants even if text has no secrets. stats may
 // be nil.
-func (r *Recorder) LogPlan(p *plan.Physical, text string, secret bool, took time.Duration, stats []exec.NodeStats) {
+func (r *Recorder) LogPlan(p *plan.Physical, text string, secret bool, took time.Duration, stats []run.NodeStats) {
 	a := &r.state.Vars.AutoExplain
 	if !a.On() || took < a.MinDuration {
 		return

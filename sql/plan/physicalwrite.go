@@ -115,7 +115,7 @@ type PInsert struct {
 	// From[ord] is the input position of the table column with ordinal ord. It is -1 if the column is generated or gets NULL.
 	From     []int
 	Conflict *Conflict
-	// Parts has an element for each partition of a partitioned table. Their Input is nil.
+	// Parts has an element for each partition of a partitioned table. Their Input and From are nil.
 	Parts []*PInsert
 }
 

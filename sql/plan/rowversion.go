@@ -34,5 +34,3 @@ type PRowVersions struct {
 	Xmin int
 }
 
-// Used reports whether RETURNING uses one of the rows.
-func (v *PRowVersions) Used() bool { return len(v.Old)+len(v.New) > 0 }

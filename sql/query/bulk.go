@@ -48,7 +48,7 @@ const bulkRowsMin = 1000
 // bulkRowBytesMax is the maximum size of a row for the loader. The transaction writes larger rows, and refuses those above its limit.
 const bulkRowBytesMax = 1 << 20
 
-// Write implements exec.Writer. Only the blind writes of new rows go to the loader.
+// Write implements run.Writer. Only the blind writes of new rows go to the loader.
 func (b *BulkTxn) Write(ctx context.Context, w txn.Write) error {
 	if w.Blind && !w.Delete {
 		if b.rows++; b.rows > bulkRowsMin && len(w.Value) <= bulkRowBytesMax {

@@ -10,6 +10,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -103,7 +105,7 @@ func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, err
 }
 
 // EnterLate is like Enter. If late is set, the statement registers a partition only when it routes a row there. The caller must then be
-// able to repeat the statement after exec.ErrPartitionChanged.
+// able to repeat the statement after write.ErrPartitionChanged.
 func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bool) (*Plan, error)) (*Plan, error) {
 	if err := ex.state.Node.Refused(); err != nil {
 		return nil, err
@@ -143,13 +145,13 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 
 // newContext returns the context for one execution in the open transaction.
 func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *memory.Account) exec.Context {
-	st := exec.Statement{
-		Txn: exec.TxnOf(t), Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Settings: ec.Settings, Host: ex.views},
+	st := run.Statement{
+		Txn: run.TxnOf(t), Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Settings: ec.Settings, Host: ex.views},
 		Role: ex.state.UserID, Restricted: ex.state.Limits&session.Restricted != 0, Stable: ex.state.Stable, Replica: ex.state.Vars.Planner.Replica,
 		CatchesErrors: ex.state.Txn.CatchesErrors(), WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
 	}
 	if ex.state.FastPaths() {
-		st.FastPaths = exec.FastPaths{
+		st.FastPaths = run.FastPaths{
 			PushDown: ex.state.Vars.PushDown, ReadAhead: true, CachePostings: true, LateChecks: true, BlindWrites: true, Reuse: true,
 			Batches: true, Workers: ex.state.Vars.ParallelWorkers, ForceParallel: ex.state.Vars.ForceParallel,
 		}
@@ -170,7 +172,7 @@ func (ex *Executor) nestedContext(ec *expr.EvalContext, params []types.Datum, me
 	return new(ex.newContext(ex.state.Txn.KV, ec, mem))
 }
 
-// execHost implements exec.Host.
+// execHost implements write.Host.
 type execHost struct{ *Executor }
 
 func (h execHost) MaySelect(t *catalog.Table, num catalog.AttNum) bool {
@@ -245,7 +247,7 @@ func (h execHost) AsOwner(ec *expr.EvalContext, owner catalog.ID, fn func() erro
 	})
 }
 
-func (h execHost) RunAction(ec *expr.EvalContext, a *exec.Action) error {
+func (h execHost) RunAction(ec *expr.EvalContext, a *write.Action) error {
 	defer h.state.KeepSnapshot(true)()
 	text, args := actionStatement(h.SchemaName(a.Table.Schema), a)
 	st, err := parser.ParseOne(text)
@@ -275,7 +277,7 @@ func (h execHost) RunAction(ec *expr.EvalContext, a *exec.Action) error {
 
 // actionStatement returns the DELETE or UPDATE for the action of a foreign key, with its parameters. All names are qualified,
 // because the statement runs as the table's owner with the search path of another role.
-func actionStatement(schema string, a *exec.Action) (text string, args routine.Arguments) {
+func actionStatement(schema string, a *write.Action) (text string, args routine.Arguments) {
 	param := func(t *types.T, d types.Datum) string {
 		args.Values, args.Types = append(args.Values, d), append(args.Types, t)
 		return "$" + strconv.Itoa(len(args.Values))
@@ -370,13 +372,13 @@ func (o *oneRow) Rows(b *types.Batch) error {
 	return nil
 }
 
-// CheckDeferred runs deferred checks of constraints. check selects them: it is exec.Deferred.Check or CheckImmediate.
-func (ex *Executor) CheckDeferred(check func(*exec.Deferred, context.Context, *exec.Context) error) error {
+// CheckDeferred runs deferred checks of constraints. check selects them: it is write.Deferred.Check or CheckImmediate.
+func (ex *Executor) CheckDeferred(check func(*write.Deferred, *write.State) error) error {
 	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	ex.state.Txn.KV.StepStatement()
 	outer := ex.state.OuterSnapshots
 	ex.state.OuterSnapshots = true
 	defer func() { ex.state.OuterSnapshots = outer }()
-	return check(&ex.state.Txn.Deferred, ex.state.Ctx, ex.Context(nil, mem))
+	return check(&ex.state.Txn.Deferred, ex.Context(nil, mem).Writes(ex.state.Ctx))
 }

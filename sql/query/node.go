@@ -5,6 +5,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/stats/analyst"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -41,7 +42,7 @@ type Config struct {
 	Recorder *observe.Recorder
 	// Views is the host of system views, and Triggers runs the functions of triggers.
 	Views    system.Host
-	Triggers exec.Triggers
+	Triggers write.Triggers
 	// TypeName returns the name of a type as the session's search path shows it.
 	TypeName func(*types.T) string
 	// NewScope returns the scope for a transaction in the past.
@@ -54,7 +55,7 @@ func (n *Node) NewSession(cfg Config) (*Planner, *Executor, *Past) {
 	s := cfg.State
 	pl := &Planner{node: n, state: s, access: cfg.Access, recorder: cfg.Recorder}
 	ex := &Executor{node: n, state: s, access: cfg.Access, recorder: cfg.Recorder, planner: pl, views: cfg.Views, env: n.Env}
-	ex.env.Host, ex.env.Triggers, ex.env.Temp = execHost{ex}, cfg.Triggers, s.Temp.Space
+	ex.env.Host, ex.env.Sequences, ex.env.Triggers, ex.env.Temp = execHost{ex}, execHost{ex}, cfg.Triggers, s.Temp.Space
 	ex.env.Active, ex.env.Deferred, ex.env.Changes, ex.env.Journal = &s.Active, &s.Txn.Deferred, &s.Txn.Changes, &s.Journal
 	ex.sequences = sequences{state: s, access: cfg.Access, schema: n.Schema, values: map[types.OID]int64{}}
 	pl.past = &Past{state: s, planner: pl, executor: ex, newScope: cfg.NewScope}

@@ -25,7 +25,7 @@ type sequences struct {
 	reservation sequence.Reservation
 }
 
-// firing implements exec.Host.Firing.
+// firing implements write.Host.Firing.
 func (q *sequences) firing(done, left int) {
 	if q.reservation.Repeat(done, left); left == 0 {
 		q.release()

@@ -3,6 +3,7 @@ package routine
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -32,7 +33,7 @@ type Session interface {
 
 	// Enter calls body with the role, the limits and the settings of function f. For a trigger function, e is the event.
 	// Otherwise it is nil.
-	Enter(f *catalog.Function, e *exec.TriggerEvent, body func() error) error
+	Enter(f *catalog.Function, e *write.TriggerEvent, body func() error) error
 
 	// Show runs a statement that describes something, such as SHOW and EXPLAIN. It returns no columns for other statements.
 	Show(st *parser.Statement, args Arguments) (columns []types.Field, rows []types.Row, err error)

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -25,8 +25,8 @@ type Runner struct {
 }
 
 var (
-	_ expr.Routines = (*Runner)(nil)
-	_ exec.Triggers = (*Runner)(nil)
+	_ expr.Routines  = (*Runner)(nil)
+	_ write.Triggers = (*Runner)(nil)
 )
 
 // NewRunner returns the runner of a session.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -35,8 +35,8 @@ type triggerProgram struct {
 	system, xmin bool
 }
 
-// Wants implements exec.Triggers.
-func (r *Runner) Wants(e *exec.TriggerEvent) (bool, error) {
+// Wants implements write.Triggers.
+func (r *Runner) Wants(e *write.TriggerEvent) (bool, error) {
 	f, code, err := r.codeOf(e)
 	if err != nil {
 		return false, err
@@ -70,7 +70,7 @@ func (c *triggerProgram) withVirtual(ec *expr.EvalContext, row types.Row) (full 
 }
 
 // codeOf returns the function of a trigger and its program.
-func (r *Runner) codeOf(e *exec.TriggerEvent) (*catalog.Function, *triggerProgram, error) {
+func (r *Runner) codeOf(e *write.TriggerEvent) (*catalog.Function, *triggerProgram, error) {
 	f := r.host.FunctionOf(e.Trigger)
 	if f == nil {
 		return nil, nil, sqlstate.New(sqlstate.UndefinedFunction, "function %d of trigger %q does not exist", e.Trigger.Function, e.Trigger.Name)
@@ -80,7 +80,7 @@ func (r *Runner) codeOf(e *exec.TriggerEvent) (*catalog.Function, *triggerProgra
 }
 
 // records returns the variables of bind.TriggerParams.
-func (c *triggerProgram) records(e *exec.TriggerEvent) ([]binding, error) {
+func (c *triggerProgram) records(e *write.TriggerEvent) ([]binding, error) {
 	vars := []binding{record("new", c.row, e.Table, e.Row), record("old", c.row, e.Table, e.Old)}
 	if !c.system {
 		return vars, nil
@@ -103,17 +103,17 @@ func (c *triggerProgram) records(e *exec.TriggerEvent) ([]binding, error) {
 	return vars, nil
 }
 
-// ReadsXmin implements exec.Triggers.
+// ReadsXmin implements write.Triggers.
 func (r *Runner) ReadsXmin(t *catalog.Table, g *catalog.Trigger) bool {
-	_, code, err := r.codeOf(&exec.TriggerEvent{Table: t, Trigger: g})
+	_, code, err := r.codeOf(&write.TriggerEvent{Table: t, Trigger: g})
 	return err == nil && code.xmin // Fire returns the error
 }
 
 // mentions reports whether the source of a trigger may refer to a field.
 func mentions(source, field string) bool { return strings.Contains(strings.ToLower(source), field) }
 
-// Fire implements exec.Triggers.
-func (r *Runner) Fire(e *exec.TriggerEvent) (types.Row, error) {
+// Fire implements write.Triggers.
+func (r *Runner) Fire(e *write.TriggerEvent) (types.Row, error) {
 	t, g := e.Table, e.Trigger
 	f, code, err := r.codeOf(e)
 	if err != nil {

@@ -25,7 +25,7 @@
 // Below ACCESS EXCLUSIVE, some transactions continue with the earlier version. Three rules make this safe:
 //
 //   - A statement registers each table before it touches a row there (sql/plan/tableuse.go). It may do so while it runs, for a
-//     partition (query.Executor.EnterLate) and for the other table of a foreign key (sql/exec/fk.go).
+//     partition (query.Executor.EnterLate) and for the other table of a foreign key (sql/exec/write/fk.go).
 //   - A transaction cannot begin a use or strengthen it with a version that has been replaced (catalog.Collection.UseAs).
 //   - A change at such a level removes no data that the earlier version reads. Older snapshots ignore its indexes
 //     (catalog.Locks.AsFirstRead).

@@ -12,7 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -34,7 +34,7 @@ type Node struct {
 	AwaitSerializable func(ctx context.Context, database catalog.ID) error
 	// Memory is the node's memory for queries, and Temp its disk space for what does not fit. Sessions take their shares from them.
 	Memory *memory.Pool
-	Temp   *exec.TempSpace
+	Temp   *run.TempSpace
 	// GCTTL is how long old versions are kept. 0 means that it is unknown.
 	GCTTL  time.Duration
 	Logger *slog.Logger

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -14,7 +14,7 @@ type Temporary struct {
 	Schema  catalog.ID
 	Emptied []catalog.ID
 	// Space is the session's share of the disk space for temporary files.
-	Space *exec.TempSpace
+	Space *run.TempSpace
 	usage tempUsage
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/replication/journal"
@@ -65,7 +65,7 @@ type Txn struct {
 	// AnyReplica says that the nearest replica may serve the reads at AsOf.
 	AnyReplica bool
 	// Deferred contains the checks that run at the end of the transaction.
-	Deferred exec.Deferred
+	Deferred write.Deferred
 	// Changes contains the numbers of written rows.
 	Changes stats.Changes
 	// Statements is the number of finished statements. After the first one, the client has received results, so the server cannot
@@ -114,7 +114,7 @@ type Savepoint struct {
 	Journal   journal.Mark
 	// ReadOnly and Deferrable are the modes of the transaction at the savepoint. ROLLBACK TO restores them.
 	ReadOnly, Deferrable bool
-	Deferred             exec.Deferred
+	Deferred             write.Deferred
 	Advisory             int // number of transaction-level advisory locks
 	Uses                 catalog.Uses
 	Audited              int // number of the last audited statement

@@ -2,12 +2,12 @@ package utility
 
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
-// This file implements SET CONSTRAINTS and the checks of deferred constraints (exec.Deferred).
+// This file implements SET CONSTRAINTS and the checks of deferred constraints (write.Deferred).
 
 // SetConstraints executes SET CONSTRAINTS.
 func (u *Runner) SetConstraints(st *ast.SetConstraints) error {
@@ -27,7 +27,7 @@ func (u *Runner) SetConstraints(st *ast.SetConstraints) error {
 	if st.Deferred || !u.State.Txn.Deferred.Pending() {
 		return nil
 	}
-	return u.Executor.CheckDeferred((*exec.Deferred).CheckImmediate)
+	return u.Executor.CheckDeferred((*write.Deferred).CheckImmediate)
 }
 
 // constraintParts returns the constraints by which the partitions of t enforce a foreign key or the key of an index.

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -238,7 +239,7 @@ type copyInserter struct {
 	rows               int
 	total              int64
 	bulk               *query.BulkTxn
-	load               *exec.Load
+	load               *write.Load
 }
 
 // errTableChanged makes COPY FROM start over, because it has waited for a schema change.
@@ -250,7 +251,7 @@ func (c *copyInserter) prepare() error {
 		return err
 	}
 	c.bulk = c.u.Executor.BulkFor(c.table, c.u.DDL)
-	c.load = &exec.Load{Mem: c.u.State.Memory.NewAccount()}
+	c.load = &write.Load{Mem: c.u.State.Memory.NewAccount()}
 	return nil
 }
 
@@ -444,7 +445,7 @@ func (c *copyInserter) flush() error {
 func (c *copyInserter) run(params []types.Datum) error {
 	writes := c.u.State.Txn.KV.Writes()
 	n, err := c.execute(params)
-	for errors.Is(err, exec.ErrPartitionChanged) && c.u.State.Txn.KV.Writes() == writes {
+	for errors.Is(err, write.ErrPartitionChanged) && c.u.State.Txn.KV.Writes() == writes {
 		if err = c.enter(); err == nil {
 			n, err = c.execute(params)
 		}
@@ -479,7 +480,7 @@ func (c *copyInserter) finish() error {
 	if c.bulk != nil {
 		return c.bulk.Loader.Finish()
 	}
-	err := c.load.Finish(c.u.State.Ctx, c.u.Executor.Context(nil, c.load.Mem))
+	err := c.load.Finish(c.u.Executor.Context(nil, c.load.Mem).Writes(c.u.State.Ctx))
 	if c.load.ChecksLate() && err != nil {
 		return c.where(err, int(c.total))
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/catalogtest"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/job"
@@ -214,7 +214,7 @@ func (n *Node) Table(name string) *catalog.Table {
 // Login returns the state of a session that sees the committed catalog of n. It has no client, and cannot begin a transaction.
 func (n *Node) Login(user string) (*session.State, *session.Variables) {
 	node := &session.Node{
-		ID: 1, Catalog: n.Source, Memory: memory.NewPool(1 << 30), Temp: exec.NewTempSpace(n.t.TempDir(), 1<<20, 10), Logger: slog.New(slog.DiscardHandler),
+		ID: 1, Catalog: n.Source, Memory: memory.NewPool(1 << 30), Temp: run.NewTempSpace(n.t.TempDir(), 1<<20, 10), Logger: slog.New(slog.DiscardHandler),
 	}
 	s, err := session.New(n.t.Context(), node, session.Args{User: user, Database: "defaultdb"}, session.Client{})
 	require.NoError(n.t, err)

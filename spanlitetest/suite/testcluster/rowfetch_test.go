@@ -1,6 +1,6 @@
 package testcluster
 
-// These tests read the table rows of a search in an inverted index (sql/exec/rowfetch.go).
+// These tests read the table rows of a search in an inverted index (sql/exec/scan/rowfetch.go).
 
 import (
 	"fmt"

@@ -12,7 +12,7 @@ import (
 )
 
 // TestWideRowsByKey reads wide rows by their keys, in each way and through each node. The reads must proceed in pages
-// (sql/exec/keypager.go), and must neither lose nor repeat rows.
+// (sql/exec/run/keypager.go), and must neither lose nor repeat rows.
 func TestWideRowsByKey(t *testing.T) {
 	const rows, rowBytes = 80, 192 << 10
 	ids := "5"

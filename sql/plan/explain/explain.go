@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -19,7 +19,7 @@ type Options struct {
 	Costs   bool
 	Verbose bool
 	// Stats holds the statistics of an execution (exec.Cursor.Stats) for EXPLAIN ANALYZE. Otherwise it is nil.
-	Stats  []exec.NodeStats
+	Stats  []run.NodeStats
 	Timing bool
 	// NoConstants prints a question mark instead of each constant, because constants may be secret.
 	NoConstants bool
@@ -183,7 +183,7 @@ func (e *explainer) measured(n plan.PhysNode, props []string) []string {
 	if m := st.Memo; m != nil {
 		props = append(props, fmt.Sprintf("Hits: %d  Misses: %d  Evictions: %d  Overflows: %d  Memory Usage: %dkB", m.Hits, m.Misses, m.Evictions, m.Overflows, (m.PeakBytes+1023)>>10))
 	}
-	if m := st.Merge; m != nil && *m != (exec.MergeStats{}) {
+	if m := st.Merge; m != nil && *m != (run.MergeStats{}) {
 		tuples := "Tuples:"
 		for _, c := range []struct {
 			name string

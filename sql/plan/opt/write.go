@@ -160,7 +160,7 @@ func (o *optimizer) planInsert(n *plan.Insert) *phys {
 		node.Conflict = o.conflict(n, n.Conflict)
 	}
 	for _, part := range n.Parts {
-		p := &plan.PInsert{From: partOrds(&n.TargetWrite, part, node.From)}
+		p := &plan.PInsert{}
 		p.TableWrite = o.partWrite(&n.TargetWrite, &node.TableWrite, part, nil, true)
 		if c := n.Conflict; c != nil {
 			own := *n

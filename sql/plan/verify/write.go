@@ -31,7 +31,9 @@ func (v *verifier) lockRows(n *plan.PLockRows) row {
 func (v *verifier) write(n plan.PhysNode, in row) row {
 	switch n := n.(type) {
 	case *plan.PInsert:
-		v.positions(n.Table, in, n.From)
+		if n.Whole == nil {
+			v.positions(n.Table, in, n.From)
+		}
 		if c := n.Conflict; c != nil {
 			own := tableRow(n.Table)
 			both := slices.Concat(own, own)

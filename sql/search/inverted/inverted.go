@@ -10,7 +10,7 @@
 //	+----------------------------------+------------------+
 //
 // Entries with the same key are ordered by the primary keys of their rows. So a search for several keys merges scans and needs no
-// memory for the rows (sql/exec/finder.go).
+// memory for the rows (sql/exec/search/finder.go).
 //
 // # False positives
 //

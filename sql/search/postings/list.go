@@ -12,7 +12,7 @@
 //	                        changes                   pages that the search reads
 //
 // The read of the changes is an ordinary read of the transaction, so the cache does not weaken isolation. The read covers the whole
-// List, so it can conflict with writers of entries that the search does not need. sql/exec/entrycache.go has these steps.
+// List, so it can conflict with writers of entries that the search does not need. sql/exec/search/entrycache.go has these steps.
 package postings
 
 import (

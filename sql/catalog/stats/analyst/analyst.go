@@ -16,6 +16,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/memory"
@@ -292,11 +294,11 @@ func (a *Analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 	settings := types.DefaultSettings()
 	settings.Now = types.TimestampFromTime(time.Now())
 	env := a.cfg.Env
-	env.Host, env.Triggers, env.Temp = noSession{}, noSession{}, a.cfg.Node.Temp
-	env.Active, env.Deferred, env.Changes = new([]*plan.Physical), new(exec.Deferred), new(stats.Changes)
+	env.Host, env.Triggers, env.Sequences, env.Temp = noSession{}, noSession{}, noSession{}, a.cfg.Node.Temp
+	env.Active, env.Deferred, env.Changes = new([]*plan.Physical), new(write.Deferred), new(stats.Changes)
 	env.Journal = new(journal.Writer)
-	c := env.NewContext(exec.Statement{
-		Txn: exec.TxnOf(tx), Eval: expr.NewEvalContext(ctx, settings), Mem: mem, FastPaths: exec.FastPaths{ReadAhead: true, PushDown: true},
+	c := env.NewContext(run.Statement{
+		Txn: run.TxnOf(tx), Eval: expr.NewEvalContext(ctx, settings), Mem: mem, FastPaths: run.FastPaths{ReadAhead: true, PushDown: true},
 	})
 	began := time.Now()
 	pace := func() error {

@@ -1,0 +1,268 @@
+package exec
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// projectOp evaluates expressions. Columns that are passed on unchanged are shared with the input.
+type projectOp struct {
+	r     *execution
+	in    run.Operator
+	exprs []expr.Expr
+	out   types.Batch
+	own   []*types.Vec
+	// effects says that the expressions have side effects. rowByRow says that several calls have them.
+	effects, rowByRow bool
+	// wanted limits the rows for which expressions with effects are evaluated.
+	wanted run.Demand
+	row    types.Row
+	// grows is set if the expressions may produce long values. The input batch is then evaluated in pieces of at most pieceRows
+	// rows.
+	grows     bool
+	pieceRows int
+	view      types.Batch
+	dryRun    *dryRun
+	projectRun
+}
+
+// projectRun is the state of one run.
+type projectRun struct {
+	// pending is the input batch if it has further pieces, and next is the first row of the next piece.
+	pending *types.Batch
+	next    int
+	// failure is the error of the row after the last returned one.
+	failure error
+}
+
+const (
+	// projectFirstRows is the number of rows for which values are computed before their size is known.
+	projectFirstRows = 32
+	// projectBytes is the target size of the values in a batch.
+	projectBytes = 4 << 20
+)
+
+func newProject(r *execution, in run.Operator, exprs []expr.Expr) *projectOp {
+	p := &projectOp{r: r, in: in, exprs: exprs, dryRun: newDryRun(r, exprs...)}
+	p.out.Cols = make([]*types.Vec, len(exprs))
+	p.own = make([]*types.Vec, len(exprs))
+	if t := expr.TraitsOf(exprs...); t.Any(r.Plan.Effects()) {
+		p.effects, p.rowByRow = true, t.Any(expr.OrdersEffects)
+	}
+	for i, e := range exprs {
+		if _, ok := e.(*expr.ColumnRef); !ok {
+			p.own[i] = &types.Vec{}
+			p.grows = p.grows || mayGrow(e)
+		}
+	}
+	p.pieceRows = projectFirstRows
+	return p
+}
+
+// mayGrow reports whether the values of an expression may be much longer than its operands.
+func mayGrow(e expr.Expr) bool {
+	switch e.(type) {
+	case *expr.Const, *expr.Param, *expr.OuterRef, *expr.ColumnRef:
+		return false
+	}
+	switch e.Type().Family {
+	case types.FamInt, types.FamBool, types.FamFloat, types.FamInterval, types.FamTimeTZ, types.FamInet:
+		return false
+	}
+	return true
+}
+
+// computes reports whether one of the expressions is more than a column.
+func (p *projectOp) computes() bool {
+	return slices.ContainsFunc(p.own, func(v *types.Vec) bool { return v != nil })
+}
+
+func (p *projectOp) Open() error {
+	p.projectRun = projectRun{}
+	return p.in.Open()
+}
+
+func (p *projectOp) Close() {
+	p.pieceRows, p.wanted = projectFirstRows, run.Demand{}
+	p.in.Close()
+}
+
+func (p *projectOp) Want(d run.Demand) {
+	p.wanted.Update(d)
+	p.in.Want(d)
+}
+
+// Accept passes on the hints that drop rows, unless an expression could fail for such a row.
+func (p *projectOp) Accept(h run.Hint) bool {
+	for i, own := range p.own {
+		if isKey := h.Bound != nil && i == h.Bound.Order.Ord; (own != nil) != isKey {
+			return false
+		}
+	}
+	switch {
+	case h.Bound != nil && h.Bound.Key == nil:
+		h.Bound.Key = p.exprs[h.Bound.Order.Ord]
+	case h.Top.Limit > 0:
+		h.Top.Keys = slices.Clone(h.Top.Keys)
+		for i, k := range h.Top.Keys {
+			h.Top.Keys[i].Ord = p.exprs[k.Ord].(*expr.ColumnRef).Ordinal
+		}
+	case h.Skip == 0:
+		return false
+	}
+	return p.in.Accept(h)
+}
+
+func (p *projectOp) lazyLocker() *lockRowsOp {
+	if p.computes() {
+		return nil
+	}
+	return lazyLocker(p.in)
+}
+
+// rowsMax returns the number of rows that the next batch may have.
+func (p *projectOp) rowsMax() int {
+	n := types.BatchSize
+	if p.grows {
+		n = p.pieceRows
+	}
+	if p.effects && p.wanted.Rows > 0 {
+		n = int(min(int64(n), p.wanted.Certain()))
+	}
+	return n
+}
+
+func (p *projectOp) Next() (*types.Batch, error) {
+	if p.failure != nil {
+		return nil, p.failure
+	}
+	b := p.pending
+	if b == nil {
+		var err error
+		if b, err = p.in.Next(); b == nil || err != nil {
+			return nil, err
+		}
+		if err := p.dryRun.prepare(b); err != nil {
+			return nil, err
+		}
+		p.next = 0
+	}
+	if p.next == 0 && b.Len() <= p.rowsMax() {
+		return p.computeAndLearn(b)
+	}
+	// The input batch stays valid until all of its rows have been computed.
+	to := min(p.next+p.rowsMax(), b.Len())
+	v := &p.view
+	v.Cols, v.N = b.Cols, b.N
+	sel := v.SelBuffer()
+	for k := p.next; k < to; k++ {
+		sel = append(sel, uint16(b.RowAt(k)))
+	}
+	v.Sel = sel
+	p.pending, p.next = b, to
+	if to == b.Len() {
+		p.pending = nil
+	}
+	for _, own := range p.own {
+		if own != nil {
+			clear(own.Bytes) // release the values of the previous rows
+		}
+	}
+	return p.computeAndLearn(v)
+}
+
+// computeAndLearn is like compute, and also sets pieceRows by the size of the values.
+func (p *projectOp) computeAndLearn(b *types.Batch) (*types.Batch, error) {
+	out, err := p.compute(b)
+	if err != nil {
+		return p.rowsBeforeError(b, err)
+	}
+	if !p.grows {
+		return out, nil
+	}
+	size, n := 0, b.Len()
+	for _, v := range p.own {
+		if v == nil || len(v.Bytes) == 0 {
+			continue
+		}
+		for k := range n {
+			size += len(v.Bytes[b.RowAt(k)])
+		}
+	}
+	p.pieceRows = min(max(projectBytes/max(size/max(n, 1), 1), 1), types.BatchSize)
+	return out, nil
+}
+
+// compute evaluates the expressions for the rows of b.
+func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
+	p.out.N, p.out.Sel = b.N, b.Sel
+	for i, e := range p.exprs {
+		if ref, ok := e.(*expr.ColumnRef); ok {
+			p.out.Cols[i] = b.Cols[ref.Ordinal]
+		} else {
+			p.out.Cols[i] = p.own[i]
+		}
+	}
+	if p.rowByRow {
+		_, err := p.eachRow(b)
+		return &p.out, err
+	}
+	for i, e := range p.exprs {
+		if p.own[i] == nil {
+			continue
+		}
+		if err := e.EvalBatch(p.r.Eval, b, p.own[i]); err != nil {
+			return nil, err
+		}
+	}
+	return &p.out, nil
+}
+
+// eachRow evaluates all expressions for one row before it starts the next row. It returns the number of complete rows.
+func (p *projectOp) eachRow(b *types.Batch) (int, error) {
+	for i, own := range p.own {
+		if own != nil {
+			own.Init(p.exprs[i].Type())
+			own.Resize(b.N)
+		}
+	}
+	var copied int64
+	for k := range b.Len() {
+		at := b.RowAt(k)
+		p.row = b.ReadRow(p.row[:0], at)
+		for i, e := range p.exprs {
+			if p.own[i] == nil {
+				continue
+			}
+			d, err := e.Eval(p.r.Eval, p.row)
+			if err != nil {
+				return k, err
+			}
+			if err := p.r.RoomForCopy(&copied, d.Size()); err != nil {
+				return k, err
+			}
+			p.own[i].SetCopy(at, d)
+		}
+	}
+	return b.Len(), nil
+}
+
+// rowsBeforeError is called after the expressions have failed for b. It returns the rows before the first failing one, if it can.
+func (p *projectOp) rowsBeforeError(b *types.Batch, cause error) (*types.Batch, error) {
+	if p.effects || b.Len() < 2 || !run.MayEvaluateAgain(cause, p.exprs...) {
+		return nil, cause
+	}
+	n, err := p.eachRow(b)
+	if n == 0 || err == nil || !run.IsDataError(err) {
+		return nil, cmp.Or(err, cause)
+	}
+	p.failure, p.out.Sel = err, make([]uint16, n)
+	for k := range n {
+		p.out.Sel[k] = uint16(b.RowAt(k))
+	}
+	return &p.out, nil
+}

@@ -1,0 +1,11 @@
+// Package run has what all operators of package exec share.
+//
+//	Operator   the contract: Open, Next and Close, and the two messages from a reader, Demand and Hint
+//	State      one execution: its context, its view of the transaction, and its workers
+//	RowStore   copies of rows that count as memory and may go to disk; HashTable finds them by key
+//	Decoder    turns stored rows into batches
+//
+// An execution has two views of its transaction. Queries read through State.AtSnapshot, which may hide the writes of the statement. The
+// checks of keys and constraints read through State.WithWrites. Both wait for a page that is being read ahead, because only one goroutine
+// may use a transaction at a time. Workers read through forks instead (workers.go).
+package run

@@ -1,0 +1,114 @@
+package run
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// State is the state of one execution that all its operators share. It belongs to the goroutine of the statement.
+type State struct {
+	*Context
+	Ctx  context.Context
+	Eval *expr.EvalContext
+	Plan *plan.Physical
+	// Stats holds the statistics of each node if Analyze is set.
+	Stats []NodeStats
+	// Unrecorded is set while a scan below SKIP LOCKED reads a page (ReadsUnrecorded).
+	Unrecorded bool
+	// Cache has the reads of dry runs. It is nil before the first one.
+	Cache *ReadCache
+	// Reading is closed when another goroutine has read a page ahead. It is nil if there is none.
+	Reading <-chan struct{}
+	// Returned is the number of batches that the cursor has returned.
+	Returned int
+
+	// mark hides the writes of the statement from its reads, or is nil. The query of a stable function has its caller's.
+	// Other queries have Context.AtBind.
+	mark txn.Mark
+	// workers is nil before the first task.
+	workers *workerPool
+	chunks  chunkCache
+}
+
+// Enter makes r the innermost execution of its session. The caller must pass the result to leave.
+func (r *State) Enter() (outer txn.Mark) {
+	*r.Active = append(*r.Active, r.Plan)
+	if outer, r.mark = r.innermostMark, r.AtBind; r.Stable {
+		r.mark = outer
+	}
+	r.innermostMark = r.mark
+	return outer
+}
+
+// Leave returns the session and its transaction to the outer execution.
+func (r *State) Leave(outer txn.Mark) {
+	r.innermostMark, r.mark = outer, nil
+	*r.Active = (*r.Active)[:len(*r.Active)-1]
+	r.Returned++
+	r.awaitPage()
+}
+
+// Release frees the cache and waits for the workers. The operators must be closed.
+func (r *State) Release() {
+	if r.Cache != nil {
+		r.Cache.Release(r.Mem)
+	}
+	if r.workers != nil {
+		r.workers.helpers.Wait()
+	}
+}
+
+// IsSmall reports whether the execution has needed so few resources that its buffers are worth keeping.
+func (r *State) IsSmall() bool { return r.workers == nil && r.Mem.Peak() <= reuseBytesMax }
+
+// Recycled returns the state for another execution of the plan, which keeps only the buffers.
+func (r *State) Recycled() State { return State{Plan: r.Plan, chunks: chunkCache{all: r.chunks.all}} }
+
+// Canceled returns an error (57014) if the statement has been cancelled.
+func (r *State) Canceled() error { return r.Eval.Canceled() }
+
+// InternalError returns the error for a state that only a bug or damaged data can cause.
+func InternalError(format string, args ...any) error {
+	return sqlstate.New(sqlstate.InternalError, format, args...)
+}
+
+// WorkMemBytes returns how much memory an operator may use before it spills. This is work_mem, or less if the session's share of
+// the memory is too small.
+func (r *State) WorkMemBytes() int64 {
+	limit := int64(workMem)
+	if r.WorkMem > 0 {
+		limit = r.WorkMem
+	}
+	return min(limit, max(r.Mem.Available()/2, memory.SmallShareBytes/2))
+}
+
+// awaitPage waits for the page that is being read ahead.
+func (r *State) awaitPage() {
+	if r.Reading != nil {
+		<-r.Reading
+		r.Reading = nil
+	}
+}
+
+// OnlyReads reports whether the statement neither writes nor uses the session.
+func (r *State) OnlyReads() bool {
+	p := r.Plan
+	return p.Kind == plan.KindSelect && p.ReadOnly && !p.CallsMayWrite && !p.Traits.Any(expr.AsksSession)
+}
+
+// ValuesBatchRows returns the number of rows of a VALUES list that are computed together.
+func ValuesBatchRows(r *State) int {
+	if r.Plan.CallsMayWrite {
+		return 1 // functions in a row may read the rows that were inserted before it
+	}
+	return types.BatchSize
+}
+
+// workMem is the default of Statement.WorkMem.
+const workMem = 64 << 20

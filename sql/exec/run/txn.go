@@ -1,0 +1,132 @@
+package run
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// Txn is a transaction at one snapshot. *txn.Txn implements and documents all parts, and each can be replaced alone.
+type Txn struct {
+	txn.View
+	Snapshots
+	Writer
+	Locker
+}
+
+// TxnOf returns t at its own snapshot.
+func TxnOf(t *txn.Txn) Txn { return Txn{txn.View{From: t}, t, t, t} }
+
+// Snapshots provides the snapshots of a transaction, and shares them with other goroutines and transactions.
+type Snapshots interface {
+	Meta() *kv.TxnMeta
+	Newest() txn.Snapshot
+	Mark() txn.Mark
+	Local(start, end []byte) bool
+	Fork(at txn.Snapshot, start, end []byte) txn.Fork
+	SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool)
+}
+
+// Writer takes the writes of a transaction.
+type Writer interface {
+	Write(ctx context.Context, w txn.Write) error
+	VerifyClaims(ctx context.Context) error
+	Writes() int
+	WroteSince(key []byte, seq uint32) bool
+	XID() uint32
+}
+
+// Locker has the operations on locks that are not reads.
+type Locker interface {
+	LockKey(ctx context.Context, key []byte, lock txn.Locking) error
+	UnlockSince(ctx context.Context, seq uint32) error
+	UnlockReads(ctx context.Context, reads []txn.Read) error
+	CheckMoved(ctx context.Context, at txn.Snapshot, spans []keys.Span, since hlc.Timestamp) error
+}
+
+// ReadTimestamp returns the timestamp of t's snapshot.
+func (t Txn) ReadTimestamp() hlc.Timestamp { return t.At.Timestamp(t.Meta()) }
+
+// Isolation returns the level whose rules apply to t's reads.
+func (t Txn) Isolation() kv.Isolation { return t.At.Isolation(t.Meta()) }
+
+// AtNewest returns t at a snapshot of the values that are committed now. It hides the same writes as t.
+func (t Txn) AtNewest() Txn {
+	writes := t.At.Writes
+	t.At = t.Newest()
+	t.At.Writes = writes
+	return t
+}
+
+// AtSnapshot returns the transaction at the statement snapshot. Nothing else uses it until the next page is read ahead.
+func (r *State) AtSnapshot() Txn {
+	t := r.WithWrites()
+	t.At.Writes, t.At.Unrecorded = r.mark, r.Unrecorded
+	if r.Cache != nil {
+		t.From = r.Cache
+	}
+	return t
+}
+
+// WithWrites is like txn, but its reads see all writes. The checks of keys and constraints must use it.
+func (r *State) WithWrites() Txn {
+	r.awaitPage()
+	return r.Txn
+}
+
+// HideWrites keeps the following writes out of the statement snapshot, which its stable functions share, until end is called.
+func (r *State) HideWrites() (end func()) {
+	r.mark = r.WithWrites().Mark()
+	r.innermostMark = r.mark
+	return func() {
+		r.mark.Close()
+		r.mark, r.innermostMark = nil, nil
+	}
+}
+
+// NestAtNewest calls f, whose statements read the values that are committed now.
+func (r *State) NestAtNewest(f func() error) error {
+	defer func(outer txn.View) { r.nested = outer }(r.nested)
+	r.nested = r.WithWrites().AtNewest().View
+	return f()
+}
+
+// ChangedSinceBind reports whether the transaction has changed a row since the query was bound. As in PostgreSQL, a query that locks
+// rows skips such a row, because it can neither see the new version nor lock the old one.
+func (r *State) ChangedSinceBind(key []byte) bool {
+	return r.AtBind != nil && r.AtBind.Changed(key)
+}
+
+// mayHideWrite reports whether the transaction may have a newer write of a key than the one that the statement reads.
+func (r *State) mayHideWrite(key []byte) bool {
+	return r.mark != nil && (r.mark != r.AtBind || r.mark.Spilled() || r.mark.Changed(key))
+}
+
+// ShowWrites lets the following executions see all writes, until restore is called. A volatile function calls it, because the stable
+// functions that it calls must see its writes.
+func (e *Env) ShowWrites() (restore func()) {
+	outer := e.innermostMark
+	e.innermostMark = nil
+	return func() { e.innermostMark = outer }
+}
+
+// HidesWrites reports whether the running statement hides writes from its stable functions.
+func (e *Env) HidesWrites() bool { return e.innermostMark != nil }
+
+// ReadsUnrecorded reports whether scans below SKIP LOCKED must not be recorded as reads of the transaction. Otherwise the workers of a
+// job queue would conflict at SERIALIZABLE, because each reads the jobs that others have taken.
+func (r *State) ReadsUnrecorded() bool {
+	return r.Plan.SkipsLocked && r.Txn.Isolation() == kv.Serializable
+}
+
+// LockingRead returns the lock of a read that finds and locks rows in one request. It does not lock absent keys.
+func LockingRead(l *plan.RowLock) txn.Locking {
+	return txn.Locking{Strength: l.Strength, Wait: l.Wait, NoWrite: l.NoWrite, Present: true}
+}
+
+// LockChunk is the number of rows that are locked in one round.
+const LockChunk = 512

@@ -1,0 +1,333 @@
+package run
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// AppendVec appends the selected values of a column, in the format in which nodes exchange them:
+//
+//	flag u8: NULLs | [bitmap, a bit per value, low first] | values
+//
+// Integers and booleans are varints, and floats have 8 bytes. Other values are preceded by their length as a uvarint. Strings and
+// other values that a Vec holds as bytes are copied. The rest are in the binary form of their type. A NULL takes no space among
+// the values.
+func AppendVec(dst []byte, v *types.Vec, b *types.Batch) []byte {
+	n := b.Len()
+	dst = append(dst, 0)
+	if v.HasNulls {
+		flag, at := len(dst)-1, len(dst)
+		dst = append(dst, make([]byte, (n+7)/8)...)
+		for k := range n {
+			if v.IsNull(b.RowAt(k)) {
+				dst[flag] = 1
+				dst[at+k/8] |= 1 << (k % 8)
+			}
+		}
+		if dst[flag] == 0 {
+			dst = dst[:at]
+		}
+	}
+	for k := range n {
+		i := b.RowAt(k)
+		if v.IsNull(i) {
+			continue
+		}
+		switch v.T.Family {
+		case types.FamInt, types.FamBool:
+			dst = binary.AppendVarint(dst, v.Ints[i])
+		case types.FamFloat:
+			dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.Floats[i]))
+		case types.FamString, types.FamBpchar, types.FamJSONB, types.FamInet, types.FamCitext:
+			dst = binary.AppendUvarint(dst, uint64(len(v.Bytes[i])))
+			dst = longbytes.Append(dst, v.Bytes[i])
+		default:
+			body := types.AppendBinary(nil, v.T, v.Get(i))
+			dst = longbytes.Append(binary.AppendUvarint(dst, uint64(len(body))), body)
+		}
+	}
+	return dst
+}
+
+// ReadVec replaces the content of v by n values from src, and returns the rest of src. Byte values alias src.
+func ReadVec(src []byte, v *types.Vec, n int, s *types.Settings) ([]byte, error) {
+	v.Reset()
+	if len(src) == 0 || n > types.BatchSize {
+		return nil, ErrMalformed
+	}
+	var nulls []byte
+	hasNulls := src[0] != 0
+	src = src[1:]
+	if hasNulls {
+		k := (n + 7) / 8
+		if len(src) < k {
+			return nil, ErrMalformed
+		}
+		nulls, src = src[:k], src[k:]
+	}
+	v.Resize(n)
+	t := v.T.WithTypmod(-1)
+	for i := range n {
+		if hasNulls && nulls[i/8]&(1<<(i%8)) != 0 {
+			v.SetNull(i)
+			continue
+		}
+		switch v.T.Family {
+		case types.FamInt, types.FamBool:
+			x, k := binary.Varint(src)
+			if k <= 0 {
+				return nil, ErrMalformed
+			}
+			v.Ints[i], src = x, src[k:]
+			continue
+		case types.FamFloat:
+			if len(src) < 8 {
+				return nil, ErrMalformed
+			}
+			v.Floats[i], src = math.Float64frombits(binary.LittleEndian.Uint64(src)), src[8:]
+			continue
+		}
+		size, k := binary.Uvarint(src)
+		if k <= 0 || size > uint64(len(src)-k) {
+			return nil, ErrMalformed
+		}
+		body := src[k : k+int(size) : k+int(size)]
+		src = src[k+int(size):]
+		switch v.T.Family {
+		case types.FamString, types.FamBpchar, types.FamJSONB, types.FamInet, types.FamCitext:
+			v.Bytes[i] = body
+		default:
+			d, err := types.ParseBinary(t, body, s)
+			if err != nil {
+				return nil, err
+			}
+			v.Set(i, d)
+		}
+	}
+	return src, nil
+}
+
+// CloneRow returns a deep copy of a row, or nil for nil.
+func CloneRow(r types.Row) types.Row {
+	if r == nil {
+		return nil
+	}
+	c := make(types.Row, len(r))
+	for i, d := range r {
+		c[i] = d.Clone()
+	}
+	return c
+}
+
+// RowSize returns the memory of a row in bytes.
+func RowSize(r types.Row) int64 {
+	var n int64
+	for _, d := range r {
+		n += d.Size()
+	}
+	return n
+}
+
+// AllTrue reports whether a row satisfies all conditions.
+func AllTrue(ec *expr.EvalContext, conds []expr.Expr, row types.Row) (bool, error) {
+	for _, c := range conds {
+		d, err := c.Eval(ec, row)
+		if err != nil || !d.Bool() {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// SizedRow returns a row of n NULLs, in the memory of row if that is large enough.
+func SizedRow(row types.Row, n int) types.Row {
+	if cap(row) < n {
+		return make(types.Row, n)
+	}
+	row = row[:n]
+	clear(row)
+	return row
+}
+
+// NewBatch returns an empty batch whose vectors allocate memory as they are used.
+func NewBatch(ts []*types.T) *types.Batch {
+	b := &types.Batch{Cols: make([]*types.Vec, len(ts))}
+	vecs := make([]types.Vec, len(ts))
+	for i, t := range ts {
+		b.Cols[i] = &vecs[i]
+		b.Cols[i].Init(t)
+	}
+	return b
+}
+
+// SliceBatch narrows the selection of b to its selected rows [from, to).
+func SliceBatch(b *types.Batch, from, to int) {
+	if from == 0 && to == b.Len() {
+		return
+	}
+	if b.Sel != nil {
+		b.Sel = b.Sel[from:to]
+		return
+	}
+	sel := b.SelBuffer()
+	for i := from; i < to; i++ {
+		sel = append(sel, uint16(i))
+	}
+	b.Sel = sel
+}
+
+// FilterBatch narrows the selection of b to the rows for which all conditions are true.
+func FilterBatch(ec *expr.EvalContext, conds []expr.Expr, b *types.Batch) error {
+	for _, c := range conds {
+		if b.Len() == 0 {
+			return nil
+		}
+		if err := expr.Filter(ec, c, b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RoomForCopy returns an error if there is no memory for n more bytes of a batch or a list of keys, or if the statement is cancelled.
+// copied is the size of the earlier parts. These may all be copies of one value, so the input does not limit their size.
+func (r *State) RoomForCopy(copied *int64, n int64) error {
+	before := *copied
+	if *copied += n; *copied/types.LargeBytes == before/types.LargeBytes {
+		return nil
+	}
+	return r.Eval.CanceledOrNoRoom(*copied)
+}
+
+// FillNull makes dst a vector of n NULLs.
+func FillNull(dst *types.Vec, t *types.T, n int) {
+	dst.Init(t)
+	dst.Resize(n)
+	for i := range n {
+		dst.SetNull(i)
+	}
+}
+
+// EvalAll evaluates expressions over a batch. Bit i of owned is set if the caller must release vector i.
+func EvalAll(ec *expr.EvalContext, es []expr.Expr, b *types.Batch, out []*types.Vec) (owned uint64, err error) {
+	for i, e := range es {
+		v, own, err := expr.EvalVec(ec, e, b)
+		if err != nil {
+			ReturnAll(ec, out[:i], owned)
+			return 0, err
+		}
+		out[i] = v
+		if own {
+			owned |= 1 << (i & 63)
+		}
+	}
+	return owned, nil
+}
+
+// ReturnAll releases the vectors of EvalAll.
+func ReturnAll(ec *expr.EvalContext, vecs []*types.Vec, owned uint64) {
+	for i, v := range vecs {
+		if i < 64 && owned&(1<<i) != 0 {
+			ec.ReturnVec(v)
+		}
+	}
+}
+
+// DropNullKeys deselects the rows with a NULL in their keys, which match nothing. It reports whether there were any.
+func DropNullKeys(b *types.Batch, keys []*types.Vec) bool {
+	if !slices.ContainsFunc(keys, func(v *types.Vec) bool { return v.HasNulls }) {
+		return false
+	}
+	found := false
+	sel := b.SelBuffer()
+rows:
+	for k, n := 0, b.Len(); k < n; k++ {
+		i := b.RowAt(k)
+		for _, v := range keys {
+			if v.IsNull(i) {
+				found = true
+				continue rows
+			}
+		}
+		sel = append(sel, uint16(i))
+	}
+	b.Sel = sel
+	return found
+}
+
+// HashKeys returns the hash of the values of keys, and whether one of them is NULL.
+func HashKeys(ec *expr.EvalContext, keys []expr.Expr, row types.Row) (h uint64, null bool, err error) {
+	for _, k := range keys {
+		d, err := k.Eval(ec, row)
+		if err != nil {
+			return 0, false, err
+		}
+		null = null || d.IsNull()
+		h = types.Hash(h, d)
+	}
+	return h, null, nil
+}
+
+// AppendMemoKey appends a value to a cache key. Two values have the same bytes only if no function can tell them apart. For
+// example, 1.0 equals 1.00 but is printed differently.
+func AppendMemoKey(dst []byte, t *types.T, d types.Datum) []byte {
+	if d.IsNull() {
+		return append(dst, 0)
+	}
+	dst = append(dst, 1)
+	switch t.Family {
+	case types.FamInt, types.FamBool:
+		return binary.LittleEndian.AppendUint64(dst, uint64(d.Int()))
+	}
+	at := len(dst)
+	dst = append(dst, 0, 0, 0, 0)
+	dst = types.AppendBinary(dst, t, d)
+	binary.LittleEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
+	return dst
+}
+
+// BytesHead returns the first eight bytes as an integer with the same order.
+func BytesHead(b []byte) uint64 {
+	if len(b) >= 8 {
+		return binary.BigEndian.Uint64(b)
+	}
+	var buf [8]byte
+	copy(buf[:], b)
+	return binary.BigEndian.Uint64(buf[:])
+}
+
+// CompareRows compares two rows by the given sort keys.
+func CompareRows(a []*types.Vec, i int, b []*types.Vec, j int, keys []plan.POrder) int {
+	for _, k := range keys {
+		va, vb := a[k.Ord], b[k.Ord]
+		an, bn := va.IsNull(i), vb.IsNull(j)
+		if an || bn {
+			if an == bn {
+				continue
+			}
+			if an == k.NullsFirst {
+				return -1
+			}
+			return 1
+		}
+		c := VecCompare(va, i, vb, j)
+		if c == 0 {
+			continue
+		}
+		if k.Desc {
+			return -c
+		}
+		return c
+	}
+	return 0
+}
+
+// ErrMalformed means that encoded rows are damaged.
+var ErrMalformed = errors.New("exec: malformed result of a remote scan")

@@ -1,0 +1,233 @@
+package run
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// workerPool lets idle processors read for a statement. The operators queue tasks, such as a piece of a scan or a part of a join's
+// look-ups, and take the results in order.
+//
+//	operators ── start ──> queue ──> helpers, while processors are idle
+//	    │                    │
+//	    └────── finish ──────┴─────> the statement's goroutine, instead of waiting
+//
+// A helper is a goroutine that runs queued tasks. A task takes about a millisecond. After each task, the helper checks whether other
+// goroutines wait for a processor. It exits if they do twice in a row, so a statement gives its extra processors back promptly.
+// The statement never waits for a task that has not begun: it runs that task itself.
+//
+// A task reads with a fork of the transaction (txn.Txn.Fork), and uses neither the transaction itself nor the session. If it
+// fails, the operator repeats the work with the transaction. So a statement reports the same errors with and without tasks.
+//
+// Each operator finishes or drops its tasks before it is closed. The statement waits for the helpers at its end.
+type workerPool struct {
+	helpers sync.WaitGroup
+	// bytes is the memory that is accounted for all tasks. Only the statement's goroutine uses it.
+	bytes int64
+	mu    struct {
+		sync.Mutex
+		queue   []*Task // tasks that have not begun, oldest first
+		running int     // number of helpers
+	}
+}
+
+// Task is work that any goroutine may do. That goroutine owns everything that work uses, until done is closed.
+type Task struct {
+	work func(ctx context.Context, t txn.View) error
+	fork txn.Fork
+	// bytes is the memory that is accounted for the results.
+	bytes  int64
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	done chan struct{}
+	err  error
+}
+
+// A task starts only if the free memory is at least tasksRoom times the memory of all tasks of the statement. Tasks are optional, so
+// they must not take the memory that operators need.
+const tasksRoom = 16
+
+// MayFork reports whether tasks may read the keys in [start, end). Keys of other nodes do not qualify, because more requests would
+// only add round trips.
+func (r *State) MayFork(start, end []byte) bool {
+	return r.MayForkAnywhere() && r.Txn.Local(start, end)
+}
+
+// MayForkAnywhere is like MayFork, but does not check where the keys are.
+func (r *State) MayForkAnywhere() bool {
+	return r.Workers != 0 && r.Plan != nil && r.OnlyReads()
+}
+
+// HasHelp reports whether tasks are worthwhile. It is optimistic, because a task that no helper takes costs little.
+func (r *State) HasHelp() bool { return r.ForceParallel || IdleProcessors() >= 0 }
+
+// IdleProcessors returns the number of processors minus the number of running and runnable goroutines. A negative result means
+// that goroutines wait for a processor. All work of the node counts, such as replication and compactions. The result is briefly
+// too low while a thread of the Go scheduler looks for work.
+func IdleProcessors() int {
+	processors, busy := expr.SchedulerLoad()
+	return min(processors, runtime.NumCPU()) - busy // the scheduler may have more processors than there are cores
+}
+
+// YieldWith makes the goroutine that uses ec yield the processor as the statement does.
+func (r *State) YieldWith(ec *expr.EvalContext) {
+	if !r.Eval.Turn.IsZero() {
+		ec.Turn, ec.Yielders = time.Now(), r.Eval.Yielders
+	}
+}
+
+// StartTask queues work that reads keys in [start, end), with results of about the given size. It returns nil if that is not
+// possible now.
+func (r *State) StartTask(start, end []byte, bytes int64, work func(ctx context.Context, t txn.View) error) *Task {
+	if r.workers == nil {
+		r.workers = &workerPool{}
+	}
+	c := r.workers
+	if r.Mem.Available() < tasksRoom*(c.bytes+bytes) || r.Mem.Grow(bytes) != nil {
+		return nil
+	}
+	t := r.AtSnapshot()
+	j := &Task{work: work, bytes: bytes, fork: t.Fork(t.At, start, end), done: make(chan struct{})}
+	if j.fork == nil {
+		r.Mem.Shrink(bytes)
+		return nil
+	}
+	j.ctx, j.cancel = context.WithCancel(r.Ctx)
+	c.bytes += bytes
+	c.mu.Lock()
+	c.mu.queue = append(c.mu.queue, j)
+	c.mu.Unlock()
+	r.callHelper()
+	return j
+}
+
+// callHelper starts a helper if a task waits and a processor is idle.
+func (r *State) callHelper() {
+	c, force := r.workers, r.ForceParallel
+	c.mu.Lock()
+	wanted := len(c.mu.queue) > 0 && c.mu.running < r.Workers
+	c.mu.Unlock()
+	if !wanted || !force && IdleProcessors() <= 0 {
+		return
+	}
+	c.mu.Lock()
+	c.mu.running++
+	c.mu.Unlock()
+	c.helpers.Go(func() {
+		crowded := 0 // one sample can be wrong, see IdleProcessors
+		for j := c.nextOrLeave(true); j != nil; j = c.nextOrLeave(crowded < 2) {
+			j.run()
+			if force || IdleProcessors() >= 0 {
+				crowded = 0
+			} else {
+				crowded++
+			}
+		}
+	})
+}
+
+// nextOrLeave returns the next task for a helper. If there is none, or if stay is false, the helper must end.
+func (c *workerPool) nextOrLeave(stay bool) *Task {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !stay || len(c.mu.queue) == 0 {
+		c.mu.running--
+		return nil
+	}
+	return c.removeLocked(0)
+}
+
+// claim removes j from the queue and returns it. If j has already begun and orOther is set, claim removes and returns the oldest
+// queued task instead. It returns nil if it has removed nothing.
+func (c *workerPool) claim(j *Task, orOther bool) *Task {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.Index(c.mu.queue, j); i >= 0 || orOther && len(c.mu.queue) > 0 {
+		return c.removeLocked(max(i, 0))
+	}
+	return nil
+}
+
+func (c *workerPool) removeLocked(i int) *Task {
+	j := c.mu.queue[i]
+	c.mu.queue = slices.Delete(c.mu.queue, i, i+1)
+	return j
+}
+
+// run does the work of the task. It records an error for FinishTask.
+func (j *Task) run() {
+	defer close(j.done)
+	j.err = Guarded(func() error { return j.work(j.ctx, txn.View{From: j.fork}) })
+}
+
+// Guarded calls work, and returns an abort or a panic as an error. Each goroutine that helps a statement does its work within it.
+func Guarded(work func() error) error {
+	return guard.Run(func() (err error) {
+		defer RecoverAbort(&err)
+		return work()
+	})
+}
+
+// closed reports whether c is closed. It does not wait.
+func closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// FinishTask waits for a task to end, and runs queued tasks in the meantime. It reports whether the results are valid. If so, the
+// task's reads have become reads of the transaction. If the task has panicked, FinishTask aborts the statement.
+func (r *State) FinishTask(j *Task) bool {
+	for !closed(j.done) {
+		next := r.workers.claim(j, true)
+		if next == nil {
+			<-j.done // the task ends with the statement's context
+			break
+		}
+		r.callHelper()
+		next.run()
+	}
+	if j.err != nil {
+		r.DropTask(j)
+		if guard.Panicked(j.err) {
+			Abort(j.err)
+		}
+		return false
+	}
+	fork := j.fork
+	r.releaseTask(j)
+	r.awaitPage()
+	return fork.Join()
+}
+
+// DropTask stops a task whose results are not needed. It does nothing if the task is nil, or has been finished or dropped.
+func (r *State) DropTask(j *Task) {
+	if j == nil || j.fork == nil {
+		return
+	}
+	j.cancel()
+	if r.workers.claim(j, false) == nil {
+		<-j.done
+	}
+	j.fork.Discard()
+	r.releaseTask(j)
+}
+
+// releaseTask releases the context and the memory of a task that has ended.
+func (r *State) releaseTask(j *Task) {
+	j.fork = nil
+	j.cancel()
+	r.workers.bytes -= j.bytes
+	r.Mem.Shrink(j.bytes)
+}

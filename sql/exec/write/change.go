@@ -1,0 +1,124 @@
+package write
+
+import (
+	"bytes"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// change is the change of one row. Its values must stay valid until the pipeline has written or copied it.
+type change struct {
+	// old is the row before the change, from is its table, and key is its key. The statement has locked the row. All three are nil
+	// for an insert.
+	old  types.Row
+	from *target
+	key  []byte
+	// keysLocked says that this lock is FOR UPDATE, which a change of the row's keys needs.
+	keysLocked bool
+	// row is the row after the change, and to is its table. Both are nil for a delete. prepare may replace them.
+	row types.Row
+	to  *target
+	// input is the row of the statement's query that has caused the change, for RETURNING. position is its number.
+	input    types.Row
+	position int
+
+	// The pipeline sets the other fields.
+
+	// oldXmin is the system column xmin of the old row, if a trigger reads it.
+	oldXmin uint32
+	// newKeys are the unique keys that the row takes. checkedAt is the result of State.ForeignWrites when they were read.
+	newKeys   []uniqueKey
+	checkedAt int
+	// vacated says that the old row is already removed, to break a cycle (postpone.go).
+	vacated bool
+}
+
+// event returns the kind of the change.
+func (c *change) event() catalog.TriggerType {
+	switch {
+	case c.from == nil:
+		return catalog.TriggerInsert
+	case c.to == nil:
+		return catalog.TriggerDelete
+	}
+	return catalog.TriggerUpdate
+}
+
+// moves reports whether the row goes to another partition.
+func (c *change) moves() bool { return c.from != nil && c.to != nil && c.from != c.to }
+
+// replaced returns the stored row that the new row replaces in its own table, or nil.
+func (c *change) replaced() types.Row {
+	if c.moves() || c.vacated {
+		return nil
+	}
+	return c.old
+}
+
+// copyValues makes the change independent of the memory of its producer, and returns its size in bytes.
+func (c *change) copyValues() int64 {
+	c.old, c.row, c.input, c.key = run.CloneRow(c.old), run.CloneRow(c.row), run.CloneRow(c.input), bytes.Clone(c.key)
+	return run.RowSize(c.old) + run.RowSize(c.row) + run.RowSize(c.input)
+}
+
+// target is a table or partition as one pipeline writes it. It is immutable.
+type target struct {
+	w *writer
+	// oldAt has the input position of each column of the old row, or -1. It is nil if the old rows do not come from a query.
+	oldAt []int
+	// set has the assignments of updates, which select the triggers for UPDATE OF.
+	set []plan.Computed
+	// insertPolicies and updatePolicies are the conditions of row-level security for new rows. views are those of WITH CHECK OPTION.
+	insertPolicies, updatePolicies, views []plan.Check
+}
+
+// newTarget returns the target for a table that a statement names, or for one of its partitions.
+func (r *State) newTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed, updatePolicies []plan.Check) *target {
+	return &target{w: r.writer(n), oldAt: oldAt, set: set, insertPolicies: n.RowChecks, updatePolicies: updatePolicies, views: n.ViewChecks}
+}
+
+// checkOld returns an error if the old row must not change: a publication forbids it, or a function of the statement has changed it.
+func (c *change) checkOld() error {
+	if c.from == nil || c.vacated {
+		return nil
+	}
+	w := c.from.w
+	if err := w.w.Faults.Err(w.t, c.event()); err != nil {
+		return err
+	}
+	return w.unchanged(c.from.oldAt, c.old, c.key)
+}
+
+// writeRows writes the rows, their index entries and the journal.
+func (c *change) writeRows() error {
+	if c.to == nil || c.moves() && !c.vacated {
+		if err := c.from.w.replace(c.old, c.key, nil); err != nil || c.to == nil {
+			return err
+		}
+	}
+	if err := c.to.w.replace(c.replaced(), c.key, c.row); err != nil {
+		return err
+	}
+	if c.from == nil || bytes.Equal(c.key, c.to.w.key) {
+		return nil
+	}
+	return c.from.w.markMoved(c.key, c.to.w)
+}
+
+// count adds a change to the statistics of its tables.
+func (c *change) count(counters *stats.Changes) {
+	if c.from == c.to {
+		counters.Update(c.to.w.t.ID)
+		return
+	}
+	if c.from != nil {
+		counters.Delete(c.from.w.t.ID)
+	}
+	if c.to != nil {
+		counters.Insert(c.to.w.t.ID)
+	}
+}

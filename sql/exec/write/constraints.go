@@ -1,0 +1,170 @@
+package write
+
+import (
+	"cmp"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// complete computes generated columns and checks the constraints on a single row. It checks policies before that. They apply only
+// to rows that the statement itself writes.
+func (w *writer) complete(row types.Row, policies []plan.Check) error {
+	if err := w.w.Refusals.Row.Of(w.r.owner); err != nil {
+		return err
+	}
+	if len(w.w.Generated) > 0 {
+		defer clearVirtual(w.t, row)
+	}
+	if err := assign(w.r.Eval, row, w.w.Generated, row); err != nil {
+		return err
+	}
+	if err := w.checkPolicies(policies, row, "new row", ""); err != nil {
+		return err
+	}
+	for i := range w.t.Columns {
+		if c := &w.t.Columns[i]; row[i].IsNull() && c.RejectsNull() {
+			return w.tableError(w.withRow(sqlstate.New(sqlstate.NotNullViolation,
+				"null value in column %q of relation %q violates not-null constraint", c.Name, w.t.Name), row), c.Name, "")
+		}
+	}
+	for _, k := range w.w.Checks {
+		d, err := k.Expr.Eval(w.r.Eval, row)
+		if err != nil {
+			return err
+		}
+		if !d.IsNull() && !d.Bool() {
+			return w.tableError(w.withRow(sqlstate.New(sqlstate.CheckViolation,
+				"new row for relation %q violates check constraint %q", w.t.Name, k.Name), row), "", k.Name)
+		}
+	}
+	return w.withinBounds(row)
+}
+
+// clearVirtual sets the virtual columns of a row to NULL, as they are stored.
+func clearVirtual(t *catalog.Table, row types.Row) {
+	for i := range t.Columns {
+		if t.Columns[i].Virtual {
+			row[i] = types.Null
+		}
+	}
+}
+
+// checkViews checks a row against the conditions of the views WITH CHECK OPTION through which the statement writes. As the SQL
+// standard requires, this happens after the check of the keys. So a row that ON CONFLICT rejects is not checked.
+func (c *change) checkViews() error {
+	if c.to == nil {
+		return nil
+	}
+	w, row := c.to.w, c.row
+	for _, k := range c.to.views {
+		d, err := k.Expr.Eval(w.r.Eval, row)
+		if err != nil {
+			return err
+		}
+		if d.IsNull() || !d.Bool() {
+			return w.withRow(sqlstate.New(sqlstate.WithCheckOptionViolation, "new row violates check option for view %q", k.Name), row)
+		}
+	}
+	return nil
+}
+
+// checkPolicies checks a row against conditions of row-level security. rowName stands for the row in error messages, as in "new
+// row". clause is " (USING expression)" for an existing row, and empty for a new one.
+func (w *writer) checkPolicies(checks []plan.Check, row types.Row, rowName, clause string) error {
+	violation, err := w.policyViolation(checks, row, rowName, clause)
+	return cmp.Or(err, violation)
+}
+
+// policyViolation is like checkPolicies, but separates the violation from the errors of the evaluation.
+func (w *writer) policyViolation(checks []plan.Check, row types.Row, rowName, clause string) (violation, err error) {
+	for _, k := range checks {
+		d, err := k.Expr.Eval(w.r.Eval, row)
+		if err != nil {
+			return nil, err
+		}
+		if d.IsNull() || !d.Bool() {
+			name := ""
+			if k.Name != "" {
+				name = " \"" + k.Name + "\""
+			}
+			t := w.t
+			if w.w.Whole != nil {
+				t = w.w.Whole // the policies belong to the table that the statement names
+			}
+			return sqlstate.New(sqlstate.InsufficientPrivilege, "%s violates row-level security policy%s%s for table %q", rowName, name, clause, t.Name), nil
+		}
+	}
+	return nil, nil
+}
+
+// maxDetailBytes is the maximum length of a value in an error detail, as in PostgreSQL.
+const maxDetailBytes = 64
+
+// tableError sets the fields of an error that name the schema, table, column and constraint.
+func (w *writer) tableError(e *sqlstate.Error, column, constraint string) error {
+	return tableError(w.r, w.t, e, column, constraint)
+}
+
+func tableError(r *State, t *catalog.Table, e *sqlstate.Error, column, constraint string) error {
+	e.Schema, e.Table, e.Column, e.Constraint = r.Host.SchemaName(t.Schema), t.Name, column, constraint
+	return e
+}
+
+// unchanged returns an error if functions or triggers called by the statement have changed a row since it was read. Writing the
+// row would undo their change, and leave wrong entries in the indexes. read[i] is -1 if old does not contain column i. If read is
+// nil, old contains all columns.
+func (w *writer) unchanged(read []int, old types.Row, key []byte) error {
+	if w.r.ForeignWrites() == 0 {
+		return nil
+	}
+	value, ok, err := w.r.WithWrites().Get(w.r.Ctx, key, lockFor(false))
+	if err != nil {
+		return err
+	}
+	now := make(types.Row, len(old))
+	if ok {
+		if err := w.codec.DecodeRow(now, key, value); err != nil {
+			return err
+		}
+	}
+	if ok && !changed(read, old, now) {
+		return nil
+	}
+	change := "updated"
+	if w.r.Plan.Kind == plan.KindMerge && len(w.t.Triggers) == 0 {
+		change = "updated or deleted"
+	}
+	return ErrAlreadyModified(change)
+}
+
+// ErrAlreadyModified is the error for a row that a trigger or a function has changed before its statement could. change is "updated"
+// or "deleted".
+func ErrAlreadyModified(change string) error {
+	return sqlstate.New(sqlstate.TriggeredDataChange, "tuple to be %s was already modified by an operation triggered by the current command", change).
+		WithHint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")
+}
+
+// ChangesKeys reports whether two versions of a row differ in a column of a unique index. A foreign key may then refer to the old
+// version.
+func ChangesKeys(t *catalog.Table, old, row types.Row) bool {
+	for ord := range t.Columns {
+		if !types.Identical(old[ord], row[ord]) && t.InKey(t.Columns[ord].Num) {
+			return true
+		}
+	}
+	return false
+}
+
+// changed reports whether two versions of a row are not identical. It ignores column i if read[i] is -1. If read is nil, it
+// compares all columns.
+func changed(read []int, a, b types.Row) bool {
+	for ord := range a {
+		if (read == nil || read[ord] >= 0) && !types.Identical(a[ord], b[ord]) {
+			return true
+		}
+	}
+	return false
+}

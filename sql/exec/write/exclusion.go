@@ -1,0 +1,196 @@
+package write
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// An exclusion constraint forbids two rows that are related by all of its operators, for example the same room and overlapping
+// times. Conflicting rows have neither equal nor adjacent keys, so there is no common index entry on which their transactions
+// could meet. Instead they meet on a key without a value (rowenc.Codec.ExclusionLock). It consists of the leading values that the
+// constraint compares with =. A writer first locks this key, and holds the lock until its transaction ends. It then looks for
+// conflicts among the existing rows. So two bookings of the same room wait for each other, and bookings of different rooms do
+// not.
+//
+// rowenc.Codec.ExclusionSpans returns the spans to search. As in PostgreSQL, the search follows the write of each row. So the
+// changes are valid in the order of the journal, and a subscriber can apply them one by one. A deferrable constraint, which a
+// subscriber does not check, waits for the end of the statement or the transaction.
+
+// exclude checks the exclusion constraints for a row that has been written, or queues the checks. If old is not nil, the row has
+// replaced it.
+func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
+	for i := range w.t.Indexes {
+		values, err := w.newlyExcluding(i, old, row)
+		if err != nil {
+			return err
+		}
+		if values == nil {
+			continue
+		}
+		u := uniqueCheck{w: w.w, index: i, row: run.CloneRow(row)}
+		if u.key, err = w.codec.ExclusionLock(u.of(), values); err != nil {
+			return err
+		}
+		if u.of().Deferrable {
+			q.uniques = append(q.uniques, u)
+		} else if err := q.excluded(u); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// newlyExcluding is like excluding, but also returns nil if index i needs no check for the change from old to row. old may be nil.
+func (w *writer) newlyExcluding(i int, old, row types.Row) ([]types.Datum, error) {
+	x := &w.t.Indexes[i]
+	if !x.Excludes() || !x.State.WritesInserts() || x.Deferrable && w.triggersOff() {
+		return nil, nil
+	}
+	values, err := w.excluding(i, row)
+	// A check finds its row by the primary key, so a row that gets another key needs a new check.
+	if values == nil || old == nil || w.changesPrimaryKey(old, row) || slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 }) {
+		return values, err
+	}
+	was, err := w.excluding(i, old)
+	if err != nil || slices.EqualFunc(was, values, types.Equal) {
+		return nil, err
+	}
+	return values, nil
+}
+
+// excluding returns the values of a row that an exclusion constraint compares, or nil if the row cannot violate it.
+func (w *writer) excluding(i int, row types.Row) ([]types.Datum, error) {
+	values, err := w.indexedValues(i, row, nil)
+	if err == nil {
+		err = w.t.Indexes[i].CheckPeriod(w.t, values)
+	}
+	if err != nil || slices.ContainsFunc(values, types.Datum.IsNull) {
+		return nil, err
+	}
+	return values, nil
+}
+
+// excluded verifies that no row conflicts with the row of a check, if that row still exists.
+func (q *fkQueue) excluded(u uniqueCheck) error {
+	w := q.r.writer(u.w)
+	if _, _, err := q.r.WithWrites().Get(q.r.Ctx, u.key, txn.ForUpdate); err != nil {
+		return err
+	}
+	own, err := w.entry(u.index, u.row)
+	if err != nil {
+		return err
+	}
+	if _, there, err := q.r.WithWrites().Get(q.r.Ctx, own.key, txn.Locking{}); !there || err != nil {
+		return err
+	}
+	values, err := w.excluding(u.index, u.row)
+	if err != nil {
+		return err
+	}
+	other, err := w.conflicting(u.index, own.key, values)
+	if other == nil || err != nil {
+		return err
+	}
+	x := u.of()
+	key, err := w.keyText(x, u.row)
+	if err != nil {
+		return err
+	}
+	existing, err := w.keyText(x, other)
+	if err != nil {
+		return err
+	}
+	e := sqlstate.New(sqlstate.ExclusionViolation, "conflicting key value violates exclusion constraint %q", x.Name)
+	return w.tableError(q.r.withKey(e, w.t, keyColumns(x), key, "conflicts with existing key "+existing+".", "Key conflicts with existing key."), "", x.Name)
+}
+
+// conflicting returns a row that conflicts with the given values, or nil if there is none. ownKey is the key of the
+// entry from which the given values come. This entry is ignored. ownKey is nil if the entry has not been written yet. The caller
+// must hold the lock on the key of ExclusionLock.
+func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) (types.Row, error) {
+	x := &w.t.Indexes[i]
+	spans, err := w.codec.ExclusionSpans(x, values)
+	if err != nil {
+		return nil, err
+	}
+	row := make(types.Row, len(w.t.Columns))
+	test := func(key, value []byte) (types.Row, error) {
+		if bytes.Equal(key, ownKey) {
+			return nil, nil
+		}
+		rowKey, err := w.codec.RowKeyOfEntry(nil, x, key, value)
+		if err != nil {
+			return nil, err
+		}
+		stored, ok, err := w.r.WithWrites().Get(w.r.Ctx, rowKey, txn.Locking{Strength: kv.LockKeyShare})
+		if !ok || err != nil {
+			return nil, err
+		}
+		if err := w.codec.DecodeRow(row, rowKey, bytes.Clone(stored)); err != nil {
+			return nil, err
+		}
+		other, err := w.keyValues(i, row, nil)
+		if err != nil {
+			return nil, err
+		}
+		if ok, err := w.w.Exclusions[i].Conflict(w.r.Eval, values, other); !ok {
+			return nil, err
+		}
+		return row, nil
+	}
+	for _, span := range spans {
+		var other types.Row
+		err := w.r.eachInSpan(w.r.WithWrites().View, span, txn.ForUpdate, func(key, value []byte) (more bool, err error) {
+			other, err = test(key, value)
+			return other == nil, err
+		})
+		if other != nil || err != nil {
+			return other, err
+		}
+	}
+	return nil, nil
+}
+
+// eachInSpan calls fn for each entry in a span until fn returns false.
+func (r *State) eachInSpan(t txn.View, span rowenc.ExclusionSpan, lock txn.Locking, fn func(key, value []byte) (bool, error)) error {
+	opt := txn.ScanOptions{Lock: lock, Reverse: span.Last}
+	one := span.First || span.Last
+	if one {
+		opt.MaxRows = 1
+	}
+	var page kv.Rows
+	start, end := span.Start, span.End
+	for {
+		page.Reset()
+		resume, err := t.Scan(r.Ctx, start, end, opt, &page)
+		if err != nil {
+			return err
+		}
+		for pos := 0; ; {
+			key, value, _, next, ok := page.Next(pos)
+			if !ok {
+				break
+			}
+			pos = next
+			if more, err := fn(key, value); !more || err != nil || one {
+				return err
+			}
+		}
+		if resume == nil {
+			return r.Canceled()
+		}
+		if span.Last {
+			end = slices.Clone(resume)
+		} else {
+			start = slices.Clone(resume)
+		}
+	}
+}

@@ -1,0 +1,183 @@
+package write
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// Actions run one after the other, level by level. The first action of a foreign key in a batch reads ahead for the others: one round
+// finds their referencing rows, and another one locks them (prefetch.go).
+//
+// An early search finds the same rows as a later one. The statement has locked all removed keys of the batch, so other transactions can
+// neither add references to them nor move a referencing row. An action searches again if its own transaction has written in its span.
+
+// actionBatch is the batch of actions that is running.
+type actionBatch struct {
+	actions []fkAction
+	// at is the position of the running action.
+	at int
+	// pages is nil, or has an element for each action.
+	pages []referencePage
+}
+
+// referencePage is a page of the search for the rows that refer to a key.
+type referencePage struct {
+	// asked is set once an action has considered reading this page in advance. span is empty if it has not, or if the page is used up.
+	asked bool
+	span  keys.Span
+	// rowKeys are the keys of the rows as of readAt. resume is the start of the next page, or nil.
+	rowKeys [][]byte
+	readAt  hlc.Timestamp
+	resume  []byte
+}
+
+const (
+	// referencePageBytes is the size of a page that is read in advance.
+	referencePageBytes = 8 << 10
+	// lockAheadRows is the number of rows after which a round locks those of no further action.
+	lockAheadRows = 4096
+)
+
+// runActions runs a batch of actions.
+func (q *fkQueue) runActions(actions []fkAction) (err error) {
+	b := &q.batch
+	for *b = (actionBatch{actions: actions}); b.at < len(actions) && err == nil; b.at++ {
+		if err = q.act(actions[b.at]); err == nil {
+			err = q.r.Canceled()
+		}
+	}
+	*b = actionBatch{}
+	return q.r.endPrefetch(err)
+}
+
+// like reports whether the action at position i does the same as the running one, for another key.
+func (b *actionBatch) like(i int) bool {
+	a, other := &b.actions[b.at], &b.actions[i]
+	return a.w == other.w && a.in == other.in && (a.updated == nil) == (other.updated == nil)
+}
+
+// pageAhead returns the first page of the running action's search, which begins at prefix. It returns false if the page has not been
+// read in advance. firstOnly says that the action needs only one row.
+func (q *fkQueue) pageAhead(child *catalog.Table, fk *catalog.ForeignKey, x *catalog.Index, prefix []byte, firstOnly bool) (referencePage, bool, error) {
+	b := &q.batch
+	if b.pages == nil || !b.pages[b.at].asked {
+		if err := q.searchAhead(child, fk, x, firstOnly); b.pages == nil || err != nil {
+			return referencePage{}, false, err
+		}
+	}
+	page := b.pages[b.at]
+	b.pages[b.at] = referencePage{asked: true}
+	return page, bytes.Equal(page.span.Start, prefix) && q.unwritten(page.span), nil
+}
+
+func (q *fkQueue) unwritten(s keys.Span) bool {
+	_, ok := q.r.AtSnapshot().SharedSnapshot(s.Start, s.End)
+	return ok
+}
+
+// searchAhead reads the first pages of the running action and of those like it, if there are any.
+func (q *fkQueue) searchAhead(child *catalog.Table, fk *catalog.ForeignKey, x *catalog.Index, firstOnly bool) error {
+	b := &q.batch
+	next := b.at + 1
+	for next < len(b.actions) && !b.like(next) {
+		next++
+	}
+	if next == len(b.actions) {
+		return nil
+	}
+	if b.pages == nil {
+		b.pages = make([]referencePage, len(b.actions))
+	}
+	size := int64(referencePageBytes)
+	if firstOnly {
+		size = 1
+	}
+	var pages []*referencePage
+	for i := b.at; i < len(b.actions); i++ {
+		if !b.like(i) {
+			continue
+		}
+		a := &b.actions[i]
+		b.pages[i].asked = true
+		values := a.removedKey(fk)
+		if values == nil {
+			continue
+		}
+		index, prefix := q.indexFor(a.w.Table, child, fk, values)
+		if span := (keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}); index == x && q.unwritten(span) {
+			b.pages[i].span, pages = span, append(pages, &b.pages[i])
+		}
+	}
+	slices.SortFunc(pages, func(a, b *referencePage) int { return bytes.Compare(a.span.Start, b.span.Start) })
+	scans, rows := make([]txn.Page, len(pages)), make([]kv.Rows, len(pages))
+	for i, p := range pages {
+		scans[i] = txn.Page{Span: p.span, ScanOptions: txn.ScanOptions{MaxBytes: size}, Rows: &rows[i]}
+	}
+	t := q.r.AtSnapshot().AtNewest()
+	err := run.ReadFirstPages(q.r.Ctx, t.View, scans, x == &child.Primary)
+	for i := 0; i < len(pages) && err == nil; i++ {
+		p := pages[i]
+		p.resume, p.readAt = scans[i].Resume, t.ReadTimestamp()
+		p.rowKeys, err = rowKeysOf(child, x, &rows[i], nil)
+	}
+	return err
+}
+
+// rowKeysOf returns the keys of the rows to which entries of the index x belong. keep may be nil, or selects rows of the primary index.
+func rowKeysOf(t *catalog.Table, x *catalog.Index, entries *kv.Rows, keep func(key, value []byte) (bool, error)) (rowKeys [][]byte, err error) {
+	codec := run.CodecOf(t)
+	var mem []byte
+	if x != &t.Primary {
+		rowKeys, mem = make([][]byte, 0, entries.Count), make([]byte, 0, len(entries.Buf))
+	}
+	for pos := 0; ; {
+		key, value, _, next, ok := entries.Next(pos)
+		if !ok {
+			return rowKeys, nil
+		}
+		pos = next
+		if x != &t.Primary {
+			start := len(mem)
+			if mem, err = codec.RowKeyOfEntry(mem, x, key, value); err == nil {
+				key = slices.Clip(mem[start:])
+			}
+		} else if keep != nil {
+			ok, err = keep(key, value)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			rowKeys = append(rowKeys, key)
+		}
+	}
+}
+
+// lockAhead prefetches the rows of the running action, and those of the following actions like it. It stops at an action that has
+// more than one page, because that action will send requests of its own.
+func (q *fkQueue) lockAhead(rowKeys [][]byte, lock txn.Locking) error {
+	b, s := &q.batch, q.r
+	if len(rowKeys) == 0 || s.prefetch.stopped || s.prefetched(lock, rowKeys...) {
+		return nil
+	}
+	for i, n := b.at, 0; i < len(b.actions) && n < lockAheadRows && b.pages[i].resume == nil; i++ {
+		if i > b.at {
+			if rowKeys = b.pages[i].rowKeys; !b.like(i) {
+				continue
+			}
+		}
+		for _, key := range rowKeys {
+			s.prefetch.want(txn.Read{Key: key, Lock: lock})
+		}
+		n += len(rowKeys)
+	}
+	_, err := s.fetch()
+	return err
+}

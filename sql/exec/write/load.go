@@ -1,0 +1,45 @@
+package write
+
+import (
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/memory"
+)
+
+// Load combines several executions of an INSERT into one statement. COPY uses it.
+type Load struct {
+	// Mem accounts for the rows that the queued checks and triggers need.
+	Mem           *memory.Account
+	rows          map[tableEvent]*ChangedRows
+	events, ended []TriggerEvent
+	// checks are the checks of constraints that later rows may still satisfy.
+	checks fkQueue
+	// inserted is the number of rows of the earlier executions.
+	inserted int64
+	// checksLate is set once an execution has made bulk claims.
+	checksLate bool
+}
+
+// ChecksLate reports whether a unique violation may concern a row of an earlier execution.
+func (l *Load) ChecksLate() bool { return l.checksLate }
+
+// Finish completes the checks of all executions, and runs their AFTER triggers.
+func (l *Load) Finish(c *State) error {
+	if l.checksLate {
+		if err := c.Txn.VerifyClaims(c.Ctx); err != nil {
+			return err
+		}
+	}
+	if err := l.checks.runAlone(c, false); err != nil {
+		return err
+	}
+	return fire(c, append(l.events, l.ended...))
+}
+
+// postponedBytes is the estimated memory of a postponed check, without its values.
+const postponedBytes = 128
+
+// postpone keeps the check of a reference whose row does not exist yet. A later execution may still insert this row.
+func (l *Load) postpone(c fkCheck) error {
+	l.checks.checks = append(l.checks.checks, c)
+	return l.Mem.Grow(postponedBytes + run.RowSize(c.values))
+}

@@ -1,0 +1,183 @@
+package write
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// keyCheck says when an INSERT learns that a unique key of a new row exists. Each way reports the first such key, before the errors of
+// later rows.
+type keyCheck uint8
+
+const (
+	// checkFirst reads and locks the keys before it writes them. It is necessary if code with effects runs between the rows.
+	checkFirst keyCheck = iota
+	// checkByClaim writes the keys as claims (txn.Write). Their reads share the round trip of the foreign keys, or of the commit.
+	checkByClaim
+	// checkByIntent writes the keys as bulk claims, which need no reads. For many rows, the reads are half of the cost.
+	checkByIntent
+)
+
+// intentCheckRows is the number of rows after which a statement uses checkByIntent. Smaller statements can commit in one phase.
+const intentCheckRows = 16384
+
+// mayClaim reports whether an INSERT may use checkByClaim. The statement then goes on after a duplicate before it fails. So computing a
+// row must have no effects that survive the failure. COPY cannot claim keys, because its error names the line of the duplicate.
+func (r *State) mayClaim(n *plan.PInsert) bool {
+	ok := r.LateChecks && r.Load == nil && n.Conflict == nil && n.ViewChecks == nil && !r.Hide && !r.Plan.Traits.Any(expr.MayWrite)
+	return ok && !plan.OwnPhysTraits(n).Any(r.Plan.Effects())
+}
+
+// maybeCheckByIntent is called before each chunk. The plan must have no other writes, because they could depend on a row that turns out
+// to be a duplicate.
+func (o *insertOp) maybeCheckByIntent() {
+	r, rows := o.r, o.inserted
+	if r.Load != nil {
+		rows += r.Load.inserted
+	}
+	if r.LateChecks && rows >= intentCheckRows && o.n.Conflict == nil && !r.Hide && !r.Plan.CallsMayWrite && !o.anyTable(hasTriggers) {
+		r.keyCheck = checkByIntent
+		if r.Load != nil {
+			r.Load.checksLate = true
+		}
+	}
+}
+
+// finishKeys is called after the last row of an execution, or with its error.
+func (o *insertOp) finishKeys(err error) error {
+	s := o.r
+	check := s.keyCheck
+	s.keyCheck = checkFirst // for the actions of foreign keys
+	switch {
+	case err != nil:
+		return s.firstError(err)
+	case o.r.Load != nil:
+		o.r.Load.inserted += o.inserted
+	case check == checkByIntent:
+		return o.r.WithWrites().VerifyClaims(o.r.Ctx)
+	}
+	return nil
+}
+
+// verifyClaims checks the keys that the statement has claimed.
+func (s *State) verifyClaims() error {
+	if !s.claimed {
+		return nil
+	}
+	return s.WithWrites().VerifyClaims(s.Ctx)
+}
+
+// firstError returns the unique violation of a claimed key if there is one, and err otherwise. With checkFirst, the statement would have
+// failed at that key before it reached the cause of err.
+func (s *State) firstError(err error) error {
+	if !s.survives(err) {
+		return err
+	}
+	return cmp.Or(s.verifyClaims(), err)
+}
+
+// survives reports whether the transaction can still read after an error.
+func (s *State) survives(err error) bool {
+	_, own := errors.AsType[*sqlstate.Error](err)
+	return own && s.Ctx.Err() == nil
+}
+
+// finishClaims is called at the end of a statement. It verifies the claims, unless a caller will.
+func (s *State) finishClaims() error {
+	c := s
+	switch {
+	case !s.claimed:
+	case c.Last && !c.Deferred.Pending(): // the commit verifies them
+	case c.firing && !c.CatchesErrors && mayLeaveClaims(s): // fireAfter of the outermost statement does
+	default:
+		return s.verifyClaims()
+	}
+	return nil
+}
+
+// mayLeaveClaims reports whether the INSERT of a trigger may leave its claims to the statement that fires the trigger. This saves a
+// round trip for each of that statement's rows. But further triggers run after a duplicate, and its error lacks their context. So the
+// table must be on another node, and each of its unique keys must have a generated value, such as that of a serial column.
+func mayLeaveClaims(r *State) bool {
+	n, ok := r.Plan.Root.(*plan.PInsert)
+	if !ok || n.Parts != nil {
+		return false
+	}
+	values, ok := n.Input.(*plan.PValues)
+	if !ok || len(values.Rows) != 1 {
+		return false
+	}
+	generated := func(c catalog.IndexColumn) bool {
+		if c.Expr != nil {
+			return false
+		}
+		from := n.From[n.Table.MustOrdinal(c.Num)]
+		return from >= 0 && expr.Has(values.Rows[0][from], expr.Immovable)
+	}
+	for x := range n.Table.AllIndexes {
+		if x.Unique && !(x == &n.Table.Primary && n.Table.HasRowID()) && !slices.ContainsFunc(x.Columns, generated) {
+			return false
+		}
+	}
+	table := keys.TablePrefix(nil, uint32(n.Table.ID))
+	return r.ForceParallel || !r.Txn.Local(table, keys.PrefixEnd(table))
+}
+
+// Duplicate implements txn.Claimant for bulk claims, which may belong to any partition.
+func (s *State) Duplicate(ctx context.Context, entry, value []byte) error {
+	for n, w := range s.writers {
+		if n.Table.ID == run.TableOf(entry) {
+			return w.Duplicate(ctx, entry, value)
+		}
+	}
+	return run.InternalError("key %x exists, but the statement has not written its table", entry)
+}
+
+// Duplicate implements txn.Claimant. It returns the unique violation for an entry of a row that the statement has written.
+func (w *writer) Duplicate(ctx context.Context, entry, value []byte) (err error) {
+	var x *catalog.Index
+	for index := range w.t.AllIndexes {
+		if w.t.IndexSpan(index).Contains(entry) {
+			x = index
+		}
+	}
+	if x == nil {
+		return run.InternalError("key %x exists, but is in no index of %q", entry, w.t.Name)
+	}
+	key := entry
+	if x != &w.t.Primary && value != nil {
+		if key, err = w.codec.RowKeyOfEntry(nil, x, entry, value); err != nil {
+			return err
+		}
+		if value, _, err = w.r.WithWrites().Get(ctx, key, txn.Locking{}); err != nil {
+			return err
+		}
+	}
+	if value == nil { // the check of a domain has deleted the row
+		return w.tableError(sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", x.Name), "", x.Name)
+	}
+	row := make(types.Row, len(w.t.Columns))
+	if err := w.codec.DecodeRow(row, key, value); err != nil {
+		return err
+	}
+	ks, err := w.uniqueKeys(nil, row, nil)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(ks, func(k uniqueKey) bool { return bytes.Equal(k.key, entry) }) {
+		x = &w.t.Primary // a later row with the same primary key has replaced the row
+	}
+	return w.duplicate(x, row)
+}

@@ -1,0 +1,152 @@
+package write
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// changeOp is the common part of the operators that produce changes. They do all their work in execute, before the first call of Next.
+// Next returns the rows of RETURNING.
+type changeOp struct {
+	run.Eager
+	pipeline
+	in run.Operator
+	// input has the rows of in that are being processed.
+	input *run.RowStore
+	// streams says that each batch of the input is written before the next one is read. rowByRow also limits the batches to one row.
+	streams, rowByRow bool
+	results           run.StoreReader
+	// inputRow and oldRow are the memory of changeAt.
+	inputRow, oldRow types.Row
+}
+
+// init completes an operator whose pipeline has its targets. events are the kinds of changes that n makes.
+func (o *changeOp) init(n plan.PhysNode, in run.Operator, events catalog.TriggerType) {
+	r, source, returning := o.r, n.Kids()[0], o.root.w.w.Returning
+	o.in, o.input = in, run.NewPagedStore(r.State, source.Phys().Types())
+	if returning != nil {
+		o.results.Store = run.NewPagedStore(r.State, n.Phys().Types())
+		o.returning.emit = o.results.Store.AddRow
+	}
+	if o.parts != nil && events&catalog.TriggerUpdate != 0 {
+		events |= catalog.TriggerDelete | catalog.TriggerInsert // rows may move to other partitions
+	}
+	// As in PostgreSQL, user-defined code that runs for a row sees the changes of the earlier rows, and no effects of later ones.
+	observed := r.Plan.Traits.Any(expr.MayWrite) || o.instead || o.anyTable(func(t *catalog.Table) bool { return firesBetweenRows(t, events) })
+	o.batches = !observed && !slices.ContainsFunc(returning, r.Plan.Effects().In) &&
+		(r.Batches || !o.anyTable(hasTriggers))
+	_, isList := source.(*plan.PValues)
+	o.rowByRow = observed && !isList && plan.PhysTraits(source).Any(r.Plan.Effects())
+	// The queries of a statement must not see its writes.
+	if o.rowByRow || slices.ContainsFunc(returning, expr.ReadsTables.In) || r.readsAfterWrites(o.root.set, o.root.views) {
+		r.Hide = true
+	}
+}
+
+// anyTable reports whether f is true for the table of a target.
+func (p *pipeline) anyTable(f func(*catalog.Table) bool) bool {
+	for _, t := range p.parts {
+		if f(t.w.t) {
+			return true
+		}
+	}
+	return f(p.root.w.t)
+}
+
+func hasTriggers(t *catalog.Table) bool { return len(t.Triggers) > 0 }
+
+// firesBetweenRows reports whether a trigger or its condition may run between two changes of a statement.
+func firesBetweenRows(t *catalog.Table, events catalog.TriggerType) bool {
+	return firesBefore(t, events) || slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.When != nil })
+}
+
+// viewTarget returns the target for a view with INSTEAD OF triggers.
+func (r *State) viewTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed) *target {
+	return &target{w: &writer{r: r, w: n, t: n.Table}, oldAt: oldAt, set: set, views: n.ViewChecks}
+}
+
+func (o *changeOp) Open() error {
+	if o.rowByRow {
+		o.in.Want(run.Demand{Rows: 1})
+	} else {
+		o.in.Want(run.AllRows)
+	}
+	return o.in.Open()
+}
+
+func (o *changeOp) Next() (*types.Batch, error) {
+	if o.results.Store == nil {
+		return nil, nil
+	}
+	return o.results.Next(), nil
+}
+
+func (o *changeOp) Count() int64 { return o.affected() }
+
+func (o *changeOp) Close() {
+	o.input.Reset()
+	o.results.Store.Reset()
+	o.in.Close()
+}
+
+// eachPortion fills o.input and calls process, until the input ends. Usually the only portion is the whole input, so that the query
+// cannot meet the writes (the Halloween problem). The last portion stays in o.input.
+func (o *changeOp) eachPortion(process func() error) error {
+	for {
+		b, err := o.in.Next()
+		if err != nil {
+			return err
+		}
+		if b == nil {
+			return process()
+		}
+		if err := cmp.Or(o.input.Add(b), o.r.Canceled()); err != nil {
+			return err
+		}
+		if o.streams || o.rowByRow {
+			if err := process(); err != nil {
+				return err
+			}
+			o.input.Reset()
+		}
+	}
+}
+
+// changeAt returns the old side of the change for row i of o.input. It is valid until the next call. rowKey is the input position of the
+// row's key, or -1. The change has no old row if that key is NULL.
+func (o *changeOp) changeAt(i, rowKey int) change {
+	o.inputRow = o.input.Row(o.inputRow[:0], i)
+	c := change{input: o.inputRow, position: i}
+	if rowKey >= 0 && c.input[rowKey].IsNull() {
+		return c
+	}
+	if !o.instead {
+		c.key = c.input[rowKey].Bytes()
+	}
+	c.from = o.targetOf(c.key)
+	o.oldRow = run.SizedRow(o.oldRow, len(c.from.oldAt))
+	for ord, at := range c.from.oldAt {
+		if at >= 0 {
+			o.oldRow[ord] = c.input[at]
+		}
+	}
+	c.old = o.oldRow
+	return c
+}
+
+// readsAfterWrites reports whether new values or the checks of views may read the table that the statement writes.
+func (r *State) readsAfterWrites(set []plan.Computed, views []plan.Check) bool {
+	return r.mayReread() && (slices.ContainsFunc(set, func(s plan.Computed) bool { return s.Shared != nil || expr.Has(s.Expr, expr.ReadsTables) }) ||
+		slices.ContainsFunc(views, func(k plan.Check) bool { return expr.Has(k.Expr, expr.ReadsTables) }))
+}
+
+// mayReread reports whether stable functions or subqueries may read what the statement writes.
+func (r *State) mayReread() bool {
+	return r.Plan.Traits.Any(expr.ReadsSnapshot) || r.Plan.RereadsWritten
+}

@@ -1,0 +1,273 @@
+package write
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// pipeline applies the changes of one INSERT, UPDATE, DELETE or MERGE, or of one action of a foreign key. Its owner calls begin, then
+// apply for each row, and then end.
+type pipeline struct {
+	r *State
+	// root is the table that the statement names. parts has its partitions or its inheriting tables, or is nil.
+	root  *target
+	parts map[catalog.ID]*target
+	// router replaces root when an updated row leaves its partition. It may be nil.
+	router func() (*target, error)
+	// instead says that root is a view with INSTEAD OF triggers.
+	instead bool
+	// batches permits changes to wait in the queue, so that the checks of their keys share a round trip.
+	batches bool
+	// upserts implements ON CONFLICT, or is nil.
+	upserts *upserter
+	// postponed is set if a row may take a key that a later row gives up.
+	postponed *postponed
+	returning returning
+
+	// inserted, updated and deleted count the written changes.
+	inserted, updated, deleted int64
+
+	// queue has the changes that are prepared but not written. queuedBytes is the size of their copied values.
+	queue       []change
+	queuedBytes int64
+	// rows and keys are memory for the new rows and keys of the queue.
+	rows []types.Row
+	keys []uniqueKey
+}
+
+// queueRows is the number of changes whose keys are checked in one round.
+const queueRows = 256
+
+// begin starts the statement for each of its events.
+func (p *pipeline) begin(events ...catalog.TriggerType) error {
+	p.queue = p.queue[:0] // a point statement reuses its pipeline, also after a panic
+	return p.root.aroundStatement(events...)
+}
+
+// apply passes a change through the pipeline. It returns false if a trigger skips the change.
+func (p *pipeline) apply(c change) (ok bool, err error) {
+	if p.instead {
+		return p.fireInstead(&c)
+	}
+	if ok, err = p.prepare(&c); !ok || err != nil {
+		return false, err
+	}
+	waits := p.batches && (len(p.queue) > 0 || len(c.newKeys) > 0 || c.needsKeyLock())
+	if waits && c.input != nil { // an INSERT flushes the queue while its values are valid
+		p.queuedBytes += c.copyValues()
+	}
+	p.queue = append(p.queue, c)
+	if waits && len(p.queue) < queueRows && p.queuedBytes < run.BatchBytes {
+		return true, nil
+	}
+	return true, p.flush()
+}
+
+// prepare computes the final row and its table, and checks all that concerns this row alone. It returns false if a trigger skips
+// the change.
+func (p *pipeline) prepare(c *change) (ok bool, err error) {
+	switch c.event() {
+	case catalog.TriggerInsert:
+		ok, err = p.beforeInsert(c)
+	case catalog.TriggerUpdate:
+		ok, err = p.beforeUpdate(c)
+	case catalog.TriggerDelete:
+		ok, err = c.from.beforeRow(c, catalog.TriggerDelete)
+	}
+	if !ok || err != nil || c.to == nil {
+		return ok, err
+	}
+	policies := c.to.updatePolicies
+	if c.from == nil {
+		policies = c.to.insertPolicies
+	}
+	if err := c.to.w.complete(c.row, policies); err != nil {
+		return false, err
+	}
+	return true, p.findNewKeys(c)
+}
+
+// beforeInsert routes a new row to its partition, and fires the BEFORE triggers there.
+func (p *pipeline) beforeInsert(c *change) (ok bool, err error) {
+	routed := c.to.w.t.Partitioned()
+	if routed {
+		if err := p.route(c); err != nil {
+			return false, err
+		}
+	}
+	if err := c.to.w.assignRowID(c.row); err != nil {
+		return false, err
+	}
+	if ok, err = c.to.beforeRow(c, catalog.TriggerInsert); !ok || !routed {
+		return ok, err
+	}
+	return true, c.to.w.checkNotMoved(c.row)
+}
+
+// beforeUpdate fires the BEFORE triggers of an update. If the row then belongs to another partition, it also fires those of a delete
+// and an insert.
+func (p *pipeline) beforeUpdate(c *change) (ok bool, err error) {
+	if ok, err = c.from.beforeRow(c, catalog.TriggerUpdate); !ok {
+		return false, err
+	}
+	if leaves, err := p.leave(c); !leaves || err != nil {
+		return true, err
+	}
+	if ok, err = c.from.beforeRow(c, catalog.TriggerDelete); !ok {
+		return false, err
+	}
+	if ok, err = p.beforeInsert(c); ok || err != nil {
+		return ok, err
+	}
+	c.to, c.row = nil, nil // as in PostgreSQL, the trigger prevents only the insert, and the statement does not count the row
+	return false, p.store(c)
+}
+
+// flush writes the queue.
+func (p *pipeline) flush() (err error) {
+	if p.upserts != nil {
+		err = inHalves(p.queue, p.upserts.upsertSome)
+	} else {
+		err = p.writeAll(p.queue)
+	}
+	clear(p.queue)
+	p.queue, p.keys, p.queuedBytes = p.queue[:0], p.keys[:0], 0
+	return err
+}
+
+// writeAll checks the keys of prepared changes together, and writes the changes in order.
+func (p *pipeline) writeAll(changes []change) error {
+	ledger, err := p.r.lockKeys(changes)
+	for i := 0; i < len(changes) && err == nil; i++ {
+		c := &changes[i]
+		if k := ledger.firstTaken(c); k != nil {
+			err = p.postponeOrFail(c, k)
+		} else if err = p.write(c); err == nil {
+			err = ledger.wrote(c)
+		}
+	}
+	return err
+}
+
+// write completes a change whose new keys are free.
+func (p *pipeline) write(c *change) error {
+	if err := c.checkViews(); err != nil {
+		return err
+	}
+	if err := p.store(c); err != nil {
+		return err
+	}
+	return p.report(c)
+}
+
+// store passes a change to the transaction. It is the only place where a row changes, except for the first half of a vacated one.
+func (p *pipeline) store(c *change) error {
+	if err := c.checkOld(); err != nil {
+		return err
+	}
+	if err := c.stillAbsent(); err != nil {
+		return err
+	}
+	if err := c.writeRows(); err != nil {
+		return err
+	}
+	c.count(p.r.Changes)
+	if err := c.queueTriggers(); err != nil {
+		return err
+	}
+	return p.r.fk.changed(c)
+}
+
+// report counts a change for the command tag, and evaluates RETURNING.
+func (p *pipeline) report(c *change) error {
+	count, action := &p.inserted, "INSERT"
+	switch c.event() {
+	case catalog.TriggerUpdate:
+		count, action = &p.updated, "UPDATE"
+	case catalog.TriggerDelete:
+		count, action = &p.deleted, "DELETE"
+	}
+	*count++
+	return p.returning.add(c, action)
+}
+
+// end writes the changes that still wait. cause is nil, or the error that has stopped the owner. The errors of earlier rows come first.
+func (p *pipeline) end(cause error) error {
+	if cause != nil && !p.r.survives(cause) {
+		return cause
+	}
+	if err := cmp.Or(p.flush(), cause); err != nil {
+		return err
+	}
+	return p.writePostponed()
+}
+
+// affected returns the number of rows for the command tag.
+func (p *pipeline) affected() int64 { return p.inserted + p.updated + p.deleted }
+
+// targetOf returns the target that has the row with a key.
+func (p *pipeline) targetOf(key []byte) *target {
+	if p.parts == nil {
+		return p.root
+	}
+	return p.parts[run.TableOf(key)]
+}
+
+// addPart adds a partition or an inheriting table.
+func (p *pipeline) addPart(t *target) {
+	if p.parts == nil {
+		p.parts = make(map[catalog.ID]*target)
+	}
+	p.parts[t.w.t.ID] = t
+}
+
+// newRow returns a row of NULLs for the next change. It is valid until that change is written.
+func (p *pipeline) newRow(t *target) types.Row {
+	i := len(p.queue)
+	for i >= len(p.rows) {
+		p.rows = append(p.rows, nil)
+	}
+	p.rows[i] = run.SizedRow(p.rows[i], len(t.w.t.Columns))
+	return p.rows[i]
+}
+
+// applyEvent computes the new row of a change from assignments over c.input, and applies the change.
+func (p *pipeline) applyEvent(event catalog.TriggerType, c change, set []plan.Computed) (ok bool, err error) {
+	if event == catalog.TriggerInsert {
+		c = change{input: c.input}
+	}
+	if event != catalog.TriggerDelete {
+		c.to = cmp.Or(c.from, p.root)
+		c.row = p.newRow(c.to)
+		copy(c.row, c.old)
+		if err := assign(p.r.Eval, c.row, set, c.input); err != nil {
+			return false, err
+		}
+	}
+	return p.apply(c)
+}
+
+// assign evaluates the expressions of set over the row in, and stores their values in dst.
+func assign(ec *expr.EvalContext, dst types.Row, set []plan.Computed, in types.Row) error {
+	for _, s := range set {
+		if s.Shared != nil {
+			d, err := s.Shared.Eval(ec, in)
+			if err != nil {
+				return err
+			}
+			in = append(slices.Clip(in), d)
+		}
+		d, err := s.Expr.Eval(ec, in)
+		if err != nil {
+			return err
+		}
+		dst[s.Ord] = d
+	}
+	return nil
+}

@@ -1,0 +1,125 @@
+package write
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
+)
+
+// The success of SET id = id + 1 must not depend on the order in which the plan finds the rows. So an UPDATE postpones a row whose new key
+// belongs to a row that it has yet to change. At its end, it writes each postponed row after the rows that give up its keys.
+//
+// The journal and the actions of foreign keys need this order too. A subscriber checks its keys after each row. And a referencing row
+// would follow two changes if the action of the taker ran before that of the giver.
+//
+// No such order exists if rows exchange their keys. One of them is then vacated: it is removed first, and inserted last. PostgreSQL
+// refuses such a statement.
+
+// postponed has the changes that wait for a key.
+type postponed struct {
+	// comesAfter reports whether the statement may reach a row after the input row at a position.
+	comesAfter func(rowKey []byte, position int) (bool, error)
+	changes    []change
+	// byRow has the position of each change by the key of its old row.
+	byRow map[string]int
+}
+
+// postponeOrFail handles a change whose new key k belongs to another row.
+func (p *pipeline) postponeOrFail(c *change, k *uniqueKey) (err error) {
+	q, pending := p.postponed, false
+	if q != nil && k.holder != nil {
+		if _, pending = q.byRow[string(k.holder)]; !pending {
+			pending, err = q.comesAfter(k.holder, c.position)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if !pending {
+		return c.to.w.duplicate(k.index, c.row)
+	}
+	if q.byRow == nil {
+		q.byRow = make(map[string]int)
+	}
+	size := c.copyValues()
+	c.newKeys = slices.Clone(c.newKeys)
+	q.byRow[string(c.key)], q.changes = len(q.changes), append(q.changes, *c)
+	return p.r.Mem.Grow(size)
+}
+
+// writePostponed writes the postponed changes. A key that is still taken is now an error.
+//
+// The order comes from a depth-first search. It has its own stack, because a chain can be as long as the list.
+func (p *pipeline) writePostponed() (err error) {
+	q := p.postponed
+	if q == nil || q.changes == nil {
+		return nil
+	}
+	p.postponed = nil
+	// examined counts the keys of each change that the search has followed.
+	examined, queued := make([]int, len(q.changes)), make([]bool, len(q.changes))
+	for first := range q.changes {
+		for path := []int{first}; !queued[first] && err == nil; {
+			i := path[len(path)-1]
+			c := &q.changes[i]
+			if examined[i] == len(c.newKeys) {
+				queued[i], path = true, path[:len(path)-1]
+				err = p.requeue(*c)
+				continue
+			}
+			k := &c.newKeys[examined[i]]
+			examined[i]++
+			switch giver, ok := q.byRow[string(k.holder)]; {
+			case !ok || queued[giver]:
+			case examined[giver] == 0:
+				path = append(path, giver)
+			case c.to.w.cascadesFrom(k.index): // the giver is on the path, so the actions have no valid order
+				err = c.to.w.duplicate(k.index, c.row)
+			default:
+				err = p.vacate(&q.changes[giver])
+			}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return p.flush()
+}
+
+// requeue returns a postponed change to the queue.
+func (p *pipeline) requeue(c change) error {
+	if err := p.findNewKeys(&c); err != nil { // a vacated row has given up its unchanged keys too
+		return err
+	}
+	if p.queue = append(p.queue, c); len(p.queue) < queueRows {
+		return p.r.Canceled()
+	}
+	return p.flush()
+}
+
+// vacate removes the old row of a change ahead of the rest, so that other rows can take its keys.
+func (p *pipeline) vacate(c *change) error {
+	if c.vacated {
+		return nil
+	}
+	if err := p.flush(); err != nil {
+		return err
+	}
+	if err := c.checkOld(); err != nil {
+		return err
+	}
+	c.vacated = true
+	return c.from.w.replace(c.old, c.key, nil)
+}
+
+// cascadesFrom reports whether a foreign key with ON UPDATE CASCADE may reference an index of the table.
+func (w *writer) cascadesFrom(x *catalog.Index) bool {
+	cascades := func(t *catalog.Table) bool {
+		return slices.ContainsFunc(t.Inbound, func(in catalog.InboundKey) bool {
+			fk := (&fkAction{w: w.w, in: in}).foreignKey()
+			return fk != nil && !fk.NotEnforced && fk.OnUpdate == catalog.FKCascade && (t != w.t || t.IndexByOID(fk.RefIndex) == x)
+		})
+	}
+	return !w.triggersOff() && (cascades(w.t) || slices.ContainsFunc(w.w.Above, func(lv plan.PartitionLevel) bool { return cascades(lv.Table) }))
+}

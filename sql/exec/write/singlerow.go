@@ -1,0 +1,45 @@
+package write
+
+import (
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// SingleRow produces the change of a statement on one row, without operators. It can be reused for the same plan.
+type SingleRow struct {
+	p        pipeline
+	event    catalog.TriggerType
+	returned *types.Batch
+}
+
+// NewSingleRow returns the producer for the root of r's plan. set computes the new row.
+func NewSingleRow(r *State, n *plan.TableWrite, event catalog.TriggerType, set []plan.Computed) *SingleRow {
+	s := &SingleRow{event: event, p: pipeline{r: r, root: r.newTarget(n, nil, set, n.RowChecks)}}
+	if n.Returning != nil {
+		s.returned = run.NewBatch(r.Plan.Root.Phys().Types())
+		s.p.returning.emit = func(row types.Row) error {
+			s.returned.Reset()
+			s.returned.AppendRow(row)
+			return nil
+		}
+	}
+	return s
+}
+
+// Start begins the statement, before the caller looks for the row.
+func (s *SingleRow) Start() error { return s.p.begin(s.event) }
+
+// Change changes the locked row old, or inserts a row, and finishes the statement. input is the row to which the assignments refer.
+// The result is that of RETURNING, or nil.
+func (s *SingleRow) Change(old types.Row, key []byte, input types.Row) (*types.Batch, error) {
+	p, r := &s.p, s.p.r
+	if n, ok := r.Plan.Root.(*plan.PInsert); ok && r.mayClaim(n) {
+		r.keyCheck = checkByClaim
+	}
+	if _, err := p.applyEvent(s.event, change{from: p.root, old: old, key: key, input: input}, p.root.set); err != nil {
+		return nil, r.firstError(err)
+	}
+	return s.returned, r.Finish()
+}

@@ -1,0 +1,178 @@
+package write
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/partitioning"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/replication/journal"
+)
+
+// Host does the work that depends on the roles and the catalog of a session.
+type Host interface {
+	// RowID returns a new hidden row ID for a table without a primary key.
+	RowID(ctx context.Context, table *catalog.Table) (int64, error)
+	// MaySelect reports whether the current role may read a column, or the whole table if num is 0. Error details omit values
+	// that the role may not read.
+	MaySelect(t *catalog.Table, num catalog.AttNum) bool
+	// HidesRows reports whether row-level security hides rows of a table from the current role. Error details then show no
+	// values.
+	HidesRows(t *catalog.Table) bool
+	// AsOwner calls fn as another role. The function fn evaluates expressions with ec.
+	AsOwner(ec *expr.EvalContext, role catalog.ID, fn func() error) error
+	// RunAction plans and runs the action of a foreign key as a nested statement, so that rules apply to it.
+	RunAction(ec *expr.EvalContext, a *Action) error
+	// UseLate registers the transaction as a writer of a table, with plan.TableWrite.LateUses. It returns false if w is out of date.
+	UseLate(w *plan.TableWrite, routed bool) (bool, error)
+	// UseForCheck is catalog.Collection.UseForCheck.
+	UseForCheck(t *catalog.Table) (*catalog.Table, error)
+	// PlanActions plans the actions of the foreign keys that reference t, with the present catalog. They are in Related of the result.
+	PlanActions(t *catalog.Table) (*plan.TableWrite, error)
+	// Firing is called before each AFTER trigger of the outermost statement, and with left 0 after the last one. done and left count
+	// its triggers. The host may reserve numbers of sequences for them.
+	Firing(done, left int)
+	// SchemaName returns the name of a schema, which constraint errors contain.
+	SchemaName(id catalog.ID) string
+	// IndexColumn returns the definition of an index column that is an expression, for the details of errors. n starts at 1.
+	IndexColumn(t *catalog.Table, x *catalog.Index, n int) string
+}
+
+// Session is the part of the context that all writes of a session share.
+type Session struct {
+	Host     Host
+	Triggers Triggers
+	// Deferred collects the checks of deferred constraints until the end of the transaction.
+	Deferred *Deferred
+	// Journal records the changed rows for replication slots.
+	Journal *journal.Writer
+
+	// firing is set while a statement fires its AFTER triggers.
+	firing bool
+}
+
+// Options is the part of an execution's context that only writes need.
+type Options struct {
+	*Session
+	// Load is set if several executions count as one statement.
+	Load *Load
+	// Last says that the caller commits the transaction next. The commit may then check the new keys of the statement.
+	Last bool
+}
+
+// Operator is an operator that writes. execute performs all writes, and Next returns the rows of RETURNING.
+type Operator interface {
+	run.Operator
+	Execute() error
+	Count() int64
+}
+
+// State passes the writes of a statement to the transaction, and collects the work that follows from them.
+type State struct {
+	*run.State
+	*Options
+	// owner is the role of the running action of a foreign key, or 0.
+	owner catalog.ID
+	// late means that the execution runs deferred checks, which cannot be deferred again.
+	late bool
+	// schemes caches the partitioning schemes of the written tables.
+	schemes map[*catalog.Table]*partitioning.Scheme
+	// Hide means that the statement reads after it has begun to write, as it does with WITH queries that write. It must not see its
+	// own writes, so it reads at a statement snapshot (txn.go). written then has the keys that it has written.
+	Hide    bool
+	written map[string]bool
+	fk      fkQueue
+	// prefetch has the keys that are locked in advance for a batch of upserts or of actions of foreign keys.
+	prefetch prefetch
+	// events holds the pending AFTER triggers for rows, and ended holds those for statements.
+	events, ended []TriggerEvent
+	// rows holds the transition tables of the statement.
+	rows    map[tableEvent]*ChangedRows
+	writers map[*plan.TableWrite]*writer
+	// writesBefore is the number of writes of the transaction before the statement. ownWrites is the number of writes by the
+	// statement itself, without those of the functions and triggers that it calls.
+	writesBefore, ownWrites int
+	// deferred is the number of events that the transaction had deferred before the statement. It is set only if the context is
+	// restricted.
+	deferred int
+	// keyCheck applies to the next inserted rows. claimed is set if the statement, or a trigger that it fires, may have claimed keys.
+	keyCheck keyCheck
+	claimed  bool
+}
+
+// Start prepares s for a statement. It keeps only the writers of an earlier execution of the same plan.
+func (s *State) Start(r *run.State, o *Options) {
+	*s = State{State: r, Options: o, schemes: s.schemes, writers: s.writers}
+	for _, w := range s.writers {
+		w.vectors, w.following, w.used = nil, notAsked, false
+	}
+	n := 0
+	if r.Plan.Kind != plan.KindSelect {
+		n++
+	}
+	for _, c := range r.Plan.CTEs {
+		if c.Modifies {
+			n++
+		}
+	}
+	// If a WITH query of a SELECT writes, the SELECT must not see these writes.
+	s.Hide = n > 1 || n == 1 && r.Plan.Kind == plan.KindSelect
+	s.fk.r = s
+	if r.Restricted {
+		s.deferred = o.Deferred.events()
+	}
+	s.writesBefore = r.Txn.Writes()
+}
+
+// wrote returns the number of writes of the transaction since the statement began.
+func (s *State) wrote() int { return s.Txn.Writes() - s.writesBefore }
+
+// ForeignWrites returns the number of writes by the functions and triggers that the statement has called.
+func (s *State) ForeignWrites() int { return s.wrote() - s.ownWrites }
+
+// noteRow records the key of a written or deleted row for HasRow. An INSERT without WITH queries never asks.
+func (s *State) noteRow(key []byte) error {
+	if p := s.Plan; s.written == nil || p.Kind == plan.KindInsert && len(p.CTEs) == 0 {
+		return nil
+	}
+	s.written[string(key)] = true
+	const mapEntryBytes = 32
+	return s.Mem.Grow(mapEntryBytes + int64(len(key)))
+}
+
+// HasRow reports whether a part of the statement has already written or deleted the row with a key. It knows only hidden writes.
+// That suffices, because a statement with several writing parts hides all of them.
+func (s *State) HasRow(rowKey []byte) bool { return s.written[string(rowKey)] }
+
+// Finish checks foreign keys and runs AFTER triggers.
+func (s *State) Finish() error {
+	if err := s.fk.run(); err != nil {
+		return s.firstError(err)
+	}
+	if s.Restricted && s.Deferred.events() > s.deferred {
+		return s.firstError(errDeferredInRestricted())
+	}
+	if err := s.fireAfter(); err != nil {
+		return err
+	}
+	return s.finishClaims()
+}
+
+// asOwner calls fn as the owner of a table.
+func (r *State) asOwner(t *catalog.Table, fn func() error) error {
+	defer func(outer catalog.ID) { r.owner = outer }(r.owner)
+	r.owner = t.OwnerID()
+	return r.Host.AsOwner(r.Eval, t.OwnerID(), fn)
+}
+
+// HideFromQueries keeps the following writes out of the statement snapshot until end is called.
+func (s *State) HideFromQueries() (end func()) {
+	show := s.HideWrites()
+	s.written = make(map[string]bool)
+	return func() {
+		show()
+		s.written = nil
+	}
+}

@@ -1,0 +1,460 @@
+package write
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/memory"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// Triggers calls trigger functions.
+type Triggers interface {
+	// Wants evaluates the WHEN condition of a trigger. For an AFTER trigger it is called when the event happens, not when the
+	// trigger fires.
+	Wants(e *TriggerEvent) (bool, error)
+	// Fire calls the trigger function. It returns the new content of Row or, for a deletion, of Old. If it returns nil, the row
+	// must not be changed.
+	Fire(e *TriggerEvent) (types.Row, error)
+	// ReadsXmin reports whether a trigger may use the system column xmin, which costs a read for each old row.
+	ReadsXmin(t *catalog.Table, g *catalog.Trigger) bool
+}
+
+// rolePinner is implemented by Triggers that may defer an event in a security-restricted operation.
+type rolePinner interface {
+	// PinRole sets e.Role. It is called when the event happens.
+	PinRole(e *TriggerEvent)
+}
+
+// TriggerEvent is an event for which a trigger fires.
+type TriggerEvent struct {
+	Table   *catalog.Table
+	Trigger *catalog.Trigger
+	// Event is TriggerInsert, TriggerUpdate, TriggerDelete or TriggerTruncate of package catalog.
+	Event catalog.TriggerType
+	// Old and Row are the row before and after the event. Either may be nil.
+	Old, Row types.Row
+	// Changed is set for AFTER triggers.
+	Changed *ChangedRows
+	// Author is the role that has made the change. An AFTER trigger runs as this role. It is 0 for other triggers.
+	Author catalog.ID
+	// Role is the result of rolePinner, which replaces Author.
+	Role catalog.ID
+	// oldXmin and newXmin are the system column xmin of the rows. They are 0 unless Triggers.ReadsXmin has asked for them.
+	oldXmin, newXmin uint32
+}
+
+// SystemColumns returns the values of catalog.SystemColumns for the old or the new row, or nil if the event has no such row. A new
+// row has no table and no place before it is written.
+func (e *TriggerEvent) SystemColumns(old bool) (types.Row, error) {
+	row, xmin := e.Row, e.newXmin
+	if old {
+		row, xmin = e.Old, e.oldXmin
+	}
+	if row == nil {
+		return nil, nil
+	}
+	zero := types.NewInt(0)
+	tid, table := types.NewTid([]byte{0xff, 0xff, 0xff, 0xff, 0, 0}), zero
+	if old || e.Trigger.Type&catalog.TriggerBefore == 0 {
+		codec := run.CodecOf(e.Table)
+		key, err := codec.AppendRowKey(nil, row)
+		if err != nil {
+			return nil, err
+		}
+		tid, table = codec.Hidden(plan.CtidOrd, key), codec.Hidden(plan.TableOIDOrd, key)
+	}
+	return types.Row{tid, types.NewInt(int64(xmin)), zero, zero, zero, table}, nil
+}
+
+// oldXmin returns the system column xmin of the row with a key, if a row trigger of the event reads it. key may be nil.
+func (w *writer) oldXmin(event catalog.TriggerType, key []byte) (xmin uint32, err error) {
+	if w.xminAsked&event == 0 {
+		w.xminAsked |= event
+		for i := range w.t.Triggers {
+			if g := &w.t.Triggers[i]; g.Type&event != 0 && g.Type&catalog.TriggerRow != 0 && g.Firing.In(w.r.Replica) && w.r.Triggers.ReadsXmin(w.t, g) {
+				w.xminRead, w.stamps = w.xminRead|event, true
+			}
+		}
+	}
+	if w.xminRead&event == 0 || key == nil {
+		return 0, nil
+	}
+	err = w.r.WithWrites().GetMany(w.r.Ctx, [][]byte{key}, txn.Locking{}, func(_ int, value []byte, ts hlc.Timestamp) error {
+		if value == nil {
+			return nil // another trigger has deleted the row
+		}
+		stamp, ok, err := w.codec.Stamp(value)
+		switch {
+		case ok:
+			xmin = stamp
+		case ts != 0:
+			xmin = rowenc.VersionXID(ts)
+		default:
+			xmin = w.r.AtSnapshot().XID()
+		}
+		return err
+	})
+	return xmin, err
+}
+
+// ChangedRows holds the transition tables of a statement for one table and kind of change. It keeps rows only if a trigger uses
+// them.
+type ChangedRows struct {
+	Old, New         []types.Row
+	keepOld, keepNew bool
+}
+
+// tableEvent identifies a table and a kind of change.
+type tableEvent struct {
+	table catalog.ID
+	event catalog.TriggerType
+}
+
+// fire calls a trigger if its condition is true. Otherwise it returns the row unchanged.
+func (c *State) fire(e *TriggerEvent) (next types.Row, err error) {
+	if wants, err := c.wants(e); err != nil || !wants {
+		next = e.Row
+		if next == nil {
+			next = e.Old
+		}
+		return next, err
+	}
+	return c.Triggers.Fire(e)
+}
+
+func (c *State) wants(e *TriggerEvent) (bool, error) {
+	if e.Trigger.When == nil {
+		return true, nil
+	}
+	return c.Triggers.Wants(e)
+}
+
+// triggerMemory returns the account for the rows that triggers need. They may outlive an execution of a Load.
+func (c *State) triggerMemory() *memory.Account {
+	if c.Load != nil {
+		return c.Load.Mem
+	}
+	return c.Mem
+}
+
+// beforeRow fires the BEFORE triggers for one event of a change. They may modify c.row. ok is false if they skip the change.
+func (t *target) beforeRow(c *change, event catalog.TriggerType) (ok bool, err error) {
+	w := t.w
+	if len(w.t.Triggers) == 0 {
+		return true, nil
+	}
+	old, key, row := c.old, c.key, c.row
+	switch event {
+	case catalog.TriggerInsert:
+		old, key = nil, nil
+	case catalog.TriggerDelete:
+		row = nil
+	}
+	xmin, err := w.oldXmin(event, key)
+	if err != nil {
+		return false, err
+	}
+	c.oldXmin = cmp.Or(xmin, c.oldXmin)
+	for g := range w.t.TriggersFor(catalog.TriggerBefore|catalog.TriggerRow|event, w.r.Replica) {
+		if !concerns(w.t, g, event, t.set) {
+			continue
+		}
+		if row != nil { // generated columns are computed after all triggers have run
+			for _, g := range w.w.Generated {
+				row[g.Ord] = types.Null
+			}
+		}
+		next, err := w.r.fire(&TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, oldXmin: xmin})
+		if err != nil || next == nil {
+			return false, err
+		}
+		if row != nil {
+			copy(row, next)
+			clearVirtual(w.t, row)
+		}
+	}
+	return true, nil
+}
+
+// firesBefore reports whether a table has a BEFORE trigger for one of the events.
+func firesBefore(t *catalog.Table, events catalog.TriggerType) bool {
+	for i := range t.Triggers {
+		if g := &t.Triggers[i]; g.Type&catalog.TriggerBefore != 0 && g.Type&events != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// concerns reports whether a trigger fires for an event. A trigger for UPDATE OF fires only if one of its columns is set, or
+// is generated from such a column. As in PostgreSQL, all generated columns count if a BEFORE trigger may change the row.
+func concerns(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType, set []plan.Computed) bool {
+	isSet := func(n catalog.AttNum) bool {
+		return slices.ContainsFunc(set, func(s plan.Computed) bool { return s.Ord == t.MustOrdinal(n) })
+	}
+	changesRow := func(o catalog.Trigger) bool {
+		return o.Type.Is(catalog.TriggerBefore | catalog.TriggerRow | catalog.TriggerUpdate)
+	}
+	return event != catalog.TriggerUpdate || g.Columns == nil || slices.ContainsFunc(g.Columns, func(n catalog.AttNum) bool {
+		from := t.Column(n).Generated
+		return isSet(n) || from != nil && (slices.ContainsFunc(from.Columns, isSet) || slices.ContainsFunc(t.Triggers, changesRow))
+	})
+}
+
+// queueTriggers queues the AFTER triggers of a change. A move to another partition is a delete and an insert there, and an update in
+// the transition tables of the common ancestors.
+func (c *change) queueTriggers() error {
+	if err := c.collectInAncestors(); err != nil {
+		return err
+	}
+	if !c.moves() {
+		return cmp.Or(c.to, c.from).afterRow(c.event(), c.old, c.row, c.oldXmin)
+	}
+	if err := c.from.afterRow(catalog.TriggerDelete, c.old, nil, c.oldXmin); err != nil {
+		return err
+	}
+	return c.to.afterRow(catalog.TriggerInsert, nil, c.row, 0)
+}
+
+// afterRow queues the AFTER triggers for one event. They fire at the end of the statement or, if they are deferred, of the transaction.
+func (t *target) afterRow(event catalog.TriggerType, old, row types.Row, xmin uint32) error {
+	w := t.w
+	if len(w.t.Triggers) == 0 {
+		return nil
+	}
+	c := w.r
+	all, _ := w.r.changed(w.t, event)
+	var was, is types.Row
+	keep := func() error {
+		if was != nil || is != nil {
+			return nil
+		}
+		was, is = run.CloneRow(old), run.CloneRow(row)
+		return c.triggerMemory().Grow(run.RowSize(old) + run.RowSize(row))
+	}
+	if all.keepOld || all.keepNew {
+		if err := keep(); err != nil {
+			return err
+		}
+		if all.keepOld {
+			all.Old = append(all.Old, was)
+		}
+		if all.keepNew {
+			all.New = append(all.New, is)
+		}
+	}
+	for g := range w.t.TriggersFor(catalog.TriggerRow|event, w.r.Replica) {
+		if !concerns(w.t, g, event, t.set) {
+			continue
+		}
+		e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, Changed: all, Author: cmp.Or(w.r.owner, c.Role),
+			oldXmin: xmin, newXmin: w.r.AtSnapshot().XID()}
+		if wants, err := c.wants(&e); err != nil {
+			return err
+		} else if !wants {
+			continue
+		}
+		if err := keep(); err != nil {
+			return err
+		}
+		e.Old, e.Row = was, is
+		if k := g.Constraint; k != nil && w.r.defers(k.OID, k.Deferrable, k.Deferred) {
+			if err := c.deferTrigger(e); err != nil {
+				return err
+			}
+		} else {
+			w.r.events = append(w.r.events, e)
+		}
+	}
+	return nil
+}
+
+// deferTrigger leaves an event to the end of the transaction.
+func (c *State) deferTrigger(e TriggerEvent) error {
+	if p, ok := c.Triggers.(rolePinner); ok {
+		p.PinRole(&e)
+	} else if c.Restricted {
+		return errDeferredInRestricted()
+	}
+	c.Deferred.triggers = append(c.Deferred.triggers, e)
+	return nil
+}
+
+func errDeferredInRestricted() error {
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot fire deferred trigger within security-restricted operation")
+}
+
+// begun returns the ChangedRows that already exist for a table and kind of change, or nil if there are none. For example, there
+// are none for a partitioned table if the statement writes to a partition by name.
+func (s *State) begun(t *catalog.Table, event catalog.TriggerType) *ChangedRows {
+	if l := s.Load; l != nil {
+		return l.rows[tableEvent{t.ID, event}]
+	}
+	return s.rows[tableEvent{t.ID, event}]
+}
+
+// changed returns the ChangedRows for a table and kind of change, and creates it if necessary. begun reports whether it existed
+// before.
+func (s *State) changed(t *catalog.Table, event catalog.TriggerType) (rows *ChangedRows, begun bool) {
+	all := &s.rows
+	if l := s.Load; l != nil {
+		all = &l.rows
+	}
+	key := tableEvent{t.ID, event}
+	rows = (*all)[key]
+	if rows != nil {
+		return rows, true
+	}
+	rows = &ChangedRows{}
+	for i := range t.Triggers {
+		if g := &t.Triggers[i]; g.Type&event != 0 && g.Firing.In(s.Replica) {
+			rows.keepOld, rows.keepNew = rows.keepOld || g.OldTable != "", rows.keepNew || g.NewTable != ""
+		}
+	}
+	if *all == nil {
+		*all = make(map[tableEvent]*ChangedRows)
+	}
+	(*all)[key] = rows
+	return rows, false
+}
+
+// aroundStatement runs the BEFORE STATEMENT triggers and queues the AFTER STATEMENT triggers. The latter run in the reverse order
+// of events. If several parts of a statement make the same kind of change to a table, the triggers fire only once.
+//
+// It fails if the publications of the table forbid one of the events, even if no row is affected.
+func (t *target) aroundStatement(events ...catalog.TriggerType) error {
+	w := t.w
+	for _, event := range events {
+		if err := w.w.Faults.Err(w.t, event); err != nil {
+			return err
+		}
+	}
+	if len(w.t.Triggers) == 0 || w.r.Plan.NoStatementTriggers {
+		return nil
+	}
+	var ended []TriggerEvent
+	for _, event := range events {
+		rows, begun := w.r.changed(w.t, event)
+		if begun {
+			continue
+		}
+		var after []TriggerEvent
+		for g := range w.t.TriggersFor(catalog.TriggerBefore|event, w.r.Replica) {
+			if concerns(w.t, g, event, t.set) {
+				if _, err := w.r.fire(&TriggerEvent{Table: w.t, Trigger: g, Event: event}); err != nil {
+					return err
+				}
+			}
+		}
+		for g := range w.t.TriggersFor(event, w.r.Replica) {
+			if !concerns(w.t, g, event, t.set) {
+				continue
+			}
+			e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Changed: rows, Author: cmp.Or(w.r.owner, w.r.Role)}
+			if wants, err := w.r.wants(&e); err != nil {
+				return err
+			} else if wants {
+				after = append(after, e)
+			}
+		}
+		ended = append(after, ended...)
+	}
+	w.r.ended = append(w.r.ended, ended...)
+	return nil
+}
+
+// fireAfter runs the AFTER triggers of the statement, first those for rows, then those for the statement.
+func (s *State) fireAfter() error {
+	events, ended := s.events, s.ended
+	s.events, s.ended, s.rows = nil, nil, nil
+	if l := s.Load; l != nil {
+		l.events, l.ended = append(l.events, events...), append(l.ended, ended...)
+		return nil
+	}
+	if events = append(events, ended...); len(events) == 0 {
+		return nil
+	}
+	if err := s.verifyClaims(); err != nil {
+		return err
+	}
+	c := s
+	if c.firing {
+		return fire(c, events)
+	}
+	// The triggers of the outermost statement can share round trips: they reserve numbers, and leave their claims to it.
+	c.firing, s.claimed = true, true
+	defer func() {
+		c.firing = false
+		c.Host.Firing(0, 0)
+	}()
+	for i := range events {
+		c.Host.Firing(i, len(events)-i)
+		if _, err := c.Triggers.Fire(&events[i]); err != nil {
+			return s.firstError(err)
+		}
+	}
+	return s.verifyClaims()
+}
+
+// fire calls the triggers of the given events.
+func fire(c *State, events []TriggerEvent) error {
+	for i := range events {
+		if _, err := c.Triggers.Fire(&events[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// collectInAncestors adds a change to the transition tables of the partitioned or inherited table that the statement names.
+func (c *change) collectInAncestors() error {
+	w := cmp.Or(c.from, c.to).w
+	for i := range w.w.Above {
+		if err := c.collect(w.r, w.w.Above[i].Table); err != nil {
+			return err
+		}
+	}
+	if t := w.w.Whole; t != nil && !t.Partitioned() && t.ID != w.t.ID {
+		return c.collect(w.r, t)
+	}
+	return nil
+}
+
+func (c *change) collect(r *State, ancestor *catalog.Table) error {
+	all := r.begun(ancestor, c.event())
+	if all == nil || !all.keepOld && !all.keepNew {
+		return nil
+	}
+	old, row := c.rowsIn(ancestor)
+	if all.keepOld {
+		all.Old = append(all.Old, run.CloneRow(old))
+	}
+	if all.keepNew && row != nil {
+		all.New = append(all.New, run.CloneRow(row))
+	}
+	return r.triggerMemory().Grow(run.RowSize(old) + run.RowSize(row))
+}
+
+// fireInstead calls the INSTEAD OF triggers of a view. It returns false if one of them skips the change.
+func (p *pipeline) fireInstead(c *change) (ok bool, err error) {
+	view, event := p.root.w.t, c.event()
+	for g := range view.TriggersFor(catalog.TriggerInstead|catalog.TriggerRow|event, p.r.Replica) {
+		next, err := p.r.Triggers.Fire(&TriggerEvent{Table: view, Trigger: g, Event: event, Old: c.old, Row: c.row})
+		if err != nil || next == nil {
+			return false, err
+		}
+		copy(c.row, next)
+	}
+	if err := c.checkViews(); err != nil {
+		return false, err
+	}
+	return true, p.report(c)
+}

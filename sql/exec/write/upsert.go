@@ -1,0 +1,405 @@
+package write
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// upserter implements ON CONFLICT. It takes the place of pipeline.writeAll for the inserts, and writes each of them, skips it, or turns it
+// into an update.
+type upserter struct {
+	r *State
+	p *pipeline
+	// clauses has the clause for each table, with its indexes and columns.
+	clauses map[*plan.TableWrite]*plan.Conflict
+	// touched has the keys of the rows that DO UPDATE has inserted or updated.
+	touched map[string]bool
+	// awaited is the key of the row for which the current upsert has waited last.
+	awaited []byte
+}
+
+// resolveConflicts adds the ON CONFLICT clause of n to a pipeline.
+func (p *pipeline) resolveConflicts(n *plan.PInsert) {
+	p.upserts = &upserter{r: p.r, p: p, clauses: map[*plan.TableWrite]*plan.Conflict{&n.TableWrite: n.Conflict}}
+	for _, part := range n.Parts {
+		p.upserts.clauses[&part.TableWrite] = part.Conflict
+	}
+	p.returning.updatedXmax = updatedXmax
+	p.router = func() (*target, error) {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "invalid ON UPDATE specification").
+			WithDetail("The result tuple would appear in a different partition than the original tuple.")
+	}
+	// A batch holds the locks of later rows, so its expressions must not wait for other transactions.
+	p.batches = p.batches && p.r.Batches && !plan.OwnPhysTraits(n).Any(p.r.Plan.Effects())
+}
+
+// upsertTarget is a table with its ON CONFLICT clause.
+type upsertTarget struct {
+	*target
+	clause *plan.Conflict
+}
+
+func (o *upserter) into(c *change) upsertTarget { return upsertTarget{c.to, o.clauses[c.to.w.w]} }
+
+// updatedXmax is the xmax of a row that ON CONFLICT has updated. PostgreSQL returns the ID of the locking transaction there.
+// Clients only test whether it is zero.
+const updatedXmax = 3
+
+// upsertSome prefetches the keys of rows, and upserts them as long as the prefetch lasts. A single row can do without it.
+func (o *upserter) upsertSome(rows []change) (done int, err error) {
+	s := o.r
+	if err = o.prefetch(rows); len(rows) == 1 || !s.prefetch.stopped {
+		for ; done < len(rows) && err == nil && (done == 0 || !s.prefetch.stopped); done++ {
+			err = o.upsert(&rows[done])
+		}
+	}
+	return done, s.endPrefetch(err)
+}
+
+// mayPrefetch reports whether upsert can wait for no other locks than those of unique keys and conflicting rows.
+func (o *upserter) mayPrefetch(w *writer) bool {
+	for i := range w.t.Indexes {
+		if !w.t.Indexes[i].State.Readable() {
+			return false
+		}
+	}
+	return !w.excludes && o.p.batches
+}
+
+// prefetch makes the reads of tryUpsert for several rows. One round reads the unique keys. A second one reads the rows that conflict in
+// a secondary index.
+func (o *upserter) prefetch(rows []change) error {
+	s, update := o.r, o.into(&rows[0]).clause.DoUpdate
+	p := &s.prefetch
+	if len(rows) == 1 && len(rows[0].newKeys) < 2 {
+		return nil
+	}
+	for i := range rows {
+		if (i == 0 || rows[i].to.w != rows[i-1].to.w) && !o.mayPrefetch(rows[i].to.w) {
+			return nil
+		}
+	}
+	p.Reads = slices.Grow(p.Reads, len(rows)*len(rows[0].newKeys))
+	for _, u := range rows {
+		for _, k := range u.newKeys {
+			p.want(txn.Read{Key: k.key, Lock: o.into(&u).keyLock(k.index), NoValue: !update && k.index == &u.to.w.t.Primary})
+		}
+	}
+	if ok, err := s.fetch(); !ok {
+		return err
+	}
+	var conflicting []txn.Read
+	for _, u := range rows {
+		at := slices.IndexFunc(u.newKeys, func(k uniqueKey) bool { return o.into(&u).isArbiter(k.index) && p.Reads[p.Find(k.key)].Found })
+		if at < 0 || u.newKeys[at].index == &u.to.w.t.Primary {
+			continue
+		}
+		hit := &u.newKeys[at]
+		rowKey, err := u.to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, p.Reads[p.Find(hit.key)].Value)
+		if err != nil {
+			return err
+		}
+		conflicting = append(conflicting, txn.Read{Key: rowKey, Lock: o.into(&u).rowLock(), NoValue: !update})
+	}
+	if conflicting == nil {
+		return nil
+	}
+	for _, r := range conflicting {
+		p.want(r)
+	}
+	if ok, err := s.fetch(); !ok || update {
+		return err
+	}
+	// DO NOTHING has not locked the entries, and skip reads each again after its row. The first read is as good if the row is
+	// not newer than the snapshot: a transaction that removes the entry after that read also writes the row, above the snapshot.
+	for _, c := range conflicting {
+		if r := &p.Reads[p.Find(c.Key)]; !r.Found || r.TS > o.r.WithWrites().ReadTimestamp() {
+			return s.stopPrefetch()
+		}
+	}
+	return nil
+}
+
+// upsert inserts one row under ON CONFLICT. If DO NOTHING skips the row, no lock remains.
+//
+// It locks an index entry before the entry's row. Other writers lock the row first, and need the entry when they commit a deletion
+// or a new key. So upsert releases its locks before it waits for a row, and looks for conflicts again afterwards.
+func (o *upserter) upsert(u *change) error {
+	t, to, p := o.r.AtSnapshot(), o.into(u), &o.r.prefetch
+	for o.awaited = nil; ; {
+		seq := t.Meta().Seq
+		p.beginRow()
+		outcome := o.tryUpsert(to, u)
+		if outcome != errSkipped && outcome != errRowIsLocked && outcome != errNotPrefetched {
+			return outcome
+		}
+		if p.abandonRow(); p.active() && outcome != errSkipped {
+			if err := o.r.stopPrefetch(); err != nil {
+				return err
+			}
+			o.awaited = nil
+			continue
+		}
+		if err := t.UnlockSince(o.r.Ctx, seq); err != nil || outcome == errSkipped {
+			return err
+		}
+		_, exists, err := o.get(o.awaited, to.rowLock())
+		if err == nil && !exists {
+			o.awaited, err = nil, t.UnlockSince(o.r.Ctx, seq)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+var (
+	// errRowIsLocked means that another transaction has locked or just changed the conflicting row. upserter.awaited is its key.
+	errRowIsLocked = errors.New("exec: the conflicting row is locked")
+	// errSkipped means that DO NOTHING applies.
+	errSkipped = errors.New("exec: the row is skipped")
+	// errNotPrefetched means that the row needs a request of its own, so it must start over without the prefetch.
+	errNotPrefetched = errors.New("exec: the key is not prefetched")
+)
+
+// lockIfAbsent reserves a key for a new row. It leaves an existing key unlocked, and waits only for the key's writer.
+var lockIfAbsent = txn.Locking{Strength: kv.LockUpdate, IfAbsent: true}
+
+// rowLock returns the lock for a conflicting row. As in PostgreSQL, it depends on the columns that DO UPDATE sets, not on their
+// values.
+func (to upsertTarget) rowLock() txn.Locking {
+	c, t := to.clause, to.w.t
+	if !c.DoUpdate {
+		return lockIfAbsent
+	}
+	isKey := func(s plan.Computed) bool { return t.InKey(t.Columns[s.Ord].Num) }
+	return lockFor(slices.ContainsFunc(c.Set, isKey) || slices.ContainsFunc(to.w.w.Generated, isKey))
+}
+
+// keyLock returns the lock for a new row's key in the unique index x. Each of these locks excludes other inserters of an absent key.
+func (to upsertTarget) keyLock(x *catalog.Index) txn.Locking {
+	switch {
+	case !to.clause.DoUpdate || !to.isArbiter(x):
+		return lockIfAbsent
+	case x == &to.w.t.Primary:
+		return to.rowLock()
+	}
+	return txn.ForUpdate
+}
+
+func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
+	c, row, ks := to.clause, u.row, u.newKeys
+	u.checkedAt = o.r.ForeignWrites()
+	var taken []*uniqueKey // existing keys of other constraints than that of ON CONFLICT
+	for i := range ks {
+		k := &ks[i]
+		value, ok, err := o.get(k.key, to.keyLock(k.index))
+		switch {
+		case err != nil:
+			return err
+		case !ok:
+		case !to.isArbiter(k.index):
+			taken = append(taken, k)
+		case c.DoUpdate:
+			return o.conflict(to, k, longbytes.Clone(value), row)
+		default:
+			return o.skip(to, k, value)
+		}
+	}
+	// These keys are not locked, so read them again. Their row may have been the conflicting one, and another transaction may
+	// have deleted it between the two reads above.
+	if len(taken) > 0 && o.r.prefetch.active() {
+		return errNotPrefetched
+	}
+	for _, k := range taken {
+		if _, ok, err := o.get(k.key, lockIfAbsent); err != nil {
+			return err
+		} else if ok {
+			return to.w.duplicate(k.index, row)
+		}
+	}
+	for i := range to.w.t.Indexes {
+		if x := &to.w.t.Indexes[i]; x.Deferrable && to.isArbiter(x) {
+			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters")
+		}
+	}
+	if c.DoUpdate {
+		o.touch(to, row)
+	} else if excluded, err := to.excluded(row); err != nil {
+		return err
+	} else if excluded {
+		return errSkipped
+	}
+	return o.p.write(u)
+}
+
+// skip decides DO NOTHING for the existing key hit, which has the given value. It returns errSkipped if the key still exists
+// after the present writer of its row has ended. A writer locks only the row, and changes the index entries when it commits.
+func (o *upserter) skip(to upsertTarget, hit *uniqueKey, value []byte) error {
+	if hit.index == &to.w.t.Primary {
+		return errSkipped
+	}
+	rowKey, err := to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, longbytes.Clone(value))
+	if err != nil {
+		return err
+	}
+	if bytes.Equal(rowKey, o.awaited) {
+		return errSkipped // the entry was read after the wait for the writer
+	}
+	if _, _, err := o.rowOfEntry(to, rowKey); err != nil {
+		return err
+	}
+	value, ok, err := o.get(hit.key, lockIfAbsent)
+	if err != nil {
+		return err
+	}
+	if ok {
+		now, err := to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, value)
+		if err != nil {
+			return err
+		}
+		if bytes.Equal(now, rowKey) {
+			return errSkipped
+		}
+	}
+	o.awaited = rowKey
+	return errRowIsLocked
+}
+
+func (o *upserter) get(key []byte, lock txn.Locking) ([]byte, bool, error) {
+	s := o.r
+	if !s.prefetch.active() {
+		return o.r.WithWrites().Get(o.r.Ctx, key, lock)
+	}
+	if !s.prefetched(lock, key) {
+		return nil, false, errNotPrefetched
+	}
+	value, ok, _, err := s.usePrefetched(key)
+	return value, ok, err
+}
+
+// rowOfEntry reads a conflicting row. It returns errRowIsLocked instead of waiting for a row for the first time.
+func (o *upserter) rowOfEntry(to upsertTarget, key []byte) ([]byte, bool, error) {
+	lock := to.rowLock()
+	if bytes.Equal(key, o.awaited) {
+		return o.get(key, lock)
+	}
+	lock.Wait = kv.WaitError
+	value, ok, err := o.get(key, lock)
+	if _, taken := errors.AsType[*kv.LockNotAvailableError](err); taken {
+		o.awaited, err = key, errRowIsLocked
+	}
+	return value, ok, err
+}
+
+// excluded reports whether ON CONFLICT DO NOTHING must skip a row because of an exclusion constraint.
+func (to upsertTarget) excluded(row types.Row) (bool, error) {
+	for i := range to.w.t.Indexes {
+		x := &to.w.t.Indexes[i]
+		if !x.Excludes() || !to.isArbiter(x) || !x.State.WritesInserts() {
+			continue
+		}
+		values, err := to.w.excluding(i, row)
+		if err != nil {
+			return false, err
+		}
+		if values == nil {
+			continue
+		}
+		key, err := to.w.codec.ExclusionLock(x, values)
+		if err != nil {
+			return false, err
+		}
+		if _, _, err := to.w.r.WithWrites().Get(to.w.r.Ctx, key, txn.ForUpdate); err != nil {
+			return false, err
+		}
+		if other, err := to.w.conflicting(i, nil, values); other != nil || err != nil {
+			return other != nil, err
+		}
+	}
+	return false, nil
+}
+
+func (to upsertTarget) isArbiter(x *catalog.Index) bool {
+	arbiters := to.clause.Arbiters
+	return arbiters == nil || slices.ContainsFunc(arbiters, func(a *catalog.Index) bool { return a.ID == x.ID })
+}
+
+func (o *upserter) touch(to upsertTarget, row types.Row) {
+	if o.touched == nil {
+		o.touched = make(map[string]bool)
+	}
+	if k, err := to.w.codec.AppendRowKey(nil, row); err == nil {
+		o.touched[string(k)] = true
+	}
+}
+
+// conflict updates the existing row that conflicts with the new one.
+func (o *upserter) conflict(to upsertTarget, hit *uniqueKey, value []byte, row types.Row) error {
+	rowKey := hit.key
+	if hit.index != &to.w.t.Primary {
+		var err error
+		if rowKey, err = to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, value); err != nil {
+			return err
+		}
+		v, ok, err := o.rowOfEntry(to, rowKey)
+		if err != nil {
+			return err
+		}
+		if !ok {
+			return run.InternalError("index %q points to a missing row", hit.index.Name)
+		}
+		value = longbytes.Clone(v)
+	}
+	if o.touched[string(rowKey)] || o.r.HasRow(rowKey) {
+		return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
+			WithHint("Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")
+	}
+	width := len(to.w.t.Columns)
+	both := make(types.Row, 2*width)
+	if err := to.w.codec.DecodeRow(both[:width], rowKey, value); err != nil {
+		return err
+	}
+	old := append(types.Row(nil), both[:width]...)
+	copy(both[width:], row)
+	violation, err := to.w.policyViolation(to.clause.Using, both, "new row", " (USING expression)")
+	if err != nil {
+		return err
+	}
+	if violation != nil {
+		if hidden, err := to.w.policyViolation(to.clause.Visible, both, "", ""); err != nil {
+			return err
+		} else if hidden != nil {
+			clear(both[:width]) // the result of WHERE, or its error, would reveal the row
+		}
+	}
+	if to.clause.Where != nil {
+		d, err := to.clause.Where.Eval(o.r.Eval, both)
+		if err != nil || d.IsNull() || !d.Bool() {
+			return err
+		}
+	}
+	if violation != nil {
+		return violation
+	}
+	next := append(types.Row(nil), old...)
+	if err := assign(o.r.Eval, next, to.clause.Set, both); err != nil {
+		return err
+	}
+	update := []change{{from: to.target, old: old, key: rowKey, keysLocked: to.rowLock().Strength == kv.LockUpdate, to: to.target, row: next}}
+	if ok, err := o.p.prepare(&update[0]); !ok || err != nil {
+		return err
+	}
+	o.touch(to, next)
+	return o.p.writeAll(update)
+}

@@ -1,0 +1,364 @@
+package write
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// writer writes the rows and index entries of one table. The values of a row are indexed by column ordinal.
+type writer struct {
+	r     *State
+	w     *plan.TableWrite
+	t     *catalog.Table
+	codec *run.TableCodec
+	key   []byte
+	value []byte
+	// indexOrds[i] lists the ordinals of the columns on which the entries of Table.Indexes[i] depend, including those of the
+	// primary key. It is nil if the entries also depend on expressions.
+	indexOrds [][]int
+	// deferrable is set if the table has a deferrable unique constraint. excludes is set if it has an exclusion constraint.
+	deferrable, excludes bool
+	// incomplete is set if an index of the table is being built or dropped.
+	incomplete bool
+	// primaryOrds are the ordinals of the primary key. keyOrds are those of all keys that a foreign key may reference.
+	primaryOrds, keyOrds []int
+	// stamps is set if RETURNING or a trigger uses the xmin of the written rows.
+	stamps bool
+	// xminAsked are the events whose triggers oldXmin has examined. xminRead are those for which a trigger reads xmin.
+	xminAsked, xminRead catalog.TriggerType
+	// vectors has the writers of the vector indexes by position in Table.Indexes. They last for one statement.
+	vectors []*vectorindex.Writer
+	// following caches the result of isFollowed for one statement.
+	following following
+	// used is set when usePartition has registered the table.
+	used bool
+}
+
+// send passes the write of one key to the transaction.
+func (w *writer) send(write txn.Write) error {
+	s := w.r
+	if w.t.Persistence == 't' && !write.Delete {
+		if err := w.r.Eval.Meter.WriteTemporary(len(write.Key) + len(write.Value)); err != nil {
+			return err
+		}
+	}
+	s.ownWrites++
+	if s.prefetch.active() {
+		s.prefetch.wrote(write.Key)
+	}
+	write.Blind = write.Blind && w.r.BlindWrites && !w.incomplete // an incomplete index may have or lack any entry
+	return w.r.WithWrites().Write(w.r.Ctx, write)
+}
+
+func (w *writer) put(key, value []byte) error { return w.send(txn.Write{Key: key, Value: value}) }
+func (w *writer) delete(key []byte) error     { return w.send(txn.Write{Key: key, Delete: true}) }
+
+// removeEntry deletes an index entry of a row that the statement has read.
+func (w *writer) removeEntry(key []byte) error {
+	return w.send(txn.Write{Key: key, Delete: true, Blind: true})
+}
+
+// insertKey writes a key that its row did not have. unique says that another row could have it.
+func (w *writer) insertKey(key, value []byte, unique bool) error {
+	s, write := w.r, txn.Write{Key: key, Value: value}
+	switch {
+	case s.keyCheck == checkFirst || !unique:
+		write.Blind = true
+	case s.keyCheck == checkByIntent:
+		write.Claimant, write.Bulk = s, true
+	default:
+		write.Claimant, s.claimed = w, true
+	}
+	return w.send(write)
+}
+
+// ownRow returns an error if the key of a row that the statement has read is not one of the table. Only a bug can cause this. But the
+// rows of a branch are read from the keys of its template, so such a bug would change another database.
+func (w *writer) ownRow(key []byte) error {
+	if id := run.TableOf(key); id != w.t.ID {
+		return run.InternalError("a change of table %d has the key of a row in table %d", w.t.ID, id)
+	}
+	return nil
+}
+
+// dependencies computes the fields that describe the indexes.
+func (w *writer) dependencies() {
+	for x := range w.t.AllIndexes {
+		for _, c := range x.Columns {
+			if c.Num != 0 && (x.IsKey() || x == &w.t.Primary) {
+				w.keyOrds = append(w.keyOrds, w.t.MustOrdinal(c.Num))
+			}
+		}
+	}
+	w.primaryOrds = w.keyOrds[:len(w.t.Primary.Columns)] // the primary index comes first
+	w.indexOrds = make([][]int, len(w.t.Indexes))
+indexes:
+	for i := range w.t.Indexes {
+		x := &w.t.Indexes[i]
+		w.deferrable, w.incomplete = w.deferrable || x.Deferrable, w.incomplete || !x.State.Readable()
+		w.excludes = w.excludes || x.Excludes()
+		if x.Predicate != nil {
+			continue
+		}
+		var ords []int
+		for _, c := range x.Columns {
+			if c.Expr != nil {
+				continue indexes
+			}
+			ords = append(ords, w.t.MustOrdinal(c.Num))
+		}
+		for _, n := range x.Include {
+			ords = append(ords, w.t.MustOrdinal(n))
+		}
+		w.indexOrds[i] = append(ords, w.primaryOrds...)
+	}
+}
+
+// unaffected reports whether two rows, which may be nil, certainly have the same entries in index i.
+func (w *writer) unaffected(i int, a, b types.Row) bool {
+	return a != nil && b != nil && w.indexOrds[i] != nil && identicalIn(w.indexOrds[i], a, b)
+}
+
+// identicalIn reports whether two rows are identical in some columns. Equal values such as 1.0 and 1.00 have different index entries.
+func identicalIn(ords []int, a, b types.Row) bool {
+	return !slices.ContainsFunc(ords, func(ord int) bool { return !types.Identical(a[ord], b[ord]) })
+}
+
+// writer returns the statement's writer for the plan of a table.
+func (r *State) writer(n *plan.TableWrite) *writer {
+	if r.writers == nil {
+		r.writers = make(map[*plan.TableWrite]*writer)
+	}
+	w := r.writers[n]
+	if w == nil {
+		w = &writer{r: r, w: n, t: n.Table, codec: run.CodecOf(n.Table)}
+		w.stamps = slices.Contains(n.System, plan.XminOrd) || slices.Contains(n.Versions.New, plan.XminOrd)
+		w.dependencies()
+		r.writers[n] = w
+	}
+	return w
+}
+
+// entryWanted reports whether index i has an entry for a row. A partial index does not have entries for all rows.
+func (w *writer) entryWanted(i int, row types.Row) (bool, error) {
+	if w.t.Indexes[i].State == catalog.IndexInvalid {
+		return false, nil
+	}
+	if i >= len(w.w.PartialPredicates) || w.w.PartialPredicates[i] == nil {
+		return true, nil
+	}
+	d, err := w.evalIndexed(w.w.PartialPredicates[i], row)
+	return d.Bool(), err
+}
+
+// evalIndexed evaluates an expression or the predicate of an index.
+func (w *writer) evalIndexed(e expr.Expr, row types.Row) (types.Datum, error) {
+	if err := w.w.Refusals.Indexes.Of(w.r.owner); err != nil {
+		return types.Null, err
+	}
+	return e.Eval(w.r.Eval, row)
+}
+
+// keyValues evaluates the key columns of secondary index i.
+func (w *writer) keyValues(i int, row types.Row, dst []types.Datum) ([]types.Datum, error) {
+	x := &w.t.Indexes[i]
+	for j, c := range x.Columns {
+		if c.Expr == nil {
+			dst = append(dst, row[w.t.MustOrdinal(c.Num)])
+			continue
+		}
+		d, err := w.evalIndexed(w.w.IndexExprs[i][j], row)
+		if err != nil {
+			return nil, err
+		}
+		dst = append(dst, d)
+	}
+	return dst, nil
+}
+
+// indexEntry is the entry of a row in a secondary index. exclusive says that no other row may have an entry with this key.
+type indexEntry struct {
+	key, value []byte
+	exclusive  bool
+}
+
+// entry returns the entry of a row in B-tree index i. It is the zero value if row is nil, or if a partial index omits it.
+func (w *writer) entry(i int, row types.Row) (e indexEntry, err error) {
+	var buf [8]types.Datum
+	values, err := w.indexedValues(i, row, buf[:0])
+	if values != nil && err == nil {
+		e.key, e.value, e.exclusive, err = w.codec.Entry(nil, nil, &w.t.Indexes[i], values, row)
+	}
+	return e, err
+}
+
+// indexedValues is like keyValues, but returns nil if row is nil or has no entries in index i.
+func (w *writer) indexedValues(i int, row types.Row, buf []types.Datum) ([]types.Datum, error) {
+	if row == nil {
+		return nil, nil
+	}
+	if ok, err := w.entryWanted(i, row); !ok || err != nil {
+		return nil, err
+	}
+	return w.keyValues(i, row, buf)
+}
+
+// encode sets w.key and w.value to the encoded row. The key of nil is empty.
+func (w *writer) encode(row types.Row) (err error) {
+	if w.key = w.key[:0]; row == nil {
+		return nil
+	}
+	if w.key, err = w.codec.AppendRowKey(w.key, row); err != nil {
+		return err
+	}
+	if err := w.r.Eval.Meter.RoomForParts(row); err != nil {
+		return err
+	}
+	w.value = w.codec.AppendRow(w.value[:0], row)
+	if w.stamps {
+		w.value = rowenc.AppendStamp(w.value, w.r.AtSnapshot().XID())
+	}
+	return nil
+}
+
+// assignRowID sets the hidden row ID of a new row, if the table has one.
+func (w *writer) assignRowID(row types.Row) error {
+	if !w.t.HasRowID() {
+		return nil
+	}
+	id, err := w.r.Host.RowID(w.r.Ctx, w.t)
+	row[len(w.t.Columns)-1] = types.NewInt(id)
+	return err
+}
+
+// replace replaces the stored row old by row, with their index entries, and records this in the journal. Either may be nil. The caller
+// has checked the new keys, unless they are checked late. Afterwards, w.key is the key of row.
+func (w *writer) replace(old types.Row, oldKey []byte, row types.Row) (err error) {
+	if old != nil {
+		if err := w.ownRow(oldKey); err != nil {
+			return err
+		}
+	}
+	if err := w.encode(row); err != nil {
+		return err
+	}
+	s := w.r
+	if old != nil && !bytes.Equal(w.key, oldKey) {
+		if err := cmp.Or(s.noteRow(oldKey), w.delete(oldKey)); err != nil {
+			return err
+		}
+	}
+	switch {
+	case old == nil:
+		err = w.insertKey(w.key, w.value, !w.t.HasRowID())
+	case row != nil:
+		err = w.put(w.key, w.value)
+	}
+	if row != nil && err == nil {
+		err = s.noteRow(w.key)
+	}
+	for i := 0; i < len(w.t.Indexes) && err == nil; i++ {
+		switch x := &w.t.Indexes[i]; {
+		case w.unaffected(i, old, row) || old == nil && !x.State.WritesInserts():
+		case x.Vector():
+			err = w.updateVector(i, old, row)
+		case x.Inverted():
+			err = w.updateKeys(i, old, row)
+		default:
+			err = w.updateEntry(i, old, row)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return w.record(old, row)
+}
+
+// updateEntry replaces the entry of old in B-tree index i by that of row. Either row may be nil.
+func (w *writer) updateEntry(i int, old, row types.Row) error {
+	x := &w.t.Indexes[i]
+	if err := w.updateSideEntries(i, old, row); err != nil {
+		return err
+	}
+	was, err := w.entry(i, old)
+	if err != nil {
+		return err
+	}
+	now, err := w.entry(i, row)
+	same := bytes.Equal(was.key, now.key)
+	if err != nil || same && bytes.Equal(was.value, now.value) {
+		return err
+	}
+	removes, inserts := was.key != nil, now.key != nil && x.State.WritesInserts()
+	if was.exclusive && !x.State.Readable() {
+		if removes, err = w.ownsEntry(i, was.key, was.value); err != nil || same && !removes {
+			return err // the index build will report the duplicate, if the other row still exists then
+		}
+	}
+	if same && inserts {
+		return w.put(now.key, now.value)
+	}
+	if removes {
+		err = w.removeEntry(was.key)
+	}
+	if !inserts || err != nil {
+		return err
+	}
+	if now.exclusive && !x.State.Readable() { // a row that has given up this key may not have owned its entry
+		if held, err := w.lockEntry(now.key); err != nil {
+			return err
+		} else if held != nil {
+			return w.duplicate(x, row)
+		}
+	}
+	return w.insertKey(now.key, now.value, now.exclusive && x.Unique)
+}
+
+// ownsEntry reports whether a changing row must write the key of its index entry. While a unique index is being built, another
+// row with the same values may have its entry at this key. That entry must stay, because otherwise the index would lack the other
+// row. ownsEntry locks the key, so that the result remains valid.
+//
+// If there is no entry at the key, the result is true, and the caller writes an entry or a deletion. This write is necessary
+// because the index build may have read the row before the change. Without it, the build could insert an entry for the old row at
+// a timestamp before the change. Only SERIALIZABLE would detect that, because it checks at the commit that the key is still free.
+func (w *writer) ownsEntry(i int, key, value []byte) (bool, error) {
+	held, err := w.lockEntry(key)
+	if held == nil || err != nil {
+		return err == nil, err
+	}
+	x := &w.t.Indexes[i]
+	has, err := w.codec.RowKeyOfEntry(nil, x, key, held)
+	if err != nil {
+		return false, err
+	}
+	own, err := w.codec.RowKeyOfEntry(nil, x, key, value)
+	return bytes.Equal(has, own), err
+}
+
+// lockEntry locks a key and returns its value, or nil if there is none.
+func (w *writer) lockEntry(key []byte) ([]byte, error) {
+	value, ok, err := w.r.WithWrites().Get(w.r.Ctx, key, txn.ForUpdate)
+	if err != nil || !ok {
+		return nil, err
+	}
+	return value, nil
+}
+
+// lockFor returns the lock for changing a row. Deletions and changes of the key need a stronger lock than other updates.
+func lockFor(keyChanged bool) txn.Locking {
+	if keyChanged {
+		return txn.Locking{Strength: kv.LockUpdate}
+	}
+	return txn.Locking{Strength: kv.LockNoKeyUpdate}
+}
