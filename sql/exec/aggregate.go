@@ -436,7 +436,7 @@ func (a *aggOp) account(g *aggregator) error {
 	return nil
 }
 
-// Merge adds groups that a leaseholder has computed (resultGroups). It returns the number of rows that they aggregate.
+// Merge adds groups that a leaseholder has computed (scan/remote.go). It returns the number of rows that they aggregate.
 func (a *aggOp) Merge(src []byte) (rows int64, err error) {
 	grouped, k := binary.Uvarint(src)
 	n, m := binary.Uvarint(src[max(k, 0):])

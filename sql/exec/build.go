@@ -2,11 +2,13 @@ package exec
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/exec/scan"
 	"github.com/spanlite/spanlite/sql/exec/write"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 )
 
@@ -18,7 +20,7 @@ func (r *execution) build(n plan.PhysNode) (run.Operator, error) {
 	}
 	timed := &timedOp{op: op, s: &r.Stats[n.Phys().ID]}
 	if d, ok := op.(write.Operator); ok {
-		return &timedDML{timedOp: *timed, d: d}, nil
+		return &timedWrite{timedOp: *timed, d: d}, nil
 	}
 	return timed, nil
 }
@@ -112,4 +114,29 @@ func (r *execution) buildNode(n plan.PhysNode) (run.Operator, error) {
 		return write.NewInsteadOf(&r.writes, in[0], n), nil
 	}
 	return nil, fmt.Errorf("no operator for %T", n)
+}
+
+// buildScan creates the operators of a scan. Conditions with side effects are tested above the scan, after all others.
+func (r *execution) buildScan(n *plan.PTableScan) run.Operator {
+	var late []expr.Expr
+	if n.Lock == nil && slices.ContainsFunc(n.Filter, r.Plan.Effects().In) {
+		early := *n
+		early.Filter, early.Unread = nil, nil
+		for _, e := range n.Filter {
+			if expr.Has(e, r.Plan.Effects()) {
+				late = append(late, e)
+			} else {
+				early.Filter = append(early.Filter, e)
+			}
+		}
+		n = &early
+	}
+	op := scan.New(&r.scans, n)
+	if r.Plan.CallsMayWrite {
+		op = &readFirst{Operator: op, r: &r.State, ts: n.Types()}
+	}
+	if late != nil {
+		op = &eachRowOp{r: r, in: op, conds: late, stats: r.Stat(n)}
+	}
+	return op
 }

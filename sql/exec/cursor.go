@@ -304,23 +304,6 @@ func (c *Cursor) release() {
 	c.r.close()
 }
 
-func (r *execution) closeSubqueries() {
-	for _, s := range r.subs {
-		if s != nil {
-			s.close()
-		}
-	}
-}
-
-func (r *execution) close() {
-	r.Eval.ForgetArrays()
-	r.closeSubqueries()
-	for _, s := range r.ctes {
-		s.close()
-	}
-	r.Release()
-}
-
 // Run executes a plan and passes its rows to sink, which may be nil. It returns the number of rows that were returned, or changed
 // by a statement that writes.
 func Run(ctx context.Context, p *plan.Physical, c *Context, sink Sink) (int64, error) {

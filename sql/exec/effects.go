@@ -1,12 +1,8 @@
 package exec
 
 import (
-	"slices"
-
 	"github.com/spanlite/spanlite/sql/exec/run"
-	"github.com/spanlite/spanlite/sql/exec/scan"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -58,39 +54,4 @@ func (o *eachRowOp) Next() (*types.Batch, error) {
 			return nil, err
 		}
 	}
-}
-
-func (r *execution) newFilter(n *plan.PFilter, in run.Operator) run.Operator {
-	if n.Once {
-		return &onceOp{r: r, in: in, conds: n.Conds}
-	}
-	if slices.ContainsFunc(n.Conds, r.Plan.Effects().In) {
-		return &eachRowOp{r: r, in: in, conds: n.Conds, stats: r.Stat(n)}
-	}
-	return &filterOp{r: r, in: in, n: n, stats: r.Stat(n), rescans: scan.Rescans{MayFail: true}, prefetchers: r.Prefetchers(n.Conds)}
-}
-
-// buildScan creates the operators of a scan. Conditions with side effects are tested above the scan, after all others.
-func (r *execution) buildScan(n *plan.PTableScan) run.Operator {
-	var late []expr.Expr
-	if n.Lock == nil && slices.ContainsFunc(n.Filter, r.Plan.Effects().In) {
-		early := *n
-		early.Filter, early.Unread = nil, nil
-		for _, e := range n.Filter {
-			if expr.Has(e, r.Plan.Effects()) {
-				late = append(late, e)
-			} else {
-				early.Filter = append(early.Filter, e)
-			}
-		}
-		n = &early
-	}
-	op := scan.New(&r.scans, n)
-	if r.Plan.CallsMayWrite {
-		op = &readFirst{Operator: op, run: &r.State, ts: n.Types()}
-	}
-	if late != nil {
-		op = &eachRowOp{r: r, in: op, conds: late, stats: r.Stat(n)}
-	}
-	return op
 }

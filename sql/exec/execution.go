@@ -100,3 +100,20 @@ func (r *execution) Candidates(n *plan.PTableScan) (*vectorindex.Result, error) 
 func NewRemoteScans(registry *expr.Registry, pool *memory.Pool, log *slog.Logger) *scan.RemoteScans {
 	return scan.NewRemoteScans(registry, pool, log, func(r *run.State, n *plan.PAggregate) scan.Grouper { return newAgg(r, nil, n) })
 }
+
+func (r *execution) closeSubqueries() {
+	for _, s := range r.subs {
+		if s != nil {
+			s.close()
+		}
+	}
+}
+
+func (r *execution) close() {
+	r.Eval.ForgetArrays()
+	r.closeSubqueries()
+	for _, s := range r.ctes {
+		s.close()
+	}
+	r.Release()
+}

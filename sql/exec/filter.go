@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/exec/scan"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -118,4 +120,14 @@ func (o *onceOp) Next() (*types.Batch, error) {
 		return nil, nil
 	}
 	return o.in.Next()
+}
+
+func (r *execution) newFilter(n *plan.PFilter, in run.Operator) run.Operator {
+	if n.Once {
+		return &onceOp{r: r, in: in, conds: n.Conds}
+	}
+	if slices.ContainsFunc(n.Conds, r.Plan.Effects().In) {
+		return &eachRowOp{r: r, in: in, conds: n.Conds, stats: r.Stat(n)}
+	}
+	return &filterOp{r: r, in: in, n: n, stats: r.Stat(n), rescans: scan.Rescans{MayFail: true}, prefetchers: r.Prefetchers(n.Conds)}
 }

@@ -27,7 +27,7 @@ type joinOutput struct {
 	// lastL[i] is the position in the left batch of row i of the last output. It is nil if the output consists of right rows
 	// without a partner.
 	lastL []uint16
-	// run.RowBytes is the memory for a row of batch and pairs. rows is the number of rows for which memory is accounted. With
+	// rowBytes is the memory for a row of batch and pairs. rows is the number of rows for which memory is accounted. With
 	// hundreds of joins, these batches can need more memory than the stored rows.
 	rowBytes int64
 	rows     int

@@ -21,7 +21,7 @@ import (
 //
 // A row may change between the snapshot and the lock. At READ COMMITTED the query is then evaluated again for the newest version
 // (PLockRows.Recheck), as in PostgreSQL. The row is dropped if it no longer satisfies the conditions. At the other levels the
-// transaction layer refuses the lock (40001). A row that has moved to another key is not dropped (moved.go).
+// transaction layer refuses the lock (40001). A row that has moved to another key is not dropped (write/moved.go).
 type lockRowsOp struct {
 	run.NoHints
 	r *execution
@@ -147,7 +147,7 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 				l.snapshot = l.r.Txn.ReadTimestamp()
 			}
 		}
-		n := int(min(int64(len(l.rows)), run.LockChunk, l.wanted.Certain()))
+		n := int(min(int64(len(l.rows)), run.LockBatchRows, l.wanted.Certain()))
 		l.held = l.held[:0]
 		for _, at := range l.rows[:n] {
 			l.held = append(l.held, heldRow{at: at})

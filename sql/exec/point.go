@@ -219,8 +219,8 @@ func (pt *Point) setInsert(n *plan.PInsert) bool {
 // over only with a savepoint. The checks of foreign keys do not count, because they read the newest rows.
 func (pt *Point) ReadsAfterWrite() bool {
 	w := pt.write
-	return pt.plan.CallsMayWrite || w != nil && (pt.plan.Traits.Any(expr.ReadsSnapshot) || pt.event == catalog.TriggerDelete && len(w.Table.Inbound)+len(w.Above) > 0 ||
-		len(w.Exclusions) > 0)
+	return pt.plan.CallsMayWrite || w != nil && (pt.plan.Traits.Any(expr.ReadsSnapshot) ||
+		pt.event == catalog.TriggerDelete && len(w.Table.Inbound)+len(w.Above) > 0 || len(w.Exclusions) > 0)
 }
 
 // Run executes the statement and returns the number of rows returned or changed. It passes the rows to sink, which may be nil if
@@ -291,7 +291,7 @@ func (pt *Point) readVersion(st *PointState, lock txn.Locking) ([]byte, error) {
 	if err != nil || !found {
 		return nil, err
 	}
-	st.xmin, err = st.r.Xmin(&run.TableCodec{pt.codec}, st.key, st.memory, version)
+	st.xmin, err = st.r.Xmin(&run.TableCodec{Codec: pt.codec}, st.key, st.memory, version)
 	return st.memory, err
 }
 
@@ -300,7 +300,7 @@ func (pt *Point) hidden(st *PointState, ord int) types.Datum {
 	if ord == plan.XminOrd {
 		return types.NewInt(int64(st.xmin))
 	}
-	return (&run.TableCodec{pt.codec}).Hidden(ord, st.key)
+	return (&run.TableCodec{Codec: pt.codec}).Hidden(ord, st.key)
 }
 
 func (pt *Point) runSelect(st *PointState, sink Sink) (int64, error) {

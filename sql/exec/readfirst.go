@@ -10,7 +10,7 @@ import (
 // called for rows that a LIMIT cuts off.
 type readFirst struct {
 	run.Operator
-	run  *run.State
+	r    *run.State
 	ts   []*types.T
 	rows *run.StoreReader
 	// cur is the current batch, and pos is the position of its next row.
@@ -26,12 +26,11 @@ func (o *readFirst) Open() error {
 	if err := o.Operator.Open(); err != nil {
 		return err
 	}
-	store := run.NewPagedStore(o.run, o.ts)
+	store := run.NewPagedStore(o.r, o.ts)
 	o.rows = &run.StoreReader{Store: store}
 	return store.AddAll(o.Operator)
 }
 
-// Next implements operator.
 func (o *readFirst) Next() (*types.Batch, error) {
 	for o.cur == nil || o.pos == o.cur.Len() {
 		o.cur, o.pos = o.rows.Next(), 0
@@ -45,7 +44,6 @@ func (o *readFirst) Next() (*types.Batch, error) {
 	return &o.out, nil
 }
 
-// Close implements operator.
 func (o *readFirst) Close() {
 	o.forget()
 	o.Operator.Close()

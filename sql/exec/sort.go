@@ -86,7 +86,7 @@ func (s *sortOp) Open() error {
 		return err
 	}
 	if s.limit > 0 && s.n.Prefix == 0 && !s.n.Nearest {
-		s.in.Accept(run.Hint{Top: run.TopN{s.limit, s.n.Keys}})
+		s.in.Accept(run.Hint{Top: run.TopN{Limit: s.limit, Keys: s.n.Keys}})
 	}
 	return nil
 }

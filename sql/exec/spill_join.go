@@ -128,7 +128,8 @@ func (s *spilledJoin) joinPart(p int, outTypes []*types.T) error {
 	if s.left[p].rows == 0 && (s.right[p].rows == 0 || h.kind != plan.FullJoin) {
 		return nil
 	}
-	left := &numberedReader{s: s, spillReader: spillReader{r: h.r, run: s.left[p], b: run.NewBatch(append([]*types.T{types.Int8}, h.n.Left.Phys().Types()...))}}
+	numbered := run.NewBatch(append([]*types.T{types.Int8}, h.n.Left.Phys().Types()...))
+	left := &numberedReader{s: s, spillReader: spillReader{r: h.r, run: s.left[p], b: numbered}}
 	right := &spillReader{r: h.r, run: s.right[p], b: run.NewBatch(h.n.Right.Phys().Types())}
 	sub := newHashJoin(h.r, h.n, left, right)
 	sub.level = h.level + 1

@@ -16,7 +16,6 @@ type streamScanOp struct {
 	out    types.Batch
 }
 
-// Open implements operator.
 func (o *streamScanOp) Open() (err error) {
 	o.Close()
 	if len(o.n.Filter) > 0 {
@@ -26,7 +25,6 @@ func (o *streamScanOp) Open() (err error) {
 	return err
 }
 
-// Next implements operator.
 func (o *streamScanOp) Next() (*types.Batch, error) {
 	b, err := o.stream.Next()
 	if b == nil || err != nil {
@@ -39,7 +37,6 @@ func (o *streamScanOp) Next() (*types.Batch, error) {
 	return &o.out, nil
 }
 
-// Close implements operator.
 func (o *streamScanOp) Close() {
 	if o.stream != nil {
 		o.stream.Close()

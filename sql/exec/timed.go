@@ -47,17 +47,17 @@ func (t *timedOp) Want(d run.Demand)       { t.op.Want(d) }
 func (t *timedOp) Accept(h run.Hint) bool  { return t.op.Accept(h) }
 func (t *timedOp) lazyLocker() *lockRowsOp { return lazyLocker(t.op) }
 
-// timedDML is like timedOp, but for operators that write.
-type timedDML struct {
+// timedWrite is like timedOp, but for operators that write.
+type timedWrite struct {
 	timedOp
 	d write.Operator
 }
 
-func (t *timedDML) Execute() error {
+func (t *timedWrite) Execute() error {
 	start := time.Now()
 	err := t.d.Execute()
 	t.s.Total += time.Since(start)
 	return err
 }
 
-func (t *timedDML) Count() int64 { return t.d.Count() }
+func (t *timedWrite) Count() int64 { return t.d.Count() }

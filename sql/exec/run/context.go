@@ -54,7 +54,7 @@ type FastPaths struct {
 	LateChecks bool
 	// BlindWrites lets a commit write index entries without reading their keys (txn.Write.Blind).
 	BlindWrites bool
-	// Reuse lets an execution take the operators of an earlier one (reuse.go).
+	// Reuse lets an execution take the operators of an earlier one (exec.Cursor.Recycle).
 	Reuse bool
 	// Batches lets the rows of a statement share the round trips for ON CONFLICT, foreign keys and correlated queries.
 	Batches bool

@@ -18,7 +18,7 @@ type KeyPager struct {
 	keysMax int
 }
 
-// keyReader is run.GetRows or run.GetEach.
+// keyReader is State.GetRows or State.GetEach.
 type keyReader func(r *State, ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error
 
 // GetEach is Txn.GetMany as a keyReader.

@@ -59,7 +59,7 @@ func (d Demand) Uncounted() Demand {
 }
 
 // Hint is work that a scan can do for the operator above it. Exactly one field is set. A hint lasts for the run of an open operator,
-// except for groups.
+// except for Groups.
 type Hint struct {
 	// Skip is the number of rows of an OFFSET.
 	Skip int64
@@ -67,7 +67,7 @@ type Hint struct {
 	Groups PartialAggregation
 	// Keys returns the condition that a row has a partner in a hash join, or nil.
 	Keys func() expr.Expr
-	// Top has the limit of a sort, and bound the worst row that it still needs.
+	// Top has the limit of a sort, and Bound the worst row that it still needs.
 	Top   TopN
 	Bound *SortBound
 }
@@ -92,7 +92,7 @@ type Eager struct{ NoHints }
 
 func (Eager) Want(Demand) {}
 
-// TopN says which rows a sort needs. keys refer to the columns of the scan.
+// TopN says which rows a sort needs. Keys refer to the columns of the scan.
 type TopN struct {
 	Limit int
 	Keys  []plan.POrder

@@ -7,7 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 )
 
-// Page is a page of a pageSource. An entry with an empty key is a result of pushdown instead of a row.
+// Page is what the source of a scan returns at a time. An entry with an empty key is a result of pushdown instead of a row.
 type Page struct {
 	*kv.Rows
 	// Keys has entries without values, which come before those of Rows. Packing them would take a third of the time of a search.

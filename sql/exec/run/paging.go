@@ -10,7 +10,7 @@ import (
 // column (AppendVec). It is read back when one of its rows is needed. The most recently read chunks stay in memory.
 //
 // This suits stored results, whose rows are read in order. Rows that are looked up by hash are partitioned into files instead
-// (spill.go).
+// (sql/exec/spill.go).
 //
 // A chunk ends early if its rows are wide. So the memory of a paged store does not depend on the width of its rows.
 type storeFile struct {

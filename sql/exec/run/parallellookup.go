@@ -18,12 +18,12 @@ const (
 	PartBytes = 256 << 10
 )
 
-// LookupPart is a part of a list of keys in ascending order. It has the keys from..to-1.
+// LookupPart is a part of a list of keys in ascending order. It has the keys From..To-1.
 type LookupPart struct {
 	From, To int
 	task     *Task
-	// The task has read the rows of the first done keys. If resume is set, it has also read those of the next key before resume.
-	// Look-ups of prefixes set counts to the number of rows for each key.
+	// The task has read the rows of the first Done keys. If Resume is set, it has also read those of the next key before Resume.
+	// Look-ups of prefixes set Counts to the number of rows for each key.
 	Rows   *kv.Rows
 	Counts []int
 	Done   int
@@ -39,7 +39,7 @@ func (r *State) partsOf(ks [][]byte) int {
 	if r.ForceParallel {
 		n = max(n, min(len(ks), 3))
 	}
-	if n < 2 || !r.MayForkAnywhere() || !r.HasHelp() {
+	if n < 2 || !r.MayForkAnywhere() || !r.MayGetWorker() {
 		return 1
 	}
 	return n
@@ -94,7 +94,7 @@ func (r *State) InParts(ks [][]byte, read partReader, take func(p *LookupPart) e
 
 // dropParts stops the tasks of parts, and returns their buffers to the pool.
 func (r *State) dropParts(parts []LookupPart) {
-	for i := range slices.Backward(parts) { // so that a helper does not go on to the next one
+	for i := range slices.Backward(parts) { // so that a worker does not go on to the next one
 		p := &parts[i]
 		r.DropTask(p.task)
 		if p.Rows != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// ReadCache is a txn.Reader that answers plain reads from the results that dry runs have fetched (dryrun.go). It passes all
+// ReadCache is a txn.Reader that answers plain reads from the results that dry runs have fetched (sql/exec/dryrun.go). It passes all
 // other reads on. It never applies the filter of a scan, which callers must accept anyway.
 type ReadCache struct {
 	EarlyReads

@@ -1,14 +1,10 @@
 package run
 
 import (
-	"bytes"
-	"cmp"
 	"math"
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/memory"
-	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -405,123 +401,6 @@ func (s *RowStore) Gather(out []*types.Vec, cols []int, idx []uint32) {
 			}
 		}
 	}
-}
-
-// VecEqual compares two values of the same type family. NULL equals NULL.
-func VecEqual(a *types.Vec, i int, b *types.Vec, j int) bool {
-	an, bn := a.IsNull(i), b.IsNull(j)
-	if an || bn {
-		return an == bn
-	}
-	switch a.T.Family {
-	case types.FamInt, types.FamBool:
-		return a.Ints[i] == b.Ints[j]
-	case types.FamString:
-		return bytes.Equal(a.Bytes[i], b.Bytes[j])
-	}
-	return types.Equal(a.Get(i), b.Get(j))
-}
-
-// RowsEqual reports whether row i of a equals row j of b.
-func RowsEqual(a []*types.Vec, i int, b []*types.Vec, j int) bool {
-	for c, v := range a {
-		if !VecEqual(v, i, b[c], j) {
-			return false
-		}
-	}
-	return true
-}
-
-// ArePeers is like RowsEqual, but compares only the columns of sort keys.
-func ArePeers(a []*types.Vec, i int, b []*types.Vec, j int, keys []plan.POrder) bool {
-	for _, k := range keys {
-		if !VecEqual(a[k.Ord], i, b[k.Ord], j) {
-			return false
-		}
-	}
-	return true
-}
-
-// VecCompare orders two values that are not NULL.
-func VecCompare(a *types.Vec, i int, b *types.Vec, j int) int {
-	switch a.T.Family {
-	case types.FamInt, types.FamBool:
-		return cmp.Compare(a.Ints[i], b.Ints[j])
-	case types.FamString:
-		return bytes.Compare(a.Bytes[i], b.Bytes[j])
-	}
-	return types.Compare(a.Get(i), b.Get(j))
-}
-
-// HashVecs returns the hash of each selected row over vecs, by position. It uses the memory of buf if that is large enough.
-func HashVecs(vecs []*types.Vec, b *types.Batch, buf []uint64) (out []uint64) {
-	out = Sized(buf, b.N)
-	if b.Sel == nil {
-		clear(out)
-	} else {
-		for _, i := range b.Sel {
-			out[i] = 0
-		}
-	}
-	n := b.Len()
-	for _, v := range vecs {
-		switch {
-		case v.T.Family == types.FamInt || v.T.Family == types.FamBool:
-			for k := range n {
-				i := b.RowAt(k)
-				if v.HasNulls && v.Nulls.Get(i) {
-					out[i] = types.Hash(out[i], types.Null)
-				} else {
-					out[i] = types.HashInt(out[i], v.Ints[i])
-				}
-			}
-		case v.T.Family == types.FamString:
-			for k := range n {
-				i := b.RowAt(k)
-				if v.HasNulls && v.Nulls.Get(i) {
-					out[i] = types.Hash(out[i], types.Null)
-				} else {
-					out[i] = types.HashBytes(out[i], v.Bytes[i])
-				}
-			}
-		default:
-			for k := range n {
-				i := b.RowAt(k)
-				out[i] = types.Hash(out[i], v.Get(i))
-			}
-		}
-	}
-	return out
-}
-
-// Sized returns buf with n elements of undefined content. It allocates memory only if buf is too small. Most batches are small,
-// so operators do not allocate the maximum in advance.
-func Sized[T any](buf []T, n int) []T { return slices.Grow(buf[:0], n)[:n] }
-
-// Ordinals returns the numbers 0 to n-1.
-func Ordinals(n int) []int {
-	out := make([]int, n)
-	for i := range out {
-		out[i] = i
-	}
-	return out
-}
-
-// AppendTypes appends the types of expressions.
-func AppendTypes(dst []*types.T, es []expr.Expr) []*types.T {
-	for _, e := range es {
-		dst = append(dst, e.Type())
-	}
-	return dst
-}
-
-// TypesOf returns the types of vectors.
-func TypesOf(vecs []*types.Vec) []*types.T {
-	ts := make([]*types.T, len(vecs))
-	for i, v := range vecs {
-		ts[i] = v.T
-	}
-	return ts
 }
 
 // NoPartner represents the missing right row in a pair of an outer join.

@@ -36,7 +36,7 @@ type State struct {
 	chunks  chunkCache
 }
 
-// Enter makes r the innermost execution of its session. The caller must pass the result to leave.
+// Enter makes r the innermost execution of its session. The caller must pass the result to Leave.
 func (r *State) Enter() (outer txn.Mark) {
 	*r.Active = append(*r.Active, r.Plan)
 	if outer, r.mark = r.innermostMark, r.AtBind; r.Stable {
@@ -60,7 +60,7 @@ func (r *State) Release() {
 		r.Cache.Release(r.Mem)
 	}
 	if r.workers != nil {
-		r.workers.helpers.Wait()
+		r.workers.started.Wait()
 	}
 }
 

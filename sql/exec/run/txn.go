@@ -72,7 +72,7 @@ func (r *State) AtSnapshot() Txn {
 	return t
 }
 
-// WithWrites is like txn, but its reads see all writes. The checks of keys and constraints must use it.
+// WithWrites is like AtSnapshot, but its reads see all writes. The checks of keys and constraints must use it.
 func (r *State) WithWrites() Txn {
 	r.awaitPage()
 	return r.Txn
@@ -128,5 +128,5 @@ func LockingRead(l *plan.RowLock) txn.Locking {
 	return txn.Locking{Strength: l.Strength, Wait: l.Wait, NoWrite: l.NoWrite, Present: true}
 }
 
-// LockChunk is the number of rows that are locked in one round.
-const LockChunk = 512
+// LockBatchRows is the number of rows that are locked in one round.
+const LockBatchRows = 512

@@ -8,7 +8,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -262,72 +261,35 @@ rows:
 	return found
 }
 
-// HashKeys returns the hash of the values of keys, and whether one of them is NULL.
-func HashKeys(ec *expr.EvalContext, keys []expr.Expr, row types.Row) (h uint64, null bool, err error) {
-	for _, k := range keys {
-		d, err := k.Eval(ec, row)
-		if err != nil {
-			return 0, false, err
-		}
-		null = null || d.IsNull()
-		h = types.Hash(h, d)
+// ErrMalformed means that encoded rows are damaged.
+var ErrMalformed = errors.New("exec: malformed result of a remote scan")
+
+// Sized returns buf with n elements of undefined content. It allocates memory only if buf is too small. Most batches are small,
+// so operators do not allocate the maximum in advance.
+func Sized[T any](buf []T, n int) []T { return slices.Grow(buf[:0], n)[:n] }
+
+// Ordinals returns the numbers 0 to n-1.
+func Ordinals(n int) []int {
+	out := make([]int, n)
+	for i := range out {
+		out[i] = i
 	}
-	return h, null, nil
+	return out
 }
 
-// AppendMemoKey appends a value to a cache key. Two values have the same bytes only if no function can tell them apart. For
-// example, 1.0 equals 1.00 but is printed differently.
-func AppendMemoKey(dst []byte, t *types.T, d types.Datum) []byte {
-	if d.IsNull() {
-		return append(dst, 0)
+// AppendTypes appends the types of expressions.
+func AppendTypes(dst []*types.T, es []expr.Expr) []*types.T {
+	for _, e := range es {
+		dst = append(dst, e.Type())
 	}
-	dst = append(dst, 1)
-	switch t.Family {
-	case types.FamInt, types.FamBool:
-		return binary.LittleEndian.AppendUint64(dst, uint64(d.Int()))
-	}
-	at := len(dst)
-	dst = append(dst, 0, 0, 0, 0)
-	dst = types.AppendBinary(dst, t, d)
-	binary.LittleEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
 	return dst
 }
 
-// BytesHead returns the first eight bytes as an integer with the same order.
-func BytesHead(b []byte) uint64 {
-	if len(b) >= 8 {
-		return binary.BigEndian.Uint64(b)
+// TypesOf returns the types of vectors.
+func TypesOf(vecs []*types.Vec) []*types.T {
+	ts := make([]*types.T, len(vecs))
+	for i, v := range vecs {
+		ts[i] = v.T
 	}
-	var buf [8]byte
-	copy(buf[:], b)
-	return binary.BigEndian.Uint64(buf[:])
+	return ts
 }
-
-// CompareRows compares two rows by the given sort keys.
-func CompareRows(a []*types.Vec, i int, b []*types.Vec, j int, keys []plan.POrder) int {
-	for _, k := range keys {
-		va, vb := a[k.Ord], b[k.Ord]
-		an, bn := va.IsNull(i), vb.IsNull(j)
-		if an || bn {
-			if an == bn {
-				continue
-			}
-			if an == k.NullsFirst {
-				return -1
-			}
-			return 1
-		}
-		c := VecCompare(va, i, vb, j)
-		if c == 0 {
-			continue
-		}
-		if k.Desc {
-			return -c
-		}
-		return c
-	}
-	return 0
-}
-
-// ErrMalformed means that encoded rows are damaged.
-var ErrMalformed = errors.New("exec: malformed result of a remote scan")

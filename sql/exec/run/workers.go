@@ -15,26 +15,26 @@ import (
 // workerPool lets idle processors read for a statement. The operators queue tasks, such as a piece of a scan or a part of a join's
 // look-ups, and take the results in order.
 //
-//	operators ── start ──> queue ──> helpers, while processors are idle
+//	operators ── start ──> queue ──> workers, while processors are idle
 //	    │                    │
 //	    └────── finish ──────┴─────> the statement's goroutine, instead of waiting
 //
-// A helper is a goroutine that runs queued tasks. A task takes about a millisecond. After each task, the helper checks whether other
+// A worker is a goroutine that runs queued tasks. A task takes about a millisecond. After each task, the worker checks whether other
 // goroutines wait for a processor. It exits if they do twice in a row, so a statement gives its extra processors back promptly.
 // The statement never waits for a task that has not begun: it runs that task itself.
 //
 // A task reads with a fork of the transaction (txn.Txn.Fork), and uses neither the transaction itself nor the session. If it
 // fails, the operator repeats the work with the transaction. So a statement reports the same errors with and without tasks.
 //
-// Each operator finishes or drops its tasks before it is closed. The statement waits for the helpers at its end.
+// Each operator finishes or drops its tasks before it is closed. The statement waits for the workers at its end.
 type workerPool struct {
-	helpers sync.WaitGroup
+	started sync.WaitGroup
 	// bytes is the memory that is accounted for all tasks. Only the statement's goroutine uses it.
 	bytes int64
 	mu    struct {
 		sync.Mutex
 		queue   []*Task // tasks that have not begun, oldest first
-		running int     // number of helpers
+		running int     // number of workers
 	}
 }
 
@@ -66,8 +66,8 @@ func (r *State) MayForkAnywhere() bool {
 	return r.Workers != 0 && r.Plan != nil && r.OnlyReads()
 }
 
-// HasHelp reports whether tasks are worthwhile. It is optimistic, because a task that no helper takes costs little.
-func (r *State) HasHelp() bool { return r.ForceParallel || IdleProcessors() >= 0 }
+// MayGetWorker reports whether tasks are worthwhile. It is optimistic, because a task that no worker takes costs little.
+func (r *State) MayGetWorker() bool { return r.ForceParallel || IdleProcessors() >= 0 }
 
 // IdleProcessors returns the number of processors minus the number of running and runnable goroutines. A negative result means
 // that goroutines wait for a processor. All work of the node counts, such as replication and compactions. The result is briefly
@@ -90,41 +90,41 @@ func (r *State) StartTask(start, end []byte, bytes int64, work func(ctx context.
 	if r.workers == nil {
 		r.workers = &workerPool{}
 	}
-	c := r.workers
-	if r.Mem.Available() < tasksRoom*(c.bytes+bytes) || r.Mem.Grow(bytes) != nil {
+	pool := r.workers
+	if r.Mem.Available() < tasksRoom*(pool.bytes+bytes) || r.Mem.Grow(bytes) != nil {
 		return nil
 	}
 	t := r.AtSnapshot()
-	j := &Task{work: work, bytes: bytes, fork: t.Fork(t.At, start, end), done: make(chan struct{})}
-	if j.fork == nil {
+	task := &Task{work: work, bytes: bytes, fork: t.Fork(t.At, start, end), done: make(chan struct{})}
+	if task.fork == nil {
 		r.Mem.Shrink(bytes)
 		return nil
 	}
-	j.ctx, j.cancel = context.WithCancel(r.Ctx)
-	c.bytes += bytes
-	c.mu.Lock()
-	c.mu.queue = append(c.mu.queue, j)
-	c.mu.Unlock()
-	r.callHelper()
-	return j
+	task.ctx, task.cancel = context.WithCancel(r.Ctx)
+	pool.bytes += bytes
+	pool.mu.Lock()
+	pool.mu.queue = append(pool.mu.queue, task)
+	pool.mu.Unlock()
+	r.startWorker()
+	return task
 }
 
-// callHelper starts a helper if a task waits and a processor is idle.
-func (r *State) callHelper() {
-	c, force := r.workers, r.ForceParallel
-	c.mu.Lock()
-	wanted := len(c.mu.queue) > 0 && c.mu.running < r.Workers
-	c.mu.Unlock()
+// startWorker starts a worker if a task waits and a processor is idle.
+func (r *State) startWorker() {
+	pool, force := r.workers, r.ForceParallel
+	pool.mu.Lock()
+	wanted := len(pool.mu.queue) > 0 && pool.mu.running < r.Workers
+	pool.mu.Unlock()
 	if !wanted || !force && IdleProcessors() <= 0 {
 		return
 	}
-	c.mu.Lock()
-	c.mu.running++
-	c.mu.Unlock()
-	c.helpers.Go(func() {
+	pool.mu.Lock()
+	pool.mu.running++
+	pool.mu.Unlock()
+	pool.started.Go(func() {
 		crowded := 0 // one sample can be wrong, see IdleProcessors
-		for j := c.nextOrLeave(true); j != nil; j = c.nextOrLeave(crowded < 2) {
-			j.run()
+		for task := pool.nextOrLeave(true); task != nil; task = pool.nextOrLeave(crowded < 2) {
+			task.run()
 			if force || IdleProcessors() >= 0 {
 				crowded = 0
 			} else {
@@ -134,38 +134,38 @@ func (r *State) callHelper() {
 	})
 }
 
-// nextOrLeave returns the next task for a helper. If there is none, or if stay is false, the helper must end.
-func (c *workerPool) nextOrLeave(stay bool) *Task {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !stay || len(c.mu.queue) == 0 {
-		c.mu.running--
+// nextOrLeave returns the next task for a worker. If there is none, or if stay is false, the worker must end.
+func (pool *workerPool) nextOrLeave(stay bool) *Task {
+	pool.mu.Lock()
+	defer pool.mu.Unlock()
+	if !stay || len(pool.mu.queue) == 0 {
+		pool.mu.running--
 		return nil
 	}
-	return c.removeLocked(0)
+	return pool.removeLocked(0)
 }
 
-// claim removes j from the queue and returns it. If j has already begun and orOther is set, claim removes and returns the oldest
+// claim removes task from the queue and returns it. If task has already begun and orOther is set, claim removes and returns the oldest
 // queued task instead. It returns nil if it has removed nothing.
-func (c *workerPool) claim(j *Task, orOther bool) *Task {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if i := slices.Index(c.mu.queue, j); i >= 0 || orOther && len(c.mu.queue) > 0 {
-		return c.removeLocked(max(i, 0))
+func (pool *workerPool) claim(task *Task, orOther bool) *Task {
+	pool.mu.Lock()
+	defer pool.mu.Unlock()
+	if i := slices.Index(pool.mu.queue, task); i >= 0 || orOther && len(pool.mu.queue) > 0 {
+		return pool.removeLocked(max(i, 0))
 	}
 	return nil
 }
 
-func (c *workerPool) removeLocked(i int) *Task {
-	j := c.mu.queue[i]
-	c.mu.queue = slices.Delete(c.mu.queue, i, i+1)
-	return j
+func (pool *workerPool) removeLocked(i int) *Task {
+	task := pool.mu.queue[i]
+	pool.mu.queue = slices.Delete(pool.mu.queue, i, i+1)
+	return task
 }
 
 // run does the work of the task. It records an error for FinishTask.
-func (j *Task) run() {
-	defer close(j.done)
-	j.err = Guarded(func() error { return j.work(j.ctx, txn.View{From: j.fork}) })
+func (task *Task) run() {
+	defer close(task.done)
+	task.err = Guarded(func() error { return task.work(task.ctx, txn.View{From: task.fork}) })
 }
 
 // Guarded calls work, and returns an abort or a panic as an error. Each goroutine that helps a statement does its work within it.
@@ -188,46 +188,46 @@ func closed(c <-chan struct{}) bool {
 
 // FinishTask waits for a task to end, and runs queued tasks in the meantime. It reports whether the results are valid. If so, the
 // task's reads have become reads of the transaction. If the task has panicked, FinishTask aborts the statement.
-func (r *State) FinishTask(j *Task) bool {
-	for !closed(j.done) {
-		next := r.workers.claim(j, true)
+func (r *State) FinishTask(task *Task) bool {
+	for !closed(task.done) {
+		next := r.workers.claim(task, true)
 		if next == nil {
-			<-j.done // the task ends with the statement's context
+			<-task.done // the task ends with the statement's context
 			break
 		}
-		r.callHelper()
+		r.startWorker()
 		next.run()
 	}
-	if j.err != nil {
-		r.DropTask(j)
-		if guard.Panicked(j.err) {
-			Abort(j.err)
+	if task.err != nil {
+		r.DropTask(task)
+		if guard.Panicked(task.err) {
+			Abort(task.err)
 		}
 		return false
 	}
-	fork := j.fork
-	r.releaseTask(j)
+	fork := task.fork
+	r.releaseTask(task)
 	r.awaitPage()
 	return fork.Join()
 }
 
 // DropTask stops a task whose results are not needed. It does nothing if the task is nil, or has been finished or dropped.
-func (r *State) DropTask(j *Task) {
-	if j == nil || j.fork == nil {
+func (r *State) DropTask(task *Task) {
+	if task == nil || task.fork == nil {
 		return
 	}
-	j.cancel()
-	if r.workers.claim(j, false) == nil {
-		<-j.done
+	task.cancel()
+	if r.workers.claim(task, false) == nil {
+		<-task.done
 	}
-	j.fork.Discard()
-	r.releaseTask(j)
+	task.fork.Discard()
+	r.releaseTask(task)
 }
 
 // releaseTask releases the context and the memory of a task that has ended.
-func (r *State) releaseTask(j *Task) {
-	j.fork = nil
-	j.cancel()
-	r.workers.bytes -= j.bytes
-	r.Mem.Shrink(j.bytes)
+func (r *State) releaseTask(task *Task) {
+	task.fork = nil
+	task.cancel()
+	r.workers.bytes -= task.bytes
+	r.Mem.Shrink(task.bytes)
 }

@@ -41,7 +41,7 @@ type parallelScan struct {
 	push *scanPushdown
 	// serial is set if the scan must not be divided.
 	serial bool
-	// batches is the value of run.returned when the scan began.
+	// batches is the value of run.State.Returned when the scan began.
 	batches int
 
 	pieces []*piece
@@ -171,7 +171,7 @@ const pieceGrowth = 4
 
 // cutPieces starts tasks for the next pieces.
 func (p *parallelScan) cutPieces() error {
-	for p.width != nil && len(p.pieces) < min(3+p.taken, 2*(p.r.Workers+1)) && p.r.HasHelp() {
+	for p.width != nil && len(p.pieces) < min(3+p.taken, 2*(p.r.Workers+1)) && p.r.MayGetWorker() {
 		rest := p.in.rest()
 		if bytes.Compare(rest.Start, rest.End) >= 0 {
 			return nil
@@ -314,7 +314,7 @@ func (x *piece) release() {
 
 // dropPieces stops the tasks and discards their pages.
 func (p *parallelScan) dropPieces() {
-	for _, x := range slices.Backward(p.pieces) { // so that a helper does not go on to the next one
+	for _, x := range slices.Backward(p.pieces) { // so that a worker does not go on to the next one
 		p.r.DropTask(x.task)
 		x.release()
 	}

@@ -14,7 +14,7 @@ import (
 // Only one goroutine at a time may use a transaction. This is ensured as follows:
 //
 //   - Plans whose expressions may use the transaction through the session do not read ahead.
-//   - All operators get the transaction from run.txn, which waits for the page.
+//   - All operators get the transaction from run.State.AtSnapshot or WithWrites, which wait for the page.
 //   - Cursor.Next waits for the page before it returns, because the session may then run another statement.
 //
 // Scans that are divided into pieces (parallel.go) do not read ahead. Neither do scans whose rows go directly to the client or

@@ -28,7 +28,7 @@ import (
 //
 // The response consists of rows of a kv.Rows without a key. Each has up to a batch of results (resultRows, resultGroups, resultDropped):
 //
-//	1 | rows removed uvarint | rows uvarint | the wanted columns, see appendVec
+//	1 | rows removed uvarint | rows uvarint | the wanted columns, see run.AppendVec
 //	2 | rows removed uvarint | rows aggregated uvarint | groups uvarint | key columns | per group the state of each aggregate
 //	3 | rows beyond the limit uvarint
 //

@@ -26,7 +26,7 @@ type Rescans struct {
 	Stored                  *storedInput
 	// MayFail is set for a filter until a run has read its whole input. The input could fail at a row that no run needs.
 	MayFail bool
-	// Active is set if stored returns the rows of the current run.
+	// Active is set if Stored returns the rows of the current run.
 	Active bool
 }
 
@@ -53,7 +53,7 @@ type storedInput struct {
 	out  *types.Batch
 }
 
-// Open begins a run of a scan or a filter. Unless it sets active, the caller must read the input.
+// Open begins a run of a scan or a filter. Unless it sets Active, the caller must read the input.
 func (s *Rescans) Open(r *State, n plan.PhysNode) error {
 	s.runs++
 	if s.Stored == nil && !s.MayFail && s.runs > rescanRuns && s.Examined >= max(rescanRows, s.retryAt) {

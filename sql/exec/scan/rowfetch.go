@@ -147,7 +147,7 @@ func (f *rowFetcher) queueParts() error {
 
 // queueLenMax returns the number of parts that the queue should have. Only the parts after the first get tasks.
 func (f *rowFetcher) queueLenMax() int {
-	if f.lock.Strength != kv.LockNone || f.serial || !f.r.MayForkAnywhere() || !f.r.HasHelp() {
+	if f.lock.Strength != kv.LockNone || f.serial || !f.r.MayForkAnywhere() || !f.r.MayGetWorker() {
 		return 1
 	}
 	n := min(1+f.taken, 2*(f.r.Workers+1))
@@ -222,7 +222,7 @@ func (f *rowFetcher) close() {
 		return
 	}
 	f.page.Release()
-	for _, p := range slices.Backward(f.queue) { // so that a helper does not go on to the next one
+	for _, p := range slices.Backward(f.queue) { // so that a worker does not go on to the next one
 		f.r.DropTask(p.task)
 	}
 	if f.current != nil {

@@ -18,8 +18,8 @@ import (
 //
 //	pointSource                 single rows by primary key, such as the candidates of a vector index
 //	parallelScan ─ spanSource   spans of an index, with pushdown, read-ahead and idle processors
-//	foundKeys                   the primary keys that the search in an inverted index finds
-//	rowFetcher ─ foundKeys      their table rows
+//	FoundKeys                   the primary keys that the search in an inverted index finds
+//	rowFetcher ─ FoundKeys      their table rows
 //	indexJoin ─ a source        the table rows of the entries of a secondary index
 //
 // "a ─ b" means that a wraps b. Open chooses the sources. Next then repeats three steps: nextPage takes a page from the source, fill
@@ -46,7 +46,7 @@ type scanOp struct {
 	actual *plan.PTableScan
 	dec    *run.Decoder
 	lock   txn.Locking
-	// OnlyFirst is set if a LIMIT 1 stands above the scan (demand.OnlyFirst). Filters and joins in between may still need many rows.
+	// onlyFirst is run.Demand.OnlyFirst.
 	onlyFirst bool
 	// unrecorded is set if reads are not recorded until the rows are locked (see ReadsUnrecorded).
 	unrecorded bool
@@ -69,12 +69,12 @@ type scanOp struct {
 
 // scanRun is the state of one run.
 type scanRun struct {
-	// source is the outermost of the sources below. It is nil before Open, and while rescans returns the rows.
+	// source is the outermost of the sources in scanOp. It is nil before Open, and while rescans returns the rows.
 	source pageSource
 	// page is the current page of source, or nil. pos is the position of its next entry.
 	page *kv.Rows
 	pos  int
-	// keys has the rest of run.Page.keys.
+	// keys has the rest of run.Page.Keys.
 	keys [][]byte
 	// failure is the error of a row after those that have been returned.
 	failure error

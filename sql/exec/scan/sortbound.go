@@ -16,7 +16,7 @@ import (
 // Once the sort has ten rows within a distance of 0.3, the scan adds "(embedding <-> $1 > 0.3) IS NOT TRUE" to the conditions that it
 // pushes down. So leaseholders and idle processors compute the distances, and few vectors reach the sort.
 //
-// Like the keys of a hash join (joinkeys.go), the condition is only a hint, and EXPLAIN ANALYZE does not use it. It raises an
+// Like the keys of a hash join (run.Hint.Keys), the condition is only a hint, and EXPLAIN ANALYZE does not use it. It raises an
 // error only if computing the sort key would raise one too.
 
 // acceptBound adds the bound of a sort to the conditions that the scan pushes down, if that is possible.

@@ -193,7 +193,9 @@ func (r *State) sampleSpans(t *catalog.Table, prefix []byte, s *plan.Sample, dst
 
 // endKey returns the key of one end of a range. head has the columns before col, and first is the value of end.Expr. If the end is
 // a row with a value that no key can have, the key has only the columns before this value, and is inclusive.
-func (r *State) endKey(head []byte, t *catalog.Table, x *catalog.Index, col int, first types.Datum, end *plan.RangeEnd) (key []byte, inclusive bool, err error) {
+func (r *State) endKey(
+	head []byte, t *catalog.Table, x *catalog.Index, col int, first types.Datum, end *plan.RangeEnd,
+) (key []byte, inclusive bool, err error) {
 	codec := run.CodecOf(t)
 	key = codec.AppendKey(extensible(head), x, col, first)
 	for _, e := range end.More {

@@ -96,7 +96,7 @@ func (p *entryPages) read(r *State) error {
 		}
 	}
 	p.setPage(*page.rows, page.resume)
-	if p.next != nil && p.bytes == p.bytesMax && r.MayForkAnywhere() && r.HasHelp() {
+	if p.next != nil && p.bytes == p.bytesMax && r.MayForkAnywhere() && r.MayGetWorker() {
 		p.ahead = &entryPage{rows: run.EmptyPage()}
 		p.ahead.task = r.StartTask(p.next, p.End, p.bytes, p.reader(p.ahead))
 	}
@@ -119,7 +119,7 @@ func (p *entryPages) dropAhead(r *State) {
 // entryPacker is a kv.RowFilter for the entries of one key. It omits what they have in common, which is about three quarters of their
 // bytes. Its program is:
 //
-//	packerProgram u8 | length of the common prefix uvarint
+//	PackerProgram u8 | length of the common prefix uvarint
 //
 // The results are rows without a key, whose values have the format of postings.Block.
 type entryPacker struct {
@@ -127,7 +127,7 @@ type entryPacker struct {
 	packed postings.Block
 }
 
-// PackerProgram differs from all values of programVersion.
+// PackerProgram differs from all values of programVersion in package scan.
 const PackerProgram = 0x80
 
 // DecodePacker decodes a program without its first byte.

@@ -46,7 +46,7 @@ type finder struct {
 
 // candidates has the rows of a round of a finder.
 type candidates struct {
-	// Rows are the row keys, and excerpts belong to them. Both alias mem.
+	// Rows are the row keys, and Excerpts belong to them. Both alias mem.
 	Rows, Excerpts [][]byte
 	mem            []byte
 	// hits are the entries of the rows, if excerpts are needed. lastHit has the number of each row's last one, from 1.

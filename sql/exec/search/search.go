@@ -32,7 +32,7 @@ type FoundKeys struct {
 	WantsExcerpts bool
 	// RoundRows is the number of rows for the next round of the finder.
 	RoundRows int
-	// Excerpts belong to the rows that the scan is decoding: those of the finder, or those of the current part of a rowFetcher.
+	// Excerpts belong to the rows that the scan is decoding: those of the finder, or those of the rows that it has fetched.
 	Excerpts ExcerptList
 	noRows   kv.Rows
 }
@@ -105,7 +105,8 @@ func joinSearches(anyOf bool, parts []inverted.Search) inverted.Search {
 // openFinder creates the finder. words are the keys and spans for excerpts.
 func (s *FoundKeys) openFinder(search inverted.Search, words []inverted.Search) error {
 	t := s.Node.Table
-	f := &finder{r: s.r, rowPrefix: keys.IndexPrefix(nil, uint32(t.ID), t.Primary.ID), rechecked: s.Node.Bounds.Answered == nil, readsAll: s.Node.Limit == 0}
+	f := &finder{r: s.r, rowPrefix: keys.IndexPrefix(nil, uint32(t.ID), t.Primary.ID)}
+	f.rechecked, f.readsAll = s.Node.Bounds.Answered == nil, s.Node.Limit == 0
 	f.candidates = spareCandidates.Get().(*candidates)
 	s.Finder, s.RoundRows = f, types.BatchSize
 	if s.Node.Limit > 0 {
@@ -255,7 +256,7 @@ func (f *finder) start() error {
 // listsPerRequest is the maximum number of lists whose first pages one request reads.
 const listsPerRequest = 64
 
-// run.ReadFirstPages reads the first pages of lists in one round. For a cached list, it reads the changes instead. It returns the number of
+// readFirstPages reads the first pages of lists in one round. For a cached list, it reads the changes instead. It returns the number of
 // lists that have begun, also after an error.
 func (f *finder) readFirstPages(lists []*entryList) (int, error) {
 	pages := make([]txn.Page, len(lists))

@@ -81,13 +81,18 @@ func (r *State) newTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed, 
 	return &target{w: r.writer(n), oldAt: oldAt, set: set, insertPolicies: n.RowChecks, updatePolicies: updatePolicies, views: n.ViewChecks}
 }
 
+// viewTarget returns the target for a view with INSTEAD OF triggers.
+func (r *State) viewTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed) *target {
+	return &target{w: &writer{r: r, plan: n, t: n.Table}, oldAt: oldAt, set: set, views: n.ViewChecks}
+}
+
 // checkOld returns an error if the old row must not change: a publication forbids it, or a function of the statement has changed it.
 func (c *change) checkOld() error {
 	if c.from == nil || c.vacated {
 		return nil
 	}
 	w := c.from.w
-	if err := w.w.Faults.Err(w.t, c.event()); err != nil {
+	if err := w.plan.Faults.Err(w.t, c.event()); err != nil {
 		return err
 	}
 	return w.unchanged(c.from.oldAt, c.old, c.key)

@@ -12,13 +12,13 @@ import (
 // complete computes generated columns and checks the constraints on a single row. It checks policies before that. They apply only
 // to rows that the statement itself writes.
 func (w *writer) complete(row types.Row, policies []plan.Check) error {
-	if err := w.w.Refusals.Row.Of(w.r.owner); err != nil {
+	if err := w.plan.Refusals.Row.Of(w.r.owner); err != nil {
 		return err
 	}
-	if len(w.w.Generated) > 0 {
+	if len(w.plan.Generated) > 0 {
 		defer clearVirtual(w.t, row)
 	}
-	if err := assign(w.r.Eval, row, w.w.Generated, row); err != nil {
+	if err := assign(w.r.Eval, row, w.plan.Generated, row); err != nil {
 		return err
 	}
 	if err := w.checkPolicies(policies, row, "new row", ""); err != nil {
@@ -30,7 +30,7 @@ func (w *writer) complete(row types.Row, policies []plan.Check) error {
 				"null value in column %q of relation %q violates not-null constraint", c.Name, w.t.Name), row), c.Name, "")
 		}
 	}
-	for _, k := range w.w.Checks {
+	for _, k := range w.plan.Checks {
 		d, err := k.Expr.Eval(w.r.Eval, row)
 		if err != nil {
 			return err
@@ -91,17 +91,15 @@ func (w *writer) policyViolation(checks []plan.Check, row types.Row, rowName, cl
 				name = " \"" + k.Name + "\""
 			}
 			t := w.t
-			if w.w.Whole != nil {
-				t = w.w.Whole // the policies belong to the table that the statement names
+			if w.plan.Whole != nil {
+				t = w.plan.Whole // the policies belong to the table that the statement names
 			}
-			return sqlstate.New(sqlstate.InsufficientPrivilege, "%s violates row-level security policy%s%s for table %q", rowName, name, clause, t.Name), nil
+			return sqlstate.New(sqlstate.InsufficientPrivilege,
+				"%s violates row-level security policy%s%s for table %q", rowName, name, clause, t.Name), nil
 		}
 	}
 	return nil, nil
 }
-
-// maxDetailBytes is the maximum length of a value in an error detail, as in PostgreSQL.
-const maxDetailBytes = 64
 
 // tableError sets the fields of an error that name the schema, table, column and constraint.
 func (w *writer) tableError(e *sqlstate.Error, column, constraint string) error {
@@ -130,7 +128,7 @@ func (w *writer) unchanged(read []int, old types.Row, key []byte) error {
 			return err
 		}
 	}
-	if ok && !changed(read, old, now) {
+	if ok && !differInRead(read, old, now) {
 		return nil
 	}
 	change := "updated"
@@ -158,9 +156,9 @@ func ChangesKeys(t *catalog.Table, old, row types.Row) bool {
 	return false
 }
 
-// changed reports whether two versions of a row are not identical. It ignores column i if read[i] is -1. If read is nil, it
+// differInRead reports whether two versions of a row are not identical. It ignores column i if read[i] is -1. If read is nil, it
 // compares all columns.
-func changed(read []int, a, b types.Row) bool {
+func differInRead(read []int, a, b types.Row) bool {
 	for ord := range a {
 		if (read == nil || read[ord] >= 0) && !types.Identical(a[ord], b[ord]) {
 			return true

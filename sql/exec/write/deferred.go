@@ -54,7 +54,7 @@ func (d *Deferred) Pending() bool {
 }
 
 // events returns the number of deferred checks that may call functions or take locks. It leaves out triggers, which
-// Context.deferTrigger checks.
+// State.deferTrigger checks.
 func (d *Deferred) events() int { return len(d.checks) + len(d.actions) }
 
 // PendingOn reports whether there are pending checks or triggers of a table.
@@ -111,18 +111,18 @@ func (d *Deferred) defers(oid catalog.ID, deferrable, initially bool) bool {
 }
 
 // Check runs all checks, at commit. Triggers run first, because they may satisfy checks or defer more of them.
-func (d *Deferred) Check(c *State) error {
+func (d *Deferred) Check(r *State) error {
 	for d.Pending() {
 		if events := d.triggers; len(events) > 0 {
 			d.triggers = nil
-			if err := fire(c, events); err != nil {
+			if err := r.fireAll(events); err != nil {
 				return err
 			}
 			continue
 		}
-		q := fkQueue{checks: d.checks, actions: d.actions, uniques: d.uniques}
+		q := constraintQueue{checks: d.checks, actions: d.actions, uniques: d.uniques}
 		d.checks, d.actions, d.uniques = nil, nil, nil
-		if err := q.runAlone(c, true); err != nil {
+		if err := q.runAlone(r, true); err != nil {
 			return err
 		}
 	}
@@ -130,7 +130,7 @@ func (d *Deferred) Check(c *State) error {
 }
 
 // CheckImmediate runs the checks of constraints that are no longer deferred.
-func (d *Deferred) CheckImmediate(c *State) error {
+func (d *Deferred) CheckImmediate(r *State) error {
 	var events, wait []TriggerEvent
 	for _, e := range d.triggers {
 		if k := e.Trigger.Constraint; d.defers(k.OID, k.Deferrable, k.Deferred) {
@@ -140,10 +140,10 @@ func (d *Deferred) CheckImmediate(c *State) error {
 		}
 	}
 	d.triggers = wait
-	if err := fire(c, events); err != nil {
+	if err := r.fireAll(events); err != nil {
 		return err
 	}
-	var q fkQueue
+	var q constraintQueue
 	var left Deferred
 	for _, k := range d.checks {
 		if d.defers(k.fk.OID, k.fk.Deferrable, k.fk.Deferred) {
@@ -167,7 +167,7 @@ func (d *Deferred) CheckImmediate(c *State) error {
 		}
 	}
 	d.checks, d.actions, d.uniques = left.checks, left.actions, left.uniques
-	return q.runAlone(c, true)
+	return q.runAlone(r, true)
 }
 
 // defers reports whether the execution leaves a constraint to the end of the transaction.
@@ -176,25 +176,25 @@ func (r *State) defers(oid catalog.ID, deferrable, initially bool) bool {
 }
 
 // runAlone runs the queue after the executions that have filled it. late says that its checks were deferred.
-func (q *fkQueue) runAlone(c *State, late bool) error {
+func (q *constraintQueue) runAlone(r *State, late bool) error {
 	if len(q.checks)+len(q.actions)+len(q.uniques) == 0 {
 		return nil
 	}
-	c.late, q.r = late, c
-	if c.Virtual.Catalog != nil && c.Virtual.Catalog.HasChanges() {
+	r.late, q.r = late, r
+	if r.Virtual.Catalog != nil && r.Virtual.Catalog.HasChanges() {
 		q.checks = slices.DeleteFunc(slices.Clone(q.checks), func(k fkCheck) bool { // the key may have been dropped since
-			t := c.Virtual.Catalog.Table(k.table.ID)
+			t := r.Virtual.Catalog.Table(k.table.ID)
 			return t != nil && t.ForeignKeyByOID(k.fk.OID) == nil
 		})
 	}
-	c.fk = *q
-	return c.fk.run()
+	r.constraints = *q
+	return r.constraints.run()
 }
 
 func (u *uniqueCheck) of() *catalog.Index { return &u.w.Table.Indexes[u.index] }
 
 // isVoid reports whether all rows of a check have been deleted, or have other values by now.
-func (q *fkQueue) isVoid(c *fkCheck) (bool, error) {
+func (q *constraintQueue) isVoid(c *fkCheck) (bool, error) {
 	row := make(types.Row, len(c.table.Columns))
 rows:
 	for _, key := range c.rowKeys {
@@ -219,7 +219,7 @@ rows:
 }
 
 // written queues the checks of the deferrable unique constraints for a row. If old is not nil, the row has replaced it.
-func (q *fkQueue) written(w *writer, old, row types.Row) error {
+func (q *constraintQueue) written(w *writer, old, row types.Row) error {
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
 		if !x.Deferrable || x.Constraint == 0 || x.Excludes() || !x.State.WritesInserts() {
@@ -234,7 +234,7 @@ func (q *fkQueue) written(w *writer, old, row types.Row) error {
 			return err
 		}
 		if key != nil && !slices.Equal(was, key) {
-			q.uniques = append(q.uniques, uniqueCheck{w: w.w, index: i, key: key, row: run.CloneRow(row)})
+			q.uniques = append(q.uniques, uniqueCheck{w: w.plan, index: i, key: key, row: run.CloneRow(row)})
 		}
 	}
 	return nil
@@ -257,7 +257,7 @@ func (w *writer) constraintKey(i int, row types.Row) ([]byte, error) {
 
 // alone verifies that no other row has the key of a check. It locks the bare key, which has no value, so that transactions that
 // write rows with the same key wait for each other.
-func (q *fkQueue) alone(u uniqueCheck) error {
+func (q *constraintQueue) alone(u uniqueCheck) error {
 	if _, _, err := q.r.AtSnapshot().Get(q.r.Ctx, u.key, txn.ForUpdate); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ import (
 
 // exclude checks the exclusion constraints for a row that has been written, or queues the checks. If old is not nil, the row has
 // replaced it.
-func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
+func (q *constraintQueue) exclude(w *writer, old, row types.Row) error {
 	for i := range w.t.Indexes {
 		values, err := w.newlyExcluding(i, old, row)
 		if err != nil {
@@ -35,7 +35,7 @@ func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
 		if values == nil {
 			continue
 		}
-		u := uniqueCheck{w: w.w, index: i, row: run.CloneRow(row)}
+		u := uniqueCheck{w: w.plan, index: i, row: run.CloneRow(row)}
 		if u.key, err = w.codec.ExclusionLock(u.of(), values); err != nil {
 			return err
 		}
@@ -56,7 +56,8 @@ func (w *writer) newlyExcluding(i int, old, row types.Row) ([]types.Datum, error
 	}
 	values, err := w.excluding(i, row)
 	// A check finds its row by the primary key, so a row that gets another key needs a new check.
-	if values == nil || old == nil || w.changesPrimaryKey(old, row) || slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 }) {
+	if values == nil || old == nil || w.changesPrimaryKey(old, row) ||
+		slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 }) {
 		return values, err
 	}
 	was, err := w.excluding(i, old)
@@ -79,7 +80,7 @@ func (w *writer) excluding(i int, row types.Row) ([]types.Datum, error) {
 }
 
 // excluded verifies that no row conflicts with the row of a check, if that row still exists.
-func (q *fkQueue) excluded(u uniqueCheck) error {
+func (q *constraintQueue) excluded(u uniqueCheck) error {
 	w := q.r.writer(u.w)
 	if _, _, err := q.r.WithWrites().Get(q.r.Ctx, u.key, txn.ForUpdate); err != nil {
 		return err
@@ -109,7 +110,8 @@ func (q *fkQueue) excluded(u uniqueCheck) error {
 		return err
 	}
 	e := sqlstate.New(sqlstate.ExclusionViolation, "conflicting key value violates exclusion constraint %q", x.Name)
-	return w.tableError(q.r.withKey(e, w.t, keyColumns(x), key, "conflicts with existing key "+existing+".", "Key conflicts with existing key."), "", x.Name)
+	return w.tableError(q.r.withKey(e, w.t, keyColumns(x), key,
+		"conflicts with existing key "+existing+".", "Key conflicts with existing key."), "", x.Name)
 }
 
 // conflicting returns a row that conflicts with the given values, or nil if there is none. ownKey is the key of the
@@ -141,7 +143,7 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) (types.
 		if err != nil {
 			return nil, err
 		}
-		if ok, err := w.w.Exclusions[i].Conflict(w.r.Eval, values, other); !ok {
+		if ok, err := w.plan.Exclusions[i].Conflict(w.r.Eval, values, other); !ok {
 			return nil, err
 		}
 		return row, nil

@@ -25,8 +25,9 @@ import (
 // planned. A check then reads the current version (Host.UseForCheck), and an action gets a new plan (writerFor). The foreign key itself
 // cannot have been dropped by another transaction, because that locks both tables.
 
-// fkQueue holds the checks and actions that run at the end of a statement.
-type fkQueue struct {
+// constraintQueue holds what runs at the end of a statement: the actions and checks of foreign keys, and the checks of deferrable
+// unique and exclusion constraints.
+type constraintQueue struct {
 	r       *State
 	checks  []fkCheck
 	actions []fkAction
@@ -73,7 +74,7 @@ func (a *fkAction) event(action catalog.FKAction) catalog.TriggerType {
 }
 
 // queueAction queues the action of a foreign key for a row of w's table. updated is nil if the row was deleted.
-func (q *fkQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey, old, updated types.Row) {
+func (q *constraintQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey, old, updated types.Row) {
 	a := fkAction{w: w, in: in}
 	var columns []catalog.AttNum
 	if fk := a.foreignKey(); fk != nil && fk.NotEnforced {
@@ -96,9 +97,9 @@ func (q *fkQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey, old, up
 	q.actions = append(q.actions, a)
 }
 
-// changed checks the exclusion constraints for a written change, and queues its other checks and its actions. A move to another
+// add checks the exclusion constraints for a written change, and queues its other checks and its actions. A move to another
 // partition is a delete for the foreign keys that reference the old partition, and an update for those that reference a common ancestor.
-func (q *fkQueue) changed(c *change) error {
+func (q *constraintQueue) add(c *change) error {
 	if c.to != nil {
 		if err := q.checkNew(c.to.w, c.replaced(), c.row); err != nil {
 			return err
@@ -107,7 +108,7 @@ func (q *fkQueue) changed(c *change) error {
 	if c.from == nil || c.from.w.triggersOff() {
 		return nil
 	}
-	n, row := c.from.w.w, c.row
+	n, row := c.from.w.plan, c.row
 	if c.moves() {
 		row = nil
 	}
@@ -121,8 +122,8 @@ func (q *fkQueue) changed(c *change) error {
 	return err
 }
 
-// checkNew is the part of changed for the new row. old is the row that it replaces, or nil.
-func (q *fkQueue) checkNew(w *writer, old, row types.Row) error {
+// checkNew is the part of add for the new row. old is the row that it replaces, or nil.
+func (q *constraintQueue) checkNew(w *writer, old, row types.Row) error {
 	if w.excludes {
 		if err := q.exclude(w, old, row); err != nil {
 			return err
@@ -159,7 +160,7 @@ func (w *writer) triggersOff() bool { return w.t.TriggersOff || w.r.Replica }
 
 // check queues the check of a row's reference. moved means that the row's primary key has changed and the reference has not. An
 // action of the same statement may still change the reference, so the check is skipped if the row changes again.
-func (q *fkQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved bool) error {
+func (q *constraintQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved bool) error {
 	var few [4]types.Datum
 	values, nulls := types.Row(few[:0]), 0
 	for i, n := range fk.Columns {
@@ -171,7 +172,7 @@ func (q *fkQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved 
 		return nil
 	}
 	deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred)
-	c := fkCheck{related: w.w.Related, table: w.t, fk: fk, late: deferred || moved, moved: moved && !deferred}
+	c := fkCheck{related: w.plan.Related, table: w.t, fk: fk, late: deferred || moved, moved: moved && !deferred}
 	if c.late || q.r.mayChangeWrittenRows() {
 		rowKey, err := w.codec.AppendRowKey(nil, row)
 		if err != nil {
@@ -214,7 +215,7 @@ func (r *State) mayChangeWrittenRows() bool {
 }
 
 // queueActions queues the actions of the foreign keys that reference a changed row. row is nil for a delete.
-func (q *fkQueue) queueActions(w *plan.TableWrite, old, row types.Row) error {
+func (q *constraintQueue) queueActions(w *plan.TableWrite, old, row types.Row) error {
 	t := w.Table
 	for _, in := range t.Inbound {
 		child := w.Related[in.Table]
@@ -263,7 +264,7 @@ func (a *fkAction) foreignKey() *catalog.ForeignKey {
 }
 
 // run runs all actions and then all checks.
-func (q *fkQueue) run() error {
+func (q *constraintQueue) run() error {
 	for len(q.actions) > 0 {
 		n := min(len(q.actions), q.batchSize())
 		batch := q.actions[:n]
@@ -301,7 +302,7 @@ func (q *fkQueue) run() error {
 }
 
 // keyText prints a key as "(columns)=(values)".
-func (q *fkQueue) keyText(t *catalog.Table, nums []catalog.AttNum, values []types.Datum) string {
+func (q *constraintQueue) keyText(t *catalog.Table, nums []catalog.AttNum, values []types.Datum) string {
 	return "(" + columnNames(t, nums) + ")=(" + q.valuesText(t, nums, values) + ")"
 }
 
@@ -313,7 +314,7 @@ func columnNames(t *catalog.Table, cols []catalog.AttNum) string {
 	return strings.Join(names, ", ")
 }
 
-func (q *fkQueue) valuesText(t *catalog.Table, cols []catalog.AttNum, values []types.Datum) string {
+func (q *constraintQueue) valuesText(t *catalog.Table, cols []catalog.AttNum, values []types.Datum) string {
 	out := make([]string, len(values))
 	for i, d := range values {
 		if d.IsNull() {
@@ -337,7 +338,7 @@ func (a *fkAction) removedKey(fk *catalog.ForeignKey) []types.Datum {
 }
 
 // act runs the referential action of a foreign key for a removed key.
-func (q *fkQueue) act(a fkAction) error {
+func (q *constraintQueue) act(a fkAction) error {
 	child := a.w.Related[a.in.Table]
 	if child == nil {
 		return unreadableChild(a.w.Table, a.in)
@@ -372,14 +373,14 @@ func (q *fkQueue) act(a fkAction) error {
 	if err != nil {
 		return err
 	}
-	child, fk = w.w, w.t.ForeignKeyByOID(fk.OID)
+	child, fk = w.plan, w.t.ForeignKeyByOID(fk.OID)
 	if fk == nil || w.t.Partitioned() {
 		return nil // each partition has its own action
 	}
 	from, _ := declared(child.Related, child.Table, fk)
-	change, ruled := q.change, from.HasRules(a.event(action), q.r.Replica)
+	apply, ruled := q.changeRows, from.HasRules(a.event(action), q.r.Replica)
 	if ruled {
-		change = q.changeByStatement
+		apply = q.changeByStatement
 	}
 	events := a.event(action)
 	if events == catalog.TriggerUpdate && from != child.Table {
@@ -391,7 +392,7 @@ func (q *fkQueue) act(a fkAction) error {
 			return err
 		}
 	}
-	err = q.r.asOwner(from, func() error { return change(a, child, fk, action, values) })
+	err = q.r.asOwner(from, func() error { return apply(a, child, fk, action, values) })
 	if err != nil || action != catalog.FKSetDefault && !ruled {
 		return err
 	}
@@ -401,7 +402,7 @@ func (q *fkQueue) act(a fkAction) error {
 
 // hasNewPartitions reports whether a function of the statement has added partitions to a referencing table. They have no actions,
 // although their rows may refer to the removed keys.
-func (q *fkQueue) hasNewPartitions(planned *catalog.Table) bool {
+func (q *constraintQueue) hasNewPartitions(planned *catalog.Table) bool {
 	coll := q.r.Virtual.Catalog
 	if !planned.Partitioned() || q.r.late || coll == nil || !coll.Locks.Alters(planned.ID) {
 		return false
@@ -413,7 +414,7 @@ func (q *fkQueue) hasNewPartitions(planned *catalog.Table) bool {
 }
 
 // writerFor registers a table that an action changes, and returns its writer. routed is as in Host.UseLate.
-func (q *fkQueue) writerFor(a fkAction, id catalog.ID, routed bool) (*writer, error) {
+func (q *constraintQueue) writerFor(a fkAction, id catalog.ID, routed bool) (*writer, error) {
 	parent := a.w.Table
 	for {
 		planned := cmp.Or(q.replanned[parent.ID], a.w).Related[id]
@@ -421,7 +422,7 @@ func (q *fkQueue) writerFor(a fkAction, id catalog.ID, routed bool) (*writer, er
 			return nil, unreadableChild(parent, a.in)
 		}
 		w := q.r.writer(planned)
-		if ok, err := q.r.Host.UseLate(w.w, routed); ok || err != nil {
+		if ok, err := q.r.Host.UseLate(w.plan, routed); ok || err != nil {
 			return w, err
 		}
 		if err := q.r.Canceled(); err != nil {
@@ -440,7 +441,7 @@ func (q *fkQueue) writerFor(a fkAction, id catalog.ID, routed bool) (*writer, er
 
 // refuse returns an error if rows refer to a removed key. If replaced is set, the key may exist again in another row, and then
 // there is no error.
-func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, replaced bool) error {
+func (q *constraintQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, replaced bool) error {
 	parent := a.w.Table
 	sought := values
 	if fk.Period {
@@ -474,8 +475,8 @@ func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKe
 	})
 }
 
-// change deletes or updates the rows that refer to a removed key.
-func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, values []types.Datum) error {
+// changeRows deletes or updates the rows that refer to a removed key.
+func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, values []types.Datum) error {
 	w := q.r.writer(child)
 	hits := run.NewPagedStore(q.r.State, []*types.T{types.Bytea, types.Bytea}) // keys and encoded rows
 	defer hits.Reset()
@@ -535,7 +536,7 @@ func (a *fkAction) sets(fk *catalog.ForeignKey, column catalog.AttNum) bool {
 }
 
 // newValues sets the referencing columns of a row as the action requires.
-func (q *fkQueue) newValues(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, row types.Row) (err error) {
+func (q *constraintQueue) newValues(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, row types.Row) (err error) {
 	for i, n := range fk.Columns {
 		if !a.sets(fk, n) {
 			continue
@@ -573,7 +574,7 @@ func (q *fkQueue) newValues(a fkAction, child *plan.TableWrite, fk *catalog.Fore
 //
 // If a row gets another primary key while eachReference waits for it, eachReference calls forget and searches again. The search does
 // not use the statement's snapshot, so the statement need not start over. It could not always do so, for example at the commit.
-func (q *fkQueue) eachReference(
+func (q *constraintQueue) eachReference(
 	parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, strength kv.LockStrength, limit int,
 	forget func(), fn func(types.Row, []byte) error,
 ) error {
@@ -590,7 +591,10 @@ func (q *fkQueue) eachReference(
 }
 
 // tryEachReference is one search of eachReference.
-func (q *fkQueue) tryEachReference(parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, strength kv.LockStrength, limit int, fn func(types.Row, []byte) error) error {
+func (q *constraintQueue) tryEachReference(
+	parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, strength kv.LockStrength, limit int,
+	fn func(types.Row, []byte) error,
+) error {
 	codec := run.CodecOf(child)
 	x, prefix := q.indexFor(parent, child, fk, values)
 	scan := txn.ScanOptions{MaxBytes: run.PageBytesMax}
@@ -671,7 +675,7 @@ func (q *fkQueue) tryEachReference(parent, child *catalog.Table, fk *catalog.For
 
 // indexFor returns an index of child that begins with the foreign key's columns, and the key prefix of the values in it. No index
 // helps if the values need a conversion, because several values of child may then refer to the same key.
-func (q *fkQueue) indexFor(parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum) (*catalog.Index, []byte) {
+func (q *constraintQueue) indexFor(parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum) (*catalog.Index, []byte) {
 	for i := range fk.Columns {
 		if !fk.Types(i, child, parent).Direct() {
 			return nil, nil
@@ -706,4 +710,17 @@ func (q *fkQueue) indexFor(parent, child *catalog.Table, fk *catalog.ForeignKey,
 		}
 	}
 	return nil, nil
+}
+
+// declared returns the table and foreign key as originally declared. The key of a partition may be inherited from an ancestor.
+func declared(related map[catalog.ID]*plan.TableWrite, t *catalog.Table, fk *catalog.ForeignKey) (*catalog.Table, *catalog.ForeignKey) {
+	for fk.Parent != 0 && related[t.Parent] != nil {
+		up := related[t.Parent].Table
+		above := up.ForeignKeyByOID(fk.Parent)
+		if above == nil {
+			break
+		}
+		t, fk = up, above
+	}
+	return t, fk
 }

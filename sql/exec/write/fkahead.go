@@ -46,7 +46,7 @@ const (
 )
 
 // runActions runs a batch of actions.
-func (q *fkQueue) runActions(actions []fkAction) (err error) {
+func (q *constraintQueue) runActions(actions []fkAction) (err error) {
 	b := &q.batch
 	for *b = (actionBatch{actions: actions}); b.at < len(actions) && err == nil; b.at++ {
 		if err = q.act(actions[b.at]); err == nil {
@@ -65,7 +65,7 @@ func (b *actionBatch) like(i int) bool {
 
 // pageAhead returns the first page of the running action's search, which begins at prefix. It returns false if the page has not been
 // read in advance. firstOnly says that the action needs only one row.
-func (q *fkQueue) pageAhead(child *catalog.Table, fk *catalog.ForeignKey, x *catalog.Index, prefix []byte, firstOnly bool) (referencePage, bool, error) {
+func (q *constraintQueue) pageAhead(child *catalog.Table, fk *catalog.ForeignKey, x *catalog.Index, prefix []byte, firstOnly bool) (referencePage, bool, error) {
 	b := &q.batch
 	if b.pages == nil || !b.pages[b.at].asked {
 		if err := q.searchAhead(child, fk, x, firstOnly); b.pages == nil || err != nil {
@@ -77,13 +77,13 @@ func (q *fkQueue) pageAhead(child *catalog.Table, fk *catalog.ForeignKey, x *cat
 	return page, bytes.Equal(page.span.Start, prefix) && q.unwritten(page.span), nil
 }
 
-func (q *fkQueue) unwritten(s keys.Span) bool {
+func (q *constraintQueue) unwritten(s keys.Span) bool {
 	_, ok := q.r.AtSnapshot().SharedSnapshot(s.Start, s.End)
 	return ok
 }
 
 // searchAhead reads the first pages of the running action and of those like it, if there are any.
-func (q *fkQueue) searchAhead(child *catalog.Table, fk *catalog.ForeignKey, x *catalog.Index, firstOnly bool) error {
+func (q *constraintQueue) searchAhead(child *catalog.Table, fk *catalog.ForeignKey, x *catalog.Index, firstOnly bool) error {
 	b := &q.batch
 	next := b.at + 1
 	for next < len(b.actions) && !b.like(next) {
@@ -162,7 +162,7 @@ func rowKeysOf(t *catalog.Table, x *catalog.Index, entries *kv.Rows, keep func(k
 
 // lockAhead prefetches the rows of the running action, and those of the following actions like it. It stops at an action that has
 // more than one page, because that action will send requests of its own.
-func (q *fkQueue) lockAhead(rowKeys [][]byte, lock txn.Locking) error {
+func (q *constraintQueue) lockAhead(rowKeys [][]byte, lock txn.Locking) error {
 	b, s := &q.batch, q.r
 	if len(rowKeys) == 0 || s.prefetch.stopped || s.prefetched(lock, rowKeys...) {
 		return nil

@@ -24,7 +24,7 @@ import (
 // fkBatchMax is the maximum number of checks or actions in a batch.
 const fkBatchMax = 1024
 
-func (q *fkQueue) batchSize() int {
+func (q *constraintQueue) batchSize() int {
 	if q.r.Batches {
 		return fkBatchMax
 	}
@@ -53,7 +53,7 @@ type fkProbe struct {
 }
 
 // verify checks that the referenced rows exist, and locks them.
-func (q *fkQueue) verify(checks []fkCheck) error {
+func (q *constraintQueue) verify(checks []fkCheck) error {
 	probes := make([]fkProbe, 0, len(checks))
 	var later error // it counts only if the earlier checks pass
 	for i := 0; i < len(checks) && later == nil; i++ {
@@ -75,7 +75,7 @@ func (q *fkQueue) verify(checks []fkCheck) error {
 }
 
 // tryProbes completes the checks of all probes, or of none.
-func (q *fkQueue) tryProbes(probes []fkProbe) (done int, err error) {
+func (q *constraintQueue) tryProbes(probes []fkProbe) (done int, err error) {
 	seq, search := q.r.AtSnapshot().Meta().Seq, q.search
 	if slices.ContainsFunc(probes, func(p fkProbe) bool { return p.check.fk.Period }) {
 		search = q.searchPeriod
@@ -96,7 +96,7 @@ func (q *fkQueue) tryProbes(probes []fkProbe) (done int, err error) {
 }
 
 // missing returns the error for a reference without a row, unless the check is void. In a Load, it postpones the check instead.
-func (q *fkQueue) missing(p *fkProbe) error {
+func (q *constraintQueue) missing(p *fkProbe) error {
 	c := p.check
 	if void, err := q.isVoid(c); void || err != nil {
 		return err
@@ -113,7 +113,7 @@ func (q *fkQueue) missing(p *fkProbe) error {
 }
 
 // probeFor locks the referenced table of a check, and returns the probe for its values.
-func (q *fkQueue) probeFor(c *fkCheck) (p fkProbe, err error) {
+func (q *constraintQueue) probeFor(c *fkCheck) (p fkProbe, err error) {
 	planned := c.related[c.fk.RefTable]
 	if planned == nil {
 		return p, run.InternalError("no description of table %d, which %q references", c.fk.RefTable, c.fk.Name)
@@ -146,7 +146,7 @@ func (q *fkQueue) probeFor(c *fkCheck) (p fkProbe, err error) {
 }
 
 // use returns the version of a referenced table that a check must read. moved is as in fkCheck.
-func (q *fkQueue) use(t *catalog.Table, moved bool) (*catalog.Table, error) {
+func (q *constraintQueue) use(t *catalog.Table, moved bool) (*catalog.Table, error) {
 	if moved && !t.Superseded() {
 		return t, nil
 	}
@@ -154,7 +154,7 @@ func (q *fkQueue) use(t *catalog.Table, moved bool) (*catalog.Table, error) {
 }
 
 // locate sets the partition, index and key of a probe. values have the types of the referenced columns.
-func (q *fkQueue) locate(p *fkProbe, values []types.Datum) (err error) {
+func (q *constraintQueue) locate(p *fkProbe, values []types.Datum) (err error) {
 	c, fk := p.check, p.check.fk
 	x := p.ref.IndexByOID(fk.RefIndex)
 	if x == nil {
@@ -190,7 +190,7 @@ func (q *fkQueue) locate(p *fkProbe, values []types.Datum) (err error) {
 }
 
 // keyBuffer returns empty memory behind the key in keyMem. Each new block is twice as large, so many keys need few allocations.
-func (q *fkQueue) keyBuffer() []byte {
+func (q *constraintQueue) keyBuffer() []byte {
 	const usualKeyBytes, blockBytesMax = 48, 8 << 10
 	if cap(q.keyMem)-len(q.keyMem) < usualKeyBytes {
 		q.keyBlockBytes = min(2*max(q.keyBlockBytes, usualKeyBytes), blockBytesMax)
@@ -200,7 +200,7 @@ func (q *fkQueue) keyBuffer() []byte {
 }
 
 // hasKey reports whether the newest version of a referenced table has a row with the values, and locks this row.
-func (q *fkQueue) hasKey(c *fkCheck, ref *catalog.Table) (bool, error) {
+func (q *constraintQueue) hasKey(c *fkCheck, ref *catalog.Table) (bool, error) {
 	probes := []fkProbe{{check: c, ref: ref}}
 	if err := q.locate(&probes[0], c.values); err != nil {
 		return false, err
@@ -214,7 +214,7 @@ func (q *fkQueue) hasKey(c *fkCheck, ref *catalog.Table) (bool, error) {
 // For a secondary index, it first reads the entry without a lock, and then locks the row. The reverse order could cause a deadlock: a
 // transaction that changes or deletes the key locks the row first, and writes the entry when it commits. If there is no entry, or if the
 // row no longer has the key once it is locked, search tries again with a lock on the entry.
-func (q *fkQueue) search(probes []fkProbe) error {
+func (q *constraintQueue) search(probes []fkProbe) error {
 	t := q.r.AtSnapshot()
 	for i := range probes {
 		p := &probes[i]
@@ -222,7 +222,7 @@ func (q *fkQueue) search(probes []fkProbe) error {
 			p.next = p.key
 		}
 	}
-	err := q.readNext(t.View, probes, txn.Locking{}, (*fkQueue).readInSnapshot)
+	err := q.readNext(t.View, probes, txn.Locking{}, (*constraintQueue).readInSnapshot)
 	for _, entryLock := range [...]txn.Locking{{}, keyShare} {
 		if err == nil && slices.ContainsFunc(probes, func(p fkProbe) bool { return p.searching }) {
 			err = q.searchNewest(t.AtNewest().View, probes, entryLock)
@@ -237,13 +237,13 @@ var keyShare = txn.Locking{Strength: kv.LockKeyShare, NoWrite: true, Present: tr
 func (p *fkProbe) byPrimaryKey() bool { return p.x == &p.part.Primary }
 
 // searchNewest is one attempt of search.
-func (q *fkQueue) searchNewest(t txn.View, probes []fkProbe, entryLock txn.Locking) error {
+func (q *constraintQueue) searchNewest(t txn.View, probes []fkProbe, entryLock txn.Locking) error {
 	for i := range probes {
 		if p := &probes[i]; p.searching && !p.byPrimaryKey() {
 			p.next = p.key
 		}
 	}
-	if err := q.readNext(t, probes, entryLock, (*fkQueue).readEntry); err != nil {
+	if err := q.readNext(t, probes, entryLock, (*constraintQueue).readEntry); err != nil {
 		return err
 	}
 	for i := range probes {
@@ -251,13 +251,13 @@ func (q *fkQueue) searchNewest(t txn.View, probes []fkProbe, entryLock txn.Locki
 			p.next = p.key
 		}
 	}
-	return q.readNext(t, probes, keyShare, (*fkQueue).readRow)
+	return q.readNext(t, probes, keyShare, (*constraintQueue).readRow)
 }
 
 // probeReader takes the result of a probe's read of key.
-type probeReader func(q *fkQueue, p *fkProbe, key, value []byte, ok bool) error
+type probeReader func(q *constraintQueue, p *fkProbe, key, value []byte, ok bool) error
 
-func (q *fkQueue) readInSnapshot(p *fkProbe, _, _ []byte, ok bool) error {
+func (q *constraintQueue) readInSnapshot(p *fkProbe, _, _ []byte, ok bool) error {
 	if p.searching = ok; ok {
 		p.err = &kv.RetryError{Reason: kv.RetryWriteTooOld, Conflict: kv.Conflict{Key: p.key}}
 	} else if from := p.part.ReadableFrom(); from > q.r.AtSnapshot().ReadTimestamp() { // the index may be newer than the snapshot
@@ -266,14 +266,14 @@ func (q *fkQueue) readInSnapshot(p *fkProbe, _, _ []byte, ok bool) error {
 	return nil
 }
 
-func (q *fkQueue) readEntry(p *fkProbe, key, value []byte, ok bool) (err error) {
+func (q *constraintQueue) readEntry(p *fkProbe, key, value []byte, ok bool) (err error) {
 	if ok {
 		p.next, err = run.CodecOf(p.part).RowKeyOfEntry(nil, p.x, key, bytes.Clone(value))
 	}
 	return err
 }
 
-func (q *fkQueue) readRow(p *fkProbe, key, value []byte, ok bool) error {
+func (q *constraintQueue) readRow(p *fkProbe, key, value []byte, ok bool) error {
 	if p.byPrimaryKey() {
 		p.found, p.searching = ok, false
 		return nil
@@ -296,7 +296,7 @@ func (q *fkQueue) readRow(p *fkProbe, key, value []byte, ok bool) error {
 
 // readNext reads the next key of each probe that has one, and calls f with the result. f may set another key. Only a single probe waits
 // for a lock; several return txn.ErrContended. A row that has moved to another key of its table counts as missing.
-func (q *fkQueue) readNext(t txn.View, probes []fkProbe, lock txn.Locking, f probeReader) error {
+func (q *constraintQueue) readNext(t txn.View, probes []fkProbe, lock txn.Locking, f probeReader) error {
 	var first *fkProbe
 	n := 0
 	for i := len(probes) - 1; i >= 0; i-- {
@@ -349,7 +349,7 @@ func (q *fkQueue) readNext(t txn.View, probes []fkProbe, lock txn.Locking, f pro
 }
 
 // readAlone is readNext for a probe that may wait.
-func (q *fkQueue) readAlone(t txn.View, p *fkProbe, lock txn.Locking, f probeReader) error {
+func (q *constraintQueue) readAlone(t txn.View, p *fkProbe, lock txn.Locking, f probeReader) error {
 	key := p.next
 	value, ok, err := t.Get(q.r.Ctx, key, lock)
 	if err != nil && !rowHasMoved(err) {

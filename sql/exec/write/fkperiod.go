@@ -18,7 +18,7 @@ import (
 // that no row covers any more, locks the rows that cover the rest, and looks for references to the lost part.
 
 // searchPeriod is search for a probe with a period. It returns txn.ErrContended for several probes, because it may wait.
-func (q *fkQueue) searchPeriod(probes []fkProbe) error {
+func (q *constraintQueue) searchPeriod(probes []fkProbe) error {
 	if len(probes) > 1 {
 		return txn.ErrContended
 	}
@@ -44,7 +44,7 @@ func (p *fkProbe) ranges() []types.Range { return types.RangesOf(p.period[len(p.
 
 // lostPeriod returns the removed key of an action, in which the period is reduced to the parts that no row covers any more. It returns
 // nil if there are none.
-func (q *fkQueue) lostPeriod(a fkAction, fk *catalog.ForeignKey, values []types.Datum) ([]types.Datum, error) {
+func (q *constraintQueue) lostPeriod(a fkAction, fk *catalog.ForeignKey, values []types.Datum) ([]types.Datum, error) {
 	p := &fkProbe{check: &fkCheck{related: a.w.Related, fk: fk, values: values}, ref: a.w.Table}
 	if err := q.locate(p, values); p.key == nil || err != nil {
 		return values, err
@@ -57,7 +57,7 @@ func (q *fkQueue) lostPeriod(a fkAction, fk *catalog.ForeignKey, values []types.
 }
 
 // lockPeriod locks the newest rows that overlap the period of a probe, and returns the parts of it that they do not cover.
-func (q *fkQueue) lockPeriod(p *fkProbe) (gaps []types.Range, err error) {
+func (q *constraintQueue) lockPeriod(p *fkProbe) (gaps []types.Range, err error) {
 	// A transaction that has changed one of the rows may have covered its period with other rows.
 	for changed := true; changed && err == nil; changed = changed && len(gaps) > 0 {
 		gaps, changed, err = q.gaps(q.r.WithWrites().AtNewest().View, p, keyShare)
@@ -67,7 +67,7 @@ func (q *fkQueue) lockPeriod(p *fkProbe) (gaps []types.Range, err error) {
 
 // gaps returns the parts of a probe's period that no row covers. It takes a lock on the overlapping rows, and reports whether one of
 // them has changed before it was locked.
-func (q *fkQueue) gaps(t txn.View, p *fkProbe, lock txn.Locking) (gaps []types.Range, changed bool, _ error) {
+func (q *constraintQueue) gaps(t txn.View, p *fkProbe, lock txn.Locking) (gaps []types.Range, changed bool, _ error) {
 	codec := run.CodecOf(p.part)
 	spans, err := codec.ExclusionSpans(p.x, p.period)
 	if err != nil {
@@ -97,7 +97,7 @@ func (q *fkQueue) gaps(t txn.View, p *fkProbe, lock txn.Locking) (gaps []types.R
 }
 
 // overlapping returns the period of a row if the row has the values of a probe and overlaps its period. Otherwise it returns nil.
-func (q *fkQueue) overlapping(t txn.View, p *fkProbe, rowKey []byte, lock txn.Locking) ([]types.Range, error) {
+func (q *constraintQueue) overlapping(t txn.View, p *fkProbe, rowKey []byte, lock txn.Locking) ([]types.Range, error) {
 	value, ok, err := t.Get(q.r.Ctx, rowKey, lock)
 	if rowHasMoved(err) {
 		return nil, nil

@@ -26,7 +26,7 @@ type Assignment struct {
 }
 
 // changeByStatement is like change, for a table with rules.
-func (q *fkQueue) changeByStatement(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, values []types.Datum) error {
+func (q *constraintQueue) changeByStatement(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, values []types.Datum) error {
 	t, codec := child.Table, run.CodecOf(child.Table)
 	stmt := &Action{Part: t}
 	stmt.Table, _ = declared(child.Related, t, fk)

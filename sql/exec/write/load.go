@@ -12,7 +12,7 @@ type Load struct {
 	rows          map[tableEvent]*ChangedRows
 	events, ended []TriggerEvent
 	// checks are the checks of constraints that later rows may still satisfy.
-	checks fkQueue
+	checks constraintQueue
 	// inserted is the number of rows of the earlier executions.
 	inserted int64
 	// checksLate is set once an execution has made bulk claims.
@@ -23,16 +23,16 @@ type Load struct {
 func (l *Load) ChecksLate() bool { return l.checksLate }
 
 // Finish completes the checks of all executions, and runs their AFTER triggers.
-func (l *Load) Finish(c *State) error {
+func (l *Load) Finish(r *State) error {
 	if l.checksLate {
-		if err := c.Txn.VerifyClaims(c.Ctx); err != nil {
+		if err := r.Txn.VerifyClaims(r.Ctx); err != nil {
 			return err
 		}
 	}
-	if err := l.checks.runAlone(c, false); err != nil {
+	if err := l.checks.runAlone(r, false); err != nil {
 		return err
 	}
-	return fire(c, append(l.events, l.ended...))
+	return r.fireAll(append(l.events, l.ended...))
 }
 
 // postponedBytes is the estimated memory of a postponed check, without its values.

@@ -74,10 +74,10 @@ func (o *mergeOp) mergeRows() error {
 	o.snapshot = o.r.AtSnapshot().ReadTimestamp()
 	size := 1
 	if o.batches {
-		size = run.LockChunk
+		size = run.LockBatchRows
 	}
 	for from := 0; from < o.input.Len(); from += size {
-		if err := cmp.Or(o.chunk(from, min(from+size, o.input.Len())), o.r.Canceled()); err != nil {
+		if err := cmp.Or(o.mergeBatch(from, min(from+size, o.input.Len())), o.r.Canceled()); err != nil {
 			return err
 		}
 	}
@@ -99,8 +99,8 @@ type mergeRow struct {
 	unread bool
 }
 
-// chunk locks the target rows of the input rows from..to-1 and applies the actions.
-func (o *mergeOp) chunk(from, to int) error {
+// mergeBatch locks the target rows of the input rows from..to-1 and applies the actions.
+func (o *mergeOp) mergeBatch(from, to int) error {
 	rows := make([]mergeRow, to-from)
 	var locked [2][]*mergeRow // the rows that keep their keys, and those that may lose them
 	for i := range rows {
@@ -329,7 +329,7 @@ func (o *mergeOp) refresh(c change, value []byte, version hlc.Timestamp) (newer 
 		}
 		newer, c.input[at] = int64(xmin) != c.input[at].Int(), types.NewInt(int64(xmin))
 	}
-	if !newer && !changed(c.from.oldAt, c.old, o.fresh) {
+	if !newer && !differInRead(c.from.oldAt, c.old, o.fresh) {
 		return false, nil
 	}
 	for ord, at := range c.from.oldAt {

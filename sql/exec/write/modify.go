@@ -45,7 +45,7 @@ func NewInsteadOf(r *State, in run.Operator, n *plan.PInsteadOf) Operator {
 	return o.reading(n, in, false, false)
 }
 
-// reading completes the operator with its input. joined and InPlace are as in plan.PUpdate.
+// reading completes the operator with its input. joined and inPlace are as in plan.PUpdate.
 func (o *modifyOp) reading(n plan.PhysNode, in run.Operator, joined, inPlace bool) *modifyOp {
 	o.init(n, in, o.event)
 	o.streams = inPlace && !o.r.Hide

@@ -40,7 +40,7 @@ func (r *State) mayClaim(n *plan.PInsert) bool {
 	return ok && !plan.OwnPhysTraits(n).Any(r.Plan.Effects())
 }
 
-// maybeCheckByIntent is called before each chunk. The plan must have no other writes, because they could depend on a row that turns out
+// maybeCheckByIntent is called before each batch. The plan must have no other writes, because they could depend on a row that turns out
 // to be a duplicate.
 func (o *insertOp) maybeCheckByIntent() {
 	r, rows := o.r, o.inserted
@@ -57,12 +57,11 @@ func (o *insertOp) maybeCheckByIntent() {
 
 // finishKeys is called after the last row of an execution, or with its error.
 func (o *insertOp) finishKeys(err error) error {
-	s := o.r
-	check := s.keyCheck
-	s.keyCheck = checkFirst // for the actions of foreign keys
+	check := o.r.keyCheck
+	o.r.keyCheck = checkFirst // for the actions of foreign keys
 	switch {
 	case err != nil:
-		return s.firstError(err)
+		return o.r.firstError(err)
 	case o.r.Load != nil:
 		o.r.Load.inserted += o.inserted
 	case check == checkByIntent:
@@ -72,37 +71,36 @@ func (o *insertOp) finishKeys(err error) error {
 }
 
 // verifyClaims checks the keys that the statement has claimed.
-func (s *State) verifyClaims() error {
-	if !s.claimed {
+func (r *State) verifyClaims() error {
+	if !r.claimed {
 		return nil
 	}
-	return s.WithWrites().VerifyClaims(s.Ctx)
+	return r.WithWrites().VerifyClaims(r.Ctx)
 }
 
 // firstError returns the unique violation of a claimed key if there is one, and err otherwise. With checkFirst, the statement would have
 // failed at that key before it reached the cause of err.
-func (s *State) firstError(err error) error {
-	if !s.survives(err) {
+func (r *State) firstError(err error) error {
+	if !r.survives(err) {
 		return err
 	}
-	return cmp.Or(s.verifyClaims(), err)
+	return cmp.Or(r.verifyClaims(), err)
 }
 
 // survives reports whether the transaction can still read after an error.
-func (s *State) survives(err error) bool {
+func (r *State) survives(err error) bool {
 	_, own := errors.AsType[*sqlstate.Error](err)
-	return own && s.Ctx.Err() == nil
+	return own && r.Ctx.Err() == nil
 }
 
 // finishClaims is called at the end of a statement. It verifies the claims, unless a caller will.
-func (s *State) finishClaims() error {
-	c := s
+func (r *State) finishClaims() error {
 	switch {
-	case !s.claimed:
-	case c.Last && !c.Deferred.Pending(): // the commit verifies them
-	case c.firing && !c.CatchesErrors && mayLeaveClaims(s): // fireAfter of the outermost statement does
+	case !r.claimed:
+	case r.Last && !r.Deferred.Pending(): // the commit verifies them
+	case r.firing && !r.CatchesErrors && r.mayLeaveClaims(): // fireAfter of the outermost statement does
 	default:
-		return s.verifyClaims()
+		return r.verifyClaims()
 	}
 	return nil
 }
@@ -110,7 +108,7 @@ func (s *State) finishClaims() error {
 // mayLeaveClaims reports whether the INSERT of a trigger may leave its claims to the statement that fires the trigger. This saves a
 // round trip for each of that statement's rows. But further triggers run after a duplicate, and its error lacks their context. So the
 // table must be on another node, and each of its unique keys must have a generated value, such as that of a serial column.
-func mayLeaveClaims(r *State) bool {
+func (r *State) mayLeaveClaims() bool {
 	n, ok := r.Plan.Root.(*plan.PInsert)
 	if !ok || n.Parts != nil {
 		return false
@@ -136,8 +134,8 @@ func mayLeaveClaims(r *State) bool {
 }
 
 // Duplicate implements txn.Claimant for bulk claims, which may belong to any partition.
-func (s *State) Duplicate(ctx context.Context, entry, value []byte) error {
-	for n, w := range s.writers {
+func (r *State) Duplicate(ctx context.Context, entry, value []byte) error {
+	for n, w := range r.writers {
 		if n.Table.ID == run.TableOf(entry) {
 			return w.Duplicate(ctx, entry, value)
 		}

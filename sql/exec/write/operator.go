@@ -11,7 +11,15 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// changeOp is the common part of the operators that produce changes. They do all their work in execute, before the first call of Next.
+// Operator is an operator that writes. Execute performs all writes, and Next returns the rows of RETURNING.
+type Operator interface {
+	run.Operator
+	Execute() error
+	// Count returns the number of rows for the command tag.
+	Count() int64
+}
+
+// changeOp is the common part of the operators that produce changes. They do all their work in Execute, before the first call of Next.
 // Next returns the rows of RETURNING.
 type changeOp struct {
 	run.Eager
@@ -28,7 +36,7 @@ type changeOp struct {
 
 // init completes an operator whose pipeline has its targets. events are the kinds of changes that n makes.
 func (o *changeOp) init(n plan.PhysNode, in run.Operator, events catalog.TriggerType) {
-	r, source, returning := o.r, n.Kids()[0], o.root.w.w.Returning
+	r, source, returning := o.r, n.Kids()[0], o.root.w.plan.Returning
 	o.in, o.input = in, run.NewPagedStore(r.State, source.Phys().Types())
 	if returning != nil {
 		o.results.Store = run.NewPagedStore(r.State, n.Phys().Types())
@@ -47,28 +55,6 @@ func (o *changeOp) init(n plan.PhysNode, in run.Operator, events catalog.Trigger
 	if o.rowByRow || slices.ContainsFunc(returning, expr.ReadsTables.In) || r.readsAfterWrites(o.root.set, o.root.views) {
 		r.Hide = true
 	}
-}
-
-// anyTable reports whether f is true for the table of a target.
-func (p *pipeline) anyTable(f func(*catalog.Table) bool) bool {
-	for _, t := range p.parts {
-		if f(t.w.t) {
-			return true
-		}
-	}
-	return f(p.root.w.t)
-}
-
-func hasTriggers(t *catalog.Table) bool { return len(t.Triggers) > 0 }
-
-// firesBetweenRows reports whether a trigger or its condition may run between two changes of a statement.
-func firesBetweenRows(t *catalog.Table, events catalog.TriggerType) bool {
-	return firesBefore(t, events) || slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.When != nil })
-}
-
-// viewTarget returns the target for a view with INSTEAD OF triggers.
-func (r *State) viewTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed) *target {
-	return &target{w: &writer{r: r, w: n, t: n.Table}, oldAt: oldAt, set: set, views: n.ViewChecks}
 }
 
 func (o *changeOp) Open() error {

@@ -52,11 +52,11 @@ func (w *writer) partitionFor(row types.Row) (catalog.ID, error) {
 		return 0, err
 	}
 	for id := w.t.ID; ; {
-		i := slices.IndexFunc(w.w.Levels, func(lv plan.PartitionLevel) bool { return lv.Table.ID == id })
+		i := slices.IndexFunc(w.plan.Levels, func(lv plan.PartitionLevel) bool { return lv.Table.ID == id })
 		if i < 0 {
 			return id, nil
 		}
-		lv := &w.w.Levels[i]
+		lv := &w.plan.Levels[i]
 		at, err := w.r.partitionAt(lv, row)
 		if err != nil {
 			return 0, err
@@ -85,8 +85,8 @@ func (w *writer) noPartition(lv *plan.PartitionLevel, row types.Row) error {
 
 // belongs reports whether a row is within the partition bounds of the table. It is true if the table is not a partition.
 func (w *writer) belongs(row types.Row) (bool, error) {
-	for i := range w.w.Above {
-		lv := &w.w.Above[i]
+	for i := range w.plan.Above {
+		lv := &w.plan.Above[i]
 		if at, err := w.r.partitionAt(lv, row); err != nil || at != lv.At {
 			return false, err
 		}
@@ -105,8 +105,8 @@ func (w *writer) withinBounds(row types.Row) error {
 
 // levelOf returns the level of table t among the ancestors of the writer's table, or nil if t is not an ancestor.
 func (w *writer) levelOf(t *catalog.Table) *plan.PartitionLevel {
-	if i := slices.IndexFunc(w.w.Above, func(lv plan.PartitionLevel) bool { return lv.Table.ID == t.ID }); i >= 0 {
-		return &w.w.Above[i]
+	if i := slices.IndexFunc(w.plan.Above, func(lv plan.PartitionLevel) bool { return lv.Table.ID == t.ID }); i >= 0 {
+		return &w.plan.Above[i]
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (p *pipeline) route(c *change) error {
 		return err
 	}
 	if c.to = p.parts[id]; p.parts == nil { // the action of a foreign key has no checks of its own
-		c.to = &target{w: p.r.writer(top.w.Related[id])}
+		c.to = &target{w: p.r.writer(top.plan.Related[id])}
 	}
 	row := make(types.Row, len(c.to.w.t.Columns))
 	for i, ord := range c.to.w.levelOf(top.t).Ords {
@@ -174,7 +174,7 @@ func (w *writer) usePartition() error {
 	}
 	t := w.r.WithWrites()
 	snapshot := t.ReadTimestamp()
-	ok, err := w.r.Host.UseLate(w.w, false)
+	ok, err := w.r.Host.UseLate(w.plan, false)
 	if err == nil && (!ok || t.ReadTimestamp() != snapshot) {
 		return ErrPartitionChanged
 	}
@@ -224,29 +224,17 @@ func (w *writer) checkNotMoved(row types.Row) error {
 // mayLeave returns an error if a foreign key forbids moving a row to another partition of top. This is the case if the key
 // references a table between the partition and top, as in PostgreSQL.
 func (w *writer) mayLeave(top *catalog.Table) error {
-	for i := range w.w.Above {
-		t := w.w.Above[i].Table
+	for i := range w.plan.Above {
+		t := w.plan.Above[i].Table
 		if t.ID == top.ID {
 			break
 		}
 		if len(t.Inbound) > 0 {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot move tuple across partitions when a non-root ancestor of the source partition is directly referenced in a foreign key").
+			return sqlstate.New(sqlstate.FeatureNotSupported,
+				"cannot move tuple across partitions when a non-root ancestor of the source partition is directly referenced in a foreign key").
 				WithDetail("A foreign key points to ancestor %q but not the root ancestor %q.", t.Name, top.Name).
 				WithHint("Consider defining the foreign key on table %q.", top.Name)
 		}
 	}
 	return nil
-}
-
-// declared returns the table and foreign key as originally declared. The key of a partition may be inherited from an ancestor.
-func declared(related map[catalog.ID]*plan.TableWrite, t *catalog.Table, fk *catalog.ForeignKey) (*catalog.Table, *catalog.ForeignKey) {
-	for fk.Parent != 0 && related[t.Parent] != nil {
-		up := related[t.Parent].Table
-		above := up.ForeignKeyByOID(fk.Parent)
-		if above == nil {
-			break
-		}
-		t, fk = up, above
-	}
-	return t, fk
 }

@@ -181,7 +181,7 @@ func (p *pipeline) store(c *change) error {
 	if err := c.queueTriggers(); err != nil {
 		return err
 	}
-	return p.r.fk.changed(c)
+	return p.r.constraints.add(c)
 }
 
 // report counts a change for the command tag, and evaluates RETURNING.
@@ -270,4 +270,14 @@ func assign(ec *expr.EvalContext, dst types.Row, set []plan.Computed, in types.R
 		dst[s.Ord] = d
 	}
 	return nil
+}
+
+// anyTable reports whether f is true for the table of a target.
+func (p *pipeline) anyTable(f func(*catalog.Table) bool) bool {
+	for _, t := range p.parts {
+		if f(t.w.t) {
+			return true
+		}
+	}
+	return f(p.root.w.t)
 }

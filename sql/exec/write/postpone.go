@@ -117,9 +117,9 @@ func (p *pipeline) vacate(c *change) error {
 func (w *writer) cascadesFrom(x *catalog.Index) bool {
 	cascades := func(t *catalog.Table) bool {
 		return slices.ContainsFunc(t.Inbound, func(in catalog.InboundKey) bool {
-			fk := (&fkAction{w: w.w, in: in}).foreignKey()
+			fk := (&fkAction{w: w.plan, in: in}).foreignKey()
 			return fk != nil && !fk.NotEnforced && fk.OnUpdate == catalog.FKCascade && (t != w.t || t.IndexByOID(fk.RefIndex) == x)
 		})
 	}
-	return !w.triggersOff() && (cascades(w.t) || slices.ContainsFunc(w.w.Above, func(lv plan.PartitionLevel) bool { return cascades(lv.Table) }))
+	return !w.triggersOff() && (cascades(w.t) || slices.ContainsFunc(w.plan.Above, func(lv plan.PartitionLevel) bool { return cascades(lv.Table) }))
 }

@@ -89,21 +89,21 @@ func (p *prefetch) abandonRow() {
 }
 
 // prefetchValid reports whether no function or trigger has written since the first fetch.
-func (s *State) prefetchValid() bool { return s.ForeignWrites() == s.prefetch.others }
+func (r *State) prefetchValid() bool { return r.ForeignWrites() == r.prefetch.others }
 
 // fetch makes the wanted reads in one round. If it cannot, it stops the prefetch and returns false.
-func (s *State) fetch() (ok bool, err error) {
-	p := &s.prefetch
+func (r *State) fetch() (ok bool, err error) {
+	p := &r.prefetch
 	if !p.active() {
-		p.others = s.ForeignWrites()
+		p.others = r.ForeignWrites()
 	}
 	wanted := p.Reads[len(p.uses):]
-	if !s.prefetchValid() || p.HeldBytes >= run.EarlyBytesMax {
-		return false, s.stopPrefetch()
+	if !r.prefetchValid() || p.HeldBytes >= run.EarlyBytesMax {
+		return false, r.stopPrefetch()
 	}
-	t := s.WithWrites()
-	if err := t.From.ReadKeys(s.Ctx, t.At, wanted, txn.KeyOptions{Try: true}); err == txn.ErrContended {
-		return false, s.stopPrefetch()
+	t := r.WithWrites()
+	if err := t.From.ReadKeys(r.Ctx, t.At, wanted, txn.KeyOptions{Try: true}); err == txn.ErrContended {
+		return false, r.stopPrefetch()
 	} else if err != nil {
 		p.Reads, p.ByKey = p.Reads[:len(p.uses)], nil
 		return false, err
@@ -113,50 +113,50 @@ func (s *State) fetch() (ok bool, err error) {
 	for i := range wanted {
 		size += len(wanted[i].Key) + len(wanted[i].Value)
 	}
-	if !p.Charge(s.Mem, len(wanted), size) {
-		return false, s.stopPrefetch()
+	if !p.Charge(r.Mem, len(wanted), size) {
+		return false, r.stopPrefetch()
 	}
 	return true, nil
 }
 
 // prefetched reports whether the prefetch answers a read of each key.
-func (s *State) prefetched(lock txn.Locking, ks ...[]byte) bool {
-	p := &s.prefetch
+func (r *State) prefetched(lock txn.Locking, ks ...[]byte) bool {
+	p := &r.prefetch
 	for _, key := range ks {
 		if !p.answers(p.Find(key), lock) {
 			return false
 		}
 	}
-	return s.prefetchValid()
+	return r.prefetchValid()
 }
 
 // usePrefetched returns the result for a key that prefetched has accepted. The key keeps its lock.
-func (s *State) usePrefetched(key []byte) (value []byte, ok bool, ts hlc.Timestamp, err error) {
-	p := &s.prefetch
+func (r *State) usePrefetched(key []byte) (value []byte, ok bool, ts hlc.Timestamp, err error) {
+	p := &r.prefetch
 	i := p.Find(key)
-	r := &p.Reads[i]
+	read := &p.Reads[i]
 	switch p.uses[i] {
 	case keyWritten:
-		value, ok, err = s.WithWrites().Get(s.Ctx, key, txn.Locking{})
-		return value, ok, r.TS, err
+		value, ok, err = r.WithWrites().Get(r.Ctx, key, txn.Locking{})
+		return value, ok, read.TS, err
 	case keyUnused:
 		p.uses[i], p.lastUsed = keyUsed, append(p.lastUsed, i)
 	}
-	return r.Value, r.Found, r.TS, nil
+	return read.Value, read.Found, read.TS, nil
 }
 
 // GetMany is Txn.GetMany for locking reads that may have been prefetched.
-func (s *State) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
-	if s.prefetch.active() && !s.prefetched(lock, ks...) {
-		if err := s.stopPrefetch(); err != nil {
+func (r *State) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
+	if r.prefetch.active() && !r.prefetched(lock, ks...) {
+		if err := r.stopPrefetch(); err != nil {
 			return err
 		}
 	}
-	if !s.prefetch.active() {
-		return s.WithWrites().GetMany(s.Ctx, ks, lock, f)
+	if !r.prefetch.active() {
+		return r.WithWrites().GetMany(r.Ctx, ks, lock, f)
 	}
 	for i, key := range ks {
-		value, _, ts, err := s.usePrefetched(key)
+		value, _, ts, err := r.usePrefetched(key)
 		if err != nil {
 			return err
 		}
@@ -168,15 +168,15 @@ func (s *State) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []byt
 }
 
 // stopPrefetch releases the unused locks, and leaves the rest of the batch without a prefetch.
-func (s *State) stopPrefetch() error {
-	err := s.endPrefetch(nil)
-	s.prefetch.stopped = true
+func (r *State) stopPrefetch() error {
+	err := r.endPrefetch(nil)
+	r.prefetch.stopped = true
 	return err
 }
 
 // endPrefetch is called at the end of a batch, with its error. It releases the unused locks, unless the statement fails.
-func (s *State) endPrefetch(err error) error {
-	p := &s.prefetch
+func (r *State) endPrefetch(err error) error {
+	p := &r.prefetch
 	unused := p.Reads[:0]
 	for i, use := range p.uses {
 		if use == keyUnused && p.Reads[i].Locked {
@@ -184,9 +184,9 @@ func (s *State) endPrefetch(err error) error {
 		}
 	}
 	if len(unused) > 0 && err == nil {
-		err = s.WithWrites().UnlockReads(s.Ctx, unused)
+		err = r.WithWrites().UnlockReads(r.Ctx, unused)
 	}
-	p.Release(s.Mem)
+	p.Release(r.Mem)
 	*p = prefetch{EarlyReads: p.EarlyReads, uses: p.uses[:0], lastUsed: p.lastUsed[:0]}
 	return err
 }

@@ -24,7 +24,7 @@ func (t *returning) add(c *change, action string) error {
 		return nil
 	}
 	old, now := rowVersion{w: cmp.Or(c.from, c.to).w, row: c.old}, rowVersion{w: cmp.Or(c.to, c.from).w, row: c.row}
-	if at := old.w.w.Versions.Xmin; at >= 0 {
+	if at := old.w.plan.Versions.Xmin; at >= 0 {
 		old.xmin = c.input[at]
 	}
 	shown := &now
@@ -34,12 +34,12 @@ func (t *returning) add(c *change, action string) error {
 		now.xmax = t.updatedXmax
 	}
 	t.input = append(append(t.input[:0], shown.row...), c.input...)
-	err := cmp.Or(t.addColumns(shown, shown.w.w.System), t.addColumns(&old, old.w.w.Versions.Old), t.addColumns(&now, now.w.w.Versions.New))
+	err := cmp.Or(t.addColumns(shown, shown.w.plan.System), t.addColumns(&old, old.w.plan.Versions.Old), t.addColumns(&now, now.w.plan.Versions.New))
 	if err != nil {
 		return err
 	}
 	t.input, t.result = append(t.input, types.NewString(action)), t.result[:0]
-	for _, e := range shown.w.w.Returning {
+	for _, e := range shown.w.plan.Returning {
 		d, err := e.Eval(shown.w.r.Eval, t.input)
 		if err != nil {
 			return err

@@ -13,15 +13,15 @@ import (
 // the values that the role may not see, as in PostgreSQL.
 
 // maySelect reports whether the role may see all of the given columns.
-func (c *State) maySelect(t *catalog.Table, nums ...catalog.AttNum) bool {
-	return !c.Host.HidesRows(t) && !slices.ContainsFunc(nums, func(num catalog.AttNum) bool { return !c.Host.MaySelect(t, num) })
+func (r *State) maySelect(t *catalog.Table, nums ...catalog.AttNum) bool {
+	return !r.Host.HidesRows(t) && !slices.ContainsFunc(nums, func(num catalog.AttNum) bool { return !r.Host.MaySelect(t, num) })
 }
 
 // withRow adds the detail "Failing row contains (...)" to an error. If the role may not see all columns, the detail lists the
 // names and values of the visible ones. Columns that the statement itself has written are visible.
 func (w *writer) withRow(e *sqlstate.Error, row types.Row) *sqlstate.Error {
 	t := w.t
-	if named := w.w.Whole; named != nil && named.ID != t.ID { // the detail has the columns of the table that the statement names
+	if named := w.plan.Whole; named != nil && named.ID != t.ID { // the detail has the columns of the table that the statement names
 		t, row = named, raised(t.ColumnsIn(named), row)
 	}
 	if w.r.Host.HidesRows(t) {
@@ -34,7 +34,7 @@ func (w *writer) withRow(e *sqlstate.Error, row types.Row) *sqlstate.Error {
 		if c.Dropped || c.Hidden {
 			continue
 		}
-		a := w.w.Access
+		a := w.plan.Access
 		written := a != nil && (slices.Contains(a.Inserted, c.Num) || slices.Contains(a.Updated, c.Num))
 		if hidden && !written && !w.r.maySelect(t, c.Num) {
 			continue
@@ -64,8 +64,8 @@ func (w *writer) valueText(c *catalog.Column, d types.Datum) string {
 
 // withKey adds the detail "Key (...)=(...) reason" to an error if the role may see the key. Otherwise it adds fallback as the
 // detail, if this is not empty.
-func (c *State) withKey(e *sqlstate.Error, t *catalog.Table, nums []catalog.AttNum, key, reason, fallback string) *sqlstate.Error {
-	if c.maySelect(t, nums...) {
+func (r *State) withKey(e *sqlstate.Error, t *catalog.Table, nums []catalog.AttNum, key, reason, fallback string) *sqlstate.Error {
+	if r.maySelect(t, nums...) {
 		return e.WithDetail("Key %s %s", key, reason)
 	}
 	if fallback == "" {
@@ -73,3 +73,6 @@ func (c *State) withKey(e *sqlstate.Error, t *catalog.Table, nums []catalog.AttN
 	}
 	return e.WithDetail("%s", fallback)
 }
+
+// maxDetailBytes is the maximum length of a value in an error detail, as in PostgreSQL.
+const maxDetailBytes = 64

@@ -62,13 +62,6 @@ type Options struct {
 	Last bool
 }
 
-// Operator is an operator that writes. execute performs all writes, and Next returns the rows of RETURNING.
-type Operator interface {
-	run.Operator
-	Execute() error
-	Count() int64
-}
-
 // State passes the writes of a statement to the transaction, and collects the work that follows from them.
 type State struct {
 	*run.State
@@ -80,10 +73,11 @@ type State struct {
 	// schemes caches the partitioning schemes of the written tables.
 	schemes map[*catalog.Table]*partitioning.Scheme
 	// Hide means that the statement reads after it has begun to write, as it does with WITH queries that write. It must not see its
-	// own writes, so it reads at a statement snapshot (txn.go). written then has the keys that it has written.
+	// own writes, so it reads at a statement snapshot (run.State.AtSnapshot). written then has the keys that it has written.
 	Hide    bool
 	written map[string]bool
-	fk      fkQueue
+	// constraints has the checks and actions that Finish runs.
+	constraints constraintQueue
 	// prefetch has the keys that are locked in advance for a batch of upserts or of actions of foreign keys.
 	prefetch prefetch
 	// events holds the pending AFTER triggers for rows, and ended holds those for statements.
@@ -102,10 +96,10 @@ type State struct {
 	claimed  bool
 }
 
-// Start prepares s for a statement. It keeps only the writers of an earlier execution of the same plan.
-func (s *State) Start(r *run.State, o *Options) {
-	*s = State{State: r, Options: o, schemes: s.schemes, writers: s.writers}
-	for _, w := range s.writers {
+// Start prepares r for a statement. It keeps only the writers of an earlier execution of the same plan.
+func (r *State) Start(shared *run.State, o *Options) {
+	*r = State{State: shared, Options: o, schemes: r.schemes, writers: r.writers}
+	for _, w := range r.writers {
 		w.vectors, w.following, w.used = nil, notAsked, false
 	}
 	n := 0
@@ -118,46 +112,46 @@ func (s *State) Start(r *run.State, o *Options) {
 		}
 	}
 	// If a WITH query of a SELECT writes, the SELECT must not see these writes.
-	s.Hide = n > 1 || n == 1 && r.Plan.Kind == plan.KindSelect
-	s.fk.r = s
+	r.Hide = n > 1 || n == 1 && r.Plan.Kind == plan.KindSelect
+	r.constraints.r = r
 	if r.Restricted {
-		s.deferred = o.Deferred.events()
+		r.deferred = o.Deferred.events()
 	}
-	s.writesBefore = r.Txn.Writes()
+	r.writesBefore = r.Txn.Writes()
 }
 
 // wrote returns the number of writes of the transaction since the statement began.
-func (s *State) wrote() int { return s.Txn.Writes() - s.writesBefore }
+func (r *State) wrote() int { return r.Txn.Writes() - r.writesBefore }
 
 // ForeignWrites returns the number of writes by the functions and triggers that the statement has called.
-func (s *State) ForeignWrites() int { return s.wrote() - s.ownWrites }
+func (r *State) ForeignWrites() int { return r.wrote() - r.ownWrites }
 
 // noteRow records the key of a written or deleted row for HasRow. An INSERT without WITH queries never asks.
-func (s *State) noteRow(key []byte) error {
-	if p := s.Plan; s.written == nil || p.Kind == plan.KindInsert && len(p.CTEs) == 0 {
+func (r *State) noteRow(key []byte) error {
+	if p := r.Plan; r.written == nil || p.Kind == plan.KindInsert && len(p.CTEs) == 0 {
 		return nil
 	}
-	s.written[string(key)] = true
+	r.written[string(key)] = true
 	const mapEntryBytes = 32
-	return s.Mem.Grow(mapEntryBytes + int64(len(key)))
+	return r.Mem.Grow(mapEntryBytes + int64(len(key)))
 }
 
 // HasRow reports whether a part of the statement has already written or deleted the row with a key. It knows only hidden writes.
 // That suffices, because a statement with several writing parts hides all of them.
-func (s *State) HasRow(rowKey []byte) bool { return s.written[string(rowKey)] }
+func (r *State) HasRow(rowKey []byte) bool { return r.written[string(rowKey)] }
 
 // Finish checks foreign keys and runs AFTER triggers.
-func (s *State) Finish() error {
-	if err := s.fk.run(); err != nil {
-		return s.firstError(err)
+func (r *State) Finish() error {
+	if err := r.constraints.run(); err != nil {
+		return r.firstError(err)
 	}
-	if s.Restricted && s.Deferred.events() > s.deferred {
-		return s.firstError(errDeferredInRestricted())
+	if r.Restricted && r.Deferred.events() > r.deferred {
+		return r.firstError(errDeferredInRestricted())
 	}
-	if err := s.fireAfter(); err != nil {
+	if err := r.fireAfter(); err != nil {
 		return err
 	}
-	return s.finishClaims()
+	return r.finishClaims()
 }
 
 // asOwner calls fn as the owner of a table.
@@ -168,11 +162,11 @@ func (r *State) asOwner(t *catalog.Table, fn func() error) error {
 }
 
 // HideFromQueries keeps the following writes out of the statement snapshot until end is called.
-func (s *State) HideFromQueries() (end func()) {
-	show := s.HideWrites()
-	s.written = make(map[string]bool)
+func (r *State) HideFromQueries() (end func()) {
+	show := r.HideWrites()
+	r.written = make(map[string]bool)
 	return func() {
 		show()
-		s.written = nil
+		r.written = nil
 	}
 }

@@ -119,30 +119,30 @@ type tableEvent struct {
 }
 
 // fire calls a trigger if its condition is true. Otherwise it returns the row unchanged.
-func (c *State) fire(e *TriggerEvent) (next types.Row, err error) {
-	if wants, err := c.wants(e); err != nil || !wants {
+func (r *State) fire(e *TriggerEvent) (next types.Row, err error) {
+	if wants, err := r.wants(e); err != nil || !wants {
 		next = e.Row
 		if next == nil {
 			next = e.Old
 		}
 		return next, err
 	}
-	return c.Triggers.Fire(e)
+	return r.Triggers.Fire(e)
 }
 
-func (c *State) wants(e *TriggerEvent) (bool, error) {
+func (r *State) wants(e *TriggerEvent) (bool, error) {
 	if e.Trigger.When == nil {
 		return true, nil
 	}
-	return c.Triggers.Wants(e)
+	return r.Triggers.Wants(e)
 }
 
 // triggerMemory returns the account for the rows that triggers need. They may outlive an execution of a Load.
-func (c *State) triggerMemory() *memory.Account {
-	if c.Load != nil {
-		return c.Load.Mem
+func (r *State) triggerMemory() *memory.Account {
+	if r.Load != nil {
+		return r.Load.Mem
 	}
-	return c.Mem
+	return r.Mem
 }
 
 // beforeRow fires the BEFORE triggers for one event of a change. They may modify c.row. ok is false if they skip the change.
@@ -168,7 +168,7 @@ func (t *target) beforeRow(c *change, event catalog.TriggerType) (ok bool, err e
 			continue
 		}
 		if row != nil { // generated columns are computed after all triggers have run
-			for _, g := range w.w.Generated {
+			for _, g := range w.plan.Generated {
 				row[g.Ord] = types.Null
 			}
 		}
@@ -230,15 +230,14 @@ func (t *target) afterRow(event catalog.TriggerType, old, row types.Row, xmin ui
 	if len(w.t.Triggers) == 0 {
 		return nil
 	}
-	c := w.r
-	all, _ := w.r.changed(w.t, event)
+	all, _ := w.r.changedRows(w.t, event)
 	var was, is types.Row
 	keep := func() error {
 		if was != nil || is != nil {
 			return nil
 		}
 		was, is = run.CloneRow(old), run.CloneRow(row)
-		return c.triggerMemory().Grow(run.RowSize(old) + run.RowSize(row))
+		return w.r.triggerMemory().Grow(run.RowSize(old) + run.RowSize(row))
 	}
 	if all.keepOld || all.keepNew {
 		if err := keep(); err != nil {
@@ -255,9 +254,9 @@ func (t *target) afterRow(event catalog.TriggerType, old, row types.Row, xmin ui
 		if !concerns(w.t, g, event, t.set) {
 			continue
 		}
-		e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, Changed: all, Author: cmp.Or(w.r.owner, c.Role),
+		e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, Changed: all, Author: cmp.Or(w.r.owner, w.r.Role),
 			oldXmin: xmin, newXmin: w.r.AtSnapshot().XID()}
-		if wants, err := c.wants(&e); err != nil {
+		if wants, err := w.r.wants(&e); err != nil {
 			return err
 		} else if !wants {
 			continue
@@ -267,7 +266,7 @@ func (t *target) afterRow(event catalog.TriggerType, old, row types.Row, xmin ui
 		}
 		e.Old, e.Row = was, is
 		if k := g.Constraint; k != nil && w.r.defers(k.OID, k.Deferrable, k.Deferred) {
-			if err := c.deferTrigger(e); err != nil {
+			if err := w.r.deferTrigger(e); err != nil {
 				return err
 			}
 		} else {
@@ -278,13 +277,13 @@ func (t *target) afterRow(event catalog.TriggerType, old, row types.Row, xmin ui
 }
 
 // deferTrigger leaves an event to the end of the transaction.
-func (c *State) deferTrigger(e TriggerEvent) error {
-	if p, ok := c.Triggers.(rolePinner); ok {
+func (r *State) deferTrigger(e TriggerEvent) error {
+	if p, ok := r.Triggers.(rolePinner); ok {
 		p.PinRole(&e)
-	} else if c.Restricted {
+	} else if r.Restricted {
 		return errDeferredInRestricted()
 	}
-	c.Deferred.triggers = append(c.Deferred.triggers, e)
+	r.Deferred.triggers = append(r.Deferred.triggers, e)
 	return nil
 }
 
@@ -294,18 +293,18 @@ func errDeferredInRestricted() error {
 
 // begun returns the ChangedRows that already exist for a table and kind of change, or nil if there are none. For example, there
 // are none for a partitioned table if the statement writes to a partition by name.
-func (s *State) begun(t *catalog.Table, event catalog.TriggerType) *ChangedRows {
-	if l := s.Load; l != nil {
+func (r *State) begun(t *catalog.Table, event catalog.TriggerType) *ChangedRows {
+	if l := r.Load; l != nil {
 		return l.rows[tableEvent{t.ID, event}]
 	}
-	return s.rows[tableEvent{t.ID, event}]
+	return r.rows[tableEvent{t.ID, event}]
 }
 
-// changed returns the ChangedRows for a table and kind of change, and creates it if necessary. begun reports whether it existed
+// changedRows returns the ChangedRows for a table and kind of change, and creates it if necessary. begun reports whether it existed
 // before.
-func (s *State) changed(t *catalog.Table, event catalog.TriggerType) (rows *ChangedRows, begun bool) {
-	all := &s.rows
-	if l := s.Load; l != nil {
+func (r *State) changedRows(t *catalog.Table, event catalog.TriggerType) (rows *ChangedRows, begun bool) {
+	all := &r.rows
+	if l := r.Load; l != nil {
 		all = &l.rows
 	}
 	key := tableEvent{t.ID, event}
@@ -315,7 +314,7 @@ func (s *State) changed(t *catalog.Table, event catalog.TriggerType) (rows *Chan
 	}
 	rows = &ChangedRows{}
 	for i := range t.Triggers {
-		if g := &t.Triggers[i]; g.Type&event != 0 && g.Firing.In(s.Replica) {
+		if g := &t.Triggers[i]; g.Type&event != 0 && g.Firing.In(r.Replica) {
 			rows.keepOld, rows.keepNew = rows.keepOld || g.OldTable != "", rows.keepNew || g.NewTable != ""
 		}
 	}
@@ -333,7 +332,7 @@ func (s *State) changed(t *catalog.Table, event catalog.TriggerType) (rows *Chan
 func (t *target) aroundStatement(events ...catalog.TriggerType) error {
 	w := t.w
 	for _, event := range events {
-		if err := w.w.Faults.Err(w.t, event); err != nil {
+		if err := w.plan.Faults.Err(w.t, event); err != nil {
 			return err
 		}
 	}
@@ -342,7 +341,7 @@ func (t *target) aroundStatement(events ...catalog.TriggerType) error {
 	}
 	var ended []TriggerEvent
 	for _, event := range events {
-		rows, begun := w.r.changed(w.t, event)
+		rows, begun := w.r.changedRows(w.t, event)
 		if begun {
 			continue
 		}
@@ -372,42 +371,41 @@ func (t *target) aroundStatement(events ...catalog.TriggerType) error {
 }
 
 // fireAfter runs the AFTER triggers of the statement, first those for rows, then those for the statement.
-func (s *State) fireAfter() error {
-	events, ended := s.events, s.ended
-	s.events, s.ended, s.rows = nil, nil, nil
-	if l := s.Load; l != nil {
+func (r *State) fireAfter() error {
+	events, ended := r.events, r.ended
+	r.events, r.ended, r.rows = nil, nil, nil
+	if l := r.Load; l != nil {
 		l.events, l.ended = append(l.events, events...), append(l.ended, ended...)
 		return nil
 	}
 	if events = append(events, ended...); len(events) == 0 {
 		return nil
 	}
-	if err := s.verifyClaims(); err != nil {
+	if err := r.verifyClaims(); err != nil {
 		return err
 	}
-	c := s
-	if c.firing {
-		return fire(c, events)
+	if r.firing {
+		return r.fireAll(events)
 	}
 	// The triggers of the outermost statement can share round trips: they reserve numbers, and leave their claims to it.
-	c.firing, s.claimed = true, true
+	r.firing, r.claimed = true, true
 	defer func() {
-		c.firing = false
-		c.Host.Firing(0, 0)
+		r.firing = false
+		r.Host.Firing(0, 0)
 	}()
 	for i := range events {
-		c.Host.Firing(i, len(events)-i)
-		if _, err := c.Triggers.Fire(&events[i]); err != nil {
-			return s.firstError(err)
+		r.Host.Firing(i, len(events)-i)
+		if _, err := r.Triggers.Fire(&events[i]); err != nil {
+			return r.firstError(err)
 		}
 	}
-	return s.verifyClaims()
+	return r.verifyClaims()
 }
 
-// fire calls the triggers of the given events.
-func fire(c *State, events []TriggerEvent) error {
+// fireAll calls the triggers of the given events.
+func (r *State) fireAll(events []TriggerEvent) error {
 	for i := range events {
-		if _, err := c.Triggers.Fire(&events[i]); err != nil {
+		if _, err := r.Triggers.Fire(&events[i]); err != nil {
 			return err
 		}
 	}
@@ -417,12 +415,12 @@ func fire(c *State, events []TriggerEvent) error {
 // collectInAncestors adds a change to the transition tables of the partitioned or inherited table that the statement names.
 func (c *change) collectInAncestors() error {
 	w := cmp.Or(c.from, c.to).w
-	for i := range w.w.Above {
-		if err := c.collect(w.r, w.w.Above[i].Table); err != nil {
+	for i := range w.plan.Above {
+		if err := c.collect(w.r, w.plan.Above[i].Table); err != nil {
 			return err
 		}
 	}
-	if t := w.w.Whole; t != nil && !t.Partitioned() && t.ID != w.t.ID {
+	if t := w.plan.Whole; t != nil && !t.Partitioned() && t.ID != w.t.ID {
 		return c.collect(w.r, t)
 	}
 	return nil
@@ -457,4 +455,11 @@ func (p *pipeline) fireInstead(c *change) (ok bool, err error) {
 		return false, err
 	}
 	return true, p.report(c)
+}
+
+func hasTriggers(t *catalog.Table) bool { return len(t.Triggers) > 0 }
+
+// firesBetweenRows reports whether a trigger or its condition may run between two changes of a statement.
+func firesBetweenRows(t *catalog.Table, events catalog.TriggerType) bool {
+	return firesBefore(t, events) || slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.When != nil })
 }

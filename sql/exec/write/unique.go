@@ -84,14 +84,14 @@ func (c *change) needsKeyLock() bool {
 }
 
 // lockForUpdate locks rows or absent keys FOR UPDATE, and passes the values to f.
-func (s *State) lockForUpdate(ks [][]byte, f func(i int, value []byte) error) error {
-	return s.getMany(ks, txn.ForUpdate, func(i int, value []byte, _ hlc.Timestamp) error { return f(i, value) })
+func (r *State) lockForUpdate(ks [][]byte, f func(i int, value []byte) error) error {
+	return r.getMany(ks, txn.ForUpdate, func(i int, value []byte, _ hlc.Timestamp) error { return f(i, value) })
 }
 
 func ignoreValue(int, []byte) error { return nil }
 
 // lockKeys locks the old rows whose keys change. It then locks the new keys, and finds their holders. Each step takes one round.
-func (s *State) lockKeys(changes []change) (ledger keyLedger, err error) {
+func (r *State) lockKeys(changes []change) (ledger keyLedger, err error) {
 	type wanted struct {
 		*uniqueKey
 		w *writer
@@ -106,10 +106,10 @@ func (s *State) lockKeys(changes []change) (ledger keyLedger, err error) {
 		for j := range c.newKeys {
 			ks, all = append(ks, c.newKeys[j].key), append(all, wanted{&c.newKeys[j], c.to.w})
 		}
-		c.checkedAt = s.ForeignWrites()
+		c.checkedAt = r.ForeignWrites()
 	}
 	if rows != nil {
-		err = s.lockForUpdate(rows, ignoreValue)
+		err = r.lockForUpdate(rows, ignoreValue)
 	}
 	if ks == nil || err != nil {
 		return nil, err
@@ -118,7 +118,7 @@ func (s *State) lockKeys(changes []change) (ledger keyLedger, err error) {
 		ledger = make(keyLedger, len(ks))
 	}
 	list := all
-	return ledger, s.lockForUpdate(ks, func(i int, value []byte) (err error) {
+	return ledger, r.lockForUpdate(ks, func(i int, value []byte) (err error) {
 		switch k := list[i]; {
 		case value == nil:
 			k.holder = nil

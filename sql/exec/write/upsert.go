@@ -49,7 +49,7 @@ type upsertTarget struct {
 	clause *plan.Conflict
 }
 
-func (o *upserter) into(c *change) upsertTarget { return upsertTarget{c.to, o.clauses[c.to.w.w]} }
+func (o *upserter) into(c *change) upsertTarget { return upsertTarget{c.to, o.clauses[c.to.w.plan]} }
 
 // updatedXmax is the xmax of a row that ON CONFLICT has updated. PostgreSQL returns the ID of the locking transaction there.
 // Clients only test whether it is zero.
@@ -57,13 +57,12 @@ const updatedXmax = 3
 
 // upsertSome prefetches the keys of rows, and upserts them as long as the prefetch lasts. A single row can do without it.
 func (o *upserter) upsertSome(rows []change) (done int, err error) {
-	s := o.r
-	if err = o.prefetch(rows); len(rows) == 1 || !s.prefetch.stopped {
-		for ; done < len(rows) && err == nil && (done == 0 || !s.prefetch.stopped); done++ {
+	if err = o.prefetch(rows); len(rows) == 1 || !o.r.prefetch.stopped {
+		for ; done < len(rows) && err == nil && (done == 0 || !o.r.prefetch.stopped); done++ {
 			err = o.upsert(&rows[done])
 		}
 	}
-	return done, s.endPrefetch(err)
+	return done, o.r.endPrefetch(err)
 }
 
 // mayPrefetch reports whether upsert can wait for no other locks than those of unique keys and conflicting rows.
@@ -79,8 +78,8 @@ func (o *upserter) mayPrefetch(w *writer) bool {
 // prefetch makes the reads of tryUpsert for several rows. One round reads the unique keys. A second one reads the rows that conflict in
 // a secondary index.
 func (o *upserter) prefetch(rows []change) error {
-	s, update := o.r, o.into(&rows[0]).clause.DoUpdate
-	p := &s.prefetch
+	update := o.into(&rows[0]).clause.DoUpdate
+	p := &o.r.prefetch
 	if len(rows) == 1 && len(rows[0].newKeys) < 2 {
 		return nil
 	}
@@ -95,7 +94,7 @@ func (o *upserter) prefetch(rows []change) error {
 			p.want(txn.Read{Key: k.key, Lock: o.into(&u).keyLock(k.index), NoValue: !update && k.index == &u.to.w.t.Primary})
 		}
 	}
-	if ok, err := s.fetch(); !ok {
+	if ok, err := o.r.fetch(); !ok {
 		return err
 	}
 	var conflicting []txn.Read
@@ -117,14 +116,14 @@ func (o *upserter) prefetch(rows []change) error {
 	for _, r := range conflicting {
 		p.want(r)
 	}
-	if ok, err := s.fetch(); !ok || update {
+	if ok, err := o.r.fetch(); !ok || update {
 		return err
 	}
 	// DO NOTHING has not locked the entries, and skip reads each again after its row. The first read is as good if the row is
 	// not newer than the snapshot: a transaction that removes the entry after that read also writes the row, above the snapshot.
 	for _, c := range conflicting {
 		if r := &p.Reads[p.Find(c.Key)]; !r.Found || r.TS > o.r.WithWrites().ReadTimestamp() {
-			return s.stopPrefetch()
+			return o.r.stopPrefetch()
 		}
 	}
 	return nil
@@ -183,7 +182,7 @@ func (to upsertTarget) rowLock() txn.Locking {
 		return lockIfAbsent
 	}
 	isKey := func(s plan.Computed) bool { return t.InKey(t.Columns[s.Ord].Num) }
-	return lockFor(slices.ContainsFunc(c.Set, isKey) || slices.ContainsFunc(to.w.w.Generated, isKey))
+	return lockFor(slices.ContainsFunc(c.Set, isKey) || slices.ContainsFunc(to.w.plan.Generated, isKey))
 }
 
 // keyLock returns the lock for a new row's key in the unique index x. Each of these locks excludes other inserters of an absent key.
@@ -230,7 +229,8 @@ func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 	}
 	for i := range to.w.t.Indexes {
 		if x := &to.w.t.Indexes[i]; x.Deferrable && to.isArbiter(x) {
-			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters")
+			return sqlstate.New(sqlstate.ObjectNotInPrereqState,
+				"ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters")
 		}
 	}
 	if c.DoUpdate {
@@ -277,14 +277,13 @@ func (o *upserter) skip(to upsertTarget, hit *uniqueKey, value []byte) error {
 }
 
 func (o *upserter) get(key []byte, lock txn.Locking) ([]byte, bool, error) {
-	s := o.r
-	if !s.prefetch.active() {
+	if !o.r.prefetch.active() {
 		return o.r.WithWrites().Get(o.r.Ctx, key, lock)
 	}
-	if !s.prefetched(lock, key) {
+	if !o.r.prefetched(lock, key) {
 		return nil, false, errNotPrefetched
 	}
-	value, ok, _, err := s.usePrefetched(key)
+	value, ok, _, err := o.r.usePrefetched(key)
 	return value, ok, err
 }
 
@@ -370,7 +369,7 @@ func (o *upserter) conflict(to upsertTarget, hit *uniqueKey, value []byte, row t
 	if err := to.w.codec.DecodeRow(both[:width], rowKey, value); err != nil {
 		return err
 	}
-	old := append(types.Row(nil), both[:width]...)
+	old := slices.Clone(both[:width])
 	copy(both[width:], row)
 	violation, err := to.w.policyViolation(to.clause.Using, both, "new row", " (USING expression)")
 	if err != nil {
@@ -392,7 +391,7 @@ func (o *upserter) conflict(to upsertTarget, hit *uniqueKey, value []byte, row t
 	if violation != nil {
 		return violation
 	}
-	next := append(types.Row(nil), old...)
+	next := slices.Clone(old)
 	if err := assign(o.r.Eval, next, to.clause.Set, both); err != nil {
 		return err
 	}

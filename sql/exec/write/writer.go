@@ -19,7 +19,7 @@ import (
 // writer writes the rows and index entries of one table. The values of a row are indexed by column ordinal.
 type writer struct {
 	r     *State
-	w     *plan.TableWrite
+	plan  *plan.TableWrite
 	t     *catalog.Table
 	codec *run.TableCodec
 	key   []byte
@@ -47,15 +47,14 @@ type writer struct {
 
 // send passes the write of one key to the transaction.
 func (w *writer) send(write txn.Write) error {
-	s := w.r
 	if w.t.Persistence == 't' && !write.Delete {
 		if err := w.r.Eval.Meter.WriteTemporary(len(write.Key) + len(write.Value)); err != nil {
 			return err
 		}
 	}
-	s.ownWrites++
-	if s.prefetch.active() {
-		s.prefetch.wrote(write.Key)
+	w.r.ownWrites++
+	if w.r.prefetch.active() {
+		w.r.prefetch.wrote(write.Key)
 	}
 	write.Blind = write.Blind && w.r.BlindWrites && !w.incomplete // an incomplete index may have or lack any entry
 	return w.r.WithWrites().Write(w.r.Ctx, write)
@@ -71,14 +70,14 @@ func (w *writer) removeEntry(key []byte) error {
 
 // insertKey writes a key that its row did not have. unique says that another row could have it.
 func (w *writer) insertKey(key, value []byte, unique bool) error {
-	s, write := w.r, txn.Write{Key: key, Value: value}
+	write := txn.Write{Key: key, Value: value}
 	switch {
-	case s.keyCheck == checkFirst || !unique:
+	case w.r.keyCheck == checkFirst || !unique:
 		write.Blind = true
-	case s.keyCheck == checkByIntent:
-		write.Claimant, write.Bulk = s, true
+	case w.r.keyCheck == checkByIntent:
+		write.Claimant, write.Bulk = w.r, true
 	default:
-		write.Claimant, s.claimed = w, true
+		write.Claimant, w.r.claimed = w, true
 	}
 	return w.send(write)
 }
@@ -142,7 +141,7 @@ func (r *State) writer(n *plan.TableWrite) *writer {
 	}
 	w := r.writers[n]
 	if w == nil {
-		w = &writer{r: r, w: n, t: n.Table, codec: run.CodecOf(n.Table)}
+		w = &writer{r: r, plan: n, t: n.Table, codec: run.CodecOf(n.Table)}
 		w.stamps = slices.Contains(n.System, plan.XminOrd) || slices.Contains(n.Versions.New, plan.XminOrd)
 		w.dependencies()
 		r.writers[n] = w
@@ -155,16 +154,16 @@ func (w *writer) entryWanted(i int, row types.Row) (bool, error) {
 	if w.t.Indexes[i].State == catalog.IndexInvalid {
 		return false, nil
 	}
-	if i >= len(w.w.PartialPredicates) || w.w.PartialPredicates[i] == nil {
+	if i >= len(w.plan.PartialPredicates) || w.plan.PartialPredicates[i] == nil {
 		return true, nil
 	}
-	d, err := w.evalIndexed(w.w.PartialPredicates[i], row)
+	d, err := w.evalIndexed(w.plan.PartialPredicates[i], row)
 	return d.Bool(), err
 }
 
 // evalIndexed evaluates an expression or the predicate of an index.
 func (w *writer) evalIndexed(e expr.Expr, row types.Row) (types.Datum, error) {
-	if err := w.w.Refusals.Indexes.Of(w.r.owner); err != nil {
+	if err := w.plan.Refusals.Indexes.Of(w.r.owner); err != nil {
 		return types.Null, err
 	}
 	return e.Eval(w.r.Eval, row)
@@ -178,7 +177,7 @@ func (w *writer) keyValues(i int, row types.Row, dst []types.Datum) ([]types.Dat
 			dst = append(dst, row[w.t.MustOrdinal(c.Num)])
 			continue
 		}
-		d, err := w.evalIndexed(w.w.IndexExprs[i][j], row)
+		d, err := w.evalIndexed(w.plan.IndexExprs[i][j], row)
 		if err != nil {
 			return nil, err
 		}
@@ -253,9 +252,8 @@ func (w *writer) replace(old types.Row, oldKey []byte, row types.Row) (err error
 	if err := w.encode(row); err != nil {
 		return err
 	}
-	s := w.r
 	if old != nil && !bytes.Equal(w.key, oldKey) {
-		if err := cmp.Or(s.noteRow(oldKey), w.delete(oldKey)); err != nil {
+		if err := cmp.Or(w.r.noteRow(oldKey), w.delete(oldKey)); err != nil {
 			return err
 		}
 	}
@@ -266,7 +264,7 @@ func (w *writer) replace(old types.Row, oldKey []byte, row types.Row) (err error
 		err = w.put(w.key, w.value)
 	}
 	if row != nil && err == nil {
-		err = s.noteRow(w.key)
+		err = w.r.noteRow(w.key)
 	}
 	for i := 0; i < len(w.t.Indexes) && err == nil; i++ {
 		switch x := &w.t.Indexes[i]; {
