@@ -82,6 +82,42 @@ func TestPanicsAreGuarded(t *testing.T) {
 		"sql/plan/opt/optimize.go", "sql/syntax/parser/parse.go", "sql/syntax/plpgsql/parse.go", "sql/types/regex/regex.go"}, files)
 }
 
+// TestPlanNodesAreComplete checks that each kind of physical node has a case wherever all kinds need one. The compiler does not check
+// that a type switch is complete.
+func TestPlanNodesAreComplete(t *testing.T) {
+	// The keys are a package and a pattern for the names of its functions.
+	code := map[[2]string]string{
+		{"sql/plan", "EachPhysExpr"}:          "",
+		{"sql/plan/explain", "node|describe"}: "",
+		{"sql/plan/verify", "compute|write"}:  "",
+		{"sql/exec", "buildNode"}:             "",
+	}
+	var kinds []string
+	kids := regexp.MustCompile(`\*(\w+)\) Kids\(\)`)
+	eachSource(t, func(path, text string) {
+		dir := filepath.ToSlash(filepath.Dir(path))
+		if dir == "sql/plan" {
+			for _, m := range kids.FindAllStringSubmatch(text, -1) {
+				kinds = append(kinds, m[1])
+			}
+		}
+		for place := range code {
+			if place[0] == dir {
+				body := regexp.MustCompile(`(?ms)^func (\([^)]*\) )?(` + place[1] + `)\(.*?^}`)
+				code[place] += strings.Join(body.FindAllString(text, -1), "\n")
+			}
+		}
+	})
+	require.Contains(t, kinds, "PLimit")
+	for place, text := range code {
+		for _, kind := range kinds {
+			if !regexp.MustCompile(`\*(plan\.)?` + kind + `\b`).MatchString(text) {
+				t.Errorf("%s: %s has no case for plan.%s", place[0], place[1], kind)
+			}
+		}
+	}
+}
+
 // mayKnowNames are the prefixes of the files that may read the name of a function or operator for any purpose.
 var mayKnowNames = []string{
 	// These define functions, find them by name, or print them.

@@ -82,7 +82,8 @@ func (n *PUpdate) Kids() []PhysNode { return []PhysNode{n.Input} }
 // Kids implements PhysNode.
 func (n *PDelete) Kids() []PhysNode { return []PhysNode{n.Input} }
 
-// EachPhysExpr calls fn for the expressions of a node, but not for those of its inputs.
+// EachPhysExpr calls fn for the expressions of a node, but not for those of its inputs. It is not a method of PhysNode, because
+// fn would then escape to the heap, also in point statements.
 func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 	each := func(es ...expr.Expr) {
 		for _, e := range es {
@@ -226,5 +227,6 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 	case *PInsteadOf:
 		write(&n.TableWrite)
 		set(n.Set)
+	case *PDistinct, *PSetOp, *PCTEScan, *PWorkTable, *PLockRows: // no expressions
 	}
 }
