@@ -22,4 +22,16 @@
 // The caller owns the Batch, its Ops, and the Rows buffers in them. Results that are byte slices are valid until the caller
 // reuses the Batch. Lower layers keep no reference after Send returns. The encoding for the network (codec.go) follows these
 // structs, not the other way round.
+//
+// # Bulk writes
+//
+// A replica ingests a large command as a sorted table if its keys are new (kv/storage/bulk.go). Data that nobody can reach yet is
+// written as versions, outside of the transaction (backfill.Writer). Other large writes are intents. After 100,000 of them, the session
+// waits for their resolution before it reports the commit.
+//
+// # History
+//
+// A range keeps old versions for --gc-ttl, and as long as a protection needs them (kv/store/gc.go). Each node protects the snapshots of
+// its long transactions (server/retention). Only full disks on most replicas, or an operator (server/reclaim.go), shorten the history.
+// Each replica compacts its span after a large collection.
 package kv

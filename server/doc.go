@@ -57,4 +57,29 @@
 // can read it through a visitor's browser.
 //
 // The audit log (audit.go) records log-ins and changes.
+//
+// # Backups
+//
+// A location holds layers: all rows at one timestamp, or all versions in an interval of time (server/backup). Incremental backups and
+// continuous archiving differ only in the length of this interval. A job coordinates each layer, and the leaseholders write its files
+// (server/backupjob/layer.go). A restore merges the layers that lead to the wanted moment. It refuses a gap (server/backup/gap.go). A
+// schedule also checks its location, and can restore it as a test (server/rehearse.go).
+//
+// # Metrics and traces
+//
+// Each layer counts in a struct of atomic numbers, which server/metrics reads on request. The context of a traced statement carries its
+// span, and a batch carries it to the leaseholder. server/tracing/otlp wraps the store and the transport to record the requests, so a
+// node without traces pays nothing.
+//
+// # Logs and events
+//
+// All layers log with log/slog. The node's handler adds its name and holds back repetitions. A record with the attribute event also
+// becomes a row of a system table, which a goroutine writes later (server/events). Each node compares the cluster with what it has last
+// reported, and logs silent nodes, under-replication and repairs (server/clusterwatch).
+//
+// # Findings
+//
+// A node collects facts from heartbeats, from the other nodes and, if there is a quorum, from the system tables (server/findings.go).
+// Pure checks turn them into findings (server/doctor), which the console and spanlite doctor show. spanlite debug zip adds logs and
+// profiles, from which server/report removes rows and secrets.
 package server

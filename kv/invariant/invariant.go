@@ -9,6 +9,30 @@
 // imply it, because applications use the race detector for their own tests.
 //
 // Assertions are for bugs. Anything that a user, another node or a disk can cause is an error.
+//
+// # Where the invariants of the architecture are verified
+//
+// One node cannot verify an invariant that is about several nodes. The simulator does this (spanlitetest/suite/sim), and the mutations
+// of this package prove that it notices a violation.
+//
+//   - I1. Group.workOff asserts that no vote or acknowledgement bypasses Group.afterSync. Only a crash shows whether a sync has worked.
+//   - I2. Group.apply asserts that the entries are in the local log. Replica.Apply checks that they arrive without a gap.
+//   - I3. Not asserted. Host.TruncateLog reads the limit from the durable state itself, so there is no second value to compare it with.
+//   - I4. Stores compare checksums of their replicas (kv/store/consistency.go). applier.applyEntry has an expensive assertion that the
+//     proposer applies the same writes as the others.
+//   - I5. Not asserted, because late messages for removed replicas are normal. The store checks the tombstone before it creates a
+//     replica.
+//   - I6. Replica.lease checks each request, and evaluation.covered each write. A lease can expire at any time, so this is no assertion.
+//   - I7. Not local: no node knows the leases of the others.
+//   - I8. Group.publish asserts that the state machine has applied an entry of the lease's term.
+//   - I9. applier.applyEntry checks the term on each replica, and gives a command of another term no effect.
+//   - I10. Not local: a second attempt is a new command, possibly at another leaseholder. Op.Idempotent says what may be sent again.
+//   - I11. evaluation.writeRecord asserts that a decided record keeps its status. The ranges with the intents cannot see the record.
+//   - I12. evaluation.verifyReads and the refresh of the coordinator check it. A commit cannot see the reads in other ranges.
+//   - I13. evaluation.verifyLocks checks it. The loss of a lock is normal, so the transaction retries.
+//   - I14. Not local: only clients know what was reported. It follows from I11.
+//   - I15. Replica.closedTableLocked asserts that the applied index never falls below that of a promise in use. The simulator checks the
+//     reads themselves.
 package invariant
 
 import "fmt"

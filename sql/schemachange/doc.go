@@ -78,4 +78,11 @@
 // the transactions' deadlock detector ends.
 //
 // Stored expressions and queries identify objects by number, so a rename changes only the renamed object (change/stored.go).
+//
+// # Verification
+//
+// spanlite debug check compares the rows of each table with its constraints and indexes. It reads each database at one timestamp
+// (sql/verify.go, sql/schemachange/maintain/verify.go). It uses the code that validates new constraints and builds indexes. So it finds
+// the mistakes of sql/exec/write, but not those in the encoding of rows, which both share. TestConstraints
+// (spanlitetest/suite/testcluster) calls it after random concurrent DML and DDL.
 package schemachange
