@@ -583,13 +583,13 @@ type testHost struct {
 	db *testDB
 }
 
-func (testHost) MaySelect(*catalog.Table, catalog.AttNum) bool                    { return true }
-func (testHost) UseLate(*plan.TableWrite, bool) (bool, error)                     { return true, nil }
-func (testHost) UseForCheck(t *catalog.Table) (*catalog.Table, error)             { return t, nil }
-func (testHost) HidesRows(*catalog.Table) bool                                    { return false }
-func (testHost) Firing(int, int)                                                  {}
-func (testHost) SchemaName(catalog.ID) string                                     { return "public" }
-func (testHost) AsOwner(_ *expr.EvalContext, _ catalog.ID, fn func() error) error { return fn() }
+func (testHost) MaySelect(*catalog.Table, catalog.AttNum) bool                        { return true }
+func (testHost) UseLate(*plan.TableWrite, bool) (bool, error)                         { return true, nil }
+func (testHost) UseForCheck(t *catalog.Table) (*catalog.Table, error)                 { return t, nil }
+func (testHost) HidesRows(*catalog.Table) bool                                        { return false }
+func (testHost) Firing(int, int)                                                      {}
+func (testHost) SchemaName(catalog.ID) string                                         { return "public" }
+func (testHost) AsOwner(_ *expr.EvalContext, _ *catalog.Table, fn func() error) error { return fn() }
 
 func (testHost) IndexColumn(_ *catalog.Table, x *catalog.Index, n int) string {
 	return x.Columns[n-1].Expr.SQL

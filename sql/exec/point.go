@@ -177,8 +177,8 @@ func (pt *Point) setTable(w *plan.TableWrite) bool {
 	if len(w.Table.Triggers) > 0 || w.Table.Partitioned() {
 		return false
 	}
-	if slices.ContainsFunc(w.Returning, expr.ReadsTables.In) {
-		return false // subqueries in RETURNING must not see the write
+	if slices.ContainsFunc(w.Returning, expr.ReadsTables.In) || w.ViewChecks != nil {
+		return false // the queries of their functions must not see the write
 	}
 	pt.write, pt.table = w, w.Table
 	pt.codec = rowenc.Of(w.Table)

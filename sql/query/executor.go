@@ -238,8 +238,10 @@ func (h execHost) IndexColumn(t *catalog.Table, x *catalog.Index, n int) string 
 	return system.IndexColumnDef(h.state.Ctx, h.state.Catalog(), h.views.Definer(), t, x, n, true)
 }
 
-func (h execHost) AsOwner(ec *expr.EvalContext, owner catalog.ID, fn func() error) error {
-	return h.state.Within(h.state.WithRole(owner, session.FixedRole, h.state.Frame), nil, func() error {
+func (h execHost) AsOwner(ec *expr.EvalContext, t *catalog.Table, fn func() error) error {
+	frame := h.state.WithRole(t.OwnerID(), session.FixedRole, h.state.Frame)
+	frame.Firing = append(slices.Clip(frame.Firing), t.ID)
+	return h.state.Within(frame, nil, func() error {
 		user := ec.User
 		ec.User = h.state.User
 		defer func() { ec.User = user }()

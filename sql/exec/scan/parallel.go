@@ -248,7 +248,8 @@ func (p *parallelScan) pieceScan() *remoteScan {
 	if n := len(p.free); n > 0 {
 		scan, p.free = p.free[n-1], p.free[:n-1]
 	} else {
-		scans := RemoteScans{Registry: p.r.remote.Registry, memory: p.r.Mem.Pool()}
+		scans := *p.r.remote
+		scans.memory = p.r.Mem.Pool()
 		scan, _ = scans.decode(p.program.program)
 		if scan == nil {
 			p.program = nil

@@ -33,7 +33,7 @@ type change struct {
 	// newKeys are the unique keys that the row takes. checkedAt is the result of State.ForeignWrites when they were read.
 	newKeys   []uniqueKey
 	checkedAt int
-	// vacated says that the old row is already removed, to break a cycle (postpone.go).
+	// vacated says that the old row is already removed (pipeline.vacate).
 	vacated bool
 }
 
@@ -86,24 +86,15 @@ func (r *State) viewTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed)
 	return &target{w: &writer{r: r, plan: n, t: n.Table}, oldAt: oldAt, set: set, views: n.ViewChecks}
 }
 
-// checkOld returns an error if the old row must not change: a publication forbids it, or a function of the statement has changed it.
-func (c *change) checkOld() error {
-	if c.from == nil || c.vacated {
-		return nil
-	}
-	w := c.from.w
-	if err := w.plan.Faults.Err(w.t, c.event()); err != nil {
-		return err
-	}
-	return w.unchanged(c.from.oldAt, c.old, c.key)
-}
-
 // writeRows writes the rows, their index entries and the journal.
 func (c *change) writeRows() error {
-	if c.to == nil || c.moves() && !c.vacated {
-		if err := c.from.w.replace(c.old, c.key, nil); err != nil || c.to == nil {
+	if c.from != nil && c.from != c.to && !c.vacated {
+		if err := c.from.w.replace(c.old, c.key, nil); err != nil {
 			return err
 		}
+	}
+	if c.to == nil {
+		return nil
 	}
 	if err := c.to.w.replace(c.replaced(), c.key, c.row); err != nil {
 		return err

@@ -111,31 +111,36 @@ func tableError(r *State, t *catalog.Table, e *sqlstate.Error, column, constrain
 	return e
 }
 
-// unchanged returns an error if functions or triggers called by the statement have changed a row since it was read. Writing the
-// row would undo their change, and leave wrong entries in the indexes. read[i] is -1 if old does not contain column i. If read is
-// nil, old contains all columns.
-func (w *writer) unchanged(read []int, old types.Row, key []byte) error {
-	if w.r.ForeignWrites() == 0 {
+// writtenByFunction reports whether a function or trigger has written a row that the pipeline has not changed yet. It misses the writes
+// that have left the transaction's buffer.
+func (p *pipeline) writtenByFunction(key []byte) bool {
+	return p.r.ForeignWrites() > 0 && p.r.Txn.WroteSince(key, p.since)
+}
+
+// checkOld returns an error if a publication forbids a change, or if a function or trigger has changed the old row since it was read.
+// To write the row would undo their change, and leave wrong entries in the indexes.
+func (p *pipeline) checkOld(c *change) error {
+	if c.from == nil || c.vacated {
 		return nil
 	}
-	value, ok, err := w.r.WithWrites().Get(w.r.Ctx, key, lockFor(false))
-	if err != nil {
+	w := c.from.w
+	if err := w.plan.Faults.Err(w.t, c.event()); err != nil || p.r.ForeignWrites() == 0 {
 		return err
 	}
-	now := make(types.Row, len(old))
-	if ok {
-		if err := w.codec.DecodeRow(now, key, value); err != nil {
-			return err
-		}
+	value, ok, err := p.r.WithWrites().Get(p.r.Ctx, c.key, lockFor(false))
+	now := make(types.Row, len(c.old))
+	if ok && err == nil {
+		err = w.codec.DecodeRow(now, c.key, value)
 	}
-	if ok && !differInRead(read, old, now) {
-		return nil
+	switch {
+	case err != nil || ok && !differInRead(c.from.oldAt, c.old, now) && !p.writtenByFunction(c.key):
+		return err
+	case p.r.Plan.Kind == plan.KindMerge:
+		return ErrAlreadyModified("updated or deleted")
+	case c.from != c.to:
+		return ErrAlreadyModified("deleted")
 	}
-	change := "updated"
-	if w.r.Plan.Kind == plan.KindMerge && len(w.t.Triggers) == 0 {
-		change = "updated or deleted"
-	}
-	return ErrAlreadyModified(change)
+	return ErrAlreadyModified("updated")
 }
 
 // ErrAlreadyModified is the error for a row that a trigger or a function has changed before its statement could. change is "updated"

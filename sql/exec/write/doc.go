@@ -6,9 +6,8 @@
 //	  prepare    routing, BEFORE triggers, generated columns, policies, constraints on one row
 //	  (queue)
 //	  writeAll   unique keys; ON CONFLICT may skip the change, or turn it into an update
-//	  write      WITH CHECK OPTION
 //	  store      row, index entries, journal, counters; queues AFTER triggers and foreign keys
-//	  report     command tag, RETURNING
+//	  report     WITH CHECK OPTION, command tag, RETURNING
 //
 // A step that each change needs belongs in pipeline.store. At the end of the statement, State.Finish runs the actions and checks of foreign
 // keys, and then the AFTER triggers. Deferred has those that wait for the commit, and Load those of a COPY.
@@ -32,6 +31,6 @@
 //
 // # Not done here
 //
-// A row that moves to another partition is deleted after the BEFORE INSERT triggers of that partition, not before them. Schema changes
-// and restores write whole tables without this package (sql/schemachange/backfill).
+// PostgreSQL handles the foreign keys and the AFTER triggers of one row before those of the next. Here, all foreign keys come first, so
+// that their reads share round trips. Schema changes and restores write whole tables without this package (sql/schemachange/backfill).
 package write

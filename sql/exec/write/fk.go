@@ -501,7 +501,7 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 			return err
 		}
 	}
-	p := pipeline{r: q.r, root: a.target(w, fk)}
+	p := pipeline{r: q.r, root: a.target(q.r.writerBelow(top, child), fk), since: q.r.Txn.Meta().Seq}
 	p.router = func() (*target, error) { // rows move only below the table that has declared the foreign key
 		w, err := q.writerFor(a, top.ID, true)
 		return &target{w: w}, err

@@ -155,7 +155,7 @@ func (o *mergeOp) mergeBatch(from, to int) error {
 // they fit into a page.
 //
 // A version that the transaction itself has written is not a concurrent change. If it differs, a function or trigger of this statement
-// has written it, and writer.unchanged refuses the action.
+// has written it, and pipeline.checkOld refuses the action.
 func (o *mergeOp) lock(rows []*mergeRow, lock txn.Locking) error {
 	if len(rows) == 0 {
 		return nil

@@ -60,6 +60,7 @@ func (o *modifyOp) Execute() error {
 		return err
 	}
 	defer o.input.Reset()
+	defer o.stopPostponing()
 	return o.end(o.eachPortion(o.changeRows))
 }
 

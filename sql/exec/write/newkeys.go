@@ -135,8 +135,8 @@ func (r *State) mayLeaveClaims() bool {
 
 // Duplicate implements txn.Claimant for bulk claims, which may belong to any partition.
 func (r *State) Duplicate(ctx context.Context, entry, value []byte) error {
-	for n, w := range r.writers {
-		if n.Table.ID == run.TableOf(entry) {
+	for _, w := range r.writers {
+		if w.t.ID == run.TableOf(entry) {
 			return w.Duplicate(ctx, entry, value)
 		}
 	}

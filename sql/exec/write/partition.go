@@ -151,7 +151,7 @@ func (p *pipeline) route(c *change) error {
 		return err
 	}
 	if c.to = p.parts[id]; p.parts == nil { // the action of a foreign key has no checks of its own
-		c.to = &target{w: p.r.writer(top.plan.Related[id])}
+		c.to = &target{w: p.r.writerBelow(top.t, top.plan.Related[id])}
 	}
 	row := make(types.Row, len(c.to.w.t.Columns))
 	for i, ord := range c.to.w.levelOf(top.t).Ords {
@@ -197,6 +197,10 @@ func (p *pipeline) leave(c *change) (leaves bool, err error) {
 	if err := w.mayLeave(top.w.t); err != nil {
 		return false, err
 	}
+	if err := assign(p.r.Eval, c.row, w.plan.Generated, c.row); err != nil { // the triggers of the insert see these values
+		return false, err
+	}
+	clearVirtual(w.t, c.row)
 	c.to, c.row = top, raised(w.levelOf(top.w.t).Ords, c.row)
 	if p.batches || c.keysLocked {
 		return true, nil
@@ -205,20 +209,13 @@ func (p *pipeline) leave(c *change) (leaves bool, err error) {
 	return true, p.r.lockForUpdate([][]byte{c.key}, ignoreValue)
 }
 
-// checkNotMoved returns an error if a BEFORE trigger has moved a new row out of its partition. It considers only the triggers that
-// the partition has from its parent.
-func (w *writer) checkNotMoved(row types.Row) error {
-	for g := range w.t.TriggersFor(catalog.TriggerBefore|catalog.TriggerRow|catalog.TriggerInsert, w.r.Replica) {
-		if g.Parent == 0 {
-			continue
-		}
-		if ok, err := w.belongs(row); ok || err != nil {
-			return err
-		}
-		return sqlstate.New(sqlstate.FeatureNotSupported, "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported").
-			WithDetail("Before executing trigger %q, the row was to be in partition \"%s.%s\".", g.Name, w.r.Host.SchemaName(w.t.Schema), w.t.Name)
+// checkNotMoved returns an error if a BEFORE trigger of the parent has moved a new row out of its partition.
+func (w *writer) checkNotMoved(g *catalog.Trigger, row types.Row) error {
+	if ok, err := w.belongs(row); ok || err != nil {
+		return err
 	}
-	return nil
+	return sqlstate.New(sqlstate.FeatureNotSupported, "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported").
+		WithDetail("Before executing trigger %q, the row was to be in partition \"%s.%s\".", g.Name, w.r.Host.SchemaName(w.t.Schema), w.t.Name)
 }
 
 // mayLeave returns an error if a foreign key forbids moving a row to another partition of top. This is the case if the key

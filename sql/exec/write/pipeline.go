@@ -30,6 +30,8 @@ type pipeline struct {
 	postponed *postponed
 	returning returning
 
+	// since is the number of the transaction's last write before the first change.
+	since uint32
 	// inserted, updated and deleted count the written changes.
 	inserted, updated, deleted int64
 
@@ -47,11 +49,16 @@ const queueRows = 256
 // begin starts the statement for each of its events.
 func (p *pipeline) begin(events ...catalog.TriggerType) error {
 	p.queue = p.queue[:0] // a point statement reuses its pipeline, also after a panic
-	return p.root.aroundStatement(events...)
+	err := p.root.aroundStatement(events...)
+	p.since = p.r.Txn.Meta().Seq
+	return err
 }
 
 // apply passes a change through the pipeline. It returns false if a trigger skips the change.
 func (p *pipeline) apply(c change) (ok bool, err error) {
+	if err := p.postponed.err(); err != nil {
+		return false, err
+	}
 	if p.instead {
 		return p.fireInstead(&c)
 	}
@@ -78,7 +85,7 @@ func (p *pipeline) prepare(c *change) (ok bool, err error) {
 	case catalog.TriggerUpdate:
 		ok, err = p.beforeUpdate(c)
 	case catalog.TriggerDelete:
-		ok, err = c.from.beforeRow(c, catalog.TriggerDelete)
+		ok, err = p.beforeRow(c, catalog.TriggerDelete)
 	}
 	if !ok || err != nil || c.to == nil {
 		return ok, err
@@ -95,8 +102,7 @@ func (p *pipeline) prepare(c *change) (ok bool, err error) {
 
 // beforeInsert routes a new row to its partition, and fires the BEFORE triggers there.
 func (p *pipeline) beforeInsert(c *change) (ok bool, err error) {
-	routed := c.to.w.t.Partitioned()
-	if routed {
+	if c.to.w.t.Partitioned() {
 		if err := p.route(c); err != nil {
 			return false, err
 		}
@@ -104,22 +110,24 @@ func (p *pipeline) beforeInsert(c *change) (ok bool, err error) {
 	if err := c.to.w.assignRowID(c.row); err != nil {
 		return false, err
 	}
-	if ok, err = c.to.beforeRow(c, catalog.TriggerInsert); !ok || !routed {
-		return ok, err
+	if c.from != nil && firesBeforeRows(c.to.w.t, catalog.TriggerInsert) { // these triggers must not see the old row
+		if err := p.vacate(c); err != nil {
+			return false, err
+		}
 	}
-	return true, c.to.w.checkNotMoved(c.row)
+	return p.beforeRow(c, catalog.TriggerInsert)
 }
 
 // beforeUpdate fires the BEFORE triggers of an update. If the row then belongs to another partition, it also fires those of a delete
 // and an insert.
 func (p *pipeline) beforeUpdate(c *change) (ok bool, err error) {
-	if ok, err = c.from.beforeRow(c, catalog.TriggerUpdate); !ok {
+	if ok, err = p.beforeRow(c, catalog.TriggerUpdate); !ok {
 		return false, err
 	}
 	if leaves, err := p.leave(c); !leaves || err != nil {
 		return true, err
 	}
-	if ok, err = c.from.beforeRow(c, catalog.TriggerDelete); !ok {
+	if ok, err = p.beforeRow(c, catalog.TriggerDelete); !ok {
 		return false, err
 	}
 	if ok, err = p.beforeInsert(c); ok || err != nil {
@@ -157,9 +165,6 @@ func (p *pipeline) writeAll(changes []change) error {
 
 // write completes a change whose new keys are free.
 func (p *pipeline) write(c *change) error {
-	if err := c.checkViews(); err != nil {
-		return err
-	}
 	if err := p.store(c); err != nil {
 		return err
 	}
@@ -168,7 +173,7 @@ func (p *pipeline) write(c *change) error {
 
 // store passes a change to the transaction. It is the only place where a row changes, except for the first half of a vacated one.
 func (p *pipeline) store(c *change) error {
-	if err := c.checkOld(); err != nil {
+	if err := p.checkOld(c); err != nil {
 		return err
 	}
 	if err := c.stillAbsent(); err != nil {
@@ -184,8 +189,11 @@ func (p *pipeline) store(c *change) error {
 	return p.r.constraints.add(c)
 }
 
-// report counts a change for the command tag, and evaluates RETURNING.
+// report checks a written change against the views, counts it for the command tag, and evaluates RETURNING.
 func (p *pipeline) report(c *change) error {
+	if err := c.checkViews(); err != nil {
+		return err
+	}
 	count, action := &p.inserted, "INSERT"
 	switch c.event() {
 	case catalog.TriggerUpdate:
@@ -202,7 +210,7 @@ func (p *pipeline) end(cause error) error {
 	if cause != nil && !p.r.survives(cause) {
 		return cause
 	}
-	if err := cmp.Or(p.flush(), cause); err != nil {
+	if err := cmp.Or(p.postponed.err(), p.flush(), cause); err != nil {
 		return err
 	}
 	return p.writePostponed()

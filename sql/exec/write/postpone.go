@@ -15,6 +15,9 @@ import (
 //
 // No such order exists if rows exchange their keys. One of them is then vacated: it is removed first, and inserted last. PostgreSQL
 // refuses such a statement.
+//
+// A postponed row is not in the table yet, although its BEFORE triggers have run. If a trigger or a volatile function uses the table
+// meanwhile, it sees a state that no order of the rows would give. The statement then fails with the first conflict, as in PostgreSQL.
 
 // postponed has the changes that wait for a key.
 type postponed struct {
@@ -23,12 +26,15 @@ type postponed struct {
 	changes    []change
 	// byRow has the position of each change by the key of its old row.
 	byRow map[string]int
+	// conflict is the unique violation of the first change. observed says that a function has used the table since.
+	conflict error
+	observed bool
 }
 
 // postponeOrFail handles a change whose new key k belongs to another row.
 func (p *pipeline) postponeOrFail(c *change, k *uniqueKey) (err error) {
 	q, pending := p.postponed, false
-	if q != nil && k.holder != nil {
+	if q != nil && k.holder != nil && !c.vacated {
 		if _, pending = q.byRow[string(k.holder)]; !pending {
 			pending, err = q.comesAfter(k.holder, c.position)
 		}
@@ -40,12 +46,34 @@ func (p *pipeline) postponeOrFail(c *change, k *uniqueKey) (err error) {
 		return c.to.w.duplicate(k.index, c.row)
 	}
 	if q.byRow == nil {
-		q.byRow = make(map[string]int)
+		q.byRow, q.conflict = make(map[string]int), c.to.w.duplicate(k.index, c.row)
+		p.r.postponing = append(p.r.postponing, p)
 	}
 	size := c.copyValues()
 	c.newKeys = slices.Clone(c.newKeys)
 	q.byRow[string(c.key)], q.changes = len(q.changes), append(q.changes, *c)
 	return p.r.Mem.Grow(size)
+}
+
+// noteUses is called for each execution that starts. It marks the pipelines whose postponed rows the execution would miss.
+func (r *State) noteUses() {
+	for _, p := range r.postponing {
+		writes := func(t *catalog.Table) bool { return t.ID == p.root.w.t.ID || p.parts[t.ID] != nil }
+		p.postponed.observed = p.postponed.observed || !r.Stable && slices.ContainsFunc(r.Plan.Tables, writes)
+	}
+}
+
+// stopPostponing removes p from the list of noteUses.
+func (p *pipeline) stopPostponing() {
+	p.r.postponing = slices.DeleteFunc(p.r.postponing, func(other *pipeline) bool { return other == p })
+}
+
+// err returns the first conflict if a function has used the table since. q may be nil.
+func (q *postponed) err() error {
+	if q == nil || !q.observed {
+		return nil
+	}
+	return q.conflict
 }
 
 // writePostponed writes the postponed changes. A key that is still taken is now an error.
@@ -56,6 +84,7 @@ func (p *pipeline) writePostponed() (err error) {
 	if q == nil || q.changes == nil {
 		return nil
 	}
+	p.stopPostponing()
 	p.postponed = nil
 	// examined counts the keys of each change that the search has followed.
 	examined, queued := make([]int, len(q.changes)), make([]bool, len(q.changes))
@@ -98,7 +127,7 @@ func (p *pipeline) requeue(c change) error {
 	return p.flush()
 }
 
-// vacate removes the old row of a change ahead of the rest, so that other rows can take its keys.
+// vacate removes the old row of a change ahead of the rest, so that other rows can take its keys and triggers do not see it.
 func (p *pipeline) vacate(c *change) error {
 	if c.vacated {
 		return nil
@@ -106,7 +135,7 @@ func (p *pipeline) vacate(c *change) error {
 	if err := p.flush(); err != nil {
 		return err
 	}
-	if err := c.checkOld(); err != nil {
+	if err := p.checkOld(c); err != nil {
 		return err
 	}
 	c.vacated = true

@@ -21,7 +21,7 @@ func (r *State) maySelect(t *catalog.Table, nums ...catalog.AttNum) bool {
 // names and values of the visible ones. Columns that the statement itself has written are visible.
 func (w *writer) withRow(e *sqlstate.Error, row types.Row) *sqlstate.Error {
 	t := w.t
-	if named := w.plan.Whole; named != nil && named.ID != t.ID { // the detail has the columns of the table that the statement names
+	if named := w.named; named != nil && named.ID != t.ID { // the detail has the columns of the table that the statement names
 		t, row = named, raised(t.ColumnsIn(named), row)
 	}
 	if w.r.Host.HidesRows(t) {

@@ -21,8 +21,8 @@ type Host interface {
 	// HidesRows reports whether row-level security hides rows of a table from the current role. Error details then show no
 	// values.
 	HidesRows(t *catalog.Table) bool
-	// AsOwner calls fn as another role. The function fn evaluates expressions with ec.
-	AsOwner(ec *expr.EvalContext, role catalog.ID, fn func() error) error
+	// AsOwner calls fn as the owner of t, and counts it as a trigger of t. The function fn evaluates expressions with ec.
+	AsOwner(ec *expr.EvalContext, t *catalog.Table, fn func() error) error
 	// RunAction plans and runs the action of a foreign key as a nested statement, so that rules apply to it.
 	RunAction(ec *expr.EvalContext, a *Action) error
 	// UseLate registers the transaction as a writer of a table, with plan.TableWrite.LateUses. It returns false if w is out of date.
@@ -51,6 +51,8 @@ type Session struct {
 
 	// firing is set while a statement fires its AFTER triggers.
 	firing bool
+	// postponing has the running pipelines that have postponed a row.
+	postponing []*pipeline
 }
 
 // Options is the part of an execution's context that only writes need.
@@ -84,7 +86,7 @@ type State struct {
 	events, ended []TriggerEvent
 	// rows holds the transition tables of the statement.
 	rows    map[tableEvent]*ChangedRows
-	writers map[*plan.TableWrite]*writer
+	writers map[writerKey]*writer
 	// writesBefore is the number of writes of the transaction before the statement. ownWrites is the number of writes by the
 	// statement itself, without those of the functions and triggers that it calls.
 	writesBefore, ownWrites int
@@ -102,6 +104,7 @@ func (r *State) Start(shared *run.State, o *Options) {
 	for _, w := range r.writers {
 		w.vectors, w.following, w.used = nil, notAsked, false
 	}
+	r.noteUses()
 	n := 0
 	if r.Plan.Kind != plan.KindSelect {
 		n++
@@ -158,7 +161,7 @@ func (r *State) Finish() error {
 func (r *State) asOwner(t *catalog.Table, fn func() error) error {
 	defer func(outer catalog.ID) { r.owner = outer }(r.owner)
 	r.owner = t.OwnerID()
-	return r.Host.AsOwner(r.Eval, t.OwnerID(), fn)
+	return r.Host.AsOwner(r.Eval, t, fn)
 }
 
 // HideFromQueries keeps the following writes out of the statement snapshot until end is called.

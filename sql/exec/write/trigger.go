@@ -146,17 +146,20 @@ func (r *State) triggerMemory() *memory.Account {
 }
 
 // beforeRow fires the BEFORE triggers for one event of a change. They may modify c.row. ok is false if they skip the change.
-func (t *target) beforeRow(c *change, event catalog.TriggerType) (ok bool, err error) {
+func (p *pipeline) beforeRow(c *change, event catalog.TriggerType) (ok bool, err error) {
+	t, old, key, row := c.from, c.old, c.key, c.row
+	switch event {
+	case catalog.TriggerInsert:
+		t, old, key = c.to, nil, nil
+	case catalog.TriggerDelete:
+		row = nil
+	}
 	w := t.w
 	if len(w.t.Triggers) == 0 {
 		return true, nil
 	}
-	old, key, row := c.old, c.key, c.row
-	switch event {
-	case catalog.TriggerInsert:
-		old, key = nil, nil
-	case catalog.TriggerDelete:
-		row = nil
+	if key != nil && p.writtenByFunction(key) && firesBeforeRows(w.t, event) {
+		return false, ErrAlreadyModified("updated")
 	}
 	xmin, err := w.oldXmin(event, key)
 	if err != nil {
@@ -167,7 +170,7 @@ func (t *target) beforeRow(c *change, event catalog.TriggerType) (ok bool, err e
 		if !concerns(w.t, g, event, t.set) {
 			continue
 		}
-		if row != nil { // generated columns are computed after all triggers have run
+		if row != nil && !c.moves() { // generated columns are computed after all triggers have run
 			for _, g := range w.plan.Generated {
 				row[g.Ord] = types.Null
 			}
@@ -177,8 +180,14 @@ func (t *target) beforeRow(c *change, event catalog.TriggerType) (ok bool, err e
 			return false, err
 		}
 		if row != nil {
+			rewritten := event == catalog.TriggerInsert && g.Parent != 0 && differInRead(nil, row[:min(len(row), len(next))], next)
 			copy(row, next)
 			clearVirtual(w.t, row)
+			if rewritten {
+				if err := w.checkNotMoved(g, row); err != nil {
+					return false, err
+				}
+			}
 		}
 	}
 	return true, nil
@@ -192,6 +201,12 @@ func firesBefore(t *catalog.Table, events catalog.TriggerType) bool {
 		}
 	}
 	return false
+}
+
+// firesBeforeRows is like firesBefore, but ignores the triggers for statements.
+func firesBeforeRows(t *catalog.Table, events catalog.TriggerType) bool {
+	const beforeRow = catalog.TriggerBefore | catalog.TriggerRow
+	return slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.Type&beforeRow == beforeRow && g.Type&events != 0 })
 }
 
 // concerns reports whether a trigger fires for an event. A trigger for UPDATE OF fires only if one of its columns is set, or
@@ -342,12 +357,13 @@ func (t *target) aroundStatement(events ...catalog.TriggerType) error {
 	var ended []TriggerEvent
 	for _, event := range events {
 		rows, begun := w.r.changedRows(w.t, event)
-		if begun {
+		if begun && w.r.Load != nil {
 			continue
 		}
+		w.r.ended = slices.DeleteFunc(w.r.ended, func(e TriggerEvent) bool { return e.Changed == rows }) // the last part decides
 		var after []TriggerEvent
 		for g := range w.t.TriggersFor(catalog.TriggerBefore|event, w.r.Replica) {
-			if concerns(w.t, g, event, t.set) {
+			if !begun && concerns(w.t, g, event, t.set) {
 				if _, err := w.r.fire(&TriggerEvent{Table: w.t, Trigger: g, Event: event}); err != nil {
 					return err
 				}
@@ -451,9 +467,6 @@ func (p *pipeline) fireInstead(c *change) (ok bool, err error) {
 		}
 		copy(c.row, next)
 	}
-	if err := c.checkViews(); err != nil {
-		return false, err
-	}
 	return true, p.report(c)
 }
 
@@ -461,5 +474,5 @@ func hasTriggers(t *catalog.Table) bool { return len(t.Triggers) > 0 }
 
 // firesBetweenRows reports whether a trigger or its condition may run between two changes of a statement.
 func firesBetweenRows(t *catalog.Table, events catalog.TriggerType) bool {
-	return firesBefore(t, events) || slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.When != nil })
+	return firesBeforeRows(t, events) || slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.When != nil })
 }

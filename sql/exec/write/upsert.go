@@ -360,7 +360,7 @@ func (o *upserter) conflict(to upsertTarget, hit *uniqueKey, value []byte, row t
 		}
 		value = longbytes.Clone(v)
 	}
-	if o.touched[string(rowKey)] || o.r.HasRow(rowKey) {
+	if o.touched[string(rowKey)] || o.r.HasRow(rowKey) || o.p.writtenByFunction(rowKey) {
 		return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
 			WithHint("Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")
 	}

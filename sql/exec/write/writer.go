@@ -24,6 +24,8 @@ type writer struct {
 	codec *run.TableCodec
 	key   []byte
 	value []byte
+	// named is t, or the ancestor through which it is written. Errors show rows with its columns.
+	named *catalog.Table
 	// indexOrds[i] lists the ordinals of the columns on which the entries of Table.Indexes[i] depend, including those of the
 	// primary key. It is nil if the entries also depend on expressions.
 	indexOrds [][]int
@@ -135,16 +137,25 @@ func identicalIn(ords []int, a, b types.Row) bool {
 }
 
 // writer returns the statement's writer for the plan of a table.
-func (r *State) writer(n *plan.TableWrite) *writer {
+func (r *State) writer(n *plan.TableWrite) *writer { return r.writerBelow(cmp.Or(n.Whole, n.Table), n) }
+
+// writerKey identifies a writer.
+type writerKey struct {
+	plan  *plan.TableWrite
+	named *catalog.Table
+}
+
+// writerBelow is like writer, for a statement or an action that names the given table.
+func (r *State) writerBelow(named *catalog.Table, n *plan.TableWrite) *writer {
 	if r.writers == nil {
-		r.writers = make(map[*plan.TableWrite]*writer)
+		r.writers = make(map[writerKey]*writer)
 	}
-	w := r.writers[n]
+	w := r.writers[writerKey{n, named}]
 	if w == nil {
-		w = &writer{r: r, plan: n, t: n.Table, codec: run.CodecOf(n.Table)}
+		w = &writer{r: r, plan: n, t: n.Table, named: named, codec: run.CodecOf(n.Table)}
 		w.stamps = slices.Contains(n.System, plan.XminOrd) || slices.Contains(n.Versions.New, plan.XminOrd)
 		w.dependencies()
-		r.writers[n] = w
+		r.writers[writerKey{n, named}] = w
 	}
 	return w
 }

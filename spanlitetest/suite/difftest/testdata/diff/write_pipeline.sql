@@ -60,3 +60,16 @@ insert into meddled values (1, 1), (2, 2);
 create function meddle(k int) returns bool language plpgsql as $$ begin if k = 11 then update meddled set v = v + 100 where a in (2, 12); end if; return false; end $$;
 create trigger g after update on meddled for each row when (meddle(new.a)) execute function refuse();
 update meddled set a = a + 10;
+-- A trigger never misses a postponed row.
+create table e (u int unique);
+insert into e values (1), (2);
+create function at_most_4() returns trigger language plpgsql as $$ begin if (select sum(u) from e) - old.u + new.u > 4 then raise 'over 4'; end if; return new; end $$;
+create trigger total before update on e for each row execute function at_most_4();
+update e set u = u + 1;
+-- A delete waits in the queue between two updates.
+create table k (id int primary key, u int unique);
+insert into k values (1, 1), (2, 2), (3, 3);
+merge into k using generate_series(1, 3) n on id = n when matched and n = 2 then delete when matched then update set u = -u;
+-- WITH CHECK OPTION follows the write.
+create view few as select * from seat where taken() < 100 with check option;
+insert into few values (61, 100);
