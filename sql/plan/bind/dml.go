@@ -467,7 +467,7 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 		case c.Generated != nil:
 			return nil
 		case isDefault:
-			if x, err = b.defaultExpr(c); err != nil {
+			if x, err = b.defaultExpr(w.namedColumn(c, col.Name)); err != nil {
 				return err
 			}
 		}

@@ -344,6 +344,16 @@ func (t *writeTarget) columns() []viewColumn {
 	return out
 }
 
+// namedColumn returns the column whose default SET name = DEFAULT assigns to c. Unlike INSERT, it ignores the defaults below the view
+// that the statement names, as in PostgreSQL. An identity column that accepts no other value keeps its default.
+func (t *writeTarget) namedColumn(c *catalog.Column, name string) *catalog.Column {
+	if len(t.views) == 0 || c.Identity == 'a' {
+		return c
+	}
+	columns := t.views[len(t.views)-1].view.Columns
+	return &columns[slices.IndexFunc(columns, func(c catalog.Column) bool { return c.Name == name })]
+}
+
 // column finds the target column of an INSERT or UPDATE. privilege is PrivInsert or PrivUpdate.
 func (t *writeTarget) column(c *ast.InsertColumn, privilege uint32) (int, error) {
 	for _, col := range t.columns() {

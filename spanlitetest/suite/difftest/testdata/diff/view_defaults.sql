@@ -45,3 +45,15 @@ alter table t enable rule r;
 delete from t;
 alter table t enable rule nix;
 select count(*) from t;
+
+-- SET ... = DEFAULT ignores the defaults below the named view
+create table base (id int primary key, a int default 1, b int default 2, c int default 3);
+create view low as select * from base;
+alter view low alter b set default 20;
+create view high as select id, a, b, c as d from low;
+alter view high alter d set default 300;
+insert into high (id) values (1), (2), (3), (4) returning *;
+update low set a = default, b = default, c = default where id = 1 returning *;
+update high set (a, b, d) = (default, default, default) where id = 2 returning *;
+insert into high (id) values (3) on conflict (id) do update set a = default, b = default, d = default returning *;
+merge into high using (values (4)) s (k) on id = k when matched then update set a = default, b = default, d = default returning high.*;
