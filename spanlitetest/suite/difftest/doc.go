@@ -23,6 +23,8 @@
 //
 // TestPlans generates schemas and statements, and runs each statement with many plans (plans_test.go).
 //
+// TestWrites generates triggers, constraints and partitions, and makes each change in many forms (writes_test.go).
+//
 // # Recordings
 //
 // Each file testdata/diff/*.out has PostgreSQL's answers to the statements of the file beside it. TestFiles checks them while it

@@ -37,6 +37,7 @@ var checkers = []checker{
 	{"files-roaming", suite + "difftest", "TestRoaming", 4},
 	{"queries", suite + "difftest", "TestRandom", 6},
 	{"plans", suite + "difftest", "TestPlans", 10},
+	{"writes", suite + "difftest", "TestWrites", 6},
 	{"catalog-lookups", suite + "difftest", "TestCatalogLookups", 1},
 	{"queries-garbled", suite + "difftest", "TestGarbage", 1},
 	{"queries-alike", suite + "difftest", "TestLookAlikes", 1},
