@@ -122,7 +122,7 @@ func TestPlanNodesAreComplete(t *testing.T) {
 var mayKnowNames = []string{
 	// These define functions, find them by name, or print them.
 	"sql/expr/builtins/", "sql/extension/", "sql/expr/function.go", "sql/expr/codec.go", "sql/expr/properties.go", "sql/plan/explain/",
-	"sql/plan/deparse/expr.go", "sql/expr/sysfunc/names.go",
+	"sql/expr/format.go", "sql/expr/key.go", "sql/plan/deparse/expr.go", "sql/expr/sysfunc/names.go",
 }
 
 // TestNoFunctionIsKnownByName checks that all other code only puts the name of an expr.Function or expr.Operator into a message or
