@@ -148,7 +148,10 @@ func (d Definitions) body(ctx context.Context, coll *catalog.Collection, u *cata
 	}
 	var b strings.Builder
 	for _, st := range statements {
-		text := readable(p.Body(ctx, u, st))
+		text, err := p.Body(ctx, u, st)
+		if err != nil {
+			return "" // a dump with only the other statements would load without an error
+		}
 		if u.Standard == 'r' {
 			return text
 		}

@@ -80,7 +80,7 @@ func (p *printer) merge(s *ast.Merge) {
 		switch action := when.Action.(type) {
 		case *ast.Insert:
 			p.w("INSERT")
-			p.insertColumns(action, rel)
+			p.insertColumns(action)
 			if action.Source == nil {
 				p.w(" DEFAULT VALUES")
 				break
@@ -197,15 +197,9 @@ func (p *printer) arbiter(e *ast.IndexElem) {
 }
 
 // insertColumns prints the column list of an INSERT.
-func (p *printer) insertColumns(s *ast.Insert, rel catalog.Relation) {
-	if s.Source == nil {
+func (p *printer) insertColumns(s *ast.Insert) {
+	if len(s.Columns) == 0 {
 		return
-	}
-	if len(s.Columns) == 0 && rel != nil { // earlier releases did not store the list
-		names := visibleNames(rel)
-		for _, name := range names[:min(len(names), len(p.bodyTypes(s.Source.Body)))] {
-			s.Columns = append(s.Columns, &ast.InsertColumn{Name: name})
-		}
 	}
 	p.w(" (")
 	p.list(len(s.Columns), func(i int) { p.targetColumn(s.Columns[i]) })
@@ -231,7 +225,7 @@ func (p *printer) insertRow(s *ast.Insert, row []ast.Expr, rel catalog.Relation,
 }
 
 func (p *printer) insert(s *ast.Insert, rel catalog.Relation) {
-	p.insertColumns(s, rel)
+	p.insertColumns(s)
 	p.w(" ")
 	p.overriding(s, "", " ")
 	v := s.Values()

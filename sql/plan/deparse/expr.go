@@ -146,6 +146,8 @@ func (p *printer) expr(o operand, outer *place) {
 		p.rowConstructor(e)
 	case *ast.MergeAction:
 		p.w("MERGE_ACTION()")
+	case *ast.CurrentOf:
+		p.w("CURRENT OF ", quote.Ident(e.Cursor))
 	case *ast.SessionValue:
 		p.w(strings.ToUpper(e.Kind.String()))
 		if e.Precision >= 0 && e.Kind <= ast.LocalTimestamp && e.Kind != ast.CurrentDate {

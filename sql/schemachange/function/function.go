@@ -419,10 +419,11 @@ func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) 
 	var texts []string
 	var last *plan.Logical
 	for _, st := range body {
+		_, call := st.(*ast.Call)
+		if f.Standard != 0 && (call || !bind.Handles(st)) {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not yet supported in unquoted SQL function body", ast.CommandName(st))
+		}
 		if !bind.Handles(st) {
-			if f.Standard != 0 {
-				return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not yet supported in unquoted SQL function body", ast.CommandName(st))
-			}
 			last = nil
 			continue
 		}
@@ -431,7 +432,7 @@ func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) 
 			if err != nil {
 				return placed(err, stmt.BodyPos)
 			}
-			if _, call := st.(*ast.Call); call && len(l.Result) > 0 && l.Result[0].T.OID != types.OIDVoid {
+			if call && len(l.Result) > 0 && l.Result[0].T.OID != types.OIDVoid {
 				return sqlstate.New(sqlstate.FeatureNotSupported, "calling procedures with output arguments is not supported in SQL functions")
 			}
 			last = l
