@@ -63,7 +63,7 @@ func (k KeyTypes) Cascaded(s *types.Settings, key types.Datum) (types.Datum, err
 // assignKey converts a value as an assignment does. It also returns the context of the cast.
 func assignKey(s *types.Settings, d types.Datum, from, to *types.T) (_ types.Datum, _ types.CastContext, err error) {
 	cast, context, ok := types.FindCast(from, to)
-	if !ok { // earlier releases have accepted such keys
+	if !ok {
 		return types.Null, 0, sqlstate.New(sqlstate.DatatypeMismatch, "a foreign key cannot convert type %s to %s", from.Plain(), to.Plain())
 	}
 	if cast != nil {

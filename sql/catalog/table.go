@@ -541,7 +541,7 @@ func (t *Table) Materialized() bool { return t.Query != "" }
 
 // AsView returns a View with the query of a materialized view.
 func (t *Table) AsView() *View {
-	v := &View{Header: t.Header, Query: t.Query, SearchPath: t.QueryPath, DependsOn: t.QueryDeps}
+	v := &View{Header: t.Header, Query: t.Query, DependsOn: t.QueryDeps}
 	for _, c := range t.Live {
 		v.Columns = append(v.Columns, *c)
 	}
@@ -740,10 +740,9 @@ func (s *Snapshot) DropAux() {
 
 // StoredQuery has the fields of a Table that is a materialized view.
 type StoredQuery struct {
-	// Query makes the table a materialized view. It is a SELECT, QueryPath is like View.SearchPath, and QueryDeps are its
+	// Query makes the table a materialized view. It is a SELECT, and QueryDeps are its
 	// dependencies. The table contains its result as of the last refresh.
 	Query     string       `d:"16"`
-	QueryPath []string     `d:"17"`
 	QueryDeps []Dependency `d:"18"`
 	// Populated means that the materialized view has been refreshed.
 	Populated bool `d:"19"`

@@ -17,7 +17,7 @@ import (
 //	column      2 type ordinal         operand     8 type
 //	call        3 type fn args         coalesce    9 type args
 //	operator    4 type op args         greatest   10 type flag args
-//	bool        5 kind args            nullif     11 comparison argument
+//	bool        5 kind args            nullif     11 comparison
 //	cast        6 type flags argument  is null    12 flag argument
 //	is truth   13 truth flag argument  distinct   14 flag comparison
 //	in list    15 flags type values argument
@@ -236,7 +236,9 @@ func (w *Encoder) Expr(e Expr) {
 		w.Bool(e.Greatest)
 		w.Exprs(e.Args)
 	case *NullIf:
-		w.nullIf(e)
+		w.OK = w.OK && e.Test == nil
+		w.Buf = append(w.Buf, codeNullIf)
+		w.Expr(e.Eq)
 	case *IsNull:
 		w.Buf = append(w.Buf, codeIsNull)
 		w.Bool(e.Not)
@@ -474,7 +476,9 @@ func (d *Decoder) any() Expr {
 	case codeMinMax:
 		return &MinMax{T: d.Type(), Greatest: d.Bool(), Args: d.Exprs()}
 	case codeNullIf:
-		return d.nullIf()
+		if eq := d.Call(); len(eq.Args) == 2 {
+			return &NullIf{Eq: eq}
+		}
 	case codeIsNull:
 		return &IsNull{Not: d.Bool(), Arg: d.Expr()}
 	case codeIsTruth:
@@ -497,28 +501,4 @@ func (d *Decoder) any() Expr {
 	}
 	d.in.Fail(ErrCode)
 	return NewNull()
-}
-
-// nullIf encodes NULLIF. The format has the first argument twice, so it would double in size with each nested NULLIF.
-func (w *Encoder) nullIf(e *NullIf) {
-	Walk(e.Eq.Args[0], func(x Expr) bool {
-		_, nested := x.(*NullIf)
-		w.OK = w.OK && !nested
-		return w.OK
-	})
-	w.OK = w.OK && e.Test == nil
-	if w.OK {
-		w.Buf = append(w.Buf, codeNullIf)
-		w.Expr(e.Eq)
-		w.Expr(e.Eq.Args[0])
-	}
-}
-
-// nullIf decodes NULLIF as a CASE, because earlier releases send a result that may differ from the compared argument.
-func (d *Decoder) nullIf() Expr {
-	eq, result := d.Call(), d.Expr()
-	if result == nil {
-		return nil
-	}
-	return &Case{Whens: []When{{Cond: eq, Result: &Const{T: result.Type()}}}, Else: result, T: result.Type()}
 }

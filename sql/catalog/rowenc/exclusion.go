@@ -28,7 +28,7 @@ func equalities(x *catalog.Index) int {
 // with &&, and all others with =.
 func disjointColumn(x *catalog.Index) (int, bool) {
 	n := equalities(x)
-	return n, n == len(x.Columns)-1 && x.Columns[n].Exclude == "&&" && x.Columns[n].Type.Basic().IsRange()
+	return n, n == len(x.Columns)-1 && x.Columns[n].Exclude == "&&" && x.Columns[n].Tree && x.Columns[n].Type.Basic().IsRange()
 }
 
 // ExclusionLock returns a key that transactions must lock before they write a row with these values. Two transactions that write
@@ -47,7 +47,7 @@ func (c *Codec) ExclusionLock(x *catalog.Index, values []types.Datum) ([]byte, e
 // ExclusionSpans returns the parts of an index that may contain rows that conflict with these values.
 //
 // A common constraint has columns compared with = and one range column that must not overlap. The entries are in the order of a
-// point in each range: the centre of its node, or its lower bound in an index without trees. It is sufficient to check the entries
+// point in each range: the centre of its node in the interval tree. It is sufficient to check the entries
 // whose point is inside of the new range, and their neighbours. Other ranges lie beyond these neighbours, because existing rows
 // satisfy the constraint. If a statement has written several rows, each is checked. If any two ranges overlap, then so do two
 // neighbours, so the conflict is found.
@@ -64,11 +64,8 @@ func (c *Codec) ExclusionSpans(x *catalog.Index, values []types.Datum) ([]Exclus
 		return []ExclusionSpan{{Start: prefix, End: keys.PrefixEnd(prefix)}}, nil
 	}
 	r, subtype := values[n].Range(), c.index(x).subtype(n)
-	switch {
-	case r.Empty:
+	if r.Empty {
 		return nil, nil
-	case !x.Columns[n].Tree:
-		return neighboursByLower(prefix, subtype, r)
 	}
 	v, err := intervalOf(subtype, r)
 	if err != nil {
@@ -78,22 +75,4 @@ func (c *Codec) ExclusionSpans(x *catalog.Index, values []types.Datum) ([]Exclus
 	start, end = slices.Concat(prefix, start), slices.Concat(prefix, end)
 	first, last := slices.Concat(prefix, nodeAt(nil).end()), append(prefix, markValue+1)
 	return []ExclusionSpan{{Start: first, End: start, Last: true}, {Start: start, End: end}, {Start: end, End: last, First: true}}, nil
-}
-
-// neighboursByLower returns the spans for an index without trees. A range that begins after r cannot overlap it.
-func neighboursByLower(prefix []byte, subtype *types.T, r *types.Range) (_ []ExclusionSpan, err error) {
-	prefix = append(prefix, markValue)
-	first := append(slices.Clone(prefix), rangeBelow)
-	start, end := first, append(slices.Clone(prefix), rangeAbove)
-	if !r.Lower.IsNull() {
-		if start, err = appendRangeEnd(slices.Clone(prefix), subtype, r.Lower, !r.LowerInc); err != nil {
-			return nil, err
-		}
-	}
-	if !r.Upper.IsNull() {
-		if end, err = appendRangeEnd(slices.Clone(prefix), subtype, r.Upper, r.UpperInc); err != nil {
-			return nil, err
-		}
-	}
-	return []ExclusionSpan{{Start: first, End: start, Last: true}, {Start: start, End: end}}, nil
 }

@@ -239,7 +239,7 @@ func (b *binder) checks(g *guard, row []plan.ColID, sets []policySet) ([]plan.Ch
 // policy binds the condition of a policy over a row. Subqueries run with the privileges of the role that uses the table. Names
 // are resolved as they were when the policy was created.
 func (b *binder) policy(g *guard, sql string, row []plan.ColID) (expr.Expr, error) {
-	q, err := b.pc.Trees().PolicyQuery(b.ctx, g.rel.Table, sql)
+	q, err := b.pc.Trees().Query(b.ctx, sql)
 	if err != nil {
 		return nil, err
 	}

@@ -101,21 +101,6 @@ func (codec Codec) Body(ctx context.Context, f *catalog.Function) ([]ast.Stateme
 	return codec.Statements(ctx, f.Body)
 }
 
-// PolicyQuery returns the stored condition of a policy of t in the form of RowsWhere.
-func (codec Codec) PolicyQuery(ctx context.Context, t *catalog.Table, stored string) (*ast.Select, error) {
-	tree, err := codec.Decode(ctx, t, stored)
-	if err != nil {
-		return nil, err
-	}
-	switch tree := tree.(type) {
-	case *ast.Select:
-		return tree, nil
-	case ast.Expr: // earlier releases stored only the condition
-		return codec.RowsWhere(t, tree), nil
-	}
-	return nil, errNoTree(nil)
-}
-
 // RowsWhere returns the query for the rows of a table that satisfy a condition. The condition of a policy is stored as this query.
 func (codec Codec) RowsWhere(t *catalog.Table, cond ast.Expr) *ast.Select {
 	from := &ast.TableRef{Pos: ast.NoPos, Name: ast.ObjectName{Pos: ast.NoPos, Schema: codec.Catalog.SchemaName(t.Schema), Name: t.Name}}
@@ -421,8 +406,8 @@ func (codec Codec) nameSampleMethod(ctx context.Context, s *ast.TableSample) err
 	return err
 }
 
-// hideVersions hides the rows old and new from a stored statement that does not list them. In a tree of an earlier release, these
-// names refer to parameters.
+// hideVersions hides the rows old and new from a stored statement that does not list them. A stored statement lists those that
+// it uses (listVersions).
 func hideVersions(node any) {
 	list, versions := ast.ReturningOf(node)
 	for _, isNew := range []bool{false, true} {

@@ -199,7 +199,7 @@ func (ch *Checker) checkPoliciesApply(then, now *catalog.Table, policies []*cata
 		if p.Using == nil || !p.For('r') {
 			continue
 		}
-		_, err := pc.Trees().PolicyQuery(ch.state.Ctx, then, p.Using.SQL)
+		_, err := pc.Trees().Query(ch.state.Ctx, p.Using.SQL)
 		missing := err != nil && sqlstate.CodeOf(err) == sqlstate.DataCorrupted // the binder reports other errors
 		if missing || !sameColumnNames(p.Using, then, now) {
 			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "policy %q for table %q uses an object that did not exist at the requested time", p.Name, then.Name).
