@@ -53,8 +53,8 @@ func preparedSession(t testing.TB) (*sql.Session, *discardClient) {
 	return s, c
 }
 
-// run executes a prepared statement, as the messages Bind, Execute and Sync do.
-func run(t testing.TB, s *sql.Session, name []byte, params ...[]byte) {
+// runSQL executes a prepared statement, as the messages Bind, Execute and Sync do.
+func runSQL(t testing.TB, s *sql.Session, name []byte, params ...[]byte) {
 	err := errors.Join(s.Bind(nil, name, nil, params, nil), s.Execute(nil, 0))
 	_, synced := s.Sync()
 	if err := errors.Join(err, synced); err != nil {
@@ -75,14 +75,14 @@ func TestAllocations(t *testing.T) {
 		max  float64
 		f    func()
 	}{
-		{"prepared select", 5, func() { run(t, s, []byte("read"), keys...) }},
+		{"prepared select", 5, func() { runSQL(t, s, []byte("read"), keys...) }},
 		{"simple select", 5, func() {
 			if err := s.Query(simple); err != nil {
 				t.Fatal(err)
 			}
 		}},
-		{"prepared join", 40, func() { run(t, s, []byte("join"), keys...) }},
-		{"prepared update", 20, func() { run(t, s, []byte("write"), both...) }},
+		{"prepared join", 40, func() { runSQL(t, s, []byte("join"), keys...) }},
+		{"prepared update", 20, func() { runSQL(t, s, []byte("write"), both...) }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tc.f()
@@ -106,7 +106,7 @@ func BenchmarkSession(b *testing.B) {
 		b.ReportAllocs()
 		for i := 0; b.Loop(); i++ {
 			key = strconv.AppendInt(key[:0], int64(i%1000+1), 10)
-			run(b, s, []byte("read"), key)
+			runSQL(b, s, []byte("read"), key)
 		}
 	})
 	b.Run("simple select", func(b *testing.B) {
@@ -121,7 +121,7 @@ func BenchmarkSession(b *testing.B) {
 		b.ReportAllocs()
 		for i := 0; b.Loop(); i++ {
 			key = strconv.AppendInt(key[:0], int64(i%1000+1), 10)
-			run(b, s, []byte("write"), []byte("5"), key)
+			runSQL(b, s, []byte("write"), []byte("5"), key)
 		}
 	})
 }

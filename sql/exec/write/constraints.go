@@ -124,7 +124,7 @@ func (p *pipeline) checkOld(c *change) error {
 		return nil
 	}
 	w := c.from.w
-	if err := w.plan.Faults.Err(w.t, c.event()); err != nil || p.r.ForeignWrites() == 0 {
+	if err := w.plan.Faults.Err(w.t, c.event()); err != nil || p.r.ForeignWrites() == p.readAt {
 		return err
 	}
 	value, ok, err := p.r.WithWrites().Get(p.r.Ctx, c.key, lockFor(false))

@@ -42,6 +42,7 @@ const (
 // uniqueCheck is a written row whose key must be unique at the end of the transaction. The entries of a deferrable constraint
 // contain the primary key, so duplicates can exist until then.
 type uniqueCheck struct {
+	turn  int // see after.go
 	w     *plan.TableWrite
 	index int // position in Table.Indexes
 	key   []byte
@@ -122,7 +123,7 @@ func (d *Deferred) Check(r *State) error {
 		}
 		q := constraintQueue{checks: d.checks, actions: d.actions, uniques: d.uniques}
 		d.checks, d.actions, d.uniques = nil, nil, nil
-		if err := q.runAlone(r, true); err != nil {
+		if err := q.runDeferred(r); err != nil {
 			return err
 		}
 	}
@@ -167,7 +168,7 @@ func (d *Deferred) CheckImmediate(r *State) error {
 		}
 	}
 	d.checks, d.actions, d.uniques = left.checks, left.actions, left.uniques
-	return q.runAlone(r, true)
+	return q.runDeferred(r)
 }
 
 // defers reports whether the execution leaves a constraint to the end of the transaction.
@@ -175,12 +176,12 @@ func (r *State) defers(oid catalog.ID, deferrable, initially bool) bool {
 	return !r.late && r.Deferred.defers(oid, deferrable, initially)
 }
 
-// runAlone runs the queue after the executions that have filled it. late says that its checks were deferred.
-func (q *constraintQueue) runAlone(r *State, late bool) error {
+// runDeferred runs a queue of deferred checks.
+func (q *constraintQueue) runDeferred(r *State) error {
 	if len(q.checks)+len(q.actions)+len(q.uniques) == 0 {
 		return nil
 	}
-	r.late, q.r = late, r
+	r.late, q.r = true, r
 	if r.Virtual.Catalog != nil && r.Virtual.Catalog.HasChanges() {
 		q.checks = slices.DeleteFunc(slices.Clone(q.checks), func(k fkCheck) bool { // the key may have been dropped since
 			t := r.Virtual.Catalog.Table(k.table.ID)
@@ -188,7 +189,10 @@ func (q *constraintQueue) runAlone(r *State, late bool) error {
 		})
 	}
 	r.constraints = *q
-	return r.constraints.run()
+	if err := r.constraints.runActionsUpTo(lastTurn); err != nil {
+		return err
+	}
+	return r.constraints.runChecksUpTo(lastTurn)
 }
 
 func (u *uniqueCheck) of() *catalog.Index { return &u.w.Table.Indexes[u.index] }
@@ -234,7 +238,7 @@ func (q *constraintQueue) written(w *writer, old, row types.Row) error {
 			return err
 		}
 		if key != nil && !slices.Equal(was, key) {
-			q.uniques = append(q.uniques, uniqueCheck{w: w.plan, index: i, key: key, row: run.CloneRow(row)})
+			q.uniques = append(q.uniques, uniqueCheck{turn: q.r.turn(), w: w.plan, index: i, key: key, row: run.CloneRow(row)})
 		}
 	}
 	return nil

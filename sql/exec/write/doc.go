@@ -10,7 +10,7 @@
 //	  report     WITH CHECK OPTION, command tag, RETURNING
 //
 // A step that each change needs belongs in pipeline.store. At the end of the statement, State.Finish runs the actions and checks of foreign
-// keys, and then the AFTER triggers. Deferred has those that wait for the commit, and Load those of a COPY.
+// keys, and the AFTER triggers (after.go). Deferred has those that wait for the commit, and Load those of a COPY.
 //
 // A change carries all that differs between the parts of a statement, such as the set columns and the policies (target). A writer knows
 // only how its table is stored.
@@ -31,6 +31,5 @@
 //
 // # Not done here
 //
-// PostgreSQL handles the foreign keys and the AFTER triggers of one row before those of the next. Here, all foreign keys come first, so
-// that their reads share round trips. Schema changes and restores write whole tables without this package (sql/schemachange/backfill).
+// Schema changes and restores write whole tables without this package (sql/schemachange/backfill).
 package write

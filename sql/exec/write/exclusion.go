@@ -35,7 +35,7 @@ func (q *constraintQueue) exclude(w *writer, old, row types.Row) error {
 		if values == nil {
 			continue
 		}
-		u := uniqueCheck{w: w.plan, index: i, row: run.CloneRow(row)}
+		u := uniqueCheck{turn: q.r.turn(), w: w.plan, index: i, row: run.CloneRow(row)}
 		if u.key, err = w.codec.ExclusionLock(u.of(), values); err != nil {
 			return err
 		}

@@ -18,8 +18,7 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// As in PostgreSQL, foreign keys are processed when the statement has made all of its changes. First the actions of changed
-// referenced rows run, which may change more rows. Then new references are checked.
+// Foreign keys are processed when the statement has made all of its changes (after.go).
 //
 // The other table of a foreign key is locked only when a check or an action needs its rows. It may have changed since the statement was
 // planned. A check then reads the current version (Host.UseForCheck), and an action gets a new plan (writerFor). The foreign key itself
@@ -32,6 +31,9 @@ type constraintQueue struct {
 	checks  []fkCheck
 	actions []fkAction
 	uniques []uniqueCheck
+	// turn is the argument of the running runChecksUpTo. early has the checks of its batch that have failed before their turn.
+	turn  int
+	early []fkCheck
 	// seen has the position in checks for the values of each check, unless there are only a few.
 	seen map[string]int
 	// keyMem is the last key of a probe. Its spare capacity is the rest of a block of keyBlockBytes.
@@ -44,6 +46,7 @@ type constraintQueue struct {
 
 // fkCheck is a row whose values must exist in the referenced table.
 type fkCheck struct {
+	turn    int // see after.go
 	related map[catalog.ID]*plan.TableWrite
 	table   *catalog.Table
 	fk      *catalog.ForeignKey
@@ -60,6 +63,7 @@ type fkCheck struct {
 // fkAction is a referenced row whose key was changed or deleted. old is the row before the change. updated is the row after the
 // change, or nil if the row was deleted. Both have only the referenced columns.
 type fkAction struct {
+	turn         int // see after.go
 	w            *plan.TableWrite
 	in           catalog.InboundKey
 	old, updated types.Row
@@ -75,7 +79,7 @@ func (a *fkAction) event(action catalog.FKAction) catalog.TriggerType {
 
 // queueAction queues the action of a foreign key for a row of w's table. updated is nil if the row was deleted.
 func (q *constraintQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey, old, updated types.Row) {
-	a := fkAction{w: w, in: in}
+	a := fkAction{turn: q.r.turn(), w: w, in: in}
 	var columns []catalog.AttNum
 	if fk := a.foreignKey(); fk != nil && fk.NotEnforced {
 		return
@@ -172,7 +176,7 @@ func (q *constraintQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row
 		return nil
 	}
 	deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred)
-	c := fkCheck{related: w.plan.Related, table: w.t, fk: fk, late: deferred || moved, moved: moved && !deferred}
+	c := fkCheck{turn: q.r.turn(), related: w.plan.Related, table: w.t, fk: fk, late: deferred || moved, moved: moved && !deferred}
 	if c.late || q.r.mayChangeWrittenRows() {
 		rowKey, err := w.codec.AppendRowKey(nil, row)
 		if err != nil {
@@ -259,44 +263,6 @@ func differ(a, b types.Datum) bool {
 func (a *fkAction) foreignKey() *catalog.ForeignKey {
 	if child := a.w.Related[a.in.Table]; child != nil {
 		return child.Table.ForeignKeyByOID(a.in.Constraint)
-	}
-	return nil
-}
-
-// run runs all actions and then all checks.
-func (q *constraintQueue) run() error {
-	for len(q.actions) > 0 {
-		n := min(len(q.actions), q.batchSize())
-		batch := q.actions[:n]
-		q.actions = q.actions[n:]
-		if err := q.runActions(batch); err != nil {
-			return err
-		}
-	}
-	checks := q.checks
-	q.checks, q.seen = nil, nil
-	for len(checks) > 0 {
-		n := min(len(checks), q.batchSize())
-		if err := q.verify(checks[:n]); err != nil {
-			return err
-		}
-		checks = checks[n:]
-	}
-	uniques := q.uniques
-	q.uniques = nil
-	for _, u := range uniques {
-		x := u.of()
-		excludes := x.Excludes()
-		// The check of an exclusion constraint evaluates its expressions. So it must not leave a security-restricted operation.
-		if q.r.defers(x.ConstraintOID, x.Deferrable, x.Deferred) && !(excludes && q.r.Restricted) {
-			q.r.Deferred.uniques = append(q.r.Deferred.uniques, u)
-		} else if excludes {
-			if err := q.excluded(u); err != nil {
-				return err
-			}
-		} else if err := q.alone(u); err != nil {
-			return err
-		}
 	}
 	return nil
 }
@@ -496,12 +462,12 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 	}
 	event := a.event(action)
 	top, topKey := declared(child.Related, child.Table, fk)
+	p := pipeline{r: q.r, root: a.target(q.r.writerBelow(top, child), fk), since: q.r.Txn.Meta().Seq, readAt: q.r.ForeignWrites()}
 	if len(top.Triggers) > 0 {
-		if err := a.target(q.r.writer(child.Related[top.ID]), topKey).aroundStatement(event); err != nil {
+		if p.ended, err = a.target(q.r.writer(child.Related[top.ID]), topKey).aroundStatement(event); err != nil {
 			return err
 		}
 	}
-	p := pipeline{r: q.r, root: a.target(q.r.writerBelow(top, child), fk), since: q.r.Txn.Meta().Seq}
 	p.router = func() (*target, error) { // rows move only below the table that has declared the foreign key
 		w, err := q.writerFor(a, top.ID, true)
 		return &target{w: w}, err

@@ -104,6 +104,13 @@ func (q *constraintQueue) missing(p *fkProbe) error {
 	if p.err != nil {
 		return p.err
 	}
+	if c.moved { // the action of any later row may still change the reference
+		c.turn = lastTurn
+	}
+	if c.turn > q.turn {
+		q.early = append(q.early, *c)
+		return nil
+	}
 	if l := q.r.Load; l != nil {
 		return l.postpone(*c)
 	}

@@ -29,10 +29,21 @@ func (l *Load) Finish(r *State) error {
 			return err
 		}
 	}
-	if err := l.checks.runAlone(r, false); err != nil {
-		return err
+	r.constraints.checks, r.constraints.uniques, r.events = l.checks.checks, l.checks.uniques, append(l.events, l.ended...)
+	return r.runQueues()
+}
+
+// add takes the queues of an execution. It keeps only the checks that a later row or a trigger may satisfy.
+func (l *Load) add(r *State) error {
+	l.events = append(l.events, r.events...)
+	q := &r.constraints
+	for ; len(q.uniques) > 0 && r.Plan.CallsMayWrite; q.uniques = q.uniques[1:] {
+		l.checks.uniques = append(l.checks.uniques, q.uniques[0])
+		if err := l.Mem.Grow(postponedBytes + run.RowSize(q.uniques[0].row)); err != nil {
+			return err
+		}
 	}
-	return r.fireAll(append(l.events, l.ended...))
+	return q.runChecksUpTo(lastTurn)
 }
 
 // postponedBytes is the estimated memory of a postponed check, without its values.

@@ -98,7 +98,7 @@ func (r *State) finishClaims() error {
 	switch {
 	case !r.claimed:
 	case r.Last && !r.Deferred.Pending(): // the commit verifies them
-	case r.firing && !r.CatchesErrors && r.mayLeaveClaims(): // fireAfter of the outermost statement does
+	case r.firing && !r.CatchesErrors && r.mayLeaveClaims(): // runQueues of the outermost statement does
 	default:
 		return r.verifyClaims()
 	}

@@ -32,6 +32,10 @@ type pipeline struct {
 
 	// since is the number of the transaction's last write before the first change.
 	since uint32
+	// readAt is the result of State.ForeignWrites when the old rows were read, or 0.
+	readAt int
+	// ended has the AFTER STATEMENT triggers.
+	ended []TriggerEvent
 	// inserted, updated and deleted count the written changes.
 	inserted, updated, deleted int64
 
@@ -47,9 +51,9 @@ type pipeline struct {
 const queueRows = 256
 
 // begin starts the statement for each of its events.
-func (p *pipeline) begin(events ...catalog.TriggerType) error {
+func (p *pipeline) begin(events ...catalog.TriggerType) (err error) {
 	p.queue = p.queue[:0] // a point statement reuses its pipeline, also after a panic
-	err := p.root.aroundStatement(events...)
+	p.ended, err = p.root.aroundStatement(events...)
 	p.since = p.r.Txn.Meta().Seq
 	return err
 }
@@ -133,7 +137,11 @@ func (p *pipeline) beforeUpdate(c *change) (ok bool, err error) {
 	if ok, err = p.beforeInsert(c); ok || err != nil {
 		return ok, err
 	}
-	c.to, c.row = nil, nil // as in PostgreSQL, the trigger prevents only the insert, and the statement does not count the row
+	c.row = nil
+	if err := c.collectInAncestors(); err != nil { // the transition table of the update has the old row
+		return false, err
+	}
+	c.to = nil // as in PostgreSQL, the trigger prevents only the insert, and the statement does not count the row
 	return false, p.store(c)
 }
 
@@ -183,10 +191,10 @@ func (p *pipeline) store(c *change) error {
 		return err
 	}
 	c.count(p.r.Changes)
-	if err := c.queueTriggers(); err != nil {
+	if err := p.r.constraints.add(c); err != nil {
 		return err
 	}
-	return p.r.constraints.add(c)
+	return c.queueTriggers()
 }
 
 // report checks a written change against the views, counts it for the command tag, and evaluates RETURNING.
@@ -213,7 +221,13 @@ func (p *pipeline) end(cause error) error {
 	if err := cmp.Or(p.postponed.err(), p.flush(), cause); err != nil {
 		return err
 	}
-	return p.writePostponed()
+	err := p.writePostponed()
+	if l := p.r.Load; l != nil {
+		l.ended = append(l.ended, p.ended...)
+	} else {
+		p.r.events = append(p.r.events, p.ended...)
+	}
+	return err
 }
 
 // affected returns the number of rows for the command tag.

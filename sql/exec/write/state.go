@@ -82,8 +82,8 @@ type State struct {
 	constraints constraintQueue
 	// prefetch has the keys that are locked in advance for a batch of upserts or of actions of foreign keys.
 	prefetch prefetch
-	// events holds the pending AFTER triggers for rows, and ended holds those for statements.
-	events, ended []TriggerEvent
+	// events holds the pending AFTER triggers.
+	events []TriggerEvent
 	// rows holds the transition tables of the statement.
 	rows    map[tableEvent]*ChangedRows
 	writers map[writerKey]*writer
@@ -142,20 +142,6 @@ func (r *State) noteRow(key []byte) error {
 // HasRow reports whether a part of the statement has already written or deleted the row with a key. It knows only hidden writes.
 // That suffices, because a statement with several writing parts hides all of them.
 func (r *State) HasRow(rowKey []byte) bool { return r.written[string(rowKey)] }
-
-// Finish checks foreign keys and runs AFTER triggers.
-func (r *State) Finish() error {
-	if err := r.constraints.run(); err != nil {
-		return r.firstError(err)
-	}
-	if r.Restricted && r.Deferred.events() > r.deferred {
-		return r.firstError(errDeferredInRestricted())
-	}
-	if err := r.fireAfter(); err != nil {
-		return err
-	}
-	return r.finishClaims()
-}
 
 // asOwner calls fn as the owner of a table.
 func (r *State) asOwner(t *catalog.Table, fn func() error) error {

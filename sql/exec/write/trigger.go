@@ -47,6 +47,8 @@ type TriggerEvent struct {
 	Author catalog.ID
 	// Role is the result of rolePinner, which replaces Author.
 	Role catalog.ID
+	// part is the value of Changed.parts when a trigger for the statement was queued.
+	part int
 	// oldXmin and newXmin are the system column xmin of the rows. They are 0 unless Triggers.ReadsXmin has asked for them.
 	oldXmin, newXmin uint32
 }
@@ -110,6 +112,8 @@ func (w *writer) oldXmin(event catalog.TriggerType, key []byte) (xmin uint32, er
 type ChangedRows struct {
 	Old, New         []types.Row
 	keepOld, keepNew bool
+	// parts counts the parts of the statement that make this kind of change. Only the last fires the AFTER STATEMENT triggers.
+	parts int
 }
 
 // tableEvent identifies a table and a kind of change.
@@ -340,32 +344,31 @@ func (r *State) changedRows(t *catalog.Table, event catalog.TriggerType) (rows *
 	return rows, false
 }
 
-// aroundStatement runs the BEFORE STATEMENT triggers and queues the AFTER STATEMENT triggers. The latter run in the reverse order
+// aroundStatement runs the BEFORE STATEMENT triggers and returns the AFTER STATEMENT triggers. The latter run in the reverse order
 // of events. If several parts of a statement make the same kind of change to a table, the triggers fire only once.
 //
 // It fails if the publications of the table forbid one of the events, even if no row is affected.
-func (t *target) aroundStatement(events ...catalog.TriggerType) error {
+func (t *target) aroundStatement(events ...catalog.TriggerType) (ended []TriggerEvent, _ error) {
 	w := t.w
 	for _, event := range events {
 		if err := w.plan.Faults.Err(w.t, event); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if len(w.t.Triggers) == 0 || w.r.Plan.NoStatementTriggers {
-		return nil
+		return nil, nil
 	}
-	var ended []TriggerEvent
 	for _, event := range events {
 		rows, begun := w.r.changedRows(w.t, event)
 		if begun && w.r.Load != nil {
 			continue
 		}
-		w.r.ended = slices.DeleteFunc(w.r.ended, func(e TriggerEvent) bool { return e.Changed == rows }) // the last part decides
+		rows.parts++
 		var after []TriggerEvent
 		for g := range w.t.TriggersFor(catalog.TriggerBefore|event, w.r.Replica) {
 			if !begun && concerns(w.t, g, event, t.set) {
 				if _, err := w.r.fire(&TriggerEvent{Table: w.t, Trigger: g, Event: event}); err != nil {
-					return err
+					return nil, err
 				}
 			}
 		}
@@ -373,49 +376,16 @@ func (t *target) aroundStatement(events ...catalog.TriggerType) error {
 			if !concerns(w.t, g, event, t.set) {
 				continue
 			}
-			e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Changed: rows, Author: cmp.Or(w.r.owner, w.r.Role)}
+			e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Changed: rows, part: rows.parts, Author: cmp.Or(w.r.owner, w.r.Role)}
 			if wants, err := w.r.wants(&e); err != nil {
-				return err
+				return nil, err
 			} else if wants {
 				after = append(after, e)
 			}
 		}
 		ended = append(after, ended...)
 	}
-	w.r.ended = append(w.r.ended, ended...)
-	return nil
-}
-
-// fireAfter runs the AFTER triggers of the statement, first those for rows, then those for the statement.
-func (r *State) fireAfter() error {
-	events, ended := r.events, r.ended
-	r.events, r.ended, r.rows = nil, nil, nil
-	if l := r.Load; l != nil {
-		l.events, l.ended = append(l.events, events...), append(l.ended, ended...)
-		return nil
-	}
-	if events = append(events, ended...); len(events) == 0 {
-		return nil
-	}
-	if err := r.verifyClaims(); err != nil {
-		return err
-	}
-	if r.firing {
-		return r.fireAll(events)
-	}
-	// The triggers of the outermost statement can share round trips: they reserve numbers, and leave their claims to it.
-	r.firing, r.claimed = true, true
-	defer func() {
-		r.firing = false
-		r.Host.Firing(0, 0)
-	}()
-	for i := range events {
-		r.Host.Firing(i, len(events)-i)
-		if _, err := r.Triggers.Fire(&events[i]); err != nil {
-			return r.firstError(err)
-		}
-	}
-	return r.verifyClaims()
+	return ended, nil
 }
 
 // fireAll calls the triggers of the given events.
