@@ -104,7 +104,7 @@ func TestPlantedPanics(t *testing.T) {
 	allServe()
 
 	// The helpers of a statement evaluate the condition on the node of the leaseholder.
-	plant("exec.(*task).run")
+	plant("run.(*Task).run")
 	var codes []string
 	for _, c := range clients {
 		c.must(ctx, "RESET max_parallel_workers_per_gather; SET debug_parallel_query = on")

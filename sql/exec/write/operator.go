@@ -45,10 +45,10 @@ func (o *changeOp) init(n plan.PhysNode, in run.Operator, events catalog.Trigger
 	if o.parts != nil && events&catalog.TriggerUpdate != 0 {
 		events |= catalog.TriggerDelete | catalog.TriggerInsert // rows may move to other partitions
 	}
-	// As in PostgreSQL, user-defined code that runs for a row sees the changes of the earlier rows, and no effects of later ones.
-	observed := r.Plan.Traits.Any(expr.MayWrite) || o.instead || o.anyTable(func(t *catalog.Table) bool { return firesBetweenRows(t, events) })
-	o.batches = !observed && !slices.ContainsFunc(returning, r.Plan.Effects().In) &&
-		(r.Batches || !o.anyTable(hasTriggers))
+	// As in PostgreSQL, code that runs for a row sees the changes of the earlier rows, and no effects of later ones.
+	observed := r.Plan.Traits.Any(expr.MayWrite) || o.instead || slices.ContainsFunc(returning, r.Plan.Effects().In) ||
+		o.anyTable(func(t *catalog.Table) bool { return firesBetweenRows(t, events) })
+	o.batches = !observed && (r.Batches || !o.anyTable(hasTriggers))
 	_, isList := source.(*plan.PValues)
 	o.rowByRow = observed && !isList && plan.PhysTraits(source).Any(r.Plan.Effects())
 	// The queries of a statement must not see its writes.

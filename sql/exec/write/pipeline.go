@@ -69,7 +69,9 @@ func (p *pipeline) apply(c change) (ok bool, err error) {
 	if ok, err = p.prepare(&c); !ok || err != nil {
 		return false, err
 	}
-	waits := p.batches && (len(p.queue) > 0 || len(c.newKeys) > 0 || c.needsKeyLock())
+	// COPY can repeat an execution after ErrPartitionChanged only if it has routed all rows before it writes the first.
+	routesFirst := p.r.Load != nil && p.parts != nil
+	waits := p.batches && (len(p.queue) > 0 || len(c.newKeys) > 0 || c.needsKeyLock() || routesFirst)
 	if waits && c.input != nil { // an INSERT flushes the queue while its values are valid
 		p.queuedBytes += c.copyValues()
 	}
