@@ -152,7 +152,11 @@ func (s *writeSchema) addStatementTrigger() {
 		tables, shown = " old table o", shown+", array(select o::text from o order by 1)"
 	}
 	if event != "delete" {
-		tables, shown = tables+" new table n", shown+", array(select n::text from n order by 1)"
+		row := "n"
+		if s.partitioned { // PostgreSQL may omit the generated columns of a routed row
+			row = "row(" + writeColumns + ")"
+		}
+		tables, shown = tables+" new table n", shown+", array(select "+row+"::text from n order by 1)"
 	}
 	table := s.triggerTable()
 	s.showsMovedRows = s.showsMovedRows || s.partitioned && event == "update" && table == "t"

@@ -79,8 +79,7 @@ func (s *Rescans) store(r *State, n plan.PhysNode) error {
 	input, conds := unfiltered(n)
 	x := &storedInput{r: r, conds: conds}
 	x.findKeys()
-	// The result of a stable function can change if the statement calls set_config.
-	forbidden := expr.Unrepeatable | expr.ReadsOuterRow | expr.RerunsSubquery | expr.CallsStable.If(r.Plan.Traits.Any(expr.AsksSession))
+	forbidden := expr.Unrepeatable | expr.ReadsOuterRow | expr.RerunsSubquery | x.unstable()
 	if len(x.keys) == 0 || r.Plan.CallsMayWrite || plan.PhysTraits(input).Any(forbidden) {
 		return nil
 	}
@@ -149,15 +148,21 @@ func unfiltered(n plan.PhysNode) (input plan.PhysNode, conds []expr.Expr) {
 // plainValues reports whether comparisons of a type's values never fail.
 func plainValues(t *types.T) bool { return t.Family != types.FamRecord && t.Family != types.FamArray }
 
+// unstable returns expr.CallsStable if the result of a stable function can change, because the statement may call set_config.
+func (x *storedInput) unstable() expr.Traits {
+	return expr.CallsStable.If(x.r.Plan.Traits.Any(expr.CallsVolatile | expr.CallsUserCode | expr.ChecksDomain))
+}
+
 // findKeys looks for equalities between the row and outer rows.
 func (x *storedInput) findKeys() {
+	decisive := keyTraits | x.unstable()
 	for _, e := range x.conds {
 		c, ok := e.(*expr.Call)
 		if !ok || c.Op == nil || c.Op.Compare != expr.CmpEQ || c.Args[0].Type().Family != c.Args[1].Type().Family || !plainValues(c.Args[0].Type()) {
 			continue
 		}
 		for i, key := range c.Args {
-			if other := c.Args[1-i]; expr.TraitsOf(key)&keyTraits == expr.ReadsRow && expr.TraitsOf(other)&keyTraits == expr.ReadsOuterRow {
+			if other := c.Args[1-i]; expr.TraitsOf(key)&decisive == expr.ReadsRow && expr.TraitsOf(other)&decisive == expr.ReadsOuterRow {
 				x.keys, x.outer = append(x.keys, key), append(x.outer, other)
 			}
 		}
@@ -166,7 +171,7 @@ func (x *storedInput) findKeys() {
 
 // keyTraits decide whether an expression can be a key. It must read only one side, and permit an evaluation in advance. For example, a
 // user-defined function could reveal a row that an earlier condition hides.
-const keyTraits = expr.ReadsRow | expr.ReadsOuterRow | expr.Mutable | expr.CallsUserCode | expr.ChecksDomain
+const keyTraits = expr.ReadsRow | expr.ReadsOuterRow | expr.Immovable | expr.CallsUserCode | expr.ChecksDomain
 
 // open begins a run for the current outer rows. It returns false if their keys cannot be computed. The conditions then report the
 // error, if a row gets that far.

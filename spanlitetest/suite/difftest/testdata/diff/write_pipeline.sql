@@ -40,7 +40,7 @@ create function close_task() returns trigger language plpgsql as $$ begin new.st
 create trigger t before update on task for each row execute function close_task();
 merge into task using (values (2)) s (id) on task.id = s.id when matched then update set id = 2;
 update owner set id = 4 where id = 3;
-select tableoid::regclass, * from task order by id;
+select tableoid::regclass::text, * from task order by id;
 -- A volatile function sees the earlier rows.
 create table seat(id int primary key, taken int);
 insert into seat values (1, 0), (2, 0), (3, 0);
