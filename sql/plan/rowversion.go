@@ -33,4 +33,3 @@ type PRowVersions struct {
 	// Xmin is the input position of the old row's xmin, or -1.
 	Xmin int
 }
-
