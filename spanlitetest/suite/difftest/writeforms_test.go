@@ -109,14 +109,12 @@ func (s *writeSchema) changeForms(c rowChange) []writeForm {
 	if c.set == nil {
 		return forms
 	}
-	forms = append(forms,
+	return append(forms,
 		formOf("as MERGE that also deletes", fmt.Sprintf("merge into t x using %s on x.id = k when matched and k = %s then delete when matched%s then %s%s",
 			source, s.pick(c.ids...), c.condition, action, c.returning)),
 		formOf("with a unique column set to itself", c.alsoSetting(s.pick("code", "id")).on("t", c.ids...)),
 		formOf("as an upsert", fmt.Sprintf("insert into %s as x (%s) select k, k + 70, 10, 0 from %s on conflict (id) do %s where true%s%s",
 			s.pick("t", "t", "v"), writeColumns, source, action, c.condition, c.returning)))
-	// PostgreSQL's transition tables omit the rows that MERGE moves (docs/compatibility.md).
-	return slices.DeleteFunc(forms, func(f writeForm) bool { return s.showsMovedRows && strings.HasPrefix(f.name, "as MERGE") })
 }
 
 // asAction changes a copy of t, from which a foreign key cascades.

@@ -12,8 +12,6 @@ type writeSchema struct {
 	// leaves are the tables that store the rows of t. The first has the ids below 4.
 	leaves      []string
 	partitioned bool
-	// showsMovedRows says that a transition table has the rows that move to another partition.
-	showsMovedRows bool
 }
 
 const (
@@ -159,6 +157,5 @@ func (s *writeSchema) addStatementTrigger() {
 		tables, shown = tables+" new table n", shown+", array(select "+row+"::text from n order by 1)"
 	}
 	table := s.triggerTable()
-	s.showsMovedRows = s.showsMovedRows || s.partitioned && event == "update" && table == "t"
 	s.addTrigger(fmt.Sprintf("after %s on %s referencing%s", event, table, tables), shown, "")
 }

@@ -191,16 +191,19 @@ func (p *pipeline) leave(c *change) (leaves bool, err error) {
 	if p.router != nil {
 		top, err = p.router()
 	}
-	if err != nil || top.w.t.ID == w.t.ID {
-		return false, err // complete refuses the row
-	}
-	if err := w.mayLeave(top.w.t); err != nil {
+	if err != nil {
 		return false, err
 	}
 	if err := assign(p.r.Eval, c.row, w.plan.Generated, c.row); err != nil { // the triggers of the insert see these values
 		return false, err
 	}
 	clearVirtual(w.t, c.row)
+	if top.w.t.ID == w.t.ID {
+		return false, w.withinBounds(c.row)
+	}
+	if err := w.mayLeave(top.w.t); err != nil {
+		return false, err
+	}
 	c.to, c.row = top, raised(w.levelOf(top.w.t).Ords, c.row)
 	if p.batches || c.keysLocked {
 		return true, nil

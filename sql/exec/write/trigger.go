@@ -401,6 +401,10 @@ func (r *State) fireAll(events []TriggerEvent) error {
 // collectInAncestors adds a change to the transition tables of the partitioned or inherited table that the statement names.
 func (c *change) collectInAncestors() error {
 	w := cmp.Or(c.from, c.to).w
+	if c.moves() && w.r.Plan.Kind == plan.KindMerge { // PostgreSQL shows this move as a delete and an insert
+		deleted, inserted := change{from: c.from, old: c.old}, change{to: c.to, row: c.row}
+		return cmp.Or(deleted.collectInAncestors(), inserted.collectInAncestors())
+	}
 	for i := range w.plan.Above {
 		if err := c.collect(w.r, w.plan.Above[i].Table); err != nil {
 			return err
