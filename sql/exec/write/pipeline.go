@@ -140,8 +140,10 @@ func (p *pipeline) beforeUpdate(c *change) (ok bool, err error) {
 		return ok, err
 	}
 	c.row = nil
-	if err := c.collectInAncestors(); err != nil { // the transition table of the update has the old row
-		return false, err
+	if p.r.Plan.Kind != plan.KindMerge { // the transition table of an UPDATE has the old row; for MERGE, store collects the delete
+		if err := c.collectInAncestors(); err != nil {
+			return false, err
+		}
 	}
 	c.to = nil // as in PostgreSQL, the trigger prevents only the insert, and the statement does not count the row
 	return false, p.store(c)

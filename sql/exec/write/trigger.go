@@ -228,8 +228,7 @@ func concerns(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType, s
 	})
 }
 
-// queueTriggers queues the AFTER triggers of a change. A move to another partition is a delete and an insert there, and an update in
-// the transition tables of the common ancestors.
+// queueTriggers queues the AFTER triggers of a change. A move to another partition is a delete and an insert there.
 func (c *change) queueTriggers() error {
 	if err := c.collectInAncestors(); err != nil {
 		return err

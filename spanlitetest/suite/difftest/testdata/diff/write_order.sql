@@ -76,3 +76,7 @@ alter table w alter a set default wn();
 insert into w select generate_series(3, 5) returning *;
 alter table w add check (wn() < 6);
 insert into w values (6, 0), (7, 0);
+-- MERGE moves a row, and a trigger skips the insert.
+create trigger x before insert on p for each row execute function skip();
+create trigger z after delete on p referencing old table o execute function tr();
+merge into p using (values (5)) s (k) on id = k when matched then update set id = 15;
