@@ -79,4 +79,4 @@ insert into w values (6, 0), (7, 0);
 -- MERGE moves a row, and a trigger skips the insert.
 create trigger x before insert on p for each row execute function skip();
 create trigger z after delete on p referencing old table o execute function tr();
-merge into p using (values (5)) s (k) on id = k when matched then update set id = 15;
+merge into p using (values (5)) s (k) on id = k when matched and k = 0 then delete when matched then update set id = 15;
