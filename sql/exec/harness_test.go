@@ -572,7 +572,7 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 	}
 	return new(env.NewContext(run.Statement{
 		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, memory.NewPool(1<<32).NewAccount()), WorkMem: db.work, ScanPageBytes: page,
-		FastPaths: run.FastPaths{PushDown: db.scans != nil, ReadAhead: true, Batches: true, BlindWrites: true, Workers: db.workers, ForceParallel: true},
+		FastPaths: run.FastPaths{PushDown: db.scans != nil, Batches: true, BlindWrites: true, Workers: db.workers, ForceParallel: true},
 	}))
 }
 

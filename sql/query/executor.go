@@ -152,7 +152,7 @@ func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *memory.Acc
 	}
 	if ex.state.FastPaths() {
 		st.FastPaths = run.FastPaths{
-			PushDown: ex.state.Vars.PushDown, ReadAhead: true, CachePostings: true, LateChecks: true, BlindWrites: true, Reuse: true,
+			PushDown: ex.state.Vars.PushDown, CachePostings: true, LateChecks: true, BlindWrites: true, Reuse: true,
 			Batches: true, Workers: ex.state.Vars.ParallelWorkers, ForceParallel: ex.state.Vars.ForceParallel,
 		}
 	}

@@ -46,8 +46,6 @@ type Statement struct {
 type FastPaths struct {
 	// PushDown lets the leaseholders filter and aggregate rows.
 	PushDown bool
-	// ReadAhead lets a scan read its next page in the background.
-	ReadAhead bool
 	// CachePostings lets searches exchange the lists of inverted indexes with Env.Postings.
 	CachePostings bool
 	// LateChecks lets an INSERT or a large COPY check its unique keys after it has written them.

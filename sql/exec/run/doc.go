@@ -6,6 +6,6 @@
 //	Decoder    turns stored rows into batches
 //
 // An execution has two views of its transaction. Queries read through State.AtSnapshot, which may hide the writes of the statement. The
-// checks of keys and constraints read through State.WithWrites. Both wait for a page that is being read ahead, because only one goroutine
-// may use a transaction at a time. Workers read through forks instead (workers.go).
+// checks of keys and constraints read through State.WithWrites. Only one goroutine may use a transaction, so workers read through forks
+// (workers.go).
 package run

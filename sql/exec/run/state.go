@@ -23,8 +23,6 @@ type State struct {
 	Unrecorded bool
 	// Cache has the reads of dry runs. It is nil before the first one.
 	Cache *ReadCache
-	// Reading is closed when another goroutine has read a page ahead. It is nil if there is none.
-	Reading <-chan struct{}
 	// Returned is the number of batches that the cursor has returned.
 	Returned int
 
@@ -51,7 +49,6 @@ func (r *State) Leave(outer txn.Mark) {
 	r.innermostMark, r.mark = outer, nil
 	*r.Active = (*r.Active)[:len(*r.Active)-1]
 	r.Returned++
-	r.awaitPage()
 }
 
 // Release frees the cache and waits for the workers. The operators must be closed.
@@ -86,14 +83,6 @@ func (r *State) WorkMemBytes() int64 {
 		limit = r.WorkMem
 	}
 	return min(limit, max(r.Mem.Available()/2, memory.SmallShareBytes/2))
-}
-
-// awaitPage waits for the page that is being read ahead.
-func (r *State) awaitPage() {
-	if r.Reading != nil {
-		<-r.Reading
-		r.Reading = nil
-	}
 }
 
 // OnlyReads reports whether the statement neither writes nor uses the session.

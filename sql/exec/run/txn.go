@@ -62,7 +62,7 @@ func (t Txn) AtNewest() Txn {
 	return t
 }
 
-// AtSnapshot returns the transaction at the statement snapshot. Nothing else uses it until the next page is read ahead.
+// AtSnapshot returns the transaction at the statement snapshot.
 func (r *State) AtSnapshot() Txn {
 	t := r.WithWrites()
 	t.At.Writes, t.At.Unrecorded = r.mark, r.Unrecorded
@@ -73,10 +73,7 @@ func (r *State) AtSnapshot() Txn {
 }
 
 // WithWrites is like AtSnapshot, but its reads see all writes. The checks of keys and constraints must use it.
-func (r *State) WithWrites() Txn {
-	r.awaitPage()
-	return r.Txn
-}
+func (r *State) WithWrites() Txn { return r.Txn }
 
 // HideWrites keeps the following writes out of the statement snapshot, which its stable functions share, until end is called.
 func (r *State) HideWrites() (end func()) {

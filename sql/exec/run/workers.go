@@ -207,7 +207,6 @@ func (r *State) FinishTask(task *Task) bool {
 	}
 	fork := task.fork
 	r.releaseTask(task)
-	r.awaitPage()
 	return fork.Join()
 }
 

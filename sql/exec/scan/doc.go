@@ -22,7 +22,5 @@
 //
 // Idle processors read for a statement, with forks of its transaction (run.State.StartTask). They take pieces of a long scan, to which they
 // also apply the conditions and the partial aggregation (parallel.go). They also take parts of the keys of look-up joins and
-// index scans (rowfetch.go), and parts of a large sort. If a scan is not divided, for example
-// because its rows are on other nodes, one goroutine reads the next page ahead (readahead.go). None of this changes the rows or
-// their order.
+// index scans (rowfetch.go), and parts of a large sort. None of this changes the rows or their order.
 package scan

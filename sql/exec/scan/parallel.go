@@ -94,9 +94,6 @@ func (p *parallelScan) Next() (run.Page, error) {
 		return run.Page{}, err
 	}
 	p.in.local = p.divide(page.Rows)
-	if !p.in.local && !p.streams() {
-		p.in.readAhead()
-	}
 	return page, nil
 }
 

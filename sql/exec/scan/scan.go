@@ -17,7 +17,7 @@ import (
 // A scan is a decoder over a source of pages:
 //
 //	pointSource                 single rows by primary key, such as the candidates of a vector index
-//	parallelScan ─ spanSource   spans of an index, with pushdown, read-ahead and idle processors
+//	parallelScan ─ spanSource   spans of an index, with pushdown and idle processors
 //	FoundKeys                   the primary keys that the search in an inverted index finds
 //	rowFetcher ─ FoundKeys      their table rows
 //	indexJoin ─ a source        the table rows of the entries of a secondary index
@@ -254,7 +254,6 @@ func (s *scanOp) expectedRows() int64 {
 
 // stop ends the background work of the sources, and adds the scan to the statistics of its index.
 func (s *scanOp) stop() {
-	s.spans.ahead.drop()
 	s.parallel.dropPieces()
 	s.fetcher.close()
 	s.found.Close()

@@ -53,25 +53,20 @@ type spanSource struct {
 	expected, maxRows int64
 
 	page run.PageBuffer
-	// following reads the page after the last one. Its read is nil unless that page is worth reading ahead.
-	following pageRead
-	ahead     readAhead
 }
 
 func (s *spanSource) open(r *State, n *plan.PTableScan, spans []span, lock txn.Locking, expected int64, push *scanPushdown) {
 	*s = spanSource{
 		r: r, n: n, lock: lock, push: push, spans: spans, bytes: r.FirstPageBytes(), expected: expected, maxRows: expected,
-		page: s.page, ahead: s.ahead,
+		page: s.page,
 	}
 }
 
 func (s *spanSource) close() {
-	s.ahead.close(s.r)
 	s.page.Release()
 }
 
 func (s *spanSource) Next() (run.Page, error) {
-	s.following = pageRead{}
 	if rest := s.rest(); rest.End != nil && bytes.Equal(rest.Start, rest.End) { // pieces have read the span
 		s.current = span{}
 		if len(s.parts) > 0 {
@@ -150,13 +145,7 @@ func (s *spanSource) readCurrent() (run.Page, error) {
 		opt.Filter = s.push.rowFilter(false)
 	}
 	s.growPage()
-	var resume []byte
-	var err error
-	if a := s.ahead.take(&s.page, false); a != nil {
-		resume, err = a.resume(), a.err
-	} else {
-		resume, err = s.r.AtSnapshot().Scan(s.r.Ctx, s.current.start, s.current.end, opt, s.page.Empty())
-	}
+	resume, err := s.r.AtSnapshot().Scan(s.r.Ctx, s.current.start, s.current.end, opt, s.page.Empty())
 	if err != nil {
 		return run.Page{Rows: s.page.Empty()}, s.push.abandon(err)
 	}
@@ -168,13 +157,6 @@ func (s *spanSource) readCurrent() (run.Page, error) {
 		s.current.end = bytes.Clone(resume)
 	default:
 		s.current.start = bytes.Clone(resume)
-	}
-	if resume != nil && opt.MaxBytes == s.r.FullPageBytes() && s.maxRows == 0 {
-		ctx, rest, opt := s.r.Ctx, s.current, opt
-		s.following.read = func(t txn.View, page *kv.Rows) ([]keys.Span, error) {
-			resume, err := t.Scan(ctx, rest.start, rest.end, opt, page)
-			return []keys.Span{{Start: bytes.Clone(resume)}}, err
-		}
 	}
 	return run.Page{Rows: s.page.Rows}, nil
 }
@@ -228,7 +210,6 @@ func (s *spanSource) takeParts() bool {
 	if s.push.dropsForSort() && !pushable(s.n, false) {
 		return false // pushdown for a sort must not change the order of rows with equal keys
 	}
-	s.ahead.drop() // it continues only the current span
 	s.parts = appendSpans([]keys.Span{s.rest()}, s.spans[s.begun:])
 	s.begun, s.current = len(s.spans), span{}
 	return true
@@ -238,27 +219,10 @@ func (s *spanSource) takeParts() bool {
 func (s *spanSource) readAny() (run.Page, error) {
 	grouped := s.push.mayGroup()
 	filter, size := s.push.rowFilter(grouped), s.r.FullPageBytes()
-	var rest []keys.Span
-	var err error
-	if a := s.ahead.take(&s.page, grouped); a != nil {
-		rest, err = a.rest, a.err
-	} else {
-		rest, err = s.r.AtSnapshot().ScanAny(s.r.Ctx, s.parts, filter, size, s.page.Empty())
-	}
+	rest, err := s.r.AtSnapshot().ScanAny(s.r.Ctx, s.parts, filter, size, s.page.Empty())
 	if err != nil {
 		return run.Page{Rows: s.page.Empty()}, s.push.abandon(err)
 	}
 	s.parts = rest
-	if len(rest) > 0 {
-		ctx, parts := s.r.Ctx, slices.Clone(rest)
-		s.following = pageRead{grouped, func(t txn.View, page *kv.Rows) ([]keys.Span, error) { return t.ScanAny(ctx, parts, filter, size, page) }}
-	}
 	return run.Page{Rows: s.page.Rows, Groups: grouped}, nil
-}
-
-// readAhead starts to read the next page in the background, if that is possible and worthwhile.
-func (s *spanSource) readAhead() {
-	if s.following.read != nil && s.r.ReadAhead && s.n.Covering && s.r.OnlyReads() && s.ahead.reserve(s.r) {
-		s.ahead.start(s.r, s.following)
-	}
 }
