@@ -336,6 +336,10 @@ func (x *interpreter) returnValue(st *plpgsql.Return) (flow, error) {
 		}
 		return flow{}, x.rows(d)
 	}
+	if v := x.sole(st.Value); x.trigger && v != nil && v.t == x.result { // NEW or OLD; Runner.Fire recognizes the record
+		x.value = v.value
+		return flow{kind: returns}, nil
+	}
 	d, t, err := x.evaluate(st.Value)
 	if err != nil {
 		return flow{}, err

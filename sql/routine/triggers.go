@@ -131,6 +131,7 @@ func (r *Runner) Fire(e *write.TriggerEvent) (types.Row, error) {
 		return nil, err
 	}
 	var out types.Row
+	given := vars[0].value
 	err = r.host.Enter(f, e, func() error {
 		x := &interpreter{
 			Runner: r, ec: r.host.EvalContext(), program: code.program, name: f.Name + "()", function: f, result: code.row, trigger: true,
@@ -145,7 +146,9 @@ func (r *Runner) Fire(e *write.TriggerEvent) (types.Row, error) {
 		if err != nil || g.Type&catalog.TriggerRow == 0 || g.Type&(catalog.TriggerBefore|catalog.TriggerInstead) == 0 {
 			return err
 		}
-		if !d.IsNull() {
+		if !d.IsNull() && !given.IsNull() && d.Record() == given.Record() { // an assignment makes a new record
+			out = e.Row
+		} else if !d.IsNull() {
 			out = append(types.Row(nil), unchanged...)
 			i := 0
 			for ord := range t.Live {

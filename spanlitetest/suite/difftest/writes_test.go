@@ -29,6 +29,7 @@ func TestWrites(t *testing.T) {
 		p, g, done := newPair(t, name), newGenerator(seed), 0
 		// After a DELETE, PostgreSQL would fill the gaps of its heap in another order.
 		postgres := &writeServer{t: t, client: p.postgres, slot: name, empty: "truncate t, child", flush: "select pg_stat_force_next_flush()"}
+		postgres.rowByRow = " where random() < 2"
 		spanlite := &writeServer{t: t, client: p.spanlite, slot: name, empty: "delete from child; delete from t"}
 		schemas := writeSchemas
 		if soak.Long() {
@@ -84,6 +85,8 @@ type writeServer struct {
 	journal bool
 	// empty removes all rows. flush publishes the counters of the session, if the server needs that.
 	empty, flush string
+	// rowByRow is added to a COPY. Otherwise PostgreSQL buffers up to 1,000 rows, and reports their other errors before their duplicates.
+	rowByRow string
 }
 
 // must runs statements, and returns the rows of the last one.
@@ -169,6 +172,6 @@ func (w *writeServer) write(sql, copyData string, how protocol) answer {
 		return w.run(ctx, sql, how)
 	}
 	w.notices = nil
-	tag, err := w.conn.CopyFrom(ctx, strings.NewReader(copyData), sql)
+	tag, err := w.conn.CopyFrom(ctx, strings.NewReader(copyData), sql+w.rowByRow)
 	return answer{tag: tag.String(), notices: w.notices, err: err}
 }

@@ -4,23 +4,24 @@ import (
 	"math"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // As in PostgreSQL, the work after the changes of a statement follows the order of the rows. The foreign keys and deferrable constraints
 // of a row come before its AFTER triggers. Changes by the actions of foreign keys add their work at the end.
 //
-// State.events has the triggers. Each entry of the constraintQueue has a turn, which is the position of the trigger that follows it.
-// Entries with the same turn share round trips. A reference is also checked before its turn, because its lock keeps a success valid.
+// Each change gets the next turn of the session, and its actions, checks and triggers carry this turn in their queues. A reference is also
+// checked before its turn, because its lock keeps a success valid. So the checks share a round trip, and then the actions share theirs.
 
-// lastTurn comes after all triggers.
+// lastTurn comes after all changes.
 const lastTurn = math.MaxInt
 
-// turn returns the turn of a check or an action that is queued now.
-func (r *State) turn() int {
-	if r.Load != nil {
-		return len(r.Load.events) + len(r.events)
+// queueEvents queues AFTER triggers behind all work so far.
+func (r *State) queueEvents(events ...TriggerEvent) {
+	for _, e := range events {
+		e.turn = r.turn
+		r.events = append(r.events, e)
 	}
-	return len(r.events)
 }
 
 // Finish runs the checks, the actions of foreign keys and the AFTER triggers of the statement.
@@ -72,14 +73,22 @@ func (r *State) runQueues() error {
 }
 
 // runConstraints runs the actions and checks that come before the trigger at a position, or all of them if there is no such trigger.
-func (r *State) runConstraints(turn int) error {
-	if err := r.constraints.runActionsUpTo(turn); err != nil {
-		return err
+func (r *State) runConstraints(next int) error {
+	for q := &r.constraints; ; {
+		turn := lastTurn
+		if next < len(r.events) { // actions add triggers
+			turn = r.events[next].turn
+		}
+		if len(q.actions) == 0 || q.actions[0].turn > turn {
+			return q.runChecksUpTo(turn)
+		}
+		if err := q.runChecksUpTo(q.actions[0].turn - 1); err != nil {
+			return err
+		}
+		if err := q.runActions(q.takeActions(turn)); err != nil {
+			return err
+		}
 	}
-	if turn == len(r.events) {
-		turn = lastTurn
-	}
-	return r.constraints.runChecksUpTo(turn)
 }
 
 // fireQueued fires an AFTER trigger, unless a later part of the statement has replaced it.
@@ -95,52 +104,79 @@ func (r *State) fireQueued(e *TriggerEvent) error {
 	return err
 }
 
-// runActionsUpTo runs the actions whose turn has come, including those that they queue.
-func (q *constraintQueue) runActionsUpTo(turn int) error {
-	for {
-		n := 0
-		for n < min(len(q.actions), q.batchSize()) && q.actions[n].turn <= turn {
-			n++
+// takeActions removes a batch of actions from the queue: the first, and those up to a turn that no check precedes.
+func (q *constraintQueue) takeActions(turn int) (batch []fkAction) {
+	if len(q.checks) > 0 {
+		turn = min(turn, q.checks[0].turn)
+	}
+	if len(q.uniques) > 0 {
+		turn = min(turn, q.uniques[0].turn)
+	}
+	n := 1
+	for n < min(len(q.actions), q.batchSize()) && q.actions[n].turn <= turn {
+		n++
+	}
+	batch, q.actions = q.actions[:n], q.actions[n:]
+	return batch
+}
+
+// runChecksUpTo runs the checks of all constraints whose turn has come.
+func (q *constraintQueue) runChecksUpTo(turn int) error {
+	for len(q.uniques) > 0 && q.uniques[0].turn <= turn {
+		u := q.uniques[0]
+		q.uniques = q.uniques[1:]
+		if err := q.checkReferencesUpTo(u.turn); err != nil {
+			return err
 		}
-		if n == 0 {
-			return nil
-		}
-		batch := q.actions[:n]
-		q.actions = q.actions[n:]
-		if err := q.runActions(batch); err != nil {
+		if err := q.checkUnique(u); err != nil {
 			return err
 		}
 	}
+	if turn == lastTurn {
+		q.checks, q.repeated = append(q.checks, q.repeated...), nil
+	}
+	return q.checkReferencesUpTo(turn)
 }
 
-// runChecksUpTo runs the checks whose turn has come. A later reference that fails in the same batch stays in the queue.
-func (q *constraintQueue) runChecksUpTo(turn int) error {
-	for q.turn = turn; len(q.checks) > 0 && q.checks[0].turn <= turn; {
-		n := min(len(q.checks), q.batchSize())
+// checkReferencesUpTo checks the references whose turn has come. A later one that fails in the same batch stays in the queue. It is not
+// tried early again, which would take quadratic time.
+func (q *constraintQueue) checkReferencesUpTo(turn int) error {
+	q.due = turn
+	for len(q.checks) > 0 && q.checks[0].turn <= turn {
+		n := 1
+		for n < min(len(q.checks), q.batchSize()) && (q.checks[n].turn <= turn || !q.checks[n].failedEarly) {
+			n++
+		}
 		q.early, q.seen = q.early[:0], nil
 		if err := q.verify(q.checks[:n]); err != nil {
 			return err
 		}
-		q.checks = q.checks[n-len(q.early):]
+		q.checks = q.checks[n-len(q.early):] // the early failures replace the end of the batch
 		copy(q.checks, q.early)
-	}
-	for ; len(q.uniques) > 0 && q.uniques[0].turn <= turn; q.uniques = q.uniques[1:] {
-		if err := q.checkUnique(q.uniques[0]); err != nil {
-			return err
-		}
 	}
 	return nil
 }
 
-// checkUnique checks a deferrable unique or exclusion constraint, or leaves it to the end of the transaction.
-func (q *constraintQueue) checkUnique(u uniqueCheck) error {
-	switch x := u.of(); {
+// queueUnique queues the check of a deferrable unique or exclusion constraint, for the end of the statement or of the transaction.
+func (q *constraintQueue) queueUnique(u uniqueCheck) {
 	// The check of an exclusion constraint evaluates its expressions. So it must not leave a security-restricted operation.
-	case q.r.defers(x.ConstraintOID, x.Deferrable, x.Deferred) && !(x.Excludes() && q.r.Restricted):
+	if x := u.of(); q.r.defers(x.ConstraintOID, x.Deferrable, x.Deferred) && !(x.Excludes() && q.r.Restricted) {
 		q.r.Deferred.uniques = append(q.r.Deferred.uniques, u)
-		return nil
-	case x.Excludes():
-		return q.excluded(u)
+	} else {
+		q.uniques = append(q.uniques, u)
 	}
-	return q.alone(u)
+}
+
+// checkUnique runs such a check. A Load keeps the first one that fails, and all later ones, for its end.
+func (q *constraintQueue) checkUnique(u uniqueCheck) error {
+	load, check, violation := q.r.Load, q.alone, sqlstate.UniqueViolation
+	if u.of().Excludes() {
+		check, violation = q.excluded, sqlstate.ExclusionViolation
+	}
+	if load == nil || len(load.checks.uniques) == 0 {
+		if err := check(u); err == nil || load == nil || sqlstate.From(err).Code != violation {
+			return err
+		}
+	}
+	return load.postponeUnique(u)
 }

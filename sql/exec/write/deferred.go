@@ -1,12 +1,13 @@
 package write
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -28,6 +29,8 @@ type Deferred struct {
 	// all is the mode set by SET CONSTRAINTS ALL. named holds the modes set since then for single constraints, by OID.
 	all   deferral
 	named map[catalog.ID]deferral
+	// voidable has the foreign keys for which the transaction has queued a check that can become void.
+	voidable []catalog.ID
 }
 
 // deferral is the mode of a deferrable constraint: when it is checked.
@@ -67,11 +70,7 @@ func (d *Deferred) PendingOn(table catalog.ID) bool {
 }
 
 // Reset discards all state, at the end of the transaction.
-func (d *Deferred) Reset() {
-	if d.Pending() || d.all != asDeclared || d.named != nil {
-		*d = Deferred{}
-	}
-}
+func (d *Deferred) Reset() { *d = Deferred{voidable: d.voidable[:0]} }
 
 // Mark returns a copy of the state for a savepoint. A rollback to the savepoint assigns the copy back.
 func (d *Deferred) Mark() Deferred {
@@ -189,19 +188,17 @@ func (q *constraintQueue) runDeferred(r *State) error {
 		})
 	}
 	r.constraints = *q
-	if err := r.constraints.runActionsUpTo(lastTurn); err != nil {
-		return err
-	}
-	return r.constraints.runChecksUpTo(lastTurn)
+	return r.runConstraints(len(r.events))
 }
 
 func (u *uniqueCheck) of() *catalog.Index { return &u.w.Table.Indexes[u.index] }
 
-// isVoid reports whether all rows of a check have been deleted, or have other values by now.
+// isVoid reports whether all rows of a check have been deleted, or have other values by now. It removes the leading ones from c.
 func (q *constraintQueue) isVoid(c *fkCheck) (bool, error) {
 	row := make(types.Row, len(c.table.Columns))
 rows:
-	for _, key := range c.rowKeys {
+	for ; len(c.rowKeys) > 0; c.rowKeys = c.rowKeys[1:] {
+		key := c.rowKeys[0]
 		value, ok, err := q.r.WithWrites().Get(q.r.Ctx, key, txn.Locking{})
 		if err != nil {
 			return false, err
@@ -238,7 +235,7 @@ func (q *constraintQueue) written(w *writer, old, row types.Row) error {
 			return err
 		}
 		if key != nil && !slices.Equal(was, key) {
-			q.uniques = append(q.uniques, uniqueCheck{turn: q.r.turn(), w: w.plan, index: i, key: key, row: run.CloneRow(row)})
+			q.queueUnique(uniqueCheck{turn: q.r.turn, w: w.plan, index: i, key: key, row: run.CloneRow(row)})
 		}
 	}
 	return nil
@@ -261,23 +258,23 @@ func (w *writer) constraintKey(i int, row types.Row) ([]byte, error) {
 
 // alone verifies that no other row has the key of a check. It locks the bare key, which has no value, so that transactions that
 // write rows with the same key wait for each other.
+//
+// As in PostgreSQL, the violation belongs to the later of two rows. So the rows of the next fkBatchMax checks do not count.
 func (q *constraintQueue) alone(u uniqueCheck) error {
-	if _, _, err := q.r.AtSnapshot().Get(q.r.Ctx, u.key, txn.ForUpdate); err != nil {
+	if _, _, err := q.r.WithWrites().Get(q.r.Ctx, u.key, txn.ForUpdate); err != nil {
 		return err
 	}
-	var page kv.Rows
-	n := 0
-	for start, end := u.key, keys.PrefixEnd(u.key); start != nil && n < 2; {
-		page.Reset()
-		resume, err := q.r.AtSnapshot().Scan(q.r.Ctx, start, end, txn.ScanOptions{MaxRows: 2, Lock: txn.ForUpdate}, &page)
-		if err != nil {
-			return err
+	rows, later := 0, q.uniques[:min(len(q.uniques), fkBatchMax)]
+	span := rowenc.ExclusionSpan{Start: u.key, End: keys.PrefixEnd(u.key)}
+	return q.r.eachInSpan(q.r.WithWrites().View, span, txn.ForUpdate, func(_, _ []byte) (more bool, err error) {
+		if rows++; rows == 1 {
+			return true, nil
 		}
-		n += page.Count
-		start = slices.Clone(resume)
-	}
-	if n < 2 {
-		return nil
-	}
-	return q.r.writer(u.w).duplicate(u.of(), u.row)
+		i := slices.IndexFunc(later, func(other uniqueCheck) bool { return bytes.Equal(other.key, u.key) })
+		if i < 0 {
+			return false, q.r.writer(u.w).duplicate(u.of(), u.row)
+		}
+		later = later[i+1:]
+		return true, nil
+	})
 }

@@ -35,12 +35,12 @@ func (q *constraintQueue) exclude(w *writer, old, row types.Row) error {
 		if values == nil {
 			continue
 		}
-		u := uniqueCheck{turn: q.r.turn(), w: w.plan, index: i, row: run.CloneRow(row)}
+		u := uniqueCheck{turn: q.r.turn, w: w.plan, index: i, row: run.CloneRow(row)}
 		if u.key, err = w.codec.ExclusionLock(u.of(), values); err != nil {
 			return err
 		}
 		if u.of().Deferrable {
-			q.uniques = append(q.uniques, u)
+			q.queueUnique(u)
 		} else if err := q.excluded(u); err != nil {
 			return err
 		}
@@ -163,7 +163,7 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) (types.
 
 // eachInSpan calls fn for each entry in a span until fn returns false.
 func (r *State) eachInSpan(t txn.View, span rowenc.ExclusionSpan, lock txn.Locking, fn func(key, value []byte) (bool, error)) error {
-	opt := txn.ScanOptions{Lock: lock, Reverse: span.Last}
+	opt := txn.ScanOptions{Lock: lock, Reverse: span.Last, MaxRows: fkBatchMax}
 	one := span.First || span.Last
 	if one {
 		opt.MaxRows = 1

@@ -31,9 +31,10 @@ type constraintQueue struct {
 	checks  []fkCheck
 	actions []fkAction
 	uniques []uniqueCheck
-	// turn is the argument of the running runChecksUpTo. early has the checks of its batch that have failed before their turn.
-	turn  int
-	early []fkCheck
+	// due is the argument of the running checkReferencesUpTo. early has the checks of its batch that have failed before their turn.
+	// repeated has the checks that run again after all actions and triggers.
+	due             int
+	early, repeated []fkCheck
 	// seen has the position in checks for the values of each check, unless there are only a few.
 	seen map[string]int
 	// keyMem is the last key of a probe. Its spare capacity is the rest of a block of keyBlockBytes.
@@ -58,6 +59,12 @@ type fkCheck struct {
 	late bool
 	// moved means that only the primary key of the row has changed. PostgreSQL has no such check, so it does not wait for table locks.
 	moved bool
+	// failedEarly means that the check has failed before its turn.
+	failedEarly bool
+	// onlyLocks means that the check cannot fail. The reference is unchanged, and the check replaces no earlier one.
+	onlyLocks bool
+	// seq is the number of the transaction's last write when the check was queued.
+	seq uint32
 }
 
 // fkAction is a referenced row whose key was changed or deleted. old is the row before the change. updated is the row after the
@@ -79,7 +86,7 @@ func (a *fkAction) event(action catalog.FKAction) catalog.TriggerType {
 
 // queueAction queues the action of a foreign key for a row of w's table. updated is nil if the row was deleted.
 func (q *constraintQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey, old, updated types.Row) {
-	a := fkAction{turn: q.r.turn(), w: w, in: in}
+	a := fkAction{turn: q.r.turn, w: w, in: in}
 	var columns []catalog.AttNum
 	if fk := a.foreignKey(); fk != nil && fk.NotEnforced {
 		return
@@ -176,13 +183,20 @@ func (q *constraintQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row
 		return nil
 	}
 	deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred)
-	c := fkCheck{turn: q.r.turn(), related: w.plan.Related, table: w.t, fk: fk, late: deferred || moved, moved: moved && !deferred}
+	c := fkCheck{turn: q.r.turn, related: w.plan.Related, table: w.t, fk: fk, late: deferred || moved, moved: moved && !deferred}
 	if c.late || q.r.mayChangeWrittenRows() {
 		rowKey, err := w.codec.AppendRowKey(nil, row)
 		if err != nil {
 			return err
 		}
-		c.rowKeys = [][]byte{rowKey}
+		c.rowKeys, c.seq = [][]byte{rowKey}, q.r.Txn.Meta().Seq
+		switch d := q.r.Deferred; {
+		case slices.Contains(d.voidable, fk.OID):
+		case moved:
+			c.onlyLocks = true
+		default:
+			d.voidable = append(d.voidable, fk.OID)
+		}
 	}
 	// Each distinct value is checked only once. For the few checks of a single row, the map would cost more than it can save.
 	if !c.late && len(q.checks) >= len(w.t.ForeignKeys) {

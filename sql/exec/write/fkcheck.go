@@ -34,7 +34,7 @@ func (q *constraintQueue) batchSize() int {
 // fkProbe is the search for the row to which a check refers.
 type fkProbe struct {
 	check *fkCheck
-	// ref is the referenced table. part is ref, or the partition that would have the row.
+	// ref is the referenced table, or nil if a value is NULL. part is ref, or the partition that would have the row.
 	ref, part *catalog.Table
 	// x is the referenced index of part, and columns are the referenced columns. key is nil if the index cannot have the values.
 	x       *catalog.Index
@@ -58,7 +58,7 @@ func (q *constraintQueue) verify(checks []fkCheck) error {
 	var later error // it counts only if the earlier checks pass
 	for i := 0; i < len(checks) && later == nil; i++ {
 		c, void := &checks[i], false
-		if c.late || slices.ContainsFunc(c.values, types.Datum.IsNull) { // probeFor fails for a NULL
+		if c.late {
 			if void, later = q.isVoid(c); void || later != nil {
 				continue
 			}
@@ -95,26 +95,34 @@ func (q *constraintQueue) tryProbes(probes []fkProbe) (done int, err error) {
 	return len(probes), q.r.Canceled()
 }
 
-// missing returns the error for a reference without a row, unless the check is void. In a Load, it postpones the check instead.
+// mayBeRewritten reports whether the row of a check may have been written since. WroteSince knows only the buffered writes.
+func (q *constraintQueue) mayBeRewritten(c *fkCheck) bool {
+	return c.rowKeys != nil && (q.r.Txn.WroteSince(c.rowKeys[0], c.seq) || !q.r.Txn.WroteSince(c.rowKeys[0], 0))
+}
+
+// missing returns the error for a reference without a row, unless the check is void or will be repeated.
 func (q *constraintQueue) missing(p *fkProbe) error {
-	c := p.check
+	c, rows := p.check, len(p.check.rowKeys)
 	if void, err := q.isVoid(c); void || err != nil {
 		return err
 	}
-	if p.err != nil {
+	switch {
+	case p.err != nil || c.onlyLocks:
 		return p.err
-	}
-	if c.moved { // the action of any later row may still change the reference
-		c.turn = lastTurn
-	}
-	if c.turn > q.turn {
+	case q.r.Load != nil:
+		return q.r.Load.postpone(*c)
+	case c.turn > q.due:
+		c.failedEarly = true
 		q.early = append(q.early, *c)
 		return nil
-	}
-	if l := q.r.Load; l != nil {
-		return l.postpone(*c)
+	case q.due != lastTurn && (c.moved || len(c.rowKeys) < rows || q.mayBeRewritten(c)): // the check now belongs to a later change
+		q.repeated = append(q.repeated, *c)
+		return nil
 	}
 	e := sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", c.table.Name, c.fk.Name)
+	if p.ref == nil {
+		return tableError(q.r, c.table, e.WithDetail("MATCH FULL does not allow mixing of null and nonnull key values."), "", c.fk.Name)
+	}
 	what := "is not present in table \"" + p.ref.Name + "\"."
 	return tableError(q.r, c.table, q.r.withKey(e, c.table, c.fk.Columns, q.keyText(c.table, c.fk.Columns, c.values), what, "Key "+what), "", c.fk.Name)
 }
@@ -125,12 +133,8 @@ func (q *constraintQueue) probeFor(c *fkCheck) (p fkProbe, err error) {
 	if planned == nil {
 		return p, run.InternalError("no description of table %d, which %q references", c.fk.RefTable, c.fk.Name)
 	}
-	for _, d := range c.values {
-		if d.IsNull() { // MATCH FULL
-			return p, tableError(q.r, c.table, sqlstate.New(sqlstate.ForeignKeyViolation,
-				"insert or update on table %q violates foreign key constraint %q", c.table.Name, c.fk.Name).
-				WithDetail("MATCH FULL does not allow mixing of null and nonnull key values."), "", c.fk.Name)
-		}
+	if slices.ContainsFunc(c.values, types.Datum.IsNull) { // MATCH FULL
+		return fkProbe{check: c}, nil
 	}
 	ref, err := q.use(planned.Table, c.moved)
 	if ref == nil || err != nil {

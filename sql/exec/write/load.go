@@ -29,21 +29,15 @@ func (l *Load) Finish(r *State) error {
 			return err
 		}
 	}
-	r.constraints.checks, r.constraints.uniques, r.events = l.checks.checks, l.checks.uniques, append(l.events, l.ended...)
+	r.constraints.checks, r.constraints.uniques, r.events = l.checks.checks, l.checks.uniques, l.events
+	r.queueEvents(l.ended...)
 	return r.runQueues()
 }
 
-// add takes the queues of an execution. It keeps only the checks that a later row or a trigger may satisfy.
+// add takes the queues of an execution. It drops the checks that pass. A later row or a trigger may satisfy the others.
 func (l *Load) add(r *State) error {
 	l.events = append(l.events, r.events...)
-	q := &r.constraints
-	for ; len(q.uniques) > 0 && r.Plan.CallsMayWrite; q.uniques = q.uniques[1:] {
-		l.checks.uniques = append(l.checks.uniques, q.uniques[0])
-		if err := l.Mem.Grow(postponedBytes + run.RowSize(q.uniques[0].row)); err != nil {
-			return err
-		}
-	}
-	return q.runChecksUpTo(lastTurn)
+	return r.constraints.runChecksUpTo(lastTurn)
 }
 
 // postponedBytes is the estimated memory of a postponed check, without its values.
@@ -53,4 +47,10 @@ const postponedBytes = 128
 func (l *Load) postpone(c fkCheck) error {
 	l.checks.checks = append(l.checks.checks, c)
 	return l.Mem.Grow(postponedBytes + run.RowSize(c.values))
+}
+
+// postponeUnique keeps the check of a deferrable constraint.
+func (l *Load) postponeUnique(u uniqueCheck) error {
+	l.checks.uniques = append(l.checks.uniques, u)
+	return l.Mem.Grow(postponedBytes + run.RowSize(u.row))
 }

@@ -30,7 +30,7 @@ type pipeline struct {
 	postponed *postponed
 	returning returning
 
-	// since is the number of the transaction's last write before the first change.
+	// since is the number of the transaction's last write before the first change of the statement or action.
 	since uint32
 	// readAt is the result of State.ForeignWrites when the old rows were read, or 0.
 	readAt int
@@ -54,7 +54,11 @@ const queueRows = 256
 func (p *pipeline) begin(events ...catalog.TriggerType) (err error) {
 	p.queue = p.queue[:0] // a point statement reuses its pipeline, also after a panic
 	p.ended, err = p.root.aroundStatement(events...)
-	p.since = p.r.Txn.Meta().Seq
+	if p.r.first == nil {
+		p.r.first, p.since = p, p.r.Txn.Meta().Seq
+	} else {
+		p.since = p.r.first.since
+	}
 	return err
 }
 
@@ -195,6 +199,7 @@ func (p *pipeline) store(c *change) error {
 		return err
 	}
 	c.count(p.r.Changes)
+	p.r.turn++
 	if err := p.r.constraints.add(c); err != nil {
 		return err
 	}
@@ -229,7 +234,7 @@ func (p *pipeline) end(cause error) error {
 	if l := p.r.Load; l != nil {
 		l.ended = append(l.ended, p.ended...)
 	} else {
-		p.r.events = append(p.r.events, p.ended...)
+		p.r.queueEvents(p.ended...)
 	}
 	return err
 }

@@ -49,6 +49,8 @@ type Session struct {
 	// Journal records the changed rows for replication slots.
 	Journal *journal.Writer
 
+	// turn counts the changes (after.go).
+	turn int
 	// firing is set while a statement fires its AFTER triggers.
 	firing bool
 	// postponing has the running pipelines that have postponed a row.
@@ -78,6 +80,8 @@ type State struct {
 	// own writes, so it reads at a statement snapshot (run.State.AtSnapshot). written then has the keys that it has written.
 	Hide    bool
 	written map[string]bool
+	// first is the first part of the statement that has begun.
+	first *pipeline
 	// constraints has the checks and actions that Finish runs.
 	constraints constraintQueue
 	// prefetch has the keys that are locked in advance for a batch of upserts or of actions of foreign keys.

@@ -21,7 +21,7 @@ type Triggers interface {
 	// trigger fires.
 	Wants(e *TriggerEvent) (bool, error)
 	// Fire calls the trigger function. It returns the new content of Row or, for a deletion, of Old. If it returns nil, the row
-	// must not be changed.
+	// must not be changed. It returns Row itself if the function has returned NEW without an assignment.
 	Fire(e *TriggerEvent) (types.Row, error)
 	// ReadsXmin reports whether a trigger may use the system column xmin, which costs a read for each old row.
 	ReadsXmin(t *catalog.Table, g *catalog.Trigger) bool
@@ -49,6 +49,7 @@ type TriggerEvent struct {
 	Role catalog.ID
 	// part is the value of Changed.parts when a trigger for the statement was queued.
 	part int
+	turn int // see after.go
 	// oldXmin and newXmin are the system column xmin of the rows. They are 0 unless Triggers.ReadsXmin has asked for them.
 	oldXmin, newXmin uint32
 }
@@ -183,11 +184,10 @@ func (p *pipeline) beforeRow(c *change, event catalog.TriggerType) (ok bool, err
 		if err != nil || next == nil {
 			return false, err
 		}
-		if row != nil {
-			rewritten := event == catalog.TriggerInsert && g.Parent != 0 && differInRead(nil, row[:min(len(row), len(next))], next)
+		if rewritten := len(row) > 0 && &next[0] != &row[0]; rewritten {
 			copy(row, next)
 			clearVirtual(w.t, row)
-			if rewritten {
+			if event == catalog.TriggerInsert && g.Parent != 0 {
 				if err := w.checkNotMoved(g, row); err != nil {
 					return false, err
 				}
@@ -288,7 +288,7 @@ func (t *target) afterRow(event catalog.TriggerType, old, row types.Row, xmin ui
 				return err
 			}
 		} else {
-			w.r.events = append(w.r.events, e)
+			w.r.queueEvents(e)
 		}
 	}
 	return nil

@@ -80,3 +80,60 @@ insert into w values (6, 0), (7, 0);
 create trigger x before insert on p for each row execute function skip();
 create trigger z after delete on p referencing old table o execute function tr();
 merge into p using (values (5)) s (k) on id = k when matched and k = 0 then delete when matched then update set id = 15;
+
+-- The check of an earlier row comes before the action of a later one.
+create table o_top (id int primary key);
+create table o_mid (id int primary key, top int references o_top);
+create table o_low (mid int references o_mid);
+insert into o_top values (1);
+insert into o_mid values (1, 1), (2, 1);
+insert into o_low values (2);
+update o_mid set id = id + 10, top = 3 - id;
+update o_mid set id = id + 10, top = id;
+
+-- The later of two rows violates a deferrable constraint.
+create table o_pair (id int primary key, code int unique deferrable, top int references o_top);
+insert into o_pair values (1, 5, 1), (2, 6, 1), (3, 6, 1), (4, 5, 1);
+insert into o_pair values (1, 5, 1), (2, 6, 9), (3, 5, 1);
+insert into o_pair values (1, 5, 1), (2, 5, 1), (3, 6, 9);
+
+-- A trigger that assigns to NEW has rewritten the row, even if no value differs.
+create table o_parted (id int, a int) partition by range (id);
+create table o_part partition of o_parted for values from (0) to (10);
+create function o_assign() returns trigger language plpgsql as 'begin if new.a > 0 then new.a = 1; end if; return new; end';
+create trigger o_assign before insert on o_parted for each row execute function o_assign();
+insert into o_part values (10, 0);
+insert into o_part values (10, 1);
+
+-- A trigger of one WITH query changes a row of the next one.
+create function o_touch() returns trigger language plpgsql as $$ begin
+  raise notice 'row %', old.id; update o_part set a = a where id = 2 and old.id = 1; return new; end $$;
+create trigger o_touch before update on o_part for each row execute function o_touch();
+insert into o_part values (1, 0), (2, 0);
+with p as (update o_part set a = 5 where id = 1 returning id), q as (update o_part set a = 6 where id = 2 returning id) table p union all table q;
+
+-- A check moves to the end of the queue when an action rewrites its row.
+create table o_self (id int primary key, a int references o_self on update cascade, b int references o_self on update cascade);
+insert into o_self values (1, 1, null), (2, null, null);
+update o_self set id = id + 10, b = case id when 1 then 2 end;
+select * from o_self order by id;
+
+-- A new primary key does not check an old reference, but it does check one of the same transaction.
+create table o_orphan (id int primary key, top int);
+insert into o_orphan values (1, 9);
+alter table o_orphan add foreign key (top) references o_top deferrable not valid;
+update o_orphan set id = id + 10;
+begin;
+set constraints all deferred;
+insert into o_orphan values (2, 9);
+update o_orphan set id = 3 where id = 2;
+commit;
+
+-- A trigger repairs a later row before its check.
+create table o_two (a int, b int, primary key (a, b));
+create table o_repaired (id int primary key, a int, b int, foreign key (a, b) references o_two match full);
+create function o_repair() returns trigger language plpgsql as 'begin update o_repaired set a = null, b = null where id = new.id + 1; return null; end';
+create trigger o_repair after insert on o_repaired for each row execute function o_repair();
+insert into o_two values (1, 1);
+insert into o_repaired values (1, 1, 1), (2, 9, 9), (3, 9, 9), (4, 1, null);
+insert into o_repaired values (9, 1, null);
