@@ -90,7 +90,7 @@ func (l *Locks) awaitAdmission(ctx context.Context, t *Table, mode UseMode) erro
 	defer l.Want(t.ID, useNames[max(mode, UseRead)])()
 	ctx, cancel := LimitWait(ctx, l.Time, t.ID, l.Timeout)
 	defer cancel()
-	return l.Waiter(ctx).await(ctx, t, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
+	return l.Waiter(ctx).await(ctx, t, &t.rt.locks.unlocked, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
 }
 
 // IsAmong reports whether the transaction is one of the users. It is safe for concurrent use.

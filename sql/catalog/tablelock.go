@@ -48,47 +48,45 @@ type tableLocks struct {
 	// blockedFrom is the weakest mode that a lock blocks, or useModes if there are no locks. A locker lowers it before it counts
 	// the conflicting users. See tableRuntime.users.
 	blockedFrom atomic.Uint32
-	// waiters is the number of running calls of await.
-	waiters atomic.Int32
-	mu      sync.Mutex
-	held    []*TableLock
-	// changed is closed and replaced when a lock is released, or when a transaction stops using the table while there are waiters.
-	changed chan struct{}
+	mu          sync.Mutex
+	held        []*TableLock
+	// New users wait for unlocked, and lockers wait for left. With one signal, each user that leaves would wake all new ones.
+	unlocked, left signal
 }
 
 func newTableLocks() *tableLocks {
-	l := &tableLocks{changed: make(chan struct{})}
+	l := new(tableLocks)
 	l.blockedFrom.Store(uint32(useModes))
 	return l
 }
 
-func (l *tableLocks) signalLocked() {
-	close(l.changed)
-	l.changed = make(chan struct{})
+// signal wakes the goroutines that wait for a kind of event. The zero value is ready for use.
+type signal struct {
+	// next is closed by the next event. It is nil if no goroutine has waited since the last one.
+	next atomic.Pointer[chan struct{}]
 }
 
-// userLeft is called when a transaction has stopped using the table.
-func (l *tableLocks) userLeft() {
-	if l.waiters.Load() > 0 {
-		l.mu.Lock()
-		l.signalLocked()
-		l.mu.Unlock()
+// raise must follow each event.
+func (s *signal) raise() {
+	if c := s.next.Load(); c != nil && s.next.CompareAndSwap(c, nil) {
+		close(*c)
 	}
 }
 
-// await waits until ready returns true. It calls ready after each change.
-func (l *tableLocks) await(ctx context.Context, ready func() bool) error {
-	l.waiters.Add(1)
-	defer l.waiters.Add(-1)
+// await waits until ready returns true. It calls ready after each event.
+func (s *signal) await(ctx context.Context, ready func() bool) error {
 	for {
-		l.mu.Lock()
-		changed := l.changed
-		l.mu.Unlock()
+		c := s.next.Load()
+		if c == nil {
+			fresh := make(chan struct{})
+			s.next.CompareAndSwap(nil, &fresh)
+			continue
+		}
 		if ready() {
 			return nil
 		}
 		select {
-		case <-changed:
+		case <-*c:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -126,7 +124,7 @@ func (k *TableLock) Unlock() {
 		l.held = slices.Delete(l.held, i, i+1)
 	}
 	l.updateBlockedLocked()
-	l.signalLocked()
+	l.unlocked.raise()
 }
 
 // Admits reports whether the locks on the table allow the transaction of own to use it in a mode.
@@ -179,7 +177,7 @@ func (t *Table) InUse(u Users, w Waiter) bool {
 
 // AwaitUsers waits until InUse returns false.
 func (t *Table) AwaitUsers(ctx context.Context, u Users, w Waiter) error {
-	return w.await(ctx, t, func() []kv.TxnMeta { return w.others(u) }, func() bool { return !t.InUse(u, w) })
+	return w.await(ctx, t, &t.rt.locks.left, func() []kv.TxnMeta { return w.others(u) }, func() bool { return !t.InUse(u, w) })
 }
 
 // Waiter is a transaction that waits for a table. The zero value is background work, which the deadlock detector does not know.
@@ -205,11 +203,11 @@ func (w Waiter) others(u Users) []kv.TxnMeta {
 
 // await waits until ready returns true. Meanwhile the deadlock detector knows that w waits for the transactions that others
 // returns.
-func (w Waiter) await(ctx context.Context, t *Table, others func() []kv.TxnMeta, ready func() bool) error {
+func (w Waiter) await(ctx context.Context, t *Table, event *signal, others func() []kv.TxnMeta, ready func() bool) error {
 	if ready() {
 		return nil
 	}
-	wait := func(ctx context.Context) error { return t.rt.locks.await(ctx, ready) }
+	wait := func(ctx context.Context) error { return event.await(ctx, ready) }
 	if w.Waits == nil || w.Txn.ID == (kv.TxnID{}) {
 		return wait(ctx)
 	}

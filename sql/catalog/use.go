@@ -46,7 +46,7 @@ func (t *Table) begin(l *Locks, mode UseMode) bool {
 
 func (r *tableRuntime) end(mode UseMode) {
 	r.users[mode].Add(-1)
-	r.locks.userLeft()
+	r.locks.left.raise()
 }
 
 // weaken changes the mode of a user to a weaker one.
@@ -55,7 +55,7 @@ func (r *tableRuntime) weaken(from, to UseMode) {
 	defer r.locks.mu.Unlock()
 	r.users[to].Add(1)
 	r.users[from].Add(-1)
-	r.locks.signalLocked()
+	r.locks.left.raise()
 }
 
 // count returns the number of users in the given mode or a stronger one.

@@ -5,7 +5,7 @@
 //
 //	Table (one per replica that holds the lease)
 //	  key -> holders  {txn, strength, sequence of each strength, ReadTS}
-//	         queue    FIFO of Waiters, upgrades in front
+//	         queue    FIFO of Waiters, upgrades in front; one lane for each kind of request
 //	  txn -> the keys it holds
 //	Graph (one per process)
 //	  txn -> its Waiters in any Table, and what else it waits for; searched for cycles
@@ -17,8 +17,7 @@
 //
 // Row locks have two exceptions, as in PostgreSQL. AcquireNoWrite, for queries and foreign keys, passes the queue if it conflicts with
 // no holder. LockNoKeyUpdate passes a waiting LockUpdate. So a stream of such requests can starve a deletion. No guarantee
-// depends on the order of grants, and holders still never conflict. The new holder is running, so it can close a cycle only with
-// a later wait, which searches the graph.
+// depends on the order of grants, and holders still never conflict.
 //
 // When a lock is released, the table grants all requests at the front of the queue that have become compatible. A
 // granted Waiter is a holder at once, so no other request can take the lock before it runs.
@@ -36,7 +35,9 @@
 // calls Wait. Wait returns when the lock is granted. Otherwise it returns DeadlockError, LockNotAvailableError after
 // the lock timeout, the error of the context, or the error given to Clear.
 //
-// Wait first searches this process's graph for a cycle. After ProbeAfter, or at once for a table, a probe follows the
+// Wait first glances at this process's graph, with a bounded search for a cycle. Then it sleeps. Only the head of a lane has a
+// timer: it pushes the holder and probes for all waiters behind it. So a grant costs the same in a queue of any length
+// ("Waiting" in txn/DESIGN.md). A probe starts ProbeAfter after a change of the key, or at once for a table. It also follows the
 // edges that leave the process (Chandy, Misra, Haas, "Distributed Deadlock Detection", 1983, the edge-chasing AND model).
 // The victim is the youngest transaction of the cycle. As in PostgreSQL, there is no victim if a change in the order of a queue
 // ends the cycle.
@@ -44,7 +45,7 @@
 // # Concurrency
 //
 // A Table has one mutex, and calls nothing while it holds it. The mutex of the Graph may be held when that of a
-// Table is taken, but not the other way round. Acquire, Release and grants use no goroutines and no clock. Only Wait
+// Table is taken, but not the other way round. Acquire, Release and grants use no goroutines. Only Wait
 // blocks.
 //
 // # Not done here

@@ -11,12 +11,11 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/tick"
 )
 
-// DefaultProbeAfter is how long a transaction waits before it searches for deadlocks that involve other processes. Nearly all
+// DefaultProbeAfter is how long a queue stands still before it searches for deadlocks that involve other processes. Nearly all
 // waits are shorter. A deadlock must be resolved within one second, so the delay must be much less than that.
 const DefaultProbeAfter = 100 * time.Millisecond
 
@@ -71,6 +70,9 @@ type Edge struct {
 	// Queued means that no holder conflicts with Waiter, which only waits for earlier requests. It is also set for
 	// Blocker.Tentative.
 	Queued bool `json:",omitempty"`
+
+	// holder is the transaction for which Waiter waits. It is not sent to other processes.
+	holder *kv.TxnMeta
 }
 
 // ErrYield ends a wait in Graph.Await if the transactions that queue behind it are part of a cycle. The waiter should let them pass,
@@ -121,10 +123,16 @@ type Victim struct {
 type Graph struct {
 	cfg   GraphConfig
 	locks atomic.Int64 // number of locks in all Tables
-	mu    struct {
+	// waryUntil is the Unix time in nanoseconds until which probes start sooner (waryFactor).
+	waryUntil atomic.Int64
+	mu        struct {
 		sync.Mutex
 		waits map[kv.TxnID][]*Waiter // the keys are the waiting transaction and its siblings
 		seq   uint64
+		// probed has the value of seq at which a wait in Await has last probed a transaction.
+		probed map[kv.TxnID]uint64
+		// steps counts the edges that searches have followed, for tests.
+		steps int
 	}
 }
 
@@ -134,6 +142,7 @@ func NewGraph(cfg GraphConfig) *Graph {
 	cfg.MaxLocks = cmp.Or(cfg.MaxLocks, DefaultMaxLocks)
 	g := &Graph{cfg: cfg}
 	g.mu.waits = make(map[kv.TxnID][]*Waiter)
+	g.mu.probed = make(map[kv.TxnID]uint64)
 	return g
 }
 
@@ -169,7 +178,7 @@ func (g *Graph) Waiting(id kv.TxnID) bool {
 // chosen to break a deadlock, the context of wait ends, and Await returns a *kv.DeadlockError.
 func (g *Graph) Await(ctx context.Context, txn *kv.TxnMeta, blockers func() []Blocker, wait func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
-	w := &Waiter{id: txn.ID, siblings: txn.Siblings, age: *txn, awaited: blockers, cancel: cancel}
+	w := &Waiter{demand: demand{id: txn.ID}, siblings: txn.Siblings, age: *txn, awaited: blockers, cancel: cancel}
 	g.add(w)
 	var probes sync.WaitGroup
 	probes.Go(func() {
@@ -177,7 +186,9 @@ func (g *Graph) Await(ctx context.Context, txn *kv.TxnMeta, blockers func() []Bl
 			timer := time.NewTimer(after)
 			select {
 			case <-timer.C:
-				g.probe(ctx, w)
+				if g.needsProbe(w) {
+					g.probe(ctx, w.id, nil, nil)
+				}
 			case <-ctx.Done():
 				timer.Stop()
 				return
@@ -194,15 +205,24 @@ func (g *Graph) Await(ctx context.Context, txn *kv.TxnMeta, blockers func() []Bl
 	return err
 }
 
-func (g *Graph) add(w *Waiter) {
+// add adds a wait. It reports whether the wait may have closed a cycle in this process.
+func (g *Graph) add(w *Waiter) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.mu.seq++
-	w.waitSeq, w.since = g.mu.seq, time.Now()
+	w.waitSeq, w.probeSeq, w.since = g.mu.seq, g.mu.seq, time.Now()
 	g.mu.waits[w.id] = append(g.mu.waits[w.id], w)
 	for _, id := range w.siblings {
 		g.mu.waits[id] = append(g.mu.waits[id], w)
 	}
+	return w.awaited != nil || g.leadsOnLocked(w)
+}
+
+// leadsOnLocked reports whether a path from w may lead beyond its key. In the queue of a busy row, the only holder usually runs.
+func (g *Graph) leadsOnLocked(w *Waiter) bool {
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	return !w.done && (len(w.key.holders) != 1 || len(g.mu.waits[w.key.holders[0].txn.meta.ID]) > 0)
 }
 
 func (g *Graph) remove(w *Waiter) {
@@ -236,6 +256,10 @@ type Blocked struct {
 	Blockers []Blocker
 }
 
+// A queue of n waiters has n*n/2 edges. So Blocked divides these numbers of blockers among the waits. The lists are complete for
+// queues of up to 100 waiters.
+const shownHolders, shownWaiters = 50_000, 20_000
+
 // Blocked returns the waits of this process.
 func (g *Graph) Blocked() []Blocked {
 	g.mu.Lock()
@@ -246,83 +270,12 @@ func (g *Graph) Blocked() []Blocked {
 			if id != w.id {
 				continue
 			}
-			if b := w.blockers(); len(b) > 0 {
+			if b := w.blockers(shownHolders/len(g.mu.waits)+1, shownWaiters/len(g.mu.waits)+1); len(b) > 0 {
 				out = append(out, Blocked{Waiter: w.age, Key: b[0].Key, Strength: w.strength, Since: w.since, Blockers: b})
 			}
 		}
 	}
 	return out
-}
-
-// edge is a wait in this process, as part of a search path.
-type edge struct {
-	w *Waiter
-	Edge
-	holder kv.TxnMeta
-}
-
-// edgeLocked returns the edge from w to b. all has all blockers of w, with the holders first.
-func (g *Graph) edgeLocked(w *Waiter, b *Blocker, all []Blocker) edge {
-	return edge{w: w, Edge: Edge{Waiter: w.id, Siblings: w.siblings, StartTS: uint64(w.age.StartTS), Gateway: w.age.GatewayNode, Key: b.Key,
-		Node: g.cfg.Node, WaitSeq: w.waitSeq, Yields: b.Yields, Queued: all[0].Waiting || b.Tentative}}
-}
-
-// breakCycles finds the cycles in this process that include w. It ends one wait of each cycle with an error.
-func (g *Graph) breakCycles(w *Waiter) {
-	for {
-		if victim := g.breakCycle(w); victim == nil || victim == w {
-			return
-		}
-	}
-}
-
-// breakCycle ends a wait of one cycle that includes w, and returns it. It holds the mutex until the wait has ended,
-// because a Waiter in waits cannot be reused.
-func (g *Graph) breakCycle(w *Waiter) *Waiter {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	path := g.searchLocked(w, w, nil, map[kv.TxnID]bool{})
-	if path == nil {
-		return nil
-	}
-	var cycle []Edge
-	deadlock := &kv.DeadlockError{}
-	for _, e := range path {
-		cycle = append(cycle, e.Edge)
-		deadlock.Path = append(deadlock.Path, kv.Conflict{Key: e.Key, Holder: e.holder})
-	}
-	at, yield := victimOf(cycle)
-	if yield {
-		path[at].w.yield()
-	} else {
-		path[at].w.fail(deadlock)
-	}
-	return path[at].w
-}
-
-// searchLocked extends path by a depth-first search from w until it returns to origin.
-func (g *Graph) searchLocked(w, origin *Waiter, path []edge, seen map[kv.TxnID]bool) []edge {
-	blockers := w.blockers()
-	for _, b := range blockers {
-		e := g.edgeLocked(w, &b, blockers)
-		e.holder = b.Txn
-		if e.holdsUp(b.Txn.ID) {
-			continue // a transaction does not wait for itself
-		}
-		if b.Txn.ID == origin.id || slices.Contains(origin.siblings, b.Txn.ID) {
-			return append(path, e)
-		}
-		if seen[b.Txn.ID] {
-			continue
-		}
-		seen[b.Txn.ID] = true
-		for _, next := range g.mu.waits[b.Txn.ID] {
-			if p := g.searchLocked(next, origin, append(path, e), seen); p != nil {
-				return p
-			}
-		}
-	}
-	return nil
 }
 
 // younger orders waits by the age of their transactions. If the ages are equal, the ids decide. So all processes that find a
@@ -332,153 +285,4 @@ func younger(a, b Edge) bool {
 		return a.StartTS > b.StartTS
 	}
 	return slices.Compare(a.Waiter[:], b.Waiter[:]) > 0
-}
-
-// probe sends a probe along each edge that leaves this process from the waits of w's transaction.
-func (g *Graph) probe(ctx context.Context, w *Waiter) {
-	g.mu.Lock()
-	out := g.extendLocked([]*Waiter{w}, nil)
-	g.mu.Unlock()
-	g.send(ctx, out)
-}
-
-// outgoing is a result of a search: a probe to send, or a cycle.
-type outgoing struct {
-	target kv.TxnMeta
-	path   []Edge
-	cycle  bool
-}
-
-// hop is a wait in a search path.
-type hop struct {
-	edge   Edge
-	before int // index of the previous hop; -1 for the first one
-	length int // length of the path up to this hop
-}
-
-// extendLocked follows the waits in this process, beginning with those of the transaction at the end of path. It returns the
-// places where paths leave the process, and at most one cycle. It is a breadth-first search that visits each transaction once.
-// The shortest path to each transaction is enough. In a long queue, the number of all paths doubles with each waiter.
-func (g *Graph) extendLocked(from []*Waiter, path []Edge) (out []outgoing) {
-	if len(from) == 0 {
-		return nil
-	}
-	origin := Edge{Waiter: from[0].id, Siblings: from[0].siblings}
-	seen := map[kv.TxnID]bool{origin.Waiter: true}
-	if len(path) > 0 {
-		origin = path[0]
-	}
-	for _, e := range path {
-		seen[e.Waiter] = true // transactions in another cycle find that cycle themselves
-	}
-	type visit struct {
-		w      *Waiter
-		before int
-	}
-	var hops []hop
-	var next []visit
-	for _, w := range from {
-		next = append(next, visit{w, -1})
-	}
-	trace := func(h hop) []Edge {
-		p := make([]Edge, h.length)
-		for i := h.length - 1; ; i-- {
-			p[i] = h.edge
-			if h.before < 0 {
-				copy(p, path)
-				return p
-			}
-			h = hops[h.before]
-		}
-	}
-	closed := false
-	for len(next) > 0 {
-		v := next[0]
-		next = next[1:]
-		length := len(path) + 1
-		if v.before >= 0 {
-			length = hops[v.before].length + 1
-		}
-		if length > maxPath {
-			break
-		}
-		blockers := v.w.blockers()
-		for _, b := range blockers {
-			h := hop{edge: g.edgeLocked(v.w, &b, blockers).Edge, before: v.before, length: length}
-			switch {
-			case h.edge.holdsUp(b.Txn.ID):
-				continue
-			case origin.holdsUp(b.Txn.ID):
-				if !closed {
-					closed = true
-					out = append(out, outgoing{path: trace(h), cycle: true})
-				}
-				continue
-			case seen[b.Txn.ID]:
-				continue
-			}
-			seen[b.Txn.ID] = true
-			local := g.mu.waits[b.Txn.ID]
-			if len(local) == 0 {
-				out = append(out, outgoing{target: b.Txn, path: trace(h)})
-				continue
-			}
-			hops = append(hops, h)
-			for _, w := range local {
-				next = append(next, visit{w, len(hops) - 1})
-			}
-		}
-	}
-	return out
-}
-
-func (g *Graph) send(ctx context.Context, out []outgoing) {
-	for _, o := range out {
-		if !o.cycle {
-			if g.cfg.Prober != nil {
-				_ = g.cfg.Prober.Probe(ctx, &o.target, &Probe{Path: o.path}) // the probe will be repeated
-			}
-			continue
-		}
-		at, yield := victimOf(o.path)
-		e := o.path[at]
-		v := &Victim{Edge: e, Path: o.path, Yield: yield}
-		if e.Node == g.cfg.Node {
-			g.HandleVictim(v)
-		} else if g.cfg.Prober != nil {
-			_ = g.cfg.Prober.Victim(ctx, e.Node, v)
-		}
-	}
-}
-
-// HandleProbe handles a probe that has reached the transaction target, which may wait in this process.
-func (g *Graph) HandleProbe(ctx context.Context, target kv.TxnID, p *Probe) {
-	if len(p.Path) == 0 || len(p.Path) >= maxPath {
-		return
-	}
-	g.mu.Lock()
-	out := g.extendLocked(g.mu.waits[target], p.Path)
-	g.mu.Unlock()
-	g.send(ctx, out)
-}
-
-// If the wait that v names has not ended yet, HandleVictim ends it with an error.
-func (g *Graph) HandleVictim(v *Victim) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	i := slices.IndexFunc(g.mu.waits[v.Edge.Waiter], func(w *Waiter) bool { return w.waitSeq == v.Edge.WaitSeq })
-	if i < 0 {
-		return
-	}
-	if v.Yield {
-		g.mu.waits[v.Edge.Waiter][i].yield()
-		return
-	}
-	err := &kv.DeadlockError{}
-	for i, e := range v.Path {
-		next := v.Path[(i+1)%len(v.Path)]
-		holder := kv.TxnMeta{ID: next.Waiter, StartTS: hlc.Timestamp(next.StartTS), GatewayNode: next.Gateway}
-		err.Path = append(err.Path, kv.Conflict{Key: e.Key, Holder: holder})
-	}
-	g.mu.waits[v.Edge.Waiter][i].fail(err)
 }

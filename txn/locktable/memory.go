@@ -71,7 +71,7 @@ func (t *Table) Verify(key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, until h
 	}
 	if k == nil {
 		k = t.newKeyLocked(h, key)
-	} else if k.blocked(txn.ID, s, k.holder(txn.ID) != nil, len(k.queue)) {
+	} else if k.blocked(txn.ID, s, k.holder(txn.ID) != nil) {
 		return Status{}, true // a waiting request conflicts
 	}
 	t.holdLocked(k, t.txnLocked(txn), s, seq)

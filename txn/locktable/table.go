@@ -31,10 +31,13 @@ type Table struct {
 		// guaranteed is the greatest time that was passed to Guarantee or Import.
 		guaranteed hlc.Timestamp
 		memory     Memory
+		// steps counts the waiters that were examined or woken by a timer, for tests.
+		steps int
 
-		freeKeys *keyState
-		freeTxns *txnState
-		free     int // number of states in freeKeys
+		freeKeys  *keyState
+		freeTxns  *txnState
+		freeQueue *queue
+		free      int // number of states in freeKeys
 	}
 }
 
@@ -43,8 +46,10 @@ type keyState struct {
 	hash    uint64
 	key     []byte
 	next    *keyState // next state with the same hash, or in the free list
-	holders []holder
-	queue   []*Waiter
+	holders []holder  // in descending order of rank (holders.go)
+	// positions has the index of each holder if there are many. Otherwise it is nil.
+	positions map[kv.TxnID]int
+	queue     *queue // nil if no request waits
 }
 
 // holder is a transaction that has a lock or an intent on a key.
@@ -76,9 +81,11 @@ type holder struct {
 
 // txnState is the state of a transaction in the table. It exists while the transaction has a lock or waits.
 type txnState struct {
-	meta    kv.TxnMeta // Anchor is a copy; IgnoredSeqs and Siblings are nil
-	held    []*keyState
-	waiting int
+	meta  kv.TxnMeta // Anchor is a copy; IgnoredSeqs and Siblings are nil
+	held  []*keyState
+	waits []*Waiter
+	// pinned keeps the state while a loop releases its locks.
+	pinned bool
 	// guaranteed is an upper bound on the time until which the transaction's locks are guaranteed.
 	guaranteed hlc.Timestamp
 	next       *txnState // next state in the free list
@@ -179,16 +186,9 @@ func (t *Table) acquireLocked(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.Loc
 		own.txn.update(txn)
 		return own, nil
 	}
-	ahead := len(k.queue)
-	if passes {
-		ahead = 0
-	}
-	if k.blocked(txn.ID, s, own != nil, ahead) {
-		if policy != kv.WaitBlock {
-			return nil, &kv.LockNotAvailableError{Conflict: k.conflict(txn.ID, s, len(k.queue))}
-		}
-		t.enqueueLocked(w, k, txn, s, seq, own != nil)
-		return nil, nil
+	r := demand{id: txn.ID, strength: s, upgrade: own != nil, ticket: newcomer}
+	if passes && k.nextBlocker(&r, 0) >= 0 || !passes && k.blocker(&r) != nil {
+		return nil, t.enqueueLocked(w, k, txn, r, seq, policy)
 	}
 	if own == nil && t.fullLocked(txn.ID) {
 		return nil, t.graph.fullError()
@@ -209,39 +209,27 @@ func (t *Table) fullLocked(id kv.TxnID) bool {
 // added with AddDiscovered. If there is none, it returns false and adds nothing. txn is the waiting transaction, or nil. Plain
 // reads wait this way.
 func (t *Table) Watch(w *Waiter, key keys.Key, txn *kv.TxnMeta) (bool, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.mu.closed != nil {
-		return false, t.mu.closed
-	}
-	k := t.findLocked(maphash.Bytes(t.seed, key), key)
-	if k == nil || !k.blocked(txn.ID, kv.LockNone, false, 0) {
-		return false, nil
-	}
-	t.enqueueLocked(w, k, txn, kv.LockNone, 0, false)
-	return true, nil
+	return t.watch(w, key, txn, demand{id: txn.ID}, kv.WaitBlock)
 }
 
 // WatchWriters is like Watch, but also waits for the transactions that have announced a write of key. If policy is not WaitBlock, it
 // returns a LockNotAvailableError instead of adding w to the queue.
 func (t *Table) WatchWriters(w *Waiter, key keys.Key, txn *kv.TxnMeta, policy kv.WaitPolicy) (bool, error) {
+	return t.watch(w, key, txn, demand{id: txn.ID, writers: true}, policy)
+}
+
+func (t *Table) watch(w *Waiter, key keys.Key, txn *kv.TxnMeta, r demand, policy kv.WaitPolicy) (bool, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.mu.closed != nil {
 		return false, t.mu.closed
 	}
 	k := t.findLocked(maphash.Bytes(t.seed, key), key)
-	if k == nil || k.writer(txn.ID) == nil {
+	if k == nil || k.blocker(&r) == nil {
 		return false, nil
 	}
-	if policy != kv.WaitBlock {
-		c := kv.Conflict{Key: bytes.Clone(key), Holder: k.writer(txn.ID).txn.meta}
-		c.Holder.Anchor = bytes.Clone(c.Holder.Anchor)
-		return false, &kv.LockNotAvailableError{Conflict: c}
-	}
-	t.enqueueLocked(w, k, txn, kv.LockNone, 0, false)
-	w.writers = true
-	return true, nil
+	err := t.enqueueLocked(w, k, txn, r, 0, policy)
+	return err == nil, err
 }
 
 // Status is the result of Check.
@@ -283,7 +271,7 @@ func (t *Table) Check(key keys.Key, txn *kv.TxnMeta, s kv.LockStrength) Status {
 		return Status{Free: true}
 	}
 	var id kv.TxnID
-	upgrade, contended := false, len(k.queue) > 0
+	upgrade, contended := false, k.queue != nil
 	enough := s
 	if s == kv.LockNone {
 		s, enough = kv.LockUpdate, kv.LockNoKeyUpdate
@@ -300,7 +288,7 @@ func (t *Table) Check(key keys.Key, txn *kv.TxnMeta, s kv.LockStrength) Status {
 			upgrade = true
 		}
 	}
-	return Status{Free: !k.blocked(id, s, upgrade, len(k.queue)), Contended: contended}
+	return Status{Free: !k.blocked(id, s, upgrade), Contended: contended}
 }
 
 // ConflictingHolder reports whether another transaction has a lock on key that conflicts with strength s. began is its StartTS.
@@ -308,10 +296,8 @@ func (t *Table) ConflictingHolder(key keys.Key, id kv.TxnID, s kv.LockStrength) 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if k := t.findLocked(maphash.Bytes(t.seed, key), key); k != nil {
-		for i := range k.holders {
-			if h := &k.holders[i]; h.blocks(id, s) {
-				return h.txn.meta.StartTS, true
-			}
+		if i := k.nextBlocker(&demand{id: id, strength: s}, 0); i >= 0 {
+			return k.holders[i].txn.meta.StartTS, true
 		}
 	}
 	return 0, false
@@ -335,13 +321,10 @@ func (t *Table) DropSpan(span keys.Span, err error) {
 		}
 	}
 	for _, k := range found {
-		for _, w := range k.queue {
-			w.txn.waiting--
+		for _, w := range k.queue.all() {
+			t.unlinkLocked(w)
 			w.finishLocked(err)
-			t.maybeFreeTxnLocked(w.txn)
 		}
-		clear(k.queue)
-		k.queue = k.queue[:0]
 		for len(k.holders) > 0 {
 			t.dropLocked(k, k.holders[0].txn.meta.ID)
 		}
@@ -373,14 +356,13 @@ func (t *Table) AddDiscovered(key keys.Key, holder *kv.TxnMeta) {
 	if k == nil {
 		k = t.newKeyLocked(h, key)
 	}
-	if own := k.holder(holder.ID); own != nil {
-		// The lock was taken before the transaction had an anchor.
-		own.txn.update(holder)
-		own.intent = true
-		return
+	own := k.holder(holder.ID)
+	if own == nil {
+		own = t.holdLocked(k, t.txnLocked(holder), kv.LockUpdate, 0)
 	}
-	t.holdLocked(k, t.txnLocked(holder), kv.LockUpdate, 0)
-	k.holder(holder.ID).intent = true
+	own.txn.update(holder) // the lock may be older than the anchor
+	own.intent = true
+	k.reorder(own)
 }
 
 // Keep adds a durable lock. It ignores the maximum number of locks.
@@ -409,14 +391,14 @@ func (t *Table) ReleaseTxn(id kv.TxnID) {
 
 func (t *Table) releaseTxnLocked(x *txnState) {
 	id := x.meta.ID
-	x.waiting++ // keeps x until the loop has ended
+	x.pinned = true
 	t.releaseManyLocked(x, everything)
 	for len(x.held) > 0 {
 		k := x.held[len(x.held)-1]
 		t.dropLocked(k, id)
 		t.grantLocked(k)
 	}
-	x.waiting--
+	x.pinned = false
 	t.maybeFreeTxnLocked(x)
 }
 
@@ -446,7 +428,7 @@ func (t *Table) Supersede(id kv.TxnID, ks iter.Seq[keys.Key]) {
 			return
 		}
 		k := t.findLocked(maphash.Bytes(t.seed, key), key)
-		if k == nil || len(k.queue) > 0 || k.holder(id) == nil {
+		if k == nil || k.queue != nil || k.holder(id) == nil {
 			continue
 		}
 		t.dropLocked(k, id)
@@ -472,12 +454,12 @@ func (t *Table) ReleaseSpan(id kv.TxnID, span keys.Span, fromSeq uint32) {
 }
 
 func (t *Table) releaseSpanLocked(x *txnState, span keys.Span, fromSeq uint32) {
-	x.waiting++
+	x.pinned = true
 	if fromSeq == 0 && !span.IsPoint() {
 		t.releaseManyLocked(x, span)
 	}
 	t.eachHeldLocked(x, span, func(k *keyState) { t.releaseSinceLocked(k, x.meta.ID, fromSeq) })
-	x.waiting--
+	x.pinned = false
 	t.maybeFreeTxnLocked(x)
 }
 
@@ -493,7 +475,7 @@ func (t *Table) releaseManyLocked(x *txnState, span keys.Span) {
 	if len(x.held) < releaseMany {
 		return
 	}
-	goes := func(k *keyState) bool { return len(k.holders) == 1 && len(k.queue) == 0 && span.Contains(k.key) }
+	goes := func(k *keyState) bool { return len(k.holders) == 1 && k.queue == nil && span.Contains(k.key) }
 	gone := 0
 	for _, k := range x.held {
 		if goes(k) {
@@ -574,6 +556,7 @@ func (t *Table) releaseSinceLocked(k *keyState, id kv.TxnID, fromSeq uint32) {
 		t.dropLocked(k, id)
 	default:
 		h.strength = keep
+		k.reorder(h)
 	}
 	t.grantLocked(k)
 }
@@ -586,7 +569,7 @@ func (t *Table) Clear(err error) {
 	t.mu.closed = err
 	for _, k := range t.mu.keys {
 		for ; k != nil; k = k.next {
-			for _, w := range k.queue {
+			for _, w := range k.queue.all() {
 				w.finishLocked(err)
 			}
 		}
@@ -720,12 +703,8 @@ func (t *Table) Waits() []Wait {
 	var out []Wait
 	for _, k := range t.mu.keys {
 		for ; k != nil; k = k.next {
-			for i, w := range k.queue {
-				c := k.conflict(w.txn.meta.ID, w.strength, i)
-				if h := k.writer(w.id); w.writers && h != nil {
-					c.Holder = h.txn.meta
-					c.Holder.Anchor = bytes.Clone(c.Holder.Anchor)
-				}
+			for _, w := range k.queue.all() {
+				c := k.conflict(&w.demand)
 				out = append(out, Wait{Key: bytes.Clone(k.key), Txn: w.txn.meta, Strength: w.strength, Holder: c.Holder})
 			}
 		}
@@ -765,7 +744,7 @@ func (t *Table) newKeyLocked(h uint64, key []byte) *keyState {
 }
 
 func (t *Table) maybeFreeKeyLocked(k *keyState) {
-	if len(k.holders) > 0 || len(k.queue) > 0 {
+	if len(k.holders) > 0 || k.queue != nil {
 		return
 	}
 	if t.mu.keys[k.hash] == k {
@@ -825,7 +804,7 @@ func (x *txnState) update(m *kv.TxnMeta) {
 }
 
 func (t *Table) maybeFreeTxnLocked(x *txnState) {
-	if len(x.held) > 0 || x.waiting > 0 || t.mu.txns[x.meta.ID] != x {
+	if len(x.held) > 0 || len(x.waits) > 0 || x.pinned || t.mu.txns[x.meta.ID] != x {
 		return
 	}
 	delete(t.mu.txns, x.meta.ID)
@@ -840,15 +819,16 @@ func (t *Table) maybeFreeTxnLocked(x *txnState) {
 func (t *Table) holdLocked(k *keyState, x *txnState, s kv.LockStrength, seq uint32) *holder {
 	h := k.holder(x.meta.ID)
 	if h == nil {
-		k.holders = append(k.holders, holder{txn: x, heldIdx: len(x.held), since: t.mu.since})
+		h = k.addHolder(holder{txn: x, heldIdx: len(x.held), since: t.mu.since})
 		x.held = append(x.held, k)
-		h = &k.holders[len(k.holders)-1]
 		t.mu.locks++
 		t.graph.locks.Add(1)
 	}
 	if s > h.strength {
 		// Forget what was read under the weaker lock, which may have allowed other transactions to write the key.
 		h.strength, h.readKnown, h.bare = s, false, false
+		h = k.reorder(h)
+		k.queue.alertLocked()
 	}
 	if seq > 0 {
 		h.seq[s-1] = seq
@@ -858,146 +838,17 @@ func (t *Table) holdLocked(k *keyState, x *txnState, s kv.LockStrength, seq uint
 
 // dropLocked removes the transaction's lock on k.
 func (t *Table) dropLocked(k *keyState, id kv.TxnID) {
-	i := slices.IndexFunc(k.holders, func(h holder) bool { return h.txn.meta.ID == id })
-	h := k.holders[i]
-	k.holders = slices.Delete(k.holders, i, i+1)
+	h := k.holder(id)
 	x := h.txn
 	last := len(x.held) - 1
 	if moved := x.held[last]; moved != k {
 		x.held[h.heldIdx] = moved
 		moved.holder(id).heldIdx = h.heldIdx
 	}
+	k.removeHolder(h)
 	x.held[last] = nil
 	x.held = x.held[:last]
 	t.mu.locks--
 	t.graph.locks.Add(-1)
 	t.maybeFreeTxnLocked(x)
-}
-
-// grantLocked grants k, in order, to each waiter that no longer conflicts.
-func (t *Table) grantLocked(k *keyState) {
-	for i := 0; i < len(k.queue); {
-		w := k.queue[i]
-		if k.waits(i) {
-			i++
-			continue
-		}
-		k.queue = slices.Delete(k.queue, i, i+1)
-		w.txn.waiting--
-		if w.strength != kv.LockNone {
-			t.holdLocked(k, w.txn, w.strength, w.seq)
-		} else {
-			t.maybeFreeTxnLocked(w.txn)
-		}
-		w.finishLocked(nil)
-	}
-	t.maybeFreeKeyLocked(k)
-}
-
-func (t *Table) enqueueLocked(w *Waiter, k *keyState, txn *kv.TxnMeta, s kv.LockStrength, seq uint32, upgrade bool) {
-	x := t.txnLocked(txn)
-	x.waiting++
-	w.start(t, k, x, s, seq, upgrade)
-	w.siblings = append(w.siblings[:0], txn.Siblings...)
-	at := len(k.queue)
-	if upgrade {
-		at = 0
-		for at < len(k.queue) && k.queue[at].upgrade {
-			at++
-		}
-	}
-	k.queue = slices.Insert(k.queue, at, w)
-}
-
-// removeLocked removes a waiter from its queue, which may let later ones continue.
-func (t *Table) removeLocked(w *Waiter) {
-	k := w.key
-	i := slices.Index(k.queue, w)
-	if i < 0 {
-		return
-	}
-	k.queue = slices.Delete(k.queue, i, i+1)
-	w.txn.waiting--
-	t.maybeFreeTxnLocked(w.txn)
-	t.grantLocked(k)
-}
-
-func (k *keyState) holder(id kv.TxnID) *holder {
-	for i := range k.holders {
-		if k.holders[i].txn.meta.ID == id {
-			return &k.holders[i]
-		}
-	}
-	return nil
-}
-
-// blocks reports whether h conflicts with strength s for the transaction. Watch uses LockNone, which conflicts only with intents.
-func (h *holder) blocks(id kv.TxnID, s kv.LockStrength) bool {
-	if h.txn.meta.ID == id {
-		return false
-	}
-	return s.Conflicts(h.strength) || s == kv.LockNone && h.intent
-}
-
-// writer returns a holder other than the transaction that has an intent or has announced a write, or nil.
-func (k *keyState) writer(id kv.TxnID) *holder {
-	for i := range k.holders {
-		if h := &k.holders[i]; h.txn.meta.ID != id && (h.intent || h.writeSeq != 0) {
-			return h
-		}
-	}
-	return nil
-}
-
-// waits reports whether waiter i must keep waiting.
-func (k *keyState) waits(i int) bool {
-	w := k.queue[i]
-	return k.blocked(w.id, w.strength, w.upgrade, i) || w.writers && k.writer(w.id) != nil
-}
-
-// blocked reports whether a request of strength s must wait for a holder or for one of the first n waiters.
-func (k *keyState) blocked(id kv.TxnID, s kv.LockStrength, upgrade bool, n int) bool {
-	for i := range k.holders {
-		if k.holders[i].blocks(id, s) {
-			return true
-		}
-	}
-	for _, w := range k.queue[:n] {
-		if w.precedes(id, s, upgrade) {
-			return true
-		}
-	}
-	return false
-}
-
-// precedes reports whether w, which is earlier in the queue, makes a request of strength s wait. An upgrade waits only for other
-// upgrades. LockNoKeyUpdate passes a LockUpdate that waits for LockKeyShare, because new holders of LockKeyShare can keep that
-// one waiting.
-func (w *Waiter) precedes(id kv.TxnID, s kv.LockStrength, upgrade bool) bool {
-	return w.id != id && (!upgrade || w.upgrade) && s.Conflicts(w.strength) && (s != kv.LockNoKeyUpdate || w.strength != kv.LockUpdate)
-}
-
-// appendBlockers appends the transactions for which blocked returns true.
-func (k *keyState) appendBlockers(dst []*txnState, id kv.TxnID, s kv.LockStrength, upgrade bool, n int) []*txnState {
-	for i := range k.holders {
-		if h := &k.holders[i]; h.blocks(id, s) {
-			dst = append(dst, h.txn)
-		}
-	}
-	for _, w := range k.queue[:n] {
-		if w.precedes(id, s, upgrade) {
-			dst = append(dst, w.txn)
-		}
-	}
-	return dst
-}
-
-// conflict describes the first transaction in the way.
-func (k *keyState) conflict(id kv.TxnID, s kv.LockStrength, n int) kv.Conflict {
-	c := kv.Conflict{Key: bytes.Clone(k.key)}
-	if b := k.appendBlockers(nil, id, s, false, n); len(b) > 0 {
-		c.Holder = b[0].meta
-		c.Holder.Anchor = bytes.Clone(b[0].meta.Anchor)
-	}
-	return c
 }

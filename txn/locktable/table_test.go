@@ -63,10 +63,10 @@ func describe(t *Table) string {
 				out.WriteString("(intent)")
 			}
 		}
-		if len(k.queue) > 0 {
+		if k.queue != nil {
 			out.WriteString(" |")
 		}
-		for _, w := range k.queue {
+		for _, w := range k.queue.all() {
 			fmt.Fprintf(&out, " %s=%s", txnName(w.id), strengthName(w.strength))
 			if w.upgrade {
 				out.WriteString("(upgrade)")
@@ -80,6 +80,12 @@ func describe(t *Table) string {
 	return out.String()
 }
 
+// mustWait is the rule for grants, without the shortcuts of lanes and ranks.
+func mustWait(k *keyState, ahead []*Waiter, w *Waiter) bool {
+	return slices.ContainsFunc(k.holders, func(h holder) bool { return h.blocks(&w.demand) }) ||
+		slices.ContainsFunc(ahead, func(o *Waiter) bool { return o.id != w.id && o.delays(&w.demand) })
+}
+
 // check verifies the table's invariants.
 func check(t testing.TB, tab *Table) {
 	tab.mu.Lock()
@@ -87,26 +93,28 @@ func check(t testing.TB, tab *Table) {
 	locks := 0
 	for _, k := range tab.mu.keys {
 		for ; k != nil; k = k.next {
-			require.True(t, len(k.holders)+len(k.queue) > 0, "a state without use")
+			require.True(t, len(k.holders) > 0, "a state without use")
 			locks += len(k.holders)
 			for i := range k.holders {
 				h := &k.holders[i]
+				require.Equal(t, i, k.position(h.txn.meta.ID))
+				require.True(t, i == 0 || k.holders[i-1].rank() >= h.rank())
 				require.Same(t, k, h.txn.held[h.heldIdx])
 				for j := range k.holders[:i] {
 					require.False(t, h.strength.Conflicts(k.holders[j].strength) && !h.intent && !k.holders[j].intent,
 						"conflicting holders on %s", k.key)
 				}
 			}
-			for i, w := range k.queue {
+			for i, w := range k.queue.all() {
 				require.False(t, w.done)
-				require.True(t, k.waits(i), "%s could be granted", txnName(w.id))
+				require.True(t, mustWait(k, k.queue.all()[:i], w), "%s could be granted", txnName(w.id))
 			}
 		}
 	}
 	require.Equal(t, locks, tab.mu.locks)
 	for id, x := range tab.mu.txns {
 		require.Equal(t, id, x.meta.ID)
-		require.True(t, len(x.held) > 0 || x.waiting > 0)
+		require.True(t, len(x.held) > 0 || len(x.waits) > 0)
 	}
 }
 
@@ -474,7 +482,7 @@ func TestProbeThroughLongQueue(t *testing.T) {
 			go func() { done <- w.Wait(ctx, WaitOptions{}) }()
 			synctest.Wait()
 		}
-		g.probe(ctx, last)
+		g.probe(ctx, last.id, nil, nil)
 		require.Equal(t, []kv.TxnID{testTxn(1).ID}, count.targets)
 		require.Len(t, count.paths[0], 1)
 		cancel()

@@ -3,8 +3,6 @@ package locktable
 import (
 	"bytes"
 	"context"
-	"math"
-	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -18,18 +16,17 @@ type Waiter struct {
 	timer *time.Timer
 
 	// The following fields are guarded by table.mu while the Waiter is in use.
-	table    *Table
-	key      *keyState
-	txn      *txnState
-	strength kv.LockStrength
-	seq      uint32
-	upgrade  bool
-	writers  bool // the wait is that of WatchWriters
-	done     bool
-	err      error
+	table      *Table
+	key        *keyState
+	txn        *txnState
+	prev, next *Waiter // neighbours in the lane
+	seq        uint32
+	duties     duties
+	done       bool
+	err        error
 
-	// id and age are copies from txn, for use without table.mu. siblings are those of the waiting request (kv.TxnMeta).
-	id       kv.TxnID
+	// demand, age and siblings do not change during a wait. age is a copy from txn. siblings are those of the request (kv.TxnMeta).
+	demand
 	age      kv.TxnMeta
 	siblings []kv.TxnID
 	// awaited and cancel are set only by Graph.Await, which waits for something other than a lock. awaited returns the
@@ -41,6 +38,20 @@ type Waiter struct {
 	// Guarded by graph.mu.
 	waitSeq uint64
 	since   time.Time // start of the wait; guarded by graph.mu
+	// For Graph.Await, probeSeq is the time of the last Graph.needsProbe, and chosen marks a victim. Guarded by graph.mu.
+	probeSeq uint64
+	chosen   bool
+}
+
+// duties says when a Waiter next pushes its blocker and probes for deadlocks. A zero time means never. Usually only the head of a
+// lane has duties, so the other waiters sleep without a timer.
+type duties struct {
+	// sleeping is true once Wait has begun, and pushes if it has a WaitOptions.Push.
+	sleeping, pushes bool
+	// alerted is true if a change of the key has scheduled the next probe.
+	alerted               bool
+	pushAt, probeAt       time.Time
+	pushEvery, probeEvery time.Duration
 }
 
 // WaitOptions says how long to wait and what to do in the meantime.
@@ -48,8 +59,8 @@ type WaitOptions struct {
 	// LockTimeout limits the wait. 0 means no limit.
 	LockTimeout time.Duration
 	// Push, if set, is called with the first transaction in the way. It finds out whether that transaction is still alive, and
-	// otherwise removes its lock or intent. It is called after PushAfter, and then at intervals that double up to PushMax. No
-	// mutex is held. An error ends the wait.
+	// otherwise removes its lock or intent. It is called after PushAfter, and then at intervals that double up to PushMax. The time
+	// counts from when the Waiter is the head of its lane, except for Watch. No mutex is held. An error ends the wait.
 	Push      func(ctx context.Context, b Blocker) error
 	PushAfter time.Duration
 	PushMax   time.Duration
@@ -71,7 +82,7 @@ type Blocker struct {
 	Tentative bool
 }
 
-func (w *Waiter) start(t *Table, k *keyState, x *txnState, s kv.LockStrength, seq uint32, upgrade bool) {
+func (w *Waiter) start(t *Table, k *keyState, x *txnState, r demand, seq uint32) {
 	if w.ch == nil {
 		w.ch = make(chan struct{}, 1)
 	}
@@ -80,9 +91,8 @@ func (w *Waiter) start(t *Table, k *keyState, x *txnState, s kv.LockStrength, se
 	default:
 	}
 	w.table, w.key, w.txn = t, k, x
-	w.strength, w.seq, w.upgrade = s, max(seq, 1), upgrade
-	w.writers, w.done, w.err = false, false, nil
-	w.id, w.age = x.meta.ID, x.meta
+	w.demand, w.seq, w.age = r, max(seq, 1), x.meta
+	w.next, w.duties, w.done, w.err = nil, duties{}, false, nil
 	w.age.Anchor = nil
 }
 
@@ -95,15 +105,18 @@ func (w *Waiter) finishLocked(err error) {
 // Wait blocks until the lock is granted, and then returns nil. The package comment lists the errors. After an error, the Waiter
 // is no longer in the queue and has no lock.
 func (w *Waiter) Wait(ctx context.Context, opt WaitOptions) error {
+	g := w.table.graph
+	// A grant can close a cycle if the transaction also waits for another key.
+	defer g.glance(w.id)
 	select {
 	case <-w.ch:
 		return w.err
 	default:
 	}
-	g := w.table.graph
-	g.add(w)
+	if g.add(w) {
+		g.glance(w.id)
+	}
 	defer g.remove(w)
-	g.breakCycles(w)
 
 	var timedOut chan struct{}
 	if opt.LockTimeout > 0 {
@@ -111,62 +124,112 @@ func (w *Waiter) Wait(ctx context.Context, opt WaitOptions) error {
 		defer g.cfg.Time.At(g.cfg.Time.Now().Add(opt.LockTimeout), func() { close(due) })()
 		timedOut = due
 	}
-	start := time.Now()
-	pushAt, pushEvery := opt.PushAfter, opt.PushAfter
-	probeAt := g.cfg.ProbeAfter
-	if w.waitsWithin(g.cfg.TableLocks) {
-		probeAt = 0
-	}
+	w.beginSleep(&opt)
+	defer w.timer.Stop()
 	for {
-		// next is the time after start at which the next action is due.
-		next := time.Duration(1<<63 - 1)
-		if opt.Push != nil {
-			next = min(next, pushAt)
-		}
-		if g.cfg.Prober != nil {
-			next = min(next, probeAt)
-		}
-		if w.timer == nil {
-			w.timer = time.NewTimer(next - time.Since(start))
-		} else {
-			w.timer.Reset(next - time.Since(start))
-		}
 		select {
 		case <-w.ch:
-			w.timer.Stop()
 			return w.err
 		case <-ctx.Done():
-			w.timer.Stop()
 			return w.abandon(context.Cause(ctx))
 		case <-timedOut:
-			w.timer.Stop()
 			b, _ := w.blocker()
 			return w.abandon(&kv.LockNotAvailableError{
 				Conflict: kv.Conflict{Key: b.Key, Holder: b.Txn}, TimedOut: true})
 		case <-w.timer.C:
 		}
-		waited := time.Since(start)
-		if g.cfg.Prober != nil && waited >= probeAt {
-			g.probe(ctx, w)
-			probeAt = waited + max(g.cfg.ProbeAfter, waited) // increasing intervals: 100, 200, 400 ms ...
+		probe, push := w.takeDuties(&opt)
+		if probe {
+			g.probe(ctx, w.id, nil, w.ch)
 		}
-		if opt.Push != nil && waited >= pushAt {
-			if b, ok := w.blocker(); ok && !b.Waiting {
-				if err := opt.Push(ctx, b); err != nil {
-					return w.abandon(err)
+		if b, ok := w.blocker(); push && ok && !b.Waiting {
+			if err := opt.Push(ctx, b); err != nil {
+				if ctx.Err() == nil {
+					w.rouseLane()
 				}
+				return w.abandon(err)
 			}
-			pushEvery = min(2*pushEvery, max(opt.PushMax, opt.PushAfter))
-			pushAt = time.Since(start) + pushEvery
 		}
 	}
 }
 
-// waitsWithin reports whether the Waiter still waits, for a key in s.
-func (w *Waiter) waitsWithin(s keys.Span) bool {
+// beginSleep makes the Waiter ready for duties.
+func (w *Waiter) beginSleep(opt *WaitOptions) {
+	if w.timer == nil {
+		w.timer = time.NewTimer(time.Hour)
+		w.timer.Stop()
+	}
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
-	return !w.done && s.Contains(w.key.key)
+	if w.done {
+		return
+	}
+	w.duties = duties{sleeping: true, pushes: opt.Push != nil, pushEvery: opt.PushAfter}
+	if w.strength == kv.LockNone && !w.writers {
+		w.scheduleLocked(time.Now()) // the result of a reader's push depends on its timestamp and its age
+	}
+	w.key.queue.alertLocked()
+}
+
+// alertLocked makes the head of a lane probe soon. It does not wake the goroutine, so a queue that moves costs no probes.
+func (w *Waiter) alertLocked() {
+	d, g := &w.duties, w.table.graph
+	if !d.sleeping || d.alerted {
+		return
+	}
+	now := time.Now()
+	d.alerted, d.probeEvery = true, g.cfg.ProbeAfter
+	d.probeAt = earliest(d.probeAt, now.Add(g.probeDelay(w.key.key, now)))
+	w.scheduleLocked(now)
+}
+
+// scheduleLocked begins the pushes, unless they have begun, and sets the timer for the next duty.
+func (w *Waiter) scheduleLocked(now time.Time) {
+	d := &w.duties
+	if d.pushes && d.pushAt.IsZero() {
+		d.pushAt = now.Add(d.pushEvery)
+	}
+	if at := earliest(d.pushAt, d.probeAt); !at.IsZero() {
+		w.timer.Reset(at.Sub(now))
+	}
+}
+
+// earliest returns the earlier of two times, of which a zero one does not count.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// takeDuties returns the duties that are due, and schedules their repetition at intervals that double.
+func (w *Waiter) takeDuties(opt *WaitOptions) (probe, push bool) {
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	w.table.mu.steps++
+	d, now := &w.duties, time.Now()
+	if probe = !d.probeAt.IsZero() && !now.Before(d.probeAt); probe {
+		d.alerted, d.probeAt, d.probeEvery = false, now.Add(d.probeEvery), 2*d.probeEvery
+	}
+	if push = d.pushes && !now.Before(d.pushAt); push {
+		d.pushEvery = min(2*d.pushEvery, max(opt.PushMax, opt.PushAfter))
+		d.pushAt = now.Add(d.pushEvery)
+	}
+	w.scheduleLocked(now)
+	return probe, push
+}
+
+// rouseLane makes the waiters behind w push for themselves. The push of w has failed, for example because the lease has expired.
+// They should not find this out one after the other.
+func (w *Waiter) rouseLane() {
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	if w.done {
+		return
+	}
+	for o, now := w.next, time.Now(); o != nil && o.duties.pushAt.IsZero(); o = o.next {
+		o.scheduleLocked(now)
+	}
 }
 
 // Cancel removes the Waiter from the queue. If the lock has been granted in the meantime, the transaction keeps it.
@@ -210,19 +273,14 @@ func (w *Waiter) yield() {
 	t := w.table
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if k := w.key; !w.done && !k.blocked(w.id, w.strength, w.upgrade, 0) {
-		i := slices.Index(k.queue, w)
-		copy(k.queue[1:], k.queue[:i])
-		k.queue[0] = w
+	if k := w.key; !w.done && k.nextBlocker(&w.demand, 0) < 0 {
+		t.admitLocked(w)
 		t.grantLocked(k)
 	}
 }
 
-// blockers returns the transactions in the way, holders first.
-func (w *Waiter) blockers() []Blocker { return w.firstBlockers(math.MaxInt) }
-
-// firstBlockers returns at most n blockers. Callers use it because the queue for a contended row can be long.
-func (w *Waiter) firstBlockers(n int) []Blocker {
+// blockers returns transactions in the way: at most the given number of holders, and then at most perLane waiters of each lane.
+func (w *Waiter) blockers(holders, perLane int) []Blocker {
 	if w.awaited != nil {
 		return w.awaited()
 	}
@@ -234,18 +292,18 @@ func (w *Waiter) firstBlockers(n int) []Blocker {
 	}
 	k := w.key
 	var out []Blocker
-	for i := range k.holders {
-		if h := &k.holders[i]; len(out) < n && (h.blocks(w.id, w.strength) || w.writers && h == k.writer(w.id)) {
-			out = append(out, Blocker{Txn: h.txn.meta, Strength: h.strength, Intent: h.intent})
+	for i := k.nextBlocker(&w.demand, 0); i >= 0 && len(out) < holders; i = k.nextBlocker(&w.demand, i+1) {
+		h := &k.holders[i]
+		out = append(out, Blocker{Txn: h.txn.meta, Strength: h.strength, Intent: h.intent})
+	}
+	var ahead []*Waiter
+	for head := range k.queue.heads {
+		for o, n := nextDelaying(head, &w.demand), 0; o != nil && n < perLane; o, n = nextDelaying(o.next, &w.demand), n+1 {
+			ahead = append(ahead, o)
 		}
 	}
-	for _, o := range k.queue {
-		if o == w || len(out) >= n {
-			break
-		}
-		if o.precedes(w.id, w.strength, w.upgrade) {
-			out = append(out, Blocker{Txn: o.txn.meta, Strength: o.strength, Waiting: true})
-		}
+	for _, o := range inOrder(ahead) {
+		out = append(out, Blocker{Txn: o.txn.meta, Strength: o.strength, Waiting: true})
 	}
 	key := bytes.Clone(k.key)
 	for i := range out {
@@ -256,7 +314,7 @@ func (w *Waiter) firstBlockers(n int) []Blocker {
 }
 
 func (w *Waiter) blocker() (Blocker, bool) {
-	if b := w.firstBlockers(1); len(b) > 0 {
+	if b := w.blockers(1, 1); len(b) > 0 {
 		return b[0], true
 	}
 	return Blocker{}, false

@@ -1,0 +1,112 @@
+package locktable
+
+import (
+	"slices"
+	"sort"
+
+	"github.com/spanlite/spanlite/kv"
+)
+
+// This file keeps the holders of a key in descending order of their ranks. A request that conflicts with a strength also conflicts
+// with all greater ones. So its conflicts are at the front, however many transactions share the key.
+
+// indexedMin is the number of holders from which a key finds them through a map.
+const indexedMin = 8
+
+// rank is the strength of the holder. An intent ranks above all locks.
+func (h *holder) rank() kv.LockStrength {
+	if h.intent {
+		return kv.LockUpdate + 1
+	}
+	return h.strength
+}
+
+// position returns the index of a transaction in k.holders, or -1.
+func (k *keyState) position(id kv.TxnID) int {
+	if k.positions != nil {
+		if i, ok := k.positions[id]; ok {
+			return i
+		}
+		return -1
+	}
+	for i := range k.holders {
+		if k.holders[i].txn.meta.ID == id {
+			return i
+		}
+	}
+	return -1
+}
+
+// holder returns the holder for a transaction, or nil. The pointer is valid until the holders change.
+func (k *keyState) holder(id kv.TxnID) *holder {
+	if i := k.position(id); i >= 0 {
+		return &k.holders[i]
+	}
+	return nil
+}
+
+// addHolder appends a holder without a strength.
+func (k *keyState) addHolder(h holder) *holder {
+	k.holders = append(k.holders, h)
+	if len(k.holders) >= indexedMin && k.positions == nil {
+		k.positions = make(map[kv.TxnID]int)
+	}
+	for i := len(k.positions); k.positions != nil && i < len(k.holders); i++ {
+		k.positions[k.holders[i].txn.meta.ID] = i
+	}
+	return &k.holders[len(k.holders)-1]
+}
+
+// removeHolder removes h, which is one of the holders.
+func (k *keyState) removeHolder(h *holder) {
+	h.strength, h.intent = kv.LockNone, false
+	delete(k.positions, k.reorder(h).txn.meta.ID)
+	if k.holders = slices.Delete(k.holders, len(k.holders)-1, len(k.holders)); len(k.holders) == 0 && k.positions != nil {
+		k.holders, k.positions = nil, nil
+	}
+}
+
+// reorder moves a holder whose rank has changed, and returns its new address. It swaps once for each rank in between.
+func (k *keyState) reorder(h *holder) *holder {
+	hs := k.holders
+	if len(hs) == 1 {
+		return h
+	}
+	for i, rank := k.position(h.txn.meta.ID), h.rank(); ; {
+		var to int
+		switch {
+		case i > 0 && hs[i-1].rank() < rank:
+			to = sort.Search(i, func(j int) bool { return hs[j].rank() <= hs[i-1].rank() })
+		case i+1 < len(hs) && hs[i+1].rank() > rank:
+			to = i + sort.Search(len(hs)-i-1, func(j int) bool { return hs[i+1+j].rank() < hs[i+1].rank() })
+		default:
+			return &hs[i]
+		}
+		hs[i], hs[to] = hs[to], hs[i]
+		if k.positions != nil {
+			k.positions[hs[i].txn.meta.ID], k.positions[hs[to].txn.meta.ID] = i, to
+		}
+		i = to
+	}
+}
+
+// blocks reports whether a request must wait for h.
+func (h *holder) blocks(r *demand) bool {
+	if h.txn.meta.ID == r.id {
+		return false
+	}
+	return r.strength.Conflicts(h.strength) || r.strength == kv.LockNone && h.intent || r.writers && h.writeSeq != 0
+}
+
+// nextBlocker returns the index of the first holder at or after from that blocks r, or -1.
+func (k *keyState) nextBlocker(r *demand, from int) int {
+	for i := from; i < len(k.holders); i++ {
+		switch h := &k.holders[i]; {
+		case h.blocks(r):
+			return i
+		case h.rank() < kv.LockNoKeyUpdate && !r.strength.Conflicts(h.strength):
+			return -1
+		}
+	}
+	return -1
+}

@@ -1,0 +1,231 @@
+package locktable
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+)
+
+// demand is what a request asks of a key.
+type demand struct {
+	id kv.TxnID
+	// strength is LockNone for Watch and WatchWriters. writers is true for the latter.
+	strength kv.LockStrength
+	writers  bool
+	// upgrade is true if the transaction had a weaker lock on the key when it asked.
+	upgrade bool
+	// ticket is the order of arrival.
+	ticket uint64
+}
+
+// newcomer is the ticket of a request that is not in the queue.
+const newcomer = math.MaxUint64
+
+// before reports whether r is ahead of o in the queue.
+func (r *demand) before(o *demand) bool {
+	if r.upgrade != o.upgrade {
+		return r.upgrade
+	}
+	return r.ticket < o.ticket
+}
+
+// delays reports whether o must not pass r, if they are of different transactions. LockNoKeyUpdate passes a LockUpdate that
+// waits for LockKeyShare, because new holders of LockKeyShare can keep that one waiting.
+func (r *demand) delays(o *demand) bool {
+	return r.before(o) && o.strength.Conflicts(r.strength) && (o.strength != kv.LockNoKeyUpdate || r.strength != kv.LockUpdate)
+}
+
+// queue has the waiters of a key. It has one lane for each kind of demand.
+type queue struct {
+	lanes   [2 * (kv.LockUpdate + 1)]lane
+	len     int
+	tickets uint64
+}
+
+// lane is a list of waiters in the order of arrival.
+//
+// Invariant: a transaction that blocks the head also blocks all other waiters of the lane, except its own.
+type lane struct{ head, tail *Waiter }
+
+func (q *queue) laneOf(r *demand) *lane {
+	if r.upgrade || r.writers {
+		return &q.lanes[2*r.strength+1]
+	}
+	return &q.lanes[2*r.strength]
+}
+
+// heads yields the first waiter of each lane. q may be nil.
+func (q *queue) heads(yield func(*Waiter) bool) {
+	for i := 0; q != nil && i < len(q.lanes); i++ {
+		if w := q.lanes[i].head; w != nil && !yield(w) {
+			return
+		}
+	}
+}
+
+// all returns the waiters in the order of the queue. q may be nil.
+func (q *queue) all() (ws []*Waiter) {
+	for w := range q.heads {
+		for ; w != nil; w = w.next {
+			ws = append(ws, w)
+		}
+	}
+	return inOrder(ws)
+}
+
+func inOrder(ws []*Waiter) []*Waiter {
+	slices.SortFunc(ws, func(a, b *Waiter) int {
+		if a.before(&b.demand) {
+			return -1
+		}
+		return 1
+	})
+	return ws
+}
+
+// nextDelaying returns the first waiter of a lane, at or after w, for which r must wait. It returns nil if there is none.
+func nextDelaying(w *Waiter, r *demand) *Waiter {
+	for ; w != nil && w.delays(r); w = w.next {
+		if w.id != r.id {
+			return w
+		}
+	}
+	return nil
+}
+
+// blocker returns a transaction for which r must wait, or nil. It prefers holders.
+func (k *keyState) blocker(r *demand) *txnState {
+	if i := k.nextBlocker(r, 0); i >= 0 {
+		return k.holders[i].txn
+	}
+	for head := range k.queue.heads {
+		if w := nextDelaying(head, r); w != nil {
+			return w.txn
+		}
+	}
+	return nil
+}
+
+// blocked reports whether a new request for a lock would have to wait.
+func (k *keyState) blocked(id kv.TxnID, s kv.LockStrength, upgrade bool) bool {
+	return k.blocker(&demand{id: id, strength: s, upgrade: upgrade, ticket: newcomer}) != nil
+}
+
+// conflict describes the first transaction in the way.
+func (k *keyState) conflict(r *demand) kv.Conflict {
+	c := kv.Conflict{Key: bytes.Clone(k.key)}
+	if x := k.blocker(r); x != nil {
+		c.Holder = x.meta
+		c.Holder.Anchor = bytes.Clone(x.meta.Anchor)
+	}
+	return c
+}
+
+// nextGrantLocked returns the first waiter that nothing blocks, or nil. By the invariant of lane, this is a head, or a request
+// of the transaction that blocks a head.
+func (t *Table) nextGrantLocked(k *keyState) (first *Waiter) {
+	consider := func(w *Waiter) *txnState {
+		t.mu.steps++
+		x := k.blocker(&w.demand)
+		if x == nil && (first == nil || w.before(&first.demand)) {
+			first = w
+		}
+		return x
+	}
+	for head := range k.queue.heads {
+		if x := consider(head); x != nil {
+			for _, w := range x.waits {
+				if w.key == k {
+					consider(w)
+				}
+			}
+		}
+	}
+	return first
+}
+
+// grantLocked grants k, in order, to each waiter that no longer conflicts.
+func (t *Table) grantLocked(k *keyState) {
+	for k.queue != nil {
+		w := t.nextGrantLocked(k)
+		if w == nil {
+			return
+		}
+		t.admitLocked(w)
+	}
+	t.maybeFreeKeyLocked(k)
+}
+
+// admitLocked gives a waiter its lock, and ends its wait.
+func (t *Table) admitLocked(w *Waiter) {
+	if w.strength != kv.LockNone {
+		t.holdLocked(w.key, w.txn, w.strength, w.seq)
+	}
+	t.unlinkLocked(w)
+	w.finishLocked(nil)
+}
+
+// enqueueLocked makes w wait for r, which is blocked. If policy is not WaitBlock, it returns a LockNotAvailableError instead.
+func (t *Table) enqueueLocked(w *Waiter, k *keyState, txn *kv.TxnMeta, r demand, seq uint32, policy kv.WaitPolicy) error {
+	if policy != kv.WaitBlock {
+		return &kv.LockNotAvailableError{Conflict: k.conflict(&r)}
+	}
+	if k.queue == nil {
+		if k.queue, t.mu.freeQueue = t.mu.freeQueue, nil; k.queue == nil {
+			k.queue = new(queue)
+		}
+	}
+	q, x := k.queue, t.txnLocked(txn)
+	q.len++
+	q.tickets++
+	r.ticket = q.tickets
+	x.waits = append(x.waits, w)
+	w.start(t, k, x, r, seq)
+	w.siblings = append(w.siblings[:0], txn.Siblings...)
+	l := q.laneOf(&r)
+	if w.prev, l.tail = l.tail, w; w.prev == nil {
+		l.head = w
+	} else {
+		w.prev.next = w
+	}
+	return nil
+}
+
+// unlinkLocked takes a waiter out of its queue.
+func (t *Table) unlinkLocked(w *Waiter) {
+	q, x := w.key.queue, w.txn
+	l := q.laneOf(&w.demand)
+	if w.prev == nil {
+		l.head = w.next
+	} else {
+		w.prev.next = w.next
+	}
+	if w.next == nil {
+		l.tail = w.prev
+	} else {
+		w.next.prev = w.prev
+	}
+	w.prev, w.next = nil, nil
+	if q.len--; q.len == 0 {
+		w.key.queue, t.mu.freeQueue = nil, q
+	}
+	i := slices.Index(x.waits, w)
+	x.waits = slices.Delete(x.waits, i, i+1)
+	t.maybeFreeTxnLocked(x)
+	q.alertLocked()
+}
+
+// removeLocked removes a waiter from its queue, which may let later ones continue.
+func (t *Table) removeLocked(w *Waiter) {
+	t.unlinkLocked(w)
+	t.grantLocked(w.key)
+}
+
+// alertLocked tells the heads that the key has new edges in the waits-for graph. q may be nil.
+func (q *queue) alertLocked() {
+	for w := range q.heads {
+		w.alertLocked()
+	}
+}

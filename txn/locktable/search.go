@@ -1,0 +1,227 @@
+package locktable
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+)
+
+// glanceEdges limits the search with which each wait begins. The next probe finds the cycles that it misses.
+const glanceEdges = 64
+
+// search is a depth-first search in the waits of this process. It finds a cycle if it can reach one, whether or not its origin is
+// a part of the cycle. It runs with the mutex of the Graph, so no Waiter is reused in the meantime.
+type search struct {
+	g *Graph
+	// path leads from the origin to the current wait. Its first edges may come from other processes.
+	path []Edge
+	// marks has, for each transaction that an edge of path holds up, the index of that edge plus 1. It has searched for
+	// transactions that lead to no cycle.
+	marks map[kv.TxnID]int
+	// budget is the number of edges that the search may still follow.
+	budget int
+	// exits are the probes for other processes. They are collected only if probing is true.
+	probing bool
+	exits   []exit
+}
+
+const searched = -1
+
+// exit is a path to a transaction that may wait in another process.
+type exit struct {
+	target kv.TxnMeta
+	path   []Edge
+}
+
+func (s *search) mark(e *Edge, as int) {
+	s.marks[e.Waiter] = as
+	for _, id := range e.Siblings {
+		s.marks[id] = as
+	}
+}
+
+// visit follows the edges of waits, and returns a cycle or nil. The cycle is the end of s.path.
+func (s *search) visit(waits []*Waiter) []Edge {
+	for _, w := range waits {
+		if w.chosen || s.budget <= 0 {
+			continue
+		}
+		blockers := w.blockers(s.budget, 1)
+		s.budget -= len(blockers)
+		s.g.mu.steps += len(blockers)
+		if cycle := s.follow(w, blockers); cycle != nil {
+			return cycle
+		}
+	}
+	return nil
+}
+
+// follow is visit for one wait.
+func (s *search) follow(w *Waiter, blockers []Blocker) []Edge {
+	at := len(s.path)
+	e := Edge{Waiter: w.id, Siblings: slices.Clone(w.siblings), StartTS: uint64(w.age.StartTS), Gateway: w.age.GatewayNode,
+		Node: s.g.cfg.Node, WaitSeq: w.waitSeq}
+	extend := func(b *Blocker) {
+		e.Key, e.Yields, e.Queued, e.holder = b.Key, b.Yields, blockers[0].Waiting || b.Tentative, &b.Txn
+		s.path = append(s.path[:at], e)
+	}
+	s.mark(&e, at+1)
+	// Holders come first, so a cycle avoids the other waiters of the key if it can. Their abort would not end the deadlock.
+	for i := range blockers {
+		b := &blockers[i]
+		id := b.Txn.ID
+		if e.holdsUp(id) || s.marks[id] == searched {
+			continue
+		}
+		if extend(b); s.marks[id] > 0 {
+			return s.path[s.marks[id]-1:]
+		}
+		if s.probing && !b.Waiting && len(s.path) < maxPath {
+			s.exits = append(s.exits, exit{b.Txn, slices.Clone(s.path)})
+		}
+		s.marks[id] = searched
+		if cycle := s.visit(s.g.mu.waits[id]); cycle != nil {
+			return cycle
+		}
+		s.marks[id] = searched
+		s.mark(&e, at+1) // a wait of a sibling may have removed the marks
+	}
+	s.mark(&e, 0)
+	s.path = s.path[:at]
+	return nil
+}
+
+// breakCycle searches from the waits of a transaction, to which path has led. If it has ended a wait, again is true. A victim
+// in path is left to the caller.
+func (g *Graph) breakCycle(from kv.TxnID, path []Edge, probing bool) (again bool, v *Victim, exits []exit) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(g.mu.waits[from]) == 0 {
+		return false, nil, nil
+	}
+	s := search{g: g, path: slices.Clip(path), marks: map[kv.TxnID]int{}, budget: glanceEdges, probing: probing && g.cfg.Prober != nil}
+	if probing {
+		s.budget = math.MaxInt
+	}
+	for i := range path {
+		s.mark(&path[i], i+1)
+	}
+	cycle := s.visit(g.mu.waits[from])
+	if cycle == nil {
+		return false, nil, s.exits
+	}
+	at, yield := victimOf(cycle)
+	v = &Victim{Edge: cycle[at], Path: cycle, Yield: yield}
+	if len(s.path)-len(cycle)+at < len(path) {
+		return false, v, s.exits
+	}
+	g.endLocked(v, probing)
+	return true, nil, nil
+}
+
+// glance breaks the cycles in this process that are close to the waits of a transaction.
+func (g *Graph) glance(from kv.TxnID) {
+	for again := true; again; {
+		again, _, _ = g.breakCycle(from, nil, false)
+	}
+}
+
+// probe breaks the cycles in this process that the waits of a transaction lead to, and sends probes for the others. It stops
+// sending when ended has an element, which it does not take. Lost messages do no harm, because probes are repeated.
+func (g *Graph) probe(ctx context.Context, from kv.TxnID, path []Edge, ended chan struct{}) {
+	again, v, exits := g.breakCycle(from, path, true)
+	for again {
+		again, v, exits = g.breakCycle(from, path, true)
+	}
+	if v != nil && v.Edge.Node == g.cfg.Node {
+		g.HandleVictim(v)
+	} else if v != nil {
+		_ = g.cfg.Prober.Victim(ctx, v.Edge.Node, v)
+	}
+	for i := 0; i < len(exits) && len(ended) == 0 && ctx.Err() == nil; i++ {
+		_ = g.cfg.Prober.Probe(ctx, &exits[i].target, &Probe{Path: exits[i].path})
+	}
+}
+
+// HandleProbe handles a probe that has reached the transaction target, which may wait in this process.
+func (g *Graph) HandleProbe(ctx context.Context, target kv.TxnID, p *Probe) {
+	// The sender has searched its own waits.
+	if n := len(p.Path); n > 0 && n < maxPath && p.Path[n-1].Node != g.cfg.Node {
+		g.probe(ctx, target, p.Path, nil)
+	}
+}
+
+// HandleVictim ends the wait that v names, unless it has already ended.
+func (g *Graph) HandleVictim(v *Victim) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.endLocked(v, true)
+}
+
+// endLocked implements HandleVictim. probed says that a probe has found the cycle.
+func (g *Graph) endLocked(v *Victim, probed bool) {
+	i := slices.IndexFunc(g.mu.waits[v.Edge.Waiter], func(w *Waiter) bool { return w.waitSeq == v.Edge.WaitSeq })
+	if i < 0 {
+		return
+	}
+	w := g.mu.waits[v.Edge.Waiter][i]
+	w.chosen = w.awaited != nil
+	if v.Yield {
+		w.yield()
+		return
+	}
+	if probed {
+		g.waryUntil.Store(time.Now().Add(waryFactor * g.cfg.ProbeAfter).UnixNano())
+	}
+	err := &kv.DeadlockError{}
+	for i, e := range v.Path {
+		next := v.Path[(i+1)%len(v.Path)]
+		holder := kv.TxnMeta{ID: next.Waiter, StartTS: hlc.Timestamp(next.StartTS), GatewayNode: next.Gateway}
+		if !probed {
+			holder = *e.holder
+		}
+		err.Path = append(err.Path, kv.Conflict{Key: e.Key, Holder: holder})
+	}
+	w.fail(err)
+}
+
+// Deadlocks often come in series, and each one stops a whole queue. So after a probe has found one, the next probes start
+// waryFactor times sooner. This lasts for waryFactor times ProbeAfter.
+const waryFactor = 10
+
+// probeDelay returns the time from a change of the waits for a key to the next probe.
+func (g *Graph) probeDelay(key []byte, now time.Time) time.Duration {
+	switch {
+	case g.cfg.TableLocks.Contains(key):
+		return 0
+	case now.UnixNano() < g.waryUntil.Load():
+		return g.cfg.ProbeAfter / waryFactor
+	}
+	return g.cfg.ProbeAfter
+}
+
+// probedMax limits the size of Graph.mu.probed.
+const probedMax = 1 << 10
+
+// needsProbe reports whether a wait in Await must send a probe. It need not if other waits have probed all its blockers since its
+// last call, or since it began. So the statements that wait for one table lock share their probes.
+func (g *Graph) needsProbe(w *Waiter) (needs bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(g.mu.probed) > probedMax {
+		clear(g.mu.probed)
+	}
+	g.mu.seq++
+	own := Edge{Waiter: w.id, Siblings: w.siblings}
+	for _, b := range w.awaited() {
+		if id := b.Txn.ID; !own.holdsUp(id) && g.mu.probed[id] <= w.probeSeq {
+			g.mu.probed[id], needs = g.mu.seq, true
+		}
+	}
+	w.probeSeq = g.mu.seq
+	return needs
+}
