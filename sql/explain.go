@@ -143,7 +143,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 			return nil, err
 		}
 		if ps != nil && ps.compiled != nil && !again {
-			c = ps.compiled // which counts the custom plans
+			c = ps.compiled // to which the variants and the record of the session belong
 		}
 		return s.prepared.planFor(ps, st.Statement, c, args.Values)
 	}
@@ -160,6 +160,9 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 		return nil, err
 	}
 	var facts []explain.Fact
+	if choice := c.Choice(); choice != "" && x.Costs {
+		facts = append(facts, explain.Fact{Key: "Plan Choice", Words: choice})
+	}
 	if x.settings {
 		if changed := s.state.Vars.Explained(); len(changed) > 0 || x.format != "text" {
 			facts = append(facts, explain.Fact{Key: "Settings", Settings: changed})

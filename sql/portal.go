@@ -147,6 +147,13 @@ func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []in
 	if err := s.bindParameters(p, paramFormats, params); err != nil {
 		return err
 	}
+	if p.compiled != nil && p.compiled.Plan.Sketch { // an open portal must know its tables
+		c, err := s.prepared.planFor(ps, ps.stmt.AST, p.compiled, p.params)
+		if err != nil {
+			return err
+		}
+		p.compiled = c
+	}
 	p.open = true
 	p.savepoints = len(s.state.Txn.Savepoints)
 	if p.name != "" {
@@ -552,8 +559,9 @@ func (ps *portals) enter(p *portal, late bool) error {
 	bound := p.compiled
 	_, err := ps.executor.EnterLate(p.stmt.AST, late, func(again bool) (*query.Plan, error) {
 		if again {
-			err := ps.recompile(p)
-			return p.compiled, err
+			if err := ps.recompile(p); err != nil {
+				return nil, err
+			}
 		}
 		c, err := ps.prepared.planFor(p.ps, p.stmt.AST, p.compiled, p.params)
 		if err == nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/routine"
@@ -372,7 +373,7 @@ func (all *preparedStatements) compile(ps *preparedStatement) (err error) {
 		c, err = all.planner.Compile(ps.stmt, ps.declared)
 		if old := ps.compiled; old != nil && len(old.Labels) > 0 && !ps.shared && sqlstate.CodeOf(err) == sqlstate.InvalidTextRepresentation {
 			// A label may have been renamed. The plan is not cached, because the same text is an error in a new statement.
-			c, err = all.planner.Replan(ps.stmt.AST, old, ps.declared, nil)
+			c, err = all.planner.Replan(ps.stmt.AST, old, ps.declared)
 		}
 	}
 	if err != nil {
@@ -404,10 +405,13 @@ func (all *preparedStatements) planFor(ps *preparedStatement, st ast.Statement, 
 	if len(params) == 0 || ps == nil || ps.shared || ps.exemptTable != 0 {
 		return c, nil
 	}
-	return all.planner.ChoosePlan(c, params, func() (*query.Plan, error) {
-		ps.custom++
-		return all.planner.CustomPlan(st, c, params)
+	chosen, fitted, err := all.planner.ChoosePlan(c, params, func(answers plan.Answers) (*query.Plan, error) {
+		return all.planner.Refit(st, c, params, answers)
 	})
+	if fitted {
+		ps.custom++
+	}
+	return chosen, err
 }
 
 // executed returns the prepared statement that EXECUTE runs. Its stmt is nil if its text is empty.

@@ -41,14 +41,19 @@ type Cursor struct {
 	// observer is Context.Observer if it observes this plan. took is then the time that the execution has needed so far.
 	observer *Observer
 	took     time.Duration
+	// worked is Observer.Worked, and work its argument so far.
+	worked func(int64)
+	work   int64
 	// largeValues is the result of Meter.LargeValues at the start.
 	largeValues int
 }
 
-// Observer learns how long the execution of a plan has taken.
+// Observer learns what an execution has cost.
 type Observer struct {
-	Plan *plan.Physical
-	// Done is called when an execution without errors is closed. stats is nil unless Context.Analyze is set.
+	// Worked, if not nil, is called when an execution is closed. It gets the growth of stats.Changes.Work.
+	Worked func(rows int64)
+	Plan   *plan.Physical
+	// Done is called when an execution of Plan without errors is closed. stats is nil unless Context.Analyze is set.
 	Done func(took time.Duration, stats []run.NodeStats)
 }
 
@@ -67,8 +72,10 @@ func Open(ctx context.Context, p *plan.Physical, c *Context) (*Cursor, error) {
 	}
 	cur.largeValues = c.Eval.Meter.LargeValues()
 	cur.r.start(ctx, c, p)
-	if o := c.Observer; o != nil && o.Plan == p {
-		cur.observer = o
+	if o := c.Observer; o != nil {
+		if cur.worked = o.Worked; o.Plan == p {
+			cur.observer = o
+		}
 	}
 	var err error
 	if !p.Ruled {
@@ -139,6 +146,9 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 		start := time.Now()
 		defer func() { c.took += time.Since(start) }()
 	}
+	if c.worked != nil {
+		defer c.countWork(c.r.Changes.Work)
+	}
 	ec := c.r.Eval
 	params, subqueries := ec.Params, ec.Subqueries
 	ec.Params, ec.Subqueries = c.params, c.subqueries
@@ -154,6 +164,8 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 	defer run.RecoverAbort(&err)
 	return fn()
 }
+
+func (c *Cursor) countWork(before int64) { c.work += max(c.r.Changes.Work-before, 0) }
 
 func (c *Cursor) next() (*types.Batch, error) {
 	if !c.opened {
@@ -280,6 +292,13 @@ func (c *Cursor) Stats() []run.NodeStats { return c.r.Stats }
 
 // Close ends the execution and frees its memory.
 func (c *Cursor) Close() {
+	if worked := c.worked; worked != nil && c.opened {
+		c.worked = nil
+		defer func(before int64) { // scans report their rows when they are closed
+			c.countWork(before)
+			worked(c.work)
+		}(c.r.Changes.Work)
+	}
 	if c.returned != nil {
 		c.returned.Close()
 	}

@@ -85,7 +85,7 @@ func (d *dryRun) permits(n plan.PhysNode) bool {
 	ok := true
 	switch n := n.(type) {
 	case *plan.PTableScan:
-		ok = n.Bounds != nil && n.Lock == nil && n.Index.StoredAsBTree()
+		ok = n.Bounds != nil && !n.Bounds.MaySeek() && n.Lock == nil && n.Index.StoredAsBTree()
 		d.addTable(n.Table)
 	case *plan.PLookupJoin:
 		d.addTable(n.Table)

@@ -38,9 +38,13 @@ func (r *Recorder) Observe(x *exec.Context, p *plan.Physical, text string) *exec
 		x.Analyze = r.state.Vars.AutoExplain.Analyze
 		// A cursor may end during a later message.
 		secret := r.handling.secret || text != r.handling.text && HasSecrets(r.handling.text)
-		x.Observer = &exec.Observer{Plan: p, Done: func(took time.Duration, stats []run.NodeStats) {
+		o := &exec.Observer{Plan: p, Done: func(took time.Duration, stats []run.NodeStats) {
 			r.LogPlan(p, text, secret, took, stats)
 		}}
+		if x.Observer != nil {
+			o.Worked = x.Observer.Worked
+		}
+		x.Observer = o
 	}
 	return x
 }

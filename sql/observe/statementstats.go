@@ -2,6 +2,7 @@ package observe
 
 import (
 	"cmp"
+	"fmt"
 	"hash/fnv"
 	"math"
 	"slices"
@@ -47,7 +48,7 @@ type StatementStats struct {
 	Squares float64 `json:"squares"`
 	// Retries is the number of conflicts of the statement after which the server has repeated it, or its whole transaction.
 	Retries int64 `json:"retries,omitempty"`
-	// Plan is the EXPLAIN text without constants of the execution at time Planned. It is empty if there is no plan.
+	// Plan has the EXPLAIN text without constants for each choice of a plan. Planned is the time of the latest one. It is empty if there is no plan.
 	Plan    string    `json:"plan,omitempty"`
 	Planned time.Time `json:"planned,omitzero"`
 	// Recent has the work in each of Windows. It is set only together with the plans.
@@ -114,8 +115,8 @@ type Counter struct {
 	recent recentWork
 	// usage decreases with every clean-up, so that unused statements are removed first.
 	usage float64
-	// sampled is the epoch of the plan in stats, or 0 if there is none.
-	sampled uint64
+	// plans has a sample for each choice of a plan.
+	plans []planSample
 }
 
 // Limits of the registry, with PostgreSQL's defaults: the number of statements, the fraction that is removed to make room for new
@@ -224,11 +225,11 @@ func (r *statementRegistry) all(plans bool) []StatementStats {
 		c.mu.Lock()
 		st := c.stats
 		if plans {
-			st.Recent = c.recent.windows(now)
+			st.Recent, st.Plan = c.recent.windows(now), c.plansText()
 		}
 		c.mu.Unlock()
 		if !plans {
-			st.Plan, st.Planned = "", time.Time{}
+			st.Planned = time.Time{}
 		}
 		if st.Calls > 0 {
 			out = append(out, st)
@@ -238,11 +239,11 @@ func (r *statementRegistry) all(plans bool) []StatementStats {
 }
 
 // Count adds a finished execution to the counters c, unless c is nil. executed is its plan, or nil. epoch grows whenever
-// plans become invalid.
+// plans become invalid. choice says why the plan was chosen, and is empty for a generic plan.
 //
-// The first execution also leaves its plan as a sample, and so does the first one after each change of the catalog or of the
+// The first execution of a choice also leaves its plan as a sample, and so does the first one after each change of the catalog or of the
 // planner's statistics. These executions have just been planned, which costs much more than printing the plan.
-func (r *Recorder) Count(c *Counter, executed *plan.Physical, epoch uint64, tag session.Tag, took time.Duration) {
+func (r *Recorder) Count(c *Counter, executed *plan.Physical, choice string, epoch uint64, tag session.Tag, took time.Duration) {
 	if c == nil {
 		return
 	}
@@ -255,17 +256,63 @@ func (r *Recorder) Count(c *Counter, executed *plan.Physical, epoch uint64, tag 
 	c.stats.add(took, rows)
 	c.recent.add(now, Work{Calls: 1, Rows: rows, Total: ms, Max: ms})
 	c.usage++
-	sample := executed != nil && epoch > c.sampled
-	if sample {
-		c.sampled = epoch
-	}
+	sample := executed != nil && c.countChoice(choice, epoch)
 	c.mu.Unlock()
 	if sample {
 		text := r.samplePlan(executed)
 		c.mu.Lock()
-		c.stats.Plan, c.stats.Planned = text, now
+		if i := c.findChoice(choice); i >= 0 {
+			c.plans[i].text, c.stats.Planned = text, now
+			for i := range c.plans { // all texts together are at most twice as long as one may be
+				if size := 2 * statementPlanMax / len(c.plans); len(c.plans[i].text) > size {
+					c.plans[i].text = strings.Clone(sqlstate.Shorten(c.plans[i].text, size))
+				}
+			}
+		}
 		c.mu.Unlock()
 	}
+}
+
+// planSample is a plan of a statement, with the arguments of Count.
+type planSample struct {
+	choice, text string
+	epoch        uint64
+	calls        int64
+}
+
+// planSamplesMax is the number of choices that the statistics of a statement show.
+const planSamplesMax = 8
+
+func (c *Counter) findChoice(choice string) int {
+	return slices.IndexFunc(c.plans, func(s planSample) bool { return s.choice == choice })
+}
+
+// countChoice counts an execution of a plan, and reports whether its text is wanted. The caller holds mu.
+func (c *Counter) countChoice(choice string, epoch uint64) (wanted bool) {
+	i := c.findChoice(choice)
+	if i < 0 {
+		if i = len(c.plans); i < planSamplesMax {
+			c.plans = append(c.plans, planSample{})
+		} else if i = slices.IndexFunc(c.plans, func(s planSample) bool { return s.epoch < epoch }); i < 0 {
+			return false
+		}
+		c.plans[i] = planSample{choice: choice}
+	}
+	s := &c.plans[i]
+	wanted, s.epoch, s.calls = epoch > s.epoch, max(epoch, s.epoch), s.calls+1
+	return wanted
+}
+
+// plansText returns StatementStats.Plan. The caller holds mu.
+func (c *Counter) plansText() string {
+	if len(c.plans) == 1 && c.plans[0].choice == "" {
+		return c.plans[0].text
+	}
+	var texts []string
+	for _, s := range c.plans {
+		texts = append(texts, fmt.Sprintf("%s\nPlan Choice: %s (calls=%d)", s.text, cmp.Or(s.choice, "generic"), s.calls))
+	}
+	return strings.Join(texts, "\n\n")
 }
 
 // samplePlan returns the text of a plan for spanlite_statements.

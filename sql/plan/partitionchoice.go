@@ -24,6 +24,8 @@ type chosenPartitions struct {
 	// all includes the partitions at all levels below the table. Otherwise positions has the chosen ones, in ascending order.
 	all       bool
 	positions []int
+	// count is the number of partitions of the table.
+	count int
 	// bound is set once the present pass has asked for the partitions.
 	bound bool
 }
@@ -34,7 +36,7 @@ func (c *PartitionChoice) of(t *catalog.Table) *chosenPartitions {
 		if c.tables == nil {
 			c.tables = map[catalog.ID]*chosenPartitions{}
 		}
-		chosen = &chosenPartitions{}
+		chosen = &chosenPartitions{count: len(t.Partitioning.Partitions)}
 		c.tables[t.ID] = chosen
 	}
 	return chosen
@@ -97,4 +99,16 @@ func (c *PartitionChoice) EndPass() (complete bool) {
 	}
 	complete, c.incomplete = !c.incomplete, false
 	return complete
+}
+
+// Needed returns the least number of partitions that the next pass binds.
+func (c *PartitionChoice) Needed() (n int) {
+	for _, chosen := range c.tables {
+		if chosen.all {
+			n += chosen.count
+		} else {
+			n += len(chosen.positions)
+		}
+	}
+	return n
 }

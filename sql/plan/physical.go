@@ -64,20 +64,9 @@ type Physical struct {
 	Spare *SpareOperators
 }
 
-// MayGainFromParams reports whether a plan for particular parameters may be cheaper. It may have other estimates, or fewer partitions.
+// MayGainFromParams reports whether a plan for particular parameters may be cheaper.
 func (p *Physical) MayGainFromParams() bool {
-	const manyTables = 32
-	return p.Guessed || len(p.Tables) >= manyTables && len(p.Params) > 0
-}
-
-// ParamSensitivity says how a plan depends on the values of its parameters.
-type ParamSensitivity struct {
-	// Guessed says that the number of rows depends on the values of parameters, so that another plan may be better for some values.
-	Guessed bool
-	// OutlierTests report whether values of the parameters select far more rows than the plan assumes. They are safe for concurrent use.
-	OutlierTests []func(params []types.Datum) bool
-	// NeedsParams says that only a plan for the values of the parameters is correct. It implies Guessed.
-	NeedsParams bool
+	return p.Guessed || len(p.Tables) > 0 && p.Traits.Any(expr.ReadsParams)
 }
 
 // SpareOperators has the operators of finished executions.
@@ -235,6 +224,8 @@ type Bounds struct {
 	// Lower and Upper limit the column after Prefix. They follow the order of values, also in a descending index. Nil means
 	// unbounded.
 	Lower, Upper *RangeEnd
+	// Distinct, unless it is 0, is a number of leading columns. The scan needs only the first entry for each of their combinations.
+	Distinct int
 	// Keys is the condition for a scan of an inverted index. All other fields are then empty. An inverted index can return rows
 	// that do not match. So the first Rechecks conditions of the scan's Filter test the condition again.
 	//
@@ -249,6 +240,60 @@ type Bounds struct {
 	Near *Near
 	// Sample is set for TABLESAMPLE SYSTEM on a primary index. All other fields are then empty.
 	Sample *Sample
+}
+
+// Part returns the condition on any column of the index.
+func (b *Bounds) Part(col int) KeyPart {
+	switch {
+	case col < len(b.Prefix):
+		return b.Prefix[col]
+	case col == len(b.Prefix):
+		return KeyPart{Skips: true, Lower: b.Lower, Upper: b.Upper}
+	}
+	return KeyPart{Skips: true}
+}
+
+// EachValue calls fn for the expressions of Prefix, Lower and Upper.
+func (b *Bounds) EachValue(fn func(expr.Expr)) {
+	for col := range len(b.Prefix) + 1 {
+		p := b.Part(col)
+		for _, e := range p.Values {
+			fn(e)
+		}
+		if p.Array != nil {
+			fn(p.Array)
+		}
+		for _, end := range [...]*RangeEnd{p.Lower, p.Upper} {
+			if end != nil {
+				fn(end.Expr)
+				for _, e := range end.More {
+					fn(e)
+				}
+			}
+		}
+	}
+}
+
+// ListedSpans is the number of combinations of values that a scan always reads one by one.
+const ListedSpans = 128
+
+// MaySeek reports whether the spans of the bounds may be unknown, or too many to list. b may be nil.
+func (b *Bounds) MaySeek() bool {
+	if b == nil {
+		return false
+	}
+	lists, spans := 0, 1.0
+	for _, p := range b.Prefix {
+		switch {
+		case p.Skips:
+			return true
+		case p.Array != nil:
+			lists, spans = lists+1, spans*ListedSpans
+		case len(p.Values) > 1:
+			lists, spans = lists+1, spans*float64(len(p.Values))
+		}
+	}
+	return b.Distinct > 0 || lists > 1 && spans > ListedSpans
 }
 
 // Sample omits the blocks of keys for which Test is false. It only considers the blocks from that of First up to that of Last,
@@ -300,7 +345,10 @@ type KeyPart struct {
 	Array expr.Expr
 	// IsNull selects NULLs.
 	IsNull bool
-	T      *types.T
+	// Skips selects all values between Lower and Upper, which are as in Bounds. Without either, it also selects NULLs.
+	Skips        bool
+	Lower, Upper *RangeEnd
+	T            *types.T
 }
 
 // RangeEnd is one end of a range.

@@ -113,16 +113,7 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 	case *PTableScan:
 		each(n.Filter...)
 		if n.Bounds != nil {
-			for _, p := range n.Bounds.Prefix {
-				each(p.Values...)
-				each(p.Array)
-			}
-			for _, end := range [...]*RangeEnd{n.Bounds.Lower, n.Bounds.Upper} {
-				if end != nil {
-					fn(end.Expr)
-					each(end.More...)
-				}
-			}
+			n.Bounds.EachValue(fn)
 			if n.Bounds.Sample != nil {
 				fn(n.Bounds.Sample.Test)
 			}

@@ -73,11 +73,12 @@ func (ex *Executor) Open(c *Plan, params []types.Datum, text string, opt OpenOpt
 	return cursor, mem, nil
 }
 
-// observed lets auto_explain observe the execution of c with the context x. It returns x.
+// observed lets the planner and auto_explain observe the execution of c with the context x. It returns x.
 func (ex *Executor) observed(x *exec.Context, c *Plan, text string) *exec.Context {
 	if c.Call {
 		return x
 	}
+	x.Observer = ex.planner.records.observerOf(c)
 	return ex.recorder.Observe(x, c.Plan, cmp.Or(c.source, text))
 }
 

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"sync/atomic"
+
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/catalog/stats/analyst"
 	"github.com/spanlite/spanlite/sql/catalog/system"
@@ -25,13 +27,16 @@ type Node struct {
 	// Env is the node's part of the environment of executions.
 	Env exec.Env
 
-	plans  planCache
-	syntax syntaxCache
+	plans    planCache
+	variants boundedMap[variantKey, *Plan]
+	serials  atomic.Uint64
+	syntax   syntaxCache
 }
 
 // DropCaches frees the memory of cached plans and statistics. It is safe for concurrent use.
 func (n *Node) DropCaches() {
 	n.plans.removeFunc(func(planKey) bool { return true })
+	n.variants.removeFunc(func(variantKey) bool { return true })
 	n.Analyst.Unload()
 }
 

@@ -51,9 +51,12 @@ type Plan struct {
 	Labels types.Labels
 	// Columns is nil if the statement returns no rows.
 	Columns []session.Column
-	// customPlans counts the plans for particular parameters that were made instead of this one, and customCost has the sum of their
-	// costs, in thousandths.
-	customPlans, customCost atomic.Int64
+	// serial identifies the plan on its node. bytes is its memory, as estimated from its text.
+	serial uint64
+	bytes  int64
+	choice choice
+	// outgrown is set for a sketch once an execution has needed many partitions. The generic plan then replaces it.
+	outgrown atomic.Bool
 	// counter points to the statistics of the statement. It is set at the first execution. All fields that are not atomic are immutable.
 	counter atomic.Pointer[observe.Counter]
 }
@@ -114,8 +117,8 @@ func (c *Plan) Counter(r *observe.Recorder, text string) *observe.Counter {
 // Count adds a finished execution to the statistics of its statement. c is nil for a statement without a plan.
 func (c *Plan) Count(r *observe.Recorder, counter *observe.Counter, tag session.Tag, took time.Duration) {
 	if c == nil || c.Call {
-		r.Count(counter, nil, 0, tag, took)
+		r.Count(counter, nil, "", 0, tag, took)
 		return
 	}
-	r.Count(counter, c.Plan, 1+c.epoch, tag, took)
+	r.Count(counter, c.Plan, c.Choice(), 1+c.epoch, tag, took)
 }

@@ -39,6 +39,7 @@ type Planner struct {
 	access   *access.Checker
 	recorder *observe.Recorder
 	past     *Past
+	records  records
 	// normalizer has the key and the literals of the last call of Shared.
 	normalizer token.Normalizer
 	// pathKeyText is the result of PathKey for the inputs pathKeyOf and conversionKeyOf.
@@ -106,6 +107,9 @@ func (pl *Planner) Fresh(c *Plan) bool {
 		c.replica != pl.state.Vars.Planner.Replica || c.tempSchema != pl.state.Temp.Schema || !pl.unaffected(c) {
 		return false
 	}
+	if c.Plan.Sketch && c.Shared == nil && (c.outgrown.Load() || pl.forcesGeneric()) {
+		return false
+	}
 	return pl.state.Txn.Catalog == nil || !pl.state.Txn.Catalog.Private() && pl.state.Txn.AsOf == 0
 }
 
@@ -127,27 +131,36 @@ func (pl *Planner) unaffected(c *Plan) bool {
 	return true
 }
 
-// Compile returns the plan of a statement from the cache, or binds and optimizes the statement.
+// Compile returns the plan of a statement from the cache, or binds and optimizes the statement. A statement with parameters must
+// go through ChoosePlan, because the result may be a sketch.
 func (pl *Planner) Compile(st *parser.Statement, declared []*types.T) (*Plan, error) {
 	key := pl.keyOf(st.Text, declared)
-	if c := pl.node.plans.get(key); c != nil && pl.Fresh(c) {
+	old := pl.node.plans.get(key)
+	if old != nil && pl.Fresh(old) {
 		pl.node.Metrics.PlanHits.Add(1)
-		return c, nil
+		return old, nil
 	}
 	pl.node.Metrics.PlanMisses.Add(1)
 	if q := AsOfQuery(st.AST); q != nil {
 		return pl.past.compileAsOf(q, declared)
 	}
-	c, err := pl.BindAndOptimize(st.AST, declared)
+	sketchFrom := sketchPartitions
+	if _, routes := st.AST.(*ast.Insert); routes || old != nil && old.outgrown.Load() || len(st.Text) > planTextMax || pl.forcesGeneric() {
+		sketchFrom = 0
+	}
+	c, err := pl.bindOrSketch(st.AST, routine.Arguments{Types: declared}, false, sketchFrom)
 	if err != nil && pl.state.Txn.Catalog == nil && mayBeUnknownYet(err) {
 		// Another node may have created the object recently.
 		if refreshErr := pl.state.Node.Catalog.Refresh(pl.state.Ctx); refreshErr != nil {
 			return nil, refreshErr
 		}
-		c, err = pl.BindAndOptimize(st.AST, declared)
+		c, err = pl.bindOrSketch(st.AST, routine.Arguments{Types: declared}, false, sketchFrom)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if len(c.Plan.Questions) > 0 {
+		c.bytes = key.size()
 	}
 	if !c.private {
 		pl.node.plans.put(key, c, pl.state.Node.Catalog.Snapshot())
@@ -172,10 +185,20 @@ func (pl *Planner) BindAndOptimize(st ast.Statement, declared []*types.T) (*Plan
 // BindWith returns a new plan for a statement that can use the parameters and variables of its caller. cursor is true for the
 // query of a cursor.
 func (pl *Planner) BindWith(st ast.Statement, args routine.Arguments, cursor bool) (*Plan, error) {
+	return pl.bindOrSketch(st, args, cursor, 0)
+}
+
+// sketchPartitions is the number of partitions from which a generic plan costs more for each execution than a custom plan with few.
+const sketchPartitions = 100
+
+func (pl *Planner) forcesGeneric() bool { return pl.state.Vars.PlanCacheMode == "force_generic_plan" }
+
+// bindOrSketch is like BindWith. It returns a sketch for a statement with parameters that needs sketchFrom partitions, unless that is 0.
+func (pl *Planner) bindOrSketch(st ast.Statement, args routine.Arguments, cursor bool, sketchFrom int) (*Plan, error) {
 	coll := pl.state.Catalog()
 	pc := pl.Context(coll, args.Types)
 	pc.ImplicitCasts, pc.Routine, pc.Cursor = true, args.Scope, cursor
-	c, err := pl.Optimize(coll, pc, st)
+	c, err := pl.optimizeOrSketch(coll, pc, st, sketchFrom)
 	if _, isCall := st.(*ast.Call); err == nil && isCall {
 		c.Call = true
 		if len(c.Columns) == 1 && c.Columns[0].Type.OID == types.OIDVoid {
@@ -203,69 +226,32 @@ func (pl *Planner) bindRefresh(st ast.Statement) (*Plan, error) {
 	return pl.Optimize(coll, pc, st)
 }
 
-const (
-	// triedPlans is the number of custom plans after which their average cost is compared with that of the generic plan.
-	triedPlans = 5
-	// planningCost is the cost of a custom plan itself, for each table and one more.
-	planningCost = 2.5
-	// tableCost is the cost of each table of a plan for an execution, also if it reads no row there.
-	tableCost = 0.3
-)
-
-// ChoosePlan returns the generic plan c, unless plans for particular parameters are cheaper on average. The function custom makes
-// such a plan. The method is that of PostgreSQL (plancache.c). In addition, outliers among the parameters always get their own plan.
-func (pl *Planner) ChoosePlan(c *Plan, params []types.Datum, custom func() (*Plan, error)) (*Plan, error) {
-	if c.Plan.Ruled {
-		return c, nil
+// Refit is a Replanner for a prepared statement with the generic plan c.
+func (pl *Planner) Refit(st ast.Statement, c *Plan, params []types.Datum, answers plan.Answers) (*Plan, error) {
+	if answers != nil {
+		params = nil
 	}
-	tried := c.customPlans.Load()
-	switch {
-	case pl.state.Vars.PlanCacheMode == "force_custom_plan" || c.Plan.NeedsParams || c.private && c.Plan.ReadsPast():
-	case pl.state.Vars.PlanCacheMode == "force_generic_plan" || !c.Plan.MayGainFromParams():
-		return c, nil
-	case slices.ContainsFunc(c.Plan.OutlierTests, func(isOutlier func([]types.Datum) bool) bool { return isOutlier(params) }):
-		return custom()
-	case tried >= triedPlans:
-		if executionCost(c.Plan) <= float64(c.customCost.Load())/1000/float64(tried) {
-			return c, nil
-		}
+	next, err := pl.replan(st, c, c.Params, params, answers)
+	if err == nil {
+		next.Params, next.Columns = c.Params, c.Columns
 	}
-	p, err := custom()
-	if err == nil && !p.Plan.Ruled {
-		c.customCost.Add(int64(min(executionCost(p.Plan)+planningCost*float64(len(p.Plan.Tables)+1), 1e12) * 1000))
-		c.customPlans.Add(1)
-	}
-	return p, err
+	return next, err
 }
 
-func executionCost(p *plan.Physical) float64 {
-	return p.Root.Phys().Total + tableCost*float64(len(p.Tables))
+// Replan returns another generic plan of a prepared statement, which has had the plan c.
+func (pl *Planner) Replan(st ast.Statement, c *Plan, params []*types.T) (*Plan, error) {
+	return pl.replan(st, c, params, nil, nil)
 }
 
-// CustomPlan returns a plan of a prepared statement for the given parameters only. c is the plan for all parameters.
-func (pl *Planner) CustomPlan(st ast.Statement, c *Plan, params []types.Datum) (*Plan, error) {
-	custom, err := pl.Replan(st, c, c.Params, params)
-	if err != nil {
-		return nil, err
-	}
-	custom.Params = c.Params
-	return custom, nil
-}
-
-// Replan returns another plan of a prepared statement, which has had the plan c. values are those of the parameters, or nil.
-func (pl *Planner) Replan(st ast.Statement, c *Plan, params []*types.T, values []types.Datum) (*Plan, error) {
+func (pl *Planner) replan(st ast.Statement, c *Plan, params []*types.T, values []types.Datum, answers plan.Answers) (*Plan, error) {
 	coll := pl.state.Catalog()
 	pc := pl.Context(coll, params)
-	pc.ImplicitCasts, pc.ParamValues, pc.Labels = true, values, c.Labels
+	pc.ImplicitCasts, pc.ParamValues, pc.Answers, pc.Labels = true, values, answers, c.Labels
 	next, err := pl.Optimize(coll, pc, st)
-	if err != nil {
-		return nil, err
+	if err == nil && c.Call {
+		next.Call, next.Columns = true, c.Columns
 	}
-	next.Call = c.Call
-	if c.Call || values != nil {
-		next.Columns = c.Columns
-	}
-	return next, nil
+	return next, err
 }
 
 // asFirstRead shows the binder the results of catalog.Locks.AsFirstRead instead of the tables.
@@ -298,6 +284,10 @@ const replansMax = 3
 
 // Optimize binds a statement in a context and returns its plan.
 func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.Statement) (*Plan, error) {
+	return pl.optimizeOrSketch(coll, pc, st, 0)
+}
+
+func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, st ast.Statement, sketchFrom int) (*Plan, error) {
 	generation, statistics := coll.Generation(), pl.node.Stats.Generation()
 	reads, stop := catalog.RecordReads(coll)
 	defer stop()
@@ -310,7 +300,7 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 		pc.Catalog.Relations = asFirstRead{pc.Catalog.Relations, &coll.Locks}
 	}
 	step := pl.recorder.BeginStep("plan")
-	physical, err := pl.planOf(pc, st)
+	physical, err := pl.planOf(pc, st, sketchFrom)
 	// A schema change may have committed between two look-ups of the binder. Executor.Enter detects this for a plan, but an error would
 	// reach the client although it is true neither before nor after the change.
 	for range replansMax {
@@ -318,14 +308,14 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 			break
 		}
 		generation = coll.Generation()
-		physical, err = pl.planOf(pc, st)
+		physical, err = pl.planOf(pc, st, sketchFrom)
 	}
 	pl.recorder.EndStep(step, err)
 	if err != nil {
 		return nil, err
 	}
 	c := &Plan{
-		Plan: physical, reads: reads, epoch: generation + statistics,
+		Plan: physical, reads: reads, epoch: generation + statistics, serial: pl.node.serials.Add(1), bytes: planCacheBytes / planCacheSize,
 		private: coll.Private() || pl.state.Txn.AsOf != 0 || physical.ReadsPast() || pl.state.Vars.NoUserCode,
 		user:    pl.state.UserID, noRowSecurity: pl.state.Vars.NoRowSecurity, replica: pl.state.Vars.Planner.Replica,
 		tempSchema: pl.state.Temp.Schema, SearchPath: pl.state.Vars.SearchPath, Params: physical.Params, Columns: ResultColumns(physical.Result),
@@ -333,10 +323,10 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 	}
 	c.generation.Store(generation)
 	c.statistics.Store(statistics)
-	if pl.state.FastPaths() {
-		c.point = exec.CompilePoint(physical)
-	} else {
+	if !pl.state.FastPaths() {
 		c.private = true
+	} else if !physical.Sketch {
+		c.point = exec.CompilePoint(physical)
 	}
 	if c.Params == nil {
 		c.Params = []*types.T{}
@@ -345,14 +335,14 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 }
 
 // planOf returns the plan of a statement, including the commands that rules add.
-func (pl *Planner) planOf(pc *bind.Context, st ast.Statement) (_ *plan.Physical, err error) {
+func (pl *Planner) planOf(pc *bind.Context, st ast.Statement, sketchFrom int) (_ *plan.Physical, err error) {
 	defer guard.Values(&err) // constants are evaluated during planning
 	steps, params, ruled, err := bind.Rewrite(pl.state.Ctx, pc, st)
 	if err != nil {
 		return nil, err
 	}
 	if !ruled {
-		return pl.planInPasses(*pc, st)
+		return pl.planInPasses(*pc, st, sketchFrom)
 	}
 	whole := plan.NewSequence(st)
 	for _, step := range steps {
@@ -376,7 +366,7 @@ func (pl *Planner) planOf(pc *bind.Context, st ast.Statement) (_ *plan.Physical,
 
 // planInPasses plans a statement until it has bound the partitions that it needs (plan.PartitionChoice). A statement without
 // partitioned tables needs one pass.
-func (pl *Planner) planInPasses(pc bind.Context, st ast.Statement) (*plan.Physical, error) {
+func (pl *Planner) planInPasses(pc bind.Context, st ast.Statement, sketchFrom int) (*plan.Physical, error) {
 	const passesMax = 5
 	pc.Partitions = new(plan.PartitionChoice)
 	for pass := 1; ; pass++ {
@@ -387,8 +377,13 @@ func (pl *Planner) planInPasses(pc bind.Context, st ast.Statement) (*plan.Physic
 		if err != nil {
 			return nil, err
 		}
-		if p, err := pl.optimizeOne(&pc, logical); err != nil || pc.Partitions.EndPass() {
+		p, err := pl.optimizeOne(&pc, logical)
+		if err != nil || pc.Partitions.EndPass() {
 			return p, err
+		}
+		if sketchFrom > 0 && len(p.Params) > 0 && pc.Partitions.Needed() >= sketchFrom {
+			p.Sketch, p.Failure = true, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
+			return p, nil
 		}
 	}
 }
@@ -400,7 +395,7 @@ func (pl *Planner) optimizeOne(pc *bind.Context, logical *plan.Logical) (*plan.P
 	}
 	return opt.Optimize(&opt.Config{
 		Eval: pc.Eval, Disable: disabledMethods(pl.state.Vars.Planner), DisabledRules: disabledRules(pl.state.Vars.Planner), Registry: pl.node.Registry,
-		Seed:     pl.state.Vars.Planner.Seed,
+		Seed: pl.state.Vars.Planner.Seed, Answers: pc.Answers,
 		Stats:    func(id catalog.ID) *stats.Table { return pl.node.Analyst.Table(pl.state.Ctx, id) },
 		NewShare: pl.node.Stats.NewShare, CatalogObjects: func() int { return catalog.CountObjects(pl.state.Catalog()) },
 	}, logical)
@@ -546,7 +541,7 @@ func (pl *Planner) Shared(text string) *Plan {
 	}
 	pl.recorder.BeginObserved(pl.state.BeginStatement())
 	defer pl.state.Ctx.Finish()
-	c, err = pl.BindAndOptimize(shared.Stmt.AST, shared.Declared)
+	c, err = pl.bindOrSketch(shared.Stmt.AST, routine.Arguments{Types: shared.Declared}, false, 2) // a point statement has one table
 	if err != nil || c.private {
 		return nil
 	}

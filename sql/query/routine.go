@@ -42,14 +42,25 @@ func (h RoutinePlanner) Plan(pc *bind.Context, st ast.Statement, text string) (r
 func (h RoutinePlanner) Fresh(p routine.Plan) bool { return h.planner.Fresh(p.(*Plan)) }
 
 // Choose implements routine.Planner.
-func (h RoutinePlanner) Choose(p routine.Plan, values []types.Datum, custom func() (routine.Plan, error)) (routine.Plan, error) {
-	return h.planner.ChoosePlan(p.(*Plan), values, func() (*Plan, error) {
-		p, err := custom()
-		if err != nil {
-			return nil, err
+func (h RoutinePlanner) Choose(p routine.Plan, values []types.Datum, st ast.Statement, binder routine.Binder) (routine.Plan, error) {
+	generic := p.(*Plan)
+	c, _, err := h.planner.ChoosePlan(generic, values, func(answers plan.Answers) (*Plan, error) {
+		pc := binder.Context(h.PlanContext())
+		if pc.Answers = answers; answers == nil {
+			for _, v := range values {
+				pc.ParamValues = append(pc.ParamValues, v.Clone())
+			}
 		}
-		return p.(*Plan), nil
+		c, err := h.planner.Optimize(h.state.Catalog(), pc, st)
+		if err == nil {
+			c.source = generic.source
+		}
+		return c, err
 	})
+	if err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 // PlanKey implements routine.Planner.

@@ -107,7 +107,7 @@ func (x *interpreter) planCursor(q *plpgsql.Rows) (Plan, *parser.Statement, []ty
 	if !bind.Handles(statements[0].AST) {
 		return nil, nil, nil, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", statements[0].AST.Tag())
 	}
-	p, err := x.plan(&statements[0], ts, scope, true)
+	p, err := x.plan(&statements[0], Arguments{params, ts, scope}, true)
 	return p, &statements[0], params, err
 }
 

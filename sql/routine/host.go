@@ -1,6 +1,8 @@
 package routine
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/exec/write"
@@ -67,9 +69,8 @@ type Planner interface {
 	// Plan plans a statement. text is its source or that of the whole body, for the log.
 	Plan(pc *bind.Context, st ast.Statement, text string) (Plan, error)
 	Fresh(p Plan) bool
-	// Choose returns p, or the result of custom. p is valid for all values of the variables, and custom makes a plan for the given
-	// ones.
-	Choose(p Plan, values []types.Datum, custom func() (Plan, error)) (Plan, error)
+	// Choose returns the plan of st for the given values of the variables. p is valid for all values.
+	Choose(p Plan, values []types.Datum, st ast.Statement, binder Binder) (Plan, error)
 	// PlanKey identifies the settings that plans depend on.
 	PlanKey() string
 
@@ -149,4 +150,22 @@ type Cursor interface {
 	Outlive()
 	// Close fails if the caller is a function of the cursor's own query.
 	Close() error
+}
+
+// Binder says how a statement of a routine is bound. Unlike a closure, it needs no allocation for each execution.
+type Binder struct {
+	types []*types.T
+	// Either x runs the statement, or it is in the SQL body of f.
+	x      *interpreter
+	f      *catalog.Function
+	cursor bool
+}
+
+// Context turns a result of PlanContext into the context of the statement.
+func (b Binder) Context(pc *bind.Context) *bind.Context {
+	if b.x == nil {
+		return bind.RoutineContext(pc, b.f, slices.Clone(b.types))
+	}
+	pc.ParamTypes, pc.Routine, pc.Cursor, pc.ImplicitCasts = slices.Clone(b.types), b.x.scope(), b.cursor, true
+	return pc
 }

@@ -88,7 +88,7 @@ func (x *interpreter) cachedPlan(q *plpgsql.SQL, cursor bool) (Plan, []types.Dat
 	if err != nil {
 		return nil, nil, err
 	}
-	p, err := x.newPlan(&q.Statement, slices.Clone(ts), x.scope(), cursor)
+	p, err := x.newPlan(&q.Statement, Arguments{Types: slices.Clone(ts), Scope: x.scope()}, cursor)
 	if err != nil {
 		for i := range x.vars {
 			if v := x.vars[i].variable; v.t == nil && strings.Contains(strings.ToLower(q.Text), v.declared+".") {
@@ -118,24 +118,27 @@ func (x *interpreter) choose(q *plpgsql.SQL, p Plan, values []types.Datum, curso
 	if !p.Physical().MayGainFromParams() && !p.Physical().ReadsPast() {
 		return p, nil
 	}
-	return x.host.Choose(p, values, func() (Plan, error) {
-		pc := x.host.PlanContext()
-		pc.ParamTypes, pc.Routine, pc.Cursor, pc.ImplicitCasts = slices.Clone(x.plans[q.Slot].types), x.scope(), cursor, true
-		for _, v := range values {
-			pc.ParamValues = append(pc.ParamValues, v.Clone())
+	return x.host.Choose(p, values, q.AST, Binder{types: x.plans[q.Slot].types, x: x, cursor: cursor})
+}
+
+// plan returns a usable plan for one execution of a statement of the routine. cursor is true for the query of a cursor.
+func (x *interpreter) plan(st *parser.Statement, args Arguments, cursor bool) (Plan, error) {
+	return x.usable(func(bool) (Plan, error) {
+		p, err := x.newPlan(st, Arguments{Types: args.Types, Scope: args.Scope}, cursor)
+		if err != nil || !p.Physical().Guessed && len(p.Physical().Questions) == 0 {
+			return p, err
 		}
-		return x.host.Plan(pc, q.AST, q.Text)
+		return x.newPlan(st, Arguments{args.Values, slices.Clone(p.Physical().Params), args.Scope}, cursor)
 	})
 }
 
-// plan returns a usable plan for a statement of the routine. cursor is true for the query of a cursor.
-func (x *interpreter) plan(st *parser.Statement, params []*types.T, scope *bind.RoutineScope, cursor bool) (Plan, error) {
-	return x.usable(func(bool) (Plan, error) { return x.newPlan(st, params, scope, cursor) })
-}
-
-func (x *interpreter) newPlan(st *parser.Statement, params []*types.T, scope *bind.RoutineScope, cursor bool) (Plan, error) {
+// newPlan plans a statement. The values of args, if there are any, become constants.
+func (x *interpreter) newPlan(st *parser.Statement, args Arguments, cursor bool) (Plan, error) {
 	pc := x.host.PlanContext()
-	pc.ParamTypes, pc.Routine, pc.Cursor, pc.ImplicitCasts = params, scope, cursor, true
+	pc.ParamTypes, pc.Routine, pc.Cursor, pc.ImplicitCasts = args.Types, args.Scope, cursor, true
+	for _, v := range args.Values {
+		pc.ParamValues = append(pc.ParamValues, v.Clone())
+	}
 	return x.host.Plan(pc, st.AST, st.Text)
 }
 
@@ -257,7 +260,7 @@ func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, 
 	if len(statements) != 1 || !bind.Handles(statements[0].AST) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "EXECUTE of a statement that returns no rows")
 	}
-	p, err := x.plan(&statements[0], ts, scope, false)
+	p, err := x.plan(&statements[0], Arguments{params, ts, scope}, false)
 	if err != nil {
 		return nil, err
 	}
@@ -499,7 +502,7 @@ func (x *interpreter) executeOne(st *parser.Statement, args Arguments) (int64, e
 	if !bind.Handles(st.AST) {
 		return 0, x.utility(st, args)
 	}
-	p, err := x.plan(st, args.Types, args.Scope, false)
+	p, err := x.plan(st, args, false)
 	if err != nil {
 		return 0, err
 	}
@@ -549,7 +552,7 @@ func (r *Runner) Query(ec *expr.EvalContext, name, text string, read expr.QueryR
 			return sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s as cursor", name)
 		}
 		x := &interpreter{Runner: r, ec: ec, function: f}
-		p, err := x.plan(&statements[0], nil, nil, false)
+		p, err := x.plan(&statements[0], Arguments{}, false)
 		if err != nil {
 			return err
 		}

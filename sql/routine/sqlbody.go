@@ -68,7 +68,8 @@ func (r *Runner) runStatements(ec *expr.EvalContext, c *expr.Call, f *catalog.Fu
 				return err
 			}
 		}
-		if ok, err := r.host.Use(b.statements[i]); err != nil {
+		p, ok, err := r.use(f, b, i, args)
+		if err != nil {
 			return err
 		} else if !ok { // a table has changed since the statement was planned
 			clear(r.bodies)
@@ -78,7 +79,7 @@ func (r *Runner) runStatements(ec *expr.EvalContext, c *expr.Call, f *catalog.Fu
 			if b, err = r.bodyOf(f, c); err != nil {
 				return err
 			}
-			if ok, err := r.host.Use(b.statements[i]); err != nil {
+			if p, ok, err = r.use(f, b, i, args); err != nil {
 				return err
 			} else if !ok {
 				return sqlstate.New(sqlstate.ObjectInUse, "a table of function %q is being changed", f.Name)
@@ -88,11 +89,23 @@ func (r *Runner) runStatements(ec *expr.EvalContext, c *expr.Call, f *catalog.Fu
 		if i == len(b.statements)-1 && c.T.OID != types.OIDVoid && b.casts != nil {
 			take = func(in types.Row) error { return row(b, in) }
 		}
-		if err := r.runStatement(ec, b, b.statements[i], args, first, take); err != nil {
+		if err := r.runStatement(ec, b, p, args, first, take); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// use chooses the plan of a statement for the arguments, and calls Host.Use.
+func (r *Runner) use(f *catalog.Function, b *sqlBody, i int, args []types.Datum) (p Plan, ok bool, err error) {
+	// The casts of the body fit the result of another plan only while the catalog is the same.
+	if p = b.statements[i]; p.Physical().MayGainFromParams() && r.host.Fresh(p) {
+		if p, err = r.host.Choose(p, args, b.asts[i], Binder{types: b.args, f: f}); err != nil {
+			return nil, false, err
+		}
+	}
+	ok, err = r.host.Use(p)
+	return p, ok, err
 }
 
 // runUtility runs a statement without a plan. Its rows are ignored.

@@ -564,7 +564,7 @@ func least(op, batch int64) int64 {
 
 func (e *evaluation) plainScan(o *kv.Op, s *mvcc.ScanOptions) error {
 	e.readOptions(&s.ReadOptions, e.req.ReadTS)
-	resume, err := e.c.Scan(o.Key, o.EndKey, s, o.Rows)
+	resume, err := e.scanOrSeek(o, s)
 	if err != nil {
 		e.st.pushTS = e.outOfTheWay()
 		return err

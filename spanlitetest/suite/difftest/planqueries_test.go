@@ -161,6 +161,11 @@ func (g *planGenerator) simple(s *planScope) string {
 		return fmt.Sprintf("%s %s %s", c, g.pick(g.operator(), "is not distinct from"), g.value(k, s, 0))
 	case 8:
 		return fmt.Sprintf("%s %s %s", g.value(k, s, 0), g.operator(), v())
+	case 12: // parameters can switch these off
+		n := g.column(vInt, s)
+		test, optional := g.constant(vInt)+g.pick(" is null", " < 4", " <> 2"), "nullif("+g.constant(vInt)+" % 3, 1)"
+		return g.pick(fmt.Sprintf("(%s or %s = %s)", test, c, v()), fmt.Sprintf("coalesce(%s, %s) = %[2]s", optional, n),
+			fmt.Sprintf("case when %s then %s = %s else %s > 3 end", test, c, v(), n), fmt.Sprintf("case %s when 0 then %s = 2 when 2 then true end", optional, n))
 	case 9, 10, 11:
 		return c + " = " + v()
 	}
@@ -429,6 +434,9 @@ func (g *planGenerator) statement() planStatement {
 	if g.chance(20) {
 		return g.change(depth)
 	}
+	if g.chance(20) {
+		return g.seeking()
+	}
 	kinds := make([]valueKind, 1+g.r.IntN(3))
 	for i := range kinds {
 		kinds[i] = g.valueKind()
@@ -517,4 +525,45 @@ func (g *planGenerator) change(depth int) planStatement {
 		sql = fmt.Sprintf("with changed (id, x) as (%s) select changed.x, t.a, t.b from changed left join %s t using (id)", sql, t.name)
 	}
 	return planStatement{sql: sql, target: t.name}
+}
+
+// planPairs are pairs of columns. All tables of a schema have an index on one of them.
+var planPairs = [][2]string{{"a", "b"}, {"b", "a"}, {"a", "id"}, {"k", "s"}, {"s", "a"}, {"f", "a"}, {"c", "k"}, {"d", "k"}}
+
+// seeking returns a statement that an index of planPairs can serve by seeks.
+func (g *planGenerator) seeking() planStatement {
+	t := g.table(&planScope{work: 1})
+	first, second := g.pair[0], g.pair[1]
+	condition := func(name string, percent int) string {
+		k := planColumns[slices.IndexFunc(planColumns, func(c planColumn) bool { return c.name == name })].kind
+		switch {
+		case !g.chance(percent):
+			return "true"
+		case k == vInt && g.chance(40):
+			return fmt.Sprintf("%s = any (array(select generate_series(%s - 5, 90, %d)))", name, g.constant(k), 1+g.r.IntN(3))
+		}
+		return name + g.pick(" is null", " in ("+g.constant(k)+", "+g.constant(k)+")", " = "+g.constant(k), " "+g.operator()+" "+g.constant(k))
+	}
+	from := func(percent int) string {
+		return " from " + t.name + " where " + condition(first, 50) + " and " + condition(second, percent)
+	}
+	both := first + ", " + second
+	switch g.r.IntN(8) {
+	case 0:
+		return planStatement{sql: "select distinct " + g.pick(first, second, both) + from(30)}
+	case 1:
+		return planStatement{sql: "select distinct on (" + first + ") " + both + from(30) + g.orderBy(2), ordered: true}
+	case 2:
+		return planStatement{sql: "select " + first + ", " + g.pick("min(", "max(", "count(distinct ") + second + ")" + from(30) + " group by 1"}
+	case 3:
+		return planStatement{sql: "delete" + from(100), target: t.name}
+	case 4:
+		return planStatement{sql: "select id, " + both + from(100) + g.pick("", " for update")}
+	case 5:
+		key := func(c string) string {
+			return "case when " + g.constant(vInt) + " < 5 then " + c + " end" + g.direction() + ", "
+		}
+		return planStatement{sql: "select " + both + from(30) + " order by " + key(first) + key(second) + both + g.limit(), ordered: true}
+	}
+	return planStatement{sql: "select " + both + from(100) + g.orderBy(2) + g.pick("", g.limit()), ordered: true}
 }

@@ -85,11 +85,13 @@ type planVariant struct {
 	settings []string
 	// prepared replaces constants by parameters. cursor reads a query through a cursor.
 	prepared, cursor bool
+	// fitted lets the parameters choose the plan. Other values have chosen theirs before.
+	fitted bool
 }
 
 // variant returns random settings of the optimizer and the executor.
 func (c *planChecker) variant() planVariant {
-	v := planVariant{prepared: c.chance(25), cursor: c.chance(10)}
+	v := planVariant{prepared: c.chance(40), fitted: c.chance(60), cursor: c.chance(10)}
 	set := func(percent int, setting string) {
 		if c.chance(percent) {
 			v.settings = append(v.settings, "set local "+setting)
@@ -132,6 +134,10 @@ func (c *planChecker) script(s planStatement, v planVariant) []string {
 		return fmt.Sprintf("$%d::int", len(values))
 	})
 	switch {
+	case len(values) > 0 && v.fitted:
+		others := slices.Concat(values[1:], []string{"null"})
+		return append(out, "prepare q as "+sql, "do $$ begin execute 'explain execute q ("+strings.Join(others, ", ")+")'; exception when data_exception then end $$",
+			"execute q ("+strings.Join(values, ", ")+")")
 	case len(values) > 0:
 		return append(out, "set local plan_cache_mode = force_generic_plan", "prepare q as "+sql, "execute q ("+strings.Join(values, ", ")+")")
 	case v.cursor && s.target == "":

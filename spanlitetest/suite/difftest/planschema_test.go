@@ -70,6 +70,8 @@ type planRelation struct {
 
 // planSchema is a random schema with its data.
 type planSchema struct {
+	// pair is one of planPairs, once a table has indexes.
+	pair [2]string
 	*generator
 	// setUp creates the schema. views is the part of it that creates the views.
 	setUp, views []string
@@ -135,6 +137,11 @@ func (s *planSchema) fill(table string, first, rows int) {
 }
 
 func (s *planSchema) index(table string, most int) {
+	if s.pair[0] == "" {
+		s.pair = planPairs[s.r.IntN(len(planPairs))]
+	}
+	direction := func() string { return s.pick("", "", " desc", " nulls first", " desc nulls last") }
+	s.do("create index on %s (%s, %s)", table, s.pair[0]+direction(), s.pair[1]+direction())
 	for range s.r.IntN(most + 1) {
 		s.do("create index on %s %s", table, s.pick(planIndexes...))
 	}

@@ -27,6 +27,8 @@ const roundTripSchema = `
 	CREATE TABLE player (id int PRIMARY KEY, team int REFERENCES team ON DELETE SET NULL, former int REFERENCES team);
 	CREATE TABLE audited (id int PRIMARY KEY, v int);
 	CREATE TABLE audit (id serial PRIMARY KEY, what int);
+	CREATE TABLE member (team int, person int, PRIMARY KEY (team, person));
+	INSERT INTO member SELECT g % 20, g FROM generate_series(1, 4000) g;
 	CREATE INDEX ON child (parent);
 	CREATE INDEX ON grandchild (child);
 	CREATE INDEX ON player (team);
@@ -52,6 +54,10 @@ var roundTripCases = []struct {
 }{
 	{"SELECT by key", "SELECT * FROM account WHERE id = #", 1, 1},
 	{"SELECT by a unique index", "SELECT * FROM account WHERE email = 'a#'", 2, 2},
+	{"SELECT by the second column of an index", "SELECT * FROM member WHERE person = #", 1, 1},
+	{"DISTINCT in reverse", "SELECT DISTINCT team FROM member ORDER BY team DESC", 1, 1},
+	{"two long lists", "SELECT * FROM member WHERE team = ANY (ARRAY(SELECT g - #00 FROM $rows)) AND person = ANY (ARRAY(SELECT g FROM $rows))", 1, 1},
+	{"a long list in reverse", "SELECT * FROM grandchild WHERE child = ANY (ARRAY(SELECT g FROM $rows)) ORDER BY child DESC", 1, 1},
 	{"INSERT of 1 row", "INSERT INTO plain VALUES (#, 0)", 2, 2},
 	{"INSERT of 100 rows", "INSERT INTO plain SELECT g, 0 FROM $rows", 2, 2},
 	{"INSERT of 1 row with a serial key", "INSERT INTO numbered (v) VALUES (#)", 3, 2},

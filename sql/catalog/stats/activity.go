@@ -88,7 +88,12 @@ func (c *Cache) Database(id catalog.ID) *DatabaseActivity {
 type Changes struct {
 	tables []tableChanges
 	scans  []scans
+	// Work grows by one for each row that is read, and by seekWork for each scan. Only its differences have a meaning.
+	Work int64
 }
+
+// seekWork is the number of rows that a scan can read in the time of its start.
+const seekWork = 20
 
 // scans contains the scans of one index.
 type scans struct {
@@ -133,6 +138,7 @@ func (c *Changes) Empty(id catalog.ID) {
 
 // Scan counts scans of an index and the rows that they have read. full means that they were scans of the complete index.
 func (c *Changes) Scan(x Index, full bool, count, rows int64) {
+	c.Work += seekWork*count + rows
 	for i := len(c.scans) - 1; i >= 0; i-- {
 		if s := &c.scans[i]; s.Index == x && s.full == full {
 			s.count += count

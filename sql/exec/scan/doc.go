@@ -3,6 +3,21 @@
 // A scan decodes the pages of a source, such as spans of an index or the rows that a search finds (scan.go). The operators above it never
 // see its type. They offer it work as a run.Hint, and the scan reaches them through Engine.
 //
+// # Seeking
+//
+// The bounds of a scan become a keySet, which has a list of values or a range for each leading column of the index. If the set has
+// about as many spans as values, the scan lists and reads them. Otherwise it seeks (seek.go): it reads a few keys, and the set says
+// for each whether it is a member, and where the next member can be. This serves lists on several columns, columns without a
+// condition, and DISTINCT. Each seek passes a stored key and a part of the set, so the smaller of the two bounds the work. Where members
+// are dense, the reads grow and the scan becomes sequential. The method follows Leslie et al., "Efficient Search of Multidimensional
+// B-Trees", 1995.
+//
+// The leaseholder seeks, so a page of members needs one round. The gateway applies the same steps to the rows that it receives. So it
+// seeks itself where a filter cannot run, as among the transaction's own writes.
+//
+// A scan that seeks counts as a read of the gaps too. It takes no locks, because it meets rows that are not members. The operator above
+// it locks them.
+//
 // # Pushdown
 //
 // A scan that is longer than its first page sends its conditions, the list of wanted columns, and the partial aggregation above

@@ -92,6 +92,9 @@ func (s *RemoteScans) Codec() kv.Codec {
 			if len(src) > 0 && src[0] == search.PackerProgram {
 				return search.DecodePacker(src[1:])
 			}
+			if len(src) > 0 && src[0] == seekProgram {
+				return decodeSeekFilter(src)
+			}
 			return s.decode(src)
 		},
 		EncodeError: func(dst []byte, err error) ([]byte, bool) {

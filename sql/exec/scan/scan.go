@@ -18,6 +18,7 @@ import (
 //
 //	pointSource                 single rows by primary key, such as the candidates of a vector index
 //	parallelScan ─ spanSource   spans of an index, with pushdown and idle processors
+//	seekSource                  the keys of an index whose spans are unknown or too many
 //	FoundKeys                   the primary keys that the search in an inverted index finds
 //	rowFetcher ─ FoundKeys      their table rows
 //	indexJoin ─ a source        the table rows of the entries of a secondary index
@@ -57,9 +58,11 @@ type scanOp struct {
 	counts scanCounts
 	// rescans stores the rows of a scan that is opened many times, and then replaces the source.
 	rescans Rescans
+	bounds  spanBuilder
 	// The sources are values, so that a scan needs one allocation and keeps their buffers when it is opened again.
 	points   pointSource
 	spans    spanSource
+	seeks    seekSource
 	parallel parallelScan
 	found    search.FoundKeys
 	fetcher  rowFetcher
@@ -209,7 +212,7 @@ func (s *scanOp) openNearest() error {
 
 // openSpans opens the source for the bounds of s.actual.
 func (s *scanOp) openSpans() error {
-	spans, err := s.r.spans(s.actual.Table, s.actual.Index, s.actual.Bounds, s.spans.spans[:0])
+	spans, seek, err := s.bounds.build(s.r, s.actual, s.spans.spans[:0])
 	if err != nil {
 		return err
 	}
@@ -218,11 +221,15 @@ func (s *scanOp) openSpans() error {
 	}
 	s.push.open(s.r, s.actual, pushable(s.actual, s.push.agg != nil))
 	s.spans.open(s.r, s.actual, spans, s.entryLock(), s.expectedRows(), &s.push)
+	switch {
+	case seek != nil:
+		s.seeks.open(s.r, prefixOf(s.actual), seek, s.expectedRows())
+		s.source = &s.seeks
 	// Txn.Get, which spanSource uses for a single key, does not return the timestamp that xmin needs.
-	if (len(spans) > 1 || s.dec.Xmin != nil) && allPoints(spans) {
+	case (len(spans) > 1 || s.dec.Xmin != nil) && allPoints(spans):
 		s.points.open(s.r, spans, s.lock)
 		s.source = &s.points
-	} else {
+	default:
 		s.parallel.open(&s.spans, s.unrecorded)
 		s.source = &s.parallel
 	}
@@ -275,6 +282,8 @@ func (s *scanOp) Close() {
 	s.stop()
 	s.rescans.Close()
 	s.spans.close()
+	s.seeks.close()
+	s.bounds.close()
 	s.points.page.Release()
 	s.join.page.Release()
 	s.onlyFirst, s.points.pager, s.join.pager = false, run.KeyPager{}, run.KeyPager{}

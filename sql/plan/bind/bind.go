@@ -153,6 +153,8 @@ type Context struct {
 	// ParamValues are the values of $1, $2, ... for a plan that is used only once. If it is nil, the plan is valid for all
 	// values. Otherwise, ParamTypes has all types.
 	ParamValues []types.Datum
+	// Answers are facts about the values for the optimizer. The binder does not use them.
+	Answers plan.Answers
 	// Partitions says which partitions to bind.
 	Partitions *plan.PartitionChoice
 	// Labels are the enum labels that an earlier plan of the statement has found. The session applies them (types.Settings).

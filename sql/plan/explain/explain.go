@@ -301,7 +301,7 @@ func (e *explainer) describe(n plan.PhysNode) (title string, props []string) {
 		} else if c := e.bounds(n); c != "" {
 			props = append(props, condName(n.Bounds.Ctid)+c)
 		}
-		props = e.conds(props, "Filter", n.Filter, n.Cols)
+		props = e.conds(e.distinctKey(props, n), "Filter", n.Filter, n.Cols)
 	case *plan.PVirtualScan:
 		title = "Seq Scan on " + aliased(n.Rel.Head().Name, n.Alias)
 		props = e.conds(props, "Filter", n.Filter, n.Cols)

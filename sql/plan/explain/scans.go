@@ -2,6 +2,7 @@ package explain
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -77,34 +78,9 @@ func (e *explainer) bounds(n *plan.PTableScan) string {
 	if n.Bounds == nil || n.Bounds.Sample != nil {
 		return ""
 	}
-	name := func(i int) string {
-		column := "ctid"
-		if !n.Bounds.Ctid {
-			if n.Index.Columns[i].Expr != nil {
-				return e.opt.IndexColumn(n.Table, n.Index, i+1)
-			}
-			column = n.Table.Column(n.Index.Columns[i].Num).Name
-		}
-		if e.qualify {
-			return quote.Ident(n.Alias) + "." + quote.Ident(column)
-		}
-		return quote.Ident(column)
-	}
+	name := func(i int) string { return e.keyName(n, i) }
 	var conds []string
-	for i, p := range n.Bounds.Prefix {
-		switch {
-		case p.IsNull:
-			conds = append(conds, "("+name(i)+" IS NULL)")
-		case p.Array != nil:
-			conds = append(conds, "("+name(i)+" = ANY ("+e.text(p.Array, nil)+"))")
-		case len(p.Values) == 1:
-			conds = append(conds, "("+name(i)+" = "+e.text(p.Values[0], nil)+")")
-		default:
-			conds = append(conds, "("+name(i)+" = ANY ("+e.array(p.Values)+"))")
-		}
-	}
-	k := len(n.Bounds.Prefix)
-	end := func(r *plan.RangeEnd, op string) {
+	end := func(k int, r *plan.RangeEnd, op string) {
 		if r == nil {
 			return
 		}
@@ -120,7 +96,50 @@ func (e *explainer) bounds(n *plan.PTableScan) string {
 		}
 		conds = append(conds, "("+columns+" "+op+" "+values+")")
 	}
-	end(n.Bounds.Lower, ">")
-	end(n.Bounds.Upper, "<")
+	for i := range len(n.Bounds.Prefix) + 1 {
+		switch p := n.Bounds.Part(i); {
+		case p.Skips:
+			end(i, p.Lower, ">")
+			end(i, p.Upper, "<")
+		case p.IsNull:
+			conds = append(conds, "("+name(i)+" IS NULL)")
+		case p.Array != nil:
+			conds = append(conds, "("+name(i)+" = ANY ("+e.text(p.Array, nil)+"))")
+		case len(p.Values) == 1:
+			conds = append(conds, "("+name(i)+" = "+e.text(p.Values[0], nil)+")")
+		default:
+			conds = append(conds, "("+name(i)+" = ANY ("+e.array(p.Values)+"))")
+		}
+	}
+	if conds == nil {
+		return ""
+	}
 	return conjunction(conds)
+}
+
+// keyName returns the name of a column in the bounds of a scan.
+func (e *explainer) keyName(n *plan.PTableScan, i int) string {
+	column := "ctid"
+	if !n.Bounds.Ctid {
+		if n.Index.Columns[i].Expr != nil {
+			return e.opt.IndexColumn(n.Table, n.Index, i+1)
+		}
+		column = n.Table.Column(n.Index.Columns[i].Num).Name
+	}
+	if e.qualify {
+		return quote.Ident(n.Alias) + "." + quote.Ident(column)
+	}
+	return quote.Ident(column)
+}
+
+// distinctKey appends the line for plan.Bounds.Distinct, which PostgreSQL does not have.
+func (e *explainer) distinctKey(props []string, n *plan.PTableScan) []string {
+	if n.Bounds == nil || n.Bounds.Distinct == 0 {
+		return props
+	}
+	names := make([]string, n.Bounds.Distinct)
+	for i := range names {
+		names[i] = e.keyName(n, i)
+	}
+	return append(props, "First Of Each: "+strings.Join(names, ", "))
 }

@@ -34,13 +34,15 @@ type Fact struct {
 	Key string
 	// Value is a number, already formatted. Unit follows it in the text format.
 	Value, Unit string
+	// Words, if not empty, replace the Value.
+	Words string
 	// Settings are names and values of settings. If it is not nil, there is no Value.
 	Settings [][2]string
 }
 
 // Text returns the fact as a line of the text format.
 func (f *Fact) Text() string {
-	value := f.Value + f.Unit
+	value := f.Words + f.Value + f.Unit
 	for i, s := range f.Settings {
 		if i > 0 {
 			value += ", "
@@ -106,6 +108,10 @@ const xmlStart = "<explain xmlns=\"http://www.postgresql.org/2009/explain\">\n"
 func (n *node) setPlan(p *plan.Physical, opt Options, facts []Fact) {
 	n.set("Plan", parseText(p, opt))
 	for _, f := range facts {
+		if f.Words != "" {
+			n.set(f.Key, f.Words)
+			continue
+		}
 		if f.Settings == nil {
 			n.set(f.Key, json.Number(f.Value))
 			continue

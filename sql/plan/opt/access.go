@@ -228,6 +228,12 @@ type path struct {
 	startup  float64
 	cost     float64
 	rows     float64 // rows that the index returns
+
+	// A scan that seeks stays within regions spans, which have the fraction regionSel of the table's rows.
+	regions, regionSel float64
+	// groups is the number of rows for plan.Bounds.Distinct, or 0. directed says that it decides reverse.
+	groups   float64
+	directed bool
 }
 
 // tested returns the conditions that a scan of the path must test.
@@ -249,7 +255,7 @@ func (p *path) costOfFirst(limit, rows float64) float64 {
 	return p.startup + (p.cost-p.startup)*share
 }
 
-// maxPointRanges is the maximum number of combinations of the values in IN lists for several columns.
+// maxPointRanges is the number of listed keys from which a scan of all rows is considered too.
 const maxPointRanges = 1000
 
 // paths returns the possible ways to read a table under the given conditions.
@@ -273,14 +279,19 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 		}
 		out = append(out, o.rangePaths(n, x, conds, ss)...)
 		p := o.indexes.matchIndex(rel, x, ss)
-		matched = append(matched, p)
+		matched = append(append(matched, p), o.indexes.skipPaths(rel, p, ss)...)
 		if x == &t.Primary && p.points > maxPointRanges {
 			matched = append(matched, o.indexes.matchIndex(rel, x, nil)) // reading all rows may be cheaper than finding so many
 		}
 	}
 	for _, p := range matched {
-		x := p.index
 		o.indexes.notePredicate(rel, p, conds)
+		if d := o.distinctPath(rel, p, conds); d != nil {
+			matched = append(matched, d)
+		}
+	}
+	for _, p := range matched {
+		x := p.index
 		p.covering = x == &t.Primary || covers(t, x, rel, need) || x.Predicate != nil && covers(t, x, rel, req.with(p.tested(conds)...).cols)
 		p.mayMiss = req.limit > 0 && o.filtersByOuterRow(rel, p.tested(conds))
 		if p.bounds == nil && x != &t.Primary && len(order) == 0 && !p.covering && x.Predicate == nil {
@@ -296,6 +307,11 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 		}
 		p.startup = costSeek
 		switch {
+		case p.groups > 0:
+			p.rows = min(p.rows, p.groups)
+			p.cost = p.seekCost(max(p.points, p.rows), rows) + p.rows*perRow
+		case p.bounds.MaySeek():
+			p.cost = p.seekCost(p.points, rows) + p.rows*(perRow+costCond)
 		case p.unique:
 			p.cost = costLookup + (p.points-1)*costLookup*0.8
 			if !p.covering {
@@ -309,7 +325,9 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 			p.cost += costDisabled
 		}
 		if len(order) > 0 {
-			p.ordered, p.reverse = o.indexes.matchOrder(rel, x, p, order)
+			if ordered, reverse := o.indexes.matchOrder(rel, x, p, order); !p.directed || reverse == p.reverse {
+				p.ordered, p.reverse = ordered, reverse
+			}
 			switch {
 			case p.reverse:
 				p.cost *= 1.1
@@ -386,84 +404,94 @@ func (im *indexMatcher) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sa
 	if !x.StoredAsBTree() {
 		return nil
 	}
-	t := rel.Table
-	p := &path{index: x, used: map[int]bool{}, sel: 1, points: 1, fixed: map[int]bool{}}
+	return im.matchColumns(rel, x, ss, 0)
+}
+
+// matchColumns is like matchIndex. It does not end at a column without an equality if that is among the first skipped ones.
+func (im *indexMatcher) matchColumns(rel *plan.Relation, x *catalog.Index, ss []sarg, skipped int) *path {
+	p := &path{index: x, used: map[int]bool{}, sel: 1, points: 1, regions: 1, regionSel: 1, fixed: map[int]bool{}}
 	b := &plan.Bounds{}
-	rows := im.est.rowsOf(t)
 	allEqual := true
-	for i, ic := range x.Columns {
-		ord, ok := im.keyOrd(rel, x, i)
-		if !ok {
-			allEqual = false
+	for i := range x.Columns {
+		leading := len(p.fixed) == i
+		part := im.matchColumn(rel, p, i, ss, i < skipped)
+		if leading {
+			if p.regionSel = p.sel; !part.Skips {
+				p.regions = p.points
+			}
+		}
+		allEqual = allEqual && !part.Skips && !part.IsNull
+		if part.Skips && i >= skipped {
+			b.Lower, b.Upper = part.Lower, part.Upper
 			break
 		}
-		if eq := bestEqual(ss, ord); eq != nil {
-			part := plan.KeyPart{Values: eq.values, Array: eq.array, IsNull: eq.isNull, T: ic.Type}
-			if part.T == nil {
-				part.T = t.Columns[ord].Type
-			}
-			n := float64(len(eq.values))
-			if eq.array != nil {
-				n = 10
-			}
-			if eq.isNull {
-				n = 1
-				allEqual = false
-			}
-			if p.points > 1 && n > 1 && p.points*n > maxPointRanges {
-				allEqual = false
-				break
-			}
-			p.points *= n
-			p.sel *= min(1, im.est.ordSel(rel, ord, eq, n))
-			if n == 1 && eq.array == nil {
-				p.fixed[ord] = true
-			}
-			b.Prefix = append(b.Prefix, part)
-			if eq.exact {
-				p.used[eq.cond] = true
-			}
-			// Other equalities on the same column remain conditions.
-			continue
-		}
-		allEqual = false
-		if ord, ok = im.orderOrd(rel, x, i); !ok {
-			break
-		}
-		for k := range ss {
-			s := &ss[k]
-			if s.ord != ord || s.op == expr.CmpEQ {
-				continue
-			}
-			value := boundOf(&ic, s.value)
-			if value == nil {
-				continue
-			}
-			end := &b.Upper
-			if s.op == expr.CmpGT || s.op == expr.CmpGE {
-				end = &b.Lower
-			}
-			if *end == nil {
-				*end = &plan.RangeEnd{Expr: value, Inclusive: s.op == expr.CmpGE || s.op == expr.CmpLE}
-				if s.exact {
-					p.used[s.cond] = true
-				}
-			}
-			im.extendEnd(*end, rel, x, i, s)
-		}
-		if b.Lower != nil || b.Upper != nil {
-			p.sel *= im.est.rangeSel(rel, ord, b)
-		}
-		break
+		b.Prefix = append(b.Prefix, part)
 	}
 	if len(b.Prefix) > 0 || b.Lower != nil || b.Upper != nil {
 		p.bounds = b
 	}
-	p.unique = allEqual && x.Unique && len(b.Prefix) == len(x.Columns)
-	if p.unique {
-		p.sel = min(p.points/rows, 1)
+	if p.unique = allEqual && x.Unique; p.unique && !b.MaySeek() {
+		p.sel = min(p.points/im.est.rowsOf(rel.Table), 1)
 	}
 	return p
+}
+
+// matchColumn returns the bounds on column i of a path's index, and adds their effect to the path. skipped says that the scan seeks each
+// value of the column if it has no equality. Further equalities and ends remain conditions.
+func (im *indexMatcher) matchColumn(rel *plan.Relation, p *path, i int, ss []sarg, skipped bool) plan.KeyPart {
+	x, key := p.index, &p.index.Columns[i]
+	ord, usable := im.keyOrd(rel, x, i)
+	if eq := bestEqual(ss, ord); usable && eq != nil {
+		part := plan.KeyPart{Values: eq.values, Array: eq.array, IsNull: eq.isNull, T: key.Type}
+		if part.T == nil {
+			part.T = rel.Table.Columns[ord].Type
+		}
+		n := float64(len(eq.values))
+		if eq.array != nil {
+			n = im.est.arrayLength(eq.array)
+		} else if eq.isNull {
+			n = 1
+		}
+		p.points *= n
+		p.sel *= min(1, im.est.ordSel(rel, ord, eq, n))
+		if n == 1 && eq.array == nil {
+			p.fixed[ord] = true
+		}
+		if eq.exact {
+			p.used[eq.cond] = true
+		}
+		return part
+	}
+	part, sel := plan.KeyPart{Skips: true}, 1.0
+	ord, sorted := im.orderOrd(rel, x, i)
+	for k := range ss {
+		s := &ss[k]
+		if !usable || !sorted || s.ord != ord || s.op == expr.CmpEQ {
+			continue
+		}
+		value := boundOf(key, s.value)
+		if value == nil {
+			continue
+		}
+		end := &part.Upper
+		if s.op == expr.CmpGT || s.op == expr.CmpGE {
+			end = &part.Lower
+		}
+		if *end == nil {
+			*end = &plan.RangeEnd{Expr: value, Inclusive: s.op == expr.CmpGE || s.op == expr.CmpLE}
+			if s.exact {
+				p.used[s.cond] = true
+			}
+		}
+		im.extendEnd(*end, rel, x, i, s)
+	}
+	if part.Lower != nil || part.Upper != nil {
+		sel = im.est.rangeSel(rel, ord, part)
+	}
+	if p.sel *= sel; skipped {
+		p.points *= max(im.keyValues(rel, x, i)*sel, 1)
+	}
+	return part
 }
 
 // bestEqual returns the equality condition on column ord that allows the fewest values, or nil if there is none.
@@ -526,10 +554,24 @@ func (est *estimator) ordSel(rel *plan.Relation, ord int, s *sarg, n float64) fl
 	if s.array != nil {
 		total = c.EqualUnknown() * n
 	}
+	if ord < len(rel.Cols) {
+		total *= est.skew(rel.Cols[ord], s.values, s.array)
+	}
 	return total
 }
 
-func (est *estimator) rangeSel(rel *plan.Relation, ord int, b *plan.Bounds) float64 {
+func (est *estimator) rangeSel(rel *plan.Relation, ord int, b plan.KeyPart) float64 {
+	if ord < len(rel.Cols) {
+		var ends [2]expr.Expr
+		for i, end := range [...]*plan.RangeEnd{b.Lower, b.Upper} {
+			if end != nil {
+				ends[i] = end.Expr
+			}
+		}
+		if share, ok := est.rangeShare(rel.Cols[ord], ends[0], ends[1]); ok {
+			return share
+		}
+	}
 	var lo, hi float64 = -1, -1
 	if c := est.columnStats(rel, ord); c != nil {
 		if b.Lower != nil {

@@ -13,8 +13,8 @@
 //  3. Lower (lower.go). The expressions of a physical node refer to positions in its input, not to columns of the statement.
 //
 // A physical plan depends on the text of the statement, the types of its parameters, the catalog's generation and the
-// statistics. A generic plan is made without the values of parameters, so sessions share it. If the values matter for its
-// estimates (Physical.Guessed) or its correctness (Physical.NeedsParams), package query can plan the statement again with them.
+// statistics. A generic plan is made without the values of parameters, so sessions share it. It lists the questions about them that the
+// optimizer had (paramswitches.go, paramsizes.go). Package query can plan the statement again with the answers, or with the values.
 //
 // # Rules
 //

@@ -2,7 +2,6 @@ package opt
 
 import (
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -24,19 +23,4 @@ func (est *estimator) estimated(e expr.Expr) (types.Datum, bool) {
 	}
 	d, err := e.Eval(est.cfg.Eval, nil)
 	return d, err == nil
-}
-
-// skewed is the factor by which the frequency of a value must differ from the average for a plan to depend on the value.
-const skewed = 10
-
-// guessEqual marks the plan as guessed if a column is compared with a parameter and some of its values are much more or much less
-// common than others.
-func (est *estimator) guessEqual(id plan.ColID, value expr.Expr) {
-	st, _ := est.column(id)
-	if st == nil || len(st.Common) == 0 {
-		return
-	}
-	if average := st.EqualUnknown(); st.Common[0].Freq > skewed*average || st.EqualRarest()*skewed < average {
-		est.estimated(value)
-	}
 }

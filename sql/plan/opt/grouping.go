@@ -172,7 +172,7 @@ func (o *optimizer) planAggregate(n *plan.Aggregate, having []expr.Expr, req *re
 	if _, join := n.Input.(*plan.Join); sub.limit > 0 || plain && (join || o.orderedScan(n.Input, keyOrder)) {
 		sub.order, sub.grouping = keyOrder, sub.limit == 0
 	}
-	in := o.plan(n.Input, sub)
+	in := o.planGroups(n.Input, sub, aggregatedRows(n, aggs))
 	if plain && o.cfg.Disable.HashAgg {
 		in = o.sortPhys(in, keyOrder, nil, nil)
 	}

@@ -57,7 +57,7 @@ func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys
 
 // whole reports whether a scan returns every row that it reads, and reads only table rows rather than index entries.
 func whole(s *plan.PTableScan) bool {
-	return s.Covering && s.Index == &s.Table.Primary && len(s.Filter) == 0
+	return s.Covering && s.Index == &s.Table.Primary && len(s.Filter) == 0 && !s.Bounds.MaySeek()
 }
 
 // lockable reports whether n consists of projections, filters and sorts over a scan of the only target. A scan cannot lock FOR KEY

@@ -33,7 +33,7 @@ func (nz *normalizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
 		return nz.normalizeSetOp(n, conds)
 	case *plan.Sort:
 		c := *n
-		c.Input = nz.normalize(n.Input, conds)
+		c.Input = nz.switchKeys(nz.normalize(n.Input, conds), n.Keys)
 		return &c
 	case *plan.Distinct:
 		on := plan.SetOf(n.On)
@@ -115,7 +115,7 @@ func (nz *normalizer) fold(e expr.Expr) expr.Expr {
 func (nz *normalizer) split(conds []expr.Expr) []expr.Expr {
 	var out []expr.Expr
 	for _, c := range conds {
-		for _, e := range expr.Conjuncts(nz.dateComparisons(nz.fold(c))) {
+		for _, e := range expr.Conjuncts(nz.dateComparisons(nz.switched(nz.fold(c)))) {
 			if k, ok := e.(*expr.Const); ok && k.Value.Bool() {
 				continue
 			}

@@ -2,6 +2,7 @@ package opt
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -34,6 +35,8 @@ type Config struct {
 	DisabledRules rule.Set
 	// Seed, unless it is 0, perturbs estimates and costs (perturb.go).
 	Seed uint64
+	// Answers are those to the questions of earlier plans of the statement. They are nil for the generic plan.
+	Answers plan.Answers
 }
 
 // Methods are the planner methods that can be disabled.
@@ -63,6 +66,8 @@ type optimizer struct {
 	keyColumns map[expr.Expr]plan.ColID
 	// nearest is set while planNearest plans the input of a sort.
 	nearest *nearest
+	// groups is set while planGroups plans the input of a grouping.
+	groups firstOfGroups
 	// unlocked says that the statement does not lock rows while it reads them.
 	unlocked bool
 	// outer are the layouts of the outer rows of a subquery or lateral item, the nearest last.
@@ -158,11 +163,9 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 			p.EarlyUses = early
 		}
 	}
-	p.Subqueries, p.Failure, p.Guessed = o.subqueries, cmp.Or(o.failure, l.Meta.Failure), o.est.guessed || l.Meta.NeedsParams
-	p.NeedsParams = l.Meta.NeedsParams
-	if p.Guessed {
-		p.OutlierTests = o.est.outlierTests(p.Root)
-	}
+	p.Subqueries, p.Failure = o.subqueries, cmp.Or(o.failure, l.Meta.Failure)
+	p.Questions, p.NeedsParams = o.questions, l.Meta.NeedsParams
+	p.Guessed = o.est.guessed || p.NeedsParams || len(p.Tables) >= plan.ManyTables && o.hasParams
 	if testing.Testing() || invariant.Expensive || cfg.Seed != 0 {
 		verify.Plan(p)
 	}
@@ -243,6 +246,9 @@ func (o *optimizer) number(p *plan.Physical) {
 		}
 		n.Phys().ID = o.nodes
 		o.nodes++
+		if o.hasParams {
+			p.Outline = extendOutline(p.Outline, n)
+		}
 		switch n := n.(type) {
 		case *plan.PTableScan:
 			read(n.Table.ID)
@@ -291,6 +297,28 @@ func (o *optimizer) number(p *plan.Physical) {
 	p.Nodes = o.nodes
 }
 
+// extendOutline adds a node to plan.Physical.Outline.
+func extendOutline(outline uint64, n plan.PhysNode) uint64 {
+	add := func(x uint64) { outline = (outline ^ x) * 1099511628211 } // as in FNV-1a
+	for _, c := range reflect.TypeOf(n).String() {
+		add(uint64(c))
+	}
+	switch n := n.(type) {
+	case *plan.PTableScan:
+		add(uint64(n.Table.ID)<<32 | uint64(n.Index.ID))
+		add(uint64(len(n.Filter)))
+		if b := n.Bounds; b != nil {
+			add(uint64(len(b.Prefix)))
+			if b.Lower != nil || b.Upper != nil {
+				add(1)
+			}
+		}
+	case *plan.PLookupJoin:
+		add(uint64(n.Table.ID)<<32 | uint64(n.Index.ID))
+	}
+	return outline
+}
+
 // shared has what all parts of the optimizer share while it plans one statement.
 type shared struct {
 	cfg    *Config
@@ -298,6 +326,9 @@ type shared struct {
 	effort effort
 	// constantsFail says that evaluating a constant expression has failed.
 	constantsFail bool
+	// hasParams says that the statement has parameters. questions is the value for plan.Physical.Questions.
+	hasParams bool
+	questions []plan.Question
 }
 
 // estimator estimates numbers of rows and distinct values from statistics. It builds no plan nodes.
@@ -349,7 +380,7 @@ func newOptimizer(cfg *Config, l *plan.Logical) *optimizer {
 		rules     normalizer
 	})
 	s := &all.shared
-	*s = shared{cfg: cfg, md: l.Meta}
+	*s = shared{cfg: cfg, md: l.Meta, hasParams: len(l.Params) > 0}
 	all.est = estimator{shared: s, cteEstimates: make(map[*plan.CTE]float64)}
 	all.indexes = indexMatcher{shared: s, est: &all.est}
 	all.rules = normalizer{shared: s, est: &all.est, indexes: &all.indexes}

@@ -18,8 +18,29 @@ func (im *indexMatcher) impliesPredicate(rel *plan.Relation, x *catalog.Index, c
 		return false
 	}
 	return every(expr.Conjuncts(pred), func(p expr.Expr) bool {
-		return slices.ContainsFunc(conds, func(c expr.Expr) bool { return plan.Implies(c, p) || impliesNotNull(c, p) })
+		return slices.ContainsFunc(conds, func(c expr.Expr) bool { return plan.Implies(c, p) || impliesNotNull(c, p) }) ||
+			im.hasParams && slices.ContainsFunc(conds, func(c expr.Expr) bool { return im.paramsImply(c, p) })
 	})
+}
+
+// paramsImply reports whether a condition such as state = $1 implies a predicate such as state < 3. That depends on the switch $1 < 3. For
+// other forms, only a plan with constants can tell.
+func (im *indexMatcher) paramsImply(cond, pred expr.Expr) bool {
+	if !expr.Has(cond, expr.ReadsParams) || !plan.Mentions(cond, plan.UsedBy(pred)) {
+		return false
+	}
+	call, isCall := pred.(*expr.Call)
+	compares := isCall && call.Op != nil && call.Op.Compare != expr.CmpNone || plan.Is[*expr.InList](pred)
+	if eq, ok := plan.Equality(cond); ok && compares && !eq.Op.UserDefined && eq.Args[0].Type().OID == eq.Args[1].Type().OID {
+		if args := slices.Clone(pred.Children()); expr.Key(args[0]) == expr.Key(eq.Args[0]) {
+			args[0] = eq.Args[1]
+			if result, known := im.decided(pred.WithChildren(args)).(*expr.Const); known {
+				return result.Value.Bool()
+			}
+		}
+	}
+	im.est.guessed = true
+	return false
 }
 
 // impliesNotNull reports whether pred is column IS NOT NULL, and cond rejects NULL in this column.

@@ -16,6 +16,7 @@ func (im *indexMatcher) patternSargs(match *expr.Call, ord, cond int, t *types.T
 		return nil
 	}
 	if match.Fn.TestsPrefix {
+		im.est.askPrefix(match.Args[1], func(p string) bool { return p != "" })
 		if p, ok := constText(match.Args[1]); ok && t.Family == types.FamString {
 			return prefixSargs(ord, cond, []byte(p))
 		}
@@ -25,8 +26,10 @@ func (im *indexMatcher) patternSargs(match *expr.Call, ord, cond int, t *types.T
 	}
 	switch match.Op.Strategy() {
 	case "~~":
+		im.est.askPrefix(match.Args[1], func(p string) bool { return p != "" && p[0] != '%' && p[0] != '_' })
 		return likeSargs(ord, cond, t, match.Args[1])
 	case "~":
+		im.est.askPrefix(match.Args[1], func(p string) bool { return strings.HasPrefix(p, "^") })
 		if name, ok := exactPattern(match.Args[1]); ok && t.Family == types.FamString {
 			return []sarg{{ord: ord, op: expr.CmpEQ, values: []expr.Expr{name}, cond: cond}}
 		}

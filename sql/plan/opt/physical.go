@@ -185,7 +185,9 @@ func (o *optimizer) planScan(n *plan.Scan, conds []expr.Expr, req *request) *phy
 	if p, found := o.nearestPath(n.Rel, conds, best, rows); p != nil {
 		return o.scanPath(n, conds, p, found, req)
 	}
-	if best.bounds == nil {
+	if best.bounds == nil || best.bounds.MaySeek() {
+		defer func(g firstOfGroups) { o.groups = g }(o.groups)
+		o.groups = firstOfGroups{} // the scans get further conditions
 		if p := o.disjunctiveScans(n, conds, req, best, rows); p != nil {
 			return p
 		}
@@ -212,6 +214,13 @@ func (o *optimizer) choosePath(ps []*path, rows float64, req *request) *path {
 		}
 	}
 	return best
+}
+
+func (o *optimizer) lowerEnd(e *plan.RangeEnd) *plan.RangeEnd {
+	if e == nil {
+		return nil
+	}
+	return &plan.RangeEnd{Expr: o.lower(e.Expr, layout{}), Inclusive: e.Inclusive, More: o.lowerAll(e.More, layout{})}
 }
 
 // scanPath builds the node for the chosen path.
@@ -249,12 +258,9 @@ func (o *optimizer) scanPath(n *plan.Scan, conds []expr.Expr, p *path, rows floa
 			k := &b.Prefix[i]
 			k.Values = o.lowerAll(k.Values, layout{})
 			k.Array = o.lower(k.Array, layout{})
+			k.Lower, k.Upper = o.lowerEnd(k.Lower), o.lowerEnd(k.Upper)
 		}
-		for _, e := range []**plan.RangeEnd{&b.Lower, &b.Upper} {
-			if *e != nil {
-				*e = &plan.RangeEnd{Expr: o.lower((*e).Expr, layout{}), Inclusive: (*e).Inclusive, More: o.lowerAll((*e).More, layout{})}
-			}
-		}
+		b.Lower, b.Upper = o.lowerEnd(b.Lower), o.lowerEnd(b.Upper)
 		if b.Keys != nil {
 			k := b.Keys.Map(func(e expr.Expr) expr.Expr { return o.lower(e, layout{}) })
 			b.Keys = &k
@@ -392,7 +398,12 @@ func (o *optimizer) planProject(n *plan.Project, req *request) *phys {
 			pass[it.ID], back[it.ID] = it.ID, it.ID
 		}
 	}
+	constants := 0 // keys that do not affect the order
 	for _, k := range req.order {
+		if slices.ContainsFunc(n.Items, func(it plan.Item) bool { return it.ID == k.ID && plan.Is[*expr.Const](it.Expr) }) {
+			constants++
+			continue
+		}
 		id, ok := pass[k.ID]
 		if !ok {
 			break
@@ -400,12 +411,16 @@ func (o *optimizer) planProject(n *plan.Project, req *request) *phys {
 		back[id] = k.ID
 		sub.order = append(sub.order, plan.SortKey{ID: id, Desc: k.Desc, NullsFirst: k.NullsFirst})
 	}
-	if len(sub.order) < len(req.order) {
-		sub.order, sub.limit = nil, 0
+	if len(sub.order)+constants < len(req.order) {
+		sub.order, sub.limit, constants = nil, 0, 0
 	}
 	sub.cols.Retain(plan.ColumnsOf(n.Input)) // the others are outer columns
 	in, items := o.indexRanks(n.Input, items, sub, o.plan(n.Input, sub))
 	ph := &phys{node: o.projectPhys(in, items).node}
+	if constants > 0 && in.order.satisfies(sub.order) {
+		ph.order = orderedBy(req.order)
+		return ph
+	}
 	for _, k := range in.order {
 		var ids []plan.ColID
 		for _, id := range append([]plan.ColID{k.ID}, k.equal...) {
@@ -537,7 +552,7 @@ func (o *optimizer) planProjectSet(n *plan.ProjectSet, req *request) *phys {
 func (o *optimizer) planDistinct(n *plan.Distinct, req *request) *phys {
 	sub := &request{cols: req.cols.Clone(), order: req.order, limit: o.groupedLimit(n.Input, o.md.PassAll(n.On), req.limit)}
 	sub.cols.Add(n.On...)
-	in := o.plan(n.Input, sub)
+	in := o.planGroups(n.Input, sub, firstOfGroups{keys: n.On})
 	// If the input is ordered by the columns in On, in any sequence, a comparison with the previous row finds duplicates.
 	on := make([]plan.SortKey, len(n.On))
 	for i, id := range n.On {
@@ -685,21 +700,13 @@ func constInt(e expr.Expr) (float64, bool) {
 	return float64(c.Value.Int()), true
 }
 
-// unknownLimit is the assumed value of a LIMIT that is not a constant.
-const unknownLimit = 10
-
 func (o *optimizer) planLimit(n *plan.Limit, req *request) *phys {
 	limit, skip := 0.0, 0.0
 	if n.Count != nil {
-		limit = unknownLimit
-		if v, ok := constInt(n.Count); ok {
-			limit = max(v, 1)
-		}
-		if v, ok := constInt(n.Offset); ok {
-			limit += v
-			if !n.KeepsSkipped {
-				skip = v
-			}
+		offset := o.rowCount(n.Offset, 0, 0)
+		limit = max(o.rowCount(n.Count, unknownLimit, noLimit), 1) + offset
+		if !n.KeepsSkipped {
+			skip = offset
 		}
 	}
 	sub := &request{cols: req.cols.Clone(), limit: limit, skip: skip}

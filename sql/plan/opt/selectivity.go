@@ -1,6 +1,7 @@
 package opt
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -178,18 +179,15 @@ func (est *estimator) selectivity(e expr.Expr) float64 {
 		}
 		return s
 	case *expr.ScalarArray:
-		n := 10.0
-		if a, ok := e.Right.(*expr.ArrayExpr); ok {
-			n = float64(len(a.Elems))
-		}
-		if c, ok := e.Right.(*expr.Const); ok && !c.Value.IsNull() {
-			n = float64(len(c.Value.Array().Elems))
+		n, values, array := est.arrayLength(e.Right), []expr.Expr(nil), e.Right
+		if a, ok := array.(*expr.ArrayExpr); ok && !a.Nested {
+			values, array = a.Elems, nil
 		}
 		each := selOther
 		if e.Op.Compare == expr.CmpEQ {
 			each = selEqual
 			if ref, ok := est.operand(e.Left); ok {
-				each = est.equalSel(plan.ColID(ref.Ordinal), types.Null, false)
+				each = est.equalSel(plan.ColID(ref.Ordinal), types.Null, false) * est.skew(plan.ColID(ref.Ordinal), values, array)
 			}
 		}
 		if e.All {
@@ -242,6 +240,9 @@ func (est *estimator) callSelectivity(e *expr.Call) float64 {
 	lc, lok := est.operand(l)
 	rc, rok := est.operand(r)
 	if lok && rok {
+		if lc.Ordinal == rc.Ordinal && (op == expr.CmpEQ || op == expr.CmpLE || op == expr.CmpGE) { // the rest of x = coalesce(NULL, x)
+			return est.selectivity(&expr.IsNull{Arg: lc, Not: true})
+		}
 		// This is a join condition.
 		if op == expr.CmpEQ {
 			return 1 / max(est.joined(plan.ColID(lc.Ordinal)), est.joined(plan.ColID(rc.Ordinal)), 1)
@@ -266,16 +267,25 @@ func (est *estimator) callSelectivity(e *expr.Call) float64 {
 		if known {
 			s = est.equalSel(id, k.Value, true)
 		} else {
-			est.guessEqual(id, r)
-			s = est.equalSel(id, types.Null, false)
+			s = est.equalSel(id, types.Null, false) * est.skew(id, []expr.Expr{r}, nil)
 		}
 		if op == expr.CmpNE {
 			return max(1-s, 0)
 		}
 		return s
 	}
+	if st == nil {
+		return selRange
+	}
+	lower, upper := r, expr.Expr(nil)
+	if op == expr.CmpLT || op == expr.CmpLE {
+		lower, upper = nil, r
+	}
+	if share, ok := est.rangeShare(id, lower, upper); ok {
+		return share
+	}
 	v, known := est.estimated(r)
-	if st == nil || !known {
+	if !known {
 		return selRange
 	}
 	below := est.below(est.md.Columns[id].Rel, st, v, op == expr.CmpLE || op == expr.CmpGT)
@@ -360,7 +370,10 @@ func (est *estimator) tried(e *expr.Call, otherwise float64) float64 {
 // conjunction estimates the selectivity of several conditions together. Two bounds on one column are treated as a range.
 func (est *estimator) conjunction(es []expr.Expr) float64 {
 	s := 1.0
-	type bounds struct{ lo, hi float64 }
+	type bounds struct {
+		lo, hi       *expr.Call
+		lower, upper expr.Expr
+	}
 	ranges := map[plan.ColID]*bounds{}
 	var done map[int]bool
 	var dependent map[int]float64
@@ -389,13 +402,13 @@ func (est *estimator) conjunction(es []expr.Expr) float64 {
 				id := plan.ColID(ref.Ordinal)
 				b := ranges[id]
 				if b == nil {
-					b = &bounds{-1, -1}
+					b = &bounds{}
 					ranges[id] = b
 				}
 				if op == expr.CmpLT || op == expr.CmpLE {
-					b.hi = est.callSelectivity(c)
+					b.hi, b.upper = c, other
 				} else {
-					b.lo = est.callSelectivity(c)
+					b.lo, b.lower = c, other
 				}
 				continue
 			}
@@ -403,17 +416,14 @@ func (est *estimator) conjunction(es []expr.Expr) float64 {
 		s *= est.selectivity(e)
 	}
 	for id, b := range ranges {
-		switch {
-		case b.lo >= 0 && b.hi >= 0:
-			if st, _ := est.column(id); st != nil {
-				s *= max(b.lo+b.hi-1+st.NullFrac, selNarrow)
-			} else {
-				s *= selBetween
-			}
-		case b.lo >= 0:
-			s *= b.lo
-		default:
-			s *= b.hi
+		if b.lo == nil || b.hi == nil {
+			s *= est.callSelectivity(cmp.Or(b.lo, b.hi))
+		} else if share, ok := est.rangeShare(id, b.lower, b.upper); ok {
+			s *= share
+		} else if st, _ := est.column(id); st != nil {
+			s *= max(est.callSelectivity(b.lo)+est.callSelectivity(b.hi)-1+st.NullFrac, selNarrow)
+		} else {
+			s *= selBetween
 		}
 	}
 	return est.perturbShare(min(max(s, 0), 1))
@@ -490,7 +500,7 @@ func (est *estimator) estimateRows(n plan.Node) float64 {
 		if c, ok := n.Count.(*expr.Const); ok && !c.Value.IsNull() {
 			rows = min(rows, float64(c.Value.Int()))
 		} else if !ok && n.Count != nil {
-			rows = min(rows, unknownLimit)
+			rows = min(rows, est.rowCount(n.Count, unknownLimit, noLimit))
 		}
 		return max(rows, 1)
 	case *plan.SetOp:

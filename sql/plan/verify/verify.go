@@ -364,14 +364,7 @@ func (v *verifier) scan(n *plan.PTableScan, declared row) row {
 	r := stored(n.Table.Columns, n.Ords, declared)
 	v.exprs(r, n.Filter...)
 	if b := n.Bounds; b != nil {
-		for _, p := range b.Prefix {
-			v.exprs(nil, append(slices.Clip(p.Values), p.Array)...)
-		}
-		for _, end := range []*plan.RangeEnd{b.Lower, b.Upper} {
-			if end != nil {
-				v.exprs(nil, append(slices.Clip(end.More), end.Expr)...)
-			}
-		}
+		b.EachValue(func(e expr.Expr) { v.exprs(nil, e) })
 		if b.Keys != nil {
 			b.Keys.Map(func(e expr.Expr) expr.Expr { v.exprs(nil, e); return e })
 			v.exprs(rowOf((&plan.PhysBase{Cols: b.AnsweredCols}).Types()...), b.Answered...)

@@ -56,6 +56,8 @@ const (
 	DisjunctiveScans
 	// DistinctLookups starts a semi join with the distinct keys of the inner side.
 	DistinctLookups
+	// DistinctScans reads one entry of an index for each group of DISTINCT or GROUP BY.
+	DistinctScans
 	// ExpressionIndexes finds rows in B-tree indexes on expressions.
 	ExpressionIndexes
 	// FirstMatches stops the search for the partners of a row in EXISTS and NOT EXISTS at the first one.
@@ -102,6 +104,8 @@ const (
 	RowBounds
 	// SampleScans reads only the blocks of keys that TABLESAMPLE SYSTEM selects.
 	SampleScans
+	// SkipScans uses conditions on later columns of an index without equalities on the earlier ones.
+	SkipScans
 	// SplitDisjunctions derives conditions on single tables from an OR over several tables.
 	SplitDisjunctions
 	// UnusedJoins omits a left join on a unique key if no column of its right side is needed.
@@ -146,6 +150,7 @@ var names = [Count]string{
 	DependentKeys:      "dependent_keys",
 	DisjunctiveScans:   "disjunctive_scans",
 	DistinctLookups:    "distinct_lookups",
+	DistinctScans:      "distinct_scans",
 	ExpressionIndexes:  "expression_indexes",
 	FirstMatches:       "first_matches",
 	FirstRows:          "first_rows",
@@ -169,6 +174,7 @@ var names = [Count]string{
 	RangeSearches:      "range_searches",
 	RowBounds:          "row_bounds",
 	SampleScans:        "sample_scans",
+	SkipScans:          "skip_scans",
 	SplitDisjunctions:  "split_disjunctions",
 	UnusedJoins:        "unused_joins",
 
