@@ -147,7 +147,7 @@ func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []in
 	if err := s.bindParameters(p, paramFormats, params); err != nil {
 		return err
 	}
-	if p.compiled != nil && p.compiled.Plan.Sketch { // an open portal must know its tables
+	if p.compiled != nil && p.compiled.Plan.Fit.Sketch { // an open portal must know its tables
 		c, err := s.prepared.planFor(ps, ps.stmt.AST, p.compiled, p.params)
 		if err != nil {
 			return err

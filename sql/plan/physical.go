@@ -52,7 +52,7 @@ type Physical struct {
 	Failure error
 	// Nodes is the number of nodes, and the upper bound of PhysBase.ID. Subqueries is the upper bound of expr.Subquery.ID.
 	Nodes, Subqueries int
-	ParamSensitivity
+	Fit               ParamSensitivity
 	// Ruled says that rules have replaced the statement by Steps. They run one after the other instead of Root. Steps may be
 	// empty.
 	Ruled bool
@@ -66,7 +66,7 @@ type Physical struct {
 
 // MayGainFromParams reports whether a plan for particular parameters may be cheaper.
 func (p *Physical) MayGainFromParams() bool {
-	return p.Guessed || len(p.Tables) > 0 && p.Traits.Any(expr.ReadsParams)
+	return p.Fit.Guessed || len(p.Tables) > 0 && p.Traits.Any(expr.ReadsParams)
 }
 
 // SpareOperators has the operators of finished executions.

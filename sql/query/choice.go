@@ -37,9 +37,9 @@ func (pl *Planner) ChoosePlan(c *Plan, params []types.Datum, replan Replanner) (
 	switch {
 	case p.Ruled || c.Choice() != "":
 		return c, false, nil
-	case p.NeedsParams || c.private && p.ReadsPast():
+	case p.Fit.NeedsParams || c.private && p.ReadsPast():
 		reason = "custom, because the statement needs the values"
-	case p.Sketch:
+	case p.Fit.Sketch:
 		reason = "custom, because the values may select few partitions"
 	case mode == "force_custom_plan":
 		reason = "custom, because of plan_cache_mode"
@@ -47,7 +47,7 @@ func (pl *Planner) ChoosePlan(c *Plan, params []types.Datum, replan Replanner) (
 		return c, false, nil
 	case pl.Fresh(c):
 		return pl.fit(c, params, replan)
-	case c.private && (p.Guessed || len(p.Questions) > 0):
+	case c.private && (p.Fit.Guessed || len(p.Fit.Questions) > 0):
 		reason = "custom, because plans cannot be kept now"
 	default:
 		return c, false, nil
@@ -56,7 +56,7 @@ func (pl *Planner) ChoosePlan(c *Plan, params []types.Datum, replan Replanner) (
 	if err != nil {
 		return nil, false, err
 	}
-	if custom.choice.reason = reason; p.Sketch && len(custom.Plan.Tables) >= plan.ManyTables {
+	if custom.choice.reason = reason; p.Fit.Sketch && len(custom.Plan.Tables) >= plan.ManyTables {
 		c.outgrown.Store(true)
 	}
 	return custom, true, nil
@@ -64,12 +64,12 @@ func (pl *Planner) ChoosePlan(c *Plan, params []types.Datum, replan Replanner) (
 
 // fit is ChoosePlan where it is free to choose.
 func (pl *Planner) fit(c *Plan, params []types.Datum, replan Replanner) (_ *Plan, fitted bool, err error) {
-	for more := true; more && len(c.Plan.Questions) > 0; fitted = true {
+	for more := true; more && len(c.Plan.Fit.Questions) > 0; fitted = true {
 		v, err := pl.variant(c, params, replan)
 		if err != nil {
 			return nil, false, err
 		}
-		c, more = v, v != c && c.Plan.Questions[0].Switch
+		c, more = v, v != c && c.Plan.Fit.Questions[0].Switch
 	}
 	if c.point != nil || c.Plan.Ruled {
 		return c, fitted, nil
@@ -108,7 +108,7 @@ const variantCacheBytes = 32 << 20
 // variant returns the plan for the answers to the questions of c. This is c if it assumes them.
 func (pl *Planner) variant(c *Plan, params []types.Datum, replan Replanner) (*Plan, error) {
 	var key variantKey
-	if err := ask(pl.state.Eval, c.Plan.Questions, params, key.answers[:]); err != nil || key == (variantKey{}) {
+	if err := ask(pl.state.Eval, c.Plan.Fit.Questions, params, key.answers[:]); err != nil || key == (variantKey{}) {
 		return c, err
 	}
 	const nodeBytes = 2 << 10
@@ -118,7 +118,7 @@ func (pl *Planner) variant(c *Plan, params []types.Datum, replan Replanner) (*Pl
 	}
 	answers, class := plan.Answers{}, []string{cmp.Or(c.choice.class, "variant")}
 	maps.Copy(answers, c.choice.answers)
-	for i, q := range c.Plan.Questions {
+	for i, q := range c.Plan.Fit.Questions {
 		if answers[q.Key] = key.answers[i]; key.answers[i] != 0 {
 			class = append(class, q.Describe(key.answers[i]))
 		}
@@ -174,7 +174,7 @@ type figures struct {
 }
 
 func figuresOf(p *plan.Physical) figures {
-	return figures{p.Outline, float64(len(p.Tables)), rowsPerCost * p.Root.Phys().Total}
+	return figures{p.Fit.Outline, float64(len(p.Tables)), rowsPerCost * p.Root.Phys().Total}
 }
 
 func (f figures) planning() float64 { return planningWork * (f.tables + 1) }
@@ -233,7 +233,7 @@ func (all *records) of(c *Plan) *record {
 	}
 	r = &record{kept: figuresOf(c.Plan)}
 	r.observer.Worked = r.ranKept
-	if c.Plan.Guessed {
+	if c.Plan.Fit.Guessed {
 		r.trials = trialsMax
 	}
 	(*all)[c.serial] = r

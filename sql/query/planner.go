@@ -107,7 +107,7 @@ func (pl *Planner) Fresh(c *Plan) bool {
 		c.replica != pl.state.Vars.Planner.Replica || c.tempSchema != pl.state.Temp.Schema || !pl.unaffected(c) {
 		return false
 	}
-	if c.Plan.Sketch && c.Shared == nil && (c.outgrown.Load() || pl.forcesGeneric()) {
+	if c.Plan.Fit.Sketch && c.Shared == nil && (c.outgrown.Load() || pl.forcesGeneric()) {
 		return false
 	}
 	return pl.state.Txn.Catalog == nil || !pl.state.Txn.Catalog.Private() && pl.state.Txn.AsOf == 0
@@ -159,7 +159,7 @@ func (pl *Planner) Compile(st *parser.Statement, declared []*types.T) (*Plan, er
 	if err != nil {
 		return nil, err
 	}
-	if len(c.Plan.Questions) > 0 {
+	if len(c.Plan.Fit.Questions) > 0 {
 		c.bytes = key.size()
 	}
 	if !c.private {
@@ -325,7 +325,7 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 	c.statistics.Store(statistics)
 	if !pl.state.FastPaths() {
 		c.private = true
-	} else if !physical.Sketch {
+	} else if !physical.Fit.Sketch {
 		c.point = exec.CompilePoint(physical)
 	}
 	if c.Params == nil {
@@ -382,7 +382,7 @@ func (pl *Planner) planInPasses(pc bind.Context, st ast.Statement, sketchFrom in
 			return p, err
 		}
 		if sketchFrom > 0 && len(p.Params) > 0 && pc.Partitions.Needed() >= sketchFrom {
-			p.Sketch, p.Failure = true, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
+			p.Fit.Sketch, p.Failure = true, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
 			return p, nil
 		}
 	}

@@ -125,7 +125,7 @@ func (x *interpreter) choose(q *plpgsql.SQL, p Plan, values []types.Datum, curso
 func (x *interpreter) plan(st *parser.Statement, args Arguments, cursor bool) (Plan, error) {
 	return x.usable(func(bool) (Plan, error) {
 		p, err := x.newPlan(st, Arguments{Types: args.Types, Scope: args.Scope}, cursor)
-		if err != nil || !p.Physical().Guessed && len(p.Physical().Questions) == 0 {
+		if err != nil || !p.Physical().Fit.Guessed && len(p.Physical().Fit.Questions) == 0 {
 			return p, err
 		}
 		return x.newPlan(st, Arguments{args.Values, slices.Clone(p.Physical().Params), args.Scope}, cursor)

@@ -448,7 +448,7 @@ func (im *indexMatcher) matchColumn(rel *plan.Relation, p *path, i int, ss []sar
 		}
 		n := float64(len(eq.values))
 		if eq.array != nil {
-			n = im.est.arrayLength(eq.array)
+			n = im.params.arrayLength(eq.array)
 		} else if eq.isNull {
 			n = 1
 		}

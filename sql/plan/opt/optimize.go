@@ -164,8 +164,8 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		}
 	}
 	p.Subqueries, p.Failure = o.subqueries, cmp.Or(o.failure, l.Meta.Failure)
-	p.Questions, p.NeedsParams = o.questions, l.Meta.NeedsParams
-	p.Guessed = o.est.guessed || p.NeedsParams || len(p.Tables) >= plan.ManyTables && o.hasParams
+	p.Fit.Questions, p.Fit.NeedsParams = o.params.questions, l.Meta.NeedsParams
+	p.Fit.Guessed = o.est.guessed || p.Fit.NeedsParams || len(p.Tables) >= plan.ManyTables && o.hasParams
 	if testing.Testing() || invariant.Expensive || cfg.Seed != 0 {
 		verify.Plan(p)
 	}
@@ -247,7 +247,7 @@ func (o *optimizer) number(p *plan.Physical) {
 		n.Phys().ID = o.nodes
 		o.nodes++
 		if o.hasParams {
-			p.Outline = extendOutline(p.Outline, n)
+			p.Fit.Outline = extendOutline(p.Fit.Outline, n)
 		}
 		switch n := n.(type) {
 		case *plan.PTableScan:
@@ -297,7 +297,7 @@ func (o *optimizer) number(p *plan.Physical) {
 	p.Nodes = o.nodes
 }
 
-// extendOutline adds a node to plan.Physical.Outline.
+// extendOutline adds a node to plan.Physical.Fit.Outline.
 func extendOutline(outline uint64, n plan.PhysNode) uint64 {
 	add := func(x uint64) { outline = (outline ^ x) * 1099511628211 } // as in FNV-1a
 	for _, c := range reflect.TypeOf(n).String() {
@@ -326,9 +326,9 @@ type shared struct {
 	effort effort
 	// constantsFail says that evaluating a constant expression has failed.
 	constantsFail bool
-	// hasParams says that the statement has parameters. questions is the value for plan.Physical.Questions.
+	// hasParams says that the statement has parameters.
 	hasParams bool
-	questions []plan.Question
+	params    asker
 }
 
 // estimator estimates numbers of rows and distinct values from statistics. It builds no plan nodes.
@@ -340,7 +340,7 @@ type estimator struct {
 	residual map[expr.Expr]float64
 	// narrow has the fraction of a column's distinct values that remain after a condition (see noteNarrowed).
 	narrow map[plan.ColID]float64
-	// guessed is the value for plan.Physical.Guessed.
+	// guessed is the value for plan.Physical.Fit.Guessed.
 	guessed bool
 	// exprKeys has the results of indexedExprs.
 	exprKeys map[*plan.Relation]map[string]indexedExpr
@@ -380,7 +380,7 @@ func newOptimizer(cfg *Config, l *plan.Logical) *optimizer {
 		rules     normalizer
 	})
 	s := &all.shared
-	*s = shared{cfg: cfg, md: l.Meta, hasParams: len(l.Params) > 0}
+	*s = shared{cfg: cfg, md: l.Meta, hasParams: len(l.Params) > 0, params: asker{eval: cfg.Eval, answers: cfg.Answers}}
 	all.est = estimator{shared: s, cteEstimates: make(map[*plan.CTE]float64)}
 	all.indexes = indexMatcher{shared: s, est: &all.est}
 	all.rules = normalizer{shared: s, est: &all.est, indexes: &all.indexes}

@@ -48,11 +48,18 @@ func paramNames(es ...expr.Expr) string {
 	return strings.Join(names, " and ")
 }
 
+// asker has what the optimizer knows about the values of parameters, and what it would like to know.
+type asker struct {
+	eval      *expr.EvalContext
+	answers   plan.Answers
+	questions []plan.Question
+}
+
 // ask returns the answer to a question. If there is none, it adds the question to the plan and returns 0. Switches come first, because
 // the other questions depend on them.
-func (s *shared) ask(q plan.Question) plan.Answer {
-	a, answered := s.cfg.Answers[q.Key]
-	if answered || q.Switch && s.cfg.Answers != nil {
+func (s *asker) ask(q plan.Question) plan.Answer {
+	a, answered := s.answers[q.Key]
+	if answered || q.Switch && s.answers != nil {
 		return a
 	}
 	if len(s.questions) > 0 && s.questions[0].Switch != q.Switch {
@@ -68,7 +75,7 @@ func (s *shared) ask(q plan.Question) plan.Answer {
 }
 
 // size returns a number that depends on the parameters in some expressions. measure computes it. unit names it for users.
-func (s *shared) size(unit string, of []expr.Expr, assumed float64, measure func(*expr.EvalContext) float64) float64 {
+func (s *asker) size(unit string, of []expr.Expr, assumed float64, measure func(*expr.EvalContext) float64) float64 {
 	key, base := []string{unit}, max(assumed, sizeMin)
 	for _, e := range of {
 		if key = append(key, ","); e != nil {
@@ -118,13 +125,13 @@ func elementsOf(ec *expr.EvalContext, array expr.Expr) []types.Datum {
 }
 
 // arrayLength estimates the number of elements of an array.
-func (s *shared) arrayLength(array expr.Expr) float64 {
+func (s *asker) arrayLength(array expr.Expr) float64 {
 	length := func(ec *expr.EvalContext) float64 { return float64(max(len(elementsOf(ec, array)), 1)) }
 	switch a, listed := array.(*expr.ArrayExpr); {
 	case listed:
 		return float64(len(a.Elems))
 	case plan.Is[*expr.Const](array):
-		return length(s.cfg.Eval)
+		return length(s.eval)
 	case ofParams(array):
 		return s.size("elements", []expr.Expr{array}, unknownLength, length)
 	}
@@ -132,7 +139,7 @@ func (s *shared) arrayLength(array expr.Expr) float64 {
 }
 
 // rowCount estimates the value of a LIMIT or an OFFSET, which may be nil. ifNull is the meaning of NULL.
-func (s *shared) rowCount(e expr.Expr, assumed, ifNull float64) float64 {
+func (s *asker) rowCount(e expr.Expr, assumed, ifNull float64) float64 {
 	if v, ok := constInt(e); ok {
 		return v
 	}
@@ -184,7 +191,7 @@ func (est *estimator) skew(id plan.ColID, values []expr.Expr, array expr.Expr) f
 	case !est.mayAsk(id):
 		est.guessed = true
 	default:
-		return min(est.size(est.rowsBy(id), all, average, mean), rows*st.Common[0].Freq) / average
+		return min(est.params.size(est.rowsBy(id), all, average, mean), rows*st.Common[0].Freq) / average
 	}
 	return 1
 }
@@ -206,7 +213,7 @@ func (est *estimator) rangeShare(id plan.ColID, lower, upper expr.Expr) (float64
 	if lower != nil && upper != nil {
 		assumed = selNarrow
 	}
-	return min(1, est.size(est.rowsBy(id)+" in a range", []expr.Expr{stripRelabel(lower), stripRelabel(upper)}, assumed*rows, func(ec *expr.EvalContext) float64 {
+	return min(1, est.params.size(est.rowsBy(id)+" in a range", []expr.Expr{stripRelabel(lower), stripRelabel(upper)}, assumed*rows, func(ec *expr.EvalContext) float64 {
 		share := 1 - st.NullFrac
 		if upper != nil {
 			share = st.Below(valueOf(ec, upper), true)
@@ -224,7 +231,7 @@ func (est *estimator) askPrefix(pattern expr.Expr, hasPrefix func(string) bool) 
 		return
 	}
 	est.guessed = true
-	est.ask(plan.Question{
+	est.params.ask(plan.Question{
 		Key: "prefix," + expr.Key(pattern),
 		Ask: func(ec *expr.EvalContext) plan.Answer {
 			if d := valueOf(ec, pattern); d.Family() == types.FamString && hasPrefix(d.Str()) {

@@ -18,7 +18,7 @@ var switchResults = [...]struct {
 }{1: {types.True, "true"}, 2: {types.False, "false"}, 3: {types.Null, "null"}}
 
 // decided returns the result of a boolean expression if it is a switch with an answer. Otherwise it returns e.
-func (s *shared) decided(e expr.Expr) expr.Expr {
+func (s *asker) decided(e expr.Expr) expr.Expr {
 	if !ofParams(e) || expr.Has(e, expr.CallsStable) {
 		return e
 	}
@@ -73,7 +73,7 @@ func (nz *normalizer) replaceSwitches(e expr.Expr) expr.Expr {
 			if x.Op == expr.Not || ofParams(e) {
 				break
 			}
-			if args := plan.MapAll(x.Args, nz.decided); !slices.Equal(args, x.Args) {
+			if args := plan.MapAll(x.Args, nz.params.decided); !slices.Equal(args, x.Args) {
 				return &expr.BoolOp{Op: x.Op, Args: args}
 			}
 		case *expr.Case:
@@ -105,7 +105,7 @@ func (nz *normalizer) switchCase(e *expr.Case) expr.Expr {
 				return x
 			})
 		}
-		if result := nz.decided(test); result != test {
+		if result := nz.params.decided(test); result != test {
 			c.Whens[i].Cond = result
 		}
 	}
@@ -124,7 +124,7 @@ func (nz *normalizer) switchCoalesce(e *expr.Coalesce) expr.Expr {
 	}
 	var kept []expr.Expr
 	for _, arg := range e.Args {
-		null, known := nz.decided(&expr.IsNull{Arg: arg}).(*expr.Const)
+		null, known := nz.params.decided(&expr.IsNull{Arg: arg}).(*expr.Const)
 		if known && null.Value.Bool() {
 			continue
 		}

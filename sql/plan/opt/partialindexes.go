@@ -34,7 +34,7 @@ func (im *indexMatcher) paramsImply(cond, pred expr.Expr) bool {
 	if eq, ok := plan.Equality(cond); ok && compares && !eq.Op.UserDefined && eq.Args[0].Type().OID == eq.Args[1].Type().OID {
 		if args := slices.Clone(pred.Children()); expr.Key(args[0]) == expr.Key(eq.Args[0]) {
 			args[0] = eq.Args[1]
-			if result, known := im.decided(pred.WithChildren(args)).(*expr.Const); known {
+			if result, known := im.params.decided(pred.WithChildren(args)).(*expr.Const); known {
 				return result.Value.Bool()
 			}
 		}

@@ -703,8 +703,8 @@ func constInt(e expr.Expr) (float64, bool) {
 func (o *optimizer) planLimit(n *plan.Limit, req *request) *phys {
 	limit, skip := 0.0, 0.0
 	if n.Count != nil {
-		offset := o.rowCount(n.Offset, 0, 0)
-		limit = max(o.rowCount(n.Count, unknownLimit, noLimit), 1) + offset
+		offset := o.params.rowCount(n.Offset, 0, 0)
+		limit = max(o.params.rowCount(n.Count, unknownLimit, noLimit), 1) + offset
 		if !n.KeepsSkipped {
 			skip = offset
 		}

@@ -179,7 +179,7 @@ func (est *estimator) selectivity(e expr.Expr) float64 {
 		}
 		return s
 	case *expr.ScalarArray:
-		n, values, array := est.arrayLength(e.Right), []expr.Expr(nil), e.Right
+		n, values, array := est.params.arrayLength(e.Right), []expr.Expr(nil), e.Right
 		if a, ok := array.(*expr.ArrayExpr); ok && !a.Nested {
 			values, array = a.Elems, nil
 		}
@@ -500,7 +500,7 @@ func (est *estimator) estimateRows(n plan.Node) float64 {
 		if c, ok := n.Count.(*expr.Const); ok && !c.Value.IsNull() {
 			rows = min(rows, float64(c.Value.Int()))
 		} else if !ok && n.Count != nil {
-			rows = min(rows, est.rowCount(n.Count, unknownLimit, noLimit))
+			rows = min(rows, est.params.rowCount(n.Count, unknownLimit, noLimit))
 		}
 		return max(rows, 1)
 	case *plan.SetOp:
