@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"embed"
 	"fmt"
@@ -40,10 +39,7 @@ func (c *config) applicationSuites() []suite {
 func (c *config) applicationSuite(a application, name string, nodes int, goal, meanGoal float64) suite {
 	s := suite{nodes: nodes, mean: line{name + "-mean", throughput, meanGoal}}
 	s.prepare = func(ctx context.Context, sys *system) error {
-		psql := exec.CommandContext(ctx, filepath.Join(c.postgres, "psql"), "-Xq", "-v", "ON_ERROR_STOP=1", "-v", fmt.Sprint("n=", a.n), url(sys.addrs[0], database))
-		psql.Stdin = bytes.NewReader(a.file("schema.sql"))
-		_, err := output(psql)
-		return err
+		return c.psql(ctx, sys, fmt.Sprintf("\\set n %d\n%s", a.n, a.file("schema.sql")))
 	}
 	for _, part := range strings.Split("\n"+string(a.file("lines.sql")), "\n--- ")[1:] {
 		title, text, _ := strings.Cut(part, "\n")
@@ -60,4 +56,12 @@ func (a application) file(name string) []byte {
 		panic(err) // the files are part of the program
 	}
 	return data
+}
+
+// psql runs a script, and stops at its first error.
+func (c *config) psql(ctx context.Context, sys *system, input string) error {
+	cmd := exec.CommandContext(ctx, filepath.Join(c.postgres, "psql"), "-Xq", "-v", "ON_ERROR_STOP=1", url(sys.addrs[0], database))
+	cmd.Stdin = strings.NewReader(input)
+	_, err := output(cmd)
+	return err
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,8 +23,8 @@ import (
 	"github.com/spanlite/spanlite/cmd/bench/workload"
 )
 
-// script is a transaction for pgbench: the name of a built-in one, or the text of a statement.
-type script struct{ builtin, text string }
+// script is a transaction for pgbench: the name of a built-in one, or the text of a statement. The default protocol is "prepared".
+type script struct{ builtin, text, protocol string }
 
 var (
 	selectConstant = script{text: "select 1"}
@@ -142,7 +143,7 @@ func (c *config) initPgbench(ctx context.Context, s *system) error {
 
 var pgbenchRate = regexp.MustCompile(`(?m)^tps = ([\d.]+)`)
 
-// pgbench runs a script with prepared statements, and reads the latencies from the logs of pgbench.
+// pgbench runs a script, and reads the latencies from the logs of pgbench.
 func (t *turn) pgbench(ctx context.Context, addr string, sc script, clients int, d time.Duration) (sample, error) {
 	dir, err := os.MkdirTemp(t.dir, "pgbench")
 	if err != nil {
@@ -157,7 +158,7 @@ func (t *turn) pgbench(ctx context.Context, addr string, sc script, clients int,
 		}
 		source = "--file=" + path
 	}
-	out, err := output(exec.CommandContext(ctx, filepath.Join(t.config.postgres, "pgbench"), source, "--no-vacuum", "--protocol=prepared",
+	out, err := output(exec.CommandContext(ctx, filepath.Join(t.config.postgres, "pgbench"), source, "--no-vacuum", "--protocol="+cmp.Or(sc.protocol, "prepared"),
 		fmt.Sprint("--client=", clients), fmt.Sprint("--jobs=", min(clients, runtime.NumCPU())), fmt.Sprint("--time=", math.Ceil(d.Seconds())),
 		"--max-tries=10", "--log", "--log-prefix="+filepath.Join(dir, "log"), url(addr, database)))
 	if err != nil {

@@ -11,6 +11,7 @@
 //	applications.go  the lines of the applications
 //	clients.go       the lines of pgbench, YCSB and TPC-C
 //	load.go          the lines that load and change many rows
+//	cliffs.go        the lines of statements that can be unexpectedly slow
 //	tpch.go          the lines of TPC-H
 //	migrations.go    the line of schema changes
 //	textsearch.go    the lines of full-text search
@@ -60,6 +61,7 @@ func (c *config) suites() []suite {
 	return slices.Concat(
 		c.applicationSuites(),
 		c.loadSuites(),
+		c.cliffSuites(),
 		[]suite{c.migrationSuite(), c.pgbenchSuite(), c.ycsbSuite(), c.tpchSuite(), c.clusterPgbenchSuite(), c.pinnedSuite(), c.clusterYCSBSuite()},
 		c.searchSuites(),
 		c.vectorSuites(),

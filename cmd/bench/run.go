@@ -23,6 +23,8 @@ type suite struct {
 	trials  []trial
 	// cache is the size of PostgreSQL's shared buffers and of Spanlite's cache. Default cacheSize.
 	cache string
+	// clients is the number of connections that the servers must accept, if their default is too low.
+	clients int
 	// mean, if it has a name, is a further line with the geometric mean of all ratios. It needs all trials.
 	mean line
 }
@@ -172,7 +174,7 @@ func (c *config) withGoal(l line) line {
 
 // setUp starts the servers of a system and loads the data of a suite.
 func (c *config) setUp(ctx context.Context, s suite, sys *system, ours bool) (err error) {
-	sys.cache = cmp.Or(s.cache, cacheSize)
+	sys.cache, sys.connections = cmp.Or(s.cache, cacheSize), 100+s.clients
 	switch {
 	case ours:
 		var httpAddrs []string

@@ -31,13 +31,14 @@ const quorumOfStandbys = "synchronous_standby_names=ANY 1 (standby1, standby2)"
 
 // system is one server or a group of three, with a temporary folder for their data.
 type system struct {
-	name       string
-	isPostgres bool
-	dir        string
-	cache      string
-	processes  []*exec.Cmd
-	addrs      []string // where clients connect: each node of Spanlite, or the primary of PostgreSQL
-	httpAddrs  []string // of the nodes whose profiles are wanted
+	name        string
+	isPostgres  bool
+	dir         string
+	cache       string
+	connections int // max_connections of PostgreSQL
+	processes   []*exec.Cmd
+	addrs       []string // where clients connect: each node of Spanlite, or the primary of PostgreSQL
+	httpAddrs   []string // of the nodes whose profiles are wanted
 }
 
 // start starts a process that writes to a log in the system's folder.
@@ -146,7 +147,7 @@ func (s *system) startPostgres(ctx context.Context, bin string, nodes int) error
 		for _, setting := range postgresSettings {
 			args = append(args, "-c", setting)
 		}
-		args = append(args, "-c", "shared_buffers="+s.cache)
+		args = append(args, "-c", "shared_buffers="+s.cache, "-c", fmt.Sprint("max_connections=", s.connections))
 		create := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "root", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync")
 		if i > 0 {
 			create = exec.CommandContext(ctx, filepath.Join(bin, "pg_basebackup"), "-D", data, "-R", "-c", "fast", "--no-sync", "-d", url(addrs[0], "postgres"))

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"context"
+	_ "embed"
+	"fmt"
+	"strings"
+)
+
+// cliffs has a part for each suite, which begins with "=== title" and the input of psql. Its scripts for pgbench follow. Each begins with
+// "--- name", and optionally the number of clients and the goal.
+//
+//go:embed cliffs.sql
+var cliffs string
+
+// cliffGoal is the default goal: no ordinary statement is more than three times slower than on PostgreSQL.
+const cliffGoal = 0.33
+
+// cliffSuites ignore the size of the data, because a cliff needs its own.
+func (c *config) cliffSuites() (suites []suite) {
+	for _, text := range strings.Split(cliffs, "\n=== ")[1:] {
+		parts := strings.Split(text, "\n--- ")
+		_, setUp, _ := strings.Cut(parts[0], "\n")
+		s := suite{nodes: 1, prepare: func(ctx context.Context, sys *system) error { return c.psql(ctx, sys, setUp) }}
+		for _, part := range parts[1:] {
+			head, text, _ := strings.Cut(part, "\n")
+			name, clients, goal := "", 1, cliffGoal
+			_, _ = fmt.Sscan(head, &name, &clients, &goal) // missing fields keep their defaults
+			s.trials = append(s.trials, c.pgbenchTrial("cliff-"+name, goal, script{text: text, protocol: "extended"}, clients, false))
+			s.clients = max(s.clients, clients)
+		}
+		suites = append(suites, s)
+	}
+	return suites
+}
