@@ -59,8 +59,10 @@ type windowFunc struct {
 	tieRow             int // with EXCLUDE TIES, the current row, which is not excluded; otherwise -1
 	// For incremental aggregation: the state contains the rows aggStart to aggEnd-1.
 	aggStart, aggEnd int
-	filter           []bool
-	inRange          *rangeFrame
+	// suffixes[i] is the partial state of the i+1 rows before aggStart (slidingframe.go).
+	suffixes [][]byte
+	filter   []bool
+	inRange  *rangeFrame
 }
 
 func newWindow(r *run.State, in run.Operator, n *plan.PWindow) *windowOp {
@@ -290,7 +292,7 @@ func (f *windowFunc) begin() {
 	call := f.n.Call.Call
 	f.args = run.NewPagedStore(f.w.r, f.argT)
 	f.filter = f.filter[:0]
-	f.aggStart, f.aggEnd = 0, 0
+	f.aggStart, f.aggEnd, f.suffixes = 0, 0, nil
 	if call.Fn.Kind == expr.WindowFunction {
 		f.eval = call.Fn.Window(call)
 		f.eval.Begin()
@@ -362,26 +364,36 @@ func (f *windowFunc) aggregate() (types.Datum, error) {
 	if err := f.retreat(args); err != nil {
 		return types.Null, err
 	}
-	if f.start != f.aggStart || f.end < f.aggEnd || f.exclStart < f.exclEnd {
-		f.state.Reset(0)
-		f.aggStart, f.aggEnd = f.start, f.start
+	if err := f.slide(args); err != nil {
+		return types.Null, err
 	}
-	for i := f.aggEnd; i < f.end; i++ {
-		if f.excluded(i) || f.n.Call.Filter != nil && !f.filter[i] {
-			continue
-		}
-		for a := range args {
-			args[a] = f.args.Get(i, a)
-		}
-		if err := f.state.Add(f.w.r.Eval, 0, args); err != nil {
+	if f.start > f.aggStart || f.start < f.aggStart-len(f.suffixes) || f.end < f.aggEnd || f.exclStart < f.exclEnd {
+		f.state.Reset(0)
+		f.aggStart, f.aggEnd, f.suffixes = f.start, f.start, nil
+	}
+	for ; f.aggEnd < f.end; f.aggEnd++ {
+		if err := f.addRow(f.aggEnd, args); err != nil {
 			return types.Null, err
 		}
 	}
-	f.aggEnd = max(f.aggEnd, f.end)
 	if f.exclStart < f.exclEnd {
 		f.aggStart = -1 // the state lacks the excluded rows, so compute the next row from the start
 	}
+	if f.start < f.aggStart {
+		return f.resultWithSuffix()
+	}
 	return f.state.Result(f.w.r.Eval, 0)
+}
+
+// addRow adds a row of the frame to the state. args is room for its arguments.
+func (f *windowFunc) addRow(i int, args []types.Datum) error {
+	if f.excluded(i) || f.n.Call.Filter != nil && !f.filter[i] {
+		return nil
+	}
+	for a := range args {
+		args[a] = f.args.Get(i, a)
+	}
+	return f.state.Add(f.w.r.Eval, 0, args)
 }
 
 // retreat removes the rows before the frame from a moving state, as far as it can. args is room for the arguments of a row.

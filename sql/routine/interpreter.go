@@ -277,6 +277,7 @@ func (x *interpreter) output() (types.Datum, error) {
 
 // outputAs returns the value of an OUT parameter in the form that its type had when the call was planned.
 func (x *interpreter) outputAs(v *variable, planned *types.T) (types.Datum, error) {
+	v.shared = true
 	if v.dynamic || v.t.OID != planned.OID || v.t.OID == types.OIDRecord {
 		return v.value, nil
 	}
@@ -309,7 +310,7 @@ func (x *interpreter) block(b *plpgsql.Block) (flow, error) {
 	outer := len(x.vars)
 	defer func() {
 		for _, v := range x.vars[outer:] {
-			if v.size > 0 {
+			if accounted(v.size) > 0 {
 				x.mem.Shrink(v.size)
 				v.size = 0
 			}

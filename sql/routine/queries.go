@@ -57,6 +57,9 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (p Plan, values []typ
 		p, values, err = x.cachedPlan(q, cursor)
 		return p, err
 	})
+	if err != nil || cursor || simpleExpression(p.Physical()) == nil || p.Physical().Traits.Any(expr.CallsUserCode) {
+		x.shareArrays()
+	}
 	return p, values, err
 }
 
@@ -109,6 +112,7 @@ func (x *interpreter) cachedPlan(q *plpgsql.SQL, cursor bool) (Plan, []types.Dat
 
 // arguments returns the variables for a static statement without a plan.
 func (x *interpreter) arguments(q *plpgsql.SQL) (Arguments, error) {
+	x.shareArrays()
 	ts, values, err := x.presentVariables(q)
 	return Arguments{Types: ts, Values: values, Scope: x.scope()}, err
 }
@@ -154,21 +158,8 @@ func (x *interpreter) evaluate(q *plpgsql.SQL) (types.Datum, *types.T, error) {
 	}
 	t := result[0].T
 	if e := simpleExpression(p.Physical()); e != nil {
-		if x.simple == nil {
-			x.simple = x.ec.Nested(nil)
-		}
-		x.host.UpdateNested(x.simple)
-		x.simple.Params = params
-		if !p.Physical().Traits.Any(expr.AsksSession) {
-			d, err := e.Eval(x.simple, nil)
-			return d.Clone(), t, err
-		}
-		d := types.Null
-		err := x.host.Statement(p, func() (err error) {
-			d, err = e.Eval(x.simple, nil)
-			return err
-		})
-		return d.Clone(), t, err
+		d, err := x.evaluateSimple(p, e, params)
+		return d, t, err
 	}
 	d := types.Null
 	rows, err := x.start(p, q.AST, params, func(rows *source) error {
@@ -188,6 +179,25 @@ func (x *interpreter) evaluate(q *plpgsql.SQL) (types.Datum, *types.T, error) {
 	}
 	rows.close()
 	return d, t, nil
+}
+
+// evaluateSimple evaluates the simpleExpression of a plan, or a part of it.
+func (x *interpreter) evaluateSimple(p Plan, e expr.Expr, params []types.Datum) (types.Datum, error) {
+	if x.simple == nil {
+		x.simple = x.ec.Nested(nil)
+	}
+	x.host.UpdateNested(x.simple)
+	x.simple.Params = params
+	if !p.Physical().Traits.Any(expr.AsksSession) {
+		d, err := e.Eval(x.simple, nil)
+		return d.Clone(), err
+	}
+	d := types.Null
+	err := x.host.Statement(p, func() (err error) {
+		d, err = e.Eval(x.simple, nil)
+		return err
+	})
+	return d.Clone(), err
 }
 
 // simpleExpression returns the expression of a SELECT that reads no table. It returns nil for other plans.
@@ -341,6 +351,7 @@ func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read
 			return nil, err
 		}
 	}
+	x.shareArrays()
 	params = slices.Clone(params) // the caller reuses the slice before the statement ends
 	var rows *source
 	err := x.host.Statement(p, func() error {

@@ -42,6 +42,9 @@ func (x *interpreter) statement(st plpgsql.Stmt) (flow, error) {
 		return x.block(st.Block)
 	case *plpgsql.Assign:
 		x.doing = "assignment"
+		if done, err := x.appendTo(st); done || err != nil {
+			return flow{}, err
+		}
 		d, t, err := x.evaluate(st.Value)
 		if err != nil {
 			return flow{}, err

@@ -29,8 +29,11 @@ type variable struct {
 	// t is the type. It is nil for a record before its first assignment. A dynamic variable gets the type of each assigned value.
 	t     *types.T
 	value types.Datum
-	// size is the number of bytes that interpreter.mem accounts for the value. It is 0 for a small value.
+	// size is the number of bytes of the assigned value. interpreter.mem accounts for it if it is large.
 	size int64
+	// built is the value if setElement has made it. shared says that others may have its elements (arrayvariable.go).
+	built  *types.Array
+	shared bool
 	// table is the name by which statements refer to a transition table.
 	table string
 	// bound is the query of a bound cursor.
@@ -189,20 +192,33 @@ const largeValue = 64 << 10
 
 // store sets the value of a variable. It returns an error if there is not enough memory.
 func (x *interpreter) store(v *variable, d types.Datum) error {
-	size := d.Size()
-	if size < largeValue {
-		size = 0
+	if err := x.account(v, d.Size()); err != nil {
+		return err
 	}
-	if size != v.size {
+	v.value, v.built = d, nil
+	return nil
+}
+
+// account sets the size of a variable.
+func (x *interpreter) account(v *variable, size int64) error {
+	if more := accounted(size) - accounted(v.size); more != 0 {
 		if x.mem == nil {
 			x.mem = x.host.Memory().NewAccount()
 		}
-		if err := x.mem.Grow(size - v.size); err != nil {
+		if err := x.mem.Grow(more); err != nil {
 			return err
 		}
 	}
-	v.value, v.size = d, size
+	v.size = size
 	return nil
+}
+
+// accounted returns the bytes that interpreter.mem has for a variable of a size.
+func accounted(size int64) int64 {
+	if size < largeValue {
+		return 0
+	}
+	return size
 }
 
 // recordType returns the type of a record whose columns the planner did not know.
@@ -298,7 +314,7 @@ func (x *interpreter) assignPart(v *variable, path []plpgsql.Step, d types.Datum
 		return unassigned(v)
 	}
 	whole, err := x.replaced(v, v.t, v.value, path, d, from)
-	if err != nil {
+	if err != nil || v.built != nil && whole.Array() == v.built { // setElement has stored it
 		return err
 	}
 	return x.set(v, whole, v.t)
@@ -391,6 +407,13 @@ func (x *interpreter) replacedUnchecked(v *variable, t *types.T, old types.Datum
 			return types.Null, err
 		}
 		from = to
+	}
+	if list := v.plainList(from); list != nil && t == v.t && len(index) == 1 && !index[0].Slice {
+		if i := index[0].Upper.(*expr.Const); i.T.OID == types.OIDInt4 && !i.Value.IsNull() {
+			if done, err := x.setElement(v, i.Value.Int()-int64(list.Dims[0].Lower), d); done || err != nil {
+				return v.value, err
+			}
+		}
 	}
 	e, err := expr.NewPartAssign(x.ec.Settings, &expr.Const{T: t, Value: old}, &expr.Const{T: from, Value: d}, []expr.AssignStep{{Index: index}}, v.declared)
 	if err != nil {

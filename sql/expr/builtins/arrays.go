@@ -337,11 +337,13 @@ func arrayOperators() []*expr.Operator {
 		o.Fn.NotStrict = true
 		return o
 	}
+	appends := nullableOp(op2C("||", anycompatiblearr, anycompatible, anycompatiblearr, func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
+		return arrayAppend(ec, c, a[0], a[1], false)
+	}))
+	appends.Fn.Appends = true
 	return []*expr.Operator{
 		nullableOp(op2("||", anycompatiblearr, anycompatiblearr, anycompatiblearr, arrayCat)),
-		nullableOp(op2C("||", anycompatiblearr, anycompatible, anycompatiblearr, func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-			return arrayAppend(ec, c, a[0], a[1], false)
-		})),
+		appends,
 		nullableOp(op2C("||", anycompatible, anycompatiblearr, anycompatiblearr, func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 			return arrayAppend(ec, c, a[1], a[0], true)
 		})),

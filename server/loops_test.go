@@ -1,0 +1,31 @@
+package server
+
+import (
+	"fmt"
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestLoopsAreLinear checks that ten times the iterations allocate about ten times the bytes. The sums need big numbers, so each
+// addition allocates.
+func TestLoopsAreLinear(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	for _, sql := range []string{
+		"do $$ declare a int[]; begin for i in 1..%d loop a[i] = i; a[1] = a[i]; end loop; end $$",
+		"do $$ declare a text[]; begin for i in 1..%d loop a = a || i::text; end loop; end $$",
+		"select max(s) from (select sum(g * 1e50) over (rows between current row and unbounded following) s from generate_series(1, %d) g) w",
+	} {
+		allocated := func(n int) uint64 {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			c.must(ctx, fmt.Sprintf(sql, n))
+			runtime.ReadMemStats(&after)
+			return after.TotalAlloc - before.TotalAlloc
+		}
+		few := allocated(1000)
+		require.Less(t, allocated(10_000), 30*few, sql)
+	}
+}
