@@ -40,9 +40,11 @@ import (
 // memTxn is a transaction over a sorted slice of keys. It replaces the store for the executor and has no concurrency. A failed
 // statement is undone by restoring a copy.
 type memTxn struct {
-	keys   [][]byte
-	values [][]byte
-	reads  int
+	// traffic counts the bytes of the values that were written, or read by key.
+	traffic int
+	keys    [][]byte
+	values  [][]byte
+	reads   int
 }
 
 func (m *memTxn) find(key []byte) (int, bool) {
@@ -71,6 +73,7 @@ func (m *memTxn) ReadKeys(_ context.Context, at txn.Snapshot, reads []txn.Read, 
 		pos, found := m.find(r.Key)
 		if r.Found, r.Value, r.TS, r.Locked = found, nil, 1, !found || !r.Lock.IfAbsent; found {
 			r.Value = m.values[pos]
+			m.traffic += len(r.Value)
 		}
 	}
 	return nil
@@ -137,6 +140,7 @@ func (m *memTxn) Scan(_ context.Context, start, end []byte, opt txn.ScanOptions,
 
 // Write fails if the executor is wrong about the key of a blind write.
 func (m *memTxn) Write(ctx context.Context, w txn.Write) error {
+	m.traffic += len(w.Value)
 	switch _, exists := m.find(w.Key); {
 	case w.Blind && exists != w.Delete:
 		return fmt.Errorf("blind write of key %x, which exists: %t", w.Key, exists)

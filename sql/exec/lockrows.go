@@ -259,7 +259,7 @@ func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, er
 				return nil, err
 			}
 			row := make(types.Row, len(table.Columns))
-			return row, run.CodecOf(table).DecodeRow(row, ks[i], longbytes.Clone(value))
+			return row, l.r.DecodeKeys(table, row, ks[i], longbytes.Clone(value))
 		}
 		if row, err = read(t.AtNewest(), lock); err != nil {
 			return nil, err
@@ -348,7 +348,7 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 		if value != nil {
 			d.Begin()
 			d.Add(key, longbytes.Clone(value), ts)
-			b, err = d.Decode(l.r.Eval)
+			b, err = d.Decode(&l.r.State)
 		}
 		return err
 	})

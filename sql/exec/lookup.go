@@ -416,7 +416,7 @@ func (l *lookupJoinOp) keep(rows *kv.Rows) error {
 		if l.dec.Len() == 0 {
 			return nil
 		}
-		b, err := l.dec.Decode(l.r.Eval)
+		b, err := l.dec.Decode(l.r)
 		if err != nil {
 			return err
 		}

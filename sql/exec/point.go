@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"bytes"
 	"context"
 	"slices"
 
@@ -51,9 +52,6 @@ type Point struct {
 	// set computes the new row. The volatile values of an INSERT come last, so that an invalid value uses up no sequence numbers.
 	set   []plan.Computed
 	event catalog.TriggerType
-	// all decodes every live column of the table.
-	all    *rowenc.Decoder
-	allOrd []int
 }
 
 // PointState holds the reusable memory for executions of one Point in one session. The zero value is ready to use.
@@ -62,10 +60,8 @@ type PointState struct {
 	write  *write.SingleRow
 	key    []byte
 	keys   [1][]byte
-	vals   [1][]byte
 	batch  *types.Batch
 	out    *types.Batch
-	old    types.Row
 	in     types.Row
 	memory []byte
 	xmin   uint32
@@ -182,12 +178,6 @@ func (pt *Point) setTable(w *plan.TableWrite) bool {
 	}
 	pt.write, pt.table = w, w.Table
 	pt.codec = rowenc.Of(w.Table)
-	for i := range w.Table.Columns {
-		if !w.Table.Columns[i].Dropped {
-			pt.allOrd = append(pt.allOrd, i)
-		}
-	}
-	pt.all = pt.codec.NewDecoder(&w.Table.Primary, pt.allOrd)
 	return true
 }
 
@@ -295,14 +285,6 @@ func (pt *Point) readVersion(st *PointState, lock txn.Locking) ([]byte, error) {
 	return st.memory, err
 }
 
-// hidden returns a hidden column of the row.
-func (pt *Point) hidden(st *PointState, ord int) types.Datum {
-	if ord == plan.XminOrd {
-		return types.NewInt(int64(st.xmin))
-	}
-	return (&run.TableCodec{Codec: pt.codec}).Hidden(ord, st.key)
-}
-
 func (pt *Point) runSelect(st *PointState, sink Sink) (int64, error) {
 	if pt.lock.Strength != kv.LockNone && len(pt.scan.Filter) > 0 {
 		// Lock the row only if it satisfies the conditions. They are tested again under the lock.
@@ -337,6 +319,12 @@ func (pt *Point) readRow(st *PointState, lock txn.Locking) (bool, error) {
 	if value == nil || err != nil {
 		return false, err
 	}
+	if rowenc.HasReferences(value) {
+		value = bytes.Clone(value) // it is valid only until the next request
+	}
+	if err := pt.decode(st, value); err != nil {
+		return false, err
+	}
 	if st.batch == nil {
 		st.batch = run.NewBatch(pt.scan.Types())
 		if pt.project != nil {
@@ -345,18 +333,10 @@ func (pt *Point) readRow(st *PointState, lock txn.Locking) (bool, error) {
 	}
 	b := st.batch
 	b.N, b.Sel = 1, nil
-	st.keys[0], st.vals[0] = st.key, value
-	for i, p := range pt.decPos {
-		v := b.Cols[i]
+	for i, v := range b.Cols {
 		v.Reset()
 		v.Resize(1)
-		if p < 0 {
-			v.Set(0, pt.hidden(st, pt.scan.Ords[i]))
-			continue
-		}
-		if err := pt.dec.Fill(p, st.keys[:], st.vals[:], v); err != nil {
-			return false, err
-		}
+		v.Set(0, st.in[i])
 	}
 	if err := run.FilterBatch(st.r.Eval, pt.scan.Filter, b); err != nil {
 		return false, err
@@ -364,31 +344,22 @@ func (pt *Point) readRow(st *PointState, lock txn.Locking) (bool, error) {
 	return b.Len() > 0, nil
 }
 
-// decodeAll decodes the row into st.old. It copies the value first, because value is valid only until the next request.
-func (pt *Point) decodeAll(st *PointState, value []byte) error {
-	st.memory = longbytes.Append(st.memory[:0], value)
-	st.old = run.SizedRow(st.old, len(pt.table.Columns))
-	for i, ord := range pt.allOrd {
-		d, err := pt.all.Datum(i, st.key, st.memory)
-		if err != nil {
-			return err
-		}
-		st.old[ord] = d
-	}
-	return nil
-}
-
-// input creates the row that a scan would have returned, and tests the conditions on it.
-func (pt *Point) input(st *PointState) (bool, error) {
+// decode sets st.in to the row that a scan would have returned.
+func (pt *Point) decode(st *PointState, value []byte) (err error) {
 	st.in = run.SizedRow(st.in, len(pt.scan.Ords))
-	for i, o := range pt.scan.Ords {
-		if o < 0 {
-			st.in[i] = pt.hidden(st, o)
-		} else {
-			st.in[i] = st.old[o]
+	for i, ord := range pt.scan.Ords {
+		switch {
+		case ord >= 0:
+			if st.in[i], err = pt.dec.Datum(pt.decPos[i], st.key, value); err != nil {
+				return err
+			}
+		case ord == plan.XminOrd:
+			st.in[i] = types.NewInt(int64(st.xmin))
+		case ord != plan.RowValueOrd: // SingleRow gets it directly
+			st.in[i] = (&run.TableCodec{Codec: pt.codec}).Hidden(ord, st.key)
 		}
 	}
-	return run.AllTrue(st.r.Eval, pt.scan.Filter, st.in)
+	return st.r.LoadValues(st.in, run.All)
 }
 
 // lockRow locks and decodes the row to change. It returns false if there is none, or if it does not satisfy the conditions. As in
@@ -402,16 +373,17 @@ func (pt *Point) lockRow(st *PointState) (bool, error) {
 	return pt.readOld(st, pt.lock)
 }
 
-// readOld reads the row into st.old and st.in. It reports whether the row exists and satisfies the conditions.
+// readOld reads the row into st.memory and st.in. It reports whether the row exists and satisfies the conditions.
 func (pt *Point) readOld(st *PointState, lock txn.Locking) (bool, error) {
 	value, err := pt.read(st, lock)
 	if value == nil || err != nil {
 		return false, err
 	}
-	if err := pt.decodeAll(st, value); err != nil {
+	st.memory = longbytes.Append(st.memory[:0], value) // value is valid only until the next request
+	if err := pt.decode(st, st.memory); err != nil {
 		return false, err
 	}
-	return pt.input(st)
+	return run.AllTrue(st.r.Eval, pt.scan.Filter, st.in)
 }
 
 // runWrite changes the row.
@@ -427,7 +399,7 @@ func (pt *Point) runWrite(st *PointState, sink Sink) (int64, error) {
 			return 0, err
 		}
 	}
-	returned, err := st.write.Change(st.old, st.key, st.in)
+	returned, err := st.write.Change(st.key, st.memory, st.in)
 	if returned == nil || sink == nil || err != nil {
 		return 1, err
 	}

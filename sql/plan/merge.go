@@ -68,15 +68,16 @@ type PMerge struct {
 	PhysBase
 	TableWrite
 	Input PhysNode
-	// Old and RowKey are as in PUpdate. The row key is NULL if the target has no matching row. Xmin is the input position of the
-	// row's xmin if a condition may depend on it, or -1.
-	Old          []int
-	RowKey, Xmin int
+	// Row is NULL if the target has no matching row.
+	Row StoredRow
+	// Old has the input position of each table column, and Xmin that of the row's xmin. They are -1 if the input lacks the column.
+	Old  []int
+	Xmin int
 	// HasSource is the input position of Merge.HasSource, or -1.
 	HasSource int
 	// On are the parts of the join condition that can be tested again. Visible is as in Merge.
 	On, Visible []expr.Expr
-	// Instead is as in Merge. RowKey is then the position of Merge.HasTarget.
+	// Instead is as in Merge. Row.Key is then the position of Merge.HasTarget, and Old has all columns.
 	Instead bool
 	Actions []PMergeAction
 	// Parts are as in PInsert.

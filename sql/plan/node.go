@@ -37,7 +37,7 @@ type Metadata struct {
 type Column struct {
 	Name string
 	T    *types.T
-	// Rel and Ord identify a table column. Rel is nil for a computed column. For hidden columns, Ord is RowKeyOrd or the number
+	// Rel and Ord identify a table column. Rel is nil for a computed column. For hidden columns, Ord is RowKeyOrd, RowValueOrd or the number
 	// of a system column.
 	Rel *Relation
 	Ord int
@@ -59,7 +59,7 @@ func (c Column) ShownAs(name string) Column {
 	case c.Rel == nil:
 	case c.Ord >= 0:
 		out.Rel, out.Ord = c.Rel, c.Ord
-	case c.Ord != RowKeyOrd && c.View == 0:
+	case c.Ord > RowKeyOrd && c.View == 0:
 		out.View, out.ViewNum = c.Rel.Source.Head().ID, catalog.AttNum(c.Ord)
 	}
 	return out
@@ -74,8 +74,10 @@ const (
 	TableOIDOrd = int(catalog.TableOIDNum)
 	// RowKeyOrd is the ordinal of the row key: the encoded primary key. DML and FOR UPDATE use it to find the row.
 	RowKeyOrd = TableOIDOrd - 1
+	// RowValueOrd is the ordinal of the stored row. DML decodes the old row from it.
+	RowValueOrd = RowKeyOrd - 1
 	// NoOrd stands for a column that a child table does not have. Its value is NULL.
-	NoOrd = RowKeyOrd - 1
+	NoOrd = RowValueOrd - 1
 	// ExcerptOrd stands for the lexemes of a document that a search in an index with positions has read (inverted.Excerpt).
 	ExcerptOrd = NoOrd - 1
 )
@@ -83,7 +85,7 @@ const (
 // HiddenType returns the type of the hidden column with this ordinal, nil if there is none.
 func HiddenType(ord int) *types.T {
 	switch {
-	case ord == RowKeyOrd:
+	case ord == RowKeyOrd || ord == RowValueOrd:
 		return types.Bytea
 	case ord < 0 && ord > RowKeyOrd:
 		return catalog.SystemColumns[-ord-1].Type
@@ -111,18 +113,16 @@ type Relation struct {
 	// PartitionKeys is its partition key over Cols. With ONLY there are no
 	// partitions, and the table has no rows.
 	//
-	// If other tables inherit from the table, Partitions contains the table itself and then all descendants. Extra are the
-	// columns that only descendants have. They are set if the statement writes the rows.
+	// If other tables inherit from the table, Partitions contains the table itself and then all descendants.
 	Partitions    []*Relation
 	PartitionKeys []expr.Expr
-	Extra         []ColID
 	// Only is set if the statement names the table with ONLY.
 	Only bool
 	// Detached means that the relation is a partition that the statement must not read, because it is being detached.
 	Detached bool
 	// hidden[-ord-1] is 1 + the ColID of the hidden column with the ordinal ord. It is 0 if the statement does not use the
 	// column.
-	hidden [-RowKeyOrd]ColID
+	hidden [-RowValueOrd]ColID
 
 	// Access records the use of the relation. It is nil if privileges are not checked.
 	Access *Access
@@ -471,7 +471,6 @@ func (n *Scan) Columns(dst []ColID) []ColID {
 			dst = append(dst, c)
 		}
 	}
-	dst = append(dst, n.Rel.Extra...)
 	n.Rel.EachHidden(func(_ int, id ColID) { dst = append(dst, id) })
 	return dst
 }

@@ -119,15 +119,15 @@ type PInsert struct {
 	Parts []*PInsert
 }
 
-// PUpdate updates the rows of Input, which locks them. An input row has the columns of the old row, the row key, and the other
-// values that Set needs.
+// StoredRow has the input positions of the columns RowKeyOrd and RowValueOrd.
+type StoredRow struct{ Key, Value int }
+
+// PUpdate updates the rows of Input, which locks them. An input row has the stored row, and the values that Set and RETURNING need.
 type PUpdate struct {
 	PhysBase
 	TableWrite
 	Input PhysNode
-	// Old[ord] is the input position of the table column with ordinal ord, or -1 if the column is dropped.
-	Old    []int
-	RowKey int
+	Row   StoredRow
 	// Set refers to the input row.
 	Set []Computed
 	// Joined says that Input may return a row more than once. The statement then only uses the first one.
@@ -146,8 +146,7 @@ type PDelete struct {
 	PhysBase
 	TableWrite
 	Input   PhysNode
-	Old     []int
-	RowKey  int
+	Row     StoredRow
 	Joined  bool
 	InPlace bool // as in PUpdate
 	Parts   []*PDelete

@@ -9,7 +9,7 @@ type RowVersion struct {
 }
 
 // PresentOrd is the ordinal of RowVersion.Present.
-const PresentOrd = RowKeyOrd - 1
+const PresentOrd = RowValueOrd - 1
 
 // Each calls fn for the columns of the row. v may be nil.
 func (v *RowVersion) Each(fn func(ord int, id ColID)) {

@@ -84,7 +84,7 @@ func Identical(a, b Datum) bool {
 	switch a.fam {
 	case FamNull:
 		return true
-	case FamInt, FamBool, FamFloat:
+	case FamInt, FamBool, FamFloat, FamExternal:
 		return a.n == b.n
 	case FamNumeric:
 		v, w := a.Numeric(), b.Numeric()

@@ -41,7 +41,7 @@ func (m Mismatch) Error() string {
 var familyNames = [...]string{
 	FamNull: "null", FamBool: "boolean", FamInt: "integer", FamFloat: "float", FamNumeric: "numeric", FamString: "string",
 	FamBpchar: "bpchar", FamTimeTZ: "timetz", FamInterval: "interval", FamJSONB: "jsonb", FamInet: "inet", FamArray: "array",
-	FamRecord: "record", FamCitext: "citext", FamRange: "range", FamMultirange: "multirange",
+	FamRecord: "record", FamCitext: "citext", FamRange: "range", FamMultirange: "multirange", FamExternal: "external",
 }
 
 // expect panics unless f is want or FamNull. The accessors pass it no Datum, so that they stay within the compiler's budget for
@@ -304,4 +304,28 @@ func (d Datum) Size() int64 {
 		return size
 	}
 	return datumSize
+}
+
+// External refers to a value that is stored apart from its row (package rowenc). It is immutable. Only decoders and writers of rows
+// handle such datums. Expressions and vectors never get them.
+type External struct {
+	T *T
+	// Key is where the value is stored. Size and Hash are those of its encoding.
+	Key  []byte
+	Size int
+	Hash uint64
+}
+
+// NewExternal returns a reference.
+func NewExternal(e *External) Datum {
+	return Datum{p: unsafe.Pointer(e), n: int64(e.Hash), fam: FamExternal}
+}
+
+// IsExternal reports whether d is a reference.
+func (d Datum) IsExternal() bool { return d.fam == FamExternal }
+
+// External returns a reference.
+func (d Datum) External() *External {
+	d.fam.expect(FamExternal)
+	return (*External)(d.p)
 }

@@ -30,6 +30,7 @@ const (
 	FamCitext
 	FamRange
 	FamMultirange
+	FamExternal // the family of no type; see External
 )
 
 // Type categories (pg_type.typcategory). PostgreSQL uses them to choose among overloaded functions and operators.

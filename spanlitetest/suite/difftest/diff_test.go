@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 )
 
 var postgresURL = flag.String("postgres", "", "a running PostgreSQL 18 (superuser root, collation C, character type C.UTF-8) to compare with instead of one started for the run")
@@ -37,6 +38,7 @@ type servers struct {
 var shared *servers
 
 func TestMain(m *testing.M) {
+	flag.IntVar(&rowenc.ExternalBytes, "external-bytes", 24, "the size from which values are stored apart from their rows")
 	flag.Parse()
 	os.Exit(runAll(m))
 }

@@ -55,6 +55,7 @@ func (s *writeSchema) addTables() {
 	if s.chance(40) {
 		columns = append(columns, "g int generated always as (a * 2 + id) "+s.pick("stored", "stored", "virtual"))
 	}
+	columns = append(columns, "note text default repeat('n', "+s.pick("1", "30", "30")+")") // TestMain makes the longer one external
 	shuffled := func() string {
 		s.r.Shuffle(len(columns), func(i, j int) { columns[i], columns[j] = columns[j], columns[i] })
 		return strings.Join(columns, ", ")
@@ -95,6 +96,9 @@ func (s *writeSchema) addConstraints() {
 	if s.chance(40) {
 		s.add("create index on t (a)%s", s.maybe(50, " where b > 0"))
 	}
+	if s.chance(30) {
+		s.add("create index on t %s", s.pick("(a, note)", "(length(note), b)", "(code) where note > 'm'"))
+	}
 	action := func() string { return s.pick("cascade", "cascade", "set null", "no action", "restrict") }
 	s.add("create table child (id int primary key, a int%s)", s.maybe(35, " references t (id) on update "+action()+" on delete "+action()))
 	if s.chance(50) {
@@ -131,6 +135,7 @@ func (s *writeSchema) addRowTrigger() {
 	body := s.maybe(60, s.pick(
 		"new.a = new.a + 1;",
 		"new.b = total() % 3;",
+		"new.note = left(new.note || new.a, 15 + 20 * new.b);",
 		"new.code = new.code + 20;",
 		"new.id = new.id + 10;",
 		"if coalesce(old.id, new.id) % 2 = 0 then return null; end if;",

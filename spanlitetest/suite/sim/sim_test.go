@@ -16,12 +16,18 @@ import (
 	"github.com/spanlite/spanlite/spanlitetest/suite/sim/history"
 	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 )
 
 var (
 	logPath   = flag.String("log", "", "a file to which runs append the logs of their nodes")
 	tracePath = flag.String("trace", "", "a file to which runs append their traffic")
 )
+
+func TestMain(m *testing.M) {
+	rowenc.ExternalBytes = 32 // so the growing lists become external values
+	m.Run()
+}
 
 // burst is the virtual time in which clients are busy and faults follow each other.
 const burst = 20 * time.Second

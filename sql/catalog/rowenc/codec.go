@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	rowVersion   = 1
-	entryVersion = 1
+	rowVersion = 1
+	// rowWithReferences replaces rowVersion if the row has external values.
+	rowWithReferences = 2
+	entryVersion      = 1
 )
 
 // Codec encodes and decodes the rows of one version of a table. It is immutable and safe for concurrent use.
@@ -26,6 +28,10 @@ type Codec struct {
 	variableEnd []int
 	primary     *indexLayout
 	byID        map[uint32]*indexLayout
+	// whole decodes all columns of a row.
+	whole *Decoder
+	// external has the ordinals of the columns for which mayBeExternal is true. dropped has those of the dropped ones.
+	external, dropped []int
 }
 
 // columnLayout is the position of a column in a row value.
@@ -88,12 +94,18 @@ func newCodec(t *catalog.Table) *Codec {
 			inKey[k.ord] = true
 		}
 	}
-	offset, variable := 0, 0
+	offset, variable, all := 0, 0, make([]int, len(t.Columns))
 	c.fixedEnd, c.variableEnd = []int{0}, []int{0}
 	for i := range t.Columns {
 		col := &t.Columns[i]
-		if col.Num <= 0 {
+		all[i] = i
+		switch {
+		case col.Num <= 0:
 			continue
+		case col.Dropped:
+			c.dropped = append(c.dropped, i)
+		case mayBeExternal(t, col):
+			c.external = append(c.external, i)
 		}
 		l := columnLayout{t: col.Type, inKey: inKey[i]}
 		l.missing, _ = DecodeMissing(col.Type, col.Missing)
@@ -110,6 +122,7 @@ func newCodec(t *catalog.Table) *Codec {
 		c.fixedEnd = append(c.fixedEnd, offset)
 		c.variableEnd = append(c.variableEnd, variable)
 	}
+	c.whole = c.NewDecoder(&t.Primary, all)
 	return c
 }
 
@@ -161,10 +174,10 @@ func (c *Codec) AppendPrefix(dst []byte, x *catalog.Index) []byte {
 	return append(dst, c.index(x).prefix...)
 }
 
-// EntriesEnd returns the end of the ordinary entries of an index. The side entries of its trees follow.
+// EntriesEnd returns the end of the ordinary entries of an index. External values or the side entries of its trees follow.
 func (c *Codec) EntriesEnd(x *catalog.Index) []byte {
 	l := c.index(x)
-	if l.trees == nil {
+	if l.trees == nil && l != c.primary {
 		return keys.PrefixEnd(l.prefix)
 	}
 	return append(c.AppendPrefix(nil, x), firstSide)
@@ -199,7 +212,7 @@ func (c *Codec) appendPrimary(dst []byte, row types.Row) ([]byte, error) {
 
 // AppendRow appends the value of a row. row contains the values by ordinal.
 func (c *Codec) AppendRow(dst []byte, row types.Row) []byte {
-	n := len(c.columns)
+	n, start := len(c.columns), len(dst)
 	dst = append(dst, rowVersion)
 	dst = binary.LittleEndian.AppendUint16(dst, uint16(n))
 	bitmap := len(dst)
@@ -224,10 +237,14 @@ func (c *Codec) AppendRow(dst []byte, row types.Row) []byte {
 			}
 			continue
 		}
-		if !null {
+		var flag uint32
+		if d.IsExternal() {
+			dst[start] = rowWithReferences
+			dst, flag = AppendReference(dst, d.External()), referenceBit
+		} else if !null {
 			dst = appendVariable(dst, l.t, d)
 		}
-		binary.LittleEndian.PutUint32(dst[ends+4*v:], uint32(len(dst)-data))
+		binary.LittleEndian.PutUint32(dst[ends+4*v:], uint32(len(dst)-data)|flag)
 		v++
 	}
 	return dst
@@ -331,15 +348,19 @@ func splitEntry(value []byte) (pk, extra []byte, err error) {
 	return rest[:n], rest[n:], nil
 }
 
-// DecodeRow decodes all columns of a row into dst, by ordinal. The values refer to the memory of key and value.
+// DecodeRow decodes all columns of a row into dst, by ordinal. The values refer to the memory of key and value. It does not load external
+// values.
 func (c *Codec) DecodeRow(dst types.Row, key, value []byte) error {
-	d := c.NewDecoder(&c.Table.Primary, nil)
-	for i := range c.Table.Columns {
-		v, err := d.column(i, key, value)
-		if err != nil {
-			return err
+	h, err := c.header(value)
+	for i := 0; i < len(c.whole.srcs) && err == nil; i++ {
+		switch s := &c.whole.srcs[i]; s.kind {
+		case fromRow:
+			dst[i], err = c.rowColumn(&h, s.index, key, value)
+		case fromKey:
+			dst[i], err = c.primary.keyColumn(key, s.index, s.at)
+		default:
+			dst[i] = types.Null
 		}
-		dst[i] = v
 	}
-	return nil
+	return err
 }

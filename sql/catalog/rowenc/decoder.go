@@ -112,19 +112,14 @@ func (d *Decoder) Datum(i int, key, value []byte) (types.Datum, error) {
 	return d.read(&d.srcs[i], key, value)
 }
 
-// column returns the value of the column with an ordinal.
-func (d *Decoder) column(ord int, key, value []byte) (types.Datum, error) {
-	s := d.c.source(d.l, ord)
-	if s.kind == fromNothing {
-		return types.Null, nil
-	}
-	return d.read(&s, key, value)
-}
-
 func (d *Decoder) read(s *source, key, value []byte) (types.Datum, error) {
 	switch s.kind {
 	case fromRow:
-		return d.c.rowColumn(s.index, value)
+		h, err := d.c.header(value)
+		if err != nil {
+			return types.Null, err
+		}
+		return d.c.rowColumn(&h, s.index, key, value)
 	case fromKey:
 		return d.l.keyColumn(key, s.index, s.at)
 	case fromPrimary:
@@ -169,7 +164,7 @@ type rowHeader struct {
 }
 
 func (c *Codec) header(value []byte) (h rowHeader, err error) {
-	if len(value) < 3 || value[0] != rowVersion {
+	if len(value) < 3 || value[0] != rowVersion && value[0] != rowWithReferences {
 		return h, fmt.Errorf("rowenc: row of unknown version")
 	}
 	h.n = int(binary.LittleEndian.Uint16(value[1:]))
@@ -187,11 +182,7 @@ func (c *Codec) header(value []byte) (h rowHeader, err error) {
 }
 
 // rowColumn returns the value of the column with number i+1 in a row value.
-func (c *Codec) rowColumn(i int, value []byte) (types.Datum, error) {
-	h, err := c.header(value)
-	if err != nil {
-		return types.Null, err
-	}
+func (c *Codec) rowColumn(h *rowHeader, i int, key, value []byte) (types.Datum, error) {
 	l := &c.columns[i]
 	if i >= h.n {
 		return l.missing, nil
@@ -203,7 +194,10 @@ func (c *Codec) rowColumn(i int, value []byte) (types.Datum, error) {
 		at := h.fixed + l.offset
 		return getFixed(value[at:at+l.width:at+l.width], l.t), nil
 	}
-	b, err := h.variable(value, l.offset)
+	b, isReference, err := h.variable(value, l.offset)
+	if isReference {
+		return c.reference(i, key, b)
+	}
 	if err != nil {
 		return types.Null, err
 	}
@@ -211,16 +205,17 @@ func (c *Codec) rowColumn(i int, value []byte) (types.Datum, error) {
 }
 
 // variable returns the bytes of the k-th variable column.
-func (h *rowHeader) variable(value []byte, k int) ([]byte, error) {
+func (h *rowHeader) variable(value []byte, k int) (b []byte, isReference bool, err error) {
 	from := uint32(0)
 	if k > 0 {
-		from = binary.LittleEndian.Uint32(value[h.ends+4*(k-1):])
+		from = binary.LittleEndian.Uint32(value[h.ends+4*(k-1):]) &^ referenceBit
 	}
-	to := binary.LittleEndian.Uint32(value[h.ends+4*k:])
+	end := binary.LittleEndian.Uint32(value[h.ends+4*k:])
+	to := end &^ referenceBit
 	if from > to || int(to) > len(value)-h.data {
-		return nil, fmt.Errorf("rowenc: malformed row")
+		return nil, false, fmt.Errorf("rowenc: malformed row")
 	}
-	return value[h.data+int(from) : h.data+int(to) : h.data+int(to)], nil
+	return value[h.data+int(from) : h.data+int(to) : h.data+int(to)], end != to, nil
 }
 
 // extraColumn returns the value of the k-th extra column of an entry.
@@ -249,7 +244,7 @@ func extraColumn(value []byte, k int, t *types.T) (types.Datum, error) {
 }
 
 // Fill decodes the i-th column of many rows into a vector, which must have room for them. Element j comes from ks[j] and
-// values[j]. Byte slices refer to the memory of the rows.
+// values[j]. Byte slices refer to the memory of the rows. The column must have no external value in them.
 func (d *Decoder) Fill(i int, ks, values [][]byte, vec *types.Vec) error {
 	s := &d.srcs[i]
 	for j := 0; j < len(values); j++ {
@@ -287,7 +282,7 @@ func (c *Codec) fillAlike(col int, values [][]byte, from int, vec *types.Vec) (i
 	for j := from; j < len(values); j++ {
 		value := values[j]
 		switch {
-		case len(value) < h.data || value[0] != rowVersion || int(binary.LittleEndian.Uint16(value[1:])) != h.n:
+		case len(value) < h.data || value[0] != values[from][0] || int(binary.LittleEndian.Uint16(value[1:])) != h.n:
 			return j - from, nil
 		case value[nullAt]&nullBit != 0:
 			vec.SetNull(j)
@@ -296,9 +291,9 @@ func (c *Codec) fillAlike(col int, values [][]byte, from int, vec *types.Vec) (i
 		case number:
 			vec.Ints[j] = fixedInt(value[at : at+l.width])
 		default:
-			b, err := h.variable(value, l.offset)
-			if err != nil {
-				return 0, err
+			b, isReference, err := h.variable(value, l.offset)
+			if isReference || err != nil {
+				return j - from, err
 			}
 			if family != types.FamNumeric {
 				vec.Bytes[j] = b

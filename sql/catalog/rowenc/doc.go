@@ -28,6 +28,8 @@
 // constant for a table version. Primary key columns are not stored in the value if the key contains their exact value. Columns
 // with numbers greater than n were added later. Their value is Column.Missing.
 //
+// A row with version 2 has references to large values, which are stored apart (external.go).
+//
 // # Entry values
 //
 //	version(1) pk length (uvarint) pk bytes, then for each extra column

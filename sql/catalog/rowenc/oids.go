@@ -88,6 +88,10 @@ func (c *Codec) MapOIDs(x *catalog.Index, key, value []byte, to func(types.OID) 
 		return key, value, nil
 	}
 	k = slices.Clone(key)
+	if l == c.primary && IsExternalKey(key) {
+		_, err := mapKey(k[len(l.prefix)+1:], l.cols, to)
+		return k, value, err
+	}
 	rest, err := mapKey(k[len(l.prefix):], l.cols, to)
 	if err != nil {
 		return nil, nil, err
@@ -159,7 +163,7 @@ func mapKey(b []byte, cols []keyColumn, to func(types.OID) types.OID) (rest []by
 
 // mapOIDs replaces the OIDs in a value.
 func mapOIDs(t *types.T, d types.Datum, to func(types.OID) types.OID) types.Datum {
-	if d.IsNull() || !hasOIDs(t) {
+	if d.IsNull() || d.IsExternal() || !hasOIDs(t) {
 		return d
 	}
 	switch t = t.Basic(); {

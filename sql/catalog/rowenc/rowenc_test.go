@@ -459,7 +459,7 @@ func TestRowsOfEarlierVersions(t *testing.T) {
 			}
 		}
 		// An earlier version must return an error for a row of a later one.
-		if _, err := old.rowColumn(0, again); err == nil {
+		if _, err := old.whole.Datum(0, nil, again); err == nil {
 			t.Fatal("row of a later version was read")
 		}
 	}

@@ -91,7 +91,7 @@ func (c *Codec) Stamp(value []byte) (xid uint32, ok bool, err error) {
 	}
 	end := h.data
 	if h.data > h.ends {
-		end += int(binary.LittleEndian.Uint32(value[h.data-4:]))
+		end += int(binary.LittleEndian.Uint32(value[h.data-4:]) &^ referenceBit)
 	}
 	if len(value) != end+4 {
 		return 0, false, nil

@@ -47,6 +47,10 @@ type Decoder struct {
 	Out     *types.Batch
 	keys    [][]byte
 	values  [][]byte
+	// Unread is as in plan.PTableScan.
+	Unread []bool
+	// external is the size of the wanted external values of the batch.
+	external int
 	// Xmin computes the system column xmin of a row from its version. It is nil if the column is not wanted, and then versions is
 	// empty.
 	Xmin     func(c *TableCodec, key, value []byte, ts hlc.Timestamp) (uint32, error)
@@ -93,6 +97,7 @@ func unseen(wanted, seen []bool) []int {
 // Begin starts an empty batch.
 func (d *Decoder) Begin() {
 	d.keys, d.values, d.versions, d.Excerpts = d.keys[:0], d.values[:0], d.versions[:0], d.Excerpts[:0]
+	d.external = 0
 }
 
 // Expect makes room for n rows, or for a batch if that has fewer.
@@ -102,7 +107,7 @@ func (d *Decoder) Expect(n int) {
 }
 
 // Full reports whether the batch has no room for another row.
-func (d *Decoder) Full() bool { return len(d.keys) >= types.BatchSize }
+func (d *Decoder) Full() bool { return len(d.keys) >= types.BatchSize || d.external >= BatchBytes }
 
 // Len returns the number of rows since Begin.
 func (d *Decoder) Len() int { return len(d.keys) }
@@ -110,15 +115,24 @@ func (d *Decoder) Len() int { return len(d.keys) }
 // Add adds an encoded row, without copying it.
 func (d *Decoder) Add(k, v []byte, ts hlc.Timestamp) {
 	d.keys, d.values = append(d.keys, k), append(d.values, v)
+	d.external += d.ExternalSize(v)
 	if d.Xmin != nil {
 		d.versions = append(d.versions, ts)
 	}
 }
 
+// ExternalSize returns the size of the wanted external values of an encoded row.
+func (d *Decoder) ExternalSize(value []byte) int {
+	if !rowenc.HasReferences(value) {
+		return 0
+	}
+	return d.dec.ExternalSize(value)
+}
+
 // Decode returns the rows added since begin that satisfy the conditions. Byte values alias the packed rows. Each column is
 // decoded when a condition first needs it, only for rows that have satisfied the earlier conditions.
 // If a condition fails, decode returns its error together with the rows before the failing one.
-func (d *Decoder) Decode(ec *expr.EvalContext) (_ *types.Batch, failure error) {
+func (d *Decoder) Decode(r *State) (_ *types.Batch, failure error) {
 	b := d.Out
 	b.N, b.Sel = len(d.keys), nil
 	for k, cols := range d.stages {
@@ -126,14 +140,14 @@ func (d *Decoder) Decode(ec *expr.EvalContext) (_ *types.Batch, failure error) {
 			d.compact(d.stages[:k])
 		}
 		for _, i := range cols {
-			if err := d.column(i); err != nil {
+			if err := d.column(r, i); err != nil {
 				return nil, err
 			}
 		}
 		if k == len(d.filter) {
 			break
 		}
-		if err := ApplyCondition(ec, d.filter, d.Prefetchers, k, b); err != nil {
+		if err := ApplyCondition(r.Eval, d.filter, d.Prefetchers, k, b); err != nil {
 			failure = err
 		}
 		if b.Len() == 0 {
@@ -171,10 +185,13 @@ func (d *Decoder) compact(decoded [][]int) {
 }
 
 // column decodes one column of all rows.
-func (d *Decoder) column(i int) error {
+func (d *Decoder) column(r *State, i int) error {
 	v := d.Out.Cols[i]
 	v.Reset()
 	v.Resize(len(d.keys))
+	if d.pos[i] >= 0 && d.external > 0 {
+		return d.loadColumn(r, i, v)
+	}
 	if d.pos[i] >= 0 {
 		return d.dec.Fill(d.pos[i], d.keys, d.values, v)
 	}
@@ -194,6 +211,8 @@ func (d *Decoder) column(i int) error {
 			}
 			v.Ints[j] = int64(x)
 		}
+	case ord == plan.RowValueOrd:
+		copy(v.Bytes, d.values)
 	case ord == plan.RowKeyOrd && primary:
 		copy(v.Bytes, d.keys)
 	case ord == plan.RowKeyOrd || ord == plan.CtidOrd:
@@ -215,6 +234,41 @@ func (d *Decoder) column(i int) error {
 		}
 	}
 	return nil
+}
+
+// loadColumn decodes a column of the selected rows, and loads its external values in one round. The other rows get NULL.
+func (d *Decoder) loadColumn(r *State, i int, v *types.Vec) (err error) {
+	values, anyValue := make([]types.Datum, len(d.keys)), d.onlyTestsNull(i)
+	for k := range d.Out.Len() {
+		j := d.Out.RowAt(k)
+		if values[j], err = d.dec.Datum(d.pos[i], d.keys[j], d.values[j]); err != nil {
+			return err
+		}
+		if anyValue && values[j].IsExternal() {
+			values[j] = types.NewBytesOf(v.T.Family, nil)
+		}
+	}
+	if err := r.LoadValues(values, All); err != nil {
+		return err
+	}
+	for j, value := range values {
+		v.Set(j, value)
+	}
+	return nil
+}
+
+// onlyTestsNull reports whether column i has strings or documents, and the query only asks whether they are NULL.
+func (d *Decoder) onlyTestsNull(i int) bool {
+	needsValue := func(cond expr.Expr) bool {
+		if test, ok := cond.(*expr.IsNull); ok {
+			if _, ok := test.Arg.(*expr.ColumnRef); ok {
+				return false
+			}
+		}
+		return ColumnsOf([]expr.Expr{cond}, len(d.ords))[i]
+	}
+	family := d.ts[i].Family
+	return d.Unread != nil && d.Unread[i] && (family == types.FamString || family == types.FamJSONB) && !slices.ContainsFunc(d.filter, needsValue)
 }
 
 // ColumnsOf marks the columns that expressions refer to. A subquery may refer to all of them.

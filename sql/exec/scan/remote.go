@@ -298,30 +298,33 @@ func (r *remoteScan) dropGroups() {
 	r.grouped = 0
 }
 
-// Next implements kv.RowFilter.
+// Next implements kv.RowFilter. It leaves a row to the gateway if the program needs its external values, which may be in other ranges.
 func (r *remoteScan) Next(key keys.Key, value []byte, out *kv.Rows) (bool, error) {
-	rows := &r.buffers.rows
-	rows.Append(key, value, 0)
-	if rows.Count < r.fill && len(rows.Buf) < fillBytes {
-		return false, nil
+	plain := r.dec.ExternalSize(value) > 0
+	if rows := &r.buffers.rows; !plain {
+		if rows.Append(key, value, 0); rows.Count < r.fill && len(rows.Buf) < fillBytes {
+			return false, nil
+		}
 	}
 	r.fill = min(2*r.fill, types.BatchSize)
 	err := r.s.guarded(func() error { return r.work(out) })
 	if err != nil {
 		r.release() // the caller does not call Finish
+	} else if plain {
+		out.Append(key, value, 0)
 	}
 	return false, err
 }
 
 // process runs the program on a page of rows, and appends the results to out. It returns false if it has failed, or if the page
-// already contains results. The remoteScan must then not be used again.
+// contains results or needs external values. The remoteScan must then not be used again.
 func (r *remoteScan) process(page, out *kv.Rows) bool {
 	defer r.release()
 	r.Begin()
 	for pos := 0; pos < len(page.Buf); {
 		for r.dec.Begin(); !r.dec.Full() && pos < len(page.Buf); {
 			key, value, ts, next, ok := page.Next(pos)
-			if !ok || len(key) == 0 {
+			if !ok || len(key) == 0 || r.dec.ExternalSize(value) > 0 {
 				return false
 			}
 			r.dec.Add(key, value, ts)
@@ -370,7 +373,7 @@ func (r *remoteScan) work(out *kv.Rows) error {
 // evaluate applies the conditions to the rows in the decoder. It adds the remaining rows to their groups or to out.
 func (r *remoteScan) evaluate(out *kv.Rows) error {
 	count := r.dec.Len()
-	b, err := r.dec.Decode(r.run.Eval)
+	b, err := r.dec.Decode(&r.run)
 	if err != nil {
 		return err
 	}

@@ -130,7 +130,7 @@ func New(r *State, n *plan.PTableScan) run.Operator {
 	if slices.Contains(n.Ords, plan.XminOrd) {
 		dec.Xmin = r.Xmin
 	}
-	dec.Prefetchers = r.engine.Prefetchers(n.Filter)
+	dec.Prefetchers, dec.Unread = r.engine.Prefetchers(n.Filter), n.Unread
 	s := &scanOp{r: r, planned: n, actual: n, dec: dec, counts: scanCounts{stats: r.Stat(n)}}
 	if n.Lock != nil {
 		s.lock = run.LockingRead(n.Lock)
@@ -347,7 +347,7 @@ func (s *scanOp) batch() (*types.Batch, error) {
 			}
 		}
 		if examined := s.dec.Len(); examined > 0 {
-			b, err := s.dec.Decode(s.r.Eval)
+			b, err := s.dec.Decode(s.r.State)
 			if b == nil {
 				return nil, err
 			}

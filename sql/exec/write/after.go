@@ -16,6 +16,53 @@ import (
 // lastTurn comes after all changes.
 const lastTurn = math.MaxInt
 
+// queueWork queues the checks, actions and AFTER triggers of a written change. A move to another partition takes three turns: a
+// delete, an insert, and the actions for the ancestors.
+func (r *State) queueWork(c *change) error {
+	err := c.collectInAncestors()
+	if err == nil && c.from != nil && c.from != c.to {
+		err = r.queueDelete(c)
+	}
+	if err == nil && c.to != nil {
+		err = r.queueNewRow(c)
+	}
+	if err != nil || c.from == nil {
+		return err
+	}
+	if c.moves() {
+		r.turn++
+	}
+	return r.constraints.queueAncestorActions(c)
+}
+
+// queueDelete queues the work for a row that leaves its table, once.
+func (r *State) queueDelete(c *change) error {
+	if c.deleteQueued {
+		return nil
+	}
+	c.deleteQueued = true
+	r.turn++
+	if err := r.constraints.queueOwnActions(c, nil); err != nil {
+		return err
+	}
+	return c.from.afterRow(catalog.TriggerDelete, c.old, nil, c.oldXmin)
+}
+
+// queueNewRow queues the work for a row that has entered a table, or has changed within it.
+func (r *State) queueNewRow(c *change) error {
+	r.turn++
+	if err := r.constraints.checkNew(c.to.w, c.replaced(), c.row); err != nil {
+		return err
+	}
+	if c.from != c.to {
+		return c.to.afterRow(catalog.TriggerInsert, nil, c.row, 0)
+	}
+	if err := r.constraints.queueOwnActions(c, c.row); err != nil {
+		return err
+	}
+	return c.to.afterRow(catalog.TriggerUpdate, c.old, c.row, c.oldXmin)
+}
+
 // queueEvents queues AFTER triggers behind all work so far.
 func (r *State) queueEvents(events ...TriggerEvent) {
 	for _, e := range events {

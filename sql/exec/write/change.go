@@ -2,6 +2,7 @@ package write
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
@@ -17,6 +18,8 @@ type change struct {
 	old  types.Row
 	from *target
 	key  []byte
+	// stored is old with all its references to external values, or nil if it has none.
+	stored types.Row
 	// keysLocked says that this lock is FOR UPDATE, which a change of the row's keys needs.
 	keysLocked bool
 	// row is the row after the change, and to is its table. Both are nil for a delete. prepare may replace them.
@@ -33,8 +36,8 @@ type change struct {
 	// newKeys are the unique keys that the row takes. checkedAt is the result of State.ForeignWrites when they were read.
 	newKeys   []uniqueKey
 	checkedAt int
-	// vacated says that the old row is already removed (pipeline.vacate).
-	vacated bool
+	// vacated says that the old row is already removed (pipeline.vacate). deleteQueued says that queueDelete has run.
+	vacated, deleteQueued bool
 }
 
 // event returns the kind of the change.
@@ -62,23 +65,37 @@ func (c *change) replaced() types.Row {
 // copyValues makes the change independent of the memory of its producer, and returns its size in bytes.
 func (c *change) copyValues() int64 {
 	c.old, c.row, c.input, c.key = run.CloneRow(c.old), run.CloneRow(c.row), run.CloneRow(c.input), bytes.Clone(c.key)
-	return run.RowSize(c.old) + run.RowSize(c.row) + run.RowSize(c.input)
+	c.stored = run.CloneRow(c.stored)
+	return run.RowSize(c.stored) + run.RowSize(c.old) + run.RowSize(c.row) + run.RowSize(c.input)
 }
 
 // target is a table or partition as one pipeline writes it. It is immutable.
 type target struct {
 	w *writer
-	// oldAt has the input position of each column of the old row, or -1. It is nil if the old rows do not come from a query.
+	// oldAt has the input position of each column of a view.
 	oldAt []int
 	// set has the assignments of updates, which select the triggers for UPDATE OF.
 	set []plan.Computed
+	// regenerated has the generated columns that an update within the table computes again.
+	regenerated []plan.Computed
 	// insertPolicies and updatePolicies are the conditions of row-level security for new rows. views are those of WITH CHECK OPTION.
 	insertPolicies, updatePolicies, views []plan.Check
 }
 
 // newTarget returns the target for a table that a statement names, or for one of its partitions.
-func (r *State) newTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed, updatePolicies []plan.Check) *target {
-	return &target{w: r.writer(n), oldAt: oldAt, set: set, insertPolicies: n.RowChecks, updatePolicies: updatePolicies, views: n.ViewChecks}
+func (r *State) newTarget(n *plan.TableWrite, set []plan.Computed, updatePolicies []plan.Check) *target {
+	return &target{w: r.writer(n), set: set, regenerated: regenerated(n, set), insertPolicies: n.RowChecks, updatePolicies: updatePolicies, views: n.ViewChecks}
+}
+
+// regenerated returns the generated columns that assignments can change. As in PostgreSQL, these are all if there is a BEFORE trigger.
+func regenerated(n *plan.TableWrite, set []plan.Computed) (list []plan.Computed) {
+	for _, g := range n.Generated {
+		affects := func(s plan.Computed) bool { return s.Ord == g.Ord || reads(g.Expr, s.Ord) }
+		if n.Table.Columns[g.Ord].Virtual || slices.ContainsFunc(set, affects) || firesBeforeRows(n.Table, catalog.TriggerUpdate) {
+			list = append(list, g)
+		}
+	}
+	return list
 }
 
 // viewTarget returns the target for a view with INSTEAD OF triggers.
@@ -89,14 +106,14 @@ func (r *State) viewTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed)
 // writeRows writes the rows, their index entries and the journal.
 func (c *change) writeRows() error {
 	if c.from != nil && c.from != c.to && !c.vacated {
-		if err := c.from.w.replace(c.old, c.key, nil); err != nil {
+		if err := c.from.w.replace(c.old, c.stored, c.key, nil); err != nil {
 			return err
 		}
 	}
 	if c.to == nil {
 		return nil
 	}
-	if err := c.to.w.replace(c.replaced(), c.key, c.row); err != nil {
+	if err := c.to.w.replace(c.replaced(), c.stored, c.key, c.row); err != nil {
 		return err
 	}
 	if c.from == nil || bytes.Equal(c.key, c.to.w.key) {

@@ -11,14 +11,22 @@ import (
 
 // complete computes generated columns and checks the constraints on a single row. It checks policies before that. They apply only
 // to rows that the statement itself writes.
-func (w *writer) complete(row types.Row, policies []plan.Check) error {
+func (c *change) complete() error {
+	w, row := c.to.w, c.row
+	policies, generated := c.to.updatePolicies, w.plan.Generated
+	switch c.from {
+	case nil:
+		policies = c.to.insertPolicies
+	case c.to:
+		generated = c.to.regenerated
+	}
 	if err := w.plan.Refusals.Row.Of(w.r.owner); err != nil {
 		return err
 	}
 	if len(w.plan.Generated) > 0 {
 		defer clearVirtual(w.t, row)
 	}
-	if err := assign(w.r.Eval, row, w.plan.Generated, row); err != nil {
+	if err := assign(w.r.Eval, row, generated, row); err != nil {
 		return err
 	}
 	if err := w.checkPolicies(policies, row, "new row", ""); err != nil {
@@ -128,12 +136,12 @@ func (p *pipeline) checkOld(c *change) error {
 		return err
 	}
 	value, ok, err := p.r.WithWrites().Get(p.r.Ctx, c.key, lockFor(false))
-	now := make(types.Row, len(c.old))
+	changed := !ok
 	if ok && err == nil {
-		err = w.codec.DecodeRow(now, c.key, value)
+		changed, err = c.differsFrom(value)
 	}
 	switch {
-	case err != nil || ok && !differInRead(c.from.oldAt, c.old, now) && !p.writtenByFunction(c.key):
+	case err != nil || !changed && !p.writtenByFunction(c.key):
 		return err
 	case p.r.Plan.Kind == plan.KindMerge:
 		return ErrAlreadyModified("updated or deleted")
@@ -155,17 +163,6 @@ func ErrAlreadyModified(change string) error {
 func ChangesKeys(t *catalog.Table, old, row types.Row) bool {
 	for ord := range t.Columns {
 		if !types.Identical(old[ord], row[ord]) && t.InKey(t.Columns[ord].Num) {
-			return true
-		}
-	}
-	return false
-}
-
-// differInRead reports whether two versions of a row are not identical. It ignores column i if read[i] is -1. If read is nil, it
-// compares all columns.
-func differInRead(read []int, a, b types.Row) bool {
-	for ord := range a {
-		if (read == nil || read[ord] >= 0) && !types.Identical(a[ord], b[ord]) {
 			return true
 		}
 	}

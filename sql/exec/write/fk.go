@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -108,23 +109,18 @@ func (q *constraintQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey,
 	q.actions = append(q.actions, a)
 }
 
-// add checks the exclusion constraints for a written change, and queues its other checks and its actions. A move to another
-// partition is a delete for the foreign keys that reference the old partition, and an update for those that reference a common ancestor.
-func (q *constraintQueue) add(c *change) error {
-	if c.to != nil {
-		if err := q.checkNew(c.to.w, c.replaced(), c.row); err != nil {
-			return err
-		}
-	}
-	if c.from == nil || c.from.w.triggersOff() {
+// queueOwnActions queues the actions of the foreign keys that reference the table of the old row. row is nil if the row leaves it.
+func (q *constraintQueue) queueOwnActions(c *change, row types.Row) error {
+	if c.from.w.triggersOff() {
 		return nil
 	}
-	n, row := c.from.w.plan, c.row
-	if c.moves() {
-		row = nil
-	}
-	err := q.queueActions(n, c.old, row)
-	for i := 0; i < len(n.Above) && err == nil; i++ {
+	return q.queueActions(c.from.w.plan, c.old, row)
+}
+
+// queueAncestorActions does the same for the partitioned tables above. For a common ancestor, a move is an update.
+func (q *constraintQueue) queueAncestorActions(c *change) (err error) {
+	n := c.from.w.plan
+	for i := 0; i < len(n.Above) && err == nil && !c.from.w.triggersOff(); i++ {
 		if t := n.Above[i].Table; len(t.Inbound) > 0 {
 			old, row := c.rowsIn(t)
 			err = q.queueActions(n.Related[t.ID], old, row)
@@ -133,7 +129,7 @@ func (q *constraintQueue) add(c *change) error {
 	return err
 }
 
-// checkNew is the part of add for the new row. old is the row that it replaces, or nil.
+// checkNew checks the exclusion constraints for a written row, and queues its other checks. old is the row that it replaces, or nil.
 func (q *constraintQueue) checkNew(w *writer, old, row types.Row) error {
 	if w.excludes {
 		if err := q.exclude(w, old, row); err != nil {
@@ -441,7 +437,7 @@ func (q *constraintQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.F
 	if fk = child.ForeignKeyByOID(fk.OID); fk == nil || child.Partitioned() {
 		return nil // the transaction has dropped the foreign key, or each partition has its own action
 	}
-	return q.eachReference(parent, child, fk, sought, kv.LockKeyShare, 1, func() {}, func(types.Row, []byte) error {
+	return q.eachReference(parent, child, fk, sought, kv.LockKeyShare, 1, func() {}, func(_, _ []byte) error {
 		from, fk := declared(a.w.Related, child, fk)
 		e := sqlstate.New(sqlstate.ForeignKeyViolation,
 			"update or delete on table %q violates foreign key constraint %q on table %q", parent.Name, fk.Name, from.Name)
@@ -460,9 +456,7 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 	w := q.r.writer(child)
 	hits := run.NewPagedStore(q.r.State, []*types.T{types.Bytea, types.Bytea}) // keys and encoded rows
 	defer hits.Reset()
-	var value []byte
-	err := q.eachReference(a.w.Table, child.Table, fk, values, kv.LockUpdate, 0, hits.Reset, func(row types.Row, key []byte) error {
-		value = w.codec.AppendRow(value[:0], row)
+	err := q.eachReference(a.w.Table, child.Table, fk, values, kv.LockUpdate, 0, hits.Reset, func(key, value []byte) error {
 		return hits.AddRow(types.Row{types.NewBytes(key), types.NewBytes(value)})
 	})
 	if err != nil {
@@ -487,8 +481,8 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 		return &target{w: w}, err
 	}
 	for i := 0; i < hits.Len() && err == nil; i++ {
-		c := change{from: p.root, key: hits.Get(i, 0).Bytes(), old: make(types.Row, len(w.t.Columns)), keysLocked: true}
-		if err = w.codec.DecodeRow(c.old, c.key, hits.Get(i, 1).Bytes()); err == nil && event == catalog.TriggerUpdate {
+		c := change{from: p.root, key: hits.Get(i, 0).Bytes(), keysLocked: true}
+		if err = c.setOld(make(types.Row, len(w.t.Columns)), hits.Get(i, 1).Bytes()); err == nil && event == catalog.TriggerUpdate {
 			c.to, c.row = p.root, slices.Clone(c.old)
 			err = q.newValues(a, child, fk, action, c.row)
 		}
@@ -507,6 +501,7 @@ func (a *fkAction) target(w *writer, fk *catalog.ForeignKey) *target {
 			t.set = append(t.set, plan.Computed{Ord: w.t.MustOrdinal(n)})
 		}
 	}
+	t.regenerated = regenerated(w.plan, t.set)
 	return t
 }
 
@@ -556,7 +551,7 @@ func (q *constraintQueue) newValues(a fkAction, child *plan.TableWrite, fk *cata
 // not use the statement's snapshot, so the statement need not start over. It could not always do so, for example at the commit.
 func (q *constraintQueue) eachReference(
 	parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, strength kv.LockStrength, limit int,
-	forget func(), fn func(types.Row, []byte) error,
+	forget func(), fn func(key, value []byte) error,
 ) error {
 	for {
 		err := q.tryEachReference(parent, child, fk, values, strength, limit, fn)
@@ -573,9 +568,8 @@ func (q *constraintQueue) eachReference(
 // tryEachReference is one search of eachReference.
 func (q *constraintQueue) tryEachReference(
 	parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, strength kv.LockStrength, limit int,
-	fn func(types.Row, []byte) error,
+	fn func(key, value []byte) error,
 ) error {
-	codec := run.CodecOf(child)
 	x, prefix := q.indexFor(parent, child, fk, values)
 	scan := txn.ScanOptions{MaxBytes: run.PageBytesMax}
 	if limit > 0 && x != nil && !fk.Period {
@@ -584,14 +578,15 @@ func (q *constraintQueue) tryEachReference(
 	var page referencePage
 	var ahead bool
 	var err error
+	span := keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}
 	if x == nil {
-		x, prefix = &child.Primary, keys.IndexPrefix(nil, uint32(child.ID), child.Primary.ID)
+		x, span = &child.Primary, rowenc.RowSpan(child)
 	} else if page, ahead, err = q.pageAhead(child, fk, x, prefix, limit == 1 && !fk.Period); err != nil {
 		return err
 	}
 	row := make(types.Row, len(child.Columns))
 	refers := func(key, value []byte) (bool, error) {
-		err := codec.DecodeRow(row, key, value)
+		err := q.r.DecodeKeys(child, row, key, value)
 		for i, n := range fk.Columns {
 			d := row[child.MustOrdinal(n)]
 			if err != nil || d.IsNull() {
@@ -609,7 +604,7 @@ func (q *constraintQueue) tryEachReference(
 	}
 	var entries kv.Rows
 	lock, count := txn.Locking{Strength: strength, NoWrite: strength == kv.LockKeyShare}, 0
-	for start, end := prefix, []byte(keys.PrefixEnd(prefix)); start != nil; start, ahead = bytes.Clone(page.resume), false {
+	for start, end := span.Start, span.End; start != nil; start, ahead = bytes.Clone(page.resume), false {
 		if !ahead {
 			entries.Reset()
 			t := q.r.AtSnapshot().AtNewest()
@@ -641,7 +636,7 @@ func (q *constraintQueue) tryEachReference(
 				return err
 			}
 			count++
-			return fn(row, rowKeys[i])
+			return fn(rowKeys[i], value)
 		})
 		if err != nil || limit > 0 && count >= limit {
 			return err

@@ -32,7 +32,7 @@ func (q *constraintQueue) changeByStatement(a fkAction, child *plan.TableWrite, 
 	stmt.Table, _ = declared(child.Related, t, fk)
 	var held int64
 	defer func() { q.r.Mem.Shrink(held) }()
-	err := q.eachReference(a.w.Table, t, fk, values, kv.LockUpdate, 0, func() { stmt.Rows = nil }, func(_ types.Row, key []byte) error {
+	err := q.eachReference(a.w.Table, t, fk, values, kv.LockUpdate, 0, func() { stmt.Rows = nil }, func(key, _ []byte) error {
 		tid := codec.Tid(key).Clone()
 		if err := q.r.Mem.Grow(tid.Size()); err != nil {
 			return err

@@ -18,9 +18,9 @@ type insertOp struct {
 func NewInsert(r *State, in run.Operator, n *plan.PInsert) Operator {
 	targetFor := func(n *plan.PInsert) *target {
 		if c := n.Conflict; c != nil {
-			return r.newTarget(&n.TableWrite, nil, c.Set, c.RowChecks)
+			return r.newTarget(&n.TableWrite, c.Set, c.RowChecks)
 		}
-		return r.newTarget(&n.TableWrite, nil, nil, nil)
+		return r.newTarget(&n.TableWrite, nil, nil)
 	}
 	o := &insertOp{n: n}
 	o.pipeline = pipeline{r: r, root: targetFor(n)}

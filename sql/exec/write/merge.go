@@ -25,8 +25,6 @@ type mergeOp struct {
 	// changed holds the keys of the rows that the command has updated or deleted.
 	changed map[string]bool
 	skipped int64
-	// fresh is the memory of refresh.
-	fresh types.Row
 	// snapshot is a timestamp at which the input is valid.
 	snapshot hlc.Timestamp
 }
@@ -38,11 +36,11 @@ func NewMerge(r *State, in run.Operator, n *plan.PMerge) Operator {
 	if n.Instead {
 		o.root = r.viewTarget(&n.TableWrite, n.Old, n.Sets())
 	} else {
-		o.root = r.newTarget(&n.TableWrite, n.Old, n.Sets(), n.UpdateChecks)
+		o.root = r.newTarget(&n.TableWrite, n.Sets(), n.UpdateChecks)
 	}
 	o.plans = map[*target]*plan.PMerge{o.root: n}
 	for _, p := range n.Parts {
-		t := r.newTarget(&p.TableWrite, p.Old, p.Sets(), p.UpdateChecks)
+		t := r.newTarget(&p.TableWrite, p.Sets(), p.UpdateChecks)
 		o.addPart(t)
 		o.plans[t] = p
 	}
@@ -104,7 +102,10 @@ func (o *mergeOp) mergeBatch(from, to int) error {
 	rows := make([]mergeRow, to-from)
 	var locked [2][]*mergeRow // the rows that keep their keys, and those that may lose them
 	for i := range rows {
-		c := o.changeAt(from+i, o.n.RowKey)
+		c, err := o.changeAt(from+i, o.n.Row)
+		if err != nil {
+			return err
+		}
 		a, err := o.choose(o.match(c.input), c.input)
 		if err != nil {
 			return err
@@ -129,7 +130,10 @@ func (o *mergeOp) mergeBatch(from, to int) error {
 		}
 	}
 	for i := range rows {
-		c := o.changeAt(from+i, o.n.RowKey)
+		c, err := o.changeAt(from+i, o.n.Row)
+		if err != nil {
+			return err
+		}
 		m := &rows[i]
 		if m.key != nil {
 			if o.changed[string(m.key)] || o.r.HasRow(m.key) {
@@ -175,8 +179,9 @@ func (o *mergeOp) lock(rows []*mergeRow, lock txn.Locking) error {
 		if m.same || value == nil {
 			return nil
 		}
-		newer, err := o.refresh(o.changeAt(m.at, o.n.RowKey), value, ts)
-		m.same = !newer
+		in := o.input.Row(nil, m.at)
+		newer, err := o.refreshXmin(in, value, ts)
+		m.same = !newer && bytes.Equal(value, in[o.n.Row.Value].Bytes())
 		if m.same || err != nil {
 			return err
 		}
@@ -205,7 +210,7 @@ func changesKey(a *plan.PMergeAction) bool {
 // match returns the kind of an input row.
 func (o *mergeOp) match(in types.Row) plan.Match {
 	switch {
-	case in[o.n.RowKey].IsNull():
+	case in[o.n.Row.Key].IsNull():
 		return plan.SourceOnly
 	case o.n.HasSource >= 0 && in[o.n.HasSource].IsNull():
 		return plan.TargetOnly
@@ -238,7 +243,6 @@ func (o *mergeOp) lookAgain(c *change, m *mergeRow) error {
 		if err := o.lock([]*mergeRow{m}, lockFor(changesKey(m.action))); err != nil {
 			return err
 		}
-		*c = o.changeAt(m.at, o.n.RowKey) // lock has replaced the version that was read
 	}
 	if m.same {
 		return nil
@@ -247,8 +251,8 @@ func (o *mergeOp) lookAgain(c *change, m *mergeRow) error {
 	m.value = nil // free the memory
 	visible := value != nil
 	if visible {
-		newer, err := o.refresh(*c, value, m.version)
-		if err != nil || !newer {
+		err := o.refresh(c, value, m.version)
+		if err != nil {
 			return err
 		}
 		if visible, err = run.AllTrue(o.r.Eval, o.n.Visible, c.input); err != nil {
@@ -302,6 +306,9 @@ func (o *mergeOp) do(a *plan.PMergeAction, c change) error {
 		if a.Event == catalog.TriggerUpdate {
 			using = n.UpdateUsing
 		}
+		if err := o.load(&c, func(ord int) bool { return checksRead(ord, using) }); err != nil {
+			return err
+		}
 		if err := c.from.w.checkPolicies(using, c.old, "target row", " (USING expression)"); err != nil {
 			return err
 		}
@@ -315,27 +322,27 @@ func (o *mergeOp) do(a *plan.PMergeAction, c change) error {
 	return err
 }
 
-// refresh updates the old row and the input of c to the version that the lock has found. It reports whether they have changed.
-func (o *mergeOp) refresh(c change, value []byte, version hlc.Timestamp) (newer bool, err error) {
-	codec := c.from.w.codec
-	o.fresh = run.SizedRow(o.fresh, len(c.old))
-	if err := codec.DecodeRow(o.fresh, c.key, value); err != nil {
-		return false, err
-	}
-	if at := o.n.Xmin; at >= 0 {
-		xmin, err := o.r.Xmin(codec, c.key, value, version)
-		if err != nil {
-			return false, err
-		}
-		newer, c.input[at] = int64(xmin) != c.input[at].Int(), types.NewInt(int64(xmin))
-	}
-	if !newer && !differInRead(c.from.oldAt, c.old, o.fresh) {
+// refreshXmin updates the xmin in an input row, if it has one, and reports whether that has changed.
+func (o *mergeOp) refreshXmin(in types.Row, value []byte, version hlc.Timestamp) (newer bool, err error) {
+	at, key := o.n.Xmin, in[o.n.Row.Key].Bytes()
+	if at < 0 {
 		return false, nil
 	}
-	for ord, at := range c.from.oldAt {
+	xmin, err := o.r.Xmin(o.targetOf(key).w.codec, key, value, version)
+	newer, in[at] = int64(xmin) != in[at].Int(), types.NewInt(int64(xmin))
+	return newer, err
+}
+
+// refresh updates the old row and the input of c to the version that the lock has found.
+func (o *mergeOp) refresh(c *change, value []byte, version hlc.Timestamp) error {
+	_, err := o.refreshXmin(c.input, value, version)
+	if err := cmp.Or(err, c.setOld(c.old, value)); err != nil {
+		return err
+	}
+	for ord, at := range o.plans[c.from].Old {
 		if at >= 0 {
-			c.input[at], c.old[ord] = o.fresh[ord], o.fresh[ord]
+			c.input[at] = c.old[ord]
 		}
 	}
-	return true, nil
+	return o.r.LoadValues(c.input, run.All)
 }

@@ -10,8 +10,8 @@ import (
 // with INSTEAD OF triggers. The input has locked the rows of a table.
 type modifyOp struct {
 	changeOp
-	event  catalog.TriggerType
-	rowKey int
+	event catalog.TriggerType
+	row   plan.StoredRow
 	// seen has the keys of the processed rows if the input may return a row more than once. Only the first counts.
 	seen map[string]bool
 	// positions has the first position of each row in the input. comesAfter builds it when it is first needed.
@@ -20,27 +20,27 @@ type modifyOp struct {
 
 // NewUpdate returns the operator for UPDATE.
 func NewUpdate(r *State, in run.Operator, n *plan.PUpdate) Operator {
-	o := &modifyOp{event: catalog.TriggerUpdate, rowKey: n.RowKey}
-	o.pipeline = pipeline{r: r, root: r.newTarget(&n.TableWrite, n.Old, n.Set, n.RowChecks), postponed: &postponed{comesAfter: o.comesAfter}}
+	o := &modifyOp{event: catalog.TriggerUpdate, row: n.Row}
+	o.pipeline = pipeline{r: r, root: r.newTarget(&n.TableWrite, n.Set, n.RowChecks), postponed: &postponed{comesAfter: o.comesAfter}}
 	for _, p := range n.Parts {
-		o.addPart(r.newTarget(&p.TableWrite, p.Old, p.Set, p.RowChecks))
+		o.addPart(r.newTarget(&p.TableWrite, p.Set, p.RowChecks))
 	}
 	return o.reading(n, in, n.Joined, n.InPlace)
 }
 
 // NewDelete returns the operator for DELETE.
 func NewDelete(r *State, in run.Operator, n *plan.PDelete) Operator {
-	o := &modifyOp{event: catalog.TriggerDelete, rowKey: n.RowKey}
-	o.pipeline = pipeline{r: r, root: r.newTarget(&n.TableWrite, n.Old, nil, nil)}
+	o := &modifyOp{event: catalog.TriggerDelete, row: n.Row}
+	o.pipeline = pipeline{r: r, root: r.newTarget(&n.TableWrite, nil, nil)}
 	for _, p := range n.Parts {
-		o.addPart(r.newTarget(&p.TableWrite, p.Old, nil, nil))
+		o.addPart(r.newTarget(&p.TableWrite, nil, nil))
 	}
 	return o.reading(n, in, n.Joined, n.InPlace)
 }
 
 // NewInsteadOf returns the operator that passes changes to the INSTEAD OF triggers of a view.
 func NewInsteadOf(r *State, in run.Operator, n *plan.PInsteadOf) Operator {
-	o := &modifyOp{event: n.Event, rowKey: -1}
+	o := &modifyOp{event: n.Event, row: plan.StoredRow{Key: -1}}
 	o.pipeline = pipeline{r: r, root: r.viewTarget(&n.TableWrite, n.Old, n.Set), instead: true}
 	return o.reading(n, in, false, false)
 }
@@ -67,7 +67,10 @@ func (o *modifyOp) Execute() error {
 // changeRows applies the changes for o.input. It skips the rows that another part of the statement has changed.
 func (o *modifyOp) changeRows() error {
 	for i := range o.input.Len() {
-		c := o.changeAt(i, o.rowKey)
+		c, err := o.changeAt(i, o.row)
+		if err != nil {
+			return err
+		}
 		if c.from == nil || o.seen[string(c.key)] || o.r.HasRow(c.key) {
 			continue
 		}
@@ -94,7 +97,7 @@ func (o *modifyOp) comesAfter(rowKey []byte, position int) (bool, error) {
 	if o.positions == nil {
 		o.positions = make(map[string]int)
 		for i := o.input.Len() - 1; i > position; i-- {
-			key := o.input.Get(i, o.rowKey)
+			key := o.input.Get(i, o.row.Key)
 			o.positions[string(key.Bytes())] = i
 			if err := o.r.Mem.Grow(key.Size()); err != nil {
 				return false, err

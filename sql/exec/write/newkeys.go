@@ -167,7 +167,10 @@ func (w *writer) Duplicate(ctx context.Context, entry, value []byte) (err error)
 		return w.tableError(sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", x.Name), "", x.Name)
 	}
 	row := make(types.Row, len(w.t.Columns))
-	if err := w.codec.DecodeRow(row, key, value); err != nil {
+	if x == &w.t.Primary { // the external values may not have been written yet
+		return cmp.Or(w.codec.DecodeRow(row, key, value), w.duplicate(x, row))
+	}
+	if err := w.r.DecodeKeys(w.t, row, key, value); err != nil {
 		return err
 	}
 	ks, err := w.uniqueKeys(nil, row, nil)

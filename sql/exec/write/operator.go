@@ -92,38 +92,50 @@ func (o *changeOp) eachPortion(process func() error) error {
 		if b == nil {
 			return process()
 		}
-		if err := cmp.Or(o.input.Add(b), o.r.Canceled()); err != nil {
-			return err
-		}
 		if o.streams || o.rowByRow {
-			if err := process(); err != nil {
-				return err
-			}
-			o.input.Reset()
+			err = o.processBatch(b, process)
+		} else {
+			err = o.input.Add(b)
+		}
+		if err := cmp.Or(err, o.r.Canceled()); err != nil {
+			return err
 		}
 	}
 }
 
-// changeAt returns the old side of the change for row i of o.input. It is valid until the next call. rowKey is the input position of the
-// row's key, or -1. The change has no old row if that key is NULL.
-func (o *changeOp) changeAt(i, rowKey int) change {
-	o.inputRow = o.input.Row(o.inputRow[:0], i)
-	c := change{input: o.inputRow, position: i}
-	if rowKey >= 0 && c.input[rowKey].IsNull() {
-		return c
-	}
-	if !o.instead {
-		c.key = c.input[rowKey].Bytes()
-	}
-	c.from = o.targetOf(c.key)
-	o.oldRow = run.SizedRow(o.oldRow, len(c.from.oldAt))
-	for ord, at := range c.from.oldAt {
-		if at >= 0 {
-			o.oldRow[ord] = c.input[at]
+// processBatch processes a batch in small portions, which need little memory.
+func (o *changeOp) processBatch(b *types.Batch, process func() error) error {
+	for from, sel, n := 0, b.Sel, b.Len(); from < n; from += queueRows {
+		b.Sel = sel
+		run.SliceBatch(b, from, min(from+queueRows, n))
+		if err := o.input.Add(b); err != nil {
+			return err
 		}
+		if err := process(); err != nil {
+			return err
+		}
+		o.input.Reset()
 	}
-	c.old = o.oldRow
-	return c
+	return nil
+}
+
+// changeAt returns the old side of the change for row i of o.input. It is valid until the next call. at.Key may be -1 for a view. The
+// change has no old row if the key is NULL.
+func (o *changeOp) changeAt(i int, at plan.StoredRow) (c change, err error) {
+	o.inputRow = o.input.Row(o.inputRow[:0], i)
+	c = change{input: o.inputRow, position: i}
+	if at.Key >= 0 && c.input[at.Key].IsNull() {
+		return c, nil
+	}
+	if o.instead {
+		c.from, c.old = o.root, raised(o.root.oldAt, c.input)
+		return c, nil
+	}
+	c.key = c.input[at.Key].Bytes()
+	c.from = o.targetOf(c.key)
+	o.oldRow = run.SizedRow(o.oldRow, len(c.from.w.t.Columns))
+	err = c.setOld(o.oldRow, c.input[at.Value].Bytes())
+	return c, err
 }
 
 // readsAfterWrites reports whether new values or the checks of views may read the table that the statement writes.

@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/partitioning"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -188,7 +189,7 @@ func (p *pipeline) leave(c *change) (leaves bool, err error) {
 	if stays, err := w.belongs(c.row); stays || err != nil {
 		return false, err
 	}
-	if p.router != nil {
+	if err = p.load(c, run.All); err == nil && p.router != nil {
 		top, err = p.router()
 	}
 	if err != nil {

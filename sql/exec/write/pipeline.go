@@ -89,6 +89,9 @@ func (p *pipeline) apply(c change) (ok bool, err error) {
 // prepare computes the final row and its table, and checks all that concerns this row alone. It returns false if a trigger skips
 // the change.
 func (p *pipeline) prepare(c *change) (ok bool, err error) {
+	if err := p.loadUsed(c); err != nil {
+		return false, err
+	}
 	switch c.event() {
 	case catalog.TriggerInsert:
 		ok, err = p.beforeInsert(c)
@@ -97,14 +100,16 @@ func (p *pipeline) prepare(c *change) (ok bool, err error) {
 	case catalog.TriggerDelete:
 		ok, err = p.beforeRow(c, catalog.TriggerDelete)
 	}
-	if !ok || err != nil || c.to == nil {
-		return ok, err
+	if !ok || err != nil {
+		return false, err
 	}
-	policies := c.to.updatePolicies
-	if c.from == nil {
-		policies = c.to.insertPolicies
+	if c.to == nil {
+		return true, p.loadIndexed(c)
 	}
-	if err := c.to.w.complete(c.row, policies); err != nil {
+	if err := c.complete(); err != nil {
+		return false, err
+	}
+	if err := p.loadIndexed(c); err != nil {
 		return false, err
 	}
 	return true, p.findNewKeys(c)
@@ -120,8 +125,12 @@ func (p *pipeline) beforeInsert(c *change) (ok bool, err error) {
 	if err := c.to.w.assignRowID(c.row); err != nil {
 		return false, err
 	}
-	if c.from != nil && firesBeforeRows(c.to.w.t, catalog.TriggerInsert) { // these triggers must not see the old row
+	// The triggers between the two halves of a move see neither row.
+	if c.from != nil && (firesBeforeRows(c.to.w.t, catalog.TriggerInsert) || hasConditions(c.from.w.t)) {
 		if err := p.vacate(c); err != nil {
+			return false, err
+		}
+		if err := p.r.queueDelete(c); err != nil {
 			return false, err
 		}
 	}
@@ -199,11 +208,7 @@ func (p *pipeline) store(c *change) error {
 		return err
 	}
 	c.count(p.r.Changes)
-	p.r.turn++
-	if err := p.r.constraints.add(c); err != nil {
-		return err
-	}
-	return c.queueTriggers()
+	return p.r.queueWork(c)
 }
 
 // report checks a written change against the views, counts it for the command tag, and evaluates RETURNING.

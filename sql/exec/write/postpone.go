@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 )
 
@@ -138,8 +139,11 @@ func (p *pipeline) vacate(c *change) error {
 	if err := p.checkOld(c); err != nil {
 		return err
 	}
+	if err := p.load(c, run.All); err != nil {
+		return err
+	}
 	c.vacated = true
-	return c.from.w.replace(c.old, c.key, nil)
+	return c.from.w.replace(c.old, c.stored, c.key, nil)
 }
 
 // cascadesFrom reports whether a foreign key with ON UPDATE CASCADE may reference an index of the table.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -25,6 +26,9 @@ func (w *writer) withRow(e *sqlstate.Error, row types.Row) *sqlstate.Error {
 		t, row = named, raised(t.ColumnsIn(named), row)
 	}
 	if w.r.Host.HidesRows(t) {
+		return e
+	}
+	if row = slices.Clone(row); w.r.LoadValues(row, run.All) != nil {
 		return e
 	}
 	var names, values []string

@@ -11,12 +11,13 @@ import (
 type SingleRow struct {
 	p        pipeline
 	event    catalog.TriggerType
+	old      types.Row
 	returned *types.Batch
 }
 
 // NewSingleRow returns the producer for the root of r's plan. set computes the new row.
 func NewSingleRow(r *State, n *plan.TableWrite, event catalog.TriggerType, set []plan.Computed) *SingleRow {
-	s := &SingleRow{event: event, p: pipeline{r: r, root: r.newTarget(n, nil, set, n.RowChecks)}}
+	s := &SingleRow{event: event, p: pipeline{r: r, root: r.newTarget(n, set, n.RowChecks)}}
 	if n.Returning != nil {
 		s.returned = run.NewBatch(r.Plan.Root.Phys().Types())
 		s.p.returning.emit = func(row types.Row) error {
@@ -31,14 +32,21 @@ func NewSingleRow(r *State, n *plan.TableWrite, event catalog.TriggerType, set [
 // Start begins the statement, before the caller looks for the row.
 func (s *SingleRow) Start() error { return s.p.begin(s.event) }
 
-// Change changes the locked row old, or inserts a row, and finishes the statement. input is the row to which the assignments refer.
+// Change changes a locked row, or inserts a row, and finishes the statement. input is the row to which the assignments refer.
 // The result is that of RETURNING, or nil.
-func (s *SingleRow) Change(old types.Row, key []byte, input types.Row) (*types.Batch, error) {
+func (s *SingleRow) Change(key, value []byte, input types.Row) (*types.Batch, error) {
 	p, r := &s.p, s.p.r
 	if n, ok := r.Plan.Root.(*plan.PInsert); ok && r.mayClaim(n) {
 		r.keyCheck = checkByClaim
 	}
-	if _, err := p.applyEvent(s.event, change{from: p.root, old: old, key: key, input: input}, p.root.set); err != nil {
+	c := change{from: p.root, key: key, input: input}
+	if s.event != catalog.TriggerInsert {
+		s.old = run.SizedRow(s.old, len(p.root.w.t.Columns))
+		if err := c.setOld(s.old, value); err != nil {
+			return nil, err
+		}
+	}
+	if _, err := p.applyEvent(s.event, c, p.root.set); err != nil {
 		return nil, r.firstError(err)
 	}
 	return s.returned, r.Finish()

@@ -228,20 +228,6 @@ func concerns(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType, s
 	})
 }
 
-// queueTriggers queues the AFTER triggers of a change. A move to another partition is a delete and an insert there.
-func (c *change) queueTriggers() error {
-	if err := c.collectInAncestors(); err != nil {
-		return err
-	}
-	if !c.moves() {
-		return cmp.Or(c.to, c.from).afterRow(c.event(), c.old, c.row, c.oldXmin)
-	}
-	if err := c.from.afterRow(catalog.TriggerDelete, c.old, nil, c.oldXmin); err != nil {
-		return err
-	}
-	return c.to.afterRow(catalog.TriggerInsert, nil, c.row, 0)
-}
-
 // afterRow queues the AFTER triggers for one event. They fire at the end of the statement or, if they are deferred, of the transaction.
 func (t *target) afterRow(event catalog.TriggerType, old, row types.Row, xmin uint32) error {
 	w := t.w
@@ -447,5 +433,9 @@ func hasTriggers(t *catalog.Table) bool { return len(t.Triggers) > 0 }
 
 // firesBetweenRows reports whether a trigger or its condition may run between two changes of a statement.
 func firesBetweenRows(t *catalog.Table, events catalog.TriggerType) bool {
-	return firesBeforeRows(t, events) || slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.When != nil })
+	return firesBeforeRows(t, events) || hasConditions(t)
+}
+
+func hasConditions(t *catalog.Table) bool {
+	return slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.When != nil })
 }

@@ -365,12 +365,18 @@ func (o *upserter) conflict(to upsertTarget, hit *uniqueKey, value []byte, row t
 			WithHint("Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")
 	}
 	width := len(to.w.t.Columns)
-	both := make(types.Row, 2*width)
-	if err := to.w.codec.DecodeRow(both[:width], rowKey, value); err != nil {
+	update := []change{{from: to.target, key: rowKey, keysLocked: to.rowLock().Strength == kv.LockUpdate, to: to.target}}
+	c, clause := &update[0], to.clause
+	if err := c.setOld(make(types.Row, width), value); err != nil {
 		return err
 	}
-	old := slices.Clone(both[:width])
-	copy(both[width:], row)
+	used := func(ord int) bool {
+		return reads(clause.Where, ord) || setReads(clause.Set, ord) || checksRead(ord, clause.Using, clause.Visible)
+	}
+	if err := o.p.load(c, used); err != nil {
+		return err
+	}
+	both := slices.Concat(c.old, row)
 	violation, err := to.w.policyViolation(to.clause.Using, both, "new row", " (USING expression)")
 	if err != nil {
 		return err
@@ -391,14 +397,13 @@ func (o *upserter) conflict(to upsertTarget, hit *uniqueKey, value []byte, row t
 	if violation != nil {
 		return violation
 	}
-	next := slices.Clone(old)
-	if err := assign(o.r.Eval, next, to.clause.Set, both); err != nil {
+	c.row = slices.Clone(c.old)
+	if err := assign(o.r.Eval, c.row, clause.Set, both); err != nil {
 		return err
 	}
-	update := []change{{from: to.target, old: old, key: rowKey, keysLocked: to.rowLock().Strength == kv.LockUpdate, to: to.target, row: next}}
-	if ok, err := o.p.prepare(&update[0]); !ok || err != nil {
+	if ok, err := o.p.prepare(c); !ok || err != nil {
 		return err
 	}
-	o.touch(to, next)
+	o.touch(to, c.row)
 	return o.p.writeAll(update)
 }

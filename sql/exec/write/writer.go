@@ -27,7 +27,7 @@ type writer struct {
 	// named is t, or the ancestor through which it is written. Errors show rows with its columns.
 	named *catalog.Table
 	// indexOrds[i] lists the ordinals of the columns on which the entries of Table.Indexes[i] depend, including those of the
-	// primary key. It is nil if the entries also depend on expressions.
+	// primary key.
 	indexOrds [][]int
 	// deferrable is set if the table has a deferrable unique constraint. excludes is set if it has an exclusion constraint.
 	deferrable, excludes bool
@@ -104,23 +104,15 @@ func (w *writer) dependencies() {
 	}
 	w.primaryOrds = w.keyOrds[:len(w.t.Primary.Columns)] // the primary index comes first
 	w.indexOrds = make([][]int, len(w.t.Indexes))
-indexes:
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
 		w.deferrable, w.incomplete = w.deferrable || x.Deferrable, w.incomplete || !x.State.Readable()
 		w.excludes = w.excludes || x.Excludes()
-		if x.Predicate != nil {
-			continue
-		}
 		var ords []int
-		for _, c := range x.Columns {
-			if c.Expr != nil {
-				continue indexes
+		for ord, c := range w.t.Live {
+			if x.Uses(c.Num) {
+				ords = append(ords, ord)
 			}
-			ords = append(ords, w.t.MustOrdinal(c.Num))
-		}
-		for _, n := range x.Include {
-			ords = append(ords, w.t.MustOrdinal(n))
 		}
 		w.indexOrds[i] = append(ords, w.primaryOrds...)
 	}
@@ -128,7 +120,7 @@ indexes:
 
 // unaffected reports whether two rows, which may be nil, certainly have the same entries in index i.
 func (w *writer) unaffected(i int, a, b types.Row) bool {
-	return a != nil && b != nil && w.indexOrds[i] != nil && identicalIn(w.indexOrds[i], a, b)
+	return a != nil && b != nil && identicalIn(w.indexOrds[i], a, b)
 }
 
 // identicalIn reports whether two rows are identical in some columns. Equal values such as 1.0 and 1.00 have different index entries.
@@ -224,22 +216,23 @@ func (w *writer) indexedValues(i int, row types.Row, buf []types.Datum) ([]types
 	return w.keyValues(i, row, buf)
 }
 
-// encode sets w.key and w.value to the encoded row. The key of nil is empty.
-func (w *writer) encode(row types.Row) (err error) {
+// encode sets w.key and w.value to the encoded row, and returns its new external values. The key of nil is empty.
+func (w *writer) encode(row types.Row) (external []rowenc.ExternalValue, err error) {
 	if w.key = w.key[:0]; row == nil {
-		return nil
+		return nil, nil
 	}
 	if w.key, err = w.codec.AppendRowKey(w.key, row); err != nil {
-		return err
+		return nil, err
 	}
 	if err := w.r.Eval.Meter.RoomForParts(row); err != nil {
-		return err
+		return nil, err
 	}
+	row, external = w.codec.Externalize(w.key, row)
 	w.value = w.codec.AppendRow(w.value[:0], row)
 	if w.stamps {
 		w.value = rowenc.AppendStamp(w.value, w.r.AtSnapshot().XID())
 	}
-	return nil
+	return external, nil
 }
 
 // assignRowID sets the hidden row ID of a new row, if the table has one.
@@ -253,14 +246,15 @@ func (w *writer) assignRowID(row types.Row) error {
 }
 
 // replace replaces the stored row old by row, with their index entries, and records this in the journal. Either may be nil. The caller
-// has checked the new keys, unless they are checked late. Afterwards, w.key is the key of row.
-func (w *writer) replace(old types.Row, oldKey []byte, row types.Row) (err error) {
-	if old != nil {
-		if err := w.ownRow(oldKey); err != nil {
-			return err
-		}
+// has checked the new keys, unless they are checked late. stored is as in change. Afterwards, w.key is the key of row.
+func (w *writer) replace(old, stored types.Row, oldKey []byte, row types.Row) error {
+	if old == nil {
+		stored = nil
+	} else if err := w.ownRow(oldKey); err != nil {
+		return err
 	}
-	if err := w.encode(row); err != nil {
+	external, err := w.encode(row)
+	if err != nil {
 		return err
 	}
 	if old != nil && !bytes.Equal(w.key, oldKey) {
@@ -276,6 +270,9 @@ func (w *writer) replace(old types.Row, oldKey []byte, row types.Row) (err error
 	}
 	if row != nil && err == nil {
 		err = w.r.noteRow(w.key)
+	}
+	if err == nil {
+		err = w.writeExternal(old, stored, row, external)
 	}
 	for i := 0; i < len(w.t.Indexes) && err == nil; i++ {
 		switch x := &w.t.Indexes[i]; {

@@ -50,7 +50,7 @@ func (b *binder) selects(id plan.ColID) {
 		switch {
 		case c.Ord >= 0:
 			c.Rel.Access.Selects(c.Rel.Source.Cols()[c.Ord].Num, b.inRow)
-		case c.Ord != plan.RowKeyOrd: // a system column, whose ordinal is its number
+		case c.Ord > plan.RowKeyOrd: // a system column, whose ordinal is its number
 			c.Rel.Access.Selects(catalog.AttNum(c.Ord), b.inRow)
 		}
 	}

@@ -221,8 +221,10 @@ func (b *binder) indexExprs(r *plan.Relation) {
 func (b *binder) hidden(r *plan.Relation, ord int) plan.ColID {
 	if r.Hidden(ord) == plan.NoCol {
 		name := "rowkey"
-		if ord != plan.RowKeyOrd {
+		if ord > plan.RowKeyOrd {
 			name = catalog.SystemColumns[-ord-1].Name
+		} else if ord == plan.RowValueOrd {
+			name = "rowvalue"
 		}
 		r.SetHidden(ord, b.newColumn(plan.Column{Name: name, T: plan.HiddenType(ord), Rel: r, Ord: ord, NotNull: true, IsCtid: ord == plan.CtidOrd}))
 	}

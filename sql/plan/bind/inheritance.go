@@ -8,7 +8,7 @@ import (
 )
 
 // Tables that inherit from the target of a statement are planned like partitions. A descendant may have more columns than the
-// target. A statement that writes its rows also has to read these columns (Relation.Extra).
+// target.
 
 // descendants adds Relations for r's table and all tables that inherit from it, directly or not. Rows in temporary tables of
 // other sessions do not count.
@@ -41,26 +41,13 @@ func (b *binder) descendants(r *plan.Relation, writes bool) error {
 			case id != plan.NoCol:
 				b.md.Columns[id].NotNull = b.md.Columns[id].NotNull && (col.NotNull || col.Hidden)
 			case writes && !col.Dropped:
-				c.Cols[i] = b.extra(r, c, i)
+				c.Cols[i] = b.newColumn(plan.Column{Name: c.Table.Columns[i].Name, T: c.Table.Columns[i].Type, Rel: c, Ord: i})
 			}
 		}
 		b.indexExprs(c)
 		r.Partitions = append(r.Partitions, c)
 	}
 	return nil
-}
-
-// extra returns a column of r for column i of its descendant c. Descendants share columns with the same name and type.
-func (b *binder) extra(r, c *plan.Relation, i int) plan.ColID {
-	col := &c.Table.Columns[i]
-	for _, id := range r.Extra {
-		if o := &b.md.Columns[id]; o.Name == col.Name && o.T == col.Type && !slices.Contains(c.Cols, id) {
-			return id
-		}
-	}
-	id := b.newColumn(plan.Column{Name: col.Name, T: col.Type, Rel: c, Ord: i})
-	r.Extra = append(r.Extra, id)
-	return id
 }
 
 // descend adds the descendants of the target to w.Parts, after the target itself.

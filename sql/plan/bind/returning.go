@@ -134,6 +134,7 @@ func (b *binder) rowVersion(w *plan.TargetWrite, isNew bool) *plan.RowVersion {
 		rel := *w.Rel
 		rel.Cols = b.newRow(w.Rel)
 		rel.SetHidden(plan.RowKeyOrd, plan.NoCol)
+		rel.SetHidden(plan.RowValueOrd, plan.NoCol)
 		for _, c := range catalog.SystemColumns {
 			ord := int(c.Num)
 			rel.SetHidden(ord, b.newColumn(plan.Column{Name: c.Name, T: plan.HiddenType(ord), Rel: &rel, Ord: ord}))

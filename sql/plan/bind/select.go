@@ -83,7 +83,7 @@ func (b *binder) finish(out *plan.Logical, bq *boundQuery) {
 		rc := plan.ResultColumn{Name: c.name, T: col.T}
 		if col.View != 0 {
 			rc.Table, rc.Num = col.View, col.ViewNum
-		} else if col.Rel != nil && col.Ord != plan.RowKeyOrd {
+		} else if col.Rel != nil && col.Ord > plan.RowKeyOrd {
 			rc.Table = col.Rel.Source.Head().ID
 			rc.Num = catalog.AttNum(col.Ord)
 			if col.Ord >= 0 {

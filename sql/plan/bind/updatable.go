@@ -525,6 +525,7 @@ func (b *binder) targetRows(t *writeTarget, te *ast.TableRef, command byte) (*pl
 	r, it := b.newRelation(t.table, ref)
 	r.Access = t.access
 	b.hidden(r, plan.RowKeyOrd)
+	b.hidden(r, plan.RowValueOrd)
 	node, err := b.readTarget(t, r, command)
 	if err == nil && t.views != nil {
 		it, node, err = b.shownRows(t, te, r, node)

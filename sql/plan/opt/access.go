@@ -394,8 +394,13 @@ func covers(t *catalog.Table, x *catalog.Index, rel *plan.Relation, need plan.Co
 			return false
 		}
 	}
-	// The xmin of an index entry may be too old, because the entry is not written again when other columns of its row change.
-	return !need.Has(rel.Hidden(plan.XminOrd))
+	return !needsRow(rel, need)
+}
+
+// needsRow reports whether need has a hidden column that no index entry can supply. The xmin of an entry may be too old, because the
+// entry is not written again when other columns of its row change.
+func needsRow(rel *plan.Relation, need plan.ColSet) bool {
+	return need.Has(rel.Hidden(plan.XminOrd)) || need.Has(rel.Hidden(plan.RowValueOrd))
 }
 
 // matchIndex returns the path with the tightest bounds on an index. It returns nil if the index cannot be used, as for an

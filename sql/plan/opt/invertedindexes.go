@@ -85,7 +85,7 @@ func (m *keyMatcher) covers(need plan.ColSet) bool {
 			return false
 		}
 	}
-	return !need.Has(m.rel.Hidden(plan.XminOrd))
+	return !needsRow(m.rel, need)
 }
 
 func (m *keyMatcher) match(e expr.Expr) (plan.KeyCond, bool) {

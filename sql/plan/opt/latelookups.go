@@ -1,24 +1,24 @@
 package opt
 
 import (
+	"cmp"
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 )
 
-// lateLookups plans a sort with a limit over a full-text search, if the index alone can compute the sort keys. Only the rows that
-// the sort returns are then read from the table, and only they get the other items of the projection. lateLookups returns nil if
-// the query has another form.
+// lateLookups plans a sort with a limit that reads most columns of a table only for the rows that it returns. This pays for a full-text
+// search whose index can compute the sort keys, and for large values. lateLookups returns nil in other cases.
 func (o *optimizer) lateLookups(input plan.Node, keys []plan.SortKey, req *request, count, offset expr.Expr) *phys {
-	p, ok := input.(*plan.Project)
-	if !ok || count == nil || !o.applies(rule.LateLookups) {
+	if count == nil || !o.applies(rule.LateLookups) {
 		return nil
 	}
-	s, _ := searchedTable(p.Input)
-	if s == nil {
-		return nil
+	p, ok := input.(*plan.Project)
+	if !ok {
+		p = &plan.Project{Input: input, Items: o.passAll(o.physCols(input.Columns(nil)))}
 	}
 	// early is the projection below the sort, and late has the items above it. sorted are the columns of early, and needed those that
 	// late reads from the table.
@@ -32,6 +32,22 @@ func (o *optimizer) lateLookups(input plan.Node, keys []plan.SortKey, req *reque
 		case req.cols.Has(it.ID):
 			late = append(late, it)
 			needed.AddUsed(it.Expr)
+		}
+	}
+	for id := range sorted {
+		delete(needed, id)
+	}
+	s := o.scanOfLargeValues(p.Input, needed)
+	large := s != nil
+	if !large {
+		if s, _ = searchedTable(p.Input); s == nil || !ok {
+			return nil
+		}
+	}
+	for _, id := range p.Input.Columns(nil) {
+		if needed.Has(id) && !slices.Contains(s.Rel.Cols, id) { // a hidden column, or one of another table
+			sorted.Add(id)
+			early.Items = append(early.Items, o.md.Pass(id))
 		}
 	}
 	var primary []expr.Expr
@@ -53,11 +69,37 @@ func (o *optimizer) lateLookups(input plan.Node, keys []plan.SortKey, req *reque
 		return nil
 	}
 	in := o.plan(early, &request{cols: sorted})
-	if !readsOnlySearch(in.node) {
+	if !large && !readsOnlySearch(in.node) {
 		return nil
 	}
 	joined := o.joinRows(o.sortPhys(in, keys, count, offset), s.Rel, primary, needed, req.limit)
 	return &phys{node: o.projectPhys(joined, late).node, order: orderedBy(keys)}
+}
+
+// scanOfLargeValues returns a scan that has a part in each row of n, and whose needed columns usually have external values. It returns
+// nil if there is none.
+func (o *optimizer) scanOfLargeValues(n plan.Node, needed plan.ColSet) *plan.Scan {
+	switch n := n.(type) {
+	case *plan.Filter:
+		return o.scanOfLargeValues(n.Input, needed)
+	case *plan.Join:
+		switch n.Kind {
+		case plan.InnerJoin:
+			return cmp.Or(o.scanOfLargeValues(n.Left, needed), o.scanOfLargeValues(n.Right, needed))
+		case plan.LeftJoin, plan.SemiJoin, plan.AntiJoin:
+			return o.scanOfLargeValues(n.Left, needed)
+		}
+	case *plan.Scan:
+		for ord, id := range n.Rel.Cols {
+			if !needed.Has(id) || n.Rel.Table == nil || n.Rel.Divided() {
+				continue
+			}
+			if c := o.est.columnStats(n.Rel, ord); c != nil && c.AvgWidth >= float64(rowenc.ExternalBytes) {
+				return n
+			}
+		}
+	}
+	return nil
 }
 
 // readsOnlySearch reports whether n is a search in an inverted index that does not read the table, or a projection of one.

@@ -23,13 +23,13 @@ func layoutOf(cols []plan.PhysCol) layout {
 	return l
 }
 
-// positions returns the position of each column, or -1 for NoCol.
+// positions returns the position of each column, or -1 if it has none.
 func (l layout) positions(ids []plan.ColID) []int {
 	out := make([]int, len(ids))
 	for i, id := range ids {
 		out[i] = -1
-		if id != plan.NoCol {
-			out[i] = l[id]
+		if at, ok := l[id]; ok && id != plan.NoCol {
+			out[i] = at
 		}
 	}
 	return out

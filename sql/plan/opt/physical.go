@@ -1,6 +1,7 @@
 package opt
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -305,12 +306,6 @@ func (o *optimizer) scanCols(rel *plan.Relation, need plan.ColSet) (cols []plan.
 			ords = append(ords, i)
 		}
 	}
-	for _, id := range rel.Extra {
-		if need.Has(id) {
-			cols = append(cols, o.physCol(id))
-			ords = append(ords, plan.NoOrd)
-		}
-	}
 	rel.EachHidden(func(ord int, id plan.ColID) {
 		if need.Has(id) {
 			cols = append(cols, o.physCol(id))
@@ -590,16 +585,14 @@ func (o *optimizer) planSort(n *plan.Sort, req *request, count, offset expr.Expr
 		sub.cols.Add(k.ID)
 	}
 	in := o.plan(n.Input, sub)
-	if !in.order.satisfies(keys) {
-		if p := o.lateLookups(n.Input, keys, sub, count, offset); p != nil {
-			return p
-		}
-	}
 	sorted := o.sortPhys(in, keys, count, offset)
 	if sorted == in {
 		return in
 	}
-	return o.incrementalSort(n.Input, sub, o.planNearest(n.Input, sub, sorted, count, offset), count, offset)
+	if other := o.incrementalSort(n.Input, sub, o.planNearest(n.Input, sub, sorted, count, offset), count, offset); other != sorted {
+		return other
+	}
+	return cmp.Or(o.lateLookups(n.Input, keys, sub, count, offset), sorted)
 }
 
 // afterSort splits a projection below a sort, so that volatile functions are evaluated after the sort. For example, nextval must

@@ -207,12 +207,11 @@ func (o *optimizer) conflict(n *plan.Insert, c *plan.Conflict) *plan.Conflict {
 }
 
 // writeSource plans the query for the rows that UPDATE or DELETE change, and the locks on these rows. As in PostgreSQL, a row is
-// only locked if it satisfies all conditions. old has the input position of each table column. joined says that the input may
+// only locked if it satisfies all conditions. joined says that the input may
 // return a row more than once.
-func (o *optimizer) writeSource(rel *plan.Relation, source plan.Node, need plan.ColSet, lock kv.LockStrength) (in *phys, old []int, joined bool) {
-	need.Add(rel.Cols...)
-	need.Add(rel.Extra...)
-	need.Add(rel.Hidden(plan.RowKeyOrd))
+func (o *optimizer) writeSource(rel *plan.Relation, source plan.Node, need plan.ColSet, lock kv.LockStrength) (in *phys, row plan.StoredRow, joined bool) {
+	key, value := rel.Hidden(plan.RowKeyOrd), rel.Hidden(plan.RowValueOrd)
+	need.Add(key, value)
 	need.Retain(plan.ColumnsOf(source))
 	locks := &plan.LockRows{Input: source, Targets: []plan.LockTarget{{Rel: rel, RowLock: plan.RowLock{Strength: lock}}}}
 	in = o.planLockRows(locks, &request{cols: need}, true)
@@ -227,8 +226,7 @@ func (o *optimizer) writeSource(rel *plan.Relation, source plan.Node, need plan.
 			}
 		})
 	}
-	old = lay.positions(rel.Cols)
-	return in, old, !lockable(source, locks.Targets)
+	return in, plan.StoredRow{Key: lay[key], Value: lay[value]}, !lockable(source, locks.Targets)
 }
 
 // lowerSet lowers assignments over a row with the given layout and width. A correlated subquery that several of them use runs once for
@@ -294,14 +292,12 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 	needOldXmin(&n.TargetWrite, need)
 	node := &plan.PUpdate{KeyChanged: changesKeys(&n.TargetWrite, n.Set)}
 	var in *phys
-	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockNoKeyUpdate)
-	lay := in.layout()
-	node.RowKey = lay[n.Rel.Hidden(plan.RowKeyOrd)]
-	node.Set = o.lowerSet(n.Set, lay, len(in.cols()))
+	in, node.Row, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockNoKeyUpdate)
+	node.Set = o.lowerSet(n.Set, in.layout(), len(in.cols()))
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), true)
 	for _, part := range n.Parts {
-		p := &plan.PUpdate{Old: oldOrds(&n.TargetWrite, part, node.Old, lay), KeyChanged: node.KeyChanged, Set: partSet(&n.TargetWrite, part, node.Set)}
+		p := &plan.PUpdate{KeyChanged: node.KeyChanged, Set: partSet(&n.TargetWrite, part, node.Set)}
 		p.TableWrite = o.partWrite(&n.TargetWrite, &node.TableWrite, part, in.cols(), true)
 		node.Parts = append(node.Parts, p)
 	}
@@ -349,13 +345,11 @@ func (o *optimizer) planDelete(n *plan.Delete) *phys {
 	needOldXmin(&n.TargetWrite, need)
 	node := &plan.PDelete{}
 	var in *phys
-	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockUpdate)
-	lay := in.layout()
-	node.RowKey = lay[n.Rel.Hidden(plan.RowKeyOrd)]
+	in, node.Row, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockUpdate)
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), false)
 	for _, part := range n.Parts {
-		p := &plan.PDelete{Old: oldOrds(&n.TargetWrite, part, node.Old, lay)}
+		p := &plan.PDelete{}
 		p.TableWrite = o.partWrite(&n.TargetWrite, &node.TableWrite, part, in.cols(), false)
 		node.Parts = append(node.Parts, p)
 	}
@@ -367,9 +361,11 @@ func (o *optimizer) planDelete(n *plan.Delete) *phys {
 func (o *optimizer) planMerge(n *plan.Merge) *phys {
 	need := inputsOf(nil, n.Returning, plan.SetOf(n.OwnColumns()))
 	needOldXmin(&n.TargetWrite, need)
-	need.Add(n.Rel.Cols...)
-	need.Add(n.Rel.Extra...)
-	need.Add(n.HasTarget, n.HasSource)
+	if n.Instead {
+		need.Add(n.Rel.Cols...)
+	}
+	value := n.Rel.Hidden(plan.RowValueOrd)
+	need.Add(n.HasTarget, n.HasSource, value)
 	need.AddUsed(n.Visible...)
 	delete(need, plan.NoCol)
 	node := &plan.PMerge{Xmin: -1, HasSource: -1, Instead: n.Instead}
@@ -399,7 +395,7 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 		node.Actions = append(node.Actions, p)
 	}
 	node.Old = lay.positions(n.Rel.Cols)
-	node.RowKey = lay[n.HasTarget]
+	node.Row = plan.StoredRow{Key: lay[n.HasTarget], Value: lay[value]}
 	if id := n.Rel.Hidden(plan.XminOrd); need.Has(id) {
 		node.Xmin = lay[id]
 	}

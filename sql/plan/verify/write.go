@@ -45,17 +45,17 @@ func (v *verifier) write(n plan.PhysNode, in row) row {
 		parts(v, n.Parts, in)
 		return v.target(&n.TableWrite, nil)
 	case *plan.PUpdate:
-		v.positions(n.Table, in, n.Old)
 		v.set(n.Table, in, n.Set)
 		if n.Whole == nil {
-			v.column(in, n.RowKey, plan.HiddenType(plan.RowKeyOrd))
+			v.column(in, n.Row.Key, plan.HiddenType(plan.RowKeyOrd))
+			v.column(in, n.Row.Value, plan.HiddenType(plan.RowValueOrd))
 		}
 		parts(v, n.Parts, in)
 		return v.target(&n.TableWrite, in)
 	case *plan.PDelete:
-		v.positions(n.Table, in, n.Old)
 		if n.Whole == nil {
-			v.column(in, n.RowKey, plan.HiddenType(plan.RowKeyOrd))
+			v.column(in, n.Row.Key, plan.HiddenType(plan.RowKeyOrd))
+			v.column(in, n.Row.Value, plan.HiddenType(plan.RowValueOrd))
 		}
 		parts(v, n.Parts, in)
 		return v.target(&n.TableWrite, in)

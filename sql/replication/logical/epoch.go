@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 )
 
 // epoch is the time between two changes of the catalog. It is immutable.
@@ -123,7 +124,7 @@ func (e *epoch) table(id catalog.ID) *catalog.Table {
 func (e *epoch) owner(key keys.Key) (*catalog.Table, *catalog.Index) {
 	id, _, _ := keys.DecodeTable(key)
 	t := e.table(catalog.ID(id))
-	if t == nil {
+	if t == nil || rowenc.IsExternalKey(key) {
 		return nil, nil
 	}
 	var prefix [16]byte
@@ -150,7 +151,7 @@ func spansOf(epochs []*epoch, unique bool) []keys.Span {
 			for x := range t.AllIndexes {
 				if id := [2]uint32{uint32(t.ID), x.ID}; (x == &t.Primary || unique && x.Unique) && !seen[id] {
 					seen[id] = true
-					spans = append(spans, t.IndexSpan(x))
+					spans = append(spans, keys.Span{Start: t.IndexSpan(x).Start, End: rowenc.Of(t).EntriesEnd(x)})
 				}
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -16,7 +17,7 @@ import (
 func Scan(ctx context.Context, db catalog.DB, t *catalog.Table, ts hlc.Timestamp, fn func(types.Row) error) error {
 	var row types.Row
 	return scan(ctx, patientSender{db}, t, ts, func(key, value []byte) (err error) {
-		if row, err = decode(row, t, key, value); err != nil {
+		if row, err = load(ctx, catalog.PastTxn{Sender: patientSender{db}, At: ts}, row, t, key, value); err != nil {
 			return err
 		}
 		return fn(row)
@@ -24,7 +25,7 @@ func Scan(ctx context.Context, db catalog.DB, t *catalog.Table, ts hlc.Timestamp
 }
 
 func scan(ctx context.Context, sender kv.Sender, t *catalog.Table, ts hlc.Timestamp, fn func(key, value []byte) error) error {
-	return catalog.ScanAll(ctx, catalog.PastTxn{Sender: sender, At: ts}, t.IndexSpan(&t.Primary), fn)
+	return catalog.ScanAll(ctx, catalog.PastTxn{Sender: sender, At: ts}, rowenc.RowSpan(t), fn)
 }
 
 // unavailablePause is the time between two attempts to read from an unavailable range.

@@ -93,7 +93,7 @@ func (o *output) transaction(ctx context.Context, ts hlc.Timestamp, e *epoch, ro
 
 // allRows delivers an insert for each row that a table has after the transaction.
 func (o *output) allRows(ctx context.Context, t *catalog.Table) error {
-	return scan(ctx, o.s.sender, t, o.ts, func(key, value []byte) error { return o.row(&change{table: t, key: key, value: value}) })
+	return scan(ctx, o.s.sender, t, o.ts, func(key, value []byte) error { return o.row(ctx, &change{table: t, key: key, value: value}) })
 }
 
 func (o *output) begin() error {
@@ -127,7 +127,7 @@ func (o *output) truncate(ctx context.Context) (loaded []*catalog.Table, err err
 		}
 		for _, t := range []*catalog.Table{r.old, r.table} {
 			if !reload {
-				if reload, err = o.hasChange(ctx, t.IndexSpan(&t.Primary), func(*change) bool { return true }); err != nil {
+				if reload, err = o.hasChange(ctx, rowenc.RowSpan(t), func(*change) bool { return true }); err != nil {
 					return nil, err
 				}
 			}
@@ -162,16 +162,16 @@ func (o *output) hasChange(ctx context.Context, span keys.Span, f func(*change) 
 }
 
 // row delivers the change of a row.
-func (o *output) row(c *change) (err error) {
+func (o *output) row(ctx context.Context, c *change) (err error) {
 	r := Row{Catalog: o.epoch.coll, Table: c.table, Rewritten: o.renewed[c.table] == rewritten, Large: o.large}
 	if c.old != nil {
-		if o.old, err = decode(o.old, c.table, c.key, c.old); err != nil {
+		if o.old, err = load(ctx, catalog.PastTxn{Sender: o.s.sender, At: o.ts.Prev()}, o.old, c.table, c.key, c.old); err != nil {
 			return err
 		}
 		r.Old = o.old
 	}
 	if c.value != nil {
-		if o.new, err = decode(o.new, c.table, c.key, c.value); err != nil {
+		if o.new, err = load(ctx, catalog.PastTxn{Sender: o.s.sender, At: o.ts}, o.new, c.table, c.key, c.value); err != nil {
 			return err
 		}
 		r.New = o.new
@@ -188,8 +188,17 @@ func decode(row types.Row, t *catalog.Table, key, value []byte) (types.Row, erro
 	return row, rowenc.Of(t).DecodeRow(row, key, value)
 }
 
+// load is like decode for a stored row, whose external values it reads with txn.
+func load(ctx context.Context, txn catalog.PastTxn, row types.Row, t *catalog.Table, key, value []byte) (types.Row, error) {
+	row, err := decode(row, t, key, value)
+	if err != nil || !rowenc.HasReferences(value) {
+		return row, err
+	}
+	return row, rowenc.Of(t).LoadRow(ctx, txn, row)
+}
+
 // listedRows delivers the rows of a transaction whose changes are in memory.
-func (o *output) listedRows(list []change) error {
+func (o *output) listedRows(ctx context.Context, list []change) error {
 	list, err := orderUpdates(list)
 	if err != nil {
 		return err
@@ -197,7 +206,7 @@ func (o *output) listedRows(list []change) error {
 	for k := range kinds {
 		for i := range list {
 			if c := &list[i]; c.kind() == k && o.renewed[c.table] == notRenewed {
-				if err := o.row(c); err != nil {
+				if err := o.row(ctx, c); err != nil {
 					return err
 				}
 			}
@@ -253,9 +262,9 @@ func (o *output) storedRowsOfKind(ctx context.Context, st *storedTable, k kind) 
 		if c.kind() != k {
 			return nil
 		}
-		return o.row(&c)
+		return o.row(ctx, &c)
 	}
-	return eachChange(ctx, o.s.sender, t.IndexSpan(&t.Primary), o.ts.Prev(), o.ts, func(c *change) error {
+	return eachChange(ctx, o.s.sender, rowenc.RowSpan(t), o.ts.Prev(), o.ts, func(c *change) error {
 		c.table = t
 		if !st.split || c.kind() != kindUpdate {
 			return emit(*c)

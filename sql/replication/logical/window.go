@@ -202,7 +202,7 @@ func (w *window) deliver(ctx context.Context, h Handler) error {
 		for n < len(list) && list[n].ts == ts {
 			n++
 		}
-		err := out.transaction(ctx, ts, w.epochAt(ts), func(context.Context) error { return out.listedRows(list[:n]) })
+		err := out.transaction(ctx, ts, w.epochAt(ts), func(ctx context.Context) error { return out.listedRows(ctx, list[:n]) })
 		if err != nil {
 			return err
 		}

@@ -6,12 +6,16 @@
 package backfill
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -51,12 +55,27 @@ func scanColumns(ctx context.Context, txn catalog.Txn, t *catalog.Table, wanted 
 			ords = append(ords, i)
 		}
 	}
-	dec := rowenc.Of(t).NewDecoder(&t.Primary, ords)
-	return catalog.ScanAll(ctx, txn, t.IndexSpan(&t.Primary), func(key, value []byte) (err error) {
+	codec := rowenc.Of(t)
+	dec := codec.NewDecoder(&t.Primary, ords)
+	decode := func(key, value []byte) (err error) {
 		for i, ord := range ords {
 			if row[ord], err = dec.Datum(i, key, value); err != nil {
 				return fmt.Errorf("table %q: %w", t.Name, err)
 			}
+		}
+		return codec.LoadRow(ctx, txn, row)
+	}
+	return catalog.ScanAll(ctx, txn, rowenc.RowSpan(t), func(key, value []byte) error {
+		err := decode(key, value)
+		// Each read of a catalog.Txn may see newer versions. So an external value counts as damaged only while its row is locked.
+		if e, ok := errors.AsType[*sqlstate.Error](err); ok && e.Code == sqlstate.DataCorrupted {
+			if value, ok, err = txn.Get(ctx, key, kv.LockShare); !ok || err != nil {
+				return err
+			}
+			err = decode(key, bytes.Clone(value))
+		}
+		if err != nil {
+			return err
 		}
 		return fn(row)
 	})

@@ -184,12 +184,18 @@ func (r *Rewrite) write(ctx context.Context, b *builder, source catalog.Txn) err
 		if key, err = codec.AppendRowKey(key[:0], row); err != nil {
 			return err
 		}
-		value = codec.AppendRow(value[:0], row)
+		stored, external := codec.Externalize(key, row)
+		value = codec.AppendRow(value[:0], stored)
 		if !unique.add(key) {
 			return duplicateRow(h, t, row)
 		}
 		if err := b.out.Put(ctx, &t.Primary, key, value); err != nil {
 			return err
+		}
+		for _, v := range external {
+			if err := b.out.Put(ctx, &t.Primary, v.Key, v.Data); err != nil {
+				return err
+			}
 		}
 		return b.add(ctx, row)
 	})

@@ -41,6 +41,7 @@ type Follower struct {
 
 	oldCodec, codec *rowenc.Codec
 	encoders        []*indexEncoder
+	load            func(old types.Row, at hlc.Timestamp) error
 	convert         func(old types.Row) (types.Row, error)
 	old             types.Row
 	// batch has the entries that have not been written yet. size is their number of bytes, including the old rows.
@@ -55,8 +56,11 @@ type entry struct {
 	from pair
 }
 
-// pair is an encoded row. A nil value means that the row does not exist.
-type pair struct{ key, value []byte }
+// pair is an encoded row at a timestamp. A nil value means that the row does not exist.
+type pair struct {
+	key, value []byte
+	at         hlc.Timestamp
+}
 
 // MayFollow reports whether a Follower can maintain an index. A Follower compares rows only by their keys, and cannot change the
 // graphs of a vector index.
@@ -73,6 +77,9 @@ func (r *Rewrite) Follow(ctx context.Context, h BuildHost, lockTimeout time.Dura
 	f := &Follower{
 		r: r, h: h, db: db, history: changes.Impatient{Sender: db, Wait: lockTimeout}, at: db.Now(),
 		oldCodec: rowenc.Of(r.Old), codec: rowenc.Of(r.New), convert: r.converter(ctx, h), old: make(types.Row, len(r.Old.Columns)),
+	}
+	f.load = func(old types.Row, at hlc.Timestamp) error {
+		return f.oldCodec.LoadRow(ctx, catalog.PastTxn{Sender: f.history, At: at}, old)
 	}
 	b, err := r.builder(ctx, h)
 	if err != nil {
@@ -143,7 +150,7 @@ func (f *Follower) pass(ctx context.Context, upTo hlc.Timestamp, version func(wa
 func (f *Follower) eachChanged(ctx context.Context, upTo hlc.Timestamp, fn func(was, is pair) error) error {
 	var was, is pair
 	old := f.r.Old
-	err := changes.Read(ctx, f.history, old.IndexSpan(&old.Primary), f.at, upTo, func(c changes.Change) error {
+	err := changes.Read(ctx, f.history, rowenc.RowSpan(old), f.at, upTo, func(c changes.Change) error {
 		if c.EndKey != nil {
 			return fmt.Errorf("the rows of table %q were dropped while they were copied", old.Name)
 		}
@@ -151,9 +158,9 @@ func (f *Follower) eachChanged(ctx context.Context, upTo hlc.Timestamp, fn func(
 			if err := fn(was, is); err != nil {
 				return err
 			}
-			was = pair{bytes.Clone(c.Key), bytes.Clone(c.Previous)}
+			was = pair{bytes.Clone(c.Key), bytes.Clone(c.Previous), f.at}
 		}
-		is = pair{was.key, bytes.Clone(c.Value)}
+		is = pair{was.key, bytes.Clone(c.Value), upTo}
 		return nil
 	})
 	if err != nil {
@@ -169,6 +176,9 @@ func (f *Follower) entries(from pair, fn func(e entry, duplicate func() error) e
 	if err := f.oldCodec.DecodeRow(f.old, from.key, from.value); err != nil {
 		return err
 	}
+	if err := f.load(f.old, from.at); err != nil {
+		return err
+	}
 	row, err := f.convert(f.old)
 	if err != nil {
 		return err
@@ -180,7 +190,12 @@ func (f *Follower) entries(from pair, fn func(e entry, duplicate func() error) e
 	if err != nil {
 		return err
 	}
-	err = fn(entry{key, f.codec.AppendRow(nil, row), from}, func() error { return duplicateRow(f.h, t, row) })
+	duplicate := func() error { return duplicateRow(f.h, t, row) }
+	stored, external := f.codec.Externalize(key, row)
+	err = fn(entry{key, f.codec.AppendRow(nil, stored), from}, duplicate)
+	for i := 0; i < len(external) && err == nil; i++ {
+		err = fn(entry{external[i].Key, external[i].Data, from}, duplicate)
+	}
 	for i := 0; i < len(f.encoders) && err == nil; i++ {
 		w := f.encoders[i]
 		err = w.entries(row, func() error {

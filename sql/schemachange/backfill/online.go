@@ -86,7 +86,7 @@ func (b *online) version(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	span := t.IndexSpan(&t.Primary)
+	span := rowenc.RowSpan(t)
 	switch {
 	case b.t == nil && span.Contains(b.job.Next):
 		b.next = b.job.Next
@@ -143,7 +143,7 @@ func (b *online) run(ctx context.Context) error {
 
 // portion inserts the entries of the next rows. It returns the number of rows and the start of the next portion, or nil at the end.
 func (b *online) portion(ctx context.Context, txn catalog.Txn) (resume keys.Key, n int, err error) {
-	span := b.t.IndexSpan(&b.t.Primary)
+	span := rowenc.RowSpan(b.t)
 	var rows kv.Rows
 	if resume, err = txn.ScanPage(ctx, b.next, span.End, int64(b.limit), &rows); err != nil {
 		return nil, 0, err
@@ -174,6 +174,9 @@ func (b *online) portion(ctx context.Context, txn catalog.Txn) (resume keys.Key,
 			if b.row[ord], err = b.decoder.Datum(i, key, value); err != nil {
 				return nil, 0, err
 			}
+		}
+		if err := rowenc.Of(b.t).LoadRow(ctx, txn, b.row); err != nil {
+			return nil, 0, err
 		}
 		err = w.entries(b.row, func() error {
 			if w.exclusive {

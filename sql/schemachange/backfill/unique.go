@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -95,7 +97,8 @@ func (u *uniqueKeys) verify(ctx context.Context, h Host, t *catalog.Table, ix *c
 		return nil
 	}
 	var n int64
-	err := catalog.ScanAll(ctx, h.Txn(), t.IndexSpan(ix), func(_, _ []byte) error {
+	span := keys.Span{Start: t.IndexSpan(ix).Start, End: rowenc.Of(t).EntriesEnd(ix)}
+	err := catalog.ScanAll(ctx, h.Txn(), span, func(_, _ []byte) error {
 		n++
 		return nil
 	})

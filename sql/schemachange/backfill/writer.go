@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 )
 
 const (
@@ -31,7 +32,7 @@ type Writer struct {
 
 	h       BuildHost
 	db      *Direct
-	buffers map[*catalog.Index]*sortBuffer
+	buffers map[keySpace]*sortBuffer
 	group   *errgroup.Group
 	ctx     context.Context // ends when a write has failed
 	// buffered is the size of all buffers. room is their limit.
@@ -40,9 +41,15 @@ type Writer struct {
 	spans []keys.Span
 }
 
+// keySpace identifies a buffer. External values have their own, so that rows in key order need no sort.
+type keySpace struct {
+	index    *catalog.Index
+	external bool
+}
+
 // NewWriter returns a Writer for indexes of t. The caller must close it.
 func NewWriter(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*catalog.Index) *Writer {
-	w := &Writer{h: h, db: h.Direct(), buffers: map[*catalog.Index]*sortBuffer{}, room: writeBytes, Temporary: t.Persistence == 't'}
+	w := &Writer{h: h, db: h.Direct(), buffers: map[keySpace]*sortBuffer{}, room: writeBytes, Temporary: t.Persistence == 't'}
 	for _, ix := range indexes {
 		w.spans = append(w.spans, t.IndexSpan(ix))
 	}
@@ -61,10 +68,11 @@ func (w *Writer) Put(ctx context.Context, ix *catalog.Index, key, value []byte) 
 	if w.db == nil {
 		return w.h.Txn().Put(ctx, bytes.Clone(key), bytes.Clone(value))
 	}
-	b := w.buffers[ix]
+	space := keySpace{ix, rowenc.IsExternalKey(key)}
+	b := w.buffers[space]
 	if b == nil {
 		b = new(sortBuffer)
-		w.buffers[ix] = b
+		w.buffers[space] = b
 	}
 	w.buffered += b.add(key, value)
 	if !b.unsorted && len(b.rows.Buf) >= writeBytes {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -152,7 +153,7 @@ func (x *Txn) IsSmall(t *catalog.Table) (bool, error) {
 		return true, nil
 	}
 	b := kv.Batch{Header: kv.Header{ReadTS: x.Node.Config.DB.Now()}}
-	span := t.IndexSpan(&t.Primary)
+	span := rowenc.RowSpan(t)
 	b.Ops = []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, MaxRows: smallRows + 1, Rows: new(kv.Rows)}}
 	err := x.Node.Config.DB.Send(x.Ctx, &b)
 	return err == nil && b.Ops[0].Rows.Count <= smallRows, err

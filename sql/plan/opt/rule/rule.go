@@ -76,7 +76,7 @@ const (
 	InvertedIndexes
 	// JoinOrder joins tables in the cheapest order instead of the written order.
 	JoinOrder
-	// LateLookups reads only the best rows of a full-text search from the table.
+	// LateLookups reads the rows of a full-text search, and large values, only after a sort with a LIMIT.
 	LateLookups
 	// LookupJoins finds the matching rows for each outer row in an index.
 	LookupJoins

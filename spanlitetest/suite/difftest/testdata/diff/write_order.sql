@@ -137,3 +137,18 @@ create trigger o_repair after insert on o_repaired for each row execute function
 insert into o_two values (1, 1);
 insert into o_repaired values (1, 1, 1), (2, 9, 9), (3, 9, 9), (4, 1, null);
 insert into o_repaired values (9, 1, null);
+
+-- A move is a delete, then an insert, and then an update for the keys that reference the parent.
+create table o_moving (id int primary key) partition by range (id);
+create table o_from partition of o_moving for values from (0) to (10);
+create table o_to partition of o_moving for values from (10) to (20);
+create table o_follows (id int references o_moving on update cascade);
+create table o_seen (n serial, op text, follows int);
+insert into o_moving values (1);
+insert into o_follows values (1);
+create function o_rows() returns bigint language plpgsql as 'begin return (select count(*) from o_moving); end';
+create function o_see() returns trigger language plpgsql as 'begin insert into o_seen (op, follows) select tg_op, id from o_follows; return null; end';
+create trigger o_deleted after delete on o_moving for each row when (o_rows() = 0) execute function o_see();
+create trigger o_inserted after insert on o_moving for each row execute function o_see();
+update o_moving set id = 11;
+select * from o_seen order by n;

@@ -1,0 +1,49 @@
+package exec_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+)
+
+// TestExternalValues counts the large values that each statement reads and writes, and those that are stored afterwards.
+func TestExternalValues(t *testing.T) {
+	const size = 100_000
+	db := newTestDB()
+	db.must(t, "create table doc (id int primary key, n int, body text not null)")
+	db.must(t, "create index doc_n on doc (n)")
+	for _, c := range []struct {
+		sql           string
+		moved, stored int
+	}{
+		{"insert into doc select i, i, repeat('x', 100000) from generate_series(1, 20) i", 20, 20},
+		{"select id, n from doc", 0, 20},
+		{"select count(*) from doc where body is not null", 0, 20},
+		{"select length(body) from doc where id % 10 = 0", 2, 20},
+		{"update doc set n = n + 1", 0, 20},
+		{"update doc set n = 0 where id = 1 returning length(body)", 1, 20},
+		{"insert into doc values (1, 1, '') on conflict (id) do update set n = 5", 0, 20},
+		{"merge into doc using (values (1)) s (k) on id = k when matched then update set n = 6", 0, 20},
+		{"update doc set body = repeat('y', 100000) where id = 2", 1, 20},
+		{"update doc set id = 30 where id = 2", 2, 20},
+		{"update doc set body = '' where id = 3", 0, 19},
+		{"delete from doc", 0, 0},
+	} {
+		db.kv.traffic = 0
+		db.must(t, c.sql)
+		require.Equal(t, c.moved, db.kv.traffic/size, c.sql)
+		require.Equal(t, c.stored, len(slices.Concat(db.kv.values...))/size, c.sql)
+	}
+}
+
+func TestDamagedExternalValue(t *testing.T) {
+	db := newTestDB()
+	db.must(t, "create table doc (id int primary key, body text)")
+	db.must(t, "insert into doc values (1, repeat('x', 100000))")
+	db.kv.values[slices.IndexFunc(db.kv.keys, rowenc.IsExternalKey)][7]++
+	require.Contains(t, db.exec("select length(body) from doc"), "XX001")
+	db.must(t, "delete from doc")
+}

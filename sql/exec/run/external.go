@@ -1,0 +1,86 @@
+package run
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// All selects each value for LoadValues.
+func All(int) bool { return true }
+
+// LoadValues replaces the wanted references among values by their external values (package rowenc).
+//
+// Most rows come from the statement snapshot. The others come from locking reads and from the checks of constraints, which see the
+// newest versions. So LoadValues tries both.
+func (r *State) LoadValues(values []types.Datum, wanted func(i int) bool) error {
+	var size int64
+	for i, d := range values {
+		if d.IsExternal() && wanted(i) {
+			size += int64(d.External().Size)
+		}
+	}
+	if size == 0 {
+		return nil
+	}
+	if err := r.Eval.Meter.Room(size); err != nil {
+		return err
+	}
+	missing, err := r.loadFrom(r.AtSnapshot(), values, wanted)
+	if missing == nil || err != nil {
+		return err
+	}
+	newest := r.WithWrites().AtNewest()
+	if missing, err = r.loadFrom(newest, values, wanted); missing == nil || err != nil {
+		return err
+	}
+	// Either the value is damaged, or the row was newer than the snapshot and has changed again. FOR KEY SHARE permits that.
+	key := rowenc.RowKeyOfExternal(missing.Key)
+	row, _, err := newest.Get(r.Ctx, key, txn.Locking{})
+	if bytes.Contains(row, rowenc.AppendReference(nil, missing)) {
+		return rowenc.ErrDamaged(missing)
+	}
+	return cmp.Or[error](err, &kv.RetryError{Reason: kv.RetryWriteTooOld, Conflict: kv.Conflict{Key: key}})
+}
+
+func (r *State) loadFrom(t Txn, values []types.Datum, wanted func(int) bool) (missing *types.External, err error) {
+	t.At.Unrecorded = true // a value changes only with its row
+	return rowenc.Load(values, wanted, func(ks [][]byte, f func(int, []byte) error) error {
+		return t.GetMany(r.Ctx, ks, txn.Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
+			if ts == 0 { // the memory belongs to the write buffer
+				value = longbytes.Clone(value)
+			}
+			return f(i, value)
+		})
+	})
+}
+
+// DecodeKeys decodes a row for the check of a constraint. It loads only the external values in keys, foreign keys and exclusion
+// constraints.
+func (r *State) DecodeKeys(t *catalog.Table, row types.Row, key, value []byte) error {
+	if !rowenc.HasReferences(value) {
+		return rowenc.Of(t).DecodeRow(row, key, value)
+	}
+	if err := rowenc.Of(t).DecodeRow(row, key, bytes.Clone(value)); err != nil { // the next request may reuse value
+		return err
+	}
+	return r.LoadValues(row, func(ord int) bool { return InConstraint(t, t.Columns[ord].Num) })
+}
+
+// InConstraint reports whether a key, a foreign key or an exclusion constraint uses a column.
+func InConstraint(t *catalog.Table, num catalog.AttNum) bool {
+	for x := range t.AllIndexes {
+		if (x.Unique || x.Constraint != 0) && x.Uses(num) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return slices.Contains(fk.Columns, num) })
+}

@@ -1,0 +1,160 @@
+package write
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// The rows of a change have references in place of their external values (package rowenc), until a step needs them. A reference that
+// reaches the writer is copied to the new row. So a statement neither reads nor writes the large values that it does not use.
+
+// setOld decodes the stored row into old, which becomes the old row of the change.
+func (c *change) setOld(old types.Row, value []byte) error {
+	codec := c.from.w.codec
+	c.old, c.stored = old, nil
+	err := codec.DecodeRow(old, c.key, value)
+	if rowenc.HasReferences(value) {
+		c.stored = slices.Clone(old)
+	}
+	codec.ClearDropped(old)
+	return err
+}
+
+// differsFrom reports whether a stored row is another version than the old row.
+func (c *change) differsFrom(value []byte) (bool, error) {
+	other := change{from: c.from, key: c.key}
+	if err := other.setOld(make(types.Row, len(c.old)), value); err != nil {
+		return false, err
+	}
+	a, b := c.old, other.old
+	if c.stored != nil {
+		a, b = c.stored, other.stored
+	}
+	return !slices.EqualFunc(a, b, types.Identical), nil
+}
+
+// load loads the wanted columns of the old row, and of the new row where it has kept them.
+func (p *pipeline) load(c *change, wanted func(ord int) bool) error {
+	if c.stored == nil {
+		return nil
+	}
+	if err := p.r.LoadValues(c.old, wanted); err != nil {
+		if retry, ok := errors.AsType[*kv.RetryError](err); ok && retry.Reason == kv.RetryWriteTooOld {
+			return cmp.Or(p.checkOld(c), err) // only a function of the statement can have changed the locked row
+		}
+		return err
+	}
+	for ord, d := range c.row {
+		if d.IsExternal() {
+			c.row[ord] = c.old[ord]
+		}
+	}
+	return nil
+}
+
+// reads reports whether an expression, which may be nil, uses a column. A subquery may use any.
+func reads(e expr.Expr, ord int) bool {
+	return e != nil && plan.Contains(e, func(e expr.Expr) bool {
+		q, isQuery := e.(*expr.Subquery)
+		c, isColumn := e.(*expr.ColumnRef)
+		return isQuery && q.Correlated || isColumn && c.Ordinal == ord
+	})
+}
+
+func checksRead(ord int, lists ...[]plan.Check) bool {
+	return slices.ContainsFunc(slices.Concat(lists...), func(k plan.Check) bool { return reads(k.Expr, ord) })
+}
+
+func setReads(set []plan.Computed, ord int) bool {
+	return slices.ContainsFunc(set, func(s plan.Computed) bool { return reads(s.Expr, ord) || reads(s.Shared, ord) })
+}
+
+// loadUsed loads the columns that expressions and constraints use. Triggers and the journal get whole rows.
+func (p *pipeline) loadUsed(c *change) error {
+	if c.stored == nil {
+		return nil
+	}
+	t, n, event := c.from, c.from.w.plan, c.event()
+	seesRows := func(g catalog.Trigger) bool {
+		return g.Type&event != 0 && (g.Type&catalog.TriggerRow != 0 || g.OldTable != "" || g.NewTable != "")
+	}
+	whole, err := t.w.isFollowed()
+	if err != nil {
+		return err
+	}
+	whole = whole || slices.ContainsFunc(n.Table.Triggers, seesRows) || slices.ContainsFunc(t.w.named.Triggers, seesRows)
+	exprs := slices.Clone(n.Returning)
+	for _, lv := range n.Above {
+		whole, exprs = whole || slices.ContainsFunc(lv.Table.Triggers, seesRows), append(exprs, lv.Keys...)
+	}
+	return p.load(c, func(ord int) bool {
+		return whole || run.InConstraint(n.Table, n.Table.Columns[ord].Num) ||
+			slices.Contains(n.Versions.Old, ord) || slices.Contains(n.Versions.New, ord) ||
+			slices.ContainsFunc(exprs, func(e expr.Expr) bool { return reads(e, ord) }) ||
+			event == catalog.TriggerUpdate && (setReads(t.regenerated, ord) || checksRead(ord, n.Checks, t.updatePolicies, t.views))
+	})
+}
+
+// loadIndexed loads the columns of the index entries that change. If the primary key changes, all values move to new keys.
+func (p *pipeline) loadIndexed(c *change) error {
+	if c.stored == nil || c.moves() { // leave has loaded all
+		return nil
+	}
+	w, old, row := c.from.w, c.old, c.row
+	return p.load(c, func(ord int) bool {
+		for i, ords := range w.indexOrds {
+			if slices.Contains(ords, ord) && !w.unaffected(i, old, row) {
+				return true
+			}
+		}
+		return row != nil && !identicalIn(w.primaryOrds, old, row)
+	})
+}
+
+// writeExternal writes the external values of the new row, and deletes those of the old one. old and stored are as in change. row is
+// the new row, and values are the result of its Externalize.
+func (w *writer) writeExternal(old, stored, row types.Row, values []rowenc.ExternalValue) error {
+	for ord, was := range stored {
+		if !was.IsExternal() || row != nil && row[ord].IsExternal() {
+			continue
+		}
+		key := was.External().Key
+		i := slices.IndexFunc(values, func(v rowenc.ExternalValue) bool { return bytes.Equal(v.Key, key) })
+		if i < 0 {
+			if err := w.removeEntry(key); err != nil {
+				return err
+			}
+			continue
+		}
+		v := values[i]
+		values = slices.Delete(values, i, i+1)
+		if v.Hash == was.External().Hash { // many clients set each column
+			before := types.Row{old[ord]}
+			if err := w.r.LoadValues(before, run.All); err != nil {
+				return err
+			}
+			if types.Identical(before[0], row[ord]) {
+				continue
+			}
+		}
+		if err := w.put(key, v.Data); err != nil {
+			return err
+		}
+	}
+	for _, v := range values {
+		if err := w.insertKey(v.Key, v.Data, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
