@@ -30,7 +30,7 @@ func openDisk(p *process) (*disk, error) {
 	}
 	if p.cfg.FS != nil {
 		opts.MemTableBytes = 16 << 20
-		opts.BulkBytes = 4 << 10 // tests have little data
+		opts.BulkBytes, opts.GapSteps, opts.GapBytes = 4<<10, 2, 32<<10 // tests have little data
 	}
 	if err := makeDir(p.folder.fs, p.folder.dir); err != nil {
 		return nil, fmt.Errorf("--store=%s: %w", p.folder.dir, err)

@@ -40,6 +40,8 @@ const (
 	ForgetReplicas Mutation = "forget-replicas"
 	// StaleRows keeps some writes from the row cache.
 	StaleRows Mutation = "stale-rows"
+	// StaleGaps lets scans skip a gap although keys were written into it.
+	StaleGaps Mutation = "stale-gaps"
 	// PassCommits lets scans ignore the latches of one-phase commits below their snapshots.
 	PassCommits Mutation = "pass-commits"
 	// TrustStores accepts a store that lacks a start of its node, or a part of one.
@@ -49,5 +51,5 @@ const (
 // Mutations has all mutations.
 var Mutations = []Mutation{
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
-	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, PassCommits, TrustStores,
+	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, StaleGaps, PassCommits, TrustStores,
 }

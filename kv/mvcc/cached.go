@@ -15,7 +15,7 @@ import (
 // commits away from the keys that it reads, as latches do. Commits that only add versions above the timestamp of a read do no harm.
 func NewCachedCursor(e *storage.Engine) *Cursor {
 	c := NewCursor(e)
-	c.cached, c.dead.view = e, e.DeadView()
+	c.cached, c.gaps = e, e.Gaps()
 	return c
 }
 
@@ -28,8 +28,8 @@ func (c *Cursor) cachedEntry(key keys.Key) (e rowcache.Entry, known bool) {
 }
 
 // cachedEntries calls fn for the entries of a span in scan order, as far as the cache has them. It stops before an entry for which
-// fn returns false. It returns the part of the span that remains, which may alias the cache.
-func (c *Cursor) cachedEntries(span keys.Span, reverse bool, fn func(e *rowcache.Entry) bool) (rest keys.Span) {
+// fn returns false. It returns the part of the span that remains, which may alias the cache. It calls empty for pages without entries.
+func (c *Cursor) cachedEntries(span keys.Span, reverse bool, empty func(keys.Span), fn func(e *rowcache.Entry) bool) (rest keys.Span) {
 	run := &c.run
 	// The longer a scan runs, the more pages it reads at once. But a span with many intents is not worth caching.
 	intents := keys.Intents.Contains(span.Start)
@@ -38,6 +38,9 @@ func (c *Cursor) cachedEntries(span keys.Span, reverse bool, fn func(e *rowcache
 			pages = 0
 		} else {
 			pages++
+		}
+		if run.Len() == 0 {
+			empty(run.Span)
 		}
 		for i := range run.Len() {
 			if reverse {
@@ -63,60 +66,36 @@ func (c *Cursor) cachedEntries(span keys.Span, reverse bool, fn func(e *rowcache
 
 func isEmpty(s keys.Span) bool { return bytes.Compare(s.Start, s.End) >= 0 }
 
-// scanCached scans the first part of the scan's span, and shortens the span accordingly. done is set if the page has ended.
-func (s *scan) scanCached() (done bool, err error) {
-	dead := &s.c.dead
-	dead.open, dead.done = false, s.o.Reverse
-	for next := s.skipDead(s.start); ; {
-		if next != nil {
-			s.start, next = next, nil
+// scanCached scans the first part of a span, and returns the rest.
+func (s *scan) scanCached(span keys.Span) (rest keys.Span, err error) {
+	rest = s.c.cachedEntries(span, s.o.Reverse, s.c.waste.emptyPage, func(e *rowcache.Entry) (more bool) {
+		if e.TS <= s.o.TS {
+			more, err = s.scanEntry(e)
 		}
-		rest := s.c.cachedEntries(keys.Span{Start: s.start, End: s.end}, s.o.Reverse, func(e *rowcache.Entry) bool {
-			if e.TS > s.o.TS {
-				return false
-			}
-			skip := false
-			if s.next < len(s.c.intents) {
-				if done, skip, err = s.passIntents(e.Key); done || err != nil {
-					return false
-				}
-			}
-			var value []byte
-			var deleted bool
-			switch value, deleted, err = payload(e.Key, e.Value); {
-			case skip || err != nil:
-				dead.end(e.Key)
-			case !deleted:
-				dead.end(e.Key)
-				done, err = s.emit(e.Key, value, e.TS)
-			default:
-				if next = s.skipDead(e.Key); next == nil {
-					dead.pass(e.TS)
-				}
-			}
-			return !done && err == nil && next == nil
-		})
-		if done || err != nil {
-			return true, err
-		}
-		if next != nil {
-			continue
-		}
-		s.start, s.end = rest.Start, rest.End
-		if !isEmpty(rest) {
-			dead.end(s.start)
-			return false, nil
-		}
-		dead.end(s.end)
-		_, _, err = s.passIntents(nil)
-		return true, err
-	}
+		return more
+	})
+	return rest, err
 }
 
-// skipDead is deadRun.skip for a scan in either direction.
-func (s *scan) skipDead(key keys.Key) keys.Key {
-	if s.o.Reverse {
-		return nil
+// scanEntry handles the newest version of a key, which is at or below the scan's timestamp.
+func (s *scan) scanEntry(e *rowcache.Entry) (more bool, err error) {
+	value, deleted, err := payload(e.Key, e.Value)
+	if err != nil {
+		return false, err
 	}
-	return s.c.dead.skip(key, s.o.TS)
+	w := &s.c.waste
+	done, skip := false, false
+	if s.next < len(s.c.intents) {
+		done, skip, err = s.passIntents(e.Key)
+	}
+	switch {
+	case done || skip || err != nil:
+		w.live(e.Key)
+	case deleted:
+		w.dead(e.Key)
+	default:
+		w.row(e.Key, value)
+		done, err = s.emit(e.Key, value, e.TS)
+	}
+	return !done && err == nil, err
 }

@@ -16,11 +16,11 @@ const unchangedMin = 200
 
 // scanChanges is like scanForward for ScanOptions.Changes. It skips the blocks of the engine that have no version above Since, so
 // its cost depends on the number of changes and not on the size of the span.
-func (s *scan) scanChanges() (err error) {
+func (s *scan) scanChanges(span keys.Span) (err error) {
 	// The clone sees the same state as the iterator that has read the intents.
 	it, err := s.c.it.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{
-		LowerBound:      storage.AppendKey(nil, s.start),
-		UpperBound:      storage.AppendKey(nil, s.end),
+		LowerBound:      storage.AppendKey(nil, span.Start),
+		UpperBound:      storage.AppendKey(nil, span.End),
 		KeyTypes:        s.c.o.KeyTypes,
 		PointKeyFilters: storage.TimeFilter(s.o.Since, s.horizon),
 	}})

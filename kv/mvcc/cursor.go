@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/gaps"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/rowcache"
@@ -46,7 +47,11 @@ type Cursor struct {
 	// unresolved counts the intents that the last Scan treated as versions. firstUnresolved describes the first of them.
 	unresolved      int
 	firstUnresolved kv.Conflict
-	dead            deadRun
+
+	gaps  gaps.View
+	waste waste
+	// visited counts the stretches, keys and empty pages that scans have read.
+	visited int
 
 	// The fields below are reused scratch memory.
 	key, upper []byte
@@ -92,7 +97,7 @@ func (c *Cursor) Close() error {
 		err = c.closeIterators()
 	}
 	c.r, c.it, c.Committed, c.bare = nil, nil, nil, keys.Span{}
-	c.cached, c.dead.view = nil, storage.DeadView{}
+	c.cached, c.gaps, c.visited = nil, gaps.View{}, 0
 	clear(c.vacant)
 	c.vacant = c.vacant[:0]
 	c.bounded, c.rangeKeys, c.ExpectsKeys, c.Filtered = false, false, false, 0
@@ -147,9 +152,7 @@ func (c *Cursor) open() error {
 		c.o.KeyTypes = pebble.IterKeyTypePointsAndRanges
 		c.rangeKeys = true
 	}
-	if e, ok := c.r.(*storage.Engine); ok {
-		c.dead.view = e.DeadView()
-	}
+	c.gaps = c.r.Gaps()
 	it, err := c.r.NewIter(&c.o)
 	if err != nil {
 		return storage.ReadError(err)
@@ -571,7 +574,7 @@ func (c *Cursor) refreshPoint(key keys.Key, from, to hlc.Timestamp, id kv.TxnID,
 }
 
 // eachChange calls fn for the versions and range tombstones of [start, end) in (after, upTo], until fn returns false. It skips
-// blocks that have no versions in this interval.
+// blocks and gaps that have no versions in this interval.
 func eachChange(r storage.Reader, start, end keys.Key, after, upTo hlc.Timestamp, fn func(key keys.Key, ts hlc.Timestamp) bool) error {
 	if after >= upTo {
 		return nil
@@ -585,23 +588,39 @@ func eachChange(r storage.Reader, start, end keys.Key, after, upTo hlc.Timestamp
 		// Range tombstones are not filtered, because there are few.
 		o.KeyTypes = pebble.IterKeyTypePointsAndRanges
 	}
+	view := r.Gaps()
 	it, err := r.NewIter(&o)
 	if err != nil {
 		return storage.ReadError(err)
 	}
-	for valid := it.First(); valid; {
+	for rest, more := (keys.Span{Start: start, End: end}), true; more && !isEmpty(rest); {
+		var stretch keys.Span
+		var row *rowcache.Entry
+		if stretch, rest, row = view.Next(rest, after, false); row != nil || isEmpty(stretch) {
+			continue
+		}
+		// The iterator has copies of its bounds.
+		o.LowerBound, o.UpperBound = storage.AppendKey(o.LowerBound[:0], stretch.Start), storage.AppendKey(o.UpperBound[:0], stretch.End)
+		it.SetBounds(o.LowerBound, o.UpperBound)
+		more, err = visitChanges(it, after, upTo, fn)
+	}
+	return cmp.Or(err, storage.ReadError(it.Close()))
+}
+
+// visitChanges is eachChange within the bounds of an iterator. more is false after an error.
+func visitChanges(it *pebble.Iterator, after, upTo hlc.Timestamp, fn func(key keys.Key, ts hlc.Timestamp) bool) (more bool, err error) {
+	for valid, first := it.First(), true; valid; first = false {
 		hasPoint, hasRange := it.HasPointAndRange()
-		if hasRange && it.RangeKeyChanged() {
+		if hasRange && (first || it.RangeKeyChanged()) {
 			from, _ := it.RangeBounds()
 			key := from[:len(from)-1]
 			for _, rk := range it.RangeKeys() {
 				ts, err := storage.DecodeSuffix(rk.Suffix)
 				if err != nil {
-					_ = it.Close()
-					return &storage.CorruptionError{Path: "state engine", Cause: err}
+					return false, &storage.CorruptionError{Path: "state engine", Cause: err}
 				}
 				if after < ts && ts <= upTo && !fn(key, ts) {
-					return storage.ReadError(it.Close())
+					return false, nil
 				}
 			}
 		}
@@ -611,8 +630,7 @@ func eachChange(r storage.Reader, start, end keys.Key, after, upTo hlc.Timestamp
 		}
 		key, ts, err := splitVersion(it.Key())
 		if err != nil {
-			_ = it.Close()
-			return err
+			return false, err
 		}
 		switch {
 		case ts > upTo:
@@ -620,14 +638,14 @@ func eachChange(r storage.Reader, start, end keys.Key, after, upTo hlc.Timestamp
 			continue
 		case ts > after:
 			if !fn(key, ts) {
-				return storage.ReadError(it.Close())
+				return false, nil
 			}
 			valid = it.Next()
 			continue
 		}
 		valid = it.NextPrefix()
 	}
-	return storage.ReadError(it.Close())
+	return it.Error() == nil, storage.ReadError(it.Error())
 }
 
 // sameKey reports whether ek, the engine key of a version, belongs to the user key k.

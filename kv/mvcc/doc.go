@@ -30,8 +30,8 @@
 //
 // A cursor from NewCachedCursor first asks the row cache (cached.go), and creates its iterator only if this is not enough.
 //
-// A scan in key order skips spans in which it knows all keys to be deleted (storage.DeadView). So the first job of a queue is
-// found quickly, although the versions of earlier jobs stay until garbage collection.
+// Scans and refreshes skip the spans that are known to have no live keys (gaps.go). So the first job of a queue is found quickly,
+// although the versions of earlier jobs stay until garbage collection.
 //
 // The caller (txn/participant) has latches on the keys, so they do not change while the cursor reads them.
 //

@@ -564,16 +564,29 @@ func (c *Cursor) lookUpIntent() (v []byte, ok bool, err error) {
 // eachIntent calls fn for the intents in [start, end) with their sizes, until fn returns false. An intent is valid only during
 // the call. fn may use the cursor's buffers but must not move the cursor.
 func (c *Cursor) eachIntent(start, end keys.Key, reverse bool, fn func(i *Intent, size int) bool) (err error) {
-	i, more := new(Intent), true
-	span := c.cachedEntries(keys.IntentSpan(start, end), reverse, func(e *rowcache.Entry) bool {
-		more, err = visitIntent(i, e.Key, e.Value, fn)
+	i := new(Intent)
+	_, err = c.eachStretch(keys.IntentSpan(start, end), hlc.Max, reverse, func(span keys.Span, _ *rowcache.Entry) (done bool, err error) {
+		more, err := c.readIntents(span, reverse, func(k keys.Key, v []byte) (bool, error) {
+			c.waste.live(k)
+			return visitIntent(i, k, v, fn)
+		})
+		return !more, err
+	})
+	return err
+}
+
+// readIntents calls visit for the entries in a span of intents, as long as it asks for more.
+func (c *Cursor) readIntents(span keys.Span, reverse bool, visit func(k keys.Key, v []byte) (more bool, err error)) (more bool, err error) {
+	more = true
+	span = c.cachedEntries(span, reverse, c.waste.emptyPage, func(e *rowcache.Entry) bool {
+		more, err = visit(e.Key, e.Value)
 		return more
 	})
 	if !more || isEmpty(span) {
-		return err
+		return more, err
 	}
 	if err := c.open(); err != nil {
-		return err
+		return false, err
 	}
 	c.setBounds(span.Start, span.End)
 	first, next := (*pebble.Iterator).First, (*pebble.Iterator).Next
@@ -584,13 +597,13 @@ func (c *Cursor) eachIntent(start, end keys.Key, reverse bool, fn func(i *Intent
 		ek := c.it.Key()
 		v, err := c.it.ValueAndErr()
 		if err != nil {
-			return storage.ReadError(err)
+			return false, storage.ReadError(err)
 		}
-		if more, err := visitIntent(i, ek[:len(ek)-1], v, fn); !more {
-			return err
+		if more, err := visit(ek[:len(ek)-1], v); !more {
+			return false, err
 		}
 	}
-	return storage.ReadError(c.it.Error())
+	return true, storage.ReadError(c.it.Error())
 }
 
 // visitIntent decodes an intent into i and calls fn for it. k is the result of keys.Intent. more is false after an error.

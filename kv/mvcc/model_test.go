@@ -2,9 +2,11 @@ package mvcc
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sort"
@@ -136,9 +138,12 @@ func (m *model) uncertainCover(start, end string, o *ReadOptions) bool {
 	return false
 }
 
-func testEngine(t testing.TB) *storage.Engine {
+func testEngine(t testing.TB) *storage.Engine { return engineWith(t, storage.Options{}) }
+
+func engineWith(t testing.TB, o storage.Options) *storage.Engine {
 	t.Helper()
-	e, err := storage.Open(storage.Options{FS: vfs.NewMem(), Dir: "state", CacheBytes: 8 << 20, MemTableBytes: 1 << 20})
+	o.FS, o.Dir, o.CacheBytes, o.MemTableBytes = vfs.NewMem(), "state", cmp.Or(o.CacheBytes, 8<<20), 1<<20
+	e, err := storage.Open(o)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, e.Close()) })
 	return e
@@ -162,7 +167,8 @@ func TestAgainstModel(t *testing.T) {
 
 func runModel(t *testing.T, seed uint64, steps int) {
 	rng := rand.New(rand.NewPCG(seed, 1))
-	e := testEngine(t)
+	e := engineWith(t, storage.Options{GapSteps: []int{1, 1, 2, 3, math.MaxInt32}[seed%5], GapBytes: 1 << (10 + rng.IntN(5))})
+	deletions := 1 + int(seed%3) // of four writes
 	m := &model{versions: map[string][]modelVersion{}, intents: map[string]modelIntent{}}
 	var stats Stats
 	const nKeys = 24
@@ -194,7 +200,7 @@ func runModel(t *testing.T, seed uint64, steps int) {
 			if _, ok := m.intents[k]; ok {
 				continue
 			}
-			v := modelVersion{ts: now, value: fmt.Sprintf("v%d", now), deleted: rng.IntN(4) == 0}
+			v := modelVersion{ts: now, value: fmt.Sprintf("v%d", now), deleted: rng.IntN(4) < deletions}
 			if v.deleted {
 				v.value = ""
 			} else if rng.IntN(30) == 0 {
@@ -299,6 +305,7 @@ func runModel(t *testing.T, seed uint64, steps int) {
 		default:
 			checkReads(t, rng, e, m, txns, now, threshold, nKeys)
 		}
+		checkReads(t, rng, e, m, txns, now, max(threshold, now-hlc.Timestamp(rng.IntN(20))), nKeys) // recent reads find and use gaps
 	}
 	require.Positive(t, e.RowCacheMetrics().Filled)
 	if !withCovers {

@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/rowcache"
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
@@ -71,8 +72,7 @@ func (c *Cursor) Scan(start, end keys.Key, o *ScanOptions, rows *kv.Rows) (resum
 			return nil, err
 		}
 	}
-	s.start, s.end = start, end
-	if err := s.scanVersions(); err != nil {
+	if err := s.scanVersions(keys.Span{Start: start, End: end}); err != nil {
 		return nil, err
 	}
 	if err := c.finish(o, rows); err != nil {
@@ -92,25 +92,44 @@ func (c *Cursor) Scan(start, end keys.Key, o *ScanOptions, rows *kv.Rows) (resum
 	return s.resume, nil
 }
 
-// scanVersions reads the scan's span, first from the row cache and then with the iterator.
-func (s *scan) scanVersions() error {
-	if s.c.cached != nil && !s.o.Changes {
-		if done, err := s.scanCached(); done {
+// scanVersions reads the versions of a span, and merges them with the collected intents.
+func (s *scan) scanVersions(span keys.Span) error {
+	if s.o.Changes {
+		if err := s.c.open(); err != nil {
 			return err
 		}
+		s.c.setBounds(span.Start, span.End)
+		return s.scanChanges(span)
+	}
+	done, err := s.c.eachStretch(span, s.o.TS, s.o.Reverse, s.scanStretch)
+	if !done && err == nil {
+		_, _, err = s.passIntents(nil)
+	}
+	return err
+}
+
+// scanStretch is a stretchReader. It reads first from the row cache and then with the iterator. done is set if the page has ended.
+func (s *scan) scanStretch(span keys.Span, row *rowcache.Entry) (done bool, err error) {
+	if row != nil {
+		more, err := s.scanEntry(row)
+		return !more, err
+	}
+	if span, err = s.scanCached(span); err != nil || s.ended() || isEmpty(span) {
+		return s.ended(), err
 	}
 	if err := s.c.open(); err != nil {
-		return err
+		return false, err
 	}
-	s.c.setBounds(s.start, s.end)
-	switch {
-	case s.o.Changes:
-		return s.scanChanges()
-	case s.o.Reverse:
-		return s.scanReverse()
+	s.c.setBounds(span.Start, span.End)
+	if s.o.Reverse {
+		err = s.scanReverse()
+	} else {
+		err = s.scanForward()
 	}
-	return s.scanForward()
+	return s.ended(), err
 }
+
+func (s *scan) ended() bool { return s.stopped || s.resume != nil }
 
 // beginScan returns the state of a new page.
 func (c *Cursor) beginScan(o *ScanOptions, rows *kv.Rows) scan {
@@ -147,8 +166,6 @@ type scan struct {
 	o       *ScanOptions
 	rows    *kv.Rows
 	horizon hlc.Timestamp
-	// start and end are the bounds of the iterator. The row cache has provided the rest of the span.
-	start, end keys.Key
 
 	// rowLimit and byteLimit are limits for rows.Count and len(rows.Buf). examinedLimit is the number of rows that may still be
 	// examined. Negative numbers mean no limit.
@@ -218,17 +235,10 @@ func (s *scan) collectIntents(start, end keys.Key) (keys.Key, keys.Key, error) {
 // scanForward scans the iterator's bounds in ascending order.
 func (s *scan) scanForward() error {
 	it := s.c.it
-	dead := &s.c.dead
-	dead.open, dead.done = false, false
+	w := &s.c.waste
 	s.c.covers = s.c.covers[:0]
 	cover, first := hlc.Timestamp(0), true
-	var valid bool
-	if next := dead.skip(s.start, s.o.TS); next != nil {
-		valid = s.seek(next)
-	} else {
-		valid = it.First()
-	}
-	for valid {
+	for valid := it.First(); valid; {
 		if s.c.rangeKeys {
 			hasPoint, hasRange := it.HasPointAndRange()
 			if first || it.RangeKeyChanged() {
@@ -253,22 +263,20 @@ func (s *scan) scanForward() error {
 
 		if s.next < len(s.c.intents) {
 			if done, skip, err := s.passIntents(key); done || err != nil {
+				w.live(key)
 				return err
 			} else if skip {
-				dead.end(key)
+				w.live(key)
 				valid = it.NextPrefix()
 				continue
 			}
 		}
 
 		if ts > s.o.TS {
+			w.live(key)
 			if ts <= s.horizon {
 				return uncertain(key, ts)
 			}
-			// This key may be live at later timestamps, so the run of deleted keys ends here. An older version of the key may be
-			// a tombstone, but it must not start a new run. So this scan reports no more spans.
-			dead.end(key)
-			dead.done = true
 			s.c.last = append(s.c.last[:0], key...)
 			valid = s.seekVisible()
 			continue
@@ -285,21 +293,14 @@ func (s *scan) scanForward() error {
 			}
 			live = !deleted
 			if live {
-				dead.end(key)
+				w.row(key, v)
 				if done, err := s.emit(key, v, ts); err != nil || done {
 					return err
 				}
 			}
 		}
 		if !live {
-			if next := dead.skip(key, s.o.TS); next != nil {
-				valid = s.seek(next)
-				continue
-			}
-			if len(s.c.covers) > 0 {
-				ts = max(ts, s.c.covers[0])
-			}
-			dead.pass(ts)
+			w.dead(key)
 		}
 		// Move to the next key. Next is cheaper than NextPrefix for a key with one or two versions. After a key with more versions, use
 		// NextPrefix for the following keys.
@@ -318,18 +319,7 @@ func (s *scan) scanForward() error {
 			}
 		}
 	}
-	if err := it.Error(); err != nil {
-		return storage.ReadError(err)
-	}
-	dead.end(s.end)
-	_, _, err := s.passIntents(nil)
-	return err
-}
-
-// seek moves to the first version at or after key.
-func (s *scan) seek(key keys.Key) bool {
-	s.c.key = storage.AppendKey(s.c.key[:0], key)
-	return s.c.it.SeekGE(s.c.key)
+	return storage.ReadError(it.Error())
 }
 
 // enterCover reads the range tombstones at the current position and returns the newest visible one.
@@ -489,8 +479,10 @@ func (s *scan) scanReverse() error {
 		}
 		if s.next < len(c.intents) {
 			if done, skip, err := s.passIntents(key); done || err != nil {
+				c.waste.live(key)
 				return err
 			} else if skip {
+				c.waste.live(key)
 				c.key = storage.AppendKey(c.key[:0], key)
 				valid = it.SeekLT(c.key)
 				continue
@@ -504,6 +496,14 @@ func (s *scan) scanReverse() error {
 		if ts, found, valid, err = s.newestVisible(); err != nil {
 			return err
 		}
+		switch {
+		case !found:
+			c.waste.live(c.last)
+		case ts <= cover || isTombstone(c.val):
+			c.waste.dead(c.last)
+		default:
+			c.waste.row(c.last, c.val)
+		}
 		if found && ts > cover {
 			v, deleted, err := payload(c.last, c.val)
 			if err != nil {
@@ -516,11 +516,7 @@ func (s *scan) scanReverse() error {
 			}
 		}
 	}
-	if err := it.Error(); err != nil {
-		return storage.ReadError(err)
-	}
-	_, _, err := s.passIntents(nil)
-	return err
+	return storage.ReadError(it.Error())
 }
 
 // newestVisible reads the newest version of c.last at or below the read timestamp into c.val. It starts at the key's oldest

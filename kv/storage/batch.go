@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
 
+	"github.com/spanlite/spanlite/kv/gaps"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/longbytes"
@@ -71,7 +72,7 @@ func (b *Batch) PutVersion(key keys.Key, ts hlc.Timestamp, head byte, value []by
 	must(op.Finish())
 }
 
-// ClearVersion removes the version of key at ts.
+// ClearVersion removes the version of key at ts. This must not change what a read of the present returns, because it cuts no gap.
 func (b *Batch) ClearVersion(key keys.Key, ts hlc.Timestamp) {
 	op := b.b.DeleteDeferred(len(key) + 1 + suffixLen)
 	putVersion(op.Key, key, ts)
@@ -194,11 +195,11 @@ func (b *Batch) Commit() error {
 		b.e.rangeKeys.Store(true)
 	}
 	repr := b.b.Repr() // before Apply, because Pebble takes over the memory of a large batch
+	defer b.e.gaps.end(b.e.gaps.begin(change{repr: repr}))
 	if err := b.e.db.Apply(b.b, pebble.NoSync); err != nil {
 		return fmt.Errorf("storage: commit: %w", err)
 	}
-	b.e.updateRowCache(repr) // first, because scans of the row cache also find dead spans
-	b.e.dead.cut(repr)
+	b.e.updateRowCache(repr)
 	return nil
 }
 
@@ -213,3 +214,6 @@ func (b *Batch) Get(dst []byte, key keys.Key) ([]byte, bool, error) { return get
 
 // MayHaveRangeTombstones implements Reader for an indexed batch.
 func (b *Batch) MayHaveRangeTombstones() bool { return b.rangeKeys || b.e.rangeKeys.Load() }
+
+// Gaps implements Reader. It returns none, because the batch may have written into them.
+func (b *Batch) Gaps() gaps.View { return gaps.View{} }

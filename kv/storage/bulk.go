@@ -63,6 +63,7 @@ func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 func (w *BulkWrite) Ingest(rest *Batch) bool {
 	e := w.e
 	defer e.stalls.wait()()
+	defer e.gaps.end(e.gaps.begin(change{spans: []keys.Span{w.span}}))
 	// Other commands of the range may have been applied since NewBulkWrite, but none is applied now.
 	alone := e.rows != nil && e.rows.HalfEmpty() && e.isEmpty(w.span)
 	if err := e.db.Ingest(context.Background(), []string{w.path}); err != nil {
@@ -77,7 +78,6 @@ func (w *BulkWrite) Ingest(rest *Batch) bool {
 	if alone {
 		e.cacheIngested(w.repr)
 	}
-	e.dead.cut(w.repr)
 	for _, d := range w.deletions {
 		if d.end == nil {
 			must(rest.b.Delete(d.start, nil))

@@ -31,7 +31,8 @@
 //
 // # Deleted keys
 //
-// The engine remembers where scans have found only deleted keys (DeadView). Commits correct this; see deadspans.go.
+// The engine remembers where scans have found only deleted keys (package gaps). Each method that changes the engine first cuts them;
+// see gaps.go.
 //
 // # Identity
 //

@@ -46,7 +46,7 @@ type Engine struct {
 	// rows and recent are nil with Options.NoRowCache.
 	rows   *rowcache.Cache
 	recent *recentVersions
-	dead   deadSpans
+	gaps   *gapKeeper
 	stalls stalls
 
 	unchanged unchangedKeys
@@ -66,7 +66,7 @@ func Open(o Options) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Engine{dir: o.Dir, bulkBytes: o.BulkBytes, abandoned: make(chan struct{})}
+	e := &Engine{dir: o.Dir, bulkBytes: o.BulkBytes, gaps: newGapKeeper(&o), abandoned: make(chan struct{})}
 	e.opts = e.pebbleOptions(&o)
 	if !o.NoRowCache {
 		e.rows, e.recent = newRowCache(e.cache, o.CacheBytes), &recentVersions{seed: maphash.MakeSeed()}

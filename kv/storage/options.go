@@ -36,6 +36,11 @@ type Options struct {
 	// BulkBytes is the size from which NewBulkWrite accepts the writes of a batch. A sorted table has a fixed cost, which includes
 	// a sync of the file. Default 512 KiB.
 	BulkBytes int
+	// GapSteps is the number of deleted keys in a row from which scans remember a gap (package gaps). Default 32, which cost about
+	// as much as a seek. math.MaxInt32 turns gaps off.
+	GapSteps int
+	// GapBytes is the maximum memory of the gaps, in addition to CacheBytes. The default is 1/32 of CacheBytes, between 2 and 8 MiB.
+	GapBytes int
 	// MaxCompactions is the maximum number of compactions at the same time. The default is a quarter of the processors, and at least 2.
 	MaxCompactions int
 	// MaxOpenFiles is the maximum number of open sorted tables. Default 1000.
@@ -57,6 +62,8 @@ func (o *Options) withDefaults() Options {
 	c.CacheBytes = cmp.Or(c.CacheBytes, 64<<20)
 	c.MemTableBytes = cmp.Or(c.MemTableBytes, 64<<20)
 	c.BulkBytes = cmp.Or(c.BulkBytes, 512<<10)
+	c.GapSteps = cmp.Or(c.GapSteps, 32)
+	c.GapBytes = cmp.Or(c.GapBytes, int(min(max(c.CacheBytes/32, 2<<20), 8<<20)))
 	c.MaxCompactions = cmp.Or(c.MaxCompactions, max(2, runtime.GOMAXPROCS(0)/4))
 	c.MaxOpenFiles = cmp.Or(c.MaxOpenFiles, 1000)
 	if c.Log == nil {
@@ -76,6 +83,10 @@ func (o *Options) Validate() error {
 		return fmt.Errorf("storage: Options.MemTableBytes is %d, outside of [0, 2 GiB]", o.MemTableBytes)
 	case o.BulkBytes < 0:
 		return fmt.Errorf("storage: Options.BulkBytes is %d", o.BulkBytes)
+	case o.GapSteps < 0:
+		return fmt.Errorf("storage: Options.GapSteps is %d", o.GapSteps)
+	case o.GapBytes < 0:
+		return fmt.Errorf("storage: Options.GapBytes is %d", o.GapBytes)
 	case o.MaxCompactions < 0:
 		return fmt.Errorf("storage: Options.MaxCompactions is %d", o.MaxCompactions)
 	case o.MaxOpenFiles < 0:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/spanlite/spanlite/kv/gaps"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -20,6 +21,8 @@ type Reader interface {
 	Get(dst []byte, key keys.Key) (value []byte, ok bool, err error)
 	// MayHaveRangeTombstones reports whether iterators need to read range keys.
 	MayHaveRangeTombstones() bool
+	// Gaps returns the gaps for an iterator that is created after the call.
+	Gaps() gaps.View
 }
 
 var (
@@ -119,12 +122,22 @@ func ReadError(err error) error { return readError(err) }
 
 // Snapshot shows the engine at one moment. While it is open, old data stays on disk.
 type Snapshot struct {
-	s *pebble.Snapshot
-	e *Engine
+	s    *pebble.Snapshot
+	e    *Engine
+	gaps gaps.View
 }
 
 // NewSnapshot returns a snapshot of the current state. The caller must close it.
-func (e *Engine) NewSnapshot() *Snapshot { return &Snapshot{s: e.db.NewSnapshot(), e: e} }
+func (e *Engine) NewSnapshot() *Snapshot {
+	view := e.Gaps()
+	return &Snapshot{s: e.db.NewSnapshot(), e: e, gaps: view}
+}
+
+// Engine returns the engine that s shows.
+func (s *Snapshot) Engine() *Engine { return s.e }
+
+// Gaps implements Reader.
+func (s *Snapshot) Gaps() gaps.View { return s.gaps }
 
 // NewIter implements Reader.
 func (s *Snapshot) NewIter(o *pebble.IterOptions) (*pebble.Iterator, error) { return s.s.NewIter(o) }

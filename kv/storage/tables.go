@@ -215,32 +215,35 @@ func (x *exporter) rangeTombstones(r Reader, start, end []byte) error {
 // exported span with the keys of tables. No goroutine may read the exported spans before Replace returns.
 func (e *Engine) Replace(ctx context.Context, paths []string, exciseSpan keys.Span) error {
 	defer e.stalls.wait()()
+	changed := []keys.Span{exciseSpan, keys.Intents}
+	defer e.gaps.end(e.gaps.begin(change{spans: changed}))
 	kr := pebble.KeyRange{Start: AppendKey(nil, exciseSpan.Start), End: AppendKey(nil, exciseSpan.End)}
 	if _, err := e.db.IngestAndExcise(ctx, paths, nil, nil, kr); err != nil {
 		return fmt.Errorf("storage: replace: %w", err)
 	}
-	return e.noteIngestion(exciseSpan, keys.Intents)
+	return e.noteIngestion(changed)
 }
 
 // Ingest adds sorted tables to the engine, atomically and durably. They must not overlap each other. Pebble moves their files
 // into the engine's folder. No goroutine may read their spans before Ingest returns.
 func (e *Engine) Ingest(ctx context.Context, paths []string) error {
 	defer e.stalls.wait()()
+	changed := []keys.Span{{Start: keys.Key{}, End: keys.KeyMax}}
+	defer e.gaps.end(e.gaps.begin(change{spans: changed}))
 	if err := e.db.Ingest(ctx, paths); err != nil {
 		return fmt.Errorf("storage: ingest: %w", err)
 	}
-	return e.noteIngestion(keys.Span{Start: keys.Key{}, End: keys.KeyMax})
+	return e.noteIngestion(changed)
 }
 
 // noteIngestion updates the engine's memory after an ingestion that may have changed the spans in any way.
-func (e *Engine) noteIngestion(spans ...keys.Span) error {
+func (e *Engine) noteIngestion(spans []keys.Span) error {
 	// This comes first. Reads of neighbouring ranges can fill the row cache in these spans at any time, and a fill that has missed a
 	// range tombstone must be dropped too.
 	err := e.noteRangeKeys()
 	for _, span := range spans {
 		e.dropRows(span)
 	}
-	e.dead.clear()
 	return err
 }
 
@@ -248,6 +251,7 @@ func (e *Engine) noteIngestion(spans ...keys.Span) error {
 func (e *Engine) Excise(ctx context.Context, span keys.Span) error {
 	defer e.stalls.wait()()
 	kr := pebble.KeyRange{Start: AppendKey(nil, span.Start), End: AppendKey(nil, span.End)}
+	defer e.gaps.end(e.gaps.begin(change{spans: []keys.Span{span}}))
 	if err := e.db.Excise(ctx, kr); err != nil {
 		return fmt.Errorf("storage: excise: %w", err)
 	}

@@ -41,6 +41,7 @@ var mutants = map[invariant.Mutation]struct {
 	invariant.ForgetClosed:       {history.ReadCommitted, []Fault{Split}},
 	invariant.IgnoreClosed:       {history.ReadCommitted, []Fault{Isolate, Split}},
 	invariant.StaleRows:          {history.Serializable, []Fault{Split}},
+	invariant.StaleGaps:          {history.Serializable, []Fault{Split}},
 	invariant.PassCommits:        {history.Serializable, []Fault{SlowLink}},
 	invariant.ForgetReplicas:     {history.Serializable, []Fault{Decommission}},
 	invariant.TrustStores:        {history.Serializable, []Fault{RollBack}},
@@ -56,7 +57,7 @@ func mutate(t *testing.T, m invariant.Mutation) func(seed uint64) *Result {
 	invariant.Mutate(m)
 	t.Cleanup(func() { invariant.Mutate("") })
 	return func(seed uint64) *Result {
-		return Run(t, Config{Seed: seed, Level: how.level, Faults: how.faults, Duration: burst, Clients: 5})
+		return Run(t, Config{Seed: seed, Level: how.level, Faults: how.faults, Duration: burst, Clients: 5, Scans: m == invariant.StaleGaps})
 	}
 }
 

@@ -70,14 +70,14 @@ func (w *scans) read(cl *client, low, high int) {
 	for id := low + 1; id <= high; id++ {
 		list += "," + strconv.Itoa(id)
 	}
-	where := oneOf(cl.rng, interval, "id IN ("+list+")")
-	if cl.rng.IntN(4) == 0 {
-		where += " AND n % 4 > 0"
-	}
-	plain := "SELECT id, n FROM scans WHERE " + where
+	// The two reads can differ in their form. Only that of an interval skips the gaps of a store.
+	list = "id IN (" + list + ")"
+	filter := oneOf(cl.rng, "", "", "", " AND n % 4 > 0")
+	where := oneOf(cl.rng, interval, list) + filter
+	plain := "SELECT id, n FROM scans WHERE " + oneOf(cl.rng, interval, list) + filter
 	// KEY SHARE is frequent, because only this lock lets writers change the rows.
 	strength, skips := oneOf(cl.rng, "KEY SHARE", oneOf(cl.rng, "UPDATE", "NO KEY UPDATE", "SHARE")), cl.rng.IntN(4) == 0
-	locking := plain + oneOf(cl.rng, "", " ORDER BY id DESC") + " FOR " + strength
+	locking := "SELECT id, n FROM scans WHERE " + where + oneOf(cl.rng, "", " ORDER BY id DESC") + " FOR " + strength
 	if skips {
 		locking += " SKIP LOCKED"
 	} else if strength == "NO KEY UPDATE" && cl.rng.IntN(2) == 0 {
