@@ -22,6 +22,15 @@ const (
 // filledBy reports whether pages of this size leave little room for others.
 func (b *budget) filledBy(bytes int64) bool { return bytes > b.bytes-b.bytes/16 }
 
+// refusals returns the number of misses for each page that a full cache admits. A small budget shows that the blocks do not fit
+// either. A fill then reads several of them from files, and its page is soon evicted.
+func (b *budget) refusals() int {
+	if b.bytes < b.bytesMax/2 {
+		return 4 * refusalsPerPage
+	}
+	return refusalsPerPage
+}
+
 // balance moves the budget by one step. A cache with room to spare keeps its budget, because the first reads after a start all miss.
 func (c *Cache) balance() {
 	c.mu.Lock()

@@ -245,5 +245,8 @@ func TestBudget(t *testing.T) {
 	read(n/50, 100)
 	require.EqualValues(t, bytesMax, m.c.mu.budget.bytes, "data that fit")
 	require.Less(t, read(n, 1), int64(bytesMax/16), "data that do not fit")
+	before := m.c.Metrics().Filled
+	read(n, 1)
+	require.Less(t, m.c.Metrics().Filled-before, int64(600_000/2/refusalsPerPage))
 	require.Greater(t, read(n, 0), int64(bytesMax*3/4), "blocks that fit")
 }

@@ -146,7 +146,7 @@ func (f *Fill) publishLocked(span keys.Span, pages []*page) {
 	c.replaceLocked(span, pages)
 	c.mu.metrics.Filled += int64(len(pages))
 	if c.mu.budget.filledBy(c.mu.metrics.Bytes) {
-		c.refusals.Store(int32(refusalsPerPage * len(pages)))
+		c.refusals.Store(int32(c.mu.budget.refusals() * len(pages)))
 	}
 	c.trimLocked()
 }

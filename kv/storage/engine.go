@@ -212,8 +212,10 @@ func (e *Engine) pebbleOptions(o *Options) *pebble.Options {
 	p.TargetFileSizes[0] = 4 << 20
 	for i := range p.Levels {
 		l := &p.Levels[i]
-		l.BlockSize = 32 << 10
-		l.IndexBlockSize = 256 << 10
+		// A point read that misses the caches reads, verifies and decompresses a whole block. Blocks of 4 KiB save it little more,
+		// and slow down scans.
+		l.BlockSize = 8 << 10
+		l.IndexBlockSize = 32 << 10
 		l.FilterPolicy = bloom.FilterPolicy(10)
 		l.FilterType = pebble.TableFilter
 		if i > 0 {
