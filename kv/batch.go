@@ -133,8 +133,14 @@ func (a LockStrength) Conflicts(b LockStrength) bool {
 	return false
 }
 
-// OwnWrite is the Op.Result of a locking OpGet that has returned the transaction's own intent.
-const OwnWrite = 1
+// These are the bits of Op.Result for the locking reads and the writes of a transaction.
+const (
+	// OwnWrite says that a locking OpGet has returned the transaction's own intent.
+	OwnWrite = 1 << iota
+	// Crowded is set for the first operation of a large request if its store also serves small transactions. The sender should
+	// then leave room for them.
+	Crowded
+)
 
 // Op is one operation with its results. OpKind says which fields are used. It is a struct and not an interface, so that a batch
 // needs at most one allocation and can be passed between layers by pointer.

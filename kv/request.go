@@ -27,7 +27,7 @@ const (
 
 	// OpGet reads the newest visible version of Key. With Lock, it first takes the lock, even if the key does not exist, and then
 	// reads the newest committed version. Results: Value (nil if the key does not exist), Found, TS, and with Lock also Until and
-	// Result. Result is OwnWrite for the transaction's own intent, even a deletion. TS is then that of the newest committed version.
+	// Result. Result has OwnWrite for the transaction's own intent, even a deletion. TS is then that of the newest committed version.
 	//
 	// With Lock and IfAbsent, it locks the key only if it does not exist. Otherwise it waits for a transaction that has locked the
 	// key in order to write it, and Until is zero. A leaseholder may ignore IfAbsent.

@@ -18,10 +18,14 @@ import (
 // Invariant: size is the sum of entryOverhead and the lengths of key and value over all entries in tree and tail.
 type writeBuffer struct {
 	tree *btree.BTreeG[bufferedWrite]
-	// tail has the latest writes, as long as each has a greater key than all writes before it. So ascending keys need no search.
-	tail []bufferedWrite
-	size int64
-	undo []undoEntry
+	// tail has a run of writes with ascending keys, which need no search. These are usually the rows of a large statement, while the
+	// entries of its other indexes are in the tree.
+	//
+	// Invariant: if tail is not empty, the tree has no key from its first key up to fence. A nil fence is after all keys.
+	tail  []bufferedWrite
+	fence []byte
+	size  int64
+	undo  []undoEntry
 	// undoSize is the memory of the entries in undo.
 	undoSize int64
 	// mem has the memory of keys and values. It is reset with the transaction.
@@ -72,16 +76,41 @@ func (b *writeBuffer) len() int {
 	return b.tree.Len() + len(b.tail)
 }
 
-// after reports whether key is greater than all keys in the buffer.
+// after reports whether key is between the tail and the fence. Without a tail, it reports whether key is greater than all keys.
 func (b *writeBuffer) after(key []byte) bool {
 	if n := len(b.tail); n > 0 {
-		return bytes.Compare(b.tail[n-1].key, key) < 0
+		return bytes.Compare(b.tail[n-1].key, key) < 0 && (b.fence == nil || bytes.Compare(key, b.fence) < 0)
 	}
 	if b.len() == 0 {
 		return true
 	}
 	last, _ := b.tree.Max()
 	return bytes.Compare(last.key, key) < 0
+}
+
+// treeFor returns the tree, after moving the tail there unless key is beyond the fence.
+func (b *writeBuffer) treeFor(key []byte) *btree.BTreeG[bufferedWrite] {
+	if b.fence != nil && bytes.Compare(key, b.fence) >= 0 {
+		return b.tree
+	}
+	return b.index()
+}
+
+// fenceWrites is the interval, in writes, at which a buffer looks for ascending rows.
+const fenceWrites = 256
+
+// fenceFirstIndex makes the last write of the first index the tail, so that later rows of that index extend it.
+func (b *writeBuffer) fenceFirstIndex() {
+	first, _ := b.tree.Min()
+	index, ok := keys.IndexOf(first.key)
+	if !ok || b.tree.Has(bufferedWrite{key: index.End}) {
+		return
+	}
+	b.tree.DescendLessOrEqual(bufferedWrite{key: index.End}, func(w bufferedWrite) bool {
+		b.tail, b.fence = append(b.tail, w), index.End
+		return false
+	})
+	b.tree.Delete(b.tail[0])
 }
 
 // index moves the tail to the tree and returns the tree.
@@ -93,22 +122,28 @@ func (b *writeBuffer) index() *btree.BTreeG[bufferedWrite] {
 		b.tree.ReplaceOrInsert(w)
 	}
 	clear(b.tail)
-	b.tail = b.tail[:0]
+	b.tail, b.fence = b.tail[:0], nil
 	return b.tree
 }
 
 // all returns the writes in key order.
 func (b *writeBuffer) all(yield func(bufferedWrite) bool) {
-	more := true
+	more, tail := true, b.tail
+	yieldTail := func() {
+		for ; more && len(tail) > 0; tail = tail[1:] {
+			more = yield(tail[0])
+		}
+	}
 	if b.tree != nil {
 		b.tree.Ascend(func(w bufferedWrite) bool {
-			more = yield(w)
+			if b.fence != nil && len(tail) > 0 && bytes.Compare(w.key, b.fence) >= 0 {
+				yieldTail()
+			}
+			more = more && yield(w)
 			return more
 		})
 	}
-	for i := 0; more && i < len(b.tail); i++ {
-		more = yield(b.tail[i])
-	}
+	yieldTail()
 }
 
 // clearWrites removes all writes, but not the undo list.
@@ -117,7 +152,7 @@ func (b *writeBuffer) clearWrites() {
 		b.tree.Clear(true)
 	}
 	clear(b.tail)
-	b.tail, b.size = b.tail[:0], 0
+	b.tail, b.fence, b.size = b.tail[:0], nil, 0
 }
 
 // put is like adopt, but copies the key and the value.
@@ -137,13 +172,15 @@ func (b *writeBuffer) adopt(w bufferedWrite, savepoints []uint32) {
 	var replaced bool
 	if b.after(w.key) {
 		b.tail = append(b.tail, w)
-	} else if old, replaced = b.index().ReplaceOrInsert(w); replaced {
+	} else if old, replaced = b.treeFor(w.key).ReplaceOrInsert(w); replaced {
 		b.size -= entryOverhead + int64(len(old.key)+len(old.value))
 		if old.ifAbsent || w.blind {
 			w.ifAbsent = w.ifAbsent || old.ifAbsent // the key has not been verified yet
 			w.blind = false                         // the writer only knows of the buffered write
 			b.tree.ReplaceOrInsert(w)
 		}
+	} else if n := b.len(); len(b.tail) == 0 && n >= fenceWrites && n%fenceWrites < 2 { // every other write may go to the tail
+		b.fenceFirstIndex()
 	}
 	if n := len(savepoints); n > 0 && old.seq <= savepoints[n-1] {
 		if !replaced {
@@ -160,7 +197,7 @@ func (b *writeBuffer) get(key []byte) (bufferedWrite, bool) {
 	if b.after(key) {
 		return bufferedWrite{}, false
 	}
-	return b.index().Get(bufferedWrite{key: key})
+	return b.treeFor(key).Get(bufferedWrite{key: key})
 }
 
 // rollback undoes all writes after the sequence number seq.
@@ -217,8 +254,8 @@ func (b *writeBuffer) any(start, end []byte) bool {
 
 // ascend calls f for the writes in [start, end) in key order until it returns false.
 func (b *writeBuffer) ascend(start, end []byte, f func(bufferedWrite) bool) {
-	if !b.after(start) {
-		b.index().AscendRange(bufferedWrite{key: start}, bufferedWrite{key: end}, f)
+	if !b.after(start) || b.fence != nil && bytes.Compare(end, b.fence) > 0 {
+		b.treeFor(start).AscendRange(bufferedWrite{key: start}, bufferedWrite{key: end}, f)
 	}
 }
 

@@ -3,19 +3,21 @@ package txn
 import (
 	"bytes"
 	"context"
+	"sort"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// bulkClaims describes the writes from a bulk claim to the next call of VerifyClaims. They succeed or are rolled back
-// together. So a buffer that has only such writes can spill in the background, while the statement fills the next one. The zero
+// bulkWrites describes the writes from a bulk claim, or from a bulk write that fills the buffer, to the next call of VerifyClaims.
+// They succeed or are rolled back together.
+// So a buffer that has only such writes can spill in the background, while the statement fills the next one. The zero
 // value means that there are none.
-type bulkClaims struct {
+type bulkWrites struct {
 	// first is the sequence number of the first write.
 	first uint32
-	by    Claimant
+	by    Claimant // nil if there are no claims
 	// ownsBuffer is true if the buffer has no earlier writes.
 	ownsBuffer bool
 	// spilling is the spill in the background, or nil.
@@ -26,7 +28,9 @@ type bulkClaims struct {
 
 // backgroundSpill is a goroutine that sends the writes of a buffer. It sets writeTS and err before it closes done.
 type backgroundSpill struct {
-	ops     []kv.Op
+	ops []kv.Op
+	// spans contain the keys of ops, which belong to the goroutine until it is done.
+	spans   []keys.Span
 	cancel  context.CancelFunc
 	done    chan struct{}
 	writeTS hlc.Timestamp
@@ -68,20 +72,33 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 	t.buf.forgetWrites()
 	// The spill may outlive the statement and its context, until the rollback.
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &backgroundSpill{ops: ops, cancel: cancel, done: make(chan struct{})}
+	s := &backgroundSpill{ops: ops, spans: spansOf(ops, len(ops)), cancel: cancel, done: make(chan struct{})}
 	t.bulk.spilling = s
-	db, meta, lockTimeout := t.db, detachedMeta(&t.meta), t.lockTimeout
+	shared := spillMeta(&t.meta, t.savepoints, &t.bulk)
+	db, meta, lockTimeout, crowded := t.db, detachedMeta(&shared), t.lockTimeout, t.spilled.takeCrowded()
 	go func() {
 		defer close(s.done)
 		defer cancel()
-		s.writeTS, s.err = db.layIntents(ctx, meta, lockTimeout, ops)
+		s.writeTS, s.err = db.layIntents(ctx, meta, lockTimeout, ops, crowded)
 	}()
 	return nil
 }
 
+// inFlight reports whether the spill in the background may write a key that ops read.
+func (u *bulkWrites) inFlight(ops []kv.Op) bool {
+	for i := 0; u.spilling != nil && i < len(ops); i++ {
+		read, spans := ops[i].Span(), u.spilling.spans
+		at := sort.Search(len(spans), func(j int) bool { return bytes.Compare(endOf(spans[j]), read.Start) > 0 })
+		if at < len(spans) && (bytes.Compare(spans[at].Start, read.Start) <= 0 || read.Contains(spans[at].Start)) {
+			return true
+		}
+	}
+	return false
+}
+
 // awaitSpill waits for the spill in the background, if there is one. Reads need this to see its writes. It does not return the
 // error of the spill, because a function could catch the error of a read.
-func (u *bulkClaims) awaitSpill(ctx context.Context) error {
+func (u *bulkWrites) awaitSpill(ctx context.Context) error {
 	s := u.spilling
 	if s == nil {
 		return nil
@@ -108,12 +125,12 @@ func (t *Txn) collectSpill(ctx context.Context) error {
 	return nil
 }
 
-// abandonBulk forgets the bulk claims, because they are rolled back. It stops the spill in the background.
+// abandonBulk forgets the bulk writes, because they are rolled back. It stops the spill in the background.
 func (t *Txn) abandonBulk() {
 	if s := t.bulk.spilling; s != nil {
 		s.cancel()
 		<-s.done
 		t.meta.WriteTS = max(t.meta.WriteTS, s.writeTS)
 	}
-	t.bulk = bulkClaims{}
+	t.bulk = bulkWrites{}
 }

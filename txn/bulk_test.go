@@ -10,10 +10,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -120,4 +122,105 @@ func (*existsError) Duplicate(_ context.Context, key, value []byte) error {
 
 func bulkClaim(key, value []byte) txn.Write {
 	return txn.Write{Key: key, Value: value, Claimant: &existsError{}, Bulk: true}
+}
+
+// TestBulkChanges runs statements that lock, read and write random keys while their earlier writes spill in the background.
+func TestBulkChanges(t *testing.T) {
+	ctx := t.Context()
+	soak.Rounds(t, 12, func(t *testing.T, seed uint64) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		c := newCluster(t, txn.Config{BufferBytesMax: 500}, "k30")
+		var batches atomic.Int64
+		c.inject(func(_ *member, b *kv.Batch) fault {
+			if has(b, kv.OpPut) && !has(b, kv.OpEndTxn) && batches.Add(1)%40 == 0 {
+				return loseAnswer
+			}
+			return deliver
+		})
+		model, tx := map[string]string{}, c.db.Begin([]txn.Options{committed, serializable, snapshot}[seed%3])
+		defer tx.Close()
+		for step := range 8 {
+			tx.StepStatement()
+			savepoint, changed := tx.Savepoint(), maps.Clone(model)
+			for n := range rng.IntN(60) {
+				k := fmt.Sprintf("k%02d", rng.IntN(60))
+				value, _, err := tx.Get(ctx, key(k), txn.ForUpdate)
+				require.NoError(t, err)
+				require.Equal(t, changed[k], string(value))
+				changed[k] = fmt.Sprint(step, ".", n)
+				require.NoError(t, tx.Write(ctx, txn.Write{Key: key(k), Value: []byte(changed[k]), Bulk: true}))
+			}
+			if rng.IntN(3) == 0 {
+				require.NoError(t, tx.RollbackTo(ctx, savepoint))
+			} else {
+				require.NoError(t, tx.VerifyClaims(ctx))
+				model = changed
+			}
+			tx.Release(savepoint)
+		}
+		require.NoError(t, tx.Commit(ctx))
+		var want strings.Builder
+		for _, k := range slices.Sorted(maps.Keys(model)) {
+			want.WriteString(k + "=" + model[k] + " ")
+		}
+		require.Equal(t, want.String(), c.now("a", "z"))
+	})
+}
+
+// TestReadsPassSpill holds up a spill in the background. The statement must be able to lock its next row meanwhile. The spill then
+// finds that another transaction has taken a lost lock, and the statement fails.
+func TestReadsPassSpill(t *testing.T) {
+	ctx, c := t.Context(), newCluster(t, txn.Config{BufferBytesMax: 1})
+	tx, held := c.db.Begin(committed), make(chan struct{})
+	defer tx.Close()
+	c.inject(func(_ *member, b *kv.Batch) fault {
+		if b.Ops[0].Kind == kv.OpPut && string(b.Ops[0].Value) == "b" {
+			<-held
+		}
+		return deliver
+	})
+	for _, k := range []string{"a", "b", "c"} {
+		_, _, err := tx.Get(ctx, key(k), txn.ForUpdate)
+		require.NoError(t, err)
+		if k != "c" {
+			require.NoError(t, tx.Write(ctx, txn.Write{Key: key(k), Value: []byte(k), Bulk: true}))
+		}
+	}
+	c.newLease("b")
+	require.NoError(t, c.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: key("b"), Value: []byte("other")}}}))
+	close(held)
+	require.Error(t, tx.VerifyClaims(ctx))
+	require.Error(t, tx.Commit(ctx))
+}
+
+// TestBulkYields counts the operations in the batches of a load, alone and beside small transactions.
+func TestBulkYields(t *testing.T) {
+	for crowded, want := range map[bool]int64{false: 8000, true: 4000} {
+		ctx, c := t.Context(), newCluster(t, txn.Config{})
+		row := func(n int) []byte { return fmt.Appendf(keys.TablePrefix(nil, keys.FirstUserTable), "%012d", n) }
+		c.clock.Update(c.clock.Now().Add(time.Hour)) // the clock stands still from here on
+		tx := c.db.Begin(committed)
+		for i := 0; crowded && i < 2; i++ {
+			c.clock.Update(c.clock.Now().Add(20 * time.Millisecond))
+			small := c.db.Begin(committed)
+			_, _, err := small.Get(ctx, row(1e6), txn.Locking{})
+			require.NoError(t, err)
+			small.Close()
+		}
+		var last atomic.Int64
+		c.inject(func(_ *member, b *kv.Batch) fault {
+			if has(b, kv.OpPut) {
+				last.Store(int64(len(b.Ops)))
+			}
+			return deliver
+		})
+		for n := 1; n <= 16_000; n++ {
+			require.NoError(t, tx.Write(ctx, bulkClaim(row(n), nil)))
+			if n%8000 == 0 {
+				require.NoError(t, tx.VerifyClaims(ctx))
+			}
+		}
+		require.Equal(t, want, last.Load())
+		tx.Close()
+	}
 }

@@ -55,7 +55,7 @@ func (t *Txn) checkClaim(ctx context.Context, w *Write) (unverified bool, err er
 // HasClaims reports whether the next request must verify claims first. Bulk claims do not count. It is false for a nil Txn.
 func (t *Txn) HasClaims() bool { return t != nil && len(t.claims) > 0 }
 
-// VerifyClaims verifies all claims now. It returns the error of the earliest one whose key exists.
+// VerifyClaims verifies all claims now, and ends the bulk writes. It returns the error of the earliest one whose key exists.
 func (t *Txn) VerifyClaims(ctx context.Context) error {
 	if t.bulk.first == 0 {
 		return t.readClaims(ctx)
@@ -63,7 +63,10 @@ func (t *Txn) VerifyClaims(ctx context.Context) error {
 	if err := t.spill(ctx); err != nil {
 		return err
 	}
-	t.bulk, t.reads.inserted = bulkClaims{}, t.meta.Seq
+	if t.bulk.by != nil {
+		t.reads.inserted = t.meta.Seq
+	}
+	t.bulk = bulkWrites{}
 	return nil
 }
 

@@ -3,7 +3,6 @@ package txn
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -26,6 +25,8 @@ const (
 	onePhaseLocksMax = 1000
 	// intentBatchOps is the maximum number of intents in one batch.
 	intentBatchOps = 8000
+	// crowdedBatchOps replaces it beside small transactions, whose commits wait while a batch is applied.
+	crowdedBatchOps = 4000
 	// intentBatchBytes is the size of keys and values at which a batch of intents ends.
 	intentBatchBytes = 2 << 20
 )
@@ -194,7 +195,7 @@ func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) erro
 			return err
 		}
 		m.end.Deadline = t.locks.commitDeadline(t.deadline)
-		m.end.Locks = slices.DeleteFunc(t.locks.heldFor(b.Ops[:n]), func(l kv.LockedKey) bool { return l.Strength == kv.LockNone })
+		m.end.Locks = t.locks.on(b.Ops[:n])
 		foreign = t.locks.spans()
 	}
 	for range attemptsMax {

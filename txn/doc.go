@@ -17,7 +17,8 @@
 //	                  later timestamp than the record, which becomes COMMITTED in
 //	                  the background
 //
-// If the buffer gets too large, its writes become intents before the commit (spill.go). Update changes a large value in the
+// If the buffer gets too large, its writes become intents before the commit (spill.go), for large statements
+// in the background (bulk.go). Update changes a large value in the
 // buffer, so that many small changes cost one write (update.go).
 //
 // # Reads and writes

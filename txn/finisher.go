@@ -81,6 +81,8 @@ type cleanup struct {
 	untold []keys.Span
 	// resolved is not nil if the client waits for the cleanup. It is closed when the cleanup ends.
 	resolved chan struct{}
+	// crowded is intentSet.crowded.
+	crowded bool
 }
 
 func (c *cleanup) keysMax() int { return cmp.Or(c.batchKeys, resolveBatchKeys) }
@@ -429,6 +431,9 @@ func (db *DB) resolve(ctx context.Context, c *cleanup) error {
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(resolversPerCleanup)
+	if c.crowded {
+		group.SetLimit(1)
+	}
 	for part := range resolveBatches(ops, c.keysMax(), awaitedBatchSpans) {
 		group.Go(func() error { return db.resolveCompletely(ctx, part, atFullSpeed) })
 	}
@@ -584,7 +589,7 @@ func (m *committer) finishAsync(explicit bool, untold []keys.Key) {
 	t := m.txn
 	t.stopHeartbeat()
 	c := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnCommitted, intents: cloneSpans(t.spilled.spans), explicit: explicit}
-	c.meta.WriteTS, c.batchKeys = t.commitTS, t.spilled.keysPerResolve()
+	c.meta.WriteTS, c.batchKeys, c.crowded = t.commitTS, t.spilled.keysPerResolve(), t.spilled.crowded
 	// Do not release locks on written keys separately. They are released when their intents are resolved, and other transactions
 	// could not continue before that anyway.
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {

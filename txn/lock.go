@@ -54,6 +54,9 @@ func (t *Txn) LockKey(ctx context.Context, key []byte, lock Locking) error {
 func (t *Txn) noteLock(key []byte, versionTS hlc.Timestamp, op *kv.Op) {
 	l := kv.LockedKey{Key: t.mem.copy(key), Strength: op.Lock, ReadTS: versionTS, Seq: op.Seq, Until: op.Until}
 	t.locks.mu.Lock()
+	if n := len(t.locks.keys); n == cap(t.locks.keys) {
+		t.locks.keys = slices.Grow(t.locks.keys, n) // append would copy a long list five times
+	}
 	t.locks.keys = append(t.locks.keys, l)
 	t.locks.mu.Unlock()
 }

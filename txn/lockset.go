@@ -96,23 +96,11 @@ func (s *lockSet) spans() []keys.Span {
 
 // relyOn adds the transaction's locks to writes, with the timestamps of the newest versions that were read under these
 // locks. The leaseholders then find out whether a lock was lost (I13). writes are the buffered writes.
+//
+// Of several locks on a key, a write gets the greatest strength and the earliest times. The leaseholder then checks that no other
+// transaction has written or locked the key since the first of them. Locks of earlier epochs do not count. Nor does a lock FOR KEY
+// SHARE, because other transactions may update the row.
 func (s *lockSet) relyOn(writes []kv.Op) {
-	if len(s.keys) == 0 {
-		return
-	}
-	for i, l := range s.heldFor(writes) {
-		if o := &writes[i]; l.Strength != kv.LockNone {
-			o.Lock, o.TS, o.Until = l.Strength, l.ReadTS, l.Until
-		}
-	}
-}
-
-// For each write, heldFor returns the transaction's lock on the key, or zero if it has taken none in this epoch. If it has
-// taken several, the result has the greatest strength and the earliest times. The leaseholder then checks that no other
-// transaction has written or locked the key since the first of them. A lock FOR KEY SHARE does not count, because other
-// transactions may update the row.
-func (s *lockSet) heldFor(writes []kv.Op) []kv.LockedKey {
-	held := make([]kv.LockedKey, len(writes))
 	f := writeFinder{writes: writes}
 	for i := range s.keys {
 		l := &s.keys[i]
@@ -123,14 +111,21 @@ func (s *lockSet) heldFor(writes []kv.Op) []kv.LockedKey {
 		if !written {
 			continue
 		}
-		h := &held[at]
-		if h.Strength == kv.LockNone {
-			*h = *l
-			continue
+		if o := &writes[at]; o.Lock == kv.LockNone {
+			o.Lock, o.TS, o.Until = l.Strength, l.ReadTS, l.Until
+		} else {
+			o.Lock, o.TS, o.Until = max(l.Strength, o.Lock), min(l.ReadTS, o.TS), min(l.Until, o.Until)
 		}
-		h.Strength, h.ReadTS, h.Until = max(l.Strength, h.Strength), min(l.ReadTS, h.ReadTS), min(l.Until, h.Until)
 	}
-	return held
+}
+
+// on returns the locks that relyOn would add to writes.
+func (s *lockSet) on(writes []kv.Op) []kv.LockedKey {
+	f := writeFinder{writes: writes}
+	return slices.DeleteFunc(slices.Clone(s.keys), func(l kv.LockedKey) bool {
+		_, written := f.find(l.Key)
+		return !written || l.ReadTS == hlc.Max || l.Strength == kv.LockKeyShare
+	})
 }
 
 // split returns the locks in r, and copies of the keys of the others.

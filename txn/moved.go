@@ -66,5 +66,5 @@ func (t *Txn) HasMoved(key keys.Key, seq uint32) bool {
 // vanished reports whether the row of a locking OpGet may have moved: another transaction has deleted it after the snapshot. A read
 // with SKIP LOCKED may skip such a row.
 func (r *reading) vanished(lock Locking, op *kv.Op) bool {
-	return !op.Found && op.TS > r.timestamp() && op.Result != kv.OwnWrite && r.presentOnly(lock) && lock.Wait != kv.WaitSkipLocked
+	return !op.Found && op.TS > r.timestamp() && op.Result&kv.OwnWrite == 0 && r.presentOnly(lock) && lock.Wait != kv.WaitSkipLocked
 }

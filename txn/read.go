@@ -89,8 +89,10 @@ func (r *reading) send(ctx context.Context, b *kv.Batch) error {
 // sendNow is like send, but leaves the claims to the caller.
 func (r *reading) sendNow(ctx context.Context, b *kv.Batch) error {
 	t := r.t
-	if err := t.bulk.awaitSpill(ctx); err != nil {
-		return err
+	if t.bulk.inFlight(b.Ops) {
+		if err := t.bulk.awaitSpill(ctx); err != nil {
+			return err
+		}
 	}
 	if t.snapshot.certainty == due && r.at.own == nil && t.reads.empty() {
 		if err := t.Settle(ctx, ForOutput); err != nil {
@@ -150,6 +152,9 @@ func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
 	}
 	err := t.db.cfg.Sender.Send(ctx, b)
 	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)
+	if err == nil && !plain {
+		t.spilled.noteCrowd(b.Ops)
+	}
 	if err == nil && b.Fresh && b.Observed > m.ReadTS {
 		r.move(min(b.Observed, m.UncertaintyLimit))
 	}

@@ -186,7 +186,7 @@ func (k *Read) take(op *kv.Op) {
 	} else if op.Value == nil {
 		k.Value = []byte{}
 	}
-	if op.Result != kv.OwnWrite {
+	if op.Result&kv.OwnWrite == 0 {
 		k.TS = op.TS
 	}
 }

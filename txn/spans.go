@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -80,6 +81,10 @@ func sameTable(a, b []byte) bool {
 	return ok1 && ok2 && ta == tb
 }
 
+func sameIndex(a, b []byte) bool {
+	return sameTable(a, b) && (min(len(a), len(b)) <= keys.IndexPrefixLen || bytes.HasPrefix(b, a[:keys.IndexPrefixLen]))
+}
+
 // intentSet has the keys on which a transaction has written intents. If there are many keys, it has spans instead, which also
 // contain other keys.
 type intentSet struct {
@@ -88,6 +93,8 @@ type intentSet struct {
 	count int
 	// bytes is their size.
 	bytes int64
+	// crowded says that a leaseholder has reported small transactions since the last spill began (kv.Crowded).
+	crowded bool
 }
 
 // resolveBatchBytes is the approximate size of the single intents that one request resolves. The resolution writes their values
@@ -97,6 +104,19 @@ const resolveBatchBytes = 1 << 20
 // keysPerResolve returns how many single intents one request should resolve.
 func (s *intentSet) keysPerResolve() int {
 	return int(min(1+resolveBatchBytes*int64(s.count+1)/(s.bytes+1), resolveBatchKeys))
+}
+
+// noteCrowd takes the replies of a request.
+func (s *intentSet) noteCrowd(ops []kv.Op) {
+	for i := 0; i < len(ops) && !s.crowded; i++ {
+		s.crowded = ops[i].Result&kv.Crowded != 0
+	}
+}
+
+// takeCrowded returns s.crowded for a spill, and resets it.
+func (s *intentSet) takeCrowded() (crowded bool) {
+	crowded, s.crowded = s.crowded, false
+	return crowded
 }
 
 func (s *intentSet) empty() bool { return len(s.spans) == 0 }

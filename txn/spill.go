@@ -21,7 +21,7 @@ func (t *Txn) spill(ctx context.Context) error {
 	if len(ops) == 0 || err != nil {
 		return err
 	}
-	writeTS, err := t.db.layIntents(ctx, spillMeta(&t.meta, t.savepoints, &t.bulk), t.lockTimeout, ops)
+	writeTS, err := t.db.layIntents(ctx, spillMeta(&t.meta, t.savepoints, &t.bulk), t.lockTimeout, ops, t.spilled.takeCrowded())
 	if err := t.applySpillResults(ctx, ops, writeTS, err); err != nil {
 		return err
 	}
@@ -35,8 +35,8 @@ func (t *Txn) spill(ctx context.Context) error {
 // spillMeta returns the metadata for the requests of a spill. When a leaseholder adds a write to an intent, it keeps the earlier
 // writes unless they are ignored. So spillMeta marks the writes after the last savepoint as ignored. Otherwise an intent would
 // grow with each spill of its key.
-func spillMeta(m *kv.TxnMeta, open savepointList, bulk *bulkClaims) kv.TxnMeta {
-	if bulk.first != 0 {
+func spillMeta(m *kv.TxnMeta, open savepointList, bulk *bulkWrites) kv.TxnMeta {
+	if bulk.by != nil {
 		return *m // the check of an insert must see the earlier writes
 	}
 	meta := *m
@@ -84,6 +84,10 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	// Remember the keys first, because a request that fails may have written some intents.
 	t.spilled.count += n
 	t.spilled.bytes += t.buf.size
+	if n >= spanOps && t.meta.Isolation != kv.Serializable && t.committer.staging == notStaged && t.deadline == 0 {
+		// The commit will take the present time anyway. Earlier readers then ignore these intents, and need not be looked up.
+		t.meta.WriteTS = max(t.meta.WriteTS, t.db.cfg.Clock.Now())
+	}
 	run := 1
 	if t.spilled.count >= bufferWritesSpilled {
 		run = spanOps
@@ -98,6 +102,7 @@ func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Ti
 	if err != nil {
 		return t.failed(err)
 	}
+	t.spilled.noteCrowd(ops)
 	if err := t.checkInserted(ctx, ops); err != nil {
 		return err
 	}
@@ -119,7 +124,7 @@ const spanOps = 2000
 func spansOf(ops []kv.Op, run int) []keys.Span {
 	spans := make([]keys.Span, 0, len(ops)/run+1)
 	for len(ops) > 0 {
-		n := sort.Search(min(run, len(ops)), func(i int) bool { return i > 0 && !sameTable(ops[0].Key, ops[i].Key) })
+		n := sort.Search(min(run, len(ops)), func(i int) bool { return i > 0 && !sameIndex(ops[0].Key, ops[i].Key) })
 		s := keys.Span{Start: keys.Clone(ops[0].Key)}
 		if n > 1 {
 			s.End = keys.Next(ops[n-1].Key)
@@ -132,15 +137,20 @@ func spansOf(ops []kv.Op, run int) []keys.Span {
 // spillersMax is the number of batches of intents that are sent at the same time. While one is replicated, the next is evaluated.
 const spillersMax = 4
 
-// layIntents sends writes in batches. They become intents. It returns the latest timestamp of an intent, also with an error.
-func (db *DB) layIntents(ctx context.Context, txn kv.TxnMeta, lockTimeout int64, ops []kv.Op) (writeTS hlc.Timestamp, err error) {
+// layIntents sends writes in batches. They become intents. It returns the latest timestamp of an intent, also with an error. If
+// crowded is true, it sends one small batch at a time.
+func (db *DB) layIntents(ctx context.Context, txn kv.TxnMeta, lockTimeout int64, ops []kv.Op, crowded bool) (writeTS hlc.Timestamp, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	var first error // later errors may be consequences of the first
-	slots := make(chan struct{}, spillersMax)
-	for part := range intentBatches(ops) {
+	spillers, opsMax := spillersMax, intentBatchOps
+	if crowded {
+		spillers, opsMax = 1, crowdedBatchOps
+	}
+	slots := make(chan struct{}, spillers)
+	for part := range intentBatches(ops, opsMax) {
 		slots <- struct{}{}
 		if ctx.Err() != nil {
 			break
@@ -166,14 +176,15 @@ func (db *DB) layIntents(ctx context.Context, txn kv.TxnMeta, lockTimeout int64,
 	return writeTS, first
 }
 
-// intentBatches divides writes into batches. Each fits into one command.
-func intentBatches(ops []kv.Op) iter.Seq[[]kv.Op] {
+// intentBatches divides writes into batches. Each fits into one command. A large batch ends with its index, because the engine
+// can ingest it only if no other intents lie between its keys.
+func intentBatches(ops []kv.Op, opsMax int) iter.Seq[[]kv.Op] {
 	return func(yield func([]kv.Op) bool) {
 		for len(ops) > 0 {
 			n, size := 0, 0
-			for n < len(ops) && n < intentBatchOps {
+			for n < len(ops) && n < opsMax {
 				size += len(ops[n].Key) + len(ops[n].Value)
-				if n > 0 && size > intentBatchBytes {
+				if n > 0 && size > intentBatchBytes || n >= spanOps && !sameIndex(ops[n-1].Key, ops[n].Key) {
 					break
 				}
 				n++

@@ -77,7 +77,7 @@ type Txn struct {
 	parent *Txn
 	// spilled has the keys of intents that were written before the commit.
 	spilled intentSet
-	bulk    bulkClaims
+	bulk    bulkWrites
 	// claims are in the order of their writes.
 	claims      []claim
 	entry       registryEntry

@@ -130,14 +130,13 @@ type writeFinder struct {
 func (f *writeFinder) find(key []byte) (at int, ok bool) {
 	n := len(f.writes)
 	if f.next == n || !bytes.Equal(f.writes[f.next].Key, key) {
-		if n == 0 || bytes.Compare(key, f.writes[0].Key) < 0 || bytes.Compare(key, f.writes[n-1].Key) > 0 {
-			return 0, false // fast, because there can be a million locks on other keys
+		if (f.next == 0 || bytes.Compare(f.writes[f.next-1].Key, key) < 0) && (f.next == n || bytes.Compare(key, f.writes[f.next].Key) < 0) {
+			return 0, false // fast, because there can be a million locks in one gap
 		}
-		at = sort.Search(len(f.writes), func(i int) bool { return bytes.Compare(f.writes[i].Key, key) >= 0 })
-		if at == len(f.writes) || !bytes.Equal(f.writes[at].Key, key) {
+		f.next = sort.Search(n, func(i int) bool { return bytes.Compare(f.writes[i].Key, key) >= 0 })
+		if f.next == n || !bytes.Equal(f.writes[f.next].Key, key) {
 			return 0, false
 		}
-		f.next = at
 	}
 	f.next++
 	return f.next - 1, true

@@ -20,8 +20,9 @@ type Write struct {
 	// Claimant, if set, makes the write a claim: the key must not exist (claim.go). If it does, the error of Claimant is the result of
 	// this call, of a later one, or of Commit. The caller must then roll back to a savepoint before its first unverified claim.
 	Claimant Claimant
-	// Bulk marks one of very many claims, on which no read depends until the next call of VerifyClaims. The Claimant of the latest
-	// one answers for all of them.
+	// Bulk marks one of very many writes of a statement, which may be sent in the background. The caller must end them with
+	// VerifyClaims, or roll all of them back. Until then, no read may depend on a claim among them. The Claimant of the latest one
+	// answers for all of them.
 	Bulk bool
 }
 
@@ -49,13 +50,13 @@ func (t *Txn) Write(ctx context.Context, w Write) (err error) {
 	} else {
 		t.writes++
 	}
-	if w.Bulk {
+	if w.Bulk && w.Claimant != nil {
 		b.ifAbsent, t.bulk.first, t.bulk.by = unverified, cmp.Or(t.bulk.first, b.seq), w.Claimant
 	} else if unverified {
 		t.claims = append(t.claims, claim{key: t.mem.copy(w.Key), seq: b.seq, by: w.Claimant})
 	}
 	t.buf.put(b, t.savepoints)
-	return t.spillIfFull(ctx)
+	return t.spillIfFull(ctx, w.Bulk)
 }
 
 // Put is Write without options.
@@ -95,19 +96,31 @@ func (t *Txn) admit(size int64) error {
 	return nil
 }
 
-func (t *Txn) spillIfFull(ctx context.Context) error {
+// spillIfFull follows each write. bulk is its Write.Bulk.
+func (t *Txn) spillIfFull(ctx context.Context, bulk bool) error {
 	limit := bufferWritesMax
-	if !t.spilled.empty() || t.bulk.first != 0 {
+	switch {
+	case !t.spilled.empty() || t.bulk.first != 0:
 		limit = bufferWritesSpilled
+	case bulk && !t.spilled.crowded:
+		limit = bufferWritesAlone
+	case bulk && len(t.marks) == 0:
+		limit = bufferWritesCrowded
 	}
 	switch {
 	case t.buf.size <= t.db.cfg.BufferBytesMax && t.buf.len() < limit:
 		return nil
 	case t.bulk.ownsBuffer:
 		return t.spillInBackground(ctx)
+	case bulk:
+		t.bulk.first = cmp.Or(t.bulk.first, t.meta.Seq)
 	}
 	return t.spill(ctx)
 }
+
+// These limits replace bufferWritesMax for bulk writes. A commit in one phase writes each row once. But it is one log entry, for which
+// the other commits of its range wait.
+const bufferWritesAlone, bufferWritesCrowded = 100_000, 16_000
 
 // bufferWritesMax is the number of writes at which the buffer spills, however small they are. Until then, each updated row
 // also takes a lock in the memory of its leaseholder.

@@ -30,6 +30,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 )
 
 // Key is a key in the global key space or an engine key, depending on the context.
@@ -312,32 +313,29 @@ func appendEscaped(dst []byte, key Key) []byte {
 // appendEscapedOpen appends the escaped key without the end mark. The result is a lower bound for all escaped keys that are not
 // below key.
 func appendEscapedOpen(dst []byte, key Key) []byte {
-	for {
-		i := bytes.IndexByte(key, 0)
-		if i < 0 {
-			return append(dst, key...)
+	dst = slices.Grow(dst, len(key))
+	for _, c := range key { // keys are short and have many zeros, so a search for each would be slower
+		if dst = append(dst, c); c == 0 {
+			dst = append(dst, 0xff)
 		}
-		dst = append(dst, key[:i]...)
-		dst = append(dst, 0x00, 0xff)
-		key = key[i+1:]
 	}
+	return dst
 }
 
 func decodeEscaped(dst []byte, b []byte) (key, rest []byte, err error) {
-	for {
-		i := bytes.IndexByte(b, 0)
-		if i < 0 || i+1 >= len(b) {
-			return nil, nil, fmt.Errorf("keys: unterminated escaped key")
-		}
-		dst = append(dst, b[:i]...)
-		switch b[i+1] {
-		case 0x01:
-			return dst, b[i+2:], nil
-		case 0xff:
-			dst = append(dst, 0x00)
-		default:
-			return nil, nil, fmt.Errorf("keys: bad escape 0x00%02x", b[i+1])
-		}
-		b = b[i+2:]
+	if cap(dst) == 0 && !bytes.HasPrefix(b, []byte{0x00, 0x01}) {
+		dst = make([]byte, 0, len(b))
 	}
+	for i := 0; i+1 < len(b); i++ {
+		c := b[i]
+		if c == 0 {
+			if i++; b[i] == 0x01 {
+				return dst, b[i+1:], nil
+			} else if b[i] != 0xff {
+				return nil, nil, fmt.Errorf("keys: bad escape 0x00%02x", b[i])
+			}
+		}
+		dst = append(dst, c)
+	}
+	return nil, nil, fmt.Errorf("keys: unterminated escaped key")
 }

@@ -145,9 +145,11 @@ var backfills = keys.Span{Start: keys.Key{0x03}, End: keys.Key{0x04}}
 // declare sets the latches of the batch. If the batch has writes, it copies the keys, because the latches of a command with an
 // unknown outcome remain after the caller has reused its memory.
 func (req *Request) declare(write bool) {
-	req.latches = req.latches[:0]
-	req.keyBuf = req.keyBuf[:0]
-	ops := req.Batch.Ops
+	ops, keyBytes := req.Batch.Ops, 0
+	for i := 0; write && i < len(ops); i++ {
+		keyBytes += len(ops[i].Key) + len(ops[i].EndKey)
+	}
+	req.latches, req.keyBuf = slices.Grow(req.latches[:0], len(ops)), slices.Grow(req.keyBuf[:0], keyBytes)
 	for i := range ops {
 		o := &ops[i]
 		l := latch.Latch{Span: keys.Span{Start: o.Key, End: o.EndKey}}

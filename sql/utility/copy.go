@@ -236,6 +236,7 @@ type copyInserter struct {
 	// batchPlan inserts copyRowsMax rows, and rowPlan inserts a single row.
 	batchPlan, rowPlan *query.Plan
 	params             []types.Datum
+	text               []byte // memory of rowText
 	rows               int
 	total              int64
 	bulk               *query.BulkTxn
@@ -346,6 +347,20 @@ func (c *copyInserter) addRows(reader copyfmt.Reader) error {
 	}
 }
 
+// rowText returns the fields of a short row in one string, with a space after each. So they need one allocation and one check of their
+// encoding, whose result is valid. For a long or binary row, it returns "".
+func (c *copyInserter) rowText(row [][]byte) (text string, valid bool) {
+	const shortBytes = 1 << 10
+	c.text = c.text[:0]
+	for _, field := range row {
+		if c.binary || len(c.text)+len(field) > shortBytes {
+			return "", false
+		}
+		c.text = append(append(c.text, field...), ' ')
+	}
+	return string(c.text), sqlstate.CheckUTF8(c.text) == nil
+}
+
 // add converts a row and adds it to the buffer. defaults are the positions of the fields that stand for the default.
 func (c *copyInserter) add(row [][]byte, defaults []int, line int) error {
 	for _, i := range defaults {
@@ -355,13 +370,20 @@ func (c *copyInserter) add(row [][]byte, defaults []int, line int) error {
 		}
 	}
 	start := len(c.params)
+	text, valid := c.rowText(row)
 	for i, field := range row {
+		var own string
+		if text != "" {
+			own, text = text[:len(field)], text[len(field)+1:]
+		} else if !c.binary {
+			own = string(field)
+		}
 		if slices.Contains(defaults, i) {
 			c.params = append(c.params, types.Null)
 			continue
 		}
 		t := c.columns[i].Type
-		if !c.binary {
+		if !c.binary && !valid {
 			if err := sqlstate.CheckUTF8(field); err != nil {
 				return c.where(err, line)
 			}
@@ -373,7 +395,7 @@ func (c *copyInserter) add(row [][]byte, defaults []int, line int) error {
 		} else if c.binary {
 			d, err = types.ParseClientBinary(t, field, &c.u.State.Vars.Conversion)
 		} else {
-			d, err = types.ParseText(t, string(field), &c.u.State.Vars.Conversion)
+			d, err = types.ParseText(t, own, &c.u.State.Vars.Conversion)
 		}
 		if err != nil {
 			c.params = c.params[:start]

@@ -62,7 +62,7 @@ func (k *keyState) removeHolder(h *holder) {
 	h.strength, h.intent = kv.LockNone, false
 	delete(k.positions, k.reorder(h).txn.meta.ID)
 	if k.holders = slices.Delete(k.holders, len(k.holders)-1, len(k.holders)); len(k.holders) == 0 && k.positions != nil {
-		k.holders, k.positions = nil, nil
+		k.holders, k.positions = k.firstHolder[:0], nil
 	}
 }
 

@@ -50,6 +50,9 @@ type keyState struct {
 	// positions has the index of each holder if there are many. Otherwise it is nil.
 	positions map[kv.TxnID]int
 	queue     *queue // nil if no request waits
+	// firstHolder and shortKey are the initial memory of holders and key. So a lock needs one allocation.
+	firstHolder [1]holder
+	shortKey    [24]byte
 }
 
 // holder is a transaction that has a lock or an intent on a key.
@@ -736,6 +739,7 @@ func (t *Table) newKeyLocked(h uint64, key []byte) *keyState {
 		t.mu.free--
 	} else {
 		k = new(keyState)
+		k.holders, k.key = k.firstHolder[:0], k.shortKey[:0]
 	}
 	k.hash, k.key = h, append(k.key[:0], key...)
 	k.next = t.mu.keys[h]

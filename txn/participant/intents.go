@@ -137,8 +137,8 @@ func (e *evaluation) queryIntent(o *kv.Op) error {
 }
 
 // maxResolve is the maximum number of intents that the spans of one batch resolve, because they cannot be read in the meantime.
-// Resume says where to continue.
-const maxResolve = 16_000
+// Resume says where to continue. crowdedResolve applies beside small transactions, whose commits wait while a batch is applied.
+const maxResolve, crowdedResolve = 16_000, 2000
 
 // resolveIntent evaluates an OpResolveIntent. The sender guarantees that the status is the one that the record has decided (I11).
 func (e *evaluation) resolveIntent(o *kv.Op) error {
@@ -150,7 +150,11 @@ func (e *evaluation) resolveIntent(o *kv.Op) error {
 		return errors.New("participant: intents are resolved only by a decision")
 	}
 	o.Resume = nil
-	if e.w != nil && mvcc.ResolveFull(e.w) || o.EndKey != nil && e.spanIntents >= maxResolve {
+	limit := maxResolve
+	if o.EndKey != nil && e.p.crowd.surrounds(t, e.req.Now) {
+		limit = crowdedResolve
+	}
+	if e.w != nil && mvcc.ResolveFull(e.w) || o.EndKey != nil && e.spanIntents >= limit {
 		o.Resume = o.Key
 		return nil
 	}
@@ -161,7 +165,7 @@ func (e *evaluation) resolveIntent(o *kv.Op) error {
 			return err
 		}
 	} else {
-		n, resume, err := mvcc.ResolveIntents(e.c, e.write(), o.Key, o.EndKey, &r, maxResolve-e.spanIntents, &e.req.Stats)
+		n, resume, err := mvcc.ResolveIntents(e.c, e.write(), o.Key, o.EndKey, &r, limit-e.spanIntents, &e.req.Stats)
 		if err != nil {
 			return err
 		}

@@ -74,6 +74,7 @@ type Participant struct {
 	cfg   Config
 	r     *replica.Replica
 	locks *locktable.Table
+	crowd *crowd
 	// search is the current search for lost locks, or nil.
 	search atomic.Pointer[lockSearch]
 	// finished has the outcomes that the replica itself does not remember, because no command contained them; see ended.
@@ -94,7 +95,12 @@ var _ replica.Participant = (*Participant)(nil)
 
 // Factory returns a function for kv/replica.Config.NewParticipant.
 func Factory(cfg Config) func(*replica.Replica) replica.Participant {
-	return func(r *replica.Replica) replica.Participant { return New(cfg, r) }
+	shared := new(crowd)
+	return func(r *replica.Replica) replica.Participant {
+		p := New(cfg, r)
+		p.crowd = shared
+		return p
+	}
 }
 
 // New returns the participant of r.
@@ -105,7 +111,7 @@ func New(cfg Config, r *replica.Replica) *Participant {
 	cfg.ExpireAfter = cmp.Or(cfg.ExpireAfter, DefaultExpireAfter)
 	cfg.PushAfter = cmp.Or(cfg.PushAfter, DefaultPushAfter)
 	cfg.PushMax = cmp.Or(cfg.PushMax, DefaultPushMax)
-	return &Participant{cfg: cfg, r: r, locks: locktable.New(cfg.Graph)}
+	return &Participant{cfg: cfg, r: r, locks: locktable.New(cfg.Graph), crowd: new(crowd)}
 }
 
 // Locks returns the lock table, for display.

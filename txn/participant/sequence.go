@@ -191,6 +191,7 @@ func (p *Participant) Skip(req *replica.Request, i int) bool {
 // Sequence implements replica.Sequencer.
 func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 	b := req.Batch
+	p.crowd.note(b)
 	if len(b.Ops) == 1 && b.Ops[0].Kind == kv.OpGet && b.Ops[0].Lock == kv.LockNone {
 		return true, nil
 	}
@@ -357,6 +358,7 @@ func (p *Participant) Finish(req *replica.Request, err error) {
 		for i := range st.resolved {
 			p.applied(&st.resolved[i])
 		}
+		p.reportCrowd(req.Batch)
 		p.supersede(&req.Batch.Header, req.Batch.Ops)
 		for _, r := range st.removed {
 			p.finish(r.id, r.ts)

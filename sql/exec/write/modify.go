@@ -1,6 +1,8 @@
 package write
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -48,11 +50,31 @@ func NewInsteadOf(r *State, in run.Operator, n *plan.PInsteadOf) Operator {
 // reading completes the operator with its input. joined and inPlace are as in plan.PUpdate.
 func (o *modifyOp) reading(n plan.PhysNode, in run.Operator, joined, inPlace bool) *modifyOp {
 	o.init(n, in, o.event)
-	o.streams = inPlace && !o.r.Hide
+	o.streams = inPlace && !o.r.Hide && (o.batches && !o.r.mayReread() || o.parts == nil && locksAsItReads(n.Kids()[0]))
 	if joined {
 		o.seen = make(map[string]bool)
 	}
 	return o
+}
+
+// locksAsItReads reports whether a query is a scan that locks its rows. Such a scan has no condition whose result a write could change.
+func locksAsItReads(n plan.PhysNode) bool {
+	if kids := n.Kids(); len(kids) == 1 {
+		return locksAsItReads(kids[0])
+	}
+	scan, ok := n.(*plan.PTableScan)
+	return ok && scan.Lock != nil
+}
+
+// bulkRows is the number of rows after which the writes of a statement are bulk writes (txn.Write).
+const bulkRows = 4096
+
+// setBulk begins or ends the bulk writes.
+func (o *modifyOp) setBulk(bulk bool) {
+	o.root.w.bulk = bulk
+	for _, t := range o.parts {
+		t.w.bulk = bulk
+	}
 }
 
 func (o *modifyOp) Execute() error {
@@ -61,7 +83,14 @@ func (o *modifyOp) Execute() error {
 	}
 	defer o.input.Reset()
 	defer o.stopPostponing()
-	return o.end(o.eachPortion(o.changeRows))
+	err := o.end(o.eachPortion(o.changeRows))
+	if !o.root.w.bulk {
+		return err
+	}
+	if o.setBulk(false); err != nil && !o.r.survives(err) {
+		return err
+	}
+	return cmp.Or(o.r.WithWrites().VerifyClaims(o.r.Ctx), err) // a write that has failed may be the cause of err
 }
 
 // changeRows applies the changes for o.input. It skips the rows that another part of the statement has changed.
@@ -76,6 +105,9 @@ func (o *modifyOp) changeRows() error {
 		}
 		if o.seen != nil {
 			o.seen[string(c.key)] = true
+		}
+		if !o.root.w.bulk && o.affected() >= bulkRows && o.batches && o.r.LateChecks && !o.r.Hide {
+			o.setBulk(true)
 		}
 		if _, err := o.applyEvent(o.event, c, c.from.set); err != nil {
 			return err

@@ -79,6 +79,10 @@ func (p *pipeline) apply(c change) (ok bool, err error) {
 	if waits && c.input != nil { // an INSERT flushes the queue while its values are valid
 		p.queuedBytes += c.copyValues()
 	}
+	if !waits && len(p.queue) == 0 && p.upserts == nil && len(c.newKeys) == 0 && !c.needsKeyLock() { // there is nothing to lock
+		c.checkedAt = p.r.ForeignWrites()
+		return true, p.write(&c)
+	}
 	p.queue = append(p.queue, c)
 	if waits && len(p.queue) < queueRows && p.queuedBytes < run.BatchBytes {
 		return true, nil

@@ -45,6 +45,8 @@ type writer struct {
 	following following
 	// used is set when usePartition has registered the table.
 	used bool
+	// bulk sets txn.Write.Bulk for all writes.
+	bulk bool
 }
 
 // send passes the write of one key to the transaction.
@@ -55,6 +57,7 @@ func (w *writer) send(write txn.Write) error {
 		}
 	}
 	w.r.ownWrites++
+	write.Bulk = write.Bulk || w.bulk
 	if w.r.prefetch.active() {
 		w.r.prefetch.wrote(write.Key)
 	}

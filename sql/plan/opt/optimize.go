@@ -172,18 +172,6 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 	return p, nil
 }
 
-// writeInPlace marks an UPDATE or DELETE that can write each row before it reads the next one. Otherwise the executor reads all
-// rows first, to avoid the Halloween problem. In-place writes are safe if the only read of the table is one scan in primary key
-// order and the primary key does not change.
-func (o *optimizer) writeInPlace(root plan.PhysNode) {
-	switch n := root.(type) {
-	case *plan.PUpdate:
-		n.InPlace = n.Parts == nil && scansOf(n.Input) != nil && !n.KeyChanged && o.reads[n.Table.ID] == 1
-	case *plan.PDelete:
-		n.InPlace = n.Parts == nil && scansOf(n.Input) != nil && o.reads[n.Table.ID] == 1
-	}
-}
-
 // routesLate reports whether the root of a plan may register a partition only when it routes the first row there.
 func routesLate(p *plan.Physical) bool {
 	w, ok := p.Root.(interface{ Target() *catalog.Table })

@@ -1,0 +1,51 @@
+package participant
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// crowd notices whether small transactions run beside a large one. All participants of a store share one. It is safe for concurrent
+// use. It only affects the size of requests, so its races are harmless.
+type crowd struct {
+	// latest and previous are the start times of the last two noted transactions.
+	latest, previous atomic.Uint64
+}
+
+const (
+	// largeOps is the number of operations from which a request is large.
+	largeOps = 64
+	// crowdStep is the least distance of two noted transactions. So most requests only read the crowd.
+	crowdStep = 10 * time.Millisecond
+	// crowdMemory is how long a small transaction counts.
+	crowdMemory = time.Second
+)
+
+// note is called for each request.
+func (c *crowd) note(b *kv.Batch) {
+	if b.Txn == nil || len(b.Ops) == 0 || len(b.Ops) >= largeOps || b.Txn.StartTS <= hlc.Timestamp(c.latest.Load()).Add(crowdStep) {
+		return
+	}
+	if table, _, ok := keys.DecodeTable(b.Ops[0].Key); ok && table >= keys.FirstUserTable {
+		c.previous.Store(c.latest.Swap(uint64(b.Txn.StartTS)))
+	}
+}
+
+// surrounds reports whether two small transactions have begun recently, and after t. A single one may be background work.
+func (c *crowd) surrounds(t *kv.TxnMeta, now hlc.Timestamp) bool {
+	return hlc.Timestamp(c.previous.Load()) > max(t.StartTS, now.Add(-crowdMemory))
+}
+
+// reportCrowd sets kv.Crowded for large batches of locking reads or writes, and for scans that lock.
+func (p *Participant) reportCrowd(b *kv.Batch) {
+	if b.Txn == nil || len(b.Ops) == 0 || len(b.Ops) < largeOps && b.Ops[0].Kind != kv.OpScan {
+		return
+	}
+	if o := &b.Ops[0]; (o.Lock != kv.LockNone || o.Kind == kv.OpPut || o.Kind == kv.OpDelete) && p.crowd.surrounds(b.Txn, p.r.Clock().Peek()) {
+		o.Result |= kv.Crowded
+	}
+}
