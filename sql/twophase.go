@@ -73,6 +73,7 @@ func (b *block) prepareAs(gid string) error {
 		return sqlstate.Unsupported("PREPARE TRANSACTION with AS OF SYSTEM TIME")
 	}
 	b.portals.closeCursors()
+	b.srv.cfg.Catalog.EndSole()
 	if err := b.prepareCommit(); err != nil {
 		return err
 	}

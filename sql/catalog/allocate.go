@@ -27,7 +27,7 @@ const IDCount = int64(firstExtensionObject - FirstUserID)
 
 const (
 	// idsAhead is the number of IDs that one write of the counter reserves. They are lost if its leaseholder changes.
-	idsAhead = 32
+	idsAhead = 256
 	// exactIDs is the number of IDs that a transaction takes one by one.
 	exactIDs = 16
 	// skipMax is the longest step over IDs that are in use.

@@ -192,12 +192,17 @@ func (l *Locks) Want(table ID, mode string) (done func()) {
 // AddTableLock adds a lock that the transaction has acquired. When locks are released, lift is called with their functions
 // HeldTableLock.Lift.
 func (l *Locks) AddTableLock(k HeldTableLock, lift func([]func(context.Context))) {
-	if k.Lock == nil && slices.ContainsFunc(l.locks, func(o HeldTableLock) bool { return o.Table == k.Table && o.Mode == k.Mode }) {
+	if k.Lock == nil && l.Holds(k.Table, k.Mode) {
 		return
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.locks, l.lift = append(l.locks, k), lift
+}
+
+// Holds reports whether the transaction has a lock with exactly this HeldTableLock.Mode.
+func (l *Locks) Holds(table ID, mode string) bool {
+	return slices.ContainsFunc(l.locks, func(k HeldTableLock) bool { return k.Table == table && k.Mode == mode })
 }
 
 // Excludes reports whether the transaction keeps all others from using a table in a mode.

@@ -19,6 +19,8 @@ type Reads struct {
 	descriptors map[ID]Descriptor
 	names       map[nameKey]nameTarget
 	owners      map[ID]Descriptor
+	// objects is the result of CountObjects, or 0 if the plan has not asked.
+	objects int
 	// dependsOnAll is set after a search, and if a look-up has had two results. Any change may then matter.
 	dependsOnAll bool
 }
@@ -58,6 +60,9 @@ func (r *Reads) ValidIn(s *Snapshot) bool {
 	name := func(k nameKey) nameTarget {
 		t, _ := s.name(k)
 		return t
+	}
+	if n := s.objectsIn(r.database); r.objects > 0 && max(n, r.objects) >= 2*min(n, r.objects) {
+		return false
 	}
 	return !r.dependsOnAll && r.revisions == s.revisionsOf(r.database) &&
 		sameResults(r.descriptors, s.ByID) && sameResults(r.names, name) && sameResults(r.owners, s.Owner)

@@ -20,10 +20,18 @@ func (s *Snapshot) revisionsOf(database ID) [2]uint64 {
 	return [2]uint64{own.number, shared.number}
 }
 
-// CountObjects returns the number of descriptors in the session's database, for estimates. Plans that have used it end with any change.
+// CountObjects returns the number of descriptors in the session's database, for estimates. Plans that have used it end when the number
+// has doubled or halved.
 func CountObjects(c *Collection) int {
-	readsOf(c).noteSearch()
-	r, _ := c.snapshot().revisions.Get(revision{database: c.Path.Database})
+	n := c.snapshot().objectsIn(c.Path.Database)
+	if r := readsOf(c); r != nil {
+		r.objects = n
+	}
+	return n
+}
+
+func (s *Snapshot) objectsIn(database ID) int {
+	r, _ := s.revisions.Get(revision{database: database})
 	return r.objects
 }
 

@@ -56,7 +56,7 @@ type Table struct {
 	OnCommit    byte `d:"15"`
 	StoredQuery `d:"inline"`
 	// TriggersOff is set by DISABLE TRIGGER ALL. It disables everything that PostgreSQL implements with triggers: the foreign
-	// keys from and to this table, and deferrable unique constraints.
+	// keys from and to this table, and deferrable unique constraints. The statement does not set it if the table has none of these.
 	TriggersOff bool `d:"20"`
 	Security    `d:"inline"`
 	// Triggers are sorted by name.

@@ -19,6 +19,9 @@ var ErrTaken = errors.New("another process has the job")
 // counter is the key of the last job ID.
 var counter = keys.System("jobs/next-id")
 
+// idsAhead is the number of IDs that a schema change reserves, so that DROP and TRUNCATE rarely wait for a write of the counter.
+const idsAhead = 32
+
 // The rows of jobs are in the first index of their table. Jobs of a Runner move to the second one when they end.
 var (
 	unfinished    = catalog.SystemSpan(catalog.SysJobs)
@@ -66,7 +69,11 @@ func NewQueue(db catalog.DB, node keys.NodeID, start Start) *Queue {
 
 // New returns a job that this process works on until Release. Its row does not exist yet.
 func (q *Queue) New(ctx context.Context, kind Kind, spans ...keys.Span) (*Job, error) {
-	id, since, err := q.db.Increment(ctx, counter, 1, 0, true)
+	var ahead int64
+	if kind.SchemaChange() {
+		ahead = idsAhead
+	}
+	id, since, err := q.db.Increment(ctx, counter, 1, ahead, true)
 	if err != nil {
 		return nil, err
 	}

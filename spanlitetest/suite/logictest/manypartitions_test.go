@@ -57,7 +57,7 @@ func TestManySchemaChanges(t *testing.T) {
 	for i := range tables {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		require.NoError(t, exec(ctx, conn, fmt.Sprintf("create table t%d (id int primary key); alter table t%[1]d disable trigger all", i)))
+		require.NoError(t, exec(ctx, conn, fmt.Sprintf("create table t%d (id int primary key deferrable); alter table t%[1]d disable trigger all", i)))
 		runtime.ReadMemStats(&after)
 		allocated = append(allocated, after.TotalAlloc-before.TotalAlloc)
 	}

@@ -29,6 +29,18 @@
 //
 // A single node needs no lease. It waits only for its own transactions (catalog.Table.AwaitUsers).
 //
+// # The sole user
+//
+// Before a schema change locks a table, it reads the leases, the prepared transactions and the recent changes of the catalog. Test
+// suites lock thousands of tables on a single node, whose process knows the answers (Sole):
+//
+//   - There are no leases. Another node ends Config.Alone before it can read or write anything.
+//   - There are no prepared transactions. Open has found none, and a session calls EndSole before it prepares one.
+//   - All changes commit in this process. The snapshot has them if each commit that has begun has been published (Committing). After
+//     a commit that fails or overlaps another, RefreshIfBehind reads the changes once.
+//
+// A process that has lost this knowledge does not regain it. It works like any node of a cluster.
+//
 // # The end of a lease
 //
 // A schema change cannot wait forever for a node that does not answer. That node may be dead, or it may be suspended and later
@@ -116,6 +128,9 @@ type Source struct {
 	awaited atomic.Bool
 	// epoch is the number of leases that the node has acquired.
 	epoch atomic.Uint64
+	// sole is the last result of Sole.
+	sole    atomic.Bool
+	commits commits
 
 	// turn is a lock that protects the snapshot against concurrent changes. Sending to the channel acquires the lock. It is not a
 	// mutex, because the holder may wait for the system range for a long time, and other goroutines must be able to stop waiting
@@ -141,7 +156,7 @@ type Source struct {
 
 var _ catalog.Source = (*Source)(nil)
 
-// counterKey is incremented after every committed change of the catalog.
+// counterKey is incremented after every committed change of the catalog, unless the node is alone.
 var counterKey = keys.System("catalog/generation")
 
 // fullInterval is the interval at which the catalog is read even if the counter has not changed. A node may have died between its
@@ -184,6 +199,10 @@ func Open(ctx context.Context, cfg Config) (*Source, error) {
 		if err := cfg.Acquired(ctx, s); err != nil {
 			return nil, err
 		}
+	}
+	if s.term.Load().expires == hlc.Max {
+		prepared, err := catalog.PreparedTransactions(ctx, cfg.DB)
+		s.sole.Store(err == nil && len(prepared) == 0)
 	}
 	ctx, s.cancel = context.WithCancel(context.Background())
 	s.wg.Go(func() { s.keepLease(ctx) })
@@ -249,6 +268,9 @@ func (s *Source) release() { <-s.turn }
 
 // refreshLocked updates the snapshot. The caller holds turn.
 func (s *Source) refreshLocked(ctx context.Context) error {
+	if !s.cfg.Alone() {
+		s.EndSole() // the other node may have left again before the next call of Sole
+	}
 	var next *catalog.Snapshot
 	var superseded []*catalog.Table
 	err := s.cfg.DB.Run(ctx, func(ctx context.Context, t catalog.Txn) (err error) {
@@ -290,9 +312,11 @@ func (s *Source) logUnreadable(old *catalog.Snapshot) {
 	}
 }
 
-// Publish applies the changes of a transaction that has committed on this node. The caller then calls Announce.
+// Publish applies the changes of a transaction that has committed on this node. The caller has called Committing before the commit,
+// and calls Announce next.
 func (s *Source) Publish(ctx context.Context, changes []catalog.Change) error {
 	if len(changes) == 0 {
+		s.commits.notePublished()
 		return nil
 	}
 	// Ignore the deadline, because the session must see its own change.
@@ -302,6 +326,7 @@ func (s *Source) Publish(ctx context.Context, changes []catalog.Change) error {
 	next, superseded, err := catalog.ApplyChanges(s.snapshot.Load(), changes)
 	if err == nil {
 		s.adopt(next, superseded)
+		s.commits.notePublished()
 	}
 	s.release()
 	if err != nil {
@@ -312,6 +337,9 @@ func (s *Source) Publish(ctx context.Context, changes []catalog.Change) error {
 
 // Announce informs the other nodes that the catalog has changed. This node must already know the changes.
 func (s *Source) Announce(ctx context.Context) error {
+	if s.cfg.Alone() {
+		return nil // a node that joins later reads the whole catalog
+	}
 	n, _, err := s.cfg.DB.Increment(ctx, counterKey, 1, 0, false)
 	if err != nil {
 		return err
@@ -555,6 +583,7 @@ func (s *Source) renew(ctx context.Context) error {
 	if s.cfg.Alone() {
 		return s.becomeAlone(ctx)
 	}
+	s.EndSole()
 	// A renewal that takes longer is useless, because the lease expires meanwhile.
 	writing, cancel := context.WithTimeout(ctx, s.cfg.Duration/3)
 	defer cancel()
@@ -664,6 +693,9 @@ type Holder struct {
 
 // Holders returns the nodes with a valid lease. If this node was alone until now, it first acquires one.
 func (s *Source) Holders(ctx context.Context) ([]Holder, error) {
+	if s.Sole() {
+		return nil, nil
+	}
 	if !s.cfg.Alone() && s.term.Load().expires == hlc.Max {
 		if err := s.renew(ctx); err != nil {
 			return nil, err

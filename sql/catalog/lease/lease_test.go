@@ -95,6 +95,7 @@ func (n *node) addSchema(t *testing.T, name string) catalog.ID {
 	t.Helper()
 	var coll *catalog.Collection
 	var id catalog.ID
+	defer n.Committing()()
 	require.NoError(t, n.cfg.DB.Run(t.Context(), func(ctx context.Context, txn catalog.Txn) (err error) {
 		coll = catalog.NewCollection(n, n.cfg.DB, txn)
 		if id, err = coll.AllocateIDs(ctx, 1); err != nil {

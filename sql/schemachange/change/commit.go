@@ -126,6 +126,7 @@ func (e *Node) AfterUnknown(coll *catalog.Collection) {
 	if !coll.HasChanges() || e.Ctx.Err() != nil {
 		return
 	}
+	e.Config.Source.EndSole()
 	held := coll.Locks.Detach()
 	e.Go(func() {
 		defer held.Release()

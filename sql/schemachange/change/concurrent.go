@@ -94,7 +94,7 @@ func (x *Txn) lockNeeded(needed []catalog.Dependency, start *catalog.Snapshot, c
 // noNewDependents reports whether the transaction's changes leave intact what others have come to depend on since start. reduced
 // are the objects that have lost parts.
 func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.ID, changes *catalog.ChangeSet) (bool, error) {
-	if err := x.Node.Config.Source.Refresh(x.Ctx); err != nil {
+	if err := x.Node.Config.Source.RefreshIfBehind(x.Ctx); err != nil {
 		return false, err
 	}
 	for d := range catalog.Referring[catalog.Descriptor](x.Node.Config.Source.Snapshot(), reduced...) {

@@ -33,6 +33,9 @@ func (e *Node) BeforeCommit(ctx context.Context, coll *catalog.Collection) error
 	if err := catalog.ReleaseOrigins(ctx, coll); err != nil {
 		return err
 	}
+	if coll.HasChanges() {
+		coll.Locks.AtRelease(e.Config.Source.Committing())
+	}
 	spans := garbage(coll)
 	for _, t := range dropped {
 		spans = append(spans, t.(*catalog.Table).Span())

@@ -83,7 +83,9 @@ func (x *Txn) SchemaLock(id catalog.ID, referenced ...catalog.ID) error {
 			level = ShareRowExclusiveLock
 		}
 		r, excludes := x.lockRequest(table, level)
-		if !excludes || locks.Excludes(table, r.From) || e.committed(table) == nil {
+		// From this level on, the lock on the descriptor is that of a change.
+		held := level >= ShareRowExclusiveLock && locks.Holds(table, r.mode) && x.Catalog.ByID(table) != nil
+		if !held && (!excludes || locks.Excludes(table, r.From)) || e.committed(table) == nil {
 			if err := x.lockForChange(r); err != nil {
 				return err
 			}
@@ -188,7 +190,12 @@ func (x *Txn) attempt(requests []lockRequest, timeout time.Duration) (at int, er
 		}
 		return err
 	}
-	read := func(r *lockRequest) error { return x.lockForChange(*r) }
+	read := func(r *lockRequest) error {
+		if e.Config.Source.Sole() && x.Catalog.ByID(r.Table) != nil {
+			return nil // the catalog snapshot has had the newest version since lockDescriptor
+		}
+		return x.lockForChange(*r)
+	}
 	for _, step := range []func(*lockRequest) error{awaitPresent, lockDescriptor, exclude, read} {
 		for i := range requests {
 			done := locks.Want(requests[i].Table, requests[i].mode)

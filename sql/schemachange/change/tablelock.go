@@ -181,7 +181,7 @@ func (e *Node) lockDescriptor(ctx context.Context, id catalog.ID, txn locker, st
 		}
 		return err
 	}
-	return e.Config.Source.Refresh(ctx) // a previous holder of the lock may have changed the relation
+	return e.Config.Source.RefreshIfBehind(ctx) // a previous holder of the lock may have changed the relation
 }
 
 // committed returns the newest committed version of a table or sequence that this node knows, or nil.
@@ -225,23 +225,27 @@ func (e *Node) tryExclude(ctx context.Context, locks *catalog.Locks, r lockReque
 	held := catalog.HeldTableLock{Table: t.ID, Mode: r.mode, Lock: t.Lock(r.From, w.Txn, locks)}
 	// Read the version again, because one that has appeared before the lock may have users.
 	t, users := cmp.Or(e.committed(t.ID), t), catalog.Users{Table: t.ID, From: r.From}
-	if r.NoWait && t.InUse(users, w) {
-		return held, catalog.ErrBusy
+	var waits []func(context.Context) error
+	if t.InUse(users, w) {
+		if r.NoWait {
+			return held, catalog.ErrBusy
+		}
+		waits = append(waits, func(ctx context.Context) error {
+			if r.Pause > 0 {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeoutCause(ctx, r.Pause, catalog.ErrBusy)
+				defer cancel()
+			}
+			return t.AwaitUsers(ctx, users, w)
+		})
 	}
-	err := r.AwaitAll(ctx, func(ctx context.Context) error {
-		if r.Pause > 0 {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeoutCause(ctx, r.Pause, catalog.ErrBusy)
-			defer cancel()
-		}
-		return t.AwaitUsers(ctx, users, w)
-	}, func(ctx context.Context) (err error) {
-		if e.Config.Peers != nil {
+	if e.Config.Peers != nil { // also on a single node, because one that joins must find the lock
+		waits = append(waits, func(ctx context.Context) (err error) {
 			held.Lift, err = e.Config.Peers.SchemaLock(ctx, r.SchemaLockRequest)
-		}
-		return err
-	})
-	if err != nil {
+			return err
+		})
+	}
+	if err := r.AwaitAll(ctx, waits...); err != nil || e.Config.Source.Sole() {
 		return held, err
 	}
 	if !r.NoWait && r.Pause == 0 {
@@ -256,6 +260,12 @@ func (e *Node) tryExclude(ctx context.Context, locks *catalog.Locks, r lockReque
 // AwaitAll runs the waits of a request concurrently, and returns the first error. An error cancels the other waits, unless they end
 // soon anyway. A cancelled call may reach its node after the release of the lock, which then remains there for some seconds.
 func (r SchemaLockRequest) AwaitAll(ctx context.Context, waits ...func(context.Context) error) (first error) {
+	switch len(waits) {
+	case 0:
+		return nil
+	case 1:
+		return waits[0](ctx)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg sync.WaitGroup
@@ -330,7 +340,7 @@ func (e *Node) drainEarlier(ctx context.Context, table catalog.ID, from catalog.
 // stronger one.
 func (e *Node) drain(ctx context.Context, users catalog.Users, prepared catalog.UseMode, w catalog.Waiter, timeout time.Duration) error {
 	t := e.committed(users.Table)
-	if t == nil {
+	if t == nil || !t.InUse(users, w) && e.Config.Source.Sole() { // in this order, because a user may be about to be prepared
 		return nil
 	}
 	ctx, cancel := catalog.LimitWait(ctx, e.Config.Clock.Time(), t.ID, timeout)

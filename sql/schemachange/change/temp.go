@@ -145,18 +145,19 @@ func (x *Txn) dropWithDependents(targets ...catalog.Descriptor) error {
 // EmptyTemp deletes all rows of a session's temporary tables with ON COMMIT DELETE ROWS. The session calls it between two
 // transactions, when nobody reads or writes the tables.
 func (e *Node) EmptyTemp(ctx context.Context, schema catalog.ID, tables []catalog.ID) error {
+	var b kv.Batch
 	for _, id := range tables {
 		t, ok := e.Config.Source.Snapshot().ByID(id).(*catalog.Table)
 		if !ok || t.Schema != schema {
 			continue
 		}
 		span := t.Span()
-		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpDeleteRange, Key: span.Start, EndKey: span.End}}}
-		if err := e.Config.DB.Send(ctx, &b); err != nil {
-			return err
-		}
+		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpDeleteRange, Key: span.Start, EndKey: span.End})
 	}
-	return nil
+	if len(b.Ops) == 0 {
+		return nil
+	}
+	return e.Config.DB.Send(ctx, &b)
 }
 
 var onCommits = map[ast.OnCommit]byte{ast.OnCommitDrop: catalog.OnCommitDrop, ast.OnCommitDeleteRows: catalog.OnCommitDelete}

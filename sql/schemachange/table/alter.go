@@ -85,6 +85,12 @@ func Alter(x *change.Txn, stmt *ast.AlterTable) error {
 	if run := alterActions[stmt.Actions[0].Kind].runAlone; run != nil {
 		return run(x, t.ID, stmt.Actions[0])
 	}
+	if switchesNothing(x, stmt, t) {
+		// The table may get a trigger during the wait for the lock.
+		if err := x.AtLevel(lockLevel(stmt.Actions...)).SchemaLock(t.ID); err != nil || switchesNothing(x, stmt, x.Catalog.Table(t.ID)) {
+			return err
+		}
+	}
 	if x.MayCommitInSteps() && len(stmt.Actions) == 1 && runsOnline(t, stmt.Actions[0]) {
 		done, err := x.TryUnderSchemaLock(t, func(y *change.Txn) error { return ApplyActions(y, stmt, t.ID, fromStatement) })
 		if done || err != nil {

@@ -1,6 +1,8 @@
 package table
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -170,11 +172,27 @@ func (a *Alteration) switchTriggers(act *ast.AlterAction) error {
 	if act.Triggers == ast.UserTriggers {
 		return nil
 	}
-	if !a.Txn.Superuser() {
+	constrained := hasConstraintTriggers(a.Txn, a.T)
+	if constrained && !a.Txn.Superuser() {
 		return change.Denied("permission denied: triggers of constraints are system triggers")
 	}
-	a.T.TriggersOff = act.Value == "disable"
+	a.T.TriggersOff = constrained && act.Value == "disable"
 	return nil
+}
+
+// hasConstraintTriggers reports whether PostgreSQL would enforce a constraint with an internal trigger on the table.
+func hasConstraintTriggers(x *change.Txn, t *catalog.Table) bool {
+	return len(t.ForeignKeys) > 0 || len(x.Referencing(t)) > 0 || slices.ContainsFunc(t.Indexes, func(ix catalog.Index) bool { return ix.Deferrable })
+}
+
+// switchesNothing reports whether a statement only enables or disables the triggers of a table that has none. It then needs its lock,
+// but no new version, which would end all plans for the table. Loaders of fixtures run it twice for each table of a database.
+func switchesNothing(x *change.Txn, stmt *ast.AlterTable, t *catalog.Table) bool {
+	other := func(act *ast.AlterAction) bool {
+		return act.Kind != ast.TriggerSwitch || act.Triggers == ast.NamedTrigger
+	}
+	return !slices.ContainsFunc(stmt.Actions, other) && t != nil && !t.Partitioned() &&
+		len(t.Triggers) == 0 && !t.TriggersOff && !hasConstraintTriggers(x, t)
 }
 
 // recurseSwitchTriggers also switches the partitions' parts of triggers. Statement triggers have none.
