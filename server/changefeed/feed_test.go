@@ -423,3 +423,29 @@ func TestManyKeysGivenUp(t *testing.T) {
 	require.Equal(t, []string{`{"k":1,"v":"new"}`}, replay(t, dir).Rows("public.d"))
 	require.Contains(t, string(files(t, dir)), `"truncate":true`)
 }
+
+// TestExternalValues checks that a feed and the other readers of history find the large values of each version of a row.
+func TestExternalValues(t *testing.T) {
+	n := start(t, `CREATE TABLE t (k int PRIMARY KEY, n int, v text, r regclass DEFAULT 'pg_class');
+		INSERT INTO t SELECT i, 0, repeat(md5(i::text), 200) FROM generate_series(1, 5) i`)
+	sink, backups := t.TempDir(), t.TempDir()
+	content := func(from string) []string { return n.exec("SELECT (k, n, md5(v)) FROM %s ORDER BY k", from) }
+	first, then := content("t"), n.exec("SELECT clock_timestamp()")[0]
+	n.exec("BACKUP INTO '%s'", backups)
+	n.exec("ALTER TABLE t DROP r")
+	job := n.exec("CREATE CHANGEFEED FOR TABLE t INTO '%s' WITH %s", sink, quickly)[0]
+	for _, change := range []string{"n = 1", "v = v || 'x' WHERE k < 4", "v = '' WHERE k = 1", "k = 9 WHERE k = 2"} {
+		n.exec("UPDATE t SET %s", change)
+	}
+	n.exec("DELETE FROM t WHERE k = 3")
+	n.catchUp(job)
+	n.requireSame(replay(t, sink), "t")
+
+	last := content("t")
+	require.Equal(t, first, content("t AS OF SYSTEM TIME '"+then+"'"))
+	n.exec("RESTORE TABLE t AS restored FROM '%s'", backups)
+	require.Equal(t, first, content("restored"))
+	n.exec("DROP TABLE t")
+	n.exec("UNDROP TABLE t")
+	require.Equal(t, last, content("t"))
+}

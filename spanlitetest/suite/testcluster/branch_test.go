@@ -70,7 +70,7 @@ var branchSchema = []string{`
 	CREATE INDEX ON part USING hnsw (v vector_l2_ops);
 	CREATE TABLE names (r regclass); INSERT INTO names VALUES ('item')`, `
 	INSERT INTO item SELECT i*2, i % 37, 'name ' || i, ARRAY[i % 5, 10 + i % 11], repeat('x', i % 150) FROM generate_series(1, 800) i;
-	INSERT INTO note SELECT i, md5(i::text) FROM generate_series(1, 400) i;
+	INSERT INTO note SELECT i, repeat(md5(i::text), CASE i % 20 WHEN 0 THEN 130 ELSE 1 END) FROM generate_series(1, 400) i;
 	INSERT INTO part SELECT i, ARRAY[i, i] FROM generate_series(1, 30) i`,
 }
 
@@ -88,6 +88,7 @@ func randomChange(rng *rand.Rand) string {
 		"INSERT INTO item VALUES (%[1]d, 1) ON CONFLICT (id) DO UPDATE SET kind = item.kind + %[2]d",
 		"INSERT INTO note VALUES (%[1]d, '%[2]d')",
 		"DELETE FROM note WHERE item = %[2]d",
+		"UPDATE note SET item = item + 2, body = CASE WHEN item < %[2]d THEN body || '.' ELSE body END WHERE item %% 40 = 0",
 		"UPDATE item SET kind = 0 WHERE length(pad) = %[2]d",
 		"DELETE FROM note WHERE item %% 200 = %[2]d",
 		"UPDATE part SET id = -id WHERE id = %[2]d %% 30",

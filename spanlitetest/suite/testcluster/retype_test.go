@@ -16,7 +16,7 @@ import (
 // retypeSchema creates a table t that is large enough for an online change of a type.
 const retypeSchema = `CREATE TABLE t (k int PRIMARY KEY, gone int, u int UNIQUE, v text NOT NULL CHECK (v::numeric < 5000), tags int[]);
 	INSERT INTO t SELECT i, 0, 10 * i, i, ARRAY[i % 3, 7] FROM generate_series(1, 1100) i;
-	ALTER TABLE t DROP gone, ADD later int DEFAULT 5;
+	ALTER TABLE t DROP gone, ADD later int DEFAULT 5, ADD large text; UPDATE t SET large = repeat(md5(v), 130) WHERE k % 50 = 0;
 	CREATE INDEX ON t (v) INCLUDE (u) WHERE k % 2 = 0; CREATE INDEX ON t ((u + k)); CREATE INDEX ON t USING gin (tags);
 	CREATE TABLE child (k int REFERENCES t); INSERT INTO child VALUES (1000)`
 
@@ -49,6 +49,7 @@ func TestOnlineRetype(t *testing.T) {
 		"UPDATE t SET v = v || '0' WHERE k < 400", // several batches
 		"UPDATE t SET k = -k, tags = '{9}' WHERE k BETWEEN 390 AND 410",
 		"BEGIN; UPDATE t SET u = NULL WHERE k = 1; UPDATE t SET u = 11 WHERE k = 900; UPDATE t SET u = 9001 WHERE k = 1; COMMIT",
+		"UPDATE t SET large = nullif(k, 100) || large WHERE k <= 200",
 		"DELETE FROM t WHERE k BETWEEN 500 AND 510",
 		"INSERT INTO t VALUES (505, 5050, '1'), (2000, NULL, '2'), (2001, NULL, '3')",
 		"BEGIN; INSERT INTO t VALUES (3000, 21, '0.5'); ROLLBACK",
