@@ -120,23 +120,23 @@ func variableBytes(t *types.T, d types.Datum) []byte {
 	return appendVariable(nil, t, d)
 }
 
-// Getter reads keys in one round, and calls f for each. f keeps the value, which is nil if the key does not exist.
-type Getter func(keys [][]byte, f func(i int, value []byte) error) error
+// Getter reads the keys of references in one round, and calls f for each. f keeps the value, which is nil if the key does not exist.
+type Getter func(refs []*types.External, f func(i int, value []byte) error) error
 
 // Load replaces the references among values by the values that get finds. It skips position i if wanted(i) is false. It returns the first
 // reference for which get has another version or none, or nil.
 func Load(values []types.Datum, wanted func(i int) bool, get Getter) (missing *types.External, err error) {
 	var at []int
-	var ks [][]byte
+	var refs []*types.External
 	for i, d := range values {
 		if d.IsExternal() && wanted(i) {
-			at, ks = append(at, i), append(ks, d.External().Key)
+			at, refs = append(at, i), append(refs, d.External())
 		}
 	}
-	if ks == nil {
+	if refs == nil {
 		return nil, nil
 	}
-	err = get(ks, func(i int, data []byte) (err error) {
+	err = get(refs, func(i int, data []byte) (err error) {
 		d := &values[at[i]]
 		if e := d.External(); len(data) == e.Size && xxhash.Sum64(data) == e.Hash {
 			*d, err = getVariable(data, e.T)
@@ -154,7 +154,11 @@ func (c *Codec) LoadRow(ctx context.Context, txn catalog.Txn, row types.Row) err
 		return nil
 	}
 	c.ClearDropped(row)
-	missing, err := Load(row, func(int) bool { return true }, func(ks [][]byte, f func(int, []byte) error) error {
+	missing, err := Load(row, func(int) bool { return true }, func(refs []*types.External, f func(int, []byte) error) error {
+		ks := make([][]byte, len(refs))
+		for i, e := range refs {
+			ks[i] = e.Key
+		}
 		return txn.GetMany(ctx, ks, func(i int, value []byte) error { return f(i, slices.Clone(value)) })
 	})
 	if missing != nil && err == nil {

@@ -49,8 +49,9 @@ type Decoder struct {
 	values  [][]byte
 	// Unread is as in plan.PTableScan.
 	Unread []bool
-	// external is the size of the wanted external values of the batch.
-	external int
+	// external is the size of the wanted external values of the batch. Each batch costs a round trip for them. So it may exceed
+	// BatchBytes by spare, if there is plenty of memory.
+	external, spare int
 	// Xmin computes the system column xmin of a row from its version. It is nil if the column is not wanted, and then versions is
 	// empty.
 	Xmin     func(c *TableCodec, key, value []byte, ts hlc.Timestamp) (uint32, error)
@@ -107,7 +108,9 @@ func (d *Decoder) Expect(n int) {
 }
 
 // Full reports whether the batch has no room for another row.
-func (d *Decoder) Full() bool { return len(d.keys) >= types.BatchSize || d.external >= BatchBytes }
+func (d *Decoder) Full() bool {
+	return len(d.keys) >= types.BatchSize || d.external >= BatchBytes+d.spare
+}
 
 // Len returns the number of rows since Begin.
 func (d *Decoder) Len() int { return len(d.keys) }
@@ -251,6 +254,7 @@ func (d *Decoder) loadColumn(r *State, i int, v *types.Vec) (err error) {
 	if err := r.LoadValues(values, All); err != nil {
 		return err
 	}
+	d.spare = int(min(2*BatchBytes, r.Mem.Available()/64))
 	for j, value := range values {
 		v.Set(j, value)
 	}

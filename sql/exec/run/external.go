@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
@@ -53,13 +52,20 @@ func (r *State) LoadValues(values []types.Datum, wanted func(i int) bool) error 
 
 func (r *State) loadFrom(t Txn, values []types.Datum, wanted func(int) bool) (missing *types.External, err error) {
 	t.At.Unrecorded = true // a value changes only with its row
-	return rowenc.Load(values, wanted, func(ks [][]byte, f func(int, []byte) error) error {
-		return t.GetMany(r.Ctx, ks, txn.Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
-			if ts == 0 { // the memory belongs to the write buffer
+	return rowenc.Load(values, wanted, func(refs []*types.External, f func(int, []byte) error) error {
+		reads := make([]txn.Read, len(refs))
+		for i, e := range refs {
+			reads[i].Key, reads[i].Withheld = e.Key, int64(e.Size) // a larger value is another version
+		}
+		err := t.From.ReadKeys(r.Ctx, t.At, reads, txn.KeyOptions{})
+		for i := 0; i < len(reads) && err == nil; i++ {
+			value := reads[i].Value
+			if reads[i].TS == 0 { // the memory belongs to the write buffer
 				value = longbytes.Clone(value)
 			}
-			return f(i, value)
-		})
+			err = f(i, value)
+		}
+		return err
 	})
 }
 
