@@ -16,6 +16,7 @@ func TestLoopsAreLinear(t *testing.T) {
 	for _, sql := range []string{
 		"do $$ declare a int[]; begin for i in 1..%d loop a[i] = i; a[1] = a[i]; end loop; end $$",
 		"do $$ declare a text[]; begin for i in 1..%d loop a = a || i::text; end loop; end $$",
+		"do $$ declare a bigint[] = array_fill(0, array[%d, 2]); begin for i in 1..array_length(a, 1) loop a[i][2] = i; perform 1; end loop; end $$",
 		"select max(s) from (select sum(g * 1e50) over (rows between current row and unbounded following) s from generate_series(1, %d) g) w",
 	} {
 		allocated := func(n int) uint64 {

@@ -21,7 +21,7 @@ func TestCommitIsNotBelowItsPremises(t *testing.T) {
 		{"", "SELECT nextval('s')", "INSERT INTO t VALUES (nextval('s'))", "40001"},
 		{"", "", "INSERT INTO t VALUES (7); SELECT setval('s', 7)", "40001"},
 		{"", "INSERT INTO note VALUES ('one')", "INSERT INTO note VALUES ('two')", "40001"},
-		{"", "SELECT lo_create(0) FROM generate_series(1, 40)", "SELECT lo_create(0)", "40001"},
+		{"", "SELECT lo_create(0) FROM generate_series(1, 300)", "SELECT lo_create(0)", "40001"}, // more than the counter has reserved
 		{"CREATE TEMP TABLE gone (id serial)", "DISCARD TEMP", "INSERT INTO t VALUES (1)", ""},
 		{"", "", "CREATE TEMP TABLE own (id serial) ON COMMIT DROP; INSERT INTO own DEFAULT VALUES; INSERT INTO t VALUES (1)", ""},
 		{"CREATE UNIQUE INDEX i ON t (u)", "DROP INDEX i", "INSERT INTO t VALUES (1, 5), (2, 5)", "40001"},

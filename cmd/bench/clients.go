@@ -94,7 +94,8 @@ func (c *config) pgbenchTrial(name string, goal float64, sc script, clients int,
 			}
 		}
 		return t.measure(ctx, name, func() (sample, error) {
-			return t.pgbench(ctx, gateways[t.system], sc, clients, c.duration)
+			connecting := time.Duration(clients/125) * time.Second // pgbench counts it towards the duration, but not in the rate
+			return t.pgbench(ctx, gateways[t.system], sc, clients, c.duration+connecting)
 		})
 	}}
 }

@@ -20,6 +20,8 @@ const (
 	createSale = `create table sale (id bigint primary key, customer int not null, region int not null, amount numeric(12,2) not null,
 		sold timestamp not null, note text not null)`
 	copySale = "copy sale from stdin"
+	// deleteSales includes a VACUUM in PostgreSQL, which leaves the index entries to it.
+	deleteSales = "delete from sale where id % 3 = 0"
 )
 
 // loadSuites has a suite for each trial, so that no trial meets the garbage of another one.
@@ -36,12 +38,12 @@ func (c *config) loadSuites() []suite {
 			}
 			return t.exec(ctx, "drop table pgbench_accounts, pgbench_branches, pgbench_history, pgbench_tellers")
 		}},
-		saleTrial(c.scaled(270_000),
+		saleTrial(c.scaled(500_000),
 			step{statement: copySale},
 			step{statement: "analyze sale"},
-			step{"bulk-index", 0.8, "create index on sale (customer)"},
-			step{"bulk-update", 0.8, "update sale set amount = amount + 1 where id % 10 = 0"},
-			step{"bulk-delete", 0.8, "delete from sale where id % 3 = 0"},
+			step{"bulk-index", 0.7, "create index on sale (customer)"},
+			step{"bulk-update", 0.7, "update sale set amount = amount + 1 where id % 10 = 0"},
+			step{"bulk-delete", 0.5, deleteSales},
 			step{"bulk-delete-then-count", 0, "select count(*) from sale"},
 		),
 	}
@@ -76,6 +78,9 @@ func saleTrial(rows int, steps ...step) trial {
 				if s.statement == copySale {
 					_, err := conn.PgConn().CopyFrom(ctx, bytes.NewReader(data), copySale)
 					return err
+				}
+				if s.statement == deleteSales && t.isPostgres {
+					return execAll(ctx, conn, deleteSales, "vacuum sale")
 				}
 				return execAll(ctx, conn, s.statement)
 			}

@@ -153,7 +153,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/replication/slot", "kv kv/liveness sql/catalog sql/sqlstate"},
 	{"sql/replication/subscription", "kv sql/syntax/ast sql/catalog sql/guard sql/job sql/replication/slot sql/sqlstate sql/types sql/secret"},
 	{"sql/schemachange/backfill", "kv kv/changes sql/catalog sql/expr sql/search/inverted sql/catalog/partitioning sql/catalog/rowenc sql/job sql/sqlstate sql/types sql/search/vectorindex"},
-	{"sql/schemachange/change", "sql/extension/control kv sql/catalog sql/catalog/lease sql/catalog/sequence sql/expr sql/job sql/plan sql/plan/bind sql/schemachange/backfill sql/search/lexicon sql/search/vectorindex sql/settings sql/sqlstate sql/syntax/ast sql/types sql/replication/journal sql/plan/storedtree sql/plan/deparse"},
+	{"sql/schemachange/change", "sql/catalog/rowenc sql/extension/control kv sql/catalog sql/catalog/lease sql/catalog/sequence sql/expr sql/job sql/plan sql/plan/bind sql/schemachange/backfill sql/search/lexicon sql/search/vectorindex sql/settings sql/sqlstate sql/syntax/ast sql/types sql/replication/journal sql/plan/storedtree sql/plan/deparse"},
 	{"sql/schemachange/index", "sql/catalog sql/catalog/partitioning sql/catalog/rowenc sql/catalog/system sql/expr sql/plan/bind sql/schemachange/change sql/search/inverted sql/search/vectorindex sql/settings sql/sqlstate sql/syntax/ast sql/types"},
 	{"sql/schemachange/function", "sql/catalog sql/catalog/system sql/expr sql/plan sql/plan/bind sql/schemachange/change sql/schemachange/index sql/sqlstate sql/syntax/ast sql/types"},
 	{"sql/schemachange/search", "sql/catalog sql/plan/bind sql/schemachange/change sql/search/textsearch/language sql/sqlstate sql/syntax/ast sql/types sql/types/collate"},

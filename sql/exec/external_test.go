@@ -47,3 +47,14 @@ func TestDamagedExternalValue(t *testing.T) {
 	require.Contains(t, db.exec("select length(body) from doc"), "XX001")
 	db.must(t, "delete from doc")
 }
+
+// TestChecksLoadOnlyKeys checks that a foreign key does not load a value which its lock leaves free to change.
+func TestChecksLoadOnlyKeys(t *testing.T) {
+	db := newTestDB()
+	db.must(t, "create table doc (id int primary key, code int unique, body text unique)")
+	db.must(t, "create table link (id int primary key, code int references doc (code))")
+	db.must(t, "insert into doc values (1, 1, repeat('x', 5000))")
+	db.kv.traffic = 0
+	db.must(t, "insert into link values (1, 1)")
+	require.Less(t, db.kv.traffic, 5000)
+}

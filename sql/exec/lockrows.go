@@ -259,7 +259,7 @@ func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, er
 				return nil, err
 			}
 			row := make(types.Row, len(table.Columns))
-			return row, l.r.DecodeKeys(table, row, ks[i], longbytes.Clone(value))
+			return row, l.r.DecodeKeys(table, row, ks[i], longbytes.Clone(value), table.InKey)
 		}
 		if row, err = read(t.AtNewest(), lock); err != nil {
 			return nil, err

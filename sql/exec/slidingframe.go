@@ -17,8 +17,11 @@ const slidingRowsMin = 8
 // maySlide reports whether the aggregate has small partial states, and has the same result for each order of its rows.
 func (f *windowFunc) maySlide() bool {
 	fn := f.n.Call.Call.Fn
-	inexact := func(t *types.T) bool { // 1.0 and 1.00 are different extremes
-		return t.Family != types.FamInt && t.Family != types.FamBool && (t.Family != types.FamNumeric || fn.Extreme != 0)
+	inexact := func(t *types.T) bool {
+		if t.Family == types.FamNumeric || t.Family == types.FamInterval {
+			return fn.Extreme != 0 // 1.0 and 1.00 are different extremes
+		}
+		return t.Family != types.FamInt && t.Family != types.FamBool
 	}
 	if fn.OrderMatters || fn.OrderedSet || !fn.Counts && slices.ContainsFunc(f.argT, inexact) {
 		return false

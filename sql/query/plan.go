@@ -42,6 +42,8 @@ type Plan struct {
 	noRowSecurity bool
 	// replica is whether session_replication_role was replica. Rules depend on it.
 	replica bool
+	// literals has the settings with which dates and times were read.
+	literals literalSettings
 	// SearchPath is the setting with which names were resolved.
 	SearchPath []string
 	// tempSchema is the schema of temporary tables that the session had at that time.

@@ -318,6 +318,7 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 		Plan: physical, reads: reads, epoch: generation + statistics, serial: pl.node.serials.Add(1), bytes: planCacheBytes / planCacheSize,
 		private: coll.Private() || pl.state.Txn.AsOf != 0 || physical.ReadsPast() || pl.state.Vars.NoUserCode,
 		user:    pl.state.UserID, noRowSecurity: pl.state.Vars.NoRowSecurity, replica: pl.state.Vars.Planner.Replica,
+		literals:   pl.literalSettings(),
 		tempSchema: pl.state.Temp.Schema, SearchPath: pl.state.Vars.SearchPath, Params: physical.Params, Columns: ResultColumns(physical.Result),
 		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), Labels: labels,
 	}

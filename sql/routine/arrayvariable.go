@@ -19,29 +19,57 @@ func (x *interpreter) shareArrays() {
 	}
 }
 
-// plainList returns the value of v if it has one dimension, and takes elements of type t without a conversion or a check.
-func (v *variable) plainList(t *types.T) *types.Array {
-	if v.value.Family() != types.FamArray || v.constant || v.outdated || v.t.IsDomain() || v.t.Typmod >= 0 || v.t.Elem == nil ||
-		v.t.Elem.OID != t.OID || changedShape(t, v.t.Elem) || len(v.value.Array().Dims) != 1 {
+// plainArray returns the value of v if it is an array with elements, and needs no check as a whole.
+func (v *variable) plainArray() *types.Array {
+	if v.value.Family() != types.FamArray || v.constant || v.outdated || v.t.IsDomain() || v.t.Elem == nil || len(v.value.Array().Dims) == 0 {
 		return nil
 	}
 	return v.value.Array()
 }
 
-// setElement replaces the element of a plainList at a position, or appends one at its end. It returns false for other positions.
-func (x *interpreter) setElement(v *variable, at int64, d types.Datum) (done bool, err error) {
-	old := v.value.Array()
+// positionIn returns the position that evaluated subscripts select in an array, which may be nil. This can be the end of an array with
+// one dimension. It returns false for all other subscripts.
+func positionIn(a *types.Array, index []expr.SubscriptIndex) (at int64, ok bool) {
+	if a == nil || len(index) != len(a.Dims) {
+		return 0, false
+	}
+	for k, dim := range a.Dims {
+		c := index[k].Upper.(*expr.Const)
+		if index[k].Slice || c.Value.IsNull() || c.T.OID != types.OIDInt2 && c.T.OID != types.OIDInt4 && c.T.OID != types.OIDInt8 {
+			return 0, false
+		}
+		i, n := c.Value.Int()-int64(dim.Lower), int64(dim.Len)
+		if i < 0 || i > n || i == n && len(a.Dims) > 1 {
+			return 0, false
+		}
+		at = at*n + i
+	}
+	return at, true
+}
+
+// setElement replaces the element of a plainArray at a position, or appends one. from is the type of d.
+func (x *interpreter) setElement(v *variable, at int64, d types.Datum, from *types.T) error {
+	old, to := v.value.Array(), v.t.Elem
+	if v.t.Typmod >= 0 {
+		to = to.WithTypmod(v.t.Typmod)
+	}
+	d, err := x.convert(d, from, to)
+	if err != nil {
+		return err
+	}
 	a, n := *old, int64(len(old.Elems))
-	a.Dims = []types.ArrayDim{{Lower: old.Dims[0].Lower, Len: int32(max(n, at+1))}}
-	if _, err := types.CheckDims(a.Dims); err != nil || at < 0 || at > n {
-		return false, nil
+	if at == n {
+		a.Dims = []types.ArrayDim{{Lower: old.Dims[0].Lower, Len: old.Dims[0].Len + 1}}
+		if _, err := types.CheckDims(a.Dims); err != nil {
+			return err
+		}
 	}
 	size := v.size + d.Size()
 	if at < n {
 		size -= a.Elems[at].Size()
 	}
 	if err := x.account(v, size); err != nil {
-		return false, err
+		return err
 	}
 	if v.built != old || v.shared && at < n {
 		a.Elems, v.shared = slices.Clone(a.Elems), false
@@ -52,7 +80,7 @@ func (x *interpreter) setElement(v *variable, at int64, d types.Datum) (done boo
 		a.Elems = append(a.Elems, d)
 	}
 	v.value, v.built = types.NewArrayDatum(&a), &a
-	return true, nil
+	return nil
 }
 
 // appendTo executes an assignment of the form a = array_append(a, e). It returns false for any other.
@@ -72,13 +100,13 @@ func (x *interpreter) appendTo(st *plpgsql.Assign) (done bool, err error) {
 	if call == nil || !call.Fn.Appends {
 		return false, nil
 	}
-	list := v.plainList(call.Args[1].Type())
-	if first, ok := call.Args[0].(*expr.Param); !ok || x.vars[first.N-1].variable != v || list == nil {
+	list := v.plainArray()
+	if first, ok := call.Args[0].(*expr.Param); !ok || x.vars[first.N-1].variable != v || list == nil || len(list.Dims) > 1 {
 		return false, nil
 	}
 	d, err := x.evaluateSimple(p, call.Args[1], params)
 	if err != nil {
 		return false, err
 	}
-	return x.setElement(v, int64(len(list.Elems)), d)
+	return true, x.setElement(v, int64(len(list.Elems)), d, call.Args[1].Type())
 }

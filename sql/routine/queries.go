@@ -57,7 +57,7 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (p Plan, values []typ
 		p, values, err = x.cachedPlan(q, cursor)
 		return p, err
 	})
-	if err != nil || cursor || simpleExpression(p.Physical()) == nil || p.Physical().Traits.Any(expr.CallsUserCode) {
+	if err != nil || cursor || p.Physical().Traits.Any(expr.CallsUserCode) {
 		x.shareArrays()
 	}
 	return p, values, err
@@ -351,7 +351,6 @@ func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read
 			return nil, err
 		}
 	}
-	x.shareArrays()
 	params = slices.Clone(params) // the caller reuses the slice before the statement ends
 	var rows *source
 	err := x.host.Statement(p, func() error {

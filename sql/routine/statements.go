@@ -228,6 +228,7 @@ func (x *interpreter) forRange(st *plpgsql.ForRange) (flow, error) {
 }
 
 func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
+	x.shareArrays()
 	// Read all rows first, because the body may change the tables of the query.
 	rows, err := x.open(&st.Query, (*source).materialize)
 	if err != nil {

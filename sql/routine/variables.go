@@ -408,12 +408,9 @@ func (x *interpreter) replacedUnchecked(v *variable, t *types.T, old types.Datum
 		}
 		from = to
 	}
-	if list := v.plainList(from); list != nil && t == v.t && len(index) == 1 && !index[0].Slice {
-		if i := index[0].Upper.(*expr.Const); i.T.OID == types.OIDInt4 && !i.Value.IsNull() {
-			if done, err := x.setElement(v, i.Value.Int()-int64(list.Dims[0].Lower), d); done || err != nil {
-				return v.value, err
-			}
-		}
+	if at, ok := positionIn(v.plainArray(), index); ok && t == v.t {
+		err := x.setElement(v, at, d, from)
+		return v.value, err
 	}
 	e, err := expr.NewPartAssign(x.ec.Settings, &expr.Const{T: t, Value: old}, &expr.Const{T: from, Value: d}, []expr.AssignStep{{Index: index}}, v.declared)
 	if err != nil {

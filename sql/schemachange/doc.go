@@ -19,7 +19,7 @@
 //  4. It moves the snapshot of its own transaction to the present (change.Txn.CatchUp), so that its scans see everything
 //     that the others have committed.
 //
-// On a single node, only step 2 sends a request (lease.Source.Sole).
+// While lease.Source.Sole holds, as it usually does on a single node, only step 2 sends a request.
 //
 // From SHARE on, no row can change between the first scan and the publication of the new version. A new index therefore misses no
 // write, and a verified constraint stays valid. When the commit is acknowledged, all other nodes use the new version.

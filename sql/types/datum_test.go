@@ -9,7 +9,7 @@ import (
 func TestAccessorsCheckFamily(t *testing.T) {
 	held := []Family{FamString, FamBpchar, FamJSONB, FamInet, FamCitext}
 	values := []Datum{True, NewInt(1 << 40), NewFloat(1), NewNumeric(NumericFromInt(1 << 40)), NewTimeTZ(TimeTZ{}), NewInterval(Interval{}),
-		NewTextArray([]string{"a"}), NewRecordDatum(&Record{}), NewRangeDatum(&Range{}), NewMultirange(&Multirange{})}
+		NewTextArray([]string{"a"}), NewRecordDatum(&Record{}), NewRangeDatum(&Range{}), NewMultirange(&Multirange{}), NewExternal(&External{})}
 	for _, f := range held {
 		values = append(values, NewBytesOf(f, make([]byte, 64)))
 	}
@@ -35,6 +35,7 @@ func TestAccessorsCheckFamily(t *testing.T) {
 		"Record":      {func(d Datum) { d.Record() }, []Family{FamRecord}},
 		"Range":       {func(d Datum) { d.Range() }, []Family{FamRange}},
 		"Multirange":  {func(d Datum) { d.Multirange() }, []Family{FamMultirange}},
+		"External":    {func(d Datum) { d.External() }, []Family{FamExternal}},
 		"NewBytesOf":  {func(d Datum) { NewBytesOf(d.Family(), nil) }, held},
 		"Vec of int":  {stored(Int8), []Family{FamBool, FamInt}},
 		"Vec of text": {stored(Text), held},

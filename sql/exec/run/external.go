@@ -3,7 +3,6 @@ package run
 import (
 	"bytes"
 	"cmp"
-	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/longbytes"
@@ -69,24 +68,14 @@ func (r *State) loadFrom(t Txn, values []types.Datum, wanted func(int) bool) (mi
 	})
 }
 
-// DecodeKeys decodes a row for the check of a constraint. It loads only the external values in keys, foreign keys and exclusion
-// constraints.
-func (r *State) DecodeKeys(t *catalog.Table, row types.Row, key, value []byte) error {
+// DecodeKeys decodes a row for the check of a constraint. It loads the external values only of the columns that the check uses, because
+// the lock of the check may not keep the others from changing.
+func (r *State) DecodeKeys(t *catalog.Table, row types.Row, key, value []byte, uses func(catalog.AttNum) bool) error {
 	if !rowenc.HasReferences(value) {
 		return rowenc.Of(t).DecodeRow(row, key, value)
 	}
 	if err := rowenc.Of(t).DecodeRow(row, key, bytes.Clone(value)); err != nil { // the next request may reuse value
 		return err
 	}
-	return r.LoadValues(row, func(ord int) bool { return InConstraint(t, t.Columns[ord].Num) })
-}
-
-// InConstraint reports whether a key, a foreign key or an exclusion constraint uses a column.
-func InConstraint(t *catalog.Table, num catalog.AttNum) bool {
-	for x := range t.AllIndexes {
-		if (x.Unique || x.Constraint != 0) && x.Uses(num) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return slices.Contains(fk.Columns, num) })
+	return r.LoadValues(row, func(ord int) bool { return uses(t.Columns[ord].Num) })
 }

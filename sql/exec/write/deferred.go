@@ -206,7 +206,7 @@ rows:
 		if !ok {
 			continue
 		}
-		if err := q.r.DecodeKeys(c.table, row, key, value); err != nil {
+		if err := q.r.DecodeKeys(c.table, row, key, value, oneOf(c.fk.Columns)); err != nil {
 			return false, err
 		}
 		for i, n := range c.fk.Columns {

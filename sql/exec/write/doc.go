@@ -17,8 +17,8 @@
 //
 // # Reading in order to write
 //
-// The query of a statement does not see the statement's writes. So an operator usually reads its whole input first. The input of UPDATE
-// and DELETE has locked the rows, and has tested them again if they have changed, as PostgreSQL does at READ COMMITTED.
+// The query of a statement does not see the statement's writes. So an operator reads its whole input first if it could meet them.
+// The input of UPDATE and DELETE has locked the rows, and has tested them again if they have changed, as PostgreSQL does at READ COMMITTED.
 //
 // Triggers and volatile functions do see the writes. If they can observe the order of rows, the pipeline writes each change before it
 // prepares the next. If the input has effects too, the operator reads it row by row, at a snapshot that hides the writes (changeOp.init).

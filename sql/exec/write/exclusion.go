@@ -136,7 +136,7 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) (types.
 		if !ok || err != nil {
 			return nil, err
 		}
-		if err := w.r.DecodeKeys(w.t, row, rowKey, bytes.Clone(stored)); err != nil {
+		if err := w.r.DecodeKeys(w.t, row, rowKey, bytes.Clone(stored), x.Uses); err != nil {
 			return nil, err
 		}
 		other, err := w.keyValues(i, row, nil)

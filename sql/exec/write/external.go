@@ -98,7 +98,7 @@ func (p *pipeline) loadUsed(c *change) error {
 		whole, exprs = whole || slices.ContainsFunc(lv.Table.Triggers, seesRows), append(exprs, lv.Keys...)
 	}
 	return p.load(c, func(ord int) bool {
-		return whole || run.InConstraint(n.Table, n.Table.Columns[ord].Num) ||
+		return whole || inConstraint(n.Table, n.Table.Columns[ord].Num) ||
 			slices.Contains(n.Versions.Old, ord) || slices.Contains(n.Versions.New, ord) ||
 			slices.ContainsFunc(exprs, func(e expr.Expr) bool { return reads(e, ord) }) ||
 			event == catalog.TriggerUpdate && (setReads(t.regenerated, ord) || checksRead(ord, n.Checks, t.updatePolicies, t.views))
@@ -157,4 +157,19 @@ func (w *writer) writeExternal(old, stored, row types.Row, values []rowenc.Exter
 		}
 	}
 	return nil
+}
+
+// inConstraint reports whether a key, a foreign key or an exclusion constraint uses a column.
+func inConstraint(t *catalog.Table, num catalog.AttNum) bool {
+	for x := range t.AllIndexes {
+		if (x.Unique || x.Constraint != 0) && x.Uses(num) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return slices.Contains(fk.Columns, num) })
+}
+
+// oneOf returns a test for the given columns.
+func oneOf(nums []catalog.AttNum) func(catalog.AttNum) bool {
+	return func(num catalog.AttNum) bool { return slices.Contains(nums, num) }
 }

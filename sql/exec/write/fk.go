@@ -586,7 +586,7 @@ func (q *constraintQueue) tryEachReference(
 	}
 	row := make(types.Row, len(child.Columns))
 	refers := func(key, value []byte) (bool, error) {
-		err := q.r.DecodeKeys(child, row, key, value)
+		err := q.r.DecodeKeys(child, row, key, value, oneOf(fk.Columns))
 		for i, n := range fk.Columns {
 			d := row[child.MustOrdinal(n)]
 			if err != nil || d.IsNull() {

@@ -293,7 +293,7 @@ func (q *constraintQueue) readRow(p *fkProbe, key, value []byte, ok bool) error 
 		return nil
 	}
 	codec, row := run.CodecOf(p.part), make(types.Row, len(p.part.Columns))
-	if err := q.r.DecodeKeys(p.part, row, key, value); err != nil {
+	if err := q.r.DecodeKeys(p.part, row, key, value, oneOf(p.columns)); err != nil {
 		return err
 	}
 	now := []byte(keys.IndexPrefix(q.keyBuffer(), uint32(p.part.ID), p.x.ID))

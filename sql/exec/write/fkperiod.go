@@ -106,7 +106,7 @@ func (q *constraintQueue) overlapping(t txn.View, p *fkProbe, rowKey []byte, loc
 		return nil, err
 	}
 	row := make(types.Row, len(p.part.Columns))
-	if err := q.r.DecodeKeys(p.part, row, rowKey, bytes.Clone(value)); err != nil {
+	if err := q.r.DecodeKeys(p.part, row, rowKey, bytes.Clone(value), oneOf(p.columns)); err != nil {
 		return nil, err
 	}
 	var d types.Datum

@@ -105,6 +105,9 @@ func (o *modifyOp) changeRows() error {
 		}
 		if o.seen != nil {
 			o.seen[string(c.key)] = true
+			if err := o.r.Mem.Grow(mapEntryBytes + int64(len(c.key))); err != nil {
+				return err
+			}
 		}
 		if !o.root.w.bulk && o.affected() >= bulkRows && o.batches && o.r.LateChecks && !o.r.Hide {
 			o.setBulk(true)

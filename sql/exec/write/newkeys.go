@@ -170,7 +170,7 @@ func (w *writer) Duplicate(ctx context.Context, entry, value []byte) (err error)
 	if x == &w.t.Primary { // the external values may not have been written yet
 		return cmp.Or(w.codec.DecodeRow(row, key, value), w.duplicate(x, row))
 	}
-	if err := w.r.DecodeKeys(w.t, row, key, value); err != nil {
+	if err := w.r.DecodeKeys(w.t, row, key, value, func(num catalog.AttNum) bool { return inConstraint(w.t, num) }); err != nil {
 		return err
 	}
 	ks, err := w.uniqueKeys(nil, row, nil)

@@ -81,8 +81,8 @@ func (o *changeOp) Close() {
 	o.in.Close()
 }
 
-// eachPortion fills o.input and calls process, until the input ends. Usually the only portion is the whole input, so that the query
-// cannot meet the writes (the Halloween problem). The last portion stays in o.input.
+// eachPortion fills o.input and calls process, until the input ends. Without streams and rowByRow, the only portion is the whole input,
+// so that the query cannot meet the writes (the Halloween problem). The last portion stays in o.input.
 func (o *changeOp) eachPortion(process func() error) error {
 	for {
 		b, err := o.in.Next()

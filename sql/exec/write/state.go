@@ -133,13 +133,15 @@ func (r *State) wrote() int { return r.Txn.Writes() - r.writesBefore }
 // ForeignWrites returns the number of writes by the functions and triggers that the statement has called.
 func (r *State) ForeignWrites() int { return r.wrote() - r.ownWrites }
 
+// mapEntryBytes is the memory of a key in a set, without its bytes.
+const mapEntryBytes = 32
+
 // noteRow records the key of a written or deleted row for HasRow. An INSERT without WITH queries never asks.
 func (r *State) noteRow(key []byte) error {
 	if p := r.Plan; r.written == nil || p.Kind == plan.KindInsert && len(p.CTEs) == 0 {
 		return nil
 	}
 	r.written[string(key)] = true
-	const mapEntryBytes = 32
 	return r.Mem.Grow(mapEntryBytes + int64(len(key)))
 }
 

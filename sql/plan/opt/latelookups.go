@@ -37,7 +37,7 @@ func (o *optimizer) lateLookups(input plan.Node, keys []plan.SortKey, req *reque
 	for id := range sorted {
 		delete(needed, id)
 	}
-	s := o.scanOfLargeValues(p.Input, needed)
+	s := o.est.scanOfLargeValues(p.Input, needed)
 	large := s != nil
 	if !large {
 		if s, _ = searchedTable(p.Input); s == nil || !ok {
@@ -76,32 +76,6 @@ func (o *optimizer) lateLookups(input plan.Node, keys []plan.SortKey, req *reque
 	return &phys{node: o.projectPhys(joined, late).node, order: orderedBy(keys)}
 }
 
-// scanOfLargeValues returns a scan that has a part in each row of n, and whose needed columns usually have external values. It returns
-// nil if there is none.
-func (o *optimizer) scanOfLargeValues(n plan.Node, needed plan.ColSet) *plan.Scan {
-	switch n := n.(type) {
-	case *plan.Filter:
-		return o.scanOfLargeValues(n.Input, needed)
-	case *plan.Join:
-		switch n.Kind {
-		case plan.InnerJoin:
-			return cmp.Or(o.scanOfLargeValues(n.Left, needed), o.scanOfLargeValues(n.Right, needed))
-		case plan.LeftJoin, plan.SemiJoin, plan.AntiJoin:
-			return o.scanOfLargeValues(n.Left, needed)
-		}
-	case *plan.Scan:
-		for ord, id := range n.Rel.Cols {
-			if !needed.Has(id) || n.Rel.Table == nil || n.Rel.Divided() {
-				continue
-			}
-			if c := o.est.columnStats(n.Rel, ord); c != nil && c.AvgWidth >= float64(rowenc.ExternalBytes) {
-				return n
-			}
-		}
-	}
-	return nil
-}
-
 // readsOnlySearch reports whether n is a search in an inverted index that does not read the table, or a projection of one.
 func readsOnlySearch(n plan.PhysNode) bool {
 	if p, ok := n.(*plan.PProject); ok {
@@ -124,4 +98,30 @@ func (o *optimizer) joinRows(in *phys, rel *plan.Relation, primary []expr.Expr, 
 	rows := min(in.rows(), max(limit, 1))
 	node.PhysBase = o.baseOf(cols, rows, in.base().Startup, in.cost()+costLookup+rows*costBatchRead)
 	return &phys{node: node}
+}
+
+// scanOfLargeValues returns a scan that has a part in each row of n, and whose needed columns usually have external values. It returns
+// nil if there is none.
+func (est *estimator) scanOfLargeValues(n plan.Node, needed plan.ColSet) *plan.Scan {
+	switch n := n.(type) {
+	case *plan.Filter:
+		return est.scanOfLargeValues(n.Input, needed)
+	case *plan.Join:
+		switch n.Kind {
+		case plan.InnerJoin:
+			return cmp.Or(est.scanOfLargeValues(n.Left, needed), est.scanOfLargeValues(n.Right, needed))
+		case plan.LeftJoin, plan.SemiJoin, plan.AntiJoin:
+			return est.scanOfLargeValues(n.Left, needed)
+		}
+	case *plan.Scan:
+		for ord, id := range n.Rel.Cols {
+			if !needed.Has(id) || n.Rel.Table == nil || n.Rel.Divided() {
+				continue
+			}
+			if c := est.columnStats(n.Rel, ord); c != nil && c.AvgWidth >= float64(rowenc.ExternalBytes) {
+				return n
+			}
+		}
+	}
+	return nil
 }

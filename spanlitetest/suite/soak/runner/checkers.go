@@ -60,6 +60,7 @@ var checkers = []checker{
 	{"model-catalog", "sql/catalog", "TestCollectionAgainstModel", 1},
 	{"model-backup", "server/backup", "TestSnapshotsAgreeWithHistory", 1},
 	{"model-inserts", "txn", "TestInsert", 1},
+	{"model-bulk", "txn", "TestBulkChanges", 1},
 	{"model-txn-reads", "txn", "TestReadsAgree", 1},
 	{"model-updates", "txn", "TestUpdatesAndViews", 1},
 	{"model-mvcc", "kv/mvcc", "TestAgainstModel", 1},

@@ -3,7 +3,7 @@ create table reading (id int primary key, n int, d numeric, ok bool);
 insert into reading select g, nullif(g * 7 % 11, 3), round(g % 5 / 3.0, g / 20), g % 30 > 0 from generate_series(1, 70) g where g not between 31 and 45;
 -- @each frame = rows 10 preceding | range between 12 preceding and 3 preceding | rows between current row and unbounded following | groups between 2 following and 14 following | rows 10 preceding exclude current row
 select id, count(*) over w, sum(n) over w, avg(n) over w, sum(d) over w, max(n) over w, min(d) over w, bool_and(ok) over w, variance(n) over w,
-  count(n) filter (where ok) over w, bit_xor(n) over w, array_agg(n) over w, json_agg(n) over w
+  sum(n * interval '1 day 1 s') over w, count(n) filter (where ok) over w, bit_xor(n) over w, array_agg(n) over w, json_agg(n) over w
 from reading window w as (partition by id > 60 order by id {frame}) order by id;
 
 -- An array that changes in place does not change for those who have read it.
@@ -23,3 +23,14 @@ end $$;
 select a, fill(a) from (values ('{1,2}'::int[]), ('{}'), (null), ('[0:1]={5,6}')) v (a);
 do $$ declare a varchar(2)[] = '{a}'; begin a[1] = 'abc'::varchar; end $$;
 do $$ declare a int[] = '[2147483646:2147483646]={1}'; begin a = a || 1; end $$;
+create function matrix() returns text language plpgsql as $$
+declare m numeric(3, 1)[] = '[0:1][1:2]={{1,2},{3,4}}'; kept numeric[];
+begin
+  m[0][2] = 5.55; select m into kept; m[1::bigint][1] = 6; return m::text || kept::text;
+end $$;
+select matrix();
+
+-- The plan for other parameters keeps the meaning of the literals.
+prepare early(int) as select count(*) from reading where ($1 is null or id = $1) and date '01/02/2020' + id < '2020-01-20';
+set datestyle = dmy;
+execute early(null);
