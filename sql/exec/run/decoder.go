@@ -254,7 +254,7 @@ func (d *Decoder) loadColumn(r *State, i int, v *types.Vec) (err error) {
 	if err := r.LoadValues(values, All); err != nil {
 		return err
 	}
-	d.spare = int(min(2*BatchBytes, r.Mem.Available()/64))
+	d.spare = int(min(2*BatchBytes, r.Mem.Available()/24))
 	for j, value := range values {
 		v.Set(j, value)
 	}
