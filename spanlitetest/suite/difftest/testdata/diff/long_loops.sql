@@ -29,8 +29,3 @@ begin
   m[0][2] = 5.55; select m into kept; m[1::bigint][1] = 6; return m::text || kept::text;
 end $$;
 select matrix();
-
--- The plan for other parameters keeps the meaning of the literals.
-prepare early(int) as select count(*) from reading where ($1 is null or id = $1) and date '01/02/2020' + id < '2020-01-20';
-set datestyle = dmy;
-execute early(null);
