@@ -32,6 +32,10 @@ var (
 	selectByKey    = script{builtin: "select-only"}
 	simpleUpdate   = script{builtin: "simple-update"}
 	tpcb           = script{builtin: "tpcb-like"}
+	// nestedList is how ORMs fetch a list with the children of each row.
+	nestedList = script{text: `\set first random(1, 50000)
+		select aid, (select json_agg(c.abalance) from pgbench_accounts c where c.aid between p.aid + 100 and p.aid + 102)
+		from pgbench_accounts p where aid >= :first order by aid limit 20`}
 )
 
 func (c *config) pgbenchSuite() suite {
@@ -81,6 +85,7 @@ func (c *config) pinnedSuite() suite {
 	}
 	return suite{nodes: 3, zones: true, prepare: prepare, trials: []trial{
 		pinned("cluster-pinned-select-1", selectByKey), pinned("cluster-pinned-insert-1", insertRow),
+		pinned("cluster-pinned-nested-1", nestedList),
 	}}
 }
 
