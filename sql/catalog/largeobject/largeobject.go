@@ -11,6 +11,18 @@
 //   - A read keeps the rest of its chunk in a Cache, for the read that continues it.
 //
 // Package catalog has the owner and the privileges of an object, and the format of chunks. The callers check the privileges.
+//
+// # Chunks and external values
+//
+// A chunk is stored like an external value of a table (package rowenc): as an ordinary key apart from the small row of its owner. The
+// transaction, the log and the store treat both alike. But the owner has no reference to a chunk, for three reasons:
+//
+//   - A reference has the hash of its value, so each write changes the owner. Writers of different parts of an object would wait for each
+//     other, which they do not in PostgreSQL. The row of an object of 1 GB would have 48 kB of references.
+//   - With a row for each chunk instead, each access would need two keys and two round trips. Nobody reads such a row without its data.
+//   - Each piece of 8 kB would hash its whole chunk again.
+//
+// PostgreSQL does not store large objects in TOAST tables either.
 package largeobject
 
 import (
