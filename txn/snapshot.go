@@ -43,6 +43,12 @@ func (s Snapshot) Isolation(m *kv.TxnMeta) kv.Isolation {
 	return m.Isolation
 }
 
+// Earlier returns s as it was before it moved on from ts. It serves to complete an Unrecorded read at ts, and has the same restrictions.
+func (s Snapshot) Earlier(ts hlc.Timestamp) Snapshot {
+	s.own = &ownTime{ts: ts, limit: ts, used: true}
+	return s
+}
+
 // Newest returns a snapshot of the values that are committed now. Its reads do not fix the transaction's snapshot, and its locks do
 // not fail because a row has changed since then. Foreign keys and the catalog need this, as in PostgreSQL.
 //

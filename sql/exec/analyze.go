@@ -35,6 +35,7 @@ func Analyze(ctx context.Context, c *Context, t *catalog.Table, how Sampling) (*
 	col := stats.NewCollector(t, how.Target, how.Seed)
 	col.CountLexemes()
 	scan := &plan.PTableScan{Table: t, Alias: t.Name, Index: &t.Primary, Covering: true, Ordered: true, Ords: slices.Clone(col.Columns())}
+	scan.Opaque = col.Opaque()
 	for _, ord := range scan.Ords {
 		scan.Cols = append(scan.Cols, plan.PhysCol{ID: plan.NoCol, T: t.Columns[ord].Type, Name: t.Columns[ord].Name})
 	}

@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/exec"
 )
 
 // TestExternalValues counts the large values that each statement reads and writes, and those that are stored afterwards.
@@ -22,6 +24,8 @@ func TestExternalValues(t *testing.T) {
 		{"insert into doc select i, i, repeat('x', 100000) from generate_series(1, 20) i", 20, 20},
 		{"select id, n from doc", 0, 20},
 		{"select count(*) from doc where body is not null", 0, 20},
+		{"select n, count(body) from doc group by n", 0, 20},
+		{"select count(body), count(distinct body) from doc", 20, 20},
 		{"select length(body) from doc where id % 10 = 0", 2, 20},
 		{"update doc set n = n + 1", 0, 20},
 		{"update doc set n = 0 where id = 1 returning length(body)", 1, 20},
@@ -57,4 +61,15 @@ func TestChecksLoadOnlyKeys(t *testing.T) {
 	db.kv.traffic = 0
 	db.must(t, "insert into link values (1, 1)")
 	require.Less(t, db.kv.traffic, 5000)
+}
+
+func TestAnalyzeUsesOnlySizes(t *testing.T) {
+	db := newTestDB()
+	db.must(t, "create table doc (id int primary key, body text)")
+	db.must(t, "insert into doc select i, repeat('x', 100000) from generate_series(1, 20) i")
+	db.kv.traffic = 0
+	s, err := exec.Analyze(t.Context(), db.context(db.eval(t.Context())), db.tables["doc"], exec.Sampling{Target: stats.DefaultTarget})
+	require.NoError(t, err)
+	require.Less(t, db.kv.traffic, 100_000)
+	require.InDelta(t, 100_000, s.Columns[2].AvgWidth, 100)
 }

@@ -49,3 +49,12 @@ func Equality(e expr.Expr) (*expr.Call, bool) {
 	c, ok := e.(*expr.Call)
 	return c, ok && c.Op != nil && c.Op.Compare == expr.CmpEQ
 }
+
+// ReadsColumn reports whether an expression of a physical plan may use the input column at a position. e may be nil.
+func ReadsColumn(e expr.Expr, at int) bool {
+	return e != nil && Contains(e, func(e expr.Expr) bool {
+		q, isQuery := e.(*expr.Subquery)
+		c, isColumn := e.(*expr.ColumnRef)
+		return isQuery && q.Correlated || isColumn && c.Ordinal == at
+	})
+}

@@ -198,6 +198,8 @@ type PTableScan struct {
 	Filter []expr.Expr
 	// Unread marks the columns that only Filter uses. It is nil if there are none.
 	Unread []bool
+	// Opaque marks the columns whose large values matter only by their size. The scan may replace their contents. It may be shorter than Cols.
+	Opaque []bool
 	Lock   *RowLock
 	// Limit is the number of rows after which the reader will probably stop, or 0 if unknown. It only determines the page size.
 	// The reader may ask for more rows.

@@ -33,7 +33,7 @@ import (
 //	Delete    'D' OID u32, 'K' key tuple | 'O' old tuple
 //	Truncate  'T' count u32, options u8, {OID u32}
 //	Message   'M' is transactional u8, LSN u64, prefix, length u32, content
-//	tuple     count u16, {'n' | 't' length u32, text | 'b' length u32, binary}
+//	tuple     count u16, {'n' | 'u' | 't' length u32, text | 'b' length u32, binary}
 //
 // The versions 2 to 4 of the protocol add messages for transactions in progress and for prepared ones. This plug-in sends only
 // committed transactions, so all versions have the same messages.
@@ -314,6 +314,9 @@ func (p *pgoutput) appendTuple(dst []byte, r *route, row types.Row, keyOnly bool
 		switch {
 		case d.IsNull() || keyOnly && !c.key:
 			dst = append(dst, 'n')
+			continue
+		case d.IsExternal():
+			dst = append(dst, 'u')
 			continue
 		case p.binary && cmp.Or(t.Elem, t).OID != types.OIDAclitem: // this type has no binary form
 			dst = types.AppendBinary(append(dst, 'b', 0, 0, 0, 0), t, d)

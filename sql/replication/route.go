@@ -117,7 +117,7 @@ func (r *route) filter(ec *expr.EvalContext, action catalog.Actions, row types.R
 	r.row = r.row[:0]
 	for _, ord := range r.ords {
 		d := types.Null
-		if ord >= 0 {
+		if ord >= 0 && !row[ord].IsExternal() { // the filter of an update may only use the identity
 			d = row[ord]
 		}
 		r.row = append(r.row, d)

@@ -140,6 +140,9 @@ func (p *testDecoding) appendValue(dst []byte, t *types.T, d types.Datum) ([]byt
 	if d.IsNull() {
 		return append(dst, "null"...), nil
 	}
+	if d.IsExternal() {
+		return append(dst, "unchanged-toast-datum"...), nil
+	}
 	text, err := types.AppendLongText(nil, t.Basic(), d, p.host.EvalContext().Settings)
 	switch t.OID {
 	case types.OIDInt2, types.OIDInt4, types.OIDInt8, types.OIDOid, types.OIDFloat4, types.OIDFloat8, types.OIDNumeric:

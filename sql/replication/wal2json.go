@@ -66,7 +66,9 @@ type jsonColumn struct {
 
 func columnsOfRow(t *catalog.Table, row types.Row) (columns []jsonColumn) {
 	for ord, c := range t.Live {
-		columns = append(columns, jsonColumn{c, row[ord]})
+		if !row[ord].IsExternal() { // wal2json omits unchanged large values
+			columns = append(columns, jsonColumn{c, row[ord]})
+		}
 	}
 	return columns
 }

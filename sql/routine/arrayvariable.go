@@ -27,15 +27,31 @@ func (v *variable) plainArray() *types.Array {
 	return v.value.Array()
 }
 
-// positionIn returns the position that evaluated subscripts select in an array, which may be nil. This can be the end of an array with
+// subscript is an evaluated subscript. lower has a type only for a slice.
+type subscript struct{ lower, upper expr.Const }
+
+func (s subscript) isSlice() bool { return s.lower.T != nil }
+
+// indexOf returns subscripts as expressions.
+func indexOf(list []subscript) []expr.SubscriptIndex {
+	index := make([]expr.SubscriptIndex, len(list))
+	for i, s := range list {
+		if index[i].Upper = &s.upper; s.isSlice() {
+			index[i].Lower, index[i].Slice = &s.lower, true
+		}
+	}
+	return index
+}
+
+// positionIn returns the position that subscripts select in an array, which may be nil. This can be the end of an array with
 // one dimension. It returns false for all other subscripts.
-func positionIn(a *types.Array, index []expr.SubscriptIndex) (at int64, ok bool) {
+func positionIn(a *types.Array, index []subscript) (at int64, ok bool) {
 	if a == nil || len(index) != len(a.Dims) {
 		return 0, false
 	}
 	for k, dim := range a.Dims {
-		c := index[k].Upper.(*expr.Const)
-		if index[k].Slice || c.Value.IsNull() || c.T.OID != types.OIDInt2 && c.T.OID != types.OIDInt4 && c.T.OID != types.OIDInt8 {
+		c := &index[k].upper
+		if index[k].isSlice() || c.Value.IsNull() || c.T.OID != types.OIDInt2 && c.T.OID != types.OIDInt4 && c.T.OID != types.OIDInt8 {
 			return 0, false
 		}
 		i, n := c.Value.Int()-int64(dim.Lower), int64(dim.Len)
@@ -46,6 +62,9 @@ func positionIn(a *types.Array, index []expr.SubscriptIndex) (at int64, ok bool)
 	}
 	return at, true
 }
+
+// growthMax is the number of elements up to which the capacity of an array doubles. Spare capacity is not accounted for.
+const growthMax = 1 << 16
 
 // setElement replaces the element of a plainArray at a position, or appends one. from is the type of d.
 func (x *interpreter) setElement(v *variable, at int64, d types.Datum, from *types.T) error {
@@ -77,36 +96,47 @@ func (x *interpreter) setElement(v *variable, at int64, d types.Datum, from *typ
 	if at < n {
 		a.Elems[at] = d
 	} else {
+		if len(a.Elems) == cap(a.Elems) { // append would grow a long array by only a quarter
+			a.Elems = slices.Grow(a.Elems, min(len(a.Elems), growthMax))
+		}
 		a.Elems = append(a.Elems, d)
 	}
 	v.value, v.built = types.NewArrayDatum(&a), &a
 	return nil
 }
 
-// appendTo executes an assignment of the form a = array_append(a, e). It returns false for any other.
-func (x *interpreter) appendTo(st *plpgsql.Assign) (done bool, err error) {
-	if len(st.Target.Path) > 0 {
-		return false, nil
-	}
-	v, err := x.variable(st.Target.Variable)
-	if err != nil || v.value.Family() != types.FamArray {
-		return false, nil
+// assignment executes an assignment. For a = array_append(a, e), it evaluates only e.
+func (x *interpreter) assignment(st *plpgsql.Assign) error {
+	if v := x.plainVariable(st.Value); v != nil {
+		return x.assign(&st.Target, v.value.Clone(), v.t)
 	}
 	p, params, err := x.compile(st.Value, false)
 	if err != nil {
-		return false, err
+		return err
 	}
-	call, _ := simpleExpression(p.Physical()).(*expr.Call)
-	if call == nil || !call.Fn.Appends {
-		return false, nil
+	if v, element := x.appended(&st.Target, p); v != nil {
+		d, err := x.evaluateSimple(p, element, params)
+		if err != nil {
+			return err
+		}
+		return x.setElement(v, int64(len(v.value.Array().Elems)), d, element.Type())
 	}
-	list := v.plainArray()
-	if first, ok := call.Args[0].(*expr.Param); !ok || x.vars[first.N-1].variable != v || list == nil || len(list.Dims) > 1 {
-		return false, nil
-	}
-	d, err := x.evaluateSimple(p, call.Args[1], params)
+	d, t, err := x.evaluatePlan(st.Value, p, params)
 	if err != nil {
-		return false, err
+		return err
 	}
-	return true, x.setElement(v, int64(len(list.Elems)), d, call.Args[1].Type())
+	return x.assign(&st.Target, d, t)
+}
+
+// appended returns the variable of a target and the new element, if p appends one to this plainArray. Otherwise it returns nil.
+func (x *interpreter) appended(target *plpgsql.Target, p Plan) (*variable, expr.Expr) {
+	call, _ := simpleExpression(p.Physical()).(*expr.Call)
+	if call == nil || !call.Fn.Appends || len(target.Path) > 0 {
+		return nil, nil
+	}
+	v, _ := x.variable(target.Variable)
+	if first, ok := call.Args[0].(*expr.Param); !ok || x.vars[first.N-1].variable != v || v.plainArray() == nil || len(v.plainArray().Dims) > 1 {
+		return nil, nil
+	}
+	return v, call.Args[1]
 }

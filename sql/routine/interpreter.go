@@ -31,6 +31,8 @@ type slot struct {
 	Plan
 	key   string
 	types []*types.T
+	// variable is the number of the parameter that is the whole expression, or 0 (plainVariable).
+	variable int
 }
 
 // interpreter runs one call of a PL/pgSQL routine.

@@ -84,6 +84,9 @@ func (x *interpreter) cachedPlan(q *plpgsql.SQL, cursor bool) (Plan, []types.Dat
 		}
 	}
 	if same && x.host.Fresh(slot.Plan) {
+		if e, ok := simpleExpression(slot.Physical()).(*expr.Param); ok && isPlain(slot.types[e.N-1]) && x.sole(q) == x.vars[e.N-1].variable {
+			slot.variable = int(e.N)
+		}
 		p, err := x.choose(q, slot.Plan, values, cursor)
 		return p, values, err
 	}
@@ -105,7 +108,7 @@ func (x *interpreter) cachedPlan(q *plpgsql.SQL, cursor bool) (Plan, []types.Dat
 			ts[i] = nil
 		}
 	}
-	slot.Plan, slot.key, slot.types = p, key, ts
+	slot.Plan, slot.key, slot.types, slot.variable = p, key, ts, 0
 	p, err = x.choose(q, p, values, cursor)
 	return p, values, err
 }
@@ -146,12 +149,35 @@ func (x *interpreter) newPlan(st *parser.Statement, args Arguments, cursor bool)
 	return x.host.Plan(pc, st.AST, st.Text)
 }
 
+// isPlain reports whether t is a base type without parts. No statement can change the form of its values.
+func isPlain(t *types.T) bool { return t != nil && t.Kind == 'b' && t.Elem == nil }
+
+// plainVariable returns the variable that is the whole expression, or nil. The plan of such an expression depends neither on settings nor
+// on the catalog, so it needs no check. A session without fast paths reuses no plan, and always gets nil.
+func (x *interpreter) plainVariable(q *plpgsql.SQL) *variable {
+	slot := &x.plans[q.Slot]
+	i := slot.variable - 1
+	if i < 0 || len(slot.types) != len(x.vars) || slot.types[i] != x.vars[i].t {
+		return nil
+	}
+	x.host.NoteQuery()
+	return x.vars[i].variable
+}
+
 // evaluate returns the value of an expression and its type.
 func (x *interpreter) evaluate(q *plpgsql.SQL) (types.Datum, *types.T, error) {
+	if v := x.plainVariable(q); v != nil {
+		return v.value.Clone(), v.t, nil
+	}
 	p, params, err := x.compile(q, false)
 	if err != nil {
 		return types.Null, nil, err
 	}
+	return x.evaluatePlan(q, p, params)
+}
+
+// evaluatePlan is like evaluate, with the results of compile.
+func (x *interpreter) evaluatePlan(q *plpgsql.SQL, p Plan, params []types.Datum) (types.Datum, *types.T, error) {
 	result := p.Physical().Result
 	if len(result) != 1 {
 		return types.Null, nil, sqlstate.New(sqlstate.SyntaxError, "query returned %d columns", len(result))

@@ -26,6 +26,8 @@ type fakeHost struct {
 	log  []string
 	// block means that the client is in a transaction block, in which a routine cannot commit.
 	block bool
+	// checks counts the calls of Fresh.
+	checks int
 }
 
 func (h *fakeHost) note(format string, args ...any) {
@@ -38,7 +40,7 @@ func (h *fakeHost) Catalog() bind.Catalog {
 func (h *fakeHost) EvalContext() *expr.EvalContext { return h.ec }
 func (h *fakeHost) Notice(e *sqlstate.Error)       { h.note("%s: %s", e.Severity, e.Message) }
 func (h *fakeHost) PlanKey() string                { return "" }
-func (h *fakeHost) Fresh(Plan) bool                { return true }
+func (h *fakeHost) Fresh(Plan) bool                { h.checks++; return true }
 func (h *fakeHost) UpdateNested(*expr.EvalContext) {}
 func (h *fakeHost) NoteQuery()                     {}
 func (h *fakeHost) EnterBlock() (leave func())     { return func() { h.note("end") } }
@@ -132,4 +134,21 @@ func TestTransactionEnd(t *testing.T) {
 	log, err = do(t, code, true)
 	require.Equal(t, sqlstate.InvalidTransactionTermination, sqlstate.CodeOf(err))
 	require.Equal(t, []string{"end"}, log)
+}
+
+// TestCostOfFillingArrays counts the checks of plans and the allocations for each element.
+func TestCostOfFillingArrays(t *testing.T) {
+	const n = 2000
+	for statement, checks := range map[string]int{"a[i] = i": 0, "a[i] = i + 1": 1, "a = array_append(a, i)": 1} {
+		code := fmt.Sprintf("DECLARE a int[]; BEGIN FOR i IN 0..%d LOOP %s; END LOOP; END", n, statement)
+		parsed, err := plpgsql.Parse(code, "", nil, plpgsql.ReturnsVoid)
+		require.NoError(t, err)
+		h := &fakeHost{ec: expr.NewEvalContext(t.Context(), types.DefaultSettings())}
+		allocations := testing.AllocsPerRun(1, func() {
+			h.checks = 0
+			require.NoError(t, NewRunner(&Host{h, h, h, h}).Do(h.ec, parsed))
+		})
+		require.Equal(t, checks, h.checks/n, statement)
+		require.Less(t, allocations/n, 3.0, statement)
+	}
 }

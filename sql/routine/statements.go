@@ -42,14 +42,7 @@ func (x *interpreter) statement(st plpgsql.Stmt) (flow, error) {
 		return x.block(st.Block)
 	case *plpgsql.Assign:
 		x.doing = "assignment"
-		if done, err := x.appendTo(st); done || err != nil {
-			return flow{}, err
-		}
-		d, t, err := x.evaluate(st.Value)
-		if err != nil {
-			return flow{}, err
-		}
-		return flow{}, x.assign(&st.Target, d, t)
+		return flow{}, x.assignment(st)
 	case *plpgsql.If:
 		x.doing = "IF"
 		for i, cond := range st.Conds {
@@ -340,15 +333,16 @@ func (x *interpreter) returnValue(st *plpgsql.Return) (flow, error) {
 		}
 		return flow{}, x.rows(d)
 	}
-	if v := x.sole(st.Value); x.trigger && v != nil && v.t == x.result { // NEW or OLD; Runner.Fire recognizes the record
-		x.value = v.value
+	v := x.sole(st.Value)
+	if x.trigger && v != nil && v.t == x.result { // NEW or OLD; Runner.Fire recognizes the record
+		x.value, v.returned = v.value, true
 		return flow{kind: returns}, nil
 	}
 	d, t, err := x.evaluate(st.Value)
 	if err != nil {
 		return flow{}, err
 	}
-	if v := x.sole(st.Value); st.Next && v != nil && v.t == nil {
+	if st.Next && v != nil && v.t == nil {
 		return flow{}, unassigned(v)
 	}
 	if err := x.checkRow(d); err != nil {
@@ -358,7 +352,9 @@ func (x *interpreter) returnValue(st *plpgsql.Return) (flow, error) {
 		return flow{}, err
 	}
 	if !st.Next {
-		x.value = d
+		if x.value = d; v != nil {
+			v.returned = true
+		}
 		return flow{kind: returns}, nil
 	}
 	return flow{}, x.rows(d)

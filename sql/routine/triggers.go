@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -33,6 +34,7 @@ type triggerProgram struct {
 	row, rows *types.T
 	// system means that the program may use system columns of the rows. xmin means that it may use this one.
 	system, xmin bool
+	used         usedColumns
 }
 
 // Wants implements write.Triggers.
@@ -81,6 +83,11 @@ func (r *Runner) codeOf(e *write.TriggerEvent) (*catalog.Function, *triggerProgr
 
 // records returns the variables of bind.TriggerParams.
 func (c *triggerProgram) records(e *write.TriggerEvent) ([]binding, error) {
+	for ord, d := range e.Old {
+		if d.IsExternal() && c.used.has(ord) {
+			return nil, sqlstate.New(sqlstate.SerializationFailure, "the function of trigger %q has changed during the statement", e.Trigger.Name)
+		}
+	}
 	vars := []binding{record("new", c.row, e.Table, e.Row), record("old", c.row, e.Table, e.Old)}
 	if !c.system {
 		return vars, nil
@@ -103,10 +110,10 @@ func (c *triggerProgram) records(e *write.TriggerEvent) ([]binding, error) {
 	return vars, nil
 }
 
-// ReadsXmin implements write.Triggers.
-func (r *Runner) ReadsXmin(t *catalog.Table, g *catalog.Trigger) bool {
+// Reads implements write.Triggers.
+func (r *Runner) Reads(t *catalog.Table, g *catalog.Trigger, ord int) bool {
 	_, code, err := r.codeOf(&write.TriggerEvent{Table: t, Trigger: g})
-	return err == nil && code.xmin // Fire returns the error
+	return err == nil && (ord == plan.XminOrd && code.xmin || ord >= 0 && code.used.has(ord)) // Fire returns the error
 }
 
 // mentions reports whether the source of a trigger may refer to a field.
@@ -155,6 +162,11 @@ func (r *Runner) Fire(e *write.TriggerEvent) (types.Row, error) {
 				out[ord] = d.Record().Fields[i]
 				i++
 			}
+			if vars[0].returned {
+				restoreReferences(out, e.Row)
+			} else if vars[1].returned {
+				restoreReferences(out, e.Old)
+			}
 		}
 		return nil
 	})
@@ -183,7 +195,11 @@ func record(name string, rt *types.T, t *catalog.Table, row types.Row) binding {
 	if row != nil {
 		rec := &types.Record{}
 		for ord, c := range t.Live {
-			rec.Append(c.Name, c.Type, row[ord].Clone())
+			d := row[ord].Clone()
+			if d.IsExternal() { // see usedColumns
+				d = types.Null
+			}
+			rec.Append(c.Name, c.Type, d)
 		}
 		v.value = types.NewRecordDatum(rec)
 	}
@@ -238,6 +254,7 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 	}
 	c := &triggerProgram{row: catalog.RowType(t)}
 	c.rows = types.ArrayOf(c.row)
+	c.used.addBody(t, f.Body, r.host.EvalContext().Settings)
 	source := f.Body
 	if g.When != nil {
 		q, err := r.host.PlanContext().Trees().Query(r.host.EvalContext().Ctx, g.When.SQL)
@@ -250,6 +267,7 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 				source += " " + ast.OutputName(n.(ast.Expr))
 			}
 		})
+		c.used.addCondition(t, q, g.When.Columns)
 		c.when = &plpgsql.SQL{Statement: parser.Statement{AST: q, Text: g.When.SQL}, Slot: code.Slots}
 		code.Slots++
 		c.virtual = map[int]expr.Expr{}

@@ -41,6 +41,8 @@ type variable struct {
 	dynamic, constant, notNull bool
 	// outdated means that a composite type in t has changed (reshape.go).
 	outdated bool
+	// returned means that the routine has ended with RETURN of this variable.
+	returned bool
 }
 
 func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
@@ -235,6 +237,9 @@ func recordType(r *types.Record) *types.T {
 
 // convert converts a value as in an assignment. If there is no cast, it converts the text form.
 func (x *interpreter) convert(d types.Datum, from, to *types.T) (types.Datum, error) {
+	if from == to && to.Family != types.FamRecord && to.OID != types.OIDUnknown {
+		return d, nil
+	}
 	if to.IsDomain() && from.OID != to.OID {
 		d, err := x.convert(d, from, to.Basic())
 		if err != nil {
@@ -365,23 +370,23 @@ func (x *interpreter) replacedUnchecked(v *variable, t *types.T, old types.Datum
 		}
 		return types.NewRecordDatum(rec), nil
 	}
-	var index []expr.SubscriptIndex
+	index := make([]subscript, 0, 2)
 	for ; len(path) > 0 && path[0].Index != nil; path = path[1:] {
-		bounds := [2]expr.Expr{}
-		for i, q := range []*plpgsql.SQL{path[0].Lower, path[0].Index} {
-			if q == nil {
-				continue
-			}
-			value, it, err := x.evaluate(q)
-			if err != nil {
-				return types.Null, err
-			}
-			bounds[i] = &expr.Const{T: it, Value: value}
+		var s subscript
+		var err error
+		if path[0].Lower != nil {
+			s.lower.Value, s.lower.T, err = x.evaluate(path[0].Lower)
 		}
-		index = append(index, expr.SubscriptIndex{Lower: bounds[0], Upper: bounds[1], Slice: bounds[0] != nil})
+		if err == nil {
+			s.upper.Value, s.upper.T, err = x.evaluate(path[0].Index)
+		}
+		if err != nil {
+			return types.Null, err
+		}
+		index = append(index, s)
 	}
 	if len(path) > 0 { // the target is a part of the element
-		place, err := expr.NewSubscript(x.ec.Settings, &expr.Const{T: t, Value: old}, index)
+		place, err := expr.NewSubscript(x.ec.Settings, &expr.Const{T: t, Value: old}, indexOf(index))
 		if err != nil {
 			return types.Null, err
 		}
@@ -395,13 +400,13 @@ func (x *interpreter) replacedUnchecked(v *variable, t *types.T, old types.Datum
 		from = place.Type()
 	}
 	to := t
-	if t.IsArray() && !slices.ContainsFunc(index, func(i expr.SubscriptIndex) bool { return i.Slice }) {
+	if t.IsArray() && !slices.ContainsFunc(index, subscript.isSlice) {
 		to = t.Elem
 	} else if def := t.Subscript(); def != nil {
 		to = def.Value
 	}
 	mayBeLiteral := from.OID == types.OIDText && to.OID != types.OIDText
-	if mayBeLiteral || t.IsArray() && bind.AssignsByUserCast(x.host.Catalog(), from, to) {
+	if mayBeLiteral || t.IsArray() && from.OID != to.OID && bind.AssignsByUserCast(x.host.Catalog(), from, to) {
 		var err error
 		if d, err = x.convert(d, from, to); err != nil {
 			return types.Null, err
@@ -412,7 +417,8 @@ func (x *interpreter) replacedUnchecked(v *variable, t *types.T, old types.Datum
 		err := x.setElement(v, at, d, from)
 		return v.value, err
 	}
-	e, err := expr.NewPartAssign(x.ec.Settings, &expr.Const{T: t, Value: old}, &expr.Const{T: from, Value: d}, []expr.AssignStep{{Index: index}}, v.declared)
+	steps := []expr.AssignStep{{Index: indexOf(index)}}
+	e, err := expr.NewPartAssign(x.ec.Settings, &expr.Const{T: t, Value: old}, &expr.Const{T: from, Value: d}, steps, v.declared)
 	if err != nil {
 		return types.Null, err
 	}

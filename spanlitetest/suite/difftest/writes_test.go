@@ -1,6 +1,7 @@
 package difftest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -117,8 +118,25 @@ func (w *writeServer) changes() []string {
 	if !w.journal {
 		return nil
 	}
-	return w.must("select 'journal', data from pg_logical_slot_get_changes('" + w.slot + "', null, null) where data like 'table%'")
+	lines := w.must("select 'journal', data from pg_logical_slot_get_changes('" + w.slot + "', null, null) where data like 'table%'")
+	// Only Spanlite stores the notes apart. Like a consumer, fill in an unchanged one from the last version of its row.
+	const unchanged = "unchanged-toast-datum"
+	notes := map[string]string{}
+	for i, line := range lines {
+		id, note := journalID.FindStringSubmatch(line), journalNote.FindStringSubmatch(line)
+		switch {
+		case id == nil || note == nil:
+		case note[1] == unchanged:
+			lines[i] = strings.Replace(line, unchanged, cmp.Or(notes[id[1]], "'"+strings.Repeat("n", 30)+"'"), 1)
+		default:
+			notes[id[1]] = note[1]
+		}
+	}
+	return lines
 }
+
+// These match the columns of the last row in a line of the journal.
+var journalID, journalNote = regexp.MustCompile(`.* id\[\w+\]:(-?\d+)`), regexp.MustCompile(`.* note\[text\]:([-'\w]+)`)
 
 // keyOfPartition matches where PostgreSQL names a referenced partition and its copy of a foreign key. Spanlite names the table and the
 // declared key (docs/compatibility.md).

@@ -112,9 +112,12 @@ func (c *Codec) Externalize(rowKey []byte, row types.Row) (stored types.Row, val
 	return stored, values
 }
 
+// StoredAsIs reports whether the values of a type have the same bytes in memory and in the store.
+func StoredAsIs(t *types.T) bool { return t.Family == types.FamString || t.Family == types.FamJSONB }
+
 // variableBytes is like appendVariable, but avoids the copy of a string.
 func variableBytes(t *types.T, d types.Datum) []byte {
-	if t.Family == types.FamString || t.Family == types.FamJSONB {
+	if StoredAsIs(t) {
 		return d.Bytes()
 	}
 	return appendVariable(nil, t, d)

@@ -19,8 +19,8 @@ const (
 	// sampleBytesMax limits the memory of a sample. The sample of a table with large rows or large targets has fewer rows. It may grow to
 	// twice this size if larger rows replace the first ones.
 	sampleBytesMax = 64 << 20
-	// maxWidth is the size in bytes at which a value is too large for the statistics.
-	maxWidth = 1024
+	// WidthMax is the size in bytes at which a value is too large for the statistics.
+	WidthMax = 1024
 )
 
 // Collector computes the statistics of a table from its rows. It keeps a random sample of them (Vitter, "Random Sampling with a
@@ -43,7 +43,7 @@ type Collector struct {
 // sampled is a row of the sample with its position in the table.
 type sampled struct {
 	seq int64
-	// row has NULL instead of values that exceed maxWidth. tooWide has the sizes of these values, or is nil if there are none.
+	// row has NULL instead of values that exceed WidthMax. tooWide has the sizes of these values, or is nil if there are none.
 	row     types.Row
 	tooWide []int64
 }
@@ -71,6 +71,18 @@ func (c *Collector) targetOf(own int32) int {
 
 // Columns returns the ordinals of the columns that Add expects, in order.
 func (c *Collector) Columns() []int { return c.cols }
+
+// Opaque marks those of Columns for which the statistics use only the size of a value above WidthMax.
+func (c *Collector) Opaque() []bool {
+	opaque, keys := make([]bool, len(c.cols)), Expressions(c.table)
+	for i, ord := range c.cols {
+		opaque[i] = !slices.ContainsFunc(keys, func(k *catalog.IndexColumn) bool { return slices.Contains(k.Expr.Columns, c.table.Columns[ord].Num) })
+	}
+	for _, d := range c.documents {
+		opaque[d.column] = false
+	}
+	return opaque
+}
 
 // SampleRows returns the size of a full sample.
 func (c *Collector) SampleRows() int { return c.rows }
@@ -150,7 +162,7 @@ func (c *Collector) addDocuments(row types.Row, represents float64) {
 func newSampled(seq int64, row types.Row) sampled {
 	s := sampled{seq: seq, row: make(types.Row, len(row))}
 	for i, d := range row {
-		if d.Size() <= maxWidth {
+		if d.Size() <= WidthMax {
 			s.row[i] = d.Clone()
 			continue
 		}

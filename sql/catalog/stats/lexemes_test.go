@@ -18,7 +18,7 @@ func TestLexemes(t *testing.T) {
 	c.CountLexemes()
 	for i := range 20_000 {
 		v, err := textsearch.NewVector([]textsearch.Lexeme{
-			{Word: fmt.Sprint("half", i%2)}, {Word: fmt.Sprint("fifth", i%5)}, {Word: fmt.Sprint("once", i)}, {Word: strings.Repeat("x", maxWidth)},
+			{Word: fmt.Sprint("half", i%2)}, {Word: fmt.Sprint("fifth", i%5)}, {Word: fmt.Sprint("once", i)}, {Word: strings.Repeat("x", WidthMax)},
 		})
 		if err != nil {
 			t.Fatal(err)

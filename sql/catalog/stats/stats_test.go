@@ -48,7 +48,7 @@ func near(t *testing.T, what string, got, want, tolerance float64) {
 
 // TestWideValues checks that values that are too wide for the sample do not count as NULL.
 func TestWideValues(t *testing.T) {
-	const rows, width = 1000, 4 * maxWidth
+	const rows, width = 1000, 4 * WidthMax
 	for _, wide := range []int{rows / 2, rows} {
 		c := NewCollector(testTable(), DefaultTarget, 1)
 		for i := range rows {
@@ -229,7 +229,7 @@ func TestTargets(t *testing.T) {
 func TestSampleOfGrowingRows(t *testing.T) {
 	const columns = 20
 	c := NewCollector(&catalog.Table{Columns: slices.Repeat([]catalog.Column{{Type: types.Text}}, columns)}, DefaultTarget, 1)
-	for _, d := range []types.Datum{types.Null, types.NewBytes(make([]byte, maxWidth-100))} {
+	for _, d := range []types.Datum{types.Null, types.NewBytes(make([]byte, WidthMax-100))} {
 		row := slices.Repeat(types.Row{d}, columns)
 		for range sampleRowsPerTarget * DefaultTarget {
 			c.Add(row)

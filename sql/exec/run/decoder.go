@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -47,8 +48,12 @@ type Decoder struct {
 	Out     *types.Batch
 	keys    [][]byte
 	values  [][]byte
-	// Unread is as in plan.PTableScan.
-	Unread []bool
+	// Unread and Opaque are as in plan.PTableScan.
+	Unread, Opaque []bool
+	// zeros is the content of all opaque values.
+	zeros []byte
+	// ReadAt is the timestamp of the rows if their read is unrecorded, and otherwise 0. The snapshot can move past changes of such rows.
+	ReadAt hlc.Timestamp
 	// external is the size of the wanted external values of the batch. Each batch costs a round trip for them. So it may exceed
 	// BatchBytes by spare, if there is plenty of memory.
 	external, spare int
@@ -247,11 +252,17 @@ func (d *Decoder) loadColumn(r *State, i int, v *types.Vec) (err error) {
 		if values[j], err = d.dec.Datum(d.pos[i], d.keys[j], d.values[j]); err != nil {
 			return err
 		}
-		if anyValue && values[j].IsExternal() {
+		if !values[j].IsExternal() || !rowenc.StoredAsIs(v.T) {
+			continue
+		}
+		if size := values[j].External().Size; anyValue {
 			values[j] = types.NewBytesOf(v.T.Family, nil)
+		} else if i < len(d.Opaque) && d.Opaque[i] && size > stats.WidthMax {
+			d.zeros = slices.Grow(d.zeros, size)
+			values[j] = types.NewBytesOf(v.T.Family, d.zeros[:size])
 		}
 	}
-	if err := r.LoadValues(values, All); err != nil {
+	if err := r.loadValuesAt(d.ReadAt, values, All); err != nil {
 		return err
 	}
 	d.spare = int(min(2*BatchBytes, r.Mem.Available()/24))
@@ -261,7 +272,7 @@ func (d *Decoder) loadColumn(r *State, i int, v *types.Vec) (err error) {
 	return nil
 }
 
-// onlyTestsNull reports whether column i has strings or documents, and the query only asks whether they are NULL.
+// onlyTestsNull reports whether the query only asks whether column i is NULL.
 func (d *Decoder) onlyTestsNull(i int) bool {
 	needsValue := func(cond expr.Expr) bool {
 		if test, ok := cond.(*expr.IsNull); ok {
@@ -269,10 +280,9 @@ func (d *Decoder) onlyTestsNull(i int) bool {
 				return false
 			}
 		}
-		return ColumnsOf([]expr.Expr{cond}, len(d.ords))[i]
+		return plan.ReadsColumn(cond, i)
 	}
-	family := d.ts[i].Family
-	return d.Unread != nil && d.Unread[i] && (family == types.FamString || family == types.FamJSONB) && !slices.ContainsFunc(d.filter, needsValue)
+	return d.Unread != nil && d.Unread[i] && !slices.ContainsFunc(d.filter, needsValue)
 }
 
 // ColumnsOf marks the columns that expressions refer to. A subquery may refer to all of them.

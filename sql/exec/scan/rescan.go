@@ -132,7 +132,7 @@ func unfiltered(n plan.PhysNode) (input plan.PhysNode, conds []expr.Expr) {
 		return f.Input, f.Conds
 	}
 	all := *scan
-	all.Unread, all.Limit = nil, 0
+	all.Unread, all.Opaque, all.Limit = nil, nil, 0
 	all.Filter = slices.DeleteFunc(slices.Clone(scan.Filter), func(e expr.Expr) bool {
 		c, ok := e.(*expr.Call)
 		if !ok || c.Op == nil || c.Op.Compare == expr.CmpNone || !plainValues(c.Args[0].Type()) {

@@ -130,7 +130,7 @@ func New(r *State, n *plan.PTableScan) run.Operator {
 	if slices.Contains(n.Ords, plan.XminOrd) {
 		dec.Xmin = r.Xmin
 	}
-	dec.Prefetchers, dec.Unread = r.engine.Prefetchers(n.Filter), n.Unread
+	dec.Prefetchers, dec.Unread, dec.Opaque = r.engine.Prefetchers(n.Filter), n.Unread, n.Opaque
 	s := &scanOp{r: r, planned: n, actual: n, dec: dec, counts: scanCounts{stats: r.Stat(n)}}
 	if n.Lock != nil {
 		s.lock = run.LockingRead(n.Lock)
@@ -148,7 +148,7 @@ func (s *scanOp) Open() error {
 	}
 	s.counts.opened = true
 	s.unrecorded = s.planned.Unrecorded && s.r.ReadsUnrecorded()
-	s.actual = s.planned
+	s.actual, s.dec.ReadAt = s.planned, 0
 	switch {
 	case s.actual.Index.Inverted():
 		return s.openSearch()
@@ -399,7 +399,7 @@ func (s *scanOp) fill() (result []byte) {
 func (s *scanOp) nextPage() error {
 	if s.unrecorded {
 		s.r.Unrecorded = true
-		defer func() { s.r.Unrecorded = false }()
+		defer func() { s.r.Unrecorded, s.dec.ReadAt = false, s.r.Txn.ReadTimestamp() }()
 	}
 	s.page, s.pos = nil, 0
 	page, err := s.source.Next()

@@ -90,7 +90,7 @@ func (r *State) newTarget(n *plan.TableWrite, set []plan.Computed, updatePolicie
 // regenerated returns the generated columns that assignments can change. As in PostgreSQL, these are all if there is a BEFORE trigger.
 func regenerated(n *plan.TableWrite, set []plan.Computed) (list []plan.Computed) {
 	for _, g := range n.Generated {
-		affects := func(s plan.Computed) bool { return s.Ord == g.Ord || reads(g.Expr, s.Ord) }
+		affects := func(s plan.Computed) bool { return s.Ord == g.Ord || plan.ReadsColumn(g.Expr, s.Ord) }
 		if n.Table.Columns[g.Ord].Virtual || slices.ContainsFunc(set, affects) || firesBeforeRows(n.Table, catalog.TriggerUpdate) {
 			list = append(list, g)
 		}
@@ -106,14 +106,14 @@ func (r *State) viewTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed)
 // writeRows writes the rows, their index entries and the journal.
 func (c *change) writeRows() error {
 	if c.from != nil && c.from != c.to && !c.vacated {
-		if err := c.from.w.replace(c.old, c.stored, c.key, nil); err != nil {
+		if err := c.from.replace(c.old, c.stored, c.key, nil); err != nil {
 			return err
 		}
 	}
 	if c.to == nil {
 		return nil
 	}
-	if err := c.to.w.replace(c.replaced(), c.stored, c.key, c.row); err != nil {
+	if err := c.to.replace(c.replaced(), c.stored, c.key, c.row); err != nil {
 		return err
 	}
 	if c.from == nil || bytes.Equal(c.key, c.to.w.key) {

@@ -62,62 +62,64 @@ func (p *pipeline) load(c *change, wanted func(ord int) bool) error {
 	return nil
 }
 
-// reads reports whether an expression, which may be nil, uses a column. A subquery may use any.
-func reads(e expr.Expr, ord int) bool {
-	return e != nil && plan.Contains(e, func(e expr.Expr) bool {
-		q, isQuery := e.(*expr.Subquery)
-		c, isColumn := e.(*expr.ColumnRef)
-		return isQuery && q.Correlated || isColumn && c.Ordinal == ord
-	})
-}
-
 func checksRead(ord int, lists ...[]plan.Check) bool {
-	return slices.ContainsFunc(slices.Concat(lists...), func(k plan.Check) bool { return reads(k.Expr, ord) })
+	return slices.ContainsFunc(slices.Concat(lists...), func(k plan.Check) bool { return plan.ReadsColumn(k.Expr, ord) })
 }
 
 func setReads(set []plan.Computed, ord int) bool {
-	return slices.ContainsFunc(set, func(s plan.Computed) bool { return reads(s.Expr, ord) || reads(s.Shared, ord) })
+	return slices.ContainsFunc(set, func(s plan.Computed) bool { return plan.ReadsColumn(s.Expr, ord) || plan.ReadsColumn(s.Shared, ord) })
 }
 
-// loadUsed loads the columns that expressions and constraints use. Triggers and the journal get whole rows.
+// loadUsed loads the columns that expressions, constraints and triggers use. Transition tables get whole rows.
 func (p *pipeline) loadUsed(c *change) error {
 	if c.stored == nil {
 		return nil
 	}
 	t, n, event := c.from, c.from.w.plan, c.event()
-	seesRows := func(g catalog.Trigger) bool {
-		return g.Type&event != 0 && (g.Type&catalog.TriggerRow != 0 || g.OldTable != "" || g.NewTable != "")
-	}
-	whole, err := t.w.isFollowed()
-	if err != nil {
-		return err
-	}
-	whole = whole || slices.ContainsFunc(n.Table.Triggers, seesRows) || slices.ContainsFunc(t.w.named.Triggers, seesRows)
+	keepsRows := func(g catalog.Trigger) bool { return g.Type&event != 0 && (g.OldTable != "" || g.NewTable != "") }
+	whole := slices.ContainsFunc(n.Table.Triggers, keepsRows) || slices.ContainsFunc(t.w.named.Triggers, keepsRows)
 	exprs := slices.Clone(n.Returning)
 	for _, lv := range n.Above {
-		whole, exprs = whole || slices.ContainsFunc(lv.Table.Triggers, seesRows), append(exprs, lv.Keys...)
+		whole, exprs = whole || slices.ContainsFunc(lv.Table.Triggers, keepsRows), append(exprs, lv.Keys...)
 	}
 	return p.load(c, func(ord int) bool {
-		return whole || inConstraint(n.Table, n.Table.Columns[ord].Num) ||
+		return whole || inConstraint(n.Table, n.Table.Columns[ord].Num) || t.triggersRead(event, ord) ||
 			slices.Contains(n.Versions.Old, ord) || slices.Contains(n.Versions.New, ord) ||
-			slices.ContainsFunc(exprs, func(e expr.Expr) bool { return reads(e, ord) }) ||
+			slices.ContainsFunc(exprs, func(e expr.Expr) bool { return plan.ReadsColumn(e, ord) }) ||
 			event == catalog.TriggerUpdate && (setReads(t.regenerated, ord) || checksRead(ord, n.Checks, t.updatePolicies, t.views))
 	})
 }
 
-// loadIndexed loads the columns of the index entries that change. If the primary key changes, all values move to new keys.
+// triggersRead reports whether a row trigger of an event may use a column. A constraint trigger may use any, because its function can be
+// replaced while it is deferred.
+func (t *target) triggersRead(event catalog.TriggerType, ord int) bool {
+	w := t.w
+	for i := range w.t.Triggers {
+		if g := &w.t.Triggers[i]; w.firesForRows(g, event) && concerns(w.t, g, event, t.set) && (g.Constraint != nil || w.r.Triggers.Reads(w.t, g, ord)) {
+			return true
+		}
+	}
+	return false
+}
+
+// loadIndexed loads the columns of the index entries that change, and those that the journal needs. If the primary key changes, all
+// values move to new keys.
 func (p *pipeline) loadIndexed(c *change) error {
 	if c.stored == nil || c.moves() { // leave has loaded all
 		return nil
 	}
 	w, old, row := c.from.w, c.old, c.row
+	followed, err := w.isFollowed()
+	if err != nil {
+		return err
+	}
 	return p.load(c, func(ord int) bool {
 		for i, ords := range w.indexOrds {
 			if slices.Contains(ords, ord) && !w.unaffected(i, old, row) {
 				return true
 			}
 		}
-		return row != nil && !identicalIn(w.primaryOrds, old, row)
+		return row != nil && !identicalIn(w.primaryOrds, old, row) || followed && w.recordsAllValues(old, row)
 	})
 }
 
@@ -148,15 +150,23 @@ func (w *writer) writeExternal(old, stored, row types.Row, values []rowenc.Exter
 			}
 		}
 		if err := w.put(key, v.Data); err != nil {
-			return err
+			return aboutValue(err, v)
 		}
 	}
 	for _, v := range values {
 		if err := w.insertKey(v.Key, v.Data, false); err != nil {
-			return err
+			return aboutValue(err, v)
 		}
 	}
 	return nil
+}
+
+// aboutValue corrects the error for a value that is too large. The transaction takes each key with its value for a row.
+func aboutValue(err error, v rowenc.ExternalValue) error {
+	if e, ok := errors.AsType[*kv.TooLargeError](err); ok && e.Size == int64(len(v.Key)+v.Size) {
+		return &kv.TooLargeError{What: "value", Size: int64(v.Size), Limit: e.Limit - int64(len(v.Key))}
+	}
+	return err
 }
 
 // inConstraint reports whether a key, a foreign key or an exclusion constraint uses a column.

@@ -1,6 +1,12 @@
 package write
 
-import "github.com/spanlite/spanlite/sql/types"
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
 
 // This file writes each change of a row to the journal if a replication slot follows the table (package journal).
 
@@ -26,10 +32,41 @@ func (w *writer) isFollowed() (bool, error) {
 	return w.following == followed, nil
 }
 
-// record records the change of a row. old is nil for an insert, and row for a delete.
-func (w *writer) record(old, row types.Row) error {
+// replace is like writer.replace, and also records the change.
+func (t *target) replace(old, stored types.Row, oldKey []byte, row types.Row) error {
+	w := t.w
+	if err := w.replace(old, stored, oldKey, row); err != nil {
+		return err
+	}
 	if ok, err := w.isFollowed(); !ok {
 		return err
 	}
+	if old != nil && stored != nil && !w.recordsAllValues(old, row) {
+		old, row = t.withReferences(old, stored, row)
+	}
 	return w.r.Journal.Row(w.r.Ctx, w.t, old, row)
+}
+
+// recordsAllValues reports whether the journal needs all external values of an update or a delete. A change of a key needs them because
+// the filter of a publication can turn it into an insert.
+func (w *writer) recordsAllValues(old, row types.Row) bool {
+	return w.t.ReplicaIdentity == catalog.IdentityFull || row != nil && !identicalIn(w.keyOrds, old, row) ||
+		slices.ContainsFunc(w.plan.Above, func(lv plan.PartitionLevel) bool { return lv.Table.ReplicaIdentity == catalog.IdentityFull })
+}
+
+// withReferences returns copies of the rows of a change, with references for the external values that consumers do not get. So the record
+// does not depend on the values that the statement happens to load. As in PostgreSQL, an assignment sends an unchanged value again.
+func (t *target) withReferences(old, stored, row types.Row) (_, _ types.Row) {
+	old, row = slices.Clone(old), slices.Clone(row)
+	for ord, reference := range stored {
+		if !reference.IsExternal() || old[ord].IsNull() || slices.Contains(t.w.keyOrds, ord) {
+			continue
+		}
+		assigned := slices.ContainsFunc(t.set, func(s plan.Computed) bool { return s.Ord == ord })
+		if row != nil && !assigned && types.Identical(old[ord], row[ord]) {
+			row[ord] = reference
+		}
+		old[ord] = reference
+	}
+	return old, row
 }

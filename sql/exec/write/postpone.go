@@ -143,7 +143,7 @@ func (p *pipeline) vacate(c *change) error {
 		return err
 	}
 	c.vacated = true
-	return c.from.w.replace(c.old, c.stored, c.key, nil)
+	return c.from.replace(c.old, c.stored, c.key, nil)
 }
 
 // cascadesFrom reports whether a foreign key with ON UPDATE CASCADE may reference an index of the table.

@@ -23,8 +23,9 @@ type Triggers interface {
 	// Fire calls the trigger function. It returns the new content of Row or, for a deletion, of Old. If it returns nil, the row
 	// must not be changed. It returns Row itself if the function has returned NEW without an assignment.
 	Fire(e *TriggerEvent) (types.Row, error)
-	// ReadsXmin reports whether a trigger may use the system column xmin, which costs a read for each old row.
-	ReadsXmin(t *catalog.Table, g *catalog.Trigger) bool
+	// Reads reports whether a row trigger may use the column with an ordinal, or plan.XminOrd. Both xmin and external values cost a
+	// read. The rows of an event may have references in the other columns, and Fire returns them unchanged.
+	Reads(t *catalog.Table, g *catalog.Trigger, ord int) bool
 }
 
 // rolePinner is implemented by Triggers that may defer an event in a security-restricted operation.
@@ -50,7 +51,7 @@ type TriggerEvent struct {
 	// part is the value of Changed.parts when a trigger for the statement was queued.
 	part int
 	turn int // see after.go
-	// oldXmin and newXmin are the system column xmin of the rows. They are 0 unless Triggers.ReadsXmin has asked for them.
+	// oldXmin and newXmin are the system column xmin of the rows. They are 0 unless Triggers.Reads has asked for them.
 	oldXmin, newXmin uint32
 }
 
@@ -77,12 +78,17 @@ func (e *TriggerEvent) SystemColumns(old bool) (types.Row, error) {
 	return types.Row{tid, types.NewInt(int64(xmin)), zero, zero, zero, table}, nil
 }
 
+// firesForRows reports whether g is an enabled row trigger of an event.
+func (w *writer) firesForRows(g *catalog.Trigger, event catalog.TriggerType) bool {
+	return g.Type&event != 0 && g.Type&catalog.TriggerRow != 0 && g.Firing.In(w.r.Replica)
+}
+
 // oldXmin returns the system column xmin of the row with a key, if a row trigger of the event reads it. key may be nil.
 func (w *writer) oldXmin(event catalog.TriggerType, key []byte) (xmin uint32, err error) {
 	if w.xminAsked&event == 0 {
 		w.xminAsked |= event
 		for i := range w.t.Triggers {
-			if g := &w.t.Triggers[i]; g.Type&event != 0 && g.Type&catalog.TriggerRow != 0 && g.Firing.In(w.r.Replica) && w.r.Triggers.ReadsXmin(w.t, g) {
+			if g := &w.t.Triggers[i]; w.firesForRows(g, event) && w.r.Triggers.Reads(w.t, g, plan.XminOrd) {
 				w.xminRead, w.stamps = w.xminRead|event, true
 			}
 		}

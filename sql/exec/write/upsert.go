@@ -371,7 +371,7 @@ func (o *upserter) conflict(to upsertTarget, hit *uniqueKey, value []byte, row t
 		return err
 	}
 	used := func(ord int) bool {
-		return reads(clause.Where, ord) || setReads(clause.Set, ord) || checksRead(ord, clause.Using, clause.Visible)
+		return plan.ReadsColumn(clause.Where, ord) || setReads(clause.Set, ord) || checksRead(ord, clause.Using, clause.Visible)
 	}
 	if err := o.p.load(c, used); err != nil {
 		return err

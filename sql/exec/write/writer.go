@@ -248,7 +248,7 @@ func (w *writer) assignRowID(row types.Row) error {
 	return err
 }
 
-// replace replaces the stored row old by row, with their index entries, and records this in the journal. Either may be nil. The caller
+// replace replaces the stored row old by row, with their index entries. Either may be nil. The caller
 // has checked the new keys, unless they are checked late. stored is as in change. Afterwards, w.key is the key of row.
 func (w *writer) replace(old, stored types.Row, oldKey []byte, row types.Row) error {
 	if old == nil {
@@ -288,10 +288,7 @@ func (w *writer) replace(old, stored types.Row, oldKey []byte, row types.Row) er
 			err = w.updateEntry(i, old, row)
 		}
 	}
-	if err != nil {
-		return err
-	}
-	return w.record(old, row)
+	return err
 }
 
 // updateEntry replaces the entry of old in B-tree index i by that of row. Either row may be nil.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -186,6 +187,9 @@ func (o *optimizer) planAggregate(n *plan.Aggregate, having []expr.Expr, req *re
 	for _, a := range aggs {
 		node.Aggs = append(node.Aggs, *o.lowerAgg(a.Call, lay))
 		cols = append(cols, o.physCol(a.ID))
+	}
+	if o.applies(rule.LateLookups) {
+		markCounted(node)
 	}
 	if node.GroupingID {
 		cols = append(cols, o.physCol(n.GroupingID))

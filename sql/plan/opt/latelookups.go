@@ -125,3 +125,35 @@ func (est *estimator) scanOfLargeValues(n plan.Node, needed plan.ColSet) *plan.S
 	}
 	return nil
 }
+
+// markCounted lets the scan below an aggregation leave out the large values that are only counted.
+func markCounted(n *plan.PAggregate) {
+	scan, ok := n.Input.(*plan.PTableScan)
+	if !ok || !slices.ContainsFunc(n.Aggs, countsColumn) {
+		return
+	}
+	uses := slices.Concat(n.Keys, scan.Filter)
+	for _, a := range n.Aggs {
+		if !countsColumn(a) {
+			uses = append(uses, a.Call.Args...)
+		}
+		uses = append(append(uses, a.Keys...), a.Filter)
+		for _, k := range a.OrderBy {
+			uses = append(uses, k.Expr)
+		}
+	}
+	marked := *scan
+	marked.Opaque, n.Input = make([]bool, len(scan.Cols)), &marked
+	for i := range marked.Opaque {
+		marked.Opaque[i] = !slices.ContainsFunc(uses, func(e expr.Expr) bool { return plan.ReadsColumn(e, i) })
+	}
+}
+
+// countsColumn reports whether an aggregate counts the values of a column that can be opaque.
+func countsColumn(a plan.AggCall) bool {
+	if !a.Call.Fn.Counts || a.Distinct || len(a.Call.Args) != 1 {
+		return false
+	}
+	c, ok := a.Call.Args[0].(*expr.ColumnRef)
+	return ok && rowenc.StoredAsIs(c.T)
+}

@@ -10,6 +10,9 @@
 // Before a change, a transaction also records the descriptors that it has changed so far. A reader adds them to the catalog from
 // before the commit. The result is the catalog of the change's moment.
 //
+// An update records only the reference to a large value that it keeps, and consumers get PostgreSQL's marker for an unchanged value.
+// A reader could not always load the value: the store lacks it if the transaction has both written and replaced it.
+//
 // # Followed tables
 //
 // The descriptor of a database says which tables its slots follow (catalog.Followed). A statement asks once for each table that it

@@ -70,7 +70,8 @@ type Handler interface {
 // Row is the change of one row. Old is nil for an insert, and New for a delete. Both have all columns by ordinal, including
 // dropped and hidden ones. They are valid only during the call that gets them.
 //
-// If the change comes from the journal, Old may be NULL outside of the replica identity.
+// If the change comes from the journal, Old may be NULL outside of the replica identity. The rows of an update or a delete may also have
+// references there (types.Datum.IsExternal). In New, a reference stands for a large value that has not changed.
 type Row struct {
 	// Catalog is the catalog at the moment of the change.
 	Catalog  *catalog.Collection

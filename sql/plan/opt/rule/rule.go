@@ -76,7 +76,8 @@ const (
 	InvertedIndexes
 	// JoinOrder joins tables in the cheapest order instead of the written order.
 	JoinOrder
-	// LateLookups reads the rows of a full-text search, and large values, only after a sort with a LIMIT.
+	// LateLookups reads the rows of a full-text search, and large values, only after a sort with a LIMIT. It counts large values
+	// without reading them.
 	LateLookups
 	// LookupJoins finds the matching rows for each outer row in an index.
 	LookupJoins

@@ -1,0 +1,54 @@
+package testcluster
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
+)
+
+// TestSkipLockedLoadsOldValues lets the lock on the first job move the snapshot, before the scan has loaded the values of the last jobs.
+func TestSkipLockedLoadsOldValues(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
+		worker, other := connect(t, c, 1), connect(t, c, 1)
+		exec(t, other, `CREATE TABLE job (id int PRIMARY KEY, n int, body text);
+			INSERT INTO job SELECT g, 0, repeat('x', 300000) FROM generate_series(1, 20) g`)
+		exec(t, worker, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM job WHERE id = 0")
+		exec(t, other, "UPDATE job SET n = 1 WHERE id = 1; UPDATE job SET body = repeat('y', 5000) WHERE id = 19; DELETE FROM job WHERE id = 20")
+		got := exec(t, worker, "SELECT count(*), min(length(body)) FROM (SELECT body FROM job WHERE n < 5 FOR UPDATE SKIP LOCKED) s")
+		assert.Equal(t, [][]string{{"19", "5000"}}, got)
+		exec(t, worker, "COMMIT")
+	})
+}
+
+// TestSmallUpdatesMoveNoLargeValues counts the large values that an update reads in a table with a trigger and a slot.
+func TestSmallUpdatesMoveNoLargeValues(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		sessions := []*Session{connect(t, c, 1), connect(t, c, 2), connect(t, c, 3)}
+		s := sessions[0]
+		exec(t, s, "CREATE TABLE doc (id int PRIMARY KEY, n int, at timestamptz, a text, b text)")
+		exec(t, s, "INSERT INTO doc VALUES (1, 0, NULL, repeat('a', 100000), repeat('b', 100000))")
+		exec(t, s, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+		for _, g := range []struct {
+			when, body string
+			values     int
+		}{
+			{"true", "NEW.at = now()", 0},
+			{"OLD.n <> NEW.n", "NEW.at = now()", 0},
+			{"OLD.a > ''", "NEW.at = now()", 1},
+			{"true", "NEW.n = length(OLD.b)", 1},
+			{"true", "PERFORM to_jsonb(NEW)", 2},
+		} {
+			exec(t, s, "CREATE OR REPLACE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN "+g.body+"; RETURN NEW; END'")
+			exec(t, s, "CREATE OR REPLACE TRIGGER g BEFORE UPDATE ON doc FOR EACH ROW WHEN ("+g.when+") EXECUTE FUNCTION f()")
+			moved := 0
+			for _, s := range sessions {
+				moved = max(moved, bytesMoved(t, s, "UPDATE doc SET n = n + 1"))
+			}
+			assert.Equal(t, g.values, moved/100_000, g)
+		}
+	})
+}
