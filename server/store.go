@@ -78,9 +78,13 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 		}
 	}
 	c.nodesChanged() // sets the clock's maximum offset before the store is opened
+	spanAfter := 0
+	if p.cfg.FS != nil {
+		spanAfter = 1 // tests have little data
+	}
 	c.graph = locktable.NewGraph(locktable.GraphConfig{
 		Node: c.identity.Node, Prober: &c.prober, MaxLocks: int(memoryShare(8, 64<<20) / locktable.LockBytes),
-		TableLocks: catalog.DescriptorSpan(), Time: p.cfg.Time,
+		TableLocks: catalog.DescriptorSpan(), Time: p.cfg.Time, SpanAfter: spanAfter,
 	})
 	c.prober = locks.Prober{Requests: new(locks.Requests), Peers: c.peers, Graph: c.graph, Spawn: p.spawn}
 	finder := &locks.Finder{Peers: c.peers, Local: p.upper.heldLocks, Spawn: p.spawn}

@@ -6,6 +6,7 @@
 //	Table (one per replica that holds the lease)
 //	  key -> holders  {txn, strength, sequence of each strength, ReadTS}
 //	         queue    FIFO of Waiters, upgrades in front; one lane for each kind of request
+//	  span -> one holder, and the rows that it covers; for large statements (spans.go)
 //	  txn -> the keys it holds
 //	Graph (one per process)
 //	  txn -> its Waiters in any Table, and what else it waits for; searched for cycles

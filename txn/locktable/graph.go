@@ -36,6 +36,9 @@ type GraphConfig struct {
 	TableLocks keys.Span
 	// MaxLocks is the maximum number of locks in all Tables together. Zero means DefaultMaxLocks.
 	MaxLocks int
+	// SpanAfter is the number of keys that a transaction locks in ascending order before it locks spans. Default 32. math.MaxInt
+	// turns locks on spans off.
+	SpanAfter int
 	// Time is the clock for lock timeouts.
 	Time *tick.Clock
 }
@@ -140,6 +143,7 @@ type Graph struct {
 func NewGraph(cfg GraphConfig) *Graph {
 	cfg.ProbeAfter = cmp.Or(cfg.ProbeAfter, DefaultProbeAfter)
 	cfg.MaxLocks = cmp.Or(cfg.MaxLocks, DefaultMaxLocks)
+	cfg.SpanAfter = cmp.Or(cfg.SpanAfter, defaultSpanAfter)
 	g := &Graph{cfg: cfg}
 	g.mu.waits = make(map[kv.TxnID][]*Waiter)
 	g.mu.probed = make(map[kv.TxnID]uint64)

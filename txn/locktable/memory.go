@@ -46,13 +46,16 @@ func hashKey(key keys.Key) uint64 {
 func (t *Table) Verify(key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, until hlc.Timestamp, seq uint32) (st Status, taken bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if l, i := t.ownSpanLocked(key, txn.ID, s); l != nil && l.since <= until {
+		return l.rows[i].status(l.since), false
+	}
 	h := maphash.Bytes(t.seed, key)
 	k := t.findLocked(h, key)
 	if k != nil {
 		// If own.since is later than until, this lock was taken again and is not the one that txn asks for.
 		own := k.holder(txn.ID)
 		if own != nil && own.strength >= s && own.since <= until {
-			return own.status(), false
+			return own.status(own.since), false
 		}
 		for i := range k.holders {
 			if o := &k.holders[i]; o != own && o.seq != ([kv.LockUpdate]uint32{}) && s.Conflicts(o.strength) {
@@ -94,9 +97,7 @@ func (t *Table) ReleaseCommitted(txn *kv.TxnMeta, now hlc.Timestamp) {
 	if x == nil {
 		return
 	}
-	for _, k := range x.held {
-		t.rememberUnwrittenLocked(k, txn, now)
-	}
+	t.rememberUnwrittenLocked(x, everything, txn, now)
 	t.releaseTxnLocked(x)
 }
 
@@ -108,17 +109,18 @@ func (t *Table) ReleaseResolved(txn *kv.TxnMeta, span keys.Span, now hlc.Timesta
 	if x == nil {
 		return
 	}
-	t.eachHeldLocked(x, span, func(k *keyState) { t.rememberUnwrittenLocked(k, txn, now) })
+	t.rememberUnwrittenLocked(x, span, txn, now)
 	t.releaseSpanLocked(x, span, 0)
 }
 
-// rememberUnwrittenLocked is called for the lock of a committed transaction on k. It adds the lock to the memory, unless a new
-// version shows the conflict.
-func (t *Table) rememberUnwrittenLocked(k *keyState, txn *kv.TxnMeta, now hlc.Timestamp) {
-	// A rollback to a savepoint may have undone the write.
-	if h := k.holder(txn.ID); h.strength == kv.LockUpdate || h.written != txn.Epoch+1 || len(txn.IgnoredSeqs) > 0 {
-		t.rememberLocked(k, h, now)
-	}
+// rememberUnwrittenLocked adds the locks of a committed transaction in span to the memory, unless a new version shows the conflict.
+func (t *Table) rememberUnwrittenLocked(x *txnState, span keys.Span, txn *kv.TxnMeta, now hlc.Timestamp) {
+	t.eachLockLocked(x, span, func(key keys.Key, h holder) {
+		// A rollback to a savepoint may have undone the write.
+		if h.strength == kv.LockUpdate || h.written != txn.Epoch+1 || len(txn.IgnoredSeqs) > 0 {
+			t.rememberLocked(key, &h, now)
+		}
+	})
 }
 
 // EachHeld calls fn for the keys in span on which the transaction has a lock. If the transaction has very many locks, EachHeld
@@ -130,10 +132,10 @@ func (t *Table) EachHeld(id kv.TxnID, span keys.Span, fn func(keys.Key)) bool {
 	if x == nil {
 		return true
 	}
-	if len(x.held) > releasedMax && !span.IsPoint() {
+	if x.locks() > releasedMax && !span.IsPoint() {
 		return false
 	}
-	t.eachHeldLocked(x, span, func(k *keyState) { fn(k.key) })
+	t.eachLockLocked(x, span, func(key keys.Key, _ holder) { fn(key) })
 	return true
 }
 
@@ -145,10 +147,10 @@ func (t *Table) ReleaseUnwritten(id kv.TxnID, span keys.Span, now hlc.Timestamp)
 	if x == nil {
 		return
 	}
-	if m := &t.mu.memory; len(x.held) > releasedMax {
+	if m := &t.mu.memory; x.locks() > releasedMax {
 		m.Released, m.Forgotten = nil, max(m.Forgotten, now) // the same result as adding each lock, but faster
 	} else {
-		t.eachHeldLocked(x, span, func(k *keyState) { t.rememberLocked(k, k.holder(id), now) })
+		t.eachLockLocked(x, span, func(key keys.Key, h holder) { t.rememberLocked(key, &h, now) })
 	}
 	t.releaseSpanLocked(x, span, 0)
 }
@@ -183,14 +185,12 @@ func (t *Table) ReleaseGone(id kv.TxnID, now hlc.Timestamp) {
 }
 
 func (t *Table) releaseGoneLocked(x *txnState, now hlc.Timestamp) {
-	for _, k := range x.held {
-		t.rememberLocked(k, k.holder(x.meta.ID), now)
-	}
+	t.eachLockLocked(x, everything, func(key keys.Key, h holder) { t.rememberLocked(key, &h, now) })
 	t.mu.since = max(t.mu.since, now)
 	t.releaseTxnLocked(x)
 }
 
-func (t *Table) rememberLocked(k *keyState, h *holder, now hlc.Timestamp) {
+func (t *Table) rememberLocked(key keys.Key, h *holder, now hlc.Timestamp) {
 	if h.seq == ([kv.LockUpdate]uint32{}) {
 		return // the holder has only an intent, and no lock
 	}
@@ -201,7 +201,7 @@ func (t *Table) rememberLocked(k *keyState, h *holder, now hlc.Timestamp) {
 	if m.Released == nil {
 		m.Released = make(map[uint64]kv.LockStrength)
 	}
-	hash := hashKey(k.key)
+	hash := hashKey(key)
 	if h.strength > m.Released[hash] {
 		m.Released[hash] = h.strength
 	}

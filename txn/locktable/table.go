@@ -21,9 +21,11 @@ type Table struct {
 		sync.Mutex
 		// keys maps the hash of a key to a chain of lock states. With explicit hashing, a state can keep its key in a reused
 		// buffer, so taking a lock usually allocates nothing.
-		keys  map[uint64]*keyState
-		txns  map[kv.TxnID]*txnState
-		locks int // number of holders of all keys
+		keys map[uint64]*keyState
+		txns map[kv.TxnID]*txnState
+		// spans are in key order, and their bounds do not overlap.
+		spans []*spanLock
+		locks int // number of holders of all keys, and of covered rows
 		// closed is the error of Acquire while the replica has no lease.
 		closed error
 		// since is the start of the lease, or a later time at which locks of live transactions were lost.
@@ -67,6 +69,15 @@ type holder struct {
 	seq [kv.LockUpdate]uint32
 	// writeSeq is the sequence number at which the transaction has locked the key in order to write it, or 0.
 	writeSeq uint32
+	rowState
+	// since is the value of Table.mu.since when the key was first locked; see Verify.
+	since hlc.Timestamp
+	// heldIdx is the index of this key in txn.held.
+	heldIdx int
+}
+
+// rowState is what the holder of a lock has read and written.
+type rowState struct {
 	// readTS is the timestamp of the newest version when the lock was taken, if readKnown is true.
 	readTS    hlc.Timestamp
 	readKnown bool
@@ -74,12 +85,8 @@ type holder struct {
 	deleted bool
 	// bare is true if the key had no intent when the lock was taken, and the transaction has not tried to write one since.
 	bare bool
-	// since is the value of Table.mu.since when the key was first locked; see Verify.
-	since hlc.Timestamp
 	// written is 0 if the transaction has not written the key. Otherwise, it is the epoch of the last write, plus 1.
 	written uint32
-	// heldIdx is the index of this key in txn.held.
-	heldIdx int
 }
 
 // txnState is the state of a transaction in the table. It exists while the transaction has a lock or waits.
@@ -87,12 +94,16 @@ type txnState struct {
 	meta  kv.TxnMeta // Anchor is a copy; IgnoredSeqs and Siblings are nil
 	held  []*keyState
 	waits []*Waiter
+	// covered counts the rows that its spanLocks cover. ascending counts the last keys of held that were locked in key order.
+	covered, ascending int
 	// pinned keeps the state while a loop releases its locks.
 	pinned bool
 	// guaranteed is an upper bound on the time until which the transaction's locks are guaranteed.
 	guaranteed hlc.Timestamp
 	next       *txnState // next state in the free list
 }
+
+func (x *txnState) locks() int { return len(x.held) + x.covered }
 
 // New returns an empty Table that accepts requests. All tables of the process share graph.
 func New(graph *Graph) *Table {
@@ -116,9 +127,6 @@ func (t *Table) Acquire(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.LockStren
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	own, err := t.acquireLocked(w, key, txn, s, seq, policy, false)
-	if own != nil {
-		own.announce(s, seq)
-	}
 	return own != nil, err
 }
 
@@ -130,20 +138,12 @@ func (t *Table) AcquireNoWrite(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.Lo
 	return own != nil, err
 }
 
-// announce notes that the holder is about to write the key, if a lock of strength s permits this.
-func (h *holder) announce(s kv.LockStrength, seq uint32) {
-	if s >= kv.LockNoKeyUpdate && h.writeSeq == 0 {
-		h.writeSeq = max(seq, 1)
-	}
-}
-
 // AcquireRead is like Acquire followed by SetReadTS, for a key that was read under its latch.
 func (t *Table) AcquireRead(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, seq uint32, policy kv.WaitPolicy, read Read) (bool, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	own, err := t.acquireLocked(w, key, txn, s, seq, policy, false)
 	if own != nil {
-		own.announce(s, seq)
 		t.noteReadLocked(own, read)
 	}
 	return own != nil, err
@@ -163,47 +163,57 @@ type Read struct {
 
 // noteReadLocked stores what the holder of a lock has read. It ignores reads under an earlier lease, because other transactions
 // may have written since then.
-func (t *Table) noteReadLocked(h *holder, r Read) {
+func (t *Table) noteReadLocked(h *rowState, r Read) {
 	if r.Until > t.mu.since {
 		h.readTS, h.deleted, h.readKnown, h.bare = r.TS, r.Deleted, true, r.Bare
 	}
 }
 
-// acquireLocked implements Acquire. The caller has locked the table. acquireLocked returns the holder for txn, or nil if txn has
-// no lock on the key. passes means that waiting requests are not in the way.
-func (t *Table) acquireLocked(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, seq uint32, policy kv.WaitPolicy, passes bool) (*holder, error) {
+// acquireLocked implements Acquire. It returns the state of the lock, or nil if the lock was not granted. passes means that waiting
+// requests are not in the way, and that no write is announced.
+func (t *Table) acquireLocked(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, seq uint32, policy kv.WaitPolicy, passes bool) (*rowState, error) {
 	if t.mu.closed != nil {
 		return nil, t.mu.closed
 	}
+	writes := !passes && s >= kv.LockNoKeyUpdate
+	if l, i := t.ownSpanLocked(key, txn.ID, s); l != nil && (l.writes || !writes) {
+		l.txn.update(txn)
+		return &l.rows[i].rowState, nil
+	}
 	h := maphash.Bytes(t.seed, key)
-	k := t.findLocked(h, key)
-	if k == nil {
+	var own *holder
+	if k := t.findLocked(h, key); k == nil {
 		if t.fullLocked(txn.ID) {
 			return nil, t.graph.fullError()
 		}
-		k = t.newKeyLocked(h, key)
-		return t.holdLocked(k, t.txnLocked(txn), s, max(seq, 1)), nil
-	}
-	own := k.holder(txn.ID)
-	if own != nil && own.strength >= s {
+		x := t.txnLocked(txn)
+		if row := t.maybeCoverLocked(key, spanMode{x, t.mu.since, s, writes}, max(seq, 1)); row != nil {
+			return row, nil
+		}
+		own = t.holdLocked(t.newKeyLocked(h, key), x, s, max(seq, 1))
+	} else if own = k.holder(txn.ID); own != nil && own.strength >= s {
 		own.txn.update(txn)
-		return own, nil
+	} else {
+		r := demand{id: txn.ID, strength: s, upgrade: own != nil, ticket: newcomer}
+		if passes && k.nextBlocker(&r, 0) >= 0 || !passes && k.blocker(&r) != nil {
+			return nil, t.enqueueLocked(w, k, txn, r, seq, policy)
+		}
+		if own == nil && t.fullLocked(txn.ID) {
+			return nil, t.graph.fullError()
+		}
+		own = t.holdLocked(k, t.txnLocked(txn), s, max(seq, 1))
 	}
-	r := demand{id: txn.ID, strength: s, upgrade: own != nil, ticket: newcomer}
-	if passes && k.nextBlocker(&r, 0) >= 0 || !passes && k.blocker(&r) != nil {
-		return nil, t.enqueueLocked(w, k, txn, r, seq, policy)
+	if writes && own.writeSeq == 0 {
+		own.writeSeq = max(seq, 1)
 	}
-	if own == nil && t.fullLocked(txn.ID) {
-		return nil, t.graph.fullError()
-	}
-	return t.holdLocked(k, t.txnLocked(txn), s, max(seq, 1)), nil
+	return &own.rowState, nil
 }
 
 // fullLocked reports whether the transaction can take no more locks.
 func (t *Table) fullLocked(id kv.TxnID) bool {
 	held := 0
 	if x := t.mu.txns[id]; x != nil {
-		held = len(x.held)
+		held = x.locks()
 	}
 	return t.graph.full(held)
 }
@@ -266,8 +276,17 @@ type Status struct {
 func (t *Table) Check(key keys.Key, txn *kv.TxnMeta, s kv.LockStrength) Status {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.mu.keys) == 0 {
+	if len(t.mu.keys)+len(t.mu.spans) == 0 {
 		return Status{Free: true}
+	}
+	enough := s
+	if s == kv.LockNone {
+		s, enough = kv.LockUpdate, kv.LockNoKeyUpdate
+	}
+	if txn != nil {
+		if l, i := t.ownSpanLocked(key, txn.ID, enough); l != nil {
+			return l.rows[i].write(txn, l.since, false)
+		}
 	}
 	k := t.findLocked(maphash.Bytes(t.seed, key), key)
 	if k == nil {
@@ -275,18 +294,11 @@ func (t *Table) Check(key keys.Key, txn *kv.TxnMeta, s kv.LockStrength) Status {
 	}
 	var id kv.TxnID
 	upgrade, contended := false, k.queue != nil
-	enough := s
-	if s == kv.LockNone {
-		s, enough = kv.LockUpdate, kv.LockNoKeyUpdate
-	}
 	if txn != nil {
 		id = txn.ID
 		if own := k.holder(id); own != nil {
 			if own.strength >= enough {
-				st := own.status()
-				st.Bare, st.Contended = own.bare, contended
-				own.written, own.bare = txn.Epoch+1, false
-				return st
+				return own.write(txn, own.since, contended)
 			}
 			upgrade = true
 		}
@@ -307,14 +319,23 @@ func (t *Table) ConflictingHolder(key keys.Key, id kv.TxnID, s kv.LockStrength) 
 }
 
 // status returns the status of an existing lock.
-func (h *holder) status() Status {
-	return Status{Free: true, Held: true, ReadKnown: h.readKnown, ReadTS: h.readTS, Deleted: h.deleted, Since: h.since}
+func (h *rowState) status(since hlc.Timestamp) Status {
+	return Status{Free: true, Held: true, ReadKnown: h.readKnown, ReadTS: h.readTS, Deleted: h.deleted, Since: since}
+}
+
+// write is like status, and notes that txn writes the key.
+func (h *rowState) write(txn *kv.TxnMeta, since hlc.Timestamp, contended bool) Status {
+	st := h.status(since)
+	st.Bare, st.Contended = h.bare, contended
+	h.written, h.bare = txn.Epoch+1, false
+	return st
 }
 
 // DropSpan removes all locks in span and ends the waits for them with err, because the range no longer has the keys.
 func (t *Table) DropSpan(span keys.Span, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.releaseCoveredLocked(nil, span, 0)
 	var found []*keyState
 	for _, k := range t.mu.keys {
 		for ; k != nil; k = k.next {
@@ -339,9 +360,11 @@ func (t *Table) DropSpan(span keys.Span, err error) {
 func (t *Table) SetReadTS(id kv.TxnID, key keys.Key, read Read) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if k := t.findLocked(maphash.Bytes(t.seed, key), key); k != nil {
+	if l, i := t.ownSpanLocked(key, id, kv.LockNone); l != nil {
+		t.noteReadLocked(&l.rows[i].rowState, read)
+	} else if k := t.findLocked(maphash.Bytes(t.seed, key), key); k != nil {
 		if h := k.holder(id); h != nil {
-			t.noteReadLocked(h, read)
+			t.noteReadLocked(&h.rowState, read)
 		}
 	}
 }
@@ -395,6 +418,7 @@ func (t *Table) ReleaseTxn(id kv.TxnID) {
 func (t *Table) releaseTxnLocked(x *txnState) {
 	id := x.meta.ID
 	x.pinned = true
+	t.releaseCoveredLocked(x, everything, 0)
 	t.releaseManyLocked(x, everything)
 	for len(x.held) > 0 {
 		k := x.held[len(x.held)-1]
@@ -409,7 +433,7 @@ func (t *Table) releaseTxnLocked(x *txnState) {
 func (t *Table) ReleaseKey(id kv.TxnID, key keys.Key) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.mu.keys) == 0 {
+	if len(t.mu.keys)+len(t.mu.spans) == 0 {
 		return
 	}
 	k := t.findLocked(maphash.Bytes(t.seed, key), key)
@@ -429,6 +453,11 @@ func (t *Table) Supersede(id kv.TxnID, ks iter.Seq[keys.Key]) {
 	for key := range ks {
 		if t.mu.locks < min(t.graph.cfg.MaxLocks/superseded, supersededMin) {
 			return
+		}
+		if l, i := t.ownSpanLocked(key, id, kv.LockNone); l != nil {
+			t.uncoverLocked(l, i)
+			t.tidyLocked(l)
+			continue
 		}
 		k := t.findLocked(maphash.Bytes(t.seed, key), key)
 		if k == nil || k.queue != nil || k.holder(id) == nil {
@@ -458,6 +487,7 @@ func (t *Table) ReleaseSpan(id kv.TxnID, span keys.Span, fromSeq uint32) {
 
 func (t *Table) releaseSpanLocked(x *txnState, span keys.Span, fromSeq uint32) {
 	x.pinned = true
+	t.releaseCoveredLocked(x, span, fromSeq)
 	if fromSeq == 0 && !span.IsPoint() {
 		t.releaseManyLocked(x, span)
 	}
@@ -513,7 +543,7 @@ func (t *Table) releaseManyLocked(x *txnState, span keys.Span) {
 	}
 }
 
-// eachHeldLocked calls fn for each key in span on which x has a lock. fn may release the lock.
+// eachHeldLocked calls fn for each keyState in span on which x has a lock. fn may release the lock.
 func (t *Table) eachHeldLocked(x *txnState, span keys.Span, fn func(k *keyState)) {
 	if span.IsPoint() {
 		// A rollback to a savepoint calls eachHeldLocked for single keys, perhaps once for each lock. So find a single key
@@ -581,7 +611,7 @@ func (t *Table) Clear(err error) {
 	t.mu.keys = make(map[uint64]*keyState)
 	t.mu.txns = make(map[kv.TxnID]*txnState)
 	t.graph.locks.Add(-int64(t.mu.locks))
-	t.mu.locks = 0
+	t.mu.locks, t.mu.spans = 0, nil
 	t.mu.memory = Memory{}
 }
 
@@ -627,16 +657,15 @@ func (t *Table) Export(span keys.Span) []Lock {
 				continue
 			}
 			for i := range k.holders {
-				h := &k.holders[i]
-				if h.seq == ([kv.LockUpdate]uint32{}) && h.intent {
-					continue
+				if h := &k.holders[i]; h.seq != ([kv.LockUpdate]uint32{}) || !h.intent {
+					out = append(out, h.export(k.key))
 				}
-				l := Lock{Key: bytes.Clone(k.key), Txn: h.txn.meta, Strength: h.strength,
-					Intent: h.intent, ReadTS: h.readTS, ReadKnown: h.readKnown, Seqs: h.seq, Since: h.since}
-				l.Txn.Anchor = bytes.Clone(h.txn.meta.Anchor)
-				out = append(out, l)
 			}
 		}
+	}
+	for l, i := range t.coveredLocked(nil, span) {
+		h := l.holder(i)
+		out = append(out, h.export(l.key(i)))
 	}
 	t.mu.Unlock()
 	slices.SortFunc(out, func(a, b Lock) int {
@@ -648,13 +677,20 @@ func (t *Table) Export(span keys.Span) []Lock {
 	return out
 }
 
+func (h *holder) export(key keys.Key) Lock {
+	l := Lock{Key: bytes.Clone(key), Txn: h.txn.meta, Strength: h.strength,
+		Intent: h.intent, ReadTS: h.readTS, ReadKnown: h.readKnown, Seqs: h.seq, Since: h.since}
+	l.Txn.Anchor = bytes.Clone(h.txn.meta.Anchor)
+	return l
+}
+
 // OldestHolder returns the lowest StartTS of the transactions with locks, or hlc.Max.
 func (t *Table) OldestHolder() hlc.Timestamp {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	oldest := hlc.Max
 	for _, s := range t.mu.txns {
-		if len(s.held) > 0 {
+		if s.locks() > 0 {
 			oldest = min(oldest, s.meta.StartTS)
 		}
 	}
@@ -667,12 +703,18 @@ func (t *Table) OldestSerializable(span keys.Span) hlc.Timestamp {
 	defer t.mu.Unlock()
 	oldest := hlc.Max
 	for _, s := range t.mu.txns {
-		if s.meta.Isolation == kv.Serializable && s.meta.ReadTS < oldest &&
-			slices.ContainsFunc(s.held, func(k *keyState) bool { return span.Contains(k.key) }) {
+		if s.meta.Isolation == kv.Serializable && s.meta.ReadTS < oldest && t.holdsAnyLocked(s, span) {
 			oldest = s.meta.ReadTS
 		}
 	}
 	return oldest
+}
+
+func (t *Table) holdsAnyLocked(x *txnState, span keys.Span) bool {
+	for range t.coveredLocked(x, span) {
+		return true
+	}
+	return slices.ContainsFunc(x.held, func(k *keyState) bool { return span.Contains(k.key) })
 }
 
 // Import adds exported locks. They come from the previous leaseholder after a planned transfer, or from the other half of a split
@@ -724,10 +766,17 @@ type Wait struct {
 	Holder   kv.TxnMeta
 }
 
+// findLocked returns the state of key, whose hash is h, or nil if the key is free. It detaches a row that a spanLock covers.
 func (t *Table) findLocked(h uint64, key []byte) *keyState {
 	k := t.mu.keys[h]
 	for k != nil && !bytes.Equal(k.key, key) {
 		k = k.next
+	}
+	if k == nil && len(t.mu.spans) > 0 {
+		if l, i := t.coveringLocked(key); l != nil {
+			k = t.detachLocked(l, i)
+			t.tidyLocked(l)
+		}
 	}
 	return k
 }
@@ -808,7 +857,7 @@ func (x *txnState) update(m *kv.TxnMeta) {
 }
 
 func (t *Table) maybeFreeTxnLocked(x *txnState) {
-	if len(x.held) > 0 || len(x.waits) > 0 || x.pinned || t.mu.txns[x.meta.ID] != x {
+	if x.locks() > 0 || len(x.waits) > 0 || x.pinned || t.mu.txns[x.meta.ID] != x {
 		return
 	}
 	delete(t.mu.txns, x.meta.ID)

@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -111,10 +112,16 @@ func check(t testing.TB, tab *Table) {
 			}
 		}
 	}
+	for i, l := range tab.mu.spans {
+		locks += l.covered
+		require.Positive(t, l.covered)
+		require.Same(t, l.txn, tab.mu.txns[l.txn.meta.ID])
+		require.True(t, i == 0 || bytes.Compare(tab.mu.spans[i-1].lastKey(), l.key(0)) < 0)
+	}
 	require.Equal(t, locks, tab.mu.locks)
 	for id, x := range tab.mu.txns {
 		require.Equal(t, id, x.meta.ID)
-		require.True(t, len(x.held) > 0 || len(x.waits) > 0)
+		require.True(t, x.locks() > 0 || len(x.waits) > 0)
 	}
 }
 
@@ -221,7 +228,7 @@ func sortedKeys(m map[string]*Waiter) []string {
 func TestRandom(t *testing.T) {
 	for seed := range uint64(20) {
 		rng := rand.New(rand.NewPCG(seed, 7))
-		tab := New(NewGraph(GraphConfig{}))
+		tab := New(NewGraph(GraphConfig{SpanAfter: int(seed % 2)}))
 		waiting := map[int]*Waiter{}
 		for range 2000 {
 			n := rng.IntN(8)
@@ -563,7 +570,7 @@ func TestReleaseMany(t *testing.T) {
 		"unwritten": func(tab *Table, id kv.TxnID) { tab.ReleaseUnwritten(id, half, 5) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			graph := NewGraph(GraphConfig{})
+			graph := NewGraph(GraphConfig{SpanAfter: math.MaxInt})
 			tab := New(graph)
 			one, two, three := testTxn(1), testTxn(2), testTxn(3)
 			take := func(w *Waiter, txn *kv.TxnMeta, i int, s kv.LockStrength) bool {

@@ -117,7 +117,7 @@ type testRange struct {
 func newCluster(t testing.TB, bounds ...string) *cluster {
 	engine, err := storage.Open(storage.Options{Dir: "state", FS: vfs.NewMem()})
 	require.NoError(t, err)
-	c := &cluster{t: t, engine: engine, graph: locktable.NewGraph(locktable.GraphConfig{Node: 1})}
+	c := &cluster{t: t, engine: engine, graph: locktable.NewGraph(locktable.GraphConfig{Node: 1, SpanAfter: 1})}
 	c.micros.Store(1_000_000)
 	c.clock = hlc.NewClock(c.micros.Load, 0)
 	t.Cleanup(func() { require.NoError(t, engine.Close()) })

@@ -92,7 +92,7 @@ func (c *replicated) open(id keys.StoreID, d *kv.RangeDescriptor) *node {
 	require.NoError(c.t, err)
 	require.NoError(c.t, n.host.Start())
 	require.NoError(c.t, n.host.Prepare(d.RangeID, keys.ReplicaID(id)))
-	graph := locktable.NewGraph(locktable.GraphConfig{Node: keys.NodeID(id)})
+	graph := locktable.NewGraph(locktable.GraphConfig{Node: keys.NodeID(id), SpanAfter: 1})
 	n.r, err = replica.New(replica.Config{
 		RangeID: d.RangeID, ReplicaID: keys.ReplicaID(id), Node: keys.NodeID(id), Store: id, Engine: n.engine,
 		Clock: n.clock, TempDir: "tmp", LeaseWait: 200 * time.Millisecond, ProposalWait: 2 * time.Second,
