@@ -133,7 +133,7 @@ func (a LockStrength) Conflicts(b LockStrength) bool {
 	return false
 }
 
-// These are the bits of Op.Result for the locking reads and the writes of a transaction.
+// These are the bits of Op.Result for the locking reads and the writes of a transaction, and for OpPutRows.
 const (
 	// OwnWrite says that a locking OpGet has returned the transaction's own intent.
 	OwnWrite = 1 << iota

@@ -130,7 +130,8 @@ const (
 	// OpVerifyLock, it verifies the lock first.
 	OpKeepLock
 	// OpPutRows writes the pairs in Value, which has the format of Rows.Buf, outside of transactions. Their keys ascend from Key to
-	// EndKey (exclusive). No other request may be able to reach these keys yet.
+	// EndKey (exclusive). No other request may be able to reach these keys yet. Result has Crowded if small transactions have begun
+	// since RefreshFrom.
 	OpPutRows
 	// OpClose closes the batch's ReadTS, or an earlier timestamp, for the keys from Key to EndKey (exclusive). They must be in one
 	// range. Results: TS, the closed timestamp, and Result, an index of the range's log. No later entry writes the keys at or below
@@ -243,8 +244,10 @@ const (
 // The rows of a scan and its Resume depend on the order of the pieces, so they are left to the caller.
 func (o *Op) Combine(piece *Op, first bool) {
 	switch o.Kind.Division() {
-	case DivideKey, DivideEnd, DivideNever, DivideSpan, DivideRows:
+	case DivideKey, DivideEnd, DivideNever, DivideSpan:
 		o.Resume = nil
+	case DivideRows:
+		o.Resume, o.Result = nil, o.Result|piece.Result
 	case DivideEarliest:
 		if first || piece.TS < o.TS {
 			o.TS = piece.TS

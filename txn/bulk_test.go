@@ -207,6 +207,11 @@ func TestBulkYields(t *testing.T) {
 			require.NoError(t, err)
 			small.Close()
 		}
+		var rows kv.Rows
+		rows.Append(row(2e6), nil, 0)
+		backfill := kv.Batch{Ops: []kv.Op{{Kind: kv.OpPutRows, Key: row(2e6), EndKey: row(3e6), Value: rows.Buf}}}
+		require.NoError(t, c.dist.Send(ctx, &backfill))
+		require.Equal(t, crowded, backfill.Ops[0].Result == kv.Crowded)
 		var last atomic.Int64
 		c.inject(func(_ *member, b *kv.Batch) fault {
 			if has(b, kv.OpPut) {
@@ -222,5 +227,22 @@ func TestBulkYields(t *testing.T) {
 		}
 		require.Equal(t, want, last.Load())
 		tx.Close()
+	}
+}
+
+// TestRowsAreLoggedOnce counts the bytes in the log for a transaction that spills, with intents that are resolved by key and by span.
+func TestRowsAreLoggedOnce(t *testing.T) {
+	const rows, rowBytes = 2000, 1000
+	for _, intentsMax := range []int{10, 2 * rows} {
+		ctx, c := t.Context(), newCluster(t, txn.Config{BufferBytesMax: 200 * rowBytes, IntentsMax: intentsMax})
+		tx := c.db.Begin(committed)
+		for n := range rows {
+			require.NoError(t, tx.Put(ctx, fmt.Appendf(keys.TablePrefix(nil, keys.FirstUserTable), "%012d", n), make([]byte, rowBytes)))
+		}
+		require.NoError(t, tx.Commit(ctx))
+		tx.Close()
+		c.db.Close() // waits for the resolution
+		require.EqualValues(t, rows, c.ranges[0].Stats().Versions)
+		require.Less(t, c.ranges[0].group.logged.Load(), int64(rows*rowBytes*12/10))
 	}
 }

@@ -36,6 +36,8 @@ type group struct {
 	machine raftgroup.StateMachine
 	lease   atomic.Pointer[raftgroup.Lease]
 	entries [1]raftgroup.Entry
+	// logged is the size of all entries.
+	logged atomic.Int64
 }
 
 func (g *group) Lease() raftgroup.Lease                               { return *g.lease.Load() }
@@ -54,6 +56,9 @@ func (g *group) Propose(_ context.Context, p *raftgroup.Proposal) error {
 	}
 	index, _ := g.machine.AppliedIndex()
 	g.entries[0] = raftgroup.Entry{Index: index + 1, Term: p.Term, Data: p.Data, Proposal: p}
+	if g.logged.Add(int64(len(p.Data))); index%2 == 0 {
+		g.entries[0].Proposal = nil // as on a follower
+	}
 	if err := g.machine.Apply(g.entries[:]); err != nil {
 		return &raftgroup.AmbiguousError{Cause: err}
 	}
@@ -109,10 +114,14 @@ func key(s string) []byte { return append(bytes.Clone(keys.TableMin), s...) }
 
 // newCluster creates a range for each interval between bounds.
 func newCluster(t testing.TB, cfg txn.Config, bounds ...string) *cluster {
-	engine, err := storage.Open(storage.Options{Dir: "state", FS: vfs.NewMem()})
+	opts := storage.Options{Dir: "state", FS: vfs.NewMem()}
+	if cfg.BufferBytesMax != 0 {
+		opts.BulkBytes = 2 << 10 // so that small spills are ingested, and resolved by moves
+	}
+	engine, err := storage.Open(opts)
 	require.NoError(t, err)
 	c := &cluster{t: t, engine: engine, clock: hlc.NewClock(hlc.WallSource, 0)}
-	graph := locktable.NewGraph(locktable.GraphConfig{Node: 1, MaxLocks: testMaxLocks})
+	graph := locktable.NewGraph(locktable.GraphConfig{Node: 1, MaxLocks: testMaxLocks, SpanAfter: 1})
 	c.graph = graph
 	c.dist = dist.New(dist.Config{Clock: c.clock, LocalStore: 1, Local: localStore{c}, MaxWait: time.Second})
 	cfg.Sender, cfg.Clock, cfg.Node, cfg.HeartbeatInterval = c.dist, c.clock, 1, 50*time.Millisecond

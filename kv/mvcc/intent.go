@@ -363,6 +363,8 @@ type Resolution struct {
 	Txn *kv.TxnMeta
 	// Status is TxnCommitted, TxnAborted, or TxnPending for a push.
 	Status kv.TxnStatus
+	// Move permits the log to refer to the values of the intents (storage.Batch.NoteMove). The cursor must read the engine, not a batch.
+	Move bool
 	// Later is a result. It is true if any of the intents was written at a timestamp below Txn.WriteTS.
 	Later bool
 }
@@ -471,6 +473,9 @@ func (c *Cursor) resolve(w *storage.Batch, i *Intent, size int, r *Resolution, d
 	case r.Status == kv.TxnCommitted && i.Txn.Epoch == r.Txn.Epoch:
 		if cur := i.Current(r.Txn); cur != nil {
 			putResolved(w, i, cur, r.Txn.WriteTS, d)
+			if r.Move && cur == &i.Writes[len(i.Writes)-1] && len(i.Passed) == 0 { // the encoding ends with this value
+				w.NoteMove()
+			}
 		}
 	case r.Status == kv.TxnPending && i.Txn.Epoch >= r.Txn.Epoch:
 		if r.Txn.WriteTS > i.Txn.WriteTS {

@@ -18,7 +18,8 @@ import (
 //	offset size
 //	0      1     version, 1
 //	1      1     kind
-//	2      2     zero
+//	2      1     1 if the writes are moves (storage.Batch.Moves), otherwise 0
+//	3      1     zero
 //	4      4     n, length of the trigger
 //	8      8     term of the lease under which it was evaluated (I9)
 //	16     8     reserved, 0
@@ -78,6 +79,8 @@ type command struct {
 	stats   Stats
 	trigger []byte
 	writes  []byte
+	// moves says that writes is the result of storage.Batch.Moves. Only cmdWrite has moves.
+	moves bool
 	// changes is the membership change of a members command. It is not encoded.
 	changes []raftgroup.MemberChange
 	// locks are the locks of the right range of a merge. Only the leaseholder that proposes the merge uses them. They are not
@@ -89,6 +92,9 @@ type command struct {
 func (c *command) encode(dst []byte) []byte {
 	var h [commandHeaderLen - mvcc.StatsLen]byte
 	h[0], h[1] = commandVersion, byte(c.kind)
+	if c.moves {
+		h[2] = 1
+	}
 	binary.LittleEndian.PutUint32(h[4:], uint32(len(c.trigger)))
 	binary.LittleEndian.PutUint64(h[8:], uint64(c.term))
 	binary.LittleEndian.PutUint64(h[24:], c.id)
@@ -103,7 +109,8 @@ func (c *command) decode(b []byte) error {
 	if len(b) < commandHeaderLen {
 		return fmt.Errorf("command has only %d bytes", len(b))
 	}
-	if b[0] != commandVersion || b[2]|b[3] != 0 {
+	c.moves = b[2] == 1 && commandKind(b[1]) == cmdWrite
+	if b[0] != commandVersion || b[2] != 0 && !c.moves || b[3] != 0 {
 		return fmt.Errorf("command has the unknown version %d", b[0])
 	}
 	c.kind = commandKind(b[1])

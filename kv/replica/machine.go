@@ -147,8 +147,8 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 		return err
 	}
 	bulk := c.kind == cmdWrite && r.cfg.Engine.IsBulk(c.writes)
-	if bulk || c.kind != cmdWrite {
-		// Hooks and bulk writes expect the engine to be at exactly the previous index.
+	if bulk || c.moves || c.kind != cmdWrite {
+		// Hooks, moves and bulk writes expect the engine to be at exactly the previous index.
 		if err := a.commit(); err != nil {
 			return err
 		}
@@ -171,6 +171,9 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 			p.rejected = true
 		}
 		return nil
+	}
+	if err := c.expandMoves(r.cfg.Engine, p); err != nil {
+		return err
 	}
 	a.state.stats.Add(c.stats)
 	if c.kind == cmdWrite {
@@ -201,6 +204,19 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 		return a.writes(c.writes)
 	}
 	return a.applyTrigger(e, &c, p)
+}
+
+// expandMoves replaces the moves of a command by its writes. The proposer p still has them, and other replicas read their intents.
+func (c *command) expandMoves(e *storage.Engine, p *pending) (err error) {
+	switch {
+	case !c.moves:
+	case p != nil && p.batch != nil && !invariant.Expensive:
+		c.writes = p.batch.Repr()
+	default:
+		c.writes, err = e.ExpandMoves(c.writes)
+	}
+	c.moves = false
+	return err
 }
 
 // newBulkWrite returns the writes of a command as a sorted table, or nil if they are not suitable.

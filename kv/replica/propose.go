@@ -44,6 +44,9 @@ func (r *Replica) propose(ctx context.Context, req *Request) error {
 	if len(c.writes) <= r.cfg.MaxCommandBytes {
 		p.bulk.Store(r.newBulkWrite(c.writes))
 	}
+	if moves := req.writes.Moves(); moves != nil {
+		c.writes, c.moves = moves, true
+	}
 	err := r.run(ctx, p, &c, req.Lease.Term, req.guard, nil)
 	p.bulk.Swap(nil).Discard()
 	if _, ambiguous := err.(*kv.AmbiguousError); ambiguous {

@@ -14,7 +14,7 @@ import (
 	"github.com/spanlite/spanlite/kv/longbytes"
 )
 
-// Batch collects writes. Each Raft entry has the bytes of a Batch (Repr). They are physical writes, so all replicas that apply
+// Batch collects writes. Each Raft entry has the bytes of a Batch (Repr or Moves). They are physical writes, so all replicas that apply
 // them reach the same state. One goroutine at a time may use a Batch.
 //
 // The write methods return no errors. They panic if the batch is closed or exceeds 4 GiB, which is a bug of the caller.
@@ -23,6 +23,8 @@ type Batch struct {
 	e *Engine
 	// rangeKeys is true if the batch may have a range tombstone.
 	rangeKeys bool
+	// versions and moves count the calls of PutVersion and NoteMove.
+	versions, moves int32
 }
 
 // NewBatch returns an empty batch that cannot be read. The caller must close it.
@@ -68,6 +70,7 @@ func (b *Batch) PutVersion(key keys.Key, ts hlc.Timestamp, head byte, value []by
 	op := b.b.SetDeferred(len(key)+1+suffixLen, 1+len(value))
 	putVersion(op.Key, key, ts)
 	op.Value[0] = head
+	b.versions++
 	longbytes.Copy(op.Value[1:], value)
 	must(op.Finish())
 }
@@ -186,7 +189,7 @@ func (b *Batch) Count() int { return int(b.b.Count()) }
 func (b *Batch) Empty() bool { return b.b.Empty() }
 
 // Reset removes all writes and keeps the memory. The batch must not have been committed.
-func (b *Batch) Reset() { b.b.Reset(); b.rangeKeys = false }
+func (b *Batch) Reset() { b.b.Reset(); *b = Batch{b: b.b, e: b.e} }
 
 // Commit applies the batch to the engine. New iterators see the writes when Commit returns, and the next flush makes them
 // durable. Afterwards, only Close may be called.

@@ -35,9 +35,9 @@ func (c *crowd) note(b *kv.Batch) {
 	}
 }
 
-// surrounds reports whether two small transactions have begun recently, and after t. A single one may be background work.
-func (c *crowd) surrounds(t *kv.TxnMeta, now hlc.Timestamp) bool {
-	return hlc.Timestamp(c.previous.Load()) > max(t.StartTS, now.Add(-crowdMemory))
+// surrounds reports whether two small transactions have begun recently, and after began. A single one may be background work.
+func (c *crowd) surrounds(began, now hlc.Timestamp) bool {
+	return hlc.Timestamp(c.previous.Load()) > max(began, now.Add(-crowdMemory))
 }
 
 // reportCrowd sets kv.Crowded for large batches of locking reads or writes, and for scans that lock.
@@ -45,7 +45,7 @@ func (p *Participant) reportCrowd(b *kv.Batch) {
 	if b.Txn == nil || len(b.Ops) == 0 || len(b.Ops) < largeOps && b.Ops[0].Kind != kv.OpScan {
 		return
 	}
-	if o := &b.Ops[0]; (o.Lock != kv.LockNone || o.Kind == kv.OpPut || o.Kind == kv.OpDelete) && p.crowd.surrounds(b.Txn, p.r.Clock().Peek()) {
+	if o := &b.Ops[0]; (o.Lock != kv.LockNone || o.Kind == kv.OpPut || o.Kind == kv.OpDelete) && p.crowd.surrounds(b.Txn.StartTS, p.r.Clock().Peek()) {
 		o.Result |= kv.Crowded
 	}
 }

@@ -787,6 +787,9 @@ func (e *evaluation) putRows(o *kv.Op) error {
 	}
 	// The rows ignore the timestamp cache. The present time puts them above all earlier reads of the history.
 	e.req.Now = e.p.r.Clock().Now()
+	if e.p.crowd.surrounds(o.RefreshFrom, e.req.Now) {
+		o.Result = kv.Crowded
+	}
 	// An earlier attempt may have written and deleted the same keys.
 	newest, err := mvcc.NewestInSpan(e.p.r.Engine(), o.Key, o.EndKey, e.req.Now)
 	if err != nil {

@@ -151,14 +151,16 @@ func (e *evaluation) resolveIntent(o *kv.Op) error {
 	}
 	o.Resume = nil
 	limit := maxResolve
-	if o.EndKey != nil && e.p.crowd.surrounds(t, e.req.Now) {
+	if o.EndKey != nil && e.p.crowd.surrounds(t.StartTS, e.req.Now) {
 		limit = crowdedResolve
 	}
 	if e.w != nil && mvcc.ResolveFull(e.w) || o.EndKey != nil && e.spanIntents >= limit {
 		o.Resume = o.Key
 		return nil
 	}
-	r := mvcc.Resolution{Txn: t, Status: o.TxnStatus}
+	// The intents of many small transactions are scattered, so their values cost the followers less than the reads of moves.
+	first := e.b.Ops[0].PushTxn
+	r := mvcc.Resolution{Txn: t, Status: o.TxnStatus, Move: !e.indexed && first != nil && first.ID == t.ID}
 	span := o.Span()
 	if o.EndKey == nil {
 		if _, err := mvcc.ResolveIntent(e.c, e.write(), o.Key, &r, &e.req.Stats); err != nil {
