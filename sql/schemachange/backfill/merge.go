@@ -2,8 +2,8 @@ package backfill
 
 import (
 	"bytes"
-	"container/heap"
 	"io"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 )
@@ -41,12 +41,16 @@ type run struct {
 // add writes the pairs of b as a run. After an error, the earlier runs can still be merged, but no run may be added.
 func (f *runFile) add(b *sortBuffer) error {
 	r, largest := &run{offset: f.size}, 0
-	for block := range b.portions(blockBytes) {
+	err := b.portions(blockBytes, func(block []byte) error {
 		if _, err := f.file.Write(block); err != nil {
 			return err
 		}
 		f.size += int64(len(block))
 		r.blocks, largest = append(r.blocks, len(block)), max(largest, len(block))
+		return nil
+	})
+	if err != nil {
+		return err
 	}
 	f.runs, f.memory = append(f.runs, r), f.memory+largest
 	return nil
@@ -54,28 +58,32 @@ func (f *runFile) add(b *sortBuffer) error {
 
 // merge passes the pairs of all runs to send in key order, in portions of about writeBytes. It consumes the runs.
 func (f *runFile) merge(send func(portion []byte) error) error {
-	h := runHeap(f.runs)
-	for _, r := range h {
-		if _, err := r.next(f.file); err != nil {
+	return mergeRuns(f.runs, f.file, writeBytes, send)
+}
+
+// mergeRuns is like runFile.merge, for portions of about size bytes. file may be nil if each run has only its current block.
+func mergeRuns(runs []*run, file io.ReaderAt, size int, send func(portion []byte) error) error {
+	for _, r := range runs {
+		if _, err := r.next(file); err != nil {
 			return err
 		}
 	}
-	heap.Init(&h)
+	slices.SortFunc(runs, func(a, b *run) int { return bytes.Compare(a.key, b.key) }) // a sorted list is a heap
 	var portion []byte
-	for len(h) > 0 {
+	for len(runs) > 0 {
 		if portion == nil {
-			portion = make([]byte, 0, writeBytes+writeBytes/8)
+			portion = make([]byte, 0, size+size/8)
 		}
-		r := h[0]
+		r := runs[0]
 		portion = append(portion, r.block.Buf[r.pos:r.end]...)
-		if more, err := r.next(f.file); err != nil {
+		if more, err := r.next(file); err != nil {
 			return err
-		} else if more {
-			heap.Fix(&h, 0)
-		} else {
-			heap.Pop(&h)
+		} else if !more {
+			runs[0] = runs[len(runs)-1]
+			runs = runs[:len(runs)-1]
 		}
-		if len(portion) >= writeBytes || len(h) == 0 {
+		siftDown(runs)
+		if len(portion) >= size || len(runs) == 0 {
 			if err := send(portion); err != nil {
 				return err
 			}
@@ -109,15 +117,15 @@ func (r *run) next(file io.ReaderAt) (bool, error) {
 	return true, nil
 }
 
-// runHeap implements heap.Interface. It orders runs by their current keys.
-type runHeap []*run
-
-func (h runHeap) Len() int           { return len(h) }
-func (h runHeap) Less(i, j int) bool { return bytes.Compare(h[i].key, h[j].key) < 0 }
-func (h runHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *runHeap) Push(r any)        { *h = append(*h, r.(*run)) }
-func (h *runHeap) Pop() any {
-	last := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
-	return last
+// siftDown repairs a binary heap of runs whose first run has a new key.
+func siftDown(h []*run) {
+	for at, child := 0, 1; child < len(h); at, child = child, 2*child+1 {
+		if child+1 < len(h) && bytes.Compare(h[child+1].key, h[child].key) < 0 {
+			child++
+		}
+		if bytes.Compare(h[at].key, h[child].key) <= 0 {
+			return
+		}
+		h[at], h[child] = h[child], h[at]
+	}
 }

@@ -26,14 +26,16 @@ func TestSortBuffer(t *testing.T) {
 			b.add([]byte(key), value)
 			want = append(want, key)
 		}
-		for portion := range b.portions(writeBytes) {
+		require.Less(t, len(b.rows.Buf), writeBytes*11/10, "all but one run is sorted during the scan")
+		require.NoError(t, b.portions(writeBytes, func(portion []byte) error {
 			op := putRows(portion)
 			rows := kv.Rows{Buf: op.Value}
 			for key, _, _, next, ok := rows.Next(0); ok; key, _, _, next, ok = rows.Next(next) {
 				require.True(t, op.Span().Contains(key))
 				got = append(got, string(key))
 			}
-		}
+			return nil
+		}))
 		slices.Sort(want)
 		require.Equal(t, want, got)
 	}

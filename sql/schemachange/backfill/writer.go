@@ -33,6 +33,7 @@ type Writer struct {
 	h       BuildHost
 	db      *Direct
 	buffers map[keySpace]*sortBuffer
+	pacer   pacer
 	group   *errgroup.Group
 	ctx     context.Context // ends when a write has failed
 	// buffered is the size of all buffers. room is their limit.
@@ -52,6 +53,9 @@ func NewWriter(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*c
 	w := &Writer{h: h, db: h.Direct(), buffers: map[keySpace]*sortBuffer{}, room: writeBytes, Temporary: t.Persistence == 't'}
 	for _, ix := range indexes {
 		w.spans = append(w.spans, t.IndexSpan(ix))
+	}
+	if w.db != nil {
+		w.pacer = pacer{began: w.db.Now(), turn: make(chan struct{}, 1)}
 	}
 	w.group, w.ctx = errgroup.WithContext(ctx)
 	w.group.SetLimit(writesInFlight)
@@ -75,14 +79,14 @@ func (w *Writer) Put(ctx context.Context, ix *catalog.Index, key, value []byte) 
 		w.buffers[space] = b
 	}
 	w.buffered += b.add(key, value)
-	if !b.unsorted && len(b.rows.Buf) >= writeBytes {
+	if !b.unsorted && b.size >= writeBytes {
 		return w.flush(ctx, b)
 	}
 	if w.buffered <= w.room || w.grow() {
 		return nil
 	}
 	for _, other := range w.buffers {
-		if len(other.rows.Buf) > len(b.rows.Buf) {
+		if other.size > b.size {
 			b = other
 		}
 	}
@@ -91,7 +95,7 @@ func (w *Writer) Put(ctx context.Context, ix *catalog.Index, key, value []byte) 
 
 // grow doubles the room for the buffers, if the session has enough free memory at this moment.
 func (w *Writer) grow() bool {
-	// The order of the pairs and the spare capacity of the buffers need about as much memory as the pairs.
+	// The sorts and the spare capacity of the buffers need up to as much memory as the pairs.
 	if w.room >= sortBytes || w.h.EvalContext().Settings.Meter.Room(4*int64(w.room)) != nil {
 		return false
 	}
@@ -133,18 +137,16 @@ func (w *Writer) merge(ctx context.Context, b *sortBuffer) error {
 
 // flush starts to write the pairs in the memory of b, and empties it.
 func (w *Writer) flush(ctx context.Context, b *sortBuffer) error {
-	for portion := range b.portions(writeBytes) {
-		if err := w.send(ctx, portion); err != nil {
-			return err
-		}
+	if err := b.portions(writeBytes, func(portion []byte) error { return w.send(ctx, portion) }); err != nil {
+		return err
 	}
 	w.empty(b)
 	return nil
 }
 
 func (w *Writer) empty(b *sortBuffer) {
-	w.buffered -= len(b.rows.Buf)
-	*b = sortBuffer{rows: kv.Rows{Buf: make([]byte, 0, min(len(b.rows.Buf), writeBytes)+writeBytes/8)}, spilled: b.spilled}
+	w.buffered -= b.size
+	*b = sortBuffer{rows: kv.Rows{Buf: make([]byte, 0, min(b.size, writeBytes)+writeBytes/8)}, spilled: b.spilled}
 }
 
 // guard passes the spans of the writer to Direct.Guard, once. It must be called before the first write.
@@ -166,15 +168,14 @@ func (w *Writer) send(ctx context.Context, portion []byte) error {
 	if w.ctx.Err() != nil {
 		return cmp.Or(w.group.Wait(), context.Cause(w.ctx))
 	}
-	batch := &kv.Batch{Ops: []kv.Op{putRows(portion)}}
-	w.group.Go(func() error { return w.db.retryIfAmbiguous(w.db.Send(w.ctx, batch)) })
+	w.group.Go(func() error { return w.db.retryIfAmbiguous(w.pacer.send(w.ctx, w.db, portion)) })
 	return nil
 }
 
 // complete starts to write all remaining pairs of b.
 func (w *Writer) complete(ctx context.Context, b *sortBuffer) (err error) {
 	switch {
-	case b.rows.Count == 0:
+	case b.size == 0:
 	case b.spilled == nil:
 		err = w.flush(ctx, b)
 	default:
