@@ -82,7 +82,11 @@ func (t *Table) searchSpansLocked(key keys.Key) (at int, within bool) {
 	if n := len(spans); n == 0 || bytes.Compare(spans[n-1].lastKey(), key) < 0 {
 		return n, false
 	}
+	if at = t.mu.spanHint; at < len(spans) && bytes.Compare(spans[at].key(0), key) <= 0 && bytes.Compare(key, spans[at].lastKey()) <= 0 {
+		return at, true
+	}
 	at = sort.Search(len(spans), func(i int) bool { return bytes.Compare(spans[i].lastKey(), key) >= 0 })
+	t.mu.spanHint = at
 	return at, bytes.Compare(spans[at].key(0), key) <= 0
 }
 

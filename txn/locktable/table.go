@@ -23,9 +23,10 @@ type Table struct {
 		// buffer, so taking a lock usually allocates nothing.
 		keys map[uint64]*keyState
 		txns map[kv.TxnID]*txnState
-		// spans are in key order, and their bounds do not overlap.
-		spans []*spanLock
-		locks int // number of holders of all keys, and of covered rows
+		// spans are in key order, and their bounds do not overlap. spanHint is the result of the last search.
+		spans    []*spanLock
+		spanHint int
+		locks    int // number of holders of all keys, and of covered rows
 		// closed is the error of Acquire while the replica has no lease.
 		closed error
 		// since is the start of the lease, or a later time at which locks of live transactions were lost.
