@@ -180,5 +180,8 @@ func (n *Node) Catalog() (catalog.DB, catalog.Source) {
 // Store returns the node's store. It is for tests.
 func (n *Node) Store() *store.Store { return n.cluster.store }
 
+// Proposals returns the number of Raft proposals of the leaders on this node.
+func (n *Node) Proposals() int64 { return n.cluster.raftMetrics.Proposals.Load() }
+
 // CallsSent returns the number of calls to other nodes, without batches and messages of Raft. It is for tests.
 func (n *Node) CallsSent() uint64 { return n.net.dialer.Metrics().Calls.Load() }

@@ -360,7 +360,8 @@ func TestDiscardOfUncommittedTables(t *testing.T) {
 	ctx := t.Context()
 	c := connectTo(t, ctx, startNode(t, inMemory()))
 	c.must(ctx, "CREATE TEMP TABLE committed ()")
-	require.Equal(t, "25001", code(c.exec(ctx, "CREATE TEMP TABLE uncommitted (); DISCARD TEMP")))
-	c.must(ctx, "TABLE committed")
+	c.must(ctx, "CREATE TEMP TABLE uncommitted (); DISCARD TEMP")
+	require.Equal(t, "42P01", code(c.exec(ctx, "TABLE committed")))
+	require.Equal(t, "42P01", code(c.exec(ctx, "TABLE uncommitted")))
 	c.must(ctx, "DISCARD TEMP")
 }

@@ -65,17 +65,18 @@ func (d *ddl) runScript(script *change.Script) error {
 	return d.state.Within(in, script.Settings, func() error { return d.routines.RunScript(ec, script.File, script.Text) })
 }
 
-// dropTemporary drops the session's temporary tables. It implements DISCARD TEMP, and is called at the end of the session.
-func (d *ddl) dropTemporary() error {
-	schema := d.state.Temp.Schema
-	if schema == 0 {
+// discardTemporary implements DISCARD TEMP.
+func (d *ddl) discardTemporary() error {
+	if d.state.Catalog().Path.TempSchema == 0 {
 		return nil
 	}
-	if d.state.Txn.Block == session.BlockOpen {
-		return sqlstate.New(sqlstate.ActiveSQLTransaction, "DISCARD TEMP cannot run inside a transaction block")
+	d.state.EnsureTxn()
+	d.routines.Forget()
+	used := d.portals.tablesInUse()
+	if err := d.srv.cfg.Schema.DiscardTemp(d.state.SchemaContext(), d.state.Catalog()); err != nil {
+		return err
 	}
-	d.state.Temp.Schema, d.state.Temp.Emptied = 0, nil
-	return d.srv.cfg.Schema.DropTemp(d.state.Ctx, schema)
+	return d.checkDropped(used)
 }
 
 // execute runs a DDL statement. text is its source, for the audit log.

@@ -33,6 +33,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/utility"
 	"github.com/spanlite/spanlite/txn"
+	"github.com/spanlite/spanlite/txn/temporary"
 )
 
 // Config configures the SQL layer of a node.
@@ -65,6 +66,8 @@ type Config struct {
 	Scans *scan.RemoteScans
 	// Temp is the disk space for sorts and hash tables that do not fit in memory.
 	Temp *run.TempSpace
+	// TempTableBytes is the memory for the rows of all temporary tables. The other rows are in Temp.
+	TempTableBytes int64
 	// MaxConnections is the maximum number of sessions of this node. 0 means no limit.
 	MaxConnections int
 	// GCTTL is how long old versions are kept. 0 means that it is unknown.
@@ -135,6 +138,7 @@ func NewServer(cfg Config) *Server {
 	srv.mu.sessions = map[uint64]*Session{}
 	srv.node = &session.Node{
 		ID: cfg.Node, DB: cfg.DB, Catalog: cfg.Catalog, Waits: cfg.Waits, Memory: cfg.Memory, Temp: cfg.Temp, GCTTL: cfg.GCTTL, Logger: cfg.Logger,
+		TempMemory: temporary.Budget{Bytes: cfg.TempTableBytes}, TempIDs: catalog.NewTempIDs(cfg.Node),
 		Time: cfg.DB.Clock().Time(), ClockSkew: cfg.ClockSkew,
 		AwaitSerializable: cfg.AwaitSerializable,
 	}

@@ -203,7 +203,7 @@ func (s *Session) Close() {
 	s.portals.each(s.portals.close)
 	s.state.Ctx.Begin(closeTimeout, session.ErrSessionClosed)
 	s.block.abort()
-	if err := s.ddl.dropTemporary(); err != nil {
+	if err := s.srv.cfg.Schema.DropTemp(s.state.Ctx, s.state.Temp.Schema); err != nil {
 		s.state.Node.Logger.Info("the temporary tables of a closed session cannot be dropped now; a job drops them later", "error", err)
 	}
 	s.sender.Close()

@@ -139,7 +139,7 @@ func (b *block) commit() error {
 			defer after()
 		}
 	}
-	wrote, step := t.HasWrites(), b.recorder.BeginStep("commit")
+	wrote, wroteTemporary, step := t.HasWrites(), t.WroteTemporary(), b.recorder.BeginStep("commit")
 	var err error
 	switch {
 	case b.notifications.Sends():
@@ -154,6 +154,9 @@ func (b *block) commit() error {
 		if kv.IsAmbiguous(err) {
 			b.srv.cfg.Schema.AfterUnknown(b.state.Txn.Catalog)
 			b.recorder.AuditOutcome(observe.AuditUnknown, 0)
+			if wroteTemporary || b.state.Txn.Catalog.HasChanges() && b.state.Txn.Catalog.UsesTemporary() {
+				defer b.state.LoseTemporary(err)
+			}
 		}
 		b.abort()
 		return err
@@ -168,9 +171,10 @@ func (b *block) commit() error {
 	b.ended(true)
 	resolution := t.Resolution()
 	t.Close()
-	err = b.afterCommit(coll, wrote)
+	b.afterCommit(coll, wrote)
+	b.state.TidyTemporary(wroteTemporary)
 	resolution.Await(b.state.Ctx)
-	return err
+	return nil
 }
 
 // abort rolls back the open transaction. It never fails. Locks that it cannot release now are released later.
@@ -184,6 +188,7 @@ func (b *block) abort() {
 		t.Rollback(b.state.Ctx)
 		b.state.Txn.Catalog.Release()
 		t.Close()
+		b.state.TidyTemporary(false)
 	}
 	b.ended(false)
 }
@@ -493,7 +498,7 @@ func (b *block) endLeased(t *txn.Txn, end func() error) error {
 }
 
 // afterCommit publishes committed schema changes and completes them.
-func (b *block) afterCommit(coll *catalog.Collection, wrote bool) error {
+func (b *block) afterCommit(coll *catalog.Collection, wrote bool) {
 	defer coll.Release()
 	if wrote || b.state.Txn.CommittedSeparately {
 		defer b.state.NoteWrite()
@@ -502,13 +507,8 @@ func (b *block) afterCommit(coll *catalog.Collection, wrote bool) error {
 		if warning := b.srv.cfg.Schema.AfterCommit(b.state.Ctx, coll); warning != nil {
 			b.state.Notice(warning)
 		}
-		b.state.AdoptTemporary(coll)
 		b.reviewSlots(coll)
 	}
-	if wrote && len(b.state.Temp.Emptied) > 0 {
-		return b.srv.cfg.Schema.EmptyTemp(b.state.Ctx, b.state.Temp.Schema, b.state.Temp.Emptied)
-	}
-	return nil
 }
 
 // reviewSlots applies committed changes of the catalog to the slots: a dropped database, and the settings of the cluster.

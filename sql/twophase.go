@@ -66,7 +66,7 @@ func (b *block) prepareAs(gid string) error {
 	case b.portals.holdsCursor():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has created a cursor WITH HOLD")
 	case b.state.Txn.Catalog.UsesTemporary():
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has operated on temporary objects")
+		return errPrepareTemporary()
 	case b.advisory.HeldTwice():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE while holding both session-level and transaction-level locks on the same object")
 	case b.state.Txn.AsOf != 0:
@@ -76,6 +76,9 @@ func (b *block) prepareAs(gid string) error {
 	b.srv.cfg.Catalog.EndSole()
 	if err := b.prepareCommit(); err != nil {
 		return err
+	}
+	if t.WroteTemporary() { // in a deferred trigger
+		return errPrepareTemporary()
 	}
 	if err := t.Delete(b.state.Ctx, catalog.PreparedMarker(gid, t.ID())); err != nil {
 		return err
@@ -102,6 +105,10 @@ func (b *block) prepareAs(gid string) error {
 		_ = b.srv.forgetGID(ctx, row)
 	}
 	return err
+}
+
+func errPrepareTemporary() error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has operated on temporary objects")
 }
 
 // holdsCursor reports whether the session has a cursor WITH HOLD. Cursors of earlier transactions count too.

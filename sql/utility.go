@@ -280,12 +280,7 @@ func (s *Session) discard(what string) error {
 		s.executor.ForgetSequences()
 	}
 	if what == "ALL" || what == "TEMP" {
-		// Another transaction drops the objects, so it would miss those that this one has created.
-		if coll := s.state.Catalog(); coll.HasChanges() && coll.UsesTemporary() {
-			return sqlstate.New(sqlstate.ActiveSQLTransaction, "DISCARD TEMP cannot run after a schema change in a transaction that uses temporary objects").
-				WithHint("End the transaction first.")
-		}
-		return s.ddl.dropTemporary()
+		return s.ddl.discardTemporary()
 	}
 	return nil
 }

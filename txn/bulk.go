@@ -75,7 +75,7 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 	s := &backgroundSpill{ops: ops, spans: spansOf(ops, len(ops)), cancel: cancel, done: make(chan struct{})}
 	t.bulk.spilling = s
 	shared := spillMeta(&t.meta, t.savepoints, &t.bulk)
-	db, meta, lockTimeout, crowded := t.db, detachedMeta(&shared), t.lockTimeout, t.spilled.takeCrowded()
+	db, meta, lockTimeout, crowded := t.db, detachedMeta(&shared), t.opts.LockTimeout.Microseconds(), t.spilled.takeCrowded()
 	go func() {
 		defer close(s.done)
 		defer cancel()

@@ -161,6 +161,7 @@ func (m *committer) finish(ts hlc.Timestamp) {
 	t := m.txn
 	t.status, t.claims = statusCommitted, claimsUpTo(t.claims, 0)
 	t.commitTS = ts
+	t.temp.end(t.opts.Temporary, true)
 	t.db.cfg.Clock.Update(ts)
 	t.db.metrics.Committed.Add(1)
 }

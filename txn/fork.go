@@ -27,7 +27,7 @@ type fork struct{ t *Txn }
 // the snapshot, waits in queues and reports errors.
 func (t *Txn) Fork(at Snapshot, start, end []byte) Fork {
 	if t.status != statusOpen || at != (Snapshot{}) || t.snapshot.binding != fixed || t.snapshot.certainty == due ||
-		t.bulk.spilling != nil || t.buf.any(start, end) {
+		t.bulk.spilling != nil || t.buf.any(start, end) || t.IsTemporary(start) {
 		return nil
 	}
 	f := t.db.pool.Get().(*Txn)
@@ -35,7 +35,7 @@ func (t *Txn) Fork(at Snapshot, start, end []byte) Fork {
 	f.meta = t.meta
 	f.meta.Anchor, f.meta.IgnoredSeqs, f.meta.Siblings = slices.Clone(t.meta.Anchor), slices.Clone(t.meta.IgnoredSeqs), nil
 	f.snapshot.observed.Reset(t.snapshot.observed.Own())
-	f.status, f.parent, f.snapshot.binding, f.trace, f.lockTimeout = statusOpen, t, fixed, t.trace, 0
+	f.status, f.parent, f.snapshot.binding, f.trace = statusOpen, t, fixed, t.trace
 	f.reads.coarse = t.reads.coarse
 	return fork{f}
 }
@@ -76,5 +76,5 @@ type localSender interface {
 // processors.
 func (t *Txn) Local(start, end []byte) bool {
 	s, ok := t.db.cfg.Sender.(localSender)
-	return ok && s.Local(start, end)
+	return t.IsTemporary(start) || ok && s.Local(start, end)
 }

@@ -37,6 +37,9 @@ func (t *Txn) LockKey(ctx context.Context, key []byte, lock Locking) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
+	if t.IsTemporary(key) {
+		return nil
+	}
 	t.requestLocks()
 	b := t.newBatch(1)
 	b.Wait = lock.Wait

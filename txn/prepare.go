@@ -135,7 +135,7 @@ func (m *committer) keepLocks(ctx context.Context, loose []keys.Key) error {
 	}
 	// Treat the locks like intents, so that they are released when the transaction is decided or rolled back.
 	t.spilled.add(spans, t.db.cfg.IntentsMax)
-	writeTS, err := t.db.layIntents(ctx, t.meta, t.lockTimeout, ops, false)
+	writeTS, err := t.db.layIntents(ctx, t.meta, t.opts.LockTimeout.Microseconds(), ops, false)
 	t.meta.WriteTS = max(t.meta.WriteTS, writeTS)
 	if err != nil {
 		return t.failed(err)

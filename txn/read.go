@@ -190,5 +190,5 @@ func (r *reading) use() (record bool) {
 // The read prevents new versions below ts. But t itself can still write in the span and commit at ts. So an update of the result
 // needs the changes since ts.Prev().
 func (t *Txn) SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool) {
-	return t.meta.ReadTS, t.spilled.empty() && !t.buf.any(start, end)
+	return t.meta.ReadTS, t.spilled.empty() && !t.buf.any(start, end) && !t.IsTemporary(start)
 }

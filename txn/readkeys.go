@@ -120,11 +120,19 @@ func (r *reading) keys(ctx context.Context, reads []Read, opt KeyOptions, wait k
 func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 	t, written := r.t, r.mayHaveWritten(reads)
 	b, n := t.newBatch(len(reads)), 0
-	share := max(DefaultPageBytes/int64(len(reads)), shareBytesMin)
+	share, room := max(DefaultPageBytes/int64(len(reads)), shareBytesMin), int64(DefaultPageBytes)
 	for i := range reads {
 		k := &reads[i]
 		size := cmp.Or(k.Withheld, share)
 		k.Locked, k.TS, k.Withheld, k.seq, k.sent, k.buffered = false, 0, 0, 0, false, false
+		if t.IsTemporary(k.Key) {
+			if err := r.temporaryKey(k, &room); err != nil {
+				return nil, err
+			} else if opt.Try && k.Withheld != 0 {
+				return nil, ErrContended
+			}
+			continue
+		}
 		var own bufferedWrite
 		if written {
 			own, k.buffered = r.buf.get(k.Key)

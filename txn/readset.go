@@ -195,5 +195,8 @@ func (t *Txn) readSpans() []keys.Span {
 // are still in the buffer, and ignores Write.Amend.
 func (t *Txn) WroteSince(key []byte, seq uint32) bool {
 	w, ok := t.buf.get(key)
+	if !ok && t.WroteTemporary() {
+		w, ok = t.temp.recent.get(key)
+	}
 	return ok && w.changeSeq() > seq
 }

@@ -2,7 +2,9 @@ package txn
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"math"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -71,6 +73,8 @@ const (
 	mergeWrites
 	// onlyWrites returns them without a request, and leaves the spans between them to later pages. These can use the filter.
 	onlyWrites
+	// temporaryKeys reads the page from Options.Temporary, without a request.
+	temporaryKeys
 )
 
 // onlyWritesMax is the maximum number of writes for onlyWrites.
@@ -111,8 +115,16 @@ func (t *Txn) ReadSpans(ctx context.Context, at Snapshot, pages []Page, opt Span
 		return 0, err
 	}
 	reads := r.sortedReads(max(len(pages), len(pages[0].Keys)))
+	room := cmp.Or(opt.MaxBytes, math.MaxInt64)
 	for ops, more := b.Ops, true; n < len(pages) && more; n++ {
 		p := &pages[n]
+		if p.own == temporaryKeys {
+			if err := r.temporaryPage(ctx, p, &room); err != nil {
+				return 0, err
+			}
+			more = !opt.InOrder || p.Done()
+			continue
+		}
 		if p.own == onlyWrites {
 			r.takeWrites(p)
 			continue
@@ -149,6 +161,10 @@ func (t *Txn) ReadSpans(ctx context.Context, at Snapshot, pages []Page, opt Span
 func (r *reading) findWrites(pages []Page, opt SpanOptions) []Page {
 	for i := range pages {
 		p := &pages[i]
+		if r.t.IsTemporary(p.Start) {
+			p.own = temporaryKeys
+			continue
+		}
 		first, written := r.buf.first(p.Start, p.End)
 		if p.own = noWrites; !written {
 			continue
@@ -177,7 +193,7 @@ func (r *reading) requestPages(pages []Page, opt SpanOptions) (*kv.Batch, error)
 	}
 	for i := range pages {
 		p := &pages[i]
-		if p.own == onlyWrites {
+		if p.own == onlyWrites || p.own == temporaryKeys {
 			continue
 		}
 		op := &b.Ops[n]

@@ -21,7 +21,7 @@ func (t *Txn) spill(ctx context.Context) error {
 	if len(ops) == 0 || err != nil {
 		return err
 	}
-	writeTS, err := t.db.layIntents(ctx, spillMeta(&t.meta, t.savepoints, &t.bulk), t.lockTimeout, ops, t.spilled.takeCrowded())
+	writeTS, err := t.db.layIntents(ctx, spillMeta(&t.meta, t.savepoints, &t.bulk), t.opts.LockTimeout.Microseconds(), ops, t.spilled.takeCrowded())
 	if err := t.applySpillResults(ctx, ops, writeTS, err); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/txn/temporary"
 )
 
 // Options has the settings with which a transaction begins.
@@ -34,6 +35,8 @@ type Options struct {
 	// Reserve is called before the buffered writes need n more bytes. The memory is reserved until the end of the transaction. If
 	// Reserve returns an error, the write fails. May be nil.
 	Reserve func(n int64) error
+	// Temporary has the keys of the session's temporary objects (temporary.go). May be nil.
+	Temporary *temporary.Store
 }
 
 // reserveBytes is the maximum size of the write buffer beyond the memory that Options.Reserve has granted. So a small transaction
@@ -68,7 +71,8 @@ type Txn struct {
 	meta   kv.TxnMeta
 	status status
 
-	buf writeBuffer
+	buf  writeBuffer
+	temp temporaryWrites
 	// reserved is the memory that Options.Reserve has granted, in bytes.
 	reserved int64
 	locks    lockSet
@@ -79,19 +83,18 @@ type Txn struct {
 	spilled intentSet
 	bulk    bulkWrites
 	// claims are in the order of their writes.
-	claims      []claim
-	entry       registryEntry
-	heartbeat   *heartbeat
-	savepoints  savepointList
-	marks       []*mark
-	writes      int // number of writes, without amendments
-	lockTimeout int64
-	trace       *kv.Trace
-	deadline    hlc.Timestamp // last permitted commit timestamp; zero means none
-	floor       atomic.Uint64 // first permitted commit timestamp (CommitNotBefore)
-	committer   committer
-	commitTS    hlc.Timestamp
-	resolution  Resolution
+	claims     []claim
+	entry      registryEntry
+	heartbeat  *heartbeat
+	savepoints savepointList
+	marks      []*mark
+	writes     int // number of writes, without amendments
+	trace      *kv.Trace
+	deadline   hlc.Timestamp // last permitted commit timestamp; zero means none
+	floor      atomic.Uint64 // first permitted commit timestamp (CommitNotBefore)
+	committer  committer
+	commitTS   hlc.Timestamp
+	resolution Resolution
 
 	mem arena // memory for the keys of locks and reads
 	// stepMem has the keys of reads that only matter for one snapshot, at levels below SERIALIZABLE.
@@ -117,7 +120,6 @@ func (db *DB) Begin(opts Options) *Txn {
 	t := db.pool.Get().(*Txn)
 	db.metrics.Begun.Add(1)
 	t.opts, t.reserved = opts, 0
-	t.lockTimeout = opts.LockTimeout.Microseconds()
 	t.status = statusOpen
 	now := opts.AsOf
 	if now.IsZero() {
@@ -170,6 +172,7 @@ func (t *Txn) Close() {
 	if t.status == statusOpen {
 		t.Rollback(context.Background())
 	}
+	t.temp.end(t.opts.Temporary, false)
 	if t.status == statusAmbiguous {
 		return // a late message may still refer to the memory
 	}
@@ -222,10 +225,10 @@ func (t *Txn) CommitTimestamp() hlc.Timestamp { return t.commitTS }
 
 // Used reports whether the transaction has read, locked or written anything.
 func (t *Txn) Used() bool {
-	return t.snapshot.binding == fixed || t.locks.requested || t.buf.len() > 0 || !t.spilled.empty()
+	return t.snapshot.binding == fixed || t.locks.requested || t.buf.len() > 0 || !t.spilled.empty() || t.WroteTemporary()
 }
 
-// HasWrites reports whether the transaction has written anything.
+// HasWrites reports whether the transaction has written keys of the cluster.
 func (t *Txn) HasWrites() bool { return t.buf.len() > 0 || !t.spilled.empty() }
 
 // Traceless reports whether the transaction has no writes and no locks, and is unknown to other transactions. Its commit sends
@@ -250,7 +253,7 @@ func (t *Txn) Isolation() kv.Isolation { return t.meta.Isolation }
 func (t *Txn) SetIsolation(i kv.Isolation) { t.opts.Isolation, t.meta.Isolation = i, i }
 
 // SetLockTimeout limits each later wait for a lock. 0 means no limit.
-func (t *Txn) SetLockTimeout(d time.Duration) { t.lockTimeout = d.Microseconds() }
+func (t *Txn) SetLockTimeout(d time.Duration) { t.opts.LockTimeout = d }
 
 // SetTrace makes the transaction count the costs of its requests in tr. nil ends this.
 func (t *Txn) SetTrace(tr *kv.Trace) { t.trace = tr }
@@ -306,6 +309,7 @@ func (t *Txn) Release(s Savepoint) {
 		return // Restart has removed it
 	}
 	t.savepoints = slices.Delete(t.savepoints, after-1, after)
+	t.temp.release(s.seq, t.savepoints)
 	if len(t.savepoints) == 0 {
 		t.buf.clearUndo()
 	} else {
@@ -335,6 +339,7 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 		t.abandonBulk()
 	}
 	t.buf.rollback(s.seq)
+	t.temp.rollback(t.opts.Temporary, s.seq)
 	t.claims = claimsUpTo(t.claims, s.seq)
 	if t.meta.Seq == s.seq {
 		return nil
@@ -370,7 +375,7 @@ func (t *Txn) extraBatch(n int) *kv.Batch {
 }
 
 func (t *Txn) header() kv.Header {
-	return kv.Header{Txn: &t.meta, GatewayNode: t.db.cfg.Node, LockTimeoutMicros: t.lockTimeout, Trace: t.trace, Observations: &t.snapshot.observed}
+	return kv.Header{Txn: &t.meta, GatewayNode: t.db.cfg.Node, LockTimeoutMicros: t.opts.LockTimeout.Microseconds(), Trace: t.trace, Observations: &t.snapshot.observed}
 }
 
 // failed returns err. If err means that another transaction has aborted this one, failed also ends the work for this transaction.
@@ -402,6 +407,7 @@ func (t *Txn) abandon() {
 // always keeps its age, so that it eventually wins each conflict.
 func (t *Txn) Restart(ctx context.Context, cause error) error {
 	t.db.metrics.Restarts.Add(1)
+	t.temp.end(t.opts.Temporary, false)
 	now := t.db.cfg.Clock.Now()
 	if r, ok := errors.AsType[*kv.RetryError](cause); ok {
 		now = max(now, r.RetryTS)

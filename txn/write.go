@@ -28,6 +28,9 @@ type Write struct {
 
 // Write adds a write to the buffer, and copies its key and value. It sends a request only if the buffer is too large, or to verify claims.
 func (t *Txn) Write(ctx context.Context, w Write) (err error) {
+	if t.IsTemporary(w.Key) {
+		return t.writeTemporary(ctx, w)
+	}
 	b := bufferedWrite{key: w.Key, value: w.Value, blind: w.Blind, amendment: w.Amend}
 	if w.Delete {
 		b.value = nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -15,6 +16,7 @@ import (
 //
 //   - The catalog uses it: as the OID of an object or a part, as the number of an index's data, or as the lineage of a table.
 //   - The key space has a trace of it: any version, tombstone or intent of its descriptor or of a table's data.
+//   - A node has claimed it for temporary objects (TempIDs).
 //
 // The second rule covers uncommitted objects and data that wait for their deletion. It also keeps the ID of a dropped object out of use
 // until garbage collection has removed its history. So no snapshot, AS OF query, UNDROP or change stream meets two objects with one ID,
@@ -39,11 +41,17 @@ type idBlock struct {
 	next, end ID
 	// used is the number of IDs that NewID has returned.
 	used int
+	// temporary is set by UseTempIDs.
+	temporary bool
 }
 
 // NewID returns an unused ID. A transaction that creates many objects allocates them in blocks, and wastes at most a ninth.
 func (c *Collection) NewID(ctx context.Context) (ID, error) {
 	b := &c.ids
+	if b.temporary {
+		b.next = b.end // later objects get higher IDs
+		return c.Path.Session.IDs.take(ctx, c)
+	}
 	if b.next == b.end {
 		n := 1
 		if b.used >= exactIDs {
@@ -62,34 +70,46 @@ func (c *Collection) NewID(ctx context.Context) (ID, error) {
 
 // AllocateIDs returns the first of n unused consecutive IDs. If the transaction rolls back, they remain unused in this lap.
 func (c *Collection) AllocateIDs(ctx context.Context, n int) (ID, error) {
+	if s := c.Path.Session; s != nil {
+		s.IDs.overtaken.Store(true)
+	}
+	position, since, err := idCounter{c}.allocate(ctx, n)
+	c.CommitNotBefore(since)
+	return idAt(position), err
+}
+
+// idAt returns the ID for a position of the counter.
+func idAt(position int64) ID { return FirstUserID + ID(position%IDCount) }
+
+// idCounter finds unused IDs for a transaction.
+type idCounter struct{ c *Collection }
+
+// allocate returns the position of n unused consecutive IDs. The stored counter covers them from since on.
+func (a idCounter) allocate(ctx context.Context, n int) (position int64, since hlc.Timestamp, err error) {
 	count := int64(n)
 	for skip, passed := int64(0), int64(0); passed < IDCount; skip, passed = min(2*skip+1, skipMax), passed+skip+count {
-		end, since, err := c.db.Increment(ctx, nextIDKey, skip+count, idsAhead, MayCommitInPast(c))
-		if err != nil {
-			return 0, err
+		end, since, err := a.c.db.Increment(ctx, nextIDKey, skip+count, idsAhead, MayCommitInPast(a.c))
+		if position = end - count; err != nil || end <= IDCount {
+			return position, since, err
 		}
-		c.CommitNotBefore(since)
-		offset := (end - count) % IDCount
-		if offset+count > IDCount {
+		first := idAt(position)
+		if position%IDCount+count > IDCount || a.inUse(first, first+ID(n)) {
 			continue
 		}
-		first := FirstUserID + ID(offset)
-		if end <= IDCount {
-			return first, nil
+		taken, err := claimed(ctx, a.c.db, position, count)
+		if !taken && err == nil {
+			taken, err = a.traced(ctx, first, first+ID(n))
 		}
-		if c.inUse(first, first+ID(n)) {
-			continue
-		}
-		if traced, err := c.traced(ctx, first, first+ID(n)); !traced || err != nil {
-			return first, err
+		if !taken || err != nil {
+			return position, since, err
 		}
 	}
-	return 0, sqlstate.New(sqlstate.ProgramLimitExceeded, "out of object identifiers")
+	return 0, 0, sqlstate.New(sqlstate.ProgramLimitExceeded, "out of object identifiers")
 }
 
 // inUse reports whether the committed catalog uses an ID from first to end (exclusive).
-func (c *Collection) inUse(first, end ID) bool {
-	s, found := c.src.Snapshot(), false
+func (a idCounter) inUse(first, end ID) bool {
+	s, found := a.c.src.Snapshot(), false
 	s.owners.AscendRange(partItem{part: first}, partItem{part: end}, func(partItem) bool {
 		found = true
 		return false
@@ -117,17 +137,17 @@ func (c *Collection) inUse(first, end ID) bool {
 }
 
 // traced reports whether the key space has a trace of an ID from first to end (exclusive).
-func (c *Collection) traced(ctx context.Context, first, end ID) (bool, error) {
+func (a idCounter) traced(ctx context.Context, first, end ID) (bool, error) {
 	// A refresh from the beginning of time fails if a span has any version or intent. With WaitError, it pushes no transaction.
-	now := c.db.Now()
+	now := a.c.db.Now()
 	b := kv.Batch{Header: kv.Header{Txn: &kv.TxnMeta{ReadTS: now, WriteTS: now, StartTS: now, UncertaintyLimit: now}, Wait: kv.WaitError}}
 	add := func(start, end keys.Key) { b.Ops = append(b.Ops, kv.Op{Kind: kv.OpRefresh, Key: start, EndKey: end}) }
 	add(DescriptorKey(first), DescriptorKey(end))
 	add(keys.TablePrefix(nil, uint32(first)), keys.TablePrefix(nil, uint32(end)))
-	for table := range c.Locks.altered { // the ID may become the number of an index
+	for table := range a.c.Locks.altered { // the ID may become the number of an index
 		add(keys.IndexPrefix(nil, uint32(table), uint32(first)), keys.IndexPrefix(nil, uint32(table), uint32(end)))
 	}
-	err := c.db.Send(ctx, &b)
+	err := a.c.db.Send(ctx, &b)
 	if _, ok := errors.AsType[*kv.RefreshFailedError](err); ok {
 		return true, nil
 	}

@@ -189,7 +189,7 @@ func Clone[D Descriptor](src D) D {
 	to := reflect.New(from.Type())
 	codec.Copy(to.Elem(), from)
 	dst := to.Interface().(D)
-	dst.Head().size = src.Head().size
+	dst.Head().size, dst.Head().local.private = src.Head().size, src.Head().local.private
 	if t, ok := Descriptor(src).(*Type); ok {
 		Descriptor(dst).(*Type).t = t.t
 	}

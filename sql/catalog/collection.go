@@ -10,6 +10,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // Collection is the catalog as one transaction sees it: the node's Snapshot plus the transaction's own uncommitted changes. A
@@ -93,8 +94,9 @@ type change struct {
 	parts []ID
 	// keys is the result of indexKeys at the same time.
 	keys []ID
-	// after is Change.After.
-	after hlc.Timestamp
+	// after and private are as in Change.
+	after   hlc.Timestamp
+	private bool
 }
 
 // NewCollection returns the catalog for a transaction. txn may be nil for reading only the committed catalog. db is needed only
@@ -192,6 +194,9 @@ func (c *Collection) Use(ctx context.Context, tables ...*Table) (bool, error) {
 // is impossible, the error is a *kv.RetryError.
 func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table) (bool, error) {
 	if c.historical != nil {
+		if slices.ContainsFunc(tables, func(t *Table) bool { return t.Persistence == 't' }) {
+			return false, sqlstate.New(sqlstate.FeatureNotSupported, "temporary tables have no history")
+		}
 		return true, nil
 	}
 	began := false
@@ -199,6 +204,9 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 		mode := UseRead
 		if modes != nil {
 			mode = modes[i]
+		}
+		if mode > UseDefinition && c.OtherTemp(t) {
+			return false, ErrOtherTemp()
 		}
 		read := t
 		if t = cmp.Or(t.whole, t); mode > UseRead {
@@ -217,7 +225,7 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 			}
 			began = true
 		}
-		if mode > UseDefinition && c.txn != nil && read.ValidFrom != 0 {
+		if mode > UseDefinition && c.txn != nil && read.ValidFrom != 0 && t.Persistence != 't' {
 			if err := c.catchUp(ctx, read.ReadableFrom()); err != nil {
 				return false, err
 			}
@@ -258,7 +266,7 @@ func (c *Collection) UseForCheck(ctx context.Context, t *Table) (*Table, error) 
 				continue
 			}
 		}
-		if t.ValidFrom != 0 && c.Locks.meta().Isolation == kv.Serializable {
+		if t.ValidFrom != 0 && t.Persistence != 't' && c.Locks.meta().Isolation == kv.Serializable {
 			return t, c.catchUp(ctx, t.ReadableFrom())
 		}
 		break
@@ -354,7 +362,7 @@ func (c *Collection) anywhere(id ID) Descriptor {
 	if ch, ok := c.changed[id]; ok {
 		return ch.desc
 	}
-	if d := readsOf(c).descriptor(c.snapshot(), id); d != nil {
+	if d := readsOf(c).descriptor(c.snapshot(), id); d != nil && !c.Path.hides(d) {
 		return d
 	}
 	if d := builtinSchema(id); d != nil {
@@ -402,10 +410,6 @@ func (c *Collection) ownerAnywhere(part ID) Descriptor {
 // and the schemas pg_catalog and information_schema. Its cost grows with the cluster, so statements should use Referring.
 func (c *Collection) All(yield func(Descriptor) bool) {
 	readsOf(c).noteSearch()
-	if len(c.changed) == 0 {
-		c.snapshot().All(yield)
-		return
-	}
 	ids := slices.Sorted(maps.Keys(c.changed))
 	// flush yields the changed descriptors with IDs up to last.
 	flush := func(last ID) bool {
@@ -416,8 +420,8 @@ func (c *Collection) All(yield func(Descriptor) bool) {
 		}
 		return true
 	}
-	for d := range c.snapshot().All {
-		if id := d.Head().ID; !flush(id) || c.changed[id] == nil && !yield(d) {
+	for d := range c.snapshot().withPrivate {
+		if id := d.Head().ID; !flush(id) || c.changed[id] == nil && !c.Path.hides(d) && !yield(d) {
 			return
 		}
 	}

@@ -165,8 +165,13 @@ type Header struct {
 	OwnedBy ColumnRef `d:"9"`
 	// size is the result of weigh, or 0 if the descriptor has not been stored.
 	size int
-	// indexed is the result of indexKeys for a descriptor in a Snapshot.
-	indexed []ID
+	// local is what only this node knows about the descriptor.
+	local struct {
+		// indexed is the result of indexKeys for a descriptor in a Snapshot.
+		indexed []ID
+		// private means that only one session sees the descriptor (temporary.go).
+		private bool
+	}
 }
 
 // sizeOf returns the size of a stored descriptor for the limits of the catalog. d may be nil.

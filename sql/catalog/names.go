@@ -45,6 +45,8 @@ type SearchPath struct {
 	Role ID
 	// TempSchema is the session's schema of temporary tables, or 0. It is searched first unless it is listed.
 	TempSchema ID
+	// Session is nil without a session. Temporary objects are then stored like others.
+	Session *TempSession
 	// Skipped is a relation that unqualified names do not find, or 0.
 	Skipped ID
 }
@@ -85,9 +87,9 @@ func (c *Collection) find(ctx context.Context, k nameKey) (nameTarget, bool, err
 		return t, t.id != 0, nil
 	}
 	if t, ok := readsOf(c).name(c.snapshot(), k); ok {
-		return t, true, nil
+		return t, !c.Path.hides(c.snapshot().ByID(cmp.Or(t.table, t.id))), nil
 	}
-	if c.txn == nil || c.historical != nil {
+	if c.txn == nil || c.historical != nil || c.Path.isTemp(k.parent) {
 		return nameTarget{}, false, nil
 	}
 	_, ok, err := c.txn.Get(ctx, k.key(), kv.LockNone)

@@ -13,8 +13,8 @@ import (
 //
 // The methods that record accept a nil Reads. Once the recording has ended, a Reads is safe for concurrent use.
 type Reads struct {
-	database  ID
-	revisions [2]uint64
+	database, temp ID
+	revisions      [3]uint64
 	// descriptors, names and owners have the results of look-ups, including those that have found nothing.
 	descriptors map[ID]Descriptor
 	names       map[nameKey]nameTarget
@@ -28,7 +28,7 @@ type Reads struct {
 // RecordReads makes c and the results of its WithPath, including earlier ones, record their reads until stop is called.
 func RecordReads(c *Collection) (r *Reads, stop func()) {
 	r = &Reads{
-		database: c.Path.Database, revisions: c.snapshot().revisionsOf(c.Path.Database),
+		database: c.Path.Database, temp: c.Path.TempSchema, revisions: c.snapshot().revisionsOf(c.Path.Database, c.Path.TempSchema),
 		descriptors: map[ID]Descriptor{}, names: map[nameKey]nameTarget{}, owners: map[ID]Descriptor{},
 	}
 	root := rootOf(c)
@@ -64,7 +64,7 @@ func (r *Reads) ValidIn(s *Snapshot) bool {
 	if n := s.objectsIn(r.database); r.objects > 0 && max(n, r.objects) >= 2*min(n, r.objects) {
 		return false
 	}
-	return !r.dependsOnAll && r.revisions == s.revisionsOf(r.database) &&
+	return !r.dependsOnAll && r.revisions == s.revisionsOf(r.database, r.temp) &&
 		sameResults(r.descriptors, s.ByID) && sameResults(r.names, name) && sameResults(r.owners, s.Owner)
 }
 

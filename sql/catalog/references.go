@@ -63,7 +63,7 @@ func optionsOf(d Descriptor) []Param {
 // reindex replaces the entries of the descriptor old by those of now. Either may be nil.
 func (e *SnapshotEdit) reindex(old, now Descriptor) {
 	if now != nil {
-		now.Head().indexed = slices.Clone(indexKeys(now))
+		now.Head().local.indexed = slices.Clone(indexKeys(now))
 	}
 	differing := func(d, other Descriptor, change func(reference) (reference, bool)) {
 		if d == nil {
@@ -71,9 +71,9 @@ func (e *SnapshotEdit) reindex(old, now Descriptor) {
 		}
 		var kept []ID
 		if other != nil && other.DescKind() == d.DescKind() {
-			kept = other.Head().indexed
+			kept = other.Head().local.indexed
 		}
-		for _, to := range d.Head().indexed {
+		for _, to := range d.Head().local.indexed {
 			if _, ok := slices.BinarySearch(kept, to); !ok {
 				change(reference{to, d.DescKind(), d.Head().ID})
 			}

@@ -1,8 +1,13 @@
 package catalog
 
-import "github.com/spanlite/spanlite/kv/hlc"
+import (
+	"cmp"
 
-// revision summarises the changes of the objects in one database. The objects in no database have that of the ID 0.
+	"github.com/spanlite/spanlite/kv/hlc"
+)
+
+// revision summarises the changes of the objects in one database. The objects in no database have that of the ID 0. Private
+// objects have that of their schema instead, so they do not end the plans of other sessions.
 type revision struct {
 	database ID
 	// number counts the changes that Reads does not record separately.
@@ -13,11 +18,12 @@ type revision struct {
 	validFrom hlc.Timestamp
 }
 
-// revisionsOf returns the numbers of a database and of the objects in none.
-func (s *Snapshot) revisionsOf(database ID) [2]uint64 {
+// revisionsOf returns the numbers of a database, of the objects in none, and of a temporary schema.
+func (s *Snapshot) revisionsOf(database, temp ID) [3]uint64 {
+	private, _ := s.revisions.Get(revision{database: temp})
 	own, _ := s.revisions.Get(revision{database: database})
 	shared, _ := s.revisions.Get(revision{})
-	return [2]uint64{own.number, shared.number}
+	return [3]uint64{own.number, shared.number, private.number}
 }
 
 // CountObjects returns the number of descriptors in the session's database, for estimates. Plans that have used it end when the number
@@ -56,16 +62,23 @@ func (e *SnapshotEdit) revise(d Descriptor, growth int) {
 	case *Database:
 		database = d.ID
 	}
+	h := d.Head()
+	if h.local.private {
+		database = cmp.Or(h.Schema, h.ID)
+	}
 	r, known := e.s.revisions.Get(revision{database: database})
 	r.database, r.objects = database, r.objects+growth
 	if database != 0 && r.objects == 0 {
 		e.s.revisions.Delete(r)
 		return
 	}
-	if endsAllPlans {
+	if endsAllPlans && h.local.private {
+		e.s.privateChanges++ // the number must not repeat after the revision has been deleted
+		r.number = e.s.privateChanges
+	} else if endsAllPlans {
 		r.number++
 	}
-	if !known || r.validFrom != 0 && !e.s.isTemporary(d) && !e.base.isTemporary(d) { // the edit may have removed the schema
+	if !known && !h.local.private || r.validFrom != 0 && !e.s.isTemporary(d) && !e.base.isTemporary(d) { // the edit may have removed the schema
 		r.validFrom, e.s.undatedRevisions = 0, append(e.s.undatedRevisions, database)
 	}
 	e.s.revisions.ReplaceOrInsert(r)

@@ -39,6 +39,8 @@ type Snapshot struct {
 	undatedRevisions []ID
 	// changedBy is the latest revision.validFrom.
 	changedBy hlc.Timestamp
+	// privateChanges is the source of revision.number for private objects.
+	privateChanges uint64
 }
 
 // idItem repeats the ID, so that a search does not touch the descriptors on its way.
@@ -93,16 +95,20 @@ func (s *Snapshot) Owner(part ID) Descriptor {
 // Visits returns the number of descriptors that All and searches have visited, in s and in the snapshots before and after it.
 func (s *Snapshot) Visits() int64 { return s.visits.Load() }
 
-// All calls yield for every descriptor, in order of ID. Its cost grows with the cluster, so statements should use Referring.
+// All calls yield for every descriptor that is not private, in order of ID. Its cost grows with the cluster, so statements should use Referring.
 func (s *Snapshot) All(yield func(Descriptor) bool) {
+	s.withPrivate(func(d Descriptor) bool { return d.Head().local.private || yield(d) })
+}
+
+func (s *Snapshot) withPrivate(yield func(Descriptor) bool) {
 	s.visits.Add(int64(s.Len()))
 	s.byID.Ascend(func(it idItem) bool { return yield(it.desc) })
 }
 
-// TableAfter returns the table with the lowest ID above id that has rows of its own, or nil if there is none.
+// TableAfter returns the table with the lowest ID above id that has rows of its own in the cluster, or nil if there is none.
 func (s *Snapshot) TableAfter(id ID) (next *Table) {
 	s.byID.AscendGreaterOrEqual(idItem{id: id + 1}, func(it idItem) bool {
-		if t, ok := it.desc.(*Table); ok && !t.Partitioned() {
+		if t, ok := it.desc.(*Table); ok && !t.Partitioned() && t.Persistence != 't' {
 			next = t
 		}
 		return next == nil
@@ -168,6 +174,8 @@ func (s *Snapshot) Edit() *SnapshotEdit {
 			visits:     s.visits,
 			bytes:      s.bytes,
 			changedBy:  s.changedBy,
+
+			privateChanges: s.privateChanges,
 		},
 		base: s,
 		put:  map[ID]bool{},
@@ -203,9 +211,13 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 	e.s.bytes += sizeOf(d) - sizeOf(old)
 	e.s.byID.ReplaceOrInsert(idItem{id, d})
 	e.noteUnreadable(id, d)
-	if old == nil {
+	switch {
+	case old == nil:
 		e.revise(d, 1)
-	} else {
+	case old.Head().local.private != d.Head().local.private:
+		e.revise(old, -1)
+		e.revise(d, 1)
+	default:
 		e.revise(d, 0)
 	}
 	e.reindex(old, d)

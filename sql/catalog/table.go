@@ -729,7 +729,7 @@ func (t *Table) Aux(slot AuxSlot, build func() any) any {
 
 // DropAux frees the objects that Table.Aux has cached for the tables of the snapshot.
 func (s *Snapshot) DropAux() {
-	for d := range s.All {
+	for d := range s.withPrivate {
 		if t, ok := d.(*Table); ok && t.rt != nil {
 			for i := range t.rt.aux {
 				t.rt.aux[i].Store(nil)

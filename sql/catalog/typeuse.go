@@ -266,7 +266,7 @@ func (c *Collection) KeepTypes(ctx context.Context, d Descriptor) error {
 	stale := false
 	for _, o := range owners {
 		h := o.Head()
-		row, ok, err := c.txn.Get(ctx, DescriptorKey(h.ID), kv.LockShare)
+		row, ok, err := c.txn.Get(ctx, c.Temps().rowKey(h.ID), kv.LockShare)
 		if err != nil {
 			return err
 		}

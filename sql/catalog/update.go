@@ -182,7 +182,9 @@ func ApplyChanges(s *Snapshot, changes []Change) (now *Snapshot, superseded []*T
 	e := s.Edit()
 	for _, ch := range changes {
 		// s may have seen this change, and a later one that has dropped the object. The next update then drops it again.
-		e.s.logRead = min(e.s.logRead, ch.After)
+		if !ch.Private {
+			e.s.logRead = min(e.s.logRead, ch.After)
+		}
 		old := s.ByID(ch.ID)
 		if ch.Desc != nil && old != nil && old.Head().Version >= ch.Desc.Head().Version {
 			continue // the snapshot already has a newer version

@@ -15,7 +15,8 @@ import (
 )
 
 // Only the methods in this file change the rows of the catalog. Each descriptor has three kinds of rows: the descriptor, its
-// version, and an entry for each of its names. They change together in the user's transaction.
+// version, and an entry for each of its names. They change together in the user's transaction. A private descriptor has only
+// the first (temporary.go).
 //
 // Locks exclude concurrent changes. Mutable locks the descriptor's row. NameTaken locks the row of a new name.
 
@@ -32,6 +33,8 @@ func catalogLimit() int { return int(min(catalogBytesMax, heaplimit.Limit()/(2*d
 // Mutable locks a descriptor until the transaction ends, and returns a modifiable copy of its newest version. It returns nil if
 // the object has been dropped. The caller passes the modified copy to Put.
 func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
+	private := c.Temps().IsPrivate(id)
+	c.ids.temporary = private
 	if ch, ok := c.changed[id]; ok {
 		if ch.desc == nil {
 			return nil, nil
@@ -41,7 +44,7 @@ func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
 	if c.txn == nil || c.historical != nil {
 		return nil, sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot change the catalog in a read-only transaction")
 	}
-	value, ok, err := c.txn.Get(ctx, DescriptorKey(id), kv.LockUpdate)
+	value, ok, err := c.txn.Get(ctx, c.Temps().rowKey(id), kv.LockUpdate)
 	if err != nil || !ok {
 		return nil, err
 	}
@@ -57,6 +60,9 @@ func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
 	}
 	switch d.(type) {
 	case *Schema, *Type:
+		if private {
+			break
+		}
 		// Prepared transactions do not hold shared locks on the row.
 		user, err := PreparedUser(ctx, c.db, id, UseDefinition, 0)
 		if err == nil && user != nil {
@@ -88,7 +94,7 @@ func (c *Collection) LockShared(ctx context.Context, id ID) (bool, error) {
 }
 
 func (c *Collection) lockShared(ctx context.Context, id ID) (row []byte, ok bool, err error) {
-	row, ok, err = c.txn.Get(ctx, DescriptorKey(id), kv.LockShare)
+	row, ok, err = c.txn.Get(ctx, c.Temps().rowKey(id), kv.LockShare)
 	if ok && !slices.Contains(c.shared, id) {
 		c.shared = append(c.shared, id)
 	}
@@ -145,6 +151,10 @@ func (c *Collection) lockName(ctx context.Context, k nameKey) (ID, error) {
 	if t, ok := c.names[k]; ok {
 		return t.id, nil
 	}
+	if c.Path.isTemp(k.parent) {
+		t, _ := c.src.Snapshot().name(k)
+		return t.id, nil
+	}
 	value, ok, err := c.txn.Get(ctx, k.key(), kv.LockUpdate)
 	if err != nil || !ok {
 		return 0, err
@@ -175,8 +185,10 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 	ch := c.changed[h.ID]
 	if ch == nil {
 		ch = &change{orig: c.src.Snapshot().ByID(h.ID)}
+		ch.private = c.Path.ownsTemp(h) && (ch.orig == nil || ch.orig.Head().local.private)
 	}
-	h.Version = 1
+	c.Path.NoteChange(h)
+	h.Version, h.local.private = 1, ch.private
 	if ch.orig != nil {
 		h.Version = ch.orig.Head().Version + 1
 	}
@@ -210,15 +222,12 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "the definitions of the objects of one role are too large").
 			WithDetail("All definitions together can take %d bytes of memory. One role can use half of what the others leave.", decodedFactor*catalogLimit())
 	}
-	if err := c.txn.Put(ctx, DescriptorKey(h.ID), row); err != nil {
+	if err := putRows(ctx, c.txn, h, row); err != nil {
 		return err
 	}
 	h.size = size
 	c.growth += growth
-	if err := c.txn.Put(ctx, versionKey(h.ID), encodeVersion(h.Version)); err != nil {
-		return err
-	}
-	if err := c.putNames(ctx, old, d); err != nil {
+	if err := c.putNames(ctx, old, d, ch.private); err != nil {
 		return err
 	}
 	if t, ok := d.(*Table); ok {
@@ -232,6 +241,17 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 	return nil
 }
 
+// putRows writes an encoded descriptor and its version.
+func putRows(ctx context.Context, txn Txn, h *Header, row []byte) error {
+	if h.local.private {
+		return txn.Put(ctx, privateKey(h.ID), row)
+	}
+	if err := txn.Put(ctx, DescriptorKey(h.ID), row); err != nil {
+		return err
+	}
+	return txn.Put(ctx, versionKey(h.ID), encodeVersion(h.Version))
+}
+
 // hasRoom reports whether the descriptors of a role may grow by a number of bytes. The descriptors of a role must not be larger
 // than the remaining free space, so a role cannot keep others from creating objects. Superusers have no limit, and their objects
 // do not count.
@@ -241,7 +261,7 @@ func (c *Collection) hasRoom(owner ID, growth int) bool {
 		return true
 	}
 	sizes := map[ID]int{owner: growth} // by owner
-	for d := range s.All {
+	for d := range s.withPrivate {
 		if c.changed[d.Head().ID] == nil {
 			sizes[d.Head().Owner] += sizeOf(d)
 		}
@@ -266,22 +286,24 @@ func (c *Collection) Remove(ctx context.Context, d Descriptor) error {
 	ch := c.changed[id]
 	old := d
 	if ch == nil {
-		ch = &change{orig: c.src.Snapshot().ByID(id)}
+		ch = &change{orig: c.src.Snapshot().ByID(id), private: c.Temps().IsPrivate(id)}
 	} else if ch.desc != nil {
 		old = ch.desc
 	}
-	if err := c.txn.Delete(ctx, DescriptorKey(id)); err != nil {
-		return err
-	}
-	if err := c.txn.Delete(ctx, versionKey(id)); err != nil {
-		return err
+	c.Path.NoteChange(d.Head())
+	rows := [][]byte{c.Temps().rowKey(id)}
+	if !ch.private {
+		rows = append(rows, versionKey(id))
 	}
 	if d.DescKind() == KindTable {
-		if err := c.txn.Delete(ctx, SystemKey(SysStatistics, uint64(id))); err != nil {
+		rows = append(rows, SystemKey(SysStatistics, uint64(id)))
+	}
+	for _, key := range rows {
+		if err := c.txn.Delete(ctx, key); err != nil {
 			return err
 		}
 	}
-	if err := c.putNames(ctx, old, nil); err != nil {
+	if err := c.putNames(ctx, old, nil, ch.private); err != nil {
 		return err
 	}
 	c.growth -= sizeOf(old)
@@ -319,7 +341,7 @@ func (c *Collection) setChange(id ID, ch *change) {
 }
 
 // putNames replaces the names and parts of an old version by those of a new one. Either version may be nil.
-func (c *Collection) putNames(ctx context.Context, old, now Descriptor) error {
+func (c *Collection) putNames(ctx context.Context, old, now Descriptor, private bool) error {
 	if c.changed == nil {
 		c.changeIndex = newChangeIndex()
 	}
@@ -350,16 +372,20 @@ func (c *Collection) putNames(ctx context.Context, old, now Descriptor) error {
 	for _, n := range oldNames {
 		had[n] = true
 		if !keep[n] {
-			if err := c.txn.Delete(ctx, n.key()); err != nil {
-				return err
+			if !private {
+				if err := c.txn.Delete(ctx, n.key()); err != nil {
+					return err
+				}
 			}
 			c.names[n.nameKey] = nameTarget{}
 		}
 	}
 	for _, n := range newNames {
 		if !had[n] {
-			if err := c.txn.Put(ctx, n.key(), n.encode()); err != nil {
-				return err
+			if !private {
+				if err := c.txn.Put(ctx, n.key(), n.encode()); err != nil {
+					return err
+				}
 			}
 			c.names[n.nameKey] = n.nameTarget
 		}
@@ -373,7 +399,7 @@ func (c *Collection) putNames(ctx context.Context, old, now Descriptor) error {
 func (c *Collection) RolledBackTo(ctx context.Context) error {
 	stored, kept := map[ID][]byte{}, map[ID]bool{}
 	for id, ch := range c.changed {
-		value, ok, err := c.txn.Get(ctx, DescriptorKey(id), kv.LockNone)
+		value, ok, err := c.txn.Get(ctx, c.Temps().rowKey(id), kv.LockNone)
 		if err != nil {
 			return err
 		}
@@ -402,6 +428,7 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 			if d, err = DecodeDescriptor(value); err != nil {
 				return err
 			}
+			d.Head().local.private = ch.private
 		}
 		switch {
 		case d == nil && ch.orig == nil:
@@ -409,7 +436,7 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 		case d != nil && ch.orig != nil && d.Head().Version == ch.orig.Head().Version:
 			continue
 		}
-		c.setChange(id, &change{desc: d, orig: ch.orig})
+		c.setChange(id, &change{desc: d, orig: ch.orig, private: ch.private})
 		c.growth += sizeOf(d) - sizeOf(ch.orig)
 	}
 	for id, ch := range c.changed {
@@ -446,6 +473,8 @@ type Change struct {
 	Desc Descriptor
 	// After is a timestamp before the commit.
 	After hlc.Timestamp
+	// Private means that the cluster has no record of the change.
+	Private bool
 }
 
 // Changes returns the transaction's changes. The descriptors are copies, which may be passed to SnapshotEdit.Put.
@@ -454,9 +483,9 @@ func (c *Collection) Changes() []Change {
 	for id, ch := range c.changed {
 		switch {
 		case ch.desc != nil:
-			out = append(out, Change{ID: id, Desc: Clone(ch.desc), After: ch.after})
+			out = append(out, Change{ID: id, Desc: Clone(ch.desc), After: ch.after, Private: ch.private})
 		case ch.orig != nil:
-			out = append(out, Change{ID: id, After: ch.after})
+			out = append(out, Change{ID: id, After: ch.after, Private: ch.private})
 		}
 	}
 	return out

@@ -24,7 +24,7 @@ func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Da
 // assignedTransaction implements pg_current_xact_id_if_assigned. It returns NULL unless the transaction has written something or
 // has asked for its number.
 func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	if !s.State.EnsureTxn().HasWrites() && !s.State.Txn.Numbers.Asked {
+	if t := s.State.EnsureTxn(); !t.HasWrites() && !t.WroteTemporary() && !s.State.Txn.Numbers.Asked {
 		return types.Null, nil
 	}
 	return s.currentTransaction(nil, nil)

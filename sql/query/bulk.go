@@ -20,7 +20,7 @@ import (
 //
 //   - The transaction itself has created or truncated the table. So no committed descriptor contains the table's new primary
 //     index, and nobody else can access the data before the commit.
-//   - The table has no keys, indexes, triggers or partitions.
+//   - The table has no keys, indexes, triggers or partitions, and is not temporary.
 //   - The isolation level is not REPEATABLE READ, because the snapshot must move forward to contain the rows.
 //   - No savepoint is open, because rolling back to it would not remove the rows.
 type BulkTxn struct {
@@ -33,7 +33,7 @@ type BulkTxn struct {
 // loader.
 func (ex *Executor) BulkFor(t *catalog.Table, ddl *change.Session) *BulkTxn {
 	if !ex.state.FastPaths() || ex.state.Txn.Isolation == kv.RepeatableRead || len(ex.state.Txn.Savepoints) > 0 ||
-		!t.Primary.Hidden || t.Partitioned() || len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || len(t.Triggers) > 0 {
+		t.Persistence == 't' || !t.Primary.Hidden || t.Partitioned() || len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || len(t.Triggers) > 0 {
 		return nil
 	}
 	if old, ok := ex.state.Txn.Catalog.Original(t.ID).(*catalog.Table); ok && old != nil && old.Primary.ID == t.Primary.ID {

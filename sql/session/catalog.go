@@ -2,11 +2,14 @@ package session
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/txn"
+	"github.com/spanlite/spanlite/txn/temporary"
 )
 
 // This file adapts transactions to the interfaces of package catalog.
@@ -18,17 +21,26 @@ type catalogDB struct{ db *txn.DB }
 
 type sessionKey struct{}
 
+type storeKey struct{}
+
+// storeOf returns the store of temporary objects if ctx belongs to a session, and nil otherwise.
+func storeOf(ctx context.Context) *temporary.Store {
+	store, _ := ctx.Value(storeKey{}).(*temporary.Store)
+	return store
+}
+
 // SchemaContext returns the context for a schema change or a new slot. Its separate transactions and its jobs show as work of the
 // session, for example in pg_blocking_pids.
 func (s *State) SchemaContext() context.Context {
-	return &schemaContext{s.Ctx, s.ID, s.Catalog().Locks.Waiter(s.Ctx)}
+	return &schemaContext{s.Ctx, s.ID, s.Catalog().Locks.Waiter(s.Ctx), s.FastPaths()}
 }
 
 // schemaContext adds values to a Context. context.WithValue would hide its method AfterFunc.
 type schemaContext struct {
 	*Context
-	session uint64
-	waiter  catalog.Waiter
+	session   uint64
+	waiter    catalog.Waiter
+	fastPaths bool
 }
 
 func (c *schemaContext) Value(key any) any {
@@ -37,6 +49,10 @@ func (c *schemaContext) Value(key any) any {
 		return c.session
 	case catalog.WaiterKey:
 		return c.waiter
+	case lease.NotSoleKey:
+		if !c.fastPaths {
+			return true
+		}
 	}
 	return c.Context.Value(key)
 }
@@ -44,18 +60,46 @@ func (c *schemaContext) Value(key any) any {
 // Run implements catalog.DB.
 func (d catalogDB) Run(ctx context.Context, fn func(context.Context, catalog.Txn) error) error {
 	session, _ := ctx.Value(sessionKey{}).(uint64)
-	return d.db.Run(ctx, txn.Options{Isolation: kv.Serializable, Name: "catalog", Session: session}, func(ctx context.Context, t *txn.Txn) error {
+	opts := txn.Options{Isolation: kv.Serializable, Name: "catalog", Session: session, Temporary: storeOf(ctx)}
+	return d.db.Run(ctx, opts, func(ctx context.Context, t *txn.Txn) error {
 		return fn(ctx, CatalogTxn{t})
 	})
 }
 
 // Increment implements catalog.DB.
 func (d catalogDB) Increment(ctx context.Context, key []byte, by, ahead int64, backdate bool) (int64, hlc.Timestamp, error) {
+	if store := storeOf(ctx); store.Has(key) {
+		op := kv.Op{Kind: kv.OpIncrement, Key: key, Delta: by}
+		err := store.Apply(&op)
+		return op.Result, 0, err
+	}
 	return d.db.Increment(ctx, key, by, ahead, backdate)
 }
 
-// Send implements catalog.DB.
-func (d catalogDB) Send(ctx context.Context, b *kv.Batch) error { return d.db.Send(ctx, b) }
+// Send implements catalog.DB. The counters of temporary objects are in the store of the session.
+func (d catalogDB) Send(ctx context.Context, b *kv.Batch) error {
+	store := storeOf(ctx)
+	if !slices.ContainsFunc(b.Ops, func(op kv.Op) bool { return store.Has(op.Key) }) {
+		return d.db.Send(ctx, b)
+	}
+	rest := kv.Batch{Header: b.Header}
+	var places []*kv.Op
+	for i := range b.Ops {
+		if op := &b.Ops[i]; !store.Has(op.Key) {
+			rest.Ops, places = append(rest.Ops, *op), append(places, op)
+		} else if err := store.Apply(op); err != nil {
+			return err
+		}
+	}
+	if len(places) == 0 {
+		return nil
+	}
+	err := d.db.Send(ctx, &rest)
+	for i, op := range places {
+		*op = rest.Ops[i]
+	}
+	return err
+}
 
 // Now implements catalog.DB.
 func (d catalogDB) Now() hlc.Timestamp { return d.db.Now() }

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/txn/temporary"
 )
 
 // The reasons for which a statement's context ends.
@@ -27,6 +28,8 @@ var (
 // statement.
 type Context struct {
 	parent context.Context
+	// store is the result of storeOf.
+	store *temporary.Store
 	// clock is the clock for timeouts.
 	clock *tick.Clock
 	// onCancel is called when a running statement is cancelled. It may be nil.
@@ -216,6 +219,9 @@ func (c *Context) Err() error {
 func (c *Context) Value(key any) any {
 	if span := c.span.Load(); span != nil && key == (kv.TraceSpanKey{}) {
 		return *span
+	}
+	if key == (storeKey{}) {
+		return c.store
 	}
 	return c.parent.Value(key)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
+	"github.com/spanlite/spanlite/txn/temporary"
 )
 
 // Node is what the sessions of a node share. It is safe for concurrent use.
@@ -35,6 +36,9 @@ type Node struct {
 	// Memory is the node's memory for queries, and Temp its disk space for what does not fit. Sessions take their shares from them.
 	Memory *memory.Pool
 	Temp   *run.TempSpace
+	// TempMemory is the memory for the rows of temporary tables. TempIDs has the IDs for temporary objects.
+	TempMemory temporary.Budget
+	TempIDs    *catalog.TempIDs
 	// GCTTL is how long old versions are kept. 0 means that it is unknown.
 	GCTTL  time.Duration
 	Logger *slog.Logger
@@ -152,7 +156,8 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 		Ctx: s.Ctx, Settings: &s.Vars.Conversion, Clock: node.Time,
 		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
 	}
-	s.Temp.Space = node.Temp.SessionShare()
+	s.Temp.open(node, s.LoginUserID, s.LoseTemporary)
+	s.Ctx.store = s.Temp.store
 	s.Memory.open(node.Memory, s.LoginUserID)
 	s.Vars.Grow, s.reserveWrites = s.Memory.Retained.Grow, s.HoldInTxn
 	s.Vars.Conversion.Meter = &types.Meter{Interrupted: s.Eval.Canceled, Temporary: s.growTemporary, Memory: s.Memory.Pool}
@@ -162,6 +167,7 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 // Close releases the memory of the session.
 func (s *State) Close() {
 	s.Vars.Grow = nil
+	s.Temp.store.Close()
 	s.Memory.close()
 }
 
@@ -182,7 +188,7 @@ func (s *State) Catalog() *catalog.Collection {
 func (s *State) SetPath(coll *catalog.Collection) {
 	coll.Path.Database = s.Database
 	coll.Path.Schemas = s.Vars.SearchPath
-	coll.Path.User, coll.Path.Role = s.User, s.UserID
+	coll.Path.User, coll.Path.Role, coll.Path.Session = s.User, s.UserID, &s.Temp.session
 	if s.Temp.Schema != 0 { // otherwise keep a temporary schema that the transaction has created
 		coll.Path.TempSchema = s.Temp.Schema
 	}

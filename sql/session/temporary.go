@@ -1,83 +1,109 @@
 package session
 
 import (
-	"context"
+	"bytes"
+	"slices"
 
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/txn/temporary"
 )
 
-// Temporary describes the temporary tables and files of a session.
+// Temporary has the temporary objects and files of a session. See sql/catalog/temporary.go.
 type Temporary struct {
-	// Schema is the schema of the temporary tables, or 0 if there is none. Emptied are those with ON COMMIT DELETE ROWS.
-	Schema  catalog.ID
-	Emptied []catalog.ID
-	// Space is the session's share of the disk space for temporary files.
+	// Schema is the schema of the temporary objects, or 0 if there is none.
+	Schema catalog.ID
+	// Space is the session's share of the disk space for the temporary files of queries.
 	Space *run.TempSpace
-	usage tempUsage
-}
 
-// AdoptTemporary records the temporary tables of a committed transaction.
-func (s *State) AdoptTemporary(coll *catalog.Collection) {
-	if !coll.HasChanges() || coll.ByID(coll.Path.TempSchema) == nil { // the schema may have been created and rolled back
-		return
-	}
-	s.Temp.Schema = coll.Path.TempSchema
-	coll.EachChange(func(was, is catalog.Descriptor) bool {
-		if t, ok := is.(*catalog.Table); ok && was == nil && t.OnCommit == catalog.OnCommitDelete {
-			s.Temp.Emptied = append(s.Temp.Emptied, t.ID)
-		}
-		return true
-	})
-}
-
-// tempUsage estimates the size of a session's temporary tables, for temp_file_limit. It only adds what is written. If the sum exceeds
-// the limit, the session measures the tables, because rows may have been deleted.
-type tempUsage struct {
-	// earlier is at least the size of the tables at the start of the transaction. measured means that it is exact.
-	earlier  int64
-	measured bool
-	// written is the number of bytes that the transaction has written.
+	store   *temporary.Store
+	session catalog.TempSession
+	// changed has the objects that the transaction may have changed. emptied has the tables with ON COMMIT DELETE ROWS.
+	changed, emptied map[catalog.ID]bool
+	// written is the number of bytes that the transaction has written to tables.
 	written int64
 }
 
-func (u *tempUsage) endTransaction() { *u = tempUsage{earlier: u.earlier + u.written} }
-
-// growTemporary implements types.Meter.Temporary.
-func (s *State) growTemporary(n int64) error {
-	u, limit := &s.Temp.usage, s.Vars.TempLimitBytes
-	exceeds := func() bool { return limit >= 0 && u.earlier+u.written+n > limit }
-	if exceeds() && u.earlier > 0 && !u.measured && s.Txn.KV != nil {
-		// A read before the start of the transaction does not meet its intents.
-		before := catalog.PastTxn{Sender: s.Node.CatalogDB(), At: s.Txn.KV.Meta().StartTS - 1}
-		size, err := schemaBytes(s.Ctx, before, s.Node.Catalog.Snapshot(), s.Temp.Schema)
-		if err != nil {
-			return err
+func (t *Temporary) open(node *Node, login catalog.ID, lost func(error)) {
+	t.Space = node.Temp.SessionShare()
+	t.store = temporary.New(temporary.Config{Object: catalog.ObjectOfKey, Budget: &node.TempMemory, NewFile: func() (temporary.File, error) {
+		return node.Temp.SessionShare().NewFile()
+	}})
+	t.session = catalog.TempSession{Login: login, IDs: node.TempIDs, Lost: lost, Changing: func(id catalog.ID) {
+		if t.changed == nil {
+			t.changed, t.emptied = map[catalog.ID]bool{}, map[catalog.ID]bool{}
 		}
-		u.earlier, u.measured = size, true
-	}
-	if exceeds() {
-		return sqlstate.New(sqlstate.ConfigurationLimitExceeded, "temporary table size exceeds temp_file_limit (%dkB)", limit>>10)
-	}
-	u.written += n
-	return nil
+		t.changed[id] = true
+		t.store.Add(uint32(id))
+	}}
 }
 
-// schemaBytes returns the size of the rows and index entries of the tables in a schema.
-func schemaBytes(ctx context.Context, txn catalog.Txn, snapshot *catalog.Snapshot, schema catalog.ID) (size int64, err error) {
-	for t := range catalog.Referring[*catalog.Table](snapshot, schema) {
-		if t.Schema != schema {
-			continue
-		}
-		for ix := range t.AllIndexes {
-			if err := catalog.ScanAll(ctx, txn, t.IndexSpan(ix), func(key, value []byte) error {
-				size += int64(len(key) + len(value))
-				return nil
-			}); err != nil {
-				return 0, err
+// TidyTemporary follows each transaction, once its changes of the catalog are published. It deletes the data that no descriptor refers to. If
+// the transaction has committed writes of temporary keys, it also implements ON COMMIT DELETE ROWS.
+func (s *State) TidyTemporary(wrote bool) {
+	t := &s.Temp
+	defer t.store.Trim()
+	if len(t.changed) == 0 && !wrote {
+		return
+	}
+	var garbage []keys.Span
+	for id := range t.changed {
+		delete(t.changed, id)
+		switch d := s.Node.Catalog.Snapshot().ByID(id).(type) {
+		case nil:
+			garbage = append(garbage, tableSpan(id))
+			delete(t.emptied, id)
+			t.store.Remove(uint32(id))
+		case *catalog.Schema:
+			t.Schema = id
+		case *catalog.Table:
+			if garbage = append(garbage, besideIndexes(d)...); d.OnCommit == catalog.OnCommitDelete {
+				t.emptied[id] = true
 			}
 		}
 	}
-	return size, nil
+	for id := range t.emptied {
+		garbage = append(garbage, tableSpan(id))
+	}
+	for _, span := range garbage {
+		if err := t.store.Committed().Clear(span); err != nil {
+			s.LoseTemporary(err)
+			return
+		}
+	}
+}
+
+// LoseTemporary ends a session whose temporary objects are in an unknown state.
+func (s *State) LoseTemporary(cause error) {
+	err := new(*sqlstate.From(cause))
+	err.Severity, err.Message = "FATAL", "terminating connection because the state of its temporary objects is unknown: "+err.Message
+	s.Terminate(err)
+}
+
+func tableSpan(id catalog.ID) keys.Span {
+	return keys.Span{Start: keys.TablePrefix(nil, uint32(id)), End: keys.TablePrefix(nil, uint32(id)+1)}
+}
+
+// besideIndexes returns the parts of a table's span that belong to none of its indexes.
+func besideIndexes(t *catalog.Table) (gaps []keys.Span) {
+	bounds := []keys.Key{t.Span().Start, t.Span().End}
+	for ix := range t.AllIndexes {
+		bounds = append(bounds, t.IndexSpan(ix).Start, t.IndexSpan(ix).End)
+	}
+	slices.SortFunc(bounds, bytes.Compare)
+	for pair := range slices.Chunk(bounds, 2) {
+		gaps = append(gaps, keys.Span{Start: pair[0], End: pair[1]})
+	}
+	return gaps
+}
+
+// growTemporary implements types.Meter.Temporary. Deleted rows count until the end of their transaction.
+func (s *State) growTemporary(n int64) error {
+	if limit := s.Vars.TempLimitBytes; limit >= 0 && s.Temp.store.Committed().Bytes()+s.Temp.written+n > limit {
+		return sqlstate.New(sqlstate.ConfigurationLimitExceeded, "temporary table size exceeds temp_file_limit (%dkB)", limit>>10)
+	}
+	s.Temp.written += n
+	return nil
 }

@@ -171,6 +171,7 @@ func (s *State) openTxn() {
 		AsOf:       s.Txn.AsOf,
 		AnyReplica: s.Txn.AnyReplica,
 		Reserve:    s.reserveWrites,
+		Temporary:  s.Temp.store,
 	})
 	if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {
 		_ = s.Txn.KV.Settle(s.Ctx, txn.ForLaterOutput) // the snapshot cannot move once the client has received results
@@ -304,7 +305,7 @@ func (s *State) ResetTxn() {
 	s.TxnCatalog.Store(nil)
 	s.MayPrecede.Store(false)
 	s.OldestRead.Store(0)
-	s.Temp.usage.endTransaction()
+	s.Temp.written = 0
 	_ = s.HoldInTxn(-t.HeldBytes)
 	s.UseRole()
 }

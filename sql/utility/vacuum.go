@@ -38,7 +38,7 @@ func (u *Runner) Vacuum(st *ast.Vacuum) error {
 	var done []catalog.ID
 	for _, family := range tables {
 		for _, part := range family {
-			if slices.Contains(done, part.ID) {
+			if slices.Contains(done, part.ID) || u.State.Catalog().OtherTemp(part) {
 				continue
 			}
 			done = append(done, part.ID)
@@ -230,6 +230,8 @@ func (u *Runner) analyze(t *catalog.Table) error {
 	a := u.Stats.Activity(t.ID)
 	a.Analyses.Add(1)
 	a.Analyzed.Store(collected.CollectedAt)
-	u.Analyst.Announce()
+	if t.Persistence != 't' {
+		u.Analyst.Announce()
+	}
 	return nil
 }

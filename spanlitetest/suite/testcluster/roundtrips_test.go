@@ -98,7 +98,7 @@ var roundTripCases = []struct {
 	{"nextval with CACHE", "SELECT nextval('cached')", 0, 0},
 	{"CREATE TABLE", "CREATE TABLE new# (id int PRIMARY KEY)", 14, 4},
 	{"ADD COLUMN", "ALTER TABLE plain ADD COLUMN c# int", 17, 5},
-	{"a temporary table with one row", "CREATE TEMPORARY TABLE temp# AS SELECT 1", 11, 0},
+	{"a temporary table with one row", "CREATE TEMPORARY TABLE temp# AS SELECT 1", 0, 0},
 }
 
 // TestRoundTrips counts the round trips of statements in virtual time. Each table has its own range.

@@ -39,7 +39,8 @@
 //   - All changes commit in this process. The snapshot has them if each commit that has begun has been published (Committing). After
 //     a commit that fails or overlaps another, RefreshIfBehind reads the changes once.
 //
-// A process that has lost this knowledge does not regain it. It works like any node of a cluster.
+// A process that has lost this knowledge does not regain it. It works like any node of a cluster. So does a session with
+// spanlite.fast_paths = off (NotSoleKey).
 //
 // # The end of a lease
 //
@@ -329,10 +330,30 @@ func (s *Source) Publish(ctx context.Context, changes []catalog.Change) error {
 		s.commits.notePublished()
 	}
 	s.release()
-	if err != nil {
-		return s.Refresh(ctx)
+	if err == nil {
+		return nil
 	}
-	return nil
+	var private []catalog.Change // Refresh cannot find these
+	for _, ch := range changes {
+		if ch.Private {
+			private = append(private, ch)
+		}
+	}
+	return errors.Join(s.PublishPrivate(private), s.Refresh(ctx))
+}
+
+// PublishPrivate is like Publish for changes that are all private. It needs neither Committing nor Announce.
+func (s *Source) PublishPrivate(changes []catalog.Change) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	s.turn <- struct{}{}
+	defer s.release()
+	next, superseded, err := catalog.ApplyChanges(s.snapshot.Load(), changes)
+	if err == nil {
+		s.adopt(next, superseded)
+	}
+	return err
 }
 
 // Announce informs the other nodes that the catalog has changed. This node must already know the changes.
@@ -693,7 +714,7 @@ type Holder struct {
 
 // Holders returns the nodes with a valid lease. If this node was alone until now, it first acquires one.
 func (s *Source) Holders(ctx context.Context) ([]Holder, error) {
-	if s.Sole() {
+	if s.Sole(ctx) {
 		return nil, nil
 	}
 	if !s.cfg.Alone() && s.term.Load().expires == hlc.Max {

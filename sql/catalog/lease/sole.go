@@ -5,16 +5,19 @@ import (
 	"sync"
 )
 
-// Sole reports whether this process knows all users and all changes of the catalog. The package comment has the argument. Once
-// it returns false, it always does.
-func (s *Source) Sole() bool {
+// Sole reports whether this process knows all users and all changes of the catalog. The package comment has the argument. It is false if
+// ctx has a value for NotSoleKey.
+func (s *Source) Sole(ctx context.Context) bool {
 	if s.sole.Load() && !s.cfg.Alone() {
 		s.EndSole()
 	}
-	return s.sole.Load()
+	return s.sole.Load() && ctx.Value(NotSoleKey{}) == nil
 }
 
-// EndSole makes Sole false. It must be called before a transaction is prepared, and if the outcome of a change is unknown.
+// NotSoleKey is the key of a context value that turns the shortcuts of Sole off.
+type NotSoleKey struct{}
+
+// EndSole makes Sole false for good. It must be called before a transaction is prepared, and if the outcome of a change is unknown.
 func (s *Source) EndSole() { s.sole.Store(false) }
 
 // commits counts this node's attempts to commit changes of the catalog.
@@ -57,7 +60,7 @@ func (s *Source) RefreshIfBehind(ctx context.Context) error {
 	c.mu.Lock()
 	complete, idle, unpublished := c.unpublished == c.refreshed, c.running == 0, c.unpublished
 	c.mu.Unlock()
-	if complete && s.Sole() {
+	if complete && s.Sole(ctx) {
 		return nil
 	}
 	if err := s.Refresh(ctx); err != nil || !idle {

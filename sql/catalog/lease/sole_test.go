@@ -45,8 +45,8 @@ func TestRefreshIfBehind(t *testing.T) {
 // TestSoleAfterRestart checks that a process does not overlook the prepared transactions of an earlier one.
 func TestSoleAfterRestart(t *testing.T) {
 	s := newStore()
-	require.True(t, open(t, s, 1, true).Sole())
+	require.True(t, open(t, s, 1, true).Sole(t.Context()))
 	put := kv.Op{Kind: kv.OpPut, Key: catalog.PreparedKey("p"), Value: new(catalog.Prepared).Encode()}
 	require.NoError(t, s.Send(t.Context(), &kv.Batch{Ops: []kv.Op{put}}))
-	require.False(t, open(t, s, 1, true).Sole())
+	require.False(t, open(t, s, 1, true).Sole(t.Context()))
 }

@@ -161,6 +161,9 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 	if err != nil {
 		return err
 	}
+	if ofOtherSession(coll, seq) {
+		return catalog.ErrOtherTemp()
+	}
 	b := c.sequences.get(cacheKey{seq.ID, seq.Incarnation})
 	rate := &b.demand // b may be replaced below
 	recent := rate.add(int64(len(out)), time.Now())
@@ -186,16 +189,13 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 		b.next += b.step
 		b.left--
 	}
-	commitAfter(coll, &seq.Header, b.since)
+	coll.CommitNotBefore(b.since)
 	return nil
 }
 
-// commitAfter keeps the transaction from committing before since. From this time on, the object's counter covers the numbers that the
-// transaction uses. A temporary object is exempt, because no backup or branch has its rows.
-func commitAfter(coll *catalog.Collection, object *catalog.Header, since hlc.Timestamp) {
-	if !coll.IsTemporary(object.Schema) {
-		coll.CommitNotBefore(since)
-	}
+// ofOtherSession reports whether the counter of a sequence is in the store of another session.
+func ofOtherSession(coll *catalog.Collection, seq *catalog.Sequence) bool {
+	return seq.Schema != coll.Path.TempSchema && coll.IsTemporary(seq.Schema)
 }
 
 // When the leaseholder of a counter dies, the counter may skip numbers, as PostgreSQL's sequences do when the server dies. It
@@ -316,6 +316,9 @@ func (c *Counters) Close() {
 
 // Set is like Setval, but checks and locks nothing. It discards the numbers that this node has cached.
 func (c *Counters) Set(ctx context.Context, coll *catalog.Collection, seq *catalog.Sequence, value int64, isCalled bool) error {
+	if ofOtherSession(coll, seq) {
+		return catalog.ErrOtherTemp()
+	}
 	last := value
 	if !isCalled {
 		last -= seq.Increment
@@ -327,7 +330,7 @@ func (c *Counters) Set(ctx context.Context, coll *catalog.Collection, seq *catal
 	if err := c.db.Send(ctx, &b); err != nil {
 		return err
 	}
-	commitAfter(coll, &seq.Header, b.Ops[0].TS)
+	coll.CommitNotBefore(b.Ops[0].TS)
 	c.sequences.drop(cacheKey{seq.ID, seq.Incarnation})
 	return nil
 }
@@ -418,9 +421,7 @@ func (c *Counters) RowID(ctx context.Context, coll *catalog.Collection, t *catal
 		}
 		b.next, b.left, b.size, b.since = end-n+1, n, n, since
 	}
-	if t.Persistence != 't' { // see commitAfter
-		coll.CommitNotBefore(b.since)
-	}
+	coll.CommitNotBefore(b.since)
 	v := b.next
 	b.next++
 	b.left--

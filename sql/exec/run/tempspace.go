@@ -109,7 +109,7 @@ func (t *TempSpace) shrink(n int64) {
 	}
 }
 
-// TempFile is a file in a TempSpace that is written from start to end. One goroutine at a time may use it.
+// TempFile is a file in a TempSpace. One goroutine at a time may use it.
 type TempFile struct {
 	f     *os.File
 	space *TempSpace
@@ -126,12 +126,17 @@ func (t *TempSpace) NewFile() (*TempFile, error) {
 }
 
 // Write appends b. It fails with 53400 if the space is used up.
-func (f *TempFile) Write(b []byte) (int, error) {
-	if err := f.space.grow(int64(len(b))); err != nil {
-		return 0, err
+func (f *TempFile) Write(b []byte) (int, error) { return f.WriteAt(b, f.Bytes) }
+
+// WriteAt implements io.WriterAt. It fails like Write.
+func (f *TempFile) WriteAt(b []byte, offset int64) (int, error) {
+	if growth := offset + int64(len(b)) - f.Bytes; growth > 0 {
+		if err := f.space.grow(growth); err != nil {
+			return 0, err
+		}
+		f.Bytes += growth
 	}
-	f.Bytes += int64(len(b))
-	n, err := f.f.Write(b)
+	n, err := f.f.WriteAt(b, offset)
 	if err != nil {
 		return n, TempFileError("write", err)
 	}

@@ -47,6 +47,9 @@ func Scan(ctx context.Context, txn catalog.Txn, t *catalog.Table, fn func(row ty
 
 // scanColumns is like Scan, but decodes only the wanted columns. The others are NULL.
 func scanColumns(ctx context.Context, txn catalog.Txn, t *catalog.Table, wanted func(catalog.AttNum) bool, fn func(row types.Row) error) error {
+	if own, ok := txn.(interface{ IsTemporary([]byte) bool }); ok && t.Persistence == 't' && !own.IsTemporary(t.Span().Start) {
+		return catalog.ErrOtherTemp()
+	}
 	var ords []int
 	row := make(types.Row, len(t.Columns))
 	for i := range t.Columns {

@@ -49,7 +49,7 @@ func Build(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*catal
 	}
 	rows, check := 0, firstCheckRows
 	return b.finish(ctx, scanColumns(ctx, h.Txn(), t, b.uses, func(row types.Row) error {
-		if rows++; rows == check && h.Direct() != nil {
+		if rows++; rows == check && b.out.db != nil {
 			if err := h.Direct().CatchUp(h.Direct().Now()); err != nil {
 				return err
 			}

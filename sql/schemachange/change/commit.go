@@ -19,8 +19,17 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 	if !coll.HasChanges() {
 		return nil
 	}
+	if coll.Temps().OnlyPrivate() {
+		if err := e.Config.Source.PublishPrivate(coll.Changes()); err != nil {
+			coll.Path.Session.Lost(err)
+		}
+		return nil
+	}
 	committed := e.Config.DB.Now()
 	err := e.Config.Source.Publish(ctx, coll.Changes())
+	if err != nil && coll.Path.Session != nil && coll.UsesTemporary() {
+		coll.Path.Session.Lost(err)
+	}
 	var telling sync.WaitGroup // the three ways to tell other nodes share their round trips
 	telling.Go(func() {
 		if err == nil {
@@ -33,9 +42,7 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 	if lifts := coll.Locks.TakeLifts(); len(lifts) > 0 {
 		telling.Go(func() { runLifts(context.WithoutCancel(ctx), lifts) })
 	}
-	if !onlyCreatesTemporary(coll) {
-		warning = e.awaitOthers(ctx, committed)
-	}
+	warning = e.awaitOthers(ctx, committed)
 	telling.Wait()
 	if jobs := e.Queue.Take(coll); len(jobs) > 0 && e.Ctx.Err() == nil {
 		e.Go(func() { e.finishJobs(jobs) })
@@ -69,21 +76,6 @@ func (e *Node) awaitOthers(ctx context.Context, committed hlc.Timestamp) (warnin
 		Severity: "WARNING", Code: sqlstate.Warning, Message: "some nodes have not confirmed the schema change",
 		Detail: "The transaction has committed, but statements on these nodes may use the earlier definitions for some seconds.",
 	}
-}
-
-// onlyCreatesTemporary reports whether all changes are new objects in a temporary schema. No name of another session finds them.
-func onlyCreatesTemporary(coll *catalog.Collection) (only bool) {
-	coll.EachChange(func(was, now catalog.Descriptor) bool {
-		if only = was == nil; only && now != nil {
-			schema, ok := now.(*catalog.Schema)
-			if !ok {
-				schema, ok = coll.ByID(now.Head().Schema).(*catalog.Schema)
-			}
-			only = ok && schema.Temporary()
-		}
-		return only
-	})
-	return only
 }
 
 // AfterPrepare keeps the table locks of a prepared transaction until the transaction is decided. The session releases coll as
@@ -123,7 +115,7 @@ func (e *Node) AfterPrepared(ctx context.Context, p *catalog.Prepared) (warning 
 // AfterUnknown handles a transaction whose commit has an unknown outcome. It keeps the schema locks until the node has read the
 // outcome. The session releases coll as usual, which has no effect on these locks.
 func (e *Node) AfterUnknown(coll *catalog.Collection) {
-	if !coll.HasChanges() || e.Ctx.Err() != nil {
+	if coll.Temps().OnlyPrivate() || e.Ctx.Err() != nil {
 		return
 	}
 	e.Config.Source.EndSole()

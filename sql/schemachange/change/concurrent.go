@@ -33,7 +33,7 @@ func (x *Txn) VerifyDependencies(start *catalog.Snapshot, changes *catalog.Chang
 	var needed []catalog.Dependency
 	var reduced []catalog.ID
 	for was, is := range changes.All {
-		if was != nil && removesParts(was, is) {
+		if was != nil && removesParts(was, is) && !x.Catalog.Temps().IsPrivate(was.Head().ID) {
 			reduced = append(reduced, was.Head().ID)
 		}
 		if is == nil {

@@ -23,8 +23,10 @@ const clearBatch = 200
 // BeforeCommit adds a job to a transaction that has dropped data. The job deletes the data. The session calls BeforeCommit before
 // it commits a transaction that has changed the catalog.
 func (e *Node) BeforeCommit(ctx context.Context, coll *catalog.Collection) error {
-	dropped, err := e.dropAtCommit(ctx, coll)
-	if err != nil {
+	if err := e.dropAtCommit(ctx, coll); err != nil {
+		return err
+	}
+	if err := e.shareTemp(ctx, coll); err != nil || coll.Temps().OnlyPrivate() {
 		return err
 	}
 	if err := e.dateNewIndexes(ctx, coll); err != nil {
@@ -33,13 +35,8 @@ func (e *Node) BeforeCommit(ctx context.Context, coll *catalog.Collection) error
 	if err := catalog.ReleaseOrigins(ctx, coll); err != nil {
 		return err
 	}
-	if coll.HasChanges() {
-		coll.Locks.AtRelease(e.Config.Source.Committing())
-	}
+	coll.Locks.AtRelease(e.Config.Source.Committing())
 	spans := garbage(coll)
-	for _, t := range dropped {
-		spans = append(spans, t.(*catalog.Table).Span())
-	}
 	if len(spans) == 0 {
 		return nil
 	}
@@ -99,7 +96,7 @@ func garbage(coll *catalog.Collection) []keys.Span {
 			return true
 		}
 		old, ok := was.(*catalog.Table)
-		if !ok {
+		if !ok || old.Persistence == 't' { // the session deletes its own rows
 			return true
 		}
 		now, ok := is.(*catalog.Table)

@@ -19,9 +19,7 @@ type Loader struct {
 func (e *Node) NewLoader(ctx context.Context, s *Session, t *catalog.Table) *Loader {
 	x := e.NewTxn(ctx, s, s.Catalog())
 	x.direct = true
-	out := backfill.NewWriter(ctx, x.Rows(), t, &t.Primary)
-	out.Temporary = false // the executor has counted the rows
-	return &Loader{x, t, out}
+	return &Loader{x, t, backfill.NewWriter(ctx, x.Rows(), t, &t.Primary)}
 }
 
 // Put writes a row. It copies key and value.

@@ -136,6 +136,12 @@ func (x *Txn) TargetSchema(n ast.ObjectName) (*catalog.Schema, error) {
 		return nil, Denied("permission denied to create %q", sc.Name+"."+n.Name).
 			WithDetail("System catalog modifications are currently disallowed.")
 	}
+	if sc.ID == x.Catalog.Path.TempSchema {
+		return x.tempSchema(n)
+	}
+	if sc.Temporary() {
+		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "cannot create relations in temporary schemas of other sessions").At(int(n.Pos))
+	}
 	if err := x.Require(sc, catalog.PrivCreate); err != nil {
 		return nil, err
 	}

@@ -269,6 +269,7 @@ func Start(cfg Config, dispatcher Dispatcher) *Node {
 
 // Close stops background work and waits for it. Another node runs the remaining jobs, or this node when it starts again.
 func (e *Node) Close() {
+	e.Counters.Prune(e.Config.Source.Snapshot()) // temporary sequences must not get counters in the cluster
 	e.Counters.Close()
 	e.cancel()
 	e.wg.Wait()
@@ -378,6 +379,9 @@ func (e *Node) newVectorStore() *vectorindex.Store {
 		Bytes: e.Config.VectorBytes, Memory: func() vectorindex.Account { return e.Config.Memory() },
 		Table: func(id catalog.ID) *catalog.Table {
 			t, _ := e.Config.Source.Snapshot().ByID(id).(*catalog.Table)
+			if t != nil && t.Persistence == 't' {
+				return nil // background work cannot read its rows
+			}
 			return t
 		},
 	})
@@ -389,7 +393,7 @@ func (e *Node) Vectors() *vectorindex.Store { return e.vectors }
 // CompactVectors moves the recent changes of a table into the graphs of its vector indexes, and merges these graphs.
 func (e *Node) CompactVectors(ctx context.Context, t *catalog.Table) error {
 	for ix := range t.AllIndexes {
-		if ix.Vector() && ix.State.Readable() {
+		if ix.Vector() && ix.State.Readable() && t.Persistence != 't' {
 			if err := e.vectors.Compact(ctx, vectorindex.Of(t, ix)); err != nil {
 				return err
 			}

@@ -56,6 +56,9 @@ func (x *Txn) Require(d catalog.Descriptor, privilege uint32) error {
 }
 
 func (x *Txn) requireOf(role catalog.ID, d catalog.Descriptor, privilege uint32) error {
+	if db := x.Catalog.CurrentDatabase(); db != nil && privilege == catalog.PrivCreate && d.Head().ID == x.Catalog.Path.TempSchema {
+		d, privilege = db, catalog.PrivTemporary // as in PostgreSQL
+	}
 	x.MarkAuthorized()
 	if have, _ := x.Catalog.Rights().Privileges(role, d); have&privilege == privilege {
 		return nil

@@ -121,7 +121,7 @@ func (x *Txn) lockRequest(id catalog.ID, level Level) (r lockRequest, excludes b
 			r.From = catalog.UseDefinition
 		}
 	}
-	return r, m.excludes
+	return r, m.excludes && !x.Catalog.Temps().IsPrivate(id)
 }
 
 // lockForChange locks and reads the descriptor of a request's table.
@@ -191,7 +191,7 @@ func (x *Txn) attempt(requests []lockRequest, timeout time.Duration) (at int, er
 		return err
 	}
 	read := func(r *lockRequest) error {
-		if e.Config.Source.Sole() && x.Catalog.ByID(r.Table) != nil {
+		if e.Config.Source.Sole(x.Ctx) && x.Catalog.ByID(r.Table) != nil {
 			return nil // the catalog snapshot has had the newest version since lockDescriptor
 		}
 		return x.lockForChange(*r)
@@ -217,6 +217,9 @@ func (x *Txn) lockWait() time.Duration {
 
 // AwaitUsers waits for the transactions that use a table now. It blocks nobody.
 func (x *Txn) AwaitUsers(id catalog.ID) error {
+	if x.Catalog.Temps().IsPrivate(id) {
+		return nil
+	}
 	return x.Node.drain(x.Ctx, x.Node.present(id, catalog.UseRead), catalog.UseRead, x.Catalog.Locks.Waiter(x.Ctx), x.lockWait())
 }
 
@@ -226,6 +229,9 @@ func (x *Txn) AwaitUsers(id catalog.ID) error {
 // The host reads the committed rows at one timestamp, without the writes of this transaction. If the transaction may have written
 // one of the tables, RowsToValidate excludes the other writers of t instead.
 func (x *Txn) RowsToValidate(t *catalog.Table, ref catalog.ID) (backfill.Host, error) {
+	if t.Persistence == 't' {
+		return x.Rows(), nil // nobody else writes
+	}
 	e, locks := x.Node, &x.Catalog.Locks
 	read := []*catalog.Table{t}
 	if ref != 0 {
@@ -313,6 +319,9 @@ func (x *Txn) WrittenRelation(name ast.ObjectName) (catalog.Relation, error) {
 // The IDs come from a counter of the cluster, which skips those with old data. A rollback would reset a counter in the descriptor, but
 // it does not remove data that were written outside of the transaction.
 func (x *Txn) Renumber(t *catalog.Table) error {
+	if x.Catalog.OtherTemp(t) {
+		return catalog.ErrOtherTemp()
+	}
 	for ix := range t.AllIndexes {
 		id, err := x.NewID()
 		if err != nil {

@@ -90,9 +90,11 @@ func (e *Node) LockTable(ctx context.Context, coll *catalog.Collection, id catal
 	}
 	defer coll.Locks.Want(id, m.name)()
 	t := e.committed(id)
-	excludes := t != nil && m.excludes && !coll.Locks.Excludes(id, m.from)
+	private := coll.Temps().IsPrivate(id)
+	excludes := !private && t != nil && m.excludes && !coll.Locks.Excludes(id, m.from)
 	var err error
 	switch {
+	case private:
 	case excludes:
 		err = e.queue(ctx, coll, txn, id, m, noWait)
 	case m.descriptor != kv.LockNone:
@@ -151,7 +153,7 @@ func (e *Node) queue(ctx context.Context, coll *catalog.Collection, txn locker, 
 // the lock on the descriptor would also block GRANT and CREATE VIEW. With noWait, it returns false instead of waiting.
 func (e *Node) AwaitMaintenance(ctx context.Context, coll *catalog.Collection, id catalog.ID, noWait bool) (bool, error) {
 	txn, ok := coll.Txn().(locker)
-	if !ok {
+	if !ok || coll.Temps().IsPrivate(id) {
 		return true, nil
 	}
 	m, seq := &levels[ShareUpdateExclusiveLock], txn.Meta().Seq
@@ -245,7 +247,7 @@ func (e *Node) tryExclude(ctx context.Context, locks *catalog.Locks, r lockReque
 			return err
 		})
 	}
-	if err := r.AwaitAll(ctx, waits...); err != nil || e.Config.Source.Sole() {
+	if err := r.AwaitAll(ctx, waits...); err != nil || e.Config.Source.Sole(ctx) {
 		return held, err
 	}
 	if !r.NoWait && r.Pause == 0 {
@@ -340,7 +342,7 @@ func (e *Node) drainEarlier(ctx context.Context, table catalog.ID, from catalog.
 // stronger one.
 func (e *Node) drain(ctx context.Context, users catalog.Users, prepared catalog.UseMode, w catalog.Waiter, timeout time.Duration) error {
 	t := e.committed(users.Table)
-	if t == nil || !t.InUse(users, w) && e.Config.Source.Sole() { // in this order, because a user may be about to be prepared
+	if t == nil || !t.InUse(users, w) && e.Config.Source.Sole(ctx) { // in this order, because a user may be about to be prepared
 		return nil
 	}
 	ctx, cancel := catalog.LimitWait(ctx, e.Config.Clock.Time(), t.ID, timeout)

@@ -1,11 +1,11 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -13,10 +13,8 @@ import (
 )
 
 // A temporary table is in a schema that belongs to one session. The session searches this schema first, and drops it when it
-// ends. The schema is created together with its first table and a job (package job). If the process stops before the session
-// drops its schema, the job lets another process do it.
-//
-// Temporary tables have ordinary descriptors, so creating one costs as much as any schema change.
+// ends. Most temporary objects are private, and vanish with the process (sql/catalog/temporary.go). A schema that becomes shared
+// gets a job (package job). If the process stops before the session drops this schema, the job lets another process do it.
 
 // IsTemp reports whether a statement creates a temporary object.
 func IsTemp(p ast.Persistence, n ast.ObjectName) bool {
@@ -43,31 +41,45 @@ func (x *Txn) tempSchema(n ast.ObjectName) (*catalog.Schema, error) {
 	if n.Schema != "" && n.Schema != "pg_temp" && (own == nil || n.Schema != own.Name) {
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "cannot create temporary relation in non-temporary schema").At(int(n.Pos))
 	}
+	x.Catalog.Temps().UseTempIDs()
 	if own != nil {
 		return own, nil
 	}
 	if db := x.Catalog.CurrentDatabase(); db != nil && !x.Holds(db, catalog.PrivTemporary) {
 		return nil, Denied("permission denied to create temporary tables in database %q", db.Name)
 	}
-	id, err := x.NewID()
-	if err != nil {
-		return nil, err
+	id := &x.Catalog.Path.TempSchema // it stays the same if the schema has been dropped
+	if *id == 0 {
+		if err := x.NewIDs(id); err != nil {
+			*id = 0
+			return nil, err
+		}
 	}
-	sc := &catalog.Schema{Header: catalog.Header{ID: id, Name: catalog.TempSchemaPrefix + strconv.Itoa(int(id)),
+	sc := &catalog.Schema{Header: catalog.Header{ID: *id, Name: catalog.TempSchemaPrefix + strconv.Itoa(int(*id)),
 		Database: x.Catalog.Path.Database, Owner: catalog.RoleRoot}}
-	if err := x.Catalog.Put(x.Ctx, sc); err != nil {
-		return nil, err
+	return sc, x.Catalog.Put(x.Ctx, sc)
+}
+
+// shareTemp calls catalog.Temps.ShareLinked, and adds the job if the schema becomes shared.
+func (e *Node) shareTemp(ctx context.Context, coll *catalog.Collection) error {
+	schema := coll.Path.TempSchema
+	private := coll.Temps().IsPrivate(schema)
+	if err := coll.Temps().ShareLinked(ctx); err != nil || private == coll.Temps().IsPrivate(schema) {
+		return err
 	}
-	j, err := x.Node.Queue.New(x.Ctx, job.Temp)
+	j, err := e.Queue.New(ctx, job.Temp)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	j.Object = id
-	x.Node.tempsMu.Lock()
-	x.Node.temps[id] = j
-	x.Node.tempsMu.Unlock()
-	x.Catalog.Path.TempSchema = id
-	return sc, job.Put(x.Ctx, x.Catalog.Txn(), j)
+	j.Object = schema
+	e.tempsMu.Lock()
+	e.temps[schema] = cmp.Or(e.temps[schema], j) // an earlier transaction may have failed
+	kept := e.temps[schema]
+	e.tempsMu.Unlock()
+	if kept != j {
+		e.Queue.Release(j)
+	}
+	return job.Put(ctx, coll.Txn(), kept)
 }
 
 // MayMove returns an error if an object would be moved into or out of a temporary schema.
@@ -78,9 +90,25 @@ func (x *Txn) MayMove(from catalog.ID, to *catalog.Schema) error {
 	return nil
 }
 
-// DropTemp drops a session's temporary objects and their schema in a separate transaction. It is called when the session ends or
-// discards them.
+// DiscardTemp drops the temporary objects of a session in its transaction. As in PostgreSQL, the schema stays.
+func (e *Node) DiscardTemp(ctx context.Context, coll *catalog.Collection) error {
+	var objects []catalog.Descriptor
+	for d := range catalog.Referring[catalog.Descriptor](coll, coll.Path.TempSchema) {
+		if h := d.Head(); h.Schema == coll.Path.TempSchema && h.OwnedBy.Table == 0 {
+			objects = append(objects, d)
+		}
+	}
+	return e.dropSilently(ctx, coll, objects)
+}
+
+// DropTemp drops the temporary schema of a session that has ended, with its objects. schema is 0 if there is none.
 func (e *Node) DropTemp(ctx context.Context, schema catalog.ID) error {
+	if schema == 0 {
+		return nil
+	}
+	if err := e.Config.Source.PublishPrivate(catalog.DropPrivate(e.Config.Source.Snapshot(), schema)); err != nil {
+		return err
+	}
 	e.tempsMu.Lock()
 	j := e.temps[schema]
 	delete(e.temps, schema)
@@ -115,19 +143,23 @@ func (e *Node) DropTempSchema(ctx context.Context, j *job.Job) error {
 	})
 }
 
-// dropAtCommit drops the tables that the transaction has created with ON COMMIT DROP. It returns them, so that their rows can be
-// deleted.
-func (e *Node) dropAtCommit(ctx context.Context, coll *catalog.Collection) ([]catalog.Descriptor, error) {
+// dropAtCommit drops the tables that the transaction has created with ON COMMIT DROP.
+func (e *Node) dropAtCommit(ctx context.Context, coll *catalog.Collection) error {
 	var dropped []catalog.Descriptor
 	for _, is := range coll.EachChange {
 		if t, ok := is.(*catalog.Table); ok && t.OnCommit == catalog.OnCommitDrop {
 			dropped = append(dropped, t)
 		}
 	}
-	if len(dropped) == 0 {
-		return nil, nil
+	return e.dropSilently(ctx, coll, dropped)
+}
+
+// dropSilently calls dropWithDependents without a client.
+func (e *Node) dropSilently(ctx context.Context, coll *catalog.Collection, objects []catalog.Descriptor) error {
+	if len(objects) == 0 {
+		return nil
 	}
-	return dropped, e.NewTxn(ctx, e.work(ctx, 0).Session, coll).dropWithDependents(dropped...)
+	return e.NewTxn(ctx, e.NewWorker(ctx, catalog.Unrecorded(coll)).Session(), coll).dropWithDependents(objects...)
 }
 
 // dropWithDependents drops objects as DROP ... CASCADE does. It checks no privileges.
@@ -140,24 +172,6 @@ func (x *Txn) dropWithDependents(targets ...catalog.Descriptor) error {
 		return err
 	}
 	return d.Run(true, "")
-}
-
-// EmptyTemp deletes all rows of a session's temporary tables with ON COMMIT DELETE ROWS. The session calls it between two
-// transactions, when nobody reads or writes the tables.
-func (e *Node) EmptyTemp(ctx context.Context, schema catalog.ID, tables []catalog.ID) error {
-	var b kv.Batch
-	for _, id := range tables {
-		t, ok := e.Config.Source.Snapshot().ByID(id).(*catalog.Table)
-		if !ok || t.Schema != schema {
-			continue
-		}
-		span := t.Span()
-		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpDeleteRange, Key: span.Start, EndKey: span.End})
-	}
-	if len(b.Ops) == 0 {
-		return nil
-	}
-	return e.Config.DB.Send(ctx, &b)
 }
 
 var onCommits = map[ast.OnCommit]byte{ast.OnCommitDrop: catalog.OnCommitDrop, ast.OnCommitDeleteRows: catalog.OnCommitDelete}

@@ -130,6 +130,9 @@ const (
 // TryUnderSchemaLock runs a statement under a schema lock if the table is small. It returns done = false if the table is too large or stays
 // in use. The caller then makes the change online.
 func (x *Txn) TryUnderSchemaLock(t *catalog.Table, fn func(x *Txn) error) (done bool, err error) {
+	if t.Persistence == 't' {
+		return true, fn(x)
+	}
 	if small, err := x.IsSmall(t); !small || err != nil {
 		return err != nil, err
 	}

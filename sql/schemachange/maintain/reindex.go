@@ -200,14 +200,14 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 	}
 	var tables []catalog.ID
 	for t := range catalog.Referring[*catalog.Table](x.Catalog, x.Catalog.Path.Database) {
-		if t.Database == x.Catalog.CurrentDatabase().ID && within(t) {
+		if t.Database == x.Catalog.CurrentDatabase().ID && within(t) && !x.Catalog.OtherTemp(t) {
 			tables = append(tables, t.ID)
 		}
 	}
 	for _, id := range tables {
 		all := func(*catalog.Index) bool { return true }
 		var err error
-		if how.concurrently {
+		if t := x.Catalog.Table(id); how.concurrently && (t == nil || t.Persistence != 't') {
 			err = rebuild(x, id, how, all)
 		} else {
 			err = x.InSeparateTxn(change.Mode{}, func(y *change.Txn) error {
@@ -225,8 +225,10 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 // rebuild rebuilds those indexes of a table for which include returns true.
 func rebuild(x *change.Txn, id catalog.ID, how reindexing, include func(*catalog.Index) bool) error {
 	run := rebuildLocked
-	if how.concurrently {
+	if t := x.Catalog.Table(id); how.concurrently && (t == nil || t.Persistence != 't') {
 		run = rebuildOnline
+	} else {
+		how.concurrently = false
 	}
 	return x.Session.With(change.MaintenanceSettings, func() error { return run(x, id, how, include) })
 }

@@ -184,6 +184,7 @@ func newSequence(x *change.Txn, schema *catalog.Schema, name string, t *types.T,
 		return nil, err
 	}
 	seq := &catalog.Sequence{Header: x.Header(id, name, schema), Type: t, Increment: 1, Cache: 1}
+	x.Catalog.Path.NoteChange(&seq.Header)
 	first, err := sequenceOptions(x, seq, opts, true)
 	if err != nil {
 		return nil, err

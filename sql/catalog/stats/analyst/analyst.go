@@ -140,7 +140,8 @@ func (a *Analyst) serve(ctx context.Context, due []catalog.ID) error {
 		}
 		return rests
 	})
-	tables := a.tables(due)
+	// As in PostgreSQL, only its session can analyze a temporary table.
+	tables := slices.DeleteFunc(a.tables(due), func(t *catalog.Table) bool { return t.Persistence == 't' })
 	if err := a.load(ctx, tables); err != nil {
 		return err
 	}

@@ -1,0 +1,250 @@
+package txn
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/txn/temporary"
+)
+
+// The keys of Options.Temporary never reach the buffer or the cluster. No other transaction uses them, so each lock is granted at once,
+// and reads need no record. Their writes commit in memory, after the other writes have committed. They are rolled back in all other
+// cases, also if the outcome is unknown.
+
+// temporaryWrites has the writes of a transaction to temporary keys.
+type temporaryWrites struct {
+	// states has the present state last, and before it those that savepoints need. It is empty if there are no writes.
+	states []temporaryState
+	// ts is the timestamp of the writes.
+	ts hlc.Timestamp
+	// recent has the keys of the latest writes without values, for WroteSince.
+	recent writeBuffer
+}
+
+// temporaryState is the state for the sequence numbers from one on, up to that of the next state.
+type temporaryState struct {
+	from uint32
+	tree *temporary.Tree
+}
+
+// IsTemporary reports whether a key belongs to Options.Temporary.
+func (t *Txn) IsTemporary(key []byte) bool { return t.opts.Temporary.Has(key) }
+
+// WroteTemporary reports whether the open transaction has written temporary keys. HasWrites ignores them.
+func (t *Txn) WroteTemporary() bool { return len(t.temp.states) > 0 }
+
+// stateAt returns the position of the state for a sequence number, or -1 for the committed one.
+func (w *temporaryWrites) stateAt(seq uint32) int {
+	return sort.Search(len(w.states), func(i int) bool { return w.states[i].from > seq }) - 1
+}
+
+// rollback undoes the writes after seq.
+func (w *temporaryWrites) rollback(store *temporary.Store, seq uint32) {
+	if keep := w.stateAt(seq) + 1; keep == 0 {
+		w.end(store, false)
+	} else {
+		w.drop(keep, len(w.states))
+		w.recent.rollback(seq)
+	}
+}
+
+// end commits or undoes all writes.
+func (w *temporaryWrites) end(store *temporary.Store, commit bool) {
+	if len(w.states) == 0 {
+		return
+	}
+	var result *temporary.Tree
+	if commit {
+		result = w.states[len(w.states)-1].tree
+	}
+	store.End(result)
+	w.drop(0, len(w.states))
+	*w = temporaryWrites{}
+}
+
+func (w *temporaryWrites) drop(from, to int) {
+	for _, s := range w.states[from:to] {
+		s.tree.Release()
+	}
+	w.states = slices.Delete(w.states, from, to)
+}
+
+// release frees what only the released savepoint seq has needed.
+func (w *temporaryWrites) release(seq uint32, open savepointList) {
+	if len(w.states) == 0 {
+		return
+	}
+	if len(open) == 0 {
+		w.recent.clearUndo()
+	} else {
+		w.recent.trimUndo(seq, open.last())
+	}
+	if at := w.stateAt(seq); at >= 0 && at+1 < len(w.states) {
+		if i, _ := slices.BinarySearch(open, w.states[at].from); i == len(open) || open[i] >= w.states[at+1].from {
+			w.drop(at, at+1)
+		}
+	}
+}
+
+// writeTemporary implements Write for a temporary key. It verifies a claim at once.
+func (t *Txn) writeTemporary(ctx context.Context, w Write) error {
+	t.db.registry.add(t)
+	if err := t.admit(int64(len(w.Key) + len(w.Value))); err != nil {
+		return err
+	}
+	if w.Claimant != nil {
+		old, _, err := t.reading(Snapshot{}).temporaryTree().Get(w.Key)
+		if old != nil {
+			if err = t.readClaims(ctx); err == nil {
+				err = w.Claimant.Duplicate(ctx, bytes.Clone(w.Key), bytes.Clone(w.Value))
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	note := bufferedWrite{key: w.Key, seq: nextSeq(&t.meta), amendment: w.Amend}
+	tree, err := t.writableTree()
+	if err == nil && w.Delete {
+		err = tree.Delete(w.Key)
+	} else if err == nil {
+		err = tree.Put(w.Key, w.Value, t.temp.ts)
+	}
+	if err != nil {
+		return err
+	}
+	recent := &t.temp.recent
+	if w.Amend {
+		old, _ := recent.get(w.Key)
+		note.amendedSeq = old.changeSeq()
+	} else {
+		t.writes++
+	}
+	if recent.size+recent.undoSize > recentBytesMax {
+		recent.reset()
+		for _, m := range t.marks {
+			m.spilled = true
+		}
+	}
+	recent.put(note, t.savepoints)
+	return nil
+}
+
+// recentBytesMax is the size at which temporaryWrites.recent starts again. This counts as a spill.
+const recentBytesMax = 4 << 20
+
+// writableTree returns a state that no savepoint needs, for the write with the latest sequence number.
+func (t *Txn) writableTree() (tree *temporary.Tree, err error) {
+	w := &t.temp
+	if n := len(w.states); n == 0 {
+		if tree, err = t.opts.Temporary.Begin(); err != nil {
+			return nil, err
+		}
+		w.ts = t.db.cfg.Clock.Now()
+	} else if last := w.states[n-1]; last.from > t.savepoints.last() {
+		return last.tree, nil
+	} else {
+		tree = last.tree.Clone()
+	}
+	w.states = append(w.states, temporaryState{t.meta.Seq, tree})
+	return tree, nil
+}
+
+// temporaryTree returns the state that the read sees.
+func (r *reading) temporaryTree() *temporary.Tree {
+	t, seq := r.t, r.t.meta.Seq
+	if m, ok := r.at.Writes.(*mark); ok && m.t == t {
+		seq = m.at.seq
+	}
+	if at := t.temp.stateAt(seq); at >= 0 {
+		return t.temp.states[at].tree
+	}
+	return t.opts.Temporary.Committed()
+}
+
+// versionTime returns Read.TS for a temporary key that was written at ts. It is never above the snapshot, even if that is stale.
+func (r *reading) versionTime(ts hlc.Timestamp) hlc.Timestamp {
+	if ts == r.t.temp.ts {
+		return 0
+	}
+	return min(ts, r.timestamp())
+}
+
+// temporaryKey answers a read. room is the number of bytes that the answer may still grow.
+func (r *reading) temporaryKey(k *Read, room *int64) error {
+	r.use()
+	value, ts, err := r.temporaryTree().Get(k.Key)
+	k.Found, k.Value, k.TS, k.Locked = value != nil, nil, r.versionTime(ts), k.Lock.Strength != kv.LockNone
+	switch size := int64(len(value)); {
+	case !k.Found:
+	case k.NoValue:
+		k.Value = []byte{}
+	case *room <= 0 && size > shareBytesMin:
+		k.Value, k.Withheld = []byte{}, size
+	default:
+		k.Value, *room = bytes.Clone(value), *room-size
+	}
+	return err
+}
+
+// examinedMax is the maximum number of rows that a page of temporary keys passes to its filter, so that cancellation is prompt.
+const examinedMax = 1 << 17
+
+// temporaryPage reads a page. room is what is left of SpanOptions.MaxBytes.
+func (r *reading) temporaryPage(ctx context.Context, p *Page, room *int64) (err error) {
+	r.use()
+	if p.Count, p.Resume, p.Rest = 0, nil, nil; *room <= 0 {
+		if p.Resume = p.Start; p.Reverse {
+			p.Resume = p.End
+		}
+		return nil
+	}
+	filter, before, examined := p.Filter, *p.Rows, 0
+	bytesMax, rowsMax := min(cmp.Or(p.MaxBytes, DefaultPageBytes), *room), cmp.Or(p.MaxRows, math.MaxInt64)
+	if p.Lock.Strength != kv.LockNone {
+		filter = nil
+	} else if filter != nil {
+		filter.Begin()
+	}
+	readErr := scanTree(r.temporaryTree(), p, func(key, value []byte, ts hlc.Timestamp) bool {
+		if int64(len(p.Rows.Buf)-len(before.Buf)) >= bytesMax || int64(p.Rows.Count-before.Count) >= rowsMax || examined == examinedMax {
+			if p.Resume = bytes.Clone(key); p.Reverse {
+				p.Resume = keys.Next(key)
+			}
+			return false
+		}
+		stop := false
+		if filter == nil {
+			p.Rows.Append(key, value, r.versionTime(ts))
+		} else {
+			stop, err = filter.Next(key, value, p.Rows)
+			examined++
+		}
+		return !stop && err == nil
+	})
+	if err = cmp.Or(err, readErr, ctx.Err()); err == nil && filter != nil {
+		err = filter.Finish(p.Rows)
+	}
+	p.Count, *room = p.Rows.Count-before.Count, *room-int64(len(p.Rows.Buf)-len(before.Buf))
+	return err
+}
+
+// scanTree calls visit for the rows that a page asks for, until it returns false.
+func scanTree(tree *temporary.Tree, p *Page, visit func(key, value []byte, ts hlc.Timestamp) bool) error {
+	if p.Keys == nil {
+		return tree.Scan(p.Span, p.Reverse, visit)
+	}
+	for _, key := range p.Keys {
+		if value, ts, err := tree.Get(key); err != nil || value != nil && !visit(key, value, ts) {
+			return err
+		}
+	}
+	return nil
+}

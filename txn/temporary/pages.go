@@ -1,0 +1,209 @@
+package temporary
+
+import (
+	"container/list"
+	"errors"
+	"hash/crc32"
+	"io"
+	"math/bits"
+	"sync/atomic"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+)
+
+// File is a temporary file. Close removes it.
+type File interface {
+	io.ReaderAt
+	io.WriterAt
+	io.Closer
+}
+
+// Budget is the memory for the leaves of all stores of a node. Each store may use cacheBytesMin in any case.
+type Budget struct {
+	Bytes int64
+	used  atomic.Int64
+}
+
+// These are the limits of the memory for the leaves of one store.
+const cacheBytesMin, cacheBytesMax = 256 << 10, 32 << 20
+
+// page is the content of a leaf in memory.
+type page struct {
+	// rows has the pairs in the order of their writes, including replaced ones. order has the offsets of the live ones, by key.
+	rows  kv.Rows
+	order []uint32
+	// charged is the memory that pages has counted, and use is the element of pages.recent.
+	charged int64
+	use     *list.Element
+}
+
+func (p *page) pair(i int) (key, value []byte, ts hlc.Timestamp) {
+	key, value, ts, _, _ = p.rows.Next(int(p.order[i]))
+	return key, value, ts
+}
+
+// extent is a part of the file. It has the live pairs of a leaf in key order, in the format of kv.Rows. Its capacity is the next power
+// of two, so free extents are easy to use again.
+type extent struct {
+	offset         int64
+	size, checksum uint32
+}
+
+func (e extent) class() int { return bits.Len32(e.size - 1) }
+
+// pages moves the leaves of a store between memory and the file.
+type pages struct {
+	cfg Config
+	// recent has the leaves in memory. The front is the most recently used one.
+	recent list.List
+	bytes  int64
+
+	// file is nil unless extents are in use. inUse is their capacity. free has the offsets of the others, by class.
+	file       File
+	end, inUse int64
+	free       map[int][]int64
+}
+
+var errDamaged = errors.New("the file of the temporary tables is damaged")
+
+// load returns the page of a leaf. It stays in memory until the next call of shrink.
+func (ps *pages) load(n *node) (*page, error) {
+	if n.page != nil {
+		ps.recent.MoveToFront(n.page.use)
+		return n.page, nil
+	}
+	p := &page{rows: kv.Rows{Buf: make([]byte, n.stored.size)}}
+	if _, err := ps.file.ReadAt(p.rows.Buf, n.stored.offset); err != nil {
+		return nil, err
+	}
+	if crc32.ChecksumIEEE(p.rows.Buf) != n.stored.checksum {
+		return nil, errDamaged
+	}
+	p.order = make([]uint32, 0, (len(p.rows.Buf)-n.bytes)/pairOverhead+1)
+	for at := 0; at < len(p.rows.Buf); _, _, _, at, _ = p.rows.Next(at) {
+		p.order = append(p.order, uint32(at))
+	}
+	ps.attach(n, p)
+	return p, nil
+}
+
+// attach makes p the page of a leaf, and counts its present memory.
+func (ps *pages) attach(n *node, p *page) {
+	if n.page != p {
+		ps.detach(n)
+		n.page, p.use = p, ps.recent.PushFront(n)
+	}
+	ps.charge(p, int64(cap(p.rows.Buf)+4*cap(p.order)))
+}
+
+func (ps *pages) detach(n *node) {
+	if n.page != nil {
+		ps.charge(n.page, 0)
+		ps.recent.Remove(n.page.use)
+		n.page = nil
+	}
+}
+
+func (ps *pages) charge(p *page, size int64) {
+	if growth := size - p.charged; growth != 0 {
+		ps.bytes, p.charged = ps.bytes+growth, size
+		ps.cfg.Budget.used.Add(growth)
+	}
+}
+
+func (ps *pages) full() bool {
+	return ps.bytes > cacheBytesMax || ps.bytes > cacheBytesMin && ps.cfg.Budget.used.Load() > ps.cfg.Budget.Bytes
+}
+
+// shrink removes leaves from memory until the rest fits. If the file cannot grow, it removes only those that the file already has. So
+// readers can ignore the error.
+func (ps *pages) shrink() (err error) {
+	for e := ps.recent.Back(); e != nil && ps.full(); {
+		n := e.Value.(*node)
+		if e = e.Prev(); n.stored.size == 0 && err == nil {
+			err = ps.save(n)
+		}
+		if n.stored.size != 0 {
+			ps.detach(n)
+		}
+	}
+	return err
+}
+
+// save writes a leaf to the file.
+func (ps *pages) save(n *node) error {
+	if ps.file == nil {
+		file, err := ps.cfg.NewFile()
+		if err != nil {
+			return err
+		}
+		ps.file, ps.end, ps.free = file, 0, map[int][]int64{}
+	}
+	data := n.page.slice(0, len(n.page.order), n.size()).rows.Buf
+	e := extent{offset: ps.end, size: uint32(len(data)), checksum: crc32.ChecksumIEEE(data)}
+	if free := ps.free[e.class()]; len(free) > 0 {
+		e.offset, ps.free[e.class()] = free[len(free)-1], free[:len(free)-1]
+	} else {
+		ps.end += 1 << e.class()
+	}
+	n.stored = e
+	ps.inUse += 1 << e.class()
+	_, err := ps.file.WriteAt(data, e.offset)
+	if err != nil {
+		ps.discard(n)
+	}
+	return err
+}
+
+// discard frees the extent of a leaf, if it has one.
+func (ps *pages) discard(n *node) {
+	e := n.stored
+	if e.size == 0 {
+		return
+	}
+	n.stored, ps.free[e.class()] = extent{}, append(ps.free[e.class()], e.offset)
+	if ps.inUse -= 1 << e.class(); ps.inUse == 0 {
+		_ = ps.file.Close() // it has no data
+		ps.file, ps.free = nil, nil
+	}
+}
+
+// trimBytesMin is the size of the smallest file that Trim replaces.
+const trimBytesMin = 4 << 20
+
+// Trim replaces a file that is mostly free by a smaller one. It does nothing while a transaction writes, or if the copy fails.
+func (s *Store) Trim() {
+	ps := &s.pages
+	if s.writing || ps.file == nil || ps.end < max(trimBytesMin, 4*ps.inUse) {
+		return
+	}
+	file, err := ps.cfg.NewFile()
+	if err != nil {
+		return
+	}
+	leaves, end := appendStored(nil, s.committed.root), int64(0)
+	for _, n := range leaves {
+		if _, err := io.CopyN(io.NewOffsetWriter(file, end), io.NewSectionReader(ps.file, n.stored.offset, ps.end), int64(n.stored.size)); err != nil {
+			_ = file.Close()
+			return
+		}
+		end += 1 << n.stored.class()
+	}
+	_ = ps.file.Close()
+	ps.file, ps.end, ps.free = file, 0, map[int][]int64{}
+	for _, n := range leaves {
+		n.stored.offset, ps.end = ps.end, ps.end+1<<n.stored.class()
+	}
+}
+
+// appendStored appends the leaves in and below n that have an extent.
+func appendStored(leaves []*node, n *node) []*node {
+	if n.stored.size != 0 {
+		return append(leaves, n)
+	}
+	for _, c := range n.children {
+		leaves = appendStored(leaves, c.node)
+	}
+	return leaves
+}

@@ -1,0 +1,158 @@
+// Package temporary stores the keys of one session's temporary objects. It replicates nothing, syncs nothing and keeps no history.
+//
+// # Model
+//
+// Only one session uses a Store, and only one of its transactions writes at a time. So there are no locks, intents or conflicts. All keys
+// are in one copy-on-write B-tree, and each state that somebody may still need is a Tree:
+//
+//	committed     savepoint     present
+//	    │             │            │
+//	  root          root'        root''       Trees share the nodes that they have not changed.
+//	  ╱   ╲         ╱   ╲        ╱    ╲
+//	 A     B       A     B'     A'     B'
+//
+// A transaction writes to a clone of the committed tree, and clones this again after a savepoint. A rollback releases clones. A commit
+// replaces the committed tree, which cannot fail. So it can follow the commit of the transaction's other writes in the cluster. Nodes
+// count their references, and are freed with the last one (Rodeh, "B-trees, Shadowing, and Clones", 2008).
+//
+// # Memory
+//
+// Leaves that were not used recently move to a file without a name, so a crash leaves nothing (pages.go). Inner nodes stay in memory.
+// They need about 2% of the size of the data. Leaves are removed when they are empty, but are never merged.
+//
+// # Counters
+//
+// Sequences do not roll back. Their keys are apart from the trees, and Store.Apply changes them at once.
+package temporary
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Config configures a Store. All fields are required.
+type Config struct {
+	// Object returns the object to which a key belongs, or 0.
+	Object func(key keys.Key) uint32
+	// NewFile creates the file for the leaves that do not fit in memory.
+	NewFile func() (File, error)
+	Budget  *Budget
+}
+
+// Store has the keys of some objects. Has and Apply are safe for concurrent use. One goroutine at a time may use the other methods
+// and the trees.
+type Store struct {
+	pages     pages
+	committed Tree
+	writing   bool
+	// used is set by the first Add. Until then, Has needs no lock.
+	used atomic.Bool
+	mu   struct {
+		sync.Mutex
+		// objects has the counters of each object.
+		objects map[uint32]map[string][]byte
+	}
+}
+
+// New returns an empty Store. The caller must close it.
+func New(cfg Config) *Store {
+	s := &Store{pages: pages{cfg: cfg}}
+	s.committed.pages = &s.pages
+	return s
+}
+
+// Close releases the memory and the file. All transactions must have ended.
+func (s *Store) Close() { s.committed.Release() }
+
+// Add makes the Store responsible for the keys of an object.
+func (s *Store) Add(object uint32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.used.Swap(true) {
+		s.mu.objects = map[uint32]map[string][]byte{}
+	}
+	if _, ok := s.mu.objects[object]; !ok {
+		s.mu.objects[object] = nil
+	}
+}
+
+// Remove undoes Add, and deletes the counters of the object. The caller clears its other keys.
+func (s *Store) Remove(object uint32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.mu.objects, object)
+}
+
+// Has reports whether the Store is responsible for a key. It is false for a nil Store.
+func (s *Store) Has(key keys.Key) bool { return s != nil && s.used.Load() && s.has(key) }
+
+func (s *Store) has(key keys.Key) bool {
+	object := s.pages.cfg.Object(key)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, ok := s.mu.objects[object]
+	return ok
+}
+
+// Committed returns the committed tree. The caller may change it only between transactions.
+func (s *Store) Committed() *Tree { return &s.committed }
+
+// ErrBusy means that a second transaction of the session has tried to write.
+var ErrBusy = errors.New("another transaction of the session has changed temporary objects")
+
+// Begin returns a clone of the committed tree for the writes of a transaction. The caller must call End.
+func (s *Store) Begin() (*Tree, error) {
+	if s.writing {
+		return nil, ErrBusy
+	}
+	s.writing = true
+	return s.committed.Clone(), nil
+}
+
+// End ends the writes of a transaction. It commits a clone of result, unless that is nil.
+func (s *Store) End(result *Tree) {
+	if s.writing = false; result != nil {
+		s.committed.Release()
+		s.committed = *result.Clone()
+	}
+}
+
+// Apply executes an OpGet, OpPut, OpCompareAndPut or OpIncrement on a counter. Has must be true for its key.
+func (s *Store) Apply(op *kv.Op) error {
+	object := s.pages.cfg.Object(op.Key)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old, value := s.mu.objects[object][string(op.Key)], bytes.Clone(op.Value)
+	switch op.Kind {
+	case kv.OpGet:
+		op.Value, op.Found = bytes.Clone(old), old != nil
+		return nil
+	case kv.OpPut:
+	case kv.OpCompareAndPut:
+		if !bytes.Equal(old, op.Expected) {
+			return &kv.ConditionFailedError{Actual: old}
+		}
+	case kv.OpIncrement:
+		n, _ := strconv.ParseInt(string(old), 10, 64) // a missing counter is 0
+		if op.Result = n; op.Expected == nil || bytes.Equal(old, op.Expected) {
+			if op.Result += op.Delta; (op.Result < n) != (op.Delta < 0) {
+				return &kv.ConditionFailedError{Actual: old}
+			}
+		}
+		value = strconv.AppendInt(nil, op.Result, 10)
+	default:
+		return fmt.Errorf("temporary: %s outside of a transaction", op.Kind)
+	}
+	if s.mu.objects[object] == nil {
+		s.mu.objects[object] = map[string][]byte{}
+	}
+	s.mu.objects[object][string(op.Key)] = value
+	return nil
+}
