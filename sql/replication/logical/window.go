@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/replication/journal"
 )
 
@@ -28,6 +29,23 @@ type change struct {
 
 // changeBytes is the size of a change without its key and values.
 const changeBytes = 96
+
+// size returns the memory of a change. It includes the external values of a row, because a handler may keep the rows of a window.
+func (c *change) size() int {
+	size := changeBytes + len(c.key) + len(c.old) + len(c.value)
+	for _, value := range [...][]byte{c.old, c.value} {
+		if c.table == nil || !c.isRow() || !rowenc.HasReferences(value) {
+			continue
+		}
+		row, _ := decode(nil, c.table, c.key, value) // the delivery reports a malformed row
+		for _, d := range row {
+			if d.IsExternal() {
+				size += d.External().Size
+			}
+		}
+	}
+	return size
+}
 
 // window has the changes with timestamps in (after, upTo].
 type window struct {
@@ -122,7 +140,7 @@ func (w *window) collect(ctx context.Context, sender kv.Sender, spans []keys.Spa
 			}
 			c.key, c.old, c.value = bytes.Clone(c.key), bytes.Clone(c.old), bytes.Clone(c.value)
 			list = append(list, *c)
-			w.bytes += changeBytes + len(c.key) + len(c.old) + len(c.value)
+			w.bytes += c.size()
 			if limit > 0 && w.bytes > limit {
 				return w.shorter(list)
 			}
