@@ -172,6 +172,7 @@ func (q *constraintQueue) runChecksUpTo(turn int) error {
 	for len(q.uniques) > 0 && q.uniques[0].turn <= turn {
 		u := q.uniques[0]
 		q.uniques = q.uniques[1:]
+		q.countSubject(u, -1)
 		if err := q.checkReferencesUpTo(u.turn); err != nil {
 			return err
 		}
@@ -211,6 +212,7 @@ func (q *constraintQueue) queueUnique(u uniqueCheck) {
 		q.r.Deferred.uniques = append(q.r.Deferred.uniques, u)
 	} else {
 		q.uniques = append(q.uniques, u)
+		q.countSubject(u, 1)
 	}
 }
 

@@ -1,7 +1,6 @@
 package write
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 
@@ -31,6 +30,8 @@ type Deferred struct {
 	named map[catalog.ID]deferral
 	// voidable has the foreign keys for which the transaction has queued a check that can become void.
 	voidable []catalog.ID
+	// running has the executions to which run has passed checks and triggers.
+	running []*State
 }
 
 // deferral is the mode of a deferrable constraint: when it is checked.
@@ -48,8 +49,10 @@ type uniqueCheck struct {
 	turn  int // see after.go
 	w     *plan.TableWrite
 	index int // position in Table.Indexes
-	key   []byte
-	row   types.Row
+	// key is the key that the check locks. subject is the same for a unique constraint, and the key of the row's entry for an exclusion
+	// constraint.
+	key, subject []byte
+	row          types.Row
 }
 
 // Pending reports whether there are checks or triggers to run at commit.
@@ -66,7 +69,11 @@ func (d *Deferred) PendingOn(table catalog.ID) bool {
 	return slices.ContainsFunc(d.checks, func(c fkCheck) bool { return c.table.ID == table }) ||
 		slices.ContainsFunc(d.triggers, func(e TriggerEvent) bool { return e.Table.ID == table }) ||
 		slices.ContainsFunc(d.actions, func(a fkAction) bool { return a.w.Table.ID == table }) ||
-		slices.ContainsFunc(d.uniques, func(u uniqueCheck) bool { return u.w.Table.ID == table })
+		slices.ContainsFunc(d.uniques, func(u uniqueCheck) bool { return u.w.Table.ID == table }) ||
+		slices.ContainsFunc(d.running, func(r *State) bool {
+			q := &r.constraints
+			return (&Deferred{checks: q.checks, actions: q.actions, uniques: q.uniques, triggers: r.events}).PendingOn(table)
+		})
 }
 
 // Reset discards all state, at the end of the transaction.
@@ -110,85 +117,68 @@ func (d *Deferred) defers(oid catalog.ID, deferrable, initially bool) bool {
 	return to == deferred || to == asDeclared && initially
 }
 
-// Check runs all checks, at commit. Triggers run first, because they may satisfy checks or defer more of them.
+// Check runs all checks and triggers, at commit. The triggers may defer more of them.
 func (d *Deferred) Check(r *State) error {
 	for d.Pending() {
-		if events := d.triggers; len(events) > 0 {
-			d.triggers = nil
-			if err := r.fireAll(events); err != nil {
-				return err
-			}
-			continue
-		}
-		q := constraintQueue{checks: d.checks, actions: d.actions, uniques: d.uniques}
-		d.checks, d.actions, d.uniques = nil, nil, nil
-		if err := q.runDeferred(r); err != nil {
+		if err := d.run(r, &Deferred{all: immediate}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// CheckImmediate runs the checks of constraints that are no longer deferred.
-func (d *Deferred) CheckImmediate(r *State) error {
-	var events, wait []TriggerEvent
-	for _, e := range d.triggers {
-		if k := e.Trigger.Constraint; d.defers(k.OID, k.Deferrable, k.Deferred) {
-			wait = append(wait, e)
-		} else {
-			events = append(events, e)
+// CheckImmediate runs the checks and triggers of constraints that are no longer deferred.
+func (d *Deferred) CheckImmediate(r *State) error { return d.run(r, d) }
+
+// run runs what modes does not defer, in the order of the changes (after.go).
+func (d *Deferred) run(r *State, modes *Deferred) error {
+	waits := func(fk *catalog.ForeignKey) bool {
+		return fk != nil && modes.defers(fk.OID, fk.Deferrable, fk.Deferred)
+	}
+	r.late, r.constraints = true, constraintQueue{
+		r:       r,
+		checks:  takeUnless(&d.checks, func(c *fkCheck) bool { return waits(c.fk) }),
+		actions: takeUnless(&d.actions, func(a *fkAction) bool { return waits(a.foreignKey()) }),
+		uniques: takeUnless(&d.uniques, func(u *uniqueCheck) bool { return modes.defers(u.of().ConstraintOID, true, u.of().Deferred) }),
+	}
+	r.events = takeUnless(&d.triggers, func(e *TriggerEvent) bool {
+		return modes.defers(e.Trigger.Constraint.OID, true, e.Trigger.Constraint.Deferred)
+	})
+	if coll := r.Virtual.Catalog; coll != nil && coll.HasChanges() {
+		r.constraints.checks = slices.DeleteFunc(r.constraints.checks, func(c fkCheck) bool { // the key may have been dropped since
+			t := coll.Table(c.table.ID)
+			return t != nil && t.ForeignKeyByOID(c.fk.OID) == nil
+		})
+	}
+	defer func(outer []*State) { d.running = outer }(d.running)
+	d.running = append(d.running, r)
+	for ; ; r.events = r.events[1:] {
+		if err := r.runConstraints(0); err != nil || len(r.events) == 0 {
+			return err
+		}
+		if _, err := r.Triggers.Fire(&r.events[0]); err != nil {
+			return err
 		}
 	}
-	d.triggers = wait
-	if err := r.fireAll(events); err != nil {
-		return err
-	}
-	var q constraintQueue
-	var left Deferred
-	for _, k := range d.checks {
-		if d.defers(k.fk.OID, k.fk.Deferrable, k.fk.Deferred) {
-			left.checks = append(left.checks, k)
+}
+
+// takeUnless removes and returns the elements of a list that do not wait. It leaves the old array unchanged, which savepoints share.
+func takeUnless[T any](list *[]T, waits func(*T) bool) (taken []T) {
+	var left []T
+	for i := range *list {
+		if e := &(*list)[i]; waits(e) {
+			left = append(left, *e)
 		} else {
-			q.checks = append(q.checks, k)
+			taken = append(taken, *e)
 		}
 	}
-	for _, a := range d.actions {
-		if fk := a.foreignKey(); fk != nil && d.defers(fk.OID, fk.Deferrable, fk.Deferred) {
-			left.actions = append(left.actions, a)
-		} else {
-			q.actions = append(q.actions, a)
-		}
-	}
-	for _, u := range d.uniques {
-		if x := u.of(); d.defers(x.ConstraintOID, x.Deferrable, x.Deferred) {
-			left.uniques = append(left.uniques, u)
-		} else {
-			q.uniques = append(q.uniques, u)
-		}
-	}
-	d.checks, d.actions, d.uniques = left.checks, left.actions, left.uniques
-	return q.runDeferred(r)
+	*list = left
+	return taken
 }
 
 // defers reports whether the execution leaves a constraint to the end of the transaction.
 func (r *State) defers(oid catalog.ID, deferrable, initially bool) bool {
 	return !r.late && r.Deferred.defers(oid, deferrable, initially)
-}
-
-// runDeferred runs a queue of deferred checks.
-func (q *constraintQueue) runDeferred(r *State) error {
-	if len(q.checks)+len(q.actions)+len(q.uniques) == 0 {
-		return nil
-	}
-	r.late, q.r = true, r
-	if r.Virtual.Catalog != nil && r.Virtual.Catalog.HasChanges() {
-		q.checks = slices.DeleteFunc(slices.Clone(q.checks), func(k fkCheck) bool { // the key may have been dropped since
-			t := r.Virtual.Catalog.Table(k.table.ID)
-			return t != nil && t.ForeignKeyByOID(k.fk.OID) == nil
-		})
-	}
-	r.constraints = *q
-	return r.runConstraints(len(r.events))
 }
 
 func (u *uniqueCheck) of() *catalog.Index { return &u.w.Table.Indexes[u.index] }
@@ -219,26 +209,32 @@ rows:
 	return c.rowKeys != nil, nil
 }
 
-// written queues the checks of the deferrable unique constraints for a row. If old is not nil, the row has replaced it.
-func (q *constraintQueue) written(w *writer, old, row types.Row) error {
-	for i := range w.t.Indexes {
-		x := &w.t.Indexes[i]
-		if !x.Deferrable || x.Constraint == 0 || x.Excludes() || !x.State.WritesInserts() {
-			continue
-		}
-		key, err := w.constraintKey(i, row)
-		if err != nil {
-			return err
-		}
-		was, err := w.constraintKey(i, old)
-		if err != nil {
-			return err
-		}
-		if key != nil && !slices.Equal(was, key) {
-			q.queueUnique(uniqueCheck{turn: q.r.turn, w: w.plan, index: i, key: key, row: run.CloneRow(row)})
+// checkIndexes checks the exclusion constraints and the deferrable unique constraints for a written row, or queues the checks. It
+// covers either the primary key or all others. If old is not nil, the row has replaced it.
+func (q *constraintQueue) checkIndexes(w *writer, old, row types.Row, primary bool) (err error) {
+	for i := 0; i < len(w.t.Indexes) && err == nil; i++ {
+		switch x := &w.t.Indexes[i]; {
+		case (x.Constraint == 'p') != primary || !x.State.WritesInserts() || x.Deferrable && w.triggersOff():
+		case x.Excludes():
+			err = q.exclude(w, i, old, row)
+		case x.Deferrable && x.Constraint != 0:
+			err = q.queueKey(w, i, old, row)
 		}
 	}
-	return nil
+	return err
+}
+
+// queueKey queues the check of the unique index i, if the row has got a new key there.
+func (q *constraintQueue) queueKey(w *writer, i int, old, row types.Row) error {
+	key, err := w.constraintKey(i, row)
+	if key == nil || err != nil {
+		return err
+	}
+	was, err := w.constraintKey(i, old)
+	if err == nil && !slices.Equal(was, key) {
+		q.queueUnique(uniqueCheck{turn: q.r.turn, w: w.plan, index: i, key: key, subject: key, row: run.CloneRow(row)})
+	}
+	return err
 }
 
 // constraintKey returns the prefix of a row's entry in index i that must be unique. It returns nil if row is nil or cannot violate
@@ -258,23 +254,34 @@ func (w *writer) constraintKey(i int, row types.Row) ([]byte, error) {
 
 // alone verifies that no other row has the key of a check. It locks the bare key, which has no value, so that transactions that
 // write rows with the same key wait for each other.
-//
-// As in PostgreSQL, the violation belongs to the later of two rows. So the rows of the next fkBatchMax checks do not count.
 func (q *constraintQueue) alone(u uniqueCheck) error {
 	if _, _, err := q.r.WithWrites().Get(q.r.Ctx, u.key, txn.ForUpdate); err != nil {
 		return err
 	}
-	rows, later := 0, q.uniques[:min(len(q.uniques), fkBatchMax)]
-	span := rowenc.ExclusionSpan{Start: u.key, End: keys.PrefixEnd(u.key)}
+	rows, span := 0, rowenc.ExclusionSpan{Start: u.key, End: keys.PrefixEnd(u.key)}
 	return q.r.eachInSpan(q.r.WithWrites().View, span, txn.ForUpdate, func(_, _ []byte) (more bool, err error) {
-		if rows++; rows == 1 {
-			return true, nil
-		}
-		i := slices.IndexFunc(later, func(other uniqueCheck) bool { return bytes.Equal(other.key, u.key) })
-		if i < 0 {
+		if rows++; rows > 1 && rows > 1+q.queuedFor(u.subject) {
 			return false, q.r.writer(u.w).duplicate(u.of(), u.row)
 		}
-		later = later[i+1:]
 		return true, nil
 	})
+}
+
+// queuedFor returns the number of queued checks with a subject. As in PostgreSQL, a violation belongs to the later of two rows, so that
+// the triggers in between can repair it. So a check ignores the rows whose own checks are still to come.
+func (q *constraintQueue) queuedFor(subject []byte) int {
+	if q.subjects == nil {
+		q.subjects = make(map[string]int)
+		for _, u := range q.uniques {
+			q.subjects[string(u.subject)]++
+		}
+	}
+	return q.subjects[string(subject)]
+}
+
+// countSubject keeps q.subjects up to date.
+func (q *constraintQueue) countSubject(u uniqueCheck, n int) {
+	if q.subjects != nil {
+		q.subjects[string(u.subject)] += n
+	}
 }

@@ -24,36 +24,31 @@ import (
 // changes are valid in the order of the journal, and a subscriber can apply them one by one. A deferrable constraint, which a
 // subscriber does not check, waits for the end of the statement or the transaction.
 
-// exclude checks the exclusion constraints for a row that has been written, or queues the checks. If old is not nil, the row has
-// replaced it.
-func (q *constraintQueue) exclude(w *writer, old, row types.Row) error {
-	for i := range w.t.Indexes {
-		values, err := w.newlyExcluding(i, old, row)
-		if err != nil {
-			return err
-		}
-		if values == nil {
-			continue
-		}
-		u := uniqueCheck{turn: q.r.turn, w: w.plan, index: i, row: run.CloneRow(row)}
-		if u.key, err = w.codec.ExclusionLock(u.of(), values); err != nil {
-			return err
-		}
-		if u.of().Deferrable {
-			q.queueUnique(u)
-		} else if err := q.excluded(u); err != nil {
-			return err
-		}
+// exclude checks the exclusion constraint of index i for a row that has been written, or queues the check. If old is not nil, the row
+// has replaced it.
+func (q *constraintQueue) exclude(w *writer, i int, old, row types.Row) error {
+	values, err := w.newlyExcluding(i, old, row)
+	if values == nil || err != nil {
+		return err
 	}
+	u := uniqueCheck{turn: q.r.turn, w: w.plan, index: i, row: run.CloneRow(row)}
+	if u.key, err = w.codec.ExclusionLock(u.of(), values); err != nil {
+		return err
+	}
+	own, err := w.entry(i, row)
+	if err != nil {
+		return err
+	}
+	if u.subject = bytes.Clone(own.key); !u.of().Deferrable {
+		return q.excluded(u)
+	}
+	q.queueUnique(u)
 	return nil
 }
 
 // newlyExcluding is like excluding, but also returns nil if index i needs no check for the change from old to row. old may be nil.
 func (w *writer) newlyExcluding(i int, old, row types.Row) ([]types.Datum, error) {
 	x := &w.t.Indexes[i]
-	if !x.Excludes() || !x.State.WritesInserts() || x.Deferrable && w.triggersOff() {
-		return nil, nil
-	}
 	values, err := w.excluding(i, row)
 	// A check finds its row by the primary key, so a row that gets another key needs a new check.
 	if values == nil || old == nil || w.changesPrimaryKey(old, row) ||
@@ -85,18 +80,22 @@ func (q *constraintQueue) excluded(u uniqueCheck) error {
 	if _, _, err := q.r.WithWrites().Get(q.r.Ctx, u.key, txn.ForUpdate); err != nil {
 		return err
 	}
-	own, err := w.entry(u.index, u.row)
-	if err != nil {
-		return err
-	}
-	if _, there, err := q.r.WithWrites().Get(q.r.Ctx, own.key, txn.Locking{}); !there || err != nil {
-		return err
-	}
 	values, err := w.excluding(u.index, u.row)
 	if err != nil {
 		return err
 	}
-	other, err := w.conflicting(u.index, own.key, values)
+	if _, there, err := q.r.WithWrites().Get(q.r.Ctx, u.subject, txn.Locking{}); err != nil {
+		return err
+	} else if !there {
+		return q.checkSuccessor(u, values)
+	}
+	return q.refuseConflict(u, values)
+}
+
+// refuseConflict returns an error if another row conflicts with the values of the row of a check.
+func (q *constraintQueue) refuseConflict(u uniqueCheck, values []types.Datum) error {
+	w := q.r.writer(u.w)
+	other, err := w.conflicting(u.index, values, func(key []byte) bool { return bytes.Equal(key, u.subject) || q.queuedFor(key) > 0 })
 	if other == nil || err != nil {
 		return err
 	}
@@ -114,29 +113,59 @@ func (q *constraintQueue) excluded(u uniqueCheck) error {
 		"conflicts with existing key "+existing+".", "Key conflicts with existing key."), "", x.Name)
 }
 
-// conflicting returns a row that conflicts with the given values, or nil if there is none. ownKey is the key of the
-// entry from which the given values come. This entry is ignored. ownKey is nil if the entry has not been written yet. The caller
-// must hold the lock on the key of ExclusionLock.
-func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) (types.Row, error) {
+// checkSuccessor runs for a row that has gone before its check. A search for overlaps ends at the neighbours of a range, so the row
+// may have hidden its two neighbours from each other. The check therefore passes to one of them.
+func (q *constraintQueue) checkSuccessor(u uniqueCheck, values []types.Datum) error {
+	w := q.r.writer(u.w)
+	spans, err := w.codec.ExclusionSpans(u.of(), values)
+	at := slices.IndexFunc(spans, func(s rowenc.ExclusionSpan) bool { return s.First })
+	if at < 0 || err != nil {
+		return err
+	}
+	spans[at].Start = u.subject
+	return q.r.eachInSpan(q.r.WithWrites().View, spans[at], txn.ForUpdate, func(key, value []byte) (more bool, err error) {
+		if q.queuedFor(key) > 0 {
+			return false, nil
+		}
+		if u.row, err = w.rowOfEntry(u.of(), key, value); u.row == nil || err != nil {
+			return false, err
+		}
+		if values, err = w.keyValues(u.index, u.row, nil); err != nil {
+			return false, err
+		}
+		u.subject = key
+		return false, q.refuseConflict(u, values)
+	})
+}
+
+// rowOfEntry returns the row of an index entry, with the values that the index uses. It returns nil if the row is gone.
+func (w *writer) rowOfEntry(x *catalog.Index, key, value []byte) (types.Row, error) {
+	rowKey, err := w.codec.RowKeyOfEntry(nil, x, key, value)
+	if err != nil {
+		return nil, err
+	}
+	stored, ok, err := w.r.WithWrites().Get(w.r.Ctx, rowKey, txn.Locking{Strength: kv.LockKeyShare})
+	if !ok || err != nil {
+		return nil, err
+	}
+	row := make(types.Row, len(w.t.Columns))
+	return row, w.r.DecodeKeys(w.t, row, rowKey, bytes.Clone(stored), x.Uses)
+}
+
+// conflicting returns a row that conflicts with the given values, or nil if there is none. It skips the entries whose keys are ignored.
+// The caller must hold the lock on the key of ExclusionLock.
+func (w *writer) conflicting(i int, values []types.Datum, ignored func(key []byte) bool) (types.Row, error) {
 	x := &w.t.Indexes[i]
 	spans, err := w.codec.ExclusionSpans(x, values)
 	if err != nil {
 		return nil, err
 	}
-	row := make(types.Row, len(w.t.Columns))
 	test := func(key, value []byte) (types.Row, error) {
-		if bytes.Equal(key, ownKey) {
+		if ignored(key) {
 			return nil, nil
 		}
-		rowKey, err := w.codec.RowKeyOfEntry(nil, x, key, value)
-		if err != nil {
-			return nil, err
-		}
-		stored, ok, err := w.r.WithWrites().Get(w.r.Ctx, rowKey, txn.Locking{Strength: kv.LockKeyShare})
-		if !ok || err != nil {
-			return nil, err
-		}
-		if err := w.r.DecodeKeys(w.t, row, rowKey, bytes.Clone(stored), x.Uses); err != nil {
+		row, err := w.rowOfEntry(x, key, value)
+		if row == nil || err != nil {
 			return nil, err
 		}
 		other, err := w.keyValues(i, row, nil)

@@ -32,6 +32,8 @@ type constraintQueue struct {
 	checks  []fkCheck
 	actions []fkAction
 	uniques []uniqueCheck
+	// subjects counts the uniques by subject. It is nil until queuedFor needs it.
+	subjects map[string]int
 	// due is the argument of the running checkReferencesUpTo. early has the checks of its batch that have failed before their turn.
 	// repeated has the checks that run again after all actions and triggers.
 	due             int
@@ -131,8 +133,12 @@ func (q *constraintQueue) queueAncestorActions(c *change) (err error) {
 
 // checkNew checks the exclusion constraints for a written row, and queues its other checks. old is the row that it replaces, or nil.
 func (q *constraintQueue) checkNew(w *writer, old, row types.Row) error {
-	if w.excludes {
-		if err := q.exclude(w, old, row); err != nil {
+	if w.excludes || w.deferrable {
+		if err := q.checkIndexes(w, old, row, true); err != nil {
+			return err
+		}
+		q.r.turn++ // the primary key comes before the foreign keys
+		if err := q.checkIndexes(w, old, row, false); err != nil {
 			return err
 		}
 	}
@@ -154,9 +160,6 @@ func (q *constraintQueue) checkNew(w *writer, old, row types.Row) error {
 				return err
 			}
 		}
-	}
-	if w.deferrable {
-		return q.written(w, old, row)
 	}
 	return nil
 }

@@ -293,6 +293,7 @@ func (r *State) deferTrigger(e TriggerEvent) error {
 	} else if r.Restricted {
 		return errDeferredInRestricted()
 	}
+	e.turn = r.turn
 	r.Deferred.triggers = append(r.Deferred.triggers, e)
 	return nil
 }
@@ -377,16 +378,6 @@ func (t *target) aroundStatement(events ...catalog.TriggerType) (ended []Trigger
 		ended = append(after, ended...)
 	}
 	return ended, nil
-}
-
-// fireAll calls the triggers of the given events.
-func (r *State) fireAll(events []TriggerEvent) error {
-	for i := range events {
-		if _, err := r.Triggers.Fire(&events[i]); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // collectInAncestors adds a change to the transition tables of the partitioned or inherited table that the statement names.

@@ -322,7 +322,7 @@ func (to upsertTarget) excluded(row types.Row) (bool, error) {
 		if _, _, err := to.w.r.WithWrites().Get(to.w.r.Ctx, key, txn.ForUpdate); err != nil {
 			return false, err
 		}
-		if other, err := to.w.conflicting(i, nil, values); other != nil || err != nil {
+		if other, err := to.w.conflicting(i, values, func([]byte) bool { return false }); other != nil || err != nil {
 			return other != nil, err
 		}
 	}

@@ -152,3 +152,35 @@ create trigger o_deleted after delete on o_moving for each row when (o_rows() = 
 create trigger o_inserted after insert on o_moving for each row execute function o_see();
 update o_moving set id = 11;
 select * from o_seen order by n;
+
+-- The violation of a deferrable constraint belongs to the later row, so the trigger of an earlier row can repair it.
+create table o_booked (id int primary key, r int4range, exclude using gist (r with &&) deferrable);
+create trigger o_clear after insert on o_booked for each row execute function run('delete from o_booked where id < 0');
+insert into o_booked values (1, '[1,5)'), (-1, '[3,8)');
+insert into o_booked values (2, '[10,15)'), (3, '[13,18)');
+-- The repaired row lies between two others that overlap.
+insert into o_booked values (4, '[1000,2000)');
+insert into o_booked values (5, '[1900,1910)'), (-1, '[1500,1510)');
+insert into o_booked values (5, '[1001,1003)'), (-1, '[1010,1012)');
+select * from o_booked order by id;
+create table o_far (id int, code int unique deferrable);
+create trigger o_clear after insert on o_far for each row when (new.id = 1) execute function run('delete from o_far where id = 1101');
+insert into o_far select g, g % 1100 from generate_series(1, 1101) g;
+
+-- The primary key comes before the foreign keys of a row, and other unique constraints come after them.
+create table o_target (id int primary key);
+create table o_both (id int primary key deferrable, code int unique deferrable, target int references o_target);
+insert into o_both values (1, 1, null), (1, 2, 9);
+insert into o_both values (1, 1, null), (2, 1, 9);
+
+-- Deferred checks and triggers also follow the order of the changes.
+create table o_waits (target int references o_target initially deferred);
+create table o_supplies (id int);
+create constraint trigger o_supply after insert on o_supplies initially deferred for each row when (new.id = 1) execute function run('insert into o_target values (1)');
+create constraint trigger o_truncate after insert on o_supplies initially deferred for each row when (new.id = 2) execute function run('truncate o_waits');
+do 'begin insert into o_waits values (1); insert into o_supplies values (1); end';
+do 'begin insert into o_waits values (1); insert into o_supplies values (1); set constraints all immediate; end';
+do 'begin insert into o_supplies values (1); insert into o_waits values (1); end';
+do 'begin insert into o_supplies values (2); insert into o_waits values (1); end';
+do 'begin insert into o_waits values (1); insert into o_supplies values (2); end';
+select count(*) from o_waits;
