@@ -370,10 +370,10 @@ func (all *preparedStatements) compile(ps *preparedStatement) (err error) {
 	if ps.exemptTable != 0 {
 		c, err = all.planner.CompileReplicated(ps.stmt.AST, ps.declared, ps.exemptTable)
 	} else if err = all.renewParameterTypes(ps); err == nil {
-		c, err = all.planner.Compile(ps.stmt, ps.declared)
-		if old := ps.compiled; old != nil && len(old.Labels) > 0 && !ps.shared && sqlstate.CodeOf(err) == sqlstate.InvalidTextRepresentation {
-			// A label may have been renamed. The plan is not cached, because the same text is an error in a new statement.
-			c, err = all.planner.Replan(ps.stmt.AST, old, ps.declared)
+		if ps.compiled == nil || ps.shared {
+			c, err = all.planner.Compile(ps.stmt, ps.declared)
+		} else {
+			c, err = all.planner.Recompile(ps.stmt, ps.declared, ps.compiled)
 		}
 	}
 	if err != nil {

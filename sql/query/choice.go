@@ -45,8 +45,6 @@ func (pl *Planner) ChoosePlan(c *Plan, params []types.Datum, replan Replanner) (
 		reason = "custom, because of plan_cache_mode"
 	case pl.forcesGeneric() || c.point != nil || !p.MayGainFromParams():
 		return c, false, nil
-	case c.literals != pl.literalSettings(): // another plan would give the literals another meaning
-		return c, false, nil
 	case pl.Fresh(c):
 		return pl.fit(c, params, replan)
 	case c.private && (p.Fit.Guessed || len(p.Fit.Questions) > 0):
@@ -62,18 +60,6 @@ func (pl *Planner) ChoosePlan(c *Plan, params []types.Datum, replan Replanner) (
 		c.outgrown.Store(true)
 	}
 	return custom, true, nil
-}
-
-// literalSettings are the settings that decide the value of a literal.
-type literalSettings struct {
-	zone      string
-	order     types.DateOrder
-	intervals types.IntervalStyle
-}
-
-func (pl *Planner) literalSettings() literalSettings {
-	c := &pl.state.Vars.Conversion
-	return literalSettings{c.Location.String(), c.DateOrder, c.IntervalStyle}
 }
 
 // fit is ChoosePlan where it is free to choose.

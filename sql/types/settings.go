@@ -66,6 +66,8 @@ type Settings struct {
 	Casts any
 	// Labels is set while a statement is planned, and nil at all other times.
 	Labels Labels
+	// Literals, if not nil, replaces some of the settings in ParseLiteral. It is set only while a statement is planned.
+	Literals *LiteralSettings
 	// Meter limits the time and memory of conversions. If it is nil, only the size of each value and the heap limit them.
 	Meter *Meter
 }
@@ -130,12 +132,37 @@ func (s *Settings) readClock() int64 {
 	return s.Now
 }
 
+// LiteralSettings are the settings that decide the value of a literal. All plans of a prepared statement use the same ones.
+type LiteralSettings struct {
+	location  *time.Location
+	order     DateOrder
+	intervals IntervalStyle
+}
+
+// ForLiterals returns the present settings for literals. It ignores s.Literals.
+func (s *Settings) ForLiterals() LiteralSettings {
+	return LiteralSettings{s.Location, s.DateOrder, s.IntervalStyle}
+}
+
+// Equal reports whether each literal has the same value with l and with other.
+func (l LiteralSettings) Equal(other LiteralSettings) bool {
+	return l.order == other.order && l.intervals == other.intervals && l.location.String() == other.location.String()
+}
+
+func (l LiteralSettings) applyTo(s *Settings) {
+	s.Location, s.DateOrder, s.IntervalStyle = l.location, l.order, l.intervals
+}
+
 // ParseLiteral is like ParseText. It also reports whether the input has read the clock, as for 'today' or '[now,)'. Such a value is
 // valid only in this transaction. The caller must be the only user of s.
 func ParseLiteral(t *T, text string, s *Settings) (d Datum, readClock bool, err error) {
 	if t.Category == CatString || s == nil {
 		d, err = ParseText(t, text, s)
 		return d, false, err
+	}
+	if s.Literals != nil {
+		defer s.ForLiterals().applyTo(s)
+		s.Literals.applyTo(s)
 	}
 	outer := s.clock // the check of a domain may bind other literals
 	defer func() { s.clock = outer }()
