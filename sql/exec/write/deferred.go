@@ -30,8 +30,8 @@ type Deferred struct {
 	named map[catalog.ID]deferral
 	// voidable has the foreign keys for which the transaction has queued a check that can become void.
 	voidable []catalog.ID
-	// running has the executions to which run has passed checks and triggers.
-	running []*State
+	// running has the checks and triggers that the active calls of run have taken.
+	running []*Deferred
 }
 
 // deferral is the mode of a deferrable constraint: when it is checked.
@@ -70,10 +70,7 @@ func (d *Deferred) PendingOn(table catalog.ID) bool {
 		slices.ContainsFunc(d.triggers, func(e TriggerEvent) bool { return e.Table.ID == table }) ||
 		slices.ContainsFunc(d.actions, func(a fkAction) bool { return a.w.Table.ID == table }) ||
 		slices.ContainsFunc(d.uniques, func(u uniqueCheck) bool { return u.w.Table.ID == table }) ||
-		slices.ContainsFunc(d.running, func(r *State) bool {
-			q := &r.constraints
-			return (&Deferred{checks: q.checks, actions: q.actions, uniques: q.uniques, triggers: r.events}).PendingOn(table)
-		})
+		slices.ContainsFunc(d.running, func(taken *Deferred) bool { return taken.PendingOn(table) })
 }
 
 // Reset discards all state, at the end of the transaction.
@@ -135,24 +132,24 @@ func (d *Deferred) run(r *State, modes *Deferred) error {
 	waits := func(fk *catalog.ForeignKey) bool {
 		return fk != nil && modes.defers(fk.OID, fk.Deferrable, fk.Deferred)
 	}
-	r.late, r.constraints = true, constraintQueue{
-		r:       r,
+	due := &Deferred{
 		checks:  takeUnless(&d.checks, func(c *fkCheck) bool { return waits(c.fk) }),
 		actions: takeUnless(&d.actions, func(a *fkAction) bool { return waits(a.foreignKey()) }),
 		uniques: takeUnless(&d.uniques, func(u *uniqueCheck) bool { return modes.defers(u.of().ConstraintOID, true, u.of().Deferred) }),
+		triggers: takeUnless(&d.triggers, func(e *TriggerEvent) bool {
+			return modes.defers(e.Trigger.Constraint.OID, true, e.Trigger.Constraint.Deferred)
+		}),
 	}
-	r.events = takeUnless(&d.triggers, func(e *TriggerEvent) bool {
-		return modes.defers(e.Trigger.Constraint.OID, true, e.Trigger.Constraint.Deferred)
-	})
 	if coll := r.Virtual.Catalog; coll != nil && coll.HasChanges() {
-		r.constraints.checks = slices.DeleteFunc(r.constraints.checks, func(c fkCheck) bool { // the key may have been dropped since
+		due.checks = slices.DeleteFunc(due.checks, func(c fkCheck) bool { // the key may have been dropped since
 			t := coll.Table(c.table.ID)
 			return t != nil && t.ForeignKeyByOID(c.fk.OID) == nil
 		})
 	}
-	defer func(outer []*State) { d.running = outer }(d.running)
-	d.running = append(d.running, r)
-	for ; ; r.events = r.events[1:] {
+	defer func(outer []*Deferred) { d.running = outer }(d.running)
+	d.running = append(d.running, due)
+	r.late, r.constraints = true, constraintQueue{r: r, checks: due.checks, actions: due.actions, uniques: due.uniques}
+	for r.events = due.triggers; ; r.events = r.events[1:] {
 		if err := r.runConstraints(0); err != nil || len(r.events) == 0 {
 			return err
 		}
