@@ -271,6 +271,9 @@ func (b *binder) param(e *ast.Param) (expr.Expr, error) {
 	if e.Number < 1 || e.Number > max(maxParams, b.declared) || b.pc.Routine != nil && e.Number > len(b.params.Types) {
 		return nil, errorf(sqlstate.UndefinedParameter, e.Pos, "there is no parameter $%d", e.Number)
 	}
+	if r := b.pc.Routine; r != nil && r.inlined != nil {
+		return r.inlined[e.Number-1], nil
+	}
 	for len(b.params.Types) < e.Number {
 		b.params.Types = append(b.params.Types, nil)
 	}

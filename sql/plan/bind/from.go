@@ -410,7 +410,8 @@ func (b *binder) funcTable(te *ast.FuncTable, preceding []*nsItem) (plan.Node, [
 	}
 	it.table = it.name
 	fs.Alias = it.name
-	return fs, []*nsItem{it}, b.aliasColumns(it, te.Alias)
+	node, err := b.inlineTable(fs)
+	return node, []*nsItem{it}, cmp.Or(err, b.aliasColumns(it, te.Alias))
 }
 
 func isScalarFunc(f plan.FuncItem) bool {

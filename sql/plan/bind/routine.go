@@ -25,6 +25,8 @@ type RoutineScope struct {
 	// as the transition table of a trigger.
 	Tables    []string
 	Conflicts NameConflicts
+	// inlined has the expressions that replace the parameters (inlineTable), or is nil.
+	inlined []expr.Expr
 }
 
 // NameConflicts says how to resolve a name that is both a column and a parameter.
@@ -476,32 +478,38 @@ func (b *binder) useType(t *types.T) {
 // inlineArgMax is the maximum size of an argument that an inlined body may evaluate more than once.
 const inlineArgMax = 8
 
-// inline returns the body of a function as an expression if the body is a simple SELECT expression, else nil. It follows
-// PostgreSQL's inline_function: inlining must not change how often an argument is evaluated, or the volatility of the expression.
-func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
-	if f.Language != catalog.LanguageSQL || f.ReturnsSet || f.Procedure || len(f.Outputs()) > 0 || f.SecurityDefiner || len(f.Settings) > 0 || b.storing() ||
-		f.Result.Family == types.FamRecord || f.Result.OID == types.OIDVoid || slices.Contains(b.expanding, f.ID) || *b.expansions >= maxInlinings {
-		return nil
-	}
-	if b.pc.NoInlining {
+// bodyToInline returns the body of a function if it is a single query that may become a part of the statement, else nil.
+func (b *binder) bodyToInline(f *catalog.Function) *ast.Select {
+	if f.Language != catalog.LanguageSQL || f.Procedure || f.SecurityDefiner || len(f.Settings) > 0 || f.Result.OID == types.OIDVoid ||
+		b.pc.NoInlining || b.storing() || slices.Contains(b.expanding, f.ID) || *b.expansions >= maxInlinings {
 		return nil
 	}
 	if b.referencing {
 		return nil // the names in the body must be looked up as the owner of the table
 	}
+	if st, err := b.pc.Trees().Body(b.ctx, f); err == nil && len(st) == 1 {
+		if q, ok := st[0].(*ast.Select); ok && q.Into == nil {
+			return q
+		}
+	}
+	return nil
+}
+
+// inline returns the body of a function as an expression if the body is a simple SELECT expression, else nil. It follows
+// PostgreSQL's inline_function: inlining must not change how often an argument is evaluated, or the volatility of the expression.
+func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
+	if f.ReturnsSet || len(f.Outputs()) > 0 || f.Result.Family == types.FamRecord {
+		return nil
+	}
 	if f.Standard != 0 && b.mayCollate(c.Args) {
 		return nil // the collation of the arguments does not apply in such a body
 	}
-	st, err := b.pc.Trees().Body(b.ctx, f)
-	if err != nil || len(st) != 1 {
-		return nil
-	}
-	q, ok := st[0].(*ast.Select)
-	if !ok {
+	q := b.bodyToInline(f)
+	if q == nil {
 		return nil
 	}
 	core, ok := q.Body.(*ast.SelectCore)
-	if !ok || q.With != nil || q.Limit != nil || q.Offset != nil || len(q.OrderBy) > 0 || len(q.Locking) > 0 || q.Into != nil ||
+	if !ok || q.With != nil || q.Limit != nil || q.Offset != nil || len(q.OrderBy) > 0 || len(q.Locking) > 0 ||
 		len(core.Targets) != 1 || len(core.From) > 0 || core.Where != nil || core.Having != nil || len(core.GroupBy) > 0 || core.Distinct {
 		return nil
 	}
