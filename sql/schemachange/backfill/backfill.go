@@ -39,14 +39,12 @@ type Host interface {
 	Maintain(owner catalog.ID, fn func() error) error
 }
 
-// Scan reads a table in a transaction and calls fn for each row. The row's columns are in the order of the table. The row is
-// valid only during the call.
-func Scan(ctx context.Context, txn catalog.Txn, t *catalog.Table, fn func(row types.Row) error) error {
-	return scanColumns(ctx, txn, t, func(catalog.AttNum) bool { return true }, fn)
-}
+// AllColumns makes Scan read whole rows.
+func AllColumns(catalog.AttNum) bool { return true }
 
-// scanColumns is like Scan, but decodes only the wanted columns. The others are NULL.
-func scanColumns(ctx context.Context, txn catalog.Txn, t *catalog.Table, wanted func(catalog.AttNum) bool, fn func(row types.Row) error) error {
+// Scan reads a table in a transaction and calls fn for each row. The row's columns are in the order of the table. The row is
+// valid only during the call. Scan reads only the wanted columns, and the others are NULL.
+func Scan(ctx context.Context, txn catalog.Txn, t *catalog.Table, wanted func(catalog.AttNum) bool, fn func(row types.Row) error) error {
 	if own, ok := txn.(interface{ IsTemporary([]byte) bool }); ok && t.Persistence == 't' && !own.IsTemporary(t.Span().Start) {
 		return catalog.ErrOtherTemp()
 	}

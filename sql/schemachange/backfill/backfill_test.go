@@ -206,7 +206,7 @@ func TestRewrite(t *testing.T) {
 	r := Rewrite{Old: h.t, New: now, Conditions: &Conditions{NotNull: []catalog.AttNum{columnV}}}
 	require.NoError(t, r.Run(t.Context(), h))
 	var got []types.Row
-	require.NoError(t, Scan(t.Context(), h.txn, now, func(row types.Row) error {
+	require.NoError(t, Scan(t.Context(), h.txn, now, AllColumns, func(row types.Row) error {
 		got = append(got, append(types.Row{}, row...))
 		return nil
 	}))

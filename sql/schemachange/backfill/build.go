@@ -48,7 +48,7 @@ func Build(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*catal
 		return err
 	}
 	rows, check := 0, firstCheckRows
-	return b.finish(ctx, scanColumns(ctx, h.Txn(), t, b.uses, func(row types.Row) error {
+	return b.finish(ctx, Scan(ctx, h.Txn(), t, b.uses, func(row types.Row) error {
 		if rows++; rows == check && b.out.db != nil {
 			if err := h.Direct().CatchUp(h.Direct().Now()); err != nil {
 				return err
@@ -173,7 +173,7 @@ func (r *Rewrite) write(ctx context.Context, b *builder, source catalog.Txn) err
 	convert := r.converter(ctx, h)
 	var key, value []byte
 	var unique uniqueKeys
-	err := Scan(ctx, source, r.Old, func(old types.Row) error {
+	err := Scan(ctx, source, r.Old, AllColumns, func(old types.Row) error {
 		row, err := convert(old)
 		if err != nil {
 			return err

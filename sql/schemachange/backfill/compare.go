@@ -62,7 +62,7 @@ func (c *checksum) add(key, value []byte) {
 
 // eachEntry calls fn for the entries of all rows. The entry is in w.key and w.value.
 func (w *indexEncoder) eachEntry(ctx context.Context, fn func() error) error {
-	return Scan(ctx, w.h.Txn(), w.t, func(row types.Row) error {
+	return Scan(ctx, w.h.Txn(), w.t, AllColumns, func(row types.Row) error {
 		if w.vector == nil {
 			return w.entries(row, fn)
 		}

@@ -1,6 +1,7 @@
 package backfill
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -28,6 +29,21 @@ type Conditions struct {
 type Check struct {
 	Name string
 	Cond expr.Expr
+}
+
+// uses reports whether Validate needs a column of t.
+func (c *Conditions) uses(t *catalog.Table, n catalog.AttNum) bool {
+	used := c.NameRow && t.Primary.Uses(n) || slices.ContainsFunc(c.NotNull, func(other catalog.AttNum) bool {
+		return other == n || t.Column(other).Virtual
+	})
+	for _, k := range c.Checks {
+		expr.Walk(k.Cond, func(e expr.Expr) bool {
+			ref, ok := e.(*expr.ColumnRef)
+			used = used || ok && ref.Ordinal == t.MustOrdinal(n)
+			return !used
+		})
+	}
+	return used
 }
 
 // row checks one row of t.
@@ -86,7 +102,7 @@ func Validate(ctx context.Context, h Host, t *catalog.Table, c *Conditions) erro
 	if len(c.NotNull) == 0 && len(c.Checks) == 0 {
 		return nil
 	}
-	return Scan(ctx, h.Txn(), t, func(row types.Row) error {
+	return Scan(ctx, h.Txn(), t, func(n catalog.AttNum) bool { return c.uses(t, n) }, func(row types.Row) error {
 		err := c.row(h, t, row)
 		if err != nil && c.NameRow {
 			own := *sqlstate.From(err) // the error may be shared
@@ -129,7 +145,8 @@ func ValidateForeignKey(ctx context.Context, h Host, t *catalog.Table, fk *catal
 	}
 	var key keys.Key
 	values := make([]types.Datum, len(fk.Columns)) // converted to the referenced types, in the order of fk.RefColumns
-	return Scan(ctx, h.Txn(), t, func(row types.Row) error {
+	sought := &references{h: h, t: t, ref: ref, fk: fk}
+	err := Scan(ctx, h.Txn(), t, func(n catalog.AttNum) bool { return slices.Contains(fk.Columns, n) }, func(row types.Row) error {
 		nulls, possible := 0, true
 		key = codec.AppendPrefix(key[:0], ix)
 		for i, p := range parts {
@@ -156,29 +173,76 @@ func ValidateForeignKey(ctx context.Context, h Host, t *catalog.Table, fk *catal
 		if nulls > 0 && (!fk.MatchFull || nulls == len(parts)) {
 			return nil
 		}
-		if nulls == 0 && possible {
-			if _, ok := known[string(key)]; ok || fk.Period {
-				return nil
-			}
-			found, err := hasKey(ctx, h, ref, ix, fk, key, values)
-			if err != nil {
-				return err
-			}
-			if found {
-				if len(known) >= maxKnownKeys {
-					clear(known)
-				}
-				known[string(key)] = struct{}{}
-				return nil
-			}
+		if nulls > 0 || !possible {
+			return sought.add(ctx, nil, row)
 		}
-		for i, n := range fk.Columns {
-			values[i] = row[t.MustOrdinal(n)]
+		if _, ok := known[string(key)]; ok || fk.Period {
+			return nil
 		}
-		names, vals := KeyText(t, fk.Columns, values, s)
-		return violation(h, t, fk.Name, sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", t.Name, fk.Name).
-			WithDetail("Key (%s)=(%s) is not present in table %q.", names, vals, ref.Name))
+		if len(known) >= maxKnownKeys {
+			clear(known)
+		}
+		known[string(key)] = struct{}{}
+		stored, err := storedKey(h, ref, ix, fk, key, values)
+		if err != nil {
+			return err
+		}
+		return sought.add(ctx, stored, row)
 	})
+	if err != nil {
+		return err
+	}
+	return sought.verify(ctx)
+}
+
+// references collects the keys to which rows of t refer, so that they share a round trip.
+type references struct {
+	h      Host
+	t, ref *catalog.Table
+	fk     *catalog.ForeignKey
+	// values has the referencing columns for each of the keys. bytes is the size of the keys.
+	keys   [][]byte
+	values [][]types.Datum
+	bytes  int
+}
+
+// referenceBytes is the size of the keys in a round trip.
+const referenceBytes = 32 << 10
+
+// add adds the reference of a row. key is nil if no row can match.
+func (r *references) add(ctx context.Context, key []byte, row types.Row) error {
+	values := make([]types.Datum, len(r.fk.Columns))
+	for i, n := range r.fk.Columns {
+		values[i] = row[r.t.MustOrdinal(n)].Clone()
+	}
+	if key == nil {
+		return cmp.Or(r.verify(ctx), r.missing(values))
+	}
+	r.keys, r.values = append(r.keys, key), append(r.values, values)
+	if r.bytes += len(key); r.bytes < referenceBytes {
+		return nil
+	}
+	return r.verify(ctx)
+}
+
+// verify empties r. It returns the error for the first key that does not exist.
+func (r *references) verify(ctx context.Context) error {
+	if len(r.keys) == 0 {
+		return nil
+	}
+	defer func() { r.keys, r.values, r.bytes = r.keys[:0], r.values[:0], 0 }()
+	return r.h.Txn().GetMany(ctx, r.keys, func(i int, value []byte) error {
+		if value == nil {
+			return r.missing(r.values[i])
+		}
+		return nil
+	})
+}
+
+func (r *references) missing(values []types.Datum) error {
+	names, text := KeyText(r.t, r.fk.Columns, values, r.h.EvalContext().Settings)
+	e := sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", r.t.Name, r.fk.Name)
+	return violation(r.h, r.t, r.fk.Name, e.WithDetail("Key (%s)=(%s) is not present in table %q.", names, text, r.ref.Name))
 }
 
 // periodsOf returns the periods that the rows of a table or its partitions cover. ix is a key WITHOUT OVERLAPS. The result is by the
@@ -200,7 +264,10 @@ func periodsOf(ctx context.Context, h Host, t *catalog.Table, ix *catalog.Index)
 			continue
 		}
 		ords := part.ColumnsIn(t)
-		err := Scan(ctx, h.Txn(), part, func(row types.Row) error {
+		indexed := func(n catalog.AttNum) bool {
+			return slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return ords[t.MustOrdinal(c.Num)] == part.MustOrdinal(n) })
+		}
+		err := Scan(ctx, h.Txn(), part, indexed, func(row types.Row) error {
 			for i, c := range ix.Columns {
 				if values[i] = row[ords[t.MustOrdinal(c.Num)]]; values[i].IsNull() {
 					return nil
@@ -223,26 +290,25 @@ func periodsOf(ctx context.Context, h Host, t *catalog.Table, ix *catalog.Index)
 	return periods, nil
 }
 
-// hasKey looks up a key in an index of a table. If the table is partitioned, hasKey uses values to find the partition and to
-// compute the key in the partition's index.
-func hasKey(ctx context.Context, h Host, t *catalog.Table, ix *catalog.Index, fk *catalog.ForeignKey, key keys.Key, values []types.Datum) (bool, error) {
-	key = slices.Clone(key)
-	if t.Partitioned() {
-		part, px, columns, err := partitioning.Locate(t, ix, fk.RefColumns, values, h.Table)
-		if part == nil || err != nil {
-			return false, err
-		}
-		codec := rowenc.Of(part)
-		key = codec.AppendPrefix(nil, px)
-		for i, c := range px.Columns {
-			at := slices.Index(columns, c.Num)
-			if key, err = codec.AppendKeyColumn(key, px, i, fk.Key(at, values[at])); err != nil {
-				return false, err
-			}
+// storedKey returns a copy of a key in an index of a table. If the table is partitioned, it returns the key for values in the index of
+// their partition instead, or nil if there is no such partition.
+func storedKey(h Host, t *catalog.Table, ix *catalog.Index, fk *catalog.ForeignKey, key keys.Key, values []types.Datum) (keys.Key, error) {
+	if !t.Partitioned() {
+		return slices.Clone(key), nil
+	}
+	part, px, columns, err := partitioning.Locate(t, ix, fk.RefColumns, values, h.Table)
+	if part == nil || err != nil {
+		return nil, err
+	}
+	codec := rowenc.Of(part)
+	key = codec.AppendPrefix(nil, px)
+	for i, c := range px.Columns {
+		at := slices.Index(columns, c.Num)
+		if key, err = codec.AppendKeyColumn(key, px, i, fk.Key(at, values[at])); err != nil {
+			return nil, err
 		}
 	}
-	_, found, err := h.Txn().Get(ctx, key, 0)
-	return found, err
+	return key, nil
 }
 
 // KeyText returns the names of columns and their values, for error messages.

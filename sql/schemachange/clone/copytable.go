@@ -384,7 +384,8 @@ func (c *tableCopy) checkDomains(from, to *catalog.Table) error {
 		}
 	}
 	return x.Session.Maintain(to.OwnerID(), func() error {
-		return backfill.Scan(x.Ctx, x.Catalog.Txn(), to, func(row types.Row) error {
+		checked := func(n catalog.AttNum) bool { return slices.Contains(ords, to.MustOrdinal(n)) }
+		return backfill.Scan(x.Ctx, x.Catalog.Txn(), to, checked, func(row types.Row) error {
 			for _, ord := range ords {
 				if err := settings.CheckDomainsIn(to.Columns[ord].Type, row[ord]); err != nil {
 					return err

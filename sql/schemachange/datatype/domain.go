@@ -333,7 +333,8 @@ func validateDomain(x *change.Txn, t *catalog.Type, bad func(types.Row) (string,
 		if err != nil {
 			return err
 		}
-		err = backfill.Scan(x.Ctx, x.Catalog.Txn(), u, func(row types.Row) error {
+		checked := func(n catalog.AttNum) bool { return isOver(u.Column(n).Type, t.ID) }
+		err = backfill.Scan(x.Ctx, x.Catalog.Txn(), u, checked, func(row types.Row) error {
 			for i := range u.Columns {
 				c := &u.Columns[i]
 				if c.Dropped || !isOver(c.Type, t.ID) {

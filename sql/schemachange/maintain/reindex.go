@@ -262,7 +262,7 @@ func rebuildLocked(x *change.Txn, id catalog.ID, how reindexing, include func(*c
 		}
 	}
 	if len(anew) == 0 {
-		return backfill.Scan(x.Ctx, x.Catalog.Txn(), t, func(types.Row) error { return nil })
+		return backfill.Scan(x.Ctx, x.Catalog.Txn(), t, backfill.AllColumns, func(types.Row) error { return nil })
 	}
 	if err := backfill.Build(x.Ctx, x.Rows(), t, anew...); err != nil {
 		return err

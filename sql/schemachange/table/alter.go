@@ -262,6 +262,11 @@ func (a *Alteration) convertedKeys() (list []catalog.InboundKey) {
 	return list
 }
 
+// mayHaveValues is false for a column that the statement has added without a default.
+func (a *Alteration) mayHaveValues(n catalog.AttNum) bool {
+	return a.rewrite || a.T.MustOrdinal(n) < len(a.old.Columns) || a.T.Column(n).Missing != nil
+}
+
 // finish scans or rewrites the rows if necessary, and writes the descriptors.
 func (a *Alteration) finish() error {
 	x, t := a.Txn, a.T
@@ -294,7 +299,7 @@ func (a *Alteration) finish() error {
 		if err != nil {
 			return err
 		}
-		if !fk.NotValid {
+		if !fk.NotValid && slices.ContainsFunc(fk.Columns, a.mayHaveValues) {
 			if err := backfill.ValidateForeignKey(x.Ctx, x.Rows(), t, fk); err != nil {
 				return err
 			}

@@ -250,7 +250,7 @@ func unreferenced(x *change.Txn, parent, t *catalog.Table) error {
 func unreferencedBy(x *change.Txn, ancestor, t, from *catalog.Table, fk *catalog.ForeignKey) error {
 	ix := ancestor.IndexByOID(fk.RefIndex)
 	values := make([]types.Datum, len(fk.Columns))
-	return backfill.Scan(x.Ctx, x.Catalog.Txn(), from, func(row types.Row) error {
+	return backfill.Scan(x.Ctx, x.Catalog.Txn(), from, func(n catalog.AttNum) bool { return slices.Contains(fk.Columns, n) }, func(row types.Row) error {
 		for i, n := range fk.Columns {
 			d := row[from.MustOrdinal(n)]
 			if d.IsNull() {

@@ -173,6 +173,15 @@ func addPartition(x *change.Txn, parent, t *catalog.Table, p catalog.Partition, 
 	return x.Catalog.Put(x.Ctx, parent)
 }
 
+// inKeyOf returns a function that reports whether the partition key of parent may depend on a column of t.
+func inKeyOf(parent, t *catalog.Table) func(catalog.AttNum) bool {
+	return func(n catalog.AttNum) bool {
+		return slices.ContainsFunc(parent.Partitioning.Keys, func(k catalog.IndexColumn) bool {
+			return k.Expr != nil || parent.Column(k.Num).Name == t.Column(n).Name
+		})
+	}
+}
+
 // finder returns a function that finds the partition of parent for a row of t.
 func finder(x *change.Txn, parent, t *catalog.Table) (func(types.Row) (int, error), error) {
 	scheme, err := partitioning.Router(parent, x.Session.EvalContext())
@@ -220,7 +229,7 @@ func leavesDefault(x *change.Txn, parent, def *catalog.Table, at int) error {
 		if err != nil {
 			return err
 		}
-		return backfill.Scan(x.Ctx, x.Catalog.Txn(), leaf, func(row types.Row) error {
+		return backfill.Scan(x.Ctx, x.Catalog.Txn(), leaf, inKeyOf(parent, leaf), func(row types.Row) error {
 			got, err := find(row)
 			if err != nil || got != at {
 				return err
@@ -238,7 +247,44 @@ func verifyPartition(x *change.Txn, parent, t *catalog.Table, p catalog.Partitio
 	p.Table = t.ID
 	next := catalog.Clone(parent)
 	next.Partitioning.Partitions = slices.Insert(next.Partitioning.Partitions, at, p)
-	return x.EachLeaf(t, func(leaf *catalog.Table) error { return VerifyBounds(x, next, t, leaf) })
+	return x.EachLeaf(t, func(leaf *catalog.Table) error {
+		if next.Parent == 0 && checksProve(x, next, leaf, at) {
+			return nil
+		}
+		return VerifyBounds(x, next, t, leaf)
+	})
+}
+
+// checksProve reports whether the check constraints of leaf keep its rows in the partition of parent at a position. It knows only
+// comparisons of a single key column with constants, in types without a collation.
+func checksProve(x *change.Txn, parent, leaf *catalog.Table, at int) bool {
+	key := &parent.Partitioning.Keys[0]
+	if len(leaf.Checks) == 0 || len(parent.Partitioning.Keys) > 1 || key.Expr != nil || key.Type.CollationOf() != 0 || parent.Partitioning.Strategy == 'h' {
+		return false
+	}
+	ord := leaf.ColumnsIn(parent)[parent.MustOrdinal(key.Num)]
+	var conds []partitioning.Cond
+	for _, k := range leaf.Checks {
+		bound, err := x.BindStored(leaf, "check constraints", k.Expr.SQL)
+		if err != nil || k.NotValid || k.NotEnforced {
+			continue
+		}
+		for _, e := range expr.Conjuncts(bound[0]) {
+			if c, ok := e.(*expr.Call); ok && c.Op != nil && c.Op.Compare != expr.CmpNone && c.Op.Compare != expr.CmpNE {
+				ref, isColumn := c.Args[0].(*expr.ColumnRef)
+				if value, isConst := c.Args[1].(*expr.Const); isColumn && isConst && ref.Ordinal == ord && !value.Value.IsNull() {
+					conds = append(conds, partitioning.Cond{Op: c.Op.Compare, Values: []types.Datum{value.Value}})
+				}
+			}
+		}
+	}
+	// A default partition stands for the values that have no partition.
+	all := catalog.Clone(parent)
+	if list := &all.Partitioning.Partitions; !slices.ContainsFunc(*list, func(p catalog.Partition) bool { return p.Default }) {
+		*list = append(*list, catalog.Partition{Default: true})
+	}
+	scheme, err := partitioning.Of(all)
+	return err == nil && leaf.Columns[ord].NotNull && !slices.Contains(slices.Delete(scheme.Select(conds), at, at+1), true)
 }
 
 // VerifyBounds returns an error if a row of leaf does not belong to the partition t of parent, or to one of parent's ancestors.
@@ -249,7 +295,7 @@ func VerifyBounds(x *change.Txn, parent, t, leaf *catalog.Table) error {
 			return err
 		}
 		want := slices.IndexFunc(up.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == below.ID })
-		if err := backfill.Scan(x.Ctx, x.Catalog.Txn(), leaf, func(row types.Row) error {
+		if err := backfill.Scan(x.Ctx, x.Catalog.Txn(), leaf, inKeyOf(up, leaf), func(row types.Row) error {
 			got, err := find(row)
 			if err != nil || got == want {
 				return err
