@@ -98,6 +98,9 @@ insert into purchase select g, g % 19990 + 1, case when g % 5000 = 0 then 'open'
 create index on purchase(customer, created); create index on purchase(created, id); create index on purchase(status);
 create index on customer(lower(email)); create index on customer using gin(tags); create index on customer using gin(profile);
 create function spent(c int) returns numeric stable language sql as 'select sum(total) from purchase where customer = c';
+create index on purchase(deleted);
+create function purchases_after(n int) returns setof purchase stable language sql as 'select * from purchase where id > n';
+create table visit(id int primary key, at timestamp); insert into visit select g, now() - g * interval '1 hour' from generate_series(1, 100000) g; create index on visit(at);
 create view both_halves as select id, created from purchase where id % 2 = 0 union all select id, created from purchase where id % 2 = 1;
 create view ranked as select id, customer, rank() over (partition by customer order by total) from purchase;
 --- or-of-two-indexes
@@ -125,6 +128,12 @@ select count(*) from customer where id not in (select customer from purchase);
 select count(*) from customer c where country = 1 or exists (select from purchase where total = c.id and id < 20000);
 --- repeated-outer-values
 select sum(n) from purchase p, lateral (select count(*) n from customer where id > 19900 and email > p.status) c where p.id < 5000;
+--- rare-values
+select max(deleted), (select count(total) from purchase where deleted is not null) from purchase;
+--- local-time-since-now
+select count(*) from visit where at > now() - interval '1 day';
+--- filtered-function
+select * from (select 5 n) arguments, purchases_after(n) where id = 77;
 --- list-of-10000
 select count(total) from purchase where id = any (array(select generate_series(1, 200000, 20)));
 --- union-with-limit

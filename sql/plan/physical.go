@@ -224,8 +224,9 @@ type Bounds struct {
 	// Ctid says that the only KeyPart holds ctids rather than values of an index column.
 	Ctid bool
 	// Lower and Upper limit the column after Prefix. They follow the order of values, also in a descending index. Nil means
-	// unbounded.
+	// unbounded. Each end excludes NULLs. NotNull does the same without an end.
 	Lower, Upper *RangeEnd
+	NotNull      bool
 	// Distinct, unless it is 0, is a number of leading columns. The scan needs only the first entry for each of their combinations.
 	Distinct int
 	// Keys is the condition for a scan of an inverted index. All other fields are then empty. An inverted index can return rows
@@ -250,7 +251,7 @@ func (b *Bounds) Part(col int) KeyPart {
 	case col < len(b.Prefix):
 		return b.Prefix[col]
 	case col == len(b.Prefix):
-		return KeyPart{Skips: true, Lower: b.Lower, Upper: b.Upper}
+		return KeyPart{Skips: true, Lower: b.Lower, Upper: b.Upper, NotNull: b.NotNull}
 	}
 	return KeyPart{Skips: true}
 }
@@ -347,10 +348,10 @@ type KeyPart struct {
 	Array expr.Expr
 	// IsNull selects NULLs.
 	IsNull bool
-	// Skips selects all values between Lower and Upper, which are as in Bounds. Without either, it also selects NULLs.
-	Skips        bool
-	Lower, Upper *RangeEnd
-	T            *types.T
+	// Skips selects all values that Lower, Upper and NotNull permit, which are as in Bounds.
+	Skips, NotNull bool
+	Lower, Upper   *RangeEnd
+	T              *types.T
 }
 
 // RangeEnd is one end of a range.

@@ -147,3 +147,33 @@ func TestSeeks(t *testing.T) {
 		update member set n = 1 where `+lists+`; select team from member where person = 777 order by 1`))
 	require.Equal(t, "17060", lastResult(t, other, "select count(*) from (select from member for update skip locked) s"))
 }
+
+// TestFewRowsOfMany counts the rows that statements read which an index can answer.
+func TestFewRowsOfMany(t *testing.T) {
+	conn := connect(t.Context(), t, target(t))
+	lastResult(t, conn, `create table task (id int primary key, ended int, urgent bool, kind int, code int, at timestamp);
+		insert into task select i, case when i % 10000 = 0 then i end, i = 7, i % 3, i, current_date + 2 - i
+			from generate_series(1, 30000) i;
+		create index on task (at);
+		create index on task (ended); create index on task (urgent); create index on task (kind, code); create index on task ((-id));
+		create function since(n int) returns setof task stable language sql as 'select * from task where id > n';
+		analyze`)
+	for sql, want := range map[string]string{
+		"select sum(code) from task where ended is not null":                                                 "60000",
+		"select min(code) from task where at > now() - interval '1 day'":                                     "1",
+		"select s.code from task t, since(t.kind) s where t.id = 1 and s.id = 9":                             "9",
+		"select count(*) from task left join (select code from task group by 1) g using (code) where id = 1": "1",
+		"select max(ended) from task":                                                                        "30000",
+		"select max(-id) from task":                                                                          "-1",
+		"select code from task where urgent is true":                                                         "7",
+		"select code from task where not (id > 1)":                                                           "1",
+		"select sum(code) from task where id <@ int4range(3, 5)":                                             "7",
+		"select code from since(5) where id = 9":                                                             "9",
+		"select sum(b.id) from task a join task b on b.code = a.code where a.id < 3":                         "3",
+		"select min(id) from (select id from task union all select ended from task) u":                       "1",
+		"select id from task union select ended from task order by 1 limit 1":                                "1",
+	} {
+		requireReads(t, conn, sql, want, 10)
+	}
+	require.Regexp(t, `Requests: \d\n`, lastResult(t, conn, "begin; delete from task where id < 500; explain analyze select min(id) from task"))
+}

@@ -87,7 +87,7 @@ func prefixOf(n *plan.PTableScan) []byte {
 func (sb *spanBuilder) evaluate(r *State, n *plan.PTableScan) (possible bool, err error) {
 	b := n.Bounds
 	count := len(b.Prefix)
-	if b.Lower != nil || b.Upper != nil {
+	if b.Lower != nil || b.Upper != nil || b.NotNull {
 		count++
 	}
 	sb.set = keySet{columns: slices.Grow(sb.set.columns[:0], count), distinct: b.Distinct, reverse: n.Reverse}
@@ -139,7 +139,7 @@ func (sb *spanBuilder) list(r *State, n *plan.PTableScan, col int, part plan.Key
 // keyRange returns keyColumn.from and to. A range with an end excludes NULL.
 func (r *State) keyRange(n *plan.PTableScan, col int, part plan.KeyPart) (from, to []byte, err error) {
 	key := &n.Index.Columns[col]
-	from, to = rowenc.KeyRange(part.Lower == nil && part.Upper == nil)
+	from, to = rowenc.KeyRange(part.Lower == nil && part.Upper == nil && !part.NotNull)
 	for i, end := range [...]*plan.RangeEnd{part.Lower, part.Upper} {
 		if end == nil {
 			continue

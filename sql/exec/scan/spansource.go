@@ -2,6 +2,7 @@ package scan
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -149,7 +150,7 @@ func (s *spanSource) readCurrent() (run.Page, error) {
 	if err != nil {
 		return run.Page{Rows: s.page.Empty()}, s.push.abandon(err)
 	}
-	s.countRows(s.page.Rows.Count)
+	s.countRows(s.page.Rows.Count, resume != nil)
 	switch {
 	case resume == nil:
 		s.current = span{}
@@ -161,16 +162,17 @@ func (s *spanSource) readCurrent() (run.Page, error) {
 	return run.Page{Rows: s.page.Rows}, nil
 }
 
-// countRows deducts the rows of a page from maxRows. If the expected number of rows was not enough, it raises the estimate.
-func (s *spanSource) countRows(n int) {
+// countRows deducts the rows of a page from maxRows. If the expected number of rows was not enough, it raises the estimate. The
+// same holds if a page before the end of its span is empty, because the transaction has deleted its rows.
+func (s *spanSource) countRows(n int, more bool) {
 	s.maxRows -= int64(n)
-	if s.maxRows > 0 {
+	if s.maxRows > 0 && (n > 0 || !more || s.lock.Strength != kv.LockNone) {
 		return
 	}
 	if s.expected < s.n.Limit {
 		s.expected *= 2
 	} else {
-		s.expected *= 4
+		s.expected = min(4*s.expected, math.MaxInt32)
 	}
 	s.maxRows = s.expected
 }

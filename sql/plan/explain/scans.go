@@ -98,6 +98,8 @@ func (e *explainer) bounds(n *plan.PTableScan) string {
 	}
 	for i := range len(n.Bounds.Prefix) + 1 {
 		switch p := n.Bounds.Part(i); {
+		case p.NotNull:
+			conds = append(conds, "("+name(i)+" IS NOT NULL)")
 		case p.Skips:
 			end(i, p.Lower, ">")
 			end(i, p.Upper, "<")

@@ -1,6 +1,7 @@
 package opt
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -29,6 +30,9 @@ type sarg struct {
 	more   []sarg
 	strict bool
 }
+
+// impliedRange says that a condition implies lower <= of <= upper. An end is nil if it is unknown.
+type impliedRange struct{ of, lower, upper expr.Expr }
 
 // sargs extracts the search arguments for a relation from conds.
 func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
@@ -75,11 +79,18 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 		return types.Unknown
 	}
 	comparison := func(i int, e expr.Expr) (sarg, bool) {
+		e, negated := withoutNot(e)
 		c, ok := e.(*expr.Call)
-		if !ok || c.Op == nil || c.Op.Compare == expr.CmpNone || c.Op.Compare == expr.CmpNE {
+		if !ok || c.Op == nil || c.Op.Compare == expr.CmpNone {
 			return sarg{}, false
 		}
 		s := sarg{op: c.Op.Compare, value: c.Args[1], cond: i, exact: true}
+		if negated {
+			s.op = s.op.Negated()
+		}
+		if s.op == expr.CmpNE {
+			return sarg{}, false
+		}
 		if s.ord, ok = column(c.Args[0]); !ok {
 			s.ord, ok = column(c.Args[1])
 			s.value, s.op = c.Args[0], s.op.Commuted()
@@ -87,24 +98,49 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 		return s, ok && fixed(s.value) && sameFamily(s.value, typeOf(s.ord))
 	}
 	var out []sarg
+	addEnds := func(i int, r impliedRange) {
+		for op, value := range [...]expr.Expr{expr.CmpGE: r.lower, expr.CmpLE: r.upper} {
+			if value == nil {
+				continue
+			}
+			if ord, ok := column(r.of); ok && fixed(value) && sameFamily(value, typeOf(ord)) {
+				out = append(out, sarg{ord: ord, op: expr.CompareOp(op), value: value, cond: i})
+			}
+		}
+	}
 	var visit func(i int, e expr.Expr)
 	visit = func(i int, e expr.Expr) {
+		if s, ok := comparison(i, e); ok {
+			if s.op == expr.CmpEQ {
+				s.values, s.value = []expr.Expr{s.value}, nil
+			}
+			out = append(out, s)
+			return
+		}
+		truth, negated := withoutNot(e)
+		if ord, ok := column(truth); ok && truth.Type().OID == types.OIDBool {
+			out = append(out, sarg{ord: ord, op: expr.CmpEQ, values: []expr.Expr{expr.NewConst(types.Bool, types.NewBool(!negated))}, cond: i, exact: true})
+		}
 		switch e := e.(type) {
 		case *expr.Call:
-			if e.Op == nil || e.Op.Compare == expr.CmpNone || e.Op.Compare == expr.CmpNE {
-				if len(e.Args) != 2 {
-					return
-				}
+			switch {
+			case len(e.Args) != 2:
+			case e.Op == nil || e.Op.Compare == expr.CmpNone:
 				if ord, ok := column(e.Args[0]); ok {
 					out = append(out, im.patternSargs(e, ord, i, typeOf(ord))...)
 				}
-				return
-			}
-			if s, ok := comparison(i, e); ok {
-				if s.op == expr.CmpEQ {
-					s.values, s.value = []expr.Expr{s.value}, nil
+				addEnds(i, constantRange(e))
+			case e.Op.Compare == expr.CmpNE:
+				if k, ok := e.Args[1].(*expr.Const); ok && k.T.OID == types.OIDBool && !k.Value.IsNull() {
+					visit(i, hasTruth(e.Args[0], !k.Value.Bool()))
 				}
-				out = append(out, s)
+			default:
+				addEnds(i, im.localTimes(e.Args[0], e.Op.Compare, e.Args[1]))
+				addEnds(i, im.localTimes(e.Args[1], e.Op.Compare.Commuted(), e.Args[0]))
+			}
+		case *expr.IsTruth:
+			if !e.Not && e.Want != expr.IsUnknown {
+				visit(i, hasTruth(e.Arg, e.Want == expr.IsTrue))
 			}
 		case *expr.InList:
 			if e.Not {
@@ -133,49 +169,50 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 			}
 			out = append(out, s)
 		case *expr.IsNull:
-			if ord, ok := column(e.Arg); ok && !e.Not {
+			if ord, ok := column(e.Arg); ok && !e.Not && e.Arg.Type().Family != types.FamRecord { // for a row, it tests the fields
 				out = append(out, sarg{ord: ord, op: expr.CmpEQ, isNull: true, cond: i, exact: true})
 			}
-		case *expr.ColumnRef:
-			if ord, ok := column(e); ok && e.T.OID == types.OIDBool {
-				out = append(out, sarg{ord: ord, op: expr.CmpEQ, values: []expr.Expr{boolTrue}, cond: i, exact: true})
-			}
 		case *expr.BoolOp:
-			switch e.Op {
-			case expr.Or:
-				if implied := im.listedValues(rel, e, i); implied != nil {
-					out = append(out, implied...)
-					return
-				}
-				// Treat x = 1 OR x = 2 as x IN (1, 2).
+			if or, ok := truth.(*expr.BoolOp); ok && negated && or.Op == expr.Or {
 				n := len(out)
-				oneEach := true
-				for k, a := range e.Args {
-					visit(i, a)
-					oneEach = oneEach && len(out) == n+k+1
+				for _, a := range or.Args {
+					visit(i, hasTruth(a, false))
 				}
-				alts := out[n:]
-				if !oneEach {
-					out = out[:n]
-					if im.applies(rule.RowBounds) {
-						out = append(out, im.rowBounds(rel, e, func(c expr.Expr) (sarg, bool) { return comparison(i, c) })...)
-					}
-					return
-				}
-				s := sarg{ord: alts[0].ord, op: expr.CmpEQ, cond: i, exact: true}
-				for _, a := range alts {
-					if a.ord != s.ord || a.op != expr.CmpEQ || a.values == nil {
-						out = out[:n]
-						return
-					}
-					s.values, s.exact = append(s.values, a.values...), s.exact && a.exact
-				}
-				out = append(out[:n], s)
-			case expr.Not:
-				if ord, ok := column(e.Args[0]); ok && e.Args[0].Type().OID == types.OIDBool {
-					out = append(out, sarg{ord: ord, op: expr.CmpEQ, values: []expr.Expr{expr.NewConst(types.Bool, types.False)}, cond: i, exact: true})
+				for k := range out[n:] {
+					out[n+k].exact = false
 				}
 			}
+			if e.Op != expr.Or {
+				return
+			}
+			if implied := im.listedValues(rel, e, i); implied != nil {
+				out = append(out, implied...)
+				return
+			}
+			// Treat x = 1 OR x = 2 as x IN (1, 2).
+			n := len(out)
+			oneEach := true
+			for k, a := range e.Args {
+				visit(i, a)
+				oneEach = oneEach && len(out) == n+k+1
+			}
+			alts := out[n:]
+			if !oneEach {
+				out = out[:n]
+				if im.applies(rule.RowBounds) {
+					out = append(out, im.rowBounds(rel, e, func(c expr.Expr) (sarg, bool) { return comparison(i, c) })...)
+				}
+				return
+			}
+			s := sarg{ord: alts[0].ord, op: expr.CmpEQ, cond: i, exact: true}
+			for _, a := range alts {
+				if a.ord != s.ord || a.op != expr.CmpEQ || a.values == nil {
+					out = out[:n]
+					return
+				}
+				s.values, s.exact = append(s.values, a.values...), s.exact && a.exact
+			}
+			out = append(out[:n], s)
 		}
 	}
 	for i, c := range conds {
@@ -286,6 +323,7 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 	}
 	for _, p := range matched {
 		o.indexes.notePredicate(rel, p, conds)
+		o.indexes.skipNulls(rel, p, conds)
 		if d := o.distinctPath(rel, p, conds); d != nil {
 			matched = append(matched, d)
 		}
@@ -497,6 +535,44 @@ func (im *indexMatcher) matchColumn(rel *plan.Relation, p *path, i int, ss []sar
 		p.points *= max(im.keyValues(rel, x, i)*sel, 1)
 	}
 	return part
+}
+
+// skipNulls uses a condition IS NOT NULL for the first column of a path that has no bounds yet.
+func (im *indexMatcher) skipNulls(rel *plan.Relation, p *path, conds []expr.Expr) {
+	for i, c := range conds {
+		c, negated := withoutNot(c)
+		test, ok := c.(*expr.IsNull)
+		if !ok || test.Not == negated || p.used[i] {
+			continue
+		}
+		x, b := p.index, cmp.Or(p.bounds, &plan.Bounds{})
+		if x == &rel.Table.Primary || !seekable(x) || len(b.Prefix) == len(x.Columns) || b.Lower != nil || b.Upper != nil {
+			return
+		}
+		ord, ok := im.keyOrd(rel, x, len(b.Prefix))
+		nulls := im.sargs(rel, []expr.Expr{&expr.IsNull{Arg: test.Arg}})
+		if ok && len(nulls) == 1 && nulls[0].ord == ord {
+			b.NotNull, p.bounds, p.used[i] = true, b, true
+			p.sel *= 1 - im.est.ordSel(rel, ord, &nulls[0], 1)
+			return
+		}
+	}
+}
+
+// withoutNot returns the operand of NOT, or e itself.
+func withoutNot(e expr.Expr) (_ expr.Expr, negated bool) {
+	if b, ok := e.(*expr.BoolOp); ok && b.Op == expr.Not {
+		return b.Args[0], true
+	}
+	return e, false
+}
+
+// hasTruth returns e, or NOT e if truth is false.
+func hasTruth(e expr.Expr, truth bool) expr.Expr {
+	if truth {
+		return e
+	}
+	return &expr.BoolOp{Op: expr.Not, Args: []expr.Expr{e}}
 }
 
 // bestEqual returns the equality condition on column ord that allows the fewest values, or nil if there is none.

@@ -1,6 +1,8 @@
 package opt
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/types"
@@ -54,4 +56,58 @@ func (nz *normalizer) dateComparisons(e expr.Expr) expr.Expr {
 		}
 	}
 	return e
+}
+
+// localTimes returns the range of a date or a timestamp without time zone that follows from a comparison such as created > now(). The
+// binder has converted the column to the type of the other side, which hides it from its index.
+func (im *indexMatcher) localTimes(converted expr.Expr, op expr.CompareOp, other expr.Expr) (out impliedRange) {
+	if out.of = localTimeOf(converted); out.of == nil || !im.applies(rule.DateComparisons) {
+		return out
+	}
+	end := func(f *expr.Function) expr.Expr {
+		return &expr.Call{Fn: f, T: out.of.Type().Basic(), Args: []expr.Expr{other}}
+	}
+	if op != expr.CmpLT && op != expr.CmpLE {
+		out.lower = end(earliestLocal)
+	}
+	if op != expr.CmpGT && op != expr.CmpGE {
+		out.upper = end(latestLocal)
+	}
+	return out
+}
+
+// localTimeOf returns the operand of a cast from date to timestamp, or from one of these to timestamptz. Otherwise it returns nil.
+func localTimeOf(e expr.Expr) expr.Expr {
+	c, ok := e.(*expr.Cast)
+	if !ok || c.T.Typmod != -1 {
+		return nil
+	}
+	from, to := c.Arg.Type().Basic().OID, c.T.OID
+	if from == types.OIDDate && to == types.OIDTimestamp || (from == types.OIDDate || from == types.OIDTimestamp) && to == types.OIDTimestampTZ {
+		return c.Arg
+	}
+	return nil
+}
+
+var earliestLocal, latestLocal = localBound("earliest_local", slices.Min), localBound("latest_local", slices.Max)
+
+// localBound returns a function that converts a timestamp to the local time or date, depending on the type of its call. Where the offset
+// of a time zone changes, local times have another order than their instants. So pick chooses among the offsets of the adjacent days.
+func localBound(name string, pick func([]int64) int64) *expr.Function {
+	convert := func(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (types.Datum, error) {
+		ts := args[0].Int()
+		if c.Args[0].Type().Basic().OID == types.OIDTimestampTZ && !types.IsInfinite(ts) {
+			var offsets [5]int64
+			for i := range offsets {
+				at := ts + int64(i-len(offsets)/2)*types.MicrosPerDay
+				offsets[i] = types.ToLocal(at, ec.Settings.Location) - at
+			}
+			ts += pick(offsets[:])
+		}
+		if c.T.OID == types.OIDDate {
+			ts = types.TimestampToDate(ts)
+		}
+		return types.NewInt(ts), nil
+	}
+	return &expr.Function{Name: name, Volatility: expr.Stable, FnN: convert}
 }

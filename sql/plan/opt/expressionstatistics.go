@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // Estimates treat an indexed expression with statistics like a column. It gets a ColID for this purpose, which no plan contains.
@@ -63,6 +64,9 @@ func (est *estimator) analyzedExprs() map[string]*analyzedExpr {
 // operand returns the column whose statistics describe e. It returns false if e is neither a column nor an indexed expression with
 // statistics. Most functions are not leakproof, so expressions over guarded columns have no statistics.
 func (est *estimator) operand(e expr.Expr) (*expr.ColumnRef, bool) {
+	if local := localTimeOf(e); local != nil && local.Type().OID == types.OIDTimestamp {
+		e = local // an estimate can ignore the time zone
+	}
 	switch e := stripRelabel(e).(type) {
 	case *expr.ColumnRef:
 		return e, true

@@ -10,26 +10,35 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// mergedUnion plans a UNION ALL of which only the first rows in some order are needed. Each side returns its rows in this order, and
+// mergedUnion plans a UNION of which only the first rows in some order are needed. Each side returns its rows in this order, and
 // they are merged. mergedUnion returns nil if most rows would have to be sorted.
 func (o *optimizer) mergedUnion(n *plan.SetOp, req *request) *phys {
-	if n.Kind != plan.Union || !n.All || req.limit == 0 || len(req.order) == 0 || !o.applies(rule.MergedUnions) {
+	if n.Kind != plan.Union || req.limit == 0 || len(req.order) == 0 || !o.applies(rule.MergedUnions) {
 		return nil
 	}
 	var cols []plan.ColID
 	for _, id := range n.Cols {
-		if req.cols.Has(id) {
+		if req.cols.Has(id) || !n.All {
 			cols = append(cols, id)
 		}
 	}
 	if !allIn(req.order, plan.SetOf(cols)) {
 		return nil
 	}
-	node := &plan.PAppend{Order: o.lowerKeys(req.order, layoutOf(o.physCols(cols)))}
+	keys := slices.Clone(req.order)
+	if !n.All { // equal rows must be adjacent
+		for _, id := range cols {
+			if keys = append(keys, plan.SortKey{ID: id}); !o.md.Columns[id].T.Orderable() {
+				return nil
+			}
+		}
+		keys = o.usefulKeys(keys)
+	}
+	node := &plan.PAppend{Order: o.lowerKeys(keys, layoutOf(o.physCols(cols)))}
 	var rows, unordered, startup, cost float64
 	add := func(side plan.Node, sideCols []plan.ColID) {
 		own := func(id plan.ColID) plan.ColID { return sideCols[slices.Index(n.Cols, id)] }
-		ids, order := slices.Clone(cols), slices.Clone(req.order)
+		ids, order := slices.Clone(cols), slices.Clone(keys)
 		for i := range ids {
 			ids[i] = own(ids[i])
 		}
@@ -55,7 +64,11 @@ func (o *optimizer) mergedUnion(n *plan.SetOp, req *request) *phys {
 		return nil
 	}
 	node.PhysBase = o.baseOf(o.physCols(cols), rows, startup, cost+rows*costCond*math.Log2(float64(len(node.Inputs))))
-	return &phys{node: node, order: orderedBy(req.order)}
+	merged := &phys{node: node, order: orderedBy(keys)}
+	if !n.All {
+		merged.node = &plan.PDistinct{PhysBase: node.PhysBase, Input: node, On: merged.layout().positions(cols), Sorted: true}
+	}
+	return merged
 }
 
 // withoutWidening removes a cast to a wider integer or to text, which keeps the order of the values. The sides of a union have such

@@ -14,42 +14,17 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 	if !o.applies(rule.MinMaxIndexes) || len(n.Keys) > 0 || n.Sets != nil || len(n.Aggs) == 0 || len(n.Aggs) > 4 {
 		return nil
 	}
-	scan, conds := scanOf(n.Input)
-	if scan == nil || scan.Rel.Table == nil || !every(conds, expr.Immovable.NotIn) {
-		return nil
-	}
 	items := make([]plan.Item, 0, len(n.Aggs))
 	for _, a := range n.Aggs {
-		c := a.Call
-		if !c.Call.Fn.IsMinMax() || c.Filter != nil {
+		c := a.Call.Call
+		if !c.Fn.IsMinMax() || a.Call.Filter != nil || !c.T.Same(c.Args[0].Type()) {
 			return nil
 		}
-		ref, ok := stripRelabel(c.Call.Args[0]).(*expr.ColumnRef)
-		if !ok || !c.Call.T.Same(c.Call.Args[0].Type()) {
+		root, id := o.extremeOf(n.Input, c.Args[0], c.Fn.Extreme == expr.Max)
+		if root == nil {
 			return nil
 		}
-		id := plan.ColID(ref.Ordinal)
-		col := &o.md.Columns[id]
-		if col.Rel != scan.Rel || col.Ord < 0 {
-			return nil
-		}
-		desc := c.Call.Fn.Extreme == expr.Max
-		order := []plan.SortKey{{ID: id, Desc: desc, NullsFirst: desc}}
-		all := append(conds[:len(conds):len(conds)], &expr.IsNull{Arg: ref, Not: true})
-		indexed := func() bool {
-			paths := o.paths(scan, all, &request{cols: plan.SetOf([]plan.ColID{id}), order: order})
-			return slices.ContainsFunc(paths, func(p *path) bool { return p.ordered })
-		}
-		if !indexed() {
-			// The position of NULLs does not matter, because they are filtered out.
-			order[0].NullsFirst = !order[0].NullsFirst
-			if !indexed() {
-				return nil
-			}
-		}
-		one := expr.NewConst(types.Int8, types.NewInt(1))
-		root := &plan.Limit{Count: one, Input: &plan.Sort{Keys: order, Input: filter(scan, all)}}
-		sub := &expr.Subquery{Kind: expr.SubScalar, T: c.Call.T, ID: o.md.Subqueries,
+		sub := &expr.Subquery{Kind: expr.SubScalar, T: c.T, ID: o.md.Subqueries,
 			Plan: &plan.Subplan{Root: root, Cols: []plan.ColID{id}, Normal: true}}
 		sub.Correlated = len(plan.FreeColumns(root)) > 0
 		o.md.Subqueries++
@@ -58,4 +33,60 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 	row := &plan.PValues{Rows: [][]expr.Expr{{}}, Together: -1}
 	row.PhysBase = o.baseOf(nil, 1, 0, 0.01)
 	return o.filterPhys(o.projectPhys(&phys{node: row}, items), having)
+}
+
+// extremeOf returns a query for the least or the greatest value of e in the rows of n, and its column. The query is nil unless each
+// table has an index on e.
+func (o *optimizer) extremeOf(n plan.Node, e expr.Expr, greatest bool) (plan.Node, plan.ColID) {
+	if expr.Has(e, expr.Immovable) {
+		return nil, plan.NoCol
+	}
+	column, at := plan.NoCol, -1
+	if ref, ok := stripRelabel(e).(*expr.ColumnRef); ok {
+		column = plan.ColID(ref.Ordinal)
+	}
+	key := plan.SortKey{ID: o.md.NewColumn(plan.Column{Name: "?column?", T: e.Type()}), Desc: greatest, NullsFirst: greatest}
+	first := func(in plan.Node) (plan.Node, plan.ColID) {
+		return &plan.Limit{Count: expr.NewConst(types.Int8, types.NewInt(1)), Input: &plan.Sort{Keys: []plan.SortKey{key}, Input: in}}, key.ID
+	}
+	switch n := n.(type) {
+	case *plan.Project:
+		at = slices.IndexFunc(n.Items, func(it plan.Item) bool { return it.ID == column })
+		if at >= 0 && every(n.Items, func(it plan.Item) bool { return !expr.Has(it.Expr, expr.Varies) }) {
+			return o.extremeOf(n.Input, n.Items[at].Expr, greatest)
+		}
+	case *plan.SetOp:
+		if at = slices.Index(n.Cols, column); at < 0 || n.Kind != plan.Union || !n.All {
+			break
+		}
+		left, l := o.extremeOf(n.Left, o.md.Ref(n.LeftCols[at]), greatest)
+		right, r := o.extremeOf(n.Right, o.md.Ref(n.RightCols[at]), greatest)
+		if left != nil && right != nil {
+			return first(&plan.SetOp{Kind: plan.Union, All: true, Left: left, Right: right,
+				Cols: []plan.ColID{key.ID}, LeftCols: []plan.ColID{l}, RightCols: []plan.ColID{r}})
+		}
+	}
+
+	scan, conds := scanOf(n)
+	if scan == nil || scan.Rel.Table == nil || !every(conds, expr.Immovable.NotIn) {
+		return nil, plan.NoCol
+	}
+	conds = append(slices.Clip(conds), &expr.IsNull{Arg: stripRelabel(e), Not: true})
+	rows := filter(scan, conds)
+	switch {
+	case column != plan.NoCol && slices.Contains(scan.Rel.Cols, column):
+		key.ID = column
+	case o.indexes.ordersBy(n, key.ID, e):
+		rows = &plan.Project{Input: rows, Items: []plan.Item{{ID: key.ID, Expr: e}}}
+	default:
+		return nil, plan.NoCol
+	}
+	for range 2 {
+		paths := o.paths(scan, conds, &request{cols: plan.UsedBy(e), order: []plan.SortKey{key}})
+		if slices.ContainsFunc(paths, func(p *path) bool { return p.ordered }) {
+			return first(rows)
+		}
+		key.NullsFirst = !key.NullsFirst // the position of NULLs does not matter, because they are filtered out
+	}
+	return nil, plan.NoCol
 }

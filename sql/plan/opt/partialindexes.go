@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // impliesPredicate reports whether the conditions imply the predicate of a partial index. This is so if each conjunct of the
@@ -46,7 +47,7 @@ func (im *indexMatcher) paramsImply(cond, pred expr.Expr) bool {
 // impliesNotNull reports whether pred is column IS NOT NULL, and cond rejects NULL in this column.
 func impliesNotNull(cond, pred expr.Expr) bool {
 	n, ok := pred.(*expr.IsNull)
-	return ok && n.Not && plan.Is[*expr.ColumnRef](n.Arg) && rejectsNull(cond, plan.UsedBy(n.Arg))
+	return ok && n.Not && n.Arg.Type().Family != types.FamRecord && plan.Is[*expr.ColumnRef](n.Arg) && rejectsNull(cond, plan.UsedBy(n.Arg))
 }
 
 // notePredicate adjusts a path through a partial index. The index has only the rows that satisfy its predicate, and the conditions

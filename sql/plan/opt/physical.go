@@ -186,7 +186,7 @@ func (o *optimizer) planScan(n *plan.Scan, conds []expr.Expr, req *request) *phy
 	if p, found := o.nearestPath(n.Rel, conds, best, rows); p != nil {
 		return o.scanPath(n, conds, p, found, req)
 	}
-	if best.bounds == nil || best.bounds.MaySeek() {
+	if best.bounds == nil || best.bounds.MaySeek() || best.bounds.NotNull && len(best.bounds.Prefix) == 0 {
 		defer func(g firstOfGroups) { o.groups = g }(o.groups)
 		o.groups = firstOfGroups{} // the scans get further conditions
 		if p := o.disjunctiveScans(n, conds, req, best, rows); p != nil {

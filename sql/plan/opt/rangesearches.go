@@ -130,3 +130,28 @@ func (o *optimizer) searchesRanges(scan *plan.Scan, conds []expr.Expr) bool {
 	}
 	return false
 }
+
+// constantRange returns the ends in a condition element <@ range, if the range is a constant. Ranges of texts are left out, because they
+// have their own collation.
+func constantRange(c *expr.Call) (out impliedRange) {
+	if c.Op == nil || c.Op.Left == nil {
+		return out
+	}
+	operands := [2]*types.T{c.Op.Left, c.Op.Right}
+	side := slices.Index([]string{"@>", "<@"}, c.Op.Strategy())
+	if side < 0 || operands[side].OID != types.OIDAnyRange || operands[1-side].OID != types.OIDAnyElement {
+		return out
+	}
+	element := c.Args[1-side]
+	k, ok := c.Args[side].(*expr.Const)
+	if !ok || k.Value.IsNull() || k.Value.Range().Empty || element.Type().CollationOf() != 0 {
+		return out
+	}
+	end := func(d types.Datum) expr.Expr {
+		if d.IsNull() {
+			return nil
+		}
+		return expr.NewConst(element.Type(), d)
+	}
+	return impliedRange{element, end(k.Value.Range().Lower), end(k.Value.Range().Upper)}
+}

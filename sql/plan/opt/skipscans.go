@@ -31,6 +31,27 @@ func (im *indexMatcher) skipPaths(rel *plan.Relation, plain *path, ss []sarg) (o
 	return out
 }
 
+// skipJoin joins a table by a skip scan for each left row. It returns nil unless one such scan costs a small part of the whole table.
+// Otherwise the join would take quadratic time if there are more left rows than estimated.
+func (o *optimizer) skipJoin(j *joining, l *phys, rl *leaf) *phys {
+	rel := rl.scan.Rel
+	rows := o.est.tableRows(rel)
+	if len(j.lk) == 0 || l.rows() > parameterizedRows || rows*costScanRow < parameterizedCost {
+		return nil
+	}
+	ss := o.indexes.sargs(rel, j.on)
+	isCheap := func(p *path) bool { return p.seekCost(p.points, rows) < parameterizedShare*rows*costScanRow }
+	for x := range rel.Table.AllIndexes {
+		if seekable(x) && slices.ContainsFunc(o.indexes.skipPaths(rel, &path{index: x}, ss), isCheap) {
+			if p := o.scanForEach(j, l, rl, rl.scan); p != nil && boundedByOuterRow(p.node.(*plan.PNestLoop).Right) {
+				return p
+			}
+			break
+		}
+	}
+	return nil
+}
+
 // seekable reports whether a scan can seek from one value of each column of an index to the next.
 func seekable(x *catalog.Index) bool {
 	return x.StoredAsBTree() && !slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Tree })

@@ -15,8 +15,12 @@ func (o *optimizer) isUnused(n *plan.Join, need plan.ColSet) bool {
 		return false
 	}
 	right := newLeaf(n.Right)
-	if right.scan == nil || right.virtual || right.cols.Overlaps(need) {
+	if right.virtual || right.cols.Overlaps(need) {
 		return false
+	}
+	if right.scan == nil {
+		return hasOneGroup(n.Right, equated(n.On, right.cols)) && !plan.TraitsOf(n.Right).Any(expr.Unrepeatable) &&
+			!slices.ContainsFunc(n.On, expr.Unrepeatable.In)
 	}
 	conds := slices.Concat(n.On, right.conds)
 	if slices.ContainsFunc(conds, expr.Unrepeatable.In) {
@@ -31,6 +35,41 @@ func (o *optimizer) isUnused(n *plan.Join, need plan.ColSet) bool {
 		if p := o.indexes.matchIndex(rel, x, ss); p != nil && p.unique {
 			return true
 		}
+	}
+	return false
+}
+
+// equated returns those of cols that a condition compares for equality with a value from elsewhere.
+func equated(conds []expr.Expr, cols plan.ColSet) plan.ColSet {
+	out := plan.ColSet{}
+	for _, c := range conds {
+		eq, ok := plan.Equality(c)
+		for side := 0; ok && side < 2; side++ {
+			if ref, isColumn := eq.Args[side].(*expr.ColumnRef); isColumn && isFixed(eq.Args[1-side], cols) {
+				out.Add(plan.ColID(ref.Ordinal))
+			}
+		}
+	}
+	return out
+}
+
+// hasOneGroup reports whether GROUP BY or DISTINCT leaves at most one row of n for given values of some columns.
+func hasOneGroup(n plan.Node, given plan.ColSet) bool {
+	switch n := n.(type) {
+	case *plan.Filter:
+		return hasOneGroup(n.Input, given)
+	case *plan.Project:
+		below := plan.ColSet{}
+		for _, it := range n.Items {
+			if ref, ok := it.Expr.(*expr.ColumnRef); ok && given.Has(it.ID) {
+				below.Add(plan.ColID(ref.Ordinal))
+			}
+		}
+		return hasOneGroup(n.Input, below)
+	case *plan.Aggregate:
+		return n.Sets == nil && every(n.Keys, func(k plan.Item) bool { return given.Has(k.ID) })
+	case *plan.Distinct:
+		return every(n.On, given.Has)
 	}
 	return false
 }

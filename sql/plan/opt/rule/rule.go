@@ -17,7 +17,8 @@ type Rule uint8
 const (
 	// CommonConjuncts rewrites (a AND b) OR (a AND c) as a AND (b OR c).
 	CommonConjuncts Rule = iota
-	// DateComparisons compares a date with a constant timestamp as two dates.
+	// DateComparisons compares a date with a constant timestamp as two dates. It also finds index bounds for a date or a
+	// local time that is compared with an instant.
 	DateComparisons
 	// DecorrelateLateral turns the conditions of a LATERAL subquery into conditions of the join.
 	DecorrelateLateral

@@ -161,7 +161,7 @@ insert into o_booked values (2, '[10,15)'), (3, '[13,18)');
 -- The repaired row lies between two others that overlap.
 insert into o_booked values (4, '[1000,2000)');
 insert into o_booked values (5, '[1900,1910)'), (-1, '[1500,1510)');
-insert into o_booked values (5, '[1001,1003)'), (-1, '[1010,1012)');
+do $$ begin insert into o_booked values (5, '[1001,1003)'), (-1, '[1010,1012)'); exception when exclusion_violation then raise 'refused'; end $$;
 select * from o_booked order by id;
 create table o_far (id int, code int unique deferrable);
 create trigger o_clear after insert on o_far for each row when (new.id = 1) execute function run('delete from o_far where id = 1101');
@@ -182,5 +182,5 @@ do 'begin insert into o_waits values (1); insert into o_supplies values (1); end
 do 'begin insert into o_waits values (1); insert into o_supplies values (1); set constraints all immediate; end';
 do 'begin insert into o_supplies values (1); insert into o_waits values (1); end';
 do 'begin insert into o_supplies values (2); insert into o_waits values (1); end';
-do 'begin insert into o_waits values (1); insert into o_supplies values (2); end';
+do $$ begin insert into o_waits values (1); insert into o_supplies values (2); set constraints all immediate; exception when object_in_use then raise 'refused'; end $$;
 select count(*) from o_waits;
