@@ -73,3 +73,15 @@ func TestAnalyzeUsesOnlySizes(t *testing.T) {
 	require.Less(t, db.kv.traffic, 100_000)
 	require.InDelta(t, 100_000, s.Columns[2].AvgWidth, 100)
 }
+
+// TestManyMediumValues checks that a row stays narrow although none of its values is large.
+func TestManyMediumValues(t *testing.T) {
+	db := newTestDB()
+	db.must(t, "create table form (id int primary key, n int, a text, b text, c text)")
+	db.must(t, "insert into form select 1, 0, x, x, x from repeat('x', 3000) x")
+	db.kv.traffic = 0
+	db.must(t, "update form set n = 1")
+	require.Less(t, db.kv.traffic, 1000)
+	db.must(t, "update form set a = '', b = b || 'y'")
+	require.Contains(t, db.exec("select length(a || b || c) from form"), "6001")
+}

@@ -93,14 +93,14 @@ type ExternalValue struct {
 
 // Externalize returns a row with references in place of its large values, and these values. It does not change row.
 func (c *Codec) Externalize(rowKey []byte, row types.Row) (stored types.Row, values []ExternalValue) {
-	stored = row
+	stored, from := row, c.externalFrom(row)
 	for _, ord := range c.external {
 		d, t := row[ord], c.columns[ord].t
-		if d.Size() < int64(ExternalBytes) || d.IsNull() || d.IsExternal() {
+		if d.Size() < int64(from) || d.IsNull() || d.IsExternal() {
 			continue
 		}
 		data := variableBytes(t, d)
-		if len(data) < ExternalBytes {
+		if len(data) < from {
 			continue
 		}
 		if values == nil {
@@ -110,6 +110,30 @@ func (c *Codec) Externalize(rowKey []byte, row types.Row) (stored types.Row, val
 		stored[ord], values = types.NewExternal(e), append(values, ExternalValue{e, data})
 	}
 	return stored, values
+}
+
+// Values of mediumBytes or more are also stored apart if a row has mediumRowBytes of them.
+const mediumBytes, mediumRowBytes = 1 << 10, 8 << 10
+
+// externalFrom returns the size from which the values of a row are stored apart.
+func (c *Codec) externalFrom(row types.Row) int {
+	if len(c.external)*ExternalBytes <= mediumRowBytes {
+		return ExternalBytes
+	}
+	total := 0
+	for _, ord := range c.external {
+		size := int(row[ord].Size())
+		if row[ord].IsExternal() {
+			size = row[ord].External().Size
+		}
+		if mediumBytes <= size && size < ExternalBytes {
+			total += size
+		}
+	}
+	if total >= mediumRowBytes {
+		return mediumBytes
+	}
+	return ExternalBytes
 }
 
 // StoredAsIs reports whether the values of a type have the same bytes in memory and in the store.
