@@ -226,8 +226,8 @@ func (a applyTriggers) Wants(e *write.TriggerEvent) (wants bool, err error) {
 	return wants, err
 }
 
-func (a applyTriggers) Reads(t *catalog.Table, g *catalog.Trigger, ord int) bool {
-	return a.next.Reads(t, g, ord)
+func (a applyTriggers) Reads(e *write.TriggerEvent, ord int) bool {
+	return a.next.Reads(e, ord)
 }
 
 func (a applyTriggers) Fire(e *write.TriggerEvent) (row types.Row, err error) {

@@ -42,15 +42,13 @@ type Plan struct {
 	noRowSecurity bool
 	// replica is whether session_replication_role was replica. Rules depend on it.
 	replica bool
-	// literals has the settings with which dates and times were read.
-	literals types.LiteralSettings
+	// literals is the start for later plans of a prepared statement.
+	literals *types.Literals
 	// SearchPath is the setting with which names were resolved.
 	SearchPath []string
 	// tempSchema is the schema of temporary tables that the session had at that time.
 	tempSchema catalog.ID
 	Params     []*types.T
-	// labels are the enum labels in the literals of the statement.
-	labels types.Labels
 	// Columns is nil if the statement returns no rows.
 	Columns []session.Column
 	// serial identifies the plan on its node. bytes is its memory, as estimated from its text.

@@ -1,10 +1,8 @@
 package query
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -243,13 +241,13 @@ func (pl *Planner) Refit(st ast.Statement, c *Plan, params []types.Datum, answer
 // PostgreSQL, they are read with the present settings once a table or the search path has changed. A plan with old values is not cached,
 // because its text means something else in a new statement.
 func (pl *Planner) Recompile(st *parser.Statement, declared []*types.T, old *Plan) (*Plan, error) {
-	if vars := pl.state.Vars; !old.literals.Equal(vars.Conversion.ForLiterals()) && slices.Equal(old.SearchPath, vars.SearchPath) {
+	if vars := pl.state.Vars; !old.literals.Agrees(&vars.Conversion) && slices.Equal(old.SearchPath, vars.SearchPath) {
 		if c, err := pl.replan(st.AST, old, declared, nil, nil); err == nil && slices.Equal(c.Plan.Tables, old.Plan.Tables) {
 			return c, nil
 		}
 	}
 	c, err := pl.Compile(st, declared)
-	if len(old.labels) > 0 && sqlstate.CodeOf(err) == sqlstate.InvalidTextRepresentation { // a label may have been renamed
+	if old.literals.HasLabels() && sqlstate.CodeOf(err) == sqlstate.InvalidTextRepresentation { // a label may have been renamed
 		return pl.replan(st.AST, old, declared, nil, nil)
 	}
 	return c, err
@@ -258,8 +256,7 @@ func (pl *Planner) Recompile(st *parser.Statement, declared []*types.T, old *Pla
 func (pl *Planner) replan(st ast.Statement, c *Plan, params []*types.T, values []types.Datum, answers plan.Answers) (*Plan, error) {
 	coll := pl.state.Catalog()
 	pc := pl.Context(coll, params)
-	pc.ImplicitCasts, pc.ParamValues, pc.Answers = true, values, answers
-	pc.Labels, pc.Literals = c.labels, &c.literals
+	pc.ImplicitCasts, pc.ParamValues, pc.Answers, pc.Literals = true, values, answers, c.literals
 	next, err := pl.Optimize(coll, pc, st)
 	if err == nil && c.Call {
 		next.Call, next.Columns = true, c.Columns
@@ -305,11 +302,10 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 	reads, stop := catalog.RecordReads(coll)
 	defer stop()
 	catalog.RecordTypes(coll, pc.ParamTypes)
-	labels, conversion := types.Labels{}, pc.Eval.Settings
-	maps.Copy(labels, pc.Labels)
-	outerLabels, outerLiterals := conversion.Labels, conversion.Literals
-	defer func() { conversion.Labels, conversion.Literals = outerLabels, outerLiterals }()
-	conversion.Labels, conversion.Literals = labels, pc.Literals
+	conversion := pc.Eval.Settings
+	literals := types.NewLiterals(conversion, pc.Literals)
+	defer func(outer *types.Literals) { conversion.Literals = outer }(conversion.Literals)
+	conversion.Literals = literals
 	if _, query := st.(*ast.Select); query && coll.Locks.ReadsOutdated() {
 		pc.Catalog.Relations = asFirstRead{pc.Catalog.Relations, &coll.Locks}
 	}
@@ -332,9 +328,8 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 		Plan: physical, reads: reads, epoch: generation + statistics, serial: pl.node.serials.Add(1), bytes: planCacheBytes / planCacheSize,
 		private: coll.Private() || pl.state.Txn.AsOf != 0 || physical.ReadsPast() || pl.state.Vars.NoUserCode,
 		user:    pl.state.UserID, noRowSecurity: pl.state.Vars.NoRowSecurity, replica: pl.state.Vars.Planner.Replica,
-		literals:   *cmp.Or(pc.Literals, new(conversion.ForLiterals())),
 		tempSchema: pl.state.Temp.Schema, SearchPath: pl.state.Vars.SearchPath, Params: physical.Params, Columns: ResultColumns(physical.Result),
-		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), labels: labels,
+		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), literals: literals,
 	}
 	c.generation.Store(generation)
 	c.statistics.Store(statistics)

@@ -46,7 +46,7 @@ func (h RoutinePlanner) Choose(p routine.Plan, values []types.Datum, st ast.Stat
 	generic := p.(*Plan)
 	c, _, err := h.planner.ChoosePlan(generic, values, func(answers plan.Answers) (*Plan, error) {
 		pc := binder.Context(h.PlanContext())
-		pc.Literals = &generic.literals
+		pc.Literals = generic.literals
 		if pc.Answers = answers; answers == nil {
 			for _, v := range values {
 				pc.ParamValues = append(pc.ParamValues, v.Clone())

@@ -1,6 +1,7 @@
 package routine
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -73,7 +74,7 @@ func (c *triggerProgram) withVirtual(ec *expr.EvalContext, row types.Row) (full 
 
 // codeOf returns the function of a trigger and its program.
 func (r *Runner) codeOf(e *write.TriggerEvent) (*catalog.Function, *triggerProgram, error) {
-	f := r.host.FunctionOf(e.Trigger)
+	f := cmp.Or(e.Function, r.host.FunctionOf(e.Trigger))
 	if f == nil {
 		return nil, nil, sqlstate.New(sqlstate.UndefinedFunction, "function %d of trigger %q does not exist", e.Trigger.Function, e.Trigger.Name)
 	}
@@ -83,11 +84,6 @@ func (r *Runner) codeOf(e *write.TriggerEvent) (*catalog.Function, *triggerProgr
 
 // records returns the variables of bind.TriggerParams.
 func (c *triggerProgram) records(e *write.TriggerEvent) ([]binding, error) {
-	for ord, d := range e.Old {
-		if d.IsExternal() && c.used.has(ord) {
-			return nil, sqlstate.New(sqlstate.SerializationFailure, "the function of trigger %q has changed during the statement", e.Trigger.Name)
-		}
-	}
 	vars := []binding{record("new", c.row, e.Table, e.Row), record("old", c.row, e.Table, e.Old)}
 	if !c.system {
 		return vars, nil
@@ -111,8 +107,9 @@ func (c *triggerProgram) records(e *write.TriggerEvent) ([]binding, error) {
 }
 
 // Reads implements write.Triggers.
-func (r *Runner) Reads(t *catalog.Table, g *catalog.Trigger, ord int) bool {
-	_, code, err := r.codeOf(&write.TriggerEvent{Table: t, Trigger: g})
+func (r *Runner) Reads(e *write.TriggerEvent, ord int) bool {
+	f, code, err := r.codeOf(e)
+	e.Function = f
 	return err == nil && (ord == plan.XminOrd && code.xmin || ord >= 0 && code.used.has(ord)) // Fire returns the error
 }
 

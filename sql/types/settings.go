@@ -1,6 +1,7 @@
 package types
 
 import (
+	"maps"
 	"time"
 
 	"github.com/spanlite/spanlite/sql/types/charset"
@@ -64,17 +65,50 @@ type Settings struct {
 	Domains Domains
 	// Casts finds user-defined casts while a statement is bound (expr.Casts). It is nil at all other times.
 	Casts any
-	// Labels is set while a statement is planned, and nil at all other times.
-	Labels Labels
-	// Literals, if not nil, replaces some of the settings in ParseLiteral. It is set only while a statement is planned.
-	Literals *LiteralSettings
+	// Literals is set while a statement is planned, and nil at all other times.
+	Literals *Literals
 	// Meter limits the time and memory of conversions. If it is nil, only the size of each value and the heap limit them.
 	Meter *Meter
 }
 
-// Labels has the enum labels that the literals of a statement contain, with their Order. Input adds to it. Input also looks up unknown
-// labels in it, so that a prepared statement keeps its meaning after a label is renamed.
-type Labels map[labelOf]int64
+// Literals has what decides the values of a statement's literals. Each plan of a prepared statement begins with a copy of the last one, so
+// that the statement keeps its meaning after a setting has changed or a label has been renamed.
+type Literals struct {
+	dateInput
+	// labels has the enum labels that input has found, with their Order. Input also looks up unknown labels in it.
+	labels map[labelOf]int64
+}
+
+// NewLiterals returns a copy of earlier, or the present settings if that is nil.
+func NewLiterals(s *Settings, earlier *Literals) *Literals {
+	l := &Literals{dateInputOf(s), map[labelOf]int64{}}
+	if earlier != nil {
+		l.dateInput = earlier.dateInput
+		maps.Copy(l.labels, earlier.labels)
+	}
+	return l
+}
+
+// HasLabels reports whether a literal contains the label of an enum.
+func (l *Literals) HasLabels() bool { return len(l.labels) > 0 }
+
+// Agrees reports whether s gives dates and times the same values as l.
+func (l *Literals) Agrees(s *Settings) bool {
+	return l.order == s.DateOrder && l.intervals == s.IntervalStyle && l.location.String() == s.Location.String()
+}
+
+// dateInput has the settings for the input of dates and times.
+type dateInput struct {
+	location  *time.Location
+	order     DateOrder
+	intervals IntervalStyle
+}
+
+func dateInputOf(s *Settings) dateInput { return dateInput{s.Location, s.DateOrder, s.IntervalStyle} }
+
+func (d dateInput) applyTo(s *Settings) {
+	s.Location, s.DateOrder, s.IntervalStyle = d.location, d.order, d.intervals
+}
 
 type labelOf struct {
 	enum OID
@@ -83,9 +117,9 @@ type labelOf struct {
 
 // label returns the Order of a label of an enum.
 func (s *Settings) label(t *T, name string) (order int64, ok bool) {
-	var seen Labels
-	if s != nil {
-		seen = s.Labels
+	var seen map[labelOf]int64
+	if s != nil && s.Literals != nil {
+		seen = s.Literals.labels
 	}
 	for _, l := range t.Labels {
 		if l.Name == name {
@@ -132,27 +166,6 @@ func (s *Settings) readClock() int64 {
 	return s.Now
 }
 
-// LiteralSettings are the settings that decide the value of a literal. All plans of a prepared statement use the same ones.
-type LiteralSettings struct {
-	location  *time.Location
-	order     DateOrder
-	intervals IntervalStyle
-}
-
-// ForLiterals returns the present settings for literals. It ignores s.Literals.
-func (s *Settings) ForLiterals() LiteralSettings {
-	return LiteralSettings{s.Location, s.DateOrder, s.IntervalStyle}
-}
-
-// Equal reports whether each literal has the same value with l and with other.
-func (l LiteralSettings) Equal(other LiteralSettings) bool {
-	return l.order == other.order && l.intervals == other.intervals && l.location.String() == other.location.String()
-}
-
-func (l LiteralSettings) applyTo(s *Settings) {
-	s.Location, s.DateOrder, s.IntervalStyle = l.location, l.order, l.intervals
-}
-
 // ParseLiteral is like ParseText. It also reports whether the input has read the clock, as for 'today' or '[now,)'. Such a value is
 // valid only in this transaction. The caller must be the only user of s.
 func ParseLiteral(t *T, text string, s *Settings) (d Datum, readClock bool, err error) {
@@ -161,7 +174,7 @@ func ParseLiteral(t *T, text string, s *Settings) (d Datum, readClock bool, err 
 		return d, false, err
 	}
 	if s.Literals != nil {
-		defer s.ForLiterals().applyTo(s)
+		defer dateInputOf(s).applyTo(s)
 		s.Literals.applyTo(s)
 	}
 	outer := s.clock // the check of a domain may bind other literals

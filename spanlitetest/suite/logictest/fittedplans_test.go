@@ -173,7 +173,7 @@ func TestFewRowsOfMany(t *testing.T) {
 		"select min(id) from (select id from task union all select ended from task) u":                       "1",
 		"select id from task union select ended from task order by 1 limit 1":                                "1",
 	} {
-		requireReads(t, conn, sql, want, 10)
+		requireReads(t, conn, sql, want, 30)
 	}
 	require.Regexp(t, `Requests: \d\n`, lastResult(t, conn, "begin; delete from task where id < 500; explain analyze select min(id) from task"))
 }

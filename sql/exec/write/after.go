@@ -16,7 +16,7 @@ import (
 // lastTurn comes after all changes.
 const lastTurn = math.MaxInt
 
-// queueWork queues the checks, actions and AFTER triggers of a written change. A move to another partition takes three turns: a
+// queueWork queues the checks, actions and AFTER triggers of a written change. A move to another partition takes separate turns for a
 // delete, an insert, and the actions for the ancestors.
 func (r *State) queueWork(c *change) error {
 	err := c.collectInAncestors()

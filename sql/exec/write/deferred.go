@@ -140,12 +140,6 @@ func (d *Deferred) run(r *State, modes *Deferred) error {
 			return modes.defers(e.Trigger.Constraint.OID, true, e.Trigger.Constraint.Deferred)
 		}),
 	}
-	if coll := r.Virtual.Catalog; coll != nil && coll.HasChanges() {
-		due.checks = slices.DeleteFunc(due.checks, func(c fkCheck) bool { // the key may have been dropped since
-			t := coll.Table(c.table.ID)
-			return t != nil && t.ForeignKeyByOID(c.fk.OID) == nil
-		})
-	}
 	defer func(outer []*Deferred) { d.running = outer }(d.running)
 	d.running = append(d.running, due)
 	r.late, r.constraints = true, constraintQueue{r: r, checks: due.checks, actions: due.actions, uniques: due.uniques}
@@ -181,7 +175,13 @@ func (r *State) defers(oid catalog.ID, deferrable, initially bool) bool {
 func (u *uniqueCheck) of() *catalog.Index { return &u.w.Table.Indexes[u.index] }
 
 // isVoid reports whether all rows of a check have been deleted, or have other values by now. It removes the leading ones from c.
+// A deferred check is also void if its key has been dropped.
 func (q *constraintQueue) isVoid(c *fkCheck) (bool, error) {
+	if coll := q.r.Virtual.Catalog; q.r.late && coll != nil && coll.HasChanges() {
+		if t := coll.Table(c.table.ID); t != nil && t.ForeignKeyByOID(c.fk.OID) == nil {
+			return true, nil
+		}
+	}
 	row := make(types.Row, len(c.table.Columns))
 rows:
 	for ; len(c.rowKeys) > 0; c.rowKeys = c.rowKeys[1:] {
@@ -221,14 +221,16 @@ func (q *constraintQueue) checkIndexes(w *writer, old, row types.Row, primary bo
 	return err
 }
 
-// queueKey queues the check of the unique index i, if the row has got a new key there.
+// queueKey queues the check of the unique index i, if the row has got a new key there. As in PostgreSQL, a change of any
+// other index also moves a deferred check behind the triggers that have been deferred since.
 func (q *constraintQueue) queueKey(w *writer, i int, old, row types.Row) error {
 	key, err := w.constraintKey(i, row)
 	if key == nil || err != nil {
 		return err
 	}
 	was, err := w.constraintKey(i, old)
-	if err == nil && !slices.Equal(was, key) {
+	changed := func(ords []int) bool { return !identicalIn(ords, old, row) }
+	if d := q.r.Deferred; err == nil && (!slices.Equal(was, key) || len(d.uniques) > 0 && len(d.triggers) > 0 && slices.ContainsFunc(w.indexOrds, changed)) {
 		q.queueUnique(uniqueCheck{turn: q.r.turn, w: w.plan, index: i, key: key, subject: key, row: run.CloneRow(row)})
 	}
 	return err

@@ -95,11 +95,23 @@ func (p *pipeline) loadUsed(c *change) error {
 func (t *target) triggersRead(event catalog.TriggerType, ord int) bool {
 	w := t.w
 	for i := range w.t.Triggers {
-		if g := &w.t.Triggers[i]; w.firesForRows(g, event) && concerns(w.t, g, event, t.set) && (g.Constraint != nil || w.r.Triggers.Reads(w.t, g, ord)) {
+		if g := &w.t.Triggers[i]; w.firesForRows(g, event) && concerns(w.t, g, event, t.set) && (g.Constraint != nil || w.triggerReads(g, ord)) {
 			return true
 		}
 	}
 	return false
+}
+
+// triggerReads is like Triggers.Reads. The rest of the statement runs the same version of the function, because a newer one could need
+// values that were not loaded.
+func (w *writer) triggerReads(g *catalog.Trigger, ord int) bool {
+	e := TriggerEvent{Table: w.t, Trigger: g, Function: w.pinned[g.OID]}
+	reads := w.r.Triggers.Reads(&e, ord)
+	if w.pinned == nil {
+		w.pinned = make(map[catalog.ID]*catalog.Function)
+	}
+	w.pinned[g.OID] = e.Function
+	return reads
 }
 
 // loadIndexed loads the columns of the index entries that change, and those that the journal needs. If the primary key changes, all

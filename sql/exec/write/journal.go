@@ -48,14 +48,14 @@ func (t *target) replace(old, stored types.Row, oldKey []byte, row types.Row) er
 }
 
 // recordsAllValues reports whether the journal needs all external values of an update or a delete. A change of a key needs them because
-// the filter of a publication can turn it into an insert.
+// the filter of a publication can turn it into an insert. The columns of keyOrds include the replica identity.
 func (w *writer) recordsAllValues(old, row types.Row) bool {
 	return w.t.ReplicaIdentity == catalog.IdentityFull || row != nil && !identicalIn(w.keyOrds, old, row) ||
 		slices.ContainsFunc(w.plan.Above, func(lv plan.PartitionLevel) bool { return lv.Table.ReplicaIdentity == catalog.IdentityFull })
 }
 
 // withReferences returns copies of the rows of a change, with references for the external values that consumers do not get. So the record
-// does not depend on the values that the statement happens to load. As in PostgreSQL, an assignment sends an unchanged value again.
+// does not depend on the values that the statement happens to load. As in PostgreSQL, the SET list sends an unchanged value again.
 func (t *target) withReferences(old, stored, row types.Row) (_, _ types.Row) {
 	old, row = slices.Clone(old), slices.Clone(row)
 	for ord, reference := range stored {

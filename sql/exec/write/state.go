@@ -106,7 +106,7 @@ type State struct {
 func (r *State) Start(shared *run.State, o *Options) {
 	*r = State{State: shared, Options: o, schemes: r.schemes, writers: r.writers}
 	for _, w := range r.writers {
-		w.vectors, w.following, w.used = nil, notAsked, false
+		w.vectors, w.pinned, w.following, w.used = nil, nil, notAsked, false
 	}
 	r.noteUses()
 	n := 0

@@ -25,7 +25,8 @@ type Triggers interface {
 	Fire(e *TriggerEvent) (types.Row, error)
 	// Reads reports whether a row trigger may use the column with an ordinal, or plan.XminOrd. Both xmin and external values cost a
 	// read. The rows of an event may have references in the other columns, and Fire returns them unchanged.
-	Reads(t *catalog.Table, g *catalog.Trigger, ord int) bool
+	// It sets e.Function to the version for which the answer holds.
+	Reads(e *TriggerEvent, ord int) bool
 }
 
 // rolePinner is implemented by Triggers that may defer an event in a security-restricted operation.
@@ -38,6 +39,8 @@ type rolePinner interface {
 type TriggerEvent struct {
 	Table   *catalog.Table
 	Trigger *catalog.Trigger
+	// Function, if set, is the version of the trigger's function that must run.
+	Function *catalog.Function
 	// Event is TriggerInsert, TriggerUpdate, TriggerDelete or TriggerTruncate of package catalog.
 	Event catalog.TriggerType
 	// Old and Row are the row before and after the event. Either may be nil.
@@ -88,7 +91,7 @@ func (w *writer) oldXmin(event catalog.TriggerType, key []byte) (xmin uint32, er
 	if w.xminAsked&event == 0 {
 		w.xminAsked |= event
 		for i := range w.t.Triggers {
-			if g := &w.t.Triggers[i]; w.firesForRows(g, event) && w.r.Triggers.Reads(w.t, g, plan.XminOrd) {
+			if g := &w.t.Triggers[i]; w.firesForRows(g, event) && w.r.Triggers.Reads(&TriggerEvent{Table: w.t, Trigger: g}, plan.XminOrd) {
 				w.xminRead, w.stamps = w.xminRead|event, true
 			}
 		}
@@ -186,7 +189,7 @@ func (p *pipeline) beforeRow(c *change, event catalog.TriggerType) (ok bool, err
 				row[g.Ord] = types.Null
 			}
 		}
-		next, err := w.r.fire(&TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, oldXmin: xmin})
+		next, err := w.r.fire(&TriggerEvent{Table: w.t, Trigger: g, Function: w.pinned[g.OID], Event: event, Old: old, Row: row, oldXmin: xmin})
 		if err != nil || next == nil {
 			return false, err
 		}
@@ -265,7 +268,7 @@ func (t *target) afterRow(event catalog.TriggerType, old, row types.Row, xmin ui
 			continue
 		}
 		e := TriggerEvent{Table: w.t, Trigger: g, Event: event, Old: old, Row: row, Changed: all, Author: cmp.Or(w.r.owner, w.r.Role),
-			oldXmin: xmin, newXmin: w.r.AtSnapshot().XID()}
+			Function: w.pinned[g.OID], oldXmin: xmin, newXmin: w.r.AtSnapshot().XID()}
 		if wants, err := w.r.wants(&e); err != nil {
 			return err
 		} else if !wants {

@@ -31,6 +31,8 @@ type writer struct {
 	indexOrds [][]int
 	// deferrable is set if the table has a deferrable unique constraint. excludes is set if it has an exclusion constraint.
 	deferrable, excludes bool
+	// pinned has the functions that triggerReads has chosen in this execution, by trigger.
+	pinned map[catalog.ID]*catalog.Function
 	// incomplete is set if an index of the table is being built or dropped.
 	incomplete bool
 	// primaryOrds are the ordinals of the primary key. keyOrds are those of all keys that a foreign key may reference.

@@ -157,10 +157,8 @@ type Context struct {
 	Answers plan.Answers
 	// Partitions says which partitions to bind.
 	Partitions *plan.PartitionChoice
-	// Labels are the enum labels that an earlier plan of the statement has found. The session applies them (types.Settings).
-	Labels types.Labels
-	// Literals are the settings with which that plan has read its literals, or nil.
-	Literals *types.LiteralSettings
+	// Literals are those of an earlier plan of the statement, or nil. The session applies them (types.Settings).
+	Literals *types.Literals
 	// PostgresHas reports whether PostgreSQL has a function with the name. It only improves error messages, and may be nil.
 	PostgresHas func(function string) bool
 	// ViewCatalog returns the catalog with the search path of a view. If it is nil, Catalog is used.

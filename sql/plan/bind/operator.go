@@ -47,7 +47,7 @@ func (b *binder) operator(op *ast.Operator, l, r expr.Expr, pos ast.Pos) (expr.E
 			if err := b.mayExecute(f); err != nil {
 				return nil, err
 			}
-			if x := b.inline(f, c); x != nil {
+			if x := (inliner{b, f, c}).expression(); x != nil {
 				return x, nil
 			}
 			b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'

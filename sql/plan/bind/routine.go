@@ -387,7 +387,7 @@ func (b *binder) userCall(e *ast.FuncCall, c *expr.Call) (expr.Expr, error) {
 
 // inlineOrCall returns the inlined body of f. If there is none, it returns the call, and notes whether that may write.
 func (b *binder) inlineOrCall(f *catalog.Function, c *expr.Call) expr.Expr {
-	if x := b.inline(f, c); x != nil {
+	if x := (inliner{b, f, c}).expression(); x != nil {
 		return x
 	}
 	b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'
@@ -475,130 +475,26 @@ func (b *binder) useType(t *types.T) {
 	b.use(id)
 }
 
-// inlineArgMax is the maximum size of an argument that an inlined body may evaluate more than once.
-const inlineArgMax = 8
-
-// bodyToInline returns the body of a function if it is a single query that may become a part of the statement, else nil.
-func (b *binder) bodyToInline(f *catalog.Function) *ast.Select {
-	if f.Language != catalog.LanguageSQL || f.Procedure || f.SecurityDefiner || len(f.Settings) > 0 || f.Result.OID == types.OIDVoid ||
-		b.pc.NoInlining || b.storing() || slices.Contains(b.expanding, f.ID) || *b.expansions >= maxInlinings {
-		return nil
-	}
-	if b.referencing {
-		return nil // the names in the body must be looked up as the owner of the table
-	}
-	if st, err := b.pc.Trees().Body(b.ctx, f); err == nil && len(st) == 1 {
-		if q, ok := st[0].(*ast.Select); ok && q.Into == nil {
-			return q
-		}
-	}
-	return nil
-}
-
-// inline returns the body of a function as an expression if the body is a simple SELECT expression, else nil. It follows
-// PostgreSQL's inline_function: inlining must not change how often an argument is evaluated, or the volatility of the expression.
-func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
-	if f.ReturnsSet || len(f.Outputs()) > 0 || f.Result.Family == types.FamRecord {
-		return nil
-	}
-	if f.Standard != 0 && b.mayCollate(c.Args) {
-		return nil // the collation of the arguments does not apply in such a body
-	}
-	q := b.bodyToInline(f)
-	if q == nil {
-		return nil
-	}
-	core, ok := q.Body.(*ast.SelectCore)
-	if !ok || q.With != nil || q.Limit != nil || q.Offset != nil || len(q.OrderBy) > 0 || len(q.Locking) > 0 ||
-		len(core.Targets) != 1 || len(core.From) > 0 || core.Where != nil || core.Having != nil || len(core.GroupBy) > 0 || core.Distinct {
-		return nil
-	}
-	pc := *b.pc
-	pc.ParamTypes, pc.ParamValues, pc.Routine = nil, nil, ScopeOf(f)
-	pc.Procedure, pc.ImplicitCasts = nil, f.Standard == 0
-	for _, a := range c.Args {
-		pc.ParamTypes = append(pc.ParamTypes, a.Type())
-	}
-	if f.Standard != 0 && pc.ViewCatalog != nil {
-		pc.Catalog = pc.ViewCatalog(f.SearchPath)
-	}
-	in := newBinder(b.ctx, &pc)
-	in.expanding, in.expansions = slices.Clone(b.expanding), b.expansions
-	defer in.expand(f.ID)()
-	_, pop := in.push()
-	defer pop()
-	in.level.clause = inDefault
-	body, err := in.expr(core.Targets[0].Expr)
-	if err != nil {
-		return nil
-	}
-	if body.Type().OID == types.OIDUnknown {
-		body = expr.ToKnown(b.s, body)
-	}
-	body, ok, err = expr.Coerce(b.s, body, c.T, types.CastAssignment)
-	if !ok || err != nil || expr.Has(body, beyond[c.Fn.Volatility]) {
-		return nil
-	}
-	uses := make([]int, len(c.Args))
-	expr.Walk(body, func(e expr.Expr) bool {
-		switch e := e.(type) {
-		case *expr.Param:
-			if e.N > len(uses) {
-				ok = false
-				return false
-			}
-			uses[e.N-1]++
-		case *expr.Subquery, *expr.ColumnRef:
-			ok = false
-		case *expr.Call:
-			ok = ok && !(f.Strict && e.Fn.NotStrict)
-		case *expr.Const, *expr.Cast:
-		default:
-			ok = ok && !f.Strict
-		}
-		return ok
-	})
-	for i, a := range c.Args {
-		size := 0
-		expr.Walk(a, func(e expr.Expr) bool {
-			if _, isQuery := e.(*expr.Subquery); isQuery {
-				size += inlineArgMax
-			}
-			size++
-			return true
-		})
-		switch {
-		case uses[i] == 1:
-		case f.Strict && uses[i] == 0, expr.Has(a, expr.Immovable), uses[i] > 1 && size > inlineArgMax:
-			ok = false
-		}
-	}
-	if !ok {
-		return nil
-	}
-	b.callsMayWrite = b.callsMayWrite || in.callsMayWrite
-	return expr.Transform(body, func(e expr.Expr) expr.Expr {
-		if p, isParam := e.(*expr.Param); isParam {
-			return c.Args[p.N-1]
-		}
-		return e
-	})
-}
-
-// mayCollate reports whether an argument may have a collation other than the default.
-func (b *binder) mayCollate(args []expr.Expr) bool {
-	return b.collated && slices.ContainsFunc(args, func(a expr.Expr) bool { return a.Type().CollationOf() != 0 })
-}
-
 // RoutineContext returns the context for binding the statements in f's body. args are the types of the arguments.
 func RoutineContext(pc *Context, f *catalog.Function, args []*types.T) *Context {
 	in := *pc
-	in.ParamTypes, in.ParamValues, in.Notes, in.Refresh, in.Procedure, in.Purpose = args, nil, nil, 0, nil, Execute
+	in.ParamTypes, in.ParamValues, in.Notes, in.Refresh, in.Procedure, in.Purpose = slices.Clone(args), nil, nil, 0, nil, Execute
+	for i, t := range args {
+		in.ParamTypes[i] = parameterType(t)
+	}
 	in.Routine, in.ImplicitCasts = ScopeOf(f), f.Standard == 0
 	if f.Standard != 0 && pc.ViewCatalog != nil {
 		in.Catalog = pc.ViewCatalog(f.SearchPath)
 	}
 	return &in
+}
+
+// parameterType returns the type that an argument has in the body of a function. It has no modifier there.
+func parameterType(t *types.T) *types.T {
+	if t == nil || t.Typmod == -1 || t.IsDomain() || t.Family == types.FamRecord {
+		return t
+	}
+	return t.WithTypmod(-1)
 }
 
 // ResultCast converts a column to the result type of a function, by a user-defined cast or with Fn. The zero value changes nothing.

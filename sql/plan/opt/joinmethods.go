@@ -113,11 +113,6 @@ func (o *optimizer) joinMethods(a *alternatives, j *joining, ls, rs []*phys, rl 
 		if p := o.firstMatch(j, l, rl, ways); p != nil {
 			a.add(p)
 		}
-		if len(ways) == 0 {
-			if p := o.skipJoin(j, l, rl); p != nil {
-				a.add(p)
-			}
-		}
 	}
 	if rl != nil {
 		if p := o.searchJoin(j, l, rl); p != nil {

@@ -20,7 +20,7 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 		if !c.Fn.IsMinMax() || a.Call.Filter != nil || !c.T.Same(c.Args[0].Type()) {
 			return nil
 		}
-		root, id := o.extremeOf(n.Input, c.Args[0], c.Fn.Extreme == expr.Max)
+		root, id := extreme{o, c.Fn.Extreme == expr.Max}.query(n.Input, c.Args[0])
 		if root == nil {
 			return nil
 		}
@@ -35,32 +35,40 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 	return o.filterPhys(o.projectPhys(&phys{node: row}, items), having)
 }
 
-// extremeOf returns a query for the least or the greatest value of e in the rows of n, and its column. The query is nil unless each
+// extreme searches the least or the greatest value of an expression.
+type extreme struct {
+	o        *optimizer
+	greatest bool
+}
+
+// query returns a query for the extreme of e in the rows of n, and its column. The query is nil unless each
 // table has an index on e.
-func (o *optimizer) extremeOf(n plan.Node, e expr.Expr, greatest bool) (plan.Node, plan.ColID) {
+func (x extreme) query(n plan.Node, e expr.Expr) (plan.Node, plan.ColID) {
+	o := x.o
 	if expr.Has(e, expr.Immovable) {
 		return nil, plan.NoCol
 	}
-	column, at := plan.NoCol, -1
+	column := plan.NoCol
 	if ref, ok := stripRelabel(e).(*expr.ColumnRef); ok {
 		column = plan.ColID(ref.Ordinal)
 	}
-	key := plan.SortKey{ID: o.md.NewColumn(plan.Column{Name: "?column?", T: e.Type()}), Desc: greatest, NullsFirst: greatest}
+	key := plan.SortKey{ID: o.md.NewColumn(plan.Column{Name: "?column?", T: e.Type()}), Desc: x.greatest, NullsFirst: x.greatest}
 	first := func(in plan.Node) (plan.Node, plan.ColID) {
 		return &plan.Limit{Count: expr.NewConst(types.Int8, types.NewInt(1)), Input: &plan.Sort{Keys: []plan.SortKey{key}, Input: in}}, key.ID
 	}
 	switch n := n.(type) {
 	case *plan.Project:
-		at = slices.IndexFunc(n.Items, func(it plan.Item) bool { return it.ID == column })
+		at := slices.IndexFunc(n.Items, func(it plan.Item) bool { return it.ID == column })
 		if at >= 0 && every(n.Items, func(it plan.Item) bool { return !expr.Has(it.Expr, expr.Varies) }) {
-			return o.extremeOf(n.Input, n.Items[at].Expr, greatest)
+			return x.query(n.Input, n.Items[at].Expr)
 		}
 	case *plan.SetOp:
-		if at = slices.Index(n.Cols, column); at < 0 || n.Kind != plan.Union || !n.All {
+		at := slices.Index(n.Cols, column)
+		if at < 0 || n.Kind != plan.Union || !n.All {
 			break
 		}
-		left, l := o.extremeOf(n.Left, o.md.Ref(n.LeftCols[at]), greatest)
-		right, r := o.extremeOf(n.Right, o.md.Ref(n.RightCols[at]), greatest)
+		left, l := x.query(n.Left, o.md.Ref(n.LeftCols[at]))
+		right, r := x.query(n.Right, o.md.Ref(n.RightCols[at]))
 		if left != nil && right != nil {
 			return first(&plan.SetOp{Kind: plan.Union, All: true, Left: left, Right: right,
 				Cols: []plan.ColID{key.ID}, LeftCols: []plan.ColID{l}, RightCols: []plan.ColID{r}})

@@ -22,7 +22,8 @@ func (o *optimizer) searchJoin(j *joining, l *phys, rl *leaf) *phys {
 	if o.searchesRanges(scan, j.rest) || o.searchesKeys(scan, j.rest) {
 		return o.scanForEach(j, l, rl, scan)
 	}
-	if !o.loopsOverIndexes(scan, j) {
+	skips := len(j.lk) > 0 && l.rows() <= parameterizedRows && o.indexes.skipsCheaply(scan.Rel, j.on)
+	if !skips && !o.loopsOverIndexes(scan, j) {
 		return nil
 	}
 	if p := o.scanForEach(j, l, rl, scan); p != nil && boundedByOuterRow(p.node.(*plan.PNestLoop).Right) {

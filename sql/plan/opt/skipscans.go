@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 )
@@ -31,25 +32,27 @@ func (im *indexMatcher) skipPaths(rel *plan.Relation, plain *path, ss []sarg) (o
 	return out
 }
 
-// skipJoin joins a table by a skip scan for each left row. It returns nil unless one such scan costs a small part of the whole table.
-// Otherwise the join would take quadratic time if there are more left rows than estimated.
-func (o *optimizer) skipJoin(j *joining, l *phys, rl *leaf) *phys {
-	rel := rl.scan.Rel
-	rows := o.est.tableRows(rel)
-	if len(j.lk) == 0 || l.rows() > parameterizedRows || rows*costScanRow < parameterizedCost {
-		return nil
+// skipsCheaply reports whether the conditions of a join can use an index only by a skip scan, which costs a small part of the whole
+// table. With a costly scan for each left row, a wrong estimate of these rows would take quadratic time.
+func (im *indexMatcher) skipsCheaply(rel *plan.Relation, on []expr.Expr) (cheap bool) {
+	rows := im.est.tableRows(rel)
+	if rows*costScanRow < parameterizedCost {
+		return false
 	}
-	ss := o.indexes.sargs(rel, j.on)
-	isCheap := func(p *path) bool { return p.seekCost(p.points, rows) < parameterizedShare*rows*costScanRow }
+	ss := im.sargs(rel, on)
 	for x := range rel.Table.AllIndexes {
-		if seekable(x) && slices.ContainsFunc(o.indexes.skipPaths(rel, &path{index: x}, ss), isCheap) {
-			if p := o.scanForEach(j, l, rl, rl.scan); p != nil && boundedByOuterRow(p.node.(*plan.PNestLoop).Right) {
-				return p
-			}
-			break
+		plain := im.matchIndex(rel, x, ss)
+		if plain == nil {
+			continue
 		}
+		if plain.bounds != nil {
+			return false
+		}
+		cheap = cheap || slices.ContainsFunc(im.skipPaths(rel, plain, ss), func(p *path) bool {
+			return p.seekCost(p.points, rows) < parameterizedShare*rows*costScanRow
+		})
 	}
-	return nil
+	return cheap
 }
 
 // seekable reports whether a scan can seek from one value of each column of an index to the next.

@@ -27,7 +27,7 @@ func (noSession) RunAction(*expr.EvalContext, *write.Action) error              
 func (noSession) UseLate(*plan.TableWrite, bool) (bool, error)                  { return false, errNoSession }
 func (noSession) UseForCheck(*catalog.Table) (*catalog.Table, error)            { return nil, errNoSession }
 func (noSession) PlanActions(*catalog.Table) (*plan.TableWrite, error)          { return nil, errNoSession }
-func (noSession) Reads(*catalog.Table, *catalog.Trigger, int) bool              { return false }
+func (noSession) Reads(*write.TriggerEvent, int) bool                           { return false }
 func (noSession) Wants(*write.TriggerEvent) (bool, error)                       { return false, errNoSession }
 func (noSession) Fire(*write.TriggerEvent) (types.Row, error)                   { return nil, errNoSession }
 func (noSession) SequenceRow(context.Context, *catalog.Sequence) (types.Row, error) {

@@ -123,3 +123,13 @@ select count(c), count(renamed), count(a) filter (where a = big(5)) from page;
 select count(c), count(distinct c) from page;
 select count(c) from page group by c order by 1;
 select count(c) from page where c = big(4);
+
+-- The function of a queued trigger is replaced by one that reads a large value.
+create table renewed (id int primary key, n int, body text);
+insert into renewed values (1, 0, repeat('x', 6000));
+create function renewed() returns trigger language plpgsql as 'begin return null; end';
+create trigger renewed after update on renewed for each row execute function renewed();
+create function renew() returns int language plpgsql as $$ begin
+  create or replace function renewed() returns trigger language plpgsql as 'begin assert new.body is not null; return null; end'; return 1; end $$;
+update renewed set n = 1 returning renew();
+update renewed set n = 2;

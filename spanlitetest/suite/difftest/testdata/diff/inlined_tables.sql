@@ -59,3 +59,9 @@ drop role inlining_reader;
 select g, n from generate_series(1, 2) g, nested(g) n order by 1, 2;
 select g, (select max(n) from nested(g) n) from generate_series(1, 2) g group by g order by 1;
 select g, t from generate_series(1, 2) g left join twice(g) t on t > 1 order by 1;
+
+create function rolled(x int, y int) returns table (p int, q int, n bigint) stable language sql as 'select x, y, count(*) + 1 from plain group by rollup (x)';
+select * from rolled(1, 1) order by p;
+create function grown(x varchar) returns setof varchar stable language sql as
+  $$ with recursive w (n) as (select x union all select (n || 'a')::varchar from w where length(n) < 4) select n from w $$;
+select g from plain, grown(name) g where id = 1 order by 1;

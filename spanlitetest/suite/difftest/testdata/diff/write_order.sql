@@ -184,3 +184,8 @@ do 'begin insert into o_supplies values (1); insert into o_waits values (1); end
 do 'begin insert into o_supplies values (2); insert into o_waits values (1); end';
 do $$ begin insert into o_waits values (1); insert into o_supplies values (2); set constraints all immediate; exception when object_in_use then raise 'refused'; end $$;
 select count(*) from o_waits;
+create constraint trigger o_drop after insert on o_supplies initially deferred for each row when (new.id = 3) execute function run('alter table o_target drop constraint o_target_pkey cascade');
+do 'begin insert into o_supplies values (3); insert into o_waits values (8); end';
+create table o_later (id int primary key, a int unique initially deferred);
+create constraint trigger o_delete after insert on o_supplies initially deferred for each row when (new.id = 4) execute function run('delete from o_later where id = 1');
+do 'begin insert into o_later values (1, 1), (2, 1); insert into o_supplies values (4); update o_later set id = 3 where id = 2; end';

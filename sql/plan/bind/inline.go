@@ -1,0 +1,233 @@
+package bind
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// inliner replaces a call of an SQL function by the function's body.
+type inliner struct {
+	b    *binder
+	f    *catalog.Function
+	call *expr.Call
+}
+
+// inlineArgMax is the maximum size of an argument that an inlined body may evaluate more than once.
+// tableArgMax is the same for a function in FROM. Without a limit, nested calls would grow exponentially.
+const inlineArgMax, tableArgMax = 8, 64
+
+// sizeOf returns the size of an argument.
+func sizeOf(arg expr.Expr) (size int) {
+	expr.Walk(arg, func(e expr.Expr) bool {
+		if _, isQuery := e.(*expr.Subquery); isQuery {
+			size += inlineArgMax
+		}
+		size++
+		return true
+	})
+	return size
+}
+
+// body returns the body of a function if it is a single query that may become a part of the statement, else nil.
+func (x inliner) body() *ast.Select {
+	b, f := x.b, x.f
+	if f.Language != catalog.LanguageSQL || f.Procedure || f.SecurityDefiner || len(f.Settings) > 0 || f.Result.OID == types.OIDVoid ||
+		b.pc.NoInlining || b.storing() || slices.Contains(b.expanding, f.ID) || *b.expansions >= maxInlinings {
+		return nil
+	}
+	if b.referencing {
+		return nil // the names in the body must be looked up as the owner of the table
+	}
+	if st, err := b.pc.Trees().Body(b.ctx, f); err == nil && len(st) == 1 {
+		if q, ok := st[0].(*ast.Select); ok && q.Into == nil {
+			return q
+		}
+	}
+	return nil
+}
+
+// expression returns the body of a function as an expression if the body is a simple SELECT expression, else nil. It follows
+// PostgreSQL's inline_function: inlining must not change how often an argument is evaluated, or the volatility of the expression.
+func (x inliner) expression() expr.Expr {
+	b, f, c := x.b, x.f, x.call
+	if f.ReturnsSet || len(f.Outputs()) > 0 || f.Result.Family == types.FamRecord {
+		return nil
+	}
+	if f.Standard != 0 && b.mayCollate(c.Args) {
+		return nil // the collation of the arguments does not apply in such a body
+	}
+	q := x.body()
+	if q == nil {
+		return nil
+	}
+	core, ok := q.Body.(*ast.SelectCore)
+	if !ok || q.With != nil || q.Limit != nil || q.Offset != nil || len(q.OrderBy) > 0 || len(q.Locking) > 0 ||
+		len(core.Targets) != 1 || len(core.From) > 0 || core.Where != nil || core.Having != nil || len(core.GroupBy) > 0 || core.Distinct {
+		return nil
+	}
+	pc := *b.pc
+	pc.ParamTypes, pc.ParamValues, pc.Routine = nil, nil, ScopeOf(f)
+	pc.Procedure, pc.ImplicitCasts = nil, f.Standard == 0
+	for _, a := range c.Args {
+		pc.ParamTypes = append(pc.ParamTypes, a.Type())
+	}
+	if f.Standard != 0 && pc.ViewCatalog != nil {
+		pc.Catalog = pc.ViewCatalog(f.SearchPath)
+	}
+	in := newBinder(b.ctx, &pc)
+	in.expanding, in.expansions = slices.Clone(b.expanding), b.expansions
+	defer in.expand(f.ID)()
+	_, pop := in.push()
+	defer pop()
+	in.level.clause = inDefault
+	body, err := in.expr(core.Targets[0].Expr)
+	if err != nil {
+		return nil
+	}
+	if body.Type().OID == types.OIDUnknown {
+		body = expr.ToKnown(b.s, body)
+	}
+	body, ok, err = expr.Coerce(b.s, body, c.T, types.CastAssignment)
+	if !ok || err != nil || expr.Has(body, beyond[c.Fn.Volatility]) {
+		return nil
+	}
+	uses := make([]int, len(c.Args))
+	expr.Walk(body, func(e expr.Expr) bool {
+		switch e := e.(type) {
+		case *expr.Param:
+			if e.N > len(uses) {
+				ok = false
+				return false
+			}
+			uses[e.N-1]++
+		case *expr.Subquery, *expr.ColumnRef:
+			ok = false
+		case *expr.Call:
+			ok = ok && !(f.Strict && e.Fn.NotStrict)
+		case *expr.Const, *expr.Cast:
+		default:
+			ok = ok && !f.Strict
+		}
+		return ok
+	})
+	for i, a := range c.Args {
+		switch {
+		case uses[i] == 1:
+		case f.Strict && uses[i] == 0, expr.Has(a, expr.Immovable), uses[i] > 1 && sizeOf(a) > inlineArgMax:
+			ok = false
+		}
+	}
+	if !ok {
+		return nil
+	}
+	b.callsMayWrite = b.callsMayWrite || in.callsMayWrite
+	return expr.Transform(body, func(e expr.Expr) expr.Expr {
+		if p, isParam := e.(*expr.Param); isParam {
+			return c.Args[p.N-1]
+		}
+		return e
+	})
+}
+
+// mayCollate reports whether an argument may have a collation other than the default.
+func (b *binder) mayCollate(args []expr.Expr) bool {
+	return b.collated && slices.ContainsFunc(args, func(a expr.Expr) bool { return a.Type().CollationOf() != 0 })
+}
+
+// inlineTable replaces the call of an SQL function in FROM by its query, so that conditions and limits reach the tables. It returns
+// scan if that is not possible. It follows PostgreSQL's inline_set_returning_function.
+func (b *binder) inlineTable(scan *plan.FuncScan) (plan.Node, error) {
+	call, isCall := scan.Funcs[0].Call.(*expr.Call)
+	if !isCall || len(scan.Funcs) > 1 || scan.Ordinality != plan.NoCol {
+		return scan, nil
+	}
+	f, ok := call.Fn.Routine.(*catalog.Function)
+	x := inliner{b, f, call}
+	if !ok || !f.ReturnsSet || f.Strict || f.Volatility == 'v' || b.mayCollate(call.Args) || !x.bindsAsSession() {
+		return scan, nil
+	}
+	q, cols := x.body(), scan.Funcs[0].Cols
+	args, argTypes := slices.Clone(call.Args), make([]*types.T, len(call.Args))
+	for i, a := range args {
+		if expr.Has(a, expr.Immovable) || sizeOf(a) > tableArgMax {
+			return scan, nil
+		}
+		if argTypes[i] = parameterType(a.Type()); argTypes[i] != a.Type() {
+			args[i] = &expr.Cast{Arg: a, T: argTypes[i], Implicit: true}
+		}
+	}
+	pc := RoutineContext(b.pc, f, argTypes)
+	if q == nil || !x.isPlainQuery(*pc, q, cols) {
+		return scan, nil
+	}
+
+	defer b.expand(f.ID)()
+	outer := *b
+	pc.Routine.inlined = args
+	// Without a level, the body cannot name the columns of the statement, and its aggregates treat the arguments as constants.
+	// Inside of a view, too, a function has the privileges and the search path of the session.
+	b.pc, b.cat, b.params, b.role, b.level, b.ctes = pc, pc.Catalog, &expr.ParamTypes{Types: argTypes}, 0, nil, nil
+	b.viewDepth++
+	bq, err := b.query(q, queryOptions{})
+	b.viewDepth--
+	b.pc, b.cat, b.params, b.role, b.level, b.ctes = outer.pc, outer.cat, outer.params, outer.role, outer.level, outer.ctes
+	if err != nil {
+		return nil, err
+	}
+	items, _ := x.resultItems(bq, b.md, cols)
+	return &plan.Project{Input: bq.node, Items: items}, nil
+}
+
+// bindsAsSession reports whether a function's body would get the same names and policies here as in a call. This is not so in stored
+// bodies, rules, policies and other expressions of the schema. The body is bound like a view, which ignores the implicit casts of users.
+func (x inliner) bindsAsSession() bool {
+	b := x.b
+	return b.pc.Purpose == Execute && b.pc.ImplicitCasts && b.scope == nil && b.guarding == nil && !b.trusted && !b.cat.HasCasts()
+}
+
+// isPlainQuery binds the body of a function on trial. It reports whether the body is a plain query that can fill cols. Otherwise the
+// call reports the error, if there is one. A collation must not leave a function, so the body must have none.
+func (x inliner) isPlainQuery(pc Context, q *ast.Select, cols []plan.ColID) bool {
+	hasSets := false // grouping sets tell expressions apart that the arguments could make equal
+	ast.EachNode(q, func(n any) {
+		_, isSet := n.(*ast.GroupingSet)
+		hasSets = hasSets || isSet
+	})
+	if hasSets {
+		return false
+	}
+	pc.NoInlining, pc.Partitions = true, new(plan.PartitionChoice)
+	trial := newBinder(x.b.ctx, &pc)
+	defer trial.postponeDomains()()
+	trial.viewDepth++
+	bq, err := trial.query(q, queryOptions{})
+	if err != nil || trial.locks || trial.collated || trial.callsMayWrite || slices.ContainsFunc(trial.md.CTEs, func(c *plan.CTE) bool { return c.Modifies }) {
+		return false
+	}
+	_, ok := x.resultItems(bq, trial.md, cols)
+	return ok
+}
+
+// resultItems converts the columns of a function's body to cols. md describes the former.
+func (x inliner) resultItems(body *boundQuery, md *plan.Metadata, cols []plan.ColID) (items []plan.Item, ok bool) {
+	if len(body.cols) != len(cols) {
+		return nil, false
+	}
+	for i, id := range cols {
+		from, to := md.Ref(body.cols[i].id), x.b.md.Columns[id].T
+		if len(cols) == 1 && from.Type().Family == types.FamRecord {
+			return nil, false // it may be the whole result
+		}
+		e, ok, err := expr.Coerce(x.b.s, from, to, types.CastAssignment)
+		if !ok || err != nil || to.CollationOf() != from.Type().CollationOf() {
+			return nil, false
+		}
+		items = append(items, plan.Item{ID: id, Expr: e})
+	}
+	return items, true
+}
