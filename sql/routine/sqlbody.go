@@ -259,7 +259,6 @@ func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T
 			b.statements = append(b.statements, nil)
 			continue
 		}
-		pc.ParamTypes = argTypes[:len(argTypes):len(argTypes)]
 		p, err := r.host.Plan(pc, st, f.Body)
 		if err != nil {
 			return nil, err
