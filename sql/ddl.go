@@ -73,10 +73,19 @@ func (d *ddl) discardTemporary() error {
 	d.state.EnsureTxn()
 	d.routines.Forget()
 	used := d.portals.tablesInUse()
+	for t := range catalog.Referring[*catalog.Table](d.state.Catalog(), d.state.Catalog().Path.TempSchema) {
+		if t.Persistence == 't' && d.state.Txn.Deferred.PendingOn(t.ID) {
+			return errPendingEvents("DROP TABLE", t.Name)
+		}
+	}
 	if err := d.srv.cfg.Schema.DiscardTemp(d.state.SchemaContext(), d.state.Catalog()); err != nil {
 		return err
 	}
 	return d.checkDropped(used)
+}
+
+func errPendingEvents(verb, table string) error {
+	return sqlstate.New(sqlstate.ObjectInUse, "cannot %s %q because it has pending trigger events", verb, table)
 }
 
 // execute runs a DDL statement. text is its source, for the audit log.
@@ -202,7 +211,7 @@ func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
 			}
 		}
 		if slices.ContainsFunc(ids, d.state.Txn.Deferred.PendingOn) {
-			return sqlstate.New(sqlstate.ObjectInUse, "cannot %s %q because it has pending trigger events", verb, rel.Head().Name)
+			return errPendingEvents(verb, rel.Head().Name)
 		}
 	}
 	return nil

@@ -16,7 +16,7 @@ import (
 //
 //   - The catalog uses it: as the OID of an object or a part, as the number of an index's data, or as the lineage of a table.
 //   - The key space has a trace of it: any version, tombstone or intent of its descriptor or of a table's data.
-//   - A node has claimed it for temporary objects (TempIDs).
+//   - A node has reserved it for temporary objects (TempIDs).
 //
 // The second rule covers uncommitted objects and data that wait for their deletion. It also keeps the ID of a dropped object out of use
 // until garbage collection has removed its history. So no snapshot, AS OF query, UNDROP or change stream meets two objects with one ID,
@@ -96,7 +96,7 @@ func (a idCounter) allocate(ctx context.Context, n int) (position int64, since h
 		if position%IDCount+count > IDCount || a.inUse(first, first+ID(n)) {
 			continue
 		}
-		taken, err := claimed(ctx, a.c.db, position, count)
+		taken, err := reserved(ctx, a.c.db, position, count)
 		if !taken && err == nil {
 			taken, err = a.traced(ctx, first, first+ID(n))
 		}

@@ -71,7 +71,7 @@ const (
 //	table 19 history       tier, end, node u64        -> package server/history
 //	table 20 dictionary files digest, piece u32       -> dictionaryfile.go
 //	table 21 journal       database, time, number, chunk u64 -> package sql/replication/journal
-//	table 22 claims of IDs node u64                   -> tempids.go
+//	table 22 reserved IDs  node u64                   -> tempids.go
 //	table 23 private descriptors id u64               -> descriptor; only in the stores of sessions (temporary.go)
 //
 // All integers in keys are big-endian. The index ID is 1.
@@ -101,8 +101,8 @@ const (
 
 	SysJournal uint32 = 21
 
-	sysClaims  uint32 = 22
-	sysPrivate uint32 = 23
+	sysReservations uint32 = 22
+	sysPrivate      uint32 = 23
 )
 
 // SystemKey returns the key of a row in a system table: the table's prefix and the numbers in big-endian order.

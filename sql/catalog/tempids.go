@@ -15,8 +15,8 @@ import (
 //
 // As in PostgreSQL, a later object gets a higher ID. So a block ends early when the node learns of an ID beyond it.
 //
-// Private objects leave no trace that could keep the next lap of the counter from their IDs. So each node stores a list of claims. A
-// claim is a position of the counter, and covers claimIDs numbers from there on.
+// Private objects leave no trace that could keep the next lap of the counter from their IDs. So each node stores a list of reservations. A
+// reservation is a position of the counter, and covers reservationIDs numbers from there on.
 type TempIDs struct {
 	node keys.NodeID
 	// overtaken is set when a session of the node has taken an ID from the counter.
@@ -27,14 +27,14 @@ type TempIDs struct {
 	size      int
 	since     hlc.Timestamp
 	// above was the result of Snapshot.firstFrom for end when the block was new.
-	above  ID
-	claims []int64
+	above        ID
+	reservations []int64
 }
 
 const (
 	// Blocks that are used up double from tempIDsMin to tempIDsMax.
 	tempIDsMin, tempIDsMax = 64, 8192
-	claimIDs               = 1 << 16
+	reservationIDs         = 1 << 16
 )
 
 // NewTempIDs returns the TempIDs of a node.
@@ -57,7 +57,7 @@ func (b *TempIDs) take(ctx context.Context, c *Collection) (ID, error) {
 		b.size = min(max(2*b.size, tempIDsMin), tempIDsMax)
 		position, since, err := idCounter{c}.allocate(ctx, b.size)
 		if err == nil {
-			err = b.claim(ctx, c, position)
+			err = b.reserve(ctx, c, position)
 		}
 		if err != nil {
 			return 0, err
@@ -79,12 +79,12 @@ func (s *Snapshot) firstFrom(id ID) (first ID) {
 	return first
 }
 
-// recentClaims is the number of claims that stay without committed objects, because open transactions may use them.
-const recentClaims = 64
+// recentReservations is the number of reservations that stay without committed objects, because open transactions may use them.
+const recentReservations = 64
 
-// claim makes sure that a stored claim covers the new block. It drops old claims that no private object needs.
-func (b *TempIDs) claim(ctx context.Context, c *Collection, position int64) error {
-	if n := len(b.claims); n > 0 && position+int64(b.size) <= b.claims[n-1]+claimIDs {
+// reserve makes sure that a stored reservation covers the new block. It drops old reservations that no private object needs.
+func (b *TempIDs) reserve(ctx context.Context, c *Collection, position int64) error {
+	if n := len(b.reservations); n > 0 && position+int64(b.size) <= b.reservations[n-1]+reservationIDs {
 		return nil
 	}
 	var used []ID
@@ -95,27 +95,27 @@ func (b *TempIDs) claim(ctx context.Context, c *Collection, position int64) erro
 	}
 	var kept []int64
 	var row []byte
-	for i, claim := range append(b.claims, position) {
-		covers := func(id ID) bool { return (int64(id)-int64(idAt(claim))+IDCount)%IDCount < claimIDs }
-		if i >= len(b.claims)-recentClaims || slices.ContainsFunc(used, covers) {
-			kept, row = append(kept, claim), binary.BigEndian.AppendUint64(row, uint64(claim))
+	for i, reservation := range append(b.reservations, position) {
+		covers := func(id ID) bool { return (int64(id)-int64(idAt(reservation))+IDCount)%IDCount < reservationIDs }
+		if i >= len(b.reservations)-recentReservations || slices.ContainsFunc(used, covers) {
+			kept, row = append(kept, reservation), binary.BigEndian.AppendUint64(row, uint64(reservation))
 		}
 	}
 	err := c.db.Run(ctx, func(ctx context.Context, txn Txn) error {
-		return txn.Put(ctx, SystemKey(sysClaims, uint64(b.node)), row)
+		return txn.Put(ctx, SystemKey(sysReservations, uint64(b.node)), row)
 	})
 	if err == nil {
-		b.claims = kept
+		b.reservations = kept
 	}
 	return err
 }
 
-// claimed reports whether a claim of an earlier lap covers one of count IDs from a position of the counter on.
-func claimed(ctx context.Context, db DB, position, count int64) (found bool, err error) {
-	err = ScanAll(ctx, PastTxn{Sender: db, At: db.Now()}, SystemSpan(sysClaims), func(_, row []byte) error {
+// reserved reports whether a reservation of an earlier lap covers one of count IDs from a position of the counter on.
+func reserved(ctx context.Context, db DB, position, count int64) (found bool, err error) {
+	err = ScanAll(ctx, PastTxn{Sender: db, At: db.Now()}, SystemSpan(sysReservations), func(_, row []byte) error {
 		for ; len(row) >= 8; row = row[8:] {
 			distance := position + count - 1 - int64(binary.BigEndian.Uint64(row))
-			found = found || distance >= IDCount && distance%IDCount < claimIDs+count-1
+			found = found || distance >= IDCount && distance%IDCount < reservationIDs+count-1
 		}
 		return nil
 	})

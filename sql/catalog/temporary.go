@@ -177,6 +177,9 @@ func (t Temps) share(ctx context.Context, d Descriptor) error {
 	return t.c.PutCopy(ctx, Clone(d))
 }
 
+// IsShared reports whether the cluster stores a committed descriptor. d may be nil.
+func IsShared(d Descriptor) bool { return d != nil && !d.Head().local.private }
+
 // DropPrivate returns the changes that remove a temporary schema and its objects from s, as far as they are private.
 func DropPrivate(s *Snapshot, schema ID) (changes []Change) {
 	for d := range Referring[Descriptor](s, schema) {

@@ -34,7 +34,7 @@ func catalogLimit() int { return int(min(catalogBytesMax, heaplimit.Limit()/(2*d
 // the object has been dropped. The caller passes the modified copy to Put.
 func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
 	private := c.Temps().IsPrivate(id)
-	c.ids.temporary = private
+	c.ids.temporary = private // new parts of a private object get their IDs from TempIDs
 	if ch, ok := c.changed[id]; ok {
 		if ch.desc == nil {
 			return nil, nil
@@ -154,6 +154,9 @@ func (c *Collection) lockName(ctx context.Context, k nameKey) (ID, error) {
 	if c.Path.isTemp(k.parent) {
 		t, _ := c.src.Snapshot().name(k)
 		return t.id, nil
+	}
+	if c.IsTemporary(k.parent) { // the names of private objects are not stored
+		return 0, sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter temporary tables of other sessions")
 	}
 	value, ok, err := c.txn.Get(ctx, k.key(), kv.LockUpdate)
 	if err != nil || !ok {

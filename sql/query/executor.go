@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/sequence"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/exec/run"
@@ -231,6 +232,9 @@ func (h execHost) SequenceRow(ctx context.Context, seq *catalog.Sequence) (types
 	current, ok := coll.ByID(seq.ID).(*catalog.Sequence) // the wait for the lock may have ended with a change
 	if !ok {
 		return nil, sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", seq.Name)
+	}
+	if sequence.OfOtherSession(coll, current) {
+		return nil, catalog.ErrOtherTemp()
 	}
 	return h.node.Schema.SequenceRow(ctx, current)
 }

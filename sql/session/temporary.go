@@ -21,7 +21,10 @@ type Temporary struct {
 	store   *temporary.Store
 	session catalog.TempSession
 	// changed has the objects that the transaction may have changed. emptied has the tables with ON COMMIT DELETE ROWS.
-	changed, emptied map[catalog.ID]bool
+	// shared has the objects that other sessions can drop.
+	changed, emptied, shared map[catalog.ID]bool
+	// generation is that of the catalog at the last call of noteDrops.
+	generation uint64
 	// written is the number of bytes that the transaction has written to tables.
 	written int64
 }
@@ -33,28 +36,37 @@ func (t *Temporary) open(node *Node, login catalog.ID, lost func(error)) {
 	}})
 	t.session = catalog.TempSession{Login: login, IDs: node.TempIDs, Lost: lost, Changing: func(id catalog.ID) {
 		if t.changed == nil {
-			t.changed, t.emptied = map[catalog.ID]bool{}, map[catalog.ID]bool{}
+			t.changed, t.emptied, t.shared = map[catalog.ID]bool{}, map[catalog.ID]bool{}, map[catalog.ID]bool{}
 		}
 		t.changed[id] = true
 		t.store.Add(uint32(id))
 	}}
 }
 
-// TidyTemporary follows each transaction, once its changes of the catalog are published. It deletes the data that no descriptor refers to. If
-// the transaction has committed writes of temporary keys, it also implements ON COMMIT DELETE ROWS.
+// TidyTemporary follows each transaction, once its changes of the catalog are published. It deletes the data that no descriptor refers to.
+// It also empties the tables with ON COMMIT DELETE ROWS. wrote means that the transaction has committed writes of temporary keys.
 func (s *State) TidyTemporary(wrote bool) {
 	t := &s.Temp
 	defer t.store.Trim()
+	if err := t.noteDrops(s.Node); err != nil {
+		s.LoseTemporary(err)
+		return
+	}
 	if len(t.changed) == 0 && !wrote {
 		return
 	}
 	var garbage []keys.Span
 	for id := range t.changed {
 		delete(t.changed, id)
-		switch d := s.Node.Catalog.Snapshot().ByID(id).(type) {
+		d := s.Node.Catalog.Snapshot().ByID(id)
+		if catalog.IsShared(d) {
+			t.shared[id] = true
+		}
+		switch d := d.(type) {
 		case nil:
 			garbage = append(garbage, tableSpan(id))
 			delete(t.emptied, id)
+			delete(t.shared, id)
 			t.store.Remove(uint32(id))
 		case *catalog.Schema:
 			t.Schema = id
@@ -73,6 +85,28 @@ func (s *State) TidyTemporary(wrote bool) {
 			return
 		}
 	}
+}
+
+// noteDrops adds the objects that other sessions have dropped to t.changed. If the schema is among them, it drops the private ones too.
+func (t *Temporary) noteDrops(node *Node) error {
+	if len(t.shared) == 0 || t.generation == node.Catalog.Generation() {
+		return nil
+	}
+	t.generation = node.Catalog.Generation()
+	now := node.Catalog.Snapshot()
+	for id := range t.shared {
+		if now.ByID(id) == nil {
+			t.changed[id] = true
+		}
+	}
+	if now.ByID(t.Schema) != nil {
+		return nil
+	}
+	orphans := catalog.DropPrivate(now, t.Schema)
+	for _, c := range orphans {
+		t.changed[c.ID] = true
+	}
+	return node.Catalog.PublishPrivate(orphans)
 }
 
 // LoseTemporary ends a session whose temporary objects are in an unknown state.

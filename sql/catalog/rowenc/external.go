@@ -28,7 +28,7 @@ import (
 //
 // Decoders return a reference as a datum of types.FamExternal, which every other accessor refuses. Load replaces it by its value.
 
-// ExternalBytes is the size from which a value is stored apart. Below it, a further read costs more than to carry the value along.
+// ExternalBytes is the size from which each value is stored apart. Below it, a further read costs more than to carry the value along.
 // Readers do not depend on it. Tests lower it before they start a node.
 var ExternalBytes = 4 << 10
 

@@ -161,7 +161,7 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 	if err != nil {
 		return err
 	}
-	if ofOtherSession(coll, seq) {
+	if OfOtherSession(coll, seq) {
 		return catalog.ErrOtherTemp()
 	}
 	b := c.sequences.get(cacheKey{seq.ID, seq.Incarnation})
@@ -193,8 +193,8 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 	return nil
 }
 
-// ofOtherSession reports whether the counter of a sequence is in the store of another session.
-func ofOtherSession(coll *catalog.Collection, seq *catalog.Sequence) bool {
+// OfOtherSession reports whether the counter of a sequence is in the store of another session.
+func OfOtherSession(coll *catalog.Collection, seq *catalog.Sequence) bool {
 	return seq.Schema != coll.Path.TempSchema && coll.IsTemporary(seq.Schema)
 }
 
@@ -316,7 +316,7 @@ func (c *Counters) Close() {
 
 // Set is like Setval, but checks and locks nothing. It discards the numbers that this node has cached.
 func (c *Counters) Set(ctx context.Context, coll *catalog.Collection, seq *catalog.Sequence, value int64, isCalled bool) error {
-	if ofOtherSession(coll, seq) {
+	if OfOtherSession(coll, seq) {
 		return catalog.ErrOtherTemp()
 	}
 	last := value

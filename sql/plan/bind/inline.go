@@ -18,7 +18,7 @@ type inliner struct {
 }
 
 // inlineArgMax is the maximum size of an argument that an inlined body may evaluate more than once.
-// tableArgMax is the same for a function in FROM. Without a limit, nested calls would grow exponentially.
+// tableArgMax limits each argument of a function in FROM. Without limits, nested calls would grow exponentially.
 const inlineArgMax, tableArgMax = 8, 64
 
 // sizeOf returns the size of an argument.
@@ -172,9 +172,9 @@ func (b *binder) inlineTable(scan *plan.FuncScan) (plan.Node, error) {
 	// Without a level, the body cannot name the columns of the statement, and its aggregates treat the arguments as constants.
 	// Inside of a view, too, a function has the privileges and the search path of the session.
 	b.pc, b.cat, b.params, b.role, b.level, b.ctes = pc, pc.Catalog, &expr.ParamTypes{Types: argTypes}, 0, nil, nil
-	b.viewDepth++
+	b.viewDepth = x.viewDepth()
 	bq, err := b.query(q, queryOptions{})
-	b.viewDepth--
+	b.viewDepth = outer.viewDepth
 	b.pc, b.cat, b.params, b.role, b.level, b.ctes = outer.pc, outer.cat, outer.params, outer.role, outer.level, outer.ctes
 	if err != nil {
 		return nil, err
@@ -183,11 +183,19 @@ func (b *binder) inlineTable(scan *plan.FuncScan) (plan.Node, error) {
 	return &plan.Project{Input: bq.node, Items: items}, nil
 }
 
+// viewDepth returns binder.viewDepth for the body. A stored body ignores the implicit casts of users, as a view does.
+func (x inliner) viewDepth() int {
+	if x.f.Standard != 0 {
+		return 1
+	}
+	return 0
+}
+
 // bindsAsSession reports whether a function's body would get the same names and policies here as in a call. This is not so in stored
-// bodies, rules, policies and other expressions of the schema. The body is bound like a view, which ignores the implicit casts of users.
+// bodies, rules, policies and other expressions of the schema.
 func (x inliner) bindsAsSession() bool {
 	b := x.b
-	return b.pc.Purpose == Execute && b.pc.ImplicitCasts && b.scope == nil && b.guarding == nil && !b.trusted && !b.cat.HasCasts()
+	return b.pc.Purpose == Execute && b.pc.ImplicitCasts && b.scope == nil && b.guarding == nil && !b.trusted
 }
 
 // isPlainQuery binds the body of a function on trial. It reports whether the body is a plain query that can fill cols. Otherwise the
@@ -204,7 +212,7 @@ func (x inliner) isPlainQuery(pc Context, q *ast.Select, cols []plan.ColID) bool
 	pc.NoInlining, pc.Partitions = true, new(plan.PartitionChoice)
 	trial := newBinder(x.b.ctx, &pc)
 	defer trial.postponeDomains()()
-	trial.viewDepth++
+	trial.viewDepth = x.viewDepth()
 	bq, err := trial.query(q, queryOptions{})
 	if err != nil || trial.locks || trial.collated || trial.callsMayWrite || slices.ContainsFunc(trial.md.CTEs, func(c *plan.CTE) bool { return c.Modifies }) {
 		return false

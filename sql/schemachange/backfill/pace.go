@@ -54,6 +54,6 @@ func (p *pacer) write(ctx context.Context, to kv.Sender, pairs []byte) error {
 	b := &kv.Batch{Ops: []kv.Op{putRows(pairs)}}
 	b.Ops[0].RefreshFrom = p.began
 	err := to.Send(ctx, b)
-	p.alone.Store(b.Ops[0].Result&kv.Crowded == 0)
+	p.alone.Store(err == nil && b.Ops[0].Result&kv.Crowded == 0)
 	return err
 }

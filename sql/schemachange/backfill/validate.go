@@ -10,7 +10,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/partitioning"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -34,9 +33,16 @@ type Check struct {
 
 // uses reports whether Validate needs a column of t.
 func (c *Conditions) uses(t *catalog.Table, n catalog.AttNum) bool {
-	return c.NameRow && t.Primary.Uses(n) ||
-		slices.ContainsFunc(c.NotNull, func(other catalog.AttNum) bool { return other == n || t.Column(other).Virtual }) ||
-		slices.ContainsFunc(c.Checks, func(k Check) bool { return plan.ReadsColumn(k.Cond, t.MustOrdinal(n)) })
+	used := c.NameRow && t.Primary.Uses(n) ||
+		slices.ContainsFunc(c.NotNull, func(other catalog.AttNum) bool { return other == n || t.Column(other).Virtual })
+	for _, k := range c.Checks {
+		expr.Walk(k.Cond, func(e expr.Expr) bool {
+			ref, ok := e.(*expr.ColumnRef)
+			used = used || ok && ref.Ordinal == t.MustOrdinal(n)
+			return !used
+		})
+	}
+	return used
 }
 
 // row checks one row of t.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -92,13 +93,21 @@ func (x *Txn) MayMove(from catalog.ID, to *catalog.Schema) error {
 
 // DiscardTemp drops the temporary objects of a session in its transaction. As in PostgreSQL, the schema stays.
 func (e *Node) DiscardTemp(ctx context.Context, coll *catalog.Collection) error {
-	var objects []catalog.Descriptor
+	schema := coll.ByID(coll.Path.TempSchema)
+	hasMembers := false
 	for d := range catalog.Referring[catalog.Descriptor](coll, coll.Path.TempSchema) {
-		if h := d.Head(); h.Schema == coll.Path.TempSchema && h.OwnedBy.Table == 0 {
-			objects = append(objects, d)
-		}
+		hasMembers = hasMembers || d.Head().ID != coll.Path.TempSchema
 	}
-	return e.dropSilently(ctx, coll, objects)
+	if schema == nil || !hasMembers {
+		return nil
+	}
+	d := e.silentTxn(ctx, coll).NewDropper()
+	d.Target(schema)
+	if err := d.FindDependents(); err != nil {
+		return err
+	}
+	d.Parts = slices.DeleteFunc(d.Parts, func(p Part) bool { return p.Obj.Head().ID == schema.Head().ID })
+	return d.Remove()
 }
 
 // DropTemp drops the temporary schema of a session that has ended, with its objects. schema is 0 if there is none.
@@ -151,15 +160,15 @@ func (e *Node) dropAtCommit(ctx context.Context, coll *catalog.Collection) error
 			dropped = append(dropped, t)
 		}
 	}
-	return e.dropSilently(ctx, coll, dropped)
-}
-
-// dropSilently calls dropWithDependents without a client.
-func (e *Node) dropSilently(ctx context.Context, coll *catalog.Collection, objects []catalog.Descriptor) error {
-	if len(objects) == 0 {
+	if len(dropped) == 0 {
 		return nil
 	}
-	return e.NewTxn(ctx, e.NewWorker(ctx, catalog.Unrecorded(coll)).Session(), coll).dropWithDependents(objects...)
+	return e.silentTxn(ctx, coll).dropWithDependents(dropped...)
+}
+
+// silentTxn returns a Txn without a client.
+func (e *Node) silentTxn(ctx context.Context, coll *catalog.Collection) *Txn {
+	return e.NewTxn(ctx, e.NewWorker(ctx, catalog.Unrecorded(coll)).Session(), coll)
 }
 
 // dropWithDependents drops objects as DROP ... CASCADE does. It checks no privileges.

@@ -207,7 +207,7 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 	for _, id := range tables {
 		all := func(*catalog.Index) bool { return true }
 		var err error
-		if t := x.Catalog.Table(id); how.concurrently && (t == nil || t.Persistence != 't') {
+		if t := x.Catalog.Table(id); how.concurrently || t != nil && t.Persistence == 't' { // a session has one writer of temporary tables
 			err = rebuild(x, id, how, all)
 		} else {
 			err = x.InSeparateTxn(change.Mode{}, func(y *change.Txn) error {

@@ -104,6 +104,9 @@ func (in installer) create(name string, wanted *string) (*catalog.Extension, err
 	if err != nil {
 		return nil, err
 	}
+	if sc.Temporary() { // its name would be hidden from other sessions
+		return nil, sqlstate.Unsupported("an extension in a temporary schema")
+	}
 	required, err := in.require(name, p)
 	if err != nil {
 		return nil, err

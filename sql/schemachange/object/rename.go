@@ -260,6 +260,9 @@ func renameSchema(x *change.Txn, stmt *ast.Rename) error {
 			return err
 		}
 	}
+	if sc.Temporary() {
+		return sqlstate.Unsupported("a new name for a temporary schema")
+	}
 	id, err := lockSchemaName(x, stmt.New)
 	if err != nil {
 		return err
