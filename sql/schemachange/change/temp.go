@@ -93,13 +93,21 @@ func (x *Txn) MayMove(from catalog.ID, to *catalog.Schema) error {
 
 // DiscardTemp drops the temporary objects of a session in its transaction. As in PostgreSQL, the schema stays.
 func (e *Node) DiscardTemp(ctx context.Context, coll *catalog.Collection) error {
-	schema := coll.ByID(coll.Path.TempSchema)
-	hasMembers := false
+	var objects []catalog.Descriptor
+	hasParts := false // such as the statistics objects of permanent tables
 	for d := range catalog.Referring[catalog.Descriptor](coll, coll.Path.TempSchema) {
-		hasMembers = hasMembers || d.Head().ID != coll.Path.TempSchema
+		if h := d.Head(); h.Schema != coll.Path.TempSchema {
+			hasParts = hasParts || h.ID != coll.Path.TempSchema
+		} else if h.OwnedBy.Table == 0 {
+			objects = append(objects, d)
+		}
 	}
-	if schema == nil || !hasMembers {
+	schema := coll.ByID(coll.Path.TempSchema)
+	if schema == nil || len(objects) == 0 && !hasParts {
 		return nil
+	}
+	if !hasParts { // a search from the schema would need a round trip
+		return e.silentTxn(ctx, coll).dropWithDependents(objects...)
 	}
 	d := e.silentTxn(ctx, coll).NewDropper()
 	d.Target(schema)
