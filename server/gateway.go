@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/clock"
+	"github.com/spanlite/spanlite/server/locks"
 	"github.com/spanlite/spanlite/server/login"
 	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/server/wakeup"
@@ -93,13 +94,17 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Ranges: c.backupRanges, Jobs: g.jobs, Schema: g.schema.Node, Rehearse: rehearse, Buckets: p.cfg.Buckets, Log: p.log,
 		Recovered: c.identity.Cluster.SameFamily,
 	}
+	var exchange locks.Exchange
+	if p.sockets.listen != nil {
+		exchange = c.prober.Requests.Exchanges(c.dialer.Exchange)
+	}
 	g.sql = sql.NewServer(sql.Config{
 		DB: g.db, Catalog: g.catalog, Registry: registry, Schema: g.schema, Jobs: g.jobs, Node: c.identity.Node,
 		Memory: p.memory, PostingBytes: p.cfg.SQLMemoryBytes / 16, Scans: c.net.scans, PauseStatistics: p.cfg.PauseJobs,
 		Version: release, Temp: temp, TempTableBytes: p.cfg.SQLMemoryBytes / 8, MaxConnections: p.cfg.MaxConnections, Settings: p.cfg.settings(),
 		GCTTL: p.cfg.GCTTL, Cluster: g, Logger: p.log, StatementLog: p.logs.loggers.Verbatim(), Audit: g.audit, Backups: &g.backups,
 		Waits: &g.tableWaits, Changefeeds: g.changefeeds(), Tracer: t.tracer, Dictionaries: dictionaries,
-		BeforeCommit: p.cfg.BeforeCommit, ClockSkew: p.cfg.ClockSkew,
+		BeforeCommit: p.cfg.BeforeCommit, ClockSkew: p.cfg.ClockSkew, Exchange: exchange,
 		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
 		ClusterID: binary.BigEndian.Uint64(c.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
@@ -112,6 +117,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	p.spawn(g.sql.KeepJournals)
 	g.registerCalls(d)
 	p.upper.gateway.Store(g)
+	c.net.service.ServeExchanges(g.sql.ServeExchange)
 	g.jobs.Serve(g.jobWorkers())
 	if p.cfg.Time != nil {
 		g.followSkips()
@@ -156,6 +162,7 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 }
 
 func (g *gateway) close() {
+	g.cluster.net.service.StopExchanges()
 	g.jobs.Close()
 	g.sql.Close()
 	g.schema.Close()

@@ -185,3 +185,6 @@ func (n *Node) Proposals() int64 { return n.cluster.raftMetrics.Proposals.Load()
 
 // CallsSent returns the number of calls to other nodes, without batches and messages of Raft. It is for tests.
 func (n *Node) CallsSent() uint64 { return n.net.dialer.Metrics().Calls.Load() }
+
+// RequestsSent returns the number of batches and exchanges that the node has sent to others. It is for tests.
+func (n *Node) RequestsSent() uint64 { return n.net.dialer.Metrics().Requests.Load() }

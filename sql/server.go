@@ -76,7 +76,10 @@ type Config struct {
 	Settings map[string]string
 	// Cluster asks the other nodes.
 	Cluster host.Cluster
-	Logger  *slog.Logger
+	// Exchange sends a request to Server.ServeExchange on another node. It does not keep request, and the caller owns reply. The
+	// error is a *dist.SendError. Exchange is nil on a node without a network.
+	Exchange func(ctx context.Context, to keys.NodeID, request []byte) (reply []byte, err error)
+	Logger   *slog.Logger
 	// StatementLog receives the lines that settings such as log_statement ask for.
 	StatementLog *slog.Logger
 	// Audit receives the changes of the schema, roles, privileges and settings. It may be nil.

@@ -170,7 +170,10 @@ type clientStream struct {
 type call struct{ reply chan reply }
 
 // reply is the payload of a reply record. frame is the buffer that contains it, or nil if other records share that buffer.
-type reply struct{ payload, frame []byte }
+type reply struct {
+	payload, frame []byte
+	arg            uint64
+}
 
 // request is a record that has been sent. Either await or cancelRequest ends it.
 type request struct {
@@ -230,7 +233,7 @@ func (st *clientStream) deliver(r record, frame []byte) error {
 			frame = nil
 		}
 		if c != nil {
-			c.reply <- reply{r.payload, frame}
+			c.reply <- reply{r.payload, frame, r.arg}
 		}
 		return nil
 	case recordPong:
@@ -248,7 +251,7 @@ func (c *conn) send(ctx context.Context, b *kv.Batch) error {
 		}
 		return st.sendPage(ctx, b)
 	}
-	r, err := c.exchange(ctx, func(dst []byte) []byte { return c.d.cfg.Codec.AppendBatch(dst, b) })
+	r, err := c.roundTrip(ctx, recordRequest, func(dst []byte) []byte { return c.d.cfg.Codec.AppendBatch(dst, b) })
 	if err != nil {
 		return err
 	}
@@ -270,13 +273,13 @@ func (d *Dialer) result(ctx context.Context, node keys.NodeID, r reply, b *kv.Ba
 	return result
 }
 
-// exchange sends an encoded batch and returns the reply. The error is a *dist.SendError.
-func (c *conn) exchange(ctx context.Context, fill func([]byte) []byte) (reply, error) {
+// roundTrip sends a record and returns the reply. The error is a *dist.SendError.
+func (c *conn) roundTrip(ctx context.Context, kind uint8, fill func([]byte) []byte) (reply, error) {
 	st, err := c.stream(ctx)
 	if err != nil {
 		return reply{}, &dist.SendError{Node: c.node, Cause: err}
 	}
-	q, err := st.start(recordRequest, timeLeft(ctx), fill)
+	q, err := st.start(kind, timeLeft(ctx), fill)
 	if err != nil {
 		return reply{}, err
 	}
@@ -328,6 +331,12 @@ func (st *clientStream) await(ctx context.Context, q request) (reply, error) {
 	select {
 	case r := <-q.w.reply:
 		st.c.d.calls.Put(q.w)
+		switch r.arg {
+		case refused:
+			return reply{}, &dist.SendError{Node: st.c.node, Cause: errRefused}
+		case interrupted:
+			return reply{}, &dist.SendError{Node: st.c.node, Sent: true, Cause: errInterrupted}
+		}
 		return r, nil
 	case <-ctx.Done():
 		st.cancelRequest(q)

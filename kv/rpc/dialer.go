@@ -123,7 +123,7 @@ type Dialer struct {
 
 // DialerMetrics has counters that are updated continuously.
 type DialerMetrics struct {
-	Requests      atomic.Uint64 `help:"Batches sent to other nodes."`
+	Requests      atomic.Uint64 `help:"Batches and parts of plans sent to other nodes."`
 	PagesAhead    atomic.Uint64 `help:"Pages of scans that were requested before their callers asked for them."`
 	Calls         atomic.Uint64 `help:"Other calls to nodes."`
 	Streams       atomic.Uint64 `help:"Streams opened to other nodes."`
@@ -349,15 +349,15 @@ func (d *Dialer) CallSilent(ctx context.Context, node keys.NodeID, name string, 
 }
 
 func (d *Dialer) invoke(ctx context.Context, cc *grpc.ClientConn, to keys.NodeID, target, name string, payload []byte) ([]byte, error) {
-	out, err := d.exchangeCall(ctx, cc, to, encodeCall(name, payload))
+	out, err := d.sendCall(ctx, cc, to, encodeCall(name, payload))
 	if err != nil {
 		return nil, &CallError{Target: target, Cause: err}
 	}
 	return decodeResult(d.cfg.Codec, out)
 }
 
-// exchangeCall sends an encoded call and returns the encoded result.
-func (d *Dialer) exchangeCall(ctx context.Context, cc *grpc.ClientConn, to keys.NodeID, encoded []byte) ([]byte, error) {
+// sendCall sends an encoded call and returns the encoded result.
+func (d *Dialer) sendCall(ctx context.Context, cc *grpc.ClientConn, to keys.NodeID, encoded []byte) ([]byte, error) {
 	d.metrics.Calls.Add(1)
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc

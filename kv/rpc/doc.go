@@ -18,6 +18,8 @@
 //
 // The Dialer streams the pages of a long scan: it requests the next ones before the caller asks for them (pages.go).
 //
+// An exchange is a request of a higher layer on the same stream, with bytes that this package does not interpret (exchange.go).
+//
 // # A broken connection
 //
 // If a connection fails, its waiting requests end as *dist.SendError. Sent is set if the request had been written. Package dist

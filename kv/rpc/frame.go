@@ -30,18 +30,20 @@ import (
 //	     6  page:    a request whose scan may be continued (pages.go)
 //	     7  next:    asks for the page after that of an earlier page or next record. arg as for a request,
 //	                 payload the id u64 of that record. An empty reply means failure.
+//	     8  exchange: a request for the Exchanger. The arg of its reply tells whether it was answered (exchange.go).
 const (
 	frameVersion   = 1
 	frameHeaderLen = 12
 	recordLen      = 21
 
-	recordRequest = 1
-	recordCancel  = 2
-	recordReply   = 3
-	recordPing    = 4
-	recordPong    = 5
-	recordPage    = 6
-	recordNext    = 7
+	recordRequest  = 1
+	recordCancel   = 2
+	recordReply    = 3
+	recordPing     = 4
+	recordPong     = 5
+	recordPage     = 6
+	recordNext     = 7
+	recordExchange = 8
 
 	// maxMessage limits the size of a gRPC message in either direction, in bytes.
 	maxMessage = 256 << 20

@@ -17,15 +17,18 @@ import (
 // other. Messages to a silent node are therefore sent to other nodes. A node that can reach the target forwards the message
 // directly to it. If no node can, the target is probably dead, and finding this out has cost one round trip.
 //
-// The payload of the call "relay" has the clock u64, the target node u32, the class u8 or relayCall, and then the batch or the
-// call. The reply has the clock, the outcome u8 (relayed, ...), and the target's answer. Receivers check these clocks and move
+// The payload of the call "relay" has the clock u64, the target node u32, the class u8, relayCall or relayExchange, and then the
+// message. The reply has the clock, the outcome u8 (relayed, ...), and the target's answer. Receivers check these clocks and move
 // their own forward, as they do with frames.
 
 // CallRelay is the name of the call that Dialer.Relay handles.
 const CallRelay = "relay"
 
-// relayCall replaces the class if the message is a call and not a batch.
-const relayCall = byte(numClasses)
+// These replace the class if the message is not a batch.
+const (
+	relayCall = byte(numClasses) + iota
+	relayExchange
+)
 
 const (
 	relayed  = byte(iota + 1)
@@ -86,7 +89,7 @@ func (d *Dialer) Relay(ctx context.Context, payload []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(payload) < 5 || payload[4] > relayCall {
+	if len(payload) < 5 || payload[4] > relayExchange {
 		return nil, errRelay
 	}
 	status, reply := d.passOn(ctx, keys.NodeID(binary.LittleEndian.Uint32(payload)), payload[4], payload[5:])
@@ -95,19 +98,22 @@ func (d *Dialer) Relay(ctx context.Context, payload []byte) ([]byte, error) {
 }
 
 func (d *Dialer) passOn(ctx context.Context, to keys.NodeID, class byte, payload []byte) (status byte, answer []byte) {
-	on := Class(class)
-	if class == relayCall {
+	on, kind := Class(class), uint8(recordRequest)
+	switch class {
+	case relayCall:
 		on = ClassMeta
+	case relayExchange:
+		on, kind = ClassKV, recordExchange
 	}
 	c, err := d.conn(to, on)
 	if err != nil {
 		return notSent, nil
 	}
 	if class == relayCall {
-		answer, err = d.exchangeCall(ctx, c.cc, to, payload)
+		answer, err = d.sendCall(ctx, c.cc, to, payload)
 	} else {
 		var r reply
-		r, err = c.exchange(ctx, func(dst []byte) []byte { return append(dst, payload...) })
+		r, err = c.roundTrip(ctx, kind, func(dst []byte) []byte { return append(dst, payload...) })
 		answer = r.payload
 	}
 	if se, ok := errors.AsType[*dist.SendError](err); ok && !se.Sent {

@@ -35,7 +35,7 @@ type ServiceConfig struct {
 	// Codec encodes and decodes row filters and errors of higher layers.
 	Codec kv.Codec
 	// MaxInFlight limits the requests of one stream that are executed at the same time. Further requests are refused. Default
-	// 8192, because requests that wait for a lock count too.
+	// 8192, because requests that wait for a lock count too. Batches and exchanges are counted separately.
 	MaxInFlight int
 	// MaxClockJump limits how far another node may move this node's clock past its own physical time. A frame beyond this limit
 	// ends the stream. Default 10 s.
@@ -49,9 +49,13 @@ type ServiceConfig struct {
 type Service struct {
 	cfg   ServiceConfig
 	store atomic.Pointer[Backend]
+	// exchanger is nil while exchanges are refused. exchanging counts its running calls.
+	exchanger  atomic.Pointer[Exchanger]
+	exchanging sync.WaitGroup
 
 	mu       sync.RWMutex
 	handlers map[string]Handler
+	streams  map[*serverStream]struct{}
 	requests atomic.Uint64
 }
 
@@ -73,7 +77,7 @@ type Handler func(ctx context.Context, payload []byte) ([]byte, error)
 func NewService(cfg ServiceConfig) *Service {
 	cfg.MaxInFlight = cmp.Or(cfg.MaxInFlight, 8192)
 	cfg.MaxClockJump = cmp.Or(cfg.MaxClockJump, 10*time.Second)
-	s := &Service{cfg: cfg}
+	s := &Service{cfg: cfg, streams: make(map[*serverStream]struct{})}
 	s.handlers = s.builtinCalls()
 	return s
 }
@@ -262,12 +266,13 @@ func (s *Service) call(ctx context.Context, in *message) (*message, error) {
 type serverStream struct {
 	s     *Service
 	st    Backend
+	from  keys.NodeID
 	w     *writer
 	links links
 
 	mu sync.Mutex
-	// busy has the workers by the id of their request.
-	busy map[uint64]*worker
+	// batches and exchanges have the busy workers by the id of their request.
+	batches, exchanges map[uint64]*worker
 	// idle has the other workers. The last one has worked most recently.
 	idle []*worker
 }
@@ -278,7 +283,8 @@ func (s *Service) batches(g grpc.ServerStream) error {
 	if err := s.admit(g.Context(), true); err != nil {
 		return err
 	}
-	ss := &serverStream{s: s, st: s.backend(), busy: make(map[uint64]*worker)}
+	from := callerOf(g.Context())
+	ss := &serverStream{s: s, st: s.backend(), from: from.node, batches: make(map[uint64]*worker), exchanges: make(map[uint64]*worker)}
 	if ss.st == nil {
 		return status.Error(codes.Unavailable, ErrNotReady.Error())
 	}
@@ -287,13 +293,21 @@ func (s *Service) batches(g grpc.ServerStream) error {
 		return err
 	}
 	ss.w = newWriter(s.cfg.Clock, func(b []byte) error { return g.SendMsg(&message{b}) })
+	s.mu.Lock()
+	s.streams[ss] = struct{}{}
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.streams, ss)
+	}()
 	ctx, cancel := context.WithCancel(g.Context())
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer ss.dismiss()
 	defer cancel()
 	defer ss.w.fail(errors.New("rpc: stream ended"))
-	for from := callerOf(g.Context()); ; {
+	for {
 		var m message
 		if err := g.RecvMsg(&m); err != nil {
 			if errors.Is(err, io.EOF) {
@@ -306,10 +320,10 @@ func (s *Service) batches(g grpc.ServerStream) error {
 		}
 		err := readFrame(m.b, s.forward, func(r record) error {
 			switch r.kind {
-			case recordRequest:
+			case recordRequest, recordExchange:
 				ss.request(ctx, &wg, task{record: r})
 			case recordPage, recordNext:
-				ss.request(ctx, &wg, task{r, ss.links.add(r)})
+				ss.request(ctx, &wg, task{record: r, link: ss.links.add(r)})
 			case recordCancel:
 				ss.cancel(r.id)
 			case recordPing:

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -18,20 +19,55 @@ type worker struct {
 	// next has the worker's next request.
 	next  chan task
 	batch kv.Batch
+	reply []byte
 	// cancel cancels the request and ends the worker.
 	cancel context.CancelFunc
 }
 
-// task is a request. link is nil unless it is a page of a long scan.
+// task is a request. link is nil unless it is a page of a long scan, and exchanger unless it is an exchange.
 type task struct {
 	record
-	link *link
+	link      *link
+	exchanger *Exchanger
+}
+
+// withDeadline returns ctx with the deadline of a request.
+func (r *record) withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if r.arg == 0 {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, time.Duration(min(r.arg, 1<<50))*time.Microsecond)
+}
+
+// busyLocked returns the workers that execute requests of the same kind as r.
+func (ss *serverStream) busyLocked(r task) map[uint64]*worker {
+	if r.kind == recordExchange {
+		return ss.exchanges
+	}
+	return ss.batches
+}
+
+// leave ends the count of a request. It precedes the reply, so that the caller's next request does not count as one too many.
+func (ss *serverStream) leave(r task) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	delete(ss.busyLocked(r), r.id)
 }
 
 // request passes a request to a worker. It starts one if none is idle. The workers end with ctx.
 func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r task) {
 	ss.mu.Lock()
-	if len(ss.busy) >= ss.s.cfg.MaxInFlight {
+	busy := ss.busyLocked(r)
+	full := len(busy) >= ss.s.cfg.MaxInFlight
+	if r.kind == recordExchange {
+		// The mutex orders this before or after StopExchanges.
+		if r.exchanger = ss.s.exchanger.Load(); full || r.exchanger == nil {
+			ss.mu.Unlock()
+			_, _ = ss.w.add(recordReply, r.id, refused, nil)
+			return
+		}
+		ss.s.exchanging.Add(1)
+	} else if full {
 		ss.mu.Unlock()
 		err := &kv.UnavailableError{Cause: errors.New("too many requests in flight")}
 		r.link.end(nil, err)
@@ -46,7 +82,7 @@ func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r task)
 		ctx, w.cancel = context.WithCancel(ctx)
 		wg.Go(func() { ss.work(ctx, w) })
 	}
-	ss.busy[r.id] = w
+	busy[r.id] = w
 	ss.mu.Unlock()
 	w.next <- r
 }
@@ -55,35 +91,38 @@ func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r task)
 func (ss *serverStream) work(ctx context.Context, w *worker) {
 	defer w.cancel()
 	for r := range w.next {
-		rows, err := ss.execute(ctx, r, &w.batch)
-		r.link.end(&w.batch, err)
-		// Leave busy before the reply, so that the caller's next request does not count as one too many.
-		ss.mu.Lock()
-		delete(ss.busy, r.id)
-		ss.mu.Unlock()
-		ss.reply(r.record, &w.batch, err)
-		if rows != nil {
-			w.batch.Ops[0].Rows = nil
-			rows.Reset()
-			if cap(rows.Buf) <= pooledBytesMax {
-				rowsPool.Put(rows)
-			}
+		if r.kind == recordExchange {
+			ss.serveExchange(ctx, w, r)
+		} else {
+			ss.serveBatch(ctx, &w.batch, r)
 		}
-		forget(&w.batch)
 		if !ss.rest(ctx, w) {
 			return
 		}
 	}
 }
 
+// serveBatch executes and answers a request, with the memory of b.
+func (ss *serverStream) serveBatch(ctx context.Context, b *kv.Batch, r task) {
+	rows, err := ss.execute(ctx, r, b)
+	r.link.end(b, err)
+	ss.leave(r)
+	ss.reply(r.record, b, err)
+	if rows != nil {
+		b.Ops[0].Rows = nil
+		rows.Reset()
+		if cap(rows.Buf) <= pooledBytesMax {
+			rowsPool.Put(rows)
+		}
+	}
+	forget(b)
+}
+
 // execute decodes a request into b and executes it. If the request is a single scan, pooled is the buffer of its rows. The caller
 // returns it to rowsPool after the reply.
 func (ss *serverStream) execute(ctx context.Context, r task, b *kv.Batch) (pooled *kv.Rows, err error) {
-	if r.arg != 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Duration(min(r.arg, 1<<50))*time.Microsecond)
-		defer cancel()
-	}
+	ctx, cancel := r.withDeadline(ctx)
+	defer cancel()
 	if r.kind == recordNext {
 		err = r.link.follow(ctx, ss.s.cfg.Codec, b)
 	} else {
@@ -126,9 +165,10 @@ func (ss *serverStream) dismiss() {
 func (ss *serverStream) cancel(id uint64) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if w := ss.busy[id]; w != nil {
+	if w := cmp.Or(ss.batches[id], ss.exchanges[id]); w != nil {
 		w.cancel() // with the mutex, so that the worker has not accepted another request
-		delete(ss.busy, id)
+		delete(ss.batches, id)
+		delete(ss.exchanges, id)
 	}
 }
 

@@ -80,3 +80,15 @@ func (r *Requests) Calls(send peer.Transport[keys.NodeID]) peer.Transport[keys.N
 		return send(ctx, node, name, payload)
 	}
 }
+
+// Exchange sends a request of the SQL layer to a node.
+type Exchange = func(ctx context.Context, node keys.NodeID, request []byte) ([]byte, error)
+
+// Exchanges is like Calls for exchanges.
+func (r *Requests) Exchanges(send Exchange) Exchange {
+	return func(ctx context.Context, node keys.NodeID, request []byte) ([]byte, error) {
+		r.add(destination{node: node}, 1)
+		defer r.add(destination{node: node}, -1)
+		return send(ctx, node, request)
+	}
+}
