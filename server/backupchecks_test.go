@@ -274,3 +274,18 @@ func TestBackupsOfDroppedScheduleCount(t *testing.T) {
 	require.NoError(t, n.gateway.readJobs(ctx, &w))
 	require.WithinDuration(t, time.Now(), w.LastBackup, time.Hour)
 }
+
+// TestRestoreTemporaryType checks that a restored table loses a column with a temporary type, as at the end of the session.
+func TestRestoreTemporaryType(t *testing.T) {
+	ctx, location := t.Context(), t.TempDir()
+	n := startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, `CREATE TEMP TABLE pair (x int, y int); CREATE TYPE pg_temp.mood AS ENUM ('calm');
+		CREATE TABLE kept (a int PRIMARY KEY, p pair, m mood, b text); INSERT INTO kept VALUES (1, (2, 3), 'calm', 'b')`)
+	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", location))
+	c.must(ctx, fmt.Sprintf("RESTORE DATABASE defaultdb AS restored FROM '%s'", location))
+	restored := connectToDatabase(t, ctx, n, "restored")
+	require.Equal(t, "[1 b]", restored.line("SELECT * FROM kept"))
+	require.Equal(t, "[0]", restored.line("SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'pg_temp%'"))
+	require.Error(t, restored.exec(ctx, fmt.Sprintf("RESTORE TABLE defaultdb.public.kept AS alone FROM '%s'", location)))
+}

@@ -110,8 +110,11 @@ func (c *command) decode(b []byte) error {
 		return fmt.Errorf("command has only %d bytes", len(b))
 	}
 	c.moves = b[2] == 1 && commandKind(b[1]) == cmdWrite
-	if b[0] != commandVersion || b[2] != 0 && !c.moves || b[3] != 0 {
+	if b[0] != commandVersion {
 		return fmt.Errorf("command has the unknown version %d", b[0])
+	}
+	if b[2] != 0 && !c.moves || b[3] != 0 {
+		return fmt.Errorf("command has the unknown flags %x", b[2:4])
 	}
 	c.kind = commandKind(b[1])
 	if c.kind == 0 || c.kind >= cmdEnd {

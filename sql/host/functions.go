@@ -113,7 +113,11 @@ var Functions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (typ
 	"pg_sequence_last_value(regclass) volatile returns int8":                                         (*Session).sequenceLastValue,
 
 	"pg_my_temp_schema() returns oid": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		return types.NewOID(types.OID(s.State.Catalog().Path.TempSchema)), nil
+		coll := s.State.Catalog()
+		if coll.ByID(coll.Path.TempSchema) == nil { // the session keeps the ID after a rollback
+			return types.NewOID(0), nil
+		}
+		return types.NewOID(types.OID(coll.Path.TempSchema)), nil
 	},
 	"pg_is_other_temp_schema(oid) returns bool": func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
 		return types.False, nil

@@ -230,6 +230,11 @@ func (x *interpreter) run() (types.Datum, error) {
 	}()
 	x.found = &variable{declared: "found", t: types.Bool, value: types.NewBool(false)}
 	x.vars = append(x.vars, binding{"found", "", x.found})
+	if x.function != nil { // its name qualifies the parameters and the special variables
+		for i := range x.vars {
+			x.vars[i].label = x.function.Name
+		}
+	}
 	end, err := x.block(x.Block)
 	if err != nil {
 		return types.Null, x.withContext(err)

@@ -107,7 +107,7 @@ func (e *Node) DiscardTemp(ctx context.Context, coll *catalog.Collection) error 
 		return nil
 	}
 	if !hasParts { // a search from the schema would need a round trip
-		return e.silentTxn(ctx, coll).dropWithDependents(objects...)
+		return e.silentTxn(ctx, coll).DropWithDependents(objects...)
 	}
 	d := e.silentTxn(ctx, coll).NewDropper()
 	d.Target(schema)
@@ -156,7 +156,7 @@ func (e *Node) DropTempSchema(ctx context.Context, j *job.Job) error {
 			return err
 		}
 		x.Catalog.Path.Database = sc.Head().Database
-		return x.dropWithDependents(sc)
+		return x.DropWithDependents(sc)
 	})
 }
 
@@ -171,7 +171,7 @@ func (e *Node) dropAtCommit(ctx context.Context, coll *catalog.Collection) error
 	if len(dropped) == 0 {
 		return nil
 	}
-	return e.silentTxn(ctx, coll).dropWithDependents(dropped...)
+	return e.silentTxn(ctx, coll).DropWithDependents(dropped...)
 }
 
 // silentTxn returns a Txn without a client.
@@ -179,8 +179,8 @@ func (e *Node) silentTxn(ctx context.Context, coll *catalog.Collection) *Txn {
 	return e.NewTxn(ctx, e.NewWorker(ctx, catalog.Unrecorded(coll)).Session(), coll)
 }
 
-// dropWithDependents drops objects as DROP ... CASCADE does. It checks no privileges.
-func (x *Txn) dropWithDependents(targets ...catalog.Descriptor) error {
+// DropWithDependents drops objects as DROP ... CASCADE does. It checks no privileges.
+func (x *Txn) DropWithDependents(targets ...catalog.Descriptor) error {
 	d := x.NewDropper()
 	for _, t := range targets {
 		d.Target(t)

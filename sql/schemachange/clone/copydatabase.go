@@ -93,7 +93,8 @@ func (m *foreignCopy) copyPastDatabase(template Template, to *catalog.Database, 
 	if from == nil {
 		return errNoTemplate(template.Name).WithDetail("No database had this name at the requested time.")
 	}
-	if err := m.adoptDatabase(from); err != nil {
+	permanent, _ := objectsOf(m.catalog, from.ID)
+	if err := m.adoptDatabase(from, permanent); err != nil {
 		return err
 	}
 	last := len(m.objects) - 1
@@ -161,7 +162,7 @@ func (c *objectCopy) putDatabase(db *catalog.Database) error {
 // all rows that the copy reads.
 func useDatabase(x *change.Txn, id catalog.ID) ([]catalog.Descriptor, error) {
 	for {
-		objects := objectsOf(x.Catalog, id)
+		objects, _ := objectsOf(x.Catalog, id)
 		if current, err := lockTypes(x, objects); err != nil {
 			return nil, err
 		} else if !current {
@@ -197,21 +198,22 @@ func lockTypes(x *change.Txn, objects []catalog.Descriptor) (current bool, _ err
 	return true, nil
 }
 
-// objectsOf returns the objects of a database that a copy has. It leaves out temporary objects and subscriptions.
-func objectsOf(in catalog.Searchable, db catalog.ID) (objects []catalog.Descriptor) {
-	var temporary []catalog.ID
+// objectsOf returns the objects of a database, except subscriptions. The temporary schemas and their objects are listed apart.
+func objectsOf(in catalog.Searchable, db catalog.ID) (permanent, temporary []catalog.Descriptor) {
+	isTemporary := map[catalog.ID]bool{}
+	for sc := range catalog.Referring[*catalog.Schema](in, db) {
+		isTemporary[sc.ID] = sc.Temporary()
+	}
 	for d := range catalog.Referring[catalog.Descriptor](in, db) {
-		if d.Head().Database != db || d.DescKind() == catalog.KindSubscription {
-			continue
-		}
-		if sc, ok := d.(*catalog.Schema); ok && sc.Temporary() {
-			temporary = append(temporary, sc.ID)
-		} else {
-			objects = append(objects, d)
+		switch h := d.Head(); {
+		case h.Database != db || d.DescKind() == catalog.KindSubscription:
+		case isTemporary[h.ID] || isTemporary[h.Schema]:
+			temporary = append(temporary, d)
+		default:
+			permanent = append(permanent, d)
 		}
 	}
-	// This is done last, because an object can come before its schema.
-	return slices.DeleteFunc(objects, func(d catalog.Descriptor) bool { return slices.Contains(temporary, d.Head().Schema) })
+	return permanent, temporary
 }
 
 // checkNoTemporaryTypes returns an error if a table or type of a template refers to a temporary object. The copy
@@ -294,7 +296,11 @@ func (m *foreignCopy) restoreDatabase(from *catalog.Database, as string) error {
 	} else if id != 0 {
 		return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", as)
 	}
-	if err := m.adoptDatabase(from); err != nil {
+	objects, temporary := objectsOf(m.catalog, from.ID)
+	if checkNoTemporaryTypes(m.catalog, from) != nil {
+		objects = append(objects, temporary...) // see dropTemporary
+	}
+	if err := m.adoptDatabase(from, objects); err != nil {
 		return err
 	}
 	if err := m.renumber(true); err != nil {
@@ -307,13 +313,30 @@ func (m *foreignCopy) restoreDatabase(from *catalog.Database, as string) error {
 		if err := m.lockRoles(); err != nil { // large objects may have added roles
 			return err
 		}
-		return m.put()
+		if err := m.put(); err != nil {
+			return err
+		}
+		return m.dropTemporary()
 	})
 }
 
-// adoptDatabase chooses the objects of a database, and the database itself as the last one. Their roles must have counterparts.
-func (m *foreignCopy) adoptDatabase(from *catalog.Database) error {
-	m.objects = append(objectsOf(m.catalog, from.ID), from)
+// dropTemporary drops the copies of temporary schemas, as the end of their sessions would. This also removes the permanent columns
+// that have temporary types.
+func (m *foreignCopy) dropTemporary() error {
+	for _, d := range m.copies {
+		if sc, ok := d.(*catalog.Schema); ok && sc.Temporary() {
+			m.x.Catalog.Path.Database = sc.Database
+			if err := m.x.DropWithDependents(sc); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// adoptDatabase chooses objects of a database, and the database itself as the last one. Their roles must have counterparts.
+func (m *foreignCopy) adoptDatabase(from *catalog.Database, objects []catalog.Descriptor) error {
+	m.objects = append(objects, from)
 	if err := m.adoptRoles(); err != nil {
 		return err
 	}

@@ -133,7 +133,11 @@ func (c *tableCopy) lock(d catalog.Descriptor) catalog.Descriptor {
 func (c *tableCopy) mayBring(d catalog.Descriptor) bool {
 	x, h := c.x, d.Head()
 	switch d := d.(type) {
-	case *catalog.Type, *catalog.Function, *catalog.Collation, *catalog.Schema, *catalog.View:
+	case *catalog.Type, *catalog.Function, *catalog.Collation, *catalog.View:
+	case *catalog.Schema:
+		if d.Temporary() {
+			return false
+		}
 	case *catalog.Sequence:
 		if d.OwnedBy.Table != 0 {
 			return false
@@ -152,7 +156,7 @@ func (c *tableCopy) mayBring(d catalog.Descriptor) bool {
 		return false
 	}
 	if d.DescKind() == catalog.KindSchema {
-		return !d.(*catalog.Schema).Temporary() && x.Require(x.Catalog.CurrentDatabase(), catalog.PrivCreate) == nil
+		return x.Require(x.Catalog.CurrentDatabase(), catalog.PrivCreate) == nil
 	}
 	return c.provide(h.Schema) && x.RequireCreateIn(c.ids[h.Schema]) == nil
 }

@@ -1,5 +1,11 @@
 -- Temporary objects of all kinds, and permanent ones that refer to them
 -- @separate the repetition of a query changes later answers
+begin;
+savepoint s;
+create temp table undone (a int);
+rollback to s;
+select pg_my_temp_schema();
+commit;
 create temp sequence ts;
 select nextval('ts');
 select relname, relpersistence, relnamespace::regnamespace::text like 'pg_temp%' from pg_class where relname in ('ts');

@@ -30,3 +30,13 @@ update quiet set n = 1.00 where id = 1;
 select * from quiet order by id;
 drop function tsvector_update_trigger();
 drop table page, quiet;
+-- The name of the function qualifies its special variables.
+create table qualified (a int, b text);
+create function qualify() returns trigger language plpgsql as $$
+declare tg_op text := 'inner';
+begin
+  qualify.new.b := concat(qualify.new.a, qualify.tg_op, tg_op, qualify.found);
+  return qualify.new;
+end $$;
+create trigger qualify before insert on qualified for each row execute function qualify();
+insert into qualified values (1) returning *;
