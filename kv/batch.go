@@ -271,6 +271,8 @@ type EndTxn struct {
 	// Deadline, if not zero, is the last timestamp at which the transaction may commit. A later commit is refused with a
 	// RetryError whose reason is RetryLate.
 	Deadline hlc.Timestamp
+	// Memo is not nil if a delegate commits under a grant (txn.Grant). The range remembers it with the outcome.
+	Memo []byte
 }
 
 // LockedKey is a key that is locked in the memory of the leaseholder. ReadTS is the timestamp of the newest version when the lock

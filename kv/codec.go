@@ -480,7 +480,7 @@ func appendEndTxn(dst []byte, e *EndTxn) []byte {
 	}
 	dst = appendSpans(dst, e.Intents)
 	dst = appendInFlight(dst, e.InFlight)
-	dst = appendU32(dst, 0) // reserved
+	dst = appendOptBytes(dst, e.Memo)
 	dst = appendBool(appendU64(dst, uint64(e.SentAt)), e.Prepare)
 	return appendU64(dst, uint64(e.Deadline))
 }
@@ -501,9 +501,7 @@ func (r *WireReader) endTxn() *EndTxn {
 	}
 	e.Intents = r.spans()
 	e.InFlight = r.inFlight()
-	if r.U32() != 0 {
-		r.fail("reserved field is not zero")
-	}
+	e.Memo = r.optBytes()
 	e.SentAt = r.TS()
 	e.Prepare = r.bool()
 	e.Deadline = r.TS()

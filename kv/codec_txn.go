@@ -23,12 +23,12 @@ import (
 //	| list of (id 16B) |
 //	+------------------+
 //
-//	TxnRecord, version 2 (version 1 ends before the reads):
+//	TxnRecord, version 3 (version 1 ends before the reads, and version 2 before the memo):
 //	+--------+-----------+-------------------+---------------+--------------------------+-------------------------+
 //	| ver u8 | status u8 | lastHeartbeat u64 | TxnMeta bytes | list of span (bytes, opt)| list of (bytes, seq u32)|
 //	+--------+-----------+-------------------+---------------+--------------------------+-------------------------+
-//	| list of span (bytes, opt)|
-//	+--------------------------+
+//	| list of span (bytes, opt)| memo opt bytes |
+//	+--------------------------+----------------+
 //
 //	RangeDescriptor, version 1:
 //	+--------+------------+----------------+-------------------+-------------+-----------+
@@ -38,7 +38,7 @@ import (
 //	+-----------------------------------------------------+
 const (
 	txnMetaVersion    = 2
-	txnRecordVersion  = 2
+	txnRecordVersion  = 3
 	descriptorVersion = 1
 )
 
@@ -113,7 +113,7 @@ func (t *TxnRecord) Encode(dst []byte) []byte {
 	dst = appendU64(dst, uint64(t.LastHeartbeat))
 	dst = appendNested(dst, t.Txn.Encode)
 	dst = appendSpans(dst, t.Intents)
-	return appendSpans(appendInFlight(dst, t.InFlight), t.Reads)
+	return appendOptBytes(appendSpans(appendInFlight(dst, t.InFlight), t.Reads), t.Memo)
 }
 
 // Decode decodes src into t. src must contain exactly one encoded TxnRecord. Byte slices in t refer to src.
@@ -138,6 +138,9 @@ func (t *TxnRecord) Decode(src []byte) error {
 		t.Reads = r.spans()
 	case t.Status == TxnPrepared:
 		t.Reads = []keys.Span{{Start: keys.SystemMin, End: keys.KeyMax}} // unknown, so assume everything
+	}
+	if version > 2 {
+		t.Memo = r.optBytes()
 	}
 	return r.Done()
 }

@@ -113,10 +113,11 @@ const (
 	// OpQueryOutcome asks the range of Key whether PushTxn has committed there, in an attempt that was made at TS or later
 	// (EndTxn.SentAt). After the answer, no attempt that was sent before the question can commit in one phase or create a record.
 	// If PushTxn has no anchor, OpQueryOutcome searches all records of the range. With PushTouch it only reads, and prevents
-	// nothing.
+	// nothing. With EndKey, it asks all ranges of the span.
 	//
 	// Results: TxnStatus, PushedTS, Record. The status is committed (at PushedTS), aborted (it has not committed and never will),
-	// pending, staging or prepared (Record decides), or unknown (the range does not remember that time).
+	// pending, staging or prepared (Record decides), or unknown (the range does not remember that time). A commit with a memo has a
+	// Record for as long as the memo is remembered.
 	OpQueryOutcome
 	// OpCommitted says that PushTxn, which has an intent on Key, has committed at PushTxn.WriteTS. Requests that wait for this
 	// intent continue at once, and read it as a version until it is resolved. If EndKey is set, this applies to all intents of
@@ -175,7 +176,7 @@ var requests = [opKindEnd]request{
 	OpResolveIntent: {"ResolveIntent", Writes, idempotent, LatchWrite, DivideResumable, ResolvesRows},
 	OpUnlock:        {"Unlock", Unreplicated, idempotent, LatchRead, DivideSpan, Unordered},
 	OpGC:            {"GC", Writes, idempotent, LatchOnDemand, DivideSpan, Unordered},
-	OpQueryOutcome:  {"QueryOutcome", Unreplicated, idempotent, LatchWriteRecord, DivideKey, Unordered},
+	OpQueryOutcome:  {"QueryOutcome", Unreplicated, idempotent, LatchWriteRecord, DivideOutcome, Unordered},
 	OpCommitted:     {"Committed", Unreplicated, idempotent, LatchReadKey, DivideSpan, Unordered},
 	OpClear:         {"Clear", Writes, once, LatchWrite, DivideSpan, Unordered},
 	OpKeepLock:      {"KeepLock", Writes, once, LatchWrite, DivideKey, Unordered},
@@ -238,6 +239,7 @@ const (
 	DivideEarliest                      // like DivideSpan, and TS is the earliest of all parts
 	DivideResumable                     // like DivideSpan, and Resume is the lowest key at which a part has stopped
 	DivideScan                          // the rows of the parts are joined in order, within the limits
+	DivideOutcome                       // like DivideSpan, and the results are those of the part that knows most
 )
 
 // Combine adds the results of piece, which is o's operation on a part of its span, to those of o. first is true for the first piece.
@@ -256,6 +258,10 @@ func (o *Op) Combine(piece *Op, first bool) {
 		if first || piece.Resume != nil && (o.Resume == nil || bytes.Compare(piece.Resume, o.Resume) < 0) {
 			o.Resume = piece.Resume // the keys after it may be processed twice, which is harmless
 		}
+	case DivideOutcome:
+		if first || piece.outcomeWeight() > o.outcomeWeight() {
+			o.TxnStatus, o.PushedTS, o.Record = piece.TxnStatus, piece.PushedTS, piece.Record
+		}
 	case DivideScan:
 		o.TS = max(o.TS, piece.TS)
 		if o.Until == 0 || piece.Until != 0 && piece.Until < o.Until {
@@ -264,6 +270,19 @@ func (o *Op) Combine(piece *Op, first bool) {
 	default:
 		panic(fmt.Sprintf("kv: the results of %v cannot be combined", o.Kind))
 	}
+}
+
+// outcomeWeight orders the answers to an OpQueryOutcome. A transaction counts as aborted only if all ranges say so.
+func (o *Op) outcomeWeight() int {
+	switch {
+	case o.TxnStatus == TxnAborted:
+		return 0
+	case o.TxnStatus == TxnUnknown:
+		return 1
+	case o.Record == nil:
+		return 2
+	}
+	return 3
 }
 
 // RowUse says how an operation depends on the locks of rows, and on the other operations of its batch.

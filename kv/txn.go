@@ -124,6 +124,8 @@ type TxnRecord struct {
 	// Reads has the spans that a PREPARED transaction has read at SERIALIZABLE. The transaction's timestamp may move forward only
 	// if a refresh shows that these reads are still valid.
 	Reads []keys.Span
+	// Memo is EndTxn.Memo.
+	Memo []byte
 }
 
 // RangeDescriptor has the bounds and the replicas of a range. It is immutable once published. Each change of bounds or replicas

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -58,6 +59,7 @@ type committer struct {
 	// end is the argument of the latest OpEndTxn.
 	end     kv.EndTxn
 	staging staging
+	granted granted
 }
 
 // run implements Txn.Commit. With claims, it only tries one phase.
@@ -163,7 +165,18 @@ func (m *committer) finish(ts hlc.Timestamp) {
 	t.commitTS = ts
 	t.temp.end(t.opts.Temporary, true)
 	t.db.cfg.Clock.Update(ts)
-	t.db.metrics.Committed.Add(1)
+	if !t.entry.delegate { // the gateway counts the transaction
+		t.db.metrics.Committed.Add(1)
+	}
+}
+
+// renew prepares another attempt after the last one has become void. It returns false under a grant, which may have been revoked.
+func (m *committer) renew() bool {
+	if m.granted.memo != nil {
+		return false
+	}
+	m.end.SentAt = m.txn.db.cfg.Clock.Now()
+	return true
 }
 
 // commitFailed updates the transaction's status after an error of a commit.
@@ -218,7 +231,9 @@ func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) erro
 			m.end.Locks, foreign = t.locks.split(e.Within)
 			continue
 		case *kv.StaleCommitError:
-			m.end.SentAt = t.db.cfg.Clock.Now()
+			if !m.renew() {
+				return err
+			}
 			continue
 		case *kv.AmbiguousError:
 			ts, err := m.askOutcome(ctx, e)
@@ -226,7 +241,9 @@ func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) erro
 				return err
 			}
 			if ts == 0 {
-				m.end.SentAt = t.db.cfg.Clock.Now()
+				if !m.renew() {
+					return ErrNotCommitted
+				}
 				continue
 			}
 			t.meta.WriteTS = ts
@@ -260,10 +277,13 @@ func (m *committer) checkReady(onePhase bool) {
 }
 
 // endTxn makes op the OpEndTxn of this transaction. If the transaction has no anchor yet, the first key in ops becomes its
-// anchor.
+// anchor, or the first one in the span of its grant.
 func (m *committer) endTxn(op *kv.Op, ops []kv.Op) {
-	t := m.txn
+	t, g := m.txn, &m.granted
 	if t.meta.Anchor == nil {
+		for g.memo != nil && !g.Span.Contains(ops[0].Key) {
+			ops = ops[1:]
+		}
 		t.meta.Anchor = ops[0].Key
 		if ops[0].Kind == kv.OpEndTxn || ops[0].Key == nil {
 			t.meta.Anchor = keys.SystemMin
@@ -271,7 +291,7 @@ func (m *committer) endTxn(op *kv.Op, ops []kv.Op) {
 	}
 	m.end = kv.EndTxn{
 		Commit: true, ReadsComplete: true,
-		SentAt: t.db.cfg.Clock.Peek(), Deadline: t.deadline,
+		SentAt: cmp.Or(g.At, t.db.cfg.Clock.Peek()), Deadline: t.deadline, Memo: g.memo,
 	}
 	if t.meta.Isolation == kv.Serializable {
 		m.end.Reads = t.readSpans()
@@ -284,6 +304,9 @@ func (m *committer) endTxn(op *kv.Op, ops []kv.Op) {
 func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 	t := m.txn
 	if t.buf.len() > inFlightMax {
+		if m.granted.memo != nil {
+			return ErrNotCommitted // a heartbeat could create the record after the revocation
+		}
 		if err := t.spill(ctx); err != nil {
 			return err
 		}
@@ -328,10 +351,9 @@ func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) erro
 			if kv.IsAmbiguous(err) {
 				return m.recover(ctx, err)
 			}
-			if _, stale := errors.AsType[*kv.StaleCommitError](err); stale {
+			if _, stale := errors.AsType[*kv.StaleCommitError](err); stale && m.renew() {
 				// The range of the record has a new lease, which began after the attempt was sent. Send the batch again. Intents
 				// that exist already are not written twice.
-				m.end.SentAt = t.db.cfg.Clock.Now()
 				staged = t.meta.WriteTS
 				continue
 			}

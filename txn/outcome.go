@@ -44,12 +44,12 @@ type rangeOutcome struct {
 	record *kv.TxnRecord // nil if there is none
 }
 
-// outcomeAt asks the range of key for the outcome of a transaction (kv.OpQueryOutcome). sent is the time at which its last
+// outcomeAt asks the ranges of a span for the outcome of a transaction (kv.OpQueryOutcome). sent is the time at which its last
 // attempt to commit was sent.
-func (db *DB) outcomeAt(ctx context.Context, key keys.Key, meta *kv.TxnMeta, sent hlc.Timestamp) (rangeOutcome, error) {
+func (db *DB) outcomeAt(ctx context.Context, span keys.Span, meta *kv.TxnMeta, sent hlc.Timestamp) (rangeOutcome, error) {
 	b := kv.Batch{
 		Header: kv.Header{GatewayNode: db.cfg.Node},
-		Ops:    []kv.Op{{Kind: kv.OpQueryOutcome, Key: key, PushTxn: meta, TS: sent}},
+		Ops:    []kv.Op{{Kind: kv.OpQueryOutcome, Key: span.Start, EndKey: span.End, PushTxn: meta, TS: sent}},
 	}
 	if err := db.cfg.Sender.Send(ctx, &b); err != nil {
 		return rangeOutcome{}, err
@@ -68,7 +68,7 @@ func (m *committer) askOutcome(ctx context.Context, cause *kv.AmbiguousError) (h
 	defer cancel()
 	meta := detachedMeta(&t.meta)
 	for {
-		out, err := t.db.outcomeAt(ctx, meta.Anchor, &meta, m.end.SentAt)
+		out, err := t.db.outcomeAt(ctx, keys.Span{Start: meta.Anchor}, &meta, m.end.SentAt)
 		if err != nil {
 			if kv.Sleep(ctx, outcomePause) != nil {
 				return 0, cause

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -19,36 +20,41 @@ import (
 // If the outcome stays unknown, recover returns cause, the error of the commit.
 func (m *committer) recover(ctx context.Context, cause error) error {
 	t := m.txn
-	t.db.metrics.OutcomeQueries.Add(1)
-	ctx, cancel := t.db.outcomeContext(ctx)
-	defer cancel()
 	meta := detachedMeta(&t.meta)
+	switch out := t.db.finalOutcome(ctx, keys.Span{Start: meta.Anchor}, &meta, m.end.SentAt); out.status {
+	case kv.TxnCommitted:
+		t.meta.WriteTS = out.ts
+		m.finish(out.ts)
+		t.db.metrics.ParallelCommits.Add(1)
+		untold := make([]keys.Key, len(t.spilled.spans))
+		for i, s := range t.spilled.spans {
+			untold[i] = s.Start
+		}
+		m.finishAsync(false, untold)
+		return nil
+	case kv.TxnAborted:
+		t.abandon()
+		return &kv.TxnAbortedError{ID: meta.ID, Reason: "its commit did not reach all ranges"}
+	}
+	return cause
+}
+
+// finalOutcome is like outcomeAt, but decides an open record, and asks until Config.OutcomeWait has passed.
+func (db *DB) finalOutcome(ctx context.Context, span keys.Span, meta *kv.TxnMeta, sent hlc.Timestamp) rangeOutcome {
+	db.metrics.OutcomeQueries.Add(1)
+	ctx, cancel := db.outcomeContext(ctx)
+	defer cancel()
 	for {
-		out, err := t.db.outcomeAt(ctx, meta.Anchor, &meta, m.end.SentAt)
+		out, err := db.outcomeAt(ctx, span, meta, sent)
 		if err == nil {
-			out, err = t.db.decide(ctx, &meta, out)
+			out, err = db.decide(ctx, meta, out)
 		}
-		switch {
-		case err != nil:
-			if kv.Sleep(ctx, outcomePause) != nil {
-				return cause
-			}
-			continue
-		case out.status == kv.TxnCommitted:
-			t.meta.WriteTS = out.ts
-			m.finish(out.ts)
-			t.db.metrics.ParallelCommits.Add(1)
-			untold := make([]keys.Key, len(t.spilled.spans))
-			for i, s := range t.spilled.spans {
-				untold[i] = s.Start
-			}
-			m.finishAsync(false, untold)
-			return nil
-		case out.status == kv.TxnAborted:
-			t.abandon()
-			return &kv.TxnAbortedError{ID: meta.ID, Reason: "its commit did not reach all ranges"}
+		if err == nil {
+			return out
 		}
-		return cause
+		if kv.Sleep(ctx, outcomePause) != nil {
+			return rangeOutcome{status: kv.TxnUnknown}
+		}
 	}
 }
 

@@ -37,7 +37,9 @@ type registryEntry struct {
 	registered bool
 	// announced is true if a client may know the number.
 	announced bool
-	number    Number
+	// delegate is true if the transaction belongs to another gateway. It is then never in this registry.
+	delegate bool
+	number   Number
 }
 
 // Info describes a transaction to other nodes.
@@ -60,7 +62,7 @@ func (r *registry) init() {
 func (r *registry) shard(id kv.TxnID) *registryShard { return &r.shards[id[0]%registryShards] }
 
 func (r *registry) add(t *Txn) {
-	if t.entry.registered {
+	if t.entry.registered || t.entry.delegate {
 		return
 	}
 	s := r.shard(t.meta.ID)
@@ -72,7 +74,7 @@ func (r *registry) add(t *Txn) {
 }
 
 func (t *Txn) unregister() {
-	if !t.entry.registered {
+	if !t.entry.registered || t.entry.delegate {
 		return
 	}
 	t.entry.registered = false

@@ -4,6 +4,7 @@
 //
 //	Add(outcome)     remembers how and when a transaction ended
 //	Get(id)          returns the outcome, if it is remembered
+//	Memo(id)         returns the result that a delegate has stored with its commit (memo.go)
 //	Knows(id, time)  reports whether the outcome would be remembered if the transaction had ended at that time or later
 //
 // A commit within one range leaves no record behind. If its answer is lost, the versions in the engine do not say which
@@ -24,7 +25,9 @@
 package outcome
 
 import (
+	"cmp"
 	"encoding/binary"
+	"slices"
 	"sync"
 	"time"
 
@@ -52,6 +55,12 @@ type Outcome struct {
 	At hlc.Timestamp
 }
 
+// Commit is the outcome of a committed transaction, with its kv.EndTxn.Memo.
+type Commit struct {
+	Outcome
+	Memo []byte
+}
+
 // Status returns the outcome as the status of a transaction record.
 func (o *Outcome) Status() kv.TxnStatus {
 	if o.TS == 0 {
@@ -72,6 +81,8 @@ type Memory struct {
 	buckets []bucket
 	// horizon is the time up to which outcomes may be missing.
 	horizon hlc.Timestamp
+	// memos has the oldest page first.
+	memos []memoPage
 }
 
 // hash returns the hash that selects the bucket. The second half of an id is a counter with a random start.
@@ -188,7 +199,7 @@ func (m *Memory) Last() hlc.Timestamp {
 func (m *Memory) Reset() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.buckets, m.horizon = nil, 0
+	m.buckets, m.horizon, m.memos = nil, 0, nil
 }
 
 // Absorb adds the outcomes of src. Outcomes that src has forgotten count as forgotten in m, too.
@@ -205,9 +216,16 @@ func (m *Memory) Absorb(src *Memory) {
 			}
 		}
 	}
+	var memos []memoPage
+	for _, p := range src.memos {
+		memos = append(memos, memoPage{slices.Clone(p.buf), p.last})
+	}
 	src.mu.Unlock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	memos = append(memos, m.memos...)
+	slices.SortFunc(memos, func(a, b memoPage) int { return cmp.Compare(a.last, b.last) })
+	m.memos = slices.Delete(memos, 0, max(0, len(memos)-memoPagesMax))
 	m.horizon = max(m.horizon, floor)
 	for i := range all {
 		m.add(all[i])

@@ -1,6 +1,7 @@
 package outcome
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math/rand/v2"
 	"testing"
@@ -99,4 +100,22 @@ func BenchmarkAdd(b *testing.B) {
 	for n := 0; b.Loop(); n++ {
 		m.Add(Outcome{ID: testID(uint64(n)), TS: 1, At: at(time.Duration(n) * 100 * time.Microsecond)})
 	}
+}
+
+func TestMemos(t *testing.T) {
+	var m, other Memory
+	memo := func(n uint64) []byte { return bytes.Repeat([]byte{byte(n)}, int(n%1000)) }
+	for n := range uint64(20_000) {
+		m.AddMemo(Outcome{ID: testID(n), At: at(time.Duration(n) * time.Microsecond)}, memo(n))
+	}
+	other.Absorb(&m)
+	other.Absorb(&m)
+	require.Len(t, other.memos, memoPagesMax)
+	require.Nil(t, m.Memo(testID(1)))
+	for n := uint64(17_000); n < 20_000; n += 100 {
+		require.Equal(t, memo(n), m.Memo(testID(n)))
+		require.Equal(t, memo(n), other.Memo(testID(n)))
+	}
+	m.AddMemo(Outcome{ID: testID(0), At: at(time.Hour)}, nil)
+	require.Len(t, m.memos, 1)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/kv/mvcc"
 	"github.com/spanlite/spanlite/kv/outcome"
@@ -31,7 +30,8 @@ import (
 // Triggers:
 //
 //	write      the transactions that it commits: id (16), commit timestamp (8), time
-//	           (8; outcome.Outcome.At) of each
+//	           (8; outcome.Outcome.At) of each; a memo precedes its transaction as id (16),
+//	           zero (8), length (8), bytes
 //	split      left descriptor, right descriptor (each u32 length + bytes),
 //	           statistics of the right side (65), floor (8)
 //	merge      as split, then the frozen index (8)
@@ -142,32 +142,36 @@ func appendDesc(dst []byte, d *kv.RangeDescriptor) []byte {
 	return dst
 }
 
-// outcomeLen is the length of an outcome in the trigger of a write.
-const outcomeLen = 16 + 8 + 8
-
-func appendOutcomes(dst []byte, list []outcome.Outcome) []byte {
+func appendOutcomes(dst []byte, list []outcome.Commit) []byte {
+	le := binary.LittleEndian
 	for i := range list {
 		o := &list[i]
-		dst = append(dst, o.ID[:]...)
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(o.TS))
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(o.At))
+		if o.Memo != nil {
+			dst = append(le.AppendUint64(le.AppendUint64(append(dst, o.ID[:]...), 0), uint64(len(o.Memo))), o.Memo...)
+		}
+		dst = le.AppendUint64(le.AppendUint64(append(dst, o.ID[:]...), uint64(o.TS)), uint64(o.At))
 	}
 	return dst
 }
 
 // remember adds to m the outcomes that the trigger of a write contains.
 func remember(m *outcome.Memory, trigger []byte) error {
-	if len(trigger)%outcomeLen != 0 {
-		return fmt.Errorf("command trigger of %d bytes is not a list of outcomes", len(trigger))
+	r := kv.NewWireReader(trigger)
+	var memo []byte
+	for r.Len() > 0 {
+		var o outcome.Outcome
+		copy(o.ID[:], r.Take(len(o.ID)))
+		if o.TS = r.TS(); o.TS == 0 {
+			memo = r.Take(int(uint16(r.U64())))
+			continue
+		}
+		if o.At = r.TS(); memo != nil {
+			m.AddMemo(o, memo)
+		}
+		m.Add(o)
+		memo = nil
 	}
-	for b := trigger; len(b) > 0; b = b[outcomeLen:] {
-		m.Add(outcome.Outcome{
-			ID: kv.TxnID(b[:16]),
-			TS: hlc.Timestamp(binary.LittleEndian.Uint64(b[16:])),
-			At: hlc.Timestamp(binary.LittleEndian.Uint64(b[24:])),
-		})
-	}
-	return nil
+	return r.Done()
 }
 
 func (s *SplitTrigger) encode(dst []byte) []byte {

@@ -45,7 +45,7 @@ type Request struct {
 	Stats Stats
 	// Outcomes has the transactions that the writes commit here. The participant sets it, and all replicas remember them. It may
 	// be set only if there are writes.
-	Outcomes []outcome.Outcome
+	Outcomes []outcome.Commit
 	// Filtered is the number of rows that scans have passed to filters. The participant sets it.
 	Filtered int
 	// State is the participant's state for the request. It remains when the Request is reused.

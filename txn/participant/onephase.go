@@ -95,7 +95,7 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 	e.b.Ops[last].TxnStatus = kv.TxnCommitted
 	e.st.ended, e.st.status = true, kv.TxnCommitted
 	if e.w != nil {
-		e.req.Outcomes = append(e.req.Outcomes, outcome.Outcome{ID: t.ID, TS: commit, At: end.SentAt})
+		e.req.Outcomes = append(e.req.Outcomes, outcome.Commit{Outcome: outcome.Outcome{ID: t.ID, TS: commit, At: end.SentAt}, Memo: end.Memo})
 	}
 	return nil
 }

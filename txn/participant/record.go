@@ -98,10 +98,11 @@ func (e *evaluation) endTxn(o *kv.Op) error {
 			// An OpQueryOutcome has answered that the transaction has not committed and never will.
 			return &kv.TxnAbortedError{ID: t.ID, Reason: "its outcome has been asked for"}
 		}
-		if !e.mayCreate(t, end.SentAt) {
+		// The snapshot of a delegate proves nothing, because it can be later than the revocation of its grant.
+		if !e.mayCreate(t, end.SentAt) || end.Memo != nil && !e.mayCreate(&kv.TxnMeta{ID: t.ID}, end.SentAt) {
 			return &kv.StaleCommitError{ID: t.ID}
 		}
-		rec = new(kv.TxnRecord)
+		rec = &kv.TxnRecord{Memo: end.Memo}
 	} else {
 		switch {
 		case rec.Status == kv.TxnAborted:
@@ -157,15 +158,16 @@ func (e *evaluation) endTxn(o *kv.Op) error {
 	o.TxnStatus, o.TS = rec.Status, t.WriteTS
 	if rec.Status == kv.TxnCommitted {
 		e.st.ended, e.st.status = true, kv.TxnCommitted
-		e.committed(t)
+		e.committed(rec)
 	}
 	return nil
 }
 
 // committed makes all replicas remember the commit. They remember it longer than the record, which is removed when the intents
 // are resolved.
-func (e *evaluation) committed(t *kv.TxnMeta) {
-	e.req.Outcomes = append(e.req.Outcomes, outcome.Outcome{ID: t.ID, TS: t.WriteTS, At: e.req.Now})
+func (e *evaluation) committed(rec *kv.TxnRecord) {
+	o := outcome.Outcome{ID: rec.Txn.ID, TS: rec.Txn.WriteTS, At: e.req.Now}
+	e.req.Outcomes = append(e.req.Outcomes, outcome.Commit{Outcome: o, Memo: rec.Memo})
 }
 
 func (e *evaluation) abort(o *kv.Op, rec *kv.TxnRecord) error {
@@ -390,6 +392,9 @@ func (e *evaluation) queryOutcome(o *kv.Op) error {
 	}
 	if out, ok := e.p.ended(t.ID); ok {
 		o.TxnStatus, o.PushedTS = out.Status(), out.TS
+		if memo := e.p.r.Outcomes().Memo(t.ID); memo != nil {
+			o.Record = &kv.TxnRecord{Txn: kv.TxnMeta{ID: t.ID, WriteTS: out.TS}, Status: kv.TxnCommitted, Memo: memo}
+		}
 		return nil
 	}
 	switch {
@@ -451,7 +456,7 @@ func (e *evaluation) recoverTxn(o *kv.Op) error {
 		rec.Status = kv.TxnAborted
 		if o.Commit {
 			rec.Status = kv.TxnCommitted
-			e.committed(&rec.Txn)
+			e.committed(rec)
 		}
 		for _, w := range rec.InFlight {
 			rec.Intents = append(rec.Intents, keys.Span{Start: w.Key})

@@ -1,0 +1,138 @@
+package txn
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Grant is the gateway's permission for a delegate on another node to commit a transaction. If the delegate's answer is lost, the
+// gateway learns the outcome from the ranges. See "Granted commits" in DESIGN.md.
+type Grant struct {
+	// Span contains the anchor of the commit.
+	Span keys.Span
+	// At is the kv.EndTxn.SentAt of all attempts. Until is the last permitted commit timestamp.
+	At, Until hlc.Timestamp
+}
+
+const (
+	// MemoMax is the maximum size of a memo in bytes.
+	MemoMax = 1024
+	// grantLife is the maximum time for which a grant is valid. A slower statement can afford another round trip.
+	grantLife = time.Second
+)
+
+// ErrNotCommitted means that a delegate has not used its grant. The transaction is open, and its gateway can commit it.
+var ErrNotCommitted = errors.New("txn: the delegate has not committed")
+
+var errGrantLost = errors.New("the answer of the node that ran the statement was lost")
+
+// NewGrant returns a grant for t, which must have no writes. The delegate can use it if it writes at least one key in span.
+func NewGrant(t *Txn, span keys.Span) Grant {
+	t.db.registry.add(t)
+	now := t.db.cfg.Clock.Now()
+	return Grant{Span: keys.Span{Start: span.Start, End: endOf(span)}, At: now, Until: min(now.Add(grantLife), t.db.cfg.Clock.Bound())}
+}
+
+// Append appends the encoded grant to dst.
+func (g *Grant) Append(dst []byte) []byte {
+	le := binary.LittleEndian
+	dst = append(le.AppendUint32(dst, uint32(len(g.Span.Start))), g.Span.Start...)
+	dst = append(le.AppendUint32(dst, uint32(len(g.Span.End))), g.Span.End...)
+	return le.AppendUint64(le.AppendUint64(dst, uint64(g.At)), uint64(g.Until))
+}
+
+// DecodeGrant decodes the result of Append. The grant refers to src.
+func DecodeGrant(src []byte) (Grant, error) {
+	r := kv.NewWireReader(src)
+	g := Grant{Span: keys.Span{Start: r.Bytes(), End: r.Bytes()}, At: r.TS(), Until: r.TS()}
+	return g, r.Done()
+}
+
+// granted is the state of a committer during Grant.Commit. It is zero at other times.
+type granted struct {
+	Grant
+	// memo is not nil.
+	memo []byte
+}
+
+// Commit commits the delegate t, and replicates memo with the commit. After ErrNotCommitted, t has the same writes, and each claim is
+// either unchanged or verified. After any other error, t has ended, and the gateway must call Revoke.
+func (g *Grant) Commit(ctx context.Context, t *Txn, memo []byte) error {
+	if t.status != statusOpen {
+		return ErrFinished
+	}
+	if len(memo) > MemoMax || !t.spilled.empty() || t.bulk.first != 0 || t.meta.Anchor != nil || t.WroteTemporary() ||
+		t.HasClaims() && !t.mayCarryClaims() || t.HasWrites() && !t.buf.any(g.Span.Start, g.Span.End) ||
+		t.db.cfg.Clock.Now().Add(verifySlack) > g.Until {
+		return ErrNotCommitted
+	}
+	if memo == nil {
+		memo = []byte{}
+	}
+	m, deadline := &t.committer, t.deadline
+	m.granted = granted{*g, memo}
+	if deadline == 0 || g.Until < deadline {
+		t.deadline = g.Until
+	}
+	err := m.run(ctx)
+	if err == errUnverifiedClaims && m.tryClaims(ctx) {
+		err = m.run(ctx)
+	}
+	m.granted, t.deadline = granted{}, deadline
+	switch {
+	case err == nil || t.status != statusOpen:
+	case t.spilled.empty():
+		t.meta.Anchor = nil
+		return ErrNotCommitted
+	default:
+		t.Rollback(ctx)
+	}
+	return err
+}
+
+// tryClaims verifies the claims if this needs no long wait. If it returns false, they are unchanged.
+func (m *committer) tryClaims(ctx context.Context) bool {
+	t := m.txn
+	claims, timeout := slices.Clone(t.claims), t.opts.LockTimeout
+	t.opts.LockTimeout = time.Millisecond
+	err := t.readClaims(ctx)
+	if t.opts.LockTimeout = timeout; err != nil {
+		t.claims = claims
+	}
+	return err == nil
+}
+
+// Committed ends the gateway's transaction t, whose delegate has committed at ts. It sends nothing, because the delegate cleans up.
+func (g *Grant) Committed(t *Txn, ts hlc.Timestamp) {
+	t.meta.WriteTS = max(t.meta.WriteTS, ts)
+	t.committer.finish(ts)
+	t.locks.forget()
+	t.unregister()
+}
+
+// Revoke finds out whether the delegate of t has committed. If so, it ends t and returns the memo. Otherwise, no attempt under g
+// can commit any more, and the caller must roll t back. The only error is an *UnknownOutcomeError.
+func (g *Grant) Revoke(ctx context.Context, t *Txn) (memo []byte, committed bool, err error) {
+	meta := detachedMeta(&t.meta)
+	meta.Anchor = nil
+	switch out := t.db.finalOutcome(ctx, g.Span, &meta, g.At); {
+	case out.status == kv.TxnAborted:
+		return nil, false, nil
+	case out.status == kv.TxnCommitted && out.record != nil && out.record.Memo != nil:
+		t.meta.WriteTS = out.ts
+		t.committer.finish(out.ts)
+		t.releaseAsync()
+		return out.record.Memo, true, nil
+	}
+	// The delegate may still commit, and its locks are void once t has ended.
+	time.Sleep(g.Until.Sub(t.db.cfg.Clock.Now()))
+	t.db.cfg.Clock.Update(g.Until)
+	return nil, false, t.committer.commitFailed(&kv.AmbiguousError{Cause: errGrantLost})
+}

@@ -1,0 +1,80 @@
+package txn_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// granted returns a transaction, its grant for the keys from c to x, and a delegate that has written ks.
+func (c *cluster) granted(ks ...string) (gateway, delegate *txn.Txn, g txn.Grant) {
+	gateway, delegate = c.db.Begin(committed), c.db.Begin(committed)
+	g = txn.NewGrant(gateway, keys.Span{Start: key("c"), End: key("x")})
+	g, err := txn.DecodeGrant(g.Append(nil))
+	require.NoError(c.t, err)
+	g.Until = g.At.Add(time.Hour) // a new lease moves the clock
+	*delegate.Meta() = *gateway.Meta()
+	for _, k := range ks {
+		require.NoError(c.t, write(c.t.Context(), delegate, k, "1"))
+	}
+	return gateway, delegate, g
+}
+
+// TestRevoke revokes a grant before and after its use. The answer must agree with the rows.
+func TestRevoke(t *testing.T) {
+	for _, ks := range [][]string{{"d"}, {"n"}, {"a", "n"}, {"d", "n", "y"}} {
+		for _, lease := range []bool{false, true} {
+			t.Run(fmt.Sprint(ks, lease), func(t *testing.T) {
+				ctx, c := t.Context(), newCluster(t, txn.Config{}, "b", "m", "t")
+				failOver := func() {
+					for i := 0; lease && i < len(ks); i++ {
+						c.newLease(ks[i])
+					}
+				}
+				gateway, delegate, g := c.granted(ks...)
+				_, done, err := g.Revoke(ctx, gateway)
+				require.NoError(t, err)
+				require.False(t, done)
+				failOver()
+				delegate.StepStatement()
+				require.Error(t, g.Commit(ctx, delegate, nil))
+				delegate.Close()
+				gateway.Close()
+				require.Empty(t, c.now("a", "z"))
+
+				for _, want := range []string{"", "INSERT 0 1"} {
+					gateway, delegate, g = c.granted(ks...)
+					require.NoError(t, g.Commit(ctx, delegate, []byte(want)))
+					failOver()
+					memo, done, err := g.Revoke(ctx, gateway)
+					require.NoError(t, err)
+					require.True(t, done)
+					require.Equal(t, want, string(memo))
+					require.Equal(t, delegate.CommitTimestamp(), gateway.CommitTimestamp())
+					require.Len(t, c.now("a", "z"), 4*len(ks))
+				}
+			})
+		}
+	}
+}
+
+// TestUnusedGrant checks that the transaction can still commit after ErrNotCommitted.
+func TestUnusedGrant(t *testing.T) {
+	ctx, c := t.Context(), newCluster(t, txn.Config{})
+	for k, spoil := range map[string]func(*txn.Grant){
+		"a": func(*txn.Grant) {}, // outside of the span
+		"d": func(g *txn.Grant) { g.Until = g.At },
+		"e": func(*txn.Grant) { c.newLease("e") },
+	} {
+		_, delegate, g := c.granted(k)
+		spoil(&g)
+		require.Equal(t, txn.ErrNotCommitted, g.Commit(ctx, delegate, nil))
+		require.NoError(t, delegate.Commit(ctx))
+	}
+	require.Equal(t, "a=1 d=1 e=1 ", c.now("a", "z"))
+}
