@@ -328,3 +328,7 @@ func (b *Batch) OnePhaseCommit() *EndTxn {
 	}
 	return nil
 }
+
+// BeforePauseKey is the key of an optional func() in the context of a batch. A Sender calls it before it pauses because a range has no
+// reachable leaseholder. The function may cancel the context.
+type BeforePauseKey struct{}

@@ -65,3 +65,10 @@ func (o *Observations) Note(node keys.NodeID, ts hlc.Timestamp) {
 	defer o.mu.Unlock()
 	o.visited = append(o.visited, observation{node, ts})
 }
+
+// Any reports whether Note has added a time.
+func (o *Observations) Any() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(o.visited) > 0
+}

@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/spanlite/spanlite/kv/keys"
@@ -31,9 +33,7 @@ type TraceCounts struct {
 func (t *Trace) Answered(id keys.RangeID, node keys.NodeID, b *Batch, remote bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ranges == nil {
-		t.ranges, t.nodes = make(map[keys.RangeID]struct{}), make(map[keys.NodeID]struct{})
-	}
+	t.initLocked()
 	t.ranges[id], t.nodes[node] = struct{}{}, struct{}{}
 	t.Requests++
 	if !remote {
@@ -63,6 +63,33 @@ func (t *Trace) Waited(n int64) {
 	t.mu.Lock()
 	t.LockWaits += n
 	t.mu.Unlock()
+}
+
+// Visits returns the ranges and the nodes that have answered.
+func (t *Trace) Visits() ([]keys.RangeID, []keys.NodeID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.Collect(maps.Keys(t.ranges)), slices.Collect(maps.Keys(t.nodes))
+}
+
+// Add adds the results of Counts and Visits of a trace on another node.
+func (t *Trace) Add(c TraceCounts, ranges []keys.RangeID, nodes []keys.NodeID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.initLocked()
+	for _, id := range ranges {
+		t.ranges[id] = struct{}{}
+	}
+	for _, id := range nodes {
+		t.nodes[id] = struct{}{}
+	}
+	t.Requests, t.Rows, t.Bytes, t.Retries, t.LockWaits = t.Requests+c.Requests, t.Rows+c.Rows, t.Bytes+c.Bytes, t.Retries+c.Retries, t.LockWaits+c.LockWaits
+}
+
+func (t *Trace) initLocked() {
+	if t.ranges == nil {
+		t.ranges, t.nodes = make(map[keys.RangeID]struct{}), make(map[keys.NodeID]struct{})
+	}
 }
 
 // Counts returns the current counters.

@@ -173,7 +173,7 @@ type Simulation struct {
 	// MaxVersion is the highest cluster version that the node supports. Tests raise it to simulate the next release. Default
 	// clusterversion.Latest.
 	MaxVersion clusterversion.Version
-	// BeforeCommit injects faults into commits. It may be nil.
+	// BeforeCommit injects faults into commits.
 	BeforeCommit sql.CommitHook
 	// Functions are additional built-in functions.
 	Functions []*expr.Function

@@ -14,7 +14,6 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/clock"
-	"github.com/spanlite/spanlite/server/locks"
 	"github.com/spanlite/spanlite/server/login"
 	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/server/wakeup"
@@ -27,6 +26,7 @@ import (
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/remote"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
@@ -94,9 +94,9 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Ranges: c.backupRanges, Jobs: g.jobs, Schema: g.schema.Node, Rehearse: rehearse, Buckets: p.cfg.Buckets, Log: p.log,
 		Recovered: c.identity.Cluster.SameFamily,
 	}
-	var exchange locks.Exchange
+	network := remote.Network{Leaseholder: c.dist.Leaseholder}
 	if p.sockets.listen != nil {
-		exchange = c.prober.Requests.Exchanges(c.dialer.Exchange)
+		network.Exchange = c.prober.Requests.Exchanges(c.dialer.Exchange)
 	}
 	g.sql = sql.NewServer(sql.Config{
 		DB: g.db, Catalog: g.catalog, Registry: registry, Schema: g.schema, Jobs: g.jobs, Node: c.identity.Node,
@@ -104,7 +104,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Version: release, Temp: temp, TempTableBytes: p.cfg.SQLMemoryBytes / 8, MaxConnections: p.cfg.MaxConnections, Settings: p.cfg.settings(),
 		GCTTL: p.cfg.GCTTL, Cluster: g, Logger: p.log, StatementLog: p.logs.loggers.Verbatim(), Audit: g.audit, Backups: &g.backups,
 		Waits: &g.tableWaits, Changefeeds: g.changefeeds(), Tracer: t.tracer, Dictionaries: dictionaries,
-		BeforeCommit: p.cfg.BeforeCommit, ClockSkew: p.cfg.ClockSkew, Exchange: exchange,
+		BeforeCommit: p.cfg.BeforeCommit, ClockSkew: p.cfg.ClockSkew, Network: network,
 		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
 		ClusterID: binary.BigEndian.Uint64(c.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})

@@ -75,7 +75,7 @@ func TestCancelRequest(t *testing.T) {
 func TestTerminatedSessionReportsCommit(t *testing.T) {
 	ctx, cfg := t.Context(), inMemory()
 	var afterCommit atomic.Pointer[func()]
-	cfg.BeforeCommit = func(string) (func(), error) {
+	cfg.BeforeCommit.Run = func(string) (func(), error) {
 		if f := afterCommit.Swap(nil); f != nil {
 			return *f, nil
 		}

@@ -135,7 +135,7 @@ func (ps *portals) becomeCursor(p *portal) error {
 		if err := ps.enter(p, false); err != nil {
 			return err
 		}
-		if err := ps.open(p, nil, false); err != nil {
+		if err := ps.open(p, query.OpenOptions{}); err != nil {
 			return err
 		}
 	}
@@ -435,7 +435,7 @@ func (ps *portals) materialize(running *portal) (err error) {
 	// the snapshot. If it cannot start now, it starts at its Execute.
 	ps.each(func(p *portal) {
 		if p != running && p.awaitsExecute() && session.OnlyReadsTables(p.compiled.Plan) && ps.state.Txn.Block != session.BlockFailed &&
-			ps.enter(p, false) == nil && ps.open(p, nil, false) == nil {
+			ps.enter(p, false) == nil && ps.open(p, query.OpenOptions{}) == nil {
 			_ = p.materialize() // its Execute returns the error
 		}
 	})

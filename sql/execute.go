@@ -73,6 +73,7 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	}
 	// After the change of a partition, a statement registers all partitions at once. Further changes then cannot starve it.
 	repeats, changed := s.retrier.canRepeat(policy), false
+	defer s.remote.EndStatement()
 	return s.retrier.statement(policy, func(restarted bool) (err error) {
 		if p.compiled == nil {
 			err = s.startUtility(p, rowsMax, x)
@@ -141,6 +142,10 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution, late bool) 
 	if err := s.portals.enter(p, late); err != nil {
 		return err
 	}
+	rest, done, err := s.runRemotely(p, rowsMax, x)
+	if done || err != nil {
+		return err
+	}
 	if s.isPoint(p, rowsMax) {
 		return s.runPoint(p, x)
 	}
@@ -158,7 +163,7 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution, late bool) 
 		}
 		shown = &s.state.Client
 	}
-	if err := s.portals.open(p, shown, x.endsTransaction(&s.state.Txn)); err != nil {
+	if err := s.portals.open(p, query.OpenOptions{Shown: shown, Last: x.endsTransaction(&s.state.Txn), Rest: rest}); err != nil {
 		return err
 	}
 	if _, err := s.beginRows(p.columns, p.formats); err != nil {
@@ -357,7 +362,7 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 	}
 	ps.executions++
 	counter, start := ps.compiled.Counter(s.recorder, ps.stmt.Text), time.Now()
-	n, err := s.executor.Run(c, args, cmp.Or(ps.source, ps.text), sink)
+	n, err := s.runAnywhere(inner, cmp.Or(ps.source, ps.text), sink)
 	if err != nil {
 		return session.Tag{}, err
 	}

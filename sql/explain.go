@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/explain"
 	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/remote"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -177,9 +179,13 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 		}
 		facts = nil
 	}
+	sent := s.explainedStatement(p, ps, c, args.Values)
+	if sent != nil && x.Costs && !x.analyze {
+		x.RunsOn = s.remote.Describe(sent)
+	}
 	if x.analyze {
 		begin := time.Now()
-		trace, err := s.explainAnalyze(c.Plan, args.Values, x)
+		trace, err := s.explainAnalyze(c.Plan, args.Values, sent, x)
 		if err != nil {
 			return nil, err
 		}
@@ -260,9 +266,21 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, text string, args *routin
 	return &ast.Insert{With: q.With, Table: &ast.TableRef{Name: name}, Source: &source}, id, err
 }
 
-// explainAnalyze executes the plan and returns what this has cost in the cluster.
-func (s *Session) explainAnalyze(pl *plan.Physical, params []types.Datum, x *explainOptions) (kv.TraceCounts, error) {
-	trace := &kv.Trace{}
+// explainAnalyze executes the plan and returns what this has cost in the cluster. sent is nil if the plan must run on this node.
+func (s *Session) explainAnalyze(pl *plan.Physical, params []types.Datum, sent *remote.Statement, x *explainOptions) (kv.TraceCounts, error) {
+	analysis := &remote.Analysis{}
+	trace := &analysis.Trace
+	if sent != nil {
+		sent.Analysis = analysis
+		out, err := s.remote.Run(sent)
+		if x.Stats = analysis.Stats; x.Costs {
+			x.RunsOn = analysis.RunsOn
+		}
+		if out.Done || err != nil {
+			return trace.Counts(), err
+		}
+		pl = cmp.Or(out.Rest, pl)
+	}
 	mem := s.state.Memory.NewAccount()
 	defer mem.Close()
 	c := s.executor.Context(params, mem)
@@ -282,6 +300,7 @@ func (s *Session) explainAnalyze(pl *plan.Physical, params []types.Datum, x *exp
 		}
 		if b == nil {
 			x.Stats = cursor.Stats()
+			remote.AddStats(x.Stats, analysis.Stats)
 			return trace.Counts(), nil
 		}
 	}

@@ -35,6 +35,9 @@ func functionsOf[P any](bodies map[string]func(P, *expr.EvalContext, []types.Dat
 	var functions []*expr.Function
 	for signature, body := range bodies {
 		call := func(s *Session, ec *expr.EvalContext, _ *expr.Call, args []types.Datum) (types.Datum, error) {
+			if err := s.state.RequireGateway(); err != nil {
+				return types.Null, err
+			}
 			return body(part(s), ec, args)
 		}
 		functions = append(functions, expr.SystemFunc(signature, call)...)
@@ -47,6 +50,9 @@ func setFunctionsOf[P any](bodies map[string]func(P, *expr.EvalContext, []types.
 	var functions []*expr.Function
 	for signature, body := range bodies {
 		call := func(s *Session, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
+			if err := s.state.RequireGateway(); err != nil {
+				return nil, err
+			}
 			return body(part(s), ec, args)
 		}
 		functions = append(functions, expr.SystemSetFunc(signature, call)...)

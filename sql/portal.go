@@ -586,9 +586,10 @@ func hasTablesOf(p, other *plan.Physical) bool {
 	return !slices.ContainsFunc(other.Tables, func(t *catalog.Table) bool { return !ids[t.ID] })
 }
 
-// open opens the cursor of a portal. The caller must have called enter. shown and last are as in exec.Context.
-func (ps *portals) open(p *portal, shown exec.Sink, last bool) error {
-	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, query.OpenOptions{Shown: shown, Last: last, AtBind: p.mark})
+// open opens the cursor of a portal. The caller must have called enter.
+func (ps *portals) open(p *portal, opt query.OpenOptions) error {
+	opt.AtBind = p.mark
+	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, opt)
 	if err == nil {
 		p.run = &running{cursor: cursor, mem: mem}
 	}

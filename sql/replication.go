@@ -29,8 +29,8 @@ func (srv *Server) KeepJournals(ctx context.Context) { srv.journals.Run(ctx) }
 // UnjournaledWriters returns the transactions of this node that have left changes out of a database's journal, because of a catalog
 // before the given generation.
 func (srv *Server) UnjournaledWriters(database catalog.ID, generation uint64) []kv.TxnMeta {
-	return srv.transactions(func(s *Session, _ *catalog.Collection) bool {
-		return s.state.Journal.SkippedBefore(generation) && s.state.Database == database
+	return srv.transactions(func(s *session.State, _ *catalog.Collection) bool {
+		return s.Journal.SkippedBefore(generation) && s.Database == database
 	})
 }
 

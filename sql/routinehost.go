@@ -74,6 +74,9 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 }
 
 func (h routineSession) Show(st *parser.Statement, args routine.Arguments) (_ []types.Field, rows []types.Row, err error) {
+	if err := h.s.state.RequireGateway(); err != nil {
+		return nil, nil, err
+	}
 	var columns []session.Column
 	switch a := st.AST.(type) {
 	case *ast.Show:
@@ -99,12 +102,18 @@ func (h routineSession) Utility(st *parser.Statement, args routine.Arguments) er
 	if !is(st.AST, inRoutines) {
 		return sqlstate.Unsupported("%s in a function", st.AST.Tag())
 	}
+	if err := h.s.state.RequireGateway(); err != nil {
+		return err
+	}
 	h.s.executor.ReleaseNumbers()
 	_, err := h.s.utility(routinePortal(st, args))
 	return err
 }
 
 func (h routineSession) Prepared(st *ast.Execute) (*parser.Statement, routine.Arguments, error) {
+	if err := h.s.state.RequireGateway(); err != nil {
+		return nil, routine.Arguments{}, err
+	}
 	ps, err := h.s.prepared.executed(st)
 	if err != nil {
 		return nil, routine.Arguments{}, err

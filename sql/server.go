@@ -23,6 +23,7 @@ import (
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/remote"
 	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/schemachange"
@@ -76,10 +77,9 @@ type Config struct {
 	Settings map[string]string
 	// Cluster asks the other nodes.
 	Cluster host.Cluster
-	// Exchange sends a request to Server.ServeExchange on another node. It does not keep request, and the caller owns reply. The
-	// error is a *dist.SendError. Exchange is nil on a node without a network.
-	Exchange func(ctx context.Context, to keys.NodeID, request []byte) (reply []byte, err error)
-	Logger   *slog.Logger
+	// Network carries statements to the nodes of their tables.
+	Network remote.Network
+	Logger  *slog.Logger
 	// StatementLog receives the lines that settings such as log_statement ask for.
 	StatementLog *slog.Logger
 	// Audit receives the changes of the schema, roles, privileges and settings. It may be nil.
@@ -89,8 +89,7 @@ type Config struct {
 	// Waits registers waits for tables with the deadlock detector.
 	Waits catalog.Waits
 	// Tracer records distributed traces. It may be nil.
-	Tracer observe.Tracer
-	// BeforeCommit injects faults. It may be nil.
+	Tracer       observe.Tracer
 	BeforeCommit CommitHook
 	// ClockSkew is added to the time that SQL functions show, for tests. It may be nil.
 	ClockSkew func() time.Duration
@@ -98,9 +97,16 @@ type Config struct {
 	PauseStatistics bool
 }
 
-// CommitHook is called for tests before a client commits a transaction that has written. client is the address of the connection.
-// An error rolls the transaction back. Otherwise, after runs when the commit has ended and before its answer is sent, unless it is nil.
-type CommitHook func(client string) (after func(), err error)
+// CommitHook injects faults into commits, for tests. The zero value does nothing.
+type CommitHook struct {
+	// Run is called before this node commits the writes of a client. client is the address of the connection. An error rolls the
+	// transaction back. Otherwise, after runs when the commit has ended and before its answer is sent, unless it is nil.
+	Run func(client string) (after func(), err error)
+	// Idle, if not nil, reports that Run would do nothing. Only then may other nodes commit for this one.
+	Idle func() bool
+}
+
+func (h CommitHook) idle() bool { return h.Run == nil || h.Idle != nil && h.Idle() }
 
 // Server is the SQL layer of one node. It creates sessions and contains their shared state. It is safe for concurrent use.
 type Server struct {
@@ -109,6 +115,7 @@ type Server struct {
 	node      *session.Node
 	observer  *observe.Node
 	queries   *query.Node
+	remote    *remote.Node
 	utilities utility.Config
 	notify    *notify.Hub
 	slots     *slot.Store
@@ -156,6 +163,7 @@ func NewServer(cfg Config) *Server {
 	}}
 	collector := analyst.New(analyst.Config{Node: srv.node, Stats: statistics, Schema: cfg.Schema.Node, Env: env, Paused: cfg.PauseStatistics})
 	srv.queries = &query.Node{Registry: cfg.Registry, Stats: statistics, Analyst: collector, Schema: cfg.Schema.Node, Metrics: metrics, Env: env}
+	srv.remote = remote.NewNode(remote.Config{Network: cfg.Network, Shared: srv.node, Metrics: metrics, NewAgent: srv.newAgent})
 	srv.utilities = utility.Config{
 		Schema: cfg.Schema.Node, Stats: statistics, Analyst: collector, Jobs: cfg.Jobs, Backups: cfg.Backups, Changefeeds: cfg.Changefeeds,
 	}
@@ -177,12 +185,14 @@ func NewServer(cfg Config) *Server {
 // dropCaches drops the caches whose size follows from what users define.
 func (srv *Server) dropCaches() {
 	srv.queries.DropCaches()
+	srv.remote.CloseIdle()
 	srv.cfg.Catalog.Snapshot().DropAux()
 }
 
 // Close stops background work. All sessions must have ended.
 func (srv *Server) Close() {
 	srv.leaveHeap()
+	srv.remote.CloseIdle()
 	srv.queries.Analyst.Close()
 	srv.observer.Close()
 	srv.notify.Close()

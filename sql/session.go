@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/remote"
 	"github.com/spanlite/spanlite/sql/replication/walsender"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/schemachange/clone"
@@ -60,6 +61,7 @@ type Session struct {
 	planner       *query.Planner
 	executor      *query.Executor
 	past          *query.Past
+	remote        *remote.Gateway
 	routines      *routine.Runner
 	advisory      *advisory.Locks
 	files         *largeobject.Files
@@ -116,6 +118,7 @@ func (srv *Server) assemble(state *session.State) *Session {
 	s.planner, s.executor, s.past = srv.queries.NewSession(query.Config{
 		State: state, Access: s.access, Recorder: s.recorder, Views: s.host, Triggers: triggers, TypeName: names.TypeName, NewScope: s.newScope,
 	})
+	s.remote = srv.remote.NewGateway(s.remoteParts())
 	s.advisory = advisory.New(state)
 	s.files = largeobject.NewFiles(state, s.access)
 	s.notifications = srv.notify.NewSession(state, state.Database, state.Args.PID)

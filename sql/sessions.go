@@ -48,15 +48,15 @@ func (s *Session) describeTxn(start hlc.Timestamp) *observe.TxnInfo {
 
 // TableUsers returns the transactions on this node that u selects.
 func (srv *Server) TableUsers(u catalog.Users) []kv.TxnMeta {
-	return srv.transactions(func(_ *Session, c *catalog.Collection) bool { return c.Locks.IsAmong(u) })
+	return srv.transactions(func(_ *session.State, c *catalog.Collection) bool { return c.Locks.IsAmong(u) })
 }
 
 // transactions returns the open transactions on this node for whose session and catalog selects returns true.
-func (srv *Server) transactions(selects func(*Session, *catalog.Collection) bool) (out []kv.TxnMeta) {
-	srv.eachSession(func(s *Session) {
-		if c := s.state.TxnCatalog.Load(); c != nil && selects(s, c) {
+func (srv *Server) transactions(selects func(*session.State, *catalog.Collection) bool) (out []kv.TxnMeta) {
+	srv.eachState(func(s *session.State, gateway keys.NodeID) {
+		if c := s.TxnCatalog.Load(); c != nil && selects(s, c) {
 			t := c.Locks.Holder()
-			t.GatewayNode = srv.cfg.Node
+			t.GatewayNode = gateway
 			out = append(out, t)
 		}
 	})
@@ -65,8 +65,8 @@ func (srv *Server) transactions(selects func(*Session, *catalog.Collection) bool
 
 // SerializableWriters returns the SERIALIZABLE transactions of this node that may write in a database, and have begun before a timestamp.
 func (srv *Server) SerializableWriters(database catalog.ID, before hlc.Timestamp) []kv.TxnMeta {
-	return srv.transactions(func(s *Session, c *catalog.Collection) bool {
-		return s.state.MayPrecede.Load() && s.state.Database == database && c.Locks.Holder().StartTS < before
+	return srv.transactions(func(s *session.State, c *catalog.Collection) bool {
+		return s.MayPrecede.Load() && s.Database == database && c.Locks.Holder().StartTS < before
 	})
 }
 
@@ -93,9 +93,15 @@ func (srv *Server) eachSession(f func(*Session)) {
 	}
 }
 
+// eachState calls f for every open session and every working agent, with the node of its client.
+func (srv *Server) eachState(f func(s *session.State, gateway keys.NodeID)) {
+	srv.eachSession(func(s *Session) { f(s.state, srv.cfg.Node) })
+	srv.remote.EachAgent(f)
+}
+
 // endSessions ends all sessions to free their memory. Nothing shows which of them has filled the heap.
 func (srv *Server) endSessions() {
-	srv.eachSession(func(s *Session) { s.state.Terminate(errHeapOverflow) })
+	srv.eachState(func(s *session.State, _ keys.NodeID) { s.Terminate(errHeapOverflow) })
 	srv.cfg.Logger.Error("the heap has exceeded its limit, so the node has ended all its sessions; if this recurs, add memory or lower --max-sql-memory",
 		"event", "node", "subject", srv.cfg.Node.String())
 }
@@ -103,9 +109,9 @@ func (srv *Server) endSessions() {
 // cancelLargest implements heaplimit.Holder.CancelLargest.
 func (srv *Server) cancelLargest() {
 	var largest *session.State
-	srv.eachSession(func(s *Session) {
-		if s.state.Ctx.Running() && (largest == nil || s.state.Memory.Used() > largest.Memory.Used()) {
-			largest = s.state
+	srv.eachState(func(s *session.State, _ keys.NodeID) {
+		if s.Ctx.Running() && (largest == nil || s.Memory.Used() > largest.Memory.Used()) {
+			largest = s
 		}
 	})
 	if largest != nil {

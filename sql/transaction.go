@@ -129,7 +129,7 @@ func (b *block) commit() error {
 		b.abort()
 		return err
 	}
-	if hook, client := b.srv.cfg.BeforeCommit, b.state.Args.RemoteAddr; hook != nil && client != "" && t.HasWrites() {
+	if hook, client := b.srv.cfg.BeforeCommit.Run, b.state.Args.RemoteAddr; hook != nil && client != "" && t.HasWrites() {
 		after, err := hook(client)
 		if err != nil {
 			b.abort()
@@ -161,6 +161,13 @@ func (b *block) commit() error {
 		b.abort()
 		return err
 	}
+	b.committed(wrote, wroteTemporary)
+	return nil
+}
+
+// committed ends the open transaction after its commit.
+func (b *block) committed(wrote, wroteTemporary bool) {
+	t := b.state.Txn.KV
 	if wrote {
 		b.recorder.NoteCommit(t.CommitTimestamp())
 	}
@@ -174,7 +181,6 @@ func (b *block) commit() error {
 	b.afterCommit(coll, wrote)
 	b.state.TidyTemporary(wroteTemporary)
 	resolution.Await(b.state.Ctx)
-	return nil
 }
 
 // abort rolls back the open transaction. It never fails. Locks that it cannot release now are released later.

@@ -18,6 +18,9 @@ func (t *Txn) prepareLock(op *kv.Op, lock Locking) error {
 	if t.opts.ReadOnly {
 		return ErrReadOnly
 	}
+	if err := checkDelegate(t); err != nil {
+		return err
+	}
 	t.requestLocks()
 	op.Lock, op.Seq, op.NoWrite = lock.Strength, nextSeq(&t.meta), lock.NoWrite
 	return nil
@@ -39,6 +42,9 @@ func (t *Txn) LockKey(ctx context.Context, key []byte, lock Locking) error {
 	}
 	if t.IsTemporary(key) {
 		return nil
+	}
+	if err := checkDelegate(t); err != nil {
+		return err
 	}
 	t.requestLocks()
 	b := t.newBatch(1)

@@ -23,6 +23,8 @@ const registryShards = 64
 type registryShard struct {
 	mu   sync.Mutex
 	txns map[kv.TxnID]registered
+	// delegates has the running delegates of other gateways, for LocksIn.
+	delegates map[*Txn]Info
 }
 
 // registered is a transaction in the registry. It is removed before its Txn is reused.
@@ -45,6 +47,7 @@ type registryEntry struct {
 // Info describes a transaction to other nodes.
 type Info struct {
 	ID        kv.TxnID
+	Gateway keys.NodeID
 	Number    Number
 	ForClient bool // Options.ForClient
 	Name      string
@@ -55,7 +58,7 @@ type Info struct {
 
 func (r *registry) init() {
 	for i := range r.shards {
-		r.shards[i].txns = map[kv.TxnID]registered{}
+		r.shards[i].txns, r.shards[i].delegates = map[kv.TxnID]registered{}, map[*Txn]Info{}
 	}
 }
 
@@ -68,7 +71,7 @@ func (r *registry) add(t *Txn) {
 	s := r.shard(t.meta.ID)
 	s.mu.Lock()
 	t.entry = registryEntry{registered: true, number: t.db.numbering.next(t.db.cfg.Clock.Peek(), t.db.cfg.Node)}
-	s.txns[t.meta.ID] = registered{Info{ID: t.meta.ID, Number: t.entry.number, ForClient: t.opts.ForClient,
+	s.txns[t.meta.ID] = registered{Info{ID: t.meta.ID, Gateway: t.meta.GatewayNode, Number: t.entry.number, ForClient: t.opts.ForClient,
 		Name: t.opts.Name, Session: t.opts.Session, StartTS: t.meta.StartTS, Isolation: t.opts.Isolation}, t}
 	s.mu.Unlock()
 }
@@ -92,6 +95,20 @@ func (t *Txn) unregister() {
 	s.mu.Lock()
 	delete(s.txns, t.meta.ID)
 	s.mu.Unlock()
+}
+
+func (r *registry) addDelegate(t *Txn) {
+	s := r.shard(t.meta.ID)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.delegates[t] = Info{ID: t.meta.ID, Gateway: t.meta.GatewayNode, StartTS: t.meta.StartTS, Isolation: t.meta.Isolation}
+}
+
+func (r *registry) removeDelegate(t *Txn) {
+	s := r.shard(t.meta.ID)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.delegates, t)
 }
 
 // Lookup returns a transaction of this gateway that is in the registry. If ok is false, its coordinator has ended
@@ -129,7 +146,7 @@ type HeldLock struct {
 // heldLocksMax is the maximum number of locks that LocksIn returns.
 const heldLocksMax = 10_000
 
-// LocksIn returns the locks of this gateway's transactions on keys in spans. Leaseholders that have lost their locks ask for
+// LocksIn returns the locks of this node's transactions and delegates on keys in spans. Leaseholders that have lost their locks ask for
 // them. Locks that are only known as spans are not included.
 func (db *DB) LocksIn(spans []keys.Span) (held []HeldLock) {
 	for i := range db.registry.shards {
@@ -137,6 +154,9 @@ func (db *DB) LocksIn(spans []keys.Span) (held []HeldLock) {
 		s.mu.Lock()
 		for _, r := range s.txns {
 			held = r.txn.locks.appendTo(held, &r.Info, spans)
+		}
+		for t, info := range s.delegates {
+			held = t.locks.appendTo(held, &info, spans)
 		}
 		s.mu.Unlock()
 	}

@@ -54,6 +54,9 @@ func ignoredAfter(m *kv.TxnMeta, seq uint32) []kv.SeqRange {
 
 // beginSpill returns the operations for the buffered writes, after the previous spill has ended.
 func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
+	if t.entry.delegate {
+		return nil, t.opts.delegate.refuse()
+	}
 	if err := t.collectSpill(ctx); err != nil {
 		return nil, err
 	}

@@ -37,6 +37,8 @@ type Options struct {
 	Reserve func(n int64) error
 	// Temporary has the keys of the session's temporary objects (temporary.go). May be nil.
 	Temporary *temporary.Store
+
+	delegate delegateOptions
 }
 
 // reserveBytes is the maximum size of the write buffer beyond the memory that Options.Reserve has granted. So a small transaction
@@ -173,6 +175,9 @@ func (t *Txn) Close() {
 		t.Rollback(context.Background())
 	}
 	t.temp.end(t.opts.Temporary, false)
+	if t.opts.delegate.role == SoleWriter {
+		t.db.registry.removeDelegate(t)
+	}
 	if t.status == statusAmbiguous {
 		return // a late message may still refer to the memory
 	}
@@ -375,7 +380,7 @@ func (t *Txn) extraBatch(n int) *kv.Batch {
 }
 
 func (t *Txn) header() kv.Header {
-	return kv.Header{Txn: &t.meta, GatewayNode: t.db.cfg.Node, LockTimeoutMicros: t.opts.LockTimeout.Microseconds(), Trace: t.trace, Observations: &t.snapshot.observed}
+	return kv.Header{Txn: &t.meta, GatewayNode: t.meta.GatewayNode, LockTimeoutMicros: t.opts.LockTimeout.Microseconds(), Trace: t.trace, Observations: &t.snapshot.observed}
 }
 
 // failed returns err. If err means that another transaction has aborted this one, failed also ends the work for this transaction.

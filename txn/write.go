@@ -96,7 +96,7 @@ func (t *Txn) admit(size int64) error {
 			t.reserved += need
 		}
 	}
-	return nil
+	return checkDelegate(t)
 }
 
 // spillIfFull follows each write. bulk is its Write.Bulk.

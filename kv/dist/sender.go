@@ -37,6 +37,9 @@ func (e *SendError) Error() string { return fmt.Sprintf("send to %s: %v", e.Node
 // Unwrap returns the cause.
 func (e *SendError) Unwrap() error { return e.Cause }
 
+// Unsent reports whether the request has certainly had no effect. It serves layers that do not import this package.
+func (e *SendError) Unsent() bool { return !e.Sent }
+
 // Config configures a Sender.
 type Config struct {
 	// Clock provides the timestamps for requests to other nodes, and is moved forward by their replies. Required.
@@ -396,6 +399,9 @@ func (s *Sender) pause(ctx context.Context, a *attempt, id keys.RangeID) error {
 	if waited := time.Since(a.began); waited+d > s.cfg.MaxWait {
 		s.metrics.Unavailable.Add(1)
 		return &kv.UnavailableError{RangeID: id, Waited: waited, Cause: a.cause}
+	}
+	if before, ok := ctx.Value(kv.BeforePauseKey{}).(func()); ok {
+		before()
 	}
 	t := time.NewTimer(d)
 	defer t.Stop()

@@ -78,9 +78,9 @@ func (f *Finder) searchLocks(ctx context.Context) {
 
 // heldLocks asks all live gateways for the locks of their transactions.
 func (f *Finder) heldLocks(ctx context.Context, spans []keys.Span) (held []locktable.Lock) {
-	add := func(gateway keys.NodeID, locks []txn.HeldLock) {
+	add := func(_ keys.NodeID, locks []txn.HeldLock) {
 		for _, l := range locks {
-			held = append(held, restored(gateway, l))
+			held = append(held, restored(l))
 		}
 	}
 	add(f.Peers.Self, f.Local(spans))
@@ -90,12 +90,12 @@ func (f *Finder) heldLocks(ctx context.Context, spans []keys.Span) (held []lockt
 
 // restored returns a lock for the lock table of a new leaseholder. Other transactions may have written the row since the old
 // leaseholder died. The value of the field Since makes the commit check for this.
-func restored(gateway keys.NodeID, l txn.HeldLock) locktable.Lock {
+func restored(l txn.HeldLock) locktable.Lock {
 	lock := locktable.Lock{
 		Key: l.Key, Strength: l.Strength, Since: max(l.Until, hlc.Timestamp(1)),
 		Txn: kv.TxnMeta{
 			ID: l.ID, StartTS: l.StartTS, ReadTS: l.StartTS, WriteTS: l.StartTS, UncertaintyLimit: l.StartTS,
-			Isolation: l.Isolation, GatewayNode: gateway,
+			Isolation: l.Isolation, GatewayNode: l.Gateway, Seq: l.Seq,
 		},
 	}
 	lock.Seqs[l.Strength-1] = l.Seq

@@ -18,8 +18,10 @@ const probeTimeout = time.Second
 type probeMessage struct {
 	Target kv.TxnID         `json:"target"`
 	Probe  *locktable.Probe `json:"probe"`
-	// Forward means that the receiver is the gateway of Target.
+	// Forward asks the receiver to pass the probe on.
 	Forward bool `json:"forward,omitempty"`
+	// FromGateway says that the gateway has forwarded the probe.
+	FromGateway bool `json:"fromGateway,omitempty"`
 }
 
 // Prober sends deadlock probes to other nodes. A probe goes to the gateway of its target. The gateway forwards it to the nodes at which
@@ -49,10 +51,14 @@ func (p *Prober) Probe(ctx context.Context, target *kv.TxnMeta, probe *locktable
 	return nil
 }
 
-// forward sends a probe to the other nodes at which a transaction of this node may wait.
+// forward sends a probe to the other nodes at which a transaction of this node may wait. One of them may run its statement. So each passes
+// the probe on once more, to the nodes at which its own delegate has requests.
 func (p *Prober) forward(ctx context.Context, m probeMessage) {
-	m.Forward = false
-	p.send(ctx, slices.DeleteFunc(p.Peers.Live(), func(node keys.NodeID) bool { return !p.Requests.mayWaitAt(m.Target, node) }), m)
+	atGateway := !m.FromGateway
+	m.Forward, m.FromGateway = atGateway, true
+	p.send(ctx, slices.DeleteFunc(p.Peers.Live(), func(node keys.NodeID) bool {
+		return !p.Requests.has(destination{m.Target, node}) && !(atGateway && p.Requests.mayWaitAt(m.Target, node))
+	}), m)
 }
 
 func (p *Prober) send(ctx context.Context, nodes []keys.NodeID, m probeMessage) {

@@ -272,7 +272,8 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 	m.disk = new(disk)
 	cfg := c.config(errorfs.Wrap(m.fs, m.disk), host)
 	cfg.ListenAddr, cfg.SQLAddr, cfg.ClockSkew, cfg.Logger = c.listenAddrLocked(node), sqlAddr(node), m.clock.get, c.opts.Logger.With("process", node)
-	cfg.BeforeCommit = func(client string) (func(), error) {
+	cfg.BeforeCommit.Idle = c.plansNoFault
+	cfg.BeforeCommit.Run = func(client string) (func(), error) {
 		c.mu.Lock()
 		alive := m.host == host && m.node != nil
 		c.mu.Unlock()

@@ -269,6 +269,12 @@ func (c *Cluster) beforeCommit(at commit) (after func(), err error) {
 	return nil, nil
 }
 
+func (c *Cluster) plansNoFault() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.plan.next) == 0 && c.plan.rng == nil
+}
+
 // chooseFault returns the fault of a commit, if any. If it returns an outage, the caller must call repairLater.
 func (c *Cluster) chooseFault(at commit) (effect, *outage) {
 	c.mu.Lock()

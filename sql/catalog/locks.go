@@ -18,6 +18,8 @@ type Locks struct {
 	// zero. The session sets both.
 	Waits   Waits
 	Timeout time.Duration
+	// InsteadOfWait, if set, returns the error of a use that would have to wait.
+	InsteadOfWait func() error
 	// Time is the clock for Timeout.
 	Time *tick.Clock
 	// mu protects used, locks, wanted, altered, id and began. Other sessions read these fields to find out for which transactions they
@@ -71,7 +73,7 @@ func (l *Locks) setUse(t *Table, mode UseMode) {
 
 // begin starts to use t in a mode, after waiting for conflicting table locks. It returns false if t is not the current version.
 func (l *Locks) begin(ctx context.Context, t *Table, mode UseMode) (bool, error) {
-	for !t.begin(l, mode) {
+	for !l.tryBegin(t, mode) {
 		if t.Superseded() {
 			return false, nil
 		}
@@ -79,18 +81,59 @@ func (l *Locks) begin(ctx context.Context, t *Table, mode UseMode) (bool, error)
 			return false, err
 		}
 	}
+	return true, nil
+}
+
+func (l *Locks) tryBegin(t *Table, mode UseMode) bool {
+	if !t.begin(l, mode) {
+		return false
+	}
 	if before, used := l.use(t); used {
 		t.rt.end(before)
 	}
 	l.setUse(t, mode)
-	return true, nil
+	return true
 }
 
 func (l *Locks) awaitAdmission(ctx context.Context, t *Table, mode UseMode) error {
+	if l.InsteadOfWait != nil {
+		return l.InsteadOfWait()
+	}
 	defer l.Want(t.ID, useNames[max(mode, UseRead)])()
 	ctx, cancel := LimitWait(ctx, l.Time, t.ID, l.Timeout)
 	defer cancel()
 	return l.Waiter(ctx).await(ctx, t, &t.rt.locks.unlocked, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
+}
+
+// Use is the use of a table or sequence, for another node.
+type Use struct {
+	ID   ID
+	Mode UseMode
+}
+
+// AppendUses appends the uses of the transaction.
+func (l *Locks) AppendUses(dst []Use) []Use {
+	for _, u := range l.used {
+		dst = append(dst, Use{u.t.ID, u.mode})
+	}
+	return dst
+}
+
+// TryUses begins uses of the versions in s. It returns false if one has been replaced, or if it would have to wait.
+func (l *Locks) TryUses(s *Snapshot, uses []Use) bool {
+	for _, u := range uses {
+		t := Lockable(s.ByID(u.ID))
+		if t == nil || u.Mode >= useModes {
+			return false
+		}
+		if mode, used := l.use(t); used && mode >= u.Mode {
+			continue
+		}
+		if !l.tryBegin(t, u.Mode) {
+			return false
+		}
+	}
+	return true
 }
 
 // IsAmong reports whether the transaction is one of the users. It is safe for concurrent use.

@@ -14,6 +14,8 @@ type revision struct {
 	number uint64
 	// objects is the number of descriptors.
 	objects int
+	// versions is the sum of versionHash over the descriptors.
+	versions uint64
 	// validFrom belongs to TablesValidFrom. It is zero from a change until Snapshot.Date.
 	validFrom hlc.Timestamp
 }
@@ -48,8 +50,32 @@ func (s *Snapshot) DatabaseMemoryBytes(database ID) int64 {
 	return s.MemoryBytes() * int64(own.objects+shared.objects) / int64(max(s.Len(), 1))
 }
 
-// revise notes the change of an object. growth is 1 for a new object, -1 for a dropped one, and 0 otherwise.
-func (e *SnapshotEdit) revise(d Descriptor, growth int) {
+// Fingerprint is a hash of the versions of all objects that a database can use. It is equal on nodes that have adopted the same changes.
+func (s *Snapshot) Fingerprint(database ID) uint64 {
+	own, _ := s.revisions.Get(revision{database: database})
+	shared, _ := s.revisions.Get(revision{})
+	return own.versions + shared.versions
+}
+
+// versionHash applies the finalizer of SplitMix64 to the ID and the version of d, which may be nil.
+func versionHash(d Descriptor) uint64 {
+	if d == nil {
+		return 0
+	}
+	x := uint64(d.Head().ID)<<32 | uint64(d.Head().Version)
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
+}
+
+// revise notes the change of an object. was is nil for a new object, and is for a dropped one.
+func (e *SnapshotEdit) revise(was, is Descriptor) {
+	d, growth := is, 0
+	if was == nil {
+		growth = 1
+	} else if is == nil {
+		d, growth = was, -1
+	}
 	database, endsAllPlans := d.Head().Database, true
 	// Reads records the look-ups of relations, of temporary schemas and of missing roles. So their changes need not end other plans.
 	switch d := d.(type) {
@@ -67,7 +93,7 @@ func (e *SnapshotEdit) revise(d Descriptor, growth int) {
 		database = cmp.Or(h.Schema, h.ID)
 	}
 	r, known := e.s.revisions.Get(revision{database: database})
-	r.database, r.objects = database, r.objects+growth
+	r.database, r.objects, r.versions = database, r.objects+growth, r.versions+versionHash(is)-versionHash(was)
 	if database != 0 && r.objects == 0 {
 		e.s.revisions.Delete(r)
 		return

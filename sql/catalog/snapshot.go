@@ -211,14 +211,11 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 	e.s.bytes += sizeOf(d) - sizeOf(old)
 	e.s.byID.ReplaceOrInsert(idItem{id, d})
 	e.noteUnreadable(id, d)
-	switch {
-	case old == nil:
-		e.revise(d, 1)
-	case old.Head().local.private != d.Head().local.private:
-		e.revise(old, -1)
-		e.revise(d, 1)
-	default:
-		e.revise(d, 0)
+	if old != nil && old.Head().local.private != d.Head().local.private {
+		e.revise(old, nil)
+		e.revise(nil, d)
+	} else {
+		e.revise(old, d)
 	}
 	e.reindex(old, d)
 	e.noteBranch(old, d)
@@ -239,7 +236,7 @@ func (e *SnapshotEdit) Remove(id ID) {
 		e.s.byID.Delete(idItem{id: id})
 		delete(e.put, id)
 		e.noteUnreadable(id, nil)
-		e.revise(old, -1)
+		e.revise(old, nil)
 		e.reindex(old, nil)
 		e.noteBranch(old, nil)
 	}

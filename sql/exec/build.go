@@ -15,7 +15,7 @@ import (
 // build creates the operators of a plan.
 func (r *execution) build(n plan.PhysNode) (run.Operator, error) {
 	op, err := r.buildNode(n)
-	if err != nil || r.Stats == nil {
+	if _, received := n.(*Received); err != nil || r.Stats == nil || received {
 		return op, err
 	}
 	timed := &timedOp{op: op, s: &r.Stats[n.Phys().ID]}
@@ -60,6 +60,8 @@ func (r *execution) buildNode(n plan.PhysNode) (run.Operator, error) {
 			return &streamScanOp{r: &r.State, n: n}, nil
 		}
 		return &virtualScanOp{r: &r.scans, n: n}, nil
+	case *Received:
+		return &receivedOp{n: n, rest: in}, nil
 	case *plan.PValues:
 		return newValues(&r.State, n), nil
 	case *plan.PFuncScan:

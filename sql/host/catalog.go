@@ -56,6 +56,7 @@ func (h *Catalog) PlanContext(coll *catalog.Collection) *bind.Context {
 
 // TableStats implements sysfunc.Host.
 func (h *Catalog) TableStats(ctx context.Context, table catalog.ID) *stats.Table {
+	_ = h.State.RequireGateway() // the estimates differ between nodes
 	return h.Queries.Analyst.Table(ctx, table)
 }
 

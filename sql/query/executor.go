@@ -51,7 +51,7 @@ const RetriesMax = 50
 func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
 	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
-	return exec.Run(ex.state.Ctx, c.Plan, ex.observed(ex.Context(params, mem), c, text), sink)
+	return exec.Run(ex.state.Ctx, c.Plan, ex.Observed(ex.Context(params, mem), c, text), sink)
 }
 
 // OpenOptions has the fields of exec.Context that a portal sets.
@@ -59,14 +59,16 @@ type OpenOptions struct {
 	Shown  exec.Sink
 	Last   bool
 	AtBind txn.Mark
+	// Rest, if not nil, runs instead of the plan. It has the results of the parts that other nodes have run.
+	Rest *plan.Physical
 }
 
 // Open is like Run, but returns a cursor. The caller must close it, and then its memory.
 func (ex *Executor) Open(c *Plan, params []types.Datum, text string, opt OpenOptions) (*exec.Cursor, *memory.Account, error) {
 	mem := ex.state.Memory.NewAccount()
-	x := ex.observed(ex.Context(params, mem), c, text)
+	x := ex.Observed(ex.Context(params, mem), c, text)
 	x.Shown, x.Last, x.AtBind = opt.Shown, opt.Last, opt.AtBind
-	cursor, err := exec.Open(ex.state.Ctx, c.Plan, x)
+	cursor, err := exec.Open(ex.state.Ctx, cmp.Or(opt.Rest, c.Plan), x)
 	if err != nil {
 		mem.Close()
 		return nil, nil, err
@@ -74,8 +76,8 @@ func (ex *Executor) Open(c *Plan, params []types.Datum, text string, opt OpenOpt
 	return cursor, mem, nil
 }
 
-// observed lets the planner and auto_explain observe the execution of c with the context x. It returns x.
-func (ex *Executor) observed(x *exec.Context, c *Plan, text string) *exec.Context {
+// Observed lets the planner and auto_explain observe the execution of c with the context x. It returns x.
+func (ex *Executor) Observed(x *exec.Context, c *Plan, text string) *exec.Context {
 	if c.Call {
 		return x
 	}

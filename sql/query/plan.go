@@ -44,6 +44,10 @@ type Plan struct {
 	replica bool
 	// literals is the start for later plans of a prepared statement.
 	literals *types.Literals
+	// settings is the result of pathKey when the plan was made.
+	settings string
+	// Footprint caches what package remote derives from the plan.
+	Footprint atomic.Value
 	// SearchPath is the setting with which names were resolved.
 	SearchPath []string
 	// tempSchema is the schema of temporary tables that the session had at that time.

@@ -329,7 +329,7 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 		private: coll.Private() || pl.state.Txn.AsOf != 0 || physical.ReadsPast() || pl.state.Vars.NoUserCode,
 		user:    pl.state.UserID, noRowSecurity: pl.state.Vars.NoRowSecurity, replica: pl.state.Vars.Planner.Replica,
 		tempSchema: pl.state.Temp.Schema, SearchPath: pl.state.Vars.SearchPath, Params: physical.Params, Columns: ResultColumns(physical.Result),
-		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), literals: literals,
+		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), literals: literals, settings: pl.pathKey(),
 	}
 	c.generation.Store(generation)
 	c.statistics.Store(statistics)

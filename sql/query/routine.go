@@ -79,7 +79,10 @@ func (h RoutinePlanner) CheckWritable(p *plan.Physical, st ast.Statement) error 
 
 // ExecContext implements routine.Planner.
 func (h RoutinePlanner) ExecContext(ec *expr.EvalContext, p routine.Plan, params []types.Datum, mem *memory.Account) *exec.Context {
-	return h.observed(h.nestedContext(ec, params, mem), p.(*Plan), "")
+	if h.state.Args.Agent && (ReadsVirtual(p.Physical()) || p.(*Plan).private) {
+		_ = h.state.RequireGateway()
+	}
+	return h.Observed(h.nestedContext(ec, params, mem), p.(*Plan), "")
 }
 
 // UpdateNested implements routine.Planner.

@@ -23,6 +23,9 @@ type sequences struct {
 	last   types.OID
 	// reservation has the numbers for the AFTER triggers that are firing.
 	reservation sequence.Reservation
+	// draws belongs to Executor.TakeDraws, and unused to Executor.ReuseDraws.
+	draws []Draw
+	unused map[types.OID][]Draw
 }
 
 // firing implements write.Host.Firing.
@@ -58,7 +61,7 @@ func (q *sequences) NextIdentity(ctx context.Context, seq types.OID, out []int64
 	if err := q.checkSequenceWritable(seq, "nextval()"); err != nil {
 		return err
 	}
-	if err := q.schema.Nextval(ctx, q.state.Catalog(), seq, out, q.reserving(seq)); err != nil {
+	if err := q.draw(ctx, seq, out); err != nil {
 		return err
 	}
 	q.values[seq] = out[len(out)-1]
@@ -73,6 +76,7 @@ func (q *sequences) Currval(ctx context.Context, seq types.OID) (int64, error) {
 	}
 	v, ok := q.values[seq]
 	if !ok {
+		_ = q.state.RequireGateway()
 		name := catalog.NameOf(q.state.Catalog().ByID(catalog.ID(seq)))
 		return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "currval of sequence \"%s\" is not yet defined in this session", name)
 	}
@@ -87,7 +91,11 @@ func (q *sequences) Setval(ctx context.Context, seq types.OID, value int64, isCa
 	if err := q.checkSequenceWritable(seq, "setval()"); err != nil {
 		return err
 	}
+	if err := q.state.RequireGateway(); err != nil {
+		return err
+	}
 	q.release()
+	delete(q.unused, seq)
 	if err := q.schema.Setval(ctx, q.state.Catalog(), seq, value, isCalled); err != nil {
 		return err
 	}
@@ -100,6 +108,7 @@ func (q *sequences) Setval(ctx context.Context, seq types.OID, value int64, isCa
 // Lastval implements expr.Sequences.
 func (q *sequences) Lastval(ctx context.Context) (int64, error) {
 	if q.last == 0 || q.state.Catalog().ByID(catalog.ID(q.last)) == nil {
+		_ = q.state.RequireGateway()
 		return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "lastval is not yet defined in this session")
 	}
 	if err := q.access.CheckSequence(q.last, catalog.PrivUsage|catalog.PrivSelect); err != nil {

@@ -28,6 +28,8 @@ type Args struct {
 	Subscriber bool
 	// Maintenance means that the session runs a statement of the node itself.
 	Maintenance bool
+	// Agent means that the session runs statements for other sessions (agent.go).
+	Agent bool
 	// Replication means that the session also accepts the commands of package replication.
 	Replication bool
 }
@@ -200,6 +202,7 @@ func (s *State) Notice(e *sqlstate.Error) {
 func (s *State) Tell(e *sqlstate.Error) {
 	// INFO messages are always sent, because the client has requested them.
 	if e.Severity == "INFO" || severityRank(e.Severity) >= severityRank(s.Vars.ClientMinMessages) {
+		_ = s.RequireGateway()
 		s.Client.Notice(e)
 	}
 }

@@ -179,12 +179,17 @@ func (s *State) openTxn() {
 	if len(s.siblings) > 0 {
 		s.Txn.KV.SetSiblings(s.siblings)
 	}
+	s.attachCatalog()
+	s.startTransactionClock(s.Txn.Started, s.EndedInside)
+}
+
+// attachCatalog gives a new KV transaction its catalog and its journal.
+func (s *State) attachCatalog() {
 	s.Txn.Catalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), CatalogTxn{s.Txn.KV})
 	s.Txn.Catalog.Locks.Waits, s.Txn.Catalog.Locks.Time = s.Node.Waits, s.Node.Time
 	s.TxnCatalog.Store(s.Txn.Catalog)
 	s.SetPath(s.Txn.Catalog)
 	s.Journal.Begin(s.Txn.KV, s.Txn.Catalog, s.Node.DB)
-	s.startTransactionClock(s.Txn.Started, s.EndedInside)
 }
 
 // TxnTimeLeft returns the remaining time until transaction_timeout, for the open transaction or for a statement that starts now.

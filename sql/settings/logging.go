@@ -171,7 +171,7 @@ func (s *Set) Load(file string) error {
 // Preload loads the libraries in shared_preload_libraries and session_preload_libraries.
 func (s *Set) Preload() {
 	for _, list := range []string{"shared_preload_libraries", "session_preload_libraries"} {
-		for _, file := range nameList(s.byName[list]) {
+		for _, file := range nameList(s.texts.byName[list]) {
 			_ = s.Load(file) // parseLibraries has checked the name
 		}
 	}

@@ -40,7 +40,7 @@ func (s *Set) follow(key, value string) {
 	if first, ok := s.session[key]; ok {
 		was = first.value
 	}
-	if current, ok := s.byName[key]; s.assigned[key] || ok && current != was {
+	if current, ok := s.texts.byName[key]; s.assigned[key] || ok && current != was {
 		return
 	}
 	v, _ := Lookup(key)

@@ -24,8 +24,7 @@ import (
 // Set contains the values of one session.
 type Set struct {
 	Values
-	// byName contains the values that differ from Variable.Boot. The keys are names in lower case.
-	byName map[string]string
+	texts texts
 	// session contains the initial values of the session. RESET restores them.
 	session map[string]initial
 	// assigned contains the variables of the table that SET has changed. Reload leaves them alone.
@@ -53,7 +52,7 @@ type undoRecord struct {
 
 // New returns the settings of a session with default values.
 func New() *Set {
-	s := &Set{byName: map[string]string{}, session: map[string]initial{}, assigned: map[string]bool{}}
+	s := &Set{texts: texts{byName: map[string]string{}}, session: map[string]initial{}, assigned: map[string]bool{}}
 	s.Values.Conversion = *types.DefaultSettings()
 	for i := range table {
 		if v := &table[i]; v.apply != nil {
@@ -135,7 +134,7 @@ func (s *Set) Get(name string) (string, error) {
 	key := canonicalName(name)
 	v, ok := Lookup(key)
 	if !ok {
-		if value, ok := s.byName[key]; ok {
+		if value, ok := s.texts.byName[key]; ok {
 			return value, nil
 		}
 		return "", unknown(name)
@@ -145,7 +144,7 @@ func (s *Set) Get(name string) (string, error) {
 
 // Custom returns the value of a variable that Lookup does not know. Unlike Get, it is cheap if the variable has not been set.
 func (s *Set) Custom(name string) (value string, ok bool) {
-	value, ok = s.byName[canonicalName(name)]
+	value, ok = s.texts.byName[canonicalName(name)]
 	return value, ok
 }
 
@@ -153,7 +152,7 @@ func (s *Set) Custom(name string) (value string, ok bool) {
 func (s *Set) Raw(v *Variable) string { return s.raw(strings.ToLower(v.Name), v) }
 
 func (s *Set) raw(key string, v *Variable) string {
-	if value, ok := s.byName[key]; ok {
+	if value, ok := s.texts.byName[key]; ok {
 		return value
 	}
 	return v.Boot
@@ -227,7 +226,7 @@ func (s *Set) AssignStartup(name, value, source string) error {
 		return err
 	}
 	key := canonicalName(name)
-	s.session[key] = initial{s.byName[key], source}
+	s.session[key] = initial{s.texts.byName[key], source}
 	return nil
 }
 
@@ -291,11 +290,11 @@ func (s *Set) Reset(name string, local bool) error {
 func (s *Set) ResetAll() {
 	for i := range table {
 		v := &table[i]
-		if _, changed := s.byName[strings.ToLower(v.Name)]; changed && (v.Context == User || v.Context == Superuser) && !v.NoReset {
+		if _, changed := s.texts.byName[strings.ToLower(v.Name)]; changed && (v.Context == User || v.Context == Superuser) && !v.NoReset {
 			_ = s.Reset(v.Name, false)
 		}
 	}
-	for key := range s.byName {
+	for key := range s.texts.byName {
 		if _, known := Lookup(key); !known {
 			_ = s.Reset(key, false)
 		}
@@ -303,7 +302,7 @@ func (s *Set) ResetAll() {
 }
 
 func (s *Set) store(key string, v *Variable, value string, local, undoable bool) {
-	old, had := s.byName[key]
+	old, had := s.texts.byName[key]
 	if n := len(s.undo); undoable && (n <= s.marked || s.undo[n-1].name != key || s.undo[n-1].local != local) {
 		u := undoRecord{name: key, value: old, set: had, local: local}
 		s.undo = append(s.undo, u)
@@ -321,12 +320,12 @@ func (s *Set) store(key string, v *Variable, value string, local, undoable bool)
 
 // put sets the value of a variable.
 func (s *Set) put(key, value string) {
-	old, had := s.byName[key]
+	old, had := s.texts.byName[key]
 	change := int64(len(value) - len(old))
 	if !had {
 		change += recordBytes + int64(len(key))
 	}
-	s.byName[key] = value
+	s.texts.byName[key], s.texts.encoded = value, nil
 	s.hold(change)
 }
 
@@ -420,16 +419,17 @@ func (s *Set) EndTxn(committed bool) {
 }
 
 func (s *Set) restore(u undoRecord) {
-	now := s.byName[u.name]
+	now := s.texts.byName[u.name]
 	v, ok := Lookup(u.name)
 	value := u.value
 	if u.set {
 		s.put(u.name, value)
 	} else {
-		if old, had := s.byName[u.name]; had {
+		if old, had := s.texts.byName[u.name]; had {
 			s.hold(-recordBytes - int64(len(u.name)+len(old)))
 		}
-		delete(s.byName, u.name)
+		delete(s.texts.byName, u.name)
+		s.texts.encoded = nil
 		if ok {
 			value = v.Boot
 		}

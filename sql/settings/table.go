@@ -280,6 +280,8 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.Planner.Seed, _ = strconv.ParseUint(s, 10, 64) }},
 	{Name: "spanlite.push_down", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables filtering and partial aggregation of rows on the leaseholders of their ranges.",
 		apply: func(v *Values, s string) { v.PushDown = s == "on" }},
+	{Name: "spanlite.remote_execution", Kind: Enum, Context: User, Boot: "on", Values: []string{"on", "off", "always"}, Category: catPlanner, Desc: "Lets statements and parts of plans run on the nodes that have their tables. This never changes a result.",
+		apply: func(v *Values, s string) { v.Planner.NoRemote, v.Planner.AlwaysRemote = s == "off", s == "always" }},
 	{Name: "spanlite.run_user_code", Kind: Bool, Context: Superuser, Boot: "on", Category: catClient, Desc: "Allows user-defined functions and the CHECK constraints of domains to run.",
 		apply: func(v *Values, s string) { v.NoUserCode = s == "off" }},
 	{Name: "spanlite.scan_page_size", Kind: Integer, Context: User, Unit: "B", Boot: "65536", Min: 1, Max: 16 << 20, Category: catPlanner, Desc: "Sets the size of the first page of a scan. Later pages are up to 32 times as large.",
@@ -352,6 +354,8 @@ type Planner struct {
 	WrittenJoinOrder bool
 	// NoFastPaths turns off all fast paths, caches and rules, in the planner and in the executor.
 	NoFastPaths bool
+	// NoRemote keeps all work on the gateway. AlwaysRemote passes it to agents even if this gains nothing, for tests.
+	NoRemote, AlwaysRemote bool
 
 	DisabledRules rule.Set
 	// Seed perturbs estimates and costs, unless it is 0.

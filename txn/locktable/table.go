@@ -486,6 +486,16 @@ func (t *Table) ReleaseSpan(id kv.TxnID, span keys.Span, fromSeq uint32) {
 	}
 }
 
+// ReleaseSince is ReleaseSpan for a request of txn. It does nothing if the transaction has sent a later request. The caller is then a
+// delegate that its gateway has given up, and the gateway may rely on the same locks.
+func (t *Table) ReleaseSince(txn *kv.TxnMeta, span keys.Span, fromSeq uint32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if x := t.mu.txns[txn.ID]; x != nil && x.meta.Seq <= txn.Seq {
+		t.releaseSpanLocked(x, span, fromSeq)
+	}
+}
+
 func (t *Table) releaseSpanLocked(x *txnState, span keys.Span, fromSeq uint32) {
 	x.pinned = true
 	t.releaseCoveredLocked(x, span, fromSeq)
@@ -851,7 +861,7 @@ func (t *Table) txnLocked(m *kv.TxnMeta) *txnState {
 
 // update copies the parts of m that change during a transaction.
 func (x *txnState) update(m *kv.TxnMeta) {
-	x.meta.Epoch, x.meta.ReadTS, x.meta.WriteTS = m.Epoch, m.ReadTS, m.WriteTS
+	x.meta.Epoch, x.meta.ReadTS, x.meta.WriteTS, x.meta.Seq = m.Epoch, m.ReadTS, m.WriteTS, max(x.meta.Seq, m.Seq)
 	if len(x.meta.Anchor) == 0 && len(m.Anchor) > 0 {
 		x.meta.Anchor = append(x.meta.Anchor[:0], m.Anchor...)
 	}

@@ -750,3 +750,19 @@ func TestMemoryIsBounded(t *testing.T) {
 	_, taken = tab.Verify(keys.Key("a"), testTxn(1), kv.LockUpdate, 41, 0)
 	require.False(t, taken)
 }
+
+// TestLateRelease checks that a delegate cannot release a lock after its gateway has continued without it.
+func TestLateRelease(t *testing.T) {
+	tab, key := New(NewGraph(GraphConfig{})), keys.Key("a")
+	delegate, gateway := *testTxn(1), *testTxn(1)
+	delegate.Seq, gateway.Seq = 5, 1000
+	for _, txn := range []*kv.TxnMeta{&delegate, &gateway} {
+		granted, err := tab.Acquire(&Waiter{}, key, txn, kv.LockUpdate, txn.Seq, kv.WaitError)
+		require.NoError(t, err)
+		require.True(t, granted)
+	}
+	tab.ReleaseSince(&delegate, keys.Span{Start: key}, 5)
+	require.Equal(t, 1, tab.Len())
+	tab.ReleaseSince(&gateway, keys.Span{Start: key}, 5)
+	require.Zero(t, tab.Len())
+}

@@ -448,7 +448,7 @@ func (e *evaluation) lockIfAbsent(o *kv.Op, exists bool) (err error) {
 	proceed := true
 	if exists {
 		o.Until = 0
-		p.locks.ReleaseSpan(t.ID, keys.Span{Start: o.Key}, o.Seq) // the request may have got the lock from the key's inserter
+		p.locks.ReleaseSince(t, keys.Span{Start: o.Key}, o.Seq) // the request may have got the lock from the key's inserter
 		if !st.watched {
 			st.watched, err = p.locks.WatchWriters(&st.waiter, o.Key, t, e.b.Wait)
 			proceed = !st.watched

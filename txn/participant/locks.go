@@ -201,9 +201,11 @@ func (p *Participant) unlock(t *kv.TxnMeta, o *kv.Op) {
 	case o.Commit:
 		p.heldUntilCommit(t, span)
 		p.locks.ReleaseUnwritten(id, span, p.r.Clock().Peek())
-	case o.UnlockFrom == 0 && span.IsPoint():
+	case o.UnlockFrom != 0:
+		p.locks.ReleaseSince(t, span, o.UnlockFrom)
+	case span.IsPoint():
 		p.locks.ReleaseKey(id, o.Key)
 	default:
-		p.locks.ReleaseSpan(id, span, o.UnlockFrom)
+		p.locks.ReleaseSpan(id, span, 0)
 	}
 }

@@ -22,13 +22,18 @@ type variant struct {
 	how protocol
 	// general turns the fast paths off. The setting is a parameter of the connection, so RESET ALL does not undo it.
 	general bool
+	// remote passes all statements to agents, as if their tables were on another node.
+	remote bool
 }
 
-var variants = []variant{{how: simple}, {how: extended}, {how: simple, general: true}}
+var variants = []variant{{how: simple}, {how: extended}, {how: simple, general: true}, {how: extended, remote: true}}
 
 func (v variant) String() string {
 	if v.general {
 		return "general"
+	}
+	if v.remote {
+		return "remote"
 	}
 	return string(v.how)
 }
@@ -176,6 +181,9 @@ func newIsolatedPair(t *testing.T, postgres *client, v variant) *pair {
 		if v.general {
 			cfg.RuntimeParams["spanlite.fast_paths"] = "off"
 		}
+		if v.remote {
+			cfg.RuntimeParams["spanlite.remote_execution"] = "always"
+		}
 		return cfg
 	}
 	return &pair{postgres: postgres, spanlite: newDatabase(t, config, recordedDatabase), general: v.general}
@@ -186,7 +194,7 @@ func runVariants(t *testing.T, server func(string) *pgconn.Config, path string, 
 	postgres := emptyPostgres(t, server)
 	var runs []*fileRun
 	for _, v := range variants {
-		runs = append(runs, &fileRun{pair: newIsolatedPair(t, postgres, v), how: v.how})
+		runs = append(runs, &fileRun{pair: newIsolatedPair(t, postgres, v), how: v.how, remote: v.remote})
 	}
 	return runTogether(t, path, runs...)
 }
@@ -199,7 +207,8 @@ func runFile(t *testing.T, p *pair, path string, how protocol) {
 // fileRun is the comparison of one Spanlite with PostgreSQL on a file.
 type fileRun struct {
 	*pair
-	how protocol
+	how    protocol
+	remote bool
 	// reported counts the differences of each template.
 	reported map[int]int
 	// expected has, for each template with @differs, the complaint if none of its statements differs.
@@ -267,7 +276,7 @@ const reportsPerTemplate = 3
 
 // note judges the difference d of a statement, which is empty if the answers agree.
 func (r *fileRun) note(t *testing.T, path string, s statement, d string) {
-	where := func() string { return fmt.Sprintf("%s:%d (%s)", path, s.line, variant{r.how, r.general}) }
+	where := func() string { return fmt.Sprintf("%s:%d (%s)", path, s.line, variant{r.how, r.general, r.remote}) }
 	switch {
 	case s.differs != "" && d != "":
 		r.expected[s.template] = ""

@@ -41,6 +41,7 @@ func TestWrites(t *testing.T) {
 			journal := g.chance(60) // some shortcuts apply only to tables without a journal
 			postgres.create(s, journal)
 			spanlite.create(s, journal)
+			require.NoError(t, p.spanlite.run(t.Context(), "set spanlite.remote_execution = "+g.pick("always", "off"), simple).err)
 			for range writeChanges {
 				forms := s.forms()
 				compareForms(t, s, forms, postgres, spanlite)

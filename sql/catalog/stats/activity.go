@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -147,6 +148,35 @@ func (c *Changes) Scan(x Index, full bool, count, rows int64) {
 		}
 	}
 	c.scans = append(c.scans, scans{x, full, count, rows})
+}
+
+// Add adds the counts of a statement that another node has run.
+func (c *Changes) Add(other *Changes) {
+	for _, s := range other.scans {
+		c.Scan(s.Index, s.full, s.count, s.rows)
+	}
+	for _, o := range other.tables {
+		t := c.of(o.id)
+		t.inserted, t.updated, t.deleted = t.inserted+o.inserted, t.updated+o.updated, t.deleted+o.deleted
+	}
+}
+
+// Reset forgets all counts.
+func (c *Changes) Reset() { c.tables, c.scans = c.tables[:0], c.scans[:0] }
+
+// Code encodes or decodes the counts that Add uses.
+func (c *Changes) Code(w *kv.Coder) {
+	for i := range kv.CodeList(w, &c.scans) {
+		s := &c.scans[i]
+		kv.CodeInts(w, (*uint32)(&s.Table), &s.Index.Index)
+		kv.CodeInts(w, &s.count, &s.rows)
+		w.Bools(&s.full)
+	}
+	for i := range kv.CodeList(w, &c.tables) {
+		t := &c.tables[i]
+		kv.CodeInts(w, &t.id)
+		kv.CodeInts(w, &t.inserted, &t.updated, &t.deleted)
+	}
 }
 
 // recordScans adds the scans to the activity of the indexes.

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,6 +22,8 @@ type Options struct {
 	// Stats holds the statistics of an execution (exec.Cursor.Stats) for EXPLAIN ANALYZE. Otherwise it is nil.
 	Stats  []run.NodeStats
 	Timing bool
+	// RunsOn names the nodes of the cluster that run a part of the plan, by the ID of its root.
+	RunsOn map[int]string
 	// NoConstants prints a question mark instead of each constant, because constants may be secret.
 	NoConstants bool
 	// PartsMax limits the number of nodes and expressions, and so the time that a huge plan takes. Dots stand for the others. 0
@@ -106,6 +109,8 @@ type explainer struct {
 	subNos map[int]int
 	// parts counts the nodes and expressions so far.
 	parts int
+	// runsOn is the entry of Options.RunsOn for the next node that is printed.
+	runsOn string
 }
 
 // omits counts a node or an expression, and reports whether it exceeds Options.PartsMax.
@@ -158,6 +163,10 @@ func (e *explainer) head(n plan.PhysNode, at int, label, title string) {
 	} else {
 		e.lines = append(e.lines, strings.Repeat(" ", at)+"->  "+s)
 	}
+	if e.runsOn != "" {
+		e.line(at, "Runs On: %s", e.runsOn)
+		e.runsOn = ""
+	}
 	if e.opt.Verbose && len(b.Cols) > 0 {
 		cols := make([]string, len(b.Cols))
 		for i, c := range b.Cols {
@@ -206,6 +215,7 @@ func (e *explainer) measured(n plan.PhysNode, props []string) []string {
 
 // node prints a node and the nodes below it.
 func (e *explainer) node(n plan.PhysNode, at int, label string) {
+	e.runsOn = cmp.Or(e.opt.RunsOn[n.Phys().ID], e.runsOn)
 	if e.omits() {
 		e.head(n, at, label, "...")
 		return

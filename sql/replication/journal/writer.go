@@ -122,6 +122,10 @@ func (w *Writer) Followed() bool {
 	return w.followed != catalog.FollowedNone
 }
 
+// MaySkipAll reports whether a statement may write without this Writer, because the database has no slot. A new slot then waits for the
+// transaction.
+func (w *Writer) MaySkipAll() bool { return !w.wants(nil) }
+
 // wants reports whether the slots want the changes of t, or messages if t is nil.
 func (w *Writer) wants(t *catalog.Table) bool {
 	if w.coll == nil || t != nil && !t.Publishable() {

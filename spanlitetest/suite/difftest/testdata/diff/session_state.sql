@@ -1,0 +1,65 @@
+-- Statements on tables that use the state of their session. It must not matter on which node they run.
+-- @separate the repetition of a query changes later answers
+create table one (k int primary key, v int);
+insert into one values (1, 1);
+create table numbered (id serial primary key, v int unique check (v > 0));
+insert into numbered (v) values (1), (2) returning id;
+select currval('numbered_id_seq'), lastval() from one;
+insert into numbered (v) values (2);
+insert into numbered (v) values (0);
+insert into numbered (v) values (3) returning id, pg_try_advisory_lock(7);
+select pg_advisory_unlock(7);
+create function many() returns setof int language plpgsql rows 1 as 'begin return query select generate_series(10, 20009); end';
+insert into numbered (v) select many();
+select min(id), max(id), count(*) from numbered where v >= 10;
+select setval('numbered_id_seq', nextval('numbered_id_seq') + 10), nextval('numbered_id_seq') from one;
+select set_config('app.tenant', 'a', false) from one;
+select current_setting('app.tenant') from one;
+begin;
+set local app.tenant = 'b';
+select current_setting('app.tenant'), current_setting('transaction_isolation') from one;
+update one set v = 2 where v = 1;
+savepoint s;
+update one set v = 3 where v = 2 returning v;
+rollback to s;
+select sum(v) from one;
+select set_config('transaction_read_only', 'on', true) from one;
+delete from one;
+rollback;
+select current_setting('app.tenant') from one;
+create function caught() returns text language plpgsql as $$
+begin
+  return currval('numbered_id_seq');
+exception when others or query_canceled then
+  return 'caught';
+end $$;
+select caught() from one;
+create function opens() returns refcursor language plpgsql as $$ declare c refcursor := 'c'; begin open c for select 5 union all select 6; return c; end $$;
+create function fetches() returns int language plpgsql as $$ declare c refcursor := 'c'; n int; begin fetch c into n; return n; exception when others then return 0; end $$;
+begin;
+select opens() from one;
+select fetches() from one;
+fetch c;
+commit;
+create function prepared_count() returns bigint language plpgsql as 'begin return (select count(*) from pg_prepared_statements where from_sql); end';
+prepare dated as select to_char('01/02/2020'::date, 'MM') from one;
+select prepared_count() from one;
+set datestyle = 'ISO, DMY';
+execute dated;
+reset datestyle;
+create table child (k int references one deferrable initially deferred);
+insert into child values (2);
+begin;
+insert into child values (2);
+commit;
+begin;
+set constraints all immediate;
+insert into child values (2);
+rollback;
+create function children() returns bigint language plpgsql as 'begin return (select count(*) from child); end';
+create temp table child as select 1 k;
+select children() from one;
+drop table child;
+select children() from one;
+select setseed(0.5) from one;
+select random() from one;

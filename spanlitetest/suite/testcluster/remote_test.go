@@ -1,0 +1,155 @@
+package testcluster
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
+)
+
+// These tests run statements whose tables are on other nodes than their gateway, which is node 1.
+
+// startAway creates a schema, and gives each table a range on node 2, unless nodes names another one.
+func startAway(t *testing.T, schema string, nodes map[string]int) (*cluster.Cluster, *Session) {
+	c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+	s := connect(t, c, 1)
+	exec(t, s, "ALTER DATABASE defaultdb SET default_transaction_isolation = 'read committed'; SET default_transaction_isolation = 'read committed'")
+	exec(t, s, schema)
+	exec(t, s, "ANALYZE")
+	replicated(t, c, 1)
+	tables, targets := exec(t, s, "SELECT relname FROM pg_class WHERE relnamespace = 'public'::regnamespace AND relkind = 'r' ORDER BY oid"), map[uint64]int{}
+	for _, table := range tables {
+		targets[splitBefore(t, c, table[0])] = nodes[table[0]]
+	}
+	ranges, err := Ranges(t.Context(), c, 1)
+	require.NoError(t, err)
+	for _, r := range ranges {
+		moveLease(t, c, uint64(r.Range), cmp.Or(targets[uint64(r.Range)], 2))
+	}
+	for node := 1; node <= 3; node++ { // the nodes learn the leaseholders
+		for _, table := range tables {
+			require.NoError(t, try(t, c, node, "SET spanlite.remote_execution = off; SELECT count(*) FROM "+table[0]))
+		}
+	}
+	return c, s
+}
+
+// TestTrafficOfJoins checks that the traffic of a query depends on its result, and not on the size of its tables.
+func TestTrafficOfJoins(t *testing.T) {
+	schema := "CREATE TABLE kind AS SELECT generate_series(0, 4) k;"
+	for _, name := range []string{"a", "b", "c", "d"} {
+		schema += fmt.Sprintf("CREATE TABLE %s (id int PRIMARY KEY, v int);", name)
+	}
+	for _, name := range []string{"p", "q"} {
+		schema += fmt.Sprintf("CREATE TABLE %s (id int PRIMARY KEY, v int) PARTITION BY HASH (id);", name)
+		for i := range 3 {
+			schema += fmt.Sprintf("CREATE TABLE %[1]s%[2]d PARTITION OF %[1]s FOR VALUES WITH (MODULUS 3, REMAINDER %[2]d);", name, i)
+		}
+	}
+	queries := []struct{ text, nodes string }{
+		{"SELECT a.v, sum(b.v) FROM a JOIN b USING (id) GROUP BY 1", "n2"},
+		{"SELECT k, count(*) FROM c JOIN kind ON k = v GROUP BY 1", "n3"},
+		{"SELECT sum(b.v) FROM a JOIN b USING (id) UNION ALL SELECT sum(d.v) FROM c JOIN d USING (id)", "n3"},
+		{"SELECT p.v, sum(q.v) FROM p JOIN q USING (id) GROUP BY 1", "n1, n2, n3"},
+		{"SELECT k, count(*) FROM p JOIN kind ON k = v GROUP BY 1", "n1, n2, n3"},
+	}
+	for _, rows := range []int{2000, 20_000} {
+		Simulate(t, func(t *testing.T) {
+			fill := ""
+			for _, name := range "abcdpq" {
+				fill += fmt.Sprintf("INSERT INTO %c SELECT g, g %% 5 FROM generate_series(1, %d) g;", name, rows)
+			}
+			c, s := startAway(t, schema+fill, map[string]int{"c": 3, "d": 3, "p0": 1, "q0": 1, "p2": 3, "q2": 3})
+			traffic := func() (sum int64) {
+				for i := range 9 {
+					sum += c.Net.Sent(cluster.HostName(1+i/3), cluster.HostName(1+i%3))
+				}
+				return sum
+			}
+			for _, q := range queries {
+				assert.Contains(t, fmt.Sprint(exec(t, s, "EXPLAIN ANALYZE "+q.text)), "Runs On: "+q.nodes)
+				before := traffic()
+				got := exec(t, s, q.text)
+				assert.Less(t, traffic()-before, int64(5000), "%d rows: %s", rows, q.text)
+				assert.ElementsMatch(t, exec(t, s, "SET LOCAL spanlite.remote_execution = off; "+q.text), got)
+			}
+		})
+	}
+}
+
+// TestFaultsOfAgents interrupts a statement at each moment of its way. The client must get its answer, and the statement must take effect once.
+func TestFaultsOfAgents(t *testing.T) {
+	const oneWay = 2 * time.Millisecond
+	faults := map[string]func(*cluster.Cluster){
+		"reset":     func(c *cluster.Cluster) { c.Net.Reset("n1", "n2") },
+		"kill":      func(c *cluster.Cluster) { c.Kill(2) },
+		"partition": func(c *cluster.Cluster) { c.Partition(2) },
+	}
+	for name, fault := range faults {
+		for _, text := range []string{
+			"UPDATE a SET v = v + 1 RETURNING v",
+			"WITH w AS (UPDATE b SET v = v + 1) UPDATE a SET v = v + 1 RETURNING v",
+			"UPDATE b SET v = v + 1; UPDATE a SET v = v + 1 RETURNING v",
+		} {
+			for step := range 4 {
+				Simulate(t, func(t *testing.T) {
+					c, s := startAway(t, "CREATE TABLE a AS SELECT 0 v; CREATE TABLE b AS SELECT 0 v", nil)
+					c.Net.SetDelay(oneWay, 0)
+					done := make(chan struct{})
+					time.AfterFunc(oneWay*3/2+time.Duration(step)*oneWay, func() {
+						fault(c)
+						close(done)
+					})
+					rows, err := s.Exec(t.Context(), text)
+					<-done
+					require.NoError(t, err, "%s at step %d of %s", name, step, text)
+					require.Equal(t, [][]string{{"1"}}, rows)
+					require.Equal(t, [][]string{{"1", fmt.Sprint(strings.Count(text, "UPDATE b"))}}, exec(t, s, "SELECT * FROM a, b FOR UPDATE"))
+				})
+			}
+		}
+	}
+}
+
+// TestWaitsOfAgents checks that timeouts, deadlocks and table locks work as on the gateway. The trigger makes the agent wait on a third node.
+func TestWaitsOfAgents(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, `CREATE TABLE a AS SELECT 0 v; CREATE TABLE b AS SELECT 0 v;
+			CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN UPDATE b SET v = v + 1; RETURN NULL; END';
+			CREATE TRIGGER f AFTER UPDATE ON a FOR EACH ROW EXECUTE FUNCTION f()`, map[string]int{"b": 3})
+		const update = "UPDATE a SET v = v + 1"
+		other := connect(t, c, 1)
+		require.Contains(t, fmt.Sprint(exec(t, s, "EXPLAIN "+update)), "Runs On: n2")
+		c.Net.SetDelay(50*time.Millisecond, 0)
+		exec(t, other, "BEGIN; UPDATE b SET v = v + 1")
+		for setting, code := range map[string]string{"lock_timeout": "55P03", "statement_timeout": "57014"} {
+			exec(t, s, "SET "+setting+" = '2s'")
+			start := time.Now()
+			_, err := s.Exec(t.Context(), update)
+			assert.Equal(t, code, SQLState(err))
+			assert.Less(t, time.Since(start), 3*time.Second)
+			exec(t, s, "RESET "+setting)
+		}
+		c.Net.SetDelay(0, 0)
+		require.NoError(t, try(t, c, 3, "SELECT FROM a FOR UPDATE NOWAIT"))
+
+		exec(t, s, "BEGIN; SELECT 1")
+		_, first := begun(t, s, update)
+		_, second := begun(t, other, update)
+		assert.Contains(t, first()+second(), "40P01")
+		exec(t, s, "ROLLBACK")
+		exec(t, other, "ROLLBACK")
+
+		exec(t, s, "BEGIN; "+update)
+		assert.Equal(t, "55P03", SQLState(try(t, c, 3, "BEGIN; LOCK b IN SHARE MODE NOWAIT")))
+		exec(t, s, "LOCK b; "+update+"; COMMIT")
+		assert.Equal(t, [][]string{{"2", "2"}}, exec(t, s, "SELECT * FROM a, b"))
+	})
+}

@@ -1,0 +1,346 @@
+package remote
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/write"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// agent runs one request at a time.
+type agent struct {
+	Session
+	network Network
+	login
+	// pid is that of the last request.
+	pid uint32
+	// interrupt cancels the running statement.
+	interrupt func()
+	work
+}
+
+// work is the state of an agent during a request.
+type work struct {
+	req   *request
+	reply reply
+	// columns are the types of the rows that the gateway expects. size is the sum of the chunks so far.
+	columns []*types.T
+	size    int64
+}
+
+// errDeclined is the reason to decline if no other error says why.
+var errDeclined = errors.New("remote: the agent cannot finish this request")
+
+// abandonTimeout limits the release of locks after a request has failed.
+const abandonTimeout = 200 * time.Millisecond
+
+// newAgent returns nil if the role can no longer log in.
+func (n *Node) newAgent(snapshot *catalog.Snapshot, l login) *agent {
+	role, database := snapshot.ByID(l.role), snapshot.ByID(l.database)
+	if role == nil || database == nil {
+		return nil
+	}
+	a := &agent{network: n.cfg.Network, login: l}
+	a.interrupt = func() {
+		if a.State != nil {
+			a.State.Ctx.Cancel(errDeclined)
+		}
+	}
+	// If this node is cut off, the gateway finds the new leaseholder sooner.
+	ctx := context.WithValue(context.Background(), kv.BeforePauseKey{}, a.interrupt)
+	var err error
+	if a.Session, err = n.cfg.NewAgent(ctx, session.Args{User: role.Head().Name, Database: database.Head().Name, Agent: true}); err != nil {
+		return nil
+	}
+	if l != (login{a.State.Database, a.State.LoginUserID}) { // a name has just changed its meaning
+		a.State.Close()
+		return nil
+	}
+	a.State.OnWarning = func(*sqlstate.Error) { _ = a.State.RequireGateway() }
+	return a
+}
+
+// serve runs a request, and appends the answer to dst.
+func (a *agent) serve(ctx context.Context, req *request, dst []byte) (_ []byte, reusable bool) {
+	s := a.State
+	a.pid, a.work = req.pid, work{req: req, reply: reply{status: declined}}
+	if s.Vars.Adopt(req.settings) != nil {
+		return dst, false
+	}
+	s.BeginUntimed() // the gateway has the timeouts
+	stop := context.AfterFunc(ctx, a.interrupt)
+	t := a.begin()
+	err := guard.Run(a.run)
+	panicked := guard.Log(s.Node.Logger, err, "a statement of another node, which runs it itself")
+	if err != nil {
+		a.fail(t, err)
+	}
+	c := kv.Coder{Buf: dst}
+	a.reply.code(&c)
+	a.end(t)
+	return c.Buf, stop() && !panicked && s.Ended() == nil
+}
+
+// begin gives the agent the role, the transaction and the clock of the gateway's session.
+func (a *agent) begin() *txn.Txn {
+	s, ec, req := a.State, a.State.Eval, a.req
+	s.UseRole()
+	s.Temp.Space.SetLimit(s.Vars.TempLimitBytes)
+	s.Txn.IsolationName, s.Txn.ReadOnly, s.Txn.Deferrable = req.modes.isolation, req.modes.readOnly, req.modes.deferrable
+	ec.TxnTime, ec.Settings.Now, ec.StmtTime, ec.UUIDTime = req.clock.txn, req.clock.txn, req.clock.statement, req.clock.uuid
+	ec.SkewMicros, ec.BackendPID = req.clock.now-types.TimestampFromTime(ec.Clock.Now()), int32(req.pid)
+	return s.ContinueTxn(&req.txn)
+}
+
+// end removes all that the request has left in the session.
+func (a *agent) end(t *txn.Txn) {
+	s := a.State
+	a.Executor.TakeDraws()
+	s.Txn.Catalog.Release()
+	t.Close()
+	s.Vars.EndTxn(false)
+	s.Txn.Changes.Reset()
+	s.ResetTxn()
+	s.Eval.Random, s.Eval.Params, a.work = nil, nil, work{}
+	s.Memory.Syntax.Close()
+	s.Memory.Forget()
+	s.Ctx.Finish()
+}
+
+// fail replaces the answer after an error.
+func (a *agent) fail(t *txn.Txn, err error) {
+	s, r := a.State, &a.reply
+	a.CloseCursors()
+	*r = reply{status: r.status, result: result{draws: a.Executor.TakeDraws()}}
+	_, deadlock := errors.AsType[*kv.DeadlockError](err)
+	_, aborted := errors.AsType[*kv.TxnAbortedError](err)
+	lock, waited := errors.AsType[*kv.LockNotAvailableError](err)
+	switch {
+	case r.status == unknown:
+	case s.Ctx.Cause() == session.ErrNeedsGateway:
+		r.status = unsuitable
+	case deadlock || aborted || waited && lock.TimedOut:
+		r.failure = kv.Codec{}.AppendError(nil, err)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
+	defer cancel()
+	r.txn.Abandon(ctx, t)
+}
+
+// run runs the request, and fills the answer.
+func (a *agent) run() error {
+	s, t := a.State, a.State.Txn.KV
+	c, params, err := a.compile()
+	if err != nil {
+		return err
+	}
+	p := c.Plan
+	uses := p.Uses
+	if p.EarlyUses != nil {
+		uses = p.EarlyUses
+	}
+	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, uses, p.Tables); !ok || err != nil {
+		return cmp.Or(err, errDeclined)
+	}
+	s.OwnSnapshots, s.OuterSnapshots = !p.ReadsTables(), true
+	err = a.execute(c, params)
+	s.OwnSnapshots, s.OuterSnapshots = false, false
+	if err == nil && a.req.grant.At != 0 && s.Txn.Deferred.Pending() {
+		err = a.Executor.CheckDeferred((*write.Deferred).Check)
+	}
+	if err == nil {
+		err = a.checkEffects()
+	}
+	if err != nil {
+		return err
+	}
+	r := &a.reply
+	r.draws, r.uuidTime, r.changes = a.Executor.LastDraws(), s.Eval.UUIDTime, s.Txn.Changes
+	err = a.conclude()
+	r.moved = txn.LeftNode(t) && a.req.part.yields == statementResult && !a.isAtData(footprintOf(c))
+	return err
+}
+
+// isAtData reports whether this node would choose itself for a plan.
+func (a *agent) isAtData(f *footprint) bool {
+	p := placer{Network: a.network, self: a.State.Node.ID}
+	if !p.gains(totalBytes(f.accesses), 0) {
+		s, _ := p.siteOf(f.accesses...)
+		return s.node == p.self
+	}
+	s, _ := p.heaviest(f.accesses)
+	return s.node == p.self
+}
+
+// checkEffects returns an error if the statement has had an effect that the answer cannot describe, or may have used another catalog.
+func (a *agent) checkEffects() error {
+	s := a.State
+	if a.CloseCursors() || s.Txn.Deferred.Pending() || s.Eval.Random != nil || modesOf(s) != a.req.modes || !bytes.Equal(s.Vars.Encoded(), a.req.settings) {
+		return s.RequireGateway()
+	}
+	if s.Node.Catalog.Snapshot().Fingerprint(s.Database) != a.req.fingerprint {
+		return errDeclined
+	}
+	return cmp.Or(s.Ctx.Cause(), s.Node.Refused())
+}
+
+// conclude commits the transaction if it can, and otherwise prepares its return to the gateway.
+func (a *agent) conclude() error {
+	s, t, r := a.State, a.State.Txn.KV, &a.reply
+	if grant := &a.req.grant; grant.At != 0 && a.size <= txn.MemoMax && s.Node.Catalog.Check() == nil {
+		deadline, err := s.AwaitCatalogLease()
+		if err != nil {
+			return err
+		}
+		s.Txn.Catalog.CommitAfterDefinitions()
+		t.SetWindow(0, deadline)
+		var memo kv.Coder
+		r.result.code(&memo)
+		r.status = unknown
+		if err = grant.Commit(s.Ctx, t, memo.Buf); err == nil {
+			r.status, r.commitTS = committed, t.CommitTimestamp()
+		}
+		if !errors.Is(err, txn.ErrNotCommitted) {
+			return err
+		}
+		r.status = declined
+	}
+	if err := t.VerifyClaims(s.Ctx); err != nil {
+		return err
+	}
+	r.status, r.uses = finished, s.Txn.Catalog.Locks.AppendUses(nil)
+	r.txn.Finish(t)
+	return nil
+}
+
+// compile returns the plan and the parameters of the request.
+func (a *agent) compile() (*query.Plan, []types.Datum, error) {
+	s, req := a.State, a.req
+	statements, err := a.Planner.Parse(req.text)
+	if err != nil || len(statements) != 1 {
+		return nil, nil, s.RequireGateway()
+	}
+	st := statements[0]
+	if explain, ok := st.AST.(*ast.Explain); ok {
+		st.AST = explain.Statement
+	}
+	declared := make([]*types.T, len(req.declared))
+	for i, d := range req.declared {
+		if d.quoted {
+			declared[i] = expr.QuotedLiteral
+		} else if d.oid != 0 {
+			if declared[i] = s.Catalog().TypeByOID(d.oid); declared[i] != nil && d.typmod != declared[i].Typmod {
+				declared[i] = declared[i].WithTypmod(d.typmod)
+			}
+		}
+	}
+	generic, err := a.Planner.Compile(&st, declared)
+	if err != nil || footprintOf(generic).signature != req.signature {
+		return nil, nil, s.RequireGateway()
+	}
+	batch, err := readBatch(req.params, generic.Params, s.Eval.Settings)
+	if err != nil {
+		return nil, nil, s.RequireGateway()
+	}
+	params := batch.ReadRow(nil, 0)
+	c, err := a.choose(st.AST, generic, params)
+	return c, params, err
+}
+
+// choose returns the plan for the parameters. If the request has a digest, it also tries the plans that the gateway may have preferred.
+func (a *agent) choose(st ast.Statement, generic *query.Plan, params []types.Datum) (c *query.Plan, err error) {
+	replan := func(answers plan.Answers) (*query.Plan, error) { return a.Planner.Refit(st, generic, params, answers) }
+	fits := func(c *query.Plan) bool {
+		return footprintOf(c).movable && (a.req.digest == nil || bytes.Equal(digestOf(c.Plan), a.req.digest))
+	}
+	if len(params) > 0 {
+		if c, _, err = a.Planner.ChoosePlan(generic, params, replan); err != nil || fits(c) {
+			return c, err
+		}
+		if c, err = replan(nil); err != nil || fits(c) {
+			return c, err
+		}
+	}
+	if !fits(generic) {
+		return nil, errDeclined
+	}
+	return generic, nil
+}
+
+// execute runs a plan or its part.
+func (a *agent) execute(c *query.Plan, params []types.Datum) (err error) {
+	s, req, p := a.State, a.req, c.Plan
+	last := req.grant.At != 0
+	a.columns = footprintOf(c).result
+	if req.digest == nil && a.Executor.IsPoint(c) {
+		s.OwnSnapshots, s.OuterSnapshots = false, false
+		a.reply.count, err = a.Executor.RunPoint(c, params, req.text, a, last)
+		return err
+	}
+	if req.part.yields != statementResult {
+		eachNode(c.Plan.Root, func(n plan.PhysNode) {
+			if n.Phys().ID == req.part.root {
+				p, a.columns = withRoot(c.Plan, without(n, req.part.omitted)), n.Phys().Types()
+			}
+		})
+	}
+	mem := s.Memory.NewAccount()
+	defer mem.Close()
+	x := a.Executor.Observed(a.Executor.Context(params, mem), c, req.text)
+	if x.Last = last; req.analyze {
+		trace := new(kv.Trace)
+		s.Txn.KV.SetTrace(trace)
+		x.Analyze, x.Observer = true, &exec.Observer{Plan: p, Done: func(_ time.Duration, stats []run.NodeStats) {
+			m := measurements{Stats: stats, Counts: trace.Counts()}
+			m.Ranges, m.Nodes = trace.Visits()
+			a.reply.measured, _ = json.Marshal(m)
+		}}
+	}
+	if req.part.yields == partialGroups {
+		a.reply.count, err = exec.PartialGroups(s.Ctx, p, x, a.addChunk)
+	} else {
+		a.reply.count, err = exec.Run(s.Ctx, p, x, a)
+	}
+	return err
+}
+
+// Rows implements exec.Sink.
+func (a *agent) Rows(b *types.Batch) error {
+	if !slices.EqualFunc(b.Cols, a.columns, func(v *types.Vec, t *types.T) bool { return v.T.Family == t.Family }) {
+		return a.State.RequireGateway()
+	}
+	var size int64
+	for k := range b.Len() {
+		size += run.RowBytes(b.Cols, b.RowAt(k))
+	}
+	if size > payloadBytesMax { // the rows may share one large value
+		return a.State.RequireGateway()
+	}
+	return a.addChunk(appendBatch(make([]byte, 0, size+int64(8*b.Len()*len(b.Cols))), b))
+}
+
+func (a *agent) addChunk(chunk []byte) error {
+	if a.size += int64(len(chunk)); a.size > payloadBytesMax {
+		return a.State.RequireGateway()
+	}
+	a.reply.chunks = append(a.reply.chunks, chunk)
+	return a.State.Eval.Room(a.size)
+}

@@ -1,0 +1,36 @@
+// Package remote runs statements, and parts of their plans, on the nodes that have their tables.
+//
+//	gateway                                          other node
+//	Gateway.Run ── text, parameters, settings, ────> Node.Serve
+//	               state of the transaction          an agent plans and runs the statement
+//	            <── rows, writes, locks, reads ───── with a delegate (txn.Delegation)
+//
+// An agent is a session without a client. It has the login and the settings of the client's session, and the same catalog
+// (catalog.Snapshot.Fingerprint). So it uses the ordinary planner, privileges, triggers and memory accounts, and no plan is ever encoded.
+// A request has all that the agent needs, and no state outlives its answer.
+//
+// # Placement
+//
+// The gateway decides for each execution, by the leaseholders that it knows (placement.go):
+//
+//  1. If all tables are on one other node, the whole statement runs there. A write outside of a block also commits there (txn.Grant).
+//  2. Otherwise, a large query sends each part that reduces the rows of one node to that node. An aggregation over partitions runs on all
+//     their nodes, together with its joins (partitions.go). All parts run at once, and the gateway then runs the rest.
+//  3. Otherwise, a statement that reads most of its bytes on one other node runs there.
+//
+// A request names a part by the ID of its root. The agent must then have exactly the gateway's plan, which a digest shows.
+//
+// # Fallback
+//
+// Only the gateway decides that a statement fails. An agent that cannot finish declines, and leaves no effect. The gateway then runs the
+// statement itself, as it does if the answer is lost. It uses the numbers that the agent has drawn from sequences, so these have no
+// gaps. The exceptions are deadlocks and lock timeouts, for which the client must not wait twice.
+//
+// An agent declines after an error, if its answer would be large, if a range has no leaseholder, and if the statement needs the client's
+// session (session.State.RequireGateway). In the last case and for large answers, the session keeps the next executions for itself.
+//
+// # Table locks
+//
+// The agent uses tables on its own node while it works. Its answer lists these uses, and the gateway takes them over. A schema change
+// may come in between. The gateway then finds a lock or a newer version, and discards the answer.
+package remote

@@ -1,0 +1,445 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// Gateway sends the work of one session to other nodes. Only the session's goroutine may use it.
+type Gateway struct {
+	Session
+	node *Node
+	// tried says that the running statement has sent work. It runs its further attempts itself.
+	tried bool
+	// pauses has the number of executions that stay on this node.
+	pauses map[pauseKey]int
+	// tasks is scratch memory.
+	tasks [1]task
+}
+
+// pauseKey identifies a generic plan. An agent may fail only within blocks, for example because of deferred constraints.
+type pauseKey struct {
+	plan uint64
+	ends bool
+}
+
+const (
+	// pauseUnsuitable keeps the wasted work at a few percent. pauseMoved lets the gateway find the new leaseholders.
+	pauseUnsuitable, pauseMoved = 32, 4
+	pausesMax                   = 256
+)
+
+// Statement is one execution of a statement.
+type Statement struct {
+	// Text has the statement, or an EXPLAIN of it. Declared is the argument of query.Planner.Compile.
+	Text     string
+	Declared []*types.T
+	// Chosen is the plan for the parameters. It may equal Generic.
+	Generic, Chosen *query.Plan
+	Params          []types.Datum
+	// Ends says that the statement is the whole transaction, and that the commit needs nothing else of the session.
+	Ends bool
+	// HasCursors says that functions could use open cursors of the session.
+	HasCursors bool
+	// Explained says that the statement is that of an EXPLAIN. Analysis, if not nil, receives the measurements.
+	Explained bool
+	Analysis  *Analysis
+}
+
+// Analysis has the measurements of other nodes for EXPLAIN ANALYZE.
+type Analysis struct {
+	Stats  []run.NodeStats
+	Trace  kv.Trace
+	RunsOn map[int]string
+}
+
+// Outcome says what other nodes have done for a statement.
+type Outcome struct {
+	// Done says that they have run all of it. Count is then the number for its command tag.
+	Done    bool
+	Count   int64
+	Batches []*types.Batch
+	// Committed says that the transaction has ended, too.
+	Committed bool
+	// Rest is the plan that is left if they have run parts, and nil otherwise.
+	Rest *plan.Physical
+}
+
+// Enabled reports whether Run may do anything. It is cheap.
+func (g *Gateway) Enabled() bool {
+	s := g.State
+	return (s.Vars.Planner.AlwaysRemote || !s.Vars.Planner.NoRemote && g.node.cfg.Exchange != nil && !s.Node.Catalog.Alone()) &&
+		!g.tried && !s.Args.Subscriber && !s.Args.Maintenance
+}
+
+// EndStatement is called after the last attempt of each statement.
+func (g *Gateway) EndStatement() {
+	if g.tried {
+		g.tried = false
+		g.Executor.ReuseDraws(nil)
+	}
+}
+
+// tasksOf returns the tasks of a statement, which are valid until the next call.
+func (g *Gateway) tasksOf(st *Statement, snapshot *catalog.Snapshot) []task {
+	s, p := g.State, st.Chosen.Plan
+	always := s.Vars.Planner.AlwaysRemote
+	if len(p.Tables) == 0 || !always && g.needsOneRequest(st) {
+		return nil
+	}
+	f := footprintOf(st.Chosen)
+	if !f.movable {
+		return nil
+	}
+	placer := placer{Network: g.node.cfg.Network, self: s.Node.ID, catalog: snapshot, always: always, seed: s.Vars.Planner.Seed}
+	tasks := placer.place(g.tasks[:0], p, f)
+	if len(tasks) == 0 || !g.maySend(st) {
+		return nil
+	}
+	return tasks
+}
+
+// needsOneRequest reports whether the gateway is as fast as an agent, because the statement reads one key and does not commit.
+func (g *Gateway) needsOneRequest(st *Statement) bool {
+	c := st.Chosen
+	commits := c.Plan.Writes() && (st.Ends || st.Explained && g.State.Txn.Block == session.BlockNone)
+	return g.Executor.IsPoint(c) && c.EndsWithWrite() && !commits && c.Plan.Kind != plan.KindInsert
+}
+
+// maySend reports whether a request can describe all state on which the statement may depend.
+func (g *Gateway) maySend(st *Statement) bool {
+	s, p := g.State, st.Chosen.Plan
+	if session.MayWrite(p) && (!s.Txn.Deferred.IsInitial() || s.Journal.Followed()) {
+		return false
+	}
+	if temp := s.Catalog().Path.TempSchema; temp != 0 {
+		for d := range catalog.Referring[catalog.Descriptor](s.Catalog(), temp) {
+			if d.Head().Schema == temp {
+				return false
+			}
+		}
+	}
+	return txn.MayDelegate(s.Txn.KV) && !s.Txn.Catalog.Private() && g.Planner.IsReproducible(st.Generic) && s.Eval.Random == nil &&
+		!(st.HasCursors && (p.CallsMayWrite || p.Traits.Any(expr.CallsUserCode|expr.ChecksDomain))) && len(s.Active) == 0
+}
+
+// Describe returns explain.Options.RunsOn for a statement.
+func (g *Gateway) Describe(st *Statement) map[int]string {
+	return describe(g.tasksOf(st, g.State.Node.Catalog.Snapshot()))
+}
+
+func describe(tasks []task) map[int]string {
+	names := map[int]string{}
+	for _, t := range tasks {
+		id := t.subtree.Phys().ID
+		names[id] = strings.TrimPrefix(names[id]+", "+t.node.String(), ", ")
+	}
+	return names
+}
+
+// Run sends a statement, or parts of its plan, to the nodes that have its tables. The caller must have called query.Executor.Enter. The zero
+// Outcome means that the caller must run the whole plan.
+func (g *Gateway) Run(st *Statement) (Outcome, error) {
+	s := g.State
+	snapshot := s.Node.Catalog.Snapshot()
+	tasks := g.tasksOf(st, snapshot)
+	if len(tasks) == 0 || g.pausing(st) || session.MayWrite(st.Chosen.Plan) && !s.Journal.MaySkipAll() {
+		return Outcome{}, nil
+	}
+	var req request
+	if !g.describeStatement(&req, st, snapshot) {
+		return Outcome{}, nil
+	}
+	g.tried = true
+	if tasks[0].yields == statementResult {
+		return g.runStatement(st, &req, &tasks[0], snapshot)
+	}
+	rest, err := g.runParts(st, &req, tasks)
+	return Outcome{Rest: rest}, err
+}
+
+func (g *Gateway) pausing(st *Statement) bool {
+	key := pauseKey{st.Generic.Serial(), st.Ends}
+	if g.pauses[key] == 0 {
+		return false
+	}
+	g.pauses[key]--
+	return true
+}
+
+// note counts an answer, and learns from it.
+func (g *Gateway) note(st *Statement, t *task, r *reply, used bool) {
+	if used {
+		g.node.cfg.Metrics.RemoteRuns.Add(1)
+		st.Analysis.add(st.Chosen.Plan, t, r)
+		g.State.Txn.Changes.Add(&r.changes)
+	} else {
+		g.node.cfg.Metrics.RemoteFallbacks.Add(1)
+	}
+	pause := pauseMoved
+	if r.status == unsuitable {
+		pause = pauseUnsuitable
+	} else if !r.moved {
+		return
+	}
+	if g.pauses == nil || len(g.pauses) == pausesMax {
+		g.pauses = map[pauseKey]int{}
+	}
+	g.pauses[pauseKey{st.Generic.Serial(), st.Ends}] = pause
+}
+
+// describeStatement fills the fields of req that all tasks share. It returns false if they are too large.
+func (g *Gateway) describeStatement(req *request, st *Statement, snapshot *catalog.Snapshot) bool {
+	s, ec := g.State, g.State.Eval
+	*req = request{
+		login: login{s.Database, s.LoginUserID}, pid: s.Args.PID, fingerprint: snapshot.Fingerprint(s.Database), settings: s.Vars.Encoded(),
+		modes: modesOf(s), clock: clock{ec.TxnTime, ec.StmtTime, types.TimestampFromTime(ec.Clock.Now()) + ec.SkewMicros, ec.UUIDTime},
+		text: st.Text, signature: footprintOf(st.Chosen).signature, analyze: st.Analysis != nil, declared: make([]declaredType, len(st.Declared)),
+	}
+	if len(st.Params) != len(st.Chosen.Params) || run.RowSize(st.Params)+int64(len(req.settings)+len(req.text)) > payloadBytesMax {
+		return false
+	}
+	for i, t := range st.Declared {
+		if t != nil {
+			req.declared[i] = declaredType{t.OID, t.Typmod, t == expr.QuotedLiteral}
+		}
+	}
+	params := run.NewBatch(st.Chosen.Params)
+	params.AppendRow(st.Params)
+	req.params = appendBatch(nil, params)
+	return true
+}
+
+// exchange sends a request and returns its answer. It is safe for concurrent use.
+func (g *Gateway) exchange(to keys.NodeID, req *request) (r reply) {
+	c := kv.Coder{Buf: append(make([]byte, 0, 256+len(req.settings)+len(req.text)+len(req.params)), version)}
+	req.code(&c)
+	var answer []byte
+	var err error
+	if s := g.State; to == s.Node.ID {
+		answer = g.node.Serve(s.Ctx, to, c.Buf, nil)
+	} else {
+		answer, err = g.node.cfg.Exchange(s.Ctx, to, c.Buf)
+	}
+	if e, ok := errors.AsType[sendError](err); ok && e.Unsent() || err == nil && len(answer) == 0 {
+		return reply{status: declined}
+	}
+	d := kv.NewDecoder(answer)
+	if r.code(d); err != nil || d.Done() != nil {
+		return reply{status: unknown}
+	}
+	return r
+}
+
+// sendError is an error of Network.Exchange.
+type sendError interface {
+	error
+	Unsent() bool
+}
+
+// runStatement lets an agent run the whole statement.
+func (g *Gateway) runStatement(st *Statement, req *request, at *task, snapshot *catalog.Snapshot) (out Outcome, err error) {
+	s, t, f := g.State, g.State.Txn.KV, footprintOf(st.Chosen)
+	role := txn.SoleReader
+	if session.MayWrite(st.Chosen.Plan) {
+		role = txn.SoleWriter
+	}
+	// No error may follow the commit, but the client's encoding may lack a character of the result.
+	if st.Ends && f.written.Start != nil && !t.Used() && !s.Vars.Fence.Set && (f.result == nil || !s.Vars.Conversion.ClientEncoding.Converts()) {
+		req.grant = txn.NewGrant(t, f.written)
+	}
+	if req.analyze {
+		req.digest = digestOf(st.Chosen.Plan)
+	}
+	req.txn.Export(t, at.node, role)
+	r := g.exchange(at.node, req)
+	defer func() { g.note(st, at, &r, out.Done) }()
+	switch {
+	case r.status == committed:
+		req.grant.Committed(t, r.commitTS)
+	case r.status == unknown && req.grant.At != 0:
+		if err := g.revoke(&req.grant, &r); err != nil {
+			return Outcome{}, err
+		}
+	}
+	batches, err := g.batchesOf(&r, f.result)
+	if r.status == committed && err != nil {
+		return Outcome{}, &kv.AmbiguousError{Cause: err}
+	}
+	if r.status == committed || r.status == finished && err == nil && s.Txn.Catalog.Locks.TryUses(snapshot, r.uses) && r.txn.Join(t, at.node) {
+		g.Executor.NoteDraws(r.draws)
+		s.Eval.UUIDTime = r.uuidTime
+		return Outcome{Done: true, Count: r.count, Batches: batches, Committed: r.status == committed}, nil
+	}
+	return Outcome{}, g.discard(&r, role)
+}
+
+// discard prepares the session to run a statement itself. It returns an error if the statement has failed.
+func (g *Gateway) discard(r *reply, role txn.Role) error {
+	s := g.State
+	if role == txn.SoleWriter {
+		if err := r.txn.Discard(context.WithoutCancel(s.Ctx), s.Txn.KV); err != nil {
+			return err
+		}
+	}
+	if r.status != finished { // such an answer has only the last draws
+		g.Executor.ReuseDraws(r.draws)
+	}
+	if r.failure != nil {
+		return cmp.Or(kv.Codec{}.ReadError(r.failure))
+	}
+	return s.Eval.Canceled()
+}
+
+// revokeGrace is how long a cancelled statement waits for its outcome. It allows for a leaseholder in another region.
+const revokeGrace = 400 * time.Millisecond
+
+// revoke finds the result of a commit whose answer was lost. If there is none, its error makes the session restart the transaction.
+func (g *Gateway) revoke(grant *txn.Grant, r *reply) error {
+	s, t := g.State, g.State.Txn.KV
+	var ctx context.Context = s.Ctx
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), revokeGrace)
+		defer cancel()
+	}
+	memo, ok, err := grant.Revoke(ctx, t)
+	if err != nil {
+		return err
+	}
+	if !ok {
+		t.Rollback(s.Ctx)
+		return cmp.Or(s.Eval.Canceled(), error(&kv.TxnAbortedError{ID: t.ID(), Reason: "the node that ran its statement has not committed it"}))
+	}
+	*r = reply{status: committed}
+	c := kv.NewDecoder(memo)
+	if r.result.code(c); c.Done() != nil {
+		return &kv.AmbiguousError{Cause: c.Done()}
+	}
+	return nil
+}
+
+func (g *Gateway) batchesOf(r *reply, ts []*types.T) ([]*types.Batch, error) {
+	if r.status != committed {
+		if err := g.State.Eval.Room(r.bytes()); err != nil {
+			return nil, err
+		}
+	}
+	batches := make([]*types.Batch, len(r.chunks))
+	for i, chunk := range r.chunks {
+		var err error
+		if batches[i], err = readBatch(chunk, ts, g.State.Eval.Settings); err != nil {
+			return nil, err
+		}
+	}
+	return batches, nil
+}
+
+// runParts runs the tasks of other sites at once, and returns the plan with their results. It returns nil if one has failed.
+func (g *Gateway) runParts(st *Statement, shared *request, tasks []task) (*plan.Physical, error) {
+	s, t, p := g.State, g.State.Txn.KV, st.Chosen.Plan
+	if err := t.Settle(s.Ctx, txn.ForTimestamp); err != nil {
+		return nil, err
+	}
+	shared.digest = digestOf(p)
+	here, replies := site{node: s.Node.ID}, make([]reply, len(tasks))
+	var wg sync.WaitGroup
+	for i, task := range tasks {
+		if req := *shared; task.site != here {
+			req.part = task.part
+			req.txn.Export(t, task.node, txn.SharedReader)
+			wg.Go(func() { replies[i] = g.exchange(task.node, &req) })
+		}
+	}
+	wg.Wait()
+	received, ok := map[int]*exec.Received{}, true
+	for i := range tasks {
+		ok = ok && g.receive(received, &tasks[i], &replies[i])
+	}
+	for i := range tasks {
+		if tasks[i].site != here {
+			g.note(st, &tasks[i], &replies[i], ok)
+		}
+	}
+	if !ok {
+		return nil, s.Eval.Canceled()
+	}
+	if st.Analysis != nil {
+		st.Analysis.RunsOn = describe(tasks)
+	}
+	return withRoot(p, rewrite(p.Root, func(n plan.PhysNode) plan.PhysNode {
+		if r := received[n.Phys().ID]; r != nil {
+			return r
+		}
+		return n
+	})), nil
+}
+
+// receive adds the answer to a task to the nodes that replace those of the plan. It returns false if the answer is useless.
+func (g *Gateway) receive(received map[int]*exec.Received, t *task, r *reply) bool {
+	replaced := t.subtree
+	if t.yields == partialGroups {
+		replaced = replaced.Kids()[0]
+	}
+	base := replaced.Phys()
+	n := cmp.Or(received[base.ID], &exec.Received{PhysBase: *base})
+	received[base.ID] = n
+	var err error
+	switch {
+	case t.site == site{node: g.State.Node.ID}:
+		n.Rest = without(replaced, t.omitted)
+	case r.status != finished || !r.txn.Join(g.State.Txn.KV, t.node):
+		return false
+	case t.yields == partialGroups:
+		n.Groups, err = append(n.Groups, r.chunks...), g.State.Eval.Room(r.bytes())
+	default:
+		n.Batches, err = g.batchesOf(r, base.Types())
+	}
+	return err == nil
+}
+
+// add adds the measurements in an answer. a may be nil.
+func (a *Analysis) add(p *plan.Physical, t *task, r *reply) {
+	if a == nil {
+		return
+	}
+	var m measurements
+	_ = json.Unmarshal(r.measured, &m) // the plan then appears as never executed
+	if a.Stats == nil {
+		a.Stats, a.RunsOn = make([]run.NodeStats, p.Nodes), describe([]task{*t})
+	}
+	AddStats(a.Stats, m.Stats)
+	if m.Counts.Bytes += r.bytes(); len(r.chunks) > 0 {
+		m.Counts.Rows += r.count
+	}
+	a.Trace.Add(m.Counts, m.Ranges, m.Nodes)
+}
+
+// AddStats adds the statistics of another execution of the same plan to sum.
+func AddStats(sum, more []run.NodeStats) {
+	for i := range min(len(sum), len(more)) {
+		if s, m := &sum[i], &more[i]; s.Loops == 0 {
+			*s = *m
+		} else {
+			s.Loops, s.Rows, s.Removed, s.Unjoined = s.Loops+m.Loops, s.Rows+m.Rows, s.Removed+m.Removed, s.Unjoined+m.Unjoined
+			s.Startup, s.Total = s.Startup+m.Startup, s.Total+m.Total
+		}
+	}
+}

@@ -1,0 +1,232 @@
+package remote
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+const (
+	// version is the first byte of a request. An agent answers other versions with an empty message.
+	version = 1
+	// payloadBytesMax limits a request, and the rows of an answer. The gateway reads larger results itself, in pages.
+	payloadBytesMax = 4 << 20
+)
+
+// login selects the agents that can serve a session.
+type login struct{ database, role catalog.ID }
+
+// request asks an agent to run a statement or a part of its plan.
+type request struct {
+	login
+	pid         uint32
+	fingerprint uint64
+	settings    []byte
+	modes       modes
+	clock       clock
+
+	text     string
+	declared []declaredType
+	// signature is footprint.signature. params has one row.
+	signature uint64
+	params    []byte
+	// digest is not nil if the agent needs exactly the gateway's plan.
+	digest  []byte
+	part    part
+	analyze bool
+
+	txn txn.Delegation
+	// grant.At is zero unless the agent may commit.
+	grant txn.Grant
+}
+
+// modes are the modes of a transaction that SQL can show or change.
+type modes struct {
+	isolation            string
+	readOnly, deferrable bool
+}
+
+func modesOf(s *session.State) modes {
+	return modes{s.Txn.IsolationName, s.ReadOnly(), s.Txn.Deferrable}
+}
+
+// clock has the times of an expr.EvalContext. now is the result of clock_timestamp.
+type clock struct{ txn, statement, now, uuid int64 }
+
+// declaredType is the type that the client has given to a parameter. It is zero if there is none.
+type declaredType struct {
+	oid    types.OID
+	typmod int32
+	// quoted stands for expr.QuotedLiteral.
+	quoted bool
+}
+
+// part is a subtree of a plan. The zero value stands for the whole statement.
+type part struct {
+	yields yield
+	// root and omitted are IDs of plan nodes. The omitted ones return no rows.
+	root    int
+	omitted []int
+}
+
+// yield is the kind of result of a request.
+type yield uint8
+
+const (
+	statementResult yield = iota
+	nodeRows
+	partialGroups
+)
+
+func (r *request) code(c *kv.Coder) {
+	kv.CodeInts(c, &r.database, &r.role)
+	kv.CodeInts(c, &r.pid)
+	kv.CodeInts(c, &r.fingerprint, &r.signature)
+	c.Bytes(&r.settings)
+	c.String(&r.modes.isolation)
+	c.Bools(&r.modes.readOnly, &r.modes.deferrable, &r.analyze)
+	kv.CodeInts(c, &r.clock.txn, &r.clock.statement, &r.clock.now, &r.clock.uuid)
+	c.String(&r.text)
+	for i := range kv.CodeList(c, &r.declared) {
+		kv.CodeInts(c, &r.declared[i].oid)
+		kv.CodeInts(c, &r.declared[i].typmod)
+		c.Bools(&r.declared[i].quoted)
+	}
+	c.Bytes(&r.params)
+	c.Bytes(&r.digest)
+	kv.CodeInts(c, &r.part.yields)
+	kv.CodeInts(c, &r.part.root)
+	for i := range kv.CodeList(c, &r.part.omitted) {
+		kv.CodeInts(c, &r.part.omitted[i])
+	}
+	r.txn.Code(c)
+	c.Span(&r.grant.Span)
+	kv.CodeInts(c, &r.grant.At, &r.grant.Until)
+}
+
+// status says how a request has ended.
+type status uint8
+
+const (
+	// unknown means that there is no answer, or that the agent does not know the outcome of its commit.
+	unknown status = iota
+	// declined means that the request has had no effect. After unsuitable, the next execution would probably end alike.
+	declined
+	unsuitable
+	finished
+	committed
+)
+
+// reply is the answer to a request.
+type reply struct {
+	status status
+	result
+	// failure is an encoded error for the client, or nil.
+	failure []byte
+	// moved says that the tables are not where the gateway has expected them.
+	moved    bool
+	commitTS hlc.Timestamp
+	txn      txn.Delegation
+	uses     []catalog.Use
+	changes  stats.Changes
+	// measured has the measurements as JSON, or is nil.
+	measured []byte
+}
+
+// result is the part of a reply that a commit keeps as its memo.
+type result struct {
+	count int64
+	// chunks are results of appendBatch or exec.PartialGroups.
+	chunks   [][]byte
+	draws    []query.Draw
+	uuidTime int64
+}
+
+// measurements are the figures of one agent for EXPLAIN ANALYZE.
+type measurements struct {
+	Stats  []run.NodeStats
+	Counts kv.TraceCounts
+	Ranges []keys.RangeID
+	Nodes  []keys.NodeID
+}
+
+func (r *reply) code(c *kv.Coder) {
+	kv.CodeInts(c, &r.status)
+	r.result.code(c)
+	c.Bytes(&r.failure)
+	c.Bools(&r.moved)
+	kv.CodeInts(c, &r.commitTS)
+	r.txn.Code(c)
+	for i := range kv.CodeList(c, &r.uses) {
+		kv.CodeInts(c, &r.uses[i].ID)
+		kv.CodeInts(c, &r.uses[i].Mode)
+	}
+	r.changes.Code(c)
+	c.Bytes(&r.measured)
+}
+
+func (r *result) code(c *kv.Coder) {
+	kv.CodeInts(c, &r.count, &r.uuidTime)
+	for i := range kv.CodeList(c, &r.chunks) {
+		c.Bytes(&r.chunks[i])
+	}
+	for i := range kv.CodeList(c, &r.draws) {
+		d := &r.draws[i]
+		kv.CodeInts(c, (*uint32)(&d.Sequence), &d.Version)
+		kv.CodeInts(c, &d.Value)
+	}
+}
+
+func (r *result) bytes() (n int64) {
+	for _, chunk := range r.chunks {
+		n += int64(len(chunk))
+	}
+	return n
+}
+
+// portable reports whether values of the types pass through appendBatch and readBatch unchanged, and without running any code of users.
+func portable(ts []*types.T) bool {
+	return !slices.ContainsFunc(ts, func(t *types.T) bool {
+		t = t.Basic()
+		return t.ContainsFunc(func(part *types.T) bool {
+			return part.Family == types.FamRecord || part != t && (part.IsDomain() || part.OID == types.OIDAclitem)
+		})
+	})
+}
+
+// appendBatch appends the number of selected rows as a uvarint, followed by the columns.
+func appendBatch(dst []byte, b *types.Batch) []byte {
+	dst = binary.AppendUvarint(dst, uint64(b.Len()))
+	for _, v := range b.Cols {
+		dst = run.AppendVec(dst, v, b)
+	}
+	return dst
+}
+
+// readBatch decodes the result of appendBatch. The batch refers to src.
+func readBatch(src []byte, ts []*types.T, s *types.Settings) (_ *types.Batch, err error) {
+	n, size := binary.Uvarint(src)
+	if size <= 0 || n > types.BatchSize {
+		return nil, run.ErrMalformed
+	}
+	b := run.NewBatch(ts)
+	b.N, src = int(n), src[size:]
+	for i, v := range b.Cols {
+		v.T = ts[i].Basic() // the sender has checked the domain
+		if src, err = run.ReadVec(src, v, b.N, s); err != nil {
+			return nil, err
+		}
+		v.T = ts[i]
+	}
+	return b, nil
+}

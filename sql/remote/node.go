@@ -1,0 +1,152 @@
+package remote
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/session"
+)
+
+// Network connects a node with the others.
+type Network struct {
+	// Leaseholder returns the probable leaseholder of a span, or 0 if none is known. ok is false if there are several.
+	Leaseholder func(keys.Span) (node keys.NodeID, ok bool)
+	// Exchange passes a request to Node.Serve on another node, and returns the answer. It is nil on a node without a network.
+	Exchange func(ctx context.Context, to keys.NodeID, request []byte) (reply []byte, err error)
+}
+
+// Session has the parts of a session that a gateway or an agent uses.
+type Session struct {
+	State    *session.State
+	Planner  *query.Planner
+	Executor *query.Executor
+	// CloseCursors closes the cursors, and reports whether there were any.
+	CloseCursors func() bool
+}
+
+// Config configures a Node.
+type Config struct {
+	Network
+	Shared  *session.Node
+	Metrics *observe.Metrics
+	// NewAgent logs in an agent. State.Close ends it.
+	NewAgent func(context.Context, session.Args) (Session, error)
+}
+
+// Node has the agents of a node. It is safe for concurrent use.
+type Node struct {
+	cfg Config
+	// pools divides the agents by the sessions that they serve. So a session usually meets its own settings and the plans of its functions.
+	pools [32]pool
+}
+
+type pool struct {
+	mu sync.Mutex
+	// idle has the most recently used agent last. working has the gateway of each other agent.
+	idle    []*agent
+	working map[*agent]keys.NodeID
+}
+
+// idleMax limits the idle agents of a pool.
+const idleMax = 8
+
+// NewNode returns a Node. The caller must call CloseIdle after the last call of Serve.
+func NewNode(cfg Config) *Node {
+	n := &Node{cfg: cfg}
+	for i := range n.pools {
+		n.pools[i].working = map[*agent]keys.NodeID{}
+	}
+	return n
+}
+
+// NewGateway returns the gateway of a session.
+func (n *Node) NewGateway(s Session) *Gateway { return &Gateway{Session: s, node: n} }
+
+// Serve runs a request of a gateway, and appends the answer to dst. It does not keep encoded.
+func (n *Node) Serve(ctx context.Context, gateway keys.NodeID, encoded, dst []byte) []byte {
+	if len(encoded) == 0 || encoded[0] != version {
+		return dst
+	}
+	req, c := new(request), kv.NewDecoder(bytes.Clone(encoded[1:]))
+	if req.code(c); c.Done() != nil {
+		return dst
+	}
+	snapshot := n.cfg.Shared.Catalog.Snapshot()
+	if snapshot.Fingerprint(req.database) != req.fingerprint {
+		return dst
+	}
+	p := &n.pools[(req.pid+uint32(gateway)*11)%uint32(len(n.pools))]
+	a := p.take(req)
+	if a == nil {
+		if a = n.newAgent(snapshot, req.login); a == nil {
+			return dst
+		}
+	}
+	p.mu.Lock()
+	p.working[a] = gateway
+	p.mu.Unlock()
+	dst, reusable := a.serve(ctx, req, dst)
+	if surplus := p.put(a, reusable); surplus != nil {
+		surplus.State.Close()
+	}
+	return dst
+}
+
+// take removes the best idle agent for a request, or returns nil.
+func (p *pool) take(req *request) (best *agent) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, a := range p.idle {
+		if a.login == req.login && (best == nil || best.pid != req.pid) {
+			best = a
+		}
+	}
+	p.idle = slices.DeleteFunc(p.idle, func(a *agent) bool { return a == best })
+	return best
+}
+
+// put returns an agent to the pool. The result is an agent that the caller must close, or nil.
+func (p *pool) put(a *agent, reusable bool) (surplus *agent) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if delete(p.working, a); !reusable {
+		return a
+	}
+	if p.idle = append(p.idle, a); len(p.idle) > idleMax {
+		surplus = p.idle[0]
+		p.idle = slices.Delete(p.idle, 0, 1)
+	}
+	return surplus
+}
+
+// EachAgent calls f for the working agents. An agent does not begin another request during the call.
+func (n *Node) EachAgent(f func(s *session.State, gateway keys.NodeID)) {
+	for i := range n.pools {
+		p := &n.pools[i]
+		p.mu.Lock()
+		for a, gateway := range p.working {
+			f(a.State, gateway)
+		}
+		p.mu.Unlock()
+	}
+}
+
+// CloseIdle closes the idle agents.
+func (n *Node) CloseIdle() {
+	for i := range n.pools {
+		p := &n.pools[i]
+		p.mu.Lock()
+		idle := p.idle
+		p.idle = nil
+		p.mu.Unlock()
+		for _, a := range idle {
+			a.State.Close()
+		}
+	}
+}

@@ -1,0 +1,246 @@
+package remote
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/scan"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// This file divides an aggregation among the sites of partitions. Each site runs the whole input, but omits the partitions of the
+// others. This is valid if each row of the input then appears at exactly one site:
+//
+//   - Filters, projections and full sorts treat each row alone.
+//   - So does a join for the rows of its left side, unless it keeps unmatched right rows. An inner join does so for either side. The other
+//     side is read completely at each site.
+//   - If both sides have the same bounds, and the join compares their partition keys, all partners of a row are in the partition with the
+//     same position. Then both sides are divided.
+
+// division is a way to divide the rows of a subtree.
+type division struct {
+	// table has the bounds.
+	table  *catalog.Table
+	pieces []piece
+	// keys are the output columns that equal the partition key of the row's piece, unless they are NULL.
+	keys []int
+}
+
+// piece is the input of an append that reads the partition at a position.
+type piece struct {
+	input    plan.PhysNode
+	position int
+}
+
+func (d *division) bytes() (sum float64) {
+	for i := 0; d != nil && i < len(d.pieces); i++ {
+		sum += bytesOf(d.pieces[i].input)
+	}
+	return sum
+}
+
+// divide returns a task for each site of the partitions below an aggregation, including the gateway. It returns nil if this gains nothing.
+func (p *placer) divide(agg *plan.PAggregate) (tasks []task) {
+	d := p.divisionOf(agg.Input)
+	if d == nil || !scan.Mergeable(agg) || slices.ContainsFunc(run.AppendTypes(nil, agg.Keys), (*types.T).IsDomain) || !portable(run.AppendTypes(nil, agg.Keys)) {
+		return nil
+	}
+	accesses := make([][]access, len(d.table.Partitioning.Partitions))
+	for _, piece := range d.pieces {
+		accesses[piece.position] = append(accesses[piece.position], accessesOf(piece.input)...)
+	}
+	sites, saved, shared := make([]site, len(accesses)), 0.0, totalBytes(accessesOf(agg))
+	for position := range accesses {
+		if len(accesses[position]) == 0 {
+			continue
+		}
+		s, read := p.heaviest(accesses[position])
+		if !p.isRemote(s) {
+			s, read = site{node: p.self}, 0
+		}
+		sites[position], saved, shared = s, saved+read, shared-totalBytes(accesses[position])
+		if !slices.ContainsFunc(tasks, func(t task) bool { return t.site == s }) {
+			tasks = append(tasks, task{s, part{yields: partialGroups, root: agg.ID}, agg})
+		}
+	}
+	if saved == 0 || !p.gains(saved, float64(len(tasks))*(bytesOf(agg)+shared/2)) {
+		return nil
+	}
+	for i := range tasks {
+		for _, piece := range d.pieces {
+			if sites[piece.position] != tasks[i].site {
+				tasks[i].omitted = append(tasks[i].omitted, piece.input.Phys().ID)
+			}
+		}
+	}
+	return tasks
+}
+
+// divisionOf returns the best division of a subtree, or nil.
+func (p *placer) divisionOf(n plan.PhysNode) *division {
+	switch n := n.(type) {
+	case *plan.PAppend:
+		return p.partitionsOf(n)
+	case *plan.PHashJoin:
+		if n.NullAware { // a NULL in any partition of the right side matches
+			return p.divisionOfJoin(join{kind: n.Kind, left: n.Left, out: n.Out})
+		}
+		return p.divisionOfJoin(join{n.Kind, n.Left, n.Right, n.LeftKeys, n.RightKeys, n.Out})
+	case *plan.PMergeJoin:
+		return p.divisionOfJoin(join{n.Kind, n.Left, n.Right, n.LeftKeys, n.RightKeys, n.Out})
+	case *plan.PNestLoop:
+		return p.divisionOfJoin(join{kind: n.Kind, left: n.Left, out: n.Out})
+	case *plan.PLookupJoin:
+		return p.divisionOfJoin(join{kind: n.Kind, left: n.Left, out: n.Out})
+	}
+	if !isRowWise(n) {
+		return nil
+	}
+	d := p.divisionOf(n.Kids()[0])
+	if d != nil {
+		d.keys = keysAfter(n, d.keys)
+	}
+	return d
+}
+
+// isRowWise reports whether a node has one input, and its rows do not depend on each other.
+func isRowWise(n plan.PhysNode) bool {
+	switch n := n.(type) {
+	case *plan.PFilter, *plan.PProject:
+		return true
+	case *plan.PSort:
+		return n.LimitCount == nil && !n.Nearest
+	}
+	return false
+}
+
+// keysAfter returns the output columns of a row-wise node that are copies of the given input columns.
+func keysAfter(n plan.PhysNode, keys []int) []int {
+	if project, ok := n.(*plan.PProject); ok {
+		return positions(project.Exprs, func(e expr.Expr) bool { return isColumn(e, keys) })
+	}
+	return keys
+}
+
+func positions[T any](list []T, match func(T) bool) (all []int) {
+	for i, v := range list {
+		if match(v) {
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
+func isColumn(e expr.Expr, ordinals []int) bool {
+	ref, ok := e.(*expr.ColumnRef)
+	return ok && slices.Contains(ordinals, ref.Ordinal)
+}
+
+// partitionsOf returns the division of an append whose inputs are scans of the partitions of one table, or nil.
+func (p *placer) partitionsOf(n *plan.PAppend) *division {
+	d := &division{keys: run.Ordinals(len(n.Cols))}
+	for _, in := range n.Inputs {
+		parent, position, keys := p.partitionOf(in)
+		if parent == nil || d.table != nil && d.table != parent {
+			return nil
+		}
+		d.table, d.pieces = parent, append(d.pieces, piece{in, position})
+		d.keys = slices.DeleteFunc(d.keys, func(k int) bool { return !slices.Contains(keys, k) })
+	}
+	if d.table == nil {
+		return nil
+	}
+	return d
+}
+
+// partitionOf returns the parent and the position of the partition that n scans, and its columns with the partition key. parent is nil for
+// other nodes.
+func (p *placer) partitionOf(n plan.PhysNode) (parent *catalog.Table, position int, keys []int) {
+	if isRowWise(n) {
+		parent, position, keys = p.partitionOf(n.Kids()[0])
+		return parent, position, keysAfter(n, keys)
+	}
+	s, ok := n.(*plan.PTableScan)
+	if ok {
+		parent, ok = p.catalog.ByID(s.Table.Parent).(*catalog.Table)
+	}
+	if !ok || !parent.Partitioned() {
+		return nil, 0, nil
+	}
+	position = slices.IndexFunc(parent.Partitioning.Partitions, func(b catalog.Partition) bool { return b.Table == s.Table.ID })
+	if position < 0 {
+		return nil, 0, nil
+	}
+	if key := plainKey(parent); key != nil {
+		keys = positions(s.Ords, func(ord int) bool { return ord >= 0 && s.Table.Columns[ord].Name == key.Name })
+	}
+	return parent, position, keys
+}
+
+// plainKey returns the column that is the whole partition key, if its values are compared as by the operator =. Otherwise it returns nil.
+func plainKey(t *catalog.Table) *catalog.Column {
+	keys := t.Partitioning.Keys
+	if k := &keys[0]; len(keys) == 1 && k.Expr == nil && k.OpClass == "" && k.UserClass == 0 && k.Collation == 0 {
+		return t.Column(k.Num)
+	}
+	return nil
+}
+
+// sameBounds reports whether equal keys have the same position in two tables with plain keys.
+func sameBounds(a, b *catalog.Table) bool {
+	x, y := plainKey(a).Type, plainKey(b).Type
+	return x.OID == y.OID && x.CollationOf() == y.CollationOf() && a.Partitioning.Strategy == b.Partitioning.Strategy &&
+		slices.EqualFunc(a.Partitioning.Partitions, b.Partitioning.Partitions, func(p, q catalog.Partition) bool {
+			p.Table = q.Table
+			return reflect.DeepEqual(p, q)
+		})
+}
+
+// join has the fields of a join that matter for a division. right is nil if it must stay whole.
+type join struct {
+	kind                plan.JoinKind
+	left, right         plan.PhysNode
+	leftKeys, rightKeys []expr.Expr
+	out                 []int
+}
+
+// pairs reports whether the join only matches rows of pieces with the same position.
+func (j *join) pairs(left, right *division) bool {
+	for i := 0; left != nil && right != nil && i < len(j.leftKeys); i++ {
+		if isColumn(j.leftKeys[i], left.keys) && isColumn(j.rightKeys[i], right.keys) {
+			return sameBounds(left.table, right.table)
+		}
+	}
+	return false
+}
+
+func (p *placer) divisionOfJoin(j join) *division {
+	left, right := p.divisionOf(j.left), p.divisionOf(j.right)
+	if !j.pairs(left, right) {
+		switch {
+		case j.kind == plan.FullJoin:
+			return nil
+		case j.kind == plan.RightJoin, j.kind == plan.InnerJoin && right.bytes() > left.bytes():
+			left = nil
+		default:
+			right = nil
+		}
+	}
+	d := cmp.Or(left, right)
+	if d == nil {
+		return nil
+	}
+	width := len(j.left.Phys().Cols)
+	d.keys = positions(j.out, func(from int) bool {
+		return left != nil && slices.Contains(left.keys, from) || right != nil && slices.Contains(right.keys, from-width)
+	})
+	if left != nil && right != nil {
+		d.pieces = append(left.pieces, right.pieces...)
+	}
+	return d
+}

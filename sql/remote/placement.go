@@ -1,0 +1,313 @@
+package remote
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/explain"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+const (
+	// requestBytes is the traffic that work must save to be worth a request of its own.
+	requestBytes = 32 << 10
+	// rowOverhead is the traffic for a row besides its values.
+	rowOverhead = 24
+	// writtenRowsMax is the estimate above which a write would exceed the limits of a delegate.
+	writtenRowsMax = 4000
+	// partsMax limits the requests of one execution.
+	partsMax = 64
+)
+
+// footprint has the facts about a plan that decide where it runs. It is immutable.
+type footprint struct {
+	// movable is false if the plan needs its gateway.
+	movable  bool
+	accesses []access
+	// written covers the tables that the statement itself writes. It is zero if there are none.
+	written keys.Span
+	// result has the types of the result. signature is a hash of these and of the types of the parameters.
+	result    []*types.T
+	signature uint64
+	// small says that the rows and the writes will probably fit into an answer.
+	small bool
+}
+
+// access is the use of an index or a table, with the estimated traffic if it is on another node.
+type access struct {
+	table catalog.ID
+	span  keys.Span
+	bytes float64
+}
+
+func footprintOf(c *query.Plan) *footprint {
+	if f, ok := c.Footprint.Load().(*footprint); ok {
+		return f
+	}
+	p := c.Plan
+	f := &footprint{movable: !c.Call && !p.Ruled && p.Failure == nil && p.AsOf == nil && !query.ReadsVirtual(p) && portable(c.Params)}
+	for _, column := range c.Columns {
+		f.result = append(f.result, column.Type)
+	}
+	for _, t := range slices.Concat(c.Params, f.result) {
+		f.signature = (f.signature ^ uint64(t.OID)) * 1099511628211 // as in FNV-1a
+	}
+	if f.movable {
+		f.addAccesses(p)
+		f.small = portable(f.result) && bytesOf(p.Root) < payloadBytesMax/4 && (p.Kind == plan.KindSelect || p.Root.Kids()[0].Phys().Rows <= writtenRowsMax)
+	}
+	c.Footprint.Store(f)
+	return f
+}
+
+func (f *footprint) addAccesses(p *plan.Physical) {
+	f.accesses = accessesOf(p.Root)
+	for _, cte := range p.CTEs {
+		f.accesses = append(f.accesses, accessesOf(cte.Plan)...)
+		if cte.Rec != nil {
+			f.accesses = append(f.accesses, accessesOf(cte.Rec)...)
+		}
+	}
+	for i, t := range p.Tables {
+		if p.Uses[i] != catalog.UseWrite || t.Partitioned() {
+			continue
+		}
+		span := t.Span()
+		f.accesses = append(f.accesses, access{table: t.ID, span: span})
+		if f.written.Start == nil || bytes.Compare(span.Start, f.written.Start) < 0 {
+			f.written.Start = span.Start
+		}
+		if bytes.Compare(span.End, f.written.End) > 0 {
+			f.written.End = span.End
+		}
+	}
+}
+
+// accessesOf returns the reads of a subtree, including those of its subqueries.
+func accessesOf(root plan.PhysNode) (all []access) {
+	add := func(n plan.PhysNode, t *catalog.Table, x *catalog.Index, covering bool) {
+		all = append(all, access{t.ID, t.IndexSpan(x), bytesOf(n)})
+		if !covering {
+			all = append(all, access{t.ID, t.IndexSpan(&t.Primary), bytesOf(n)})
+		}
+	}
+	eachNode(root, func(n plan.PhysNode) {
+		switch n := n.(type) {
+		case *plan.PTableScan:
+			add(n, n.Table, n.Index, n.Covering)
+		case *plan.PLookupJoin:
+			add(n, n.Table, n.Index, n.Covering)
+		}
+	})
+	return all
+}
+
+// eachNode calls visit for the nodes of a subtree and of its subqueries.
+func eachNode(n plan.PhysNode, visit func(plan.PhysNode)) {
+	visit(n)
+	for _, kid := range n.Kids() {
+		eachNode(kid, visit)
+	}
+	plan.EachPhysExpr(n, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if q, ok := e.(*expr.Subquery); ok {
+				eachNode(q.Plan.(*plan.Subplan).Phys, visit)
+			}
+			return true
+		})
+	})
+}
+
+func bytesOf(n plan.PhysNode) float64 { return n.Phys().Rows * float64(n.Phys().Width+rowOverhead) }
+
+func totalBytes(accesses []access) (sum float64) {
+	for _, a := range accesses {
+		sum += a.bytes
+	}
+	return sum
+}
+
+// site is a place where work can run. The zero value means that none is known.
+type site struct {
+	node keys.NodeID
+	// cell divides a node into several sites, for tests.
+	cell uint64
+}
+
+// task is work for one site.
+type task struct {
+	site
+	part
+	// subtree is the root of the part.
+	subtree plan.PhysNode
+}
+
+// placer chooses the sites for one execution.
+type placer struct {
+	Network
+	self    keys.NodeID
+	catalog *catalog.Snapshot
+	// always sends work even if this gains nothing. If seed is not zero too, it scatters the tables over cells.
+	always bool
+	seed   uint64
+}
+
+// siteOf returns the site of all accesses. ok is false if they have several.
+func (p *placer) siteOf(accesses ...access) (common site, ok bool) {
+	for _, a := range accesses {
+		node, ok := p.Leaseholder(a.span)
+		s := site{node: node}
+		if p.always {
+			s, ok = site{cmp.Or(node, p.self), 1}, true
+			if p.seed != 0 {
+				s.cell = rand.NewPCG(p.seed, uint64(a.table)).Uint64() % 3
+			}
+		}
+		if !ok || s != common && s.node != 0 && common.node != 0 {
+			return site{}, false
+		}
+		common = cmp.Or(common, s)
+	}
+	return common, true
+}
+
+func (p *placer) isRemote(s site) bool { return s.node != 0 && s != site{node: p.self} }
+
+// gains reports whether a request is worthwhile that saves some traffic and causes other traffic.
+func (p *placer) gains(saved, caused float64) bool { return p.always || saved > 2*caused+requestBytes }
+
+// place appends the tasks for a plan to dst. These are either parts, or one for the whole statement.
+func (p *placer) place(dst []task, physical *plan.Physical, f *footprint) []task {
+	s, together := p.siteOf(f.accesses...)
+	switch {
+	case together && !p.isRemote(s):
+		return dst
+	case together && f.small:
+		return append(dst, task{site: s, subtree: physical.Root})
+	case !p.gains(totalBytes(f.accesses), 0):
+		return dst
+	}
+	const pinning = expr.CallsVolatile | expr.CallsSession // parts run early, and in no order
+	if physical.Kind == plan.KindSelect && !session.MayWrite(physical) && len(physical.CTEs) == 0 && !physical.Traits.Any(pinning) {
+		if parts := p.parts(physical.Root, false); len(parts) > 0 && len(parts) <= partsMax {
+			return append(dst, parts...)
+		}
+	}
+	if s, read := p.heaviest(f.accesses); f.small && p.isRemote(s) && p.gains(read, (totalBytes(f.accesses)-read)/2+bytesOf(physical.Root)) {
+		return append(dst, task{site: s, subtree: physical.Root})
+	}
+	return dst
+}
+
+// heaviest returns the site with the most traffic.
+func (p *placer) heaviest(accesses []access) (best site, bytes float64) {
+	sums := map[site]float64{}
+	for _, a := range accesses {
+		s, _ := p.siteOf(a)
+		if sums[s] += a.bytes; sums[s] > bytes {
+			best, bytes = s, sums[s]
+		}
+	}
+	return best, bytes
+}
+
+// parts returns the tasks for the largest subtrees that gain from another site. limited says that the reader of n may stop early.
+func (p *placer) parts(n plan.PhysNode, limited bool) (tasks []task) {
+	inputs, reduces := n.Kids(), false
+	switch n := n.(type) {
+	case *plan.PAggregate:
+		reduces, limited = true, limited && n.Strategy == plan.AggSorted
+	case *plan.PSort:
+		if limited = limited && n.Prefix > 0; n.Nearest {
+			return nil
+		}
+	case *plan.PNestLoop:
+		if reduces = true; n.Lateral {
+			inputs = inputs[:1]
+		}
+	case *plan.PAppend:
+		if n.Prune != nil {
+			return nil
+		}
+	case *plan.PHashJoin, *plan.PMergeJoin, *plan.PLookupJoin, *plan.PDistinct, *plan.PSetOp, *plan.PLimit:
+		reduces = true
+	}
+	if reduces && !limited && bytesOf(n) < payloadBytesMax/4 {
+		accesses := accessesOf(n)
+		s, together := p.siteOf(accesses...)
+		if p.isRemote(s) && portable(n.Phys().Types()) && p.gains(totalBytes(accesses), bytesOf(n)) {
+			return []task{{s, part{yields: nodeRows, root: n.Phys().ID}, n}}
+		}
+		if agg, ok := n.(*plan.PAggregate); ok && !together {
+			if tasks = p.divide(agg); tasks != nil {
+				return tasks
+			}
+		}
+	}
+	_, limits := n.(*plan.PLimit)
+	for _, in := range inputs {
+		tasks = append(tasks, p.parts(in, limited || limits)...)
+	}
+	return tasks
+}
+
+// rewrite returns a copy of a subtree in which f has replaced nodes, from the leaves upwards. f gets a copy of each node, and may change it.
+func rewrite(n plan.PhysNode, f func(plan.PhysNode) plan.PhysNode) plan.PhysNode {
+	copied := reflect.New(reflect.TypeOf(n).Elem())
+	copied.Elem().Set(reflect.ValueOf(n).Elem())
+	for i := range copied.Elem().NumField() {
+		switch in := copied.Elem().Field(i).Addr().Interface().(type) {
+		case *plan.PhysNode:
+			*in = rewrite(*in, f)
+		case *[]plan.PhysNode:
+			*in = slices.Clone(*in)
+			for k, kid := range *in {
+				(*in)[k] = rewrite(kid, f)
+			}
+		}
+	}
+	return f(copied.Interface().(plan.PhysNode))
+}
+
+// without returns a copy of a subtree in which the nodes with the given IDs have no rows.
+func without(root plan.PhysNode, omitted []int) plan.PhysNode {
+	return rewrite(root, func(n plan.PhysNode) plan.PhysNode {
+		if slices.Contains(omitted, n.Phys().ID) {
+			return &exec.Received{PhysBase: *n.Phys()}
+		}
+		return n
+	})
+}
+
+// withRoot returns a copy of p for one execution.
+func withRoot(p *plan.Physical, root plan.PhysNode) *plan.Physical {
+	copied := *p
+	copied.Root, copied.Spare = root, nil
+	return &copied
+}
+
+// digestOf returns a hash that differs for plans of one statement whose nodes have different meanings.
+func digestOf(p *plan.Physical) []byte {
+	h := sha256.New()
+	options := explain.Options{Verbose: true, PartsMax: 1 << 16, IndexColumn: func(*catalog.Table, *catalog.Index, int) string { return "" }}
+	fmt.Fprint(h, p.Nodes, explain.Text(p, options))
+	eachNode(p.Root, func(n plan.PhysNode) { // EXPLAIN omits projections
+		fmt.Fprintf(h, "%T", n)
+		for _, c := range n.Phys().Cols {
+			fmt.Fprint(h, c.ID, c.T.OID, ",")
+		}
+	})
+	return h.Sum(nil)
+}

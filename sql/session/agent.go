@@ -1,0 +1,32 @@
+package session
+
+import (
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// An agent is a session without a client, which runs statements for sessions of other nodes (package remote).
+
+// ErrNeedsGateway ends the statement of an agent, so that the gateway runs it. Clients never see it.
+var ErrNeedsGateway = sqlstate.New(sqlstate.QueryCanceled, "the statement needs the session on its gateway")
+
+// RequireGateway precedes each use of state that an agent lacks, and each effect that it cannot pass on. In an agent, it cancels the
+// statement, so no exception handler can hide the error.
+func (s *State) RequireGateway() error {
+	if !s.Args.Agent {
+		return nil
+	}
+	s.Ctx.Cancel(ErrNeedsGateway)
+	return ErrNeedsGateway
+}
+
+// ContinueTxn makes a delegate the transaction of an agent. The agent never waits for a table lock, because the owner of the lock may be
+// the gateway, or may wait for it.
+func (s *State) ContinueTxn(d *txn.Delegation) *txn.Txn {
+	t, refuse := &s.Txn, s.RequireGateway
+	t.KV = d.Begin(s.Node.DB, txn.Options{Reserve: s.reserveWrites}, refuse)
+	t.Block, t.Isolation, t.Statements, t.Queried, t.mayRead = BlockOpen, t.KV.Isolation(), 1, true, true
+	s.attachCatalog()
+	t.Catalog.Locks.InsteadOfWait = refuse
+	return s.EnsureTxn()
+}

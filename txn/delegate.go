@@ -1,0 +1,255 @@
+package txn
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Delegation lets another node continue a transaction for one statement. The Txn on that node is the delegate. It has the same ID and
+// gateway, so leaseholders cannot tell the two apart. See "Delegates" in DESIGN.md.
+//
+//	gateway                        other node
+//	Export ───────── Code ───────> Begin
+//	                               reads, locks and writes of the delegate
+//	Join <────────── Code ──────── Finish
+//	Discard <─── or no answer ──── Abandon
+//
+// The gateway must not use its transaction between Export and Join or Discard.
+type Delegation struct {
+	role      Role
+	meta      kv.TxnMeta
+	binding   binding
+	certainty certainty
+	// observed is the clock of the delegate's node after the snapshot was taken, or zero (kv.Observations).
+	observed hlc.Timestamp
+	// floor is Txn.floor, and held is DB.heldSnapshot.
+	floor, held hlc.Timestamp
+	number      Number
+	// undoable says that the gateway has a savepoint.
+	undoable bool
+	reads    readSet
+	// The delegate gets all writes and no locks. It returns only the new ones of both. written is the growth of Txn.writes.
+	writes  []bufferedWrite
+	written int
+	locks   []kv.LockedKey
+}
+
+// Role says what a delegate may do.
+type Role uint8
+
+const (
+	// SharedReader reads at a settled snapshot. Several such delegates may run at once.
+	SharedReader Role = iota
+	// SoleReader may also move the snapshot.
+	SoleReader
+	// SoleWriter may also lock and write.
+	SoleWriter
+)
+
+const (
+	// exportedBytesMax and exportedReadsMax limit the state that each statement carries. Without them, the cost of a transaction would
+	// be quadratic.
+	exportedBytesMax, exportedReadsMax = 64 << 10, 1000
+	// delegateBytesMax limits the buffer of a delegate.
+	delegateBytesMax = 4 << 20
+	// delegateSeqs is the number of sequence numbers that a delegate may use. It also limits its locks.
+	delegateSeqs = 1 << 15
+)
+
+// delegateOptions are the Options that only a delegate has.
+type delegateOptions struct {
+	// base is the last sequence number of the gateway.
+	base   uint32
+	role   Role
+	refuse func() error
+}
+
+// checkDelegate is called before each write and lock. It returns an error if t is a delegate that has reached a limit.
+func checkDelegate(t *Txn) error {
+	d := &t.opts.delegate
+	if t.entry.delegate && (d.role != SoleWriter || t.meta.Seq-d.base >= delegateSeqs || len(t.locks.keys) > delegateSeqs || t.buf.size > delegateBytesMax) {
+		return d.refuse()
+	}
+	return nil
+}
+
+// MayDelegate reports whether Export can describe t.
+func MayDelegate(t *Txn) bool {
+	r := &t.reads
+	return t.status == statusOpen && t.opts.AsOf.IsZero() && !t.snapshot.stale && t.spilled.empty() && t.bulk.first == 0 && !t.HasClaims() &&
+		t.buf.size <= exportedBytesMax && len(r.spans)+len(r.locked)+len(r.lagging) <= exportedReadsMax && t.meta.Seq < 1<<30
+}
+
+// Export describes t for a delegate on a node. d refers to the memory of t.
+func (d *Delegation) Export(t *Txn, node keys.NodeID, role Role) {
+	if role == SoleWriter {
+		t.db.registry.add(t) // waiters for the delegate's locks ask this node
+	}
+	*d = Delegation{
+		role: role, meta: t.meta, binding: t.snapshot.binding, certainty: t.snapshot.certainty, observed: t.snapshot.observed.Get(node),
+		floor: hlc.Timestamp(t.floor.Load()), held: hlc.Timestamp(t.db.heldSnapshot.Load()), number: t.entry.number, undoable: len(t.savepoints) > 0,
+	}
+	if n := t.buf.len(); n > 0 {
+		d.writes = slices.AppendSeq(make([]bufferedWrite, 0, n), t.buf.all)
+	}
+	if role != SharedReader {
+		d.reads = t.reads
+	}
+}
+
+// Begin returns the delegate, which takes over the memory of d. The delegate calls refuse instead of work that only the gateway can do,
+// and returns its error. The caller must call Finish, Abandon or Grant.Commit before Close.
+func (d *Delegation) Begin(db *DB, opts Options, refuse func() error) *Txn {
+	t := db.pool.Get().(*Txn)
+	opts.Isolation, opts.delegate = d.meta.Isolation, delegateOptions{d.meta.Seq, d.role, refuse}
+	t.opts, t.reserved, t.status, t.meta = opts, 0, statusOpen, d.meta
+	t.entry = registryEntry{delegate: true, number: d.number}
+	t.snapshot.binding, t.snapshot.certainty = d.binding, d.certainty
+	t.snapshot.observed.Reset(cmp.Or(d.observed, db.Now()))
+	t.floor.Store(uint64(d.floor))
+	t.reads.assign(&d.reads)
+	db.NoteSnapshot(d.held)
+	for _, w := range d.writes {
+		t.buf.adopt(w, nil)
+	}
+	if d.undoable {
+		t.Savepoint()
+	}
+	if d.role == SoleWriter {
+		db.registry.addDelegate(t)
+	}
+	return t
+}
+
+// Finish ends the delegate t, and describes what it has done. Its locks stay. t must have no claims. d is valid until t is closed.
+func (d *Delegation) Finish(t *Txn) {
+	*d = Delegation{
+		role: t.opts.delegate.role, meta: t.meta, binding: t.snapshot.binding, certainty: t.snapshot.certainty, observed: t.snapshot.observed.Own(),
+		floor: hlc.Timestamp(t.floor.Load()), written: t.writes, locks: t.locks.keys,
+	}
+	if t.meta.Isolation != kv.ReadCommitted { // at this level, the snapshot ends with the statement, or is settled
+		d.reads = t.reads
+	}
+	for w := range t.buf.all {
+		if w.seq > t.opts.delegate.base {
+			d.writes = append(d.writes, w)
+		}
+	}
+	t.status = statusAborted
+}
+
+// Abandon ends the delegate t without effect. Only the floor of its commit remains in d, because the gateway may use the numbers that t
+// has drawn.
+func (d *Delegation) Abandon(ctx context.Context, t *Txn) {
+	*d = Delegation{floor: hlc.Timestamp(t.floor.Load())}
+	if t.status == statusOpen {
+		t.reads.reset()                              // nobody has seen their results
+		_ = t.UnlockSince(ctx, t.opts.delegate.base) // otherwise, the locks last as long as the transaction
+		t.status = statusAborted
+	}
+}
+
+// Join adds the result of Finish to t, which takes over the memory of d. If it returns false, the caller must call Discard.
+func (d *Delegation) Join(t *Txn, node keys.NodeID) bool {
+	if d.role == SharedReader {
+		for _, s := range d.reads.spans {
+			t.reading(Snapshot{}).noteRead(s.Start, s.End)
+		}
+		return d.meta.ReadTS == t.meta.ReadTS
+	}
+	size := 0
+	for _, w := range d.writes {
+		size += entryOverhead + len(w.key) + len(w.value)
+	}
+	if size > 0 && t.admit(int64(size)) != nil {
+		return false
+	}
+	slices.SortFunc(d.writes, func(a, b bufferedWrite) int { return cmp.Compare(a.seq, b.seq) }) // the order of the undo list
+	for _, w := range d.writes {
+		t.buf.adopt(w, t.savepoints)
+	}
+	t.writes += d.written
+	d.joinLocks(t)
+	t.meta.ReadTS, t.meta.WriteTS, t.meta.UncertaintyLimit, t.meta.Seq = d.meta.ReadTS, d.meta.WriteTS, d.meta.UncertaintyLimit, d.meta.Seq
+	t.snapshot.binding, t.snapshot.certainty = d.binding, d.certainty
+	t.snapshot.observed.Note(node, d.observed)
+	t.reads.assign(&d.reads)
+	t.CommitNotBefore(d.floor)
+	return true
+}
+
+func (d *Delegation) joinLocks(t *Txn) {
+	if len(d.locks) > 0 {
+		t.requestLocks()
+		t.locks.change(func(l []kv.LockedKey) []kv.LockedKey { return append(l, d.locks...) })
+	}
+}
+
+// Discard lets t continue without the work of its SoleWriter, which may still be running. d is its answer, or zero if there is none.
+func (d *Delegation) Discard(ctx context.Context, t *Txn) error {
+	base := t.meta.Seq
+	t.meta.Seq += delegateSeqs // see locktable.Table.ReleaseSince
+	t.CommitNotBefore(d.floor)
+	if len(d.locks) == 0 {
+		return nil
+	}
+	d.joinLocks(t)
+	return t.UnlockSince(ctx, base)
+}
+
+// Code encodes or decodes d.
+func (d *Delegation) Code(c *kv.Coder) {
+	c.TxnMeta(&d.meta)
+	kv.CodeInts(c, (*uint8)(&d.role), (*uint8)(&d.binding), (*uint8)(&d.certainty))
+	kv.CodeInts(c, &d.observed, &d.floor, &d.held)
+	kv.CodeInts(c, &d.number)
+	kv.CodeInts(c, &d.written)
+	c.Bools(&d.undoable)
+	d.reads.code(c)
+	for i := range kv.CodeList(c, &d.writes) {
+		w := &d.writes[i]
+		c.Bytes(&w.key)
+		c.Bytes(&w.value)
+		kv.CodeInts(c, &w.seq, &w.amendedSeq)
+		c.Bools(&w.ifAbsent, &w.blind, &w.amendment)
+	}
+	for i := range kv.CodeList(c, &d.locks) {
+		l := &d.locks[i]
+		c.Bytes((*[]byte)(&l.Key))
+		kv.CodeInts(c, &l.Strength)
+		kv.CodeInts(c, &l.Seq)
+		kv.CodeInts(c, &l.ReadTS, &l.Until)
+	}
+}
+
+// assign makes r a copy of from. They share their keys.
+func (r *readSet) assign(from *readSet) {
+	r.reset()
+	r.spans, r.locked, r.lagging = append(r.spans, from.spans...), append(r.locked, from.locked...), append(r.lagging, from.lagging...)
+	r.inserted, r.coarse = from.inserted, from.coarse
+}
+
+func (r *readSet) code(c *kv.Coder) {
+	kv.CodeInts(c, &r.inserted)
+	c.Bools(&r.coarse)
+	for i := range kv.CodeList(c, &r.spans) {
+		c.Span(&r.spans[i])
+	}
+	for i := range kv.CodeList(c, &r.locked) {
+		c.Bytes((*[]byte)(&r.locked[i].key))
+		kv.CodeInts(c, &r.locked[i].seq)
+	}
+	for i := range kv.CodeList(c, &r.lagging) {
+		c.Span(&r.lagging[i].span)
+		kv.CodeInts(c, &r.lagging[i].upTo)
+		c.Bools(&r.lagging[i].locked)
+	}
+}
+
+// LeftNode reports whether the reads at the present snapshot of t have needed another node.
+func LeftNode(t *Txn) bool { return t.snapshot.observed.Any() }
