@@ -57,6 +57,11 @@ type Header struct {
 	// forward to Observed.
 	Fresh bool
 
+	// Early lets the batch overlap with commits that are in the log but not decided yet ("Hot rows" in txn/DESIGN.md). A single OpGet
+	// does not wait for such an update of its key. With a lock, it returns this version as Undecided, and without one it may miss it.
+	// A one-phase commit may release the locks of its writes before it is decided.
+	Early bool
+
 	// GatewayNode is the node to which the client is connected.
 	GatewayNode keys.NodeID
 
@@ -140,6 +145,8 @@ const (
 	// Crowded is set for the first operation of a large request if its store also serves small transactions. The sender should
 	// then leave room for them.
 	Crowded
+	// Undecided says that a locking OpGet with Header.Early has returned a version that can still be lost.
+	Undecided
 )
 
 // Op is one operation with its results. OpKind says which fields are used. It is a struct and not an interface, so that a batch

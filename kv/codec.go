@@ -16,7 +16,7 @@ import (
 //	| lockTimeout u64 | maxRows u64 | maxBytes u64 | [trace parent as bytes] | [TxnMeta as bytes] | op count u32 | ops ... |
 //	+-----------------+-------------+--------------+-------------------------+--------------------+--------------+---------+
 //	flags: bit 0 a transaction follows, bit 1 inconsistent, bit 2 the reply shall have the lock waits, bit 3 fresh,
-//	bit 4 any replica, bit 5 a trace parent follows
+//	bit 4 any replica, bit 5 a trace parent follows, bit 6 pinned, bit 7 early
 //	trace parent: the ID of the trace, 16 bytes, and that of the span, 8 bytes
 //
 //	Op:
@@ -51,6 +51,7 @@ const (
 	batchAnyReplica   = 1 << 4
 	batchHasParent    = 1 << 5
 	batchPinned       = 1 << 6
+	batchEarly        = 1 << 7
 )
 
 // These bits say which fields of an Op are present. The first bits are flags without further data.
@@ -124,6 +125,9 @@ func (c Codec) AppendBatch(dst []byte, b *Batch) []byte {
 	if b.Trace != nil {
 		flags |= batchTraced
 	}
+	if b.Early {
+		flags |= batchEarly
+	}
 	if b.Fresh {
 		flags |= batchFresh
 	}
@@ -168,12 +172,10 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 	r := WireReader{b: src}
 	r.Version(batchVersion, "batch")
 	flags := r.U8()
-	if flags&^(batchHasTxn|batchInconsistent|batchTraced|batchFresh|batchAnyReplica|batchHasParent|batchPinned) != 0 {
-		r.fail("unknown batch flag")
-	}
 	b.Header = Header{
 		Inconsistent:      flags&batchInconsistent != 0,
 		Fresh:             flags&batchFresh != 0,
+		Early:             flags&batchEarly != 0,
 		AnyReplica:        flags&batchAnyReplica != 0,
 		Wait:              WaitPolicy(r.Enum(uint8(WaitSkipLocked), "wait policy")),
 		RangeID:           keys.RangeID(r.U64()),

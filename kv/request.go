@@ -43,6 +43,8 @@ const (
 	//
 	// With IfAbsent, it writes no intent if the key has a value. The results are then Exists and TS, the timestamp of this value. TS is
 	// zero if the transaction itself has written the value. A one-phase commit fails with a ConditionFailedError instead.
+	//
+	// With RefreshFrom, a one-phase commit fails with RetryLockLost unless the newest version of the key has exactly this timestamp.
 	OpPut
 	// OpDelete is like OpPut, but writes a tombstone.
 	OpDelete

@@ -143,6 +143,9 @@ type Proposal struct {
 	Company bool
 	// Routine says that nothing waits for the followers to apply the command. They may then apply it up to a tick later (notice.go).
 	Routine bool
+	// Appended, if set, is called when the command is in the leader's log, and not yet durable. A command that is proposed afterwards
+	// for the same Term can be applied only after this one. Appended runs in the group's turn, and must not block.
+	Appended func()
 	// Index is the index of the applied entry. It is set when Propose returns nil.
 	Index Index
 

@@ -117,8 +117,8 @@ func (g *Group) submit(ctx context.Context, p *Proposal, changes []MemberChange)
 	}
 	g.box.proposals = append(g.box.proposals, p)
 	// Let proposals collect during a sync. They cannot be applied before the group's next sync anyway, and one turn for all
-	// halves the processor time (DESIGN.md, section 8).
-	if g.box.busy || g.box.syncing {
+	// halves the processor time (DESIGN.md, section 8). But further proposals may be waiting for Appended.
+	if g.box.busy || g.box.syncing && p.Appended == nil {
 		g.box.Unlock()
 	} else {
 		g.box.busy = true
@@ -236,6 +236,9 @@ func (g *Group) propose() {
 			p.finish(Index(ents[i].Index), nil)
 		default:
 			g.pending = append(g.pending, pendingProposal{index: ents[i].Index, term: ents[i].Term, p: p})
+			if p.Appended != nil {
+				p.Appended()
+			}
 			if p.Routine && p.changes == nil {
 				g.notices.proposed(ents[i].Index)
 			}

@@ -52,11 +52,24 @@ func (t *Txn) checkClaim(ctx context.Context, w *Write) (unverified bool, err er
 	return !buffered, err
 }
 
-// HasClaims reports whether the next request must verify claims first. Bulk claims do not count. It is false for a nil Txn.
-func (t *Txn) HasClaims() bool { return t != nil && len(t.claims) > 0 }
+// HasClaims reports whether there are unverified claims or premises. Bulk claims do not count. It is false for a nil Txn.
+func (t *Txn) HasClaims() bool { return t != nil && len(t.claims)+len(t.locks.premises) > 0 }
 
-// VerifyClaims verifies all claims now, and ends the bulk writes. It returns the error of the earliest one whose key exists.
+// VerifyClaims verifies all premises and claims now, and ends the bulk writes. It returns the error of the earliest claim whose key exists.
 func (t *Txn) VerifyClaims(ctx context.Context) error {
+	if err := t.confirm(ctx); err != nil {
+		return err
+	}
+	return t.VerifyKeys(ctx)
+}
+
+// VerifyKeys is like VerifyClaims, but leaves the premises if Options.KeepsPremises permits this, and their rows were changed.
+func (t *Txn) VerifyKeys(ctx context.Context) error {
+	if !t.opts.KeepsPremises || !t.wrotePremises() {
+		if err := t.confirm(ctx); err != nil {
+			return err
+		}
+	}
 	if t.bulk.first == 0 {
 		return t.readClaims(ctx)
 	}

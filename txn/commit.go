@@ -39,7 +39,7 @@ func (t *Txn) Commit(ctx context.Context) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
-	if t.mayCarryClaims() && t.bulk.first == 0 && t.spilled.empty() {
+	if t.mayCommitUnverified() && t.bulk.first == 0 && t.spilled.empty() {
 		if err := t.committer.run(ctx); err != errUnverifiedClaims {
 			return err
 		}
@@ -203,6 +203,7 @@ func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) erro
 	m.endTxn(&b.Ops[n], b.Ops)
 	m.end.OnePhase, m.end.Locks = true, t.locks.keys
 	requireAbsent(b, t.claims)
+	t.locks.requirePremises(b)
 	var foreign []keys.Span // keys that are locked in other ranges
 	if len(t.locks.keys) > onePhaseLocksMax {
 		if err := m.verifyLocks(ctx, nil, late); err != nil {
@@ -269,7 +270,7 @@ func (m *committer) checkReady(onePhase bool) {
 		invariant.Failf("%s commits at %s, below its snapshot at %s", t.meta.ID, t.meta.WriteTS, t.meta.ReadTS)
 	case t.meta.Isolation == kv.Serializable && len(t.reads.lagging) > 0:
 		invariant.Failf("%s commits with %d lagging reads (I12)", t.meta.ID, len(t.reads.lagging))
-	case t.bulk.first != 0 || t.HasClaims() && !(onePhase && t.mayCarryClaims()):
+	case t.bulk.first != 0 || t.HasClaims() && !(onePhase && t.mayCommitUnverified()):
 		invariant.Failf("%s commits with unverified claims", t.meta.ID)
 	case onePhase && !t.spilled.empty():
 		invariant.Failf("%s commits in one phase, but has intents", t.meta.ID)

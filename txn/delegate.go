@@ -148,6 +148,7 @@ func (d *Delegation) Finish(t *Txn) {
 func (d *Delegation) Abandon(ctx context.Context, t *Txn) {
 	*d = Delegation{floor: hlc.Timestamp(t.floor.Load())}
 	if t.status == statusOpen {
+		t.locks.premises = nil
 		t.reads.reset()                              // nobody has seen their results
 		_ = t.UnlockSince(ctx, t.opts.delegate.base) // otherwise, the locks last as long as the transaction
 		t.status = statusAborted

@@ -27,7 +27,7 @@ type fork struct{ t *Txn }
 // the snapshot, waits in queues and reports errors.
 func (t *Txn) Fork(at Snapshot, start, end []byte) Fork {
 	if t.status != statusOpen || at != (Snapshot{}) || t.snapshot.binding != fixed || t.snapshot.certainty == due ||
-		t.bulk.spilling != nil || t.buf.any(start, end) || t.IsTemporary(start) {
+		t.bulk.spilling != nil || t.buf.any(start, end) || t.locks.hasPremiseNear(start) || t.IsTemporary(start) {
 		return nil
 	}
 	f := t.db.pool.Get().(*Txn)

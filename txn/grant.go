@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -68,10 +69,15 @@ func (g *Grant) Commit(ctx context.Context, t *Txn, memo []byte) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
+	if !t.mayCommitUnverified() {
+		if err := t.confirmOrEnd(ctx); err != nil {
+			return err
+		}
+	}
 	if len(memo) > MemoMax || !t.spilled.empty() || t.bulk.first != 0 || t.meta.Anchor != nil || t.WroteTemporary() ||
-		t.HasClaims() && !t.mayCarryClaims() || t.HasWrites() && !t.buf.any(g.Span.Start, g.Span.End) ||
+		t.HasClaims() && !t.mayCommitUnverified() || t.HasWrites() && !t.buf.any(g.Span.Start, g.Span.End) ||
 		t.db.cfg.Clock.Now().Add(verifySlack) > g.Until {
-		return ErrNotCommitted
+		return cmp.Or(t.confirmOrEnd(ctx), ErrNotCommitted)
 	}
 	if memo == nil {
 		memo = []byte{}
@@ -82,7 +88,7 @@ func (g *Grant) Commit(ctx context.Context, t *Txn, memo []byte) error {
 		t.deadline = g.Until
 	}
 	err := m.run(ctx)
-	if err == errUnverifiedClaims && m.tryClaims(ctx) {
+	if err == errUnverifiedClaims && t.confirm(ctx) == nil && m.tryClaims(ctx) {
 		err = m.run(ctx)
 	}
 	m.granted, t.deadline = granted{}, deadline
@@ -90,8 +96,17 @@ func (g *Grant) Commit(ctx context.Context, t *Txn, memo []byte) error {
 	case err == nil || t.status != statusOpen:
 	case t.spilled.empty():
 		t.meta.Anchor = nil
-		return ErrNotCommitted
+		return cmp.Or(t.confirmOrEnd(ctx), ErrNotCommitted)
 	default:
+		t.Rollback(ctx)
+	}
+	return err
+}
+
+// confirmOrEnd confirms the premises of a delegate, which its gateway does not know. If this fails, it rolls t back.
+func (t *Txn) confirmOrEnd(ctx context.Context) error {
+	err := t.confirm(ctx)
+	if err != nil {
 		t.Rollback(ctx)
 	}
 	return err

@@ -68,6 +68,9 @@ func (t *Txn) noteLock(key []byte, versionTS hlc.Timestamp, op *kv.Op) {
 	}
 	t.locks.keys = append(t.locks.keys, l)
 	t.locks.mu.Unlock()
+	if op.Result&kv.Undecided != 0 {
+		t.locks.premises = append(t.locks.premises, l)
+	}
 }
 
 const lockSearchMax = 16
@@ -125,6 +128,11 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 
 // UnlockSince releases all locks taken after the sequence number seq. The transaction must have no writes after seq.
 func (t *Txn) UnlockSince(ctx context.Context, seq uint32) error {
+	if n := len(t.locks.premises); n > 0 && t.locks.premises[n-1].Seq > seq {
+		if err := t.confirm(ctx); err != nil { // this needs the locks
+			return err
+		}
+	}
 	if err := t.keepReadsSince(ctx, seq); err != nil {
 		return err // the locks stay, and the commit verifies the reads again
 	}
@@ -182,6 +190,9 @@ func (t *Txn) UnlockReads(ctx context.Context, reads []Read) error {
 	}
 	if len(seqs) == 0 {
 		return nil
+	}
+	if err := t.confirm(ctx); err != nil { // this needs the locks
+		return err
 	}
 	if err := t.keepReadsSince(ctx, first-1); err != nil {
 		return err

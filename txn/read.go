@@ -26,6 +26,10 @@ type Locking struct {
 	// IfAbsent means that ReadKeys does not lock a key that exists. It still waits for a transaction that writes the key, and returns the
 	// newest value. It excludes Present and WaitSkipLocked, and needs a single key or KeyOptions.Try.
 	IfAbsent bool
+	// Early means that ReadKeys of a single row does not wait for an update that is being replicated. With LockNoKeyUpdate, it returns
+	// the new value as a premise: the caller must reveal nothing about it before VerifyClaims or Commit has succeeded. Without a lock,
+	// it may return the old value, at READ COMMITTED.
+	Early bool
 }
 
 // ForUpdate locks rows like a DELETE or an UPDATE of key columns, and waits for other locks.

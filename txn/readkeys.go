@@ -62,6 +62,9 @@ func (t *Txn) ReadKeys(ctx context.Context, at Snapshot, reads []Read, opt KeyOp
 	if len(reads) == 0 {
 		return nil
 	}
+	if err := t.confirmFor(ctx, reads); err != nil {
+		return err
+	}
 	r, before, lock := t.reading(at), t.meta.Seq, reads[0].Lock
 	wait, present := lock.Wait, r.presentOnly(lock)
 	if opt.Try || present && wait == kv.WaitBlock {
@@ -87,6 +90,9 @@ func (r *reading) keys(ctx context.Context, reads []Read, opt KeyOptions, wait k
 	b, err := r.requestKeys(reads, opt)
 	if err != nil || len(b.Ops) == 0 {
 		return err
+	}
+	if r.readsEarly(reads, opt) {
+		b.Early, r.t.locks.early = true, true
 	}
 	if b.Wait = wait; opt.Try {
 		err = r.try(ctx, b, reads)
@@ -302,7 +308,7 @@ func (r *reading) presentOnly(lock Locking) bool {
 func (r *reading) awaitPresent(ctx context.Context, reads []Read, before uint32) error {
 	probes, ks := make([]Read, len(reads)), make([][]byte, len(reads))
 	for i, k := range reads {
-		probes[i], ks[i] = Read{Key: k.Key, NoValue: true}, k.Key
+		probes[i], ks[i] = Read{Key: k.Key, Lock: Locking{Early: k.Lock.Early}, NoValue: true}, k.Key
 	}
 	if len(reads) > 1 { // the attempt may have locked the other keys
 		if err := r.t.unlockKeys(ctx, ks, before); err != nil {

@@ -26,6 +26,8 @@ type Options struct {
 	Session uint64
 	// ForClient says that a client may ask for the transaction's Number. Only such transactions count in DB.RunningAt.
 	ForClient bool
+	// KeepsPremises lets premises outlast their statement (VerifyKeys). This Txn itself must then commit its writes.
+	KeepsPremises bool
 	// AsOf, if set, is the timestamp of all reads. The transaction is then read-only.
 	AsOf hlc.Timestamp
 	// AnyReplica lets the nearest replica serve the reads at AsOf.
@@ -346,6 +348,7 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	t.buf.rollback(s.seq)
 	t.temp.rollback(t.opts.Temporary, s.seq)
 	t.claims = claimsUpTo(t.claims, s.seq)
+	t.locks.premises = slices.DeleteFunc(t.locks.premises, func(p kv.LockedKey) bool { return p.Seq > s.seq })
 	if t.meta.Seq == s.seq {
 		return nil
 	}
@@ -423,7 +426,7 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 		// The transaction keeps its id. Its locks stay, and intents of the earlier epoch are void.
 		t.abandonBulk()
 		t.buf.reset()
-		t.claims = claimsUpTo(t.claims, 0)
+		t.claims, t.locks.premises = claimsUpTo(t.claims, 0), nil
 		t.reads.reset()
 		for i := range t.locks.keys {
 			// Reads under these locks no longer count (I13).

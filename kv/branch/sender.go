@@ -51,6 +51,7 @@ func (s *Sender) Send(ctx context.Context, b *kv.Batch) error {
 	if found == nil || b.Inconsistent {
 		return s.Next.Send(ctx, b)
 	}
+	b.Early = false // a read of a branch has several steps
 	return s.send(ctx, found.top(), b)
 }
 

@@ -44,12 +44,17 @@ const (
 	StaleGaps Mutation = "stale-gaps"
 	// PassCommits lets scans ignore the latches of one-phase commits below their snapshots.
 	PassCommits Mutation = "pass-commits"
+	// IgnoreUndecided lets the next holder of a lock miss the commit that has released it early.
+	IgnoreUndecided Mutation = "ignore-undecided"
+	// TrustPremises lets a transaction rely on an undecided version without checking that its commit has succeeded. Random
+	// faults rarely hit this moment, so a scenario in spanlitetest/suite/testcluster detects it.
+	TrustPremises Mutation = "trust-premises"
 	// TrustStores accepts a store that lacks a start of its node, or a part of one.
 	TrustStores Mutation = "trust-stores"
 )
 
-// Mutations has all mutations.
+// Mutations has the mutations that the simulator detects.
 var Mutations = []Mutation{
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
-	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, StaleGaps, PassCommits, TrustStores,
+	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, StaleGaps, PassCommits, IgnoreUndecided, TrustStores,
 }

@@ -41,7 +41,7 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet bool, f
 		var guard *latch.Guard
 		if quiet {
 			var err error
-			if guard, err = r.latch(ctx, []latch.Latch{{Span: everything, Write: true}}, latch.Times{}); err != nil {
+			if guard, err = r.latch(ctx, []latch.Latch{{Span: everything, Write: true}}, nil); err != nil {
 				return nil, err
 			}
 		}
@@ -376,7 +376,7 @@ func (r *Replica) TransferLease(ctx context.Context, to keys.StoreID) error {
 	r.transferring.Store(true)
 	defer r.transferring.Store(false)
 	// No request may take or release a lock between the copy of the locks and the transfer.
-	guard, err := r.latch(ctx, []latch.Latch{{Span: everything, Write: true}}, latch.Times{})
+	guard, err := r.latch(ctx, []latch.Latch{{Span: everything, Write: true}}, nil)
 	if err != nil {
 		return err
 	}

@@ -68,6 +68,8 @@
 // Other writes keep their order with all reads. They can turn an intent into a version at a lower timestamp, and a scan of the row
 // cache could miss both.
 //
+// The commit of a hot row releases its latches before it is applied, and leaves undecided versions in their place (undecided.go).
+//
 // # Real time
 //
 // Leases are disjoint, and requests take effect in the order of their timestamps, whatever the clocks say. Clocks

@@ -28,6 +28,8 @@ type pending struct {
 	batch *storage.Batch
 	// bulk has the same writes as a sorted table, or is nil. The goroutine that swaps it out must ingest or discard it.
 	bulk atomic.Pointer[storage.BulkWrite]
+	// early is set if the command is an early commit, which owns its latches.
+	early *earlyCommit
 	// locks is command.locks.
 	locks []byte
 

@@ -22,6 +22,13 @@ type lostCommand struct {
 	id    uint64
 	term  raftgroup.Term
 	guard *latch.Guard
+	early *earlyCommit
+}
+
+// release lets requests for the keys of the command proceed.
+func (l lostCommand) release(r *Replica) {
+	r.release(l.guard)
+	l.early.end()
 }
 
 // propose proposes the request's writes and waits until this replica has applied them. A proposed command cannot be cancelled. So
@@ -47,7 +54,19 @@ func (r *Replica) propose(ctx context.Context, req *Request) error {
 	if moves := req.writes.Moves(); moves != nil {
 		c.writes, c.moves = moves, true
 	}
+	if p.early = req.early; p.early != nil {
+		p.early.guard, req.guard, p.proposal.Appended = req.guard, nil, p.early.appended
+	} else if req.Passes() {
+		invariant.Failf("replica: %s: a command follows an undecided version, but does not replace it", r.cfg.RangeID)
+	}
+	var began time.Time
+	if req.Batch.Early && req.Lease.Until != hlc.Max {
+		began = time.Now()
+	}
 	err := r.run(ctx, p, &c, req.Lease.Term, req.guard, nil)
+	if !began.IsZero() {
+		r.undecided.round.Store(int64(time.Since(began)))
+	}
 	p.bulk.Swap(nil).Discard()
 	if _, ambiguous := err.(*kv.AmbiguousError); ambiguous {
 		req.keep = true
@@ -70,7 +89,7 @@ func (ps *Pools) freePending(p *pending) {
 	if cap(p.buf) > 256<<10 {
 		p.buf = nil
 	}
-	p.proposal.Data = nil
+	p.proposal.Data, p.proposal.Appended, p.early = nil, nil, nil
 	p.batch, p.desc, p.right, p.rejected = nil, nil, nil, false
 	ps.pendings.Put(p)
 }
@@ -114,7 +133,7 @@ func (r *Replica) run(ctx context.Context, p *pending, c *command, term raftgrou
 	case *raftgroup.NotLeaderError:
 		return r.notLeaseholder(raftgroup.Lease{Term: e.Term, Leader: e.Leader})
 	case *raftgroup.AmbiguousError:
-		r.addLost(p.id, term, guard)
+		r.addLost(lostCommand{p.id, term, guard, p.early})
 		return &kv.AmbiguousError{Cause: e.Cause}
 	}
 	switch {
@@ -147,20 +166,20 @@ func (r *Replica) proposeAgain(ctx context.Context, p *pending, c *command, err 
 }
 
 // addLost records a command with an unknown outcome.
-func (r *Replica) addLost(id uint64, term raftgroup.Term, guard *latch.Guard) {
+func (r *Replica) addLost(c lostCommand) {
 	r.mu.Lock()
 	applied := false
 	for _, o := range r.mu.orphans {
-		applied = applied || o == id
+		applied = applied || o == c.id
 	}
 	if !applied {
-		r.mu.lost = append(r.mu.lost, lostCommand{id, term, guard})
+		r.mu.lost = append(r.mu.lost, c)
 		r.lostCount.Store(int32(len(r.mu.lost)))
 	}
 	r.mu.Unlock()
 	if applied {
-		r.release(guard)
-	} else if l := r.Lease(); l.Term != term {
+		c.release(r)
+	} else if l := r.Lease(); l.Term != c.term {
 		// The term ended before the command was recorded.
 		r.releaseLostBefore(l.Term)
 	}
@@ -173,7 +192,7 @@ func (r *Replica) releaseLost(id uint64) {
 	defer r.mu.Unlock()
 	for i := range r.mu.lost {
 		if r.mu.lost[i].id == id {
-			r.release(r.mu.lost[i].guard)
+			r.mu.lost[i].release(r)
 			r.mu.lost = append(r.mu.lost[:i], r.mu.lost[i+1:]...)
 			r.lostCount.Store(int32(len(r.mu.lost)))
 			return
@@ -193,7 +212,7 @@ func (r *Replica) releaseLostBefore(term raftgroup.Term) {
 	kept := r.mu.lost[:0]
 	for _, l := range r.mu.lost {
 		if l.term < term {
-			r.release(l.guard)
+			l.release(r)
 		} else {
 			kept = append(kept, l)
 		}

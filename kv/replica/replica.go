@@ -21,10 +21,11 @@ type Replica struct {
 	cfg Config
 	p   Participant
 
-	group   atomic.Pointer[groupBox]
-	desc    atomic.Pointer[kv.RangeDescriptor]
-	latches latch.Manager
-	tsc     atomic.Pointer[tscache.Cache]
+	group     atomic.Pointer[groupBox]
+	desc      atomic.Pointer[kv.RangeDescriptor]
+	latches   latch.Manager
+	undecided undecidedSet
+	tsc       atomic.Pointer[tscache.Cache]
 	// writeList is nil unless this replica has the lease and has recently been asked for its history.
 	writeList atomic.Pointer[writeList]
 	// watches is nil unless a kv.OpWatch has recently arrived. The list is immutable, and is replaced with mu held.

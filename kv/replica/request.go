@@ -59,6 +59,9 @@ type Request struct {
 	guard     *latch.Guard
 	keyBuf    []byte
 	trigger   []byte
+	// passed has the undecided versions for which the request has not waited. early is set by ReleaseEarly.
+	passed []*Undecided
+	early  *earlyCommit
 	// proposed is the size of the proposed writes in bytes.
 	proposed int
 	// keep says that a command in the log still refers to the request's memory.

@@ -119,14 +119,14 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 				return err
 			}
 		}
-		guard, err := r.latch(ctx, req.latches, req.times())
+		guard, err := r.latch(ctx, req.latches, req)
 		if err != nil {
 			return err
 		}
 		req.guard = guard
 		// While the request waited for its latches, the range may have been split or frozen, or the lease lost. With the latches
 		// held, this can no longer happen before the request is done.
-		if req.Lease, ok = r.lease(serve); !ok {
+		if req.Lease, ok = r.lease(serve); !ok || req.Passes() && req.passed[0].commit.term != req.Lease.Term {
 			r.unlatch(req)
 			continue
 		}
@@ -231,14 +231,14 @@ func (req *Request) resetWrites() {
 
 // latch acquires the request's latches. A command with an unknown outcome may hold latches for a long time. While there is one,
 // the wait is limited.
-func (r *Replica) latch(ctx context.Context, latches []latch.Latch, times latch.Times) (*latch.Guard, error) {
+func (r *Replica) latch(ctx context.Context, latches []latch.Latch, req *Request) (*latch.Guard, error) {
 	if r.lostCount.Load() == 0 {
-		return r.latches.Acquire(ctx, latches, times)
+		return r.acquire(ctx, latches, req)
 	}
 	start := time.Now()
 	bounded, cancel := context.WithTimeout(ctx, r.cfg.LeaseWait)
 	defer cancel()
-	g, err := r.latches.Acquire(bounded, latches, times)
+	g, err := r.acquire(bounded, latches, req)
 	if err != nil && ctx.Err() == nil {
 		err = &kv.UnavailableError{RangeID: r.cfg.RangeID, Waited: time.Since(start), Cause: errNoQuorum}
 	}
@@ -246,6 +246,8 @@ func (r *Replica) latch(ctx context.Context, latches []latch.Latch, times latch.
 }
 
 func (r *Replica) unlatch(req *Request) {
+	req.early.end()
+	req.early = nil
 	if req.guard != nil {
 		r.latches.Release(req.guard)
 		req.guard = nil

@@ -158,6 +158,7 @@ func (*memTxn) CheckMoved(context.Context, txn.Snapshot, []keys.Span, hlc.Timest
 	return nil
 }
 
+func (*memTxn) VerifyKeys(context.Context) error                   { return nil }
 func (*memTxn) VerifyClaims(context.Context) error                 { return nil }
 func (*memTxn) LockKey(context.Context, []byte, txn.Locking) error { return nil }
 func (*memTxn) UnlockSince(context.Context, uint32) error          { return nil }

@@ -204,7 +204,7 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	if len(ks) == 0 {
 		return nil
 	}
-	lock := txn.Locking{Strength: t.Strength, Wait: t.Wait, NoWrite: t.NoWrite}
+	lock := txn.Locking{Strength: t.Strength, Wait: t.Wait, NoWrite: t.NoWrite, Early: l.n.ForChange && l.r.writes.ReadEarly()}
 	var open []int // positions in l.held of the rows that remain to be locked
 	if t.Strength == kv.LockKeyShare && l.r.Txn.Isolation() != kv.Serializable {
 		var err error
@@ -343,7 +343,7 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 	}
 	// The row is already locked, so this reads its newest version.
 	var b *types.Batch
-	lock := txn.Locking{Strength: t.Strength, NoWrite: t.NoWrite}
+	lock := txn.Locking{Strength: t.Strength, NoWrite: t.NoWrite, Early: l.n.ForChange && l.r.writes.ReadEarly()}
 	err := l.r.AtSnapshot().GetMany(l.r.Ctx, [][]byte{key}, lock, func(_ int, value []byte, ts hlc.Timestamp) (err error) {
 		if value != nil {
 			d.Begin()

@@ -365,12 +365,14 @@ func (pt *Point) decode(st *PointState, value []byte) (err error) {
 // lockRow locks and decodes the row to change. It returns false if there is none, or if it does not satisfy the conditions. As in
 // PostgreSQL, such a row is neither locked nor waited for.
 func (pt *Point) lockRow(st *PointState) (bool, error) {
+	lock := pt.lock
+	lock.Early = !pt.xmin && st.r.writes.ReadEarly()
 	if len(pt.scan.Filter) > 0 {
-		if ok, err := pt.readOld(st, txn.Locking{}); !ok || err != nil {
+		if ok, err := pt.readOld(st, txn.Locking{Early: lock.Early}); !ok || err != nil {
 			return false, err
 		}
 	}
-	return pt.readOld(st, pt.lock)
+	return pt.readOld(st, lock)
 }
 
 // readOld reads the row into st.memory and st.in. It reports whether the row exists and satisfies the conditions.
@@ -378,6 +380,9 @@ func (pt *Point) readOld(st *PointState, lock txn.Locking) (bool, error) {
 	value, err := pt.read(st, lock)
 	if value == nil || err != nil {
 		return false, err
+	}
+	if lock == (txn.Locking{Early: true}) && rowenc.HasReferences(value) {
+		return pt.readOld(st, txn.Locking{}) // the large values of an old version may be gone in the snapshot
 	}
 	st.memory = longbytes.Append(st.memory[:0], value) // value is valid only until the next request
 	if err := pt.decode(st, st.memory); err != nil {
@@ -396,7 +401,7 @@ func (pt *Point) runWrite(st *PointState, sink Sink) (int64, error) {
 	}
 	if pt.event != catalog.TriggerInsert {
 		if ok, err := pt.lockRow(st); !ok || err != nil {
-			return 0, err
+			return 0, st.write.Skip(err)
 		}
 	}
 	returned, err := st.write.Change(st.key, st.memory, st.in)

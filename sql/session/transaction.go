@@ -164,14 +164,15 @@ func (s *State) openTxn() {
 	}
 	s.Txn.mayRead = false
 	s.Txn.KV = s.Node.DB.Begin(txn.Options{
-		Isolation:  s.Txn.Isolation,
-		Name:       s.Vars.ApplicationName,
-		Session:    s.ID,
-		ForClient:  true,
-		AsOf:       s.Txn.AsOf,
-		AnyReplica: s.Txn.AnyReplica,
-		Reserve:    s.reserveWrites,
-		Temporary:  s.Temp.store,
+		Isolation:     s.Txn.Isolation,
+		Name:          s.Vars.ApplicationName,
+		Session:       s.ID,
+		ForClient:     true,
+		KeepsPremises: true,
+		AsOf:          s.Txn.AsOf,
+		AnyReplica:    s.Txn.AnyReplica,
+		Reserve:       s.reserveWrites,
+		Temporary:     s.Temp.store,
 	})
 	if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {
 		_ = s.Txn.KV.Settle(s.Ctx, txn.ForLaterOutput) // the snapshot cannot move once the client has received results

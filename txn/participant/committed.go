@@ -155,7 +155,7 @@ func (p *Participant) committedAt(i *mvcc.Intent, now hlc.Timestamp) *kv.TxnMeta
 
 // cursor returns a cursor that reads committed intents as versions.
 func (p *Participant) cursor(req *replica.Request, r storage.Reader) (c *mvcc.Cursor) {
-	if e, ok := r.(*storage.Engine); ok && req.Cache != nil { // the request has latches
+	if e, ok := r.(*storage.Engine); ok && req.Cache != nil && !req.Passes() { // latches keep commits away
 		c = mvcc.NewCachedCursor(e)
 	} else {
 		c = mvcc.NewCursor(r)

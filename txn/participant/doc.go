@@ -30,7 +30,8 @@
 //
 // # Commit within one range
 //
-// There is no intent and no record, but one log entry. See onephase.go.
+// There is no intent and no record, but one log entry. See onephase.go. The locks of hot rows are released as soon as
+// this entry is in the log (early.go).
 //
 // # Intents and records
 //

@@ -69,6 +69,9 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 		if err = e.survey(); err == nil {
 			err = e.onePhase(end)
 		}
+		if err == nil {
+			e.maybeReleaseEarly()
+		}
 	} else {
 		if mixed(b) {
 			// Later operations must see the writes of earlier ones.
@@ -380,6 +383,10 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 	locking := o.Lock != kv.LockNone && e.b.Txn != nil
 	ts := e.req.ReadTS
 	if locking {
+		if v := e.req.Undecided(o.Key); v != nil && !invariant.Mutated(invariant.IgnoreUndecided) {
+			e.getUndecided(o, v)
+			return nil
+		}
 		ts = hlc.Max
 	}
 	e.readOptions(&e.st.get, ts)

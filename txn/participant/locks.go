@@ -119,7 +119,7 @@ func lockLost(key keys.Key, since hlc.Timestamp) error {
 // unchanged checks whether another transaction has written a locked key since it was read. Only writes that the lock should have
 // prevented count.
 func (e *evaluation) unchanged(l *kv.LockedKey) error {
-	n, err := e.c.Newest(l.Key)
+	n, err := e.newest(l.Key)
 	if err != nil {
 		return err
 	}

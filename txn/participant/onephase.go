@@ -103,6 +103,9 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 // checkWrite checks that a one-phase commit may write the key of operation i. It returns the newest version of this key.
 func (e *evaluation) checkWrite(i int, end *kv.EndTxn) (n mvcc.Newest, err error) {
 	t, o := e.b.Txn, &e.b.Ops[i]
+	if o.RefreshFrom != 0 || e.req.Undecided(o.Key) != nil {
+		return e.checkFollower(o)
+	}
 	if s := &e.st.locks[i]; s.Held && s.ReadKnown && !o.IfAbsent {
 		return newestUnder(s), nil
 	}

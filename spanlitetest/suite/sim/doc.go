@@ -10,12 +10,13 @@
 //	                           placement policies, hot spots that split ranges;
 //	                           in TestIdentity: copied and earlier disks, new addresses
 //
-//	             ──> clients   of eight workloads, at one isolation level
+//	             ──> clients   of nine workloads, at one isolation level
 //	                           lists      dependency cycles (G0 to G2)
 //	                           registers  linearizability of single rows
 //	                           bank       a sum that must not change, and an index
 //	                           groups     predicates (phantoms), acknowledged rows
 //	                           marks      sequential and monotonic reads on any nodes
+//	                           tickets    updates of a hot row, whose commits overlap
 //	                           stale      follower reads: consistent, recent, repeatable
 //	                           triangles  dependency cycles with commits in the past
 //	                           late       commits in the past spare the snapshots of follower reads

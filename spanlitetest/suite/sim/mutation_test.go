@@ -43,6 +43,7 @@ var mutants = map[invariant.Mutation]struct {
 	invariant.StaleRows:          {history.Serializable, []Fault{Split}},
 	invariant.StaleGaps:          {history.Serializable, []Fault{Split}},
 	invariant.PassCommits:        {history.Serializable, []Fault{SlowLink}},
+	invariant.IgnoreUndecided:    {history.ReadCommitted, []Fault{SlowLink}},
 	invariant.ForgetReplicas:     {history.Serializable, []Fault{Decommission}},
 	invariant.TrustStores:        {history.Serializable, []Fault{RollBack}},
 }

@@ -115,7 +115,7 @@ func Run(t *testing.T, cfg Config) *Result {
 	if cfg.Faults == nil {
 		cfg.Faults = AllFaults
 	}
-	r := &run{cfg: cfg, workloads: []workload{newLists("lists", listKeys), new(registers), new(bank), new(groups), new(marks), new(stale), newTriangles(), new(late)}}
+	r := &run{cfg: cfg, workloads: []workload{newLists("lists", listKeys), new(registers), new(bank), new(groups), new(marks), new(tickets), new(stale), newTriangles(), new(late)}}
 	if cfg.Scans {
 		r.workloads = []workload{new(scans), new(queue), new(search)}
 	}

@@ -49,7 +49,7 @@ type FastPaths struct {
 	// CachePostings lets searches exchange the lists of inverted indexes with Env.Postings.
 	CachePostings bool
 	// LateChecks lets an INSERT or a large COPY check its unique keys after it has written them.
-	// It also lets a large UPDATE or DELETE spill in the background.
+	// It also lets a large UPDATE or DELETE spill in the background, and an UPDATE follow an undecided commit (txn.Locking.Early).
 	LateChecks bool
 	// BlindWrites lets a commit write index entries without reading their keys (txn.Write.Blind).
 	BlindWrites bool

@@ -35,6 +35,7 @@ type Snapshots interface {
 type Writer interface {
 	Write(ctx context.Context, w txn.Write) error
 	VerifyClaims(ctx context.Context) error
+	VerifyKeys(ctx context.Context) error
 	Writes() int
 	WroteSince(key []byte, seq uint32) bool
 	XID() uint32

@@ -85,7 +85,7 @@ func (o *modifyOp) Execute() error {
 	defer o.stopPostponing()
 	err := o.end(o.eachPortion(o.changeRows))
 	if !o.root.w.bulk {
-		return err
+		return o.r.firstError(err)
 	}
 	if o.setBulk(false); err != nil && !o.r.survives(err) {
 		return err

@@ -40,6 +40,25 @@ func (r *State) mayClaim(n *plan.PInsert) bool {
 	return ok && !plan.OwnPhysTraits(n).Any(r.Plan.Effects())
 }
 
+// mayReadEarly reports whether the statement, which updates the table of w, may lock rows with txn.Locking.Early. Nothing that it
+// computes may survive a rollback. The caller also makes sure that the result waits for the commit, or does not depend on the values.
+func (r *State) mayReadEarly(w *plan.TableWrite) bool {
+	const reveals = expr.HasEffects | expr.MayWrite | expr.CallsUserCode | expr.ChecksDomain | expr.ReadsTables
+	return r.LateChecks && !r.Plan.Traits.Any(reveals) && len(r.Plan.CTEs) == 0 && len(w.Table.Triggers) == 0 && !w.Table.Partitioned()
+}
+
+// ReadEarly reports whether the statement is an UPDATE that may read its rows with txn.Locking.Early, and prepares it for this. Inside a
+// block, the answer to the client must not depend on the values of the rows.
+func (r *State) ReadEarly() bool {
+	n, ok := r.Plan.Root.(*plan.PUpdate)
+	if !ok || n.Parts != nil || n.KeyChanged || len(*r.Active) > 1 || !r.mayReadEarly(&n.TableWrite) {
+		return false
+	}
+	silent := n.Returning == nil && len(n.Checks)+len(n.RowChecks)+len(n.ViewChecks)+len(n.Exclusions) == 0
+	r.claimed = r.claimed || r.Last || silent
+	return r.Last || silent
+}
+
 // maybeCheckByIntent is called before each batch. The plan must have no other writes, because they could depend on a row that turns out
 // to be a duplicate.
 func (o *insertOp) maybeCheckByIntent() {
@@ -70,7 +89,7 @@ func (o *insertOp) finishKeys(err error) error {
 	return nil
 }
 
-// verifyClaims checks the keys that the statement has claimed.
+// verifyClaims checks the keys that the statement has claimed, and the premises of its early reads.
 func (r *State) verifyClaims() error {
 	if !r.claimed {
 		return nil
@@ -79,9 +98,9 @@ func (r *State) verifyClaims() error {
 }
 
 // firstError returns the unique violation of a claimed key if there is one, and err otherwise. With checkFirst, the statement would have
-// failed at that key before it reached the cause of err.
+// failed at that key before it reached the cause of err. Likewise, err must not reveal a premise that is lost.
 func (r *State) firstError(err error) error {
-	if !r.survives(err) {
+	if _, own := errors.AsType[*sqlstate.Error](err); !own {
 		return err
 	}
 	return cmp.Or(r.verifyClaims(), err)
@@ -99,6 +118,8 @@ func (r *State) finishClaims() error {
 	case !r.claimed:
 	case r.Last && !r.Deferred.Pending(): // the commit verifies them
 	case r.firing && !r.CatchesErrors && r.mayLeaveClaims(): // runQueues of the outermost statement does
+	case !r.Deferred.Pending():
+		return r.WithWrites().VerifyKeys(r.Ctx)
 	default:
 		return r.verifyClaims()
 	}

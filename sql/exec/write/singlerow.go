@@ -32,6 +32,14 @@ func NewSingleRow(r *State, n *plan.TableWrite, event catalog.TriggerType, set [
 // Start begins the statement, before the caller looks for the row.
 func (s *SingleRow) Start() error { return s.p.begin(s.event) }
 
+// Skip finishes a statement that changes no row, possibly because of err. Both may depend on an early read.
+func (s *SingleRow) Skip(err error) error {
+	if err != nil {
+		return s.p.r.firstError(err)
+	}
+	return s.p.r.verifyClaims()
+}
+
 // Change changes a locked row, or inserts a row, and finishes the statement. input is the row to which the assignments refer.
 // The result is that of RETURNING, or nil.
 func (s *SingleRow) Change(key, value []byte, input types.Row) (*types.Batch, error) {

@@ -97,7 +97,8 @@ type State struct {
 	// deferred is the number of events that the transaction had deferred before the statement. It is set only if the context is
 	// restricted.
 	deferred int
-	// keyCheck applies to the next inserted rows. claimed is set if the statement, or a trigger that it fires, may have claimed keys.
+	// keyCheck applies to the next inserted rows. claimed is set if the statement, or a trigger that it fires, may have claimed keys
+	// or read early.
 	keyCheck keyCheck
 	claimed  bool
 }

@@ -278,6 +278,9 @@ func (o *upserter) skip(to upsertTarget, hit *uniqueKey, value []byte) error {
 
 func (o *upserter) get(key []byte, lock txn.Locking) ([]byte, bool, error) {
 	if !o.r.prefetch.active() {
+		if n, ok := o.r.Plan.Root.(*plan.PInsert); ok && o.r.Last && lock.Strength == kv.LockNoKeyUpdate && o.r.mayReadEarly(&n.TableWrite) {
+			lock.Early, o.r.claimed = true, true
+		}
 		return o.r.WithWrites().Get(o.r.Ctx, key, lock)
 	}
 	if !o.r.prefetched(lock, key) {

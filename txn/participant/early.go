@@ -1,0 +1,62 @@
+package participant
+
+import (
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/mvcc"
+	"github.com/spanlite/spanlite/kv/replica"
+)
+
+// This file releases the locks of hot rows before their commits are durable. See "Hot rows" in txn/DESIGN.md.
+
+// maybeReleaseEarly makes an evaluated one-phase commit an early one if it has a hot row. A row is hot if others wait for its lock, or
+// if its previous commit was replicated only just now. In the second case, others may be waiting for the latch.
+func (e *evaluation) maybeReleaseEarly() {
+	if e.w == nil || !e.req.MayReleaseEarly() {
+		return
+	}
+	p, st, b := e.p, e.st, e.b
+	updates := func(i int) bool {
+		return b.Ops[i].Kind == kv.OpPut && st.locks[i].Held && st.newest[i].HasVersions && !st.newest[i].Deleted
+	}
+	hot, recent := e.req.Passes(), b.Txn.WriteTS.Add(-2*p.r.ReplicationTime())
+	for i := range st.newest {
+		hot = hot || updates(i) && (st.locks[i].Contended || st.newest[i].TS > recent)
+	}
+	if !hot {
+		return
+	}
+	t := *b.Txn
+	e.req.ReleaseEarly(t.WriteTS, updates, func(key keys.Key) { p.locks.ReleaseResolved(&t, keys.Span{Start: key}, p.r.Clock().Peek()) })
+}
+
+// getUndecided answers a locking read with an undecided version. The lock does not remember it, because it may be lost.
+func (e *evaluation) getUndecided(o *kv.Op, v *replica.Undecided) {
+	e.setValueIfRoom(o, mvcc.Result{Found: true, Value: v.Value, TS: v.TS})
+	o.Result = kv.Undecided
+	e.req.Cache.AddPoint(o.Key, max(e.req.ReadTS, o.TS), e.reader())
+}
+
+// newest returns the newest version of a latched key, which may be undecided.
+func (e *evaluation) newest(key keys.Key) (mvcc.Newest, error) {
+	if v := e.req.Undecided(key); v != nil {
+		return mvcc.Newest{TS: v.TS, HasVersions: true, Live: !v.Deleted, Deleted: v.Deleted}, nil
+	}
+	return e.c.Newest(key)
+}
+
+// checkFollower is checkWrite for a key with a premise or an undecided version. Neither is above the snapshot of REPEATABLE READ.
+func (e *evaluation) checkFollower(o *kv.Op) (n mvcc.Newest, err error) {
+	if err := e.checkIntent(o.Key); err != nil {
+		return n, e.overIntent(err)
+	}
+	switch n, err = e.newest(o.Key); {
+	case err != nil:
+	case o.IfAbsent && n.Live:
+		err = &kv.ConditionFailedError{}
+	case o.RefreshFrom != 0 && o.RefreshFrom != n.TS && !invariant.Mutated(invariant.TrustPremises):
+		err = lockLost(o.Key, n.TS)
+	}
+	return n, err
+}
