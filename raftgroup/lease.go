@@ -283,6 +283,7 @@ func (g *Group) receiveFortify(in *inbound) {
 // tick advances the timer of a group that is awake.
 func (g *Group) tick() {
 	g.sendNotices()
+	g.notices.race.restart()
 	if g.fortify.failover > 0 {
 		g.fortify.failover--
 		if g.fortify.failover == 0 {

@@ -57,6 +57,9 @@ func (g *Group) receive(in *inbound) {
 		if m.Reject && g.rejectsAcknowledged(&m) {
 			return
 		}
+		if !m.Reject && m.Term == g.term {
+			g.notices.race.acknowledged(g.members, m.From, m.Index)
+		}
 	case raftpb.MsgTimeoutNow:
 		if g.fortified() && m.From != uint64(g.fortify.mine.Leader) {
 			return
@@ -131,7 +134,7 @@ func (g *Group) send(m *raftpb.Message) {
 		// This leader may be able to send but not to receive. Its heartbeats would then keep the followers from replacing it.
 		return
 	}
-	out := outbound{group: g.id, from: g.self(), to: ReplicaID(m.To), kind: kindRaft, raft: m}
+	out := outbound{group: g.id, from: g.self(), to: ReplicaID(m.To), kind: kindRaft, raft: m, mayWait: g.mayWait(m)}
 	if err := g.h.cfg.Transport.Send(to.Store, transport.Raft, &out); err != nil && g.state == raft.StateLeader {
 		g.rn.ReportUnreachable(m.To)
 	}

@@ -12,12 +12,13 @@ import (
 //
 // This applies only to routine entries: nothing waits for the followers to apply them (Proposal.Routine).
 
-// notices is the state of held notices. It belongs to the goroutine that has the group's turn.
+// notices is the state of the messages that routine entries let wait. It belongs to the goroutine that has the group's turn.
 type notices struct {
 	// The entries after routineAfter, up to routineTo, are routine.
 	routineAfter, routineTo uint64
 	// held has at most one notice for each follower.
 	held []raftpb.Message
+	race race
 }
 
 // proposed notes a routine entry.

@@ -42,13 +42,17 @@ type fortifyMessage struct {
 
 // outbound is a message to another replica. The transport encodes it at once.
 type outbound struct {
-	group GroupID
-	from  Member
-	to    ReplicaID
-	kind  messageKind
-	raft  *raftpb.Message
-	fort  fortifyMessage
+	group   GroupID
+	from    Member
+	to      ReplicaID
+	kind    messageKind
+	raft    *raftpb.Message
+	fort    fortifyMessage
+	mayWait bool
 }
+
+// MayWait implements transport.Patient.
+func (o *outbound) MayWait() bool { return o.mayWait }
 
 // Size implements transport.Message.
 func (o *outbound) Size() int {

@@ -88,6 +88,8 @@ type peer struct {
 	mu     sync.Mutex
 	frame  []byte
 	signal chan struct{}
+	// timer calls wake for a frame of Patient messages. It is nil before the first one.
+	timer *time.Timer
 	// queued is len(frame). sending is the time at which the current frame was passed to gRPC, as Unix time in ns, or 0 if there
 	// is none.
 	queued, sending atomic.Int64
@@ -350,17 +352,34 @@ func (t *GRPC) Send(to keys.StoreID, class Class, m Message) error {
 		t.stats.dropped.Add(1)
 		return ErrQueueFull
 	}
-	if len(p.frame) == 0 {
+	first := len(p.frame) == 0
+	if first {
 		p.frame = appendFrameHeader(p.frame[:0], class, t.cfg.Store, to)
 	}
 	p.frame = appendMessage(p.frame, m)
 	p.queued.Store(int64(len(p.frame)))
 	t.stats.messages.Add(1)
+	switch patient, ok := m.(Patient); {
+	case !ok || !patient.MayWait() || len(p.frame) >= patientBytesMax:
+		p.wake()
+	case !first: // the first message has arranged for the frame to be sent
+	case p.timer == nil:
+		p.timer = time.AfterFunc(patience, p.wake)
+	default:
+		p.timer.Reset(patience)
+	}
+	return nil
+}
+
+// Patient messages wait for at most patience, and only while their frame is below patientBytesMax.
+const patience, patientBytesMax = 5 * time.Millisecond, 64 << 10
+
+// wake makes the pump send the frame.
+func (p *peer) wake() {
 	select {
 	case p.signal <- struct{}{}:
 	default:
 	}
-	return nil
 }
 
 // pump sends the queued messages for one store and class.
@@ -384,6 +403,9 @@ func (t *GRPC) pump(p *peer, to keys.StoreID, class Class) {
 		frame := p.frame
 		p.frame = spare[:0]
 		p.queued.Store(0)
+		if p.timer != nil {
+			p.timer.Stop()
+		}
 		p.mu.Unlock()
 		spare = frame
 		if len(frame) == 0 {

@@ -3,6 +3,7 @@ package transport
 import (
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -47,4 +48,30 @@ func TestSilentPeerTakesBoundedMemory(t *testing.T) {
 	// Heartbeats have their own queue and connection.
 	require.NoError(t, tr.Send(2, Liveness, block(100)))
 	require.NoError(t, tr.Close())
+}
+
+type patientBlock struct{ block }
+
+func (patientBlock) MayWait() bool { return true }
+
+// TestPatientMessagesShareFrames counts the frames that leave the queue, in virtual time. The store has no address, so each is lost.
+func TestPatientMessagesShareFrames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tr := NewGRPC(GRPCConfig{Store: 1, Ticket: always("c"), Resolve: func(keys.StoreID) (string, bool) { return "", false }})
+		defer tr.Close()
+		framesAfter := func(m Message) int64 {
+			require.NoError(t, tr.Send(2, Raft, m))
+			synctest.Wait()
+			return tr.Stats().FramesLost
+		}
+		for range 5 {
+			require.Zero(t, framesAfter(patientBlock{10}))
+			time.Sleep(patience / 5)
+		}
+		synctest.Wait()
+		require.EqualValues(t, 1, framesAfter(patientBlock{10}), "the time is over")
+		require.EqualValues(t, 2, framesAfter(block(10)), "another message takes it along")
+		require.EqualValues(t, 3, framesAfter(patientBlock{patientBytesMax}))
+		require.Zero(t, tr.Stats().QueuedBytes)
+	})
 }

@@ -7,7 +7,7 @@
 // # Frame
 //
 // While a frame is being sent, further messages for the same store and class wait in a queue. They travel together in the next
-// frame. There is no delay timer. All numbers are little-endian.
+// frame. Only a Patient message waits for a timer. All numbers are little-endian.
 //
 //	 0         1        2        4       8      12        20
 //	+---------+--------+--------+-------+------+---------+----------------------
@@ -61,6 +61,13 @@ type Message interface {
 	Size() int
 	// AppendTo appends the encoded message to dst.
 	AppendTo(dst []byte) []byte
+}
+
+// Patient is a Message that may wait some milliseconds for others with which it can share a frame. It keeps its place in the order.
+type Patient interface {
+	Message
+	// MayWait reports whether this is permitted.
+	MayWait() bool
 }
 
 // Transport connects one store with the others.
