@@ -12,6 +12,14 @@ import (
 // commitsKept is the size of the commit log. It covers the last seconds of a busy gateway.
 const commitsKept = 1024
 
+// commitLog has the recent commits of a node. It is divided by timestamp, so that sessions rarely need the same lock.
+type commitLog [16]Ring[committedTxn]
+
+// at returns the part for a timestamp. The multiplication mixes its bits.
+func (l *commitLog) at(ts hlc.Timestamp) *Ring[committedTxn] {
+	return &l[uint64(ts)*0x9e3779b97f4a7c15>>60]
+}
+
 type committedTxn struct {
 	ts   hlc.Timestamp
 	info TxnInfo
@@ -27,7 +35,7 @@ func (r *Recorder) NoteCommit(ts hlc.Timestamp) {
 	if len(query) == activityQueryBytesMax {
 		query = strings.Clone(query) // do not keep the rest of a large text in memory
 	}
-	r.node.commits.Add(committedTxn{ts, TxnInfo{
+	r.node.commits.at(ts).Add(committedTxn{ts, TxnInfo{
 		Node: s.Node.ID, PID: s.Args.PID, User: s.Args.User, UserID: s.LoginUserID, Application: s.Vars.ApplicationName,
 		State: "committed", Query: query, Started: s.Txn.Started,
 	}})
@@ -44,7 +52,7 @@ func endsBlock(query string) bool {
 
 // Committer returns the transaction of this node that committed at ts, or nil if it is not in the log.
 func (n *Node) Committer(ts hlc.Timestamp) *TxnInfo {
-	c := n.commits.Find(func(c *committedTxn) bool { return c.ts == ts })
+	c := n.commits.at(ts).Find(func(c *committedTxn) bool { return c.ts == ts })
 	if c == nil || ts == 0 {
 		return nil
 	}

@@ -47,14 +47,17 @@ type Node struct {
 	statements *statementRegistry
 	// conflicts and commits are the most recent ones of this node's clients.
 	conflicts Ring[ConflictInfo]
-	commits   Ring[committedTxn]
+	commits   commitLog
 	lockWatch *lockWatch
 }
 
 // NewNode returns a Node. The caller must call Close.
 func NewNode(cfg Config) *Node {
 	n := &Node{cfg: cfg, statements: newStatementRegistry(), lockWatch: newLockWatch(cfg.Cluster)}
-	n.conflicts.Capacity, n.commits.Capacity = conflictsKept, commitsKept
+	n.conflicts.Capacity = conflictsKept
+	for i := range n.commits {
+		n.commits[i].Capacity = commitsKept / len(n.commits)
+	}
 	return n
 }
 

@@ -26,12 +26,30 @@ type planKey struct {
 // size returns the estimated memory of the key's plan. The minimum limits the number of plans to planCacheSize.
 func (k planKey) size() int64 { return max(session.PreparedSize(k.text), planCacheBytes/planCacheSize) }
 
+func (k planKey) hash() uint64 { return k.hashWith(maphash.String(cacheSeed, k.text)) }
+
+// hashWith returns the hash of the key, given that of its text.
+func (k planKey) hashWith(text uint64) uint64 {
+	k.text = ""
+	return text ^ maphash.Comparable(cacheSeed, k)
+}
+
 // planCache contains recent plans by text.
 type planCache struct {
 	boundedMap[planKey, *Plan]
 	// recent has statements that get a shared plan if they come again (Planner.Shared).
 	recent recentKeys
 	puts   atomic.Uint64
+}
+
+// getText is like get for k with the given text. It allocates nothing.
+func (c *planCache) getText(k planKey, text []byte) *Plan {
+	for _, e := range c.bucket(k.hashWith(maphash.Bytes(cacheSeed, text))) {
+		if k.text = e.key.text; k == e.key && k.text == string(text) {
+			return e.value
+		}
+	}
+	return nil
 }
 
 // planSweepPuts is the number of new plans after which those of dropped databases are removed.
@@ -63,69 +81,92 @@ type recentKeys [planCacheSize]atomic.Uint64
 
 // seenBefore remembers a key, and reports whether it was remembered already.
 func (r *recentKeys) seenBefore(key string) bool {
-	hash := maphash.String(recentKeysSeed, key)
+	hash := maphash.String(cacheSeed, key)
 	return r[hash%planCacheSize].Swap(hash) == hash
 }
 
-var recentKeysSeed = maphash.MakeSeed()
+var cacheSeed = maphash.MakeSeed()
 
 // boundedMap is a cache with a limit on its memory. When it is full, it removes arbitrary entries. With thousands of
-// entries, this is nearly as good as the best policy, and a hit needs no bookkeeping. It is safe for concurrent use.
-type boundedMap[K sizedKey, V any] struct {
-	mu    sync.RWMutex
-	m     map[K]sized[V]
+// entries, this is nearly as good as the best policy, and a hit needs no bookkeeping. It is safe for concurrent use. Readers take no lock.
+type boundedMap[K cacheKey, V any] struct {
+	// buckets has the entries by the hashes of their keys. A list never changes, but is replaced with mu held.
+	buckets [planCacheSize]atomic.Pointer[[]*cacheEntry[K, V]]
+
+	mu    sync.Mutex
 	bytes int64
+	// victim is the bucket that was last emptied to make room.
+	victim int
 }
 
-// sizedKey is the key of a boundedMap.
-type sizedKey interface {
+// cacheKey is the key of a boundedMap.
+type cacheKey interface {
 	comparable
+	hash() uint64
 	// size returns the estimated memory of the key's entry.
 	size() int64
 }
 
-// sized is a value with the size of its entry, which is costly to compute.
-type sized[V any] struct {
+// cacheEntry is an entry with its size, which is costly to compute.
+type cacheEntry[K cacheKey, V any] struct {
+	key   K
 	value V
 	size  int64
 }
 
+// bucket returns the entries whose keys may have a hash.
+func (c *boundedMap[K, V]) bucket(hash uint64) []*cacheEntry[K, V] {
+	if list := c.buckets[hash%planCacheSize].Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
 // get returns the value of a key, or the zero value.
-func (c *boundedMap[K, V]) get(k K) V {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.m[k].value
+func (c *boundedMap[K, V]) get(k K) (v V) {
+	for _, e := range c.bucket(k.hash()) {
+		if e.key == k {
+			return e.value
+		}
+	}
+	return v
 }
 
 // put sets the value of a key. It removes other entries until all fit into bytesMax.
 func (c *boundedMap[K, V]) put(k K, v V, bytesMax int64) {
-	size := k.size()
+	e, at := &cacheEntry[K, V]{k, v, k.size()}, k.hash()%planCacheSize
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.m == nil {
-		c.m = map[K]sized[V]{}
+	if i := slices.IndexFunc(c.bucket(at), func(old *cacheEntry[K, V]) bool { return old.key == k }); i >= 0 {
+		list := slices.Clone(c.bucket(at))
+		list[i] = e
+		c.buckets[at].Store(&list)
+		return
 	}
-	if _, ok := c.m[k]; !ok {
-		c.bytes += size
-		for old, e := range c.m {
-			if c.bytes <= bytesMax {
-				break
-			}
-			c.bytes -= e.size
-			delete(c.m, old)
-		}
+	for c.bytes > 0 && c.bytes+e.size > bytesMax {
+		c.victim = (c.victim + 1) % planCacheSize
+		c.removeLocked(c.victim, func(K) bool { return true })
 	}
-	c.m[k] = sized[V]{v, size}
+	c.bytes += e.size
+	c.buckets[at].Store(new(append(slices.Clip(c.bucket(at)), e)))
 }
 
 // removeFunc removes the entries for whose key unused returns true.
 func (c *boundedMap[K, V]) removeFunc(unused func(K) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for k, e := range c.m {
-		if unused(k) {
+	for at := range c.buckets {
+		c.removeLocked(at, unused)
+	}
+}
+
+// removeLocked is like removeFunc for one bucket.
+func (c *boundedMap[K, V]) removeLocked(at int, unused func(K) bool) {
+	for i, e := range slices.Backward(c.bucket(uint64(at))) {
+		if unused(e.key) {
+			list := c.bucket(uint64(at))
+			c.buckets[at].Store(new(slices.Concat(list[:i], list[i+1:])))
 			c.bytes -= e.size
-			delete(c.m, k)
 		}
 	}
 }
@@ -143,6 +184,8 @@ type syntaxCache struct {
 
 // syntaxKey has the user, so that the speed of parsing does not show which texts other users have sent.
 type syntaxKey struct{ user, text string }
+
+func (k syntaxKey) hash() uint64 { return maphash.Comparable(cacheSeed, k) }
 
 // syntaxCacheBytes limits the estimated memory of a syntaxCache.
 const syntaxCacheBytes = 16 << 20

@@ -41,10 +41,28 @@ func TestSyntaxCacheIsBounded(t *testing.T) {
 		require.True(t, isShared(t, &c, fmt.Sprint("SELECT ", i, strings.Repeat(",1", 1000)), "ann", "ann", "ann"))
 	}
 	var bytes int64
-	for k := range c.trees.m {
-		bytes += k.size()
-	}
+	kept := 0
+	c.trees.removeFunc(func(k syntaxKey) bool {
+		bytes, kept = bytes+k.size(), kept+1
+		return false
+	})
 	require.Equal(t, bytes, c.trees.bytes)
 	require.LessOrEqual(t, bytes, int64(syntaxCacheBytes))
-	require.Less(t, len(c.trees.m), texts)
+	require.Less(t, kept, texts)
+}
+
+// TestPlanCacheHitTakesNoLock reads the cache while its mutex is held.
+func TestPlanCacheHitTakesNoLock(t *testing.T) {
+	var c planCache
+	text, p := []byte(strings.Repeat("SELECT ", 20)), new(Plan)
+	key := planKey{text: string(text), user: "ann"}
+	c.put(key, new(Plan), nil)
+	c.put(key, p, nil)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	require.Equal(t, key.size(), c.bytes)
+	require.Same(t, p, c.get(key))
+	require.Same(t, p, c.getText(planKey{user: "ann"}, text))
+	require.Nil(t, c.getText(planKey{user: "bob"}, text))
+	require.Zero(t, testing.AllocsPerRun(10, func() { c.get(key); c.getText(key, text) }))
 }

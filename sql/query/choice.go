@@ -2,6 +2,7 @@ package query
 
 import (
 	"cmp"
+	"hash/maphash"
 	"maps"
 	"strings"
 
@@ -100,7 +101,8 @@ type variantKey struct {
 	bytes int64
 }
 
-func (k variantKey) size() int64 { return k.bytes }
+func (k variantKey) hash() uint64 { return maphash.Comparable(cacheSeed, k) }
+func (k variantKey) size() int64  { return k.bytes }
 
 // variantCacheBytes limits the memory of the variants of a node.
 const variantCacheBytes = 32 << 20

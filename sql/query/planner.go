@@ -515,9 +515,7 @@ func (pl *Planner) Shared(text string) *Plan {
 	pl.state.UseRole() // the statement has not begun yet
 	n := &pl.normalizer
 	path := pl.pathKey()
-	pl.node.plans.mu.RLock() // a call of get would allocate the text of the key
-	c := pl.node.plans.m[planKey{text: string(n.Key), path: path, user: pl.state.User, database: uint32(pl.state.Database), temp: uint32(pl.state.Temp.Schema)}].value
-	pl.node.plans.mu.RUnlock()
+	c := pl.node.plans.getText(planKey{path: path, user: pl.state.User, database: uint32(pl.state.Database), temp: uint32(pl.state.Temp.Schema)}, n.Key)
 	if c != nil && pl.Fresh(c) {
 		if c.point == nil {
 			return nil

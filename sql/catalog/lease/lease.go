@@ -145,9 +145,8 @@ type Source struct {
 	// counter is the value of counterKey when the snapshot was read.
 	counter atomic.Int64
 
-	mu sync.Mutex
-	// renewed is closed and replaced whenever the lease has been extended. mu protects it.
-	renewed chan struct{}
+	// renewed is closed and replaced whenever the lease has been extended.
+	renewed atomic.Pointer[chan struct{}]
 	// Sending to renewNow starts a renewal immediately.
 	renewNow chan struct{}
 
@@ -173,9 +172,10 @@ func Open(ctx context.Context, cfg Config) (*Source, error) {
 	}
 	s := &Source{
 		cfg: cfg, turn: make(chan struct{}, 1), renewal: make(chan struct{}, 1),
-		renewed: make(chan struct{}), renewNow: make(chan struct{}, 1),
+		renewNow: make(chan struct{}, 1),
 	}
 	s.term.Store(&term{})
+	s.renewed.Store(new(make(chan struct{})))
 	if err := cfg.DB.Run(ctx, catalog.Bootstrap); err != nil {
 		return nil, fmt.Errorf("create the catalog: %w", err)
 	}
@@ -392,9 +392,7 @@ func (s *Source) check(until hlc.Timestamp) error {
 func (s *Source) Await(ctx context.Context) (deadline hlc.Timestamp, err error) {
 	var timeout <-chan time.Time
 	for {
-		s.mu.Lock()
-		renewed := s.renewed
-		s.mu.Unlock()
+		renewed := *s.renewed.Load()
 		until := s.term.Load().until()
 		if until == hlc.Max {
 			return 0, nil
@@ -671,10 +669,7 @@ func (s *Source) lasts(t *term, g Guarantee, r *row) bool {
 // extend sets the node's lease and wakes the goroutines that wait for it.
 func (s *Source) extend(t *term) {
 	s.term.Store(t)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	close(s.renewed)
-	s.renewed = make(chan struct{})
+	close(*s.renewed.Swap(new(make(chan struct{}))))
 }
 
 func leaseKey(n keys.NodeID) keys.Key { return catalog.SystemKey(catalog.SysLeases, uint64(n)) }
