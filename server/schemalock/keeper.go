@@ -34,8 +34,10 @@ func (m *Manager) handleLock(ctx context.Context, req lockRequest) (lockReply, e
 		return lockReply{Starting: true}, nil
 	}
 	k := m.keep(m.catalog, req.lockID)
-	if err := m.catalog.Refresh(ctx); err != nil {
-		return lockReply{}, err
+	if t := tableIn(m.catalog, req.Table); t == nil || t.Version != req.Version {
+		if err := m.catalog.Refresh(ctx); err != nil {
+			return lockReply{}, err
+		}
 	}
 	k.lockTable(m.catalog)
 	wait := drainWait

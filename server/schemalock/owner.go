@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -34,6 +32,8 @@ const (
 // lockRequest is the request of callLock.
 type lockRequest struct {
 	lockID
+	// Version is the newest version of the table. The owner knows it, because it has locked the descriptor.
+	Version uint32 `json:"version,omitempty"`
 	// Siblings has the siblings of the transaction (kv.TxnMeta).
 	Siblings []kv.TxnID `json:"siblings,omitempty"`
 	NoWait   bool       `json:"no_wait,omitempty"`
@@ -57,19 +57,37 @@ type lockReply struct {
 // SchemaLock implements change.Peers.
 func (m *Manager) SchemaLock(ctx context.Context, req change.SchemaLockRequest) (func(context.Context), error) {
 	id := m.locks.take(&req, m.cfg.Node, m.cfg.Clock.Physical())
-	targets, err := m.CatalogUsers(ctx, m.catalog)
-	lift := func(ctx context.Context) { m.liftEverywhere(ctx, id, targets) }
-	if err != nil {
-		return lift, cmp.Or(context.Cause(ctx), err)
-	}
 	request := lockRequest{lockID: id, Siblings: req.Holder.Siblings, NoWait: req.NoWait, Pause: req.Pause, Yields: req.Yields}
+	if t := tableIn(m.catalog, req.Table); t != nil {
+		request.Version = t.Version
+	}
 	began := time.Now()
 	givesUp := func() bool { return req.NoWait || req.Pause > 0 && time.Since(began) >= req.Pause }
-	var waits []func(context.Context) error
-	for _, to := range targets {
-		waits = append(waits, func(ctx context.Context) error { return m.drainedAt(ctx, to, req.Table, callLock, request, givesUp) })
+	targets, err := m.atAllUsers(ctx, req, func(ctx context.Context, to keys.NodeID) error {
+		return m.drainedAt(ctx, to, req.Table, callLock, request, givesUp)
+	})
+	return func(ctx context.Context) { m.liftEverywhere(ctx, id, targets) }, err
+}
+
+// atAllUsers calls f for all CatalogUsers, as in req.AwaitAll, and returns them. The live nodes do not wait for the list of leases.
+func (m *Manager) atAllUsers(ctx context.Context, req change.SchemaLockRequest, f func(context.Context, keys.NodeID) error) ([]keys.NodeID, error) {
+	calls := func(nodes []keys.NodeID) (waits []func(context.Context) error) {
+		for _, to := range nodes {
+			waits = append(waits, func(ctx context.Context) error { return f(ctx, to) })
+		}
+		return waits
 	}
-	return lift, req.AwaitAll(ctx, waits...)
+	live := m.cfg.AddLive(nil)
+	var others []keys.NodeID
+	err := req.AwaitAll(ctx, append(calls(live), func(ctx context.Context) error {
+		users, err := m.CatalogUsers(ctx, m.catalog)
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+		others = slices.DeleteFunc(users, func(n keys.NodeID) bool { return slices.Contains(live, n) })
+		return req.AwaitAll(ctx, calls(others)...)
+	})...)
+	return append(live, others...), err
 }
 
 // maybeUses reports whether a node that could not be reached may still use the catalog. A node cannot if its catalog lease has
@@ -113,43 +131,17 @@ func (m *Manager) waiter(req drainRequest) catalog.Waiter {
 
 // Drain implements change.Peers.
 func (m *Manager) Drain(ctx context.Context, users catalog.Users, w catalog.Waiter) error {
-	targets, err := m.CatalogUsers(ctx, m.catalog)
-	if err != nil {
-		return cmp.Or(context.Cause(ctx), err)
-	}
 	request := m.drainRequest(users, w)
-	group, ctx := errgroup.WithContext(ctx)
-	for _, to := range targets {
-		group.Go(func() error {
-			return m.drainedAt(ctx, to, users.Table, callDrained, request, func() bool { return false })
-		})
-	}
-	return group.Wait()
+	_, err := m.atAllUsers(ctx, change.SchemaLockRequest{}, func(ctx context.Context, to keys.NodeID) error {
+		return m.drainedAt(ctx, to, users.Table, callDrained, request, func() bool { return false })
+	})
+	return err
 }
 
 // TakeUp implements change.Peers. It makes the calls of Drain, because each node reads the new catalog before it answers them. No
-// table has the ID 0, so the nodes do not wait for transactions. The calls of the live nodes do not wait for the list of leases.
+// table has the ID 0, so the nodes do not wait for transactions.
 func (m *Manager) TakeUp(ctx context.Context) error {
-	group, ctx := errgroup.WithContext(ctx)
-	call := func(to keys.NodeID) {
-		group.Go(func() error {
-			return m.drainedAt(ctx, to, 0, callDrained, drainRequest{}, func() bool { return false })
-		})
-	}
-	live := m.cfg.AddLive(nil)
-	for _, to := range live {
-		call(to)
-	}
-	group.Go(func() error {
-		users, err := m.CatalogUsers(ctx, m.catalog)
-		for _, to := range users {
-			if !slices.Contains(live, to) {
-				call(to)
-			}
-		}
-		return err
-	})
-	return group.Wait()
+	return m.Drain(ctx, catalog.Users{}, catalog.Waiter{})
 }
 
 // drainedAt repeats a call to a node until the node answers that the users of the table have ended, or until the node can no longer

@@ -39,8 +39,8 @@ const (
 // idBlock has the IDs that a transaction has allocated ahead.
 type idBlock struct {
 	next, end ID
-	// used is the number of IDs that NewID has returned.
-	used int
+	// used is the number of IDs that NewID has returned. The transaction will need at least expected of them.
+	used, expected int
 	// temporary is set by UseTempIDs.
 	temporary bool
 }
@@ -57,6 +57,7 @@ func (c *Collection) NewID(ctx context.Context) (ID, error) {
 		if b.used >= exactIDs {
 			n = b.used / 8
 		}
+		n = max(n, b.expected-b.used)
 		first, err := c.AllocateIDs(ctx, n)
 		if err != nil {
 			return 0, err

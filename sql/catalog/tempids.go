@@ -43,6 +43,13 @@ func NewTempIDs(node keys.NodeID) *TempIDs { return &TempIDs{node: node, turn: m
 // UseTempIDs makes NewID take its IDs from TempSession.IDs, until the transaction locks a shared descriptor for a change.
 func (t Temps) UseTempIDs() { t.c.ids.temporary = t.c.Path.Session != nil }
 
+// ExpectIDs says that at least n calls of NewID follow. Unless their IDs are temporary, they share one request.
+func (t Temps) ExpectIDs(n int) {
+	if b := &t.c.ids; !b.temporary {
+		b.expected = max(b.expected, b.used+n)
+	}
+}
+
 func (b *TempIDs) take(ctx context.Context, c *Collection) (ID, error) {
 	select {
 	case b.turn <- struct{}{}:

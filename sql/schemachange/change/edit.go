@@ -53,6 +53,7 @@ func (x *Txn) PutNew(d catalog.Descriptor) error {
 
 // NewIDs sets each of its arguments to a new OID.
 func (x *Txn) NewIDs(ids ...*catalog.ID) (err error) {
+	x.Catalog.Temps().ExpectIDs(len(ids))
 	for _, id := range ids {
 		if *id, err = x.NewID(); err != nil {
 			return err

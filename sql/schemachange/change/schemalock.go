@@ -191,7 +191,7 @@ func (x *Txn) attempt(requests []lockRequest, timeout time.Duration) (at int, er
 		return err
 	}
 	read := func(r *lockRequest) error {
-		if e.Config.Source.Sole(x.Ctx) && x.Catalog.ByID(r.Table) != nil {
+		if x.Catalog.ByID(r.Table) != nil {
 			return nil // the catalog snapshot has had the newest version since lockDescriptor
 		}
 		return x.lockForChange(*r)

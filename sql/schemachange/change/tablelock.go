@@ -351,9 +351,16 @@ func (e *Node) drain(ctx context.Context, users catalog.Users, prepared catalog.
 	if e.Config.Peers != nil {
 		waits = append(waits, func(ctx context.Context) error { return e.Config.Peers.Drain(ctx, users, w) })
 	}
+	awaitPrepared := func(ctx context.Context) error {
+		return catalog.AwaitPrepared(ctx, e.Config.DB, t.ID, prepared, users.Below)
+	}
+	if users.BeganBy != 0 {
+		// The present users need not be exact: a caller that relies on their end also takes a lock. So the waits share their round trip.
+		return causeOf(ctx, SchemaLockRequest{}.AwaitAll(ctx, append(waits, awaitPrepared)...))
+	}
 	err := SchemaLockRequest{}.AwaitAll(ctx, waits...)
 	if err == nil {
-		err = catalog.AwaitPrepared(ctx, e.Config.DB, t.ID, prepared, users.Below)
+		err = awaitPrepared(ctx)
 	}
 	return causeOf(ctx, err)
 }

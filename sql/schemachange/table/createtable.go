@@ -39,6 +39,7 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 			return err
 		}
 	}
+	x.Catalog.Temps().ExpectIDs(idsOf(stmt))
 	t, err := New(x, stmt.Name.Name, schema)
 	if err != nil {
 		return err
@@ -116,6 +117,33 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 		return err
 	}
 	return joinParents(x, t, t.InheritsFrom)
+}
+
+// constraintIDs has the number of IDs that a constraint usually needs, with its index or sequence, and without an implied NOT NULL.
+var constraintIDs = map[ast.ConstraintKind]int{
+	ast.ConstraintDefault: 1, ast.ConstraintGenerated: 1, ast.ConstraintCheck: 1, ast.ConstraintForeignKey: 1,
+	ast.ConstraintIdentity: 2, ast.ConstraintUnique: 2, ast.ConstraintPrimaryKey: 2, ast.ConstraintExclude: 2,
+}
+
+// idsOf estimates the IDs of a new table. Too few cost another request, and too many stay unused.
+func idsOf(stmt *ast.CreateTable) int {
+	n := 3 // the table, its row type and the array of this type
+	for _, el := range stmt.Elements {
+		switch el := el.(type) {
+		case *ast.ColumnDef:
+			notNull := 0
+			for _, k := range el.Constraints {
+				n += constraintIDs[k.Kind]
+				if k.Kind == ast.ConstraintNotNull || k.Kind == ast.ConstraintPrimaryKey {
+					notNull = 1
+				}
+			}
+			n += notNull
+		case *ast.TableConstraint:
+			n += constraintIDs[el.Kind]
+		}
+	}
+	return n
 }
 
 // New returns a table without columns.
