@@ -30,6 +30,9 @@ type Header struct {
 	RangeID keys.RangeID
 	// RangeGeneration is the generation of the range descriptor that was used for routing. kv/dist sets it.
 	RangeGeneration uint64
+	// Ranges is set if the batch has parts for several ranges of one store. If they are one-phase commits, they are a joint commit.
+	// Otherwise they are independent. kv/dist sets it.
+	Ranges []RangePart
 
 	// Txn is nil for a non-transactional batch. Send may move Txn.WriteTS forward; see TxnMeta.
 	Txn *TxnMeta
@@ -254,6 +257,9 @@ type EndTxn struct {
 	// transaction can commit directly, without intents and a record. If the batch spans ranges, kv/dist returns a
 	// CrossRangeError, and the coordinator commits with intents.
 	OnePhase bool
+	// Joint makes a one-phase commit a joint commit, in several ranges of one store (txn/DESIGN.md). If this is not possible, the error
+	// is a CrossRangeError, whose Within is set if only Locks prevent it. After a success, InFlight has the keys of the receipts.
+	Joint bool
 	// Prepare sets the record to PREPARED instead of COMMITTED. A later request commits or aborts the transaction, at the same
 	// timestamp.
 	Prepare bool
@@ -269,7 +275,7 @@ type EndTxn struct {
 	// record and used to resolve the intents.
 	Intents []keys.Span
 	// InFlight has the writes that are sent at the same time as this request. A commit with such writes sets the record to
-	// STAGING (parallel commit).
+	// STAGING (parallel commit). A part of a joint commit has the key of its receipt here, and the part with the anchor has all of them.
 	InFlight []InFlightWrite
 	// SentAt is the coordinator's time when it sent this attempt to commit. The range refuses the attempt with a StaleCommitError
 	// in two cases: if it has answered an OpQueryOutcome for this transaction after SentAt, or if its lease began after SentAt

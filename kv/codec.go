@@ -18,6 +18,7 @@ import (
 //	flags: bit 0 a transaction follows, bit 1 inconsistent, bit 2 the reply shall have the lock waits, bit 3 fresh,
 //	bit 4 any replica, bit 5 a trace parent follows, bit 6 pinned, bit 7 early
 //	trace parent: the ID of the trace, 16 bytes, and that of the span, 8 bytes
+//	after the ops: the number of parts u8, and the rangeID u64 and op count u32 of each
 //
 //	Op:
 //	+---------+---------+------------+----------------------------------------+
@@ -29,7 +30,7 @@ import (
 //	| ver u8 | 0 u8 | now u64| observed u64| readTS u64| txnReadTS u64| txnWriteTS u64   | limit u64| op results ...   |
 //	+--------+------+--------+-------------+-----------+--------------+------------------+----------+------------------+
 //	(txnReadTS, txnWriteTS and limit are zero without a transaction. If the batch is traced, the number of its lock
-//	waits, u64, precedes the results.)
+//	waits, u64, precedes the results. They are followed by a u8 for each part, which is 1 if it was refused.)
 //
 //	Op result: fields u32, then the fields whose bit is set, low first.
 //
@@ -163,7 +164,7 @@ func (c Codec) AppendBatch(dst []byte, b *Batch) []byte {
 	for i := range b.Ops {
 		dst = appendOp(dst, &b.Ops[i])
 	}
-	return dst
+	return appendRangeParts(dst, b.Ranges)
 }
 
 // DecodeBatch decodes src into b. Byte slices in b refer to src. It reuses the memory of b.Ops and of the Rows in it. Each OpScan
@@ -218,6 +219,7 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 			return r.err
 		}
 	}
+	b.Ranges = r.rangeParts(n)
 	return r.Done()
 }
 
@@ -472,7 +474,7 @@ func (c Codec) decodeOp(r *WireReader, o *Op) error {
 
 func appendEndTxn(dst []byte, e *EndTxn) []byte {
 	dst = appendBool(dst, e.Commit)
-	dst = appendBool(dst, e.OnePhase)
+	dst = appendBool(appendBool(dst, e.OnePhase), e.Joint)
 	dst = appendBool(dst, e.ReadsComplete)
 	dst = appendSpans(dst, e.Reads)
 	dst = appendU32(dst, uint32(len(e.Locks)))
@@ -488,7 +490,7 @@ func appendEndTxn(dst []byte, e *EndTxn) []byte {
 }
 
 func (r *WireReader) endTxn() *EndTxn {
-	e := &EndTxn{Commit: r.bool(), OnePhase: r.bool(), ReadsComplete: r.bool(), Reads: r.spans()}
+	e := &EndTxn{Commit: r.bool(), OnePhase: r.bool(), Joint: r.bool(), ReadsComplete: r.bool(), Reads: r.spans()}
 	if n := r.Count(25); n > 0 {
 		e.Locks = make([]LockedKey, n)
 		for i := range e.Locks {
@@ -533,6 +535,9 @@ func (c Codec) AppendReply(dst []byte, b *Batch, err error) []byte {
 	}
 	for i := range b.Ops {
 		dst = appendOpResult(dst, &b.Ops[i])
+	}
+	for _, p := range b.Ranges {
+		dst = appendBool(dst, p.Refused)
 	}
 	return dst
 }
@@ -622,6 +627,9 @@ func (c Codec) DecodeReply(src []byte, b *Batch) (result error, err error) {
 		if err := r.opResult(&b.Ops[i]); err != nil {
 			return nil, err
 		}
+	}
+	for i := range b.Ranges {
+		b.Ranges[i].Refused = r.bool()
 	}
 	return nil, r.Done()
 }

@@ -222,7 +222,15 @@ func TestEveryFieldIsEncoded(t *testing.T) {
 		if local[header.Field(i).Name] {
 			continue
 		}
-		setNonZero(t, reflect.ValueOf(&b.Header).Elem().Field(i))
+		if header.Field(i).Name == "Ranges" { // the parts must match the operations, and Refused is a result
+			b.Ranges, b.Ops = []RangePart{{RangeID: 2, Ops: 1}}, []Op{{Kind: OpGet}}
+			sent := Batch{Header: Header{Ranges: []RangePart{{}}}}
+			_, err := testCodec.DecodeReply(testCodec.AppendReply(nil, &Batch{Header: Header{Ranges: []RangePart{{Refused: true}}}}, nil), &sent)
+			require.NoError(t, err)
+			require.True(t, sent.Ranges[0].Refused)
+		} else {
+			setNonZero(t, reflect.ValueOf(&b.Header).Elem().Field(i))
+		}
 		require.NoError(t, testCodec.DecodeBatch(testCodec.AppendBatch(nil, &b), &got), header.Field(i).Name)
 		require.Equal(t, b.Header, got.Header)
 	}

@@ -35,6 +35,9 @@ func (t *Trace) Answered(id keys.RangeID, node keys.NodeID, b *Batch, remote boo
 	defer t.mu.Unlock()
 	t.initLocked()
 	t.ranges[id], t.nodes[node] = struct{}{}, struct{}{}
+	for _, p := range b.Ranges {
+		t.ranges[p.RangeID] = struct{}{}
+	}
 	t.Requests++
 	if !remote {
 		return

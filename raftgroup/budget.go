@@ -156,6 +156,20 @@ func (g *Group) admit(ctx context.Context, p *Proposal) error {
 	return err
 }
 
+// tryAdmit is like admit, but does not wait.
+func (g *Group) tryAdmit(p *Proposal) bool {
+	n := int64(len(p.Data)) + proposalOverhead
+	if g.inflight.inLine.Load()+g.h.inflight.inLine.Load() > 0 || !g.inflight.tryTake(n) {
+		return false
+	}
+	if !g.h.inflight.tryTake(n) {
+		g.inflight.give(n)
+		return false
+	}
+	p.group, p.size = g, n
+	return true
+}
+
 // release returns p's bytes to both budgets. It is called when p's entry has been applied or can no longer be applied.
 func (p *Proposal) release() {
 	if g := p.group; g != nil {

@@ -20,6 +20,8 @@
 // proposer's goroutine. If the group is busy, the goroutine that has the turn also does the new work (flat
 // combining; Hendler et al., "Flat Combining and the Synchronization-Parallelism Tradeoff", 2010).
 //
+// A goroutine that proposes to several groups takes all their turns before it syncs the log (Company).
+//
 // # Time
 //
 // Config.TickInterval drives only the groups that are awake. A leader ticks until its followers have the whole log

@@ -492,18 +492,27 @@ func (h *Host) disconnected(from StoreID, class transport.Class) {
 }
 
 // receiveFrame handles a batch of messages.
+//
+// The small appends of a frame share a worker, and so a sync of the log.
 func (h *Host) receiveFrame(f *transport.Frame) {
-	for {
-		b, ok := f.Next()
-		if !ok {
-			return
-		}
-		h.receiveMessage(f.From, f.Class, b)
+	waiting := 0
+	share := func(g *Group) {
+		h.ready.add(g)
+		waiting++
+	}
+	for b, ok := f.Next(); ok; b, ok = f.Next() {
+		h.receiveMessage(f.From, f.Class, b, share)
+	}
+	for ; waiting > 0; waiting -= appendsPerWorker {
+		h.ready.cond.Signal()
 	}
 }
 
-// receiveMessage handles one message. It may keep b.
-func (h *Host) receiveMessage(from StoreID, class transport.Class, b []byte) {
+// One worker is woken for appendsPerWorker groups with appends of at most smallAppendBytes.
+const appendsPerWorker, smallAppendBytes = 8, 16 << 10
+
+// receiveMessage handles one message. It may keep b. For a small append, it calls queue to pass the turn to a worker.
+func (h *Host) receiveMessage(from StoreID, class transport.Class, b []byte, queue func(*Group)) {
 	if class == transport.Liveness {
 		var m storeliveness.Message
 		if m.Decode(b) == nil && h.liveness != nil {
@@ -522,7 +531,10 @@ func (h *Host) receiveMessage(from StoreID, class transport.Class, b []byte) {
 		}
 		return
 	}
-	g.enqueue(func() {
+	if len(in.raft.Entries) == 0 || in.size > smallAppendBytes {
+		queue = h.ready.push
+	}
+	g.enqueueWith(queue, func() {
 		if g.box.bytes+in.size > h.cfg.MaxInflightBytes || h.inbox.Load() > int64(h.cfg.MaxStoreInflightBytes) {
 			h.cfg.Metrics.MessagesDropped.Add(1)
 			return // Raft retransmits

@@ -3,6 +3,7 @@ package raftgroup
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -135,6 +136,12 @@ func (g *Group) send(m *raftpb.Message) {
 		return
 	}
 	out := outbound{group: g.id, from: g.self(), to: ReplicaID(m.To), kind: kindRaft, raft: m, mayWait: g.mayWait(m)}
+	if c := g.notices.company; c != nil && !out.mayWait {
+		out.mayWait = true
+		if !slices.Contains(c.stores, to.Store) {
+			c.stores = append(c.stores, to.Store)
+		}
+	}
 	if err := g.h.cfg.Transport.Send(to.Store, transport.Raft, &out); err != nil && g.state == raft.StateLeader {
 		g.rn.ReportUnreachable(m.To)
 	}

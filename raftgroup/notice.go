@@ -19,6 +19,8 @@ type notices struct {
 	// held has at most one notice for each follower.
 	held []raftpb.Message
 	race race
+	// company is set during the turn of Company.Start. All messages then wait for its Flush.
+	company *Company
 }
 
 // proposed notes a routine entry.

@@ -24,6 +24,11 @@ type proposalState struct {
 	// proposer must wait. Both are guarded by the lock of Group.box.
 	abandoned, applying bool
 	err                 error
+	// away is true from Company.Start until Propose. The proposer cannot be given the turn meanwhile. Once the proposal is in the
+	// mailbox, changes need the lock of Group.box.
+	away bool
+	// starter is set during Company.Start. Only the proposer uses it.
+	starter *Company
 	// changes is not empty for a membership change.
 	changes []MemberChange
 	// group is set while the proposal holds size bytes of the budgets of the group and the store.
@@ -76,8 +81,8 @@ type pendingProposal struct {
 // After *NotLeaderError, ErrDropped, ErrTooLarge, ErrStopped or the context's error, the command was not applied and never will
 // be. After *AmbiguousError, the outcome is unknown, and p must not be reused.
 func (g *Group) Propose(ctx context.Context, p *Proposal) error {
-	if g.lease.Load().configs == nil {
-		return g.submit(ctx, p, nil) // a single node does not pay for the measurement
+	if g.lease.Load().configs == nil || p.away {
+		return g.submit(ctx, p, nil) // a single node does not pay for the measurement, and a Company has begun earlier
 	}
 	began := time.Now()
 	err := g.submit(ctx, p, nil)
@@ -102,30 +107,47 @@ func (g *Group) ChangeMembers(ctx context.Context, p *Proposal, changes []Member
 }
 
 func (g *Group) submit(ctx context.Context, p *Proposal, changes []MemberChange) error {
+	if p.away {
+		g.box.Lock()
+		p.away = false
+		g.box.Unlock()
+		return g.await(ctx, p)
+	}
 	if len(p.Data) > g.h.cfg.MaxEntrySize {
 		return ErrTooLarge
 	}
 	if err := g.admit(ctx, p); err != nil {
 		return err
 	}
+	turn, err := g.post(p, changes)
+	if err != nil {
+		return err
+	}
+	if turn {
+		g.runTurn(p)
+	}
+	return g.await(ctx, p)
+}
+
+// post puts an admitted proposal into the mailbox. If turn is true, the caller has the turn.
+func (g *Group) post(p *Proposal, changes []MemberChange) (turn bool, err error) {
 	p.begin(changes)
 	g.box.Lock()
 	if err := g.box.closed; err != nil {
 		g.box.Unlock()
 		p.release()
-		return err
+		return false, err
 	}
 	g.box.proposals = append(g.box.proposals, p)
 	// Let proposals collect during a sync. They cannot be applied before the group's next sync anyway, and one turn for all
 	// halves the processor time (DESIGN.md, section 8). But further proposals may be waiting for Appended.
 	if g.box.busy || g.box.syncing && p.Appended == nil {
 		g.box.Unlock()
-	} else {
-		g.box.busy = true
-		g.box.Unlock()
-		g.runTurn(p)
+		return false, nil
 	}
-	return g.await(ctx, p)
+	g.box.busy = true
+	g.box.Unlock()
+	return true, nil
 }
 
 // await waits until p is done. If the turn is passed to this proposer, await takes it.

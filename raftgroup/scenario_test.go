@@ -459,7 +459,7 @@ func (s *scenario) deliver(m sentMessage) {
 		return
 	}
 	to.clock.Update(m.stamp)
-	to.host.receiveMessage(m.from, m.class, m.b)
+	to.host.receiveMessage(m.from, m.class, m.b, to.host.ready.push)
 }
 
 // beat exchanges heartbeats between all stores.

@@ -74,7 +74,11 @@ func (g *Group) takeTurn(mine *Proposal) (pos logstore.Pos, sync bool) {
 		calls, tick, err := g.box.calls, g.box.tick, g.box.syncErr
 		g.box.calls, g.box.tick, g.box.synced = nil, false, false
 		g.box.Unlock()
+		if mine != nil {
+			g.notices.company = mine.starter
+		}
 		g.step(calls, tick, err)
+		g.notices.company = nil
 	}
 }
 
@@ -89,11 +93,11 @@ func (g *Group) passOn() {
 // successor returns a waiting proposer that can take the turn, or nil. This is the first one in the mailbox, or else the last one
 // whose entry waits for a sync. Called in the turn, with box locked.
 func (g *Group) successor() *Proposal {
-	if len(g.box.proposals) > 0 {
+	if len(g.box.proposals) > 0 && !g.box.proposals[0].away {
 		return g.box.proposals[0]
 	}
 	if n := len(g.pending); n > 0 && len(g.late) > 0 {
-		if p := g.pending[n-1].p; !p.abandoned {
+		if p := g.pending[n-1].p; !p.abandoned && !p.away {
 			return p
 		}
 	}
@@ -142,7 +146,10 @@ func (g *Group) hasWork() bool {
 
 // enqueue runs put, which adds work to the mailbox. If no goroutine has the turn, a worker gets it. enqueue returns false if the
 // group has stopped or failed.
-func (g *Group) enqueue(put func()) bool {
+func (g *Group) enqueue(put func()) bool { return g.enqueueWith(g.h.ready.push, put) }
+
+// enqueueWith is like enqueue, but calls queue to pass the turn to a worker.
+func (g *Group) enqueueWith(queue func(*Group), put func()) bool {
 	g.box.Lock()
 	defer g.box.Unlock()
 	if g.box.closed != nil {
@@ -151,7 +158,7 @@ func (g *Group) enqueue(put func()) bool {
 	put()
 	if !g.box.busy {
 		g.box.busy, g.box.queued = true, true
-		g.h.ready.push(g)
+		queue(g)
 	}
 	return true
 }

@@ -183,6 +183,12 @@ func (n *Node) Store() *store.Store { return n.cluster.store }
 // Proposals returns the number of Raft proposals of the leaders on this node.
 func (n *Node) Proposals() int64 { return n.cluster.raftMetrics.Proposals.Load() }
 
+// LogWrites returns the number of syncs of the log, and the number of frames that the node has sent to other stores.
+func (n *Node) LogWrites() (syncs, frames uint64) {
+	syncs, _, _ = n.cluster.raftMetrics.SyncEntries.Load()
+	return syncs, uint64(n.net.transport.Stats().Frames)
+}
+
 // CallsSent returns the number of calls to other nodes, without batches and messages of Raft. It is for tests.
 func (n *Node) CallsSent() uint64 { return n.net.dialer.Metrics().Calls.Load() }
 

@@ -120,7 +120,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 	local, remote := traced(tracer, c.store, c.dialer)
 	c.dist = dist.New(dist.Config{
 		Clock: c.clock, LocalStore: c.identity.Store, Local: local, LocalFirstRange: c.store.FirstRange,
-		Transport: c.prober.Requests.Transport(remote), Nodes: c.registry.Nodes, Distance: c.registry.Distance,
+		Transport: c.prober.Requests.Transport(remote), Nodes: c.registry.Nodes, Distance: c.registry.Distance, Together: true,
 	})
 	c.backend = local
 	c.witnesses = witnesses{peers: c.peers, store: c.store, self: c.identity.Store, clock: c.clock}

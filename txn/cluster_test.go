@@ -38,6 +38,8 @@ type group struct {
 	entries [1]raftgroup.Entry
 	// logged is the size of all entries.
 	logged atomic.Int64
+	// drop loses the next proposal.
+	drop atomic.Bool
 }
 
 func (g *group) Lease() raftgroup.Lease                               { return *g.lease.Load() }
@@ -51,7 +53,7 @@ func (g *group) Propose(_ context.Context, p *raftgroup.Proposal) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	l := g.lease.Load()
-	if !l.Held || l.Term != p.Term {
+	if !l.Held || l.Term != p.Term || g.drop.Swap(false) {
 		return &raftgroup.NotLeaderError{Term: l.Term}
 	}
 	index, _ := g.machine.AppliedIndex()
@@ -112,8 +114,13 @@ const testMaxLocks = 4_000
 
 func key(s string) []byte { return append(bytes.Clone(keys.TableMin), s...) }
 
-// newCluster creates a range for each interval between bounds.
+// newCluster creates a range for each interval between bounds. Commits treat them like ranges of different stores.
 func newCluster(t testing.TB, cfg txn.Config, bounds ...string) *cluster {
+	return startCluster(t, cfg, false, bounds...)
+}
+
+// startCluster is like newCluster. together permits joint commits.
+func startCluster(t testing.TB, cfg txn.Config, together bool, bounds ...string) *cluster {
 	opts := storage.Options{Dir: "state", FS: vfs.NewMem()}
 	if cfg.BufferBytesMax != 0 {
 		opts.BulkBytes = 2 << 10 // so that small spills are ingested, and resolved by moves
@@ -123,7 +130,7 @@ func newCluster(t testing.TB, cfg txn.Config, bounds ...string) *cluster {
 	c := &cluster{t: t, engine: engine, clock: hlc.NewClock(hlc.WallSource, 0)}
 	graph := locktable.NewGraph(locktable.GraphConfig{Node: 1, MaxLocks: testMaxLocks, SpanAfter: 1})
 	c.graph = graph
-	c.dist = dist.New(dist.Config{Clock: c.clock, LocalStore: 1, Local: localStore{c}, MaxWait: time.Second})
+	c.dist = dist.New(dist.Config{Clock: c.clock, LocalStore: 1, Local: localStore{c}, MaxWait: time.Second, Together: together})
 	cfg.Sender, cfg.Clock, cfg.Node, cfg.HeartbeatInterval = c.dist, c.clock, 1, 50*time.Millisecond
 	c.db = txn.NewDB(cfg)
 	t.Cleanup(func() {
@@ -211,13 +218,24 @@ func (s localStore) Send(ctx context.Context, b *kv.Batch) error {
 			return &kv.AmbiguousError{Cause: errLost}
 		}
 		s.c.sent.Add(1)
-		err := r.Send(ctx, b)
+		err := s.execute(ctx, r, b)
 		if f == loseAnswer && err == nil {
 			err = &kv.AmbiguousError{Cause: errLost}
 		}
 		return err
 	}
 	return &kv.RangeNotFoundError{RangeID: b.RangeID, Store: 1}
+}
+
+func (s localStore) execute(ctx context.Context, first *member, b *kv.Batch) error {
+	if b.Ranges == nil {
+		return first.Send(ctx, b)
+	}
+	var replicas []*replica.Replica
+	for _, p := range b.Ranges {
+		replicas = append(replicas, s.c.ranges[p.RangeID-2].Replica)
+	}
+	return replica.CommitJointly(ctx, b, replicas)
 }
 
 var errLost = errors.New("lost by the test")

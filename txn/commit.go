@@ -222,7 +222,7 @@ func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) erro
 		case nil:
 		case *kv.CrossRangeError:
 			if e.Within == nil {
-				return err
+				return m.commitJointly(ctx, b, late)
 			}
 			// Locks in other ranges do not prevent a one-phase commit. They are verified first.
 			if err := m.verifyLocks(ctx, e.Within, late); err != nil {

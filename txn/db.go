@@ -69,7 +69,8 @@ type Metrics struct {
 	Committed       atomic.Int64 `help:"Transactions that have committed."`
 	Aborted         atomic.Int64 `help:"Transactions that were rolled back or aborted."`
 	OnePhase        atomic.Int64 `help:"Transactions that have committed in one range with one log entry."`
-	ParallelCommits atomic.Int64 `help:"Transactions that have committed in several ranges."`
+	ParallelCommits atomic.Int64 `help:"Transactions that have committed with intents."`
+	JointCommits    atomic.Int64 `help:"Transactions that have committed in several ranges of one store, without intents."`
 	ReadOnly        atomic.Int64 `help:"Commits of transactions without writes."`
 	Refreshes       atomic.Int64 `help:"Checks whether earlier reads are valid at a later timestamp."`
 	RefreshFailures atomic.Int64 `help:"Refreshes that have found a conflict."`

@@ -12,7 +12,9 @@
 //
 //	no writes         only the release of locks is sent
 //	one range         one batch, one log entry: no intents, no record
-//	several ranges    intents everywhere and a STAGING record at the anchor, sent
+//	one store         one batch, one entry in each range, one sync: versions, receipts
+//	                  and a STAGING record (joint.go)
+//	several stores    intents everywhere and a STAGING record at the anchor, sent
 //	                  together; committed when all are durable, and no intent has a
 //	                  later timestamp than the record, which becomes COMMITTED in
 //	                  the background
@@ -73,6 +75,8 @@
 //	several ranges    recover.go: ask the record's range, and decide a STAGING
 //	                  record by its intents, as any transaction may.
 //
+// A delegate on another node can commit for the gateway, which then asks in the same way (grant.go).
+//
 // This list has each possible failure, its consequence, and the test that shows it (txn: this package's tests;
 // participant: txn/participant; crash: spanlitetest/suite/crashtest). Package spanlitetest/suite/sim produces all of them at random.
 //
@@ -111,6 +115,9 @@
 //	                                  participant TestOutcomeNegativeHolds
 //	  of the record, or of a      the coordinator recovers its own transaction
 //	  write, in a parallel commit     txn TestParallelCommitFaults
+//	  in a joint commit           the rows wait for the record, and are removed if a
+//	                              receipt is missing
+//	                                  txn TestJointCommitInPart
 //	  while a buffer spills       the intents are written again
 //	                                  txn TestSpillLostAnswer
 //	a replica

@@ -28,9 +28,10 @@ func (c *cluster) granted(ks ...string) (gateway, delegate *txn.Txn, g txn.Grant
 // TestRevoke revokes a grant before and after its use. The answer must agree with the rows.
 func TestRevoke(t *testing.T) {
 	for _, ks := range [][]string{{"d"}, {"n"}, {"a", "n"}, {"d", "n", "y"}} {
-		for _, lease := range []bool{false, true} {
-			t.Run(fmt.Sprint(ks, lease), func(t *testing.T) {
-				ctx, c := t.Context(), newCluster(t, txn.Config{}, "b", "m", "t")
+		for variant := range 4 {
+			lease, joint := variant&1 != 0, variant&2 != 0
+			t.Run(fmt.Sprint(ks, lease, joint), func(t *testing.T) {
+				ctx, c := t.Context(), startCluster(t, txn.Config{}, joint, "b", "m", "t")
 				failOver := func() {
 					for i := 0; lease && i < len(ks); i++ {
 						c.newLease(ks[i])

@@ -2,6 +2,7 @@ package txn_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -188,4 +189,20 @@ func TestLostKeyShareLock(t *testing.T) {
 			}
 		}
 	}
+}
+
+// TestRestartAfterLostLock checks that a lock which another transaction has taken fails only one epoch.
+func TestRestartAfterLostLock(t *testing.T) {
+	c, runs := newCluster(t, txn.Config{}), 0
+	var update func(context.Context, *txn.Txn) error
+	update = func(ctx context.Context, x *txn.Txn) error {
+		_, _, err := x.Get(ctx, key("a"), txn.ForUpdate)
+		if runs++; runs == 1 {
+			c.newLease("a")
+			require.NoError(t, c.db.Run(ctx, committed, update))
+		}
+		return errors.Join(err, write(ctx, x, "a", "1"))
+	}
+	require.NoError(t, c.db.Run(t.Context(), committed, update))
+	require.Equal(t, 3, runs)
 }

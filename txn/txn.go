@@ -32,6 +32,8 @@ type Options struct {
 	AsOf hlc.Timestamp
 	// AnyReplica lets the nearest replica serve the reads at AsOf.
 	AnyReplica bool
+	// NoJointCommit makes a commit in several ranges use intents, even if one store leads all of them.
+	NoJointCommit bool
 	// LockTimeout limits each wait for a lock. 0 means no limit.
 	LockTimeout time.Duration
 	// Reserve is called before the buffered writes need n more bytes. The memory is reserved until the end of the transaction. If

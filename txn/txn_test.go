@@ -734,15 +734,18 @@ func TestBank(t *testing.T) {
 		{"read committed, locking, faults", committed, txn.ForUpdate, true, 0},
 		{"serializable, spilling", serializable, txn.ForUpdate, false, 1},
 	} {
-		t.Run(tc.name, func(t *testing.T) { bank(t, tc.opt, tc.lock, tc.faults, tc.buffer) })
+		t.Run(tc.name, func(t *testing.T) { bank(t, tc.opt, tc.lock, tc.faults, false, tc.buffer) })
+		if tc.buffer == 0 {
+			t.Run(tc.name+", joint", func(t *testing.T) { bank(t, tc.opt, tc.lock, tc.faults, true, 0) })
+		}
 	}
 }
 
-func bank(t *testing.T, opt txn.Options, lock txn.Locking, faults bool, buffer int64) {
+func bank(t *testing.T, opt txn.Options, lock txn.Locking, faults, joint bool, buffer int64) {
 	const accounts, workers, transfers = 9, 4, 40
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
-	c := newCluster(t, txn.Config{BufferBytesMax: buffer}, "d", "g")
+	c := startCluster(t, txn.Config{BufferBytesMax: buffer}, joint, "d", "g")
 	name := func(i int) string { return string(rune('a' + i)) }
 	for i := range accounts {
 		c.put(name(i), "100")
@@ -753,6 +756,9 @@ func bank(t *testing.T, opt txn.Options, lock txn.Locking, faults bool, buffer i
 		c.inject(func(_ *member, b *kv.Batch) fault {
 			mu.Lock()
 			defer mu.Unlock()
+			if b.Ranges != nil && rng.IntN(10) == 0 {
+				c.ranges[rng.IntN(len(c.ranges))].group.drop.Store(true)
+			}
 			if b.Txn == nil || !b.Ops[0].Kind.IsWrite() || rng.IntN(20) != 0 {
 				return deliver
 			}
@@ -832,8 +838,9 @@ func bank(t *testing.T, opt txn.Options, lock txn.Locking, faults bool, buffer i
 	wg.Wait()
 	c.inject(nil)
 	m := c.db.Metrics()
-	t.Logf("committed %d (one phase %d, parallel %d), restarts %d, refreshes %d failed %d, ambiguous %d, checks %d",
-		m.Committed.Load(), m.OnePhase.Load(), m.ParallelCommits.Load(), m.Restarts.Load(), m.Refreshes.Load(), m.RefreshFailures.Load(), m.Ambiguous.Load(), checks)
+	t.Logf("committed %d (one phase %d, joint %d, parallel %d), restarts %d, refreshes %d failed %d, ambiguous %d, checks %d",
+		m.Committed.Load(), m.OnePhase.Load(), m.JointCommits.Load(), m.ParallelCommits.Load(),
+		m.Restarts.Load(), m.Refreshes.Load(), m.RefreshFailures.Load(), m.Ambiguous.Load(), checks)
 	total := 0
 	for _, w := range strings.Fields(c.now("a", "z")) {
 		var n int

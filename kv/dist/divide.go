@@ -3,7 +3,6 @@ package dist
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -92,7 +91,9 @@ func (s *Sender) endLast(ctx context.Context, b *kv.Batch, end int, began time.T
 
 // part is the part of a batch that belongs to one range.
 type part struct {
-	id    keys.RangeID
+	entry *entry
+	// to is the leaseholder if the part may share a request.
+	to    kv.ReplicaDescriptor
 	batch kv.Batch
 	txn   kv.TxnMeta
 	// from[i] is the index of batch.Ops[i] in the original batch.
@@ -107,49 +108,52 @@ func (s *Sender) inParallel(ctx context.Context, b *kv.Batch, began time.Time) e
 		return err
 	}
 	s.metrics.Parts.Add(uint64(len(parts)))
-	readOnly, locks := true, false
-	for i := range b.Ops {
-		readOnly, locks = readOnly && !b.Ops[i].Kind.IsWrite(), locks || b.Ops[i].Lock != kv.LockNone
-	}
-	// If a part fails, cancel the others only if the batch is read-only. Cancelling a running write would make its outcome
-	// unknown without need. The same holds for locks that do not wait: their caller releases them and goes on, and a cancelled
-	// part could take its locks after that.
 	partCtx, cancel := ctx, context.CancelFunc(func() {})
-	if readOnly && !(locks && b.Wait == kv.WaitError) {
+	if b.MayCancelParts() {
 		partCtx, cancel = context.WithCancel(ctx)
 	}
 	defer cancel()
-	for _, p := range parts {
-		p.batch.Parts = !readOnly
-	}
 	var page listPage
-	send := func(p *part) {
-		p.err = s.route(partCtx, &p.batch, began)
-		if p.err != nil && readOnly {
+	var wg sync.WaitGroup
+	sendAlone := func(p *part) {
+		p.batch.Parts = true
+		if p.err = s.route(partCtx, &p.batch, began); p.err != nil {
 			cancel()
 		}
 		page.add(p)
 	}
-	var wg sync.WaitGroup
-	slots := make(chan struct{}, s.cfg.Parallel)
-	for i := range parts[:len(parts)-1] {
+	send := func(bundle []*part) {
+		if len(bundle) == 1 {
+			sendAlone(bundle[0])
+			return
+		}
+		left := s.sendBundle(partCtx, bundle)
+		if bundle[0].err != nil {
+			cancel()
+		}
+		for _, p := range left {
+			wg.Go(func() { sendAlone(p) })
+		}
+	}
+	bundles, slots := s.bundle(parts), make(chan struct{}, s.cfg.Parallel)
+	for _, bundle := range bundles[:len(bundles)-1] {
 		slots <- struct{}{}
-		if page.postpone(parts[i]) {
+		if len(bundle) == 1 && page.postpone(bundle[0]) {
 			<-slots
 			continue
 		}
 		wg.Go(func() {
-			send(parts[i])
+			send(bundle)
 			<-slots
 		})
 	}
-	if last := parts[len(parts)-1]; !page.postpone(last) {
+	if last := bundles[len(bundles)-1]; len(last) > 1 || !page.postpone(last[0]) {
 		send(last)
 	}
 	wg.Wait()
 	var worst error
 	for _, p := range parts {
-		worst = worseError(worst, p.err)
+		worst = kv.WorseError(worst, p.err)
 		b.Now = max(b.Now, p.batch.Now)
 		if b.Txn != nil {
 			b.Txn.WriteTS = max(b.Txn.WriteTS, p.txn.WriteTS)
@@ -219,13 +223,13 @@ func (s *Sender) cut(ctx context.Context, b *kv.Batch) ([]*part, []leftover, err
 	add := func(e *entry, i int, o kv.Op) {
 		p := index[e.desc.RangeID]
 		if p == nil {
-			p = &part{id: e.desc.RangeID, batch: kv.Batch{Header: b.Header}}
+			p = &part{entry: e, batch: kv.Batch{Header: b.Header}}
 			p.batch.Fresh = false
 			if b.Txn != nil {
 				p.txn = *b.Txn
 				p.batch.Txn = &p.txn
 			}
-			index[p.id] = p
+			index[e.desc.RangeID] = p
 			parts = append(parts, p)
 		}
 		if o.Kind == kv.OpScan {
@@ -371,34 +375,6 @@ func sortPieces(list []*kv.Op, reverse bool) {
 			list[j-1], list[j] = list[j], list[j-1]
 		}
 	}
-}
-
-// worseError returns the error to report if two parts have failed: the one with the more serious consequences for the
-// transaction.
-func worseError(a, b error) error {
-	if rank(b) > rank(a) {
-		return b
-	}
-	return a
-}
-
-func rank(err error) int {
-	switch {
-	case err == nil:
-		return 0
-	case errors.Is(err, context.Canceled): // a consequence of another part's error
-		return 1
-	}
-	if kv.IsAmbiguous(err) {
-		return 5
-	}
-	if _, ok := errors.AsType[*kv.TxnAbortedError](err); ok {
-		return 4
-	}
-	if _, ok := errors.AsType[*kv.RetryError](err); ok {
-		return 2
-	}
-	return 3
 }
 
 // budget is the remaining part of a limit on rows or bytes. If limited is false, there is no limit.

@@ -8,6 +8,9 @@
 //	     -> several ranges        -> parts: in parallel, or one after the other if a limit
 //	                                 applies to several ranges (but see kv.Op.AnyOrder and KeyList)
 //
+// Small parts for the same remote store share a request (together.go). If the store refuses some of them, these are sent again separately.
+// A one-phase commit whose ranges are all led by one store can be a joint commit (kv.EndTxn.Joint).
+//
 // A read of the past (kv.Header.AnyReplica) goes to the nearest replica first. If this replica cannot serve the read, it
 // names the leaseholder, like any replica without the lease.
 //

@@ -65,6 +65,8 @@ type Config struct {
 	MinBackoff, MaxBackoff time.Duration
 	// Parallel is the maximum number of parts of one batch that are sent at the same time. Default 16.
 	Parallel int
+	// Together permits one request for several ranges of a store, and joint commits.
+	Together bool
 }
 
 func (c Config) withDefaults() Config {
@@ -116,6 +118,9 @@ func (s *Sender) Metrics() *Metrics { return &s.metrics }
 func (s *Sender) Send(ctx context.Context, b *kv.Batch) error {
 	if len(b.Ops) == 0 {
 		return nil
+	}
+	if end := b.OnePhaseCommit(); end != nil && end.Joint {
+		return s.commitJointly(ctx, b)
 	}
 	// The fast path: all keys are in one range, and this store is the leaseholder.
 	if e := s.cache.get(b.Ops[0].Key); e != nil && s.cfg.Local != nil &&

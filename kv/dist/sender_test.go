@@ -58,6 +58,9 @@ func (c *fakeCluster) FirstRange(context.Context, keys.NodeID) (*kv.RangeDescrip
 }
 
 func (c *fakeCluster) Send(ctx context.Context, node keys.NodeID, b *kv.Batch) error {
+	if b.Ranges != nil {
+		return kv.SendParts(ctx, fakeNode{c, node}, b)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sends++
@@ -86,6 +89,13 @@ func (c *fakeCluster) Send(ctx context.Context, node keys.NodeID, b *kv.Batch) e
 	}
 	return nil
 }
+
+type fakeNode struct {
+	c  *fakeCluster
+	id keys.NodeID
+}
+
+func (n fakeNode) Send(ctx context.Context, b *kv.Batch) error { return n.c.Send(ctx, n.id, b) }
 
 func (c *fakeCluster) execute(b *kv.Batch) {
 	rows, size := newBudget(b.MaxRows), newBudget(b.MaxBytes)
@@ -644,4 +654,28 @@ func TestAnyReplica(t *testing.T) {
 		require.NoError(t, s.Send(t.Context(), &b))
 		require.Equal(t, tc.want, asked, name)
 	}
+}
+
+// TestOneRequestForEachNode counts the requests for six ranges on three nodes. Each write must be executed once, also if a store
+// refuses a part.
+func TestOneRequestForEachNode(t *testing.T) {
+	c := newFakeCluster("b", "c", "d", "e", "f")
+	s := c.sender(func(cfg *Config) { cfg.Together = true })
+	requests := func() uint64 {
+		b, before := kv.Batch{Header: kv.Header{Txn: &kv.TxnMeta{}}}, s.Metrics().Remote.Load()
+		for _, k := range []byte("abcdef") {
+			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpPut, Key: keys.Key{k}, Value: []byte{k}})
+		}
+		b.Ops, c.log = append(b.Ops, kv.Op{Kind: kv.OpGet, Key: keys.Key("e")}), nil
+		require.NoError(t, s.Send(t.Context(), &b))
+		require.Equal(t, "e", string(b.Ops[6].Value))
+		require.EqualValues(t, 700, b.Txn.WriteTS)
+		return s.Metrics().Remote.Load() - before
+	}
+	requests()
+	require.EqualValues(t, 3, requests())
+	c.leases[3] = 1
+	requests()
+	require.Len(t, c.log, 7)
+	require.EqualValues(t, 3, requests())
 }

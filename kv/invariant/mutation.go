@@ -29,6 +29,8 @@ const (
 	EarlyAck Mutation = "early-ack"
 	// IgnoreIntents lets reads ignore intents, so they miss transactions that are committed but not yet resolved (I11).
 	IgnoreIntents Mutation = "ignore-intents"
+	// TrustReceipts serves and keeps the versions of a joint commit without knowing whether all its ranges have them (I11).
+	TrustReceipts Mutation = "trust-receipts"
 	// IgnoreUncertainty lets reads assume that no other node's clock is ahead.
 	IgnoreUncertainty Mutation = "ignore-uncertainty"
 	// ForgetClosed lets writes ignore the timestamps that the leaseholder has closed (I15).
@@ -55,6 +57,7 @@ const (
 
 // Mutations has the mutations that the simulator detects.
 var Mutations = []Mutation{
+	TrustReceipts,
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
 	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, StaleGaps, PassCommits, IgnoreUndecided, TrustStores,
 }

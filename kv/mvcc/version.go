@@ -77,6 +77,25 @@ func Delete(w *storage.Batch, key keys.Key, ts hlc.Timestamp, prev Newest, d *St
 	d.Tombstones++
 }
 
+// Undo removes the version or tombstone of key at ts, if there is one. No request may have read it.
+func Undo(c *Cursor, w *storage.Batch, key keys.Key, ts hlc.Timestamp, d *Stats) error {
+	prev, err := c.Get(key, &ReadOptions{TS: ts.Prev(), NoIntents: true})
+	if err != nil {
+		return err
+	}
+	v, err := c.Get(key, &ReadOptions{TS: ts, NoIntents: true})
+	if err != nil || v.TS != ts {
+		return err
+	}
+	w.UndoVersion(key, ts, 1+len(v.Value))
+	var added Stats
+	if added.addVersion(key, len(v.Value), prev.Found); !v.Found {
+		added.Tombstones++
+	}
+	d.Sub(added)
+	return nil
+}
+
 // DeleteRange writes a range tombstone that covers the versions in [start, end) at or below ts. ts must be above every version
 // there (NewestInSpan).
 func DeleteRange(w *storage.Batch, start, end keys.Key, ts hlc.Timestamp, d *Stats) {

@@ -21,9 +21,9 @@ import (
 	"github.com/spanlite/spanlite/raftgroup"
 )
 
-// runExclusive runs fn while the replica has the lease. If quiet is set, it also latches all keys, so that no request is in
-// progress. fn builds a command, or returns nil if there is nothing to propose.
-func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet bool, fn func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error)) (*pending, error) {
+// runExclusive runs fn while the replica has the lease. If quiet is set, it also latches this span, and resolves all doubts.
+// fn builds a command, or returns nil if there is nothing to propose.
+func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet *keys.Span, fn func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error)) (*pending, error) {
 	if err := r.lockAdmin(ctx); err != nil {
 		return nil, err
 	}
@@ -39,9 +39,9 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet bool, f
 			}
 		}
 		var guard *latch.Guard
-		if quiet {
+		if quiet != nil {
 			var err error
-			if guard, err = r.latch(ctx, []latch.Latch{{Span: everything, Write: true}}, nil); err != nil {
+			if guard, err = r.latch(ctx, []latch.Latch{{Span: *quiet, Write: true}}, nil); err != nil {
 				return nil, err
 			}
 		}
@@ -55,6 +55,13 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet bool, f
 		if expect != 0 && d.Generation != expect {
 			r.release(guard)
 			return nil, &kv.RangeMismatchError{RangeID: r.cfg.RangeID, Descs: []*kv.RangeDescriptor{d}}
+		}
+		if doubts := r.allDoubts(); quiet != nil && doubts != nil {
+			r.release(guard)
+			if err := r.resolveDoubts(ctx, doubts); err != nil {
+				return nil, err
+			}
+			continue
 		}
 		c, err := fn(d, now)
 		if err != nil || c == nil {
@@ -102,7 +109,7 @@ func (r *Replica) Split(ctx context.Context, key keys.Key, newRange keys.RangeID
 	if err := r.countEarly(ctx, expect, early); err != nil {
 		return nil, nil, err
 	}
-	p, err := r.runExclusive(ctx, expect, true, func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error) {
+	p, err := r.runExclusive(ctx, expect, &everything, func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error) {
 		if bytes.Compare(key, d.Start) <= 0 || bytes.Compare(key, d.End) >= 0 {
 			return nil, fmt.Errorf("replica: split of %s at %x, which is not inside the range: %w", d, key,
 				&kv.RangeMismatchError{RangeID: d.RangeID, Descs: []*kv.RangeDescriptor{d}})
@@ -158,7 +165,7 @@ func (r *Replica) countEarly(ctx context.Context, expect uint64, c *earlyCount) 
 	}
 	var snap *storage.Snapshot
 	var end keys.Key
-	_, err := r.runExclusive(ctx, expect, true, func(d *kv.RangeDescriptor, _ hlc.Timestamp) (*command, error) {
+	_, err := r.runExclusive(ctx, expect, &everything, func(d *kv.RangeDescriptor, _ hlc.Timestamp) (*command, error) {
 		if d.Contains(c.key) && r.counting.CompareAndSwap(nil, c) {
 			snap, end, c.generation, c.term = r.cfg.Engine.NewSnapshot(), d.End, d.Generation, r.Lease().Term
 		}
@@ -235,7 +242,7 @@ func (r *Replica) FindSplitKey(ctx context.Context) (keys.Key, error) {
 // reverts it, as long as the merge has not happened.
 func (r *Replica) Freeze(ctx context.Context) (Frozen, error) {
 	var locks []byte
-	p, err := r.runExclusive(ctx, 0, true, func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error) {
+	p, err := r.runExclusive(ctx, 0, &everything, func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error) {
 		for _, rd := range d.Replicas {
 			if rd.Role != kv.Voter {
 				return nil, fmt.Errorf("replica: freeze of %s during a membership change", d)
@@ -262,7 +269,7 @@ type Frozen struct {
 
 // Unfreeze lets the range serve requests again.
 func (r *Replica) Unfreeze(ctx context.Context) error {
-	_, err := r.runExclusive(ctx, 0, false, func(*kv.RangeDescriptor, hlc.Timestamp) (*command, error) {
+	_, err := r.runExclusive(ctx, 0, nil, func(*kv.RangeDescriptor, hlc.Timestamp) (*command, error) {
 		if !r.Frozen() {
 			return nil, nil
 		}
@@ -281,7 +288,7 @@ func (r *Replica) Merge(ctx context.Context, term raftgroup.Term, right *kv.Rang
 	if err := r.SetGCThreshold(ctx, frozen.gcThreshold); err != nil {
 		return nil, err
 	}
-	p, err := r.runExclusive(ctx, 0, true, func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error) {
+	p, err := r.runExclusive(ctx, 0, &everything, func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error) {
 		if l := r.Lease(); l.Term != term {
 			return nil, r.notLeaseholder(l)
 		}
@@ -321,7 +328,7 @@ type ReplicaChange struct {
 // for Split. The members of a frozen range cannot change, because they must match those of the left neighbour that takes its data
 // over.
 func (r *Replica) ChangeReplicas(ctx context.Context, changes []ReplicaChange, expect uint64) (*kv.RangeDescriptor, error) {
-	p, err := r.runExclusive(ctx, expect, false, func(d *kv.RangeDescriptor, _ hlc.Timestamp) (*command, error) {
+	p, err := r.runExclusive(ctx, expect, nil, func(d *kv.RangeDescriptor, _ hlc.Timestamp) (*command, error) {
 		if r.Frozen() {
 			return nil, &kv.UnavailableError{RangeID: r.cfg.RangeID, Cause: errFrozen}
 		}
@@ -424,7 +431,8 @@ func (r *Replica) handOver(ctx context.Context, term raftgroup.Term) error {
 // SetGCThreshold raises the timestamp at or below which reads are refused. The garbage collection queue calls it before it
 // removes versions with OpGC.
 func (r *Replica) SetGCThreshold(ctx context.Context, ts hlc.Timestamp) error {
-	_, err := r.runExclusive(ctx, 0, false, func(*kv.RangeDescriptor, hlc.Timestamp) (*command, error) {
+	// A version that can still be removed must stay above the threshold, or it would turn the previous one into garbage.
+	_, err := r.runExclusive(ctx, 0, &jointCommits, func(*kv.RangeDescriptor, hlc.Timestamp) (*command, error) {
 		if ts <= r.GCThreshold() {
 			return nil, nil
 		}
@@ -435,7 +443,7 @@ func (r *Replica) SetGCThreshold(ctx context.Context, ts hlc.Timestamp) error {
 
 // Checksum makes every replica compute a checksum of its state at the same index. Each replica passes the id to Hooks.Checksum.
 func (r *Replica) Checksum(ctx context.Context, id uint64) (raftgroup.Index, error) {
-	p, err := r.runExclusive(ctx, 0, false, func(*kv.RangeDescriptor, hlc.Timestamp) (*command, error) {
+	p, err := r.runExclusive(ctx, 0, nil, func(*kv.RangeDescriptor, hlc.Timestamp) (*command, error) {
 		return &command{kind: cmdChecksum, trigger: binary.LittleEndian.AppendUint64(nil, id)}, nil
 	})
 	if err != nil {

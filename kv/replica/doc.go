@@ -95,6 +95,11 @@
 // Locks move to the right-hand side of a split on the same store (Handover). In a planned lease transfer, they move
 // to the next leaseholder in a command of their own.
 //
+// # Joint commits
+//
+// CommitJointly runs a request in each of several replicas, and holds all latches until all commands are applied (joint.go). If this
+// fails, the written keys are in doubt until the transaction record decides (doubt.go).
+//
 // # Follower reads
 //
 // A replica without the lease serves reads at or below a closed timestamp (follower.go, I15). It asks the leaseholder to

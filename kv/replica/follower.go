@@ -194,7 +194,7 @@ func (r *Replica) closeBeforeTransfer(ctx context.Context) {
 	known := maps.Clone(r.mu.closed)
 	r.mu.Unlock()
 	d := r.desc.Load()
-	b := kv.Batch{Header: kv.Header{ReadTS: r.cfg.Clock.Now().Add(-closeLagMin)}}
+	b := kv.Batch{Header: kv.Header{ReadTS: r.cfg.Clock.Now().Add(-closeLagMin), Wait: kv.WaitError}}
 	var tables []*closedTable
 	for _, table := range slices.Sorted(maps.Keys(known)) {
 		if span, ok := tableSpan(d, table); ok {

@@ -32,6 +32,8 @@ type pending struct {
 	early *earlyCommit
 	// locks is command.locks.
 	locks []byte
+	// part is the request if it is a part of a joint commit.
+	part *Request
 
 	// Apply sets the fields below.
 	rejected bool

@@ -39,6 +39,9 @@ func (l lostCommand) release(r *Replica) {
 func (r *Replica) propose(ctx context.Context, req *Request) error {
 	p := r.cfg.Pools.newPending()
 	p.batch = req.writes
+	if req.joint != nil {
+		p.part = req
+	}
 	p.proposal.Company, p.proposal.Routine = req.Batch.Parts, true
 	c := command{kind: cmdWrite, stats: req.Stats, writes: req.writes.Repr()}
 	if len(req.Outcomes) > 0 {
@@ -90,7 +93,7 @@ func (ps *Pools) freePending(p *pending) {
 		p.buf = nil
 	}
 	p.proposal.Data, p.proposal.Appended, p.early = nil, nil, nil
-	p.batch, p.desc, p.right, p.rejected = nil, nil, nil, false
+	p.batch, p.desc, p.right, p.part, p.rejected = nil, nil, nil, nil, false
 	ps.pendings.Put(p)
 }
 
@@ -115,6 +118,9 @@ func (r *Replica) run(ctx context.Context, p *pending, c *command, term raftgrou
 	} else if ctx.Done() != nil {
 		wait = context.WithoutCancel(ctx)
 	}
+	if p.part != nil {
+		p.part.joint.start(ctx, g, &p.proposal)
+	}
 	var err error
 	if changes == nil {
 		err = g.Propose(wait, &p.proposal)
@@ -133,6 +139,9 @@ func (r *Replica) run(ctx context.Context, p *pending, c *command, term raftgrou
 	case *raftgroup.NotLeaderError:
 		return r.notLeaseholder(raftgroup.Lease{Term: e.Term, Leader: e.Leader})
 	case *raftgroup.AmbiguousError:
+		if p.part != nil {
+			p.part.leaveInDoubt() // addLost may release the latches
+		}
 		r.addLost(lostCommand{p.id, term, guard, p.early})
 		return &kv.AmbiguousError{Cause: e.Cause}
 	}

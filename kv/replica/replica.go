@@ -33,6 +33,7 @@ type Replica struct {
 	// outcomes has the transactions whose commits this replica has applied since it was opened, as far back as the memory
 	// reaches. Earlier commits may be missing: their writes are in the state or in a Raft snapshot, but not their ids.
 	outcomes outcome.Memory
+	doubts   Doubts
 
 	// gcThreshold and intents are copies of state.gcThreshold and state.stats.Intents, which can be read without the mutex.
 	gcThreshold atomic.Uint64

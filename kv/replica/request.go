@@ -66,6 +66,8 @@ type Request struct {
 	proposed int
 	// keep says that a command in the log still refers to the request's memory.
 	keep bool
+	// joint is set for a part of a joint commit.
+	joint *joint
 }
 
 func newRequest(r *Replica, b *kv.Batch) *Request {
@@ -204,6 +206,9 @@ func (req *Request) declare(write bool) {
 			l.Start, l.End = req.copyKey(l.Start), req.copyKey(l.End)
 		}
 		req.latches = append(req.latches, l)
+	}
+	if req.joint != nil {
+		req.latches = append(req.latches, latch.Latch{Span: jointCommits})
 	}
 	for _, s := range req.ReadSpans {
 		req.latches = append(req.latches, latch.Latch{Span: keys.Span{Start: req.copyKey(s.Start), End: req.copyKey(s.End)}})

@@ -49,6 +49,13 @@ func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
 	req := newRequest(r, b)
 	defer req.recycle()
 	err := r.execute(ctx, req, write)
+	r.finish(req, err)
+	return err
+}
+
+// finish ends a request whose execution has returned err.
+func (r *Replica) finish(req *Request, err error) {
+	b := req.Batch
 	if req.sequenced {
 		// Release the locks before the latches. An operation that latches all keys, such as a split or a lease transfer, must not
 		// find locks of ended transactions.
@@ -66,7 +73,6 @@ func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
 	if f := r.cfg.Hooks.Served; f != nil && err == nil && !followerMayServe(b) {
 		f(b, req.Filtered+rowsReturned(b), req.proposed)
 	}
-	return err
 }
 
 // rowsReturned returns the number of rows that the batch's scans have returned.
@@ -79,7 +85,8 @@ func rowsReturned(b *kv.Batch) (n int) {
 	return n
 }
 
-// execute runs the request with latches held. After each wait, it starts again. It may return with the latches held.
+// execute runs the request with latches held. After each wait, it starts again. It may return with the latches held. A part of a joint
+// commit is only evaluated.
 func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 	b := req.Batch
 	// serve is the timestamp that the lease must cover. It is later than the request's timestamp, because the clocks of other
@@ -147,6 +154,9 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 			switch err {
 			case nil:
 				if !r.mustEvaluateAgain(req) {
+					if req.joint != nil {
+						return nil
+					}
 					return r.complete(ctx, req)
 				}
 				r.unlatch(req)
@@ -187,6 +197,9 @@ func (r *Replica) mustEvaluateAgain(req *Request) bool {
 
 // wait waits for the transaction that is in the way of a request.
 func (r *Replica) wait(ctx context.Context, req *Request) error {
+	if req.joint != nil {
+		return errMustWait // other parts have latches. The request is in no queue, because it has kv.WaitError.
+	}
 	if t := req.Batch.Trace; t != nil {
 		t.Waited(1)
 	}

@@ -75,6 +75,12 @@ func (b *Batch) PutVersion(key keys.Key, ts hlc.Timestamp, head byte, value []by
 	must(op.Finish())
 }
 
+// UndoVersion is like ClearVersion, but the previous version may become the newest again. It uses another kind of deletion, for which
+// the row cache and the gaps forget the key. size is that of the value.
+func (b *Batch) UndoVersion(key keys.Key, ts hlc.Timestamp, size int) {
+	must(b.b.DeleteSized(AppendSuffix(AppendKey(nil, key), ts), uint32(size), nil))
+}
+
 // ClearVersion removes the version of key at ts. This must not change what a read of the present returns, because it cuts no gap.
 func (b *Batch) ClearVersion(key keys.Key, ts hlc.Timestamp) {
 	op := b.b.DeleteDeferred(len(key) + 1 + suffixLen)
@@ -144,7 +150,7 @@ func checkRepr(repr []byte) (n uint32, rangeKeys bool, err error) {
 		switch kind {
 		case pebble.InternalKeyKindDelete:
 			hasValue = false
-		case pebble.InternalKeyKindSet, pebble.InternalKeyKindRangeDelete:
+		case pebble.InternalKeyKindSet, pebble.InternalKeyKindRangeDelete, pebble.InternalKeyKindDeleteSized:
 		case pebble.InternalKeyKindRangeKeySet, pebble.InternalKeyKindRangeKeyUnset, pebble.InternalKeyKindRangeKeyDelete:
 			rangeKeys = true
 		default:

@@ -182,6 +182,8 @@ func (e *Engine) updateRowCache(repr []byte) {
 			}
 		case pebble.InternalKeyKindDelete:
 			e.rows.Remove(key, ts)
+		case pebble.InternalKeyKindDeleteSized: // UndoVersion
+			e.rows.Drop(keys.Span{Start: key, End: keys.Next(key)})
 		case pebble.InternalKeyKindRangeKeySet, pebble.InternalKeyKindRangeKeyUnset:
 			end, rest, _ := takeString(value)
 			suffix, _, _ := takeString(rest) // PutRangeTombstone writes one suffix

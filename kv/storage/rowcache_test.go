@@ -118,6 +118,10 @@ func TestRowCacheFollowsEveryChange(t *testing.T) {
 		"clear version": {true, func(_ *testing.T, e *Engine) error {
 			return commitWrites(e, func(b *Batch) { b.ClearVersion(cachedKey(200), 5) })
 		}, 199},
+		"undo version": {true, func(t *testing.T, e *Engine) error {
+			require.NoError(t, commitWrites(e, func(b *Batch) { b.PutVersion(cachedKey(200), 6, 0, nil) }))
+			return commitWrites(e, func(b *Batch) { b.UndoVersion(cachedKey(200), 6, 1) })
+		}, 200},
 		"long key": {true, func(_ *testing.T, e *Engine) error {
 			return commitWrites(e, func(b *Batch) { b.PutVersion(append(cachedKey(200), make([]byte, 70_000)...), 6, 0, nil) })
 		}, unknown},

@@ -344,8 +344,14 @@ const (
 	bigWrite        = 64 << 10
 )
 
-// Send executes a batch in the range b.RangeID. See kv.Sender.
+// Send executes a batch in the range b.RangeID, or in b.Ranges. See kv.Sender.
 func (s *Store) Send(ctx context.Context, b *kv.Batch) error {
+	if len(b.Ranges) > 0 {
+		if b.OnePhaseCommit() != nil {
+			return s.commitJointly(ctx, b)
+		}
+		return kv.SendParts(ctx, s, b)
+	}
 	h := s.table.get(b.RangeID)
 	if h == nil {
 		return &kv.RangeNotFoundError{RangeID: b.RangeID, Store: s.id.Store}
@@ -354,15 +360,39 @@ func (s *Store) Send(ctx context.Context, b *kv.Batch) error {
 	if err != nil {
 		return s.enrich(h, b, err)
 	}
-	// Writes are at the end of a batch.
-	if last := &b.Ops[len(b.Ops)-1]; last.Kind.IsWrite() {
-		s.metrics.Writes.Add(1)
-		if n := h.writes.Add(1); n >= sizeCheckWrites || len(b.Ops) >= sizeCheckWrites || len(b.Ops[0].Value) >= bigWrite {
-			h.writes.Store(0)
-			s.checkSize(b.RangeID, h)
-		}
-	} else {
+	s.count(h, b.Ops)
+	return nil
+}
+
+// count notes the operations that a range has executed.
+func (s *Store) count(h *handle, ops []kv.Op) {
+	if !ops[len(ops)-1].Kind.IsWrite() { // writes are at the end of a batch
 		s.metrics.Reads.Add(1)
+		return
+	}
+	s.metrics.Writes.Add(1)
+	if n := h.writes.Add(1); n >= sizeCheckWrites || len(ops) >= sizeCheckWrites || len(ops[0].Value) >= bigWrite {
+		h.writes.Store(0)
+		s.checkSize(h.r.RangeID(), h)
+	}
+}
+
+// commitJointly executes a joint commit.
+func (s *Store) commitJointly(ctx context.Context, b *kv.Batch) error {
+	handles, replicas := make([]*handle, len(b.Ranges)), make([]*replica.Replica, len(b.Ranges))
+	for i, p := range b.Ranges {
+		if handles[i] = s.table.get(p.RangeID); handles[i] == nil {
+			return &kv.RangeNotFoundError{RangeID: p.RangeID, Store: s.id.Store}
+		}
+		replicas[i] = handles[i].r
+	}
+	if err := replica.CommitJointly(ctx, b, replicas); err != nil {
+		return s.enrich(handles[0], b, err)
+	}
+	ops := b.Ops
+	for i, p := range b.Ranges {
+		s.count(handles[i], ops[:p.Ops])
+		ops = ops[p.Ops:]
 	}
 	return nil
 }

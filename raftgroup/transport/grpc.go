@@ -371,6 +371,15 @@ func (t *GRPC) Send(to keys.StoreID, class Class, m Message) error {
 	return nil
 }
 
+// Flush implements Flusher.
+func (t *GRPC) Flush(to keys.StoreID, class Class) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.peers[queueKey{to, class}]; p != nil {
+		p.wake()
+	}
+}
+
 // Patient messages wait for at most patience, and only while their frame is below patientBytesMax.
 const patience, patientBytesMax = 5 * time.Millisecond, 64 << 10
 

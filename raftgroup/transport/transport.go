@@ -70,6 +70,12 @@ type Patient interface {
 	MayWait() bool
 }
 
+// Flusher is implemented by each Transport that lets Patient messages wait.
+type Flusher interface {
+	// Flush ends the wait of the messages for a store.
+	Flush(to keys.StoreID, class Class)
+}
+
 // Transport connects one store with the others.
 type Transport interface {
 	// Start starts to deliver messages to h. It is called once, before Send.

@@ -169,6 +169,7 @@ func (s *State) openTxn() {
 		Session:       s.ID,
 		ForClient:     true,
 		KeepsPremises: true,
+		NoJointCommit: !s.FastPaths(),
 		AsOf:          s.Txn.AsOf,
 		AnyReplica:    s.Txn.AnyReplica,
 		Reserve:       s.reserveWrites,

@@ -62,9 +62,9 @@ printf '%-22s %8s %10s %12s %16s %16s\n' commits clients tps latency_ms rounds/c
 run() { # name script clients
   local rounds syncs committed
   rounds=$(total spanlite_txn_commit_rounds_total) syncs=$(total spanlite_raft_sync_entries_count)
-  committed=$(($(total spanlite_txn_one_phase_total) + $(total spanlite_txn_parallel_commits_total)))
+  committed=$(($(total spanlite_txn_one_phase_total) + $(total spanlite_txn_joint_commits_total) + $(total spanlite_txn_parallel_commits_total)))
   pgbench -n -M prepared -f "$work/$2" -c "$3" -j 2 -T "$SECONDS_EACH" --max-tries=100 "$url" >"$work/out" 2>"$work/err" || { tail -3 "$work/err"; return; }
-  committed=$(($(total spanlite_txn_one_phase_total) + $(total spanlite_txn_parallel_commits_total) - committed))
+  committed=$(($(total spanlite_txn_one_phase_total) + $(total spanlite_txn_joint_commits_total) + $(total spanlite_txn_parallel_commits_total) - committed))
   rounds=$(($(total spanlite_txn_commit_rounds_total) - rounds)) syncs=$(($(total spanlite_raft_sync_entries_count) - syncs))
   awk -v name="$1" -v clients="$3" -v c="$committed" -v r="$rounds" -v s="$syncs" '
     /^latency average/ { latency = $4 }

@@ -35,7 +35,9 @@
 //
 // # Intents and records
 //
-// A transaction that writes in several ranges, or spills, leaves intents (mvcc.Intent) and a record at its anchor
+// A joint commit leaves a record, and one receipt in each range instead of intents (receipt.go).
+//
+// A transaction that writes on several stores, or spills, leaves intents (mvcc.Intent) and a record at its anchor
 // (record.go). Only the record decides (I11):
 //
 //	(none) --heartbeat--> PENDING --+--> STAGING --+--> COMMITTED --> (removed)

@@ -130,6 +130,11 @@ func (e *evaluation) queryIntent(o *kv.Op) error {
 		}
 	}
 	if !o.Found {
+		if _, o.Found, err = e.p.r.Engine().Get(nil, receiptKey(o.Key, t.ID)); err != nil {
+			return err
+		}
+	}
+	if !o.Found {
 		// Do not use the id of t: its own late write must also be above this timestamp.
 		e.req.Cache.AddPoint(o.Key, t.WriteTS, kv.TxnID{})
 	}
@@ -163,7 +168,11 @@ func (e *evaluation) resolveIntent(o *kv.Op) error {
 	r := mvcc.Resolution{Txn: t, Status: o.TxnStatus, Move: !e.indexed && first != nil && first.ID == t.ID}
 	span := o.Span()
 	if o.EndKey == nil {
-		if _, err := mvcc.ResolveIntent(e.c, e.write(), o.Key, &r, &e.req.Stats); err != nil {
+		found, err := mvcc.ResolveIntent(e.c, e.write(), o.Key, &r, &e.req.Stats)
+		if err == nil && !found && o.TxnStatus.Final() {
+			err = e.resolveReceipt(o)
+		}
+		if err != nil {
 			return err
 		}
 	} else {

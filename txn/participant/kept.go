@@ -89,11 +89,11 @@ func (l *keptLocks) drop(span keys.Span) {
 	}
 }
 
-// loadKept adds the durable locks of the range to the lock table.
-func (p *Participant) loadKept() {
+// loadKept adds the durable locks of the range to the lock table. It returns the receipts, which are stored among them.
+func (p *Participant) loadKept() (receipts []*kv.TxnRecord) {
 	d := p.r.Desc()
 	if d == nil {
-		return
+		return nil
 	}
 	err := storage.ScanUnversioned(p.r.Engine(), keys.TxnRecordSpan(d.Start, d.End), func(k keys.Key, value []byte) error {
 		key, id, s, ok := keys.DecodeLockRecord(k)
@@ -104,6 +104,10 @@ func (p *Participant) loadKept() {
 		if err := rec.Decode(keys.Clone(value)); err != nil {
 			return &storage.CorruptionError{Path: "state engine", Cause: err}
 		}
+		if kv.LockStrength(s) == kv.LockNone {
+			receipts = append(receipts, &rec)
+			return nil
+		}
 		p.locks.Keep(key, &rec.Txn, kv.LockStrength(s))
 		p.kept.add(id, key, kv.LockStrength(s))
 		return nil
@@ -111,6 +115,7 @@ func (p *Participant) loadKept() {
 	if err != nil {
 		panic(err) // otherwise, other transactions could get these locks
 	}
+	return receipts
 }
 
 // keepLock evaluates an OpKeepLock.

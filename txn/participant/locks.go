@@ -156,8 +156,8 @@ func (e *evaluation) verifyLocks(end *kv.EndTxn) error {
 	}
 	for i := range end.Locks {
 		l := &end.Locks[i]
-		if !e.p.r.ContainsKey(l.Key) {
-			continue // the lock is in another range
+		if l.ReadTS == hlc.Max || !e.p.r.ContainsKey(l.Key) {
+			continue // the lock is from an earlier epoch, or in another range
 		}
 		s, err := e.lockStatus(l, 0)
 		if err != nil {

@@ -94,7 +94,9 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 	t.WriteTS = commit
 	e.b.Ops[last].TxnStatus = kv.TxnCommitted
 	e.st.ended, e.st.status = true, kv.TxnCommitted
-	if e.w != nil {
+	if len(end.InFlight) > 0 {
+		e.writeReceipt(&e.b.Ops[last])
+	} else if e.w != nil {
 		e.req.Outcomes = append(e.req.Outcomes, outcome.Commit{Outcome: outcome.Outcome{ID: t.ID, TS: commit, At: end.SentAt}, Memo: end.Memo})
 	}
 	return nil
@@ -179,7 +181,7 @@ func (e *evaluation) overIntent(err error) error {
 // locks reports whether the coordinator relies on a lock on key, which verifyLocks verifies.
 func locks(end *kv.EndTxn, key keys.Key) bool {
 	for i := range end.Locks {
-		if bytes.Equal(end.Locks[i].Key, key) {
+		if l := &end.Locks[i]; l.ReadTS != hlc.Max && bytes.Equal(l.Key, key) {
 			return true
 		}
 	}

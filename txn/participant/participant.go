@@ -120,7 +120,7 @@ func (p *Participant) Locks() *locktable.Table { return p.locks }
 // LeaseStarted implements replica.LockKeeper.
 func (p *Participant) LeaseStarted(start, before hlc.Timestamp, handover []byte) {
 	p.locks.Open(start, before)
-	p.loadKept()
+	p.r.Doubts().Reset(p.loadKept())
 	if handover == nil {
 		p.findLocks()
 		return

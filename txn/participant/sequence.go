@@ -192,6 +192,9 @@ func (p *Participant) Skip(req *replica.Request, i int) bool {
 func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 	b := req.Batch
 	p.crowd.note(b)
+	if mustAwaitReceipts(req) {
+		return false, nil
+	}
 	if len(b.Ops) == 1 && b.Ops[0].Kind == kv.OpGet && b.Ops[0].Lock == kv.LockNone {
 		return true, nil
 	}
@@ -322,6 +325,8 @@ func (p *Participant) Wait(ctx context.Context, req *replica.Request) error {
 		c := st.intent
 		st.intent = nil
 		return p.waitUnlisted(ctx, req, st, c)
+	case mustAwaitReceipts(req):
+		return p.awaitReceipts(ctx, req, st)
 	}
 	return ctx.Err()
 }
@@ -406,6 +411,9 @@ func (p *Participant) applied(r *resolved) {
 	p.committed.resolved(r.id, r.span, p.r.Clock().Peek().Add(-p.cfg.ExpireAfter))
 	if r.status.Final() {
 		p.kept.remove(r.id, r.span)
+		if r.span.IsPoint() {
+			p.r.Doubts().Remove(r.id, r.span.Start)
+		}
 	}
 	switch {
 	case r.status == kv.TxnCommitted:

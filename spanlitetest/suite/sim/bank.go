@@ -25,6 +25,8 @@ type bank struct {
 
 func (*bank) tables() (string, int) { return "bank", accounts }
 
+func (*bank) firstSplit() int { return accounts / 2 }
+
 func (*bank) setup(s *testcluster.Session) error {
 	_, err := s.Exec(context.Background(), fmt.Sprintf(
 		`CREATE TABLE bank (id int PRIMARY KEY, balance int NOT NULL CHECK (balance >= 0));

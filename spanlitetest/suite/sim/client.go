@@ -73,6 +73,11 @@ func (cl *client) connect(ctx context.Context) bool {
 	dial, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	s, err := testcluster.Connect(dial, cl.r.c, node)
+	if err == nil && cl.r.cfg.NoFastPaths {
+		if _, err = s.Exec(dial, "SET spanlite.fast_paths = off"); err != nil {
+			s.Close(dial)
+		}
+	}
 	if err != nil {
 		pause(ctx, 50*time.Millisecond)
 		return false

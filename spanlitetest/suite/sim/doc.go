@@ -14,6 +14,7 @@
 //	                           lists      dependency cycles (G0 to G2)
 //	                           registers  linearizability of single rows
 //	                           bank       a sum that must not change, and an index
+//	                           pairs      a joint commit is in all of its ranges or in none
 //	                           groups     predicates (phantoms), acknowledged rows
 //	                           marks      sequential and monotonic reads on any nodes
 //	                           tickets    updates of a hot row, whose commits overlap
@@ -58,6 +59,7 @@
 //	skip-refresh, skip-timestamp-cache, forget-reads   G-single
 //	trust-locks                                        G2
 //	eternal-lease                                      not linearizable
+//	trust-receipts                                     the sum of the pairs
 //	forget-locks                                       the bank's sum
 //	skip-sync                                          a failure that no history shows
 //	early-ack                                          lost write

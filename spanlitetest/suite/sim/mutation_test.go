@@ -38,6 +38,7 @@ var mutants = map[invariant.Mutation]struct {
 	invariant.SkipSync:           {history.Serializable, []Fault{CrashAll}},
 	invariant.EarlyAck:           {history.Serializable, []Fault{Crash, Isolate}},
 	invariant.IgnoreIntents:      {history.Serializable, []Fault{Split, SlowLink}},
+	invariant.TrustReceipts:      {history.ReadCommitted, []Fault{StallAndCrash}},
 	invariant.ForgetClosed:       {history.ReadCommitted, []Fault{Split}},
 	invariant.IgnoreClosed:       {history.ReadCommitted, []Fault{Isolate, Split}},
 	invariant.StaleRows:          {history.Serializable, []Fault{Split}},
@@ -58,7 +59,8 @@ func mutate(t *testing.T, m invariant.Mutation) func(seed uint64) *Result {
 	invariant.Mutate(m)
 	t.Cleanup(func() { invariant.Mutate("") })
 	return func(seed uint64) *Result {
-		return Run(t, Config{Seed: seed, Level: how.level, Faults: how.faults, Duration: burst, Clients: 5, Scans: m == invariant.StaleGaps})
+		return Run(t, Config{Seed: seed, Level: how.level, Faults: how.faults, Duration: burst, Clients: 5, Scans: m == invariant.StaleGaps,
+			NoFastPaths: m == invariant.IgnoreIntents, Pairs: m == invariant.TrustReceipts})
 	}
 }
 

@@ -45,6 +45,8 @@ const (
 	WrongClock Fault = "wrong clock"
 	// StallDisk blocks the writes to a node's disk for some time.
 	StallDisk Fault = "stall"
+	// StallAndCrash crashes the busiest leaseholder just after its disk has stalled. It has then sent only some of its entries.
+	StallAndCrash Fault = "stall and crash"
 	// SlowLink delays all data from one node to another.
 	SlowLink Fault = "slow link"
 	// ResetConns breaks the connections between two nodes.
@@ -214,6 +216,8 @@ func (n *nemesis) act(ctx context.Context, f Fault) {
 		c.Stall(node)
 		pause(ctx, hold)
 		c.Unstall(node)
+	case StallAndCrash:
+		n.stallAndCrash(ctx)
 	case MoveLease, Split, Merge, MoveReplica:
 		n.admin(ctx, f, node)
 	case Decommission:
@@ -229,6 +233,23 @@ func (n *nemesis) act(ctx context.Context, f Fault) {
 		n.hotspot(ctx, node)
 	default:
 		n.disturbIdentity(ctx, f, node, hold)
+	}
+}
+
+func (n *nemesis) stallAndCrash(ctx context.Context) {
+	c, busiest, most := n.r.c, 0, int64(0)
+	for _, node := range c.Running() {
+		if running := c.Node(node); running != nil {
+			before := running.Proposals()
+			if pause(ctx, 2*thinkTime); running.Proposals()-before > most {
+				busiest, most = node, running.Proposals()-before
+			}
+		}
+	}
+	if busiest != 0 {
+		c.Stall(busiest)
+		pause(ctx, upTo(n.rng, thinkTime))
+		n.crash(busiest, upTo(n.rng, time.Second))
 	}
 }
 

@@ -37,6 +37,10 @@ type Config struct {
 	Clients int
 	// Scans runs the workloads scans, queue and search instead of the others. With fewer tables, each one gets more faults.
 	Scans bool
+	// Pairs runs only the workloads bank and pairs, whose commits span ranges.
+	Pairs bool
+	// NoFastPaths turns spanlite.fast_paths off. All commits in several ranges then have intents.
+	NoFastPaths bool
 	// Level is the isolation level of the transactions.
 	Level history.Level
 	// Faults has the kinds of faults to choose from. Default: AllFaults.
@@ -118,6 +122,9 @@ func Run(t *testing.T, cfg Config) *Result {
 	r := &run{cfg: cfg, workloads: []workload{newLists("lists", listKeys), new(registers), new(bank), new(groups), new(marks), new(tickets), new(stale), newTriangles(), new(late)}}
 	if cfg.Scans {
 		r.workloads = []workload{new(scans), new(queue), new(search)}
+	}
+	if cfg.Pairs {
+		r.workloads = []workload{new(bank), new(pairs)}
 	}
 	r.releases.previous = slices.Repeat([]bool{cfg.Previous}, cfg.Nodes)
 	testcluster.SimulateSeed(t, cfg.Seed, &r.progress, r.simulate)

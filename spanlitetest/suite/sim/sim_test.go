@@ -37,7 +37,7 @@ const scanClients = 6
 
 // randomConfig returns the cluster for a seed. The periods have no common divisor, so all combinations occur.
 func randomConfig(seed uint64) Config {
-	cfg := Config{Seed: seed, Level: history.Level(seed % 3), Duration: burst}
+	cfg := Config{Seed: seed, Level: history.Level(seed % 3), Duration: burst, NoFastPaths: seed%17 >= 14}
 	if seed%4 == 3 {
 		cfg.Nodes = 5
 	}
@@ -130,6 +130,15 @@ func TestStalledDisks(t *testing.T) {
 	soak.Rounds(t, 1, func(t *testing.T, seed uint64) {
 		check(t, Config{Seed: seed, Duration: burst, Faults: []Fault{
 			StallDisk, StallDisk, StallDisk, Isolate, Crash, Split, Merge, MoveReplica, MoveLease,
+		}})
+	})
+}
+
+// TestTornCommits interrupts joint commits.
+func TestTornCommits(t *testing.T) {
+	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {
+		check(t, Config{Seed: seed, Level: history.Level(seed % 3), Duration: burst, Pairs: true, Clients: 5, Faults: []Fault{
+			StallAndCrash, StallAndCrash, StallAndCrash, StallAndCrash, StallDisk, CrashAll, Split, Merge,
 		}})
 	})
 }

@@ -28,6 +28,7 @@ var checkers = []checker{
 	{"sim", seededDir, "TestRandom", 20},
 	{"sim-scans", seededDir, "TestScans", 2},
 	{"sim-disks", seededDir, "TestStalledDisks", 2},
+	{"sim-torn", seededDir, "TestTornCommits", 1},
 	{"sim-identity", seededDir, "TestIdentity", 3},
 	{"interleavings", suite + "sim/interleave", "TestPrograms", 10},
 

@@ -1,0 +1,217 @@
+package dist
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// This file sends one request to a store for several of its ranges (kv.Header.Ranges).
+
+// A request has at most bundleMax independent parts. Each writes at most smallPartBytes, and each of its scans asks for at most
+// smallPageBytes. Larger parts gain nothing from a shared request.
+const bundleMax, smallPartBytes, smallPageBytes = 8, 64 << 10, 4 << 20
+
+// bundle divides parts into lists that share a request.
+func (s *Sender) bundle(parts []*part) (bundles [][]*part) {
+	for i, p := range parts {
+		at := -1
+		if to, ok := p.entry.lease(); ok && s.cfg.Together && to.Store != s.cfg.LocalStore && s.reachable(to) && p.mayShare(len(parts)) {
+			p.to = to
+			at = slices.IndexFunc(bundles, func(b []*part) bool { return b[0].to.Store == to.Store && len(b) < bundleMax })
+		}
+		if at < 0 {
+			bundles = append(bundles, parts[i:i+1:i+1])
+		} else {
+			bundles[at] = append(bundles[at], p)
+		}
+	}
+	return bundles
+}
+
+// mayShare reports whether p, which is one of n parts, may share a request.
+func (p *part) mayShare(n int) bool {
+	b, size := &p.batch, 0
+	for i := range b.Ops {
+		o := &b.Ops[i]
+		size += len(o.Key) + len(o.Value)
+		if o.Kind == kv.OpScan && (n > bundleMax || o.AnyOrder || o.MaxBytes == 0 || o.MaxBytes > smallPageBytes) {
+			return false
+		}
+	}
+	return size <= smallPartBytes && !b.AnyReplica && !b.Inconsistent && p.entry.desc.RangeID != keys.MetaRangeID
+}
+
+// sendBundle sends parts in one request. It returns those that must be sent separately.
+func (s *Sender) sendBundle(ctx context.Context, parts []*part) (left []*part) {
+	b, err := s.sendTogether(ctx, parts[0].to, parts[0].batch.Header, parts)
+	if err != nil && classify(err) == passUp {
+		parts[0].err = err
+		return nil
+	}
+	for i, p := range parts {
+		if err != nil || b.Ranges[i].Refused {
+			truncateRows(p.batch.Ops, nil)
+			left = append(left, p)
+		} else {
+			copy(p.batch.Ops, b.Ops)
+			p.batch.Join(&b.Header)
+		}
+		b.Ops = b.Ops[len(p.batch.Ops):]
+	}
+	return left
+}
+
+// sendTogether makes one attempt to send copies of the operations of parts to a store.
+func (s *Sender) sendTogether(ctx context.Context, to kv.ReplicaDescriptor, h kv.Header, parts []*part) (*kv.Batch, error) {
+	b, n := &kv.Batch{Header: h}, 0
+	b.Ranges = make([]kv.RangePart, len(parts))
+	for i, p := range parts {
+		b.Ranges[i] = kv.RangePart{RangeID: p.entry.desc.RangeID, Ops: len(p.batch.Ops)}
+		n += len(p.batch.Ops)
+	}
+	b.Ops = make([]kv.Op, 0, n)
+	for _, p := range parts {
+		b.Ops = append(b.Ops, p.batch.Ops...)
+	}
+	err := s.sendTo(ctx, to, parts[0].entry, b)
+	switch {
+	case err != nil && classify(err) == broken && !idempotent(b):
+		s.metrics.Ambiguous.Add(1)
+		err = &kv.AmbiguousError{Cause: err}
+	case err == nil && b.Trace != nil:
+		b.Trace.Answered(b.RangeID, to.Node, b, to.Store != s.cfg.LocalStore)
+	}
+	return b, err
+}
+
+// commitJointly sends a one-phase commit with kv.EndTxn.Joint. It follows a few hints, and leaves all other routing problems to the
+// commit with intents.
+func (s *Sender) commitJointly(ctx context.Context, b *kv.Batch) error {
+	for hop := 0; hop < maxHops && s.cfg.Together; hop++ {
+		j := jointCommit{s: s, end: b.OnePhaseCommit()}
+		if err := j.cut(ctx, b); err != nil {
+			return err
+		}
+		h := kv.Header{Txn: b.Txn, GatewayNode: b.GatewayNode, Wait: kv.WaitError, Trace: b.Trace, TraceParent: b.TraceParent, TraceSpan: b.TraceSpan}
+		_, err := s.sendTogether(ctx, j.to, h, j.parts)
+		if err == nil {
+			for _, p := range j.parts {
+				p.entry.setLease(j.to.Store)
+			}
+			j.end.InFlight = j.receipts
+		}
+		if err == nil || classify(err) == passUp {
+			return err
+		}
+		if e, ok := errors.AsType[*kv.NotLeaseholderError](err); ok && e.Leaseholder.Store != 0 && j.find(e.RangeID) != nil {
+			s.learn(j.find(e.RangeID).entry, err)
+		} else if classify(err) == redivide {
+			s.learn(nil, err)
+		} else {
+			break
+		}
+	}
+	return &kv.CrossRangeError{}
+}
+
+// jointCommit divides a one-phase commit into one for each range in which the transaction has writes, reads or locks.
+type jointCommit struct {
+	s     *Sender
+	end   *kv.EndTxn
+	parts []*part
+	// to is a replica on the store that leads all these ranges, as far as the cache knows.
+	to kv.ReplicaDescriptor
+	// receipts has the first written key of each range. It is empty if only one range has writes.
+	receipts []kv.InFlightWrite
+}
+
+func (j *jointCommit) find(id keys.RangeID) *part {
+	for _, p := range j.parts {
+		if p.entry.desc.RangeID == id {
+			return p
+		}
+	}
+	return nil
+}
+
+// partOf returns the part for key, or nil if its range cannot take part. A new part gets the first of writes that are in its range.
+func (j *jointCommit) partOf(ctx context.Context, key keys.Key, writes []kv.Op) *part {
+	for _, p := range j.parts {
+		if p.entry.desc.Contains(key) {
+			return p
+		}
+	}
+	e, err := j.s.lookup(ctx, key, false)
+	if err != nil || !e.desc.Contains(key) || e.desc.RangeID == keys.MetaRangeID || j.find(e.desc.RangeID) != nil || len(j.parts) == kv.RangePartsMax {
+		return nil
+	}
+	if to, known := e.lease(); known {
+		if j.to = cmp.Or(j.to, to); j.to.Store != to.Store {
+			return nil
+		}
+	}
+	end, p := *j.end, &part{entry: e}
+	end.Reads, end.Locks = nil, nil
+	p.batch.Ops = slices.Concat(writes[:runWithin(e.desc, writes)], []kv.Op{{Kind: kv.OpEndTxn, Key: key, End: &end}})
+	j.parts = append(j.parts, p)
+	return p
+}
+
+func (p *part) last() *kv.Op { return &p.batch.Ops[len(p.batch.Ops)-1] }
+
+// cut sets the parts for b, whose writes are in the order of their keys. Its only error is a *kv.CrossRangeError.
+func (j *jointCommit) cut(ctx context.Context, b *kv.Batch) error {
+	for writes := b.Ops[:len(b.Ops)-1]; len(writes) > 0; {
+		p := j.partOf(ctx, writes[0].Key, writes)
+		if p == nil || len(j.parts) == len(j.receipts) {
+			return &kv.CrossRangeError{}
+		}
+		j.receipts = append(j.receipts, kv.InFlightWrite{Key: writes[0].Key})
+		writes = writes[len(p.batch.Ops)-1:]
+	}
+	anchor := j.partOf(ctx, b.Txn.Anchor, nil)
+	if anchor == nil || len(anchor.batch.Ops) == 1 {
+		return &kv.CrossRangeError{}
+	}
+	if len(j.receipts) == 1 {
+		j.receipts = nil
+	}
+	for i := range j.receipts {
+		j.parts[i].last().End.InFlight = j.receipts[i : i+1]
+	}
+	anchor.last().Key, anchor.last().End.InFlight = b.Txn.Anchor, j.receipts
+	if !j.addReads(ctx) || len(j.parts) == 1 || j.to.Store == 0 || !j.s.reachable(j.to) {
+		return &kv.CrossRangeError{}
+	}
+	for _, l := range j.end.Locks {
+		p := j.partOf(ctx, l.Key, nil)
+		if p == nil {
+			return &kv.CrossRangeError{Within: anchor.entry.desc}
+		}
+		p.last().End.Locks = append(p.last().End.Locks, l)
+	}
+	return nil
+}
+
+// addReads gives each range its pieces of the read spans, and reports whether all of them can take part.
+func (j *jointCommit) addReads(ctx context.Context) bool {
+	for _, rest := range j.end.Reads {
+		for more := true; more; {
+			p, piece := j.partOf(ctx, rest.Start, nil), rest
+			if p == nil {
+				return false
+			}
+			if more = bytes.Compare(rest.End, p.entry.desc.End) > 0; more {
+				piece.End, rest.Start = p.entry.desc.End, p.entry.desc.End
+			}
+			p.last().End.Reads = append(p.last().End.Reads, piece)
+		}
+	}
+	return true
+}
