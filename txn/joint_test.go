@@ -135,3 +135,20 @@ func TestJointCommitInPart(t *testing.T) {
 		}
 	}
 }
+
+// TestCommitsAfterIntents checks that commits need no intents on rows whose last intents are committed but not resolved.
+func TestCommitsAfterIntents(t *testing.T) {
+	ctx, c := t.Context(), newJointCluster(t, 0)
+	first := c.db.Begin(txn.Options{NoJointCommit: true})
+	require.NoError(t, errors.Join(write(ctx, first, "a", "1"), write(ctx, first, "n", ""), write(ctx, first, "x", "1"), first.Commit(ctx)))
+	c.put("a", "2")
+	c.put("n", "2", "x", "2")
+	require.Equal(t, "a=2 n=2 x=2 ", c.now("a", "z"))
+	require.EqualValues(t, 1, c.db.Metrics().ParallelCommits.Load())
+	rows, err := all(ctx, c.db.Begin(txn.Options{AsOf: first.CommitTimestamp()}), "a", "z", txn.ScanOptions{})
+	require.NoError(t, err)
+	require.Equal(t, "a=1 x=1 ", rows)
+	out, _, err := c.db.RangesOutcome(ctx, first.Handle(), [][]byte{key("a")}, true)
+	require.NoError(t, err)
+	require.Equal(t, txn.Committed, out)
+}

@@ -322,6 +322,22 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 	return next.Txn.WriteTS, nil
 }
 
+// PassIntent turns the intent on key into a version, and keeps only the id of its transaction (Intent.Passed). It returns the newest
+// version afterwards. It does nothing unless the transaction is known to have committed (Cursor.Committed) and w has room.
+func PassIntent(c *Cursor, w *storage.Batch, key keys.Key, d *Stats) (n Newest, ok bool, err error) {
+	i, size, err := c.intent(key)
+	if err != nil || i == nil {
+		return n, false, err
+	}
+	version, ts := c.committedWrite(i)
+	if version == nil || w.Len()+len(version.Value) > resolveLongBytesMax {
+		return n, false, nil
+	}
+	putResolved(w, i, version, ts, d)
+	c.put(w, &Intent{Key: key, Passed: append(i.Passed, PassedIntent{i.Txn.ID, i.Txn.Epoch})}, size, d)
+	return Newest{TS: ts, HasVersions: true, Live: !version.Deleted, Deleted: version.Deleted}, true, nil
+}
+
 // exists reports whether the key of req has a value, given its intent and its newest version. It returns false if req has been
 // applied before, or if it must wait for another transaction.
 func (c *Cursor) exists(req *IntentRequest, i *Intent, newest Newest) (hlc.Timestamp, bool) {

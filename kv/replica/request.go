@@ -41,6 +41,9 @@ type Request struct {
 
 	// ReadSpans are additional spans to latch for reading. The participant sets them when it returns ErrWiden.
 	ReadSpans []keys.Span
+	// Resolves says that a one-phase commit also turns intents into versions. It then keeps its order with all other requests. The
+	// participant sets it when it returns ErrWiden.
+	Resolves bool
 	// Stats is the change that the writes make to the range's statistics. The participant sets it.
 	Stats Stats
 	// Outcomes has the transactions that the writes commit here. The participant sets it, and all replicas remember them. It may
@@ -220,7 +223,7 @@ func (req *Request) declare(write bool) {
 func (req *Request) times() (t latch.Times) {
 	b := req.Batch
 	switch {
-	case b.Txn == nil:
+	case b.Txn == nil || req.Resolves:
 	case b.OnePhaseCommit() != nil:
 		t.WritesFrom = max(b.Txn.ReadTS, b.Txn.WriteTS)
 	case b.Ops[0].Kind == kv.OpScan && b.Ops[0].Mode == kv.ScanRows && plainRows(b.Ops):

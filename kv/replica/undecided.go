@@ -64,7 +64,7 @@ type undecidedSet struct {
 func (req *Request) MayReleaseEarly() bool {
 	b := req.Batch
 	end := b.OnePhaseCommit() // with InFlight, the log of this range would not decide the commit alone
-	return b.Early && end != nil && len(end.InFlight) == 0 && len(b.Ops) <= earlyOpsMax && writeBytes(b) <= earlyBytesMax
+	return b.Early && !req.Resolves && end != nil && len(end.InFlight) == 0 && len(b.Ops) <= earlyOpsMax && writeBytes(b) <= earlyBytesMax
 }
 
 // ReleaseEarly makes an evaluated commit at ts an early one. A commit that Passes must call it. updates gives Undecided.Updates for an

@@ -22,7 +22,7 @@ import (
 //
 // If the next transaction writes the row, its intent replaces the earlier one, which becomes a version. The id of the earlier
 // transaction stays on the key (mvcc.Intent.Passed), because recovery must find it until the record is COMMITTED. A one-phase
-// commit has no place for this id, so the next transaction must commit with an intent.
+// commit leaves an intent without writes for this id.
 //
 // The leaseholder forgets all this with its lease. After that, the intent is undecided for requests that meet it, and they ask
 // the transaction record. Verifications of earlier reads may then report a conflict where there is none.

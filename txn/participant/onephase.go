@@ -111,13 +111,14 @@ func (e *evaluation) checkWrite(i int, end *kv.EndTxn) (n mvcc.Newest, err error
 	if s := &e.st.locks[i]; s.Held && s.ReadKnown && !o.IfAbsent {
 		return newestUnder(s), nil
 	}
-	if err := e.checkIntent(o.Key); err != nil {
-		return n, e.overIntent(err)
+	if err = e.checkIntent(o.Key); err != nil {
+		n, err = e.passIntent(o.Key, e.overIntent(err))
+	} else if bound, ok := e.blind(o); ok {
+		return bound, nil
+	} else {
+		n, err = e.c.Newest(o.Key)
 	}
-	if n, ok := e.blind(o); ok {
-		return n, nil
-	}
-	switch n, err = e.c.Newest(o.Key); {
+	switch {
 	case err != nil:
 	case o.IfAbsent && n.Live:
 		err = &kv.ConditionFailedError{}
@@ -162,8 +163,8 @@ func checkDeadline(end *kv.EndTxn, commit hlc.Timestamp) error {
 }
 
 // overIntent returns the error of a one-phase commit that has met an intent. If the other transaction is known to have committed,
-// there is no need to wait. But its id must stay on the key until its intent is resolved, and this needs a new intent. So the
-// commit cannot be done in one phase.
+// there is no need to wait. But its id must stay on the key until its intent is resolved. So the commit needs intents, unless
+// it calls passIntent.
 func (e *evaluation) overIntent(err error) error {
 	ie, ok := err.(*kv.IntentError)
 	if !ok {
@@ -176,6 +177,23 @@ func (e *evaluation) overIntent(err error) error {
 		}
 	}
 	return &kv.CrossRangeError{}
+}
+
+// passIntent turns a committed intent on key into a version, and returns this version. If that is not possible, it returns refusal, the
+// result of overIntent. Without it, one commit with intents would force them on all later commits of a hot row.
+func (e *evaluation) passIntent(key keys.Key, refusal error) (n mvcc.Newest, err error) {
+	if _, committed := refusal.(*kv.CrossRangeError); !committed {
+		return n, refusal
+	}
+	if !e.req.Resolves {
+		e.req.Resolves = true
+		return n, replica.ErrWiden
+	}
+	n, ok, err := mvcc.PassIntent(e.c, e.write(), key, &e.req.Stats)
+	if err == nil && !ok {
+		err = refusal
+	}
+	return n, err
 }
 
 // locks reports whether the coordinator relies on a lock on key, which verifyLocks verifies.
