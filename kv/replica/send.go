@@ -238,7 +238,7 @@ func (req *Request) resetWrites() {
 	if req.writes != nil {
 		req.writes.Reset()
 	}
-	req.Stats = Stats{}
+	req.Stats, req.early = Stats{}, nil
 	req.Outcomes = req.Outcomes[:0]
 }
 
