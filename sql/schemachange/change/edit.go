@@ -51,9 +51,17 @@ func (x *Txn) PutNew(d catalog.Descriptor) error {
 	return x.Catalog.Put(x.Ctx, d)
 }
 
+// ExpectIDs lets the next n calls of NewID share a round trip. A single node has none to save. It takes its IDs one by one, which wastes
+// none and fills each gap after the counter has wrapped around.
+func (x *Txn) ExpectIDs(n int) {
+	if !x.Node.Config.Source.Alone() {
+		x.Catalog.Temps().ExpectIDs(n)
+	}
+}
+
 // NewIDs sets each of its arguments to a new OID.
 func (x *Txn) NewIDs(ids ...*catalog.ID) (err error) {
-	x.Catalog.Temps().ExpectIDs(len(ids))
+	x.ExpectIDs(len(ids))
 	for _, id := range ids {
 		if *id, err = x.NewID(); err != nil {
 			return err

@@ -39,7 +39,7 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 			return err
 		}
 	}
-	x.Catalog.Temps().ExpectIDs(idsOf(stmt))
+	x.ExpectIDs(idsOf(stmt))
 	t, err := New(x, stmt.Name.Name, schema)
 	if err != nil {
 		return err
