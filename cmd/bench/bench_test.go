@@ -30,10 +30,10 @@ func TestRun(t *testing.T) {
 	require.NoError(t, os.Chmod(data, 0o755))
 	t.Setenv("TMPDIR", data)
 
-	lines := []string{"migrations", "ycsb-a-p99", "cluster-remote-select-1"}
+	lines := []string{"migrations", "ycsb-a-p99", "cluster-remote-select-1", "distant-shop-sign-up"}
 	var out strings.Builder
 	require.NoError(t, run(t.Context(), []string{
-		"-rest", "0",
+		"-rest", "0", "-settle", "0",
 		"-spanlite", program, "-lines", "^(" + strings.Join(lines, "|") + ")$", "-rounds=1", "-duration=100ms", "-size=0.02", "-profiles", dir,
 	}, &out))
 	for _, name := range lines {

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -24,7 +25,11 @@ import (
 )
 
 // script is a transaction for pgbench: the name of a built-in one, or the text of a statement. The default protocol is "prepared".
-type script struct{ builtin, text, protocol string }
+type script struct {
+	builtin, text, protocol string
+	// rate limits the transactions in a second, if it is not 0.
+	rate int
+}
 
 var (
 	selectConstant = script{text: "select 1"}
@@ -164,9 +169,13 @@ func (t *turn) pgbench(ctx context.Context, addr string, sc script, clients int,
 		}
 		source = "--file=" + path
 	}
-	out, err := output(exec.CommandContext(ctx, filepath.Join(t.config.postgres, "pgbench"), source, "--no-vacuum", "--protocol="+cmp.Or(sc.protocol, "prepared"),
+	args := []string{source, "--no-vacuum", "--protocol=" + cmp.Or(sc.protocol, "prepared"),
 		fmt.Sprint("--client=", clients), fmt.Sprint("--jobs=", min(clients, runtime.NumCPU())), fmt.Sprint("--time=", math.Ceil(d.Seconds())),
-		"--max-tries=10", "--log", "--log-prefix="+filepath.Join(dir, "log"), url(addr, database)))
+		"--max-tries=10", "--log", "--log-prefix=" + filepath.Join(dir, "log")}
+	if sc.rate > 0 {
+		args = append(args, fmt.Sprint("--rate=", sc.rate))
+	}
+	out, err := output(exec.CommandContext(ctx, filepath.Join(t.config.postgres, "pgbench"), append(args, url(addr, database))...))
 	if err != nil {
 		return sample{}, err
 	}
@@ -190,6 +199,27 @@ func (t *turn) pgbench(ctx context.Context, addr string, sc script, clients int,
 	}
 	s.elapsed = time.Duration(float64(s.operations) / rate * float64(time.Second))
 	return s, nil
+}
+
+// pgbenchEverywhere runs pgbench with the given clients for each of three nodes at once. In PostgreSQL, all use the primary.
+func (t *turn) pgbenchEverywhere(ctx context.Context, sc script, clients int, d time.Duration) (sample, error) {
+	var samples [3]sample
+	var errs [3]error
+	var wg sync.WaitGroup
+	for i := range samples {
+		wg.Go(func() { samples[i], errs[i] = t.pgbench(ctx, t.addrs[i%len(t.addrs)], sc, clients, d) })
+	}
+	wg.Wait()
+	if err := errors.Join(errs[:]...); err != nil {
+		return sample{}, err
+	}
+	sum, rate := sample{latency: newLatency()}, 0.0
+	for _, s := range samples {
+		sum.operations, rate = sum.operations+s.operations, rate+s.rate()
+		sum.latency.Merge(s.latency)
+	}
+	sum.elapsed = time.Duration(float64(sum.operations) / rate * float64(time.Second))
+	return sum, nil
 }
 
 // addPgbenchLog adds the transactions of a log. The third field of a line is the latency in µs, or a word if the transaction failed.

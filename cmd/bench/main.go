@@ -5,6 +5,7 @@
 // takes samples, and each line of the table shows the medians of the samples with one name.
 //
 //	system.go        the processes of Spanlite and PostgreSQL
+//	delay.go         the distance between servers
 //	run.go           suites, trials and turns
 //	report.go        the table
 //	cpu.go           processor time and profiles
@@ -44,6 +45,7 @@ type config struct {
 	rounds     int
 	duration   time.Duration // of one turn of a line with clients
 	rest       time.Duration // between the load of a suite and its first line
+	settle     time.Duration // of the load that replaces the rest in a balanced cluster
 	long       time.Duration // of the sustained lines, which are left out if it is 0
 	size       float64       // factor for the amount of data
 	vectors    int           // the number of rows of the vector lines, which are left out if it is 0
@@ -79,6 +81,7 @@ func parseFlags(args []string) (*config, error) {
 	f.IntVar(&c.rounds, "rounds", 3, "turns of each system for each line")
 	f.DurationVar(&c.duration, "duration", 2*time.Second, "length of a turn with clients; pgbench rounds it up to seconds")
 	f.DurationVar(&c.rest, "rest", 11*time.Second, "pause after a load, in which Spanlite flushes and compacts the data")
+	f.DurationVar(&c.settle, "settle", 45*time.Second, "length of the mixed load before the lines with clients on all nodes")
 	f.DurationVar(&c.long, "long", 0, "length of the sustained lines, usually 5m; 0 leaves them out")
 	f.Float64Var(&c.size, "size", 1, "factor for the amount of data")
 	f.IntVar(&c.vectors, "vectors", 0, "rows of the vector lines, which need pgvector; 0 leaves them out")

@@ -20,17 +20,20 @@ import (
 type metric int
 
 const (
-	throughput  metric = iota // operations per second
-	elapsed                   // the mean time of an operation
-	tailLatency               // the 99th percentile of the latency
-	retention                 // the throughput at the end, relative to that at the start
-	recall                    // the fraction of the nearest rows that searches find
+	throughput    metric = iota // operations per second
+	elapsed                     // the mean time of an operation
+	medianLatency               // the 50th percentile of the latency
+	tailLatency                 // the 99th percentile of the latency
+	retention                   // the throughput at the end, relative to that at the start
+	recall                      // the fraction of the nearest rows that searches find
 )
 
 func (m metric) of(s sample) float64 {
 	switch m {
 	case elapsed:
 		return 1 / s.rate()
+	case medianLatency:
+		return percentile(50)(s)
 	case tailLatency:
 		return percentile(99)(s)
 	case retention:
@@ -153,7 +156,7 @@ func formatSeconds(s float64) string {
 }
 
 // columnWidths are fixed, so that each row can be printed as soon as it is measured.
-var columnWidths = []int{28, 10, 10, 5, 9, 11, 17, 17, 17}
+var columnWidths = []int{32, 10, 10, 5, 9, 11, 17, 17, 17}
 
 func printRow(out io.Writer, cells []string) error {
 	row := "|"

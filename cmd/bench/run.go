@@ -21,6 +21,10 @@ type suite struct {
 	zones   bool                                 // node n of Spanlite has the locality zone=zn
 	prepare func(context.Context, *system) error // loads the data, if not nil
 	trials  []trial
+	// roundTrip is the time that the network adds between two servers, there and back.
+	roundTrip time.Duration
+	// settle, if not nil, uses the data before the first trial.
+	settle func(context.Context, *turn) error
 	// cache is the size of PostgreSQL's shared buffers and of Spanlite's cache. Default cacheSize.
 	cache string
 	// clients is the number of connections that the servers must accept, if their default is too low.
@@ -174,7 +178,7 @@ func (c *config) withGoal(l line) line {
 
 // setUp starts the servers of a system and loads the data of a suite.
 func (c *config) setUp(ctx context.Context, s suite, sys *system, ours bool) (err error) {
-	sys.cache, sys.connections = cmp.Or(s.cache, cacheSize), 100+s.clients
+	sys.cache, sys.connections, sys.roundTrip = cmp.Or(s.cache, cacheSize), 100+s.clients, s.roundTrip
 	switch {
 	case ours:
 		var httpAddrs []string
@@ -195,7 +199,11 @@ func (c *config) setUp(ctx context.Context, s suite, sys *system, ours bool) (er
 	if err := sys.maintain(ctx); err != nil {
 		return err
 	}
-	if !sys.isPostgres {
+	if s.settle != nil && c.settle > 0 {
+		if err := s.settle(ctx, &turn{system: sys, config: c}); err != nil {
+			return err
+		}
+	} else if !sys.isPostgres {
 		pause(ctx, c.rest) // Spanlite has no CHECKPOINT, and flushes range deletions after ten seconds
 	}
 	sys.awaitIdle(ctx)

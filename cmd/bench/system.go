@@ -37,8 +37,10 @@ type system struct {
 	cache       string
 	connections int // max_connections of PostgreSQL
 	processes   []*exec.Cmd
-	addrs       []string // where clients connect: each node of Spanlite, or the primary of PostgreSQL
-	httpAddrs   []string // of the nodes whose profiles are wanted
+	addrs       []string      // where clients connect: each node of Spanlite, or the primary of PostgreSQL
+	httpAddrs   []string      // of the nodes whose profiles are wanted
+	roundTrip   time.Duration // added between the servers
+	relays      []net.Listener
 }
 
 // start starts a process that writes to a log in the system's folder.
@@ -89,6 +91,9 @@ func (s *system) stop() error {
 	for _, p := range s.processes {
 		_ = p.Wait()
 	}
+	for _, l := range s.relays {
+		_ = l.Close()
+	}
 	return os.RemoveAll(s.dir)
 }
 
@@ -100,11 +105,17 @@ func (s *system) startSpanlite(ctx context.Context, program string, nodes int, z
 	}
 	listen, httpAddrs := addrs[:nodes], addrs[nodes:2*nodes]
 	s.addrs = addrs[2*nodes:]
+	advertised := make([]string, nodes)
+	for i := range nodes {
+		if advertised[i], err = s.distant(listen[i]); err != nil {
+			return nil, err
+		}
+	}
 	for i := range nodes {
 		args := []string{"start", "--store=" + filepath.Join(s.dir, strconv.Itoa(i+1)), "--cache=" + s.cache,
 			"--listen-addr=" + listen[i], "--sql-addr=" + s.addrs[i], "--http-addr=" + httpAddrs[i]}
 		if nodes > 1 {
-			args = append(args, "--join="+strings.Join(listen, ","))
+			args = append(args, "--join="+strings.Join(advertised, ","), "--advertise-addr="+advertised[i])
 		}
 		if zones {
 			args = append(args, fmt.Sprint("--locality=zone=z", i+1))
@@ -140,6 +151,10 @@ func (s *system) startPostgres(ctx context.Context, bin string, nodes int) error
 		return err
 	}
 	s.addrs = addrs[:1]
+	primary, err := s.distant(addrs[0])
+	if err != nil {
+		return err
+	}
 	for i, addr := range addrs {
 		data := filepath.Join(s.dir, strconv.Itoa(i+1))
 		host, port, _ := strings.Cut(addr, ":")
@@ -150,7 +165,7 @@ func (s *system) startPostgres(ctx context.Context, bin string, nodes int) error
 		args = append(args, "-c", "shared_buffers="+s.cache, "-c", fmt.Sprint("max_connections=", s.connections))
 		create := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "root", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync")
 		if i > 0 {
-			create = exec.CommandContext(ctx, filepath.Join(bin, "pg_basebackup"), "-D", data, "-R", "-c", "fast", "--no-sync", "-d", url(addrs[0], "postgres"))
+			create = exec.CommandContext(ctx, filepath.Join(bin, "pg_basebackup"), "-D", data, "-R", "-c", "fast", "--no-sync", "-d", url(primary, "postgres"))
 			args = append(args, "-c", fmt.Sprint("cluster_name=standby", i))
 		} else if nodes > 1 {
 			args = append(args, "-c", quorumOfStandbys)
