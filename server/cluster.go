@@ -74,7 +74,7 @@ func (c *cluster) Ranges(ctx context.Context) ([]RangeInfo, error) {
 		if f, ok := figures[d.RangeID]; ok {
 			r.Leaseholder = nodes[f.Store]
 			r.Bytes, r.Keys, r.Intents, r.Locks, r.QPS, r.Error = f.Bytes, f.Keys, f.Intents, f.Locks, f.QPS, f.Error
-			r.Load, r.LastChange = f.Load, f.LastChange
+			r.Load, r.LastChange, r.Crossing = f.Load, f.LastChange, f.Crossing
 		} else {
 			r.Error = "no leaseholder answers"
 		}
@@ -205,6 +205,8 @@ type RangeInfo struct {
 	// Load is the estimated CPU time of the requests, in ms per second. LastChange is the last move or split, with its reason.
 	Load       float64 `json:"load"`
 	LastChange string  `json:"last_change,omitempty"`
+	// Crossing describes the commits that also write on other nodes.
+	Crossing store.Crossing `json:"crossing,omitzero"`
 }
 
 // Table returns the ID of the table to which all keys of the range belong, or 0 if there is none.

@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/console/backend"
 	"github.com/spanlite/spanlite/server/login"
@@ -145,16 +146,19 @@ type Process struct {
 	Flags map[string]string
 	// LastCrash is the runtime's report of the crash that has ended the node's previous process, or nil.
 	LastCrash []byte
-	// CPUTimes returns how long the threads of the process have run, and how long they have waited for a processor. It may be nil.
-	CPUTimes func() (ran, waited time.Duration)
+	// Processors tells the node when it is short of processor time. If it is zero, the node estimates this from its requests.
+	Processors Processors
 }
 
-// cpuTimes calls CPUTimes, or returns zeros.
+// Processors describes the processors of a node.
+type Processors = store.Processors
+
+// cpuTimes calls Processors.Times, or returns zeros.
 func cpuTimes(p *Process) (ran, waited time.Duration) {
-	if p.CPUTimes == nil {
+	if p.Processors.Times == nil {
 		return 0, 0
 	}
-	return p.CPUTimes()
+	return p.Processors.Times()
 }
 
 // Simulation replaces parts of a node for tests.

@@ -341,6 +341,8 @@ func (d *diagnosis) readVitals(context.Context) (doctor.Vitals, error) {
 			"range-max-bytes": strconv.FormatInt(cfg.RangeMaxBytes, 10),
 		},
 	}
+	id, crossing := d.cluster.store.WorstCrossing()
+	v.Crossing = doctor.Crossing{Range: id, Share: crossing.Share, Reason: crossing.Reason}
 	if p.folder.dir != "" || cfg.FS != nil { // a node in memory does not promise its history
 		v.HistoryFrom = timeOrZero(d.cluster.store.HistoryFrom())
 	}

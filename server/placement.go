@@ -91,6 +91,24 @@ func policiesOf(s *catalog.Snapshot) *placement.Policies {
 	return m
 }
 
+// borders implements store.Config.Borders.
+func (u *upper) borders(span keys.Span) (list []keys.Key) {
+	g := u.gateway.Load()
+	if g == nil {
+		return nil
+	}
+	s := g.catalog.Snapshot()
+	first, _, _ := keys.DecodeTable(span.Start)
+	var previous *catalog.Table
+	for t := s.TableAfter(catalog.ID(max(first, keys.FirstUserTable) - 1)); t != nil && t.Span().Overlaps(span); t = s.TableAfter(t.ID) {
+		if previous != nil && (t.Database != previous.Database || t.Schema != previous.Schema) {
+			list = append(list, t.Span().Start)
+		}
+		previous = t
+	}
+	return list
+}
+
 // validPlacements returns the effective policies of the objects that byID finds, without invalid settings.
 func validPlacements(byID func(catalog.ID) catalog.Descriptor) *tabledef.Placements {
 	ps := tabledef.NewPlacements(byID)

@@ -110,6 +110,8 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 		Essential:           isEssentialKey,
 		Unmetered:           catalog.SystemSpan(catalog.SysHistory),
 		Placement:           placement.Config{TimeUntilDead: p.cfg.TimeUntilStoreDead},
+		Processors:          p.cfg.Processors,
+		Borders:             c.proc.upper.borders,
 		Policies:            c.Policies,
 		Events:              c.storeEvents(),
 	})

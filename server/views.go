@@ -73,7 +73,7 @@ func (g *gateway) rangesView() *catalog.Virtual {
 		column("bytes", types.Int8), column("keys", types.Int8), column("intents", types.Int8), column("locks", types.Int8),
 		column("qps", types.Float8), column("generation", types.Int8), column("error", types.Text),
 		column("load", types.Float8), column("last_change", types.Text), column("start_value", types.Text), column("end_value", types.Text),
-		column("tables", types.ArrayOf(types.Text)))
+		column("tables", types.ArrayOf(types.Text)), column("crossing", types.Float8), column("crossing_reason", types.Text))
 	v.Readers = catalog.RoleReadAllStats // it shows only the few keys at which ranges begin
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
 		list, err := g.cluster.Ranges(ctx)
@@ -90,7 +90,7 @@ func (g *gateway) rangesView() *catalog.Virtual {
 				types.NewInt(r.Bytes), types.NewInt(r.Keys), types.NewInt(r.Intents), types.NewInt(int64(r.Locks)),
 				types.NewFloat(r.QPS), types.NewInt(int64(r.Generation)), textOrNull(r.Error),
 				types.NewFloat(r.Load), textOrNull(r.LastChange), types.NewString(namer.Name(r.Start)), types.NewString(namer.Name(r.End)),
-				types.NewTextArray(tablesBetween(tables, r.Start, r.End)),
+				types.NewTextArray(tablesBetween(tables, r.Start, r.End)), types.NewFloat(r.Crossing.Share), textOrNull(r.Crossing.Reason),
 			}
 		})
 	}

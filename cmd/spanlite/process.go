@@ -54,7 +54,7 @@ func runNode(o *startOptions, args []string) error {
 	p := &process{args: args, started: o, log: log, cfg: o.cfg}
 	o.warnOfVariables(p.log.own())
 	p.cfg.Logger, p.cfg.FlushLog, p.cfg.CaptureLogs = log.Logger, log.flush, true
-	p.cfg.LastCrash, p.cfg.CPUTimes = crash, cpuTimes
+	p.cfg.LastCrash, p.cfg.Processors = crash, processors()
 
 	addSpareProcessors()
 	tuneMalloc()

@@ -1,11 +1,16 @@
 package main
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"time"
+
+	"github.com/spanlite/spanlite/server"
 )
 
 // spareProcessors is the number of processors that the Go scheduler gets in addition to one for each core.
@@ -24,7 +29,29 @@ func addSpareProcessors() {
 	}
 }
 
-// cpuTimes implements server.Process.CPUTimes with the statistics of Linux's scheduler. Other systems have none, and get zeros.
+// processors describes the processors of this process. Nodes share them if they run on the same cores of the same kernel, unless each
+// has a limit of its own.
+func processors() server.Processors {
+	p := server.Processors{Count: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), Times: cpuTimes}
+	limited := p.Count < runtime.NumCPU()
+	identity, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	if err != nil || limited && os.Getenv("GOMAXPROCS") != "" {
+		return p
+	}
+	// Ignore further errors: a missing part only makes the identity coarser.
+	status, _ := os.ReadFile("/proc/self/status")
+	identity = append(identity, regexp.MustCompile(`Cpus_allowed:.*`).Find(status)...)
+	if limited { // by the quota of a container or a service
+		host, _ := os.Hostname()
+		group, _ := os.ReadFile("/proc/self/cgroup")
+		identity = append(append(identity, host...), group...)
+	}
+	sum := sha256.Sum256(identity)
+	p.Machine = binary.BigEndian.Uint64(sum[:])
+	return p
+}
+
+// cpuTimes implements server.Processors.Times with the statistics of Linux's scheduler. Other systems have none, and get zeros.
 func cpuTimes() (ran, waited time.Duration) {
 	threads, _ := filepath.Glob("/proc/self/task/*/schedstat") // the pattern is valid
 	for _, name := range threads {

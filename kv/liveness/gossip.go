@@ -18,6 +18,10 @@ type Load struct {
 	QPS float64
 	// CPU is the estimated CPU time of the requests that the store serves as a leaseholder, in ms per second.
 	CPU float64
+	// Usage is the fraction of its processors that the node has recently used, for all its work. It is 0 if it is unknown.
+	Usage float64
+	// Machine is the same for nodes that share their processors. It is 0 if it is unknown.
+	Machine uint64
 	// L0Sublevels is the store's read amplification, a sign of overload.
 	L0Sublevels int32
 }
@@ -37,9 +41,11 @@ type Gossip struct {
 //	+--------+--------------+-------------+-----------+----------+-----------+-----------+
 //	| ver u8 | capacity u64 | avail u64   | used u64  | ranges u32 | leases u32 | qps f64 |
 //	+--------+--------------+-------------+-----------+----------+-----------+-----------+
-//	| cpu f64 | l0 u32 | mark u64 | record: u32 length, bytes | first range: the same     |
-//	+---------+--------+----------+---------------------------+---------------------------+
-const gossipVersion = 2
+//	| cpu f64 | usage f64 | machine u64 | l0 u32 | mark u64                               |
+//	+---------+-----------+-------------+--------+----------------------------------------+
+//	| record: u32 length, bytes | first range: the same                                   |
+//	+---------------------------+---------------------------------------------------------+
+const gossipVersion = 3
 
 // Encode appends the payload to dst.
 func (g *Gossip) Encode(dst []byte) []byte {
@@ -51,6 +57,8 @@ func (g *Gossip) Encode(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(g.Load.Leases))
 	dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(g.Load.QPS))
 	dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(g.Load.CPU))
+	dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(g.Load.Usage))
+	dst = binary.LittleEndian.AppendUint64(dst, g.Load.Machine)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(g.Load.L0Sublevels))
 	dst = binary.LittleEndian.AppendUint64(dst, g.Mark)
 	rec := g.Record.Encode(nil)
@@ -66,7 +74,7 @@ func (g *Gossip) Decode(src []byte) error {
 		CapacityBytes: d.I64(), AvailableBytes: d.I64(), UsedBytes: d.I64(),
 		Ranges: int32(d.U32()), Leases: int32(d.U32()),
 		QPS: math.Float64frombits(d.U64()), CPU: math.Float64frombits(d.U64()),
-		L0Sublevels: int32(d.U32()),
+		Usage: math.Float64frombits(d.U64()), Machine: d.U64(), L0Sublevels: int32(d.U32()),
 	}}
 	g.Mark = d.U64()
 	rec := d.Bytes()

@@ -82,7 +82,7 @@ func TestEncodings(t *testing.T) {
 	for n := range enc {
 		require.Error(t, got.Decode(enc[:n]))
 	}
-	g := Gossip{Record: want, Load: Load{1, 2, 3, 4, 5, 6.5, 7.5, 8}, FirstRange: []byte("d")}
+	g := Gossip{Record: want, Load: Load{1, 2, 3, 4, 5, 6.5, 7.5, 0.75, 99, 8}, FirstRange: []byte("d")}
 	var gg Gossip
 	enc = g.Encode(nil)
 	require.NoError(t, gg.Decode(enc))

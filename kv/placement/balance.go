@@ -6,9 +6,9 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 )
 
-// balance plans at most one move for balance.
-func (p *plan) balance() {
-	for _, step := range []func(){p.followUser, p.moveByLoad, p.balanceReplicas, p.balanceLeases} {
+// firstOf runs steps until a move is planned.
+func (p *plan) firstOf(steps ...func()) {
+	for _, step := range steps {
 		if len(p.moves) == 0 {
 			step()
 		}
@@ -55,6 +55,9 @@ func (p *plan) balanceReplicas() {
 			if loaded && (diff < 4 || rd.Store == p.r.Leaseholder || p.r.LeaseAge < p.c.Cooldown) {
 				continue
 			}
+			if rd.Store == p.r.Leaseholder && p.keepsLease(from) && from.fullness() <= gatherFullnessMax {
+				continue
+			}
 			better, limit.Ranges, surplus = float64(diff), to.Load.Ranges+diff/2, diff/2
 		}
 		if better > gain {
@@ -81,11 +84,14 @@ func (p *plan) balanceReplicas() {
 	p.moveLease("the replica will move: " + best.Reason)
 }
 
+// keepsLease reports whether the lease must not move only to even out numbers.
+func (p *plan) keepsLease(from *Store) bool { return p.r.Used || from.Load.Leases <= p.c.FewLeases }
+
 // voterStarts reports whether the store of a voter has just started. It will soon get its share of leases, and its start adds load
 // that does not last.
 func (p *plan) voterStarts() bool {
 	for _, rd := range p.voters() {
-		if s := p.stores[rd.Store]; s != nil && s.CoolingDown && !s.Slow {
+		if s := p.stores[rd.Store]; s != nil && s.Alive && s.CoolingDown && !s.Slow {
 			return true
 		}
 	}
@@ -100,7 +106,7 @@ func (p *plan) voterStarts() bool {
 // no lease moves while one of the stores has just started.
 func (p *plan) balanceLeases() {
 	from := p.stores[p.r.Leaseholder]
-	if from == nil || p.r.Load >= p.c.IdleLoad() || p.r.LeaseAge < p.c.Cooldown || p.voterStarts() {
+	if p.keepsLease(from) || p.r.Load >= p.c.IdleLoad() || p.r.LeaseAge < p.c.Cooldown || p.voterStarts() {
 		return
 	}
 	var leases, n float64

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
 )
 
 // This file moves leases by load, and towards clients. A load is the estimated CPU time of the requests that leaseholders serve,
@@ -26,9 +27,14 @@ const (
 	gapShare = 0.6
 	// nodeShare is the part of a range's load with which a node attracts the lease.
 	nodeShare = 0.6
-	// keepShare is the part of a range's load with which a node keeps the lease, although other stores have less load. It is lower
-	// than the part of a sole user, so a lease that has just come to its user does not leave again.
-	keepShare = 0.75
+	// groupUserShare is the part of a group's load that the sole user of its head must cause.
+	groupUserShare = 0.75
+	// saturatedGapShare replaces gapShare for a saturated store, whose remaining ranges will use the time that becomes free.
+	saturatedGapShare = 0.9
+	// shortUsage is the used fraction of its processors from which a store is short of them. Waits grow quickly above it.
+	shortUsage = 0.7
+	// unlimited is a Limit.Load that no store reaches.
+	unlimited = 1e9
 	// nearerBy is how much nearer to the clients a store must be to attract a lease, in tiers of locality. A locality with 60 % of
 	// the load reaches it against one with 20 %. Half of it is enough to keep a lease.
 	nearerBy = 1.0 / 3
@@ -51,6 +57,32 @@ func (c Config) ActiveLoad() float64 { return c.MinLoad / 10 }
 // ActiveLoad, so that these steps do not undo those for load.
 func (c Config) IdleLoad() float64 { return c.MinLoad / 40 }
 
+// usage returns the used fraction of a store's processors.
+func (c Config) usage(l liveness.Load) float64 { return cmp.Or(l.Usage, l.CPU/c.BusyLoad*shortUsage) }
+
+// Short reports whether a store with the given figures is short of processor time, and has load to give away.
+func (c Config) Short(l liveness.Load) bool { return l.CPU >= c.MinLoad && c.usage(l) >= shortUsage }
+
+func (s *Store) sharesProcessors(o *Store) bool {
+	return s.Load.Machine != 0 && s.Load.Machine == o.Load.Machine
+}
+
+// roomLimit returns the highest load with which the store to can take the lease, and has no reason to give it away again.
+func (p *plan) roomLimit(from, to *Store) float64 {
+	if from.sharesProcessors(to) {
+		return unlimited
+	}
+	// The usage includes work that does not move with leases. So the store with more load for its usage has the better ratio.
+	capacity := 0.0
+	for _, s := range []*Store{from, to} {
+		if s.Load.CPU > 0 {
+			capacity = max(capacity, s.Load.CPU/p.c.usage(s.Load))
+		}
+	}
+	room := to.Load.CPU + (shortUsage*headroom-p.c.usage(to.Load))*capacity
+	return max(room, p.c.MinLoad*headroom, from.Load.CPU*(1+p.c.LoadThreshold*slack)) - p.r.Load
+}
+
 // steadyTime is how long a load must last before it causes a move or a split.
 func (c Config) steadyTime() time.Duration { return c.Cooldown / 8 }
 
@@ -63,11 +95,11 @@ func (c Config) firstHold() time.Duration { return c.Cooldown / 15 }
 // If gateways take turns as the sole user, each move doubles Move.Hold, up to Cooldown.
 func (p *plan) followUser() {
 	from := p.stores[p.r.Leaseholder]
-	if from == nil || p.r.User == 0 || p.r.User == from.Node || p.held() {
+	if p.r.User == 0 || p.r.User == from.Node || p.held() || p.degraded() {
 		return
 	}
 	for _, to := range p.leaseTargets(from) {
-		limit := max(p.neutralLoad(from), p.c.BusyLoad*headroom) - p.r.Load
+		limit := p.roomLimit(from, to.Store)
 		if to.Node != p.r.User || to.replaces != 0 || to.Slow || to.Load.CPU >= limit {
 			continue
 		}
@@ -75,31 +107,29 @@ func (p *plan) followUser() {
 		if p.r.LeaseAge < 2*p.c.Cooldown {
 			hold = min(max(hold, 2*p.r.Hold), p.c.Cooldown)
 		}
-		p.add(Move{Kind: TransferLease, From: from.Store, To: to.Store.Store, ToNode: to.Node, Limit: Limit{Load: limit}, ToUser: true, Hold: hold,
+		p.add(Move{Kind: TransferLease, From: from.Store, To: to.Store.Store, ToNode: to.Node, Limit: Limit{Load: limit}, Prompt: true, Hold: hold,
 			Reason: fmt.Sprintf("%s is the only user", to.Node)})
 		return
 	}
 }
 
-// held reports whether the lease must not follow its clients now.
+// held reports whether the lease must not follow its clients or partners now.
 func (p *plan) held() bool { return p.r.LeaseAge < p.r.Hold || p.r.LongTransaction }
 
-// neutralLoad returns the highest load with which the target of a move has no reason to give the lease away again.
-func (p *plan) neutralLoad(from *Store) float64 {
-	return max(p.c.MinLoad*headroom, from.Load.CPU*(1+p.c.LoadThreshold*slack))
+// degraded reports whether a voter is down or behind. Then no replica moves for balance, and the lease does not follow its clients.
+func (p *plan) degraded() bool { return p.healthy() < len(p.voters()) }
+
+// settledTargets returns the stores that could get the lease because of its load, or nil if the load is too small or too new.
+func (p *plan) settledTargets(from *Store) []target {
+	if p.r.Load < p.c.IdleLoad() || p.r.Steady < p.c.steadyTime() || p.r.LeaseAge < p.c.Cooldown/3 || p.voterStarts() {
+		return nil
+	}
+	return slices.DeleteFunc(p.leaseTargets(from), func(t target) bool { return t.CoolingDown })
 }
 
-// moveByLoad plans a move of the lease to a store with less load, or to one that is nearer to the clients.
-func (p *plan) moveByLoad() {
-	from := p.stores[p.r.Leaseholder]
-	if from == nil || p.r.Load < p.c.IdleLoad() || p.r.Steady < p.c.steadyTime() || p.r.LeaseAge < p.c.Cooldown/3 ||
-		p.voterStarts() {
-		return
-	}
-	targets := slices.DeleteFunc(p.leaseTargets(from), func(t target) bool { return t.CoolingDown })
-	if !p.followClients(from, targets) {
-		p.shedLoad(from, targets)
-	}
+// mayCopy reports whether the load has lasted long enough for the copy that the target needs, if any.
+func (p *plan) mayCopy(to target) bool {
+	return to.replaces == 0 || p.r.Steady >= p.c.steadyTime()+time.Duration(p.r.Bytes/copyRate)*time.Second
 }
 
 // target is a store that could get the lease.
@@ -119,7 +149,7 @@ func (p *plan) leaseTargets(from *Store) []target {
 			if p.takesLease(s) && !p.isUnwanted(s) {
 				voters = append(voters, target{Store: s})
 			}
-		default:
+		case !p.degraded():
 			if replaced := p.replacedFor(s); replaced != 0 {
 				others = append(others, target{s, replaced})
 			}
@@ -173,22 +203,23 @@ func (p *plan) afterReplace(old keys.StoreID, s *Store) *plan {
 	return newPlan(p.c, p.list, r)
 }
 
-// cooler returns the targets that should take load from the store from, and the mean load of all that could. A lease does not
-// leave the node or the locality of its clients for this, unless its store is busy. Their node would gain little, because a
-// remote request costs its gateway about as much as a local one.
+// cooler returns the targets that should take load from the store from, and the mean load of all that could. A lease leaves the
+// locality of its clients only if no store there can take it.
 func (p *plan) cooler(from *Store, targets []target) (cool []target, mean float64) {
-	// A lease that will go to its sole user must not move to another store in the meantime.
-	awaitsUser := slices.ContainsFunc(targets, func(to target) bool { return to.Node == p.r.User && to.replaces == 0 })
-	if from.Load.CPU < p.c.MinLoad || from.Load.CPU < p.c.BusyLoad && (p.r.User == from.Node || awaitsUser || p.share(from) >= keepShare) {
+	if !p.c.Short(from.Load) {
 		return nil, 0
+	}
+	isCool := func(t target) bool {
+		return t.Load.CPU < from.Load.CPU*(1-p.c.LoadThreshold) && p.c.usage(t.Load) < p.c.usage(from.Load)*(1-p.c.LoadThreshold/2)
+	}
+	targets = slices.DeleteFunc(targets, func(t target) bool { return t.sharesProcessors(from) })
+	if slices.ContainsFunc(targets, func(t target) bool { return isCool(t) && !p.farther(t.Store, from) }) {
+		targets = slices.DeleteFunc(targets, func(t target) bool { return p.farther(t.Store, from) })
 	}
 	sum, n := from.Load.CPU, 1.0
 	for _, t := range targets {
-		if from.Load.CPU < p.c.BusyLoad && p.distance(t.Store)-p.distance(from) > nearerBy/2 {
-			continue
-		}
 		sum, n = sum+t.Load.CPU, n+1
-		if t.Load.CPU < from.Load.CPU*(1-p.c.LoadThreshold) {
+		if isCool(t) {
 			cool = append(cool, t)
 		}
 	}
@@ -199,21 +230,26 @@ func (p *plan) cooler(from *Store, targets []target) (cool []target, mean float6
 }
 
 // shedLoad plans a move of the lease to a store with less load.
-func (p *plan) shedLoad(from *Store, targets []target) {
-	cool, mean := p.cooler(from, targets)
+func (p *plan) shedLoad() {
+	from, share := p.stores[p.r.Leaseholder], gapShare
+	if !p.c.Short(from.Load) {
+		return
+	}
+	if p.r.Saturated {
+		share = saturatedGapShare
+	}
+	cool, mean := p.cooler(from, p.settledTargets(from))
 	for _, to := range cool {
 		gap := from.Load.CPU - to.Load.CPU
 		// A move makes clients wait, so it must close a noticeable part of the gap. If all ranges are small, the larger ones move.
 		small := p.r.Load < gap*gapShareMin && p.r.Load*float64(from.Load.Leases) < from.Load.CPU/2
-		if small || p.r.Load > gap*gapShare {
-			continue
-		}
-		if to.replaces != 0 && p.r.Steady < p.c.steadyTime()+time.Duration(p.r.Bytes/copyRate)*time.Second {
+		if small || p.r.Load > gap*share || !p.mayCopy(to) || !p.mayPart(from, to.Store) {
 			continue
 		}
 		// The target may have received other load meanwhile, as long as it stays below the mean.
 		limit := max(to.Load.CPU+from.Load.CPU*p.c.LoadThreshold*slack, min(mean-p.r.Load, from.Load.CPU-p.r.Load/gapShare))
-		p.moveTo(from, to, limit, p.describeGap(from, to.Store))
+		m := p.moveTo(from, to, limit, p.describeGap(from, to.Store))
+		m.Relieves = p.r.Ties[from.Store] <= p.r.Load*looseShare
 		return
 	}
 }
@@ -222,43 +258,46 @@ func (p *plan) describeGap(from, to *Store) string {
 	return fmt.Sprintf("load %.1f ms/s against %.1f, of which the range has %.1f", from.Load.CPU, to.Load.CPU, p.r.Load)
 }
 
-// followClients plans a transfer of the lease to the locality or the node from which most of the load comes. It reports whether it
-// has planned one.
-func (p *plan) followClients(from *Store, targets []target) bool {
-	if p.r.Load < p.c.ActiveLoad() || p.r.Samples < samplesMin || p.r.LeaseAge < p.c.Cooldown || p.held() || p.r.User == from.Node {
-		return false
+// followClients plans a transfer of the lease to the locality or the node from which most of the load comes.
+func (p *plan) followClients() {
+	from := p.stores[p.r.Leaseholder]
+	if p.r.Load < p.c.ActiveLoad() || p.r.Samples < samplesMin || p.r.LeaseAge < p.c.Cooldown || p.held() || p.r.User == from.Node || p.degraded() {
+		return
 	}
-	neutral := p.neutralLoad(from)
 	remoteness := func(s *Store) float64 { return p.distance(s) - p.share(s)*shareWeight }
 	var best target
 	var bestLimit float64
 	var reason string
-	for _, to := range targets {
+	for _, to := range p.settledTargets(from) {
 		if to.replaces != 0 || best.Store != nil && remoteness(to.Store) >= remoteness(best.Store) {
 			continue
 		}
-		nearer := p.distance(from) - p.distance(to.Store)
-		if limit := max(neutral, p.c.BusyLoad*headroom) - p.r.Load; nearer >= nearerBy && to.Load.CPU < limit {
+		switch nearer, limit := p.distance(from)-p.distance(to.Store), p.roomLimit(from, to.Store); {
+		case to.Load.CPU >= limit:
+		case nearer >= nearerBy:
 			best, bestLimit, reason = to, limit, fmt.Sprintf("the clients are nearer to %s", to.Locality)
-		} else if limit := neutral - p.r.Load; nearer >= 0 && p.share(to.Store) >= nodeShare && to.Load.CPU < limit {
+		case nearer >= 0 && p.share(to.Store) >= nodeShare && !Binds(p.r.Ties[from.Store], p.r.Load):
 			best, bestLimit, reason = to, limit, fmt.Sprintf("%.0f %% of the load comes from %s", 100*p.share(to.Store), to.Node)
 		}
 	}
 	if best.Store != nil {
 		p.moveTo(from, best, bestLimit, reason)
 	}
-	return best.Store != nil
 }
 
-// moveTo plans a move of the lease, provided that the load of the target is at most limit.
-func (p *plan) moveTo(from *Store, to target, limit float64, reason string) {
+// moveTo plans a move of the lease, provided that the load of the target is at most limit. The caller may amend the move.
+func (p *plan) moveTo(from *Store, to target, limit float64, reason string) *Move {
 	m := Move{Kind: TransferLease, From: from.Store, To: to.Store.Store, ToNode: to.Node, Limit: Limit{Load: limit},
 		Hold: p.c.Cooldown, Reason: reason}
 	if to.replaces != 0 {
 		m.Kind, m.From, m.Costly = ReplaceAndTransfer, to.replaces, true
 	}
 	p.add(m)
+	return &p.moves[len(p.moves)-1]
 }
+
+// farther reports whether a is clearly farther from the clients than b.
+func (p *plan) farther(a, b *Store) bool { return p.distance(a)-p.distance(b) > nearerBy/2 }
 
 // distance returns the mean distance between s and the clients of the range, in tiers of locality.
 func (p *plan) distance(s *Store) (tiers float64) {

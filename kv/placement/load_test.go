@@ -20,6 +20,7 @@ import (
 // figures that are two seconds old and wrong by up to 4 %. The commands are
 //
 //	join n... [in=LOCALITY]     stores start
+//	short from=MS               sets the load from which a store is short of processor time; default 500
 //	restart n                   a store gives its leases away and starts again
 //	range on=(n,...) load=MS [count=N] [clients=(n,...)] [hot]
 //	                            adds ranges; the first store has the lease; hot ranges have one key, and cannot split
@@ -42,6 +43,8 @@ func runLoadScenario(t *testing.T, path string) {
 				m.stores = append(m.stores, store(keys.StoreID(n), in(strings.ReplaceAll(locality, ":", "="))))
 				m.started[keys.StoreID(n)] = m.now
 			}
+		case "short":
+			d.ScanArgs(t, "from", &m.config.BusyLoad)
 		case "restart":
 			m.restart(keys.StoreID(ids[0]))
 		case "range":
@@ -62,6 +65,7 @@ func runLoadScenario(t *testing.T, path string) {
 }
 
 type loadModel struct {
+	config  Config
 	rnd     *rand.Rand
 	now     int
 	stores  []Store
@@ -176,7 +180,7 @@ func (m *loadModel) decide(id keys.StoreID, view []Store) {
 		return !ok || time.Duration(m.now-last)*time.Second >= pause
 	}
 	for i, r := range slices.Backward(order) {
-		if reason, ok := ShouldSplit(Config{}, view, r.Range, pieces); ok && !r.hot && isOpen(pacer.Split()) {
+		if split, ok := ShouldSplit(m.config, view, r.Range, pieces); ok && !r.hot && isOpen(pacer.Split()) {
 			m.changed[storeLane{id, SplitLane}] = m.now
 			right := *r
 			r.Load, r.Steady = r.Load*(0.45+0.1*m.rnd.Float64()), 0
@@ -184,11 +188,11 @@ func (m *loadModel) decide(id keys.StoreID, view []Store) {
 			pieces[i] = r.Load
 			m.ranges, pieces = append(m.ranges, &right), append(pieces, right.Load)
 			m.splits++
-			note(r, "split: "+reason)
+			note(r, "split: "+split.Reason)
 		}
 	}
 	for _, r := range order {
-		moves := Plan(Config{}, view, r.Range)
+		moves := Plan(m.config, view, r.Range)
 		if len(moves) == 0 {
 			continue
 		}
@@ -255,8 +259,8 @@ func TestSplitKey(t *testing.T) {
 			for i := range 256 {
 				samples = append(samples, c.sample(i))
 			}
-			require.Nil(t, SplitKey(samples[:10]))
-			if got := SplitKey(samples); c.from == nil {
+			require.Nil(t, SplitKey(samples[:10], nil, true))
+			if got := SplitKey(samples, nil, true); c.from == nil {
 				require.Nil(t, got)
 			} else {
 				require.True(t, keys.Span{Start: c.from, End: c.to}.Contains(got), "%q", got)

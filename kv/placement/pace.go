@@ -10,8 +10,8 @@ type Lane int
 const (
 	// LoadLane has the lease transfers that even out load or follow clients.
 	LoadLane Lane = iota
-	// UserLane has the lease transfers to sole users.
-	UserLane
+	// PromptLane has the lease transfers to sole users and to partners.
+	PromptLane
 	// LoadCopyLane has the moves that copy a range to even out load.
 	LoadCopyLane
 	// CostlyLane has the other moves that copy a range with load.
@@ -44,7 +44,7 @@ const leasesMax = 50
 type Pacer struct {
 	// Interval is the pause before an ordinary move.
 	Interval time.Duration
-	// Busy is true if the store's load is at least Config.BusyLoad.
+	// Busy is true if requests wait for the store's processors.
 	Busy bool
 }
 
@@ -52,8 +52,10 @@ type Pacer struct {
 func (p Pacer) Move(m Move) (Lane, time.Duration) {
 	surplus := time.Duration(m.Surplus)
 	switch {
-	case m.ToUser:
-		return UserLane, p.Interval / leasesMax
+	case m.Prompt && m.Costly:
+		return LoadCopyLane, p.Interval
+	case m.Prompt:
+		return PromptLane, p.Interval / leasesMax
 	case m.Limit.Load > 0 && !m.Costly:
 		return LoadLane, p.Interval
 	case m.Limit.Load > 0 && p.Busy:

@@ -12,7 +12,7 @@
 //  4. Disks that are nearly full.
 //  5. Surplus replicas.
 //  6. The policy of the range: first the localities of the replicas, then that of the lease.
-//  7. Balance: first load and the way to clients, then the distribution over localities, the number of ranges, and that of leases.
+//  7. Balance: first the total work and the load, then the distribution over localities, the number of ranges, and that of leases.
 //
 // There are no moves while a range has no quorum or is in a joint configuration.
 //
@@ -48,16 +48,22 @@
 //
 // # Load
 //
-// The load of a store is the estimated CPU time of the requests that it serves as a leaseholder. Five rules spread it:
+// The load of a store is the estimated CPU time of the requests that it serves as a leaseholder. A transaction on two stores costs
+// several times as much as on one. So the first rules lower the total work:
 //
-//   - A lease moves to the sole user of its range (Range.User) within about two seconds. It stays there unless that store is
-//     busy.
-//   - A lease moves to a store with clearly less load, unless the target would then have more than the source. If no voter is such
-//     a store, a replica moves first. The larger the range, the longer its load must have lasted for this.
-//   - A range splits if its store should give load away, and the range has too much load to move (ShouldSplit, SplitKey).
-//   - A lease moves to the locality of its clients, unless this makes a store busy. It moves to their node, unless this gives the
-//     second rule a reason to move it back.
-//   - Small neighbours merge after they have been idle for some time (ShouldMerge).
+//   - Leases that are used together form a group, which moves as a whole (Ties, Join).
+//   - A lease moves to the store of its partners, if that store has room. This also works while a voter is down.
+//   - A lease moves to the sole user of its range (Range.User) within about two seconds. Later, it moves to the locality or the node
+//     of most clients, if there is room.
+//   - Neighbours merge if their boundary serves no purpose (ShouldRejoin, ShouldMerge).
+//
+// Load spreads only from a store that is short of processor time (Config.Short), to a store that has clearly more of it left. Stores
+// that share their processors cannot help each other.
+//
+//   - A group moves, unless the target would then have more load than the source. If no voter is such a store, a replica moves first.
+//     The larger the range, the longer its load must have lasted for this.
+//   - A range splits if it has too much load to move, at a key that few transactions cross (ShouldSplit, SplitKey).
+//   - If neither helps for Config.Cooldown, stronger ties are cut, provided that the cluster can then serve more.
 package placement
 
 import (
@@ -85,12 +91,14 @@ type Config struct {
 	// RangeThreshold and LeaseThreshold limit how far the numbers of ranges and leases of a store may be from the mean, as a
 	// fraction of the mean. Beyond that, moves for balance begin. A difference below 2 is ignored. Defaults 0.05 and 0.1.
 	RangeThreshold, LeaseThreshold float64
-	// MinLoad is the load from which a store gives load away, in ms of CPU time per second. Default 2.
+	// FewLeases is the number of leases that a store keeps, whatever other stores have. An idle lease costs only some background work,
+	// and an election after a failure. Its partners are unknown, so a move may part them. Default 64.
+	FewLeases int32
+	// MinLoad is the smallest load that a sole user attracts or a store spreads, in ms of CPU time per second. Default 2.
 	MinLoad float64
 	// LoadThreshold is how much less load the target of a move must have, as a fraction of the source's load. Default 0.15.
 	LoadThreshold float64
-	// BusyLoad is the load from which a store gives leases away even to stores that are further from their clients. It then
-	// also splits and copies ranges faster (Pacer). Default 500.
+	// BusyLoad is the load from which a store is short of processor time, if its node cannot measure this. Default 500.
 	BusyLoad float64
 	// IdleTime is how long small neighbours must be idle before they merge. Default 5 min.
 	IdleTime time.Duration
@@ -113,6 +121,7 @@ func (c Config) WithDefaults() Config {
 	c.TimeUntilDead = cmp.Or(c.TimeUntilDead, time.Minute)
 	c.RangeThreshold = cmp.Or(c.RangeThreshold, 0.05)
 	c.LeaseThreshold = cmp.Or(c.LeaseThreshold, 0.1)
+	c.FewLeases = cmp.Or(c.FewLeases, 64)
 	c.MinLoad = cmp.Or(c.MinLoad, 2)
 	c.LoadThreshold = cmp.Or(c.LoadThreshold, 0.15)
 	c.BusyLoad = cmp.Or(c.BusyLoad, 500)
@@ -199,10 +208,25 @@ type Range struct {
 	// User is the sole user, or 0 if there is none. A sole user is a gateway that causes nearly all of the present load. The load
 	// must be at least Config.MinLoad.
 	User keys.NodeID
-	// LeaseAge is how long the leaseholder has had the lease. The lease does not move to User until LeaseAge reaches Hold.
+	// LeaseAge is how long the leaseholder has had the lease. The lease does not follow clients or partners until LeaseAge reaches Hold.
 	LeaseAge, Hold time.Duration
-	// LongTransaction is set if the range has a sole user, and a transaction that a move of the lease would harm.
+	// LongTransaction is set if the range has a transaction that a move of the lease would harm.
 	LongTransaction bool
+	// Used is set if the range has had load within Config.IdleTime.
+	Used bool
+	// Ties has the range's ties. Apart is how long it has had one to another store.
+	Ties  Ties
+	Apart time.Duration
+	// Waste is the part of the ties to other stores that comes from commits. The loads of both sides include it.
+	Waste float64
+	// Group describes the range together with the leases that are bound to it (Join), or is nil.
+	Group *Range
+	// Follow is the move that the head of the group has just made, or nil.
+	Follow *Move
+	// Stuck is how long the leaseholder has been short of processor time without finding a cheap move or split. Saturated is set if
+	// its requests wait for processors. Its load then understates the demand.
+	Stuck     time.Duration
+	Saturated bool
 	// Behind reports whether the replica on a store is too far behind to get the lease or to be promoted. If it is nil, all
 	// replicas are up to date.
 	Behind func(keys.StoreID) bool
@@ -244,9 +268,15 @@ type Move struct {
 	Urgent bool
 	// Limit is set if the move evens out load, ranges or leases, or follows the clients.
 	Limit Limit
-	// ToUser is set if the lease goes to Range.User.
-	ToUser bool
-	// Hold is how long the lease stays on the target before it may follow a sole user.
+	// Prompt is set if the move lowers the total work, and need not wait for new figures after the previous move.
+	Prompt bool
+	// Gathers is set if the lease goes to its partners. These must not come the other way at the same time.
+	Gathers bool
+	// WithGroup is set if the other leases of Range.Group should follow.
+	WithGroup bool
+	// Relieves is set if the move takes load from a store that is short of processor time, and adds no work.
+	Relieves bool
+	// Hold is how long the lease stays on the target before it may follow clients or partners.
 	Hold time.Duration
 	// Costly is set if a move for balance copies a range that has load. Such moves should be rarer than others.
 	Costly bool
@@ -327,8 +357,11 @@ func Plan(c Config, stores []Store, r Range) []Move {
 	if len(p.moves) == 0 {
 		p.conformLease()
 	}
-	if len(p.moves) == 0 && healthy && !p.c.NoBalance {
-		p.balance()
+	if len(p.moves) == 0 && !p.c.NoBalance && p.stores[r.Leaseholder] != nil {
+		p.firstOf(p.followHead, p.moveGroup, p.leaveGroup)
+		if healthy {
+			p.firstOf(p.balanceReplicas, p.balanceLeases)
+		}
 		p.moves = slices.DeleteFunc(p.moves, p.fightsPolicy)
 	}
 	return p.moves
@@ -819,7 +852,8 @@ func fewerLeases(a, b *Store) bool {
 }
 
 // leaseTarget returns the store that gets a lease that must move. Stores that have just started are the last choice. Of the
-// others, it takes those that the policy prefers, and of these the one with the fewest leases.
+// others, it takes those that the policy prefers, and of these the one with the fewest leases. A draining store with few leases
+// gives all of them to the same store, so that they stay together.
 func (p *plan) leaseTarget() *Store {
 	var best *Store
 	for _, rd := range p.voters() {
@@ -841,6 +875,17 @@ func (p *plan) leadsBetter(a, b *Store) bool {
 		return b.CoolingDown
 	case p.leaseRank(a) != p.leaseRank(b):
 		return p.leaseRank(a) < p.leaseRank(b)
+	case p.drainsFewLeases():
+		return a.Store-p.r.Leaseholder < b.Store-p.r.Leaseholder // the next id, in a circle
 	}
 	return fewerLeases(a, b)
+}
+
+// drainsFewLeases reports whether the leaseholder gives all its leases away, and one store can take them.
+func (p *plan) drainsFewLeases() bool {
+	s := p.stores[p.r.Leaseholder]
+	return s != nil && s.State != liveness.Live && s.Load.Leases > 0 && s.Load.Leases <= p.c.FewLeases &&
+		!slices.ContainsFunc(p.list, func(o Store) bool {
+			return o.Store != s.Store && o.Alive && p.c.Short(o.Load) && !o.sharesProcessors(s)
+		})
 }

@@ -150,7 +150,7 @@ func TestPlan(t *testing.T) {
 		{"load that would merely move", []Store{store(1, cpu(310)), store(2), store(3)}, hot, "[]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			require.Equal(t, c.want, fmt.Sprint(Plan(Config{}, c.stores, c.r)))
+			require.Equal(t, c.want, fmt.Sprint(Plan(Config{FewLeases: 1}, c.stores, c.r)))
 		})
 	}
 }
@@ -216,7 +216,7 @@ func TestStoresOf(t *testing.T) {
 		{Record: liveness.Record{Store: 2}, Alive: true, Silent: 2 * time.Second},
 		{Record: liveness.Record{Store: 3}, Alive: true, Supports: true, Load: liveness.Load{Leases: 9}},
 	}, Config{})
-	require.Empty(t, Plan(Config{}, stores, rng(1, 2, 3)))
+	require.Empty(t, Plan(Config{FewLeases: 1}, stores, rng(1, 2, 3)))
 }
 
 // TestConvergence carries out the first move for each range of a cluster until nothing is planned. Stores are added and removed
@@ -237,7 +237,7 @@ func TestConvergence(t *testing.T) {
 			moved := false
 			for _, i := range rnd.Perm(len(all)) {
 				count(stores, all)
-				moves := Plan(Config{}, stores, all[i])
+				moves := Plan(Config{FewLeases: 1}, stores, all[i])
 				if len(moves) > 0 {
 					moved = true
 					apply(&all[i], moves[0])

@@ -111,7 +111,7 @@ func TestBalanceWithinPreference(t *testing.T) {
 	for range 10 {
 		for i := range all {
 			count(stores, all)
-			if moves := Plan(Config{}, stores, all[i]); len(moves) > 0 {
+			if moves := Plan(Config{FewLeases: 1}, stores, all[i]); len(moves) > 0 {
 				apply(&all[i], moves[0])
 			}
 			require.LessOrEqual(t, all[i].Leaseholder, keys.StoreID(3))
@@ -123,7 +123,7 @@ func TestBalanceWithinPreference(t *testing.T) {
 	}
 
 	stores = located("region=eu 1 2\nregion=us 4\nregion=ap 5")
-	stores[0].Load.CPU, hot.Load, hot.Steady = 100, 30, time.Minute
+	stores[0].Load.CPU, hot.Load, hot.Steady = 1000, 300, time.Minute
 	moves := Plan(Config{}, stores, hot)
 	require.Len(t, moves, 1)
 	require.Contains(t, moves[0].String(), "replace-and-transfer s1 with s2: load")
@@ -183,7 +183,7 @@ func TestRandomPolicies(t *testing.T) {
 			moved = false
 			for i := range all {
 				count(stores, all)
-				if moves := Plan(Config{}, stores, all[i]); len(moves) > 0 {
+				if moves := Plan(Config{FewLeases: 1}, stores, all[i]); len(moves) > 0 {
 					m := moves[0]
 					require.Less(t, round, 100, "seed %d: no rest: %s, %+v", seed, m, all[i].Policy.text)
 					if m.Kind == Remove || m.Kind == Replace {

@@ -3,33 +3,41 @@ package placement
 import (
 	"bytes"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// This file decides about splits by load, and about merges of idle ranges.
+// This file decides about splits by load, and about merges.
 
-// ShouldSplit reports whether the load of a range calls for a split, and why. pieces has the loads of the leaseholder's ranges. A
+// Split is the decision to split a range by load.
+type Split struct {
+	Reason string
+	// LastResort permits a split that adds noticeable work.
+	LastResort bool
+}
+
+// ShouldSplit reports whether the load of a range calls for a split. pieces has the loads of the leaseholder's groups. A
 // range splits if its store should give load away, the range has too much load to move, and the other ranges have too little.
-// So nothing splits on a single node or in a balanced cluster.
+// So nothing splits on a single node, on a store with processor time to spare, or in a balanced cluster.
 //
 // Stores that have just started count, so that the pieces are ready when these stores may receive them.
-func ShouldSplit(c Config, stores []Store, r Range, pieces []float64) (reason string, ok bool) {
+func ShouldSplit(c Config, stores []Store, r Range, pieces []float64) (Split, bool) {
 	p := newPlan(c, stores, r)
 	from := p.stores[r.Leaseholder]
 	if from == nil || p.c.NoBalance || r.Policy.Unknown || r.Load < p.c.ActiveLoad() || r.Steady < p.c.steadyTime() ||
 		p.healthy() < p.wantedVoters() {
-		return "", false
+		return Split{}, false
 	}
 	cool, mean := p.cooler(from, p.leaseTargets(from))
 	if len(cool) == 0 {
-		return "", false
+		return Split{}, false
 	}
 	coolest := slices.MinFunc(cool, byLoad).Store
 	// A split costs more than a move, so it needs a store that is clearly off the mean.
 	if from.Load.CPU < mean*(1+p.c.LoadThreshold) && coolest.Load.CPU > mean*(1-p.c.LoadThreshold) {
-		return "", false
+		return Split{}, false
 	}
 	// Pieces of a third of the mean can close most of the gap with few moves.
 	largest := min(mean/3, (from.Load.CPU-coolest.Load.CPU)*gapShare)
@@ -39,16 +47,15 @@ func ShouldSplit(c Config, stores []Store, r Range, pieces []float64) (reason st
 			movable += load
 		}
 	}
-	if r.Load <= largest || movable >= (from.Load.CPU-mean)/2 {
-		return "", false
+	if p.asGroup().r.Load <= largest || movable >= (from.Load.CPU-mean)/2 {
+		return Split{}, false
 	}
-	return p.describeGap(from, coolest), true
+	return Split{p.describeGap(from, coolest), p.lastResort(from, coolest)}, true
 }
 
-// Sample is a batch that stands for a part of the load of a range.
+// Sample is a transaction that stands for a part of the load of a range.
 type Sample struct {
-	// First and Last are the smallest and the largest key of the batch. Those of a commit in one phase include all keys that must
-	// be in the same range.
+	// First and Last are the smallest and the largest key that it has used in the range.
 	First, Last keys.Key
 	// Load is the part of the load, in any unit. Extra is the load that a split between First and Last would add.
 	Load, Extra float64
@@ -61,27 +68,53 @@ const (
 	candidatesMax = 64
 	// sideMax limits the load of the busier side after a split, as a fraction of the load before.
 	sideMax = 0.8
-	// extraMax limits the load that a split adds, as a fraction of the load before.
+	// extraMax limits the load that a split of last resort adds, as a fraction of the load before.
 	extraMax = 0.25
 )
 
-// SplitKey returns the key that divides the load of the samples best. The samples must be in the order of time. The key is the
-// first key of a sample, so it is never inside of a row, and it is never among the system data. SplitKey returns nil if no split
-// is worthwhile:
+// SplitKey returns the key that divides the load of the samples best. The samples must be in the order of time. It prefers
+// borders, the ascending keys between databases or schemas, and then the starts of tables. Samples can miss the rare transactions that
+// cross other keys. The key is never inside of a row or among the system data. SplitKey returns nil if no split is worthwhile:
 //
 //   - One key has most of the load.
 //   - The load moves through the keys, as with inserts of ascending keys. Then no key divides both the older and the newer samples.
-//   - Too many batches would span both ranges. For example, a commit of a row with its index entries would need two ranges.
-func SplitKey(samples []Sample) keys.Key {
+//   - Too many transactions would span both ranges. For example, a commit of a row with its index entries would need two ranges.
+func SplitKey(samples []Sample, borders []keys.Key, lastResort bool) keys.Key {
 	if len(samples) < samplesMin {
 		return nil
 	}
-	var candidates []keys.Key
+	var tables, rows []keys.Key
 	for _, s := range samples {
-		if !keys.HoldsSystemData(s.First) {
-			candidates = append(candidates, s.First)
+		if table, _, ok := keys.DecodeTable(s.First); ok && !keys.HoldsSystemData(s.First) {
+			tables, rows = append(tables, keys.TablePrefix(nil, table)), append(rows, s.First)
 		}
 	}
+	limits := []float64{looseShare}
+	if lastResort {
+		limits = append(limits, extraMax)
+	}
+	for _, limit := range limits {
+		for _, candidates := range [][]keys.Key{bordersBefore(rows, borders), tables, rows} {
+			if key := bestKey(samples, candidates, limit); key != nil {
+				return key
+			}
+		}
+	}
+	return nil
+}
+
+// bordersBefore returns the last border at or before each key. So thousands of idle schemas do not crowd out the busy ones.
+func bordersBefore(list, borders []keys.Key) (found []keys.Key) {
+	for _, key := range list {
+		if i := sort.Search(len(borders), func(i int) bool { return bytes.Compare(borders[i], key) > 0 }); i > 0 {
+			found = append(found, borders[i-1])
+		}
+	}
+	return found
+}
+
+// bestKey returns the candidate that divides the load best and adds at most the fraction extraLimit to it, or nil.
+func bestKey(samples []Sample, candidates []keys.Key, extraLimit float64) keys.Key {
 	slices.SortFunc(candidates, bytes.Compare)
 	older, newer := samples[:len(samples)/2], samples[len(samples)/2:]
 	var best keys.Key
@@ -89,7 +122,7 @@ func SplitKey(samples []Sample) keys.Key {
 	for i := 0; i < len(candidates); i += 1 + (len(candidates)-1)/candidatesMax {
 		key := candidates[i]
 		side, extra := divide(samples, key)
-		if side >= bestSide || extra > extraMax {
+		if side >= bestSide || extra > extraLimit {
 			continue
 		}
 		before, _ := divide(older, key)
@@ -138,4 +171,22 @@ func ShouldMerge(c Config, maxBytes int64, ranges ...Neighbour) bool {
 		size += r.Bytes
 	}
 	return !c.NoBalance && size <= maxBytes/4
+}
+
+// ShouldRejoin reports whether the boundary between two neighbours with load has not paid. Both have the same leaseholder, and tie is
+// the tie between them. The boundary goes soon if many transactions cross it, and otherwise when the store has no need to spread load.
+func ShouldRejoin(c Config, stores []Store, maxBytes int64, left, right Range, tie float64) bool {
+	p := newPlan(c, stores, right)
+	from := p.stores[right.Leaseholder]
+	age, size, load := min(left.LeaseAge, right.LeaseAge), left.Bytes+right.Bytes, left.Load+right.Load
+	switch {
+	case from == nil || p.c.NoBalance || age < p.c.Cooldown || size > maxBytes/4*3 || left.LongTransaction || right.LongTransaction:
+		return false
+	case tie*headroom > extraMax*load:
+		return true
+	case Binds(tie, load):
+		cool, _ := p.cooler(from, p.leaseTargets(from))
+		return len(cool) == 0
+	}
+	return age >= p.c.IdleTime && size <= maxBytes/4 && p.c.usage(from.Load) < shortUsage/2
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/affinity"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/raftgroup"
@@ -50,6 +51,8 @@ const (
 	VerbRelocate Verb = "relocate"
 	// VerbOffer asks the store to accept Offer, a move of Range to this store.
 	VerbOffer Verb = "offer"
+	// VerbVisits returns the ranges of this store that the sampled transactions in Marks have used.
+	VerbVisits Verb = "visits"
 	// VerbWaitApplied waits until the replica of Range has durably applied Index.
 	VerbWaitApplied Verb = "wait-applied"
 	// VerbDecideMerge asks the leaseholder of Range whether it has merged the range that begins at Key.
@@ -60,28 +63,30 @@ const (
 
 // AdminRequest is an administrative request. It is sent as JSON, because it is rare and gets new fields over time.
 type AdminRequest struct {
-	Verb      Verb           `json:"verb"`
-	Range     keys.RangeID   `json:"range,omitempty"`
-	Key       keys.Key       `json:"key,omitempty"`
-	Store     keys.StoreID   `json:"store,omitempty"`
-	From      keys.StoreID   `json:"from,omitempty"`
-	Stores    []keys.StoreID `json:"stores,omitempty"`
-	Index     uint64         `json:"index,omitempty"`
-	ID        uint64         `json:"id,omitempty"`
-	Offer     *Offer         `json:"offer,omitempty"`
-	Threshold hlc.Timestamp  `json:"threshold,omitempty"`
+	Verb      Verb            `json:"verb"`
+	Range     keys.RangeID    `json:"range,omitempty"`
+	Key       keys.Key        `json:"key,omitempty"`
+	Store     keys.StoreID    `json:"store,omitempty"`
+	From      keys.StoreID    `json:"from,omitempty"`
+	Stores    []keys.StoreID  `json:"stores,omitempty"`
+	Index     uint64          `json:"index,omitempty"`
+	ID        uint64          `json:"id,omitempty"`
+	Offer     *Offer          `json:"offer,omitempty"`
+	Marks     []affinity.Mark `json:"marks,omitempty"`
+	Threshold hlc.Timestamp   `json:"threshold,omitempty"`
 }
 
 // AdminReply is the answer to an AdminRequest. The verb determines which fields are set.
 type AdminReply struct {
-	Ranges   []RangeInfo    `json:"ranges,omitempty"`
-	Merged   bool           `json:"merged,omitempty"`
-	Refused  bool           `json:"refused,omitempty"`
-	Checksum []byte         `json:"checksum,omitempty"`
-	Bad      []keys.StoreID `json:"bad,omitempty"`
-	Silent   []keys.StoreID `json:"silent,omitempty"`
-	Versions int            `json:"versions,omitempty"`
-	Bytes    int64          `json:"bytes,omitempty"`
+	Ranges   []RangeInfo      `json:"ranges,omitempty"`
+	Merged   bool             `json:"merged,omitempty"`
+	Refused  bool             `json:"refused,omitempty"`
+	Visits   []affinity.Match `json:"visits,omitempty"`
+	Checksum []byte           `json:"checksum,omitempty"`
+	Bad      []keys.StoreID   `json:"bad,omitempty"`
+	Silent   []keys.StoreID   `json:"silent,omitempty"`
+	Versions int              `json:"versions,omitempty"`
+	Bytes    int64            `json:"bytes,omitempty"`
 	// Warning is set if the request was executed, but a part of the work continues in the background.
 	Warning string `json:"warning,omitempty"`
 }
@@ -108,6 +113,7 @@ type RangeInfo struct {
 	Load       float64       `json:"load,omitempty"`
 	Idle       time.Duration `json:"idle_ns,omitempty"`
 	LastChange string        `json:"last_change,omitempty"`
+	Crossing   Crossing      `json:"crossing,omitzero"`
 }
 
 // Admin executes a request on this store. If another store is the leaseholder, it returns *kv.NotLeaseholderError or
@@ -198,6 +204,9 @@ func (s *Store) Admin(ctx context.Context, req *AdminRequest) (*AdminReply, erro
 	case VerbOffer:
 		reply.Refused = req.Offer == nil || !s.acceptOffer(req.Range, *req.Offer)
 		return reply, nil
+	case VerbVisits:
+		reply.Visits = s.loads.tracker.Lookup(req.Marks)
+		return reply, nil
 	case VerbWaitApplied:
 		return reply, s.waitAppliedHere(ctx, req.Range, raftgroup.Index(req.Index))
 	case VerbDecideMerge:
@@ -258,7 +267,7 @@ func (s *Store) info(h *handle) RangeInfo {
 		}
 	}
 	if i.Leads {
-		i.Idle = h.idleTime()
+		i.Idle, i.Crossing = h.idleTime(), h.company().crossing
 	}
 	if change := h.lastChange.Load(); change != nil {
 		i.LastChange = *change

@@ -39,6 +39,7 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 	if wait := s.pace(m); wait > 0 {
 		return wait + s.crowdDelay(id, m), nil
 	}
+	members := h.company().members // forgotten when the lease leaves
 	err := s.carryOut(ctx, id, h, m)
 	if errors.Is(err, errRefused) {
 		lane, pause := s.pacer().Move(m)
@@ -47,6 +48,12 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", m, err)
+	}
+	if m.WithGroup {
+		s.sendAfter(placement.Move{To: m.To, Hold: m.Hold, Reason: fmt.Sprintf("it is used together with %s", id)}, members)
+	}
+	if m.Relieves {
+		s.loads.usage.relieved()
 	}
 	if m.Limit.Load > 0 {
 		s.metrics.LoadMoves.Add(1)
@@ -124,7 +131,13 @@ func (s *Store) roughPlacementRange(h *handle, d *kv.RangeDescriptor) placement.
 		Load: rate.load, Steady: rate.steady, User: rate.soleUser(), Hold: time.Duration(h.hold.Load()),
 	}
 	r.Clients, r.Samples = h.meter.clients()
-	r.LongTransaction = r.User != 0 && s.hasLongTransaction(h)
+	c, u := h.company(), s.loads.usage.get()
+	r.Ties, r.Waste, r.Group, r.Apart, r.Stuck, r.Saturated = c.ties, c.waste, c.group, c.apart, u.stuck, u.saturated
+	r.Used = time.Since(time.UnixMicro(h.meter.busyAt.Load())) < s.cfg.Placement.IdleTime
+	r.LongTransaction = rate.load >= s.cfg.Placement.IdleLoad() && s.hasLongTransaction(h)
+	if f := h.follow.Load(); f != nil && time.Now().Before(f.until) {
+		r.Follow = &f.Move
+	}
 	return r
 }
 
@@ -180,7 +193,7 @@ func (s *Store) carryOut(ctx context.Context, id keys.RangeID, h *handle, m plac
 			return err
 		}
 		// The copy may have taken long, so make the offer again. It is too late for a refusal.
-		m.Limit = placement.Limit{}
+		m.Limit, m.Gathers = placement.Limit{}, false
 		if err := s.offerMove(ctx, h, m); err != nil {
 			return err
 		}
@@ -333,7 +346,7 @@ func (s *Store) awaitSimple(ctx context.Context, h *handle) error {
 }
 
 // AdminTransferLease transfers the lease of a range from this store to another. For Cooldown afterwards, the lease does not
-// follow a sole user.
+// follow clients or partners.
 func (s *Store) AdminTransferLease(ctx context.Context, id keys.RangeID, to keys.StoreID) error {
 	h, err := s.leader(id)
 	if err != nil {
@@ -342,7 +355,7 @@ func (s *Store) AdminTransferLease(ctx context.Context, id keys.RangeID, to keys
 	return s.transferAndHold(ctx, h, to, "an operator has asked for it")
 }
 
-// transferAndHold transfers a lease, which then does not follow a sole user for Cooldown. to may be this store.
+// transferAndHold transfers a lease, which then does not follow clients or partners for Cooldown. to may be this store.
 func (s *Store) transferAndHold(ctx context.Context, h *handle, to keys.StoreID, reason string) error {
 	hold := s.cfg.Placement.Cooldown
 	if to == s.id.Store {

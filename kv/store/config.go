@@ -59,6 +59,10 @@ type Config struct {
 	Protected func(*kv.RangeDescriptor) hlc.Timestamp
 	// Placement configures how replicas and leases are distributed.
 	Placement placement.Config
+	// Processors describes the processors of the node.
+	Processors Processors
+	// Borders returns the keys in a span at which another database or schema begins, in ascending order. May be nil.
+	Borders func(keys.Span) []keys.Key
 	// Policies returns the placement policies, or nil while the node cannot be sure that it has the current ones. It must not block,
 	// and returns the same pointer until they change. If it is nil, no range has a policy.
 	Policies func() *placement.Policies
@@ -135,6 +139,9 @@ func (c Config) withDefaults() Config {
 		none := new(placement.Policies)
 		c.Policies = func() *placement.Policies { return none }
 	}
+	if c.Borders == nil {
+		c.Borders = func(keys.Span) []keys.Key { return nil }
+	}
 	if c.NewHost == nil {
 		c.NewHost = newHost
 	}
@@ -190,7 +197,7 @@ type Metrics struct {
 	ReplicasAdded     atomic.Uint64 `help:"Replicas that this store has added to its ranges as their leaseholder."`
 	ReplicasRemoved   atomic.Uint64 `help:"Replicas that this store has removed from its ranges as their leaseholder."`
 	LeaseTransfers    atomic.Uint64 `help:"Lease transfers that this store has started."`
-	LoadMoves         atomic.Uint64 `help:"Leases that this store has given away because of load, or to bring them to their clients."`
+	LoadMoves         atomic.Uint64 `help:"Leases that this store has given away because of load, or to bring them to their clients or to related ranges."`
 	ReplicasDestroyed atomic.Uint64 `help:"Replicas whose data was deleted from this store."`
 	GCVersions        atomic.Uint64 `help:"Old versions that garbage collection has removed."`
 	GCBytes           atomic.Uint64 `help:"Size of the old versions that garbage collection has removed, in bytes."`
@@ -200,6 +207,10 @@ type Metrics struct {
 	ReplicasDiffer    atomic.Uint64 `help:"Replicas that differed from the majority in such a comparison."`
 	QueueErrors       atomic.Uint64 `help:"Errors of background work on ranges. The work is retried."`
 	FailedReplicas    atomic.Int64  `kind:"gauge" help:"Replicas that have stopped because of an error."`
+
+	CrossingCommits         atomic.Uint64 `help:"Estimated commits that have written on several nodes. Each of these nodes counts an equal part."`
+	CrossingCommitsByPolicy atomic.Uint64 `help:"Crossing commits whose ranges are apart because of a placement policy, or to be near their clients."`
+	CrossingCommitsByLoad   atomic.Uint64 `help:"Crossing commits whose ranges are apart because one node has no room for them."`
 
 	LockWaiters     atomic.Int64        `kind:"gauge" help:"Requests that wait at this store for a row lock or an advisory lock of another transaction."`
 	LockWaitSeconds histogram.Durations `help:"Duration of the waits at this store for row locks and advisory locks, in seconds."`

@@ -33,7 +33,7 @@ func (g *gossip) refresh(s *Store, m storage.Metrics) {
 		load.QPS = float64(batches-g.lastBatches) / dt
 	}
 	g.lastBatches, g.lastMicros = batches, now
-	load.CPU = s.loads.total()
+	load.CPU, load.Usage, load.Machine = s.loads.total(), s.loads.usage.get().fraction, s.cfg.Processors.Machine
 	load.UsedBytes, load.L0Sublevels = int64(m.DiskBytes), int32(m.L0Sublevels)
 	load.CapacityBytes, load.AvailableBytes = s.cfg.disk()
 	g.load.Store(&load)

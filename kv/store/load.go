@@ -7,9 +7,11 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/affinity"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/placement"
@@ -17,6 +19,11 @@ import (
 
 // loads has the load of the store's leases. See DESIGN.md, "Load".
 type loads struct {
+	tracker *affinity.Tracker
+	usage   usage
+	// comparing is true while compareSamples runs.
+	comparing atomic.Bool
+
 	mu struct {
 		sync.Mutex
 		// active has the ranges that have served requests recently. Other ranges cost no periodic work.
@@ -25,6 +32,8 @@ type loads struct {
 		expected map[keys.RangeID]expectation
 		// total is the load of the active ranges and of the expected leases.
 		total float64
+		// gatheredIn and gatheredOut are the last times at which a lease was about to come to its partners here, or to leave for them.
+		gatheredIn, gatheredOut time.Time
 	}
 }
 
@@ -35,6 +44,8 @@ type Offer struct {
 	Load  float64 `json:"load,omitempty"`
 	// Hold is placement.Move.Hold.
 	Hold time.Duration `json:"hold,omitempty"`
+	// Gathers is placement.Move.Gathers.
+	Gathers bool `json:"gathers,omitempty"`
 	// The target refuses the offer if it is beyond Limit.
 	Limit  placement.Limit `json:"limit"`
 	Reason string          `json:"reason,omitempty"`
@@ -54,11 +65,12 @@ const (
 	// negligibleLoad is the load below which a range is no longer active. It is one read in 20 s.
 	negligibleLoad = 0.001
 	// reviewMax is the number of ranges, those with the most load, that each pulse considers for a move or a split. The scan
-	// considers the others.
+	// considers the others, unless they can move to their partners.
 	reviewMax = 64
 )
 
-func (l *loads) init() {
+func (l *loads) init(id keys.StoreID) {
+	l.tracker = affinity.NewTracker(id)
 	l.mu.active = make(map[*handle]struct{})
 	l.mu.expected = make(map[keys.RangeID]expectation)
 }
@@ -71,7 +83,7 @@ func (s *Store) served(h *handle, b *kv.Batch, rows, writeBytes int) {
 	if !h.leased.Load() {
 		return // the load of a follower does not move with the lease
 	}
-	if len(b.Ops) > 0 && s.cfg.Unmetered.Contains(b.Ops[0].Key) {
+	if len(b.Ops) == 0 || s.cfg.Unmetered.Contains(b.Ops[0].Key) {
 		return
 	}
 	m := &h.meter
@@ -82,8 +94,14 @@ func (s *Store) served(h *handle, b *kv.Batch, rows, writeBytes int) {
 	m.batches.Add(1)
 	m.vote(b.GatewayNode, c)
 	nanos := m.nanos.Add(int64(c))
-	if sp := m.sampler.Load(); sp != nil && nanos >= sp.next.Load() {
-		sp.record(b, c, nanos)
+	if sp := m.sampler.Load(); sp != nil {
+		sp.trace(s.loads.tracker, b, c, writeBytes > 0)
+		if nanos >= sp.next.Load() {
+			sp.record(b, nanos)
+		}
+	}
+	if spend := s.cfg.Processors.Spend; spend != nil {
+		spend(c)
 	}
 }
 
@@ -141,8 +159,11 @@ func (s *Store) acceptOffer(id keys.RangeID, o Offer) bool {
 			now.Leases++
 		}
 	}
-	if !o.Limit.Permits(now) || s.draining.Load() {
+	if !o.Limit.Permits(now) || s.draining.Load() || o.Gathers && time.Since(l.mu.gatheredOut) < turnTime {
 		return false
+	}
+	if o.Gathers {
+		l.mu.gatheredIn = time.Now()
 	}
 	l.expectLocked(id, o)
 	return true
@@ -159,6 +180,7 @@ func (l *loads) leaseGained(id keys.RangeID, h *handle) {
 	defer l.mu.Unlock()
 	e := l.mu.expected[id]
 	h.hold.Store(int64(e.Hold))
+	h.follow.Store(nil)
 	if !e.Lease {
 		return
 	}
@@ -179,13 +201,17 @@ func (l *loads) split(left *handle, right keys.RangeID, reason string) {
 	l.expectLocked(right, Offer{Lease: true, Load: half, Hold: hold, Reason: reason})
 }
 
-// pieces returns the loads of the active ranges and of the expected leases.
+// pieces returns the loads of the groups, of the other active ranges, and of the expected leases.
 func (l *loads) pieces() []float64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var list []float64
 	for h := range l.mu.active {
-		list = append(list, h.meter.rate.load)
+		if c := h.company(); c.group == nil {
+			list = append(list, h.meter.rate.load)
+		} else if c.members[0] == h {
+			list = append(list, c.group.Load)
+		}
 	}
 	for _, e := range l.mu.expected {
 		list = append(list, e.Load)
@@ -255,9 +281,8 @@ func (l *loads) update(c placement.Config, sample bool) (work time.Duration, bus
 	l.mu.total = total
 	for _, h := range busy {
 		if m := &h.meter; sample {
-			m.sampler.CompareAndSwap(nil, newSampler(m.rate.nanos))
-			// A range with a small part of the store's load never needs to split.
-			m.sampler.Load().adjust(m.rate.load, m.rate.load > total*c.LoadThreshold/3)
+			m.sampler.CompareAndSwap(nil, newSampler(h.r.RangeID(), m.rate.nanos))
+			m.sampler.Load().adjust(m.rate, m.rate.load > total*c.LoadThreshold/3)
 		}
 	}
 	slices.SortFunc(busy, func(a, b *handle) int {
@@ -271,12 +296,21 @@ func (s *Store) reviewLoad() {
 	balance := len(s.cfg.Registry.Nodes()) > 1 && !s.cfg.Placement.NoBalance
 	work, busy := s.loads.update(s.cfg.Placement, balance)
 	s.metrics.LeaseCPUMicros.Add(uint64(work.Microseconds()))
-	if !balance || len(busy) == 0 {
+	if !balance {
 		return
 	}
-	stores, pieces := s.stores(), s.loads.pieces()
+	s.loads.usage.update(time.Now(), &s.cfg, s.loads.total())
+	if len(busy) == 0 {
+		return
+	}
+	stores := s.stores()
+	s.reviewCompany(stores, busy)
+	pieces := s.loads.pieces()
 	var split []keys.RangeID
-	for _, h := range busy[:min(len(busy), reviewMax)] {
+	for i, h := range busy {
+		if c := h.company(); i >= reviewMax && (c.partner == 0 || c.obstacle != placement.Unsettled) {
+			continue
+		}
 		d := h.r.Desc()
 		r := s.roughPlacementRange(h, d)
 		if len(placement.Plan(s.cfg.Placement, stores, r)) > 0 {
@@ -296,8 +330,19 @@ func (s *Store) reviewLoad() {
 var errRefused = errors.New("store: the target has received other leases or replicas")
 
 // offerMove asks the target of a move for balance to accept it.
-func (s *Store) offerMove(ctx context.Context, h *handle, m placement.Move) error {
-	o := &Offer{Limit: m.Limit, Reason: m.String()}
+func (s *Store) offerMove(ctx context.Context, h *handle, m placement.Move) (err error) {
+	o := &Offer{Limit: m.Limit, Reason: m.String(), Gathers: m.Gathers}
+	if m.Gathers {
+		undo, ok := s.loads.tryGather()
+		if !ok {
+			return errRefused
+		}
+		defer func() {
+			if err != nil {
+				undo()
+			}
+		}()
+	}
 	if m.Kind != placement.Replace {
 		o.Lease, o.Load, o.Hold = true, s.loads.rate(h).load, m.Hold
 	}

@@ -230,7 +230,7 @@ func (s *Store) waitAppliedHere(ctx context.Context, id keys.RangeID, index raft
 	}
 }
 
-// processMerge unfreezes ranges whose merge was interrupted, and merges empty and idle ranges into their left neighbours.
+// processMerge unfreezes ranges whose merge was interrupted, and merges empty, idle and needless ranges into their left neighbours.
 func (s *Store) processMerge(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
 	if ok, retryAfter := h.mayAct(); !ok {
 		return retryAfter, nil
@@ -241,7 +241,7 @@ func (s *Store) processMerge(ctx context.Context, id keys.RangeID, h *handle) (t
 	if st := h.r.Stats(); !st.Empty() {
 		h.emptied.Store(false)
 	}
-	if h.emptied.Load() || s.mayMergeIdle(h) {
+	if h.emptied.Load() || s.mayMergeIdle(h) || h.company().rejoin != 0 {
 		return 0, s.giveToNeighbour(ctx, h)
 	}
 	return 0, nil
@@ -256,8 +256,8 @@ func (h *handle) asNeighbour() placement.Neighbour {
 	return placement.Neighbour{Bytes: rangeStats(h.r), Idle: h.idleTime()}
 }
 
-// shouldMergeIdle reports whether an idle range should be merged into left. A store must have made the boundary between them.
-func (s *Store) shouldMergeIdle(ctx context.Context, left *kv.RangeDescriptor, h *handle) (bool, error) {
+// shouldMerge reports whether a range with data should be merged into left. A store must have made the boundary between them.
+func (s *Store) shouldMerge(ctx context.Context, left *kv.RangeDescriptor, h *handle) (bool, error) {
 	automatic, err := liveness.IsAutomatic(ctx, s.cluster.Load().Sender, h.r.RangeID())
 	if err != nil {
 		return false, err
@@ -265,6 +265,9 @@ func (s *Store) shouldMergeIdle(ctx context.Context, left *kv.RangeDescriptor, h
 	if !automatic {
 		h.pinned.Store(true)
 		return false, nil
+	}
+	if lh := s.table.get(left.RangeID); lh != nil && h.company().rejoin == left.RangeID {
+		return rangeStats(lh.r)+rangeStats(h.r) < s.cfg.RangeMaxBytes, nil // either may have merged since the review
 	}
 	reply, err := s.askLeader(ctx, left, &AdminRequest{Verb: VerbInfo, Range: left.RangeID})
 	if err != nil || len(reply.Ranges) != 1 {
@@ -274,7 +277,7 @@ func (s *Store) shouldMergeIdle(ctx context.Context, left *kv.RangeDescriptor, h
 	return placement.ShouldMerge(s.cfg.Placement, s.cfg.RangeMaxBytes, other, h.asNeighbour()), nil
 }
 
-// giveToNeighbour merges an emptied or idle range into its left neighbour. So a dropped table leaves no ranges behind, and neither
+// giveToNeighbour merges an emptied, idle or needless range into its left neighbour. So a dropped table leaves no ranges behind, and neither
 // does a load that has ended. It keeps ranges that an operator has split, unless they had data and have lost it. If one of the
 // stores is down, it does nothing, and the next scan tries again.
 func (s *Store) giveToNeighbour(ctx context.Context, h *handle) error {
@@ -291,7 +294,10 @@ func (s *Store) giveToNeighbour(ctx context.Context, h *handle) error {
 	reason := "merge: the range is empty"
 	if !h.emptied.Load() {
 		reason = "merge: both ranges are small and idle"
-		if ok, err := s.shouldMergeIdle(ctx, left, h); !ok {
+		if h.company().rejoin != 0 {
+			reason = "merge: the split has not paid"
+		}
+		if ok, err := s.shouldMerge(ctx, left, h); !ok {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/affinity"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/placement"
 )
@@ -35,18 +37,6 @@ func cost(b *kv.Batch, rows, writeBytes int) time.Duration {
 		c += proposalCost + time.Duration(writeBytes)*writeByteCost
 	}
 	return c
-}
-
-// splitCost returns the CPU time that a batch of the cost c would need in addition if it spanned two ranges.
-func splitCost(b *kv.Batch, c time.Duration) time.Duration {
-	switch last := &b.Ops[len(b.Ops)-1]; {
-	case last.End != nil && last.End.OnePhase:
-		// Both ranges write intents and resolve them later, so one proposal becomes four, and each row is written twice.
-		return c + 2*(batchCost+proposalCost)
-	case last.Kind.IsWrite():
-		return batchCost + proposalCost
-	}
-	return batchCost
 }
 
 // loadWindow is the time constant of the moving average of a load.
@@ -76,6 +66,8 @@ type meter struct {
 type rate struct {
 	// load is in ms of CPU time per second. qps is in batches per second.
 	load, qps float64
+	// lastQPS is the rate of the last update alone.
+	lastQPS float64
 	// weight is the time that the averages cover, up to loadWindow.
 	weight time.Duration
 	// steady is the time since the load last paused.
@@ -141,7 +133,7 @@ func (m *meter) update(now time.Time, userLoad float64) time.Duration {
 	share := float64(dt) / float64(r.weight)
 	r.load += share * (load - r.load)
 	r.qps += share * (qps - r.qps)
-	r.at, r.batches, r.nanos = now, batches, nanos
+	r.at, r.batches, r.nanos, r.lastQPS = now, batches, nanos, qps
 	return work
 }
 
@@ -149,14 +141,23 @@ const (
 	// samplesPerSecond and samplesMax make the samples cover about four seconds.
 	samplesPerSecond = 64
 	samplesMax       = 256
-	// sampleKeyMax limits the length of a sampled key. A prefix of a key sorts before it, so it is a good boundary too.
-	sampleKeyMax = 256
+	// majorBatches and minorBatches are the batches per second that kv/affinity gets from a range with a large part of the store's
+	// load, and from another range.
+	majorBatches, minorBatches = 128, 16
 )
 
-// sampler records batches at random intervals of CPU time, so that expensive batches are recorded more often.
+// sampler records the gateways of batches at random intervals of CPU time, so that expensive batches are recorded more often. It also
+// has the range's samples of transactions.
 type sampler struct {
 	// next is the value of meter.nanos at which the next sample is due.
 	next atomic.Int64
+
+	txns affinity.Range
+	// chance has the bits of affinity.Visit.Chance. withKeys says whether keys are recorded too.
+	chance   atomic.Uint64
+	withKeys atomic.Bool
+	// company is the result of the last review, or nil.
+	company atomic.Pointer[company]
 
 	mu struct {
 		sync.Mutex
@@ -165,30 +166,51 @@ type sampler struct {
 		count        int
 		// gateways has the CPU time by gateway. Older samples count less.
 		gateways map[keys.NodeID]float64
-		// samples has the most recent samples in the order of time, if withKeys is set.
-		withKeys bool
-		samples  []placement.Sample
 	}
 }
 
-func newSampler(nanos int64) *sampler {
-	s := new(sampler)
+func newSampler(id keys.RangeID, nanos int64) *sampler {
+	s := &sampler{txns: affinity.Range{ID: id}}
 	s.mu.last, s.mu.gateways = nanos, make(map[keys.NodeID]float64)
 	return s
 }
 
-// adjust adapts the interval between samples to the load. withKeys says whether keys are recorded too.
-func (s *sampler) adjust(load float64, withKeys bool) {
+// adjust adapts the sampling to the load. major says that the range has a large part of the store's load, so that it may split.
+func (s *sampler) adjust(r rate, major bool) {
+	batches := float64(minorBatches)
+	if major {
+		batches = majorBatches
+	}
+	s.chance.Store(math.Float64bits(batches / max(r.qps, r.lastQPS, batches)))
+	s.withKeys.Store(major)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.stride, s.mu.withKeys = int64(load*1e6/samplesPerSecond), withKeys
-	if !withKeys {
-		s.mu.samples = nil
-	}
+	s.mu.stride = int64(r.load * 1e6 / samplesPerSecond)
 }
 
-// record records a batch of the cost c, which has brought the meter to nanos.
-func (s *sampler) record(b *kv.Batch, c time.Duration, nanos int64) {
+// trace gives a batch of the cost c to the tracker, if its transaction is sampled. System data ties nothing, because all applications
+// use it.
+func (s *sampler) trace(t *affinity.Tracker, b *kv.Batch, c time.Duration, wrote bool) {
+	var mark affinity.Mark
+	var lot float64
+	if b.Txn == nil || keys.HoldsSystemData(b.Ops[0].Key) {
+		lot, wrote = rand.Float64(), false
+	} else {
+		mark, lot = affinity.Draw(b.Txn.ID)
+	}
+	chance := math.Float64frombits(s.chance.Load())
+	if lot >= chance {
+		return
+	}
+	v := affinity.Visit{Range: &s.txns, Chance: chance, Cost: c, Wrote: wrote}
+	if s.withKeys.Load() {
+		v.First, v.Last = bounds(b)
+	}
+	t.Record(time.Now(), mark, v)
+}
+
+// record records the gateway of a batch that has brought the meter to nanos.
+func (s *sampler) record(b *kv.Batch, nanos int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if nanos < s.next.Load() || nanos <= s.mu.last {
@@ -202,17 +224,6 @@ func (s *sampler) record(b *kv.Batch, c time.Duration, nanos int64) {
 		s.mu.gateways[n] = w * (1 - 1.0/samplesMax)
 	}
 	s.mu.gateways[b.GatewayNode] += work
-	if !s.mu.withKeys {
-		return
-	}
-	if len(s.mu.samples) == samplesMax {
-		s.mu.samples = s.mu.samples[1:]
-	}
-	first, last := bounds(b)
-	s.mu.samples = append(s.mu.samples, placement.Sample{
-		First: keys.Clone(first[:min(len(first), sampleKeyMax)]), Last: keys.Clone(last[:min(len(last), sampleKeyMax)]),
-		Load: work, Extra: work * float64(splitCost(b, c)) / float64(c),
-	})
 }
 
 // bounds returns the smallest and the largest key of an executed batch. See placement.Sample.
@@ -245,17 +256,6 @@ func bounds(b *kv.Batch) (first, last keys.Key) {
 		}
 	}
 	return first, last
-}
-
-// samples returns the recent samples, in the order of time.
-func (m *meter) samples() []placement.Sample {
-	s := m.sampler.Load()
-	if s == nil {
-		return nil
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.mu.samples)
 }
 
 // clients returns the gateways from which the load comes, and the number of samples so far.

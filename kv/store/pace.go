@@ -33,7 +33,7 @@ func (l *lanes) shorten(lane placement.Lane, d time.Duration) {
 }
 
 func (s *Store) pacer() placement.Pacer {
-	return placement.Pacer{Interval: s.cfg.BalanceInterval, Busy: s.loads.total() >= s.cfg.Placement.BusyLoad}
+	return placement.Pacer{Interval: s.cfg.BalanceInterval, Busy: s.loads.usage.get().saturated || s.loads.total() >= s.cfg.Placement.BusyLoad}
 }
 
 // pace limits the rate of moves that are not urgent, because the figures behind them are some seconds old. It returns the time that

@@ -175,11 +175,12 @@ func (s *Store) chooseSplit(ctx context.Context, h *handle, d *kv.RangeDescripto
 		key, err = h.r.FindSplitKey(ctx)
 		return key, fmt.Sprintf("%d bytes", size), err
 	}
-	reason, ok := placement.ShouldSplit(s.cfg.Placement, s.stores(), s.placementRange(h, d), s.loads.pieces())
-	if !ok || s.mergesWith(h) {
+	split, ok := placement.ShouldSplit(s.cfg.Placement, s.stores(), s.placementRange(h, d), s.loads.pieces())
+	sp := h.meter.sampler.Load()
+	if !ok || sp == nil || s.mergesWith(h) {
 		return nil, "", nil
 	}
-	key = placement.SplitKey(h.meter.samples())
+	key = placement.SplitKey(s.loads.tracker.Samples(&sp.txns), s.cfg.Borders(keys.Span{Start: d.Start, End: d.End}), split.LastResort)
 	if key == nil || !d.Contains(key) || bytes.Equal(key, d.Start) {
 		return nil, "", nil
 	}
@@ -187,7 +188,10 @@ func (s *Store) chooseSplit(ctx context.Context, h *handle, d *kv.RangeDescripto
 		return nil, "", nil // the next pulse asks again
 	}
 	s.metrics.LoadSplits.Add(1)
-	return key, reason, nil
+	if !split.LastResort {
+		s.loads.usage.relieved()
+	}
+	return key, split.Reason, nil
 }
 
 // rangeStats returns the size of a range for kv/placement, in bytes.

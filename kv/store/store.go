@@ -79,7 +79,7 @@ func Open(cfg Config) (*Store, error) {
 	s := &Store{cfg: cfg, id: id, opened: cfg.Clock.Now(), merges: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.followed.Store(cfg.Policies())
-	s.loads.init()
+	s.loads.init(id.Store)
 	readers := max(1, runtime.GOMAXPROCS(0)/8) // for the work that reads whole ranges
 	s.queues.directory = newQueue("directory", 1, s.processDirectory)
 	s.queues.split = newQueue("split", 1, s.processSplit)
@@ -514,6 +514,7 @@ func (s *Store) pulse(ctx context.Context) {
 		case <-time.After(tick.Until(s.cfg.PulseInterval) + delay):
 		}
 		s.reviewLoad()
+		s.maybeCompareSamples()
 		engine := s.cfg.Engine.Metrics()
 		s.cfg.Engine.FlushForReaders(engine)
 		s.gossip.refresh(s, engine)

@@ -868,7 +868,7 @@ func TestDrainAndDecommission(t *testing.T) {
 
 func TestBalance(t *testing.T) {
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Placement.NoBalance = false
+		cfg.Placement.NoBalance, cfg.Placement.FewLeases = false, 1
 		cfg.ScanInterval = 30 * time.Second          // one range every 50 ms
 		cfg.BalanceInterval = 300 * time.Millisecond // longer than the age of the load figures, even on a busy machine
 	})

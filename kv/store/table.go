@@ -20,6 +20,8 @@ type handle struct {
 	leasedAt atomic.Int64
 	// hold is placement.Range.Hold in ns.
 	hold atomic.Int64
+	// follow is the last move of the head of the range's group, or nil.
+	follow atomic.Pointer[headMove]
 	// published is the generation of the descriptor that the range directory is known to have.
 	published atomic.Uint64
 	// writes counts the write batches since the last check of the size.

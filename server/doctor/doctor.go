@@ -65,7 +65,7 @@ type Finding struct {
 // before their effects, and present problems before past ones.
 var checks = []func(*exam){
 	checkStrangers, checkQuorum, checkDownNodes, checkDisks, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
-	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkCPU, checkPlacement,
+	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkCPU, checkPlacement, checkCrossing,
 	checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
 	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
 	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule,

@@ -95,6 +95,8 @@ func TestExamine(t *testing.T) {
 			warning node-down 5: n5 has been down for 12 seconds.`},
 		{"lasting lack of replicas", 3, func(f *Facts) { f.n(2).Vitals.UnderReplicated = Condition{2, time.Hour} },
 			"warning ranges-under-replicated 0: 2 ranges have had too few replicas for 60 minutes."},
+		{"crossing commits", 3, func(f *Facts) { f.n(2).Vitals.Crossing = Crossing{7, 0.4, "used with ranges of n1: no room"} },
+			"notice commits-cross-nodes 2: 40 % of the commits of r7 on n2 cross nodes, because it is used with ranges of n1: no room."},
 		{"new policy", 3, func(f *Facts) { f.n(2).Vitals.Misplaced = Condition{2, time.Second} },
 			"notice ranges-misplaced 0: 2 ranges are not yet where a placement policy asks."},
 		{"impossible policy", 3, func(f *Facts) { f.n(2).Vitals.Misplaced = Condition{1, 3 * time.Hour} },

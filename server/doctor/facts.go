@@ -100,6 +100,7 @@ type Vitals struct {
 	Unavailable     int       `json:"unavailable,omitempty"`
 	UnderReplicated Condition `json:"under_replicated,omitzero"`
 	Misplaced       Condition `json:"misplaced,omitzero"`
+	Crossing        Crossing  `json:"crossing,omitzero"`
 	// FailedReplicas have stopped because of an error. DifferingReplicas counts those that have differed from the majority of their
 	// range since the node started.
 	FailedReplicas    int `json:"failed_replicas,omitempty"`

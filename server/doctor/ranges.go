@@ -3,6 +3,8 @@ package doctor
 import (
 	"slices"
 	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // repairTime is how long the cluster may work on the replicas of ranges by itself until that needs attention.
@@ -91,6 +93,23 @@ func checkPlacement(e *exam) {
 	default:
 		e.report(Notice, check, 0, "%s not yet where a placement policy asks.", counted(c.Ranges, "range", "is", "are")).
 			statement(list).hint("This usually ends by itself. The command shows the reasons.")
+	}
+}
+
+// Crossing describes the busiest range of a node whose commits often write on other nodes too. It is zero if there is none.
+type Crossing struct {
+	Range  keys.RangeID `json:"range"`
+	Share  float64      `json:"share"`
+	Reason string       `json:"reason"`
+}
+
+func checkCrossing(e *exam) {
+	for _, n := range e.answering() {
+		if c := n.Vitals.Crossing; c.Range != 0 {
+			e.report(Notice, "commits-cross-nodes", n.ID, "%.0f %% of the commits of %s on %s cross nodes, because it is %s.", 100*c.Share, c.Range, n.ID, c.Reason).
+				statement("SELECT range_id, tables, crossing, crossing_reason FROM spanlite_ranges WHERE crossing > 0").
+				hint("Such commits need more time. Give related tables the same placement policy, or use larger nodes.")
+		}
 	}
 }
 

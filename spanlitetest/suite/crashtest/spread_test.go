@@ -24,13 +24,13 @@ const (
 	spreadPeriod  = 10 * time.Second
 )
 
-// TestLoadSpreads puts a uniform load on one table, with one update for four reads. Each of three nodes must serve a third of it
-// within a minute, within 20 %. Then three more nodes join and must get their share. Meanwhile, no period of ten seconds may lose
-// a tenth of the throughput. The 99th percentile of the latency, from the start of the nodes until the shares are even, must be
+// TestLoadOnOneMachine puts a uniform load on one table, with one update for four reads. The nodes share their processors, so the
+// load must stay on one of them (testcluster.TestLoadSpreads has the other case). Then three more nodes join. Meanwhile, no period of
+// ten seconds may lose a tenth of the throughput. The 99th percentile of the latency in the following minute must be
 // less than twice that of the time before. Single periods are only logged: on a shared machine, they differ by more without a cause.
 //
 // -soak.size is the number of statements per second. The machine must be able to run six nodes at this rate.
-func TestLoadSpreads(t *testing.T) {
+func TestLoadOnOneMachine(t *testing.T) {
 	rate := soak.RequireSize(t)
 	c := newCluster(t, 3)
 	c.awaitReplicas(c.nodes[0], 3, "", 30*time.Second)
@@ -39,7 +39,7 @@ func TestLoadSpreads(t *testing.T) {
 	for range time.Minute / spreadPeriod {
 		last = l.observe(c)
 	}
-	assert.True(t, last.even(), "shares after a minute")
+	assert.Greater(t, slices.Max(last.shares), 0.9, "shares after a minute")
 	var before, during durations
 	for range 4 {
 		last = l.observe(c)
@@ -51,19 +51,12 @@ func TestLoadSpreads(t *testing.T) {
 		p.join = c.nodes[0].join
 		p.start()
 	}
-	even := 0
-	for i := 0; i < 18 && even < 2; i++ {
+	for range time.Minute / spreadPeriod {
 		now := l.observe(c)
 		assert.GreaterOrEqual(t, now.rate, 0.9*last.rate, "throughput")
-		if even == 0 {
-			during = append(during, now.latencies...)
-		}
-		if even++; !now.even() {
-			even = 0
-		}
+		during = append(during, now.latencies...)
 	}
-	assert.Equal(t, 2, even, "periods with even shares")
-	t.Logf("p99 %s before, %s while the load spread", before.percentile(99), during.percentile(99))
+	t.Logf("p99 %s before, %s while nodes joined", before.percentile(99), during.percentile(99))
 	assert.Less(t, during.percentile(99), 2*before.percentile(99), "p99")
 	for _, command := range [][]string{{"node", "status"}, {"range", "list"}} {
 		out, err := c.admin(c.nodes[0], command...)
@@ -130,11 +123,6 @@ type spreadFigures struct {
 	latencies durations
 	// shares has the fraction of all batches that each node has served.
 	shares []float64
-}
-
-func (f spreadFigures) even() bool {
-	n := float64(len(f.shares))
-	return slices.Min(f.shares)*n >= 0.8 && slices.Max(f.shares)*n <= 1.2
 }
 
 // observe waits for one period, and logs its figures.

@@ -26,6 +26,9 @@ type releases struct {
 
 // configure prepares each start of a node.
 func (r *run) configure(node int, cfg *server.Config) {
+	if r.cfg.Seed%2 == 0 { // these runs spread their load, and the others gather it
+		cfg.Processors = testcluster.SlowProcessor(2, false)
+	}
 	// With small segments, the log is truncated often. Each sync is also cheaper, because it copies the whole file in memory.
 	cfg.LogSegmentBytes = 128 << 10
 	if r.cfg.Regions > 0 {

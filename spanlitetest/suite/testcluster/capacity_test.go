@@ -35,7 +35,9 @@ func capacity(t *testing.T, nodes int) (rate float64) {
 	}
 	var progress atomic.Bool
 	simulate(t, &progress, func(t *testing.T) {
-		c := cluster.Start(t, cluster.Options{Nodes: nodes, Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		c := cluster.Start(t, cluster.Options{Nodes: nodes, Config: func(_ int, cfg *server.Config) {
+			cfg.PauseJobs, cfg.Processors = true, SlowProcessor(2, false)
+		}})
 		exec(t, connect(t, c, 1), fmt.Sprintf("CREATE TABLE kv (k int PRIMARY KEY, v int); INSERT INTO kv SELECT generate_series(0, %d), 0", rows))
 		time.Sleep(25 * time.Second)
 		light := startLoad(t, c, c.Running(), 20*time.Millisecond, statement)

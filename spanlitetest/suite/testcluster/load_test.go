@@ -18,6 +18,8 @@ import (
 
 // kvLoad is a set of clients that run statements with a pause between them.
 type kvLoad struct {
+	stop func()
+
 	mu        sync.Mutex
 	latencies []time.Duration
 }
@@ -43,7 +45,8 @@ func startLoad(t *testing.T, c *cluster.Cluster, nodes []int, pause time.Duratio
 			}
 		})
 	}
-	t.Cleanup(func() { cancel(); wg.Wait() })
+	l.stop = func() { cancel(); wg.Wait() }
+	t.Cleanup(l.stop)
 	return l
 }
 
@@ -96,14 +99,14 @@ func requireEven(t *testing.T, periods ...period) {
 	}
 }
 
-// TestLoadSpreads puts a uniform load on one table of a new cluster. Each of three nodes must serve a third of it within a minute.
+// TestLoadSpreads puts a uniform load on one table of slow nodes. Each of three nodes must serve a third of it within a minute.
 // Three more nodes must get their share while throughput and latency stay as they are.
 func TestLoadSpreads(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: simulates minutes of load")
 	}
 	Simulate(t, func(t *testing.T) {
-		c := cluster.Start(t, cluster.Options{})
+		c := cluster.Start(t, cluster.Options{Config: withCapacity(2, false)})
 		exec(t, connect(t, c, 1), "CREATE TABLE kv (k int PRIMARY KEY, v int); INSERT INTO kv SELECT generate_series(0, 1999), 0")
 		load := startLoad(t, c, []int{1, 2, 3, 1, 2, 3}, 20*time.Millisecond, func(rnd *rand.Rand) string {
 			if rnd.IntN(2) == 0 {
@@ -224,7 +227,7 @@ func TestAscendingKeysSpread(t *testing.T) {
 		t.Skip("-short: simulates a minute of load")
 	}
 	Simulate(t, func(t *testing.T) {
-		c := cluster.Start(t, cluster.Options{})
+		c := cluster.Start(t, cluster.Options{Config: withCapacity(2, false)})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE log (k bigint GENERATED ALWAYS AS IDENTITY (CACHE 1000) PRIMARY KEY, v int) PARTITION BY HASH (k)")
 		const shards = 12
@@ -234,7 +237,7 @@ func TestAscendingKeysSpread(t *testing.T) {
 		load := startLoad(t, c, []int{1, 2, 3, 1, 2, 3}, 20*time.Millisecond, func(*rand.Rand) string { return "INSERT INTO log (v) VALUES (0)" })
 		time.Sleep(50 * time.Second)
 		earlier, later := load.observe(t, c), load.observe(t, c)
-		for _, row := range exec(t, s, "SELECT range_id, leaseholder, load, last_change FROM spanlite_ranges ORDER BY 2, 1") {
+		for _, row := range exec(t, s, "SELECT range_id, leaseholder, load, qps, last_change FROM spanlite_ranges ORDER BY 2, 1") {
 			t.Log(row)
 		}
 		requireEven(t, earlier, later)

@@ -2,6 +2,7 @@ package testcluster
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -136,10 +137,12 @@ func TestReadLocallyEverywhere(t *testing.T) {
 	})
 }
 
-// TestLeasesSpreadInRegion checks that both nodes of the preferred region get leases, although each range has one replica there.
+// TestLeasesSpreadInRegion checks that both nodes of the preferred region share a high load, although each range has one replica there.
 func TestLeasesSpreadInRegion(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := inRegions(t, "eu", "us", "ap", "eu")
+		c := cluster.Start(t, cluster.Options{Nodes: 4, Config: func(node int, cfg *server.Config) {
+			cfg.Locality, cfg.Processors = "region="+[]string{"eu", "us", "ap", "eu"}[node-1], SlowProcessor(2, false)
+		}})
 		s := connect(t, c, 1)
 		require.NoError(t, c.Stop(4))
 		for i := range 6 { // neighbours have different policies, so each table has a range
@@ -148,6 +151,7 @@ func TestLeasesSpreadInRegion(t *testing.T) {
 		}
 		conforming(t, s)
 		require.NoError(t, c.Restart(t.Context(), 4))
+		startLoad(t, c, []int{1, 4}, 40*time.Millisecond, func(rnd *rand.Rand) string { return fmt.Sprintf("INSERT INTO t%d VALUES (0)", rnd.IntN(6)) })
 		time.Sleep(time.Minute)
 		conforming(t, s)
 		require.Equal(t, [][]string{{"1"}, {"4"}}, exec(t, s, "SELECT DISTINCT leaseholder FROM spanlite_ranges WHERE table_name LIKE 't_' ORDER BY 1"))

@@ -19,6 +19,9 @@ interface Range {
   load: number;
   error: string | null;
   last_change: string | null;
+  /** The fraction of the range's commits that also write on another node. */
+  crossing: number;
+  crossing_reason: string | null;
 }
 
 const columns: Column<Range>[] = [
@@ -33,11 +36,13 @@ const columns: Column<Range>[] = [
         <small>
           from {r.start_value} up to {r.end_value}
         </small>
+        {r.crossing_reason && <small>{r.crossing_reason}</small>}
       </span>
     ),
   },
   numeric("Load, ms/s", (r) => r.load, approximate),
   numeric("Requests/s", (r) => r.qps, approximate),
+  numeric("Commits across nodes, %", (r) => Math.round(100 * r.crossing), approximate),
   numeric("Size", (r) => r.bytes, bytes),
   {
     title: "Leaseholder",

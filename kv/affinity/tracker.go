@@ -1,0 +1,283 @@
+// Package affinity finds out which keys and ranges are used by the same transactions. kv/placement keeps these together.
+//
+// # Sampling
+//
+// A leaseholder sees only its own part of a transaction. But all stores sample by the same hash of the transaction's id, so they
+// record the same transactions without any coordination (Broder, "On the resemblance and containment of documents", 1997).
+//
+//	Record   a batch of a sampled transaction adds to its visit of the range
+//	Due      lists the transactions that have gone quiet; the store sends this list to the other stores
+//	Lookup   is their answer: the ranges that these transactions have visited there
+//	Settle   turns each visit into a sample of its range, with the other ranges as its partners
+//	Review   adds the samples up to ties and groups
+//
+// Each range has its own chance of sampling, which falls as its load rises. A transaction that is sampled at one chance is also
+// sampled at all higher ones. So a pair of visits is seen with the lower of the two chances, and counts with its inverse.
+//
+// The coordinator of a transaction could report its ranges instead. But that would add to each request or commit, and a transaction
+// sends batches from several nodes. Here, a batch that is not sampled costs one hash.
+//
+// # Limits
+//
+// All results are estimates. Rare transactions of a busy range are missed. A transaction that pauses for seconds counts as several.
+package affinity
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/placement"
+)
+
+const (
+	// A trace is due after quietTime without a batch, or at the age of traceAgeMax. Other stores can look it up for keepTime more.
+	quietTime, traceAgeMax, keepTime = time.Second, 10 * time.Second, 4 * time.Second
+	// tracesMax bounds the memory during a sudden rise of the load. visitsMax bounds the work for a scan of many ranges.
+	tracesMax, visitsMax = 1 << 15, 32
+	// A range keeps samplesMax samples with keys, or a quarter as many without, for at most sampleAgeMax.
+	samplesMax, sampleAgeMax = 512, 30 * time.Second
+	// keyBytesMax limits the length of a sampled key. A prefix of a key sorts before it, so it is a good boundary too.
+	keyBytesMax = 256
+)
+
+// Mark identifies a transaction among the recent samples. The mark 0 is for a batch that has no partners.
+type Mark uint32
+
+// Draw returns the mark and the lot of a transaction. It is sampled in the ranges whose chance is above the lot, which is in [0, 1).
+func Draw(id kv.TxnID) (m Mark, lot float64) {
+	h := mix(mix(binary.BigEndian.Uint64(id[:8])) + binary.BigEndian.Uint64(id[8:]))
+	return Mark(h) | 1, float64(h>>32) / (1 << 32)
+}
+
+// mix is the finalizer of SplitMix64.
+func mix(h uint64) uint64 {
+	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
+	h = (h ^ h>>27) * 0x94d049bb133111eb
+	return h ^ h>>31
+}
+
+// Range has the samples of a range. The store begins a new one when the range splits or its lease returns.
+type Range struct {
+	ID keys.RangeID
+	// samples are in the order of time. Tracker.mu guards them.
+	samples []sample
+}
+
+// Visit is the work of a transaction in one range.
+type Visit struct {
+	Range  *Range
+	Chance float64
+	// First and Last are the smallest and the largest key. They are nil if the range needs no split key.
+	First, Last keys.Key
+	// Cost is the estimated CPU time.
+	Cost  time.Duration
+	Wrote bool
+}
+
+// Match is a visit as other ranges see it.
+type Match struct {
+	Mark   Mark         `json:"m"`
+	Range  keys.RangeID `json:"r"`
+	Chance float64      `json:"c"`
+	Wrote  bool         `json:"w,omitempty"`
+}
+
+type sample struct {
+	Visit
+	at time.Time
+	// partners has all visits of the transaction on all stores, including this one.
+	partners []Match
+}
+
+// trace has the visits of a transaction on this store.
+type trace struct {
+	mark        Mark
+	began, last time.Time
+	due         bool
+	visits      []Visit
+}
+
+// sighting says where another store last had a range.
+type sighting struct {
+	store keys.StoreID
+	at    time.Time
+}
+
+// Tracker has the samples of one store. It is safe for concurrent use, but only one goroutine may call Due and Settle.
+type Tracker struct {
+	store keys.StoreID
+
+	mu     sync.Mutex
+	traces []*trace // in the order of their first batch
+	byMark map[Mark]*trace
+	due    []*trace
+	seen   map[keys.RangeID]sighting
+}
+
+// NewTracker returns an empty Tracker for a store.
+func NewTracker(store keys.StoreID) *Tracker {
+	return &Tracker{store: store, byMark: map[Mark]*trace{}, seen: map[keys.RangeID]sighting{}}
+}
+
+// Record adds a batch of a sampled transaction. It copies the keys.
+func (t *Tracker) Record(now time.Time, m Mark, batch Visit) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	tr := t.byMark[m]
+	if tr == nil || tr.due {
+		if len(t.traces) == tracesMax {
+			return
+		}
+		tr = &trace{mark: m, began: now}
+		t.traces = append(t.traces, tr)
+		if m != 0 {
+			t.byMark[m] = tr
+		}
+	}
+	tr.last = now
+	i := slices.IndexFunc(tr.visits, func(v Visit) bool { return v.Range == batch.Range })
+	if i < 0 {
+		if i = len(tr.visits); i == visitsMax {
+			return
+		}
+		tr.visits = append(tr.visits, Visit{Range: batch.Range, Chance: batch.Chance})
+	}
+	tr.visits[i].add(batch)
+}
+
+func (v *Visit) add(batch Visit) {
+	v.Cost, v.Wrote = v.Cost+batch.Cost, v.Wrote || batch.Wrote
+	if batch.First != nil && (v.First == nil || bytes.Compare(batch.First, v.First) < 0) {
+		v.First = append(v.First[:0], batch.First[:min(len(batch.First), keyBytesMax)]...)
+	}
+	if bytes.Compare(batch.Last, v.Last) > 0 {
+		v.Last = append(v.Last[:0], batch.Last[:min(len(batch.Last), keyBytesMax)]...)
+	}
+}
+
+// Due returns the transactions that the next call of Settle turns into samples.
+func (t *Tracker) Due(now time.Time) (marks []Mark) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.traces = slices.DeleteFunc(t.traces, func(tr *trace) bool {
+		expired := tr.due && now.Sub(tr.last) > quietTime+keepTime
+		if expired && t.byMark[tr.mark] == tr {
+			delete(t.byMark, tr.mark)
+		}
+		return expired
+	})
+	for _, tr := range t.traces {
+		if tr.due || now.Sub(tr.last) < quietTime && now.Sub(tr.began) < traceAgeMax {
+			continue
+		}
+		tr.due, t.due = true, append(t.due, tr)
+		if tr.mark != 0 {
+			marks = append(marks, tr.mark)
+		}
+	}
+	return marks
+}
+
+// Lookup returns the visits of the given transactions on this store.
+func (t *Tracker) Lookup(marks []Mark) (list []Match) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, m := range marks {
+		if tr := t.byMark[m]; tr != nil {
+			list = tr.appendMatches(list)
+		}
+	}
+	return list
+}
+
+func (tr *trace) appendMatches(list []Match) []Match {
+	for _, v := range tr.visits {
+		list = append(list, Match{tr.mark, v.Range.ID, v.Chance, v.Wrote})
+	}
+	return list
+}
+
+// Answer is the result of Lookup on another store.
+type Answer struct {
+	Store   keys.StoreID
+	Matches []Match
+}
+
+// Settle turns the due transactions into samples. It returns the estimated number of commits that have crossed stores, for each
+// range. The stores of a commit count equal parts of it, so the sum over the cluster counts it once.
+func (t *Tracker) Settle(now time.Time, answers []Answer) map[keys.RangeID]float64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	remote := map[Mark][]Match{}
+	for _, a := range answers {
+		for _, m := range a.Matches {
+			remote[m.Mark], t.seen[m.Range] = append(remote[m.Mark], m), sighting{a.Store, now}
+		}
+	}
+	crossed := map[keys.RangeID]float64{}
+	for _, tr := range t.due {
+		partners := append(tr.appendMatches(nil), remote[tr.mark]...)
+		for _, v := range tr.visits {
+			v.Range.add(sample{v, tr.last, partners})
+		}
+		if here, there := bestWriter(partners[:len(tr.visits)]), bestWriter(remote[tr.mark]); here.Wrote && there.Wrote {
+			crossed[here.Range] += 1 / min(here.Chance, there.Chance) / float64(1+t.writingStoresLocked(remote[tr.mark]))
+		}
+	}
+	t.due = nil
+	return crossed
+}
+
+// bestWriter returns the writing visit with the highest chance, or zero if there is none.
+func bestWriter(visits []Match) (best Match) {
+	for _, m := range visits {
+		if m.Wrote && m.Chance > best.Chance {
+			best = m
+		}
+	}
+	return best
+}
+
+func (t *Tracker) writingStoresLocked(remote []Match) int {
+	stores := map[keys.StoreID]bool{}
+	for _, m := range remote {
+		if m.Wrote {
+			stores[t.seen[m.Range].store] = true
+		}
+	}
+	return len(stores)
+}
+
+func (r *Range) add(s sample) {
+	limit := samplesMax
+	if s.First == nil {
+		limit /= 4
+	}
+	r.samples = append(r.samples[max(len(r.samples)+1-limit, 0):], s)
+}
+
+// Samples returns the input of placement.SplitKey.
+func (t *Tracker) Samples(r *Range) (list []placement.Sample) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, s := range r.samples {
+		if s.First != nil {
+			list = append(list, placement.Sample{First: s.First, Last: s.Last, Load: float64(s.Cost) / s.Chance, Extra: crossingCost(s.Wrote) / s.Chance})
+		}
+	}
+	return list
+}
+
+// crossingCost returns the CPU time that a transaction needs for one more store, in ns on the scale of Visit.Cost. A read needs a
+// request. A commit needs two requests, and further proposals.
+func crossingCost(commit bool) float64 {
+	if commit {
+		return float64(240 * time.Microsecond)
+	}
+	return float64(60 * time.Microsecond)
+}

@@ -1,0 +1,206 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/affinity"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/placement"
+)
+
+// This file connects kv/affinity with kv/placement. See DESIGN.md, "Load".
+
+// company says with which other ranges a range is used. It is immutable once published.
+type company struct {
+	ties  placement.Ties
+	waste float64
+	// group and members describe the range's group, if it has one. The first member is the head.
+	group   *placement.Range
+	members []*handle
+	// partner is the other store with the strongest tie, or 0. apart is how long there has been one.
+	partner  keys.StoreID
+	apart    time.Duration
+	obstacle placement.Obstacle
+	crossing Crossing
+	// rejoin is the left neighbour if the range should merge into it, and otherwise 0.
+	rejoin keys.RangeID
+}
+
+// Crossing describes the commits of a range that also write on other nodes.
+type Crossing struct {
+	// Share is their fraction of the range's commits.
+	Share float64 `json:"share"`
+	// Reason says where most of them write, and why the leases are apart.
+	Reason string `json:"reason"`
+}
+
+// company returns the result of the range's last review. It is zero for an idle range.
+func (h *handle) company() company {
+	if sp := h.meter.sampler.Load(); sp != nil {
+		if c := sp.company.Load(); c != nil {
+			return *c
+		}
+	}
+	return company{}
+}
+
+// maybeCompareSamples starts compareSamples, unless it still runs. pulse calls it, and must not wait for other nodes.
+func (s *Store) maybeCompareSamples() {
+	if len(s.cfg.Registry.Nodes()) > 1 && s.loads.comparing.CompareAndSwap(false, true) {
+		s.background(func(ctx context.Context) {
+			defer s.loads.comparing.Store(false)
+			s.compareSamples(ctx)
+		})
+	}
+}
+
+// compareSamples asks the other stores with load for their parts of the sampled transactions, and counts the crossing commits.
+func (s *Store) compareSamples(ctx context.Context) {
+	var answers []affinity.Answer
+	if marks := s.loads.tracker.Due(time.Now()); len(marks) > 0 && s.loads.total() >= s.cfg.Placement.ActiveLoad() {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		others := slices.DeleteFunc(s.stores(), func(o placement.Store) bool {
+			return o.Store == s.id.Store || !o.Alive || o.Load.CPU < s.cfg.Placement.IdleLoad()
+		})
+		answers = make([]affinity.Answer, len(others))
+		var wg sync.WaitGroup
+		for i, o := range others {
+			wg.Go(func() {
+				if reply, err := s.ask(ctx, o.Node, &AdminRequest{Verb: VerbVisits, Marks: marks}); err == nil { // else the tie seems weaker
+					answers[i] = affinity.Answer{Store: o.Store, Matches: reply.Visits}
+				}
+			})
+		}
+		wg.Wait()
+	}
+	for id, commits := range s.loads.tracker.Settle(time.Now(), answers) {
+		n := uint64(commits + rand.Float64()) // rounds without a bias
+		s.metrics.CrossingCommits.Add(n)
+		if h := s.table.get(id); h != nil {
+			switch h.company().obstacle {
+			case placement.ByPolicy, placement.ByClients:
+				s.metrics.CrossingCommitsByPolicy.Add(n)
+			case placement.NoRoom:
+				s.metrics.CrossingCommitsByLoad.Add(n)
+			}
+		}
+	}
+}
+
+// reviewed is a range during reviewCompany.
+type reviewed struct {
+	h       *handle
+	sampler *sampler
+	r       placement.Range
+	// group and members become those of company. Only a head has them.
+	group   *placement.Range
+	members []*handle
+}
+
+// reviewCompany updates the company of the ranges in busy, which has those with the most load first.
+func (s *Store) reviewCompany(stores []placement.Store, busy []*handle) {
+	var list []reviewed
+	var members []affinity.Member
+	byEnd := map[string]int{}
+	for _, h := range busy {
+		if sp, r := h.meter.sampler.Load(), s.roughPlacementRange(h, h.r.Desc()); sp != nil && r.Load > 0 {
+			r.Group, byEnd[string(r.Desc.End)] = nil, len(list)
+			list, members = append(list, reviewed{h: h, sampler: sp, r: r}), append(members, affinity.Member{Range: &sp.txns, Load: r.Load})
+		}
+	}
+	samePolicy := func(i, j int) bool { return list[i].r.Policy.Equal(&list[j].r.Policy) }
+	s.loads.tracker.Review(time.Now(), members, samePolicy)
+	joinGroups(list, members)
+	for i, m := range members {
+		h, r := list[i].h, list[i].r
+		c := &company{ties: m.Ties, waste: m.Waste, group: list[m.Head].group, members: list[m.Head].members}
+		r.Ties, r.Waste, r.Group = c.ties, c.waste, c.group
+		if c.partner, c.obstacle = placement.WhyApart(s.cfg.Placement, stores, r); c.partner != 0 {
+			node, _ := s.cfg.Registry.StoreNode(c.partner)
+			c.apart, c.crossing = r.Apart+s.cfg.PulseInterval, Crossing{m.Crossing, fmt.Sprintf("used with ranges of %s: %s", node, c.obstacle)}
+		}
+		if j, ok := byEnd[string(r.Desc.Start)]; ok && !h.pinned.Load() && samePolicy(i, j) {
+			left := list[j].r
+			if id := left.Desc.RangeID; id != keys.MetaRangeID && placement.ShouldRejoin(s.cfg.Placement, stores, s.cfg.RangeMaxBytes, left, r, m.Links[id]) {
+				c.rejoin = id
+			}
+		}
+		list[i].sampler.company.Store(c)
+		if c.rejoin != 0 && s.queues.merge.failures(r.Desc.RangeID) == 0 { // after a failure, the queue sets the pace
+			s.queues.merge.add(r.Desc.RangeID)
+		}
+	}
+}
+
+// joinGroups describes each group of several ranges at its head.
+func joinGroups(list []reviewed, members []affinity.Member) {
+	parts := make([][]placement.Range, len(list))
+	for i, m := range members {
+		r := list[i].r
+		r.Ties, r.Waste = m.Outside, m.Waste
+		parts[m.Head], list[m.Head].members = append(parts[m.Head], r), append(list[m.Head].members, list[i].h)
+	}
+	for i := range list {
+		if len(parts[i]) > 1 {
+			list[i].group = placement.Join(parts[i])
+		}
+	}
+}
+
+// headMove is a move that the other members of a group should repeat until some time.
+type headMove struct {
+	placement.Move
+	until time.Time
+}
+
+// sendAfter makes the members of a group follow the move of its head.
+func (s *Store) sendAfter(m placement.Move, members []*handle) {
+	f := &headMove{m, time.Now().Add(s.cfg.Placement.Cooldown)}
+	for _, h := range members {
+		h.follow.Store(f)
+		s.queues.replicate.addUrgent(h.r.RangeID())
+	}
+}
+
+// turnTime is how long a store only sends leases to their partners, or only receives them. Otherwise, two partners could change
+// places. The samples show the new place of a lease within this time.
+const turnTime = 4 * time.Second
+
+// tryGather reports whether a lease may leave for its partners now. The caller calls undo if it does not leave.
+func (l *loads) tryGather() (undo func(), ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before, now := l.mu.gatheredOut, time.Now()
+	if now.Sub(l.mu.gatheredIn) < turnTime {
+		return nil, false
+	}
+	l.mu.gatheredOut = now
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.mu.gatheredOut.Equal(now) {
+			l.mu.gatheredOut = before
+		}
+	}, true
+}
+
+// WorstCrossing returns the range with the most load among those whose commits have often crossed nodes for some time. The id is 0 if
+// there is none.
+func (s *Store) WorstCrossing() (id keys.RangeID, worst Crossing) {
+	const shareMin = 0.1
+	s.loads.mu.Lock()
+	defer s.loads.mu.Unlock()
+	most := s.cfg.Placement.MinLoad
+	for h := range s.loads.mu.active {
+		if c, load := h.company(), h.meter.rate.load; c.crossing.Share >= shareMin && c.apart >= s.cfg.Placement.Cooldown && load > most {
+			id, worst, most = h.r.RangeID(), c.crossing, load
+		}
+	}
+	return id, worst
+}
