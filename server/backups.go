@@ -16,6 +16,7 @@ func (g *gateway) registerBackupCalls() {
 	calls := g.cluster.net.service
 	b := &g.backups
 	handle(calls, backupjob.CallExport, serving(b.ExportForPeer))
+	handle(calls, backupjob.CallIngest, serving(b.IngestForPeer))
 	handle(calls, backupjob.CallSees, serving(b.Sees))
 	handle(calls, callBackupStart, serving(func(ctx context.Context, req utility.BackupRequest) (uint64, error) {
 		req.Creator = catalog.RoleRoot

@@ -68,6 +68,7 @@ var endPoints = map[string]audience{
 	"/spanlite.Raft/Image":  administrators,
 
 	"call admin":                administrators,
+	"call backup.ingest":        administrators,
 	"call backup.export":        administrators,
 	"call backup.sees":          administrators,
 	"call backup.start":         administrators,

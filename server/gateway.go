@@ -92,7 +92,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	g.backups = backupjob.Service{
 		Cluster: c.identity.Cluster.String(), Release: release, Format: c.disk.engine.Format, Clock: c.clock, Sender: c.dist, DB: catalogDB, Peers: c.peers,
 		Ranges: c.backupRanges, Jobs: g.jobs, Schema: g.schema.Node, Rehearse: rehearse, Buckets: p.cfg.Buckets, Log: p.log,
-		Recovered: c.identity.Cluster.SameFamily,
+		Recovered: c.identity.Cluster.SameFamily, PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes,
 	}
 	network := remote.Network{Leaseholder: c.dist.Leaseholder}
 	if p.sockets.listen != nil {

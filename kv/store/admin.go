@@ -49,6 +49,9 @@ const (
 
 	// VerbRelocate moves the replicas of Range to exactly Stores, and its lease to Store.
 	VerbRelocate Verb = "relocate"
+	// VerbCut is like VerbSplit, but the ranges may merge again. VerbSend moves the lease of Range to Store, if placement permits it.
+	VerbCut  Verb = "cut"
+	VerbSend Verb = "send"
 	// VerbOffer asks the store to accept Offer, a move of Range to this store.
 	VerbOffer Verb = "offer"
 	// VerbVisits returns the ranges of this store that the sampled transactions in Marks have used.
@@ -124,8 +127,8 @@ func (s *Store) Admin(ctx context.Context, req *AdminRequest) (*AdminReply, erro
 	}
 	reply := new(AdminReply)
 	switch req.Verb {
-	case VerbSplit:
-		left, right, err := s.AdminSplit(ctx, req.Range, req.Key)
+	case VerbSplit, VerbCut:
+		left, right, err := s.split(ctx, req.Range, req.Key, req.Verb == VerbCut)
 		if left == nil {
 			return nil, err
 		}
@@ -201,6 +204,8 @@ func (s *Store) Admin(ctx context.Context, req *AdminRequest) (*AdminReply, erro
 			return nil, err
 		}
 		return reply, s.transferLease(ctx, h, req.Store)
+	case VerbSend:
+		return reply, s.sendLease(ctx, req.Range, req.Store)
 	case VerbOffer:
 		reply.Refused = req.Offer == nil || !s.acceptOffer(req.Range, *req.Offer)
 		return reply, nil

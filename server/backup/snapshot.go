@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -50,6 +51,25 @@ func (s *Snapshot) Bytes() (total int64) {
 		total += size
 	}
 	return total
+}
+
+// Cuts returns ascending keys that divide the snapshot into pieces of roughly the given size before compression. Each is the start of
+// a file, so that few files belong to two pieces.
+func (s *Snapshot) Cuts(size int64) (cuts []keys.Key) {
+	const compression = 2 // a guess, because manifests have only the stored size
+	var files []File
+	for _, m := range s.layers {
+		files = append(files, m.Files...)
+	}
+	slices.SortFunc(files, func(a, b File) int { return bytes.Compare(a.Start, b.Start) })
+	var sum int64
+	for _, f := range files {
+		if sum >= size {
+			cuts, sum = append(cuts, f.Start), 0
+		}
+		sum += f.Size * compression
+	}
+	return cuts
 }
 
 // At returns the snapshot at ts. It returns a *NotRestorableError if the layers do not cover ts. If ts is zero, At is like Latest and

@@ -29,6 +29,7 @@ import (
 // The calls of this package.
 const (
 	CallExport = "backup.export" // Service.ExportForPeer
+	CallIngest = "backup.ingest" // Service.IngestForPeer
 	CallSees   = "backup.sees"   // Service.Sees
 )
 
@@ -46,8 +47,11 @@ type Service struct {
 	Peers  *peer.Set
 	// Ranges returns all ranges in key order.
 	Ranges func(context.Context) ([]Range, error)
-	Jobs   *job.Runner
-	Schema *change.Node
+	// PrepareRange is store.Store.PrepareRange. RangeMaxBytes is the size above which a range splits.
+	PrepareRange  func(context.Context, keys.Key, keys.StoreID) error
+	RangeMaxBytes int64
+	Jobs          *job.Runner
+	Schema        *change.Node
 	// Rehearse restores a snapshot as a new cluster in a temporary folder, checks this cluster, and deletes it. It returns the number of
 	// restored rows.
 	Rehearse func(context.Context, *backup.Snapshot) (rows int64, err error)

@@ -69,6 +69,8 @@ func restoreError(err error) error {
 
 // backupOrigin implements clone.Backup. It gives the errors of the backup a SQLSTATE, so that they end the job.
 type backupOrigin struct {
+	b        *Service
+	place    Place
 	loc      *backup.Location
 	snapshot *backup.Snapshot
 }
@@ -116,7 +118,7 @@ func (b *Service) runRestore(ctx context.Context, run *job.Run) error {
 		}
 		switch {
 		case err == nil:
-			return backupOrigin{loc, snapshot}, nil
+			return backupOrigin{b, spec.Place, loc, snapshot}, nil
 		case ctx.Err() != nil, errors.Is(err, job.ErrTaken):
 			return nil, err
 		case b.mayBeSeenLater(err):

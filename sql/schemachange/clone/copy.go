@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/binary"
 	"slices"
 	"strconv"
 
@@ -77,8 +76,8 @@ type objectCopy struct {
 type copyWatcher interface {
 	// begin is called before the first write.
 	begin(ctx context.Context, space copySpace) error
-	// advance is called at the start of each table, and after every progressBytes. done is the number of finished tables.
-	advance(ctx context.Context, table string, done, tables int, bytes int64) error
+	// advance is called at the start of each table, and after every progressBytes. done is the number of finished tables or tasks.
+	advance(ctx context.Context, what string, done, all int, bytes int64) error
 }
 
 // progressBytes is the amount of data between two calls of copyWatcher.advance.
@@ -305,12 +304,20 @@ func (d *dataCopy) tables() error {
 	if t := d.dependsOnOIDs; t != nil {
 		d.x.Warning(sqlstate.Warning, "values of types such as regclass keep their old OIDs, because table %q depends on the numbers", t.Name)
 	}
+	spread, err := d.spread()
+	if err != nil {
+		return err
+	}
 	for from, to := range d.eachTable {
+		if spread && !d.mapsOIDs(from) {
+			done++
+			continue
+		}
 		advance := func() error {
 			if d.watcher == nil {
 				return nil
 			}
-			return d.watcher.advance(d.ctx, to.Name, done, all, d.bytes)
+			return d.watcher.advance(d.ctx, "table "+to.Name, done, all, d.bytes)
 		}
 		if err := advance(); err != nil {
 			return err
@@ -323,48 +330,68 @@ func (d *dataCopy) tables() error {
 	return nil
 }
 
+// mapsOIDs reports whether the rows of a table of the origin get new OIDs.
+func (d *dataCopy) mapsOIDs(t *catalog.Table) bool {
+	return d.dependsOnOIDs == nil && rowenc.Of(t).HasOIDs()
+}
+
+// spread lets a backup copy all tables that need no new OIDs. It reports whether this has happened.
+func (d *dataCopy) spread() (bool, error) {
+	backup, ok := d.from.(Backup)
+	if !ok {
+		return false, nil
+	}
+	var parts []Part
+	for from, to := range d.eachTable {
+		if !d.mapsOIDs(from) {
+			parts = append(parts, d.partOf(from, to))
+		}
+	}
+	return backup.Spread(d.ctx, parts, func(done, all int, bytes int64) error {
+		d.bytes = bytes
+		return d.watcher.advance(d.ctx, "parts on several nodes", done, all, bytes)
+	})
+}
+
+// partOf returns a whole table as a Part.
+func (d *dataCopy) partOf(from, to *catalog.Table) Part {
+	p := Part{Span: from.Span(), Table: uint32(to.ID), Indexes: map[uint32]uint32{}}
+	live := map[uint32]bool{}
+	for ix := range to.AllIndexes {
+		live[ix.ID] = true
+	}
+	for ix := range from.AllIndexes {
+		if id := d.indexes[ix.ID]; live[id] {
+			p.Indexes[ix.ID] = id
+		}
+	}
+	return p
+}
+
 // table copies the entries of the indexes that the copy has.
 func (d *dataCopy) table(from, to *catalog.Table, advance func() error) error {
 	if d.shared[to.ID] {
 		return nil
 	}
-	live := map[uint32]bool{}
-	for ix := range to.AllIndexes {
-		live[ix.ID] = true
-	}
-	codec := rowenc.Of(from)
-	withOIDs := map[uint32]*catalog.Index{} // by the ID of the copy
-	if d.dependsOnOIDs == nil && codec.HasOIDs() {
+	codec, part := rowenc.Of(from), d.partOf(from, to)
+	withOIDs := map[uint32]*catalog.Index{}
+	if d.mapsOIDs(from) {
 		for ix := range from.AllIndexes {
-			withOIDs[d.indexes[ix.ID]] = ix
+			withOIDs[ix.ID] = ix
 		}
 	}
-	var renamed keys.Key
-	return d.from.Scan(d.ctx, from.Span(), func(key, value []byte) error {
-		_, rest, _ := keys.DecodeTable(key)
-		if len(rest) < 4 {
-			return nil
-		}
-		index := d.indexes[binary.BigEndian.Uint32(rest)]
-		if index == 0 || !live[index] {
-			return nil
-		}
+	return part.copyTo(d.ctx, d.from, d.out, func(key, value []byte) (_, _ []byte, _ error) {
 		before := d.bytes
 		d.bytes += int64(len(key) + len(value))
 		if d.bytes/progressBytes > before/progressBytes {
 			if err := advance(); err != nil {
-				return err
+				return nil, nil, err
 			}
 		}
-		if ix := withOIDs[index]; ix != nil {
-			var err error
-			if key, value, err = codec.MapOIDs(ix, key, value, d.newOID); err != nil {
-				return err
-			}
-			_, rest, _ = keys.DecodeTable(key)
+		if ix := withOIDs[indexOf(key)]; ix != nil {
+			return codec.MapOIDs(ix, key, value, d.newOID)
 		}
-		renamed = append(keys.IndexPrefix(renamed[:0], uint32(to.ID), index), rest[4:]...)
-		return d.out.Put(renamed, value)
+		return key, value, nil
 	})
 }
 

@@ -57,6 +57,9 @@ type Backup interface {
 	Origin
 	// LastMoment returns the last moment of the location at which an object matches, or 0 if there is none.
 	LastMoment(ctx context.Context, match func(catalog.Descriptor) bool) (hlc.Timestamp, error)
+	// Spread copies ascending parts on several nodes, and reports its progress to advance. If this is not worthwhile, it does nothing
+	// and returns false.
+	Spread(ctx context.Context, parts []Part, advance func(done, all int, bytes int64) error) (bool, error)
 }
 
 // restoreProgress is the progress of a job, as JSON.
@@ -189,14 +192,14 @@ func (a *restoreRun) begin(ctx context.Context, space copySpace) error {
 	})
 }
 
-func (a *restoreRun) advance(ctx context.Context, table string, done, tables int, bytes int64) error {
+func (a *restoreRun) advance(ctx context.Context, what string, done, all int, bytes int64) error {
 	if time.Since(a.reported) < checkpointInterval {
 		return nil
 	}
 	a.reported = time.Now()
 	return a.run.Checkpoint(ctx, func(s *job.State) {
-		s.Step = fmt.Sprintf("copying table %s (%d of %d), %d MB so far", table, done+1, tables, bytes>>20)
-		s.Fraction = float64(done) / float64(tables)
+		s.Step = fmt.Sprintf("copying %s (%d of %d), %d MB so far", what, min(done+1, all), all, bytes>>20)
+		s.Fraction = float64(done) / float64(all)
 	})
 }
 

@@ -1,0 +1,56 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/placement"
+)
+
+// PrepareRange lets a range begin at key, for data that the store to is about to load. It brings the lease there while the range is
+// empty, if placement permits this. If to is 0, the lease stays. The boundary counts as one that a store has chosen.
+func (s *Store) PrepareRange(ctx context.Context, key keys.Key, to keys.StoreID) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for { // other changes of the range make an attempt fail
+		if err := s.tryPrepareRange(ctx, key, to); err == nil || kv.Sleep(ctx, 50*time.Millisecond) != nil {
+			return err
+		}
+	}
+}
+
+func (s *Store) tryPrepareRange(ctx context.Context, key keys.Key, to keys.StoreID) error {
+	for _, req := range []AdminRequest{{Verb: VerbCut, Key: key}, {Verb: VerbSend, Store: to}} {
+		d, err := s.DirectoryRow(ctx, key)
+		if d == nil {
+			return cmp.Or(err, errors.New("store: the key is not in the directory"))
+		}
+		req.Range = d.RangeID
+		if _, err := s.askLeader(ctx, d, &req); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendLease implements VerbSend.
+func (s *Store) sendLease(ctx context.Context, id keys.RangeID, to keys.StoreID) error {
+	h, err := s.leader(id)
+	if err != nil || to == 0 || to == s.id.Store {
+		return err
+	}
+	wish := placement.Move{To: to, Reason: "the target loads its data"}
+	r := s.roughPlacementRange(h, h.r.Desc())
+	r.Follow = &wish
+	moves := placement.Plan(s.cfg.Placement, s.stores(), r)
+	if len(moves) == 0 || moves[0].To != to && moves[0].Kind != placement.Remove { // a new range may first shed surplus replicas
+		return nil
+	}
+	s.sendAfter(wish, []*handle{h})
+	_ = s.poll(ctx, h, 5*time.Second, "the move", func() (bool, error) { return false, nil }) // ends when the lease has left
+	return nil
+}

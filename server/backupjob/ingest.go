@@ -1,0 +1,164 @@
+package backupjob
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/sql/schemachange/clone"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// The owner of a large restore divides the rows into tasks. Each node that sees the location takes one task after another. It gets the
+// lease of a new, empty range for each, so the rows cross the network only to followers.
+//
+// A failed task is never repeated under the same keys. A node that does not answer may still write, and could overwrite changes that
+// clients make after the restore. So the whole attempt fails, and the next one has new keys.
+
+// ingestTask is a run of keys of a restore. start is the first key of the copy.
+type ingestTask struct {
+	start keys.Key
+	parts []clone.Part
+}
+
+// ingestRequest asks a node to copy parts of a backup.
+type ingestRequest struct {
+	Place Place         `json:"place"`
+	At    hlc.Timestamp `json:"at"`
+	Parts []clone.Part  `json:"parts"`
+}
+
+type ingestReply struct {
+	Bytes int64 `json:"bytes"`
+	// Now is the node's clock after its last write.
+	Now hlc.Timestamp `json:"now"`
+	// Code and Message describe an error of the backup, which ends the job.
+	Code    sqlstate.Code `json:"code,omitempty"`
+	Message string        `json:"message,omitempty"`
+}
+
+// IngestForPeer does a task for the owner of a restore.
+func (b *Service) IngestForPeer(ctx context.Context, req ingestRequest) (reply ingestReply, err error) {
+	loc, err := b.open(ctx, req.Place)
+	if err != nil {
+		return reply, err
+	}
+	defer loc.Close()
+	snapshot, err := loc.At(ctx, req.At)
+	if err != nil {
+		return reply, err
+	}
+	reply.Bytes, err = clone.CopyParts(ctx, b.Schema.Config.DB, backupOrigin{b, req.Place, loc, snapshot}, req.Parts)
+	if e, ok := errors.AsType[*sqlstate.Error](err); ok && ctx.Err() == nil {
+		reply.Code, reply.Message, err = e.Code, e.Message, nil
+	}
+	reply.Now = b.Clock.Now()
+	return reply, err
+}
+
+// Spread implements clone.Backup.
+func (o backupOrigin) Spread(ctx context.Context, parts []clone.Part, advance func(done, all int, bytes int64) error) (bool, error) {
+	tasks := planIngest(parts, o.snapshot.Cuts(o.b.RangeMaxBytes/4))
+	if len(tasks) < 2 {
+		return false, nil
+	}
+	nodes := []keys.NodeID{o.b.Peers.Self}
+	// A request without parts shows whether a node can read this moment. Its folder may be an old copy.
+	peer.Ask(ctx, o.b.Peers, o.b.Peers.Live(), peer.Timeout, CallIngest, ingestRequest{Place: o.place, At: o.snapshot.Time},
+		func(n keys.NodeID, _ ingestReply) { nodes = append(nodes, n) })
+	if len(nodes) < 2 {
+		return false, nil
+	}
+	o.b.prepareRange(ctx, keys.TablePrefix(nil, parts[len(parts)-1].Table+1), 0) // later tables stay where they are
+	return true, o.runTasks(ctx, tasks, nodes, advance)
+}
+
+// runTasks gives each task to the next idle node.
+func (o backupOrigin) runTasks(ctx context.Context, tasks []ingestTask, idle []keys.NodeID, advance func(done, all int, bytes int64) error) error {
+	type result struct {
+		node  keys.NodeID
+		bytes int64
+		err   error
+	}
+	results := make(chan result, len(idle))
+	var wg sync.WaitGroup
+	// After an error, the running tasks go on, so that none writes after the clean-up.
+	defer wg.Wait()
+	var total int64
+	for started, done := 0, 0; done < len(tasks); {
+		if len(idle) > 0 && started < len(tasks) {
+			node, task := idle[0], tasks[started]
+			idle, started = idle[1:], started+1
+			o.b.prepareRange(ctx, task.start, node)
+			wg.Go(func() {
+				size, err := o.ingestOn(ctx, node, task.parts)
+				results <- result{node, size, err}
+			})
+			continue
+		}
+		r := <-results
+		if r.err != nil {
+			return r.err
+		}
+		idle, done, total = append(idle, r.node), done+1, total+r.bytes
+		if err := advance(done, len(tasks), total); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// prepareRange calls PrepareRange. A failure only makes the restore slower.
+func (b *Service) prepareRange(ctx context.Context, start keys.Key, node keys.NodeID) {
+	store, err := b.Peers.StoreOf(node)
+	if err == nil {
+		err = b.PrepareRange(ctx, start, store)
+	}
+	if err != nil {
+		b.Log.Debug("a part of a restore gets no range of its own", "other", node, "error", err)
+	}
+}
+
+func (o backupOrigin) ingestOn(ctx context.Context, node keys.NodeID, parts []clone.Part) (int64, error) {
+	if node == o.b.Peers.Self {
+		return clone.CopyParts(ctx, o.b.Schema.Config.DB, o, parts)
+	}
+	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
+	defer cancel()
+	reply, err := peer.Call[ingestReply](ctx, o.b.Peers.Send, node, CallIngest, ingestRequest{o.place, o.snapshot.Time, parts})
+	if err != nil {
+		return 0, fmt.Errorf("restore a part on %s: %w", node, err)
+	}
+	o.b.Clock.Update(reply.Now)
+	if reply.Message != "" {
+		return 0, sqlstate.New(reply.Code, "%s", reply.Message)
+	}
+	return reply.Bytes, nil
+}
+
+// planIngest divides parts into tasks at cuts. Both ascend. Cuts outside of the copied indexes have no effect.
+func planIngest(parts []clone.Part, cuts []keys.Key) (tasks []ingestTask) {
+	if len(parts) == 0 {
+		return nil
+	}
+	task := ingestTask{start: keys.TablePrefix(nil, parts[0].Table)}
+	for _, p := range parts {
+		for ; len(cuts) > 0 && bytes.Compare(cuts[0], p.Span.End) < 0; cuts = cuts[1:] {
+			start, ok := p.Rename(nil, cuts[0])
+			if !ok || bytes.Compare(cuts[0], p.Span.Start) <= 0 {
+				continue
+			}
+			head := p
+			head.Span.End, p.Span.Start = cuts[0], cuts[0]
+			task.parts = append(task.parts, head)
+			tasks, task = append(tasks, task), ingestTask{start: start}
+		}
+		task.parts = append(task.parts, p)
+	}
+	return append(tasks, task)
+}
