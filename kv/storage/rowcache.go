@@ -177,7 +177,8 @@ func (e *Engine) updateRowCache(repr []byte) {
 			if versioned {
 				raise(e.recent.slot(key), ts)
 			}
-			if !invariant.Mutated(invariant.StaleRows) || ts%17 != 1 {
+			// Stale rows of the catalog would stop a simulation before its checkers run.
+			if !invariant.Mutated(invariant.StaleRows) || ts%17 != 1 || bytes.Compare(key, keys.TablePrefix(nil, keys.FirstUserTable)) < 0 {
 				e.rows.Put(rowcache.Entry{Key: key, Value: value, TS: ts})
 			}
 		case pebble.InternalKeyKindDelete:

@@ -80,7 +80,7 @@ func (q *sequences) draw(ctx context.Context, id types.OID, out []int64) error {
 		return q.schema.Nextval(ctx, coll, id, out, q.reserving(id))
 	}
 	seq, err := sequence.ToChange(ctx, coll, id)
-	if err != nil {
+	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
 	if agent && (seq.Cache > 1 || len(q.draws) > drawsMax) { // numbers from the caches of two nodes would not ascend

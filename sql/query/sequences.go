@@ -35,7 +35,18 @@ func (q *sequences) firing(done, left int) {
 	}
 }
 
-func (q *sequences) release() { q.schema.Release(q.state.Ctx, &q.reservation) }
+// releaseTimeout limits the release of numbers after a statement was cancelled.
+const releaseTimeout = 200 * time.Millisecond
+
+func (q *sequences) release() {
+	var ctx context.Context = q.state.Ctx
+	if q.state.Args.Agent && ctx.Err() != nil { // the gateway repeats the statement, and must not find a gap
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.Background(), releaseTimeout)
+		defer cancel()
+	}
+	q.schema.Release(ctx, &q.reservation)
+}
 
 // reserving returns the Reservation for a sequence, or nil if its counter is on this node, where a number needs no round trip.
 func (q *sequences) reserving(seq types.OID) *sequence.Reservation {

@@ -260,7 +260,7 @@ func (r *fileRun) difference(ctx context.Context, s statement, want answer) stri
 	}
 	d := compare(s.sql, want, r.spanlite.run(bounded, s.sql, r.how))
 	switch {
-	case d != "":
+	case d != "" || r.remote:
 	case r.how == extended && repeatable.MatchString(s.sql):
 		if d = r.differ(ctx, s.sql, binary); d != "" {
 			d = "binary " + d

@@ -153,3 +153,48 @@ func TestWaitsOfAgents(t *testing.T) {
 		assert.Equal(t, [][]string{{"2", "2"}}, exec(t, s, "SELECT * FROM a, b"))
 	})
 }
+
+// shopFile returns a file of the benchmark's shop.
+func shopFile(t *testing.T, name string) string {
+	text, err := os.ReadFile("../../../cmd/bench/applications/shop/" + name)
+	require.NoError(t, err)
+	return string(text)
+}
+
+// TestRequestsOfShop counts the requests and the syncs of the log for each line of the shop, and for 100 rows with a trigger. A
+// statement needs one request, and a transaction one sync.
+func TestRequestsOfShop(t *testing.T) {
+	schema, _, _ := strings.Cut(shopFile(t, "schema.sql"), "insert into products")
+	schema += `INSERT INTO products SELECT g, g, g, 1 FROM generate_series(0, 99) g;
+		INSERT INTO users SELECT md5('u'||g)::uuid, md5('t'||g)::uuid, md5('e'||g)||'@example.org' FROM generate_series(0, 99) g;
+		INSERT INTO orders SELECT md5('o'||g)::uuid, md5('u'||g%100)::uuid, md5('t'||g%100)::uuid, 'sent', 1 FROM generate_series(0, 499) g;
+		INSERT INTO items (order_id, product_id, qty, price) SELECT md5('o'||g/3)::uuid, g%100, 1, 1 FROM generate_series(0, 1499) g;
+		CREATE TABLE sold (product int);
+		CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN UPDATE products SET price = price + 1 WHERE id = new.product; RETURN new; END';
+		CREATE TRIGGER f BEFORE INSERT ON sold FOR EACH ROW EXECUTE FUNCTION f()`
+	lines := shopFile(t, "lines.sql") + "--- trigger\ninsert into sold select generate_series(0, 99);"
+	lines = regexp.MustCompile(`(?m)^\\set.*$`).ReplaceAllString(lines, "")
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, schema, nil)
+		c.Net.SetDelay(time.Millisecond, 0)
+		for _, line := range strings.Split(lines, "--- ")[1:] {
+			name, script, _ := strings.Cut(strings.TrimSpace(line), "\n")
+			// The best run counts. The others coincide with heartbeats, or reserve numbers of a sequence.
+			requests, syncs := uint64(math.MaxUint64), uint64(math.MaxUint64)
+			for run := range 6 {
+				n := fmt.Sprint(run)
+				values := strings.NewReplacer("::", "::", ":n", "500", ":s", "1", ":k", n+"000", ":u", n, ":t", n, ":p", n, ":o", n)
+				time.Sleep(30 * time.Millisecond)
+				sent := c.Node(1).RequestsSent()
+				before, _ := c.Node(2).LogWrites()
+				for statement := range strings.SplitSeq(strings.TrimSuffix(values.Replace(script), ";"), ";") {
+					exec(t, s, statement)
+				}
+				after, _ := c.Node(2).LogWrites()
+				requests, syncs = min(requests, c.Node(1).RequestsSent()-sent), min(syncs, after-before)
+			}
+			assert.EqualValues(t, strings.Count(script, ";")-strings.Count(script, "begin;"), requests, name)
+			assert.LessOrEqual(t, syncs, uint64(1), name)
+		}
+	})
+}
