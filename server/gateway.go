@@ -101,7 +101,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	g.sql = sql.NewServer(sql.Config{
 		DB: g.db, Catalog: g.catalog, Registry: registry, Schema: g.schema, Jobs: g.jobs, Node: c.identity.Node,
 		Memory: p.memory, PostingBytes: p.cfg.SQLMemoryBytes / 16, Scans: c.net.scans, PauseStatistics: p.cfg.PauseJobs,
-		Version: release, Temp: temp, TempTableBytes: p.cfg.SQLMemoryBytes / 8, MaxConnections: p.cfg.MaxConnections, Settings: p.cfg.settings(),
+		Temp: temp, TempTableBytes: p.cfg.SQLMemoryBytes / 8, MaxConnections: p.cfg.MaxConnections, Settings: p.cfg.settings(),
 		GCTTL: p.cfg.GCTTL, Cluster: g, Logger: p.log, StatementLog: p.logs.loggers.Verbatim(), Audit: g.audit, Backups: &g.backups,
 		Waits: &g.tableWaits, Changefeeds: g.changefeeds(), Tracer: t.tracer, Dictionaries: dictionaries,
 		BeforeCommit: p.cfg.BeforeCommit, ClockSkew: p.cfg.ClockSkew, Network: network,

@@ -16,6 +16,7 @@
 //	query.Planner       plans and their cache
 //	query.Executor      executions
 //	query.Past          AS OF SYSTEM TIME
+//	remote.Gateway      work for other nodes                  exchange.go
 //	routine.Runner      functions, procedures and triggers
 //	advisory.Locks      advisory locks
 //	largeobject.Files   open large objects

@@ -53,8 +53,6 @@ type Config struct {
 	// Jobs runs work that outlives its statement, such as backups.
 	Jobs *job.Runner
 	Node keys.NodeID
-	// Version is added to PostgreSQL's version in the result of version().
-	Version string
 	// AwaitWriters waits until Server.UnjournaledWriters is empty on all nodes, with their newest catalogs.
 	AwaitWriters func(ctx context.Context, database catalog.ID) error
 	// AwaitSerializable waits until Server.SerializableWriters is empty on all nodes, for the start of the transaction that waits.

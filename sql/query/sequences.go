@@ -2,6 +2,7 @@ package query
 
 import (
 	"context"
+	"time"
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -24,7 +25,7 @@ type sequences struct {
 	// reservation has the numbers for the AFTER triggers that are firing.
 	reservation sequence.Reservation
 	// draws belongs to Executor.TakeDraws, and unused to Executor.ReuseDraws.
-	draws []Draw
+	draws  []Draw
 	unused map[types.OID][]Draw
 }
 

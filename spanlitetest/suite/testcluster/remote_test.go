@@ -3,6 +3,9 @@ package testcluster
 import (
 	"cmp"
 	"fmt"
+	"math"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"

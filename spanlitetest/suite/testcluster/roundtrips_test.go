@@ -45,7 +45,7 @@ const roundTripSchema = `
 	INSERT INTO team SELECT generate_series(1, 400);
 	INSERT INTO player SELECT g, g FROM generate_series(1, 400) g`
 
-// roundTripCases are statements with the round trips that they need through a node without leases. A write needs two of them for its
+// roundTripCases are statements with the round trips that they need through a node without leases or agents. A write needs two of them for its
 // commit. goal is the number that the statement should need. Each statement runs three times: # stands for the number of the run, and
 // $rows for a table g of 100 numbers that are new in each run.
 var roundTripCases = []struct {
@@ -104,6 +104,24 @@ var roundTripCases = []struct {
 
 // TestRoundTrips counts the round trips of statements in virtual time. Each table has its own range.
 func TestRoundTrips(t *testing.T) {
+	t.Run("gateway", func(t *testing.T) { countRoundTrips(t, false) })
+	t.Run("agents", func(t *testing.T) { countRoundTrips(t, true) })
+}
+
+// tripsWithAgents returns the round trips of a case if its statements run on the leaseholder.
+func tripsWithAgents(text string, trips int) int {
+	switch verb, _, _ := strings.Cut(text, " "); verb {
+	case "SELECT":
+		return min(trips, 1)
+	case "INSERT", "UPDATE", "DELETE":
+		return min(trips, 2)
+	case "BEGIN;": // one for each statement, and two for the commit
+		return min(trips, strings.Count(text, ";")+1)
+	}
+	return trips
+}
+
+func countRoundTrips(t *testing.T, agents bool) {
 	const roundTrip = 2 * time.Millisecond
 	Simulate(t, func(t *testing.T) {
 		// New statistics would make statements plan again at random moments, which costs as much as a new query text.
@@ -128,8 +146,12 @@ func TestRoundTrips(t *testing.T) {
 		for _, r := range ranges {
 			moveLease(t, c, uint64(r.Range), 2)
 		}
+		exec(t, s, fmt.Sprint("SET spanlite.remote_execution = ", agents))
 		toClient := took("SELECT 1")
 		for _, k := range roundTripCases {
+			if agents {
+				k.trips = tripsWithAgents(k.text, k.trips)
+			}
 			// The best run counts. Others fill caches, or reserve further numbers of a sequence.
 			least := time.Hour
 			for run := 1; run <= 3; run++ {
@@ -142,7 +164,7 @@ func TestRoundTrips(t *testing.T) {
 			}
 			trips := int(least.Round(roundTrip) / roundTrip)
 			assert.LessOrEqual(t, trips, k.trips, k.name)
-			if trips > k.goal {
+			if agents && trips > k.goal {
 				t.Logf("%s: %d round trips, the goal is %d", k.name, trips, k.goal)
 			}
 		}
